@@ -3,6 +3,8 @@ package api
 import (
 	"net/http"
 	"time"
+
+	"github.com/skeinlb/skein/state"
 )
 
 // AccountStatus is the cluster's account at the authority that the configuration names.
@@ -42,7 +44,8 @@ func (s *Server) postAccountKey(w http.ResponseWriter, r *http.Request) error {
 	v := s.opts.Views.Get()
 	a, _ := v.Account(v.Config.ACME.Directory)
 	if a.Asked.IsZero() || a.Problem != "" { // else it is under way
-		if _, err := s.propose(r.Context(), a.AskForKey(time.Now())); err != nil {
+		now := time.Now()
+		if _, err := s.propose(r.Context(), v.Annotate(a.AskForKey(now), state.Annotation{By: s.author(r), At: now})); err != nil {
 			return err
 		}
 		s.opts.Log.Info("the account will get another key", "authority", a.Directory, "by", s.author(r))

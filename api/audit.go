@@ -9,8 +9,8 @@ import (
 
 // audit writes one line about an act that changes something, or that was refused: who and from where, what, and what came of it. The log's handler quotes
 // what users have typed, so that it stays one line.
-func (s *Server) audit(who, what, result string) {
-	s.opts.Log.Info("audit", "who", who, "what", what, "result", result)
+func (s *Server) audit(who, what, result string, attrs ...any) {
+	s.opts.Log.Info("audit", append([]any{"who", who, "what", what, "result", result}, attrs...)...)
 }
 
 // audited has an act of h written down, whoever asks and whichever way it came.
@@ -18,14 +18,22 @@ func (s *Server) audited(h handler) handler {
 	return func(w http.ResponseWriter, r *http.Request) error {
 		who, result := s.author(r), "done"
 		var more string
-		err := h(w, r.WithContext(context.WithValue(r.Context(), outcomeKey{}, &more)))
+		message, err := s.messageIn(r)
+		if err == nil {
+			ctx := context.WithValue(r.Context(), messageKey{}, message)
+			err = h(w, r.WithContext(context.WithValue(ctx, outcomeKey{}, &more)))
+		}
 		switch {
 		case err != nil:
 			result = asError(err).Message
 		case more != "":
 			result = more
 		}
-		s.audit(who, act(r), result)
+		var why []any
+		if message != "" {
+			why = []any{"why", message}
+		}
+		s.audit(who, act(r), result, why...)
 		return err
 	}
 }

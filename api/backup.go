@@ -126,7 +126,8 @@ type Restored struct {
 // here refuses who does not ask through this host's socket: a backup has keys in it.
 func here(r *http.Request) error {
 	c, _ := r.Context().Value(callerKey{}).(caller)
-	if _, away := c.conn.(*tls.Conn); away {
+	_, adminPort := personOf(r)
+	if _, away := c.conn.(*tls.Conn); away || adminPort {
 		return errorf(CodeDenied, "type the command on that host, without --address", "a node gives its keys only to commands on the same host")
 	}
 	return nil
@@ -191,13 +192,9 @@ func (s *Server) backup() (*Backup, error) {
 // backupKeys adds certificates, accounts and secrets, with their keys and values opened.
 func (s *Server) backupKeys(v *state.View, b *Backup) error {
 	for _, c := range v.Certificates {
-		bc := BackupCertificate{Name: c.Name}
-		for _, p := range c.Pairs {
-			key, err := s.opts.Open(cert.KeyPurpose(c.Name, p.Algorithm), p.Key)
-			if err != nil {
-				return fmt.Errorf("certificate %q: %w", c.Name, err)
-			}
-			bc.Pairs = append(bc.Pairs, BackupPair{Algorithm: p.Algorithm, Chain: string(p.Chain), Key: string(key)})
+		bc, err := s.openCertificate(c)
+		if err != nil {
+			return err
 		}
 		b.Imported = append(b.Imported, bc)
 	}

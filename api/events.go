@@ -31,7 +31,7 @@ const (
 
 // Event is something that happened: an operator has changed what is wanted, or a node has seen that something is not as it was.
 type Event struct {
-	ID       string    `json:"id"`          // to go on after it, at the same node
+	ID       string    `json:"id"`          // to go on after it; the same on every node unless the event is local
 	At       time.Time `json:"at,omitzero"` // zero: not known
 	Kind     EventKind `json:"kind"`
 	Name     string    `json:"name,omitempty"` // of what it is about: "public", "lb1", "shop/s2"
@@ -42,9 +42,11 @@ type Event struct {
 	To       string    `json:"to,omitempty"`       // the one that has it now
 	Revision uint64    `json:"revision,omitempty"` // of the configuration, if it is about that
 	Severity Severity  `json:"severity,omitempty"` // of what is worse than before; "": nothing is
+	SeenBy   string    `json:"seen_by,omitempty"`  // the node that has observed it
+	Local    bool      `json:"local,omitempty"`    // it could not be replicated, so only the node that answers has it
 }
 
-// Events is the document at /v1/events: what happened, in the order in which the node that was asked heard of it.
+// Events is the document at /v1/events: what happened, in the same order on every node.
 type Events struct {
 	AsOf   AsOf    `json:"as_of"`
 	Events []Event `json:"events"`
@@ -53,7 +55,7 @@ type Events struct {
 // mostEvents is how many a node keeps, and longestWords how long each text of them may be: they begin with what counts.
 const (
 	mostEvents   = 1000
-	longestWords = 1000
+	longestWords = state.MaxEventText
 )
 
 // journal is what happened of late. It is immutable: who reads it keeps nobody from adding to it.
@@ -69,10 +71,8 @@ func newJournal(at time.Time) journal { return journal{start: strconv.FormatInt(
 func (j journal) with(events []Event) journal {
 	all := slices.Grow(slices.Clone(j.events), len(events))
 	for _, e := range events {
-		e.ID = j.id(j.next)
-		for _, words := range []*string{&e.Name, &e.What, &e.Why, &e.By} {
-			*words = strings.ToValidUTF8((*words)[:min(len(*words), longestWords)], "")
-		}
+		e.ID = cmp.Or(e.ID, j.id(j.next))
+		truncate(&e.Name, &e.What, &e.Why, &e.By)
 		j.next++
 		all = append(all, e)
 	}
@@ -80,6 +80,13 @@ func (j journal) with(events []Event) journal {
 	return j
 }
 
+func truncate(texts ...*string) {
+	for _, text := range texts {
+		*text = strings.ToValidUTF8((*text)[:min(len(*text), longestWords)], "")
+	}
+}
+
+// id is the ID of an event that only this agent has.
 func (j journal) id(number uint64) string { return j.start + "-" + strconv.FormatUint(number, 10) }
 
 // last is the ID of the newest event; "": there is none.
@@ -87,7 +94,7 @@ func (j journal) last() string {
 	if j.next == 0 {
 		return ""
 	}
-	return j.id(j.next - 1)
+	return j.events[len(j.events)-1].ID
 }
 
 // after returns the events behind the one with that ID. If some of those are not kept, or it is none of this agent's, the first says so and all follow.
@@ -96,10 +103,17 @@ func (j journal) after(id string) []Event {
 	if id == "" {
 		return j.events
 	}
+	for i, e := range slices.Backward(j.events) {
+		if e.ID == id {
+			return j.events[i+1:]
+		}
+	}
 	missed := Event{ID: id, Kind: EventMissed, Severity: Warning}
-	start, number, _ := strings.Cut(id, "-")
+	start, number, local := strings.Cut(id, "-")
 	n, err := strconv.ParseUint(number, 10, 64)
 	switch {
+	case !local && strings.ContainsAny(id[:1], "ce"): // of a replicated event
+		missed.What = "this node does not have the last event that was read: some events may be missing or appear twice"
 	case start != j.start || err != nil || n >= j.next:
 		missed.What = "the agent was restarted or another node answers: some events may be missing or appear twice"
 	case n+1 < first:
@@ -143,7 +157,7 @@ func (s *Server) getEvents(w http.ResponseWriter, r *http.Request) error {
 
 // eventOf is a change that somebody has asked for. Its words begin with what it is about: "server shop/s2: drain".
 func eventOf(p state.Past) Event {
-	e := Event{At: p.At, By: p.By, What: p.What, Revision: p.Revision}
+	e := Event{At: p.At, By: p.By, What: p.What, Why: p.Why, Revision: p.Revision}
 	kind, rest, _ := strings.Cut(p.What, " ")
 	name, _, _ := strings.Cut(rest, " ")
 	e.Kind, e.Name = EventKind(strings.TrimSuffix(kind, ":")), strings.TrimSuffix(name, ":")

@@ -19,6 +19,7 @@ type Past struct {
 	At       time.Time `json:"at"`
 	By       string    `json:"by,omitempty"`
 	What     string    `json:"what"`
+	Why      string    `json:"why,omitempty"`      // the message of the request; that of a revision is in What
 	Revision uint64    `json:"revision,omitempty"` // of the configuration, if it is about that
 	Kept     bool      `json:"kept,omitempty"`     // that revision's text is still there
 }
@@ -39,7 +40,7 @@ func (s *Server) history(v *state.View) History {
 	for i := len(v.History) - 1; i >= 0; i-- {
 		p := v.History[i]
 		_, kept := v.FormerRevision(p.Revision)
-		h.Changes = append(h.Changes, Past{At: p.At, By: p.By, What: p.What, Revision: p.Revision, Kept: kept})
+		h.Changes = append(h.Changes, Past{At: p.At, By: p.By, What: p.What, Why: p.Why, Revision: p.Revision, Kept: kept})
 	}
 	return h
 }

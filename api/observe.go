@@ -25,6 +25,7 @@ type observer struct {
 	status  watch.Value[*Status] // of the last round; nil: there was none
 	paces   watch.Value[paces]
 
+	proposing atomic.Bool // a RecordEvents is under way
 	followers atomic.Int32
 	followed  chan struct{} // holds something when a follower has come
 
@@ -39,27 +40,49 @@ func (s *Server) Observe(ctx context.Context) {
 	s.seen.journal.Set(newJournal(time.Now()))
 	var asks sync.WaitGroup
 	defer asks.Wait()
-	o := outlook{asked: map[string]string{}}
-	told := uint64(0) // the index of the newest change that is in the journal
+	cursor, queue := eventCursor{moves: map[string]state.Past{}}, newEventQueue()
+	o := outlook{asked: cursor.moves}
 	for {
 		v, changed := s.opts.Views.Watch()
-		events := changesSince(v, told, o.asked)
-		if n := len(v.History); n > 0 {
-			told = v.History[n-1].Index
-		}
+		s.seen.publish(cursor.read(v, queue, time.Now()))
 		if v.Founded() {
 			st := s.look(ctx, v, &asks)
 			o.late = s.seen.late()
-			events = append(events, o.take(&st)...)
+			for _, e := range o.take(&st) {
+				queue.observed(e)
+			}
 			s.seen.paces.Update(func(p paces) paces { p.add(&st); return p })
 			s.seen.status.Set(&st)
-		}
-		if len(events) > 0 {
-			s.seen.journal.Update(func(j journal) journal { return j.with(events) })
+			propose, local := queue.due(st.AsOf, v.StoresEvents())
+			if len(propose) > 0 && s.seen.proposing.CompareAndSwap(false, true) {
+				asks.Go(func() { s.record(ctx, state.RecordEvents{Expect: v.LastEvent(), Events: propose}) })
+			}
+			var events []Event
+			for _, e := range local {
+				events = append(events, observedEvent(e))
+			}
+			s.seen.publish(events)
 		}
 		if !s.rest(ctx, changed) {
 			return
 		}
+	}
+}
+
+// record proposes observations. If that fails they are still in the queue, and the next round tries again.
+func (s *Server) record(ctx context.Context, cmd state.RecordEvents) {
+	defer s.seen.proposing.Store(false)
+	ctx, cancel := context.WithTimeout(ctx, followerDelay)
+	defer cancel()
+	if _, err := s.propose(ctx, cmd); err != nil {
+		s.opts.Log.Debug("events not stored yet", "events", len(cmd.Events), "why", err)
+	}
+}
+
+// publish adds events to the journal.
+func (o *observer) publish(events []Event) {
+	if len(events) > 0 {
+		o.journal.Update(func(j journal) journal { return j.with(events) })
 	}
 }
 
@@ -154,27 +177,4 @@ func (o *observer) end(node string, a Answer) {
 	defer o.mu.Unlock()
 	o.answers[node] = a
 	delete(o.asking, node)
-}
-
-// changesSince are the changes of what is wanted behind the one with the index told. That an operator moves a VIP is told when it has moved:
-// asked then knows who it was.
-func changesSince(v *state.View, told uint64, asked map[string]string) (events []Event) {
-	if told > 0 && len(v.History) > 0 && v.History[0].Index > told {
-		events = append(events, Event{At: v.History[0].At, Kind: EventMissed, What: "some events are missing, because there were too many changes at once", Severity: Warning})
-	}
-	for _, p := range v.History {
-		if p.Index <= told {
-			continue
-		}
-		e := eventOf(p)
-		if told > 0 && e.Kind == EventVIP {
-			asked[e.Name] = e.By
-			continue
-		}
-		if told > 0 && e.At.IsZero() {
-			e.At = time.Now()
-		}
-		events = append(events, e)
-	}
-	return events
 }

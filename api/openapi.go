@@ -4,6 +4,7 @@ import (
 	"net/http"
 	"reflect"
 	"regexp"
+	"slices"
 	"strings"
 
 	"github.com/skeinlb/skein/api/internal/schema"
@@ -85,12 +86,16 @@ func Description(version string) map[string]any {
 			Answers: map[string]content{"200": {About: "Done", Kinds: as(kind, &types, r.gives)}, "default": failure},
 		}
 		if r.least != "" {
-			op.Security = []map[string][]bool{{"token": {}}, {"session": {}}}
+			op.Security = []map[string][]bool{{"token": {}}, {"session": {}}, {"certificate": {}}}
 		}
 		for _, word := range pathWord.FindAllStringSubmatch(path, -1) {
 			op.Parameters = append(op.Parameters, parameter{Name: word[1], In: "path", Required: true, Schema: schema.Schema{"type": "string"}})
 		}
-		for _, q := range queries[r.pattern] {
+		query := queries[r.pattern]
+		if r.acts() && path != "/v1/session" {
+			query = append(slices.Clone(query), messageParameter)
+		}
+		for _, q := range query {
 			q.In, q.Schema = "query", schema.Schema{"type": "string"}
 			op.Parameters = append(op.Parameters, q)
 		}
@@ -109,8 +114,9 @@ func Description(version string) map[string]any {
 		"components": map[string]any{
 			"schemas": types.Named(),
 			"securitySchemes": map[string]any{
-				"token":   map[string]string{"type": "http", "scheme": "bearer"},
-				"session": map[string]string{"type": "apiKey", "in": "cookie", "name": sessionCookie},
+				"token":       map[string]string{"type": "http", "scheme": "bearer"},
+				"certificate": map[string]string{"type": "mutualTLS"},
+				"session":     map[string]string{"type": "apiKey", "in": "cookie", "name": sessionCookie},
 			},
 		},
 	}

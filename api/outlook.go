@@ -8,6 +8,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"github.com/skeinlb/skein/state"
 )
 
 // How long something has to be so before it is an event. Nodes hear of a server's end one after the other, and while an address moves it is
@@ -24,8 +26,8 @@ const forgotten = time.Hour
 // outlook remembers what the last statuses said, and finds what is new in the next one. It has no clock and does no I/O. The zero outlook has seen nothing.
 type outlook struct {
 	subjects map[string]*subject
-	asked    map[string]string // VIP -> who has moved it last
-	late     []string          // nodes that have not answered the last question yet: what they said before may be the last of them
+	asked    map[string]state.Past // by VIP: the last move by an operator
+	late     []string              // nodes that have not answered the last question yet: what they said before may be the last of them
 }
 
 // subject is something that is in one of several states.
@@ -47,7 +49,7 @@ type finding struct {
 }
 
 // take returns what has happened since the status before s. The first one is what everything is compared with.
-func (o *outlook) take(s *Status) (events []Event) {
+func (o *outlook) take(s *Status) (events []state.Event) {
 	now := s.AsOf.At
 	if o.subjects == nil {
 		o.subjects = map[string]*subject{}
@@ -73,7 +75,7 @@ func (o *outlook) take(s *Status) (events []Event) {
 		known.is, known.turns = f.is, ""
 		if e.What != "" {
 			e.At = now
-			events = append(events, e)
+			events = append(events, observation(e, s.AsOf.Node, f.key, f.is))
 		}
 	}
 	maps.DeleteFunc(o.subjects, func(_ string, known *subject) bool { return now.Sub(known.heard) > forgotten })
@@ -136,11 +138,8 @@ func (o *outlook) vips(s *Status) (all []finding) {
 		all = append(all, finding{key: "vip " + v.Name, is: v.Holder, event: func(was string) Event {
 			e := Event{Kind: EventVIP, Name: v.Name, What: fmt.Sprintf("vip %s moved from %s to %s", v.Name, was, v.Holder), From: was, To: v.Holder}
 			e.Why = s.whyMoved(&v, was, o.late)
-			if v.Asked {
-				e.By = o.asked[v.Name]
-			}
-			if e.By != "" {
-				e.Why = ""
+			if move := o.asked[v.Name]; v.Asked && move.By != "" {
+				e.By, e.Why = move.By, move.Why
 			}
 			return e
 		}})

@@ -67,6 +67,7 @@ func networkFrom(a netip.Addr) netip.Addr {
 func (s *Server) ServePeople(ctx context.Context, l net.Listener, conf *tls.Config) error {
 	conf = conf.Clone()
 	conf.NextProtos = []string{"h2", "http/1.1"}
+	s.requestUserCertificates(conf)
 	return s.serve(ctx, tls.NewListener(newBounded(l, maxPeople, maxPeopleFrom), conf), s.PeopleHandler())
 }
 
@@ -125,7 +126,7 @@ func (s *Server) identified(least state.UserRole, h http.Handler) http.Handler {
 		switch {
 		case !ok:
 			w.Header().Set("WWW-Authenticate", `Bearer realm="skein"`)
-			s.refuse(w, r, stranger+p.from.String(), errorf(CodeUnauthorized, "log in with POST /v1/session, or send a token", "this request needs a login"))
+			s.refuse(w, r, stranger+p.from.String(), errorf(CodeUnauthorized, "log in with POST /v1/session, or send a token or a client certificate that is neither expired nor revoked", "this request needs a login"))
 		case !p.user.Role.Covers(least):
 			e := errorf(CodeDenied, "an admin can change the role: skein user role "+p.user.Name+" "+string(least),
 				"this needs the role %s, and %s has the role %s", least, p.user.Name, p.user.Role)
@@ -149,7 +150,7 @@ func (s *Server) refuse(w http.ResponseWriter, r *http.Request, who string, e *E
 	writeJSON(w, e.Status(), e)
 }
 
-// identify finds out who has made a request, by a token or by the session's cookie.
+// identify finds out who has made a request, by a token, the session's cookie or a client certificate.
 func (s *Server) identify(r *http.Request, now time.Time) (person, bool) {
 	p := person{from: addressOf(r)}
 	if said := r.Header.Get("Authorization"); said != "" {
@@ -162,6 +163,11 @@ func (s *Server) identify(r *http.Request, now time.Time) (person, bool) {
 		return p, ok
 	}
 	c, err := r.Cookie(sessionCookie)
+	if err != nil && r.TLS != nil && len(r.TLS.PeerCertificates) > 0 {
+		u, t, ok := userWithCertificate(s.opts.Views.Get(), r.TLS.PeerCertificates[0], now)
+		p.user, p.token, p.ends = u, t.ID, t.Ends
+		return p, ok
+	}
 	if err != nil {
 		return p, false
 	}

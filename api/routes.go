@@ -113,6 +113,8 @@ func (s *Server) routes() []route {
 			"Import a certificate with its key", CertificateRequest{}, CertificateImported{}},
 		{"DELETE /v1/certificates/{certificate}", state.Administrator, s.deleteCertificate,
 			"Remove a certificate, or, with the parameter algorithm, one of its chains", nil, CertificateRemoved{}},
+		{"POST /v1/certificates/{certificate}/export", state.Administrator, s.exportCertificate,
+			"A certificate with its private keys. Only through the socket of a node", nil, BackupCertificate{}},
 		{"GET /v1/backup", state.Administrator, s.getBackup,
 			"A backup of the cluster's data, with private keys. Only through the socket of a node", nil, Backup{}},
 		{"GET /v1/debug/{node}", state.Administrator, s.getDebug,
@@ -143,6 +145,8 @@ func (s *Server) routes() []route {
 			"Remove a user", nil, User{}},
 		{"POST /v1/users/{user}/tokens", state.Administrator, s.postUserToken,
 			"Create a token of a user. Only this answer contains it", UserTokenRequest{}, NewUserToken{}},
+		{"POST /v1/users/{user}/certificates", state.Administrator, s.postUserCertificate,
+			"Create a client certificate of a user for a public key. It is listed and revoked as a token", UserCertificateRequest{}, UserCertificate{}},
 		{"DELETE /v1/users/{user}/tokens/{token}", state.Administrator, s.deleteUserToken,
 			"Revoke a token of a user", nil, UserToken{}},
 	}

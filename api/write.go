@@ -18,7 +18,7 @@ import (
 // same node shows it.
 func (s *Server) propose(ctx context.Context, cmd state.Command) (state.Result, error) {
 	s.started(ctx)
-	b, index, err := s.opts.Proposer.Propose(ctx, state.Encode(cmd))
+	b, index, err := s.opts.Proposer.Propose(ctx, state.Encode(withMessage(ctx, cmd)))
 	if err != nil {
 		return state.Result{}, err
 	}
@@ -328,7 +328,7 @@ func (s *Server) postToken(w http.ResponseWriter, r *http.Request) error {
 	case req.Uses < 1 || req.Uses > tokenUses:
 		return errorf(CodeBadRequest, "", "a token can be used by 1 to %d hosts, not %d", tokenUses, req.Uses)
 	}
-	t, err := s.opts.Operations.NewToken(r.Context(), req.Role, expires, req.Uses)
+	t, err := s.opts.Operations.NewToken(withAuthor(r.Context(), s.author(r)), req.Role, expires, req.Uses)
 	if err != nil {
 		return err
 	}

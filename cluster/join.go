@@ -375,7 +375,7 @@ func (c *Cluster) admit(ctx context.Context, body []byte) ([]byte, error) {
 	if err != nil {
 		return nil, fmt.Errorf("sign the certificate of %s: %w", n.Name, err)
 	}
-	if err := c.command(ctx, put); err != nil {
+	if err := c.command(ctx, view.Annotate(put, state.Annotation{By: n.Name + "@" + n.Advertise.Addr().String(), At: c.opt.Now()})); err != nil {
 		var no *state.Refusal
 		if errors.As(err, &no) {
 			return nil, fmt.Errorf("%w: %w", ErrJoinRefused, err)
@@ -458,6 +458,11 @@ func requestKey(der []byte) (publicKey, error) {
 
 // CreateToken makes a token with which uses hosts may join in that role until ttl has passed. The id is what may be logged of it.
 func (c *Cluster) CreateToken(ctx context.Context, role state.Role, ttl time.Duration, uses int) (id, text string, err error) {
+	return c.CreateTokenAnnotated(ctx, role, ttl, uses, state.Annotation{})
+}
+
+// CreateTokenAnnotated is CreateToken with the author and the reason for the history.
+func (c *Cluster) CreateTokenAnnotated(ctx context.Context, role state.Role, ttl time.Duration, uses int, a state.Annotation) (id, text string, err error) {
 	addrs := []netip.AddrPort{c.opt.Advertise}
 	for _, n := range c.view().Nodes {
 		if n.Name != c.name {
@@ -465,7 +470,8 @@ func (c *Cluster) CreateToken(ctx context.Context, role state.Role, ttl time.Dur
 		}
 	}
 	t := newToken(c.identity.Load().ca, addrs)
-	if err := c.propose(ctx, state.PutToken{ID: t.id, SecretHash: t.hash(), Role: role, TTL: ttl, Uses: uses}); err != nil {
+	a.At = c.opt.Now()
+	if err := c.propose(ctx, c.view().Annotate(state.PutToken{ID: t.id, SecretHash: t.hash(), Role: role, TTL: ttl, Uses: uses}, a)); err != nil {
 		return "", "", fmt.Errorf("make a token: %w", err)
 	}
 	return t.id, t.String(), nil
@@ -479,14 +485,19 @@ func (c *Cluster) RemoveNode(ctx context.Context, name string) error {
 
 // RemoveNodeFor is RemoveNode with who has asked for it, for the history.
 func (c *Cluster) RemoveNodeFor(ctx context.Context, name, by string) error {
+	return c.RemoveNodeAnnotated(ctx, name, state.Annotation{By: by})
+}
+
+// RemoveNodeAnnotated is RemoveNode with the author and the reason for the history.
+func (c *Cluster) RemoveNodeAnnotated(ctx context.Context, name string, a state.Annotation) error {
 	if err := c.release(ctx, name); err != nil {
 		return fmt.Errorf("remove node %s: %w", name, err)
 	}
 	removal := state.RemoveNode{Name: name, Gossip: randomKey(), Heartbeat: randomKey()}
-	if by != "" && c.view().Remembers() {
-		removal.By, removal.At = by, c.opt.Now()
+	if a.By != "" && c.view().Remembers() {
+		removal.By, removal.At = a.By, c.opt.Now()
 	}
-	if err := c.propose(ctx, removal); err != nil {
+	if err := c.propose(ctx, c.view().Annotate(removal, a)); err != nil {
 		return fmt.Errorf("remove node %s: %w", name, err)
 	}
 	return nil

@@ -268,7 +268,8 @@ func (r *Recovery) Recover(keep []string, above uint64) error {
 	if !slices.Contains(keep, r.Name) {
 		return fmt.Errorf("--keep does not include %s, the node on which you recover", r.Name)
 	}
-	cmd := state.Encode(state.Recover{Keep: keep, Above: above, Gossip: randomKey(), Heartbeat: randomKey()})
+	recovery := state.Recover{Keep: keep, Above: above, Gossip: randomKey(), Heartbeat: randomKey()}
+	cmd := state.Encode(c.view().Annotate(recovery, state.Annotation{By: r.Name, At: c.opt.Now()}))
 	b, _ := c.opt.Machine.Apply(r.nextIndex, cmd).([]byte)
 	result, err := state.DecodeResult(b)
 	if err == nil {

@@ -60,6 +60,9 @@ const (
 
 	kindPutSecret    kind = 100
 	kindRemoveSecret kind = 101
+
+	kindAnnotated    kind = 110
+	kindRecordEvents kind = 111
 )
 
 // Found makes the cluster. It is the first command, and works once.
@@ -271,6 +274,10 @@ func Decode(b []byte) (Command, error) {
 		return decode[PutSecret](body)
 	case kindRemoveSecret:
 		return decode[RemoveSecret](body)
+	case kindAnnotated:
+		return decodeAnnotated(body)
+	case kindRecordEvents:
+		return decode[RecordEvents](body)
 	}
 	if firstKind <= k && k <= lastKind {
 		return nil, &TooNew{What: fmt.Sprintf("a command of kind %d", k), Have: Level}

@@ -2,6 +2,7 @@ package state
 
 import (
 	"fmt"
+	"net/netip"
 	"strings"
 	"time"
 )
@@ -22,6 +23,7 @@ type Past struct {
 	At       time.Time `json:",omitzero"` // by the proposer's clock
 	By       string    `json:",omitempty"`
 	What     string
+	Why      string `json:",omitempty"`
 	Revision uint64 `json:",omitempty"` // of the configuration, if it is about that
 }
 
@@ -58,14 +60,16 @@ func (v *View) remember(before *View, cmd Command) {
 	}
 	p.Index, p.At = v.Index, p.At.UTC()
 	v.History = appendMost(v.History, p, mostHistory)
-	if _, is := cmd.(SetConfig); is && before.Revision.Number > 0 {
+	if _, is := withoutAnnotation(cmd).(SetConfig); is && before.Revision.Number > 0 {
 		v.Revisions = keepRevisions(v.Revisions, before.Revision)
 	}
 }
 
-// past puts a change into words. Those that nodes make by themselves are none.
+// past puts a change into words. Those that nodes make by themselves are none. The words are part of the state: to change them needs a new level.
 func (v *View) past(before *View, cmd Command) (p Past) {
 	switch c := cmd.(type) {
+	case Annotated:
+		p = v.pastOfAnnotated(before, c)
 	case SetConfig:
 		p = Past{At: c.At, By: c.Author, What: "configuration", Revision: v.Revision.Number}
 		if c.Message != "" {
@@ -78,7 +82,7 @@ func (v *View) past(before *View, cmd Command) (p Past) {
 	case SetNode:
 		p = Past{At: c.At, By: c.By, What: "node " + c.Name + ": " + map[bool]string{true: "drained", false: "enabled"}[c.Drained]}
 	case SetList:
-		p = Past{At: c.At, By: c.By, What: listWords(c)}
+		p = Past{At: c.At, By: c.By, What: listWords(c, v.StoresAnnotations())}
 	case SetMap:
 		p = Past{At: c.At, By: c.By, What: mapWords(c)}
 	case PutCertificate:
@@ -132,17 +136,26 @@ func weightWords(w int) string {
 	return fmt.Sprintf("weight %d", w)
 }
 
-func listWords(c SetList) string {
+// listWords describes a change of a list. With named, it names up to three networks of each part instead of counting them.
+func listWords(c SetList, named bool) string {
 	var parts []string
 	if c.ClearAll {
 		parts = append(parts, "all as in the configuration")
 	}
 	for _, part := range []struct {
-		what string
-		n    int
-	}{{"as in the configuration", len(c.Clear)}, {"added", len(c.Add)}, {"removed", len(c.Remove)}} {
-		if part.n > 0 {
-			parts = append(parts, fmt.Sprintf("%d %s", part.n, part.what))
+		what     string
+		networks []netip.Prefix
+	}{{"as in the configuration", c.Clear}, {"added", c.Add}, {"removed", c.Remove}} {
+		switch n := len(part.networks); {
+		case n == 0:
+		case named && n <= 3:
+			text := ""
+			for _, p := range part.networks {
+				text += p.String() + " "
+			}
+			parts = append(parts, text+part.what)
+		default:
+			parts = append(parts, fmt.Sprintf("%d %s", n, part.what))
 		}
 	}
 	return "list " + c.List + ": " + strings.Join(parts, ", ")

@@ -23,7 +23,8 @@ import (
 //	3  SetServer.Of; managed certificates: PutManaged, PutAccount, RemoveManaged, Scope.Managed; a history: Confirm, SetConfig.Confirm, By of
 //	   Move, RemoveCertificate and RemoveNode; users: PutUser, RemoveUser, EndSession, PutUserToken, RemoveUserToken; maps: SetMap, Scope.Maps,
 //	   SetConfig.DropEntries; secrets: PutSecret, RemoveSecret, Scope.Secrets
-const Level = 3
+//	4  Annotated, RecordEvents; the history names the networks of a SetList
+const Level = 4
 
 // introduced is the level that brought each kind.
 var introduced = map[kind]int{
@@ -34,12 +35,15 @@ var introduced = map[kind]int{
 	kindPutManaged: 3, kindPutAccount: 3, kindRemoveManaged: 3, kindConfirm: 3,
 	kindPutUser: 3, kindRemoveUser: 3, kindEndSession: 3, kindPutUserToken: 3, kindRemoveUserToken: 3,
 	kindSetMap: 3, kindPutSecret: 3, kindRemoveSecret: 3,
+	kindAnnotated: annotationLevel, kindRecordEvents: eventsLevel,
 }
 
 // needs is the level that a command needs, its fields counted.
 func needs(cmd Command) int {
 	n := introduced[cmd.kind()]
 	switch c := cmd.(type) {
+	case Annotated:
+		n = max(n, needs(c.Command))
 	case Found:
 		if c.Level != 0 {
 			n = max(n, 2)

@@ -71,6 +71,8 @@ type image struct {
 	History     []Past           `json:",omitempty"`
 	Revisions   []ConfigRevision `json:",omitempty"`
 	Unconfirmed *Unconfirmed     `json:",omitempty"`
+
+	Events []Event `json:",omitempty"`
 }
 
 type imageServer struct {
@@ -84,7 +86,7 @@ func imageOf(v *View, logTime uint64) image {
 		Removed: v.Removed, Former: v.Former, Placements: v.SortedPlacements(), Drained: v.Drained, Lists: v.Lists, Maps: v.Maps, Keys: v.Keys, CA: v.CA, Tokens: v.Tokens,
 		Certificates: v.Certificates, Tickets: v.Tickets, ManagedCertificates: v.ManagedCertificates, Accounts: v.Accounts, Users: v.Users,
 		Secrets: v.Secrets,
-		History: v.History, Revisions: v.Revisions, Unconfirmed: v.Unconfirmed,
+		History: v.History, Revisions: v.Revisions, Unconfirmed: v.Unconfirmed, Events: v.Events,
 	}
 	for _, k := range slices.SortedFunc(maps.Keys(v.Servers), ServerKey.Compare) {
 		im.Servers = append(im.Servers, imageServer{k, v.Servers[k]})
@@ -99,7 +101,7 @@ func (im *image) view() *View {
 		Placements: make(map[string]Placement, len(im.Placements)), Servers: make(map[ServerKey]Admin, len(im.Servers)),
 		Drained: im.Drained, Lists: im.Lists, Maps: im.Maps, Keys: im.Keys, CA: im.CA, Tokens: im.Tokens, Certificates: im.Certificates, Tickets: im.Tickets,
 		ManagedCertificates: im.ManagedCertificates, Accounts: im.Accounts, Users: im.Users, Secrets: im.Secrets,
-		History: im.History, Revisions: im.Revisions, Unconfirmed: im.Unconfirmed,
+		History: im.History, Revisions: im.Revisions, Unconfirmed: im.Unconfirmed, Events: im.Events,
 	}
 	for _, p := range im.Placements {
 		v.Placements[p.VIP] = p

@@ -87,13 +87,14 @@ func (m *Machine) apply(index uint64, b []byte) (Result, error) {
 	if n := needs(cmd); n > m.level {
 		return Result{}, &TooNew{What: fmt.Sprintf("a command of kind %d", cmd.kind()), Level: n, Have: m.level}
 	}
-	if r, ok := cmd.(Raise); ok && r.To > m.level {
+	if r, ok := withoutAnnotation(cmd).(Raise); ok && r.To > m.level {
 		return Result{}, &TooNew{What: "the log", Level: r.To, Version: r.Version, Have: m.level}
 	}
 	return m.carryOut(index, cmd), nil
 }
 
-func (m *Machine) carryOut(index uint64, cmd Command) Result {
+func (m *Machine) carryOut(index uint64, logged Command) Result {
+	cmd := withoutAnnotation(logged)
 	if _, founding := cmd.(Found); !founding && !m.view.Founded() {
 		return refuse(NotFounded, "this cluster has not been created")
 	}
@@ -181,9 +182,11 @@ func (m *Machine) carryOut(index uint64, cmd Command) Result {
 		r = next.putSecret(c)
 	case RemoveSecret:
 		r = next.removeSecret(c)
+	case RecordEvents:
+		r = next.recordEvents(c)
 	}
 	if r.Code == OK {
-		next.remember(m.view, cmd)
+		next.remember(m.view, logged)
 		m.publish(&next)
 	}
 	return r

@@ -523,7 +523,7 @@ func TestPersistReportsAFullDisk(t *testing.T) {
 func every() []Command {
 	weight := 3
 	founded := foundCmd()
-	founded.Level, founded.At = Level, testTime.UTC()
+	founded.Level, founded.At = 3, testTime.UTC()
 	return []Command{
 		founded,
 		SetConfig{Text: []byte("x"), Scope: Scope{
@@ -533,7 +533,7 @@ func every() []Command {
 		Place{VIP: "a", Node: "lb1", Expect: Epoch{1, 2}},
 		Unplace{VIP: "a", Expect: Epoch{1, 2}},
 		SetServer{Backend: "b/1", Server: "s/1", State: Drain, Weight: &weight, By: "ann", At: testTime.UTC()},
-		PutNode{Node: testNode("lb2", "c2"), Replaces: "c3", Level: Level},
+		PutNode{Node: testNode("lb2", "c2"), Replaces: "c3", Level: 3},
 		RemoveNode{Name: "lb2", Gossip: fixedKey('b', 16), Heartbeat: fixedKey('b', 32)},
 		PutToken{ID: "t", SecretHash: []byte("hash"), Role: Witness, TTL: time.Hour, Uses: 2},
 		UseToken{ID: "t", SecretHash: []byte("hash"), Role: Witness, By: "k"},
@@ -555,7 +555,7 @@ func every() []Command {
 			By: "ann", At: testTime.UTC(),
 		},
 		Adopt{VIP: "a", Node: "lb1", Epoch: Epoch{3, 9}, Expect: Epoch{1, 2}},
-		Raise{To: Level, Version: "0.2.0", Members: []string{"lb1", "lb2"}},
+		Raise{To: 3, Version: "0.2.0", Members: []string{"lb1", "lb2"}},
 		PutManaged{Expect: 3, By: "ann", At: testTime.UTC(), Managed: Managed{
 			Name: "acme:shop.example.com", Directory: "https://ca.example.net/directory", Chain: []byte("chain"), Key: []byte("sealed"), Issued: testTime.UTC(),
 			Account: "https://ca.example.net/account/1", Proof: "http-01", Renew: testTime.UTC(), Window: Window{testTime.UTC(), testTime.Add(time.Hour).UTC()},
@@ -577,6 +577,10 @@ func every() []Command {
 		RemoveUserToken{User: "ann", ID: "t1", By: "root@lb1", At: testTime.UTC()},
 		PutSecret{Name: "db", Value: []byte("sealed"), By: "ann", At: testTime.UTC()},
 		RemoveSecret{Name: "db", By: "ann", At: testTime.UTC()},
+		Annotated{RemoveSecret{Name: "db"}, Annotation{By: "ann", At: testTime.UTC(), Why: "unused"}},
+		RecordEvents{Expect: 3, Events: []Event{{
+			Subject: "vip a", State: "lb2", Node: "lb1", At: testTime.UTC(), Kind: "vip", What: "moved", Name: "a", Why: "a test", By: "ann", From: "lb1", To: "lb2", Severity: "warning",
+		}}},
 
 		// Fields that came later.
 		SetServer{Backend: "b/1", Server: "s/1-192.0.2.1", State: Drain, By: "ann", At: testTime.UTC(), Of: "s/1"},

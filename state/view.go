@@ -54,6 +54,8 @@ type View struct {
 	History     []Past           // what was changed, the newest last
 	Revisions   []ConfigRevision // former configurations, the newest last
 	Unconfirmed *Unconfirmed     // nil: the configuration stays
+
+	Events []Event // what nodes have observed, the newest last
 }
 
 // Cluster is what a cluster is from its first command on. The zero Cluster: not founded yet.

@@ -422,6 +422,7 @@ func (w *World) program() api.Program {
 func (n *Node) RemoveNode(ctx context.Context, name string) error {
 	n.Set(func(w *World) { w.Removed = append(w.Removed, name) })
 	key := make([]byte, 32)
-	_, _, err := n.cluster.propose(state.Encode(state.RemoveNode{Name: name, Gossip: key, Heartbeat: key, By: api.AuthorOf(ctx), At: time.Now()}))
+	removal := state.RemoveNode{Name: name, Gossip: key, Heartbeat: key, By: api.AuthorOf(ctx), At: time.Now()}
+	_, _, err := n.cluster.propose(state.Encode(n.View().Annotate(removal, state.Annotation{Why: api.MessageOf(ctx)})))
 	return err
 }

@@ -24,6 +24,15 @@ func IsAdmin(address string) bool { return strings.HasPrefix(address, schemeAdmi
 // NewAdmin returns a client of the admin port at address ("https://HOST[:PORT]") that shows a user's token. The port's certificate has to be good for
 // HOST, and of an authority in roots; nil: of one that this host trusts.
 func NewAdmin(address, token string, roots *x509.CertPool) (*Client, error) {
+	return newAdmin(address, token, nil, roots)
+}
+
+// NewAdminWithCertificate is NewAdmin with a user's client certificate instead of a token.
+func NewAdminWithCertificate(address string, cert tls.Certificate, roots *x509.CertPool) (*Client, error) {
+	return newAdmin(address, "", []tls.Certificate{cert}, roots)
+}
+
+func newAdmin(address, token string, certs []tls.Certificate, roots *x509.CertPool) (*Client, error) {
 	u, err := url.Parse(address)
 	if err != nil || u.Scheme != "https" || u.Hostname() == "" || u.User != nil || strings.Trim(u.Path, "/") != "" || u.RawQuery != "" || u.Fragment != "" {
 		return nil, fmt.Errorf("%q is not the address of an admin port, as https://lb1:7943 is", address)
@@ -33,7 +42,7 @@ func NewAdmin(address, token string, roots *x509.CertPool) (*Client, error) {
 		port = defaultAdminPort
 	}
 	at := net.JoinHostPort(u.Hostname(), port)
-	d := tls.Dialer{Config: &tls.Config{MinVersion: tls.VersionTLS12, ServerName: u.Hostname(), RootCAs: roots, NextProtos: []string{"http/1.1"}}}
+	d := tls.Dialer{Config: &tls.Config{MinVersion: tls.VersionTLS12, ServerName: u.Hostname(), RootCAs: roots, Certificates: certs, NextProtos: []string{"http/1.1"}}}
 	c := NewDial(schemeAdmin+at, func(ctx context.Context) (net.Conn, error) { return d.DialContext(ctx, "tcp", at) })
 	c.token = token
 	return c, nil

@@ -322,6 +322,11 @@ func (c *Client) SetNode(ctx context.Context, node string, req api.NodeRequest) 
 	return send[api.NodeDocument](ctx, c, http.MethodPost, "/v1/nodes/"+url.PathEscape(node), req)
 }
 
+// ExportCertificate returns a certificate with its private keys. It works only through the socket of a node.
+func (c *Client) ExportCertificate(ctx context.Context, name string) (*api.BackupCertificate, error) {
+	return send[api.BackupCertificate](ctx, c, http.MethodPost, "/v1/certificates/"+url.PathEscape(name)+"/export", nil)
+}
+
 // Nodes lists the members.
 func (c *Client) Nodes(ctx context.Context) (*api.NodeList, error) {
 	return get[api.NodeList](ctx, c, "/v1/nodes")
@@ -409,6 +414,7 @@ func (c *Client) doAs(ctx context.Context, method, path string, body any, accept
 	if body != nil {
 		req.Header.Set("Content-Type", "application/json")
 	}
+	addMessage(req)
 	if accept != "" {
 		req.Header.Set("Accept", accept)
 	}

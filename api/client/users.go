@@ -40,3 +40,8 @@ func (c *Client) NewUserToken(ctx context.Context, name string, lasts time.Durat
 func (c *Client) RevokeUserToken(ctx context.Context, name, id string) (*api.UserToken, error) {
 	return send[api.UserToken](ctx, c, http.MethodDelete, userPath(name)+"/tokens/"+url.PathEscape(id), nil)
 }
+
+// NewUserCertificate creates a client certificate with the rights of the user. RevokeUserToken ends it.
+func (c *Client) NewUserCertificate(ctx context.Context, name string, req api.UserCertificateRequest) (*api.UserCertificate, error) {
+	return send[api.UserCertificate](ctx, c, http.MethodPost, userPath(name)+"/certificates", req)
+}

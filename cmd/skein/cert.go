@@ -16,7 +16,7 @@ import (
 func (c *cli) certCommand() *cobra.Command {
 	noun := &cobra.Command{
 		Use:     "cert",
-		Short:   "Certificates: import, list, show, renew, remove",
+		Short:   "Certificates: import, export, list, show, renew, remove",
 		GroupID: groupObjects,
 		Long: `Certificates for frontends (certificates = ["NAME"]). The cluster stores them, with encrypted keys, and every node has them
 at once. A replaced certificate is used from the next handshake on, without a reload.
@@ -34,7 +34,7 @@ Certificates that frontends name as "acme:shop.example.com" are ordered and rene
 			},
 		}
 	})
-	noun.AddCommand(c.certImportCommand(), ls, c.certShowCommand(), c.certRenewCommand(), c.certRekeyCommand(), c.certRemoveCommand())
+	noun.AddCommand(c.certImportCommand(), c.certExportCommand(), ls, c.certShowCommand(), c.certRenewCommand(), c.certRekeyCommand(), c.certRemoveCommand())
 	return noun
 }
 

@@ -5,6 +5,7 @@ import (
 	"bytes"
 	"cmp"
 	"context"
+	"crypto/tls"
 	"crypto/x509"
 	"fmt"
 	"io"
@@ -42,7 +43,10 @@ type cli struct {
 	dataDir string
 	tokenAt string // a file
 	caAt    string // another one
+	certAt  string // a third one
 	output  string
+
+	message string // --message of the commands in recorded
 
 	cl  *client.Client  // made by the first use
 	log *logline.Writer // behind errOut, of a process that must not wait for it; nil: of any other
@@ -106,9 +110,11 @@ To try it: "skein demo", or "skein run FILE". Commands for the cluster ask the a
 	root.PersistentFlags().StringVar(&c.address, "address", "", "ask the node at HOST[:PORT] instead, with this node's certificate; https://HOST[:PORT] is its admin port")
 	root.PersistentFlags().StringVar(&c.dataDir, "data-dir", client.DefaultDir, "this node's data directory, which has the certificate for --address")
 	root.PersistentFlags().StringVar(&c.tokenAt, "token-file", "", "file with a token that \"skein user token\" has made, for an admin port")
+	root.PersistentFlags().StringVar(&c.certAt, "cert-file", "", "file that \"skein user cert\" has written, for an admin port")
 	root.PersistentFlags().StringVar(&c.caAt, "ca-file", "", "file with the CA of the admin port's certificate (default: those that this host trusts)")
 	root.PersistentFlags().StringVarP(&c.output, "output", "o", "", "table, wide, json, yaml or name (default table)")
-	root.PersistentPreRunE = func(*cobra.Command, []string) error {
+	root.PersistentPreRunE = func(cmd *cobra.Command, _ []string) error {
+		cmd.SetContext(client.WithMessage(cmd.Context(), c.message))
 		if err := c.checkOutput(); err != nil {
 			return err
 		}
@@ -118,6 +124,7 @@ To try it: "skein demo", or "skein run FILE". Commands for the cluster ask the a
 	root.SetHelpCommandGroupID(groupNode)
 	root.SetCompletionCommandGroupID(groupNode)
 	root.AddCommand(c.commands()...)
+	c.addMessageFlags(root)
 	root.SetIn(c.in)
 	root.SetOut(c.out)
 	root.SetErr(c.errOut)
@@ -232,8 +239,8 @@ func (c *cli) connect() error {
 		return usagef("use only one of them", "--socket and --address name two different agents")
 	case client.IsAdmin(c.address):
 		return c.connectAdmin()
-	case c.tokenAt != "" || c.caAt != "":
-		return usagef("add --address https://HOST:PORT", "--token-file and --ca-file are for an admin port")
+	case c.tokenAt != "" || c.certAt != "" || c.caAt != "":
+		return usagef("add --address https://HOST:PORT", "--token-file, --cert-file and --ca-file are for an admin port")
 	case c.address != "":
 		conf, err := client.Identity(c.dataDir)
 		if err != nil {
@@ -249,16 +256,23 @@ func (c *cli) connect() error {
 
 // connectAdmin makes the client of an admin port.
 func (c *cli) connectAdmin() error {
-	if c.tokenAt == "" {
-		return usagef("create a token with `skein user token NAME` on a node, and give its file with --token-file", "%s needs a login", c.address)
+	var (
+		token string
+		cert  tls.Certificate
+		err   error
+	)
+	switch {
+	case c.tokenAt != "" && c.certAt != "":
+		err = usagef("use only one of them", "--token-file and --cert-file are two different logins")
+	case c.tokenAt != "":
+		token, err = c.readUserToken()
+	case c.certAt != "":
+		cert, err = c.readUserCertificate()
+	default:
+		err = usagef("create a token with `skein user token NAME` on a node, and give its file with --token-file", "%s needs a login", c.address)
 	}
-	text, err := node.ReadFile(c.tokenAt)
 	if err != nil {
-		return failed(fmt.Errorf("read the token: %w", err))
-	}
-	token := strings.TrimSpace(firstLine(text))
-	if !api.IsToken(token) {
-		return failf("`skein user token NAME` prints a token", "there is no token in %s", c.tokenAt)
+		return err
 	}
 	var roots *x509.CertPool
 	if c.caAt != "" {
@@ -266,10 +280,28 @@ func (c *cli) connectAdmin() error {
 			return failed(err)
 		}
 	}
-	if c.cl, err = client.NewAdmin(c.address, token, roots); err != nil {
+	if c.certAt != "" {
+		c.cl, err = client.NewAdminWithCertificate(c.address, cert, roots)
+	} else {
+		c.cl, err = client.NewAdmin(c.address, token, roots)
+	}
+	if err != nil {
 		return usagef("write it as https://lb1:7943", "%v", err)
 	}
 	return nil
+}
+
+// readUserToken reads the file of --token-file.
+func (c *cli) readUserToken() (string, error) {
+	text, err := node.ReadFile(c.tokenAt)
+	if err != nil {
+		return "", failed(fmt.Errorf("read the token: %w", err))
+	}
+	token := strings.TrimSpace(firstLine(text))
+	if !api.IsToken(token) {
+		return "", failf("`skein user token NAME` prints a token", "there is no token in %s", c.tokenAt)
+	}
+	return token, nil
 }
 
 // node returns the client of the agent.

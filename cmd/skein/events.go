@@ -24,9 +24,9 @@ func (c *cli) eventsCommand() *cobra.Command {
 		Long: `List what happened in the cluster, the newest event last: moves of addresses with their reasons, nodes and servers that went down or came up,
 changes by operators, orders of certificates, and alarms.
 
-The list has the last 1000 events since the agent of this node started, and before them the changes of "skein history". If events are
-missing, a line says so. With --follow the command prints new events until you interrupt it, also after a restart of the agent. With -o json,
-each event is then one line.`,
+Every node lists the same events in the same order, also after a restart. What a node observes without a quorum is marked "only on NODE".
+If events are missing, a line says so. With --follow the command prints new events until you interrupt it, also after a restart of the agent.
+With -o json, each event is then one line.`,
 		Args: args(),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if last < 0 {
@@ -127,6 +127,9 @@ func (c *cli) drawEvent(e api.Event) {
 	}
 	if e.By != "" {
 		line += p.paint(dim, ", by "+clean(e.By))
+	}
+	if e.Local {
+		line += p.paint(dim, " (only on "+clean(e.SeenBy)+")")
 	}
 	at := strings.Repeat(" ", len(time.DateTime))
 	if !e.At.IsZero() {

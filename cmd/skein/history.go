@@ -16,10 +16,11 @@ import (
 func (c *cli) historyCommand() *cobra.Command {
 	return &cobra.Command{
 		Use:     "history",
-		Short:   "List what was changed in the cluster, by whom, and when",
+		Short:   "List what was changed in the cluster, by whom, when and why",
 		GroupID: groupDaily,
-		Long: `List what was changed in the cluster, by whom, and when, the newest change first: configurations, servers and nodes that were drained or enabled,
-weights, lists, certificates, addresses that were moved by command. Every node has the last 500 changes.
+		Long: `List what was changed in the cluster, by whom, when and why, the newest change first: configurations, servers and nodes that were drained or enabled,
+weights, lists, certificates, addresses that were moved by command. Every node has the last 500 changes. The reason is the
+--message of the command that made the change. With -o wide, times are dates.
 
 The first column has the revisions of the configuration whose text is kept, for "skein show", "skein diff" and "skein rollback". These are the last 50, if
 they have at most ` + strconv.Itoa(config.MaxSize>>20) + ` MiB together.`,
@@ -33,14 +34,14 @@ they have at most ` + strconv.Itoa(config.MaxSize>>20) + ` MiB together.`,
 			}
 			return c.show(view{
 				doc:   h,
-				draw:  func(bool) { c.drawList(c.historyTable(h.Changes), h.AsOf, "there are no changes yet") },
+				draw:  func(wide bool) { c.drawList(c.historyTable(h.Changes, wide), h.AsOf, "there are no changes yet") },
 				names: func() []string { return revisionsIn(h.Changes) },
 			})
 		},
 	}
 }
 
-func (c *cli) historyTable(changes []api.Past) *table {
+func (c *cli) historyTable(changes []api.Past, wide bool) *table {
 	t := newTable("REVISION", "WHEN", "WHO", "WHAT")
 	for _, p := range changes {
 		number, when := "", ""
@@ -49,6 +50,12 @@ func (c *cli) historyTable(changes []api.Past) *table {
 		}
 		if !p.At.IsZero() {
 			when = since(c.ago(p.At))
+			if wide {
+				when = p.At.Local().Format(time.DateTime)
+			}
+		}
+		if p.Why != "" {
+			p.What += ": " + p.Why
 		}
 		t.row(number, when, clean(p.By), clean(p.What))
 	}

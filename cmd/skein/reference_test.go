@@ -20,7 +20,7 @@ Commands for objects begin with the object (` + "`skein vip list`" + `). Frequen
 |---|---|
 | the agent on this host, as root | nothing. ` + "`--socket`" + ` or ` + "`SKEIN_SOCKET`" + ` name another socket than ` + "`/var/lib/skein/skein.sock`" + ` |
 | another node, with this node's certificate | ` + "`--address HOST`" + ` |
-| the [admin port](operating.md#users-and-the-admin-port) of a node, from any host | ` + "`--address https://HOST --token-file FILE`" + ` |
+| the [admin port](operating.md#users-and-the-admin-port) of a node, from any host | ` + "`--address https://HOST --token-file FILE`" + `, or ` + "`--cert-file FILE`" + ` |
 
 | output | for |
 |---|---|
@@ -52,6 +52,8 @@ var examples = map[string][]string{
 	"skein apply":          {`skein apply next.hcl -m "s3 joins, the old API goes"`, "skein apply edge.hcl --revision 1"},
 	"skein show":           {"skein show -o name"},
 	"skein vip list":       {"skein vip list -o wide"},
+	"skein history":        {`skein server drain shop/s1 -m "new disk" -o name`, "@ wait 5m", "skein history"},
+	"skein cert export":    {"skein cert import shop shop.pem shop.key -o name", "skein cert export shop copy.pem"},
 	"skein top":            {"skein top"},
 	"skein events":         {"@ observed", "skein server drain shop/s1 -o name", "skein vip move public lb2 --no-wait -o name", "@ wait 62s", "@ dead lb2", "@ wait 600ms", "@ place public lb3", "@ wait 3s", "skein events -n 5"},
 	"skein vip show":       {"@ drains lb1 1318 4m", "skein vip move public lb2 --no-wait", "skein vip show public"},

@@ -35,7 +35,7 @@ Root on a node needs no user: it may do everything through the agent's socket.`,
 			names: func() []string { return names(l.Users, userName) },
 		}
 	})
-	noun.AddCommand(c.userAddCommand(), ls, c.userRoleCommand(), c.userPasswordCommand(), c.userRemoveCommand(), c.userTokenCommand(), c.userTokensCommand(), c.userRevokeCommand())
+	noun.AddCommand(c.userAddCommand(), ls, c.userRoleCommand(), c.userPasswordCommand(), c.userRemoveCommand(), c.userTokenCommand(), c.userCertCommand(), c.userTokensCommand(), c.userRevokeCommand())
 	return noun
 }
 

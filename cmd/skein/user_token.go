@@ -89,7 +89,7 @@ type userToken struct {
 func (c *cli) userTokensCommand() *cobra.Command {
 	return &cobra.Command{
 		Use:               "tokens [NAME]",
-		Short:             "List the tokens and when they expire",
+		Short:             "List the tokens and client certificates, and when they expire",
 		Args:              args("[NAME]"),
 		ValidArgsFunction: c.complete(1, c.userNames),
 		RunE: func(cmd *cobra.Command, a []string) error {
@@ -136,7 +136,7 @@ func (c *cli) tokenTable(tokens []userToken) *table {
 func (c *cli) userRevokeCommand() *cobra.Command {
 	return &cobra.Command{
 		Use:   "revoke NAME TOKEN",
-		Short: "Revoke a token on every node at once",
+		Short: "Revoke a token or a client certificate on every node at once",
 		Args:  args("NAME", "TOKEN"),
 		ValidArgsFunction: func(cmd *cobra.Command, given []string, typed string) ([]string, cobra.ShellCompDirective) {
 			if len(given) == 1 {

@@ -78,7 +78,7 @@ func (p peers) Dial(ctx context.Context, node string) (net.Conn, error) {
 type operations struct{ n *Node }
 
 func (o operations) NewToken(ctx context.Context, role string, expires time.Duration, uses int) (api.Token, error) {
-	id, text, err := o.n.cluster.CreateToken(ctx, state.Role(role), expires, uses)
+	id, text, err := o.n.cluster.CreateTokenAnnotated(ctx, state.Role(role), expires, uses, annotationOf(ctx))
 	if err != nil {
 		return api.Token{}, apiError(err)
 	}
@@ -94,9 +94,14 @@ func (o operations) Upgrade(ctx context.Context, drain time.Duration) (api.Succe
 }
 
 func (o operations) RemoveNode(ctx context.Context, name string) error {
-	err := o.n.cluster.RemoveNodeFor(ctx, name, api.AuthorOf(ctx))
+	err := o.n.cluster.RemoveNodeAnnotated(ctx, name, annotationOf(ctx))
 	if errors.Is(err, cluster.ErrNeeded) {
 		return &api.Error{Code: api.CodeConflict, Message: err.Error()}
 	}
 	return apiError(err)
+}
+
+// annotationOf is who has asked for an operation, and why.
+func annotationOf(ctx context.Context) state.Annotation {
+	return state.Annotation{By: api.AuthorOf(ctx), Why: api.MessageOf(ctx)}
 }

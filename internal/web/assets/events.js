@@ -7,7 +7,7 @@ const most = 200;
 const tone = (e) => ({ critical: "bad", warning: "warn" })[e.severity] ?? (/ is up( again)?$|^alarm over:/.test(e.what) ? "good" : "none");
 
 function sentence(e) {
-  return [e.what + (e.revision ? ` (revision ${e.revision})` : ""), e.why].filter(Boolean).join(": ") + (e.by ? ", by " + e.by : "");
+  return [e.what + (e.revision ? ` (revision ${e.revision})` : ""), e.why].filter(Boolean).join(": ") + (e.by ? ", by " + e.by : "") + (e.local ? ` (only on ${e.seen_by})` : "");
 }
 
 export function showEvent(e, fresh) {

@@ -28,7 +28,7 @@ async function rollBack(former, current, data) {
     file: `revision ${former.revision.number}`,
     text: former.text,
     based_on: current.revision.number,
-    message: `back to revision ${former.revision.number}`,
+    message: [`back to revision ${former.revision.number}`, data.get("message")].filter(Boolean).join(": "),
     confirm_seconds: data.has("trial") ? 300 : 0,
   });
   const refused = events.filter((e) => e.node && !e.node.ok).map((e) => `${e.node.node}: ${e.node.error}`);
@@ -71,7 +71,7 @@ function change(first) {
   return {
     el: el("li", { class: "change" }, el("div", {}, what, about), look),
     update(c) {
-      text(what, c.what);
+      text(what, [c.what, c.why].filter(Boolean).join(": "));
       text(about, [c.by, ago(c.at, now)].filter(Boolean).join(" · "));
     },
   };

@@ -1,7 +1,7 @@
 // The nodes, and on each the virtual addresses that it holds.
 import { $, badge, el, keep, set, text } from "./dom.js";
 import { list, known, plural, rate, span } from "./format.js";
-import { dialog } from "./dialog.js";
+import { dialog, withReason } from "./dialog.js";
 import { may } from "./role.js";
 import { ask, at } from "./wire.js";
 
@@ -29,7 +29,7 @@ function moveDialog(vip) {
       choices.length ? el("fieldset", {}, el("legend", {}, "To which node?"), ...choices) : el("p", { class: "error" }, "There is no other balancer."),
     ],
     verb: choices.length ? "Move it" : "",
-    act: (data) => ask("POST", at("vips", vip.name, "move"), { node: data.get("node") }),
+    act: (data) => ask("POST", withReason(at("vips", vip.name, "move"), data), { node: data.get("node") }),
   });
 }
 
@@ -62,7 +62,7 @@ function drainNode(n) {
     title: back ? `Enable ${n.name}` : `Drain ${n.name}`,
     body: [el("p", {}, back ? `${n.name} can get addresses again.` : `Its addresses move to other nodes, and it gets none until you enable it again. Established connections stay for up to five minutes.`)],
     verb: back ? "Enable it" : "Drain it",
-    act: () => ask("POST", at("nodes", n.name), { state: back ? "enabled" : "drain" }),
+    act: (data) => ask("POST", withReason(at("nodes", n.name), data), { state: back ? "enabled" : "drain" }),
   });
 }
 

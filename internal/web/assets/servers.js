@@ -1,7 +1,7 @@
 // The backends and their servers, with what an operator does to them.
 import { $, badge, el, keep, set, text } from "./dom.js";
 import { ago, list, millis, plural, rate } from "./format.js";
-import { attempt, dialog } from "./dialog.js";
+import { attempt, dialog, withReason } from "./dialog.js";
 import { may } from "./role.js";
 import { ask, at } from "./wire.js";
 
@@ -28,7 +28,7 @@ function why(s) {
   return [...said].map(([reason, nodes]) => (nodes.length === s.seen.length ? reason : `${reason} (${list(nodes)})`)).join("; ");
 }
 
-const change = (s, body) => ask("POST", at("servers", s.backend, s.name), body);
+const change = (s, body, data) => ask("POST", withReason(at("servers", s.backend, s.name), data), body);
 
 function turn(button, s) {
   if (s.admin !== "enabled") return attempt(button, () => change(s, { state: "enabled" }));
@@ -39,7 +39,7 @@ function turn(button, s) {
     body: [el("p", {}, `No other server of ${s.backend} is usable. New clients get errors until one is.`)],
     verb: "Drain it anyway",
     danger: true,
-    act: () => change(s, { state: "drain" }),
+    act: (data) => change(s, { state: "drain" }, data),
   });
 }
 
@@ -50,7 +50,7 @@ function weigh(s) {
     title: `Weight of ${s.name}`,
     body: [el("p", {}, "The server's share of new clients, relative to the weights of the others. With 0 it gets none."), el("label", { for: "weight" }, "Weight, 0 to 256"), input, file],
     verb: "Set it",
-    act: (data) => change(s, { weight: data.has("file") ? -1 : Number(data.get("weight")) }),
+    act: (data) => change(s, { weight: data.has("file") ? -1 : Number(data.get("weight")) }, data),
   });
 }
 

@@ -1,0 +1,53 @@
+package api
+
+import (
+	"context"
+	"net/http"
+	"unicode/utf8"
+
+	"github.com/skeinlb/skein/state"
+)
+
+// messageParameter is accepted by every route that is audited.
+var messageParameter = parameter{Name: "message", About: "the reason, for the history and the audit log"}
+
+type messageKey struct{}
+
+// MessageOf returns the reason that the client has given for a request, or "".
+func MessageOf(ctx context.Context) string {
+	message, _ := ctx.Value(messageKey{}).(string)
+	return message
+}
+
+// messageIn reads the message of a request. One that cannot be stored is refused before anything is changed.
+func (s *Server) messageIn(r *http.Request) (string, error) {
+	message := r.URL.Query().Get(messageParameter.Name)
+	if message == "" {
+		return "", nil
+	}
+	s.started(r.Context())
+	switch v := s.opts.Views.Get(); {
+	case len(message) > state.MaxMessage:
+		return "", errorf(CodeBadRequest, "", "the message has %d bytes; the maximum is %d", len(message), state.MaxMessage)
+	case !utf8.ValidString(message):
+		return "", errorf(CodeBadRequest, "", "the message is not valid UTF-8")
+	case v.Founded() && !v.StoresAnnotations():
+		return "", errorf(CodeConflict, "leave the message out, or upgrade all nodes: `skein cluster upgrade`",
+			"the cluster is at level %d, which cannot store a message for this change; nothing was changed", v.Level())
+	}
+	return message, nil
+}
+
+// withMessage adds the request's message to a command.
+func withMessage(ctx context.Context, cmd state.Command) state.Command {
+	message := MessageOf(ctx)
+	if message == "" {
+		return cmd
+	}
+	a, ok := cmd.(state.Annotated)
+	if !ok {
+		a.Command = cmd
+	}
+	a.Why = message
+	return a
+}

@@ -1,0 +1,70 @@
+package main
+
+import (
+	"fmt"
+
+	"github.com/spf13/cobra"
+)
+
+// exportDoc is what `cert export -o json` prints.
+type exportDoc struct {
+	Name       string   `json:"name"`
+	File       string   `json:"file"`
+	Algorithms []string `json:"algorithms"`
+}
+
+func (c *cli) certExportCommand() *cobra.Command {
+	var algorithm string
+	cmd := &cobra.Command{
+		Use:   "export NAME FILE",
+		Short: "Write a certificate with its chain and private key to a file",
+		Long: `Write an imported or ordered certificate to a new PEM file that only its owner can read: the chain, then the private key, which is not
+encrypted. With "-" as FILE it goes to standard output. "skein cert import", HAProxy and nginx read this format.
+
+If the name has several kinds of key, the file has all of them. For other programs than skein, choose one with --key.
+
+The command works only through the socket of a node, and leaves a line in that node's audit log.`,
+		Args:              args("NAME", "FILE"),
+		ValidArgsFunction: c.completeCertImport,
+		RunE: func(cmd *cobra.Command, a []string) error {
+			if a[1] == "-" && c.machine() {
+				return usagef("give a file, or leave -o out", "standard output cannot have both the certificate and -o %s", c.output)
+			}
+			ctx, cancel := bounded(cmd)
+			defer cancel()
+			exported, err := c.node().ExportCertificate(ctx, a[0])
+			if err != nil {
+				return err
+			}
+			doc := exportDoc{Name: exported.Name, File: a[1]}
+			var text []byte
+			var stored []string
+			for _, p := range exported.Pairs {
+				stored = append(stored, p.Algorithm)
+				if algorithm == "" || algorithm == p.Algorithm {
+					text = append(text, p.Chain+p.Key...)
+					doc.Algorithms = append(doc.Algorithms, p.Algorithm)
+				}
+			}
+			if len(text) == 0 {
+				return failf("it has "+list(stored), "certificate %q has no key of the kind %q", doc.Name, algorithm)
+			}
+			if doc.File == "-" {
+				_, err := c.out.Write(text)
+				return err
+			}
+			if err := createFile(doc.File, text, 0o600); err != nil {
+				return err
+			}
+			return c.show(view{
+				doc: doc,
+				draw: func(bool) {
+					fmt.Fprintf(c.out, "%s has certificate %q with %s (%s), not encrypted\n", doc.File, doc.Name, count(len(doc.Algorithms), "private key"), list(doc.Algorithms))
+				},
+				names: func() []string { return []string{doc.File} },
+			})
+		},
+	}
+	cmd.Flags().StringVar(&algorithm, "key", "", "export only the chain of this kind of key: ecdsa, ed25519 or rsa")
+	return cmd
+}

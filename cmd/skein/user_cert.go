@@ -1,0 +1,101 @@
+package main
+
+import (
+	"crypto/ecdsa"
+	"crypto/elliptic"
+	"crypto/rand"
+	"crypto/tls"
+	"crypto/x509"
+	"encoding/pem"
+	"errors"
+	"fmt"
+	"os"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/skeinlb/skein/api"
+	"github.com/skeinlb/skein/internal/node"
+	"github.com/skeinlb/skein/internal/plaintext"
+)
+
+func (c *cli) userCertCommand() *cobra.Command {
+	lasts := lifetime(30 * 24 * time.Hour)
+	cmd := &cobra.Command{
+		Use:   "cert NAME FILE",
+		Short: "Create a client certificate for a program, with the rights of a user",
+		Long: `Create a TLS client certificate with which a program can use the admin port, with the rights of the user. The command writes the
+certificate and its private key to a new PEM file. The key is created on this host and is sent nowhere.
+
+    skein user cert ci ci.pem --for 90d
+    skein status --address https://lb1:7943 --cert-file ci.pem --ca-file ca.crt
+
+The certificate expires. "skein user tokens" lists it, and "skein user revoke" ends it earlier.`,
+		Args:              args("NAME", "FILE"),
+		ValidArgsFunction: c.complete(1, c.userNames),
+		RunE: func(cmd *cobra.Command, a []string) error {
+			file := a[1]
+			if file == "-" {
+				return usagef("give the name of a new file", "this command does not write to standard output")
+			}
+			public, private, err := newKeyPair()
+			if err != nil {
+				return failed(fmt.Errorf("create a key: %w", err))
+			}
+			if err := createFile(file, private, 0o600); err != nil { // first, so that a wrong path leaves no certificate in the cluster
+				return err
+			}
+			ctx, cancel := bounded(cmd)
+			defer cancel()
+			made, err := c.node().NewUserCertificate(ctx, a[0], api.UserCertificateRequest{PublicKey: string(public), Seconds: int64(time.Duration(lasts) / time.Second)})
+			if err != nil {
+				os.Remove(file)
+				return err
+			}
+			if err := os.WriteFile(file, append([]byte(made.Certificate), private...), 0o600); err != nil {
+				return failed(err)
+			}
+			return c.show(view{
+				doc: made,
+				draw: func(bool) {
+					fmt.Fprintf(c.out, "%s has certificate %s of %s, valid until %s, and its private key\n", file, made.ID, made.User, made.Ends.Format(time.DateTime))
+				},
+				names: func() []string { return []string{made.ID} },
+			})
+		},
+	}
+	cmd.Flags().Var(&lasts, "for", "how long it is valid, at most 366d")
+	return cmd
+}
+
+// newKeyPair returns both parts of a new key as PEM.
+func newKeyPair() (public, private []byte, err error) {
+	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
+	if err != nil {
+		return nil, nil, err
+	}
+	public, publicErr := x509.MarshalPKIXPublicKey(key.Public())
+	private, privateErr := x509.MarshalPKCS8PrivateKey(key)
+	if err := errors.Join(publicErr, privateErr); err != nil {
+		return nil, nil, err
+	}
+	return pem.EncodeToMemory(&pem.Block{Type: "PUBLIC KEY", Bytes: public}), pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: private}), nil
+}
+
+// readUserCertificate reads the file of --cert-file.
+func (c *cli) readUserCertificate() (tls.Certificate, error) {
+	const hint = "`skein user cert NAME FILE` creates one"
+	text, err := node.ReadFile(c.certAt)
+	if err != nil {
+		return tls.Certificate{}, failed(fmt.Errorf("read the client certificate: %w", err))
+	}
+	text = plaintext.UTF8(text)
+	pair, err := tls.X509KeyPair(text, text)
+	switch {
+	case err != nil:
+		return pair, failf(hint, "there is no certificate with its private key in %s", c.certAt)
+	case !pair.Leaf.NotAfter.After(c.now()):
+		return pair, &refusal{code: exitUnreachable, hint: hint, what: fmt.Sprintf("the certificate in %s expired on %s", c.certAt, pair.Leaf.NotAfter.Format(time.DateTime))}
+	}
+	return pair, nil
+}
