@@ -1,8 +1,8 @@
 // Command make stores the data that test/released opens: what a cluster of a released version has on one of its nodes, as it left it, with the
-// checksum that this version had of it. It is run once for each version that stores another format:
+// checksum that this version had of it, and a backup. It is run once for each version that stores another format:
 //
-//	git worktree add /tmp/old db3698d && (cd /tmp/old && go build -o skein ./cmd/skein)
-//	go run ./test/released/make -skein /tmp/old/skein -o test/released/testdata/db3698d
+//	git worktree add /tmp/old 068982f && (cd /tmp/old && go build -o skein ./cmd/skein)
+//	go run ./test/released/make -skein /tmp/old/skein -o test/released/testdata/068982f
 package main
 
 import (
@@ -50,6 +50,8 @@ list "banned" {
   cidrs = ["203.0.113.0/24"]
 }
 
+map "sites" {}
+
 frontend "shop" {
   vip          = "public"
   http         = 80
@@ -57,6 +59,10 @@ frontend "shop" {
   certificates = ["shop"]
   deny         = ["banned"]
   backend      = "shop"
+  request_headers {
+    set = { X-Key = secret("key") }
+  }
+  route "sites" { backend = map("sites") }
 }
 
 backend "shop" {
@@ -104,7 +110,7 @@ func run() error {
 	if err := f.Boot(ctx, func(node, command string) { fmt.Println(node+":", command) }); err != nil {
 		return err
 	}
-	if err := fill(ctx, f.Nodes()[0], dir); err != nil {
+	if err := fill(ctx, f.Nodes()[0], dir, *out+".backup"); err != nil {
 		return err
 	}
 	n := f.Nodes()[2] // drained: it has nothing to give away when it stops, which would change the state
@@ -121,8 +127,25 @@ func run() error {
 	return store(ctx, n, *out+"-snapshot")
 }
 
-// fill has the cluster store one of everything.
-func fill(ctx context.Context, n *fleet.Node, dir string) error {
+// fill has the cluster store one of everything, and writes a backup of it.
+func fill(ctx context.Context, n *fleet.Node, dir, backup string) error {
+	const password = "correct horse" // also the secret and the passphrase
+	passphrase := filepath.Join(dir, "passphrase")
+	if err := os.WriteFile(passphrase, []byte(password), 0o600); err != nil {
+		return err
+	}
+	c := client.New(n.Socket())
+	defer c.Close()
+	if _, err := c.AddUser(ctx, "ann", api.UserRequest{Role: "operator", Password: password}); err != nil {
+		return err
+	}
+	if _, err := c.SetSecret(ctx, "key", api.SecretRequest{Value: password}); err != nil {
+		return err
+	}
+	backup, err := filepath.Abs(backup)
+	if err != nil {
+		return err
+	}
 	file, err := certificate(dir)
 	if err != nil {
 		return err
@@ -134,12 +157,18 @@ func fill(ctx context.Context, n *fleet.Node, dir string) error {
 	for _, args := range [][]string{
 		{"cert", "import", "shop", file},
 		{"apply", text, "-m", "stored for later versions"},
+		{"server", "add", "shop/web4", "198.18.1.4:80"},
+		{"rollback", "--confirm", "1h"},
+		{"confirm"},
+		{"map", "set", "sites", "a.example.com", "shop"},
+		{"user", "token", "ann", "--for", "366d"},
 		{"server", "drain", "shop/web3"},
 		{"server", "weight", "shop/web2", "7"},
 		{"server", "disable", "shop/web1", "--yes"},
 		{"list", "add", "banned", "198.18.0.77"},
 		{"node", "drain", "lb3"},
 		{"cluster", "token"},
+		{"backup", backup, "--passphrase-file", passphrase},
 	} {
 		if out, err := n.Skein(ctx, args...); err != nil {
 			return fmt.Errorf("%v: %w\n%s", args, err, out)
