@@ -46,7 +46,7 @@ func (b *browser) forAll(when string) {
 		b.as(screen.width, screen.scheme)
 		var findings []string
 		b.do("check the page", chromedp.Evaluate(accessible, &findings))
-		for _, f := range findings {
+		for _, f := range append(findings, b.axe()...) {
 			b.t.Errorf("%s, %d wide, %s: %s", when, screen.width, screen.scheme, f)
 		}
 	}
@@ -111,13 +111,15 @@ func TestAnOperatorWorksWithThePage(t *testing.T) {
 		t.Errorf("the cluster has %+v", got)
 	}
 	b.press("Weight of shop/web3: 1")
-	b.do("weigh", chromedp.SetValue("#weight", "7"))
+	b.do("weigh", chromedp.SetValue("#weight", "7"), chromedp.SetValue("#reason", evil))
 	b.forAll("while a weight is set")
 	b.press("Set it")
 	b.see("the weight", `[...document.querySelectorAll("button")].some((b) => b.ariaLabel === "Weight of shop/web3: 7")`)
+	b.see("its reason as text", fmt.Sprintf(`document.getElementById("history").textContent.includes(%q) && document.images.length === 1`, "weight 7: "+evil))
 
 	b.press("Move public")
 	b.see("the choice", `document.querySelectorAll("dialog input[name=node]").length === 2`)
+	b.forAll("while a node is chosen")
 	b.press("Move it")
 	b.see("that it has moved", holds("lb2", "public"))
 
