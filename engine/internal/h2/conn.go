@@ -69,6 +69,9 @@ type Conn struct {
 	data  int
 	pad   int
 
+	prioritized bool            // the peer has sent a priority
+	early       []earlyPriority // for streams that it has not opened yet
+
 	patience
 }
 
@@ -210,6 +213,9 @@ func (c *Conn) End(why Code) {
 }
 
 func (c *Conn) goAway(last uint32, why Code) {
+	if c.leaving && c.left { // the peer may have repeated later requests elsewhere (RFC 9113 6.8)
+		last = c.limit
+	}
 	c.Out = appendFrame(c.Out, 8, frameGoAway, 0, 0)
 	c.Out = binary.BigEndian.AppendUint32(c.Out, last)
 	c.Out = binary.BigEndian.AppendUint32(c.Out, uint32(why))

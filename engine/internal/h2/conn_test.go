@@ -120,6 +120,22 @@ func TestFloodsEnd(t *testing.T) {
 		{"priority", func(p *peer, i int) { p.WritePriority(uint32(2*i+1), http2.PriorityParam{}) }},
 		{"window of the connection", func(p *peer, _ int) { p.WriteWindowUpdate(0, 1) }},
 		{"unknown", func(p *peer, _ int) { p.WriteRawFrame(0xee, 0, 0, nil) }},
+		{"settings acknowledged", func(p *peer, _ int) { p.WriteSettingsAck() }},
+		{"ping acknowledged", func(p *peer, _ int) { p.WritePing(true, [8]byte{}) }},
+		{"goaway", func(p *peer, _ int) { p.WriteGoAway(0, http2.ErrCodeNo, nil) }},
+		{"headers of a refused stream", func(p *peer, _ int) { p.request(1, true, "x", "y") }},
+		{"ends of a refused stream", func(p *peer, i int) {
+			if i == 0 {
+				p.request(1, false, "x", "y")
+			}
+			p.WriteData(1, true, nil)
+		}},
+		{"oversized headers", func(p *peer, i int) {
+			for _, s := range p.open { // they have been answered
+				p.c.Release(s)
+			}
+			p.request(uint32(2*i+1), true, strings.Fields(strings.Repeat("x y ", 200))...)
+		}},
 		{"empty data", func(p *peer, i int) {
 			if i == 0 {
 				p.request(1, false, plainGet...)

@@ -17,7 +17,11 @@ func (c *Conn) settings(flags byte, id uint32, p []byte) {
 	case len(p)%6 != 0, flags&flagAck != 0 && len(p) > 0:
 		c.fail(FrameSizeError)
 		return
+	case len(p) > 6*maxSettings:
+		c.fail(EnhanceYourCalm)
+		return
 	case flags&flagAck != 0:
+		c.annoyed()
 		return
 	case c.greeted:
 		c.annoyed()
@@ -64,6 +68,12 @@ func (c *Conn) resize(to uint32) {
 		return
 	}
 	by := int(to) - c.window
+	if by == 0 {
+		return
+	}
+	if len(c.streams) > 0 { // one frame can change it many times
+		c.annoyed()
+	}
 	c.window = int(to)
 	for _, s := range c.streams {
 		if s.sendable += by; s.sendable > math.MaxInt32 {
@@ -143,8 +153,9 @@ func (c *Conn) ping(flags byte, id uint32, p []byte) {
 		c.fail(FrameSizeError)
 	case flags&flagAck != 0:
 		if c.leaving && !c.left && string(p) == farewell {
-			c.left, c.limit = true, c.last
-			c.goAway(c.last, NoError)
+			c.FinishLeaving()
+		} else {
+			c.annoyed()
 		}
 	default:
 		c.annoyed()
@@ -161,6 +172,17 @@ func (c *Conn) Leave() {
 	c.goAway(1<<31-1, NoError)
 	c.Out = append(appendFrame(c.Out, 8, framePing, 0, 0), farewell...)
 }
+
+// FinishLeaving sends the second GOAWAY, which names the last stream that is served. The owner calls it if the peer does not answer the PING of Leave.
+func (c *Conn) FinishLeaving() {
+	if !c.Left() {
+		c.left, c.limit = true, c.last
+		c.goAway(c.last, NoError)
+	}
+}
+
+// Leaving reports that the first GOAWAY has been sent.
+func (c *Conn) Leaving() bool { return c.leaving }
 
 // priority takes a PRIORITY frame, which means nothing any more (RFC 9113 5.3.2).
 func (c *Conn) priority(id uint32, p []byte) {
@@ -197,6 +219,7 @@ func (c *Conn) dismissed(id uint32, p []byte) {
 		c.fail(FrameSizeError)
 		return
 	case !c.Client:
+		c.annoyed()
 		return
 	}
 	last := binary.BigEndian.Uint32(p) & (1<<31 - 1)

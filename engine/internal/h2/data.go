@@ -24,7 +24,7 @@ func (c *Conn) beginData(p []byte, length int, flags byte, id uint32) (used int)
 	}
 	c.data, c.pad, c.ofEnd = data, pad, flags&flagEnd != 0
 	c.of = c.streams[id]
-	if data == 0 && !c.ofEnd {
+	if data == 0 && (!c.ofEnd || c.of == nil) {
 		c.annoyed()
 	}
 	s := c.of
@@ -42,6 +42,7 @@ func (c *Conn) beginData(p []byte, length int, flags byte, id uint32) (used int)
 		return used
 	}
 	s.owed += length
+	c.returned(0)
 	if s.due -= length; s.due < 0 {
 		c.refuse(s, FlowControlError)
 		return used
@@ -104,9 +105,10 @@ func (c *Conn) Took(s *Stream, n int) {
 	}
 }
 
-// returned counts bytes for which there is room again, of all streams together.
+// returned counts bytes for which there is room again, of all streams together. The peer is told when they are as many as it may still send. To wait for
+// a fixed number would stop all streams when some, whose bodies nobody takes, hold the rest of the window.
 func (c *Conn) returned(n int) {
-	if c.owed += n; c.owed >= c.Total/2 && !c.stopped {
+	if c.owed += n; c.owed > 0 && c.owed >= c.due && !c.stopped {
 		c.Out = appendShort(c.Out, frameWindow, 0, uint32(c.owed))
 		c.due += c.owed
 		c.owed = 0

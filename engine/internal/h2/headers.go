@@ -47,6 +47,9 @@ func (c *Conn) continued(flags byte, p []byte) {
 		c.fail(ProtocolError)
 		return
 	}
+	if len(p) < shortPart && flags&flagEndHeaders == 0 {
+		c.annoyed()
+	}
 	c.parts++
 	if c.head = append(c.head, p...); c.parts > maxParts || len(c.head) > 2*c.Limits.Size {
 		c.fail(EnhanceYourCalm)
@@ -68,6 +71,15 @@ func (c *Conn) whole(id uint32, p []byte, self bool) {
 		c.fail(CompressionError)
 		return
 	}
+	if b.Over {
+		b.asked = asked{Length: -1} // the block is shared, and has these of another message
+		for range oversizedCost {
+			c.abused()
+		}
+		if c.stopped {
+			return
+		}
+	}
 	s := c.streams[id]
 	switch {
 	case s != nil && c.Client && !s.headed:
@@ -75,8 +87,11 @@ func (c *Conn) whole(id uint32, p []byte, self bool) {
 	case s != nil:
 		c.trailers(s)
 	case id <= c.last: // we have ended it meanwhile
+		c.annoyed()
 	case c.left && id > c.limit:
 		c.last = id
+		c.ownEnd(id)
+		c.annoyed()
 	default:
 		c.last = id
 		c.begin(id, self)
@@ -90,7 +105,7 @@ func (c *Conn) trailers(s *Stream) {
 	case s.ended:
 		c.refuse(s, StreamClosed)
 		return
-	case !c.headEnd, s.left > 0, !b.plain(0):
+	case !c.headEnd, s.left > 0, b.Over, !b.plain(0):
 		c.refuse(s, ProtocolError)
 		return
 	}
@@ -104,7 +119,7 @@ func (c *Conn) trailers(s *Stream) {
 // answer takes the head of a response, of which there may be interim ones first.
 func (c *Conn) answer(s *Stream) {
 	b := c.block
-	if !b.Over && !b.response() || b.status < 200 && c.headEnd {
+	if !b.Over && (!b.response() || b.status < 200 && c.headEnd) {
 		c.refuse(s, ProtocolError)
 		return
 	}
@@ -141,7 +156,7 @@ func (c *Conn) begin(id uint32, self bool) {
 		return
 	}
 	*s = Stream{ID: id, Owner: s.Owner, sendable: c.window, due: c.Window, left: b.Length, counted: true, ended: c.headEnd, Urgency: 3}
-	s.Prefer(b.priority)
+	c.prioritize(s, b.priority)
 	c.streams[id] = s
 	c.open++
 	c.nuisance = min(nuisances, c.nuisance+nuisancesEach)

@@ -17,6 +17,14 @@ const (
 
 	// maxParts bounds the frames of one header block, whose size is bounded too.
 	maxParts = 64
+	// shortPart is the length below which a CONTINUATION that is not the last one only makes work.
+	shortPart = 256
+
+	// maxSettings bounds the entries of one SETTINGS frame.
+	maxSettings = 100
+
+	// oversizedCost is as how many refused streams a header block above the limits counts: all of it has to be decoded.
+	oversizedCost = 5
 )
 
 // patience is what a peer has left of both.

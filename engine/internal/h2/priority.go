@@ -3,6 +3,7 @@ package h2
 import (
 	"bytes"
 	"encoding/binary"
+	"slices"
 )
 
 // Prefer takes how urgent a response is, and whether a part of it is of use (RFC 9218 4): "u=1, i". What cannot be read changes nothing.
@@ -22,7 +23,33 @@ func (s *Stream) Prefer(v []byte) {
 	}
 }
 
-// reprioritize takes a PRIORITY_UPDATE. One for a stream that is not open is forgotten.
+// earlyPriority is a PRIORITY_UPDATE that has come before its request (RFC 9218 7).
+type earlyPriority struct {
+	id          uint32
+	urgency     uint8
+	incremental bool
+}
+
+// maxEarly bounds those of a connection. The oldest is forgotten.
+const maxEarly = 16
+
+// Prioritized reports that the peer has sent a priority for any of its requests.
+func (c *Conn) Prioritized() bool { return c.prioritized }
+
+// prioritize sets the priority of a new stream: that of its header, unless a PRIORITY_UPDATE has come before.
+func (c *Conn) prioritize(s *Stream, header []byte) {
+	if header != nil {
+		c.prioritized = true
+		s.Prefer(header)
+	}
+	for _, e := range c.early {
+		if e.id == s.ID {
+			s.Urgency, s.Incremental = e.urgency, e.incremental
+		}
+	}
+}
+
+// reprioritize takes a PRIORITY_UPDATE.
 func (c *Conn) reprioritize(id uint32, p []byte) {
 	c.annoyed()
 	switch {
@@ -32,11 +59,18 @@ func (c *Conn) reprioritize(id uint32, p []byte) {
 		c.fail(FrameSizeError)
 	default:
 		of := binary.BigEndian.Uint32(p) & (1<<31 - 1)
+		want := Stream{Urgency: 3}
+		want.Prefer(p[4:])
+		c.prioritized = true
 		if of == 0 {
 			c.fail(ProtocolError)
 		} else if s := c.streams[of]; s != nil {
-			s.Urgency, s.Incremental = 3, false
-			s.Prefer(p[4:])
+			s.Urgency, s.Incremental = want.Urgency, want.Incremental
+		} else if of > c.last {
+			if len(c.early) == maxEarly {
+				c.early = slices.Delete(c.early, 0, 1)
+			}
+			c.early = append(c.early, earlyPriority{of, want.Urgency, want.Incremental})
 		}
 	}
 }

@@ -8,6 +8,9 @@ func (c *Conn) Room(s *Stream) int {
 	return max(0, min(s.sendable, c.sendable))
 }
 
+// SharedRoom is how many bytes the peer takes now on all streams together.
+func (c *Conn) SharedRoom() int { return c.sendable }
+
 // Free says that another stream may be opened.
 func (c *Conn) Free() bool { return c.open < c.Streams && !c.left && !c.stopped && c.last < 1<<31-3 }
 

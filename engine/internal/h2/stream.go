@@ -30,3 +30,6 @@ func (s *Stream) Unheard() bool { return s.said && !s.ended && !s.closed }
 
 // Closed says that the stream is over: nothing can be sent.
 func (s *Stream) Closed() bool { return s.closed }
+
+// Blocked says that the peer takes nothing on this stream now, whatever room the connection has.
+func (s *Stream) Blocked() bool { return s.closed || s.sendable <= 0 }
