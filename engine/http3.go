@@ -93,6 +93,7 @@ func (e *Engine) listenHTTP3(l *listener, f *plan.Frontend) (*h3.Listener, error
 			}
 			return f.Head.Head
 		},
+		ClientTimeout:    func() time.Duration { return cmp.Or(l.shared.Frontend(), f).Timeouts.Client },
 		HandshakeTimeout: f.Timeouts.Handshake, IdleTimeout: f.Timeouts.Idle, Key: e.opts.ClusterKey, Mark: e.mark,
 	})
 }

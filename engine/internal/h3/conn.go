@@ -6,6 +6,7 @@ import (
 	"errors"
 	"io"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/quic-go/quic-go"
@@ -22,6 +23,7 @@ type conn struct {
 	leaving  context.Context
 	leave    context.CancelFunc
 	work     sync.WaitGroup
+	written  atomic.Uint64 // bytes of responses that had to wait for the client
 
 	mu sync.Mutex
 	// mu guards the following, and all links and requests of the connection.
@@ -50,8 +52,9 @@ const (
 func (l *Listener) serve(q *quic.Conn) {
 	c := &conn{Conn: q, o: l.o, requests: map[quic.StreamID]*request{}, seen: map[uint64]bool{}}
 	c.who = Client{Addr: addrPort(q.RemoteAddr()), At: addrPort(q.LocalAddr()), TLS: q.ConnectionState().TLS}
-	c.leaving, c.leave = context.WithCancel(l.leaving)
+	c.leaving, c.leave = context.WithCancel(context.Background())
 	defer c.leave()
+	defer context.AfterFunc(l.leaving, func() { time.AfterFunc(l.goAwayDelay(), c.leave) })()
 	l.mu.Lock()
 	l.open[c] = true
 	l.mu.Unlock()

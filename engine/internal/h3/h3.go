@@ -12,6 +12,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"math/rand/v2"
 	"net"
 	"net/netip"
 	"os"
@@ -45,6 +46,8 @@ type Options struct {
 	MaxHead func() int                                      // bytes of a request's head
 
 	HandshakeTimeout, IdleTimeout time.Duration
+
+	ClientTimeout func() time.Duration // for a client that takes nothing of a response
 
 	Mark [MarkLength]byte // with which connection IDs begin
 
@@ -80,7 +83,7 @@ func Listen(udp *net.UDPConn, o Options) (*Listener, error) {
 	l := &Listener{o: o, done: make(chan struct{}), open: map[*conn]bool{}}
 	l.leaving, l.leave = context.WithCancel(context.Background())
 	l.transport = &quic.Transport{
-		Conn: socket{udp}, ConnectionIDGenerator: ids(o.Mark),
+		Conn: &socket{UDPConn: udp}, ConnectionIDGenerator: ids(o.Mark),
 		ConnContext:         l.arrives,
 		VerifySourceAddress: func(net.Addr) bool { return l.unproven.Load() > maxUnproven },
 	}
@@ -157,6 +160,19 @@ func (l *Listener) Leave() {
 			l.end()
 		}()
 	})
+}
+
+// The GOAWAY frames of a listener that leaves are spread in time, so that its clients do not all connect anew at once.
+const (
+	goAwayGap    = 10 * time.Millisecond  // on average, between two
+	goAwaySpread = 250 * time.Millisecond // from the first to the last; noticeTime and restTime follow, and a drain may have only a second
+)
+
+// goAwayDelay draws how long one connection waits for its GOAWAY.
+func (l *Listener) goAwayDelay() time.Duration {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return rand.N(min(time.Duration(len(l.open))*goAwayGap, goAwaySpread) + 1)
 }
 
 // Done is closed when the socket is.

@@ -27,6 +27,12 @@ import (
 // listen serves h behind a listener on loopback, as a loop would, and returns its address.
 func listen(t *testing.T, h http.HandlerFunc) string {
 	t.Helper()
+	return listenWith(t, h, func(*Options) {}).socket.Addr().String()
+}
+
+// listenWith is listen with other options.
+func listenWith(t *testing.T, h http.HandlerFunc, change func(*Options)) *Listener {
+	t.Helper()
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	if err != nil {
 		t.Fatal(err)
@@ -49,18 +55,21 @@ func listen(t *testing.T, h http.HandlerFunc) string {
 	go server.Serve(loop)
 	t.Cleanup(func() { server.Close() })
 	conf := &tls.Config{Certificates: []tls.Certificate{{Certificate: [][]byte{der}, PrivateKey: key}}}
-	l, err := Listen(socket, Options{
+	o := Options{
 		TLS:              func(*tls.ClientHelloInfo) (*tls.Config, error) { return conf, nil },
 		Admits:           func(netip.Addr) bool { return true },
 		MaxHead:          func() int { return 32 << 10 },
 		Dial:             func(Client) (net.Conn, error) { return net.Dial("tcp4", loop.Addr().String()) },
 		HandshakeTimeout: 5 * time.Second, IdleTimeout: 5 * time.Second,
-	})
+		ClientTimeout: func() time.Duration { return time.Minute },
+	}
+	change(&o)
+	l, err := Listen(socket, o)
 	if err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(l.Close)
-	return socket.LocalAddr().String()
+	return l
 }
 
 // dial connects without sending anything.
@@ -95,6 +104,7 @@ func TestMistakesAreNamed(t *testing.T) {
 	}{
 		"nothing wrong":                   {settings, frameOf(frameHeaders, get), 0, 0},
 		"an unknown frame, then the head": {settings, frameOf(0x21, "grease") + frameOf(frameHeaders, get), 0, 0},
+		"an unknown type of stream":       {"\x21grease", frameOf(frameHeaders, get), 0, 0},
 		"a body before the head":          {settings, frameOf(frameData, "x"), http3.ErrCodeFrameUnexpected, 0},
 		"a frame of HTTP/2":               {settings, frameOf(0x8, "x"), http3.ErrCodeFrameUnexpected, 0},
 		"settings on a request":           {settings, frameOf(frameSettings, ""), http3.ErrCodeFrameUnexpected, 0},

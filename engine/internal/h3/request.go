@@ -220,7 +220,7 @@ func (r *request) drain() {
 		p, body := r.out, r.body
 		r.out, r.body = spare, 0
 		c.mu.Unlock()
-		_, err := r.str.Write(p)
+		err := r.write(p)
 		c.mu.Lock()
 		if spare = p[:0]; err != nil {
 			r.abandon()
@@ -231,6 +231,30 @@ func (r *request) drain() {
 	}
 	r.writing = false
 	r.conclude()
+}
+
+// write waits until QUIC has taken p, and fails if the client takes nothing for too long. The loop's own timeout cannot end this wait, and does not run
+// for a response that the link has taken whole. It is called without the mutex.
+func (r *request) write(p []byte) error {
+	for {
+		_ = r.str.SetWriteDeadline(time.Now().Add(r.c.o.ClientTimeout()))
+		before := r.c.written.Load()
+		n, err := r.str.Write(p)
+		r.c.written.Add(uint64(n))
+		// QUIC does not say whether a stream waits for its window or behind more urgent ones. So it is given up only if no response has moved.
+		if !errors.Is(err, os.ErrDeadlineExceeded) || r.c.written.Load() == before || n == 0 && r.isCut() {
+			_ = r.str.SetWriteDeadline(time.Time{})
+			return err
+		}
+		p = p[n:]
+	}
+}
+
+// isCut says that the loop has given the response up. It is called without the mutex.
+func (r *request) isCut() bool {
+	r.c.mu.Lock()
+	defer r.c.mu.Unlock()
+	return r.cut != 0
 }
 
 // took gives the loop room for more of the body.
