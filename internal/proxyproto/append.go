@@ -34,6 +34,7 @@ func Append(b []byte, version int, c *Client) []byte {
 	if c.TLS {
 		b = appendTLS(b, c)
 	}
+	b = append(b, c.Custom...)
 	binary.BigEndian.PutUint16(b[start+fixed-2:], uint16(len(b)-start-fixed))
 	return b
 }

@@ -162,6 +162,10 @@ func (c *Client) readFields(header []byte, from int) error {
 			if binary.BigEndian.Uint32(value) != checksum(header, end) {
 				return ErrChecksum
 			}
+		default:
+			if typeFirstCustom <= header[i] && header[i] <= typeLastCustom && len(c.Custom)+end-i <= maxCustom {
+				c.Custom += string(header[i:end])
+			}
 		}
 		i = end
 	}

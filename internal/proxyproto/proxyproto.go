@@ -16,6 +16,8 @@ type Client struct {
 	Version  string // of TLS, as in "TLSv1.3"
 	Verified bool   // it showed a certificate, which the proxy found good
 	Subject  string // the common name there
+
+	Custom string // the fields of applications, such as the endpoint IDs of clouds, encoded as they came
 }
 
 // Endpoints are the two ends of the connection that a header is about. The zero value says that it is the connection itself on which the header
@@ -29,6 +31,8 @@ const (
 	MaxSize = 16 << 10 // of version 2, which may carry a client's certificate
 	maxLine = 107      // of version 1
 	maxText = 255      // of each text that is written or kept, as TLS bounds names and protocols
+
+	maxCustom = 1 << 10 // of Client.Custom; fields that do not fit are left out
 )
 
 // What can be wrong with a header.
@@ -63,6 +67,9 @@ const (
 	typeTLS      = 0x20
 	typeVersion  = 0x21 // within typeTLS, as is the next
 	typeSubject  = 0x22
+
+	typeFirstCustom = 0xe0
+	typeLastCustom  = 0xef
 )
 
 // Flags at the beginning of typeTLS.

@@ -259,3 +259,12 @@ func FuzzParse(f *testing.F) {
 		}
 	})
 }
+
+func TestCustomFieldsArePassedOn(t *testing.T) {
+	const endpoint, own, padding = "\xea\x00\x07\x01vpce-1", "\xe0\x00\x00", "\x04\x00\x01x"
+	long := "\xe1\x04\x00" + string(make([]byte, maxCustom))
+	c, _, err := Parse([]byte(v2(0x21, 0x11, four+endpoint+padding+long+own)))
+	if got, want := string(Append(nil, 2, &c)), v2(0x21, 0x11, four+endpoint+own); got != want || err != nil {
+		t.Errorf("got %q, %v\nwant %q", got, err, want)
+	}
+}
