@@ -233,11 +233,11 @@ func idleTimeout(list []byte) uint32 {
 	return 0
 }
 
-// forwarded is equalFold but takes "_" for "-" too: both are the same variable to a CGI-like server, and whoever may not say
+// forwarded is equalFold but takes "_" and "." for "-" too: all are the same variable to a CGI-like server, and whoever may not say
 // one of them may not say the other.
 func forwarded(name []byte, lower string) bool {
 	for i, c := range name {
-		if c == '_' {
+		if joins(c) {
 			c = '-'
 		}
 		if lowerByte(c) != lower[i] {

@@ -1,5 +1,7 @@
 package h1
 
+import "bytes"
+
 // trailers are the trailer lines of a chunked body that may pass, in canonical form. They are kept until the body has ended: only then is it known
 // that they are whole. A nil *trailers takes none.
 type trailers struct {
@@ -41,6 +43,17 @@ func (t *trailers) end() {
 		t.lines = append(append(t.lines[:t.value], value...), "\r\n"...)
 	}
 	t.at = len(t.lines)
+}
+
+// FilterTrailers removes the fields that may not stand in a trailer from whole, canonical lines. It works in place.
+func FilterTrailers(lines []byte) []byte {
+	kept := lines[:0]
+	for line := range bytes.Lines(lines) {
+		if name, _, _ := bytes.Cut(line, []byte{':'}); !leads(name) {
+			kept = append(kept, line...)
+		}
+	}
+	return kept
 }
 
 // leads reports whether a field means something only before the body: it frames the message, says for whom it is or who sends it, or how the body

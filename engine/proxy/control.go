@@ -19,7 +19,7 @@ func (w *Worker) Drain() {
 			c.drop(false)
 		}
 		if c.state == clientMany {
-			c.h2.leave()
+			c.h2.leaveSoon()
 		}
 		c = next
 	}

@@ -189,8 +189,10 @@ func (s *call) Resume() {
 		if s.x != x {
 			return
 		}
-		l.Took(&s.Stream, len(p.Data))
-		l.touch() // the server may be told that there is room
+		if l.open {
+			l.Took(&s.Stream, len(p.Data))
+			l.touch() // the server may be told that there is room
+		}
 		s.body.spent(l.w)
 	}
 }
@@ -199,11 +201,13 @@ func (s *call) Resume() {
 func (s *call) gone(why h2.Code) {
 	x := s.x
 	c, ok := x.Asker().(*h2stream)
-	if ok && s.l.open { // else it did not say so
+	givenUp := why == h2.Cancel || why == h2.NoError
+	// The client hears the server's reason only from the last attempt, and never REFUSED_STREAM: it would repeat a request that a server has begun.
+	if ok && s.l.open && (givenUp || s.headed && why != h2.RefusedStream) {
 		c.code, c.given = why, true
 	}
 	switch {
-	case ok && (why == h2.Cancel || why == h2.NoError):
+	case ok && givenUp:
 		x.GivenUp()
 	case s.headed:
 		x.CutOff(plan.ServerClosed)

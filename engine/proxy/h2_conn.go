@@ -1,8 +1,10 @@
 package proxy
 
 import (
+	"github.com/skeinlb/skein/engine/h1"
 	"github.com/skeinlb/skein/engine/internal/exchange"
 	"github.com/skeinlb/skein/engine/internal/h2"
+	"github.com/skeinlb/skein/engine/loop"
 	"github.com/skeinlb/skein/engine/plan"
 )
 
@@ -19,12 +21,18 @@ type h2conn struct {
 	c       *client
 	streams []*h2stream // in the order in which they were opened
 	stalled int         // of them, whose response waits for room
+	order   schedule
+	moved   uint64 // bytes of bodies, in both directions
+
+	canceled []*server  // that still work on requests which the client has reset
+	goAway   loop.Timer // for the next GOAWAY
 }
 
 // beginH2 goes on in HTTP/2, with what has been read already.
 func (c *client) beginH2(have []byte) {
 	w := c.w
 	m := &h2conn{c: c}
+	m.goAway.Owner = m
 	m.wire = wire{w: w, on: &c.conn, Conn: h2.New(h2.Config{
 		Owner: m, Limits: h2.Limits{Size: c.front.Head.Head, Fields: c.front.Head.Fields}, Streams: h2Streams, Window: h2Window, Total: h2Total,
 	}, &w.block)}
@@ -130,12 +138,6 @@ func (m *h2conn) expired() {
 	m.send()
 }
 
-// leave has the client open no more streams here.
-func (m *h2conn) leave() {
-	m.Leave()
-	m.touch()
-}
-
 // abandon gives up all exchanges: the connection has ended.
 func (m *h2conn) abandon(reset bool) {
 	how := exchange.Closed
@@ -149,6 +151,10 @@ func (m *h2conn) abandon(reset bool) {
 			x.Abandon(how)
 		}
 	}
+	for len(m.canceled) > 0 {
+		m.canceled[0].drop()
+	}
+	m.w.loop.StopTimer(&m.goAway)
 	m.end()
 }
 
@@ -161,27 +167,11 @@ func (m *h2conn) fail(kind plan.Failure) {
 	}
 }
 
-// widen has those responses go on that waited for room, the most urgent first. Of equally urgent ones the older is finished first, unless they are of use
-// in parts.
-func (m *h2conn) widen() {
-	for u := uint8(0); u < 8 && m.stalled > 0; u++ {
-		for i := 0; i < len(m.streams) && m.stalled > 0; i++ {
-			s := m.streams[i]
-			if s.stalled && s.Urgency == u && m.room(&s.Stream) > 0 {
-				s.resume()
-				if m.c.h2 != m {
-					return
-				}
-				if i < len(m.streams) && m.streams[i] != s {
-					i--
-				}
-			}
-		}
-	}
-}
-
 // Opened implements h2.Owner, as do the following.
 func (m *h2conn) Opened() *h2.Stream {
+	if len(m.streams)+len(m.canceled) >= h2AtServers {
+		return nil
+	}
 	w := m.c.w
 	s := w.spareStreams
 	if s == nil {
@@ -202,7 +192,7 @@ func (m *h2conn) Data(s *h2.Stream, p []byte, end bool) { s.Owner.(*h2stream).ta
 
 func (m *h2conn) Trailers(s *h2.Stream, b *h2.Block) {
 	st := s.Owner.(*h2stream)
-	st.body.trailers = b.AppendLines(nil)
+	st.body.trailers = h1.FilterTrailers(b.AppendLines(nil))
 	st.take(nil, true)
 }
 
@@ -211,6 +201,7 @@ func (m *h2conn) Gone(s *h2.Stream, why h2.Code) {
 	x := st.x
 	st.free()
 	if x != nil {
+		m.cancel(x)
 		x.Fail(plan.ClientClosed)
 		x.Abandon(exchange.Closed)
 	}

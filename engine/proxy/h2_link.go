@@ -256,8 +256,10 @@ func (l *link) Expired() {
 func (l *link) lost() {
 	l.left = l.Spent()
 	l.drop(false)
-	for len(l.calls) > 0 {
-		s := l.calls[0]
+	for _, s := range slices.Clone(l.calls) {
+		if s.Ended() { // all of the response is here, and waits for its client
+			continue
+		}
 		if x := s.x; x != nil {
 			from := x.From()
 			s.gone(h2.InternalError)
@@ -297,13 +299,18 @@ func (l *link) Data(s *h2.Stream, p []byte, end bool) { s.Owner.(*call).take(p, 
 func (l *link) Trailers(s *h2.Stream, b *h2.Block) {
 	c := s.Owner.(*call)
 	c.body.trailers = b.AppendLines(nil)
+	if c.x != nil {
+		if _, http1 := c.x.Asker().(*client); http1 {
+			c.body.trailers = h1.FilterTrailers(c.body.trailers)
+		}
+	}
 	c.take(nil, true)
 }
 
 func (l *link) Gone(s *h2.Stream, why h2.Code) {
 	c := s.Owner.(*call)
 	l.pool.most = l.Streams
-	if x := c.x; x != nil {
+	if x := c.x; x != nil && !s.Ended() { // a reset behind a whole response only stops the upload (RFC 9113 8.1)
 		from := x.From()
 		c.gone(why)
 		from.Settle()

@@ -27,6 +27,11 @@ type h2stream struct {
 	refused int // the status; 0: it is not one of those
 	page    []byte
 
+	pace      streamPace
+	place     uint64 // among the responses that wait for room: the lowest has waited longest
+	stalledAt int64
+	bound     bool // it logs in with its connection to the server
+
 	tunnel tunnel // that the stream is to become
 
 	code    h2.Code   // why its server has given it up, in HTTP/2 too
@@ -70,17 +75,21 @@ func (s *h2stream) begin(b *h2.Block, end bool) {
 		x.Refuse(e)
 	} else {
 		c.address(&w.q)
+		s.bound, x.Keeps = w.q.Bound, c.own != nil
 		x.Begin(&w.q, now, len(text))
 	}
 	s.Settle()
-	if c.spent() || w.draining || c.listener.leaving() {
+	if c.spent() {
 		m.leave()
+	} else if w.draining || c.listener.leaving() {
+		m.leaveSoon()
 	}
 }
 
 // take passes on a piece of the request's body, or keeps it until the server takes it.
 func (s *h2stream) take(p []byte, end bool) {
 	x, m := s.x, s.m
+	s.count(len(p))
 	switch {
 	case x == nil || s.tunnel.key == nil:
 	case s.tunnel.open:
@@ -143,28 +152,6 @@ func (s *h2stream) Start(text []byte) ([]byte, bool, bool) {
 	return text, false, true
 }
 
-// Room is how much of the response is taken now.
-func (s *h2stream) Room() int {
-	n := s.m.room(&s.Stream)
-	if n == 0 && !s.stalled {
-		s.stalled = true
-		s.m.stalled++
-	}
-	return n
-}
-
-// resume has the response go on: there is room again.
-func (s *h2stream) resume() {
-	s.stalled = false
-	s.m.stalled--
-	if x := s.x; x != nil {
-		x.ResumeResponse()
-		if s.x == x {
-			x.Arm()
-		}
-	}
-}
-
 // Head sends the head of a response.
 func (s *h2stream) Head(p *message.Response, edits *message.Edits, cookie []byte, _ bool) bool {
 	m, w := s.m, s.m.c.w
@@ -206,6 +193,7 @@ func (s *h2stream) Write(p exchange.Piece) bool {
 	}
 	m.gather()
 	m.touch()
+	s.count(len(p.Data))
 	if len(p.Trailers) == 0 {
 		m.Conn.Data(&s.Stream, p.Data, p.Last)
 	} else {
@@ -219,17 +207,7 @@ func (s *h2stream) Write(p exchange.Piece) bool {
 	return true
 }
 
-// Await sets the deadline of what the exchange waits for.
-func (s *h2stream) Await(what exchange.Awaited) {
-	l := s.m.c.w.loop
-	if what == exchange.Nothing {
-		l.StopTimer(&s.timer)
-		return
-	}
-	l.SetTimer(&s.timer, l.Now()+int64(s.front.Timeouts.Client))
-}
-
-// Expired handles a client that has let that pass.
+// Expired handles a client that has let its deadline pass, or whose rate is to be measured.
 func (s *h2stream) Expired() {
 	x := s.x
 	if x == nil { // it has lingered long enough
@@ -241,6 +219,8 @@ func (s *h2stream) Expired() {
 	whose := plan.ClientTimeout
 	if s.tunnel.open {
 		_, whose = patience(s.front, x.Backend())
+	} else if whose = s.overdue(); whose == plan.None {
+		return
 	}
 	x.Late(whose)
 	s.Settle()

@@ -81,11 +81,7 @@ func (v *wire) room(s *h2.Stream) int {
 	if v.on.full {
 		return 0
 	}
-	most := exchange.ScratchSize - len(v.Out)
-	if s.Incremental {
-		most = min(most, h2.MaxFrame)
-	}
-	return max(0, min(most, v.Conn.Room(s)))
+	return max(0, min(exchange.ScratchSize-len(v.Out), v.Conn.Room(s)))
 }
 
 // end gives back what v had on loan.
@@ -114,6 +110,9 @@ type intakeBuffer struct {
 func (b *intakeBuffer) add(w *Worker, p []byte, end bool) {
 	if b.in == nil {
 		b.in = w.bufs.Get(len(p))
+	}
+	if len(p) > cap(b.in)-len(b.in) && b.off >= len(b.in)/2 { // with a slow receiver it never becomes empty, and would grow to the size of the body
+		b.in, b.off = b.in[:copy(b.in, b.in[b.off:])], 0
 	}
 	b.in = append(b.in, p...)
 	b.ended = end

@@ -76,11 +76,16 @@ func (h host) Clients() (open int64, loops int) {
 }
 
 // Kept returns the connection with which c has logged in (exchange.Keeper).
-func (c *client) Kept() (exchange.Server, *plan.Server) {
+func (c *client) Kept() (exchange.Server, *plan.Server) { return c.keptFor(c.x) }
+
+// Kept returns the connection with which the client has logged in, unless another stream is using it (exchange.Keeper).
+func (s *h2stream) Kept() (exchange.Server, *plan.Server) { return s.m.c.keptFor(s.x) }
+
+func (c *client) keptFor(x *exchange.Exchange) (exchange.Server, *plan.Server) {
 	if c.own == nil {
 		return nil, nil
 	}
-	s, b := c.own.pool.server, c.x.Backend()
+	s, b := c.own.pool.server, x.Backend()
 	if now := b.ByHash(s.ID); now == nil || c.own.way != wayTo(now, b) { // another backend's, or by another configuration
 		return nil, nil
 	}

@@ -48,7 +48,7 @@ func (c *client) introduction() (who proxyproto.Client) {
 }
 
 // versionNames are the names that OpenSSL gives to versions of TLS, and that servers therefore expect.
-var versionNames = map[uint16]string{tls.VersionTLS12: "TLSv1.2", tls.VersionTLS13: "TLSv1.3"}
+var versionNames = map[uint16]string{tls.VersionTLS10: "TLSv1", tls.VersionTLS11: "TLSv1.1", tls.VersionTLS12: "TLSv1.2", tls.VersionTLS13: "TLSv1.3"}
 
 // contended says that somebody on this loop needs the place that s has on its server, and could not use s itself.
 func (s *server) contended() bool {

@@ -139,7 +139,16 @@ func (c *client) look() {
 		}
 	}
 	p.due = now + grace
-	switch short := p.marked && n-p.mark < c.minRate(p.of)*uint64(grace)/uint64(time.Second); {
+	if !p.keeps(n, c.minRate(p.of)*uint64(grace)/uint64(time.Second)) {
+		c.tooSlow()
+		return
+	}
+	l.SetTimer(&c.timer, min(p.due, p.limit))
+}
+
+// keeps ends a period, and says whether the client is fast enough. n is its bytes so far, and share what one period has to bring.
+func (p *pace) keeps(n, share uint64) bool {
+	switch short := p.marked && n-p.mark < share; {
 	case !short:
 		p.mark, p.marked, p.paused, p.back = n, true, false, false
 	case n == p.mark && !p.back:
@@ -147,10 +156,9 @@ func (c *client) look() {
 	case p.paused && !p.back:
 		p.back = true
 	default:
-		c.tooSlow()
-		return
+		return false
 	}
-	l.SetTimer(&c.timer, min(p.due, p.limit))
+	return true
 }
 
 // delivered goes on with a client that has taken all that was sent.

@@ -97,6 +97,7 @@ type Worker struct {
 	block         h2.Block // the same, of HTTP/2
 	cgi           asks
 	draining      bool
+	nextGoAway    int64 // the earliest time for the next one, see h2conn.leaveSoon
 	holding       holding
 
 	dateText [len(http.TimeFormat)]byte

@@ -123,8 +123,15 @@ func (s *server) upgrade(rest []byte) {
 // respond passes on the response in w.p, with what there is of the body.
 func (s *server) respond(have []byte) {
 	x, p := s.x, &s.w.p
-	if c, ok := x.From().(*client); ok && (p.Bound || c.bound) { // before the connection can go back to the pool, also when this answer is thrown away
-		s.holder, s.bound = c, true
+	switch from := x.From().(type) { // before the connection can go back to the pool, also when this answer is thrown away
+	case *client:
+		if p.Bound || from.bound {
+			s.holder, s.bound = from, true
+		}
+	case *h2stream:
+		if p.Bound || from.bound {
+			s.holder, s.bound = from.m.c, true
+		}
 	}
 	if p.Idle > 0 {
 		s.idle = p.Idle

@@ -42,6 +42,8 @@ type server struct {
 	program *program // what it is used by where way.fastcgi; else it may be left from before
 
 	next, prev *server // all of the pool's
+
+	canceledBy *h2conn // in state serverCanceled
 }
 
 type serverState uint8
@@ -56,6 +58,7 @@ const (
 	serverProgram // what goes on is program's
 	serverHearing // has answered, and takes the rest of the request
 	serverIdle
+	serverCanceled // may still work on a request that its client has reset
 )
 
 // Ready handles what happened to the server's socket.
@@ -75,6 +78,11 @@ func (s *server) Ready(ev loop.Events) {
 			if time.Duration(s.w.loop.Now()-s.unused) < sure && s.idle == 0 {
 				s.pool.keeps = false
 			}
+			s.drop()
+		}
+		return
+	case serverCanceled:
+		if s.broken || s.readable && !s.rests() {
 			s.drop()
 		}
 		return
@@ -193,7 +201,9 @@ func (s *server) End(how exchange.End, _ plan.Failure) {
 		s.rest()
 		return
 	}
-	s.close(how == exchange.Reset)
+	if s.state != serverCanceled {
+		s.close(how == exchange.Reset)
+	}
 }
 
 // sendFailed notes that the server takes no more of the request. It may have answered, early, before it closed: what it said
@@ -219,7 +229,7 @@ func (s *server) sendFailed() {
 // Expired closes s after it has been unused for too long, or has it try again to connect.
 func (s *server) Expired() {
 	switch s.state {
-	case serverIdle:
+	case serverIdle, serverCanceled:
 		s.drop()
 	case serverConnecting:
 		s.knock()
@@ -265,6 +275,8 @@ func (s *server) close(reset bool) {
 		s.disown()
 	case s.state == serverIdle:
 		p.remove(s)
+	case s.state == serverCanceled:
+		s.endCanceled()
 	}
 	s.holder = nil
 	w.loop.StopTimer(&s.timer)

@@ -328,3 +328,11 @@ func TestConnSaysWhatItReads(t *testing.T) {
 		})
 	}
 }
+
+func TestTheCommonNameChoosesNoCertificate(t *testing.T) {
+	c := chain(t, "ecdsa", "example.com")
+	c.Leaf.Subject.CommonName = "example.org"
+	if _, known := newTable([]*Certificate{certificate(t, "only", c)}, nil).find("example.org"); known {
+		t.Error("it is found by its common name")
+	}
+}

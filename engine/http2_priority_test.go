@@ -1,0 +1,101 @@
+package engine_test
+
+import (
+	"fmt"
+	"net"
+	"net/http"
+	"strconv"
+	"strings"
+	"testing"
+	"time"
+
+	"golang.org/x/net/http2"
+
+	"github.com/skeinlb/skein/engine"
+)
+
+// congested returns a client that has used up the window of its connection. The path of a request is the length of its response.
+func congested(t *testing.T, attrs string) *framer {
+	origin := serve(t, requests(func(q *http.Request, _ int, _ net.Conn) string {
+		n, _ := strconv.Atoi(q.URL.Path[1:])
+		return okay(strings.Repeat("x", n))
+	}))
+	f := start(t, engine.Options{}, func(port int) string { return with(httpFrontend(port, "", origin), "", attrs) }).dialFrames(1 << 20)
+	f.open("GET", "/65535")
+	f.body()
+	return f
+}
+
+// Three responses, a to c, wait for a client that takes half of one at a time.
+func TestPrioritiesOrderHTTP2Responses(t *testing.T) {
+	for _, c := range []struct {
+		name          string
+		headers       [3]string
+		before, after string // PRIORITY_UPDATE for c, before and after its request
+		want          string
+	}{
+		{name: "urgency", headers: [3]string{"u=5", "", "u=0"}, want: "ccbbaa"},
+		{name: "not incremental", headers: [3]string{"u=2", "u=2", "u=2"}, want: "aabbcc"},
+		{name: "incremental", headers: [3]string{"i", "i", "i"}, want: "abcabc"},
+		{name: "both kinds", headers: [3]string{"u=3", "u=3", "i"}, want: "acabcb"},
+		{name: "no priorities", want: "abcabc"},
+		{name: "update", after: "u=1", want: "ccaabb"},
+		{name: "update before the request", headers: [3]string{2: "u=7"}, before: "u=1", want: "ccaabb"},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			f := congested(t, "")
+			update := func(v string) {
+				if v != "" {
+					f.WriteRawFrame(0x10, 0, 0, []byte("\x00\x00\x00\x07"+v))
+				}
+			}
+			update(c.before)
+			for _, v := range c.headers {
+				if v == "" {
+					f.open("GET", "/2000")
+				} else {
+					f.open("GET", "/2000", "priority", v)
+				}
+				nextFrame[*http2.MetaHeadersFrame](f)
+			}
+			update(c.after)
+			got := ""
+			for range c.want {
+				f.WriteWindowUpdate(0, 1000)
+				got += string(rune('a' + (nextFrame[*http2.DataFrame](f).StreamID-3)/2))
+			}
+			if got != c.want {
+				t.Errorf("sent in the order %s, want %s", got, c.want)
+			}
+		})
+	}
+}
+
+// The urgent response takes longer than the client timeout. The other one is not reset, and gets a turn meanwhile.
+func TestAResponseBehindAnUrgentOneNeitherTimesOutNorStarves(t *testing.T) {
+	t.Parallel()
+	f := congested(t, `timeouts { client = "900ms" }`)
+	urgent := f.open("GET", "/30000", "priority", "u=0")
+	nextFrame[*http2.MetaHeadersFrame](f)
+	f.open("GET", "/30000", "priority", "u=7")
+	for ; ; time.Sleep(5 * time.Millisecond) {
+		f.WriteWindowUpdate(0, 50)
+		if d := nextFrame[*http2.DataFrame](f); d.StreamID != urgent {
+			return
+		} else if d.StreamEnded() {
+			t.Fatal("the other response had no turn")
+		}
+	}
+}
+
+func TestPrioritiesAreAnnouncedAndPassedOn(t *testing.T) {
+	origin := serveHTTP(t, func(w http.ResponseWriter, q *http.Request) { fmt.Fprint(w, "got ", q.Header.Get("Priority")) })
+	f := start(t, engine.Options{}, func(port int) string { return httpFrontend(port, "", origin) }).dialFrames(1000)
+	if v, _ := nextFrame[*http2.SettingsFrame](f).Value(0x9); v != 1 {
+		t.Errorf("SETTINGS_NO_RFC7540_PRIORITIES = %d, want 1", v)
+	}
+	f.open("GET", "/", "priority", "u=1, i")
+	if got := f.body(); got != "got u=1, i" {
+		t.Errorf("the server %s", got)
+	}
+}
