@@ -136,6 +136,7 @@ func (p *parser) managedCertificate(t text) (name string, ok bool) {
 			return "", false
 		}
 	}
+	p.letsEncryptLimits(t)
 	p.managed = append(p.managed, t)
 	return ManagedName(t.string), true
 }

@@ -7,6 +7,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
+	"log/slog"
 	"net/http"
 	"strconv"
 	"sync/atomic"
@@ -22,6 +23,7 @@ type authority struct {
 	directory, ca string
 	client        *protocol.Client
 	transport     http.RoundTripper
+	log           *slog.Logger // nil: none
 
 	ahead atomic.Int64 // by how many nanoseconds its clock is ahead of ours; 0: by less than tolerable
 	alone atomic.Int64 // until when it wants to be left alone, in Unix seconds
@@ -46,6 +48,7 @@ func (k *Keeper) authority(conf *config.ACME) *authority {
 		k.current.close()
 	}
 	k.current = newAuthority(conf, k.Transport, k.Version)
+	k.current.log = k.Log
 	return k.current
 }
 
@@ -77,16 +80,27 @@ func (a *authority) RoundTrip(r *http.Request) (*http.Response, error) {
 		if ahead.Abs() < tolerable {
 			ahead = 0
 		}
-		a.ahead.Store(int64(ahead))
+		if was := a.ahead.Swap(int64(ahead)); was == 0 && ahead != 0 && a.log != nil {
+			a.log.Warn("the clock of this host differs from the certificate authority's, whose time is used for renewals", "behind", ahead.Round(time.Second))
+		}
 	}
-	if s, err := strconv.Atoi(resp.Header.Get("Retry-After")); err == nil && resp.StatusCode >= 400 {
-		a.alone.Store(time.Now().Add(min(max(time.Duration(s)*time.Second, 0), askRarely)).Unix())
+	if wait, ok := a.retryAfter(resp.Header.Get("Retry-After")); ok && resp.StatusCode >= 400 {
+		a.alone.Store(a.now().Add(min(max(wait, 0), askRarely)).Unix())
 	}
 	resp.Body = struct {
 		io.Reader
 		io.Closer
 	}{io.LimitReader(resp.Body, maxAnswer), resp.Body}
 	return resp, nil
+}
+
+// retryAfter reads a Retry-After: seconds, or a date (RFC 9110 10.2.3).
+func (a *authority) retryAfter(v string) (time.Duration, bool) {
+	if s, err := strconv.ParseInt(v, 10, 32); err == nil {
+		return time.Duration(s) * time.Second, true
+	}
+	t, err := http.ParseTime(v)
+	return t.Sub(a.now()), err == nil
 }
 
 // now is the time by which certificates are renewed: our clock's, unless the authority has shown that it is off.

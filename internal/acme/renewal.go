@@ -53,7 +53,8 @@ func (k *Keeper) due(m *state.Managed, now time.Time) time.Time {
 	return at
 }
 
-// renewal is when m is renewed: as its authority wishes, but never so late that a few failures would cost the certificate.
+// renewal is when m is renewed: as its authority wishes, but never so late that a few failures would cost the certificate. Nor right after it was issued:
+// an authority whose windows are all in the past would get one order after the other.
 func renewal(m *state.Managed) time.Time {
 	leaf := leafOf(m.Chain)
 	switch {
@@ -62,8 +63,12 @@ func renewal(m *state.Managed) time.Time {
 	case m.Renew.IsZero():
 		return byLife(leaf)
 	}
-	if last := leaf.NotAfter.Add(-leaf.NotAfter.Sub(leaf.NotBefore) / 10); last.Before(m.Renew) {
+	tenth := leaf.NotAfter.Sub(leaf.NotBefore) / 10
+	if last := leaf.NotAfter.Add(-tenth); last.Before(m.Renew) {
 		return last
+	}
+	if first := m.Issued.Add(min(time.Hour, tenth)); first.After(m.Renew) {
+		return first
 	}
 	return m.Renew
 }
@@ -86,6 +91,7 @@ func (k *Keeper) askRenewal(ctx context.Context, a *authority, m state.Managed) 
 	info, err := a.client.GetRenewalInfo(ctx, leaf)
 	if err != nil {
 		k.Log.Debug("the authority gives no time for a renewal", "certificate", m.Name, "why", err)
+		_ = a.checkClock(ctx) // without ARI nothing was asked, and a clock that is behind would renew too late
 		return askPlain
 	}
 	again := askPlain
