@@ -1,4 +1,4 @@
-// Package conform is a battery of HTTP/1.1 cases: bytes sent to a running proxy on a raw socket, and what must come of them.
+// Package conform is a battery of HTTP/1.1 and HTTP/2 cases: bytes sent to a running proxy on a raw socket, and what must come of them.
 //
 // In front of a proxy stands a client that sends exactly what a case says; behind it a strict origin that takes only canonical
 // HTTP/1.1 and records all of it. Three invariants hold in every case, whatever it expects: what reaches the origin is
@@ -32,6 +32,8 @@ type Case struct {
 	Then string // sent when an interim response arrives, or none does for thenAfter; behind 101, in the new protocol
 	Slow bool   // Send goes out byte by byte
 	Ends bool   // it closes its direction behind Send
+
+	frames []frame // instead of all that: one request in HTTP/2
 
 	// What the origin does. Without Reply it answers 200 with an echo of the request (see echo).
 	Reply  string
@@ -75,6 +77,8 @@ func Cases() []Case {
 		{"upgrade", false, upgrades},
 		{"response framing", true, responseFraming},
 		{"response heads", true, responseHeads},
+		{"HTTP/2 heads", false, http2Heads},
+		{"HTTP/2 bodies", true, http2Bodies},
 	} {
 		for _, c := range group.cases {
 			c.Class, c.begun = group.class, group.begun

@@ -56,7 +56,7 @@ func TestCasesAreWhole(t *testing.T) {
 		switch {
 		case names[id]:
 			t.Errorf("%s stands there twice", id)
-		case c.Name == "" || c.Section == "" || c.Send == "" || c.Want == "":
+		case c.Name == "" || c.Section == "" || c.Send == "" && c.frames == nil || c.Want == "":
 			t.Errorf("%s lacks a section, bytes or a verdict", id)
 		case c.Level != Must && c.Level != Legal && c.Level != Should:
 			t.Errorf("%s is of level %q", id, c.Level)

@@ -28,19 +28,22 @@ type Judge struct {
 	Origin   *Origin
 	Patience time.Duration // how long to wait for what does not come; 0: patience
 	canaries int
+	http2    string // the address at which it speaks HTTP/2
 }
 
 // halfCloser is a connection whose directions end one by one.
 type halfCloser interface{ CloseWrite() error }
 
 // dial connects to the proxy.
-func (j *Judge) dial() (net.Conn, error) {
-	c, err := net.DialTimeout("tcp", j.Addr, dialTime)
+func (j *Judge) dial() (net.Conn, error) { return j.dialAt(j.Addr) }
+
+func (j *Judge) dialAt(addr string, alpn ...string) (net.Conn, error) {
+	c, err := net.DialTimeout("tcp", addr, dialTime)
 	if err != nil || !j.TLS {
 		return c, err
 	}
 	c.SetDeadline(time.Now().Add(dialTime))
-	t := tls.Client(c, &tls.Config{InsecureSkipVerify: true, ServerName: "conform.test"})
+	t := tls.Client(c, &tls.Config{InsecureSkipVerify: true, ServerName: "conform.test", NextProtos: alpn})
 	if err := t.Handshake(); err != nil {
 		c.Close()
 		return nil, err
@@ -56,14 +59,18 @@ func (j *Judge) Run(c Case) Result {
 	}
 	r := Result{Class: c.Class, Level: c.Level, Section: c.Section, Name: c.Name}
 	j.Origin.begin(c)
-	conn, err := j.dial()
+	addr, alpn, run := j.Addr, []string(nil), (*talk).run
+	if c.frames != nil {
+		addr, alpn, run = j.http2, []string{"h2"}, (*talk).runHTTP2
+	}
+	conn, err := j.dialAt(addr, alpn...)
 	if err != nil {
 		r.blame("connect: %v", err)
 		return r
 	}
 	defer conn.Close()
 	t := talk{Conn: conn, r: bufio.NewReader(conn), c: c, patience: j.Patience}
-	t.run(&r)
+	run(&t, &r)
 	j.Origin.answered()
 	if c.Late != "" {
 		j.Origin.settled(j.Patience)

@@ -26,7 +26,7 @@ func legal(sent string) (echoes []string) {
 		if n == -1 {
 			m.Body, err = readLegalChunks(r)
 		} else {
-			m.Body, err = readBody(r, n)
+			m.Body, err = readBody(r, n, &m.Trailers)
 		}
 		if err != nil {
 			return echoes

@@ -202,7 +202,7 @@ func (o *Origin) one(c net.Conn, r *bufio.Reader) (play Case, last bool, err err
 			return play, last, err
 		}
 	}
-	if m.Body, err = readBody(r, framing); err != nil {
+	if m.Body, err = readBody(r, framing, &m.Trailers); err != nil {
 		return play, last, err
 	}
 	if !canary {

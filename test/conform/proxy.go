@@ -28,7 +28,7 @@ import (
 type Proxy struct {
 	Name   string
 	Binary string
-	config string                                 // with %listen%, %origin% and %dir%
+	config string                                 // with %listen%, %http2%, %origin% and %dir%
 	args   func(dir, file string) (args []string) // to run it in the foreground with the configuration in file
 	tls    bool                                   // it ends TLS, with what stands in cert.pem in its directory
 }
@@ -42,6 +42,11 @@ frontend "web" {
   http2   = false
   backend = "s"
 }
+frontend "http2" {
+  bind    = ["127.0.0.1"]
+  http    = %http2%
+  backend = "s"
+}
 backend "s" {
   server "s1" { address = "127.0.0.1:%origin%" }
 }
@@ -53,7 +58,7 @@ func SkeinTLS(binary string) Proxy {
 	return Proxy{Name: "skein https", Binary: binary, tls: true, config: `
 frontend "web" {
   bind         = ["127.0.0.1"]
-  https        = %listen%
+  https        = [%listen%, %http2%]
   certificates = "conform"
   backend      = "s"
 }
@@ -80,6 +85,7 @@ defaults
     http-reuse safe
 frontend web
     bind 127.0.0.1:%listen%
+    bind 127.0.0.1:%http2% proto h2
     option forwardfor
     default_backend s
 backend s
@@ -107,6 +113,7 @@ http {
     upstream s { server 127.0.0.1:%origin% max_fails=0; keepalive 32; }
     server {
         listen 127.0.0.1:%listen%;
+        listen 127.0.0.1:%http2% http2;
         location / {
             proxy_pass http://s;
             proxy_http_version 1.1;
@@ -146,7 +153,13 @@ func Start(p Proxy) (*Running, error) {
 		return nil, err
 	}
 	r.Addr = fmt.Sprintf("127.0.0.1:%d", port)
-	text := strings.NewReplacer("%listen%", strconv.Itoa(port), "%origin%", strconv.Itoa(r.Origin.Port()), "%dir%", dir).Replace(p.config)
+	second, err := lab.FreePort()
+	if err != nil {
+		r.Stop()
+		return nil, err
+	}
+	r.http2 = fmt.Sprintf("127.0.0.1:%d", second)
+	text := strings.NewReplacer("%http2%", strconv.Itoa(second), "%listen%", strconv.Itoa(port), "%origin%", strconv.Itoa(r.Origin.Port()), "%dir%", dir).Replace(p.config)
 	if r.TLS = p.tls; p.tls {
 		if err := writeCertificate(filepath.Join(dir, "cert.pem")); err != nil {
 			r.Stop()

@@ -11,9 +11,10 @@ import (
 
 // message is a request or a response that was read to its end.
 type message struct {
-	Start  string
-	Fields []field
-	Body   string
+	Start    string
+	Fields   []field
+	Body     string
+	Trailers []field
 }
 
 type field struct{ Name, Value string }
@@ -144,10 +145,10 @@ func (m *message) framing() (int64, error) {
 }
 
 // readBody reads a body of that framing, where -2 means until the end.
-func readBody(r *bufio.Reader, framing int64) (string, error) {
+func readBody(r *bufio.Reader, framing int64, trailers *[]field) (string, error) {
 	switch {
 	case framing == -1:
-		return readChunks(r)
+		return readChunks(r, trailers)
 	case framing == -2:
 		b, err := io.ReadAll(r)
 		return string(b), err
@@ -159,7 +160,7 @@ func readBody(r *bufio.Reader, framing int64) (string, error) {
 	return b.String(), nil
 }
 
-func readChunks(r *bufio.Reader) (string, error) {
+func readChunks(r *bufio.Reader, trailers *[]field) (string, error) {
 	var b strings.Builder
 	for {
 		l, err := readLine(r)
@@ -171,7 +172,7 @@ func readChunks(r *bufio.Reader) (string, error) {
 			return "", bad("a chunk size that is no plain number: %q", clip(l))
 		}
 		if n == 0 {
-			_, err := readFields(r) // trailers
+			*trailers, err = readFields(r)
 			return b.String(), err
 		}
 		if _, err := io.CopyN(&b, r, n); err != nil {
@@ -282,7 +283,7 @@ func readResponse(r *bufio.Reader, noBody bool) (*message, error) {
 	if s := m.status(); noBody || s[0] == '1' || s == "204" || s == "304" {
 		return m, nil
 	}
-	m.Body, err = readBody(r, n)
+	m.Body, err = readBody(r, n, &m.Trailers)
 	return m, err
 }
 
@@ -302,13 +303,15 @@ func isBad(err error) bool {
 
 // lacks returns what of an expectation does not hold of m. Its lines are a start line; "Name: value", where " & " joins the values
 // of several fields; "~Name: value" for how that begins; "Name:" for a field of any value; "!Name" for none, and "!Name: member"
-// for none with the member; "^Name" for the first field; and ">body".
+// for none with the member; "^Name" for the first field; ">body"; and "$" before a line that is about the trailers.
 func (m *message) lacks(want string) []string {
 	var missing []string
 	for line := range strings.SplitSeq(want, "|") {
 		ok := true
 		switch name, value, isField := strings.Cut(line, ": "); {
 		case line == "":
+		case line[0] == '$':
+			ok = (&message{Fields: m.Trailers}).lacks(line[1:]) == nil
 		case line[0] == '>':
 			ok = m.Body == line[1:]
 		case line[0] == '^':

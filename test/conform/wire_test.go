@@ -55,7 +55,7 @@ func TestTheOriginTakesOnlyCanonicalRequests(t *testing.T) {
 		r := bufio.NewReader(strings.NewReader(crlf(c.in)))
 		m, framing, err := readRequestHead(r)
 		if err == nil {
-			m.Body, err = readBody(r, framing)
+			m.Body, err = readBody(r, framing, &m.Trailers)
 		}
 		got := "ok"
 		switch {

@@ -261,7 +261,7 @@ func intro(all []judged) string {
 	}
 	return fmt.Sprintf(`# The conformance battery beside HAProxy and nginx
 
-%d cases of HTTP/1.1 (RFC 9110 and 9112, and the public attack literature), sent on raw sockets to each proxy with a strict recording origin
+%d cases of HTTP/1.1, and of HTTP/2 that is translated to it (RFC 9110, 9112 and 9113, and the public attack literature), sent on raw sockets to each proxy with a strict recording origin
 behind it, and to skein once more through TLS. A case passes when the client gets what the case wants, only canonical HTTP/1.1 reaches the origin, the origin sees no request
 that was not sent, and two canaries afterwards get their own answers. Made by `+"`go run ./test/conform/score`"+` with
 %s.
