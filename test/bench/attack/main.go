@@ -1,4 +1,5 @@
-// Command attack holds connections to a running skein as slow attackers do, and tells how long it lets them.
+// Command attack holds connections to a running skein as slow attackers do, and tells how long it lets them. Then it floods skein with
+// frames of HTTP/2.
 //
 // It starts the binary that it is given with a configuration of its own and a server beside it, all on loopback: nothing else is
 // touched. While a thousand attackers creep, honest clients (canaries) go on asking; both must come out well. The one rule: what is
@@ -33,11 +34,15 @@ func main() {
 	binary := flag.String("skein", "bin/skein", "the binary")
 	connections := flag.Int("connections", 1000, "attackers at once")
 	slowReaders := flag.Int("readers", 1000, "attackers at once that read slowly; each holds up to a megabyte of the kernel's memory")
+	flooding := flag.Duration("floods", 4*time.Second, "how long each flood of HTTP/2 frames lasts; 0: none")
 	out := flag.String("o", "", "write the results as JSON into this file")
 	flag.Parse()
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
 	r, err := run(ctx, *binary, *connections, *slowReaders)
+	if err == nil && *flooding > 0 {
+		r.Floods, err = runFloods(ctx, *binary, *flooding)
+	}
 	if err != nil {
 		fmt.Fprintln(os.Stderr, "attack:", err)
 		os.Exit(1)
@@ -60,6 +65,7 @@ type Results struct {
 	CPUs    int       `json:"cpus"`
 	At      time.Time `json:"at"`
 	Attacks []Attack  `json:"attacks"`
+	Floods  []Flood   `json:"floods"`
 }
 
 // Attack is one kind of attack. Times are in seconds, of the attackers from their first byte, of the canaries from their request.
@@ -94,7 +100,7 @@ func (r *Results) print(w *os.File) bool {
 			a.Canaries, a.Answered, 1000*a.CanaryP50, 1000*a.CanaryP99, 1000*a.CanaryMax, verdict)
 	}
 	fmt.Fprintf(w, "bounds: all cut within %v, every canary answered, p99 at most %v\n", cutWithin, canaryP99)
-	return good
+	return printFloods(w, r.Floods) && good
 }
 
 func run(ctx context.Context, binary string, connections, readers int) (*Results, error) {
@@ -107,7 +113,7 @@ func run(ctx context.Context, binary string, connections, readers int) (*Results
 	go server.Serve(origin) // ends with its listener
 	defer server.Close()
 
-	addr, stop, err := startSkein(ctx, binary, origin.Addr().String())
+	addr, _, stop, err := startSkein(ctx, binary, origin.Addr().String())
 	if err != nil {
 		return nil, err
 	}
@@ -144,27 +150,27 @@ func text(chars []int8) string {
 }
 
 // startSkein runs `skein run` with its default protection and waits until it answers.
-func startSkein(ctx context.Context, binary, origin string) (addr string, stop func(), err error) {
+func startSkein(ctx context.Context, binary, origin string) (addr string, pid int, stop func(), err error) {
 	binary, err = filepath.Abs(binary)
 	if err != nil {
-		return "", nil, err
+		return "", 0, nil, err
 	}
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
-		return "", nil, err
+		return "", 0, nil, err
 	}
 	addr = l.Addr().String()
 	port := l.Addr().(*net.TCPAddr).Port
 	l.Close()
 	dir, err := os.MkdirTemp("", "skein-attack-")
 	if err != nil {
-		return "", nil, err
+		return "", 0, nil, err
 	}
 	file := filepath.Join(dir, "attack.hcl")
 	conf := fmt.Sprintf("frontend \"f\" {\n  bind    = [\"127.0.0.1\"]\n  http    = %d\n  backend = \"b\"\n}\n"+
 		"backend \"b\" {\n  server \"s\" { address = %q }\n}\n", port, origin)
 	if err := os.WriteFile(file, []byte(conf), 0o644); err != nil {
-		return "", nil, err
+		return "", 0, nil, err
 	}
 	cmd := exec.CommandContext(ctx, binary, "run", file)
 	cmd.Cancel = func() error { return cmd.Process.Signal(syscall.SIGTERM) }
@@ -172,7 +178,7 @@ func startSkein(ctx context.Context, binary, origin string) (addr string, stop f
 	cmd.Stderr = os.Stderr
 	if err := cmd.Start(); err != nil {
 		os.RemoveAll(dir)
-		return "", nil, err
+		return "", 0, nil, err
 	}
 	stop = func() {
 		cmd.Process.Kill()
@@ -183,12 +189,12 @@ func startSkein(ctx context.Context, binary, origin string) (addr string, stop f
 		c, err := net.Dial("tcp", addr)
 		if err == nil {
 			c.Close()
-			return addr, stop, nil
+			return addr, cmd.Process.Pid, stop, nil
 		}
 		time.Sleep(25 * time.Millisecond)
 	}
 	stop()
-	return "", nil, errors.New("skein does not listen after five seconds")
+	return "", 0, nil, errors.New("skein does not listen after five seconds")
 }
 
 // quantile of sorted values.
