@@ -50,6 +50,22 @@ func TestResetStreamsCountUntilTheirServerIsDone(t *testing.T) {
 	}
 }
 
+// The stream whose error is one too many ends with its connection, and must not be ended a second time.
+func TestAFloodOfStreamErrorsEndsOnlyItsConnection(t *testing.T) {
+	r := start(t, engine.Options{}, func(port int) string { return httpFrontend(port, "", named(t, "s")) })
+	f := r.dialFrames(0)
+	for away := false; !away; {
+		f.WriteWindowUpdate(f.open("POST", "/"), 0)
+		for reset := false; !reset && !away; {
+			kind := nextFrame[http2.Frame](f).Header().Type
+			reset, away = kind == http2.FrameRSTStream, kind == http2.FrameGoAway
+		}
+	}
+	if _, got := r.get(""); got != "s" {
+		t.Errorf("another client gets %q", got)
+	}
+}
+
 // The whole response waits in skein, because the client's window is closed, when the server stops the upload or closes its connection.
 func TestAWholeResponseSurvivesTheEndOfItsStreamAtTheServer(t *testing.T) {
 	for _, how := range []string{"reset", "close"} {

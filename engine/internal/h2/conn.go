@@ -230,7 +230,7 @@ func (c *Conn) Idle() bool { return c.open == 0 && c.headOf == 0 }
 // refuse ends a stream for an error of the peer that concerns only that.
 func (c *Conn) refuse(s *Stream, why Code) {
 	c.abused()
-	if s.closed {
+	if c.stopped || s.closed { // if that has ended the connection, s has gone back to its owner and says nothing any more
 		return
 	}
 	c.Reset(s, why)
