@@ -1,6 +1,7 @@
 package engine_test
 
 import (
+	"bytes"
 	"io"
 	"net"
 	"net/http"
@@ -46,6 +47,28 @@ func TestResetStreamsCountUntilTheirServerIsDone(t *testing.T) {
 	waitFor(t, "the connections to the server to end", func() bool { return r.toServers() == 0 })
 	f.open("GET", "/")
 	if got := f.body(); got != "done" {
+		t.Errorf("afterwards: %q", got)
+	}
+}
+
+func TestFewRequestsOfARapidResetAreBegun(t *testing.T) {
+	r := start(t, engine.Options{}, func(port int) string { return httpFrontend(port, "", named(t, "s")) })
+	c, burst := r.dial(), bytes.NewBufferString(http2.ClientPreface)
+	f := &framer{http2.NewFramer(burst, c), t, 1}
+	f.WriteSettings()
+	for range 100 {
+		f.WriteRSTStream(f.open("GET", "/"), http2.ErrCodeCancel)
+	}
+	f.WritePing(false, [8]byte{})
+	burst.WriteTo(c)
+	for nextFrame[http2.Frame](f).Header().Type != http2.FramePing {
+	}
+	if n := r.backend().Requests; n != 50 {
+		t.Errorf("%d requests were begun, want 50", n)
+	}
+	f.open("GET", "/")
+	burst.WriteTo(c)
+	if got := f.body(); got != "s" {
 		t.Errorf("afterwards: %q", got)
 	}
 }

@@ -25,6 +25,8 @@ type h2conn struct {
 	moved   uint64 // bytes of bodies, in both directions
 
 	canceled []*server  // that still work on requests which the client has reset
+	rapid    int        // streams that were both opened and reset in one iteration
+	rapidAt  int64      // the time of that iteration
 	goAway   loop.Timer // for the next GOAWAY
 }
 
@@ -169,7 +171,7 @@ func (m *h2conn) fail(kind plan.Failure) {
 
 // Opened implements h2.Owner, as do the following.
 func (m *h2conn) Opened() *h2.Stream {
-	if len(m.streams)+len(m.canceled) >= h2AtServers {
+	if m.cancelsTooMany() {
 		return nil
 	}
 	w := m.c.w
@@ -181,7 +183,7 @@ func (m *h2conn) Opened() *h2.Stream {
 	} else {
 		w.spareStreams, s.next = s.next, nil
 	}
-	s.m = m
+	s.m, s.openedAt = m, w.loop.Now()
 	m.streams = append(m.streams, s)
 	return &s.Stream
 }
@@ -199,6 +201,7 @@ func (m *h2conn) Trailers(s *h2.Stream, b *h2.Block) {
 func (m *h2conn) Gone(s *h2.Stream, why h2.Code) {
 	st := s.Owner.(*h2stream)
 	x := st.x
+	m.countRapid(st)
 	st.free()
 	if x != nil {
 		m.cancel(x)

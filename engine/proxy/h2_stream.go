@@ -30,6 +30,7 @@ type h2stream struct {
 	pace      streamPace
 	place     uint64 // among the responses that wait for room: the lowest has waited longest
 	stalledAt int64
+	openedAt  int64
 	bound     bool // it logs in with its connection to the server
 
 	tunnel tunnel // that the stream is to become

@@ -9,6 +9,10 @@ import (
 // headRead bounds what is read in search of a head: what is beyond it of a large body is left for splicing.
 const headRead = 16 << 10
 
+// streamAhead is how much more is read with a head than its stream has room for. The rest stays in the kernel: one client may have a hundred streams
+// that take nothing.
+const streamAhead = 4 << 10
+
 // readHead reads the response's head, interim ones included, and what of the body comes with it.
 func (s *server) readHead() {
 	x, w := s.x, s.w
@@ -20,6 +24,9 @@ func (s *server) readHead() {
 		b := w.in[:headRead]
 		if len(s.in) > headRead/2 || !s.splices() {
 			b = w.in
+			if st, ok := x.From().(*h2stream); ok && len(s.in) == 0 {
+				b = b[:min(len(b), st.m.room(&st.Stream)+streamAhead)]
+			}
 		}
 		n := copy(b, s.in)
 		if !s.more {

@@ -7,6 +7,7 @@ type Block struct {
 
 	asked // of a request
 
+	excess  int    // fields that were thrown away
 	text    []byte // what Fields point into
 	decoded []byte // strings of the field at hand that were in the Huffman code
 }
@@ -23,7 +24,7 @@ type Limits struct {
 // decode reads a whole header block, and keeps in t what the encoder wants remembered. It reports false for what no encoder may write: the two sides
 // then have different tables, and the connection is lost.
 func (b *Block) decode(t *table, in []byte, lim Limits) bool {
-	b.Fields, b.text, b.Over = b.Fields[:0], b.text[:0], false
+	b.Fields, b.text, b.Over, b.excess = b.Fields[:0], b.text[:0], false, 0
 	for first := true; len(in) > 0; first = false {
 		var name, value []byte
 		var ok bool
@@ -93,6 +94,7 @@ func (b *Block) take(name, value []byte, lim Limits) {
 	n := len(b.text)
 	if b.Over || len(b.Fields) == lim.Fields || n+len(name)+len(value) > lim.Size {
 		b.Over = true
+		b.excess++
 		return
 	}
 	if need := n + len(name) + len(value); need > cap(b.text) { // Fields may point into the former one

@@ -73,7 +73,7 @@ func (c *Conn) whole(id uint32, p []byte, self bool) {
 	}
 	if b.Over {
 		b.asked = asked{Length: -1} // the block is shared, and has these of another message
-		for range oversizedCost {
+		for range oversizedCost + b.excess/excessFields {
 			c.abused()
 		}
 		if c.stopped {

@@ -25,6 +25,7 @@ const (
 
 	// oversizedCost is as how many refused streams a header block above the limits counts: all of it has to be decoded.
 	oversizedCost = 5
+	excessFields  = 100 // so many fields beyond the limits count as one more
 )
 
 // patience is what a peer has left of both.
