@@ -111,11 +111,24 @@ func (b *intakeBuffer) add(w *Worker, p []byte, end bool) {
 	if b.in == nil {
 		b.in = w.bufs.Get(len(p))
 	}
-	if len(p) > cap(b.in)-len(b.in) && b.off >= len(b.in)/2 { // with a slow receiver it never becomes empty, and would grow to the size of the body
-		b.in, b.off = b.in[:copy(b.in, b.in[b.off:])], 0
+	if len(p) > cap(b.in)-len(b.in) {
+		b.makeRoom(w, len(p))
 	}
 	b.in = append(b.in, p...)
 	b.ended = end
+}
+
+// makeRoom makes room for n more bytes, and drops those that have gone on: with a slow receiver the buffer never becomes empty, and would grow to the size
+// of the body. A larger buffer is borrowed too, because those that append makes would fill the loop's pools with odd sizes.
+func (b *intakeBuffer) makeRoom(w *Worker, n int) {
+	old, rest := b.in, b.in[b.off:]
+	b.off = 0
+	if need := len(rest) + n; need > cap(old) {
+		b.in = append(w.bufs.Get(max(need, 2*cap(old))), rest...)
+		w.bufs.Put(old)
+		return
+	}
+	b.in = old[:copy(old, rest)]
 }
 
 // waits says that there is something to go on.
