@@ -110,7 +110,6 @@ func TestTrailersOfHTTP2ServersAreFilteredForHTTP1Clients(t *testing.T) {
 	}
 }
 
-// The client ends its tunnel in good order, and the server would go on with HTTP on that connection.
 func TestTheConnectionOfATunnelOnAStreamIsNotUsedAgain(t *testing.T) {
 	origin := serve(t, requests(func(q *http.Request, n int, _ net.Conn) string {
 		if q.Header.Get("Upgrade") != "" {
@@ -126,6 +125,7 @@ func TestTheConnectionOfATunnelOnAStreamIsNotUsedAgain(t *testing.T) {
 	}
 	f.WriteData(id, true, nil)
 	f.body()
+	waitFor(t, "the connection to the server to end", func() bool { return r.toServers() == 0 })
 	if _, got := r.get(""); got != "request 1" {
 		t.Errorf("the next client has %s of its connection to the server", got)
 	}
