@@ -15,6 +15,7 @@ import (
 	"github.com/skeinlb/skein/vip/internal/control"
 	"github.com/skeinlb/skein/vip/internal/guard"
 	"github.com/skeinlb/skein/vip/internal/handover"
+	"github.com/skeinlb/skein/vip/internal/link"
 	"github.com/skeinlb/skein/vip/internal/model"
 )
 
@@ -128,3 +129,9 @@ func OpenFlows() (*Flows, error) { return handover.OpenFlows() }
 // OpenHandover returns a Handover that hands nothing on, after removing what a former life has left. An error says that established
 // connections can't be kept on a move.
 func OpenHandover() (*Handover, error) { return handover.OpenHandover() }
+
+// Route is a route in the kernel that moves with a VIP.
+type Route = link.Route
+
+// SetRoutes adds the routes that are missing, and removes all others that skein has added in this network namespace.
+func SetRoutes(routes []Route) error { return link.SetRoutes(routes) }

@@ -15,7 +15,7 @@ import (
 //	        [ byte 4: auth type, byte 5: interval in seconds ]
 const (
 	headerLen = 8
-	authLen   = 8 // version 2 always has it, ignored and sent as zeros (RFC 3768, 5.3.10)
+	authLen   = 8 // version 2 always has it: the password, or zeros (RFC 3768, 5.3.10)
 	typeAdv   = 1
 )
 
@@ -46,6 +46,14 @@ func (c *Config) Pack(b []byte, priority uint8, to netip.Addr) []byte {
 // Unpack reads an advertisement's IP payload into a, whose Addresses it reuses. It returns why it is none, "" when it is one.
 // from and to are those of the IP header, hops its TTL or hop limit.
 func (a *Advert) Unpack(p []byte, from, to netip.Addr, hops int) (bad string) {
+	if bad = a.unpack(p, from, to, hops); bad == "" && a.Version == V2 && p[4] != authNone {
+		return "authentication is in use" // an Authenticator reads those
+	}
+	return bad
+}
+
+// unpack is Unpack for any type of authentication.
+func (a *Advert) unpack(p []byte, from, to netip.Addr, hops int) (bad string) {
 	switch {
 	case hops != HopLimit:
 		return "hop limit is not 255"
@@ -60,11 +68,6 @@ func (a *Advert) Unpack(p []byte, from, to netip.Addr, hops int) (bad string) {
 	count, size, tail := int(p[3]), 4, 0
 	switch {
 	case a.Version == V2 && from.Is4():
-		if p[4] != 0 {
-			// RFC 3768 reserves 1 and 2; RFC 2338's simple password is what some still use. It protects nothing, and a router that
-			// wants it would not take ours.
-			return "authentication is in use"
-		}
 		a.Interval = time.Duration(p[5]) * time.Second
 		tail = authLen
 	case a.Version == V3:
@@ -83,7 +86,9 @@ func (a *Advert) Unpack(p []byte, from, to netip.Addr, hops int) (bad string) {
 	case a.Interval == 0:
 		return "interval 0"
 	}
-	p = p[:headerLen+count*size+tail]
+	if end := headerLen + count*size + tail; from.Is4() || len(p) != end+trailerLen { // an IPv6 checksum covers the trailer
+		p = p[:end]
+	}
 	// RFC 5798 lets version 3 cover a pseudo-header for IPv4 too, RFC 9568 no longer does; both are spoken.
 	if sum(p, pseudo(a.Version, p, from, to)) != 0xffff && (a.Version != V3 || !from.Is4() || sum(p, 0) != 0xffff) {
 		return "bad checksum"

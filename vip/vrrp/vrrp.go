@@ -45,6 +45,10 @@ type Config struct {
 	Preempt   bool          // take over from a router of lower priority
 	Addresses []netip.Addr  // all of one family
 	Local     netip.Addr    // primary address of the interface, of the same family; link-local for IPv6
+
+	// For an Authenticator; at most one of them.
+	Password string // V2 only; the first 8 bytes count (RFC 2338, 5.3.6.2)
+	HMAC     HMAC
 }
 
 // Check reports what is wrong with c.
@@ -60,6 +64,8 @@ func (c *Config) Check() error {
 		return fmt.Errorf("interval %v: version 2 needs whole seconds, 1s to 255s", c.Interval)
 	case c.Version == V3 && (c.Interval < 10*time.Millisecond || c.Interval > 40950*time.Millisecond || c.Interval%(10*time.Millisecond) != 0):
 		return fmt.Errorf("interval %v: version 3 needs hundredths of a second, 10ms to 40.95s", c.Interval)
+	case c.Password != "" && (c.Version != V2 || c.HMAC.Enabled()):
+		return fmt.Errorf("a password needs version 2, and no HMAC")
 	case len(c.Addresses) == 0 || len(c.Addresses) > maxAddresses:
 		return fmt.Errorf("%d addresses: want 1 to %d", len(c.Addresses), maxAddresses)
 	}
@@ -71,7 +77,7 @@ func (c *Config) Check() error {
 	if c.Version == V2 && c.Addresses[0].Is6() {
 		return fmt.Errorf("%v: VRRP version 2 does not support IPv6", c.Addresses[0])
 	}
-	return nil
+	return c.HMAC.check()
 }
 
 // State of a router (RFC 9568, 6.4). "Active" was called Master before.

@@ -6,6 +6,7 @@ import (
 	"net/netip"
 	"slices"
 	"strings"
+	"time"
 
 	"golang.org/x/sys/unix"
 
@@ -30,6 +31,9 @@ type router struct {
 
 	differs string // see Router.Differs
 	from    netip.Addr
+
+	auth    *vrrp.Authenticator
+	failure authFailure
 }
 
 // routed reports whether the addresses of VIP i may be on the link as far as its VRRP group goes: there is none, or we are active.
@@ -210,7 +214,7 @@ func (g *guard) hearRouter(i int) {
 		if !ok {
 			return
 		}
-		why := r.heard.Unpack(p, from, to, hops)
+		why := r.unpack(g.now(), p, from, to, hops)
 		if why == "" {
 			r.compare(from)
 			why = r.Hear(g.now(), &r.heard, from)
@@ -266,7 +270,7 @@ func (g *guard) standing(i int) (s model.Router, ok bool) {
 	}
 	s = model.Router{ID: r.set.ID, State: vrrp.Initialize.String(), Why: r.why, Differs: r.differs}
 	if r.fd >= 0 {
-		s.State = r.State().String()
+		s.State, s.AuthFailure = r.State().String(), r.failure.describe(g.now())
 		if m := r.Master(); m.IsValid() {
 			s.Active = m.String()
 		}
@@ -321,7 +325,7 @@ func (r *router) open(conf vrrp.Config, d *link.Device) error {
 		unix.Close(fd)
 		return fmt.Errorf("open a VRRP socket on %s: %w", d.Name, err)
 	}
-	r.fd, r.Router = fd, vrrp.New(conf)
+	r.fd, r.Router, r.auth = fd, vrrp.New(conf), vrrp.NewAuthenticator(conf)
 	r.out = make([]byte, 0, vrrp.MaxLen)
 	return nil
 }
@@ -335,7 +339,7 @@ func (r *router) close() {
 
 // advertise sends an advertisement. What does not go out is missed like a lost one: the next follows.
 func (r *router) advertise(priority uint8) {
-	r.out = r.Config().Pack(r.out[:0], priority, r.to)
+	r.out = r.auth.Pack(r.out[:0], priority, r.to, time.Now())
 	_ = unix.Sendto(r.fd, r.out, 0, r.sa)
 }
 

@@ -113,6 +113,9 @@ func (m *Machine) reportVIP(now int64, i int, v *VIP, r *Report) {
 	l.Reset()
 	if s, ok := w.Routers[v.Name]; ok {
 		l.Say("%s", s.String())
+		if s.AuthFailure != "" {
+			l.Say("VRRP authentication fails: %s", s.AuthFailure)
+		}
 		if s.Differs != "" {
 			l.Say("another router of the VRRP group has other addresses: %s", s.Differs)
 		}

@@ -90,6 +90,8 @@ type VRRP struct {
 	Priority uint8
 	Interval time.Duration
 	Preempt  bool
+	Password string    `json:",omitempty"`
+	HMAC     vrrp.HMAC `json:",omitzero"`
 }
 
 // Pair is how two nodes do without a majority.
@@ -128,7 +130,7 @@ var Gates = [...]int64{40e6, 80e6, 160e6, 320e6, 640e6}
 // RouterConfig is what the router of a VIP with these addresses is made of, but for its own address.
 func RouterConfig(c *VRRP, prefixes []netip.Prefix) vrrp.Config {
 	conf := vrrp.Config{
-		ID: c.ID, Version: vrrp.Version(c.Version), Priority: c.Priority, Interval: c.Interval, Preempt: c.Preempt,
+		ID: c.ID, Version: vrrp.Version(c.Version), Priority: c.Priority, Interval: c.Interval, Preempt: c.Preempt, Password: c.Password, HMAC: c.HMAC,
 	}
 	for _, p := range prefixes {
 		conf.Addresses = append(conf.Addresses, p.Addr())

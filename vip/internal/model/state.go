@@ -139,6 +139,9 @@ type Router struct {
 	// Differs says that another router of the group advertises other addresses; empty: none does. keepalived drops what such a one says, and
 	// becomes active beside it.
 	Differs string `json:",omitempty"`
+
+	// AuthFailure says which router has failed authentication of late, and why; empty: none.
+	AuthFailure string `json:",omitempty"`
 }
 
 func (s Router) String() string {
