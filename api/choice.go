@@ -23,7 +23,7 @@ func (s *Status) health() map[string]state.NodeHealth {
 		}
 		known := state.NodeHealth{
 			Alive: true, Fit: r.Guard.Running && r.Guard.Fit && r.Revision.Running == s.Revision.Number,
-			Short: r.Short, Flapping: slices.Contains(flapping, n.Name), HostUnfit: len(r.HostUnfit) > 0,
+			Short: r.Short, Flapping: slices.Contains(flapping, n.Name), HostUnfit: len(r.HostUnfit) > 0, Penalty: r.Penalty,
 		}
 		for _, server := range r.Servers {
 			if server.Checked && !server.Up {
@@ -83,6 +83,9 @@ func (s *Status) against(n *NodeStatus, vip string) (lines []string) {
 	}
 	if len(n.Report.HostUnfit) > 0 {
 		lines = append(lines, "nodes whose hosts are fit take precedence; this one is unfit: "+strings.Join(n.Report.HostUnfit, "; "))
+	}
+	if n.Report.Penalty > 0 {
+		lines = append(lines, fmt.Sprintf("among unfit nodes, the lowest weight of failed checks takes precedence; here it is %d", n.Report.Penalty))
 	}
 	for _, v := range s.VIPs {
 		if at := blockedAt(n.Report, &v); v.Name == vip && len(at) > 0 {

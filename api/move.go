@@ -213,6 +213,12 @@ func (s *Server) suits(v *state.View, st *Status, name, to string) error {
 	if len(rep.HostUnfit) > 0 && holder >= 0 && st.Nodes[holder].Report != nil && len(st.Nodes[holder].Report.HostUnfit) == 0 {
 		return errorf(CodeConflict, "correct that on "+to+" first", "%s is unfit, and %s is not: %s", to, st.Nodes[holder].Name, rep.HostUnfit[0])
 	}
+	if holder >= 0 && st.Nodes[holder].Report != nil {
+		from := state.NodeHealth{HostUnfit: true, Penalty: st.Nodes[holder].Report.Penalty}
+		if from.Fitter(state.NodeHealth{HostUnfit: len(rep.HostUnfit) > 0, Penalty: rep.Penalty}) {
+			return errorf(CodeConflict, "correct that on "+to+" first", "the failed checks of %s weigh more than those of %s: %s", to, st.Nodes[holder].Name, rep.HostUnfit[0])
+		}
+	}
 	unit := state.Unit(v, name)
 	if i := slices.IndexFunc(rep.Guard.Unable, func(u UnableVIP) bool { return slices.Contains(unit, u.Name) }); i >= 0 {
 		what := "it"

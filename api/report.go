@@ -29,6 +29,7 @@ type NodeReport struct {
 	Parked    []ParkedVIP       `json:"parked,omitempty"`
 	Short     []string          `json:"short,omitempty"`      // VIPs behind which it sees fewer healthy servers than their minimum_servers
 	HostUnfit []string          `json:"host_unfit,omitempty"` // why its host's own checks and links say that it should hold no address
+	Penalty   int               `json:"penalty,omitempty"`    // the sum of the weights of those checks, if all of them have one
 	Flapping  []string          `json:"flapping,omitempty"`   // nodes that were lost too often of late, by its count
 	Returns   []Return          `json:"returns,omitempty"`    // VIPs that it will move back, as the leader
 	Peers     []PeerReport      `json:"peers"`

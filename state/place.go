@@ -26,6 +26,7 @@ type NodeHealth struct {
 	Blocked  []string      // VIPs at which it cannot open a port: another program has it there
 
 	HostUnfit bool // its host's own checks or links say that it should hold no address; it keeps what no other node can take
+	Penalty   int  // of an unfit host: the sum of the weights of its failed checks; 0: more than any sum
 
 	Reach   map[string]Reach // by VIP
 	Settled time.Duration    // for how long that has been so, as far as the leader has seen
@@ -193,7 +194,7 @@ func (u *unit) place(v *View, health map[string]NodeHealth, held map[string]int,
 	}
 	slices.SortFunc(can, func(a, b string) int {
 		return cmp.Or(
-			order(health[a].HostUnfit, health[b].HostUnfit),
+			order(health[b].Fitter(health[a]), health[a].Fitter(health[b])),
 			cmp.Compare(u.behind(v, health, a), u.behind(v, health, b)),
 			u.reach(health[a]).compare(u.reach(health[b])),
 			order(u.short(health[a]), u.short(health[b])),
@@ -259,7 +260,7 @@ func (u *unit) wrong(v *View, health map[string]NodeHealth, best string) string 
 		return u.holder + " cannot hold it: its interface is missing or down there"
 	case isDrained(v, u.holder):
 		return u.holder + " is drained"
-	case h.HostUnfit && !health[best].HostUnfit && !health[best].Flapping:
+	case health[best].Fitter(h) && !health[best].Flapping:
 		return u.holder + " is unfit: a check or an interface of its host failed"
 	case u.blocked(h) && u.behind(v, health, best) == 0 && !health[best].Flapping:
 		return u.holder + " cannot open a port on it"
@@ -367,6 +368,11 @@ func (u *unit) behind(v *View, health map[string]NodeHealth, node string) int {
 		return 1
 	}
 	return 0
+}
+
+// Fitter reports whether the checks of h's host rank it above o's.
+func (h NodeHealth) Fitter(o NodeHealth) bool {
+	return o.HostUnfit && (!h.HostUnfit || h.Penalty > 0 && (o.Penalty == 0 || h.Penalty < o.Penalty))
 }
 
 // order puts false before true.

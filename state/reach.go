@@ -65,7 +65,7 @@ func (u *unit) reach(h NodeHealth) Reach {
 func (u *unit) cutOff(health map[string]NodeHealth, best string) string {
 	h, b := health[u.holder], health[best]
 	what := u.reach(h).beyond(u.reach(b))
-	if what == "" || b.HostUnfit && !h.HostUnfit || min(h.Settled, b.Settled) < reachLost || b.Kept < reachKept || b.Flapping {
+	if what == "" || h.Fitter(b) || min(h.Settled, b.Settled) < reachLost || b.Kept < reachKept || b.Flapping {
 		return ""
 	}
 	return fmt.Sprintf("%s %s %s", best, what, u.holder)
