@@ -141,6 +141,7 @@ const (
 	CheckRedis
 	CheckSMTP
 	CheckLDAP
+	CheckScript
 )
 
 func (k CheckKind) String() string {
@@ -167,6 +168,8 @@ func (k CheckKind) String() string {
 		return "smtp"
 	case CheckLDAP:
 		return "ldap"
+	case CheckScript:
+		return "script"
 	}
 	return "unknown"
 }
@@ -180,8 +183,8 @@ type Check struct {
 	Fall     int    // consecutive bad ones that take it down
 	Port     uint16 // 0: the server's
 	Service  string // gRPC only: what is asked about; "": the server as a whole
-	Name     string // DNS only: the name that is looked up
-	Send     string // TCP only: what is said first; "": nothing, and without an Expect.Body a connection is enough
+	Name     string // DNS: the name that is looked up; script: its name in node.hcl
+	Send     string // HTTP: the body of the request. TCP: what is said first; "": nothing, and without an Expect.Body a connection is enough
 
 	IntervalDown time.Duration // while a server is down; 0: Interval
 	TLS          *bool         // TCP, HTTP and gRPC only: whether the probe speaks TLS; nil: as traffic does

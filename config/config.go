@@ -50,7 +50,8 @@ type VIP struct {
 
 	// MinimumServers is how many healthy servers a node must see in every backend behind the VIP to be a good holder; 0: none.
 	MinimumServers int
-	VRRP           *VRRP // nil: in no VRRP group
+	VRRP           *VRRP     // nil: in no VRRP group
+	Routes         []IPRoute // that the holder has
 	Pos            Pos
 }
 
@@ -61,6 +62,8 @@ type VRRP struct {
 	Priority uint8         // 1..254
 	Interval time.Duration // between advertisements
 	Preempt  bool          // take over from a router of lower priority
+	Password string        // version 2 only; "": none
+	HMAC     *VRRPHMAC     // nil: advertisements are not signed
 }
 
 // Mode is what a listener speaks.

@@ -112,7 +112,7 @@ func objects(c *Config) []object {
 	var all []object
 	if l := c.Log; l != nil {
 		all = append(all, object{"log", l.Format.String() + " to " + l.To, []attribute{
-			{"format", l.Format.String()}, {"to", l.To}, {"headers", strings.Join(l.Headers, ", ")},
+			{"format", l.Format.String()}, {"to", l.To}, {"headers", strings.Join(l.Headers, ", ")}, {"fields", join(l.Fields)},
 		}})
 	}
 	if c.Traces != nil {
@@ -136,7 +136,7 @@ func objects(c *Config) []object {
 		all = append(all, object{"vip " + quote(v.Name), join(v.Addresses), []attribute{
 			{"address", join(v.Addresses)}, {"interface", v.Interface}, {"virtual_mac", nonzero(v.RouterID)}, {"prefer", strings.Join(v.Prefer, ", ")},
 			{"failback", after(v.Failback)}, {"group", v.Group}, {"minimum_servers", nonzero(v.MinimumServers)},
-			{"vrrp", describeVRRP(v.VRRP)},
+			{"vrrp", describeVRRP(v.VRRP)}, {"ip_route", join(v.Routes)},
 		}})
 	}
 	for _, l := range c.Lists {
@@ -379,6 +379,9 @@ func describeCheck(k *Check) string {
 			s += " method=" + k.Method
 		}
 		s += " path=" + k.Path
+		if k.Send != "" {
+			s += " send=" + brief(k.Send)
+		}
 		if k.Host != "" {
 			s += " host=" + k.Host
 		}
@@ -480,7 +483,7 @@ func describeVRRP(r *VRRP) string {
 	if r == nil {
 		return ""
 	}
-	return fmt.Sprintf("router_id=%d version=%d priority=%d interval=%s preempt=%t", r.RouterID, r.Version, r.Priority, shortDuration(r.Interval), r.Preempt)
+	return fmt.Sprintf("router_id=%d version=%d priority=%d interval=%s preempt=%t", r.RouterID, r.Version, r.Priority, shortDuration(r.Interval), r.Preempt) + describeVRRPAuth(r)
 }
 
 // after is a delay, "" for none.

@@ -48,7 +48,17 @@ var habits = map[string][]byHabit{
 	"acme":                 {{"http", `write certificates = ["acme:shop.example.com"]`}},
 	"add_header":           {{"", "write response_headers { set = { NAME = \"value\" } }"}},
 	"advert_int":           {{"", "nodes find each other by heartbeats: delete it"}},
-	"auth_pass":            {{"", "messages between nodes are signed: delete it"}},
+	"auth_pass":            vrrpPassword,
+	"auth_type":            vrrpPassword,
+	"authentication":       {vrrpPassword[0], {"prefer", vrrpPassword[1].hint}},
+	"auth_hmac":            {{"router_id", `write auth_hmac { keys = { 1 = secret("vrrp") } }`}, {"", "messages between nodes are signed; for a group with keepalived, write it in the vrrp block of the vip"}},
+	"external_check":       {{"", scriptHint}},
+	"misc_check":           {{"", scriptHint}},
+	"misc_path":            {{"", scriptHint}},
+	"log_format":           {{"", `write fields = { id = "${request_id}" } in the log block`}},
+	"virtual_routes":       {{"", ipRouteHint}},
+	"routes":               {{"prefer", ipRouteHint}},
+	"route":                {{"prefer", ipRouteHint}},
 	"autoindex":            {{"", "write files { root = \"/srv/www\"  autoindex = true } in a backend, on lines of their own"}},
 	"bind_address":         {{"bind", `write bind = "0.0.0.0", and the port in http, https, tcp or tls`}},
 	"brotli":               {{"", compressionHint}},
@@ -137,6 +147,15 @@ var habits = map[string][]byHabit{
 	"websocket":            {{"", "WebSockets need no setting: delete it"}},
 	"x_forwarded_for":      {{"", "servers always get X-Forwarded-For: delete it"}},
 }
+
+var vrrpPassword = []byHabit{
+	{"router_id", `write password = secret("vrrp"), and version = 2`},
+	{"", "messages between nodes are signed: delete it. For a group with keepalived, write password in the vrrp block of the vip"},
+}
+
+const scriptHint = `write check "script" { name = "replica" } in the backend, and script "replica" { command = [...] } in node.hcl`
+
+const ipRouteHint = `write ip_route { to = "203.0.113.0/24"  via = "192.0.2.1" } in the vip, on lines of their own`
 
 const tracesHint = `write traces { url = "http://127.0.0.1:4318" } outside of frontends; traces = false in a frontend or a route excludes its requests`
 

@@ -5,8 +5,17 @@ type Log struct {
 	Format  LogFormat
 	To      string   // "stdout", "syslog", "syslog://ADDRESS:PORT", or the absolute path of a file
 	Headers []string // of requests, in lower case: what lines show of them
+	Fields  []LogField
 	Pos     Pos
 }
+
+// LogField is a text that the line of each HTTP request has.
+type LogField struct {
+	Name string
+	Text *Text
+}
+
+func (f LogField) String() string { return f.Name + "=" + f.Text.String() }
 
 // LogFormat is the form of the access log's lines.
 type LogFormat uint8

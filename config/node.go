@@ -56,6 +56,8 @@ type Node struct {
 	Checks []*HostCheck // programs that say whether this host is fit
 	Watch  []string     // interfaces without which it is not
 	Notify []*Notify    // where the leader tells what happens
+
+	Scripts []*Script // programs that check servers
 }
 
 // ParseNode reads a node.hcl. It reports all mistakes of the file in one run; the *Node is nil exactly when one is an error.

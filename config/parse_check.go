@@ -112,7 +112,7 @@ func (p *parser) checkTLS(b *body, k *Check) {
 }
 
 // checkKinds are those that can be written, in the order in which they are named.
-var checkKinds = []CheckKind{CheckICMP, CheckTCP, CheckHTTP, CheckGRPC, CheckDNS, CheckPostgres, CheckMySQL, CheckRedis, CheckSMTP, CheckLDAP}
+var checkKinds = []CheckKind{CheckICMP, CheckTCP, CheckHTTP, CheckGRPC, CheckDNS, CheckPostgres, CheckMySQL, CheckRedis, CheckSMTP, CheckLDAP, CheckScript}
 
 // ofChecks are the words that not every kind of check has, with the kinds that do.
 var ofChecks = []struct {
@@ -120,7 +120,7 @@ var ofChecks = []struct {
 	kinds []CheckKind
 }{
 	{"method", []CheckKind{CheckHTTP}}, {"path", []CheckKind{CheckHTTP}}, {"headers", []CheckKind{CheckHTTP}}, {"expect", []CheckKind{CheckHTTP, CheckTCP}},
-	{"host", []CheckKind{CheckHTTP, CheckGRPC}}, {"service", []CheckKind{CheckGRPC}}, {"name", []CheckKind{CheckDNS}}, {"send", []CheckKind{CheckTCP}},
+	{"host", []CheckKind{CheckHTTP, CheckGRPC}}, {"service", []CheckKind{CheckGRPC}}, {"name", []CheckKind{CheckDNS, CheckScript}}, {"send", []CheckKind{CheckTCP, CheckHTTP}},
 	{"role", []CheckKind{CheckPostgres, CheckRedis}}, {"user", []CheckKind{CheckPostgres, CheckMySQL}}, {"password", []CheckKind{CheckPostgres, CheckRedis}},
 	{"database", []CheckKind{CheckPostgres}},
 }
@@ -143,6 +143,8 @@ func (p *parser) checkWords(b *body, k *Check) {
 	case CheckGRPC:
 		str("service", &k.Service)
 		p.checkHost(b, k)
+	case CheckScript:
+		p.checkScript(b, k)
 	case CheckDNS:
 		p.checkDNS(b, k)
 	case CheckTCP:
@@ -175,8 +177,8 @@ func (p *parser) checkDNS(b *body, k *Check) {
 	}
 }
 
-// checkTCP reads what is said on the connection, and what a server must say.
-func (p *parser) checkTCP(b *body, k *Check) {
+// checkSend reads the text that a check sends.
+func (p *parser) checkSend(b *body, k *Check) {
 	if e := b.attr("send"); e != nil {
 		if v, _, ok := p.confidential(e, `"send"`, anySecret); ok {
 			if k.Send = v; v == "" || len(v) > mostSaid {
@@ -184,6 +186,11 @@ func (p *parser) checkTCP(b *body, k *Check) {
 			}
 		}
 	}
+}
+
+// checkTCP reads what is said on the connection, and what a server must say.
+func (p *parser) checkTCP(b *body, k *Check) {
+	p.checkSend(b, k)
 	x := b.plain("expect")
 	if x == nil {
 		if k.Send != "" {
@@ -239,6 +246,10 @@ func (p *parser) checkHTTP(b *body, k *Check) {
 	if e := b.attr("headers"); e != nil {
 		k.Headers = p.headers(p.confidentialMap(e, `"headers"`, fieldSecret), "check")
 	}
+	if p.checkSend(b, k); k.Send != "" && !b.has("method") {
+		k.Method = "POST"
+	}
+	b.misplaced("body", `"body" can mean the request or the answer`, `write send = "..." for the request, or expect { body = "..." } for the answer`)
 	k.Path = "/"
 	if e := b.attr("path"); e != nil {
 		if v, ok := p.str(e, `"path"`); ok {

@@ -50,6 +50,7 @@ type HostCheck struct {
 	Program
 	Interval   time.Duration
 	Rise, Fall int // how many results in a row count
+	Weight     int // of a failure, among unfit hosts; 0: more than all weights
 }
 
 // Bounds of what one host adds.
@@ -62,7 +63,7 @@ const (
 
 // programs reads the hooks, checks and links of a node.hcl.
 func (p *parser) programs(b *body, n *Node) {
-	hooks, checks := b.all("hook"), b.all("check")
+	hooks, checks, scripts := b.all("hook"), b.all("check"), b.all("script")
 	for _, c := range hooks {
 		if h := p.hook(c); h.Name != "" && p.firstOf(hooks, c) {
 			n.Hooks = append(n.Hooks, h)
@@ -73,7 +74,12 @@ func (p *parser) programs(b *body, n *Node) {
 			n.Checks = append(n.Checks, h)
 		}
 	}
-	for _, all := range [][]*hclsyntax.Block{hooks, checks} {
+	for _, c := range scripts {
+		if s := p.script(c); s.Name != "" && p.firstOf(scripts, c) {
+			n.Scripts = append(n.Scripts, s)
+		}
+	}
+	for _, all := range [][]*hclsyntax.Block{hooks, checks, scripts} {
 		if len(all) > MaxPrograms {
 			p.errorf(all[MaxPrograms].DefRange(), "", "node.hcl has more than %d blocks of %q", MaxPrograms, all[0].Type)
 		}
@@ -84,7 +90,7 @@ func (p *parser) programs(b *body, n *Node) {
 	if n.Role != Witness {
 		return
 	}
-	for _, word := range []string{"hook", "check", "watch"} {
+	for _, word := range []string{"hook", "check", "script", "watch"} {
 		b.each(word, func(rng hcl.Range) {
 			p.errorf(rng, "write it in node.hcl of the balancers", "a witness holds no addresses: %q has no effect here", word)
 		})
@@ -155,7 +161,10 @@ func (p *parser) hostCheck(c *hclsyntax.Block) *HostCheck {
 	if e := b.attr("fall"); e != nil {
 		h.Fall, _ = b.integer(e, `"fall"`, 1, 100)
 	}
-	b.misplaced("weight", `"weight" exists only in VRRP`, "if a check fails, the node's addresses move to a fit node, if there is one")
+	if e := b.attr("weight"); e != nil {
+		h.Weight, _ = b.integer(e, `"weight"`, -254, 254)
+		h.Weight = max(h.Weight, -h.Weight) // keepalived has both signs, and a failure lowers the priority with either
+	}
 	h.Program = b.program(Program{Timeout: 2 * time.Second}, "/usr/local/bin/app-works")
 	b.done()
 	return h

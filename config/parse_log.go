@@ -4,12 +4,18 @@ import (
 	"fmt"
 	"net/netip"
 	"path/filepath"
+	"slices"
 	"strings"
 	"unicode"
+
+	"github.com/hashicorp/hcl/v2/hclsyntax"
 )
 
 // maxLogHeaders bounds the request headers that a line of the access log shows. Each takes room in the memory of a request.
 const maxLogHeaders = 8
+
+// maxLogFields bounds its fields, for the same reason.
+const maxLogFields = 8
 
 // log reads the block that asks for an access log.
 func (p *parser) log(b *body) {
@@ -41,8 +47,34 @@ func (p *parser) log(b *body) {
 			}
 		}
 	}
+	if e := b.attr("fields"); e != nil {
+		l.Fields = p.logFields(e)
+	}
 	b.done()
 	p.config.Log = l
+}
+
+// logFields reads the texts that lines have in addition.
+func (p *parser) logFields(e hclsyntax.Expression) (fields []LogField) {
+	p.eachOf(e, `"fields"`, func(name text, value hclsyntax.Expression, what string) {
+		v, t, ok := p.textOf(value, what)
+		switch {
+		case !ok:
+		case !goodName(name.string):
+			p.errorf(name.rng, "a name has letters, digits, '-', '_' and '.'", "%q cannot be the name of a field", name.string)
+		case slices.ContainsFunc(fields, func(f LogField) bool { return f.Name == name.string }):
+			p.errorf(name.rng, "", "field %q is written twice", name.string)
+		case len(fields) == maxLogFields:
+			p.errorf(name.rng, "one field can have several values", "a line of the access log has at most %d fields", maxLogFields)
+		default:
+			p.habits(strings.Join(literals(v, t), " "), value.Range())
+			if t == nil {
+				t = &Text{Parts: []TextPart{{Literal: v}}, Pos: p.pos(value.Range())}
+			}
+			fields = append(fields, LogField{name.string, t})
+		}
+	})
+	return fields
 }
 
 // logTo checks where the access log goes.

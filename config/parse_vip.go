@@ -66,10 +66,11 @@ func (p *parser) vip(c *hclsyntax.Block) {
 	if e := b.attr("minimum_servers"); e != nil {
 		v.MinimumServers, _ = p.integer(e, `"minimum_servers"`, 1, 1000)
 	}
-	b.misplaced("password", `"password" is not needed`, "nodes identify each other by the cluster's certificates")
+	b.misplaced("password", `"password" is not needed`, "nodes identify each other by the cluster's certificates. The password of a group with keepalived belongs in the vrrp block")
 	b.misplaced("virtual_router_id", `"virtual_router_id" is not needed`, `to join a VRRP group of keepalived, write vrrp { router_id = 51 }`)
 	b.misplaced("priority", `"priority" exists only in VRRP`, `write the nodes in order of preference: prefer = ["lb1", "lb2"]`)
 	p.vrrp(v, b)
+	p.ipRoutes(v, b)
 	b.done()
 	if v.Name != "" && p.unique(c, v.Name, "vip") {
 		p.config.VIPs = append(p.config.VIPs, v)
@@ -110,6 +111,7 @@ func (p *parser) vrrp(v *VIP, of *body) {
 	if e := b.attr("preempt"); e != nil {
 		r.Preempt, _ = p.boolean(e, `"preempt"`)
 	}
+	p.vrrpAuth(b, r)
 	b.done()
 	four, six, local := 0, 0, 0
 	for _, a := range v.Addresses {

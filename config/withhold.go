@@ -20,7 +20,7 @@ const maxWithhold = 1 << 20
 
 var (
 	// secretWords are names of attributes whose values are secrets, also of words that other versions may have.
-	secretWords = regexp.MustCompile(`(?i)(^|_)key$|passw|passphrase|secret|token|credential|hmac|private|^(users|send)$`)
+	secretWords = regexp.MustCompile(`(?i)(^|_)keys?$|passw|passphrase|secret|token|credential|hmac|private|^(users|send)$`)
 
 	// openHeaders are fields whose values are no secrets. Of all others they may be.
 	openHeaders = regexp.MustCompile(`(?i)^(accept.*|access-control-.*|age|allow|alt-svc|cache-control|content-.*|date|etag|expires|forwarded|from|host|` +
@@ -81,7 +81,7 @@ type withholder struct {
 func (w *withholder) body(b *hclsyntax.Body, kind string) {
 	for name, a := range b.Attributes {
 		switch {
-		case kind == "userlist" && name == "realm":
+		case kind == "userlist" && name == "realm", name == "active_key":
 		case secretWords.MatchString(name) || kind == "notify" && name == "url":
 			w.values(a.Expr, nil)
 		case name == "command":

@@ -26,7 +26,7 @@ func programProbe(addr netip.AddrPort, t Target) probe {
 		a := fastcgi.Asked{Root: []byte(t.FastCGI.Root), Own: t.FastCGI.Given, Length: -1, Protocol: "HTTP/1.1", Secure: t.TLS != nil}
 		a.Script, a.Info = programOf(string(q.Path), t.FastCGI)
 		if q.Body == h1.Length {
-			a.Length = 0
+			a.Length = q.Length
 		}
 		secure, is := c.(*tls.Conn)
 		if is {
@@ -40,7 +40,7 @@ func programProbe(addr netip.AddrPort, t Target) probe {
 			a.Client = netip.MustParseAddrPort("127.0.0.1:0")
 		}
 		ask := fastcgi.AppendParams(fastcgi.AppendBegin(nil, false), fastcgi.AppendRequest(nil, &q, &a))
-		if _, err := c.Write(fastcgi.AppendBody(ask, nil, true)); err != nil {
+		if _, err := c.Write(fastcgi.AppendBody(ask, []byte(check.Send), true)); err != nil {
 			return "", err
 		}
 		return hear(c, check)

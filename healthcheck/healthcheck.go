@@ -46,7 +46,8 @@ type Target struct {
 
 	FastCGI *config.FastCGI // nil: it speaks HTTP
 
-	certs *servertls.Store // what TLS.Certificate may name
+	certs   *servertls.Store // what TLS.Certificate may name
+	scripts *ScriptRunner    // a pointer, so that targets can be compared
 }
 
 // same reports whether u asks for nothing else than t does. Configurations are parsed anew for every change, so that the
@@ -152,6 +153,7 @@ type Checker struct {
 	// mu guards the following.
 	members map[Key]*member
 	seeds   map[Key]bool
+	scripts *ScriptRunner
 	run     context.Context // nil until Run
 	wg      sync.WaitGroup
 	stale   bool // a counter changed since the last publication
@@ -242,7 +244,7 @@ func (c *Checker) newMember(t Target) *member {
 	if t.Check == nil {
 		why = "not checked"
 	}
-	t.certs = &c.certs
+	t.certs, t.scripts = &c.certs, c.scripts
 	return &member{
 		Target: t, pace: paceOf(t), probe: c.newProbe(t), wake: make(chan struct{}, 1),
 		// A server without a check is up by decision: three failures take it down from the start.

@@ -29,7 +29,7 @@ var answerLimits = h1.Limits{Head: h1.MaxServerHead, Fields: h1.MaxServerFields}
 // so that a server is well when clients get what it says. The probe follows no redirect: a 302 is an answer like any other.
 func httpProbe(addr netip.AddrPort, t Target) probe {
 	check := t.Check
-	question := appendQuestion(nil, addr, check)
+	question := append(appendQuestion(nil, addr, check), check.Send...)
 	var secure *tls.Config
 	if t.TLS != nil {
 		var err error
@@ -57,7 +57,7 @@ func httpProbe(addr netip.AddrPort, t Target) probe {
 	}
 }
 
-// appendQuestion appends the request of a check.
+// appendQuestion appends the head of the request of a check.
 func appendQuestion(b []byte, addr netip.AddrPort, check *config.Check) []byte {
 	method, target := cmp.Or(check.Method, http.MethodGet), cmp.Or(check.Path, "/")
 	if u, err := url.ParseRequestURI(target); err == nil && u.Host == "" {
@@ -73,9 +73,8 @@ func appendQuestion(b []byte, addr netip.AddrPort, check *config.Check) []byte {
 	if !named {
 		b = append(b, "User-Agent: skein-check\r\n"...)
 	}
-	switch method {
-	case http.MethodPost, http.MethodPut, http.MethodPatch: // they have a body, and this one is empty
-		b = append(b, "Content-Length: 0\r\n"...)
+	if check.Send != "" || method == http.MethodPost || method == http.MethodPut || method == http.MethodPatch {
+		b = fmt.Appendf(b, "Content-Length: %d\r\n", len(check.Send))
 	}
 	return append(b, "Connection: close\r\n\r\n"...)
 }

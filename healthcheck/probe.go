@@ -51,6 +51,8 @@ func newProbe(t Target) probe {
 			return programProbe(addr, t)
 		}
 		return httpProbe(addr, t)
+	case config.CheckScript:
+		return scriptProbe(addr, t)
 	case config.CheckDNS:
 		return dnsProbe(addr, t.Check.Name)
 	default:
@@ -192,7 +194,7 @@ func innermost(err error) string {
 func isLocal(err error) bool {
 	for _, e := range []error{
 		syscall.EMFILE, syscall.ENFILE, syscall.ENOMEM, syscall.ENOBUFS, syscall.EADDRNOTAVAIL, syscall.EPERM, syscall.EACCES,
-		errNotPermitted,
+		errNotPermitted, errScriptNotRun,
 	} {
 		if errors.Is(err, e) {
 			return true

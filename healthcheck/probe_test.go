@@ -212,6 +212,8 @@ func TestHTTPProbeAsksAsTheOperatorSays(t *testing.T) {
 		{config.Check{Path: "/a?b"}, "GET /a?b HTTP/1.1\r\nHost: " + addr.String() + "\r\nUser-Agent: skein-check\r\nConnection: close\r\n\r\n"},
 		{config.Check{Path: "/", Method: "HEAD", Host: "shop.example.com", Headers: []config.Header{{Name: "X-Key", Value: "1 2"}, {Name: "user-agent", Value: "probe"}}},
 			"HEAD / HTTP/1.1\r\nHost: shop.example.com\r\nX-Key: 1 2\r\nuser-agent: probe\r\nConnection: close\r\n\r\n"},
+		{config.Check{Path: "/", Method: "POST", Host: "a", Send: "ping"},
+			"POST / HTTP/1.1\r\nHost: a\r\nUser-Agent: skein-check\r\nContent-Length: 4\r\nConnection: close\r\n\r\nping"},
 		{config.Check{Path: "/", Method: "POST", Host: "a"},
 			"POST / HTTP/1.1\r\nHost: a\r\nUser-Agent: skein-check\r\nContent-Length: 0\r\nConnection: close\r\n\r\n"},
 	} {

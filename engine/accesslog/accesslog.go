@@ -47,6 +47,7 @@ type Settings struct {
 	To      string
 	Headers []string // of requests, in lower case
 	labels  []string // Headers, as the keys of a JSON object
+	Fields  []config.LogField
 }
 
 // New returns a log that logs nothing yet.
@@ -68,7 +69,7 @@ func (l *Log) Configure(c *config.Log) {
 	if c == nil {
 		l.settings.Store(nil)
 	} else {
-		s := &Settings{Format: c.Format, To: c.To, Headers: c.Headers}
+		s := &Settings{Format: c.Format, To: c.To, Headers: c.Headers, Fields: c.Fields}
 		for _, h := range c.Headers {
 			s.labels = append(s.labels, string(append(appendJSON(nil, []byte(h)), ':')))
 		}

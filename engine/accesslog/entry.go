@@ -7,6 +7,9 @@ import (
 // MaxHeaders bounds the request header fields that lines show.
 const MaxHeaders = 8
 
+// MaxFields bounds the fields that a configuration adds to lines.
+const MaxFields = 8
+
 // Entry is what is said of one request or session. A loop uses one again and again; its slices are looked at during Append alone.
 type Entry struct {
 	Start    int64 // when the first byte was there, in nanoseconds since 1970
@@ -28,6 +31,7 @@ type Entry struct {
 	Major   uint8 // of the version of HTTP; 0: 1
 	Minor   uint8
 	Headers [MaxHeaders][]byte // as many as the settings name; nil: there was none
+	Fields  [MaxFields][]byte  // as many as the settings name
 
 	Status  int // 0: nothing was answered
 	In, Out int64

@@ -16,9 +16,10 @@ const (
 	MaxTarget = 2048
 	MaxHost   = 256
 	MaxHeader = 192 // for each
+	MaxField  = 256 // for each
 
 	// The longest line: in JSON, a control character becomes six.
-	maxLine = 6*(MaxMethod+MaxTarget+2*MaxHost+MaxHeaders*MaxHeader) + 2048
+	maxLine = 6*(MaxMethod+MaxTarget+2*MaxHost+MaxHeaders*MaxHeader+MaxFields*MaxField) + 3072
 )
 
 // form writes lines. It remembers the last second that it has written: most lines are of the same. Its zero value is ready.
@@ -129,7 +130,25 @@ func (f *form) object(b []byte, s *Settings, node string, e *Entry) []byte {
 			b = append(b, '}')
 		}
 	}
+	if e.Method != nil {
+		b = appendFields(b, s, e)
+	}
 	return append(b, '}')
+}
+
+// appendFields appends the fields that are not empty, as a JSON object with its key.
+func appendFields(b []byte, s *Settings, e *Entry) []byte {
+	start, sep := len(b), `,"fields":{"`
+	for i, field := range s.Fields {
+		if v := e.Fields[i]; len(v) > 0 {
+			b = append(append(append(b, sep...), field.Name...), `":`...) // names need no escape
+			b, sep = appendJSON(b, v), `,"`
+		}
+	}
+	if len(b) > start {
+		b = append(b, '}')
+	}
+	return b
 }
 
 // haproxy appends a line as HAProxy does with `option httplog` or `option tcplog` (configuration manual, 8.2.2 and 8.2.3).
@@ -208,7 +227,12 @@ func (f *form) haproxy(b []byte, s *Settings, e *Entry) []byte {
 	}
 	b = appendHex(append(b, ` "`...), e.Method, false)
 	b = appendHex(append(b, ' '), e.Target, false)
-	return append(e.appendVersion(append(b, ' ')), '"')
+	b = append(e.appendVersion(append(b, ' ')), '"')
+	for i, field := range s.Fields {
+		b = append(append(append(b, ' '), field.Name...), `="`...)
+		b = append(appendHex(b, e.Fields[i], false), '"')
+	}
+	return b
 }
 
 func (e *Entry) appendVersion(b []byte) []byte {

@@ -68,6 +68,18 @@ func (c *Checks) Bad() (names []string) {
 	return names
 }
 
+// Penalty is the sum of the weights of the checks that fail. It is 0 if none fails, and if a link or a check without a weight does.
+func (c *Checks) Penalty() (sum int) {
+	for _, name := range c.Bad() {
+		i := slices.IndexFunc(c.checks, func(check *config.HostCheck) bool { return checkName(check) == name })
+		if i < 0 || c.checks[i].Weight == 0 {
+			return 0
+		}
+		sum += c.checks[i].Weight
+	}
+	return sum
+}
+
 // Run checks until ctx ends.
 func (c *Checks) Run(ctx context.Context) {
 	var all sync.WaitGroup

@@ -108,3 +108,12 @@ func TestALinkThatIsWatched(t *testing.T) {
 		t.Errorf("a link that is down: %+v", v)
 	}
 }
+
+func TestThePenaltyIsTheSumOfTheWeightsOfFailedChecks(t *testing.T) {
+	checks := []*config.HostCheck{{Name: "a", Weight: 10}, {Name: "b", Weight: 5}, {Name: "c"}}
+	for want, failed := range map[int][]string{5: {`check "b"`}, 15: {`check "a"`, `check "b"`}, 0: {`check "a"`, `check "c"`}} {
+		if got := NewChecks(nil, checks, nil, failed, true, nil).Penalty(); got != want {
+			t.Errorf("%v: got %d, want %d", failed, got, want)
+		}
+	}
+}

@@ -26,6 +26,7 @@ type summary struct {
 	Answers uint64 `json:"answers,omitempty"` // the newest challenges of certificate authorities that it answers
 
 	HostUnfit bool `json:"host_unfit,omitempty"` // its host's own checks or links say so
+	Penalty   int  `json:"penalty,omitempty"`    // see state.NodeHealth
 
 	Blocked []string               `json:"blocked,omitempty"` // VIPs at which it cannot open a port
 	Reach   map[string]state.Reach `json:"reach,omitempty"`   // by VIP, see packReach
@@ -167,7 +168,7 @@ func (n *Node) coupleGossip(ctx context.Context) {
 		own.Reach = packReach(reachOf(found))
 		with, refilled := n.served.now.Watch()
 		_, looked := n.checks.Watch()
-		own.HostUnfit = len(n.hostUnfit()) > 0
+		own.HostUnfit, own.Penalty = len(n.hostUnfit()) > 0, n.hostPenalty()
 		answers, answered := n.answers.Watch()
 		own.Answers = answers
 		if b := summarize(own, cmp.Or(with, view.Config), running, verdicts); string(b) != last {

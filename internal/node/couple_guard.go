@@ -17,6 +17,7 @@ import (
 func (n *Node) coupleGuard(ctx context.Context) {
 	var told *state.View
 	var toldVoters cluster.VoterSet
+	var secrets vrrpSecrets
 	for {
 		view, viewed := n.machine.Views().Watch()
 		voters, voted := n.cluster.Voters().Watch()
@@ -24,7 +25,12 @@ func (n *Node) coupleGuard(ctx context.Context) {
 		n.handOver(view, seen)
 		if view.Founded() && len(voters.Names) > 0 && (view != told || !reflect.DeepEqual(voters, toldVoters)) {
 			told, toldVoters = view, voters
-			if err := n.guard.Update(setup(n.conf, view, voters)); err != nil {
+			if err := secrets.update(view, n.fill); err != nil {
+				n.log.Error("passwords and keys of VRRP groups could not be read; the former ones stay", "why", err)
+			}
+			s := setup(n.conf, view, voters)
+			secrets.addTo(s.VIPs)
+			if err := n.guard.Update(s); err != nil {
 				n.log.Error("guard refused the placements", "why", err)
 			}
 		}

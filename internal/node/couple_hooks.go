@@ -80,15 +80,18 @@ func (n *Node) fitForHooks(seen vip.State) (ok bool, why string) {
 	return true, ""
 }
 
-// vipsForHooks are all VIPs. One of a VRRP group is held by the group's active router.
+// answersFor reports whether the VIP is on this node's link. One of a VRRP group is held by the group's active router.
+func answersFor(seen vip.State, name string) bool {
+	_, held := seen.Held[name]
+	r, in := seen.Routers[name]
+	return held && (!in || r.State == "active")
+}
+
+// vipsForHooks are all VIPs.
 func vipsForHooks(view *state.View, seen vip.State) map[string]host.VIP {
 	all := map[string]host.VIP{}
 	for _, c := range view.Config.VIPs {
-		_, held := seen.Held[c.Name]
-		if r, in := seen.Routers[c.Name]; in && r.State != "active" {
-			held = false
-		}
-		all[c.Name] = host.VIP{Held: held, Addresses: c.Addresses, Interface: seen.Interfaces[c.Name].Name}
+		all[c.Name] = host.VIP{Held: answersFor(seen, c.Name), Addresses: c.Addresses, Interface: seen.Interfaces[c.Name].Name}
 	}
 	return all
 }

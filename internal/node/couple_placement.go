@@ -105,7 +105,7 @@ func (n *Node) health(v *state.View, s vip.State, members []cluster.Member) map[
 			h[m.Name] = state.NodeHealth{
 				Alive: true, Fit: s.Fit, Unable: slices.Sorted(maps.Keys(s.Unable)), Runs: running.Revision, Failed: failed(running),
 				Stopping: n.leaving.Get(), Blocked: blockedVIPs(v.Config, n.blocked.Get()), Reach: reachOf(n.reach.Get()),
-				HostUnfit: len(n.hostUnfit()) > 0,
+				HostUnfit: len(n.hostUnfit()) > 0, Penalty: n.hostPenalty(),
 			}
 			continue
 		}
@@ -118,7 +118,7 @@ func (n *Node) health(v *state.View, s vip.State, members []cluster.Member) map[
 			said := readSummary(m.Meta)
 			if known.Short, known.Down = said.Short, said.Down; m.Name != n.conf.Name {
 				known.Runs, known.Failed, known.Blocked, known.Stopping = said.Runs, said.Failed, said.Blocked, said.Stopping && m.Alive
-				known.Reach, known.HostUnfit = unpackReach(said.Reach, v), said.HostUnfit
+				known.Reach, known.HostUnfit, known.Penalty = unpackReach(said.Reach, v), said.HostUnfit, said.Penalty
 			}
 			h[m.Name] = known
 		}

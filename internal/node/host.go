@@ -23,6 +23,7 @@ func (n *Node) openHost() {
 		bad = n.inherited.take.Unfit
 	}
 	n.checks = host.NewChecks(host.Run, n.conf.Checks, n.conf.Watch, bad, n.inherited != nil, n.log.With("part", "host"))
+	n.checker.SetScriptRunner(host.NewScripts(n.conf.Scripts).Run)
 	for _, c := range n.conf.Notify {
 		way := notice.Web(c.URL, c.Headers)
 		if len(c.Mail) > 0 {
@@ -51,6 +52,9 @@ func Unready(c *config.Node, text []byte) (found config.Diagnostics) {
 	for _, h := range c.Checks {
 		look(h.Program, h.Pos, "check", h.Name)
 	}
+	for _, s := range c.Scripts {
+		look(s.Program, s.Pos, "script", s.Name)
+	}
 	return found
 }
 
@@ -68,6 +72,14 @@ func (n *Node) hostUnfit() (why []string) {
 	return why
 }
 
+// hostPenalty is state.NodeHealth.Penalty of this node.
+func (n *Node) hostPenalty() int {
+	if n.checks == nil {
+		return 0
+	}
+	return n.checks.Penalty()
+}
+
 // hookFailureFor is for how long a hook that failed is worth an alarm, if it does not run again.
 const hookFailureFor = 24 * time.Hour
 
@@ -75,6 +87,9 @@ const hookFailureFor = 24 * time.Hour
 func (n *Node) hostAlarms(as *alarms, view *state.View) {
 	for _, why := range n.hostUnfit() {
 		as.add(api.Warning, "correct the cause: the node then takes addresses again by itself. Until then they move to a fit node, if there is one", "this host is unfit for addresses: %s", why)
+	}
+	if why := n.routesError.Get(); why != "" {
+		as.add(api.Critical, "correct `ip_route` of the vip, or the network of this host; skein tries again every few seconds", "routes of a vip could not be set: %s", why)
 	}
 	for i, s := range n.notices {
 		if why := s.Trouble(); why != "" {
@@ -96,6 +111,7 @@ func (n *Node) hostAlarms(as *alarms, view *state.View) {
 	if view.Config == nil {
 		return
 	}
+	scriptAlarms(as, n.conf, view.Config)
 	for _, h := range n.conf.Hooks {
 		var unknown []string
 		for _, name := range h.VIPs {

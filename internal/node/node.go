@@ -114,6 +114,7 @@ type Node struct {
 	notices     []*notice.Sender                                          // in the order of node.hcl
 	news        func(after string) ([]api.Event, string, <-chan struct{}) // of the API, for coupleNotices
 	told        *host.Standing                                            // to hooks; of coupleHooks, until that has ended
+	routesError watch.Value[string]                                       // of coupleRoutes; "": none
 	admin       net.Listener
 	authorities http.RoundTripper // see Options
 

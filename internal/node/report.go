@@ -42,6 +42,7 @@ func (n *Node) report() api.NodeReport {
 			Pair: reportPair(guard.Pair),
 		},
 		HostUnfit: n.hostUnfit(),
+		Penalty:   n.hostPenalty(),
 		Blocked:   reportBlocked(n.blocked.Get()),
 		Log:       n.reportLog(),
 		Tables:    reportTables(n.machine.Tables()),
@@ -255,6 +256,7 @@ func (n *Node) alarms(view *state.View, guard vip.State, running api.Running, di
 	n.serviceAlarms(as, running)
 	n.guardAlarms(as, view, guard)
 	n.vipAlarms(as, view, guard)
+	vrrpAuthAlarms(as, guard)
 	n.hostAlarms(as, view)
 	return as.all
 }

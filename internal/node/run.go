@@ -119,6 +119,7 @@ func (n *Node) coupleAll(l *life) {
 	if n.engine != nil {
 		l.run(n.checks.Run)
 		l.couple(n.coupleHooks)
+		l.couple(n.coupleRoutes)
 		l.run(func(ctx context.Context) { n.pace.run(ctx, n.engine.Stats) })
 	}
 	n.onDisk.Set(api.Program{Path: n.program, Version: n.version, Level: n.level, Failed: failedUpgradeOf(n.inherited)})

@@ -167,6 +167,9 @@ func (s *Single) Reload() (config.Diagnostics, error) {
 	if err := s.canOrder(c); err != nil {
 		return diags, err
 	}
+	if err := refuseScripts(c); err != nil {
+		return diags, err
+	}
 	filled, err := fromEnvironment(c)
 	if err != nil {
 		return diags, fmt.Errorf("%s: %w", s.file, err)

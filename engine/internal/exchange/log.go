@@ -17,6 +17,9 @@ const logFlush = 100 * time.Millisecond
 // cacheServer is in the place of a server's name in lines about answers from the cache, as in HAProxy's.
 const cacheServer = "<CACHE>"
 
+// firstField is the first of a record's parts that is a field: after method, target, host and the headers.
+const firstField = 3 + accesslog.MaxHeaders
+
 // lines is a loop's part of the access log.
 type lines struct {
 	ring  *accesslog.Ring
@@ -24,6 +27,9 @@ type lines struct {
 	timer loop.Timer // set while the block that is being filled has lines
 	zero  int64      // the wall clock's time, in ns since 1970, at which the loop's time was 0
 	due   int64      // when to look at the wall clock again
+
+	fields   *plan.LogFields // compiled from fieldsOf
+	fieldsOf *accesslog.Settings
 }
 
 // logFlusher hands over what the timer was set for.
@@ -40,13 +46,32 @@ func (x *Exchange) noteRequest(q *message.Request) {
 		return
 	}
 	most := min(len(q.Method), accesslog.MaxMethod) + min(len(q.Target), accesslog.MaxTarget) + min(len(q.Host), accesslog.MaxHost) +
-		len(r.log.Headers)*accesslog.MaxHeader
+		len(r.log.Headers)*accesslog.MaxHeader + len(r.log.Fields)*accesslog.MaxField
 	r.text = x.g.Buffers.Get(most)
 	r.keep(0, q.Method, accesslog.MaxMethod)
 	r.keep(1, q.Target, accesslog.MaxTarget)
 	r.keep(2, q.Host, accesslog.MaxHost)
 	for i, name := range r.log.Headers {
 		r.keep(3+i, q.Header(name), accesslog.MaxHeader)
+	}
+	if r.hasFields() {
+		x.noteFields(q)
+	}
+}
+
+func (r *record) hasFields() bool { return r.log != nil && len(r.log.Fields) > 0 }
+
+// noteFields keeps the texts of the log's fields.
+func (x *Exchange) noteFields(q *message.Request) {
+	r, l, t := &x.rec, &x.g.lines, &x.g.texts
+	if l.fieldsOf != r.log {
+		l.fields, l.fieldsOf = plan.CompileLogFields(r.log.Fields), r.log
+	}
+	x.beginTexts(q)
+	t.note = l.fields.Values.Note(t.note[:0], q, &t.asked, &x.g.route)
+	for i, text := range l.fields.Texts {
+		t.lines = text.Append(t.lines[:0], t.note)
+		r.keep(firstField+i, t.lines, accesslog.MaxField)
 	}
 }
 
@@ -123,6 +148,9 @@ func (x *Exchange) log(now int64) {
 		e.Method, e.Target, e.Host = r.part(0, &text), r.part(1, &text), r.part(2, &text)
 		for i := range r.log.Headers {
 			e.Headers[i] = r.part(3+i, &text)
+		}
+		for i := range r.log.Fields {
+			e.Fields[i] = r.part(firstField+i, &text)
 		}
 	} else {
 		e.Request = -1

@@ -30,7 +30,7 @@ type record struct {
 	// For the access log.
 	log   *accesslog.Settings // in force when it began; nil: not logged
 	text  []byte              // parts of the request; on loan
-	parts [3 + accesslog.MaxHeaders]uint16
+	parts [firstField + accesslog.MaxFields]uint16
 	ahead uint32 // clients in the queue when it was entered
 
 	// Of this loop; nil before the exchange has one.

@@ -17,6 +17,7 @@ const maxNote = message.MaxHead
 type texts struct {
 	asked    plan.Asked
 	random   *rand.ChaCha8
+	id       [16]byte // of the request that is being routed; zero: no text has needed it yet
 	note     []byte
 	lines    []byte
 	edits    message.Edits
@@ -34,15 +35,25 @@ func (t *texts) init() {
 
 // appendID appends 32 hexadecimal digits that no other request has.
 func (t *texts) appendID(dst []byte) []byte {
-	var id [16]byte
-	t.random.Read(id[:])
-	return hex.AppendEncode(dst, id[:])
+	if t.id == [16]byte{} {
+		t.random.Read(t.id[:])
+	}
+	return hex.AppendEncode(dst, t.id[:])
+}
+
+// beginTexts sets what texts know of a request beside its head. It is called once for a request.
+func (x *Exchange) beginTexts(q *message.Request) {
+	t := &x.g.texts
+	t.asked.Client, t.asked.Scheme, t.asked.Port, t.asked.SNI = x.addr, x.asked(q), x.Port, x.SNI
+	t.id, x.g.route.Certificate = [16]byte{}, x.Certificate
 }
 
 // noteValues notes what the texts of x's action want to know of the request. It returns false, with the request refused, when that is too much.
 func (x *Exchange) noteValues(q *message.Request) bool {
 	g, t := x.g, &x.g.texts
-	t.asked.Client, t.asked.Scheme, t.asked.Port, t.asked.SNI = x.addr, x.asked(q), x.Port, x.SNI
+	if !x.rec.hasFields() { // else noteFields has done it
+		x.beginTexts(q)
+	}
 	t.note = x.action.Values.Note(t.note[:0], q, &t.asked, &g.route)
 	if len(t.note) > maxNote {
 		x.Refuse(message.HeadTooLarge)
