@@ -37,6 +37,9 @@ func (t *site) balanced(b *draft.Backend) {
 		b.Rest.Set("balance", `"random"`)
 		return
 	case "source":
+		if key = "client"; t.hashFactor.no > 0 {
+			break
+		}
 		b.Rest.Set("balance", `"source_hash"`)
 		return
 	case "uri":
@@ -54,13 +57,16 @@ func (t *site) balanced(b *draft.Backend) {
 			key = v
 		}
 	}
-	if key == "" || t.tcp {
+	if key == "" || t.tcp && key != "client" || key == "host" || strings.EqualFold(key, `header["host"]`) {
 		t.r.note(t.balance, draft.Decide, "skein does not have this method: the requests are distributed by round robin", "similar methods are `balance = \"least_conn\"` and `\"hash\"`")
 		return
 	}
 	b.Rest.Set("balance", `"hash"`)
 	h := &draft.Block{Kind: "hash"}
 	h.Set("key", key)
+	if n, _ := number(t.hashFactor.word(1)); n > 100 {
+		h.Set("bound", strconv.FormatFloat(float64(min(n, 10000))/100, 'f', -1, 64))
+	}
 	b.Rest.Add(h)
 }
 

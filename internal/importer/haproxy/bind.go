@@ -197,7 +197,7 @@ func (t *site) bindOptions(l line, b *bound) (secure bool, certificates []string
 			"tcp-ut", "tls-ticket-keys", "proto", "shards", "guid-prefix", "label":
 			i++
 		case "transparent":
-			t.r.note(l, draft.Decide, "skein listens on addresses of the host, and on virtual ones", "")
+			t.r.note(l, draft.Changed, "skein can always listen on an address that the host does not have yet, but does not accept connections that TPROXY redirects", "")
 		}
 	}
 	return secure, certificates

@@ -2,7 +2,9 @@ package haproxy
 
 import (
 	"fmt"
+	"path/filepath"
 	"regexp"
+	"regexp/syntax"
 	"slices"
 	"strconv"
 	"strings"
@@ -55,6 +57,8 @@ func (t *site) programCheck(b *draft.Block) {
 	switch name := strings.ToLower(l.word(1)); programChecks[name] {
 	case "tcp":
 		t.conversation(b)
+	case "script":
+		t.externalCheck(b)
 	case "":
 		t.r.note(l, draft.Changed, "the check finds out whether the port is open, not whether the program works", "")
 	default:
@@ -63,6 +67,23 @@ func (t *site) programCheck(b *draft.Block) {
 			b.Set("user", draft.Quote(a[1]))
 		}
 	}
+}
+
+// externalCheck writes a check by a script, which gets the address and port of the server as haproxy passes them.
+func (t *site) externalCheck(b *draft.Block) {
+	program := t.script.word(2)
+	if !filepath.IsAbs(program) {
+		t.r.note(t.asks, draft.Decide, "there is no `external-check command` with an absolute path, so the check only finds out whether the port is open", "write a `script` in node.hcl, and `check \"script\"` with its name")
+		return
+	}
+	script := &draft.Block{Kind: "script", Name: draft.Name(filepath.Base(program))}
+	script.Set("command", draft.List([]string{program, "NOT_USED", "NOT_USED", "$SKEIN_ADDRESS", "$SKEIN_PORT"}))
+	if t.r.user != "" {
+		script.Set("user", draft.Quote(t.r.user))
+	}
+	b.Name = "script"
+	b.Set("name", draft.Quote(t.r.draft.AddScript(script)))
+	t.r.note(t.script, draft.Changed, "the script gets the server's name, address and port, and runs without a chroot; it is in the text for node.hcl", "")
 }
 
 // conversation writes what `tcp-check` sends and expects, as far as it is one question, or one for a Redis and its role. Without any the port is to be open.
@@ -79,8 +100,8 @@ func (t *site) conversation(b *draft.Block) {
 			t.connects = append(t.connects, l)
 		case len(words) == 2 && words[0] == "send":
 			sent = append(sent, words[1])
-		case len(words) == 3 && words[0] == "expect" && words[1] == "string":
-			expected = append(expected, words[2])
+		case len(words) == 3 && words[0] == "expect" && expectedText(words[1], words[2]) != "":
+			expected = append(expected, expectedText(words[1], words[2]))
 		default:
 			t.r.note(l, draft.Decide, "a check can only send a text and expect another one", "write `check \"tcp\" { send = \"...\"  expect { body = \"...\" } }`")
 			return
@@ -157,6 +178,7 @@ func (t *site) httpCheck(b *draft.Block) {
 	default:
 		method, path, rest = a[0], a[1], strings.Join(a[2:], " ")
 	}
+	rest, body, _ := strings.Cut(rest, "\r\n\r\n")
 	headers := headLines(rest)
 	if s := t.send; s.no > 0 {
 		for i, w := range s.words {
@@ -169,11 +191,13 @@ func (t *site) httpCheck(b *draft.Block) {
 			case "hdr":
 				headers = append(headers, [2]string{next, s.word(i + 2)})
 			case "body", "body-lf":
-				t.r.note(s, draft.Decide, "a check cannot send a body", "")
+				if body = next; w == "body-lf" && strings.Contains(body, "%") {
+					t.r.note(s, draft.Decide, "the body of a check cannot have values", "write a constant text in `send`")
+				}
 			}
 		}
 	}
-	if method != "GET" {
+	if method != "GET" || body != "" {
 		b.Set("method", draft.Quote(strings.ToUpper(method)))
 	}
 	if !strings.HasPrefix(path, "/") {
@@ -181,6 +205,9 @@ func (t *site) httpCheck(b *draft.Block) {
 		path = "/"
 	}
 	b.Set("path", draft.Quote(path))
+	if body != "" {
+		b.Set("send", draft.Quote(body))
+	}
 	var more []string
 	for _, h := range headers {
 		if strings.EqualFold(h[0], "Host") && h[1] == "" {
@@ -188,7 +215,7 @@ func (t *site) httpCheck(b *draft.Block) {
 		}
 		if strings.EqualFold(h[0], "Host") {
 			b.Set("host", draft.Quote(h[1]))
-		} else if !strings.EqualFold(h[0], "Connection") {
+		} else if !strings.EqualFold(h[0], "Connection") && !strings.EqualFold(h[0], "Content-Length") {
 			more = append(more, draft.Quote(h[0])+" = "+draft.Quote(h[1]))
 		}
 	}
@@ -225,17 +252,30 @@ func (t *site) expected(b *draft.Block) {
 		}
 		good := statuses(words[0], words[1], turned)
 		switch {
+		case slices.ContainsFunc(inner.Items, func(i draft.Item) bool { return (i.Word == "status") == (len(good) > 0) }):
+			t.r.note(l, draft.Changed, "a check has one rule for the status and one for the body: the first is used", "")
 		case len(good) == 1 && len(good[0]) == 3:
 			inner.Number("status", good[0])
 		case len(good) > 0:
 			inner.Set("status", draft.OneOrList(good))
-		case words[0] == "string" && !turned:
-			inner.Set("body", draft.Quote(words[1]))
+		case expectedText(words[0], words[1]) != "" && !turned:
+			inner.Set("body", draft.Quote(expectedText(words[0], words[1])))
 		default:
 			t.r.note(l, draft.Decide, "a check expects a status, or a text in the body", "write `expect { status = \"200-299\" }` or `expect { body = \"...\" }`")
 		}
 	}
 	b.Add(inner)
+}
+
+// expectedText is the text that `string` or `rstring` looks for; "": it is a pattern, or another kind of rule.
+func expectedText(how, what string) string {
+	if how == "string" {
+		return what
+	}
+	if expr, err := syntax.Parse(what, syntax.Perl); how == "rstring" && err == nil && expr.Op == syntax.OpLiteral && expr.Flags&syntax.FoldCase == 0 {
+		return string(expr.Rune)
+	}
+	return ""
 }
 
 // statuses are those that `status 200,204-299` or `rstatus ^2` takes, or all others: each a number, or a range. None: it asks for something else.

@@ -1,6 +1,7 @@
 package haproxy
 
 import (
+	"cmp"
 	"net/netip"
 	"regexp"
 	"slices"
@@ -63,6 +64,10 @@ func fetch(name string, p pattern) (draft.Cond, error) {
 	case "nbsrv", "srv_is_up", "be_conn", "connslots", "queue", "avg_queue":
 		return draft.Never, &impossible{"a condition cannot use the state of servers", "servers with `backup = true` in the same backend take over when the others are down"}
 	}
+	if how := cmp.Or(p.how, strings.TrimPrefix(strings.TrimPrefix(base, "base"), "_"), "str"); (base == "base" || base == "base_beg") && (how == "str" || how == "beg") && converters == "" {
+		p.how = how
+		return hostAndPath(p)
+	}
 	operand, err := operandOf(base, arg, &p)
 	if err != nil {
 		return draft.Never, err
@@ -71,6 +76,23 @@ func fetch(name string, p pattern) (draft.Cond, error) {
 		return draft.Never, err
 	}
 	return compare(operand, p)
+}
+
+// hostAndPath converts a comparison of `base`, which is the host followed by the path.
+func hostAndPath(p pattern) (draft.Cond, error) {
+	all := draft.Never
+	for _, v := range p.values {
+		host, rest, found := strings.Cut(v, "/")
+		if !found || host == "" || anyPort([]string{host}) {
+			return all, &impossible{"a condition compares host and path separately", "write `host` and `path` in a route"}
+		}
+		path, err := compare("path", pattern{how: p.how, fold: p.fold, values: []string{"/" + rest}})
+		if err != nil {
+			return all, err
+		}
+		all = draft.Or(all, draft.And(draft.Equal("host", strings.ToLower(host)), path))
+	}
+	return all, nil
 }
 
 // operandOf finds what a fetch is called in skein, and how it is compared by its name.

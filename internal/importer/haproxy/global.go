@@ -28,7 +28,7 @@ var globalWords = map[string]string{
 	"stats": whyStats, "ssl-default-bind-ciphers": whyTLS, "ssl-default-bind-ciphersuites": whyTLS, "ssl-default-bind-options": whyTLS, "ssl-default-bind-curves": whyTLS,
 	"ssl-default-server-ciphers": whyTLS, "ssl-default-server-ciphersuites": whyTLS, "ssl-default-server-options": whyTLS, "ssl-dh-param-file": whyTLS,
 	"ssl-server-verify": "", "spread-checks": whyItself, "log-send-hostname": whyItself, "log-tag": whyItself, "node": whyItself, "description": whyItself, "debug": whyUnit, "quiet": whyUnit,
-	"hard-stop-after": "`skein node drain` and a stop have their own time limit", "external-check": "skein does not start programs to check servers", "insecure-fork-wanted": whyUnit,
+	"hard-stop-after": "`skein node drain` and a stop have their own time limit", "external-check": "node.hcl names the programs that may check servers", "insecure-fork-wanted": whyUnit,
 	"server-state-file": whyItself, "server-state-base": whyItself, "presetenv": "", "setenv": "", "unsetenv": "", "resetenv": "", "numa-cpu-mapping": whyThreads, "zero-warning": whyUnit,
 	"limited-quic": whyTuned, "h1-case-adjust": whyTuned, "h1-case-adjust-file": whyTuned, "set-dumpable": whyUnit, "expose-experimental-directives": whyUnit, "busy-polling": whyTuned,
 	"noepoll": whyTuned, "nopoll": whyTuned, "nosplice": whyTuned, "nogetaddrinfo": whyTuned, "noreuseport": whyTuned, "strict-limits": whyUnit, "localpeer": "nodes always share sticky tables",
@@ -41,6 +41,9 @@ func (r *reader) global(l line) {
 	switch {
 	case word == "log":
 		r.logs = append(r.logs, l)
+	case word == "user":
+		r.user = l.word(1)
+		r.note(l, draft.Dropped, why, "")
 	case word == "crt-base":
 		r.certBase = l.word(1)
 	case word == "ca-base":
@@ -110,6 +113,7 @@ func (r *reader) logging() {
 	if len(r.captured) > 0 {
 		r.draft.Log.Set("headers", draft.OneOrList(r.captured))
 	}
+	r.logFields.Write(r.draft.Log)
 	for _, f := range r.silent {
 		f.Rest.Set("log", "false")
 	}
@@ -119,7 +123,7 @@ func logTarget(s string) string {
 	switch {
 	case s == "stdout" || s == "stderr" || strings.HasPrefix(s, "fd@"):
 		return "stdout"
-	case path.IsAbs(s):
+	case path.IsAbs(strings.TrimPrefix(s, "unix@")):
 		return "syslog"
 	}
 	s = strings.TrimPrefix(strings.TrimPrefix(strings.TrimPrefix(s, "udp@"), "ipv4@"), "ipv6@")

@@ -31,6 +31,8 @@ type reader struct {
 	resolvers   []string
 	everyoneLog bool
 	captured    []string // headers that the log shows
+	logFields   draft.LogFields
+	user        string // as which haproxy runs its scripts
 	lists       map[string]bool
 	listed      map[string]bool   // userlists that were written; false: nobody is in them
 	onePage     bool              // the pages of `defaults` are those of all
@@ -70,6 +72,7 @@ func Import(d *draft.Draft, files []draft.File, opts draft.Options) {
 	r.proxies(all)
 	r.backups()
 	r.logging()
+	r.resolvePorts()
 }
 
 // branches leaves out what stands between .if and .endif behind the first branch.

@@ -25,7 +25,7 @@ var needlessOptions = map[string]string{
 // programChecks ask a program in its own language: with the kind of check that does the same, or "".
 var programChecks = map[string]string{
 	"mysql-check": "mysql", "pgsql-check": "postgres", "redis-check": "redis", "smtpchk": "smtp", "ldap-check": "ldap",
-	"tcp-check": "tcp", "ssl-hello-chk": "tcp", "spop-check": "", "external-check": "",
+	"tcp-check": "tcp", "ssl-hello-chk": "tcp", "spop-check": "", "external-check": "script",
 }
 
 // option takes in an `option`.
@@ -44,15 +44,11 @@ func (t *site) option(l line) {
 		}
 	case "forwarded":
 		t.r.note(l, draft.Changed, "servers get the client's address in X-Forwarded-For, and the scheme in X-Forwarded-Proto", "write `request_headers { set = { Forwarded = \"for=${client};proto=${scheme}\" } }` for servers that need this header")
-	case "http-buffer-request":
-		if t.kind == "frontend" {
-			t.r.note(l, draft.Decide, "skein buffers requests for a backend, not for a frontend", "write `buffer_requests = true` into the backends whose servers need it")
-		}
 	case "originalto":
 		t.r.note(l, draft.Decide, "servers do not get the address that the client connected to", "")
 	case "http_proxy", "transparent":
 		t.r.note(l, draft.Decide, "skein is not a forward proxy", "")
-	case "allbackups", "redispatch":
+	case "allbackups", "redispatch", "http-buffer-request":
 	default:
 		why, known := needlessOptions[name]
 		if _, asks := programChecks[name]; !known && !asks {

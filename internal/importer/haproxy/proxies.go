@@ -29,6 +29,7 @@ func (r *reader) proxies(all []*section) {
 	}
 	for _, t := range sites {
 		t.upgrade()
+		t.bufferInBackends()
 	}
 	if len(r.resolvers) > 0 {
 		b := &draft.Block{Kind: "resolver"}
@@ -51,7 +52,25 @@ func (t *site) upgrade() {
 	if !t.tcp || t.kind != "frontend" {
 		return
 	}
-	var names []string
+	names := t.backendNames()
+	t.tcp = len(names) == 0 || slices.ContainsFunc(names, func(n string) bool { return t.r.sites[n] == nil || t.r.sites[n].tcp })
+}
+
+// bufferInBackends passes `option http-buffer-request` of a frontend on to its backends.
+func (t *site) bufferInBackends() {
+	const option = "http-buffer-request"
+	for _, name := range t.backendNames() {
+		if l, to := t.options[option], t.r.sites[name]; l.no > 0 && (to == nil || to.options[option].no == 0) {
+			t.r.note(l, draft.Changed, "skein buffers requests for a backend: those that this frontend names have `buffer_requests`", "")
+			if to != nil {
+				to.options[option] = l
+			}
+		}
+	}
+}
+
+// backendNames are the backends that a section names.
+func (t *site) backendNames() (names []string) {
 	if t.to.no > 0 {
 		names = append(names, t.to.word(1))
 	}
@@ -60,7 +79,7 @@ func (t *site) upgrade() {
 			names = append(names, ru.word(1))
 		}
 	}
-	t.tcp = len(names) == 0 || slices.ContainsFunc(names, func(n string) bool { return t.r.sites[n] == nil || t.r.sites[n].tcp })
+	return names
 }
 
 // defaults makes a block of the time-outs that the first `defaults` has. What counts for a section is written there where it differs.
@@ -341,7 +360,17 @@ func (t *site) backendOf() *draft.Backend {
 	if p := t.agree(servers, "the PROXY protocol", func(s *server) string { return s.proxy }); p != "" {
 		b.Rest.Set("proxy_protocol", draft.Quote(p))
 	}
-	b.Rest.Add(t.checkOf(servers))
+	if t.agree(servers, "HTTP/2", func(s *server) string { return strconv.FormatBool(s.http2) }) == "true" && !t.tcp {
+		b.Rest.Set("http2", "true")
+	}
+	if t.agree(servers, "`on-marked-down`", func(s *server) string { return strconv.FormatBool(s.closes) }) == "true" {
+		b.Rest.Set("on_down", `"close"`)
+	}
+	check := t.trackedCheck(servers)
+	if check == nil {
+		check = t.checkOf(servers)
+	}
+	b.Rest.Add(check)
 	b.Rest.Add(t.agentOf(servers))
 	if len(servers) > 0 {
 		if d := servers[0].times["slowstart"]; d > 0 {
@@ -351,9 +380,8 @@ func (t *site) backendOf() *draft.Backend {
 	t.serverTimes(b)
 	t.limits(b)
 	taken := map[string]bool{}
-	port := t.r.onlyPort(t)
 	for _, s := range servers {
-		if sb := t.serverBlock(s, port, taken); sb != nil {
+		if sb := t.serverBlock(s, taken); sb != nil {
 			b.Servers = append(b.Servers, sb)
 		}
 	}
@@ -406,24 +434,6 @@ func (t *site) serverTimes(b *draft.Backend) {
 	}
 }
 
-// onlyPort is the port of the frontends that lead to a backend when it is one alone, else 0.
-func (r *reader) onlyPort(t *site) int {
-	port := 0
-	for _, p := range r.draft.Parts {
-		f, is := p.(*draft.Frontend)
-		if !is || !leadsTo(f, r.names[t.name]) {
-			continue
-		}
-		for _, l := range f.Listeners {
-			if port != 0 && port != l.Port {
-				return 0
-			}
-			port = l.Port
-		}
-	}
-	return port
-}
-
 func leadsTo(f *draft.Frontend, backend string) bool {
 	return f.Backend == backend || slices.ContainsFunc(f.Rules, func(r draft.Rule) bool {
 		if m, is := r.Do.(draft.Mapped); is {
@@ -444,11 +454,11 @@ func (t *site) limits(b *draft.Backend) {
 		var on []string
 		for _, w := range t.retryOn.from(1) {
 			known := map[string]string{"conn-failure": "connect", "empty-response": "closed", "response-timeout": "timeout", "junk-response": "closed"}[w]
-			if strings.HasPrefix(w, "50") {
+			if strings.HasPrefix(w, "50") && w != "501" {
 				known = w
 			}
 			if w == "all-retryable-errors" {
-				on = append(on, "connect", "closed", "timeout", "500", "502", "503", "504")
+				on = []string{"connect", "closed", "timeout", "500", "502", "503", "504"}
 			}
 			if known != "" && !slices.Contains(on, known) {
 				on = append(on, known)

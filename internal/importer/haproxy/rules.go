@@ -206,7 +206,17 @@ func (t *site) httpRequest(l line, when draft.Cond) ([]draft.Rule, error) {
 	case "return":
 		return t.answer(l, args, when)
 	case "set-header", "add-header", "replace-header", "replace-value", "del-header":
+		if strings.EqualFold(arg(0), "Connection") || strings.EqualFold(arg(0), "Keep-Alive") {
+			t.r.note(l, draft.Dropped, whyKeep, "")
+			return nil, nil
+		}
 		return requestHeader(action, args, when)
+	case "use-service":
+		if arg(0) != "prometheus-exporter" {
+			return nil, &impossible{"skein has no service " + arg(0), "let a server do it"}
+		}
+		t.r.note(l, draft.Changed, "the metrics have their own port, and these requests get 404", "`metrics` in node.hcl is for Prometheus")
+		return one("metrics", when, draft.Respond{Status: 404}), nil
 	case "set-path", "set-pathq", "set-uri":
 		if search, with, ok := substituted(arg(0)); ok {
 			return one("", when, change("replace", draft.List([]string{search, groups(with)}))), nil

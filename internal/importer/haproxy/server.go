@@ -35,6 +35,10 @@ type server struct {
 	fall        string
 	port        string
 	agent       agent
+	track       string // BACKEND/SERVER
+	http2       bool
+	closes      bool // its sessions end when it goes down
+	verifyHost  string
 }
 
 // agent is what a server says of agent-check.
@@ -45,10 +49,10 @@ type agent struct {
 
 // options with a value that has no counterpart in a server.
 var serverValues = []string{
-	"addr", "agent-addr", "alpn", "check-alpn", "check-proto", "check-sni", "ciphers", "ciphersuites", "cookie", "crl-file", "error-limit",
-	"guid", "id", "init-addr", "init-state", "log-bufsize", "log-proto", "max-reuse", "maxqueue", "minconn", "namespace", "npn", "observe", "on-error", "on-marked-down", "on-marked-up",
-	"pool-conn-name", "pool-low-conn", "pool-max-conn", "pool-purge-delay", "proto", "proxy-v2-options", "resolve-net", "resolve-opts", "resolve-prefer", "resolvers", "set-proxy-v2-tlv-fmt",
-	"socks4", "ssl-max-ver", "ssl-min-ver", "tcp-md5sig", "tcp-ut", "verifyhost", "ws", "check-reuse-pool", "curves", "hash-key", "idle-ping", "strict-maxconn",
+	"agent-addr", "check-alpn", "check-proto", "check-sni", "ciphers", "ciphersuites", "cookie", "error-limit",
+	"guid", "id", "init-addr", "init-state", "log-bufsize", "log-proto", "max-reuse", "maxqueue", "minconn", "namespace", "npn", "observe", "on-error", "on-marked-up",
+	"pool-conn-name", "pool-low-conn", "pool-max-conn", "pool-purge-delay", "proxy-v2-options", "resolve-net", "resolve-opts", "resolve-prefer", "resolvers", "set-proxy-v2-tlv-fmt",
+	"socks4", "ssl-max-ver", "ssl-min-ver", "tcp-md5sig", "tcp-ut", "ws", "check-reuse-pool", "curves", "hash-key", "idle-ping", "strict-maxconn",
 }
 
 // serversOf reads all servers of a section.
@@ -130,7 +134,22 @@ func (t *site) serverOptions(s *server, words []string) {
 				s.own = names[0]
 			}
 			i++
-		case "redir", "track", "source", "usesrc", "interface":
+		case "track":
+			value(&s.track)
+		case "verifyhost":
+			value(&s.verifyHost)
+		case "proto", "alpn":
+			s.http2 = s.http2 || next == "h2"
+			i++
+		case "on-marked-down":
+			s.closes = true
+			i++
+		case "addr":
+			if !strings.HasPrefix(s.address+":", next+":") {
+				t.r.note(s.line, draft.Decide, "a check goes to the server's own address, not to "+next, "a `check \"script\"` can ask another host")
+			}
+			i++
+		case "redir", "crl-file", "source", "usesrc", "interface":
 			t.r.note(s.line, draft.Decide, "skein has no `"+w+"` of a server", "")
 			i++
 		default:
@@ -141,8 +160,8 @@ func (t *site) serverOptions(s *server, words []string) {
 	}
 }
 
-// at is the address with its port. A server without one has that of the listener, of which there must be one alone.
-func (t *site) at(s *server, listener int) (address string, template bool) {
+// at is the address with its port. A server without one gets it in resolvePorts.
+func (t *site) at(s *server) (address string, template bool) {
 	a := s.address
 	for _, family := range []string{"ipv4@", "ipv6@", "tcp@"} {
 		a = strings.TrimPrefix(a, family)
@@ -156,18 +175,21 @@ func (t *site) at(s *server, listener int) (address string, template bool) {
 	}
 	if strings.HasPrefix(a, "/") || strings.Contains(a, "@") {
 		if t.tcp { // whose frontends have to lead somewhere
-			t.r.note(s.line, draft.Decide, "skein connects to addresses and ports", "let the server listen on a port of the loopback address address, and write that port instead of port 1")
+			t.r.note(s.line, draft.Decide, "skein connects to addresses and ports", "let the server listen on a port of the loopback address, and write that port instead of port 1")
 			return "127.0.0.1:1", false
 		}
 		t.r.note(s.line, draft.Decide, "skein connects to addresses and ports", "let the server listen on a port of the loopback address")
 		return "", false
 	}
-	if _, err := strconv.Atoi(port); err != nil || strings.HasPrefix(port, "+") || strings.HasPrefix(port, "-") || port == "0" {
-		if listener == 0 {
-			t.r.note(s.line, draft.Decide, "the server has no port, and the frontend has several", "write a backend for each port")
-			listener = 80
-		}
-		port = strconv.Itoa(listener)
+	if strings.HasPrefix(host, "_") { // SRV records have the ports
+		return strings.ToLower(host), true
+	}
+	if host == "" || host == "*" {
+		t.r.note(s.line, draft.Changed, "it has no address, so 127.0.0.1 is used", "")
+		host = "127.0.0.1"
+	}
+	if _, err := strconv.Atoi(port); err != nil || port == "0" {
+		port = "+0"
 	}
 	if ip, err := netip.ParseAddr(host); err == nil {
 		return net.JoinHostPort(draft.Reached(ip).String(), port), false
@@ -182,18 +204,17 @@ func (t *site) at(s *server, listener int) (address string, template bool) {
 }
 
 // block writes a server.
-func (t *site) serverBlock(s *server, listener int, taken map[string]bool) *draft.Block {
-	address, named := t.at(s, listener)
+func (t *site) serverBlock(s *server, taken map[string]bool) *draft.Block {
+	address, named := t.at(s)
 	if address == "" {
 		return nil
 	}
 	b := &draft.Block{Kind: "server", Name: draft.Unique(draft.Name(s.name), taken), Above: s.above}
 	b.Set("address", draft.Quote(address))
-	if s.size > 0 {
+	if s.size > 0 && !named {
+		t.r.note(s.line, draft.Changed, "all servers of the template have the same address, so they became one", "`skein server add` adds servers without a template")
+	} else if s.size > 0 {
 		b.Kind = "servers"
-		if !named {
-			t.r.note(s.line, draft.Decide, "several servers have the same address", "write each server with its own address")
-		}
 		b.Set("size", strconv.Itoa(max(s.size, 1)))
 	}
 	if s.disabled {
@@ -225,12 +246,14 @@ func (t *site) secured(servers []*server) *draft.Block {
 	}
 	b := &draft.Block{Kind: "tls", Bare: true}
 	for _, s := range servers {
-		if s.secure != with.secure || s.verify != with.verify || s.ca != with.ca || s.sni != with.sni || s.own != with.own {
+		if s.secure != with.secure || s.verify != with.verify || s.ca != with.ca || s.sni != with.sni || s.own != with.own || s.verifyHost != with.verifyHost {
 			t.r.note(s.line, draft.Decide, "all servers of a backend have to be the same: with TLS, or without", "write a separate backend for this one")
 		}
 	}
 	if name, is := strings.CutPrefix(with.sni, "str("); is {
 		b.Set("name", draft.Quote(strings.TrimSuffix(name, ")")))
+	} else if with.verifyHost != "" {
+		b.Set("name", draft.Quote(with.verifyHost))
 	} else if with.sni != "" {
 		t.r.note(with.line, draft.Changed, "in the TLS handshake, skein sends the name in the server's address, not that of the request", "write `name` in the `tls` block if all have one certificate")
 	}

@@ -29,6 +29,8 @@ type site struct {
 	cookie, table, stick, retries, retryOn, maxconn line
 	probe, send                                     line
 	app                                             line // use-fcgi-app
+	script                                          line // external-check command
+	hashFactor                                      line
 	asks                                            line // the last option that says how servers are probed: it alone counts
 	connects                                        []line
 	expect                                          []line
@@ -122,6 +124,9 @@ func (t *site) setting(word string, l line) bool {
 	case "maxconn":
 		return t.keep(&t.maxconn, l)
 	case "filter":
+		if slices.Contains([]string{"compression", "cache", "fcgi-app"}, l.word(1)) {
+			break // other lines say the same
+		}
 		if l.word(1) != "bwlim-in" && l.word(1) != "bwlim-out" {
 			return false
 		}
@@ -228,11 +233,12 @@ func (t *site) ruled(word string, l line) bool {
 }
 
 var needlessWords = map[string]string{
-	"description": whyItself, "id": whyItself, "disabled": "", "enabled": whyItself, "log-format": "the access log has the format of haproxy's `option httplog`",
+	"description": whyItself, "id": whyItself, "disabled": "", "enabled": whyItself, "log-format": "",
 	"log-format-sd": "the access log has the format of haproxy's `option httplog`", "log-tag": whyItself, "unique-id-format": "`\"${request_id}\"` is a value for headers",
 	"unique-id-header": "", "grace": whyItself, "source": "", "hash-type": "the hash is consistent", "http-reuse": whyKeep, "load-server-state-from-file": whyItself,
 	"server-state-file-name": whyItself, "persist": whyItself, "bind-process": whyThreads, "max-keep-alive-queue": whyTuned, "dynamic-cookie-key": whyItself,
 	"email-alert": "skein sends mail by a `notify` block in node.hcl", "errorloc": "", "hash-preserve-affinity": whyItself, "declare": "",
+	"backlog": whyTuned, "redispatch": whyItself, "redisp": whyItself, "error-log-format": "the access log has one format", "hash-balance-factor": "",
 	"rate-limit": "", "tcp-check": "", "external-check": "", "filter": "", "appsession": "", "guid": whyItself, "fullconn": "the limit of a server does not depend on the load",
 }
 
@@ -247,6 +253,10 @@ func (t *site) needless(word string, l line) bool {
 	case "disabled":
 		t.r.note(l, draft.Decide, "it is disabled in haproxy, and would be active in skein", "delete the block, or keep it to enable it")
 	case "source":
+		if len(l.words) == 2 && l.word(1) == "0.0.0.0" {
+			t.r.note(l, draft.Dropped, whyItself, "")
+			break
+		}
 		t.r.note(l, draft.Decide, "skein connects to servers from its own address", "for http, servers get the client's address in X-Forwarded-For; for tcp, use `proxy_protocol`")
 	case "rate-limit":
 		t.r.note(l, draft.Decide, "skein limits each client", "write a `limit` with `rate`, and use it in the frontend")
@@ -254,11 +264,23 @@ func (t *site) needless(word string, l line) bool {
 		t.talk = append(t.talk, l)
 	case "unique-id-header":
 		t.id = l
-	case "external-check", "filter", "appsession", "declare":
-		t.r.note(l, draft.Decide, "skein has no such option", map[string]string{
-			"filter":     "for traces write `traces { url = \"http://127.0.0.1:4318\" }`; for compression write `compression`, and for a cache `cache`",
-			"appsession": "`sticky \"table\" { key = cookie[\"NAME\"] }` learns it from the server's answers",
-		}[word])
+	case "log-format":
+		t.r.logFormat(l)
+	case "external-check":
+		if l.word(1) == "command" {
+			t.script = l
+		} else {
+			t.r.note(l, draft.Changed, "scripts get the usual PATH of root", "set another one in the script")
+		}
+	case "hash-balance-factor":
+		t.hashFactor = l
+	case "appsession":
+		t.stick, t.table = l, l
+		t.stick.words = []string{"stick", "on", "req.cook(" + l.word(1) + ")"}
+		t.table.words = []string{"stick-table", "expire", l.word(slices.Index(l.words, "timeout") + 1)}
+		t.r.note(l, draft.Changed, "a sticky table learns the cookie with exactly this name; sessions in the URL do not count", "")
+	case "filter":
+		t.r.note(l, draft.Decide, "skein has no such option", "for traces write `traces { url = \"http://127.0.0.1:4318\" }`")
 	default:
 		t.r.note(l, draft.Dropped, orElse(why, whyItself), "")
 	}

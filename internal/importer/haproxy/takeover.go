@@ -27,7 +27,11 @@ func (t *site) takesOver(l line) bool {
 		words = t.acls[words[0]][0].from(2)
 	}
 	m := nobodyIsUp.FindStringSubmatch(strings.Trim(strings.Join(words, " "), "{} "))
-	if m == nil || t.r.names[m[1]] == "" || t.r.names[l.word(1)] == "" {
+	if m != nil && t.r.names[m[1]] == "" {
+		t.r.note(l, draft.Decide, "its condition counts the servers of "+m[1]+", and there is no such backend", "correct the name in `nbsrv`, or give the file that has it too")
+		return true
+	}
+	if m == nil || t.r.names[l.word(1)] == "" {
 		return false
 	}
 	t.r.takeovers = append(t.r.takeovers, takeover{l, m[1], l.word(1)})

@@ -16,6 +16,7 @@ var shorthands = map[string]string{
 var values = map[string]string{
 	"src": "client", "dst_port": "port", "path": "path", "url": "uri", "pathq": "uri", "capture.req.uri": "uri", "query": "query", "method": "method", "capture.req.method": "method",
 	"unique-id": "request_id", "uuid": "request_id", "uuid()": "request_id", "ssl_fc_sni": "sni", "ssl_c_s_dn(cn)": "client_certificate.common_name", "ssl_c_s_dn(CN)": "client_certificate.common_name", "ssl_c_s_dn": "client_certificate.subject",
+	"ssl_c_i_dn": "client_certificate.issuer",
 }
 
 // text reads a log format: characters, and values between %[ and ] or behind a %.
@@ -36,6 +37,12 @@ func text(s string) (draft.Text, error) {
 		if strings.HasPrefix(s, "%") {
 			plain, s = plain+"%", s[1:]
 			continue
+		}
+		if strings.HasPrefix(s, "{") { // flags; haproxy does not add the quotes of +Q to headers
+			flags, rest, _ := strings.Cut(s[1:], "}")
+			if s = rest; flags != "+Q" {
+				return nil, &impossible{"skein has no flags for values: {" + flags + "}", ""}
+			}
 		}
 		var value string
 		if inner, is := strings.CutPrefix(s, "["); is {
@@ -74,6 +81,15 @@ func fetched(s string) (string, error) {
 	if search, with, ok := substituted("%[" + s + "]"); ok {
 		value := map[bool]string{true: "path", false: "uri"}[strings.HasPrefix(s, "path,")]
 		return "replace(" + value + ", " + draft.Quote(search) + ", " + draft.Quote(groups(with)) + ")", nil
+	}
+	if of, rest, is := strings.Cut(s, ",regsub("); is {
+		if search, with, ok := substituted("%[path,regsub(" + rest + "]"); ok && !strings.Contains(rest, "),regsub(") {
+			value, err := fetched(of)
+			return "replace(" + value + ", " + draft.Quote(search) + ", " + draft.Quote(groups(with)) + ")", err
+		}
+	}
+	if s == "ssl_fc,iif(https,http)" {
+		return "scheme", nil
 	}
 	name, converters, _ := strings.Cut(strings.TrimSpace(s), ",")
 	if strings.Contains(name, "(") && !strings.HasSuffix(name, ")") { // the comma stood between the brackets

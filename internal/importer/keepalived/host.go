@@ -109,8 +109,12 @@ func (w *hostWriter) track(use node) {
 	}
 	w.tracked[use.words[0]] = true
 	weight := weightOf(script, use)
+	if own, _ := script.find("weight"); slices.Contains(use.words, "reverse") || own.word(2) == "reverse" && !slices.Contains(use.words, "noreverse") {
+		w.note(script, draft.Decide, "with `reverse`, the priority is lower while the script succeeds", "write a `check` in node.hcl whose command fails in that case")
+		return
+	}
 	if why := w.keeps(weight); why != "" {
-		w.note(script, draft.Dropped, "it does not move an address: "+why, "with a `check` in node.hcl, addresses leave a host on which it fails")
+		w.note(script, draft.Dropped, "alone it does not move an address: "+why, "with a `check` in node.hcl, addresses leave a host on which it fails")
 		return
 	}
 	what, _ := script.find("script")
@@ -125,11 +129,12 @@ func (w *hostWriter) track(use node) {
 	c.Set("timeout", draft.Quote(seconds(value("timeout", "0"), interval)))
 	c.Number("rise", value("rise", "1"))
 	c.Number("fall", value("fall", "1"))
+	setWeight(c, weight)
 	w.as(c, value("user", ""))
 	w.parts = append(w.parts, c)
 	why := "if it fails, all addresses move to a fit node, if there is one"
 	if weight != 0 {
-		why += ", whatever its weight"
+		why += ", and otherwise to the node whose failed checks weigh least"
 	}
 	w.note(script, draft.Changed, why+"; "+w.where(), "")
 }
@@ -146,7 +151,9 @@ func (w *hostWriter) mail() {
 	to, ok := w.host.global.find("notification_email")
 	var people []string
 	for _, line := range to.inner {
-		people = append(people, line.words...)
+		for _, word := range line.words {
+			people = append(people, w.mailbox(line, word))
+		}
 	}
 	if !ok || len(people) == 0 {
 		return
@@ -155,13 +162,23 @@ func (w *hostWriter) mail() {
 	b.Set("on", draft.List([]string{"vip", "server", "alarm"}))
 	b.Set("mail", draft.OneOrList(people))
 	if from, ok := w.host.global.find("notification_email_from"); ok {
-		b.Set("from", draft.Quote(from.word(1)))
+		b.Set("from", draft.Quote(w.mailbox(from, from.word(len(from.words)-1))))
 	}
 	if server, ok := w.host.global.find("smtp_server"); ok {
 		b.Set("smtp", draft.Quote(net.JoinHostPort(server.word(1), orPort(server.word(2), "25"))))
 	}
 	w.parts = append(w.parts, b)
 	w.note(to, draft.Changed, "the leader sends mail for all nodes; "+w.where(), "add the same block to node.hcl of every node")
+}
+
+// mailbox returns a mail address without a display name, and with a domain.
+func (w *hostWriter) mailbox(n node, address string) string {
+	address = strings.Trim(address[strings.LastIndex(address, "<")+1:], ">,;")
+	if !strings.Contains(address, "@") {
+		address += "@localhost"
+		w.note(n, draft.Changed, "a mail address needs a domain: it is "+address+" now", "")
+	}
+	return address
 }
 
 // states are what a notify script hears, and the events that come closest.
@@ -249,6 +266,10 @@ func seconds(n, usual string) string {
 // balancers reports whether a script looks at the balancer beside keepalived, which has had its day.
 func balancers(script node) bool {
 	what, _ := script.find("script")
+	return namesBalancer(what)
+}
+
+func namesBalancer(what node) bool {
 	line := strings.ToLower(strings.Join(what.words[min(1, len(what.words)):], " "))
 	return slices.ContainsFunc([]string{"haproxy", "nginx", "envoy", "traefik", "caddy"}, func(b string) bool { return strings.Contains(line, b) })
 }

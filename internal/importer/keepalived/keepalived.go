@@ -3,6 +3,7 @@ package keepalived
 
 import (
 	"fmt"
+	"net"
 	"net/netip"
 	"path/filepath"
 	"slices"
@@ -21,12 +22,16 @@ type reader struct {
 	taken map[string]bool
 	hosts []*host           // by their files: the name that router_id gives them
 	names map[string]string // of vips, by instance
+
+	services      []node // virtual_server, each as the first host has it
+	serviceGroups []node // virtual_server_group
 }
 
 // instance is a vrrp_instance, as each host has it.
 type instance struct {
 	node
 	priorities []priority
+	onHosts    []node
 }
 
 // priority is what one host says of an instance.
@@ -51,13 +56,8 @@ func Import(d *draft.Draft, files []draft.File, opts draft.Options) {
 	for _, h := range r.hosts {
 		h.write(r)
 	}
-	for _, f := range files {
-		p := &parser{file: f.Name, tokens: tokens(f.Text)}
-		for _, n := range p.nodes() {
-			if strings.EqualFold(n.words[0], "virtual_server") && f.Name == files[0].Name {
-				r.virtualServer(n)
-			}
-		}
+	for _, n := range r.services {
+		r.virtualServer(n)
 	}
 }
 
@@ -67,7 +67,8 @@ func (r *reader) note(n node, kind draft.Kind, why, way string) {
 
 func (r *reader) file(f draft.File, index int, several bool) {
 	p := &parser{file: f.Name, tokens: tokens(f.Text)}
-	nodes := p.nodes()
+	x := expander{reader: r, parameters: map[string][]string{}, open: []string{filepath.Clean(f.Name)}}
+	nodes := x.expand(p.nodes())
 	if index == 0 {
 		r.draft.Outro = append(r.draft.Outro, p.above...)
 	}
@@ -100,6 +101,7 @@ func (r *reader) top(n node, h *host) {
 			r.order = append(r.order, name)
 		}
 		r.vips[name].priorities = append(r.vips[name].priorities, r.priority(n, h))
+		r.vips[name].onHosts = append(r.vips[name].onHosts, n)
 		h.instances = append(h.instances, n)
 	case "vrrp_sync_group":
 		h.groups = append(h.groups, n)
@@ -117,8 +119,6 @@ func (r *reader) top(n node, h *host) {
 		}
 	case "vrrp_track_process", "vrrp_track_file", "track_file":
 		h.watched[strings.TrimPrefix(word, "vrrp_")+" "+n.word(1)] = n
-	case "include":
-		r.include(n, h)
 	case "global_defs":
 		h.global = n
 		for _, g := range n.inner {
@@ -128,8 +128,14 @@ func (r *reader) top(n node, h *host) {
 				r.note(g, draft.Dropped, globalWhy(w), "")
 			}
 		}
-	case "virtual_server", "virtual_server_group", "static_ipaddress", "static_routes", "static_rules":
-		if word != "virtual_server" {
+	case "virtual_server":
+		if !slices.ContainsFunc(r.services, func(o node) bool { return slices.Equal(o.words, n.words) && protocolOf(o) == protocolOf(n) }) {
+			r.services = append(r.services, n)
+		}
+	case "virtual_server_group":
+		r.serviceGroups = append(r.serviceGroups, n)
+	case "static_ipaddress", "static_routes", "static_rules":
+		if len(n.inner) > 0 {
 			r.note(n, draft.Decide, "skein sets only virtual addresses", "write it into the network configuration of the host")
 		}
 	default:
@@ -142,28 +148,6 @@ func globalWhy(word string) string {
 		return "a `notify` block in node.hcl sets which events are mailed"
 	}
 	return "skein always does this"
-}
-
-func (r *reader) include(n node, h *host) {
-	pattern := n.word(1)
-	if !filepath.IsAbs(pattern) {
-		pattern = filepath.Join(filepath.Dir(n.file), pattern)
-	}
-	files := r.opts.Glob(pattern)
-	if len(files) == 0 {
-		r.note(n, draft.Decide, pattern+" is missing", "import on the host that has it")
-	}
-	for _, f := range files {
-		text, err := r.opts.Read(f)
-		if err != nil {
-			r.note(n, draft.Decide, err.Error(), "")
-			continue
-		}
-		p := &parser{file: f, tokens: tokens(string(text))}
-		for _, inner := range p.nodes() {
-			r.top(inner, h)
-		}
-	}
 }
 
 // instance makes a vip: one for each link that its addresses are on, which move together.
@@ -183,6 +167,7 @@ func (r *reader) instance(name string, in *instance) {
 				if link == "" {
 					link = usual.word(1)
 				}
+				link, _, _ = strings.Cut(link, ":") // an alias is on its interface
 				if !slices.Contains(links, link) {
 					links = append(links, link)
 				}
@@ -212,6 +197,9 @@ func (r *reader) instance(name string, in *instance) {
 		if group != "" {
 			v.Rest.Set("group", draft.Quote(group))
 		}
+		if i == 0 {
+			r.ipRoutes(v, in)
+		}
 		r.draft.Parts = append(r.draft.Parts, v)
 	}
 	r.others(in)
@@ -222,6 +210,14 @@ func (r *reader) address(n node) (address, device string) {
 	a := n.words[0]
 	if i := slices.Index(n.words, "dev"); i > 0 && i+1 < len(n.words) {
 		device = n.words[i+1]
+	}
+	host, mask, _ := strings.Cut(a, "/")
+	if ones, bits := net.IPMask(net.ParseIP(mask).To4()).Size(); bits > 0 {
+		a = host + "/" + strconv.Itoa(ones)
+	}
+	if ip, _ := netip.ParseAddr(host); ip.Is6() && ip.IsLinkLocalUnicast() {
+		r.note(n, draft.Changed, "a link-local address is left out: only a vip in a VRRP group can have one", "add it together with a `vrrp` block, to run beside keepalived")
+		return "", device
 	}
 	if p, err := netip.ParsePrefix(a); err == nil {
 		return p.String(), device
@@ -265,8 +261,8 @@ func (r *reader) others(in *instance) {
 		case "state", "advert_int", "virtual_router_id", "unicast_src_ip", "unicast_peer", "mcast_src_ip", "garp_master_delay", "garp_master_refresh", "garp_master_repeat", "garp_lower_prio_delay",
 			"garp_lower_prio_repeat", "garp_master_refresh_repeat", "lvs_sync_daemon_interface", "lvs_sync_daemon_inteface", "dont_track_primary", "preempt", "debug", "version", "native_ipv6", "accept", "no_accept", "strict_mode", "vrrp_version", "check_unicast_src":
 			r.note(n, draft.Dropped, "the nodes of a cluster find each other by heartbeats", "")
-		case "authentication":
-			r.note(n, draft.Dropped, "messages between nodes are signed", "")
+		case "authentication", "auth_hmac":
+			r.note(n, draft.Dropped, "messages between nodes are signed", authenticationWay(n))
 		case "use_vmac", "vmac_xmit_base", "use_vmac_addr":
 			if w == "use_vmac" {
 				r.note(n, draft.Changed, "the address gets the MAC of its new holder, which announces it", "`virtual_mac = 51` in the vip keeps the same MAC, for hosts that ignore the announcement")
@@ -281,4 +277,16 @@ func (r *reader) others(in *instance) {
 			r.note(n, draft.Dropped, "skein has no such option", "")
 		}
 	}
+}
+
+// authenticationWay says how a node can join the group of an instance with this authentication.
+func authenticationWay(n node) string {
+	const beside = "to run beside keepalived during the migration, "
+	switch kind, _ := n.find("auth_type"); {
+	case strings.EqualFold(n.words[0], "auth_hmac"):
+		return beside + "write `auth_hmac { keys = { 1 = secret(\"vrrp\") } }` with the same ids and keys in a `vrrp` block of the vip"
+	case strings.EqualFold(kind.word(1), "AH"):
+		return beside + "change it to PASS or auth_hmac first: skein does not support AH"
+	}
+	return beside + "write `password = secret(\"vrrp\")` in a `vrrp` block of the vip"
 }

@@ -67,6 +67,10 @@ func tokens(text string) (all []token) {
 				j = len(l)
 			case c == ' ' || c == '\t' || c == '\r':
 				flush()
+			case strings.HasPrefix(l[j:], "${") && strings.Contains(l[j:], "}"): // a parameter
+				end := j + strings.IndexByte(l[j:], '}')
+				w.WriteString(l[j : end+1])
+				j, begun = end, true
 			case c == '{' || c == '}':
 				flush()
 				all = append(all, token{text: string(c), no: i + 1})

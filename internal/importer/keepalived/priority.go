@@ -100,3 +100,10 @@ func (w *hostWriter) keeps(weight int) string {
 	}
 	return why
 }
+
+// setWeight gives a check the weight that keepalived has for it.
+func setWeight(check *draft.Block, weight int) {
+	if weight != 0 {
+		check.Number("weight", strconv.Itoa(min(max(weight, -weight), 254)))
+	}
+}

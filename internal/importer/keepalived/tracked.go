@@ -24,6 +24,10 @@ func (w *hostWriter) trackOther(kind string, use node) {
 		return
 	}
 	w.tracked[kind+" "+name] = true
+	if process, _ := what.find("process"); namesBalancer(process) {
+		w.note(what, draft.Dropped, "if the agent of a node does not work, its addresses always move", "")
+		return
+	}
 	var command []string
 	if kind == "track_process" {
 		command = processRuns(what)
@@ -39,6 +43,9 @@ func (w *hostWriter) trackOther(kind string, use node) {
 	c.Set("interval", `"1s"`)
 	c.Number("rise", "1")
 	c.Number("fall", "1")
+	if kind == "track_process" {
+		setWeight(c, weightOf(what, use))
+	}
 	w.parts = append(w.parts, c)
 	w.note(what, draft.Changed, "checked every second. If it fails, all addresses move to a fit node, if there is one; "+w.where(), "")
 }
@@ -94,11 +101,14 @@ func (w *hostWriter) routes(in node) {
 		}
 		set := map[string]string{"route": "replace", "rule": "add"}[object]
 		for _, r := range n.inner {
+			if object == "route" && w.vips[in.word(1)].ipRoute(r) != nil {
+				continue
+			}
 			for _, on := range []struct{ event, action string }{{"held", set}, {"released", "del"}} {
 				b := &draft.Block{Kind: "hook", Name: draft.Unique(draft.Name(in.word(1)+"-"+object), w.taken)}
 				b.Set("on", draft.Quote(on.event))
 				b.Set("vip", draft.Quote(w.names[in.word(1)]))
-				b.Set("command", draft.List(append([]string{"/sbin/ip", object, on.action}, r.words...)))
+				b.Set("command", draft.List(append([]string{"/sbin/ip", object, on.action}, ipWords(r)...)))
 				w.parts = append(w.parts, b)
 			}
 			w.note(r, draft.Changed, "two hooks, which add it together with the address, and remove it; "+w.where(), "")

@@ -1,6 +1,7 @@
 package keepalived
 
 import (
+	"cmp"
 	"net"
 	"slices"
 	"strconv"
@@ -12,7 +13,11 @@ import (
 
 // virtualServer makes a frontend and a backend of a service that the kernel balanced.
 func (r *reader) virtualServer(n node) {
-	if strings.EqualFold(n.word(1), "fwmark") || strings.EqualFold(n.word(1), "group") {
+	if strings.EqualFold(n.word(1), "group") {
+		r.serviceGroup(n)
+		return
+	}
+	if strings.EqualFold(n.word(1), "fwmark") {
 		r.note(n, draft.Decide, "a frontend listens on addresses and ports", "write `vip` and `tcp` of a frontend")
 		return
 	}
@@ -22,9 +27,8 @@ func (r *reader) virtualServer(n node) {
 		r.note(n, draft.Decide, "it has no port", "a frontend needs a port")
 		return
 	}
-	protocol, _ := n.find("protocol")
-	udp := strings.EqualFold(protocol.word(1), "UDP")
-	if strings.EqualFold(protocol.word(1), "SCTP") {
+	udp := protocolOf(n) == "UDP"
+	if protocolOf(n) == "SCTP" {
 		r.note(n, draft.Decide, "skein balances TCP and UDP, and this is SCTP", "keep this service in keepalived, or on the servers")
 		return
 	}
@@ -38,6 +42,11 @@ func (r *reader) virtualServer(n node) {
 		b.Times["server"] = draft.MostTime
 	}
 	r.algorithm(n, b, udp)
+	for _, word := range []string{"lb_kind", "lvs_method"} {
+		if kind, ok := n.find(word); ok {
+			r.note(kind, draft.Changed, "skein is a proxy: servers must listen on their own addresses, and see the node's address instead of the client's", "for TCP, `proxy_protocol` in the backend sends the client's address")
+		}
+	}
 	taken := map[string]bool{}
 	checked := false
 	for _, s := range n.inner {
@@ -48,7 +57,7 @@ func (r *reader) virtualServer(n node) {
 		sb := &draft.Block{Kind: "server", Name: draft.Unique("s"+strconv.Itoa(len(b.Servers)+1), taken), Above: s.above}
 		sb.Set("address", draft.Quote(net.JoinHostPort(s.word(1), orPort(s.word(2), port))))
 		if w, ok := s.find("weight"); ok && w.word(1) != "1" {
-			sb.Number("weight", w.word(1))
+			sb.Number("weight", scaledWeight(n, w.word(1)))
 		}
 		if backup {
 			sb.Set("backup", "true")
@@ -63,6 +72,43 @@ func (r *reader) virtualServer(n node) {
 		return
 	}
 	r.draft.Parts = append(r.draft.Parts, f, b)
+}
+
+// serviceGroup makes a service for each address of a virtual_server_group.
+func (r *reader) serviceGroup(n node) {
+	i := slices.IndexFunc(r.serviceGroups, func(g node) bool { return g.word(1) == n.word(2) })
+	if i < 0 {
+		r.note(n, draft.Decide, "there is no virtual_server_group with that name", "")
+		return
+	}
+	for _, member := range r.serviceGroups[i].inner {
+		if net.ParseIP(member.words[0]) == nil {
+			r.note(member, draft.Decide, "a frontend listens on single addresses and ports", "write `vip` and `tcp` of a frontend")
+			continue
+		}
+		n.words = []string{n.words[0], member.words[0], member.word(1)}
+		r.virtualServer(n)
+	}
+}
+
+// scaledWeight reduces the weights of a service in proportion, if one is above skein's highest.
+func scaledWeight(service node, weight string) string {
+	const highest = 256
+	most := highest
+	for _, s := range service.inner {
+		w, _ := s.find("weight")
+		n, _ := strconv.Atoi(w.word(1))
+		most = max(most, n)
+	}
+	if n, err := strconv.Atoi(weight); err == nil && n > 0 {
+		return strconv.Itoa(max(n*highest/most, 1))
+	}
+	return weight
+}
+
+func protocolOf(service node) string {
+	p, _ := service.find("protocol")
+	return cmp.Or(strings.ToUpper(p.word(1)), "TCP")
 }
 
 func orPort(s, other string) string {
@@ -116,11 +162,15 @@ func (r *reader) check(service, s node, b *draft.Backend, udp bool) bool {
 			}
 			if u, ok := r.question(n); ok {
 				if p, ok := u.find("path"); ok {
-					c.Set("path", draft.Quote(p.word(1)))
+					c.Set("path", draft.Quote("/"+strings.TrimPrefix(p.word(1), "/")))
 				}
 				if code, ok := u.find("status_code"); ok {
 					e := &draft.Block{Kind: "expect"}
-					e.Number("status", code.word(1))
+					if len(code.words) > 2 || strings.Contains(code.word(1), "-") {
+						e.Set("status", draft.OneOrList(code.words[1:]))
+					} else {
+						e.Number("status", code.word(1))
+					}
 					c.Add(e)
 				}
 			}
@@ -134,6 +184,9 @@ func (r *reader) check(service, s node, b *draft.Backend, udp bool) bool {
 				c.Set("name", draft.Quote(name.word(1)))
 			}
 		case "MISC_CHECK", "BFD_CHECK", "UDP_CHECK", "FILE_CHECK":
+			if strings.EqualFold(n.words[0], "MISC_CHECK") && r.miscCheck(service, n, b.Name, c) {
+				break
+			}
 			if c.Name = "tcp"; udp {
 				c.Name = "icmp"
 				r.note(n, draft.Changed, "the check finds out whether the host answers", "")
@@ -155,10 +208,15 @@ func (r *reader) check(service, s node, b *draft.Backend, udp bool) bool {
 		if interval != 2 {
 			c.Set("interval", draft.Quote(strconv.Itoa(interval)+"s"))
 		}
-		if t, ok := n.find("connect_timeout"); ok {
+		if t, ok := n.find("connect_timeout"); ok && c.Name != "script" {
 			if sec, err := strconv.ParseFloat(t.word(1), 64); err == nil && sec >= 1 && min(int(sec), interval) > 1 {
 				c.Set("timeout", draft.Quote(strconv.Itoa(min(int(sec), interval))+"s"))
 			}
+		}
+		if c.Name == "script" {
+			t, _ := n.find("misc_timeout")
+			sec, _ := strconv.Atoi(t.word(1))
+			c.Set("timeout", draft.Quote(strconv.Itoa(min(cmp.Or(max(sec, 0), interval), interval))+"s"))
 		}
 		b.Rest.Add(c)
 		return true

@@ -157,6 +157,9 @@ func (s *site) tries(l location, f *draft.Block, when draft.Cond, secure bool) (
 	var names []string
 	for i, n := range d.words[1:] {
 		last := i == len(d.words)-2
+		if file, _, _ := strings.Cut(strings.Replace(n, "$is_args", "?", 1), "?"); strings.HasSuffix(file, ".html") {
+			n = file // a file ignores the query
+		}
 		switch {
 		case strings.HasPrefix(n, "=") && last:
 			if n != "=404" {

@@ -405,6 +405,7 @@ func (r *reader) log(block directive) {
 		if r.draft.Log == nil && path.IsAbs(l.arg(1)) {
 			r.draft.Log = &draft.Block{Kind: "log", Above: l.above}
 			r.draft.Log.Set("to", draft.Quote(l.arg(1)))
+			r.logFormat(block, l.arg(2))
 			r.note(l, draft.Changed, "the log has JSON lines with named values", "write `format = \"haproxy\"` for the other format")
 		}
 	}

@@ -26,7 +26,7 @@ var needless = []string{
 	"msie_", "open_file_cache", "open_log_file_cache", "output_buffers", "override_charset", "port_in_redirect", "postpone_output", "preread_", "proxy_", "quic_", "random_index", "read_ahead", "real_ip_recursive",
 	"recursive_error_pages", "request_pool_size", "reset_timedout_connection", "resolver", "root", "scgi_", "send_", "sendfile", "server_name_in_redirect", "server_names_hash", "server_tokens", "source_charset", "ssi", "status_zone", "subrequest_",
 	"tcp_", "types", "underscores_in_headers", "uninitialized_variable_warn", "uwsgi_", "variables_hash", "vhost_traffic_status", "worker_", "memcached_", "perl_modules", "passenger_", "addition_types", "image_filter", "flv", "mp4", "charset", "userid",
-	"otel_", "gzip", "brotli", "ssl_", "pagespeed", "allow", "deny", "empty_gif", "thread_pool", "slice", "zstd", "break", "internal",
+	"otel_", "gzip", "brotli", "ssl_", "pagespeed", "allow", "deny", "empty_gif", "thread_pool", "slice", "zstd", "break", "internal", "rewrite_log", "auth_delay",
 }
 
 // matters are those without which something is open, or goes another way, with what is near.
@@ -38,7 +38,7 @@ var matters = map[string]string{
 	"proxy_method": "", "proxy_set_body": "", "proxy_pass_request_headers": "write `request_headers` with `remove`", "proxy_pass_request_body": "",
 	"split_clients": "", "sub_filter": "skein does not change bodies", "mirror": "", "proxy_bind": "skein connects to servers from its own address", "set": "write the value where it is used", "js_content": "", "content_by_lua_block": "",
 	"proxy_cache_bypass": "write a route with `when`, and `cache = \"none\"`", "proxy_no_cache": "write a route with `when`, and `cache = \"none\"`",
-	"error_page": "write a `page` with `status`, and `body`, `file` or `redirect`",
+	"error_page": "write a `page` with `status`, and `body`, `file` or `redirect`. skein does not send a request again with another path: a route with `rewrite` can choose the path before",
 }
 
 // ignored notes what a block and those in it say that was not carried over.

@@ -43,6 +43,8 @@ func (r *reader) include(d directive) (out []directive) {
 	if len(files) == 0 {
 		switch {
 		case slices.Contains(programParams, name), strings.ContainsAny(d.arg(1), "*?["):
+		case name == "options-ssl-nginx.conf":
+			r.note(d, draft.Changed, "the file is missing. Certbot sets TLS versions and ciphers in it, for which skein has its own defaults", "import on the host that has it, if it was changed")
 		case name == "proxy_params":
 			r.note(d, draft.Changed, "the file is missing, so the usual content from the packages is used", "import on the host that has it, if it was changed")
 			return r.parse(d.file, usualParams)

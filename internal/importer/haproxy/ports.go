@@ -1,0 +1,112 @@
+package haproxy
+
+import (
+	"regexp"
+	"slices"
+	"strconv"
+
+	"github.com/skeinlb/skein/internal/importer/draft"
+)
+
+// This file converts servers without a port. haproxy connects to them on the port that the client has used, plus an optional offset.
+
+// relativePort matches the address of such a server until resolvePorts has replaced it.
+var relativePort = regexp.MustCompile(`:([+-]\d+)"$`)
+
+// resolvePorts gives those servers their ports. A backend that is reached on several ports becomes a frontend and a backend for each.
+func (r *reader) resolvePorts() {
+	for _, p := range slices.Clone(r.draft.Parts) {
+		b, is := p.(*draft.Backend)
+		if !is || !slices.ContainsFunc(b.Servers, func(s *draft.Block) bool { return relativePort.MatchString(s.Items[0].Value) }) {
+			continue
+		}
+		var frontends []*draft.Frontend
+		for _, p := range r.draft.Parts {
+			if f, is := p.(*draft.Frontend); is && leadsTo(f, b.Name) {
+				frontends = append(frontends, f)
+			}
+		}
+		at := line{no: b.Line, file: b.File, raw: "backend " + b.Name}
+		switch ports := portsOf(frontends...); {
+		case len(ports) == 0:
+			r.note(at, draft.Changed, "a server has no port, and no frontend uses the backend: port 80 is assumed", "")
+			b.Servers = serversOn(b, 80)
+		case len(ports) == 1:
+			b.Servers = serversOn(b, ports[0])
+		case slices.ContainsFunc(frontends, indivisible):
+			r.note(at, draft.Decide, "a server has no port, and the frontend has several", "write a backend for each port")
+			b.Servers = serversOn(b, ports[0])
+		default:
+			r.note(at, draft.Changed, "a server has no port, so there is a frontend and a backend for each port. Each has its own checks, connection limits and sticky table", "")
+			r.splitByPort(b, frontends, ports)
+		}
+	}
+}
+
+// indivisible reports whether f has a map, or settings that need its ports with and without TLS together.
+func indivisible(f *draft.Frontend) bool {
+	return slices.ContainsFunc(f.Listeners, func(l draft.Listener) bool { return l.TLS != f.Listeners[0].TLS }) ||
+		slices.ContainsFunc(f.Rules, func(ru draft.Rule) bool { _, is := ru.Do.(draft.Mapped); return is })
+}
+
+func (r *reader) splitByPort(b *draft.Backend, frontends []*draft.Frontend, ports []int) {
+	var backends []draft.Part
+	names := map[int]string{}
+	for _, port := range ports {
+		own := *b
+		own.Name, own.Servers = draft.Unique(b.Name+"-"+strconv.Itoa(port), r.taken), serversOn(b, port)
+		own.Rest.Items = slices.Clone(b.Rest.Items)
+		backends, names[port], b.Above = append(backends, &own), own.Name, nil
+	}
+	r.replace(b, backends)
+	for _, f := range frontends {
+		var parts []draft.Part
+		for _, port := range portsOf(f) {
+			own := *f
+			own.Rules, own.Rest.Items = slices.Clone(f.Rules), slices.Clone(f.Rest.Items)
+			own.Listeners = slices.DeleteFunc(slices.Clone(f.Listeners), func(l draft.Listener) bool { return l.Port != port })
+			if len(own.Listeners) < len(f.Listeners) {
+				own.Name = draft.Unique(f.Name+"-"+strconv.Itoa(port), r.frontends)
+			}
+			if own.Backend == b.Name {
+				own.Backend = names[port]
+			}
+			for i, ru := range own.Rules {
+				if to, is := ru.Do.(draft.To); is && to.Backend == b.Name {
+					own.Rules[i].Do = draft.To{Backend: names[port]}
+				}
+			}
+			parts, f.Above = append(parts, &own), nil
+		}
+		r.replace(f, parts)
+	}
+}
+
+func (r *reader) replace(old draft.Part, parts []draft.Part) {
+	i := slices.Index(r.draft.Parts, old)
+	r.draft.Parts = slices.Replace(r.draft.Parts, i, i+1, parts...)
+}
+
+func portsOf(frontends ...*draft.Frontend) (ports []int) {
+	for _, f := range frontends {
+		for _, l := range f.Listeners {
+			ports = append(ports, l.Port)
+		}
+	}
+	slices.Sort(ports)
+	return slices.Compact(ports)
+}
+
+// serversOn returns the servers of b for clients of a port.
+func serversOn(b *draft.Backend, port int) (servers []*draft.Block) {
+	for _, s := range b.Servers {
+		own := *s
+		own.Items = slices.Clone(s.Items)
+		if m := relativePort.FindStringSubmatch(s.Items[0].Value); m != nil {
+			offset, _ := strconv.Atoi(m[1])
+			own.Items[0].Value = relativePort.ReplaceAllString(s.Items[0].Value, ":"+strconv.Itoa(port+offset)+`"`)
+		}
+		servers = append(servers, &own)
+	}
+	return servers
+}

@@ -1,0 +1,84 @@
+package keepalived
+
+import (
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/skeinlb/skein/internal/importer/draft"
+)
+
+// expander resolves includes and parameters, which keepalived permits in every block.
+type expander struct {
+	*reader
+	parameters map[string][]string
+	open       []string // files that are being included
+}
+
+var (
+	definition = regexp.MustCompile(`^\$([A-Za-z_]\w*)=(.*)$`)
+	parameter  = regexp.MustCompile(`\$\{\w+\}|\$\w+`)
+)
+
+func (x *expander) expand(nodes []node) (all []node) {
+	for _, n := range nodes {
+		if m := definition.FindStringSubmatch(n.words[0]); m != nil {
+			x.parameters[m[1]] = x.substitute(append([]string{m[2]}, n.words[1:]...))
+			continue
+		}
+		n.words = x.substitute(n.words)
+		switch word := strings.ToLower(n.words[0]); {
+		case strings.HasPrefix(word, "@"), strings.HasPrefix(word, "~"):
+			x.note(n, draft.Decide, "skein does not read lines that keepalived selects by host or repeats", "write a file for each host without @ and ~, and give all of them")
+		case strings.HasPrefix(word, "include") && len(word) <= len("includer"):
+			all = append(all, x.include(n)...)
+		default:
+			n.inner = x.expand(n.inner)
+			all = append(all, n)
+		}
+	}
+	return all
+}
+
+// substitute replaces the parameters that are defined.
+func (x *expander) substitute(words []string) (all []string) {
+	for _, w := range words {
+		if value, ok := x.parameters[strings.Trim(w, "${}")]; ok && strings.HasPrefix(w, "$") {
+			all = append(all, value...)
+			continue
+		}
+		all = append(all, parameter.ReplaceAllStringFunc(w, func(use string) string {
+			if value, ok := x.parameters[strings.Trim(use, "${}")]; ok {
+				return strings.Join(value, " ")
+			}
+			return use
+		}))
+	}
+	return all
+}
+
+func (x *expander) include(n node) (all []node) {
+	pattern := n.word(1)
+	if !filepath.IsAbs(pattern) {
+		pattern = filepath.Join(filepath.Dir(n.file), pattern)
+	}
+	files := x.opts.Glob(pattern)
+	if len(files) == 0 {
+		x.note(n, draft.Decide, pattern+" is missing", "import on the host that has it")
+	}
+	for _, f := range files {
+		switch text, err := x.opts.Read(f); {
+		case err != nil:
+			x.note(n, draft.Decide, err.Error(), "")
+		case slices.Contains(x.open, f):
+			x.note(n, draft.Changed, f+" includes itself, and is read once", "")
+		default:
+			p := &parser{file: f, tokens: tokens(string(text))}
+			x.open = append(x.open, f)
+			all = append(all, x.expand(p.nodes())...)
+			x.open = x.open[:len(x.open)-1]
+		}
+	}
+	return all
+}

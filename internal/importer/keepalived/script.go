@@ -1,0 +1,56 @@
+package keepalived
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+
+	"github.com/skeinlb/skein/internal/importer/draft"
+)
+
+// miscCheck makes c a check by the script of MISC_CHECK. It reports false if the servers' commands differ in more than their addresses and ports.
+func (r *reader) miscCheck(service, check node, backend string, c *draft.Block) bool {
+	var common []string
+	for _, s := range service.inner {
+		if !strings.EqualFold(s.words[0], "real_server") {
+			continue
+		}
+		own := miscCommand(s)
+		if own == nil || common != nil && !slices.Equal(common, own) {
+			return false
+		}
+		common = own
+	}
+	script := &draft.Block{Kind: "script", Name: backend}
+	script.Set("command", draft.List(common))
+	user, _ := check.find("user")
+	if name := cmp.Or(user.word(1), r.hosts[0].user); name != "" {
+		script.Set("user", draft.Quote(name))
+	}
+	c.Name = "script"
+	c.Set("name", draft.Quote(r.draft.AddScript(script)))
+	r.note(check, draft.Changed, "the script is in the text for node.hcl", "")
+	if n, ok := check.find("misc_dynamic"); ok {
+		r.note(n, draft.Decide, "every exit status but 0 means that the server is down", "let the script exit with 0; an `agent` on each server can set its weight")
+	}
+	return true
+}
+
+// miscCommand returns the command that checks a server, with variables for its address and port; nil: it has none.
+func miscCommand(server node) []string {
+	check, _ := server.find("MISC_CHECK")
+	path, ok := check.find("misc_path")
+	if !ok {
+		return nil
+	}
+	words := command(strings.Join(path.words[1:], " "))
+	for i, w := range words {
+		switch w {
+		case server.word(1):
+			words[i] = "$SKEIN_ADDRESS"
+		case server.word(2):
+			words[i] = "$SKEIN_PORT"
+		}
+	}
+	return words
+}
