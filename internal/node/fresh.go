@@ -16,8 +16,8 @@ type fresh struct {
 	since    time.Time
 }
 
-// expect marks in health who is alive and has yet to say what became of the newest revision, while that is fresh. again is when it is no more;
-// zero: nobody is waited for.
+// expect marks in health who is alive and may yet become fit with the newest revision, while that is fresh. A guard reports that a little after its node
+// runs the revision. again is when it is no more fresh; zero: nobody is waited for.
 func (f *fresh) expect(now time.Time, v *state.View, health map[string]state.NodeHealth) (again time.Time) {
 	newest := v.Revision.Number
 	if newest != f.revision {
@@ -27,7 +27,7 @@ func (f *fresh) expect(now time.Time, v *state.View, health map[string]state.Nod
 		return again
 	}
 	for name, h := range health {
-		if h.Alive && !h.Fit && h.Runs < newest && h.Failed < newest {
+		if h.Alive && !h.Fit && h.Failed < newest {
 			h.Coming = true
 			health[name] = h
 			again = f.since.Add(freshFor)
