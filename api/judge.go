@@ -238,7 +238,16 @@ func oddCopies(nodes []NodeStatus) (odd []string, sure bool) {
 // noAddress begins what a node says of a server whose name leads nowhere.
 const noAddress = "no address of "
 
+// namedServers bounds the reasons that are about single servers, so that the other reasons stay on the screen.
+const namedServers = 20
+
 func (s *Status) judgeServers() {
+	problems := 0
+	name := func(format string, args ...any) {
+		if problems++; problems <= namedServers {
+			s.because(Degraded, format, args...)
+		}
+	}
 	for _, b := range s.Backends {
 		if len(b.Panic) > 0 {
 			s.because(Degraded, "backend %q: too few servers are healthy, so requests go to all of them on %s", b.Name, strings.Join(b.Panic, " and "))
@@ -251,7 +260,7 @@ func (s *Status) judgeServers() {
 				}
 			}
 			if len(out) > 0 {
-				s.because(Degraded, "server %s/%s is ejected after failed requests on %s", b.Name, srv.Name, strings.Join(out, " and "))
+				name("server %s/%s is ejected after failed requests on %s", b.Name, srv.Name, strings.Join(out, " and "))
 			}
 			switch srv.State {
 			case ServerDown:
@@ -259,7 +268,7 @@ func (s *Status) judgeServers() {
 				if len(srv.Seen) > 0 && srv.Seen[0].Address == "" && strings.HasPrefix(srv.Seen[0].Why, noAddress) {
 					why = ": " + srv.Seen[0].Why
 				}
-				s.because(Degraded, "server %s/%s is down%s", b.Name, srv.Name, why)
+				name("server %s/%s is down%s", b.Name, srv.Name, why)
 			case ServerPartly:
 				var no []string
 				for _, seen := range srv.Seen {
@@ -267,9 +276,12 @@ func (s *Status) judgeServers() {
 						no = append(no, seen.Node)
 					}
 				}
-				s.because(Degraded, "server %s/%s is down for %s", b.Name, srv.Name, strings.Join(no, " and "))
+				name("server %s/%s is down for %s", b.Name, srv.Name, strings.Join(no, " and "))
 			}
 		}
+	}
+	if problems > namedServers {
+		s.because(Degraded, "and %d more: `skein server list` shows all servers", problems-namedServers)
 	}
 }
 

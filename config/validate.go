@@ -289,8 +289,9 @@ func (p *parser) validateUses() {
 			}
 		}
 	}
+	named := p.config.backendsByName()
 	for _, b := range p.config.Backends {
-		if to := p.config.Backend(b.Otherwise()); to != nil {
+		if to := named[b.Otherwise()]; to != nil {
 			http[to.Name] = true
 			if to.Files != nil {
 				p.errorf(p.ranges[b], "use a backend with servers. To serve several directories from one backend, put symbolic links to them into its root", "backend %q has otherwise = %q, which is also a backend with files", b.Name, to.Name)

@@ -2,6 +2,7 @@ package engine
 
 import (
 	"errors"
+	"slices"
 	"time"
 
 	"github.com/skeinlb/skein/config"
@@ -81,7 +82,9 @@ type LoopStats struct {
 // Stats returns what has been counted. The numbers are right one by one; they are not of one instant.
 func (e *Engine) Stats() Stats {
 	p := e.plan.Load()
-	st := Stats{Handshakes: e.shared.Handshakes.Pending(), Cache: e.cacheStats()}
+	st := e.Problems()
+	st.Handshakes, st.Cache = e.shared.Handshakes.Pending(), e.cacheStats()
+	st.Frontends, st.Backends = slices.Grow(st.Frontends, len(p.Frontends)), slices.Grow(st.Backends, len(p.Backends))
 	for _, f := range p.Frontends {
 		st.Frontends = append(st.Frontends, FrontendStats{Name: f.Name, Mode: f.Mode, Totals: f.Stats.Totals()})
 	}
@@ -90,6 +93,7 @@ func (e *Engine) Stats() Stats {
 			Name: b.Name, Usable: b.Usable(), Panic: b.Room.Panic.Load(), Waiting: b.Room.Waiting.Load(), Balance: b.Room.Stats.Totals(),
 			Totals: b.Stats.Totals(),
 		}
+		bs.Servers = slices.Grow(bs.Servers, len(b.Servers))
 		for _, s := range b.Servers {
 			var ejected time.Time
 			if until := s.EjectedUntil.Load(); until != 0 {
@@ -122,7 +126,12 @@ func (e *Engine) Stats() Stats {
 		ls.Busy = time.Duration(load.BusyNanos.Load())
 		st.Loops = append(st.Loops, ls)
 	}
-	st.Log, st.Traces = e.access.Stats(), e.traces.Stats()
+	return st
+}
+
+// Problems returns Log, Traces, Revoked and Pages of Stats. Its cost does not depend on the size of the configuration.
+func (e *Engine) Problems() Stats {
+	st := Stats{Log: e.access.Stats(), Traces: e.traces.Stats()}
 	if why := e.lacking.Load(); why != nil {
 		st.Pages = *why
 	}

@@ -20,10 +20,11 @@ const (
 // reportChecks waits until each node has checked the servers that changes name, and says which of them are down. Until then a node takes a new
 // server to be up. A server that is down is no failure of the apply: it may be started later.
 func (c *cli) reportChecks(ctx context.Context, revision uint64, changes []api.Change) {
-	if c.machine() || !slices.ContainsFunc(changes, bringsServers) {
+	changed := changedServersOf(changes)
+	if c.machine() || len(changed) == 0 {
 		return
 	}
-	s := c.awaitChecks(ctx, revision, changes)
+	s := c.awaitChecks(ctx, revision, changed)
 	if s == nil {
 		return
 	}
@@ -33,13 +34,13 @@ func (c *cli) reportChecks(ctx context.Context, revision uint64, changes []api.C
 	named := 0
 	for _, b := range s.Backends {
 		down := slices.DeleteFunc(slices.Clone(b.Servers), func(srv api.ServerStatus) bool {
-			return srv.State != api.ServerDown && srv.State != api.ServerPartly || !slices.ContainsFunc(changes, func(ch api.Change) bool { return brings(ch, &srv) })
+			return srv.State != api.ServerDown && srv.State != api.ServerPartly || !changed.has(&srv)
 		})
 		if len(down) == 0 {
 			continue
 		}
 		backends = append(backends, b.Name)
-		if b.Usable == 0 && !slices.ContainsFunc(b.Servers, func(srv api.ServerStatus) bool { return srv.State == api.ServerPartly }) {
+		if len(backends) <= checkedNamed && b.Usable == 0 && !slices.ContainsFunc(b.Servers, func(srv api.ServerStatus) bool { return srv.State == api.ServerPartly }) {
 			warning(fmt.Sprintf("backend %q has no usable server: its clients get errors", b.Name))
 		}
 		for _, srv := range down {
@@ -61,7 +62,7 @@ func (c *cli) reportChecks(ctx context.Context, revision uint64, changes []api.C
 }
 
 // awaitChecks returns the first status in which no check of a server that changes name is pending, or the last one before checkedWait was over.
-func (c *cli) awaitChecks(ctx context.Context, revision uint64, changes []api.Change) (last *api.Status) {
+func (c *cli) awaitChecks(ctx context.Context, revision uint64, changed changedServers) (last *api.Status) {
 	ctx, cancel := context.WithTimeout(ctx, checkedWait)
 	defer cancel()
 	waiting := c.progress("waiting for the first health checks")
@@ -70,7 +71,7 @@ func (c *cli) awaitChecks(ctx context.Context, revision uint64, changes []api.Ch
 	defer tick.Stop()
 	for {
 		if s, err := c.node().Status(ctx); err == nil {
-			if last = s; !checksPending(s, revision, changes) {
+			if last = s; !checksPending(s, revision, changed) {
 				return s
 			}
 		}
@@ -83,7 +84,7 @@ func (c *cli) awaitChecks(ctx context.Context, revision uint64, changes []api.Ch
 }
 
 // checksPending reports whether a node that runs has not said yet how the servers are that changes name.
-func checksPending(s *api.Status, revision uint64, changes []api.Change) bool {
+func checksPending(s *api.Status, revision uint64, changed changedServers) bool {
 	for _, n := range s.Nodes {
 		if n.Alive && n.Report != nil && n.Report.Revision.Running < revision && n.Report.Revision.Error == "" {
 			return true // its report is older than the configuration
@@ -91,8 +92,7 @@ func checksPending(s *api.Status, revision uint64, changes []api.Change) bool {
 	}
 	for _, b := range s.Backends {
 		for _, srv := range b.Servers {
-			if slices.ContainsFunc(srv.Seen, func(seen api.Seen) bool { return seen.Pending }) &&
-				slices.ContainsFunc(changes, func(ch api.Change) bool { return brings(ch, &srv) }) {
+			if slices.ContainsFunc(srv.Seen, func(seen api.Seen) bool { return seen.Pending }) && changed.has(&srv) {
 				return true
 			}
 		}
@@ -108,11 +108,21 @@ func bringsServers(ch api.Change) bool {
 	return strings.Contains(ch.Object, `" server`) || strings.HasPrefix(ch.Detail, "check ")
 }
 
-// brings reports whether ch adds or changes s, or its check.
-func brings(ch api.Change, s *api.ServerStatus) bool {
-	if !bringsServers(ch) {
-		return false
+// changedServers is the set of the objects of those changes that bring servers.
+type changedServers map[string]bool
+
+func changedServersOf(changes []api.Change) changedServers {
+	set := changedServers{}
+	for _, ch := range changes {
+		if bringsServers(ch) {
+			set[ch.Object] = true
+		}
 	}
+	return set
+}
+
+// has reports whether s or its check was added or changed.
+func (set changedServers) has(s *api.ServerStatus) bool {
 	backend := fmt.Sprintf("backend %q", s.Backend)
-	return ch.Object == backend || ch.Object == fmt.Sprintf("%s server %q", backend, s.Name) || s.Of != "" && ch.Object == fmt.Sprintf("%s servers %q", backend, s.Of)
+	return set[backend] || set[fmt.Sprintf("%s server %q", backend, s.Name)] || s.Of != "" && set[fmt.Sprintf("%s servers %q", backend, s.Of)]
 }

@@ -9,12 +9,13 @@ import (
 	"github.com/skeinlb/skein/internal/watch"
 )
 
-// calmGC lets the heap of a process that serves grow to five times what lives in it, some megabytes, before it is collected: the
+// calmGC lets the heap of a process that serves grow to five times what lives in it, while that is some megabytes, before it is collected: the
 // request path allocates nothing, and what the control plane allocates is little. What does allocate is TLS handshakes: after a
 // crowd of them the process would keep their garbage until the next collection, which may be minutes away. So it is given back
 // as soon as they are over: 5000 connections that wait take 50 MB then, and not 125.
 func calmGC(ctx context.Context) {
-	debug.SetGCPercent(400)
+	percent := heap{}.gcPercent()
+	debug.SetGCPercent(percent)
 	go func() { // ends with ctx
 		last := readHeap()
 		for {
@@ -27,6 +28,10 @@ func calmGC(ctx context.Context) {
 			if now.worthGivingBack(last) {
 				debug.FreeOSMemory()
 				now = readHeap()
+			}
+			if p := now.gcPercent(); p != percent {
+				percent = p
+				debug.SetGCPercent(percent)
 			}
 			last = now
 		}
@@ -58,5 +63,16 @@ func readHeap() heap {
 // worthGivingBack says whether there is much to be gained and nobody is being kept from work.
 func (h heap) worthGivingBack(last heap) bool {
 	calm := h.allocs-last.allocs < uint64(giveBackCalm*giveBackEvery/time.Second)
-	return calm && h.objects+h.free > h.live+giveBackLeast
+	return calm && h.objects+h.free > h.live+max(giveBackLeast, h.live/2) // a collection costs by what lives
+}
+
+// gcPercent is how far the heap may grow beyond what lives in it. Five times a large configuration or a full cache would be gigabytes.
+func (h heap) gcPercent() int {
+	switch {
+	case h.live < 32<<20:
+		return 400
+	case h.live < 64<<20:
+		return 200
+	}
+	return 100
 }

@@ -23,3 +23,11 @@ func TestMemoryIsGivenBackWhenACrowdIsOver(t *testing.T) {
 		t.Errorf("the runtime says %+v", h)
 	}
 }
+
+func TestALargeHeapAtMostDoubles(t *testing.T) {
+	for live := uint64(1 << 20); live < 1<<33; live += live / 4 {
+		if growth := live * uint64(heap{live: live}.gcPercent()) / 100; growth > max(live, 128<<20) {
+			t.Errorf("a heap of %d MiB may grow by %d MiB", live>>20, growth>>20)
+		}
+	}
+}
