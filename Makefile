@@ -12,7 +12,7 @@ help: ## this list
 build: ## bin/skein, one static binary
 	$(GO) build -trimpath -ldflags '$(LDFLAGS)' -o $(BIN) ./cmd/skein
 
-test: build ## everything that must hold: unit, simulation, real nodes in namespaces, the demo; installs what it needs
+test: ## everything that must hold: unit, simulation, real nodes in namespaces, the demo; installs what it needs
 	scripts/test
 
 package: ## dist/*.deb and *.rpm for amd64 and arm64; then: apt install ./dist/skein_*_amd64.deb

@@ -66,16 +66,17 @@ var mayImport = map[string][]string{
 	"internal/importer/keepalived": {"internal/importer/draft"},
 	"internal/importer/nginx":      {"internal/importer/draft"},
 
-	"internal/manual":    {"api"},
-	"internal/golden":    {},
-	"internal/segment":   {},
-	"internal/resolve":   {"config"},
-	"internal/dnstest":   {},
-	"internal/race":      {},
-	"internal/lab":       {},
-	"internal/lab/fleet": {"internal/lab", "api"},
-	"cmd/skein":          {"internal/backup", "internal/decision", "internal/evidence", "internal/importer", "internal/logline", "internal/node", "internal/plaintext", "internal/rights", "internal/lab", "api", "api/client", "config", "state/cert"},
-	"test":               {"api", "cluster", "cmd", "config", "engine", "healthcheck", "internal", "state", "vip"},
+	"internal/manual":     {"api"},
+	"internal/golden":     {},
+	"internal/testbinary": {},
+	"internal/segment":    {},
+	"internal/resolve":    {"config"},
+	"internal/dnstest":    {},
+	"internal/race":       {},
+	"internal/lab":        {},
+	"internal/lab/fleet":  {"internal/lab", "api"},
+	"cmd/skein":           {"internal/backup", "internal/decision", "internal/evidence", "internal/importer", "internal/logline", "internal/node", "internal/plaintext", "internal/rights", "internal/lab", "api", "api/client", "config", "state/cert"},
+	"test":                {"api", "cluster", "cmd", "config", "engine", "healthcheck", "internal", "state", "vip"},
 
 	// What is done once for all versions of HTTP knows none of them, nor a connection: neither the codec nor the proxy.
 	"engine/internal/exchange": {"config", "engine/internal/cache", "engine/internal/coding", "engine/internal/message", "engine/internal/traces", "engine/plan", "engine/loop", "engine/accesslog"},
@@ -91,7 +92,7 @@ var testsMayImport = map[string][]string{
 	"vip/internal/guard": {"vip/internal/agent", "vip/internal/space"},
 	"vip/internal/lease": {"vip/internal/control"},
 	"vip/internal":       {"vip/internal/space"},
-	"":                   {"internal/golden", "internal/race", "internal/lab", "internal/dnstest"}, // edge tests need network namespaces
+	"":                   {"internal/golden", "internal/testbinary", "internal/race", "internal/lab", "internal/dnstest"}, // edge tests need network namespaces
 }
 
 // owners says who may use a heavy dependency. Tests may where their neighbours may.

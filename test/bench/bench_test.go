@@ -15,6 +15,7 @@ import (
 	"time"
 
 	_ "github.com/skeinlb/skein/internal/node" // what the binary is made of: when it changes, a cached result is none
+	"github.com/skeinlb/skein/internal/testbinary"
 	"github.com/skeinlb/skein/test/bench/load"
 )
 
@@ -177,15 +178,13 @@ func TestPictures(t *testing.T) {
 // build makes the binary that is measured and the one that measures.
 func build(t *testing.T) (skein, bench string) {
 	t.Helper()
-	dir := t.TempDir()
-	for _, name := range []string{"cmd/skein", "test/bench"} {
-		cmd := exec.Command("go", "build", "-o", filepath.Join(dir, filepath.Base(name)), "../../"+name)
-		cmd.Env = append(os.Environ(), "CGO_ENABLED=0")
-		if out, err := cmd.CombinedOutput(); err != nil {
-			t.Fatalf("build %s: %v\n%s", name, err, out)
-		}
+	bench = filepath.Join(t.TempDir(), "bench")
+	cmd := exec.Command("go", "build", "-o", bench, ".")
+	cmd.Env = append(os.Environ(), "CGO_ENABLED=0")
+	if out, err := cmd.CombinedOutput(); err != nil {
+		t.Fatalf("build the benchmark: %v\n%s", err, out)
 	}
-	return filepath.Join(dir, "skein"), filepath.Join(dir, "bench")
+	return testbinary.Path(t), bench
 }
 
 // lacking is what of a peer is not on this machine.

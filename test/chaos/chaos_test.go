@@ -9,7 +9,6 @@ import (
 	"log/slog"
 	"math/rand/v2"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -20,6 +19,7 @@ import (
 	"github.com/skeinlb/skein/internal/lab"
 	"github.com/skeinlb/skein/internal/lab/fleet"
 	"github.com/skeinlb/skein/internal/lab/stage"
+	"github.com/skeinlb/skein/internal/testbinary"
 )
 
 var (
@@ -127,11 +127,7 @@ func newArena(t *testing.T, seed uint64) *arena {
 	path := *binary
 	if path == "" {
 		path = filepath.Join(dir, "skein")
-		cmd := exec.Command("go", "build", "-o", path, "../../cmd/skein")
-		cmd.Env = append(os.Environ(), "CGO_ENABLED=0")
-		if out, err := cmd.CombinedOutput(); err != nil {
-			t.Fatalf("build skein: %v\n%s", err, out)
-		}
+		must(testbinary.Write(path))
 	} else if path, err = filepath.Abs(path); err != nil {
 		t.Fatal(err)
 	}

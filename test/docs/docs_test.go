@@ -14,6 +14,7 @@ import (
 
 	"github.com/skeinlb/skein/config"
 	"github.com/skeinlb/skein/internal/golden"
+	"github.com/skeinlb/skein/internal/testbinary"
 )
 
 // binary is skein as an operator has it.
@@ -36,10 +37,8 @@ func TestMain(m *testing.M) {
 			return 1
 		}
 		binary = filepath.Join(dir, "skein")
-		build := exec.Command("go", "build", "-trimpath", "-o", binary, "./cmd/skein")
-		build.Dir, build.Env = root, append(os.Environ(), "CGO_ENABLED=0")
-		if out, err := build.CombinedOutput(); err != nil {
-			fmt.Fprintf(os.Stderr, "build skein: %v\n%s", err, out)
+		if err := testbinary.Write(binary); err != nil {
+			fmt.Fprintln(os.Stderr, err)
 			return 1
 		}
 		return m.Run()

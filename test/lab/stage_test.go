@@ -8,7 +8,6 @@ import (
 	"log/slog"
 	"net/netip"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"testing"
 	"time"
@@ -18,6 +17,7 @@ import (
 	"github.com/skeinlb/skein/api"
 	"github.com/skeinlb/skein/internal/lab"
 	"github.com/skeinlb/skein/internal/lab/fleet"
+	"github.com/skeinlb/skein/internal/testbinary"
 )
 
 var (
@@ -47,10 +47,8 @@ func runAll(m *testing.M) int {
 		}
 		defer os.RemoveAll(dir)
 		*binary = filepath.Join(dir, "skein")
-		build := exec.Command("go", "build", "-o", *binary, "../../cmd/skein")
-		build.Env = append(os.Environ(), "CGO_ENABLED=0")
-		if out, err := build.CombinedOutput(); err != nil {
-			fmt.Fprintf(os.Stderr, "build skein: %v\n%s", err, out)
+		if err := testbinary.Write(*binary); err != nil {
+			fmt.Fprintln(os.Stderr, err)
 			return 1
 		}
 	}

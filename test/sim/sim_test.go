@@ -1,11 +1,23 @@
 package sim
 
 import (
+	"os"
+	"runtime"
+	"runtime/debug"
 	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
 )
+
+// In virtual time one goroutine wakes the next. With several processors half of the CPU time goes into waking threads and collecting garbage.
+func TestMain(m *testing.M) {
+	if os.Getenv("GOMAXPROCS") == "" {
+		runtime.GOMAXPROCS(1)
+	}
+	debug.SetGCPercent(400)
+	m.Run()
+}
 
 // some is how many seeds a test plays: one in a short run.
 func some(seeds uint64) uint64 {

@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"io"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -15,6 +14,7 @@ import (
 
 	"github.com/skeinlb/skein/internal/golden"
 	"github.com/skeinlb/skein/internal/lab"
+	"github.com/skeinlb/skein/internal/testbinary"
 )
 
 var (
@@ -48,13 +48,7 @@ func build(t *testing.T) string {
 		}
 		return path
 	}
-	path := filepath.Join(t.TempDir(), "skein")
-	cmd := exec.Command("go", "build", "-o", path, "../../../cmd/skein")
-	cmd.Env = append(os.Environ(), "CGO_ENABLED=0")
-	if out, err := cmd.CombinedOutput(); err != nil {
-		t.Fatalf("build skein: %v\n%s", err, out)
-	}
-	return path
+	return testbinary.Path(t)
 }
 
 // TestEveryFaultIsSurvived plays every scenario on skein, on whichever node holds the address. Never may two nodes answer for it, neither
