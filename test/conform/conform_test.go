@@ -3,33 +3,19 @@ package conform
 import (
 	"io"
 	"net"
-	"os"
-	"os/exec"
-	"path/filepath"
 	"strings"
 	"sync"
 	"testing"
 	"time"
 
 	_ "github.com/skeinlb/skein/internal/node" // what the binary is made of: when it changes, a cached result is none
+	"github.com/skeinlb/skein/internal/testbinary"
 )
 
-// build makes the binary under test.
-func build(t *testing.T) string {
-	t.Helper()
-	binary := filepath.Join(t.TempDir(), "skein")
-	cmd := exec.Command("go", "build", "-o", binary, "../../cmd/skein")
-	cmd.Env = append(os.Environ(), "CGO_ENABLED=0")
-	if out, err := cmd.CombinedOutput(); err != nil {
-		t.Fatalf("build skein: %v\n%s", err, out)
-	}
-	return binary
-}
-
-func TestSkeinPassesTheBattery(t *testing.T) { passes(t, Skein(build(t))) }
+func TestSkeinPassesTheBattery(t *testing.T) { passes(t, Skein(testbinary.Path(t))) }
 
 // What TLS carries is treated like what comes without.
-func TestSkeinPassesTheBatteryThroughTLS(t *testing.T) { passes(t, SkeinTLS(build(t))) }
+func TestSkeinPassesTheBatteryThroughTLS(t *testing.T) { passes(t, SkeinTLS(testbinary.Path(t))) }
 
 func passes(t *testing.T, p Proxy) {
 	r, err := Start(p)

@@ -5,6 +5,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/skeinlb/skein/internal/testbinary"
 )
 
 var (
@@ -15,7 +17,7 @@ var (
 
 // What nobody has thought of as a case: valid requests, torn in a few places.
 func TestTornRequestsSmuggleNothing(t *testing.T) {
-	r, err := Start(Skein(build(t)))
+	r, err := Start(Skein(testbinary.Path(t)))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -29,6 +29,7 @@ import (
 
 	"github.com/skeinlb/skein/internal/importer"
 	"github.com/skeinlb/skein/internal/lab"
+	"github.com/skeinlb/skein/internal/testbinary"
 )
 
 // stand is a host with four servers, on which one balancer after the other runs.
@@ -52,12 +53,7 @@ func newStand(t *testing.T, log *slog.Logger) *stand {
 	if s.host, err = w.AddHost("lb"); err != nil {
 		t.Fatal(err)
 	}
-	s.binary = filepath.Join(s.dir, "skein")
-	build := exec.Command("go", "build", "-o", s.binary, "../../cmd/skein")
-	build.Env = append(os.Environ(), "CGO_ENABLED=0")
-	if out, err := build.CombinedOutput(); err != nil {
-		t.Fatalf("build skein: %v\n%s", err, out)
-	}
+	s.binary = testbinary.Path(t)
 	for i := range 4 {
 		l, err := s.host.Listen("tcp", fmt.Sprintf("127.0.0.1:%d", 9001+i))
 		if err != nil {

@@ -2,12 +2,12 @@ package released
 
 import (
 	"os"
-	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
 
+	"github.com/skeinlb/skein/internal/testbinary"
 	"github.com/skeinlb/skein/test/released/names"
 )
 
@@ -19,11 +19,7 @@ func TestNothingThatWasReleasedIsGone(t *testing.T) {
 	if testing.Short() {
 		t.Skip("builds the binary: not with -short")
 	}
-	binary := filepath.Join(t.TempDir(), "skein")
-	if out, err := exec.Command("go", "build", "-o", binary, "../../cmd/skein").CombinedOutput(); err != nil {
-		t.Fatalf("build skein: %v\n%s", err, out)
-	}
-	now, err := names.Of("../..", binary)
+	now, err := names.Of("../..", testbinary.Path(t))
 	if err != nil {
 		t.Fatal(err)
 	}
