@@ -14,6 +14,24 @@ func (f *Frontend) Backends() (names []string) {
 	return names
 }
 
+// BackendsBehind returns the backends that the frontends at that VIP send to, each once. A failover waits for it.
+func (c *Config) BackendsBehind(vip string) []*Backend {
+	var behind []*Backend
+	v, unseen := c.VIP(vip), c.backendsByName()
+	for _, f := range c.Frontends {
+		if !f.ListensAt(v) {
+			continue
+		}
+		for _, name := range f.Backends() {
+			for b := unseen[name]; b != nil; b = unseen[b.Otherwise()] {
+				behind = append(behind, b)
+				delete(unseen, b.Name)
+			}
+		}
+	}
+	return behind
+}
+
 // backendsByName is for many lookups, where Backend would search all backends each time.
 func (c *Config) backendsByName() map[string]*Backend {
 	named := make(map[string]*Backend, len(c.Backends))

@@ -335,32 +335,6 @@ func (f *Frontend) ListensAt(v *VIP) bool {
 	})
 }
 
-// BackendsBehind returns the backends that the frontends at that VIP send to, each once.
-func (c *Config) BackendsBehind(vip string) []*Backend {
-	var bs []*Backend
-	add := func(name string) {
-		for b := c.Backend(name); b != nil && !slices.Contains(bs, b); b = c.Backend(b.Otherwise()) {
-			bs = append(bs, b)
-		}
-	}
-	for _, f := range c.Frontends {
-		if f.ListensAt(c.VIP(vip)) {
-			add(f.Backend)
-			for _, r := range f.Routes {
-				for _, name := range r.Backends() {
-					add(name)
-				}
-			}
-			for _, p := range f.Passages {
-				for _, name := range p.Backends() {
-					add(name)
-				}
-			}
-		}
-	}
-	return bs
-}
-
 // List returns the list of that name, or nil.
 func (c *Config) List(name string) *List {
 	for _, l := range c.Lists {

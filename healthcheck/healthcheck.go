@@ -138,6 +138,10 @@ func byName(s *config.Server, check *config.Check, secure *config.BackendTLS) (*
 // republish bounds how old the counters and latencies of a published verdict get. Changes of Up or Why are published at once.
 const republish = time.Second
 
+// pausePerHundred is how long further changes are collected after one was published, for each hundred targets. Every publication copies all verdicts,
+// and its readers go through all of them: without a pause, n servers that fail together would cost n times that.
+const pausePerHundred = 2 * time.Millisecond
+
 // Checker probes a set of targets. Any goroutine may call any method.
 type Checker struct {
 	// Immutable.
@@ -301,7 +305,14 @@ func (c *Checker) Run(ctx context.Context) error {
 		case <-c.urgent:
 			c.mu.Lock()
 			c.publish()
+			pause := time.Duration(len(c.members)/100) * pausePerHundred
 			c.mu.Unlock()
+			if pause > 0 {
+				select {
+				case <-time.After(min(pause, republish)):
+				case <-ctx.Done():
+				}
+			}
 		case <-watch.Again(republish):
 			c.mu.Lock()
 			if c.stale {

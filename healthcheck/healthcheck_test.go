@@ -425,3 +425,27 @@ func TestServersThatAreDownAreAskedAtTheirOwnInterval(t *testing.T) {
 		}
 	}
 }
+
+func TestManyServersThatFailTogetherArePublishedTogether(t *testing.T) {
+	var targets []Target
+	for i := range 1000 {
+		targets = append(targets, target(fmt.Sprint("s", i), check))
+	}
+	run(t, targets, func(t *testing.T, c *Checker, f *farm, _ *bytes.Buffer) {
+		for _, s := range targets {
+			f.set(s.Server, syscall.ECONNREFUSED)
+		}
+		ctx, cancel := context.WithTimeout(t.Context(), 4*check.Interval)
+		defer cancel()
+		published := 0
+		c.Verdicts().Each(ctx, func(map[Key]Verdict) { published++ })
+		if published > 100 {
+			t.Errorf("all verdicts were copied %d times", published)
+		}
+		for key, v := range c.Verdicts().Get() {
+			if v.Up {
+				t.Fatalf("%v is up", key)
+			}
+		}
+	})
+}

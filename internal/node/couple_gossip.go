@@ -51,6 +51,9 @@ func summarize(s summary, c *config.Config, running api.Running, verdicts map[he
 	}
 	s.Down = append(s.Down, downByName(c, verdicts)...)
 	slices.Sort(s.Down)
+	if most := summaryMax / len(`"b/s",`); len(s.Down) > most { // more cannot fit, and each try below encodes all of them
+		s.Down, s.More = s.Down[:most], len(s.Down)-most
+	}
 	for {
 		b, err := json.Marshal(s)
 		if err != nil {

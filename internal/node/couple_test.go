@@ -280,3 +280,18 @@ func TestASummaryOfAnotherVersion(t *testing.T) {
 		}
 	}
 }
+
+func TestASummaryIsNotEncodedOnceForEachDeadServer(t *testing.T) {
+	const servers = 2000
+	verdicts := map[healthcheck.Key]healthcheck.Verdict{}
+	for i := range servers {
+		verdicts[healthcheck.Key{Backend: "b", Server: fmt.Sprint(i)}] = healthcheck.Verdict{}
+	}
+	var meta []byte
+	if n := testing.AllocsPerRun(1, func() { meta = summarize(summary{}, nil, api.Running{}, verdicts) }); n > 2*servers {
+		t.Errorf("%v allocations for %d servers", n, servers)
+	}
+	if s := readSummary(meta); len(s.Down)+s.More != servers {
+		t.Errorf("%d named and %d more, want %d in all", len(s.Down), s.More, servers)
+	}
+}

@@ -312,7 +312,7 @@ func (n *Node) serviceAlarms(as *alarms, running api.Running) {
 			"revision %d is not in force here: %s", running.Tried, running.Error)
 	}
 	if n.engine != nil {
-		stats := n.engine.Stats()
+		stats := n.engine.Problems()
 		if stats.Revoked != nil {
 			as.add(api.Critical, "install a valid revocation list: it is read within a minute", "clients' certificates cannot be checked for revocation: %v", stats.Revoked)
 		}
