@@ -122,3 +122,6 @@ func (e *engine) of(backend, server string) setting {
 	defer e.mu.Unlock()
 	return e.admin[state.ServerKey{Backend: backend, Server: server}]
 }
+
+// Problems implements node.Engine: a simulated engine has no files that could fail.
+func (e *engine) Problems() engine.Stats { return engine.Stats{} }
