@@ -67,6 +67,10 @@ type Options struct {
 	Absent  func(context.Context, *config.Config) config.Diagnostics // warns of what this host lacks for it; nil: nothing is looked for
 	Explain func(vip string) []string                                // why this node holds it or does not, line by line
 
+	// Fingerprint is a cheap hash of what this node hears of the cluster without asking. While it stays the same, the nodes are asked for their
+	// reports less often. Nil: they are asked every second.
+	Fingerprint func() uint64
+
 	Purge func(PurgeRequest) int // answers from this node's cache; returns how many those were
 
 	// Connections describes those of this node's clients that are chosen, the newest first and no more than most, or ends them; count is of all. Nil: it

@@ -12,12 +12,8 @@ import (
 	"github.com/skeinlb/skein/state"
 )
 
-// How often the nodes are asked how they are: while somebody follows, an address that has moved is to be seen at once.
-const (
-	lookIdle     = time.Second
-	lookFollowed = 250 * time.Millisecond
-	lookWait     = 100 * time.Millisecond // for the answers of a round; who is slower is in the next one
-)
+// lookWait is for the answers of a round; who is slower is in the next one.
+const lookWait = 100 * time.Millisecond
 
 // observer is what a server knows of the cluster without being asked. Any goroutine may read journal and status.
 type observer struct {
@@ -42,6 +38,7 @@ func (s *Server) Observe(ctx context.Context) {
 	defer asks.Wait()
 	cursor, queue := eventCursor{moves: map[string]state.Past{}}, newEventQueue()
 	o := outlook{asked: cursor.moves}
+	rounds := schedule{observer: &s.seen, fingerprint: s.opts.Fingerprint, active: time.Now()}
 	for {
 		v, changed := s.opts.Views.Watch()
 		s.seen.publish(cursor.read(v, queue, time.Now()))
@@ -63,7 +60,10 @@ func (s *Server) Observe(ctx context.Context) {
 			}
 			s.seen.publish(events)
 		}
-		if !s.rest(ctx, changed) {
+		if o.unsettled() || len(queue.pending) > 0 {
+			rounds.active = time.Now()
+		}
+		if !rounds.wait(ctx, changed) {
 			return
 		}
 	}
@@ -84,27 +84,6 @@ func (o *observer) publish(events []Event) {
 	if len(events) > 0 {
 		o.journal.Update(func(j journal) journal { return j.with(events) })
 	}
-}
-
-// rest waits until it is time for the next look: a moment after a change of what is wanted, which nodes follow at once.
-func (s *Server) rest(ctx context.Context, changed <-chan struct{}) bool {
-	every := lookIdle
-	if s.seen.followers.Load() > 0 {
-		every = lookFollowed
-	}
-	due := time.NewTimer(every)
-	defer due.Stop()
-	select {
-	case <-changed:
-		select {
-		case <-time.After(lookWait):
-		case <-ctx.Done():
-		}
-	case <-s.seen.followed:
-	case <-due.C:
-	case <-ctx.Done():
-	}
-	return ctx.Err() == nil
 }
 
 // look asks all nodes and sums up what each has said last.

@@ -26,6 +26,7 @@ const forgotten = time.Hour
 // outlook remembers what the last statuses said, and finds what is new in the next one. It has no clock and does no I/O. The zero outlook has seen nothing.
 type outlook struct {
 	subjects map[string]*subject
+	settling int                   // of them, in the last status
 	asked    map[string]state.Past // by VIP: the last move by an operator
 	late     []string              // nodes that have not answered the last question yet: what they said before may be the last of them
 }
@@ -51,6 +52,7 @@ type finding struct {
 // take returns what has happened since the status before s. The first one is what everything is compared with.
 func (o *outlook) take(s *Status) (events []state.Event) {
 	now := s.AsOf.At
+	o.settling = 0
 	if o.subjects == nil {
 		o.subjects = map[string]*subject{}
 	}
@@ -69,6 +71,7 @@ func (o *outlook) take(s *Status) (events []state.Event) {
 			known.turns, known.since = f.is, now
 		}
 		if now.Sub(known.since) < f.settles {
+			o.settling++
 			continue
 		}
 		e := f.event(known.is)
@@ -81,6 +84,9 @@ func (o *outlook) take(s *Status) (events []state.Event) {
 	maps.DeleteFunc(o.subjects, func(_ string, known *subject) bool { return now.Sub(known.heard) > forgotten })
 	return events
 }
+
+// unsettled reports whether the last status had a change that is too young to be an event.
+func (o *outlook) unsettled() bool { return o.settling > 0 }
 
 func (o *outlook) nodes(s *Status) (all []finding) {
 	if s.AsOf.Leader != "" {

@@ -35,6 +35,14 @@ func (p *paces) add(s *Status) {
 			}
 		}
 	}
+	seconds := 1 // a pace is an average, and stands for all seconds since the last status
+	if !p.at.IsZero() {
+		seconds = int(min(s.AsOf.At.Sub(p.at).Round(time.Second), lookIdle) / time.Second)
+	}
+	appendPace := func(all []float64, v float64) []float64 {
+		all = slices.Concat(all, slices.Repeat([]float64{math.Round(v*10) / 10}, seconds))
+		return all[max(0, len(all)-keptPaces):]
+	}
 	all := map[string]pastPace{}
 	for name, is := range now {
 		was := p.all[name]
@@ -43,9 +51,4 @@ func (p *paces) add(s *Status) {
 		}
 	}
 	p.at, p.all = s.AsOf.At, all
-}
-
-func appendPace(all []float64, v float64) []float64 {
-	all = append(slices.Clone(all), math.Round(v*10)/10)
-	return all[max(0, len(all)-keptPaces):]
 }

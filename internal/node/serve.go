@@ -29,7 +29,7 @@ func (n *Node) serveAPI(ctx context.Context) error {
 	}
 	server := api.New(api.Options{
 		Self: n.conf.Name, Views: n.machine.Views(), Running: &n.running, Report: n.report, Check: n.check, Absent: n.absent, Explain: n.explain,
-		Purge: n.purge, Connections: n.connections, Debug: n.debug,
+		Purge: n.purge, Connections: n.connections, Debug: n.debug, Fingerprint: n.fingerprint,
 		Seal: n.cluster.SealKey().Seal, Open: n.cluster.SealKey().Open,
 		Profiles: func(ctx context.Context, a *config.ACME) (map[string]string, error) {
 			return acme.Profiles(ctx, a, n.authorities, n.version)
