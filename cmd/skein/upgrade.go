@@ -12,6 +12,7 @@ import (
 
 	"github.com/skeinlb/skein/api"
 	"github.com/skeinlb/skein/api/client"
+	"github.com/skeinlb/skein/internal/node"
 )
 
 // Times of an upgrade, as it is waited for.
@@ -321,9 +322,9 @@ func upgradeOrder(s *api.Status) ([]api.NodeStatus, error) {
 			return nil, failf("install the version that the cluster runs there, or a newer one",
 				"%s, installed on %s, supports commands up to level %d, and the cluster is at level %d: it could not read the log",
 				r.Program.Version, n.Name, max(1, r.Program.Level), s.Cluster.Level)
-		case r.Program.Differs && r.Program.Level > s.Cluster.Level+1:
-			return nil, failf("upgrade every node to a version in between first",
-				"%s, installed on %s, has level %d, and the cluster is at level %d: versions work together only if they are at most one level apart",
+		case r.Program.Differs && r.Program.Level > max(s.Cluster.Level+1, node.Level): // up to this version, all work together
+			return nil, failf("type the command with the newly installed skein",
+				"%s, installed on %s, has level %d, and the cluster is at level %d: this command is older, and cannot tell whether the two work together",
 				r.Program.Version, n.Name, r.Program.Level, s.Cluster.Level)
 		case r.Program.Differs:
 			todo = append(todo, n)
