@@ -124,4 +124,4 @@ func (e *engine) of(backend, server string) setting {
 }
 
 // Problems implements node.Engine: a simulated engine has no files that could fail.
-func (e *engine) Problems() engine.Stats { return engine.Stats{} }
+func (e *engine) Problems() data.Stats { return data.Stats{} }
