@@ -55,7 +55,7 @@ var examples = map[string][]string{
 	"skein history":        {`skein server drain shop/s1 -m "new disk" -o name`, "@ wait 5m", "skein history"},
 	"skein cert export":    {"skein cert import shop shop.pem shop.key -o name", "skein cert export shop copy.pem"},
 	"skein top":            {"skein top"},
-	"skein events":         {"@ observed", "skein server drain shop/s1 -o name", "skein vip move public lb2 --no-wait -o name", "@ wait 62s", "@ dead lb2", "@ wait 600ms", "@ place public lb3", "@ wait 3s", "skein events -n 5"},
+	"skein events":         {"@ observed", "skein server drain shop/s1 -o name", "@ wait 317ms", "skein vip move public lb2 --no-wait -o name", "@ wait 62033ms", "@ dead lb2", "@ wait 2s", "@ place public lb3", "@ wait 3s", "skein events -n 5"},
 	"skein vip show":       {"@ drains lb1 1318 4m", "skein vip move public lb2 --no-wait", "skein vip show public"},
 	"skein vip move":       {"@ drains lb1 1318 12s", "skein vip move public"},
 	"skein node show":      {"skein node show lb1"},
