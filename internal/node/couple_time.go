@@ -53,6 +53,8 @@ type logClock struct {
 	since time.Time // up to when it has
 	brief bool      // something that lives for minutes was in it at the last look
 	token string    // the newest one then
+
+	unconfirmed uint64 // the last revision that has waited for its confirmation
 }
 
 // look returns how much time is to pass in the log now; 0: none yet. Of the time before something that lives for minutes came, the log does not
@@ -65,6 +67,8 @@ func (c *logClock) look(now time.Time, v *state.View) (elapsed time.Duration) {
 		token, short = v.Tokens[n-1].ID, ending(v.Tokens[n-1:], v, 4*tokenTick)
 	}
 	switch {
+	case v.Unconfirmed != nil && v.Unconfirmed.Revision != c.unconfirmed:
+		c.since, c.unconfirmed = now, v.Unconfirmed.Revision
 	case c.since.IsZero(), brief && !c.brief, !brief && len(v.Tickets) == 0:
 		c.since = now
 	case !seconds && short && token != c.token: // it is as old as this look, and that counts

@@ -77,3 +77,18 @@ func TestTokensThatAreFarFromTheirEndLeaveTheLogQuiet(t *testing.T) {
 		t.Errorf("%d ticks in a minute, tokens %v", ticks, v.Tokens)
 	}
 }
+
+// While there is a join token, time goes into the log every 15 s. All of it would count for a change that was applied a moment ago.
+func TestTimeBeforeAnUnconfirmedChangeDoesNotCountForIt(t *testing.T) {
+	var c logClock
+	start := time.Unix(1000, 0)
+	view := state.View{Tokens: []state.Token{{ID: "t", Expires: uint64(time.Hour.Milliseconds())}}}
+	c.look(start, &view)
+	view.Unconfirmed = &state.Unconfirmed{Revision: 2, Within: 10 * time.Second}
+	if got := c.look(start.Add(14*time.Second), &view); got != 0 {
+		t.Errorf("%v pass at the first look after the change", got)
+	}
+	if got := c.look(start.Add(15*time.Second), &view); got != time.Second {
+		t.Errorf("%v pass a second later", got)
+	}
+}
