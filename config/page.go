@@ -6,7 +6,7 @@ import (
 	"strings"
 )
 
-// Page is what clients get in the place of an error page. Exactly one of Body, File and Redirect is set.
+// Page is what clients get in the place of an error page. Exactly one of Body, File, Redirect and Backend is set.
 type Page struct {
 	Status      []StatusRange
 	Body        string
@@ -16,6 +16,10 @@ type Page struct {
 	Redirect    string
 	Servers     bool // also in the place of what servers answer with such a status
 	Pos         Pos
+
+	Backend       string   // that the page is fetched from
+	Rewrite       *Rewrite // the Path and Host that Backend is asked for; nil: those of the failed request
+	BackendStatus bool     // keep_status = false: the client gets the status of Backend's answer, not that of the error
 }
 
 // For says that p is for that status.
@@ -42,6 +46,14 @@ func describePages(ps []*Page) string {
 			}
 		}
 		switch {
+		case p.Backend != "":
+			s += " from backend " + p.Backend
+			if p.Rewrite != nil {
+				s += ", " + p.Rewrite.String()
+			}
+			if p.BackendStatus {
+				s += ", with its status"
+			}
 		case p.File != "":
 			s += " file " + p.File
 		case p.Redirect != "":

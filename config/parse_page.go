@@ -67,9 +67,14 @@ func (p *parser) page(b *body) *Page {
 		p.withStatus = false
 		g.Redirect, g.Text = r.Location, t
 	}
+	if p.fetchedPage(b, g); b.has("backend") {
+		said = append(said, "backend")
+	}
 	if e := b.attr("content_type"); e != nil {
 		if g.ContentType = p.contentType(e); b.has("redirect") {
 			p.errorf(b.nameRange("content_type"), "delete it", "a redirect has no content type")
+		} else if b.has("backend") {
+			p.errorf(b.nameRange("content_type"), "delete it", "a page from a backend has the content type that the backend sends")
 		}
 	}
 	if e := b.attr("servers"); e != nil {
@@ -77,12 +82,38 @@ func (p *parser) page(b *body) *Page {
 	}
 	switch {
 	case len(said) == 0:
-		p.errorf(b.header, `write body = "...", file = "/etc/skein/503.html" or redirect = "/sorry"`, "%s has no content", b.what)
+		p.errorf(b.header, `write body = "...", file = "/etc/skein/503.html", redirect = "/sorry" or backend = "errors"`, "%s has no content", b.what)
 	case len(said) > 1:
 		p.errorf(b.nameRange(said[1]), "write only one of them", "%s has both %s", b.what, strings.Join(said[:2], " and "))
 	}
 	b.done()
 	return g
+}
+
+// fetchedPage reads the attributes of a page that is fetched from a backend.
+func (p *parser) fetchedPage(b *body, g *Page) {
+	if e := b.attr("backend"); e != nil {
+		if v, ok := p.str(e, `"backend"`); ok {
+			g.Backend = v
+			p.refer(toBackend, text{v, e.Range()}, b.what)
+		}
+	}
+	var r Rewrite
+	if e := b.attr("path"); e != nil {
+		r.Path, g.Rewrite = p.rewrittenPath(e), &r
+	}
+	if e := b.attr("host"); e != nil {
+		r.Host, g.Rewrite = p.rewrittenHost(e), &r
+	}
+	if e := b.attr("keep_status"); e != nil {
+		keep, _ := p.boolean(e, `"keep_status"`)
+		g.BackendStatus = !keep
+	}
+	for _, word := range []string{"path", "host", "keep_status"} {
+		if b.has(word) && !b.has("backend") {
+			p.errorf(b.nameRange(word), `write backend = "NAME" to fetch the page from a backend, or delete it`, "%q has no effect in a page without a backend", word)
+		}
+	}
 }
 
 // contentType reads the type of a body.

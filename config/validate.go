@@ -283,7 +283,13 @@ func (p *parser) validateUses() {
 		} else {
 			http[f.Backend] = true
 		}
+		for _, g := range f.Pages {
+			http[g.Backend] = true
+		}
 		for _, r := range f.Routes {
+			for _, g := range r.Pages {
+				http[g.Backend] = true
+			}
 			for _, name := range r.Backends() {
 				http[name] = true
 			}

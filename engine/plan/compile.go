@@ -220,13 +220,13 @@ func (p *Plan) compileFrontend(c *config.Frontend) (f *Frontend, errs []error) {
 	if err := f.fallback.changes([]config.HeaderEdits{c.RequestHeaders}, []config.HeaderEdits{c.ResponseHeaders}, c.ServerCookies); err != nil {
 		return nil, append(errs, err)
 	}
-	if err := f.fallback.compilePages(p.files, c.Pages); err != nil {
+	if err := f.fallback.compilePages(p, c.Pages); err != nil {
 		return nil, append(errs, err)
 	}
 	text := "text/plain; charset=utf-8"
 	fixed := func(name string, status int, fields, body string) *Action {
 		a := &Action{Name: name, Response: response}
-		err := errors.Join(a.compileTexts(), a.compilePages(p.files, c.Pages))
+		err := errors.Join(a.compileTexts(), a.compilePages(p, c.Pages))
 		if err == nil {
 			a.Reply, err = newReply(status, fields, text, body, a.fixed())
 		}
@@ -299,7 +299,7 @@ func (p *Plan) compileRoute(f *config.Frontend, c *config.Route) (route, error) 
 		Priority:         int16(c.Priority),
 		Bandwidth:        compileBandwidth(c.Bandwidth, slices.Concat(p.bounds(f.Limits), p.bounds(c.Limits))),
 	}
-	if err = errors.Join(a.compileTexts(), a.compilePages(p.files, slices.Concat(c.Pages, f.Pages))); err != nil {
+	if err = errors.Join(a.compileTexts(), a.compilePages(p, slices.Concat(c.Pages, f.Pages))); err != nil {
 		return route{}, err
 	}
 	switch {

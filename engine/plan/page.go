@@ -1,6 +1,7 @@
 package plan
 
 import (
+	"fmt"
 	"strconv"
 
 	"github.com/skeinlb/skein/config"
@@ -14,18 +15,32 @@ type File struct {
 
 // Page is what clients get in the place of an error page. Immutable.
 type Page struct {
+	Backend *Backend // that it is fetched from; nil: Make makes it
+	Rewrite *Rewrite // what Backend is asked for; nil: what the failed request asked for
+
 	of          *config.Page
 	text        *Text
 	contentType []byte
 }
 
 // PageFor returns the page for that status, or nil. servers says that it is a server's answer: one that asks for a password has to reach the client.
-func (a *Action) PageFor(status int, servers bool) *Page {
+// Pages from backends are passed over.
+func (a *Action) PageFor(status int, servers bool) *Page { return a.firstPage(status, servers, false) }
+
+// FetchedPageFor returns the first page for that status if it is fetched from a backend, else nil.
+func (a *Action) FetchedPageFor(status int, servers bool) *Page {
+	if p := a.firstPage(status, servers, true); p != nil && p.Backend != nil {
+		return p
+	}
+	return nil
+}
+
+func (a *Action) firstPage(status int, servers, fetched bool) *Page {
 	if servers && (status == 401 || status == 407) {
 		return nil
 	}
 	for _, p := range a.Pages {
-		if p.of.For(status) && (p.of.Servers || !servers) {
+		if p.of.For(status) && (p.of.Servers || !servers) && (fetched || p.Backend == nil) {
 			return p
 		}
 	}
@@ -36,12 +51,20 @@ func (a *Action) PageFor(status int, servers bool) *Page {
 func (f *Frontend) Unrouted() *Action { return f.fallback }
 
 // compilePages compiles the pages of a. Their texts are shared with those of other routes.
-func (a *Action) compilePages(files map[string]File, pages []*config.Page) error {
+func (a *Action) compilePages(plan *Plan, pages []*config.Page) error {
 	if len(pages) == 0 {
 		return nil
 	}
 	v := a.values()
 	for _, c := range pages {
+		if c.Backend != "" {
+			p, err := plan.compileFetchedPage(c, v)
+			if err != nil {
+				return err
+			}
+			a.Pages = append(a.Pages, p)
+			continue
+		}
 		p := &Page{of: c, contentType: []byte(c.ContentType)}
 		text, in := c.Text, formOf(c.ContentType)
 		plain := c.Body
@@ -49,7 +72,7 @@ func (a *Action) compilePages(files map[string]File, pages []*config.Page) error
 		case c.Redirect != "":
 			plain, in = c.Redirect, inURL
 		case c.File != "":
-			f, there := files[c.File]
+			f, there := plan.files[c.File]
 			if !there {
 				continue
 			}
@@ -70,6 +93,21 @@ func (a *Action) compilePages(files map[string]File, pages []*config.Page) error
 	a.keep(v)
 	return nil
 }
+
+func (p *Plan) compileFetchedPage(c *config.Page, v *Values) (*Page, error) {
+	b := p.backends[c.Backend]
+	if b == nil {
+		return nil, fmt.Errorf("page: there is no backend %q", c.Backend)
+	}
+	r, err := compileRewrite(c.Rewrite, v)
+	return &Page{Backend: b, Rewrite: r, of: c}, err
+}
+
+// HasPath says that p's backend gets a GET for a path of p's own, not the request that has failed.
+func (p *Page) HasPath() bool { return p.of.Rewrite != nil && p.of.Rewrite.Path != nil }
+
+// KeepsStatus says that the client gets the status of the error.
+func (p *Page) KeepsStatus() bool { return !p.of.BackendStatus }
 
 // Redirects says that p sends clients elsewhere.
 func (p *Page) Redirects() bool { return p.of.Redirect != "" }

@@ -8,7 +8,7 @@ func (x *Exchange) dispatch(text []byte, more bool) {
 	g := x.g
 	if x.gathers() {
 		if x.stuck == nil && !x.backend.Takes() { // there is nobody to gather it for
-			x.nobody()
+			x.nobody(text)
 			return
 		}
 		if text, more = x.gather(text), false; text == nil {
@@ -37,7 +37,7 @@ func (x *Exchange) dispatch(text []byte, more bool) {
 			}
 		}
 		if s == nil {
-			x.nobody()
+			x.nobody(text)
 			return
 		}
 		if x.failed {

@@ -112,8 +112,10 @@ type use struct {
 	again   int64       // when the limit would let it pass
 
 	// The response.
-	answered bool // its head has gone out, at least in part
-	awaiting bool // its deadline has been set
+	answered   bool   // its head has gone out, at least in part
+	awaiting   bool   // its deadline has been set
+	fetched    bool   // it is a page from a backend: a request gets only one
+	keptStatus uint16 // of the error, which that page is sent with; 0: the backend's
 
 	rec record
 }

@@ -7,7 +7,10 @@ import (
 
 // HandOn has a server of another backend answer a request of which the present one has answered nothing and taken nothing. All that is a backend's
 // (stickiness, balancing, its queue and its bounds) begins anew there; what routes and clients say stays.
-func (x *Exchange) HandOn(b *plan.Backend) {
+func (x *Exchange) HandOn(b *plan.Backend) { x.handOn(b, plan.None) }
+
+// handOn is HandOn for a request whose end at the present backend is counted as why.
+func (x *Exchange) handOn(b *plan.Backend, why plan.Failure) {
 	g, r := x.g, &x.rec
 	g.Loop.StopTimer(&x.timer)
 	x.detach(Closed)
@@ -18,8 +21,8 @@ func (x *Exchange) HandOn(b *plan.Backend) {
 	x.tried, x.retries, x.failed, x.fresh, x.moves, x.learn = 0, 0, false, false, 0, false
 	x.key, x.keyed = [16]byte{}, false
 
-	r.backend.Active.Add(-1) // there it has ended, and well
-	r.backend.Failures[plan.None].Inc()
+	r.backend.Active.Add(-1)
+	r.backend.Failures[why].Inc()
 	x.backend = b
 	r.backend = b.Stats.Loop(g.ID)
 	r.backend.Requests.Inc()

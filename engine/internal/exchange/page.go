@@ -131,7 +131,7 @@ var (
 )
 
 // Page answers the exchange with an error page, and counts why; e says more about malformed messages. An answer that is already on its way can only
-// be cut off, and so can a TCP session. The caller settles the client.
+// be cut off, and so can a TCP session. The caller settles the client. With a page from a backend, the exchange goes on.
 func (x *Exchange) Page(status int, kind plan.Failure, e message.Error) {
 	g := x.g
 	if x.stage == hearing { // what is wrong with the rest of a request is nothing for who has its answer
@@ -139,6 +139,9 @@ func (x *Exchange) Page(status int, kind plan.Failure, e message.Error) {
 		return
 	}
 	if k := x.cached; k != nil && status >= 500 && kind != plan.NotCached && !x.answered && k.covers(Closed, true) {
+		return
+	}
+	if ofBackend(kind) && x.fetchPage(status, kind) {
 		return
 	}
 	x.Fail(kind)

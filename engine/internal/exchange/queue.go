@@ -140,7 +140,7 @@ func (x *Exchange) call(q *queue, next *Exchange) {
 	room.Waiting.Add(-1)
 	if x.serial == serial {
 		x.called = false
-		if x.waiting {
+		if x.waiting && x.backend.Room == room { // else it waits for the backend of a page
 			q.remove(x)
 			q.insert(x, next)
 		}

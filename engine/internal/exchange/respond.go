@@ -24,19 +24,23 @@ func (x *Exchange) Respond(p *message.Response, more bool) bool {
 		x.repeat(Whole, plan.NoServer)
 		return false
 	}
-	if x.held == 0 {
-		x.ForgetRequest()
-	}
 	x.remember()
 	if k := x.cached; k != nil && k.settles(p) {
 		return false
 	}
 	if p.Status >= 400 {
+		if x.fetchPage(p.Status, plan.None) {
+			return false
+		}
 		if page := x.action.PageFor(p.Status, x.backend.Files == nil); page != nil { // what files answer is our own
 			x.rec.server.Status[min(p.Status/100, 5)].Inc()
+			x.ForgetRequest()
 			x.show(page, p.Status, x.edits(x.action.Response, x.action.ResponseLines))
 			return false
 		}
+	}
+	if x.held == 0 {
+		x.ForgetRequest()
 	}
 	bodiless := message.Bodiless(p)
 	more = more && !x.slowsResponse()
@@ -70,7 +74,11 @@ func (x *Exchange) answer(p *message.Response, more bool) bool {
 	x.rememberGiven(p)
 	x.answered = true
 	x.rec.answered = x.g.Loop.Now()
-	x.countStatus(p.Status, true)
+	if x.keptStatus != 0 {
+		x.keepStatus(p)
+	} else {
+		x.countStatus(p.Status, true)
+	}
 	k := x.cached
 	if k == nil || k.rules == nil {
 		return x.give(p, x.cookie(), more)

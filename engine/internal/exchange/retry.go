@@ -118,7 +118,10 @@ func (x *Exchange) repeat(how End, reason plan.Failure) {
 }
 
 // nobody answers when there is no server to turn to: none may be used, or those that may could not be reached.
-func (x *Exchange) nobody() {
+func (x *Exchange) nobody(text []byte) {
+	if !x.session && len(x.pages().Pages) > 0 { // one of them may be fetched with the request
+		x.retain(text)
+	}
 	if x.retries > 0 {
 		x.unreachable()
 		return

@@ -151,6 +151,7 @@ type Change struct {
 	Auth              string   // the userlist that clients need a password of; "": none
 	Compression       []Item   // attributes
 	Cache             *Block   // nil: none
+	Pages             []*Block // that are fetched from a backend
 	Bandwidth         []Item   // attributes of the block
 	Priority          *int     // in the queue of a backend; nil: nothing is said
 }

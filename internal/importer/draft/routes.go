@@ -144,6 +144,7 @@ func (w *walker) end(r Rule, when Cond, done Change) {
 
 func (c Change) and(more Change) Change {
 	out := Change{Request: c.Request.and(more.Request), Response: c.Response.and(more.Response), Limits: concat(c.Limits, more.Limits), Cookies: concat(c.Cookies, more.Cookies), Auth: c.Auth, Compression: c.Compression, Cache: c.Cache, Priority: c.Priority}
+	out.Pages = concat(c.Pages, more.Pages)
 	if more.Priority != nil {
 		out.Priority = more.Priority
 	}

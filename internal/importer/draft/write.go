@@ -172,7 +172,7 @@ func writeRoutes(b *Block, routes []route, tcp bool) {
 }
 
 func (c Change) empty() bool {
-	return c.Request.empty() && c.Response.empty() && len(c.Rewrite) == 0 && len(c.Limits) == 0 && len(c.Compression) == 0 && len(c.Cookies) == 0 && c.Cache == nil && c.Auth == "" && c.Priority == nil && len(c.Bandwidth) == 0
+	return c.Request.empty() && c.Response.empty() && len(c.Rewrite) == 0 && len(c.Limits) == 0 && len(c.Compression) == 0 && len(c.Cookies) == 0 && c.Cache == nil && c.Auth == "" && c.Priority == nil && len(c.Bandwidth) == 0 && len(c.Pages) == 0
 }
 
 func (r route) block(tcp bool) *Block {
@@ -250,6 +250,9 @@ func (r route) block(tcp bool) *Block {
 	}
 	if len(r.change.Rewrite) > 0 {
 		b.Add(&Block{Kind: "rewrite", Items: r.change.Rewrite})
+	}
+	for _, p := range r.change.Pages {
+		b.Add(p)
 	}
 	return b
 }

@@ -38,7 +38,7 @@ var matters = map[string]string{
 	"proxy_method": "", "proxy_set_body": "", "proxy_pass_request_headers": "write `request_headers` with `remove`", "proxy_pass_request_body": "",
 	"split_clients": "", "sub_filter": "skein does not change bodies", "mirror": "", "proxy_bind": "skein connects to servers from its own address", "set": "write the value where it is used", "js_content": "", "content_by_lua_block": "",
 	"proxy_cache_bypass": "write a route with `when`, and `cache = \"none\"`", "proxy_no_cache": "write a route with `when`, and `cache = \"none\"`",
-	"error_page": "write a `page` with `status`, and `body`, `file` or `redirect`. skein does not send a request again with another path: a route with `rewrite` can choose the path before",
+	"error_page": "write a `page` with `status`, and `body`, `file`, `redirect` or `backend`",
 }
 
 // ignored notes what a block and those in it say that was not carried over.

@@ -22,6 +22,9 @@ func (r *reader) pages(f *draft.Frontend, s *site) {
 		lines = s.around.all("error_page")
 	}
 	for _, d := range lines {
+		if slices.Contains(r.done, place(d)) { // routes have it
+			continue
+		}
 		if strings.Contains(d.arg(len(d.words)-1), programEnding) {
 			r.note(d, draft.Dropped, "requests without a file go to the programs anyway, and the source of a program is never sent", "")
 			r.paged = append(r.paged, d.args())

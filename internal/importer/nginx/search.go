@@ -105,12 +105,12 @@ func (s *site) serve(l location, when draft.Cond) (rules []draft.Rule) {
 			one := l
 			one.directive = l.with(d)
 			if r, ok := s.pass(one, draft.And(when, c), s.secure); ok {
-				rules = append(rules, r)
+				rules = append(rules, s.withPages(one, r))
 			}
 		}
 	}
 	if r, ok := s.pass(l, when, s.secure); ok {
-		rules = append(rules, r)
+		rules = append(rules, s.withPages(l, r))
 	}
 	return rules
 }

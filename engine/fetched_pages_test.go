@@ -1,0 +1,121 @@
+package engine_test
+
+import (
+	"bufio"
+	"fmt"
+	"io"
+	"net/http"
+	"strconv"
+	"strings"
+	"testing"
+
+	"github.com/skeinlb/skein/engine"
+)
+
+// Errors of a backend are answered by another one, once. A request that skein has refused, or that a server may have acted on, is not sent there.
+func TestAPageIsFetchedFromABackend(t *testing.T) {
+	root := www(t, "")
+	put(t, root, "sorry.html", []byte("sorry"))
+	server := func(name string) http.HandlerFunc {
+		return func(w http.ResponseWriter, q *http.Request) {
+			b, _ := io.ReadAll(q.Body)
+			if q.URL.Query().Get(name) == "close" {
+				panic(http.ErrAbortHandler)
+			}
+			if n, err := strconv.Atoi(q.URL.Query().Get(name)); err == nil {
+				w.WriteHeader(n)
+			}
+			w.Header().Set("Cache-Control", "max-age=60")
+			fmt.Fprintf(w, "%s %s %s%s %s", name, q.Method, q.Host, q.URL, b)
+		}
+	}
+	app, spare := serveHTTP(t, server("app")), serveHTTP(t, server("spare"))
+	r := start(t, engine.Options{}, func(port int) string {
+		return fmt.Sprintf(`
+frontend "f" {
+  bind     = "127.0.0.1"
+  http     = %d
+  max_body = "1KiB"
+  cache {}
+  page {
+    status      = 404
+    backend     = "app"
+    path        = "/index.html"
+    keep_status = false
+    servers     = true
+  }
+  page {
+    status  = 500
+    backend = "files"
+    path    = "/sorry.html"
+    servers = true
+  }
+  page {
+    status      = [410, 413, 502, 503]
+    backend     = "spare"
+    host        = "old.${host}"
+    keep_status = false
+    servers     = true
+  }
+  page {
+    status = [413, 502]
+    body   = "last"
+  }
+  route "empty" {
+    path    = "/empty"
+    backend = "empty"
+  }
+  backend = "app"
+}
+backend "app" {
+  server "s" { address = "%[2]v" }
+}
+backend "empty" {
+  server "s" {
+    address = "%[2]v"
+    weight  = 0
+  }
+}
+backend "spare" {
+  server "s" { address = "%[3]v" }
+}
+backend "files" {
+  files { root = %[4]q }
+}
+`, port, app, spare, root)
+	})
+	c := r.dial()
+	br := bufio.NewReader(c)
+	for _, x := range []struct{ ask, fields, body, want string }{
+		{"POST /a?app=close", "", "abc", "502 Bad Gateway: last"},
+		{"GET /a?app=404", "", "", "200 OK: app GET x/index.html "},
+		{"HEAD /a?app=404", "", "", "200 OK: "},
+		{"POST /a?app=404", "", "abc", "200 OK: app GET x/index.html "},
+		{"GET /a?app=500", "Range: bytes=0-1\r\n", "", "500 Internal Server Error: sorry"},
+		{"POST /a?app=410", "", "abc", "200 OK: spare POST old.x/a?app=410 abc"},
+		{"POST /a?app=503", "", "abc", "503 Service Unavailable: app POST x/a?app=503 abc"},
+		{"GET /a?app=410&spare=410", "", "", "410 Gone: spare GET old.x/a?app=410&spare=410 "},
+		{"GET /a?app=close", "", "", "200 OK: spare GET old.x/a?app=close "},
+		{"GET /a?app=410&spare=close", "", "", "502 Bad Gateway: last"},
+		{"POST /empty", "", "abc", "200 OK: spare POST old.x/empty abc"},
+		{"POST /a", "", strings.Repeat("x", 2000), "413 Request Entity Too Large: last"},
+	} {
+		method, _, _ := strings.Cut(x.ask, " ")
+		if x.body != "" {
+			x.fields += fmt.Sprintf("Content-Length: %d\r\n", len(x.body))
+		}
+		p, body := ask(t, c, br, method, x.ask+" HTTP/1.1\r\nHost: x\r\n"+x.fields+"\r\n"+x.body)
+		if got := p.Status + ": " + body; got != x.want {
+			t.Errorf("%s: got %q, want %q", x.ask, got, x.want)
+		}
+	}
+	r.end()
+	waitFor(t, "no backend to have requests under way", func() bool {
+		for _, b := range r.e.Stats().Backends {
+			if b.Active != 0 {
+				return false
+			}
+		}
+		return true
+	})
+}

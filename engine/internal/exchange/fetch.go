@@ -1,0 +1,136 @@
+package exchange
+
+import (
+	"bytes"
+	"net/http"
+
+	"github.com/skeinlb/skein/engine/internal/message"
+	"github.com/skeinlb/skein/engine/plan"
+)
+
+// ofBackend says that a request was admitted, and its backend has failed. A request that skein has refused must not reach a backend by way of a page.
+func ofBackend(kind plan.Failure) bool {
+	switch kind {
+	case plan.NoServer, plan.QueueFull, plan.QueueTimeout, plan.ServerClosed, plan.ServerMalformed, plan.ResponseTimeout, plan.ServerTimeout, plan.MarkedDown:
+		return true
+	}
+	return kind.Connecting()
+}
+
+// fetchPage hands the exchange on to the backend of the page for that status; why is None for a server's answer. It returns false, with nothing
+// changed, if there is no such page or the request cannot be sent there.
+func (x *Exchange) fetchPage(status int, why plan.Failure) bool {
+	k := x.cached
+	if x.fetched || x.answered || x.session || x.req == nil || k != nil && k.behind {
+		return false
+	}
+	page := x.action.FetchedPageFor(status, why == plan.None && x.backend.Files == nil)
+	if page == nil || !x.mayFetch(page, status) {
+		return false
+	}
+	text := x.req
+	if k != nil && k.asks {
+		text = k.text // without the cache's validators
+	}
+	if text = x.pageRequest(page, text); text == nil {
+		return false
+	}
+	if why == plan.None {
+		x.rec.server.Status[min(status/100, 5)].Inc()
+		x.detach(Whole)
+	} else {
+		x.outcome(0, why)
+		x.detach(Closed)
+	}
+	x.rec.backend.Status[min(status/100, 5)].Inc()
+	x.leave()
+	x.rec.server, x.fetched, x.called = nil, true, false
+	if k != nil { // the page is not what stands under the request's address
+		k.drop()
+		k.private()
+		k.rules, k.asks = nil, false
+	}
+	x.ForgetRequest()
+	x.req = text
+	if page.HasPath() {
+		x.body, x.length, x.gathered, x.idempotent = message.NoBody, 0, false, true
+	} else if x.gathered {
+		x.count(len(text))
+	}
+	if page.KeepsStatus() {
+		x.keptStatus = uint16(status)
+	}
+	x.handOn(page.Backend, why)
+	return true
+}
+
+// mayFetch says whether the request is in a state to be sent to the backend of page.
+func (x *Exchange) mayFetch(page *plan.Page, status int) bool {
+	unsent := x.rec.connected == 0
+	switch {
+	case page.HasPath(): // the rest of a body would follow a GET that announces none
+		return x.whole && !x.upgrade
+	case !x.whole:
+		return unsent && !x.gathered
+	}
+	return unsent || x.idempotent || status < 500 // else the server may have acted on it
+}
+
+// pageRequest makes the request for page of the one in text, in a buffer on loan. It returns nil if the page's path or host is not valid for this request.
+func (x *Exchange) pageRequest(page *plan.Page, text []byte) []byte {
+	g, q := x.g, &x.g.asking
+	if q.Parse(text, message.Any(text)) != message.OK || q.N == 0 {
+		return nil
+	}
+	method, body := q.Method, text[q.N:]
+	reads := x.head || string(method) == "GET"
+	if page.HasPath() {
+		if q.Query, body = nil, nil; !reads {
+			method = []byte("GET")
+		}
+	}
+	if page.Rewrite != nil {
+		var e message.Error
+		if g.texts.target, e = page.Rewrite.Apply(q, x.note, &g.route, g.texts.target); e != message.OK {
+			return nil
+		}
+	}
+	out := append(append(append(g.Buffers.Get(q.N+len(body)), method...), ' '), q.Path...)
+	if q.Query != nil {
+		out = append(append(out, '?'), q.Query...)
+	}
+	out = append(append(append(out, " HTTP/1.1\r\nHost: "...), q.Authority...), "\r\n"...)
+	// A 206 or 304 cannot be sent with the status of an error, nor to a client that has not sent a GET.
+	unconditional := reads && page.KeepsStatus() || !reads && page.HasPath()
+	_, fields, _ := bytes.Cut(text[:q.N], []byte("\n"))
+	for line := range bytes.Lines(fields) {
+		switch {
+		case begins(line, "host:"):
+		case page.HasPath() && begins(line, "content-", "transfer-encoding:", "trailer:", "expect:"):
+		case unconditional && begins(line, "if-", "range:"):
+		default:
+			out = append(out, line...)
+		}
+	}
+	return append(out, body...)
+}
+
+// begins says whether a line begins with one of the prefixes, in any case.
+func begins(line []byte, prefixes ...string) bool {
+	for _, p := range prefixes {
+		if len(line) >= len(p) && bytes.EqualFold(line[:len(p)], []byte(p)) {
+			return true
+		}
+	}
+	return false
+}
+
+// keepStatus gives a fetched page the status of the error, and counts both. A redirect, or an answer that cannot have a body, is no page and stays.
+func (x *Exchange) keepStatus(p *message.Response) {
+	x.rec.server.Status[min(p.Status/100, 5)].Inc()
+	if p.Status >= 400 || p.Status/100 == 2 && p.Status != http.StatusNoContent {
+		p.Status = int(x.keptStatus)
+		p.Reason = []byte(http.StatusText(p.Status))
+	}
+	x.countStatus(p.Status, false)
+}
