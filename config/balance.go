@@ -4,7 +4,7 @@ import "time"
 
 // HashKey is what consistent hashing is keyed by.
 type HashKey struct {
-	Source string // "client", "path", "uri" (path and query), "header", "cookie", "query"
+	Source string // "client", "host", "path", "uri" (path and query), "header", "cookie", "query"
 	Name   string // of the header (in lower case), cookie or query parameter
 }
 

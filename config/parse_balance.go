@@ -40,7 +40,7 @@ func (p *parser) hash(b *body, be *Backend) {
 	}
 	if h == nil {
 		if be.Balance == Hash {
-			p.errorf(b.header, `write hash { key = path }, or client, uri, header["x"], cookie["x"], query["x"]`, `%s has balance = "hash" and no hash block`, b.what)
+			p.errorf(b.header, `write hash { key = path }, or client, host, uri, header["x"], cookie["x"], query["x"]`, `%s has balance = "hash" and no hash block`, b.what)
 		}
 		return
 	}
@@ -66,8 +66,8 @@ type hashed struct {
 }
 
 func (p *parser) hashKey(e hclsyntax.Expression) HashKey {
-	const choice = `one of client, path, uri, header["x"], cookie["x"], query["x"]`
-	if v, isString, _ := p.literal(e); slices.Contains([]string{"client", "path", "uri"}, tidy(v)) {
+	const choice = `one of client, host, path, uri, header["x"], cookie["x"], query["x"]`
+	if v, isString, _ := p.literal(e); slices.Contains([]string{"client", "host", "path", "uri"}, tidy(v)) {
 		return HashKey{Source: tidy(v)}
 	} else if isString {
 		p.errorf(e.Range(), "write it without quotes: key = path", "%q is a string, not a part of a request", v)
@@ -81,7 +81,7 @@ func (p *parser) hashKey(e hclsyntax.Expression) HashKey {
 		return HashKey{}
 	}
 	switch o.Field {
-	case FieldClient, FieldPath, FieldHeader, FieldCookie, FieldQuery:
+	case FieldClient, FieldHost, FieldPath, FieldHeader, FieldCookie, FieldQuery:
 		if !o.Lower {
 			return HashKey{Source: o.Field.String(), Name: o.Name}
 		}

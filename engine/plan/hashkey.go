@@ -1,6 +1,7 @@
 package plan
 
 import (
+	"bytes"
 	"net/netip"
 
 	"github.com/skeinlb/skein/config"
@@ -32,6 +33,8 @@ func (k *HashKey) Of(q *h1.Request, client netip.Addr) (hash uint64, ok bool) {
 	var v []byte
 	var scratch [512]byte
 	switch k.key.Source {
+	case "host":
+		return hashHost(q.Host), len(q.Host) > 0
 	case "path":
 		return hashBytes(fnvOffset, q.Path), true
 	case "uri":
@@ -48,6 +51,18 @@ func (k *HashKey) Of(q *h1.Request, client netip.Addr) (hash uint64, ok bool) {
 		v = q.QueryValue(k.key.Name, scratch[:])
 	}
 	return hashBytes(fnvOffset, v), len(v) > 0
+}
+
+// hashHost hashes a host as routes see it: in lower case, without the dot of the root.
+func hashHost(host []byte) uint64 {
+	h := uint64(fnvOffset)
+	for _, c := range bytes.TrimSuffix(host, []byte{'.'}) {
+		if 'A' <= c && c <= 'Z' {
+			c |= 0x20
+		}
+		h = (h ^ uint64(c)) * fnvPrime
+	}
+	return h
 }
 
 // hashBytes goes on with FNV-1a.

@@ -57,9 +57,15 @@ func (t *site) balanced(b *draft.Backend) {
 			key = v
 		}
 	}
-	if key == "" || t.tcp && key != "client" || key == "host" || strings.EqualFold(key, `header["host"]`) {
+	if key == "" || t.tcp && key != "client" {
 		t.r.note(t.balance, draft.Decide, "skein does not have this method: the requests are distributed by round robin", "similar methods are `balance = \"least_conn\"` and `\"hash\"`")
 		return
+	}
+	if strings.EqualFold(key, `header["host"]`) {
+		key = "host"
+	}
+	if t.balance.word(2) == "use_domain_only" {
+		t.r.note(t.balance, draft.Changed, "the whole name is hashed, so the hosts of one domain may get different servers", "")
 	}
 	b.Rest.Set("balance", `"hash"`)
 	h := &draft.Block{Kind: "hash"}
