@@ -15,6 +15,7 @@ const (
 	LeastTime
 	Random
 	Hash
+	First
 )
 
 func (b Balance) String() string {
@@ -31,6 +32,8 @@ func (b Balance) String() string {
 		return "random"
 	case Hash:
 		return "hash"
+	case First:
+		return "first"
 	}
 	return "unknown"
 }

@@ -22,13 +22,14 @@ func (p *parser) balance(b *body, to *Balance, backend bool) {
 		return
 	}
 	var words []string
-	for w := RoundRobin; w <= Hash; w++ {
+	var methods []Balance
+	for w := RoundRobin; w <= First; w++ {
 		if w != Hash || backend {
-			words = append(words, w.String())
+			words, methods = append(words, w.String()), append(methods, w)
 		}
 	}
 	if v, ok := p.oneOf(e, `"balance"`, words...); ok {
-		*to = RoundRobin + Balance(slices.Index(words, v))
+		*to = methods[slices.Index(words, v)]
 	}
 }
 

@@ -118,6 +118,8 @@ func (b *Backend) pick(w *Want) *Server {
 	switch {
 	case b.hash != nil && w.Hashed:
 		i = b.byKey(r, shares, w)
+	case b.Balance == config.RoundRobin:
+		i = b.inTurn(r, shares)
 	case b.Balance == config.LeastConn && r.even:
 		i = b.leastOf(p, r, shares)
 	case b.Balance == config.LeastConn:
@@ -132,6 +134,8 @@ func (b *Backend) pick(w *Want) *Server {
 		i = p.looked(p.fast.Pick(p.seen, p.active, p.cost))
 	case b.Balance == config.Random:
 		i = b.ofTwo(p, r, w.Tried)
+	case b.Balance == config.First:
+		i = b.firstFree(r, shares)
 	default:
 		i = b.inTurn(r, shares)
 	}
@@ -254,6 +258,16 @@ func (b *Backend) leastOf(p *picker, r *roster, shares []int32) int {
 		}
 	}
 	return best
+}
+
+// firstFree returns the first server, in the order of the configuration, that has less under way than it may have connections.
+func (b *Backend) firstFree(r *roster, shares []int32) int {
+	for _, k := range r.takers {
+		if s := b.Servers[k]; shares[k] > 0 && (s.MaxConnections == 0 || s.Active.Load() < s.MaxConnections) {
+			return int(k)
+		}
+	}
+	return balance.None
 }
 
 // ofTwo draws two servers and returns the one with less under way for its share.

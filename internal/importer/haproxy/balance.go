@@ -1,6 +1,7 @@
 package haproxy
 
 import (
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -32,6 +33,12 @@ func (t *site) balanced(b *draft.Backend) {
 		return
 	case "leastconn":
 		b.Rest.Set("balance", `"least_conn"`)
+		return
+	case "first":
+		b.Rest.Set("balance", `"first"`)
+		if slices.ContainsFunc(t.servers, func(l line) bool { return slices.Contains(l.from(3), "id") }) {
+			t.r.note(t.balance, draft.Changed, "servers are filled in the order of the file, not by `id`", "put the servers in that order")
+		}
 		return
 	case "random":
 		b.Rest.Set("balance", `"random"`)
