@@ -66,6 +66,8 @@ const (
 	FieldRequestID // made for each request
 	FieldStatus    // of the answer; pages alone
 	FieldGroup     // of the expression of a Replace: Name is its number
+
+	FieldDestination // the address that the client connected to; only InCIDR looks at it
 )
 
 func (f Field) String() string {
@@ -98,6 +100,8 @@ func (f Field) String() string {
 		return "request_id"
 	case FieldStatus:
 		return "status"
+	case FieldDestination:
+		return "destination"
 	case FieldGroup:
 		return "group"
 	}

@@ -271,14 +271,17 @@ func (p *parser) call(e *hclsyntax.FunctionCallExpr, terms *int) *Cond {
 		p.errorf(e.Range(), "write as in "+example, "%s() needs two values", e.Name)
 		return nil
 	}
-	o, ok := p.operand(e.Args[0])
+	o, ok := Operand{Field: FieldDestination}, true
+	if e.Name != "in_cidr" || hcl.ExprAsKeyword(unwrap(e.Args[0])) != "destination" {
+		o, ok = p.operand(e.Args[0])
+	}
 	if !ok {
 		return nil
 	}
 	arg := e.Args[1]
-	if isClient := o.Field == FieldClient; isClient != (e.Name == "in_cidr" || e.Name == "in_list") {
+	if isAddress := o.Field == FieldClient || o.Field == FieldDestination; isAddress != (e.Name == "in_cidr" || e.Name == "in_list") {
 		hint := "write as in " + example
-		if isClient {
+		if isAddress {
 			hint = "write as in " + usage["in_cidr"]
 		}
 		p.errorf(e.Args[0].Range(), hint, "%s() does not work with %s", e.Name, o)
@@ -424,6 +427,10 @@ func (p *parser) traversal(e *hclsyntax.ScopeTraversalExpr) (Operand, bool) {
 	var none Operand
 	root := e.Traversal.RootName()
 	rest := e.Traversal[1:]
+	if root == "destination" || root == "dst" {
+		p.errorf(e.Range(), `write in_cidr(destination, ["192.0.2.10"]) in a condition`, "%s cannot be used like this", root)
+		return none, false
+	}
 	i := slices.Index(condFields, root)
 	if i < 0 {
 		hint := didYouMean(root, condFields, "the parts of a request are")

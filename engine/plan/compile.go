@@ -251,6 +251,7 @@ func (p *Plan) compileFrontend(c *config.Frontend) (f *Frontend, errs []error) {
 			errs = append(errs, fmt.Errorf("route %q: %w", cr.Name, err))
 		}
 		f.Caches = f.Caches || cr.Cache != nil
+		f.UsesDestination = f.UsesDestination || usesDestination(cr.When)
 		f.routes = append(f.routes, r)
 	}
 	if err := p.compilePassages(f, c); err != nil {

@@ -36,6 +36,10 @@ func compileCond(c *config.Cond, lists map[string]*List) (test, error) {
 	if c.Left.Field == config.FieldClient {
 		return compileClient(c, lists)
 	}
+	if c.Left.Field == config.FieldDestination && c.Op == config.InCIDR {
+		r := newRanges(c.CIDRs)
+		return func(s *Scratch) bool { return r.contain(s.Destination.Unmap().WithZone("")) }, nil
+	}
 	v, err := compileOperand(c.Left)
 	if err != nil {
 		return nil, err
@@ -73,6 +77,11 @@ func compileCond(c *config.Cond, lists map[string]*List) (test, error) {
 		return nil, fmt.Errorf("in_cidr works only with client")
 	}
 	return nil, fmt.Errorf("unknown operation %d in a condition", c.Op)
+}
+
+// usesDestination says that c looks at the address that the client connected to.
+func usesDestination(c *config.Cond) bool {
+	return c != nil && (c.Left.Field == config.FieldDestination || slices.ContainsFunc(c.Args, usesDestination))
 }
 
 // compileList compiles && and ||, the common pairs without a loop.

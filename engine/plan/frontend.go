@@ -30,9 +30,12 @@ type Frontend struct {
 	Limits    []*Limit  // of rates
 	Places    *Limit    // of connections; nil: none
 	Stats     *Stats
-	Caches    bool    // some of what is answered here may be stored
-	Trusted   []*List // proxies whose X-Forwarded-For is believed
-	Proxies   []*List // proxies whose connections begin with a PROXY header
+	Caches    bool // some of what is answered here may be stored
+
+	UsesDestination bool // a route has a condition on it; to find it out takes a system call
+
+	Trusted []*List // proxies whose X-Forwarded-For is believed
+	Proxies []*List // proxies whose connections begin with a PROXY header
 
 	Passages *Passages // before TLS ends, or instead of it; nil: none
 
@@ -62,6 +65,8 @@ type Scratch struct {
 	lower  []byte // room for a value in lower case
 	names  [256]byte
 	found  [][]int32 // lists of routes, see index
+
+	Destination netip.Addr // that the client connected to; set before Route if the frontend UsesDestination
 
 	Mapped *Backend // where the Map of the route leads that Route has returned
 

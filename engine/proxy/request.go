@@ -236,6 +236,12 @@ func (c *client) local() netip.AddrPort {
 	return c.listener.Addr
 }
 
+// Destination is the address that the client connected to, for conditions.
+func (c *client) Destination() netip.Addr { return c.local().Addr() }
+
+// Destination is that of the stream's connection.
+func (s *h2stream) Destination() netip.Addr { return s.m.c.Destination() }
+
 // keep remembers what has been read beyond this request.
 func (c *client) keep(rest []byte) {
 	if len(rest) > 0 {

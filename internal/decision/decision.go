@@ -82,7 +82,7 @@ func Of(c *config.Config, r *Request) (*Decision, error) {
 		}
 		return d, nil
 	}
-	s := &plan.Scratch{Scheme: r.URL.Scheme, Port: port}
+	s := &plan.Scratch{Scheme: r.URL.Scheme, Port: port, Destination: destination(c, f, r)}
 	if r.URL.Scheme == "https" {
 		s.SNI = strings.ToLower(r.URL.Hostname())
 	}
@@ -170,6 +170,15 @@ func target(q *h1.Request) []byte {
 	return bytes.Join([][]byte{q.Path, q.Query}, []byte("?"))
 }
 
+// destination is the address that the client connects to: that of the URL, or for a name the frontend's first.
+func destination(c *config.Config, f *config.Frontend, r *Request) netip.Addr {
+	addr, err := netip.ParseAddr(r.URL.Hostname())
+	if all := c.Listeners(f); err != nil && len(all) > 0 {
+		return all[0].Addr.Addr()
+	}
+	return addr
+}
+
 // frontendOf finds who listens where the URL leads.
 func frontendOf(c *config.Config, r *Request) (*config.Frontend, uint16, error) {
 	port := map[string]uint16{"http": 80, "https": 443}[r.URL.Scheme]
@@ -230,7 +239,7 @@ func lacks(c *config.Config, f *config.Frontend, o *config.Route, r *Request, po
 		if err != nil {
 			return
 		}
-		s := &plan.Scratch{Scheme: r.URL.Scheme, Port: port}
+		s := &plan.Scratch{Scheme: r.URL.Scheme, Port: port, Destination: destination(c, f, r)}
 		if r.URL.Scheme == "https" {
 			s.SNI = strings.ToLower(r.URL.Hostname())
 		}

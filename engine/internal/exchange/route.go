@@ -1,6 +1,8 @@
 package exchange
 
 import (
+	"net/netip"
+
 	"github.com/skeinlb/skein/config"
 	"github.com/skeinlb/skein/engine/internal/coding"
 	"github.com/skeinlb/skein/engine/internal/message"
@@ -64,6 +66,9 @@ func (x *Exchange) choose(q *message.Request) (proof bool) {
 	default:
 		g.route.SNI, g.route.Scheme, g.route.Port = x.SNI, x.asked(q), x.Port
 		g.route.Certificate = x.Certificate
+		if x.Front.UsesDestination {
+			g.route.Destination = x.destination()
+		}
 		x.action = x.Front.Route(q, x.addr, &g.route)
 	}
 	if x.backend = x.action.Backend; x.action.Split != nil {
@@ -73,6 +78,14 @@ func (x *Exchange) choose(q *message.Request) (proof bool) {
 		x.backend = g.route.Mapped
 	}
 	return proof
+}
+
+// destination is the address that the client connected to, if its side has one.
+func (x *Exchange) destination() netip.Addr {
+	if c, ok := x.from.(interface{ Destination() netip.Addr }); ok {
+		return c.Destination()
+	}
+	return netip.Addr{}
 }
 
 // passes says that the client may have what the route leads to. Else it has been told.

@@ -59,6 +59,9 @@ func Matches(left string, expressions ...string) Cond { return compare(left, "ma
 // In is true when the client's address is in one of the networks.
 func In(networks ...string) Cond { return compare("client", "in_cidr", networks) }
 
+// At is true when the client has connected to an address in one of the networks.
+func At(networks ...string) Cond { return compare("destination", "in_cidr", networks) }
+
 func compare(left, how string, values []string) Cond {
 	if len(values) == 0 {
 		return Never
@@ -158,7 +161,7 @@ func (c Cond) Networks() (nets []string, inside, ok bool) {
 	if c.op == not {
 		inside, c = false, c.args[0]
 	}
-	return c.test.values, inside, c.op == testing && c.test.how == "in_cidr"
+	return c.test.values, inside, c.op == testing && c.test.how == "in_cidr" && c.test.left == "client"
 }
 
 // only returns the values that left must be one of when c looks at nothing else.

@@ -109,6 +109,9 @@ func (t *site) test(words []string) (draft.Cond, error) {
 	if len(words) == 0 {
 		return draft.Never, &impossible{"the condition is empty", ""}
 	}
+	if t.tcp && words[0] == "dst" {
+		return draft.Never, &impossible{"a route for tcp cannot compare the address that the client connected to", "write a frontend for each address"}
+	}
 	p := pattern{how: ""}
 	rest := words[1:]
 	for len(rest) > 0 && strings.HasPrefix(rest[0], "-") && len(rest[0]) == 2 {

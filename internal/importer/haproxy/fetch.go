@@ -44,7 +44,11 @@ func fetch(name string, p pattern) (draft.Cond, error) {
 		}
 		return draft.Equal(draft.Authenticated, arg+"/"+p.values[0]), nil
 	case "src":
-		return source(p)
+		return addresses(p, draft.In)
+	case "dst":
+		if converters == "" {
+			return addresses(p, draft.At)
+		}
 	case "ssl_fc":
 		return boolean(draft.Equal("scheme", "https"), p), nil
 	case "dst_port":
@@ -173,7 +177,7 @@ func boolean(c draft.Cond, p pattern) draft.Cond {
 	return c
 }
 
-func source(p pattern) (draft.Cond, error) {
+func addresses(p pattern, in func(...string) draft.Cond) (draft.Cond, error) {
 	for _, v := range p.values {
 		if _, err := netip.ParseAddr(v); err == nil {
 			continue
@@ -182,7 +186,7 @@ func source(p pattern) (draft.Cond, error) {
 			return draft.Never, &impossible{v + " is not an address", "write the network itself"}
 		}
 	}
-	return draft.In(p.values...), nil
+	return in(p.values...), nil
 }
 
 // compare writes a comparison. skein compares exactly; lower() on one side and small letters on the other leave the case out.
