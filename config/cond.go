@@ -20,6 +20,8 @@ type Cond struct {
 	CIDRs []netip.Prefix // InCIDR
 	Regex *regexp.Regexp // Matches
 	Pos   Pos
+
+	Least int // HasServers: how many usable servers the backend that Value names must have
 }
 
 // CondOp is what a Cond does.
@@ -35,6 +37,7 @@ const (
 	InList
 	StartsWith
 	Matches
+	HasServers
 )
 
 // Operand is a value taken from the request.
@@ -157,6 +160,8 @@ func (c *Cond) String() string {
 		return "in_cidr(" + c.Left.String() + ", " + quoteAll(nets) + ")"
 	case InList:
 		return "in_list(" + c.Left.String() + ", " + quote(c.Value) + ")"
+	case HasServers:
+		return fmt.Sprintf("has_servers(%s, %d)", quote(c.Value), c.Least)
 	case StartsWith:
 		return "starts_with(" + c.Left.String() + ", " + quote(c.Value) + ")"
 	case Matches:

@@ -22,7 +22,7 @@ const (
 
 var (
 	condFields    = []string{"method", "host", "path", "query", "header", "cookie", "client", "sni", "scheme", "port", "uri", "client_certificate"}
-	condFunctions = []string{"one_of", "in_cidr", "in_list", "starts_with", "matches", "lower"}
+	condFunctions = []string{"one_of", "in_cidr", "in_list", "starts_with", "matches", "lower", "has_servers"}
 )
 
 // condition reads a `when`. It returns nil when it reported something.
@@ -258,6 +258,9 @@ func (p *parser) call(e *hclsyntax.FunctionCallExpr, terms *int) *Cond {
 		p.errorf(e.Range(), `compare it: lower(header["x"]) == "a"`, "lower() alone is not a condition")
 		return nil
 	}
+	if e.Name == "has_servers" {
+		return p.hasServers(e, terms)
+	}
 	example, known := usage[e.Name]
 	if o, foreign := operators[e.Name]; foreign {
 		p.errorf(e.NameRange, o.right, "%s", o.wrong)
@@ -339,6 +342,23 @@ func (p *parser) call(e *hclsyntax.FunctionCallExpr, terms *int) *Cond {
 	if !ok {
 		return nil
 	}
+	return c
+}
+
+// hasServers reads has_servers("shop", 2).
+func (p *parser) hasServers(e *hclsyntax.FunctionCallExpr, terms *int) *Cond {
+	if len(e.Args) != 2 || e.ExpandFinal {
+		p.errorf(e.Range(), `write as in has_servers("shop", 2)`, "has_servers() needs a backend and a number")
+		return nil
+	}
+	c := p.term(e.Range(), HasServers, Operand{}, terms)
+	name, named := p.str(e.Args[0], "the backend of has_servers()")
+	least, counted := p.integer(e.Args[1], "the number of has_servers()", 1, 1_000_000)
+	if c == nil || !named || !counted {
+		return nil
+	}
+	p.refer(toBackend, text{name, e.Args[0].Range()}, "has_servers()")
+	c.Value, c.Least = name, least
 	return c
 }
 

@@ -406,6 +406,17 @@ func (b *Backend) Takers(f func(*Server) bool) {
 	}
 }
 
+// hasServers says that at least n healthy servers take new clients. Backups count only while they do.
+func (b *Backend) hasServers(n int) bool {
+	b.Takers(func(s *Server) bool {
+		if s.Well() {
+			n--
+		}
+		return n > 0
+	})
+	return n <= 0
+}
+
 // Usable returns how many servers take new clients, backups included.
 func (b *Backend) Usable() int {
 	n := 0

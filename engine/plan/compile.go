@@ -281,7 +281,7 @@ func (p *Plan) compileRoute(f *config.Frontend, c *config.Route) (route, error) 
 	if err := checkEdits(c.RequestHeaders, c.ResponseHeaders); err != nil {
 		return route{}, err
 	}
-	tests, err := compileMatch(c, p.lists)
+	tests, err := compileMatch(c, p)
 	if err != nil {
 		return route{}, err
 	}

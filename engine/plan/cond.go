@@ -19,22 +19,28 @@ type test func(*Scratch) bool
 type value func(*Scratch) []byte
 
 // compileCond turns a condition into a closure. Absent headers, parameters and cookies are "".
-func compileCond(c *config.Cond, lists map[string]*List) (test, error) {
+func compileCond(c *config.Cond, in *Plan) (test, error) {
 	switch c.Op {
 	case config.And, config.Or:
-		return compileList(c, lists)
+		return compileList(c, in)
+	case config.HasServers:
+		b, least := in.backends[c.Value], c.Least
+		if b == nil {
+			return nil, fmt.Errorf("there is no backend %q", c.Value)
+		}
+		return func(*Scratch) bool { return b.hasServers(least) }, nil
 	case config.Not:
 		if len(c.Args) != 1 {
 			return nil, fmt.Errorf("! with %d conditions instead of one", len(c.Args))
 		}
-		t, err := compileCond(c.Args[0], lists)
+		t, err := compileCond(c.Args[0], in)
 		if err != nil {
 			return nil, err
 		}
 		return func(s *Scratch) bool { return !t(s) }, nil
 	}
 	if c.Left.Field == config.FieldClient {
-		return compileClient(c, lists)
+		return compileClient(c, in)
 	}
 	if c.Left.Field == config.FieldDestination && c.Op == config.InCIDR {
 		r := newRanges(c.CIDRs)
@@ -85,13 +91,13 @@ func usesDestination(c *config.Cond) bool {
 }
 
 // compileList compiles && and ||, the common pairs without a loop.
-func compileList(c *config.Cond, lists map[string]*List) (test, error) {
+func compileList(c *config.Cond, in *Plan) (test, error) {
 	if len(c.Args) == 0 {
 		return nil, fmt.Errorf("&& or || of nothing")
 	}
 	var ts []test
 	for _, arg := range c.Args {
-		t, err := compileCond(arg, lists)
+		t, err := compileCond(arg, in)
 		if err != nil {
 			return nil, err
 		}
@@ -212,13 +218,13 @@ func (s *Scratch) toLower(b []byte) []byte {
 }
 
 // compileClient compiles what is asked about the client's address. It is compared as an address, not as text.
-func compileClient(c *config.Cond, lists map[string]*List) (test, error) {
+func compileClient(c *config.Cond, in *Plan) (test, error) {
 	switch c.Op {
 	case config.InCIDR:
 		r := newRanges(c.CIDRs)
 		return func(s *Scratch) bool { return r.contain(s.client) }, nil
 	case config.InList:
-		l := lists[c.Value]
+		l := in.lists[c.Value]
 		if l == nil {
 			return nil, fmt.Errorf("there is no list %q", c.Value)
 		}
@@ -301,7 +307,7 @@ func (r ranges) contain(a netip.Addr) bool {
 }
 
 // compileMatch turns what a route says besides its hosts into tests, the cheapest first.
-func compileMatch(r *config.Route, lists map[string]*List) ([]test, error) {
+func compileMatch(r *config.Route, in *Plan) ([]test, error) {
 	var ts []test
 	if len(r.Methods) > 0 {
 		ts = append(ts, oneOf(func(s *Scratch) []byte { return s.q.Method }, r.Methods))
@@ -326,7 +332,7 @@ func compileMatch(r *config.Route, lists map[string]*List) ([]test, error) {
 	pairs(r.Cookies, func(q *h1.Request, _ *Scratch, name string) []byte { return q.Cookie(name) })
 	pairs(r.Queries, func(_ *h1.Request, s *Scratch, name string) []byte { return s.queryValue(name) })
 	if r.When != nil {
-		t, err := compileCond(r.When, lists)
+		t, err := compileCond(r.When, in)
 		if err != nil {
 			return nil, fmt.Errorf("when: %w", err)
 		}

@@ -225,13 +225,27 @@ func parse(r *Request) (*h1.Request, error) {
 	return q, nil
 }
 
+// counted returns the backends whose servers a condition counts.
+func counted(c *config.Config, when *config.Cond) (all []*config.Backend) {
+	if when == nil {
+		return nil
+	}
+	if when.Op == config.HasServers {
+		return []*config.Backend{c.Backend(when.Value)}
+	}
+	for _, arg := range when.Args {
+		all = append(all, counted(c, arg)...)
+	}
+	return all
+}
+
 // lacks finds what of a route does not match, by having routes decide that have one of its words each.
 func lacks(c *config.Config, f *config.Frontend, o *config.Route, r *Request, port uint16) (words []string) {
 	one := func(word string, route config.Route) {
 		route.Name, route.Respond = "one", &config.Respond{Status: 204}
 		front := *f
 		front.Routes, front.Passages, front.Backend, front.Auth, front.Limits, front.Pages = []*config.Route{&route}, nil, "", "", nil, nil
-		p, err := plan.Compile(&config.Config{Frontends: []*config.Frontend{&front}, Lists: c.Lists, VIPs: c.VIPs}, nil)
+		p, err := plan.Compile(&config.Config{Frontends: []*config.Frontend{&front}, Backends: counted(c, route.When), Lists: c.Lists, VIPs: c.VIPs}, nil)
 		if err != nil {
 			return
 		}

@@ -2,6 +2,7 @@ package draft
 
 import (
 	"slices"
+	"strconv"
 	"strings"
 )
 
@@ -61,6 +62,14 @@ func In(networks ...string) Cond { return compare("client", "in_cidr", networks)
 
 // At is true when the client has connected to an address in one of the networks.
 func At(networks ...string) Cond { return compare("destination", "in_cidr", networks) }
+
+// HasServers is true when a backend has at least n usable servers.
+func HasServers(backend string, n int) Cond {
+	if n <= 0 {
+		return Always
+	}
+	return compare(Quote(backend), "has_servers", []string{strconv.Itoa(n)})
+}
 
 func compare(left, how string, values []string) Cond {
 	if len(values) == 0 {
@@ -239,6 +248,8 @@ func (t test) String() string {
 	switch {
 	case t.wild():
 		return t.below()
+	case t.how == "has_servers":
+		return "has_servers(" + t.left + ", " + t.values[0] + ")"
 	case t.how == "in_cidr":
 		return "in_cidr(" + t.left + ", " + List(t.values) + ")"
 	case t.how == "==" && len(t.values) == 1:

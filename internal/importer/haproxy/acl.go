@@ -140,6 +140,9 @@ func (t *site) test(words []string) (draft.Cond, error) {
 		}
 	}
 	p.values = append(p.values, rest...)
+	if name, is := strings.CutPrefix(words[0], "nbsrv("); is && t.monitoring {
+		return t.serverCount(strings.TrimSuffix(name, ")"), p.values)
+	}
 	if c, is, err := t.exceeded(words[0], p); is {
 		return c, err
 	}

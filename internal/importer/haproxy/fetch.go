@@ -65,7 +65,9 @@ func fetch(name string, p pattern) (draft.Cond, error) {
 		return boolean(draft.Equal("sni", "*"), p), nil
 	case "res.hdr", "res.fhdr", "shdr", "res.hdr_cnt", "res.hdr_sub", "shdr_sub":
 		return draft.Equal(draft.Answered, strings.ToLower(arg)), nil
-	case "nbsrv", "srv_is_up", "be_conn", "connslots", "queue", "avg_queue":
+	case "nbsrv":
+		return draft.Never, &impossible{"`nbsrv` is not converted in this rule", "write a route with `when = has_servers(\"NAME\", 2)`, or servers with `backup = true`"}
+	case "srv_is_up", "be_conn", "connslots", "queue", "avg_queue":
 		return draft.Never, &impossible{"a condition cannot use the state of servers", "servers with `backup = true` in the same backend take over when the others are down"}
 	}
 	if how := cmp.Or(p.how, strings.TrimPrefix(strings.TrimPrefix(base, "base"), "_"), "str"); (base == "base" || base == "base_beg") && (how == "str" || how == "beg") && converters == "" {

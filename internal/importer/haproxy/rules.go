@@ -25,6 +25,10 @@ func (t *site) drafted() (rules []draft.Rule) {
 	var moving []line                 // those that change the path
 	for _, ru := range t.rules {
 		l := ru.line
+		if failsMonitor(l) { // see monitor
+			t.loose = append(t.loose, l.above...)
+			continue
+		}
 		when, err := t.when(l.words)
 		kind, passes := t.passes(l)
 		if past, some := passed[kind]; some && err == nil {
@@ -140,7 +144,7 @@ func (t *site) rule(l line, when draft.Cond) ([]draft.Rule, error) {
 	case "block":
 		return one("deny", when, draft.Respond{Status: 403}), nil
 	case "monitor-uri":
-		return one("monitor", draft.Equal("path", l.word(1)), draft.Respond{Status: 200}), nil
+		return t.monitor(l.word(1)), nil
 	case "http-request":
 		return t.httpRequest(l, when)
 	case "http-response", "http-after-response":

@@ -11,6 +11,8 @@ import (
 
 // site is what a frontend, backend or listen says, with what `defaults` says before it.
 type site struct {
+	monitoring bool // the condition of a `monitor fail` is being read
+
 	*section
 	r        *reader
 	own      bool // the line that is read is its own, and none of `defaults`
