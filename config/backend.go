@@ -124,6 +124,8 @@ type Server struct {
 	Pos            Pos
 	Named
 
+	CheckAddress netip.Addr // that its health check goes to; invalid: its own
+
 	Socket string // of one that is reached by a unix socket: its path, or "@name" of one without a file; it has no address
 
 	Root string // of the one server of a backend with files: the directory that it stands for; it has no address

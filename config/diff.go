@@ -170,9 +170,13 @@ func objects(c *Config) []object {
 		}
 		for _, s := range b.Servers {
 			name := fmt.Sprintf("backend %s server %s", quote(b.Name), quote(s.Name))
+			checked := ""
+			if s.CheckAddress.IsValid() {
+				checked = s.CheckAddress.String()
+			}
 			all = append(all, object{name, s.Where(), []attribute{
 				{"address", s.Where()}, {"size", nonzero(s.Size)}, {"weight", strconv.Itoa(s.Weight)}, {"backup", yes(s.Backup)},
-				{"max_connections", nonzero(s.MaxConnections)},
+				{"max_connections", nonzero(s.MaxConnections)}, {"check_address", checked},
 			}})
 		}
 	}

@@ -71,6 +71,9 @@ func (p *parser) backend(c *hclsyntax.Block) {
 	for _, sc := range servers {
 		for _, s := range p.server(b, sc, names) {
 			be.Servers = append(be.Servers, s)
+			if s.CheckAddress.IsValid() && be.Check == nil {
+				p.warnf(sc.DefRange(), `write check "tcp" {} in the backend`, "check_address of server %q has no effect without a check", s.Name)
+			}
 			at := s.Where()
 			if first, ok := places[at]; ok && (s.Address.IsValid() || s.Socket != "") {
 				p.warnf(sc.DefRange(), "to give a server more requests, raise its weight",
@@ -117,6 +120,7 @@ func (p *parser) server(parent *body, c *hclsyntax.Block, names map[string]hcl.R
 	} else {
 		p.errorf(b.header, `write address = "198.51.100.21:8080"`, "%s has no address", b.what)
 	}
+	p.checkAddress(b, s)
 	p.likeAll(b, s)
 	b.misplaced("proxy_protocol", `"proxy_protocol" is the same for all servers`, "write it in the backend")
 	b.misplaced("slow_start", `"slow_start" is the same for all servers`, "write it in the backend")
@@ -142,6 +146,27 @@ func (p *parser) server(parent *body, c *hclsyntax.Block, names map[string]hcl.R
 		names[one.Name] = b.header
 	}
 	return all
+}
+
+// checkAddress reads where the health check of a server goes instead of its own address.
+func (p *parser) checkAddress(b *body, s *Server) {
+	b.misplaced("addr", `a server has no "addr"`, `write address for its traffic, or check_address for its health check`)
+	e := b.attr("check_address")
+	if e == nil {
+		return
+	}
+	v, ok := p.str(e, `"check_address"`)
+	if !ok {
+		return
+	}
+	switch a, err := addressOf(v); {
+	case err != nil || a.IsUnspecified() || a.IsMulticast():
+		p.errorf(e.Range(), `write as in "198.51.100.31"; for another port, write port in the check block`, "%q is not the IP address of a host", v)
+	case s.Socket != "":
+		p.errorf(e.Range(), "delete it", "a server with a unix socket is checked at that socket")
+	default:
+		s.CheckAddress = a.Unmap()
+	}
 }
 
 // likeAll reads what defaults can say of servers, too.

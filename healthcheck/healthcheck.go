@@ -42,6 +42,8 @@ type Target struct {
 
 	Root string // of a directory that stands for a server
 
+	CheckAddress netip.Addr // that Check goes to; invalid: that of Address
+
 	Socket string // of a server that is reached by a unix socket, as config.Server has it; it has no Address
 
 	FastCGI *config.FastCGI // nil: it speaks HTTP
@@ -53,7 +55,7 @@ type Target struct {
 // same reports whether u asks for nothing else than t does. Configurations are parsed anew for every change, so that the
 // checks are compared by value.
 func (t Target) same(u Target) bool {
-	return t.Key == u.Key && t.Address == u.Address && reflect.DeepEqual(t.Check, u.Check) && reflect.DeepEqual(t.TLS, u.TLS) && t.ProxyProtocol == u.ProxyProtocol && t.Root == u.Root && t.Socket == u.Socket &&
+	return t.Key == u.Key && t.Address == u.Address && t.CheckAddress == u.CheckAddress && reflect.DeepEqual(t.Check, u.Check) && reflect.DeepEqual(t.TLS, u.TLS) && t.ProxyProtocol == u.ProxyProtocol && t.Root == u.Root && t.Socket == u.Socket &&
 		reflect.DeepEqual(t.Agent, u.Agent) && reflect.DeepEqual(t.FastCGI, u.FastCGI)
 }
 
@@ -89,7 +91,7 @@ func Targets(c *config.Config) []Target {
 		for _, s := range b.Servers {
 			if !s.Lost() {
 				check, secure := byName(s, b.Check, encryption(b))
-				ts = append(ts, Target{Key: Key{b.Name, s.Name}, Address: s.Address, Check: check, TLS: secure, ProxyProtocol: b.ProxyProtocol, Root: s.Root, Socket: s.Socket, FastCGI: b.FastCGI, Agent: b.Agent})
+				ts = append(ts, Target{Key: Key{b.Name, s.Name}, Address: s.Address, CheckAddress: s.CheckAddress, Check: check, TLS: secure, ProxyProtocol: b.ProxyProtocol, Root: s.Root, Socket: s.Socket, FastCGI: b.FastCGI, Agent: b.Agent})
 			}
 		}
 	}

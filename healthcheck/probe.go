@@ -26,6 +26,9 @@ func newProbe(t Target) probe {
 		return filesProbe(t.Root)
 	}
 	addr := t.Address
+	if t.CheckAddress.IsValid() {
+		addr = netip.AddrPortFrom(t.CheckAddress, addr.Port())
+	}
 	if t.Check.Port != 0 {
 		addr = netip.AddrPortFrom(addr.Addr(), t.Check.Port)
 	}

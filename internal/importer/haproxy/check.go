@@ -35,7 +35,7 @@ func (t *site) checkOf(servers []*server) *draft.Block {
 	}
 	t.rhythm(b, servers, first)
 	port := t.agree(servers, "the port of the check", func(s *server) string { return s.port })
-	secure := first.secureCheck || first.secure && port == ""
+	secure := first.secureCheck || first.secure && port == "" && first.checkAt == ""
 	for _, l := range t.connects[:min(1, len(t.connects))] {
 		secure = slices.Contains(l.words, "ssl") || slices.Contains(l.words, "default") && first.secure
 		if i := slices.Index(l.words, "port"); i > 0 {

@@ -34,6 +34,7 @@ type server struct {
 	rise        string
 	fall        string
 	port        string
+	checkAt     string // the address of its check; "": its own
 	agent       agent
 	track       string // BACKEND/SERVER
 	http2       bool
@@ -145,10 +146,7 @@ func (t *site) serverOptions(s *server, words []string) {
 			s.closes = true
 			i++
 		case "addr":
-			if !strings.HasPrefix(s.address+":", next+":") {
-				t.r.note(s.line, draft.Decide, "a check goes to the server's own address, not to "+next, "a `check \"script\"` can ask another host")
-			}
-			i++
+			value(&s.checkAt)
 		case "redir", "crl-file", "source", "usesrc", "interface":
 			t.r.note(s.line, draft.Decide, "skein has no `"+w+"` of a server", "")
 			i++
@@ -224,6 +222,12 @@ func (t *site) serverBlock(s *server, taken map[string]bool) *draft.Block {
 	if n, ok := number(s.weight); ok && n != 1 {
 		b.Set("weight", strconv.Itoa(min(n, 256)))
 	}
+	if s.checked && s.checkAt != "" && !strings.HasPrefix(s.address+":", s.checkAt+":") {
+		t.checkAddress(b, s, address)
+	}
+	if s.agent.asked && s.checkAt != "" && !strings.HasPrefix(s.address+":", s.checkAt+":") {
+		t.r.note(s.line, draft.Decide, "an agent is asked at the server's own address, not at "+s.checkAt, "let the agent listen there")
+	}
 	if s.backup {
 		b.Set("backup", "true")
 	}
@@ -231,6 +235,16 @@ func (t *site) serverBlock(s *server, taken map[string]bool) *draft.Block {
 		b.Set("max_connections", strconv.Itoa(min(n, 1000000)))
 	}
 	return b
+}
+
+// checkAddress writes the `addr` of a server at that address.
+func (t *site) checkAddress(b *draft.Block, s *server, address string) {
+	ip, err := netip.ParseAddr(strings.Trim(s.checkAt, "[]"))
+	if err != nil || strings.HasPrefix(address, "unix:") {
+		t.r.note(s.line, draft.Decide, "skein cannot check this server at "+s.checkAt, "write an IP address as `check_address`, in a server with an address and a port")
+		return
+	}
+	b.Set("check_address", draft.Quote(draft.Reached(ip).String()))
 }
 
 // secured writes how servers are spoken to in TLS. It is the same for all of a backend.
