@@ -136,7 +136,10 @@ func unchanged(asked cache.Asked, p *message.Response) bool {
 
 // still says that what is stored is that of which the client has a part already (If-Range).
 func still(had []byte, p *message.Response) bool {
-	return had == nil || had[0] == '"' && bytes.Equal(had, p.Header("etag")) || bytes.Equal(had, p.Header("last-modified"))
+	if len(had) == 0 {
+		return had == nil
+	}
+	return had[0] == '"' && bytes.Equal(had, p.Header("etag")) || bytes.Equal(had, p.Header("last-modified"))
 }
 
 // Resume gives the client what it takes, for as long as it is the exchange's turn.
