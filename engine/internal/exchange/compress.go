@@ -62,7 +62,7 @@ func (x *Exchange) compresses(p *message.Response) bool {
 	if !x.g.encoders.Admit() {
 		return false
 	}
-	c.coding = x.encoding
+	c.x, c.coding = x, x.encoding // stop needs x, also if the client does not take the head
 	c.eager = coding.Within(coding.Kind(kind), "text/event-stream")
 	p.Body, p.Length = message.Unknown, -1
 	message.Add(p, encodingField, x.encoding.Name())
