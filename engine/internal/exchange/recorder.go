@@ -57,10 +57,14 @@ func (r *recorder) Room() int {
 // ready is how much can be stored now.
 func (r *recorder) ready() int {
 	size := r.o.Size()
-	if size >= r.k.rules.MaxObject && r.expected == 0 {
+	if r.expected > 0 {
+		return r.k.store.Ready(r.o, max(r.expected-size, 0))
+	}
+	left := r.k.rules.MaxObject - size
+	if left <= 0 {
 		return 0
 	}
-	return r.k.store.Ready(r.o, max(r.expected-size, 0))
+	return int(min(int64(r.k.store.Ready(r.o, 0)), left))
 }
 
 // spill gives up storing: the body is too long, or there is no memory.
@@ -104,12 +108,12 @@ func (r *recorder) Write(p Piece) bool {
 
 // push gives the client what it takes of what is stored, or all of it. It returns false when the client is gone.
 func (r *recorder) push(all bool) bool {
-	for r.waits() || r.ended && !r.over {
+	for r.waits() || r.promised || r.ended && !r.over {
 		room := r.Client.Room()
 		switch {
-		case all || r.promised:
+		case all:
 			room = max(room, ScratchSize)
-		case room == 0:
+		case room == 0 && !r.promised: // a promised piece may be empty, but must come: the head waits for it in the scratch
 			return true
 		}
 		r.promised = false
