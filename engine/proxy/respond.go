@@ -39,7 +39,7 @@ func (c *client) Head(p *h1.Response, edits *h1.Edits, cookie []byte, more bool)
 		last = message.Bodiless(p)
 	}
 	w.group.Out = p.AppendHead(w.group.Out[:0], o)
-	if c.gathers = more; more {
+	if c.gathers = more && !c.full; c.gathers { // without room no piece follows, and others would use the scratch meanwhile
 		return true
 	}
 	return c.put(w.group.Out, last)

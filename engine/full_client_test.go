@@ -1,0 +1,40 @@
+package engine_test
+
+import (
+	"bufio"
+	"io"
+	"net"
+	"net/http"
+	"strings"
+	"testing"
+
+	"github.com/skeinlb/skein/engine"
+)
+
+// Interim responses have filled a client's socket when its server fails. Another client is answered before it takes its error page.
+func TestHeadOfAPageForAFullClientIsNotAnotherClients(t *testing.T) {
+	failed := make(chan bool)
+	origin := serve(t, func(c net.Conn) {
+		if q, err := http.ReadRequest(bufio.NewReader(c)); err != nil || q.URL.Path == "/" {
+			io.WriteString(c, "HTTP/1.1 200 OK\r\nSet-Cookie: session=ben\r\nContent-Length: 6\r\n\r\nsecret")
+			return
+		}
+		io.WriteString(c, strings.Repeat("HTTP/1.1 103 Early Hints\r\nLink: "+strings.Repeat("a", 8000)+"\r\n\r\n", 1000))
+		c.(*net.TCPConn).CloseWrite()
+		io.Copy(io.Discard, c)
+		close(failed)
+	})
+	r := start(t, engine.Options{}, func(port int) string { return httpFrontend(port, "", origin) })
+	c := r.dial()
+	io.WriteString(c, "GET /hints HTTP/1.1\r\nHost: x\r\n\r\n")
+	<-failed
+	r.get("")
+	br := bufio.NewReader(c)
+	resp, body := answer(t, br, "GET")
+	for resp.StatusCode == 103 {
+		resp, body = answer(t, br, "GET")
+	}
+	if resp.StatusCode != 502 {
+		t.Errorf("got %s, %v, %q; want 502", resp.Status, resp.Header, body)
+	}
+}
