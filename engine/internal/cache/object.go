@@ -9,7 +9,7 @@ import (
 // leastRun is the shortest part of a body in which it is stored, but for the last: each goes to clients by itself.
 const leastRun = 8 << 10
 
-// MaxHead bounds the head of an answer that is stored.
+// MaxHead bounds the head of an answer that is stored, together with its key.
 const MaxHead = maxRun
 
 // Key is where an answer stands. Nobody gets an answer that another route or backend has given.
@@ -90,13 +90,14 @@ func (c *Cache) Begin(k Key, asked Asked, p *message.Response, life Life, head [
 }
 
 func (c *Cache) begin(k Key, asked Asked, p *message.Response, life Life, head []byte, b *body) *Object {
-	if len(head) > MaxHead {
+	o := &Object{hash: k.Hash, url: string(k.URL), scope: k.Scope, from: k.From, varies: variesOf(p, asked), Status: p.Status, Life: life, length: len(head), body: b}
+	size := len(head) + len(o.url) + len(o.scope) + len(o.varies) // the key is on the heap, but counts: clients choose its length
+	if size > MaxHead {
 		return nil
 	}
-	o := &Object{hash: k.Hash, url: string(k.URL), scope: k.Scope, from: k.From, varies: variesOf(p, asked), Status: p.Status, Life: life, length: len(head), body: b}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	r, ok := c.room(len(head), len(head))
+	r, ok := c.room(size, size)
 	if !ok {
 		return nil
 	}
