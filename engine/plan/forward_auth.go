@@ -58,6 +58,21 @@ func (f *ForwardAuth) foreign() (e config.HeaderEdits) {
 	return e
 }
 
+// Strip keeps fields of q from the server that it could take for the service's: CGI and its heirs read all of "-", "_" and "." as "_".
+func (f *ForwardAuth) Strip(q *h1.Request) {
+	for _, name := range f.CopyHeaders {
+		for i := range q.Fields {
+			if x := &q.Fields[i]; len(x.Name) == len(name) && strings.EqualFold(dashed(string(x.Name)), dashed(name)) && !h1.Owned(string(x.Name)) {
+				x.Hop = true
+			}
+		}
+	}
+}
+
+func dashed(name string) string {
+	return strings.ReplaceAll(strings.ReplaceAll(name, "_", "-"), ".", "-")
+}
+
 // Question is what the service is asked of a request: its head, without a body, and what it was for. It keeps nothing of q.
 func (f *ForwardAuth) Question(q *h1.Request, scheme string, client netip.Addr) *http.Request {
 	r, err := http.NewRequest(http.MethodGet, f.URL, nil)

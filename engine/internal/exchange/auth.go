@@ -28,6 +28,7 @@ type login struct {
 func (x *Exchange) admits(q *message.Request) bool {
 	if f := x.action.Asks; f != nil {
 		x.login = &login{asks: f, question: f.Question(q, x.asked(q), x.addr)}
+		f.Strip(q)
 		return true
 	}
 	u := x.action.Users

@@ -1,0 +1,26 @@
+package engine_test
+
+import (
+	"fmt"
+	"net/http"
+	"strings"
+	"testing"
+
+	"github.com/skeinlb/skein/engine"
+)
+
+func TestHeadersOfAServiceAreRemovedInMixedSpellings(t *testing.T) {
+	portal := serveHTTP(t, func(http.ResponseWriter, *http.Request) {})
+	origin := serveHTTP(t, func(w http.ResponseWriter, q *http.Request) { q.Header.Write(w) })
+	for _, route := range []string{"", "route \"all\" {\n path = \"/*\"\n backend = \"b\"\n}"} {
+		r := start(t, engine.Options{}, func(port int) string {
+			return inFrontend(httpFrontend(port, "", origin), "auth = \"portal\"\n"+route) +
+				fmt.Sprintf("forward_auth \"portal\" {\n url = \"http://%v/\"\n copy_headers = [\"X-Auth-User\", \"Auth_Group\"]\n}\n", portal)
+		})
+		for _, name := range []string{"X-Auth-User", "X_Auth_User", "X-Auth_User", "x.auth-user", "Auth-Group"} {
+			if resp, seen := r.get(name + ": root\r\n"); resp.StatusCode != 200 || strings.Contains(seen, "root") {
+				t.Errorf("%s: %s, and the server saw %q", name, resp.Status, seen)
+			}
+		}
+	}
+}
