@@ -2,6 +2,7 @@ package plan
 
 import (
 	"bytes"
+	"encoding/hex"
 	"regexp"
 	"strings"
 
@@ -79,6 +80,9 @@ func (r *Rewrite) Apply(q *h1.Request, note []byte, s *Scratch, room []byte) ([]
 		if e := q.Retarget(room[:end]); e != h1.OK {
 			return room, e
 		}
+		if climbs(q.Path) { // out of what the route has put before it, to where no route has judged it
+			return room, h1.BadTarget
+		}
 	}
 	if r.host == nil {
 		return room, h1.OK
@@ -93,6 +97,9 @@ func (r *Rewrite) Apply(q *h1.Request, note []byte, s *Scratch, room []byte) ([]
 // judge it: what was written in another way (/%61pi) is rewritten all the same.
 func (r *Rewrite) appendPath(dst, path, plain, note []byte) []byte {
 	from := len(dst)
+	if r.path == nil && climbs(path) {
+		path = plain
+	}
 	switch {
 	case r.path != nil:
 		dst = r.path.Append(dst, note)
@@ -126,6 +133,30 @@ func (r *Rewrite) appendPath(dst, path, plain, note []byte) []byte {
 		dst[from] = '/'
 	}
 	return dst[:from+len(withinHost(dst[from:]))] // /api//x without /api: some servers take //x for a host
+}
+
+// climbs tells whether a path has a segment "..", in any spelling that h1.PlainPath resolves.
+func climbs(path []byte) bool {
+	length, dots := 0, 0 // of the segment
+	for i := 0; i < len(path); i++ {
+		c := [1]byte{path[i]}
+		if c[0] == '%' && i+2 < len(path) && isHex(path[i+1]) && isHex(path[i+2]) {
+			_, _ = hex.Decode(c[:], path[i+1:i+3])
+			i += 2
+		}
+		switch c[0] {
+		case '/', '\\':
+			if length == 2 && dots == 2 {
+				return true
+			}
+			length, dots = 0, 0
+			continue
+		case '.':
+			dots++
+		}
+		length++
+	}
+	return length == 2 && dots == 2
 }
 
 // below tells whether a path is prefix, or lies below it.
