@@ -18,6 +18,8 @@ type Rewrite struct {
 	with  *Text
 	host  *Text
 
+	beside []int // of Values: what the texts take from a request beside its URL
+
 	// What becomes of a Location: a path gets back what was taken from the front of the request's, or loses what was put there.
 	missing, surplus string
 	of               *Values
@@ -51,7 +53,39 @@ func compileRewrite(c *config.Rewrite, v *Values) (*Rewrite, error) {
 	if err == nil {
 		r.scheme, err = v.add(config.Operand{Field: config.FieldScheme})
 	}
+	for _, t := range [...]*Text{r.path, r.with, r.host} {
+		r.findBeside(t)
+	}
 	return r, err
+}
+
+// findBeside notes the values in t, which may be nil, by which requests for one URL can lead to different resources.
+func (r *Rewrite) findBeside(t *Text) {
+	if t == nil {
+		return
+	}
+	for _, p := range t.parts {
+		r.findBeside(p.with)
+		if p.literal != "" || p.group != 0 {
+			continue
+		}
+		switch r.of.of[p.value].Field {
+		case config.FieldScheme, config.FieldHost, config.FieldPath, config.FieldURI, config.FieldQuery, config.FieldRequestID:
+		default:
+			r.beside = append(r.beside, p.value)
+		}
+	}
+}
+
+// Scope narrows the scope of cached responses to requests that r, which may be nil, rewrites alike. It allocates only if that depends on more than the URL.
+func (r *Rewrite) Scope(scope string, note []byte) string {
+	if r == nil {
+		return scope
+	}
+	for _, i := range r.beside {
+		scope += "\x00" + string(r.of.valueAt(note, i))
+	}
+	return scope
 }
 
 // putInFront is what a text has before the path that the client asked for, if it has nothing else: "/v2" of "/v2${path}".

@@ -99,7 +99,7 @@ func (x *Exchange) noteAddress(q *message.Request) {
 	k.url = url
 	if k.unsafe = !reads; reads {
 		k.rules = rules
-		k.key = cache.Key{Hash: store.Hash(url), URL: url, Scope: rules.Scope, From: x.backend.Name}
+		k.key = cache.Key{Hash: store.Hash(url), URL: url, Scope: x.action.Rewrite.Scope(rules.Scope, x.note), From: x.backend.Name}
 	}
 }
 
