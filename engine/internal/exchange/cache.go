@@ -227,6 +227,9 @@ func (k *cached) renew(o *cache.Object, text []byte, asked cache.Asked) {
 	if lead == nil {
 		return
 	}
+	if x.head { // only the answer to a GET can be stored
+		text = append([]byte("GET"), text[len("HEAD"):]...)
+	}
 	o.Acquire() // it is lent already
 	a := &absent{g: g}
 	g.absent = append(g.absent, a)

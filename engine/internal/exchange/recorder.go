@@ -86,6 +86,10 @@ func (r *recorder) Write(p Piece) bool {
 		k.store.Append(r.o, data[:n])
 		data = data[n:]
 	}
+	if r.spills && k.behind { // nobody wants the rest
+		k.x.cut(Reset)
+		return false
+	}
 	if r.spills {
 		// Whoever gave the piece was told that there is room for it, by the client or when it could still be stored.
 		if !r.push(true) {
