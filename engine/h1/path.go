@@ -20,6 +20,9 @@ func PlainPath(path, scratch []byte) []byte {
 			}
 		}
 		if c != '/' && c != '\\' {
+			if n := len(out); n > 1 && out[n-2] == '%' && class[out[n-1]]&class[c]&isHex != 0 { // a stray "%" must not become an escape: "%%361"
+				out = append(out[:n-1], '2', '5', out[n-1])
+			}
 			out = append(out, c)
 			continue
 		}
