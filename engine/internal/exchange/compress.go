@@ -242,7 +242,9 @@ func (c *compressor) goOn() bool {
 		return false
 	}
 	if c.over {
-		c.x.finish()
+		if c.x.stage != hearing { // else the rest of the request ends it
+			c.x.finish()
+		}
 		return false
 	}
 	return !c.waits()

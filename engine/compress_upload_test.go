@@ -1,0 +1,34 @@
+package engine_test
+
+import (
+	"bufio"
+	"fmt"
+	"io"
+	"net"
+	"net/http"
+	"testing"
+
+	"github.com/skeinlb/skein/engine"
+)
+
+// A server answers before it has read the request's body. It gets all of that, whether its response is compressed or not.
+func TestUploadGoesOnAfterACompressedResponse(t *testing.T) {
+	const size = 4 << 20
+	got := make(chan int64, 1)
+	origin := serve(t, func(c net.Conn) {
+		if q, err := http.ReadRequest(bufio.NewReader(c)); err == nil {
+			io.WriteString(c, "HTTP/1.1 200 OK\r\nContent-Type: text/plain\r\nContent-Length: 5000\r\n\r\n"+pattern(5000))
+			n, _ := io.Copy(io.Discard, q.Body)
+			got <- n
+		}
+	})
+	for _, coding := range []string{"identity", "gzip"} {
+		r := start(t, engine.Options{}, func(port int) string { return inFrontend(httpFrontend(port, "", origin), `compression = ["gzip"]`) })
+		c := r.dial()
+		ask(t, c, bufio.NewReader(c), "POST", fmt.Sprintf("POST / HTTP/1.1\r\nHost: x\r\nAccept-Encoding: %s\r\nContent-Length: %d\r\n\r\n", coding, size))
+		io.CopyN(c, zeros{}, size)
+		if n := <-got; n != size {
+			t.Errorf("%s: the server got %d bytes, want %d", coding, n, size)
+		}
+	}
+}
