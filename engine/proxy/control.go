@@ -127,6 +127,9 @@ func (w *Worker) Evict() {
 		}
 		c = next
 	}
+	for _, d := range w.datagrams {
+		d.evict()
+	}
 }
 
 // Rouse looks after the queues again: a server may have become usable, or not.
