@@ -15,6 +15,12 @@ import (
 // lookWait is for the answers of a round; who is slower is in the next one.
 const lookWait = 100 * time.Millisecond
 
+// A node that needs more than peerTimeout for its report gets slowTimeout, and is known as slow for slowFor.
+const (
+	slowTimeout = 3 * time.Second
+	slowFor     = time.Minute
+)
+
 // observer is what a server knows of the cluster without being asked. Any goroutine may read journal and status.
 type observer struct {
 	journal watch.Value[journal]
@@ -29,6 +35,7 @@ type observer struct {
 	// mu guards the following.
 	answers map[string]Answer
 	asking  map[string]bool
+	slow    map[string]time.Time // when a node last answered after peerTimeout
 }
 
 // Observe keeps the journal of what happens in the cluster until ctx ends. Without it the server knows no events.
@@ -39,10 +46,14 @@ func (s *Server) Observe(ctx context.Context) {
 	cursor, queue := eventCursor{moves: map[string]state.Past{}}, newEventQueue()
 	o := outlook{asked: cursor.moves}
 	rounds := schedule{observer: &s.seen, fingerprint: s.opts.Fingerprint, active: time.Now()}
+	var looked time.Time
 	for {
 		v, changed := s.opts.Views.Watch()
 		s.seen.publish(cursor.read(v, queue, time.Now()))
-		if v.Founded() {
+		// Stored events are the result of a round, and no reason for another one before its time.
+		onlyEvents := len(v.Events) > 0 && v.Events[len(v.Events)-1].Index == v.Index && len(queue.pending) == 0
+		if v.Founded() && (!onlyEvents || time.Since(looked) >= rounds.interval()) {
+			looked = time.Now()
 			st := s.look(ctx, v, &asks)
 			o.late = s.seen.late()
 			for _, e := range o.take(&st) {
@@ -94,7 +105,7 @@ func (s *Server) look(ctx context.Context, v *state.View, asks *sync.WaitGroup) 
 			round.Add(1)
 			asks.Go(func() {
 				defer round.Done()
-				s.seen.end(n.Name, s.answerOf(ctx, n.Name))
+				s.refresh(ctx, n.Name)
 			})
 		}
 	}
@@ -121,14 +132,22 @@ func (s *Server) look(ctx context.Context, v *state.View, asks *sync.WaitGroup) 
 	return Summarize(f)
 }
 
+// refresh asks a node for its report. After peerTimeout the node counts as unreachable, unless it is known to be slow. The request goes on in either
+// case: cancelling it closes the connection, and a TLS handshake in every round keeps an overloaded node overloaded.
+func (s *Server) refresh(ctx context.Context, node string) {
+	overdue := time.AfterFunc(peerTimeout, func() { s.seen.overdue(node) })
+	a := s.answerOf(ctx, node, slowTimeout)
+	s.seen.end(node, a, !overdue.Stop())
+}
+
 // answerOf asks a node for its report.
-func (s *Server) answerOf(ctx context.Context, node string) Answer {
-	ctx, cancel := context.WithTimeout(ctx, peerTimeout)
+func (s *Server) answerOf(ctx context.Context, node string, timeout time.Duration) Answer {
+	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	var r NodeReport
 	asked := time.Now()
 	if err := s.ask(ctx, node, "/v1/node", &r); err != nil {
-		return Answer{Error: unreachable(err)}
+		return Answer{Error: unreachableWithin(err, timeout)}
 	}
 	return Answer{Report: &r, Ahead: ahead(r.At, asked, time.Now())}
 }
@@ -151,9 +170,20 @@ func (o *observer) late() []string {
 	return slices.Sorted(maps.Keys(o.asking))
 }
 
-func (o *observer) end(node string, a Answer) {
+func (o *observer) overdue(node string) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
+	if o.asking[node] && time.Since(o.slow[node]) > slowFor {
+		o.answers[node] = Answer{Error: unreachable(context.DeadlineExceeded)}
+	}
+}
+
+func (o *observer) end(node string, a Answer, late bool) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	if late && a.Report != nil {
+		o.slow[node] = time.Now()
+	}
 	o.answers[node] = a
 	delete(o.asking, node)
 }

@@ -22,12 +22,17 @@ type schedule struct {
 	active      time.Time     // when something last changed, or was not yet an event
 }
 
+// interval is the time between two rounds while something happens.
+func (s *schedule) interval() time.Duration {
+	if s.observer.followers.Load() > 0 {
+		return lookFollowed
+	}
+	return lookActive
+}
+
 // wait returns when the next round is due, and false when ctx has ended. changed is the next change of the replicated state.
 func (s *schedule) wait(ctx context.Context, changed <-chan struct{}) bool {
-	followed, every := s.observer.followers.Load() > 0, lookActive
-	if followed {
-		every = lookFollowed
-	}
+	every := s.interval()
 	tick := time.NewTicker(every)
 	defer tick.Stop()
 	for waited := every; ; waited += every {
@@ -39,7 +44,7 @@ func (s *schedule) wait(ctx context.Context, changed <-chan struct{}) bool {
 			case <-ctx.Done():
 			}
 		case <-tick.C:
-			if s.idle() && !followed && waited < lookIdle {
+			if s.idle() && every != lookFollowed && waited < lookIdle {
 				continue
 			}
 		case <-s.observer.followed:

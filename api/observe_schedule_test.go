@@ -1,6 +1,8 @@
 package api_test
 
 import (
+	"context"
+	"net"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -48,4 +50,40 @@ func TestAnIdleClusterIsAskedRarelyAndMissesNothing(t *testing.T) {
 		alarm.Store(true)
 		wantEvent(6500*time.Millisecond, "nearly full")
 	})
+}
+
+// On an overloaded machine each cancelled request cost a TLS handshake, and each event a write and another round. That kept it overloaded.
+func TestASlowNodeIsNeitherDialedNorReportedAgainAndAgain(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := observedCluster(t)
+		var reports atomic.Int64
+		c.Nodes["lb2"].Set(func(w *apitest.World) {
+			w.Edit = func(*api.NodeReport) {
+				if reports.Add(1)%10 > 2 {
+					time.Sleep(800 * time.Millisecond)
+				}
+			}
+		})
+		opts := c.Nodes["lb1"].Options()
+		peers := &countedDials{Peers: opts.Peers}
+		opts.Peers = peers
+		server := api.New(opts)
+		go server.Observe(t.Context())
+		time.Sleep(time.Minute)
+		c.Nodes["lb2"].Set(func(w *apitest.World) { w.Edit = nil })
+		time.Sleep(2 * time.Second)
+		if events, _, _ := server.News(""); peers.dials.Load() > 2 || len(events) > setupEvents {
+			t.Errorf("%d connections to two nodes, and %d events", peers.dials.Load(), len(events)-setupEvents)
+		}
+	})
+}
+
+type countedDials struct {
+	api.Peers
+	dials atomic.Int64
+}
+
+func (p *countedDials) Dial(ctx context.Context, node string) (net.Conn, error) {
+	p.dials.Add(1)
+	return p.Peers.Dial(ctx, node)
 }

@@ -28,7 +28,7 @@ func (s *Server) status(ctx context.Context) Status {
 		if n.Name == s.opts.Self {
 			continue
 		}
-		wg.Go(func() { answers[i] = s.answerOf(ctx, n.Name) })
+		wg.Go(func() { answers[i] = s.answerOf(ctx, n.Name, peerTimeout) })
 	}
 	wg.Wait()
 	for i, n := range f.View.Nodes {

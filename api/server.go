@@ -54,6 +54,7 @@ type Server struct {
 func New(o Options) *Server {
 	s := &Server{opts: o, mux: http.NewServeMux(), checks: make(chan struct{}, 1)}
 	s.seen.followed, s.seen.answers, s.seen.asking = make(chan struct{}, 1), map[string]Answer{}, map[string]bool{}
+	s.seen.slow = map[string]time.Time{}
 	s.peers = &http.Client{Transport: &http.Transport{
 		DialContext: func(ctx context.Context, _, addr string) (net.Conn, error) {
 			node, _, err := net.SplitHostPort(addr)
