@@ -1,6 +1,7 @@
 package proxy
 
 import (
+	"context"
 	"runtime"
 	"sync"
 	"sync/atomic"
@@ -19,23 +20,29 @@ type Passwords struct {
 	all     sync.WaitGroup
 }
 
-// check has a check made, and done called with what came of it, both in another goroutine. It returns false when too many wait.
-func (p *Passwords) check(check func() bool, done func(right bool)) bool {
+// check has a check made, and done called with what came of it, both in another goroutine. It returns what cancels a check that has not begun,
+// or nil when too many wait.
+func (p *Passwords) check(check func() bool, done func(right bool)) context.CancelFunc {
 	p.once.Do(func() { p.turns = make(chan struct{}, max(1, runtime.NumCPU()/2)) })
 	if p.waiting.Add(1) > maxPasswords {
 		p.waiting.Add(-1)
-		return false
+		return nil
 	}
+	ctx, cancel := context.WithCancel(context.Background())
 	p.all.Add(1)
 	go func() {
 		defer p.all.Done()
-		p.turns <- struct{}{}
-		right := !p.closed.Load() && check()
-		<-p.turns
+		right := false
+		select {
+		case p.turns <- struct{}{}:
+			right = !p.closed.Load() && check()
+			<-p.turns
+		case <-ctx.Done():
+		}
 		p.waiting.Add(-1)
 		done(right)
 	}()
-	return true
+	return cancel
 }
 
 // Close ends the checks that have not begun, and waits for the others. No loop runs by then.
@@ -45,6 +52,6 @@ func (p *Passwords) Close() {
 }
 
 // passwords has a check made for a loop.
-func (w *Worker) passwords(check func() bool, done func(right bool)) bool {
+func (w *Worker) passwords(check func() bool, done func(right bool)) context.CancelFunc {
 	return w.shared.Passwords.check(check, func(right bool) { w.deliver(nil, func() { done(right) }) })
 }

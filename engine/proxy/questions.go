@@ -29,18 +29,20 @@ func (q *Questions) Close() {
 	q.all.Wait()
 }
 
-// ask has work done in another goroutine, and then done called on the loop. It returns false when too much goes on.
-func (w *Worker) ask(work func(context.Context), done func()) bool {
+// ask has work done in another goroutine, and then done called on the loop. It returns what cancels the work, or nil when too much goes on.
+func (w *Worker) ask(work func(context.Context), done func()) context.CancelFunc {
 	q := &w.shared.Questions
 	q.begin()
 	if q.open.Add(1) > maxQuestions {
 		q.open.Add(-1)
-		return false
+		return nil
 	}
+	ctx, cancel := context.WithCancel(q.ctx)
 	q.all.Go(func() {
-		work(q.ctx)
+		work(ctx)
+		cancel()
 		q.open.Add(-1)
 		w.deliver(nil, done)
 	})
-	return true
+	return cancel
 }

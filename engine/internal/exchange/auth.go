@@ -21,6 +21,16 @@ type login struct {
 
 	asks     *plan.ForwardAuth // nil: it is a password
 	question *http.Request
+
+	cancel context.CancelFunc // ends the check or the question; nil: none has begun
+}
+
+// giveUpLogin ends a check or a question whose result nobody waits for, so that its place is free for others.
+func (x *Exchange) giveUpLogin() {
+	if l := x.login; l != nil && l.cancel != nil {
+		l.cancel()
+	}
+	x.login = nil
 }
 
 // admits says whether the client may come. It returns false with the exchange answered. While the password is still to be checked, x.login is set: the
@@ -64,14 +74,15 @@ func (x *Exchange) await(text []byte) {
 		return
 	}
 	g.Loop.SetTimer(&x.timer, g.Loop.Now()+int64(passwordTime))
-	if !g.Passwords(l.Check, func(right bool) {
+	l.cancel = g.Passwords(l.Check, func(right bool) {
 		if right {
 			l.users.Remember(g.ID, &l.Credentials)
 		}
 		if x.serial == serial {
 			x.loggedIn(right)
 		}
-	}) {
+	})
+	if l.cancel == nil {
 		x.login = nil
 		x.Page(503, plan.PasswordsFull, message.OK)
 	}
@@ -83,11 +94,12 @@ func (x *Exchange) ask() {
 	g.Loop.SetTimer(&x.timer, g.Loop.Now()+int64(l.asks.Timeout+passwordTime)) // for the turn; the service has a time of its own
 	var said *plan.Permission
 	var err error
-	if !g.Ask(func(ctx context.Context) { said, err = l.asks.Ask(ctx, l.question) }, func() {
+	l.cancel = g.Ask(func(ctx context.Context) { said, err = l.asks.Ask(ctx, l.question) }, func() {
 		if x.serial == serial {
 			x.permitted(said, err)
 		}
-	}) {
+	})
+	if l.cancel == nil {
 		x.login = nil
 		x.Page(503, plan.AuthService, message.OK)
 	}

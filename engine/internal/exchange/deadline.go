@@ -73,7 +73,7 @@ func (x *Exchange) Expired() {
 		if x.login.asks != nil {
 			why = plan.AuthService
 		}
-		x.login = nil
+		x.giveUpLogin()
 		x.Page(503, why, message.OK)
 	case x.delayed:
 		x.answerLate()

@@ -201,6 +201,7 @@ func (x *Exchange) Abandon(how End) {
 	if x.waiting {
 		x.unqueue()
 	}
+	x.giveUpLogin()
 	x.Conclude()
 	x.detach(how)
 	x.free()

@@ -33,11 +33,11 @@ type Group struct {
 	Failure    func(backend, server string, kind plan.Failure) // nil: nobody listens
 	Suspect    func(backend string, live *plan.Live)           // nil: nobody listens
 
-	// Passwords has a check of some time made beside the loops, and then done called on this one. It returns false when too many wait.
-	Passwords func(check func() bool, done func(right bool)) bool
+	// Passwords has a check of some time made beside the loops, and then done called on this one. It returns what cancels the check, or nil when too many wait.
+	Passwords func(check func() bool, done func(right bool)) context.CancelFunc
 
 	// Ask is the same for work that waits for somebody else.
-	Ask func(work func(context.Context), done func()) bool
+	Ask func(work func(context.Context), done func()) context.CancelFunc
 
 	Delayed *atomic.Int64 // answers that are held back, on all loops
 	Hurries bool          // none is any more; set by the loop
