@@ -60,13 +60,39 @@ func (f *ForwardAuth) foreign() (e config.HeaderEdits) {
 
 // Strip keeps fields of q from the server that it could take for the service's: CGI and its heirs read all of "-", "_" and "." as "_".
 func (f *ForwardAuth) Strip(q *h1.Request) {
-	for _, name := range f.CopyHeaders {
-		for i := range q.Fields {
-			if x := &q.Fields[i]; len(x.Name) == len(name) && strings.EqualFold(dashed(string(x.Name)), dashed(name)) && !h1.Owned(string(x.Name)) {
-				x.Hop = true
-			}
+	for i := range q.Fields {
+		if x := &q.Fields[i]; f.copies(x.Name) {
+			x.Hop = true
 		}
 	}
+}
+
+// Blanked returns fields without the values of those that Strip removes. It does not change its argument.
+func (f *ForwardAuth) Blanked(fields []h1.Field) []h1.Field {
+	fields = slices.Clone(fields)
+	for i := range fields {
+		if f.copies(fields[i].Name) {
+			fields[i].Value = nil
+		}
+	}
+	return fields
+}
+
+// StripTrailers returns a copy of whole lines without the fields that Strip removes.
+func (f *ForwardAuth) StripTrailers(lines []byte) (kept []byte) {
+	for line := range bytes.Lines(lines) {
+		if name, _, _ := bytes.Cut(line, []byte{':'}); !f.copies(name) {
+			kept = append(kept, line...)
+		}
+	}
+	return kept
+}
+
+// copies says whether a server could take a field of that name for one of the service's.
+func (f *ForwardAuth) copies(field []byte) bool {
+	return slices.ContainsFunc(f.CopyHeaders, func(name string) bool {
+		return len(field) == len(name) && strings.EqualFold(dashed(string(field)), dashed(name)) && !h1.Owned(string(field))
+	})
 }
 
 func dashed(name string) string {

@@ -70,6 +70,7 @@ func (x *Exchange) await(text []byte) {
 	x.retain(text)
 	x.from.Await(Nothing)
 	if l.asks != nil {
+		x.stripTrailers()
 		x.ask()
 		return
 	}
@@ -85,6 +86,18 @@ func (x *Exchange) await(text []byte) {
 	if l.cancel == nil {
 		x.login = nil
 		x.Page(503, plan.PasswordsFull, message.OK)
+	}
+}
+
+// stripTrailers removes the service's fields from trailers that were read together with the head. Upload does it for later ones.
+func (x *Exchange) stripTrailers() {
+	if !x.whole || x.body != message.Unknown {
+		return
+	}
+	const lastChunk = "\n0\r\n" // no trailer looks like it
+	if at := bytes.LastIndex(x.req, []byte(lastChunk)); at >= 0 {
+		at += len(lastChunk)
+		x.req = append(x.req[:at], x.action.Asks.StripTrailers(x.req[at:])...)
 	}
 }
 

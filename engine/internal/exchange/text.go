@@ -54,7 +54,12 @@ func (x *Exchange) noteValues(q *message.Request) bool {
 	if !x.rec.hasFields() { // else noteFields has done it
 		x.beginTexts(q)
 	}
+	fields := q.Fields
+	if f := x.action.Asks; f != nil { // only for the texts: the service may need what it replaces, such as Authorization
+		q.Fields = f.Blanked(fields)
+	}
 	t.note = x.action.Values.Note(t.note[:0], q, &t.asked, &g.route)
+	q.Fields = fields
 	if len(t.note) > maxNote {
 		x.Refuse(message.HeadTooLarge)
 		return false
