@@ -101,6 +101,7 @@ func (e *Engine) publish(g *change) {
 		b.Refresh(e.now())
 	}
 	e.plan.Store(g.next)
+	g.old.Retire(g.next)
 	for _, b := range g.next.Backends { // again: whoever changed a server meanwhile has told the old plan alone
 		e.refresh(b)
 	}

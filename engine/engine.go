@@ -223,6 +223,7 @@ func (e *Engine) Run(ctx context.Context) error {
 	e.shared.Secured.Close()
 	e.shared.Passwords.Close()
 	e.shared.Questions.Close()
+	e.plan.Load().Retire(nil)
 	endLog() // after the last line
 	log.Wait()
 	return nil

@@ -9,6 +9,7 @@ import (
 	"net/netip"
 	"slices"
 	"strings"
+	"sync/atomic"
 
 	"github.com/skeinlb/skein/config"
 	"github.com/skeinlb/skein/engine/h1"
@@ -17,7 +18,30 @@ import (
 // ForwardAuth is a service that is asked whether a request may pass. Immutable; any goroutine may use it. It outlives plans that do not change it.
 type ForwardAuth struct {
 	config.ForwardAuth
-	client http.RoundTripper
+	client *authClient
+}
+
+// authClient has the connections to a service.
+type authClient struct {
+	http.Transport
+	retired atomic.Bool // the plan in force does not use it
+}
+
+// closeIfRetired closes the idle connections that no new request will use.
+func (c *authClient) closeIfRetired() {
+	if c.retired.Load() {
+		c.CloseIdleConnections()
+	}
+}
+
+// Retire closes p's connections to the services that next does not use; nil: to all. Questions under way are still answered.
+func (p *Plan) Retire(next *Plan) {
+	for name, f := range p.asks {
+		if next == nil || next.asks[name] == nil || next.asks[name].client != f.client {
+			f.client.retired.Store(true)
+			f.client.CloseIdleConnections()
+		}
+	}
 }
 
 // Bounds of what a service answers.
@@ -34,9 +58,9 @@ func compileForwardAuth(c *config.Config, old *Plan) map[string]*ForwardAuth {
 		if was := old.asks[a.Name]; was != nil && was.URL == a.URL && was.Timeout == a.Timeout {
 			f.client = was.client
 		} else {
-			f.client = &http.Transport{
+			f.client = &authClient{Transport: http.Transport{
 				MaxIdleConnsPerHost: authSessions, ResponseHeaderTimeout: a.Timeout, MaxResponseHeaderBytes: maxAuthHead, DisableCompression: true, ForceAttemptHTTP2: true,
-			}
+			}}
 		}
 		all[a.Name] = f
 	}
@@ -134,6 +158,7 @@ type Permission struct {
 func (f *ForwardAuth) Ask(ctx context.Context, question *http.Request) (*Permission, error) {
 	ctx, cancel := context.WithTimeout(ctx, f.Timeout)
 	defer cancel()
+	defer f.client.closeIfRetired()
 	answer, err := f.client.RoundTrip(question.WithContext(ctx))
 	if err != nil {
 		return nil, err
