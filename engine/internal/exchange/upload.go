@@ -42,6 +42,7 @@ func (x *Exchange) retainPiece(p Piece) {
 		return
 	case x.body != message.Unknown:
 		x.req = append(x.req, p.Data...)
+		x.complete = p.Last // of a request that was gathered only in part
 		return
 	}
 	if len(p.Data) > 0 {

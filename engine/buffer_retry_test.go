@@ -1,0 +1,55 @@
+package engine_test
+
+import (
+	"bufio"
+	"fmt"
+	"io"
+	"net"
+	"net/http"
+	"sync/atomic"
+	"testing"
+
+	"github.com/skeinlb/skein/engine"
+)
+
+// When the memory for requests is used up, even a short one goes to its server before it is whole.
+func TestPartlyBufferedRequestIsRetriedWithItsEnd(t *testing.T) {
+	var held, tries atomic.Int64
+	deaf := serve(t, func(net.Conn) {
+		held.Add(1)
+		<-t.Context().Done()
+	})
+	h := func(w http.ResponseWriter, q *http.Request) {
+		first := tries.Add(1) == 1
+		body, _ := io.ReadAll(q.Body)
+		if first {
+			w.WriteHeader(503)
+		}
+		w.Write(body)
+	}
+	_, a := serveHTTP2(t, h)
+	_, b := serveHTTP2(t, h)
+	r := start(t, engine.Options{}, func(port int) string {
+		return inFrontend(httpFrontend(port, "buffer_requests = true\nhttp2 = true\nretries { on = [\"503\"] }", a, b), "route \"deaf\" {\n path = \"/deaf\"\n backend = \"deaf\"\n}") +
+			fmt.Sprintf("backend \"deaf\" {\n buffer_requests = true\n server \"s\" { address = \"%v\" }\n}\n", deaf)
+	})
+	long := make([]byte, 16<<20)
+	for i := range int64(4) {
+		c := r.dial()
+		fmt.Fprintf(c, "POST /deaf HTTP/1.1\r\nHost: x\r\nContent-Length: %d\r\n\r\n", len(long))
+		c.Write(long)
+		waitFor(t, "a long request", func() bool { return held.Load() > i })
+	}
+	c := r.dial()
+	br := bufio.NewReader(c)
+	ask(t, c, br, "PUT", "PUT / HTTP/1.1\r\nHost: x\r\nContent-Length: 3\r\nExpect: 100-continue\r\n\r\n")
+	io.WriteString(c, "a")
+	waitFor(t, "the first try", func() bool { return tries.Load() == 1 })
+	resp, body := ask(t, c, br, "PUT", "bc")
+	for resp.StatusCode == 100 {
+		resp, body = answer(t, br, "PUT")
+	}
+	if resp.StatusCode != 200 || body != "abc" {
+		t.Errorf("got %s %q, want 200 abc", resp.Status, body)
+	}
+}
