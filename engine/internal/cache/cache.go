@@ -28,6 +28,7 @@ type Cache struct {
 	size  int64
 
 	private [maxWait]atomic.Uint64 // see Private
+	moment  atomic.Uint64          // see Moment; written under mu
 
 	mu sync.Mutex
 	// mu guards the following.
@@ -37,6 +38,7 @@ type Cache struct {
 	objects     int
 	evicted     uint64
 	fetches     map[uint64]*Fetch
+	removals    removals
 }
 
 // New returns a cache with that much memory.
@@ -97,12 +99,13 @@ func (c *Cache) Find(k Key, asked Asked) *Object {
 	return nil
 }
 
-// Add has a whole answer be found from now on, in the place of those that the same request would have got.
-func (c *Cache) Add(o *Object, asked Asked) {
+// Add has a whole answer be found from now on, in the place of those that the same request would have got. since is when its server was asked.
+// It returns false when the answer is not stored, as after a purge of its address.
+func (c *Cache) Add(o *Object, asked Asked, since Moment) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.arena.closed {
-		return
+	if c.arena.closed || c.removals.affect(o, since) {
+		return false
 	}
 	b, variants := c.bucket(o.hash), 0
 	for was := b.Load(); was != nil; {
@@ -124,6 +127,7 @@ func (c *Cache) Add(o *Object, asked Asked) {
 	}
 	c.first = o
 	c.objects++
+	return true
 }
 
 // remove has o not be found any more. The caller has the lock.
@@ -168,6 +172,7 @@ func (c *Cache) Invalidate(url []byte) {
 	hash := c.Hash(url)
 	c.mu.Lock()
 	defer c.mu.Unlock()
+	c.removals.noteInvalidation(Moment(c.moment.Add(1)), hash)
 	for o := c.bucket(hash).Load(); o != nil; {
 		next := o.next.Load()
 		if o.hash == hash && o.url == string(url) {
@@ -177,8 +182,12 @@ func (c *Cache) Invalidate(url []byte) {
 	}
 }
 
-// Purge removes all answers whose address is chosen, and returns how many those were. It is no work for a loop.
+// Purge removes all answers whose address is chosen, and returns how many those were. It is no work for a loop. chosen is kept, and called
+// later for answers that are on their way now.
 func (c *Cache) Purge(chosen func(url string) bool) int {
+	c.mu.Lock()
+	c.removals.notePurge(Moment(c.moment.Add(1)), chosen)
+	c.mu.Unlock()
 	n := 0
 	for i := range c.table {
 		for o := c.table[i].Load(); o != nil; o = o.next.Load() {

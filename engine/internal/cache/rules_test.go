@@ -87,7 +87,7 @@ func (r *rig) store(k Key, asked Asked, p *message.Response, w Circumstances, bo
 		rest = rest[n:]
 	}
 	r.Whole(o)
-	r.Add(o, asked)
+	r.Add(o, asked, r.Moment())
 	return true
 }
 

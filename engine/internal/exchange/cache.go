@@ -41,6 +41,7 @@ type cached struct {
 
 	text    []byte // the request as its server would see it, without what is added to validate an answer; on loan
 	control cache.Control
+	moment  cache.Moment  // before the server was asked
 	since   int64         // it waits, or has waited
 	waits   bool          // for another's answer
 	fetch   *cache.Fetch  // others wait for this one
@@ -172,7 +173,7 @@ func (k *cached) lookUp(text []byte) (question []byte, ok bool) {
 		k.rules = nil
 		return text, true
 	}
-	k.text = g.Buffers.Save(k.text, text)
+	k.text, k.moment = g.Buffers.Save(k.text, text), k.store.Moment()
 	if k.had == nil {
 		return text, true
 	}
@@ -246,7 +247,7 @@ func (k *cached) renew(o *cache.Object, text []byte, asked cache.Asked) {
 	c.key = k.key
 	c.key.URL = c.url
 	c.control, c.fetch, c.had, c.asks, c.behind = cache.NoControl(), lead, o, true, true
-	c.text = g.Buffers.Save(nil, text)
+	c.text, c.moment = g.Buffers.Save(nil, text), k.store.Moment()
 	g.question = cache.AppendQuestion(g.question[:0], text, asked, k.headOf(o))
 	n.req = g.Buffers.Save(nil, g.question)
 	n.stats().Requests.Inc()
@@ -317,7 +318,7 @@ func (k *cached) validated(p *message.Response) bool {
 		k.store.Remove(o)
 		k.private()
 	} else if n := k.store.Renewed(o, k.key, asked, &g.kept, l, g.question); n != nil {
-		k.store.Add(n, asked)
+		k.store.Add(n, asked, k.moment)
 		k.store.Release(o)
 		o = n
 		if !l.Reusable(now) {

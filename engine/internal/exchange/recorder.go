@@ -161,7 +161,8 @@ func (r *recorder) stop() {
 // keep has the answer be found from now on: it is whole.
 func (k *cached) keep() {
 	k.store.Whole(k.recorder.o)
-	k.store.Add(k.recorder.o, k.asked(k.text))
-	k.x.g.CacheCounts.Stored.Inc()
+	if k.store.Add(k.recorder.o, k.asked(k.text), k.moment) {
+		k.x.g.CacheCounts.Stored.Inc()
+	}
 	k.endFetch()
 }
