@@ -57,6 +57,18 @@ func ReceiveFrom(fd int, b []byte, from *Sender) (int, syscall.Errno) {
 	}
 }
 
+// Local is the address that answers leave from. It is the zero value on a socket that is bound to one address.
+func (s *Sender) Local() netip.Addr {
+	const head = unix.SizeofCmsghdr
+	switch {
+	case s.used >= head+unix.SizeofInet4Pktinfo && s.name.Addr.Family == syscall.AF_INET:
+		return netip.AddrFrom4([4]byte(s.control[head+4:]))
+	case s.used >= head+unix.SizeofInet6Pktinfo:
+		return netip.AddrFrom16([16]byte(s.control[head:]))
+	}
+	return netip.Addr{}
+}
+
 // anyInterface leaves the way of the answer to the routes: the link that a datagram came by may not be it.
 func (s *Sender) anyInterface() {
 	const head = unix.SizeofCmsghdr

@@ -17,12 +17,20 @@ type datagrams struct {
 	front    *plan.Frontend // the last one
 	fd       int
 	gone     bool // nothing is taken any more; the socket is kept for answers
-	flows    map[netip.AddrPort]*datagramFlow
+	flows    map[flowKey]*datagramFlow
 	first    *datagramFlow // silent for the longest time; a list
 	last     *datagramFlow
 	timer    loop.Timer // for first
 	from     loop.Sender
 }
+
+// flowKey tells flows apart. One port of a client may send to several addresses of a listener, and expects answers from each.
+type flowKey struct {
+	client netip.AddrPort
+	local  netip.Addr
+}
+
+func flowKeyOf(s *loop.Sender) flowKey { return flowKey{s.Addr, s.Local()} }
 
 // datagramFlow is what a client's port says to one server. Its socket is connected: the kernel tells of a server that refuses.
 type datagramFlow struct {
@@ -45,7 +53,7 @@ const (
 
 // Receive begins to take datagrams on fd, which is a socket of l's.
 func (w *Worker) Receive(l *Listener, fd int) error {
-	d := &datagrams{w: w, listener: l, fd: fd, front: l.front.Load(), flows: map[netip.AddrPort]*datagramFlow{}}
+	d := &datagrams{w: w, listener: l, fd: fd, front: l.front.Load(), flows: map[flowKey]*datagramFlow{}}
 	d.timer.Owner = d
 	if err := w.loop.WatchLevel(fd, d); err != nil {
 		return err
@@ -70,7 +78,7 @@ func (d *datagrams) pass(b []byte) {
 	if f := d.listener.front.Load(); f != nil {
 		d.front = f
 	}
-	f := d.flows[d.from.Addr]
+	f := d.flows[flowKeyOf(&d.from)]
 	if f != nil && !f.stays() {
 		f.end(plan.MarkedDown)
 		f = nil
@@ -155,7 +163,7 @@ func (f *datagramFlow) begin() {
 	w := f.d.w
 	w.serial++
 	f.serial = w.serial
-	f.d.flows[f.Client] = f
+	f.d.flows[flowKeyOf(&f.to)] = f
 	f.append()
 	w.connections.Add(1)
 	w.toServers.Add(1)
@@ -173,7 +181,7 @@ func (f *datagramFlow) begin() {
 // end closes a flow.
 func (f *datagramFlow) end(why plan.Failure) {
 	w := f.d.w
-	delete(f.d.flows, f.Client)
+	delete(f.d.flows, flowKeyOf(&f.to))
 	f.remove()
 	w.loop.Forget(f.fd)
 	loop.Close(f.fd)
@@ -313,8 +321,8 @@ func (d *datagrams) evict() {
 	if front == nil { // its listener is gone
 		front = d.front
 	}
-	for client, f := range d.flows {
-		if front.Denies(client.Addr()) {
+	for _, f := range d.flows {
+		if front.Denies(f.Client.Addr()) {
 			f.end(plan.Denied)
 		}
 	}

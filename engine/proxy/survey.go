@@ -116,7 +116,7 @@ func (s *Survey) Run(uint64) {
 		case len(s.late) > 0:
 			f := s.late[len(s.late)-1]
 			s.late = s.late[:len(s.late)-1]
-			if f.d.flows[f.Client] == f {
+			if f.d.flows[flowKeyOf(&f.to)] == f {
 				f.end(plan.EndedByOperator)
 			}
 		default:

@@ -1,0 +1,30 @@
+package engine_test
+
+import (
+	"net"
+	"net/netip"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/skeinlb/skein/engine"
+)
+
+func TestOneClientPortIsAnsweredFromEachAddressThatItUses(t *testing.T) {
+	r := start(t, engine.Options{}, func(port int) string {
+		return strings.Replace(frontend("udp", port, "", echoUDP(t, "a")), `["127.0.0.1"]`, `["0.0.0.0"]`, 1)
+	})
+	c, err := net.ListenUDP("udp4", &net.UDPAddr{IP: net.IPv4(127, 0, 0, 1)})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer c.Close()
+	c.SetDeadline(time.Now().Add(patience))
+	for _, host := range []string{"127.0.0.1", "127.0.0.2", "127.0.0.1"} {
+		to := netip.AddrPortFrom(netip.MustParseAddr(host), netip.MustParseAddrPort(r.addr).Port())
+		c.WriteToUDPAddrPort([]byte("hello"), to)
+		if _, from, err := c.ReadFromUDPAddrPort(make([]byte, 64)); err != nil || from != to {
+			t.Errorf("the answer came from %v (%v), want %v", from, err, to)
+		}
+	}
+}
