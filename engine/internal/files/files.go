@@ -200,8 +200,13 @@ func (a *Answer) try(r *root, d *config.Files, q *message.Request, name []byte, 
 		return a.list(r, d, q, name)
 	}
 	err := a.open(r, d, q, name, cached)
-	if err != syscall.EISDIR || !d.Autoindex && (len(d.Try) > 0 || d.Otherwise != "") && !a.hasIndex(r, d, name, cached) {
+	if err != syscall.EISDIR {
 		return err
+	}
+	if !d.Autoindex && (len(d.Try) > 0 || d.Otherwise != "") {
+		if err := a.findIndex(r, d, name, cached); err != nil {
+			return err
+		}
 	}
 	// Its own links lead elsewhere while the address has no slash behind it.
 	a.value = appendURL(a.value[:0], name)
@@ -214,16 +219,17 @@ func (a *Answer) try(r *root, d *config.Files, q *message.Request, name []byte, 
 	return nil
 }
 
-// hasIndex says that there is something to be shown for a directory. Where other names are tried behind it, an empty one is passed over.
-func (a *Answer) hasIndex(r *root, d *config.Files, name []byte, cached bool) bool {
+// findIndex returns nil if there is something to be shown for a directory, else EISDIR or ErrNeedsDisk.
+// Where other names are tried behind it, an empty one is passed over.
+func (a *Answer) findIndex(r *root, d *config.Files, name []byte, cached bool) error {
 	for _, index := range d.Index {
 		a.value = append(append(append(a.value[:0], name...), '/'), index...)
-		if f, err := r.open(a.value, cached); err == nil {
+		if f, err := r.open(a.value, cached); err == nil || err == ErrNeedsDisk {
 			f.close()
-			return true
+			return err
 		}
 	}
-	return false
+	return syscall.EISDIR
 }
 
 // precompressed are the endings of files that lie compressed beside others.
