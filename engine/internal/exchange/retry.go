@@ -113,6 +113,9 @@ func (x *Exchange) repeat(how End, reason plan.Failure) {
 		x.outcome(0, reason)
 	}
 	x.backend.Room.Stats.Repeated.Add(1)
+	if !x.whole { // the server would take the next request for the rest of this one
+		how = Closed
+	}
 	x.detach(how)
 	x.dispatch(x.req, false)
 }

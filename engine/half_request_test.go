@@ -1,0 +1,51 @@
+package engine_test
+
+import (
+	"bufio"
+	"io"
+	"net"
+	"net/http"
+	"sync/atomic"
+	"testing"
+
+	"github.com/skeinlb/skein/engine"
+)
+
+// A server refuses an upload by its head and keeps the connection. The upload goes to another server, so the first one still waits for a body.
+func TestConnectionWithHalfARequestIsNotUsedAgain(t *testing.T) {
+	var refused atomic.Bool
+	moved, taken := make(chan bool), make(chan string, 1)
+	handle := func(c net.Conn) {
+		for br := bufio.NewReader(c); ; {
+			q, err := http.ReadRequest(br)
+			if err != nil {
+				return
+			}
+			if q.Method == "PUT" && !refused.Swap(true) {
+				io.WriteString(c, "HTTP/1.1 503 Busy\r\nContent-Length: 0\r\n\r\n")
+				body, _ := io.ReadAll(q.Body)
+				taken <- string(body)
+				return
+			}
+			if q.Method == "PUT" {
+				close(moved)
+			}
+			io.Copy(io.Discard, q.Body)
+			io.WriteString(c, "HTTP/1.1 200 OK\r\nContent-Length: 0\r\n\r\n")
+		}
+	}
+	r := start(t, engine.Options{}, func(port int) string {
+		return httpFrontend(port, `retries { on = ["503"] }`, serve(t, handle), serve(t, handle))
+	})
+	c := r.dial()
+	io.WriteString(c, "PUT / HTTP/1.1\r\nHost: x\r\nContent-Length: 20\r\n\r\n")
+	<-moved
+	r.get("")
+	r.get("")
+	if resp, _ := ask(t, c, bufio.NewReader(c), "PUT", pattern(20)); resp.StatusCode != 200 {
+		t.Errorf("the upload got %s, want 200", resp.Status)
+	}
+	if body := <-taken; body != "" {
+		t.Errorf("the first server got %q as the body of the upload", body)
+	}
+}
