@@ -147,7 +147,9 @@ func (c *client) Settle() {
 	case clientHead:
 		c.readHead()
 	case clientBusy:
-		c.x.Arm()
+		if c.x.Arm(); c.state == clientHead { // that has ended an exchange which was answered before its request was complete
+			c.readHead()
+		}
 	}
 }
 
