@@ -286,7 +286,8 @@ func (c *client) Resume() {
 		c.stream()
 		return
 	}
-	if c.state != clientBusy || !c.readable || x.Whole() || x.Room() == 0 {
+	// A flow that has read its last bytes may have stopped before it could say that it is done.
+	if c.state != clientBusy || !c.readable && c.up.src == nil || x.Whole() || x.Room() == 0 {
 		return
 	}
 	if s, ok := x.To().(*server); ok && c.body.body == h1.Length && !x.Braked() {
