@@ -32,6 +32,7 @@ type h2stream struct {
 	stalledAt int64
 	openedAt  int64
 	bound     bool // it logs in with its connection to the server
+	continued bool // a 100 (Continue) was sent although the socket was full: the client may wait for one
 
 	tunnel tunnel // that the stream is to become
 
@@ -157,6 +158,12 @@ func (s *h2stream) Start(text []byte) ([]byte, bool, bool) {
 func (s *h2stream) Head(p *message.Response, edits *message.Edits, cookie []byte, _ bool) bool {
 	m, w := s.m, s.m.c.w
 	switched := p.Status == 101
+	if p.Status < 200 && !switched && m.on.full { // no window bounds interim responses
+		if p.Status != 100 || s.continued {
+			return true
+		}
+		s.continued = true
+	}
 	if s.tunnel.key != nil && !switched && p.Status/100 == 2 {
 		return s.notSwitched()
 	}
