@@ -6,6 +6,10 @@ import "github.com/skeinlb/skein/engine/plan"
 // rest comes at once.
 func (x *Exchange) dispatch(text []byte, more bool) {
 	g := x.g
+	if x.backend.ProxyProtocol != 0 && x.cached != nil && x.cached.behind { // a renewal has no client that the header could name
+		x.nobody(text)
+		return
+	}
 	if x.gathers() {
 		if x.stuck == nil && !x.backend.Takes() { // there is nobody to gather it for
 			x.nobody(text)
