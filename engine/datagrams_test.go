@@ -95,7 +95,7 @@ func TestFlowsEnd(t *testing.T) {
 		name, more string
 	}{
 		{"after the answer", " responses = 1\n"},
-		{"after silence", " timeouts {\n idle = \"10ms\"\n}\n"},
+		{"after silence", " timeouts {\n idle = \"300ms\"\n}\n"},
 	} {
 		r := start(t, engine.Options{}, func(port int) string {
 			return strings.Replace(frontend("udp", port, "", echoUDP(t, "a")), " backend =", c.more+" backend =", 1)

@@ -139,7 +139,7 @@ func (k *cached) lookUp(text []byte) (question []byte, ok bool) {
 	k.drop()
 	if o := k.store.Find(k.key, asked); o != nil {
 		use := o.Life.UseFor(&k.control, now)
-		if use == cache.GiveOnce && x.backend.ProxyProtocol != 0 { // whom should the header name?
+		if b := x.backend; use == cache.GiveOnce && (b.ProxyProtocol != 0 || b.Otherwise != nil && b.Otherwise.ProxyProtocol != 0) { // whom should the header name?
 			use = cache.Validate
 		}
 		if use != cache.Validate {
