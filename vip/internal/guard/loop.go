@@ -35,7 +35,7 @@ func (g *guard) loop() error {
 			_, _ = unix.Ppoll(nil, &timeout, nil)
 			now = g.now()
 		}
-		if n == 0 && err == nil {
+		if n == 0 && err == nil || due > 0 && now-due >= stallFrom { // after a delay of an interval or more, heartbeats of peers are always waiting
 			g.m.Woke(now, g.stalls.count(now, now-due))
 		}
 		if n > 0 {
