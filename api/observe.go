@@ -135,6 +135,10 @@ func (s *Server) look(ctx context.Context, v *state.View, asks *sync.WaitGroup) 
 // refresh asks a node for its report. After peerTimeout the node counts as unreachable, unless it is known to be slow. The request goes on in either
 // case: cancelling it closes the connection, and a TLS handshake in every round keeps an overloaded node overloaded.
 func (s *Server) refresh(ctx context.Context, node string) {
+	if !slices.ContainsFunc(s.opts.Peers.Members(), func(m Member) bool { return m.Name == node && m.Alive }) {
+		s.seen.end(node, s.answerOf(ctx, node, peerTimeout), false) // a longer wait would hide its return
+		return
+	}
 	overdue := time.AfterFunc(peerTimeout, func() { s.seen.overdue(node) })
 	a := s.answerOf(ctx, node, slowTimeout)
 	s.seen.end(node, a, !overdue.Stop())

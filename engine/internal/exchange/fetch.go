@@ -20,6 +20,9 @@ func ofBackend(kind plan.Failure) bool {
 // fetchPage hands the exchange on to the backend of the page for that status; why is None for a server's answer. It returns false, with nothing
 // changed, if there is no such page or the request cannot be sent there.
 func (x *Exchange) fetchPage(status int, why plan.Failure) bool {
+	if x.action == nil { // no route was chosen
+		return false
+	}
 	k := x.cached
 	if x.fetched || x.answered || x.session || x.req == nil || k != nil && k.behind {
 		return false

@@ -264,6 +264,7 @@ func (noEngine) SetAdmins([]engine.ServerAdmin)              {}
 func (noEngine) SetList(string, []config.ListEntry)          {}
 func (noEngine) SetMap(string, []config.MapEntry)            {}
 func (noEngine) Stats() engine.Stats                         { return engine.Stats{} }
+func (noEngine) Problems() engine.Stats                      { return engine.Stats{} }
 func (noEngine) SetCertificates([]*engine.Certificate) error { return nil }
 func (noEngine) SetTicketKeys([]engine.TicketKey) error      { return nil }
 func (noEngine) SetChallenges([]engine.Challenge) error      { return nil }
