@@ -13,20 +13,21 @@ import (
 
 // versionDoc is what the binary knows of its making.
 type versionDoc struct {
-	Version string `json:"version"`
-	Level   int    `json:"level"` // the newest level of commands that it applies
-	Commit  string `json:"commit,omitempty"`
-	Changed bool   `json:"changed,omitempty"` // built from a tree with uncommitted changes
-	Go      string `json:"go"`
-	OS      string `json:"os"`
-	Arch    string `json:"arch"`
+	Version  string `json:"version"`
+	Level    int    `json:"level"`     // MaxLevel, but at most legacyLevel
+	MaxLevel int    `json:"max_level"` // the newest level of commands that it applies
+	Commit   string `json:"commit,omitempty"`
+	Changed  bool   `json:"changed,omitempty"` // built from a tree with uncommitted changes
+	Go       string `json:"go"`
+	OS       string `json:"os"`
+	Arch     string `json:"arch"`
 }
 
 // release is the version that the Makefile's linker flags set; "" in a binary built without them.
 var release string
 
 func version() versionDoc {
-	v := versionDoc{Version: cmp.Or(release, "devel"), Level: node.Level, Go: runtime.Version(), OS: runtime.GOOS, Arch: runtime.GOARCH}
+	v := versionDoc{Version: cmp.Or(release, "devel"), Level: min(node.Level, legacyLevel), MaxLevel: node.Level, Go: runtime.Version(), OS: runtime.GOOS, Arch: runtime.GOARCH}
 	info, ok := debug.ReadBuildInfo()
 	if !ok {
 		return v
@@ -63,3 +64,6 @@ func (c *cli) versionCommand() *cobra.Command {
 		},
 	}
 }
+
+// legacyLevel is the highest "level" to which `skein cluster upgrade` of the first release goes. Later levels work with that release as well.
+const legacyLevel = 3

@@ -25,13 +25,14 @@ func versionOf(ctx context.Context, binary string) (version string, level int, e
 		return "", 0, fmt.Errorf("ask %s for its version: %w", binary, plainStart(err))
 	}
 	var v struct {
-		Version string `json:"version"`
-		Level   int    `json:"level"`
+		Version  string `json:"version"`
+		Level    int    `json:"level"`
+		MaxLevel int    `json:"max_level"` // from level 4 on
 	}
 	if err := json.Unmarshal(out, &v); err != nil || v.Version == "" {
 		return "", 0, fmt.Errorf("ask %s for its version: its answer is not that of skein", binary)
 	}
-	return v.Version, max(1, v.Level), nil
+	return v.Version, max(1, v.Level, v.MaxLevel), nil
 }
 
 // plainStart says in plain words why a program could not be started, without its path, which whoever reads this has read already.
