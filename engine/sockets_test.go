@@ -83,9 +83,9 @@ func TestAnEngineFollowsAnotherOnItsSockets(t *testing.T) {
 		defer cancel()
 		retired <- old.e.Retire(ctx)
 	}()
-	for heir.Stats().Frontends[0].Requests == 0 && !t.Failed() {
-		time.Sleep(time.Millisecond)
-	}
+	// Both engines accept until then, so a request that the new one has served does not show that the former is retiring.
+	waitFor(t, "the former engine to stop accepting", func() bool { return watchers(t, inodes) == 2 })
+	waitFor(t, "a request to the new engine", func() bool { return heir.Stats().Frontends[0].Requests > 0 || t.Failed() })
 	io.WriteString(kept, "GET / HTTP/1.1\r\nHost: x\r\n\r\n") // an idle connection is not closed under a request that is on its way
 	if resp, body := answer(t, keptReader, "GET"); resp.StatusCode != 200 || body != "s1" || !resp.Close {
 		t.Errorf("on a connection from before: %d %q, asked to close: %v", resp.StatusCode, body, resp.Close)
