@@ -137,6 +137,9 @@ func (s *Server) getBackup(w http.ResponseWriter, r *http.Request) error {
 	if err := here(r); err != nil {
 		return err
 	}
+	if s.started(r.Context()); !s.opts.Views.Get().Founded() {
+		return errorf(CodeNoQuorum, "try again in a moment, or on another node", "the agent has just started and does not have the cluster's data yet")
+	}
 	b, err := s.backup()
 	if err != nil {
 		return err
@@ -233,8 +236,8 @@ type RestoreRequest struct {
 	BasedOn *uint64 `json:"based_on"`
 }
 
-// postRestore makes the cluster serve what the backup's did. All of it is looked at before anything is changed, and certificates come before the
-// configuration that names them.
+// postRestore makes the cluster serve what the backup's did. Nothing is replaced until the configuration has been checked, and keys come
+// before the configuration that names them.
 func (s *Server) postRestore(w http.ResponseWriter, r *http.Request) error {
 	if err := here(r); err != nil {
 		return err
@@ -254,17 +257,20 @@ func (s *Server) postRestore(w http.ResponseWriter, r *http.Request) error {
 	if conf == nil {
 		return &Error{Code: CodeInvalidConfig, Diagnostics: Diagnostics(found), Message: "this version cannot read the backup's configuration; nothing was changed"}
 	}
-	done := Restored{Certificates: []string{}}
 	by, at := s.author(r), time.Now()
-	if err := s.restoreKeys(r.Context(), b, by, at, &done); err != nil {
-		return err
-	}
-	filled, err := s.fill(r.Context(), "the backup's configuration", conf)
+	replacing, err := s.prepareRestore(r.Context(), b, conf, *req.BasedOn, by, at)
 	if err != nil {
 		return err
 	}
-	if err := s.checkSoon(r.Context(), filled); err != nil {
-		return errorf(CodeInvalidConfig, "", "the engine refuses the backup's configuration: %v; certificates were imported, and nothing else was changed", err)
+	done := Restored{Certificates: []string{}}
+	for _, c := range b.Imported {
+		done.Certificates = append(done.Certificates, c.Name)
+	}
+	if err := s.restoreCertificates(r.Context(), replacing, by, at); err != nil {
+		return partlyRestored(err)
+	}
+	if err := s.restoreKeys(r.Context(), b, by, at, &done); err != nil {
+		return partlyRestored(err)
 	}
 	res, err := s.propose(r.Context(), state.SetConfig{
 		Text: conf.Text, Scope: state.ScopeOf(conf), Author: by, At: at, BasedOn: *req.BasedOn,
@@ -272,17 +278,70 @@ func (s *Server) postRestore(w http.ResponseWriter, r *http.Request) error {
 		DropEntries: len(s.opts.Views.Get().Maps) > 0, // they may lead to backends that the backup does not have
 	})
 	if err != nil {
-		return err
+		return partlyRestored(err)
 	}
 	done.Revision, done.Notes = res.Revision, res.Message
 	if err := s.restoreSettings(r.Context(), b, by, at); err != nil {
-		return err
+		return partlyRestored(err)
 	}
 	if done.Users, err = s.restoreUsers(r.Context(), b, by, at); err != nil {
-		return err
+		return partlyRestored(err)
 	}
 	s.opts.Log.Info("backup restored", "revision", res.Revision, "of", b.At, "by", by)
 	return answer(w, done)
+}
+
+// prepareRestore refuses a backup whose configuration this cluster cannot take. The engine checks a configuration only with its certificates, so
+// those that the cluster lacks are imported here. It returns the others, which will replace a certificate.
+func (s *Server) prepareRestore(ctx context.Context, b *Backup, conf *config.Config, basedOn uint64, by string, at time.Time) (replacing []BackupCertificate, err error) {
+	const file = "the backup's configuration"
+	s.started(ctx)
+	wait, cancel := context.WithTimeout(ctx, logLag)
+	defer cancel()
+	v, _ := s.opts.Views.Wait(wait, func(v *state.View) bool { return v.Revision.Number >= basedOn })
+	if v.Revision.Number != basedOn {
+		return nil, state.Result{Code: state.StaleRevision, Revision: v.Revision.Number}.Err()
+	}
+	if err := addressesFree(v, file, conf); err != nil {
+		return nil, err
+	}
+	filled, err := conf.Fill(func(u config.SecretUse) (string, error) {
+		i := slices.IndexFunc(b.Secrets, func(one BackupSecret) bool { return one.Name == u.Name })
+		if i < 0 || u.Env {
+			return "", fmt.Errorf("line %d: the backup has no %s", u.Pos.Line, u)
+		}
+		return b.Secrets[i].Value, nil
+	})
+	if err != nil {
+		return nil, errorf(CodeInvalidConfig, "", "%s: %v; nothing was changed", file, err)
+	}
+	var adding []BackupCertificate
+	for _, c := range b.Imported {
+		if _, there := v.Certificate(c.Name); there {
+			replacing = append(replacing, c)
+		} else {
+			adding = append(adding, c)
+		}
+	}
+	if err := s.restoreCertificates(ctx, adding, by, at); err != nil {
+		return nil, partlyRestored(err)
+	}
+	if err := s.checkSoon(ctx, filled); err != nil {
+		changed := "nothing was changed"
+		if len(adding) > 0 {
+			changed = "missing certificates were imported, and nothing else was changed"
+		}
+		return nil, errorf(CodeInvalidConfig, "", "the engine refuses %s: %v; %s", file, err, changed)
+	}
+	return replacing, nil
+}
+
+// partlyRestored is the error of a step after the first change: a restore is many commands.
+func partlyRestored(err error) error {
+	e := *asError(err)
+	e.Message = "the backup may be partly restored: " + e.Message
+	e.Hint = "`skein history` shows what was changed; restore it again to complete it"
+	return &e
 }
 
 // checkSoon asks the engine whether it takes a configuration whose certificates it is just hearing of.
@@ -300,8 +359,8 @@ func (s *Server) checkSoon(ctx context.Context, conf *config.Config) error {
 	}
 }
 
-func (s *Server) restoreKeys(ctx context.Context, b *Backup, by string, at time.Time, done *Restored) error {
-	for _, c := range b.Imported {
+func (s *Server) restoreCertificates(ctx context.Context, all []BackupCertificate, by string, at time.Time) error {
+	for _, c := range all {
 		cmd := state.PutCertificate{Name: c.Name, By: by, At: at}
 		for _, p := range c.Pairs {
 			sealed, err := s.opts.Seal(cert.KeyPurpose(c.Name, p.Algorithm), []byte(p.Key))
@@ -313,8 +372,12 @@ func (s *Server) restoreKeys(ctx context.Context, b *Backup, by string, at time.
 		if _, err := s.propose(ctx, cmd); err != nil {
 			return err
 		}
-		done.Certificates = append(done.Certificates, c.Name)
 	}
+	return nil
+}
+
+// restoreKeys brings back secrets, accounts and ordered certificates.
+func (s *Server) restoreKeys(ctx context.Context, b *Backup, by string, at time.Time, done *Restored) error {
 	for _, one := range b.Secrets {
 		sealed, err := s.opts.Seal(state.SecretPurpose(one.Name), []byte(one.Value))
 		if err != nil {
@@ -331,6 +394,9 @@ func (s *Server) restoreKeys(ctx context.Context, b *Backup, by string, at time.
 			return err
 		}
 		old, _ := v.Account(a.Directory)
+		if old.URL != "" && old.URL == a.URL && v.Cluster.Founded.Before(b.At) {
+			continue // its key may have been changed since, and the authority accepts only the newest
+		}
 		if _, err := s.propose(ctx, state.PutAccount{Account: state.Account{Directory: a.Directory, URL: a.URL, Key: sealed, Contact: a.Contact}, Expect: old.Index}); err != nil {
 			return err
 		}
@@ -354,14 +420,31 @@ func (s *Server) restoreKeys(ctx context.Context, b *Backup, by string, at time.
 	return nil
 }
 
-// restoreSettings brings back what was set on lists, maps and servers.
+// restoreSettings makes what is set on lists, maps and servers what it was in the backup: what has been set since is undone.
 func (s *Server) restoreSettings(ctx context.Context, b *Backup, by string, at time.Time) error {
-	for _, l := range b.Lists {
+	now := s.opts.Views.Get()
+	lists, sets, servers := slices.Clone(b.Lists), slices.Clone(b.Maps), slices.Clone(b.Servers)
+	for _, name := range slices.Sorted(maps.Keys(now.Lists)) {
+		if !slices.ContainsFunc(b.Lists, func(l BackupList) bool { return l.Name == name }) {
+			lists = append(lists, BackupList{Name: name})
+		}
+	}
+	for _, name := range slices.Sorted(maps.Keys(now.Maps)) {
+		if !slices.ContainsFunc(b.Maps, func(m BackupMap) bool { return m.Name == name }) {
+			sets = append(sets, BackupMap{Name: name})
+		}
+	}
+	for _, k := range slices.SortedFunc(maps.Keys(now.Servers), state.ServerKey.Compare) {
+		if !slices.ContainsFunc(b.Servers, func(v BackupServer) bool { return v.Backend == k.Backend && v.Server == k.Server }) {
+			servers = append(servers, BackupServer{Backend: k.Backend, Server: k.Server, Of: now.Servers[k].Of, State: string(state.Default.State), Weight: state.Default.Weight})
+		}
+	}
+	for _, l := range lists {
 		if _, err := s.propose(ctx, state.SetList{List: l.Name, Add: l.Add, Remove: l.Remove, ClearAll: true, By: by, At: at}); err != nil {
 			return err
 		}
 	}
-	for _, m := range b.Maps {
+	for _, m := range sets {
 		cmd := state.SetMap{Map: m.Name, Remove: m.Remove, ClearAll: true, By: by, At: at}
 		for _, key := range slices.Sorted(maps.Keys(m.Set)) {
 			cmd.Set = append(cmd.Set, config.MapEntry{Key: key, Backend: m.Set[key]})
@@ -370,7 +453,7 @@ func (s *Server) restoreSettings(ctx context.Context, b *Backup, by string, at t
 			return err
 		}
 	}
-	for _, v := range b.Servers {
+	for _, v := range servers {
 		cmd := state.SetServer{Backend: v.Backend, Server: v.Server, Of: v.Of, State: state.AdminState(v.State), Weight: &v.Weight, By: by, At: at}
 		if _, err := s.propose(ctx, cmd); err != nil {
 			return err

@@ -8,6 +8,8 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"reflect"
+	"slices"
 	"strings"
 	"time"
 
@@ -89,10 +91,11 @@ func (c *cli) restoreCommand() *cobra.Command {
 		Use:     "restore FILE",
 		Short:   "Restore a backup of \"skein backup\"",
 		GroupID: groupNode,
-		Long: `Restore a backup in this cluster: certificates first, then the configuration, then what commands had set on servers and lists, then
-users that do not exist yet. The whole file is checked before anything is changed. Certificates and users that are not in the backup stay.
+		Long: `Restore a backup in this cluster: certificates and secrets first, then the configuration, then what commands had set on servers, lists and
+maps, then users that do not exist, with their tokens. The whole file is checked before anything is changed. Certificates, secrets and users
+that are not in the backup stay. What commands have set on servers, lists and maps since the backup is undone.
 
-If the cluster has a configuration already, the command shows the changes and asks. "skein rollback" undoes the change of the configuration.
+The command shows the changes, and asks if the cluster has a configuration already. "skein rollback" undoes only the change of the configuration.
 
 Before an upgrade, each node makes a backup by itself in the directory backups/ of its data_dir. These need no passphrase: the file "key"
 beside them opens them.`,
@@ -132,6 +135,7 @@ func (c *cli) restore(ctx context.Context, b *api.Backup, yes bool) error {
 		} else {
 			c.drawApplying(changesBetween(now.Text, b.Text))
 		}
+		c.drawReplaced(ctx, b)
 	}
 	if now.Revision.Number > 0 && !yes {
 		if err := c.confirm(ctx, fmt.Sprintf("replace revision %d with it?", now.Revision.Number)); err != nil {
@@ -151,12 +155,67 @@ func (c *cli) restore(ctx context.Context, b *api.Backup, yes bool) error {
 		doc: done,
 		draw: func(bool) {
 			fmt.Fprintf(c.out, "restored as revision %d; `skein status` shows whether every node runs it\n", done.Revision)
+			if done.Notes != "" {
+				fmt.Fprintf(c.out, "  %s\n", clean(done.Notes))
+			}
 			if len(done.Users) > 0 {
 				fmt.Fprintf(c.out, "restored users: %s\n", clean(list(done.Users)))
 			}
 		},
 		names: func() []string { return []string{fmt.Sprint(done.Revision)} },
 	})
+}
+
+// drawReplaced says what a restore changes besides the configuration. `skein rollback` undoes none of it.
+func (c *cli) drawReplaced(ctx context.Context, b *api.Backup) {
+	ctx, cancel := context.WithTimeout(ctx, 15*time.Second)
+	defer cancel()
+	now, err := c.node().Backup(ctx)
+	if err != nil { // a restore may be the remedy
+		fmt.Fprintf(c.out, "certificates, secrets and users cannot be compared: %s\n", clean(err.Error()))
+		return
+	}
+	for _, line := range replaced(now, b) {
+		fmt.Fprintf(c.out, "  %s\n", clean(line))
+	}
+}
+
+// replaced lists what a cluster that has now loses by a restore of b, and who can log in afterwards.
+func replaced(now, b *api.Backup) (lines []string) {
+	for _, c := range b.Imported {
+		if slices.ContainsFunc(now.Imported, func(o api.BackupCertificate) bool { return o.Name == c.Name && !slices.Equal(o.Pairs, c.Pairs) }) {
+			lines = append(lines, fmt.Sprintf("~ certificate %q: replaced by that of the backup", c.Name))
+		}
+	}
+	for _, s := range b.Secrets {
+		if slices.ContainsFunc(now.Secrets, func(o api.BackupSecret) bool { return o.Name == s.Name && o.Value != s.Value }) {
+			lines = append(lines, fmt.Sprintf("~ secret %q: replaced by that of the backup", s.Name))
+		}
+	}
+	lost := func(kind, name string) {
+		lines = append(lines, fmt.Sprintf("~ %s %q: runtime changes since the backup are undone", kind, name))
+	}
+	for _, s := range now.Servers {
+		if !slices.Contains(b.Servers, s) {
+			lost("server", s.Backend+"/"+s.Server)
+		}
+	}
+	for _, l := range now.Lists {
+		if !slices.ContainsFunc(b.Lists, func(o api.BackupList) bool { return reflect.DeepEqual(o, l) }) {
+			lost("list", l.Name)
+		}
+	}
+	for _, m := range now.Maps {
+		if !slices.ContainsFunc(b.Maps, func(o api.BackupMap) bool { return reflect.DeepEqual(o, m) }) {
+			lost("map", m.Name)
+		}
+	}
+	for _, u := range b.Users {
+		if !slices.ContainsFunc(now.Users, func(o api.BackupUser) bool { return o.Name == u.Name }) {
+			lines = append(lines, fmt.Sprintf("+ user %q: %s, with the password and %s of the backup", u.Name, u.Role, count(len(u.Tokens), "token")))
+		}
+	}
+	return lines
 }
 
 // scryptWork is what a guess of the passphrase costs, as a power of two: about a second, and 256 MiB.

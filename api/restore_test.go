@@ -1,0 +1,146 @@
+package api_test
+
+import (
+	"net/netip"
+	"strings"
+	"testing"
+	"testing/synctest"
+
+	"github.com/google/go-cmp/cmp"
+	"github.com/google/go-cmp/cmp/cmpopts"
+
+	"github.com/skeinlb/skein/api"
+	"github.com/skeinlb/skein/api/apitest"
+	"github.com/skeinlb/skein/config"
+	"github.com/skeinlb/skein/state"
+	"github.com/skeinlb/skein/state/cert"
+)
+
+const smallSite = `
+list "banned" {}
+map "sites" {}
+frontend "f" {
+  bind    = "127.0.0.1"
+  http    = 80
+  deny    = "banned"
+  backend = "b"
+  route "sites" { backend = map("sites") }
+}
+backend "b" {
+  server "s1" { address = "192.0.2.1:80" }
+}
+`
+
+// setConfig is the command that makes text the next configuration of lb1's cluster.
+func setConfig(t *testing.T, c *apitest.Cluster, text string) state.SetConfig {
+	t.Helper()
+	conf, found := config.Parse("edge.hcl", []byte(text))
+	if conf == nil {
+		t.Fatal(found)
+	}
+	return state.SetConfig{Text: conf.Text, Scope: state.ScopeOf(conf), BasedOn: c.Nodes["lb1"].View().Revision.Number}
+}
+
+func sealed(t *testing.T, purpose, value string) []byte {
+	t.Helper()
+	b, err := cert.SealKey(make([]byte, 32)).Seal(purpose, []byte(value))
+	if err != nil {
+		t.Fatal(err)
+	}
+	return b
+}
+
+// setKeys gives the certificate "shop" and the secret "key" that value.
+func setKeys(t *testing.T, c *apitest.Cluster, value string) {
+	t.Helper()
+	pair := state.CertificatePair{Algorithm: "ecdsa", Chain: []byte(value), Key: sealed(t, cert.KeyPurpose("shop", "ecdsa"), value)}
+	c.Must(t, state.PutCertificate{Name: "shop", Pairs: []state.CertificatePair{pair}})
+	c.Must(t, state.PutSecret{Name: "key", Value: sealed(t, state.SecretPurpose("key"), value)})
+}
+
+func backupOf(t *testing.T, c *apitest.Cluster) *api.Backup {
+	t.Helper()
+	b, err := c.Client(t, "lb1").Backup(t.Context())
+	if err != nil {
+		t.Fatal(err)
+	}
+	return b
+}
+
+func backupDifference(a, b *api.Backup) string {
+	return cmp.Diff(a, b, cmpopts.IgnoreFields(api.Backup{}, "At", "Revision"), cmpopts.EquateComparable(netip.Prefix{}))
+}
+
+func TestARefusedRestoreReplacesNoKey(t *testing.T) {
+	for _, c := range []struct {
+		text    string
+		basedOn uint64
+		want    string
+	}{
+		{smallSite, 0, "another configuration has been applied"},
+		{"list \"nobody-listens\" {}\n", 1, "the engine refuses"},
+		{smallSite + "vip \"v\" { address = \"198.51.100.1/24\" }\n", 1, "the own address of node lb1"},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			cluster := apitest.New(t, "lb1")
+			cluster.Must(t, setConfig(t, cluster, smallSite))
+			setKeys(t, cluster, "old")
+			old := backupOf(t, cluster)
+			old.Text = c.text
+			setKeys(t, cluster, "new")
+			before := backupOf(t, cluster)
+			_, err := cluster.Client(t, "lb1").Restore(t.Context(), api.RestoreRequest{Backup: *old, BasedOn: &c.basedOn})
+			if err == nil || !strings.Contains(err.Error(), c.want) {
+				t.Errorf("got %v, want %q", err, c.want)
+			}
+			if d := backupDifference(before, backupOf(t, cluster)); d != "" {
+				t.Errorf("%s (-before +after):\n%s", c.want, d)
+			}
+		})
+	}
+}
+
+func TestARestoreUndoesRuntimeChangesSinceTheBackup(t *testing.T) {
+	c := apitest.New(t, "lb1")
+	c.Must(t, setConfig(t, c, smallSite))
+	b := backupOf(t, c)
+	c.Must(t, state.SetServer{Backend: "b", Server: "s1", State: state.Disabled, Weight: new(7)})
+	c.Must(t, state.SetList{List: "banned", Add: []netip.Prefix{netip.MustParsePrefix("0.0.0.0/0")}})
+	c.Must(t, state.SetMap{Map: "sites", Set: []config.MapEntry{{Key: "a.example.com", Backend: "b"}}})
+	if _, err := c.Client(t, "lb1").Restore(t.Context(), api.RestoreRequest{Backup: *b, BasedOn: &b.Revision.Number}); err != nil {
+		t.Fatal(err)
+	}
+	if d := backupDifference(b, backupOf(t, c)); d != "" {
+		t.Errorf("(-saved +restored):\n%s", d)
+	}
+}
+
+// After `skein cert rekey` the authority accepts only the new key.
+func TestARestoreKeepsTheNewKeyOfAnAccount(t *testing.T) {
+	const directory = "https://ca.example.net/directory"
+	c := apitest.New(t, "lb1")
+	c.Must(t, setConfig(t, c, smallSite))
+	setKey := func(key string) {
+		old, _ := c.Nodes["lb1"].View().Account(directory)
+		c.Must(t, state.PutAccount{Expect: old.Index, Account: state.Account{
+			Directory: directory, URL: "https://ca.example.net/account/7", Key: sealed(t, cert.AccountPurpose(directory), key),
+		}})
+	}
+	setKey("old")
+	b := backupOf(t, c)
+	setKey("new")
+	if _, err := c.Client(t, "lb1").Restore(t.Context(), api.RestoreRequest{Backup: *b, BasedOn: &b.Revision.Number}); err != nil {
+		t.Fatal(err)
+	}
+	if got := backupOf(t, c).Accounts[0].Key; got != "new" {
+		t.Errorf("the key is %q, want the new one", got)
+	}
+}
+
+func TestANodeThatHasJustStartedMakesNoEmptyBackup(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		if b, err := apitest.Young(t, "lb1").Client(t, "lb1").Backup(t.Context()); err == nil {
+			t.Errorf("got %+v, want an error", b)
+		}
+	})
+}

@@ -1,0 +1,59 @@
+package main
+
+import (
+	"os"
+	"strings"
+	"testing"
+	"testing/synctest"
+)
+
+// A user is removed, and a secret, a certificate and a server are changed after the backup. The restore names each before it asks.
+func TestARestoreSaysWhatItReplaces(t *testing.T) {
+	enterFiles(t)
+	synctest.Test(t, func(t *testing.T) {
+		w := &world{t: t}
+		w.change("nodes lb1")
+		w.change("config edge.hcl")
+		must := func(typed, line string) {
+			t.Helper()
+			w.typed = typed
+			if out := w.run(line); !strings.HasSuffix(out, "exit 0\n") {
+				t.Fatalf("%s: %s", line, out)
+			}
+		}
+		must("correct horse", "skein user add ann --role admin")
+		must("", "skein user token ann")
+		must("old", "skein secret set changed")
+		must("old", "skein secret set same")
+		must("", "skein cert import shop shop.pem shop.key")
+		b, err := w.cluster.Client(t, "lb1").Backup(t.Context())
+		if err != nil {
+			t.Fatal(err)
+		}
+		sealed, err := sealBackup(b, "correct horse", 1)
+		if err != nil {
+			t.Fatal(err)
+		}
+		for name, text := range map[string][]byte{"b": sealed, "passphrase": []byte("correct horse")} {
+			if err := os.WriteFile(name, text, 0o600); err != nil {
+				t.Fatal(err)
+			}
+		}
+		must("", "skein user remove ann")
+		must("new", "skein secret set changed")
+		must("", "skein cert import shop soon.pem")
+		must("", "skein server weight shop/s1 7")
+
+		w.answer = "n"
+		out := w.run("skein restore b --passphrase-file passphrase")
+		const want = `the configuration is the current one
+  ~ certificate "shop": replaced by that of the backup
+  ~ secret "changed": replaced by that of the backup
+  ~ server "shop/s1": runtime changes since the backup are undone
+  + user "ann": admin, with the password and 1 token of the backup
+2> `
+		if !strings.Contains(out, want) {
+			t.Errorf("got\n%s\nwant\n%s", out, want)
+		}
+	})
+}
