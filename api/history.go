@@ -2,6 +2,7 @@ package api
 
 import (
 	"net/http"
+	"slices"
 	"strconv"
 	"time"
 
@@ -41,6 +42,17 @@ func (s *Server) history(v *state.View) History {
 		p := v.History[i]
 		_, kept := v.FormerRevision(p.Revision)
 		h.Changes = append(h.Changes, Past{At: p.At, By: p.By, What: p.What, Why: p.Why, Revision: p.Revision, Kept: kept})
+	}
+	// A stored configuration stays in the list when its entry has been pushed out: this is how a rollback finds it.
+	for _, r := range slices.Backward(append(slices.Clone(v.Revisions), v.Revision)) {
+		if r.Number == 0 || len(v.History) == 0 || r.Index >= v.History[0].Index {
+			continue
+		}
+		p := Past{At: r.At, By: r.Author, What: "configuration", Revision: r.Number, Kept: true}
+		if r.Message != "" {
+			p.What += ": " + r.Message
+		}
+		h.Changes = append(h.Changes, p)
 	}
 	return h
 }

@@ -23,7 +23,7 @@ weights, lists, certificates, addresses that were moved by command. Every node h
 --message of the command that made the change. With -o wide, times are dates.
 
 The first column has the revisions of the configuration whose text is kept, for "skein show", "skein diff" and "skein rollback". These are the last 50, if
-they have at most ` + strconv.Itoa(config.MaxSize>>20) + ` MiB together.`,
+they have at most ` + strconv.Itoa(config.MaxSize>>20) + ` MiB together. They are listed even if they are older than the last 500 changes.`,
 		Args: args(),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			ctx, cancel := bounded(cmd)
