@@ -272,6 +272,11 @@ func (s *Server) deleteCertificate(w http.ResponseWriter, r *http.Request) error
 			"certificate %q is used by frontend %q", name, used[0])
 	}
 	removal := state.RemoveCertificate{Name: name, Algorithm: r.URL.Query().Get("algorithm")}
+	if removal.Algorithm == "" || len(c.Pairs) == 1 {
+		if err := neededForUndo(v, c.Name); err != nil {
+			return err
+		}
+	}
 	if v.Remembers() {
 		removal.By, removal.At = s.author(r), time.Now()
 	}

@@ -1,11 +1,13 @@
 package api
 
 import (
+	"fmt"
 	"net/http"
 	"slices"
 	"strconv"
 	"time"
 
+	"github.com/skeinlb/skein/config"
 	"github.com/skeinlb/skein/state"
 )
 
@@ -105,6 +107,30 @@ func confirmationOf(v *state.View) *Confirmation {
 		c.Back = back.Number
 	}
 	return c
+}
+
+// trialNotes says what becomes of a revision that waits for its confirmation in v, if another one follows it.
+func trialNotes(v *state.View, basedOn uint64, onTrial bool) []string {
+	switch {
+	case v.Unconfirmed == nil || v.Unconfirmed.Revision != basedOn:
+		return nil
+	case onTrial:
+		return []string{fmt.Sprintf("revision %d was not confirmed, and an undo now restores its text", basedOn)}
+	}
+	return []string{fmt.Sprintf("revision %d was not confirmed, and will not be undone any more", basedOn)}
+}
+
+// neededForUndo refuses the removal of a certificate without which an unconfirmed revision could not be undone.
+func neededForUndo(v *state.View, certificate string) error {
+	back, ok := v.Back()
+	if v.Unconfirmed == nil || !ok {
+		return nil
+	}
+	conf, _ := config.Parse("stored", back.Text)
+	if conf == nil || !slices.ContainsFunc(conf.CertificateUses(), func(u config.CertificateUse) bool { return u.Certificate == certificate }) {
+		return nil
+	}
+	return errorf(CodeConflict, "first `skein confirm`", "revision %d is not confirmed, and the former one uses certificate %q", v.Unconfirmed.Revision, certificate)
 }
 
 // judgeConfirmation tells who does not know of it that the configuration is there on trial.

@@ -2,8 +2,12 @@ package api_test
 
 import (
 	"slices"
+	"strings"
 	"testing"
+	"testing/synctest"
+	"time"
 
+	"github.com/skeinlb/skein/api"
 	"github.com/skeinlb/skein/api/apitest"
 	"github.com/skeinlb/skein/state"
 )
@@ -29,5 +33,49 @@ func TestStoredRevisionsStayInAFullHistory(t *testing.T) {
 	}
 	if want := []uint64{3, 2, 1}; !slices.Equal(kept, want) {
 		t.Errorf("got revisions %v, want %v", kept, want)
+	}
+}
+
+// Without its certificate, the state refuses the former configuration, and the undo would fail for ever.
+func TestACertificateStaysWhileAnUndoNeedsIt(t *testing.T) {
+	c := apitest.New(t, "lb1")
+	node := c.Client(t, "lb1")
+	setKeys(t, c, "a key")
+	c.Must(t, setConfig(t, c, strings.Replace(smallSite, "http    = 80", "https = 443\n certificates = \"shop\"", 1)))
+	trial := setConfig(t, c, smallSite)
+	trial.Confirm = time.Minute
+	c.Must(t, trial)
+	for _, algorithm := range []string{"", "ecdsa"} {
+		if _, err := node.RemoveCertificate(t.Context(), "shop", algorithm); err == nil || !strings.Contains(err.Error(), "revision 2 is not confirmed") {
+			t.Errorf("algorithm %q: got %v, want a refusal", algorithm, err)
+		}
+	}
+	c.Must(t, state.Confirm{Revision: 2})
+	if _, err := node.RemoveCertificate(t.Context(), "shop", ""); err != nil {
+		t.Errorf("after the confirmation: %v", err)
+	}
+}
+
+func TestAnApplySaysThatItEndsATrial(t *testing.T) {
+	for seconds, want := range map[float64]string{
+		0:  "revision 2 was not confirmed, and will not be undone any more",
+		60: "revision 2 was not confirmed, and an undo now restores its text",
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			c := apitest.New(t, "lb1")
+			c.Must(t, setConfig(t, c, smallSite))
+			trial := setConfig(t, c, smallSite+"# on trial\n")
+			trial.Confirm = time.Minute
+			c.Must(t, trial)
+			var notes string
+			err := c.Client(t, "lb1").Apply(t.Context(), api.ApplyRequest{Text: smallSite, BasedOn: new(uint64(2)), ConfirmSeconds: seconds}, func(e api.ApplyEvent) {
+				if e.Committed != nil {
+					notes = e.Committed.Notes
+				}
+			})
+			if err != nil || !strings.Contains(notes, want) {
+				t.Errorf("got %q, %v; want %q", notes, err, want)
+			}
+		})
 	}
 }

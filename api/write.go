@@ -114,6 +114,7 @@ func (s *Server) putConfig(w http.ResponseWriter, r *http.Request) error {
 		return err
 	}
 	author, at := s.author(r), time.Now()
+	trial := trialNotes(s.opts.Views.Get(), *req.BasedOn, req.ConfirmSeconds > 0)
 	res, err := s.propose(r.Context(), state.SetConfig{
 		Text: conf.Text, Scope: state.ScopeOf(conf), Message: req.Message, Author: author, At: at, BasedOn: *req.BasedOn,
 		Confirm: time.Duration(req.ConfirmSeconds * float64(time.Second)),
@@ -131,6 +132,7 @@ func (s *Server) putConfig(w http.ResponseWriter, r *http.Request) error {
 	}
 	rev := Revision{Number: res.Revision, Message: req.Message, Author: author, At: at}
 	notes := append(slices.DeleteFunc([]string{res.Message}, func(s string) bool { return s == "" }), preferNotes(s.opts.Views.Get(), conf)...)
+	notes = append(notes, trial...)
 	if s.opts.Absent != nil {
 		for _, d := range s.opts.Absent(r.Context(), conf) {
 			notes = append(notes, d.Summary)

@@ -222,7 +222,7 @@ func (c *cli) before(ctx context.Context, now *api.ConfigDocument, a []string) (
 	return nil, failf("`skein history` lists them", "there is no former configuration")
 }
 
-const confirmUsage = "undo it unless you type `skein confirm` within this time, as in 5m"
+const confirmUsage = `undo it unless you type "skein confirm" within this time, as in 5m`
 
 func (c *cli) confirmCommand() *cobra.Command {
 	return &cobra.Command{
