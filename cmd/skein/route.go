@@ -28,7 +28,8 @@ func (c *cli) routeTestCommand() *cobra.Command {
 		Long: `Show how the configuration handles a request: its frontend and route, why the routes before do not match, and the request that the server gets or
 the answer of skein. Nothing is sent.
 
-The command uses the cluster's configuration with the runtime changes of maps, or the file of --file. It does not use runtime changes of lists.`,
+The command uses the cluster's configuration with the runtime changes of maps and lists, or the file of --file. It does not know the values of
+secrets, and names the routes whose result depends on one.`,
 		Args: args("URL"),
 		RunE: func(cmd *cobra.Command, a []string) error {
 			r, err := request(a[0], method, client, frontend, headers)
@@ -40,6 +41,9 @@ The command uses the cluster's configuration with the runtime changes of maps, o
 				return err
 			}
 			if r.Entries, err = c.entriesSet(cmd, conf, file); err != nil {
+				return err
+			}
+			if r.Lists, err = c.networksSet(cmd, conf, file); err != nil {
 				return err
 			}
 			d, err := decision.Of(conf, r)
@@ -128,15 +132,48 @@ func (c *cli) entriesSet(cmd *cobra.Command, conf *config.Config, file string) (
 	return set, nil
 }
 
+// networksSet is entriesSet for lists.
+func (c *cli) networksSet(cmd *cobra.Command, conf *config.Config, file string) (map[string][]config.ListEntry, error) {
+	if file != "" || len(conf.Lists) == 0 {
+		return nil, nil
+	}
+	ctx, cancel := bounded(cmd)
+	defer cancel()
+	doc, err := c.node().Lists(ctx)
+	if err != nil {
+		return nil, err
+	}
+	set := map[string][]config.ListEntry{}
+	for _, l := range doc.Lists {
+		for _, n := range l.Networks {
+			if p, err := netip.ParsePrefix(n.Network); err == nil && n.Set {
+				set[l.Name] = append(set[l.Name], config.ListEntry{Prefix: p, In: n.In})
+			}
+		}
+	}
+	return set, nil
+}
+
 func (c *cli) drawDecision(d *decision.Decision) {
 	fmt.Fprintf(c.out, "frontend %q\n", d.Frontend)
 	for _, p := range d.Passed {
 		fmt.Fprintf(c.out, "  route %q, line %d does not match: %s\n", p.Route, p.Line, clean(strings.Join(p.Lacks, ", ")))
 	}
-	if d.Route != "" {
+	switch {
+	case d.Denied:
+		fmt.Fprintln(c.out, "  its allow or deny refuses the client")
+	case d.Passthrough:
+		fmt.Fprintf(c.out, "  route %q, line %d matches, and forwards the TLS connection unread\n", d.Route, d.Line)
+	case d.Route != "":
 		fmt.Fprintf(c.out, "  route %q, line %d matches\n", d.Route, d.Line)
-	} else {
+	default:
 		fmt.Fprintln(c.out, "  no route matches")
+	}
+	for _, route := range d.Unknown {
+		fmt.Fprintf(c.out, "  route %q may decide otherwise: it compares with a secret, which this command does not know\n", route)
+	}
+	if d.NeedsCertificate {
+		fmt.Fprintln(c.out, "  the client needs a certificate")
 	}
 	switch {
 	case d.Entry != "":

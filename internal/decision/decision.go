@@ -3,11 +3,13 @@ package decision
 
 import (
 	"bytes"
+	"cmp"
 	"fmt"
 	"net/http"
 	"net/netip"
 	"net/url"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/skeinlb/skein/config"
@@ -23,7 +25,10 @@ type Request struct {
 	Client   netip.Addr
 	Frontend string // that takes it; "": the first that listens there
 
-	Entries map[string][]config.MapEntry // what was set at run time, by map
+	Entries map[string][]config.MapEntry  // what was set at run time, by map
+	Lists   map[string][]config.ListEntry // the same, by list
+
+	scheme string // as the client sees it, which a trusted proxy may say; set by forwarded
 }
 
 // Decision is what becomes of a request.
@@ -32,6 +37,12 @@ type Decision struct {
 	Passed   []Passed `json:"passed"`          // routes before the one that takes it
 	Route    string   `json:"route,omitempty"` // "": what the frontend does with the rest
 	Line     int      `json:"line,omitempty"`  // of the route
+
+	Denied      bool     `json:"denied,omitempty"`      // by allow or deny of the frontend
+	Passthrough bool     `json:"passthrough,omitempty"` // the route forwards the connection without ending TLS
+	Unknown     []string `json:"unknown,omitempty"`     // routes that may decide otherwise: they compare with a secret
+
+	NeedsCertificate bool `json:"needs_certificate,omitempty"` // of the client
 
 	Auth   string   `json:"auth,omitempty"`
 	Limits []string `json:"limits,omitempty"`
@@ -67,27 +78,35 @@ func Of(c *config.Config, r *Request) (*Decision, error) {
 	if err != nil {
 		return nil, err
 	}
-	p, err := plan.Compile(c, nil)
+	p, err := compile(numbered(c, f), r)
 	if err != nil {
 		return nil, err
 	}
-	for name, entries := range r.Entries {
-		p.SetMap(name, entries)
-	}
+	front := p.Frontend(f.Name)
 	d := &Decision{Frontend: f.Name}
-	if f.TLS != nil && f.TLS.Redirect && r.URL.Scheme == "http" {
-		d.Status, d.Location = f.TLS.RedirectStatus, "https://"+r.URL.Host+r.URL.RequestURI()
-		if d.Status == 0 {
-			d.Status = http.StatusPermanentRedirect
-		}
+	s := scratch(c, f, r, port)
+	if front.Denies(r.Client.Unmap()) {
+		d.Denied, d.Drop = true, cmp.Or(f.Drop, config.DropReset).String()
 		return d, nil
 	}
-	s := &plan.Scratch{Scheme: r.URL.Scheme, Port: port, Destination: destination(c, f, r)}
-	if r.URL.Scheme == "https" {
-		s.SNI = strings.ToLower(r.URL.Hostname())
+	if d.passThrough(p, f, r, s) {
+		return d, nil
 	}
-	a := p.Frontend(f.Name).Route(q, r.Client, s)
-	own := slices.IndexFunc(f.Routes, func(o *config.Route) bool { return o.Name == a.Name })
+	r = forwarded(front, q, r)
+	if s.Scheme = r.scheme; d.redirect(front, q, r, port) {
+		return d, nil
+	}
+	a := front.Route(q, r.Client, s)
+	own := -1
+	if i, err := strconv.Atoi(a.Name); err == nil {
+		own = i
+	}
+	for i, o := range f.Routes {
+		if (own < 0 || i <= own) && usesSecret(c, o) && !slices.ContainsFunc(lacks(c, f, o, r, port), plain) {
+			d.Unknown = append(d.Unknown, o.Name)
+		}
+	}
+	d.NeedsCertificate = a.Drop == config.Answered && (a.NeedsCertificate || front.NeedsCertificate(q, s))
 	pass := func(o *config.Route) {
 		words := lacks(c, f, o, r, port)
 		if m := p.Map(o.Map); m != nil && len(words) == 0 {
@@ -117,6 +136,42 @@ func Of(c *config.Config, r *Request) (*Decision, error) {
 	return d, d.act(a, q, r, s)
 }
 
+// compile makes the plan of c, with the runtime changes of r.
+func compile(c *config.Config, r *Request) (*plan.Plan, error) {
+	p, err := plan.Compile(c, nil)
+	if err != nil {
+		return nil, err
+	}
+	for name, entries := range r.Entries {
+		p.SetMap(name, entries)
+	}
+	for name, entries := range r.Lists {
+		p.SetList(name, entries)
+	}
+	return p, nil
+}
+
+// numbered is c with f as its only frontend, whose routes have their indexes as names: a route may be called like one of the engine's own actions.
+func numbered(c *config.Config, f *config.Frontend) *config.Config {
+	conf, front := *c, *f
+	conf.Frontends, front.Routes = []*config.Frontend{&front}, nil
+	for i, o := range f.Routes {
+		route := *o
+		route.Name = strconv.Itoa(i)
+		front.Routes = append(front.Routes, &route)
+	}
+	return &conf
+}
+
+// scratch is what the engine knows of the connection.
+func scratch(c *config.Config, f *config.Frontend, r *Request, port uint16) *plan.Scratch {
+	s := &plan.Scratch{Scheme: r.scheme, Port: port, Destination: destination(c, f, r)}
+	if r.URL.Scheme == "https" {
+		s.SNI = strings.ToLower(r.URL.Hostname())
+	}
+	return s
+}
+
 // act says what is done.
 func (d *Decision) act(a *plan.Action, q *h1.Request, r *Request, s *plan.Scratch) error {
 	if a.Drop != config.Answered { // before anything else is looked at
@@ -125,7 +180,7 @@ func (d *Decision) act(a *plan.Action, q *h1.Request, r *Request, s *plan.Scratc
 	}
 	var note []byte
 	if a.Values != nil {
-		note = a.Values.Note(nil, q, &plan.Asked{Client: r.Client, Scheme: r.URL.Scheme, Port: s.Port, SNI: s.SNI, ID: func(b []byte) []byte { return append(b, "0123456789abcdef0123456789abcdef"...) }}, s)
+		note = a.Values.Note(nil, q, &plan.Asked{Client: r.Client, Scheme: s.Scheme, Port: s.Port, SNI: s.SNI, ID: func(b []byte) []byte { return append(b, "0123456789abcdef0123456789abcdef"...) }}, s)
 	}
 	if a.Reply != nil {
 		d.Status = a.Reply.Status
@@ -145,7 +200,7 @@ func (d *Decision) act(a *plan.Action, q *h1.Request, r *Request, s *plan.Scratc
 	}
 	if a.Rewrite != nil {
 		if _, e := a.Rewrite.Apply(q, note, s, nil); e != h1.OK {
-			return fmt.Errorf("route %q changes it to a request that is not valid: %s", a.Name, e.Meaning())
+			return fmt.Errorf("route %q changes it to a request that is not valid: %s", d.Route, e.Meaning())
 		}
 	}
 	d.Asks = fmt.Sprintf("%s %s at %s", q.Method, target(q), q.Authority)
@@ -194,13 +249,27 @@ func frontendOf(c *config.Config, r *Request) (*config.Frontend, uint16, error) 
 	}
 	addr, _ := netip.ParseAddr(r.URL.Hostname())
 	var found *config.Frontend
+	best := 0
 	for _, f := range c.Frontends {
 		if f.Mode != config.HTTP || r.Frontend != "" && f.Name != r.Frontend {
 			continue
 		}
 		for _, l := range c.Listeners(f) {
-			if r.Frontend != "" && found == nil || l.Addr.Port() == port && l.TLS == (r.URL.Scheme == "https") && (found == nil || l.Addr.Addr() == addr) {
-				found = f
+			fit := 0
+			switch at := l.Addr.Addr(); {
+			case l.Addr.Port() != port || l.TLS != (r.URL.Scheme == "https"):
+				if r.Frontend != "" {
+					fit = 1
+				}
+			case at == addr:
+				fit = 3
+			case addr.IsValid() && at.IsUnspecified() && at.Is4() == addr.Is4():
+				fit = 2
+			default:
+				fit = 1
+			}
+			if fit > best {
+				found, best = f, fit
 			}
 		}
 	}
@@ -213,7 +282,10 @@ func frontendOf(c *config.Config, r *Request) (*config.Frontend, uint16, error) 
 // parse makes the request as a client would send it.
 func parse(r *Request) (*h1.Request, error) {
 	var b bytes.Buffer
-	fmt.Fprintf(&b, "%s %s HTTP/1.1\r\nHost: %s\r\n", r.Method, r.URL.RequestURI(), r.URL.Host)
+	fmt.Fprintf(&b, "%s %s HTTP/1.1\r\n", r.Method, r.URL.RequestURI())
+	if r.Header.Values("Host") == nil {
+		fmt.Fprintf(&b, "Host: %s\r\n", r.URL.Host)
+	}
 	if err := r.Header.Write(&b); err != nil {
 		return nil, err
 	}
@@ -245,7 +317,7 @@ func lacks(c *config.Config, f *config.Frontend, o *config.Route, r *Request, po
 		route.Name, route.Respond = "one", &config.Respond{Status: 204}
 		front := *f
 		front.Routes, front.Passages, front.Backend, front.Auth, front.Limits, front.Pages = []*config.Route{&route}, nil, "", "", nil, nil
-		p, err := plan.Compile(&config.Config{Frontends: []*config.Frontend{&front}, Backends: counted(c, route.When), Lists: c.Lists, VIPs: c.VIPs}, nil)
+		p, err := compile(&config.Config{Frontends: []*config.Frontend{&front}, Backends: counted(c, route.When), Lists: c.Lists, VIPs: c.VIPs}, r)
 		if err != nil {
 			return
 		}
@@ -253,11 +325,7 @@ func lacks(c *config.Config, f *config.Frontend, o *config.Route, r *Request, po
 		if err != nil {
 			return
 		}
-		s := &plan.Scratch{Scheme: r.URL.Scheme, Port: port, Destination: destination(c, f, r)}
-		if r.URL.Scheme == "https" {
-			s.SNI = strings.ToLower(r.URL.Hostname())
-		}
-		if p.Frontends[0].Route(q, r.Client, s).Name != "one" {
+		if p.Frontends[0].Route(q, r.Client, scratch(c, f, r, port)).Name != "one" {
 			words = append(words, word)
 		}
 	}
@@ -283,4 +351,19 @@ func lacks(c *config.Config, f *config.Frontend, o *config.Route, r *Request, po
 		one("when", config.Route{When: o.When})
 	}
 	return words
+}
+
+// plain reports whether a word of lacks is one that cannot have a secret.
+func plain(word string) bool { return word == "host" || word == "path" || word == "method" }
+
+// usesSecret reports whether a route compares with a secret. Without its value, a configuration has there what was written.
+func usesSecret(c *config.Config, o *config.Route) bool {
+	is := func(value string) bool {
+		return slices.ContainsFunc(c.Secrets, func(u config.SecretUse) bool { return strings.Contains(value, u.String()) })
+	}
+	var asks func(*config.Cond) bool
+	asks = func(when *config.Cond) bool {
+		return when != nil && (is(when.Value) || slices.ContainsFunc(when.Args, asks))
+	}
+	return asks(o.When) || slices.ContainsFunc(slices.Concat(o.Headers, o.Queries, o.Cookies), func(p config.Pair) bool { return is(p.Value) })
 }
