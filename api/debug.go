@@ -5,11 +5,13 @@ import (
 	"context"
 	"encoding/json"
 	"net/http"
+	"regexp"
 	"slices"
 	"strings"
 	"time"
 
 	"github.com/skeinlb/skein/config"
+	"github.com/skeinlb/skein/state"
 )
 
 // DebugFile is one text for a question to others, or why it could not be had.
@@ -65,10 +67,12 @@ func (s *Server) debug(ctx context.Context) NodeDebug {
 	if text.Text = fit; err != nil {
 		text.Error = "left out: " + err.Error()
 	}
+	history, events := s.history(v), s.events()
+	secrets = slices.Concat(secrets, s.storedSecrets(v), secretKeys(v, history, events))
 	d.Files = append(d.Files, text,
 		document("cluster/status.json", s.status(ctx)),
-		document("cluster/history.json", s.history(v)),
-		document("cluster/events.json", s.events()),
+		document("cluster/history.json", history),
+		document("cluster/events.json", events),
 		document("report.json", s.opts.Report().whole()),
 	)
 	if s.opts.Debug != nil {
@@ -93,6 +97,51 @@ func (s *Server) debug(ctx context.Context) NodeDebug {
 		room -= len(f.Text)
 	}
 	return d
+}
+
+// storedSecrets are the values of `skein secret set`. skein writes none anywhere, but a server may repeat one in an answer to a check.
+func (s *Server) storedSecrets(v *state.View) (values []string) {
+	for _, one := range v.Secrets {
+		if value, err := s.opts.Open(state.SecretPurpose(one.Name), one.Value); err == nil {
+			values = append(values, string(value))
+		}
+	}
+	return values
+}
+
+// keyInWords finds the keys in the history's words for a change of a map: "map tenants: KEY leads to shop, KEY removed".
+var keyInWords = regexp.MustCompile(`(?:\d+ set, )?(.+?) (?:leads to [^ ,]+|removed|as in the configuration)(?:, |$)`)
+
+// secretKeys are the keys that commands have given to maps which look up a header, a cookie or the query, or which are gone: clients may log in with them.
+func secretKeys(v *state.View, history History, events Events) (keys []string) {
+	harmless := func(name string) bool {
+		if v.Config == nil || v.Config.Map(name) == nil {
+			return false
+		}
+		return !slices.Contains([]config.Field{config.FieldHeader, config.FieldCookie, config.FieldQuery}, v.Config.Map(name).Key.Field)
+	}
+	for name, entries := range v.Maps {
+		if !harmless(name) {
+			for _, e := range entries {
+				keys = append(keys, e.Key)
+			}
+		}
+	}
+	find := func(what string) {
+		what, isMap := strings.CutPrefix(what, "map ")
+		if name, words, _ := strings.Cut(what, ": "); isMap && !harmless(name) {
+			for _, found := range keyInWords.FindAllStringSubmatch(words, -1) {
+				keys = append(keys, found[1])
+			}
+		}
+	}
+	for _, p := range history.Changes {
+		find(p.What)
+	}
+	for _, e := range events.Events {
+		find(e.What)
+	}
+	return keys
 }
 
 func document(name string, doc any) DebugFile {

@@ -67,7 +67,10 @@ func checkWords(c *config.Check) string {
 	}
 	s := c.Kind.String()
 	if c.Kind == config.CheckHTTP {
-		s += " " + c.Path
+		path, _, hasQuery := strings.Cut(c.Path, "?")
+		if s += " " + path; hasQuery {
+			s += "?..." // it may have a token, and a viewer reads this
+		}
 	}
 	return s + " every " + c.Interval.String()
 }

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/skeinlb/skein/config"
 	"github.com/skeinlb/skein/state"
@@ -59,5 +60,13 @@ func BenchmarkStatusOfManySites(b *testing.B) {
 	f := manySites(b, 5000)
 	for b.Loop() {
 		Summarize(f)
+	}
+}
+
+// A viewer may read the status, and not the configuration.
+func TestStatusHasNoQueryOfACheck(t *testing.T) {
+	got := checkWords(&config.Check{Kind: config.CheckHTTP, Path: "/healthz?token=abc", Interval: time.Second})
+	if want := "http /healthz?... every 1s"; got != want {
+		t.Errorf("got %q, want %q", got, want)
 	}
 }

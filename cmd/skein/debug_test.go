@@ -59,6 +59,8 @@ acme {
     key = "U0VDUkVULTI"
   }
 }
+map "tenants" { key = header["x-key"] }
+map "sites" {}
 frontend "shop" {
   bind = "127.0.0.1"
   http = 8080
@@ -68,6 +70,8 @@ frontend "shop" {
     when     = header["x-api-key"] == "SECRET-4-of-a-client"
     redirect = "https://bob:SECRET-5-in-a-url@www.example.com/"
   }
+  route "tenants" { backend = map("tenants") }
+  route "sites" { backend = map("sites") }
   backend = "shop"
 }
 backend "shop" {
@@ -92,10 +96,21 @@ backend "shop" {
 				t.Fatal(out)
 			}
 		}
+		w.change("observed")
+		w.typed = "SECRET-12-of-the-store"
+		for _, line := range []string{
+			"secret set app", "map set sites www.example.com shop", "map set tenants SECRET-9-of-a-tenant shop",
+			"map set tenants SECRET-10-of-a-former-tenant shop", "map clear tenants SECRET-10-of-a-former-tenant",
+		} {
+			if out := w.run("skein " + line); !strings.HasSuffix(out, "exit 0\n") {
+				t.Fatal(out)
+			}
+		}
+		w.change("wait 2s")
 		w.cluster.Nodes["lb2"].Set(func(n *apitest.World) {
 			n.Secrets = []string{"SECRET-8-of-the-host"}
 			n.Debug = []api.DebugFile{
-				{Name: "../../log.txt", Text: []byte("the check said SECRET-6-of-a-check, before SECRET-7-of-before, and SECRET-8-of-the-host to ann")},
+				{Name: "../../log.txt", Text: []byte("the check said SECRET-6-of-a-check, before SECRET-7-of-before, and SECRET-8-of-the-host to ann; SECRET-12-of-the-store")},
 				{Name: "host/nft.txt", Error: "no SECRET-8-of-the-host"},
 			}
 		})
@@ -113,7 +128,8 @@ backend "shop" {
 	}
 	for name, want := range map[string]string{
 		"README.txt": "lb2/host/nft.txt: no (withheld)", "here/version.json": `"go"`, "lb1/report.json": `"name": "lb1"`, "lb1/cluster/status.json": `"verdict"`,
-		"lb1/cluster/history.json": `"revision": 2`, "lb1/cluster/events.json": `"events"`, "lb2/cluster/configuration.hcl": `user     = "skein"`, "lb2/log.txt": "the check said (withheld), before (withheld), and (withheld) to ann",
+		"lb2/cluster/history.json": "map sites: www.example.com leads to shop", "lb1/cluster/events.json": "map tenants: (withheld) leads to shop",
+		"lb1/cluster/history.json": `"revision": 2`, "lb2/cluster/configuration.hcl": `user     = "skein"`, "lb2/log.txt": "the check said (withheld), before (withheld), and (withheld) to ann",
 	} {
 		if !strings.Contains(all[name], want) {
 			t.Errorf("%s has no %q: %.300s", name, want, all[name])
