@@ -79,3 +79,17 @@ func TestAnApplySaysThatItEndsATrial(t *testing.T) {
 		})
 	}
 }
+
+// Every snapshot has the messages of the last 500 changes.
+func TestTheMessageOfARevisionIsBounded(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := apitest.New(t, "lb1")
+		req := api.ApplyRequest{Text: smallSite, BasedOn: new(uint64), Message: strings.Repeat("€", 100_000)}
+		if err := c.Client(t, "lb1").Apply(t.Context(), req, func(api.ApplyEvent) {}); err != nil {
+			t.Fatal(err)
+		}
+		if got, want := c.Nodes["lb1"].View().Revision.Message, strings.Repeat("€", 1365)+"..."; got != want {
+			t.Errorf("got %d bytes, want %d", len(got), len(want))
+		}
+	})
+}

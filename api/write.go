@@ -100,6 +100,9 @@ func (s *Server) postPlan(w http.ResponseWriter, r *http.Request) error {
 	return answer(w, Plan{AsOf: s.asOf(), BasedOn: v.Revision.Number, Changes: Changes(v.Config, conf), Warnings: warnings, Notes: slices.Concat(listNotes(v, conf), mapNotes(v, conf), preferNotes(v, conf))})
 }
 
+// maxRevisionMessage is where the message of a revision is cut, in bytes. A longer one is not refused: pipelines pass on whole commit messages.
+const maxRevisionMessage = 4 << 10
+
 // putConfig commits a configuration and then tells, line by line, which node runs it. The answer is a stream of ApplyEvents.
 func (s *Server) putConfig(w http.ResponseWriter, r *http.Request) error {
 	var req ApplyRequest
@@ -108,6 +111,9 @@ func (s *Server) putConfig(w http.ResponseWriter, r *http.Request) error {
 	}
 	if req.BasedOn == nil {
 		return errorf(CodeBadRequest, "GET /v1/config says the current one", "based_on is missing: it is the number of the revision on which the text is based")
+	}
+	if len(req.Message) > maxRevisionMessage {
+		req.Message = strings.ToValidUTF8(req.Message[:maxRevisionMessage], "") + "..."
 	}
 	conf, _, err := s.validate(r.Context(), req.File, req.Text)
 	if err != nil {
