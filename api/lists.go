@@ -148,7 +148,8 @@ func (s *Server) postList(w http.ResponseWriter, r *http.Request) error {
 
 // tidy keeps what is set short: what would be so without it is cleared, or not set in the first place.
 func tidy(v *state.View, cmd *state.SetList) {
-	if cmd.ClearAll {
+	// v cannot say what is so after the other parts of the same request.
+	if cmd.ClearAll || len(cmd.Clear) > 0 || len(cmd.Add) > 0 && len(cmd.Remove) > 0 {
 		return
 	}
 	set := map[netip.Prefix]bool{}

@@ -1,0 +1,27 @@
+package api_test
+
+import (
+	"net/netip"
+	"testing"
+
+	"github.com/skeinlb/skein/api"
+	"github.com/skeinlb/skein/api/apitest"
+	"github.com/skeinlb/skein/state"
+)
+
+// An address is in the list through its network. One request takes the network out and keeps the address.
+func TestOneRequestKeepsAnAddressOfANetworkThatItRemoves(t *testing.T) {
+	network, address := netip.MustParsePrefix("203.0.113.0/24"), netip.MustParsePrefix("203.0.113.7/32")
+	add, out := []string{address.String()}, []string{network.String()}
+	for _, req := range []api.ListRequest{{Add: add, Remove: out}, {Add: add, Clear: out}} {
+		c := apitest.New(t, "lb1")
+		c.Must(t, setConfig(t, c, smallSite))
+		c.Must(t, state.SetList{List: "banned", Add: []netip.Prefix{network}})
+		if _, err := c.Client(t, "lb1").SetList(t.Context(), "banned", req); err != nil {
+			t.Fatal(err)
+		}
+		if v := c.Nodes["lb1"].View(); !v.InList("banned", address, netip.Prefix{}) || v.InList("banned", network, netip.Prefix{}) {
+			t.Errorf("%+v: the list has %v", req, v.Lists["banned"])
+		}
+	}
+}
