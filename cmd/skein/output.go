@@ -8,6 +8,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+	"unicode"
+	"unicode/utf8"
 
 	"gopkg.in/yaml.v3"
 )
@@ -96,7 +98,7 @@ func (c *cli) writeYAML(doc any) error {
 		return fmt.Errorf("write YAML: %w", err)
 	}
 	var n yaml.Node
-	if err := yaml.Unmarshal(b, &n); err != nil {
+	if err := yaml.Unmarshal(escapeForYAML(b), &n); err != nil {
 		return fmt.Errorf("write YAML: %w", err)
 	}
 	unstyle(&n)
@@ -106,6 +108,19 @@ func (c *cli) writeYAML(doc any) error {
 		return fmt.Errorf("write YAML: %w", err)
 	}
 	return enc.Close()
+}
+
+// escapeForYAML escapes the characters that JSON permits in strings and YAML forbids, or reads as a line end.
+func escapeForYAML(doc []byte) []byte {
+	out := make([]byte, 0, len(doc))
+	for _, r := range string(doc) {
+		if unicode.IsControl(r) || r == 0xfffe || r == 0xffff {
+			out = fmt.Appendf(out, `\u%04x`, r)
+		} else {
+			out = utf8.AppendRune(out, r)
+		}
+	}
+	return out
 }
 
 func unstyle(n *yaml.Node) {
