@@ -163,6 +163,11 @@ connection, the command asks first. Clients can connect again: to prevent that, 
 		ValidArgsFunction: c.complete(0, c.connectionIDs),
 		RunE: func(cmd *cobra.Command, a []string) error {
 			f.IDs = a
+			for _, flag := range []string{"node", "client", "frontend", "backend", "server"} {
+				if value := cmd.Flag(flag).Value.String(); cmd.Flags().Changed(flag) && (value == "" || strings.HasSuffix(value, "/")) {
+					return usagef("give it a value, or leave it out", "--%s %q is incomplete; nothing was closed", flag, value)
+				}
+			}
 			if err := connChosen(&f, older); err != nil {
 				return err
 			}
