@@ -8,6 +8,7 @@ import (
 	"net/http"
 	"net/netip"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/skeinlb/skein/config"
@@ -272,6 +273,7 @@ func (s *Server) postRestore(w http.ResponseWriter, r *http.Request) error {
 	if err := s.restoreKeys(r.Context(), b, by, at, &done); err != nil {
 		return partlyRestored(err)
 	}
+	notes := trialNotes(s.opts.Views.Get(), *req.BasedOn, false)
 	res, err := s.propose(r.Context(), state.SetConfig{
 		Text: conf.Text, Scope: state.ScopeOf(conf), Author: by, At: at, BasedOn: *req.BasedOn,
 		Message:     fmt.Sprintf("restored: revision %d of %s", b.Revision.Number, b.At.Format("2006-01-02 15:04")),
@@ -280,7 +282,10 @@ func (s *Server) postRestore(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return partlyRestored(err)
 	}
-	done.Revision, done.Notes = res.Revision, res.Message
+	if res.Message != "" {
+		notes = append(notes, res.Message)
+	}
+	done.Revision, done.Notes = res.Revision, strings.Join(notes, "; ")
 	if err := s.restoreSettings(r.Context(), b, by, at); err != nil {
 		return partlyRestored(err)
 	}

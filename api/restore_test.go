@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"github.com/google/go-cmp/cmp"
 	"github.com/google/go-cmp/cmp/cmpopts"
@@ -143,4 +144,17 @@ func TestANodeThatHasJustStartedMakesNoEmptyBackup(t *testing.T) {
 			t.Errorf("got %+v, want an error", b)
 		}
 	})
+}
+
+func TestARestoreSaysThatItEndsATrial(t *testing.T) {
+	c := apitest.New(t, "lb1")
+	c.Must(t, setConfig(t, c, smallSite))
+	trial := setConfig(t, c, smallSite+"# on trial\n")
+	trial.Confirm = time.Minute
+	c.Must(t, trial)
+	b := backupOf(t, c)
+	done, err := c.Client(t, "lb1").Restore(t.Context(), api.RestoreRequest{Backup: *b, BasedOn: &b.Revision.Number})
+	if err != nil || !strings.Contains(done.Notes, "revision 2 was not confirmed") {
+		t.Errorf("got %+v, %v", done, err)
+	}
 }
