@@ -1,9 +1,7 @@
 package main
 
 import (
-	"errors"
 	"fmt"
-	"io/fs"
 	"os"
 	"path/filepath"
 	"slices"
@@ -147,25 +145,6 @@ func (c *cli) showImport(res *importer.Result, path string) error {
 		return silent(exitDifference)
 	}
 	return err
-}
-
-// createFile writes a file that is not there yet: what was written before may be worth keeping.
-func createFile(path string, text []byte, mode fs.FileMode) error {
-	f, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_EXCL, mode)
-	if errors.Is(err, fs.ErrExist) {
-		return failf("give another name, or move that file away", "%s exists already; it was not changed", path)
-	}
-	if err != nil {
-		return failed(err)
-	}
-	_, err = f.Write(text)
-	if closeErr := f.Close(); err == nil {
-		err = closeErr
-	}
-	if err != nil {
-		return failed(fmt.Errorf("write %s: %w", path, err))
-	}
-	return nil
 }
 
 // drawImport writes the report: what needs a decision first. What was dropped for one reason stands in one line.
