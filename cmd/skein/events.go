@@ -67,6 +67,7 @@ With -o json, each event is then one line.`,
 // follow writes events as they happen until it is interrupted. An agent that goes away is said once, and waited for.
 func (c *cli) follow(ctx context.Context, last int) error {
 	id, said := "", ""
+	var login login
 	for {
 		var wrote error
 		err := c.node().Follow(ctx, id, last, func(e api.Event) {
@@ -75,6 +76,9 @@ func (c *cli) follow(ctx context.Context, last int) error {
 		})
 		if ctx.Err() != nil || wrote != nil {
 			return wrote
+		}
+		if login.refused(err) {
+			return err
 		}
 		if err.Error() != said {
 			said = err.Error()

@@ -2,6 +2,7 @@ package main
 
 import (
 	"bytes"
+	"context"
 	"encoding/pem"
 	"fmt"
 	"net/http/httptest"
@@ -37,6 +38,7 @@ func TestAnAdminPortIsAskedWithAToken(t *testing.T) {
 		return path
 	}
 	token := write("token", []byte(made.Token+"\n"))
+	wrong := write("wrong", []byte(made.Token[:len(made.Token)-8]+"AAAAAAAA\n"))
 	ca := write("ca.crt", pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: port.Certificate().Raw}))
 	for _, q := range []struct {
 		line string
@@ -49,13 +51,32 @@ func TestAnAdminPortIsAskedWithAToken(t *testing.T) {
 		{"node list --ca-file " + ca, 3, "--token-file"},
 		{"node list --token-file " + ca + " --ca-file " + ca, 1, "there is no token in"},
 		{"node list --token-file " + token + " --ca-file " + token, 1, "holds no certificate"},
+		// Commands that wait for an agent to come back do not wait for a refusal to end.
+		{"events -f --token-file " + wrong + " --ca-file " + ca, 1, "token"},
+		{"top --token-file " + wrong + " --ca-file " + ca, 1, "token"},
 	} {
 		var out bytes.Buffer
 		cmd := newCLI()
 		cmd.out, cmd.errOut, cmd.env = &out, &out, func(string) string { return "" }
-		code := cmd.run(t.Context(), append(strings.Fields(q.line), "--address", port.URL))
+		ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second)
+		code := cmd.run(ctx, append(strings.Fields(q.line), "--address", port.URL))
+		cancel()
 		if code != q.code || !strings.Contains(out.String(), q.want) {
 			t.Errorf("skein %s: exit %d, want %d and %q in:\n%s", q.line, code, q.code, q.want, fmt.Sprint(out.String()))
 		}
+	}
+}
+
+func TestALoginThatHasWorkedIsTriedAgainForAWhile(t *testing.T) {
+	var l login
+	if l.refused(nil) {
+		t.Fatal("a success counts as a refusal")
+	}
+	retries := 0
+	for retries < 100 && !l.refused(&api.Error{Code: api.CodeUnauthorized}) {
+		retries++
+	}
+	if retries != loginRetries {
+		t.Errorf("%d retries, want %d", retries, loginRetries)
 	}
 }

@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"time"
@@ -17,12 +18,16 @@ func (c *cli) watch(ctx context.Context, page func(*api.Status) view) error {
 	tick := time.NewTicker(watchEvery)
 	defer tick.Stop()
 	said := ""
+	var login login
 	for {
 		ask, cancel := context.WithTimeout(ctx, 5*time.Second)
 		s, err := c.node().Status(ask)
 		cancel()
 		if ctx.Err() != nil {
 			return nil
+		}
+		if login.refused(err) {
+			return err
 		}
 		if c.outTTY {
 			io.WriteString(c.out, "\x1b[H\x1b[2J")
@@ -46,4 +51,20 @@ func (c *cli) watch(ctx context.Context, page func(*api.Status) view) error {
 			return nil
 		}
 	}
+}
+
+// loginRetries is how often a login that has worked is tried again: an agent that has just started may not have the newest tokens yet.
+const loginRetries = 10
+
+// login is what a command that goes on knows of its token or certificate. The zero value has not been tried.
+type login struct{ retries int }
+
+// refused takes the result of each request, and reports whether waiting is useless.
+func (l *login) refused(err error) bool {
+	if answer, ok := errors.AsType[*api.Error](err); !ok || answer.Code != api.CodeUnauthorized {
+		l.retries = loginRetries
+		return false
+	}
+	l.retries--
+	return l.retries < 0
 }
