@@ -113,6 +113,7 @@ type Backend struct {
 type Rule struct {
 	Place
 	Above []string
+	Said  string // the words of the file, for notes
 	Name  string // of the route that it becomes
 	When  Cond
 	Do    Action
@@ -147,11 +148,12 @@ type Change struct {
 	Request, Response Headers
 	Cookies           []*Block // server_cookies
 	Rewrite           []Item   // attributes of the block `rewrite`
+	Matching          string   // the expression of the paths that Rewrite changes; "": all
 	Limits            []string // names of blocks `limit`
 	Auth              string   // the userlist that clients need a password of; "": none
 	Compression       []Item   // attributes
 	Cache             *Block   // nil: none
-	Pages             []*Block // that are fetched from a backend
+	Pages             []*Block // of the route
 	Bandwidth         []Item   // attributes of the block
 	Priority          *int     // in the queue of a backend; nil: nothing is said
 }

@@ -35,15 +35,17 @@ type walker struct {
 	routes   []route
 	full     bool
 	taken    map[string]bool // conditions of routes that leave nothing for another one of the same
+	from     Place           // the frontend
+	notes    *Notes
 }
 
 // routesOf are f's routes in order. The last one may take everything. full says that there were too many.
-func routesOf(f *Frontend, backends map[string]*Backend) (routes []route, full bool) {
+func routesOf(f *Frontend, backends map[string]*Backend, notes *Notes) (routes []route, full bool) {
 	rules := slices.Clone(f.Rules)
 	if f.Backend != "" {
 		rules = append(rules, Rule{Place: f.Place, Above: f.AboveLast, Name: "default", Do: To{f.Backend}})
 	}
-	w := &walker{backends: backends, scheme: f.scheme(), taken: map[string]bool{}}
+	w := &walker{backends: backends, scheme: f.scheme(), taken: map[string]bool{}, from: f.Place, notes: notes}
 	w.walk(rules, Always, Change{})
 	return w.routes, w.full
 }
@@ -75,21 +77,33 @@ func (w *walker) walk(rules []Rule, when Cond, done Change) bool {
 		if m, is := r.Do.(Mapped); is && !w.plain(m.Map) {
 			return w.walk(append(m.apart(r), rules[i+1:]...), when, done)
 		}
+		var stale string
+		r.When, stale = done.seen(r)
 		both := And(when, r.When)
-		if r.When.IsNever() || both.IsNever() {
+		if both.IsNever() {
+			continue
+		}
+		if !when.IsAlways() && both.contradicts() {
+			w.misses(r, stale)
+			continue
+		}
+		if len(w.routes) >= mostRoutes {
+			w.full = true
+			return true
+		}
+		if !w.follows(r, done, stale) {
 			continue
 		}
 		change, isChange := r.Do.(Change)
 		switch {
-		case isChange && r.When.IsAlways():
+		case isChange && both.String() == when.String():
 			done = done.and(change)
 			continue
 		case isChange:
-			w.walk(rules[i+1:], both, done.and(change)) // those that are changed; the rest goes on below
+			if !w.taken[both.String()] {
+				w.walk(rules[i+1:], both, done.and(change)) // those that are changed; the rest goes on below
+			}
 			continue
-		case len(w.routes) >= mostRoutes:
-			w.full = true
-			return true
 		}
 		w.end(r, both, done.and(r.With))
 		if m, is := r.Do.(Mapped); r.When.IsAlways() && (!is || m.Default != "") {
@@ -115,7 +129,7 @@ func (w *walker) end(r Rule, when Cond, done Change) {
 		return
 	}
 	if !isTo {
-		w.routes = append(w.routes, route{r.Above, r.Name, when, r.Do, Change{Response: done.Response, Limits: done.Limits, Auth: done.Auth}})
+		w.routes = append(w.routes, route{r.Above, r.Name, when, r.Do, Change{Response: done.Response, Limits: done.Limits, Auth: done.Auth, Pages: done.Pages}})
 		return
 	}
 	b := w.backends[to.Backend]
@@ -127,11 +141,15 @@ func (w *walker) end(r Rule, when Cond, done Change) {
 	if len(b.Servers) == 0 && !b.Files {
 		last = b.Closed
 	}
-	inner := &walker{scheme: w.scheme, routes: w.routes, taken: w.taken}
+	inner := &walker{scheme: w.scheme, routes: w.routes, taken: w.taken, notes: w.notes}
+	rules := slices.Clone(b.Rules)
+	if b.Place == w.from { // one section has made both, and the frontend has the rules already
+		rules = nil
+	}
 	from := len(w.routes)
 	answers := done.Response
 	done.Response = Headers{}
-	inner.walk(append(slices.Clone(b.Rules), Rule{Name: r.Name, Do: last}), when, done)
+	inner.walk(append(rules, Rule{Name: r.Name, Do: last}), when, done)
 	w.routes, w.full = inner.routes, w.full || inner.full
 	for i := range w.routes[from:] { // an answer comes by the backend first
 		c := &w.routes[from+i].change

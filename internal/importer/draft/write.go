@@ -97,7 +97,7 @@ func (d *Draft) backend(p *Backend) *Block {
 
 // frontend writes one block for each set of addresses that have the same ports: a frontend listens on every port of every address.
 func (d *Draft) frontend(f *Frontend, backends map[string]*Backend) (all []*Block) {
-	routes, full := routesOf(f, backends)
+	routes, full := routesOf(f, backends, &d.Notes)
 	if full {
 		d.Notes.Add(Note{Place: f.Place, Kind: Decide, What: fmt.Sprintf("frontend %q", f.Name), Why: fmt.Sprintf("its rules would need more than %d routes", mostRoutes),
 			Way: "the first ones are converted; write the rest yourself"})

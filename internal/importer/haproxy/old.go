@@ -94,7 +94,7 @@ func replaced(l line, when draft.Cond) ([]draft.Rule, error) {
 		}
 	}
 	if m := intoPath.FindStringSubmatch(strings.ReplaceAll(search, `\ `, " ")); m != nil && strings.HasPrefix(with, `\1`) {
-		return one("", when, change("replace", draft.List([]string{"^(" + m[1] + ")" + m[2], groups(with)}))), nil
+		return one("", when, replacing("^("+m[1]+")"+m[2], with)), nil
 	}
 	path, ok := requestLine(search)
 	with, grouped := strings.CutPrefix(strings.ReplaceAll(with, `\ `, " "), `\1 `)
@@ -106,5 +106,5 @@ func replaced(l line, when draft.Cond) ([]draft.Rule, error) {
 			with = strings.ReplaceAll(with, `\`+string(rune('0'+from)), to)
 		}
 	}
-	return one("", when, change("replace", draft.List([]string{path, groups(with)}))), nil
+	return one("", when, replacing(path, with)), nil
 }

@@ -17,8 +17,19 @@ func (r *reader) proxies(all []*section) {
 		if !slices.Contains(proxies, s.kind) {
 			continue
 		}
-		t := r.read(s)
-		sites = append(sites, t)
+		sites = append(sites, r.read(s))
+	}
+	named := map[string]bool{}
+	for _, t := range sites {
+		for _, name := range t.backendNames() {
+			named[name] = named[name] || name != t.name || t.kind == "frontend"
+		}
+	}
+	for _, t := range sites {
+		s := t.section
+		if t.shared = s.kind == "listen" && named[s.name]; t.shared && len(t.binds) == 0 && !strings.Contains(t.word(2), ":") {
+			s.kind = "backend"
+		}
 		if s.kind == "backend" || len(t.servers) > 0 {
 			r.sites[s.name] = t
 			r.names[s.name] = draft.Unique(draft.Name(s.name), r.taken)
@@ -129,6 +140,7 @@ func (r *reader) frontend(t *site) {
 	f := &draft.Frontend{Place: place(t.section.line), Above: t.section.above, Name: draft.Unique(draft.Name(t.name), r.frontends), TCP: t.tcp}
 	bounds := t.bindings()
 	f.Rules = t.drafted()
+	t.made = slices.Clone(f.Rules)
 	f.Backend = t.last()
 	f.AboveLast = t.to.above
 	if f.Backend == "" && !slices.ContainsFunc(f.Rules, func(r draft.Rule) bool { _, change := r.Do.(draft.Change); return !change }) {
@@ -350,6 +362,8 @@ func (t *site) backendOf() *draft.Backend {
 		b.Above = t.section.above
 		b.Rules = t.drafted()
 		t.refusedInBackend()
+	} else {
+		b.Rules = t.asBackend()
 	}
 	servers := t.serversOf()
 	b.Rest.Items = []draft.Item{{Above: t.loose}}
@@ -386,6 +400,29 @@ func (t *site) backendOf() *draft.Backend {
 		}
 	}
 	return b
+}
+
+// asBackend are the rules of a listen for requests that another frontend sends there: all but `use_backend`.
+func (t *site) asBackend() (rules []draft.Rule) {
+	for _, re := range t.refused {
+		if t.shared && re.word(1) == "content" {
+			t.r.note(re.line, draft.Decide, "it does not apply to clients of the other frontends that use these servers", "write the list in those frontends too")
+		}
+	}
+	if t.tcp {
+		return nil
+	}
+	if t.shared && len(t.everybody) > 0 {
+		rules = one("", draft.Always, draft.Change{Limits: t.everybody})
+	}
+	for _, ru := range t.made {
+		switch ru.Do.(type) {
+		case draft.To, draft.Mapped:
+		default:
+			rules = append(rules, ru)
+		}
+	}
+	return rules
 }
 
 func (t *site) refusedInBackend() {

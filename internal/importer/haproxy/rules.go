@@ -22,7 +22,6 @@ func (t *site) drafted() (rules []draft.Rule) {
 		rules = append(rules, draft.Rule{When: draft.Always, Do: draft.Change{Compression: c}})
 	}
 	passed := map[string]draft.Cond{} // who is past the rest of the rules of a kind
-	var moving []line                 // those that change the path
 	for _, ru := range t.rules {
 		l := ru.line
 		if failsMonitor(l) { // see monitor
@@ -80,42 +79,38 @@ func (t *site) drafted() (rules []draft.Rule) {
 			t.loose = append(t.loose, l.above...)
 			continue
 		}
-		for _, m := range moving {
-			if t.together(m, l) {
-				t.r.note(l, draft.Decide, fmt.Sprintf("haproxy compares the path as line %d has changed it, and skein compares the original path", m.no), "check which route gets these requests, and write the original path")
-				break
-			}
-		}
-		if c, is := made[0].Do.(draft.Change); is && slices.ContainsFunc(c.Rewrite, func(i draft.Item) bool { return i.Word != "host" }) {
-			moving = append(moving, l)
-		}
 		for i := range made {
-			made[i].Place = place(l)
+			made[i].Place, made[i].Said = place(l), l.raw
 			if i == 0 {
 				made[i].Above = append(slices.Clone(l.above), made[i].Above...)
 			}
 		}
 		rules = append(rules, made...)
 	}
+	return eachForItsPaths(rules)
+}
+
+// eachForItsPaths restricts rules that change a path by an expression to the paths that it matches, if there are several: a route has one `rewrite`.
+func eachForItsPaths(rules []draft.Rule) []draft.Rule {
+	var moving []int
+	for i, r := range rules {
+		if c, is := r.Do.(draft.Change); is && c.MovesPath() {
+			moving = append(moving, i)
+		}
+	}
+	for _, i := range moving {
+		if expr := rules[i].Do.(draft.Change).Matching; len(moving) > 1 && expr != "" && !rules[i].When.AsksFor("path") {
+			rules[i].When = draft.And(rules[i].When, draft.Matches("path", expr))
+		}
+	}
 	return rules
 }
 
-// together reports whether two rules ask for the same of a path, or the first for nothing and the second for a path.
-func (t *site) together(first, second line) bool {
-	conditions := func(l line) []string {
-		if i := slices.IndexFunc(l.words, func(w string) bool { return w == "if" || w == "unless" }); i >= 0 {
-			return l.words[i+1:]
-		}
-		return nil
-	}
-	one := conditions(first)
-	for _, w := range conditions(second) {
-		if c, err := t.named(strings.TrimLeft(w, "!")); err == nil && (len(one) == 0 || slices.Contains(one, w)) &&
-			(c.AsksFor("path") || c.AsksFor("lower(path)") || c.AsksFor("uri")) {
-			return true
-		}
-	}
-	return false
+// replacing changes the paths that an expression matches.
+func replacing(expr, with string) draft.Change {
+	c := change("replace", draft.List([]string{expr, groups(with)}))
+	c.Matching = expr
+	return c
 }
 
 // passes reports whether a rule lets requests past the other rules of its kind. Connections, about which nothing but their addresses is known, have lists.
@@ -223,12 +218,12 @@ func (t *site) httpRequest(l line, when draft.Cond) ([]draft.Rule, error) {
 		return one("metrics", when, draft.Respond{Status: 404}), nil
 	case "set-path", "set-pathq", "set-uri":
 		if search, with, ok := substituted(arg(0)); ok {
-			return one("", when, change("replace", draft.List([]string{search, groups(with)}))), nil
+			return one("", when, replacing(search, with)), nil
 		}
 		to, err := text(arg(0))
 		return one("", when, change("path", to.String())), err
 	case "replace-path", "replace-pathq", "replace-uri":
-		return one("", when, change("replace", draft.List([]string{draft.Whole(arg(0)), groups(arg(1))}))), nil
+		return one("", when, replacing(draft.Whole(arg(0)), arg(1))), nil
 	case "set-query":
 		q, err := text(arg(0))
 		return one("", when, change("path", append(append(draft.Value("path"), draft.Plain("?")...), q...).String())), err

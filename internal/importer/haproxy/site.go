@@ -17,6 +17,8 @@ type site struct {
 	r        *reader
 	own      bool // the line that is read is its own, and none of `defaults`
 	tcp      bool
+	shared   bool         // a listen that other sections use as a backend
+	made     []draft.Rule // of a listen: its rules, as its frontend has them
 	times    map[string]time.Duration
 	options  map[string]line
 	balance  line
@@ -58,7 +60,9 @@ type rule struct {
 
 const (
 	phaseConnection = iota
+	phaseBlock
 	phaseRequest
+	phaseOldRequest
 	phaseRedirect
 	phaseBackend
 )
@@ -217,9 +221,11 @@ func (t *site) ruled(word string, l line) bool {
 	switch word {
 	case "tcp-request", "tcp-response":
 		phase = phaseConnection
-	case "http-request", "http-response", "http-after-response", "block", "monitor-uri", "monitor",
-		"reqadd", "reqdel", "reqidel", "reqrep", "reqirep", "reqdeny", "reqideny", "reqallow", "reqiallow", "reqpass", "reqipass", "reqtarpit", "reqitarpit",
-		"rspadd", "rspdel", "rspidel", "rsprep", "rspirep", "rspdeny", "rspideny":
+	case "block":
+		phase = phaseBlock
+	case "http-request", "http-response", "http-after-response", "monitor-uri", "monitor", "rspadd", "rspdel", "rspidel", "rsprep", "rspirep", "rspdeny", "rspideny":
+	case "reqadd", "reqdel", "reqidel", "reqrep", "reqirep", "reqdeny", "reqideny", "reqallow", "reqiallow", "reqpass", "reqipass", "reqtarpit", "reqitarpit":
+		phase = phaseOldRequest
 	case "redirect":
 		phase = phaseRedirect
 	case "use_backend":
