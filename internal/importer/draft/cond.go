@@ -1,6 +1,7 @@
 package draft
 
 import (
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -76,9 +77,10 @@ func compare(left, how string, values []string) Cond {
 		return Never
 	}
 	var once []string
+	seen := make(map[string]bool, len(values))
 	for _, v := range values {
-		if !slices.Contains(once, v) {
-			once = append(once, v)
+		if !seen[v] {
+			once, seen[v] = append(once, v), true
 		}
 	}
 	return Cond{op: testing, test: test{left, how, once}}
@@ -135,15 +137,20 @@ func join(op, nothing, decides condOp, all []Cond) Cond {
 
 // gathered has the comparisons of one part of the request with several values as one.
 func gathered(all []Cond) (args []Cond) {
+	at := map[[2]string]int{}
 	for _, c := range all {
-		i := slices.IndexFunc(args, func(a Cond) bool {
-			return a.op == testing && c.op == testing && a.test.how == "==" && c.test.how == "==" && a.test.left == c.test.left
-		})
-		if i >= 0 {
-			args[i] = compare(c.test.left, "==", append(slices.Clone(args[i].test.values), c.test.values...))
-		} else {
-			args = append(args, c)
+		key := [2]string{c.test.left, c.test.how}
+		if i, again := at[key]; again && c.op == testing {
+			args[i].test.values = append(args[i].test.values, c.test.values...)
+			continue
 		}
+		if c.op == testing && (c.test.how == "==" || c.test.how == "in_cidr" || len(all) > manyValues && c.test.how != "has_servers") {
+			at[key], c.test.values = len(args), slices.Clone(c.test.values)
+		}
+		args = append(args, c)
+	}
+	for _, i := range at {
+		args[i] = compare(args[i].test.left, args[i].test.how, args[i].test.values)
 	}
 	return args
 }
@@ -257,6 +264,9 @@ func (t test) String() string {
 	case t.how == "==":
 		return "one_of(" + t.left + ", " + List(t.values) + ")"
 	}
+	if len(t.values) > manyValues {
+		t = t.packed()
+	}
 	var all []string
 	for _, v := range t.values {
 		all = append(all, t.how+"("+t.left+", "+Quote(v)+")")
@@ -266,6 +276,30 @@ func (t test) String() string {
 		return "(" + s + ")"
 	}
 	return s
+}
+
+// A condition of the language has at most 256 comparisons, and an expression 1024 bytes.
+const (
+	manyValues     = 32
+	mostExpression = 1000
+)
+
+// packed compares with many values by few expressions.
+func (t test) packed() test {
+	out := test{left: t.left, how: "matches"}
+	for _, v := range t.values {
+		if t.how == "starts_with" {
+			v = "^" + regexp.QuoteMeta(v)
+		} else {
+			v = "(?:" + v + ")"
+		}
+		if n := len(out.values) - 1; n >= 0 && len(out.values[n])+len(v) < mostExpression {
+			out.values[n] += "|" + v
+		} else {
+			out.values = append(out.values, v)
+		}
+	}
+	return out
 }
 
 // About reports whether c compares one of these and nothing else.

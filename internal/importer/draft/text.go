@@ -41,13 +41,17 @@ func (t Text) Constant() (s string, ok bool) {
 func (t Text) String() string {
 	var b strings.Builder
 	b.WriteByte('"')
+	plain := ""
 	for _, p := range t {
-		if p.Value != "" {
-			b.WriteString("${" + p.Value + "}")
+		if p.Value == "" {
+			plain += p.Plain // "$" and "{" may be in two pieces
 			continue
 		}
-		b.WriteString(escape(p.Plain))
+		rest := strings.TrimRight(plain, "$") // "$${" is no value
+		b.WriteString(escape(rest) + strings.Repeat(`\u0024`, len(plain)-len(rest)) + "${" + p.Value + "}")
+		plain = ""
 	}
+	b.WriteString(escape(plain))
 	b.WriteByte('"')
 	return b.String()
 }

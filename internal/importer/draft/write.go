@@ -86,7 +86,7 @@ func (d *Draft) backend(p *Backend) *Block {
 	b.Items = append(b.Items, p.Rest.Items...)
 	words := serverTimes
 	if p.TCP {
-		words = []string{"connect", "server"}
+		words = []string{"connect", "server", "tunnel"}
 	}
 	b.Add(p.Times.block(words, true, d.Defaults))
 	for _, s := range p.Servers {

@@ -86,15 +86,15 @@ func (t *site) named(name string) (draft.Cond, error) {
 		}
 		return t.test(words)
 	}
-	any := draft.Never
+	var any []draft.Cond
 	for _, l := range lines {
 		c, err := t.test(l.from(2))
 		if err != nil {
 			return draft.Never, err
 		}
-		any = draft.Or(any, c)
+		any = append(any, c)
 	}
-	return any, nil
+	return draft.Or(any...), nil
 }
 
 // pattern is how haproxy compares what it has fetched.
@@ -120,7 +120,9 @@ func (t *site) test(words []string) (draft.Cond, error) {
 		switch flag {
 		case "-i":
 			p.fold = true
-		case "-m", "-f", "-M", "-u":
+		case "-M":
+			return draft.Never, &impossible{"a file of patterns cannot have values beside them", "write the patterns alone into a file, and import again without -M"}
+		case "-m", "-f", "-u":
 			if len(rest) == 0 {
 				return draft.Never, &impossible{flag + " has no value", ""}
 			}
@@ -140,8 +142,12 @@ func (t *site) test(words []string) (draft.Cond, error) {
 		}
 	}
 	p.values = append(p.values, rest...)
-	if name, is := strings.CutPrefix(words[0], "nbsrv("); is && t.monitoring {
+	if name, is := strings.CutPrefix(words[0], "nbsrv("); is && (t.monitoring || t.counting) {
 		return t.serverCount(strings.TrimSuffix(name, ")"), p.values)
+	}
+	if v := strings.Join(p.values, " "); strings.Contains(words[0], "hdr_cnt(") && (v == "eq 1" || v == "1") {
+		t.r.note(t.now, draft.Changed, "skein compares whether the header is there, not whether it is there only once", "")
+		p.values = nil
 	}
 	if c, is, err := t.exceeded(words[0], p); is {
 		return c, err

@@ -113,7 +113,11 @@ func (t *site) stickyCookie() *draft.Block {
 		case "domain":
 			b.Set("domain", draft.Quote(strings.TrimPrefix(l.word(i+1), ".")))
 		case "maxlife":
-			if d, ok := duration(l.word(i+1) + "s"); ok {
+			life := l.word(i + 1)
+			if _, seconds := number(life); seconds {
+				life += "s"
+			}
+			if d, ok := duration(life); ok {
 				b.Set("max_age", draft.Quote(draft.Duration(max(d, time.Second))))
 			}
 		case "attr":

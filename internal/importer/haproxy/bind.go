@@ -93,6 +93,9 @@ type endpoint struct {
 
 // addresses reads `*:80`, `:80`, `192.0.2.1:80-90`, `:::80`, `[::]:80`.
 func (t *site) addresses(l line, s string, unset []string) (all []endpoint) {
+	if family, port, _ := strings.Cut(strings.Replace(s, "@*:", "@:", 1), "@:"); port != "" && port[0] != ':' && (family == "ipv6" || family == "tcp6") {
+		s = ":::" + port
+	}
 	for _, family := range []string{"ipv4@", "ipv6@", "tcp@", "tcp4@", "tcp6@"} {
 		s = strings.TrimPrefix(s, family)
 	}
@@ -174,8 +177,6 @@ func (t *site) bindOptions(l line, b *bound) (secure bool, certificates []string
 			b.option("tls_options", "strict_names", "true")
 		case "ssl-min-ver":
 			switch next {
-			case "TLSv1.3":
-				b.option("tls_options", "min_version", `"1.3"`)
 			case "SSLv3", "TLSv1.0", "TLSv1.1": // said for this port, and so for clients that need it
 				b.option("tls_options", "profile", `"old"`)
 			}
@@ -193,14 +194,26 @@ func (t *site) bindOptions(l line, b *bound) (secure bool, certificates []string
 		case "ciphers", "ciphersuites", "curves", "ecdhe", "ssl-max-ver":
 			t.r.note(l, draft.Dropped, whyTLS, "")
 			i++
-		case "interface", "name", "process", "thread", "maxconn", "backlog", "id", "level", "mode", "uid", "gid", "user", "group", "mss", "namespace", "nice", "severity-output",
+		case "interface", "namespace":
+			t.r.note(l, draft.Decide, "skein listens on addresses: clients that come by another "+w+" than "+next+" can connect too", "write its address into `bind`, or the clients' networks into an `allow` list")
+			i++
+		case "name", "process", "thread", "maxconn", "backlog", "id", "level", "mode", "uid", "gid", "user", "group", "mss", "nice", "severity-output",
 			"tcp-ut", "tls-ticket-keys", "proto", "shards", "guid-prefix", "label":
 			i++
 		case "transparent":
 			t.r.note(l, draft.Changed, "skein can always listen on an address that the host does not have yet, but does not accept connections that TPROXY redirects", "")
 		}
 	}
+	if secure && (onlyTLS13(words) || t.r.onlyTLS13 && !slices.Contains(words, "ssl-min-ver")) {
+		b.option("tls_options", "min_version", `"1.3"`)
+	}
 	return secure, certificates
+}
+
+// onlyTLS13 reports whether options keep out clients of older versions.
+func onlyTLS13(options []string) bool {
+	all := " " + strings.Join(options, " ") + " "
+	return strings.Contains(all, " ssl-min-ver TLSv1.3 ") || strings.Contains(all, " force-tlsv13 ") || strings.Contains(all, " no-tlsv12 ")
 }
 
 // option keeps an option of the frontend, once.
@@ -249,6 +262,9 @@ func (t *site) certificateList(l line, file string) (all []string) {
 	for entry := range strings.SplitSeq(text, "\n") {
 		if f := strings.Fields(entry); len(f) > 0 && !strings.HasPrefix(f[0], "#") {
 			all = append(all, t.certificate(l, f[0])...)
+			if strings.Contains(entry, "verify required") || strings.Contains(entry, "verify optional") {
+				t.r.note(l, draft.Decide, file+" asks the clients of "+f[0]+" for a certificate, and the new file does not", "write `client_certificates` with `names` in the frontend")
+			}
 		}
 	}
 	return all

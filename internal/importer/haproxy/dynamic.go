@@ -59,12 +59,14 @@ func (t *site) mapped(operand, call string, when draft.Cond) ([]draft.Rule, erro
 	}
 	keys := map[string][]string{}
 	var order []string
+	var entries []draft.Entry
 	for l := range strings.SplitSeq(text, "\n") {
 		f := strings.Fields(l)
 		if len(f) < 2 || strings.HasPrefix(f[0], "#") {
 			continue
 		}
-		if !slices.Contains(order, f[1]) {
+		entries = append(entries, draft.Entry{Key: f[0], Backend: f[1]})
+		if keys[f[1]] == nil {
 			order = append(order, f[1])
 		}
 		keys[f[1]] = append(keys[f[1]], f[0])
@@ -78,12 +80,16 @@ func (t *site) mapped(operand, call string, when draft.Cond) ([]draft.Rule, erro
 	}
 	p := pattern{how: strings.TrimPrefix(how, "_")}
 	var rules []draft.Rule
-	for _, b := range order {
+	for _, run := range runs(entries, p.how) {
+		b := run[0].Backend
 		to, err := t.r.backend(b)
 		if err != nil {
 			return nil, err
 		}
-		p.values = keys[b]
+		p.values = nil
+		for _, e := range run {
+			p.values = append(p.values, e.Key)
+		}
 		c, err := compare(operand, p)
 		if err != nil {
 			return nil, err
@@ -98,6 +104,31 @@ func (t *site) mapped(operand, call string, when draft.Cond) ([]draft.Rule, erro
 		rules = append(rules, draft.Rule{Name: other, When: when, Do: draft.To{Backend: to}})
 	}
 	return rules, nil
+}
+
+// runs are the entries of a map in the order in which haproxy tries them, with neighbours for one backend together. Of beginnings the longest counts.
+func runs(entries []draft.Entry, how string) (all [][]draft.Entry) {
+	first := map[string]int{}
+	for i, e := range slices.Backward(entries) {
+		first[e.Backend] = i
+	}
+	slices.SortStableFunc(entries, func(a, b draft.Entry) int {
+		switch how {
+		case "", "str":
+			return first[a.Backend] - first[b.Backend]
+		case "beg":
+			return len(b.Key) - len(a.Key)
+		}
+		return 0
+	})
+	for _, e := range entries {
+		if n := len(all) - 1; n >= 0 && all[n][0].Backend == e.Backend {
+			all[n] = append(all[n], e)
+		} else {
+			all = append(all, []draft.Entry{e})
+		}
+	}
+	return all
 }
 
 // mapOf makes a map of the lines of a map file. nil: a map of skein's does not compare so, and there has to be a route for each backend.

@@ -44,6 +44,9 @@ func fetch(name string, p pattern) (draft.Cond, error) {
 		}
 		return draft.Equal(draft.Authenticated, arg+"/"+p.values[0]), nil
 	case "src":
+		if converters != "" {
+			return draft.Never, &impossible{"skein has no converter `" + converters + "`", "write the networks into a `list`, and `when = in_list(client, \"NAME\")`"}
+		}
 		return addresses(p, draft.In)
 	case "dst":
 		if converters == "" {
@@ -216,6 +219,9 @@ func compare(left string, p pattern) (draft.Cond, error) {
 		values[i] = v
 		if p.fold && p.how != "reg" {
 			values[i] = strings.ToLower(v)
+			if left == "method" {
+				values[i] = strings.ToUpper(v)
+			}
 		}
 	}
 	switch {

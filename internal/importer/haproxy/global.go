@@ -50,8 +50,10 @@ func (r *reader) global(l line) {
 		r.caBase = l.word(1)
 	case word == "maxconn":
 		r.note(l, draft.Dropped, "the limit is the number of file descriptors of the process", "`max_connections` in node.hcl sets a lower one")
-	case word == "ssl-server-verify" && l.word(1) == "none":
-		r.note(l, draft.Changed, "certificates of servers are verified by default", "`verify = false` in the `tls` block of a backend turns that off")
+	case word == "ssl-server-verify":
+		r.serverVerify = l.word(1)
+	case word == "ssl-default-bind-options" && onlyTLS13(l.words):
+		r.onlyTLS13 = true
 	case word == "setenv" || word == "presetenv":
 		name, value := l.word(1), l.word(2)
 		env := r.lex.env

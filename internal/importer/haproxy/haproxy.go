@@ -16,35 +16,37 @@ type reader struct {
 	lex   lexer
 	draft *draft.Draft
 
-	certBase    string // crt-base
-	caBase      string
-	logs        []line
-	users       map[string][]line
-	errorFiles  map[string][]line // of `http-errors`
-	taken       map[string]bool   // names of backends
-	frontends   map[string]bool
-	maps        map[string]bool       // names
-	tables      map[string]*draft.Map // by what `use_backend` says
-	listens     map[string]*section   // ports that a section listens on already
-	sites       map[string]*site      // backends by their names in the file
-	names       map[string]string     // backends by their names in the file -> ours
-	resolvers   []string
-	everyoneLog bool
-	captured    []string // headers that the log shows
-	logFields   draft.LogFields
-	user        string // as which haproxy runs its scripts
-	lists       map[string]bool
-	listed      map[string]bool   // userlists that were written; false: nobody is in them
-	onePage     bool              // the pages of `defaults` are those of all
-	silent      []*draft.Frontend // those without a log
-	takeovers   []takeover
-	caches      map[string]*section // by name
-	apps        map[string]*section // of fcgi-app
-	sized       *section            // the one of them whose size was written
-	limited     map[string]bool     // blocks `limit` that were written
-	counts      map[string]line     // tables, by their sections
-	surpluses   []surplus           // that conditions ask for
-	vars        map[string]string   // variables that are the same for all requests; "": those that are not
+	certBase     string // crt-base
+	serverVerify string // ssl-server-verify
+	onlyTLS13    bool   // by ssl-default-bind-options
+	caBase       string
+	logs         []line
+	users        map[string][]line
+	errorFiles   map[string][]line // of `http-errors`
+	taken        map[string]bool   // names of backends
+	frontends    map[string]bool
+	maps         map[string]bool       // names
+	tables       map[string]*draft.Map // by what `use_backend` says
+	listens      map[string]*section   // ports that a section listens on already
+	sites        map[string]*site      // backends by their names in the file
+	names        map[string]string     // backends by their names in the file -> ours
+	resolvers    []string
+	everyoneLog  bool
+	captured     []string // headers that the log shows
+	logFields    draft.LogFields
+	user         string // as which haproxy runs its scripts
+	lists        map[string]bool
+	listed       map[string]bool   // userlists that were written; false: nobody is in them
+	onePage      bool              // the pages of `defaults` are those of all
+	silent       []*draft.Frontend // those without a log
+	takeovers    []takeover
+	caches       map[string]*section // by name
+	apps         map[string]*section // of fcgi-app
+	sized        *section            // the one of them whose size was written
+	limited      map[string]bool     // blocks `limit` that were written
+	counts       map[string]line     // tables, by their sections
+	surpluses    []surplus           // that conditions ask for
+	vars         map[string]string   // variables that are the same for all requests; "": those that are not
 }
 
 // Import adds what the files say to d. Several are read as one, as haproxy does with several -f.

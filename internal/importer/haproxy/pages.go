@@ -127,3 +127,33 @@ func (s *section) own(lines []line) []line {
 		return !slices.ContainsFunc(s.lines, func(o line) bool { return o.no == l.no && o.file == l.file })
 	})
 }
+
+// mostBody is the size of the largest answer that a route can have.
+const mostBody = 64 << 10
+
+// backendPages gives the routes to a backend its own pages. One without servers is there for its page of 503, which may have another status in it.
+func (t *site) backendPages(b *draft.Backend) {
+	lines := t.section.own(t.pages)
+	if t.tcp || len(lines) == 0 {
+		return
+	}
+	i := slices.IndexFunc(lines, func(l line) bool { return l.words[0] == "errorfile" && l.word(1) == "503" })
+	if i >= 0 && len(t.servers) == 0 {
+		text, err := t.r.file(lines[i], lines[i].word(2))
+		if head := strings.Fields(text[:min(len(text), 20)]); err == nil && len(head) > 1 && strings.HasPrefix(head[0], "HTTP/") && len(text) <= mostBody {
+			if n, _ := number(head[1]); n == 200 || n >= 400 && n <= 599 {
+				kind, body := page(text)
+				b.Closed = draft.Respond{Status: n, ContentType: kind, Body: draft.Plain(body)}
+				t.r.note(lines[i], draft.Changed, "the status, type and text of the file are in the route", "")
+				lines = slices.Delete(lines, i, i+1)
+			}
+		}
+	}
+	var all draft.Block
+	t.r.pagesOf(&all, lines)
+	var c draft.Change
+	for _, p := range all.Items {
+		c.Pages = append(c.Pages, p.Block)
+	}
+	b.Rules = append(one("", draft.Always, c), b.Rules...)
+}

@@ -124,7 +124,10 @@ func (r *reader) backend(name string) (string, error) {
 
 // statistics reports whether a section only shows haproxy's statistics.
 func (t *site) statistics() bool {
-	return t.stats && t.to.no == 0 && len(t.servers) == 0 && !slices.ContainsFunc(t.rules, func(r rule) bool { return r.phase == phaseBackend })
+	return t.stats && t.to.no == 0 && len(t.servers) == 0 && !slices.ContainsFunc(t.rules, func(r rule) bool {
+		answers := r.phase == phaseRedirect || r.words[0] == "monitor-uri" || r.word(1) == "redirect" || r.word(1) == "return"
+		return r.phase == phaseBackend || answers && !t.ownStats // those of `defaults` are in every section
+	})
 }
 
 // frontend makes the part of a section that faces clients.
@@ -362,6 +365,10 @@ func (t *site) backendOf() *draft.Backend {
 		b.Above = t.section.above
 		b.Rules = t.drafted()
 		t.refusedInBackend()
+		t.backendPages(b)
+		if t.ownStats {
+			t.r.note(t.section.line, draft.Dropped, "haproxy's statistics: "+whyStats, "")
+		}
 	} else {
 		b.Rules = t.asBackend()
 	}

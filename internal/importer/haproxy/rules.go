@@ -28,6 +28,15 @@ func (t *site) drafted() (rules []draft.Rule) {
 			t.loose = append(t.loose, l.above...)
 			continue
 		}
+		if t.tcp && needsHTTP(l) {
+			t.ignoredInTCP(l)
+			continue
+		}
+		if t.takesOver(l) {
+			t.loose = append(t.loose, l.above...)
+			continue
+		}
+		t.now, t.counting = l, !t.tcp
 		when, err := t.when(l.words)
 		kind, passes := t.passes(l)
 		if past, some := passed[kind]; some && err == nil {
@@ -47,9 +56,6 @@ func (t *site) drafted() (rules []draft.Rule) {
 		var made []draft.Rule
 		if err == nil {
 			made, err = t.rule(l, when)
-		} else if t.takesOver(l) {
-			t.loose = append(t.loose, l.above...)
-			continue
 		}
 		if err != nil {
 			why, way := err.Error(), ""
@@ -88,6 +94,24 @@ func (t *site) drafted() (rules []draft.Rule) {
 		rules = append(rules, made...)
 	}
 	return eachForItsPaths(rules)
+}
+
+func needsHTTP(l line) bool {
+	word := strings.ToLower(l.words[0])
+	return word != "use_backend" && !strings.HasPrefix(word, "tcp-")
+}
+
+// ignoredInTCP notes a rule for requests in a section that has none.
+func (t *site) ignoredInTCP(l line) {
+	t.loose = append(t.loose, l.above...)
+	switch {
+	case slices.ContainsFunc(t.backendNames(), func(n string) bool { return t.r.sites[n] != nil && !t.r.sites[n].tcp }):
+		t.r.note(l, draft.Decide, "it needs `mode http`, which only some of the backends have", "use a separate port or address for those")
+	case t.moded:
+		t.r.note(l, draft.Changed, "haproxy ignores it in `mode tcp`, so it is left out", "")
+	default:
+		t.r.note(l, draft.Decide, "it needs `mode http`, and no line says the mode", "give the file with the `defaults` too")
+	}
 }
 
 // eachForItsPaths restricts rules that change a path by an expression to the paths that it matches, if there are several: a route has one `rewrite`.
@@ -193,9 +217,11 @@ func (t *site) httpRequest(l line, when draft.Cond) ([]draft.Rule, error) {
 	}
 	switch action := strings.ToLower(l.word(1)); action {
 	case "deny":
-		return one("deny", when, draft.Respond{Status: status(args, "deny_status", 403)}), nil
+		return one("deny", when, t.denial(l, args, 403)), nil
 	case "tarpit":
-		return one("tarpit", when, draft.Respond{Status: status(args, "deny_status", 500), Delay: t.tarpit()}), nil
+		do := t.denial(l, args, 500)
+		do.Delay = t.tarpit()
+		return one("tarpit", when, do), nil
 	case "reject", "silent-drop":
 		return one("drop", when, draft.Drop{Silent: action == "silent-drop"}), nil
 	case "set-bandwidth-limit":
@@ -253,6 +279,23 @@ func (t *site) httpRequest(l line, when draft.Cond) ([]draft.Rule, error) {
 	}
 }
 
+// denial is the answer of `deny` and `tarpit`, which may say what `return` does. Clients are refused even if skein cannot say that.
+func (t *site) denial(l line, args []string, usual int) draft.Respond {
+	n := status(args, "deny_status", status(args, "status", usual))
+	args = slices.Clone(args)
+	if i := slices.Index(args, "deny_status"); i >= 0 {
+		args[i] = "status"
+	}
+	rules, err := t.answer(l, args, draft.Always)
+	if err != nil {
+		t.r.note(l, draft.Changed, "clients get the status alone: "+err.Error(), "")
+		return draft.Respond{Status: n}
+	}
+	do := rules[0].Do.(draft.Respond)
+	do.Status = n
+	return do
+}
+
 // believed has the frontend find its clients in X-Forwarded-For, where the proxies in front write them.
 func (t *site) believed(l line, from string, when draft.Cond) error {
 	nets, inside, ok := when.Networks()
@@ -277,7 +320,7 @@ func (t *site) denyMore(l line, args []string, when draft.Cond) ([]draft.Rule, e
 		} else if action == "tarpit" {
 			usual = 500
 		}
-		n := status(args, word, usual)
+		n := status(args, word, status(args, "status", usual))
 		return t.limited(l, when, func(b *draft.Block) {
 			if n >= 400 && n != 429 {
 				b.Set("status", strconv.Itoa(n))
@@ -385,6 +428,9 @@ func requestHeader(action string, args []string, when draft.Cond) ([]draft.Rule,
 	if action == "del-header" && (strings.EqualFold(name, "Host") || strings.EqualFold(name, "Connection") || strings.EqualFold(name, "Upgrade")) {
 		return nil, nil // the next rule sets another one, or it speaks of one connection
 	}
+	if action == "del-header" && byPattern(args) {
+		return nil, whyPattern
+	}
 	if action == "del-header" {
 		return one("", when, draft.Change{Request: draft.Headers{Remove: []string{name}}}), nil
 	}
@@ -416,6 +462,11 @@ func requestHeader(action string, args []string, when draft.Cond) ([]draft.Rule,
 	return one("", when, draft.Change{Request: draft.Headers{Set: []draft.Field{{Name: name, Value: value}}}}), nil
 }
 
+var whyPattern = &impossible{"skein can remove headers only by their names", "write each name into `remove`"}
+
+// byPattern reports whether `del-header` has a part of names: `X-Internal- -m beg`.
+func byPattern(args []string) bool { return len(args) > 2 && args[1] == "-m" && args[2] != "str" }
+
 // itself reports whether a rule about X-Forwarded-Proto says what skein tells servers anyway.
 func itself(value string, when draft.Cond) bool {
 	secure := draft.Equal("scheme", "https").String()
@@ -440,6 +491,9 @@ func response(l line, when draft.Cond) ([]draft.Rule, error) {
 	case "replace-header", "replace-value":
 		return answered(action, args, when)
 	case "del-header":
+		if byPattern(args) {
+			return nil, whyPattern
+		}
 		h.Remove = []string{args[0]}
 	case "set-header", "add-header":
 		value, err := text(args[1])

@@ -1,6 +1,7 @@
 package haproxy
 
 import (
+	"cmp"
 	"fmt"
 	"net"
 	"net/netip"
@@ -70,7 +71,7 @@ func (t *site) serversOf() (all []*server) {
 			s.address = l.word(3)
 			rest = l.from(4)
 		}
-		t.serverOptions(s, t.defaults)
+		t.serverOptions(s, t.before[place(l)])
 		t.serverOptions(s, rest)
 		address, unset := t.r.lex.expand(s.address)
 		s.address = address
@@ -126,6 +127,8 @@ func (t *site) serverOptions(s *server, words []string) {
 			d, _ := duration(next)
 			s.times[w] = d
 			i++
+		case "no-send-proxy", "no-send-proxy-v2":
+			s.proxy = ""
 		case "send-proxy":
 			s.proxy = "v1"
 		case "send-proxy-v2", "send-proxy-v2-ssl", "send-proxy-v2-ssl-cn":
@@ -168,7 +171,9 @@ func (t *site) at(s *server) (address string, template bool) {
 		return s, false
 	}
 	host, port, err := net.SplitHostPort(a)
-	if err != nil {
+	if i := strings.LastIndexByte(a, ':'); err != nil && i > 0 && net.ParseIP(a[:i]) != nil { // IPv6 without brackets: the last colon begins the port
+		host, port = a[:i], a[i+1:]
+	} else if err != nil {
 		host, port = strings.Trim(strings.TrimSuffix(a, ":"), "[]"), ""
 	}
 	if strings.HasPrefix(a, "/") || strings.Contains(a, "@") {
@@ -274,7 +279,7 @@ func (t *site) secured(servers []*server) *draft.Block {
 	if with.own != "" {
 		b.Set("certificate", draft.Quote(with.own))
 	}
-	if with.verify == "none" {
+	if cmp.Or(with.verify, t.r.serverVerify) == "none" {
 		b.Set("verify", "false")
 	} else if with.ca != "" && with.ca != "@system-ca" {
 		t.authority(b, with)

@@ -12,11 +12,14 @@ import (
 // site is what a frontend, backend or listen says, with what `defaults` says before it.
 type site struct {
 	monitoring bool // the condition of a `monitor fail` is being read
+	counting   bool // that of another rule is, which may count servers
+	now        line // the rule that is being read
 
 	*section
 	r        *reader
 	own      bool // the line that is read is its own, and none of `defaults`
 	tcp      bool
+	moded    bool         // a line says its mode
 	shared   bool         // a listen that other sections use as a backend
 	made     []draft.Rule // of a listen: its rules, as its frontend has them
 	times    map[string]time.Duration
@@ -27,8 +30,9 @@ type site struct {
 	rules    []rule
 	to       line // default_backend
 	servers  []line
-	defaults []string // default-server
-	loose    []string // comments of what is no line of its own in the end
+	defaults []string                 // default-server
+	before   map[draft.Place][]string // what that has said above each server
+	loose    []string                 // comments of what is no line of its own in the end
 
 	cookie, table, stick, retries, retryOn, maxconn line
 	probe, send                                     line
@@ -40,7 +44,7 @@ type site struct {
 	expect                                          []line
 	talk                                            []line // `tcp-check`
 	pages                                           []line
-	stats, logged                                   bool
+	stats, ownStats, logged                         bool
 	compression                                     []line
 	refused                                         []refusal
 	filters                                         map[string]line // of bandwidths, by name
@@ -69,10 +73,10 @@ const (
 
 // read takes in all lines that count for the section.
 func (r *reader) read(s *section) *site {
-	t := &site{section: s, r: r, tcp: true, times: map[string]time.Duration{}, options: map[string]line{}, acls: map[string][]line{}, filters: map[string]line{}}
-	for _, l := range s.effective() {
-		t.own = slices.ContainsFunc(s.lines, func(o line) bool { return o.no == l.no && o.file == l.file })
-		if !t.own {
+	t := &site{section: s, r: r, tcp: true, times: map[string]time.Duration{}, options: map[string]line{}, acls: map[string][]line{}, filters: map[string]line{}, before: map[draft.Place][]string{}}
+	lines := s.effective()
+	for i, l := range lines {
+		if t.own = i >= len(lines)-len(s.lines); !t.own {
 			l.above = nil
 		}
 		t.take(l)
@@ -113,7 +117,7 @@ func (t *site) keep(at *line, l line) bool {
 func (t *site) setting(word string, l line) bool {
 	switch word {
 	case "mode":
-		t.tcp = l.word(1) != "http"
+		t.tcp, t.moded = l.word(1) != "http", true
 		if l.word(1) == "health" {
 			t.r.note(l, draft.Decide, "skein has no such mode", "a route with `respond { status = 200 }` can answer health checks")
 		}
@@ -141,7 +145,7 @@ func (t *site) setting(word string, l line) bool {
 		t.loose = append(t.loose, l.above...)
 		t.compression = append(t.compression, l)
 	case "stats":
-		t.stats = true
+		t.stats, t.ownStats = true, t.own
 	case "log":
 		t.logged = true
 	case "no":
@@ -178,6 +182,7 @@ func (t *site) serverSide(word string, l line) bool {
 		return t.keep(&t.app, l)
 	case "server", "server-template":
 		t.servers = append(t.servers, l)
+		t.before[place(l)] = slices.Clip(t.defaults)
 	case "default-server":
 		t.defaults = append(t.defaults, l.from(1)...)
 	case "cookie":
@@ -193,6 +198,9 @@ func (t *site) serverSide(word string, l line) bool {
 	case "http-check":
 		switch l.word(1) {
 		case "expect":
+			if t.own && len(t.expect) > 0 && len(t.section.own(t.expect[:1])) == 0 {
+				t.expect = nil // those of `defaults`
+			}
 			t.expect = append(t.expect, l)
 		case "send":
 			t.send = l
