@@ -8,46 +8,72 @@ import (
 	"github.com/skeinlb/skein/internal/importer/draft"
 )
 
-// access are the rules of `allow` and `deny` that count for a location: its own, or else those around it, never both.
+// access are the rules of `allow` and `deny` that count for a location.
 func (s *site) access(l location, when draft.Cond) []draft.Rule {
+	return denied(s.guardOf(l), when)
+}
+
+// guardOf is the block whose `allow` and `deny` count for a location: its own, or else one around it, never both.
+func (s *site) guardOf(l location) directive {
 	for _, d := range []directive{l.directive, s.directive, s.around} {
 		if guards(d) {
-			return s.denied(d, when)
+			return d
 		}
 	}
-	return nil
+	return directive{}
 }
 
 func guards(d directive) bool { return d.last("allow").name() != "" || d.last("deny").name() != "" }
 
-// denied reads `allow` and `deny`: the first that matches counts.
-func (s *site) denied(d directive, when draft.Cond) []draft.Rule {
-	var allowed []string
-	for n, i := range d.inner {
-		switch {
-		case i.name() == "allow" && i.arg(1) == "all":
-			return nil
-		case i.name() == "allow":
-			allowed = append(allowed, i.arg(1))
-		case i.name() == "deny":
-			c := draft.Always
-			if i.arg(1) != "all" {
-				c = draft.In(i.arg(1))
-			}
-			if len(allowed) > 0 {
-				c = draft.And(c, draft.Not(draft.In(allowed...)))
-			}
-			rest := directive{no: d.no, file: d.file, words: d.words}
-			if i.arg(1) != "all" {
-				rest.inner = d.inner[n+1:]
-				for _, a := range allowed { // they stay so for what comes after
-					rest.inner = append([]directive{{no: i.no, file: i.file, words: []string{"allow", a}}}, rest.inner...)
-				}
-			}
-			return append([]draft.Rule{{Place: place(i), Name: "deny", When: draft.And(when, c), Do: draft.Respond{Status: 403}}}, s.denied(rest, when)...)
+// verdict is neighbouring lines of `allow`, or of `deny`.
+type verdict struct {
+	directive          // the first
+	networks  []string // nil: all
+}
+
+// verdicts are those of a block, up to one for all. The first that matches counts.
+func verdicts(d directive) (all []verdict) {
+	for _, i := range d.inner {
+		switch n := len(all) - 1; {
+		case i.name() != "allow" && i.name() != "deny", i.arg(1) == "unix:":
+		case i.arg(1) == "all":
+			return append(all, verdict{directive: i})
+		case n >= 0 && all[n].name() == i.name():
+			all[n].networks = append(all[n].networks, i.arg(1))
+		default:
+			all = append(all, verdict{i, []string{i.arg(1)}})
 		}
 	}
-	return nil
+	return all
+}
+
+// decided are the clients for whom each verdict of that name is the first that matches.
+func decided(d directive, name string, each func(verdict, draft.Cond)) {
+	var others []string
+	for _, v := range verdicts(d) {
+		c := draft.Always
+		if v.networks != nil {
+			c = draft.In(v.networks...)
+		}
+		if v.name() == name {
+			each(v, draft.And(c, draft.Not(draft.In(others...))))
+		} else {
+			others = append(others, v.networks...)
+		}
+	}
+}
+
+// denied are rules for the clients that a block refuses.
+func denied(d directive, when draft.Cond) (rules []draft.Rule) {
+	decided(d, "deny", func(v verdict, c draft.Cond) {
+		rules = append(rules, draft.Rule{Place: place(v.directive), Name: "deny", When: draft.And(when, c), Do: draft.Respond{Status: 403}})
+	})
+	return rules
+}
+
+func (s *site) wantsPassword(l location) bool {
+	all := s.nearest(l, "auth_basic")
+	return len(all) > 0 && all[0].arg(1) != "off"
 }
 
 // methods reads `limit_except GET { deny all; }`: it is about all other methods.
@@ -73,15 +99,13 @@ func (s *site) methods(l location, when draft.Cond) (rules []draft.Rule) {
 	return rules
 }
 
-// either reads `satisfy any`: who comes from where everybody may needs no password.
+// either reads `satisfy any`: who is allowed by address needs no password.
 func (s *site) either(l location, when draft.Cond) (rules []draft.Rule) {
-	kept := draft.Never
-	for _, r := range s.access(l, draft.Always) {
-		kept = draft.Or(kept, r.When)
-	}
+	allowed := draft.Never
+	decided(s.guardOf(l), "allow", func(_ verdict, c draft.Cond) { allowed = draft.Or(allowed, c) })
 	open := l
 	open.inner = append(slices.DeleteFunc(slices.Clone(l.inner), func(d directive) bool { return d.name() == "auth_basic" }), directive{no: l.no, file: l.file, words: []string{"auth_basic", "off"}})
-	if r, ok := s.pass(open, draft.And(when, draft.Not(kept)), s.secure); ok && !kept.IsNever() {
+	if r, ok := s.pass(open, draft.And(when, allowed), s.secure); ok && !allowed.IsNever() {
 		rules = append(rules, r)
 	}
 	if r, ok := s.pass(l, when, s.secure); ok {

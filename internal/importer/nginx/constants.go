@@ -1,6 +1,7 @@
 package nginx
 
 import (
+	"net/netip"
 	"regexp"
 	"slices"
 	"strings"
@@ -58,7 +59,11 @@ func (r *reader) mapped(name string, matches func(string) bool) (draft.Cond, boo
 	}
 	var exact, expressions []entry
 	c := draft.Never
-	for _, e := range d.inner {
+	entries := slices.Clone(d.inner)
+	if d.name() == "geo" { // the smallest network counts
+		slices.SortStableFunc(entries, func(a, b directive) int { return bits(b.name()) - bits(a.name()) })
+	}
+	for _, e := range entries {
 		key, good := e.name(), matches(e.arg(1))
 		expr, ok := draft.Expression(strings.TrimPrefix(strings.TrimPrefix(key, "~"), "*"))
 		switch {
@@ -84,12 +89,25 @@ func (r *reader) mapped(name string, matches func(string) bool) (draft.Cond, boo
 	if !matches("") && !slices.ContainsFunc(d.inner, func(e directive) bool { return e.name() == "default" }) {
 		c = draft.Never
 	}
-	for _, e := range slices.Backward(append(exact, expressions...)) { // the first that matches counts
-		if e.good {
-			c = draft.Or(e.when, c)
+	for all := append(exact, expressions...); len(all) > 0; { // the first that matches counts
+		var run []draft.Cond
+		good := all[len(all)-1].good
+		for ; len(all) > 0 && all[len(all)-1].good == good; all = all[:len(all)-1] {
+			run = append(run, all[len(all)-1].when)
+		}
+		if slices.Reverse(run); good {
+			c = draft.Or(append(run, c)...)
 		} else {
-			c = draft.And(draft.Not(e.when), c)
+			c = draft.And(draft.Not(draft.Or(run...)), c)
 		}
 	}
 	return c, true
+}
+
+// bits is the length of a network's prefix. An address alone has the longest.
+func bits(network string) int {
+	if p, err := netip.ParsePrefix(network); err == nil {
+		return p.Bits()
+	}
+	return 128
 }

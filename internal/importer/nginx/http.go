@@ -382,7 +382,11 @@ func (r *reader) limits(block directive) {
 			}
 		}
 		b.Set("burst", fmt.Sprint(burst+1)) // on top of the one that the rate allows
-		b.Set("status", "503")
+		status := "503"
+		if all := every(block, "limit_req_status"); len(all) > 0 {
+			status = all[0].arg(1)
+		}
+		b.Number("status", status)
 		r.limited[b.Name] = true
 		r.draft.Parts = append(r.draft.Parts, b)
 	}

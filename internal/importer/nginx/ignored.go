@@ -14,8 +14,8 @@ var known = []string{
 	"client_body_timeout", "proxy_set_header", "add_header", "proxy_read_timeout", "proxy_connect_timeout", "ssl_protocols", "proxy_timeout", "proxy_responses", "proxy_hide_header", "log_format", "listen",
 	"server_name", "location", "if", "return", "rewrite", "allow", "deny", "proxy_pass", "grpc_pass", "set_real_ip_from", "real_ip_header", "internal", "ssl_preread", "ssl", "ssl_verify_client", "ssl_client_certificate", "ssl_crl", "auth_basic", "auth_basic_user_file", "proxy_protocol",
 	"proxy_intercept_errors", "root", "alias", "index", "try_files", "expires", "autoindex", "gzip", "gzip_types", "gzip_min_length", "gzip_static", "brotli", "zstd", "proxy_cache", "proxy_cache_valid",
-	"limit_rate", "limit_rate_after", "proxy_download_rate", "proxy_upload_rate", "limit_conn_zone", "limit_conn_status", "geo", "limit_except", "stub_status", "check_status", "more_set_headers", "more_clear_headers",
-	"satisfy", "proxy_redirect", "proxy_cookie_path", "proxy_cookie_flags", "proxy_cookie_domain", "proxy_ssl_verify", "proxy_ssl_trusted_certificate", "proxy_ssl_certificate", "proxy_ssl_certificate_key", "proxy_ssl_name",
+	"limit_rate", "limit_rate_after", "proxy_download_rate", "proxy_upload_rate", "limit_conn_zone", "limit_conn_status", "limit_req_status", "geo", "limit_except", "stub_status", "check_status", "more_set_headers", "more_clear_headers",
+	"satisfy", "proxy_redirect", "proxy_cookie_path", "proxy_cookie_flags", "proxy_cookie_domain", "proxy_ssl", "proxy_ssl_verify", "proxy_ssl_trusted_certificate", "proxy_ssl_certificate", "proxy_ssl_certificate_key", "proxy_ssl_name",
 	"fastcgi_pass", "fastcgi_param", "fastcgi_index", "fastcgi_split_path_info", "fastcgi_read_timeout", "fastcgi_connect_timeout", "fastcgi_hide_header", "fastcgi_intercept_errors",
 }
 
@@ -102,7 +102,7 @@ func (r *reader) proxies(f *draft.Frontend, s *site) {
 	if proxied {
 		word = "proxy_protocol"
 		if len(nets) == 0 {
-			nets = []string{"0.0.0.0/0", "::/0"}
+			nets = everybody
 			r.note(s.directive, draft.Changed, "as in nginx, every client of this port can claim another address", "write the addresses of the proxies in front of skein into the list "+f.Name+"-proxies")
 		}
 	} else if h := s.said("real_ip_header").arg(1); h != "" && !strings.EqualFold(h, "X-Forwarded-For") {
@@ -125,10 +125,10 @@ func (s *site) auth(l location) (list string, closed bool) {
 		return "", true
 	}
 	file := files[0].arg(1)
-	name := draft.Name(strings.TrimPrefix(filepath.Base(file), "."))
-	if known, done := s.r.listed[file]; done {
-		return name, !known
+	if name, done := s.r.listed[file]; done {
+		return name, name == ""
 	}
+	name := draft.Unique(draft.Name(strings.TrimPrefix(filepath.Base(file), ".")), s.r.lists)
 	var users []string
 	text, err := s.r.opts.Read(file)
 	if err != nil {
@@ -145,7 +145,9 @@ func (s *site) auth(l location) (list string, closed bool) {
 	}
 	if b != nil {
 		s.r.draft.Parts = append(s.r.draft.Parts, b)
+	} else {
+		name = ""
 	}
-	s.r.listed[file] = b != nil
+	s.r.listed[file] = name
 	return name, b == nil
 }

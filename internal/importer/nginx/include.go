@@ -8,6 +8,32 @@ import (
 	"github.com/skeinlb/skein/internal/importer/draft"
 )
 
+// together are the directives of all files. Those of sites, as in conf.d, are in one `http`: they share ports and upstreams.
+func (r *reader) together(files []draft.File) (tops []directive) {
+	parsed := make([][]directive, len(files))
+	for i, f := range files {
+		r.top = f.Name
+		parsed[i] = constants(r.parse(f.Name, f.Text))
+	}
+	r.top = files[0].Name
+	var sites []directive
+	for i, all := range parsed {
+		switch {
+		case len(files) > 1 && r.read[filepath.Clean(files[i].Name)]: // another one includes it
+		case slices.ContainsFunc(all, func(d directive) bool { return d.name() == "server" || d.name() == "upstream" }):
+			sites = append(sites, all...)
+		default:
+			tops = append(tops, all...)
+		}
+	}
+	if i := slices.IndexFunc(tops, func(d directive) bool { return d.name() == "http" }); i >= 0 {
+		tops[i].inner = append(tops[i].inner, sites...)
+	} else if len(sites) > 0 {
+		tops = append(tops, directive{no: 1, file: sites[0].file, words: []string{"http"}, inner: sites})
+	}
+	return tops
+}
+
 // included puts the files that `include` names in its place.
 func (r *reader) included(all []directive) (out []directive) {
 	for _, d := range all {
@@ -42,7 +68,9 @@ func (r *reader) include(d directive) (out []directive) {
 	name := filepath.Base(d.arg(1))
 	if len(files) == 0 {
 		switch {
-		case slices.Contains(programParams, name), strings.ContainsAny(d.arg(1), "*?["):
+		case slices.Contains(programParams, name):
+		case strings.ContainsAny(d.arg(1), "*?["):
+			r.note(d, draft.Dropped, "no file here has such a name", "import on the host that has them, if there are any")
 		case name == "options-ssl-nginx.conf":
 			r.note(d, draft.Changed, "the file is missing. Certbot sets TLS versions and ciphers in it, for which skein has its own defaults", "import on the host that has it, if it was changed")
 		case name == "proxy_params":
@@ -57,6 +85,7 @@ func (r *reader) include(d directive) (out []directive) {
 			r.note(d, draft.Decide, "more than 1000 files are included", "check whether a file includes itself")
 			return out
 		}
+		r.read[filepath.Clean(f)] = true
 		text, err := r.opts.Read(f)
 		if err != nil {
 			r.note(d, draft.Decide, err.Error(), "")

@@ -30,7 +30,7 @@ func (s *site) pass(l location, when draft.Cond, secure bool) (draft.Rule, bool)
 		if l.how == "=" && l.path == "/50x.html" && !path.IsAbs(l.last("root").arg(1)) {
 			return draft.Rule{}, false // the page that nginx brings along
 		}
-		if strings.Contains(l.path, "/.well-known") {
+		if _, below, is := strings.Cut(l.path, "/.well-known"); is && (strings.Trim(below, "/.*$()") == "" || strings.Contains(below, "acme")) {
 			s.r.note(l.directive, draft.Changed, "skein answers the challenges for certificates itself", "`certificates = [\"acme:NAME\"]` in the frontend orders and renews them")
 			return draft.Rule{}, false
 		}
@@ -40,11 +40,15 @@ func (s *site) pass(l location, when draft.Cond, secure bool) (draft.Rule, bool)
 		if root, alias, ok := s.serves(l); ok {
 			return s.filesOf(l, root, alias, when, secure)
 		}
-		s.r.note(l.directive, draft.Decide, "nginx uses another protocol to the server here, which skein does not support", "write a route for these paths, to a backend with a web server")
 		if slices.ContainsFunc(l.inner, func(d directive) bool { return slices.Contains(handlers, d.name()) }) { // or the next rule has them: a program's text is not for everybody
+			s.r.note(l.directive, draft.Decide, "nginx uses another protocol to the server here, which skein does not support", "write a route for these paths, to a backend with a web server")
 			return draft.Rule{Place: place(l.directive), Above: l.above, Name: "programs", When: when, Do: draft.Respond{Status: 503}}, true
 		}
-		return draft.Rule{}, false
+		if t := l.last("try_files"); t.name() != "" { // what is no file goes on
+			return s.filesOf(l, directive{no: t.no, file: t.file, words: []string{"root", "html"}}, false, when, secure)
+		}
+		s.r.note(l.directive, draft.Changed, "it has no `root`, so nginx looks for files in its own directory; skein answers 404", "write a route to a backend with `files`, if there are any")
+		return draft.Rule{Place: place(l.directive), Above: l.above, Name: "nothing", When: when, Do: draft.Respond{Status: 404}}, true
 	}
 	if t := l.last("try_files"); t.name() != "" {
 		s.r.note(t, draft.Decide, "in nginx, this server gets only paths that are files on that host, and "+t.arg(len(t.words)-1)+" the others; here it gets all of them",
@@ -54,6 +58,9 @@ func (s *site) pass(l location, when draft.Cond, secure bool) (draft.Rule, bool)
 		return s.byMap(l, p, m, when, secure)
 	}
 	scheme, rest, ok := strings.Cut(p.arg(1), "://")
+	if !ok && p.name() == "grpc_pass" {
+		scheme, rest, ok = "grpc", p.arg(1), true
+	}
 	host, uri, hasURI := strings.Cut(rest, "/")
 	if before, value, varies := strings.Cut(host, "$"); varies && before != "" && (value == "request_uri" || value == "uri" || strings.HasPrefix(value, "uri$is_args")) {
 		host, uri, hasURI = before, "$"+value+strings.TrimPrefix(rest, host), true
@@ -80,6 +87,9 @@ func (s *site) pass(l location, when draft.Cond, secure bool) (draft.Rule, bool)
 	}
 	s.serverTimes(l, b)
 	do := draft.Change{Request: s.requestHeaders(l, secure), Response: s.responseHeaders(l), Cookies: s.cookies(l), Compression: s.compression(l), Cache: s.cache(l), Bandwidth: s.bandwidth(l)}
+	if all := s.nearest(l, "expires"); len(all) > 0 && all[0].arg(1) != "off" {
+		s.r.note(all[0], draft.Changed, "answers of servers keep their own Cache-Control", "`response_headers { set = { Cache-Control = \"max-age=3600\" } }` in the route sets it, also on error answers")
+	}
 	switch {
 	case strings.Contains(uri, "$"):
 		if do.Rewrite, ok = s.target(p, l, uri); !ok {

@@ -23,7 +23,9 @@ type reader struct {
 	maps      map[string]directive  // by the variable that they set
 	tables    map[string]*draft.Map // those that became maps, by variable and scheme
 	tabled    map[string]bool       // their names
-	listed    map[string]bool       // files of passwords that were written; false: nobody is in them
+	listed    map[string]string     // userlists by their files; "": nobody is in it
+	lists     map[string]bool       // their names
+	read      map[string]bool       // files that others include
 	paged     []string              // `error_page` lines that became pages
 	top       string                // the file that includes the others
 	limited   map[string]bool       // blocks `limit` that were written
@@ -31,31 +33,26 @@ type reader struct {
 
 	upstreamsOf map[string]directive // by name, for those
 
+	spoken map[*draft.Backend][2]bool // whether servers of streams get a PROXY header, and TLS
+
 	caches bool          // somewhere answers are kept
 	done   []draft.Place // directives that some places have, and others cannot
 }
 
 // Import adds what the files say to d.
 func Import(d *draft.Draft, files []draft.File, opts draft.Options) {
-	r := &reader{opts: opts, draft: d, backends: map[string]*draft.Backend{}, taken: map[string]bool{}, frontends: map[string]bool{}, maps: map[string]directive{}, tables: map[string]*draft.Map{}, tabled: map[string]bool{}, listed: map[string]bool{}, limited: map[string]bool{}, programs: map[string]*program{}, upstreamsOf: map[string]directive{}}
-	for _, f := range files {
-		r.top = f.Name
-		all := constants(r.parse(f.Name, f.Text))
-		if slices.ContainsFunc(all, func(d directive) bool { return d.name() == "server" || d.name() == "upstream" }) {
-			all = []directive{{no: 1, file: f.Name, words: []string{"http"}, inner: all}} // a file of conf.d
-		}
-		for _, top := range all {
-			switch top.name() {
-			case "http":
-				r.http(top)
-			case "stream":
-				r.stream(top)
-			case "mail":
-				r.note(top, draft.Decide, "skein has no mail proxy", "forward the ports with tcp frontends")
-			case "events":
-			default:
-				r.note(top, draft.Dropped, "the service manager and the kernel do this", "")
-			}
+	r := &reader{opts: opts, draft: d, backends: map[string]*draft.Backend{}, taken: map[string]bool{}, frontends: map[string]bool{}, maps: map[string]directive{}, tables: map[string]*draft.Map{}, tabled: map[string]bool{}, listed: map[string]string{}, lists: map[string]bool{}, read: map[string]bool{}, spoken: map[*draft.Backend][2]bool{}, limited: map[string]bool{}, programs: map[string]*program{}, upstreamsOf: map[string]directive{}}
+	for _, top := range r.together(files) {
+		switch top.name() {
+		case "http":
+			r.http(top)
+		case "stream":
+			r.stream(top)
+		case "mail":
+			r.note(top, draft.Decide, "skein has no mail proxy", "forward the ports with tcp frontends")
+		case "events":
+		default:
+			r.note(top, draft.Dropped, "the service manager and the kernel do this", "")
 		}
 	}
 }

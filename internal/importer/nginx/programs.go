@@ -187,13 +187,16 @@ func (s *site) params(l location) (all []string) {
 var usualQueries = []string{"", "?$query_string", "?$args", "$is_args$args", "$is_args$query_string", "?$is_args$args", "$request_uri"}
 
 // otherwise finds who answers what is no file, by the last word of `try_files`. with is what is done to the request on its way there.
-func (s *site) otherwise(d directive, last string, when draft.Cond, secure bool) (backend string, with draft.Change, ok bool) {
+func (s *site) otherwise(from location, d directive, last string, when draft.Cond, secure bool) (backend string, with draft.Change, ok bool) {
 	if strings.HasPrefix(last, "@") {
 		i := slices.IndexFunc(s.all("location"), func(l directive) bool { return l.arg(1) == last })
 		if i < 0 {
 			return "", with, false
 		}
 		named := location{directive: s.all("location")[i], path: "/"}
+		if refusesMore(named, from) {
+			return "", with, false
+		}
 		if to := named.last("rewrite").arg(2); strings.Contains(to, programEnding) {
 			last = to
 		} else if named.last("fastcgi_pass").name() != "" {
@@ -212,7 +215,7 @@ func (s *site) otherwise(d directive, last string, when draft.Cond, secure bool)
 	}
 	program := last[:len(last)-len(strings.TrimLeft(last, "/abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._-"))]
 	found, _ := s.landings("", program)
-	if !strings.HasPrefix(program, "/") || len(found) == 0 || found[0].last("fastcgi_pass").name() == "" {
+	if !strings.HasPrefix(program, "/") || len(found) == 0 || found[0].last("fastcgi_pass").name() == "" || refusesMore(found[0].location, from) {
 		return "", with, false
 	}
 	p := s.program(found[0].location)
@@ -223,6 +226,20 @@ func (s *site) otherwise(d directive, last string, when draft.Cond, secure bool)
 		s.r.note(d, draft.Changed, "programs get the original query, and the path in REQUEST_URI: "+rest+" is not passed", "")
 	}
 	return p.Name, with, true
+}
+
+// refusesMore reports whether a location keeps out clients by other rules than the one that requests come from. `otherwise` would pass those by.
+func refusesMore(to, from location) bool {
+	rules := func(l location) (s string) {
+		for _, r := range denied(l.directive, draft.Always) {
+			s += r.When.String() + "\n"
+		}
+		if password := l.last("auth_basic").arg(1); password != "" && password != "off" {
+			s += "password " + l.last("auth_basic_user_file").args() + "\n"
+		}
+		return s + strings.Join(l.last("limit_except").words, " ")
+	}
+	return rules(to) != "" && rules(to) != rules(from)
 }
 
 func nameOf(p *program) string {
@@ -247,7 +264,7 @@ func (s *site) indexPrograms(l location) *program {
 		return nil
 	}
 	found, _ := s.landings("", "/"+index)
-	if len(found) == 0 || found[0].last("fastcgi_pass").name() == "" {
+	if len(found) == 0 || found[0].last("fastcgi_pass").name() == "" || refusesMore(found[0].location, l) {
 		return nil
 	}
 	return s.program(found[0].location)

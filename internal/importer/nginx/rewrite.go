@@ -15,6 +15,10 @@ func (s *site) direct(d directive, when draft.Cond, l location) (rules []draft.R
 	for _, i := range d.inner {
 		switch i.name() {
 		case "if":
+			if d.last("fastcgi_pass").name() != "" && missingProgram(i) {
+				s.r.note(i, draft.Changed, "the FastCGI server looks for the program, and answers 404 if there is none", "")
+				continue
+			}
 			c, err := s.r.condition(i.words[1:])
 			if err == nil {
 				at := l
@@ -54,6 +58,13 @@ func (s *site) direct(d directive, when draft.Cond, l location) (rules []draft.R
 		}
 	}
 	return rules
+}
+
+// missingProgram reports whether an `if` answers 404 where the file of a program is not there.
+func missingProgram(d directive) bool {
+	test := strings.Trim(d.args(), "() ")
+	return len(d.inner) == 1 && d.last("return").args() == "404" && (strings.HasPrefix(test, "!-f ") || strings.HasPrefix(test, "!-e ")) &&
+		(strings.HasSuffix(test, "$fastcgi_script_name") || strings.HasSuffix(test, " $request_filename"))
 }
 
 // outside reports whether a `rewrite` sends clients elsewhere.
@@ -152,10 +163,18 @@ func (s *site) moved(d directive) (do draft.Action, whole, ok bool) {
 		s.r.note(d, draft.Decide, err.Error(), "")
 		return nil, false, false
 	}
-	if query && !strings.Contains(to, "$request_uri") && strings.Contains(to, "$") {
-		t = append(t, draft.Piece{Value: `replace(query, "^(.)", "?$1")`})
+	if query && !strings.Contains(to, "$request_uri") {
+		t = append(t, queryAfter(to))
 	}
 	return draft.Redirect{To: t, Status: status}, whole, true
+}
+
+// queryAfter is the client's query as nginx appends it to an address, which may have one of its own.
+func queryAfter(to string) draft.Piece {
+	if strings.Contains(to, "?") {
+		return draft.Piece{Value: `replace(query, "^(.)", "&$1")`}
+	}
+	return draft.Piece{Value: `replace(query, "^(.)", "?$1")`}
 }
 
 // movedPart is a redirect with parts of the path in it.
@@ -173,12 +192,12 @@ func (s *site) movedPart(d directive, to string, status int, query bool) (do dra
 		return nil, false, false
 	}
 	of := "path"
-	if query && strings.HasSuffix(strings.TrimSuffix(expr, "$"), "(.*)") && strings.HasSuffix(to, "$"+strconv.Itoa(strings.Count(expr, "(")-strings.Count(expr, "(?"))) {
+	if query && !strings.Contains(to, "?") && strings.HasSuffix(strings.TrimSuffix(expr, "$"), "(.*)") && strings.HasSuffix(to, "$"+strconv.Itoa(strings.Count(expr, "(")-strings.Count(expr, "(?"))) {
 		of, query = "uri", false // the last part has the query with it
 	}
 	t = append(t, draft.Piece{Value: "replace(" + of + ", " + draft.Quote(draft.Whole(expr)) + ", " + draft.Quote(to) + ")"})
 	if query {
-		t = append(t, draft.Piece{Value: `replace(query, "^(.)", "?$1")`})
+		t = append(t, queryAfter(to))
 	}
 	return draft.Redirect{To: t, Status: status}, false, true
 }

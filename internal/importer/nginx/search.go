@@ -94,7 +94,7 @@ func (s *site) serve(l location, when draft.Cond) (rules []draft.Rule) {
 	if s.apart {
 		who = s.access(l, when)
 	}
-	if all := s.nearest(l, "satisfy"); len(all) > 0 && all[0].arg(1) == "any" && len(s.nearest(l, "auth_basic")) > 0 {
+	if all := s.nearest(l, "satisfy"); len(all) > 0 && all[0].arg(1) == "any" && s.wantsPassword(l) {
 		return append(rules, s.either(l, when)...)
 	}
 	if rules = append(rules, who...); ended(who, when) {
@@ -147,6 +147,9 @@ func (s *site) locations() []location {
 	return all
 }
 
+// signAtPath is what a location says without a blank after its sign.
+var signAtPath = regexp.MustCompile(`^(=|\^~|~\*?)(.+)$`)
+
 // within are the locations of a block, and those in them: they have what stands around them, and are looked for when nginx has chosen that.
 func within(d directive, around *location) (all []location) {
 	var own []location
@@ -154,8 +157,8 @@ func within(d directive, around *location) (all []location) {
 		l := location{directive: i, path: i.arg(1)}
 		if len(i.words) > 2 {
 			l.how, l.path = i.arg(1), i.arg(2)
-		} else if strings.HasPrefix(l.path, "=") && len(l.path) > 1 {
-			l.how, l.path = "=", l.path[1:]
+		} else if m := signAtPath.FindStringSubmatch(l.path); m != nil {
+			l.how, l.path = m[1], m[2]
 		}
 		if !strings.HasPrefix(l.path, "@") {
 			own = append(own, l)
