@@ -17,10 +17,11 @@ import (
 // host is a host as its file has it.
 type host struct {
 	name      string
-	user      string          // who programs run as; "": root
-	scripts   map[string]node // by name
-	watched   map[string]node // processes and files that can be tracked, as "track_process app"
-	global    node            // global_defs
+	user      string            // who programs run as; "": root
+	scripts   map[string]node   // by name
+	watched   map[string]node   // processes and files that can be tracked, as "track_process app"
+	called    map[string]string // the names under which its instances are known, by its own
+	global    node              // global_defs
 	instances []node
 	groups    []node
 }
@@ -29,6 +30,9 @@ type host struct {
 func (h *host) write(r *reader) {
 	w := hostWriter{reader: r, host: h, taken: map[string]bool{}, checks: map[string]bool{}, tracked: map[string]bool{}}
 	for _, in := range h.instances {
+		if w.vipOf(in) == "" { // a note says that it has no address
+			continue
+		}
 		w.tracks(in, in)
 		w.hooks(in, "INSTANCE", in.word(1), in)
 		w.routes(in)
@@ -39,7 +43,7 @@ func (h *host) write(r *reader) {
 			continue
 		}
 		i := slices.IndexFunc(h.instances, func(in node) bool { return in.word(1) == members.inner[0].words[0] })
-		if i < 0 {
+		if i < 0 || w.vipOf(h.instances[i]) == "" {
 			continue
 		}
 		w.tracks(g, h.instances[i])
@@ -68,6 +72,8 @@ type hostWriter struct {
 }
 
 func (w *hostWriter) where() string { return "it is in the text for node.hcl of " + w.host.name }
+
+func (w *hostWriter) vipOf(in node) string { return w.names[w.called[in.word(1)]] }
 
 // tracks reads what an instance, or a group that in is of, depends on.
 func (w *hostWriter) tracks(of, in node) {
@@ -192,7 +198,7 @@ func (w *hostWriter) hooks(of node, kind, name string, in node) {
 		b := &draft.Block{Kind: "hook", Name: draft.Unique(draft.Name(name+"-"+suffix), w.taken)}
 		b.Set("on", draft.Quote(event))
 		if event != "unfit" {
-			b.Set("vip", draft.Quote(w.names[in.word(1)]))
+			b.Set("vip", draft.Quote(w.vipOf(in)))
 		}
 		b.Set("command", draft.List(words))
 		w.as(b, user)

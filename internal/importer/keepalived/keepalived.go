@@ -81,7 +81,7 @@ func (r *reader) file(f draft.File, index int, several bool) {
 	if name == "" || slices.ContainsFunc(r.hosts, func(h *host) bool { return h.name == name }) {
 		name = fmt.Sprintf("node%d", index+1)
 	}
-	h := &host{name: name, scripts: map[string]node{}, watched: map[string]node{}}
+	h := &host{name: name, scripts: map[string]node{}, watched: map[string]node{}, called: map[string]string{}}
 	r.hosts = append(r.hosts, h)
 	if several {
 		r.draft.Notes.Add(draft.Note{Place: draft.Place{File: f.Name, Line: 1}, Kind: draft.Changed, What: f.Name, Why: "this host is called " + name + " in `prefer`", Way: "write the `name` of its node.hcl instead"})
@@ -95,7 +95,8 @@ func (r *reader) file(f draft.File, index int, several bool) {
 func (r *reader) top(n node, h *host) {
 	switch word := strings.ToLower(n.words[0]); word {
 	case "vrrp_instance":
-		name := n.word(1)
+		name := r.nameOf(n, h)
+		h.called[n.word(1)] = name
 		if r.vips[name] == nil {
 			r.vips[name] = &instance{node: n}
 			r.order = append(r.order, name)
@@ -141,6 +142,39 @@ func (r *reader) top(n node, h *host) {
 	default:
 		r.note(n, draft.Dropped, "skein has no such option", "")
 	}
+}
+
+// nameOf is the name under which an instance is known. Hosts agree by the address, and may each have another name for it.
+func (r *reader) nameOf(n node, h *host) string {
+	own := addressesOf(n)
+	for _, name := range r.order {
+		in := r.vips[name]
+		if !slices.ContainsFunc(in.priorities, func(p priority) bool { return p.host == h.name }) &&
+			slices.ContainsFunc(addressesOf(in.node), func(a string) bool { return slices.Contains(own, a) }) {
+			if !slices.Equal(own, addressesOf(in.node)) {
+				r.note(n, draft.Decide, "it has other addresses than "+name+" in "+in.file+", and the vip has those", "write all of them into `address` of the vip")
+			}
+			return name
+		}
+	}
+	name := n.word(1)
+	for i := 2; r.vips[name] != nil && len(own) > 0; i++ { // the same name for other addresses
+		name = n.word(1) + "-" + strconv.Itoa(i)
+	}
+	return name
+}
+
+// addressesOf are those of an instance, sorted and without their lengths.
+func addressesOf(in node) (all []string) {
+	for _, word := range []string{"virtual_ipaddress", "virtual_ipaddress_excluded"} {
+		block, _ := in.find(word)
+		for _, a := range block.inner {
+			address, _, _ := strings.Cut(a.words[0], "/")
+			all = append(all, strings.ToLower(address))
+		}
+	}
+	slices.Sort(all)
+	return slices.Compact(all)
 }
 
 func globalWhy(word string) string {

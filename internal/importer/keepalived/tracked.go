@@ -101,13 +101,13 @@ func (w *hostWriter) routes(in node) {
 		}
 		set := map[string]string{"route": "replace", "rule": "add"}[object]
 		for _, r := range n.inner {
-			if object == "route" && w.vips[in.word(1)].ipRoute(r) != nil {
+			if object == "route" && w.vips[w.called[in.word(1)]].ipRoute(r) != nil {
 				continue
 			}
 			for _, on := range []struct{ event, action string }{{"held", set}, {"released", "del"}} {
 				b := &draft.Block{Kind: "hook", Name: draft.Unique(draft.Name(in.word(1)+"-"+object), w.taken)}
 				b.Set("on", draft.Quote(on.event))
-				b.Set("vip", draft.Quote(w.names[in.word(1)]))
+				b.Set("vip", draft.Quote(w.vipOf(in)))
 				b.Set("command", draft.List(append([]string{"/sbin/ip", object, on.action}, ipWords(r)...)))
 				w.parts = append(w.parts, b)
 			}

@@ -42,11 +42,14 @@ func (r *reader) virtualServer(n node) {
 		b.Times["server"] = draft.MostTime
 	}
 	r.algorithm(n, b, udp)
+	kind := n // NAT, unless it says another
 	for _, word := range []string{"lb_kind", "lvs_method"} {
-		if kind, ok := n.find(word); ok {
-			r.note(kind, draft.Changed, "skein is a proxy: servers must listen on their own addresses, and see the node's address instead of the client's", "for TCP, `proxy_protocol` in the backend sends the client's address")
+		if said, ok := n.find(word); ok {
+			kind = said
 		}
 	}
+	r.note(kind, draft.Changed, "skein is a proxy: servers must listen on their own addresses, and see the node's address instead of the client's", "for TCP, `proxy_protocol` in the backend sends the client's address")
+	r.unread(n)
 	taken := map[string]bool{}
 	checked := false
 	for _, s := range n.inner {
@@ -58,6 +61,15 @@ func (r *reader) virtualServer(n node) {
 		sb.Set("address", draft.Quote(net.JoinHostPort(s.word(1), orPort(s.word(2), port))))
 		if w, ok := s.find("weight"); ok && w.word(1) != "1" {
 			sb.Number("weight", scaledWeight(n, w.word(1)))
+		}
+		if most, ok := s.find("uthreshold"); ok && most.word(1) != "0" {
+			sb.Number("max_connections", most.word(1))
+		}
+		for _, check := range s.inner {
+			if at, ok := check.find("connect_ip"); ok && at.word(1) != s.word(1) {
+				sb.Set("check_address", draft.Quote(at.word(1)))
+				break
+			}
 		}
 		if backup {
 			sb.Set("backup", "true")
@@ -72,6 +84,31 @@ func (r *reader) virtualServer(n node) {
 		return
 	}
 	r.draft.Parts = append(r.draft.Parts, f, b)
+}
+
+// serviceWords are the lines of a service, its servers and their checks that are converted.
+var serviceWords = strings.Fields(`lb_algo lvs_sched lb_kind lvs_method protocol delay_loop persistence_timeout virtualhost real_server sorry_server weight uthreshold
+	tcp_check http_get ssl_get ping_check smtp_check dns_check misc_check bfd_check udp_check file_check
+	url path status_code digest connect_port connect_ip connect_timeout name misc_path misc_timeout misc_dynamic user`)
+
+// unread notes the other lines of a service.
+func (r *reader) unread(block node) {
+	for _, n := range block.inner {
+		switch word := strings.ToLower(n.words[0]); {
+		case slices.Contains(serviceWords, word):
+			r.unread(n)
+		case slices.Contains([]string{"notify_up", "notify_down", "quorum_up", "quorum_down"}, word):
+			r.note(n, draft.Changed, "skein does not run this program when servers come or go", "with `minimum_servers` in the vip, its addresses leave a node that sees too few servers; a `notify` block in node.hcl reports servers")
+		case word == "quorum" && n.word(1) != "1":
+			r.note(n, draft.Changed, "the servers are used as long as one is healthy", "with `minimum_healthy` in the backend, the backups take part earlier")
+		case word == "regex":
+			r.note(n, draft.Changed, "the check does not look at the text of the answer", "`expect { body = \"...\" }` requires a text in the answer")
+		case word == "retry", word == "nb_get_retry", word == "delay_before_retry":
+			r.note(n, draft.Dropped, "a server is down after three failed checks in a row", "`fall` in the check sets another number")
+		default:
+			r.note(n, draft.Dropped, "skein has no such option", "")
+		}
+	}
 }
 
 // serviceGroup makes a service for each address of a virtual_server_group.
@@ -160,7 +197,14 @@ func (r *reader) check(service, s node, b *draft.Backend, udp bool) bool {
 			if strings.EqualFold(n.words[0], "SSL_GET") {
 				c.Set("tls", "true")
 			}
-			if u, ok := r.question(n); ok {
+			u, asks := r.question(n)
+			for _, in := range []node{u, n, s, service} {
+				if host, ok := in.find("virtualhost"); ok {
+					c.Set("host", draft.Quote(host.word(1)))
+					break
+				}
+			}
+			if asks {
 				if p, ok := u.find("path"); ok {
 					c.Set("path", draft.Quote("/"+strings.TrimPrefix(p.word(1), "/")))
 				}
