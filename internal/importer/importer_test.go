@@ -2,6 +2,7 @@ package importer
 
 import (
 	"errors"
+	"fmt"
 	"strings"
 	"testing"
 
@@ -56,6 +57,36 @@ func TestLineEndsAndEncodingsChangeNothing(t *testing.T) {
 	}
 }
 
+// Lists of addresses and of robots have more entries than a condition has comparisons, and some hosts have more sites than rules may multiply to.
+func TestLongListsAreConverted(t *testing.T) {
+	lines := func(format string) (s string) {
+		for i := range 600 {
+			s += fmt.Sprintf(format, i/250, i%250)
+		}
+		return s
+	}
+	const haproxy = "listen a\n mode http\n bind :80\n server s 192.0.2.1:80\n http-request deny if bad\n"
+	for name, text := range map[string]string{
+		"addresses": haproxy + lines(" acl bad src 10.0.%d.%d\n"),
+		"robots":    haproxy + lines(" acl bad hdr_sub(user-agent) -i robot-%d-%d\n"),
+		"paths":     haproxy + " acl bad path_beg" + lines(" /%d/%d/") + "\n",
+		"deny":      "server {\n" + lines("deny 10.0.%d.%d;\n") + "location / { proxy_pass http://a; }\n}\n",
+		"map":       "map $http_user_agent $bad {\n" + lines("~*robot-%d-%d 1;\n") + "}\nserver {\nif ($bad) { return 403; }\nlocation / { proxy_pass http://a; }\n}\n",
+		"locations": "server {\n" + lines("location = /%d/%d { return 410; }\n") + "}\n",
+	} {
+		res, err := alone([]byte(text))
+		if err != nil {
+			t.Fatal(err)
+		}
+		if res.Found.HasErrors() {
+			t.Errorf("%s: %s", name, res.Found[0].Summary)
+		}
+		for _, n := range res.Notes {
+			t.Errorf("%s: %s: %s", name, n.Kind, n.Why)
+		}
+	}
+}
+
 // Whatever a file says, the import ends, and what it writes can be read.
 func FuzzImport(f *testing.F) {
 	for _, s := range []string{
@@ -65,6 +96,8 @@ func FuzzImport(f *testing.F) {
 		"http { map $a $b { default 1; } server { listen 80; server_name ~^a .b c.*; if ($host = a) { return 301 $scheme://b; } location ~ \\.(a|b)$ { rewrite ^/(.*) /$1 break; proxy_pass http://a:80/b; } } }",
 		"http { map $host $b { hostnames; .a.b c; x.y \"\"; default 192.0.2.9:80; } upstream c { server 192.0.2.1; } server { listen 80; location /x { proxy_pass http://$b; } } }",
 		"http { map $arg_v $b { a http://c; default http://192.0.2.9; } server { listen 80; location / { proxy_pass $b; } } }",
+		"server { location / { proxy_cache a; proxy_cache_valid; proxy_cookie_flags; proxy_pass http://a; } location /b { root /b; fastcgi_param; fastcgi_pass a:1; } }\nserver {\n}",
+		"fcgi-app a\n docroot /a\n set-param\n set-param a\\\"b c\nlisten b\n mode http\n bind :80\n use-fcgi-app a\n server s 192.0.2.1:9000\n",
 		"stream { server { listen 1; proxy_pass \"a:${x}\"; } }",
 	} {
 		f.Add([]byte(s))

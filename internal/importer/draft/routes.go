@@ -6,8 +6,16 @@ import (
 	"strings"
 )
 
-// mostRoutes is how many routes one frontend may become: a rule that changes some requests only doubles those behind it.
-const mostRoutes = 500
+// mostRoutes is how many routes a frontend may become: a rule that changes some requests only doubles those behind it.
+func (f *Frontend) mostRoutes() int {
+	n := 500
+	for _, r := range f.Rules {
+		if _, doubles := r.Do.(Change); !doubles {
+			n += 4
+		}
+	}
+	return n
+}
 
 // route is what a rule has become: a condition and an end, with all changes on the way there.
 type route struct {
@@ -33,6 +41,7 @@ type walker struct {
 	backends map[string]*Backend
 	scheme   string // "http" or "https" where all clients come by that; "": by both, or a proxy in front says it
 	routes   []route
+	most     int
 	full     bool
 	taken    map[string]bool // conditions of routes that leave nothing for another one of the same
 	from     Place           // the frontend
@@ -45,7 +54,7 @@ func routesOf(f *Frontend, backends map[string]*Backend, notes *Notes) (routes [
 	if f.Backend != "" {
 		rules = append(rules, Rule{Place: f.Place, Above: f.AboveLast, Name: "default", Do: To{f.Backend}})
 	}
-	w := &walker{backends: backends, scheme: f.scheme(), taken: map[string]bool{}, from: f.Place, notes: notes}
+	w := &walker{backends: backends, scheme: f.scheme(), taken: map[string]bool{}, most: f.mostRoutes(), from: f.Place, notes: notes}
 	w.walk(rules, Always, Change{})
 	return w.routes, w.full
 }
@@ -87,7 +96,7 @@ func (w *walker) walk(rules []Rule, when Cond, done Change) bool {
 			w.misses(r, stale)
 			continue
 		}
-		if len(w.routes) >= mostRoutes {
+		if len(w.routes) >= w.most {
 			w.full = true
 			return true
 		}
@@ -141,7 +150,7 @@ func (w *walker) end(r Rule, when Cond, done Change) {
 	if len(b.Servers) == 0 && !b.Files {
 		last = b.Closed
 	}
-	inner := &walker{scheme: w.scheme, routes: w.routes, taken: w.taken, notes: w.notes}
+	inner := &walker{scheme: w.scheme, routes: w.routes, most: w.most, taken: w.taken, notes: w.notes}
 	rules := slices.Clone(b.Rules)
 	if b.Place == w.from { // one section has made both, and the frontend has the rules already
 		rules = nil

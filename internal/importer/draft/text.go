@@ -2,6 +2,7 @@ package draft
 
 import (
 	"fmt"
+	"regexp"
 	"strconv"
 	"strings"
 )
@@ -58,6 +59,16 @@ func (t Text) String() string {
 
 // Quote writes s between quotes, as it is.
 func Quote(s string) string { return `"` + escape(s) + `"` }
+
+var word = regexp.MustCompile(`^[A-Za-z][A-Za-z0-9_]*$`)
+
+// Key writes the name of a parameter as a key of a map.
+func Key(s string) string {
+	if word.MatchString(s) && s != "for" {
+		return s
+	}
+	return Quote(s)
+}
 
 func escape(s string) string {
 	var b strings.Builder

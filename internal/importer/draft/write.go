@@ -41,17 +41,38 @@ func (d *Draft) Write() string {
 			}
 		}
 	}
+	var body strings.Builder
 	for i, b := range parts {
 		if i > 0 {
-			w.WriteString("\n")
+			body.WriteString("\n")
 		}
-		b.write(&w, "")
+		b.write(&body, "")
 	}
+	if open := d.undecided(body.String()); len(open) > 0 {
+		comment(&w, "", open)
+		w.WriteString("\n")
+	}
+	w.WriteString(body.String())
 	if len(d.Outro) > 0 {
 		w.WriteString("\n")
 		comment(&w, "", d.Outro)
 	}
 	return w.String()
+}
+
+// undecided are comments for the lines that need a decision, and have none in the text: the file is kept longer than the report.
+func (d *Draft) undecided(text string) (comments []string) {
+	seen := map[string]bool{}
+	for l := range strings.Lines(text) {
+		seen[strings.Trim(l, "# \n")] = true
+	}
+	for _, n := range d.Notes.Sorted() {
+		c := fmt.Sprintf("not converted, %s:%d: %s", n.File, n.Line, n.Why)
+		if n.Kind == Decide && !seen[c] && !seen[strings.Trim(fmt.Sprintf("not converted, line %d: %s", n.Line, n.What), "# ")] {
+			comments, seen[c] = append(comments, c), true
+		}
+	}
+	return comments
 }
 
 func (d *Defaults) block() *Block {
@@ -99,7 +120,7 @@ func (d *Draft) backend(p *Backend) *Block {
 func (d *Draft) frontend(f *Frontend, backends map[string]*Backend) (all []*Block) {
 	routes, full := routesOf(f, backends, &d.Notes)
 	if full {
-		d.Notes.Add(Note{Place: f.Place, Kind: Decide, What: fmt.Sprintf("frontend %q", f.Name), Why: fmt.Sprintf("its rules would need more than %d routes", mostRoutes),
+		d.Notes.Add(Note{Place: f.Place, Kind: Decide, What: fmt.Sprintf("frontend %q", f.Name), Why: fmt.Sprintf("its rules would need more than %d routes", f.mostRoutes()),
 			Way: "the first ones are converted; write the rest yourself"})
 	}
 	request, response := common(routes)

@@ -34,7 +34,7 @@ func (t *site) programs() *draft.Block {
 				t.r.note(l, draft.Decide, "programs get only fixed parameters, and the request's headers as HTTP_...", "set a header with the value in `request_headers` of the route")
 				continue
 			}
-			params = append(params, name+" = "+draft.Quote(value))
+			params = append(params, draft.Key(name)+" = "+draft.Quote(value))
 		default:
 			t.r.note(l, draft.Decide, "skein has no such option", "")
 		}

@@ -93,7 +93,7 @@ func (s *site) cookies(l location) (all []*draft.Block) {
 		default:
 			names = []string{name}
 		}
-		if b, rest := draft.Cookies(names, d.words[2:]); b != nil && len(rest) == 0 {
+		if b, rest := draft.Cookies(names, d.words[min(2, len(d.words)):]); b != nil && len(rest) == 0 {
 			all = append(all, b)
 		}
 	}

@@ -16,7 +16,7 @@ func (s *site) cache(l location) *draft.Block {
 	var valid string
 	var seen []string
 	for _, d := range s.nearest(l, "proxy_cache_valid") {
-		statuses := d.words[1 : len(d.words)-1]
+		statuses := d.words[1:max(1, len(d.words)-1)]
 		if len(statuses) == 0 {
 			statuses = []string{"200", "301", "302"}
 		}

@@ -169,7 +169,7 @@ func (s *site) params(l location) (all []string) {
 		case strings.Contains(value, "$"):
 			s.r.note(d, draft.Decide, "programs get only fixed parameters, and the request's headers as HTTP_...", "set a header with the value in `request_headers` of the route")
 			continue
-		case strings.Trim(name, "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789_") != "":
+		case name == "", strings.Trim(name, "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789_") != "":
 			continue
 		}
 		if _, twice := said[name]; !twice {
@@ -178,7 +178,7 @@ func (s *site) params(l location) (all []string) {
 		said[name] = value
 	}
 	for _, name := range order {
-		all = append(all, name+" = "+draft.Quote(said[name]))
+		all = append(all, draft.Key(name)+" = "+draft.Quote(said[name]))
 	}
 	return all
 }

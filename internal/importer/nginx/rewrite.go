@@ -230,10 +230,10 @@ func (s *site) again(w directive, when draft.Cond, l location) (rules []draft.Ru
 	}
 	for _, g := range goals {
 		g.onward = to
-		if g.path != l.path && slices.ContainsFunc(g.inner, func(d directive) bool { return d.name() == "rewrite" }) {
+		if g.path != l.path && slices.ContainsFunc(g.inner, rewrites) {
 			sure = false
 		}
-		g.inner = slices.DeleteFunc(slices.Clone(g.inner), func(d directive) bool { return d.name() == "rewrite" })
+		g.inner = slices.DeleteFunc(slices.Clone(g.inner), rewrites)
 		made := s.serve(g.location, draft.And(when, g.when))
 		if len(made) > 0 {
 			made[0].Above = append(slices.Clone(w.above), made[0].Above...)
@@ -244,6 +244,11 @@ func (s *site) again(w directive, when draft.Cond, l location) (rules []draft.Ru
 		s.r.note(w, draft.Decide, "the location of the new path depends on the end of the path; it goes to the most frequent one", "check the route, and write one for each location")
 	}
 	return rules
+}
+
+// rewrites reports whether d is a `rewrite`, or an `if` with one that looks for a location again.
+func rewrites(d directive) bool {
+	return d.name() == "rewrite" || d.name() == "if" && slices.ContainsFunc(every(d, "rewrite"), func(w directive) bool { return !outside(w) })
 }
 
 // made reads what a `rewrite` makes of a path: a new one in the place of all of it, with the query behind what it has of its own.

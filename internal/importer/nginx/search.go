@@ -118,7 +118,8 @@ func (s *site) serve(l location, when draft.Cond) (rules []draft.Rule) {
 // changes reports whether an `if` has nothing in it but other values for what its location does.
 func changes(d directive) bool {
 	return len(d.inner) > 0 && !slices.ContainsFunc(d.inner, func(i directive) bool {
-		return !slices.Contains([]string{"add_header", "proxy_set_header", "proxy_hide_header", "expires", "proxy_pass", "limit_rate", "more_set_headers", "access_log", "root", "alias", "gzip"}, i.name())
+		stays := i.name() == "rewrite" && i.arg(3) == "break" && !outside(i) && len(d.all("rewrite")) == 1
+		return !stays && !slices.Contains([]string{"add_header", "proxy_set_header", "proxy_hide_header", "expires", "proxy_pass", "limit_rate", "more_set_headers", "access_log", "root", "alias", "gzip"}, i.name())
 	})
 }
 
