@@ -33,6 +33,19 @@ func (done Change) seen(r Rule) (c Cond, stale string) {
 	}), stale
 }
 
+// OnPort is c for clients of one port.
+func (c Cond) OnPort(port int) Cond {
+	return c.mapTests(func(t Cond) Cond {
+		switch {
+		case t.test.left != "port":
+			return t
+		case t.test.holds(strconv.Itoa(port)):
+			return Always
+		}
+		return Never
+	})
+}
+
 // mapTests replaces each comparison of c.
 func (c Cond) mapTests(f func(Cond) Cond) Cond {
 	args := make([]Cond, len(c.args))

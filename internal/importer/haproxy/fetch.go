@@ -125,7 +125,7 @@ func operandOf(base, arg string, p *pattern) (string, error) {
 	case strings.HasSuffix(base, "_cnt"):
 		p.how = "cnt"
 	case kind == "header" && strings.EqualFold(arg, "host") && !anyPort(p.values):
-		p.fold = false // it is in lower case already
+		p.fold = p.fold && p.how == "reg" // it is in lower case already, and an expression may not be
 		for i, v := range p.values {
 			if p.how != "reg" {
 				p.values[i] = strings.ToLower(v)
@@ -163,9 +163,12 @@ func anyPort(values []string) bool {
 
 // convert follows the converters behind a fetch. host has no port and is in lower case already.
 func convert(operand *string, converters string, p *pattern) error {
+	if *operand == "host" && strings.Contains(converters, "(1,") && !strings.Contains(converters, "(1,:)") {
+		return &impossible{"skein can take only the port off a host", "write `starts_with(host, \"NAME.\")`"}
+	}
 	for c := range strings.SplitSeq(converters, ",") {
 		switch c = strings.TrimSpace(c); {
-		case c == "", c == "lower" && *operand == "host", strings.HasPrefix(c, "field(1") && *operand == "host", c == ":)" || c == "1)":
+		case c == "", c == "lower" && *operand == "host", (strings.HasPrefix(c, "field(1") || strings.HasPrefix(c, "word(1")) && *operand == "host", c == ":)" || c == "1)":
 		case c == "lower":
 			p.fold = true
 		default:

@@ -110,3 +110,36 @@ func serversOn(b *draft.Backend, port int) (servers []*draft.Block) {
 	}
 	return servers
 }
+
+// eachPort parts listeners by their ports.
+func eachPort(all []*bound) (parts []*bound) {
+	for _, b := range all {
+		for _, port := range portsOf(&draft.Frontend{Listeners: b.listeners}) {
+			own := *b
+			own.listeners = slices.DeleteFunc(slices.Clone(b.listeners), func(l draft.Listener) bool { return l.Port != port })
+			parts = append(parts, &own)
+		}
+	}
+	return parts
+}
+
+// onPort leaves a tcp frontend the rules for one port, and reports whether they lead anywhere.
+func (t *site) onPort(f *draft.Frontend, port int) bool {
+	var rules []draft.Rule
+	for _, ru := range f.Rules {
+		ru.When = ru.When.OnPort(port)
+		if to, is := ru.Do.(draft.To); is && ru.When.IsAlways() {
+			f.Backend = to.Backend
+			break
+		}
+		if !ru.When.IsNever() {
+			rules = append(rules, ru)
+		}
+	}
+	f.Rules = rules
+	if t.tcpRules(f); f.Backend == "" && len(f.Rules) == 0 {
+		t.r.note(t.section.line, draft.Dropped, "no rule leads anywhere from port "+strconv.Itoa(port), "")
+		return false
+	}
+	return true
+}

@@ -160,7 +160,11 @@ func (r *reader) frontend(t *site) {
 	f.Times = t.clientTimes()
 	t.frontendOptions(f)
 	t.refusals(f)
-	if t.tcp {
+	byPort := t.tcp && slices.ContainsFunc(f.Rules, func(ru draft.Rule) bool { return ru.When.AsksFor("port") })
+	if byPort {
+		bounds = eachPort(bounds)
+		r.note(t.section.line, draft.Changed, "its rules depend on the port, so there is a frontend for each port", "")
+	} else if t.tcp {
 		t.tcpRules(f)
 	}
 	if !t.tcp {
@@ -172,12 +176,18 @@ func (r *reader) frontend(t *site) {
 	}
 	for i, b := range bounds {
 		part := *f
-		if i > 0 {
+		if byPort {
+			part.Name = draft.Unique(f.Name+"-"+strconv.Itoa(b.listeners[0].Port), r.frontends)
+			f.Above = nil
+		} else if i > 0 {
 			part.Name, part.Above = draft.Unique(f.Name+"-"+strconv.Itoa(i+1), r.frontends), nil
 			r.note(line{no: b.listeners[0].Line, file: b.listeners[0].File, raw: t.lineAt(b.listeners[0].Place)}, draft.Changed,
 				"all ports of a frontend have the same options, so this one became frontend "+part.Name, "")
 		}
 		part.Listeners, part.Rules = b.listeners, slices.Clone(f.Rules)
+		if byPort && !t.onPort(&part, b.listeners[0].Port) {
+			continue
+		}
 		part.Rest.Items = append([]draft.Item{{Above: t.loose}}, b.options...)
 		t.loose = nil
 		if len(b.proxied) > 0 {

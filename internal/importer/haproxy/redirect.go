@@ -38,10 +38,16 @@ func (t *site) redirect(words []string, when draft.Cond) ([]draft.Rule, error) {
 	if slices.Contains(args, "append-slash") && kind != "location" {
 		to, when = append(to, draft.Piece{Plain: "/"}), draft.And(when, draft.Not(draft.Matches("path", "/$")))
 	}
-	if slices.Contains(args, "set-cookie") || slices.Contains(args, "clear-cookie") {
-		return nil, &impossible{"a redirect can only send clients to another address", "set the cookie with `response_headers` of the route"}
+	rules := one("redirect", when, draft.Redirect{To: to, Status: status(args, "code", 302)})
+	for word, rest := range map[string]string{"set-cookie": "; path=/;", "clear-cookie": "; path=/; Max-Age=0;"} {
+		if i := slices.Index(args, word); i >= 0 && i+1 < len(args) {
+			rules[0].With.Response.Add = append(rules[0].With.Response.Add, draft.Field{Name: "Set-Cookie", Value: draft.Plain(args[i+1] + rest)})
+		}
 	}
-	return one("redirect", when, draft.Redirect{To: to, Status: status(args, "code", 302)}), nil
+	if len(rules[0].With.Response.Add) > 1 {
+		return nil, &impossible{"a redirect can set or clear only one cookie", "set the cookie with `response_headers` of the route"}
+	}
+	return rules, nil
 }
 
 // toHTTPS reports whether a rule is what `redirect = "https"` of a frontend does.
@@ -53,6 +59,7 @@ func toHTTPS(r draft.Rule) (status int, is bool) {
 // answer reads `http-request return`.
 func (t *site) answer(l line, args []string, when draft.Cond) ([]draft.Rule, error) {
 	do := draft.Respond{Status: 200}
+	var with draft.Change
 	for i := 0; i < len(args); i++ {
 		next := ""
 		if i+1 < len(args) {
@@ -81,13 +88,20 @@ func (t *site) answer(l line, args []string, when draft.Cond) ([]draft.Rule, err
 			}
 			do.Body = draft.Plain(body)
 		case "hdr":
-			return nil, &impossible{"an answer of a route cannot set headers here", "write `response_headers` in the route"}
+			if i++; i+1 >= len(args) {
+				return nil, &impossible{"it has no header or no value", ""}
+			}
+			value, err := text(args[i+1])
+			if err != nil {
+				return nil, err
+			}
+			with.Response.Add = append(with.Response.Add, draft.Field{Name: next, Value: value})
 		default:
 			return nil, &impossible{"skein has no `http-request return " + args[i] + "`", ""}
 		}
 		i++
 	}
-	return one("answer", when, do), nil
+	return []draft.Rule{{Name: "answer", When: when, Do: do, With: with}}, nil
 }
 
 // page parts one of haproxy's error files, which are whole answers, into the type of its body and the body.

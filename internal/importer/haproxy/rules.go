@@ -216,12 +216,8 @@ func (t *site) httpRequest(l line, when draft.Cond) ([]draft.Rule, error) {
 		return t.denyMore(l, args, when)
 	}
 	switch action := strings.ToLower(l.word(1)); action {
-	case "deny":
-		return one("deny", when, t.denial(l, args, 403)), nil
-	case "tarpit":
-		do := t.denial(l, args, 500)
-		do.Delay = t.tarpit()
-		return one("tarpit", when, do), nil
+	case "deny", "tarpit":
+		return t.denial(l, action, args, when), nil
 	case "reject", "silent-drop":
 		return one("drop", when, draft.Drop{Silent: action == "silent-drop"}), nil
 	case "set-bandwidth-limit":
@@ -280,20 +276,22 @@ func (t *site) httpRequest(l line, when draft.Cond) ([]draft.Rule, error) {
 }
 
 // denial is the answer of `deny` and `tarpit`, which may say what `return` does. Clients are refused even if skein cannot say that.
-func (t *site) denial(l line, args []string, usual int) draft.Respond {
-	n := status(args, "deny_status", status(args, "status", usual))
+func (t *site) denial(l line, action string, args []string, when draft.Cond) []draft.Rule {
 	args = slices.Clone(args)
 	if i := slices.Index(args, "deny_status"); i >= 0 {
 		args[i] = "status"
 	}
-	rules, err := t.answer(l, args, draft.Always)
+	rules, err := t.answer(l, args, when)
 	if err != nil {
 		t.r.note(l, draft.Changed, "clients get the status alone: "+err.Error(), "")
-		return draft.Respond{Status: n}
+		rules = one("", when, draft.Respond{})
 	}
 	do := rules[0].Do.(draft.Respond)
-	do.Status = n
-	return do
+	if do.Status = status(args, "status", 403); action == "tarpit" {
+		do.Status, do.Delay = status(args, "status", 500), t.tarpit()
+	}
+	rules[0].Name, rules[0].Do = action, do
+	return rules
 }
 
 // believed has the frontend find its clients in X-Forwarded-For, where the proxies in front write them.

@@ -243,3 +243,21 @@ func (s *site) compression(l location) []draft.Item {
 	}
 	return items
 }
+
+// tried writes `if (!-e $request_filename) { rewrite ^ /index.html last; }` of a location as the `try_files` that does the same.
+func tried(all []directive) []directive {
+	for _, l := range all {
+		tried(l.inner)
+		if l.name() != "location" || l.last("try_files").name() != "" || slices.ContainsFunc(l.inner, func(d directive) bool { return slices.Contains(handlers, d.name()) }) {
+			continue
+		}
+		for i, d := range l.inner {
+			test, w := strings.Trim(d.args(), "() "), d.last("rewrite")
+			if d.name() == "if" && (test == "!-e $request_filename" || test == "!-f $request_filename") && len(d.inner) == 1+len(d.all("break")) &&
+				slices.Contains(everyPath, w.arg(1)) && !outside(w) && path.IsAbs(w.arg(2)) && !strings.ContainsAny(w.arg(2), "$?") {
+				l.inner[i].words, l.inner[i].inner = []string{"try_files", "$uri", "$uri/", w.arg(2)}, nil
+			}
+		}
+	}
+	return all
+}

@@ -163,7 +163,7 @@ func (s *site) certificates() (names []string) {
 			names = append(names, name)
 		}
 	}
-	if len(files) == 0 {
+	if len(files) == 0 && !s.rejects() {
 		name := "site"
 		if len(s.names) > 0 {
 			name = draft.Name(s.names[0])
@@ -206,29 +206,49 @@ func (r *reader) frontend(block directive, sites []*site, key string, l draft.Li
 	if l.TLS {
 		proofs = r.clientCertificates(sites)
 	}
+	apart := pagesDiffer(sites)
+	rules := func(s *site, host draft.Cond) []draft.Rule {
+		switch {
+		case l.TLS && s.rejects():
+			return []draft.Rule{{Place: place(s.directive), Name: "unknown", When: host, Do: draft.Drop{}}}
+		case apart:
+			return s.paged(s.rules(host, l.TLS))
+		}
+		return s.rules(host, l.TLS)
+	}
 	for _, s := range byNames(sites, first) {
 		host := s.host()
-		f.Rules = append(f.Rules, s.rules(host, l.TLS)...)
+		f.Rules = append(f.Rules, rules(s, host)...)
 		if !host.IsNever() && !ended(f.Rules, host) { // or the server for unknown names would have the rest
 			f.Rules = append(f.Rules, draft.Rule{Place: place(s.directive), Name: "nothing", When: host, Do: draft.Respond{Status: 404}})
 		}
 	}
 	if s := sites[first]; s.proving && !s.closed { // or those who ask for another name would get in without a certificate
-		f.Rules = append(append(f.Rules, s.rules(s.host(), l.TLS)...), draft.Rule{Place: place(s.directive), Name: "unproven", When: draft.Always, Do: draft.Respond{Status: 403}})
+		f.Rules = append(append(f.Rules, rules(s, s.host())...), draft.Rule{Place: place(s.directive), Name: "unproven", When: draft.Always, Do: draft.Respond{Status: 403}})
 	} else {
-		f.Rules = append(f.Rules, s.rules(draft.Always, l.TLS)...)
+		f.Rules = append(f.Rules, rules(s, draft.Always)...)
 	}
 	if len(f.Rules) == 0 { // what it would send lies in no file here
 		f.Rules = []draft.Rule{{Place: place(sites[first].directive), Name: "nothing", When: draft.Always, Do: draft.Respond{Status: 404}}}
 	}
 	r.connections(f, sites)
 	r.times(f, sites[first])
+	if l.TLS {
+		f.Rest.Add(tlsOptions(sites[first]))
+	}
 	r.largestBody(f, sites)
 	if l.TLS && slices.ContainsFunc(sites, (*site).quic) {
 		f.Rest.Set("http3", "true")
 	}
 	r.proxies(f, sites[first])
-	r.pages(f, sites[first])
+	if !apart {
+		for _, p := range r.pages(sites[first]) {
+			f.Rest.Add(p)
+		}
+	}
+	if l.TLS && len(l.Certificates) == 0 {
+		r.note(sites[first].directive, draft.Decide, "no server of its port has a certificate", "give the files of the other sites too")
+	}
 	f.Rest.Add(proofs)
 	f.Above = nil
 	for _, s := range sites {
@@ -279,10 +299,22 @@ func (r *reader) times(f *draft.Frontend, s *site) {
 			f.Times[to] = min(d, draft.MostTime)
 		}
 	}
-	if p := s.said("ssl_protocols"); p.name() != "" && p.args() == "TLSv1.3" {
-		f.Rest.Add(&draft.Block{Kind: "tls_options", Items: []draft.Item{{Word: "min_version", Value: `"1.3"`}}})
-	}
 }
+
+// tlsOptions are those of the server for unknown names, which count for its port.
+func tlsOptions(s *site) *draft.Block {
+	b := &draft.Block{Kind: "tls_options"}
+	if s.said("ssl_protocols").args() == "TLSv1.3" {
+		b.Set("min_version", `"1.3"`)
+	}
+	if s.rejects() {
+		b.Set("strict_names", "true")
+	}
+	return b
+}
+
+// rejects reports whether a server is there to refuse handshakes.
+func (s *site) rejects() bool { return s.said("ssl_reject_handshake").arg(1) == "on" }
 
 // largestBody takes over the size that bodies may have: of those that servers and locations say, the one that lets all of them pass.
 func (r *reader) largestBody(f *draft.Frontend, sites []*site) {

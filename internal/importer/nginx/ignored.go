@@ -12,7 +12,7 @@ import (
 var known = []string{
 	"server", "upstream", "map", "limit_req_zone", "limit_req", "access_log", "ssl_certificate", "ssl_certificate_key", "client_max_body_size", "keepalive_timeout", "client_header_timeout",
 	"client_body_timeout", "proxy_set_header", "add_header", "proxy_read_timeout", "proxy_connect_timeout", "ssl_protocols", "proxy_timeout", "proxy_responses", "proxy_hide_header", "log_format", "listen",
-	"server_name", "location", "if", "return", "rewrite", "allow", "deny", "proxy_pass", "grpc_pass", "set_real_ip_from", "real_ip_header", "internal", "ssl_preread", "ssl", "ssl_verify_client", "ssl_client_certificate", "ssl_crl", "auth_basic", "auth_basic_user_file", "proxy_protocol",
+	"server_name", "location", "if", "return", "rewrite", "allow", "deny", "proxy_pass", "grpc_pass", "set_real_ip_from", "real_ip_header", "internal", "ssl_preread", "ssl_reject_handshake", "ssl", "ssl_verify_client", "ssl_client_certificate", "ssl_crl", "auth_basic", "auth_basic_user_file", "proxy_protocol",
 	"proxy_intercept_errors", "root", "alias", "index", "try_files", "expires", "autoindex", "gzip", "gzip_types", "gzip_min_length", "gzip_static", "brotli", "zstd", "proxy_cache", "proxy_cache_valid",
 	"limit_rate", "limit_rate_after", "proxy_download_rate", "proxy_upload_rate", "limit_conn_zone", "limit_conn_status", "limit_req_status", "geo", "limit_except", "stub_status", "check_status", "more_set_headers", "more_clear_headers",
 	"satisfy", "proxy_redirect", "proxy_cookie_path", "proxy_cookie_flags", "proxy_cookie_domain", "proxy_ssl", "proxy_ssl_verify", "proxy_ssl_trusted_certificate", "proxy_ssl_certificate", "proxy_ssl_certificate_key", "proxy_ssl_name",

@@ -13,7 +13,7 @@ func (r *reader) together(files []draft.File) (tops []directive) {
 	parsed := make([][]directive, len(files))
 	for i, f := range files {
 		r.top = f.Name
-		parsed[i] = constants(r.parse(f.Name, f.Text))
+		parsed[i] = tried(constants(r.parse(f.Name, f.Text)))
 	}
 	r.top = files[0].Name
 	var sites []directive

@@ -9,8 +9,8 @@ import (
 	"github.com/skeinlb/skein/internal/importer/draft"
 )
 
-// pages writes what `error_page` shows in the place of errors: of the server, and of its location for everything.
-func (r *reader) pages(f *draft.Frontend, s *site) {
+// pages are what `error_page` shows in the place of errors: of the server, and of its location for everything.
+func (r *reader) pages(s *site) (all []*draft.Block) {
 	var lines []directive
 	for _, l := range s.all("location") {
 		if l.arg(1) == "/" {
@@ -25,6 +25,11 @@ func (r *reader) pages(f *draft.Frontend, s *site) {
 		if slices.Contains(r.done, place(d)) { // routes have it
 			continue
 		}
+		if d.arg(1) == "497" {
+			r.note(d, draft.Changed, "a client that sends plain HTTP to a port with TLS gets 400, not this page", "")
+			r.paged = append(r.paged, d.args())
+			continue
+		}
 		if strings.Contains(d.arg(len(d.words)-1), programEnding) {
 			r.note(d, draft.Dropped, "requests without a file go to the programs anyway, and the source of a program is never sent", "")
 			r.paged = append(r.paged, d.args())
@@ -36,10 +41,28 @@ func (r *reader) pages(f *draft.Frontend, s *site) {
 			continue
 		}
 		if p := r.page(d, s); p != nil {
-			f.Rest.Add(p)
+			all = append(all, p)
 			r.paged = append(r.paged, d.args())
 		}
 	}
+	return all
+}
+
+// pagesDiffer reports whether the servers of a frontend have pages of their own, which the frontend cannot have for all.
+func pagesDiffer(sites []*site) bool {
+	return len(sites) > 1 && slices.ContainsFunc(sites, func(s *site) bool { return len(every(s.directive, "error_page")) > 0 })
+}
+
+// paged gives the pages of s to those of its rules that may end in an error.
+func (s *site) paged(rules []draft.Rule) []draft.Rule {
+	pages := s.r.pages(s)
+	for i, r := range rules {
+		_, redirects := r.Do.(draft.Redirect)
+		if do, answers := r.Do.(draft.Respond); !redirects && (!answers || do.Status >= 400) {
+			rules[i].With.Pages = slices.Concat(r.With.Pages, pages)
+		}
+	}
+	return rules
 }
 
 // page reads `error_page 500 502 503 504 /50x.html`. It returns nil for what skein has no page for.

@@ -208,6 +208,9 @@ type onward struct {
 	to   draft.Text
 }
 
+// everyPath are the usual expressions that match all paths.
+var everyPath = []string{"^", "^.*$", "^(.*)$", "^/(.*)$", "^/.*$", "^/(.*)", "^(.*)", ".*", "(.*)"}
+
 // again is what becomes of requests whose path a `rewrite` changes: nginx looks for their location anew, unless it says `break`.
 func (s *site) again(w directive, when draft.Cond, l location) (rules []draft.Rule) {
 	to, err := s.made(w)
@@ -215,7 +218,7 @@ func (s *site) again(w directive, when draft.Cond, l location) (rules []draft.Ru
 		s.r.note(w, draft.Decide, err.Error(), "write a route with a `rewrite`")
 		return nil
 	}
-	if !slices.Contains([]string{"^", "^.*$", "^(.*)$", "^/(.*)$", "^/.*$", ".*", "(.*)"}, w.arg(1)) {
+	if !slices.Contains(everyPath, w.arg(1)) {
 		when = draft.And(when, draft.Matches("path", to.expr))
 	}
 	goals, sure := []landing{{l, draft.Always}}, true

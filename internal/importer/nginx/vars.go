@@ -12,6 +12,7 @@ import (
 var variables = map[string]string{
 	"host": "host", "http_host": `header["host"]`, "request_uri": "uri", "uri": "path", "document_uri": "path", "args": "query", "query_string": "query", "scheme": "scheme", "remote_addr": "client",
 	"server_port": "port", "request_method": "method", "request_id": "request_id", "ssl_server_name": "sni", "binary_remote_addr": "client", "realip_remote_addr": "client", "proxy_protocol_addr": "client",
+	"proxy_add_x_forwarded_for": "client", // skein does not pass on what a client says there
 }
 
 // text turns a value of the site into ours.
@@ -36,6 +37,9 @@ func text(s string) (draft.Text, error) {
 		}
 		name, rest := variable(tail)
 		v := variables[name]
+		if after, is := strings.CutPrefix(rest, "$args"); is && name == "is_args" {
+			v, rest = queryAfter("").Value, after
+		}
 		for prefix, kind := range map[string]string{"http_": "header", "cookie_": "cookie", "arg_": "query"} {
 			if key, is := strings.CutPrefix(name, prefix); is && v == "" {
 				if kind == "header" {
