@@ -133,7 +133,7 @@ func (s *call) head(b *h2.Block, end bool) {
 		x.Malformed(h1.HeadTooLarge)
 		return
 	}
-	w.text = b.AppendResponseText(w.text[:0], end)
+	w.text = b.AppendResponseText(w.text[:0], end, s.Bodiless)
 	e := w.p.Parse(w.text, x.Head(), w.limits)
 	if e != h1.OK {
 		_, e = w.p.Mend(w.text, x.Head(), w.limits, e)

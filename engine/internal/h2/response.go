@@ -54,8 +54,8 @@ func (b *Block) response() bool {
 	return b.status >= 100 && b.status != 101 && b.plain(1)
 }
 
-// AppendResponseText writes the response as the text that all versions share: that of HTTP/1.1. end says that no body follows.
-func (b *Block) AppendResponseText(dst []byte, end bool) []byte {
+// AppendResponseText writes the response as the text that all versions share: that of HTTP/1.1. end says that no body follows, and head that the request was HEAD.
+func (b *Block) AppendResponseText(dst []byte, end, head bool) []byte {
 	dst = append(append(append(dst, "HTTP/1.1 "...), b.Fields[0].Value...), " \r\n"...)
 	length := false
 	for _, f := range b.Fields[1:] {
@@ -67,7 +67,7 @@ func (b *Block) AppendResponseText(dst []byte, end bool) []byte {
 		}
 		dst = appendNamed(dst, f.Name, f.Value)
 	}
-	if b.status >= 200 && b.Length < 0 {
+	if b.status >= 200 && b.Length < 0 && !head {
 		if end && b.status != 204 && b.status != 304 {
 			dst = append(dst, "Content-Length: 0\r\n"...)
 		} else if !end {
