@@ -19,6 +19,7 @@ const (
 	linkStreams = 100 // until the server says how many it allows
 	linkWindow  = 128 << 10
 	linkTotal   = linkStreams * linkWindow
+	linkUnsent  = 1 << 20 // waits for the socket; with more, the server is not read, because each of its frames may need an answer
 )
 
 // link is a connection to a server that carries many exchanges at once. Each has a call as its server side.

@@ -21,7 +21,7 @@ func (v *wire) read(got func(n int) bool) (more, ok bool) {
 	if w.frames == nil {
 		w.frames = make([]byte, exchange.ScratchSize)
 	}
-	for turn := 0; on.readable && !on.full && !v.Over() && len(v.Out) < exchange.ScratchSize; turn++ {
+	for turn := 0; v.reads() && len(v.Out) < exchange.ScratchSize; turn++ {
 		if turn == fairTurns {
 			return true, true
 		}
@@ -34,7 +34,14 @@ func (v *wire) read(got func(n int) bool) (more, ok bool) {
 			return false, true
 		}
 	}
-	return on.readable && !on.full && !v.Over(), true
+	return v.reads(), true
+}
+
+// reads says that there is something to read, and room for what it may cause. A server is read also while it takes nothing: it may answer early, or wait in the
+// same way for us.
+func (v *wire) reads() bool {
+	on := v.on
+	return on.readable && !v.Over() && (!on.full || v.Client && len(on.pend) < linkUnsent)
 }
 
 // take gives b to the codec, and keeps the beginning of a frame. It returns false when the connection was dropped meanwhile.
