@@ -31,9 +31,10 @@ type link struct {
 	serial  uint64
 	holder  *client // the one whom its PROXY header names, and whose requests alone it carries; nil: anybody's, or that one has gone
 	calls   []*call
-	open    bool // connected
-	left    bool // it has ended, as the server had announced
-	stalled int  // calls whose request waits for room
+	open    bool  // connected
+	left    bool  // it has ended, as the server had announced
+	stalled int   // calls whose request waits for room
+	due     int64 // by when the connection should be there, or the server should have sent something; 0: nothing is waited for
 	timer   loop.Timer
 }
 
@@ -57,6 +58,7 @@ func (p *pool) call(w *Worker, x *exchange.Exchange) (s *call, ready bool, why p
 			w.group.Freed(p.server)
 			return nil, false, why
 		}
+		l.due = w.loop.Now() + int64(x.Backend().Timeouts.Connect)
 		if p.way.proxy != 0 {
 			l.holdFor(clientOf(x))
 		}
@@ -70,7 +72,7 @@ func (p *pool) call(w *Worker, x *exchange.Exchange) (s *call, ready bool, why p
 
 // takes says that there is room for another request. How many may be under way, the server says behind our first ones: until then it is what it said last.
 func (l *link) takes() bool {
-	if l.open && !l.Free() {
+	if l.open && !l.Free() || l.silent() {
 		return false
 	}
 	most := linkStreams
@@ -79,6 +81,9 @@ func (l *link) takes() bool {
 	}
 	return len(l.calls) < most
 }
+
+// silent says that the server has sent nothing although it is due. If a firewall drops the packets of one connection, the kernel needs many minutes to give up.
+func (l *link) silent() bool { return l.due != 0 && l.w.loop.Now() >= l.due }
 
 // dial begins a connection.
 func (p *pool) dial(w *Worker) (*link, plan.Failure) {
@@ -134,8 +139,12 @@ func (l *link) connected() {
 			return
 		}
 	}
-	if l.way.tls == nil || len(l.calls) == 0 {
+	if l.way.tls == nil {
 		l.begin(plan.None)
+		return
+	}
+	if len(l.calls) == 0 { // not worth a handshake
+		l.drop(false)
 		return
 	}
 	serial := l.serial
@@ -152,9 +161,11 @@ func (l *link) connected() {
 // begin has all who wait for the connection send their requests, or go elsewhere.
 func (l *link) begin(why plan.Failure) {
 	if why == plan.None {
-		l.open = true
+		l.open, l.due = true, 0
 		l.Conn = h2.New(h2.Config{Client: true, Owner: l, Limits: h2.Limits{Size: h1.MaxServerHead, Fields: h1.MaxServerFields}, Streams: linkStreams, Window: linkWindow, Total: linkTotal}, &l.w.block)
 		l.touch()
+	} else {
+		l.drop(false) // first, or a client's next request would wait for it
 	}
 	for _, s := range slices.Clone(l.calls) {
 		x := s.x
@@ -169,9 +180,6 @@ func (l *link) begin(why plan.Failure) {
 		}
 		from.Settle()
 	}
-	if why != plan.None {
-		l.drop(false)
-	}
 }
 
 // run does what the socket allows.
@@ -179,7 +187,7 @@ func (l *link) run() {
 	if l.widen(); !l.open {
 		return
 	}
-	more, ok := l.read(func(int) bool { return true })
+	more, ok := l.read(func(int) bool { l.due = 0; return true })
 	if !l.open {
 		return
 	}
