@@ -2,13 +2,16 @@ package tlsterm
 
 import (
 	"bytes"
+	"cmp"
 	"crypto/x509"
 	"encoding/asn1"
 	"encoding/pem"
 	"errors"
 	"fmt"
 	"io"
+	"math/big"
 	"os"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"time"
@@ -28,14 +31,35 @@ type Revoked struct {
 
 // revocations are the lists in force.
 type revocations struct {
-	byIssuer map[string]*revocationList // by the issuer's certificate
-	err      error                      // why there are none
+	byIssuer map[string][]*revocationList // by identity; one for each scope
+	fallen   []*x509.Certificate          // authorities that are revoked themselves: a chain ends with them, and has no issuer above
+	err      error                        // why there are none
+}
+
+// identity is the same for all certificates of one authority: it may have been renewed, or signed by several others.
+func identity(c *x509.Certificate) string {
+	return string(c.RawSubject) + string(c.RawSubjectPublicKeyInfo)
 }
 
 type revocationList struct {
 	issuer  string
 	serials map[string]struct{}
 	until   time.Time // when the next one was promised; the zero time: never
+
+	scope  string // which of the issuer's certificates it is about; "": all
+	made   time.Time
+	number *big.Int
+}
+
+// has says that c is on the list. It must be of the list's issuer.
+func (l *revocationList) has(c *x509.Certificate) bool {
+	_, is := l.serials[string(c.SerialNumber.Bytes())]
+	return is
+}
+
+// newer says that l replaces old.
+func (l *revocationList) newer(old *revocationList) bool {
+	return cmp.Or(l.made.Compare(old.made), l.number.Cmp(old.number), l.until.Compare(old.until)) > 0
 }
 
 // late says that the next list should be there by now, so that this one says nothing any more.
@@ -61,13 +85,13 @@ func (r *Revoked) Reload() (changed bool, err error) {
 	} else if r.lists.Load() != nil {
 		return false, r.late()
 	}
-	var lists map[string]*revocationList
+	var lists map[string][]*revocationList
 	if err == nil {
 		lists, err = readRevocations(text, r.authorities)
 	}
 	if err == nil {
 		r.read = now
-		r.lists.Store(&revocations{byIssuer: lists})
+		r.lists.Store(&revocations{byIssuer: lists, fallen: fallen(r.authorities, lists)})
 		return true, r.late()
 	}
 	if old := r.lists.Load(); old == nil || old.err != nil {
@@ -79,8 +103,9 @@ func (r *Revoked) Reload() (changed bool, err error) {
 
 // late returns an error when a list should have been replaced.
 func (r *Revoked) late() error {
-	for _, l := range r.lists.Load().byIssuer {
-		if l.late() {
+	for _, lists := range r.lists.Load().byIssuer {
+		if i := slices.IndexFunc(lists, (*revocationList).late); i >= 0 {
+			l := lists[i]
 			return fmt.Errorf("revocation lists: the list of %q expired on %s; certificates are refused until there is a new one", l.issuer, l.until.UTC().Format(time.RFC3339))
 		}
 	}
@@ -101,7 +126,7 @@ func readBounded(name string) ([]byte, error) {
 }
 
 // readRevocations reads lists in PEM, or one in DER. Each must be signed by one of the authorities.
-func readRevocations(text []byte, authorities []*x509.Certificate) (map[string]*revocationList, error) {
+func readRevocations(text []byte, authorities []*x509.Certificate) (map[string][]*revocationList, error) {
 	var ders [][]byte
 	if bytes.Contains(text, []byte("-----BEGIN")) {
 		for block, rest := pem.Decode(text); block != nil; block, rest = pem.Decode(rest) {
@@ -115,7 +140,7 @@ func readRevocations(text []byte, authorities []*x509.Certificate) (map[string]*
 	if len(ders) == 0 {
 		return nil, errors.New("the file has no list; a list begins with -----BEGIN X509 CRL-----")
 	}
-	lists := map[string]*revocationList{}
+	lists := map[string][]*revocationList{}
 	for _, der := range ders {
 		l, err := x509.ParseRevocationList(der)
 		if err != nil {
@@ -125,18 +150,42 @@ func readRevocations(text []byte, authorities []*x509.Certificate) (map[string]*
 		switch {
 		case issuer == nil:
 			return nil, fmt.Errorf("the list of %q is not signed by any of the certificates in ca", l.Issuer)
-		case isDelta(l):
+		case extension(l, deltaIndicator) != nil:
 			return nil, fmt.Errorf("the list of %q has only changes; use the complete list", l.Issuer)
 		}
 		serials := make(map[string]struct{}, len(l.RevokedCertificateEntries))
 		for _, e := range l.RevokedCertificateEntries {
 			serials[string(e.SerialNumber.Bytes())] = struct{}{}
 		}
-		if old := lists[string(issuer.Raw)]; old == nil || old.until.Before(l.NextUpdate) {
-			lists[string(issuer.Raw)] = &revocationList{issuer.Subject.String(), serials, l.NextUpdate}
+		read := &revocationList{
+			issuer: issuer.Subject.String(), serials: serials, until: l.NextUpdate,
+			scope: string(extension(l, distributionPoint)), made: l.ThisUpdate, number: cmp.Or(l.Number, new(big.Int)),
+		}
+		own := lists[identity(issuer)]
+		if i := slices.IndexFunc(own, func(o *revocationList) bool { return o.scope == read.scope }); i < 0 {
+			lists[identity(issuer)] = append(own, read)
+		} else if read.newer(own[i]) {
+			own[i] = read
 		}
 	}
 	return lists, nil
+}
+
+// fallen returns the authorities that another one has revoked, and those below them.
+func fallen(authorities []*x509.Certificate, lists map[string][]*revocationList) (out []*x509.Certificate) {
+	for before := -1; len(out) > before; {
+		before = len(out)
+		for _, c := range authorities {
+			revokes := func(by *x509.Certificate) bool {
+				return bytes.Equal(by.RawSubject, c.RawIssuer) && identity(by) != identity(c) &&
+					(slices.Contains(out, by) || slices.ContainsFunc(lists[identity(by)], func(l *revocationList) bool { return l.has(c) })) && c.CheckSignatureFrom(by) == nil
+			}
+			if !slices.Contains(out, c) && slices.ContainsFunc(authorities, revokes) {
+				out = append(out, c)
+			}
+		}
+	}
+	return out
 }
 
 func issuerOf(l *x509.RevocationList, authorities []*x509.Certificate) *x509.Certificate {
@@ -151,13 +200,17 @@ func issuerOf(l *x509.RevocationList, authorities []*x509.Certificate) *x509.Cer
 // deltaIndicator marks a list that has only what has changed since another one (RFC 5280 5.2.4).
 var deltaIndicator = asn1.ObjectIdentifier{2, 5, 29, 27}
 
-func isDelta(l *x509.RevocationList) bool {
+// distributionPoint marks a list that is about only a part of its issuer's certificates (RFC 5280 5.2.5).
+var distributionPoint = asn1.ObjectIdentifier{2, 5, 29, 28}
+
+// extension returns the value of one of l's extensions; nil: it has none of that kind.
+func extension(l *x509.RevocationList, id asn1.ObjectIdentifier) []byte {
 	for _, e := range l.Extensions {
-		if e.Id.Equal(deltaIndicator) {
-			return true
+		if e.Id.Equal(id) {
+			return e.Value
 		}
 	}
-	return false
+	return nil
 }
 
 // check returns an error when each of these chains has a certificate that was taken back, or of which that cannot be known.
@@ -180,16 +233,17 @@ func (r *Revoked) checkChain(chain []*x509.Certificate) error {
 	if lists.err != nil {
 		return errUnknownState
 	}
+	if slices.ContainsFunc(lists.fallen, chain[len(chain)-1].Equal) {
+		return errRevoked
+	}
 	for i, c := range chain[:len(chain)-1] {
-		l := lists.byIssuer[string(chain[i+1].Raw)]
-		if l == nil { // this authority has none
-			continue
-		}
-		if _, is := l.serials[string(c.SerialNumber.Bytes())]; is {
-			return errRevoked
-		}
-		if l.late() {
-			return errUnknownState
+		for _, l := range lists.byIssuer[identity(chain[i+1])] {
+			if l.has(c) {
+				return errRevoked
+			}
+			if l.late() {
+				return errUnknownState
+			}
 		}
 	}
 	return nil

@@ -94,6 +94,68 @@ func TestRevocationListsAreLookedAtBeforeTheyCount(t *testing.T) {
 	}
 }
 
+// signed makes the certificate of an authority below another one. All have the same key.
+func signed(t *testing.T, name string, serial int64, by *x509.Certificate) *x509.Certificate {
+	t.Helper()
+	key := keys()["ecdsa"]
+	c := *issuer(t, name)
+	c.SerialNumber = big.NewInt(serial)
+	der, err := x509.CreateCertificate(rand.Reader, &c, by, key.Public(), key)
+	if err != nil {
+		t.Fatal(err)
+	}
+	made, err := x509.ParseCertificate(der)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return made
+}
+
+func TestNoOtherChainOrListLetsARevokedCertificatePass(t *testing.T) {
+	root := issuer(t, "Root")
+	a, renewed := signed(t, "A", 2, root), signed(t, "A", 3, root)
+	leaf, now := &x509.Certificate{SerialNumber: big.NewInt(7)}, time.Now()
+	list := func(by *x509.Certificate, number int64, life time.Duration, scope string, serial int64) string {
+		l := &x509.RevocationList{
+			Number: big.NewInt(number), ThisUpdate: now, NextUpdate: now.Add(life),
+			RevokedCertificateEntries: []x509.RevocationListEntry{{SerialNumber: big.NewInt(serial), RevocationTime: time.Now()}},
+		}
+		if scope != "" {
+			l.ExtraExtensions = []pkix.Extension{{Id: asn1.ObjectIdentifier{2, 5, 29, 28}, Critical: true, Value: []byte(scope)}}
+		}
+		der, err := x509.CreateRevocationList(rand.Reader, l, by, keys()["ecdsa"].(*ecdsa.PrivateKey))
+		if err != nil {
+			t.Fatal(err)
+		}
+		return string(pem.EncodeToMemory(&pem.Block{Type: "X509 CRL", Bytes: der}))
+	}
+	type certs = []*x509.Certificate
+	const hour = time.Hour
+	for _, c := range []struct {
+		name   string
+		ca     certs
+		lists  string
+		chains []certs
+		want   error
+	}{
+		{"ca has two certificates of the authority", certs{a, renewed}, list(a, 1, hour, "", 7), []certs{{leaf, a}, {leaf, renewed}}, errRevoked},
+		{"the client brings another one", certs{root, a}, list(a, 1, hour, "", 7), []certs{{leaf, a}, {leaf, renewed, root}}, errRevoked},
+		{"an authority in ca is revoked", certs{root, a}, list(root, 1, hour, "", 2), []certs{{leaf, a}}, errRevoked},
+		{"another authority is revoked", certs{root, a}, list(root, 1, hour, "", 7), []certs{{leaf, a}}, nil},
+		{"the list has two parts", certs{a}, list(a, 1, hour, "one", 7) + list(a, 2, 2*hour, "two", 8), []certs{{leaf, a}}, errRevoked},
+		{"the newer list ends earlier", certs{a}, list(a, 1, 2*hour, "", 8) + list(a, 2, hour, "", 7), []certs{{leaf, a}}, errRevoked},
+		{"only the older list has it", certs{a}, list(a, 2, hour, "", 8) + list(a, 1, hour, "", 7), []certs{{leaf, a}}, nil},
+	} {
+		r := NewRevoked(c.lists, c.ca)
+		if _, err := r.Reload(); err != nil {
+			t.Fatal(err)
+		}
+		if got := r.check(c.chains); !errors.Is(got, c.want) {
+			t.Errorf("%s: %v, want %v", c.name, got, c.want)
+		}
+	}
+}
+
 // What was read stays in force when its file is gone or broken.
 func TestFormerRevocationListsStay(t *testing.T) {
 	a := issuer(t, "A")
