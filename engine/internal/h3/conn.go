@@ -55,6 +55,7 @@ func (l *Listener) serve(q *quic.Conn) {
 	c.leaving, c.leave = context.WithCancel(context.Background())
 	defer c.leave()
 	defer context.AfterFunc(l.leaving, func() { time.AfterFunc(l.goAwayDelay(), c.leave) })()
+	defer time.AfterFunc(l.o.IdleTimeout, c.leaveIfUnused).Stop()
 	l.mu.Lock()
 	l.open[c] = true
 	l.mu.Unlock()
@@ -76,6 +77,15 @@ func (l *Listener) serve(q *quic.Conn) {
 	}
 	c.mu.Unlock()
 	c.work.Wait()
+}
+
+// leaveIfUnused ends a connection that has had no request. PINGs keep QUIC's own timeout away, and a loop's timeouts begin with the first request.
+func (c *conn) leaveIfUnused() {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.link == nil {
+		c.leave()
+	}
 }
 
 // abort ends the connection at once.

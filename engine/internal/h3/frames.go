@@ -141,8 +141,11 @@ func (in *reader) some(left uint64) ([]byte, error) {
 	return in.buf[in.r-n : in.r], nil
 }
 
-// section reads and decodes a field section of so many bytes.
-func (in *reader) section(length uint64) error {
+// section reads and decodes a field section of so many bytes. It may have most, also when it is decoded.
+func (in *reader) section(length uint64, most int) error {
+	if length > uint64(most) {
+		return errTooLarge
+	}
 	var p []byte
 	if length <= readSize {
 		for uint64(in.w-in.r) < length {
@@ -162,10 +165,11 @@ func (in *reader) section(length uint64) error {
 		}
 		p = in.long
 	}
-	if in.head.decode(p) != nil {
+	err := in.head.decode(p, most)
+	if errors.Is(err, errSection) {
 		return misuse(http3.ErrCodeQPACKDecompressionFailed)
 	}
-	return nil
+	return err
 }
 
 // request reads the head of the request into in.head, which may have so many bytes.
@@ -176,14 +180,6 @@ func (in *reader) request(most int) error {
 		return err
 	case kind != frameHeaders:
 		return misuse(http3.ErrCodeFrameUnexpected)
-	case length > uint64(most):
-		return errTooLarge
 	}
-	if err := in.section(length); err != nil {
-		return err
-	}
-	if len(in.head.block) > most {
-		return errTooLarge
-	}
-	return nil
+	return in.section(length, most)
 }

@@ -7,11 +7,13 @@ import (
 	"io"
 	"net"
 	"net/http"
+	"strings"
 	"sync/atomic"
 	"testing"
 	"time"
 
 	"github.com/quic-go/quic-go"
+	"github.com/quic-go/quic-go/http3"
 )
 
 func waitFor(t *testing.T, what string, ok func() bool) {
@@ -123,4 +125,65 @@ func TestAnUnprovenAddressGetsThreeTimesItsBytes(t *testing.T) {
 	if got, sent := d.received.Load(), d.sent.Load(); got > 3*sent+packet {
 		t.Errorf("%d bytes in answer to %d", got, sent)
 	}
+}
+
+// Each byte of the section stands for a long entry of the static table.
+func TestABombOfTrailersIsNotPassedOn(t *testing.T) {
+	c := dial(t, listenWith(t, http.NotFound, func(o *Options) { o.Dial = deafLoop(t) }).socket.Addr().String())
+	s, err := c.OpenStream()
+	if err != nil {
+		t.Fatal(err)
+	}
+	io.WriteString(s, frameOf(frameHeaders, get)+frameOf(frameHeaders, "\x00\x00"+strings.Repeat("\xfa", 10_000)))
+	s.Close()
+	<-c.Context().Done()
+	var why *quic.ApplicationError
+	if err := context.Cause(c.Context()); !errors.As(err, &why) || why.ErrorCode != quic.ApplicationErrorCode(http3.ErrCodeExcessiveLoad) {
+		t.Errorf("the connection ends with %v, want H3_EXCESSIVE_LOAD", err)
+	}
+}
+
+// deafLoop is a loop that reads all and answers nothing, so it gives no more room for bodies.
+func deafLoop(t *testing.T) func(Client) (net.Conn, error) {
+	return func(Client) (net.Conn, error) {
+		ours, theirs := net.Pipe()
+		t.Cleanup(func() { theirs.Close() })
+		go io.Copy(io.Discard, theirs)
+		return ours, nil
+	}
+}
+
+func TestACancelledUploadDoesNotWaitForRoom(t *testing.T) {
+	l := listenWith(t, http.NotFound, func(o *Options) { o.Dial, o.IdleTimeout = deafLoop(t), time.Minute })
+	s, err := dial(t, l.socket.Addr().String()).OpenStream()
+	if err != nil {
+		t.Fatal(err)
+	}
+	io.WriteString(s, frameOf(frameHeaders, get)+frameOf(frameData, strings.Repeat("x", 70_000)))
+	holds := func(f func(*conn) bool) func() bool {
+		return func() bool {
+			l.mu.Lock()
+			defer l.mu.Unlock()
+			for c := range l.open {
+				c.mu.Lock()
+				defer c.mu.Unlock()
+				return f(c)
+			}
+			return false
+		}
+	}
+	waitFor(t, "the link to be full", holds(func(c *conn) bool { return c.link != nil && c.link.http.SharedRoom() == 0 && !c.link.flushing }))
+	s.CancelRead(0)
+	waitFor(t, "the request to be forgotten", holds(func(c *conn) bool { return len(c.requests) == 0 }))
+}
+
+// No loop knows of such a connection, so none of its timeouts ends it.
+func TestAConnectionWithoutRequestsEndsDespitePings(t *testing.T) {
+	l := listenWith(t, http.NotFound, func(o *Options) { o.IdleTimeout = 200 * time.Millisecond })
+	c, err := quic.DialAddr(t.Context(), l.socket.Addr().String(), clientTLS(), &quic.Config{KeepAlivePeriod: 10 * time.Millisecond})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer c.CloseWithError(0, "")
+	waitFor(t, "the connection to end", func() bool { return c.Context().Err() != nil })
 }

@@ -22,8 +22,8 @@ type head struct {
 
 var errSection = errors.New("malformed field section")
 
-// decode reads a field section.
-func (h *head) decode(in []byte) error {
+// decode reads a field section, and stops when it has become more than most bytes: one byte of it can stand for sixty.
+func (h *head) decode(in []byte, most int) error {
 	*h = head{block: h.block[:0], decoded: h.decoded[:0]}
 	inserts, in, ok := h2.Number(in, 8)
 	if !ok || inserts != 0 {
@@ -35,6 +35,9 @@ func (h *head) decode(in []byte) error {
 	for len(in) > 0 {
 		if in, ok = h.field(in); !ok {
 			return errSection
+		}
+		if len(h.block) > most {
+			return errTooLarge
 		}
 	}
 	return nil

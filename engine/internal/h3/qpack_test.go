@@ -3,6 +3,7 @@ package h3
 import (
 	"bytes"
 	"fmt"
+	"math"
 	"math/rand/v2"
 	"reflect"
 	"testing"
@@ -50,14 +51,14 @@ func TestFieldsPassThrough(t *testing.T) {
 		}
 	}
 	var h head
-	if err := h.decode(theirs.Bytes()); err != nil {
+	if err := h.decode(theirs.Bytes(), math.MaxInt); err != nil {
 		t.Fatal(err)
 	}
 	if got := fieldsOf(t, h.block); !reflect.DeepEqual(got, want) {
 		t.Errorf("read as\n%q, want\n%q", got, want)
 	}
 	ours := appendSection(nil, fields)
-	if err := h.decode(ours); err != nil {
+	if err := h.decode(ours, math.MaxInt); err != nil {
 		t.Fatal(err)
 	}
 	if got := fieldsOf(t, h.block); !reflect.DeepEqual(got, want) {
@@ -87,7 +88,7 @@ func TestSectionsThatAreRefused(t *testing.T) {
 		"a number without an end":        "\x00\x00\x51\x7f\xff\xff\xff\xff\xff",
 		"padding that is no end of text": "\x00\x00\x51\x81\x00",
 	} {
-		if new(head).decode([]byte(section)) == nil {
+		if new(head).decode([]byte(section), math.MaxInt) == nil {
 			t.Errorf("%s: taken", name)
 		}
 	}
@@ -98,7 +99,7 @@ func FuzzSection(f *testing.F) {
 	f.Add([]byte("\x00\x00\x51\x81\x1f\x2b\x03ab"))
 	f.Fuzz(func(t *testing.T, b []byte) {
 		var h head
-		if h.decode(b) != nil {
+		if h.decode(b, math.MaxInt) != nil {
 			return
 		}
 		fields := fieldsOf(t, h.block)
@@ -109,7 +110,7 @@ func FuzzSection(f *testing.F) {
 		if _, err := d.Write(h.block); err != nil {
 			t.Fatal(err)
 		}
-		if err := h.decode(appendSection(nil, again)); err != nil || !reflect.DeepEqual(fieldsOf(t, h.block), fields) {
+		if err := h.decode(appendSection(nil, again), math.MaxInt); err != nil || !reflect.DeepEqual(fieldsOf(t, h.block), fields) {
 			t.Errorf("%q becomes %q, %v", fields, fieldsOf(t, h.block), err)
 		}
 	})

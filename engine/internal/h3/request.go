@@ -147,10 +147,9 @@ func (r *request) upload(in *reader) error {
 
 // trailers passes on what stands behind the body.
 func (r *request) trailers(in *reader, length uint64) error {
-	if length > uint64(r.c.mostHead) {
+	if err := in.section(length, r.c.mostHead); errors.Is(err, errTooLarge) {
 		return misuse(http3.ErrCodeExcessiveLoad)
-	}
-	if err := in.section(length); err != nil {
+	} else if err != nil {
 		return err
 	}
 	if _, _, err := in.frame(); !errors.Is(err, io.EOF) {
@@ -304,6 +303,7 @@ func (r *request) abandon() {
 		r.unwatch()
 		r.link.http.Reset(&r.Stream, h2.Cancel)
 		r.link.flushLater()
+		r.link.wider.Broadcast() // its upload may be waiting for room
 	}
 	r.str.CancelWrite(code(why))
 	r.str.CancelRead(code(why))
