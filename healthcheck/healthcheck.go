@@ -48,6 +48,8 @@ type Target struct {
 
 	FastCGI *config.FastCGI // nil: it speaks HTTP
 
+	udp bool // traffic reaches it by UDP alone
+
 	certs   *servertls.Store // what TLS.Certificate may name
 	scripts *ScriptRunner    // a pointer, so that targets can be compared
 }
@@ -55,7 +57,7 @@ type Target struct {
 // same reports whether u asks for nothing else than t does. Configurations are parsed anew for every change, so that the
 // checks are compared by value.
 func (t Target) same(u Target) bool {
-	return t.Key == u.Key && t.Address == u.Address && t.CheckAddress == u.CheckAddress && reflect.DeepEqual(t.Check, u.Check) && reflect.DeepEqual(t.TLS, u.TLS) && t.ProxyProtocol == u.ProxyProtocol && t.Root == u.Root && t.Socket == u.Socket &&
+	return t.Key == u.Key && t.Address == u.Address && t.CheckAddress == u.CheckAddress && reflect.DeepEqual(t.Check, u.Check) && reflect.DeepEqual(t.TLS, u.TLS) && t.ProxyProtocol == u.ProxyProtocol && t.Root == u.Root && t.Socket == u.Socket && t.udp == u.udp &&
 		reflect.DeepEqual(t.Agent, u.Agent) && reflect.DeepEqual(t.FastCGI, u.FastCGI)
 }
 
@@ -87,11 +89,19 @@ type Verdict struct {
 // Targets returns a target for every server of c that has an address.
 func Targets(c *config.Config) []Target {
 	var ts []Target
+	udp, tcp := map[string]bool{}, map[string]bool{}
+	for _, f := range c.Frontends {
+		if f.Mode == config.UDP {
+			udp[f.Backend] = true
+		} else {
+			tcp[f.Backend] = true
+		}
+	}
 	for _, b := range c.Backends {
 		for _, s := range b.Servers {
 			if !s.Lost() {
 				check, secure := byName(s, b.Check, encryption(b))
-				ts = append(ts, Target{Key: Key{b.Name, s.Name}, Address: s.Address, CheckAddress: s.CheckAddress, Check: check, TLS: secure, ProxyProtocol: b.ProxyProtocol, Root: s.Root, Socket: s.Socket, FastCGI: b.FastCGI, Agent: b.Agent})
+				ts = append(ts, Target{Key: Key{b.Name, s.Name}, Address: s.Address, CheckAddress: s.CheckAddress, Check: check, TLS: secure, ProxyProtocol: b.ProxyProtocol, Root: s.Root, Socket: s.Socket, FastCGI: b.FastCGI, Agent: b.Agent, udp: udp[b.Name] && !tcp[b.Name]})
 			}
 		}
 	}
@@ -277,7 +287,7 @@ func (c *Checker) Verdicts() *watch.Value[map[Key]Verdict] { return &c.verdicts 
 
 // Failed reports that a connection of traffic to the server failed before it carried anything. It counts like a bad probe,
 // and the next probe comes at once, so that a single lost connection is set right as fast as it was counted. A server without
-// a check goes down after three failures with no good probe between them, and is then probed by TCP connect every second
+// a check goes down after three failures with no good probe between them, and is then probed by TCP connect (see udpProbe for UDP) every second
 // until it answers. Failed never blocks and takes no lock; an unknown key is ignored.
 func (c *Checker) Failed(k Key) {
 	index := c.byKey.Load()
