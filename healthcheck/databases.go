@@ -3,6 +3,7 @@ package healthcheck
 import (
 	"cmp"
 	"context"
+	"crypto/tls"
 	"encoding/binary"
 	"errors"
 	"fmt"
@@ -135,7 +136,17 @@ func postgresRole(addr netip.AddrPort, t Target) probe {
 	conf.Host, conf.Port, conf.Fallbacks = addr.Addr().String(), addr.Port(), nil
 	conf.User, conf.Password, conf.Database = check.User, check.Password, cmp.Or(check.Database, "postgres")
 	conf.RuntimeParams = map[string]string{"application_name": "skein-check"}
-	conf.DialFunc = func(ctx context.Context, _, _ string) (net.Conn, error) { return t.dialAs(ctx, addr) }
+	secure, err := t.talkTLS(addr)
+	if err != nil {
+		return func(context.Context) (string, error) { return "", err }
+	}
+	conf.DialFunc = func(ctx context.Context, _, _ string) (net.Conn, error) {
+		conn, err := t.dialAs(ctx, addr)
+		if err != nil || secure == nil {
+			return conn, err
+		}
+		return tls.Client(conn, secure), nil
+	}
 	return func(ctx context.Context) (string, error) {
 		c, err := pgconn.ConnectConfig(ctx, conf)
 		if err != nil {
@@ -143,8 +154,11 @@ func postgresRole(addr netip.AddrPort, t Target) probe {
 		}
 		defer c.Close(ctx)
 		answer := c.ExecParams(ctx, "SELECT pg_is_in_recovery()", nil, nil, nil, nil).Read()
-		if answer.Err != nil || len(answer.Rows) != 1 {
+		if answer.Err != nil {
 			return "", errors.Join(answer.Err, ctx.Err())
+		}
+		if len(answer.Rows) != 1 || len(answer.Rows[0]) != 1 {
+			return "", errors.New("the server does not say its role")
 		}
 		is := "primary"
 		if string(answer.Rows[0][0]) == "t" {

@@ -23,7 +23,6 @@ func grpcProbe(addr netip.AddrPort, target Target) probe {
 	protocols.SetUnencryptedHTTP2(encrypt == nil)
 	protocols.SetHTTP2(encrypt != nil)
 	t := &http.Transport{Protocols: protocols, DisableKeepAlives: true, DisableCompression: true}
-	t.DialContext = func(ctx context.Context, _, _ string) (net.Conn, error) { return target.dialAs(ctx, addr) }
 	if encrypt != nil {
 		var err error
 		if t.TLSClientConfig, err = servertls.Config(encrypt, addr.Addr(), "h2", target.certs); err != nil {
@@ -34,6 +33,17 @@ func grpcProbe(addr netip.AddrPort, target Target) probe {
 	host := cmp.Or(check.Host, netip.AddrPortFrom(addr.Addr().WithZone(""), addr.Port()).String())
 	question := healthQuestion(check.Service)
 	return func(ctx context.Context) (string, error) {
+		// net/http goes on connecting, and with a handshake for ever, after its request has been given up. So the connection ends with the probe.
+		ctx, cancel := context.WithCancel(ctx)
+		defer cancel()
+		t := t.Clone()
+		t.DialContext = func(context.Context, string, string) (net.Conn, error) {
+			conn, err := target.dialAs(ctx, addr)
+			if err == nil {
+				context.AfterFunc(ctx, func() { conn.Close() })
+			}
+			return conn, err
+		}
 		q, err := http.NewRequestWithContext(ctx, http.MethodPost, scheme+"://"+host+"/grpc.health.v1.Health/Check", bytes.NewReader(question))
 		if err != nil {
 			return "", err

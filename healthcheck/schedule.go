@@ -3,6 +3,7 @@ package healthcheck
 import (
 	"context"
 	"hash/fnv"
+	"strings"
 	"time"
 )
 
@@ -11,6 +12,8 @@ const (
 	firstSpread = time.Second
 	// Probes of one server start at least this far apart, however often traffic fails there.
 	minSpacing = 100 * time.Millisecond
+	// A result may quote the server, and goes into logs and reports: so many bytes of it are kept.
+	maxWhy = 1000
 )
 
 // watch probes m until ctx ends. It owns m's rhythm; results go through record. The probe itself runs beside it, so that
@@ -77,6 +80,9 @@ func (m *member) ask(ctx context.Context) result {
 	res := result{good: err == nil, why: said, latency: time.Since(start)}
 	if err != nil {
 		res.why, res.void = inWords(err, m.pace.timeout), isLocal(err)
+	}
+	if len(res.why) > maxWhy {
+		res.why = strings.ToValidUTF8(res.why[:maxWhy], "") + "..."
 	}
 	return res
 }

@@ -27,13 +27,9 @@ var talks = map[config.CheckKind]talk{
 
 // talkProbe connects as traffic does, with TLS where the servers want it, and talks.
 func talkProbe(addr netip.AddrPort, t Target, ask talk) probe {
-	var secure *tls.Config
-	if t.TLS != nil {
-		var err error
-		if secure, err = servertls.Config(t.TLS, addr.Addr(), "", t.certs); err != nil {
-			return func(context.Context) (string, error) { return "", err }
-		}
-		secure.NextProtos = nil
+	secure, err := t.talkTLS(addr)
+	if err != nil {
+		return func(context.Context) (string, error) { return "", err }
 	}
 	return func(ctx context.Context) (string, error) {
 		conn, err := t.dialAs(ctx, addr)
@@ -52,6 +48,18 @@ func talkProbe(addr netip.AddrPort, t Target, ask talk) probe {
 		}
 		return said, err
 	}
+}
+
+// talkTLS is how a server is spoken to in TLS without ALPN; nil: in clear.
+func (t Target) talkTLS(addr netip.AddrPort) (*tls.Config, error) {
+	if t.TLS == nil {
+		return nil, nil
+	}
+	secure, err := servertls.Config(t.TLS, addr.Addr(), "", t.certs)
+	if err == nil {
+		secure.NextProtos = nil
+	}
+	return secure, err
 }
 
 // askHello is content with a handshake of TLS.
@@ -86,7 +94,7 @@ func askText(c net.Conn, check *config.Check) (string, error) {
 
 // askRedis says PING. A server that wants a password first is well, too. With a role, it has to know its own.
 func askRedis(c net.Conn, check *config.Check) (string, error) {
-	r := bufio.NewReader(c)
+	r := bufio.NewReader(io.LimitReader(c, maxBody))
 	ask := func(words ...string) (string, error) {
 		text := fmt.Sprintf("*%d\r\n", len(words))
 		for _, w := range words {
@@ -141,7 +149,7 @@ func inRole(is, want string) (string, error) {
 
 // askSMTP takes the greeting, and takes leave politely.
 func askSMTP(c net.Conn, _ *config.Check) (string, error) {
-	r := bufio.NewReader(c)
+	r := bufio.NewReader(io.LimitReader(c, maxBody))
 	hear := func() (string, error) {
 		for {
 			line, err := r.ReadString('\n')
