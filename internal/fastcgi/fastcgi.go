@@ -38,9 +38,29 @@ func AppendBegin(dst []byte, keep bool) []byte {
 	return append(appendHeader(dst, beginRequest, 8), 0, roleAsks, flags, 0, 0, 0, 0, 0)
 }
 
-// AppendParams writes the parameters, which are pairs as AppendPair has them.
+// AppendParams writes the parameters, which are pairs as AppendPair has them. Records end between two pairs: php-fpm reads each by itself.
 func AppendParams(dst, pairs []byte) []byte {
+	for len(pairs) > maxContent {
+		n := pairSize(pairs)
+		for n < len(pairs) && n+pairSize(pairs[n:]) <= maxContent {
+			n += pairSize(pairs[n:])
+		}
+		dst, pairs = appendStream(dst, params, pairs[:n]), pairs[n:]
+	}
 	return appendHeader(appendStream(dst, params, pairs), params, 0)
+}
+
+// pairSize is the size of the pair that b begins with.
+func pairSize(b []byte) int {
+	lengths, texts := 0, 0
+	for range 2 {
+		if b[lengths] < 1<<7 {
+			lengths, texts = lengths+1, texts+int(b[lengths])
+		} else {
+			lengths, texts = lengths+4, texts+int(binary.BigEndian.Uint32(b[lengths:])&^(1<<31))
+		}
+	}
+	return lengths + texts
 }
 
 // AppendBody writes a piece of the request's body; last says that it ends with it.

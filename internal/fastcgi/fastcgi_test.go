@@ -222,3 +222,22 @@ func FuzzReader(f *testing.F) {
 		}
 	})
 }
+
+// php-fpm reads the parameters of each record by themselves, and closes the connection if one is cut. A long path is in several parameters.
+func TestNoParameterIsSplitBetweenRecords(t *testing.T) {
+	var pairs []byte
+	for _, name := range []string{"A", "B", "C", "D"} {
+		pairs = AppendPair(pairs, name, strings.Repeat("x", 20_000))
+	}
+	var all []byte
+	for b := AppendParams(nil, pairs); len(b) > 0; {
+		n := int(binary.BigEndian.Uint16(b[4:]))
+		if n%(len(pairs)/4) != 0 {
+			t.Errorf("a record of %d bytes, for parameters of %d", n, len(pairs)/4)
+		}
+		all, b = append(all, b[header:header+n]...), b[header+n:]
+	}
+	if !bytes.Equal(all, pairs) {
+		t.Error("the parameters have changed")
+	}
+}
