@@ -28,6 +28,7 @@ type Server struct {
 	// mu guards the following.
 	hosts    map[string][]netip.Addr
 	services map[string][]SRV
+	failing  map[string]bool
 	ttl      uint32
 	silent   bool
 	asked    int
@@ -49,7 +50,7 @@ func Start(t testing.TB) *Server {
 	if err != nil {
 		t.Fatal(err)
 	}
-	s := &Server{Addr: netip.MustParseAddrPort(u.LocalAddr().String()), hosts: map[string][]netip.Addr{}, services: map[string][]SRV{}}
+	s := &Server{Addr: netip.MustParseAddrPort(u.LocalAddr().String()), hosts: map[string][]netip.Addr{}, services: map[string][]SRV{}, failing: map[string]bool{}}
 	var wg sync.WaitGroup
 	t.Cleanup(func() { u.Close(); l.Close(); wg.Wait() })
 	wg.Go(func() { s.packets(u) })
@@ -93,6 +94,13 @@ func (s *Server) Service(name string, records ...SRV) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.services[name] = records
+}
+
+// Fail has the server answer SERVFAIL for a name.
+func (s *Server) Fail(name string) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.failing[name] = true
 }
 
 // Silent has the server answer nobody, or answer again.
@@ -167,6 +175,9 @@ func (s *Server) answer(question []byte, most int) []byte {
 	}
 	if len(s.hosts[name]) == 0 && len(s.services[name]) == 0 {
 		m.RCode = dnsmessage.RCodeNameError
+	}
+	if s.failing[name] {
+		m.RCode, m.Answers = dnsmessage.RCodeServerFailure, nil
 	}
 	if len(m.Answers) > most {
 		m.Truncated, m.Answers = true, m.Answers[:most]

@@ -50,10 +50,29 @@ func (f *Follower) servers(s *config.Server) []*config.Server {
 		return []*config.Server{make(s.Name, n.chosen)}
 	}
 	var all []*config.Server
-	for _, at := range n.found[:min(len(n.found), s.Size)] {
+	for _, at := range best(n.found, s.Size) {
 		all = append(all, make(config.MemberName(s.Name, at.Address, s.Port == 0), at))
 	}
 	return all
+}
+
+// best returns the first size of found, in their order. Backups are left out first.
+func best(found []Found, size int) (out []Found) {
+	spare := size // room for backups
+	for _, at := range found {
+		if !at.Backup {
+			spare--
+		}
+	}
+	for _, at := range found {
+		if at.Backup {
+			if spare--; spare < 0 {
+				continue
+			}
+		}
+		out = append(out, at)
+	}
+	return out[:min(len(out), size)]
 }
 
 // Why says why no address of s is known, and since when.

@@ -21,7 +21,7 @@ const (
 )
 
 // lookup finds out where a name leads to, and for how long that is true. It goes the way of the host's programs: /etc/hosts, search domains, and the
-// resolvers of /etc/resolv.conf unless there are others.
+// resolvers of /etc/resolv.conf unless there are others. The target of an SRV record whose own lookup has failed is there with a port and no address.
 func lookup(ctx context.Context, of config.Named, resolvers []netip.AddrPort) (found []Found, life time.Duration, err error) {
 	ctx, cancel := context.WithTimeout(ctx, lookupTime)
 	defer cancel()
@@ -76,23 +76,25 @@ func ask(ctx context.Context, r *net.Resolver, of config.Named) ([]Found, error)
 		}
 		return nil, err
 	}
-	var found []Found
+	var found, unanswered []Found
 	var last error
 	for _, s := range records[:min(len(records), 1000)] { // by priority
 		host := strings.ToLower(strings.TrimSuffix(s.Target, "."))
 		addrs, err := addresses(ctx, r, s.Target)
 		if err != nil {
-			last = err
+			if last = err; !notFound(err) {
+				unanswered = append(unanswered, Found{Address: netip.AddrPortFrom(netip.Addr{}, s.Port), Host: host})
+			}
 			continue
 		}
 		for _, a := range addrs {
 			found = append(found, Found{Address: netip.AddrPortFrom(a, s.Port), Host: host, Backup: s.Priority > records[0].Priority})
 		}
 	}
-	if len(found) > 0 {
-		last = nil
+	if len(found) == 0 {
+		return nil, last
 	}
-	return found, last
+	return append(found, unanswered...), nil
 }
 
 // errNoSRV tells who has left the port out what that means.

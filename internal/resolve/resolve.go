@@ -64,6 +64,7 @@ type name struct {
 	why    string    // the newest answer was none
 	since  time.Time // when the first of these came
 	good   time.Time // when the last one was
+	whole  time.Time // when the last one was that had all targets of SRV records
 	failed int       // lookups in a row
 	due    time.Time
 	cancel context.CancelFunc // nil while nobody follows it
@@ -176,6 +177,7 @@ func (f *Follower) look(ctx context.Context, n *name) {
 	n.asked = true
 	changed := false
 	if err == nil {
+		found = n.complete(found, by.Hold)
 		changed = n.take(found)
 		if n.why != "" {
 			f.log.Info("name resolves again", "name", n.of.Written(), "addresses", len(found))
@@ -202,6 +204,27 @@ func (f *Follower) look(ctx context.Context, n *name) {
 	if changed {
 		f.changes.Update(func(v uint64) uint64 { return v + 1 })
 	}
+}
+
+// complete gives the targets whose lookup has failed the addresses that they had, until hold is over.
+func (n *name) complete(found []Found, hold time.Duration) (all []Found) {
+	whole := true
+	for _, f := range found {
+		if f.Address.IsValid() {
+			all = append(all, f)
+			continue
+		}
+		whole = false
+		for _, old := range n.found {
+			if old.Host == f.Host && old.Address.Port() == f.Address.Port() && (hold == 0 || time.Since(n.whole) <= hold) {
+				all = append(all, old)
+			}
+		}
+	}
+	if whole {
+		n.whole = time.Now()
+	}
+	return all
 }
 
 // take makes found what n leads to, and says whether that is news.

@@ -120,6 +120,42 @@ func TestTheLastGoodAnswerIsKept(t *testing.T) {
 	}
 }
 
+// The SRV records arrive, and the lookup of one of their targets fails.
+func TestATargetWhoseLookupFailsKeepsItsAddresses(t *testing.T) {
+	const a, b = "s-127.0.0.3-80=127.0.0.3:80", "s-127.0.0.5-80=127.0.0.5:80"
+	for _, tc := range []struct{ name, hold, want string }{
+		{"for as long as that takes", "", a + ", " + b},
+		{"until hold is over", `hold = "1s"`, b},
+	} {
+		t.Run(tc.name, func(t *testing.T) {
+			dns := dnstest.Start(t)
+			dns.Host("a.example.com", "127.0.0.3")
+			dns.Host("b.example.com", "127.0.0.4")
+			dns.Service("_http._tcp.example.com", dnstest.SRV{Priority: 1, Port: 80, Target: "a.example.com"}, dnstest.SRV{Priority: 1, Port: 80, Target: "b.example.com"})
+			f, c := follow(t, dns, tc.hold, `servers "s" { address = "_http._tcp.example.com" }`)
+			become(t, f, c, a+", s-127.0.0.4-80=127.0.0.4:80")
+			dns.Fail("a.example.com")
+			for asked := dns.Asked(); dns.Asked() < asked+10; { // a lookup that had begun is over
+				time.Sleep(10 * time.Millisecond) // the server tells nobody
+			}
+			dns.Host("b.example.com", "127.0.0.5")
+			become(t, f, c, tc.want)
+		})
+	}
+}
+
+// size must not leave out the servers and keep their backups.
+func TestBackupsAreLeftOutFirst(t *testing.T) {
+	dns := dnstest.Start(t)
+	dns.Host("spare.example.com", "127.0.0.3")
+	dns.Host("main.example.com", "127.0.0.4")
+	dns.Service("_http._tcp.example.com", dnstest.SRV{Priority: 2, Port: 80, Target: "spare.example.com"}, dnstest.SRV{Priority: 1, Port: 80, Target: "main.example.com"})
+	f, c := follow(t, dns, "", "servers \"s\" {\n address = \"_http._tcp.example.com\"\n size = 1\n}")
+	if got, want := serversOf(f, c), "s-127.0.0.4-80=127.0.0.4:80"; got != want {
+		t.Errorf("the servers are %q, want %q", got, want)
+	}
+}
+
 // A list that has no room in a packet comes whole by another way.
 func TestLongAnswersComeWhole(t *testing.T) {
 	dns := dnstest.Start(t)
