@@ -121,6 +121,7 @@ func (k *Keeper) Run(ctx context.Context) {
 // keep orders one certificate and renews it, until ctx ends.
 func (k *Keeper) keep(ctx context.Context, name string) {
 	var ask time.Time // when the authority is to be asked for the time of renewal
+	unstored := 0     // failures in a row that the state does not know of
 	for ctx.Err() == nil {
 		v, changed := k.Views.Watch()
 		conf := v.Config.ACME
@@ -134,9 +135,15 @@ func (k *Keeper) keep(ctx context.Context, name string) {
 		wait := k.due(&m, now).Sub(now)
 		switch {
 		case wait <= 0:
-			if k.turn(ctx) {
-				k.attempt(ctx, a, name)
-				<-k.turns
+			if !k.turn(ctx) {
+				return
+			}
+			stored := k.attempt(ctx, a, name)
+			<-k.turns
+			if unstored++; stored {
+				unstored = 0
+			} else {
+				k.rest(ctx, name, conf.Directory, waits[min(unstored-1, 2)])
 			}
 			continue
 		case m.Order == nil && m.Has() && !ask.After(now):
@@ -160,6 +167,18 @@ func (k *Keeper) keep(ctx context.Context, name string) {
 	}
 }
 
+// rest waits after a failure that could not be stored, as the state would have it wait, or until the state has news of the certificate.
+func (k *Keeper) rest(ctx context.Context, name, directory string, d time.Duration) {
+	ctx, cancel := context.WithTimeout(ctx, d)
+	defer cancel()
+	then := k.Views.Get()
+	was, _ := then.Managed(name, directory)
+	_, _ = k.Views.Wait(ctx, func(v *state.View) bool {
+		now, _ := v.Managed(name, directory)
+		return now.Index != was.Index || v.Revision.Number != then.Revision.Number
+	})
+}
+
 // turn waits for a turn to order.
 func (k *Keeper) turn(ctx context.Context) bool {
 	select {
@@ -170,19 +189,19 @@ func (k *Keeper) turn(ctx context.Context) bool {
 	}
 }
 
-// attempt does step after step until there is a certificate, or something goes wrong.
-func (k *Keeper) attempt(ctx context.Context, a *authority, name string) {
+// attempt does step after step until there is a certificate, or something goes wrong. It returns false after a failure that could not be stored.
+func (k *Keeper) attempt(ctx context.Context, a *authority, name string) bool {
 	limited, cancel := context.WithTimeout(ctx, attemptTime)
 	defer cancel()
 	for {
 		v := k.Views.Get()
 		if v.Config.ACME == nil || k.authority(v.Config.ACME) != a || !v.Scope.HasManaged(name) {
-			return
+			return true
 		}
 		m, _ := v.Managed(name, a.directory)
 		m.Name, m.Directory = name, a.directory
 		if k.due(&m, a.now()).After(a.now()) {
-			return // done, or somebody else has a turn
+			return true // done, or somebody else has a turn
 		}
 		var next *state.Managed
 		conf, err := k.filled(v)
@@ -194,12 +213,11 @@ func (k *Keeper) attempt(ctx context.Context, a *authority, name string) {
 		}
 		switch {
 		case ctx.Err() != nil:
-			return
+			return true
 		case errors.Is(err, state.ErrExists):
 			continue // another leader was faster: go on from what it has stored
 		case err != nil:
-			k.failed(ctx, a, m, err)
-			return
+			return k.failed(ctx, a, m, err)
 		}
 	}
 }

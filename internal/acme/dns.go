@@ -80,7 +80,7 @@ func (zones) Publish(ctx context.Context, c *config.DNS, texts map[string][]stri
 	ctx, cancel := context.WithTimeout(ctx, publishTime)
 	defer cancel()
 	for name, all := range texts {
-		zone, servers, err := zoneOf(ctx, name, c.Zone)
+		zone, servers, err := zoneOf(ctx, net.DefaultResolver, name, c.Zone)
 		if err != nil {
 			return err
 		}
@@ -115,7 +115,7 @@ func (zones) Remove(ctx context.Context, c *config.DNS, texts map[string][]strin
 	}
 	var errs []error
 	for name, all := range texts {
-		zone, _, err := zoneOf(ctx, name, c.Zone)
+		zone, _, err := zoneOf(ctx, net.DefaultResolver, name, c.Zone)
 		if err != nil {
 			errs = append(errs, err)
 			continue
@@ -153,13 +153,13 @@ func has(ctx context.Context, p provider, zone string, want []libdns.Record) boo
 }
 
 // zoneOf finds the zone of a name, with the servers that answer for it. said is what the operator says.
-func zoneOf(ctx context.Context, name, said string) (zone string, servers []string, err error) {
+func zoneOf(ctx context.Context, r *net.Resolver, name, said string) (zone string, servers []string, err error) {
 	for at := name; strings.Contains(at, "."); _, at, _ = strings.Cut(at, ".") {
 		if said != "" && !strings.EqualFold(at, strings.TrimSuffix(said, ".")) {
 			continue
 		}
-		found, err := net.DefaultResolver.LookupNS(ctx, at+".")
-		if err != nil {
+		found, err := r.LookupNS(ctx, at+".")
+		if err != nil || said == "" && aliasOfZone(ctx, r, at+".") {
 			continue
 		}
 		for _, ns := range found {
@@ -168,6 +168,16 @@ func zoneOf(ctx context.Context, name, said string) (zone string, servers []stri
 		return at + ".", servers, nil
 	}
 	return "", nil, fmt.Errorf("no zone contains the name %s: write `zone` in the dns block", name)
+}
+
+// aliasOfZone says that a name is a CNAME of a zone, as "www" often is. Resolvers then answer with that zone's servers.
+func aliasOfZone(ctx context.Context, r *net.Resolver, name string) bool {
+	target, err := r.LookupCNAME(ctx, name)
+	if err != nil || strings.EqualFold(target, name) {
+		return false
+	}
+	_, err = r.LookupNS(ctx, target) // /etc/hosts has aliases too
+	return err == nil
 }
 
 // textsAt are the texts of a name that all of these servers say.

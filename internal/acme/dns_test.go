@@ -5,9 +5,13 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"net"
+	"net/http"
 	"slices"
 	"testing"
 	"time"
+
+	"golang.org/x/net/dns/dnsmessage"
 
 	"github.com/skeinlb/skein/config"
 	"github.com/skeinlb/skein/internal/acme/acmetest"
@@ -85,4 +89,73 @@ func TestAWildcardIsProvedByARecord(t *testing.T) {
 		}
 		counts(t, a, map[string]int{acmetest.NewOrder: 1, acmetest.Finalize: 1})
 	})
+}
+
+// Each attempt has texts of its own, which would pile up in the zone.
+func TestTheRecordsOfAFailedProofAreRemoved(t *testing.T) {
+	inTime(t, acmetest.Options{}, func(t *testing.T, l *ledger, a *acmetest.Authority) {
+		z := &zone{says: map[string][]string{}}
+		l.apply(fmt.Sprintf("directory = %q\ndns \"cloudflare\" { token = \"secret\" }", a.Directory), shop)
+		k := l.keeper("lb1", unconvinced{a})
+		k.Records = z
+		stop := lead(k)
+		l.until("the proof has failed", time.Hour, func() bool { m := l.shop(); return m.Failures > 0 && m.Order == nil })
+		stop()
+		if len(z.says) > 0 || z.took == 0 {
+			t.Errorf("left behind %v, taken away %d times", z.says, z.took)
+		}
+	})
+}
+
+// unconvinced finds every proof wrong.
+type unconvinced struct{ *acmetest.Authority }
+
+func (u unconvinced) RoundTrip(r *http.Request) (*http.Response, error) {
+	if u.Count(acmetest.Challenge) < 2 {
+		return u.Authority.RoundTrip(r)
+	}
+	return instead{u.Authority, "/authZ/", func(w http.ResponseWriter) {
+		w.Header().Set("Content-Type", "application/json")
+		fmt.Fprint(w, `{"status": "invalid"}`)
+	}}.RoundTrip(r)
+}
+
+// www.example.com is a CNAME of example.com. A resolver follows it, also when it is asked for NS records.
+func TestAnAliasIsNotTakenForAZone(t *testing.T) {
+	l, err := net.ListenPacket("udp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer l.Close()
+	go func() {
+		apex, b := dnsmessage.MustNewName("example.com."), make([]byte, 4096)
+		for {
+			n, from, err := l.ReadFrom(b)
+			var m dnsmessage.Message
+			if err != nil || m.Unpack(b[:n]) != nil {
+				return
+			}
+			q := m.Questions[0]
+			m.Response, m.RecursionAvailable, m.Additionals = true, true, nil
+			add := func(name dnsmessage.Name, body dnsmessage.ResourceBody) {
+				m.Answers = append(m.Answers, dnsmessage.Resource{Header: dnsmessage.ResourceHeader{Name: name, Class: q.Class}, Body: body})
+			}
+			if q.Name.String() == "www.example.com." {
+				add(q.Name, &dnsmessage.CNAMEResource{CNAME: apex})
+			} else if q.Name.String() != apex.String() {
+				m.RCode = dnsmessage.RCodeNameError
+			}
+			if m.RCode == 0 && q.Type == dnsmessage.TypeNS {
+				add(apex, &dnsmessage.NSResource{NS: dnsmessage.MustNewName("ns.example.com.")})
+			}
+			answer, _ := m.Pack()
+			l.WriteTo(answer, from)
+		}
+	}()
+	r := &net.Resolver{PreferGo: true, Dial: func(context.Context, string, string) (net.Conn, error) {
+		return net.Dial("udp", l.LocalAddr().String())
+	}}
+	if zone, _, err := zoneOf(t.Context(), r, "_acme-challenge.www.example.com", ""); zone != "example.com." {
+		t.Errorf("the zone is %q, %v; want example.com.", zone, err)
+	}
 }

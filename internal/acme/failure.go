@@ -38,8 +38,8 @@ func refused(err error) bool {
 	return p != nil && p.Status >= 400 && p.Status < 500 && p.Type != protocol.ProblemTypeRateLimited
 }
 
-// failed stores why an attempt came to nothing, and when the next one may begin.
-func (k *Keeper) failed(ctx context.Context, a *authority, m state.Managed, err error) {
+// failed stores why an attempt came to nothing, and when the next one may begin. It returns false if the state still says what it said before.
+func (k *Keeper) failed(ctx context.Context, a *authority, m state.Managed, err error) bool {
 	now := a.now()
 	next := m
 	next.Failures++
@@ -62,7 +62,9 @@ func (k *Keeper) failed(ctx context.Context, a *authority, m state.Managed, err 
 	k.Log.Warn("certificate could not be ordered", "certificate", m.Name, "why", next.Error, "failures", next.Failures, "again", next.Retry)
 	if err := k.put(ctx, next, m.Index); err != nil {
 		k.Log.Info("a failed order could not be stored", "certificate", m.Name, "why", err)
+		return errors.Is(err, state.ErrExists)
 	}
+	return true
 }
 
 // message says what went wrong, in the authority's words where there are some.

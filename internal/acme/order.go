@@ -19,6 +19,14 @@ import (
 
 // step does the next thing for m. It returns what to store of it; nil: there is nothing new to store.
 func (k *Keeper) step(ctx context.Context, a *authority, conf *config.ACME, m state.Managed) (*state.Managed, error) {
+	next, err := k.advance(ctx, a, conf, m)
+	if over := (*dead)(nil); m.Order != nil && (errors.As(err, &over) || next != nil && next.Order == nil) {
+		k.clean(ctx, conf, m)
+	}
+	return next, err
+}
+
+func (k *Keeper) advance(ctx context.Context, a *authority, conf *config.ACME, m state.Managed) (*state.Managed, error) {
 	switch {
 	case m.Order == nil:
 		return k.begin(ctx, a, m)
@@ -46,10 +54,8 @@ func (k *Keeper) step(ctx context.Context, a *authority, conf *config.ACME, m st
 	case protocol.StatusProcessing:
 		return nil, pause(ctx)
 	case protocol.StatusValid:
-		k.clean(ctx, conf, m)
 		return k.fetch(ctx, a, acct, o, m)
 	}
-	k.clean(ctx, conf, m)
 	if o.Error != nil {
 		return nil, &dead{*o.Error}
 	}
@@ -114,7 +120,7 @@ func (k *Keeper) place(ctx context.Context, a *authority, conf *config.ACME, m s
 	long, cancel := linger(ctx, placeTime)
 	defer cancel()
 	placed, err := a.client.NewOrder(long, acct, o)
-	if p := problemOf(err); p != nil && p.Type == protocol.ProblemTypeAlreadyReplaced {
+	if o.Replaces != "" && refused(err) { // it is replaced already, or the authority does not know it any more
 		o.Replaces = ""
 		placed, err = a.client.NewOrder(long, acct, o)
 	}
