@@ -92,10 +92,17 @@ func (t *table) find(name string) (chains []*tls.Certificate, known bool) {
 	return t.fallback, false
 }
 
+// awaits says that a certificate for the name is still to come.
+func (t *table) awaits(name string) bool {
+	name = strings.ToLower(strings.TrimSuffix(name, "."))
+	_, suffix, _ := strings.Cut(name, ".")
+	return t.awaited[name] || t.awaited["*."+suffix]
+}
+
 // choose returns the first chain for the client's name that the client can make use of.
 func (t *table) choose(h *tls.ClientHelloInfo, strict bool) (*tls.Certificate, error) {
 	chains, known := t.find(h.ServerName)
-	awaited := t.awaited[strings.ToLower(strings.TrimSuffix(h.ServerName, "."))]
+	awaited := !known && t.awaits(h.ServerName)
 	if h.ServerName == "" && len(t.address)+len(t.awaited) > 0 { // a client that connects to an address asks for no name (RFC 6066 3)
 		at := localAddr(h.Conn)
 		if own := t.address[at]; own != nil {

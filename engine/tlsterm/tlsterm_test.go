@@ -336,3 +336,12 @@ func TestTheCommonNameChoosesNoCertificate(t *testing.T) {
 		t.Error("it is found by its common name")
 	}
 }
+
+func TestANameBelowAWildcardThatIsOrderedGetsNoOtherCertificate(t *testing.T) {
+	table := newTable([]*Certificate{certificate(t, "first", chain(t, "ecdsa", "example.com"))}, []string{"*.example.org"})
+	for name, want := range map[string]bool{"www.example.org": false, "a.b.example.org": true, "example.org": true} {
+		if c, _ := table.choose(&tls.ClientHelloInfo{ServerName: name}, false); (c != nil) != want {
+			t.Errorf("%s gets a certificate: %v, want %v", name, c != nil, want)
+		}
+	}
+}
