@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/skeinlb/skein/engine/internal/exchange"
+	"github.com/skeinlb/skein/engine/internal/h2"
 )
 
 // The sender keeps its window full, so the buffer never becomes empty.
@@ -37,5 +38,19 @@ func TestGoAwayFramesAreSpreadInTime(t *testing.T) {
 		if n < 300 || n > 700 {
 			t.Fatalf("clients in each tenth of the time: %v", tenths)
 		}
+	}
+}
+
+// A connection can be dropped while its codec is reading frames: a request that ends lets the next one begin, which closes unused connections.
+func TestADroppedConnectionWritesToNoBufferThatItHasGivenBack(t *testing.T) {
+	w, codec := &Worker{bufs: new(exchange.Buffers)}, h2.New(h2.Config{Client: true, Total: linkTotal}, new(h2.Block))
+	v := wire{Conn: codec, w: w}
+	v.Out = nil
+	v.gather()
+	v.end()
+	others := append(w.bufs.Get(exchange.ScratchSize), "GET / HTTP/1.1"...)
+	codec.Receive([]byte{0, 0, 0, 4, 0, 0, 0, 0, 0}, 1) // SETTINGS, which it acknowledges
+	if string(others) != "GET / HTTP/1.1" {
+		t.Errorf("the next user of the buffer finds %q", others)
 	}
 }

@@ -98,6 +98,7 @@ func (v *wire) end() {
 	}
 	if v.Out != nil {
 		v.w.bufs.Put(v.Out)
+		v.Out = nil // the codec may still be reading frames, and answer them
 	}
 	if v.kept != nil {
 		v.w.bufs.Put(v.kept)
