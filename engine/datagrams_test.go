@@ -226,3 +226,15 @@ func TestDatagramsAreAnsweredFromWhereTheyCame(t *testing.T) {
 		}
 	}
 }
+
+func TestAllFlowsOfAnAddressGoToOneServerByItsHash(t *testing.T) {
+	a, b := echoUDP(t, "a"), echoUDP(t, "b")
+	r := start(t, engine.Options{Loops: 2}, func(port int) string { return frontend("udp", port, `balance = "source_hash"`, a, b) })
+	got := map[string]int{}
+	for range 8 {
+		got[talkUDP(t, r)("1")]++
+	}
+	if got["a 1"] != 8 && got["b 1"] != 8 {
+		t.Errorf("they went to %v", got)
+	}
+}
