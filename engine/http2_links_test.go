@@ -36,7 +36,9 @@ func TestAConnectionThatNobodyWaitsForIsNotUsedWithoutTLS(t *testing.T) {
 
 // The second request begins while the first one is told that the connection has failed.
 func TestNoRequestWaitsForAConnectionThatHasFailed(t *testing.T) {
-	r := start(t, engine.Options{}, func(port int) string { return httpFrontend(port, "http2 = true\ntimeouts { connect = \"1m\" }", dead(t)) })
+	r := start(t, engine.Options{}, func(port int) string {
+		return httpFrontend(port, "http2 = true\ntimeouts { connect = \"1m\" }", dead(t))
+	})
 	c := r.dial()
 	io.WriteString(c, strings.Repeat("GET / HTTP/1.1\r\nHost: x\r\n\r\n", 2))
 	in := bufio.NewReader(c)
@@ -59,7 +61,9 @@ func TestASilentConnectionToAnHTTP2ServerIsLeft(t *testing.T) {
 		}
 		return true
 	})
-	r := start(t, engine.Options{}, func(port int) string { return httpFrontend(port, "http2 = true\ntimeouts { response = \"100ms\" }", origin) })
+	r := start(t, engine.Options{}, func(port int) string {
+		return httpFrontend(port, "http2 = true\ntimeouts { response = \"100ms\" }", origin)
+	})
 	waitFor(t, "a request to be answered", func() bool {
 		resp, _ := r.get("")
 		return resp.StatusCode == 200
