@@ -58,7 +58,8 @@ type (
 
 // CertificateRequest imports a certificate: PEM files, chains and keys in any order.
 type CertificateRequest struct {
-	Files []CertificateFile `json:"files"`
+	Files  []CertificateFile `json:"files"`
+	Client bool              `json:"client,omitempty"` // backends show it to servers: it needs no alternative name and no serverAuth
 }
 
 // CertificateFile is one of them.
@@ -87,7 +88,7 @@ func certificateOf(v *state.View, c state.Certificate, now time.Time) Certificat
 		if err != nil {
 			ch.Error = err.Error()
 		} else {
-			ch.Key, ch.Names, ch.Issuer, ch.SelfSigned, ch.Serial = info.Key, info.Names, info.Issuer, info.SelfSigned, info.Serial
+			ch.Key, ch.Names, ch.Issuer, ch.SelfSigned, ch.Serial = info.Key, append(ch.Names, info.Names...), info.Issuer, info.SelfSigned, info.Serial
 			ch.Fingerprint, ch.NotBefore, ch.NotAfter, ch.Length = info.Fingerprint, info.NotBefore, info.NotAfter, info.Length
 			if cs.NotAfter.IsZero() || info.NotAfter.Before(cs.NotAfter) {
 				cs.NotAfter = info.NotAfter
@@ -223,7 +224,11 @@ func (s *Server) putCertificate(w http.ResponseWriter, r *http.Request) error {
 	for _, f := range req.Files {
 		files = append(files, cert.File{Name: f.Name, PEM: []byte(f.PEM)})
 	}
-	pairs, warnings, err := cert.Read(files, time.Now())
+	read := cert.Read
+	if conf := s.opts.Views.Get().Config; req.Client && (conf == nil || !conf.ShowsClients(name)) {
+		read = cert.ReadClient
+	}
+	pairs, warnings, err := read(files, time.Now())
 	if err != nil {
 		var no *cert.Error
 		if errors.As(err, &no) {
@@ -306,7 +311,13 @@ func (s *Server) certificatesThere(ctx context.Context, file string, c *config.C
 		})
 	})
 	for _, use := range c.CertificateUses() {
-		if _, ok := v.Certificate(use.Certificate); ok || config.ManagedNames(use.Certificate) != nil { // what is ordered comes in its time
+		if config.ManagedNames(use.Certificate) != nil { // what is ordered comes in its time
+			continue
+		}
+		if stored, ok := v.Certificate(use.Certificate); ok {
+			if err := fitsUse(file, use, stored); err != nil {
+				return err
+			}
 			continue
 		}
 		hint := suggest(use.Certificate, certificateNames(v), "")
@@ -315,6 +326,16 @@ func (s *Server) certificatesThere(ctx context.Context, file string, c *config.C
 		}
 		return errorf(CodeInvalidConfig, hint, "%s: %s uses certificate %q, which the cluster does not have; nothing was changed",
 			file, use.Where(), use.Certificate)
+	}
+	return nil
+}
+
+// fitsUse refuses a client certificate in a frontend.
+func fitsUse(file string, use config.CertificateUse, c state.Certificate) error {
+	for _, p := range c.Pairs {
+		if no, ok := errors.AsType[*cert.Error](cert.CheckServer(p.Chain)); ok && use.Frontend != "" {
+			return errorf(CodeInvalidConfig, no.Hint, "%s: %s cannot use the client certificate %q: %s; nothing was changed", file, use.Where(), c.Name, no.What)
+		}
 	}
 	return nil
 }

@@ -3,6 +3,7 @@ package config
 import (
 	"crypto/sha256"
 	"fmt"
+	"slices"
 	"strings"
 )
 
@@ -73,6 +74,11 @@ func (c *Config) CertificateUses() []CertificateUse {
 		}
 	}
 	return uses
+}
+
+// ShowsClients reports whether a frontend of c shows this certificate to its clients.
+func (c *Config) ShowsClients(certificate string) bool {
+	return slices.ContainsFunc(c.Frontends, func(f *Frontend) bool { return f.TLS != nil && slices.Contains(f.TLS.Certificates, certificate) })
 }
 
 // describePorts writes what a frontend listens on: "http 80, https 443".

@@ -39,7 +39,8 @@ Certificates that frontends name as "acme:shop.example.com" are ordered and rene
 }
 
 func (c *cli) certImportCommand() *cobra.Command {
-	return &cobra.Command{
+	var client bool
+	cmd := &cobra.Command{
 		Use:   "import NAME FILE...",
 		Short: "Store a certificate with its key, or replace one",
 		Long: `Store a certificate under NAME. Give the files with the certificate, its chain and the private key, in any order: PEM, DER,
@@ -51,7 +52,7 @@ certificate with the same kind of key.`,
 		Args:              args("NAME", "FILE..."),
 		ValidArgsFunction: c.completeCertImport,
 		RunE: func(cmd *cobra.Command, a []string) error {
-			req, err := c.certificateRequest(a[1:])
+			req, err := c.certificateRequest(a[1:], client)
 			if err != nil {
 				return err
 			}
@@ -76,6 +77,8 @@ certificate with the same kind of key.`,
 			})
 		},
 	}
+	cmd.Flags().BoolVar(&client, "client", false, "a client certificate, which a backend shows to its servers: it needs no alternative name and no serverAuth")
+	return cmd
 }
 
 // completeCertImport offers known names first, and files after that.

@@ -8,7 +8,7 @@ import (
 )
 
 // certificateRequest reads the files of a certificate. What is wrong with them is said here, before anything is sent, as `skein run` says it.
-func (c *cli) certificateRequest(paths []string) (req api.CertificateRequest, err error) {
+func (c *cli) certificateRequest(paths []string, client bool) (req api.CertificateRequest, err error) {
 	var files []cert.File
 	for _, path := range paths {
 		name, text, err := c.readText(path, "certificate")
@@ -17,9 +17,17 @@ func (c *cli) certificateRequest(paths []string) (req api.CertificateRequest, er
 		}
 		files = append(files, cert.File{Name: name, PEM: text})
 	}
-	if _, _, err := cert.Read(files, c.now()); err != nil {
+	_, _, err = cert.ReadClient(files, c.now())
+	if err == nil && !client {
+		_, _, err = cert.Read(files, c.now())
+		if no, ok := errors.AsType[*cert.Error](err); ok {
+			no.Hint += "; or add --client if a backend is to show it to servers"
+		}
+	}
+	if err != nil {
 		return req, certificateFailed(err, "; nothing was imported")
 	}
+	req.Client = client
 	for _, f := range files {
 		if plain := f.Plain(); len(plain) > 0 {
 			req.Files = append(req.Files, api.CertificateFile{Name: f.Name, PEM: string(plain)})

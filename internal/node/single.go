@@ -8,6 +8,7 @@ import (
 	"net"
 	"net/http"
 	"os"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -107,8 +108,8 @@ func OpenSingleWith(file string, o SingleOptions, log *slog.Logger) (*Single, co
 	return s, diags, err
 }
 
-// loadCertificates reads the certificates' files: for the engine, and without their keys.
-func (s *Single) loadCertificates() (all []*engine.Certificate, shown []state.Certificate, err error) {
+// loadCertificates reads the certificates' files: for the engine, and without their keys. Those that only backends of conf use are client certificates.
+func (s *Single) loadCertificates(conf *config.Config) (all []*engine.Certificate, shown []state.Certificate, err error) {
 	for _, c := range s.certs {
 		var files []cert.File
 		for _, path := range c.Files {
@@ -118,7 +119,11 @@ func (s *Single) loadCertificates() (all []*engine.Certificate, shown []state.Ce
 			}
 			files = append(files, cert.File{Name: path, PEM: b})
 		}
-		pairs, warnings, err := cert.Read(files, time.Now())
+		read := cert.Read
+		if !conf.ShowsClients(c.Name) && slices.ContainsFunc(conf.CertificateUses(), func(u config.CertificateUse) bool { return u.Certificate == c.Name }) {
+			read = cert.ReadClient
+		}
+		pairs, warnings, err := read(files, time.Now())
 		if err != nil {
 			return nil, nil, fmt.Errorf("certificate %q: %w", c.Name, err)
 		}
@@ -174,7 +179,7 @@ func (s *Single) Reload() (config.Diagnostics, error) {
 	if err != nil {
 		return diags, fmt.Errorf("%s: %w", s.file, err)
 	}
-	certs, shown, err := s.loadCertificates()
+	certs, shown, err := s.loadCertificates(c)
 	if err != nil {
 		return diags, err
 	}

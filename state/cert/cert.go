@@ -6,6 +6,7 @@ package cert
 
 import (
 	"bytes"
+	"cmp"
 	"crypto"
 	"crypto/ecdsa"
 	"crypto/ed25519"
@@ -59,6 +60,11 @@ type found struct {
 // Read sorts what is in the files into pairs: keys are matched with certificates, chains are put in order. warnings are about what
 // will work, but not for long or not for everybody.
 func Read(files []File, now time.Time) (pairs []Pair, warnings []string, err error) {
+	return read(files, now, checkServer)
+}
+
+// read is Read with the check of what a leaf is for.
+func read(files []File, now time.Time, purpose func(*x509.Certificate) error) (pairs []Pair, warnings []string, err error) {
 	all, err := decode(files)
 	if err == nil {
 		err = all.missing()
@@ -75,7 +81,7 @@ func Read(files []File, now time.Time) (pairs []Pair, warnings []string, err err
 			return nil, nil, refuse("a certificate and its key have the same public key: `openssl pkey -in KEY -pubout` and `openssl x509 -in CERT -noout -pubkey` say the same then",
 				"the key in %s does not belong to any of the certificates", k.file)
 		}
-		if err := check(leaf, k.key, now); err != nil {
+		if err := cmp.Or(check(leaf, k.key, now), purpose(leaf)); err != nil {
 			return nil, nil, err
 		}
 		p := Pair{Algorithm: algorithm(leaf.PublicKey)}
@@ -229,7 +235,7 @@ func leafOf(key crypto.Signer, certs []found) *x509.Certificate {
 	return leaf
 }
 
-// check refuses a leaf that clients would refuse.
+// check refuses a leaf that every peer would refuse.
 func check(leaf *x509.Certificate, key crypto.Signer, now time.Time) error {
 	switch k := key.(type) {
 	case *rsa.PrivateKey:
@@ -248,12 +254,8 @@ func check(leaf *x509.Certificate, key crypto.Signer, now time.Time) error {
 	switch {
 	case now.After(leaf.NotAfter):
 		return refuse("renew it first", "%s expired on %s", subject(leaf), leaf.NotAfter.UTC().Format(time.DateOnly))
-	case len(leaf.DNSNames) == 0 && len(leaf.IPAddresses) == 0:
-		return refuse("get a new one with subjectAltName = "+alternativeName(leaf.Subject.CommonName), "%s has no name: clients use only the subject's alternative names", subject(leaf))
 	case weakSignature(leaf) && !selfSigned(leaf):
 		return refuse("get a new one from its issuer", "%s is signed with %s, which clients no longer accept", subject(leaf), leaf.SignatureAlgorithm)
-	case len(leaf.ExtKeyUsage) > 0 && !slices.Contains(leaf.ExtKeyUsage, x509.ExtKeyUsageServerAuth) && !slices.Contains(leaf.ExtKeyUsage, x509.ExtKeyUsageAny):
-		return refuse("get a new one with extendedKeyUsage = serverAuth", "%s is not for servers", subject(leaf))
 	}
 	return nil
 }
@@ -385,11 +387,7 @@ type Info struct {
 
 // InfoOf reads a chain that Read made.
 func InfoOf(chain []byte) (Info, error) {
-	b, rest := pem.Decode(chain)
-	if b == nil {
-		return Info{}, errors.New("not a certificate")
-	}
-	c, err := x509.ParseCertificate(b.Bytes)
+	c, rest, err := firstOf(chain)
 	if err != nil {
 		return Info{}, err
 	}
@@ -407,6 +405,16 @@ func InfoOf(chain []byte) (Info, error) {
 		i.Key = "Ed25519"
 	}
 	return i, nil
+}
+
+// firstOf returns the leaf of a chain that Read made, and the text behind it.
+func firstOf(chain []byte) (leaf *x509.Certificate, rest []byte, err error) {
+	b, rest := pem.Decode(chain)
+	if b == nil {
+		return nil, nil, errors.New("not a certificate")
+	}
+	leaf, err = x509.ParseCertificate(b.Bytes)
+	return leaf, rest, err
 }
 
 // TLS returns what crypto/tls takes, its leaf read.
