@@ -53,6 +53,10 @@ the running version without a stop, use "skein node upgrade". After a log rotati
 				return err
 			}
 			if inherited != nil {
+				if err := inherited.CanTake(conf); err != nil {
+					inherited.Refuse(err)
+					return failed(err)
+				}
 				if err := inherited.Take(conf.Name, conf.DataDir, version().Version); err != nil {
 					return failf("", "%v", err)
 				}

@@ -204,6 +204,9 @@ func (n *Node) readyHeir(ctx context.Context) (*heir, error) {
 	if why := tooFar(h.heartbeats, n.conf.Name, n.guard.State().Get()); err == nil && why != "" {
 		err = fmt.Errorf("%w: a guard of %s reads heartbeats in %v, and %s", errFar, h.version, h.heartbeats, why)
 	}
+	if err == nil {
+		err = n.hostRefuses()
+	}
 	if err != nil {
 		h.kill()
 		return nil, err

@@ -85,6 +85,10 @@ func upgradeError(err error, node string) error {
 		hint = fmt.Sprintf("write name = %q in node.hcl, and try again. To give the node another name, remove it and join again", node)
 	case errors.Is(err, errDataDir):
 		hint = "write the former data_dir in node.hcl, and try again. To move the data, stop the agent first"
+	case errors.Is(err, errData):
+		hint = "correct that on the node's host, and try again. Do not restart the agent before that: it could not start again"
+	case errors.Is(err, errAddress):
+		hint = "correct node.hcl on the node's host or free the port, and try again"
 	case errors.As(err, &unwilling):
 		hint = "correct that on the node's host, and try again; its agent's log has more"
 	case errors.Is(err, fs.ErrNotExist), errors.Is(err, fs.ErrPermission), errors.Is(err, errSuccessor):
