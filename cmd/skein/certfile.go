@@ -1,9 +1,12 @@
 package main
 
 import (
+	"crypto/x509"
 	"errors"
+	"fmt"
 
 	"github.com/skeinlb/skein/api"
+	"github.com/skeinlb/skein/internal/node"
 	"github.com/skeinlb/skein/state/cert"
 )
 
@@ -50,4 +53,19 @@ func certificateFailed(err error, outcome string) error {
 		return failf(clean(no.Hint), "%s%s", clean(err.Error()), outcome) // names in certificates are text of others
 	}
 	return failed(err)
+}
+
+// readRoots reads the file of --ca-file, in any form in which certificates are imported.
+func (c *cli) readRoots() (*x509.CertPool, error) {
+	text, err := node.ReadFile(c.caAt)
+	if err != nil {
+		return nil, failed(fmt.Errorf("read the CA: %w", err))
+	}
+	roots := x509.NewCertPool()
+	asItIs := roots.AppendCertsFromPEM(text) // also of a large store with one damaged entry
+	file := cert.File{Name: c.caAt, PEM: text}
+	if !roots.AppendCertsFromPEM(file.Plain()) && !asItIs {
+		return nil, failf("copy cluster/ca.crt from the data_dir of a node", "read the CA: %s holds no certificate", c.caAt)
+	}
+	return roots, nil
 }

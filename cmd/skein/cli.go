@@ -276,8 +276,8 @@ func (c *cli) connectAdmin() error {
 	}
 	var roots *x509.CertPool
 	if c.caAt != "" {
-		if roots, err = client.Roots(c.caAt); err != nil {
-			return failed(err)
+		if roots, err = c.readRoots(); err != nil {
+			return err
 		}
 	}
 	if c.certAt != "" {
