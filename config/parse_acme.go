@@ -1,7 +1,6 @@
 package config
 
 import (
-	"crypto/x509"
 	"fmt"
 	"maps"
 	"net/mail"
@@ -42,10 +41,7 @@ func (p *parser) acme(b *body) {
 		a.Profile = v
 	}
 	if e := b.attr("ca"); e != nil {
-		a.CA, _ = p.str(e, `"ca"`)
-		if !x509.NewCertPool().AppendCertsFromPEM([]byte(a.CA)) {
-			p.errorf(e.Range(), "write the certificate itself, in PEM: ca = <<EOT, its lines from -----BEGIN CERTIFICATE----- on, and EOT", `"ca" has no certificate`)
-		}
+		a.CA = p.authorities(e)
 	}
 	if x := b.plain("external_account"); x != nil {
 		a.Account = p.externalAccount(x)

@@ -47,10 +47,7 @@ func (p *parser) clientCertificates(parent *body, f *Frontend) {
 	}
 	c := &ClientCertificates{}
 	if e := b.attr("ca"); e != nil {
-		c.CA, _ = p.str(e, `"ca"`)
-		if !x509.NewCertPool().AppendCertsFromPEM([]byte(c.CA)) {
-			p.errorf(e.Range(), "write the certificate itself, in PEM: ca = <<EOT, its lines from -----BEGIN CERTIFICATE----- on, and EOT", `"ca" has no certificate`)
-		}
+		c.CA = p.authorities(e)
 	} else {
 		p.errorf(b.header, "write the certificate of the authority that issues your clients' certificates: ca = <<EOT, its lines in PEM, and EOT", "%s has no ca", b.what)
 	}

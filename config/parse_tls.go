@@ -1,7 +1,6 @@
 package config
 
 import (
-	"crypto/x509"
 	"fmt"
 
 	"github.com/hashicorp/hcl/v2"
@@ -137,10 +136,7 @@ func (p *parser) backendTLS(parent *body) *BackendTLS {
 		t.Name, _ = p.str(e, `"name"`)
 	}
 	if e := b.attr("ca"); e != nil {
-		t.CA, _ = p.str(e, `"ca"`)
-		if !x509.NewCertPool().AppendCertsFromPEM([]byte(t.CA)) {
-			p.errorf(e.Range(), "write the certificate itself, in PEM: ca = <<EOT, its lines from -----BEGIN CERTIFICATE----- on, and EOT", `"ca" has no certificate`)
-		}
+		t.CA = p.authorities(e)
 	}
 	if e := b.attr("verify"); e != nil {
 		v, ok := p.boolean(e, `"verify"`)
