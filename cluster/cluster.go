@@ -62,6 +62,7 @@ type Options struct {
 	Listen    netip.AddrPort // zero: Advertise
 	Heartbeat []netip.Addr   // what the state is to say of this node's further links; nothing here uses them
 	Role      state.Role
+	Peers     []netip.Addr // where the other nodes are looked for, besides where the state has them
 
 	Machine Machine
 	Views   *watch.Value[*state.View] // what the machine publishes

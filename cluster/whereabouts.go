@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"net"
 	"net/netip"
+	"slices"
 	"sync"
 	"time"
 
@@ -99,14 +100,25 @@ func (c *Cluster) reach(ctx context.Context, node, alpn string, known netip.Addr
 }
 
 // addresses are where a node may be: where it has answered last, where the state says, and, if this node has moved itself, where the other one is if
-// it has moved with it.
+// it has moved with it. Last come those of Options.Peers. Of these, a node that is where the state says leaves out what belongs to members: after a
+// move they all do, and cost nothing any more.
 func (c *Cluster) addresses(node string, known netip.AddrPort) []netip.AddrPort {
 	at := []netip.AddrPort{known}
 	if last := c.away.get(node); last.IsValid() && last != known {
 		at = []netip.AddrPort{last, known}
 	}
-	if self, ok := c.view().Node(c.name); ok && self.Advertise.Addr() != c.opt.Advertise.Addr() {
+	v := c.view()
+	self, member := v.Node(c.name)
+	moved := member && self.Advertise.Addr() != c.opt.Advertise.Addr()
+	if moved {
 		if a := movedWith(known, self.Advertise.Addr(), c.opt.Advertise.Addr()); a.IsValid() && a != at[0] && a != c.opt.Advertise {
+			at = append(at, a)
+		}
+	}
+	for _, peer := range c.opt.Peers {
+		a := netip.AddrPortFrom(peer, known.Port())
+		taken := slices.ContainsFunc(v.Nodes, func(n state.Node) bool { return n.Advertise == a })
+		if (moved || !taken) && a != c.opt.Advertise && !slices.Contains(at, a) {
 			at = append(at, a)
 		}
 	}

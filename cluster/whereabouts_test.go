@@ -5,6 +5,7 @@ import (
 	"net/netip"
 	"os"
 	"path/filepath"
+	"slices"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -43,6 +44,40 @@ func TestAClusterFindsItselfAfterAllHostsWereRenumbered(t *testing.T) {
 							}
 						}
 						return true
+					})
+				}
+				index := nodes[1].tick(1)
+				for _, n := range nodes {
+					n.applied(index)
+				}
+				ended(nodes)
+			})
+		})
+	}
+}
+
+// The hosts are restored elsewhere, and get whatever addresses are free there, or one another's. Each is told the addresses of all.
+func TestAClusterFindsItselfAtAnyAddressesThatItIsTold(t *testing.T) {
+	for _, now := range [][]string{{"198.18.7.31", "198.18.7.4", "198.19.2.200"}, {"198.18.0.2", "198.18.0.1", "198.18.0.77"}} {
+		t.Run(now[0], func(t *testing.T) {
+			dir := t.TempDir()
+			synctest.Test(t, func(t *testing.T) {
+				network, nodes := virtualThree(t, dir)
+				nodes[0].tick(1)
+				var peers []netip.Addr
+				for i, n := range nodes {
+					n.stop()
+					peers = append(peers, netip.MustParseAddr(now[i]))
+				}
+				for i, n := range nodes {
+					n.moveTo(network, now[i])
+					moved := n.change
+					n.change = func(o *Options) { moved(o); o.Peers = peers }
+					n.start()
+				}
+				for _, n := range nodes {
+					wait(t, "all are known where they are", n.machine.Views(), func(v *state.View) bool {
+						return !slices.ContainsFunc(nodes, func(m *node) bool { at, _ := v.Node(m.name); return at.Advertise != m.addr })
 					})
 				}
 				index := nodes[1].tick(1)

@@ -52,6 +52,9 @@ type Node struct {
 	// belong to one network, and so do the second ones.
 	Heartbeat []netip.Addr
 
+	// Peers are addresses at which the other nodes are looked for, besides those that the cluster has stored.
+	Peers []netip.Addr
+
 	Hooks  []*Hook      // programs that run when something happens to this node
 	Checks []*HostCheck // programs that say whether this host is fit
 	Watch  []string     // interfaces without which it is not
@@ -123,6 +126,11 @@ func (p *parser) node() *Node {
 	}
 	if e := b.attr("heartbeat"); e != nil {
 		n.Heartbeat = p.heartbeat(e, n.Advertise)
+	}
+	if e := b.attr("peers"); e != nil {
+		for _, t := range p.strs(e, `"peers"`) {
+			n.Peers = append(n.Peers, p.advertise(t))
+		}
 	}
 	if e := b.attr("max_connections"); e != nil {
 		n.MaxConnections, _ = p.integer(e, `"max_connections"`, 0, maxCap)

@@ -36,8 +36,8 @@ func Open(o Options) (*Node, error) {
 	}
 	var err error
 	n.cluster, err = cluster.Open(cluster.Options{
-		Applied: o.Inherited.applied(),
-		Dir:     clusterDir(o.Config), Advertise: advertise(o.Config), Heartbeat: o.Config.Heartbeat, Role: roleOf(o.Config.Role), Machine: n.machine,
+		Applied: o.Inherited.applied(), Peers: o.Config.Peers,
+		Dir: clusterDir(o.Config), Advertise: advertise(o.Config), Heartbeat: o.Config.Heartbeat, Role: roleOf(o.Config.Role), Machine: n.machine,
 		Views: n.machine.Views(), Network: o.Network, Log: o.Log.With("part", "cluster"), Confirmed: n.confirmed, Grants: n.grants, Heard: n.heard, Behind: n.behind, Disk: o.Disk,
 	})
 	if err != nil {
