@@ -85,9 +85,12 @@ func Voters(nodes []Node, now []Member, leader string) (c Change, ok bool) {
 		switch m := member(n.Name); {
 		case m == nil:
 			return Change{Kind: AddNonvoter, Name: n.Name, Addr: n.Advertise}, true
-		case m.Addr != n.Advertise && m.Voter:
+		case slices.ContainsFunc(now, func(o Member) bool { return o.Addr == n.Advertise }):
+			// It is there already, or another member is, which Raft refuses: that one moves first. Two that have swapped stay as they
+			// are, which does no harm: nodes are dialled by name.
+		case m.Voter:
 			return Change{Kind: AddVoter, Name: n.Name, Addr: n.Advertise}, true
-		case m.Addr != n.Advertise:
+		default:
 			return Change{Kind: AddNonvoter, Name: n.Name, Addr: n.Advertise}, true
 		}
 	}

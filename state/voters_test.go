@@ -71,6 +71,20 @@ func TestVotersFollowANodeToItsNewAddress(t *testing.T) {
 	}
 }
 
+// Raft refuses two members with one address. A change that it refuses again and again would keep all later ones back, and no new node would get a vote.
+func TestVotersThatTakeOneAnothersAddressesKeepNobodyWaiting(t *testing.T) {
+	ns := nodes("a b c")
+	ns[0].Advertise, ns[1].Advertise = addrOf("b"), addrOf("z")
+	if c, _ := Voters(ns, members("a* b* c*"), "a"); c != (Change{AddVoter, "b", addrOf("z")}) {
+		t.Errorf("a has moved to where b was: %v, want that b moves first", c)
+	}
+	ns = nodes("a b c d")
+	ns[0].Advertise, ns[1].Advertise = addrOf("b"), addrOf("a")
+	if c, _ := Voters(ns, members("a* b* c*"), "a"); c != (Change{AddNonvoter, "d", addrOf("d")}) {
+		t.Errorf("a and b have swapped: %v, want that d is added", c)
+	}
+}
+
 // From any configuration of Raft and for any set of nodes, one change after the other leads to the right one, and stays there.
 func TestVotersSettle(t *testing.T) {
 	r := rand.New(rand.NewPCG(1, 4))
