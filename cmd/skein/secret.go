@@ -127,7 +127,7 @@ func (c *cli) newSecret(name string) (string, error) {
 	if _, terminal := c.in.(*os.File); terminal && c.inTTY {
 		return c.secret("value of " + name + ": ")
 	}
-	b, err := io.ReadAll(io.LimitReader(c.in, api.MaxSecret+3))
+	b, err := io.ReadAll(io.LimitReader(c.in, 2*(api.MaxSecret+4))) // UTF-16 with its mark and line end, and one character more
 	if err != nil {
 		return "", failed(fmt.Errorf("read the value: %w", err))
 	}

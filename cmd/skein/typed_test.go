@@ -71,3 +71,17 @@ func TestPasswordsAndSecretsAreWhatPeopleType(t *testing.T) {
 		}
 	}
 }
+
+// A byte-order mark does not count for the size of a secret, and does not hide that one is too large.
+func TestALargeSecretIsNotCut(t *testing.T) {
+	for how, text := range saved(strings.Repeat("x", api.MaxSecret)) {
+		if got, err := (&cli{in: strings.NewReader(text)}).newSecret("s"); err != nil || len(got) != api.MaxSecret {
+			t.Errorf("the largest, saved %s: %d bytes, %v", how, len(got), err)
+		}
+	}
+	for how, text := range saved(strings.Repeat("x", 3*api.MaxSecret)) {
+		if got, err := (&cli{in: strings.NewReader(text)}).newSecret("s"); err == nil && len(got) <= api.MaxSecret {
+			t.Errorf("too large, saved %s: it is cut to %d bytes, which the cluster takes", how, len(got))
+		}
+	}
+}
