@@ -9,6 +9,7 @@ import (
 	"io"
 	"net"
 	"os"
+	"os/signal"
 	"path/filepath"
 	"strconv"
 	"strings"
@@ -28,6 +29,9 @@ func TestMain(m *testing.M) {
 	if os.Getenv(asCommand) != "" {
 		main()
 	}
+	// The runtime makes its channels for signals at their first use, which must not be in a bubble of synctest.
+	_, stop := signal.NotifyContext(context.Background(), syscall.SIGUSR2)
+	stop()
 	time.Local = time.UTC // transcripts show times
 	os.Exit(m.Run())
 }

@@ -168,3 +168,32 @@ func TestRunShowsMetrics(t *testing.T) {
 		}
 	}
 }
+
+// A reload or a rotation may come while the process still reads its files. That does not end it.
+func TestSIGHUPDuringTheStartEndsNothing(t *testing.T) {
+	binary, err := os.Executable()
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, words := range [][]string{{"run"}, {"agent", "--config"}} {
+		file := filepath.Join(t.TempDir(), "file.hcl")
+		if err := syscall.Mkfifo(file, 0o600); err != nil {
+			t.Fatal(err)
+		}
+		cmd := exec.Command(binary, append(words, file)...)
+		cmd.Env = append(os.Environ(), asCommand+"=1")
+		if err := cmd.Start(); err != nil {
+			t.Fatal(err)
+		}
+		w, err := os.OpenFile(file, os.O_WRONLY, 0) // returns when the process reads
+		if err != nil {
+			t.Fatal(err)
+		}
+		cmd.Process.Signal(syscall.SIGHUP)
+		w.WriteString("a mistake")
+		w.Close()
+		if err := cmd.Wait(); cmd.ProcessState.ExitCode() != 1 {
+			t.Errorf("skein %s: %v, want that it reads the file and refuses it", words[0], err)
+		}
+	}
+}
