@@ -54,6 +54,7 @@ type RevisionReport struct {
 	Committed uint64 `json:"committed"`       // 0: none yet
 	Running   uint64 `json:"running"`         // 0: none yet
 	Error     string `json:"error,omitempty"` // why Running < Committed, once the engine has refused it
+	Lacks     string `json:"lacks,omitempty"` // files of Running that could not be read; the next revision reads them again
 }
 
 // RaftReport is a node's place in the replicated log.

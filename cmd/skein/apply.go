@@ -112,14 +112,14 @@ if somebody else has applied another configuration.`,
 	return cmd
 }
 
-// refusedSomewhere says whether a node has refused the revision. Then the same text is worth another try.
+// refusedSomewhere says whether a node has refused the revision, or lacks a file of it. Then the same text is worth another try.
 func (c *cli) refusedSomewhere(ctx context.Context, rev uint64) bool {
 	l, err := c.node().Nodes(ctx)
 	if err != nil {
 		return false
 	}
 	return slices.ContainsFunc(l.Nodes, func(n api.NodeStatus) bool {
-		return n.Report != nil && n.Report.Revision.Error != "" && n.Report.Revision.Running < rev
+		return n.Report != nil && (n.Report.Revision.Error != "" && n.Report.Revision.Running < rev || n.Report.Revision.Lacks != "")
 	})
 }
 

@@ -42,7 +42,7 @@ func (n *Node) serveAdmin(ctx context.Context, server *api.Server) {
 	conf := &tls.Config{MinVersion: tls.VersionTLS12, GetCertificate: shown.get}
 	said := ""
 	for ctx.Err() == nil {
-		l, err := net.Listen("tcp", at.String())
+		l, err := n.listenAdmin()
 		if err == nil {
 			log.Info("admin port open", "address", l.Addr().String(), "certificate", shown.fingerprint())
 			err, said = server.ServePeople(ctx, l, conf), ""
@@ -56,6 +56,13 @@ func (n *Node) serveAdmin(ctx context.Context, server *api.Server) {
 		case <-time.After(adminRetry):
 		}
 	}
+}
+
+// listenAdmin opens the admin port, and notes for the alarms why it could not.
+func (n *Node) listenAdmin() (net.Listener, error) {
+	l, err := net.Listen("tcp", n.conf.Admin.String())
+	n.adminShut.Set(err)
+	return l, err
 }
 
 // adminCertificate is what the admin port shows: the certificate that node.hcl names, or else, and while that one is not to be had, the node's own.

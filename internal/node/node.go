@@ -116,6 +116,8 @@ type Node struct {
 	news        func(after string) ([]api.Event, string, <-chan struct{}) // of the API, for coupleNotices
 	told        *host.Standing                                            // to hooks; of coupleHooks, until that has ended
 	routesError watch.Value[string]                                       // of coupleRoutes; "": none
+	adminShut   watch.Value[error]                                        // why the admin port is not open; nil: it is, or there is none
+	dropped     dropped                                                   // of the access log
 	admin       net.Listener
 	authorities http.RoundTripper // see Options
 

@@ -66,6 +66,9 @@ func (n *Node) report() api.NodeReport {
 		n.reportTraffic(&r, view)
 		r.Short = short(cmp.Or(n.served.now.Get(), view.Config), n.checker.Verdicts().Get())
 		r.Absent = absent(view.Config, n.addresses)
+		if err := n.engine.Problems().Pages; err != nil {
+			r.Revision.Lacks = err.Error()
+		}
 	}
 	r.Alarms = n.alarms(view, guard, running, disk)
 	return r
@@ -319,9 +322,15 @@ func (n *Node) serviceAlarms(as *alarms, running api.Running) {
 		if stats.Pages != nil {
 			as.add(api.Warning, "install the file, then apply the same text again: `skein show > FILE; skein apply FILE`", "skein uses its standard page for some errors: %v", stats.Pages)
 		}
-		if log := stats.Log; log.Problem != "" {
+		switch log, drops := stats.Log, n.dropped.lately(stats.Log.Dropped, time.Now()); {
+		case log.Problem != "":
 			as.add(api.Warning, "correct the cause: skein tries again every second", "the access log is not written: %s; %d lines are lost", log.Problem, log.Dropped)
+		case drops:
+			as.add(api.Warning, "check the program that reads it, or its disk; the alarm ends a minute after the last lost line", "the access log drops lines: %d are lost", log.Dropped)
 		}
+	}
+	if err := n.adminShut.Get(); err != nil {
+		as.add(api.Warning, "free the port, and skein opens it by itself; or correct admin in node.hcl, then `skein node upgrade "+n.conf.Name+"`", "the admin port is not open: %v", err)
 	}
 	if l := n.reportLog(); l != nil && l.Problem != "" {
 		as.add(api.Warning, "restart the program that reads the agent's standard error, for example `systemctl restart systemd-journald`",
