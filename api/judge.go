@@ -62,7 +62,7 @@ func (s *Status) judgeQuorum() {
 	case s.AsOf.Quorum:
 	case s.AsOf.Leader != "":
 		s.because(Degraded, "%s does not receive changes from the leader, %s", s.AsOf.Node, s.AsOf.Leader)
-		s.alarm(Critical, fmt.Sprintf("open %s on %s for the other nodes; until then, type commands on %s", s.ownPort(), s.AsOf.Node, s.AsOf.Leader),
+		s.alarm(Critical, fmt.Sprintf("%s; until then, type commands on %s", s.toReceive(), s.AsOf.Leader),
 			"%s does not receive changes from the leader, %s: its configuration may be out of date", s.AsOf.Node, s.AsOf.Leader)
 	case s.Cluster.Pair != nil:
 		s.because(Degraded, "the pair's only voter does not answer: the configuration is read-only")
@@ -76,6 +76,14 @@ func (s *Status) judgeQuorum() {
 		s.because(Down, "no leader")
 		s.alarm(Critical, "an election takes about a second. If the alarm stays, read the agents' logs: `journalctl -u skein`", "no leader: nothing can be changed")
 	}
+}
+
+// toReceive is what to do for the node that was asked to receive changes again.
+func (s *Status) toReceive() string {
+	if slices.ContainsFunc(s.Nodes, func(n NodeStatus) bool { return n.Name == s.AsOf.Node && n.Report != nil && n.Report.Disk.Error != "" }) {
+		return "see the alarm about the disk of " + s.AsOf.Node
+	}
+	return fmt.Sprintf("open %s on %s for the other nodes", s.ownPort(), s.AsOf.Node)
 }
 
 // ownPort is the port at which the others reach the node that was asked.

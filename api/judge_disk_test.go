@@ -1,0 +1,18 @@
+package api
+
+import (
+	"strings"
+	"testing"
+)
+
+// A node whose disk has failed takes no changes from the leader. Its firewall is not the reason.
+func TestAFailedDiskIsNoClosedPort(t *testing.T) {
+	for why, wantPort := range map[string]bool{"": true, "no space left on device": false} {
+		s := &Status{Verdict: OK, Nodes: []NodeStatus{{Name: "lb1", Report: &NodeReport{Disk: DiskReport{OK: why == "", Error: why}}}}}
+		s.AsOf.Node, s.AsOf.Leader = "lb1", "lb2"
+		s.judgeQuorum()
+		if len(s.Alarms) != 1 || strings.HasPrefix(s.Alarms[0].Hint, "open ") != wantPort {
+			t.Errorf("disk %q: %+v", why, s.Alarms)
+		}
+	}
+}
