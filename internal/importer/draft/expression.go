@@ -76,3 +76,8 @@ func InQuery(expr string) string {
 	}
 	return `\?.*(?:` + expr + ")"
 }
+
+var lookAround = regexp.MustCompile(`\(\?<?[=!](?:\\.|[^()\\]|\((?:\\.|[^()\\])*\))*\)`)
+
+// Wider is an expression without its look-around, which matches all that it did, and more.
+func Wider(expr string) (string, bool) { return Expression(lookAround.ReplaceAllString(expr, "(?:)")) }

@@ -200,3 +200,11 @@ func Cookies(names, attributes []string) (b *Block, rest []string) {
 	}
 	return b, rest
 }
+
+// Controlled reports whether skein itself writes a header of requests, or takes it from those of clients.
+func Controlled(name string) bool {
+	return slices.Contains([]string{
+		"host", "connection", "keep-alive", "proxy-connection", "upgrade", "te", "http2-settings", "content-length", "transfer-encoding", "expect", "trailer",
+		"forwarded", "x-forwarded-for", "x-forwarded-proto", "x-forwarded-host", "x-forwarded-port", "x-real-ip",
+	}, strings.ToLower(fieldName(name)))
+}

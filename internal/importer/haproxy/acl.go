@@ -57,13 +57,15 @@ func (t *site) condition(words []string) (draft.Cond, error) {
 			for end < len(words) && words[end] != "}" {
 				end++
 			}
-			c, err = t.test(words[i+1 : end])
+			c, err = t.compared(words[i+1 : end])
 			i = end
 		default:
 			c, err = t.named(w)
 		}
-		if err != nil {
+		if err != nil && !t.tolerant {
 			return draft.Never, err
+		} else if err != nil {
+			c = draft.Unknown(w)
 		}
 		if turned {
 			c = draft.Not(c)
@@ -88,13 +90,22 @@ func (t *site) named(name string) (draft.Cond, error) {
 	}
 	var any []draft.Cond
 	for _, l := range lines {
-		c, err := t.test(l.from(2))
+		c, err := t.compared(l.from(2))
 		if err != nil {
 			return draft.Never, err
 		}
 		any = append(any, c)
 	}
 	return draft.Or(any...), nil
+}
+
+// compared is test, which never fails for a tolerant site.
+func (t *site) compared(words []string) (draft.Cond, error) {
+	c, err := t.test(words)
+	if err != nil && t.tolerant {
+		return tolerated(words), nil
+	}
+	return c, err
 }
 
 // pattern is how haproxy compares what it has fetched.

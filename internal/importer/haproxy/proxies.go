@@ -280,15 +280,21 @@ func (t *site) frontendOptions(f *draft.Frontend) {
 // refusals makes lists of the addresses that may not connect, or of those that alone may.
 func (t *site) refusals(f *draft.Frontend) {
 	lists := map[string]*draft.Block{}
-	var order []string
+	var order, denied []string
 	for _, re := range t.refused {
 		word := "deny"
 		if !re.inside {
 			word = "allow"
 		}
 		name := f.Name + "-" + word
-		if lists[name] != nil {
-			t.r.note(re.line, draft.Decide, "there is already such a rule", "add its addresses to the list "+name)
+		if re.inside {
+			denied = append(denied, re.networks...)
+		}
+		if b := lists[name]; b != nil && re.inside {
+			b.Above = slices.Concat(b.Above, re.above)
+			continue
+		} else if b != nil {
+			t.r.note(re.line, draft.Decide, "there is already such a rule", "keep only the addresses that both rules permit in the list "+name)
 			continue
 		}
 		b := &draft.Block{Kind: "list", Name: name, Above: re.above}
@@ -296,6 +302,9 @@ func (t *site) refusals(f *draft.Frontend) {
 		lists[name] = b
 		order = append(order, name)
 		f.Rest.Set(word, draft.Quote(name))
+	}
+	if b := lists[f.Name+"-deny"]; b != nil {
+		b.Items[0].Value = draft.List(denied)
 	}
 	if slices.ContainsFunc(t.refused, func(re refusal) bool { return re.silent }) {
 		f.Rest.Set("drop", `"silent"`)

@@ -2,8 +2,6 @@ package haproxy
 
 import (
 	"cmp"
-	"errors"
-	"fmt"
 	"regexp"
 	"slices"
 	"strconv"
@@ -57,16 +55,6 @@ func (t *site) drafted() (rules []draft.Rule) {
 		if err == nil {
 			made, err = t.rule(l, when)
 		}
-		if err != nil {
-			why, way := err.Error(), ""
-			var no *impossible
-			if errors.As(err, &no) {
-				way = no.way
-			}
-			t.r.note(l, draft.Decide, why, way)
-			t.loose = append(append(t.loose, l.above...), fmt.Sprintf("not converted, line %d: %s", l.no, l.raw))
-			continue
-		}
 		for _, m := range made {
 			if m.When.AsksFor(draft.Authenticated) {
 				err = &impossible{"a condition cannot check whether a user has logged in", "write `auth` in the frontend or a route"}
@@ -76,9 +64,12 @@ func (t *site) drafted() (rules []draft.Rule) {
 				err = &impossible{"a condition cannot use the answer", "`replace` in `response_headers` changes only headers that match"}
 			}
 		}
-		if no, _ := err.(*impossible); no != nil {
-			t.r.note(l, draft.Decide, no.why, no.way)
-			t.loose = append(append(t.loose, l.above...), fmt.Sprintf("not converted, line %d: %s", l.no, l.raw))
+		if err != nil {
+			past, some := passed[kind]
+			if !some {
+				past = draft.Never
+			}
+			rules = append(rules, t.unconverted(l, err, past)...)
 			continue
 		}
 		if len(made) == 0 {

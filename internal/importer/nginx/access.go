@@ -71,11 +71,6 @@ func denied(d directive, when draft.Cond) (rules []draft.Rule) {
 	return rules
 }
 
-func (s *site) wantsPassword(l location) bool {
-	all := s.nearest(l, "auth_basic")
-	return len(all) > 0 && all[0].arg(1) != "off"
-}
-
 // methods reads `limit_except GET { deny all; }`: it is about all other methods.
 func (s *site) methods(l location, when draft.Cond) (rules []draft.Rule) {
 	for _, d := range l.all("limit_except") {
@@ -99,16 +94,19 @@ func (s *site) methods(l location, when draft.Cond) (rules []draft.Rule) {
 	return rules
 }
 
-// either reads `satisfy any`: who is allowed by address needs no password.
+// either reads `satisfy any`: who is allowed by address needs no login.
 func (s *site) either(l location, when draft.Cond) (rules []draft.Rule) {
 	allowed := draft.Never
 	decided(s.guardOf(l), "allow", func(_ verdict, c draft.Cond) { allowed = draft.Or(allowed, c) })
 	open := l
-	open.inner = append(slices.DeleteFunc(slices.Clone(l.inner), func(d directive) bool { return d.name() == "auth_basic" }), directive{no: l.no, file: l.file, words: []string{"auth_basic", "off"}})
+	open.inner = slices.DeleteFunc(slices.Clone(l.inner), func(d directive) bool { return slices.Contains(logins, d.name()) })
+	for _, name := range logins {
+		open.inner = append(open.inner, directive{no: l.no, file: l.file, words: []string{name, "off"}})
+	}
 	if r, ok := s.pass(open, draft.And(when, allowed), s.secure); ok && !allowed.IsNever() {
 		rules = append(rules, r)
 	}
-	if r, ok := s.pass(l, when, s.secure); ok {
+	if r, ok := s.passGuarded(l, when); ok {
 		rules = append(rules, r)
 	}
 	return rules
@@ -157,7 +155,7 @@ func (r *reader) connections(f *draft.Frontend, sites []*site) {
 			r.draft.Parts = append(r.draft.Parts, b)
 		}
 		names = append(names, name)
-		r.done = append(r.done, place(d))
+		r.done[place(d)] = true
 	}
 	if len(names) > 0 {
 		f.Rest.Set("limit", draft.OneOrList(names))

@@ -28,7 +28,7 @@ func (s *site) withPages(l location, rule draft.Rule) draft.Rule {
 		if !proxied || len(statuses) == 0 {
 			continue
 		}
-		s.r.done = append(s.r.done, place(d))
+		s.r.done[place(d)] = true
 		p := &draft.Block{Kind: "page", Above: d.above, Bare: true}
 		if len(statuses) == 1 {
 			p.Set("status", statuses[0])

@@ -76,9 +76,9 @@ func (s *site) filesOf(l location, root directive, alias bool, when draft.Cond, 
 	if age, ok := s.expires(l); ok {
 		do.Response.Set = append(do.Response.Set, draft.Field{Name: "Cache-Control", Value: draft.Text{{Plain: age}}})
 	}
-	var closed bool
-	if do.Auth, closed = s.auth(l); closed {
-		return draft.Rule{Place: place(l.directive), Above: l.above, Name: "closed", When: when, Do: draft.Respond{Status: 403}}, true
+	var refusal int
+	if do.Auth, refusal = s.auth(l); refusal != 0 {
+		return draft.Rule{Place: place(l.directive), Above: l.above, Name: "closed", When: when, Do: draft.Respond{Status: refusal}}, true
 	}
 	b := s.r.filesBackend(root, path.Base(dir), f)
 	name := strings.Trim(l.path, "/^$~*. ")

@@ -49,9 +49,10 @@ func (r *reader) ignored(block directive) {
 		switch {
 		case slices.Contains([]string{"server", "location", "if"}, name):
 			r.ignored(d)
-		case name == "error_page" && slices.Contains(r.paged, d.args()), slices.Contains(r.done, place(d)):
+		case name == "error_page" && slices.Contains(r.paged, d.args()), r.done[place(d)]:
 		case (name == "proxy_cache_bypass" || name == "proxy_no_cache") && !r.caches:
 			r.note(d, draft.Dropped, "no answers are cached", "")
+		case slices.Contains(modules, name) && d.arg(1) == "off":
 		case strings.HasPrefix(name, "modsecurity_"): // which says how
 		case strings.HasPrefix(name, "proxy_pass_request") && d.arg(1) == "on":
 		case decide && (d.arg(1) != "off" || strings.HasPrefix(name, "proxy_pass_request")):
@@ -114,8 +115,8 @@ func (r *reader) proxies(f *draft.Frontend, s *site) {
 	f.Rest.Set(word, draft.Quote(b.Name))
 }
 
-// auth is the userlist of a location with `auth_basic`. closed says that there is nobody in it whom skein could let in.
-func (s *site) auth(l location) (list string, closed bool) {
+// userlist is that of a location with `auth_basic`. closed says that there is nobody in it whom skein could let in.
+func (s *site) userlist(l location) (list string, closed bool) {
 	realms, files := s.nearest(l, "auth_basic"), s.nearest(l, "auth_basic_user_file")
 	if len(realms) == 0 || realms[0].arg(1) == "off" {
 		return "", false

@@ -13,7 +13,8 @@ import (
 func (s *site) pass(l location, when draft.Cond, secure bool) (draft.Rule, bool) {
 	if l.last("internal").name() != "" {
 		shown := slices.ContainsFunc(append(every(s.directive, "error_page"), s.around.all("error_page")...), func(d directive) bool { return strings.HasPrefix(d.arg(len(d.words)-1), l.path) })
-		if !shown && (l.last("alias").name() != "" || l.last("root").name() != "" || l.last("proxy_pass").name() != "") {
+		asked := slices.ContainsFunc(append(every(s.directive, "auth_request"), s.around.all("auth_request")...), func(d directive) bool { return strings.HasPrefix(d.arg(1), l.path) })
+		if !shown && !asked && (l.last("alias").name() != "" || l.last("root").name() != "" || l.last("proxy_pass").name() != "") {
 			s.r.note(l.directive, draft.Decide, "servers use it by X-Accel-Redirect, which skein does not support", "let the servers send the files, or write a route to a backend with `files`")
 		}
 		return draft.Rule{Place: place(l.directive), Above: l.above, Name: "internal", When: when, Do: draft.Respond{Status: 404}}, true
@@ -104,9 +105,9 @@ func (s *site) pass(l location, when draft.Cond, secure bool) (draft.Rule, bool)
 		do.Rewrite = append(do.Rewrite, draft.Item{Word: "host", Value: to})
 	}
 	do.Limits = s.limits(l)
-	var closed bool
-	if do.Auth, closed = s.auth(l); closed {
-		return draft.Rule{Place: place(l.directive), Above: l.above, Name: "closed", When: when, Do: draft.Respond{Status: 403}}, true
+	var refusal int
+	if do.Auth, refusal = s.auth(l); refusal != 0 {
+		return draft.Rule{Place: place(l.directive), Above: l.above, Name: "closed", When: when, Do: draft.Respond{Status: refusal}}, true
 	}
 	name := strings.Trim(l.path, "/^$~*. ")
 	if name == "" || len(name) > 40 {
@@ -201,9 +202,16 @@ func (s *site) requestHeaders(l location, secure bool) (h draft.Headers) {
 			h.Remove = append(h.Remove, d.arg(1))
 			continue
 		}
+		if _, is := s.copies(l, d); is {
+			continue
+		}
 		t, err := s.text(value)
-		if err != nil {
+		if err != nil && draft.Controlled(name) {
 			s.r.note(d, draft.Decide, err.Error(), "")
+			continue
+		} else if err != nil { // servers trust it, and would get the client's
+			s.r.note(d, draft.Decide, err.Error()+"; until you decide, skein removes this header from requests", "")
+			h.Remove = append(h.Remove, d.arg(1))
 			continue
 		}
 		h.Set = slices.DeleteFunc(h.Set, func(f draft.Field) bool { return strings.EqualFold(f.Name, d.arg(1)) })

@@ -93,9 +93,9 @@ func (s *site) byMap(l location, p directive, m *draft.Map, when draft.Cond, sec
 	} else if !same {
 		s.r.note(p, draft.Changed, "nginx sends servers the name in the map as Host; skein sends the host of the request", "`rewrite { host = \"app.internal\" }` in the route changes it")
 	}
-	var closed bool
-	if do.Auth, closed = s.auth(l); closed {
-		return draft.Rule{Place: place(l.directive), Above: l.above, Name: "closed", When: when, Do: draft.Respond{Status: 403}}, true
+	var refusal int
+	if do.Auth, refusal = s.auth(l); refusal != 0 {
+		return draft.Rule{Place: place(l.directive), Above: l.above, Name: "closed", When: when, Do: draft.Respond{Status: refusal}}, true
 	}
 	return draft.Rule{Place: place(l.directive), Above: l.above, Name: m.Name, When: when, Do: draft.Mapped{Map: m}, With: do}, true
 }

@@ -22,7 +22,7 @@ func (r *reader) pages(s *site) (all []*draft.Block) {
 		lines = s.around.all("error_page")
 	}
 	for _, d := range lines {
-		if slices.Contains(r.done, place(d)) { // routes have it
+		if r.done[place(d)] { // routes have it
 			continue
 		}
 		if d.arg(1) == "497" {

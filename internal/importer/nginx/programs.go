@@ -53,9 +53,9 @@ func (s *site) toPrograms(l location, when draft.Cond) (draft.Rule, bool) {
 		s.r.note(l.directive, draft.Decide, "skein finds the program by the path, and "+l.path+" is not the path of a program", "write `rewrite { path = \"/NAME.php\" }` in the route; the status pages of php-fpm cannot be reached")
 	}
 	do := draft.Change{Response: s.responseHeaders(l), Compression: s.compression(l), Limits: s.limits(l), Bandwidth: s.bandwidth(l)}
-	var closed bool
-	if do.Auth, closed = s.auth(l); closed {
-		rule.Name, rule.Do = "closed", draft.Respond{Status: 403}
+	var refusal int
+	if do.Auth, refusal = s.auth(l); refusal != 0 {
+		rule.Name, rule.Do = "closed", draft.Respond{Status: refusal}
 		return rule, true
 	}
 	rule.Do, rule.With = draft.To{Backend: p.Name}, do
@@ -236,6 +236,11 @@ func refusesMore(to, from location) bool {
 		}
 		if password := l.last("auth_basic").arg(1); password != "" && password != "off" {
 			s += "password " + l.last("auth_basic_user_file").args() + "\n"
+		}
+		for _, name := range logins {
+			if d := l.last(name); d.name() != "" && name != "auth_basic" && d.arg(1) != "off" {
+				s += name + " " + d.args() + "\n"
+			}
 		}
 		return s + strings.Join(l.last("limit_except").words, " ")
 	}

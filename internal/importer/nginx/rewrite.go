@@ -32,7 +32,9 @@ func (s *site) direct(d directive, when draft.Cond, l location) (rules []draft.R
 					continue
 				}
 			}
-			s.r.note(i, draft.Decide, "skein has no such `if`", "write a route with `when`")
+			if closed := s.unknownIf(i, when, l); closed != nil {
+				return append(rules, closed...)
+			}
 		case "return":
 			if do, ok := s.answer(i, l); ok {
 				return append(rules, draft.Rule{Place: place(i), Above: i.above, Name: routeName(l.path, do), When: when, Do: do, With: s.headed(l, do)})

@@ -64,7 +64,7 @@ func (s *site) rules(host draft.Cond, secure bool) (rules []draft.Rule) {
 	for i, l := range all {
 		when, ok := l.when()
 		if !ok {
-			s.r.note(l.directive, draft.Decide, "skein's regular expressions (RE2) do not support "+l.path, "write it without look-around and back references")
+			rules = append(rules, s.unknownPaths(l, host)...)
 			continue
 		}
 		for _, longer := range all[i+1:] {
@@ -94,7 +94,7 @@ func (s *site) serve(l location, when draft.Cond) (rules []draft.Rule) {
 	if s.apart {
 		who = s.access(l, when)
 	}
-	if all := s.nearest(l, "satisfy"); len(all) > 0 && all[0].arg(1) == "any" && s.wantsPassword(l) {
+	if all := s.nearest(l, "satisfy"); len(all) > 0 && all[0].arg(1) == "any" && s.wantsLogin(l) {
 		return append(rules, s.either(l, when)...)
 	}
 	if rules = append(rules, who...); ended(who, when) {
@@ -109,7 +109,7 @@ func (s *site) serve(l location, when draft.Cond) (rules []draft.Rule) {
 			}
 		}
 	}
-	if r, ok := s.pass(l, when, s.secure); ok {
+	if r, ok := s.passGuarded(l, when); ok {
 		rules = append(rules, s.withPages(l, r))
 	}
 	return rules

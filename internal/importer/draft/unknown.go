@@ -1,0 +1,66 @@
+package draft
+
+import "slices"
+
+// This file is about rules that refuse clients by a condition of which a part cannot be converted. What they guard answers 503 until somebody decides.
+
+const unknown = "unknown"
+
+// Unknown stands for a comparison that the language does not have, by its words.
+func Unknown(words string) Cond { return Equal(unknown, words) }
+
+// Closed is the answer in the place of a guard that was not converted.
+func Closed(at Place, when Cond) Rule {
+	return Rule{Place: at, Name: "undecided", When: when, Do: Respond{Status: 503}}
+}
+
+// Guarded is true of every request that a rule with the condition c may refuse. It leaves out an alternative that picks some out of all requests by
+// nothing that is known, such as a list of robots: its scope would be the whole site.
+func (c Cond) Guarded() Cond {
+	var all []Cond
+	for _, a := range c.Alternatives() {
+		if wide := a.Widest(); !wide.IsAlways() || a.excepts(false) {
+			all = append(all, wide)
+		} else {
+			all = append(all, a.assuming(false))
+		}
+	}
+	return Or(all...)
+}
+
+// Widest is true wherever c may be.
+func (c Cond) Widest() Cond { return c.assuming(true) }
+
+// assuming has each comparison that the language lacks make c true, or false. Nobody has done too much yet: a counter guards no path.
+func (c Cond) assuming(holds bool) Cond {
+	switch {
+	case c.op == not:
+		return Not(c.args[0].assuming(!holds))
+	case c.op == and || c.op == or:
+		args := make([]Cond, len(c.args))
+		for i, a := range c.args {
+			args[i] = a.assuming(holds)
+		}
+		if c.op == and {
+			return And(args...)
+		}
+		return Or(args...)
+	case c.op == testing && c.test.left == Surplus, c.lacking() && !holds:
+		return Never
+	case c.lacking():
+		return Always
+	}
+	return c
+}
+
+func (c Cond) lacking() bool {
+	return c.op == testing && (c.test.left == unknown || c.test.left == Authenticated || c.test.left == Answered)
+}
+
+// excepts reports whether c is true unless something unknown is, as a rule that refuses all but those on a list.
+func (c Cond) excepts(turned bool) bool {
+	if c.op == testing {
+		return turned && c.lacking()
+	}
+	return slices.ContainsFunc(c.args, func(a Cond) bool { return a.excepts(turned != (c.op == not)) })
+}

@@ -1,0 +1,112 @@
+package nginx
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/skeinlb/skein/internal/importer/draft"
+)
+
+// This file is about what keeps clients out in nginx and cannot be converted. What it guards answers 503 until somebody decides.
+
+const untilDecided = "; until you decide, all requests that it may apply to get 503"
+
+// modules are the directives of modules that decide who may come.
+var modules = []string{
+	"auth_jwt", "auth_jwt_enabled", "auth_oidc", "auth_ldap", "auth_pam", "auth_gss", "auth_digest", "auth_radius", "shib_request", "js_access",
+	"access_by_lua", "access_by_lua_block", "access_by_lua_file",
+}
+
+// logins are all directives that ask who a client is.
+var logins = append([]string{"auth_basic", "auth_request"}, modules...)
+
+// active is the directive of that name that counts for a location, unless it says "off".
+func (s *site) active(l location, name string) (d directive, on bool) {
+	all := s.nearest(l, name)
+	if len(all) == 0 {
+		return d, false
+	}
+	return all[0], all[0].arg(1) != "off"
+}
+
+func (s *site) wantsLogin(l location) bool {
+	return slices.ContainsFunc(logins, func(name string) bool { _, on := s.active(l, name); return on })
+}
+
+// auth is the userlist or the forward_auth of a location. If skein cannot ask clients as nginx does, all get the status refusal.
+func (s *site) auth(l location) (name string, refusal int) {
+	for _, m := range modules {
+		if d, on := s.active(l, m); on {
+			s.r.done[place(d)] = true
+			s.r.note(d, draft.Decide, "skein has no `"+m+"`"+untilDecided, "let the servers check it, or write a `forward_auth`, and use it with `auth`")
+			refusal = 503
+		}
+	}
+	if refusal != 0 {
+		return "", refusal
+	}
+	if d, on := s.active(l, "auth_request"); on {
+		s.r.done[place(d)] = true
+		name, why := s.forwardAuth(l, d)
+		if why != "" {
+			s.r.note(d, draft.Decide, why+untilDecided, matters["auth_request"])
+			return "", 503
+		}
+		return name, 0
+	}
+	name, closed := s.userlist(l)
+	if closed {
+		return "", 403
+	}
+	return name, 0
+}
+
+// refusing reports whether a block answers with a status that keeps clients out.
+func refusing(d directive) bool {
+	return slices.Contains([]string{"401", "403", "444"}, d.last("return").arg(1))
+}
+
+// unknownIf notes an `if` that cannot be converted, and closes what it guards: its location, or its server if it refuses all but some.
+func (s *site) unknownIf(d directive, when draft.Cond, l location) []draft.Rule {
+	const why, way = "skein has no such `if`", "write a route with `when`"
+	if !refusing(d) {
+		s.r.note(d, draft.Decide, why, way)
+		return nil
+	}
+	f := strings.Fields(strings.Trim(d.args(), "() "))
+	excepts := len(f) > 1 && (strings.HasPrefix(f[1], "!") || f[1] == "=" && slices.Contains([]string{"", "0"}, strings.Join(f[2:], "")))
+	if !excepts && (l.path == "" || l.path == "/" && l.how != "=") {
+		s.r.note(d, draft.Decide, why+"; until you decide, it refuses nobody", way)
+		return nil
+	}
+	s.r.note(d, draft.Decide, why+untilDecided, way)
+	return []draft.Rule{draft.Closed(place(d), when)}
+}
+
+// unknownPaths notes a location whose expression cannot be converted. If it guards its paths, it closes those that match without the look-around.
+func (s *site) unknownPaths(l location, host draft.Cond) []draft.Rule {
+	why, way := "skein's regular expressions (RE2) do not support "+l.path, "write it without look-around and back references"
+	if !refusing(l.directive) && !slices.ContainsFunc(l.inner, func(d directive) bool {
+		return d.name() == "deny" || d.name() == "internal" || slices.Contains(logins, d.name()) && d.arg(1) != "off"
+	}) {
+		s.r.note(l.directive, draft.Decide, why, way)
+		return nil
+	}
+	l.path, _ = draft.Wider(l.path)
+	when, ok := l.when()
+	if !ok {
+		s.r.note(l.directive, draft.Decide, why+"; until you decide, it refuses nobody", way)
+		return nil
+	}
+	s.r.note(l.directive, draft.Decide, why+untilDecided, way)
+	return []draft.Rule{draft.Closed(place(l.directive), draft.And(host, when))}
+}
+
+// passGuarded is pass, but where that fails behind a login, the next location does not get the requests.
+func (s *site) passGuarded(l location, when draft.Cond) (draft.Rule, bool) {
+	r, ok := s.pass(l, when, s.secure)
+	if !ok && s.wantsLogin(l) && l.last("proxy_pass").name()+l.last("root").name()+l.last("alias").name() != "" && !strings.Contains(l.path, "/.well-known") && l.path != "/50x.html" {
+		return draft.Closed(place(l.directive), when), true
+	}
+	return r, ok
+}
