@@ -112,3 +112,23 @@ func FuzzImport(f *testing.F) {
 		}
 	})
 }
+
+// Each header rule with a condition of its own doubles the routes. The import gives up early, and writes a file that is valid and lets nobody past the rules.
+func TestTooManyCombinationsOfRulesEndInAClosedRoute(t *testing.T) {
+	for _, n := range []int{10, 300} {
+		text := "listen a\n mode http\n bind :80\n server s 192.0.2.1:80\n"
+		for i := range n {
+			text += fmt.Sprintf(" http-request set-header X-%d a if { hdr(y-%[1]d) 1 }\n", i)
+		}
+		res, err := alone([]byte(text))
+		if err != nil {
+			t.Fatal(err)
+		}
+		if res.Found.HasErrors() {
+			t.Errorf("%d rules: %s", n, res.Found[0].Summary)
+		}
+		if len(res.Notes) != 1 || !strings.Contains(string(res.Text), "route \"undecided\" {\n    respond { status = 503 }") {
+			t.Errorf("%d rules: got %d notes, want one, and a last route that answers 503", n, len(res.Notes))
+		}
+	}
+}

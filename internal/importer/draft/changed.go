@@ -150,6 +150,11 @@ func (c Cond) contradicts() bool {
 	return false
 }
 
+// excludes reports whether c and o are single comparisons that are never both true.
+func (c Cond) excludes(o Cond) bool {
+	return c.op == testing && o.op == testing && c.test.excludes(o.test)
+}
+
 func (t test) excludes(o test) bool {
 	starred := func(v string) bool { return strings.Contains(v, "*") }
 	simple := func(t test) bool {

@@ -17,6 +17,9 @@ func (f *Frontend) mostRoutes() int {
 	return n
 }
 
+// mostNested is how many conditional changes may apply to one request. Their combinations are far more than mostRoutes by then.
+const mostNested = 32
+
 // route is what a rule has become: a condition and an end, with all changes on the way there.
 type route struct {
 	above  []string
@@ -43,6 +46,7 @@ type walker struct {
 	routes   []route
 	most     int
 	full     bool
+	nested   int             // conditional changes on the way to the rules that are followed
 	taken    map[string]bool // conditions of routes that leave nothing for another one of the same
 	from     Place           // the frontend
 	notes    *Notes
@@ -56,6 +60,9 @@ func routesOf(f *Frontend, backends map[string]*Backend, notes *Notes) (routes [
 	}
 	w := &walker{backends: backends, scheme: f.scheme(), taken: map[string]bool{}, most: f.mostRoutes(), from: f.Place, notes: notes}
 	w.walk(rules, Always, Change{})
+	if w.full && !f.TCP {
+		w.routes = append(w.routes, route{name: "undecided", do: Respond{Status: 503}})
+	}
 	return w.routes, w.full
 }
 
@@ -80,7 +87,13 @@ func (f *Frontend) scheme() string {
 // walk follows rules for requests for which when is true, and that were changed already. It reports whether all of them have found an end.
 func (w *walker) walk(rules []Rule, when Cond, done Change) bool {
 	for i, r := range rules {
-		if w.scheme != "" {
+		if w.full {
+			return true
+		}
+		if _, changes := r.Do.(Change); changes && !r.refuses() && when.excludes(r.When) && len(done.Rewrite) == 0 && !strings.Contains(r.When.test.left, "header[") {
+			continue // as below, but thousands of rules for one host each come here for each other
+		}
+		if w.scheme != "" && r.When.AsksFor("scheme") {
 			r.When = r.When.Known(`scheme == "https"`, w.scheme == "https").Known(`scheme == "http"`, w.scheme == "http")
 		}
 		if m, is := r.Do.(Mapped); is && !w.plain(m.Map) {
@@ -96,7 +109,7 @@ func (w *walker) walk(rules []Rule, when Cond, done Change) bool {
 			w.misses(r, stale)
 			continue
 		}
-		if len(w.routes) >= w.most {
+		if len(w.routes) >= w.most || w.nested > mostNested {
 			w.full = true
 			return true
 		}
@@ -110,7 +123,9 @@ func (w *walker) walk(rules []Rule, when Cond, done Change) bool {
 			continue
 		case isChange:
 			if !w.taken[both.String()] {
+				w.nested++
 				w.walk(rules[i+1:], both, done.and(change)) // those that are changed; the rest goes on below
+				w.nested--
 			}
 			continue
 		}
@@ -356,26 +371,33 @@ func commonAuth(routes []route) string {
 
 // names gives each route one of its own.
 func names(routes []route) {
-	taken := map[string]bool{}
+	taken, last := map[string]bool{}, map[string]int{}
 	for i := range routes {
 		r := &routes[i]
 		base := Name(r.name)
 		if r.name == "" {
 			base = "r" + strconv.Itoa(i+1)
 		}
-		r.name = Unique(base, taken)
+		r.name, last[base] = numbered(base, max(last[base], 1), taken)
 	}
 }
 
 // Unique returns name, or name with the first number behind it that makes it one of its own, and takes it.
 func Unique(name string, taken map[string]bool) string {
+	out, _ := numbered(name, 1, taken)
+	return out
+}
+
+// numbered is Unique for a name whose numbers up to n are taken, and returns the number too.
+func numbered(name string, n int, taken map[string]bool) (string, int) {
 	out := name
-	for n := 2; taken[out]; n++ {
+	for taken[out] {
+		n++
 		tail := "-" + strconv.Itoa(n)
 		out = name[:min(len(name), mostName-len(tail))] + tail
 	}
 	taken[out] = true
-	return out
+	return out, n
 }
 
 const mostName = 63

@@ -121,7 +121,7 @@ func (d *Draft) frontend(f *Frontend, backends map[string]*Backend) (all []*Bloc
 	routes, full := routesOf(f, backends, &d.Notes)
 	if full {
 		d.Notes.Add(Note{Place: f.Place, Kind: Decide, What: fmt.Sprintf("frontend %q", f.Name), Why: fmt.Sprintf("its rules would need more than %d routes", f.mostRoutes()),
-			Way: "the first ones are converted; write the rest yourself"})
+			Way: "write the missing routes yourself; until then their requests get 503"})
 	}
 	request, response := common(routes)
 	auth, cache := commonAuth(routes), commonCache(routes)

@@ -77,6 +77,10 @@ func (s *site) fetchedFor(d directive) (statuses []string, answer string) {
 
 // pageLocation finds the location with `proxy_pass` that answers the path or name of a page.
 func (s *site) pageLocation(uri, answer string) (to location, proxied bool) {
+	return remembered(s, "page "+answer+" "+uri, func() (location, bool) { return s.findPage(uri, answer) })
+}
+
+func (s *site) findPage(uri, answer string) (to location, proxied bool) {
 	if _, file := s.rootOf(uri); strings.HasPrefix(uri, "/") && !strings.Contains(uri, "$") && (!file || answer != "") {
 		found, _ := s.landings("", uri)
 		to = found[0].location

@@ -26,9 +26,10 @@ type site struct {
 	proving bool // only clients that ask for its names are asked for a certificate
 
 	// Of what rules are made for now.
-	found  []location
-	secure bool // clients come by TLS
-	apart  bool // who may come differs by location
+	found   []location
+	answers map[string]any // see remembered
+	secure  bool           // clients come by TLS
+	apart   bool           // who may come differs by location
 }
 
 // said returns what counts for the server: what it says, or else what `http` does.
@@ -41,6 +42,7 @@ func (s *site) said(name string) directive {
 
 // http reads the block: upstreams, then a frontend for each set of listeners that the same servers have.
 func (r *reader) http(block directive) {
+	block = indexed(block)
 	r.upstreams(block, false)
 	r.limits(block)
 	r.log(block)
@@ -49,7 +51,7 @@ func (r *reader) http(block directive) {
 	servers := map[string][]*site{}
 	var order []string
 	for _, d := range block.all("server") {
-		s := &site{directive: d, r: r, around: block, isFirst: map[string]bool{}}
+		s := &site{directive: indexed(d), r: r, around: block, isFirst: map[string]bool{}}
 		for _, n := range d.all("server_name") {
 			s.names = append(s.names, n.words[1:]...)
 		}
@@ -62,7 +64,7 @@ func (r *reader) http(block directive) {
 				l.TLS = l.TLS || listeners[key].TLS
 			}
 			listeners[key] = l
-			if !slices.Contains(servers[key], s) { // else it says the same address again, for QUIC
+			if n := len(servers[key]); n == 0 || servers[key][n-1] != s { // else it says the same address again, for QUIC
 				servers[key] = append(servers[key], s)
 			}
 		}
@@ -422,17 +424,6 @@ func (r *reader) limits(block directive) {
 		r.limited[b.Name] = true
 		r.draft.Parts = append(r.draft.Parts, b)
 	}
-}
-
-// every finds directives at any depth.
-func every(d directive, name string) (all []directive) {
-	for _, i := range d.inner {
-		if i.name() == name {
-			all = append(all, i)
-		}
-		all = append(all, every(i, name)...)
-	}
-	return all
 }
 
 // log makes the access log of the first file that is named.

@@ -47,6 +47,9 @@ func covers(name, other string) bool {
 // other servers, a server is there once for each kind. The one for unknown names is among them only if others would take what it has a name for.
 func byNames(sites []*site, rest int) (all []*site) {
 	crosses := func(s *site, turned bool) bool {
+		if !turned && !slices.ContainsFunc(s.names, func(name string) bool { return kindOf(name) != whole }) {
+			return false
+		}
 		return slices.ContainsFunc(sites, func(o *site) bool {
 			return o != s && slices.ContainsFunc(o.names, func(other string) bool {
 				return slices.ContainsFunc(s.names, func(name string) bool {

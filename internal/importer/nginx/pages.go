@@ -118,6 +118,10 @@ func (r *reader) page(d directive, s *site) *draft.Block {
 
 // rootOf is the directory in which the file of a page lies; not ok: it comes from elsewhere.
 func (s *site) rootOf(uri string) (string, bool) {
+	return remembered(s, "root "+uri, func() (string, bool) { return s.findRoot(uri) })
+}
+
+func (s *site) findRoot(uri string) (string, bool) {
 	from := s.said("root")
 	for _, l := range s.all("location") {
 		if l.arg(1) == "/" && l.last("root").name() != "" && l.last("proxy_pass").name() == "" {

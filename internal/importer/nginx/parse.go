@@ -9,6 +9,7 @@ type directive struct {
 	words []string
 	above []string // comments before it and behind it
 	inner []directive
+	index *index // nil: it has none
 }
 
 func (d directive) name() string { return d.words[0] }
@@ -21,16 +22,6 @@ func (d directive) arg(i int) string {
 }
 
 func (d directive) args() string { return strings.Join(d.words[1:], " ") }
-
-// all returns the directives of that name within d.
-func (d directive) all(name string) (found []directive) {
-	for _, i := range d.inner {
-		if i.name() == name {
-			found = append(found, i)
-		}
-	}
-	return found
-}
 
 // last returns the one that counts of several, the zero one when there is none.
 func (d directive) last(name string) directive {

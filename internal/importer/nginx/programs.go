@@ -257,9 +257,12 @@ func nameOf(p *program) string {
 // indexPrograms finds who runs the programs that `index` names; nil: no path of the location is a directory's. Where others have a program for all that is
 // no file, this location would have it too.
 func (s *site) indexPrograms(l location) *program {
-	fronts := slices.ContainsFunc(every(s.directive, "try_files"), func(d directive) bool {
-		last := d.arg(len(d.words) - 1)
-		return strings.Contains(last, programEnding) || strings.HasPrefix(last, "@")
+	_, fronts := remembered(s, "fronts", func() (int, bool) {
+		i := slices.IndexFunc(every(s.directive, "try_files"), func(d directive) bool {
+			last := d.arg(len(d.words) - 1)
+			return strings.Contains(last, programEnding) || strings.HasPrefix(last, "@")
+		})
+		return i, i >= 0
 	})
 	if !strings.HasSuffix(l.path, "/") || l.how == "~" || l.how == "~*" || fronts && l.how != "=" {
 		return nil

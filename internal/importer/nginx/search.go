@@ -46,7 +46,7 @@ func (s *site) rules(host draft.Cond, secure bool) (rules []draft.Rule) {
 	if root := s.said("root"); root.name() != "" && !slices.ContainsFunc(all, func(l location) bool { return l.path == "/" && (l.how == "" || l.how == "^~") }) {
 		all = append(all, location{directive: directive{no: root.no, file: root.file, words: root.words}, path: "/", rank: prefixed}) // what no location takes
 	}
-	s.found, s.secure = all, secure
+	s.found, s.secure, s.answers = all, secure, nil
 
 	rules = s.direct(s.directive, host, location{})
 	for _, r := range rules {
@@ -61,20 +61,29 @@ func (s *site) rules(host draft.Cond, secure bool) (rules []draft.Rule) {
 		}
 	}
 	rules = append(rules, slashes...)
-	for i, l := range all {
+	plain := slices.DeleteFunc(slices.Clone(all), func(l location) bool { return l.how != "" })
+	slices.SortStableFunc(plain, func(a, b location) int { return strings.Compare(a.path, b.path) })
+	for _, l := range all {
 		when, ok := l.when()
 		if !ok {
 			rules = append(rules, s.unknownPaths(l, host)...)
 			continue
 		}
-		for _, longer := range all[i+1:] {
-			if l.how == "^~" && longer.how == "" && len(longer.path) > len(l.path) && strings.HasPrefix(longer.path, l.path) {
-				when = draft.And(when, draft.Not(draft.StartsWith("path", longer.path)))
-			}
+		if l.how == "^~" {
+			when = draft.And(when, notBelow(l.path, plain))
 		}
 		rules = append(rules, s.serve(l, draft.And(host, when))...)
 	}
 	return rules
+}
+
+// notBelow is false for the paths of those locations, sorted by path, that are longer than prefix and begin with it.
+func notBelow(prefix string, sorted []location) draft.Cond {
+	var all []draft.Cond
+	for i := sort.Search(len(sorted), func(i int) bool { return sorted[i].path > prefix }); i < len(sorted) && strings.HasPrefix(sorted[i].path, prefix); i++ {
+		all = append(all, draft.Not(draft.StartsWith("path", sorted[i].path)))
+	}
+	return draft.And(all...)
 }
 
 // ended reports whether the last of the rules takes every request for which when is true.
@@ -165,6 +174,7 @@ func within(d directive, around *location) (all []location) {
 			own = append(own, l)
 		}
 	}
+	sorted := slices.SortedStableFunc(slices.Values(own), func(a, b location) int { return strings.Compare(a.path, b.path) })
 	for _, l := range own {
 		l.rank = map[string]int{"=": exactly, "^~": prefixAlone, "~": expression, "~*": expression}[l.how]
 		if l.how == "" {
@@ -174,10 +184,8 @@ func within(d directive, around *location) (all []location) {
 			l.nested(*around)
 		}
 		chosen := l
-		for _, o := range own {
-			if l.rank != expression && o.rank != expression && len(o.path) > len(l.path) && strings.HasPrefix(o.path, l.path) && len(l.all("location")) > 0 {
-				chosen.within = draft.And(chosen.within, draft.Not(draft.StartsWith("path", o.path)))
-			}
+		if l.rank != expression && len(l.all("location")) > 0 {
+			chosen.within = draft.And(chosen.within, notBelow(l.path, sorted))
 		}
 		all = append(append(all, within(l.directive, &chosen)...), l)
 	}
@@ -227,12 +235,16 @@ func (l location) when() (c draft.Cond, ok bool) {
 // slashes sends clients to /app/ who ask for /app, where a location is for what lies below it alone: nginx does so where it passes requests on.
 func (s *site) slashes(all []location, host draft.Cond) []draft.Rule {
 	var paths []string
+	own := map[string]bool{}
+	for _, l := range all {
+		own[l.path] = own[l.path] || l.how != "~" && l.how != "~*"
+	}
 	for _, l := range all {
 		name := strings.TrimSuffix(l.path, "/")
 		if name == "" || name == l.path || l.how != "" && l.how != "^~" || !slices.ContainsFunc(l.inner, func(d directive) bool { return strings.HasSuffix(d.name(), "_pass") }) {
 			continue
 		}
-		if !slices.ContainsFunc(all, func(o location) bool { return o.path == name && o.how != "~" && o.how != "~*" }) {
+		if !own[name] {
 			paths = append(paths, name)
 		}
 	}
@@ -252,6 +264,10 @@ type landing struct {
 // landings are the locations that take a path which `rewrite` has made by an expression, in the order in which they are tried. Not sure: it may be
 // another one, as the rest of the path has it.
 func (s *site) landings(expr, to string) (all []landing, sure bool) {
+	return remembered(s, "landings "+expr+"\n"+to, func() ([]landing, bool) { return s.findLandings(expr, to) })
+}
+
+func (s *site) findLandings(expr, to string) (all []landing, sure bool) {
 	to, _, _ = strings.Cut(to, "?")
 	begin, _, varies := strings.Cut(to, "$")
 	sure = true
