@@ -54,6 +54,9 @@ func (t *site) balanced(b *draft.Backend) {
 		if strings.Contains(t.balance.raw, "whole") {
 			key = "uri"
 		}
+		if slices.Contains(t.balance.words, "len") || slices.Contains(t.balance.words, "depth") {
+			t.r.note(t.balance, draft.Changed, "the whole path is hashed, so paths with the same beginning may get different servers", "")
+		}
 	case "url_param":
 		key = "query[" + draft.Quote(t.balance.word(2)) + "]"
 	case "hdr":
@@ -108,6 +111,8 @@ func (t *site) stickyCookie() *draft.Block {
 		switch w {
 		case "prefix", "rewrite":
 			t.r.note(l, draft.Changed, "skein sets its own cookie, and does not change the application's", "if the application has a cookie with this name, write another name")
+		case "maxidle":
+			t.r.note(l, draft.Changed, "the cookie does not expire when a client is idle", "write `max_age` in the `sticky` block")
 		case "secure":
 			b.Set("secure", "true")
 		case "domain":

@@ -26,11 +26,11 @@ var globalWords = map[string]string{
 	"daemon": whyUnit, "user": whyUnit, "group": whyUnit, "uid": whyUnit, "gid": whyUnit, "chroot": whyUnit, "pidfile": whyUnit, "master-worker": whyUnit,
 	"ulimit-n": whyUnit, "nbproc": whyThreads, "nbthread": whyThreads, "cpu-map": whyThreads, "thread-groups": whyThreads, "thread-group": whyThreads, "cpu-policy": whyThreads,
 	"stats": whyStats, "ssl-default-bind-ciphers": whyTLS, "ssl-default-bind-ciphersuites": whyTLS, "ssl-default-bind-options": whyTLS, "ssl-default-bind-curves": whyTLS,
-	"ssl-default-server-ciphers": whyTLS, "ssl-default-server-ciphersuites": whyTLS, "ssl-default-server-options": whyTLS, "ssl-dh-param-file": whyTLS,
-	"ssl-server-verify": "", "spread-checks": whyItself, "log-send-hostname": whyItself, "log-tag": whyItself, "node": whyItself, "description": whyItself, "debug": whyUnit, "quiet": whyUnit,
+	"ssl-default-server-ciphers": whyTLS, "ssl-default-server-ciphersuites": whyTLS, "ssl-dh-param-file": whyTLS,
+	"ssl-server-verify": "", "spread-checks": whyItself, "node": whyItself, "description": whyItself, "debug": whyUnit, "quiet": whyUnit,
 	"hard-stop-after": "`skein node drain` and a stop have their own time limit", "external-check": "node.hcl names the programs that may check servers", "insecure-fork-wanted": whyUnit,
 	"server-state-file": whyItself, "server-state-base": whyItself, "presetenv": "", "setenv": "", "unsetenv": "", "resetenv": "", "numa-cpu-mapping": whyThreads, "zero-warning": whyUnit,
-	"limited-quic": whyTuned, "h1-case-adjust": whyTuned, "h1-case-adjust-file": whyTuned, "set-dumpable": whyUnit, "expose-experimental-directives": whyUnit, "busy-polling": whyTuned,
+	"limited-quic": whyTuned, "set-dumpable": whyUnit, "expose-experimental-directives": whyUnit, "busy-polling": whyTuned,
 	"noepoll": whyTuned, "nopoll": whyTuned, "nosplice": whyTuned, "nogetaddrinfo": whyTuned, "noreuseport": whyTuned, "strict-limits": whyUnit, "localpeer": "nodes always share sticky tables",
 }
 
@@ -39,6 +39,7 @@ func (r *reader) global(l line) {
 	word := strings.ToLower(l.words[0])
 	why, known := globalWords[word]
 	switch {
+	case r.differs(l, "global", word, ""):
 	case word == "log":
 		r.logs = append(r.logs, l)
 	case word == "user":
@@ -78,12 +79,18 @@ func (r *reader) global(l line) {
 func (r *reader) resolver(s *section) {
 	for _, l := range s.lines {
 		if l.words[0] != "nameserver" {
+			r.note(l, draft.Dropped, "skein has its own times and sizes for DNS, and keeps the last addresses if a lookup fails", "")
 			continue
 		}
 		address, unset := r.lex.expand(l.word(2))
 		r.unset(l, unset)
 		address = strings.TrimPrefix(strings.TrimPrefix(address, "udp@"), "tcp@")
-		if a, err := netip.ParseAddrPort(address); err == nil && !slices.Contains(r.resolvers, a.String()) {
+		if _, err := netip.ParseAddr(address); err == nil {
+			address = net.JoinHostPort(address, "53")
+		}
+		if a, err := netip.ParseAddrPort(address); err != nil {
+			r.note(l, draft.Changed, "it is left out, because a DNS server needs an IP address", "write its address into `servers` of a `resolver` block")
+		} else if !slices.Contains(r.resolvers, a.String()) {
 			r.resolvers = append(r.resolvers, a.String())
 		}
 	}

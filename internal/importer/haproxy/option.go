@@ -9,15 +9,15 @@ import (
 
 // needlessOptions have no counterpart that an operator would have to write.
 var needlessOptions = map[string]string{
-	"httplog": "", "tcplog": "", "httpslog": "", "dontlognull": "", "logasap": whyItself, "log-separate-errors": whyItself, "dontlog-normal": "",
+	"httplog": "", "tcplog": "", "httpslog": "", "dontlognull": "",
 	"forwardfor": "", "httpclose": whyKeep, "http-server-close": whyKeep, "forceclose": whyKeep, "http-keep-alive": whyKeep, "http-pretend-keepalive": whyKeep, "http-tunnel": whyKeep,
 	"prefer-last-server": whyKeep, "redispatch": "if a server cannot be reached, the request goes to another one", "abortonclose": "", "tcpka": whyItself, "clitcpka": whyItself, "srvtcpka": whyItself,
-	"tcp-smart-accept": whyItself, "tcp-smart-connect": whyItself, "splice-auto": whyItself, "splice-request": whyItself, "splice-response": whyItself, "nolinger": whyItself, "contstats": whyItself,
+	"tcp-smart-accept": whyItself, "tcp-smart-connect": whyItself, "splice-auto": whyItself, "splice-request": whyItself, "splice-response": whyItself, "contstats": whyItself,
 	"http-no-delay": whyItself, "http-use-htx": whyItself, "http-ignore-probes": whyItself, "idle-close-on-response": whyItself, "independent-streams": whyItself,
-	"socket-stats": whyItself, "checkcache": "skein passes such answers on", "h1-case-adjust-bogus-client": whyItself, "h1-case-adjust-bogus-server": whyItself, "disable-h2-upgrade": whyItself,
+	"socket-stats":                whyItself,
 	"accept-invalid-http-request": "skein accepts what has only one meaning, and refuses what is ambiguous", "accept-invalid-http-response": "skein accepts what has only one meaning, and refuses what is ambiguous",
 	"accept-unsafe-violations-in-http-request": "skein accepts what has only one meaning, and refuses what is ambiguous", "accept-unsafe-violations-in-http-response": "skein accepts what has only one meaning, and refuses what is ambiguous",
-	"log-health-checks": whyStats, "persist": whyItself, "http_proxy": "", "transparent": "", "allbackups": "all backup servers share the requests",
+	"log-health-checks": whyStats, "http_proxy": "", "transparent": "", "allbackups": "all backup servers share the requests",
 	"http-restrict-req-hdr-names": "skein removes such headers for FastCGI servers only",
 	"http-drop-request-trailers":  "skein passes trailers on", "http-drop-response-trailers": "skein passes trailers on", "nolog": whyItself,
 }
@@ -35,10 +35,16 @@ func (t *site) option(l line) {
 	if _, asks := programChecks[name]; asks || name == "httpchk" {
 		t.asks = l
 	}
+	if t.r.differs(l, "option", name, "") {
+		return
+	}
 	switch name {
 	case "httpchk":
 		t.probe = l
 	case "forwardfor":
+		if slices.Contains(l.words, "except") || slices.Contains(l.words, "if-none") {
+			t.r.note(l, draft.Changed, "skein sets X-Forwarded-For for all clients, and removes the one that they send", "write the proxies in front of skein into `trusted`")
+		}
 		if i := slices.Index(l.words, "header"); i > 0 && l.word(i+1) != "" && !strings.EqualFold(l.word(i+1), "X-Forwarded-For") {
 			t.client = l
 		}

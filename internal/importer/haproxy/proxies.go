@@ -262,7 +262,7 @@ func (t *site) clientTimes() draft.Times {
 }
 
 func (t *site) frontendOptions(f *draft.Frontend) {
-	if n, ok := number(t.maxconn.word(1)); ok && n > 0 && t.kind != "backend" && slices.ContainsFunc(t.lines, func(l line) bool { return l.no == t.maxconn.no }) {
+	if n, ok := number(t.maxconn.word(1)); ok && n > 0 && t.kind != "backend" {
 		f.Rest.Set("max_connections", strconv.Itoa(n))
 	}
 	if len(t.proxies) > 0 && !t.tcp {
@@ -522,6 +522,9 @@ func (t *site) limits(b *draft.Backend) {
 			}
 			if w == "all-retryable-errors" {
 				on = []string{"connect", "closed", "timeout", "500", "502", "503", "504"}
+			}
+			if known == "" && w != "all-retryable-errors" && w != "none" {
+				t.r.note(t.retryOn, draft.Changed, "skein does not try another server after `"+w+"`", "")
 			}
 			if known != "" && !slices.Contains(on, known) {
 				on = append(on, known)

@@ -248,7 +248,7 @@ func (t *site) httpRequest(l line, when draft.Cond) ([]draft.Rule, error) {
 		return nil, &impossible{"requests with the same priority are served in their order of arrival", "write `priority` in a route"}
 	case "cache-use":
 		return t.cache(arg(0), when)
-	case "capture", "set-log-level", "set-nice", "set-tos", "set-mark", "disable-l7-retry", "wait-for-body", "normalize-uri", "early-hint":
+	case "set-nice":
 		t.r.note(l, draft.Dropped, "skein does not need this", "")
 		return nil, nil
 	case "set-src":
@@ -259,6 +259,9 @@ func (t *site) httpRequest(l line, when draft.Cond) ([]draft.Rule, error) {
 	case "sc-inc-gpc0", "sc-inc-gpc1":
 		return nil, whyCounted
 	default:
+		if t.r.differs(l, "http-request", action, "") {
+			return nil, nil
+		}
 		if name, is := assigned(l); is && t.r.vars[name] != "" {
 			return nil, nil // its value stands where the variable stood
 		}

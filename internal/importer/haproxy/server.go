@@ -154,6 +154,7 @@ func (t *site) serverOptions(s *server, words []string) {
 			t.r.note(s.line, draft.Decide, "skein has no `"+w+"` of a server", "")
 			i++
 		default:
+			t.r.differs(s.line, "server", w, next)
 			if slices.Contains(serverValues, w) {
 				i++
 			}

@@ -153,6 +153,7 @@ func (t *site) setting(word string, l line) bool {
 		if l.word(1) == "log" {
 			t.logged = false
 		}
+		t.r.differs(l, "no-option", l.word(2), "")
 		delete(t.options, l.word(2))
 		if t.asks.word(1) == l.word(2) {
 			t.asks = line{}
@@ -163,6 +164,7 @@ func (t *site) setting(word string, l line) bool {
 		if l.word(1) == "request" && l.word(2) == "header" {
 			t.r.capture(l.word(3))
 		}
+		t.r.differs(l, "capture", l.word(1), "")
 	case "errorfile", "errorloc", "errorloc302", "errorloc303", "errorfiles", "http-error":
 		t.pages = append(t.pages, l)
 	default:
@@ -191,6 +193,12 @@ func (t *site) serverSide(word string, l line) bool {
 	case "stick-table":
 		return t.keep(&t.table, l)
 	case "stick":
+		if t.stick.no > 0 && t.stick.word(2) != l.word(2) && l.word(1) == "on" {
+			t.r.note(t.stick, draft.Changed, "a sticky table has one key, which is that of the last rule", "")
+		}
+		if len(untilCondition(l.words)) < len(l.words) {
+			t.r.note(l, draft.Changed, "all requests are sticky, whatever the condition", "")
+		}
 		return t.keep(&t.stick, l)
 	case "retries":
 		return t.keep(&t.retries, l)
@@ -251,9 +259,9 @@ func (t *site) ruled(word string, l line) bool {
 
 var needlessWords = map[string]string{
 	"description": whyItself, "id": whyItself, "disabled": "", "enabled": whyItself, "log-format": "",
-	"log-format-sd": "the access log has the format of haproxy's `option httplog`", "log-tag": whyItself, "unique-id-format": "`\"${request_id}\"` is a value for headers",
+	"log-format-sd": "the access log has the format of haproxy's `option httplog`", "unique-id-format": "`\"${request_id}\"` is a value for headers",
 	"unique-id-header": "", "grace": whyItself, "source": "", "hash-type": "the hash is consistent", "http-reuse": whyKeep, "load-server-state-from-file": whyItself,
-	"server-state-file-name": whyItself, "persist": whyItself, "bind-process": whyThreads, "max-keep-alive-queue": whyTuned, "dynamic-cookie-key": whyItself,
+	"server-state-file-name": whyItself, "bind-process": whyThreads, "max-keep-alive-queue": whyTuned, "dynamic-cookie-key": whyItself,
 	"email-alert": "skein sends mail by a `notify` block in node.hcl", "errorloc": "", "hash-preserve-affinity": whyItself, "declare": "",
 	"backlog": whyTuned, "redispatch": whyItself, "redisp": whyItself, "error-log-format": "the access log has one format", "hash-balance-factor": "",
 	"rate-limit": "", "tcp-check": "", "external-check": "", "filter": "", "appsession": "", "guid": whyItself, "fullconn": "the limit of a server does not depend on the load",
@@ -262,6 +270,10 @@ var needlessWords = map[string]string{
 // needless takes in what has no counterpart, which for some words matters.
 func (t *site) needless(word string, l line) bool {
 	why, known := needlessWords[word]
+	if t.r.differs(l, "proxy", word, "") {
+		t.loose = append(t.loose, l.above...)
+		return true
+	}
 	if !known {
 		return false
 	}

@@ -12,16 +12,16 @@ import (
 var known = []string{
 	"server", "upstream", "map", "limit_req_zone", "limit_req", "access_log", "ssl_certificate", "ssl_certificate_key", "client_max_body_size", "keepalive_timeout", "client_header_timeout",
 	"client_body_timeout", "proxy_set_header", "add_header", "proxy_read_timeout", "proxy_connect_timeout", "ssl_protocols", "proxy_timeout", "proxy_responses", "proxy_hide_header", "log_format", "listen",
-	"server_name", "location", "if", "return", "rewrite", "allow", "deny", "proxy_pass", "grpc_pass", "set_real_ip_from", "real_ip_header", "internal", "ssl_preread", "ssl_reject_handshake", "ssl", "ssl_verify_client", "ssl_client_certificate", "ssl_crl", "auth_basic", "auth_basic_user_file", "proxy_protocol",
+	"server_name", "location", "if", "return", "rewrite", "allow", "deny", "proxy_pass", "grpc_pass", "grpc_set_header", "set_real_ip_from", "real_ip_header", "internal", "ssl_preread", "ssl_reject_handshake", "ssl", "ssl_verify_client", "ssl_client_certificate", "ssl_crl", "auth_basic", "auth_basic_user_file", "proxy_protocol",
 	"proxy_intercept_errors", "root", "alias", "index", "try_files", "expires", "autoindex", "gzip", "gzip_types", "gzip_min_length", "gzip_static", "brotli", "zstd", "proxy_cache", "proxy_cache_valid",
-	"limit_rate", "limit_rate_after", "proxy_download_rate", "proxy_upload_rate", "limit_conn_zone", "limit_conn_status", "limit_req_status", "geo", "limit_except", "stub_status", "check_status", "more_set_headers", "more_clear_headers",
+	"limit_rate", "limit_rate_after", "proxy_download_rate", "proxy_upload_rate", "limit_conn_zone", "limit_conn_status", "limit_req_status", "geo", "limit_except", "stub_status", "check_status", "more_set_headers", "more_clear_headers", "more_clear_input_headers",
 	"satisfy", "proxy_redirect", "proxy_cookie_path", "proxy_cookie_flags", "proxy_cookie_domain", "proxy_ssl", "proxy_ssl_verify", "proxy_ssl_trusted_certificate", "proxy_ssl_certificate", "proxy_ssl_certificate_key", "proxy_ssl_name",
 	"fastcgi_pass", "fastcgi_param", "fastcgi_index", "fastcgi_split_path_info", "fastcgi_read_timeout", "fastcgi_connect_timeout", "fastcgi_hide_header", "fastcgi_intercept_errors",
 }
 
 // needless are directives of nginx itself that skein has no use for, by their names or what those begin with. What is neither here nor above may be a module's that guards something.
 var needless = []string{
-	"accept_mutex", "aio", "aio_write", "autoindex_", "types_hash_", "limit_conn_", "more_clear_input_headers", "absolute_redirect", "chunked_transfer_encoding", "client_", "connection_pool_size", "default_type", "directio", "disable_symlinks", "error_log", "etag", "fastcgi_", "geoip", "grpc_", "gunzip",
+	"accept_mutex", "aio", "aio_write", "autoindex_", "types_hash_", "limit_conn_", "absolute_redirect", "chunked_transfer_encoding", "client_", "connection_pool_size", "default_type", "directio", "disable_symlinks", "error_log", "etag", "fastcgi_", "geoip", "grpc_", "gunzip",
 	"http2", "http2_", "http3", "http3_", "if_modified_since", "ignore_invalid_headers", "keepalive_", "large_client_header_buffers", "lingering_", "limit_req_", "load_module", "log_", "map_hash", "max_ranges", "merge_slashes", "min_delete_depth",
 	"msie_", "open_file_cache", "open_log_file_cache", "output_buffers", "override_charset", "port_in_redirect", "postpone_output", "preread_", "proxy_", "quic_", "random_index", "read_ahead", "real_ip_recursive",
 	"recursive_error_pages", "request_pool_size", "reset_timedout_connection", "resolver", "root", "scgi_", "send_", "sendfile", "server_name_in_redirect", "server_names_hash", "server_tokens", "source_charset", "ssi", "status_zone", "subrequest_",
@@ -57,7 +57,7 @@ func (r *reader) ignored(block directive) {
 		case strings.HasPrefix(name, "proxy_pass_request") && d.arg(1) == "on":
 		case decide && (d.arg(1) != "off" || strings.HasPrefix(name, "proxy_pass_request")):
 			r.note(d, draft.Decide, "skein has no `"+name+"`", way)
-		case slices.Contains(known, name), decide:
+		case slices.Contains(known, name), decide, r.differs(d):
 		case strings.HasPrefix(name, "gzip") || strings.HasPrefix(name, "brotli"):
 			r.note(d, draft.Dropped, "skein sets the compression level and the clients itself", "")
 		case strings.HasPrefix(name, "ssl_"):

@@ -186,9 +186,14 @@ func (s *site) sentHost(l location, host string) (text2 string, same bool) {
 	return draft.Quote(host), false
 }
 
-// requestHeaders reads `proxy_set_header`, without what skein writes by itself.
+// requestHeaders reads `proxy_set_header` or `grpc_set_header`, without what skein writes by itself.
 func (s *site) requestHeaders(l location, secure bool) (h draft.Headers) {
-	for _, d := range s.nearest(l, "proxy_set_header") {
+	h.Remove = slices.DeleteFunc(s.cleared(l, "more_clear_input_headers"), draft.Controlled)
+	word := "proxy_set_header"
+	if l.last("grpc_pass").name() != "" {
+		word = "grpc_set_header"
+	}
+	for _, d := range s.nearest(l, word) {
 		name, value := strings.ToLower(d.arg(1)), d.arg(2)
 		switch {
 		case slices.Contains([]string{"host", "upgrade", "connection", "x-forwarded-for", "keep-alive", "te"}, name), name == "accept-encoding" && value != "", name == "early-data":
@@ -227,13 +232,7 @@ func (s *site) responseHeaders(l location) (h draft.Headers) {
 			h.Remove = append(h.Remove, d.arg(1))
 		}
 	}
-	for _, d := range s.nearest(l, "more_clear_headers") {
-		for _, name := range d.words[1:] {
-			if !strings.Contains(name, "*") {
-				h.Remove = append(h.Remove, name)
-			}
-		}
-	}
+	h.Remove = append(h.Remove, s.cleared(l, "more_clear_headers")...)
 	for _, d := range s.nearest(l, "more_set_headers") {
 		for _, field := range d.words[1:] {
 			name, value, _ := strings.Cut(field, ":")
@@ -249,6 +248,24 @@ func (s *site) responseHeaders(l location) (h draft.Headers) {
 		h.Replace = s.replaced(l)
 	}
 	return h
+}
+
+// cleared are the headers that `more_clear_headers` or `more_clear_input_headers` remove. Those of all blocks around a location add up.
+func (s *site) cleared(l location, word string) (names []string) {
+	for _, d := range slices.Concat(s.around.all(word), s.all(word), l.all(word)) {
+		if strings.HasPrefix(d.arg(1), "-") {
+			s.r.note(d, draft.Decide, "skein cannot remove headers by status or type", "write `remove` for all requests or answers of a route")
+			continue
+		}
+		for _, name := range d.words[1:] {
+			if strings.Contains(name, "*") {
+				s.r.note(d, draft.Decide, "skein can remove headers only by their names", "write each name into `remove`")
+			} else {
+				names = append(names, name)
+			}
+		}
+	}
+	return names
 }
 
 // added reads `add_header`.

@@ -251,9 +251,16 @@ func (r *reader) server(s directive, taken map[string]bool) *draft.Block {
 			if value != "0" {
 				b.Number("max_connections", value)
 			}
-		case "down":
+		case "down", "drain":
 			b.Set("weight", "0")
-		case "max_fails", "fail_timeout", "resolve", "slow_start", "route", "drain", "service":
+		case "max_fails", "fail_timeout":
+			if !slices.Contains(s.words, "max_fails=0") {
+				r.note(s, draft.Changed, "failed requests do not take a server out of use", "write a `check`, or `outlier {}`, in the backend")
+			}
+		case "slow_start":
+			r.note(s, draft.Changed, "the server gets its whole share at once", "write `slow_start` in the backend")
+		case "service":
+			r.note(s, draft.Decide, "skein looks up the addresses of this name, not its SRV records", "write `servers` with the whole name of the records")
 		}
 	}
 	return b

@@ -53,6 +53,7 @@ func (s *site) toPrograms(l location, when draft.Cond) (draft.Rule, bool) {
 		s.r.note(l.directive, draft.Decide, "skein finds the program by the path, and "+l.path+" is not the path of a program", "write `rewrite { path = \"/NAME.php\" }` in the route; the status pages of php-fpm cannot be reached")
 	}
 	do := draft.Change{Response: s.responseHeaders(l), Compression: s.compression(l), Limits: s.limits(l), Bandwidth: s.bandwidth(l)}
+	do.Request.Remove = slices.DeleteFunc(s.cleared(l, "more_clear_input_headers"), draft.Controlled)
 	var refusal int
 	if do.Auth, refusal = s.auth(l); refusal != 0 {
 		rule.Name, rule.Do = "closed", draft.Respond{Status: refusal}

@@ -1,0 +1,79 @@
+package haproxy
+
+import (
+	"slices"
+
+	"github.com/skeinlb/skein/internal/importer/draft"
+)
+
+// difference is the note for a word that is left out although it changes what haproxy does.
+type difference struct {
+	kind     draft.Kind
+	why, way string
+	same     []string // values with which it changes nothing
+}
+
+func changed(why, way string, same ...string) difference {
+	return difference{draft.Changed, why, way, same}
+}
+
+var (
+	ownLog     = changed("the access log has its own tag and host name", "")
+	headerCase = changed("skein does not adjust the case of header names", "")
+	totalRate  = changed("skein limits the rate of each client, not of all together", "write a `limit` with `rate`")
+	observed   = changed("only checks decide whether a server is up", "write `outlier {}` in the backend to count failed requests too")
+	serverTLS  = changed("skein offers servers TLS 1.2 and 1.3 with its own ciphers", "", "TLSv1.2")
+	checkTLS   = changed("checks use the same TLS name and protocol as requests", "")
+	proxyTLVs  = changed("the PROXY header has skein's own fields about TLS, and no others", "")
+	marks      = changed("skein does not mark packets", "mark them with nftables")
+)
+
+// differences are by the place of a word, and the word.
+var differences = map[string]difference{
+	"global maxconnrate": totalRate, "global maxsessrate": totalRate, "global maxsslrate": totalRate,
+	"global log-tag": ownLog, "global log-send-hostname": ownLog, "proxy log-tag": ownLog,
+	"global h1-case-adjust": headerCase, "global h1-case-adjust-file": headerCase, "option h1-case-adjust-bogus-client": headerCase, "option h1-case-adjust-bogus-server": headerCase,
+	"global ssl-default-server-options": serverTLS, "server ssl-min-ver": serverTLS, "server ssl-max-ver": serverTLS, "server force-tlsv13": serverTLS, "server no-tlsv12": serverTLS,
+
+	"option dontlog-normal":      changed("the access log has all requests, also those without an error", "`log = false` in a frontend logs none of its requests"),
+	"option logasap":             changed("skein logs a request when it has ended", ""),
+	"option log-separate-errors": changed("errors are in the same log as other requests, with the same level", ""),
+	"option nolinger":            changed("skein closes connections in order, without a reset", ""),
+	"option persist":             changed("a sticky client whose server is down goes to another one", ""),
+	"option checkcache":          changed("skein does not block cacheable answers that set a cookie", ""),
+	"option disable-h2-upgrade":  changed("skein decides itself which clients may use HTTP/2", "`http2 = false` in the frontend offers HTTP/1.1 alone"),
+	"no-option redispatch":       changed("if a server cannot be reached, the request goes to another one", "`retries { attempts = 0 }` prevents that"),
+	"proxy persist":              changed("skein does not read the cookies of RDP", "`sticky \"table\"` keeps the clients of one address on a server"),
+	"capture response":           changed("the access log has no headers of answers", ""),
+	"capture cookie":             changed("the access log does not have this cookie", "write it into `fields` of the `log` block"),
+
+	"http-request capture":          changed("the access log does not have this value", "write it into `headers` or `fields` of the `log` block"),
+	"http-request set-log-level":    changed("the access log has these requests like all others", ""),
+	"http-request normalize-uri":    changed("routes compare the resolved path, but servers get it as the client has sent it", ""),
+	"http-request early-hint":       changed("skein sends no early hints of its own", ""),
+	"http-request wait-for-body":    changed("skein does not wait for the body", "write `buffer_requests = true` in the backend"),
+	"http-request disable-l7-retry": changed("`retries` of the backend applies to all requests whose method is safe to repeat", ""),
+	"http-request set-tos":          marks, "http-request set-mark": marks,
+
+	"server resolve-prefer": changed("if a name has IPv4 and IPv6 addresses, skein prefers IPv4", "write a name that has only IPv6 addresses", "ipv4"),
+	"server resolve-net":    changed("skein may use any address of the name", ""),
+	"server observe":        observed, "server on-error": observed, "server error-limit": observed,
+	"server maxqueue":     changed("a backend has one queue for all servers", "write `queue { length = N }` in the backend", "0"),
+	"server minconn":      changed("the limit of a server does not depend on the load", ""),
+	"server on-marked-up": changed("connections to backup servers stay open when this server returns", ""),
+	"server non-stick":    changed("clients stick to this server as to the others", ""),
+	"server check-sni":    checkTLS, "server check-alpn": checkTLS, "server check-proto": checkTLS,
+	"server proxy-v2-options": proxyTLVs, "server set-proxy-v2-tlv-fmt": proxyTLVs,
+	"server agent-addr": {draft.Decide, "an agent is asked at the server's own address", "let the agent listen there", nil},
+	"server socks4":     {draft.Decide, "skein connects to servers directly, without a SOCKS proxy", "", nil},
+	"server namespace":  {draft.Decide, "skein connects to servers from its own network namespace", "", nil},
+}
+
+// differs notes what is lost with a word of l, and reports whether that is known.
+func (r *reader) differs(l line, at, word, value string) bool {
+	d, known := differences[at+" "+word]
+	if known && !slices.Contains(d.same, value) {
+		r.note(l, d.kind, d.why, d.way)
+	}
+	return known
+}
