@@ -100,3 +100,26 @@ func headerLine(l line, fold bool) (args []string, ok bool) {
 	}
 	return []string{m[2], rest, with}, true
 }
+
+const overTLS = "%[ssl_fc]"
+
+// byScheme makes two rules of one whose header has overTLS in it: texts of skein have no value that is 0 or 1.
+func (t *site) byScheme(l line, when draft.Cond) ([]draft.Rule, error) {
+	with := func(value string, when draft.Cond) ([]draft.Rule, error) {
+		one := l
+		one.words = slices.Clone(l.words)
+		one.words[3] = strings.ReplaceAll(l.words[3], overTLS, value)
+		return t.rule(one, when)
+	}
+	secure := draft.Equal("scheme", "https")
+	plain := draft.And(when, draft.Not(secure))
+	if when.IsAlways() && strings.EqualFold(l.word(1), "set-header") {
+		plain = when // the second rule replaces the value, and no third route is needed
+	}
+	first, err := with("0", plain)
+	if err != nil {
+		return nil, err
+	}
+	second, err := with("1", draft.And(when, secure))
+	return append(first, second...), err
+}

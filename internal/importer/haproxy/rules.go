@@ -146,6 +146,9 @@ func one(name string, when draft.Cond, do draft.Action) []draft.Rule {
 
 // rule turns a line into rules; none when skein does by itself what it says.
 func (t *site) rule(l line, when draft.Cond) ([]draft.Rule, error) {
+	if action := strings.ToLower(l.word(1)); (action == "set-header" || action == "add-header") && strings.Contains(l.word(3), overTLS) {
+		return t.byScheme(l, when)
+	}
 	switch word := strings.ToLower(l.words[0]); word {
 	case "use_backend":
 		return t.use(l, when)
