@@ -101,6 +101,9 @@ func (w *walker) walk(rules []Rule, when Cond, done Change) bool {
 		}
 		var stale string
 		r.When, stale = done.seen(r)
+		if stale != "" && r.guards() && w.closes(r, when, done) {
+			stale = ""
+		}
 		both := And(when, r.When)
 		if both.IsNever() {
 			continue

@@ -64,3 +64,28 @@ func (c Cond) excepts(turned bool) bool {
 	}
 	return slices.ContainsFunc(c.args, func(a Cond) bool { return a.excepts(turned != (c.op == not)) })
 }
+
+// guards reports whether r keeps clients from something, and not only from too much of it.
+func (r Rule) guards() bool {
+	if c, is := r.Do.(Change); is {
+		return c.Auth != ""
+	}
+	do, answers := r.Do.(Respond)
+	return r.refuses() && (!answers || do.Status <= 404 || do.Delay > 0)
+}
+
+// closes ends the changed requests, for which when is true, that a guard may refuse by what they have become. It reports whether there are any.
+func (w *walker) closes(r Rule, when Cond, done Change) bool {
+	c := And(when, r.When.mapTests(func(t Cond) Cond {
+		if _, stale := done.seen(Rule{When: t}); stale != "" {
+			return Unknown(t.String())
+		}
+		return t
+	})).Guarded()
+	if c.IsNever() || c.contradicts() {
+		return false
+	}
+	w.note(r, Decide, "skein cannot compare what an earlier rule has changed; until you decide, the changed requests get 503", "write this rule for the request as the client sends it")
+	w.end(Closed(r.Place, c), c, done)
+	return true
+}

@@ -86,6 +86,7 @@ func (c Cond) LoggedOut() (list string, rest Cond) {
 		}
 		return a.args[0].test.values[0], true
 	}
+	c = c.spread()
 	if l, ok := is(c); ok {
 		return l, Always
 	}
@@ -97,6 +98,24 @@ func (c Cond) LoggedOut() (list string, rest Cond) {
 		}
 	}
 	return "", c
+}
+
+// spread writes "neither logged in nor b" as two conditions.
+func (c Cond) spread() Cond {
+	var all []Cond
+	switch {
+	case c.op == and:
+		for _, a := range c.args {
+			all = append(all, a.spread())
+		}
+	case c.op == not && c.args[0].op == or && c.AsksFor(Authenticated):
+		for _, a := range c.args[0].args {
+			all = append(all, Not(a))
+		}
+	default:
+		return c
+	}
+	return And(all...)
 }
 
 // AsksFor reports whether c compares left anywhere.

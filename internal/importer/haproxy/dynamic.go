@@ -238,11 +238,3 @@ func (t *site) tcpRequest(l line, when draft.Cond) ([]draft.Rule, error) {
 	}
 	return nil, &impossible{"skein has no `" + strings.Join(l.words[:min(3, len(l.words))], " ") + "`", ""}
 }
-
-// refusal is a rule that refuses connections from some networks, or from all others.
-type refusal struct {
-	line
-	networks []string
-	inside   bool
-	silent   bool
-}

@@ -77,7 +77,7 @@ func (t *site) closing(l line, when draft.Cond) (rules []draft.Rule, until strin
 		t.refused = append(t.refused, refusal{line: l, networks: nets, inside: inside})
 		return nil, refused
 	case t.tcp && when.IsAlways():
-		t.refused = append(t.refused, refusal{line: l, networks: []string{"0.0.0.0/0", "::/0"}, inside: true})
+		t.refused = append(t.refused, refusal{line: l, networks: everybody, inside: true})
 		return nil, refused
 	case t.tcp:
 		return nil, open

@@ -36,9 +36,10 @@ type reader struct {
 	logFields    draft.LogFields
 	user         string // as which haproxy runs its scripts
 	lists        map[string]bool
-	listed       map[string]bool   // userlists that were written; false: nobody is in them
-	onePage      bool              // the pages of `defaults` are those of all
-	silent       []*draft.Frontend // those without a log
+	addressLists map[string]*addressList // by name
+	listed       map[string]bool         // userlists that were written; false: nobody is in them
+	onePage      bool                    // the pages of `defaults` are those of all
+	silent       []*draft.Frontend       // those without a log
 	takeovers    []takeover
 	caches       map[string]*section // by name
 	apps         map[string]*section // of fcgi-app
@@ -55,7 +56,7 @@ func Import(d *draft.Draft, files []draft.File, opts draft.Options) {
 		opts: opts, lex: lexer{env: opts.Env}, draft: d,
 		users: map[string][]line{}, errorFiles: map[string][]line{}, taken: map[string]bool{}, frontends: map[string]bool{}, maps: map[string]bool{}, tables: map[string]*draft.Map{},
 		listens: map[string]*section{}, sites: map[string]*site{}, names: map[string]string{}, lists: map[string]bool{}, listed: map[string]bool{}, caches: map[string]*section{}, apps: map[string]*section{}, limited: map[string]bool{},
-		counts: map[string]line{}, vars: map[string]string{},
+		addressLists: map[string]*addressList{}, counts: map[string]line{}, vars: map[string]string{},
 	}
 	var lines []line
 	for _, f := range files {

@@ -56,6 +56,11 @@ func (r *reader) proxies(all []*section) {
 			r.draft.Parts = append(r.draft.Parts, t.backendOf())
 		}
 	}
+	for _, t := range sites {
+		if t.kind == "backend" {
+			t.refusedInBackend()
+		}
+	}
 }
 
 // upgrade has a tcp frontend speak HTTP whose backends all do, as haproxy goes over to it then.
@@ -277,46 +282,6 @@ func (t *site) frontendOptions(f *draft.Frontend) {
 	t.r.everyoneLog = t.r.everyoneLog || t.logged
 }
 
-// refusals makes lists of the addresses that may not connect, or of those that alone may.
-func (t *site) refusals(f *draft.Frontend) {
-	lists := map[string]*draft.Block{}
-	var order, denied []string
-	for _, re := range t.refused {
-		word := "deny"
-		if !re.inside {
-			word = "allow"
-		}
-		name := f.Name + "-" + word
-		if re.inside {
-			denied = append(denied, re.networks...)
-		}
-		if b := lists[name]; b != nil && re.inside {
-			b.Above = slices.Concat(b.Above, re.above)
-			continue
-		} else if b != nil {
-			t.r.note(re.line, draft.Decide, "there is already such a rule", "keep only the addresses that both rules permit in the list "+name)
-			continue
-		}
-		b := &draft.Block{Kind: "list", Name: name, Above: re.above}
-		b.Set("cidrs", draft.List(re.networks))
-		lists[name] = b
-		order = append(order, name)
-		f.Rest.Set(word, draft.Quote(name))
-	}
-	if b := lists[f.Name+"-deny"]; b != nil {
-		b.Items[0].Value = draft.List(denied)
-	}
-	if slices.ContainsFunc(t.refused, func(re refusal) bool { return re.silent }) {
-		f.Rest.Set("drop", `"silent"`)
-		if i := slices.IndexFunc(t.refused, func(re refusal) bool { return !re.silent }); i >= 0 {
-			t.r.note(t.refused[i].line, draft.Changed, "no refused client gets an answer, because `drop` applies to all of them", "without `drop`, their connections are reset")
-		}
-	}
-	for _, n := range order {
-		t.r.draft.Parts = append(t.r.draft.Parts, lists[n])
-	}
-}
-
 // tcpRules keeps the rules that a tcp frontend can have: by the name that a TLS client asks for.
 func (t *site) tcpRules(f *draft.Frontend) {
 	f.Rules = slices.DeleteFunc(f.Rules, func(ru draft.Rule) bool {
@@ -383,7 +348,6 @@ func (t *site) backendOf() *draft.Backend {
 	if t.kind == "backend" {
 		b.Above = t.section.above
 		b.Rules = t.drafted()
-		t.refusedInBackend()
 		t.backendPages(b)
 		if t.ownStats {
 			t.r.note(t.section.line, draft.Dropped, "haproxy's statistics: "+whyStats, "")
@@ -449,30 +413,6 @@ func (t *site) asBackend() (rules []draft.Rule) {
 		}
 	}
 	return rules
-}
-
-func (t *site) refusedInBackend() {
-	if len(t.refused) == 0 {
-		return
-	}
-	var leading []*draft.Frontend // that lead nowhere else
-	for _, p := range t.r.draft.Parts {
-		if f, is := p.(*draft.Frontend); is && leadsTo(f, t.r.names[t.name]) {
-			if len(f.Rules) > 0 {
-				leading = nil
-				break
-			}
-			leading = append(leading, f)
-		}
-	}
-	for _, f := range leading {
-		t.refusals(f)
-	}
-	for _, re := range t.refused {
-		if len(leading) == 0 {
-			t.r.note(re.line, draft.Decide, "skein refuses connections before it chooses a backend", "write the list in the frontend")
-		}
-	}
 }
 
 func (t *site) serverTimes(b *draft.Backend) {

@@ -37,7 +37,7 @@ func (t *site) drafted() (rules []draft.Rule) {
 		t.now, t.counting = l, !t.tcp
 		when, err := t.when(l.words)
 		kind, passes := t.passes(l)
-		if past, some := passed[kind]; some && err == nil {
+		if past, some := passed[kind]; some && err == nil && !passes {
 			when = draft.And(when, draft.Not(past))
 		}
 		if passes && err == nil {

@@ -99,6 +99,7 @@ func (s *site) either(l location, when draft.Cond) (rules []draft.Rule) {
 	allowed := draft.Never
 	decided(s.guardOf(l), "allow", func(_ verdict, c draft.Cond) { allowed = draft.Or(allowed, c) })
 	open := l
+	open.admitted = true
 	open.inner = slices.DeleteFunc(slices.Clone(l.inner), func(d directive) bool { return slices.Contains(logins, d.name()) })
 	for _, name := range logins {
 		open.inner = append(open.inner, directive{no: l.no, file: l.file, words: []string{name, "off"}})
@@ -160,4 +161,45 @@ func (r *reader) connections(f *draft.Frontend, sites []*site) {
 	if len(names) > 0 {
 		f.Rest.Set("limit", draft.OneOrList(names))
 	}
+}
+
+// refusesMore reports whether a location, to which nginx passes requests of another one, has a guard that they have not passed yet.
+func (s *site) refusesMore(to, from location) bool {
+	if d := to.last("limit_except"); d.name() != "" && d.args() != from.last("limit_except").args() {
+		return true
+	}
+	addresses := func(l location) (text string) {
+		for _, r := range denied(s.guardOf(l), draft.Always) {
+			text += r.When.String() + "\n"
+		}
+		return text
+	}
+	if from.admitted && s.satisfiesAny(to) && addresses(to) == addresses(from) {
+		return false
+	}
+	login := func(l location, name string) string {
+		d, on := s.active(l, name)
+		if file, _ := s.active(l, "auth_basic_user_file"); on && name == "auth_basic" {
+			return "password " + file.arg(1)
+		} else if on {
+			return name + " " + d.args()
+		}
+		return ""
+	}
+	return addresses(to) != "" && addresses(to) != addresses(from) ||
+		slices.ContainsFunc(logins, func(name string) bool { return login(to, name) != "" && login(to, name) != login(from, name) })
+}
+
+func (s *site) satisfiesAny(l location) bool {
+	d, _ := s.active(l, "satisfy")
+	return d.arg(1) == "any"
+}
+
+// sameLogin reports whether the route of a location asks clients what a route with that `auth` would.
+func (s *site) sameLogin(l location, auth string) bool {
+	if auth == "" || l.admitted {
+		return auth == "" || !s.r.copying[auth]
+	}
+	own, _ := s.auth(l)
+	return own == auth
 }

@@ -48,7 +48,7 @@ func (s *site) forwardAuth(l location, d directive) (name, why string) {
 	key := b.Text()
 	if s.r.services[key] == "" {
 		b.Name = draft.Unique(draft.Name(d.arg(1)), s.r.lists)
-		s.r.services[key] = b.Name
+		s.r.services[key], s.r.copying[b.Name] = b.Name, len(copied) > 0
 		s.r.draft.Parts = append(s.r.draft.Parts, b)
 	}
 	return s.r.services[key], ""

@@ -196,7 +196,7 @@ func (s *site) requestHeaders(l location, secure bool) (h draft.Headers) {
 	for _, d := range s.nearest(l, word) {
 		name, value := strings.ToLower(d.arg(1)), d.arg(2)
 		switch {
-		case slices.Contains([]string{"host", "upgrade", "connection", "x-forwarded-for", "keep-alive", "te"}, name), name == "accept-encoding" && value != "", name == "early-data":
+		case slices.Contains([]string{"host", "upgrade", "connection", "x-forwarded-for", "keep-alive", "te", "content-length", "transfer-encoding", "expect", "proxy-connection"}, name), name == "accept-encoding" && value != "", name == "early-data":
 			continue
 		case name == "x-forwarded-proto" && (value == "$scheme" || value == "https" && secure):
 			continue

@@ -32,6 +32,7 @@ type reader struct {
 	programs  map[string]*program   // backends of `fastcgi_pass`, by all that it says
 
 	services map[string]string // blocks `forward_auth`, by all that they say
+	copying  map[string]bool   // those with `copy_headers`, by name
 
 	upstreamsOf map[string]directive // by name, for those
 
@@ -43,7 +44,7 @@ type reader struct {
 
 // Import adds what the files say to d.
 func Import(d *draft.Draft, files []draft.File, opts draft.Options) {
-	r := &reader{opts: opts, draft: d, backends: map[string]*draft.Backend{}, taken: map[string]bool{}, frontends: map[string]bool{}, maps: map[string]directive{}, tables: map[string]*draft.Map{}, tabled: map[string]bool{}, listed: map[string]string{}, lists: map[string]bool{}, read: map[string]bool{}, spoken: map[*draft.Backend][2]bool{}, limited: map[string]bool{}, programs: map[string]*program{}, done: map[draft.Place]bool{}, services: map[string]string{}, upstreamsOf: map[string]directive{}}
+	r := &reader{opts: opts, draft: d, backends: map[string]*draft.Backend{}, taken: map[string]bool{}, frontends: map[string]bool{}, maps: map[string]directive{}, tables: map[string]*draft.Map{}, tabled: map[string]bool{}, listed: map[string]string{}, lists: map[string]bool{}, read: map[string]bool{}, spoken: map[*draft.Backend][2]bool{}, limited: map[string]bool{}, programs: map[string]*program{}, done: map[draft.Place]bool{}, copying: map[string]bool{}, services: map[string]string{}, upstreamsOf: map[string]directive{}}
 	for _, top := range r.together(files) {
 		switch top.name() {
 		case "http":

@@ -195,7 +195,7 @@ func (s *site) otherwise(from location, d directive, last string, when draft.Con
 			return "", with, false
 		}
 		named := location{directive: s.all("location")[i], path: "/"}
-		if refusesMore(named, from) {
+		if s.refusesMore(named, from) {
 			return "", with, false
 		}
 		if to := named.last("rewrite").arg(2); strings.Contains(to, programEnding) {
@@ -208,7 +208,7 @@ func (s *site) otherwise(from location, d directive, last string, when draft.Con
 		} else {
 			rule, ok := s.pass(named, when, secure)
 			to, leads := rule.Do.(draft.To)
-			if !ok || !leads || rule.With.Auth != "" || slices.ContainsFunc(rule.With.Rewrite, func(i draft.Item) bool { return i.Word != "host" }) {
+			if !ok || !leads || !s.sameLogin(from, rule.With.Auth) || slices.ContainsFunc(rule.With.Rewrite, func(i draft.Item) bool { return i.Word != "host" }) {
 				return "", with, false
 			}
 			return to.Backend, rule.With, true
@@ -216,7 +216,7 @@ func (s *site) otherwise(from location, d directive, last string, when draft.Con
 	}
 	program := last[:len(last)-len(strings.TrimLeft(last, "/abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._-"))]
 	found, _ := s.landings("", program)
-	if !strings.HasPrefix(program, "/") || len(found) == 0 || found[0].last("fastcgi_pass").name() == "" || refusesMore(found[0].location, from) {
+	if !strings.HasPrefix(program, "/") || len(found) == 0 || found[0].last("fastcgi_pass").name() == "" || s.refusesMore(found[0].location, from) {
 		return "", with, false
 	}
 	p := s.program(found[0].location)
@@ -227,25 +227,6 @@ func (s *site) otherwise(from location, d directive, last string, when draft.Con
 		s.r.note(d, draft.Changed, "programs get the original query, and the path in REQUEST_URI: "+rest+" is not passed", "")
 	}
 	return p.Name, with, true
-}
-
-// refusesMore reports whether a location keeps out clients by other rules than the one that requests come from. `otherwise` would pass those by.
-func refusesMore(to, from location) bool {
-	rules := func(l location) (s string) {
-		for _, r := range denied(l.directive, draft.Always) {
-			s += r.When.String() + "\n"
-		}
-		if password := l.last("auth_basic").arg(1); password != "" && password != "off" {
-			s += "password " + l.last("auth_basic_user_file").args() + "\n"
-		}
-		for _, name := range logins {
-			if d := l.last(name); d.name() != "" && name != "auth_basic" && d.arg(1) != "off" {
-				s += name + " " + d.args() + "\n"
-			}
-		}
-		return s + strings.Join(l.last("limit_except").words, " ")
-	}
-	return rules(to) != "" && rules(to) != rules(from)
 }
 
 func nameOf(p *program) string {
@@ -273,7 +254,7 @@ func (s *site) indexPrograms(l location) *program {
 		return nil
 	}
 	found, _ := s.landings("", "/"+index)
-	if len(found) == 0 || found[0].last("fastcgi_pass").name() == "" || refusesMore(found[0].location, l) {
+	if len(found) == 0 || found[0].last("fastcgi_pass").name() == "" || s.refusesMore(found[0].location, l) {
 		return nil
 	}
 	return s.program(found[0].location)

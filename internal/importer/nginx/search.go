@@ -15,11 +15,12 @@ type location struct {
 	how  string // "=", "^~", "~", "~*", "" (a prefix)
 	path string
 
-	rank   int        // those of a lower one are tried before
-	within draft.Cond // what the location around it takes, where that is not passed by its path
-	onward *onward    // what a `rewrite` has made of the path; nil: it is the client's
-	alias  string     // the path of the location around it whose `alias` counts; "": its own
-	around string     // the path of the location around it; "": there is none
+	rank     int        // those of a lower one are tried before
+	within   draft.Cond // what the location around it takes, where that is not passed by its path
+	onward   *onward    // what a `rewrite` has made of the path; nil: it is the client's
+	alias    string     // the path of the location around it whose `alias` counts; "": its own
+	admitted bool       // by `satisfy any`, its clients need no login
+	around   string     // the path of the location around it; "": there is none
 }
 
 // Ranks of locations.
@@ -103,7 +104,7 @@ func (s *site) serve(l location, when draft.Cond) (rules []draft.Rule) {
 	if s.apart {
 		who = s.access(l, when)
 	}
-	if all := s.nearest(l, "satisfy"); len(all) > 0 && all[0].arg(1) == "any" && s.wantsLogin(l) {
+	if s.satisfiesAny(l) && s.wantsLogin(l) {
 		return append(rules, s.either(l, when)...)
 	}
 	if rules = append(rules, who...); ended(who, when) {
