@@ -99,8 +99,8 @@ func (h Headers) valueOf(name string) (value string, changed, known bool) {
 			return value, true, known
 		}
 	}
-	if slices.ContainsFunc(h.Remove, func(n string) bool { return strings.EqualFold(n, name) }) {
-		return "", true, true
+	if same := func(n string) bool { return strings.EqualFold(n, name) }; slices.ContainsFunc(h.Remove, same) {
+		return "", true, !slices.ContainsFunc(h.Unknown, same)
 	}
 	return "", slices.ContainsFunc(h.Replace, func(r Replacement) bool { return strings.EqualFold(r.Name, name) }), false
 }

@@ -151,6 +151,7 @@ type Change struct {
 	Matching          string   // the expression of the paths that Rewrite changes; "": all
 	Limits            []string // names of blocks `limit`
 	Auth              string   // the userlist that clients need a password of; "": none
+	AuthWithin        string   // the userlist that has all users of Auth, which may be one of its groups
 	Compression       []Item   // attributes
 	Cache             *Block   // nil: none
 	Pages             []*Block // of the route

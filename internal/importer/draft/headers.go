@@ -12,6 +12,7 @@ type Headers struct {
 	Set     []Field
 	Add     []Field
 	Replace []Replacement // of what the other side says
+	Unknown []string      // of Remove: those that the other program sets to a value that skein does not have
 }
 
 // Field is a header field.
@@ -45,7 +46,7 @@ func (h Headers) and(more Headers) Headers {
 		return all
 	}
 	return Headers{
-		Remove: concat(h.Remove, more.Remove), Replace: concat(h.Replace, more.Replace),
+		Remove: concat(h.Remove, more.Remove), Replace: concat(h.Replace, more.Replace), Unknown: concat(h.Unknown, more.Unknown),
 		Set: concat(written(h.Set), more.Set), Add: concat(written(h.Add), more.Add),
 	}
 }

@@ -120,6 +120,10 @@ func (w *walker) walk(rules []Rule, when Cond, done Change) bool {
 			continue
 		}
 		change, isChange := r.Do.(Change)
+		if change.Auth != "" && done.Auth != "" && change.Auth != done.Auth && change.AuthWithin != done.Auth {
+			w.note(r, Decide, "a route has one `auth`, and an earlier rule has another userlist; until you decide, these requests get 503", "write a `userlist` with the users who are in both")
+			r.Name, r.Do, isChange = "undecided", Respond{Status: 503}, false
+		}
 		switch {
 		case isChange && both.String() == when.String():
 			done = done.and(change)

@@ -107,5 +107,5 @@ func (t *site) removal(l line, past draft.Cond) (rules []draft.Rule, is bool) {
 	if when = draft.And(when, draft.Not(past)).Widest(); err != nil || when.IsNever() {
 		return nil, false
 	}
-	return []draft.Rule{{Place: place(l), Said: l.raw, When: when, Do: draft.Change{Request: draft.Headers{Remove: []string{l.word(2)}}}}}, true
+	return []draft.Rule{{Place: place(l), Said: l.raw, When: when, Do: draft.Change{Request: draft.Headers{Remove: []string{l.word(2)}, Unknown: []string{l.word(2)}}}}}, true
 }

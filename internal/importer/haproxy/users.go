@@ -20,7 +20,8 @@ func (t *site) auth(l line, args []string, when draft.Cond) ([]draft.Rule, error
 	if !t.r.userlist(l, list, realm) {
 		return one("closed", rest, draft.Respond{Status: 403}), nil
 	}
-	return one("", rest, draft.Change{Auth: draft.Name(list)}), nil
+	all, _, _ := strings.Cut(list, "/")
+	return one("", rest, draft.Change{Auth: draft.Name(list), AuthWithin: draft.Name(all)}), nil
 }
 
 // member reports whether a user is in a group: by a line of its own, or by that of the group.
