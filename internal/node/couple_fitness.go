@@ -2,26 +2,67 @@ package node
 
 import (
 	"context"
+	"slices"
 
 	"github.com/skeinlb/skein/api"
+	"github.com/skeinlb/skein/cluster"
 	"github.com/skeinlb/skein/config"
+	"github.com/skeinlb/skein/state"
+	"github.com/skeinlb/skein/vip"
 )
 
-// coupleFitness: this node may hold addresses once its engine runs a configuration and while its log works -> the guard.
+// coupleFitness: this node may hold addresses once its engine runs a configuration and while its log works -> the guard. With a failed disk it
+// keeps them for as long as they cannot move: the engine needs no disk.
 func (n *Node) coupleFitness(ctx context.Context) {
-	for {
+	for changed := true; ; {
 		running, ran := n.running.Watch()
 		disk, broke := n.cluster.Disk().Watch()
 		_, outdated := n.cluster.Outdated().Watch()
-		n.tellFit(running, disk)
+		var saw, met <-chan struct{} // the other nodes matter only after the disk has failed
+		if disk != nil {
+			var seen vip.State
+			var members []cluster.Member
+			seen, saw = n.guard.State().Watch()
+			members, met = n.cluster.Members().Watch()
+			stranded := !canMove(n.conf, n.machine.Views().Get(), n.cluster.Voters().Get(), seen, members)
+			changed = n.stranded.Swap(stranded) != stranded || changed
+		}
+		if changed { // not on every report of the guard, which may be its answer to this
+			n.tellFit(running, disk)
+		}
+		changed = true
 		select {
 		case <-ran:
 		case <-broke:
 		case <-outdated:
+		case <-saw:
+			changed = false
+		case <-met:
+			changed = false
 		case <-ctx.Done():
 			return
 		}
 	}
+}
+
+// canMove reports whether the addresses of a node whose disk has failed can go to another one. That takes a balancer that works, and a majority
+// of voters that can store the placement. A pair needs no majority. A node of which nothing is known counts as working.
+func canMove(self *config.Node, v *state.View, voters cluster.VoterSet, seen vip.State, members []cluster.Member) bool {
+	successor, votes := false, 0
+	for _, m := range v.Nodes {
+		p, known := seen.Peers[m.Name]
+		diskFailed := func(o cluster.Member) bool { return o.Name == m.Name && readSummary(o.Meta).DiskFailed }
+		if m.Name == self.Name || known && gone(p) || slices.ContainsFunc(members, diskFailed) {
+			continue
+		}
+		if _, drained := v.Drained[m.Name]; m.Role == state.Balancer && !drained {
+			successor = true
+		}
+		if voters.Has(m.Name) {
+			votes++
+		}
+	}
+	return successor && (votes > len(voters.Names)/2 || pairOf(self, v) != nil)
 }
 
 // tellFit judges and tells as one step: what was found before the node began to stop must not be told after that.
@@ -43,7 +84,7 @@ func (n *Node) fit(running api.Running, disk error) (ok bool, why string) {
 		return false, "a witness holds no addresses"
 	case n.draining.Load():
 		return false, "the agent is stopping"
-	case disk != nil:
+	case disk != nil && !n.stranded.Load():
 		return false, disk.Error()
 	case n.outdated() != nil:
 		return false, n.outdated().Error()

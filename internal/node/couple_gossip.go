@@ -20,6 +20,8 @@ type summary struct {
 
 	Stopping bool `json:"stopping,omitempty"` // it was asked to: its absence is no failure
 
+	DiskFailed bool `json:"disk_failed,omitempty"` // it takes no part in Raft any more
+
 	Runs   uint64 `json:"runs,omitempty"`   // the revision that is in force
 	Failed uint64 `json:"failed,omitempty"` // a newer one that could not be put in force
 
@@ -155,9 +157,8 @@ func (n *Node) coupleGossip(ctx context.Context) {
 	if n.level < 2 {
 		own = summary{} // a version of that level says nothing
 	}
-	if n.engine == nil { // a witness checks nothing
-		b, _ := json.Marshal(own)
-		n.cluster.SetMeta(b)
+	if n.engine == nil {
+		n.gossipAsWitness(ctx, own)
 		return
 	}
 	var last string
@@ -174,6 +175,8 @@ func (n *Node) coupleGossip(ctx context.Context) {
 		own.HostUnfit, own.Penalty = len(n.hostUnfit()) > 0, n.hostPenalty()
 		answers, answered := n.answers.Watch()
 		own.Answers = answers
+		disk, broke := n.cluster.Disk().Watch()
+		own.DiskFailed = disk != nil
 		if b := summarize(own, cmp.Or(with, view.Config), running, verdicts); string(b) != last {
 			last = string(b)
 			n.cluster.SetMeta(b)
@@ -190,6 +193,22 @@ func (n *Node) coupleGossip(ctx context.Context) {
 		case <-refilled:
 		case <-answered:
 		case <-looked:
+		case <-broke:
+		case <-ctx.Done():
+			return
+		}
+	}
+}
+
+// gossipAsWitness is coupleGossip for a node that serves and checks nothing.
+func (n *Node) gossipAsWitness(ctx context.Context, own summary) {
+	for {
+		disk, broke := n.cluster.Disk().Watch()
+		own.DiskFailed = disk != nil
+		b, _ := json.Marshal(own)
+		n.cluster.SetMeta(b)
+		select {
+		case <-broke:
 		case <-ctx.Done():
 			return
 		}

@@ -146,6 +146,7 @@ type Node struct {
 	farewell  watch.Value[bool]                 // its gossip says so
 	draining  atomic.Bool                       // it has begun; for good
 	judging   sync.Mutex                        // see tellFit
+	stranded  atomic.Bool                       // the disk has failed, and the addresses cannot move; of coupleFitness
 	drains    watch.Value[map[string]int]       // connections by VIP, of those that are held or parked; -1: not known
 	own       watch.Value[[]flow]               // connections to VIPs that are older than a moment, sorted
 	peerFlows peerFlows

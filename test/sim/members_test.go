@@ -214,7 +214,7 @@ func TestANodeWithAFailedDiskStopsAtOnce(t *testing.T) {
 		w.Until("another node has the address", 10*time.Second, func() bool { h := w.Holder("public"); return h != nil && h != old })
 		begin := time.Now()
 		old.stop()
-		if took := time.Since(begin); took > time.Second {
+		if took := time.Since(begin); took > 2*time.Second { // gossip takes up to one; a wait for addresses takes five
 			t.Errorf("it stopped after %v, and waited for addresses that others have", took)
 		}
 	})
