@@ -28,6 +28,7 @@ type Log struct {
 	// Immutable.
 	node  string
 	pid   int
+	made  time.Time
 	log   *slog.Logger
 	rings []*Ring
 	wake  chan struct{} // room for one: a block is full or due, or something else has changed
@@ -37,6 +38,7 @@ type Log struct {
 	written  atomic.Uint64
 	lost     atomic.Uint64
 	problem  atomic.Pointer[string] // why nothing can be written now; nil: it can
+	since    atomic.Int64           // when the open or write that is under way began, as time since made; 0: there is none
 
 	out output // owned by the goroutine in Run
 }
@@ -52,7 +54,7 @@ type Settings struct {
 
 // New returns a log that logs nothing yet.
 func New(o Options) *Log {
-	l := &Log{node: o.Node, pid: os.Getpid(), log: o.Log, wake: make(chan struct{}, 1)}
+	l := &Log{node: o.Node, pid: os.Getpid(), made: time.Now(), log: o.Log, wake: make(chan struct{}, 1)}
 	if l.log == nil {
 		l.log = slog.New(slog.DiscardHandler)
 	}
@@ -107,8 +109,11 @@ func (l *Log) Stats() Stats {
 	for _, r := range l.rings {
 		st.Dropped += r.dropped.Load()
 	}
+	since, s := time.Duration(l.since.Load()), l.settings.Load()
 	if p := l.problem.Load(); p != nil {
 		st.Problem = *p
+	} else if s != nil && since != 0 && time.Since(l.made)-since > hungAfter {
+		st.Problem = s.To + " takes no lines: its reader has stopped, or its disk hangs"
 	}
 	return st
 }
@@ -117,6 +122,7 @@ func (l *Log) Stats() Stats {
 const (
 	retryAfter = time.Second     // between attempts to open what cannot be opened
 	watchEvery = time.Second     // for drops, to say so
+	hungAfter  = 2 * time.Second // an open or a write that takes longer is a problem: it never fails by itself
 	lastWords  = 2 * time.Second // for what is left when the node ends
 )
 
@@ -185,6 +191,8 @@ func (l *Log) drain() bool {
 		}
 		return true
 	}
+	l.begin()
+	defer l.since.Store(0)
 	if l.reopen.Swap(false) {
 		l.out.close()
 	}
@@ -200,6 +208,7 @@ func (l *Log) drain() bool {
 				continue
 			}
 			again = true
+			l.begin()
 			n, err := l.out.write(b.text)
 			l.written.Add(uint64(n))
 			l.lost.Add(uint64(b.lines - n))
@@ -216,6 +225,9 @@ func (l *Log) drain() bool {
 	}
 	return true
 }
+
+// begin notes the start of something that may hang.
+func (l *Log) begin() { l.since.Store(max(1, int64(time.Since(l.made)))) }
 
 // trouble says once that nothing can be written.
 func (l *Log) trouble(err error) {

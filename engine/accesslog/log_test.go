@@ -3,10 +3,12 @@ package accesslog
 import (
 	"context"
 	"fmt"
+	"io"
 	"net"
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -256,5 +258,29 @@ func TestAppendingAllocatesNothing(t *testing.T) {
 	s := r.Settings()
 	if n := testing.AllocsPerRun(50, func() { r.Append(s, &e) }); n != 0 {
 		t.Errorf("a line allocates %v times", n)
+	}
+}
+
+// Neither the open of a pipe without a reader nor a write to a full one ever fails. Both are a problem before any line is dropped.
+func TestALogThatHangsIsAProblem(t *testing.T) {
+	path := filepath.Join(t.TempDir(), "pipe")
+	if err := mkfifo(path); err != nil {
+		t.Fatal(err)
+	}
+	l := run(t, 1, &config.Log{Format: config.LogJSON, To: path})
+	hangs := func() bool { return strings.Contains(l.Stats().Problem, path+" takes no lines") }
+	eventually(t, "the open to be a problem", hangs)
+	reader, err := os.OpenFile(path, os.O_RDWR, 0)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer reader.Close()
+	eventually(t, "the problem to end", func() bool { return !hangs() })
+	say(l, 0, slices.Repeat([]string{"/"}, 4000)...) // more than a pipe holds, less than a ring
+	eventually(t, "the write to be a problem", hangs)
+	go io.Copy(io.Discard, reader)
+	eventually(t, "the problem to end", func() bool { return !hangs() })
+	if st := l.Stats(); st.Dropped != 0 {
+		t.Errorf("%d lines were dropped", st.Dropped)
 	}
 }
