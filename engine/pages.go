@@ -8,8 +8,11 @@ import (
 	"path/filepath"
 	"strings"
 
+	"golang.org/x/sys/unix"
+
 	"github.com/skeinlb/skein/config"
 	"github.com/skeinlb/skein/engine/plan"
+	"github.com/skeinlb/skein/internal/plaintext"
 )
 
 // maxPage bounds a page that lies in a file: it is sent as a whole, and kept for a client that does not take it.
@@ -43,7 +46,7 @@ func pageFiles(c *config.Config) (map[string]plan.File, error) {
 
 // pageFile reads one file. Everybody will see it, so everybody must be allowed to read it: a configuration is no way to what else lies on a host.
 func pageFile(path string) (f plan.File, err error) {
-	in, err := os.Open(path)
+	in, err := os.OpenFile(path, os.O_RDONLY|unix.O_NONBLOCK, 0) // a named pipe would wait for a writer
 	if err != nil {
 		return f, err
 	}
@@ -64,7 +67,7 @@ func pageFile(path string) (f plan.File, err error) {
 	if len(b) > maxPage {
 		return f, fmt.Errorf("%s has more than %d bytes", path, maxPage)
 	}
-	f = plan.File{Body: string(b), ContentType: "text/html; charset=utf-8"}
+	f = plan.File{Body: string(plaintext.UTF8(b)), ContentType: "text/html; charset=utf-8"}
 	switch strings.ToLower(filepath.Ext(path)) {
 	case ".txt":
 		f.ContentType = "text/plain; charset=utf-8"

@@ -5,7 +5,7 @@ import (
 	"cmp"
 	"crypto/x509"
 	"encoding/asn1"
-	"encoding/pem"
+	"encoding/base64"
 	"errors"
 	"fmt"
 	"io"
@@ -15,6 +15,8 @@ import (
 	"strings"
 	"sync/atomic"
 	"time"
+
+	"github.com/skeinlb/skein/internal/plaintext"
 )
 
 // maxRevocationFile bounds a file of revocation lists, in bytes. A list of a million certificates has some 40 MB.
@@ -125,20 +127,35 @@ func readBounded(name string) ([]byte, error) {
 	return b, err
 }
 
+// listsIn returns the lists of a file in DER, however the file was saved. It does not use encoding/pem, which passes over what it cannot
+// read: the clients that such a list revokes would be served.
+func listsIn(file []byte) (ders [][]byte, err error) {
+	const begin = "-----BEGIN X509 CRL-----"
+	text := plaintext.UTF8(file)
+	if len(file) > 0 && !bytes.Contains(text, []byte("-----BEGIN")) {
+		return [][]byte{file}, nil
+	}
+	written := bytes.Split(text, []byte(begin))[1:]
+	for _, list := range written {
+		body, _, ended := bytes.Cut(list, []byte("-----END X509 CRL-----"))
+		if der, err := base64.StdEncoding.AppendDecode(nil, bytes.Join(bytes.Fields(body), nil)); ended && err == nil {
+			ders = append(ders, der)
+		}
+	}
+	switch {
+	case len(written) == 0:
+		return nil, errors.New("the file has no list; a list begins with " + begin)
+	case len(ders) < len(written):
+		return nil, fmt.Errorf("%d of its %d lists cannot be read; copy the whole file again", len(written)-len(ders), len(written))
+	}
+	return ders, nil
+}
+
 // readRevocations reads lists in PEM, or one in DER. Each must be signed by one of the authorities.
 func readRevocations(text []byte, authorities []*x509.Certificate) (map[string][]*revocationList, error) {
-	var ders [][]byte
-	if bytes.Contains(text, []byte("-----BEGIN")) {
-		for block, rest := pem.Decode(text); block != nil; block, rest = pem.Decode(rest) {
-			if block.Type == "X509 CRL" {
-				ders = append(ders, block.Bytes)
-			}
-		}
-	} else if len(text) > 0 {
-		ders = append(ders, text)
-	}
-	if len(ders) == 0 {
-		return nil, errors.New("the file has no list; a list begins with -----BEGIN X509 CRL-----")
+	ders, err := listsIn(text)
+	if err != nil {
+		return nil, err
 	}
 	lists := map[string][]*revocationList{}
 	for _, der := range ders {

@@ -1,6 +1,7 @@
 package tlsterm
 
 import (
+	"bytes"
 	"crypto/ecdsa"
 	"crypto/rand"
 	"crypto/x509"
@@ -69,6 +70,10 @@ func TestRevocationListsAreLookedAtBeforeTheyCount(t *testing.T) {
 	}{
 		{"DER", listOf(t, a, false, 7), ""},
 		{"PEM, of two authorities", inPEM(listOf(t, b, false, 8), listOf(t, a, false, 7)), ""},
+		{"with a byte-order mark", append([]byte("\uFEFF"), inPEM(listOf(t, a, false, 7), listOf(t, b, false, 8))...), ""},
+		{"old Mac line ends", bytes.ReplaceAll(inPEM(listOf(t, a, false, 7)), []byte("\n"), []byte("\r")), ""},
+		{"joined without a line end", append(bytes.TrimSpace(inPEM(listOf(t, b, false, 8))), inPEM(listOf(t, a, false, 7))...), ""},
+		{"one of two cut off", append(inPEM(listOf(t, a, false, 7))[:150], inPEM(listOf(t, b, false, 8))...), "1 of its 2 lists cannot be read"},
 		{"nothing", nil, "the file has no list"},
 		{"a certificate", pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: a.Raw}), "the file has no list"},
 		{"another authority's", inPEM(listOf(t, issuer(t, "C"), false, 7)), "not signed by any"},

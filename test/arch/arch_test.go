@@ -19,13 +19,13 @@ const module = "github.com/skeinlb/skein"
 // a directory is always allowed to import what lies below itself. Everybody may import internal/watch.
 var mayImport = map[string][]string{
 	"config":             {"internal/plaintext"},
-	"engine":             {"config", "engine", "internal/servertls", "internal/proxyproto"},
+	"engine":             {"config", "engine", "internal/plaintext", "internal/servertls", "internal/proxyproto"},
 	"engine/loop":        {},
 	"engine/h1":          {"config"},
 	"engine/accesslog":   {"config"},
 	"engine/plan":        {"config", "engine/h1", "engine/balance", "engine/internal/coding", "engine/internal/hello"},
 	"engine/proxy":       {"config", "engine/h1", "engine/balance", "engine/plan", "engine/loop", "engine/tlsterm", "engine/accesslog", "engine/internal", "internal/proxyproto", "internal/fastcgi"},
-	"engine/tlsterm":     {"engine/loop"},
+	"engine/tlsterm":     {"engine/loop", "internal/plaintext"},
 	"vip/vrrp":           {},
 	"vip/internal/raw":   {},
 	"vip/internal/model": {"vip/vrrp"},

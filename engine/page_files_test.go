@@ -1,0 +1,45 @@
+package engine
+
+import (
+	"encoding/binary"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"unicode/utf16"
+
+	"golang.org/x/sys/unix"
+
+	"github.com/skeinlb/skein/engine/plan"
+)
+
+func TestAPageIsTheSameHoweverItIsSaved(t *testing.T) {
+	const text = "HTTP/1.0 503 Service Unavailable\r\nContent-Type: text/plain\r\n\r\nZurück um 8"
+	wide, err := binary.Append(nil, binary.LittleEndian, utf16.Encode([]rune("\uFEFF"+text)))
+	if err != nil {
+		t.Fatal(err)
+	}
+	for name, saved := range map[string][]byte{"plain": []byte(text), "with a byte-order mark": []byte("\uFEFF" + text), "UTF-16": wide} {
+		path := filepath.Join(t.TempDir(), "503.http")
+		if err := os.WriteFile(path, saved, 0o644); err != nil {
+			t.Fatal(err)
+		}
+		if err := os.Chmod(path, 0o644); err != nil { // whatever the umask is
+			t.Fatal(err)
+		}
+		if got, err := pageFile(path); err != nil || got != (plan.File{Body: "Zurück um 8", ContentType: "text/plain"}) {
+			t.Errorf("%s: %q, %v", name, got, err)
+		}
+	}
+}
+
+// Opening a named pipe would wait for a writer, and every later configuration with it.
+func TestAPipeIsRefusedAsAPage(t *testing.T) {
+	path := filepath.Join(t.TempDir(), "503.html")
+	if err := unix.Mkfifo(path, 0o644); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := pageFile(path); err == nil || !strings.Contains(err.Error(), "is not a file") {
+		t.Errorf("got %v, want a refusal", err)
+	}
+}
