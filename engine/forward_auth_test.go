@@ -19,6 +19,9 @@ func TestAServiceIsAskedWhoMayPass(t *testing.T) {
 		h := q.Header
 		asked = append(asked, fmt.Sprint(q.Method, " ", q.URL, " ", h.Get("X-Forwarded-Method"), " ", h.Get("X-Forwarded-Proto"), "://", h.Get("X-Forwarded-Host"), h.Get("X-Forwarded-Uri"), " ",
 			h.Get("X-Forwarded-For"), " ", q.ContentLength))
+		if original := h.Values("X-Original-URI"); len(original) != 1 || original[0] != h.Get("X-Forwarded-Uri") {
+			t.Errorf("X-Original-URI is %q, want %q", original, h.Get("X-Forwarded-Uri"))
+		}
 		if h.Get("Cookie") != "session=ann" {
 			w.Header().Set("Location", "https://login.example/?back="+h.Get("X-Original-URL"))
 			w.Header().Add("Set-Cookie", "a=1")

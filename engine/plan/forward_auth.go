@@ -141,7 +141,7 @@ func (f *ForwardAuth) Question(q *h1.Request, scheme string, client netip.Addr) 
 	host := string(q.Authority)
 	for name, value := range map[string]string{
 		"X-Forwarded-Method": string(q.Method), "X-Forwarded-Proto": scheme, "X-Forwarded-Host": host, "X-Forwarded-Uri": target, "X-Forwarded-For": client.String(),
-		"X-Original-Method": string(q.Method), "X-Original-URL": scheme + "://" + host + target,
+		"X-Original-Method": string(q.Method), "X-Original-URI": target, "X-Original-URL": scheme + "://" + host + target,
 	} {
 		r.Header.Set(name, value)
 	}

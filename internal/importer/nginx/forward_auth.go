@@ -12,7 +12,7 @@ var toldToService = map[string][]string{
 	"content-length": {""}, "connection": {"", "close"}, "host": {"$proxy_host"}, "cookie": {"$http_cookie"}, "authorization": {"$http_authorization"},
 	"x-forwarded-method": {"$request_method"}, "x-original-method": {"$request_method"}, "x-forwarded-proto": {"$scheme"}, "x-forwarded-host": {"$http_host", "$host"},
 	"x-forwarded-uri": {"$request_uri"}, "x-forwarded-for": {"$remote_addr", "$proxy_add_x_forwarded_for"},
-	"x-original-url": {"$scheme://$http_host$request_uri", "$scheme://$host$request_uri"},
+	"x-original-uri": {"$request_uri"}, "x-original-url": {"$scheme://$http_host$request_uri", "$scheme://$host$request_uri"},
 }
 
 // withinService is what the location of a service may say.
