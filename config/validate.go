@@ -365,13 +365,18 @@ func (p *parser) validateSecurePort(http map[string]bool) {
 
 // validateRoutes reports routes that an earlier one leaves nothing for.
 func (p *parser) validateRoutes(f *Frontend) {
-	for i, r := range f.Routes[:min(len(f.Routes), maxCompared)] {
-		for _, earlier := range f.Routes[:i] {
-			if earlier.passes || !covers(earlier, r) {
+	routes := f.Routes[:min(len(f.Routes), maxCompared)]
+	when := make([]string, len(routes)) // written once, not for each pair
+	for i, r := range routes {
+		if r.When != nil {
+			when[i] = r.When.String()
+		}
+		for j, earlier := range routes[:i] {
+			if earlier.passes || when[j] != "" && when[j] != when[i] || !covers(earlier, r) {
 				continue
 			}
 			hint := "put it before that route, or delete it"
-			if covers(r, earlier) {
+			if when[i] == when[j] && covers(r, earlier) {
 				hint = "both match the same requests; delete one of them"
 			}
 			p.warnf(p.ranges[r], hint, "route %q can never match: route %q in line %d already matches all of its requests",
@@ -381,15 +386,14 @@ func (p *parser) validateRoutes(f *Frontend) {
 	}
 }
 
-// covers tells whether a takes every request that b takes. It may say no where the answer is yes, never the other way round.
+// covers tells whether a takes every request that b takes, `when` aside. It may say no where the answer is yes, never the other way round.
 func covers(a, b *Route) bool {
 	pairs := func(outer, inner []Pair) bool {
 		return !slices.ContainsFunc(outer, func(o Pair) bool { return !slices.Contains(inner, o) })
 	}
 	equal := func(outer, inner string) bool { return outer == inner }
 	return within(a.Hosts, b.Hosts, hostCovers) && within(a.Paths, b.Paths, pathCovers) && within(a.Methods, b.Methods, equal) &&
-		pairs(a.Headers, b.Headers) && pairs(a.Queries, b.Queries) && pairs(a.Cookies, b.Cookies) &&
-		(a.When == nil || b.When != nil && a.When.String() == b.When.String())
+		pairs(a.Headers, b.Headers) && pairs(a.Queries, b.Queries) && pairs(a.Cookies, b.Cookies)
 }
 
 func hostCovers(outer, inner string) bool {
