@@ -407,14 +407,15 @@ func (a *Agent) spawn(exited chan<- error) error {
 	if st, err := os.Stat(a.logPath()); err == nil && st.Size() > 1<<20 {
 		os.Rename(a.logPath(), a.logPath()+".1")
 	}
-	out, err := os.OpenFile(a.logPath(), os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o640)
-	if err != nil {
-		return fmt.Errorf("open guard log: %w", err)
-	}
-	defer out.Close()
 	cmd := exec.Command(a.opts.Binary, a.opts.Args...)
 	cmd.Env = append(os.Environ(), a.opts.Env...)
-	cmd.Dir, cmd.Stdout, cmd.Stderr = "/", out, out
+	cmd.Dir = "/"
+	if out, err := os.OpenFile(a.logPath(), os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o640); err != nil {
+		a.opts.Log.Warn("the guard starts without its log", "err", err)
+	} else {
+		defer out.Close()
+		cmd.Stdout, cmd.Stderr = out, out
+	}
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true}
 	if err := cmd.Start(); err != nil {
 		return fmt.Errorf("start guard: %w", err)

@@ -1,6 +1,8 @@
 package agent
 
 import (
+	"log/slog"
+	"path/filepath"
 	"testing"
 )
 
@@ -23,5 +25,17 @@ func TestAnAgentHearsAnotherVersionsGuard(t *testing.T) {
 	}
 	if s := a.state.Get(); !s.Connected || !s.Fit {
 		t.Errorf("%+v", s)
+	}
+}
+
+// A disk that has become read-only must not keep a new guard from starting: without one the node neither holds nor grants.
+func TestAGuardStartsWithoutItsLog(t *testing.T) {
+	a := &Agent{opts: Options{Dir: filepath.Join(t.TempDir(), "missing"), Binary: "true", Log: slog.New(slog.DiscardHandler)}}
+	exited := make(chan error, 1)
+	if err := a.spawn(exited); err != nil {
+		t.Fatal(err)
+	}
+	if err := <-exited; err.Error() != "exit status 0" {
+		t.Errorf("the program ended with %v", err)
 	}
 }
