@@ -147,6 +147,7 @@ const (
 	CheckSMTP
 	CheckLDAP
 	CheckScript
+	CheckUDP
 )
 
 func (k CheckKind) String() string {
@@ -175,6 +176,8 @@ func (k CheckKind) String() string {
 		return "ldap"
 	case CheckScript:
 		return "script"
+	case CheckUDP:
+		return "udp"
 	}
 	return "unknown"
 }
@@ -189,7 +192,8 @@ type Check struct {
 	Port     uint16 // 0: the server's
 	Service  string // gRPC only: what is asked about; "": the server as a whole
 	Name     string // DNS: the name that is looked up; script: its name in node.hcl
-	Send     string // HTTP: the body of the request. TCP: what is said first; "": nothing, and without an Expect.Body a connection is enough
+	Send     string // HTTP: the body of the request. TCP: what is said first; "": nothing, and without an Expect.Body a connection is enough. UDP: the datagram
+	Answers  bool   // UDP: the server must answer; otherwise it is enough that its host does not refuse the datagram
 
 	IntervalDown time.Duration // while a server is down; 0: Interval
 	TLS          *bool         // TCP, HTTP and gRPC only: whether the probe speaks TLS; nil: as traffic does

@@ -375,6 +375,11 @@ func describeCheck(k *Check) string {
 	if k.TLS != nil {
 		s += fmt.Sprintf(" tls=%t", *k.TLS)
 	}
+	if k.Kind == CheckUDP {
+		if s += " send=" + briefDatagram(k.Send); k.Answers {
+			s += " body=" + briefDatagram(k.Expect.Body)
+		}
+	}
 	if k.Kind == CheckTCP && k.Expect.Body != "" {
 		s += " send=" + brief(k.Send) + " body=" + brief(k.Expect.Body)
 	}

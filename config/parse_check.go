@@ -112,17 +112,17 @@ func (p *parser) checkTLS(b *body, k *Check) {
 }
 
 // checkKinds are those that can be written, in the order in which they are named.
-var checkKinds = []CheckKind{CheckICMP, CheckTCP, CheckHTTP, CheckGRPC, CheckDNS, CheckPostgres, CheckMySQL, CheckRedis, CheckSMTP, CheckLDAP, CheckScript}
+var checkKinds = []CheckKind{CheckICMP, CheckTCP, CheckUDP, CheckHTTP, CheckGRPC, CheckDNS, CheckPostgres, CheckMySQL, CheckRedis, CheckSMTP, CheckLDAP, CheckScript}
 
 // ofChecks are the words that not every kind of check has, with the kinds that do.
 var ofChecks = []struct {
 	word  string
 	kinds []CheckKind
 }{
-	{"method", []CheckKind{CheckHTTP}}, {"path", []CheckKind{CheckHTTP}}, {"headers", []CheckKind{CheckHTTP}}, {"expect", []CheckKind{CheckHTTP, CheckTCP}},
-	{"host", []CheckKind{CheckHTTP, CheckGRPC}}, {"service", []CheckKind{CheckGRPC}}, {"name", []CheckKind{CheckDNS, CheckScript}}, {"send", []CheckKind{CheckTCP, CheckHTTP}},
+	{"method", []CheckKind{CheckHTTP}}, {"path", []CheckKind{CheckHTTP}}, {"headers", []CheckKind{CheckHTTP}}, {"expect", []CheckKind{CheckHTTP, CheckTCP, CheckUDP}},
+	{"host", []CheckKind{CheckHTTP, CheckGRPC}}, {"service", []CheckKind{CheckGRPC}}, {"name", []CheckKind{CheckDNS, CheckScript}}, {"send", []CheckKind{CheckTCP, CheckHTTP, CheckUDP}},
 	{"role", []CheckKind{CheckPostgres, CheckRedis}}, {"user", []CheckKind{CheckPostgres, CheckMySQL}}, {"password", []CheckKind{CheckPostgres, CheckRedis}},
-	{"database", []CheckKind{CheckPostgres}},
+	{"database", []CheckKind{CheckPostgres}}, {"hex", []CheckKind{CheckUDP}},
 }
 
 // checkWords reads what belongs to the kind of a check.
@@ -149,6 +149,8 @@ func (p *parser) checkWords(b *body, k *Check) {
 		p.checkDNS(b, k)
 	case CheckTCP:
 		p.checkTCP(b, k)
+	case CheckUDP:
+		p.checkUDP(b, k)
 	case CheckPostgres, CheckMySQL, CheckRedis:
 		str("user", &k.User)
 		if e := b.attr("password"); e != nil {

@@ -58,7 +58,7 @@ func (p *parser) sockets(b *body, be *Backend) {
 			switch {
 			case k.Port != 0:
 				wrong("delete port from the check", "and its check has a port")
-			case k.Kind == CheckICMP || k.Kind == CheckDNS || k.Kind == CheckScript:
+			case k.Kind == CheckICMP || k.Kind == CheckDNS || k.Kind == CheckUDP || k.Kind == CheckScript:
 				wrong(`write check "tcp", or check "http"`, `which check "`+k.Kind.String()+`" cannot ask`)
 			}
 		}

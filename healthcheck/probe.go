@@ -7,7 +7,6 @@ import (
 	"io"
 	"net"
 	"net/netip"
-	"os"
 	"strings"
 	"syscall"
 	"time"
@@ -21,7 +20,7 @@ type probe func(ctx context.Context) (said string, err error)
 
 func newProbe(t Target) probe {
 	if t.Check == nil && t.udp {
-		return udpProbe(t.Address)
+		return udpProbe(t.Address, &config.Check{})
 	}
 	if t.Check == nil {
 		return t.reachProbe(t.Address)
@@ -60,6 +59,8 @@ func newProbe(t Target) probe {
 		return httpProbe(addr, t)
 	case config.CheckScript:
 		return scriptProbe(addr, t)
+	case config.CheckUDP:
+		return udpProbe(addr, t.Check)
 	case config.CheckDNS:
 		return dnsProbe(addr, t.Check.Name)
 	default:
@@ -89,29 +90,6 @@ func tcpProbe(addr netip.AddrPort) probe {
 		}
 		conn.Close()
 		return "connected", nil
-	}
-}
-
-// refusalTime is how long a host may take to refuse a datagram.
-const refusalTime = 250 * time.Millisecond
-
-// udpProbe sends an empty datagram, and is content if the server's host does not refuse it. Traffic knows no other failure of a server either, and many
-// answer nothing.
-func udpProbe(addr netip.AddrPort) probe {
-	return func(ctx context.Context) (string, error) {
-		conn, err := new(net.Dialer).DialContext(ctx, "udp", addr.String())
-		if err != nil {
-			return "", err
-		}
-		defer conn.Close()
-		conn.SetReadDeadline(time.Now().Add(refusalTime))
-		if _, err = conn.Write(nil); err == nil {
-			_, err = conn.Read(make([]byte, 1))
-		}
-		if err != nil && !errors.Is(err, os.ErrDeadlineExceeded) {
-			return "", err
-		}
-		return "takes datagrams", nil
 	}
 }
 

@@ -89,7 +89,8 @@ func (r *reader) virtualServer(n node) {
 // serviceWords are the lines of a service, its servers and their checks that are converted.
 var serviceWords = strings.Fields(`lb_algo lvs_sched lb_kind lvs_method protocol delay_loop persistence_timeout virtualhost real_server sorry_server weight uthreshold
 	tcp_check http_get ssl_get ping_check smtp_check dns_check misc_check bfd_check udp_check file_check
-	url path status_code digest connect_port connect_ip connect_timeout name misc_path misc_timeout misc_dynamic user`)
+	url path status_code digest connect_port connect_ip connect_timeout name misc_path misc_timeout misc_dynamic user
+	payload require_reply min_reply_length max_reply_length`)
 
 // unread notes the other lines of a service.
 func (r *reader) unread(block node) {
@@ -227,7 +228,9 @@ func (r *reader) check(service, s node, b *draft.Backend, udp bool) bool {
 			if name, ok := n.find("name"); ok {
 				c.Set("name", draft.Quote(name.word(1)))
 			}
-		case "MISC_CHECK", "BFD_CHECK", "UDP_CHECK", "FILE_CHECK":
+		case "UDP_CHECK":
+			r.udpCheck(n, c)
+		case "MISC_CHECK", "BFD_CHECK", "FILE_CHECK":
 			if strings.EqualFold(n.words[0], "MISC_CHECK") && r.miscCheck(service, n, b.Name, c) {
 				break
 			}
