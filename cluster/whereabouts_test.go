@@ -10,6 +10,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/skeinlb/skein/internal/race"
 	"github.com/skeinlb/skein/state"
 )
 
@@ -19,9 +20,18 @@ func (n *node) moveTo(network *memNet, ip string) {
 	n.addr, n.change = netip.AddrPortFrom(a, 7940), func(o *Options) { o.Network = network.at(a) }
 }
 
+// changesAddresses leaves a test to the run without the race detector. When a member's address changes, Raft (1.8.0) replaces the record of its
+// peer under a lock, and updateLastAppended reads the peer's ID without one. The ID is the same before and after, so this does no harm.
+func changesAddresses(t *testing.T) {
+	if race.Enabled {
+		t.Skip("Raft reads the ID of a peer without its lock")
+	}
+}
+
 // The whole cluster moves to another network. Nobody is where the others look for him; they find each other all the same, and the state
 // learns where everybody is.
 func TestAClusterFindsItselfAfterAllHostsWereRenumbered(t *testing.T) {
+	changesAddresses(t)
 	for _, now := range [][]string{{"198.18.7.1", "198.18.7.2", "198.18.7.3"}, {"198.18.9.11", "198.18.9.12", "198.18.9.13"}} {
 		t.Run(now[0], func(t *testing.T) {
 			dir := t.TempDir()
@@ -58,6 +68,7 @@ func TestAClusterFindsItselfAfterAllHostsWereRenumbered(t *testing.T) {
 
 // The hosts are restored elsewhere, and get whatever addresses are free there, or one another's. Each is told the addresses of all.
 func TestAClusterFindsItselfAtAnyAddressesThatItIsTold(t *testing.T) {
+	changesAddresses(t)
 	for _, now := range [][]string{{"198.18.7.31", "198.18.7.4", "198.19.2.200"}, {"198.18.0.2", "198.18.0.1", "198.18.0.77"}} {
 		t.Run(now[0], func(t *testing.T) {
 			dir := t.TempDir()
@@ -107,6 +118,7 @@ func TestMovedWith(t *testing.T) {
 // A host is cloned with its disk. The copy, at an address of its own, does not take part: it would vote a second time. The node that it is a copy of
 // knows of it. When the copy was there first, because the other one was off, the one that comes back steps aside.
 func TestACopyOfANodeDoesNotTakePart(t *testing.T) {
+	changesAddresses(t)
 	dir := t.TempDir()
 	synctest.Test(t, func(t *testing.T) {
 		network, nodes := virtualThree(t, dir)
