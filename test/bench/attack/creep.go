@@ -30,7 +30,7 @@ var (
 )
 
 // giveUp is after how long an attacker that is not cut counts as one that never will be.
-const giveUp = 25 * time.Second
+const giveUp = readerCutWithin + 10*time.Second
 
 // bigBody is what slow readers ask for: more than the socket to one of them holds. A thousand times 64 MiB would not test skein but
 // the machine's memory for TCP (net.ipv4.tcp_mem), of which every connection between here and the server takes its share.

@@ -27,7 +27,9 @@ import (
 // The bounds that must hold.
 const (
 	cutWithin = 15 * time.Second
-	canaryP99 = 100 * time.Millisecond
+	// A reader that keeps its window closed acknowledges nothing, like a paused download. The client timeout of 60 s applies to it, not min_rate.
+	readerCutWithin = time.Minute + cutWithin
+	canaryP99       = 100 * time.Millisecond
 )
 
 func main() {
@@ -84,7 +86,11 @@ type Attack struct {
 }
 
 func (a *Attack) good() bool {
-	return a.Cut == a.Connections && a.CutMax <= cutWithin.Seconds() && a.Answered == a.Canaries && a.CanaryP99 <= canaryP99.Seconds()
+	within := cutWithin
+	if a.Name == slowRead.name {
+		within = readerCutWithin
+	}
+	return a.Cut == a.Connections && a.CutMax <= within.Seconds() && a.Answered == a.Canaries && a.CanaryP99 <= canaryP99.Seconds()
 }
 
 func (r *Results) print(w *os.File) bool {
@@ -99,7 +105,7 @@ func (r *Results) print(w *os.File) bool {
 		fmt.Fprintf(w, "%-12s %11d %5d %10.1f %8.1f %9d %9d %8.2f %8.2f %8.2f%s\n", a.Name, a.Connections, a.Cut, a.CutMedian, a.CutMax,
 			a.Canaries, a.Answered, 1000*a.CanaryP50, 1000*a.CanaryP99, 1000*a.CanaryMax, verdict)
 	}
-	fmt.Fprintf(w, "bounds: all cut within %v, every canary answered, p99 at most %v\n", cutWithin, canaryP99)
+	fmt.Fprintf(w, "bounds: all cut within %v, readers within %v, every canary answered, p99 at most %v\n", cutWithin, readerCutWithin, canaryP99)
 	return printFloods(w, r.Floods) && good
 }
 
