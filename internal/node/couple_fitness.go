@@ -29,6 +29,7 @@ func (n *Node) coupleFitness(ctx context.Context) {
 		}
 		if changed { // not on every report of the guard, which may be its answer to this
 			n.tellFit(running, disk)
+			n.briefed.Update(func(b briefing) briefing { b.revision = running.Revision; return b })
 		}
 		changed = true
 		select {

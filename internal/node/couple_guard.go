@@ -34,6 +34,7 @@ func (n *Node) coupleGuard(ctx context.Context) {
 				n.log.Error("guard refused the placements", "why", err)
 			}
 		}
+		n.briefed.Update(func(b briefing) briefing { b.index = view.Index; return b })
 		select {
 		case <-viewed:
 		case <-voted:

@@ -128,6 +128,7 @@ type Node struct {
 	heirs     chan *heir    // a process that is ready to follow this one
 	ending    chan struct{} // closed when this node ends, and nobody may follow it any more
 	former    watch.Value[former]
+	briefed   watch.Value[briefing]
 	upgrading atomic.Bool
 	onDisk    watch.Value[api.Program]
 
