@@ -41,6 +41,7 @@ func (e *Engine) Apply(c *config.Config) error {
 		return err
 	}
 	e.publish(g)
+	e.preset(g)
 	if err := e.tellLoops(g); err != nil {
 		return fmt.Errorf("apply a configuration: %w", err)
 	}

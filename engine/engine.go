@@ -52,6 +52,10 @@ type Options struct {
 	// only itself, and is tried again until it opens. Nil: it costs the whole configuration, see Apply. It must not call the engine.
 	Blocked func([]Blocked)
 
+	// Preset, when set, is asked what is known already when the first configuration comes into force, before a client is accepted. Clients wait on
+	// Sockets, and would be quicker than a call of SetAdmins after Apply. It must not call the engine.
+	Preset func(*config.Config) Preset
+
 	// Failure, when set, hears of every connection to a server that did not come about, on a loop: it must not block.
 	Failure func(backend, server string, kind Failure)
 }
@@ -107,6 +111,7 @@ type Engine struct {
 	toServers map[toServer]*tlsterm.Initiator // of the plan in force
 	own       servertls.Store                 // certs, for servers that ask
 	tickets   []TicketKey                     // newest first
+	wasPreset bool                            // see Options.Preset
 	draining  bool
 	leaving   []netip.Addr
 	ended     bool

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 
+	"github.com/skeinlb/skein/config"
 	"github.com/skeinlb/skein/engine"
 	"github.com/skeinlb/skein/engine/plan"
 	"github.com/skeinlb/skein/state"
@@ -19,9 +20,13 @@ func (n *Node) coupleAdmin(ctx context.Context) {
 
 func (n *Node) tellAdmin(v *state.View) {
 	c := cmp.Or(n.served.now.Get(), v.Config) // which has the servers that names stand for
-	if c == nil {
-		return
+	if c != nil {
+		n.engine.SetAdmins(adminsOf(c, v))
 	}
+}
+
+// adminsOf is what v says of the servers of c.
+func adminsOf(c *config.Config, v *state.View) []engine.ServerAdmin {
 	var all []engine.ServerAdmin
 	for _, b := range c.Backends {
 		for _, s := range b.Servers {
@@ -29,7 +34,7 @@ func (n *Node) tellAdmin(v *state.View) {
 			all = append(all, engine.ServerAdmin{Backend: b.Name, Server: s.Name, State: adminOf(a.State), Weight: a.Weight})
 		}
 	}
-	n.engine.SetAdmins(all)
+	return all
 }
 
 func adminOf(s state.AdminState) plan.Admin {

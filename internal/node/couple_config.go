@@ -7,6 +7,7 @@ import (
 
 	"github.com/skeinlb/skein/api"
 	"github.com/skeinlb/skein/config"
+	"github.com/skeinlb/skein/engine"
 	"github.com/skeinlb/skein/healthcheck"
 	"github.com/skeinlb/skein/state"
 )
@@ -102,4 +103,21 @@ func (n *Node) absent(ctx context.Context, c *config.Config) config.Diagnostics 
 		return nil
 	}
 	return healthcheck.Absent(ctx, c)
+}
+
+// preset is what the engine has to know of c before it accepts its first client.
+func (n *Node) preset(c *config.Config) engine.Preset {
+	v := n.machine.Views().Get()
+	n.checker.Set(healthcheck.Targets(c)) // which begins with what the agent before this one found
+	p := engine.Preset{
+		Admins: adminsOf(c, v), Health: healthOf(n.checker.Verdicts().Get()),
+		Lists: map[string][]config.ListEntry{}, Maps: map[string][]config.MapEntry{},
+	}
+	for _, l := range c.Lists {
+		p.Lists[l.Name] = v.ListEntries(l.Name)
+	}
+	for _, m := range c.Maps {
+		p.Maps[m.Name] = v.MapEntries(m.Name)
+	}
+	return p
 }

@@ -92,7 +92,7 @@ func (n *Node) openEdges(o Options) error {
 		e, err := engine.New(engine.Options{
 			Loops: n.loops, Node: o.Config.Name, Version: o.Version, Sockets: sockets, KeepSockets: n.inherited != nil, Blocked: n.noteBlocked,
 			Log: o.Log.With("part", "engine"), Sticky: n.machine.Tables(), Progress: progress, Failure: n.trafficFailed, FreeBind: true,
-			MaxConnections: o.Config.MaxConnections, ClusterKey: n.cluster.SealKey(), Rests: alone,
+			MaxConnections: o.Config.MaxConnections, ClusterKey: n.cluster.SealKey(), Rests: alone, Preset: n.preset,
 		})
 		if err != nil {
 			n.guard.Close()
