@@ -207,10 +207,12 @@ func (l *Loop) wait() int {
 	switch {
 	case l.idle && timeout != 0:
 		n, e = l.poll.waitLong(timeout)
-	case l.sleepy || !l.mayKeep():
-		n, e = l.poll.waitIdle(timeout)
-	default:
+	case !l.sleepy && l.mayKeep():
 		n, e = l.poll.wait(timeout)
+	case timeout != 0 && runtime.GOMAXPROCS(0) == 1: // the monitor takes up to 20 ms to free the only processor from a system call
+		n, e = l.poll.waitLong(timeout)
+	default:
+		n, e = l.poll.waitIdle(timeout)
 	}
 	if e != 0 {
 		runtime.Gosched() // EINTR: a preemption point, or a stop-the-world would wait for ever

@@ -35,6 +35,7 @@ type poller struct {
 	outer int      // its descriptor
 	ready syscall.RawConn
 	try   func(uintptr) bool
+	tries int
 	n     int
 	e     syscall.Errno
 }
@@ -57,6 +58,7 @@ func (p *poller) open() (err error) {
 		return err
 	}
 	p.try = func(uintptr) bool {
+		p.tries++
 		p.n, p.e = p.wait(0)
 		return p.n > 0 || p.e != 0
 	}
@@ -112,11 +114,22 @@ func (p *poller) waitLong(ms int) (int, syscall.Errno) {
 	if p.file.SetReadDeadline(until) != nil {
 		return p.waitIdle(ms)
 	}
-	if p.ready.Read(p.try) != nil { // the time is over
+	p.tries = 0
+	err := p.ready.Read(p.try)
+	if p.tries > 1 || err != nil { // it has slept
+		relieve()
+	}
+	if err != nil { // the time is over
 		return 0, 0
 	}
 	return p.n, p.e
 }
+
+// relieve has another thread of the runtime wait for the network. The one that did so has given its processor to this loop's thread, and gone to
+// sleep. The runtime expects the loop to give the processor back soon, or to make a system call that wakes the monitor; a busy loop does
+// neither. Other loops in waitLong, and all goroutines that wait for a connection, would sleep until the runtime's next timer. A new goroutine
+// starts a thread if there is a processor for it, and that thread waits for the network when it finds nothing else to do.
+func relieve() { go func() {}() }
 
 func (p *poller) event(i int) (fd int, gen uint32, ev Events) {
 	e := &p.events[i]

@@ -4,8 +4,14 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"runtime"
 	"strings"
+	"syscall"
 	"testing"
+	"time"
+	"unsafe"
+
+	"golang.org/x/sys/unix"
 )
 
 // watchers counts the epolls of this process that watch fd.
@@ -58,5 +64,61 @@ func TestTheRuntimeHearsOfALoopOnlyWhileItWaitsLong(t *testing.T) {
 	}
 	if n := watchers(t, l.poll.fd); n != 0 {
 		t.Errorf("%d epolls watch a loop that was woken", n)
+	}
+}
+
+// kernelTimer is one of which Go's runtime knows nothing.
+type kernelTimer struct {
+	fd   int
+	rung func()
+}
+
+func newKernelTimer(t *testing.T, l *Loop, rung func()) *kernelTimer {
+	t.Helper()
+	fd, err := unix.TimerfdCreate(unix.CLOCK_MONOTONIC, unix.TFD_CLOEXEC|unix.TFD_NONBLOCK)
+	if err != nil {
+		t.Fatal(err)
+	}
+	a := &kernelTimer{fd: fd, rung: rung}
+	l.do(t, func() { err = l.WatchLevel(fd, a) })
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { l.do(t, func() { l.Forget(fd); Close(fd) }) })
+	return a
+}
+
+func (a *kernelTimer) Ready(Events) { drainEventfd(a.fd); a.rung() }
+
+// after does not tell the runtime of its system call, which would wake the runtime's monitor.
+func (a *kernelTimer) after(d time.Duration) {
+	spec := unix.ItimerSpec{Value: unix.NsecToTimespec(int64(d))}
+	syscall.RawSyscall6(unix.SYS_TIMERFD_SETTIME, uintptr(a.fd), 0, uintptr(unsafe.Pointer(&spec)), 0, 0, 0)
+}
+
+// The thread that wakes a loop from a long wait stops waiting for the network. If that loop then keeps its processor, and nobody takes the
+// thread's place, another loop does not hear of its events until a timer of the runtime is due.
+func TestALoopThatWakesUpDoesNotKeepAnotherAsleep(t *testing.T) {
+	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(4))
+	busy, quiet := run(t, Options{}), run(t, Options{})
+	heard := make(chan bool, 2)
+	event := newKernelTimer(t, quiet, func() { heard <- true })
+	never := newKernelTimer(t, busy, func() { heard <- false })
+	wakes := newKernelTimer(t, busy, func() {
+		busy.Post(func() {}) // after a wait as short as this one, it keeps its processor
+		event.after(longSleep)
+		never.after(10 * time.Second)
+	})
+	for range 3 {
+		for _, l := range []*Loop{busy, quiet} {
+			l.do(t, func() { l.Post(func() {}) })
+		}
+		time.Sleep(2 * longSleep)
+		busy.do(t, func() {}) // each has slept for long now, and expects to again
+		quiet.do(t, func() {})
+		wakes.after(3 * longSleep)
+		if !<-heard {
+			t.Fatal("a loop has slept through its event")
+		}
 	}
 }
