@@ -131,6 +131,7 @@ func (m *Machine) Receive(now int64, k int, msg *Message) string {
 	s := p.answered(msg, m.boot)
 	switch {
 	case msg.boot == p.boot:
+		m.noteDelay(now, p, msg.seq)
 		if m.heardOver(now, k, p, msg); msg.seq <= p.seq {
 			if p.note(msg.seq) && msg.flags&flagAnswer == 0 {
 				p.hearLate()
@@ -153,7 +154,7 @@ func (m *Machine) Receive(now int64, k int, msg *Message) string {
 
 	before := p.flags
 	p.note(msg.seq)
-	p.heard, p.ever = now, true
+	p.heard, p.ever, p.interval = now, true, msg.interval
 	p.reads, p.format, p.unread = msg.reads, msg.format, unread{}
 	p.detect, p.flags, p.lateness, p.profile = msg.promise, msg.flags, msg.lateness, msg.profile
 	p.mac, p.votersIndex, p.applied = msg.mac, msg.votersIndex, msg.applied
@@ -215,7 +216,7 @@ func (p *peer) answered(msg *Message, boot uint64) *sent {
 // forget starts a new life of the peer. What we promised it stands; so does what it granted us, since it starts by keeping
 // silent for longer than it can have promised.
 func (p *peer) forget(boot uint64) {
-	p.boot, p.seq, p.newBoot, p.newSeq = boot, 0, 0, 0
+	p.boot, p.seq, p.newBoot, p.newSeq, p.overdue = boot, 0, 0, 0, overdue{}
 	for k := range p.links {
 		p.links[k].seq = 0
 	}

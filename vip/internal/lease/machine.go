@@ -51,6 +51,7 @@ type Machine struct {
 	prof         profile
 	needLate     damped // lateness of the worst voter, ours included
 	needRTT      damped // to the nearest majority
+	delays       delays // of a majority's heartbeats
 	nextBeat     int64
 	sends        uint64   // messages sent so far, to all peers
 	deathNotices [2]int64 // when to say once more that the agent has died: one lost packet must not cost a detection time

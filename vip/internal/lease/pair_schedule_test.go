@@ -358,6 +358,10 @@ func (w *world) peace() {
 		n.m.Local(n.now(), true, true, "")
 		n.act()
 	}
+	w.run(2 * fast.interval) // what was late has come
+	for _, n := range w.nodes {
+		n.m.delays = delays{} // as after delayMemory, which would take long to play
+	}
 	w.within(promisePeace, "each address is held by one, after the trouble", func() bool {
 		w.commit()
 		for v := range simVIPs {

@@ -27,6 +27,7 @@ type peer struct {
 	window      uint64 // bit k: seq-k of its present life was heard
 	heard       int64  // when; at first, when we learned of the peer
 	ever        bool   // it was heard at all
+	interval    int64  // between its heartbeats
 	detect      int64  // after how long without a word we suspect it
 	flags       msgFlags
 	lateness    int64
@@ -42,6 +43,7 @@ type peer struct {
 	confirmed bool // a majority of voters suspects it, or it said itself that it is gone
 	buried    bool // a majority does, and has not heard it for so long that what it had parked is lost, too
 	unread    unread
+	overdue   overdue
 	rtt       minRTT
 	echoed    uint64 // which message of ours gave the last round trip
 	links     [model.MaxLinks]way

@@ -101,7 +101,7 @@ func (m *Machine) retune(now int64) {
 		slices.Sort(rtts[:n])
 		rtt = rtts[q-1]
 	}
-	p := profileFor(m.realTime, m.needLate.put(now, late), m.needRTT.put(now, rtt))
+	p := profileFor(m.realTime, max(m.needLate.put(now, late), m.delays.worst(now)), m.needRTT.put(now, rtt))
 	if was := m.prof; p != was {
 		if m.prof = p; p.interval != was.interval || p.promise != was.promise {
 			m.report()
@@ -144,6 +144,12 @@ func (m *Machine) profileWhy(now int64) string {
 		base = fast
 	}
 	if m.prof.promise > base.times*base.interval {
+		if why != "" {
+			why += "; "
+		}
+		if m.delays.worst(now) > m.needLate.value {
+			return why + m.delays.why(now)
+		}
 		who, worst := "this guard wakes", m.late.worst()
 		for _, p := range m.peers {
 			if p.voter && p.ever && p.lateness > worst {
@@ -152,9 +158,6 @@ func (m *Machine) profileWhy(now int64) string {
 		}
 		if worst < m.needLate.value {
 			who = "a guard woke"
-		}
-		if why != "" {
-			why += "; "
 		}
 		why, need = why+fmt.Sprintf("%s up to %v late", who, span(m.needLate.value)), &m.needLate
 	}
