@@ -60,9 +60,10 @@ bench-scale: build ## the same over 1 to 8,192 connections, 1 to 10,000 routes, 
 attack: build ## a thousand slow heads, bodies and readers against skein, with canaries; writes test/bench/results/attack.json
 	$(GO) run ./test/bench/attack -skein bin/skein -o test/bench/results/attack.json $(ATTACK)
 
-conform: build ## h2spec for HTTP/2, and the battery for HTTP/1.1 beside HAProxy and nginx; writes test/conform/results/
+conform: build ## h2spec and six real clients for HTTP/2, and the battery for HTTP/1.1 beside HAProxy and nginx; writes test/conform/results/
 	$(GO) run ./test/conform/h2spec
-	scripts/packages nginx-light haproxy
+	scripts/packages nginx-light haproxy curl nghttp node python3-h2 chromium
+	$(GO) run ./test/conform/clients
 	$(GO) run ./test/conform/score
 
 cache-tests: build ## the public tests for HTTP caches against this build; writes test/conform/results/
