@@ -4,15 +4,24 @@ import (
 	"context"
 	"crypto/rand"
 	"encoding/binary"
+	"errors"
 	"os"
 	"os/signal"
 	"syscall"
+	"time"
 
 	"golang.org/x/sys/unix"
 
 	"github.com/skeinlb/skein/vip/internal/lease"
 	"github.com/skeinlb/skein/vip/internal/link"
 )
+
+// waitEnv, set to 1, has a guard wait for another one to end, where it would fail: a service manager would start it again and again. It is no
+// flag, so that the unit also starts a binary that does not know it.
+const waitEnv = "SKEIN_GUARD_WAIT"
+
+// waitEvery is the pause between two attempts at the control socket's name: as long as the unit takes to restart a guard.
+const waitEvery = 100 * time.Millisecond
 
 // Run is the guard process: it returns when ctx ends, on SIGTERM or SIGINT, when an agent says so, or when it has
 // lingered. On every one of these ways it lets go of all addresses first.
@@ -21,16 +30,30 @@ func Run(ctx context.Context, opts Options) error { return newGuard(opts).run(ct
 func (g *guard) run(ctx context.Context) error {
 	flush := g.logInBackground(g.opts.Log)
 	defer flush()
-	if err := g.open(); err != nil {
-		g.close()
-		return err
-	}
-	defer g.close()
-
 	signal.Ignore(syscall.SIGPIPE, syscall.SIGHUP)
 	term := make(chan os.Signal, 1)
 	signal.Notify(term, syscall.SIGTERM, syscall.SIGINT)
 	defer signal.Stop(term)
+
+	err := g.open()
+	if errors.Is(err, errAnotherGuard) && os.Getenv(waitEnv) == "1" {
+		g.log.Warn("another guard runs in this network namespace; this one waits until it ends")
+		for errors.Is(err, errAnotherGuard) {
+			select {
+			case <-time.After(waitEvery):
+				err = g.open()
+			case <-term:
+				return nil
+			case <-ctx.Done():
+				return nil
+			}
+		}
+	}
+	defer g.close()
+	if err != nil {
+		return err
+	}
+
 	go func() { // ends with the process's guard: ctx or a signal
 		select {
 		case <-term:
@@ -48,7 +71,7 @@ func (g *guard) run(ctx context.Context) error {
 	g.m = lease.New(now, binary.NativeEndian.Uint64(boot[:]), rt)
 	g.orphan = now
 	g.log.Info("guard runs", "pid", os.Getpid(), "realtime", rt, "locked", g.locked)
-	err := g.loop()
+	err = g.loop()
 	g.release("the guard ends")
 	g.log.Info("guard ends")
 	return err
@@ -67,6 +90,7 @@ func newGuard(opts Options) *guard {
 	return g
 }
 
+// open has opened nothing when it returns errAnotherGuard.
 func (g *guard) open() (err error) {
 	if g.ctl, err = listenControl(); err != nil {
 		return err
