@@ -40,6 +40,7 @@ func (e *Engine) Apply(c *config.Config) error {
 	if err != nil {
 		return err
 	}
+	e.applied = true
 	e.publish(g)
 	e.preset(g)
 	if err := e.tellLoops(g); err != nil {
@@ -81,7 +82,7 @@ func (e *Engine) prepare(c *config.Config) (*change, error) {
 	var more []Blocked
 	g.far, more = e.openHTTP3(g.next, g.opened)
 	g.blocked = append(g.blocked, more...)
-	if len(g.blocked) > 0 && e.opts.Blocked == nil {
+	if len(g.blocked) > 0 && (e.opts.Blocked == nil || e.opts.StartWhole && !e.applied) {
 		err = joined(g.blocked)
 	} else {
 		err = e.setCache(c)

@@ -51,6 +51,8 @@ type Options struct {
 	// Blocked, when set, hears which listeners of the configuration in force cannot be opened, whenever that changes: such a one then costs
 	// only itself, and is tried again until it opens. Nil: it costs the whole configuration, see Apply. It must not call the engine.
 	Blocked func([]Blocked)
+	// StartWhole excepts the first configuration from Blocked: it comes into force with all its listeners, or not at all.
+	StartWhole bool
 
 	// Preset, when set, is asked what is known already when the first configuration comes into force, before a client is accepted. Clients wait on
 	// Sockets, and would be quicker than a call of SetAdmins after Apply. It must not call the engine.
@@ -111,6 +113,7 @@ type Engine struct {
 	toServers map[toServer]*tlsterm.Initiator // of the plan in force
 	own       servertls.Store                 // certs, for servers that ask
 	tickets   []TicketKey                     // newest first
+	applied   bool                            // a configuration has come into force
 	wasPreset bool                            // see Options.Preset
 	draining  bool
 	leaving   []netip.Addr

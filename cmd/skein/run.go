@@ -35,6 +35,7 @@ Certificates with names like "acme:shop.example.com" are ordered and renewed, an
 Values that FILE has as env("NAME") come from the environment.
 
 SIGHUP reads FILE and the certificates again. If they have mistakes, these are printed, and the old configuration stays in force.
+A port that is in use is an error at the start. After SIGHUP it is named and opens as soon as it is free; the rest of FILE is in force.
 SIGUSR1 or SIGHUP opens a new access log after a rotation.
 SIGTERM or Ctrl-C closes the listeners, waits until open requests have ended, and ends.`,
 		Args: args("FILE"),
@@ -104,7 +105,13 @@ func (c *cli) runSingle(ctx context.Context, file string, o node.SingleOptions, 
 			c.complain(clean(err.Error()), certificateHint(err)+"the old configuration stays in force; correct the file and send SIGHUP again")
 			return
 		}
-		fmt.Fprintf(c.errOut, "skein: %s is in force\n", file)
+		blocked := s.Blocked()
+		for _, b := range blocked {
+			fmt.Fprintf(c.errOut, "skein: %s is in force, except for a listener that opens as soon as it can: %v\n", file, b)
+		}
+		if len(blocked) == 0 {
+			fmt.Fprintf(c.errOut, "skein: %s is in force\n", file)
+		}
 	}, syscall.SIGUSR1, syscall.SIGHUP)()
 	for _, l := range s.Listeners() {
 		fmt.Fprintf(c.errOut, "skein: serving %s on %v\n", l.Protocol(), l.Addr)

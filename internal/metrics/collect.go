@@ -221,7 +221,6 @@ func (s sink) node(r api.NodeReport) {
 	if r.Log != nil {
 		s.counter("skein_log_dropped_lines_total", r.Log.Dropped)
 	}
-	s.gauge("skein_blocked_listeners", float64(len(r.Blocked)))
 	s.flag("skein_disk_ok", r.Disk.OK)
 	s.gauge("skein_disk_sync_seconds", r.Disk.FsyncMs/1e3)
 	s.flag("skein_guard_up", r.Guard.Running)
@@ -254,6 +253,7 @@ func (s sink) node(r api.NodeReport) {
 // local shows what a node knows without a cluster.
 func (s sink) local(r api.NodeReport) {
 	s.gauge("skein_start_time_seconds", float64(r.StartedAt.UnixMilli())/1e3)
+	s.gauge("skein_blocked_listeners", float64(len(r.Blocked)))
 	for _, v := range r.Servers {
 		if v.Checked {
 			s.flag("skein_server_check_up", v.Up, v.Backend, v.Server)

@@ -27,7 +27,7 @@ type Sources struct {
 	Version      string
 	Engine       func() engine.Stats
 	Node         func() api.NodeReport // of a member of a cluster
-	Alone        func() api.NodeReport // of a node without one: StartedAt, Servers and Tables
+	Alone        func() api.NodeReport // of a node without one: StartedAt, Blocked, Servers and Tables
 	Certificates func() []api.CertificateStatus
 }
 

@@ -43,6 +43,7 @@ type Single struct {
 
 	authorities http.RoundTripper // see SingleOptions
 	answers     watch.Value[uint64]
+	blocked     watch.Value[[]engine.Blocked]
 
 	showing sync.Mutex
 	// showing guards the following.
@@ -94,6 +95,7 @@ func OpenSingleWith(file string, o SingleOptions, log *slog.Logger) (*Single, co
 	}
 	s.engine, err = engine.New(engine.Options{
 		Node: host, Version: o.Version, Log: log.With("part", "engine"), Sticky: s.tables,
+		Blocked: func(now []engine.Blocked) { s.blocked.Set(now) }, StartWhole: true, // or the same file could be run twice, and one of the two would serve nothing
 		Failure: func(backend, server string, _ engine.Failure) {
 			s.checker.Failed(healthcheck.Key{Backend: backend, Server: server})
 		},
@@ -153,7 +155,7 @@ func (s *Single) read(path string) ([]byte, error) {
 }
 
 // Reload reads the file, and those of the certificates, again and puts them into force. When anything is wrong, the old configuration
-// goes on serving.
+// goes on serving. A listener that cannot be opened costs only itself: see Blocked.
 func (s *Single) Reload() (config.Diagnostics, error) {
 	text, err := s.read(s.file)
 	if err != nil {
@@ -229,7 +231,7 @@ func (s *Single) ServeMetrics(ctx context.Context, l net.Listener, version strin
 
 // report is what of a node's report needs no cluster, for the metrics.
 func (s *Single) report() api.NodeReport {
-	r := api.NodeReport{StartedAt: s.started, Tables: reportTables(s.tables)}
+	r := api.NodeReport{StartedAt: s.started, Tables: reportTables(s.tables), Blocked: reportBlocked(s.Blocked())}
 	r.Servers = s.served.lost()
 	verdicts := s.checker.Verdicts().Get()
 	for _, t := range healthcheck.Targets(s.served.now.Get()) {
@@ -246,6 +248,9 @@ func (s *Single) ReopenLog() { s.engine.ReopenLog() }
 
 // Listeners are the addresses that are served.
 func (s *Single) Listeners() []engine.Listener { return s.engine.Listeners() }
+
+// Blocked are the listeners of the configuration in force that cannot be opened. They are tried again until they can.
+func (s *Single) Blocked() []engine.Blocked { return s.blocked.Get() }
 
 // Run serves until ctx ends, then stops accepting and lets what is under way finish, for at most drain.
 func (s *Single) Run(ctx context.Context, drain time.Duration) error {
