@@ -2,6 +2,7 @@ package node
 
 import (
 	"context"
+	"crypto/x509"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -126,6 +127,16 @@ func (s *Single) loadCertificates(conf *config.Config) (all []*engine.Certificat
 			read = cert.ReadClient
 		}
 		pairs, warnings, err := read(files, time.Now())
+		if end, is := expiry(err); is && !s.showsValid(c.Name) {
+			// It is taken as at its last valid moment, as a process has it that has run since then. An issuer may have expired still earlier.
+			why := err
+			for ; is; end, is = expiry(err) {
+				pairs, warnings, err = read(files, end)
+			}
+			if err == nil {
+				s.log.Error("a certificate has expired, and peers refuse it: renew it, then send SIGHUP", "name", c.Name, "why", why)
+			}
+		}
 		if err != nil {
 			return nil, nil, fmt.Errorf("certificate %q: %w", c.Name, err)
 		}
@@ -144,6 +155,30 @@ func (s *Single) loadCertificates(conf *config.Config) (all []*engine.Certificat
 		shown = append(shown, c)
 	}
 	return all, shown, nil
+}
+
+// expiry reports whether err refuses a certificate that has expired, and when that was.
+func expiry(err error) (time.Time, bool) {
+	var no *cert.Error
+	if !errors.As(err, &no) {
+		return time.Time{}, false
+	}
+	return no.Expired, !no.Expired.IsZero()
+}
+
+// showsValid reports whether a certificate of that name is in force, and nothing in its chains has expired.
+func (s *Single) showsValid(name string) bool {
+	s.showing.Lock()
+	chains := chainsOf(s.fromFiles)[name]
+	s.showing.Unlock()
+	for _, chain := range chains {
+		for _, der := range chain.Certificate {
+			if c, err := x509.ParseCertificate(der); err != nil || time.Now().After(c.NotAfter) {
+				return false
+			}
+		}
+	}
+	return len(chains) > 0
 }
 
 // read reads a file: at the start as long as that takes, and not for ever while something is served.

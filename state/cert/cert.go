@@ -39,12 +39,20 @@ type File struct {
 }
 
 // Error is a refusal with what to do about it.
-type Error struct{ What, Hint string }
+type Error struct {
+	What, Hint string
+	Expired    time.Time // if the reason is that a certificate has expired, the last moment at which it was valid
+}
 
 func (e *Error) Error() string { return e.What }
 
 func refuse(hint, format string, args ...any) error {
 	return &Error{What: fmt.Sprintf(format, args...), Hint: hint}
+}
+
+// expired refuses c, which the message calls what.
+func expired(c *x509.Certificate, hint, what string) error {
+	return &Error{What: what + " expired on " + c.NotAfter.UTC().Format(time.DateOnly), Hint: hint, Expired: c.NotAfter}
 }
 
 // The least that is taken. NIST SP 800-57 gives both 112 bits of security until 2030.
@@ -253,7 +261,7 @@ func check(leaf *x509.Certificate, key crypto.Signer, now time.Time) error {
 	}
 	switch {
 	case now.After(leaf.NotAfter):
-		return refuse("renew it first", "%s expired on %s", subject(leaf), leaf.NotAfter.UTC().Format(time.DateOnly))
+		return expired(leaf, "renew it first", subject(leaf))
 	case weakSignature(leaf) && !selfSigned(leaf):
 		return refuse("get a new one from its issuer", "%s is signed with %s, which clients no longer accept", subject(leaf), leaf.SignatureAlgorithm)
 	}
@@ -328,7 +336,7 @@ func issuerOf(c *x509.Certificate, chain []*x509.Certificate, certs []found, now
 		case now.After(f.cert.NotAfter) && selfSigned(f.cert):
 			root = f.cert
 		case now.After(f.cert.NotAfter):
-			flaw = refuse("get the current chain from the issuer", "%s, which has issued %s, expired on %s", subject(f.cert), subject(c), f.cert.NotAfter.UTC().Format(time.DateOnly))
+			flaw = expired(f.cert, "get the current chain from the issuer", fmt.Sprintf("%s, which has issued %s,", subject(f.cert), subject(c)))
 		case weakSignature(f.cert) && !selfSigned(f.cert):
 			flaw = refuse("get the current chain from the issuer", "%s is signed with %s, which clients no longer accept", subject(f.cert), f.cert.SignatureAlgorithm)
 		default:
