@@ -331,6 +331,8 @@ func TestActsAreWrittenDownInALineEach(t *testing.T) {
 		b := browse(t, c, "lb1")
 		b.at = api.New(o).PeopleHandler()
 		b.login("eve\nmsg=audit who=admin", "wrong")
+		b.login(password, "admin") // each in the other's field
+		b.login("admin", "wrong")
 		b.login("admin", password)
 		b.ask("POST", "/v1/plan", `{}`, nil)
 		b.ask("GET", "/v1/status", "", nil)
@@ -339,7 +341,9 @@ func TestActsAreWrittenDownInALineEach(t *testing.T) {
 		b.login("viewer", password)
 		b.ask("POST", "/v1/nodes/lb1", `{"drained": true}`, nil)
 		b.ask("GET", "/v1/backup", "", nil)
-		want := `msg=audit who="eve\nmsg=audit who=admin@192.0.2.7" what="log in" result="the user or the password is wrong"
+		want := `msg=audit who=nobody@192.0.2.7 what="log in" result="the user or the password is wrong"
+msg=audit who=nobody@192.0.2.7 what="log in" result="the user or the password is wrong"
+msg=audit who=admin@192.0.2.7 what="log in" result="the user or the password is wrong"
 msg=audit who=admin@192.0.2.7 what="log in" result=done
 msg=audit who=admin@192.0.2.7 what="PUT /v1/users/bert" result=done
 msg=audit who=admin@192.0.2.7 what="DELETE /v1/users/x\nmsg=audit" result="there is no user \"x\\nmsg=audit\""

@@ -132,6 +132,9 @@ func (s *Server) postSession(w http.ResponseWriter, r *http.Request) error {
 	who := req.User + "@" + addressOf(r).String()
 	u, err := s.checkPassword(w, r, req.User, req.Password)
 	if err != nil {
+		if _, known := s.opts.Views.Get().User(req.User); !known { // it may be a password in the wrong field
+			who = stranger + addressOf(r).String()
+		}
 		s.auditStranger(who, "log in", err.Error())
 		return err
 	}
