@@ -62,8 +62,25 @@ func (e *Engine) stapled(c *Certificate) *Certificate {
 	return &now
 }
 
+// pruneStaples ends the questions about certificates that no frontend shows. The caller holds e.mu.
+func (e *Engine) pruneStaples() {
+	var shown []tls.Certificate
+	for _, f := range e.plan.Load().Config.Frontends {
+		if f.TLS == nil {
+			continue
+		}
+		for _, name := range f.TLS.Certificates {
+			if c := e.certs[name]; c != nil {
+				shown = append(shown, c.Chains...)
+			}
+		}
+	}
+	e.staples.Keep(shown)
+}
+
 // setTLS has every listener end TLS with these from the next handshake on; on any error nothing changes. The caller holds e.mu.
 func (e *Engine) setTLS(certs map[string]*Certificate, tickets []TicketKey) error {
+	defer e.pruneStaples() // also of those that are refused
 	terms, err := e.terminators(e.plan.Load().Config, certs, tickets)
 	if err != nil {
 		return err

@@ -12,6 +12,7 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
+	"maps"
 	"net/http"
 	"sync"
 	"time"
@@ -76,6 +77,19 @@ func (k *Keeper) Staple(chain *tls.Certificate) []byte {
 		}
 	}
 	return e.answer
+}
+
+// Keep forgets all certificates but those of these chains: nobody is asked about the others any more.
+func (k *Keeper) Keep(chains []tls.Certificate) {
+	kept := make(map[[32]byte]bool, len(chains))
+	for _, c := range chains {
+		if len(c.Certificate) > 0 {
+			kept[sha256.Sum256(c.Certificate[0])] = true
+		}
+	}
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	maps.DeleteFunc(k.known, func(key [32]byte, _ *entry) bool { return !kept[key] })
 }
 
 // Run asks until ctx ends.

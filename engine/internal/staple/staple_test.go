@@ -138,3 +138,25 @@ func TestAnswersAreKeptFresh(t *testing.T) {
 		}
 	})
 }
+
+func TestNobodyIsAskedAboutACertificateThatIsNotKept(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		a := newAuthority(t)
+		k := New(func() {}, slog.New(slog.DiscardHandler))
+		k.client.Transport = a
+		ctx, stop := context.WithCancel(t.Context())
+		defer synctest.Wait()
+		defer stop()
+		go k.Run(ctx)
+		k.Staple(&a.chain)
+		for _, kept := range [][]tls.Certificate{{a.chain}, {newAuthority(t).chain}} {
+			k.Keep(kept)
+			time.Sleep(life - time.Hour)
+			a.do(func() {
+				if a.asked != 2 {
+					t.Errorf("asked %d times, want 2: at once, and after half of the answer's life", a.asked)
+				}
+			})
+		}
+	})
+}
