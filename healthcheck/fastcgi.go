@@ -64,14 +64,16 @@ func hear(c io.Reader, check *config.Check) (string, error) {
 	var r fastcgi.Reader
 	var said []byte
 	b := make([]byte, 16<<10)
+	var err error // of the last read, which may have brought the rest of the answer too
 	for !r.Over && len(said) < maxBody+h1.MaxServerHead {
-		n, err := c.Read(b)
 		if err != nil {
 			if err == io.EOF {
 				err = io.ErrUnexpectedEOF
 			}
 			return "", err
 		}
+		var n int
+		n, err = c.Read(b)
 		more, ok := r.Read(b[:n])
 		if !ok && !r.Over {
 			return "", errors.New("the answer is not FastCGI")

@@ -1,12 +1,15 @@
 package healthcheck
 
 import (
+	"bytes"
+	"errors"
 	"fmt"
 	"io"
 	"net"
 	"net/http"
 	"net/http/fcgi"
 	"testing"
+	"testing/iotest"
 
 	"github.com/skeinlb/skein/config"
 )
@@ -61,5 +64,23 @@ func TestProgramsAreProbedByFastCGI(t *testing.T) {
 		if said, _ := ask(t, Targets(conf)[0]); said != c.want {
 			t.Errorf("%s: %q, want %q", c.path, said, c.want)
 		}
+	}
+}
+
+// TLS returns the last bytes together with EOF when the server's close_notify has arrived with them.
+func TestAnAnswerThatComesWithItsEndIsHeard(t *testing.T) {
+	conf, diags := config.Parse("test.hcl", []byte("backend \"b\" {\n check \"http\" {\n path = \"/\"\n }\n fastcgi { root = \"/srv\" }\n server \"s\" { address = \"127.0.0.1:9\" }\n}\n"))
+	if conf == nil {
+		t.Fatal(diags)
+	}
+	check := conf.Backends[0].Check
+	const text = "Content-Type: text/plain\r\n\r\npong"
+	stdout := append([]byte{1, 6, 0, 1, 0, byte(len(text)), 0, 0}, text...)
+	end := []byte{1, 3, 0, 1, 0, 8, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0}
+	if said, err := hear(iotest.DataErrReader(bytes.NewReader(append(stdout, end...))), check); said != "HTTP 200" || err != nil {
+		t.Errorf("a whole answer: %q, %v; want HTTP 200", said, err)
+	}
+	if said, err := hear(iotest.DataErrReader(bytes.NewReader(stdout)), check); !errors.Is(err, io.ErrUnexpectedEOF) {
+		t.Errorf("an answer without its end: %q, %v; want %v", said, err, io.ErrUnexpectedEOF)
 	}
 }
