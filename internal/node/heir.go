@@ -14,6 +14,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/skeinlb/skein/config"
 	"github.com/skeinlb/skein/engine"
 	"github.com/skeinlb/skein/vip"
 )
@@ -204,6 +205,9 @@ func (n *Node) readyHeir(ctx context.Context) (*heir, error) {
 	if why := tooFar(h.heartbeats, n.conf.Name, n.guard.State().Get()); err == nil && why != "" {
 		err = fmt.Errorf("%w: a guard of %s reads heartbeats in %v, and %s", errFar, h.version, h.heartbeats, why)
 	}
+	if err == nil && n.becomesWitness() {
+		err = problem(`node.hcl has role = "witness", which would close the listeners of this balancer; only a restart of the agent makes it a witness`)
+	}
 	if err == nil {
 		err = n.hostRefuses()
 	}
@@ -212,6 +216,16 @@ func (n *Node) readyHeir(ctx context.Context) (*heir, error) {
 		return nil, err
 	}
 	return h, nil
+}
+
+// becomesWitness reports whether this node is a balancer, and its node.hcl says otherwise by now.
+func (n *Node) becomesWitness() bool {
+	text, err := rereadFile(n.file)
+	if err != nil || n.conf.Role == config.Witness {
+		return false
+	}
+	next, _ := config.ParseNode(n.file, text)
+	return next != nil && next.Role == config.Witness
 }
 
 // errName says that a successor would be another node than this one: no member, so that it would hold and serve nothing.
