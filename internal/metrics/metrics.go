@@ -101,12 +101,13 @@ func Serve(ctx context.Context, l net.Listener, h http.Handler) error {
 const retryAfter = time.Second
 
 // Run listens on an address and serves until ctx ends. What keeps it from listening is said once and tried again: an address may
-// be there later, and a node has more to do than to be watched.
-func Run(ctx context.Context, address string, from Sources, log *slog.Logger) {
+// be there later, and a node has more to do than to be watched. shut hears why the port is not open, and nil when it is.
+func Run(ctx context.Context, address string, from Sources, log *slog.Logger, shut func(error)) {
 	h := Handler(from)
 	said := ""
 	for ctx.Err() == nil {
 		l, err := net.Listen("tcp", address)
+		shut(err)
 		if err == nil {
 			log.Info("port for metrics open", "address", l.Addr().String())
 			err, said = Serve(ctx, l, h), ""

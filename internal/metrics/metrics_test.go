@@ -295,7 +295,7 @@ func TestAnAddressThatIsTakenIsTriedAgain(t *testing.T) {
 	said := make(chan string, 100)
 	go func() {
 		defer close(done)
-		Run(ctx, addr, Sources{}, slog.New(slog.NewTextHandler(writer(said), nil)))
+		Run(ctx, addr, Sources{}, slog.New(slog.NewTextHandler(writer(said), nil)), func(error) {})
 	}()
 	if line := <-said; !strings.Contains(line, "address already in use") {
 		t.Errorf("said %q", line)

@@ -117,6 +117,7 @@ type Node struct {
 	told        *host.Standing                                            // to hooks; of coupleHooks, until that has ended
 	routesError watch.Value[string]                                       // of coupleRoutes; "": none
 	adminShut   watch.Value[error]                                        // why the admin port is not open; nil: it is, or there is none
+	metricsShut watch.Value[error]                                        // the same of the metrics port
 	dropped     dropped                                                   // of the access log
 	admin       net.Listener
 	authorities http.RoundTripper // see Options

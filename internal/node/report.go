@@ -332,6 +332,9 @@ func (n *Node) serviceAlarms(as *alarms, running api.Running) {
 	if err := n.adminShut.Get(); err != nil {
 		as.add(api.Warning, "free the port, and skein opens it by itself; or correct admin in node.hcl, then `skein node upgrade "+n.conf.Name+"`", "the admin port is not open: %v", err)
 	}
+	if err := n.metricsShut.Get(); err != nil {
+		as.add(api.Warning, "free the port, and skein opens it by itself; or correct metrics in node.hcl, then `skein node upgrade "+n.conf.Name+"`", "the metrics port is not open: %v", err)
+	}
 	if l := n.reportLog(); l != nil && l.Problem != "" {
 		as.add(api.Warning, "restart the program that reads the agent's standard error, for example `systemctl restart systemd-journald`",
 			"the agent's own log is not written: %s; %d lines are lost", l.Problem, l.Dropped)

@@ -1,6 +1,7 @@
 package node
 
 import (
+	"log/slog"
 	"net"
 	"net/netip"
 	"strings"
@@ -73,5 +74,26 @@ func TestAnAdminPortInUseIsAnAlarm(t *testing.T) {
 	l.Close()
 	if n.serviceSays("admin port") {
 		t.Error("the alarm stays")
+	}
+}
+
+// The same for the metrics port.
+func TestAMetricsPortInUseIsAnAlarm(t *testing.T) {
+	other, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer other.Close()
+	n := &Node{conf: &config.Node{Name: "lb1", Metrics: netip.MustParseAddrPort(other.Addr().String())}, log: slog.New(slog.DiscardHandler)}
+	l := newLife(t.Context(), nil)
+	defer l.close()
+	n.serveMetrics(l)
+	for _, want := range []bool{true, false} {
+		for end := time.Now().Add(20 * time.Second); n.serviceSays("the metrics port is not open") != want; time.Sleep(5 * time.Millisecond) {
+			if time.Now().After(end) {
+				t.Fatalf("alarm: %v, want %v", !want, want)
+			}
+		}
+		other.Close()
 	}
 }

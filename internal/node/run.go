@@ -135,7 +135,7 @@ func (n *Node) serveMetrics(l *life) {
 		return
 	}
 	l.run(func(ctx context.Context) {
-		metrics.Run(ctx, at.String(), n.metricsSources(), n.log.With("part", "metrics"))
+		metrics.Run(ctx, at.String(), n.metricsSources(), n.log.With("part", "metrics"), func(why error) { n.metricsShut.Set(why) })
 	})
 }
 
