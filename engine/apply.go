@@ -40,9 +40,9 @@ func (e *Engine) Apply(c *config.Config) error {
 	if err != nil {
 		return err
 	}
-	e.applied = true
 	e.publish(g)
 	e.preset(g)
+	e.applied = true
 	if err := e.tellLoops(g); err != nil {
 		return fmt.Errorf("apply a configuration: %w", err)
 	}

@@ -114,7 +114,6 @@ type Engine struct {
 	own       servertls.Store                 // certs, for servers that ask
 	tickets   []TicketKey                     // newest first
 	applied   bool                            // a configuration has come into force
-	wasPreset bool                            // see Options.Preset
 	draining  bool
 	leaving   []netip.Addr
 	ended     bool

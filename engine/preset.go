@@ -17,10 +17,9 @@ type Preset struct {
 // preset sets what Options.Preset says on the first plan, which is published and has no listener yet. Later plans take it over from the one
 // before. The caller holds e.mu.
 func (e *Engine) preset(g *change) {
-	if e.opts.Preset == nil || e.wasPreset {
+	if e.opts.Preset == nil || e.applied {
 		return
 	}
-	e.wasPreset = true
 	p := e.opts.Preset(g.conf)
 	e.SetAdmins(p.Admins)
 	e.SetHealth(p.Health)
