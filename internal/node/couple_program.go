@@ -12,11 +12,18 @@ import (
 // lookEvery is between two looks at the file that an upgrade would start.
 const lookEvery = time.Second
 
-// coupleProgram: the binary on the disk -> this node's report.
+// askAgainMost bounds the pause before a binary that has not told its version is asked again. The pause begins at lookEvery, and doubles.
+const askAgainMost = time.Minute
+
+// coupleProgram: the binary on the disk -> this node's report. One that fails is asked again although it is the same: the host may have been
+// too busy, or the file not executable yet.
 func (n *Node) coupleProgram(ctx context.Context) {
 	var seen os.FileInfo
+	var wait time.Duration // after the last failure; 0: there was none
+	var again time.Time
 	for {
 		info, err := os.Stat(n.program)
+		other := err == nil && (seen == nil || !os.SameFile(seen, info) || !seen.ModTime().Equal(info.ModTime()) || seen.Size() != info.Size() || seen.Mode() != info.Mode())
 		switch {
 		case err != nil:
 			seen = nil
@@ -24,12 +31,19 @@ func (n *Node) coupleProgram(ctx context.Context) {
 				p.Version, p.Level, p.Differs, p.Problem = "", 0, true, err.Error()
 				return p
 			})
-		case seen == nil || !os.SameFile(seen, info) || !seen.ModTime().Equal(info.ModTime()) || seen.Size() != info.Size():
+		case other || wait > 0 && time.Now().After(again):
 			seen = info
 			version, level, err := n.version, n.level, error(nil)
 			differs := !isOwnImage(info)
 			if differs {
 				version, level, err = versionOf(ctx, n.program)
+			}
+			if other || err == nil {
+				wait = 0
+			}
+			if err != nil {
+				wait = min(max(2*wait, lookEvery), askAgainMost)
+				again = time.Now().Add(wait)
 			}
 			n.onDisk.Update(func(p api.Program) api.Program {
 				p.Version, p.Level, p.Differs, p.Problem = version, level, differs, ""

@@ -21,6 +21,9 @@ func versionOf(ctx context.Context, binary string) (version string, level int, e
 	cmd := exec.CommandContext(ctx, binary, "version", "-o", "json")
 	cmd.WaitDelay = time.Second
 	out, err := cmd.Output()
+	if err != nil && ctx.Err() != nil {
+		return "", 0, fmt.Errorf("ask %s for its version: no answer within %v, and the host may be overloaded; it is asked again", binary, readyWithin)
+	}
 	if err != nil {
 		return "", 0, fmt.Errorf("ask %s for its version: %w", binary, plainStart(err))
 	}
