@@ -2,6 +2,7 @@ package node
 
 import (
 	"context"
+	"maps"
 	"time"
 
 	"github.com/skeinlb/skein/cluster"
@@ -20,7 +21,9 @@ func (n *Node) coupleSeed(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, seedWithin)
 	defer cancel()
 	n.cluster.Members().Each(ctx, func(members []cluster.Member) {
-		n.checker.Seed(seeds(members, n.conf.Name, n.machine.Views().Get()))
+		down := n.inherited.verdicts() // again: seeds replace those before them, and the checks may not have their servers yet
+		maps.Copy(down, seeds(members, n.conf.Name, n.machine.Views().Get()))
+		n.checker.Seed(down)
 	})
 }
 

@@ -102,6 +102,9 @@ func (i *Inheritance) applied() uint64 {
 // verdicts is what the checks of the agent found down.
 func (i *Inheritance) verdicts() map[healthcheck.Key]bool {
 	down := map[healthcheck.Key]bool{}
+	if i == nil {
+		return down
+	}
 	for _, name := range i.take.Down {
 		if backend, server, ok := strings.Cut(name, "/"); ok {
 			down[healthcheck.Key{Backend: backend, Server: server}] = false
