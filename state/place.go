@@ -266,7 +266,7 @@ func (u *unit) wrong(v *View, health map[string]NodeHealth, best string) string 
 		return u.holder + " cannot open a port on it"
 	case u.behind(v, health, u.holder) > 0 && u.behind(v, health, best) == 0 && !health[best].Flapping:
 		return fmt.Sprintf("%s could not put revision %d in force, %s has", u.holder, v.Revision.Number, best)
-	case u.short(h) && h.Well >= u.noticed(v) && !u.short(health[best]) && !health[best].Flapping:
+	case u.short(h) && min(h.Well, health[best].Well) >= u.noticed(v) && !u.short(health[best]) && !health[best].Flapping:
 		return u.holder + " sees fewer healthy servers than minimum_servers"
 	}
 	return ""
@@ -338,7 +338,8 @@ func (u *unit) blocked(h NodeHealth) bool {
 const spreads = time.Second
 
 // noticed is how long after one node every other one has seen the same of the servers behind u. Servers that die are dead for all, and an address
-// must not go to a node that is merely about to notice: its probes come up to an interval later, and take up to their timeout.
+// must not go to a node that is merely about to notice: its probes come up to an interval later, and take up to their timeout. Nor must it leave
+// a node that is about to notice that they are back.
 func (u *unit) noticed(v *View) time.Duration {
 	d := spreads
 	if v.Config == nil {
