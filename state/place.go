@@ -24,6 +24,7 @@ type NodeHealth struct {
 	Runs     uint64        // the revision that it serves, as it said last; 0: it has not said
 	Failed   uint64        // the revision that it could not put in force, as it said last; 0: none
 	Blocked  []string      // VIPs at which it cannot open a port: another program has it there
+	Unheard  bool          // its gossip has not arrived, as after a start, an upgrade or a partition: that no fault is known of it says nothing
 
 	HostUnfit bool // its host's own checks or links say that it should hold no address; it keeps what no other node can take
 	Penalty   int  // of an unfit host: the sum of the weights of its failed checks; 0: more than any sum
@@ -62,7 +63,7 @@ type Return struct {
 //
 // VIPs of one group are one unit; every other VIP is one of its own. A unit that nobody holds, or whose holder is dead, unfit, unable, no
 // balancer of this cluster any more, drained, cut off from clients who reach another node, unfit by its host's word where another node is not, short of servers where another node is not and would have noticed, or unable to put the newest configuration in force
-// where another node has, goes to the best node that can take it: one whose host calls itself fit, that serves the newest configuration, finds servers up, is not flapping, then the first in prefer, then the one that holds the fewest units, then the leader, then the first by name. With
+// where another node has, goes to the best node that can take it: one whose host calls itself fit, that serves the newest configuration, finds servers up, is not flapping, has been heard, then the first in prefer, then the one that holds the fewest units, then the leader, then the first by name. With
 // failback, a unit goes back to the node that prefer ranks highest once that has been well for so long. A holder that health does not
 // mention is not judged, and is given nothing either. A unit that has never had a holder waits for nodes that are about to serve. What nobody can take stays where it is; who leads never matters to a holder
 // that is well.
@@ -200,6 +201,7 @@ func (u *unit) place(v *View, health map[string]NodeHealth, held map[string]int,
 			order(u.short(health[a]), u.short(health[b])),
 			order(u.bare(v, health[a]), u.bare(v, health[b])),
 			order(health[a].Flapping, health[b].Flapping),
+			order(u.holder != "" && health[a].unknown(), u.holder != "" && health[b].unknown()),
 			cmp.Compare(rank(a), rank(b)),
 			cmp.Compare(held[a], held[b]),
 			order(a != self, b != self),
@@ -220,7 +222,7 @@ func (u *unit) place(v *View, health map[string]NodeHealth, held map[string]int,
 	}
 	// The holder is well. Only an operator's failback moves it, and only to the first choice that could take it.
 	b := health[best]
-	if u.failback == 0 || u.asked || b.Flapping || b.HostUnfit || rank(best) >= rank(u.holder) || u.reach(b).Less(u.reach(health[u.holder])) {
+	if u.failback == 0 || u.asked || b.Flapping || b.HostUnfit || b.unknown() || rank(best) >= rank(u.holder) || u.reach(b).Less(u.reach(health[u.holder])) {
 		return "", "", 0
 	}
 	if left := u.failback - b.Well; left > 0 {
@@ -260,6 +262,8 @@ func (u *unit) wrong(v *View, health map[string]NodeHealth, best string) string 
 		return u.holder + " cannot hold it: its interface is missing or down there"
 	case isDrained(v, u.holder):
 		return u.holder + " is drained"
+	case health[best].unknown():
+		return "" // it may have the same faults as the holder
 	case health[best].Fitter(h) && !health[best].Flapping:
 		return u.holder + " is unfit: a check or an interface of its host failed"
 	case u.blocked(h) && u.behind(v, health, best) == 0 && !health[best].Flapping:
@@ -370,6 +374,13 @@ func (u *unit) behind(v *View, health map[string]NodeHealth, node string) int {
 	}
 	return 0
 }
+
+// heardWithin is how long gossip may take to find a node again: nodes that are not seen are called every five seconds. After that a node counts
+// as free of faults, so that addresses also move where gossip does not work.
+const heardWithin = 6 * time.Second
+
+// unknown reports whether the faults of the node may yet be told.
+func (h NodeHealth) unknown() bool { return h.Unheard && h.Well < heardWithin }
 
 // Fitter reports whether the checks of h's host rank it above o's.
 func (h NodeHealth) Fitter(o NodeHealth) bool {

@@ -164,8 +164,8 @@ func (n *Node) coupleGossip(ctx context.Context) {
 	var last string
 	for {
 		view, viewed := n.machine.Views().Watch()
+		running, ran := n.running.Watch() // before the verdicts: who hears of a revision takes them to be of its servers
 		verdicts, judged := n.checker.Verdicts().Watch()
-		running, ran := n.running.Watch()
 		leaving, left := n.leaving.Watch()
 		own.Stopping, own.Blocked = leaving, blockedVIPs(view.Config, n.blocked.Get())
 		found, moved := n.reach.Watch()

@@ -110,7 +110,7 @@ func (n *Node) health(v *state.View, s vip.State, members []cluster.Member) map[
 			continue
 		}
 		if p, known := s.Peers[m.Name]; known && (p.Age >= 0 || p.ConfirmedDead) {
-			h[m.Name] = state.NodeHealth{Alive: !gone(p), Fit: p.Fit, Unable: p.Unable}
+			h[m.Name] = state.NodeHealth{Alive: !gone(p), Fit: p.Fit, Unable: p.Unable, Unheard: true}
 		}
 	}
 	for _, m := range members {
@@ -119,6 +119,7 @@ func (n *Node) health(v *state.View, s vip.State, members []cluster.Member) map[
 			if known.Short, known.Down = said.Short, said.Down; m.Name != n.conf.Name {
 				known.Runs, known.Failed, known.Blocked, known.Stopping = said.Runs, said.Failed, said.Blocked, said.Stopping && m.Alive
 				known.Reach, known.HostUnfit, known.Penalty = unpackReach(said.Reach, v), said.HostUnfit, said.Penalty
+				known.Unheard = said.Runs == 0 // before it runs a configuration it has no servers to judge
 			}
 			h[m.Name] = known
 		}

@@ -1,0 +1,56 @@
+package node
+
+import (
+	"fmt"
+	"testing"
+	"time"
+
+	"github.com/skeinlb/skein/cluster"
+	"github.com/skeinlb/skein/config"
+	"github.com/skeinlb/skein/state"
+	"github.com/skeinlb/skein/vip"
+)
+
+// The guards hear a node before gossip does: after its start, its upgrade or a partition. It then seemed to have no fault at all, and was given
+// addresses that it was no better for, or worse.
+func TestANodeIsNotFreeOfFaultsBecauseItsGossipIsLate(t *testing.T) {
+	const well, unfit, short = `{"runs":1}`, `{"runs":1,"host_unfit":true}`, `{"runs":1,"short":["public"]}`
+	for _, c := range []struct {
+		name     string
+		holder   string // what lb3 says; "dead": it is
+		lb1, lb2 string
+		after    time.Duration
+		want     string
+	}{
+		{"every host is unfit, and lb1 is upgraded", unfit, "", unfit, 3 * time.Second, "lb3"},
+		{"servers are short for all, and lb1 has no configuration yet", short, `{"level":3}`, short, 3 * time.Second, "lb3"},
+		{"lb1 is heard to be well", unfit, well, unfit, 0, "lb1"},
+		{"gossip does not work", unfit, "", unfit, time.Minute, "lb1"},
+		{"the holder dies as lb1 returns", "dead", "", well, 0, "lb2"},
+		{"the holder dies, and nobody is heard", "dead", "", "", 0, "lb1"},
+	} {
+		view := &state.View{
+			Scope:      state.Scope{VIPs: []string{"public"}},
+			Placements: map[string]state.Placement{"public": {VIP: "public", Node: "lb3", Epoch: state.Epoch{Index: 1}}},
+		}
+		seen := vip.State{Peers: map[string]vip.PeerState{}}
+		var members []cluster.Member
+		for i, says := range []string{c.lb1, c.lb2, c.holder} {
+			name := fmt.Sprint("lb", i+1)
+			view.Nodes = append(view.Nodes, state.Node{Name: name, Role: state.Balancer})
+			seen.Peers[name] = vip.PeerState{Alive: true, AgentAlive: says != "dead", Fit: true}
+			members = append(members, cluster.Member{Name: name, Alive: says != "", Meta: []byte(says)})
+		}
+		n := &Node{conf: &config.Node{Name: "witness"}}
+		health, past, begin := n.health(view, seen, members), standings{}, time.Now()
+		past.note(begin, health, nil)
+		past.note(begin.Add(c.after), health, nil)
+		got := "lb3"
+		if ds, _ := state.Placements(view, health, "witness"); len(ds) > 0 {
+			got = ds[0].Node
+		}
+		if got != c.want {
+			t.Errorf("%s: the address is at %s, want %s", c.name, got, c.want)
+		}
+	}
+}
