@@ -12,6 +12,7 @@ import (
 const (
 	giveAwayMost = 5 * time.Second        // for the others to take the addresses; a cluster without a quorum cannot
 	giveAwayStep = 20 * time.Millisecond  // between looks at how it goes
+	releaseMost  = time.Second            // for the guard to say that it has let go; beyond the time to drain, which may be over
 	politeMost   = 5 * time.Second        // for idle connections to be used once more, and be told to close
 	wordSpreads  = 300 * time.Millisecond // that this node stops: gossip says it every 200 ms
 )
@@ -44,7 +45,7 @@ func (n *Node) leave(drain time.Duration) {
 		n.drainEngine(ctx)
 	}
 	n.letGo()
-	_, _ = n.guard.State().Wait(ctx, func(s vip.State) bool { return len(s.Held) == 0 || !s.Connected })
+	n.awaitRelease()
 	if finish {
 		return
 	}
@@ -53,6 +54,13 @@ func (n *Node) leave(drain time.Duration) {
 	_, _ = n.guard.State().Wait(polite, func(s vip.State) bool { return len(s.Parked) == 0 || !s.Connected })
 	n.drainEngine(ctx)
 	n.awaitFormer(ctx)
+}
+
+// awaitRelease waits until the guard says that it holds nothing. Hooks hear of a release only by that.
+func (n *Node) awaitRelease() {
+	ctx, cancel := context.WithTimeout(context.Background(), releaseMost)
+	defer cancel()
+	_, _ = n.guard.State().Wait(ctx, func(s vip.State) bool { return len(s.Held) == 0 || !s.Connected })
 }
 
 // awaitFormer waits until the agent that this process has followed has nothing left, which it serves on addresses that go with this process.

@@ -1,0 +1,52 @@
+package node
+
+import (
+	"context"
+	"net/netip"
+	"testing"
+	"time"
+
+	"github.com/skeinlb/skein/config"
+	"github.com/skeinlb/skein/state"
+	"github.com/skeinlb/skein/vip"
+)
+
+// holdingGuard holds the VIP "public", and lets go of it a moment after its node has begun to stop.
+type holdingGuard struct{ lateGuard }
+
+func (g *holdingGuard) SetFit(_ bool, why string) {
+	if why == "the agent is stopping" {
+		time.AfterFunc(100*time.Millisecond, func() { g.state.Update(func(s vip.State) vip.State { s.Held = nil; return s }) })
+	}
+}
+
+// holding runs lb1, the only node of its cluster, until stop is called. It holds the VIP "public".
+func holding(t *testing.T, hooks ...*config.Hook) (n *Node, g *holdingGuard, stop func()) {
+	t.Helper()
+	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	defer cancel()
+	conf := &config.Node{Name: "lb1", DataDir: t.TempDir(), Advertise: netip.MustParseAddr("127.0.0.1"), Port: uint16(freePort(t)), Role: config.Balancer, Hooks: hooks}
+	if _, err := Found(conf); err != nil {
+		t.Fatal(err)
+	}
+	text := []byte(`vip "public" { address = "198.18.0.100/24" }`)
+	c, diags := config.Parse("t.hcl", text)
+	if diags.HasErrors() {
+		t.Fatal(diags)
+	}
+	g = &holdingGuard{}
+	g.state.Set(vip.State{Connected: true, Fit: true, Held: map[string]vip.Holding{"public": {}}})
+	n, stop = running(t, Options{Config: conf, Guard: g})
+	_, err := n.machine.Views().Wait(ctx, (*state.View).Founded)
+	if err == nil {
+		err = n.Propose(ctx, state.SetConfig{Text: text, Scope: state.ScopeOf(c)})
+	}
+	if err == nil {
+		_, err = n.machine.Views().Wait(ctx, n.holds)
+	}
+	if err != nil {
+		stop()
+		t.Fatal(err)
+	}
+	return n, g, stop
+}
