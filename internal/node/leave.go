@@ -2,6 +2,7 @@ package node
 
 import (
 	"context"
+	"slices"
 	"time"
 
 	"github.com/skeinlb/skein/state"
@@ -12,6 +13,7 @@ import (
 const (
 	giveAwayMost = 5 * time.Second        // for the others to take the addresses; a cluster without a quorum cannot
 	giveAwayStep = 20 * time.Millisecond  // between looks at how it goes
+	takerMost    = time.Second            // for a node that cannot take them yet: one that was restarted just before this one is about to
 	releaseMost  = time.Second            // for the guard to say that it has let go; beyond the time to drain, which may be over
 	politeMost   = 5 * time.Second        // for idle connections to be used once more, and be told to close
 	wordSpreads  = 300 * time.Millisecond // that this node stops: gossip says it every 200 ms
@@ -129,6 +131,7 @@ func (n *Node) GiveAway(ctx context.Context, drain time.Duration) bool {
 	defer cancel()
 	tick := time.NewTicker(giveAwayStep)
 	defer tick.Stop()
+	patience := time.Now().Add(min(takerMost, drain/4))
 	for {
 		view, seen := n.machine.Views().Get(), n.guard.State().Get()
 		if len(seen.Held) == 0 && (!n.holds(view) || n.cluster.Disk().Get() != nil) || !seen.Connected {
@@ -136,7 +139,7 @@ func (n *Node) GiveAway(ctx context.Context, drain time.Duration) bool {
 		}
 		if n.holds(view) {
 			ds := state.Away(view, n.health(view, seen, n.cluster.Members().Get()), n.conf.Name, min(drain+giveAwayMost, state.MaxDrain))
-			if len(ds) == 0 {
+			if len(ds) == 0 && (!n.hasTakers(view) || !time.Now().Before(patience)) {
 				return false
 			}
 			for i := range ds {
@@ -150,4 +153,12 @@ func (n *Node) GiveAway(ctx context.Context, drain time.Duration) bool {
 			return len(n.guard.State().Get().Held) == 0
 		}
 	}
+}
+
+// hasTakers reports whether another node could take addresses if it were well.
+func (n *Node) hasTakers(view *state.View) bool {
+	return slices.ContainsFunc(view.Nodes, func(m state.Node) bool {
+		_, drained := view.Drained[m.Name]
+		return m.Name != n.conf.Name && m.Role == state.Balancer && !drained
+	})
 }
