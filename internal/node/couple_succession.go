@@ -39,6 +39,7 @@ func (n *Node) coupleSuccession(ctx context.Context) error {
 		n.serving()
 	}
 	n.former.Update(func(f former) former { f.followed = true; return f })
+	n.noteFailed(n.inherited.take.Failed) // only now: the operator reads it as "the former binary continues", and this process could still fail
 	if e, ok := n.engine.(inheriting); ok {
 		settled := make(chan struct{})
 		defer func() { <-settled }()
@@ -80,10 +81,16 @@ type inheriting interface{ ReleaseSockets() }
 
 // servingPID is the process that serves here: until this one has taken over, the one that it follows, which has started it.
 func (n *Node) servingPID() int {
-	if f := n.former.Get(); n.inherited != nil && !f.followed && !f.ended {
+	if n.takingOver() {
 		return os.Getppid()
 	}
 	return os.Getpid()
+}
+
+// takingOver reports whether the agent that this process follows still serves. The admin API is this one's already.
+func (n *Node) takingOver() bool {
+	f := n.former.Get()
+	return n.inherited != nil && !f.followed && !f.ended
 }
 
 // untilSettled returns when the newest configuration of the cluster has come to this node, or could not for catchUp: a leader is known, and all

@@ -160,7 +160,7 @@ func (n *Node) Upgrade(ctx context.Context, drain time.Duration) (Successor, err
 	if _, ok := n.guard.(yielder); n.program == "" || !ok {
 		return Successor{}, errors.New("this agent was not started from a file, so a new one cannot be started in its place")
 	}
-	if !n.upgrading.CompareAndSwap(false, true) {
+	if n.takingOver() || !n.upgrading.CompareAndSwap(false, true) {
 		return Successor{}, errors.New("another upgrade of this node is in progress")
 	}
 	h, err := n.readyHeir(ctx)

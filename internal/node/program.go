@@ -53,18 +53,15 @@ func plainStart(err error) error {
 	return err
 }
 
-// failedUpgradeOf is the attempt before this process, as the report says it.
-func failedUpgradeOf(i *Inheritance) *api.FailedUpgrade {
-	var f *failedUpgrade
-	if i != nil {
-		f = i.take.Failed
-	} else {
-		f = restartedAfter()
-	}
+// noteFailed has the report name the attempt before this process, if there was one.
+func (n *Node) noteFailed(f *failedUpgrade) {
 	if f == nil {
-		return nil
+		return
 	}
-	return &api.FailedUpgrade{PID: f.PID, Version: f.Version, Why: f.Why, At: f.At, Restarted: f.Restarted}
+	n.onDisk.Update(func(p api.Program) api.Program {
+		p.Failed = &api.FailedUpgrade{PID: f.PID, Version: f.Version, Why: f.Why, At: f.At, Restarted: f.Restarted}
+		return p
+	})
 }
 
 // upgradeError says what to do about an upgrade that was refused.

@@ -72,6 +72,10 @@ func (l *life) close() {
 // (until drain has passed), then the log.
 func (n *Node) Run(ctx context.Context, drain time.Duration) error {
 	l := newLife(ctx, n.cluster.Started())
+	n.onDisk.Set(api.Program{Path: n.program, Version: n.version, Level: n.level})
+	if n.inherited == nil {
+		n.noteFailed(restartedAfter())
+	}
 	if n.engine != nil {
 		l.task("engine", &l.plane, l.serving, n.engine.Run)
 		l.task("health checks", &l.rest, l.ctx, n.checker.Run)
@@ -122,7 +126,6 @@ func (n *Node) coupleAll(l *life) {
 		l.couple(n.coupleRoutes)
 		l.run(func(ctx context.Context) { n.pace.run(ctx, n.engine.Stats) })
 	}
-	n.onDisk.Set(api.Program{Path: n.program, Version: n.version, Level: n.level, Failed: failedUpgradeOf(n.inherited)})
 	if n.program != "" {
 		l.run(n.coupleProgram)
 	}
