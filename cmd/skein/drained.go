@@ -62,12 +62,19 @@ func (c *cli) drawReset(reset remaining) {
 	}
 }
 
-// leftOfMove is what the moves have left behind. Nobody calls it before they are made.
+// leftOfMove is what the moves have left behind. Nobody calls it before they are made. A former holder may report the address as its own for a
+// moment after that, and its connections only then.
 func leftOfMove(s *api.Status, m *api.Moved) leaving {
 	l := leaving{vips: len(m.VIPs)}
 	for _, v := range s.VIPs {
+		from := func(node string) bool {
+			return slices.ContainsFunc(m.VIPs, func(mv api.MovedVIP) bool { return mv.Name == v.Name && mv.From == node })
+		}
+		for _, n := range s.Nodes {
+			l.here = l.here || from(n.Name) && n.Name != v.Placed && slices.Contains(n.Holds, v.Name)
+		}
 		for _, d := range v.Draining {
-			if slices.ContainsFunc(m.VIPs, func(mv api.MovedVIP) bool { return mv.Name == v.Name && mv.From == d.Node }) {
+			if from(d.Node) {
 				l.drains = true
 				l.left.add(d.Connections)
 			}

@@ -1,6 +1,10 @@
 package main
 
-import "testing"
+import (
+	"testing"
+
+	"github.com/skeinlb/skein/api"
+)
 
 // VIPs that leave several nodes at once, one of which cannot count its connections.
 func TestWhatOneNodeCannotCountMakesTheSumALowerBound(t *testing.T) {
@@ -23,6 +27,28 @@ func TestWhatOneNodeCannotCountMakesTheSumALowerBound(t *testing.T) {
 		}
 		if r.String() != x.want || r.none() != x.none {
 			t.Errorf("%q, none: %v; want %q, %v", r, r.none(), x.want, x.none)
+		}
+	}
+}
+
+// The new holder answers, and the agent of the former one has not heard from its guard yet. The command said that no connections were left.
+func TestAMoveIsNotOverWhileTheFormerHolderReportsTheAddress(t *testing.T) {
+	moved := &api.Moved{VIPs: []api.MovedVIP{{Name: "public", From: "lb1", To: "lb2"}}}
+	for _, c := range []struct {
+		name, placed string
+		holds        []string // of lb1
+		here         bool
+	}{
+		{"its report is late", "lb2", []string{"public"}, true},
+		{"it holds another one", "lb2", []string{"other"}, false},
+		{"it was given the address again", "lb1", []string{"public"}, false},
+	} {
+		s := &api.Status{
+			Nodes: []api.NodeStatus{{Name: "lb1", Holds: c.holds}, {Name: "lb2", Holds: []string{"public"}}},
+			VIPs:  []api.VIPStatus{{Name: "public", Placed: c.placed}, {Name: "other", Placed: "lb2"}},
+		}
+		if got := leftOfMove(s, moved).here; got != c.here {
+			t.Errorf("%s: still there: %v, want %v", c.name, got, c.here)
 		}
 	}
 }
