@@ -170,9 +170,11 @@ func (n *Node) untilEnd(ctx context.Context, l *life, stop <-chan struct{}, drai
 
 // untilFollowed gives everything to the process h.
 func (n *Node) untilFollowed(ctx context.Context, l *life, h *heir, drain time.Duration) error {
+	over := context.AfterFunc(ctx, func() { n.log.Info("this node stops when the new agent has taken over") })
 	l.hush()
 	l.answers.Wait() // who has asked for this hears that it is done
 	h, err := n.handOn(context.WithoutCancel(ctx), h, func() { l.end(); l.rest.Wait() })
+	over()
 	if err != nil {
 		n.log.Error("no new agent has taken over; this one releases its addresses and restarts", "why", err)
 		n.abandon(drain)

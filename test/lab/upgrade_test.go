@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"fmt"
+	"net"
 	"net/netip"
 	"os"
 	"os/exec"
@@ -180,6 +181,10 @@ func (s *stage) logFrom(n *fleet.Node) func() string {
 func (s *stage) begun(n *fleet.Node, stops func(next int)) (next int) {
 	s.t.Helper()
 	since := s.logFrom(n)
+	// An agent gives requests two seconds to end before it hands over. Without one, the next process may take over before it is stopped.
+	request, err := net.Dial("unix", n.Socket())
+	s.must(err)
+	defer request.Close()
 	s.background("the upgrade", func(ctx context.Context) error {
 		_, _ = n.Skein(ctx, "node", "upgrade", n.Name) // the process that takes over stops at once, so that it may not be seen
 		return nil
@@ -193,6 +198,7 @@ func (s *stage) begun(n *fleet.Node, stops func(next int)) (next int) {
 		return next != 0
 	})
 	s.must(unix.Kill(next, unix.SIGSTOP))
+	request.Close()
 	s.until("the node to hand over", func() bool { return strings.Contains(since(), "handing over to the new agent") })
 	if log := since(); strings.Contains(log, "the new agent has taken over") {
 		s.t.Fatalf("it took over before it was stopped:\n%s", log)
@@ -230,11 +236,14 @@ func TestAStopDuringAnUpgradeGivesEverythingAway(t *testing.T) {
 		both bool
 	}{{"both processes are told", true}, {"the former process is told", false}} {
 		stopped(c.name, func(holder *fleet.Node) {
+			log := s.logFrom(holder)
 			next := s.begun(holder, func(next int) {
 				s.must(unix.Kill(holder.Agent().Pid, unix.SIGTERM))
 				if c.both {
 					s.must(unix.Kill(next, unix.SIGTERM))
 				}
+				// A signal that it takes after the handover ends the former process alone.
+				s.until("the former process to take the signal", func() bool { return strings.Contains(log(), "this node stops when the new agent has taken over") })
 			})
 			s.ended(holder)
 			if err := unix.Kill(next, 0); err != unix.ESRCH {
