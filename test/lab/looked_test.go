@@ -1,7 +1,6 @@
 package lab
 
 import (
-	"context"
 	"slices"
 	"strings"
 	"testing"
@@ -15,15 +14,13 @@ import (
 // takes all of them for down. Then the holder stops. Nobody notices, as the address goes to the other node.
 func TestAnAddressGoesToWhoFindsServersUp(t *testing.T) {
 	s := newCluster(t, webOf, echoOf)
-	s.trafficOn(strings.Replace(s.config(), `interval = "500ms"`, "interval = \"4s\"\n    rise     = 3", 1))
+	s.trafficOn(strings.Replace(s.config(), `interval = "500ms"`, "interval = \"4s\"\n    rise     = 20", 1))
 	holder := s.holding()
 	next := s.fleet.Nodes()[slices.IndexFunc(s.fleet.Nodes(), func(n *fleet.Node) bool { return n != holder })]
 	s.whole()
 	s.must(s.world.Unplug(next.Host))
 	down := func() bool {
-		ctx, cancel := context.WithTimeout(s.ctx, time.Second)
-		defer cancel()
-		status, err := next.Status(ctx)
+		status, err := next.Status(s.ctx)
 		if err != nil {
 			return false
 		}
