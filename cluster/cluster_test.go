@@ -4,6 +4,7 @@ import (
 	"context"
 	"crypto/tls"
 	"errors"
+	"fmt"
 	"io"
 	"os"
 	"path/filepath"
@@ -207,6 +208,24 @@ func TestMovedNodeTellsItsAddress(t *testing.T) {
 		wait(t, "it is seen there", a.Members(), func(ms []Member) bool { m := memberOf(ms, gone.name); return m.Alive && m.Addr == gone.addr })
 		gone.applied(a.tick(1))
 	})
+}
+
+// Memberlist may publish another summary than the one for which it was called, or none. The others then kept a wrong one until the next change.
+func TestTheNewestSummaryArrivesHoweverItChanged(t *testing.T) {
+	w := newWorld(t)
+	a := w.found("a")
+	b := w.join("b", a)
+	for round := range 8 {
+		last := fmt.Sprint("round ", round)
+		for range 5000 {
+			for _, text := range []string{"meanwhile", last} {
+				if err := b.SetMeta([]byte(text)); err != nil {
+					t.Fatal(err)
+				}
+			}
+		}
+		wait(t, last, a.Members(), func(ms []Member) bool { return string(memberOf(ms, "b").Meta) == last })
+	}
 }
 
 // What a node says of itself reaches the others; connections of the API protocol arrive with their certificates.

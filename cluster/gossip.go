@@ -78,15 +78,14 @@ func (c *Cluster) gossip(ctx context.Context, t *gossipTransport) {
 
 	var called time.Time
 	var calledFor *state.View
-	told := c.meta.Get()
 	tell := func(meta []byte, within time.Duration) {
-		if bytes.Equal(meta, told) {
+		// By what memberlist has, not by what it was given last: it drops an update that coincides with its answer to a suspicion.
+		if bytes.Equal(meta, d.table()[c.name]) {
 			return
 		}
 		if err := ml.UpdateNode(within); err != nil {
 			c.log.Debug("the other nodes could not be told about a change of this node", "err", err)
 		}
-		told = meta
 	}
 	var calls sync.WaitGroup // calls to nodes that are not seen: one round at a time
 	defer calls.Wait()
