@@ -162,6 +162,8 @@ func (n *Node) untilEnd(ctx context.Context, l *life, stop <-chan struct{}, drai
 	case err := <-l.failed:
 		close(n.ending)
 		n.log.Error("node ends", "why", err)
+		n.letGo()
+		n.awaitRelease()
 		return err
 	case h := <-n.heirs:
 		return n.untilFollowed(ctx, l, h, drain)
