@@ -21,7 +21,8 @@ const defaultNodeFile = "/etc/skein/node.hcl"
 
 // guardWait is how long an agent under a service manager waits for the guard, which is a unit of its own there and is started again
 // when the last agent has ended it. A guard that the agent started instead would live in the agent's unit, without its real time.
-const guardWait = 3 * time.Second
+// An overloaded host takes five seconds to start one.
+const guardWait = 10 * time.Second
 
 // agentCommand is `skein agent`: a node of a cluster.
 func (c *cli) agentCommand() *cobra.Command {
