@@ -158,6 +158,7 @@ func (g *guard) watch(now int64) {
 		return
 	}
 	n := 1 + int(min(g.page.Word(control.LineLoops).Load(), control.MaxLoops))
+	g.dog.slowBy(g.m.Detection())
 	v := g.dog.look(now, n, g.progress, g.proc.state)
 	if v != g.dogSay {
 		g.log.Info("agent's state changed", "was", g.dogSay.String(), "is", v.String())

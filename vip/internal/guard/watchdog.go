@@ -11,6 +11,7 @@ import (
 type watchdog struct {
 	words        [control.MaxLoops + 1]stamp // the agent's own, then the loops'
 	patience     int64                       // for a process that is runnable and does not stamp
+	least        int64                       // of patience, see slowBy
 	long         int64                       // when it last took long
 	deaths       []int64                     // of agents, of late
 	penaltyUntil int64                       // an agent that keeps dying is not fit before this
@@ -58,6 +59,10 @@ func (w *watchdog) attach(now int64) {
 	w.patience, w.long = max(w.patience, patienceMin), now
 }
 
+// slowBy takes the time after which the peers suspect this node. Where that is long, the host is known to stall, and the agent, which has no real
+// time, stalls for longer than its guard.
+func (w *watchdog) slowBy(detection int64) { w.least = min(2*detection, patienceMax) }
+
 // died notes an agent's death. The second within a minute costs the next agent two seconds, each further one twice as much: a
 // crash loop ends as a node that is not fit, not as an address that flaps.
 func (w *watchdog) died(now int64) {
@@ -100,15 +105,15 @@ func (w *watchdog) look(now int64, n int, read func(i int) uint64, state func() 
 	if now-w.long > patienceHalf {
 		w.patience, w.long = max(w.patience/2, patienceMin), now
 	}
-	if own > stampMissing || loops > w.patience {
+	if patience := max(w.patience, w.least); own > stampMissing || loops > patience {
 		switch state() {
 		case 'T', 't', 'Z', 'X', 'x', 0:
 			return agentStopped
 		}
 		switch {
-		case own > w.patience:
+		case own > patience:
 			return agentHangs
-		case loops > w.patience:
+		case loops > patience:
 			return loopHangs
 		}
 	}

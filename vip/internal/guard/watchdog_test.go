@@ -122,3 +122,20 @@ func TestCrashLoopEndsAsUnfit(t *testing.T) {
 		t.Error("still unfit two minutes later")
 	}
 }
+
+// On a host whose guard is suspected only after 700 ms, a loop that stood still for 600 ms cost the address and its connections.
+func TestASlowHostHasMoreTimeForItsLoops(t *testing.T) {
+	for _, c := range []struct{ detection, want int64 }{{60, 500}, {250, 500}, {700, 1400}, {1000, 2000}} {
+		var w watchdog
+		w.attach(0)
+		w.slowBy(c.detection * ms)
+		now := int64(0)
+		read := func(i int) uint64 { return [...]uint64{uint64(1 + now), 1}[i] }
+		for w.look(now*ms, 2, read, func() byte { return 'R' }) == agentFine {
+			now++
+		}
+		if now-1 != c.want {
+			t.Errorf("detection after %d ms: a loop may stand still for %d ms, want %d", c.detection, now-1, c.want)
+		}
+	}
+}

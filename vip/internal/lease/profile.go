@@ -34,6 +34,7 @@ type class struct {
 var (
 	fast = class{"fast", 20 * ms, 3}
 	safe = class{"safe", 50 * ms, 5}
+	slow = class{"safe", 100 * ms, 5}
 	far  = class{"far", 200 * ms, 5}
 )
 
@@ -48,7 +49,8 @@ const farRTT = 15 * ms
 //	lease  >= 2 interval + 2 lateness + rtt        or the promise grows by a quarter of an interval, up to maxPromise
 //
 // By quarters: every fail-over waits for the promise, and a guard that is 6 ms late now and then shall not cost it an interval. A fast
-// one that would promise for longer than safe does is safe: who wakes up 70 ms late gains nothing by beating every 20 ms.
+// one that would promise for longer than safe does is safe: who wakes up 70 ms late gains nothing by beating every 20 ms. For the same
+// reason safe beats half as often from a promise of 500 ms on: heartbeats are a good part of the load of such a host.
 func profileFor(realTime bool, lateness, rtt int64) profile {
 	switch {
 	case rtt >= farRTT:
@@ -58,7 +60,10 @@ func profileFor(realTime bool, lateness, rtt int64) profile {
 			return p
 		}
 	}
-	return safe.stretched(lateness, rtt)
+	if p := safe.stretched(lateness, rtt); p.promise <= slow.times*slow.interval {
+		return p
+	}
+	return slow.stretched(lateness, rtt)
 }
 
 func (c class) stretched(late, rtt int64) profile {
@@ -75,6 +80,9 @@ func (c class) stretched(late, rtt int64) profile {
 		}
 	}
 }
+
+// Detection is for how long the peers may not hear this node before they suspect it.
+func (m *Machine) Detection() int64 { return m.prof.promise }
 
 // retune picks the profile anew when facts have changed.
 func (m *Machine) retune(now int64) {

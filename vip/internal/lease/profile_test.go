@@ -26,7 +26,7 @@ func TestALateGuardBeatsLessOften(t *testing.T) {
 		late, rtt int64
 		want      string
 	}{
-		{true, 0, 0, "fast 20ms"}, {true, 60 * ms, 0, "fast 20ms"}, {true, 75 * ms, 0, "safe 50ms"}, {true, 400 * ms, ms, "safe 50ms"},
+		{true, 0, 0, "fast 20ms"}, {true, 60 * ms, 0, "fast 20ms"}, {true, 75 * ms, 0, "safe 50ms"}, {true, 400 * ms, ms, "safe 100ms"},
 		{true, 0, farRTT, "far 200ms"}, {true, 75 * ms, farRTT, "far 200ms"}, {false, 0, 0, "safe 50ms"}, {false, 75 * ms, farRTT, "far 200ms"},
 	} {
 		p := profileFor(c.realTime, c.late, c.rtt)
