@@ -7,6 +7,7 @@ def emulated(config)
   config.ssh.connect_timeout = 120 # on a machine that does more than this, sshd takes half a minute to say its version
   config.vm.provider "libvirt" do |p|
     p.driver       = "qemu"
+    p.emulator_path = File.join(dir, "qemu") # with a slow clock, see scripts/vagrant-world
     p.cpu_mode     = "custom"
     p.cpu_model    = "qemu64"
     p.machine_type = "pc"

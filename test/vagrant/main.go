@@ -16,6 +16,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"slices"
+	"strconv"
 	"strings"
 	"sync"
 	"text/tabwriter"
@@ -52,6 +53,7 @@ type row struct {
 	Version  string `json:"version"`
 	Kernel   string `json:"kernel"`
 	Emulated bool   `json:"emulated"`
+	Slowdown int    `json:"slowdown,omitempty"` // see world; all times are those of the machines
 }
 
 // report is the part of probe's that the table shows.
@@ -172,7 +174,8 @@ type world struct {
 	kernel  string
 
 	emulated bool
-	base     string // the configuration without what a segment adds
+	slowdown time.Duration // how many times slower than this host's the clocks of the machines run
+	base     string        // the configuration without what a segment adds
 }
 
 var (
@@ -187,6 +190,8 @@ func open() (*world, error) {
 		return nil, err
 	}
 	l := &world{dir: dir, net: "192.168.56", emulated: os.Getenv("SKEIN_EMULATED") != ""}
+	slowdown, _ := strconv.Atoi(os.Getenv("SKEIN_SLOWDOWN")) // scripts/vagrant-world sets it, and has checked it
+	l.slowdown = time.Duration(max(slowdown, 1))
 	if n := os.Getenv("SKEIN_NET"); n != "" {
 		l.net = n
 	}
@@ -212,6 +217,9 @@ func open() (*world, error) {
 	}
 	return l, nil
 }
+
+// sleep waits until d has passed for the machines.
+func (l *world) sleep(d time.Duration) { time.Sleep(d * l.slowdown) }
 
 // login logs in to all machines at once.
 func (l *world) login() error {
@@ -251,7 +259,7 @@ func (l *world) ssh(host, command string) (string, error) {
 // that still serves an address which has moved away is not upgraded.
 func (l *world) holder(vip string, patience time.Duration) (string, error) {
 	var last error
-	for end := time.Now().Add(patience); time.Now().Before(end); time.Sleep(time.Second) {
+	for end := time.Now().Add(patience * l.slowdown); time.Now().Before(end); l.sleep(time.Second) {
 		for _, n := range nodes {
 			out, err := l.ssh(n, "sudo skein vip list -o json")
 			if err != nil {
@@ -299,7 +307,7 @@ const (
 
 // play runs one scenario: act while probe watches, undo after the scenario's pause, then wait until all is well.
 func (l *world) play(s scenario) (r row) {
-	r = row{Scenario: s.name, What: s.what, At: time.Now().UTC().Format(time.RFC3339), Version: l.version, Kernel: l.kernel, Emulated: l.emulated}
+	r = row{Scenario: s.name, What: s.what, At: time.Now().UTC().Format(time.RFC3339), Version: l.version, Kernel: l.kernel, Emulated: l.emulated, Slowdown: int(l.slowdown)}
 	fail := func(err error) row { r.Problem = err.Error(); return r }
 	holder, err := l.holder(s.where.vip, 5*time.Minute)
 	if err != nil {
@@ -357,14 +365,14 @@ func (l *world) probe(s scenario, r *row) error {
 	}
 	begun := time.Now()
 	go io.Copy(io.Discard, said)
-	time.Sleep(lead)
+	l.sleep(lead)
 	acted := s.act(l, r.Before)
-	r.ActedMs = time.Since(begun).Milliseconds()
-	time.Sleep(s.pause)
+	r.ActedMs = (time.Since(begun) / l.slowdown).Milliseconds()
+	l.sleep(s.pause)
 	if s.undo != nil {
 		acted = errors.Join(acted, s.undo(l, r.Before))
 	}
-	time.Sleep(trail)
+	l.sleep(trail)
 	if err := errors.Join(acted, end.Close(), probe.Wait()); err != nil {
 		return fmt.Errorf("%w\n%s", err, out.String())
 	}
