@@ -18,7 +18,8 @@ type Reach struct {
 const (
 	// reachLost is for how long that has to be so. What is lost to all is noticed by one before the others.
 	reachLost = 3 * time.Second
-	// reachKept is for how long the better node has to have what it has: what comes back to all is noticed by one before the others, too.
+	// reachKept is for how long the better node has to have what it has: what comes back to all is noticed by one before the others, too. It also has to
+	// be well for so long: of an interface that has just come back it says what it knows of its other ones, until it has looked.
 	reachKept = 6 * time.Second
 )
 
@@ -65,7 +66,7 @@ func (u *unit) reach(h NodeHealth) Reach {
 func (u *unit) cutOff(health map[string]NodeHealth, best string) string {
 	h, b := health[u.holder], health[best]
 	what := u.reach(h).beyond(u.reach(b))
-	if what == "" || h.Fitter(b) || min(h.Settled, b.Settled) < reachLost || b.Kept < reachKept || b.Flapping {
+	if what == "" || h.Fitter(b) || min(h.Settled, b.Settled) < reachLost || min(b.Kept, b.Well) < reachKept || b.Flapping {
 		return ""
 	}
 	return fmt.Sprintf("%s %s %s", best, what, u.holder)

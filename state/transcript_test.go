@@ -263,6 +263,8 @@ func (a arguments) health() (map[string]NodeHealth, error) {
 				h.Stopping = true
 			} else if w == "host" {
 				h.HostUnfit = true
+			} else if d, ok := strings.CutPrefix(w, "well:"); ok {
+				h.Well, _ = time.ParseDuration(d)
 			} else if w == "flapping" {
 				h.Flapping = true
 			} else if d, err := time.ParseDuration(w); err == nil {
