@@ -15,7 +15,8 @@ const released = "db3698d"
 // versions is where a machine gets both versions, each with what installs it. /tmp does not outlive a reboot.
 const versions = "/var/tmp/versions"
 
-// foundReleased founds the cluster anew with the released version on every node, as vagrant/node.sh of that version does it.
+// foundReleased founds the cluster anew with the released version on every node, as vagrant/node.sh of that version does it. Then it installs
+// this version, which is not running yet. That belongs to no measurement: the released guard can lose its lease while an emulated machine copies files.
 func foundReleased(l *world, _ string) error {
 	dir, err := l.bothVersions()
 	if err != nil {
@@ -28,19 +29,15 @@ func foundReleased(l *world, _ string) error {
 	if err != nil {
 		return err
 	}
-	return l.eachNode(func(i int, n string) error {
+	err = l.eachNode(func(i int, n string) error {
 		return l.root(n, fmt.Sprintf("bash %s/released/vagrant/node.sh %s %s.%d %[3]s.11", versions, n, l.net, 11+i))
 	})
-}
-
-// upgradeReleased brings this version to every node, as docs/upgrading.md has it, and has each agent followed by it.
-func upgradeReleased(l *world, holder string) error {
-	if err := l.eachNode(func(_ int, n string) error {
-		return l.root(n, versions+"/current/scripts/install --binary "+versions+"/current/bin/skein")
-	}); err != nil {
+	if err != nil {
 		return err
 	}
-	return l.root(holder, "skein cluster upgrade --yes --drain 30s")
+	return l.eachNode(func(_ int, n string) error {
+		return l.root(n, versions+"/current/scripts/install --binary "+versions+"/current/bin/skein")
+	})
 }
 
 // eachNode does something on all nodes at once.

@@ -100,7 +100,7 @@ var scenarios = []scenario{
 	{name: "bond: moved", where: bond, what: "the address is on a bond of two; skein vip move", act: on("skein vip move bond --drain 30s --no-wait"), pause: 5 * time.Second, keeps: true},
 	{
 		name: "release upgraded", what: "every node runs the released version " + released + ", and is upgraded to this one in place", before: foundReleased,
-		act: upgradeReleased, pause: 10 * time.Second, stays: true, keeps: true,
+		act: on("skein cluster upgrade --yes --drain 30s"), pause: 10 * time.Second, stays: true, keeps: true,
 	},
 	{name: "all rebooted", what: "every balancer loses its power and starts again", act: rebootAll, pause: 60 * time.Second, long: true},
 }
