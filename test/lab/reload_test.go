@@ -123,7 +123,7 @@ func TestChangesUnderLoad(t *testing.T) {
 }
 
 // TestSingleNodeReloads does so with one node without a cluster, which reads its file again when it is told to. Every fourth file
-// is bad, in one of the ways in which files are; such a one must change nothing.
+// is bad, in one of the ways in which files are; such a one must change nothing. A port that is taken costs only its own listener.
 func TestSingleNodeReloads(t *testing.T) {
 	s := newWorld(t)
 	host := s.host("lb1")
@@ -149,7 +149,7 @@ func TestSingleNodeReloads(t *testing.T) {
 		}
 	})
 	s.until("the node serves", func() bool { return said.count("skein: serving") > 0 })
-	// Another program's port: opening it fails, and with it the whole change.
+	// Another program's port: opening it fails.
 	const taken = 9999
 	_, err = host.Listen("tcp", netip.AddrPortFrom(host.Addr, taken).String())
 	s.must(err)
@@ -171,11 +171,14 @@ func TestSingleNodeReloads(t *testing.T) {
 				"vip \"public\" { address = \"198.18.0.100/24\" }\n" + strings.Replace(st.text(), st.On, "vip = \"public\"", 1),
 			}[i/4%4]
 			write(bad)
-			old := said.count("the old configuration stays in force")
+			verdict := "the old configuration stays in force"
+			if strings.Contains(bad, `frontend "taken"`) {
+				verdict = `is in force, except for a listener that opens as soon as it can: frontend "taken"`
+			}
+			old := said.count(verdict)
 			s.must(p.Signal(unix.SIGHUP))
-			s.until("the bad file is refused", func() bool { return said.count("the old configuration stays in force") > old })
+			s.until(verdict, func() bool { return said.count(verdict) > old })
 			s.inForce(st, host.Addr, 80)
-			s.closed(host.Addr, extraPort+50)
 		}
 		next := st.change(random, false)
 		if next.Closes != nil {
@@ -195,6 +198,9 @@ func TestSingleNodeReloads(t *testing.T) {
 			c.open(*next.Opens, host.Addr)
 		}
 		s.inForce(st, host.Addr, 80)
+		if i%4 == 3 {
+			s.closed(host.Addr, extraPort+50) // of the frontend that was partly open
+		}
 		if t.Failed() {
 			t.Fatalf("after change %d: %s", i+1, next.What)
 		}
