@@ -2,16 +2,12 @@ package node
 
 import (
 	"context"
-	"fmt"
 	"log/slog"
-	"net/netip"
 	"sync/atomic"
 	"testing"
 	"time"
 
 	"github.com/skeinlb/skein/api"
-	"github.com/skeinlb/skein/config"
-	"github.com/skeinlb/skein/state"
 	"github.com/skeinlb/skein/vip"
 )
 
@@ -57,24 +53,8 @@ func running(t *testing.T, o Options) (n *Node, stop func()) {
 func TestASuccessorGoesToTheGuardWithTheNewestThatItKnows(t *testing.T) {
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
-	conf := &config.Node{Name: "lb1", DataDir: t.TempDir(), Advertise: netip.MustParseAddr("127.0.0.1"), Port: uint16(freePort(t)), Role: config.Balancer}
-	if _, err := Found(conf); err != nil {
-		t.Fatal(err)
-	}
-	text := []byte(fmt.Sprintf("vip \"public\" { address = \"198.18.0.100/24\" }\nfrontend \"f\" {\n  bind = [\"127.0.0.1\"]\n  http = %d\n  backend = \"b\"\n}\n"+
-		"backend \"b\" {\n  server \"one\" { address = \"127.0.0.1:1\" }\n}\n", freePort(t)))
-	c, diags := config.Parse("t.hcl", text)
-	if diags.HasErrors() {
-		t.Fatal(diags)
-	}
-	first, stop := running(t, Options{Config: conf, Guard: &lateGuard{}})
-	_, err := first.machine.Views().Wait(ctx, (*state.View).Founded)
-	if err == nil {
-		err = first.Propose(ctx, state.SetConfig{Text: text, Scope: state.ScopeOf(c)})
-	}
-	if err == nil {
-		_, err = first.running.Wait(ctx, func(r api.Running) bool { return r.Revision == 1 })
-	}
+	first, _, stop := holding(t)
+	_, err := first.running.Wait(ctx, func(r api.Running) bool { return r.Revision == 1 })
 	applied := first.cluster.AppliedIndex()
 	if stop(); err != nil {
 		t.Fatal(err)
@@ -89,7 +69,7 @@ func TestASuccessorGoesToTheGuardWithTheNewestThatItKnows(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		n, stop := running(t, Options{Config: conf, Guard: g, Inherited: &Inheritance{conn: conn, take: take{Loops: 1, Applied: applied}}})
+		n, stop := running(t, Options{Config: first.conf, Guard: g, Inherited: &Inheritance{conn: conn, take: take{Loops: 1, Applied: applied}}})
 		select {
 		case <-n.follow:
 			if !g.fit.Load() || g.vips.Load() != 1 {
