@@ -56,8 +56,10 @@ func TestStreamShowsAFailOverAtOnce(t *testing.T) {
 		c.Observe(t, "lb1")
 		synctest.Wait()
 		stream := follow(t, c, "lb1", "?status&last=0")
-		died := time.Now().Add(10 * time.Minute)
-		time.AfterFunc(10*time.Minute, func() {
+		// Between two rounds: one at the very instant may hear lb2 alive and lb3 holding, and then knows no reason for the move.
+		const lives = 10*time.Minute + 437*time.Millisecond
+		died := time.Now().Add(lives)
+		time.AfterFunc(lives, func() {
 			c.Nodes["lb2"].Set(func(w *apitest.World) { w.Dead = true })
 			c.Place(t, "public", "lb3")
 		})
