@@ -119,12 +119,12 @@ func (i *Idler) Open(h *Host) error {
 
 // Look says what became of the connection up to now, without using it: IdleOpen, IdleClosed or an error in a word.
 func (i *Idler) Look() string {
-	i.conn.SetReadDeadline(time.Now().Add(time.Millisecond))
-	_, err := i.r.Peek(1)
-	switch {
-	case errors.Is(err, os.ErrDeadlineExceeded):
+	if !Readable(i.conn) {
 		return IdleOpen
-	case errors.Is(err, io.EOF):
+	}
+	i.conn.SetReadDeadline(time.Time{})
+	_, err := i.r.Peek(1)
+	if errors.Is(err, io.EOF) {
 		return IdleClosed
 	}
 	return inAWord(err)

@@ -85,8 +85,8 @@ func (v *passenger) run(ctx context.Context, h *lab.Host) error {
 			} else {
 				r = bufio.NewReader(c)
 			}
-		} else {
-			c.SetReadDeadline(time.Now().Add(time.Millisecond))
+		} else if lab.Readable(c) {
+			c.SetReadDeadline(time.Now().Add(5 * time.Second))
 			if _, peek := r.Peek(1); errors.Is(peek, io.EOF) {
 				again = true
 			}

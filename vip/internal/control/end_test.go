@@ -7,9 +7,10 @@ import (
 	"os/exec"
 	"path/filepath"
 	"testing"
-	"time"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/skeinlb/skein/internal/lab"
 )
 
 // TestMain plays the process that is killed, when it is asked to.
@@ -83,8 +84,10 @@ func TestAKilledAgentIsMissedAtOnce(t *testing.T) {
 	}
 	cmd.Process.Kill()
 	conns[1].Read(b)
-	conns[0].SetReadDeadline(time.Now().Add(time.Millisecond))
-	if n, err := conns[0].Read(b); n > 0 || os.IsTimeout(err) {
-		t.Errorf("others hear the end of a process, and its guard has not yet: %v", err)
+	if !lab.Readable(conns[0]) {
+		t.Error("others hear the end of a process, and its guard has not yet")
+	}
+	if n, _ := conns[0].Read(b); n > 0 {
+		t.Errorf("the guard reads %q, not the end", b[:n])
 	}
 }
