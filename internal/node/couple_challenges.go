@@ -10,41 +10,44 @@ import (
 	"github.com/skeinlb/skein/cluster"
 	"github.com/skeinlb/skein/engine"
 	"github.com/skeinlb/skein/internal/acme"
-	"github.com/skeinlb/skein/internal/watch"
 	"github.com/skeinlb/skein/state"
 )
 
 // coupleChallenges: what certificate authorities ask, in the log -> the engine, and from there to this node's gossip.
 func (n *Node) coupleChallenges(ctx context.Context) {
 	if n.engine != nil {
-		answerChallenges(ctx, n.machine.Views(), n.engine, n.log, n.answers.Set)
+		n.machine.Views().Each(ctx, func(*state.View) { n.tell(n.tellChallenges) })
 	}
 }
 
-// answerChallenges has an engine answer what authorities ask. said is told the index of the newest command that has brought a question.
-func answerChallenges(ctx context.Context, views *watch.Value[*state.View], e interface {
+func (n *Node) tellChallenges(v *state.View) {
+	n.challengesTold.tell(v, n.engine, n.log, n.answers.Set)
+}
+
+// challengeSetter is an engine that answers certificate authorities.
+type challengeSetter interface {
 	SetChallenges([]engine.Challenge) error
-}, log *slog.Logger, said func(uint64)) {
-	var told answers
-	views.Each(ctx, func(v *state.View) {
-		newest, changed := told.take(v, func(c state.Challenge, err error) {
-			log.Error("ACME challenge cannot be answered", "name", c.Name, "why", err)
-		})
-		if !changed {
-			return
-		}
-		if err := e.SetChallenges(told.all()); err != nil {
-			log.Error("the engine refused the ACME challenges", "why", err)
-			return
-		}
-		said(newest)
-	})
 }
 
 // answers are what an engine says to certificate authorities. The zero value is none.
 type answers struct {
 	newest uint64 // index of the newest command that has brought one
 	known  map[state.Challenge]engine.Challenge
+}
+
+// tell has e answer the challenges of a view. said is told the index of the newest command that has brought one.
+func (a *answers) tell(v *state.View, e challengeSetter, log *slog.Logger, said func(uint64)) {
+	newest, changed := a.take(v, func(c state.Challenge, err error) {
+		log.Error("ACME challenge cannot be answered", "name", c.Name, "why", err)
+	})
+	if !changed {
+		return
+	}
+	if err := e.SetChallenges(a.all()); err != nil {
+		log.Error("the engine refused the ACME challenges", "why", err)
+		return
+	}
+	said(newest)
 }
 
 // take makes the answers to the challenges of a view, and says whether there are other ones than before.

@@ -74,6 +74,8 @@ func (n *Node) put(v *state.View) error {
 		return nil
 	}
 	n.tell(n.tellCertificates) // which the configuration may name
+	n.tell(n.tellTickets)      // the first client may resume a session,
+	n.tell(n.tellChallenges)   // or be an authority
 	c, err := n.fill(v)
 	if err != nil {
 		return err

@@ -19,30 +19,31 @@ const (
 
 // coupleTickets: keys of session tickets in the log -> the engine.
 func (n *Node) coupleTickets(ctx context.Context) {
-	if n.engine == nil {
+	if n.engine != nil {
+		n.machine.Views().Each(ctx, func(*state.View) { n.tell(n.tellTickets) })
+	}
+}
+
+// tellTickets gives the ticket keys of a view to the engine, when they have changed.
+func (n *Node) tellTickets(v *state.View) {
+	if len(v.Tickets) == 0 || v.Tickets[0].Number == n.ticketTold {
 		return
 	}
-	var told uint64
-	n.machine.Views().Each(ctx, func(v *state.View) {
-		if len(v.Tickets) == 0 || v.Tickets[0].Number == told {
-			return
+	n.ticketTold = v.Tickets[0].Number
+	var keys []engine.TicketKey
+	for _, t := range v.Tickets {
+		b, err := n.cluster.SealKey().Open(cert.TicketPurpose, t.Key)
+		if err != nil || len(b) != len(engine.TicketKey{}) {
+			n.log.Error("session ticket key cannot be used", "number", t.Number, "why", err)
+			continue
 		}
-		told = v.Tickets[0].Number
-		var keys []engine.TicketKey
-		for _, t := range v.Tickets {
-			b, err := n.cluster.SealKey().Open(cert.TicketPurpose, t.Key)
-			if err != nil || len(b) != len(engine.TicketKey{}) {
-				n.log.Error("session ticket key cannot be used", "number", t.Number, "why", err)
-				continue
-			}
-			keys = append(keys, engine.TicketKey(b))
-		}
-		if err := n.engine.SetTicketKeys(keys); err != nil {
-			n.log.Error("the engine refused the session ticket keys", "why", err)
-			return
-		}
-		n.log.Info("session ticket keys", "newest", told, "number", len(keys))
-	})
+		keys = append(keys, engine.TicketKey(b))
+	}
+	if err := n.engine.SetTicketKeys(keys); err != nil {
+		n.log.Error("the engine refused the session ticket keys", "why", err)
+		return
+	}
+	n.log.Info("session ticket keys", "newest", n.ticketTold, "number", len(keys))
 }
 
 // turnTickets makes the next key when it is time, on the leader: at once when the first configuration with TLS comes.

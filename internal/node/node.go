@@ -137,7 +137,11 @@ type Node struct {
 	uncounted bool                // flows could not
 	addresses func() []netip.Addr // of the host; nil: it has none of its own
 
-	telling   sync.Mutex // see tell
+	telling sync.Mutex // see tell
+	// telling guards the following.
+	ticketTold     uint64 // number of the newest ticket key that the engine has
+	challengesTold answers
+
 	running   watch.Value[api.Running]
 	blocked   watch.Value[[]engine.Blocked]
 	lacks     watch.Value[netip.Addr]           // the address by which others reach this node, while the host does not have it

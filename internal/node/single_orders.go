@@ -37,7 +37,8 @@ func (s *Single) keepOrders(ctx context.Context, version string) {
 	challenged := make(chan struct{})
 	go func() {
 		defer close(challenged)
-		answerChallenges(ctx, views, s.engine, s.log, s.answers.Set)
+		var told answers
+		views.Each(ctx, func(v *state.View) { told.tell(v, s.engine, s.log, s.answers.Set) })
 	}()
 	shown := make(chan struct{})
 	go func() {
