@@ -55,6 +55,9 @@ func (s *Server) Observe(ctx context.Context) {
 		if v.Founded() && (!onlyEvents || time.Since(looked) >= rounds.interval()) {
 			looked = time.Now()
 			st := s.look(ctx, v, &asks)
+			if ctx.Err() != nil { // the questions were cancelled, which says nothing about the other nodes
+				return
+			}
 			o.late = s.seen.late()
 			for _, e := range o.take(&st) {
 				queue.observed(e)

@@ -87,3 +87,26 @@ func (p *countedDials) Dial(ctx context.Context, node string) (net.Conn, error) 
 	p.dials.Add(1)
 	return p.Peers.Dial(ctx, node)
 }
+
+// A node that stops in the middle of a round has cancelled its questions itself. That was its last status on the page: others are unreachable.
+func TestARoundThatWasCutShortSaysNothing(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := observedCluster(t)
+		server := api.New(c.Nodes["lb1"].Options())
+		ctx, stop := context.WithCancel(t.Context())
+		go server.Observe(ctx)
+		time.Sleep(time.Second)
+		c.Nodes["lb3"].Set(func(w *apitest.World) {
+			w.Edit = func(*api.NodeReport) { stop(); time.Sleep(time.Second) }
+		})
+		time.Sleep(time.Minute)
+		if ctx.Err() == nil {
+			t.Fatal("lb3 was not asked")
+		}
+		for _, n := range server.LastStatus().Nodes {
+			if n.Report == nil {
+				t.Errorf("in the last status: %+v", n)
+			}
+		}
+	})
+}

@@ -1,0 +1,4 @@
+package api
+
+// LastStatus is what the last round of Observe has found.
+func (s *Server) LastStatus() *Status { return s.seen.status.Get() }
