@@ -225,7 +225,7 @@ func TestMeddling(t *testing.T) {
 		}
 		s.whole()
 		t.Logf("%s: outage %v, %d of %d requests failed, held by %s then %s", c.name, o.Length().Round(time.Millisecond), o.Failed, o.Requests, n.Name, s.holder())
-		if h := s.holder(); !c.moves && h != n.Name {
+		if h := s.holder(); !c.moves && h != n.Name && s.stalled(since) < excuse {
 			t.Errorf("%s: the address moved from %s to %s", c.name, n.Name, h)
 		}
 		for _, w := range []*lab.ARPWatch{s.watch, watch6} {

@@ -100,6 +100,7 @@ func TestAHolderWaitsForNoRules(t *testing.T) {
 	if !space.Enter(t) {
 		return
 	}
+	longLeases(t)
 	l := newLab(t, 3)
 	n := l.nodes
 	l.ready()
@@ -152,6 +153,7 @@ func TestNothingIsClaimedBeforeItsGateWasTried(t *testing.T) {
 	if !space.Enter(t) {
 		return
 	}
+	longLeases(t)
 	l := newLab(t, 1) // alone: nobody else has to be asked
 	n := l.nodes[0]
 	l.ready()

@@ -36,6 +36,9 @@ func TestMain(m *testing.M) {
 		log := slog.New(slog.NewTextHandler(os.Stderr, nil))
 		g := newGuard(Options{Log: log, Linger: 20 * time.Second})
 		g.rules.Conn = muteFor(os.Getenv("SKEIN_VIP_DIR"))
+		if os.Getenv(longLeasesEnv) != "" {
+			g.settle = func() (bool, bool) { _, locked := settle(); return false, locked }
+		}
 		if err := g.run(context.Background()); err != nil {
 			log.Error("guard", "err", err)
 			os.Exit(1)
@@ -50,6 +53,12 @@ func TestMain(m *testing.M) {
 	}
 	os.Exit(m.Run())
 }
+
+const longLeasesEnv = "SKEIN_VIP_LONG_LEASES"
+
+// longLeases gives the guards of a test the profile "safe", though they run in real time. It is for tests which want that no lease ends: one of
+// 50 ms ends whenever the machine stands still for so long. These are still shorter than link.AskMost.
+func longLeases(t *testing.T) { t.Setenv(longLeasesEnv, "1") }
 
 // order is what the test tells a node, one JSON object per line.
 type order struct {
