@@ -140,7 +140,7 @@ func (g *game) run(t *testing.T) counts {
 	wg.Wait()
 	if failed != 0 {
 		small, broken := g.reduce(t, failed, why)
-		t.Fatalf("seed %d, after %d schedules: %s\nsmallest that still breaks: %s\nagain with a trace: go test ./vip -run %s -v -vip.seed %d",
+		t.Fatalf("seed %d, after %d schedules: %s\nsmallest that still breaks: %s\nagain with a trace: go test ./vip/internal/lease -run %s -v -vip.seed %d",
 			failed, failed-first+1, broken, small, g.test, failed)
 	}
 	t.Logf("seeds %d to %d: %v of virtual time, no invariant broken", first, first+runs-1, virtual.Round(time.Second))

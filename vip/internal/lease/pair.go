@@ -150,6 +150,15 @@ func (m *Machine) tieShare(i int) int64 {
 	return 0
 }
 
+// tieGate is the longest gate that an answer of the tie-break can open. Its life stays what the other node has heard last, however the profile grows
+// after that: with a longer gate this node would have a lease, and never answer.
+func (m *Machine) tieGate() int64 {
+	if d := &m.pair; d.on && !d.available && m.peers[0].suspect && m.peers[0].ever {
+		return gateFor(max(tieLife, d.life))
+	}
+	return maxPromise
+}
+
 // survive is for how long the other node may live on an answer of the tie-break, and a margin.
 func (m *Machine) survive() int64 {
 	if m.pair.available {

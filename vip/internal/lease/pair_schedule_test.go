@@ -25,6 +25,8 @@ const (
 	promiseTaken     = 330 * ms
 	promiseAvailable = 110*ms + 30*ms
 	promiseLeft      = leftWait + 60*ms // the agent's death, which its guard tells
+	// A survivor that has lost its lease takes the addresses again, as the one of the two that waits longest.
+	promiseAgain = promiseTaken + 3*claimLast
 	// Somebody holds everything, whatever came before, once nothing is wrong any more: a cold attempt, and its second one.
 	promisePeace = 15 * int64(time.Second)
 )
@@ -37,6 +39,7 @@ type pairFaults struct {
 	Duplicate float64
 	SkewPPM   int64
 	Late      bool // some answers of the tie-break
+	Wakes     bool // see world.wakes
 
 	Place, Corner, Power, Blackout, Cable, Heartbeats, OneWay, Segment, Gateway, NoGateway, Restart, Stop, Agent, Unfit, Disk, Change, Heal, Death int
 }
@@ -48,7 +51,7 @@ func drawPairFaults(seed uint64) pairFaults {
 		SkewPPM: []int64{0, 200}[r.IntN(2)], Late: r.IntN(2) == 0,
 		Place: r.IntN(3), Corner: r.IntN(3), Power: r.IntN(3), Blackout: r.IntN(2), Cable: r.IntN(3), Heartbeats: r.IntN(2), OneWay: r.IntN(3),
 		Segment: r.IntN(3), Gateway: r.IntN(3), NoGateway: r.IntN(2), Restart: r.IntN(2), Stop: r.IntN(3), Agent: r.IntN(2), Unfit: r.IntN(2),
-		Disk: r.IntN(2), Change: r.IntN(2), Heal: 3, Death: r.IntN(2),
+		Disk: r.IntN(2), Change: r.IntN(2), Heal: 3, Death: r.IntN(2), Wakes: r.IntN(3) == 0,
 	}
 }
 
@@ -60,6 +63,7 @@ func (f *pairFaults) kinds() map[string]func() {
 		"cable": func() { f.Cable = 0 }, "heartbeats": func() { f.Heartbeats = 0 }, "one way": func() { f.OneWay = 0 }, "segment": func() { f.Segment = 0 },
 		"gateway": func() { f.Gateway = 0 }, "no gateway": func() { f.NoGateway = 0 }, "restart": func() { f.Restart = 0 }, "stop": func() { f.Stop = 0 },
 		"agent": func() { f.Agent = 0 }, "unfit": func() { f.Unfit = 0 }, "disk": func() { f.Disk = 0 }, "change": func() { f.Change = 0 }, "death": func() { f.Death = 0 },
+		"wakes": func() { f.Wakes = false },
 	}
 }
 
@@ -118,6 +122,7 @@ func (n *simNode) tookByTheRules(v int) {
 func playPair(t *testing.T, seed uint64, f pairFaults, trace bool) (broken string, seen counts, virtual time.Duration) {
 	w := pairWorld(t, seed, f.Available)
 	w.schedule, w.seen, w.trace, w.pair.judged, w.pair.late = &faults{Duplicate: f.Duplicate}, counts{}, trace, true, f.Late
+	w.wakes = f.Wakes
 	defer func() {
 		seen, virtual = w.seen, time.Duration(w.now-worldStart)
 		if v, ok := recover().(violation); ok {
@@ -362,6 +367,9 @@ func (w *world) peace() {
 	for _, n := range w.nodes {
 		n.m.delays = delays{} // as after delayMemory, which would take long to play
 	}
+	if w.wakes {
+		w.forgetLateness()
+	}
 	w.within(promisePeace, "each address is held by one, after the trouble", func() bool {
 		w.commit()
 		for v := range simVIPs {
@@ -374,6 +382,17 @@ func (w *world) peace() {
 	w.run(1100 * ms) // all has been said, and the tie-break was asked
 	w.commit()
 	w.run(50 * ms)
+}
+
+// forgetLateness is as a minute in which the guards woke up on time.
+func (w *world) forgetLateness() {
+	for _, n := range w.nodes {
+		n.m.late = lateness{}
+	}
+	w.run(2 * maxPromise) // each has told the other one
+	for _, n := range w.nodes {
+		n.m.needLate, n.m.delays = damped{}, delays{}
+	}
 }
 
 // within runs until something is so, and that must not take longer than is promised.
@@ -458,6 +477,12 @@ func (w *world) checkedDeath() {
 	})
 	w.seen[how] = max(w.seen[how], int((w.now-begin)/ms))
 	w.run(w.rng.Int64N(2 * int64(time.Second)))
+	if w.wakes {
+		o.stop(w.rng.Int64N(400 * ms))
+		w.run(o.until - w.now + ms)
+		w.within(promiseAgain, fmt.Sprintf("n%d, which is alone and woke up late, serves again", o.i), func() bool { return o.answers(0) && o.answers(1) })
+		w.run(promiseAgain)
+	}
 	o.tell() // of what its log has, which is older than what was taken
 	o.act()
 	for v := range simVIPs {

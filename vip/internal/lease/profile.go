@@ -71,14 +71,20 @@ func (c class) stretched(late, rtt int64) profile {
 		p := profile{name: c.name, interval: c.interval, promise: min(n*c.interval/4, maxPromise)}
 		p.lease = p.promise - max(p.promise/6, min(late+5*ms, p.promise/2))
 		if p.lease >= 2*p.interval+2*late+rtt || p.promise == maxPromise {
-			for _, g := range model.Gates {
-				if g <= p.lease*4/5 {
-					p.gate = g
-				}
-			}
+			p.gate = gateFor(p.lease)
 			return p
 		}
 	}
+}
+
+// gateFor is the longest gate that a lease of that length can open with time to spare.
+func gateFor(lease int64) (gate int64) {
+	for _, g := range model.Gates {
+		if g <= lease*4/5 {
+			gate = g
+		}
+	}
+	return gate
 }
 
 // Detection is for how long the peers may not hear this node before they suspect it.
@@ -110,6 +116,7 @@ func (m *Machine) retune(now int64) {
 		rtt = rtts[q-1]
 	}
 	p := profileFor(m.realTime, max(m.needLate.put(now, late), m.delays.worst(now)), m.needRTT.put(now, rtt))
+	p.gate = min(p.gate, m.tieGate())
 	if was := m.prof; p != was {
 		if m.prof = p; p.interval != was.interval || p.promise != was.promise {
 			m.report()

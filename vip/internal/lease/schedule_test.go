@@ -15,6 +15,7 @@ type faults struct {
 	Duplicate float64 // of a packet that arrives
 	Planned   float64 // of a placement: a move whose old holder is well and yields
 	SkewPPM   int64   // clocks go wrong by up to this, in millionths; their readings differ by hours anyway
+	Wakes     bool    // see world.wakes
 
 	// Weights of what happens at a step, 0: never.
 	Place, Stop, Restart, CutOne, CutOff, Heal, Unfit, AgentDies, Power, Corner, Daze int
@@ -28,7 +29,7 @@ func drawFaults(seed uint64) faults {
 		Loss: []float64{0, 0.02, 0.2}[r.IntN(3)], Duplicate: []float64{0, 0.05}[r.IntN(2)], Planned: []float64{0, 0.5, 1}[r.IntN(3)],
 		SkewPPM: []int64{0, 200}[r.IntN(2)],
 		Place:   1 + r.IntN(3), Stop: r.IntN(3), Restart: r.IntN(2), CutOne: r.IntN(3), CutOff: r.IntN(2), Heal: 2, Unfit: r.IntN(2), AgentDies: r.IntN(2), Power: r.IntN(2),
-		Corner: r.IntN(4), Daze: r.IntN(3),
+		Corner: r.IntN(4), Daze: r.IntN(3), Wakes: r.IntN(3) == 0,
 	}
 }
 
@@ -38,14 +39,14 @@ func (f *faults) kinds() map[string]func() {
 		"loss": func() { f.Loss = 0 }, "duplicate": func() { f.Duplicate = 0 }, "planned": func() { f.Planned = 0 }, "skew": func() { f.SkewPPM = 0 },
 		"stop": func() { f.Stop = 0 }, "restart": func() { f.Restart = 0 }, "cut one": func() { f.CutOne = 0 }, "cut off": func() { f.CutOff = 0 },
 		"unfit": func() { f.Unfit = 0 }, "agent dies": func() { f.AgentDies = 0 }, "power": func() { f.Power = 0 },
-		"corner": func() { f.Corner = 0 }, "daze": func() { f.Daze = 0 },
+		"corner": func() { f.Corner = 0 }, "daze": func() { f.Daze = 0 }, "wakes": func() { f.Wakes = false },
 	}
 }
 
 // play plays the schedule of a seed. It returns the invariant that did not hold, "" when all did, and what was seen.
 func play(t *testing.T, seed uint64, f faults, trace bool) (broken string, seen counts, virtual time.Duration) {
 	w := newWorld(t, seed, f.Nodes)
-	w.schedule, w.seen, w.trace = &f, counts{}, trace
+	w.schedule, w.seen, w.trace, w.wakes = &f, counts{}, trace, f.Wakes
 	defer func() {
 		seen, virtual = w.seen, time.Duration(w.now-worldStart)
 		if v, ok := recover().(violation); ok {

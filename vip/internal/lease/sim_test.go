@@ -28,6 +28,7 @@ type world struct {
 	cut    map[[2]int]bool // from, to
 	gated  bool
 	steady bool // no packet is much later than the others
+	wakes  bool // a guard that was stopped says how late it woke up, so that profiles grow
 
 	schedule *faults // nil: a scenario, whose test fails at once
 	seen     counts
@@ -364,6 +365,9 @@ func (n *simNode) stop(d int64) {
 			return
 		}
 		n.w.logf("n%d resumed", n.i)
+		if n.w.wakes {
+			n.m.Woke(n.now(), n.now()-n.wakes)
+		}
 		for _, msg := range n.inbox {
 			n.m.Receive(n.now(), 0, msg)
 		}
