@@ -108,7 +108,7 @@ func (r resets) first(name string, at vip.Epoch) bool {
 
 // lost returns the VIPs that another node has by now while this one neither has nor serves them, each once: they are noted in elsewhere. What is
 // left of them on this host is of the time before a lease that ended. The new holder has made its clients connect anew, and one that did so by
-// the same port must not find its old connection here when the address comes back.
+// the same port must not find its old connection here when the address comes back. What a silent node said last may be from before this one held the VIP.
 func lost(view *state.View, seen vip.State, elsewhere map[string]bool) (names []string) {
 	if view.Config == nil {
 		return nil
@@ -119,7 +119,7 @@ func lost(view *state.View, seen vip.State, elsewhere map[string]bool) (names []
 			continue
 		}
 		for _, p := range seen.Peers {
-			if !elsewhere[c.Name] && slices.Contains(p.Held, c.Name) {
+			if !elsewhere[c.Name] && p.Alive && slices.Contains(p.Held, c.Name) {
 				elsewhere[c.Name] = true
 				names = append(names, c.Name)
 			}

@@ -33,6 +33,8 @@ func TestWhatIsLeftOfALostAddressIsEndedOnce(t *testing.T) {
 		{"", "held", ""},       //
 		{"", "", ""},           // the other one has lost it
 		{"", "held", ""},       // and has it again
+		{"held", "silent", ""}, // it has died, and this node has taken over
+		{"", "silent", ""},     // whose lease ends for a moment
 	} {
 		seen := vip.State{Held: map[string]vip.Holding{}, Parked: map[string]vip.Parking{}}
 		switch x.self {
@@ -43,8 +45,8 @@ func TestWhatIsLeftOfALostAddressIsEndedOnce(t *testing.T) {
 		}
 		var peer vip.PeerState
 		switch x.other {
-		case "held":
-			peer.Held = []string{"v"}
+		case "held", "silent":
+			peer.Held, peer.Alive = []string{"v"}, x.other == "held"
 		case "parked":
 			peer.Parked = []string{"v"}
 		}
