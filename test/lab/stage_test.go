@@ -218,7 +218,7 @@ func (s *stage) logsOnFailure() {
 	t.Cleanup(func() {
 		if t.Failed() {
 			for _, n := range s.fleet.Nodes() {
-				t.Logf("--- the end of %s's log\n%s", n.Name, n.LogTail(40))
+				t.Logf("--- the end of %s's log\n%s\n--- and of its guard's\n%s", n.Name, n.LogTail(40), n.GuardLogTail(15))
 			}
 		}
 	})

@@ -311,8 +311,13 @@ func (n *Node) Stop(ctx context.Context) error {
 }
 
 // LogTail returns the last lines of the agent's log.
-func (n *Node) LogTail(lines int) string {
-	f, err := os.Open(n.LogPath())
+func (n *Node) LogTail(lines int) string { return tail(n.LogPath(), lines) }
+
+// GuardLogTail is the end of what its guard has logged.
+func (n *Node) GuardLogTail(lines int) string { return tail(filepath.Join(n.Dir, "guard.log"), lines) }
+
+func tail(path string, lines int) string {
+	f, err := os.Open(path)
 	if err != nil {
 		return err.Error()
 	}
