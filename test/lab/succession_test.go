@@ -20,6 +20,7 @@ import (
 // routers are hosts with a keepalived.conf each, and what happens to them.
 type routers struct {
 	hosts     int
+	advert    string // advert_int
 	instances []routed
 	steps     []trouble
 }
@@ -41,6 +42,7 @@ type trouble struct {
 // crossed are two hosts of which each is the first for one address and goes back to it.
 var crossed = routers{
 	hosts:     2,
+	advert:    "0.1",
 	instances: []routed{{"web", []int{150, 100}, "preempt_delay 1"}, {"mail", []int{100, 150}, "preempt_delay 1"}},
 	steps: []trouble{
 		{"starts", 0, []int{0, 1}},
@@ -52,10 +54,12 @@ var crossed = routers{
 	},
 }
 
-// staying are three hosts with an address that stays where it is while that is well.
+// staying are three hosts with an address that stays where it is while that is well. Without preemption the backup whose timer ends first keeps the
+// address, so interval and priorities put the timers 200 ms apart: a busy machine must not change their order.
 var staying = routers{
 	hosts:     3,
-	instances: []routed{{"web", []int{150, 120, 100}, "nopreempt"}},
+	advert:    "0.5",
+	instances: []routed{{"web", []int{250, 150, 50}, "nopreempt"}},
 	steps: []trouble{
 		{"starts", 0, []int{0}},
 		{"dies", 0, []int{1}},
@@ -84,8 +88,8 @@ func (r routers) file(dir string, i int) string {
 	text := fmt.Sprintf("global_defs {\n  router_id %s\n  vrrp_version 3\n  script_user root\n  enable_script_security\n}\n", hostName(i)) +
 		fmt.Sprintf("vrrp_script app {\n  script \"/usr/bin/test ! -e %s\"\n  interval 1\n  fall 1\n  rise 1\n}\n", filepath.Join(dir, hostName(i)+".ill"))
 	for k, in := range r.instances {
-		text += fmt.Sprintf("vrrp_instance %s {\n  interface eth0\n  virtual_router_id %d\n  priority %d\n  advert_int 0.1\n  %s\n  virtual_ipaddress {\n    %v/24\n  }\n  track_script {\n    app\n  }\n}\n",
-			in.name, 51+k, in.priorities[i], in.more, address(k))
+		text += fmt.Sprintf("vrrp_instance %s {\n  interface eth0\n  virtual_router_id %d\n  priority %d\n  advert_int %s\n  %s\n  virtual_ipaddress {\n    %v/24\n  }\n  track_script {\n    app\n  }\n}\n",
+			in.name, 51+k, in.priorities[i], r.advert, in.more, address(k))
 	}
 	return text
 }
@@ -186,11 +190,16 @@ func (o *originals) start(ctx context.Context) {
 func (o *originals) boot(_ context.Context, i int) {
 	pid := strings.TrimSuffix(o.files[i], "conf") + "vrrp"
 	os.Remove(pid)
-	_, err := o.s.named(hostName(i)).Start(lab.Command(o.path, "-n", "-l", "-P", "-f", o.files[i], "-p", pid+".parent", "-r", pid))
+	log, err := os.Create(pid + ".log")
 	o.s.must(err)
-	o.s.until("keepalived runs", func() bool {
-		_, err := os.Stat(pid)
-		return err == nil
+	defer log.Close()
+	cmd := lab.Command(o.path, "-n", "-l", "-P", "-f", o.files[i], "-p", pid+".parent", "-r", pid)
+	cmd.Stdout, cmd.Stderr = log, log
+	_, err = o.s.named(hostName(i)).Start(cmd)
+	o.s.must(err)
+	o.s.until("keepalived takes part in its groups", func() bool { // which is some time after its start
+		said, _ := os.ReadFile(log.Name())
+		return strings.Contains(string(said), "Entering BACKUP STATE")
 	})
 }
 

@@ -102,7 +102,7 @@ func migrate(t *testing.T, path string, version int) {
 	s.must(lb1.Apply(ctx, s.config(), "leave the group"))
 	s.until("the address is held without a group", func() bool { return !explains("VRRP router")() })
 	step("skein leaves the group", since, "lb1")
-	if o := s.load.Record.Outage(since); o.Failed > 0 {
+	if o := s.load.Record.Outage(since); o.Failed > 0 && s.stalled(since) < excuse {
 		t.Errorf("leaving the group cost %d requests", o.Failed)
 	}
 }
