@@ -26,7 +26,19 @@ type chapter struct {
 // chapters are the pages in the order in which one would read them. Each page of docs/ is in one of them; a test says so.
 var chapters = []chapter{
 	{"Get started", []string{"README.md", "docs/installing.md", "docs/tour.md", "docs/cookbook.md"}},
-	{"Reference", []string{"docs/configuration.md", "docs/commands.md", apiPage, "docs/metrics.md", "docs/logging.md", "docs/glossary.md"}},
+	{"Configuration", []string{
+		"docs/configuration.md",
+		"docs/config-vip.md",
+		"docs/config-frontend.md",
+		"docs/config-routes.md",
+		"docs/config-lists.md",
+		"docs/config-backend.md",
+		"docs/config-servers.md",
+		"docs/config-log.md",
+		"docs/config-acme.md",
+		"docs/config-node.md",
+	}},
+	{"Reference", []string{"docs/commands.md", apiPage, "docs/metrics.md", "docs/logging.md", "docs/glossary.md"}},
 	{"Traffic", []string{"docs/requests.md", "docs/sites.md", "docs/content.md", "docs/http2.md", "docs/tls.md", "docs/acme.md"}},
 	{"Operate", []string{"docs/operating.md", "docs/troubleshooting.md", "docs/page.md", "docs/upgrading.md", "docs/failover.md", "docs/two-hosts.md", "docs/lab.md"}},
 	{"Migrate", []string{"docs/importing.md", "docs/migrating-from-keepalived.md"}},

@@ -30,7 +30,7 @@ func TestTheManualIsWhole(t *testing.T) {
 		"installing.html":       `href="operating.html#`,
 		"engine/DESIGN.html":    `href="../manual.css"`,
 		"api.html":              `<h3 id="status">Status</h3>`,
-		"index.js":              `"page":"configuration.html#proxy_protocol"`,
+		"index.js":              `"page":"config-frontend.html#proxy_protocol"`,
 		"decisions/README.html": `href="../decisions/0002-leases.html"`,
 	} {
 		b, err := os.ReadFile(filepath.Join(dir, file))
