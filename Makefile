@@ -5,7 +5,7 @@ VERSION   ?= $(shell git describe --tags --always --dirty 2>/dev/null || echo de
 LDFLAGS   := -s -w -X main.release=$(VERSION)
 export CGO_ENABLED = 0
 
-.PHONY: help build package manual package-test test check race lint fuzz sim lab lab-compare chaos soak bench bench-scale attack conform testssl cache-tests import-compare sticky demo doctor vagrant-files vagrant-test
+.PHONY: help build package manual package-test test test-long check race lint fuzz sim lab lab-compare chaos soak bench bench-scale attack conform testssl cache-tests import-compare sticky demo doctor vagrant-files vagrant-test
 help: ## this list
 	@awk -F ':.*## ' '/^[a-z-]+:.*## /{printf "  make %-13s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
 
@@ -14,6 +14,9 @@ build: ## bin/skein, one static binary
 
 test: ## everything that must hold: unit, simulation, real nodes in namespaces, the demo; installs what it needs
 	scripts/test
+
+test-long: ## the same with the long series: more seeds and rounds, and the tests with the build tag long
+	SKEIN_TEST_LONG=1 GOFLAGS="$$($(GO) env GOFLAGS) -tags=long" scripts/test
 
 package: ## dist/*.deb and *.rpm for amd64 and arm64; then: apt install ./dist/skein_*_amd64.deb
 	scripts/package
