@@ -26,7 +26,7 @@ func TestEveryCommandHasAManualPage(t *testing.T) {
 			return
 		}
 		seen++
-		path := filepath.Join(dir, manName(cmd)+".1")
+		path := filepath.Join(dir, strings.ReplaceAll(cmd.CommandPath(), " ", "-")+".1")
 		page, err := os.ReadFile(path)
 		if err != nil {
 			t.Error(err)
@@ -35,16 +35,26 @@ func TestEveryCommandHasAManualPage(t *testing.T) {
 		for line := range strings.Lines(cmd.LocalFlags().FlagUsages()) {
 			if _, name, ok := strings.Cut(line, "--"); ok {
 				name, _, _ = strings.Cut(name, " ")
-				if !bytes.Contains(page, []byte(roff("--"+strings.TrimSpace(name)))) {
+				if !bytes.Contains(page, []byte("--"+strings.TrimSpace(name))) {
 					t.Errorf("%s has no --%s", filepath.Base(path), name)
 				}
+			}
+		}
+		// cobra/doc reads Markdown, which must not swallow a word of the help.
+		plain := strings.NewReplacer(`\fB`, "", `\fR`, "", `\&`, "", `\\`, `\`, "`", "")
+		text := plain.Replace(string(page))
+		for word := range strings.FieldsSeq(strings.ReplaceAll(cmd.Long, "`", "")) {
+			if strings.Trim(word, "-#") != "" && !strings.Contains(text, word) {
+				t.Errorf("%s lacks %q", filepath.Base(path), word)
 			}
 		}
 		for _, sub := range cmd.Commands() {
 			look(sub)
 		}
 	}
-	look(root)
+	fresh := newCLI().rootCommand()
+	fresh.InitDefaultCompletionCmd()
+	look(fresh)
 	files, _ := filepath.Glob(filepath.Join(dir, "*"))
 	if len(files) != seen || seen < 30 {
 		t.Errorf("%d pages for %d commands", len(files), seen)
