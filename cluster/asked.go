@@ -8,7 +8,7 @@ import (
 )
 
 // asked counts what raft was asked and has not answered yet. Raft answers everything but what is under way when it shuts down: those
-// futures never end (1.8.0). So whoever shuts raft down lets in no more questions and waits for the answers first, see endRaft.
+// futures never end (1.7.3). So whoever shuts raft down lets in no more questions and waits for the answers first, see endRaft.
 // The zero value is ready.
 type asked struct {
 	mu sync.Mutex

@@ -15,8 +15,7 @@ import (
 
 // fsm drives the Machine for raft, and before raft runs: a node that starts shows at once what it knows to be agreed on, without
 // waiting for a quorum. For that it restores the newest snapshot and replays the log as far as it is known to be committed, and then
-// skips what raft brings a second time. (Raft 1.8.0 has an option for this, RestoreCommittedLogs. It forgets the voters that stand in
-// the entries that it replays, and its queue holds only so many.)
+// skips what raft brings a second time.
 //
 // A snapshot on disk is the index of its last command, 8 bytes, and then the machine's.
 type fsm struct {
@@ -27,7 +26,7 @@ type fsm struct {
 	hurry   <-chan struct{} // closed: the node stops
 	applied atomic.Uint64   // the last command that the machine has carried out
 
-	voters atomic.Uint64 // index of the newest set of voters that is committed; raft's GetConfiguration tells none (1.8.0: always 0)
+	voters atomic.Uint64 // index of the newest set of voters that is committed; raft's GetConfiguration tells none (1.7.3: always 0)
 	voted  func()        // hears of every such set; must not block
 
 	outdated *watch.Value[error] // not nil: nothing more is applied

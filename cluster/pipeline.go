@@ -6,7 +6,7 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// AppendEntriesPipeline guards raft's pipeline against two faults of its two ends (raft 1.8.0, issue 612). When a follower refuses an
+// AppendEntriesPipeline guards raft's pipeline against two faults of its two ends (raft 1.7.3, issue 612). When a follower refuses an
 // entry or an exchange fails, raft stops taking answers, and may try to send once more before it notices: that waits for room, the
 // pipeline waits for somebody to take its answer, and the follower gets no entry ever again while heartbeats keep it content; raft
 // cannot be shut down either. And raft counts an exchange that failed as a sign of life, on which a leader's lease hangs.

@@ -138,7 +138,7 @@ func (t *transport) SetHeartbeatHandler(func(raft.RPC)) {}
 // goroutine, which hears of the heartbeat when it has time. (It has not timed out meanwhile: what keeps it is an exchange with the
 // leader, at whose end it counts as heard.) Everything else waits for that goroutine.
 //
-// Raft's own handler works on the heartbeat here and now, and changes state and term behind the back of the main goroutine (1.8.0, issue
+// Raft's own handler works on the heartbeat here and now, and changes state and term behind the back of the main goroutine (1.7.3, issue
 // 695): a leader that is deposed by a heartbeat, and whose next event is a proposal, writes it into its log in the term of its successor,
 // whose entry at that place it then takes for the same. Seen: a cluster in which one node lacked a placement for good.
 func (t *transport) heartbeat(rpc raft.RPC) {

@@ -20,7 +20,7 @@ func (n *node) moveTo(network *memNet, ip string) {
 	n.addr, n.change = netip.AddrPortFrom(a, 7940), func(o *Options) { o.Network = network.at(a) }
 }
 
-// changesAddresses leaves a test to the run without the race detector. When a member's address changes, Raft (1.8.0) replaces the record of its
+// changesAddresses leaves a test to the run without the race detector. When a member's address changes, Raft (1.7.3) replaces the record of its
 // peer under a lock, and updateLastAppended reads the peer's ID without one. The ID is the same before and after, so this does no harm.
 func changesAddresses(t *testing.T) {
 	if race.Enabled {
