@@ -12,6 +12,7 @@ import (
 	"path/filepath"
 	"time"
 
+	"github.com/skeinlb/skein/internal/durable"
 	"github.com/skeinlb/skein/state/cert"
 )
 
@@ -145,38 +146,8 @@ func saveIdentity(dir string, caPEM, certPEM []byte) error {
 	return writeFile(filepath.Join(dir, fileCert), certPEM)
 }
 
-// writeFile replaces a file as a whole and durably; only the owner may read it.
-func writeFile(path string, b []byte) error {
-	tmp := path + ".tmp"
-	f, err := os.OpenFile(tmp, os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o600)
-	if err != nil {
-		return err
-	}
-	_, err = f.Write(b)
-	if err == nil {
-		err = f.Sync()
-	}
-	err = errors.Join(err, f.Close())
-	if err == nil {
-		err = os.Rename(tmp, path)
-	}
-	if err == nil {
-		err = syncDir(filepath.Dir(path))
-	}
-	if err != nil {
-		os.Remove(tmp)
-		return fmt.Errorf("write %s: %w", path, err)
-	}
-	return nil
-}
-
-func syncDir(path string) error {
-	d, err := os.Open(path)
-	if err != nil {
-		return err
-	}
-	return errors.Join(d.Sync(), d.Close())
-}
+// writeFile replaces a file durably. Only its owner may read it.
+func writeFile(path string, b []byte) error { return durable.WriteFile(path, b, 0o600) }
 
 // loadSealKey returns the key in dir; nil when there is none: the cluster was founded by a version that made none.
 func loadSealKey(dir string) (cert.SealKey, error) {

@@ -4,11 +4,11 @@ import (
 	"bytes"
 	"fmt"
 	"os"
-	"path/filepath"
 
 	"github.com/spf13/cobra"
 
 	"github.com/skeinlb/skein/config"
+	"github.com/skeinlb/skein/internal/durable"
 )
 
 // fmtDoc is what `fmt -o json` prints.
@@ -90,37 +90,13 @@ func (c *cli) showFmt(name string, text, out []byte, write, check, diff bool) er
 	})
 }
 
-// replaceFile puts text in the place of the file at path in one step, so that a crash leaves the old one or the new one.
+// replaceFile replaces the text of the file at path, and keeps its mode.
 func replaceFile(path string, text []byte) error {
-	if real, err := filepath.EvalSymlinks(path); err == nil {
-		path = real
-	}
 	info, err := os.Stat(path)
 	if err != nil {
-		return fmt.Errorf("write %s back: %w", path, err)
+		return fmt.Errorf("write %s: %w", path, err)
 	}
-	tmp, err := os.CreateTemp(filepath.Dir(path), ".skein-fmt-*")
-	if err != nil {
-		return fmt.Errorf("write %s back: %w", path, err)
-	}
-	defer os.Remove(tmp.Name()) // nothing is left to remove after the rename
-	_, err = tmp.Write(text)
-	if err == nil {
-		err = tmp.Chmod(info.Mode().Perm())
-	}
-	if err == nil {
-		err = tmp.Sync()
-	}
-	if closeErr := tmp.Close(); err == nil {
-		err = closeErr
-	}
-	if err == nil {
-		err = os.Rename(tmp.Name(), path)
-	}
-	if err != nil {
-		return fmt.Errorf("write %s back: %w", path, err)
-	}
-	return nil
+	return durable.WriteFile(path, text, info.Mode().Perm())
 }
 
 // drawDiff draws the difference of a file and its canonical form.

@@ -23,6 +23,7 @@ import (
 	"github.com/skeinlb/skein/api"
 	"github.com/skeinlb/skein/api/client"
 	"github.com/skeinlb/skein/config"
+	"github.com/skeinlb/skein/internal/durable"
 )
 
 // newHost is what a host is told that becomes a node: its own file, or what to write into one where there is none, and whether to start its service.
@@ -73,20 +74,10 @@ func (h *newHost) conf(c *cli, toward string) (conf *config.Node, written bool, 
 	if err := os.MkdirAll(filepath.Dir(h.file), 0o755); err != nil {
 		return nil, false, failed(err)
 	}
-	if err := writeDurably(h.file, text); err != nil {
+	if err := durable.Create(h.file, []byte(text), 0o644); err != nil {
 		return nil, false, failed(err)
 	}
 	return conf, true, nil
-}
-
-// writeDurably returns when the file is on the disk: the cluster's data is, and with an empty node.hcl after a loss of power the agent would not start.
-func writeDurably(path, text string) error {
-	f, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o644)
-	if err != nil {
-		return err
-	}
-	_, err = f.WriteString(text)
-	return errors.Join(err, f.Sync(), f.Close())
 }
 
 // agrees refuses a flag that says something else than the file, which is what counts.

@@ -16,6 +16,7 @@ import (
 	"filippo.io/age"
 
 	"github.com/skeinlb/skein/api"
+	"github.com/skeinlb/skein/internal/durable"
 )
 
 const (
@@ -54,7 +55,7 @@ func Keep(dir string, b *api.Backup) (string, error) {
 		return "", err
 	}
 	path := filepath.Join(dir, b.At.UTC().Format(stamp)+"-revision-"+fmt.Sprint(b.Revision.Number)+suffix)
-	if err := write(path, sealed); err != nil {
+	if err := durable.WriteFile(path, sealed, 0o600); err != nil {
 		return "", fmt.Errorf("keep a backup: %w", err)
 	}
 	old, err := filepath.Glob(filepath.Join(dir, "*-revision-*"+suffix))
@@ -88,7 +89,7 @@ func identity(dir string) (*age.X25519Identity, error) {
 	if k, err = age.GenerateX25519Identity(); err != nil {
 		return nil, err
 	}
-	return k, write(path, []byte("# opens the backups of this directory: age -d -i key FILE\n"+k.String()+"\n"))
+	return k, durable.WriteFile(path, []byte("# opens the backups of this directory: age -d -i key FILE\n"+k.String()+"\n"), 0o600)
 }
 
 func read(path string) (*age.X25519Identity, error) {
@@ -106,20 +107,4 @@ func read(path string) (*age.X25519Identity, error) {
 		}
 	}
 	return nil, fmt.Errorf("%s has no key", path)
-}
-
-// write puts a whole file there or none.
-func write(path string, text []byte) error {
-	f, err := os.CreateTemp(filepath.Dir(path), ".new-") // for its owner alone
-	if err != nil {
-		return err
-	}
-	_, err = f.Write(text)
-	if err = errors.Join(err, f.Sync(), f.Close()); err == nil {
-		err = os.Rename(f.Name(), path)
-	}
-	if err != nil {
-		os.Remove(f.Name())
-	}
-	return err
 }

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/skeinlb/skein/config"
+	"github.com/skeinlb/skein/internal/durable"
 	"github.com/skeinlb/skein/state"
 	"github.com/skeinlb/skein/state/cert"
 )
@@ -58,7 +59,7 @@ func (s *ownState) load(node string) error {
 	key, err := os.ReadFile(s.path("seal.key"))
 	if errors.Is(err, fs.ErrNotExist) {
 		key = cert.NewSealKey()
-		err = s.store("seal.key", func(f *os.File) error { _, err := f.Write(key); return err })
+		err = durable.WriteFile(s.path("seal.key"), key, 0o600)
 	}
 	if err != nil {
 		return err
@@ -102,26 +103,7 @@ func (s *ownState) propose(_ context.Context, c state.Command) error {
 		return err
 	}
 	defer now.Release()
-	return s.store("state", func(f *os.File) error { return now.Persist(f) })
-}
-
-// store replaces a file as a whole, or not at all.
-func (s *ownState) store(name string, write func(*os.File) error) error {
-	f, err := os.OpenFile(s.path(name+".new"), os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o600)
-	if err != nil {
-		return err
-	}
-	if err := errors.Join(write(f), f.Sync(), f.Close()); err != nil {
-		return err
-	}
-	if err := os.Rename(s.path(name+".new"), s.path(name)); err != nil {
-		return err
-	}
-	dir, err := os.Open(s.dir) // a new name is on the disk when its directory is
-	if err != nil {
-		return err
-	}
-	return errors.Join(dir.Sync(), dir.Close())
+	return durable.Replace(s.path("state"), 0o600, now.Persist)
 }
 
 // configure says what the configuration orders.

@@ -16,7 +16,7 @@ import (
 const module = "github.com/skeinlb/skein"
 
 // mayImport says which of our packages the packages at or below a directory may import. The longest matching directory counts;
-// a directory is always allowed to import what lies below itself. Everybody may import internal/watch.
+// a directory is always allowed to import what lies below itself. Every package may import the leaves.
 var mayImport = map[string][]string{
 	"config":             {"internal/plaintext"},
 	"engine":             {"config", "engine", "internal/plaintext", "internal/servertls", "internal/proxyproto"},
@@ -86,6 +86,9 @@ var mayImport = map[string][]string{
 	"engine/internal/cache":    {"engine/internal/coding", "engine/internal/message"},
 	"engine/internal/files":    {"config", "engine/h1", "engine/internal/coding", "engine/internal/message"},
 }
+
+// leaves import no other package of this module.
+var leaves = []string{"internal/durable", "internal/watch"}
 
 // testsMayImport is what tests use besides: a guard is played with its agent.
 var testsMayImport = map[string][]string{
@@ -221,11 +224,11 @@ func TestPackagesImportOnlyWhatTheTreeAllows(t *testing.T) {
 		for _, imp := range f.ast.Imports {
 			path := strings.Trim(imp.Path.Value, `"`)
 			target, ours := strings.CutPrefix(path, module+"/")
-			if !ours || target == "internal/watch" {
+			if !ours || slices.Contains(leaves, target) {
 				continue
 			}
-			if f.dir == "internal/watch" {
-				t.Errorf("%s: internal/watch is a leaf and imports %s", f.path, target)
+			if slices.Contains(leaves, f.dir) {
+				t.Errorf("%s: %s is a leaf and imports %s", f.path, f.dir, target)
 				continue
 			}
 			home, allowed, ok := rule(f.dir)
