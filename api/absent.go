@@ -41,6 +41,6 @@ func (s *Status) judgeAbsent() {
 	for _, a := range s.Absent() {
 		what, hint := a.Words()
 		s.because(Degraded, "%s", what)
-		s.alarm(Warning, hint, "%s", what)
+		s.alarm("bind_address_missing", a.Frontend+" "+a.Address, Warning, hint, "%s", what)
 	}
 }

@@ -119,7 +119,7 @@ func (s *Status) judgeApart() {
 		if len(n.Unheard) == 0 {
 			continue
 		}
-		s.alarm(Critical, fmt.Sprintf("open %s between them in both directions, on both hosts and in firewalls between them. Until then, an address may stay without a holder when another node fails",
+		s.alarm("heartbeats_blocked", n.Name, Critical, fmt.Sprintf("open %s between them in both directions, on both hosts and in firewalls between them. Until then, an address may stay without a holder when another node fails",
 			n.port(1, "udp")), "no heartbeats pass between %s and %s, although they run", n.Name, strings.Join(n.Unheard, " and "))
 	}
 }

@@ -19,6 +19,7 @@ func (s *Status) judgeBlocked() {
 		for _, b := range n.Report.Blocked {
 			s.because(Degraded, "frontend %q is not served on %s: %s cannot be opened", b.Frontend, n.Name, b.Address)
 			a := Alarm{
+				Code: "listener_blocked", Subject: b.Frontend + " " + b.Address,
 				Severity: Critical, Node: n.Name, What: "frontend \"" + b.Frontend + "\" cannot listen on " + b.Address + ": " + b.Error,
 				Hint: "free the port (`ss -ltnp` on " + n.Name + " shows the program that uses it), or apply a configuration without it; skein opens a free port by itself",
 			}

@@ -150,18 +150,18 @@ func (s *Status) judgeCertificates() {
 			switch {
 			case ch.Error != "":
 				s.because(Degraded, "%s cannot be read", what)
-				s.alarm(Critical, hint, "%s cannot be read: %s", what, ch.Error)
+				s.alarm("certificate_unreadable", c.Name+" "+ch.Key, Critical, hint, "%s cannot be read: %s", what, ch.Error)
 			case left <= 0:
 				s.because(Down, "%s expired", what)
-				s.alarm(Critical, hint, "%s expired on %s: clients refuse it", what, ch.NotAfter.UTC().Format(time.DateOnly))
+				s.alarm("certificate_expired", c.Name+" "+ch.Key, Critical, hint, "%s expired on %s: clients refuse it", what, ch.NotAfter.UTC().Format(time.DateOnly))
 			case left < min(expiryAlarms, life/30):
 				s.because(Degraded, "%s %s", what, ends)
-				s.alarm(Critical, hint, "%s %s", what, ends)
+				s.alarm("certificate_expiring", c.Name+" "+ch.Key, Critical, hint, "%s %s", what, ends)
 			case left < min(expiryDegrades, life/6):
 				s.because(Degraded, "%s %s", what, ends)
-				s.alarm(Warning, hint, "%s %s", what, ends)
+				s.alarm("certificate_expiring", c.Name+" "+ch.Key, Warning, hint, "%s %s", what, ends)
 			case left < min(expiryWarns, life/3):
-				s.alarm(Warning, hint, "%s %s", what, ends)
+				s.alarm("certificate_expiring", c.Name+" "+ch.Key, Warning, hint, "%s %s", what, ends)
 			}
 		}
 	}

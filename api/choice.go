@@ -119,7 +119,7 @@ func (s *Status) judgeShort() {
 		}
 		what := fmt.Sprintf("vip %q: %s %s fewer healthy servers than its minimum_servers", v.Name, strings.Join(who, " and "), see)
 		s.because(Degraded, "%s", what)
-		s.alarm(Warning, "`skein server list` shows what each node sees. The vip moves to a node that sees enough, if there is one", "%s", what)
+		s.alarm("too_few_servers", v.Name, Warning, "`skein server list` shows what each node sees. The vip moves to a node that sees enough, if there is one", "%s", what)
 	}
 }
 

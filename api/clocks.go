@@ -42,7 +42,7 @@ func (s *Status) judgeClocks(f Facts) {
 				names = append(names, n.Name)
 			}
 		}
-		s.alarm(Warning, hint, "the clocks of %s are %v apart", strings.Join(names, " and "), apart.Round(time.Second))
+		s.alarm("clocks_apart", "", Warning, hint, "the clocks of %s are %v apart", strings.Join(names, " and "), apart.Round(time.Second))
 		return
 	}
 	most := all[len(all)/2]
@@ -55,7 +55,7 @@ func (s *Status) judgeClocks(f Facts) {
 			off, word = -off, "behind"
 		}
 		if off > clockMost {
-			s.alarm(Warning, hint, "%s", fmt.Sprintf("the clock of %s is %v %s", n.Name, off.Round(time.Second), word))
+			s.alarm("clock_off", n.Name, Warning, hint, "%s", fmt.Sprintf("the clock of %s is %v %s", n.Name, off.Round(time.Second), word))
 		}
 	}
 }

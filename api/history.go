@@ -137,6 +137,6 @@ func neededForUndo(v *state.View, certificate string) error {
 func (s *Status) judgeConfirmation(f Facts) {
 	if c := confirmationOf(f.View); c != nil {
 		s.Confirmation = c
-		s.alarm(Warning, "`skein confirm` keeps it", "revision %d is not confirmed yet; at %s the text of revision %d is restored", c.Revision, c.Until.UTC().Format("15:04:05"), c.Back)
+		s.alarm("revision_unconfirmed", "", Warning, "`skein confirm` keeps it", "revision %d is not confirmed yet; at %s the text of revision %d is restored", c.Revision, c.Until.UTC().Format("15:04:05"), c.Back)
 	}
 }

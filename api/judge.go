@@ -43,8 +43,11 @@ func (s *Status) because(v Verdict, format string, args ...any) {
 	s.Reasons = append(s.Reasons, reason)
 }
 
-func (s *Status) alarm(sev Severity, hint, format string, args ...any) {
-	s.Alarms = append(s.Alarms, Alarm{Severity: sev, What: fmt.Sprintf(format, args...), Hint: hint})
+// alarm raises an alarm about the cluster. Every code is described in docs/alarms.md.
+func (s *Status) alarm(code, subject string, sev Severity, hint, format string, args ...any) {
+	s.Alarms = append(s.Alarms, Alarm{
+		Code: code, Subject: subject, Severity: sev, What: fmt.Sprintf(format, args...), Hint: hint,
+	})
 }
 
 // judgeMembership tells who asks a node that was removed that the rest is what it knew last.
@@ -53,7 +56,7 @@ func (s *Status) judgeMembership(f Facts) {
 		return
 	}
 	s.because(Down, "%s is not a member of this cluster; what follows is its last known state", f.Self)
-	s.alarm(Critical, "type the command on another node. To join this one again: stop its agent, move the cluster directory in its data_dir away, type "+
+	s.alarm("not_a_member", f.Self, Critical, "type the command on another node. To join this one again: stop its agent, move the cluster directory in its data_dir away, type "+
 		"`skein cluster token` on a member, and the printed `skein cluster join` here", "%s was removed from the cluster, or has just joined and does not have the members yet", f.Self)
 }
 
@@ -62,19 +65,19 @@ func (s *Status) judgeQuorum() {
 	case s.AsOf.Quorum:
 	case s.AsOf.Leader != "":
 		s.because(Degraded, "%s does not receive changes from the leader, %s", s.AsOf.Node, s.AsOf.Leader)
-		s.alarm(Critical, fmt.Sprintf("%s; until then, type commands on %s", s.toReceive(), s.AsOf.Leader),
+		s.alarm("leader_not_reachable", s.AsOf.Node, Critical, fmt.Sprintf("%s; until then, type commands on %s", s.toReceive(), s.AsOf.Leader),
 			"%s does not receive changes from the leader, %s: its configuration may be out of date", s.AsOf.Node, s.AsOf.Leader)
 	case s.Cluster.Pair != nil:
 		s.because(Degraded, "the pair's only voter does not answer: the configuration is read-only")
-		s.alarm(Critical, "start that node again; no other node can vote",
+		s.alarm("pair_voter_down", "", Critical, "start that node again; no other node can vote",
 			"the pair's only voter does not answer: traffic is served, but nothing can be changed")
 	case s.Cluster.Voters > 0 && s.Cluster.Alive < s.Cluster.Needed:
 		s.because(Down, "no quorum: %d of %d voters alive, %d needed", s.Cluster.Alive, s.Cluster.Voters, s.Cluster.Needed)
-		s.alarm(Critical, "start the missing nodes again; `skein node list` shows them",
+		s.alarm("no_quorum", "", Critical, "start the missing nodes again; `skein node list` shows them",
 			"no quorum: nothing can be changed, and no address can move")
 	default:
 		s.because(Down, "no leader")
-		s.alarm(Critical, "an election takes about a second. If the alarm stays, read the agents' logs: `journalctl -u skein`", "no leader: nothing can be changed")
+		s.alarm("no_leader", "", Critical, "an election takes about a second. If the alarm stays, read the agents' logs: `journalctl -u skein`", "no leader: nothing can be changed")
 	}
 }
 
@@ -104,7 +107,7 @@ func (s *Status) judgeVIPs(f Facts) {
 		switch {
 		case len(holders) > 1:
 			s.because(Down, "vip %q is held by %s", v.Name, strings.Join(holders, " and "))
-			s.alarm(Critical, explain, "vip %q is held by more than one node", v.Name)
+			s.alarm("address_held_twice", v.Name, Critical, explain, "vip %q is held by more than one node", v.Name)
 		case len(holders) == 1:
 		case len(leaving) > 0 && s.Cluster.Pair != nil && !s.AsOf.Quorum:
 			s.because(Degraded, "vip %q was taken by %s from %s", v.Name, strings.Join(leaving, " and "), v.Placed)
@@ -112,14 +115,14 @@ func (s *Status) judgeVIPs(f Facts) {
 			s.because(Degraded, "vip %q moves from %s to %s", v.Name, strings.Join(leaving, " and "), v.Placed)
 		case v.Placed == "":
 			s.because(Down, "no node holds vip %q: the cluster has not placed it yet", v.Name)
-			s.alarm(Critical, explain, "no node can hold vip %q", v.Name)
+			s.alarm("address_not_placed", v.Name, Critical, explain, "no node can hold vip %q", v.Name)
 		case placed.Report == nil && v.Holder != "": // its guard says so; that its API can't be asked is said below
 		case placed.Report == nil:
 			s.because(Down, "vip %q was placed on %s, which does not answer", v.Name, v.Placed)
-			s.alarm(Critical, explain, "%s does not answer, so it is not known whether it holds vip %q", v.Placed, v.Name)
+			s.alarm("address_holder_unknown", v.Name, Critical, explain, "%s does not answer, so it is not known whether it holds vip %q", v.Placed, v.Name)
 		default:
 			s.because(Down, "no node holds vip %q: it is placed on %s", v.Name, v.Placed)
-			s.alarm(Critical, explain, "%s does not hold vip %q", v.Placed, v.Name)
+			s.alarm("address_not_held", v.Name, Critical, explain, "%s does not hold vip %q", v.Placed, v.Name)
 		}
 	}
 }
@@ -165,7 +168,7 @@ func (s *Status) judgeBackends() {
 		if admin != "" {
 			hint = fmt.Sprintf("`skein server enable %s/%s` puts one back into service", b.Name, admin)
 		}
-		s.alarm(Critical, hint, "backend %q has no usable server: its clients get errors", b.Name)
+		s.alarm("backend_down", b.Name, Critical, hint, "backend %q has no usable server: its clients get errors", b.Name)
 	}
 }
 
@@ -177,7 +180,7 @@ func (s *Status) judgeNodes() {
 		s.because(Degraded, "%s: %s", n.Name, n.Summary)
 		// What a node can tell of itself is an alarm of its own.
 		if n.Drained != nil {
-			s.alarm(Warning, fmt.Sprintf("`skein node enable %s` puts it back into service", n.Name), "%s is drained: it takes no address", n.Name)
+			s.alarm("node_drained", n.Name, Warning, fmt.Sprintf("`skein node enable %s` puts it back into service", n.Name), "%s is drained: it takes no address", n.Name)
 		}
 		switch {
 		case n.Report == nil && n.Alive:
@@ -185,9 +188,9 @@ func (s *Status) judgeNodes() {
 			if strings.HasPrefix(n.Error, noAnswer) { // nor a refusal: its agent hangs, or nothing comes through
 				hint = fmt.Sprintf("is %s open there, for all nodes? If so, %s", n.port(0, "tcp"), hint)
 			}
-			s.alarm(Critical, hint, "%s: %s", n.Name, n.Summary)
+			s.alarm("node_api_unreachable", n.Name, Critical, hint, "%s: %s", n.Name, n.Summary)
 		case n.Report == nil:
-			s.alarm(Critical, fmt.Sprintf("start it again, or `skein node remove %s` if it is lost for good", n.Name),
+			s.alarm("node_down", n.Name, Critical, fmt.Sprintf("start it again, or `skein node remove %s` if it is lost for good", n.Name),
 				"%s: %s", n.Name, n.Summary)
 		}
 	}
@@ -202,13 +205,13 @@ func (s *Status) judgeCopies() {
 	if !sure {
 		names := strings.Join(odd, " and ")
 		s.because(Degraded, "the copies of the state on %s differ", names)
-		s.alarm(Critical, "a node that joins gets the leader's copy. If that copy is right, remove the other nodes with `skein node remove NODE` on the leader, and join them again",
+		s.alarm("state_copies_differ", "", Critical, "a node that joins gets the leader's copy. If that copy is right, remove the other nodes with `skein node remove NODE` on the leader, and join them again",
 			"the copies of the state on %s differ, and no majority says which one is right", names)
 		return
 	}
 	for _, name := range odd {
 		s.because(Degraded, "%s: its copy of the state differs from the other nodes'", name)
-		s.alarm(Critical, fmt.Sprintf("`skein node remove %s` on another node and join again", name),
+		s.alarm("state_differs", name, Critical, fmt.Sprintf("`skein node remove %s` on another node and join again", name),
 			"%s: its copy of the state differs from the other nodes'", name)
 	}
 }
@@ -297,11 +300,11 @@ func (s *Status) judgeConfig(f Facts) {
 	switch {
 	case f.View.ConfigError != nil:
 		s.because(Degraded, "%s cannot read revision %d", f.Self, s.Revision.Number)
-		s.alarm(Critical, "upgrade all nodes to the same version: `skein cluster upgrade`; `skein version` shows this node's",
+		s.alarm("revision_unreadable", "", Critical, "upgrade all nodes to the same version: `skein cluster upgrade`; `skein version` shows this node's",
 			"revision %d was written for another version: %v", s.Revision.Number, f.View.ConfigError)
 	case s.Revision.Number == 0:
 		s.because(Degraded, "no configuration yet")
-		s.alarm(Warning, "`skein apply FILE`", "no configuration was applied yet, so no port is open")
+		s.alarm("no_configuration", "", Warning, "`skein apply FILE`", "no configuration was applied yet, so no port is open")
 	}
 }
 
@@ -317,16 +320,16 @@ func (s *Status) judgeSize(f Facts) {
 	switch {
 	case len(f.View.Nodes) == 1:
 		s.because(Degraded, "one node alone has no failover")
-		s.alarm(Warning, hint, "one node is not enough for failover: join two more")
+		s.alarm("single_node", "", Warning, hint, "one node is not enough for failover: join two more")
 	case s.Cluster.Pair != nil:
 	case len(f.View.Nodes) >= 3 && s.AsOf.Quorum && s.Cluster.Voters < 3:
 		s.because(Degraded, "only %d of %d nodes vote: if one of them fails now, no address can move", s.Cluster.Voters, len(f.View.Nodes))
 	case len(f.View.Nodes) == 2:
 		s.because(Degraded, "two nodes have no failover")
-		s.alarm(Warning, hint+" (role = \"witness\" is enough)", "two nodes are not enough for failover: join a third, or make them a pair")
+		s.alarm("two_nodes", "", Warning, hint+" (role = \"witness\" is enough)", "two nodes are not enough for failover: join a third, or make them a pair")
 	case balancers == 1:
 		s.because(Degraded, "one balancer alone has no failover")
-		s.alarm(Warning, hint, "the other nodes are witnesses and cannot hold addresses: join a second balancer")
+		s.alarm("single_balancer", "", Warning, hint, "the other nodes are witnesses and cannot hold addresses: join a second balancer")
 	}
 }
 

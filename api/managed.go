@@ -108,7 +108,7 @@ func (s *Status) judgeRenewal(c *CertificateStatus) {
 	if len(c.Chains) == 0 {
 		s.because(Degraded, "%s is being ordered; until then, clients that need it are refused", what)
 		if r.Failures > 0 {
-			s.alarm(Critical, hint, "%s could not be ordered: %s", what, r.Error)
+			s.alarm("certificate_not_issued", c.Name, Critical, hint, "%s could not be ordered: %s", what, r.Error)
 		}
 		return
 	}
@@ -121,18 +121,18 @@ func (s *Status) judgeRenewal(c *CertificateStatus) {
 	switch {
 	case left <= 0:
 		s.because(Down, "%s expired", what)
-		s.alarm(Critical, hint, "%s expired on %s, so clients refuse it; it is not renewed: %s", what, c.NotAfter.UTC().Format(time.DateOnly), why)
+		s.alarm("certificate_expired", c.Name, Critical, hint, "%s expired on %s, so clients refuse it; it is not renewed: %s", what, c.NotAfter.UTC().Format(time.DateOnly), why)
 	case left < life/renewalAlarms:
 		s.because(Degraded, "%s expires in %s", what, days(left))
-		s.alarm(Critical, hint, "%s expires in %s, and is not renewed: %s", what, days(left), why)
+		s.alarm("certificate_not_renewed", c.Name, Critical, hint, "%s expires in %s, and is not renewed: %s", what, days(left), why)
 	case left < life/renewalDegrades:
 		s.because(Degraded, "%s expires in %s", what, days(left))
-		s.alarm(Warning, hint, "%s expires in %s, and is not renewed: %s", what, days(left), why)
+		s.alarm("certificate_not_renewed", c.Name, Warning, hint, "%s expires in %s, and is not renewed: %s", what, days(left), why)
 	case r.Failures >= renewalWarns:
-		s.alarm(Warning, hint, "%s was not renewed in %d attempts, and expires in %s: %s", what, r.Failures, days(left), why)
+		s.alarm("certificate_not_renewed", c.Name, Warning, hint, "%s was not renewed in %d attempts, and expires in %s: %s", what, r.Failures, days(left), why)
 	}
 	if r.Staging {
-		s.alarm(Warning, "delete `directory` from the acme block and `skein apply`: skein then orders a trusted certificate, and uses it as soon as it is issued",
+		s.alarm("certificate_untrusted", c.Name, Warning, "delete `directory` from the acme block and `skein apply`: skein then orders a trusted certificate, and uses it as soon as it is issued",
 			"%s is from a test authority: browsers do not trust it", what)
 	}
 }

@@ -236,12 +236,12 @@ func certificates(s *Status) (all []finding) {
 func (o *outlook) alarms(s *Status) (all []finding) {
 	there := map[string]bool{}
 	for _, a := range s.Alarms {
-		key := "alarm " + a.Node + " " + unnumbered(a.What)
+		key := alarmKey(a)
 		if there[key] {
 			continue
 		}
 		there[key] = true
-		all = append(all, finding{key: key, is: "raised", was: "over", settles: settleAlarm, alarm: a, event: func(string) Event {
+		all = append(all, finding{key: key, is: alarmState(a), was: "over", settles: settleAlarm, alarm: a, event: func(string) Event {
 			return Event{Kind: EventAlarm, Name: a.Node, What: "alarm: " + a.What, Severity: a.Severity}
 		}})
 	}

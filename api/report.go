@@ -278,6 +278,12 @@ type Alarm struct {
 	Node     string   `json:"node,omitempty"` // who raised it; "" when it concerns the cluster
 	What     string   `json:"what"`
 	Hint     string   `json:"hint,omitempty"`
+
+	// Code is the stable name of the kind of alarm, such as "address_not_held". It is empty in
+	// alarms of nodes that run an older version. Subject distinguishes alarms with the same Code
+	// and Node: it is the name of a vip or a backend, for example.
+	Code    string `json:"code,omitempty"`
+	Subject string `json:"subject,omitempty"`
 }
 
 // whole returns r with lists in the place of nil and in order, so that its JSON has the same shape on every node.

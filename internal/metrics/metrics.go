@@ -29,6 +29,7 @@ type Sources struct {
 	Node         func() api.NodeReport // of a member of a cluster
 	Alone        func() api.NodeReport // of a node without one: StartedAt, Blocked, Servers and Tables
 	Certificates func() []api.CertificateStatus
+	Alarms       func() []api.Alarm // of the whole cluster
 }
 
 // collector reads the sources at every scrape.
@@ -64,6 +65,9 @@ func (c *collector) Collect(to chan<- prometheus.Metric) {
 	}
 	if c.from.Alone != nil {
 		s.local(c.from.Alone())
+	}
+	if c.from.Alarms != nil {
+		s.alarms(c.from.Alarms())
 	}
 	if c.from.Certificates != nil {
 		for _, cert := range c.from.Certificates() {

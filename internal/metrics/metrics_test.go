@@ -243,7 +243,7 @@ func TestEveryFamilyIsShown(t *testing.T) {
 	certs := func() []api.CertificateStatus {
 		return []api.CertificateStatus{{Name: "shop", NotAfter: time.Unix(1_800_000_000, 0)}, {Name: "acme:new", Renewal: &api.RenewalStatus{Failures: 3}}}
 	}
-	got := scrape(t, Handler(Sources{Engine: all, Node: report, Certificates: certs}))
+	got := scrape(t, Handler(Sources{Engine: all, Node: report, Certificates: certs, Alarms: someAlarms}))
 	if v := value(t, got, "skein_certificate_not_after_timestamp_seconds", "certificate=shop"); v != 1_800_000_000 {
 		t.Errorf("the certificate ends at %v", v)
 	}

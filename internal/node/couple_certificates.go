@@ -47,7 +47,7 @@ type keyring struct {
 }
 
 // open returns the certificates of a view that can be opened, and the reasons for those that cannot.
-func (k *keyring) open(v *state.View) (certs []*engine.Certificate, errs []error) {
+func (k *keyring) open(v *state.View) (certs []*engine.Certificate, errs []unusable) {
 	all := v.AllCertificates()
 	next := make(map[string]opened, len(all))
 	for _, c := range all {
@@ -58,7 +58,7 @@ func (k *keyring) open(v *state.View) (certs []*engine.Certificate, errs []error
 		}
 		next[c.Name] = o
 		if o.err != nil {
-			errs = append(errs, o.err)
+			errs = append(errs, unusable{c.Name, o.err})
 			continue
 		}
 		certs = append(certs, o.cert)
@@ -89,7 +89,7 @@ func (n *Node) tellCertificates(v *state.View) {
 	}
 	certs, errs := n.keys.open(v)
 	for _, err := range errs {
-		n.log.Error("certificate not usable", "why", err)
+		n.log.Error("certificate not usable", "why", err.err)
 	}
 	if err := n.engine.SetCertificates(certs); err != nil {
 		n.log.Error("the engine refused the certificates", "why", err)
@@ -102,7 +102,7 @@ func (n *Node) tellCertificates(v *state.View) {
 }
 
 // unusableCertificates returns why certificates of the store cannot be shown by this node.
-func (n *Node) unusableCertificates() []error {
+func (n *Node) unusableCertificates() []unusable {
 	n.certsMu.Lock()
 	defer n.certsMu.Unlock()
 	return n.sealedOff
@@ -112,4 +112,10 @@ func (n *Node) unusableCertificates() []error {
 // by coupleConfig first.
 func (n *Node) coupleCertificates(ctx context.Context) {
 	n.machine.Views().Each(ctx, func(*state.View) { n.tell(n.tellCertificates) })
+}
+
+// unusable is a certificate that cannot be opened.
+type unusable struct {
+	name string
+	err  error
 }

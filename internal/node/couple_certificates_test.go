@@ -114,7 +114,7 @@ func TestAKeyringOpensWhatWasSealedForItsNameAlone(t *testing.T) {
 	v := &state.View{Certificates: []state.Certificate{{Name: "moved", Pairs: sealed("shop"), Index: 1}, {Name: "shop", Pairs: sealed("shop"), Index: 2}}}
 	k := keyring{seal: seal}
 	certs, errs := k.open(v)
-	if len(certs) != 1 || certs[0].Name != "shop" || len(errs) != 1 || !errors.Is(errs[0], cert.ErrSealed) {
+	if len(certs) != 1 || certs[0].Name != "shop" || len(errs) != 1 || !errors.Is(errs[0].err, cert.ErrSealed) {
 		t.Fatalf("opened %v, %v", certs, errs)
 	}
 	if again, _ := k.open(v); again[0] != certs[0] {
@@ -125,7 +125,7 @@ func TestAKeyringOpensWhatWasSealedForItsNameAlone(t *testing.T) {
 		t.Errorf("with another key: %v, %v", certs, errs)
 	}
 	none := keyring{}
-	if _, errs := none.open(v); len(errs) != 2 || !errors.Is(errs[0], cert.ErrNoSealKey) {
+	if _, errs := none.open(v); len(errs) != 2 || !errors.Is(errs[0].err, cert.ErrNoSealKey) {
 		t.Errorf("without a key: %v", errs)
 	}
 }

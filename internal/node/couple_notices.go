@@ -25,7 +25,7 @@ func (n *Node) coupleNotices(ctx context.Context) {
 	turn := turn{since: time.Now()}
 	last := ""
 	for {
-		events, newest, more := n.news(last)
+		events, newest, more := n.server.Load().News(last)
 		last = newest
 		for _, e := range turn.take(time.Now(), n.speaks(), events) {
 			for i, to := range n.conf.Notify {

@@ -143,7 +143,7 @@ func cutAlarms(node string, v *state.View, held map[string]vip.Holding, found ma
 			continue
 		}
 		a := api.Alarm{
-			Severity: api.Warning, Node: node, What: fmt.Sprintf("clients may not reach vip %s on this host: %s", name, why),
+			Code: "address_unreachable", Subject: name, Severity: api.Warning, Node: node, What: fmt.Sprintf("clients may not reach vip %s on this host: %s", name, why),
 			Hint: "correct this host's network; the address moves to a node with a better connection, if there is one",
 		}
 		if _, here := held[name]; here {

@@ -7,8 +7,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/skeinlb/skein/api"
 	"github.com/skeinlb/skein/config"
+	"github.com/skeinlb/skein/internal/alarm"
 	"github.com/skeinlb/skein/internal/host"
 	"github.com/skeinlb/skein/internal/notice"
 	"github.com/skeinlb/skein/state"
@@ -84,16 +84,16 @@ func (n *Node) hostPenalty() int {
 const hookFailureFor = 24 * time.Hour
 
 // hostAlarms are about checks that fail and hooks that did not work.
-func (n *Node) hostAlarms(as *alarms, view *state.View) {
+func (n *Node) hostAlarms(as *alarm.List, view *state.View) {
 	for _, why := range n.hostUnfit() {
-		as.add(api.Warning, "correct the cause: the node then takes addresses again by itself. Until then they move to a fit node, if there is one", "this host is unfit for addresses: %s", why)
+		as.Warning("host_unfit", strings.SplitN(why, ": ", 2)[0], "correct the cause: the node then takes addresses again by itself. Until then they move to a fit node, if there is one", "this host is unfit for addresses: %s", why)
 	}
 	if why := n.routesError.Get(); why != "" {
-		as.add(api.Critical, "correct `ip_route` of the vip, or the network of this host; skein tries again every few seconds", "routes of a vip could not be set: %s", why)
+		as.Critical("routes_not_set", "", "correct `ip_route` of the vip, or the network of this host; skein tries again every few seconds", "routes of a vip could not be set: %s", why)
 	}
 	for i, s := range n.notices {
 		if why := s.Trouble(); why != "" {
-			as.add(api.Warning, "correct the cause, or `notify` in node.hcl. The agent's log and `skein events` have the events that were not sent", "notify %s does not work: %s", n.conf.Notify[i].Name, why)
+			as.Warning("notify_failed", n.conf.Notify[i].Name, "correct the cause, or `notify` in node.hcl. The agent's log and `skein events` have the events that were not sent", "notify %s does not work: %s", n.conf.Notify[i].Name, why)
 		}
 	}
 	if n.hooks == nil {
@@ -102,9 +102,9 @@ func (n *Node) hostAlarms(as *alarms, view *state.View) {
 	for _, f := range n.hooks.Failures() {
 		switch {
 		case f.Event == "":
-			as.add(api.Warning, "correct it before an address moves; skein looks at it again every few seconds", "hook %s could not run: %s", f.Hook, f.Why)
+			as.Warning("hook_cannot_run", f.Hook, "correct it before an address moves; skein looks at it again every few seconds", "hook %s could not run: %s", f.Hook, f.Why)
 		case time.Since(f.At) < hookFailureFor:
-			as.add(api.Warning, "the agent's log has its output. The alarm ends when the hook has run without an error, or after a day",
+			as.Warning("hook_failed", f.Hook, "the agent's log has its output. The alarm ends when the hook has run without an error, or after a day",
 				"hook %s failed at %s, on %s: %s", f.Hook, f.At.Format(time.TimeOnly), f.Event, f.Why)
 		}
 	}
@@ -120,7 +120,7 @@ func (n *Node) hostAlarms(as *alarms, view *state.View) {
 			}
 		}
 		if len(unknown) > 0 {
-			as.add(api.Warning, "`skein vip list` shows the names; correct node.hcl, then `skein node upgrade "+n.conf.Name+"`",
+			as.Warning("hook_unknown_vip", h.Name, "`skein vip list` shows the names; correct node.hcl, then `skein node upgrade "+n.conf.Name+"`",
 				"hook %s is for a vip that is not in the configuration: %s", h.Name, strings.Join(unknown, ", "))
 		}
 	}

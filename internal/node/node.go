@@ -110,15 +110,15 @@ type Node struct {
 	summed      atomic.Pointer[summed] // of the last report
 	checker     *healthcheck.Checker
 	served      served
-	checks      *host.Checks                                              // of this host
-	hooks       *host.Hooks                                               // the same
-	notices     []*notice.Sender                                          // in the order of node.hcl
-	news        func(after string) ([]api.Event, string, <-chan struct{}) // of the API, for coupleNotices
-	told        *host.Standing                                            // to hooks; of coupleHooks, until that has ended
-	routesError watch.Value[string]                                       // of coupleRoutes; "": none
-	adminShut   watch.Value[error]                                        // why the admin port is not open; nil: it is, or there is none
-	metricsShut watch.Value[error]                                        // the same of the metrics port
-	dropped     dropped                                                   // of the access log
+	checks      *host.Checks               // of this host
+	hooks       *host.Hooks                // the same
+	notices     []*notice.Sender           // in the order of node.hcl
+	server      atomic.Pointer[api.Server] // nil until the API is served
+	told        *host.Standing             // to hooks; of coupleHooks, until that has ended
+	routesError watch.Value[string]        // of coupleRoutes; "": none
+	adminShut   watch.Value[error]         // why the admin port is not open; nil: it is, or there is none
+	metricsShut watch.Value[error]         // the same of the metrics port
+	dropped     dropped                    // of the access log
 	admin       net.Listener
 	authorities http.RoundTripper // see Options
 
@@ -164,7 +164,7 @@ type Node struct {
 	// certsMu guards the following.
 	keys      keyring
 	certsTold []state.Certificate // to the engine
-	sealedOff []error             // why some of them are not usable
+	sealedOff []unusable          // why some of them are not usable
 }
 
 // ReopenLog has the access log's file be opened anew, after it was moved away.

@@ -16,6 +16,7 @@ import (
 	"github.com/skeinlb/skein/engine"
 	"github.com/skeinlb/skein/engine/plan"
 	"github.com/skeinlb/skein/healthcheck"
+	"github.com/skeinlb/skein/internal/alarm"
 	"github.com/skeinlb/skein/state"
 	"github.com/skeinlb/skein/state/sticky"
 	"github.com/skeinlb/skein/vip"
@@ -254,119 +255,112 @@ func reportTables(tables *sticky.Tables) []api.TableReport {
 
 // alarms are what needs a human on this node, with the next command to type.
 func (n *Node) alarms(view *state.View, guard vip.State, running api.Running, disk error) []api.Alarm {
-	as := &alarms{node: n.conf.Name}
+	as := &alarm.List{}
 	n.logAlarms(as, view, guard, disk)
 	n.serviceAlarms(as, running)
 	n.guardAlarms(as, view, guard)
 	n.vipAlarms(as, view, guard)
 	vrrpAuthAlarms(as, guard)
 	n.hostAlarms(as, view)
-	return as.all
-}
-
-// alarms gathers what this node has to say.
-type alarms struct {
-	node string
-	all  []api.Alarm
-}
-
-func (as *alarms) add(s api.Severity, hint, format string, args ...any) {
-	as.all = append(as.all, api.Alarm{Severity: s, Node: as.node, What: fmt.Sprintf(format, args...), Hint: hint})
+	for i := range *as {
+		(*as)[i].Node = n.conf.Name
+	}
+	return *as
 }
 
 // logAlarms are about this node's part in the log, and its disk.
-func (n *Node) logAlarms(as *alarms, view *state.View, guard vip.State, disk error) {
+func (n *Node) logAlarms(as *alarm.List, view *state.View, guard vip.State, disk error) {
 	if disk != nil {
-		as.add(api.Critical, diskHint(n.conf.Name, disk), "the disk failed, and this node confirms no changes any more: %s", diskCause(disk))
+		as.Critical("disk_failed", "", diskHint(n.conf.Name, disk), "the disk failed, and this node confirms no changes any more: %s", diskCause(disk))
 	}
 	if n.called != n.conf.Name {
-		as.add(api.Warning, fmt.Sprintf("write name = %q in node.hcl. To give the node another name: `skein node remove %s` on another node, stop the agent here, move %s away, and join again", n.conf.Name, n.conf.Name, clusterDir(n.conf)),
+		as.Warning("node_renamed", "", fmt.Sprintf("write name = %q in node.hcl. To give the node another name: `skein node remove %s` on another node, stop the agent here, move %s away, and join again", n.conf.Name, n.conf.Name, clusterDir(n.conf)),
 			"node.hcl calls this node %s; its name in the cluster is %s, and it keeps that", n.called, n.conf.Name)
 	}
-	as.all = append(as.all, slowDiskAlarms(n.conf.Name, time.Now(), n.cluster.Stats().Write.Slow)...)
-	as.all = append(as.all, spaceAlarms(n.conf.Name, clusterDir(n.conf), room)...)
+	*as = append(*as, slowDiskAlarms(n.conf.Name, time.Now(), n.cluster.Stats().Write.Slow)...)
+	*as = append(*as, spaceAlarms(n.conf.Name, clusterDir(n.conf), room)...)
 	if t := n.cluster.Twin(); !t.At.IsZero() && time.Since(t.At) < twinFor {
-		as.add(api.Critical, "stop the agent at "+t.Addr.Addr().String()+". To make that host a node of its own: write another name in its node.hcl, move its cluster directory away, and type `skein cluster join` there",
+		as.Critical("node_cloned", "", "stop the agent at "+t.Addr.Addr().String()+". To make that host a node of its own: write another name in its node.hcl, move its cluster directory away, and type `skein cluster join` there",
 			"two hosts run as %s, with one identity: %v has a copy of this one's disk", n.conf.Name, t.Addr.Addr())
 	}
 	if s := guard.Superseded; s != nil {
-		as.add(api.Critical, leftBehindHint(s.By, clusterDir(n.conf)), "the cluster was recovered without this node, as %s reports (generation %d, here %d)",
+		as.Critical("node_superseded", "", leftBehindHint(s.By, clusterDir(n.conf)), "the cluster was recovered without this node, as %s reports (generation %d, here %d)",
 			s.By, s.Generation, view.Cluster.Generation)
 	}
 	if err := n.outdated(); errors.Is(err, cluster.ErrForked) {
-		as.add(api.Critical, fmt.Sprintf("`skein show > FILE` on %s saves its configuration, of revision %d. If that is the right one, apply it on another node. Then remove %s from the cluster and join it again", n.conf.Name, view.Revision.Number, n.conf.Name),
+		as.Critical("log_diverged", "", fmt.Sprintf("`skein show > FILE` on %s saves its configuration, of revision %d. If that is the right one, apply it on another node. Then remove %s from the cluster and join it again", n.conf.Name, view.Revision.Number, n.conf.Name),
 			"the nodes have data from different times: %v", err)
 	} else if err != nil {
-		as.add(api.Critical, "install a newer version there, then `skein node upgrade "+n.conf.Name+"`; nothing is lost", "this version of skein is too old to apply the cluster's newest changes: %v", err)
+		as.Critical("version_too_old", "", "install a newer version there, then `skein node upgrade "+n.conf.Name+"`; nothing is lost", "this version of skein is too old to apply the cluster's newest changes: %v", err)
 	}
 }
 
 // serviceAlarms are about what this node runs.
-func (n *Node) serviceAlarms(as *alarms, running api.Running) {
+func (n *Node) serviceAlarms(as *alarm.List, running api.Running) {
 	if f := n.onDisk.Get().Failed; f != nil {
 		went := "continued"
 		if f.Restarted {
 			went = "was restarted"
 		}
-		as.add(api.Warning, "correct the cause, then `skein node upgrade "+n.conf.Name+"`", "the upgrade to %s failed, and %s %s: %s", f.Version, n.version, went, f.Why)
+		as.Warning("upgrade_failed", "", "correct the cause, then `skein node upgrade "+n.conf.Name+"`", "the upgrade to %s failed, and %s %s: %s", f.Version, n.version, went, f.Why)
 	}
 	if running.Error != "" {
-		as.add(api.Critical, "correct the cause, then apply the same text again: `skein show > FILE; skein apply FILE`",
+		as.Critical("revision_refused", "", "correct the cause, then apply the same text again: `skein show > FILE; skein apply FILE`",
 			"revision %d is not in force here: %s", running.Tried, running.Error)
 	}
 	if n.engine != nil {
 		stats := n.engine.Problems()
 		if stats.Revoked != nil {
-			as.add(api.Critical, "install a valid revocation list: it is read within a minute", "clients' certificates cannot be checked for revocation: %v", stats.Revoked)
+			as.Critical("revocation_list_invalid", "", "install a valid revocation list: it is read within a minute", "clients' certificates cannot be checked for revocation: %v", stats.Revoked)
 		}
 		if stats.Pages != nil {
-			as.add(api.Warning, "install the file, then apply the same text again: `skein show > FILE; skein apply FILE`", "skein uses its standard page for some errors: %v", stats.Pages)
+			as.Warning("error_page_missing", "", "install the file, then apply the same text again: `skein show > FILE; skein apply FILE`", "skein uses its standard page for some errors: %v", stats.Pages)
 		}
 		switch log, drops := stats.Log, n.dropped.lately(stats.Log.Dropped, time.Now()); {
 		case log.Problem != "":
-			as.add(api.Warning, "correct the cause: skein tries again every second", "the access log is not written: %s; %d lines are lost", log.Problem, log.Dropped)
+			as.Warning("access_log_failed", "", "correct the cause: skein tries again every second", "the access log is not written: %s; %d lines are lost", log.Problem, log.Dropped)
 		case drops:
-			as.add(api.Warning, "check the program that reads it, or its disk; the alarm ends a minute after the last lost line", "the access log drops lines: %d are lost", log.Dropped)
+			as.Warning("access_log_drops", "", "check the program that reads it, or its disk; the alarm ends a minute after the last lost line", "the access log drops lines: %d are lost", log.Dropped)
 		}
 	}
 	if err := n.adminShut.Get(); err != nil {
-		as.add(api.Warning, "free the port, and skein opens it by itself; or correct admin in node.hcl, then `skein node upgrade "+n.conf.Name+"`", "the admin port is not open: %v", err)
+		as.Warning("admin_port_closed", "", "free the port, and skein opens it by itself; or correct admin in node.hcl, then `skein node upgrade "+n.conf.Name+"`", "the admin port is not open: %v", err)
 	}
 	if err := n.metricsShut.Get(); err != nil {
-		as.add(api.Warning, "free the port, and skein opens it by itself; or correct metrics in node.hcl, then `skein node upgrade "+n.conf.Name+"`", "the metrics port is not open: %v", err)
+		as.Warning("metrics_port_closed", "", "free the port, and skein opens it by itself; or correct metrics in node.hcl, then `skein node upgrade "+n.conf.Name+"`", "the metrics port is not open: %v", err)
 	}
 	if l := n.reportLog(); l != nil && l.Problem != "" {
-		as.add(api.Warning, "restart the program that reads the agent's standard error, for example `systemctl restart systemd-journald`",
+		as.Warning("agent_log_failed", "", "restart the program that reads the agent's standard error, for example `systemctl restart systemd-journald`",
 			"the agent's own log is not written: %s; %d lines are lost", l.Problem, l.Dropped)
 	}
-	for _, err := range n.unusableCertificates() {
-		as.add(api.Critical, "import the certificate again. If that does not help, join the node again: `skein node remove "+n.conf.Name+"` on another node, then `skein cluster join` here",
-			"%v", err)
+	for _, c := range n.unusableCertificates() {
+		as.Critical("certificate_unusable", c.name, "import the certificate again. If that does not help, join the node again: `skein node remove "+n.conf.Name+"` on another node, then `skein cluster join` here",
+			"%v", c.err)
 	}
 }
 
 // guardAlarms are about the guard, and the ways to other hosts.
-func (n *Node) guardAlarms(as *alarms, view *state.View, guard vip.State) {
+func (n *Node) guardAlarms(as *alarm.List, view *state.View, guard vip.State) {
 	if !guard.Connected {
-		as.add(api.Critical, "`systemctl status skein-guard` on that host, or guard.log in its data_dir, says why", "the guard does not run, so this node cannot hold an address: %s", guard.Problem)
+		as.Critical("guard_down", "", "`systemctl status skein-guard` on that host, or guard.log in its data_dir, says why", "the guard does not run, so this node cannot hold an address: %s", guard.Problem)
 	} else if n.conf.Role == config.Balancer && len(view.Scope.VIPs) > 0 && guard.Gate != "" && guard.Gate != "nftables" {
-		as.add(api.Warning, "`modprobe nf_tables` on this host", "the ARP gate does not work, so this host would answer for an address for up to 3 s after its guard hangs: %s", guard.Gate)
+		as.Warning("arp_gate_missing", "", "`modprobe nf_tables` on this host", "the ARP gate does not work, so this host would answer for an address for up to 3 s after its guard hangs: %s", guard.Gate)
 	}
 	if a := n.lacks.Get(); a.IsValid() {
-		as.add(api.Warning, "give this host the address, or correct advertise in node.hcl; the node waits for the address",
+		as.Warning("advertise_address_missing", "", "give this host the address, or correct advertise in node.hcl; the node waits for the address",
 			"other nodes cannot reach this one: %v (advertise) is not an address of this host", a)
 	}
-	as.all = append(as.all, n.linkAlarms(guard)...)
-	as.all = append(as.all, n.reachAlarms(time.Now(), n.cluster.Reaches().Get())...)
-	as.all = append(as.all, cutAlarms(n.conf.Name, view, guard.Held, n.reach.Get())...)
+	*as = append(*as, n.linkAlarms(guard)...)
+	*as = append(*as, n.reachAlarms(time.Now(), n.cluster.Reaches().Get())...)
+	*as = append(*as, cutAlarms(n.conf.Name, view, guard.Held, n.reach.Get())...)
 }
 
 // vipAlarms are about addresses and who has them.
-func (n *Node) vipAlarms(as *alarms, view *state.View, guard vip.State) {
+func (n *Node) vipAlarms(as *alarm.List, view *state.View, guard vip.State) {
 	for _, name := range slices.Sorted(maps.Keys(guard.Routers)) {
 		r := guard.Routers[name]
 		if r.Differs != "" {
-			as.add(api.Critical, "configure the same addresses on both, link-local ones included. Until then the other router ignores this node and keeps the address",
+			as.Critical("vrrp_addresses_differ", name, "configure the same addresses on both, link-local ones included. Until then the other router ignores this node and keeps the address",
 				"vip %s: another router of its VRRP group has other addresses: %s", name, r.Differs)
 		}
 		if _, here := guard.Held[name]; !here || r.State == "active" {
@@ -376,19 +370,19 @@ func (n *Node) vipAlarms(as *alarms, view *state.View, guard vip.State) {
 		if r.Active != "" {
 			hint += "; the address comes here when that router stops"
 		}
-		as.add(api.Warning, hint, "vip %s is not on this node's link: %v", name, r)
+		as.Warning("vrrp_not_active", name, hint, "vip %s is not on this node's link: %v", name, r)
 	}
 	if why := n.handing.Get(); why != "" && len(view.Scope.VIPs) > 0 {
-		as.add(api.Warning, "`modprobe nf_tables` on this host, then restart the agent; the kernel needs nftables' netdev family",
+		as.Warning("handover_unavailable", "", "`modprobe nf_tables` on this host, then restart the agent; the kernel needs nftables' netdev family",
 			"established connections do not survive when an address moves here: %s", why)
 	}
 	for _, a := range n.strays.Get() {
-		as.add(api.Critical, "remove it with `ip addr del`, and from the program or file that adds it, for example keepalived or the network configuration. Otherwise two hosts answer for the address when skein stops here",
+		as.Critical("address_stray", a, "remove it with `ip addr del`, and from the program or file that adds it, for example keepalived or the network configuration. Otherwise two hosts answer for the address when skein stops here",
 			"%s is on an interface of this host, which is not its holder", a)
 	}
 	for _, c := range guard.Conflicts {
 		if c.Stranger {
-			as.add(api.Critical, "find the machine with that MAC and remove the address there", "a machine that is not a node uses a virtual address: %v", c)
+			as.Critical("address_conflict", c.Address.String(), "find the machine with that MAC and remove the address there", "a machine that is not a node uses a virtual address: %v", c)
 		}
 	}
 	if n.cluster.Leadership().Get().Self {
@@ -397,7 +391,7 @@ func (n *Node) vipAlarms(as *alarms, view *state.View, guard vip.State) {
 			if _, member := view.Node(name); !member {
 				continue // it was removed meanwhile
 			}
-			as.add(api.Warning, "read the logs of its agent and its guard for the reason: `journalctl -u skein -u skein-guard` on that host", "%s was lost %d times within %v: it gets addresses only when no other node can, until %s",
+			as.Warning("node_flapping", name, "read the logs of its agent and its guard for the reason: `journalctl -u skein -u skein-guard` on that host", "%s was lost %d times within %v: it gets addresses only when no other node can, until %s",
 				name, flapLosses, flapWindow, flapping[name].Format(time.TimeOnly))
 		}
 	}
@@ -431,7 +425,7 @@ func slowDiskAlarms(node string, now time.Time, slow cluster.SlowWrite) []api.Al
 		return nil
 	}
 	return []api.Alarm{{
-		Severity: api.Warning, Node: node,
+		Code: "disk_slow", Severity: api.Warning, Node: node,
 		What: fmt.Sprintf("a write to the log took %v, %v ago: the disk is slow, and a failover waits for three to five writes", slow.Took.Round(time.Millisecond), now.Sub(slow.At).Round(time.Second)),
 		Hint: "find out what else writes to that disk, for example with `iotop`, or give data_dir a disk of its own",
 	}}

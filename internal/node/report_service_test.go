@@ -12,6 +12,7 @@ import (
 	"github.com/skeinlb/skein/api"
 	"github.com/skeinlb/skein/config"
 	"github.com/skeinlb/skein/engine"
+	"github.com/skeinlb/skein/internal/alarm"
 )
 
 // troubled is an engine that has problems, and nothing else.
@@ -23,9 +24,9 @@ type troubled struct {
 func (e *troubled) Problems() engine.Stats { return e.stats }
 
 func (n *Node) serviceSays(words string) bool {
-	as := &alarms{}
+	as := &alarm.List{}
 	n.serviceAlarms(as, api.Running{})
-	for _, a := range as.all {
+	for _, a := range *as {
 		if strings.Contains(a.What, words) {
 			return true
 		}

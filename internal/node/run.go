@@ -146,6 +146,12 @@ func (n *Node) metricsSources() metrics.Sources {
 	from := metrics.Sources{Version: n.version, Node: n.report, Certificates: func() []api.CertificateStatus {
 		return api.Certificates(n.machine.Views().Get(), time.Now())
 	}}
+	from.Alarms = func() []api.Alarm {
+		if s := n.server.Load(); s != nil {
+			return s.Alarms()
+		}
+		return nil
+	}
 	if n.engine != nil {
 		from.Engine = n.engine.Stats
 	}

@@ -3,19 +3,19 @@ package node
 import (
 	"fmt"
 
-	"github.com/skeinlb/skein/api"
 	"github.com/skeinlb/skein/config"
+	"github.com/skeinlb/skein/internal/alarm"
 	"github.com/skeinlb/skein/internal/host"
 )
 
 // scriptAlarms are about backends whose check needs a script that this host cannot run.
-func scriptAlarms(as *alarms, self *config.Node, c *config.Config) {
+func scriptAlarms(as *alarm.List, self *config.Node, c *config.Config) {
 	for _, b := range c.Backends {
 		if !checkedByScript(b) || self.Role == config.Witness {
 			continue
 		}
 		if err := host.NewScripts(self.Scripts).Ready(b.Check.Name); err != nil {
-			as.add(api.Critical, "correct it; after a change of node.hcl, type `skein node upgrade "+self.Name+"`", "the servers of backend %s are not checked: %v", b.Name, err)
+			as.Critical("check_script_cannot_run", b.Name, "correct it; after a change of node.hcl, type `skein node upgrade "+self.Name+"`", "the servers of backend %s are not checked: %v", b.Name, err)
 		}
 	}
 }

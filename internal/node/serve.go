@@ -44,7 +44,7 @@ func (n *Node) serveAPI(ctx context.Context) error {
 	defer cancel()
 	if n.admin == nil { // in a simulation an hour has many looks, and nobody reads of them
 		observing.Go(func() { server.Observe(ctx) })
-		n.news = server.News
+		n.server.Store(server)
 		observing.Go(func() { n.coupleNotices(ctx) })
 	}
 	ended := make(chan error, 2)

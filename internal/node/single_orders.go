@@ -84,7 +84,7 @@ func (s *Single) showCertificates() error {
 	if s.own != nil {
 		ordered, errs := s.keys.open(s.own.machine.Views().Get())
 		for _, err := range errs {
-			s.log.Error("certificate not usable", "why", err)
+			s.log.Error("certificate not usable", "why", err.err)
 		}
 		all = append(all[:len(all):len(all)], ordered...)
 	}

@@ -28,7 +28,7 @@ func spaceAlarms(node, dir string, room func(dir string) (uint64, bool)) []api.A
 		return nil
 	}
 	return []api.Alarm{{
-		Severity: api.Warning, Node: node,
+		Code: "disk_nearly_full", Severity: api.Warning, Node: node,
 		What: fmt.Sprintf("the disk is nearly full: %.1f MiB are left for %s; when it is full, this node cannot vote", float64(free)/(1<<20), dir),
 		Hint: "free space there (`du -xsh " + dir + "/..` shows what data_dir uses), or give data_dir a file system of its own",
 	}}

@@ -4,8 +4,8 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/skeinlb/skein/api"
 	"github.com/skeinlb/skein/config"
+	"github.com/skeinlb/skein/internal/alarm"
 	"github.com/skeinlb/skein/state"
 	"github.com/skeinlb/skein/vip"
 )
@@ -56,10 +56,10 @@ func (s *vrrpSecrets) addTo(vips []vip.VIP) {
 }
 
 // vrrpAuthAlarms are about routers whose advertisements fail authentication.
-func vrrpAuthAlarms(as *alarms, guard vip.State) {
+func vrrpAuthAlarms(as *alarm.List, guard vip.State) {
 	for _, name := range slices.Sorted(maps.Keys(guard.Routers)) {
 		if why := guard.Routers[name].AuthFailure; why != "" {
-			as.add(api.Critical, "write the same `password` or `auth_hmac` into the vrrp block as the other router has. With auth_hmac, both may hold the address until then",
+			as.Critical("vrrp_auth_failed", name, "write the same `password` or `auth_hmac` into the vrrp block as the other router has. With auth_hmac, both may hold the address until then",
 				"vip %s: VRRP authentication fails: %s", name, why)
 		}
 	}

@@ -1,0 +1,36 @@
+package api
+
+import (
+	"slices"
+	"testing"
+	"time"
+)
+
+// An alarm keeps its identity when its text changes. Two alarms that differ only by their subject
+// are two. Each event has the code, also after it was stored.
+func TestAlarmsAreKnownByTheirCodes(t *testing.T) {
+	one := Alarm{Code: "address_not_held", Subject: "1", Severity: Warning, What: "first"}
+	two, reworded := one, one
+	two.Subject, reworded.What = "2", "second"
+	worse := reworded
+	worse.Severity = Critical
+	var o outlook
+	var got []string
+	now := time.Unix(100, 0)
+	for _, alarms := range [][]Alarm{nil, {one}, {reworded}, {reworded, two}, {worse, two}, {worse}} {
+		for range 2 {
+			now = now.Add(settleAlarm)
+			for _, stored := range o.take(&Status{AsOf: AsOf{At: now}, Alarms: alarms}) {
+				e := observedEvent(stored)
+				got = append(got, e.Code+" "+e.What)
+			}
+		}
+	}
+	want := []string{
+		"address_not_held alarm: first", "address_not_held alarm: first",
+		"address_not_held alarm: second", "address_not_held alarm over: first",
+	}
+	if !slices.Equal(got, want) {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}

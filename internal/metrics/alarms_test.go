@@ -1,0 +1,26 @@
+package metrics
+
+import (
+	"slices"
+	"testing"
+
+	"github.com/skeinlb/skein/api"
+)
+
+func someAlarms() []api.Alarm {
+	old := api.Alarm{Severity: api.Warning, Node: "lb2"}
+	return []api.Alarm{{Code: "address_not_held", Subject: "public", Severity: api.Critical}, old, old}
+}
+
+func TestEachAlarmIsOneSeriesWithItsCode(t *testing.T) {
+	var got []string
+	for _, m := range scrape(t, Handler(Sources{Alarms: someAlarms}))["skein_alarm"].GetMetric() {
+		for _, l := range m.Label {
+			got = append(got, l.GetValue())
+		}
+	}
+	want := []string{"address_not_held", "", "critical", "public", "unknown", "lb2", "warning", ""}
+	if !slices.Equal(got, want) {
+		t.Errorf("got the labels %q, want %q", got, want)
+	}
+}

@@ -1,0 +1,44 @@
+package arch
+
+import (
+	"os"
+	"regexp"
+	"testing"
+)
+
+// raised finds the code where an alarm is raised: alarm.List's methods, Status.alarm in package
+// api, and literals of api.Alarm.
+var raised = regexp.MustCompile(`(?:\.(?:Warning|Critical|alarm)\(\s*|\bCode: +)"([^"]*)",`)
+
+// The reference lists exactly the codes that the sources raise. A code is promised like any other
+// name: test/released reads the same page.
+func TestEveryAlarmIsInTheReference(t *testing.T) {
+	page, err := os.ReadFile("../../docs/alarms.md")
+	if err != nil {
+		t.Fatal(err)
+	}
+	unused := map[string]bool{}
+	for _, m := range regexp.MustCompile("(?m)^\\| `([a-z0-9_]+)` \\|").FindAllSubmatch(page, -1) {
+		unused[string(m[1])] = true
+	}
+	for _, f := range files(t) {
+		if f.test || !below(f.dir, "api") && !below(f.dir, "internal/node") {
+			continue
+		}
+		src, err := os.ReadFile("../../" + f.path)
+		if err != nil {
+			t.Fatal(err)
+		}
+		for _, m := range raised.FindAllSubmatch(src, -1) {
+			if _, listed := unused[string(m[1])]; !listed {
+				t.Errorf("%s raises the alarm %q, which docs/alarms.md does not describe", f.path, m[1])
+			}
+			unused[string(m[1])] = false
+		}
+	}
+	for code, is := range unused {
+		if is {
+			t.Errorf("docs/alarms.md describes %q, which nothing raises", code)
+		}
+	}
+}
