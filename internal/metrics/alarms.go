@@ -9,7 +9,10 @@ import (
 
 // alarms shows one series for each alarm. Alarms of older nodes have no code, and may have the
 // same labels; Prometheus would refuse the whole scrape for a duplicate.
-func (s sink) alarms(all []api.Alarm) {
+func (s *sink) alarms(all []api.Alarm) {
+	if !s.within("skein_alarm") {
+		return
+	}
 	shown := map[[4]string]bool{}
 	for _, a := range all {
 		subject := strings.ToValidUTF8(a.Subject, "?")

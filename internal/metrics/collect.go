@@ -1,10 +1,9 @@
 package metrics
 
 import (
+	"cmp"
 	"strconv"
 	"time"
-
-	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/skeinlb/skein/api"
 	"github.com/skeinlb/skein/engine"
@@ -12,21 +11,7 @@ import (
 	"github.com/skeinlb/skein/engine/plan"
 )
 
-// sink takes the values of one scrape. Its methods take a family's name, a value, and the labels in the family's order.
-type sink struct {
-	to    chan<- prometheus.Metric
-	descs map[string]*prometheus.Desc
-}
-
-func (s sink) counter(name string, v uint64, labels ...string) {
-	s.to <- prometheus.MustNewConstMetric(s.descs[name], prometheus.CounterValue, float64(v), labels...)
-}
-
-func (s sink) gauge(name string, v float64, labels ...string) {
-	s.to <- prometheus.MustNewConstMetric(s.descs[name], prometheus.GaugeValue, v, labels...)
-}
-
-func (s sink) flag(name string, v bool, labels ...string) {
+func (s *sink) flag(name string, v bool, labels ...string) {
 	n := 0.0
 	if v {
 		n = 1
@@ -40,36 +25,60 @@ const (
 	lastShown  = 65536 * time.Millisecond
 )
 
-// times shows a histogram: every doubling, or every second one (of servers, of which there may be many).
-func (s sink) times(name string, t *plan.Times, coarse bool, labels ...string) {
-	if t == nil {
-		t = &plan.Times{}
-	}
-	step := time.Duration(2)
-	if coarse {
-		step = 4
-	}
-	buckets := map[float64]uint64{}
-	next, n := firstShown, uint64(0)
-	for i, in := range t.Buckets {
-		n += in
-		if end := plan.BucketEnd(i); end == next {
-			buckets[end.Seconds()] = n
-			if next *= step; next > lastShown {
-				break
-			}
+// bound is the end of a bucket that is shown.
+type bound struct {
+	bucket int // of the engine's, the last one in it
+	le     string
+}
+
+// Every doubling is shown, or every second one (of servers, of which there may be many).
+var fineBounds, coarseBounds = boundsBy(2), boundsBy(4)
+
+func boundsBy(step time.Duration) (bounds []bound) {
+	for i, next := 0, firstShown; next <= lastShown; i++ {
+		if plan.BucketEnd(i) == next {
+			bounds = append(bounds, bound{i, strconv.FormatFloat(next.Seconds(), 'g', -1, 64)})
+			next *= step
 		}
 	}
-	s.to <- prometheus.MustNewConstHistogram(s.descs[name], t.Count, t.Sum.Seconds(), buckets, labels...)
+	return bounds
 }
 
-func (s sink) classes(name string, by [6]uint64, labels ...string) {
-	for class := 1; class < len(by); class++ {
-		s.counter(name, by[class], append(labels[:len(labels):len(labels)], strconv.Itoa(class)+"xx")...)
+var noTimes plan.Times
+
+// times shows a histogram.
+func (s *sink) times(name string, t *plan.Times, bounds []bound, labels ...string) {
+	if name != s.family.name {
+		return
+	}
+	t = cmp.Or(t, &noTimes)
+	s.begin(labels)
+	i, n := 0, uint64(0)
+	for _, b := range bounds {
+		for ; i <= b.bucket; i++ {
+			n += t.Buckets[i]
+		}
+		s.sample("_bucket", b.le, float64(n))
+	}
+	s.sample("_bucket", "+Inf", float64(t.Count))
+	s.sample("_sum", "", t.Sum.Seconds())
+	s.sample("_count", "", float64(t.Count))
+}
+
+func (s *sink) classes(name string, by [6]uint64, labels ...string) {
+	if name != s.family.name {
+		return
+	}
+	var room [3]string
+	for i, class := range [...]string{"1xx", "2xx", "3xx", "4xx", "5xx"} {
+		s.counter(name, by[i+1], append(append(room[:0], labels...), class)...)
 	}
 }
 
-func (s sink) malformed(name string, by [h1.NumErrors]uint64, labels ...string) {
+func (s *sink) malformed(name string, by *[h1.NumErrors]uint64, labels ...string) {
+	if name != s.family.name {
+		return
+	}
 	for e, n := range by {
 		if n > 0 { // there are many, and most are never met
 			s.counter(name, n, append(labels[:len(labels):len(labels)], h1.Error(e).String())...)
@@ -77,14 +86,22 @@ func (s sink) malformed(name string, by [h1.NumErrors]uint64, labels ...string) 
 	}
 }
 
-func (s sink) engine(st engine.Stats) {
-	for _, f := range st.Frontends {
-		s.frontend(f)
-	}
-	for _, b := range st.Backends {
-		s.backend(b)
-		for _, v := range b.Servers {
-			s.server(b.Name, v)
+func (s *sink) engine(st engine.Stats) {
+	switch {
+	case s.within("skein_frontend_"):
+		for i := range st.Frontends {
+			s.frontend(&st.Frontends[i])
+		}
+	case s.within("skein_backend_"):
+		for i := range st.Backends {
+			s.backend(&st.Backends[i])
+		}
+	case s.within("skein_server_"):
+		for i := range st.Backends {
+			b := &st.Backends[i]
+			for k := range b.Servers {
+				s.server(b.Name, &b.Servers[k])
+			}
 		}
 	}
 	for _, l := range st.Limits {
@@ -103,7 +120,7 @@ func (s sink) engine(st engine.Stats) {
 		s.counter("skein_loop_posts_total", l.Posts, loop)
 		s.counter("skein_loop_refused_posts_total", l.PostsFull, loop)
 		s.counter("skein_loop_accept_pauses_total", l.Pauses, loop)
-		s.to <- prometheus.MustNewConstMetric(s.descs["skein_loop_busy_seconds_total"], prometheus.CounterValue, l.Busy.Seconds(), loop)
+		s.gauge("skein_loop_busy_seconds_total", l.Busy.Seconds(), loop)
 	}
 	s.counter("skein_access_log_written_lines_total", st.Log.Written)
 	s.counter("skein_access_log_dropped_lines_total", st.Log.Dropped)
@@ -113,7 +130,7 @@ func (s sink) engine(st engine.Stats) {
 	s.flag("skein_traces_up", st.Traces.Problem == "")
 }
 
-func (s sink) cache(c engine.CacheStats) {
+func (s *sink) cache(c engine.CacheStats) {
 	s.gauge("skein_cache_size_bytes", float64(c.Memory))
 	s.gauge("skein_cache_used_bytes", float64(c.Used))
 	s.gauge("skein_cache_objects", float64(c.Objects))
@@ -126,7 +143,7 @@ func (s sink) cache(c engine.CacheStats) {
 	s.counter("skein_cache_waited_total", c.Waited)
 }
 
-func (s sink) frontend(f engine.FrontendStats) {
+func (s *sink) frontend(f *engine.FrontendStats) {
 	s.gauge("skein_frontend_connections", float64(max(f.Open(), 0)), f.Name)
 	s.counter("skein_frontend_connections_total", f.Connections, f.Name)
 	s.counter("skein_frontend_requests_total", f.Requests, f.Name)
@@ -136,16 +153,16 @@ func (s sink) frontend(f engine.FrontendStats) {
 	for cause, n := range f.Failures {
 		s.counter("skein_frontend_ends_total", n, f.Name, plan.Failure(cause).String())
 	}
-	s.malformed("skein_frontend_malformed_requests_total", f.Malformed, f.Name)
+	s.malformed("skein_frontend_malformed_requests_total", &f.Malformed, f.Name)
 	s.counter("skein_frontend_idle_closed_total", f.Idle, f.Name)
 	s.counter("skein_frontend_tls_handshakes_total", f.Handshakes, f.Name)
 	s.counter("skein_frontend_tls_resumed_total", f.Resumed, f.Name)
-	s.times("skein_frontend_head_seconds", f.Times[plan.SpanRequest], false, f.Name)
-	s.times("skein_frontend_response_seconds", f.Times[plan.SpanResponse], false, f.Name)
-	s.times("skein_frontend_total_seconds", f.Times[plan.SpanTotal], false, f.Name)
+	s.times("skein_frontend_head_seconds", f.Times[plan.SpanRequest], fineBounds, f.Name)
+	s.times("skein_frontend_response_seconds", f.Times[plan.SpanResponse], fineBounds, f.Name)
+	s.times("skein_frontend_total_seconds", f.Times[plan.SpanTotal], fineBounds, f.Name)
 }
 
-func (s sink) backend(b engine.BackendStats) {
+func (s *sink) backend(b *engine.BackendStats) {
 	s.gauge("skein_backend_servers", float64(len(b.Servers)), b.Name)
 	s.gauge("skein_backend_usable_servers", float64(b.Usable), b.Name)
 	s.flag("skein_backend_panic", b.Panic, b.Name)
@@ -166,13 +183,13 @@ func (s sink) backend(b engine.BackendStats) {
 	s.counter("skein_backend_redispatches_total", b.Balance.Redispatched, b.Name)
 	s.counter("skein_backend_panic_requests_total", b.Balance.Panicked, b.Name)
 	s.counter("skein_backend_ejections_total", b.Balance.Ejected, b.Name)
-	s.times("skein_backend_queue_seconds", b.Times[plan.SpanQueue], false, b.Name)
-	s.times("skein_backend_connect_seconds", b.Times[plan.SpanConnect], false, b.Name)
-	s.times("skein_backend_response_seconds", b.Times[plan.SpanResponse], false, b.Name)
-	s.times("skein_backend_total_seconds", b.Times[plan.SpanTotal], false, b.Name)
+	s.times("skein_backend_queue_seconds", b.Times[plan.SpanQueue], fineBounds, b.Name)
+	s.times("skein_backend_connect_seconds", b.Times[plan.SpanConnect], fineBounds, b.Name)
+	s.times("skein_backend_response_seconds", b.Times[plan.SpanResponse], fineBounds, b.Name)
+	s.times("skein_backend_total_seconds", b.Times[plan.SpanTotal], fineBounds, b.Name)
 }
 
-func (s sink) server(backend string, v engine.ServerStats) {
+func (s *sink) server(backend string, v *engine.ServerStats) {
 	s.flag("skein_server_usable", v.Usable, backend, v.Name)
 	for _, state := range []plan.Admin{plan.Enabled, plan.Drain, plan.Disabled} {
 		s.flag("skein_server_admin_state", v.Admin == state, backend, v.Name, state.String())
@@ -195,14 +212,14 @@ func (s sink) server(backend string, v engine.ServerStats) {
 			s.counter("skein_server_failures_total", n, backend, v.Name, kind.String())
 		}
 	}
-	s.malformed("skein_server_malformed_responses_total", v.Malformed, backend, v.Name)
-	s.times("skein_server_connect_seconds", v.Times[plan.SpanConnect], true, backend, v.Name)
-	s.times("skein_server_response_seconds", v.Times[plan.SpanResponse], true, backend, v.Name)
-	s.times("skein_server_total_seconds", v.Times[plan.SpanTotal], true, backend, v.Name)
+	s.malformed("skein_server_malformed_responses_total", &v.Malformed, backend, v.Name)
+	s.times("skein_server_connect_seconds", v.Times[plan.SpanConnect], coarseBounds, backend, v.Name)
+	s.times("skein_server_response_seconds", v.Times[plan.SpanResponse], coarseBounds, backend, v.Name)
+	s.times("skein_server_total_seconds", v.Times[plan.SpanTotal], coarseBounds, backend, v.Name)
 }
 
 // node shows what a member of a cluster says of itself.
-func (s sink) node(r api.NodeReport) {
+func (s *sink) node(r api.NodeReport) {
 	s.local(r)
 	s.gauge("skein_revision_committed", float64(r.Revision.Committed))
 	s.gauge("skein_revision_running", float64(r.Revision.Running))
@@ -251,11 +268,11 @@ func (s sink) node(r api.NodeReport) {
 }
 
 // local shows what a node knows without a cluster.
-func (s sink) local(r api.NodeReport) {
+func (s *sink) local(r api.NodeReport) {
 	s.gauge("skein_start_time_seconds", float64(r.StartedAt.UnixMilli())/1e3)
 	s.gauge("skein_blocked_listeners", float64(len(r.Blocked)))
-	for _, v := range r.Servers {
-		if v.Checked {
+	for i := 0; i < len(r.Servers) && s.within("skein_server_check_"); i++ {
+		if v := &r.Servers[i]; v.Checked {
 			s.flag("skein_server_check_up", v.Up, v.Backend, v.Server)
 			s.gauge("skein_server_check_seconds", v.LatencyMs/1e3, v.Backend, v.Server)
 		}
@@ -269,5 +286,19 @@ func (s sink) local(r api.NodeReport) {
 		s.counter("skein_sticky_expired_total", t.Expired, t.Backend)
 		s.counter("skein_sticky_hits_total", t.Hits, t.Backend)
 		s.counter("skein_sticky_misses_total", t.Misses, t.Backend)
+	}
+}
+
+func (s *sink) certificates(all []api.CertificateStatus) {
+	if !s.within("skein_certificate_") {
+		return
+	}
+	for _, cert := range all {
+		if !cert.NotAfter.IsZero() { // others are still being ordered
+			s.gauge("skein_certificate_not_after_timestamp_seconds", float64(cert.NotAfter.Unix()), cert.Name)
+		}
+		if cert.Renewal != nil {
+			s.gauge("skein_certificate_renewal_failures", float64(cert.Renewal.Failures), cert.Name)
+		}
 	}
 }

@@ -1,10 +1,11 @@
-// Package metrics shows what a node has counted to Prometheus: one collector that reads everything when it is asked.
+// Package metrics shows what a node has counted to Prometheus. It reads everything when it is asked.
 //
 // It counts nothing itself, keeps nothing between two scrapes and decides nothing. The one rule: a family is declared once, in
 // families, with its help, and docs/metrics.md is written from there.
 package metrics
 
 import (
+	"bufio"
 	"context"
 	"errors"
 	"fmt"
@@ -12,11 +13,13 @@ import (
 	"net"
 	"net/http"
 	"runtime"
+	"strings"
 	"time"
 
+	"github.com/klauspost/compress/gzip"
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/collectors"
-	"github.com/prometheus/client_golang/prometheus/promhttp"
+	"github.com/prometheus/common/expfmt"
 
 	"github.com/skeinlb/skein/api"
 	"github.com/skeinlb/skein/engine"
@@ -32,61 +35,95 @@ type Sources struct {
 	Alarms       func() []api.Alarm // of the whole cluster
 }
 
-// collector reads the sources at every scrape.
-type collector struct {
-	from  Sources
-	descs map[string]*prometheus.Desc
+// read asks each source once, and returns what shows the answers to a sink.
+func (from Sources) read() (show []func(*sink)) {
+	show = append(show, func(s *sink) { s.gauge("skein_build_info", 1, from.Version, runtime.Version()) })
+	if from.Engine != nil {
+		stats := from.Engine()
+		show = append(show, func(s *sink) { s.engine(stats) })
+	}
+	if from.Node != nil {
+		report := from.Node()
+		show = append(show, func(s *sink) { s.node(report) })
+	}
+	if from.Alone != nil {
+		report := from.Alone()
+		show = append(show, func(s *sink) { s.local(report) })
+	}
+	if from.Alarms != nil {
+		alarms := from.Alarms()
+		show = append(show, func(s *sink) { s.alarms(alarms) })
+	}
+	if from.Certificates != nil {
+		certs := from.Certificates()
+		show = append(show, func(s *sink) { s.certificates(certs) })
+	}
+	return show
 }
 
-func newCollector(from Sources) *collector {
-	c := &collector{from: from, descs: map[string]*prometheus.Desc{}}
+// maxScrapes is how many scrapes are answered at once.
+const maxScrapes = 4
+
+// scraper answers scrapes in the text format, which every reader of Prometheus's metrics takes.
+type scraper struct {
+	from    Sources
+	process prometheus.Gatherer // the metrics of the process and of Go's runtime
+	running chan struct{}
+}
+
+func (h *scraper) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	select {
+	case h.running <- struct{}{}:
+		defer func() { <-h.running }()
+	default:
+		http.Error(w, fmt.Sprintf("%d scrapes are being answered already; try again later", maxScrapes), http.StatusServiceUnavailable)
+		return
+	}
+	process, err := h.process.Gather()
+	if err != nil {
+		http.Error(w, "read the metrics of the process: "+err.Error(), http.StatusInternalServerError)
+		return
+	}
+	w.Header().Set("Content-Type", string(expfmt.NewFormat(expfmt.TypeTextPlain)))
+	w.Header().Set("Vary", "Accept-Encoding")
+	out := bufio.NewWriterSize(w, 64<<10)
+	if acceptsGzip(r.Header.Get("Accept-Encoding")) {
+		w.Header().Set("Content-Encoding", "gzip")
+		zipped, _ := gzip.NewWriterLevel(w, gzip.BestSpeed) // the level is valid
+		defer zipped.Close()
+		out.Reset(zipped)
+	}
+	for _, f := range process {
+		_, _ = expfmt.MetricFamilyToText(out, f) // Flush reports a client that has gone
+	}
+	sources := h.from.read()
 	for _, f := range families() {
-		c.descs[f.name] = prometheus.NewDesc(f.name, f.help, f.labels, nil)
-	}
-	return c
-}
-
-// Describe names every family.
-func (c *collector) Describe(to chan<- *prometheus.Desc) {
-	for _, d := range c.descs {
-		to <- d
-	}
-}
-
-// Collect reads the sources.
-func (c *collector) Collect(to chan<- prometheus.Metric) {
-	s := sink{to, c.descs}
-	s.gauge("skein_build_info", 1, c.from.Version, runtime.Version())
-	if c.from.Engine != nil {
-		s.engine(c.from.Engine())
-	}
-	if c.from.Node != nil {
-		s.node(c.from.Node())
-	}
-	if c.from.Alone != nil {
-		s.local(c.from.Alone())
-	}
-	if c.from.Alarms != nil {
-		s.alarms(c.from.Alarms())
-	}
-	if c.from.Certificates != nil {
-		for _, cert := range c.from.Certificates() {
-			if !cert.NotAfter.IsZero() { // others are still being ordered
-				s.gauge("skein_certificate_not_after_timestamp_seconds", float64(cert.NotAfter.Unix()), cert.Name)
-			}
-			if cert.Renewal != nil {
-				s.gauge("skein_certificate_renewal_failures", float64(cert.Renewal.Failures), cert.Name)
-			}
+		s := newSink(out, f)
+		for _, show := range sources {
+			show(s)
+		}
+		if r.Context().Err() != nil {
+			panic(http.ErrAbortHandler) // a part must not look like the whole
 		}
 	}
+	_ = out.Flush()
+}
+
+func acceptsGzip(header string) bool {
+	for item := range strings.SplitSeq(header, ",") {
+		if coding, weight, has := strings.Cut(strings.ReplaceAll(item, " ", ""), ";q="); coding == "gzip" {
+			return !has || strings.Trim(weight, "0.") != ""
+		}
+	}
+	return false
 }
 
 // Handler answers scrapes at /metrics.
 func Handler(from Sources) http.Handler {
 	r := prometheus.NewRegistry()
-	r.MustRegister(newCollector(from), collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
+	r.MustRegister(collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
 	mux := http.NewServeMux()
-	mux.Handle("GET /metrics", promhttp.HandlerFor(r, promhttp.HandlerOpts{MaxRequestsInFlight: 4, Timeout: 10 * time.Second}))
+	mux.Handle("GET /metrics", &scraper{from: from, process: r, running: make(chan struct{}, maxScrapes)})
 	mux.HandleFunc("GET /{$}", func(w http.ResponseWriter, _ *http.Request) { fmt.Fprintln(w, "skein: the metrics are at /metrics") })
 	return mux
 }

@@ -337,3 +337,26 @@ func TestTheReferenceHasEveryFamily(t *testing.T) {
 	table.WriteString("\n")
 	golden.File(t, page, before+begin+table.String()+end+after)
 }
+
+// The memory of a scrape must not grow with its samples, of which these backends have 200,000.
+func TestAScrapeKeepsNoSamples(t *testing.T) {
+	stats := engine.Stats{Backends: make([]engine.BackendStats, 1000)}
+	for i := range stats.Backends {
+		stats.Backends[i] = engine.BackendStats{Name: fmt.Sprint("b", i), Servers: []engine.ServerStats{{Name: "s"}}}
+	}
+	h := Handler(Sources{Engine: func() engine.Stats { return stats }})
+	allocations := testing.AllocsPerRun(1, func() {
+		h.ServeHTTP(&httptest.ResponseRecorder{}, httptest.NewRequest("GET", "/metrics", nil))
+	})
+	if allocations > 20_000 {
+		t.Errorf("%.0f allocations, want at most 20,000", allocations)
+	}
+}
+
+func TestLabelsAreEscaped(t *testing.T) {
+	const version = "a\"b\\c\nd"
+	labels := scrape(t, Handler(Sources{Version: version}))["skein_build_info"].Metric[0].Label
+	if got := labels[1].GetValue(); got != version {
+		t.Errorf("got %q, want %q", got, version)
+	}
+}

@@ -123,7 +123,7 @@ var owners = map[string][]string{
 	"github.com/libdns/libdns":            {"internal/acme"},
 	"golang.org/x/crypto/ocsp":            {"engine"},
 	"github.com/prometheus/client_golang": {"internal/metrics"},
-	"github.com/klauspost/compress":       {"engine/internal/coding", "test/bench/load"}, // which compares what comes
+	"github.com/klauspost/compress":       {"engine/internal/coding", "internal/metrics", "test/bench/load"}, // which compares what comes
 	"github.com/andybalholm/brotli":       {"engine/internal/coding"},
 	"github.com/chromedp/chromedp":        {"test/web"},
 	"go.opentelemetry.io/proto/otlp":      {"engine"}, // its tests
