@@ -81,7 +81,29 @@ type CertificateRemoved struct {
 
 // certificateOf is a certificate as it stands in a view.
 func certificateOf(v *state.View, c state.Certificate, now time.Time) CertificateStatus {
-	cs := CertificateStatus{Name: c.Name, Chains: []ChainStatus{}, UsedBy: []string{}, By: c.By, At: c.At, Renewal: renewalOf(v, c.Name)}
+	return certificateStatus(v, c, certificateUsers(v)[c.Name], now)
+}
+
+// certificateUsers returns the frontends and backends that use each certificate.
+func certificateUsers(v *state.View) map[string][]string {
+	users := map[string][]string{}
+	if v.Config == nil {
+		return users
+	}
+	for _, use := range v.Config.CertificateUses() {
+		by := use.Frontend
+		if by == "" {
+			by = "backend " + use.Backend
+		}
+		if list := users[use.Certificate]; len(list) == 0 || list[len(list)-1] != by {
+			users[use.Certificate] = append(list, by)
+		}
+	}
+	return users
+}
+
+func certificateStatus(v *state.View, c state.Certificate, usedBy []string, now time.Time) CertificateStatus {
+	cs := CertificateStatus{Name: c.Name, Chains: []ChainStatus{}, UsedBy: append([]string{}, usedBy...), By: c.By, At: c.At, Renewal: renewalOf(v, c.Name)}
 	for _, p := range c.Pairs {
 		ch := ChainStatus{Algorithm: p.Algorithm, Names: []string{}}
 		info, err := cert.InfoOf(p.Chain)
@@ -99,17 +121,6 @@ func certificateOf(v *state.View, c state.Certificate, now time.Time) Certificat
 	if !cs.NotAfter.IsZero() {
 		cs.DaysLeft = int(math.Floor(cs.NotAfter.Sub(now).Hours() / 24))
 	}
-	if v.Config != nil {
-		for _, use := range v.Config.CertificateUses() {
-			by := use.Frontend
-			if by == "" {
-				by = "backend " + use.Backend
-			}
-			if use.Certificate == c.Name && !slices.Contains(cs.UsedBy, by) {
-				cs.UsedBy = append(cs.UsedBy, by)
-			}
-		}
-	}
 	return cs
 }
 
@@ -117,9 +128,10 @@ func certificateOf(v *state.View, c state.Certificate, now time.Time) Certificat
 func Certificates(v *state.View, now time.Time) []CertificateStatus { return certificatesOf(v, now) }
 
 func certificatesOf(v *state.View, now time.Time) []CertificateStatus {
-	out := []CertificateStatus{}
-	for _, c := range storedCertificates(v) {
-		out = append(out, certificateOf(v, c, now))
+	stored, users := storedCertificates(v), certificateUsers(v)
+	out := make([]CertificateStatus, 0, len(stored))
+	for _, c := range stored {
+		out = append(out, certificateStatus(v, c, users[c.Name], now))
 	}
 	return out
 }

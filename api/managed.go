@@ -45,10 +45,10 @@ func renewalOf(v *state.View, name string) *RenewalStatus {
 	return r
 }
 
-// awaited are certificates that are named and not there yet.
+// awaited are certificates that are named and not there yet. there is sorted by name.
 func awaited(v *state.View, there []state.Certificate) (all []state.Certificate) {
 	for _, name := range v.Scope.Managed {
-		if !slices.ContainsFunc(there, func(c state.Certificate) bool { return c.Name == name }) {
+		if _, found := slices.BinarySearchFunc(there, name, func(c state.Certificate, name string) int { return cmp.Compare(c.Name, name) }); !found {
 			all = append(all, state.Certificate{Name: name})
 		}
 	}

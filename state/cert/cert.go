@@ -393,8 +393,8 @@ type Info struct {
 	Length      int // of the chain
 }
 
-// InfoOf reads a chain that Read made.
-func InfoOf(chain []byte) (Info, error) {
+// readInfo is InfoOf without its cache.
+func readInfo(chain []byte) (Info, error) {
 	c, rest, err := firstOf(chain)
 	if err != nil {
 		return Info{}, err
