@@ -1,6 +1,7 @@
 package plan
 
 import (
+	"slices"
 	"strings"
 
 	"github.com/skeinlb/skein/config"
@@ -25,6 +26,8 @@ type paths struct {
 	exact   map[string][]int32 // by path
 	below   map[string][]int32 // by "/a" for "/a/*"
 	longest int                // of the keys of below
+
+	searches []*literalSearch // for routes that their paths do not tell apart, but their conditions do
 }
 
 func newIndex(routes []*config.Route) *index {
@@ -51,9 +54,13 @@ func newIndex(routes []*config.Route) *index {
 			}
 		}
 	}
+	var needs []need
+	if len(routes) > fewRoutes {
+		needs = rarestNeeds(routes)
+	}
 	for _, m := range []map[string]*paths{x.hosts, x.below, {"": x.rest}} {
 		for _, p := range m {
-			p.divide(routes)
+			p.divide(routes, needs)
 		}
 	}
 	return x
@@ -67,13 +74,27 @@ func addOnce(list []int32, route int32) []int32 {
 	return append(list, route)
 }
 
-// divide sorts the routes by what they say of the path, unless they are few.
-func (p *paths) divide(routes []*config.Route) {
+// divide sorts the routes by what they say of the path, unless they are few. Those of which that
+// leaves many together are sorted by the literals that they need.
+func (p *paths) divide(routes []*config.Route, needs []need) {
 	if p == nil || len(p.few) <= fewRoutes {
 		return
 	}
 	p.exact, p.below = map[string][]int32{}, map[string][]int32{}
+	sharing := map[string]int{}
 	for _, i := range p.few {
+		for _, path := range routes[i].Paths {
+			sharing[path]++
+		}
+	}
+	for _, i := range p.few {
+		paths := routes[i].Paths
+		if needs[i] != nil && (len(paths) == 0 || slices.ContainsFunc(paths, func(path string) bool { return sharing[path] > fewRoutes })) {
+			for _, l := range needs[i] {
+				p.searchIn(l.in).add(l.text, i)
+			}
+			continue
+		}
 		if len(routes[i].Paths) == 0 {
 			p.any = append(p.any, i)
 		}
@@ -89,6 +110,20 @@ func (p *paths) divide(routes []*config.Route) {
 		}
 	}
 	p.few = nil
+	for _, x := range p.searches {
+		x.link()
+	}
+}
+
+// searchIn returns the search in a subject, which it makes if there is none.
+func (p *paths) searchIn(in subject) *literalSearch {
+	for _, x := range p.searches {
+		if x.in == in {
+			return x
+		}
+	}
+	p.searches = append(p.searches, &literalSearch{in: in, states: make([]searchState, 1)})
+	return p.searches[len(p.searches)-1]
 }
 
 // wildcard takes "*.example.com" apart.
@@ -119,6 +154,9 @@ func (p *paths) find(s *Scratch, path []byte) {
 	}
 	s.add(p.few)
 	s.add(p.any)
+	for _, x := range p.searches {
+		x.find(s, path)
+	}
 	if len(p.exact) > 0 {
 		s.add(p.exact[string(path)])
 	}
