@@ -31,7 +31,7 @@ func (e *Engine) countDescriptors() {
 	}
 	n := int64(len(names)) - 1 // the directory's own
 	for _, w := range e.workers {
-		n -= w.Connections() + w.ToServers() + 2*w.Pipes()
+		n -= w.Descriptors()
 	}
 	e.shared.Descriptors.SetOther(int(max(0, n)))
 }

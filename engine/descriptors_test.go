@@ -56,6 +56,9 @@ func scarceEngine(server string) error {
 		return err
 	}
 	text := with(httpFrontend(port, "timeouts {\n idle = \"60s\"\n}", a), "", "timeouts {\n headers = \"60s\"\n}")
+	if os.Getenv("SKEIN_TEST_SCARCE_UDP") != "" {
+		text = fmt.Sprintf("frontend \"f\" {\n bind = \"127.0.0.1\"\n udp = %d\n backend = \"b\"\n}\nbackend \"b\" {\n server \"s\" { address = %q }\n}\n", port, server)
+	}
 	conf, diags := config.Parse("test.hcl", []byte(text))
 	if conf == nil {
 		return diags
@@ -229,4 +232,21 @@ func TestAcceptingWaitsWhenEveryDescriptorIsBusy(t *testing.T) {
 		t.Errorf("who has waited: %v", err)
 	}
 	t.Log(strconv.FormatInt(before.open, 10), "connections at", few, "descriptors,", after.pauses, "pauses")
+}
+
+// Three times as many clients as there are descriptors come one after the other. Each is answered,
+// and each ends one silent flow, not half of them.
+func TestANewFlowEndsOneOtherWhenDescriptorsAreScarce(t *testing.T) {
+	t.Setenv("SKEIN_TEST_SCARCE_UDP", "1")
+	s := startScarce(t, echoUDP(t, "s"))
+	most := int64(0)
+	for i := range 3 * few {
+		if got := talkUDP(t, &rig{addr: s.addr})("hello"); got != "s hello" {
+			t.Fatalf("client %d: %s", i, got)
+		}
+		open := s.numbers().open
+		if most = max(most, open); open < most-2*16 { // each loop may end a batch of flows that are idle
+			t.Fatalf("client %d: %d flows are left of %d", i, open, most)
+		}
+	}
 }

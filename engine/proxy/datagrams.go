@@ -47,8 +47,9 @@ type datagramFlow struct {
 }
 
 const (
-	datagramBatch = 64          // in a row, while others wait
-	flowLinger    = time.Second // for answers, when the listener is gone
+	datagramBatch = 64              // in a row, while others wait
+	flowBusy      = 5 * time.Second // after its last datagram, a flow does not give way to a connection
+	flowLinger    = time.Second     // for answers, when the listener is gone
 )
 
 // Receive begins to take datagrams on fd, which is a socket of l's.
@@ -112,13 +113,12 @@ func (d *datagrams) open(tried uint64) *datagramFlow {
 		stats.Failures[plan.Denied].Inc()
 		return nil
 	}
-	for w.capped(front) || w.full() {
-		if d.first != nil { // the one that was silent for the longest time makes room
-			d.first.end(plan.None)
-		} else if !w.admits(front) {
-			stats.Failures[plan.OutOfDescriptors].Inc()
-			return nil
-		}
+	for w.capped(front) && d.first != nil { // the one that was silent for the longest time makes room
+		d.first.end(plan.None)
+	}
+	if w.capped(front) && !w.admits(front) || w.full() && !w.freeDescriptor() {
+		stats.Failures[plan.OutOfDescriptors].Inc()
+		return nil
 	}
 	b := front.Backend
 	want := plan.Want{Loop: w.id, Now: w.loop.Now(), Tried: tried}
@@ -158,6 +158,35 @@ func (d *datagrams) open(tried uint64) *datagramFlow {
 	}
 }
 
+// freeDescriptor makes room for one new flow, and reports whether it could. A flow that is busy
+// ends only if this loop has nothing idle.
+func (w *Worker) freeDescriptor() bool {
+	f := w.longestSilent()
+	if f == nil || f.busy() {
+		if w.makeRoom() {
+			return true
+		}
+		w.askForRoom()
+	}
+	if f != nil {
+		f.end(plan.None)
+	}
+	return f != nil
+}
+
+// longestSilent returns that flow among those of all listeners of the loop, or nil.
+func (w *Worker) longestSilent() (f *datagramFlow) {
+	for _, d := range w.datagrams {
+		if d.first != nil && (f == nil || d.first.heard < f.heard) {
+			f = d.first
+		}
+	}
+	return f
+}
+
+// busy reports whether the flow had a datagram a moment ago.
+func (f *datagramFlow) busy() bool { return f.d.w.loop.Now()-f.heard < int64(flowBusy) }
+
 // begin counts a flow, as a connection and a session.
 func (f *datagramFlow) begin() {
 	w := f.d.w
@@ -167,6 +196,7 @@ func (f *datagramFlow) begin() {
 	f.append()
 	w.connections.Add(1)
 	w.toServers.Add(1)
+	w.udpFlows.Add(1)
 	f.Server.Begin()
 	for _, s := range []*plan.Stats{f.Front.Stats, &f.Server.Stats} {
 		c := s.Loop(w.id)
@@ -193,6 +223,7 @@ func (f *datagramFlow) end(why plan.Failure) {
 	c := f.Front.Stats.Loop(w.id)
 	c.Ended.Inc()
 	c.Failures[why].Inc()
+	w.udpFlows.Add(-1)
 	w.toServers.Add(-1)
 	w.connections.Add(-1)
 	w.vacated()

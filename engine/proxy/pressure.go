@@ -40,6 +40,11 @@ const (
 	evictLook  = 1024 // clients that are looked at for that
 )
 
+// Descriptors returns how many the loop's clients, servers and pipes have. Any goroutine may call it.
+func (w *Worker) Descriptors() int64 {
+	return w.connections.Load() + w.toServers.Load() - w.udpFlows.Load() + 2*w.loop.Pipes()
+}
+
 // full says whether accepting has to stop for lack of descriptors. Other loops' numbers are read only while they are scarce.
 func (w *Worker) full() bool {
 	if !w.scarce {
@@ -48,7 +53,7 @@ func (w *Worker) full() bool {
 	d := w.shared.Descriptors
 	used := d.other.Load()
 	for _, o := range w.shared.Workers {
-		used += o.connections.Load() + o.toServers.Load() + 2*o.loop.Pipes()
+		used += o.Descriptors()
 	}
 	if used < int64(d.scarceFrom()-evictBatch) {
 		w.scarce = false
@@ -93,6 +98,13 @@ func (w *Worker) makeRoom() bool {
 			break
 		}
 		n += p.closeIdle(1)
+	}
+	for ; n < evictBatch; n++ {
+		f := w.longestSilent()
+		if f == nil || f.busy() {
+			break
+		}
+		f.end(plan.None)
 	}
 	return n > 0
 }
@@ -167,6 +179,11 @@ func (s *socket) pause() {
 	}
 	w.loop.Pause(s.fd)
 	w.loop.SetTimer(&s.timer, w.loop.Now()+int64(acceptPause))
+	w.askForRoom()
+}
+
+// askForRoom has the other loops make room.
+func (w *Worker) askForRoom() {
 	for _, o := range w.shared.Workers {
 		if o != w && o.asked.CompareAndSwap(false, true) {
 			if !o.loop.Post(func() {

@@ -106,6 +106,7 @@ type Worker struct {
 	// Any goroutine may read the following.
 	connections atomic.Int64 // clients
 	toServers   atomic.Int64 // connections to servers, idle ones included
+	udpFlows    atomic.Int64 // each counts as a client and as a server, and has one descriptor
 	paused      atomic.Uint64
 	asked       atomic.Bool // another loop needs descriptors, and we have not looked yet
 	nudged      atomic.Bool // another loop has freed something, and we have not looked yet
