@@ -41,7 +41,7 @@ const (
 	socketsMax    = 128              // descriptors in a packet; the kernel takes 253
 	stopWithin    = 10 * time.Second // for a successor that stops, beyond its time to drain
 	packetMax     = 128 << 10
-	downMax       = 92 << 10 // bytes of names in a Take; the rest of a packet is enough for a whyMax of which each byte takes six, and for the names of all VIPs and checks
+	downMax       = 80 << 10 // bytes of names in a Take; the rest of a packet is enough for a whyMax of which each byte takes six, and for the names of all VIPs and checks
 	whyMax        = 4096     // bytes
 )
 

@@ -101,7 +101,7 @@ func TestTheLargestTakeFitsAPacket(t *testing.T) {
 		unfit = append(unfit, fmt.Sprintf("check %q", long[2:]+strconv.Itoa(10+i)))
 	}
 	for i := range vip.MaxVIPs {
-		hooks.Other = append(hooks.Other, long[2:]+strconv.Itoa(10+i))
+		hooks.Other = append(hooks.Other, long[3:]+strconv.Itoa(100+i))
 	}
 	all := take{Hooks: hooks, Unfit: unfit, Loops: 64, Applied: 1<<64 - 1, Down: fitting(down, downMax), Failed: &failedUpgrade{
 		PID: 1 << 22, Version: long + long, Why: cut(errors.New(strings.Repeat("\x01", packetMax))), At: time.Now(),
@@ -113,7 +113,7 @@ func TestTheLargestTakeFitsAPacket(t *testing.T) {
 	if err := i.Take("lb1", "/nowhere", "v2"); err != nil {
 		t.Fatal(err)
 	}
-	if n := len(i.take.Down); n < 700 || i.take.Down[n-1] != down[n-1] || len(i.take.Failed.Why) != whyMax || len(i.take.Hooks.Other) != vip.MaxVIPs || len(i.take.Unfit) != config.MaxPrograms {
+	if n := len(i.take.Down); n < 600 || i.take.Down[n-1] != down[n-1] || len(i.take.Failed.Why) != whyMax || len(i.take.Hooks.Other) != vip.MaxVIPs || len(i.take.Unfit) != config.MaxPrograms {
 		t.Errorf("%d names, a reason of %d bytes", n, len(i.take.Failed.Why))
 	}
 }

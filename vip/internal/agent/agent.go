@@ -2,10 +2,12 @@
 package agent
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"log/slog"
+	"maps"
 	"net"
 	"os"
 	"os/exec"
@@ -46,8 +48,11 @@ type Agent struct {
 
 	mu sync.Mutex
 	// mu guards the following, the newest of what the guard shall know.
-	setup    *model.Setup
-	setupN   uint64 // counts Updates
+	wanted   *model.Setup
+	capacity model.Capacity // of the guard that was greeted last
+	left     leftOut
+	setup    *model.Setup // as much of wanted as the guard can take
+	setupN   uint64       // counts Updates
 	fit      control.Fit
 	fitN     uint64
 	drained  map[string]model.Epoch
@@ -75,7 +80,7 @@ func Start(opts Options) (*Agent, error) {
 		return nil, err
 	}
 	ctx, cancel := context.WithCancel(context.Background())
-	a := &Agent{opts: opts, page: p, stop: cancel, done: make(chan struct{}), wake: make(chan struct{}, 1), partings: make(chan struct{})}
+	a := &Agent{capacity: model.OwnFormats().Capacity(), opts: opts, page: p, stop: cancel, done: make(chan struct{}), wake: make(chan struct{}, 1), partings: make(chan struct{})}
 	a.state.Set(model.State{Problem: "the guard has not answered yet"})
 	go a.run(ctx)
 	return a, nil
@@ -104,16 +109,55 @@ func (a *Agent) SetFit(ok bool, reason string) {
 	a.poke()
 }
 
-// Update tells the guard what is wanted from now on.
+// Update tells the guard what is wanted from now on. If the guard cannot take all of it, it gets
+// what it can run, with the new placements; the error and State.Problem report what is not in force.
 func (a *Agent) Update(s model.Setup) error {
-	if err := s.Check(); err != nil {
-		return fmt.Errorf("guard setup: %w", err)
-	}
 	a.mu.Lock()
-	a.setup, a.setupN = &s, a.setupN+1
+	a.wanted = &s
+	err := a.refit()
 	a.mu.Unlock()
 	a.poke()
+	if err != nil {
+		return fmt.Errorf("guard setup: %w", err)
+	}
 	return nil
+}
+
+// refit makes the setup for the guard of what is wanted. The caller holds mu.
+func (a *Agent) refit() error {
+	if a.wanted == nil {
+		return nil
+	}
+	fitted, err := a.wanted.Fit(a.capacity, a.setup)
+	a.left = leftOut{}
+	if err != nil {
+		a.left = leftOutOf(a.wanted, fitted, err)
+	}
+	if fitted != nil {
+		a.setup, a.setupN = fitted, a.setupN+1
+	} else {
+		a.state.Update(func(s model.State) model.State { s.Problem = err.Error(); return s })
+	}
+	return err
+}
+
+// leftOut is what the guard was not given of a setup.
+type leftOut struct {
+	why  string
+	vips map[string]string // each with the reason, as State.Unable has it
+}
+
+func leftOutOf(wanted, fitted *model.Setup, why error) leftOut {
+	l := leftOut{why: why.Error(), vips: map[string]string{}}
+	for _, v := range wanted.VIPs {
+		l.vips[v.Name] = "the guard could not take it into its settings"
+	}
+	if fitted != nil {
+		for _, v := range fitted.VIPs {
+			delete(l.vips, v.Name)
+		}
+	}
+	return l
 }
 
 // Drained says that nothing is left of what a parked VIP had established when it was held at that epoch.
@@ -277,18 +321,32 @@ func (a *Agent) hear(b []byte) error {
 	if err != nil {
 		return fmt.Errorf("read from guard: %w", err)
 	}
+	a.mu.Lock()
+	left := a.left
+	a.mu.Unlock()
 	switch {
 	case m.State != nil:
 		s := m.State.At(time.Now())
+		if len(left.vips) > 0 {
+			unable := maps.Clone(left.vips)
+			maps.Copy(unable, s.Unable)
+			s.Unable = unable
+		}
 		a.state.Update(func(old model.State) model.State {
 			s.Connected, s.Problem, s.Unknown = true, old.Problem, old.Unknown
 			if !old.Connected {
-				s.Problem = ""
+				s.Problem = left.why
+			}
+			if s.Explain == nil { // of many VIPs, not every report has them
+				s.Explain = old.Explain
 			}
 			return s
 		})
 	case m.Problem != "" || m.Taken:
-		a.state.Update(func(s model.State) model.State { s.Problem, s.Unknown = m.Problem, m.Unknown; return s })
+		a.state.Update(func(s model.State) model.State {
+			s.Problem, s.Unknown = cmp.Or(m.Problem, left.why), m.Unknown
+			return s
+		})
 	case m.Unknown != "":
 		a.state.Update(func(s model.State) model.State { s.Unknown = m.Unknown; return s })
 	}
@@ -367,9 +425,13 @@ func (a *Agent) connect(ctx context.Context) (*net.UnixConn, error) {
 	started, exited := false, make(chan error, 1)
 	var other error // there is a guard of another protocol
 	for {
-		conn, err := control.Greet(a.page)
+		conn, welcome, err := control.Greet(a.page)
 		switch {
 		case err == nil:
+			a.mu.Lock()
+			a.capacity = welcome.Reads.Capacity()
+			_ = a.refit() // State.Problem reports it
+			a.mu.Unlock()
 			return conn, nil
 		case errors.Is(err, control.ErrProtocol):
 			if other == nil {

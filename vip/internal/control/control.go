@@ -8,6 +8,8 @@ import (
 	"strings"
 	"time"
 
+	"golang.org/x/sys/unix"
+
 	"github.com/skeinlb/skein/vip/internal/model"
 )
 
@@ -19,7 +21,7 @@ import (
 // gives it omitempty: an older guard is complained of only where it matters. What must not be passed over raises Protocol.
 const (
 	Name      = "skein/guard"
-	MaxPacket = 128 << 10 // bytes in a packet
+	MaxPacket = 384 << 10 // bytes in a packet; what Widen gets without privileges is enough for it
 )
 
 // Protocol is the version of what agent and guard say to one another. A guard that serves an agent cannot serve a successor with another.
@@ -65,11 +67,21 @@ type ToAgent struct {
 type Welcome struct {
 	Protocol int `json:"protocol"`
 	PID      int `json:"pid"`
+
+	Reads model.Formats `json:"reads,omitzero"` // of heartbeats, from which its capacity follows
 }
 
 type Refused struct {
 	Protocol int    `json:"protocol"`
 	Why      string `json:"why"`
+}
+
+// Widen makes room in a socket for the largest packet. Without privileges the kernel grants twice
+// net.core.wmem_max, which is 416 KB by default.
+func Widen(fd int) {
+	if unix.SetsockoptInt(fd, unix.SOL_SOCKET, unix.SO_SNDBUFFORCE, 2*MaxPacket) != nil {
+		_ = unix.SetsockoptInt(fd, unix.SOL_SOCKET, unix.SO_SNDBUF, 2*MaxPacket)
+	}
 }
 
 // Decode reads a packet. What this version does not know is passed over; unknown is the first of it.

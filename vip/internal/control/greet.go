@@ -13,10 +13,11 @@ import (
 var ErrProtocol = errors.New("the running guard uses another protocol")
 
 // Greet dials the guard of this network namespace and says hello, with the page p.
-func Greet(p *Page) (*net.UnixConn, error) {
+func Greet(p *Page) (*net.UnixConn, Welcome, error) {
+	var welcome Welcome
 	conn, err := net.DialUnix("unixpacket", nil, &net.UnixAddr{Name: "@" + Name, Net: "unixpacket"})
 	if err != nil {
-		return nil, fmt.Errorf("dial guard: %w", err)
+		return nil, welcome, fmt.Errorf("dial guard: %w", err)
 	}
 	conn.SetDeadline(time.Now().Add(StartMost))
 	err = func() error {
@@ -38,6 +39,7 @@ func Greet(p *Page) (*net.UnixConn, error) {
 		}
 		switch {
 		case m.Welcome != nil && m.Welcome.Protocol == Protocol:
+			welcome = *m.Welcome
 			return nil
 		case m.Refused != nil && m.Refused.Protocol == Protocol:
 			return fmt.Errorf("the guard refused this agent: %s", m.Refused.Why)
@@ -50,8 +52,11 @@ func Greet(p *Page) (*net.UnixConn, error) {
 	}()
 	if err != nil {
 		conn.Close()
-		return nil, err
+		return nil, welcome, err
 	}
 	conn.SetDeadline(time.Time{})
-	return conn, nil
+	if raw, err := conn.SyscallConn(); err == nil {
+		_ = raw.Control(func(fd uintptr) { Widen(int(fd)) })
+	}
+	return conn, welcome, nil
 }

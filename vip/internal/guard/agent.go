@@ -8,6 +8,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/skeinlb/skein/vip/internal/control"
+	"github.com/skeinlb/skein/vip/internal/model"
 )
 
 // This file is the guard's dealings with its agent: who is it, does it live, what does it want.
@@ -68,11 +69,14 @@ func (g *guard) obey(c *guest, m *packet) {
 		c.yields = int64(min(max(m.Yield.Grace, 0), time.Minute))
 		g.log.Info("agent is about to be replaced by a new one", "pid", c.pid, "grace", m.Yield.Grace)
 	case m.Drained != nil:
-		for i, v := range g.vips {
-			if e, ok := m.Drained[v.Name]; ok {
-				g.m.Drained(g.now(), i, e)
+		now := g.now()
+		g.m.Together(now, func() {
+			for i, v := range g.vips {
+				if e, ok := m.Drained[v.Name]; ok {
+					g.m.Drained(now, i, e)
+				}
 			}
-		}
+		})
 		g.act()
 	case m.Setup != nil:
 		answer := control.ToAgent{Taken: true, Unknown: m.unknown}
@@ -81,6 +85,11 @@ func (g *guard) obey(c *guest, m *packet) {
 			answer = control.ToAgent{Problem: err.Error(), Unknown: m.unknown}
 			g.refused, g.refusedUnknown = m.Setup, m.unknown
 			g.log.Error("settings refused", "err", err)
+			if g.setup != nil { // the former setup goes on failing over
+				if err := g.configure(g.setup.Following(m.Setup)); err != nil {
+					g.log.Error("placements refused", "err", err)
+				}
+			}
 		}
 		g.ctl.send(c, answer)
 		g.dirty = true
@@ -131,7 +140,7 @@ func (g *guard) greet(c *guest, h *control.Hello, fd int) {
 	if now >= g.relay {
 		g.fit = control.Fit{Reason: "the agent has not reported yet that the node is fit"}
 	}
-	g.ctl.send(c, control.ToAgent{Welcome: &control.Welcome{Protocol: control.Protocol, PID: os.Getpid()}})
+	g.ctl.send(c, control.ToAgent{Welcome: &control.Welcome{Protocol: control.Protocol, PID: os.Getpid(), Reads: model.OwnFormats()}})
 	g.log.Info("agent attached", "pid", c.pid)
 	g.dirty = true
 	g.watch(now)

@@ -68,6 +68,7 @@ func (s *controlServer) accept() {
 		for i := range s.guests {
 			if g := &s.guests[i]; g.fd == 0 {
 				*g = guest{fd: fd, pid: int(cred.Pid)}
+				control.Widen(fd)
 				seated = true
 				break
 			}

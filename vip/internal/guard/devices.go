@@ -11,35 +11,57 @@ import (
 func (g *guard) findDevices() {
 	pause := seekEvery
 	found := make([]*link.Device, len(g.vips))
+	missing := map[int]string{}
 	addrs, _ := g.gateNeeds()
-	for i, v := range g.vips {
-		d, err := g.links.Again(v.dev)
-		if err != nil {
-			d, err = g.links.Find(&v.VIP.VIP)
-		}
-		if err != nil {
-			if v.noDev != err.Error() {
-				v.noDev, pause = err.Error(), checkEvery // it may be passing
-				g.log.Error("no interface", "err", err)
+	g.links.Survey(func() {
+		for i, v := range g.vips {
+			d, err := g.links.Again(v.dev)
+			if err != nil {
+				d, err = g.links.Find(&v.VIP.VIP)
 			}
-			g.m.Link(g.now(), i, false, err.Error())
-			g.act()
-			if !v.OnLink() {
-				v.dev, v.frames = nil, nil
+			if err != nil {
+				if missing[i] = err.Error(); v.noDev != err.Error() {
+					v.noDev, pause = err.Error(), checkEvery // it may be passing
+					g.log.Error("no interface", "err", err)
+				}
+			} else if v.noDev = ""; g.use(i, d, addrs) {
+				found[i] = d
 			}
-			continue
 		}
-		if v.noDev = ""; g.use(i, d, addrs) {
-			found[i] = d
-		}
+	})
+	if len(missing) > 0 {
+		g.loseDevices(missing)
 	}
 	g.seekAt = g.now() + pause
 	g.checkSysctls()
 	g.installGate() // before an interface that is new counts as one to claim on
-	for i, d := range found {
-		if d != nil {
-			g.m.Link(g.now(), i, d.Up, d.Why)
-			g.act()
+	now := g.now()
+	g.m.Together(now, func() {
+		for i, d := range found {
+			if d != nil {
+				g.m.Link(now, i, d.Up, d.Why)
+			}
+		}
+	})
+	g.act()
+}
+
+// loseDevices releases the VIPs that have no interface, for the given reasons.
+func (g *guard) loseDevices(missing map[int]string) {
+	now := g.now()
+	g.m.Together(now, func() {
+		for i, why := range missing {
+			g.m.Link(now, i, false, why)
+		}
+	})
+	g.act()
+	for i := range missing {
+		v := g.vips[i]
+		if v.OnLink() {
+			g.finish()
+		}
+		if !v.OnLink() {
+			v.dev, v.frames = nil, nil
 		}
 	}
 }
@@ -50,7 +72,7 @@ func (g *guard) use(i int, d *link.Device, addrs []netip.Addr) bool {
 	if old := v.dev; old == nil || old.To.Ifindex != d.To.Ifindex || !slices.Equal(old.MAC, d.MAC) {
 		if v.OnLink() {
 			g.m.Link(g.now(), i, false, "its interface has changed") // let go of it on the old one first
-			g.act()
+			g.finish()
 			if v.OnLink() {
 				return false
 			}

@@ -53,7 +53,7 @@ func TestAGuardAtRestMakesLittleGarbage(t *testing.T) {
 	}()
 	var conn *net.UnixConn
 	for conn == nil {
-		if conn, err = control.Greet(p); err != nil {
+		if conn, _, err = control.Greet(p); err != nil {
 			select {
 			case err := <-ended:
 				t.Fatal(err)

@@ -66,6 +66,7 @@ type guard struct {
 	peers      [][]unix.Sockaddr               // as the machine's, by link
 
 	vips           []*vip // as the machine's
+	queue          taskQueue
 	setup          *model.Setup
 	refused        *model.Setup // could not be taken yet; tried again, since an address may come up later
 	refusedUnknown string       // what in it was not known

@@ -143,6 +143,8 @@ func (g *guard) hearPeers(k int) {
 		switch {
 		case why == "":
 			why = g.m.Receive(g.now(), k, &g.in)
+		case why == lease.Incomplete:
+			continue
 		case why == lease.OtherFormat:
 			if name, unread := g.m.HearUnread(g.now(), g.rx[:n]); unread != "" {
 				g.log.Error("heartbeats of a node cannot be read, so it counts as silent", "peer", name, "why", unread)

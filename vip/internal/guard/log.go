@@ -3,12 +3,14 @@ package guard
 import (
 	"context"
 	"log/slog"
+
+	"github.com/skeinlb/skein/vip/internal/model"
 )
 
 // logInBackground makes g.log a logger that never makes the loop wait for a disk: lines go through a bounded queue, and what
 // does not fit is lost. The function returned writes out what is queued.
 func (g *guard) logInBackground(to *slog.Logger) (flush func()) {
-	q := make(chan slog.Record, 256)
+	q := make(chan slog.Record, 4*model.MaxVIPs)
 	done := make(chan struct{})
 	g.log = slog.New(queueHandler{q})
 	go func() {

@@ -20,6 +20,9 @@ func (g *guard) loop() error {
 	for !g.quit && !g.stop.Load() {
 		g.listen()
 		due := min(g.m.Next(), g.reportAt, g.checkAt, g.watchAt, g.nextRouter())
+		if g.queue.busy() {
+			due = 0
+		}
 		until := due
 		if until-now < leastWait && hurried {
 			now = g.now() // it may be old by more than that, and then this would be no wait
@@ -106,6 +109,8 @@ func (g *guard) hearStop(int) {}
 
 // turn does what is due, and what the machine decides.
 func (g *guard) turn(now int64) {
+	g.queue.newSlice()
+	g.retake()
 	if now >= g.watchAt-watchEvery*3/4 {
 		g.watchAt = now + watchEvery + lease.Leeway // the next heartbeat may spare it a wake-up of its own
 		g.watch(now)

@@ -53,7 +53,10 @@ func (g *guard) report() {
 			w.Interfaces[v.Name] = in
 		}
 	}
-	g.ctl.tell(c, r)
+	if !g.ctl.tell(c, r) && r.Explain != nil { // the explanations may be what does not fit
+		r.Explain = nil
+		g.ctl.tell(c, r)
+	}
 }
 
 // tell sends a report.

@@ -144,14 +144,14 @@ func (g *guard) release(why string) {
 		return
 	}
 	g.m.Local(g.now(), false, false, why)
-	g.act()
+	g.finish()
 	for i := range g.vips {
 		g.m.Unpark(i)
 	}
-	g.act()
+	g.finish()
 	for range 2 { // a lost packet must not cost the peers a detection time
 		g.m.Hurry()
 		g.m.Tick(g.now())
-		g.act()
+		g.finish()
 	}
 }

@@ -19,29 +19,37 @@ func (g *guard) configure(s *model.Setup) error {
 	if err := g.bind(s); err != nil {
 		return err
 	}
-	if err := g.dropGone(s); err != nil {
-		return err
-	}
+	// Most setups only bring placements. A failover waits for them, so they ask the kernel nothing.
 	first := g.setup == nil
-	virtual := !first && slices.ContainsFunc(g.vips, func(v *vip) bool { return v.RouterID != 0 && v.gone(s) })
+	same := !first && s.Witness == g.setup.Witness && slices.EqualFunc(g.vips, s.VIPs, (*vip).Is)
+	if !same {
+		if err := g.dropGone(s); err != nil {
+			return err
+		}
+	}
+	if !same || !slices.EqualFunc(s.Peers, g.setup.Peers, func(a, b model.Peer) bool { return a.Name == b.Name }) {
+		g.told = lease.Report{} // it speaks of others now
+	}
+	virtual := !same && slices.ContainsFunc(g.vips, func(v *vip) bool { return v.RouterID != 0 && v.gone(s) })
 	if first || s.ClusterID != g.setup.ClusterID || !slices.EqualFunc(s.Keys, g.setup.Keys, slices.Equal) {
 		g.codec = lease.NewCodec(s.ClusterID, s.Keys)
 	}
 	g.setup = s
 	g.findPeers(s)
-	g.told = lease.Report{} // it may speak of others now
 	now := g.now()
 	resolved := g.resolvePair(s)
 	g.setPair(resolved)
 	g.m.Configure(now, resolved)
 	former := g.renewVIPs()
-	addrs, _ := g.gateNeeds()
-	g.listenFor(addrs)
 	if first {
 		g.sweep()
 		g.sweepVirtual()
 	}
-	g.findDevices()
+	if !same {
+		addrs, _ := g.gateNeeds()
+		g.listenFor(addrs)
+		g.findDevices()
+	}
 	g.setRouters(former, s)
 	if virtual {
 		g.sweepVirtual()
@@ -53,7 +61,8 @@ func (g *guard) configure(s *model.Setup) error {
 
 // dropGone takes off the link what s does not want in this form any more, before it is forgotten.
 func (g *guard) dropGone(s *model.Setup) error {
-	for i, v := range g.vips {
+	g.act() // what is decided names the VIPs by their present places
+	for _, v := range g.vips {
 		if v.OnLink() && v.gone(s) {
 			for _, p := range v.Addresses {
 				if err := g.links.Take(v.dev, p.Addr()); err != nil {
@@ -63,7 +72,9 @@ func (g *guard) dropGone(s *model.Setup) error {
 			g.log.Info("vip released", "vip", v.Name, "why", "its configuration has changed")
 		}
 		if v.Parked() && v.gone(s) {
-			g.unpark(i)
+			for _, p := range v.Addresses {
+				g.logParking(v, false, g.park(p.Addr(), false))
+			}
 		}
 	}
 	return nil

@@ -17,8 +17,10 @@ type vip struct {
 	frames []link.Frames
 	router *router // nil: it is in no VRRP group
 
-	removing bool   // its addresses are to leave the link
-	stuck    string // why they did not, as it was logged
+	index  int      // in guard.vips; -1: it is gone
+	queued taskKind // its tasks that have not begun
+	retake bool     // its addresses did not leave the link, and no task tries again yet
+	stuck  string   // why they did not, as it was logged
 }
 
 // gone is whether s does not want the VIP in this form.
@@ -29,13 +31,18 @@ func (v *vip) gone(s *model.Setup) bool { return !slices.ContainsFunc(s.VIPs, v.
 func (g *guard) renewVIPs() (former []*vip) {
 	former = g.vips
 	g.vips = make([]*vip, 0, len(g.m.VIPs()))
-	for _, l := range g.m.VIPs() {
+	byName := make(map[string]*vip, len(former))
+	for _, v := range former {
+		byName[v.Name], v.index = v, -1
+	}
+	for i, l := range g.m.VIPs() {
 		v := &vip{VIP: l}
-		if k := slices.IndexFunc(former, func(o *vip) bool { return o.VIP == l }); k >= 0 {
-			v = former[k]
-		} else if k := slices.IndexFunc(former, func(o *vip) bool { return o.Name == l.Name }); k >= 0 {
-			v.router = former[k].router
+		if o := byName[l.Name]; o != nil && o.VIP == l {
+			v = o
+		} else if o != nil {
+			v.router = o.router
 		}
+		v.index = i
 		g.vips = append(g.vips, v)
 	}
 	return former

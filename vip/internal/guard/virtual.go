@@ -333,6 +333,7 @@ func (v *Virtual) hear(b []byte) {
 	switch v.codec.Unpack(b, &v.in) {
 	case "":
 		v.m.Receive(v.now(), 0, &v.in)
+	case lease.Incomplete:
 	case lease.OtherFormat:
 		v.m.HearUnread(v.now(), b)
 	default:
@@ -433,8 +434,7 @@ func (v *Virtual) act() {
 		switch a.Kind {
 		case lease.ActSend, lease.ActGreet:
 			v.m.Fill(now, a, &v.msg)
-			v.wire = v.codec.Pack(v.wire[:0], &v.msg)
-			v.opts.Edge.Send(v.m.PeerAddr(a.Peer), slices.Clone(v.wire))
+			v.wire = v.codec.Datagrams(v.wire, &v.msg, func(b []byte) { v.tell(v.m.PeerAddr(a.Peer), b) })
 		case lease.ActAdd, lease.ActRefresh:
 			if v.m.LeaseEnd(a.VIP) > now {
 				v.opts.Edge.Put(v.m.VIPs()[a.VIP].Name, link.ValidLife*time.Second)

@@ -86,7 +86,7 @@ func (g *guard) regroup(i int, to lease.Regroup) {
 	case to.Enter:
 		g.join(i, to.Assume)
 	case to.Link:
-		g.put(i)
+		g.enqueue(taskPut, i)
 		g.m.AnnounceAnew(g.now(), i)
 	}
 }
@@ -154,7 +154,7 @@ func (g *guard) follow(i int, r *router) {
 		case vrrp.Claim:
 			g.log.Info("vrrp router is active", "vip", v.Name, "router_id", r.set.ID)
 			g.m.Routes(i, true)
-			g.put(i)
+			g.enqueue(taskPut, i)
 			g.openGate(i)
 			g.m.AnnounceAnew(g.now(), i)
 			g.dirty = true

@@ -243,55 +243,68 @@ func (h *Handover) set(want map[netip.Addr]Hand) error {
 	return nil
 }
 
-// handOn has the maps say what want does.
+// handOn has the maps say what want does. Each map gets one message: the kernel acknowledges every
+// message, and the acknowledgements for some dozen addresses would overflow the socket.
 func (h *Handover) handOn(want map[netip.Addr]Hand) error {
-	var gone []netip.Addr
+	deleted, added := map[*nftables.Set][]nftables.SetElement{}, map[*nftables.Set][]nftables.SetElement{}
 	for a, old := range h.hands {
 		hand, ok := want[a]
 		if !ok {
-			gone = append(gone, a)
+			watched := h.familyOf(a).watched
+			deleted[watched] = append(deleted[watched], nftables.SetElement{Key: a.AsSlice()})
 		}
 		if !ok || !hand.equal(old) {
-			h.elements(a, Hand{}, h.conn.SetDeleteElements)
+			h.elements(deleted, a, Hand{}, nil)
 		}
 	}
-	for _, a := range slices.SortedFunc(maps.Keys(want), netip.Addr.Compare) {
-		hand := want[a]
+	macs := map[string]net.HardwareAddr{}
+	for a, hand := range want {
 		if hand.equal(h.hands[a]) {
 			continue
 		}
-		link, err := net.InterfaceByName(hand.Link)
-		if err != nil {
-			return fmt.Errorf("link %s: %w", hand.Link, err)
+		if macs[hand.Link] == nil {
+			link, err := net.InterfaceByName(hand.Link)
+			if err != nil {
+				return fmt.Errorf("link %s: %w", hand.Link, err)
+			}
+			macs[hand.Link] = link.HardwareAddr
 		}
-		if len(link.HardwareAddr) != 6 || len(hand.To) != 6 {
+		if len(macs[hand.Link]) != 6 || len(hand.To) != 6 {
 			return fmt.Errorf("link %s has no Ethernet address", hand.Link)
 		}
-		h.elements(a, hand, h.conn.SetAddElements, link.HardwareAddr...)
+		h.elements(added, a, hand, macs[hand.Link])
 	}
-	for i := range h.fams {
-		f := &h.fams[i]
-		if of := f.of(gone); len(of) > 0 {
-			h.conn.SetDeleteElements(f.watched, link.Elements(of, 0))
-		}
+	var err error
+	for set, elements := range deleted {
+		err = errors.Join(err, h.conn.SetDeleteElements(set, elements))
 	}
-	return nil
+	for set, elements := range added {
+		err = errors.Join(err, h.conn.SetAddElements(set, elements))
+	}
+	return err
 }
 
-// elements adds or deletes what the maps say of an address.
-func (h *Handover) elements(a netip.Addr, hand Hand, do func(*nftables.Set, []nftables.SetElement) error, self ...byte) {
-	f := &h.fams[0]
+func (h *Handover) familyOf(a netip.Addr) *handFamily {
 	if a.Is6() {
-		f = &h.fams[1]
+		return &h.fams[1]
 	}
-	do(f.nexts, []nftables.SetElement{{Key: a.AsSlice(), Val: hand.To}})
-	do(f.selfs, []nftables.SetElement{{Key: a.AsSlice(), Val: self}})
+	return &h.fams[0]
+}
+
+// elements collects what the maps say of an address. The zero Hand gives the keys alone.
+func (h *Handover) elements(to map[*nftables.Set][]nftables.SetElement, a netip.Addr, hand Hand, self []byte) {
+	add := func(set *nftables.Set, value []byte) {
+		to[set] = append(to[set], nftables.SetElement{Key: a.AsSlice(), Val: value})
+	}
 	hops, rounds := []byte{byte(hand.Hops)}, []byte{byte(hand.Hops) + 1}
 	if hand.Hops == 0 {
-		hops, rounds = nil, nil // to delete
+		hops, rounds = nil, nil
 	}
-	do(f.hops, []nftables.SetElement{{Key: a.AsSlice(), Val: hops}})
-	do(f.rounds, []nftables.SetElement{{Key: a.AsSlice(), Val: rounds}})
+	f := h.familyOf(a)
+	add(f.nexts, hand.To)
+	add(f.selfs, self)
+	add(f.hops, hops)
+	add(f.rounds, rounds)
 }
 
 // forgetOwn drops what an earlier hand-over has noted of addrs.

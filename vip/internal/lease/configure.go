@@ -24,6 +24,10 @@ func (m *Machine) Configure(now int64, s *model.Setup) {
 
 	vips, index := m.renewVIPs(s)
 	m.peers, m.vips = m.renewPeers(now, s, index), vips
+	Cleared(&m.vipIndex)
+	for i, v := range vips {
+		m.vipIndex[v.id] = i
+	}
 	asks := 0
 	if s.Pair != nil {
 		asks = len(s.Pair.Tiebreak)
@@ -52,13 +56,13 @@ func (m *Machine) renewVIPs(s *model.Setup) (vips []*VIP, index []int) {
 	vips = make([]*VIP, len(s.VIPs))
 	for i, c := range s.VIPs {
 		id := model.VIPKey(c.Name)
-		index[i] = slices.IndexFunc(oldVIPs, func(v *VIP) bool { return v.id == id && v.Is(c) })
-		if index[i] >= 0 {
-			vips[i] = oldVIPs[index[i]]
+		j := m.VIPIndex(id)
+		if j >= 0 && oldVIPs[j].Is(c) {
+			vips[i], index[i] = oldVIPs[j], j
 		} else {
-			vips[i] = &VIP{id: id}
+			vips[i], index[i] = &VIP{id: id}, -1
 			// A VIP with other addresses is another VIP to the link, but the promises made for its name hold.
-			if j := slices.IndexFunc(oldVIPs, func(v *VIP) bool { return v.id == id }); j >= 0 {
+			if j >= 0 {
 				o := oldVIPs[j]
 				vips[i].known, vips[i].knownNode, vips[i].planned = o.known, o.knownNode, o.planned
 				vips[i].promised, vips[i].promEpoch, vips[i].promUntil = o.promised, o.promEpoch, o.promUntil

@@ -42,6 +42,11 @@ func (m *Machine) formatFor(p *peer, greeting bool) byte {
 		its, heard = p.newReads, true
 	}
 	if !heard {
+		// Format 2 would hide VIPs from a peer that hears us. A guard that reads nothing else also
+		// writes it, so it is heard and then answered in it.
+		if len(m.vips) > model.Format2VIPs && has(m.reads, formatParts) && !p.narrow() {
+			return formatParts
+		}
 		return m.reads.Oldest
 	}
 	return max(m.reads.Oldest, min(m.reads.Newest, its.Newest))
@@ -86,4 +91,12 @@ func (m *Machine) unreadWhy(now int64, p *peer) string {
 		return fmt.Sprintf(text, u.reads, m.reads, "its guard")
 	}
 	return fmt.Sprintf(text, u.reads, m.reads, "the guard of this node")
+}
+
+// narrow reports whether p's guard is known to read no format with more than Format2VIPs entries.
+func (p *peer) narrow() bool { return p.ever && p.reads.Newest < formatParts }
+
+// lacks reports whether p's guard has no room for VIP j, and so can neither hold nor grant it.
+func (m *Machine) lacks(p *peer, j int) bool {
+	return len(m.vips) > model.Format2VIPs && p.narrow() && p.claims[j].seq != p.seq
 }

@@ -88,7 +88,7 @@ func TestAReaderSkipsWhatALaterVersionAppends(t *testing.T) {
 
 func fullMessage() *Message {
 	m := sampleMessage()
-	m.nlinks, m.nviews, m.nentries = model.MaxLinks, model.MaxPeers+1, model.MaxVIPs
+	m.nlinks, m.nviews, m.nentries = model.MaxLinks, model.MaxPeers+1, model.Format2VIPs
 	return m
 }
 

@@ -21,11 +21,11 @@ func (m *Machine) hear(now int64, i int, msg *Message, s *sent) {
 	p := m.peers[i]
 	asks := false
 	answer := msg.flags&flagAnswer != 0
-	unable := uint64(0) // as it was
+	var unable vipSet // as it was
 	serving := p.serving()
 	for j := range p.claims {
 		if p.claims[j].flags&entryUnable != 0 {
-			unable |= 1 << j
+			unable.add(j)
 		}
 		p.claims[j].flags = 0
 		p.claims[j].owed = p.claims[j].owed && answer // an answer asks nothing new, or two who want would answer for ever
@@ -38,7 +38,7 @@ func (m *Machine) hear(now int64, i int, msg *Message, s *sent) {
 		v, c := m.vips[j], &p.claims[j]
 		m.learn(v, e.epoch, e.node, e.flags&entryPlanned != 0)
 		v.beaten = false // who is right is known now
-		if (e.flags&entryUnable != 0) != (unable&(1<<j) != 0) {
+		if (e.flags&entryUnable != 0) != unable.has(j) {
 			m.report()
 		}
 		c.epoch, c.flags, c.seq, c.mac = e.epoch, e.flags, msg.seq, e.mac
@@ -50,7 +50,7 @@ func (m *Machine) hear(now int64, i int, msg *Message, s *sent) {
 		if e.flags&entryWant != 0 && e.node == p.id {
 			c.owed, asks = c.owed || !answer, !answer
 		}
-		if e.flags&entryGranted != 0 && s != nil && s.claimed&(1<<j) != 0 && s.n > v.wantSends && v.want && e.epoch == v.placed.Epoch {
+		if e.flags&entryGranted != 0 && s != nil && s.claimed.has(j) && s.n > v.wantSends && v.want && e.epoch == v.placed.Epoch {
 			l := &p.leases[j]
 			if l.epoch != e.epoch {
 				*l = lease{epoch: e.epoch}
@@ -66,7 +66,7 @@ func (m *Machine) hear(now int64, i int, msg *Message, s *sent) {
 	}
 	if s != nil {
 		for j, v := range m.vips {
-			v.showed = s.held&(1<<j) != 0
+			v.showed = s.held.has(j)
 		}
 	}
 	if asks {
@@ -85,10 +85,10 @@ func (p *peer) hearLate() {
 }
 
 // serving is for which VIPs p has connections, a bit each: those that it holds and those that it held.
-func (p *peer) serving() (bits uint64) {
+func (p *peer) serving() (bits vipSet) {
 	for j, c := range p.claims {
 		if c.flags&(entryHeld|entryParked) != 0 {
-			bits |= 1 << j
+			bits.add(j)
 		}
 	}
 	return bits
@@ -251,6 +251,9 @@ func (m *Machine) Fill(now int64, a Action, msg *Message) {
 	}
 	msg.nentries = 0
 	for j := range m.vips {
+		if msg.format < formatParts && (m.lacks(p, j) || msg.nentries == model.Format2VIPs) {
+			continue
+		}
 		m.fillEntry(now, j, a, p, &msg.entries[msg.nentries])
 		msg.nentries++
 	}
@@ -265,11 +268,11 @@ func (m *Machine) fillEntry(now int64, j int, a Action, p *peer, e *entry) {
 	}
 	if v.want {
 		e.flags |= entryWant
-		s.claimed |= 1 << j
+		s.claimed.add(j)
 	}
 	if v.held {
 		e.flags |= entryHeld
-		s.held |= 1 << j
+		s.held.add(j)
 	}
 	if v.held && v.routing.active || now < v.routing.passing {
 		e.flags |= entryActive

@@ -34,7 +34,7 @@ func largestSetup() model.Setup {
 		s.Former = append(s.Former, model.Former{Name: fmt.Sprintf("%sf%03d", long, i), Addr: addr(0, i), Also: also(i), Keys: keys})
 	}
 	for i := range model.MaxVIPs {
-		v := model.VIP{Name: fmt.Sprintf("%sv%03d", long, i), Interface: strings.Repeat("e", 15), RouterID: uint8(i + 1)}
+		v := model.VIP{Name: fmt.Sprintf("%sv%03d", long, i), Interface: strings.Repeat("e", 15), RouterID: uint8(i)}
 		for k := range model.MaxAddresses / model.MaxVIPs {
 			v.Addresses = append(v.Addresses, netip.PrefixFrom(addr(3+k, i).Addr(), 128))
 		}

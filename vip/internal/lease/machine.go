@@ -32,6 +32,7 @@ type Machine struct {
 	applied     uint64
 	peers       []*peer
 	vips        []*VIP
+	vipIndex    map[model.VIPID]int
 	configured  bool
 	former      formers // whom to tell that they were left behind, and whether we were
 	listenTo    int64   // until when nothing is claimed after the first setup
@@ -58,6 +59,8 @@ type Machine struct {
 	chatty       bool     // something changed that the peers shall hear of before the next beat
 
 	pair pairing // see pair.go
+
+	together bool // facts are being collected, and one step follows them
 
 	out    []Action
 	handed int // how many of them were handed out
@@ -225,11 +228,10 @@ func (m *Machine) silent(now int64) bool { return now < m.vocal() }
 // vocal is when the silence ends.
 func (m *Machine) vocal() int64 { return m.start + maxPromise }
 
+// VIPIndex returns the position of a VIP in the newest setup, or -1.
 func (m *Machine) VIPIndex(id model.VIPID) int {
-	for i, v := range m.vips {
-		if v.id == id {
-			return i
-		}
+	if i, ok := m.vipIndex[id]; ok {
+		return i
 	}
 	return -1
 }

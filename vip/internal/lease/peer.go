@@ -130,8 +130,8 @@ type sent struct {
 	n       uint64 // machine.sends when it was sent
 	at      int64
 	lease   int64
-	claimed uint64 // bit i: it asked for vips[i]
-	held    uint64 // bit i: it said that vips[i] is held
+	claimed vipSet // what it asked for
+	held    vipSet // what it reported as held
 }
 
 // reindex moves what is kept per VIP to the VIPs' new places. Messages under way refer to the old ones and are not counted.
@@ -144,6 +144,6 @@ func (p *peer) reindex(index []int) {
 	}
 	p.claims, p.leases = claims, leases
 	for i := range p.sent {
-		p.sent[i].claimed, p.sent[i].held = 0, 0
+		p.sent[i].claimed, p.sent[i].held = vipSet{}, vipSet{}
 	}
 }

@@ -14,12 +14,19 @@ type Report struct {
 	model.Status
 	Explain map[string]*text.Prose // in the place of State.Explain: as they are said, text that nobody keeps needs no strings
 
+	// Explanations are most of a report. Of many VIPs they are made only every explainEvery, so that
+	// they do not delay a failover; Explain is nil in between.
+	explained map[string]*text.Prose
+	explainAt int64
+
 	// What is said in the same words every time.
 	macs  map[[6]byte]string
 	addrs map[netip.AddrPort]string
 	prof  profile
 	said  string // of prof
 }
+
+const explainEvery = 400 * ms
 
 const macsMax = 1024 // kept as text; strangers may have any number
 
@@ -95,6 +102,12 @@ func (m *Machine) FillReport(now int64, r *Report) {
 		heard := m.former.heard
 		w.Superseded = &heard
 	}
+	if r.Explain = nil; len(m.vips) <= model.Format2VIPs || now >= r.explainAt {
+		r.Explain, r.explainAt = Again(&r.explained), now+explainEvery
+		for i, v := range m.vips {
+			m.explainVIP(now, i, v, r)
+		}
+	}
 	for i, v := range m.vips {
 		m.reportVIP(now, i, v, r)
 	}
@@ -103,12 +116,12 @@ func (m *Machine) FillReport(now int64, r *Report) {
 	}
 }
 
-func (m *Machine) reportVIP(now int64, i int, v *VIP, r *Report) {
+func (m *Machine) explainVIP(now int64, i int, v *VIP, r *Report) {
 	w := &r.Status
 	l := r.Explain[v.Name]
 	if l == nil {
 		l = &text.Prose{}
-		Again(&r.Explain)[v.Name] = l
+		r.Explain[v.Name] = l
 	}
 	l.Reset()
 	if s, ok := w.Routers[v.Name]; ok {
@@ -121,6 +134,10 @@ func (m *Machine) reportVIP(now int64, i int, v *VIP, r *Report) {
 		}
 	}
 	m.explainTo(l, now, i)
+}
+
+func (m *Machine) reportVIP(now int64, i int, v *VIP, r *Report) {
+	w := &r.Status
 	if w.Pair != nil && v.known != (model.Epoch{}) {
 		Again(&w.Newest)[v.Name] = model.Newest{Epoch: v.known, Node: m.nameOf(v.knownNode)}
 	}
@@ -185,7 +202,7 @@ func (m *Machine) reportPeer(now int64, p *peer, r *Report) {
 		if !p.buried && c.flags&entryParked != 0 { // hung or unfit it still has its connections
 			s.Parked = append(s.Parked, m.vips[i].Name)
 		}
-		if c.flags&entryUnable != 0 {
+		if c.flags&entryUnable != 0 || m.lacks(p, i) {
 			s.Unable = append(s.Unable, m.vips[i].Name)
 		}
 		claims = claims || c.flags&(entryHeld|entryWant) != 0

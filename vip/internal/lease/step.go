@@ -7,9 +7,18 @@ import (
 // Tick does what is due.
 func (m *Machine) Tick(now int64) { m.step(now) }
 
+// Together takes the facts that report sets, and then decides once. A decision after each of them
+// would look at every VIP, and send heartbeats, once for each VIP.
+func (m *Machine) Together(now int64, report func()) {
+	m.together = true
+	report()
+	m.together = false
+	m.step(now)
+}
+
 // step is the one place where the machine decides. Every input ends here.
 func (m *Machine) step(now int64) {
-	if !m.configured {
+	if !m.configured || m.together {
 		return
 	}
 	m.retune(now)

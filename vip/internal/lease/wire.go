@@ -10,7 +10,7 @@ import (
 	"github.com/skeinlb/skein/vip/internal/model"
 )
 
-// The heartbeat on the wire in format 2, all numbers big-endian; format.go says what a later one may change:
+// The heartbeat on the wire in format 2, all numbers big-endian; wire_parts.go has format 3, and format.go says what a later one may change:
 //
 //	 0  format                  1  which key, first byte of its fingerprint
 //	 2  flags                   4  views   5  entries   6  profile   7  links
@@ -31,14 +31,19 @@ const (
 	wireLink  = 8
 	wireTag   = 16
 	wireTail  = 256 // at most, for all later versions together
-	WireMax   = wireHead + model.MaxLinks*wireLink + (model.MaxPeers+1)*wireView + model.MaxVIPs*wireEntry + wireTail + wireTag
+	WireMax   = wireHead + model.MaxLinks*wireLink + (model.MaxPeers+1)*wireView + model.Format2VIPs*wireEntry + wireTail + wireTag
 )
 
-// Codec signs, checks, packs and unpacks heartbeats. One goroutine uses it. It allocates only when keys change.
+const wrongLength = "wrong length"
+
+// Codec signs, checks, packs and unpacks heartbeats. One goroutine uses it. It allocates only when
+// keys change, and for the first heartbeat in parts from each sender.
 type Codec struct {
 	reads model.Formats
 	keys  []wireKey // the first signs
 	sum   [sha256.Size]byte
+
+	senders map[model.NodeID]*assemblies
 }
 
 type wireKey struct {
@@ -66,11 +71,21 @@ func (c *Codec) tag(k wireKey, b []byte) []byte {
 	return k.mac.Sum(c.sum[:0])[:wireTag]
 }
 
-// Pack appends m to b, in m's format, or in the oldest when it has none.
-func (c *Codec) Pack(b []byte, m *Message) []byte {
+// Datagrams passes the datagrams of m to send, in m's format, or in the oldest when it has none.
+// They are made in buf, which is returned for the next call.
+func (c *Codec) Datagrams(buf []byte, m *Message, send func([]byte)) []byte {
+	for next := 0; ; {
+		buf, next = c.pack(buf, m, next)
+		if send(buf); next == m.nentries {
+			return buf
+		}
+	}
+}
+
+// pack makes the datagram that begins with entry first, and returns the position of the next entry.
+func (c *Codec) pack(b []byte, m *Message, first int) (_ []byte, next int) {
 	be := binary.BigEndian
-	start := len(b)
-	b = append(b, cmp.Or(m.format, c.reads.Oldest), c.keys[0].id)
+	b = append(b[:0], cmp.Or(m.format, c.reads.Oldest), c.keys[0].id)
 	b = be.AppendUint16(b, uint16(m.flags))
 	b = append(b, byte(m.nviews), byte(m.nentries), m.profile, byte(m.nlinks))
 	for _, n := range [...]uint64{uint64(m.from), uint64(m.to), m.boot, m.seq, m.echoBoot, m.echoSeq} {
@@ -95,6 +110,11 @@ func (c *Codec) Pack(b []byte, m *Message) []byte {
 		}
 		b = append(b, s)
 	}
+	if b[0] >= formatParts {
+		b, next = packPart(b, m, first)
+		b[5] = byte(next - first)
+		return append(b, c.tag(c.keys[0], b)...), next
+	}
 	for _, e := range m.entries[:m.nentries] {
 		for _, n := range [...]uint64{uint64(e.vip), e.epoch.Generation, e.epoch.Index, uint64(e.node)} {
 			b = be.AppendUint64(b, n)
@@ -102,7 +122,7 @@ func (c *Codec) Pack(b []byte, m *Message) []byte {
 		b = append(b, byte(e.flags))
 		b = append(b, e.mac[:]...)
 	}
-	return append(b, c.tag(c.keys[0], b[start:])...)
+	return append(b, c.tag(c.keys[0], b)...), m.nentries
 }
 
 func micros(n int64) uint32 { return uint32(min(max(n, 0)/1000, 1<<32-1)) }
@@ -111,7 +131,7 @@ func micros(n int64) uint32 { return uint32(min(max(n, 0)/1000, 1<<32-1)) }
 func (c *Codec) Unpack(b []byte, m *Message) string {
 	be := binary.BigEndian
 	if len(b) < wireHead+wireTag || len(b) > WireMax {
-		return "wrong length"
+		return wrongLength
 	}
 	if c.signer(b) < 0 {
 		return "not signed with a key of this cluster"
@@ -120,8 +140,8 @@ func (c *Codec) Unpack(b []byte, m *Message) string {
 		return OtherFormat
 	}
 	nviews, nentries, nlinks := int(b[4]), int(b[5]), int(b[7])
-	if nviews > model.MaxPeers+1 || nentries > model.MaxVIPs || nlinks > model.MaxLinks || len(b) < wireHead+nlinks*wireLink+nviews*wireView+nentries*wireEntry+wireTag {
-		return "wrong length"
+	if nviews > model.MaxPeers+1 || nlinks > model.MaxLinks || len(b) < wireHead+nlinks*wireLink+nviews*wireView+wireTag {
+		return wrongLength
 	}
 	m.format, m.reads = b[0], readsOf(b)
 	m.flags = msgFlags(be.Uint16(b[2:])) & flagsKnown
@@ -133,7 +153,7 @@ func (c *Codec) Unpack(b []byte, m *Message) string {
 	m.promise, m.lateness = int64(be.Uint32(b[64:]))*1000, int64(be.Uint32(b[68:]))*1000
 	copy(m.mac[:], b[72:])
 	m.votersIndex, m.applied = be.Uint64(b[80:]), be.Uint64(b[88:])
-	b = b[wireHead:]
+	b = b[wireHead : len(b)-wireTag]
 	for i := range m.links[:nlinks] {
 		m.links[i] = linkEcho{seq: be.Uint32(b), delay: int64(be.Uint32(b[4:])) * 1000}
 		b = b[wireLink:]
@@ -141,6 +161,12 @@ func (c *Codec) Unpack(b []byte, m *Message) string {
 	for i := range m.views[:nviews] {
 		m.views[i] = view{node: model.NodeID(be.Uint64(b)), suspect: b[8] == 1}
 		b = b[wireView:]
+	}
+	if m.format >= formatParts {
+		return c.unpackPart(b, m, nentries)
+	}
+	if nentries > model.Format2VIPs || len(b) < nentries*wireEntry {
+		return wrongLength
 	}
 	for i := range m.entries[:nentries] {
 		m.entries[i] = entry{

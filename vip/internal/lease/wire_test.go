@@ -192,3 +192,9 @@ func TestHeartbeatsDoNotAllocate(t *testing.T) {
 		t.Errorf("%v allocations per heartbeat, want 0", allocs)
 	}
 }
+
+// Pack returns the first datagram of m, which is all of it unless it has many entries.
+func (c *Codec) Pack(b []byte, m *Message) []byte {
+	b, _ = c.pack(b, m, 0)
+	return b
+}

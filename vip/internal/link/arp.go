@@ -1,7 +1,6 @@
 package link
 
 import (
-	"encoding/binary"
 	"fmt"
 	"net"
 	"net/netip"
@@ -72,14 +71,7 @@ func OpenARP() (*ARPSocket, error) {
 // rain, and a wake-up for each would make the guard late.
 func (s *ARPSocket) Only(addrs []netip.Addr) error {
 	const spa = 28 // sender protocol address, from the frame's begin
-	prog := []unix.SockFilter{{Code: unix.BPF_LD | unix.BPF_W | unix.BPF_ABS, K: spa}}
-	for _, a := range addrs {
-		a4 := a.As4()
-		prog = append(prog,
-			unix.SockFilter{Code: unix.BPF_JMP | unix.BPF_JEQ | unix.BPF_K, Jf: 1, K: binary.BigEndian.Uint32(a4[:])},
-			unix.SockFilter{Code: unix.BPF_RET | unix.BPF_K, K: 0xffff})
-	}
-	prog = append(prog, unix.SockFilter{Code: unix.BPF_RET | unix.BPF_K})
+	prog := among(spa, addrs)
 	f := unix.SockFprog{Len: uint16(len(prog)), Filter: &prog[0]}
 	if err := unix.SetsockoptSockFprog(s.FD, unix.SOL_SOCKET, unix.SO_ATTACH_FILTER, &f); err != nil {
 		return fmt.Errorf("filter arp: %w", err)

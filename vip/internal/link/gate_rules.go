@@ -34,6 +34,10 @@ type GateRules struct {
 const (
 	GateTable = "skein-vip"
 	RegKey    = 1
+
+	// An element that has expired counts against the size of its set until the kernel collects it,
+	// which it does once a second.
+	liveSize = 8 * model.MaxAddresses
 )
 
 // gateFamily is what the gate's rules for one family are made of.
@@ -153,7 +157,7 @@ func (g *GateRules) build(w GateWish) error {
 			return fmt.Errorf("gate: %w", err)
 		}
 		f.live = &nftables.Set{Table: g.table, Name: "live" + f.suffix, KeyType: f.key, KeyByteOrder: binaryutil.BigEndian,
-			HasTimeout: true, Dynamic: true, Timeout: time.Duration(model.Gates[0]), Size: model.MaxAddresses + 1}
+			HasTimeout: true, Dynamic: true, Timeout: time.Duration(model.Gates[0]), Size: liveSize}
 		if err := c.AddSet(f.live, nil); err != nil {
 			return fmt.Errorf("gate: %w", err)
 		}

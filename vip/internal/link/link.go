@@ -29,6 +29,7 @@ type Layer struct {
 	ask     *Asker          // for what is done every second
 	Tuned   map[string]*tuning
 	subnets map[netip.Addr]netip.Prefix // of the VIPs whose subnet is on their interface only with them, see subnet.go
+	survey  survey
 	lo      unix.Ifreq
 	EventFD int
 	buf     [8192]byte
@@ -92,13 +93,13 @@ func (l *Layer) Find(v *model.VIP) (*Device, error) {
 // findBelow is the interface that is named, or the one with an address in the subnet of one of the VIP's.
 func (l *Layer) findBelow(v *model.VIP) (*Device, error) {
 	if v.Interface != "" {
-		link, err := l.h.LinkByName(v.Interface)
+		link, err := once(l.survey.byName, v.Interface, l.h.LinkByName)
 		if err != nil {
 			return nil, fmt.Errorf("interface %s of vip %s: %w", v.Interface, v.Name, err)
 		}
 		return l.device(link), nil
 	}
-	links, err := l.h.LinkList()
+	links, err := once(l.survey.links, struct{}{}, func(struct{}) ([]netlink.Link, error) { return l.h.LinkList() })
 	if err != nil {
 		return nil, fmt.Errorf("list interfaces: %w", err)
 	}
@@ -117,18 +118,22 @@ func (l *Layer) findBelow(v *model.VIP) (*Device, error) {
 
 // reaches is whether an address of the link, other than those of but, has a in its subnet.
 func (l *Layer) reaches(link netlink.Link, a netip.Addr, but ...netip.Addr) bool {
-	addrs, err := l.h.AddrList(link, family(a))
-	if err != nil {
-		return false
-	}
-	for _, have := range addrs {
-		ip, ok := netip.AddrFromSlice(have.IP)
-		ones, _ := have.Mask.Size()
-		if ip = ip.Unmap(); ok && ones < ip.BitLen() && !slices.Contains(but, ip) && netip.PrefixFrom(ip, ones).Contains(a) {
-			return true
+	key := subnetsKey{link.Attrs().Index, family(a), len(but) > 0}
+	subnets, _ := once(l.survey.subnets, key, func(subnetsKey) (subnets []netip.Prefix, _ error) {
+		addrs, err := l.h.AddrList(link, family(a))
+		if err != nil {
+			return nil, err
 		}
-	}
-	return false
+		for _, have := range addrs {
+			ip, ok := netip.AddrFromSlice(have.IP)
+			ones, _ := have.Mask.Size()
+			if ip = ip.Unmap(); ok && ones < ip.BitLen() && !slices.Contains(but, ip) {
+				subnets = append(subnets, netip.PrefixFrom(ip, ones))
+			}
+		}
+		return subnets, nil
+	})
+	return slices.ContainsFunc(subnets, func(p netip.Prefix) bool { return p.Contains(a) })
 }
 
 func family(a netip.Addr) int {
@@ -144,7 +149,7 @@ func (l *Layer) Again(d *Device) (*Device, error) {
 	if d == nil {
 		return nil, errors.New("its interface has not been found yet")
 	}
-	link, err := l.h.LinkByIndex(d.To.Ifindex)
+	link, err := once(l.survey.byIndex, d.To.Ifindex, l.h.LinkByIndex)
 	var gone netlink.LinkNotFoundError
 	switch {
 	case errors.As(err, &gone) || errors.Is(err, unix.ENODEV):

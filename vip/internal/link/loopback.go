@@ -2,27 +2,12 @@ package link
 
 import (
 	"errors"
-	"net/netip"
 
 	"golang.org/x/sys/unix"
-
-	"github.com/skeinlb/skein/vip/internal/model"
 )
 
-// OnLoopback does something with every address of a VIP: IPv6, say, may be disabled there, and that is no reason to lose the rest.
-func (l *Layer) OnLoopback(v *model.VIP, do func(*Device, netip.Addr) error) error {
-	lo, err := l.loopback()
-	if err != nil {
-		return err
-	}
-	for _, p := range v.Addresses {
-		err = errors.Join(err, do(&lo, p.Addr()))
-	}
-	return err
-}
-
-// loopback is the loopback interface, after making sure that no interface answers ARP for what is on it.
-func (l *Layer) loopback() (Device, error) {
+// Loopback is the loopback interface, after making sure that no interface answers ARP for what is on it.
+func (l *Layer) Loopback() (Device, error) {
 	_, err := l.Tune("all")
 	return Device{Name: "lo", To: unix.SockaddrLinklayer{Ifindex: 1}}, err // the same in every namespace, LOOPBACK_IFINDEX of linux/netdevice.h
 }

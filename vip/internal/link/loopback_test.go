@@ -1,6 +1,7 @@
 package link
 
 import (
+	"errors"
 	"net/netip"
 	"os"
 	"slices"
@@ -9,7 +10,6 @@ import (
 
 	"github.com/vishvananda/netlink"
 
-	"github.com/skeinlb/skein/vip/internal/model"
 	"github.com/skeinlb/skein/vip/internal/space"
 )
 
@@ -28,8 +28,8 @@ func TestAnAddressThatCannotBeParkedTakesNoOtherAlong(t *testing.T) {
 	defer l.Close()
 	v4 := netip.MustParseAddr("198.18.0.50")
 	v6 := netip.MustParseAddr("2001:2::50")
-	v := &model.VIP{Addresses: []netip.Prefix{netip.PrefixFrom(v6, 64), netip.PrefixFrom(v4, 24)}}
-	if err := l.OnLoopback(v, l.Put); err == nil || !strings.Contains(err.Error(), "IPv6 is disabled on lo") {
+	dev, err := l.Loopback()
+	if err := errors.Join(err, l.Put(&dev, v6), l.Put(&dev, v4)); err == nil || !strings.Contains(err.Error(), "IPv6 is disabled on lo") {
 		t.Errorf("parked with IPv6 disabled: %v", err)
 	}
 	lo, err := netlink.LinkByName("lo")

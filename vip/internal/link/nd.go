@@ -143,17 +143,8 @@ func ndFilter(addrs []netip.Addr) []unix.SockFilter {
 	when := func(k uint32, yes, no uint8) unix.SockFilter { // skip so many if the accumulator is k, or is not
 		return unix.SockFilter{Code: unix.BPF_JMP | unix.BPF_JEQ | unix.BPF_K, Jt: yes, Jf: no, K: k}
 	}
-	take := unix.SockFilter{Code: unix.BPF_RET | unix.BPF_K, K: 0xffff}
 	drop := unix.SockFilter{Code: unix.BPF_RET | unix.BPF_K}
-	among := func(at uint32) (prog []unix.SockFilter) {
-		prog = append(prog, load(unix.BPF_W, at))
-		for _, a := range addrs {
-			b := a.As16()
-			prog = append(prog, when(binary.BigEndian.Uint32(b[12:]), 0, 1), take)
-		}
-		return append(prog, drop)
-	}
-	senders, targets := among(22+12), among(ndTarget+12)
+	senders, targets := among(22+12, addrs), among(ndTarget+12, addrs)
 	prog := []unix.SockFilter{
 		load(unix.BPF_B, 20),
 		when(unix.IPPROTO_ICMPV6, 0, 4),

@@ -20,7 +20,10 @@ var errUnanswered = errors.New("the kernel did not answer in time")
 // Each call has a socket of its own, so that nothing is ever taken for the answer to a later one. It is opened in the network namespace of
 // the calling thread. The options are for the socket, as tests want it.
 func OpenRules(most time.Duration, more ...nftables.SockOption) (*nftables.Conn, error) {
-	limit := func(c *netlink.Conn) error { return c.SetDeadline(time.Now().Add(most)) }
+	limit := func(c *netlink.Conn) error {
+		_ = c.SetWriteBuffer(1 << 20) // a batch is one datagram; one that is too large is an error later
+		return c.SetDeadline(time.Now().Add(most))
+	}
 	c, err := nftables.New(nftables.WithSockOptions(append([]nftables.SockOption{limit}, more...)...))
 	if err != nil {
 		return nil, fmt.Errorf("nftables: %w", err)

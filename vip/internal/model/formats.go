@@ -5,7 +5,7 @@ import "fmt"
 // The oldest and the newest format of heartbeats that this version reads.
 const (
 	formatOldest = 2
-	formatNewest = 2
+	formatNewest = 3
 )
 
 // Formats are those of heartbeats that a guard reads. The zero value: it did not say.

@@ -112,8 +112,8 @@ type Former struct {
 // Bounds. What exceeds one is refused by Setup.Check, so that every table and every packet has a largest size.
 const (
 	MaxPeers     = 32
-	MaxVIPs      = 64
-	MaxAddresses = 256 // of all VIPs together
+	MaxVIPs      = 256
+	MaxAddresses = 1024 // of all VIPs together
 	MaxKeys      = 4
 	MaxLinks     = 3 // ways for heartbeats from one node to another
 )
