@@ -12,6 +12,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/skeinlb/skein/config"
+	"github.com/skeinlb/skein/internal/inputfile"
 	"github.com/skeinlb/skein/internal/node"
 	"github.com/skeinlb/skein/internal/rights"
 )
@@ -134,7 +135,7 @@ func nodeFileFlag(cmd *cobra.Command, file *string) {
 
 // nodeFile reads a node.hcl and prints what is wrong with it.
 func (c *cli) nodeFile(path string) (*config.Node, error) {
-	text, err := node.ReadFile(path)
+	text, err := inputfile.Read(path)
 	if errors.Is(err, os.ErrNotExist) {
 		return nil, failf(fmt.Sprintf("`skein cluster init` and `skein cluster join` write %s; --config names another file",
 			defaultNodeFile), "there is no %s", path)

@@ -6,7 +6,7 @@ import (
 	"fmt"
 
 	"github.com/skeinlb/skein/api"
-	"github.com/skeinlb/skein/internal/node"
+	"github.com/skeinlb/skein/internal/inputfile"
 	"github.com/skeinlb/skein/state/cert"
 )
 
@@ -57,7 +57,7 @@ func certificateFailed(err error, outcome string) error {
 
 // readRoots reads the file of --ca-file, in any form in which certificates are imported.
 func (c *cli) readRoots() (*x509.CertPool, error) {
-	text, err := node.ReadFile(c.caAt)
+	text, err := inputfile.Read(c.caAt)
 	if err != nil {
 		return nil, failed(fmt.Errorf("read the CA: %w", err))
 	}

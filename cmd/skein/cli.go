@@ -20,8 +20,8 @@ import (
 	"github.com/skeinlb/skein/api"
 	"github.com/skeinlb/skein/api/client"
 	"github.com/skeinlb/skein/config"
+	"github.com/skeinlb/skein/internal/inputfile"
 	"github.com/skeinlb/skein/internal/logline"
-	"github.com/skeinlb/skein/internal/node"
 )
 
 // cli is one invocation of the command: where it reads and writes, and the flags that every verb has.
@@ -293,7 +293,7 @@ func (c *cli) connectAdmin() error {
 
 // readUserToken reads the file of --token-file.
 func (c *cli) readUserToken() (string, error) {
-	text, err := node.ReadFile(c.tokenAt)
+	text, err := inputfile.Read(c.tokenAt)
 	if err != nil {
 		return "", failed(fmt.Errorf("read the token: %w", err))
 	}
@@ -333,7 +333,7 @@ func (c *cli) readText(path, what string) (name string, text []byte, err error) 
 			return name, nil, failf("for an empty configuration, give an empty file", "read the %s: standard input is empty", what)
 		}
 	} else {
-		text, err = node.ReadFile(path)
+		text, err = inputfile.Read(path)
 		name = path
 	}
 	if err != nil {

@@ -13,7 +13,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/skeinlb/skein/internal/node"
+	"github.com/skeinlb/skein/internal/node/standalone"
 )
 
 // runCommand is `skein run FILE`: the first thing that a newcomer types.
@@ -44,7 +44,7 @@ SIGTERM or Ctrl-C closes the listeners, waits until open requests have ended, an
 			if err != nil {
 				return err
 			}
-			return c.runSingle(cmd.Context(), a[0], node.SingleOptions{Certificates: files, DataDir: dataDir, Version: version().Version}, metrics, drain, verbose)
+			return c.runSingle(cmd.Context(), a[0], standalone.Options{Certificates: files, DataDir: dataDir, Version: version().Version}, metrics, drain, verbose)
 		},
 	}
 	cmd.Flags().DurationVar(&drain, "drain", 30*time.Second, "how long open requests may last after SIGTERM")
@@ -56,14 +56,14 @@ SIGTERM or Ctrl-C closes the listeners, waits until open requests have ended, an
 }
 
 // certificateFiles reads the values of --certificate.
-func certificateFiles(values []string) ([]node.CertificateFiles, error) {
-	var all []node.CertificateFiles
+func certificateFiles(values []string) ([]standalone.CertificateFiles, error) {
+	var all []standalone.CertificateFiles
 	for _, v := range values {
 		name, files, ok := strings.Cut(v, "=")
 		if !ok || name == "" || files == "" {
 			return nil, usagef("write it as in --certificate shop.example.com=chain.pem,key.pem", "--certificate %q is not valid", v)
 		}
-		c := node.CertificateFiles{Name: name}
+		c := standalone.CertificateFiles{Name: name}
 		for path := range strings.SplitSeq(files, ",") {
 			c.Files = append(c.Files, strings.TrimSpace(path))
 		}
@@ -72,7 +72,7 @@ func certificateFiles(values []string) ([]node.CertificateFiles, error) {
 	return all, nil
 }
 
-func (c *cli) runSingle(ctx context.Context, file string, o node.SingleOptions, metrics string, drain time.Duration, verbose bool) error {
+func (c *cli) runSingle(ctx context.Context, file string, o standalone.Options, metrics string, drain time.Duration, verbose bool) error {
 	if err := checkDrain(drain); err != nil {
 		return err
 	}
@@ -89,7 +89,7 @@ func (c *cli) runSingle(ctx context.Context, file string, o node.SingleOptions, 
 		defer shown.Close()
 	}
 	calmGC(ctx)
-	s, diags, err := node.OpenSingleWith(file, o, c.logger(verbose))
+	s, diags, err := standalone.New(file, o, c.logger(verbose))
 	c.printFound(diags)
 	if err != nil {
 		return certificateFailed(err, "")

@@ -15,7 +15,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/skeinlb/skein/api"
-	"github.com/skeinlb/skein/internal/node"
+	"github.com/skeinlb/skein/internal/inputfile"
 	"github.com/skeinlb/skein/internal/plaintext"
 )
 
@@ -85,7 +85,7 @@ func newKeyPair() (public, private []byte, err error) {
 // readUserCertificate reads the file of --cert-file.
 func (c *cli) readUserCertificate() (tls.Certificate, error) {
 	const hint = "`skein user cert NAME FILE` creates one"
-	text, err := node.ReadFile(c.certAt)
+	text, err := inputfile.Read(c.certAt)
 	if err != nil {
 		return tls.Certificate{}, failed(fmt.Errorf("read the client certificate: %w", err))
 	}

@@ -17,8 +17,11 @@ import (
 	"time"
 
 	"github.com/skeinlb/skein/api"
+	"github.com/skeinlb/skein/engine"
+	"github.com/skeinlb/skein/internal/node/dataplane"
 	"github.com/skeinlb/skein/internal/watch"
 	"github.com/skeinlb/skein/state"
+	"github.com/skeinlb/skein/state/cert"
 )
 
 // adminRetry is the pause between attempts to listen: the process that this one follows may still be there.
@@ -36,7 +39,7 @@ func (n *Node) serveAdmin(ctx context.Context, server *api.Server) {
 	}
 	log := n.log.With("part", "admin")
 	shown := &adminCertificate{
-		name: n.conf.AdminCertificate, views: n.machine.Views(), keys: keyring{seal: n.cluster.SealKey()}, log: log,
+		name: n.conf.AdminCertificate, views: n.machine.Views(), seal: n.cluster.SealKey(), log: log,
 		make: func() (*tls.Certificate, error) { return n.cluster.AdminCertificate(n.adminNames()) },
 	}
 	conf := &tls.Config{MinVersion: tls.VersionTLS12, GetCertificate: shown.get}
@@ -70,7 +73,7 @@ type adminCertificate struct {
 	// Immutable.
 	name  string // "": the node's own
 	views *watch.Value[*state.View]
-	keys  keyring
+	seal  cert.SealKey
 	make  func() (*tls.Certificate, error) // the node's own
 	log   *slog.Logger
 
@@ -78,7 +81,8 @@ type adminCertificate struct {
 	// mu guards the following.
 	own     *tls.Certificate
 	checked time.Time // when own was last found to be good
-	named   opened
+	named   *engine.Certificate
+	index   uint64 // of named, in the log
 	said    string // why the one that is named is not shown
 }
 
@@ -119,15 +123,15 @@ func (a *adminCertificate) chains() ([]tls.Certificate, error) {
 		if c.Name != a.name {
 			continue
 		}
-		if a.named.cert == nil || a.named.index != c.Index {
-			cert, err := a.keys.openOne(c)
+		if a.named == nil || a.index != c.Index {
+			opened, err := dataplane.OpenCertificate(a.seal, c)
 			if err != nil {
 				return nil, err
 			}
-			a.named = opened{index: c.Index, cert: cert}
+			a.named, a.index = opened, c.Index
 		}
 		a.said = ""
-		return a.named.cert.Chains, nil
+		return a.named.Chains, nil
 	}
 	return nil, fmt.Errorf("there is no certificate %q", a.name)
 }

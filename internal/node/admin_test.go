@@ -1,9 +1,14 @@
 package node
 
 import (
+	"crypto/ecdsa"
+	"crypto/elliptic"
+	"crypto/rand"
 	"crypto/tls"
 	"crypto/x509"
+	"encoding/pem"
 	"log/slog"
+	"math/big"
 	"testing"
 	"time"
 
@@ -36,7 +41,7 @@ func TestTheAdminPortShowsTheCertificateThatIsNamed(t *testing.T) {
 		t.Fatal(err)
 	}
 	a := &adminCertificate{
-		name: "www", views: &views, keys: keyring{seal: seal}, log: slog.New(slog.DiscardHandler),
+		name: "www", views: &views, seal: seal, log: slog.New(slog.DiscardHandler),
 		make: func() (*tls.Certificate, error) { return &own, nil },
 	}
 	shows := func(when string, want int64) {
@@ -58,4 +63,23 @@ func TestTheAdminPortShowsTheCertificateThatIsNamed(t *testing.T) {
 	shows("when it was renewed", 2)
 	views.Set(&state.View{})
 	shows("when it was removed", 7)
+}
+
+// pemOf makes a certificate with that serial number, and its key, in one text.
+func pemOf(t *testing.T, serial int64) string {
+	t.Helper()
+	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
+	if err != nil {
+		t.Fatal(err)
+	}
+	c := &x509.Certificate{SerialNumber: big.NewInt(serial), DNSNames: []string{"shop.example.com"}, NotBefore: time.Now().Add(-time.Hour), NotAfter: time.Now().Add(time.Hour)}
+	der, err := x509.CreateCertificate(rand.Reader, c, c, key.Public(), key)
+	if err != nil {
+		t.Fatal(err)
+	}
+	b, err := x509.MarshalPKCS8PrivateKey(key)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return string(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: der})) + string(pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: b}))
 }

@@ -54,7 +54,7 @@ func TestASuccessorGoesToTheGuardWithTheNewestThatItKnows(t *testing.T) {
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
 	first, _, stop := holding(t)
-	_, err := first.running.Wait(ctx, func(r api.Running) bool { return r.Revision == 1 })
+	_, err := first.plane.Running().Wait(ctx, func(r api.Running) bool { return r.Revision == 1 })
 	applied := first.cluster.AppliedIndex()
 	if stop(); err != nil {
 		t.Fatal(err)

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/skeinlb/skein/api"
+	"github.com/skeinlb/skein/config"
 	"github.com/skeinlb/skein/internal/watch"
 	"github.com/skeinlb/skein/state"
 	"github.com/skeinlb/skein/vip"
@@ -36,8 +37,8 @@ func (n *Node) coupleDrain(ctx context.Context) {
 	for {
 		seen, saw := n.guard.State().Watch()
 		view := n.machine.Views().Get()
-		if n.engine != nil {
-			n.engine.Leave(parkedAddrs(view, seen))
+		if n.conf.Role != config.Witness {
+			n.plane.Engine().Leave(parkedAddrs(view, seen))
 		}
 		begin := time.Now()
 		if len(before) > 0 || len(seen.Parked) > 0 || !sameParked(counted, seen) || begin.Sub(last) >= drainRest || n.clients() > 0 {
@@ -85,10 +86,10 @@ func (n *Node) coupleDrain(ctx context.Context) {
 
 // clients is how many connections the engine has from clients.
 func (n *Node) clients() (open int64) {
-	if n.engine == nil {
+	if n.conf.Role == config.Witness {
 		return 0
 	}
-	for _, l := range n.engine.Stats().Loops {
+	for _, l := range n.plane.Engine().Stats().Loops {
 		open += int64(l.Clients)
 	}
 	return open

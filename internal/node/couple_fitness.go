@@ -15,7 +15,7 @@ import (
 // keeps them for as long as they cannot move: the engine needs no disk.
 func (n *Node) coupleFitness(ctx context.Context) {
 	for changed := true; ; {
-		running, ran := n.running.Watch()
+		running, ran := n.plane.Running().Watch()
 		disk, broke := n.cluster.Disk().Watch()
 		_, outdated := n.cluster.Outdated().Watch()
 		var saw, met <-chan struct{} // the other nodes matter only after the disk has failed

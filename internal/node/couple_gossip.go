@@ -9,6 +9,7 @@ import (
 	"github.com/skeinlb/skein/api"
 	"github.com/skeinlb/skein/config"
 	"github.com/skeinlb/skein/healthcheck"
+	"github.com/skeinlb/skein/internal/node/dataplane"
 	"github.com/skeinlb/skein/state"
 )
 
@@ -45,13 +46,8 @@ const (
 
 // summarize adds to s what runs and what verdicts say under the configuration c, in a stable order.
 func summarize(s summary, c *config.Config, running api.Running, verdicts map[healthcheck.Key]healthcheck.Verdict) []byte {
-	s.Short, s.Runs, s.Failed = short(c, verdicts), running.Revision, failed(running)
-	for k, v := range verdicts {
-		if !v.Up {
-			s.Down = append(s.Down, k.String())
-		}
-	}
-	s.Down = append(s.Down, downByName(c, verdicts)...)
+	s.Short, s.Runs, s.Failed = dataplane.ShortVIPs(c, verdicts), running.Revision, failed(running)
+	s.Down = append(dataplane.DownServers(verdicts), dataplane.DownByName(c, verdicts)...)
 	slices.Sort(s.Down)
 	if most := summaryMax / len(`"b/s",`); len(s.Down) > most { // more cannot fit, and each try below encodes all of them
 		s.Down, s.More = s.Down[:most], len(s.Down)-most
@@ -81,35 +77,6 @@ func summarize(s summary, c *config.Config, running api.Running, verdicts map[he
 	}
 }
 
-// downByName are the servers of c without an address, and the `servers` of which none is up: as the configuration names them.
-func downByName(c *config.Config, verdicts map[healthcheck.Key]healthcheck.Verdict) (all []string) {
-	if c == nil {
-		return nil
-	}
-	for _, b := range c.Backends {
-		up := map[string]bool{}
-		for _, s := range b.Servers {
-			if s.Lost() {
-				all = append(all, b.Name+"/"+s.Name)
-			} else if s.Of != "" {
-				up[s.Of] = up[s.Of] || isUp(b, s, verdicts)
-			}
-		}
-		for pool, any := range up {
-			if !any {
-				all = append(all, b.Name+"/"+pool)
-			}
-		}
-	}
-	return all
-}
-
-// isUp says whether a server counts as up: as the engine takes it, until a verdict says otherwise. One without an address is not.
-func isUp(b *config.Backend, s *config.Server, verdicts map[healthcheck.Key]healthcheck.Verdict) bool {
-	v, seen := verdicts[healthcheck.Key{Backend: b.Name, Server: s.Name}]
-	return !s.Lost() && (!seen || v.Up)
-}
-
 // failed is the revision that could not be put in force, 0 when none was tried in vain.
 func failed(r api.Running) uint64 {
 	if r.Error == "" {
@@ -127,53 +94,29 @@ func readSummary(meta []byte) summary {
 	return s
 }
 
-// short returns the VIPs behind which verdicts has fewer servers up than they ask for, by name. A server without a verdict counts as
-// up, as the engine takes it.
-func short(c *config.Config, verdicts map[healthcheck.Key]healthcheck.Verdict) []string {
-	if c == nil {
-		return nil
-	}
-	var names []string
-	for _, v := range c.VIPs {
-		if v.MinimumServers > 0 && slices.ContainsFunc(c.BackendsBehind(v.Name), func(b *config.Backend) bool {
-			up := 0
-			for _, s := range b.Servers {
-				if isUp(b, s, verdicts) {
-					up++
-				}
-			}
-			return up < min(v.MinimumServers, len(b.Servers))
-		}) {
-			names = append(names, v.Name)
-		}
-	}
-	slices.Sort(names)
-	return names
-}
-
 // coupleGossip: what this node runs, and what its checks see -> its gossip.
 func (n *Node) coupleGossip(ctx context.Context) {
 	own := summary{Level: n.level, Version: n.version[:min(len(n.version), versionMax)]}
 	if n.level < 2 {
 		own = summary{} // a version of that level says nothing
 	}
-	if n.engine == nil {
+	if n.conf.Role == config.Witness {
 		n.gossipAsWitness(ctx, own)
 		return
 	}
 	var last string
 	for {
 		view, viewed := n.machine.Views().Watch()
-		running, ran := n.running.Watch() // before the verdicts: who hears of a revision takes them to be of its servers
-		verdicts, judged := n.checker.Verdicts().Watch()
+		running, ran := n.plane.Running().Watch() // before the verdicts: who hears of a revision takes them to be of its servers
+		verdicts, judged := n.plane.Verdicts().Watch()
 		leaving, left := n.leaving.Watch()
-		own.Stopping, own.Blocked = leaving, blockedVIPs(view.Config, n.blocked.Get())
+		own.Stopping, own.Blocked = leaving, dataplane.BlockedVIPs(view.Config, n.plane.Blocked().Get())
 		found, moved := n.reach.Watch()
 		own.Reach = packReach(reachOf(found))
-		with, refilled := n.served.now.Watch()
+		with, refilled := n.plane.Served().Watch()
 		_, looked := n.checks.Watch()
 		own.HostUnfit, own.Penalty = len(n.hostUnfit()) > 0, n.hostPenalty()
-		answers, answered := n.answers.Watch()
+		answers, answered := n.plane.Challenges().Watch()
 		own.Answers = answers
 		disk, broke := n.cluster.Disk().Watch()
 		own.DiskFailed = disk != nil

@@ -2,10 +2,14 @@ package node
 
 import (
 	"context"
+	"fmt"
 	"slices"
+	"time"
 
 	"github.com/skeinlb/skein/cluster"
+	"github.com/skeinlb/skein/config"
 	"github.com/skeinlb/skein/internal/acme"
+	"github.com/skeinlb/skein/state"
 )
 
 // coupleOrders: certificates that the configuration names as "acme:..." -> their authority, by the node that leads.
@@ -41,4 +45,51 @@ func (n *Node) coupleOrders(ctx context.Context) {
 // heardOf reports whether a node lives, as far as gossip knows.
 func (n *Node) heardOf(node string) bool {
 	return slices.ContainsFunc(n.cluster.Members().Get(), func(m cluster.Member) bool { return m.Name == node && m.Alive })
+}
+
+// answerTime is how long nodes may take to learn of a challenge: gossip needs a second or two, and a node that has died is known to be dead later.
+const answerTime = 30 * time.Second
+
+// answered returns when every balancer that lives answers the challenges that the command at index has brought. An authority asks from several
+// places at once, and each may meet another node.
+func (n *Node) answered(ctx context.Context, index uint64) error {
+	ctx, cancel := context.WithTimeout(ctx, answerTime)
+	defer cancel()
+	if n.conf.Role != config.Witness {
+		if _, err := n.plane.Challenges().Wait(ctx, func(newest uint64) bool { return newest >= index }); err != nil {
+			return fmt.Errorf("%s cannot answer the authority's challenge yet: %w", n.conf.Name, err)
+		}
+	}
+	members, err := n.cluster.Members().Wait(ctx, func(all []cluster.Member) bool { return n.silent(all, index) == "" })
+	if err != nil {
+		return fmt.Errorf("%s cannot answer the authority's challenge yet: %w", n.silent(members, index), err)
+	}
+	return nil
+}
+
+// silent is another balancer that lives and does not know the challenges of that command; "": there is none.
+func (n *Node) silent(members []cluster.Member, index uint64) string {
+	for _, b := range n.machine.Views().Get().Nodes {
+		if b.Role != state.Balancer || b.Name == n.conf.Name {
+			continue
+		}
+		if slices.ContainsFunc(members, func(m cluster.Member) bool { return m.Name == b.Name && m.Alive && readSummary(m.Meta).Answers < index }) {
+			return b.Name
+		}
+	}
+	return ""
+}
+
+// fill is the configuration of a view with its secrets in their places: to be served, and never to be shown.
+func (n *Node) fill(v *state.View) (*config.Config, error) {
+	return v.Fill(v.Config, n.cluster.SealKey().Open)
+}
+
+// filledACME is what a view says of certificate authorities, with its secrets.
+func (n *Node) filledACME(v *state.View) (*config.ACME, error) {
+	c, err := n.fill(v)
+	if err != nil {
+		return nil, err
+	}
+	return c.ACME, nil
 }

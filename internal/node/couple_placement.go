@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/skeinlb/skein/cluster"
+	"github.com/skeinlb/skein/internal/node/dataplane"
 	"github.com/skeinlb/skein/state"
 	"github.com/skeinlb/skein/vip"
 )
@@ -23,7 +24,7 @@ func (n *Node) couplePlacement(ctx context.Context) {
 		view, viewed := n.machine.Views().Watch()
 		seen, saw := n.guard.State().Watch()
 		members, met := n.cluster.Members().Watch()
-		_, ran := n.running.Watch()
+		_, ran := n.plane.Running().Watch()
 		_, judged := n.checks.Watch()
 		now := time.Now()
 		var wake time.Time
@@ -101,10 +102,10 @@ func (n *Node) health(v *state.View, s vip.State, members []cluster.Member) map[
 	h := make(map[string]state.NodeHealth, len(v.Nodes))
 	for _, m := range v.Nodes {
 		if m.Name == n.conf.Name {
-			running := n.running.Get()
+			running := n.plane.Running().Get()
 			h[m.Name] = state.NodeHealth{
 				Alive: true, Fit: s.Fit, Unable: slices.Sorted(maps.Keys(s.Unable)), Runs: running.Revision, Failed: failed(running),
-				Stopping: n.leaving.Get(), Blocked: blockedVIPs(v.Config, n.blocked.Get()), Reach: reachOf(n.reach.Get()),
+				Stopping: n.leaving.Get(), Blocked: dataplane.BlockedVIPs(v.Config, n.plane.Blocked().Get()), Reach: reachOf(n.reach.Get()),
 				HostUnfit: len(n.hostUnfit()) > 0, Penalty: n.hostPenalty(),
 			}
 			continue

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/skeinlb/skein/cluster"
+	"github.com/skeinlb/skein/config"
 	"github.com/skeinlb/skein/healthcheck"
 	"github.com/skeinlb/skein/state"
 )
@@ -15,7 +16,7 @@ const seedWithin = 5 * time.Second
 
 // coupleSeed: the other nodes' verdicts -> what this node's checks begin with. Its own first probe outranks them.
 func (n *Node) coupleSeed(ctx context.Context) {
-	if n.engine == nil {
+	if n.conf.Role == config.Witness {
 		return
 	}
 	ctx, cancel := context.WithTimeout(ctx, seedWithin)
@@ -23,7 +24,7 @@ func (n *Node) coupleSeed(ctx context.Context) {
 	n.cluster.Members().Each(ctx, func(members []cluster.Member) {
 		down := n.inherited.verdicts() // again: seeds replace those before them, and the checks may not have their servers yet
 		maps.Copy(down, seeds(members, n.conf.Name, n.machine.Views().Get()))
-		n.checker.Seed(down)
+		n.plane.Seed(down)
 	})
 }
 

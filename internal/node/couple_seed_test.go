@@ -2,12 +2,13 @@ package node
 
 import (
 	"context"
-	"log/slog"
 	"testing"
 
 	"github.com/skeinlb/skein/cluster"
 	"github.com/skeinlb/skein/config"
+	"github.com/skeinlb/skein/engine"
 	"github.com/skeinlb/skein/healthcheck"
+	"github.com/skeinlb/skein/internal/node/dataplane"
 	"github.com/skeinlb/skein/state"
 )
 
@@ -19,15 +20,24 @@ func TestASuccessorKeepsWhatItsPredecessorFoundDown(t *testing.T) {
 		t.Fatal(diags)
 	}
 	n := &Node{
-		conf: &config.Node{Name: "lb1"}, machine: state.New(), cluster: &cluster.Cluster{}, engine: lingering{},
-		checker: healthcheck.New(slog.New(slog.DiscardHandler)), inherited: &Inheritance{take: take{Down: []string{"b/one"}}},
+		conf: &config.Node{Name: "lb1"}, machine: state.New(), cluster: &cluster.Cluster{}, plane: planeWith(accepting{}),
+		inherited: &Inheritance{take: take{Down: []string{"b/one"}}},
 	}
-	n.checker.Seed(n.inherited.verdicts())
+	n.plane.Seed(n.inherited.verdicts())
 	once, cancel := context.WithCancel(t.Context())
 	cancel()
 	n.coupleSeed(once)
-	n.checker.Set(healthcheck.Targets(c))
-	if v, known := n.checker.Verdicts().Get()[healthcheck.Key{Backend: "b", Server: "one"}]; !known || v.Up {
+	if err := n.plane.Apply(dataplane.Desired{Config: c}); err != nil {
+		t.Fatal(err)
+	}
+	if v, known := n.plane.Verdicts().Get()[healthcheck.Key{Backend: "b", Server: "one"}]; !known || v.Up {
 		t.Errorf("got %+v, want the server to be down", v)
 	}
 }
+
+// accepting is an engine that accepts a configuration.
+type accepting struct{ Engine }
+
+func (accepting) Apply(*config.Config) error      { return nil }
+func (accepting) SetAdmins([]engine.ServerAdmin)  {}
+func (accepting) SetHealth([]engine.ServerHealth) {}

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/skeinlb/skein/cluster"
+	"github.com/skeinlb/skein/config"
 	"github.com/skeinlb/skein/state"
 )
 
@@ -20,7 +21,7 @@ const (
 // coupleSticky: what this node's loops learned -> the log, in batches. What is lost with the node is what it had not yet committed,
 // normally one batch.
 func (n *Node) coupleSticky(ctx context.Context) {
-	if n.engine == nil {
+	if n.conf.Role == config.Witness {
 		return
 	}
 	tables := n.machine.Tables()

@@ -40,7 +40,7 @@ func (n *Node) coupleSuccession(ctx context.Context) error {
 	}
 	n.former.Update(func(f former) former { f.followed = true; return f })
 	n.noteFailed(n.inherited.take.Failed) // only now: the operator reads it as "the former binary continues", and this process could still fail
-	if e, ok := n.engine.(inheriting); ok {
+	if e, ok := n.plane.Engine().(inheriting); ok {
 		settled := make(chan struct{})
 		defer func() { <-settled }()
 		go func() { defer close(settled); n.untilSettled(ctx); e.ReleaseSockets() }()
@@ -71,7 +71,7 @@ type briefing struct {
 // untilBriefed returns when fitness and setup are as new as the node is now. A guard acts at once on the first that it hears from a successor:
 // "no configuration is in force yet", or a setup from the middle of the log, would cost the addresses.
 func (n *Node) untilBriefed(ctx context.Context) error {
-	revision, index := n.running.Get().Revision, n.machine.Views().Get().Index
+	revision, index := n.plane.Running().Get().Revision, n.machine.Views().Get().Index
 	_, err := n.briefed.Wait(ctx, func(b briefing) bool { return b.revision >= revision && b.index >= index })
 	return err
 }
@@ -126,7 +126,7 @@ func (n *Node) equal(ctx context.Context) error {
 			n.log.Warn("took over without the newest log entries, because no other node sends them", "applied", applied, "was", n.inherited.take.Applied)
 		}
 		if applied > 0 && (late || applied >= n.inherited.take.Applied) {
-			want, running := n.machine.Views().Get().Revision.Number, n.running.Get()
+			want, running := n.machine.Views().Get().Revision.Number, n.plane.Running().Get()
 			switch {
 			case running.Error != "" && running.Tried == want:
 				return fmt.Errorf("revision %d is not in force: %s", want, running.Error)
@@ -145,7 +145,7 @@ func (n *Node) equal(ctx context.Context) error {
 // lost is an error when this node cannot listen where its predecessor does.
 func (n *Node) lost() error {
 	var errs []error
-	for _, b := range n.blocked.Get() {
+	for _, b := range n.plane.Blocked().Get() {
 		if slices.ContainsFunc(n.inherited.sockets, func(s engine.Sockets) bool { return s.Addr == b.Addr }) {
 			errs = append(errs, b)
 		}

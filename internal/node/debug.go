@@ -8,6 +8,7 @@ import (
 	"github.com/skeinlb/skein/api"
 	"github.com/skeinlb/skein/config"
 	"github.com/skeinlb/skein/internal/evidence"
+	"github.com/skeinlb/skein/internal/inputfile"
 	"github.com/skeinlb/skein/internal/metrics"
 )
 
@@ -36,7 +37,7 @@ func (n *Node) debug(ctx context.Context) (files []api.DebugFile, secrets []stri
 // OwnFile is a host's own file without its secrets, which are returned beside it.
 func OwnFile(path string) (f evidence.File, secrets []string) {
 	f.Name = "node.hcl"
-	text, err := rereadFile(path)
+	text, err := inputfile.Reread(path)
 	if err == nil {
 		f.Text, secrets, err = config.Withhold(text)
 	}

@@ -100,11 +100,11 @@ func TestConnectionsThatCannotBeCountedAreNotNone(t *testing.T) {
 		node *Node
 		want int // -1: no number
 	}{
-		{"none", &Node{flows: blindFlows{}}, 0},
-		{"three", &Node{flows: blindFlows{has: 3}}, 3},
-		{"an error halfway", &Node{flows: blindFlows{has: 3, err: errors.New("no such module")}}, -1},
-		{"no way to ask", &Node{uncounted: true}, -1},
-		{"no connections at all, as in a simulation", &Node{}, 0},
+		{"none", &Node{plane: planeWith(lingering{}), flows: blindFlows{}}, 0},
+		{"three", &Node{plane: planeWith(lingering{}), flows: blindFlows{has: 3}}, 3},
+		{"an error halfway", &Node{plane: planeWith(lingering{}), flows: blindFlows{has: 3, err: errors.New("no such module")}}, -1},
+		{"no way to ask", &Node{plane: planeWith(lingering{}), uncounted: true}, -1},
+		{"no connections at all, as in a simulation", &Node{plane: planeWith(lingering{})}, 0},
 	} {
 		n := x.node
 		n.log = slog.New(slog.DiscardHandler)

@@ -16,6 +16,8 @@ import (
 
 	"github.com/skeinlb/skein/config"
 	"github.com/skeinlb/skein/engine"
+	"github.com/skeinlb/skein/internal/inputfile"
+	"github.com/skeinlb/skein/internal/node/dataplane"
 	"github.com/skeinlb/skein/vip"
 )
 
@@ -220,7 +222,7 @@ func (n *Node) readyHeir(ctx context.Context) (*heir, error) {
 
 // becomesWitness reports whether this node is a balancer, and its node.hcl says otherwise by now.
 func (n *Node) becomesWitness() bool {
-	text, err := rereadFile(n.file)
+	text, err := inputfile.Reread(n.file)
 	if err != nil || n.conf.Role == config.Witness {
 		return false
 	}
@@ -277,7 +279,7 @@ func (n *Node) cannotFollow() error {
 		return errEnding
 	default:
 	}
-	if r := n.running.Get(); r.Error != "" && n.machine.Views().Get().ConfigError == nil {
+	if r := n.plane.Running().Get(); r.Error != "" && n.machine.Views().Get().ConfigError == nil {
 		return fmt.Errorf("%w: revision %d: %s", errBehind, r.Tried, r.Error)
 	}
 	return n.handOverBusy()
@@ -325,7 +327,7 @@ func (n *Node) handOn(ctx context.Context, h *heir, end func()) (*heir, error) {
 	t.Applied = n.cluster.AppliedIndex()
 	n.closeHandover() // the successor has its own, of the same names
 	var sockets []engine.Sockets
-	if e, ok := n.engine.(socketed); ok {
+	if e, ok := n.plane.Engine().(socketed); ok {
 		var err error
 		if sockets, err = e.Sockets(); err != nil {
 			n.log.Error("the listening sockets cannot be handed over", "err", err)
@@ -361,7 +363,7 @@ func (n *Node) handOn(ctx context.Context, h *heir, end func()) (*heir, error) {
 // before that, as in leave. When h fails meanwhile, this is over at once: its end is reported to its parent, which is this process, and whoever
 // is to start another learns of it by our end.
 func (n *Node) retire(ctx context.Context, h *heir, drain time.Duration) {
-	if n.engine == nil {
+	if n.conf.Role == config.Witness {
 		h.conn.Close()
 		return
 	}
@@ -385,7 +387,7 @@ func (n *Node) retire(ctx context.Context, h *heir, drain time.Duration) {
 		case <-done:
 		}
 	})
-	if e, ok := n.engine.(socketed); ok {
+	if e, ok := n.plane.Engine().(socketed); ok {
 		if err := e.Retire(most); err != nil {
 			n.log.Info("remaining connections are closed", "why", err)
 		}
@@ -396,7 +398,7 @@ func (n *Node) retire(ctx context.Context, h *heir, drain time.Duration) {
 	}
 	last, enough := context.WithTimeout(context.Background(), rest)
 	defer enough()
-	n.engine.Drain(last)
+	n.plane.Engine().Drain(last)
 	n.log.Info("the former agent ends")
 }
 
@@ -462,15 +464,8 @@ type (
 )
 
 // down is what the checks find down, for the successor to begin with.
-func (n *Node) down() (names []string) {
-	if n.engine == nil {
-		return nil
-	}
-	for k, v := range n.checker.Verdicts().Get() {
-		if !v.Up {
-			names = append(names, k.String())
-		}
-	}
+func (n *Node) down() []string {
+	names := dataplane.DownServers(n.plane.Verdicts().Get())
 	slices.Sort(names)
 	return fitting(names, downMax)
 }

@@ -7,6 +7,7 @@ import (
 
 	"github.com/skeinlb/skein/cluster"
 	"github.com/skeinlb/skein/config"
+	"github.com/skeinlb/skein/internal/inputfile"
 )
 
 // This file is what of the host would stop every process that is to follow this one, of whatever binary. It has to be found while nothing is
@@ -25,7 +26,7 @@ func (n *Node) hostRefuses() error {
 	if err := cluster.Reopenable(clusterDir(n.conf)); err != nil {
 		return fmt.Errorf("%w: %w", errData, err)
 	}
-	text, err := rereadFile(n.file)
+	text, err := inputfile.Reread(n.file)
 	if err != nil {
 		return nil // the successor has read it
 	}

@@ -2,11 +2,14 @@ package node
 
 import (
 	"context"
+	"log/slog"
 	"net/netip"
 	"testing"
 	"time"
 
 	"github.com/skeinlb/skein/config"
+	"github.com/skeinlb/skein/internal/lab"
+	"github.com/skeinlb/skein/internal/node/dataplane"
 	"github.com/skeinlb/skein/state"
 	"github.com/skeinlb/skein/vip"
 )
@@ -49,4 +52,19 @@ func holding(t *testing.T, hooks ...*config.Hook) (n *Node, g *holdingGuard, sto
 		t.Fatal(err)
 	}
 	return n, g, stop
+}
+
+func freePort(t *testing.T) int {
+	t.Helper()
+	port, err := lab.FreePort()
+	if err != nil {
+		t.Fatal(err)
+	}
+	return port
+}
+
+// planeWith returns a data plane with the engine e.
+func planeWith(e Engine) *dataplane.Plane {
+	p, _ := dataplane.New(dataplane.Options{Engine: e, Log: slog.New(slog.DiscardHandler)})
+	return p
 }

@@ -1,6 +1,7 @@
 package node
 
 import (
+	"context"
 	"fmt"
 	"maps"
 	"slices"
@@ -8,6 +9,7 @@ import (
 	"time"
 
 	"github.com/skeinlb/skein/config"
+	"github.com/skeinlb/skein/healthcheck"
 	"github.com/skeinlb/skein/internal/alarm"
 	"github.com/skeinlb/skein/internal/host"
 	"github.com/skeinlb/skein/internal/notice"
@@ -23,7 +25,6 @@ func (n *Node) openHost() {
 		bad = n.inherited.take.Unfit
 	}
 	n.checks = host.NewChecks(host.Run, n.conf.Checks, n.conf.Watch, bad, n.inherited != nil, n.log.With("part", "host"))
-	n.checker.SetScriptRunner(host.NewScripts(n.conf.Scripts).Run)
 	for _, c := range n.conf.Notify {
 		way := notice.Web(c.URL, c.Headers)
 		if len(c.Mail) > 0 {
@@ -111,7 +112,6 @@ func (n *Node) hostAlarms(as *alarm.List, view *state.View) {
 	if view.Config == nil {
 		return
 	}
-	scriptAlarms(as, n.conf, view.Config)
 	for _, h := range n.conf.Hooks {
 		var unknown []string
 		for _, name := range h.VIPs {
@@ -124,4 +124,9 @@ func (n *Node) hostAlarms(as *alarm.List, view *state.View) {
 				"hook %s is for a vip that is not in the configuration: %s", h.Name, strings.Join(unknown, ", "))
 		}
 	}
+}
+
+// Absent warns of what this host lacks for a configuration, and what that costs.
+func Absent(ctx context.Context, c *config.Config) config.Diagnostics {
+	return healthcheck.Absent(ctx, c)
 }

@@ -17,7 +17,7 @@ type http3Engine interface {
 
 // http3Connections returns the HTTP/3 connections to addrs.
 func (n *Node) http3Connections(addrs []netip.Addr) []engine.HTTP3Connection {
-	if e, ok := n.engine.(http3Engine); ok && len(addrs) > 0 {
+	if e, ok := n.plane.Engine().(http3Engine); ok && len(addrs) > 0 {
 		return e.HTTP3Connections(addrs)
 	}
 	return nil
@@ -25,14 +25,14 @@ func (n *Node) http3Connections(addrs []netip.Addr) []engine.HTTP3Connection {
 
 // endHTTP3 closes the HTTP/3 connections to addrs.
 func (n *Node) endHTTP3(addrs []netip.Addr) {
-	if e, ok := n.engine.(http3Engine); ok {
+	if e, ok := n.plane.Engine().(http3Engine); ok {
 		e.EndHTTP3(addrs)
 	}
 }
 
 // http3 returns where the engine serves HTTP/3, and the mark of its connections.
 func (n *Node) http3() (at []netip.AddrPort, mark [vip.QUICMark]byte) {
-	e, ok := n.engine.(http3Engine)
+	e, ok := n.plane.Engine().(http3Engine)
 	if !ok {
 		return nil, mark
 	}

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/skeinlb/skein/config"
 	"github.com/skeinlb/skein/state"
 	"github.com/skeinlb/skein/vip"
 )
@@ -26,7 +27,7 @@ func (n *Node) leave(drain time.Duration) {
 	n.leaving.Set(true)
 	ctx, cancel := context.WithTimeout(context.Background(), drain)
 	defer cancel()
-	if n.engine != nil { // a witness says nothing, and flaps for nobody
+	if n.conf.Role != config.Witness { // a witness says nothing, and flaps for nobody
 		// A node with nothing to give away has left before its gossip is woken, and would be one that was lost.
 		word, enough := context.WithTimeout(context.Background(), wordSpreads)
 		_, _ = n.farewell.Wait(word, func(said bool) bool { return said })
@@ -115,10 +116,10 @@ func pause(ctx context.Context, d time.Duration) {
 }
 
 func (n *Node) drainEngine(ctx context.Context) {
-	if n.engine == nil {
+	if n.conf.Role == config.Witness {
 		return
 	}
-	if err := n.engine.Drain(ctx); err != nil {
+	if err := n.plane.Engine().Drain(ctx); err != nil {
 		n.log.Info("drain ended early", "why", err)
 	}
 }

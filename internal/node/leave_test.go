@@ -39,7 +39,7 @@ func (g *slowGuard) has(ok bool) bool {
 func TestTheLastWordToTheGuardIsThatTheNodeStops(t *testing.T) {
 	stopped := make(chan struct{})
 	g := &slowGuard{}
-	n := &Node{conf: &config.Node{Role: config.Balancer}, guard: g}
+	n := &Node{plane: planeWith(lingering{}), conf: &config.Node{Role: config.Balancer}, guard: g}
 	g.then = func() {
 		go func() { n.letGo(); close(stopped) }()
 		for !n.draining.Load() {

@@ -18,10 +18,9 @@ import (
 	"github.com/skeinlb/skein/api"
 	"github.com/skeinlb/skein/cluster"
 	"github.com/skeinlb/skein/config"
-	"github.com/skeinlb/skein/engine"
-	"github.com/skeinlb/skein/healthcheck"
 	"github.com/skeinlb/skein/internal/host"
 	"github.com/skeinlb/skein/internal/logline"
+	"github.com/skeinlb/skein/internal/node/dataplane"
 	"github.com/skeinlb/skein/internal/notice"
 	"github.com/skeinlb/skein/internal/segment"
 	"github.com/skeinlb/skein/internal/watch"
@@ -38,23 +37,8 @@ type Guard interface {
 	Close() // releases everything
 }
 
-// Engine is what a node asks of its data plane. *engine.Engine is one.
-type Engine interface {
-	Run(context.Context) error
-	Apply(*config.Config) error
-	Check(*config.Config) error
-	SetHealth([]engine.ServerHealth)
-	SetAdmins([]engine.ServerAdmin)
-	SetCertificates([]*engine.Certificate) error
-	SetTicketKeys([]engine.TicketKey) error
-	SetChallenges([]engine.Challenge) error
-	SetList(name string, entries []config.ListEntry)
-	SetMap(name string, entries []config.MapEntry)
-	Stats() engine.Stats
-	Problems() engine.Stats
-	Leave([]netip.Addr)
-	Drain(context.Context) error
-}
+// Engine serves the traffic of a node.
+type Engine = dataplane.Engine
 
 // Options is what a node of a cluster needs. The edges are nil for a real node; simulations bring their own.
 type Options struct {
@@ -98,18 +82,14 @@ type Node struct {
 	machine     *state.Machine
 	cluster     *cluster.Cluster
 	guard       Guard
-	hands       Handover             // nil: a simulation, a witness, or the kernel cannot; see handing
-	flows       Flows                // the same
-	engine      Engine               // nil on a witness
-	loops       int                  // of the engine
-	ownLog      func() logline.State // see Options.LogFare
-	recentLog   func() []byte        // see Options.RecentLog
-	file        string               // see Options.File
-	reopenLog   func()               // nil on a witness
-	pace        pacer
-	summed      atomic.Pointer[summed] // of the last report
-	checker     *healthcheck.Checker
-	served      served
+	hands       Handover // nil: a simulation, a witness, or the kernel cannot; see handing
+	flows       Flows    // the same
+	plane       *dataplane.Plane
+	loops       int                        // of the engine
+	ownLog      func() logline.State       // see Options.LogFare
+	recentLog   func() []byte              // see Options.RecentLog
+	file        string                     // see Options.File
+	summed      atomic.Pointer[summed]     // of the last report
 	checks      *host.Checks               // of this host
 	hooks       *host.Hooks                // the same
 	notices     []*notice.Sender           // in the order of node.hcl
@@ -118,7 +98,6 @@ type Node struct {
 	routesError watch.Value[string]        // of coupleRoutes; "": none
 	adminShut   watch.Value[error]         // why the admin port is not open; nil: it is, or there is none
 	metricsShut watch.Value[error]         // the same of the metrics port
-	dropped     dropped                    // of the access log
 	admin       net.Listener
 	authorities http.RoundTripper // see Options
 
@@ -137,13 +116,6 @@ type Node struct {
 	uncounted bool                // flows could not
 	addresses func() []netip.Addr // of the host; nil: it has none of its own
 
-	telling sync.Mutex // see tell
-	// telling guards the following.
-	ticketTold     uint64 // number of the newest ticket key that the engine has
-	challengesTold answers
-
-	running   watch.Value[api.Running]
-	blocked   watch.Value[[]engine.Blocked]
 	lacks     watch.Value[netip.Addr]           // the address by which others reach this node, while the host does not have it
 	strays    watch.Value[[]string]             // addresses of VIPs that somebody else has put on this host
 	flapping  watch.Value[map[string]time.Time] // nodes that were lost too often of late, and until when
@@ -157,22 +129,12 @@ type Node struct {
 	own       watch.Value[[]flow]               // connections to VIPs that are older than a moment, sorted
 	peerFlows peerFlows
 	reach     watch.Value[map[string]segment.Reach] // of VIPs at this node
-	answers   watch.Value[uint64]                   // the newest challenges that the engine answers, see coupleChallenges
 	handing   watch.Value[string]                   // why established connections cannot be kept on a move; empty: they can
 
-	certsMu sync.Mutex
-	// certsMu guards the following.
-	keys      keyring
-	certsTold []state.Certificate // to the engine
-	sealedOff []unusable          // why some of them are not usable
 }
 
 // ReopenLog has the access log's file be opened anew, after it was moved away.
-func (n *Node) ReopenLog() {
-	if n.reopenLog != nil {
-		n.reopenLog()
-	}
-}
+func (n *Node) ReopenLog() { n.plane.ReopenLog() }
 
 // Snapshot writes the replicated state beside the log now. It happens by itself when it is due; this is for whoever wants to choose
 // the moment.

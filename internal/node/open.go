@@ -11,8 +11,7 @@ import (
 	"github.com/skeinlb/skein/engine"
 	"github.com/skeinlb/skein/engine/loop"
 	"github.com/skeinlb/skein/engine/plan"
-	"github.com/skeinlb/skein/healthcheck"
-	"github.com/skeinlb/skein/internal/resolve"
+	"github.com/skeinlb/skein/internal/node/dataplane"
 	"github.com/skeinlb/skein/state"
 	"github.com/skeinlb/skein/vip"
 )
@@ -25,11 +24,9 @@ func Open(o Options) (*Node, error) {
 	n := &Node{
 		conf: o.Config, called: called, version: o.Version, log: o.Log, started: time.Now(),
 		ownLog: o.LogFare, recentLog: o.RecentLog, file: o.File, program: o.Program, inherited: o.Inherited, serving: o.Serving, heirs: make(chan *heir), ending: make(chan struct{}),
-		level:   cmp.Or(o.Level, state.Level),
-		checker: healthcheck.New(o.Log.With("part", "check")),
+		level: cmp.Or(o.Level, state.Level),
 	}
 	n.openHost()
-	n.served.names = resolve.New(o.Log.With("part", "names"))
 	n.machine = state.NewAt(n.level)
 	if o.Network == nil {
 		n.addresses = hostAddresses
@@ -43,7 +40,7 @@ func Open(o Options) (*Node, error) {
 	if err != nil {
 		return nil, err
 	}
-	n.keys.seal, n.authorities = n.cluster.SealKey(), o.Authorities
+	n.authorities = o.Authorities
 	if err := n.openEdges(o); err != nil {
 		return nil, errors.Join(err, n.cluster.Close())
 	}
@@ -71,7 +68,6 @@ func (n *Node) openEdges(o Options) error {
 	alone := o.Guard == nil // a node in a process of its own
 	if i := n.inherited; i != nil {
 		n.follow, sockets, n.loops = make(chan struct{}), i.sockets, i.take.Loops
-		n.checker.Seed(i.verdicts())
 	}
 	if n.guard == nil {
 		calmMonitor()
@@ -84,22 +80,23 @@ func (n *Node) openEdges(o Options) error {
 			n.openHandover()
 		}
 	}
-	switch {
-	case o.Config.Role == config.Witness:
-	case o.Engine != nil:
-		n.engine = o.Engine(n.machine)
-	default:
-		e, err := engine.New(engine.Options{
-			Loops: n.loops, Node: o.Config.Name, Version: o.Version, Sockets: sockets, KeepSockets: n.inherited != nil, Blocked: n.noteBlocked,
-			Log: o.Log.With("part", "engine"), Sticky: n.machine.Tables(), Progress: progress, Failure: n.trafficFailed, FreeBind: true,
-			MaxConnections: o.Config.MaxConnections, ClusterKey: n.cluster.SealKey(), Rests: alone, Preset: n.preset,
-		})
-		if err != nil {
-			n.guard.Close()
-			return err
-		}
-		n.engine, n.reopenLog = e, e.ReopenLog
+	if o.Config.Role == config.Witness {
+		n.plane = dataplane.NewIdle(o.Log)
+		return nil
 	}
+	po := dataplane.Options{Node: o.Config.Name, Log: o.Log, Scripts: o.Config.Scripts, Addresses: n.addresses, EngineOptions: engine.Options{
+		Loops: n.loops, Version: o.Version, Sockets: sockets, KeepSockets: n.inherited != nil, Sticky: n.machine.Tables(), Progress: progress,
+		FreeBind: true, MaxConnections: o.Config.MaxConnections, ClusterKey: n.cluster.SealKey(), Rests: alone,
+	}}
+	if o.Engine != nil {
+		po.Engine = o.Engine(n.machine)
+	}
+	var err error
+	if n.plane, err = dataplane.New(po); err != nil {
+		n.guard.Close()
+		return err
+	}
+	n.plane.Seed(n.inherited.verdicts())
 	return nil
 }
 

@@ -34,7 +34,7 @@ func TestHooksHearOfTheReleaseWhenTheTimeToDrainIsOver(t *testing.T) {
 func TestANodeThatFailsLetsGoWhileItsHooksStillListen(t *testing.T) {
 	g := &holdingGuard{}
 	g.state.Set(vip.State{Connected: true, Held: map[string]vip.Holding{"public": {}}})
-	n := &Node{conf: &config.Node{Role: config.Balancer}, guard: g, log: slog.New(slog.DiscardHandler), ending: make(chan struct{})}
+	n := &Node{plane: planeWith(lingering{}), conf: &config.Node{Role: config.Balancer}, guard: g, log: slog.New(slog.DiscardHandler), ending: make(chan struct{})}
 	synctest.Test(t, func(t *testing.T) {
 		l := newLife(t.Context(), nil)
 		defer l.close()

@@ -1,7 +1,6 @@
 package node
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"maps"
@@ -13,18 +12,15 @@ import (
 	"github.com/skeinlb/skein/api"
 	"github.com/skeinlb/skein/cluster"
 	"github.com/skeinlb/skein/config"
-	"github.com/skeinlb/skein/engine"
-	"github.com/skeinlb/skein/engine/plan"
-	"github.com/skeinlb/skein/healthcheck"
 	"github.com/skeinlb/skein/internal/alarm"
+	"github.com/skeinlb/skein/internal/node/dataplane"
 	"github.com/skeinlb/skein/state"
-	"github.com/skeinlb/skein/state/sticky"
 	"github.com/skeinlb/skein/vip"
 )
 
 // report is what this node observes, for `skein status` on any node. It never waits.
 func (n *Node) report() api.NodeReport {
-	view, guard, running := n.machine.Views().Get(), n.guard.State().Get(), n.running.Get()
+	view, guard, running := n.machine.Views().Get(), n.guard.State().Get(), n.plane.Running().Get()
 	disk := n.cluster.Disk().Get()
 	fit, why := n.fit(running, disk)
 	if fit && guard.Connected && !guard.Fit { // the agent thinks well of itself; a loop of it hangs, say
@@ -44,9 +40,8 @@ func (n *Node) report() api.NodeReport {
 		},
 		HostUnfit: n.hostUnfit(),
 		Penalty:   n.hostPenalty(),
-		Blocked:   reportBlocked(n.blocked.Get()),
 		Log:       n.reportLog(),
-		Tables:    reportTables(n.machine.Tables()),
+		Tables:    dataplane.TableReports(n.machine.Tables()),
 		Parked:    n.reportParked(guard),
 		Flapping:  slices.Sorted(maps.Keys(n.flapping.Get())),
 	}
@@ -63,15 +58,10 @@ func (n *Node) report() api.NodeReport {
 	for _, name := range slices.Sorted(maps.Keys(guard.Unable)) {
 		r.Guard.Unable = append(r.Guard.Unable, api.UnableVIP{Name: name, Why: guard.Unable[name]})
 	}
-	if n.engine != nil {
-		n.reportTraffic(&r, view)
-		r.Short = short(cmp.Or(n.served.now.Get(), view.Config), n.checker.Verdicts().Get())
-		r.Absent = absent(view.Config, n.addresses)
-		if err := n.engine.Problems().Pages; err != nil {
-			r.Revision.Lacks = err.Error()
-		}
-	}
-	r.Alarms = n.alarms(view, guard, running, disk)
+	traffic := n.plane.Status(view.Config)
+	r.Frontends, r.Backends, r.Servers, r.Blocked = traffic.Frontends, traffic.Backends, traffic.Servers, traffic.Blocked
+	r.Absent, r.Short, r.Revision.Lacks = traffic.Absent, traffic.ShortVIPs, traffic.MissingPages
+	r.Alarms = n.alarms(view, guard, traffic.Alarms, disk)
 	return r
 }
 
@@ -162,102 +152,12 @@ func (n *Node) reportState() *api.StateReport {
 	return &api.StateReport{From: v.Index, To: max(v.Index, applied), Sum: s.sum}
 }
 
-// reportTraffic adds what the engine has counted and what the checks see.
-func (n *Node) reportTraffic(r *api.NodeReport, view *state.View) {
-	stats, verdicts := n.engine.Stats(), n.checker.Verdicts().Get()
-	checked := map[string]bool{}
-	named := map[healthcheck.Key]*config.Server{}
-	listeners := map[string][]string{}
-	blocked := n.blocked.Get()
-	if c := view.Config; c != nil {
-		for _, b := range c.Backends {
-			checked[b.Name] = b.Check != nil
-		}
-		for _, f := range c.Frontends {
-			for _, l := range c.Listeners(f) {
-				if !slices.ContainsFunc(blocked, func(b engine.Blocked) bool { return b.Addr == l.Addr }) {
-					listeners[f.Name] = append(listeners[f.Name], l.Addr.String())
-				}
-			}
-		}
-	}
-	r.Servers = n.served.lost()
-	if c := n.served.now.Get(); c != nil {
-		for _, b := range c.Backends {
-			for _, s := range b.Servers {
-				if s.Host != "" {
-					named[healthcheck.Key{Backend: b.Name, Server: s.Name}] = s
-				}
-			}
-		}
-	}
-	var pace paces
-	if before, elapsed, ok := n.pace.since(time.Now()); ok {
-		pace = pacesOf(before, stats, elapsed)
-	}
-	for _, f := range stats.Frontends {
-		r.Frontends = append(r.Frontends, api.FrontendReport{
-			Name: f.Name, Mode: f.Mode.String(), Listeners: listeners[f.Name], Active: f.Open(), Connections: f.Connections,
-			Requests: f.Requests, BytesIn: f.BytesIn, BytesOut: f.BytesOut, Handshakes: f.Handshakes, Resumed: f.Resumed, Errors: failures(f.Totals),
-			Pace: pace.frontends[f.Name],
-		})
-	}
-	for _, b := range stats.Backends {
-		r.Backends = append(r.Backends, api.BackendReport{
-			Backend: b.Name, Usable: b.Usable, Panic: b.Panic, Waiting: b.Waiting, Panicked: b.Balance.Panicked, Queued: b.Balance.Queued,
-			Redispatched: b.Balance.Redispatched, Repeated: b.Balance.Repeated, OverBudget: b.Balance.OverBudget, Ejected: b.Balance.Ejected, Pace: pace.backends[b.Name],
-		})
-		for _, s := range b.Servers {
-			v, seen := verdicts[healthcheck.Key{Backend: b.Name, Server: s.Name}]
-			if !seen {
-				v.Up = true // as the engine takes it, until a probe has said something
-			}
-			sr := api.ServerReport{
-				Backend: b.Name, Server: s.Name, Checked: checked[b.Name], Up: v.Up, Since: v.Since, Why: v.Why, Pending: v.Pending, LatencyMs: millis(v.LastLatency),
-				Active: s.Active, Requests: s.Requests, EjectedUntil: s.EjectedUntil, Ejections: s.Ejections, Pace: pace.servers[[2]string{b.Name, s.Name}],
-			}
-			if at := named[healthcheck.Key{Backend: b.Name, Server: s.Name}]; at != nil {
-				sr.Address, sr.Of = at.Address.String(), at.Of
-			}
-			if s.Ramp < 100 {
-				sr.RampPercent = s.Ramp
-			}
-			sr.Agent, sr.Errors = v.Wish.String(), failures(s.Totals)
-			for _, f := range s.Failures {
-				sr.Failures += f
-			}
-			r.Servers = append(r.Servers, sr)
-		}
-	}
-}
-
-// failures are the counters of what went wrong that are not zero, by name.
-func failures(t plan.Totals) map[string]uint64 {
-	m := map[string]uint64{}
-	for i, c := range t.Failures {
-		if c > 0 && engine.Failure(i) != plan.None {
-			m[engine.Failure(i).String()] = c
-		}
-	}
-	return m
-}
-
-func reportTables(tables *sticky.Tables) []api.TableReport {
-	var ts []api.TableReport
-	for _, t := range tables.Stats() {
-		ts = append(ts, api.TableReport{
-			Backend: t.Name, Entries: uint64(t.Entries), Size: uint64(t.Size), Pending: uint64(t.Pending), Learned: t.Learned, Dropped: t.Dropped,
-			Expired: t.Expired, Hits: t.Hits, Misses: t.Misses,
-		})
-	}
-	return ts
-}
-
 // alarms are what needs a human on this node, with the next command to type.
-func (n *Node) alarms(view *state.View, guard vip.State, running api.Running, disk error) []api.Alarm {
+func (n *Node) alarms(view *state.View, guard vip.State, traffic []api.Alarm, disk error) []api.Alarm {
 	as := &alarm.List{}
 	n.logAlarms(as, view, guard, disk)
-	n.serviceAlarms(as, running)
+	*as = append(*as, traffic...)
+	n.serviceAlarms(as)
 	n.guardAlarms(as, view, guard)
 	n.vipAlarms(as, view, guard)
 	vrrpAuthAlarms(as, guard)
@@ -296,32 +196,13 @@ func (n *Node) logAlarms(as *alarm.List, view *state.View, guard vip.State, disk
 }
 
 // serviceAlarms are about what this node runs.
-func (n *Node) serviceAlarms(as *alarm.List, running api.Running) {
+func (n *Node) serviceAlarms(as *alarm.List) {
 	if f := n.onDisk.Get().Failed; f != nil {
 		went := "continued"
 		if f.Restarted {
 			went = "was restarted"
 		}
 		as.Warning("upgrade_failed", "", "correct the cause, then `skein node upgrade "+n.conf.Name+"`", "the upgrade to %s failed, and %s %s: %s", f.Version, n.version, went, f.Why)
-	}
-	if running.Error != "" {
-		as.Critical("revision_refused", "", "correct the cause, then apply the same text again: `skein show > FILE; skein apply FILE`",
-			"revision %d is not in force here: %s", running.Tried, running.Error)
-	}
-	if n.engine != nil {
-		stats := n.engine.Problems()
-		if stats.Revoked != nil {
-			as.Critical("revocation_list_invalid", "", "install a valid revocation list: it is read within a minute", "clients' certificates cannot be checked for revocation: %v", stats.Revoked)
-		}
-		if stats.Pages != nil {
-			as.Warning("error_page_missing", "", "install the file, then apply the same text again: `skein show > FILE; skein apply FILE`", "skein uses its standard page for some errors: %v", stats.Pages)
-		}
-		switch log, drops := stats.Log, n.dropped.lately(stats.Log.Dropped, time.Now()); {
-		case log.Problem != "":
-			as.Warning("access_log_failed", "", "correct the cause: skein tries again every second", "the access log is not written: %s; %d lines are lost", log.Problem, log.Dropped)
-		case drops:
-			as.Warning("access_log_drops", "", "check the program that reads it, or its disk; the alarm ends a minute after the last lost line", "the access log drops lines: %d are lost", log.Dropped)
-		}
 	}
 	if err := n.adminShut.Get(); err != nil {
 		as.Warning("admin_port_closed", "", "free the port, and skein opens it by itself; or correct admin in node.hcl, then `skein node upgrade "+n.conf.Name+"`", "the admin port is not open: %v", err)
@@ -332,10 +213,6 @@ func (n *Node) serviceAlarms(as *alarm.List, running api.Running) {
 	if l := n.reportLog(); l != nil && l.Problem != "" {
 		as.Warning("agent_log_failed", "", "restart the program that reads the agent's standard error, for example `systemctl restart systemd-journald`",
 			"the agent's own log is not written: %s; %d lines are lost", l.Problem, l.Dropped)
-	}
-	for _, c := range n.unusableCertificates() {
-		as.Critical("certificate_unusable", c.name, "import the certificate again. If that does not help, join the node again: `skein node remove "+n.conf.Name+"` on another node, then `skein cluster join` here",
-			"%v", c.err)
 	}
 }
 

@@ -1,7 +1,6 @@
 package node
 
 import (
-	"sync"
 	"time"
 
 	"github.com/skeinlb/skein/api"
@@ -29,25 +28,4 @@ func logProblem(s logline.State) string {
 		return "no program has read it for " + s.Stuck.Round(time.Second).String()
 	}
 	return ""
-}
-
-// droppedFor is for how long lines that the access log has dropped are worth an alarm.
-const droppedFor = time.Minute
-
-// dropped is when a count of dropped lines was last seen to grow. Its zero value is ready, and any goroutine may use it.
-type dropped struct {
-	mu sync.Mutex
-	// mu guards the following.
-	count uint64
-	at    time.Time
-}
-
-// lately notes the count of now, and reports whether it has grown within droppedFor.
-func (d *dropped) lately(count uint64, now time.Time) bool {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	if count > d.count {
-		d.count, d.at = count, now
-	}
-	return d.count > 0 && now.Sub(d.at) < droppedFor
 }

@@ -6,51 +6,21 @@ import (
 	"net/netip"
 	"strings"
 	"testing"
-	"testing/synctest"
 	"time"
 
-	"github.com/skeinlb/skein/api"
 	"github.com/skeinlb/skein/config"
-	"github.com/skeinlb/skein/engine"
 	"github.com/skeinlb/skein/internal/alarm"
 )
 
-// troubled is an engine that has problems, and nothing else.
-type troubled struct {
-	Engine
-	stats engine.Stats
-}
-
-func (e *troubled) Problems() engine.Stats { return e.stats }
-
 func (n *Node) serviceSays(words string) bool {
 	as := &alarm.List{}
-	n.serviceAlarms(as, api.Running{})
+	n.serviceAlarms(as)
 	for _, a := range *as {
 		if strings.Contains(a.What, words) {
 			return true
 		}
 	}
 	return false
-}
-
-// A write to a pipe that nobody reads does not fail: it hangs, and lines are dropped. That is an alarm until it has been over for a while.
-func TestAnAccessLogThatDropsLinesIsAnAlarm(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		e := &troubled{}
-		n := &Node{conf: &config.Node{Name: "lb1"}, engine: e}
-		for i, step := range []struct {
-			after   time.Duration
-			dropped uint64
-			want    bool
-		}{{0, 0, false}, {time.Second, 40, true}, {droppedFor / 2, 40, true}, {droppedFor, 40, false}, {time.Hour, 41, true}} {
-			time.Sleep(step.after)
-			e.stats.Log.Dropped = step.dropped
-			if got := n.serviceSays("the access log drops lines"); got != step.want {
-				t.Errorf("step %d: alarm: %v, want %v", i, got, step.want)
-			}
-		}
-	})
 }
 
 // Another program has the admin port. Status says so until the port is free.
@@ -85,7 +55,7 @@ func TestAMetricsPortInUseIsAnAlarm(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer other.Close()
-	n := &Node{conf: &config.Node{Name: "lb1", Metrics: netip.MustParseAddrPort(other.Addr().String())}, log: slog.New(slog.DiscardHandler)}
+	n := &Node{plane: planeWith(lingering{}), conf: &config.Node{Name: "lb1", Metrics: netip.MustParseAddrPort(other.Addr().String())}, log: slog.New(slog.DiscardHandler)}
 	l := newLife(t.Context(), nil)
 	defer l.close()
 	n.serveMetrics(l)

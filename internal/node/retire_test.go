@@ -8,6 +8,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/skeinlb/skein/config"
 	"github.com/skeinlb/skein/engine"
 	"github.com/skeinlb/skein/state"
 )
@@ -38,7 +39,7 @@ func TestAFormerAgentEndsWithASuccessorThatFails(t *testing.T) {
 				t.Fatal(err)
 			}
 			defer theirs.Close()
-			n := &Node{log: slog.New(slog.DiscardHandler), machine: state.New(), engine: lingering{}}
+			n := &Node{log: slog.New(slog.DiscardHandler), machine: state.New(), plane: planeWith(lingering{}), conf: &config.Node{}}
 			h := &heir{conn: ours, drain: drain, ended: make(chan struct{})}
 			if c.status != nil {
 				time.AfterFunc(fails, func() {

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/skeinlb/skein/api"
+	"github.com/skeinlb/skein/config"
 	"github.com/skeinlb/skein/internal/metrics"
 )
 
@@ -76,10 +77,9 @@ func (n *Node) Run(ctx context.Context, drain time.Duration) error {
 	if n.inherited == nil {
 		n.noteFailed(restartedAfter())
 	}
-	if n.engine != nil {
-		l.task("engine", &l.plane, l.serving, n.engine.Run)
-		l.task("health checks", &l.rest, l.ctx, n.checker.Run)
-		l.task("names of servers", &l.rest, l.ctx, n.served.names.Run)
+	if n.conf.Role != config.Witness {
+		l.task("engine", &l.plane, l.serving, n.plane.Engine().Run)
+		l.task("health checks", &l.rest, l.ctx, n.plane.Run)
 	}
 	l.task("cluster", &l.rest, l.ctx, n.cluster.Run)
 	stop := ctx.Done()
@@ -108,23 +108,23 @@ func (n *Node) Run(ctx context.Context, drain time.Duration) error {
 // coupleAll starts the flows between the packages, each in the file of its name.
 func (n *Node) coupleAll(l *life) {
 	for _, f := range []func(context.Context){
-		n.coupleGuard, n.coupleFitness, n.coupleConfig, n.coupleNames, n.coupleConfirmation, n.coupleHealth, n.coupleAdmin, n.coupleLists, n.coupleMaps, n.coupleGossip, n.coupleLevel, n.coupleSeed,
+		n.coupleGuard, n.coupleFitness, n.coupleConfirmation, n.coupleGossip, n.coupleLevel, n.coupleSeed,
 		n.couplePlacement, n.couplePair, n.coupleSuperseded, n.coupleDrain, n.coupleFlows, n.coupleWake, n.coupleLeadership, n.coupleElection,
-		n.coupleSticky, n.coupleTime, n.coupleHistory, n.coupleCertificates, n.coupleTickets, n.turnTickets, n.coupleChallenges, n.coupleOrders,
+		n.coupleSticky, n.coupleTime, n.coupleHistory, n.coupleTickets, n.coupleOrders,
 	} {
 		l.couple(f)
 	}
+	l.couple(func(ctx context.Context) { n.plane.Follow(ctx, n.machine.Views(), n.cluster.SealKey()) })
 	if n.addresses != nil {
 		l.run(n.coupleAddress)
 	}
-	if n.addresses != nil && n.engine != nil {
+	if n.addresses != nil && n.conf.Role != config.Witness {
 		l.couple(n.coupleReach)
 	}
-	if n.engine != nil {
+	if n.conf.Role != config.Witness {
 		l.run(n.checks.Run)
 		l.couple(n.coupleHooks)
 		l.couple(n.coupleRoutes)
-		l.run(func(ctx context.Context) { n.pace.run(ctx, n.engine.Stats) })
 	}
 	if n.program != "" {
 		l.run(n.coupleProgram)
@@ -152,8 +152,8 @@ func (n *Node) metricsSources() metrics.Sources {
 		}
 		return nil
 	}
-	if n.engine != nil {
-		from.Engine = n.engine.Stats
+	if n.conf.Role != config.Witness {
+		from.Engine = n.plane.Engine().Stats
 	}
 	return from
 }

@@ -9,7 +9,6 @@ import (
 
 	"github.com/skeinlb/skein/api"
 	"github.com/skeinlb/skein/config"
-	"github.com/skeinlb/skein/engine"
 	"github.com/skeinlb/skein/internal/acme"
 	"github.com/skeinlb/skein/internal/backup"
 	"github.com/skeinlb/skein/internal/web"
@@ -28,8 +27,8 @@ func (n *Node) serveAPI(ctx context.Context) error {
 		}
 	}
 	server := api.New(api.Options{
-		Self: n.conf.Name, Views: n.machine.Views(), Running: &n.running, Report: n.report, Check: n.check, Absent: n.absent, Explain: n.explain,
-		Purge: n.purge, Connections: n.connections, Debug: n.debug, Fingerprint: n.fingerprint,
+		Self: n.conf.Name, Views: n.machine.Views(), Running: n.plane.Running(), Report: n.report, Check: n.plane.Engine().Check, Absent: n.plane.Absent, Explain: n.explain,
+		Purge: n.plane.Purge, Connections: n.plane.Connections, Debug: n.debug, Fingerprint: n.fingerprint,
 		Seal: n.cluster.SealKey().Seal, Open: n.cluster.SealKey().Open,
 		Profiles: func(ctx context.Context, a *config.ACME) (map[string]string, error) {
 			return acme.Profiles(ctx, a, n.authorities, n.version)
@@ -56,13 +55,4 @@ func (n *Node) serveAPI(ctx context.Context) error {
 	err := errors.Join(<-ended, <-ended)
 	<-people
 	return err
-}
-
-// purge removes answers from the cache, if this node has an engine that keeps some.
-func (n *Node) purge(r api.PurgeRequest) int {
-	e, ok := n.engine.(interface{ PurgeCache(engine.Purge) int })
-	if !ok {
-		return 0
-	}
-	return e.PurgeCache(engine.Purge{Host: r.Host, Path: r.Path, Prefix: r.Prefix})
 }

@@ -2,14 +2,11 @@ package node
 
 import (
 	"maps"
-	"slices"
 	"testing"
 	"time"
 
 	"github.com/skeinlb/skein/api"
 	"github.com/skeinlb/skein/cluster"
-	"github.com/skeinlb/skein/config"
-	"github.com/skeinlb/skein/healthcheck"
 	"github.com/skeinlb/skein/state"
 )
 
@@ -158,62 +155,4 @@ func parse(t *testing.T, s string) time.Duration {
 		t.Fatal(err)
 	}
 	return d
-}
-
-// What a node says of itself in its gossip: the VIPs behind which it sees too few servers in any backend, be it a route's.
-func TestANodeSaysBehindWhichVIPsItSeesTooFewServers(t *testing.T) {
-	c, diags := config.Parse("edge.hcl", []byte(`
-vip "a" {
-  address         = "198.18.1.10/24"
-  minimum_servers = 2
-}
-vip "b" {
-  address         = "198.18.1.11/24"
-  minimum_servers = 1
-}
-vip "c" { address = "198.18.1.12/24" }
-frontend "f" {
-  vip     = ["a", "c"]
-  http    = 80
-  route "r" {
-    path    = "/one"
-    backend = "one"
-  }
-  backend = "two"
-}
-frontend "g" {
-  vip     = "b"
-  http    = 80
-  backend = "two"
-}
-backend "one" {
-  server "s1" { address = "198.18.2.1:80" }
-}
-backend "two" {
-  server "s1" { address = "198.18.2.1:80" }
-  server "s2" { address = "198.18.2.2:80" }
-}
-`))
-	if diags.HasErrors() {
-		t.Fatal(diags)
-	}
-	one1 := healthcheck.Key{Backend: "one", Server: "s1"}
-	two1, two2 := healthcheck.Key{Backend: "two", Server: "s1"}, healthcheck.Key{Backend: "two", Server: "s2"}
-	for _, x := range []struct {
-		down []healthcheck.Key
-		want []string
-	}{
-		{nil, nil},
-		{[]healthcheck.Key{one1}, []string{"a"}}, // two are asked for, the backend has one: all of them
-		{[]healthcheck.Key{two1}, []string{"a"}},
-		{[]healthcheck.Key{two1, two2}, []string{"a", "b"}},
-	} {
-		verdicts := map[healthcheck.Key]healthcheck.Verdict{}
-		for _, k := range x.down {
-			verdicts[k] = healthcheck.Verdict{}
-		}
-		if got := readSummary(summarize(summary{}, c, api.Running{}, verdicts)).Short; !slices.Equal(got, x.want) {
-			t.Errorf("down %v: short of servers behind %v, want %v", x.down, got, x.want)
-		}
-	}
 }

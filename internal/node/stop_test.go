@@ -52,7 +52,7 @@ func TestANodeThatStopsIsNotFollowed(t *testing.T) {
 		if err := os.WriteFile(program, []byte(text), 0o755); err != nil {
 			t.Fatal(err)
 		}
-		n := &Node{conf: &config.Node{Name: "lb1"}, machine: state.New(), guard: &yieldingGuard{}, program: program, heirs: make(chan *heir), ending: make(chan struct{})}
+		n := &Node{plane: planeWith(lingering{}), conf: &config.Node{Name: "lb1"}, machine: state.New(), guard: &yieldingGuard{}, program: program, heirs: make(chan *heir), ending: make(chan struct{})}
 		n.log = slog.New(hears{text: "the new agent is ready", then: sync.OnceFunc(func() { close(n.ending) })})
 		if early {
 			n.log.Info("the new agent is ready")
@@ -195,7 +195,7 @@ func TestAFormerAgentStopsAsAnyOther(t *testing.T) {
 				t.Fatal(err)
 			}
 			defer theirs.Close()
-			n := &Node{log: slog.New(slog.DiscardHandler), machine: state.New(), engine: c.engine}
+			n := &Node{log: slog.New(slog.DiscardHandler), machine: state.New(), plane: planeWith(c.engine), conf: &config.Node{}}
 			ctx, signal := context.WithTimeout(t.Context(), asked)
 			defer signal()
 			begin := time.Now()

@@ -19,7 +19,6 @@ import (
 	"github.com/skeinlb/skein/cluster"
 	"github.com/skeinlb/skein/config"
 	"github.com/skeinlb/skein/engine"
-	"github.com/skeinlb/skein/healthcheck"
 	"github.com/skeinlb/skein/state"
 	"github.com/skeinlb/skein/vip"
 )
@@ -131,16 +130,16 @@ func TestNamesThatFit(t *testing.T) {
 func TestASuccessorHasTheLoopsOfTheFormerAgent(t *testing.T) {
 	for loops := 1; loops <= 5; loops += 2 {
 		log := slog.New(slog.DiscardHandler)
-		n := &Node{machine: state.New(), cluster: new(cluster.Cluster), inherited: &Inheritance{take: take{Loops: loops}}, checker: healthcheck.New(log)}
+		n := &Node{machine: state.New(), cluster: new(cluster.Cluster), inherited: &Inheritance{take: take{Loops: loops}}}
 		if err := n.openEdges(Options{Config: &config.Node{Name: "lb1", Role: config.Balancer}, Guard: &stillGuard{}, Log: log}); err != nil {
 			t.Fatal(err)
 		}
-		if got := len(n.engine.Stats().Loops); got != loops || n.loops != loops {
+		if got := len(n.plane.Engine().Stats().Loops); got != loops || n.loops != loops {
 			t.Errorf("after %d loops: %d in the engine, %d for the guard and whoever follows", loops, got, n.loops)
 		}
 		ended, end := context.WithCancel(t.Context())
 		end()
-		if err := n.engine.Run(ended); err != nil {
+		if err := n.plane.Engine().Run(ended); err != nil {
 			t.Error(err)
 		}
 	}

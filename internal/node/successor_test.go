@@ -60,12 +60,12 @@ func (g *stillGuard) State() *watch.Value[vip.State] { return &g.state }
 // A node that could not put the newest configuration in force serves the one before. A successor has the newest alone, would fail as this
 // one did, and so would this binary in another process: nobody would serve.
 func TestANodeThatServesAnOlderConfigurationIsNotFollowed(t *testing.T) {
-	n := &Node{machine: state.New(), guard: &stillGuard{}, program: "/nowhere"}
-	n.running.Set(api.Running{Revision: 4, Tried: 5, Error: "listen on 198.51.100.100:80: address already in use"})
+	n := &Node{plane: planeWith(lingering{}), machine: state.New(), guard: &stillGuard{}, program: "/nowhere"}
+	n.plane.Running().Set(api.Running{Revision: 4, Tried: 5, Error: "listen on 198.51.100.100:80: address already in use"})
 	if h, err := n.readyHeir(t.Context()); !errors.Is(err, errBehind) || !strings.Contains(err.Error(), "revision 5: listen on") {
 		t.Errorf("%+v, %v; want that it is refused, and why", h, err)
 	}
-	n.running.Set(api.Running{Revision: 5, Tried: 5})
+	n.plane.Running().Set(api.Running{Revision: 5, Tried: 5})
 	if _, err := n.readyHeir(t.Context()); !errors.Is(err, errSuccessor) {
 		t.Errorf("%v; want an attempt to start %s", err, n.program)
 	}
@@ -74,7 +74,7 @@ func TestANodeThatServesAnOlderConfigurationIsNotFollowed(t *testing.T) {
 // With another name in node.hcl, a successor would be no member: it would give the addresses away, and nobody could upgrade it back.
 func TestASuccessorIsTheSameNode(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "next")
-	n := &Node{conf: &config.Node{Name: "lb1", DataDir: t.TempDir()}, machine: state.New(), guard: &stillGuard{}, program: path}
+	n := &Node{plane: planeWith(lingering{}), conf: &config.Node{Name: "lb1", DataDir: t.TempDir()}, machine: state.New(), guard: &stillGuard{}, program: path}
 	for _, c := range []struct {
 		says string
 		want error

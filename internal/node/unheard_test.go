@@ -41,7 +41,7 @@ func TestANodeIsNotFreeOfFaultsBecauseItsGossipIsLate(t *testing.T) {
 			seen.Peers[name] = vip.PeerState{Alive: true, AgentAlive: says != "dead", Fit: true}
 			members = append(members, cluster.Member{Name: name, Alive: says != "", Meta: []byte(says)})
 		}
-		n := &Node{conf: &config.Node{Name: "witness"}}
+		n := &Node{plane: planeWith(lingering{}), conf: &config.Node{Name: "witness"}}
 		health, past, begin := n.health(view, seen, members), standings{}, time.Now()
 		past.note(begin, health, nil)
 		past.note(begin.Add(c.after), health, nil)

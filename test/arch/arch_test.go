@@ -55,10 +55,15 @@ var mayImport = map[string][]string{
 	"internal/host":         {"config"},
 	"internal/notice":       {},
 	"internal/alarm":        {"api"},
-	"internal/node":         {"internal/acme", "internal/alarm", "internal/backup", "internal/evidence", "internal/host", "internal/logline", "internal/metrics", "internal/notice", "internal/resolve", "internal/segment", "internal/web", "api", "cluster", "config", "engine", "healthcheck", "state", "vip"},
+	"internal/node":         {"internal/acme", "internal/alarm", "internal/backup", "internal/evidence", "internal/host", "internal/inputfile", "internal/logline", "internal/metrics", "internal/notice", "internal/segment", "internal/web", "api", "cluster", "config", "engine", "healthcheck", "state", "vip"},
 	"internal/backup":       {"api"},
+	"internal/inputfile":    {"config"},
 	"internal/decision":     {"config", "engine/h1", "engine/plan"},
 	"internal/plaintext":    {},
+
+	// The subsystems of a node import neither the node nor one another. See also TestANodeIsMadeOfSubsystems.
+	"internal/node/dataplane":  {"api", "config", "engine", "healthcheck", "state", "internal/acme", "internal/alarm", "internal/host", "internal/resolve"},
+	"internal/node/standalone": {"api", "config", "engine", "healthcheck", "state", "internal/acme", "internal/inputfile", "internal/metrics", "internal/node/dataplane"},
 
 	// Each program's reader knows what a draft is, and no other program.
 	"internal/importer":            {"config", "internal/plaintext"},
@@ -76,7 +81,7 @@ var mayImport = map[string][]string{
 	"internal/race":       {},
 	"internal/lab":        {},
 	"internal/lab/fleet":  {"internal/lab", "api"},
-	"cmd/skein":           {"internal/backup", "internal/decision", "internal/evidence", "internal/importer", "internal/logline", "internal/node", "internal/plaintext", "internal/rights", "internal/lab", "api", "api/client", "config", "state/cert"},
+	"cmd/skein":           {"internal/backup", "internal/decision", "internal/evidence", "internal/importer", "internal/inputfile", "internal/logline", "internal/node", "internal/plaintext", "internal/rights", "internal/lab", "api", "api/client", "config", "state/cert"},
 	"test":                {"api", "cluster", "cmd", "config", "engine", "healthcheck", "internal", "state", "vip"},
 
 	// What is done once for all versions of HTTP knows none of them, nor a connection: neither the codec nor the proxy.

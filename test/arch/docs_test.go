@@ -109,7 +109,7 @@ func TestFlowsStandInFilesNamedAfterThem(t *testing.T) {
 			t.Errorf("%s has %d flows, want one", name, len(found))
 		}
 	}
-	if seen < 20 {
+	if seen < 5 {
 		t.Errorf("only %d flows found: the test does not read them", seen)
 	}
 }

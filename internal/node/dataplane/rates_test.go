@@ -1,4 +1,4 @@
-package node
+package dataplane
 
 import (
 	"context"
@@ -28,7 +28,7 @@ func TestThePaceIsOfTheLastSeconds(t *testing.T) {
 		stats := func() engine.Stats {
 			return engine.Stats{Frontends: []engine.FrontendStats{{Name: "f", Totals: counted.Totals()}}}
 		}
-		var p pacer
+		var p rateMeter
 		if _, _, ok := p.since(time.Now()); ok {
 			t.Error("there is a pace before anything was copied")
 		}
@@ -42,7 +42,7 @@ func TestThePaceIsOfTheLastSeconds(t *testing.T) {
 			if !ok {
 				t.Fatal("no copy")
 			}
-			return pacesOf(before, stats(), elapsed).frontends["f"]
+			return ratesOf(before, stats(), elapsed).frontends["f"]
 		}
 		traffic(&counted, 100, 200*time.Millisecond)
 		time.Sleep(2 * time.Second)
@@ -64,5 +64,32 @@ func TestThePaceIsOfTheLastSeconds(t *testing.T) {
 		}
 		cancel()
 		<-done
+	})
+}
+
+// troubled is an engine that has problems, and nothing else.
+type troubled struct {
+	Engine
+	stats engine.Stats
+}
+
+func (e *troubled) Problems() engine.Stats { return e.stats }
+
+// A write to a pipe that nobody reads does not fail: it hangs, and lines are dropped. That is an alarm until it has been over for a while.
+func TestAnAccessLogThatDropsLinesIsAnAlarm(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		e := &troubled{}
+		p := &Plane{engine: e}
+		for i, step := range []struct {
+			after   time.Duration
+			dropped uint64
+			want    bool
+		}{{0, 0, false}, {time.Second, 40, true}, {dropAlarmFor / 2, 40, true}, {dropAlarmFor, 40, false}, {time.Hour, 41, true}} {
+			time.Sleep(step.after)
+			e.stats.Log.Dropped = step.dropped
+			if got := len(p.alarms(nil)) == 1; got != step.want {
+				t.Errorf("step %d: alarm: %v, want %v", i, got, step.want)
+			}
+		}
 	})
 }

@@ -1,4 +1,4 @@
-package node
+package standalone
 
 import (
 	"bytes"
@@ -69,10 +69,10 @@ func TestAnExpiredCertificateCostsOnlyItsOwnSite(t *testing.T) {
 			file := write("edge.hcl", fmt.Appendf(nil,
 				"frontend \"web\" {\n  bind = [\"127.0.0.1\"]\n  https = %d\n  certificates = [\"old\", \"shop\"]\n  route \"all\" {\n    respond { status = 204 }\n  }\n}\n", port))
 			var log bytes.Buffer
-			s, diags, err := OpenSingle(file, []CertificateFiles{
+			s, diags, err := New(file, Options{Certificates: []CertificateFiles{
 				{Name: "old", Files: []string{write("old.pem", chainUntil(t, "old.example.com", ends[0], ends[1]))}},
 				{Name: "shop", Files: []string{write("shop.pem", chainUntil(t, "shop.example.com", valid, valid))}},
-			}, slog.New(slog.NewTextHandler(&log, &slog.HandlerOptions{Level: slog.LevelError})))
+			}}, slog.New(slog.NewTextHandler(&log, &slog.HandlerOptions{Level: slog.LevelError})))
 			if err != nil {
 				t.Fatal(err, diags)
 			}

@@ -1,4 +1,4 @@
-package node
+package standalone
 
 import (
 	"context"
@@ -18,24 +18,24 @@ import (
 	"github.com/skeinlb/skein/state/cert"
 )
 
-// ownState is what a node without a cluster has to remember: the state machine of a cluster, whose only log is a snapshot after each command,
-// in a directory. Of the configuration it knows what certificates are ordered by.
-type ownState struct {
+// store keeps ordered certificates in a directory. It is the state machine of a cluster, with a
+// snapshot after each command in place of a log.
+type store struct {
 	dir     string
 	machine *state.Machine
 	seal    cert.SealKey
-	lock    *os.File // as long as it is open, no other process has the directory
+	lock    *os.File // It keeps other processes out of the directory.
 
-	mu    sync.Mutex // held while a command is applied and stored
+	mu    sync.Mutex // It is held while a command is applied and stored.
 	index uint64
 }
 
-// openOwnState opens the directory, or makes it.
-func openOwnState(dir, node string) (*ownState, error) {
+// openStore opens or creates the directory.
+func openStore(dir, node string) (*store, error) {
 	if err := os.MkdirAll(dir, 0o700); err != nil {
 		return nil, err
 	}
-	s := &ownState{dir: dir, machine: state.New()}
+	s := &store{dir: dir, machine: state.New()}
 	var err error
 	if s.lock, err = os.OpenFile(s.path("lock"), os.O_RDWR|os.O_CREATE, 0o600); err != nil {
 		return nil, err
@@ -52,10 +52,10 @@ func openOwnState(dir, node string) (*ownState, error) {
 	return s, nil
 }
 
-func (s *ownState) path(name string) string { return filepath.Join(s.dir, name) }
+func (s *store) path(name string) string { return filepath.Join(s.dir, name) }
 
-// load reads what there is, or begins anew.
-func (s *ownState) load(node string) error {
+// load reads the stored state, or creates a new one.
+func (s *store) load(node string) error {
 	key, err := os.ReadFile(s.path("seal.key"))
 	if errors.Is(err, fs.ErrNotExist) {
 		key = cert.NewSealKey()
@@ -68,7 +68,7 @@ func (s *ownState) load(node string) error {
 	f, err := os.Open(s.path("state"))
 	if errors.Is(err, fs.ErrNotExist) {
 		return s.propose(context.Background(), state.Found{
-			ClusterID: "none", Gossip: make([]byte, 32), Heartbeat: make([]byte, 32), At: time.Now(), Level: state.Level, // keys of nothing
+			ClusterID: "none", Gossip: make([]byte, 32), Heartbeat: make([]byte, 32), At: time.Now(), Level: state.Level, // The keys are not used.
 			Node: state.Node{Name: node, Advertise: netip.AddrPortFrom(netip.IPv6Loopback(), config.DefaultPort), Role: state.Balancer, Fingerprint: "none"},
 		})
 	} else if err != nil {
@@ -82,8 +82,8 @@ func (s *ownState) load(node string) error {
 	return nil
 }
 
-// propose applies a command and stores what has become of the state.
-func (s *ownState) propose(_ context.Context, c state.Command) error {
+// propose applies a command and stores the new state.
+func (s *store) propose(_ context.Context, c state.Command) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.index++
@@ -106,8 +106,8 @@ func (s *ownState) propose(_ context.Context, c state.Command) error {
 	return durable.Replace(s.path("state"), 0o600, now.Persist)
 }
 
-// configure says what the configuration orders.
-func (s *ownState) configure(c *config.Config) error {
+// configure stores c, which names the certificates to order.
+func (s *store) configure(c *config.Config) error {
 	v := s.machine.Views().Get()
 	if string(v.Revision.Text) == string(c.Text) && v.ConfigError == nil {
 		return nil
@@ -115,4 +115,4 @@ func (s *ownState) configure(c *config.Config) error {
 	return s.propose(context.Background(), state.SetConfig{Text: c.Text, Scope: state.Scope{Managed: c.Managed()}, At: time.Now(), BasedOn: v.Revision.Number})
 }
 
-func (s *ownState) close() error { return s.lock.Close() }
+func (s *store) close() error { return s.lock.Close() }

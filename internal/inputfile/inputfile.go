@@ -1,4 +1,5 @@
-package node
+// Package inputfile reads files that an operator names, such as configurations and certificates.
+package inputfile
 
 import (
 	"errors"
@@ -12,9 +13,9 @@ import (
 	"github.com/skeinlb/skein/config"
 )
 
-// ReadFile reads a file that an operator names: a configuration, a certificate. What is larger than any of them is refused before
-// it is in memory, so that a disk's image, or a device without an end, is a mistake like others.
-func ReadFile(path string) ([]byte, error) {
+// Read reads a file. It refuses one that is larger than any configuration before that is in memory,
+// so a disk image or an endless device is an ordinary mistake.
+func Read(path string) ([]byte, error) {
 	f, err := os.Open(path)
 	if err != nil {
 		return nil, err
@@ -34,20 +35,21 @@ func readAll(path string, r io.Reader) ([]byte, error) {
 	return text, nil
 }
 
-// reloadWithin is the time for a named pipe to give what is read while something is served.
-var reloadWithin = 5 * time.Second
+// PipeTimeout is how long Reread waits for a named pipe. Only tests change it.
+var PipeTimeout = 5 * time.Second
 
-// rereadFile is ReadFile for who cannot wait for ever: a named pipe into which nobody writes is an error after reloadWithin.
-func rereadFile(path string) ([]byte, error) {
+// Reread is Read for a process that already serves and must not wait for ever. A named pipe without
+// a writer is an error after PipeTimeout.
+func Reread(path string) ([]byte, error) {
 	if info, err := os.Stat(path); err != nil || info.Mode()&fs.ModeNamedPipe == 0 {
-		return ReadFile(path)
+		return Read(path)
 	}
 	f, err := os.OpenFile(path, os.O_RDONLY|syscall.O_NONBLOCK, 0)
 	if err != nil {
 		return nil, err
 	}
 	defer f.Close()
-	end := time.Now().Add(reloadWithin)
+	end := time.Now().Add(PipeTimeout)
 	if err := f.SetReadDeadline(end); err != nil {
 		return nil, err
 	}
@@ -55,10 +57,10 @@ func rereadFile(path string) ([]byte, error) {
 		text, err := readAll(path, f)
 		switch {
 		case errors.Is(err, os.ErrDeadlineExceeded), err == nil && len(text) == 0 && time.Now().After(end):
-			return nil, fmt.Errorf("%s is a named pipe, and no program has written a whole file into it within %v", path, reloadWithin)
+			return nil, fmt.Errorf("%s is a named pipe, and no program has written a whole file into it within %v", path, PipeTimeout)
 		case err != nil || len(text) > 0:
 			return text, err
 		}
-		time.Sleep(10 * time.Millisecond) // a pipe without a writer is at its end
+		time.Sleep(10 * time.Millisecond) // A pipe without a writer reads as empty.
 	}
 }

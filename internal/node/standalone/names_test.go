@@ -1,4 +1,4 @@
-package node
+package standalone
 
 import (
 	"context"
@@ -60,9 +60,9 @@ backend "web" {
 `, dns.Addr, at, port, port), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	s, diags, err := OpenSingle(file, nil, slog.New(slog.DiscardHandler))
+	s, diags, err := New(file, Options{}, slog.New(slog.DiscardHandler))
 	if err != nil || len(diags) > 0 {
-		t.Fatalf("OpenSingle: %v, %v", err, diags)
+		t.Fatalf("New: %v, %v", err, diags)
 	}
 	ctx, cancel := context.WithCancel(t.Context())
 	ended := make(chan error, 1)
@@ -91,9 +91,9 @@ backend "web" {
 	if host := <-asked; host != fmt.Sprintf("web.example.com:%d", port) {
 		t.Errorf("a check asked for %q", host)
 	}
-	i := slices.IndexFunc(s.report().Servers, func(r api.ServerReport) bool { return r.Server == "lost" })
-	if i < 0 || s.report().Servers[i].Up || !strings.HasSuffix(s.report().Servers[i].Why, "no such host") {
-		t.Errorf("what has no address is not reported: %+v", s.report().Servers)
+	i := slices.IndexFunc(s.Status().Servers, func(r api.ServerReport) bool { return r.Server == "lost" })
+	if i < 0 || s.Status().Servers[i].Up || !strings.HasSuffix(s.Status().Servers[i].Why, "no such host") {
+		t.Errorf("what has no address is not reported: %+v", s.Status().Servers)
 	}
 	dns.Host("web.example.com", "127.0.0.4", "127.0.0.3")
 	answering("127.0.0.3", "127.0.0.4")

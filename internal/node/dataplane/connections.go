@@ -1,13 +1,13 @@
-package node
+package dataplane
 
 import (
 	"github.com/skeinlb/skein/api"
 	"github.com/skeinlb/skein/engine"
 )
 
-// connections describes the connections of clients for the API, or ends them, if this node has an engine that can.
-func (n *Node) connections(c api.ConnectionChoice, most int, end bool) (shown []api.Connection, count int) {
-	e, ok := n.engine.(interface {
+// Connections lists up to most of the chosen client connections, or closes them if end is set.
+func (p *Plane) Connections(c api.ConnectionChoice, most int, end bool) (shown []api.Connection, count int) {
+	e, ok := p.engine.(interface {
 		Connections(engine.ConnectionChoice, int) ([]engine.Connection, int)
 		EndConnections(engine.ConnectionChoice) int
 	})
@@ -23,7 +23,7 @@ func (n *Node) connections(c api.ConnectionChoice, most int, end bool) (shown []
 	found, count := e.Connections(choice, most)
 	for _, f := range found {
 		one := api.Connection{
-			ID: api.ConnectionID(n.conf.Name, f.ID), Node: n.conf.Name, Client: f.Client.String(), Frontend: f.Frontend, Protocol: f.Protocol, TLS: f.TLS,
+			ID: api.ConnectionID(p.opts.Node, f.ID), Node: p.opts.Node, Client: f.Client.String(), Frontend: f.Frontend, Protocol: f.Protocol, TLS: f.TLS,
 			State: f.State, AgeSeconds: f.Age.Seconds(), IdleSeconds: f.Idle.Seconds(), BytesIn: f.In, BytesOut: f.Out, Streams: f.Streams,
 			Backend: f.Backend, Server: f.Server, Method: f.Method, Host: f.Host, Path: f.Path,
 		}

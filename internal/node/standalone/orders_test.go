@@ -1,4 +1,4 @@
-package node
+package standalone
 
 import (
 	"context"
@@ -48,7 +48,7 @@ func TestASingleNodeOrdersItsCertificates(t *testing.T) {
 				t.Fatal(err)
 			}
 			log := slog.New(slog.NewTextHandler(t.Output(), nil))
-			if _, _, err := OpenSingle(file, nil, log); err == nil || !strings.Contains(err.Error(), "--data-dir") {
+			if _, _, err := New(file, Options{}, log); err == nil || !strings.Contains(err.Error(), "--data-dir") {
 				t.Fatalf("without a directory: %v", err)
 			}
 			first := orderedBy(t, file, filepath.Join(dir, "data"), secure, c.name, log)
@@ -62,10 +62,10 @@ func TestASingleNodeOrdersItsCertificates(t *testing.T) {
 	}
 }
 
-// orderedBy runs a Single until it shows a certificate for a name, and returns that.
+// orderedBy runs a Server until it shows a certificate for a name, and returns that.
 func orderedBy(t *testing.T, file, dir string, port int, name string, log *slog.Logger) *x509.Certificate {
 	t.Helper()
-	s, diags, err := OpenSingleWith(file, SingleOptions{DataDir: dir, Version: "test"}, log)
+	s, diags, err := New(file, Options{DataDir: dir, Version: "test"}, log)
 	if err != nil || len(diags) > 0 {
 		t.Fatalf("open: %v, %v", err, diags)
 	}
@@ -89,7 +89,7 @@ func orderedBy(t *testing.T, file, dir string, port int, name string, log *slog.
 			return leaf
 		}
 		if time.Now().After(deadline) {
-			t.Fatalf("no certificate: %v; %+v", err, s.own.machine.Views().Get().ManagedCertificates)
+			t.Fatalf("no certificate: %v; %+v", err, s.store.machine.Views().Get().ManagedCertificates)
 		}
 	}
 }

@@ -1,4 +1,4 @@
-package node
+package standalone
 
 import (
 	"context"
@@ -41,12 +41,12 @@ func TestAPortThatIsTakenDoesNotStopAReload(t *testing.T) {
 	both := frontend("new", port) + frontend("late", taken.Addr().(*net.TCPAddr).Port)
 
 	write(both)
-	if _, diags, err := OpenSingle(file, nil, slog.New(slog.DiscardHandler)); !errors.Is(err, syscall.EADDRINUSE) {
+	if _, diags, err := New(file, Options{}, slog.New(slog.DiscardHandler)); !errors.Is(err, syscall.EADDRINUSE) {
 		t.Fatalf("at the start: %v, %v; want that the address is in use", err, diags)
 	}
 
 	write(frontend("old", port))
-	s, diags, err := OpenSingle(file, nil, slog.New(slog.DiscardHandler))
+	s, diags, err := New(file, Options{}, slog.New(slog.DiscardHandler))
 	if err != nil {
 		t.Fatal(err, diags)
 	}

@@ -1,4 +1,4 @@
-package node
+package dataplane
 
 import (
 	"fmt"
@@ -44,8 +44,8 @@ func TestAConnectionIsClosedByTheNameThatItIsShownWith(t *testing.T) {
 	if _, err := client.Read(make([]byte, 4096)); err != nil {
 		t.Fatal(err)
 	}
-	n := &Node{conf: &config.Node{Name: "lb1"}, engine: e}
-	shown, count := n.connections(api.ConnectionChoice{}, 10, false)
+	n := &Plane{opts: Options{Node: "lb1"}, engine: e}
+	shown, count := n.Connections(api.ConnectionChoice{}, 10, false)
 	if count != 1 || shown[0].Client != client.LocalAddr().String() || shown[0].State != "idle" || shown[0].BytesIn == 0 {
 		t.Fatalf("%d: %+v", count, shown)
 	}
@@ -57,7 +57,7 @@ func TestAConnectionIsClosedByTheNameThatItIsShownWith(t *testing.T) {
 		choice api.ConnectionChoice
 		want   int
 	}{{api.ConnectionChoice{Frontend: "other"}, 0}, {api.ConnectionChoice{IDs: []uint64{found[0].ID}}, 1}} {
-		if _, count := n.connections(c.choice, 0, true); count != c.want {
+		if _, count := n.Connections(c.choice, 0, true); count != c.want {
 			t.Errorf("%+v: %d were closed, want %d", c.choice, count, c.want)
 		}
 	}

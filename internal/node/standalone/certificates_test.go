@@ -1,4 +1,4 @@
-package node
+package standalone
 
 import (
 	"context"
@@ -8,7 +8,6 @@ import (
 	"crypto/tls"
 	"crypto/x509"
 	"encoding/pem"
-	"errors"
 	"fmt"
 	"log/slog"
 	"math/big"
@@ -17,9 +16,6 @@ import (
 	"strings"
 	"testing"
 	"time"
-
-	"github.com/skeinlb/skein/state"
-	"github.com/skeinlb/skein/state/cert"
 )
 
 // pemOf makes a certificate with that serial number, and its key, in one text.
@@ -62,12 +58,12 @@ func TestASingleNodeReadsItsCertificatesAgain(t *testing.T) {
 }
 `, port))
 	write(pemFile, pemOf(t, 1))
-	if _, _, err := OpenSingle(file, nil, slog.New(slog.DiscardHandler)); err == nil || !strings.Contains(err.Error(), `no certificate "shop"`) {
+	if _, _, err := New(file, Options{}, slog.New(slog.DiscardHandler)); err == nil || !strings.Contains(err.Error(), `no certificate "shop"`) {
 		t.Errorf("without the certificate: %v", err)
 	}
-	s, diags, err := OpenSingle(file, []CertificateFiles{{Name: "shop", Files: []string{pemFile}}}, slog.New(slog.DiscardHandler))
+	s, diags, err := New(file, Options{Certificates: []CertificateFiles{{Name: "shop", Files: []string{pemFile}}}}, slog.New(slog.DiscardHandler))
 	if err != nil || len(diags) > 0 {
-		t.Fatalf("OpenSingle: %v, %v", err, diags)
+		t.Fatalf("New: %v, %v", err, diags)
 	}
 	ctx, cancel := context.WithCancel(t.Context())
 	ended := make(chan error, 1)
@@ -95,37 +91,5 @@ func TestASingleNodeReadsItsCertificatesAgain(t *testing.T) {
 	cancel()
 	if err := <-ended; err != nil {
 		t.Error(err)
-	}
-}
-
-func TestAKeyringOpensWhatWasSealedForItsNameAlone(t *testing.T) {
-	pairs, _, err := cert.Read([]cert.File{{Name: "a", PEM: []byte(pemOf(t, 7))}}, time.Now())
-	if err != nil {
-		t.Fatal(err)
-	}
-	seal := cert.NewSealKey()
-	sealed := func(name string) []state.CertificatePair {
-		key, err := seal.Seal(cert.KeyPurpose(name, "ecdsa"), pairs[0].Key)
-		if err != nil {
-			t.Fatal(err)
-		}
-		return []state.CertificatePair{{Algorithm: "ecdsa", Chain: pairs[0].Chain, Key: key}}
-	}
-	v := &state.View{Certificates: []state.Certificate{{Name: "moved", Pairs: sealed("shop"), Index: 1}, {Name: "shop", Pairs: sealed("shop"), Index: 2}}}
-	k := keyring{seal: seal}
-	certs, errs := k.open(v)
-	if len(certs) != 1 || certs[0].Name != "shop" || len(errs) != 1 || !errors.Is(errs[0].err, cert.ErrSealed) {
-		t.Fatalf("opened %v, %v", certs, errs)
-	}
-	if again, _ := k.open(v); again[0] != certs[0] {
-		t.Error("what has not changed was opened again")
-	}
-	stranger := keyring{seal: cert.NewSealKey()}
-	if certs, errs := stranger.open(v); len(certs) != 0 || len(errs) != 2 {
-		t.Errorf("with another key: %v, %v", certs, errs)
-	}
-	none := keyring{}
-	if _, errs := none.open(v); len(errs) != 2 || !errors.Is(errs[0].err, cert.ErrNoSealKey) {
-		t.Errorf("without a key: %v", errs)
 	}
 }

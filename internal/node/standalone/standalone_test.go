@@ -1,4 +1,4 @@
-package node
+package standalone
 
 import (
 	"context"
@@ -17,7 +17,9 @@ import (
 	"time"
 
 	"github.com/skeinlb/skein/healthcheck"
+	"github.com/skeinlb/skein/internal/inputfile"
 	"github.com/skeinlb/skein/internal/lab"
+	"github.com/skeinlb/skein/internal/node/dataplane"
 )
 
 func freePort(t *testing.T) int {
@@ -70,9 +72,9 @@ backend "s" {
 }
 `
 	write(text, port, one.Listener.Addr())
-	s, diags, err := OpenSingle(file, nil, slog.New(slog.DiscardHandler))
+	s, diags, err := New(file, Options{}, slog.New(slog.DiscardHandler))
 	if err != nil || len(diags) > 0 {
-		t.Fatalf("OpenSingle: %v, %v", err, diags)
+		t.Fatalf("New: %v, %v", err, diags)
 	}
 	ctx, cancel := context.WithCancel(t.Context())
 	ended := make(chan error, 1)
@@ -117,14 +119,14 @@ backend "s" {
 
 // A named pipe into which nobody writes is no reason to wait for ever: whoever reloads could not end either.
 func TestAReloadDoesNotWaitForEverForAFile(t *testing.T) {
-	defer func(d time.Duration) { reloadWithin = d }(reloadWithin)
-	reloadWithin = 300 * time.Millisecond
+	defer func(d time.Duration) { inputfile.PipeTimeout = d }(inputfile.PipeTimeout)
+	inputfile.PipeTimeout = 300 * time.Millisecond
 	file := filepath.Join(t.TempDir(), "edge.hcl")
 	text := fmt.Appendf(nil, "frontend \"web\" {\n  bind = [\"127.0.0.1\"]\n  http = %d\n  route \"all\" {\n    respond {\n      status = 200\n    }\n  }\n}\n", freePort(t))
 	if err := os.WriteFile(file, text, 0o600); err != nil {
 		t.Fatal(err)
 	}
-	s, _, err := OpenSingle(file, nil, slog.New(slog.DiscardHandler))
+	s, _, err := New(file, Options{}, slog.New(slog.DiscardHandler))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -153,7 +155,7 @@ func TestAReloadDoesNotWaitForEverForAFile(t *testing.T) {
 		t.Errorf("a writer that says nothing: %v", err)
 	}
 	held.Close()
-	reloadWithin = 10 * time.Second
+	inputfile.PipeTimeout = 10 * time.Second
 	go func() {
 		time.Sleep(100 * time.Millisecond) // after the reload has begun
 		if err := os.WriteFile(file, text, 0); err != nil {
@@ -205,9 +207,9 @@ backend "unchecked" {
 	if err := os.WriteFile(pemFile, []byte(pemOf(t, 1)), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	s, diags, err := OpenSingle(file, []CertificateFiles{{Name: "shop", Files: []string{pemFile}}}, slog.New(slog.DiscardHandler))
+	s, diags, err := New(file, Options{Certificates: []CertificateFiles{{Name: "shop", Files: []string{pemFile}}}}, slog.New(slog.DiscardHandler))
 	if err != nil {
-		t.Fatalf("OpenSingle: %v, %v", err, diags)
+		t.Fatalf("New: %v, %v", err, diags)
 	}
 	l, err := net.Listen("tcp4", "127.0.0.1:0")
 	if err != nil {
@@ -217,7 +219,7 @@ backend "unchecked" {
 	ended := make(chan error, 2)
 	go func() { ended <- s.Run(ctx, time.Second) }()
 	go func() { ended <- s.ServeMetrics(ctx, l, "1.2.3") }()
-	if _, err := s.checker.Verdicts().Wait(ctx, func(v map[healthcheck.Key]healthcheck.Verdict) bool {
+	if _, err := s.plane.Verdicts().Wait(ctx, func(v dataplane.Verdicts) bool {
 		return !v[healthcheck.Key{Backend: "s", Server: "ill"}].Up && v[healthcheck.Key{Backend: "s", Server: "well"}].Checks > 0
 	}); err != nil {
 		t.Fatal(err)

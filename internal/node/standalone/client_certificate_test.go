@@ -1,4 +1,4 @@
-package node
+package standalone
 
 import (
 	"context"
@@ -67,9 +67,9 @@ backend "s" {
 `, ports, server.Listener.Addr()))
 	}
 	own := write("own.pem", string(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: der}))+string(pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: private})))
-	s, diags, err := OpenSingle(configure(fmt.Sprint("http = ", port)), []CertificateFiles{{Name: "own", Files: []string{own}}}, slog.New(slog.DiscardHandler))
+	s, diags, err := New(configure(fmt.Sprint("http = ", port)), Options{Certificates: []CertificateFiles{{Name: "own", Files: []string{own}}}}, slog.New(slog.DiscardHandler))
 	if err != nil {
-		t.Fatalf("OpenSingle: %v, %v", err, diags)
+		t.Fatalf("New: %v, %v", err, diags)
 	}
 	ctx, cancel := context.WithCancel(t.Context())
 	ended := make(chan error, 1)

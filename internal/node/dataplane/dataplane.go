@@ -1,0 +1,174 @@
+// Package dataplane makes the engine and the health checks follow one value, Desired.
+//
+// It does not decide what is desired: a node derives that from the replicated state (Follow), and
+// `skein run` from a file. The one rule: only Apply changes what the engine serves, in one fixed
+// order. Results of health checks have a path of their own, so a slow Apply does not delay them.
+package dataplane
+
+import (
+	"context"
+	"log/slog"
+	"net/netip"
+	"sync"
+
+	"github.com/skeinlb/skein/api"
+	"github.com/skeinlb/skein/config"
+	"github.com/skeinlb/skein/engine"
+	"github.com/skeinlb/skein/healthcheck"
+	"github.com/skeinlb/skein/internal/host"
+	"github.com/skeinlb/skein/internal/resolve"
+	"github.com/skeinlb/skein/internal/watch"
+)
+
+// Engine serves the traffic. *engine.Engine is one, and simulations have their own.
+type Engine interface {
+	Run(context.Context) error
+	Apply(*config.Config) error
+	Check(*config.Config) error
+	SetHealth([]engine.ServerHealth)
+	SetAdmins([]engine.ServerAdmin)
+	SetCertificates([]*engine.Certificate) error
+	SetTicketKeys([]engine.TicketKey) error
+	SetChallenges([]engine.Challenge) error
+	SetList(name string, entries []config.ListEntry)
+	SetMap(name string, entries []config.MapEntry)
+	Stats() engine.Stats
+	Problems() engine.Stats
+	Leave([]netip.Addr)
+	Drain(context.Context) error
+}
+
+// Options are the inputs of a Plane.
+type Options struct {
+	Node      string
+	Log       *slog.Logger
+	Scripts   []*config.Script    // for checks of the kind "script"
+	Addresses func() []netip.Addr // of the host; nil in a simulation
+
+	// Engine replaces the real engine. If it is nil, New makes one with EngineOptions.
+	Engine        Engine
+	EngineOptions engine.Options
+
+	// Strict makes Apply check a configuration first, and fail if the engine refuses certificates.
+	// A cluster has checked both before it commits them.
+	Strict bool
+}
+
+// Plane is an engine with its health checks. Any goroutine may call its methods.
+type Plane struct {
+	// Immutable.
+	opts    Options
+	log     *slog.Logger
+	idle    bool
+	engine  Engine
+	checker *healthcheck.Checker
+	names   *resolve.Follower
+
+	running    watch.Value[api.Running]
+	served     watch.Value[*config.Config]
+	blocked    watch.Value[[]engine.Blocked]
+	challenges watch.Value[uint64]
+	unusable   watch.Value[map[string]error] // certificates that cannot be opened, by name
+	rates      rateMeter
+	logDrops   dropMeter
+
+	healthMu sync.Mutex // It keeps older verdicts from overtaking newer ones.
+
+	// mu guards the following, and is held for a whole pass of the reconciler.
+	mu          sync.Mutex
+	applied     Desired // what the engine has accepted
+	nameChanges uint64  // the count of names.Changes when the names were last resolved
+}
+
+// New returns a Plane that serves nothing yet.
+func New(o Options) (*Plane, error) {
+	p := newPlane(o)
+	if p.engine != nil {
+		return p, nil
+	}
+	eo := o.EngineOptions
+	eo.Node, eo.Log, eo.Preset, eo.Blocked = o.Node, o.Log.With("part", "engine"), p.preset, p.setBlocked
+	eo.Failure = func(backend, server string, _ engine.Failure) {
+		p.checker.Failed(healthcheck.Key{Backend: backend, Server: server})
+	}
+	var err error
+	p.engine, err = engine.New(eo)
+	return p, err
+}
+
+// NewIdle returns the Plane of a witness. It accepts every revision, serves nothing and needs no
+// Run.
+func NewIdle(log *slog.Logger) *Plane {
+	p := newPlane(Options{Log: log, Engine: idleEngine{}})
+	p.idle = true
+	return p
+}
+
+func newPlane(o Options) *Plane {
+	p := &Plane{
+		opts: o, log: o.Log, engine: o.Engine,
+		checker: healthcheck.New(o.Log.With("part", "check")),
+		names:   resolve.New(o.Log.With("part", "names")),
+	}
+	p.checker.SetScriptRunner(host.NewScripts(o.Scripts).Run)
+	return p
+}
+
+// idleEngine has the methods of Engine that are called from outside Apply and Run.
+type idleEngine struct{ Engine }
+
+func (idleEngine) Check(*config.Config) error  { return nil }
+func (idleEngine) Drain(context.Context) error { return nil }
+
+// Run checks the servers and follows their DNS names until ctx ends. The caller runs the engine
+// itself, because that outlives the checks when a node drains or is upgraded.
+func (p *Plane) Run(ctx context.Context) error {
+	ctx, cancel := context.WithCancel(ctx)
+	var wg sync.WaitGroup
+	defer wg.Wait()
+	defer cancel()
+	wg.Go(func() { _ = p.names.Run(ctx) }) // It ends only with ctx.
+	wg.Go(func() { p.followNames(ctx) })
+	wg.Go(func() { p.rates.run(ctx, p.engine.Stats) })
+	wg.Go(func() { p.checker.Verdicts().Each(ctx, func(Verdicts) { p.applyHealth() }) })
+	return p.checker.Run(ctx)
+}
+
+// Engine returns the engine, for running, draining and handing over. Only the Plane configures it.
+func (p *Plane) Engine() Engine { return p.engine }
+
+// Running is the revision in force, and the reason if a newer one is not. Follow sets it.
+func (p *Plane) Running() *watch.Value[api.Running] { return &p.running }
+
+// Served is the configuration in force, with the addresses of its servers. It is nil at first.
+func (p *Plane) Served() *watch.Value[*config.Config] { return &p.served }
+
+// Blocked are the listeners of the configuration in force that cannot be opened.
+func (p *Plane) Blocked() *watch.Value[[]engine.Blocked] { return &p.blocked }
+
+// Challenges is the newest Desired.ChallengeIndex that the engine answers.
+func (p *Plane) Challenges() *watch.Value[uint64] { return &p.challenges }
+
+// Absent warns of what this host lacks for c.
+func (p *Plane) Absent(ctx context.Context, c *config.Config) config.Diagnostics {
+	if p.idle {
+		return nil
+	}
+	return healthcheck.Absent(ctx, c)
+}
+
+// ReopenLog opens the file of the access log again, after it was moved away.
+func (p *Plane) ReopenLog() {
+	if e, ok := p.engine.(interface{ ReopenLog() }); ok {
+		e.ReopenLog()
+	}
+}
+
+// Purge removes responses from the cache, and returns their number.
+func (p *Plane) Purge(r api.PurgeRequest) int {
+	e, ok := p.engine.(interface{ PurgeCache(engine.Purge) int })
+	if !ok {
+		return 0
+	}
+	return e.PurgeCache(engine.Purge{Host: r.Host, Path: r.Path, Prefix: r.Prefix})
+}

@@ -1,0 +1,112 @@
+package dataplane
+
+import (
+	"bytes"
+	"context"
+	"time"
+
+	"github.com/skeinlb/skein/api"
+	"github.com/skeinlb/skein/config"
+	"github.com/skeinlb/skein/internal/watch"
+	"github.com/skeinlb/skein/state"
+	"github.com/skeinlb/skein/state/cert"
+)
+
+// follower applies the views of the replicated state.
+type follower struct {
+	*Plane
+	views    *watch.Value[*state.View]
+	unsealer *Unsealer
+}
+
+// Follow applies every view of the replicated state until ctx ends, and publishes the result in
+// Running. A refused configuration is tried again, because its obstacle may go away.
+func (p *Plane) Follow(ctx context.Context, views *watch.Value[*state.View], seal cert.SealKey) {
+	f := follower{p, views, NewUnsealer(seal, p.log)}
+	tried := &state.View{}
+	var retry <-chan time.Time
+	for {
+		v, changed := views.Watch()
+		// A recovered cluster may give a number to a second text. Secrets change without a revision.
+		if v.Revision.Number != tried.Revision.Number || !bytes.Equal(v.Revision.Text, tried.Revision.Text) ||
+			v.SecretsIndex() != tried.SecretsIndex() {
+			tried, retry = v, nil
+			err := f.applyRevision(v)
+			if p.setRunning(v, err); err != nil && v.ConfigError == nil {
+				retry = time.After(retryEvery)
+			}
+		}
+		f.applySettings(views.Get())
+		select {
+		case <-changed:
+		case <-retry:
+			tried = &state.View{}
+		case <-ctx.Done():
+			return
+		}
+	}
+}
+
+// applyRevision applies the configuration of v, with the newest settings.
+func (f follower) applyRevision(v *state.View) error {
+	if f.idle || v.Config == nil || v.ConfigError != nil {
+		return v.ConfigError
+	}
+	c, err := v.Fill(v.Config, f.unsealer.seal.Open)
+	if err != nil {
+		return err
+	}
+	// DNS may take seconds to answer for new names. A drain or a denied client must not wait.
+	resolving, resolved := context.WithCancel(context.Background())
+	go func() { defer resolved(); f.names.Set(context.Background(), c) }()
+	f.views.Each(resolving, f.applySettings)
+
+	d := f.desired(f.views.Get())
+	d.Config = c
+	return f.lockAndReconcile(d)
+}
+
+// applySettings applies all of v but its configuration.
+func (f follower) applySettings(v *state.View) {
+	if !f.idle {
+		_ = f.Apply(f.desired(v)) // Only a configuration can fail.
+	}
+}
+
+func (f follower) desired(v *state.View) Desired {
+	d := f.unsealer.Desired(v)
+	f.unusable.Set(f.unsealer.unusable)
+	d.Admin, d.Lists, d.Maps = v.Admin, map[string][]config.ListEntry{}, map[string][]config.MapEntry{}
+	if v.Config == nil {
+		return d
+	}
+	for _, l := range v.Config.Lists {
+		d.Lists[l.Name] = v.ListEntries(l.Name)
+	}
+	for _, m := range v.Config.Maps {
+		d.Maps[m.Name] = v.MapEntries(m.Name)
+	}
+	return d
+}
+
+// setRunning publishes the result of an attempt, unless it has failed like the one before.
+func (p *Plane) setRunning(v *state.View, err error) {
+	rev, before := v.Revision, p.running.Get()
+	if err != nil && before.Tried == rev.Number && before.Error == err.Error() {
+		return
+	}
+	p.running.Update(func(r api.Running) api.Running {
+		r.Tried, r.Error = rev.Number, ""
+		if err != nil {
+			r.Error = err.Error()
+		} else {
+			r.Revision = rev.Number
+		}
+		return r
+	})
+	if err != nil {
+		p.log.Error("configuration refused: the one before stays in force", "revision", rev.Number, "running", before.Revision, "why", err)
+		return
+	}
+	p.log.Info("configuration runs", "revision", rev.Number, "by", rev.Author, "message", rev.Message)
+}

@@ -1,0 +1,105 @@
+package dataplane
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/skeinlb/skein/config"
+	"github.com/skeinlb/skein/engine"
+	"github.com/skeinlb/skein/healthcheck"
+	"github.com/skeinlb/skein/internal/watch"
+)
+
+// Verdicts are the results of the health checks.
+type Verdicts = map[healthcheck.Key]healthcheck.Verdict
+
+// Verdicts is the newest result for each checked server.
+func (p *Plane) Verdicts() *watch.Value[Verdicts] { return p.checker.Verdicts() }
+
+// Seed sets the verdicts with which servers begin, in place of earlier seeds. A probe outranks them.
+func (p *Plane) Seed(up map[healthcheck.Key]bool) { p.checker.Seed(up) }
+
+// applyHealth passes the newest verdicts to the engine.
+func (p *Plane) applyHealth() {
+	p.healthMu.Lock()
+	defer p.healthMu.Unlock()
+	p.engine.SetHealth(serverHealth(p.checker.Verdicts().Get()))
+}
+
+// serverHealth converts verdicts for the engine, sorted by backend. A server is reported as up only
+// after a probe. Until then the engine assumes that it is, unless it has joined other servers.
+func serverHealth(verdicts Verdicts) []engine.ServerHealth {
+	all := make([]engine.ServerHealth, 0, len(verdicts))
+	for k, v := range verdicts {
+		if v.Probed || !v.Up || v.Wish != (healthcheck.Wish{}) {
+			all = append(all, engine.ServerHealth{Backend: k.Backend, Server: k.Server, Usable: v.Up, Less: v.Wish.Reduction()})
+		}
+	}
+	slices.SortFunc(all, func(a, b engine.ServerHealth) int { return strings.Compare(a.Backend, b.Backend) })
+	return all
+}
+
+// DownByName returns the servers of c that have no address, and the `servers` blocks of which none
+// is up, by their names in the configuration.
+func DownByName(c *config.Config, verdicts Verdicts) (all []string) {
+	if c == nil {
+		return nil
+	}
+	for _, b := range c.Backends {
+		up := map[string]bool{}
+		for _, s := range b.Servers {
+			if s.Lost() {
+				all = append(all, b.Name+"/"+s.Name)
+			} else if s.Of != "" {
+				up[s.Of] = up[s.Of] || isUp(b, s, verdicts)
+			}
+		}
+		for pool, any := range up {
+			if !any {
+				all = append(all, b.Name+"/"+pool)
+			}
+		}
+	}
+	return all
+}
+
+// isUp reports whether a server counts as up. Like the engine, it assumes so until there is a
+// verdict, unless the server has no address.
+func isUp(b *config.Backend, s *config.Server, verdicts Verdicts) bool {
+	v, seen := verdicts[healthcheck.Key{Backend: b.Name, Server: s.Name}]
+	return !s.Lost() && (!seen || v.Up)
+}
+
+// ShortVIPs returns the sorted names of the VIPs that have fewer healthy servers than their
+// minimum_servers.
+func ShortVIPs(c *config.Config, verdicts Verdicts) []string {
+	if c == nil {
+		return nil
+	}
+	var names []string
+	for _, v := range c.VIPs {
+		if v.MinimumServers > 0 && slices.ContainsFunc(c.BackendsBehind(v.Name), func(b *config.Backend) bool {
+			up := 0
+			for _, s := range b.Servers {
+				if isUp(b, s, verdicts) {
+					up++
+				}
+			}
+			return up < min(v.MinimumServers, len(b.Servers))
+		}) {
+			names = append(names, v.Name)
+		}
+	}
+	slices.Sort(names)
+	return names
+}
+
+// DownServers returns the servers that are down as "backend/server", in no order.
+func DownServers(v Verdicts) (names []string) {
+	for k, verdict := range v {
+		if !verdict.Up {
+			names = append(names, k.String())
+		}
+	}
+	return names
+}

@@ -1,0 +1,133 @@
+package dataplane
+
+import (
+	"context"
+	"sync"
+	"time"
+
+	"github.com/skeinlb/skein/api"
+	"github.com/skeinlb/skein/engine"
+	"github.com/skeinlb/skein/engine/plan"
+)
+
+// sampleEvery is how often the counters are copied. Rates cover the time since the copy before the
+// last.
+const sampleEvery = 5 * time.Second
+
+// rateMeter keeps two copies of the engine's counters, from which Status computes rates.
+type rateMeter struct {
+	mu sync.Mutex
+	// mu guards the following.
+	before, last sample
+}
+
+type sample struct {
+	at    time.Time
+	stats engine.Stats
+}
+
+// run copies the counters until ctx ends.
+func (p *rateMeter) run(ctx context.Context, stats func() engine.Stats) {
+	tick := time.NewTicker(sampleEvery)
+	defer tick.Stop()
+	for {
+		now := sample{time.Now(), stats()}
+		p.mu.Lock()
+		p.before, p.last = p.last, now
+		if p.before.at.IsZero() {
+			p.before = now
+		}
+		p.mu.Unlock()
+		select {
+		case <-tick.C:
+		case <-ctx.Done():
+			return
+		}
+	}
+}
+
+// since returns the copy to compare with, and its age. It reports false before there is one.
+func (p *rateMeter) since(now time.Time) (before engine.Stats, elapsed time.Duration, ok bool) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	elapsed = now.Sub(p.before.at)
+	return p.before.stats, elapsed, !p.before.at.IsZero() && elapsed > 0
+}
+
+// rates has the rates of frontends and backends by name, and of servers by backend and name.
+type rates struct {
+	frontends, backends map[string]api.Pace
+	servers             map[[2]string]api.Pace
+}
+
+// ratesOf compares two copies of the counters. A counter that is new or was reset starts at zero.
+func ratesOf(before, now engine.Stats, elapsed time.Duration) rates {
+	out := rates{map[string]api.Pace{}, map[string]api.Pace{}, map[[2]string]api.Pace{}}
+	was := map[[3]string]*plan.Totals{}
+	for i := range before.Frontends {
+		was[[3]string{"frontend", before.Frontends[i].Name}] = &before.Frontends[i].Totals
+	}
+	for i := range before.Backends {
+		b := &before.Backends[i]
+		was[[3]string{"backend", b.Name}] = &b.Totals
+		for k := range b.Servers {
+			was[[3]string{"server", b.Name, b.Servers[k].Name}] = &b.Servers[k].Totals
+		}
+	}
+	for i := range now.Frontends {
+		f := &now.Frontends[i]
+		out.frontends[f.Name] = rateOf(was[[3]string{"frontend", f.Name}], &f.Totals, plan.SpanTotal, elapsed)
+	}
+	for i := range now.Backends {
+		b := &now.Backends[i]
+		out.backends[b.Name] = rateOf(was[[3]string{"backend", b.Name}], &b.Totals, plan.SpanTotal, elapsed)
+		for k := range b.Servers {
+			s := &b.Servers[k]
+			out.servers[[2]string{b.Name, s.Name}] = rateOf(was[[3]string{"server", b.Name, s.Name}], &s.Totals, plan.SpanResponse, elapsed)
+		}
+	}
+	return out
+}
+
+// rateOf compares two copies of the counters of one frontend, backend or server.
+func rateOf(before, now *plan.Totals, span plan.Span, elapsed time.Duration) api.Pace {
+	if before == nil || before.Requests > now.Requests || before.BytesIn > now.BytesIn {
+		before = &plan.Totals{}
+	}
+	per := func(now, before uint64) float64 { return float64(now-min(before, now)) / elapsed.Seconds() }
+	p := api.Pace{
+		Requests: per(now.Requests, before.Requests), Failed: per(now.Failed(), before.Failed()),
+		BytesIn: per(now.BytesIn, before.BytesIn), BytesOut: per(now.BytesOut, before.BytesOut),
+	}
+	if t := now.Times[span]; t != nil {
+		recent := *t
+		if b := before.Times[span]; b != nil {
+			recent = t.Since(b)
+		}
+		p.P50Ms, p.P99Ms = millis(recent.Quantile(0.5)), millis(recent.Quantile(0.99))
+	}
+	return p
+}
+
+// dropAlarmFor is how long the alarm about dropped lines of the access log lasts.
+const dropAlarmFor = time.Minute
+
+// dropMeter records when a count of dropped lines last grew. Its zero value is ready for use.
+type dropMeter struct {
+	mu sync.Mutex
+	// mu guards the following.
+	count uint64
+	at    time.Time
+}
+
+// recent records count, and reports whether it has grown within dropAlarmFor.
+func (d *dropMeter) recent(count uint64, now time.Time) bool {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if count > d.count {
+		d.count, d.at = count, now
+	}
+	return d.count > 0 && now.Sub(d.at) < dropAlarmFor
+}
+
+func millis(d time.Duration) float64 { return float64(d.Microseconds()) / 1000 }

@@ -1,0 +1,207 @@
+package dataplane
+
+import (
+	"context"
+	"crypto/tls"
+	"slices"
+	"time"
+
+	"github.com/skeinlb/skein/config"
+	"github.com/skeinlb/skein/engine"
+	"github.com/skeinlb/skein/engine/plan"
+	"github.com/skeinlb/skein/healthcheck"
+	"github.com/skeinlb/skein/state"
+)
+
+const (
+	// gatherNames is how long a changed DNS name waits for others: each change is a new plan.
+	gatherNames = 100 * time.Millisecond
+	// retryEvery is the pause before a configuration that the engine has refused is tried again.
+	retryEvery = 5 * time.Second
+)
+
+// Desired is all that a data plane serves. Nothing in it changes after it was passed to Apply.
+type Desired struct {
+	Certificates   []*engine.Certificate
+	TicketKeys     []engine.TicketKey // the newest first
+	Challenges     []engine.Challenge // of ACME authorities
+	ChallengeIndex uint64             // the log index of the newest challenge
+
+	// Config has its secrets filled in. The Plane adds the addresses of servers that have DNS
+	// names. If Config is nil, the configuration in force stays.
+	Config *config.Config
+
+	// Operators set these at run time. A nil Admin sets nothing.
+	Admin func(backend, server string) state.Admin
+	Lists map[string][]config.ListEntry
+	Maps  map[string][]config.MapEntry
+}
+
+// Apply makes the engine and the checks follow d. If it returns an error, the former configuration
+// stays in force; the other parts of d are applied all the same, unless the Plane is strict.
+func (p *Plane) Apply(d Desired) error {
+	if d.Config != nil {
+		p.names.Set(context.Background(), d.Config) // It waits a bounded time for new names.
+	}
+	return p.lockAndReconcile(d)
+}
+
+func (p *Plane) lockAndReconcile(d Desired) error {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.reconcile(d)
+}
+
+// reconcile is the one order in which the engine is changed. The caller holds p.mu.
+func (p *Plane) reconcile(d Desired) (err error) {
+	// The configuration names certificates. Its first client may resume a TLS session, or be an
+	// authority that asks for a challenge.
+	if err := p.applyCertificates(d.Certificates); err != nil && p.opts.Strict {
+		return err
+	}
+	p.applyTicketKeys(d.TicketKeys)
+	p.applyChallenges(d.Challenges, d.ChallengeIndex)
+
+	p.applied.Admin, p.applied.Lists, p.applied.Maps = d.Admin, d.Lists, d.Maps // for preset
+	if d.Config != nil {
+		err = p.applyConfig(d.Config)
+	}
+
+	// The engine ignores names that it does not have, so their settings follow the configuration.
+	served := p.served.Get()
+	if served == nil {
+		return err
+	}
+	p.engine.SetAdmins(admins(served, d.Admin))
+	for name, entries := range d.Lists {
+		p.engine.SetList(name, entries)
+	}
+	for name, entries := range d.Maps {
+		p.engine.SetMap(name, entries)
+	}
+	if d.Config != nil && err == nil {
+		p.checker.Set(healthcheck.Targets(served))
+		p.applyHealth()
+	}
+	return err
+}
+
+func (p *Plane) applyCertificates(certs []*engine.Certificate) error {
+	if slices.Equal(certs, p.applied.Certificates) {
+		return nil
+	}
+	if err := p.engine.SetCertificates(certs); err != nil {
+		p.log.Error("the engine refused the certificates", "why", err)
+		return err
+	}
+	chains := make(map[string][]tls.Certificate, len(certs))
+	for _, c := range certs {
+		chains[c.Name] = c.Chains
+	}
+	p.checker.SetCertificates(chains)
+	p.applied.Certificates = certs
+	return nil
+}
+
+func (p *Plane) applyTicketKeys(keys []engine.TicketKey) {
+	if slices.Equal(keys, p.applied.TicketKeys) {
+		return
+	}
+	p.applied.TicketKeys = keys
+	if err := p.engine.SetTicketKeys(keys); err != nil {
+		p.log.Error("the engine refused the session ticket keys", "why", err)
+	}
+}
+
+func (p *Plane) applyChallenges(all []engine.Challenge, index uint64) {
+	if index == p.applied.ChallengeIndex && slices.Equal(all, p.applied.Challenges) {
+		return
+	}
+	p.applied.Challenges, p.applied.ChallengeIndex = all, index
+	if err := p.engine.SetChallenges(all); err != nil {
+		p.log.Error("the engine refused the ACME challenges", "why", err)
+		return
+	}
+	p.challenges.Set(index)
+}
+
+// applyConfig resolves the server names in c and applies it.
+func (p *Plane) applyConfig(c *config.Config) error {
+	if p.opts.Strict && c != p.applied.Config {
+		if err := p.engine.Check(c); err != nil {
+			return err
+		}
+	}
+	changes := p.names.Changes().Get()
+	resolved := p.names.Fill(c)
+	if err := p.engine.Apply(resolved); err != nil {
+		return err
+	}
+	p.applied.Config, p.nameChanges = c, changes
+	p.served.Set(resolved)
+	return nil
+}
+
+// preset returns what the engine needs before it accepts its first client: in an upgrade, clients
+// already wait on the sockets. The engine calls it within applyConfig.
+func (p *Plane) preset(c *config.Config) engine.Preset {
+	p.checker.Set(healthcheck.Targets(c)) // The verdicts begin with the seeds.
+	return engine.Preset{
+		Admins: admins(c, p.applied.Admin), Health: serverHealth(p.checker.Verdicts().Get()),
+		Lists: p.applied.Lists, Maps: p.applied.Maps,
+	}
+}
+
+// admins returns the admin state of every server of c.
+func admins(c *config.Config, of func(backend, server string) state.Admin) []engine.ServerAdmin {
+	if of == nil {
+		return nil
+	}
+	var all []engine.ServerAdmin
+	for _, b := range c.Backends {
+		for _, s := range b.Servers {
+			a := of(b.Name, s.Name)
+			one := engine.ServerAdmin{Backend: b.Name, Server: s.Name, State: plan.Enabled, Weight: a.Weight}
+			switch a.State {
+			case state.Drain:
+				one.State = plan.Drain
+			case state.Disabled:
+				one.State = plan.Disabled
+			}
+			all = append(all, one)
+		}
+	}
+	return all
+}
+
+// followNames applies the configuration in force again whenever its DNS names have new addresses.
+func (p *Plane) followNames(ctx context.Context) {
+	for {
+		_, changed := p.names.Changes().Watch()
+		var retry <-chan time.Time
+		if err := p.applyNames(); err != nil {
+			p.log.Error("the engine refused new addresses of servers", "why", err)
+			retry = time.After(retryEvery)
+		}
+		select {
+		case <-changed:
+		case <-retry:
+		case <-ctx.Done():
+			return
+		}
+		select {
+		case <-time.After(gatherNames):
+		case <-ctx.Done():
+			return
+		}
+	}
+}
+
+func (p *Plane) applyNames() error {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.applied.Config == nil || p.nameChanges == p.names.Changes().Get() {
+		return nil
+	}
+	return p.reconcile(p.applied)
+}

@@ -1,0 +1,194 @@
+package dataplane
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/skeinlb/skein/api"
+	"github.com/skeinlb/skein/config"
+	"github.com/skeinlb/skein/engine"
+	"github.com/skeinlb/skein/engine/plan"
+	"github.com/skeinlb/skein/healthcheck"
+	"github.com/skeinlb/skein/internal/alarm"
+	"github.com/skeinlb/skein/internal/host"
+	"github.com/skeinlb/skein/state/sticky"
+)
+
+// Status is the data plane's part of a node's report.
+type Status struct {
+	Frontends    []api.FrontendReport
+	Backends     []api.BackendReport
+	Servers      []api.ServerReport
+	Blocked      []api.BlockedListener
+	Absent       []api.AbsentListener
+	ShortVIPs    []string
+	MissingPages string // why error pages are missing
+	Alarms       []api.Alarm
+}
+
+// Status returns what the engine has counted and the checks have found. The newest configuration
+// is c, which may be nil or not in force.
+func (p *Plane) Status(c *config.Config) Status {
+	s := Status{Alarms: p.alarms(c)}
+	if p.idle {
+		return s
+	}
+	p.addTraffic(&s, c)
+	s.Blocked, s.Absent = reportBlocked(p.blocked.Get()), absent(c, p.opts.Addresses)
+	s.ShortVIPs = ShortVIPs(cmp.Or(p.served.Get(), c), p.checker.Verdicts().Get())
+	if err := p.engine.Problems().Pages; err != nil {
+		s.MissingPages = err.Error()
+	}
+	return s
+}
+
+// addTraffic adds the frontends, backends and servers to r.
+func (p *Plane) addTraffic(r *Status, c *config.Config) {
+	stats, verdicts := p.engine.Stats(), p.checker.Verdicts().Get()
+	checked := map[string]bool{}
+	named := map[healthcheck.Key]*config.Server{}
+	listeners := map[string][]string{}
+	blocked := p.blocked.Get()
+	if c != nil {
+		for _, b := range c.Backends {
+			checked[b.Name] = b.Check != nil
+		}
+		for _, f := range c.Frontends {
+			for _, l := range c.Listeners(f) {
+				if !slices.ContainsFunc(blocked, func(b engine.Blocked) bool { return b.Addr == l.Addr }) {
+					listeners[f.Name] = append(listeners[f.Name], l.Addr.String())
+				}
+			}
+		}
+	}
+	r.Servers = p.unresolved()
+	if c := p.served.Get(); c != nil {
+		for _, b := range c.Backends {
+			for _, s := range b.Servers {
+				if s.Host != "" {
+					named[healthcheck.Key{Backend: b.Name, Server: s.Name}] = s
+				}
+			}
+		}
+	}
+	var pace rates
+	if before, elapsed, ok := p.rates.since(time.Now()); ok {
+		pace = ratesOf(before, stats, elapsed)
+	}
+	for _, f := range stats.Frontends {
+		r.Frontends = append(r.Frontends, api.FrontendReport{
+			Name: f.Name, Mode: f.Mode.String(), Listeners: listeners[f.Name], Active: f.Open(), Connections: f.Connections,
+			Requests: f.Requests, BytesIn: f.BytesIn, BytesOut: f.BytesOut, Handshakes: f.Handshakes, Resumed: f.Resumed, Errors: failures(f.Totals),
+			Pace: pace.frontends[f.Name],
+		})
+	}
+	for _, b := range stats.Backends {
+		r.Backends = append(r.Backends, api.BackendReport{
+			Backend: b.Name, Usable: b.Usable, Panic: b.Panic, Waiting: b.Waiting, Panicked: b.Balance.Panicked, Queued: b.Balance.Queued,
+			Redispatched: b.Balance.Redispatched, Repeated: b.Balance.Repeated, OverBudget: b.Balance.OverBudget, Ejected: b.Balance.Ejected, Pace: pace.backends[b.Name],
+		})
+		for _, s := range b.Servers {
+			v, seen := verdicts[healthcheck.Key{Backend: b.Name, Server: s.Name}]
+			if !seen {
+				v.Up = true // The engine assumes so until the first probe.
+			}
+			sr := api.ServerReport{
+				Backend: b.Name, Server: s.Name, Checked: checked[b.Name], Up: v.Up, Since: v.Since, Why: v.Why, Pending: v.Pending, LatencyMs: millis(v.LastLatency),
+				Active: s.Active, Requests: s.Requests, EjectedUntil: s.EjectedUntil, Ejections: s.Ejections, Pace: pace.servers[[2]string{b.Name, s.Name}],
+			}
+			if at := named[healthcheck.Key{Backend: b.Name, Server: s.Name}]; at != nil {
+				sr.Address, sr.Of = at.Address.String(), at.Of
+			}
+			if s.Ramp < 100 {
+				sr.RampPercent = s.Ramp
+			}
+			sr.Agent, sr.Errors = v.Wish.String(), failures(s.Totals)
+			for _, f := range s.Failures {
+				sr.Failures += f
+			}
+			r.Servers = append(r.Servers, sr)
+		}
+	}
+}
+
+// failures returns the counters of failures that are not zero, by name.
+func failures(t plan.Totals) map[string]uint64 {
+	m := map[string]uint64{}
+	for i, c := range t.Failures {
+		if c > 0 && engine.Failure(i) != plan.None {
+			m[engine.Failure(i).String()] = c
+		}
+	}
+	return m
+}
+
+// TableReports describes the sticky tables.
+func TableReports(tables *sticky.Tables) []api.TableReport {
+	var ts []api.TableReport
+	for _, t := range tables.Stats() {
+		ts = append(ts, api.TableReport{
+			Backend: t.Name, Entries: uint64(t.Entries), Size: uint64(t.Size), Pending: uint64(t.Pending), Learned: t.Learned, Dropped: t.Dropped,
+			Expired: t.Expired, Hits: t.Hits, Misses: t.Misses,
+		})
+	}
+	return ts
+}
+
+// unresolved reports the servers whose DNS names have no address.
+func (p *Plane) unresolved() (all []api.ServerReport) {
+	for _, b := range cmp.Or(p.served.Get(), &config.Config{}).Backends {
+		for _, s := range b.Servers {
+			if s.Lost() {
+				why, since := p.names.Why(s)
+				all = append(all, api.ServerReport{Backend: b.Name, Server: s.Name, Checked: b.Check != nil, Why: why, Since: since})
+			}
+		}
+	}
+	return all
+}
+
+func (p *Plane) alarms(c *config.Config) (as alarm.List) {
+	if running := p.running.Get(); running.Error != "" {
+		as.Critical("revision_refused", "", "correct the cause, then apply the same text again: `skein show > FILE; skein apply FILE`",
+			"revision %d is not in force here: %s", running.Tried, running.Error)
+	}
+	if p.idle {
+		return as
+	}
+	stats := p.engine.Problems()
+	if stats.Revoked != nil {
+		as.Critical("revocation_list_invalid", "", "install a valid revocation list: it is read within a minute", "clients' certificates cannot be checked for revocation: %v", stats.Revoked)
+	}
+	if stats.Pages != nil {
+		as.Warning("error_page_missing", "", "install the file, then apply the same text again: `skein show > FILE; skein apply FILE`", "skein uses its standard page for some errors: %v", stats.Pages)
+	}
+	switch log, drops := stats.Log, p.logDrops.recent(stats.Log.Dropped, time.Now()); {
+	case log.Problem != "":
+		as.Warning("access_log_failed", "", "correct the cause: skein tries again every second", "the access log is not written: %s; %d lines are lost", log.Problem, log.Dropped)
+	case drops:
+		as.Warning("access_log_drops", "", "check the program that reads it, or its disk; the alarm ends a minute after the last lost line", "the access log drops lines: %d are lost", log.Dropped)
+	}
+	unusable := p.unusable.Get()
+	for _, name := range slices.Sorted(maps.Keys(unusable)) {
+		as.Critical("certificate_unusable", name, "import the certificate again. If that does not help, join the node again: `skein node remove "+p.opts.Node+"` on another node, then `skein cluster join` here",
+			"%v", unusable[name])
+	}
+	for _, b := range ScriptBackends(c) {
+		if err := host.NewScripts(p.opts.Scripts).Ready(b.Check.Name); err != nil {
+			as.Critical("check_script_cannot_run", b.Name, "correct it; after a change of node.hcl, type `skein node upgrade "+p.opts.Node+"`", "the servers of backend %s are not checked: %v", b.Name, err)
+		}
+	}
+	return as
+}
+
+// ScriptBackends returns the backends of c that are checked by a script.
+func ScriptBackends(c *config.Config) (all []*config.Backend) {
+	for _, b := range cmp.Or(c, &config.Config{}).Backends {
+		if b.Check != nil && b.Check.Kind == config.CheckScript {
+			all = append(all, b)
+		}
+	}
+	return all
+}
