@@ -57,6 +57,17 @@ func linkName(link string) string          { return "interface " + link }
 // Watch returns what the checks say, and a channel that is closed when that is no longer so.
 func (c *Checks) Watch() (map[string]Verdict, <-chan struct{}) { return c.verdicts.Watch() }
 
+// Unfit returns why this host should hold no address, with the name of each check or link first.
+func (c *Checks) Unfit() (why []string) {
+	verdicts := c.verdicts.Get()
+	for _, name := range slices.Sorted(maps.Keys(verdicts)) {
+		if v := verdicts[name]; !v.OK {
+			why = append(why, name+": "+v.Why)
+		}
+	}
+	return why
+}
+
 // Bad are those that are not good, by name.
 func (c *Checks) Bad() (names []string) {
 	all := c.verdicts.Get()

@@ -115,7 +115,7 @@ func (n *Node) coupleGossip(ctx context.Context) {
 		own.Reach = packReach(reachOf(found))
 		with, refilled := n.plane.Served().Watch()
 		_, looked := n.checks.Watch()
-		own.HostUnfit, own.Penalty = len(n.hostUnfit()) > 0, n.hostPenalty()
+		own.HostUnfit, own.Penalty = len(n.checks.Unfit()) > 0, n.checks.Penalty()
 		answers, answered := n.plane.Challenges().Watch()
 		own.Answers = answers
 		disk, broke := n.cluster.Disk().Watch()

@@ -106,7 +106,7 @@ func (n *Node) health(v *state.View, s vip.State, members []cluster.Member) map[
 			h[m.Name] = state.NodeHealth{
 				Alive: true, Fit: s.Fit, Unable: slices.Sorted(maps.Keys(s.Unable)), Runs: running.Revision, Failed: failed(running),
 				Stopping: n.leaving.Get(), Blocked: dataplane.BlockedVIPs(v.Config, n.plane.Blocked().Get()), Reach: reachOf(n.reach.Get()),
-				HostUnfit: len(n.hostUnfit()) > 0, Penalty: n.hostPenalty(),
+				HostUnfit: len(n.checks.Unfit()) > 0, Penalty: n.checks.Penalty(),
 			}
 			continue
 		}

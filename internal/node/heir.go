@@ -323,7 +323,7 @@ func (n *Node) handOn(ctx context.Context, h *heir, end func()) (*heir, error) {
 	n.guard.(yielder).Yield(yieldGrace)
 	t := take{Loops: n.loops, Down: n.down(), Unfit: n.checks.Bad()}
 	end()
-	t.Hooks = n.toldHooks()
+	t.Hooks = (*toldHooks)(n.hooks.State())
 	t.Applied = n.cluster.AppliedIndex()
 	n.closeHandover() // the successor has its own, of the same names
 	var sockets []engine.Sockets

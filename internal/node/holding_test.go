@@ -9,6 +9,7 @@ import (
 
 	"github.com/skeinlb/skein/config"
 	"github.com/skeinlb/skein/internal/lab"
+	"github.com/skeinlb/skein/internal/node/announce"
 	"github.com/skeinlb/skein/internal/node/dataplane"
 	"github.com/skeinlb/skein/state"
 	"github.com/skeinlb/skein/vip"
@@ -26,6 +27,11 @@ func (g *holdingGuard) SetFit(_ bool, why string) {
 // holding runs lb1, the only node of its cluster, until stop is called. It holds the VIP "public".
 func holding(t *testing.T, hooks ...*config.Hook) (n *Node, g *holdingGuard, stop func()) {
 	t.Helper()
+	return holdingWith(t, nil, hooks)
+}
+
+func holdingWith(t *testing.T, announcers []announce.Announcer, hooks []*config.Hook) (n *Node, g *holdingGuard, stop func()) {
+	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
 	conf := &config.Node{Name: "lb1", DataDir: t.TempDir(), Advertise: netip.MustParseAddr("127.0.0.1"), Port: uint16(freePort(t)), Role: config.Balancer, Hooks: hooks}
@@ -39,7 +45,7 @@ func holding(t *testing.T, hooks ...*config.Hook) (n *Node, g *holdingGuard, sto
 	}
 	g = &holdingGuard{}
 	g.state.Set(vip.State{Connected: true, Fit: true, Held: map[string]vip.Holding{"public": {}}})
-	n, stop = running(t, Options{Config: conf, Guard: g})
+	n, stop = running(t, Options{Config: conf, Guard: g, Announcers: announcers})
 	_, err := n.machine.Views().Wait(ctx, (*state.View).Founded)
 	if err == nil {
 		err = n.Propose(ctx, state.SetConfig{Text: text, Scope: state.ScopeOf(c)})

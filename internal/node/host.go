@@ -3,17 +3,14 @@ package node
 import (
 	"context"
 	"fmt"
-	"maps"
-	"slices"
 	"strings"
-	"time"
 
 	"github.com/skeinlb/skein/config"
 	"github.com/skeinlb/skein/healthcheck"
 	"github.com/skeinlb/skein/internal/alarm"
 	"github.com/skeinlb/skein/internal/host"
+	"github.com/skeinlb/skein/internal/node/announce"
 	"github.com/skeinlb/skein/internal/notice"
-	"github.com/skeinlb/skein/state"
 )
 
 // This file is what the programs and links of this host have to say to people.
@@ -32,7 +29,10 @@ func (n *Node) openHost() {
 		}
 		n.notices = append(n.notices, notice.NewSender(way, n.log.With("part", "notify", "notify", c.Name)))
 	}
-	n.hooks = host.NewHooks(host.Run, host.Ready, n.conf.Hooks, n.conf.Name, n.conf.DataDir, n.log.With("part", "hooks"))
+	n.hooks = announce.NewHooks(n.conf, n.machine.Views(), n.log.With("part", "hooks"))
+	if n.inherited != nil {
+		n.hooks.Resume((*announce.HookState)(n.inherited.take.Hooks))
+	}
 }
 
 // Unready warns of programs in a node.hcl that this host could not run.
@@ -59,69 +59,14 @@ func Unready(c *config.Node, text []byte) (found config.Diagnostics) {
 	return found
 }
 
-// hostUnfit is why this host should hold no address, by the word of its own checks and links.
-func (n *Node) hostUnfit() (why []string) {
-	if n.checks == nil {
-		return nil
-	}
-	verdicts, _ := n.checks.Watch()
-	for _, name := range slices.Sorted(maps.Keys(verdicts)) {
-		if v := verdicts[name]; !v.OK {
-			why = append(why, name+": "+v.Why)
-		}
-	}
-	return why
-}
-
-// hostPenalty is state.NodeHealth.Penalty of this node.
-func (n *Node) hostPenalty() int {
-	if n.checks == nil {
-		return 0
-	}
-	return n.checks.Penalty()
-}
-
-// hookFailureFor is for how long a hook that failed is worth an alarm, if it does not run again.
-const hookFailureFor = 24 * time.Hour
-
 // hostAlarms are about checks that fail and hooks that did not work.
-func (n *Node) hostAlarms(as *alarm.List, view *state.View) {
-	for _, why := range n.hostUnfit() {
+func (n *Node) hostAlarms(as *alarm.List) {
+	for _, why := range n.checks.Unfit() {
 		as.Warning("host_unfit", strings.SplitN(why, ": ", 2)[0], "correct the cause: the node then takes addresses again by itself. Until then they move to a fit node, if there is one", "this host is unfit for addresses: %s", why)
-	}
-	if why := n.routesError.Get(); why != "" {
-		as.Critical("routes_not_set", "", "correct `ip_route` of the vip, or the network of this host; skein tries again every few seconds", "routes of a vip could not be set: %s", why)
 	}
 	for i, s := range n.notices {
 		if why := s.Trouble(); why != "" {
 			as.Warning("notify_failed", n.conf.Notify[i].Name, "correct the cause, or `notify` in node.hcl. The agent's log and `skein events` have the events that were not sent", "notify %s does not work: %s", n.conf.Notify[i].Name, why)
-		}
-	}
-	if n.hooks == nil {
-		return
-	}
-	for _, f := range n.hooks.Failures() {
-		switch {
-		case f.Event == "":
-			as.Warning("hook_cannot_run", f.Hook, "correct it before an address moves; skein looks at it again every few seconds", "hook %s could not run: %s", f.Hook, f.Why)
-		case time.Since(f.At) < hookFailureFor:
-			as.Warning("hook_failed", f.Hook, "the agent's log has its output. The alarm ends when the hook has run without an error, or after a day",
-				"hook %s failed at %s, on %s: %s", f.Hook, f.At.Format(time.TimeOnly), f.Event, f.Why)
-		}
-	}
-	if view.Config == nil {
-		return
-	}
-	for _, h := range n.conf.Hooks {
-		var unknown []string
-		for _, name := range h.VIPs {
-			if view.Config.VIP(name) == nil {
-				unknown = append(unknown, fmt.Sprintf("%q", name))
-			}
-		}
-		if len(unknown) > 0 {
-			as.Warning("hook_unknown_vip", h.Name, "`skein vip list` shows the names; correct node.hcl, then `skein node upgrade "+n.conf.Name+"`",
-				"hook %s is for a vip that is not in the configuration: %s", h.Name, strings.Join(unknown, ", "))
 		}
 	}
 }

@@ -20,6 +20,7 @@ import (
 	"github.com/skeinlb/skein/config"
 	"github.com/skeinlb/skein/internal/host"
 	"github.com/skeinlb/skein/internal/logline"
+	"github.com/skeinlb/skein/internal/node/announce"
 	"github.com/skeinlb/skein/internal/node/dataplane"
 	"github.com/skeinlb/skein/internal/notice"
 	"github.com/skeinlb/skein/internal/segment"
@@ -59,6 +60,9 @@ type Options struct {
 	// GuardWait is how long a guard that somebody else starts is waited for before this node starts one of its own.
 	GuardWait time.Duration
 
+	// Announcers follow the held addresses, beside the routes and the hooks.
+	Announcers []announce.Announcer
+
 	// Edges.
 	Network     cluster.Network             // nil: the host's
 	Authorities http.RoundTripper           // the way to certificate authorities; nil: the host's
@@ -85,17 +89,16 @@ type Node struct {
 	hands       Handover // nil: a simulation, a witness, or the kernel cannot; see handing
 	flows       Flows    // the same
 	plane       *dataplane.Plane
-	loops       int                        // of the engine
-	ownLog      func() logline.State       // see Options.LogFare
-	recentLog   func() []byte              // see Options.RecentLog
-	file        string                     // see Options.File
-	summed      atomic.Pointer[summed]     // of the last report
-	checks      *host.Checks               // of this host
-	hooks       *host.Hooks                // the same
+	loops       int                    // of the engine
+	ownLog      func() logline.State   // see Options.LogFare
+	recentLog   func() []byte          // see Options.RecentLog
+	file        string                 // see Options.File
+	summed      atomic.Pointer[summed] // of the last report
+	checks      *host.Checks           // of this host
+	hooks       *announce.Hooks
+	announce    *announce.Group
 	notices     []*notice.Sender           // in the order of node.hcl
 	server      atomic.Pointer[api.Server] // nil until the API is served
-	told        *host.Standing             // to hooks; of coupleHooks, until that has ended
-	routesError watch.Value[string]        // of coupleRoutes; "": none
 	adminShut   watch.Value[error]         // why the admin port is not open; nil: it is, or there is none
 	metricsShut watch.Value[error]         // the same of the metrics port
 	admin       net.Listener

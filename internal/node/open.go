@@ -11,6 +11,7 @@ import (
 	"github.com/skeinlb/skein/engine"
 	"github.com/skeinlb/skein/engine/loop"
 	"github.com/skeinlb/skein/engine/plan"
+	"github.com/skeinlb/skein/internal/node/announce"
 	"github.com/skeinlb/skein/internal/node/dataplane"
 	"github.com/skeinlb/skein/state"
 	"github.com/skeinlb/skein/vip"
@@ -26,8 +27,8 @@ func Open(o Options) (*Node, error) {
 		ownLog: o.LogFare, recentLog: o.RecentLog, file: o.File, program: o.Program, inherited: o.Inherited, serving: o.Serving, heirs: make(chan *heir), ending: make(chan struct{}),
 		level: cmp.Or(o.Level, state.Level),
 	}
-	n.openHost()
 	n.machine = state.NewAt(n.level)
+	n.openHost()
 	if o.Network == nil {
 		n.addresses = hostAddresses
 	}
@@ -44,6 +45,10 @@ func Open(o Options) (*Node, error) {
 	if err := n.openEdges(o); err != nil {
 		return nil, errors.Join(err, n.cluster.Close())
 	}
+	n.announce = announce.New(announce.Options{
+		Views: n.machine.Views(), Guard: n.guard.State(), Checks: n.checks, Stopping: n.draining.Load,
+		Announcers: append([]announce.Announcer{&announce.Routes{Log: n.log}, n.hooks}, o.Announcers...),
+	})
 	return n, nil
 }
 

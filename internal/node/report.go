@@ -38,8 +38,8 @@ func (n *Node) report() api.NodeReport {
 			LatenessMs: millis(guard.Lateness), Fit: fit, FitReason: why,
 			Pair: reportPair(guard.Pair),
 		},
-		HostUnfit: n.hostUnfit(),
-		Penalty:   n.hostPenalty(),
+		HostUnfit: n.checks.Unfit(),
+		Penalty:   n.checks.Penalty(),
 		Log:       n.reportLog(),
 		Tables:    dataplane.TableReports(n.machine.Tables()),
 		Parked:    n.reportParked(guard),
@@ -161,7 +161,8 @@ func (n *Node) alarms(view *state.View, guard vip.State, traffic []api.Alarm, di
 	n.guardAlarms(as, view, guard)
 	n.vipAlarms(as, view, guard)
 	vrrpAuthAlarms(as, guard)
-	n.hostAlarms(as, view)
+	n.hostAlarms(as)
+	*as = append(*as, n.announce.Status()...)
 	for i := range *as {
 		(*as)[i].Node = n.conf.Name
 	}

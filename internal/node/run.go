@@ -60,6 +60,11 @@ func (l *life) couple(f func(context.Context)) {
 	})
 }
 
+// subsystem is couple for a subsystem, whose failure ends the node.
+func (l *life) subsystem(name string, run func(context.Context) error) {
+	l.couple(func(ctx context.Context) { l.task(name, &l.rest, ctx, run) })
+}
+
 // close ends all and waits for it.
 func (l *life) close() {
 	l.end()
@@ -101,7 +106,7 @@ func (n *Node) Run(ctx context.Context, drain time.Duration) error {
 	n.closeHandover()
 	n.guard.Close() // after the loops: they stamp their progress in memory that it gives back
 	err = errors.Join(err, n.cluster.Close())
-	n.hooks.Close(hookPatience) // last: a node that failed has held its addresses until here, and no program may keep them
+	n.hooks.Close() // last: a node that failed has held its addresses until here, and no program may keep them
 	return err
 }
 
@@ -123,8 +128,7 @@ func (n *Node) coupleAll(l *life) {
 	}
 	if n.conf.Role != config.Witness {
 		l.run(n.checks.Run)
-		l.couple(n.coupleHooks)
-		l.couple(n.coupleRoutes)
+		l.subsystem("announce", n.announce.Run)
 	}
 	if n.program != "" {
 		l.run(n.coupleProgram)

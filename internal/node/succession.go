@@ -186,3 +186,10 @@ func packets(all []engine.Sockets) (ps [][]engine.Sockets) {
 	}
 	return ps
 }
+
+// toldHooks is what hooks were told last, for a process that follows this one.
+type toldHooks struct {
+	Held  []string `json:"held,omitempty"`
+	Other []string `json:"other,omitempty"` // VIPs that are not held
+	Fit   bool     `json:"fit"`
+}

@@ -7,6 +7,7 @@ import (
 
 	"github.com/skeinlb/skein/cluster"
 	"github.com/skeinlb/skein/config"
+	"github.com/skeinlb/skein/internal/host"
 	"github.com/skeinlb/skein/state"
 	"github.com/skeinlb/skein/vip"
 )
@@ -41,7 +42,7 @@ func TestANodeIsNotFreeOfFaultsBecauseItsGossipIsLate(t *testing.T) {
 			seen.Peers[name] = vip.PeerState{Alive: true, AgentAlive: says != "dead", Fit: true}
 			members = append(members, cluster.Member{Name: name, Alive: says != "", Meta: []byte(says)})
 		}
-		n := &Node{plane: planeWith(lingering{}), conf: &config.Node{Name: "witness"}}
+		n := &Node{plane: planeWith(lingering{}), conf: &config.Node{Name: "witness"}, checks: host.NewChecks(nil, nil, nil, nil, false, nil)}
 		health, past, begin := n.health(view, seen, members), standings{}, time.Now()
 		past.note(begin, health, nil)
 		past.note(begin.Add(c.after), health, nil)

@@ -62,6 +62,7 @@ var mayImport = map[string][]string{
 	"internal/plaintext":    {},
 
 	// The subsystems of a node import neither the node nor one another. See also TestANodeIsMadeOfSubsystems.
+	"internal/node/announce":   {"api", "config", "state", "vip", "internal/alarm", "internal/host"},
 	"internal/node/dataplane":  {"api", "config", "engine", "healthcheck", "state", "internal/acme", "internal/alarm", "internal/host", "internal/resolve"},
 	"internal/node/standalone": {"api", "config", "engine", "healthcheck", "state", "internal/acme", "internal/inputfile", "internal/metrics", "internal/node/dataplane"},
 

@@ -1,0 +1,151 @@
+// Package announce does what follows from holding an address: it sets routes and runs hooks.
+//
+// It does not decide who holds an address, and it does not answer ARP: the guard does. The one
+// rule: each Announcer follows the newest state on its own goroutine, so a slow one delays neither
+// another one nor a failover.
+package announce
+
+import (
+	"context"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/skeinlb/skein/api"
+	"github.com/skeinlb/skein/config"
+	"github.com/skeinlb/skein/internal/host"
+	"github.com/skeinlb/skein/internal/watch"
+	"github.com/skeinlb/skein/state"
+	"github.com/skeinlb/skein/vip"
+)
+
+// Announcer makes something outside skein follow the addresses that this node holds.
+type Announcer interface {
+	// Announce is called after every change, and at the time that it returns unless that is zero.
+	// A slow Announcer skips states. It is not called while the guard or the configuration is
+	// absent. When the node stops, ctx has already ended in the last call.
+	Announce(ctx context.Context, s State) (again time.Time)
+	// Withdraw is called once, after the last Announce, when the node stops. It is not called in an
+	// upgrade: there the addresses stay, and the next process announces them again.
+	Withdraw()
+	// Alarms returns what needs a person. Any goroutine may call it, and it must not block.
+	Alarms() []api.Alarm
+}
+
+// State is what an Announcer follows.
+type State struct {
+	VIPs []VIP // all of the configuration
+
+	// Released and Acquired are the changes since the last call. A VIP that is held at a new epoch
+	// is in both, and was released first.
+	Released, Acquired []VIP
+
+	Fit   bool   // The node can take addresses. It keeps its last value while the node stops.
+	Unfit string // why it cannot
+}
+
+// VIP is a virtual address, as this node has it.
+type VIP struct {
+	Config    *config.VIP
+	Interface string    // that the guard has found for it
+	Held      bool      // This node answers for it. In a VRRP group only the active router does.
+	Epoch     vip.Epoch // of the placement, if it is held; a later holder has a higher one
+	Draining  bool      // It has moved away, and this node still serves established connections.
+}
+
+// Options are the inputs of a Group.
+type Options struct {
+	Views      *watch.Value[*state.View]
+	Guard      *watch.Value[vip.State]
+	Checks     *host.Checks
+	Stopping   func() bool // It reports whether the node has begun to release its addresses for good.
+	Announcers []Announcer
+}
+
+// Group runs the announcers of a node.
+type Group struct{ opts Options }
+
+// New returns a Group that does nothing yet.
+func New(o Options) *Group { return &Group{o} }
+
+// Run calls the announcers until ctx ends.
+func (g *Group) Run(ctx context.Context) error {
+	var wg sync.WaitGroup
+	for _, a := range g.opts.Announcers {
+		wg.Go(func() { g.follow(ctx, a) })
+	}
+	wg.Wait()
+	return nil
+}
+
+// Status returns the alarms of all announcers.
+func (g *Group) Status() (alarms []api.Alarm) {
+	for _, a := range g.opts.Announcers {
+		alarms = append(alarms, a.Alarms()...)
+	}
+	return alarms
+}
+
+func (g *Group) follow(ctx context.Context, a Announcer) {
+	var last State
+	for {
+		ended := ctx.Err() != nil
+		if ended && !g.opts.Stopping() {
+			return
+		}
+		view, viewChanged := g.opts.Views.Watch()
+		guard, guardChanged := g.opts.Guard.Watch()
+		_, hostChanged := g.opts.Checks.Watch()
+		var due <-chan time.Time
+		if guard.Connected && view.Config != nil {
+			last = g.next(last, view.Config, guard)
+			if again := a.Announce(ctx, last); !again.IsZero() {
+				due = time.After(time.Until(again))
+			}
+		}
+		if ended { // The last pass has announced what was released last.
+			a.Withdraw()
+			return
+		}
+		select {
+		case <-viewChanged:
+		case <-guardChanged:
+		case <-hostChanged:
+		case <-due:
+		case <-ctx.Done():
+		}
+	}
+}
+
+// next returns the state that follows last.
+func (g *Group) next(last State, c *config.Config, guard vip.State) State {
+	s := State{Fit: guard.Fit}
+	if unfit := g.opts.Checks.Unfit(); g.opts.Stopping() {
+		s.Fit, s.Unfit = last.Fit, last.Unfit
+	} else if !guard.Fit {
+		s.Unfit = guard.Unfit
+	} else if len(unfit) > 0 {
+		s.Fit, s.Unfit = false, unfit[0]
+	}
+	for _, v := range c.VIPs {
+		one := VIP{Config: v, Interface: guard.Interfaces[v.Name].Name}
+		holding, held := guard.Held[v.Name]
+		if router, inGroup := guard.Routers[v.Name]; held && (!inGroup || router.State == "active") {
+			one.Held, one.Epoch = true, holding.Epoch
+		}
+		_, one.Draining = guard.Parked[v.Name]
+		s.VIPs = append(s.VIPs, one)
+	}
+	s.Released, s.Acquired = heldOnlyIn(last.VIPs, s.VIPs), heldOnlyIn(s.VIPs, last.VIPs)
+	return s
+}
+
+// heldOnlyIn returns the VIPs that are held in a, and not with the same epoch and addresses in b.
+func heldOnlyIn(a, b []VIP) []VIP {
+	return slices.DeleteFunc(slices.Clone(a), func(v VIP) bool {
+		return !v.Held || slices.ContainsFunc(b, func(o VIP) bool {
+			return o.Held && o.Config.Name == v.Config.Name && o.Epoch == v.Epoch &&
+				slices.Equal(o.Config.Addresses, v.Config.Addresses)
+		})
+	})
+}

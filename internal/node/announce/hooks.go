@@ -1,0 +1,119 @@
+package announce
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/skeinlb/skein/api"
+	"github.com/skeinlb/skein/config"
+	"github.com/skeinlb/skein/internal/alarm"
+	"github.com/skeinlb/skein/internal/host"
+	"github.com/skeinlb/skein/internal/watch"
+	"github.com/skeinlb/skein/state"
+)
+
+const (
+	// closeWait is how long an agent that ends waits for hooks that still have to run.
+	closeWait = 10 * time.Second
+	// failureAlarmFor is how long the alarm about a failed hook lasts, unless it runs again.
+	failureAlarmFor = 24 * time.Hour
+)
+
+// HookState is what the hooks were last run for. An upgrade passes it on.
+type HookState struct {
+	Held, Other []string // names of VIPs
+	Fit         bool
+}
+
+// Hooks is the Announcer that runs the `hook`s of node.hcl.
+type Hooks struct {
+	node     *config.Node
+	views    *watch.Value[*state.View]
+	runner   *host.Hooks
+	standing *host.Standing // nil if the first state is to count as already announced
+	begun    bool           // The hooks have a state to pass on.
+}
+
+// NewHooks returns the hooks of node, which have not run for anything yet.
+func NewHooks(node *config.Node, views *watch.Value[*state.View], log *slog.Logger) *Hooks {
+	runner := host.NewHooks(host.Run, host.Ready, node.Hooks, node.Name, node.DataDir, log)
+	return &Hooks{node: node, views: views, runner: runner, standing: &host.Standing{}}
+}
+
+// Resume continues from the state of the former process. If that had none, the hooks do not run
+// for what the node already holds.
+func (h *Hooks) Resume(s *HookState) {
+	if h.standing = nil; s != nil {
+		h.standing = host.Follow(slices.Concat(s.Held, s.Other), s.Held, s.Fit)
+		h.begun = true
+	}
+}
+
+// Start starts the goroutines that run the programs.
+func (h *Hooks) Start() { h.runner.Start() }
+
+// Close waits a bounded time for the programs that still have to run.
+func (h *Hooks) Close() { h.runner.Close(closeWait) }
+
+// Announce implements Announcer.
+func (h *Hooks) Announce(_ context.Context, s State) time.Time {
+	now := host.Now{VIPs: map[string]host.VIP{}, Fit: s.Fit, Why: s.Unfit}
+	for _, v := range s.VIPs {
+		now.VIPs[v.Config.Name] = host.VIP{Held: v.Held, Addresses: v.Config.Addresses, Interface: v.Interface}
+	}
+	if h.standing == nil {
+		h.standing = host.Begin(now)
+	}
+	h.begun = true
+	events, again := h.standing.Next(time.Now(), now)
+	h.runner.Tell(events)
+	return again
+}
+
+// Withdraw implements Announcer. Hooks run only for a release that the guard has confirmed.
+func (h *Hooks) Withdraw() {}
+
+// State returns what the next process resumes from, or nil. The Group has ended.
+func (h *Hooks) State() *HookState {
+	if !h.begun {
+		return nil
+	}
+	vips, held, fit := h.standing.Said()
+	other := slices.DeleteFunc(vips, func(name string) bool { return slices.Contains(held, name) })
+	return &HookState{Held: held, Other: other, Fit: fit}
+}
+
+// Alarms implements Announcer.
+func (h *Hooks) Alarms() []api.Alarm {
+	var as alarm.List
+	for _, f := range h.runner.Failures() {
+		switch {
+		case f.Event == "":
+			as.Warning("hook_cannot_run", f.Hook, "correct it before an address moves; skein looks at it again every few seconds", "hook %s could not run: %s", f.Hook, f.Why)
+		case time.Since(f.At) < failureAlarmFor:
+			as.Warning("hook_failed", f.Hook, "the agent's log has its output. The alarm ends when the hook has run without an error, or after a day",
+				"hook %s failed at %s, on %s: %s", f.Hook, f.At.Format(time.TimeOnly), f.Event, f.Why)
+		}
+	}
+	c := h.views.Get().Config
+	if c == nil {
+		return as
+	}
+	for _, hook := range h.node.Hooks {
+		var unknown []string
+		for _, name := range hook.VIPs {
+			if c.VIP(name) == nil {
+				unknown = append(unknown, fmt.Sprintf("%q", name))
+			}
+		}
+		if len(unknown) > 0 {
+			as.Warning("hook_unknown_vip", hook.Name, "`skein vip list` shows the names; correct node.hcl, then `skein node upgrade "+h.node.Name+"`",
+				"hook %s is for a vip that is not in the configuration: %s", hook.Name, strings.Join(unknown, ", "))
+		}
+	}
+	return as
+}
