@@ -2,7 +2,7 @@
 // a write for as long as they like.
 //
 // It knows lines only. The one rule: Write never blocks. What does not fit the queue is dropped, counted, and told of in the log itself when
-// somebody reads again.
+// somebody reads again. Every line passes through package redact, so no token or key reaches a log.
 package logline
 
 import (
@@ -11,6 +11,8 @@ import (
 	"io"
 	"sync"
 	"time"
+
+	"github.com/skeinlb/skein/internal/redact"
 )
 
 // Room is how many bytes of lines wait at most.
@@ -93,6 +95,7 @@ func (w *Writer) run() {
 		w.lines, w.count, w.began = spare[:0], 0, time.Now()
 		w.mu.Unlock()
 
+		batch = append(batch[:0], redact.Text(string(batch))...)
 		_, err := w.to.Write(batch)
 
 		w.mu.Lock()

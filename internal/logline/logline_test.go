@@ -96,3 +96,13 @@ func TestTheNewestLinesAreKept(t *testing.T) {
 		t.Errorf("%d bytes, the last line is %q", len(got), got[len(got)-100:])
 	}
 }
+
+func TestNoTokenReachesTheLog(t *testing.T) {
+	var out bytes.Buffer
+	w := New(&out)
+	w.Write([]byte("path=/v1/skein_ci.0123456789abcdef.QRSTUVWXYZ234567ABCDEFGHIJ\n"))
+	w.Close(time.Minute)
+	if got, want := out.String()+string(w.Recent()), "path=/v1/skein_ci.0123456789abcdef.(withheld)\n"; got != want+want {
+		t.Errorf("got %q, want %q twice", got, want)
+	}
+}

@@ -45,9 +45,10 @@ var mayImport = map[string][]string{
 	"internal/fastcgi":      {"config", "engine/h1"},
 	"state":                 {"config", "internal/plaintext"},
 	"cluster":               {"state", "config"},
-	"api":                   {"state", "config"},
+	"api":                   {"state", "config", "internal/redact"},
 	"internal/metrics":      {"api", "engine", "config"},
-	"internal/logline":      {},
+	"internal/logline":      {"internal/redact"},
+	"internal/redact":       {},
 	"internal/evidence":     {},
 	"internal/rights":       {},
 	"internal/web":          {},
@@ -82,7 +83,7 @@ var mayImport = map[string][]string{
 	"internal/race":       {},
 	"internal/lab":        {},
 	"internal/lab/fleet":  {"internal/lab", "api"},
-	"cmd/skein":           {"internal/backup", "internal/decision", "internal/evidence", "internal/importer", "internal/inputfile", "internal/logline", "internal/node", "internal/plaintext", "internal/rights", "internal/lab", "api", "api/client", "config", "state/cert"},
+	"cmd/skein":           {"internal/backup", "internal/decision", "internal/evidence", "internal/importer", "internal/inputfile", "internal/logline", "internal/node", "internal/plaintext", "internal/redact", "internal/rights", "internal/lab", "api", "api/client", "config", "state/cert"},
 	"test":                {"api", "cluster", "cmd", "config", "engine", "healthcheck", "internal", "state", "vip"},
 
 	// What is done once for all versions of HTTP knows none of them, nor a connection: neither the codec nor the proxy.
