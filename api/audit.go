@@ -1,6 +1,7 @@
 package api
 
 import (
+	"cmp"
 	"context"
 	"net/http"
 	"sync"
@@ -10,7 +11,7 @@ import (
 // audit writes one line about an act that changes something, or that was refused: who and from where, what, and what came of it. The log's handler quotes
 // what users have typed, so that it stays one line.
 func (s *Server) audit(who, what, result string, attrs ...any) {
-	s.opts.Log.Info("audit", append([]any{"who", who, "what", what, "result", result}, attrs...)...)
+	s.opts.Log.Info("audit", append([]any{"who", who, "what", s.conceal(what), "result", s.conceal(result)}, attrs...)...)
 }
 
 // audited has an act of h written down, whoever asks and whichever way it came.
@@ -19,8 +20,12 @@ func (s *Server) audited(h handler) handler {
 		who, result := s.author(r), "done"
 		var more string
 		message, err := s.messageIn(r)
-		if err == nil {
+		force, wrong := forceIn(r)
+		if err = cmp.Or(err, wrong); err == nil {
 			ctx := context.WithValue(r.Context(), messageKey{}, message)
+			if force {
+				ctx = withForce(ctx)
+			}
 			err = h(w, r.WithContext(context.WithValue(ctx, outcomeKey{}, &more)))
 		}
 		switch {
@@ -31,7 +36,10 @@ func (s *Server) audited(h handler) handler {
 		}
 		var why []any
 		if message != "" {
-			why = []any{"why", message}
+			why = []any{"why", s.conceal(message)} // The request may have made a secret of it.
+		}
+		if force {
+			why = append(why, "force", true)
 		}
 		s.audit(who, act(r), result, why...)
 		return err

@@ -240,25 +240,22 @@ type RestoreRequest struct {
 // postRestore makes the cluster serve what the backup's did. Nothing is replaced until the configuration has been checked, and keys come
 // before the configuration that names them.
 func (s *Server) postRestore(w http.ResponseWriter, r *http.Request) error {
-	if err := here(r); err != nil {
-		return err
-	}
-	var req RestoreRequest
-	if err := decode(r.Body, &req); err != nil {
+	req, conf, err := readRestore(r)
+	if err != nil {
 		return err
 	}
 	b := &req.Backup
-	if b.Format < 1 || b.Format > BackupFormat {
-		return errorf(CodeBadRequest, "use the version of skein that has made it, or a later one", "this is a backup of format %d, by skein %s; this version reads up to %d", b.Format, b.Version, BackupFormat)
-	}
-	if req.BasedOn == nil {
-		return errorf(CodeBadRequest, "GET /v1/config says the current one", "based_on is missing")
-	}
-	conf, found := config.ParseFile("backup", []byte(b.Text))
-	if conf == nil {
-		return &Error{Code: CodeInvalidConfig, Diagnostics: Diagnostics(found), Message: "this version cannot read the backup's configuration; nothing was changed"}
-	}
 	by, at := s.author(r), time.Now()
+	s.started(r.Context())
+	v := s.viewAt(r.Context(), *req.BasedOn)
+	revision := restoreCommand(v, b, conf, by, at)
+	revision.BasedOn = *req.BasedOn
+	if after, _, err := previewRestore(v, b, conf); err == nil && !forced(r.Context()) {
+		if err := outageError(outages(v, after, healthOf(s.status(r.Context())))); err != nil {
+			return err
+		}
+	}
+	r = r.WithContext(withForce(r.Context())) // Its steps need not each leave everything working.
 	replacing, err := s.prepareRestore(r.Context(), b, conf, *req.BasedOn, by, at)
 	if err != nil {
 		return err
@@ -274,11 +271,11 @@ func (s *Server) postRestore(w http.ResponseWriter, r *http.Request) error {
 		return partlyRestored(err)
 	}
 	notes := trialNotes(s.opts.Views.Get(), *req.BasedOn, false)
-	res, err := s.propose(r.Context(), state.SetConfig{
-		Text: conf.Text, Scope: state.ScopeOf(conf), Author: by, At: at, BasedOn: *req.BasedOn,
-		Message:     fmt.Sprintf("restored: revision %d of %s", b.Revision.Number, b.At.Format("2006-01-02 15:04")),
-		DropEntries: len(s.opts.Views.Get().Maps) > 0, // they may lead to backends that the backup does not have
-	})
+	if len(state.Encode(revision)) > maxRestoreCommand {
+		revision.Replace, revision.Settings = false, nil
+		notes = append(notes, "the runtime changes were too many for one step, so a rollback does not undo them")
+	}
+	res, err := s.propose(r.Context(), revision)
 	if err != nil {
 		return partlyRestored(err)
 	}
@@ -286,8 +283,10 @@ func (s *Server) postRestore(w http.ResponseWriter, r *http.Request) error {
 		notes = append(notes, res.Message)
 	}
 	done.Revision, done.Notes = res.Revision, strings.Join(notes, "; ")
-	if err := s.restoreSettings(r.Context(), b, by, at); err != nil {
-		return partlyRestored(err)
+	if !revision.Replace {
+		if err := s.restoreSettings(r.Context(), b, by, at); err != nil {
+			return partlyRestored(err)
+		}
 	}
 	if done.Users, err = s.restoreUsers(r.Context(), b, by, at); err != nil {
 		return partlyRestored(err)
@@ -300,10 +299,7 @@ func (s *Server) postRestore(w http.ResponseWriter, r *http.Request) error {
 // those that the cluster lacks are imported here. It returns the others, which will replace a certificate.
 func (s *Server) prepareRestore(ctx context.Context, b *Backup, conf *config.Config, basedOn uint64, by string, at time.Time) (replacing []BackupCertificate, err error) {
 	const file = "the backup's configuration"
-	s.started(ctx)
-	wait, cancel := context.WithTimeout(ctx, logLag)
-	defer cancel()
-	v, _ := s.opts.Views.Wait(wait, func(v *state.View) bool { return v.Revision.Number >= basedOn })
+	v := s.opts.Views.Get()
 	if v.Revision.Number != basedOn {
 		return nil, state.Result{Code: state.StaleRevision, Revision: v.Revision.Number}.Err()
 	}
@@ -322,10 +318,10 @@ func (s *Server) prepareRestore(ctx context.Context, b *Backup, conf *config.Con
 	}
 	var adding []BackupCertificate
 	for _, c := range b.Imported {
-		if _, there := v.Certificate(c.Name); there {
-			replacing = append(replacing, c)
-		} else {
+		if _, there := v.Certificate(c.Name); !there {
 			adding = append(adding, c)
+		} else if !s.hasCertificate(v, c) { // An equal one would push out the one that is kept for a rollback.
+			replacing = append(replacing, c)
 		}
 	}
 	if err := s.restoreCertificates(ctx, adding, by, at); err != nil {
@@ -384,6 +380,9 @@ func (s *Server) restoreCertificates(ctx context.Context, all []BackupCertificat
 // restoreKeys brings back secrets, accounts and ordered certificates.
 func (s *Server) restoreKeys(ctx context.Context, b *Backup, by string, at time.Time, done *Restored) error {
 	for _, one := range b.Secrets {
+		if s.hasSecret(s.opts.Views.Get(), one.Name, one.Value) {
+			continue
+		}
 		sealed, err := s.opts.Seal(state.SecretPurpose(one.Name), []byte(one.Value))
 		if err != nil {
 			return errorf(CodeConflict, "create the cluster again with this version, or type the command on another node", "secret %q cannot be stored: %v", one.Name, err)

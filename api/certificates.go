@@ -25,6 +25,8 @@ type CertificateStatus struct {
 	By       string        `json:"by,omitempty"`
 	At       time.Time     `json:"at,omitzero"` // of the last import, or when it was issued
 
+	Replaced bool `json:"replaced,omitempty"` // the certificate before the last import is kept for a rollback
+
 	Renewal *RenewalStatus `json:"renewal,omitempty"` // of one that the cluster orders by itself
 }
 
@@ -104,6 +106,7 @@ func certificateUsers(v *state.View) map[string][]string {
 
 func certificateStatus(v *state.View, c state.Certificate, usedBy []string, now time.Time) CertificateStatus {
 	cs := CertificateStatus{Name: c.Name, Chains: []ChainStatus{}, UsedBy: append([]string{}, usedBy...), By: c.By, At: c.At, Renewal: renewalOf(v, c.Name)}
+	cs.Replaced = len(c.Replaced) > 0
 	for _, p := range c.Pairs {
 		ch := ChainStatus{Algorithm: p.Algorithm, Names: []string{}}
 		info, err := cert.InfoOf(p.Chain)

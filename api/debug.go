@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/skeinlb/skein/config"
+	"github.com/skeinlb/skein/internal/redact"
 	"github.com/skeinlb/skein/state"
 )
 
@@ -102,8 +103,10 @@ func (s *Server) debug(ctx context.Context) NodeDebug {
 // storedSecrets are the values of `skein secret set`. skein writes none anywhere, but a server may repeat one in an answer to a check.
 func (s *Server) storedSecrets(v *state.View) (values []string) {
 	for _, one := range v.Secrets {
-		if value, err := s.opts.Open(state.SecretPurpose(one.Name), one.Value); err == nil {
-			values = append(values, string(value))
+		for _, sealed := range [][]byte{one.Value, one.Replaced} {
+			if value, err := s.opts.Open(state.SecretPurpose(one.Name), sealed); err == nil {
+				values = append(values, string(value))
+			}
 		}
 	}
 	return values
@@ -158,7 +161,7 @@ func striking(s string) bool {
 	return len(s) >= 12 || len(s) >= 6 && mixed
 }
 
-// withhold looks in all texts for secrets that are known.
+// withhold looks in all texts for secrets that are known, and for credentials by their form.
 func withhold(files []DebugFile, secrets []string) {
 	var pairs []string
 	slices.SortFunc(secrets, func(a, b string) int { return cmp.Or(cmp.Compare(len(b), len(a)), strings.Compare(a, b)) }) // one may be a part of another
@@ -171,14 +174,11 @@ func withhold(files []DebugFile, secrets []string) {
 			pairs = append(pairs, string(b[1:len(b)-1]), config.Withheld)
 		}
 	}
-	if len(pairs) == 0 {
-		return
-	}
 	in := strings.NewReplacer(pairs...)
 	for i := range files {
 		f := &files[i]
-		if f.Error = in.Replace(f.Error); !strings.HasSuffix(f.Name, ".gz") { // a heap has no texts in it
-			f.Text = []byte(in.Replace(string(f.Text)))
+		if f.Error = redact.Text(in.Replace(f.Error)); !strings.HasSuffix(f.Name, ".gz") { // a heap has no texts in it
+			f.Text = []byte(redact.Text(in.Replace(string(f.Text))))
 		}
 	}
 }

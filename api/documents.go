@@ -224,7 +224,7 @@ type ConfigDocument struct {
 // ApplyRequest is a new configuration and the revision that it was made from. BasedOn is a pointer so that leaving it out is an
 // error rather than "on nothing".
 type ApplyRequest struct {
-	File    string  `json:"file"` // for messages only
+	File    string  `json:"file"` // for messages; "revision N" with the text of that revision is a rollback to it
 	Text    string  `json:"text"`
 	BasedOn *uint64 `json:"based_on"`
 	Message string  `json:"message,omitempty"`
@@ -275,6 +275,13 @@ type Plan struct {
 	Changes  []Change     `json:"changes"`
 	Warnings []Diagnostic `json:"warnings"`
 	Notes    []string     `json:"notes,omitempty"` // what goes on to outrank the text
+
+	// These are nil when two files were compared, and in the plan of an older agent.
+	Runtime []Change `json:"runtime,omitzero"` // what becomes of the things that commands have set
+	Undo    []string `json:"undo,omitempty"`   // how to get them back, or that they are lost
+	Outages []string `json:"outages,omitzero"` // services that the text would take down
+
+	Confirmation *Confirmation `json:"confirmation,omitempty"` // the current revision waits for it
 }
 
 // Change is one line of a plan.

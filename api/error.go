@@ -24,6 +24,7 @@ const (
 	CodeNotFound       Code = "not_found"       // 404
 	CodeConflict       Code = "conflict"        // 409: it is not in a state that allows this
 	CodeStaleRevision  Code = "stale_revision"  // 409: somebody else applied meanwhile
+	CodeOutage         Code = "outage"          // 409: it would take a service down; force=true makes the change
 	CodeUnauthorized   Code = "unauthorized"    // 401: nobody is logged in, or the password is wrong
 	CodeDenied         Code = "denied"          // 403
 	CodeTooMany        Code = "too_many"        // 429: try again after the time in Retry-After
@@ -40,6 +41,7 @@ type Error struct {
 	Revision    uint64       `json:"revision,omitempty"` // stale_revision: the current one
 	Role        string       `json:"role,omitempty"`     // denied: the least that is needed
 	Diagnostics []Diagnostic `json:"diagnostics,omitempty"`
+	Outages     []string     `json:"outages,omitempty"` // outage: what would stop working
 }
 
 func (e *Error) Error() string { return e.Message }
@@ -53,7 +55,7 @@ func (e *Error) Status() int {
 		return http.StatusUnprocessableEntity
 	case CodeNotFound:
 		return http.StatusNotFound
-	case CodeConflict, CodeStaleRevision:
+	case CodeConflict, CodeStaleRevision, CodeOutage:
 		return http.StatusConflict
 	case CodeUnauthorized:
 		return http.StatusUnauthorized

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/skeinlb/skein/internal/redact"
 	"github.com/skeinlb/skein/state"
 )
 
@@ -83,6 +84,7 @@ func (j journal) with(events []Event) journal {
 
 func truncate(texts ...*string) {
 	for _, text := range texts {
+		*text = redact.Text(*text)
 		*text = strings.ToValidUTF8((*text)[:min(len(*text), longestWords)], "")
 	}
 }

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/skeinlb/skein/config"
+	"github.com/skeinlb/skein/internal/redact"
 	"github.com/skeinlb/skein/state"
 )
 
@@ -43,7 +44,7 @@ func (s *Server) history(v *state.View) History {
 	for i := len(v.History) - 1; i >= 0; i-- {
 		p := v.History[i]
 		_, kept := v.FormerRevision(p.Revision)
-		h.Changes = append(h.Changes, Past{At: p.At, By: p.By, What: p.What, Why: p.Why, Revision: p.Revision, Kept: kept})
+		h.Changes = append(h.Changes, Past{At: p.At, By: p.By, What: redact.Text(p.What), Why: redact.Text(p.Why), Revision: p.Revision, Kept: kept})
 	}
 	// A stored configuration stays in the list when its entry has been pushed out: this is how a rollback finds it.
 	for _, r := range slices.Backward(append(slices.Clone(v.Revisions), v.Revision)) {
@@ -52,7 +53,7 @@ func (s *Server) history(v *state.View) History {
 		}
 		p := Past{At: r.At, By: r.Author, What: "configuration", Revision: r.Number, Kept: true}
 		if r.Message != "" {
-			p.What += ": " + r.Message
+			p.What += ": " + redact.Text(r.Message)
 		}
 		h.Changes = append(h.Changes, p)
 	}
@@ -71,7 +72,7 @@ func (s *Server) getRevision(w http.ResponseWriter, r *http.Request) error {
 		return errorf(CodeNotFound, "`skein history` shows which ones are", "revision %d is not stored", number)
 	}
 	return answer(w, ConfigDocument{
-		AsOf: s.asOf(), Revision: Revision{Number: c.Number, Message: c.Message, Author: c.Author, At: c.At}, Text: string(c.Text),
+		AsOf: s.asOf(), Revision: Revision{Number: c.Number, Message: redact.Text(c.Message), Author: c.Author, At: c.At}, Text: string(c.Text),
 	})
 }
 
@@ -114,6 +115,8 @@ func trialNotes(v *state.View, basedOn uint64, onTrial bool) []string {
 	switch {
 	case v.Unconfirmed == nil || v.Unconfirmed.Revision != basedOn:
 		return nil
+	case onTrial && v.KeepsReplaced():
+		return []string{fmt.Sprintf("revision %d was not confirmed either, so an undo restores revision %d", basedOn, confirmationOf(v).Back)}
 	case onTrial:
 		return []string{fmt.Sprintf("revision %d was not confirmed, and an undo now restores its text", basedOn)}
 	}

@@ -261,6 +261,9 @@ func knownMap(v *state.View, name string) (*config.Map, error) {
 
 // mapsLead refuses a configuration without a backend to which a map leads at run time.
 func mapsLead(v *state.View, file string, c *config.Config) error {
+	if len(v.Maps) == 0 || revisionCommand(v, file, c).DropEntries { // A rollback keeps such entries for its own undo.
+		return nil
+	}
 	has := map[string]bool{"": true}
 	for _, b := range c.Backends {
 		has[b.Name] = true

@@ -3,6 +3,7 @@ package api
 import (
 	"context"
 	"net/http"
+	"strings"
 	"unicode/utf8"
 
 	"github.com/skeinlb/skein/state"
@@ -16,7 +17,7 @@ type messageKey struct{}
 // MessageOf returns the reason that the client has given for a request, or "".
 func MessageOf(ctx context.Context) string {
 	message, _ := ctx.Value(messageKey{}).(string)
-	return message
+	return strings.ToValidUTF8(message[:min(len(message), state.MaxMessage)], "") // conceal may have lengthened it.
 }
 
 // messageIn reads the message of a request. One that cannot be stored is refused before anything is changed.
@@ -35,7 +36,7 @@ func (s *Server) messageIn(r *http.Request) (string, error) {
 		return "", errorf(CodeConflict, "leave the message out, or upgrade all nodes: `skein cluster upgrade`",
 			"the cluster is at level %d, which cannot store a message for this change; nothing was changed", v.Level())
 	}
-	return message, nil
+	return s.conceal(message), nil
 }
 
 // withMessage adds the request's message to a command.

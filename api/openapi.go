@@ -93,7 +93,7 @@ func Description(version string) map[string]any {
 		}
 		query := queries[r.pattern]
 		if r.acts() && path != "/v1/session" {
-			query = append(slices.Clone(query), messageParameter)
+			query = append(slices.Clone(query), messageParameter, forceParameter)
 		}
 		for _, q := range query {
 			q.In, q.Schema = "query", schema.Schema{"type": "string"}

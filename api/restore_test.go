@@ -12,6 +12,7 @@ import (
 
 	"github.com/skeinlb/skein/api"
 	"github.com/skeinlb/skein/api/apitest"
+	"github.com/skeinlb/skein/api/client"
 	"github.com/skeinlb/skein/config"
 	"github.com/skeinlb/skein/state"
 	"github.com/skeinlb/skein/state/cert"
@@ -90,7 +91,7 @@ func TestARefusedRestoreReplacesNoKey(t *testing.T) {
 			old.Text = c.text
 			setKeys(t, cluster, "new")
 			before := backupOf(t, cluster)
-			_, err := cluster.Client(t, "lb1").Restore(t.Context(), api.RestoreRequest{Backup: *old, BasedOn: &c.basedOn})
+			_, err := cluster.Client(t, "lb1").Restore(client.WithForce(t.Context()), api.RestoreRequest{Backup: *old, BasedOn: &c.basedOn})
 			if err == nil || !strings.Contains(err.Error(), c.want) {
 				t.Errorf("got %v, want %q", err, c.want)
 			}

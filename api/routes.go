@@ -22,7 +22,7 @@ type route struct {
 
 // acts reports whether the route is for an act that is written down: a change, or a look at private keys. A plan changes nothing.
 func (r route) acts() bool {
-	return !strings.HasPrefix(r.pattern, "GET ") && r.pattern != "POST /v1/plan" || r.pattern == "GET /v1/backup"
+	return !strings.HasPrefix(r.pattern, "GET ") && !strings.HasSuffix(r.pattern, "/plan") || r.pattern == "GET /v1/backup"
 }
 
 // routeOf returns the route that a request takes; it may take none.
@@ -76,6 +76,8 @@ func (s *Server) routes() []route {
 			"A former configuration", nil, ConfigDocument{}},
 		{"POST /v1/servers/{backend}/{server}", state.Operator, s.postServer,
 			"Set the state or the weight of a server", ServerRequest{}, ServerStatus{}},
+		{"POST /v1/servers", state.Operator, s.postServers,
+			"Set the state or the weight of several servers", ServersRequest{}, ServerList{}},
 		{"POST /v1/vips/{vip}/move", state.Operator, s.postMove,
 			"Move an address to another node", MoveRequest{}, Moved{}},
 		{"POST /v1/nodes/{node}", state.Operator, s.postNode,
@@ -113,6 +115,8 @@ func (s *Server) routes() []route {
 			"Import a certificate with its key", CertificateRequest{}, CertificateImported{}},
 		{"DELETE /v1/certificates/{certificate}", state.Administrator, s.deleteCertificate,
 			"Remove a certificate, or, with the parameter algorithm, one of its chains", nil, CertificateRemoved{}},
+		{"POST /v1/certificates/{certificate}/rollback", state.Administrator, s.revertCertificate,
+			"Exchange a certificate with the one that it has replaced", nil, CertificateStatus{}},
 		{"POST /v1/certificates/{certificate}/export", state.Administrator, s.exportCertificate,
 			"A certificate with its private keys. Only through the socket of a node", nil, BackupCertificate{}},
 		{"GET /v1/backup", state.Administrator, s.getBackup,
@@ -123,10 +127,14 @@ func (s *Server) routes() []route {
 			"The same for this node", nil, NodeDebug{}},
 		{"POST /v1/restore", state.Administrator, s.postRestore,
 			"Restore a backup. Only through the socket of a node", RestoreRequest{}, Restored{}},
+		{"POST /v1/restore/plan", state.Administrator, s.planRestore,
+			"Show what a restore would change. Only through the socket of a node", RestoreRequest{}, Plan{}},
 		{"GET /v1/secrets", state.Administrator, s.getSecrets,
 			"The secrets that the configuration can use, without their values", nil, SecretList{}},
 		{"PUT /v1/secrets/{secret}", state.Administrator, s.putSecret,
 			"Store a secret, or change its value", SecretRequest{}, SecretStatus{}},
+		{"POST /v1/secrets/{secret}/rollback", state.Administrator, s.revertSecret,
+			"Exchange the value of a secret with the one that it has replaced", nil, SecretStatus{}},
 		{"DELETE /v1/secrets/{secret}", state.Administrator, s.deleteSecret,
 			"Remove a secret that the configuration does not use", nil, SecretRemoved{}},
 		{"POST /v1/tokens", state.Administrator, s.postToken,
@@ -148,7 +156,7 @@ func (s *Server) routes() []route {
 		{"POST /v1/users/{user}/certificates", state.Administrator, s.postUserCertificate,
 			"Create a client certificate of a user for a public key. It is listed and revoked as a token", UserCertificateRequest{}, UserCertificate{}},
 		{"DELETE /v1/users/{user}/tokens/{token}", state.Administrator, s.deleteUserToken,
-			"Revoke a token of a user", nil, UserToken{}},
+			"Revoke a token of a user, given by its ID or as the token itself", nil, UserToken{}},
 	}
 }
 

@@ -1,8 +1,8 @@
 package api
 
 import (
-	"cmp"
 	"context"
+	"fmt"
 	"net/http"
 	"slices"
 	"time"
@@ -79,23 +79,50 @@ func (s *Server) putSecret(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return errorf(CodeConflict, "create the cluster again with this version, or type the command on another node", "the secret cannot be stored: %v", err)
 	}
-	if v := s.opts.Views.Get(); v.Config != nil && v.Scope.HasSecret(name) {
-		next := *v
-		next.Secrets = append(slices.DeleteFunc(slices.Clone(v.Secrets), func(o state.Secret) bool { return o.Name == name }), state.Secret{Name: name, Value: sealed})
-		slices.SortFunc(next.Secrets, func(a, b state.Secret) int { return cmp.Compare(a.Name, b.Name) })
-		filled, err := next.Fill(v.Config, s.opts.Open)
+	r = r.WithContext(context.WithValue(r.Context(), messageKey{}, s.conceal(MessageOf(r.Context()), req.Value)))
+	return s.changeSecret(w, r, name, state.PutSecret{Name: name, Value: sealed, By: s.author(r), At: time.Now()})
+}
+
+// checkSecret refuses a change of a secret with which the configuration does not work, or the one
+// that the cluster restores unless the current one is confirmed.
+func (s *Server) checkSecret(name string, cmd state.Command) error {
+	v := s.opts.Views.Get()
+	after, err := v.Preview(cmd)
+	if err != nil {
+		return nil // The log refuses it.
+	}
+	check := func(what string, conf *config.Config) error {
+		if conf == nil || !slices.ContainsFunc(conf.Secrets, func(u config.SecretUse) bool { return u.Name == name }) {
+			return nil
+		}
+		filled, err := after.Fill(conf, s.opts.Open)
 		if err == nil {
 			err = s.opts.Check(filled)
 		}
 		if err != nil {
-			return errorf(CodeBadRequest, "", "the configuration does not work with this value: %v; nothing was changed", err)
+			return errorf(CodeBadRequest, "", "%s does not work with this value: %v; nothing was changed", what, err)
 		}
+		return nil
 	}
-	cmd := state.PutSecret{Name: name, Value: sealed, By: s.author(r), At: time.Now()}
+	if err := check("the configuration", v.Config); err != nil {
+		return err
+	}
+	if back, ok := v.Back(); ok && v.Unconfirmed != nil {
+		conf, _ := config.Parse("stored", back.Text)
+		return check(fmt.Sprintf("revision %d, which an undo restores,", back.Number), conf)
+	}
+	return nil
+}
+
+// changeSecret carries out a command that gives a secret another value.
+func (s *Server) changeSecret(w http.ResponseWriter, r *http.Request, name string, cmd state.Command) error {
+	if err := s.checkSecret(name, cmd); err != nil {
+		return err
+	}
 	if _, err := s.propose(r.Context(), cmd); err != nil {
 		return err
 	}
-	s.opts.Log.Info("secret set", "name", name, "by", cmd.By)
+	s.opts.Log.Info("secret set", "name", name, "by", s.author(r))
 	v := s.opts.Views.Get()
 	now, ok := v.Secret(name)
 	if !ok {

@@ -15,6 +15,7 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/skeinlb/skein/internal/redact"
 	"github.com/skeinlb/skein/state"
 )
 
@@ -47,12 +48,14 @@ type Server struct {
 	checking  atomic.Int32  // passwords that are checked, or wait for it
 	checks    chan struct{} // has room for the one that is checked
 
+	judging chan struct{} // has room for the one change that is being judged
+
 	seen observer
 }
 
 // New returns a server of o. It listens nowhere yet.
 func New(o Options) *Server {
-	s := &Server{opts: o, mux: http.NewServeMux(), checks: make(chan struct{}, 1)}
+	s := &Server{opts: o, mux: http.NewServeMux(), checks: make(chan struct{}, 1), judging: make(chan struct{}, 1)}
 	s.seen.followed, s.seen.answers, s.seen.asking = make(chan struct{}, 1), map[string]Answer{}, map[string]bool{}
 	s.seen.slow = map[string]time.Time{}
 	s.peers = &http.Client{Transport: &http.Transport{
@@ -156,9 +159,10 @@ func (s *Server) handle(h handler) http.Handler {
 		if err == nil {
 			return
 		}
-		e := asError(err)
+		e := *asError(err)
+		e.Message, e.Hint = redact.Text(e.Message), redact.Text(e.Hint)
 		if e.Code == CodeInternal {
-			s.opts.Log.Error("api request failed", "method", r.Method, "path", r.URL.Path, "err", err)
+			s.opts.Log.Error("api request failed", "method", r.Method, "path", s.conceal(r.URL.Path), "err", e.Message)
 		}
 		writeJSON(w, e.Status(), e)
 	})
@@ -236,7 +240,7 @@ func answer(w http.ResponseWriter, doc any) error {
 // bodyLimit is how large a request may be. A backup has all certificates in it.
 func bodyLimit(r *http.Request) int64 {
 	switch r.URL.Path {
-	case "/v1/restore":
+	case "/v1/restore", "/v1/restore/plan":
 		return maxBackup
 	case "/v1/session": // anybody may send one
 		return maxLogin

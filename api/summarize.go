@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/skeinlb/skein/internal/redact"
 	"github.com/skeinlb/skein/state"
 )
 
@@ -49,7 +50,7 @@ func Summarize(f Facts) Status {
 }
 
 func revisionOf(v *state.View) Revision {
-	r := Revision{Number: v.Revision.Number, Message: v.Revision.Message, Author: v.Revision.Author, At: v.Revision.At}
+	r := Revision{Number: v.Revision.Number, Message: redact.Text(v.Revision.Message), Author: v.Revision.Author, At: v.Revision.At}
 	if v.ConfigError != nil {
 		r.Error = v.ConfigError.Error()
 	}

@@ -10,6 +10,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/skeinlb/skein/internal/redact"
 	"github.com/skeinlb/skein/state"
 )
 
@@ -73,7 +74,16 @@ func (s *Server) postUserToken(w http.ResponseWriter, r *http.Request) error {
 
 func (s *Server) deleteUserToken(w http.ResponseWriter, r *http.Request) error {
 	name, id := r.PathValue("user"), r.PathValue("token")
+	if user, tokenID, ok := redact.UserToken(id + " " + name); ok { // The token itself says whose it is.
+		name, id = user, tokenID
+	}
 	u, _ := s.opts.Views.Get().User(name)
+	sum := sha256.Sum256([]byte(id))
+	for _, t := range u.Tokens {
+		if subtle.ConstantTimeCompare(sum[:], t.SecretHash) == 1 { // The last part of the token was given.
+			id = t.ID
+		}
+	}
 	t, _ := u.Token(id)
 	if _, err := s.propose(r.Context(), state.RemoveUserToken{User: name, ID: id, By: s.author(r), At: time.Now()}); err != nil {
 		return err

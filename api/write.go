@@ -14,31 +14,6 @@ import (
 	"github.com/skeinlb/skein/state"
 )
 
-// propose sends a command through the log and waits until this node sees the result, so that a read after a write through the
-// same node shows it.
-func (s *Server) propose(ctx context.Context, cmd state.Command) (state.Result, error) {
-	s.started(ctx)
-	b, index, err := s.opts.Proposer.Propose(ctx, state.Encode(withMessage(ctx, cmd)))
-	if err != nil {
-		return state.Result{}, err
-	}
-	res, err := state.DecodeResult(b)
-	if err != nil {
-		return state.Result{}, fmt.Errorf("%w: %w", ErrUnknownOutcome, err)
-	}
-	if err := res.Err(); err != nil {
-		return res, err
-	}
-	if res.Index == 0 {
-		res.Index = index
-	}
-	wait, cancel := context.WithTimeout(ctx, viewTimeout)
-	defer cancel()
-	// A node that lags is no failure of the write: the answer is then as old as its as_of says.
-	s.opts.Views.Wait(wait, func(v *state.View) bool { return v.Index >= res.Index })
-	return res, nil
-}
-
 // started gives a node that has just started a moment to read what its cluster is. Who asks too early shall wait, not fail.
 func (s *Server) started(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, startTimeout)
@@ -84,11 +59,22 @@ func (s *Server) validate(ctx context.Context, file, text string) (*config.Confi
 	return conf, found, nil
 }
 
+// errNoText refuses a request that lacks the configuration. An empty text is a valid one.
+var errNoText = errorf(CodeBadRequest, "", "text is missing: it is the whole configuration; nothing was changed")
+
 func (s *Server) postPlan(w http.ResponseWriter, r *http.Request) error {
-	var req PlanRequest
-	if err := decode(r.Body, &req); err != nil {
+	var body struct {
+		PlanRequest
+		Text *string `json:"text"`
+	}
+	if err := decode(r.Body, &body); err != nil {
 		return err
 	}
+	if body.Text == nil {
+		return errNoText
+	}
+	req := body.PlanRequest
+	req.Text = *body.Text
 	conf, warnings, err := s.validate(r.Context(), req.File, req.Text)
 	if err != nil {
 		return err
@@ -97,7 +83,20 @@ func (s *Server) postPlan(w http.ResponseWriter, r *http.Request) error {
 		warnings = append(warnings, Diagnostics(s.opts.Absent(r.Context(), conf))...)
 	}
 	v := s.opts.Views.Get()
-	return answer(w, Plan{AsOf: s.asOf(), BasedOn: v.Revision.Number, Changes: Changes(v.Config, conf), Warnings: warnings, Notes: slices.Concat(listNotes(v, conf), mapNotes(v, conf), preferNotes(v, conf))})
+	p := Plan{
+		AsOf: s.asOf(), BasedOn: v.Revision.Number, Changes: Changes(v.Config, conf), Warnings: warnings,
+		Notes: slices.Concat(listNotes(v, conf), mapNotes(v, conf), preferNotes(v, conf)), Runtime: []Change{}, Outages: []string{},
+	}
+	cmd := revisionCommand(v, req.File, conf)
+	if after, err := v.Preview(cmd); err == nil {
+		after.Config = conf
+		p.Runtime, p.Outages = settingChanges(v, after), outages(v, after, healthOf(s.status(r.Context())), cmd)
+		p.Undo = undoNotes(v, after, cmd)
+	}
+	if p.Confirmation = confirmationOf(v); p.Confirmation != nil {
+		p.Notes = append(p.Notes, pendingNote(p.Confirmation))
+	}
+	return answer(w, p)
 }
 
 // maxRevisionMessage is where the message of a revision is cut, in bytes. A longer one is not refused: pipelines pass on whole commit messages.
@@ -105,10 +104,18 @@ const maxRevisionMessage = 4 << 10
 
 // putConfig commits a configuration and then tells, line by line, which node runs it. The answer is a stream of ApplyEvents.
 func (s *Server) putConfig(w http.ResponseWriter, r *http.Request) error {
-	var req ApplyRequest
-	if err := decode(r.Body, &req); err != nil {
+	var body struct {
+		ApplyRequest
+		Text *string `json:"text"`
+	}
+	if err := decode(r.Body, &body); err != nil {
 		return err
 	}
+	if body.Text == nil {
+		return errNoText
+	}
+	req := body.ApplyRequest
+	req.Text, req.Message = *body.Text, s.conceal(req.Message)
 	if req.BasedOn == nil {
 		return errorf(CodeBadRequest, "GET /v1/config says the current one", "based_on is missing: it is the number of the revision on which the text is based")
 	}
@@ -120,11 +127,12 @@ func (s *Server) putConfig(w http.ResponseWriter, r *http.Request) error {
 		return err
 	}
 	author, at := s.author(r), time.Now()
-	trial := trialNotes(s.opts.Views.Get(), *req.BasedOn, req.ConfirmSeconds > 0)
-	res, err := s.propose(r.Context(), state.SetConfig{
-		Text: conf.Text, Scope: state.ScopeOf(conf), Message: req.Message, Author: author, At: at, BasedOn: *req.BasedOn,
-		Confirm: time.Duration(req.ConfirmSeconds * float64(time.Second)),
-	})
+	before := s.viewAt(r.Context(), *req.BasedOn)
+	cmd := revisionCommand(before, req.File, conf)
+	cmd.Message, cmd.Author, cmd.At, cmd.BasedOn = req.Message, author, at, *req.BasedOn
+	cmd.Confirm = time.Duration(req.ConfirmSeconds * float64(time.Second))
+	trial := trialNotes(before, *req.BasedOn, req.ConfirmSeconds > 0)
+	res, err := s.propose(r.Context(), cmd)
 	if err != nil {
 		return err
 	}
@@ -155,6 +163,15 @@ func (s *Server) putConfig(w http.ResponseWriter, r *http.Request) error {
 	}
 	emit(ApplyEvent{Done: &done})
 	return nil
+}
+
+// viewAt returns this node's view when it has a revision that a client has seen on another node, or
+// after a moment.
+func (s *Server) viewAt(ctx context.Context, revision uint64) *state.View {
+	ctx, cancel := context.WithTimeout(ctx, logLag)
+	defer cancel()
+	v, _ := s.opts.Views.Wait(ctx, func(v *state.View) bool { return v.Revision.Number >= revision })
+	return v
 }
 
 // everyoneApplied asks all nodes to wait for a revision, and yields their answers as they come.
@@ -212,51 +229,8 @@ func (s *Server) askApplied(ctx context.Context, node string, rev uint64) (a Nod
 // askAgain is between two attempts to ask a node that is alive.
 const askAgain = 50 * time.Millisecond
 
-func (s *Server) postServer(w http.ResponseWriter, r *http.Request) error {
-	backend, server := r.PathValue("backend"), r.PathValue("server")
-	var req ServerRequest
-	if err := decode(r.Body, &req); err != nil {
-		return err
-	}
-	if err := s.knownServer(backend, server); err != nil {
-		return err
-	}
-	cmd := state.SetServer{Backend: backend, Server: server, Weight: req.Weight, By: s.author(r), At: time.Now()}
-	if pool := s.opts.Views.Get().Config.Backend(backend).PoolOf(server); pool != nil {
-		cmd.Of = pool.Name
-	}
-	switch {
-	case req.State == nil && req.Weight == nil:
-		return errorf(CodeBadRequest, "", "the request has neither a state nor a weight, so there is nothing to change")
-	case req.Weight != nil && (*req.Weight < -1 || *req.Weight > 256):
-		return errorf(CodeBadRequest, "", "weight %d is not between 0 and 256 (-1 restores the weight of the configuration)", *req.Weight)
-	case req.State != nil:
-		cmd.State = state.AdminState(*req.State)
-		if !slices.Contains([]state.AdminState{state.Enabled, state.Drain, state.Disabled}, cmd.State) {
-			return errorf(CodeBadRequest, "use enabled, drain or disabled", "unknown server state %q", *req.State)
-		}
-	}
-	if _, err := s.propose(r.Context(), cmd); err != nil {
-		return err
-	}
-	is := s.opts.Views.Get().Admin(backend, server)
-	s.opts.Log.Info("server set", "backend", backend, "server", server, "state", is.State, "weight", is.Weight, "by", cmd.By)
-	for _, b := range s.status(r.Context()).Backends {
-		if b.Name != backend {
-			continue
-		}
-		for _, srv := range b.Servers {
-			if srv.Name == server {
-				return answer(w, srv)
-			}
-		}
-	}
-	return errorf(CodeNotFound, "", "server %s/%s has been removed from the configuration in the meantime", backend, server)
-}
-
 // knownServer refuses a name that is not in this node's view, with a suggestion that the log could not give.
-func (s *Server) knownServer(backend, server string) error {
-	conf := s.opts.Views.Get().Config
+func knownServer(conf *config.Config, backend, server string) error {
 	if conf == nil {
 		return errorf(CodeNotFound, "`skein apply FILE`", "there is no server %s/%s: no configuration was applied yet", backend, server)
 	}
@@ -297,6 +271,10 @@ func (s *Server) deleteNode(w http.ResponseWriter, r *http.Request) error {
 	}
 	if len(v.Nodes) == 1 {
 		return errorf(CodeConflict, "to end the cluster, stop its agent and remove its data_dir", "%s is the only node and cannot be removed", name)
+	}
+	key := make([]byte, 32) // The judgement needs no real keys.
+	if err := s.judgeAhead(r.Context(), state.RemoveNode{Name: name, Gossip: key, Heartbeat: key}); err != nil {
+		return err
 	}
 	if err := s.opts.Operations.RemoveNode(withAuthor(r.Context(), s.author(r)), name); err != nil {
 		return err

@@ -19,6 +19,10 @@ type Annotation struct {
 	By  string    `json:",omitempty"`
 	At  time.Time `json:",omitzero"`
 	Why string    `json:",omitempty"`
+
+	// After makes the command conditional: it is refused with ErrStaleView unless this is still
+	// View.LastChange. So a proposer can judge a change by its view, which may lag.
+	After *uint64 `json:",omitempty"`
 }
 
 // Annotated is another command with an annotation. It has the effect and the result of that command, which is neither an Annotated nor a StickyLearn.

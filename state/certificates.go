@@ -14,6 +14,8 @@ type Certificate struct {
 	Index uint64            // of the command that changed it last
 	By    string
 	At    time.Time // by the proposer's clock, for people only
+
+	Replaced []CertificatePair `json:",omitempty"` // Pairs before the last import
 }
 
 // CertificatePair is a chain and its key.
@@ -98,6 +100,9 @@ func (v *View) putCertificate(c PutCertificate) Result {
 	next := Certificate{Name: c.Name, Index: v.Index, By: c.By, At: c.At.UTC()}
 	if known {
 		next.Pairs = slices.Clone(v.Certificates[i].Pairs)
+		if v.KeepsReplaced() {
+			next.Replaced = v.Certificates[i].Pairs
+		}
 	}
 	for _, p := range c.Pairs {
 		if p.Algorithm == "" || len(p.Chain) == 0 || len(p.Chain) > maxChain || len(p.Key) == 0 || len(p.Key) > maxSealed {
@@ -141,6 +146,7 @@ func (v *View) removeCertificate(c RemoveCertificate) Result {
 	}
 	v.Certificates = slices.Clone(v.Certificates)
 	v.Certificates[i].Pairs, v.Certificates[i].Index = pairs, v.Index
+	v.Certificates[i].Replaced = nil // A key that is removed must not stay in the state.
 	return Result{}
 }
 
@@ -174,9 +180,11 @@ func (v *View) putTicketKey(c PutTicketKey, now uint64) Result {
 func withoutKeys(certs []Certificate, tickets []TicketKey) ([]Certificate, []TicketKey) {
 	certs, tickets = slices.Clone(certs), slices.Clone(tickets)
 	for i := range certs {
-		certs[i].Pairs = slices.Clone(certs[i].Pairs)
-		for j := range certs[i].Pairs {
-			certs[i].Pairs[j].Key = nil
+		for _, pairs := range []*[]CertificatePair{&certs[i].Pairs, &certs[i].Replaced} {
+			*pairs = slices.Clone(*pairs)
+			for j := range *pairs {
+				(*pairs)[j].Key = nil
+			}
 		}
 	}
 	for i := range tickets {

@@ -35,6 +35,7 @@ const (
 	kindPutCertificate    kind = 20
 	kindRemoveCertificate kind = 21
 	kindPutTicketKey      kind = 22
+	kindRevertCertificate kind = 23
 
 	kindSetList kind = 30
 	kindSetMap  kind = 31
@@ -60,6 +61,7 @@ const (
 
 	kindPutSecret    kind = 100
 	kindRemoveSecret kind = 101
+	kindRevertSecret kind = 102
 
 	kindAnnotated    kind = 110
 	kindRecordEvents kind = 111
@@ -77,7 +79,8 @@ type Found struct {
 }
 
 // SetConfig replaces the configuration, if it still is the one that BasedOn names. Admin state of servers, placements of VIPs and
-// sticky tables that the new configuration no longer names are dropped with it.
+// sticky tables that the new configuration no longer names are dropped with it. From level 5 on, the revision keeps the
+// settings among them for an undo.
 type SetConfig struct {
 	Text    []byte
 	Scope   Scope // of Text, see ScopeOf
@@ -90,6 +93,14 @@ type SetConfig struct {
 
 	// DropEntries has entries that were set on maps go with the backends to which they lead. Else they keep those.
 	DropEntries bool `json:",omitempty"`
+
+	// Undo is the stored revision that this one goes back to. The settings that later revisions
+	// have removed come back with it.
+	Undo uint64 `json:",omitempty"`
+
+	// Replace makes Settings the only settings of servers, lists and maps.
+	Replace  bool      `json:",omitempty"`
+	Settings []Setting `json:",omitempty"`
 }
 
 // Place gives a VIP to a node, if the placement it was decided on still stands. The new epoch is the cluster's generation and the
@@ -274,6 +285,10 @@ func Decode(b []byte) (Command, error) {
 		return decode[PutSecret](body)
 	case kindRemoveSecret:
 		return decode[RemoveSecret](body)
+	case kindRevertCertificate:
+		return decode[RevertCertificate](body)
+	case kindRevertSecret:
+		return decode[RevertSecret](body)
 	case kindAnnotated:
 		return decodeAnnotated(body)
 	case kindRecordEvents:

@@ -32,6 +32,8 @@ type Unconfirmed struct {
 	Revision uint64
 	Until    uint64 // log time in milliseconds
 	Within   time.Duration
+
+	Back uint64 `json:",omitempty"` // the last confirmed revision; 0: the one before Revision
 }
 
 // Confirm keeps a revision that would be taken back.
@@ -61,7 +63,7 @@ func (v *View) remember(before *View, cmd Command) {
 	p.Index, p.At = v.Index, p.At.UTC()
 	v.History = appendMost(v.History, p, mostHistory)
 	if _, is := withoutAnnotation(cmd).(SetConfig); is && before.Revision.Number > 0 {
-		v.Revisions = keepRevisions(v.Revisions, before.Revision)
+		v.Revisions = keepRevisions(v.Revisions, before.Revision, v.backNumber())
 	}
 }
 
@@ -89,6 +91,10 @@ func (v *View) past(before *View, cmd Command) (p Past) {
 		p = Past{At: c.At, By: c.By, What: "certificate " + c.Name + " imported"}
 	case RemoveCertificate:
 		p = Past{At: c.At, By: c.By, What: "certificate " + c.Name + " removed"}
+	case RevertCertificate:
+		p = Past{At: c.At, By: c.By, What: "certificate " + c.Name + " rolled back"}
+	case RevertSecret:
+		p = Past{At: c.At, By: c.By, What: "secret " + c.Name + " rolled back"}
 	case PutManaged:
 		if c.By != "" {
 			p = Past{At: c.At, By: c.By, What: "certificate " + c.Managed.Name + " to be renewed"}
@@ -166,16 +172,29 @@ func appendMost[T any](all []T, one T, most int) []T {
 	return all[max(0, len(all)-most):]
 }
 
-// keepRevisions puts r behind former ones, of which the oldest go when there are too many, or too much text.
-func keepRevisions(all []ConfigRevision, r ConfigRevision) []ConfigRevision {
+// settingSize is about what a setting takes in a snapshot, in bytes.
+const settingSize = 128
+
+// keepRevisions puts r behind former ones, of which the oldest go when there are too many, or too much text. Those from
+// the number needed on stay.
+func keepRevisions(all []ConfigRevision, r ConfigRevision, needed uint64) []ConfigRevision {
 	all = appendMost(all, r, mostRevisions)
 	size := 0
 	for i := len(all) - 1; i >= 0; i-- {
-		if size += len(all[i].Text); size > mostTexts && i < len(all)-1 {
+		size += len(all[i].Text) + settingSize*(len(all[i].Removed)+len(all[i].Added))
+		if size > mostTexts && all[i].Number < needed {
 			return all[i+1:]
 		}
 	}
 	return all
+}
+
+// LastChange is the index of the newest entry of the history; 0: there is none.
+func (v *View) LastChange() uint64 {
+	if len(v.History) == 0 {
+		return 0
+	}
+	return v.History[len(v.History)-1].Index
 }
 
 // FormerRevision returns a configuration that was in force, or is.
@@ -191,16 +210,19 @@ func (v *View) FormerRevision(number uint64) (ConfigRevision, bool) {
 	return ConfigRevision{}, false
 }
 
-// Back is the configuration before the present one.
-func (v *View) Back() (ConfigRevision, bool) {
-	if len(v.Revisions) == 0 {
-		return ConfigRevision{}, false
+// Back is the configuration that an undo restores: the one before the present one, or, while that waits for its
+// confirmation, the last confirmed one.
+func (v *View) Back() (ConfigRevision, bool) { return v.FormerRevision(v.backNumber()) }
+
+func (v *View) backNumber() uint64 {
+	if v.Unconfirmed != nil && v.Unconfirmed.Back != 0 {
+		return v.Unconfirmed.Back
 	}
-	return v.Revisions[len(v.Revisions)-1], true
+	return max(v.Revision.Number, 1) - 1
 }
 
 // await notes that the revision that was just set is to be confirmed.
-func (v *View) await(c SetConfig, now uint64) Result {
+func (v *View) await(before *View, c SetConfig, now uint64) Result {
 	v.Unconfirmed = nil
 	switch {
 	case c.Confirm == 0:
@@ -210,6 +232,12 @@ func (v *View) await(c SetConfig, now uint64) Result {
 		return refuse(Invalid, "this is the first configuration, so there is no former one to restore")
 	default:
 		v.Unconfirmed = &Unconfirmed{Revision: v.Revision.Number, Until: now + uint64(c.Confirm.Milliseconds()), Within: c.Confirm}
+		if v.KeepsReplaced() && before.Unconfirmed != nil {
+			v.Unconfirmed.Back = before.backNumber()
+			if c.BasedOn-v.Unconfirmed.Back >= maxUnconfirmed {
+				return refuse(Invalid, "%d revisions in a row are not confirmed; first `skein confirm` or `skein rollback`", maxUnconfirmed)
+			}
+		}
 	}
 	return Result{}
 }

@@ -24,7 +24,9 @@ import (
 //	   Move, RemoveCertificate and RemoveNode; users: PutUser, RemoveUser, EndSession, PutUserToken, RemoveUserToken; maps: SetMap, Scope.Maps,
 //	   SetConfig.DropEntries; secrets: PutSecret, RemoveSecret, Scope.Secrets
 //	4  Annotated, RecordEvents; the history names the networks of a SetList
-const Level = 4
+//	5  SetConfig.Undo, Replace and Settings; RevertCertificate, RevertSecret; Annotation.After; the state keeps what
+//	   changes have replaced, and an undo goes back to the last confirmed revision
+const Level = 5
 
 // introduced is the level that brought each kind.
 var introduced = map[kind]int{
@@ -36,6 +38,7 @@ var introduced = map[kind]int{
 	kindPutUser: 3, kindRemoveUser: 3, kindEndSession: 3, kindPutUserToken: 3, kindRemoveUserToken: 3,
 	kindSetMap: 3, kindPutSecret: 3, kindRemoveSecret: 3,
 	kindAnnotated: annotationLevel, kindRecordEvents: eventsLevel,
+	kindRevertCertificate: undoLevel, kindRevertSecret: undoLevel,
 }
 
 // needs is the level that a command needs, its fields counted.
@@ -44,6 +47,9 @@ func needs(cmd Command) int {
 	switch c := cmd.(type) {
 	case Annotated:
 		n = max(n, needs(c.Command))
+		if c.After != nil {
+			n = max(n, undoLevel)
+		}
 	case Found:
 		if c.Level != 0 {
 			n = max(n, 2)
@@ -59,6 +65,9 @@ func needs(cmd Command) int {
 	case SetConfig:
 		if len(c.Scope.Managed)+len(c.Scope.Maps)+len(c.Scope.Secrets) > 0 || c.Confirm != 0 || c.DropEntries {
 			n = max(n, 3)
+		}
+		if c.Undo != 0 || c.Replace || len(c.Settings) > 0 {
+			n = max(n, undoLevel)
 		}
 	case Move:
 		if c.By != "" || !c.At.IsZero() {

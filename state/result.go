@@ -23,6 +23,7 @@ const (
 	Exists         Code = 10 // the name is taken
 	Removed        Code = 11 // the certificate belongs to a node that was removed
 	Invalid        Code = 12 // a value that makes no sense
+	StaleView      Code = 13 // judged by a view that lacks a change; see Annotation.After
 
 	UnknownCertificate Code = 20 // not in the store
 	InUse              Code = 21 // the configuration names it
@@ -49,6 +50,7 @@ var (
 	ErrExists         = errors.New("already exists")
 	ErrRemoved        = errors.New("node was removed")
 	ErrInvalid        = errors.New("invalid command")
+	ErrStaleView      = errors.New("stale view")
 
 	ErrUnknownCertificate = errors.New("unknown certificate")
 	ErrInUse              = errors.New("in use")
@@ -61,7 +63,7 @@ var (
 var sentinels = map[Code]error{
 	Corrupt: ErrCorrupt, UnknownCommand: ErrUnknownCommand, NotFounded: ErrNotFounded, StaleRevision: ErrStaleRevision,
 	StaleEpoch: ErrStaleEpoch, UnknownVIP: ErrUnknownVIP, UnknownServer: ErrUnknownServer, UnknownNode: ErrUnknownNode,
-	BadToken: ErrBadToken, Exists: ErrExists, Removed: ErrRemoved, Invalid: ErrInvalid,
+	BadToken: ErrBadToken, Exists: ErrExists, Removed: ErrRemoved, Invalid: ErrInvalid, StaleView: ErrStaleView,
 	UnknownCertificate: ErrUnknownCertificate, InUse: ErrInUse,
 	UnknownList: ErrUnknownList, UnknownMap: ErrUnknownMap, UnknownUser: ErrUnknownUser, UnknownSecret: ErrUnknownSecret,
 }
@@ -72,7 +74,7 @@ type Result struct {
 	Message  string // why it was refused
 	Index    uint64 // of the command
 	Revision uint64 // the configuration's number after the command
-	Epoch    Epoch  // of Place: the new one when OK, the one that stands when stale; of Recover: its generation
+	Epoch    Epoch  // of Place: the new one when OK, the one that stands when stale; of Recover: its generation; of StaleView: Index is View.LastChange
 }
 
 // Err returns nil when the command was carried out, else a *Refusal.

@@ -16,6 +16,8 @@ type Secret struct {
 	Index uint64 // of the command that changed it last
 	By    string
 	At    time.Time // by the proposer's clock, for people only
+
+	Replaced []byte `json:",omitempty"` // Value before the last change
 }
 
 // PutSecret stores a secret, or gives it another value.
@@ -112,6 +114,9 @@ func (v *View) putSecret(c PutSecret) Result {
 	s := Secret{Name: c.Name, Value: c.Value, Index: v.Index, By: c.By, At: c.At.UTC()}
 	v.Secrets = slices.Clone(v.Secrets)
 	if known {
+		if v.KeepsReplaced() {
+			s.Replaced = v.Secrets[i].Value
+		}
 		v.Secrets[i] = s
 	} else {
 		v.Secrets = slices.Insert(v.Secrets, i, s)
@@ -137,7 +142,7 @@ func (v *View) removeSecret(c RemoveSecret) Result {
 func withoutValues(all []Secret) []Secret {
 	all = slices.Clone(all)
 	for i := range all {
-		all[i].Value = nil
+		all[i].Value, all[i].Replaced = nil, nil
 	}
 	return all
 }

@@ -108,21 +108,49 @@ func (m *Machine) carryOut(index uint64, logged Command) Result {
 		return m.tick(index, c)
 	}
 
-	next := *m.view
+	next, r := m.view.step(index, m.LogTime(), logged)
+	if r.Code != OK {
+		return r
+	}
+	if _, is := cmd.(SetConfig); is {
+		if err := m.tables.Configure(next.Scope.Tables); err != nil {
+			return refuse(Invalid, "%v", err)
+		}
+		m.read(next)
+	}
+	m.publish(next)
+	return r
+}
+
+// Preview returns the view that cmd would make of v, or why cmd would be refused. It changes
+// nothing. After a SetConfig, the caller has to set Config.
+func (v *View) Preview(cmd Command) (*View, error) {
+	next, r := v.step(v.Index+1, v.LogTime, cmd)
+	return next, r.Err()
+}
+
+// step returns the view that follows v by a command at that index and log time; nil if it is refused.
+func (v *View) step(index, now uint64, logged Command) (*View, Result) {
+	if a, ok := logged.(Annotated); ok && a.After != nil && *a.After != v.LastChange() {
+		r := refuse(StaleView, "something else has been changed in the meantime")
+		r.Epoch.Index = v.LastChange()
+		return nil, r
+	}
+	next := *v
 	next.Index = index
 	var r Result
-	switch c := cmd.(type) {
+	switch c := withoutAnnotation(logged).(type) {
 	case Found:
 		r = next.found(c)
 	case SetConfig:
-		if r = next.setConfig(c); r.Code == OK {
-			if r := next.await(c, m.LogTime()); r.Code != OK {
-				return r
-			}
-			if err := m.tables.Configure(next.Scope.Tables); err != nil {
-				return refuse(Invalid, "%v", err)
-			}
-			m.read(&next)
+		if r = next.setConfig(c); r.Code != OK {
+			break
+		}
+		if r := next.revise(v, c); r.Code != OK {
+			return nil, r
+		}
+		if r := next.await(v, c, now); r.Code != OK {
+			return nil, r
 		}
 	case Place:
 		r = next.place(c)
@@ -135,9 +163,9 @@ func (m *Machine) carryOut(index uint64, logged Command) Result {
 	case RemoveNode:
 		r = next.removeNode(c)
 	case PutToken:
-		r = next.putToken(c, m.LogTime())
+		r = next.putToken(c, now)
 	case UseToken:
-		r = next.useToken(c, m.LogTime())
+		r = next.useToken(c, now)
 	case RotateKeys:
 		r = next.rotateKeys(c)
 	case Recover:
@@ -147,7 +175,7 @@ func (m *Machine) carryOut(index uint64, logged Command) Result {
 	case RemoveCertificate:
 		r = next.removeCertificate(c)
 	case PutTicketKey:
-		r = next.putTicketKey(c, m.LogTime())
+		r = next.putTicketKey(c, now)
 	case SetList:
 		r = next.setList(c)
 	case SetMap:
@@ -182,14 +210,18 @@ func (m *Machine) carryOut(index uint64, logged Command) Result {
 		r = next.putSecret(c)
 	case RemoveSecret:
 		r = next.removeSecret(c)
+	case RevertCertificate:
+		r = next.revertCertificate(c)
+	case RevertSecret:
+		r = next.revertSecret(c)
 	case RecordEvents:
 		r = next.recordEvents(c)
 	}
-	if r.Code == OK {
-		next.remember(m.view, logged)
-		m.publish(&next)
+	if r.Code != OK {
+		return nil, r
 	}
-	return r
+	next.remember(v, logged)
+	return &next, r
 }
 
 // maxTick bounds what one tick can do to log time; the leader's clock cannot have counted more between two of them.

@@ -167,6 +167,9 @@ func random(r *rand.Rand, l *log) Command {
 			c.Scope.Secrets = []string{vip()}
 		}
 		c.Scope.Maps, c.DropEntries = []string{"m1", "m0"}[:r.IntN(3)], r.IntN(2) == 0
+		if v.KeepsReplaced() && c.DropEntries {
+			c.Undo = v.Revision.Number - min(v.Revision.Number, uint64(len(c.Scope.Servers)))
+		}
 		for i := range r.IntN(3) {
 			c.Scope.Tables = append(c.Scope.Tables, table(fmt.Sprintf("b%d", i)))
 		}
@@ -222,8 +225,11 @@ func random(r *rand.Rand, l *log) Command {
 		}
 		return c
 	case 17, 19, 20, 21, 22:
-		name := vip()
-		return Move{VIP: name, Node: node(), Expect: epoch(name), Drain: time.Duration(r.IntN(9)) * time.Second, Asked: r.IntN(2) == 0}
+		name, to := vip(), node()
+		if r.IntN(2) == 0 && len(v.Nodes) > 0 { // A random name is seldom that of a member.
+			to = v.Nodes[r.IntN(len(v.Nodes))].Name
+		}
+		return Move{VIP: name, Node: to, Expect: epoch(name), Drain: time.Duration(r.IntN(9)) * time.Second, Asked: r.IntN(2) == 0}
 	case 18:
 		return SetNode{Name: node(), Drained: r.IntN(2) == 0, Drain: time.Duration(r.IntN(9)) * time.Second, By: "ann", At: testTime}
 	case 14, 15, 16:
@@ -591,6 +597,13 @@ func every() []Command {
 		Move{VIP: "a", Node: "lb2", Expect: Epoch{1, 2}, Drain: time.Minute, Asked: true, By: "ann", At: testTime.UTC()},
 		RemoveCertificate{Name: "www", By: "ann", At: testTime.UTC()},
 		RemoveNode{Name: "lb2", Gossip: fixedKey('b', 16), Heartbeat: fixedKey('b', 32), By: "ann", At: testTime.UTC()},
+		RevertCertificate{Name: "www", By: "ann", At: testTime.UTC()},
+		RevertSecret{Name: "db", By: "ann", At: testTime.UTC()},
+		SetConfig{Text: []byte("x"), At: testTime.UTC(), BasedOn: 3, Undo: 2},
+		SetConfig{Text: []byte("x"), At: testTime.UTC(), BasedOn: 3, Replace: true, Settings: []Setting{
+			{Kind: ServerSetting, Object: "b/1", Key: "s/1-192.0.2.1", Value: "drain", Weight: 3, Of: "s/1", By: "ann", At: testTime.UTC()},
+		}},
+		Annotated{RemoveSecret{Name: "db"}, Annotation{After: new(uint64(7))}},
 	}
 }
 

@@ -76,6 +76,10 @@ type ConfigRevision struct {
 	Message string
 	Author  string
 	At      time.Time // by the proposer's clock, for people only
+
+	// The settings that this revision has removed and added. An undo reverses both.
+	Removed []Setting `json:",omitempty"`
+	Added   []Setting `json:",omitempty"`
 }
 
 // Scope is what the machine itself has to know of a configuration. The proposer takes it from the text, because replicas of

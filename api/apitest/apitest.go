@@ -66,6 +66,8 @@ type World struct {
 	Removed []string              // by it, in order
 	Cached  int                   // answers that a purge removes
 
+	AcceptsEmpty bool // its engine takes a configuration without frontends, as a real one does
+
 	Connections []api.Connection // of clients, the newest first
 	Debug       []api.DebugFile  // what it says of itself and its host
 	Secrets     []string         // of its own file
@@ -338,7 +340,7 @@ func (n *Node) report() api.NodeReport {
 }
 
 func (n *Node) check(c *config.Config) error {
-	if len(c.Frontends) == 0 {
+	if len(c.Frontends) == 0 && !n.World().AcceptsEmpty {
 		return errors.New("nothing would listen")
 	}
 	return nil

@@ -177,6 +177,11 @@ func (c *Client) Restore(ctx context.Context, req api.RestoreRequest) (*api.Rest
 	return send[api.Restored](ctx, c, http.MethodPost, "/v1/restore", req)
 }
 
+// PlanRestore asks what a restore would change.
+func (c *Client) PlanRestore(ctx context.Context, req api.RestoreRequest) (*api.Plan, error) {
+	return send[api.Plan](ctx, c, http.MethodPost, "/v1/restore/plan", req)
+}
+
 // History returns what was changed, the newest first.
 func (c *Client) History(ctx context.Context) (*api.History, error) {
 	return get[api.History](ctx, c, "/v1/history")
@@ -211,6 +216,21 @@ func (c *Client) Servers(ctx context.Context) (*api.ServerList, error) {
 func (c *Client) SetServer(ctx context.Context, backend, server string, req api.ServerRequest) (*api.ServerStatus, error) {
 	path := "/v1/servers/" + url.PathEscape(backend) + "/" + url.PathEscape(server)
 	return send[api.ServerStatus](ctx, c, http.MethodPost, path, req)
+}
+
+// SetServers changes several servers and returns them as they are then.
+func (c *Client) SetServers(ctx context.Context, req api.ServersRequest) (*api.ServerList, error) {
+	return send[api.ServerList](ctx, c, http.MethodPost, "/v1/servers", req)
+}
+
+// RollBackCertificate exchanges a certificate with the one that it has replaced.
+func (c *Client) RollBackCertificate(ctx context.Context, name string) (*api.CertificateStatus, error) {
+	return send[api.CertificateStatus](ctx, c, http.MethodPost, "/v1/certificates/"+url.PathEscape(name)+"/rollback", nil)
+}
+
+// RollBackSecret exchanges the value of a secret with the one that it has replaced.
+func (c *Client) RollBackSecret(ctx context.Context, name string) (*api.SecretStatus, error) {
+	return send[api.SecretStatus](ctx, c, http.MethodPost, "/v1/secrets/"+url.PathEscape(name)+"/rollback", nil)
 }
 
 // Certificates lists the certificate store.
@@ -414,7 +434,7 @@ func (c *Client) doAs(ctx context.Context, method, path string, body any, accept
 	if body != nil {
 		req.Header.Set("Content-Type", "application/json")
 	}
-	addMessage(req)
+	addParameters(req)
 	if accept != "" {
 		req.Header.Set("Accept", accept)
 	}

@@ -12,10 +12,25 @@ func WithMessage(ctx context.Context, message string) context.Context {
 	return context.WithValue(ctx, messageKey{}, message)
 }
 
-func addMessage(req *http.Request) {
-	if message, _ := req.Context().Value(messageKey{}).(string); message != "" && req.Method != http.MethodGet {
-		q := req.URL.Query()
-		q.Set("message", message)
-		req.URL.RawQuery = q.Encode()
+type forceKey struct{}
+
+// WithForce returns a context whose requests make their changes even if these take a service down.
+// Without it, such a change is refused with [api.CodeOutage].
+func WithForce(ctx context.Context) context.Context {
+	return context.WithValue(ctx, forceKey{}, true)
+}
+
+// addParameters puts what the context says of a change into the query.
+func addParameters(req *http.Request) {
+	if req.Method == http.MethodGet {
+		return
 	}
+	q := req.URL.Query()
+	if message, _ := req.Context().Value(messageKey{}).(string); message != "" {
+		q.Set("message", message)
+	}
+	if req.Context().Value(forceKey{}) != nil {
+		q.Set("force", "true")
+	}
+	req.URL.RawQuery = q.Encode()
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -21,14 +22,16 @@ type applyDoc struct {
 	BasedOn  uint64            `json:"based_on"`
 	Notes    string            `json:"notes,omitempty"`
 	Changes  []api.Change      `json:"changes"`
+	Runtime  []api.Change      `json:"runtime,omitempty"` // what becomes of the things that commands have set
 	Nodes    []api.NodeApplied `json:"nodes"`
+
+	Confirmation *api.Confirmation `json:"confirmation,omitempty"` // the revision was there, and still waits for it
 }
 
 func (c *cli) applyCommand() *cobra.Command {
 	var (
 		revision uint64
 		message  string
-		yes      bool
 		within   time.Duration
 	)
 	cmd := &cobra.Command{
@@ -42,9 +45,11 @@ one is refused and nothing changes.
 
 With --revision the file is refused unless that revision is still the current one. ` + "`skein plan`" + ` prints its number.
 
-FILE replaces the whole configuration. A file without a frontend would close every listener, so the command asks first. In a
-script it refuses such a file, unless you give --yes. At a terminal it also asks before a file that has none of the present
-frontends: to add a site, begin with "skein show > FILE".
+FILE replaces the whole configuration: to add a site, begin with "skein show > FILE". What commands have set on servers, lists,
+maps and addresses that FILE lacks is removed with them. The command lists it, and "skein rollback" restores it.
+
+If the file would take a service down, the command asks first. In a script it refuses such a file, unless you give --yes. That is a
+file without any of the present frontends, or one that leaves a backend in use without a usable server.
 
 If a change could lock you out, use --confirm: the cluster undoes the change unless you type "skein confirm" in time.
 
@@ -77,50 +82,79 @@ if somebody else has applied another configuration.`,
 			}
 			doc := applyDoc{Revision: base, BasedOn: base, Changes: difference(now, conf), Nodes: []api.NodeApplied{}}
 			same := base > 0 && now.Text == string(conf.Text)
-			if same && !c.refusedSomewhere(ctx, base) {
-				return c.show(view{
-					doc:   doc,
-					draw:  func(bool) { fmt.Fprintf(c.out, "nothing to do: revision %d is this text\n", base) },
-					names: func() []string { return []string{fmt.Sprint(base)} },
-				})
+			why := ""
+			if same {
+				st, err := c.node().Status(ctx)
+				if err != nil {
+					return err
+				}
+				if why = worthAnotherTry(st, base, within); why == "" {
+					doc.Confirmation = st.Confirmation
+					return c.show(view{
+						doc:   doc,
+						draw:  func(bool) { c.drawSameText(&doc) },
+						names: func() []string { return []string{fmt.Sprint(base)} },
+					})
+				}
 			}
 			switch {
 			case c.machine():
 			case same:
-				fmt.Fprintf(c.out, "revision %d is this text, but not every node runs it: applying it again\n", base)
+				fmt.Fprintf(c.out, "revision %d is this text, but %s: applying it again\n", base, why)
 			default:
 				c.drawApplying(doc.Changes)
 			}
-			if !yes {
-				asked, err := c.confirmEmptying(cmd.Context(), name, now, conf)
-				if err != nil {
-					return err
-				}
-				if asked { // the question may have taken its time
-					again, end := context.WithTimeout(cmd.Context(), applyTimeout)
-					defer end()
-					ctx = again
-				}
-			}
-			return c.apply(ctx, &doc, api.ApplyRequest{File: name, Text: string(conf.Text), BasedOn: &base, Message: message, ConfirmSeconds: within.Seconds()})
+			return c.apply(cmd, &doc, api.ApplyRequest{File: name, Text: string(conf.Text), BasedOn: &base, Message: message, ConfirmSeconds: within.Seconds()})
 		},
 	}
 	cmd.Flags().Uint64Var(&revision, "revision", 0, "refuse the file unless this is the current revision")
 	cmd.Flags().StringVarP(&message, "message", "m", "", "a comment for the history")
-	cmd.Flags().BoolVar(&yes, "yes", false, "do not ask, even when no listener is left")
 	cmd.Flags().DurationVar(&within, "confirm", 0, confirmUsage)
-	return cmd
+	return addYes(cmd)
 }
 
-// refusedSomewhere says whether a node has refused the revision, or lacks a file of it. Then the same text is worth another try.
-func (c *cli) refusedSomewhere(ctx context.Context, rev uint64) bool {
-	l, err := c.node().Nodes(ctx)
-	if err != nil {
-		return false
+// worthAnotherTry says why the text of the current revision has to be applied again; "": it does
+// not. within is the time of --confirm.
+func worthAnotherTry(st *api.Status, rev uint64, within time.Duration) string {
+	// Below level 5, the undo of a second unconfirmed revision would restore the same text.
+	if st.Confirmation != nil && (within == 0 || st.Cluster.Level >= 5) {
+		return "it is not confirmed"
 	}
-	return slices.ContainsFunc(l.Nodes, func(n api.NodeStatus) bool {
+	if st.Confirmation == nil && slices.ContainsFunc(st.Nodes, func(n api.NodeStatus) bool {
 		return n.Report != nil && (n.Report.Revision.Error != "" && n.Report.Revision.Running < rev || n.Report.Revision.Lacks != "")
-	})
+	}) {
+		return "not every node runs it"
+	}
+	return ""
+}
+
+func (c *cli) drawSameText(doc *applyDoc) {
+	if t := doc.Confirmation; t != nil {
+		fmt.Fprintf(c.out, "revision %d is this text; skein undoes it at %s, unless you type: skein confirm\n", doc.Revision, t.Until.Local().Format(time.TimeOnly))
+		return
+	}
+	fmt.Fprintf(c.out, "nothing to do: revision %d is this text\n", doc.Revision)
+}
+
+// announce lists what a revision does besides changing the text, before it is sent. With an output
+// format for programs, the list goes to standard error.
+func (c *cli) announce(p *api.Plan) {
+	out := *c
+	if c.machine() {
+		out.out, out.outTTY = c.errOut, c.errTTY
+	}
+	out.drawRuntime(p.Runtime)
+	for _, note := range p.Undo {
+		fmt.Fprintln(out.out, "note: "+clean(note))
+	}
+}
+
+// drawRuntime draws what becomes of the things that commands have set.
+func (c *cli) drawRuntime(changes []api.Change) {
+	if len(changes) > 0 {
+		fmt.Fprintln(c.out, "runtime changes, set by commands:")
+		c.drawChanges(changes)
+	}
 }
 
 // tooLate is the refusal before anything was sent.
@@ -147,12 +181,40 @@ func (c *cli) drawApplying(changes []api.Change) {
 	fmt.Fprintln(c.out, tally(changes))
 }
 
-// apply sends the configuration and draws what comes back as it comes.
-func (c *cli) apply(ctx context.Context, doc *applyDoc, req api.ApplyRequest) error {
+// apply lists the other effects of a configuration, and sends it.
+func (c *cli) apply(cmd *cobra.Command, doc *applyDoc, req api.ApplyRequest) error {
+	ctx, cancel := context.WithTimeout(cmd.Context(), applyTimeout)
+	defer cancel()
+	p, err := c.node().Plan(ctx, api.PlanRequest{File: req.File, Text: req.Text})
+	if err != nil {
+		return err
+	}
+	doc.Runtime = p.Runtime
+	c.announce(p)
+	if p.Outages == nil && !saidYes(cmd) && closesAll(req.Text, doc.Changes) { // The agent is too old to judge.
+		if err := c.confirm(cmd.Context(), "The configuration has no frontend. Close every listener?"); err != nil {
+			return err
+		}
+	}
+	_, err = change(c, cmd, applyTimeout, func(ctx context.Context) (any, error) {
+		return nil, c.followApply(ctx, doc, func(event func(api.ApplyEvent)) error { return c.node().Apply(ctx, req, event) }, req.ConfirmSeconds)
+	})
+	return err
+}
+
+// closesAll reports whether a text with these changes removes the last frontend.
+func closesAll(text string, changes []api.Change) bool {
+	conf, _ := config.Parse("stored", []byte(text))
+	return conf != nil && len(conf.Frontends) == 0 &&
+		slices.ContainsFunc(changes, func(ch api.Change) bool { return strings.HasPrefix(ch.Object, "frontend ") })
+}
+
+// followApply sends a revision by send, and draws what comes back as it comes.
+func (c *cli) followApply(ctx context.Context, doc *applyDoc, send func(func(api.ApplyEvent)) error, confirmSeconds float64) error {
 	waiting := c.progress("waiting for the cluster to commit")
 	defer func() { waiting.stop() }()
 	quiet := c.machine()
-	err := c.node().Apply(ctx, req, func(e api.ApplyEvent) {
+	err := send(func(e api.ApplyEvent) {
 		waiting.stop()
 		switch {
 		case e.Committed != nil:
@@ -176,8 +238,8 @@ func (c *cli) apply(ctx context.Context, doc *applyDoc, req api.ApplyRequest) er
 	if err != nil {
 		return err
 	}
-	if req.ConfirmSeconds > 0 && !quiet {
-		within := time.Duration(req.ConfirmSeconds * float64(time.Second))
+	if confirmSeconds > 0 && !quiet {
+		within := seconds(confirmSeconds)
 		fmt.Fprintf(c.out, "skein undoes revision %d in %v, unless you type: skein confirm\n", doc.Revision, within)
 	}
 	sortByNode(doc.Nodes)

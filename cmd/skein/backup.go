@@ -8,7 +8,6 @@ import (
 	"fmt"
 	"io"
 	"os"
-	"reflect"
 	"slices"
 	"strings"
 	"time"
@@ -95,7 +94,8 @@ func (c *cli) restoreCommand() *cobra.Command {
 maps, then users that do not exist, with their tokens. The whole file is checked before anything is changed. Certificates, secrets and users
 that are not in the backup stay. What commands have set on servers, lists and maps since the backup is undone.
 
-The command shows the changes, and asks if the cluster has a configuration already. "skein rollback" undoes only the change of the configuration.
+The command shows the changes, and asks if the cluster has a configuration already. "skein rollback" undoes the change of the configuration
+and of servers, lists and maps. "skein cert rollback" and "skein secret rollback" restore what was replaced.
 
 Before an upgrade, each node makes a backup by itself in the directory backups/ of its data_dir. These need no passphrase: the file "key"
 beside them opens them.`,
@@ -113,7 +113,7 @@ beside them opens them.`,
 			if err != nil {
 				return err
 			}
-			return c.restore(cmd.Context(), b, yes)
+			return c.restore(cmd, b, yes)
 		},
 	}
 	cmd.Flags().StringVar(&from, "passphrase-file", "", passphraseFileUsage)
@@ -121,7 +121,8 @@ beside them opens them.`,
 	return cmd
 }
 
-func (c *cli) restore(ctx context.Context, b *api.Backup, yes bool) error {
+func (c *cli) restore(cmd *cobra.Command, b *api.Backup, yes bool) error {
+	ctx := cmd.Context()
 	ask, cancel := context.WithTimeout(ctx, 15*time.Second)
 	now, err := c.node().Config(ask)
 	cancel()
@@ -135,19 +136,18 @@ func (c *cli) restore(ctx context.Context, b *api.Backup, yes bool) error {
 		} else {
 			c.drawApplying(changesBetween(now.Text, b.Text))
 		}
-		c.drawReplaced(ctx, b)
 	}
+	req := api.RestoreRequest{Backup: *b, BasedOn: &now.Revision.Number}
+	c.drawReplaced(ctx, req)
 	if now.Revision.Number > 0 && !yes {
 		if err := c.confirm(ctx, fmt.Sprintf("replace revision %d with it?", now.Revision.Number)); err != nil {
 			return err
 		}
 	}
-	waiting := c.progress("waiting for the cluster to store it")
-	defer waiting.stop()
-	long, cancel := context.WithTimeout(ctx, backupTimeout)
-	defer cancel()
-	done, err := c.node().Restore(long, api.RestoreRequest{Backup: *b, BasedOn: &now.Revision.Number})
-	waiting.stop()
+	done, err := change(c, cmd, backupTimeout, func(ctx context.Context) (*api.Restored, error) {
+		defer c.progress("waiting for the cluster to store it").stop()
+		return c.node().Restore(ctx, req)
+	})
 	if err != nil {
 		return err
 	}
@@ -166,21 +166,34 @@ func (c *cli) restore(ctx context.Context, b *api.Backup, yes bool) error {
 	})
 }
 
-// drawReplaced says what a restore changes besides the configuration. `skein rollback` undoes none of it.
-func (c *cli) drawReplaced(ctx context.Context, b *api.Backup) {
-	ctx, cancel := context.WithTimeout(ctx, 15*time.Second)
+// drawReplaced says what a restore changes besides the configuration. What cannot be compared does
+// not stop the restore, which may be the remedy.
+func (c *cli) drawReplaced(ctx context.Context, req api.RestoreRequest) {
+	ctx, cancel := context.WithTimeout(ctx, backupTimeout)
 	defer cancel()
-	now, err := c.node().Backup(ctx)
-	if err != nil { // a restore may be the remedy
-		fmt.Fprintf(c.out, "certificates, secrets and users cannot be compared: %s\n", clean(err.Error()))
+	out := c.out
+	if c.machine() {
+		out = c.errOut
+	}
+	if now, err := c.node().Backup(ctx); err != nil {
+		fmt.Fprintf(out, "certificates, secrets and users cannot be compared: %s\n", clean(err.Error()))
+	} else {
+		for _, line := range replaced(now, &req.Backup) {
+			fmt.Fprintf(out, "  %s\n", clean(line))
+		}
+	}
+	p, err := c.node().PlanRestore(ctx, req)
+	if err != nil {
+		fmt.Fprintf(out, "runtime changes since the backup are undone, and cannot be listed: %s\n", clean(err.Error()))
 		return
 	}
-	for _, line := range replaced(now, b) {
-		fmt.Fprintf(c.out, "  %s\n", clean(line))
+	c.announce(p)
+	if p.Confirmation != nil {
+		fmt.Fprintf(out, "note: revision %d is not confirmed, and will not be undone any more\n", p.Confirmation.Revision)
 	}
 }
 
-// replaced lists what a cluster that has now loses by a restore of b, and who can log in afterwards.
+// replaced lists the certificates and secrets of now that a restore of b replaces, and who can log in afterwards.
 func replaced(now, b *api.Backup) (lines []string) {
 	for _, c := range b.Imported {
 		if slices.ContainsFunc(now.Imported, func(o api.BackupCertificate) bool { return o.Name == c.Name && !slices.Equal(o.Pairs, c.Pairs) }) {
@@ -190,24 +203,6 @@ func replaced(now, b *api.Backup) (lines []string) {
 	for _, s := range b.Secrets {
 		if slices.ContainsFunc(now.Secrets, func(o api.BackupSecret) bool { return o.Name == s.Name && o.Value != s.Value }) {
 			lines = append(lines, fmt.Sprintf("~ secret %q: replaced by that of the backup", s.Name))
-		}
-	}
-	lost := func(kind, name string) {
-		lines = append(lines, fmt.Sprintf("~ %s %q: runtime changes since the backup are undone", kind, name))
-	}
-	for _, s := range now.Servers {
-		if !slices.Contains(b.Servers, s) {
-			lost("server", s.Backend+"/"+s.Server)
-		}
-	}
-	for _, l := range now.Lists {
-		if !slices.ContainsFunc(b.Lists, func(o api.BackupList) bool { return reflect.DeepEqual(o, l) }) {
-			lost("list", l.Name)
-		}
-	}
-	for _, m := range now.Maps {
-		if !slices.ContainsFunc(b.Maps, func(o api.BackupMap) bool { return reflect.DeepEqual(o, m) }) {
-			lost("map", m.Name)
 		}
 	}
 	for _, u := range b.Users {

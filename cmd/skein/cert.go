@@ -1,6 +1,7 @@
 package main
 
 import (
+	"context"
 	"fmt"
 	"slices"
 	"strings"
@@ -16,7 +17,7 @@ import (
 func (c *cli) certCommand() *cobra.Command {
 	noun := &cobra.Command{
 		Use:     "cert",
-		Short:   "Certificates: import, export, list, show, renew, remove",
+		Short:   "Certificates: import, rollback, export, list, show, renew, remove",
 		GroupID: groupObjects,
 		Long: `Certificates for frontends (certificates = ["NAME"]). The cluster stores them, with encrypted keys, and every node has them
 at once. A replaced certificate is used from the next handshake on, without a reload.
@@ -34,7 +35,7 @@ Certificates that frontends name as "acme:shop.example.com" are ordered and rene
 			},
 		}
 	})
-	noun.AddCommand(c.certImportCommand(), c.certExportCommand(), ls, c.certShowCommand(), c.certRenewCommand(), c.certRekeyCommand(), c.certRemoveCommand())
+	noun.AddCommand(c.certImportCommand(), c.certRollbackCommand(), c.certExportCommand(), ls, c.certShowCommand(), c.certRenewCommand(), c.certRekeyCommand(), c.certRemoveCommand())
 	return noun
 }
 
@@ -48,7 +49,10 @@ PKCS #7 (.p7b) or PKCS #12 (.pfx, .p12). The command first checks that the key m
 nothing is about to expire.
 
 A name can have an ECDSA and an RSA certificate: import both at once, or one after the other. An import replaces the
-certificate with the same kind of key.`,
+certificate with the same kind of key; "skein cert rollback" restores it.
+
+If clients would refuse the new certificate, the command asks first: it lacks a name that a frontend serves, ends within three
+days and before the present one, or is self-signed and replaces one that is not.`,
 		Args:              args("NAME", "FILE..."),
 		ValidArgsFunction: c.completeCertImport,
 		RunE: func(cmd *cobra.Command, a []string) error {
@@ -56,11 +60,10 @@ certificate with the same kind of key.`,
 			if err != nil {
 				return err
 			}
-			ctx, cancel := bounded(cmd)
-			defer cancel()
-			waiting := c.progress("waiting for the cluster to store it")
-			done, err := c.node().ImportCertificate(ctx, a[0], req)
-			waiting.stop()
+			done, err := change(c, cmd, changeTimeout, func(ctx context.Context) (*api.CertificateImported, error) {
+				defer c.progress("waiting for the cluster to store it").stop()
+				return c.node().ImportCertificate(ctx, a[0], req)
+			})
 			if err != nil {
 				return err
 			}
@@ -72,13 +75,16 @@ certificate with the same kind of key.`,
 					for _, w := range done.Warnings {
 						fmt.Fprintf(c.out, "%s %s\n", p.paint(warn, "warning:"), clean(w))
 					}
+					if done.Replaced {
+						fmt.Fprintf(c.out, "to restore the former certificate: skein cert rollback %s\n", done.Name)
+					}
 				},
 				names: func() []string { return []string{done.Name} },
 			})
 		},
 	}
 	cmd.Flags().BoolVar(&client, "client", false, "a client certificate, which a backend shows to its servers: it needs no alternative name and no serverAuth")
-	return cmd
+	return addYes(cmd)
 }
 
 // completeCertImport offers known names first, and files after that.
@@ -138,9 +144,9 @@ that kind of key (ecdsa, ed25519 or rsa).`,
 					return err
 				}
 			}
-			act, end := bounded(cmd) // the question may have taken its time
-			defer end()
-			done, err := c.node().RemoveCertificate(act, a[0], algorithm)
+			done, err := change(c, cmd, changeTimeout, func(ctx context.Context) (*api.CertificateRemoved, error) {
+				return c.node().RemoveCertificate(ctx, a[0], algorithm)
+			})
 			if err != nil {
 				return err
 			}

@@ -230,6 +230,17 @@ func args(names ...string) cobra.PositionalArgs {
 	}
 }
 
+// argsBeforeSecret is args for a command that reads a secret. An argument too many is likely that
+// secret, so the error does not repeat it.
+func argsBeforeSecret(what string, names ...string) cobra.PositionalArgs {
+	return func(cmd *cobra.Command, given []string) error {
+		if len(given) > len(names) {
+			return usagef("type it when the command asks, or write it to standard input", "`%s` does not take the %s as an argument", cmd.CommandPath(), what)
+		}
+		return args(names...)(cmd, given)
+	}
+}
+
 // connect makes the client of the agent that the flags name. It connects to nobody yet.
 func (c *cli) connect() error {
 	switch {

@@ -134,7 +134,7 @@ func (w *world) change(line string) {
 		w.cluster, w.first, w.edits = apitest.Young(w.t, f[1:]...), f[1], map[string][]func(*api.NodeReport){}
 		synctest.Wait()
 	case "config": // FILE: applied, and its VIPs placed on the first node
-		if out := w.run("skein apply -o name " + f[1]); !strings.HasSuffix(out, "exit 0\n") {
+		if out := w.run("skein apply --yes -o name " + f[1]); !strings.HasSuffix(out, "exit 0\n") {
 			w.t.Fatalf("apply: %s", out)
 		}
 		for _, v := range w.cluster.Nodes[w.first].View().Config.VIPs {
@@ -181,6 +181,8 @@ func (w *world) change(line string) {
 		w.cluster.Nodes[f[1]].Set(func(n *apitest.World) { n.Debug = append(n.Debug, api.DebugFile{Name: f[2], Text: []byte(rest(3))}) })
 	case "refuse": // NODE WHY: its engine takes no new configuration
 		w.cluster.Nodes[f[1]].Set(func(n *apitest.World) { n.Refuse = rest(2) })
+	case "lenient": // NODE: its engine takes a configuration without frontends
+		w.cluster.Nodes[f[1]].Set(func(n *apitest.World) { n.AcceptsEmpty = true })
 	case "slow": // NODE DURATION
 		d, err := time.ParseDuration(f[2])
 		if err != nil {

@@ -142,9 +142,10 @@ func (c *cli) planCommand() *cobra.Command {
 		Short:   "Show what a configuration file would change",
 		GroupID: groupDaily,
 		Long: `Show what a configuration file would change, and change nothing. The command compares the file with the cluster's configuration,
-and the agent checks that it could run it. With --against it compares two files and needs no agent.
+and the agent checks that it could run it. It lists the runtime changes that would be lost, and the services that would go down.
+With --against it compares two files and needs no agent.
 
-The exit code is 0 when there is no difference and 2 when there is one.`,
+The exit code is 0 when there is no difference, and 2 when there is one or the current revision is not confirmed yet.`,
 		Args: args("FILE"),
 		RunE: func(cmd *cobra.Command, a []string) error {
 			name, conf, found, err := c.parse(a[0])
@@ -175,7 +176,7 @@ The exit code is 0 when there is no difference and 2 when there is one.`,
 			}); err != nil {
 				return err
 			}
-			if len(p.Changes) > 0 {
+			if len(p.Changes) > 0 || p.Confirmation != nil {
 				return silent(exitDifference)
 			}
 			return nil
@@ -187,15 +188,23 @@ The exit code is 0 when there is no difference and 2 when there is one.`,
 
 func (c *cli) drawPlan(p *api.Plan, file, against string) {
 	defer func() {
-		for _, note := range p.Notes {
+		for _, note := range slices.Concat(p.Undo, p.Notes) {
 			fmt.Fprintln(c.out, "note: "+clean(note))
 		}
+		for _, line := range p.Outages {
+			fmt.Fprintln(c.out, "needs --yes: "+clean(line))
+		}
 	}()
+	if len(p.Changes) == 0 && p.Confirmation != nil {
+		fmt.Fprintln(c.out, "no difference until the current revision is undone")
+		return
+	}
 	if len(p.Changes) == 0 {
 		fmt.Fprintln(c.out, "no difference")
 		return
 	}
 	c.drawChanges(p.Changes)
+	c.drawRuntime(p.Runtime)
 	fmt.Fprintf(c.out, "\n%s\n", tally(p.Changes))
 	if against == "" && file != "-" {
 		fmt.Fprintf(c.out, "to apply it: skein apply %s --revision %d\n", file, p.BasedOn)

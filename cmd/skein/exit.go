@@ -8,6 +8,7 @@ import (
 
 	"github.com/skeinlb/skein/api"
 	"github.com/skeinlb/skein/api/client"
+	"github.com/skeinlb/skein/internal/redact"
 )
 
 // Exit codes, the same for every verb.
@@ -93,8 +94,8 @@ func (c *cli) finish(err error) int {
 // complain prints one error and what to do about it.
 func (c *cli) complain(what, hint string) {
 	p := painter(c.color(c.errTTY))
-	fmt.Fprintf(c.errOut, "%s %s\n", p.paint(bad, "error:"), what)
+	fmt.Fprintf(c.errOut, "%s %s\n", p.paint(bad, "error:"), redact.Text(what))
 	if hint != "" {
-		fmt.Fprintf(c.errOut, " %s %s\n", p.paint(dim, "hint:"), hint)
+		fmt.Fprintf(c.errOut, " %s %s\n", p.paint(dim, "hint:"), redact.Text(hint))
 	}
 }

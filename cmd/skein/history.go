@@ -161,8 +161,9 @@ func (c *cli) rollbackCommand() *cobra.Command {
 		Use:     "rollback [REVISION]",
 		Short:   "Restore a former configuration",
 		GroupID: groupDaily,
-		Long: `Restore the configuration before the current one, or that of a REVISION in "skein history". Its text is applied as a new revision. Drained
-servers, weights, lists and certificates stay as they are.
+		Long: `Restore the configuration before the current one, or that of a REVISION in "skein history". Its text is applied as a new revision. What commands
+had set on servers, lists, maps and addresses comes back with them, if a later revision has removed it. What commands have set since
+stays. The command lists these changes first. Certificates and secrets have a rollback of their own.
 
 The output and the exit codes are those of "skein apply".`,
 		Args:              args("[REVISION]"),
@@ -182,26 +183,42 @@ The output and the exit codes are those of "skein apply".`,
 			doc := applyDoc{Revision: base, BasedOn: base, Changes: changesBetween(now.Text, back.Text), Nodes: []api.NodeApplied{}}
 			if !c.machine() {
 				fmt.Fprintf(c.out, "back to %s\n", c.revisionWords(back.Revision))
-				c.drawApplying(doc.Changes)
+				if back.Text != now.Text {
+					c.drawApplying(doc.Changes)
+				}
 			}
 			if message == "" {
 				message = fmt.Sprintf("back to revision %d", back.Revision.Number)
 			}
-			return c.apply(ctx, &doc, api.ApplyRequest{
-				File: fmt.Sprintf("revision %d", back.Revision.Number), Text: back.Text, BasedOn: &base, Message: message, ConfirmSeconds: within.Seconds(),
+			return c.apply(cmd, &doc, api.ApplyRequest{
+				File: rollbackFile(back), Text: back.Text, BasedOn: &base, Message: message, ConfirmSeconds: within.Seconds(),
 			})
 		},
 	}
 	cmd.Flags().StringVarP(&message, "message", "m", "", "a comment for the history (default \"back to revision N\")")
 	cmd.Flags().DurationVar(&within, "confirm", 0, confirmUsage)
-	return cmd
+	return addYes(cmd)
 }
 
-// before is the configuration to go back to: the one that is named, or the newest with another text.
+// rollbackFile is the name by which the agent recognizes a text as a rollback.
+func rollbackFile(back *api.ConfigDocument) string {
+	return fmt.Sprintf("revision %d", back.Revision.Number)
+}
+
+// differs reports whether a rollback to back would change the text, or what commands have set.
+func (c *cli) differs(ctx context.Context, now, back *api.ConfigDocument) bool {
+	if back.Text != now.Text {
+		return true
+	}
+	p, err := c.node().Plan(ctx, api.PlanRequest{File: rollbackFile(back), Text: back.Text})
+	return err != nil || len(p.Runtime) > 0 // The rollback reports the error.
+}
+
+// before is the configuration to go back to: the one that is named, or the newest that differs.
 func (c *cli) before(ctx context.Context, now *api.ConfigDocument, a []string) (*api.ConfigDocument, error) {
 	if len(a) > 0 {
 		back, err := c.stored(ctx, a[0])
-		if err == nil && back.Text == now.Text {
+		if err == nil && !c.differs(ctx, now, back) {
 			err = failf("`skein history` shows the others", "revision %d has the same text as the current one", back.Revision.Number)
 		}
 		return back, err
@@ -210,12 +227,19 @@ func (c *cli) before(ctx context.Context, now *api.ConfigDocument, a []string) (
 	if err != nil {
 		return nil, err
 	}
+	st, err := c.node().Status(ctx)
+	if err != nil {
+		return nil, err
+	}
 	for _, n := range revisionsIn(h.Changes) {
+		if number, _ := revision(n); st.Confirmation != nil && number > st.Confirmation.Back {
+			continue // A rollback would make an unconfirmed revision final.
+		}
 		back, err := c.stored(ctx, n)
 		if err != nil {
 			return nil, err
 		}
-		if back.Revision.Number < now.Revision.Number && back.Text != now.Text {
+		if back.Revision.Number < now.Revision.Number && c.differs(ctx, now, back) {
 			return back, nil
 		}
 	}

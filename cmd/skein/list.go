@@ -22,10 +22,10 @@ Write a network as 198.51.100.0/24, and an address as 198.51.100.7. If networks 
 	}
 	noun.AddCommand(
 		c.listShowCommand(),
-		c.listChangeCommand("add", "Add networks to a list", func(r *api.ListRequest, nets []string) { r.Add = nets }),
-		c.listChangeCommand("remove", "Remove networks from a list, also those of the configuration",
-			func(r *api.ListRequest, nets []string) { r.Remove = nets }),
-		c.listClearCommand(),
+		addYes(c.listChangeCommand("add", "Add networks to a list", func(r *api.ListRequest, nets []string) { r.Add = nets })),
+		addYes(c.listChangeCommand("remove", "Remove networks from a list, also those of the configuration",
+			func(r *api.ListRequest, nets []string) { r.Remove = nets })),
+		addYes(c.listClearCommand()),
 	)
 	return noun
 }
@@ -133,9 +133,7 @@ func (c *cli) listClearCommand() *cobra.Command {
 
 // setList changes a list and shows it as it is then.
 func (c *cli) setList(cmd *cobra.Command, name string, req api.ListRequest) error {
-	ctx, cancel := bounded(cmd)
-	defer cancel()
-	l, err := c.node().SetList(ctx, name, req)
+	l, err := change(c, cmd, changeTimeout, func(ctx context.Context) (*api.AddressList, error) { return c.node().SetList(ctx, name, req) })
 	if err != nil {
 		return err
 	}

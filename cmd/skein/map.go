@@ -28,7 +28,7 @@ In a map of hosts, a key is www.example.com, or *.example.com for every name bel
 			names: func() []string { return names(l.Maps, mapName) },
 		}
 	})
-	noun.AddCommand(ls, c.mapShowCommand(), c.mapSetCommand(),
+	noun.AddCommand(ls, c.mapShowCommand(), addYes(c.mapSetCommand()),
 		c.mapChangeCommand("remove MAP KEY...", "Remove entries from a map, also those of the configuration",
 			func(r *api.MapRequest, keys []string) { r.Remove = keys }, "MAP", "KEY..."),
 		c.mapChangeCommand("clear MAP [KEY...]", "Undo runtime changes: the entries of the configuration apply again",
@@ -139,7 +139,7 @@ func (c *cli) mapSetCommand() *cobra.Command {
 }
 
 func (c *cli) mapChangeCommand(use, short string, set func(*api.MapRequest, []string), words ...string) *cobra.Command {
-	return &cobra.Command{
+	return addYes(&cobra.Command{
 		Use:               use,
 		Short:             short,
 		Args:              args(words...),
@@ -149,14 +149,12 @@ func (c *cli) mapChangeCommand(use, short string, set func(*api.MapRequest, []st
 			set(&req, a[1:])
 			return c.setMap(cmd, a[0], req)
 		},
-	}
+	})
 }
 
 // setMap changes a map and shows what was changed as it is then.
 func (c *cli) setMap(cmd *cobra.Command, name string, req api.MapRequest) error {
-	ctx, cancel := bounded(cmd)
-	defer cancel()
-	m, err := c.node().SetMap(ctx, name, req)
+	m, err := change(c, cmd, changeTimeout, func(ctx context.Context) (*api.MapDocument, error) { return c.node().SetMap(ctx, name, req) })
 	if err != nil {
 		return err
 	}

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"context"
 	"fmt"
 	"slices"
 
@@ -48,11 +49,10 @@ cluster uses new keys for gossip and heartbeats. To come back, the host has to j
 					return err
 				}
 			}
-			act, done := bounded(cmd) // the question may have taken its time
-			defer done()
-			waiting := c.progress("waiting for the cluster to remove " + a[0])
-			r, err := c.node().RemoveNode(act, a[0])
-			waiting.stop()
+			r, err := change(c, cmd, changeTimeout, func(ctx context.Context) (*api.Removed, error) {
+				defer c.progress("waiting for the cluster to remove " + a[0]).stop()
+				return c.node().RemoveNode(ctx, a[0])
+			})
 			if err != nil {
 				return err
 			}

@@ -49,11 +49,18 @@ func TestARestoreSaysWhatItReplaces(t *testing.T) {
 		const want = `the configuration is the current one
   ~ certificate "shop": replaced by that of the backup
   ~ secret "changed": replaced by that of the backup
-  ~ server "shop/s1": runtime changes since the backup are undone
   + user "ann": admin, with the password and 1 token of the backup
-2> `
+runtime changes, set by commands:
+  - server shop/s1: enabled, weight 7 (lb1, 2000-01-01 00:00)
+`
 		if !strings.Contains(out, want) {
 			t.Errorf("got\n%s\nwant\n%s", out, want)
+		}
+
+		// The text stays the same, and the rollback still has something to undo.
+		must("", "skein restore b --passphrase-file passphrase --yes")
+		if out := w.run("skein rollback"); w.cluster.Nodes["lb1"].View().Admin("shop", "s1").Weight != 7 {
+			t.Errorf("the rollback has not restored the weight:\n%s", out)
 		}
 	})
 }

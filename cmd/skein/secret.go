@@ -32,7 +32,7 @@ A new value is in force on every node at once, without "skein apply".`,
 			names: func() []string { return names(l.Secrets, secretName) },
 		}
 	})
-	noun.AddCommand(c.secretSetCommand(), ls, c.secretRemoveCommand())
+	noun.AddCommand(c.secretSetCommand(), c.secretRollbackCommand(), ls, c.secretRemoveCommand())
 	return noun
 }
 
@@ -72,7 +72,7 @@ func (c *cli) secretSetCommand() *cobra.Command {
 		Short: "Store a secret, or change its value",
 		Long: `Store a secret, or change its value. The command asks for the value and does not show it. Without a terminal it reads standard input,
 without the line end. It refuses a value that is not valid where the configuration uses the secret.`,
-		Args:              args("NAME"),
+		Args:              argsBeforeSecret("value", "NAME"),
 		ValidArgsFunction: c.complete(1, c.secretNames),
 		RunE: func(cmd *cobra.Command, a []string) error {
 			value, err := c.newSecret(a[0])

@@ -2,11 +2,13 @@ package main
 
 import (
 	"cmp"
+	"context"
 	"fmt"
 	"maps"
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/spf13/cobra"
 
@@ -156,67 +158,23 @@ func splitServer(word string) (backend, server string, err error) {
 }
 
 func (c *cli) serverStateCommand(verb, short, state string) *cobra.Command {
-	var yes bool
 	cmd := &cobra.Command{
 		Use:               verb + " BACKEND/SERVER...",
 		Short:             short,
 		Args:              args("BACKEND/SERVER..."),
 		ValidArgsFunction: c.complete(0, c.serverNames),
 		RunE: func(cmd *cobra.Command, a []string) error {
-			for _, word := range a { // all are looked at before one is changed
-				if _, _, err := splitServer(word); err != nil {
-					return err
-				}
-			}
-			if state != "enabled" && !yes {
-				if err := c.confirmLast(cmd, verb, a); err != nil {
-					return err
-				}
-			}
 			return c.setServers(cmd, a, api.ServerRequest{State: &state})
 		},
 	}
 	if state != "enabled" {
-		cmd.Flags().BoolVar(&yes, "yes", false, "do not ask, even if no usable server is left")
+		addYes(cmd)
 	}
 	return cmd
 }
 
-// confirmLast asks before the last usable servers of a backend are taken away.
-func (c *cli) confirmLast(cmd *cobra.Command, verb string, words []string) error {
-	ctx, cancel := bounded(cmd)
-	defer cancel()
-	l, err := c.node().Backends(ctx)
-	if err != nil {
-		return err
-	}
-	for _, b := range l.Backends {
-		usable, left := 0, 0
-		for _, s := range b.Servers {
-			if s.State != api.ServerUp && s.State != api.ServerUnchecked && s.State != api.ServerPartly {
-				continue
-			}
-			usable++
-			if !slices.Contains(words, serverName(s)) {
-				left++
-			}
-		}
-		if usable == 0 || left > 0 {
-			continue
-		}
-		fmt.Fprintf(c.errOut, "This leaves backend %q without a usable server: its clients get errors.\n", b.Name)
-		if len(b.UsedBy) > 0 {
-			fmt.Fprintf(c.errOut, "Frontends that use it: %s.\n", list(b.UsedBy))
-		}
-		if err := c.confirm(cmd.Context(), verb+" it anyway?"); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
 func (c *cli) serverWeightCommand() *cobra.Command {
-	return &cobra.Command{
+	return addYes(&cobra.Command{
 		Use:               "weight BACKEND/SERVER WEIGHT",
 		Short:             `Its share of new requests: 0 to 256, or "file" for what the configuration says`,
 		Args:              args("BACKEND/SERVER", "WEIGHT"),
@@ -235,24 +193,42 @@ func (c *cli) serverWeightCommand() *cobra.Command {
 			}
 			return c.setServers(cmd, a[:1], api.ServerRequest{Weight: &weight})
 		},
-	}
+	})
 }
 
-// setServers changes servers one after the other and shows them as they are then.
-func (c *cli) setServers(cmd *cobra.Command, words []string, req api.ServerRequest) error {
-	done := []api.ServerStatus{}
-	for _, word := range words {
-		backend, server, err := splitServer(word)
-		if err != nil {
-			return err
+// sendServers changes servers in one request, or one by one if there is only one or the agent is old.
+func (c *cli) sendServers(ctx context.Context, words []string, req api.ServerRequest) (done []api.ServerStatus, err error) {
+	if len(words) > 1 {
+		l, err := c.node().SetServers(ctx, api.ServersRequest{Servers: words, ServerRequest: req})
+		if err == nil {
+			return l.Servers, nil
+		} else if !lacksRoute(err) {
+			return nil, err
 		}
-		ctx, cancel := bounded(cmd)
+	}
+	for _, word := range words {
+		backend, server, _ := strings.Cut(word, "/")
 		s, err := c.node().SetServer(ctx, backend, server, req)
-		cancel()
 		if err != nil {
-			return err
+			return nil, err
 		}
 		done = append(done, *s)
+	}
+	return done, nil
+}
+
+// setServers changes servers and shows them as they are then.
+func (c *cli) setServers(cmd *cobra.Command, words []string, req api.ServerRequest) error {
+	for _, word := range words {
+		if _, _, err := splitServer(word); err != nil {
+			return err
+		}
+	}
+	done, err := change(c, cmd, changeTimeout+time.Duration(len(words))*time.Second, func(ctx context.Context) ([]api.ServerStatus, error) {
+		return c.sendServers(ctx, words, req)
+	})
+	if err != nil {
+		return err
 	}
 	return c.show(view{
 		doc: struct {

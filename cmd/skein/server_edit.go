@@ -48,7 +48,7 @@ func (c *cli) serverRemoveCommand() *cobra.Command {
 		},
 	}
 	cmd.Flags().StringVarP(&message, "message", "m", "", "a comment for the history")
-	return cmd
+	return addYes(cmd)
 }
 
 // editServers changes the configuration's text and applies it.
@@ -80,5 +80,5 @@ func (c *cli) editServers(cmd *cobra.Command, name, message, done string, edit f
 	if !c.machine() {
 		c.drawApplying(doc.Changes)
 	}
-	return c.apply(ctx, &doc, api.ApplyRequest{File: "configuration", Text: string(conf.Text), BasedOn: &base, Message: message})
+	return c.apply(cmd, &doc, api.ApplyRequest{File: "configuration", Text: string(conf.Text), BasedOn: &base, Message: message})
 }

@@ -67,7 +67,7 @@ func (c *cli) userAddCommand() *cobra.Command {
 		Use:   "add NAME --role ROLE",
 		Short: "Add a user",
 		Long:  "Add a user. " + passwordHelp,
-		Args:  args("NAME"),
+		Args:  argsBeforeSecret("password", "NAME"),
 		RunE: func(cmd *cobra.Command, a []string) error {
 			if role == "" {
 				return usagef("add --role viewer, operator or admin", "`skein user add` needs a role for %s", a[0])
@@ -110,7 +110,7 @@ func (c *cli) userPasswordCommand() *cobra.Command {
 		Use:               "password NAME",
 		Short:             "Give a user another password. The user has to log in again",
 		Long:              "Give a user another password. All sessions of the user end. " + passwordHelp,
-		Args:              args("NAME"),
+		Args:              argsBeforeSecret("password", "NAME"),
 		ValidArgsFunction: c.complete(1, c.userNames),
 		RunE: func(cmd *cobra.Command, a []string) error {
 			password, err := c.newPassword(a[0])

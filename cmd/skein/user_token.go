@@ -10,6 +10,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/skeinlb/skein/api"
+	"github.com/skeinlb/skein/internal/redact"
 )
 
 // lifetime is a flag for times that people count in days.
@@ -137,7 +138,14 @@ func (c *cli) userRevokeCommand() *cobra.Command {
 	return &cobra.Command{
 		Use:   "revoke NAME TOKEN",
 		Short: "Revoke a token or a client certificate on every node at once",
-		Args:  args("NAME", "TOKEN"),
+		Long: `Revoke a token or a client certificate on every node at once. TOKEN is its ID in "skein user tokens", or the token itself. The token
+names its user, so NAME can be left out then.`,
+		Args: func(cmd *cobra.Command, given []string) error {
+			if len(given) == 1 && redact.Contains(given[0]) {
+				return nil
+			}
+			return args("NAME", "TOKEN")(cmd, given)
+		},
 		ValidArgsFunction: func(cmd *cobra.Command, given []string, typed string) ([]string, cobra.ShellCompDirective) {
 			if len(given) == 1 {
 				return c.complete(2, func(ctx context.Context) []string { return c.tokensOf(ctx, given[0]) })(cmd, given, typed)
@@ -147,6 +155,11 @@ func (c *cli) userRevokeCommand() *cobra.Command {
 		RunE: func(cmd *cobra.Command, a []string) error {
 			ctx, cancel := bounded(cmd)
 			defer cancel()
+			if user, id, ok := redact.UserToken(strings.Join(a, " ")); ok { // An older agent would log the token.
+				a = []string{user, id}
+			} else if redact.Contains(strings.Join(a, " ")) {
+				return usagef("a join token ends when it expires or is used", "this is not the token of a user; nothing was revoked")
+			}
 			t, err := c.node().RevokeUserToken(ctx, a[0], a[1])
 			if err != nil {
 				return err

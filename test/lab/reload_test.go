@@ -278,7 +278,7 @@ func (s *stage) apply(o *operator, basedOn uint64, text string) (revision uint64
 				basedOn = doc.Revision.Number // it was: once more, to hear of every node
 			}
 		}
-		return o.api.Apply(ctx, api.ApplyRequest{File: "site.hcl", Text: text, BasedOn: &basedOn}, func(e api.ApplyEvent) {
+		return o.api.Apply(client.WithForce(ctx), api.ApplyRequest{File: "site.hcl", Text: text, BasedOn: &basedOn}, func(e api.ApplyEvent) {
 			if e.Node != nil && !e.Node.OK {
 				s.t.Errorf("%s does not run the new configuration: %s", e.Node.Node, e.Node.Error)
 			}
@@ -343,7 +343,7 @@ func (s *stage) set(o *operator, set setting) {
 		req.Weight = &set.Weight
 	}
 	s.insist(o, func(ctx context.Context, _ bool) error {
-		_, err := o.api.SetServer(ctx, set.Backend, set.Server, req)
+		_, err := o.api.SetServer(client.WithForce(ctx), set.Backend, set.Server, req)
 		return err
 	}, fmt.Sprintf("set %+v", set))
 }

@@ -135,16 +135,25 @@ func TestAnOperatorWorksWithThePage(t *testing.T) {
 		t.Errorf("in force is\n%s", v.Revision.Text)
 	}
 
+	// The API refuses to drain the last usable server, and the page asks before it insists.
+	b.press("Drain shop/web2")
+	b.see("that it is drained", `[...document.querySelectorAll("button")].some((b) => b.textContent === "Enable shop/web2")`)
+	b.press("Drain shop/web3")
+	b.see("the question", `document.querySelector("#outage[open]")?.textContent.includes("without a usable server")`)
+	b.press("Do it anyway")
+	b.press("Enable shop/web3")
+	b.press("Enable shop/web2")
+
 	s.Must(t, state.RemoveUser{Name: "admin", By: "root@lb1", At: time.Now()})
 	b.see("that the session is over", `document.getElementById("login-why").textContent === "Your session has ended."`)
-	b.quiet("401") // the wrong password, and the end of the session
+	b.quiet("409 () https:", "401") // the wrong password, and the end of the session
 
 	// Another one comes, who is offered nothing that would be refused, and told why.
 	b.login("viewer", password)
 	b.see("the servers", `document.querySelectorAll(".servers tbody tr").length === 5`)
 	b.see("the limits", `document.getElementById("user").textContent.includes("read-only")`)
 	b.see("no way to change anything", `[...document.querySelectorAll("#cluster button")].filter((b) => b.offsetParent && b.textContent !== "Show all").length === 0`)
-	b.quiet("401")
+	b.quiet("409 () https:", "401")
 
 	// The node that shows the page ends: that is said, and where else to look.
 	s.stop()

@@ -200,6 +200,9 @@ func (n *Node) Apply(ctx context.Context, text, message string) error {
 		return err
 	}
 	_, err := n.Skein(ctx, "apply", path, "-m", message)
+	if err != nil && strings.Contains(err.Error(), "take a service down") { // The first release has no --yes.
+		_, err = n.Skein(ctx, "apply", path, "-m", message, "--yes")
+	}
 	return err
 }
 

@@ -42,14 +42,18 @@ async function open(change) {
   } catch (err) {
     return dialog({ title: "Revision " + change.revision, body: [el("p", {}, err.message)] });
   }
-  const same = former.text === current.text;
+  const plan = may("admin") ? await ask("POST", "/v1/plan", { file: `revision ${former.revision.number}`, text: former.text }).catch((err) => ({ undo: [err.message] })) : {};
+  const runtime = plan.runtime ?? [];
+  const same = former.text === current.text && !runtime.length;
   const body = [el("p", { class: "soft" }, [change.by && "by " + change.by, ago(change.at, now), change.what].filter(Boolean).join(" · "))];
   if (same) body.push(el("p", {}, "This is the text of the current configuration."));
   else {
     body.push(el("p", {}, `Going back from revision ${current.revision.number} to this one changes:`), drawDiff(current.text, former.text));
     if (may("admin")) {
       body.push(
-        el("p", { class: "soft" }, "Drained servers, weights, lists and certificates stay as they are."),
+        el("p", { class: "soft" }, runtime.length ? "It also changes what commands have set:" : "What commands have set stays as it is."),
+        ...runtime.map((c) => el("p", {}, `${{ add: "Restores", remove: "Removes", change: "Changes" }[c.kind]} ${c.object}: ${c.detail}`)),
+        ...(plan.undo ?? []).map((note) => el("p", { class: "soft" }, note.replaceAll("`", ""))),
         el("label", { class: "check" }, el("input", { type: "checkbox", name: "trial" }), "Undo it automatically unless I confirm it within 5 minutes"),
       );
     } else body.push(el("p", { class: "soft" }, "To roll back: " + why("admin")));

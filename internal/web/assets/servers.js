@@ -30,18 +30,7 @@ function why(s) {
 
 const change = (s, body, data) => ask("POST", withReason(at("servers", s.backend, s.name), data), body);
 
-function turn(button, s) {
-  if (s.admin !== "enabled") return attempt(button, () => change(s, { state: "enabled" }));
-  const others = latest.find((b) => b.name === s.backend).servers.filter((o) => o.name !== s.name && usable(o));
-  if (others.length) return attempt(button, () => change(s, { state: "drain" }));
-  return dialog({
-    title: `Drain the last server of ${s.backend}?`,
-    body: [el("p", {}, `No other server of ${s.backend} is usable. New clients get errors until one is.`)],
-    verb: "Drain it anyway",
-    danger: true,
-    act: (data) => change(s, { state: "drain" }, data),
-  });
-}
+const turn = (button, s) => attempt(button, () => change(s, { state: s.admin === "enabled" ? "drain" : "enabled" }));
 
 function weigh(s) {
   const input = el("input", { id: "weight", name: "weight", type: "number", min: 0, max: 256, required: true, value: s.weight });

@@ -1,4 +1,5 @@
 // The admin API: requests, and the stream of what happens.
+import { $, el } from "./dom.js";
 
 // Refused is an answer that is no success, with the API's own words.
 export class Refused extends Error {
@@ -6,6 +7,7 @@ export class Refused extends Error {
     super(answer.message || `unexpected answer ${status}`);
     this.status = status;
     this.hint = answer.hint || "";
+    this.cancelled = Boolean(answer.cancelled);
   }
 }
 
@@ -14,6 +16,15 @@ let ended = () => {};
 // onEnd has f called when the session is over.
 export function onEnd(f) {
   ended = f;
+}
+
+// meant asks whether a change that the API has refused as an outage is meant.
+function meant(outages) {
+  const box = $("outage");
+  $("outage-lines").replaceChildren(...outages.map((line) => el("p", {}, line[0].toUpperCase() + line.slice(1) + ".")));
+  box.returnValue = "";
+  box.showModal();
+  return new Promise((done) => box.addEventListener("close", () => done(box.returnValue === "force"), { once: true }));
 }
 
 async function send(method, path, body) {
@@ -29,6 +40,10 @@ async function send(method, path, body) {
   }
   if (!response.ok) {
     const answer = await response.json().catch(() => ({}));
+    if (answer.code === "outage") {
+      if (await meant(answer.outages)) return send(method, `${path}${path.includes("?") ? "&" : "?"}force=true`, body);
+      throw new Refused(response.status, { message: "Nothing was changed", cancelled: true });
+    }
     if (response.status === 401 && path !== "/v1/session") ended();
     throw new Refused(response.status, answer);
   }

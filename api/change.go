@@ -1,0 +1,182 @@
+package api
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"strconv"
+	"strings"
+
+	"github.com/skeinlb/skein/config"
+	"github.com/skeinlb/skein/internal/redact"
+	"github.com/skeinlb/skein/state"
+)
+
+// forceParameter is accepted by every route that is audited.
+var forceParameter = parameter{Name: "force", About: "true: make the change even if it takes a service down"}
+
+type forceKey struct{}
+
+// withForce marks the changes of a request as meant, even if they take a service down.
+func withForce(ctx context.Context) context.Context { return context.WithValue(ctx, forceKey{}, true) }
+
+func forced(ctx context.Context) bool { return ctx.Value(forceKey{}) != nil }
+
+// forceIn reads the parameter force of a request.
+func forceIn(r *http.Request) (bool, error) {
+	text := r.URL.Query().Get(forceParameter.Name)
+	if text == "" {
+		return false, nil
+	}
+	force, err := strconv.ParseBool(text)
+	if err != nil {
+		return false, errorf(CodeBadRequest, "", "force is true or false, not %q", text)
+	}
+	return force, nil
+}
+
+// propose sends a command through the log and waits until this node sees the result, so that a
+// read after a write through the same node shows it. Every change of the API passes through here,
+// so here it is refused if it has a credential in it or takes a service down.
+func (s *Server) propose(ctx context.Context, cmd state.Command) (state.Result, error) {
+	s.started(ctx)
+	if redact.Contains(string(state.Encode(cmd))) { // Texts of configurations and sealed keys are base64.
+		return state.Result{}, errorf(CodeBadRequest, "check the order of the arguments", "a token or a private key cannot be a name; nothing was changed")
+	}
+	if forced(ctx) || !canCauseOutage(cmd) {
+		return s.commit(ctx, withMessage(ctx, cmd))
+	}
+	health := healthOf(s.status(ctx))
+	select { // Changes through this node take turns, so that only those of other nodes make it judge again.
+	case s.judging <- struct{}{}:
+		defer func() { <-s.judging }()
+	case <-ctx.Done():
+		return state.Result{}, ctx.Err()
+	}
+	for {
+		v := s.opts.Views.Get()
+		if refused := refuseOutage(v, health, cmd); refused != nil {
+			if now, err := s.current(ctx); err != nil || now.LastChange() == v.LastChange() {
+				return state.Result{}, refused
+			}
+			continue
+		}
+		res, err := s.commit(ctx, withMessage(ctx, unlessChanged(v, cmd)))
+		if !errors.Is(err, state.ErrStaleView) {
+			return res, err
+		}
+		if _, err := s.catchUp(ctx, res); err != nil {
+			return res, err
+		}
+	}
+}
+
+// unlessChanged returns cmd in a form that the log refuses if v lacks a change. Otherwise two
+// operators could each take out one of the last two servers.
+func unlessChanged(v *state.View, cmd state.Command) state.Command {
+	if !v.KeepsReplaced() {
+		return cmd
+	}
+	a, annotated := cmd.(state.Annotated)
+	if !annotated {
+		a.Command = cmd
+	}
+	a.After = new(v.LastChange())
+	return a
+}
+
+// current returns a view with every change that was committed before the call. Below level 5 it
+// returns this node's view, which may lag.
+func (s *Server) current(ctx context.Context) (*state.View, error) {
+	v := s.opts.Views.Get()
+	if !v.KeepsReplaced() {
+		return v, nil
+	}
+	// No revision has the number 0, so the log refuses this in either case.
+	res, err := s.commit(ctx, unlessChanged(v, state.Confirm{}))
+	switch {
+	case errors.Is(err, state.ErrStaleView):
+		return s.catchUp(ctx, res)
+	case errors.Is(err, state.ErrInvalid):
+		return v, nil
+	}
+	return nil, err
+}
+
+// catchUp waits for the change that a command was refused for with ErrStaleView.
+func (s *Server) catchUp(ctx context.Context, stale state.Result) (*state.View, error) {
+	ctx, cancel := context.WithTimeout(ctx, applyTimeout)
+	defer cancel()
+	v, err := s.opts.Views.Wait(ctx, func(v *state.View) bool { return v.LastChange() >= stale.Epoch.Index })
+	if err != nil {
+		return nil, errorf(CodeNoQuorum, "type the command on another node", "this node is behind the cluster; nothing was changed")
+	}
+	return v, nil
+}
+
+// commit is propose without a judgement.
+func (s *Server) commit(ctx context.Context, cmd state.Command) (state.Result, error) {
+	b, index, err := s.opts.Proposer.Propose(ctx, state.Encode(cmd))
+	if err != nil {
+		return state.Result{}, err
+	}
+	res, err := state.DecodeResult(b)
+	if err != nil {
+		return state.Result{}, fmt.Errorf("%w: %w", ErrUnknownOutcome, err)
+	}
+	if err := res.Err(); err != nil {
+		return res, err
+	}
+	if res.Index == 0 {
+		res.Index = index
+	}
+	wait, cancel := context.WithTimeout(ctx, viewTimeout)
+	defer cancel()
+	// A node that lags is no failure of the write: the answer is then as old as its as_of says.
+	s.opts.Views.Wait(wait, func(v *state.View) bool { return v.Index >= res.Index })
+	return res, nil
+}
+
+// judgeAhead judges the commands of a request together, before the first of them changes anything.
+func (s *Server) judgeAhead(ctx context.Context, cmds ...state.Command) error {
+	if forced(ctx) {
+		return nil
+	}
+	return refuseOutage(s.opts.Views.Get(), healthOf(s.status(ctx)), cmds...)
+}
+
+// preview returns the view that commands would make of v.
+func preview(v *state.View, cmds ...state.Command) (*state.View, error) {
+	for _, cmd := range cmds {
+		next, err := v.Preview(cmd)
+		if err != nil {
+			return nil, err
+		}
+		if c, ok := cmd.(state.SetConfig); ok {
+			next.Config, _ = config.Parse("configuration", c.Text)
+		}
+		v = next
+	}
+	return v, nil
+}
+
+// refuseOutage returns an error with CodeOutage if the commands would take a service down. What the
+// state would refuse is left to the log, whose view is newer.
+func refuseOutage(v *state.View, h serverHealth, cmds ...state.Command) error {
+	after, err := preview(v, cmds...)
+	if err != nil {
+		return nil
+	}
+	return outageError(outages(v, after, h, cmds...))
+}
+
+func outageError(found []string) error {
+	if len(found) == 0 {
+		return nil
+	}
+	return &Error{
+		Code: CodeOutage, Outages: found, Hint: "if you mean it, add --yes to the command, or force=true to the query of the request",
+		Message: "this would take a service down: " + strings.Join(found, "; ") + "; nothing was changed",
+	}
+}

@@ -1,0 +1,246 @@
+package api_test
+
+import (
+	"bytes"
+	"context"
+	"crypto/ed25519"
+	"crypto/rand"
+	"crypto/x509"
+	"encoding/json"
+	"encoding/pem"
+	"errors"
+	"log/slog"
+	"math/big"
+	"net/http/httptest"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/skeinlb/skein/api"
+	"github.com/skeinlb/skein/api/apitest"
+	"github.com/skeinlb/skein/state"
+)
+
+const guardedSite = `
+list "office" { cidrs = ["192.0.2.0/24"] }
+list "banned" {}
+map "sites" { entries = { "a.example.com" = "shop" } }
+frontend "web" {
+  bind         = "127.0.0.1"
+  https        = 443
+  certificates = "shop"
+  allow        = "office"
+  deny         = "banned"
+  backend      = "shop"
+  route "sites" { backend = map("sites") }
+}
+backend "shop" {
+  server "s1" { address = "192.0.2.1:80" }
+  server "s2" { address = "192.0.2.2:80" }
+}
+backend "spare" {
+  server "x" { address = "192.0.2.3:80" }
+}
+`
+
+func jsonOf(doc any) string {
+	b, _ := json.Marshal(doc)
+	return string(b)
+}
+
+// importOf is the request that imports a new self-signed certificate.
+func importOf(t *testing.T, days int, names ...string) string {
+	public, key, _ := ed25519.GenerateKey(rand.Reader)
+	leaf := &x509.Certificate{SerialNumber: big.NewInt(1), DNSNames: names, NotBefore: time.Now().Add(-time.Hour), NotAfter: time.Now().AddDate(0, 0, days)}
+	der, err := x509.CreateCertificate(rand.Reader, leaf, leaf, public, key)
+	if err != nil {
+		t.Fatal(err)
+	}
+	private, _ := x509.MarshalPKCS8PrivateKey(key)
+	text := append(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: der}), pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: private})...)
+	return jsonOf(api.CertificateRequest{Files: []api.CertificateFile{{Name: "f", PEM: string(text)}}})
+}
+
+// call sends "METHOD PATH" to a server, and returns status and body.
+func call(s *api.Server, route, body string) (int, string) {
+	method, path, _ := strings.Cut(route, " ")
+	w := httptest.NewRecorder()
+	s.Handler().ServeHTTP(w, httptest.NewRequest(method, path, strings.NewReader(body)))
+	return w.Code, w.Body.String()
+}
+
+// guardedCluster serves guardedSite, with shop/s2 and spare/x disabled.
+func guardedCluster(t *testing.T) (*apitest.Cluster, *api.Server) {
+	c := apitest.New(t, "lb1", "w1")
+	c.Nodes["lb1"].Set(func(w *apitest.World) { w.AcceptsEmpty = true })
+	s := api.New(c.Nodes["lb1"].Options())
+	if code, body := call(s, "PUT /v1/certificates/shop", importOf(t, 90, "shop.example.com")); code != 200 {
+		t.Fatal(body)
+	}
+	c.Must(t, setConfig(t, c, guardedSite))
+	c.Must(t, state.SetServer{Backend: "shop", Server: "s2", State: state.Disabled})
+	c.Must(t, state.SetServer{Backend: "spare", Server: "x", State: state.Disabled})
+	return c, s
+}
+
+func TestAnOutageNeedsForceOnEveryRoute(t *testing.T) {
+	apply := func(text string) func(*testing.T) string {
+		return func(*testing.T) string { return jsonOf(api.ApplyRequest{Text: text, BasedOn: new(uint64(1))}) }
+	}
+	edit := func(pairs ...string) func(*testing.T) string {
+		return apply(strings.NewReplacer(pairs...).Replace(guardedSite))
+	}
+	body := func(text string) func(*testing.T) string { return func(*testing.T) string { return text } }
+	certificate := func(days int, names ...string) func(*testing.T) string {
+		return func(t *testing.T) string { return importOf(t, days, names...) }
+	}
+	for _, c := range []struct {
+		route string
+		body  func(*testing.T) string
+		want  string // in the refusal; "": it is harmless
+	}{
+		{"POST /v1/servers/shop/s1", body(`{"state":"drain"}`), `backend \"shop\" is left`},
+		{"POST /v1/servers/shop/s1", body(`{"state":"disabled"}`), `backend \"shop\" is left`},
+		{"POST /v1/servers/shop/s1", body(`{"weight":0}`), `backend \"shop\" is left`},
+		{"POST /v1/servers", body(`{"servers":["spare/x","shop/s1"],"weight":0}`), `backend \"shop\" is left`},
+		{"POST /v1/servers/shop/s1", body(`{"weight":9}`), ""},
+		{"POST /v1/servers/shop/s2", body(`{"weight":0}`), ""},
+		{"POST /v1/maps/sites", body(`{"set":{"a.example.com":"spare"}}`), `backend \"spare\" is left`},
+		{"POST /v1/maps/sites", body(`{"set":{"new.example.com":"spare"}}`), ""},
+		{"POST /v1/lists/office", body(`{"remove":["192.0.2.0/24"]}`), "refuse every IPv4 client"},
+		{"POST /v1/lists/banned", body(`{"add":["0.0.0.0/0"]}`), "refuse every IPv4 client"},
+		{"POST /v1/lists/banned", body(`{"add":["192.0.2.0/25","192.0.2.128/25"]}`), "refuse every IPv4 client"},
+		{"POST /v1/lists/banned", body(`{"add":["192.0.2.0/25","::/0"]}`), ""},
+		{"PUT /v1/certificates/shop", certificate(90, "other.example.com"), "no certificate for shop.example.com"},
+		{"PUT /v1/certificates/shop", certificate(1, "shop.example.com"), "ends on 2000-01-02"},
+		{"PUT /v1/certificates/shop", certificate(60, "*.example.com"), ""},
+		{"PUT /v1/certificates/unused", certificate(1, "other.example.com"), ""},
+		{"DELETE /v1/nodes/lb1", body(""), "no balancer"},
+		{"DELETE /v1/nodes/w1", body(""), ""},
+		{"PUT /v1/config", apply(""), "no frontend"},
+		{"PUT /v1/config", edit(`"web"`, `"blog"`, "443", "8443"), "none of the present frontends"},
+		{"PUT /v1/config", edit(`"web"`, `"renamed"`), ""},
+		{"PUT /v1/config", edit(`  server "s1" { address = "192.0.2.1:80" }`, ""), `backend \"shop\" is left`},
+		{"PUT /v1/config", edit(`backend      = "shop"`, `backend = "spare"`), `backend \"spare\" is left`},
+		{"PUT /v1/config", edit(`"s1"`, `"s3"`), ""},
+		{"PUT /v1/config", edit(`deny         = "banned"`, `deny = "everybody"`, `list "banned" {}`, `list "everybody" { cidrs = ["0.0.0.0/0"] }`), "refuse every"},
+		{"POST /v1/restore", body(`{"based_on":1,"backup":{"format":1}}`), "no frontend"},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			cluster, s := guardedCluster(t)
+			before, text := cluster.Nodes["lb1"].View().Sum(), c.body(t)
+			code, got := call(s, c.route, text)
+			if c.want != "" {
+				if code != 409 || !strings.Contains(got, `"code":"outage"`) || !strings.Contains(got, c.want) {
+					t.Errorf("%s %.60s: got %d %.300s, want an outage with %s", c.route, text, code, got, c.want)
+				}
+				if cluster.Nodes["lb1"].View().Sum() != before {
+					t.Errorf("%s %.60s was refused, and has changed the state", c.route, text)
+				}
+				code, got = call(s, c.route+"?force=true", text)
+			}
+			if code != 200 || cluster.Nodes["lb1"].View().Sum() == before {
+				t.Errorf("%s %.60s: got %d %.300s, want a change", c.route, text, code, got)
+			}
+		})
+	}
+}
+
+func TestAConfigurationWithoutTextIsRefusedEvenWithForce(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		_, s := guardedCluster(t)
+		for _, body := range []string{`{"based_on":1}`, `{"based_on":1,"text":null}`} {
+			if code, got := call(s, "PUT /v1/config?force=true", body); code != 400 {
+				t.Errorf("%s: got %d %s, want 400", body, code, got)
+			}
+		}
+	})
+}
+
+// racing lets another change into the log just before the first proposal.
+type racing struct {
+	api.Proposer
+	first func()
+}
+
+func (r *racing) Propose(ctx context.Context, cmd []byte) ([]byte, uint64, error) {
+	if first := r.first; first != nil {
+		r.first = nil
+		first()
+	}
+	return r.Proposer.Propose(ctx, cmd)
+}
+
+func TestTwoOperatorsCannotEachDrainOneOfTheLastTwoServers(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c, _ := guardedCluster(t)
+		c.Must(t, state.SetServer{Backend: "shop", Server: "s2", State: state.Enabled})
+		o := c.Nodes["lb1"].Options()
+		o.Proposer = &racing{o.Proposer, func() { c.Must(t, state.SetServer{Backend: "shop", Server: "s2", State: state.Drain}) }}
+		if code, got := call(api.New(o), "POST /v1/servers/shop/s1", `{"state":"drain"}`); code != 409 {
+			t.Errorf("got %d %s, want an outage", code, got)
+		}
+	})
+}
+
+func TestATokenInTheWrongPlaceIsWrittenNowhere(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c, _ := guardedCluster(t)
+		c.Observe(t, "lb1")
+		var written bytes.Buffer
+		o := c.Nodes["lb1"].Options()
+		o.Log = slog.New(slog.NewTextHandler(&written, nil))
+		s, node := api.New(o), c.Client(t, "lb1")
+		c.Must(t, state.PutUser{Name: "ci", New: true, Role: state.Viewer, Hash: "h", Key: []byte("k")})
+		newToken := func() (token, secret string) {
+			made, err := node.NewUserToken(t.Context(), "ci", time.Hour)
+			if err != nil {
+				t.Fatal(err)
+			}
+			return made.Token, made.Token[len(made.Token)-26:]
+		}
+		token, secret := newToken()
+		const value = "correct-horse-battery"
+		for _, r := range [][2]string{
+			{"PUT /v1/secrets/db?message=" + value, `{"value":"` + value + `"}`},
+			{"DELETE /v1/secrets/" + value},
+			{"PUT /v1/secrets/" + token, `{"value":"x"}`},
+			{"PUT /v1/users/" + token, `{"role":"viewer","password":"long enough"}`},
+			{"PUT /v1/certificates/" + token, importOf(t, 90, "a.example.com")},
+			{"POST /v1/maps/sites", `{"set":{"` + token + `":"shop"}}`},
+			{"POST /v1/lists/banned", `{"add":["` + token + `"]}`},
+			{"POST /v1/servers/shop/s1?message=" + token, `{"weight":3}`},
+			{"PUT /v1/config", jsonOf(api.ApplyRequest{Text: guardedSite, Message: token, BasedOn: new(uint64(1))})},
+		} {
+			call(s, r[0], r[1])
+		}
+		secrets := []string{value, secret}
+		for _, path := range []string{"ci/tokens/TOKEN", "ann/tokens/TOKEN", "TOKEN/tokens/ci", "ci/tokens/SECRET"} {
+			path = strings.NewReplacer("TOKEN", token, "SECRET", secret).Replace(path)
+			code, got := call(s, "DELETE /v1/users/"+path, "")
+			if u, _ := c.Nodes["lb1"].View().User("ci"); code != 200 || len(u.Tokens) != 0 {
+				t.Errorf("%s: got %d %s, want the token revoked", path, code, got)
+			}
+			token, secret = newToken()
+			secrets = append(secrets, secret)
+		}
+		synctest.Wait()
+		bundle, err := node.Debug(t.Context(), "lb1")
+		events, err2 := node.Events(t.Context(), "", 100)
+		if err := errors.Join(err, err2); err != nil {
+			t.Fatal(err)
+		}
+		written.WriteString(jsonOf(events) + jsonOf(c.Nodes["lb1"].View()))
+		for _, f := range bundle.Files {
+			written.Write(f.Text)
+		}
+		for line := range strings.Lines(strings.ToLower(written.String())) {
+			for _, secret := range secrets {
+				if strings.Contains(line, strings.ToLower(secret)) {
+					t.Errorf("%s is in %.400s", secret, line)
+				}
+			}
+		}
+	})
+}

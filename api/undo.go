@@ -1,0 +1,132 @@
+package api
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/skeinlb/skein/config"
+	"github.com/skeinlb/skein/state"
+)
+
+// revisionCommand returns the command that makes conf the next revision. It is a rollback if file
+// is "revision N" and conf has the text of that revision, as every released client sends it.
+func revisionCommand(v *state.View, file string, conf *config.Config) state.SetConfig {
+	cmd := state.SetConfig{Text: conf.Text, Scope: state.ScopeOf(conf), BasedOn: v.Revision.Number}
+	var number uint64
+	if _, err := fmt.Sscanf(file, "revision %d", &number); err != nil || !v.KeepsReplaced() {
+		return cmd
+	}
+	if former, ok := v.FormerRevision(number); ok && string(former.Text) == string(conf.Text) {
+		cmd.Undo, cmd.DropEntries = number, true
+	}
+	return cmd
+}
+
+// mostSettings bounds the settings of one list or map that are listed one by one.
+const mostSettings = 10
+
+// settingChanges lists what becomes of the settings of before in after.
+func settingChanges(before, after *state.View) []Change {
+	removed, added := state.DiffSettings(before, after)
+	old := map[state.SettingID]state.Setting{}
+	for _, s := range removed {
+		old[s.ID()] = s
+	}
+	changes := []Change{}
+	counts, summary := map[Change]int{}, map[Change]int{}
+	add := func(kind string, s state.Setting, detail string) {
+		c := Change{Kind: kind, Object: settingObject(s)}
+		switch counts[c]++; {
+		case counts[c] <= mostSettings:
+			changes = append(changes, Change{c.Kind, c.Object, detail})
+			return
+		case counts[c] == mostSettings+1:
+			summary[c] = len(changes)
+			changes = append(changes, c)
+		}
+		changes[summary[c]].Detail = fmt.Sprintf("and %d more", counts[c]-mostSettings)
+	}
+	for _, s := range added {
+		was, replaces := old[s.ID()]
+		delete(old, s.ID())
+		switch {
+		case !replaces:
+			add("add", s, settingWords(s)+settingAuthor(s))
+		case !was.SameEffect(s):
+			add("change", s, settingWords(was)+settingAuthor(was)+" -> "+settingWords(s))
+		}
+	}
+	for _, s := range removed {
+		if _, gone := old[s.ID()]; gone {
+			add("remove", s, settingWords(s)+settingAuthor(s))
+		}
+	}
+	return changes
+}
+
+func settingObject(s state.Setting) string {
+	if s.Kind == state.ServerSetting {
+		return "server " + s.Object + "/" + s.Key
+	}
+	return fmt.Sprintf("%s %q", s.Kind, s.Object)
+}
+
+func settingWords(s state.Setting) string {
+	switch {
+	case s.Kind == state.ServerSetting && s.Weight < 0:
+		return s.Value
+	case s.Kind == state.ServerSetting:
+		return fmt.Sprintf("%s, weight %d", s.Value, s.Weight)
+	case s.Kind == state.VIPSetting:
+		return "moved to " + s.Value
+	case s.Kind == state.ListSetting && s.Value == state.ListIn:
+		return s.Key + " added"
+	case s.Kind == state.MapSetting && s.Value != "":
+		return s.Key + " leads to " + s.Value
+	}
+	return s.Key + " removed"
+}
+
+func settingAuthor(s state.Setting) string {
+	if s.By == "" {
+		return ""
+	}
+	return fmt.Sprintf(" (%s, %s)", s.By, s.At.UTC().Format("2006-01-02 15:04"))
+}
+
+// undoNotes says whether the settings that a revision removes can be got back, and whether a
+// rollback would restore more than the revision does.
+func undoNotes(before, after *state.View, cmd state.SetConfig) (notes []string) {
+	if removed, _ := state.DiffSettings(before, after); len(removed) > 0 {
+		if before.KeepsReplaced() {
+			notes = append(notes, fmt.Sprintf("`skein rollback %d` restores the runtime changes that this removes", before.Revision.Number))
+		} else {
+			notes = append(notes, fmt.Sprintf("the runtime changes that this removes are lost for good, also after an undo, "+
+				"because the cluster is at level %d: first `skein cluster upgrade`, or `skein backup FILE`", before.Level()))
+		}
+	}
+	if cmd.Undo != 0 || cmd.Replace || !before.KeepsReplaced() {
+		return notes
+	}
+	for _, r := range slices.Backward(before.Revisions) {
+		if string(r.Text) != string(cmd.Text) {
+			continue
+		}
+		cmd.Undo = r.Number
+		if back, err := before.Preview(cmd); err == nil {
+			if _, more := state.DiffSettings(after, back); len(more) > 0 {
+				notes = append(notes, fmt.Sprintf("this is the text of revision %d, without its runtime changes, such as %s: %s; `skein rollback %d` restores them too",
+					r.Number, settingObject(more[0]), settingWords(more[0]), r.Number))
+			}
+		}
+		break
+	}
+	return notes
+}
+
+// pendingNote says that the current revision will be undone.
+func pendingNote(c *Confirmation) string {
+	return fmt.Sprintf("revision %d is not confirmed: at %s UTC the cluster restores revision %d, unless it is confirmed or another revision is applied",
+		c.Revision, c.Until.UTC().Format(time.TimeOnly), c.Back)
+}

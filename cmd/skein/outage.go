@@ -1,0 +1,63 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/skeinlb/skein/api"
+	"github.com/skeinlb/skein/api/client"
+)
+
+// changeTimeout is the time that the agent has for a small change.
+const changeTimeout = 15 * time.Second
+
+// addYes adds --yes to a command whose change can take a service down.
+func addYes(cmd *cobra.Command) *cobra.Command {
+	cmd.Flags().Bool("yes", false, "do not ask, even if the change takes a service down")
+	return cmd
+}
+
+func saidYes(cmd *cobra.Command) bool {
+	yes, _ := cmd.Flags().GetBool("yes") // A command without the flag has no yes.
+	return yes
+}
+
+// change sends a request that changes something. If the agent refuses it because it would take a
+// service down, change asks, and sends it again. The commands do not judge that themselves.
+func change[T any](c *cli, cmd *cobra.Command, timeout time.Duration, send func(context.Context) (T, error)) (T, error) {
+	try := func(force bool) (T, error) {
+		ctx, cancel := context.WithTimeout(cmd.Context(), timeout)
+		defer cancel()
+		if force {
+			ctx = client.WithForce(ctx)
+		}
+		return send(ctx)
+	}
+	done, err := try(saidYes(cmd))
+	refused, ok := errors.AsType[*api.Error](err)
+	if !ok || refused.Code != api.CodeOutage {
+		return done, err
+	}
+	if !c.inTTY {
+		return done, err
+	}
+	fmt.Fprintln(c.errOut, "This takes a service down:")
+	for _, line := range refused.Outages {
+		fmt.Fprintf(c.errOut, "  %s\n", clean(line))
+	}
+	if err := c.confirm(cmd.Context(), "do it anyway?"); err != nil {
+		return done, err
+	}
+	return try(true)
+}
+
+// lacksRoute reports whether err comes from an agent that is older than the route.
+func lacksRoute(err error) bool {
+	e, ok := errors.AsType[*api.Error](err)
+	return ok && e.Code == api.CodeNotFound && strings.HasPrefix(e.Message, "no such resource")
+}

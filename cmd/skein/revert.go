@@ -1,0 +1,58 @@
+package main
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/spf13/cobra"
+
+	"github.com/skeinlb/skein/api"
+)
+
+func (c *cli) certRollbackCommand() *cobra.Command {
+	return addYes(&cobra.Command{
+		Use:   "rollback NAME",
+		Short: "Restore the certificate that the last import has replaced",
+		Long: `Restore the certificate that the last import or "skein restore" has replaced. The two change places, so a second rollback undoes
+the first.`,
+		Args:              args("NAME"),
+		ValidArgsFunction: c.complete(1, c.certificateNames),
+		RunE: func(cmd *cobra.Command, a []string) error {
+			done, err := change(c, cmd, changeTimeout, func(ctx context.Context) (*api.CertificateStatus, error) {
+				return c.node().RollBackCertificate(ctx, a[0])
+			})
+			if err != nil {
+				return err
+			}
+			return c.show(view{
+				doc:   done,
+				draw:  func(wide bool) { c.drawTable(c.certificateTable([]api.CertificateStatus{*done}, wide)) },
+				names: func() []string { return []string{done.Name} },
+			})
+		},
+	})
+}
+
+func (c *cli) secretRollbackCommand() *cobra.Command {
+	return &cobra.Command{
+		Use:   "rollback NAME",
+		Short: "Restore the former value of a secret",
+		Long: `Restore the value that the last "skein secret set" or "skein restore" has replaced. The two change places, so a second rollback undoes
+the first.`,
+		Args:              args("NAME"),
+		ValidArgsFunction: c.complete(1, c.secretNames),
+		RunE: func(cmd *cobra.Command, a []string) error {
+			ctx, cancel := bounded(cmd)
+			defer cancel()
+			s, err := c.node().RollBackSecret(ctx, a[0])
+			if err != nil {
+				return err
+			}
+			return c.show(view{
+				doc:   s,
+				draw:  func(bool) { fmt.Fprintf(c.out, "secret %s has its former value\n", s.Name) },
+				names: func() []string { return []string{s.Name} },
+			})
+		},
+	}
+}
