@@ -80,7 +80,7 @@ func (s *Server) call(ctx context.Context, method, node, path string, body, doc 
 		return err
 	}
 	defer resp.Body.Close()
-	answer := io.LimitReader(resp.Body, 16<<20)
+	answer := io.LimitReader(resp.Body, 64<<20) // a report has some 200 bytes for each server
 	if resp.StatusCode != http.StatusOK {
 		var e Error
 		if json.NewDecoder(answer).Decode(&e) != nil || e.Message == "" {

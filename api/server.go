@@ -15,14 +15,15 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/skeinlb/skein/internal/limits"
 	"github.com/skeinlb/skein/internal/redact"
 	"github.com/skeinlb/skein/state"
 )
 
 // Bounds of the API. A configuration of 4 MiB is at most twice that as JSON.
 const (
-	maxBody      = 9 << 20
-	maxBackup    = 64 << 20
+	maxBody      = limits.RequestBytes
+	maxBackup    = limits.BackupBytes
 	maxLogin     = 4 << 10
 	maxHead      = 64 << 10
 	headTimeout  = 5 * time.Second

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/skeinlb/skein/config"
+	"github.com/skeinlb/skein/internal/limits"
 	"github.com/skeinlb/skein/state"
 )
 
@@ -100,7 +101,7 @@ func (s *Server) postPlan(w http.ResponseWriter, r *http.Request) error {
 }
 
 // maxRevisionMessage is where the message of a revision is cut, in bytes. A longer one is not refused: pipelines pass on whole commit messages.
-const maxRevisionMessage = 4 << 10
+const maxRevisionMessage = limits.RevisionMessageBytes
 
 // putConfig commits a configuration and then tells, line by line, which node runs it. The answer is a stream of ApplyEvents.
 func (s *Server) putConfig(w http.ResponseWriter, r *http.Request) error {

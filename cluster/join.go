@@ -20,6 +20,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/skeinlb/skein/internal/limits"
 	"github.com/skeinlb/skein/state"
 	"github.com/skeinlb/skein/state/cert"
 )
@@ -422,6 +423,9 @@ func checkNewcomer(v *state.View, n state.Node) (known bool, err error) {
 		case m.Advertise == n.Advertise:
 			return false, fmt.Errorf("%v is the address of node %s: remove that one with `skein node remove %s`, or advertise another", n.Advertise, m.Name, m.Name)
 		}
+	}
+	if !known && len(v.Nodes) >= limits.Nodes {
+		return false, fmt.Errorf("the cluster has %d nodes, and the limit is %d: remove one with `skein node remove NAME`", len(v.Nodes), limits.Nodes)
 	}
 	if v.Config != nil && !known {
 		for _, vip := range v.Config.VIPs {

@@ -15,6 +15,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"github.com/skeinlb/skein/internal/limits"
 	"github.com/skeinlb/skein/state"
 )
 
@@ -32,7 +33,7 @@ var (
 
 const (
 	// maxCommand bounds one entry of the log: the largest configuration (4 MiB) as JSON with base64.
-	maxCommand = 6 << 20
+	maxCommand = limits.StoredBytes
 	// leaderWait is how long a proposal waits for a leader: an election that went wrong twice.
 	leaderWait = 5 * time.Second
 	// applyWait bounds the wait in front of raft's queue.

@@ -5,6 +5,8 @@ import (
 	"net/url"
 	"slices"
 	"strings"
+
+	"github.com/skeinlb/skein/internal/limits"
 )
 
 // ACME says where the certificates come from that skein orders and renews by itself: a certificate authority that speaks RFC 8555.
@@ -41,7 +43,7 @@ const LetsEncrypt = "https://acme-v02.api.letsencrypt.org/directory"
 const managedPrefix = "acme:"
 
 // maxManagedNames is how many names Let's Encrypt takes in one certificate.
-const maxManagedNames = 100
+const maxManagedNames = limits.OrderedNames
 
 // ManagedNames returns the hosts and addresses that a certificate is ordered for; none: it is no managed one, but was imported.
 func ManagedNames(certificate string) []string {

@@ -8,6 +8,8 @@ import (
 
 	"github.com/hashicorp/hcl/v2"
 	"github.com/hashicorp/hcl/v2/hclsyntax"
+
+	"github.com/skeinlb/skein/internal/limits"
 )
 
 // body reads one block. Whoever reads asks for each word that the block takes, attr or block, and then calls done, which
@@ -222,7 +224,7 @@ func (s *source) label(c *hclsyntax.Block, example string) string {
 }
 
 // maxName bounds names: they are labels of metrics and words of the command line.
-const maxName = 63
+const maxName = limits.NameBytes
 
 // name is a label that names an object.
 func (s *source) name(c *hclsyntax.Block, example string) string {

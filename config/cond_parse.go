@@ -11,13 +11,15 @@ import (
 	"github.com/hashicorp/hcl/v2"
 	"github.com/hashicorp/hcl/v2/hclsyntax"
 	"github.com/zclconf/go-cty/cty"
+
+	"github.com/skeinlb/skein/internal/limits"
 )
 
 // A condition is an HCL expression that is never evaluated: its tree is type-checked and turned into a Cond.
 
 const (
-	maxTerms  = 256  // comparisons in one condition
-	maxRegexp = 1024 // bytes of a regular expression
+	maxTerms  = limits.Comparisons // comparisons in one condition
+	maxRegexp = limits.RegexpBytes // bytes of a regular expression
 )
 
 var (

@@ -6,6 +6,8 @@ import (
 	"path/filepath"
 	"strings"
 	"unicode"
+
+	"github.com/skeinlb/skein/internal/limits"
 )
 
 // FastCGI is how the servers of a backend are asked that speak it: which of their programs answers a path, and what it is told.
@@ -22,7 +24,7 @@ type Param struct{ Name, Value string }
 // Ending is what the names of programs end in: ".php".
 func (f *FastCGI) Ending() string { return path.Ext(f.Index) }
 
-const maxParams = 100
+const maxParams = limits.FastCGIParams
 
 // fastCGI reads the fastcgi block of a backend. It returns nil when there is none.
 func (p *parser) fastCGI(parent *body) *FastCGI {

@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"github.com/hashicorp/hcl/v2/hclsyntax"
+
+	"github.com/skeinlb/skein/internal/limits"
 )
 
 // ForwardAuth is a service that is asked whether a request may pass. It stands where a Userlist can stand, and shares their names.
@@ -20,7 +22,7 @@ type ForwardAuth struct {
 
 const (
 	forwardAuthTimeout = 5 * time.Second
-	mostCopied         = 32
+	mostCopied         = limits.CopiedHeaders
 )
 
 func (p *parser) forwardAuth(c *hclsyntax.Block) {

@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+
+	"github.com/skeinlb/skein/internal/limits"
 )
 
 // Map leads requests to backends by one value that they have. What an operator sets at run time outranks it.
@@ -22,7 +24,7 @@ type MapEntry struct {
 }
 
 // MaxMapKey bounds the keys of maps, in bytes: a longest match costs a look for each part of a host or path of that length.
-const MaxMapKey = 1024
+const MaxMapKey = limits.MapKeyBytes
 
 // Map returns the map of that name, or nil.
 func (c *Config) Map(name string) *Map {

@@ -9,6 +9,8 @@ import (
 	"unicode"
 
 	"github.com/hashicorp/hcl/v2/hclsyntax"
+
+	"github.com/skeinlb/skein/internal/limits"
 )
 
 // DefaultPort is where the nodes of a cluster reach one another: Raft, API and join by TCP, gossip by UDP; heartbeats go to the
@@ -146,7 +148,7 @@ func (p *parser) node() *Node {
 }
 
 // maxHeartbeat is how many addresses heartbeat may have, beside advertise.
-const maxHeartbeat = 2
+const maxHeartbeat = limits.HeartbeatAddresses
 
 func (p *parser) heartbeat(e hclsyntax.Expression, advertise netip.Addr) []netip.Addr {
 	var out []netip.Addr

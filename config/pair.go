@@ -3,6 +3,8 @@ package config
 import (
 	"net/netip"
 	"slices"
+
+	"github.com/skeinlb/skein/internal/limits"
 )
 
 // Pairing is what two balancers without a third voter do when they lose sight of one another. A nil Pairing is nothing: the addresses stay with
@@ -32,7 +34,7 @@ func (m PairMode) String() string {
 }
 
 // maxTiebreak bounds the addresses that are asked. Each gets a packet per node, every 50 ms while the peer is not heard.
-const maxTiebreak = 4
+const maxTiebreak = limits.TiebreakAddresses
 
 // cluster reads the block about the cluster as a whole.
 func (p *parser) cluster(b *body) {

@@ -21,6 +21,15 @@ func ParseFile(file string, src []byte) (*Config, Diagnostics) {
 	return p.finish()
 }
 
+// ParseStandalone is ParseFile for a process without a cluster, which the limits of a cluster's
+// store do not bind.
+func ParseStandalone(file string, src []byte) (*Config, Diagnostics) {
+	p := newParser(file, fromFile(src))
+	p.fresh, p.alone = true, true
+	p.returns()
+	return p.finish()
+}
+
 // Parse reads a text that a cluster has taken. What was taken once is taken for ever, and means the same: mistakes that only later versions
 // know are warnings here.
 func Parse(file string, src []byte) (*Config, Diagnostics) { return newParser(file, src).finish() }
@@ -76,6 +85,7 @@ type parser struct {
 	*source
 	config   *Config
 	defaults defaults
+	alone    bool // the text is for a process without a cluster
 	fresh    bool // the text was taken by no cluster yet
 
 	// Of what does not stand in the text, see secret.go.

@@ -10,6 +10,8 @@ import (
 
 	"github.com/hashicorp/hcl/v2"
 	"github.com/hashicorp/hcl/v2/hclsyntax"
+
+	"github.com/skeinlb/skein/internal/limits"
 )
 
 func (p *parser) backend(c *hclsyntax.Block) {
@@ -329,7 +331,7 @@ func (p *parser) stickyTable(b *body) *StickyTable {
 		}
 	}
 	if e := b.attr("size"); e != nil {
-		if n, ok := p.integer(e, `"size"`, 1, 10_000_000); ok {
+		if n, ok := p.integer(e, `"size"`, 1, limits.StickyEntries); ok {
 			s.Size = n
 		}
 	}

@@ -9,6 +9,8 @@ import (
 
 	"github.com/hashicorp/hcl/v2"
 	"github.com/hashicorp/hcl/v2/hclsyntax"
+
+	"github.com/skeinlb/skein/internal/limits"
 )
 
 // noCache is what a route writes that has none, in a frontend that has.
@@ -19,7 +21,7 @@ const (
 	minCacheMemory = 1 << 20
 	maxCacheMemory = 1 << 40
 	maxValid       = 365 * 24 * time.Hour
-	maxIgnored     = 64
+	maxIgnored     = limits.IgnoredParameters
 )
 
 // cacheMemory reads how much memory the cache of each node has.

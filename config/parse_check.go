@@ -9,6 +9,8 @@ import (
 	"unicode"
 
 	"github.com/hashicorp/hcl/v2/hclsyntax"
+
+	"github.com/skeinlb/skein/internal/limits"
 )
 
 // The bounds of checks: more often than ten times a second measures the check, not the server.
@@ -210,7 +212,7 @@ func (p *parser) checkTCP(b *body, k *Check) {
 }
 
 // mostSaid bounds what a check says, and what it looks for.
-const mostSaid = 1024
+const mostSaid = limits.CheckSendBytes
 
 // expected reads the text that an answer must have in it.
 func (p *parser) expected(e hclsyntax.Expression, k *Check) {

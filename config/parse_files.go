@@ -8,10 +8,12 @@ import (
 	"unicode"
 
 	"github.com/hashicorp/hcl/v2/hclsyntax"
+
+	"github.com/skeinlb/skein/internal/limits"
 )
 
 // Bounds of what is tried for one request: each name is a call to the kernel.
-const maxTried = 8
+const maxTried = limits.IndexNames
 
 // filesBackend reads a backend that answers from a directory.
 func (p *parser) filesBackend(b, f *body, be *Backend) {

@@ -9,6 +9,8 @@ import (
 
 	"github.com/hashicorp/hcl/v2"
 	"github.com/hashicorp/hcl/v2/hclsyntax"
+
+	"github.com/skeinlb/skein/internal/limits"
 )
 
 // HookEvent is what a hook hears of.
@@ -55,10 +57,10 @@ type HostCheck struct {
 
 // Bounds of what one host adds.
 const (
-	MaxPrograms  = 32 // hooks, and checks
-	maxArguments = 64
-	maxArgument  = 4096 // bytes
-	maxWatched   = 16
+	MaxPrograms  = limits.Hooks // hooks, and checks
+	maxArguments = limits.CommandWords
+	maxArgument  = limits.WordBytes // bytes
+	maxWatched   = limits.WatchedInterfaces
 )
 
 // programs reads the hooks, checks and links of a node.hcl.

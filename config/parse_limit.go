@@ -5,10 +5,12 @@ import (
 
 	"github.com/hashicorp/hcl/v2"
 	"github.com/hashicorp/hcl/v2/hclsyntax"
+
+	"github.com/skeinlb/skein/internal/limits"
 )
 
 // maxKeyParts bounds the parts of a request that make one client together.
-const maxKeyParts = 4
+const maxKeyParts = limits.KeyParts
 
 // limitKey reads what a limit knows clients by: one part of a request, or a list of them.
 func (p *parser) limitKey(e hclsyntax.Expression) (first StickyKey, more []StickyKey) {

@@ -9,13 +9,15 @@ import (
 	"unicode"
 
 	"github.com/hashicorp/hcl/v2/hclsyntax"
+
+	"github.com/skeinlb/skein/internal/limits"
 )
 
 // maxLogHeaders bounds the request headers that a line of the access log shows. Each takes room in the memory of a request.
-const maxLogHeaders = 8
+const maxLogHeaders = limits.LogHeaders
 
 // maxLogFields bounds its fields, for the same reason.
-const maxLogFields = 8
+const maxLogFields = limits.LogFields
 
 // log reads the block that asks for an access log.
 func (p *parser) log(b *body) {

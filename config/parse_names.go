@@ -7,10 +7,12 @@ import (
 	"time"
 
 	"github.com/hashicorp/hcl/v2/hclsyntax"
+
+	"github.com/skeinlb/skein/internal/limits"
 )
 
 // maxPool bounds the servers that one name can stand for.
-const maxPool = 1000
+const maxPool = limits.PoolServers
 
 // defaultPool is how many servers a name stands for where nothing is said: more addresses than an answer by UDP has room for.
 const defaultPool = 100

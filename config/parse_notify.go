@@ -7,6 +7,8 @@ import (
 	"strings"
 
 	"github.com/hashicorp/hcl/v2/hclsyntax"
+
+	"github.com/skeinlb/skein/internal/limits"
 )
 
 // Notify is where the node that leads tells what happens in the cluster.
@@ -24,7 +26,7 @@ type Notify struct {
 // EventKinds are the kinds of events that can be told elsewhere, as the API names them.
 var EventKinds = []string{"vip", "node", "server", "configuration", "certificate", "list", "map", "secret", "user", "cluster", "alarm"}
 
-const maxNotify = 8
+const maxNotify = limits.Notifications
 
 // notices reads the notify blocks of a node.hcl.
 func (p *parser) notices(b *body, n *Node) {

@@ -6,10 +6,12 @@ import (
 	"unicode"
 
 	"github.com/hashicorp/hcl/v2/hclsyntax"
+
+	"github.com/skeinlb/skein/internal/limits"
 )
 
 // maxPages bounds the pages of a frontend, those of defaults included: every route has them.
-const maxPages = 32
+const maxPages = limits.Pages
 
 // pages reads the page blocks of a frontend, a route or defaults. What follows them, in others, is for what they do not say.
 func (p *parser) pages(b *body, others []*Page) []*Page {

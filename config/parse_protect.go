@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"github.com/hashicorp/hcl/v2/hclsyntax"
+
+	"github.com/skeinlb/skein/internal/limits"
 )
 
 // maxRate bounds a minimum rate. Who wants more than this of every client means something else.
@@ -128,8 +130,8 @@ func (p *parser) lists(b *body, word string) []string {
 // Bounds of the caps. A head is read into a buffer of 64 KiB, which holds more than the head alone.
 const (
 	minHead    = 1 << 10
-	maxHead    = 60 << 10
-	maxHeaders = 1000
+	maxHead    = limits.HeadBytes
+	maxHeaders = limits.Headers
 	maxCap     = 100_000_000
 )
 

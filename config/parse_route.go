@@ -10,10 +10,12 @@ import (
 
 	"github.com/hashicorp/hcl/v2"
 	"github.com/hashicorp/hcl/v2/hclsyntax"
+
+	"github.com/skeinlb/skein/internal/limits"
 )
 
 // maxBody bounds the fixed body of a respond block: it lives in memory once per plan and travels in one write.
-const maxBody = 64 << 10
+const maxBody = limits.BodyBytes
 
 func (p *parser) route(f *Frontend, c *hclsyntax.Block, names map[string]hcl.Range) {
 	r := &Route{Name: p.name(c, "api"), Pos: p.pos(c.DefRange())}

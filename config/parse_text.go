@@ -10,10 +10,12 @@ import (
 	"github.com/hashicorp/hcl/v2"
 	"github.com/hashicorp/hcl/v2/hclsyntax"
 	"github.com/zclconf/go-cty/cty"
+
+	"github.com/skeinlb/skein/internal/limits"
 )
 
 // maxValues bounds the values in one text: each can be as long as a request's head.
-const maxValues = 16
+const maxValues = limits.TemplateValues
 
 // textFields are the words that stand for a value of the request in a text.
 var textFields = []string{"client", "host", "uri", "path", "query", "header", "cookie", "method", "scheme", "port", "sni", "client_certificate", "request_id"}

@@ -5,6 +5,8 @@ import (
 	"strings"
 
 	"github.com/hashicorp/hcl/v2/hclsyntax"
+
+	"github.com/skeinlb/skein/internal/limits"
 )
 
 // ServerCookies says what becomes of the attributes of cookies that servers set.
@@ -25,7 +27,7 @@ const (
 )
 
 // maxServerCookies bounds the blocks of a frontend or a route: each cookie is compared with them.
-const maxServerCookies = 32
+const maxServerCookies = limits.ServerCookies
 
 // serverCookies reads the server_cookies blocks of a frontend or a route.
 func (p *parser) serverCookies(b *body) (all []ServerCookies) {

@@ -4,10 +4,12 @@ import (
 	"path"
 	"strings"
 	"unicode"
+
+	"github.com/skeinlb/skein/internal/limits"
 )
 
 // maxSocket is how long the path of a unix socket can be: the kernel has room for 108 bytes, the last of them 0 (unix(7)).
-const maxSocket = 107
+const maxSocket = limits.SocketPathBytes
 
 // socketPath reads where a server listens that is reached by a unix socket: "unix:/run/app.sock", or "unix:@app" for one without a file. is says that t is
 // meant as such.

@@ -10,12 +10,14 @@ import (
 
 	"github.com/hashicorp/hcl/v2"
 	"github.com/hashicorp/hcl/v2/hclsyntax"
+
+	"github.com/skeinlb/skein/internal/limits"
 )
 
 const (
 	// MaxSize bounds a configuration's text, and the files that operators name. Ten thousand servers take less than one megabyte, a list of
 	// 100,000 networks three; a token takes a hundred times the memory of its text.
-	MaxSize = 4 << 20
+	MaxSize = limits.FileBytes
 
 	// maxSigns bounds the line ends and punctuation marks of a text, each of which is a token. A list that fills the file has fewer.
 	maxSigns = 2 << 20

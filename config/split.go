@@ -5,6 +5,8 @@ import (
 	"strings"
 
 	"github.com/hashicorp/hcl/v2/hclsyntax"
+
+	"github.com/skeinlb/skein/internal/limits"
 )
 
 // Share is a backend's part of a route's requests, beside the parts of others.
@@ -14,7 +16,7 @@ type Share struct {
 }
 
 // maxShares bounds the backends of one split: a request looks for the one to which its client is bound.
-const maxShares = 16
+const maxShares = limits.SplitBackends
 
 // Backends are the names of all backends that r leads to by the configuration.
 func (r *Route) Backends() []string {

@@ -9,6 +9,8 @@ import (
 	"unicode"
 
 	"github.com/hashicorp/hcl/v2/hclsyntax"
+
+	"github.com/skeinlb/skein/internal/limits"
 )
 
 // Userlist is who may log in with a name and a password (basic authentication, RFC 7617).
@@ -23,7 +25,7 @@ type Userlist struct {
 type User struct{ Name, Hash string }
 
 const (
-	maxUsers  = 10_000
+	maxUsers  = limits.UserlistUsers
 	maxBcrypt = "12" // the cost up to which a password can be checked while somebody waits: a quarter of a second
 )
 

@@ -8,11 +8,13 @@ import (
 
 	"github.com/hashicorp/hcl/v2"
 	"github.com/hashicorp/hcl/v2/hclsyntax"
+
+	"github.com/skeinlb/skein/internal/limits"
 )
 
 const (
-	maxListeners = 4096 // sockets of one configuration: every one is opened once per loop
-	maxCompared  = 2000 // routes of a frontend that are compared with one another
+	maxListeners = limits.Listeners // sockets of one configuration: every one is opened once per loop
+	maxCompared  = 2000             // routes of a frontend that are compared with one another
 )
 
 type target uint8
@@ -94,6 +96,7 @@ func (p *parser) unique(c *hclsyntax.Block, name, kind string) bool {
 func (p *parser) validate() {
 	p.validateReferences()
 	p.validateMaps()
+	p.validateCapacity()
 	p.validateListeners()
 	p.validateUses()
 	p.validateLimits()

@@ -5,6 +5,8 @@ import (
 	"math"
 	"net/netip"
 	"slices"
+
+	"github.com/skeinlb/skein/internal/limits"
 )
 
 // IPRoute is a route in the kernel of the node that holds a VIP.
@@ -35,7 +37,7 @@ func (r IPRoute) String() string {
 }
 
 // maxIPRoutes bounds the routes of one VIP.
-const maxIPRoutes = 256
+const maxIPRoutes = limits.IPRoutes
 
 // ipRoutes reads the ip_route blocks of a vip.
 func (p *parser) ipRoutes(v *VIP, of *body) {

@@ -10,6 +10,8 @@ import (
 	"time"
 
 	"github.com/hashicorp/hcl/v2/hclsyntax"
+
+	"github.com/skeinlb/skein/internal/limits"
 )
 
 // VRRPHMAC is how the routers of a VRRP group sign their advertisements: keepalived's auth_hmac.
@@ -33,7 +35,7 @@ const (
 	HMACReceiveOnly = "receive-only" // does not sign, and accepts both
 )
 
-const maxVRRPKeys = 4
+const maxVRRPKeys = limits.VRRPKeys
 
 var vrrpKeySecret = secretKind{`a key of 32 to 64 bytes, as text or as "hex:" and hexadecimal digits`, func(v string) bool { return vrrpKey(v) != "" }}
 

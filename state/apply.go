@@ -8,6 +8,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/skeinlb/skein/internal/limits"
 )
 
 // The methods in this file are the commands. Each works on a View that nobody else has seen yet and that shares its slices and
@@ -15,7 +17,7 @@ import (
 // changed, its caller drops it then.
 
 // MaxText is the size up to which a configuration is taken, in bytes.
-const MaxText = 4 << 20
+const MaxText = limits.FileBytes
 
 func (v *View) found(c Found) Result {
 	if v.Founded() {

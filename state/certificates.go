@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"slices"
 	"time"
+
+	"github.com/skeinlb/skein/internal/limits"
 )
 
 // Certificate is a certificate of the store, as it was imported. Its keys are sealed (see state/cert): whoever has the log or a
@@ -63,8 +65,8 @@ func (PutTicketKey) kind() kind      { return kindPutTicketKey }
 
 // Bounds of the certificate store: what every node holds in memory, and what goes into every snapshot.
 const (
-	maxCertificates = 4096
-	maxChain        = 64 << 10
+	maxCertificates = limits.Certificates
+	maxChain        = limits.ChainBytes
 	maxSealed       = 32 << 10
 )
 
@@ -106,7 +108,7 @@ func (v *View) putCertificate(c PutCertificate) Result {
 	}
 	for _, p := range c.Pairs {
 		if p.Algorithm == "" || len(p.Chain) == 0 || len(p.Chain) > maxChain || len(p.Key) == 0 || len(p.Key) > maxSealed {
-			return refuse(Invalid, "certificate %q: a chain or a key is missing or too long", c.Name)
+			return refuse(Invalid, "certificate %q: a chain or a key is missing or too long; the limit for a chain is %d bytes", c.Name, maxChain)
 		}
 		next.Pairs = slices.DeleteFunc(next.Pairs, func(o CertificatePair) bool { return o.Algorithm == p.Algorithm })
 		next.Pairs = append(next.Pairs, p)

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/skeinlb/skein/config"
+	"github.com/skeinlb/skein/internal/limits"
 )
 
 // SetList changes what is in an address list. What it says of a network outranks the configuration until it is cleared.
@@ -31,7 +32,7 @@ type ListEntry struct {
 }
 
 // MaxListEntries bounds what can be set on one list. What is longer belongs into the configuration.
-const MaxListEntries = 10_000
+const MaxListEntries = limits.ListEntries
 
 func comparePrefix(a, b netip.Prefix) int {
 	return cmp.Or(a.Addr().Compare(b.Addr()), cmp.Compare(a.Bits(), b.Bits()))

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/skeinlb/skein/config"
+	"github.com/skeinlb/skein/internal/limits"
 )
 
 // Managed is a certificate that the cluster orders and renews by itself, at one certificate authority: what it has of it, and how far the
@@ -102,7 +103,7 @@ func (RemoveManaged) kind() kind { return kindRemoveManaged }
 // Bounds of what is stored of managed certificates.
 const (
 	maxAccounts   = 64
-	maxChallenges = 100 // names in a certificate
+	maxChallenges = limits.OrderedNames // names in a certificate
 	maxWord       = 16 << 10
 )
 

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/skeinlb/skein/config"
+	"github.com/skeinlb/skein/internal/limits"
 )
 
 // SetMap changes which backends a map leads to. What it says of a key outranks the configuration until it is cleared.
@@ -32,7 +33,7 @@ type MapEntry struct {
 }
 
 // MaxMapEntries bounds what can be set on one map. What is longer belongs into the configuration.
-const MaxMapEntries = 10_000
+const MaxMapEntries = limits.MapEntries
 
 func (v *View) setMap(c SetMap) Result {
 	if !v.Scope.HasMap(c.Map) {

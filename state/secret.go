@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/skeinlb/skein/config"
+	"github.com/skeinlb/skein/internal/limits"
 )
 
 // Secret is a value that configurations name as secret("name") and that does not stand in them. It is sealed, as keys of certificates are.
@@ -40,10 +41,10 @@ func (RemoveSecret) kind() kind { return kindRemoveSecret }
 
 // Bounds of the secrets: what every node holds in memory, and what goes into every snapshot.
 const (
-	maxSecrets = 1000
+	maxSecrets = limits.Secrets
 
 	// MaxSecret is the longest value, in bytes: the htpasswd file of some 800 users.
-	MaxSecret = 64 << 10
+	MaxSecret = limits.SecretBytes
 )
 
 // SecretPurpose is what a secret is sealed for, so that none can be put under another name.

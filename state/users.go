@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"slices"
 	"time"
+
+	"github.com/skeinlb/skein/internal/limits"
 )
 
 // UserRole is what somebody may do at the admin port. Each may do all that the ones before it may.
@@ -104,11 +106,11 @@ func (RemoveUserToken) kind() kind { return kindRemoveUserToken }
 
 // Bounds of what is kept of users, which every snapshot has in it.
 const (
-	maxUsers      = 1000
+	maxUsers      = limits.Users
 	maxUserName   = 63
 	maxUserHash   = 128
-	maxEnded      = 100 // of a user; the next one ends all sessions
-	maxUserTokens = 100 // of a user
+	maxEnded      = 100               // of a user; the next one ends all sessions
+	maxUserTokens = limits.UserTokens // of a user
 )
 
 // User returns the user of that name.

@@ -18,12 +18,13 @@ import (
 
 	"github.com/skeinlb/skein/api"
 	"github.com/skeinlb/skein/internal/backup"
+	"github.com/skeinlb/skein/internal/limits"
 )
 
 // A backup is a JSON document in a file of age (age-encryption.org), encrypted with a passphrase: `age -d` opens it, too.
 
 const (
-	maxBackup     = 64 << 20
+	maxBackup     = limits.BackupBytes
 	minPassphrase = 10
 	backupTimeout = 2 * time.Minute
 )

@@ -2,13 +2,15 @@ package accesslog
 
 import (
 	"net/netip"
+
+	"github.com/skeinlb/skein/internal/limits"
 )
 
 // MaxHeaders bounds the request header fields that lines show.
-const MaxHeaders = 8
+const MaxHeaders = limits.LogHeaders
 
 // MaxFields bounds the fields that a configuration adds to lines.
-const MaxFields = 8
+const MaxFields = limits.LogFields
 
 // Entry is what is said of one request or session. A loop uses one again and again; its slices are looked at during Append alone.
 type Entry struct {

@@ -1,6 +1,10 @@
 package balance
 
-import "slices"
+import (
+	"slices"
+
+	"github.com/skeinlb/skein/internal/limits"
+)
 
 // A Table is a Maglev table (Eisenbud et al., NSDI 2016, 3.4): a key's slot names who gets it. All nodes make the same table of the
 // same shares and seeds, whatever the order of the indexes. When an index goes away its slots are shared out among the others,
@@ -17,7 +21,7 @@ const (
 	tableLarge = 655373
 
 	// MaxTable is how many indexes a table can have.
-	MaxTable = 1<<16 - 1
+	MaxTable = limits.HashServers
 )
 
 // NewTable returns the table for these shares, nil when all of them are 0. seeds must stay with their servers for as long as keys

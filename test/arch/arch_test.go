@@ -96,7 +96,7 @@ var mayImport = map[string][]string{
 }
 
 // leaves import no other package of this module.
-var leaves = []string{"internal/durable", "internal/watch"}
+var leaves = []string{"internal/durable", "internal/limits", "internal/watch"}
 
 // testsMayImport is what tests use besides: a guard is played with its agent.
 var testsMayImport = map[string][]string{

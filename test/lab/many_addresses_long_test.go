@@ -26,6 +26,7 @@ func (s *addressStage) failOver(cable bool) time.Duration {
 	s.ended(n)
 	s.must(n.Host.SetLink("eth0", true))
 	s.restart(n)
+	s.ready()
 	return at.Sub(since)
 }
 

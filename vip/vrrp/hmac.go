@@ -10,6 +10,8 @@ import (
 	"net/netip"
 	"slices"
 	"time"
+
+	"github.com/skeinlb/skein/internal/limits"
 )
 
 // The trailer that follows an advertisement with auth_hmac, as keepalived 2.4.2 and later send it:
@@ -26,7 +28,7 @@ const (
 )
 
 // MaxKeys bounds the keys of a group.
-const MaxKeys = 4
+const MaxKeys = limits.VRRPKeys
 
 // maxSenders bounds the routers whose last sequence number is remembered.
 const maxSenders = 16

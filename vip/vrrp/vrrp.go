@@ -11,6 +11,8 @@ import (
 	"net/netip"
 	"slices"
 	"time"
+
+	"github.com/skeinlb/skein/internal/limits"
 )
 
 // Version of the protocol.
@@ -27,7 +29,7 @@ const (
 	HopLimit     = 255 // of every advertisement; another one was forwarded, or forged (RFC 9568, 5.1.1.3)
 	OwnerPrio    = 255 // of the router that owns the addresses; skein never does
 	resign       = 0   // priority of a router that stops (RFC 9568, 5.2.4)
-	maxAddresses = 255
+	maxAddresses = limits.VRRPAddresses
 )
 
 // Where advertisements go (RFC 9568, 5.1.1.2 and 5.1.2.2).

@@ -117,7 +117,7 @@ func (s *Server) Reload() (config.Diagnostics, error) {
 	if err != nil {
 		return nil, fmt.Errorf("read the configuration: %w", err)
 	}
-	c, diags := config.ParseFile(s.file, text)
+	c, diags := config.ParseStandalone(s.file, text)
 	if diags.HasErrors() {
 		return diags, fmt.Errorf("%s has mistakes; nothing was changed", s.file)
 	}

@@ -61,7 +61,7 @@ func (c *checker) also(who string, also []netip.AddrPort) {
 
 func (c *checker) nodes(s *Setup) {
 	if len(s.Peers) > MaxPeers {
-		c.bad("%d peers, want at most %d", len(s.Peers), MaxPeers)
+		c.bad("%d nodes, want at most %d", len(s.Peers)+1, MaxPeers+1)
 	}
 	nodes := map[NodeID]string{IDOf(s.Self): s.Self}
 	for _, p := range s.Peers {

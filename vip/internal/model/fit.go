@@ -106,11 +106,11 @@ func (s *Setup) only(keep map[string]bool) *Setup {
 }
 
 // Fits returns an error if the guard of this node, or that of a peer, is too old to hold so many
-// VIPs and addresses.
+// VIPs and addresses. Guards that have not been heard are not judged.
 func (s *State) Fits(vips, addresses int) error {
 	check := func(who string, f Formats) error {
 		if c := f.Capacity(); f != (Formats{}) && (vips > c.VIPs || addresses > c.Addresses) {
-			return fmt.Errorf("it has %d vips with %d addresses, and the guard of %s holds at most %d vips with %d addresses; upgrade that node and restart its guard first",
+			return fmt.Errorf("the configuration has %d vips with %d addresses, and the guard of %s holds at most %d vips with %d addresses; upgrade that node and restart its guard first",
 				vips, addresses, who, c.VIPs, c.Addresses)
 		}
 		return nil

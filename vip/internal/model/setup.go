@@ -9,6 +9,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/skeinlb/skein/internal/limits"
 	"github.com/skeinlb/skein/vip/vrrp"
 )
 
@@ -111,15 +112,15 @@ type Former struct {
 
 // Bounds. What exceeds one is refused by Setup.Check, so that every table and every packet has a largest size.
 const (
-	MaxPeers     = 32
-	MaxVIPs      = 256
-	MaxAddresses = 1024 // of all VIPs together
+	MaxPeers     = limits.Nodes - 1
+	MaxVIPs      = limits.VIPs
+	MaxAddresses = limits.Addresses // of all VIPs together
 	MaxKeys      = 4
-	MaxLinks     = 3 // ways for heartbeats from one node to another
+	MaxLinks     = 1 + limits.HeartbeatAddresses // ways for heartbeats from one node to another
 )
 
 // MaxTiebreak bounds what is asked.
-const MaxTiebreak = 4
+const MaxTiebreak = limits.TiebreakAddresses
 
 // MaxFormer bounds the nodes that are told.
 const MaxFormer = 32

@@ -1,0 +1,143 @@
+// Package limits has the bounds that a configuration or a command can exceed. The part that has a
+// bound and the validation that protects it use the same constant, and docs/limits.md is written
+// from Table. test/limits runs each row at its limit, and one above it.
+package limits
+
+// The rows of Table describe these.
+const (
+	Nodes              = 33
+	HeartbeatAddresses = 2
+	TiebreakAddresses  = 4
+
+	VIPs          = 256
+	Addresses     = 1024
+	VRRPAddresses = 255
+	VRRPKeys      = 4
+	IPRoutes      = 256
+
+	FileBytes   = 4 << 20
+	StoredBytes = 6 << 20
+	NameBytes   = 63
+
+	Listeners         = 4096
+	HashServers       = 65535
+	PoolServers       = 1000
+	SocketPathBytes   = 107
+	StickyEntries     = 10_000_000
+	CheckSendBytes    = 1024
+	HeadBytes         = 60 << 10
+	Headers           = 1000
+	Comparisons       = 256
+	RegexpBytes       = 1024
+	SplitBackends     = 16
+	BodyBytes         = 64 << 10
+	Pages             = 32
+	TemplateValues    = 16
+	ServerCookies     = 32
+	KeyParts          = 4
+	MapKeyBytes       = 1024
+	UserlistUsers     = 10_000
+	CopiedHeaders     = 32
+	FastCGIParams     = 100
+	IndexNames        = 8
+	IgnoredParameters = 64
+	LogHeaders        = 8
+	LogFields         = 8
+
+	Certificates        = 4096
+	OrderedCertificates = Certificates
+	OrderedNames        = 100
+	ChainBytes          = 64 << 10
+	Secrets             = 1000
+	ListEntries         = 10_000
+	MapEntries          = 10_000
+	Users               = 1000
+	UserTokens          = 100
+
+	SecretBytes  = 64 << 10
+	RequestBytes = 9 << 20
+	BackupBytes  = 64 << 20
+
+	Hooks             = 32
+	CommandWords      = 64
+	WordBytes         = 4096
+	WatchedInterfaces = 16
+	Notifications     = 8
+)
+
+// RevisionMessageBytes is where the message of a revision is cut. A longer one is not refused.
+const RevisionMessageBytes = 4 << 10
+
+// Limit is the largest number of something.
+type Limit struct {
+	Part string // the section of the manual
+	What string
+	Max  int
+}
+
+// Table returns all limits, in the order of the manual.
+func Table() []Limit {
+	const (
+		cluster       = "Cluster"
+		addresses     = "Virtual addresses"
+		configuration = "Configuration"
+		traffic       = "Traffic"
+		store         = "What a cluster stores"
+		api           = "Admin API"
+		host          = "node.hcl"
+	)
+	return []Limit{
+		{cluster, "nodes of a cluster", Nodes},
+		{cluster, "further heartbeat addresses of a node", HeartbeatAddresses},
+		{cluster, "tie-break addresses of a pair", TiebreakAddresses},
+		{addresses, "vips", VIPs},
+		{addresses, "addresses of all vips together", Addresses},
+		{addresses, "addresses of a vip with vrrp", VRRPAddresses},
+		{addresses, "keys of auth_hmac", VRRPKeys},
+		{addresses, "ip_route blocks of a vip", IPRoutes},
+		{configuration, "bytes of a configuration file", FileBytes},
+		{configuration, "bytes of a configuration as the cluster stores it", StoredBytes},
+		{configuration, "bytes of a block's name", NameBytes},
+		{traffic, "listeners (addresses times ports)", Listeners},
+		{traffic, "servers of a backend that balances by a hash", HashServers},
+		{traffic, "servers of one servers block", PoolServers},
+		{traffic, "bytes of the path of a unix socket", SocketPathBytes},
+		{traffic, "entries of a sticky table", StickyEntries},
+		{traffic, "bytes that a health check sends", CheckSendBytes},
+		{traffic, "bytes of max_head", HeadBytes},
+		{traffic, "headers of max_headers", Headers},
+		{traffic, "comparisons in a condition", Comparisons},
+		{traffic, "bytes of a regular expression", RegexpBytes},
+		{traffic, "backends of a split", SplitBackends},
+		{traffic, "bytes of the body of respond or of a page", BodyBytes},
+		{traffic, "page blocks of a frontend or route", Pages},
+		{traffic, "values in one template", TemplateValues},
+		{traffic, "server_cookies blocks of a frontend or route", ServerCookies},
+		{traffic, "parts of the key of a limit", KeyParts},
+		{traffic, "bytes of a key of a map", MapKeyBytes},
+		{traffic, "users of a userlist", UserlistUsers},
+		{traffic, "copy_headers of a forward_auth", CopiedHeaders},
+		{traffic, "params of a fastcgi block", FastCGIParams},
+		{traffic, "names in index or try_files", IndexNames},
+		{traffic, "names in ignore_query", IgnoredParameters},
+		{traffic, "headers in the access log", LogHeaders},
+		{traffic, "fields in the access log", LogFields},
+		{store, "imported certificates", Certificates},
+		{store, "certificates ordered by ACME", OrderedCertificates},
+		{store, "names in a certificate ordered by ACME", OrderedNames},
+		{store, "bytes of a certificate chain", ChainBytes},
+		{store, "secrets", Secrets},
+		{store, "entries of a list that commands have set", ListEntries},
+		{store, "entries of a map that commands have set", MapEntries},
+		{store, "users of the API", Users},
+		{store, "tokens of a user", UserTokens},
+		{api, "bytes of a secret", SecretBytes},
+		{api, "bytes of a request", RequestBytes},
+		{api, "bytes of a backup to restore", BackupBytes},
+		{host, "hooks, and checks, of a node", Hooks},
+		{host, "words of a command", CommandWords},
+		{host, "bytes of a word of a command", WordBytes},
+		{host, "interfaces in watch", WatchedInterfaces},
+		{host, "notify blocks of a node", Notifications},
+	}
+}
