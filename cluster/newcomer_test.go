@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/skeinlb/skein/config"
+	"github.com/skeinlb/skein/internal/limits"
 	"github.com/skeinlb/skein/state"
 )
 
@@ -27,5 +28,17 @@ func TestNobodyJoinsByAVirtualAddress(t *testing.T) {
 		if err == nil || !strings.Contains(err.Error(), "an address of vip public") {
 			t.Errorf("%v", err)
 		}
+	}
+}
+
+func TestNoMoreNodesJoinThanGuardsCanHear(t *testing.T) {
+	v := &state.View{Nodes: make([]state.Node, limits.Nodes-1)}
+	n := state.Node{Name: "last", Role: state.Balancer, Advertise: netip.MustParseAddrPort("198.18.0.1:7940"), Fingerprint: "f"}
+	if _, err := checkNewcomer(v, n); err != nil {
+		t.Error(err)
+	}
+	v.Nodes = append(v.Nodes, state.Node{})
+	if _, err := checkNewcomer(v, n); err == nil || !strings.Contains(err.Error(), "the limit is 33") {
+		t.Errorf("got %v, want a refusal with the limit", err)
 	}
 }

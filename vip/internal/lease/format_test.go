@@ -21,7 +21,10 @@ func goldenMessages() map[string]*Message {
 	mute.reads = model.Formats{}
 	both := sampleMessage()
 	both.reads = model.Formats{Oldest: 2, Newest: 3}
-	return map[string]*Message{"format2_reads_3_too": both, "format2_alone": alone, "format2_full": sampleMessage(), "format2_reads_not_said": mute}
+	three := sampleMessage()
+	three.format, three.reads = 3, both.reads
+	three.entries[1].node = three.views[1].node
+	return map[string]*Message{"format3_full": three, "format2_reads_3_too": both, "format2_alone": alone, "format2_full": sampleMessage(), "format2_reads_not_said": mute}
 }
 
 // What a guard has once sent is read by the next version, and written to it: the datagrams are kept. -rewrite adds one, and changes none.

@@ -88,6 +88,7 @@ func FuzzHeartbeat(f *testing.F) {
 	f.Add(c.Pack(nil, sampleMessage()))
 	f.Add(append(c.Pack(nil, sampleMessage()), "a tail, and room for the tag"...))
 	f.Add(c.Pack(nil, &Message{}))
+	f.Add(c.Pack(nil, goldenMessages()["format3_full"]))
 	f.Add([]byte{})
 	f.Fuzz(func(t *testing.T, b []byte) {
 		// Unsigned: never taken, never a panic.

@@ -35,7 +35,7 @@ func TestSetupCheck(t *testing.T) {
 		{"heartbeat address", func(s *Setup) { s.Listen = netip.AddrPort{} }},
 		{`node "n2": heartbeat address [2001:db8::1]:0: want an address`, func(s *Setup) { s.Peers[0].Addr = netip.MustParseAddrPort("[2001:db8::1]:0") }},
 		{`node "n1": same name`, func(s *Setup) { s.Peers[0].Name = "n1" }},
-		{"33 peers", func(s *Setup) { s.Peers = make([]Peer, 33) }},
+		{"34 nodes", func(s *Setup) { s.Peers = make([]Peer, 33) }},
 		{"257 vips", func(s *Setup) { s.VIPs = make([]VIP, 257) }},
 		{`vip "public" has no address`, func(s *Setup) { s.VIPs[0].Addresses = nil }},
 		{"bound to a link", func(s *Setup) { s.VIPs[0].Addresses[0] = netip.MustParsePrefix("fe80::a/64") }},
