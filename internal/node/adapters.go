@@ -8,6 +8,7 @@ import (
 
 	"github.com/skeinlb/skein/api"
 	"github.com/skeinlb/skein/cluster"
+	"github.com/skeinlb/skein/internal/vipstate"
 	"github.com/skeinlb/skein/state"
 )
 
@@ -62,7 +63,7 @@ func (p peers) Members() []api.Member {
 	for _, m := range p.n.cluster.Members().Get() {
 		alive := m.Alive
 		// Gossip misses a node after seconds, the guards after milliseconds.
-		if peer, heard := seen.Peers[m.Name]; heard && seen.Connected && gone(peer) {
+		if peer, heard := seen.Peers[m.Name]; heard && seen.Connected && vipstate.Gone(peer) {
 			alive = false
 		}
 		ms = append(ms, api.Member{Name: m.Name, Voter: m.Voter, Alive: alive || m.Name == p.n.conf.Name})

@@ -6,6 +6,7 @@ import (
 
 	"github.com/skeinlb/skein/cluster"
 	"github.com/skeinlb/skein/config"
+	"github.com/skeinlb/skein/internal/vipstate"
 	"github.com/skeinlb/skein/vip"
 )
 
@@ -82,7 +83,7 @@ func (n *Node) coupleElection(ctx context.Context) {
 		seen, saw := n.guard.State().Watch()
 		c = c.next(time.Now(), lead, rival, func(name string) bool {
 			p, known := seen.Peers[name]
-			return seen.Connected && known && gone(p)
+			return seen.Connected && known && vipstate.Gone(p)
 		})
 		var due <-chan time.Time
 		if at, ok := c.due(n.rank(c.lost, seen)); ok {
@@ -114,7 +115,7 @@ func (n *Node) rank(leader string, s vip.State) (rank, of int) {
 	of = 1
 	witness := n.conf.Role == config.Witness
 	for name, p := range s.Peers {
-		if name != leader && p.Voter && p.Alive && !gone(p) {
+		if name != leader && p.Voter && p.Alive && !vipstate.Gone(p) {
 			of++
 			if p.Witness == witness && name < n.conf.Name || witness && !p.Witness {
 				rank++

@@ -7,6 +7,7 @@ import (
 	"github.com/skeinlb/skein/api"
 	"github.com/skeinlb/skein/cluster"
 	"github.com/skeinlb/skein/config"
+	"github.com/skeinlb/skein/internal/vipstate"
 	"github.com/skeinlb/skein/state"
 	"github.com/skeinlb/skein/vip"
 )
@@ -53,7 +54,7 @@ func canMove(self *config.Node, v *state.View, voters cluster.VoterSet, seen vip
 	for _, m := range v.Nodes {
 		p, known := seen.Peers[m.Name]
 		diskFailed := func(o cluster.Member) bool { return o.Name == m.Name && readSummary(o.Meta).DiskFailed }
-		if m.Name == self.Name || known && gone(p) || slices.ContainsFunc(members, diskFailed) {
+		if m.Name == self.Name || known && vipstate.Gone(p) || slices.ContainsFunc(members, diskFailed) {
 			continue
 		}
 		if _, drained := v.Drained[m.Name]; m.Role == state.Balancer && !drained {

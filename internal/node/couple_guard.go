@@ -22,7 +22,7 @@ func (n *Node) coupleGuard(ctx context.Context) {
 		view, viewed := n.machine.Views().Watch()
 		voters, voted := n.cluster.Voters().Watch()
 		seen, saw := n.guard.State().Watch()
-		n.handOver(view, seen)
+		n.drain.SetForwarding(view, seen)
 		if view.Founded() && len(voters.Names) > 0 && (view != told || !reflect.DeepEqual(voters, toldVoters)) {
 			told, toldVoters = view, voters
 			if err := secrets.update(view, n.fill); err != nil {

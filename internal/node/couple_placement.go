@@ -10,6 +10,7 @@ import (
 
 	"github.com/skeinlb/skein/cluster"
 	"github.com/skeinlb/skein/internal/node/dataplane"
+	"github.com/skeinlb/skein/internal/vipstate"
 	"github.com/skeinlb/skein/state"
 	"github.com/skeinlb/skein/vip"
 )
@@ -111,7 +112,7 @@ func (n *Node) health(v *state.View, s vip.State, members []cluster.Member) map[
 			continue
 		}
 		if p, known := s.Peers[m.Name]; known && (p.Age >= 0 || p.ConfirmedDead) {
-			h[m.Name] = state.NodeHealth{Alive: !gone(p), Fit: p.Fit, Unable: p.Unable, Unheard: true}
+			h[m.Name] = state.NodeHealth{Alive: !vipstate.Gone(p), Fit: p.Fit, Unable: p.Unable, Unheard: true}
 		}
 	}
 	for _, m := range members {
@@ -127,7 +128,3 @@ func (n *Node) health(v *state.View, s vip.State, members []cluster.Member) map[
 	}
 	return h
 }
-
-// gone reports whether the node's agent no longer runs, by its guard's own word or by a majority's. Of a node that was never heard
-// nothing is known.
-func gone(p vip.PeerState) bool { return p.ConfirmedDead || p.Age >= 0 && !p.AgentAlive }

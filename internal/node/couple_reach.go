@@ -11,6 +11,7 @@ import (
 
 	"github.com/skeinlb/skein/api"
 	"github.com/skeinlb/skein/internal/segment"
+	"github.com/skeinlb/skein/internal/vipstate"
 	"github.com/skeinlb/skein/internal/watch"
 	"github.com/skeinlb/skein/state"
 	"github.com/skeinlb/skein/vip"
@@ -147,7 +148,7 @@ func cutAlarms(node string, v *state.View, held map[string]vip.Holding, found ma
 			Hint: "correct this host's network; the address moves to a node with a better connection, if there is one",
 		}
 		if _, here := held[name]; here {
-			a.Severity, a.What = api.Critical, fmt.Sprintf("vip %s (%s) is held here, and clients may not reach it: %s", name, text(addrsOf(v, name)), why)
+			a.Severity, a.What = api.Critical, fmt.Sprintf("vip %s (%s) is held here, and clients may not reach it: %s", name, text(vipstate.Addresses(v, name)), why)
 		}
 		as = append(as, a)
 	}

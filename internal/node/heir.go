@@ -291,8 +291,7 @@ var errBehind = errors.New("the newest configuration is not in force on this nod
 // handOverBusy is why this process cannot be followed now: while established connections are handed from node to node, they depend on
 // what it has set up in the kernel.
 func (n *Node) handOverBusy() error {
-	seen := n.guard.State().Get()
-	if len(seen.Parked) > 0 || n.hands != nil && len(handsOf(n.conf.Name, n.machine.Views().Get(), seen)) > 0 {
+	if n.drain.Busy() {
 		return ErrMoving
 	}
 	return nil
@@ -325,7 +324,7 @@ func (n *Node) handOn(ctx context.Context, h *heir, end func()) (*heir, error) {
 	end()
 	t.Hooks = (*toldHooks)(n.hooks.State())
 	t.Applied = n.cluster.AppliedIndex()
-	n.closeHandover() // the successor has its own, of the same names
+	n.drain.Close() // the successor has its own, of the same names
 	var sockets []engine.Sockets
 	if e, ok := n.plane.Engine().(socketed); ok {
 		var err error

@@ -51,7 +51,7 @@ func TestAnUpgradeThatNoProcessCouldFinishIsRefused(t *testing.T) {
 			t.Fatal(err)
 		}
 		write(filepath.Join(clusterDir(conf), "raft.db"), "")
-		n := &Node{plane: planeWith(lingering{}), conf: conf, machine: state.New(), guard: &stillGuard{}, program: dir + "/next", file: dir + "/node.hcl"}
+		n := &Node{plane: planeWith(lingering{}), conf: conf, machine: state.New(), drain: idleDrainer(), guard: &stillGuard{}, program: dir + "/next", file: dir + "/node.hcl"}
 		n.addresses = func() []netip.Addr { return []netip.Addr{conf.Advertise} }
 		write(n.program, fmt.Sprintf("#!/bin/bash\nprintf '{\"ready\":{\"version\":\"v9\",\"guard\":%d,\"level\":%d}}' >&3\nexec sleep 60\n", vip.Protocol, state.Level))
 		write(n.file, fmt.Sprintf("name = \"lb1\"\ndata_dir = %q\n%s\n", dir, c.says))

@@ -25,7 +25,7 @@ func TestAWitnessDoesNotFollowABalancer(t *testing.T) {
 		if _, err := Found(conf); err != nil {
 			t.Fatal(err)
 		}
-		n := &Node{plane: planeWith(lingering{}), conf: conf, machine: state.New(), guard: &stillGuard{}, program: dir + "/next", file: dir + "/node.hcl"}
+		n := &Node{plane: planeWith(lingering{}), conf: conf, machine: state.New(), drain: idleDrainer(), guard: &stillGuard{}, program: dir + "/next", file: dir + "/node.hcl"}
 		if err := errors.Join(
 			os.WriteFile(filepath.Join(clusterDir(conf), "raft.db"), nil, 0o600),
 			os.WriteFile(n.program, fmt.Appendf(nil, "#!/bin/bash\nprintf '{\"ready\":{\"version\":\"v9\",\"guard\":%d,\"level\":%d}}' >&3\nexec sleep 60\n", vip.Protocol, state.Level), 0o700),

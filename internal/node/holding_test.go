@@ -11,6 +11,7 @@ import (
 	"github.com/skeinlb/skein/internal/lab"
 	"github.com/skeinlb/skein/internal/node/announce"
 	"github.com/skeinlb/skein/internal/node/dataplane"
+	"github.com/skeinlb/skein/internal/node/drain"
 	"github.com/skeinlb/skein/state"
 	"github.com/skeinlb/skein/vip"
 )
@@ -74,3 +75,6 @@ func planeWith(e Engine) *dataplane.Plane {
 	p, _ := dataplane.New(dataplane.Options{Engine: e, Log: slog.New(slog.DiscardHandler)})
 	return p
 }
+
+// idleDrainer has no connections.
+func idleDrainer() *drain.Drainer { return drain.New(drain.Options{Guard: &stillGuard{}}) }

@@ -6,7 +6,6 @@
 package node
 
 import (
-	"context"
 	"log/slog"
 	"net"
 	"net/http"
@@ -22,6 +21,7 @@ import (
 	"github.com/skeinlb/skein/internal/logline"
 	"github.com/skeinlb/skein/internal/node/announce"
 	"github.com/skeinlb/skein/internal/node/dataplane"
+	"github.com/skeinlb/skein/internal/node/drain"
 	"github.com/skeinlb/skein/internal/notice"
 	"github.com/skeinlb/skein/internal/segment"
 	"github.com/skeinlb/skein/internal/watch"
@@ -86,8 +86,7 @@ type Node struct {
 	machine     *state.Machine
 	cluster     *cluster.Cluster
 	guard       Guard
-	hands       Handover // nil: a simulation, a witness, or the kernel cannot; see handing
-	flows       Flows    // the same
+	drain       *drain.Drainer
 	plane       *dataplane.Plane
 	loops       int                    // of the engine
 	ownLog      func() logline.State   // see Options.LogFare
@@ -115,24 +114,18 @@ type Node struct {
 	upgrading atomic.Bool
 	onDisk    watch.Value[api.Program]
 
-	noHanding string              // why hands or flows could not be opened
-	uncounted bool                // flows could not
 	addresses func() []netip.Addr // of the host; nil: it has none of its own
 
-	lacks     watch.Value[netip.Addr]           // the address by which others reach this node, while the host does not have it
-	strays    watch.Value[[]string]             // addresses of VIPs that somebody else has put on this host
-	flapping  watch.Value[map[string]time.Time] // nodes that were lost too often of late, and until when
-	returns   watch.Value[[]returning]          // what this node will move back, as long as it leads
-	leaving   watch.Value[bool]                 // this node was asked to stop, and begins to
-	farewell  watch.Value[bool]                 // its gossip says so
-	draining  atomic.Bool                       // it has begun; for good
-	judging   sync.Mutex                        // see tellFit
-	stranded  atomic.Bool                       // the disk has failed, and the addresses cannot move; of coupleFitness
-	drains    watch.Value[map[string]int]       // connections by VIP, of those that are held or parked; -1: not known
-	own       watch.Value[[]flow]               // connections to VIPs that are older than a moment, sorted
-	peerFlows peerFlows
-	reach     watch.Value[map[string]segment.Reach] // of VIPs at this node
-	handing   watch.Value[string]                   // why established connections cannot be kept on a move; empty: they can
+	lacks    watch.Value[netip.Addr]               // the address by which others reach this node, while the host does not have it
+	strays   watch.Value[[]string]                 // addresses of VIPs that somebody else has put on this host
+	flapping watch.Value[map[string]time.Time]     // nodes that were lost too often of late, and until when
+	returns  watch.Value[[]returning]              // what this node will move back, as long as it leads
+	leaving  watch.Value[bool]                     // this node was asked to stop, and begins to
+	farewell watch.Value[bool]                     // its gossip says so
+	draining atomic.Bool                           // it has begun; for good
+	judging  sync.Mutex                            // see tellFit
+	stranded atomic.Bool                           // the disk has failed, and the addresses cannot move; of coupleFitness
+	reach    watch.Value[map[string]segment.Reach] // of VIPs at this node
 
 }
 
@@ -142,20 +135,3 @@ func (n *Node) ReopenLog() { n.plane.ReopenLog() }
 // Snapshot writes the replicated state beside the log now. It happens by itself when it is due; this is for whoever wants to choose
 // the moment.
 func (n *Node) Snapshot() error { return n.cluster.Snapshot() }
-
-// Handover is what hands packets of connections that were established elsewhere to the node that has them. *vip.Handover is one.
-type Handover interface {
-	ServeQUIC(at []netip.AddrPort, mark [vip.QUICMark]byte) error
-	Set([]vip.Hand) (changed bool, err error)
-	Intact() bool
-	Again() error
-	Close()
-}
-
-// Flows is what knows the connections of this host. *vip.Flows is one.
-type Flows interface {
-	Each(addrs []netip.Addr, f func(vip.Flow)) error
-	Reset(addrs []netip.Addr) (int, error)
-	Tickle(ctx context.Context, flows []vip.Flow) (int, error)
-	Close()
-}

@@ -13,6 +13,7 @@ import (
 	"github.com/skeinlb/skein/engine/plan"
 	"github.com/skeinlb/skein/internal/node/announce"
 	"github.com/skeinlb/skein/internal/node/dataplane"
+	"github.com/skeinlb/skein/internal/node/drain"
 	"github.com/skeinlb/skein/state"
 	"github.com/skeinlb/skein/vip"
 )
@@ -45,6 +46,10 @@ func Open(o Options) (*Node, error) {
 	if err := n.openEdges(o); err != nil {
 		return nil, errors.Join(err, n.cluster.Close())
 	}
+	n.drain = drain.New(drain.Options{
+		Node: n.conf.Name, Log: n.log, Views: n.machine.Views(), Cluster: n.cluster, Guard: n.guard, Engine: n.plane.Engine(),
+		Kernel: o.Guard == nil && n.conf.Role != config.Witness,
+	})
 	n.announce = announce.New(announce.Options{
 		Views: n.machine.Views(), Guard: n.guard.State(), Checks: n.checks, Stopping: n.draining.Load,
 		Announcers: append([]announce.Announcer{&announce.Routes{Log: n.log}, n.hooks}, o.Announcers...),
@@ -81,9 +86,6 @@ func (n *Node) openEdges(o Options) error {
 			return err
 		}
 		n.guard, progress = agent, agent.Progress(n.loops)
-		if o.Config.Role != config.Witness {
-			n.openHandover()
-		}
 	}
 	if o.Config.Role == config.Witness {
 		n.plane = dataplane.NewIdle(o.Log)
@@ -103,32 +105,4 @@ func (n *Node) openEdges(o Options) error {
 	}
 	n.plane.Seed(n.inherited.verdicts())
 	return nil
-}
-
-// openHandover opens what keeps connections on a move. A node works without it.
-func (n *Node) openHandover() {
-	hands, err := vip.OpenHandover()
-	if err == nil {
-		n.hands = hands
-	}
-	flows, ferr := vip.OpenFlows()
-	if n.uncounted = ferr != nil; ferr == nil {
-		n.flows = flows
-	}
-	if err := errors.Join(err, ferr); err != nil {
-		n.noHanding = err.Error()
-		n.handing.Set(n.noHanding)
-		n.log.Error("established connections will not survive the move of an address", "why", err)
-	}
-}
-
-// closeHandover gives back what openHandover has opened.
-func (n *Node) closeHandover() {
-	if n.hands != nil {
-		n.hands.Close()
-	}
-	if n.flows != nil {
-		n.flows.Close()
-	}
-	n.hands, n.flows = nil, nil
 }

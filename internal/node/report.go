@@ -42,7 +42,7 @@ func (n *Node) report() api.NodeReport {
 		Penalty:   n.checks.Penalty(),
 		Log:       n.reportLog(),
 		Tables:    dataplane.TableReports(n.machine.Tables()),
-		Parked:    n.reportParked(guard),
+		Parked:    n.drain.Status(guard).Parked,
 		Flapping:  slices.Sorted(maps.Keys(n.flapping.Get())),
 	}
 	for _, b := range n.returns.Get() {
@@ -94,7 +94,7 @@ func (n *Node) reportPeers(guard vip.State) (all []api.PeerReport) {
 			age = -1
 		}
 		said := api.PeerReport{
-			Name: name, Alive: p.Alive, Fit: p.Fit, Holds: slices.Clone(p.Held), AgeMs: age, Connections: n.peerFlows.count(name), RTTUs: p.RTT.Microseconds(), Links: reportLinks(p.Links),
+			Name: name, Alive: p.Alive, Fit: p.Fit, Holds: slices.Clone(p.Held), AgeMs: age, Connections: n.drain.PeerConnections(name), RTTUs: p.RTT.Microseconds(), Links: reportLinks(p.Links),
 		}
 		if way, tried := reaches[name]; tried {
 			if said.Reached = &way.OK; !way.OK {
@@ -250,10 +250,7 @@ func (n *Node) vipAlarms(as *alarm.List, view *state.View, guard vip.State) {
 		}
 		as.Warning("vrrp_not_active", name, hint, "vip %s is not on this node's link: %v", name, r)
 	}
-	if why := n.handing.Get(); why != "" && len(view.Scope.VIPs) > 0 {
-		as.Warning("handover_unavailable", "", "`modprobe nf_tables` on this host, then restart the agent; the kernel needs nftables' netdev family",
-			"established connections do not survive when an address moves here: %s", why)
-	}
+	*as = append(*as, n.drain.Status(guard).Alarms...)
 	for _, a := range n.strays.Get() {
 		as.Critical("address_stray", a, "remove it with `ip addr del`, and from the program or file that adds it, for example keepalived or the network configuration. Otherwise two hosts answer for the address when skein stops here",
 			"%s is on an interface of this host, which is not its holder", a)

@@ -97,13 +97,12 @@ func (n *Node) Run(ctx context.Context, drain time.Duration) error {
 	n.hooks.Start()
 	n.coupleAll(l)
 	l.task("admin API", &l.answers, l.answering, n.serveAPI)
-	l.task("connections of others", &l.rest, l.ctx, n.hearFlows)
 	n.serveMetrics(l)
 	n.log.Info("node runs", "name", n.conf.Name, "role", n.conf.Role.String(), "version", n.version)
 
 	err := n.untilEnd(ctx, l, stop, drain)
 	l.close()
-	n.closeHandover()
+	n.drain.Close()
 	n.guard.Close() // after the loops: they stamp their progress in memory that it gives back
 	err = errors.Join(err, n.cluster.Close())
 	n.hooks.Close() // last: a node that failed has held its addresses until here, and no program may keep them
@@ -114,7 +113,7 @@ func (n *Node) Run(ctx context.Context, drain time.Duration) error {
 func (n *Node) coupleAll(l *life) {
 	for _, f := range []func(context.Context){
 		n.coupleGuard, n.coupleFitness, n.coupleConfirmation, n.coupleGossip, n.coupleLevel, n.coupleSeed,
-		n.couplePlacement, n.couplePair, n.coupleSuperseded, n.coupleDrain, n.coupleFlows, n.coupleWake, n.coupleLeadership, n.coupleElection,
+		n.couplePlacement, n.couplePair, n.coupleSuperseded, n.coupleLeadership, n.coupleElection,
 		n.coupleSticky, n.coupleTime, n.coupleHistory, n.coupleTickets, n.coupleOrders,
 	} {
 		l.couple(f)
@@ -128,6 +127,7 @@ func (n *Node) coupleAll(l *life) {
 	}
 	if n.conf.Role != config.Witness {
 		l.run(n.checks.Run)
+		l.subsystem("drain", n.drain.Run)
 		l.subsystem("announce", n.announce.Run)
 	}
 	if n.program != "" {

@@ -52,7 +52,7 @@ func TestANodeThatStopsIsNotFollowed(t *testing.T) {
 		if err := os.WriteFile(program, []byte(text), 0o755); err != nil {
 			t.Fatal(err)
 		}
-		n := &Node{plane: planeWith(lingering{}), conf: &config.Node{Name: "lb1"}, machine: state.New(), guard: &yieldingGuard{}, program: program, heirs: make(chan *heir), ending: make(chan struct{})}
+		n := &Node{plane: planeWith(lingering{}), conf: &config.Node{Name: "lb1"}, machine: state.New(), drain: idleDrainer(), guard: &yieldingGuard{}, program: program, heirs: make(chan *heir), ending: make(chan struct{})}
 		n.log = slog.New(hears{text: "the new agent is ready", then: sync.OnceFunc(func() { close(n.ending) })})
 		if early {
 			n.log.Info("the new agent is ready")

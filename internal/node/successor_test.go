@@ -60,7 +60,7 @@ func (g *stillGuard) State() *watch.Value[vip.State] { return &g.state }
 // A node that could not put the newest configuration in force serves the one before. A successor has the newest alone, would fail as this
 // one did, and so would this binary in another process: nobody would serve.
 func TestANodeThatServesAnOlderConfigurationIsNotFollowed(t *testing.T) {
-	n := &Node{plane: planeWith(lingering{}), machine: state.New(), guard: &stillGuard{}, program: "/nowhere"}
+	n := &Node{plane: planeWith(lingering{}), machine: state.New(), drain: idleDrainer(), guard: &stillGuard{}, program: "/nowhere"}
 	n.plane.Running().Set(api.Running{Revision: 4, Tried: 5, Error: "listen on 198.51.100.100:80: address already in use"})
 	if h, err := n.readyHeir(t.Context()); !errors.Is(err, errBehind) || !strings.Contains(err.Error(), "revision 5: listen on") {
 		t.Errorf("%+v, %v; want that it is refused, and why", h, err)
@@ -74,7 +74,7 @@ func TestANodeThatServesAnOlderConfigurationIsNotFollowed(t *testing.T) {
 // With another name in node.hcl, a successor would be no member: it would give the addresses away, and nobody could upgrade it back.
 func TestASuccessorIsTheSameNode(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "next")
-	n := &Node{plane: planeWith(lingering{}), conf: &config.Node{Name: "lb1", DataDir: t.TempDir()}, machine: state.New(), guard: &stillGuard{}, program: path}
+	n := &Node{plane: planeWith(lingering{}), conf: &config.Node{Name: "lb1", DataDir: t.TempDir()}, machine: state.New(), drain: idleDrainer(), guard: &stillGuard{}, program: path}
 	for _, c := range []struct {
 		says string
 		want error

@@ -1,4 +1,4 @@
-package node
+package drain
 
 import (
 	"fmt"
@@ -54,12 +54,12 @@ func TestEachNodeHandsOnToTheOneBeforeItThatStillHasConnections(t *testing.T) {
 		{"lb4 lb1 lb2", "lb2", "held", "lb1=parked-gone lb4=parked", "lb1 2"}, // two
 	} {
 		v := &state.View{Config: c, Placements: map[string]state.Placement{"v": {VIP: "v", Node: x.node, Ring: strings.Fields(x.ring)}}}
-		seen := vip.State{Interfaces: map[string]vip.Interface{"v": {Name: "eth0"}}, Held: map[string]vip.Holding{}, Parked: map[string]vip.Parking{}, Peers: map[string]vip.PeerState{}}
+		guard := vip.State{Interfaces: map[string]vip.Interface{"v": {Name: "eth0"}}, Held: map[string]vip.Holding{}, Parked: map[string]vip.Parking{}, Peers: map[string]vip.PeerState{}}
 		if x.self == "held" {
-			seen.Held["v"] = vip.Holding{}
+			guard.Held["v"] = vip.Holding{}
 		}
 		if x.self == "parked" {
-			seen.Parked["v"] = vip.Parking{}
+			guard.Parked["v"] = vip.Parking{}
 		}
 		for i, name := range []string{"lb1", "lb3", "lb4"} {
 			p := vip.PeerState{AgentAlive: true, MACs: map[string]string{"v": fmt.Sprintf("02:00:00:00:00:0%d", i+1)}}
@@ -77,10 +77,10 @@ func TestEachNodeHandsOnToTheOneBeforeItThatStillHasConnections(t *testing.T) {
 					}
 				}
 			}
-			seen.Peers[name] = p
+			guard.Peers[name] = p
 		}
 		got := ""
-		for _, h := range handsOf("lb2", v, seen) {
+		for _, h := range forwardings("lb2", v, guard) {
 			name := map[string]string{"02:00:00:00:00:01": "lb1", "02:00:00:00:00:02": "lb3", "02:00:00:00:00:03": "lb4"}[h.To.String()]
 			got += fmt.Sprintf("%s %d", name, h.Hops)
 			if h.Link != "eth0" || h.Address.String() != "198.18.1.10" {

@@ -1,4 +1,4 @@
-package node
+package drain
 
 import (
 	"context"
@@ -36,12 +36,12 @@ func TestWhatIsLeftOfALostAddressIsEndedOnce(t *testing.T) {
 		{"held", "silent", ""}, // it has died, and this node has taken over
 		{"", "silent", ""},     // whose lease ends for a moment
 	} {
-		seen := vip.State{Held: map[string]vip.Holding{}, Parked: map[string]vip.Parking{}}
+		guard := vip.State{Held: map[string]vip.Holding{}, Parked: map[string]vip.Parking{}}
 		switch x.self {
 		case "held":
-			seen.Held["v"] = vip.Holding{}
+			guard.Held["v"] = vip.Holding{}
 		case "parked":
-			seen.Parked["v"] = vip.Parking{}
+			guard.Parked["v"] = vip.Parking{}
 		}
 		var peer vip.PeerState
 		switch x.other {
@@ -50,8 +50,8 @@ func TestWhatIsLeftOfALostAddressIsEndedOnce(t *testing.T) {
 		case "parked":
 			peer.Parked = []string{"v"}
 		}
-		seen.Peers = map[string]vip.PeerState{"lb1": peer}
-		if got := strings.Join(lost(view, seen, elsewhere), " "); got != x.want {
+		guard.Peers = map[string]vip.PeerState{"lb1": peer}
+		if got := strings.Join(lost(view, guard, elsewhere), " "); got != x.want {
 			t.Errorf("step %d, %+v: %q", i, x, got)
 		}
 	}
@@ -94,33 +94,33 @@ func (blindFlows) Close()                                          {}
 // time, and the report has no number.
 func TestConnectionsThatCannotBeCountedAreNotNone(t *testing.T) {
 	view := &state.View{Config: oneVIP(t)}
-	seen := vip.State{Parked: map[string]vip.Parking{"v": {Planned: true}}}
+	guard := vip.State{Parked: map[string]vip.Parking{"v": {Planned: true}}}
 	for _, x := range []struct {
 		what string
-		node *Node
+		node *Drainer
 		want int // -1: no number
 	}{
-		{"none", &Node{plane: planeWith(lingering{}), flows: blindFlows{}}, 0},
-		{"three", &Node{plane: planeWith(lingering{}), flows: blindFlows{has: 3}}, 3},
-		{"an error halfway", &Node{plane: planeWith(lingering{}), flows: blindFlows{has: 3, err: errors.New("no such module")}}, -1},
-		{"no way to ask", &Node{plane: planeWith(lingering{}), uncounted: true}, -1},
-		{"no connections at all, as in a simulation", &Node{plane: planeWith(lingering{})}, 0},
+		{"none", &Drainer{sockets: blindFlows{}}, 0},
+		{"three", &Drainer{sockets: blindFlows{has: 3}}, 3},
+		{"an error halfway", &Drainer{sockets: blindFlows{has: 3, err: errors.New("no such module")}}, -1},
+		{"no way to ask", &Drainer{Options: Options{Kernel: true}}, -1},
+		{"no connections at all, as in a simulation", &Drainer{}, 0},
 	} {
-		n := x.node
-		n.log = slog.New(slog.DiscardHandler)
-		n.count(view, seen)
-		if got := n.drains.Get()["v"]; got != x.want {
+		d := x.node
+		d.Log = slog.New(slog.DiscardHandler)
+		d.count(view, guard)
+		if got := d.counts.Get()["v"]; got != x.want {
 			t.Errorf("%s: counted %d, want %d", x.what, got, x.want)
 		}
 		got := -1
-		if p := n.reportParked(seen); p[0].Connections != nil {
+		if p := d.Status(guard).Parked; p[0].Connections != nil {
 			got = *p[0].Connections
 		}
 		if got != x.want {
 			t.Errorf("%s: reported %d, want %d", x.what, got, x.want)
 		}
 	}
-	if p := (&Node{}).reportParked(seen); p[0].Connections != nil {
+	if p := (&Drainer{}).Status(guard).Parked; p[0].Connections != nil {
 		t.Errorf("before the first count: reported %d", *p[0].Connections)
 	}
 }

@@ -1,4 +1,4 @@
-package node
+package drain
 
 import (
 	"bytes"
@@ -36,11 +36,11 @@ func someFlows(r *rand.Rand, n int) []flow {
 func TestANodeKnowsAnothersConnectionsFromWhatChanges(t *testing.T) {
 	r := rand.New(rand.NewPCG(1, 2))
 	known := map[flow]struct{}{}
-	var told []flow
+	var sent []flow
 	for range 200 {
 		now := someFlows(r, 40)
 		var wire bytes.Buffer
-		if err := writeChanges(&wire, appendChanges(nil, told, now)); err != nil {
+		if err := writeChanges(&wire, appendChanges(nil, sent, now)); err != nil {
 			t.Fatal(err)
 		}
 		for wire.Len() > 0 {
@@ -52,20 +52,20 @@ func TestANodeKnowsAnothersConnectionsFromWhatChanges(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
-		told = now
+		sent = now
 		if got := slices.SortedFunc(maps.Keys(known), compareFlows); !slices.Equal(got, now) {
 			t.Fatalf("%d connections are known, want %d", len(got), len(now))
 		}
 	}
 	want := 0
-	for _, k := range told {
+	for _, k := range sent {
 		if k.vip() == netip.MustParseAddr("fd00::100") {
 			want++
 		}
 	}
 	taken := takeFlows(known, []netip.Addr{netip.MustParseAddr("fd00::100")})
-	if len(taken) != want || len(known) != len(told)-want {
-		t.Errorf("took %d and left %d of %d connections, want to take %d", len(taken), len(known), len(told), want)
+	if len(taken) != want || len(known) != len(sent)-want {
+		t.Errorf("took %d and left %d of %d connections, want to take %d", len(taken), len(known), len(sent), want)
 	}
 	for _, f := range taken {
 		if f.VIP != netip.MustParseAddrPort("[fd00::100]:443") {
@@ -78,21 +78,21 @@ func TestANodeKnowsAnothersConnectionsFromWhatChanges(t *testing.T) {
 // never change are the ones whose clients have to be woken.
 func TestAStreamOfConnectionsEndsWithItsReader(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		n := &Node{}
-		n.own.Set(someFlows(rand.New(rand.NewPCG(1, 2)), 10))
+		d := &Drainer{}
+		d.longLived.Set(someFlows(rand.New(rand.NewPCG(1, 2)), 10))
 		here, there := net.Pipe()
-		told := make(chan struct{})
-		go func() { n.tellFlowsOver(t.Context(), here); close(told) }()
+		sent := make(chan struct{})
+		go func() { d.sendOver(t.Context(), here); close(sent) }()
 		if _, err := readFrame(there); err != nil {
 			t.Fatal(err)
 		}
 		there.Close()
 		synctest.Wait()
 		select {
-		case <-told:
+		case <-sent:
 		default:
 			t.Error("it goes on with a stream that nobody reads")
-			n.own.Set(nil)
+			d.longLived.Set(nil)
 		}
 	})
 }
@@ -149,7 +149,7 @@ func TestOnlyLastingConnectionsAreTold(t *testing.T) {
 				want = append(want, k)
 			}
 		}
-		if got := lasting(before, now); !slices.Equal(got, want) {
+		if got := longLived(before, now); !slices.Equal(got, want) {
 			t.Fatalf("of %d and %d connections %d last, want %d", len(before), len(now), len(got), len(want))
 		}
 	}

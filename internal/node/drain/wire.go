@@ -1,4 +1,4 @@
-package node
+package drain
 
 import (
 	"bytes"
@@ -12,20 +12,19 @@ import (
 	"github.com/skeinlb/skein/vip"
 )
 
-// Nodes tell one another the connections that they have to VIPs, so that whoever takes an address over from a dead node can wake that
-// one's clients. A stream goes to each other node: what it does not know yet, and what has ended, once a second at most.
+// Each node sends the others its connections to VIPs, so that the next holder can wake the clients
+// of a dead one. A stream has the connections that have begun or ended, at most once a second.
 //
 //	frame:  length (4), entries of so many bytes
-//	entry:  '+' or '-', the length of an address (4 or 16), VIP, port (2), client, port (2); big-endian
+//	entry:  '+' or '-', the length of an address (4 or 16), VIP, port (2), client, port (2)
 //
-// What a newer version says with another sign about a connection is passed over; anything else is another protocol of the port.
-
+// Numbers are big-endian. Entries with another sign, from a newer version, are skipped.
 const (
-	maxFlows     = 100_000 // of one node; more are not told, and their clients not woken
+	maxFlows     = 100_000 // of one node; the clients of further ones are not woken
 	maxFlowFrame = 64 << 10
 )
 
-// flow is a connection in a form that can be sorted and told.
+// flow is a connection in a form that can be sorted and sent.
 type flow [36]byte // VIP as IPv6 (16), port (2), client as IPv6 (16), port (2)
 
 func flowOf(f vip.Flow) (k flow) {
@@ -48,8 +47,8 @@ func (k flow) connection() vip.Flow {
 
 func compareFlows(a, b flow) int { return bytes.Compare(a[:], b[:]) }
 
-// lasting returns what is in both sorted lists: the connections of now that were there before, which are older than a step.
-func lasting(before, now []flow) []flow {
+// longLived returns the connections that are in both sorted lists, and so older than one count.
+func longLived(before, now []flow) []flow {
 	var both []flow
 	for i := 0; len(now) > 0 && i < len(before); {
 		switch c := compareFlows(before[i], now[0]); {
@@ -65,7 +64,7 @@ func lasting(before, now []flow) []flow {
 	return both[:min(len(both), maxFlows)]
 }
 
-// appendChanges appends the entries that make a peer that knows the sorted list old know now.
+// appendChanges appends the entries that turn the sorted list old into now.
 func appendChanges(b []byte, old, now []flow) []byte {
 	for len(old) > 0 || len(now) > 0 {
 		switch {
@@ -86,7 +85,7 @@ func (k flow) append(b []byte, op byte) []byte {
 	c := k.connection()
 	v, cl := c.VIP.Addr().AsSlice(), c.Client.Addr().AsSlice()
 	if len(v) != len(cl) {
-		return b // no such thing
+		return b // The families of a connection cannot differ.
 	}
 	b = append(b, op, byte(len(v)))
 	b = append(append(b, v...), k[16:18]...)
@@ -130,7 +129,7 @@ func readFrame(r io.Reader) ([]byte, error) {
 	return b, err
 }
 
-// readChanges carries out entries on known.
+// readChanges applies entries to known.
 func readChanges(b []byte, known map[flow]struct{}) error {
 	for len(b) > 0 {
 		if len(b) < 2 || b[1] != 4 && b[1] != 16 || len(b) < 2+2*(int(b[1])+2) {

@@ -1,0 +1,205 @@
+package drain
+
+import (
+	"context"
+	"net/netip"
+	"slices"
+	"time"
+
+	"github.com/skeinlb/skein/internal/vipstate"
+	"github.com/skeinlb/skein/internal/watch"
+	"github.com/skeinlb/skein/state"
+	"github.com/skeinlb/skein/vip"
+)
+
+const (
+	// minParked is the least time for which a moved address is served: clients that have not
+	// learned of the move still come here.
+	minParked = 3 * time.Second
+	// resetAhead is how long before the end of the drain connections are reset, so that the resets
+	// can still be sent.
+	resetAhead = 1500 * time.Millisecond
+	// Connections are counted at these intervals, with clients and without. Each count reads every
+	// TCP connection of the host, so the interval grows until counting takes 1/countShare of it.
+	countEvery, idleCountEvery = time.Second, 10 * time.Second
+	countShare                 = 25
+)
+
+// drainParked makes the engine ask the clients of parked addresses to close, counts their
+// connections, and reports to the guard when none is left.
+func (d *Drainer) drainParked(ctx context.Context) {
+	reset := resets{}
+	elsewhere := map[string]bool{} // VIPs that a peer holds, and that were reset here
+	var before []flow              // the connections of the step before
+	var counted vip.State          // at the last count
+	var last time.Time             // of it
+	for {
+		guard, guardChanged := d.Guard.State().Watch()
+		view := d.Views.Get()
+		d.Engine.Leave(parkedAddrs(view, guard))
+		begin := time.Now()
+		if len(before) > 0 || len(guard.Parked) > 0 || !sameParked(counted, guard) || begin.Sub(last) >= idleCountEvery || d.clients() > 0 {
+			now := d.count(view, guard)
+			d.longLived.Set(longLived(before, now))
+			before, counted, last = now, guard, begin
+		}
+		for name, p := range guard.Parked {
+			addrs := vipstate.Addresses(view, name)
+			switch count := d.counts.Get()[name]; {
+			case !p.Planned && reset.first(name, p.Epoch):
+				// This node is unfit, so its clients would wait in vain.
+				d.reset(name, addrs, "this node lost the address and is not fit any more")
+				d.Guard.Drained(name, p.Epoch)
+			case p.Planned && p.Left <= resetAhead:
+				d.reset(name, addrs, "the time to drain is over")
+				d.Guard.Drained(name, p.Epoch)
+			case p.Planned && count == 0 && p.For >= minParked:
+				d.Log.Info("vip drained", "vip", name, "after", p.For.Round(time.Millisecond))
+				d.Guard.Drained(name, p.Epoch)
+			}
+		}
+		for _, name := range lost(view, guard, elsewhere) {
+			d.reset(name, vipstate.Addresses(view, name), "another node has held the address in the meantime")
+		}
+		step := watch.Again(countEvery)
+		if rest := countShare * time.Since(begin); rest > countEvery {
+			step = time.After(rest)
+		}
+		for waiting := true; waiting; {
+			select {
+			case <-guardChanged:
+				// Only a change of what is held or parked ends the wait.
+				next, again := d.Guard.State().Watch()
+				guardChanged = again
+				waiting = sameParked(guard, next)
+			case <-step:
+				waiting = false
+			case <-ctx.Done():
+				return
+			}
+		}
+	}
+}
+
+// clients returns the number of client connections in the engine.
+func (d *Drainer) clients() (open int64) {
+	for _, l := range d.Engine.Stats().Loops {
+		open += int64(l.Clients)
+	}
+	return open
+}
+
+// resets has the epoch at which the connections of each lost VIP were reset.
+type resets map[string]vip.Epoch
+
+// first reports true once for each loss.
+func (r resets) first(name string, at vip.Epoch) bool {
+	if r[name] == at {
+		return false
+	}
+	r[name] = at
+	return true
+}
+
+// lost returns the VIPs that a peer holds and this node no longer serves. It returns each once, and
+// records it in elsewhere. Their connections here are from before a lease ended. A client that has
+// reconnected from the same port must not find its old connection when the address comes back.
+// Silent peers do not count: their last heartbeat may be older than this node's lease.
+func lost(view *state.View, guard vip.State, elsewhere map[string]bool) (names []string) {
+	if view.Config == nil {
+		return nil
+	}
+	for _, c := range view.Config.VIPs {
+		if serves(c.Name, guard.Held, guard.Parked) {
+			delete(elsewhere, c.Name)
+			continue
+		}
+		for _, p := range guard.Peers {
+			if !elsewhere[c.Name] && p.Alive && slices.Contains(p.Held, c.Name) {
+				elsewhere[c.Name] = true
+				names = append(names, c.Name)
+			}
+		}
+	}
+	return names
+}
+
+// sameParked reports whether the same VIPs are held and parked in a and b.
+func sameParked(a, b vip.State) bool {
+	if len(a.Parked) != len(b.Parked) || len(a.Held) != len(b.Held) {
+		return false
+	}
+	for name, p := range a.Parked {
+		if o, ok := b.Parked[name]; !ok || o.Epoch != p.Epoch || o.Planned != p.Planned {
+			return false
+		}
+	}
+	return true
+}
+
+// count publishes the number of connections to each held or parked VIP, and returns them sorted. If
+// they cannot be counted, a parked address is kept for its whole time.
+func (d *Drainer) count(view *state.View, guard vip.State) (all []flow) {
+	counts := map[string]int{}
+	owner := map[netip.Addr]string{}
+	var addrs []netip.Addr
+	note := func(name string) {
+		counts[name] = 0
+		for _, a := range vipstate.Addresses(view, name) {
+			owner[a] = name
+			addrs = append(addrs, a)
+		}
+	}
+	for name := range guard.Held {
+		note(name)
+	}
+	for name := range guard.Parked {
+		note(name)
+	}
+	known := d.sockets != nil || !d.Kernel
+	if d.sockets != nil && len(addrs) > 0 {
+		if err := d.sockets.Each(addrs, func(f vip.Flow) {
+			counts[owner[f.VIP.Addr()]]++
+			all = append(all, flowOf(f))
+		}); err != nil {
+			d.Log.Warn("connections could not be counted", "err", err)
+			known = false
+		}
+	}
+	if d.http3 != nil && len(addrs) > 0 {
+		for _, c := range d.http3.HTTP3Connections(addrs) {
+			counts[owner[c.Address.Addr()]]++
+		}
+	}
+	if !known {
+		for name := range counts {
+			counts[name] = -1
+		}
+	}
+	d.counts.Set(counts)
+	slices.SortFunc(all, compareFlows)
+	return all
+}
+
+// reset closes all connections to addrs.
+func (d *Drainer) reset(name string, addrs []netip.Addr, why string) {
+	if d.http3 != nil {
+		d.http3.EndHTTP3(addrs)
+	}
+	if d.sockets == nil {
+		return
+	}
+	count, err := d.sockets.Reset(addrs)
+	if count > 0 || err != nil {
+		d.Log.Info("connections reset", "vip", name, "connections", count, "why", why, "err", err)
+	}
+}
+
+func parkedAddrs(view *state.View, guard vip.State) (addrs []netip.Addr) {
+	for name, p := range guard.Parked {
+		if _, held := guard.Held[name]; !held && p.Planned {
+			addrs = append(addrs, vipstate.Addresses(view, name)...)
+		}
+	}
+	return addrs
+}

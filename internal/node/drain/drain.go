@@ -1,0 +1,162 @@
+// Package drain looks after connections that outlive the move of an address.
+//
+// After a planned move the old holder serves its connections until they end, and the new holder
+// forwards their packets to it. After a failure the new holder makes the old one's clients
+// reconnect. The package does not decide where an address goes. The one rule: a node that cannot
+// count its connections does not claim to have none.
+package drain
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"net/netip"
+	"sync"
+
+	"github.com/skeinlb/skein/api"
+	"github.com/skeinlb/skein/cluster"
+	"github.com/skeinlb/skein/engine"
+	"github.com/skeinlb/skein/internal/alarm"
+	"github.com/skeinlb/skein/internal/watch"
+	"github.com/skeinlb/skein/state"
+	"github.com/skeinlb/skein/vip"
+)
+
+// Guard is the process that holds the addresses. *vip.Agent is one.
+type Guard interface {
+	State() *watch.Value[vip.State]
+	Drained(vip string, at vip.Epoch)
+}
+
+// Engine serves the connections. *engine.Engine is one.
+type Engine interface {
+	Leave([]netip.Addr)
+	Stats() engine.Stats
+}
+
+// http3Engine is an engine with HTTP/3. The kernel does not list those connections.
+type http3Engine interface {
+	Listeners() []engine.Listener
+	HTTP3Mark() [vip.QUICMark]byte
+	HTTP3Connections([]netip.Addr) []engine.HTTP3Connection
+	EndHTTP3([]netip.Addr)
+}
+
+// forwarder forwards packets to the node that has their connection. *vip.Handover is one.
+type forwarder interface {
+	ServeQUIC(at []netip.AddrPort, mark [vip.QUICMark]byte) error
+	Set([]vip.Hand) (changed bool, err error)
+	Intact() bool
+	Again() error
+	Close()
+}
+
+// socketTable lists the connections of this host. *vip.Flows is one.
+type socketTable interface {
+	Each(addrs []netip.Addr, f func(vip.Flow)) error
+	Reset(addrs []netip.Addr) (int, error)
+	Tickle(ctx context.Context, flows []vip.Flow) (int, error)
+	Close()
+}
+
+// Options are the inputs of a Drainer.
+type Options struct {
+	Node    string
+	Log     *slog.Logger
+	Views   *watch.Value[*state.View]
+	Cluster *cluster.Cluster
+	Guard   Guard
+	Engine  Engine
+	Kernel  bool // It uses nftables and the kernel's list of sockets. A simulation does not.
+}
+
+// Drainer drains the connections of one node.
+type Drainer struct {
+	// Immutable until Close.
+	Options
+	http3     http3Engine // nil if the engine has no HTTP/3
+	rules     forwarder   // nil without Kernel, or if the kernel cannot forward
+	sockets   socketTable // nil without Kernel, or if the kernel cannot list sockets
+	openError string      // why rules or sockets is nil
+
+	forwardError watch.Value[string]         // why connections would not survive a move
+	counts       watch.Value[map[string]int] // by held or parked VIP; -1 means unknown
+	longLived    watch.Value[[]flow]         // this node's connections, sorted
+	peerFlows    peerFlows
+}
+
+// New returns a Drainer. It works without the kernel's help too, and then raises an alarm.
+func New(o Options) *Drainer {
+	d := &Drainer{Options: o}
+	d.http3, _ = o.Engine.(http3Engine)
+	if !o.Kernel {
+		return d
+	}
+	rules, rulesErr := vip.OpenHandover()
+	if rulesErr == nil {
+		d.rules = rules
+	}
+	sockets, socketsErr := vip.OpenFlows()
+	if socketsErr == nil {
+		d.sockets = sockets
+	}
+	if err := errors.Join(rulesErr, socketsErr); err != nil {
+		d.openError = err.Error()
+		d.forwardError.Set(d.openError)
+		d.Log.Error("established connections will not survive the move of an address", "why", err)
+	}
+	return d
+}
+
+// Run drains parked addresses, and exchanges lists of connections with the peers, until ctx ends.
+func (d *Drainer) Run(ctx context.Context) error {
+	var wg sync.WaitGroup
+	defer wg.Wait()
+	if d.sockets != nil {
+		wg.Go(func() { d.sendToPeers(ctx) })
+		wg.Go(func() { d.wakeClients(ctx) })
+	}
+	wg.Go(func() { d.receiveFromPeers(ctx) })
+	d.drainParked(ctx)
+	return nil
+}
+
+// Status is the Drainer's part of a node's report.
+type Status struct {
+	Parked []api.ParkedVIP // addresses that have moved away, and still have connections here
+	Alarms alarm.List
+}
+
+// Status returns the status for the guard's state.
+func (d *Drainer) Status(guard vip.State) (s Status) {
+	counts := d.counts.Get()
+	for name, p := range guard.Parked {
+		parked := api.ParkedVIP{Name: name, Epoch: p.Epoch.String(), Planned: p.Planned, ForMs: p.For.Milliseconds(), LeftMs: p.Left.Milliseconds()}
+		if count, counted := counts[name]; counted && count >= 0 {
+			parked.Connections = &count
+		}
+		s.Parked = append(s.Parked, parked)
+	}
+	if why := d.forwardError.Get(); why != "" && len(d.Views.Get().Scope.VIPs) > 0 {
+		s.Alarms.Warning("handover_unavailable", "", "`modprobe nf_tables` on this host, then restart the agent; the kernel needs nftables' netdev family",
+			"established connections do not survive when an address moves here: %s", why)
+	}
+	return s
+}
+
+// Busy reports whether connections depend on what this process has set up in the kernel.
+func (d *Drainer) Busy() bool {
+	guard := d.Guard.State().Get()
+	return len(guard.Parked) > 0 || d.rules != nil && len(forwardings(d.Node, d.Views.Get(), guard)) > 0
+}
+
+// Close removes the rules from the kernel. Run has returned. A second call does nothing.
+func (d *Drainer) Close() {
+	if d.rules != nil {
+		d.rules.Close()
+	}
+	if d.sockets != nil {
+		d.sockets.Close()
+	}
+	d.rules, d.sockets = nil, nil
+}

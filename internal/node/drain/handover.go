@@ -1,0 +1,98 @@
+package drain
+
+import (
+	"errors"
+	"net"
+	"net/netip"
+	"slices"
+	"time"
+
+	"github.com/skeinlb/skein/internal/vipstate"
+	"github.com/skeinlb/skein/state"
+	"github.com/skeinlb/skein/vip"
+)
+
+// SetForwarding sets the rules that forward packets of connections that other nodes still serve. It
+// is called before the guard gets a placement, so a node is ready when it claims an address.
+func (d *Drainer) SetForwarding(v *state.View, guard vip.State) {
+	if d.rules == nil {
+		return
+	}
+	begin, hands := time.Now(), forwardings(d.Node, v, guard)
+	var at []netip.AddrPort
+	var mark [vip.QUICMark]byte
+	if d.http3 != nil {
+		mark = d.http3.HTTP3Mark()
+		for _, l := range d.http3.Listeners() {
+			if l.HTTP3 {
+				at = append(at, l.Addr)
+			}
+		}
+	}
+	err := d.rules.ServeQUIC(at, mark)
+	changed, failed := d.rules.Set(hands)
+	err = errors.Join(err, failed)
+	if changed {
+		d.Log.Info("rules for established connections set", "addresses", len(hands), "took", time.Since(begin).Round(10*time.Microsecond))
+	}
+	if err == nil && !changed && !d.rules.Intact() {
+		d.Log.Error("another program removed the nftables rules of a moving address; they are set again")
+		err = d.rules.Again()
+	}
+	if err != nil {
+		d.forwardError.Set(err.Error())
+		d.Log.Error("established connections cannot be kept when an address moves", "why", err)
+		return
+	}
+	if d.forwardError.Get() != d.openError {
+		d.forwardError.Set(d.openError)
+	}
+}
+
+// forwardings returns where the node self forwards packets of connections that it does not have.
+//
+// The nodes that hold a VIP or still serve it form a ring. Each forwards to the one before it, and
+// the oldest to the newest. So a packet finds its connection wherever it arrives; clients send to
+// the former holder for a moment after a move. A new holder joins as the newest, so packets under
+// way keep their path. A node that gets the VIP back keeps its place.
+func forwardings(self string, v *state.View, guard vip.State) (hands []vip.Hand) {
+	if v.Config == nil {
+		return nil
+	}
+	for _, p := range v.SortedPlacements() {
+		c := v.Config.VIP(p.VIP)
+		link, linked := guard.Interfaces[p.VIP]
+		at := slices.Index(p.Ring, self)
+		if c == nil || !linked || at < 0 || p.Node != self && !serves(p.VIP, guard.Held, guard.Parked) {
+			continue
+		}
+		var next []byte
+		hops := 0
+		for i := range len(p.Ring) - 1 {
+			name := p.Ring[(at-1-i+len(p.Ring))%len(p.Ring)]
+			peer := guard.Peers[name]
+			mac, err := net.ParseMAC(peer.MACs[p.VIP])
+			if err != nil || !slices.Contains(peer.Parked, p.VIP) && (vipstate.Gone(peer) || !slices.Contains(peer.Held, p.VIP)) {
+				continue
+			}
+			hops++
+			if next == nil {
+				next = mac
+			}
+		}
+		if next == nil {
+			continue
+		}
+		for _, a := range c.Addresses {
+			hands = append(hands, vip.Hand{Address: a.Addr(), Link: link.Name, To: next, Hops: hops})
+		}
+	}
+	return hands
+}
+
+// serves reports whether this node holds a VIP, or still serves its connections.
+func serves(name string, held map[string]vip.Holding, parked map[string]vip.Parking) bool {
+	_, h := held[name]
+	_, p := parked[name]
+	return h || p
+}

@@ -1,0 +1,217 @@
+package drain
+
+import (
+	"context"
+	"io"
+	"net"
+	"net/netip"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/skeinlb/skein/cluster"
+	"github.com/skeinlb/skein/internal/vipstate"
+	"github.com/skeinlb/skein/state"
+	"github.com/skeinlb/skein/vip"
+)
+
+// peerFlows has the connections that the peers have reported. Any goroutine may use it.
+type peerFlows struct {
+	mu sync.Mutex
+	// mu guards the following.
+	known map[string]map[flow]struct{} // by node
+}
+
+// take removes a node's connections to addrs and returns them.
+func (p *peerFlows) take(node string, addrs []netip.Addr) []vip.Flow {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return takeFlows(p.known[node], addrs)
+}
+
+const (
+	dialTimeout  = 5 * time.Second // to reach a node, and until the next attempt
+	writeTimeout = 2 * time.Second // for a node to take a frame
+	keepFlowsFor = time.Minute     // for a peer's list, after its stream has ended
+	wakeAgain    = time.Second     // until clients are woken again, in case a packet was lost
+)
+
+// sendTo sends this node's connections to one peer until ctx ends.
+func (d *Drainer) sendTo(ctx context.Context, name string) {
+	for ctx.Err() == nil {
+		if _, err := d.longLived.Wait(ctx, func(own []flow) bool { return len(own) > 0 }); err != nil {
+			return
+		}
+		d.dialAndSend(ctx, name)
+		select {
+		case <-time.After(dialTimeout):
+		case <-ctx.Done():
+		}
+	}
+}
+
+// dialAndSend keeps one stream until it breaks. A peer that is down gets the whole list later.
+func (d *Drainer) dialAndSend(ctx context.Context, name string) {
+	dial, cancel := context.WithTimeout(ctx, dialTimeout)
+	conn, err := d.Cluster.Dial(dial, name, cluster.ALPNFlows)
+	cancel()
+	if err != nil {
+		return
+	}
+	d.sendOver(ctx, conn)
+}
+
+// sendOver sends over conn until either end closes it. The peer sends nothing. When it ends it has
+// lost the list, which then has to be sent again even if nothing has changed.
+func (d *Drainer) sendOver(ctx context.Context, conn net.Conn) {
+	ended := make(chan struct{})
+	go func() { // It ends with conn.
+		defer close(ended)
+		_, _ = io.Copy(io.Discard, conn)
+	}()
+	defer func() { conn.Close(); <-ended }()
+	var sent []flow
+	for {
+		own, changed := d.longLived.Watch()
+		if err := conn.SetWriteDeadline(time.Now().Add(writeTimeout)); err != nil {
+			return
+		}
+		if writeChanges(conn, appendChanges(nil, sent, own)) != nil {
+			return
+		}
+		sent = own
+		select {
+		case <-changed:
+		case <-ended:
+			return
+		case <-ctx.Done():
+			return
+		}
+	}
+}
+
+// sendToPeers keeps a stream to every other balancer.
+func (d *Drainer) sendToPeers(ctx context.Context) {
+	streams := map[string]context.CancelFunc{}
+	var wg sync.WaitGroup
+	defer wg.Wait()
+	d.Views.Each(ctx, func(v *state.View) {
+		for name, stop := range streams {
+			if m, ok := v.Node(name); !ok || m.Role != state.Balancer {
+				stop()
+				delete(streams, name)
+			}
+		}
+		for _, m := range v.Nodes {
+			if m.Name == d.Node || m.Role != state.Balancer || streams[m.Name] != nil {
+				continue
+			}
+			one, stop := context.WithCancel(ctx)
+			streams[m.Name] = stop
+			wg.Go(func() { d.sendTo(one, m.Name) })
+		}
+	})
+}
+
+// receiveFromPeers accepts the peers' streams until ctx ends.
+func (d *Drainer) receiveFromPeers(ctx context.Context) {
+	l := d.Cluster.FlowListener()
+	stop := context.AfterFunc(ctx, func() { l.Close() })
+	defer stop()
+	var wg sync.WaitGroup
+	defer wg.Wait()
+	for {
+		c, err := l.Accept()
+		if err != nil {
+			return // The listener is closed.
+		}
+		wg.Go(func() {
+			defer c.Close()
+			stop := context.AfterFunc(ctx, func() { c.Close() })
+			defer stop()
+			d.receive(c)
+		})
+	}
+}
+
+// receive reads one stream. A peer's former list stays until the first frame of its new stream.
+func (d *Drainer) receive(c net.Conn) {
+	from, ok := c.(*cluster.PeerConn)
+	if !ok {
+		return
+	}
+	var known map[flow]struct{}
+	defer func() { // If the peer has died, its list is needed in a moment.
+		time.AfterFunc(keepFlowsFor, func() {
+			d.peerFlows.mu.Lock()
+			defer d.peerFlows.mu.Unlock()
+			clear(known)
+		})
+	}()
+	for {
+		frame, err := readFrame(c)
+		if err != nil {
+			return
+		}
+		d.peerFlows.mu.Lock()
+		if known == nil {
+			known = map[flow]struct{}{}
+			if d.peerFlows.known == nil {
+				d.peerFlows.known = map[string]map[flow]struct{}{}
+			}
+			d.peerFlows.known[from.Node] = known
+		}
+		err = readChanges(frame, known)
+		d.peerFlows.mu.Unlock()
+		if err != nil {
+			d.Log.Warn("list of connections from another node is not readable", "node", from.Node, "err", err)
+			return
+		}
+	}
+}
+
+// wakeClients makes clients reconnect when this node holds an address to which a failed peer had
+// connections.
+func (d *Drainer) wakeClients(ctx context.Context) {
+	flows, err := vip.OpenFlows()
+	if err != nil {
+		d.Log.Warn("clients of a failed node cannot be told to reconnect", "why", err)
+		return
+	}
+	defer flows.Close()
+	var again []vip.Flow
+	var due <-chan time.Time
+	for {
+		guard, guardChanged := d.Guard.State().Watch()
+		view := d.Views.Get()
+		for name := range guard.Held {
+			for _, m := range view.Nodes {
+				p := guard.Peers[m.Name]
+				if m.Name == d.Node || slices.Contains(p.Parked, name) || !vipstate.Gone(p) && slices.Contains(p.Held, name) {
+					continue
+				}
+				if lost := d.peerFlows.take(m.Name, vipstate.Addresses(view, name)); len(lost) > 0 {
+					sent, err := flows.Tickle(ctx, lost)
+					d.Log.Info("clients of a failed node told to reconnect", "vip", name, "of", m.Name, "clients", sent, "err", err)
+					again, due = append(again, lost...), time.After(wakeAgain)
+				}
+			}
+		}
+		select {
+		case <-guardChanged:
+		case <-due:
+			_, _ = flows.Tickle(ctx, again)
+			again, due = nil, nil
+		case <-ctx.Done():
+			return
+		}
+	}
+}
+
+// PeerConnections returns how many connections of a peer are known here.
+func (d *Drainer) PeerConnections(node string) int {
+	p := &d.peerFlows
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return len(p.known[node])
+}
