@@ -102,23 +102,31 @@ func missing[K comparable, V any](m map[K]V, compare func(K, K) int, in func(K) 
 }
 
 func (v *View) place(c Place) Result {
+	p, r := v.placement(c)
+	if r.Code == OK {
+		v.Placements = with(v.Placements, c.VIP, p)
+	}
+	return r
+}
+
+// placement returns what c would put into the view.
+func (v *View) placement(c Place) (Placement, Result) {
 	if !v.Scope.HasVIP(c.VIP) {
-		return refuse(UnknownVIP, "vip %q is not in the configuration", c.VIP)
+		return Placement{}, refuse(UnknownVIP, "vip %q is not in the configuration", c.VIP)
 	}
 	n, ok := v.Node(c.Node)
 	switch {
 	case !ok:
-		return refuse(UnknownNode, "node %q is not a member", c.Node)
+		return Placement{}, refuse(UnknownNode, "node %q is not a member", c.Node)
 	case n.Role != Balancer:
-		return refuse(Invalid, "node %q is a %s and holds no addresses", c.Node, n.Role)
+		return Placement{}, refuse(Invalid, "node %q is a %s and holds no addresses", c.Node, n.Role)
 	}
 	if r := v.expect(c.VIP, c.Expect); r.Code != OK {
-		return r
+		return Placement{}, r
 	}
 	p := Placement{VIP: c.VIP, Node: c.Node, Epoch: Epoch{v.Cluster.Generation, v.Index}, First: c.Expect == Epoch{}}
 	p.Ring = join(v.Placements[c.VIP].Ring, c.Node)
-	v.Placements = with(v.Placements, c.VIP, p)
-	return Result{Epoch: p.Epoch}
+	return p, Result{Epoch: p.Epoch}
 }
 
 func (v *View) unplace(c Unplace) Result {

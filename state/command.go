@@ -40,8 +40,9 @@ const (
 	kindSetList kind = 30
 	kindSetMap  kind = 31
 
-	kindMove    kind = 40
-	kindSetNode kind = 41
+	kindMove     kind = 40
+	kindSetNode  kind = 41
+	kindPlaceAll kind = 42
 
 	kindAdopt kind = 50
 
@@ -287,6 +288,8 @@ func Decode(b []byte) (Command, error) {
 		return decode[RemoveSecret](body)
 	case kindRevertCertificate:
 		return decode[RevertCertificate](body)
+	case kindPlaceAll:
+		return decode[PlaceAll](body)
 	case kindRevertSecret:
 		return decode[RevertSecret](body)
 	case kindAnnotated:

@@ -154,6 +154,8 @@ func (v *View) step(index, now uint64, logged Command) (*View, Result) {
 		}
 	case Place:
 		r = next.place(c)
+	case PlaceAll:
+		r = next.placeAll(c)
 	case Unplace:
 		r = next.unplace(c)
 	case SetServer:

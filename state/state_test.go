@@ -599,6 +599,7 @@ func every() []Command {
 		RemoveNode{Name: "lb2", Gossip: fixedKey('b', 16), Heartbeat: fixedKey('b', 32), By: "ann", At: testTime.UTC()},
 		RevertCertificate{Name: "www", By: "ann", At: testTime.UTC()},
 		RevertSecret{Name: "db", By: "ann", At: testTime.UTC()},
+		PlaceAll{Places: []Place{{VIP: "public", Node: "lb1", Expect: Epoch{1, 7}}}},
 		SetConfig{Text: []byte("x"), At: testTime.UTC(), BasedOn: 3, Undo: 2},
 		SetConfig{Text: []byte("x"), At: testTime.UTC(), BasedOn: 3, Replace: true, Settings: []Setting{
 			{Kind: ServerSetting, Object: "b/1", Key: "s/1-192.0.2.1", Value: "drain", Weight: 3, Of: "s/1", By: "ann", At: testTime.UTC()},

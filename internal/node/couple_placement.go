@@ -41,7 +41,7 @@ func (n *Node) couplePlacement(ctx context.Context) {
 			}
 			if lead.Self && lead.Barrier {
 				decisions, later := state.Placements(view, health, n.conf.Name)
-				n.placeAll(ctx, decisions)
+				n.placeAll(ctx, view.Batches(decisions))
 				for _, r := range later {
 					at := now.Add(r.In)
 					if returns = append(returns, returning{r.VIP, r.Node, at}); wake.IsZero() || at.Before(wake) {
@@ -77,23 +77,27 @@ type returning struct {
 
 // placeAll proposes decisions and waits for what becomes of them. They go into the log together: one after the other, each address of a
 // node that died would wait for the disks as often as there are others before it.
-func (n *Node) placeAll(ctx context.Context, ds []state.Decision) {
+func (n *Node) placeAll(ctx context.Context, batches []state.Batch) {
 	var all sync.WaitGroup
-	for _, d := range ds {
-		all.Go(func() { n.place(ctx, d) })
+	for _, b := range batches {
+		all.Go(func() { n.place(ctx, b) })
 	}
 	all.Wait()
 }
 
-func (n *Node) place(ctx context.Context, d state.Decision) {
+func (n *Node) place(ctx context.Context, b state.Batch) {
 	ctx, cancel := context.WithTimeout(ctx, 2*time.Second)
 	defer cancel()
-	switch err := n.Propose(ctx, d.Command()); {
-	case err == nil:
-		n.log.Info("vip placed", "vip", d.VIP, "node", d.Node, "why", d.Why)
-	case errors.Is(err, state.ErrStaleEpoch): // somebody else decided meanwhile; the next view says what
-	default:
-		n.log.Warn("vip could not be placed", "vip", d.VIP, "node", d.Node, "because", d.Why, "err", err)
+	err := n.Propose(ctx, b.Command)
+	placed := n.machine.Views().Get().Placements
+	for _, d := range b.Decisions {
+		switch {
+		case errors.Is(err, state.ErrStaleEpoch): // somebody else decided meanwhile; the next view says what
+		case err != nil:
+			n.log.Warn("vip could not be placed", "vip", d.VIP, "node", d.Node, "because", d.Why, "err", err)
+		case len(b.Decisions) == 1 || placed[d.VIP].Node == d.Node:
+			n.log.Info("vip placed", "vip", d.VIP, "node", d.Node, "why", d.Why)
+		}
 	}
 }
 

@@ -146,7 +146,7 @@ func (n *Node) GiveAway(ctx context.Context, drain time.Duration) bool {
 			for i := range ds {
 				ds[i].Why = n.conf.Name + " stops"
 			}
-			n.placeAll(ctx, ds)
+			n.placeAll(ctx, n.machine.Views().Get().Batches(ds))
 		}
 		select {
 		case <-tick.C:
