@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/skeinlb/skein/cluster"
+	"github.com/skeinlb/skein/internal/node/failover"
 	"github.com/skeinlb/skein/state"
 )
 
@@ -65,7 +66,7 @@ type follower struct {
 func (n *Node) slowest(view *state.View, members []cluster.Member) follower {
 	said := map[string]follower{n.conf.Name: {name: n.conf.Name, level: n.level, version: n.version}}
 	for _, m := range members {
-		if s := readSummary(m.Meta); m.Alive && m.Name != n.conf.Name {
+		if s := failover.ReadSummary(m.Meta); m.Alive && m.Name != n.conf.Name {
 			said[m.Name] = follower{name: m.Name, level: max(1, s.Level), version: s.Version}
 		}
 	}
@@ -98,9 +99,6 @@ func (n *Node) behind(level int) string {
 
 // outdated is why this version cannot apply the log, nil while it can.
 func (n *Node) outdated() error {
-	if n.cluster == nil {
-		return nil
-	}
 	return n.cluster.Outdated().Get()
 }
 

@@ -9,6 +9,7 @@ import (
 	"github.com/skeinlb/skein/cluster"
 	"github.com/skeinlb/skein/config"
 	"github.com/skeinlb/skein/internal/acme"
+	"github.com/skeinlb/skein/internal/node/failover"
 	"github.com/skeinlb/skein/state"
 )
 
@@ -73,7 +74,9 @@ func (n *Node) silent(members []cluster.Member, index uint64) string {
 		if b.Role != state.Balancer || b.Name == n.conf.Name {
 			continue
 		}
-		if slices.ContainsFunc(members, func(m cluster.Member) bool { return m.Name == b.Name && m.Alive && readSummary(m.Meta).Answers < index }) {
+		if slices.ContainsFunc(members, func(m cluster.Member) bool {
+			return m.Name == b.Name && m.Alive && failover.ReadSummary(m.Meta).Answers < index
+		}) {
 			return b.Name
 		}
 	}

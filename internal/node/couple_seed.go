@@ -8,6 +8,7 @@ import (
 	"github.com/skeinlb/skein/cluster"
 	"github.com/skeinlb/skein/config"
 	"github.com/skeinlb/skein/healthcheck"
+	"github.com/skeinlb/skein/internal/node/failover"
 	"github.com/skeinlb/skein/state"
 )
 
@@ -39,7 +40,7 @@ func seeds(members []cluster.Member, self string, v *state.View) map[healthcheck
 			continue
 		}
 		voters++
-		for _, k := range readSummary(m.Meta).Down {
+		for _, k := range failover.ReadSummary(m.Meta).Down {
 			votes[k]++
 		}
 	}

@@ -22,7 +22,7 @@ func (n *Node) coupleSuccession(ctx context.Context) error {
 		}
 		return err
 	}
-	if err := n.untilBriefed(ctx); err != nil {
+	if err := n.failover.AwaitBriefed(ctx); err != nil {
 		return err
 	}
 	close(n.follow)
@@ -60,20 +60,6 @@ func (n *Node) coupleSuccession(ctx context.Context) error {
 			n.proposeSticky(ctx, m.Learned)
 		}
 	}
-}
-
-// briefing is how far what waits to be sent to the guard has followed this node.
-type briefing struct {
-	revision uint64 // was in force when the node's fitness was judged; of coupleFitness
-	index    uint64 // of the view that the setup was made of; of coupleGuard
-}
-
-// untilBriefed returns when fitness and setup are as new as the node is now. A guard acts at once on the first that it hears from a successor:
-// "no configuration is in force yet", or a setup from the middle of the log, would cost the addresses.
-func (n *Node) untilBriefed(ctx context.Context) error {
-	revision, index := n.plane.Running().Get().Revision, n.machine.Views().Get().Index
-	_, err := n.briefed.Wait(ctx, func(b briefing) bool { return b.revision >= revision && b.index >= index })
-	return err
 }
 
 // inheriting is an engine that keeps a former one's sockets: *engine.Engine.

@@ -422,7 +422,7 @@ func (n *Node) stopHeir(h *heir, drain time.Duration) (stopped func()) {
 func (n *Node) abandon(drain time.Duration) {
 	ctx, cancel := context.WithTimeout(context.Background(), drain)
 	defer cancel()
-	n.letGo()
+	n.failover.Release()
 	n.drainEngine(ctx)
 }
 

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"slices"
 
 	"github.com/skeinlb/skein/cluster"
 	"github.com/skeinlb/skein/config"
@@ -35,8 +36,8 @@ func (n *Node) hostRefuses() error {
 		return nil
 	}
 	if n.addresses != nil && next.Advertise != n.conf.Advertise && !next.Advertise.IsLoopback() {
-		if lacks, known := missing(next, n.addresses()); known && lacks.IsValid() {
-			return fmt.Errorf("%w: %v is not an address of this host", errAddress, lacks)
+		if have := n.addresses(); have != nil && !slices.Contains(have, next.Advertise) {
+			return fmt.Errorf("%w: %v is not an address of this host", errAddress, next.Advertise)
 		}
 	}
 	l, err := cluster.Host{}.Listen(advertise(next))

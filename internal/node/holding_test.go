@@ -52,7 +52,7 @@ func holdingWith(t *testing.T, announcers []announce.Announcer, hooks []*config.
 		err = n.Propose(ctx, state.SetConfig{Text: text, Scope: state.ScopeOf(c)})
 	}
 	if err == nil {
-		_, err = n.machine.Views().Wait(ctx, n.holds)
+		_, err = n.machine.Views().Wait(ctx, func(v *state.View) bool { return v.Placements["public"].Node == "lb1" })
 	}
 	if err != nil {
 		stop()

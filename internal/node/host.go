@@ -7,7 +7,6 @@ import (
 
 	"github.com/skeinlb/skein/config"
 	"github.com/skeinlb/skein/healthcheck"
-	"github.com/skeinlb/skein/internal/alarm"
 	"github.com/skeinlb/skein/internal/host"
 	"github.com/skeinlb/skein/internal/node/announce"
 	"github.com/skeinlb/skein/internal/notice"
@@ -57,18 +56,6 @@ func Unready(c *config.Node, text []byte) (found config.Diagnostics) {
 		look(s.Program, s.Pos, "script", s.Name)
 	}
 	return found
-}
-
-// hostAlarms are about checks that fail and hooks that did not work.
-func (n *Node) hostAlarms(as *alarm.List) {
-	for _, why := range n.checks.Unfit() {
-		as.Warning("host_unfit", strings.SplitN(why, ": ", 2)[0], "correct the cause: the node then takes addresses again by itself. Until then they move to a fit node, if there is one", "this host is unfit for addresses: %s", why)
-	}
-	for i, s := range n.notices {
-		if why := s.Trouble(); why != "" {
-			as.Warning("notify_failed", n.conf.Notify[i].Name, "correct the cause, or `notify` in node.hcl. The agent's log and `skein events` have the events that were not sent", "notify %s does not work: %s", n.conf.Notify[i].Name, why)
-		}
-	}
 }
 
 // Absent warns of what this host lacks for a configuration, and what that costs.

@@ -10,7 +10,6 @@ import (
 	"net"
 	"net/http"
 	"net/netip"
-	"sync"
 	"sync/atomic"
 	"time"
 
@@ -22,8 +21,8 @@ import (
 	"github.com/skeinlb/skein/internal/node/announce"
 	"github.com/skeinlb/skein/internal/node/dataplane"
 	"github.com/skeinlb/skein/internal/node/drain"
+	"github.com/skeinlb/skein/internal/node/failover"
 	"github.com/skeinlb/skein/internal/notice"
-	"github.com/skeinlb/skein/internal/segment"
 	"github.com/skeinlb/skein/internal/watch"
 	"github.com/skeinlb/skein/state"
 	"github.com/skeinlb/skein/vip"
@@ -86,6 +85,7 @@ type Node struct {
 	machine     *state.Machine
 	cluster     *cluster.Cluster
 	guard       Guard
+	failover    *failover.Controller
 	drain       *drain.Drainer
 	plane       *dataplane.Plane
 	loops       int                    // of the engine
@@ -110,22 +110,12 @@ type Node struct {
 	heirs     chan *heir    // a process that is ready to follow this one
 	ending    chan struct{} // closed when this node ends, and nobody may follow it any more
 	former    watch.Value[former]
-	briefed   watch.Value[briefing]
 	upgrading atomic.Bool
 	onDisk    watch.Value[api.Program]
 
 	addresses func() []netip.Addr // of the host; nil: it has none of its own
 
-	lacks    watch.Value[netip.Addr]               // the address by which others reach this node, while the host does not have it
-	strays   watch.Value[[]string]                 // addresses of VIPs that somebody else has put on this host
-	flapping watch.Value[map[string]time.Time]     // nodes that were lost too often of late, and until when
-	returns  watch.Value[[]returning]              // what this node will move back, as long as it leads
-	leaving  watch.Value[bool]                     // this node was asked to stop, and begins to
-	farewell watch.Value[bool]                     // its gossip says so
-	draining atomic.Bool                           // it has begun; for good
-	judging  sync.Mutex                            // see tellFit
-	stranded atomic.Bool                           // the disk has failed, and the addresses cannot move; of coupleFitness
-	reach    watch.Value[map[string]segment.Reach] // of VIPs at this node
+	farewell watch.Value[bool] // its gossip says so
 
 }
 

@@ -3,6 +3,8 @@ package node
 import (
 	"cmp"
 	"errors"
+	"net"
+	"net/netip"
 	"sync/atomic"
 	"time"
 
@@ -14,6 +16,7 @@ import (
 	"github.com/skeinlb/skein/internal/node/announce"
 	"github.com/skeinlb/skein/internal/node/dataplane"
 	"github.com/skeinlb/skein/internal/node/drain"
+	"github.com/skeinlb/skein/internal/node/failover"
 	"github.com/skeinlb/skein/state"
 	"github.com/skeinlb/skein/vip"
 )
@@ -37,7 +40,10 @@ func Open(o Options) (*Node, error) {
 	n.cluster, err = cluster.Open(cluster.Options{
 		Applied: o.Inherited.applied(), Peers: o.Config.Peers,
 		Dir: clusterDir(o.Config), Advertise: advertise(o.Config), Heartbeat: o.Config.Heartbeat, Role: roleOf(o.Config.Role), Machine: n.machine,
-		Views: n.machine.Views(), Network: o.Network, Log: o.Log.With("part", "cluster"), Confirmed: n.confirmed, Grants: n.grants, Heard: n.heard, Behind: n.behind, Disk: o.Disk,
+		Views: n.machine.Views(), Network: o.Network, Log: o.Log.With("part", "cluster"), Behind: n.behind, Disk: o.Disk,
+		Confirmed: func(index uint64) bool { return n.failover.Confirmed(index) },
+		Grants:    func(name string) bool { return n.failover.Grants(name) },
+		Heard:     func(name string) bool { return n.failover.Heard(name) },
 	})
 	if err != nil {
 		return nil, err
@@ -50,8 +56,13 @@ func Open(o Options) (*Node, error) {
 		Node: n.conf.Name, Log: n.log, Views: n.machine.Views(), Cluster: n.cluster, Guard: n.guard, Engine: n.plane.Engine(),
 		Kernel: o.Guard == nil && n.conf.Role != config.Witness,
 	})
+	n.failover = failover.New(failover.Options{
+		Node: n.conf, Log: n.log, Views: n.machine.Views(), Cluster: n.cluster, Propose: n.Propose, Guard: n.guard, Checks: n.checks,
+		Addresses: n.addresses, Running: n.plane.Running(), BeforeSetup: n.drain.SetForwarding,
+		BlockedVIPs: func(c *config.Config) []string { return dataplane.BlockedVIPs(c, n.plane.Blocked().Get()) },
+	})
 	n.announce = announce.New(announce.Options{
-		Views: n.machine.Views(), Guard: n.guard.State(), Checks: n.checks, Stopping: n.draining.Load,
+		Views: n.machine.Views(), Guard: n.guard.State(), Checks: n.checks, Stopping: n.failover.Released,
 		Announcers: append([]announce.Announcer{&announce.Routes{Log: n.log}, n.hooks}, o.Announcers...),
 	})
 	return n, nil
@@ -105,4 +116,19 @@ func (n *Node) openEdges(o Options) error {
 	}
 	n.plane.Seed(n.inherited.verdicts())
 	return nil
+}
+
+// hostAddresses are the addresses of this host in its network namespace; nil when it can't tell.
+func hostAddresses() []netip.Addr {
+	list, err := net.InterfaceAddrs()
+	if err != nil {
+		return nil
+	}
+	have := []netip.Addr{}
+	for _, a := range list {
+		if p, err := netip.ParsePrefix(a.String()); err == nil {
+			have = append(have, p.Addr().Unmap())
+		}
+	}
+	return have
 }

@@ -10,6 +10,7 @@ import (
 
 	"github.com/skeinlb/skein/cluster"
 	"github.com/skeinlb/skein/config"
+	"github.com/skeinlb/skein/internal/node/failover"
 	"github.com/skeinlb/skein/state"
 	"github.com/skeinlb/skein/vip"
 )
@@ -55,7 +56,7 @@ type Known struct {
 // OpenRecovery reads what this node has, and asks the others whether they live.
 func OpenRecovery(ctx context.Context, c *config.Node) (*Recovery, error) {
 	machine := state.New()
-	above, err := vip.PairGeneration(filepath.Join(c.DataDir, pairFile))
+	above, err := vip.PairGeneration(filepath.Join(c.DataDir, failover.PairFile))
 	if err != nil {
 		return nil, err
 	}

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/skeinlb/skein/config"
+	"github.com/skeinlb/skein/internal/node/failover"
 	"github.com/skeinlb/skein/vip"
 )
 
@@ -35,6 +36,7 @@ func TestANodeThatFailsLetsGoWhileItsHooksStillListen(t *testing.T) {
 	g := &holdingGuard{}
 	g.state.Set(vip.State{Connected: true, Held: map[string]vip.Holding{"public": {}}})
 	n := &Node{plane: planeWith(lingering{}), conf: &config.Node{Role: config.Balancer}, guard: g, log: slog.New(slog.DiscardHandler), ending: make(chan struct{})}
+	n.failover = failover.New(failover.Options{Node: n.conf, Guard: g})
 	synctest.Test(t, func(t *testing.T) {
 		l := newLife(t.Context(), nil)
 		defer l.close()

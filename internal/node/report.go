@@ -3,7 +3,6 @@ package node
 import (
 	"errors"
 	"fmt"
-	"maps"
 	"slices"
 	"strings"
 	"syscall"
@@ -11,7 +10,6 @@ import (
 
 	"github.com/skeinlb/skein/api"
 	"github.com/skeinlb/skein/cluster"
-	"github.com/skeinlb/skein/config"
 	"github.com/skeinlb/skein/internal/alarm"
 	"github.com/skeinlb/skein/internal/node/dataplane"
 	"github.com/skeinlb/skein/state"
@@ -22,31 +20,23 @@ import (
 func (n *Node) report() api.NodeReport {
 	view, guard, running := n.machine.Views().Get(), n.guard.State().Get(), n.plane.Running().Get()
 	disk := n.cluster.Disk().Get()
-	fit, why := n.fit(running, disk)
-	if fit && guard.Connected && !guard.Fit { // the agent thinks well of itself; a loop of it hangs, say
-		fit, why = false, guard.Unfit
-	}
+	f, drained := n.failover.Status(view, guard), n.drain.Status(guard)
 	r := api.NodeReport{
 		Page: n.pageURL(),
 		Name: n.conf.Name, Version: n.version, Role: n.conf.Role.String(), At: time.Now(), StartedAt: n.started,
 		PID: n.servingPID(), Program: n.onDisk.Get(), Level: n.level,
 		Revision: api.RevisionReport{Committed: view.Revision.Number, Running: running.Revision, Error: running.Error},
 		Raft:     n.reportRaft(), State: n.reportState(),
-		Disk: api.DiskReport{OK: disk == nil, FsyncMs: millis(n.cluster.Stats().Write.Max)},
-		Guard: api.GuardReport{
-			Running: guard.Connected, Version: guard.Version, Profile: guard.Profile, ProfileWhy: guard.ProfileWhy, Dropped: guard.Dropped, RealTime: guard.RealTime, Gate: guard.Gate,
-			LatenessMs: millis(guard.Lateness), Fit: fit, FitReason: why,
-			Pair: reportPair(guard.Pair),
-		},
+		Disk:  api.DiskReport{OK: disk == nil, FsyncMs: millis(n.cluster.Stats().Write.Max)},
+		Guard: f.Guard, VIPs: f.VIPs, Peers: f.Peers, Flapping: f.Flapping, Returns: f.Returns,
 		HostUnfit: n.checks.Unfit(),
 		Penalty:   n.checks.Penalty(),
 		Log:       n.reportLog(),
 		Tables:    dataplane.TableReports(n.machine.Tables()),
-		Parked:    n.drain.Status(guard).Parked,
-		Flapping:  slices.Sorted(maps.Keys(n.flapping.Get())),
+		Parked:    drained.Parked,
 	}
-	for _, b := range n.returns.Get() {
-		r.Returns = append(r.Returns, api.Return{VIP: b.vip, Node: b.node, InMs: max(time.Until(b.at).Milliseconds(), 0)})
+	for i := range r.Peers {
+		r.Peers[i].Connections = n.drain.PeerConnections(r.Peers[i].Name)
 	}
 	if disk != nil {
 		r.Disk.Error = diskCause(disk)
@@ -54,59 +44,17 @@ func (n *Node) report() api.NodeReport {
 	if err := n.outdated(); err != nil && !errors.Is(err, cluster.ErrForked) {
 		r.Outdated = err.Error()
 	}
-	r.VIPs, r.Peers = reportHeld(view, guard), n.reportPeers(guard)
-	for _, name := range slices.Sorted(maps.Keys(guard.Unable)) {
-		r.Guard.Unable = append(r.Guard.Unable, api.UnableVIP{Name: name, Why: guard.Unable[name]})
-	}
 	traffic := n.plane.Status(view.Config)
 	r.Frontends, r.Backends, r.Servers, r.Blocked = traffic.Frontends, traffic.Backends, traffic.Servers, traffic.Blocked
 	r.Absent, r.Short, r.Revision.Lacks = traffic.Absent, traffic.ShortVIPs, traffic.MissingPages
-	r.Alarms = n.alarms(view, guard, traffic.Alarms, disk)
+	var own alarm.List
+	n.logAlarms(&own, view, guard, disk)
+	n.serviceAlarms(&own)
+	r.Alarms = slices.Concat(own, traffic.Alarms, f.Alarms, drained.Alarms, n.announce.Status())
+	for i := range r.Alarms {
+		r.Alarms[i].Node = n.conf.Name
+	}
 	return r
-}
-
-// reportHeld is what this node holds.
-func reportHeld(view *state.View, guard vip.State) (all []api.HeldVIP) {
-	for name, h := range guard.Held {
-		held := api.HeldVIP{Name: name, Epoch: h.Epoch.String(), Since: h.Since, LeaseLeftMs: h.LeaseLeft.Milliseconds()}
-		if g, in := guard.Routers[name]; in {
-			held.VRRP = &api.VRRP{RouterID: g.ID, State: g.State, Active: g.Active, Why: g.Why}
-		}
-		if view.Config != nil {
-			if v := view.Config.VIP(name); v != nil {
-				for _, a := range v.Addresses {
-					held.Addresses = append(held.Addresses, a.Addr().String())
-				}
-				held.Interface = v.Interface
-			}
-		}
-		all = append(all, held)
-	}
-	return all
-}
-
-// reportPeers is how this node sees the others.
-func (n *Node) reportPeers(guard vip.State) (all []api.PeerReport) {
-	reaches := n.cluster.Reaches().Get()
-	for name, p := range guard.Peers {
-		age := p.Age.Milliseconds()
-		if p.Age < 0 {
-			age = -1
-		}
-		said := api.PeerReport{
-			Name: name, Alive: p.Alive, Fit: p.Fit, Holds: slices.Clone(p.Held), AgeMs: age, Connections: n.drain.PeerConnections(name), RTTUs: p.RTT.Microseconds(), Links: reportLinks(p.Links),
-		}
-		if way, tried := reaches[name]; tried {
-			if said.Reached = &way.OK; !way.OK {
-				said.ReachError = way.Err.Error()
-				if !way.Since.IsZero() {
-					said.UnreachedMs = time.Since(way.Since).Milliseconds()
-				}
-			}
-		}
-		all = append(all, said)
-	}
-	return all
 }
 
 func (n *Node) reportRaft() api.RaftReport {
@@ -150,23 +98,6 @@ func (n *Node) reportState() *api.StateReport {
 		n.summed.Store(s)
 	}
 	return &api.StateReport{From: v.Index, To: max(v.Index, applied), Sum: s.sum}
-}
-
-// alarms are what needs a human on this node, with the next command to type.
-func (n *Node) alarms(view *state.View, guard vip.State, traffic []api.Alarm, disk error) []api.Alarm {
-	as := &alarm.List{}
-	n.logAlarms(as, view, guard, disk)
-	*as = append(*as, traffic...)
-	n.serviceAlarms(as)
-	n.guardAlarms(as, view, guard)
-	n.vipAlarms(as, view, guard)
-	vrrpAuthAlarms(as, guard)
-	n.hostAlarms(as)
-	*as = append(*as, n.announce.Status()...)
-	for i := range *as {
-		(*as)[i].Node = n.conf.Name
-	}
-	return *as
 }
 
 // logAlarms are about this node's part in the log, and its disk.
@@ -215,59 +146,9 @@ func (n *Node) serviceAlarms(as *alarm.List) {
 		as.Warning("agent_log_failed", "", "restart the program that reads the agent's standard error, for example `systemctl restart systemd-journald`",
 			"the agent's own log is not written: %s; %d lines are lost", l.Problem, l.Dropped)
 	}
-}
-
-// guardAlarms are about the guard, and the ways to other hosts.
-func (n *Node) guardAlarms(as *alarm.List, view *state.View, guard vip.State) {
-	if !guard.Connected {
-		as.Critical("guard_down", "", "`systemctl status skein-guard` on that host, or guard.log in its data_dir, says why", "the guard does not run, so this node cannot hold an address: %s", guard.Problem)
-	} else if n.conf.Role == config.Balancer && len(view.Scope.VIPs) > 0 && guard.Gate != "" && guard.Gate != "nftables" {
-		as.Warning("arp_gate_missing", "", "`modprobe nf_tables` on this host", "the ARP gate does not work, so this host would answer for an address for up to 3 s after its guard hangs: %s", guard.Gate)
-	}
-	if a := n.lacks.Get(); a.IsValid() {
-		as.Warning("advertise_address_missing", "", "give this host the address, or correct advertise in node.hcl; the node waits for the address",
-			"other nodes cannot reach this one: %v (advertise) is not an address of this host", a)
-	}
-	*as = append(*as, n.linkAlarms(guard)...)
-	*as = append(*as, n.reachAlarms(time.Now(), n.cluster.Reaches().Get())...)
-	*as = append(*as, cutAlarms(n.conf.Name, view, guard.Held, n.reach.Get())...)
-}
-
-// vipAlarms are about addresses and who has them.
-func (n *Node) vipAlarms(as *alarm.List, view *state.View, guard vip.State) {
-	for _, name := range slices.Sorted(maps.Keys(guard.Routers)) {
-		r := guard.Routers[name]
-		if r.Differs != "" {
-			as.Critical("vrrp_addresses_differ", name, "configure the same addresses on both, link-local ones included. Until then the other router ignores this node and keeps the address",
-				"vip %s: another router of its VRRP group has other addresses: %s", name, r.Differs)
-		}
-		if _, here := guard.Held[name]; !here || r.State == "active" {
-			continue
-		}
-		hint := "`skein vip explain " + name + "` gives the reason"
-		if r.Active != "" {
-			hint += "; the address comes here when that router stops"
-		}
-		as.Warning("vrrp_not_active", name, hint, "vip %s is not on this node's link: %v", name, r)
-	}
-	*as = append(*as, n.drain.Status(guard).Alarms...)
-	for _, a := range n.strays.Get() {
-		as.Critical("address_stray", a, "remove it with `ip addr del`, and from the program or file that adds it, for example keepalived or the network configuration. Otherwise two hosts answer for the address when skein stops here",
-			"%s is on an interface of this host, which is not its holder", a)
-	}
-	for _, c := range guard.Conflicts {
-		if c.Stranger {
-			as.Critical("address_conflict", c.Address.String(), "find the machine with that MAC and remove the address there", "a machine that is not a node uses a virtual address: %v", c)
-		}
-	}
-	if n.cluster.Leadership().Get().Self {
-		flapping := n.flapping.Get()
-		for _, name := range slices.Sorted(maps.Keys(flapping)) {
-			if _, member := view.Node(name); !member {
-				continue // it was removed meanwhile
-			}
-			as.Warning("node_flapping", name, "read the logs of its agent and its guard for the reason: `journalctl -u skein -u skein-guard` on that host", "%s was lost %d times within %v: it gets addresses only when no other node can, until %s",
-				name, flapLosses, flapWindow, flapping[name].Format(time.TimeOnly))
+	for i, s := range n.notices {
+		if why := s.Trouble(); why != "" {
+			as.Warning("notify_failed", n.conf.Notify[i].Name, "correct the cause, or `notify` in node.hcl. The agent's log and `skein events` have the events that were not sent", "notify %s does not work: %s", n.conf.Notify[i].Name, why)
 		}
 	}
 }
@@ -307,3 +188,8 @@ func slowDiskAlarms(node string, now time.Time, slow cluster.SlowWrite) []api.Al
 }
 
 func millis(d time.Duration) float64 { return float64(d.Microseconds()) / 1000 }
+
+// leftBehindHint is how a node that was left behind comes back.
+func leftBehindHint(by, dir string) string {
+	return fmt.Sprintf("join it again: stop its agent, move %s away, type `skein cluster token` on %s, and the printed `skein cluster join` here", dir, by)
+}

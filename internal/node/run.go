@@ -112,19 +112,13 @@ func (n *Node) Run(ctx context.Context, drain time.Duration) error {
 // coupleAll starts the flows between the packages, each in the file of its name.
 func (n *Node) coupleAll(l *life) {
 	for _, f := range []func(context.Context){
-		n.coupleGuard, n.coupleFitness, n.coupleConfirmation, n.coupleGossip, n.coupleLevel, n.coupleSeed,
-		n.couplePlacement, n.couplePair, n.coupleSuperseded, n.coupleLeadership, n.coupleElection,
+		n.coupleConfirmation, n.coupleGossip, n.coupleLevel, n.coupleSeed,
 		n.coupleSticky, n.coupleTime, n.coupleHistory, n.coupleTickets, n.coupleOrders,
 	} {
 		l.couple(f)
 	}
 	l.couple(func(ctx context.Context) { n.plane.Follow(ctx, n.machine.Views(), n.cluster.SealKey()) })
-	if n.addresses != nil {
-		l.run(n.coupleAddress)
-	}
-	if n.addresses != nil && n.conf.Role != config.Witness {
-		l.couple(n.coupleReach)
-	}
+	l.task("failover", &l.rest, l.ctx, n.failover.Run)
 	if n.conf.Role != config.Witness {
 		l.run(n.checks.Run)
 		l.subsystem("drain", n.drain.Run)
@@ -172,8 +166,8 @@ func (n *Node) untilEnd(ctx context.Context, l *life, stop <-chan struct{}, drai
 	case err := <-l.failed:
 		close(n.ending)
 		n.log.Error("node ends", "why", err)
-		n.letGo()
-		n.awaitRelease()
+		n.failover.Release()
+		n.failover.AwaitRelease()
 		return err
 	case h := <-n.heirs:
 		return n.untilFollowed(ctx, l, h, drain)

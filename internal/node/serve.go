@@ -27,7 +27,7 @@ func (n *Node) serveAPI(ctx context.Context) error {
 		}
 	}
 	server := api.New(api.Options{
-		Self: n.conf.Name, Views: n.machine.Views(), Running: n.plane.Running(), Report: n.report, Check: n.check, Absent: n.plane.Absent, Explain: n.explain,
+		Self: n.conf.Name, Views: n.machine.Views(), Running: n.plane.Running(), Report: n.report, Check: n.check, Absent: n.plane.Absent, Explain: n.failover.Explain,
 		Purge: n.plane.Purge, Connections: n.plane.Connections, Debug: n.debug, Fingerprint: n.fingerprint,
 		Seal: n.cluster.SealKey().Seal, Open: n.cluster.SealKey().Open,
 		Profiles: func(ctx context.Context, a *config.ACME) (map[string]string, error) {

@@ -3,8 +3,10 @@ package node
 import (
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/skeinlb/skein/api"
+	"github.com/skeinlb/skein/cluster"
 )
 
 // A disk that is nearly full is named while writes still succeed, and one that says nothing of its room is not.
@@ -31,5 +33,26 @@ func TestADiskThatIsNearlyFullIsNamed(t *testing.T) {
 	}
 	if _, known := room("/no/such/directory"); known {
 		t.Error("a directory that does not exist has room")
+	}
+}
+
+// A write to the log that was slow is an alarm for ten minutes.
+func TestASlowDiskIsAnAlarmForAWhile(t *testing.T) {
+	now := time.Unix(1_700_000_000, 0)
+	for _, c := range []struct {
+		slow cluster.SlowWrite
+		want string // "": no alarm
+	}{
+		{cluster.SlowWrite{}, ""},
+		{cluster.SlowWrite{Took: 2100 * time.Millisecond, At: now.Add(-time.Minute)}, "a write to the log took 2.1s, 1m0s ago: the disk is slow, and a failover waits for three to five writes"},
+		{cluster.SlowWrite{Took: 2100 * time.Millisecond, At: now.Add(-slowDiskFor)}, ""},
+	} {
+		var got string
+		for _, a := range slowDiskAlarms("lb1", now, c.slow) {
+			got += a.What
+		}
+		if got != c.want {
+			t.Errorf("%+v: %q, want %q", c.slow, got, c.want)
+		}
 	}
 }

@@ -9,45 +9,11 @@ import (
 	"testing"
 
 	"github.com/skeinlb/skein/api"
-	"github.com/skeinlb/skein/cluster"
 	"github.com/skeinlb/skein/config"
 	"github.com/skeinlb/skein/internal/watch"
 	"github.com/skeinlb/skein/state"
 	"github.com/skeinlb/skein/vip"
 )
-
-// A drained leader hands leadership only to a voter whose guard is heard at this moment: to lb2 before lb3. Found by chaos: lb1 was drained
-// while lb2 was frozen, and gossip still took lb2 for alive; nothing was committed for as long as lb2 was frozen.
-func TestLeadershipGoesToWhomTheGuardHears(t *testing.T) {
-	for _, c := range []struct{ lb2, lb3, want string }{
-		{"heard", "heard", "lb2"},
-		{"silent", "heard", "lb3"},
-		{"heard dead", "heard", "lb3"},
-		{"heard agentless", "heard", "lb3"},
-		{"heard drained", "heard", "lb3"},
-		{"heard nonvoter", "heard", "lb3"},
-		{"heard left", "heard", "lb3"},
-		{"silent", "silent", ""},
-		{"unknown", "unknown", ""},
-	} {
-		members := []cluster.Member{{Name: "lb1", Voter: true, Alive: true}}
-		view := &state.View{Drained: map[string]state.Drained{"lb1": {}}}
-		seen := vip.State{Peers: map[string]vip.PeerState{}}
-		for _, n := range []struct{ name, is string }{{"lb2", c.lb2}, {"lb3", c.lb3}} {
-			is := func(word string) bool { return strings.Contains(n.is, word) }
-			members = append(members, cluster.Member{Name: n.name, Voter: !is("nonvoter"), Alive: !is("left")})
-			if is("drained") {
-				view.Drained[n.name] = state.Drained{}
-			}
-			if !is("unknown") {
-				seen.Peers[n.name] = vip.PeerState{Alive: is("heard"), AgentAlive: !is("agentless"), ConfirmedDead: is("dead")}
-			}
-		}
-		if got := successor("lb1", members, view, seen); got != c.want {
-			t.Errorf("lb2 %s, lb3 %s: leadership goes to %q, want %q", c.lb2, c.lb3, got, c.want)
-		}
-	}
-}
 
 // stillGuard is a guard of which nothing is new.
 type stillGuard struct {
@@ -107,5 +73,34 @@ func TestARefusedUpgradeSaysWhatToMend(t *testing.T) {
 		if err := upgradeError(c.err, "lb1"); !errors.As(err, &e) || !strings.Contains(e.Hint, c.hint) {
 			t.Errorf("%v: %#v, want the hint %q", c.err, err, c.hint)
 		}
+	}
+}
+
+// A guard that runs, here or on another node, and is too old for the guard of the version to come.
+func TestAnUpgradeTooFarFromAGuardIsRefused(t *testing.T) {
+	says := func(oldest, newest byte) vip.Formats { return vip.Formats{Oldest: oldest, Newest: newest} }
+	peers := func(alive bool, r vip.Formats) map[string]vip.PeerState {
+		return map[string]vip.PeerState{"lb2": {Alive: true, Reads: says(3, 4)}, "lb3": {Alive: alive, Reads: r}}
+	}
+	for _, c := range []struct {
+		name string
+		next vip.Formats
+		seen vip.State
+		want string
+	}{
+		{"all neighbours", says(4, 5), vip.State{Reads: says(3, 4), Peers: peers(true, says(4, 5))}, ""},
+		{"our own", says(4, 5), vip.State{Reads: says(2, 3), Peers: peers(true, says(3, 4))}, "the guard of lb1, which is older than its agent, reads formats 2 to 3"},
+		{"another node's", says(4, 5), vip.State{Reads: says(3, 4), Peers: peers(true, says(2, 2))}, "the guard of lb3, which is older than its agent, reads format 2"},
+		{"one that is away", says(4, 5), vip.State{Reads: says(3, 4), Peers: peers(false, says(2, 2))}, ""},
+		{"those that do not say", says(4, 5), vip.State{Peers: peers(true, vip.Formats{})}, ""},
+		{"a version that does not say", vip.Formats{}, vip.State{Reads: says(2, 2)}, ""},
+	} {
+		if got := tooFar(c.next, "lb1", c.seen); got != c.want {
+			t.Errorf("%s: %q, want %q", c.name, got, c.want)
+		}
+	}
+	var e *api.Error
+	if err := upgradeError(fmt.Errorf("%w: x", errFar), "lb1"); !errors.As(err, &e) || !strings.Contains(e.Hint, "restart that guard") {
+		t.Errorf("%v says not what to do: %+v", err, e)
 	}
 }

@@ -18,14 +18,14 @@ func TestANodeThatStopsWaitsForOneThatIsAboutToBeFit(t *testing.T) {
 	if err := n.Propose(t.Context(), state.PutNode{Node: lb2, Level: state.Level}); err != nil {
 		t.Fatal(err)
 	}
-	if n.GiveAway(t.Context(), 100*time.Millisecond) {
+	if n.failover.GiveAway(t.Context(), 100*time.Millisecond) {
 		t.Error("the address is given to a node that never comes")
 	}
 	fit := time.AfterFunc(50*time.Millisecond, func() {
 		g.state.Set(vip.State{Connected: true, Fit: true, Peers: map[string]vip.PeerState{"lb2": {Alive: true, AgentAlive: true, Fit: true}}})
 	})
 	defer fit.Stop()
-	if moved, at := n.GiveAway(t.Context(), time.Minute), n.machine.Views().Get().Placements["public"].Node; !moved || at != "lb2" {
+	if moved, at := n.failover.GiveAway(t.Context(), time.Minute), n.machine.Views().Get().Placements["public"].Node; !moved || at != "lb2" {
 		t.Errorf("given away: %v, placed on %s; want it on lb2", moved, at)
 	}
 }

@@ -56,7 +56,7 @@ var mayImport = map[string][]string{
 	"internal/host":         {"config"},
 	"internal/notice":       {},
 	"internal/alarm":        {"api"},
-	"internal/node":         {"internal/acme", "internal/alarm", "internal/backup", "internal/evidence", "internal/host", "internal/inputfile", "internal/logline", "internal/metrics", "internal/notice", "internal/segment", "internal/vipstate", "internal/web", "api", "cluster", "config", "engine", "healthcheck", "state", "vip"},
+	"internal/node":         {"internal/acme", "internal/alarm", "internal/backup", "internal/evidence", "internal/host", "internal/inputfile", "internal/logline", "internal/metrics", "internal/notice", "internal/vipstate", "internal/web", "api", "cluster", "config", "engine", "healthcheck", "state", "vip"},
 	"internal/backup":       {"api"},
 	"internal/vipstate":     {"state", "vip"},
 	"internal/inputfile":    {"config"},
@@ -67,6 +67,7 @@ var mayImport = map[string][]string{
 	"internal/node/announce":   {"api", "config", "state", "vip", "internal/alarm", "internal/host"},
 	"internal/node/drain":      {"api", "cluster", "engine", "state", "vip", "config", "internal/alarm", "internal/vipstate"},
 	"internal/node/dataplane":  {"api", "config", "engine", "healthcheck", "state", "internal/acme", "internal/alarm", "internal/host", "internal/resolve"},
+	"internal/node/failover":   {"api", "cluster", "config", "state", "vip", "internal/alarm", "internal/host", "internal/segment", "internal/vipstate"},
 	"internal/node/standalone": {"api", "config", "engine", "healthcheck", "state", "internal/acme", "internal/inputfile", "internal/metrics", "internal/node/dataplane"},
 
 	// Each program's reader knows what a draft is, and no other program.

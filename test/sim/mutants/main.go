@@ -109,11 +109,11 @@ var mutants = []*mutant{
 		old: "v.beaten = false // who is right is known now", new: "",
 	},
 	{
-		Name: "pair of hosts: what was taken does not come into the log", file: "internal/node/couple_pair.go", host: true,
+		Name: "pair of hosts: what was taken does not come into the log", file: "internal/node/failover/pair.go", host: true,
 		old: "if by := e.Compare(p.Epoch); by > 0 ||", new: "if by := e.Compare(p.Epoch); by > 1 ||",
 	},
 	{
-		Name: "pair of hosts: the guard is not told that they are a pair", file: "internal/node/couple_pair.go", host: true,
+		Name: "pair of hosts: the guard is not told that they are a pair", file: "internal/node/failover/pair.go", host: true,
 		old: "if v.Config == nil || v.Config.Pair == nil || !v.Pair() {", new: "if v.Config == nil || true {",
 	},
 	{

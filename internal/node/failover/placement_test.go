@@ -1,4 +1,4 @@
-package node
+package failover
 
 import (
 	"fmt"
@@ -11,6 +11,18 @@ import (
 	"github.com/skeinlb/skein/state"
 	"github.com/skeinlb/skein/vip"
 )
+
+func TestANodeThatRunsTheConfigurationIsAwaitedUntilItsGuardIsFit(t *testing.T) {
+	var f newRevision
+	view, start := &state.View{Revision: state.ConfigRevision{Number: 1}}, time.Unix(100, 0)
+	for _, after := range []time.Duration{0, newRevisionFor} {
+		health := map[string]state.NodeHealth{"lb1": {Alive: true, Runs: 1}}
+		f.expect(start.Add(after), view, health)
+		if got, want := health["lb1"].Coming, after < newRevisionFor; got != want {
+			t.Errorf("after %v: awaited is %v, want %v", after, got, want)
+		}
+	}
+}
 
 // The guards hear a node before gossip does: after its start, its upgrade or a partition. It then seemed to have no fault at all, and was given
 // addresses that it was no better for, or worse.
@@ -42,8 +54,8 @@ func TestANodeIsNotFreeOfFaultsBecauseItsGossipIsLate(t *testing.T) {
 			seen.Peers[name] = vip.PeerState{Alive: true, AgentAlive: says != "dead", Fit: true}
 			members = append(members, cluster.Member{Name: name, Alive: says != "", Meta: []byte(says)})
 		}
-		n := &Node{plane: planeWith(lingering{}), conf: &config.Node{Name: "witness"}, checks: host.NewChecks(nil, nil, nil, nil, false, nil)}
-		health, past, begin := n.health(view, seen, members), standings{}, time.Now()
+		n := New(Options{Node: &config.Node{Name: "witness"}, Cluster: &cluster.Cluster{}, Checks: host.NewChecks(nil, nil, nil, nil, false, nil)})
+		health, past, begin := n.health(view, seen, members), histories{}, time.Now()
 		past.note(begin, health, nil)
 		past.note(begin.Add(c.after), health, nil)
 		got := "lb3"

@@ -1,4 +1,4 @@
-package node
+package failover
 
 import (
 	"encoding/json"
@@ -8,7 +8,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/skeinlb/skein/api"
 	"github.com/skeinlb/skein/state"
 )
 
@@ -22,15 +21,15 @@ func TestReachPassesThroughGossip(t *testing.T) {
 		said[name] = state.Reach{Known: true, Gateways: 1, Nodes: 2}
 	}
 	said[v.Scope.VIPs[5]] = state.Reach{Known: true, Hosts: 3}
-	b := summarize(summary{Reach: packReach(said)}, nil, api.Running{}, nil)
-	var s summary
+	b := Summary{Reach: packReach(said)}.Encode()
+	var s Summary
 	if err := json.Unmarshal(b, &s); err != nil {
 		t.Fatal(err)
 	}
 	if got := unpackReach(s.Reach, v); !maps.Equal(got, said) {
 		t.Errorf("%s is read as %v", b, got)
 	}
-	if got := unpackReach(readSummary([]byte(`{"level":2}`)).Reach, v); got != nil {
+	if got := unpackReach(ReadSummary([]byte(`{"level":2}`)).Reach, v); got != nil {
 		t.Errorf("a node that says nothing is read as %v", got)
 	}
 }
@@ -39,7 +38,7 @@ func TestReachPassesThroughGossip(t *testing.T) {
 // begins anew.
 func TestWhatANodeReachesHasToLast(t *testing.T) {
 	start := time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)
-	s := standings{}
+	s := histories{}
 	for _, step := range []struct {
 		at                  string
 		reach               state.Reach

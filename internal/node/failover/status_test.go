@@ -1,14 +1,12 @@
-package node
+package failover
 
 import (
-	"errors"
 	"fmt"
 	"slices"
 	"strings"
 	"testing"
 	"time"
 
-	"github.com/skeinlb/skein/api"
 	"github.com/skeinlb/skein/cluster"
 	"github.com/skeinlb/skein/config"
 	"github.com/skeinlb/skein/vip"
@@ -48,7 +46,7 @@ func TestLinkAlarms(t *testing.T) {
 		{"our own firewall", vip.State{Connected: true, Links: []vip.Link{{Addr: "10.0.1.1:7941", Problem: "heartbeats cannot be sent from 10.0.1.1: operation not permitted"}}},
 			[]string{"heartbeats cannot be sent from 10.0.1.1:7941: heartbeats cannot be sent from 10.0.1.1: operation not permitted"}},
 	} {
-		n := &Node{conf: &config.Node{Name: "lb1", Role: config.Balancer}}
+		n := New(Options{Node: &config.Node{Name: "lb1", Role: config.Balancer}, Cluster: &cluster.Cluster{}})
 		var got []string
 		for _, a := range n.linkAlarms(c.state) {
 			got = append(got, a.What)
@@ -61,56 +59,6 @@ func TestLinkAlarms(t *testing.T) {
 		}
 		if !slices.Equal(got, c.want) {
 			t.Errorf("%s:\n got %q\nwant %q", c.name, got, c.want)
-		}
-	}
-}
-
-// A guard that runs, here or on another node, and is too old for the guard of the version to come.
-func TestAnUpgradeTooFarFromAGuardIsRefused(t *testing.T) {
-	says := func(oldest, newest byte) vip.Formats { return vip.Formats{Oldest: oldest, Newest: newest} }
-	peers := func(alive bool, r vip.Formats) map[string]vip.PeerState {
-		return map[string]vip.PeerState{"lb2": {Alive: true, Reads: says(3, 4)}, "lb3": {Alive: alive, Reads: r}}
-	}
-	for _, c := range []struct {
-		name string
-		next vip.Formats
-		seen vip.State
-		want string
-	}{
-		{"all neighbours", says(4, 5), vip.State{Reads: says(3, 4), Peers: peers(true, says(4, 5))}, ""},
-		{"our own", says(4, 5), vip.State{Reads: says(2, 3), Peers: peers(true, says(3, 4))}, "the guard of lb1, which is older than its agent, reads formats 2 to 3"},
-		{"another node's", says(4, 5), vip.State{Reads: says(3, 4), Peers: peers(true, says(2, 2))}, "the guard of lb3, which is older than its agent, reads format 2"},
-		{"one that is away", says(4, 5), vip.State{Reads: says(3, 4), Peers: peers(false, says(2, 2))}, ""},
-		{"those that do not say", says(4, 5), vip.State{Peers: peers(true, vip.Formats{})}, ""},
-		{"a version that does not say", vip.Formats{}, vip.State{Reads: says(2, 2)}, ""},
-	} {
-		if got := tooFar(c.next, "lb1", c.seen); got != c.want {
-			t.Errorf("%s: %q, want %q", c.name, got, c.want)
-		}
-	}
-	var e *api.Error
-	if err := upgradeError(fmt.Errorf("%w: x", errFar), "lb1"); !errors.As(err, &e) || !strings.Contains(e.Hint, "restart that guard") {
-		t.Errorf("%v says not what to do: %+v", err, e)
-	}
-}
-
-// A write to the log that was slow is an alarm for ten minutes.
-func TestASlowDiskIsAnAlarmForAWhile(t *testing.T) {
-	now := time.Unix(1_700_000_000, 0)
-	for _, c := range []struct {
-		slow cluster.SlowWrite
-		want string // "": no alarm
-	}{
-		{cluster.SlowWrite{}, ""},
-		{cluster.SlowWrite{Took: 2100 * time.Millisecond, At: now.Add(-time.Minute)}, "a write to the log took 2.1s, 1m0s ago: the disk is slow, and a failover waits for three to five writes"},
-		{cluster.SlowWrite{Took: 2100 * time.Millisecond, At: now.Add(-slowDiskFor)}, ""},
-	} {
-		var got string
-		for _, a := range slowDiskAlarms("lb1", now, c.slow) {
-			got += a.What
-		}
-		if got != c.want {
-			t.Errorf("%+v: %q, want %q", c.slow, got, c.want)
 		}
 	}
 }

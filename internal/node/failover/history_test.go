@@ -1,11 +1,10 @@
-package node
+package failover
 
 import (
 	"maps"
 	"testing"
 	"time"
 
-	"github.com/skeinlb/skein/api"
 	"github.com/skeinlb/skein/cluster"
 	"github.com/skeinlb/skein/state"
 )
@@ -14,7 +13,7 @@ import (
 // ten minutes old; the time it has been well counts from its last return.
 func TestANodeThatIsLostAgainAndAgainIsFlappingUntilItHasBeenCalm(t *testing.T) {
 	start := time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)
-	s := standings{}
+	s := histories{}
 	for _, step := range []struct {
 		at       string
 		fit      bool
@@ -57,7 +56,7 @@ func TestANodeThatIsLostAgainAndAgainIsFlappingUntilItHasBeenCalm(t *testing.T) 
 // not count: other addresses go back.
 func TestTroubleWithAnAddressBreaksTheTimeThatANodeHasBeenWell(t *testing.T) {
 	start := time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)
-	s := standings{}
+	s := histories{}
 	for _, step := range []struct {
 		at            string
 		unable, short []string
@@ -89,11 +88,11 @@ func TestTroubleWithAnAddressBreaksTheTimeThatANodeHasBeenWell(t *testing.T) {
 // ever, and so does one of a node that is drained afterwards.
 func TestAPlannedStopIsNoLoss(t *testing.T) {
 	start := time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)
-	s := standings{}
+	s := histories{}
 	for _, step := range []struct {
 		at       string
 		fit      bool
-		why      purpose
+		why      absence
 		losses   int
 		flapping bool
 	}{
@@ -123,7 +122,7 @@ func TestAPlannedStopIsNoLoss(t *testing.T) {
 	} {
 		now := start.Add(parse(t, step.at))
 		health := map[string]state.NodeHealth{"lb1": {Alive: true, Fit: step.fit}}
-		s.note(now, health, map[string]purpose{"lb1": step.why})
+		s.note(now, health, map[string]absence{"lb1": step.why})
 		losses := 0
 		for _, at := range s["lb1"].losses {
 			if !at.IsZero() {
@@ -138,12 +137,12 @@ func TestAPlannedStopIsNoLoss(t *testing.T) {
 
 // A node says in its gossip that it stops; that another one is drained stands in the log.
 func TestWhoStopsOnPurposeSaysSo(t *testing.T) {
-	stops := summarize(summary{Stopping: true}, nil, api.Running{}, nil)
-	runs := summarize(summary{}, nil, api.Running{}, nil)
-	got := purposes(&state.View{Drained: map[string]state.Drained{"lb3": {}, "lb4": {}}}, []cluster.Member{
+	stops := Summary{Stopping: true}.Encode()
+	runs := Summary{}.Encode()
+	got := absences(&state.View{Drained: map[string]state.Drained{"lb3": {}, "lb4": {}}}, []cluster.Member{
 		{Name: "lb1", Meta: runs}, {Name: "lb2", Meta: stops}, {Name: "lb3"}, {Name: "lb4", Meta: stops}, {Name: "lb5", Meta: []byte("?")},
 	})
-	if want := (map[string]purpose{"lb2": stopping, "lb3": drained, "lb4": stopping}); !maps.Equal(got, want) {
+	if want := (map[string]absence{"lb2": stopping, "lb3": drained, "lb4": stopping}); !maps.Equal(got, want) {
 		t.Errorf("%v, want %v", got, want)
 	}
 }

@@ -1,0 +1,187 @@
+package failover
+
+import (
+	"context"
+	"time"
+
+	"github.com/skeinlb/skein/cluster"
+	"github.com/skeinlb/skein/config"
+	"github.com/skeinlb/skein/internal/vipstate"
+	"github.com/skeinlb/skein/state"
+	"github.com/skeinlb/skein/vip"
+)
+
+// electionStep is the time between the attempts of followers, in the order of their names. One
+// attempt takes some 10 ms. Two candidates at once split the votes, which was measured to cost 1.2
+// s.
+const electionStep = 150 * time.Millisecond
+
+// electionTries bounds the attempts after one loss. After them Raft's own timers have taken over.
+const electionTries = 4
+
+// campaign is this node's reaction to the loss of the leader, until there is a new one.
+type campaign struct {
+	leader string // the last known one
+	term   uint64 // of that leader
+	lost   string // the leader, if it is gone
+	since  time.Time
+	tries  int
+
+	heard uint64    // the term of a rival's last attempt
+	hold  time.Time // The rival may win until then.
+	ahead int       // candidates before this node that cannot win
+}
+
+// next returns the campaign after new information. It begins when the last leader is gone, whether
+// or not Raft still names it. It continues while no leader is known, because the first attempt
+// makes all nodes forget the old leader, and may fail.
+//
+// A candidate that has asked for this node's vote gets one step from then: on a slow disk its own
+// vote may have taken as long, and a second candidate would depose it. A candidate with an older
+// log than this node's cannot win, so the next one's turn has come.
+func (c campaign) next(now time.Time, lead cluster.Leadership, rival cluster.Rival, gone func(string) bool) campaign {
+	if lead.Leader != "" {
+		if lead.Leader != c.leader || !gone(lead.Leader) {
+			c = campaign{}
+		}
+		c.leader, c.term = lead.Leader, lead.Term
+	}
+	if c.lost == "" && !lead.Self && gone(c.leader) {
+		c.lost, c.since = c.leader, now
+	}
+	if c.lost != "" && rival.Term > max(c.term, c.heard) {
+		c.heard = rival.Term
+		if rival.Behind {
+			c.ahead++
+		} else {
+			c.hold = rival.At.Add(electionStep)
+		}
+	}
+	return c
+}
+
+// due returns the time of the next attempt; candidates take turns by rank. Each round is twice as
+// long as the one before, because a new attempt discards the votes under way, which may be slow.
+func (c campaign) due(rank, candidates int) (at time.Time, ok bool) {
+	if c.lost == "" || c.tries >= electionTries {
+		return time.Time{}, false
+	}
+	if c.tries == 0 {
+		rank = max(rank-c.ahead, 0)
+	}
+	at = c.since.Add(time.Duration(rank<<c.tries+(1<<c.tries-1)*candidates) * electionStep)
+	if at.Before(c.hold) {
+		at = c.hold
+	}
+	return at, true
+}
+
+// electOnLoss starts an election as soon as a majority of guards has lost the leader, without
+// waiting for Raft's timeouts. Raft still decides the election.
+func (f *Controller) electOnLoss(ctx context.Context) {
+	var c campaign
+	for {
+		lead, leaderChanged := f.Cluster.Leadership().Watch()
+		rival, rivalChanged := f.Cluster.Rival().Watch()
+		guard, guardChanged := f.Guard.State().Watch()
+		c = c.next(time.Now(), lead, rival, func(name string) bool {
+			p, known := guard.Peers[name]
+			return guard.Connected && known && vipstate.Gone(p)
+		})
+		var due <-chan time.Time
+		if at, ok := c.due(f.rank(c.lost, guard)); ok {
+			if wait := time.Until(at); wait > 0 {
+				due = time.After(wait)
+			} else {
+				c.tries++
+				f.Log.Info("leader lost, starting an election", "leader", c.lost, "term", lead.Term, "attempt", c.tries)
+				if err := f.Cluster.Elect(); err != nil {
+					f.Log.Warn("election could not be started", "why", err)
+				}
+				continue // Wait for the next attempt.
+			}
+		}
+		select {
+		case <-leaderChanged:
+		case <-rivalChanged:
+		case <-guardChanged:
+		case <-due:
+		case <-ctx.Done():
+			return
+		}
+	}
+}
+
+// rank returns this node's place among the possible candidates, and their number. They are sorted
+// by name, with witnesses last, because a witness that leads has to give every address away.
+func (f *Controller) rank(leader string, s vip.State) (rank, of int) {
+	of = 1
+	witness := f.Node.Role == config.Witness
+	for name, p := range s.Peers {
+		if name != leader && p.Voter && p.Alive && !vipstate.Gone(p) {
+			of++
+			if p.Witness == witness && name < f.Node.Name || witness && !p.Witness {
+				rank++
+			}
+		}
+	}
+	return rank, of
+}
+
+// transferEvery is the pause between attempts to transfer leadership. Each blocks commits for up to
+// a second.
+const transferEvery = 5 * time.Second
+
+// transferLeadership passes leadership to another voter when this node is drained.
+func (f *Controller) transferLeadership(ctx context.Context) {
+	var tried time.Time
+	for {
+		lead, leaderChanged := f.Cluster.Leadership().Watch()
+		view, viewChanged := f.Views.Watch()
+		members, membersChanged := f.Cluster.Members().Watch()
+		var again <-chan time.Time
+		if _, drained := view.Drained[f.Node.Name]; drained && lead.Self && lead.Barrier && !f.isPlacedHere(view) {
+			if wait := time.Until(tried.Add(transferEvery)); wait > 0 {
+				again = time.After(wait)
+			} else if to := successor(f.Node.Name, members, view, f.Guard.State().Get()); to == "" {
+				again = time.After(time.Second) // A guard may be heard by then.
+			} else {
+				if err := f.Cluster.Transfer(to); err != nil {
+					f.Log.Info("leadership could not be transferred", "to", to, "why", err)
+				}
+				tried = time.Now()
+				again = time.After(transferEvery)
+			}
+		}
+		select {
+		case <-leaderChanged:
+		case <-viewChanged:
+		case <-membersChanged:
+		case <-again:
+		case <-ctx.Done():
+			return
+		}
+	}
+}
+
+// successor returns the voter that gets the leadership, or "". Its guard must be heard now, because
+// gossip takes seconds to miss a node. Raft commits nothing during a transfer to a silent node.
+func successor(self string, members []cluster.Member, view *state.View, guard vip.State) string {
+	for _, m := range members {
+		p := guard.Peers[m.Name]
+		if _, drained := view.Drained[m.Name]; m.Name != self && m.Voter && m.Alive && !drained && p.Alive && p.AgentAlive && !p.ConfirmedDead {
+			return m.Name
+		}
+	}
+	return ""
+}
+
+// holds reports whether a VIP is placed on this node.
+func (f *Controller) isPlacedHere(view *state.View) bool {
+	for _, p := range view.Placements {
+		if p.Node == f.Node.Name {
+			return true
+		}
+	}
+	return false
+}

@@ -1,0 +1,111 @@
+// Package failover decides which node should hold an address, and tells the guard.
+//
+// It judges this node's fitness, starts an election when the guards have lost the leader, and
+// commits placements when it leads. It never touches an address: the guard holds one only with a
+// majority's grants. The one rule: a placement is void unless the one that it replaces still stands.
+package failover
+
+import (
+	"context"
+	"log/slog"
+	"net/netip"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/skeinlb/skein/api"
+	"github.com/skeinlb/skein/cluster"
+	"github.com/skeinlb/skein/config"
+	"github.com/skeinlb/skein/internal/host"
+	"github.com/skeinlb/skein/internal/segment"
+	"github.com/skeinlb/skein/internal/watch"
+	"github.com/skeinlb/skein/state"
+	"github.com/skeinlb/skein/vip"
+)
+
+// Guard is the process that holds the addresses. *vip.Agent is one.
+type Guard interface {
+	State() *watch.Value[vip.State]
+	Update(vip.Setup) error
+	SetFit(ok bool, why string)
+}
+
+// Options are the inputs of a Controller.
+type Options struct {
+	Node      *config.Node
+	Log       *slog.Logger
+	Views     *watch.Value[*state.View]
+	Cluster   *cluster.Cluster
+	Propose   func(context.Context, state.Command) error
+	Guard     Guard
+	Checks    *host.Checks        // of this host
+	Addresses func() []netip.Addr // of this host; nil in a simulation
+
+	Running     *watch.Value[api.Running]     // the revision in force
+	BlockedVIPs func(*config.Config) []string // at which a listener cannot be opened
+
+	// BeforeSetup is called before the guard gets a view, and after each change of the guard.
+	BeforeSetup func(*state.View, vip.State)
+}
+
+// Controller is one node's part in failover. Any goroutine may call its methods.
+type Controller struct {
+	Options
+
+	briefed  watch.Value[briefing]
+	missing  watch.Value[netip.Addr]               // `advertise`, while the host lacks it
+	strays   watch.Value[[]string]                 // VIPs that another program has put on this host
+	reach    watch.Value[map[string]segment.Reach] // by VIP
+	flapping watch.Value[map[string]time.Time]     // nodes that were lost too often, and until when
+	returns  watch.Value[[]failback]               // planned by this node, while it leads
+	leaving  watch.Value[bool]
+
+	released atomic.Bool // Release was called.
+	stranded atomic.Bool // The disk has failed, and the addresses cannot move.
+	fitMu    sync.Mutex  // It makes judging the fitness and telling the guard one step.
+}
+
+// New returns a Controller that does nothing yet.
+func New(o Options) *Controller { return &Controller{Options: o} }
+
+// Run does the Controller's work until ctx ends.
+func (f *Controller) Run(ctx context.Context) error {
+	var wg sync.WaitGroup
+	defer wg.Wait()
+	if f.Addresses != nil {
+		wg.Go(func() { f.watchAddresses(ctx) })
+	}
+	select {
+	case <-f.Cluster.Started(): // Views from the middle of the log must move nothing.
+	case <-ctx.Done():
+		return nil
+	}
+	for _, loop := range []func(context.Context){
+		f.updateGuard, f.judgeFitness, f.placeAddresses, f.recordTakeovers, f.watchSuperseded,
+		f.transferLeadership, f.electOnLoss,
+	} {
+		wg.Go(func() { loop(ctx) })
+	}
+	if f.Addresses != nil && f.Node.Role != config.Witness {
+		wg.Go(func() { f.watchReach(ctx) })
+	}
+	return nil
+}
+
+// Leaving is true from the moment at which the node is asked to stop. The node sets it.
+func (f *Controller) Leaving() *watch.Value[bool] { return &f.leaving }
+
+// briefing is how new the guard's setup and this node's fitness are.
+type briefing struct {
+	revision uint64 // in force when the fitness was judged
+	index    uint64 // of the view that the setup was made of
+}
+
+// AwaitBriefed returns when the fitness and the setup for the guard are as new as the node is now.
+// A guard acts at once on the first message of a successor, so an older one would cost the
+// addresses.
+func (f *Controller) AwaitBriefed(ctx context.Context) error {
+	revision, index := f.Running.Get().Revision, f.Views.Get().Index
+	_, err := f.briefed.Wait(ctx, func(b briefing) bool { return b.revision >= revision && b.index >= index })
+	return err
+}

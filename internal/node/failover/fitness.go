@@ -1,0 +1,104 @@
+package failover
+
+import (
+	"context"
+	"slices"
+
+	"github.com/skeinlb/skein/api"
+	"github.com/skeinlb/skein/cluster"
+	"github.com/skeinlb/skein/config"
+	"github.com/skeinlb/skein/internal/vipstate"
+	"github.com/skeinlb/skein/state"
+	"github.com/skeinlb/skein/vip"
+)
+
+// judgeFitness tells the guard whether this node may hold addresses: its engine runs a
+// configuration, and its log works. With a failed disk it keeps addresses that cannot move, because
+// the engine needs no disk.
+func (f *Controller) judgeFitness(ctx context.Context) {
+	for changed := true; ; {
+		running, runningChanged := f.Running.Watch()
+		disk, diskChanged := f.Cluster.Disk().Watch()
+		_, outdated := f.Cluster.Outdated().Watch()
+		var guardChanged, membersChanged <-chan struct{} // Peers matter only after the disk has failed.
+		if disk != nil {
+			var guard vip.State
+			var members []cluster.Member
+			guard, guardChanged = f.Guard.State().Watch()
+			members, membersChanged = f.Cluster.Members().Watch()
+			stranded := !canMove(f.Node, f.Views.Get(), f.Cluster.Voters().Get(), guard, members)
+			changed = f.stranded.Swap(stranded) != stranded || changed
+		}
+		if changed { // The guard's report may be its answer to the last one.
+			f.reportFitness(running, disk)
+			f.briefed.Update(func(b briefing) briefing { b.revision = running.Revision; return b })
+		}
+		changed = true
+		select {
+		case <-runningChanged:
+		case <-diskChanged:
+		case <-outdated:
+		case <-guardChanged:
+			changed = false
+		case <-membersChanged:
+			changed = false
+		case <-ctx.Done():
+			return
+		}
+	}
+}
+
+// canMove reports whether the addresses of a node with a failed disk can go to another one. That
+// takes a working balancer, and a majority of voters that can store the placement. A pair needs no
+// majority. An unknown node counts as working.
+func canMove(self *config.Node, v *state.View, voters cluster.VoterSet, guard vip.State, members []cluster.Member) bool {
+	successor, votes := false, 0
+	for _, m := range v.Nodes {
+		p, known := guard.Peers[m.Name]
+		diskFailed := func(o cluster.Member) bool { return o.Name == m.Name && ReadSummary(o.Meta).DiskFailed }
+		if m.Name == self.Name || known && vipstate.Gone(p) || slices.ContainsFunc(members, diskFailed) {
+			continue
+		}
+		if _, drained := v.Drained[m.Name]; m.Role == state.Balancer && !drained {
+			successor = true
+		}
+		if voters.Has(m.Name) {
+			votes++
+		}
+	}
+	return successor && (votes > len(voters.Names)/2 || pairOf(self, v) != nil)
+}
+
+// reportFitness judges and reports in one step, so an older judgement cannot follow Release.
+func (f *Controller) reportFitness(running api.Running, disk error) {
+	f.fitMu.Lock()
+	defer f.fitMu.Unlock()
+	f.Guard.SetFit(f.fit(running, disk))
+}
+
+// Release makes the guard release all addresses, and take none again.
+func (f *Controller) Release() {
+	f.released.Store(true)
+	f.reportFitness(api.Running{}, nil)
+}
+
+func (f *Controller) fit(running api.Running, disk error) (ok bool, why string) {
+	switch {
+	case f.Node.Role == config.Witness:
+		return false, "a witness holds no addresses"
+	case f.released.Load():
+		return false, "the agent is stopping"
+	case disk != nil && !f.stranded.Load():
+		return false, disk.Error()
+	case f.Cluster.Outdated().Get() != nil:
+		return false, f.Cluster.Outdated().Get().Error()
+	case running.Revision == 0 && running.Error != "":
+		return false, running.Error
+	case running.Revision == 0:
+		return false, "no configuration is in force yet"
+	}
+	return true, ""
+}
+
+// Released reports whether Release was called.
+func (f *Controller) Released() bool { return f.released.Load() }

@@ -1,0 +1,211 @@
+package failover
+
+import (
+	"context"
+	"net/netip"
+	"reflect"
+	"slices"
+
+	"github.com/skeinlb/skein/cluster"
+	"github.com/skeinlb/skein/config"
+	"github.com/skeinlb/skein/state"
+	"github.com/skeinlb/skein/vip"
+)
+
+// updateGuard sends members, voters, keys, VIPs and placements to the guard, as soon as they are
+// applied here. The guard claims the placements on this node.
+func (f *Controller) updateGuard(ctx context.Context) {
+	var sent *state.View
+	var sentVoters cluster.VoterSet
+	var secrets vrrpSecrets
+	fill := func(v *state.View) (*config.Config, error) { return v.Fill(v.Config, f.Cluster.SealKey().Open) }
+	for {
+		view, viewChanged := f.Views.Watch()
+		voters, votersChanged := f.Cluster.Voters().Watch()
+		guard, guardChanged := f.Guard.State().Watch()
+		f.BeforeSetup(view, guard)
+		if view.Founded() && len(voters.Names) > 0 && (view != sent || !reflect.DeepEqual(voters, sentVoters)) {
+			sent, sentVoters = view, voters
+			if err := secrets.update(view, fill); err != nil {
+				f.Log.Error("passwords and keys of VRRP groups could not be read; the former ones stay", "why", err)
+			}
+			s := setup(f.Node, view, voters)
+			secrets.addTo(s.VIPs)
+			if err := f.Guard.Update(s); err != nil {
+				f.Log.Error("guard refused the placements", "why", err)
+			}
+		}
+		f.briefed.Update(func(b briefing) briefing { b.index = view.Index; return b })
+		select {
+		case <-viewChanged:
+		case <-votersChanged:
+		case <-guardChanged:
+		case <-ctx.Done():
+			return
+		}
+	}
+}
+
+// heartbeats returns where the guard of the node at addr listens: UDP, one above the node's port.
+func heartbeats(addr netip.AddrPort) netip.AddrPort {
+	return netip.AddrPortFrom(addr.Addr(), addr.Port()+1)
+}
+
+// extraLinks returns where a guard listens on further heartbeat links.
+func extraLinks(addrs []netip.Addr, port uint16) []netip.AddrPort {
+	var also []netip.AddrPort
+	for _, a := range addrs[:min(len(addrs), vip.MaxLinks-1)] {
+		also = append(also, heartbeats(netip.AddrPortFrom(a, port)))
+	}
+	return also
+}
+
+// setup converts a view for the guard of the node self.
+func setup(self *config.Node, v *state.View, voters cluster.VoterSet) vip.Setup {
+	s := vip.Setup{
+		Self: self.Name, ClusterID: v.Cluster.ID, Keys: v.Keys.Heartbeat[:min(len(v.Keys.Heartbeat), vip.MaxKeys)],
+		Listen:    heartbeats(netip.AddrPortFrom(self.Advertise, self.Port)),
+		SelfVoter: voters.Has(self.Name), Witness: self.Role == config.Witness,
+		VotersIndex: voters.Index, Applied: v.Index,
+		Also: extraLinks(self.Heartbeat, self.Port),
+		Pair: pairOf(self, v), Generation: v.Cluster.Generation,
+	}
+	for _, f := range v.Former[max(0, len(v.Former)-vip.MaxFormer):] {
+		s.Former = append(s.Former, vip.Former{
+			Name: f.Name, Addr: heartbeats(f.Advertise), Also: extraLinks(f.Heartbeat, f.Advertise.Port()), Keys: f.Keys[:min(len(f.Keys), vip.MaxKeys)],
+		})
+	}
+	for _, m := range v.Nodes {
+		if m.Name == self.Name {
+			continue
+		}
+		s.Peers = append(s.Peers, vip.Peer{
+			Name: m.Name, Addr: heartbeats(m.Advertise), Voter: voters.Has(m.Name), Witness: m.Role == state.Witness,
+			Also: extraLinks(m.Heartbeat, m.Advertise.Port()),
+		})
+	}
+	if v.Config == nil {
+		return s
+	}
+	for _, c := range v.Config.VIPs {
+		iface := c.Interface
+		if iface == "" {
+			iface = self.Interface
+		}
+		one := vip.VIP{Name: c.Name, Addresses: c.Addresses, Interface: iface, RouterID: uint8(c.RouterID)}
+		if r := c.VRRP; r != nil {
+			one.VRRP = &vip.VRRP{ID: r.RouterID, Version: r.Version, Priority: r.Priority, Interval: r.Interval, Preempt: r.Preempt}
+		}
+		s.VIPs = append(s.VIPs, one)
+		if p, ok := v.Placements[c.Name]; ok {
+			// In a VRRP group another router may rightly have a new address.
+			s.Placements = append(s.Placements, vip.Placement{
+				VIP: p.VIP, Node: p.Node, Epoch: vip.Epoch(p.Epoch), Drain: p.Drain, First: p.First && c.VRRP == nil,
+			})
+		}
+	}
+	return s
+}
+
+// Confirmed reports whether every guard that holds or claims an address has the voters of that log
+// index. Only then may the voters change again. Without a guard this is known only if nothing is
+// placed.
+func (f *Controller) Confirmed(index uint64) bool {
+	s := f.Guard.State().Get()
+	if !s.Connected {
+		return len(f.Views.Get().Placements) == 0
+	}
+	return s.Confirmed >= index || len(s.Peers) == 0
+}
+
+// Grants reports whether a peer's guard would grant addresses now, according to its heartbeats.
+func (f *Controller) Grants(name string) bool {
+	s := f.Guard.State().Get()
+	p, known := s.Peers[name]
+	return !s.Connected || known && p.Alive && !p.Silent
+}
+
+// Heard reports whether a peer's agent runs, according to its guard's heartbeats.
+func (f *Controller) Heard(name string) bool {
+	s := f.Guard.State().Get()
+	p, known := s.Peers[name]
+	return !s.Connected || known && p.Alive && p.AgentAlive
+}
+
+// Explain returns why this node holds the VIP, or why it does not.
+func (f *Controller) Explain(name string) []string {
+	s := f.Guard.State().Get()
+	if !s.Connected {
+		return []string{"the guard does not run: " + s.Problem}
+	}
+	if lines := s.Explain[name]; len(lines) > 0 {
+		if why := f.reach.Get()[name].Lost; why != "" {
+			lines = append(slices.Clone(lines), "fewer clients can reach it here than before: "+why)
+		}
+		return lines
+	}
+	return []string{"the guard does not know this vip yet"}
+}
+
+// vrrpSecrets are the passwords and keys of VRRP groups. They are kept between views, so that a
+// failover does not wait for the parser.
+type vrrpSecrets struct {
+	revision, index uint64
+	groups          map[string]*config.VRRP // by VIP
+}
+
+// update reads the secrets if v has another configuration or other secrets. After an error the
+// former ones stay.
+func (s *vrrpSecrets) update(v *state.View, fill func(*state.View) (*config.Config, error)) error {
+	if v.Config == nil || s.revision == v.Revision.Number && s.index == v.SecretsIndex() {
+		return nil
+	}
+	groups := map[string]*config.VRRP{}
+	if slices.ContainsFunc(v.Config.VIPs, func(c *config.VIP) bool { return c.VRRP != nil }) {
+		filled, err := fill(v)
+		if err != nil {
+			return err
+		}
+		for _, c := range filled.VIPs {
+			groups[c.Name] = c.VRRP
+		}
+	}
+	*s = vrrpSecrets{v.Revision.Number, v.SecretsIndex(), groups}
+	return nil
+}
+
+// addTo writes the secrets into the VIPs of a setup.
+func (s *vrrpSecrets) addTo(vips []vip.VIP) {
+	for _, v := range vips {
+		group := s.groups[v.Name]
+		if v.VRRP == nil || group == nil {
+			continue
+		}
+		if v.VRRP.Version == 2 {
+			v.VRRP.Password = group.Password
+		}
+		if from, to := group.HMAC, &v.VRRP.HMAC; from != nil {
+			to.ActiveKey, to.Window = from.ActiveKey, from.Window
+			to.AcceptUnsigned, to.SendUnsigned = from.Mode != config.HMACEnforce, from.Mode == config.HMACReceiveOnly
+			for i, k := range from.Keys {
+				to.Keys[i].ID, to.Keys[i].Hex = k.ID, k.Hex
+			}
+		}
+	}
+}
+
+// watchSuperseded leaves the log when the guard learns that the cluster was recovered without this
+// node. The guard has already released its addresses.
+func (f *Controller) watchSuperseded(ctx context.Context) {
+	for {
+		guard, guardChanged := f.Guard.State().Watch()
+		if s := guard.Superseded; s != nil && guard.Connected {
+			f.Cluster.Supersede(s.By, s.Generation)
+		}
+		select {
+		case <-guardChanged:
+		case <-ctx.Done():
+			return
+		}
+	}
+}

@@ -1,0 +1,98 @@
+package failover
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"github.com/skeinlb/skein/state"
+	"github.com/skeinlb/skein/vip"
+)
+
+const (
+	giveAwayMost = 5 * time.Second       // for peers to take the addresses; they cannot without a quorum
+	giveAwayStep = 20 * time.Millisecond // between attempts
+	takerMost    = time.Second           // for a peer that has just restarted and is about to be fit
+	releaseMost  = time.Second           // for the guard to confirm the release, even after the drain
+)
+
+// GiveAway moves every address of this node to peers that can take it, and waits until they have.
+// It reports whether none is left. Established connections may be served for drain from then on. A
+// node with a failed disk gives nothing away: it has already released what can move.
+func (f *Controller) GiveAway(ctx context.Context, drain time.Duration) bool {
+	ctx, cancel := context.WithTimeout(ctx, giveAwayMost)
+	defer cancel()
+	tick := time.NewTicker(giveAwayStep)
+	defer tick.Stop()
+	patience := time.Now().Add(min(takerMost, drain/4))
+	for {
+		view, guard := f.Views.Get(), f.Guard.State().Get()
+		if len(guard.Held) == 0 && (!f.isPlacedHere(view) || f.Cluster.Disk().Get() != nil) || !guard.Connected {
+			return true
+		}
+		if f.isPlacedHere(view) {
+			ds := state.Away(view, f.health(view, guard, f.Cluster.Members().Get()), f.Node.Name, min(drain+giveAwayMost, state.MaxDrain))
+			if len(ds) == 0 && (!f.hasTakers(view) || !time.Now().Before(patience)) {
+				return false
+			}
+			for i := range ds {
+				ds[i].Why = f.Node.Name + " stops"
+			}
+			f.placeAll(ctx, f.Views.Get().Batches(ds))
+		}
+		select {
+		case <-tick.C:
+		case <-ctx.Done():
+			return len(f.Guard.State().Get().Held) == 0
+		}
+	}
+}
+
+// hasTakers reports whether another node could take addresses if it were fit.
+func (f *Controller) hasTakers(view *state.View) bool {
+	return slices.ContainsFunc(view.Nodes, func(m state.Node) bool {
+		_, drained := view.Drained[m.Name]
+		return m.Name != f.Node.Name && m.Role == state.Balancer && !drained
+	})
+}
+
+// AwaitRelease waits until the guard reports that it holds nothing. Only then do hooks run.
+func (f *Controller) AwaitRelease() {
+	ctx, cancel := context.WithTimeout(context.Background(), releaseMost)
+	defer cancel()
+	_, _ = f.Guard.State().Wait(ctx, func(s vip.State) bool { return len(s.Held) == 0 || !s.Connected })
+}
+
+// OnlyInVRRPGroups reports whether all that this node holds is in VRRP groups. Their backups take
+// over as soon as it releases the addresses, so it should not keep them while it drains.
+func (f *Controller) OnlyInVRRPGroups() bool {
+	view := f.Views.Get()
+	held := false
+	for name := range f.Guard.State().Get().Held {
+		if view.Config == nil {
+			return false
+		}
+		if v := view.Config.VIP(name); v == nil || v.VRRP == nil {
+			return false
+		}
+		held = true
+	}
+	return held
+}
+
+// WouldFailBack reports whether an address would return to this node, which is fit until Release.
+// Then the leader must learn of the stop before the first address moves.
+func (f *Controller) WouldFailBack() bool {
+	view := f.Views.Get()
+	for name, p := range view.Placements {
+		if view.Config == nil || p.Node != f.Node.Name {
+			continue
+		}
+		for _, in := range state.Unit(view, name) {
+			if c := view.Config.VIP(in); c != nil && c.Failback > 0 {
+				return true
+			}
+		}
+	}
+	return false
+}

@@ -1,0 +1,74 @@
+package failover
+
+import (
+	"context"
+	"errors"
+	"path/filepath"
+	"time"
+
+	"github.com/skeinlb/skein/cluster"
+	"github.com/skeinlb/skein/config"
+	"github.com/skeinlb/skein/state"
+	"github.com/skeinlb/skein/vip"
+)
+
+// PairFile is where the guard stores the generation at which this node has taken addresses.
+const PairFile = "pair.json"
+
+// pairOf returns the guard's settings for a pair, or nil if the cluster is none.
+func pairOf(self *config.Node, v *state.View) *vip.Pair {
+	if v.Config == nil || v.Config.Pair == nil || !v.Pair() {
+		return nil
+	}
+	p := v.Config.Pair
+	return &vip.Pair{Available: p.Mode == config.PairAvailable, Tiebreak: p.Tiebreak, File: filepath.Join(self.DataDir, PairFile)}
+}
+
+// recordTakeovers commits what a guard of a pair has taken without the log, once this node leads.
+func (f *Controller) recordTakeovers(ctx context.Context) {
+	for {
+		lead, leaderChanged := f.Cluster.Leadership().Watch()
+		view, viewChanged := f.Views.Watch()
+		guard, guardChanged := f.Guard.State().Watch()
+		if lead.Self && lead.Barrier && guard.Connected && pairOf(f.Node, view) != nil {
+			for _, c := range adoptions(view, guard) {
+				f.adopt(ctx, c)
+			}
+		}
+		select {
+		case <-leaderChanged:
+		case <-viewChanged:
+		case <-guardChanged:
+		case <-ctx.Done():
+			return
+		}
+	}
+}
+
+// adoptions returns the placements that the guards have and the log lacks.
+func adoptions(v *state.View, guard vip.State) []state.Adopt {
+	var out []state.Adopt
+	for _, p := range v.SortedPlacements() {
+		taken, known := guard.Newest[p.VIP]
+		e := state.Epoch(taken.Epoch)
+		if n, member := v.Node(taken.Node); !known || !member || n.Role != state.Balancer {
+			continue
+		}
+		if by := e.Compare(p.Epoch); by > 0 || by == 0 && taken.Node != p.Node {
+			out = append(out, state.Adopt{VIP: p.VIP, Node: taken.Node, Epoch: e, Expect: p.Epoch})
+		}
+	}
+	return out
+}
+
+func (f *Controller) adopt(ctx context.Context, c state.Adopt) {
+	ctx, cancel := context.WithTimeout(ctx, 2*time.Second)
+	defer cancel()
+	switch err := f.Propose(ctx, c); {
+	case err == nil:
+		f.Log.Info("vip taken", "vip", c.VIP, "node", c.Node, "epoch", c.Epoch.String())
+	case errors.Is(err, state.ErrStaleEpoch), errors.Is(err, cluster.ErrNoLeader): // The next view decides.
+	default:
+		f.Log.Warn("the vip that a node of the pair took could not be recorded in the log", "vip", c.VIP, "node", c.Node, "err", err)
+	}
+}

@@ -1,0 +1,164 @@
+package failover
+
+import (
+	"context"
+	"errors"
+	"maps"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/skeinlb/skein/cluster"
+	"github.com/skeinlb/skein/internal/vipstate"
+	"github.com/skeinlb/skein/state"
+	"github.com/skeinlb/skein/vip"
+)
+
+// placeAddresses commits new placements while this node leads and has applied all that was
+// committed before its term. Every node counts the losses of the others, because it may become the
+// leader.
+func (f *Controller) placeAddresses(ctx context.Context) {
+	past, newest := histories{}, newRevision{}
+	for {
+		lead, leaderChanged := f.Cluster.Leadership().Watch()
+		view, viewChanged := f.Views.Watch()
+		guard, guardChanged := f.Guard.State().Watch()
+		members, membersChanged := f.Cluster.Members().Watch()
+		_, runningChanged := f.Running.Watch()
+		_, hostChanged := f.Checks.Watch()
+		now := time.Now()
+		var wake time.Time
+		var returns []failback
+		if guard.Connected && !guard.Silent {
+			health := f.health(view, guard, members)
+			wake = past.note(now, health, absences(view, members))
+			if until := past.flapping(now); !maps.Equal(until, f.flapping.Get()) {
+				f.flapping.Set(until)
+			}
+			if at := newest.expect(now, view, health); !at.IsZero() && (wake.IsZero() || at.Before(wake)) {
+				wake = at
+			}
+			if lead.Self && lead.Barrier {
+				decisions, later := state.Placements(view, health, f.Node.Name)
+				f.placeAll(ctx, view.Batches(decisions))
+				for _, r := range later {
+					at := now.Add(r.In)
+					if returns = append(returns, failback{r.VIP, r.Node, at}); wake.IsZero() || at.Before(wake) {
+						wake = at
+					}
+				}
+			}
+		}
+		f.returns.Set(returns)
+		var due <-chan time.Time
+		if !wake.IsZero() {
+			due = time.After(time.Until(wake))
+		}
+		select {
+		case <-leaderChanged:
+		case <-viewChanged:
+		case <-guardChanged:
+		case <-membersChanged:
+		case <-runningChanged:
+		case <-hostChanged:
+		case <-due:
+		case <-ctx.Done():
+			return
+		}
+	}
+}
+
+// failback is a VIP that will return to a node, unless something changes before.
+type failback struct {
+	vip, node string
+	at        time.Time
+}
+
+// placeAll proposes the decisions together, so that they share writes to the disks, and waits for
+// the results.
+func (f *Controller) placeAll(ctx context.Context, batches []state.Batch) {
+	var all sync.WaitGroup
+	for _, b := range batches {
+		all.Go(func() { f.place(ctx, b) })
+	}
+	all.Wait()
+}
+
+func (f *Controller) place(ctx context.Context, b state.Batch) {
+	ctx, cancel := context.WithTimeout(ctx, 2*time.Second)
+	defer cancel()
+	err := f.Propose(ctx, b.Command)
+	placed := f.Views.Get().Placements
+	for _, d := range b.Decisions {
+		switch {
+		case errors.Is(err, state.ErrStaleEpoch): // Another decision came first.
+		case err != nil:
+			f.Log.Warn("vip could not be placed", "vip", d.VIP, "node", d.Node, "because", d.Why, "err", err)
+		case len(b.Decisions) == 1 || placed[d.VIP].Node == d.Node:
+			f.Log.Info("vip placed", "vip", d.VIP, "node", d.Node, "why", d.Why)
+		}
+	}
+}
+
+// health combines heartbeats and gossip for every known node. A peer is gone only if a majority has
+// lost it, or its own guard has reported that.
+func (f *Controller) health(v *state.View, s vip.State, members []cluster.Member) map[string]state.NodeHealth {
+	h := make(map[string]state.NodeHealth, len(v.Nodes))
+	for _, m := range v.Nodes {
+		if m.Name == f.Node.Name {
+			running := f.Running.Get()
+			h[m.Name] = state.NodeHealth{
+				Alive: true, Fit: s.Fit, Unable: slices.Sorted(maps.Keys(s.Unable)), Runs: running.Revision, Failed: FailedRevision(running),
+				Stopping: f.leaving.Get(), Blocked: f.BlockedVIPs(v.Config), Reach: reachOf(f.reach.Get()),
+				HostUnfit: len(f.Checks.Unfit()) > 0, Penalty: f.Checks.Penalty(),
+			}
+			continue
+		}
+		if p, known := s.Peers[m.Name]; known && (p.Age >= 0 || p.ConfirmedDead) {
+			h[m.Name] = state.NodeHealth{Alive: !vipstate.Gone(p), Fit: p.Fit, Unable: p.Unable, Unheard: true}
+		}
+	}
+	for _, m := range members {
+		if known, ok := h[m.Name]; ok {
+			summary := ReadSummary(m.Meta)
+			if known.Short, known.Down = summary.Short, summary.Down; m.Name != f.Node.Name {
+				known.Runs, known.Failed, known.Blocked, known.Stopping = summary.Runs, summary.Failed, summary.Blocked, summary.Stopping && m.Alive
+				known.Reach, known.HostUnfit, known.Penalty = unpackReach(summary.Reach, v), summary.HostUnfit, summary.Penalty
+				known.Unheard = summary.Runs == 0 // Without a configuration it checks no servers.
+			}
+			h[m.Name] = known
+		}
+	}
+	return h
+}
+
+// newRevisionFor is how long peers get to apply a new revision before its VIPs are placed. They
+// need some 10 ms longer than the leader, which would otherwise get all of them.
+const newRevisionFor = 500 * time.Millisecond
+
+// newRevision is the newest revision that this node has seen, and since when.
+type newRevision struct {
+	revision uint64
+	since    time.Time
+}
+
+// expect marks the live nodes that may still become fit with a new revision; a guard reports that
+// shortly after its node runs the revision. It returns when the wait ends, or zero if there is
+// none.
+func (f *newRevision) expect(now time.Time, v *state.View, health map[string]state.NodeHealth) (again time.Time) {
+	newest := v.Revision.Number
+	if newest != f.revision {
+		f.revision, f.since = newest, now
+	}
+	if newest == 0 || now.Sub(f.since) >= newRevisionFor {
+		return again
+	}
+	for name, h := range health {
+		if h.Alive && !h.Fit && h.Failed < newest {
+			h.Coming = true
+			health[name] = h
+			again = f.since.Add(newRevisionFor)
+		}
+	}
+	return again
+}

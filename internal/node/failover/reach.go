@@ -1,0 +1,170 @@
+package failover
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"net/netip"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/skeinlb/skein/api"
+	"github.com/skeinlb/skein/internal/segment"
+	"github.com/skeinlb/skein/internal/vipstate"
+	"github.com/skeinlb/skein/internal/watch"
+	"github.com/skeinlb/skein/state"
+	"github.com/skeinlb/skein/vip"
+)
+
+// reachPoll is how often the neighbours are probed.
+const reachPoll = time.Second
+
+// watchReach finds out how well clients reach each VIP at this node. The leader compares the nodes.
+func (f *Controller) watchReach(ctx context.Context) {
+	var look segment.Watch
+	defer look.Close()
+	alone := 0 // probes in a row that no running peer has answered
+	for {
+		view, guard := f.Views.Get(), f.Guard.State().Get()
+		now := look.Look(time.Now(), networks(view, guard))
+		if alone++; !peerBalancerRuns(view, guard) || !slices.ContainsFunc(slices.Collect(maps.Values(now)), func(r segment.Reach) bool { return r.Alone }) {
+			alone = 0
+		}
+		for name, r := range now {
+			if r.Alone && alone >= aloneProbes {
+				r.Lost = fmt.Sprintf("this node does not receive anything from the other nodes on the network of %s any more", guard.Interfaces[name].Name)
+				now[name] = r
+			}
+		}
+		if was := f.reach.Get(); !maps.Equal(was, now) {
+			f.reach.Set(now)
+			for _, name := range slices.Sorted(maps.Keys(now)) {
+				if why := now[name].Lost; why != was[name].Lost {
+					f.Log.Warn("clients may not reach an address on this host", "vip", name, "why", why, "before", was[name].Lost)
+				}
+			}
+		}
+		select {
+		case <-watch.Again(reachPoll):
+		case <-ctx.Done():
+			return
+		}
+	}
+}
+
+// aloneProbes is how many probes a running peer must miss. One that has just started answers late.
+const aloneProbes = 4
+
+// peerBalancerRuns reports whether heartbeats of another balancer arrive.
+func peerBalancerRuns(v *state.View, guard vip.State) bool {
+	return slices.ContainsFunc(v.Nodes, func(m state.Node) bool {
+		p := guard.Peers[m.Name]
+		return m.Role == state.Balancer && p.Alive && p.AgentAlive
+	})
+}
+
+// networks returns the VIPs with the interfaces that the guard has found for them.
+func networks(v *state.View, guard vip.State) (vips []segment.VIP) {
+	if v.Config == nil {
+		return nil
+	}
+	for _, c := range v.Config.VIPs {
+		link, linked := guard.Interfaces[c.Name]
+		if !linked || len(c.Addresses) == 0 {
+			continue
+		}
+		var addrs []netip.Addr
+		for _, a := range c.Addresses {
+			addrs = append(addrs, a.Addr())
+		}
+		vips = append(vips, segment.VIP{Name: c.Name, Interface: link.Name, Addresses: addrs})
+	}
+	return vips
+}
+
+// reachOf converts the findings for a placement.
+func reachOf(found map[string]segment.Reach) map[string]state.Reach {
+	reach := map[string]state.Reach{}
+	for name, r := range found {
+		if r.Known {
+			reach[name] = state.Reach{Known: true, Gateways: r.Gateways, Nodes: r.Nodes, Hosts: r.Hosts}
+		}
+	}
+	return reach
+}
+
+// reachMost bounds the VIPs in gossip that differ from the most common value.
+const reachMost = 6
+
+// packReach shortens the findings for gossip: the most common value is sent once, without a name.
+func packReach(reach map[string]state.Reach) map[string]state.Reach {
+	if len(reach) == 0 {
+		return nil
+	}
+	count := map[state.Reach]int{}
+	var most state.Reach
+	for _, name := range slices.Sorted(maps.Keys(reach)) {
+		r := reach[name]
+		if count[r]++; count[r] > count[most] {
+			most = r
+		}
+	}
+	packed := map[string]state.Reach{"": most}
+	for _, name := range slices.Sorted(maps.Keys(reach)) {
+		if r := reach[name]; r != most && len(packed) <= reachMost {
+			packed[name] = r
+		}
+	}
+	return packed
+}
+
+// unpackReach reverses packReach for the VIPs of v. One that was not probed gets the common value.
+func unpackReach(packed map[string]state.Reach, v *state.View) map[string]state.Reach {
+	if len(packed) == 0 {
+		return nil
+	}
+	reach := map[string]state.Reach{}
+	for _, name := range v.Scope.VIPs {
+		r, ok := packed[name]
+		if !ok {
+			r = packed[""]
+		}
+		r.Known = true
+		reach[name] = r
+	}
+	return reach
+}
+
+// unreachableAlarms returns an alarm for each VIP that fewer clients reach here than before.
+func unreachableAlarms(node string, v *state.View, held map[string]vip.Holding, found map[string]segment.Reach) (as []api.Alarm) {
+	for _, name := range slices.Sorted(maps.Keys(found)) {
+		why := found[name].Lost
+		if why == "" {
+			continue
+		}
+		a := api.Alarm{
+			Code: "address_unreachable", Subject: name, Severity: api.Warning, Node: node, What: fmt.Sprintf("clients may not reach vip %s on this host: %s", name, why),
+			Hint: "correct this host's network; the address moves to a node with a better connection, if there is one",
+		}
+		if _, here := held[name]; here {
+			a.Severity, a.What = api.Critical, fmt.Sprintf("vip %s (%s) is held here, and clients may not reach it: %s", name, joinAddresses(vipstate.Addresses(v, name)), why)
+		}
+		as = append(as, a)
+	}
+	return as
+}
+
+func joinAddresses(addrs []netip.Addr) string {
+	var s []string
+	for _, a := range addrs {
+		s = append(s, a.String())
+	}
+	return strings.Join(s, ", ")
+}
+
+// WatchReach returns Summary.Reach, and a channel that is closed when it has changed.
+func (f *Controller) WatchReach() (map[string]state.Reach, <-chan struct{}) {
+	found, changed := f.reach.Watch()
+	return packReach(reachOf(found)), changed
+}

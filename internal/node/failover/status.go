@@ -1,0 +1,270 @@
+package failover
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"syscall"
+	"time"
+
+	"github.com/skeinlb/skein/api"
+	"github.com/skeinlb/skein/cluster"
+	"github.com/skeinlb/skein/config"
+	"github.com/skeinlb/skein/internal/alarm"
+	"github.com/skeinlb/skein/state"
+	"github.com/skeinlb/skein/vip"
+)
+
+// Status is the Controller's part of a node's report.
+type Status struct {
+	Guard    api.GuardReport
+	VIPs     []api.HeldVIP
+	Peers    []api.PeerReport
+	Flapping []string
+	Returns  []api.Return
+	Alarms   alarm.List
+}
+
+// Status returns the status for a view and the guard's state.
+func (f *Controller) Status(view *state.View, guard vip.State) Status {
+	fit, why := f.fit(f.Running.Get(), f.Cluster.Disk().Get())
+	if fit && guard.Connected && !guard.Fit { // A loop of the engine hangs, for example.
+		fit, why = false, guard.Unfit
+	}
+	r := Status{
+		Guard: api.GuardReport{
+			Running: guard.Connected, Version: guard.Version, Profile: guard.Profile, ProfileWhy: guard.ProfileWhy, Dropped: guard.Dropped, RealTime: guard.RealTime, Gate: guard.Gate,
+			LatenessMs: float64(guard.Lateness.Microseconds()) / 1000, Fit: fit, FitReason: why,
+			Pair: reportPair(guard.Pair),
+		},
+		Flapping: slices.Sorted(maps.Keys(f.flapping.Get())),
+	}
+	for _, b := range f.returns.Get() {
+		r.Returns = append(r.Returns, api.Return{VIP: b.vip, Node: b.node, InMs: max(time.Until(b.at).Milliseconds(), 0)})
+	}
+	r.VIPs, r.Peers = reportHeld(view, guard), f.reportPeers(guard)
+	for _, name := range slices.Sorted(maps.Keys(guard.Unable)) {
+		r.Guard.Unable = append(r.Guard.Unable, api.UnableVIP{Name: name, Why: guard.Unable[name]})
+	}
+	as := &r.Alarms
+	f.guardAlarms(as, view, guard)
+	f.vipAlarms(as, view, guard)
+	vrrpAuthAlarms(as, guard)
+	for _, why := range f.Checks.Unfit() {
+		as.Warning("host_unfit", strings.SplitN(why, ": ", 2)[0], "correct the cause: the node then takes addresses again by itself. Until then they move to a fit node, if there is one", "this host is unfit for addresses: %s", why)
+	}
+	return r
+}
+
+// reportLinks describes the heartbeat links to a peer, if there is more than one.
+func reportLinks(links []vip.PeerLink) []api.LinkReport {
+	if len(links) < 2 {
+		return nil
+	}
+	var rs []api.LinkReport
+	for _, l := range links {
+		age := l.Age.Milliseconds()
+		if l.Age < 0 {
+			age = -1
+		}
+		rs = append(rs, api.LinkReport{Address: l.Addr, Up: l.Up, AgeMs: age, RTTUs: l.RTT.Microseconds()})
+	}
+	return rs
+}
+
+// unreachableAfter is how long a voter may be heard but not reached before that is an alarm. An
+// agent sends heartbeats before it listens.
+const unreachableAfter = 3 * time.Second
+
+// reachAlarms is about voters that are heard but not reached by TCP. Nothing else shows that while
+// a third node connects the two.
+func (f *Controller) reachAlarms(now time.Time, reaches map[string]cluster.Reach) []api.Alarm {
+	var as alarm.List
+	for _, name := range slices.Sorted(maps.Keys(reaches)) {
+		way := reaches[name]
+		if way.OK || way.Since.IsZero() || now.Sub(way.Since) < unreachableAfter {
+			continue
+		}
+		as.Warning("peer_unreachable", name,
+			fmt.Sprintf("open port %d/tcp between %s and %s in both directions: without a third node, these two could not take over addresses", f.Node.Port, f.Node.Name, name),
+			"heartbeats of %s arrive, but TCP connections to it have failed for %v: %v", name, now.Sub(way.Since).Round(time.Second), way.Err)
+	}
+	return as
+}
+
+// linkAlarms is about the guard's version and its links to peers and clients.
+func (f *Controller) linkAlarms(guard vip.State) []api.Alarm {
+	var as alarm.List
+	if !guard.Connected {
+		return nil // That is an alarm of its own.
+	}
+	restart := "`skein node drain " + f.Node.Name + "`, which moves its addresses away, `systemctl restart skein-guard skein` on that host, `skein node enable " + f.Node.Name + "`"
+	if guard.Problem != "" {
+		as.Warning("guard_refused_settings", "", "`journalctl -u skein-guard`, or guard.log in the data_dir, says why. If the guard is older than the agent, restart it: "+restart, "the guard refused new settings and continues with the former ones: %s", guard.Problem)
+	}
+	if guard.Unknown != "" {
+		as.Warning("guard_ignores_setting", "", restart, "the guard of this node is older than its agent and does not know %q, which has no effect", guard.Unknown)
+	}
+	if r := guard.Reads; r != (vip.Formats{}) && r.Newest < vip.OwnFormats().Newest {
+		as.Warning("guard_outdated", "", "restart it before the next upgrade: "+restart,
+			"the guard of this node is older than its agent: it reads heartbeats in %v, a new guard reads %v", r, vip.OwnFormats())
+	}
+	for _, name := range slices.Sorted(maps.Keys(guard.Peers)) {
+		if why := guard.Peers[name].NotUnderstood; why != "" {
+			as.Warning("heartbeats_unreadable", name, "install the newer version on the node with the older guard, and restart that guard: `skein node drain NODE`, then `systemctl restart skein-guard skein` on that host, then `skein node enable NODE`",
+				"heartbeats of %s cannot be read, so it counts as silent: %s", name, why)
+		}
+	}
+	broken := map[int]bool{} // On links that are broken here, every peer is silent.
+	for k, l := range guard.Links {
+		if l.Problem != "" {
+			broken[k] = true
+			hint := "give this host the address, or correct advertise or heartbeat in node.hcl"
+			if strings.Contains(l.Problem, syscall.EPERM.Error()) {
+				hint = "a firewall on this host drops them: permit UDP from and to that port"
+			}
+			as.Warning("heartbeats_not_sent", l.Addr, hint, "heartbeats cannot be sent from %s: %s", l.Addr, l.Problem)
+		}
+	}
+	for _, name := range slices.Sorted(maps.Keys(guard.Peers)) {
+		p := guard.Peers[name]
+		for k, l := range p.Links {
+			if !p.Alive || l.Up || broken[k] {
+				continue
+			}
+			silent := "none has ever arrived there"
+			if l.Age >= 0 {
+				silent = fmt.Sprintf("none for %v", l.Age.Round(time.Second))
+			}
+			as.Warning("heartbeat_link_down", name+" "+l.Addr, "correct the network between "+l.Addr+" and this host: if the other link fails too, the node counts as dead",
+				"heartbeats of %s do not arrive over link %d (%s): %s; another link works", name, k+1, l.Addr, silent)
+		}
+	}
+	if f.Node.Role == config.Balancer {
+		for _, name := range slices.Sorted(maps.Keys(guard.Unable)) {
+			as.Warning("cannot_hold_address", name, "`skein vip explain "+name+"` gives the reason", "this node could not hold vip %s: %s", name, guard.Unable[name])
+		}
+	}
+	return as
+}
+
+// reportHeld describes the VIPs that this node holds.
+func reportHeld(view *state.View, guard vip.State) (all []api.HeldVIP) {
+	for name, h := range guard.Held {
+		held := api.HeldVIP{Name: name, Epoch: h.Epoch.String(), Since: h.Since, LeaseLeftMs: h.LeaseLeft.Milliseconds()}
+		if g, in := guard.Routers[name]; in {
+			held.VRRP = &api.VRRP{RouterID: g.ID, State: g.State, Active: g.Active, Why: g.Why}
+		}
+		if view.Config != nil {
+			if v := view.Config.VIP(name); v != nil {
+				for _, a := range v.Addresses {
+					held.Addresses = append(held.Addresses, a.Addr().String())
+				}
+				held.Interface = v.Interface
+			}
+		}
+		all = append(all, held)
+	}
+	return all
+}
+
+// reportPeers describes the peers as this node sees them.
+func (f *Controller) reportPeers(guard vip.State) (all []api.PeerReport) {
+	reaches := f.Cluster.Reaches().Get()
+	for name, p := range guard.Peers {
+		age := p.Age.Milliseconds()
+		if p.Age < 0 {
+			age = -1
+		}
+		said := api.PeerReport{
+			Name: name, Alive: p.Alive, Fit: p.Fit, Holds: slices.Clone(p.Held), AgeMs: age, RTTUs: p.RTT.Microseconds(), Links: reportLinks(p.Links),
+		}
+		if way, tried := reaches[name]; tried {
+			if said.Reached = &way.OK; !way.OK {
+				said.ReachError = way.Err.Error()
+				if !way.Since.IsZero() {
+					said.UnreachedMs = time.Since(way.Since).Milliseconds()
+				}
+			}
+		}
+		all = append(all, said)
+	}
+	return all
+}
+
+// guardAlarms is about the guard and the paths to other hosts.
+func (f *Controller) guardAlarms(as *alarm.List, view *state.View, guard vip.State) {
+	if !guard.Connected {
+		as.Critical("guard_down", "", "`systemctl status skein-guard` on that host, or guard.log in its data_dir, says why", "the guard does not run, so this node cannot hold an address: %s", guard.Problem)
+	} else if f.Node.Role == config.Balancer && len(view.Scope.VIPs) > 0 && guard.Gate != "" && guard.Gate != "nftables" {
+		as.Warning("arp_gate_missing", "", "`modprobe nf_tables` on this host", "the ARP gate does not work, so this host would answer for an address for up to 3 s after its guard hangs: %s", guard.Gate)
+	}
+	if a := f.missing.Get(); a.IsValid() {
+		as.Warning("advertise_address_missing", "", "give this host the address, or correct advertise in node.hcl; the node waits for the address",
+			"other nodes cannot reach this one: %v (advertise) is not an address of this host", a)
+	}
+	*as = append(*as, f.linkAlarms(guard)...)
+	*as = append(*as, f.reachAlarms(time.Now(), f.Cluster.Reaches().Get())...)
+	*as = append(*as, unreachableAlarms(f.Node.Name, view, guard.Held, f.reach.Get())...)
+}
+
+// vipAlarms is about addresses and their holders.
+func (f *Controller) vipAlarms(as *alarm.List, view *state.View, guard vip.State) {
+	for _, name := range slices.Sorted(maps.Keys(guard.Routers)) {
+		r := guard.Routers[name]
+		if r.Differs != "" {
+			as.Critical("vrrp_addresses_differ", name, "configure the same addresses on both, link-local ones included. Until then the other router ignores this node and keeps the address",
+				"vip %s: another router of its VRRP group has other addresses: %s", name, r.Differs)
+		}
+		if _, here := guard.Held[name]; !here || r.State == "active" {
+			continue
+		}
+		hint := "`skein vip explain " + name + "` gives the reason"
+		if r.Active != "" {
+			hint += "; the address comes here when that router stops"
+		}
+		as.Warning("vrrp_not_active", name, hint, "vip %s is not on this node's link: %v", name, r)
+	}
+	for _, a := range f.strays.Get() {
+		as.Critical("address_stray", a, "remove it with `ip addr del`, and from the program or file that adds it, for example keepalived or the network configuration. Otherwise two hosts answer for the address when skein stops here",
+			"%s is on an interface of this host, which is not its holder", a)
+	}
+	for _, c := range guard.Conflicts {
+		if c.Stranger {
+			as.Critical("address_conflict", c.Address.String(), "find the machine with that MAC and remove the address there", "a machine that is not a node uses a virtual address: %v", c)
+		}
+	}
+	if f.Cluster.Leadership().Get().Self {
+		flapping := f.flapping.Get()
+		for _, name := range slices.Sorted(maps.Keys(flapping)) {
+			if _, member := view.Node(name); !member {
+				continue // It was removed meanwhile.
+			}
+			as.Warning("node_flapping", name, "read the logs of its agent and its guard for the reason: `journalctl -u skein -u skein-guard` on that host", "%s was lost %d times within %v: it gets addresses only when no other node can, until %s",
+				name, flapLosses, flapWindow, flapping[name].Format(time.TimeOnly))
+		}
+	}
+}
+
+// vrrpAuthAlarms is about routers whose advertisements fail authentication.
+func vrrpAuthAlarms(as *alarm.List, guard vip.State) {
+	for _, name := range slices.Sorted(maps.Keys(guard.Routers)) {
+		if why := guard.Routers[name].AuthFailure; why != "" {
+			as.Critical("vrrp_auth_failed", name, "write the same `password` or `auth_hmac` into the vrrp block as the other router has. With auth_hmac, both may hold the address until then",
+				"vip %s: VRRP authentication fails: %s", name, why)
+		}
+	}
+}
+
+// reportPair describes the guard's view of the pair.
+func reportPair(p *vip.Standing) *api.PairReport {
+	if p == nil {
+		return nil
+	}
+	r := &api.PairReport{Apart: p.Apart, Reaches: p.Reaches, Problem: p.Problem, Generation: p.Generation}
+	for _, t := range p.Tiebreak {
+		r.Tiebreak = append(r.Tiebreak, api.TieReport{Address: t.Addr, Up: t.Up})
+	}
+	return r
+}
