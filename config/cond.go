@@ -71,6 +71,8 @@ const (
 	FieldGroup     // of the expression of a Replace: Name is its number
 
 	FieldDestination // the address that the client connected to; only InCIDR looks at it
+
+	FieldUser // Texts alone have it: the name with which the client logs in to a userlist.
 )
 
 func (f Field) String() string {
@@ -105,6 +107,8 @@ func (f Field) String() string {
 		return "status"
 	case FieldDestination:
 		return "destination"
+	case FieldUser:
+		return "user"
 	case FieldGroup:
 		return "group"
 	}

@@ -338,8 +338,6 @@ func (p *parser) redirect(e, status hclsyntax.Expression) (*Redirect, *Text) {
 		v = strings.Trim(t.String(), `"`)
 		to = t.sample()
 		if f := t.Parts[0].Value.Field; f == FieldHeader || f == FieldQuery || f == FieldCookie {
-			p.warnf(e.Range(), `write the host in front, as in "https://www.example.com${path}"`,
-				"this redirect begins with a value from the request, so a link could lead clients to any other site")
 			to = "/" + to
 		}
 	}

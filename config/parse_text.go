@@ -18,13 +18,13 @@ import (
 const maxValues = limits.TemplateValues
 
 // textFields are the words that stand for a value of the request in a text.
-var textFields = []string{"client", "host", "uri", "path", "query", "header", "cookie", "method", "scheme", "port", "sni", "client_certificate", "request_id"}
+var textFields = []string{"client", "host", "uri", "path", "query", "header", "cookie", "method", "scheme", "port", "sni", "client_certificate", "user", "request_id"}
 
 // textFunctions are what a text can do with a value.
 var textFunctions = []string{"lower", "urlencode", "replace"}
 
 // onlyOfTexts are those of textFields that conditions do not know.
-var onlyOfTexts = map[string]Field{"uri": FieldURI, "request_id": FieldRequestID, "status": FieldStatus}
+var onlyOfTexts = map[string]Field{"uri": FieldURI, "request_id": FieldRequestID, "status": FieldStatus, "user": FieldUser}
 
 // foreignValues are the values of other load balancers, with ours.
 var foreignValues = map[string]string{
@@ -39,6 +39,7 @@ var foreignValues = map[string]string{
 	"query":           "query",
 	"query_string":    "query",
 	"remote_addr":     "client",
+	"remote_user":     "user",
 	"request_id":      "request_id",
 	"request_method":  "method",
 	"request_uri":     "uri",
@@ -70,6 +71,7 @@ func (p *parser) textOf(e hclsyntax.Expression, what string) (string, *Text, boo
 		return v, nil, ok
 	}
 	t := &Text{Pos: p.pos(e.Range())}
+	p.ranges[t] = e.Range()
 	values, good, secrets := 0, true, len(p.config.Secrets)
 	for _, x := range parts {
 		part, ok := p.textPart(x)

@@ -10,6 +10,10 @@ import (
 type Text struct {
 	Parts []TextPart
 	Pos   Pos
+
+	// OtherTypes are the content types that response_headers give to a body. "" is one that
+	// depends on the request.
+	OtherTypes []string
 }
 
 // TextPart is a piece of a Text: what stands there as it is, or else a value.
@@ -74,7 +78,7 @@ func (t *Text) Values() bool {
 // Tells tells whether t has a value of that kind.
 func (t *Text) Tells(of Field) bool {
 	for _, p := range t.Parts {
-		if p.Value.Field == of {
+		if p.Value.Field == of || p.Replace != nil && p.Replace.With.Tells(of) {
 			return true
 		}
 	}

@@ -97,6 +97,7 @@ func (p *parser) validate() {
 	p.validateReferences()
 	p.validateMaps()
 	p.validateCapacity()
+	p.validatePlaces()
 	p.validateListeners()
 	p.validateUses()
 	p.validateLimits()

@@ -30,7 +30,7 @@ func TestPartsOfHeadersAreReplaced(t *testing.T) {
 		{"each of several", `response_headers { replace = { Set-Cookie = [["(?i); *domain=[^;]*", ""], ["(?i)(path=)/app/?", "$1/"]] } }`,
 			"X-Set: a=1; Domain=x.example; Path=/app\r\nX-Set: b=2; path=/app/c; domain=y", "Set-Cookie", []string{"a=1; Path=/", "b=2; path=/c"}},
 		{"with a value of the request", `response_headers { replace = { Location = ["^http://inner/", "https://${host}/"] } }`, "X-Send-To: http://inner/x", "Location", []string{"https://www.example.com/x"}},
-		{"no line ends in it", `response_headers { replace = { Location = ["^.*$", "/${query["q"]}"] } }`, "X-Send-To: /x", "Location", []string{"/%0D%0AX-B: 1"}},
+		{"no line ends in it", `response_headers { replace = { Location = ["^.*$", "/${query["q"]}"] } }`, "X-Send-To: /x", "Location", []string{"/%0D%0AX-B:%201"}},
 		{"attributes that are missing", "server_cookies {\n secure = true\n http_only = true\n same_site = \"lax\"\n}", "X-Set: a=1; Path=/; secure; SameSite=None\r\nX-Set: b=2", "Set-Cookie",
 			[]string{"a=1; Path=/; Secure; HttpOnly; SameSite=Lax", "b=2; Secure; HttpOnly; SameSite=Lax"}},
 		{"by name", "server_cookies { http_only = true }\nserver_cookies {\n names = \"a\"\n secure = false\n}", "X-Set: a=1; Secure; Path=/\r\nX-Set: ab=2", "Set-Cookie", []string{"a=1; Path=/; HttpOnly", "ab=2; HttpOnly"}},

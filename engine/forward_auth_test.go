@@ -82,7 +82,7 @@ backend "b" {
 			{"POST", "/up", "", 100_000, 302, "log in first"},
 			{"GET", "/own", "", 0, 302, "log in first"},
 			{"GET", "/own", "session=ann", 0, 200, "own"},
-			{"GET", "/open", "", 0, 200, "GET /open 0 [root] [root] []"},
+			{"GET", "/open", "", 0, 200, "GET /open 0 [] [] []"},
 		} {
 			asked = nil
 			q := request(t, c.method, "http://"+r.addr+c.path, io.LimitReader(zeros{}, c.body))

@@ -77,6 +77,9 @@ func (e *Engine) listenHTTP3(l *listener, f *plan.Frontend) (*h3.Listener, error
 	}
 	return h3.Listen(socket.(*net.UDPConn), h3.Options{
 		TLS: func(h *tls.ClientHelloInfo) (*tls.Config, error) {
+			if f := l.shared.Frontend(); f != nil && f.PassesThrough(strings.ToLower(strings.TrimSuffix(h.ServerName, "."))) {
+				return nil, errors.New("the name is passed through, which only TCP can do")
+			}
 			if t := l.shared.TLS(); t != nil {
 				return t.ForClient(h)
 			}

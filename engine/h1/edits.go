@@ -10,8 +10,8 @@ import (
 // Edits are changes of a head, compiled. A nil *Edits changes nothing. It is immutable.
 type Edits struct {
 	lengths uint64   // bit len%64 of every name in drop: most fields are passed over by it
-	drop    []string // lower case; fields that do not get through
-	proofs  []string // of drop, those that say who a client is: not even spelled with "_" or "." for "-", as many servers read them
+	drop    []string // lower case; fields that do not get through, in any spelling that looksLike them
+	exact   []string // the same, but only in this spelling: the operator has removed "a_b", and may want "a-b"
 	add     []byte   // complete lines to append
 	lines   []Line   // the same, where values of the request stand in one: add is empty then
 
@@ -43,7 +43,7 @@ func (e *Edits) With(add []byte) Edits {
 // CompileEdits merges edits into one, each applied to what those before it left: remove, then set, then add. Fields that
 // are not the operator's (see Owned) are not touched. It returns nil when there is nothing to do.
 func CompileEdits(edits ...config.HeaderEdits) *Edits {
-	dropped, proofs := map[string]bool{}, map[string]bool{}
+	dropped, set := map[string]bool{}, map[string]bool{}
 	type line struct {
 		lower string
 		Line
@@ -69,14 +69,14 @@ func CompileEdits(edits ...config.HeaderEdits) *Edits {
 		}
 		for _, h := range e.Set {
 			if !Owned(h.Name) {
-				lines = append(lines, line{drop(h.Name), Line{h.Name, h.Value, nil}})
+				lower := drop(h.Name)
+				lines, set[lower] = append(lines, line{lower, Line{h.Name, h.Value, nil}}), true
 			}
 		}
 		for _, h := range e.SetText {
 			if !Owned(h.Name) {
 				lower := drop(h.Name)
-				lines = append(lines, line{lower, Line{h.Name, "", h.Text}})
-				proofs[lower] = proofs[lower] || h.Text.Tells(config.FieldCertificate)
+				lines, set[lower] = append(lines, line{lower, Line{h.Name, "", h.Text}}), true
 			}
 		}
 		for _, h := range e.Add {
@@ -100,10 +100,11 @@ func CompileEdits(edits ...config.HeaderEdits) *Edits {
 		noDate:   dropped["date"],
 	}
 	for name := range dropped {
-		c.drop = append(c.drop, name)
 		c.lengths |= 1 << (len(name) % 64)
-		if proofs[name] {
-			c.proofs = append(c.proofs, name)
+		if !set[name] && strings.ContainsAny(name, "_.") {
+			c.exact = append(c.exact, name)
+		} else {
+			c.drop = append(c.drop, name)
 		}
 	}
 	values := slices.ContainsFunc(lines, func(l line) bool { return l.Text != nil })
@@ -132,12 +133,12 @@ func (e *Edits) drops(name []byte) bool {
 	if e == nil || e.lengths&(1<<(len(name)%64)) == 0 {
 		return false
 	}
-	for _, d := range e.drop {
+	for _, d := range e.exact {
 		if equalFold(name, d) {
 			return true
 		}
 	}
-	for _, d := range e.proofs {
+	for _, d := range e.drop {
 		if looksLike(name, d) {
 			return true
 		}
@@ -161,7 +162,7 @@ func looksLike(name []byte, lower string) bool {
 	return true
 }
 
-func joins(c byte) bool { return c == '-' || c == '_' || c == '.' }
+func joins(c byte) bool { return (c|0x20 < 'a' || c|0x20 > 'z') && (c < '0' || c > '9') }
 
 // IsToken reports whether s is a token (RFC 9110 5.6.2): what a method or a field name may be.
 func IsToken(s string) bool { return s != "" && all([]byte(s), isToken) }

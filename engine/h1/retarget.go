@@ -41,6 +41,10 @@ func (h *Head) Replace(name string, value []byte) {
 // Is tells whether a field has that name, which is in lower case.
 func (f *Field) Is(name string) bool { return len(f.Name) == len(name) && equalFold(f.Name, name) }
 
+// LooksLike reports whether a server can take the field for one of that name, which is in lower
+// case. CGI and its successors write "_" for every character but letters and digits.
+func (f *Field) LooksLike(name string) bool { return looksLike(f.Name, name) }
+
 // ReplaceAt gives the field i another value, of which the caller knows that it is well-formed. One without a value is not sent on.
 func (h *Head) ReplaceAt(i int, value []byte) {
 	f := &h.Fields[i]

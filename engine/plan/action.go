@@ -3,6 +3,7 @@ package plan
 import (
 	"github.com/skeinlb/skein/config"
 	"github.com/skeinlb/skein/engine/h1"
+	"github.com/skeinlb/skein/internal/escape"
 )
 
 // Action is what is done with a request. Immutable.
@@ -93,7 +94,7 @@ func (a *Action) redirect(c *config.Route) error {
 		return err
 	}
 	v := a.values()
-	t, err := compileText(c.Location, v, inURL)
+	t, err := compileText(c.Location, v, escape.URL)
 	a.Reply = &Reply{Status: c.Redirect.Status, location: t}
 	a.keep(v)
 	return err
@@ -109,7 +110,7 @@ func (a *Action) respond(c *config.Route) error {
 		return err
 	}
 	v := a.values()
-	t, err := compileText(c.Body, v, formOf(c.Respond.ContentType))
+	t, err := compileText(c.Body, v, escape.OfTypes(c.Respond.ContentType, c.Body.OtherTypes...))
 	a.Reply = &Reply{Status: c.Respond.Status, Delay: c.Respond.Delay, text: t, contentType: []byte(c.Respond.ContentType)}
 	a.keep(v)
 	return err

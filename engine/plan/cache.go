@@ -2,6 +2,8 @@ package plan
 
 import (
 	"bytes"
+	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -14,6 +16,11 @@ type Cache struct {
 	MaxObject int64  // bytes of a body
 	valid     map[int]time.Duration
 	ignored   []string // parameters of the query that make no difference; with "*" at its end all that begin so
+
+	// Immutable once keyCache has run.
+	personal string  // This is the Scope for clients that skein has identified.
+	values   *Values // They are noted for each request.
+	keyed    []int   // These of the values decide on the answer, and are not in the URL.
 }
 
 func compileCache(c *config.Cache, frontend, route string) *Cache {
@@ -21,6 +28,73 @@ func compileCache(c *config.Cache, frontend, route string) *Cache {
 		return nil
 	}
 	return &Cache{Scope: frontend + "/" + route, MaxObject: c.MaxObject, valid: c.Valid, ignored: c.IgnoreQuery}
+}
+
+// keyCache finds what decides on the answers of a, besides the URL and the backend: the rewrite, the
+// values that it uses, and the values that a moves into other headers. A server cannot know that
+// such a header comes from a cookie, say, and so cannot keep the answer from being shared.
+func (a *Action) keyCache(rewrite *config.Rewrite) {
+	c := a.Cache
+	if c == nil {
+		return
+	}
+	c.Scope += rewrite.String()
+	c.personal, c.values = c.Scope+"\x00identified", a.Values
+	inHeader := false
+	add := func(i int) {
+		switch o := a.Values.of[i]; o.Field {
+		case config.FieldScheme, config.FieldHost, config.FieldPath, config.FieldURI, config.FieldRequestID:
+			return
+		case config.FieldQuery:
+			if o.Name == "" || !c.ignores([]byte(o.Name)) {
+				return
+			}
+		case config.FieldClient, config.FieldMethod, config.FieldCertificate, config.FieldUser:
+			if inHeader { // Servers get these anyway, or the answer is stored only if it is public.
+				return
+			}
+		}
+		if !slices.Contains(c.keyed, i) {
+			c.keyed = append(c.keyed, i)
+		}
+	}
+	if r := a.Rewrite; r != nil {
+		r.path.operands(add)
+		r.with.operands(add)
+		r.host.operands(add)
+	}
+	inHeader = true
+	if a.RequestLines != nil {
+		for _, l := range a.RequestLines.all {
+			l.of.operands(add)
+		}
+	}
+	if a.RequestChanges != nil {
+		for _, r := range a.RequestChanges.replace {
+			r.with.operands(add)
+		}
+	}
+}
+
+// ScopeOf returns the scope within which a request shares answers. identified reports that skein has
+// verified who the client is. It allocates only if the scope depends on values or on bars.
+func (c *Cache) ScopeOf(note []byte, identified bool, bars []Bar) string {
+	scope := c.Scope
+	if identified {
+		scope = c.personal
+	}
+	if len(c.keyed)+len(bars) == 0 {
+		return scope
+	}
+	b := append(make([]byte, 0, 256), scope...)
+	for _, i := range c.keyed {
+		v := c.values.valueAt(note, i)
+		b = append(append(strconv.AppendInt(append(b, 0), int64(len(v)), 10), ':'), v...)
+	}
+	for _, bar := range bars {
+		b = strconv.AppendBool(append(append(b, 0), bar.Suffix...), bar.Fallback)
+	}
+	return string(b)
 }
 
 // Valid is how long an answer with that status is fresh when its server does not say; 0: as the rules of HTTP have it.

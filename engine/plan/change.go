@@ -8,6 +8,7 @@ import (
 
 	"github.com/skeinlb/skein/config"
 	"github.com/skeinlb/skein/engine/h1"
+	"github.com/skeinlb/skein/internal/escape"
 )
 
 // Changes are what an action makes of the values of fields that come from the other side. Immutable; nil changes nothing.
@@ -35,7 +36,7 @@ func compileChanges(v *Values, cookies []config.ServerCookies, edits ...config.H
 	c := &Changes{}
 	for _, e := range edits {
 		for _, r := range e.Replace {
-			with, err := compileText(r.With, v, inHead)
+			with, err := compileLocated(r.With, v, r.Template(escape.OfHeader(r.Name), escape.Own))
 			if err != nil {
 				return nil, err
 			}

@@ -11,6 +11,7 @@ import (
 	"github.com/skeinlb/skein/config"
 	"github.com/skeinlb/skein/engine/balance"
 	"github.com/skeinlb/skein/engine/h1"
+	"github.com/skeinlb/skein/internal/escape"
 )
 
 // Compile makes a plan of a valid configuration. Servers that old (or nil) has under the same backend, name and address keep
@@ -19,7 +20,7 @@ func Compile(c *config.Config, old *Plan) (*Plan, error) { return CompileWith(c,
 
 // CompileWith is Compile with the files that pages name, by path. A page whose file is missing is left out.
 func CompileWith(c *config.Config, old *Plan, files map[string]File) (*Plan, error) {
-	p := &Plan{Config: c, backends: map[string]*Backend{}, files: files}
+	p := &Plan{Config: c, backends: map[string]*Backend{}, files: files, pageParts: map[*config.Page][]escape.Part{}}
 	if old == nil {
 		old = &Plan{}
 	}
@@ -42,6 +43,10 @@ func CompileWith(c *config.Config, old *Plan, files map[string]File) (*Plan, err
 	for _, b := range p.Backends {
 		if b.Files != nil && b.Files.Otherwise != "" {
 			b.Otherwise = p.backends[b.Files.Otherwise]
+		}
+		b.fileNames = fileNames(b)
+		if b.FastCGI != nil && !slices.Contains(p.scriptEndings, b.FastCGI.Ending()) {
+			p.scriptEndings = append(p.scriptEndings, b.FastCGI.Ending())
 		}
 	}
 	var err error
@@ -209,7 +214,7 @@ func (p *Plan) compileFrontend(c *config.Frontend) (f *Frontend, errs []error) {
 		return nil, append(errs, err)
 	}
 	response := h1.CompileEdits(foreign(c), c.ResponseHeaders)
-	f.fallback = &Action{Name: "default", Backend: f.Backend, Request: h1.CompileEdits(c.RequestHeaders, p.asks[c.Auth].foreign()), Response: response}
+	f.fallback = &Action{Name: "default", Backend: f.Backend, Request: h1.CompileEdits(c.RequestHeaders), Response: response}
 	f.fallback.Users, f.fallback.Asks, f.fallback.Compression = p.users[c.Auth], p.asks[c.Auth], compileCompression(c.Compression)
 	f.fallback.Bandwidth = f.Bandwidth
 	f.fallback.Cache, f.fallback.Priority = compileCache(c.Cache, c.Name, ""), f.Priority
@@ -220,6 +225,7 @@ func (p *Plan) compileFrontend(c *config.Frontend) (f *Frontend, errs []error) {
 	if err := f.fallback.changes([]config.HeaderEdits{c.RequestHeaders}, []config.HeaderEdits{c.ResponseHeaders}, c.ServerCookies); err != nil {
 		return nil, append(errs, err)
 	}
+	f.fallback.keyCache(nil)
 	if err := f.fallback.compilePages(p, c.Pages); err != nil {
 		return nil, append(errs, err)
 	}
@@ -245,6 +251,7 @@ func (p *Plan) compileFrontend(c *config.Frontend) (f *Frontend, errs []error) {
 		fixed("max-forwards", 200, "", ""),
 		fixed("max-forwards", 405, "Allow: OPTIONS\r\n", "405 Method Not Allowed: TRACE is not supported\n"),
 	}
+	f.ambiguous = fixed("ambiguous", 400, "", "400 Bad Request: servers can read this request in ways that meet different guards\n")
 	for _, cr := range c.Routes {
 		r, err := p.compileRoute(c, cr)
 		if err != nil {
@@ -254,6 +261,8 @@ func (p *Plan) compileFrontend(c *config.Frontend) (f *Frontend, errs []error) {
 		f.UsesDestination = f.UsesDestination || usesDestination(cr.When)
 		f.routes = append(f.routes, r)
 	}
+	f.Vouched = p.compileVouched(c)
+	f.findGuards(p)
 	if err := p.compilePassages(f, c); err != nil {
 		errs = append(errs, err)
 	}
@@ -288,7 +297,7 @@ func (p *Plan) compileRoute(f *config.Frontend, c *config.Route) (route, error) 
 	auth := cmp.Or(c.Auth, f.Auth) // nobody has the name "none"
 	a := &Action{
 		Name:             c.Name,
-		Request:          h1.CompileEdits(f.RequestHeaders, c.RequestHeaders, p.asks[auth].foreign()),
+		Request:          h1.CompileEdits(f.RequestHeaders, c.RequestHeaders),
 		Response:         h1.CompileEdits(foreign(f), f.ResponseHeaders, c.ResponseHeaders),
 		Limits:           p.bounds(c.Limits),
 		NeedsCertificate: c.NeedsCertificate,
@@ -318,6 +327,7 @@ func (p *Plan) compileRoute(f *config.Frontend, c *config.Route) (route, error) 
 		if err != nil {
 			break
 		}
+		a.keyCache(c.Rewrite)
 		if a.Split, err = p.compileSplit(c.Split); a.Split != nil || err != nil {
 			break
 		}
@@ -329,7 +339,7 @@ func (p *Plan) compileRoute(f *config.Frontend, c *config.Route) (route, error) 
 			err = fmt.Errorf("there is no backend %q", c.Backend)
 		}
 	}
-	return route{tests, a}, err
+	return route{tests, a, conditionsOf(c, a.Map)}, err
 }
 
 // checkEdits refuses edits of what is not the operator's to edit, and whatever would break a head.

@@ -10,6 +10,7 @@ import (
 
 	"github.com/skeinlb/skein/config"
 	"github.com/skeinlb/skein/engine/h1"
+	"github.com/skeinlb/skein/engine/internal/reading"
 )
 
 // test is a compiled condition on the request in a Scratch.
@@ -46,10 +47,6 @@ func compileCond(c *config.Cond, in *Plan) (test, error) {
 		r := newRanges(c.CIDRs)
 		return func(s *Scratch) bool { return r.contain(s.Destination.Unmap().WithZone("")) }, nil
 	}
-	v, err := compileOperand(c.Left)
-	if err != nil {
-		return nil, err
-	}
 	text := func(s string) string { return s }
 	if f := c.Left.Field; f == config.FieldPath || f == config.FieldURI {
 		text = plainPath
@@ -63,26 +60,55 @@ func compileCond(c *config.Cond, in *Plan) (test, error) {
 	switch c.Op {
 	case config.Equal:
 		want := text(c.Value)
-		return func(s *Scratch) bool { return string(v(s)) == want }, nil
+		return compare(c.Left, func(v []byte) bool { return string(v) == want })
 	case config.OneOf:
 		set := slices.Clone(c.Set)
 		for i := range set {
 			set[i] = text(set[i])
 		}
-		return oneOf(v, set), nil
+		return compare(c.Left, oneOf(set))
 	case config.StartsWith:
 		prefix := text(c.Value)
-		return func(s *Scratch) bool {
-			b := v(s)
-			return len(b) >= len(prefix) && string(b[:len(prefix)]) == prefix
-		}, nil
+		return compare(c.Left, func(v []byte) bool { return len(v) >= len(prefix) && string(v[:len(prefix)]) == prefix })
 	case config.Matches:
-		re := c.Regex
-		return func(s *Scratch) bool { return re.Match(v(s)) }, nil
+		return compare(c.Left, c.Regex.Match)
 	case config.InCIDR:
 		return nil, fmt.Errorf("in_cidr works only with client")
 	}
 	return nil, fmt.Errorf("unknown operation %d in a condition", c.Op)
+}
+
+// compare makes the test that an operand's value is accepted by is.
+func compare(o config.Operand, is func([]byte) bool) (test, error) {
+	v, err := compileOperand(o)
+	n := nameOf(o)
+	if n.Source == 0 {
+		return func(s *Scratch) bool { return is(v(s)) }, err
+	}
+	return func(s *Scratch) bool {
+		if is(v(s)) {
+			return true
+		}
+		return s.choices.on && s.values.Lenient(s.q, n, func(part []byte) bool {
+			if o.Lower {
+				part = s.toLower(part)
+			}
+			return is(part)
+		}) && s.choices.either(lenientParser)
+	}, err
+}
+
+// nameOf returns the header, cookie or parameter that o reads, or the zero Name.
+func nameOf(o config.Operand) reading.Name {
+	switch o.Field {
+	case config.FieldHeader:
+		return reading.Name{Source: reading.Header, Name: strings.ToLower(o.Name)}
+	case config.FieldCookie:
+		return reading.Name{Source: reading.Cookie, Name: o.Name}
+	case config.FieldQuery:
+		return reading.Name{Source: reading.Query, Name: o.Name}
+	}
+	return reading.Name{}
 }
 
 // usesDestination says that c looks at the address that the client connected to.
@@ -124,13 +150,12 @@ func compileList(c *config.Cond, in *Plan) (test, error) {
 	}, nil
 }
 
-func oneOf(v value, set []string) test {
+func oneOf(set []string) func([]byte) bool {
 	if len(set) <= 8 {
 		set = slices.Clone(set)
-		return func(s *Scratch) bool {
-			b := v(s)
+		return func(v []byte) bool {
 			for _, want := range set {
-				if string(b) == want {
+				if string(v) == want {
 					return true
 				}
 			}
@@ -141,7 +166,7 @@ func oneOf(v value, set []string) test {
 	for _, want := range set {
 		m[want] = true
 	}
-	return func(s *Scratch) bool { return m[string(v(s))] }
+	return func(v []byte) bool { return m[string(v)] }
 }
 
 func compileOperand(o config.Operand) (value, error) {
@@ -149,20 +174,16 @@ func compileOperand(o config.Operand) (value, error) {
 	name := o.Name
 	switch o.Field {
 	case config.FieldMethod:
-		v = func(s *Scratch) []byte { return s.q.Method }
+		v = (*Scratch).method
 	case config.FieldHost:
 		v = func(s *Scratch) []byte { return s.host }
 	case config.FieldPath:
 		v = func(s *Scratch) []byte { return s.path }
 	case config.FieldURI:
 		v = (*Scratch).uri
-	case config.FieldHeader:
-		name = strings.ToLower(name)
-		v = func(s *Scratch) []byte { return s.q.Header(name) }
-	case config.FieldQuery:
-		v = func(s *Scratch) []byte { return s.queryValue(name) }
-	case config.FieldCookie:
-		v = func(s *Scratch) []byte { return s.q.Cookie(name) }
+	case config.FieldHeader, config.FieldQuery, config.FieldCookie:
+		n := nameOf(o)
+		v = func(s *Scratch) []byte { return s.valueOf(n) }
 	case config.FieldCertificate:
 		v = func(s *Scratch) []byte { return s.Certificate.Value(name) }
 	case config.FieldSNI:
@@ -197,13 +218,6 @@ func (s *Scratch) uri() []byte {
 	}
 	s.query = append(append(append(s.query[:0], s.path...), '?'), s.q.Query...)
 	return s.query
-}
-
-func (s *Scratch) queryValue(name string) []byte {
-	if cap(s.query) < len(s.q.Query) {
-		s.query = make([]byte, 0, max(1024, len(s.q.Query)))
-	}
-	return s.q.QueryValue(name, s.query)
 }
 
 // toLower is ASCII's lower case, which is all that the fields of a request know.
@@ -310,27 +324,21 @@ func (r ranges) contain(a netip.Addr) bool {
 func compileMatch(r *config.Route, in *Plan) ([]test, error) {
 	var ts []test
 	if len(r.Methods) > 0 {
-		ts = append(ts, oneOf(func(s *Scratch) []byte { return s.q.Method }, r.Methods))
+		is := oneOf(r.Methods)
+		ts = append(ts, func(s *Scratch) bool { return is(s.method()) })
 	}
 	if len(r.Paths) > 0 {
 		ts = append(ts, compilePaths(r.Paths))
 	}
-	pairs := func(ps []config.Pair, get func(q *h1.Request, s *Scratch, name string) []byte) {
+	pairs := func(field config.Field, ps []config.Pair) {
 		for _, p := range ps {
-			name, want := p.Name, p.Value
-			ts = append(ts, func(s *Scratch) bool {
-				v := get(s.q, s, name)
-				return v != nil && string(v) == want
-			})
+			t, _ := compare(config.Operand{Field: field, Name: p.Name}, func(v []byte) bool { return v != nil && string(v) == p.Value })
+			ts = append(ts, t)
 		}
 	}
-	headers := slices.Clone(r.Headers)
-	for i := range headers {
-		headers[i].Name = strings.ToLower(headers[i].Name)
-	}
-	pairs(headers, func(q *h1.Request, _ *Scratch, name string) []byte { return q.Header(name) })
-	pairs(r.Cookies, func(q *h1.Request, _ *Scratch, name string) []byte { return q.Cookie(name) })
-	pairs(r.Queries, func(_ *h1.Request, s *Scratch, name string) []byte { return s.queryValue(name) })
+	pairs(config.FieldHeader, r.Headers)
+	pairs(config.FieldCookie, r.Cookies)
+	pairs(config.FieldQuery, r.Queries)
 	if r.When != nil {
 		t, err := compileCond(r.When, in)
 		if err != nil {

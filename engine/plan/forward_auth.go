@@ -1,7 +1,6 @@
 package plan
 
 import (
-	"bytes"
 	"context"
 	"fmt"
 	"io"
@@ -19,6 +18,7 @@ import (
 type ForwardAuth struct {
 	config.ForwardAuth
 	client *authClient
+	copied *Vouched // These are the CopyHeaders.
 }
 
 // authClient has the connections to a service.
@@ -54,7 +54,12 @@ const (
 func compileForwardAuth(c *config.Config, old *Plan) map[string]*ForwardAuth {
 	all := map[string]*ForwardAuth{}
 	for _, a := range c.ForwardAuths {
-		f := &ForwardAuth{ForwardAuth: *a}
+		f := &ForwardAuth{ForwardAuth: *a, copied: &Vouched{}}
+		for _, name := range a.CopyHeaders {
+			if !h1.Owned(name) {
+				*f.copied = append(*f.copied, strings.ToLower(name))
+			}
+		}
 		if was := old.asks[a.Name]; was != nil && was.URL == a.URL && was.Timeout == a.Timeout {
 			f.client = was.client
 		} else {
@@ -67,25 +72,10 @@ func compileForwardAuth(c *config.Config, old *Plan) map[string]*ForwardAuth {
 	return all
 }
 
-// foreign are edits that take the service's headers from clients, in every way in which servers may read them.
-func (f *ForwardAuth) foreign() (e config.HeaderEdits) {
-	if f == nil {
-		return e
-	}
-	for _, name := range f.CopyHeaders {
-		for _, sign := range []string{"-", "_", "."} {
-			if other := strings.ReplaceAll(name, "-", sign); !slices.Contains(e.Remove, other) {
-				e.Remove = append(e.Remove, other)
-			}
-		}
-	}
-	return e
-}
-
 // Strip keeps fields of q from the server that it could take for the service's: CGI and its heirs read all of "-", "_" and "." as "_".
 func (f *ForwardAuth) Strip(q *h1.Request) {
 	for i := range q.Fields {
-		if x := &q.Fields[i]; f.copies(x.Name) {
+		if x := &q.Fields[i]; f.copied.has(x) {
 			x.Hop = true
 		}
 	}
@@ -95,7 +85,7 @@ func (f *ForwardAuth) Strip(q *h1.Request) {
 func (f *ForwardAuth) Blanked(fields []h1.Field) []h1.Field {
 	fields = slices.Clone(fields)
 	for i := range fields {
-		if f.copies(fields[i].Name) {
+		if f.copied.has(&fields[i]) {
 			fields[i].Value = nil
 		}
 	}
@@ -103,25 +93,12 @@ func (f *ForwardAuth) Blanked(fields []h1.Field) []h1.Field {
 }
 
 // StripTrailers returns a copy of whole lines without the fields that Strip removes.
-func (f *ForwardAuth) StripTrailers(lines []byte) (kept []byte) {
-	for line := range bytes.Lines(lines) {
-		if name, _, _ := bytes.Cut(line, []byte{':'}); !f.copies(name) {
-			kept = append(kept, line...)
-		}
-	}
-	return kept
-}
+//
+// Deprecated: Frontend.Vouched covers every route of a frontend.
+func (f *ForwardAuth) StripTrailers(lines []byte) []byte { return f.copied.StripTrailers(nil, lines) }
 
-// copies says whether a server could take a field of that name for one of the service's.
-func (f *ForwardAuth) copies(field []byte) bool {
-	return slices.ContainsFunc(f.CopyHeaders, func(name string) bool {
-		return len(field) == len(name) && strings.EqualFold(dashed(string(field)), dashed(name)) && !h1.Owned(string(field))
-	})
-}
-
-func dashed(name string) string {
-	return strings.ReplaceAll(strings.ReplaceAll(name, "_", "-"), ".", "-")
-}
+// describeRequest are the headers in which the service finds the request.
+var describeRequest = Vouched{"x-forwarded-method", "x-forwarded-uri", "x-original-method", "x-original-uri", "x-original-url"}
 
 // Question is what the service is asked of a request: its head, without a body, and what it was for. It keeps nothing of q.
 func (f *ForwardAuth) Question(q *h1.Request, scheme string, client netip.Addr) *http.Request {
@@ -130,7 +107,7 @@ func (f *ForwardAuth) Question(q *h1.Request, scheme string, client netip.Addr) 
 		return nil // cannot be: the configuration was checked
 	}
 	for i := range q.Fields {
-		if x := &q.Fields[i]; !x.Hop && !x.Claim && !bytes.EqualFold(x.Name, []byte("host")) && !bytes.EqualFold(x.Name, []byte("content-length")) && !bytes.EqualFold(x.Name, []byte("expect")) {
+		if x := &q.Fields[i]; !x.Hop && !x.Claim && !describeRequest.has(x) {
 			r.Header.Add(string(x.Name), string(x.Value))
 		}
 	}

@@ -6,6 +6,7 @@ import (
 
 	"github.com/skeinlb/skein/config"
 	"github.com/skeinlb/skein/engine/h1"
+	"github.com/skeinlb/skein/engine/internal/reading"
 )
 
 // Frontend is a set of listeners and what is done with what arrives there. Immutable but for its Stats.
@@ -45,7 +46,15 @@ type Frontend struct {
 	ToHTTPS uint16
 	TLS     *config.FrontendTLS // nil: nowhere
 
+	Vouched Vouched
+
+	guarded       bool     // Readings of a request can meet different guards.
+	guardsNames   bool     // So can the names of files.
+	scriptEndings []string // These are the endings of the FastCGI backends.
+	ambiguous     *Action  // It refuses a request whose readings cannot all be judged.
+
 	routes   []route
+	rest     route // It has the fallback, and the number len(routes).
 	index    *index
 	fallback *Action
 	last     [2]*Action // of OPTIONS and TRACE that may go no further
@@ -71,42 +80,81 @@ type Scratch struct {
 	Mapped *Backend // where the Map of the route leads that Route has returned
 
 	Certificate *Certificate // the client's; nil: none; set before Route, as the first are
+
+	Guards Guards // Route sets them.
+
+	judgement
+	choices choices
+	values  reading.Values
+	name    []byte // JudgeFiles writes paths here.
 }
 
 // route is one compiled route: it matches when every test does.
 type route struct {
 	tests  []test
 	action *Action
+	conditions
+}
+
+func (r *route) matches(s *Scratch) bool {
+	for _, matches := range r.tests {
+		if !matches(s) {
+			return false
+		}
+	}
+	return true
 }
 
 // Route returns what to do with a request. It never returns nil and allocates nothing once s has grown.
+// The request has to pass s.Guards first. If servers could read its path as that of another route,
+// Route may replace q.Path by the resolved path.
 func (f *Frontend) Route(q *h1.Request, client netip.Addr, s *Scratch) *Action {
 	if q.MaxForwards == 0 {
 		if len(q.Method) == len("TRACE") {
-			return f.last[1]
+			return s.Take(f.last[1])
 		}
-		return f.last[0]
+		return s.Take(f.last[0])
 	}
 	if len(f.routes) == 0 {
-		return f.fallback
+		return s.Take(f.fallback)
 	}
 	s.q, s.client = q, client.Unmap()
 	s.setHost(q)
 	if s.path = h1.PlainPath(q.Path, s.room); len(s.path) > 0 && len(q.Path) > 0 && &s.path[0] != &q.Path[0] {
 		s.room = s.path
 	}
-	f.index.find(s, s.path)
-next:
-	for i := s.next(); i >= 0; i = s.next() {
-		for _, matches := range f.routes[i].tests {
-			if !matches(s) {
-				continue next
-			}
+	s.choices.reset(f.guarded)
+	s.own = f.find(s)
+	a := s.Take(f.action(s.own))
+	if a.forwards() {
+		traits := reading.TraitsOf(q.Path)
+		if traits != 0 || len(s.choices.made) > 0 || f.guarded && reading.ScriptEnd(s.path, 0, f.scriptEndings) >= 0 {
+			a = f.judge(s, traits)
 		}
-		return f.routes[i].action
 	}
-	return f.fallback
+	s.choices.reset(false)
+	return a
 }
+
+// find returns the number of the first route that matches the reading in s.
+func (f *Frontend) find(s *Scratch) int32 {
+	f.index.find(s, s.path)
+	for i := s.next(); i >= 0; i = s.next() {
+		if f.routes[i].matches(s) {
+			return i
+		}
+	}
+	return int32(len(f.routes))
+}
+
+func (f *Frontend) route(i int32) *route {
+	if i < 0 || int(i) == len(f.routes) {
+		return &f.rest
+	}
+	return &f.routes[i]
+}
+
+func (f *Frontend) action(i int32) *Action { return f.route(i).action }
 
 // setHost notes whom a request is for.
 func (s *Scratch) setHost(q *h1.Request) {

@@ -88,11 +88,18 @@ func (x *literalSearch) find(s *Scratch, path []byte) {
 		few = x.scan(s, from, s.uri())
 	case config.FieldHost:
 		few = x.scan(s, from, s.host)
-	default: // every line of the header, whichever the condition reads
+	default:
+		lines, cookie := 0, x.in.header == "cookie"
 		for i := range s.q.Fields {
-			if f := &s.q.Fields[i]; few && len(f.Name) == len(x.in.header) && string(s.toLower(f.Name)) == x.in.header {
-				few = x.scan(s, from, f.Value)
+			f := &s.q.Fields[i]
+			if !few || !f.LooksLike(x.in.header) {
+				continue
 			}
+			// Guards also see the list of a header's lines, and decoded cookies. These can contain
+			// a literal that no line contains.
+			lines++
+			hidden := cookie && slices.Contains(f.Value, '%') || !cookie && lines > 1
+			few = !(hidden && s.choices.on) && x.scan(s, from, f.Value)
 		}
 	}
 	if !few {

@@ -11,6 +11,7 @@ import (
 
 	"github.com/skeinlb/skein/config"
 	"github.com/skeinlb/skein/engine/h1"
+	"github.com/skeinlb/skein/engine/internal/reading"
 )
 
 // Limit bounds what one client may do, however many loops it comes by. Immutable but for its table, which outlives plans.
@@ -20,13 +21,14 @@ type Limit struct {
 	Delay  time.Duration // after which that comes
 	Drop   config.Drop   // there is none
 
-	key         StickyTable // for its KeyOf
-	parts       []keyPart   // in its place: what makes a client together; nil: that alone
-	ban         int64       // ns that who had too many errors is turned away; 0: requests are counted
-	connections int32       // open at once; 0: any number
-	interval    int64       // ns a request; 0: any number of requests
-	burst       int64       // ns that a client may be ahead
-	prefix      int         // of IPv6 addresses
+	key         StickyTable    // for its KeyOf
+	parts       []keyPart      // in its place: what makes a client together; nil: that alone
+	names       []reading.Name // The headers, cookies and parameters in the key.
+	ban         int64          // ns that who had too many errors is turned away; 0: requests are counted
+	connections int32          // open at once; 0: any number
+	interval    int64          // ns a request; 0: any number of requests
+	burst       int64          // ns that a client may be ahead
+	prefix      int            // of IPv6 addresses
 	table       *limitTable
 
 	response, request flowLimit // of all that a client has
@@ -111,7 +113,7 @@ func compileLimits(c *config.Config, old *Plan) map[string]*Limit {
 			l.interval = max(1, int64(cl.Rate.Per)/int64(cl.Rate.Count))
 			l.burst = l.interval * int64(cl.Burst)
 		}
-		l.ban, l.parts = int64(cl.Ban), compileParts(cl)
+		l.ban, l.parts, l.names = int64(cl.Ban), compileParts(cl), keyNames(cl)
 		was := old.limits[cl.Name]
 		if was == nil || was.key.Key != cl.Key || !slices.Equal(was.parts, l.parts) || (was.ban > 0) != (l.ban > 0) || was.key.Size != cl.Size || was.prefix != cl.IPv6Prefix {
 			was = &Limit{}

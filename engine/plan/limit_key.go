@@ -1,12 +1,16 @@
 package plan
 
 import (
+	"bytes"
 	"hash/maphash"
 	"net/netip"
+	"net/url"
+	"slices"
 	"strings"
 
 	"github.com/skeinlb/skein/config"
 	"github.com/skeinlb/skein/engine/h1"
+	"github.com/skeinlb/skein/engine/internal/reading"
 )
 
 // keyPart is one of the parts of a request by which a limit knows a client.
@@ -53,7 +57,7 @@ func (k *keyPart) of(q *h1.Request, client netip.Addr, scratch []byte) []byte {
 		a := client.As16()
 		return append(scratch[:0], a[:]...)
 	case "host":
-		v := append(scratch[:0], q.Host...)
+		v := append(scratch[:0], bytes.TrimSuffix(q.Host, []byte{'.'})...)
 		for i, c := range v {
 			if 'A' <= c && c <= 'Z' {
 				v[i] = c | 0x20
@@ -68,4 +72,59 @@ func (k *keyPart) of(q *h1.Request, client netip.Addr, scratch []byte) []byte {
 		return q.Cookie(k.name)
 	}
 	return q.QueryValue(k.name, scratch)
+}
+
+// keyNames returns the headers, cookies and parameters in the key of a limit.
+func keyNames(c *config.Limit) (names []reading.Name) {
+	fields := map[string]config.Field{"header": config.FieldHeader, "cookie": config.FieldCookie, "query": config.FieldQuery}
+	for _, k := range append([]config.StickyKey{c.Key}, c.More...) {
+		if field, ok := fields[k.Source]; ok {
+			names = append(names, nameOf(config.Operand{Field: field, Name: k.Name}))
+		}
+	}
+	return names
+}
+
+// maxKeys bounds the keys of one limit in one request.
+const maxKeys = 16
+
+// OtherKeys returns a copy of q for each further key that a server could find in it, because it
+// repeats a header, cookie or parameter of l's key with another value. The request counts against
+// all of them. ok is false if there are too many.
+func (l *Limit) OtherKeys(q *h1.Request, s *Scratch) (others []*h1.Request, ok bool) {
+	for _, n := range l.names {
+		first, more := s.values.Nth(q, n, 0)
+		if !more {
+			continue
+		}
+		bases, seen := append([]*h1.Request{q}, others...), []string{string(first)}
+		for nth := 1; more; nth++ {
+			var v []byte
+			if v, more = s.values.Nth(q, n, nth); nth > maxKeys || len(others) > maxKeys {
+				return nil, false
+			}
+			if slices.Contains(seen, string(v)) {
+				continue
+			}
+			seen = append(seen, string(v))
+			for _, base := range bases {
+				others = append(others, withFirst(base, n, string(v)))
+			}
+		}
+	}
+	return others, true
+}
+
+// withFirst returns a copy of q in which the first value of n is v.
+func withFirst(q *h1.Request, n reading.Name, v string) *h1.Request {
+	c := *q
+	switch n.Source {
+	case reading.Query:
+		c.Query = append([]byte(url.QueryEscape(n.Name)+"="+url.QueryEscape(v)+"&"), q.Query...)
+	case reading.Cookie:
+		c.Fields = append([]h1.Field{{Name: []byte("cookie"), Value: []byte(n.Name + "=" + v)}}, q.Fields...)
+	default:
+		c.Fields = append([]h1.Field{{Name: []byte(n.Name), Value: []byte(v)}}, q.Fields...)
+	}
+	return &c
 }

@@ -4,6 +4,7 @@ import (
 	"bytes"
 
 	"github.com/skeinlb/skein/engine/h1"
+	"github.com/skeinlb/skein/internal/escape"
 )
 
 // Lines are the fields that an action adds to a head, where values of the request stand in one at least. Immutable.
@@ -26,7 +27,7 @@ func compileLines(e *h1.Edits, v *Values) (*Lines, error) {
 			ls.all = append(ls.all, line{text: l.Name + ": " + l.Value + "\r\n"})
 			continue
 		}
-		t, err := compileText(l.Text, v, inHead)
+		t, err := compileText(l.Text, v, escape.OfHeader(l.Name))
 		if err != nil {
 			return nil, err
 		}

@@ -1,6 +1,9 @@
 package plan
 
-import "github.com/skeinlb/skein/config"
+import (
+	"github.com/skeinlb/skein/config"
+	"github.com/skeinlb/skein/internal/escape"
+)
 
 // LogFields are the texts that the access log adds to the line of a request. Immutable.
 type LogFields struct {
@@ -12,7 +15,7 @@ type LogFields struct {
 func CompileLogFields(fields []config.LogField) *LogFields {
 	f := &LogFields{}
 	for _, field := range fields {
-		t, err := compileText(field.Text, &f.Values, inPlain)
+		t, err := compileText(field.Text, &f.Values, escape.Plain)
 		if err != nil {
 			t = &Text{}
 		}

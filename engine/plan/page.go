@@ -5,6 +5,7 @@ import (
 	"strconv"
 
 	"github.com/skeinlb/skein/config"
+	"github.com/skeinlb/skein/internal/escape"
 )
 
 // File is what a page shows that lies in a file.
@@ -66,11 +67,10 @@ func (a *Action) compilePages(plan *Plan, pages []*config.Page) error {
 			continue
 		}
 		p := &Page{of: c, contentType: []byte(c.ContentType)}
-		text, in := c.Text, formOf(c.ContentType)
-		plain := c.Body
+		text, plain := c.Text, c.Body
 		switch {
 		case c.Redirect != "":
-			plain, in = c.Redirect, inURL
+			plain = c.Redirect
 		case c.File != "":
 			f, there := plan.files[c.File]
 			if !there {
@@ -85,13 +85,25 @@ func (a *Action) compilePages(plan *Plan, pages []*config.Page) error {
 			text = &config.Text{Parts: []config.TextPart{{Literal: plain}}}
 		}
 		var err error
-		if p.text, err = compileText(text, v, in); err != nil {
+		if p.text, err = compileLocated(text, v, plan.locatePage(c, text)); err != nil {
 			return err
 		}
 		a.Pages = append(a.Pages, p)
 	}
 	a.keep(v)
 	return nil
+}
+
+// locatePage returns the places in the text of a page. They are found once for all its routes.
+func (p *Plan) locatePage(c *config.Page, text *config.Text) []escape.Part {
+	if p.pageParts[c] == nil {
+		s := escape.OfTypes(c.ContentType, text.OtherTypes...)
+		if c.Redirect != "" {
+			s = escape.URL
+		}
+		p.pageParts[c] = locate(text, s)
+	}
+	return p.pageParts[c]
 }
 
 func (p *Plan) compileFetchedPage(c *config.Page, v *Values) (*Page, error) {

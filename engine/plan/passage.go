@@ -145,11 +145,34 @@ func (f *Frontend) Misdirected(q *h1.Request, sni string, s *Scratch) bool {
 	if f.TLS != nil && f.TLS.Clients.Asks(string(s.host)) && !f.TLS.Clients.Asks(sni) { // nobody has asked for its certificate
 		return true
 	}
-	if f.Passages == nil {
-		return false
+	return f.Passages != nil && f.Passages.own(s.host, false)
+}
+
+// PassesThrough reports whether a browser that asks for that name over TCP is passed on to servers.
+// skein does not answer for such a name over HTTP/3.
+func (f *Frontend) PassesThrough(name string) bool {
+	return f.Passages != nil && f.Passages.own([]byte(name), true)
+}
+
+// own reports whether a name belongs to the servers of a passage. With byProtocol, passages that
+// take clients of HTTP by their protocol alone count too.
+func (ps *Passages) own(name []byte, byProtocol bool) bool {
+	for kind, found := range ps.named(name) {
+		for _, i := range found {
+			p := &ps.list[i]
+			switch web := slices.ContainsFunc(p.protocols, isHTTP); {
+			case len(p.protocols) > 0 && !web:
+			case p.byMap != nil && p.byMap.find(name) == nil:
+			case kind > 0, p.byMap != nil, web && byProtocol:
+				return true
+			}
+		}
 	}
-	found := f.Passages.named(s.host)
-	return len(found[1])+len(found[2]) > 0
+	return false
+}
+
+func isHTTP(protocol string) bool {
+	return protocol == "h2" || protocol == "h3" || strings.HasPrefix(protocol, "http/1.")
 }
 
 // NeedsCertificate says that q's host is for clients that have shown a certificate, by whatever port they come.

@@ -5,7 +5,10 @@
 // by Compile, so that serving it takes no lock and allocates nothing.
 package plan
 
-import "github.com/skeinlb/skein/config"
+import (
+	"github.com/skeinlb/skein/config"
+	"github.com/skeinlb/skein/internal/escape"
+)
 
 // MaxLoops is how many loops may share a plan. A loop passes its number, 0 <= loop < MaxLoops, where something is kept per loop.
 const MaxLoops = 64
@@ -23,6 +26,9 @@ type Plan struct {
 	files    map[string]File
 	users    map[string]*Users
 	asks     map[string]*ForwardAuth
+
+	scriptEndings []string // These are the endings of the FastCGI backends.
+	pageParts     map[*config.Page][]escape.Part
 }
 
 // Frontend returns the frontend of that name, or nil.

@@ -7,6 +7,7 @@ import (
 
 	"github.com/skeinlb/skein/config"
 	"github.com/skeinlb/skein/engine/h1"
+	"github.com/skeinlb/skein/internal/escape"
 )
 
 // Reply is an answer that needs no server. Immutable.
@@ -40,9 +41,9 @@ func (r *Reply) Make(note, room []byte) (Made, []byte) {
 	room = withinHost(r.location.Append(room[:0], note))
 	end := len(room)
 	room = append(append(append(room, "<!doctype html><title>"...), h1.StatusText(r.Status)...), "</title><a href=\""...)
-	room = inHTML.escape(room, room[:end], true)
+	room = escape.AppendHTML(room, room[:end])
 	room = append(room, "\">"...)
-	room = inHTML.escape(room, room[:end], true)
+	room = escape.AppendHTML(room, room[:end])
 	room = append(room, "</a>\n"...)
 	return Made{room[end:], typeHTML, room[:end]}, room
 }

@@ -2,12 +2,13 @@ package plan
 
 import (
 	"bytes"
-	"encoding/hex"
 	"regexp"
 	"strings"
 
 	"github.com/skeinlb/skein/config"
 	"github.com/skeinlb/skein/engine/h1"
+	"github.com/skeinlb/skein/engine/internal/reading"
+	"github.com/skeinlb/skein/internal/escape"
 )
 
 // Rewrite is what servers are asked for in the place of what clients ask for. Immutable.
@@ -16,9 +17,8 @@ type Rewrite struct {
 	strip string
 	regex *regexp.Regexp
 	with  *Text
+	rest  escape.Place // The path goes on here after the match.
 	host  *Text
-
-	beside []int // of Values: what the texts take from a request beside its URL
 
 	// What becomes of a Location: a path gets back what was taken from the front of the request's, or loses what was put there.
 	missing, surplus string
@@ -37,15 +37,15 @@ func compileRewrite(c *config.Rewrite, v *Values) (*Rewrite, error) {
 	r := &Rewrite{strip: c.Strip, missing: c.Strip, of: v}
 	var err error
 	if c.Path != nil {
-		r.path, err = compileText(c.Path, v, inPath)
+		r.path, err = compileText(c.Path, v, escape.Target)
 		r.surplus = putInFront(c.Path)
 	}
 	if c.Replace != nil && err == nil {
-		r.regex = c.Replace.Regex
-		r.with, err = compileText(c.Replace.With, v, inPath)
+		r.regex, r.rest = c.Replace.Regex, escape.RestOfPath(c.Replace.With.Template())
+		r.with, err = compileLocated(c.Replace.With, v, c.Replace.Template(escape.Target, escape.Path))
 	}
 	if c.Host != nil && err == nil {
-		r.host, err = compileText(c.Host, v, inHead)
+		r.host, err = compileText(c.Host, v, escape.Header)
 	}
 	if err == nil {
 		r.authority, err = v.add(config.Operand{Field: fieldAuthority})
@@ -53,39 +53,19 @@ func compileRewrite(c *config.Rewrite, v *Values) (*Rewrite, error) {
 	if err == nil {
 		r.scheme, err = v.add(config.Operand{Field: config.FieldScheme})
 	}
-	for _, t := range [...]*Text{r.path, r.with, r.host} {
-		r.findBeside(t)
-	}
 	return r, err
 }
 
-// findBeside notes the values in t, which may be nil, by which requests for one URL can lead to different resources.
-func (r *Rewrite) findBeside(t *Text) {
-	if t == nil {
-		return
-	}
-	for _, p := range t.parts {
-		r.findBeside(p.with)
-		if p.literal != "" || p.group != 0 {
-			continue
-		}
-		switch r.of.of[p.value].Field {
-		case config.FieldScheme, config.FieldHost, config.FieldPath, config.FieldURI, config.FieldQuery, config.FieldRequestID:
-		default:
-			r.beside = append(r.beside, p.value)
-		}
-	}
-}
-
-// Scope narrows the scope of cached responses to requests that r, which may be nil, rewrites alike. It allocates only if that depends on more than the URL.
+// Scope narrows the scope of cached responses to requests that r, which may be nil, rewrites alike.
+//
+// Deprecated: Cache.ScopeOf covers the values in request headers too.
 func (r *Rewrite) Scope(scope string, note []byte) string {
 	if r == nil {
 		return scope
 	}
-	for _, i := range r.beside {
-		scope += "\x00" + string(r.of.valueAt(note, i))
-	}
-	return scope
+	a := Action{Rewrite: r, Values: r.of, Cache: &Cache{Scope: scope}}
+	a.keyCache(nil)
+	return a.Cache.ScopeOf(note, false, nil)
 }
 
 // putInFront is what a text has before the path that the client asked for, if it has nothing else: "/v2" of "/v2${path}".
@@ -157,7 +137,7 @@ func (r *Rewrite) appendPath(dst, path, plain, note []byte) []byte {
 		}
 		dst = append(dst, path[:match[0]]...)
 		dst = r.with.appendMatch(dst, note, path, match)
-		dst = append(dst, path[match[1]:]...)
+		dst = r.rest.Append(dst, path[match[1]:])
 	default:
 		return dst
 	}
@@ -169,29 +149,8 @@ func (r *Rewrite) appendPath(dst, path, plain, note []byte) []byte {
 	return dst[:from+len(withinHost(dst[from:]))] // /api//x without /api: some servers take //x for a host
 }
 
-// climbs tells whether a path has a segment "..", in any spelling that h1.PlainPath resolves.
-func climbs(path []byte) bool {
-	length, dots := 0, 0 // of the segment
-	for i := 0; i < len(path); i++ {
-		c := [1]byte{path[i]}
-		if c[0] == '%' && i+2 < len(path) && isHex(path[i+1]) && isHex(path[i+2]) {
-			_, _ = hex.Decode(c[:], path[i+1:i+3])
-			i += 2
-		}
-		switch c[0] {
-		case '/', '\\':
-			if length == 2 && dots == 2 {
-				return true
-			}
-			length, dots = 0, 0
-			continue
-		case '.':
-			dots++
-		}
-		length++
-	}
-	return length == 2 && dots == 2
-}
+// climbs reports whether a path has a segment "..", in any spelling that a server resolves.
+func climbs(path []byte) bool { return reading.TraitsOf(path)&reading.Parent != 0 }
 
 // below tells whether a path is prefix, or lies below it.
 func below(path []byte, prefix string) bool {

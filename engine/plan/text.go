@@ -7,10 +7,10 @@ import (
 	"regexp"
 	"slices"
 	"strconv"
-	"strings"
 
 	"github.com/skeinlb/skein/config"
 	"github.com/skeinlb/skein/engine/h1"
+	"github.com/skeinlb/skein/internal/escape"
 )
 
 // A request's head is gone when its answer is sent. So what the texts of an action want to know of it is noted when it has been routed, and every text
@@ -75,6 +75,11 @@ func appendValue(dst []byte, o config.Operand, get value, q *h1.Request, a *Aske
 		return strconv.AppendUint(dst, uint64(a.Port), 10)
 	case config.FieldSNI:
 		return append(dst, a.SNI...)
+	case config.FieldUser:
+		if s.Guards.Login.Users == nil || s.Guards.ForBars { // No password is verified.
+			return dst
+		}
+		return appendUser(dst, q)
 	case config.FieldRequestID:
 		return a.ID(dst)
 	case fieldAuthority:
@@ -136,7 +141,7 @@ func (v *Values) add(o config.Operand) (int, error) {
 		if get, err = compileOperand(plain); err != nil {
 			return 0, err
 		}
-	case config.FieldClient, config.FieldHost, config.FieldPath, config.FieldURI, config.FieldScheme, config.FieldPort, config.FieldSNI, config.FieldRequestID, fieldAuthority:
+	case config.FieldClient, config.FieldHost, config.FieldPath, config.FieldURI, config.FieldScheme, config.FieldPort, config.FieldSNI, config.FieldRequestID, config.FieldUser, fieldAuthority:
 	default:
 		return 0, fmt.Errorf("unknown value %d in a text", o.Field)
 	}
@@ -144,79 +149,60 @@ func (v *Values) add(o config.Operand) (int, error) {
 	return len(v.of) - 1, nil
 }
 
-// form is where a text is going to stand: what a value may have there is another thing each time, and it is seen to in one place, escape.
-type form uint8
-
-const (
-	inHead  form = iota // the value of a field
-	inURL               // a whole address, or its path and query
-	inPath              // a path alone
-	inHTML              // a page
-	inJSON              // between quotes, in JSON or in a script
-	inPlain             // a body that nobody takes apart
-)
-
-// formOf is the form of a body, by its type.
-func formOf(contentType string) form {
-	t := strings.ToLower(contentType)
-	switch {
-	case strings.Contains(t, "html"), strings.Contains(t, "xml"):
-		return inHTML
-	case strings.Contains(t, "json"), strings.Contains(t, "javascript"):
-		return inJSON
-	}
-	return inPlain
-}
-
 // Text is a text of an action, compiled. Immutable.
 type Text struct {
 	of    *Values
-	form  form
 	parts []textPart
 }
 
 // textPart is a literal, or else a value or what a group of an expression has matched.
 type textPart struct {
-	literal string
-	value   int // of Values
-	group   int // its number and 1; 0: none
-	encode  bool
-	raw     bool // it is a part of a URL already
+	*escape.Part
+	value int // of Values
+	group int // its number and 1; 0: none
 
 	regex *regexp.Regexp // what it matches of the value gives way to with; nil: the value stays
 	with  *Text
 }
 
-// compileText compiles t. What it wants to know is added to v.
-func compileText(t *config.Text, v *Values, in form) (*Text, error) {
-	c := &Text{of: v, form: in}
-	for _, p := range t.Parts {
-		part := textPart{encode: p.Encode}
-		switch f := p.Value.Field; f {
+// compileText compiles t, which has the syntax s. What it wants to know is added to v.
+func compileText(t *config.Text, v *Values, s escape.Syntax) (*Text, error) {
+	return compileLocated(t, v, locate(t, s))
+}
+
+func locate(t *config.Text, s escape.Syntax) []escape.Part {
+	parts := t.Template()
+	escape.Locate(s, parts)
+	return parts
+}
+
+// compileLocated compiles t, whose parts have the given places.
+func compileLocated(t *config.Text, v *Values, located []escape.Part) (*Text, error) {
+	c := &Text{of: v}
+	for i, p := range t.Parts {
+		part := textPart{Part: &located[i]}
+		var err error
+		switch p.Value.Field {
 		case 0:
 			if p.Literal == "" {
 				continue
 			}
-			part.literal = p.Literal // not a copy: every route of a frontend has its pages
+			if part.Place != (escape.Place{}) { // It is in a replacement.
+				part.Literal = string(part.Place.Append(nil, []byte(p.Literal)))
+			}
 		case config.FieldGroup:
 			part.group = int(p.Value.Name[0]-'0') + 1
-			part.raw = true
 		case config.FieldStatus: // see Page
 			part.group = 1
-			part.raw = true
 		default:
-			part.raw = f == config.FieldURI || f == config.FieldPath || f == config.FieldQuery && p.Value.Name == ""
-			var err error
-			if part.value, err = v.add(p.Value); err != nil {
-				return nil, err
-			}
+			part.value, err = v.add(p.Value)
 		}
-		if p.Replace != nil {
+		if p.Replace != nil && err == nil {
 			part.regex = p.Replace.Regex
-			var err error
-			if part.with, err = compileText(p.Replace.With, v, inPlain); err != nil { // all of it is escaped together
-				return nil, err
-			}
+			part.with, err = compileLocated(p.Replace.With, v, part.With)
+		}
+		if err != nil {
+			return nil, err
 		}
 		c.parts = append(c.parts, part)
 	}
@@ -230,8 +216,8 @@ func (t *Text) Append(dst, note []byte) []byte { return t.appendMatch(dst, note,
 func (t *Text) appendMatch(dst, note, src []byte, match []int) []byte {
 	for i := range t.parts {
 		p := &t.parts[i]
-		if p.literal != "" {
-			dst = append(dst, p.literal...)
+		if p.Kind == escape.Literal {
+			dst = append(dst, p.Literal...)
 			continue
 		}
 		var v []byte
@@ -240,82 +226,35 @@ func (t *Text) appendMatch(dst, note, src []byte, match []int) []byte {
 		} else if at := match[2*(p.group-1)]; at >= 0 {
 			v = src[at:match[2*p.group-1]]
 		}
+		var at []int
 		if p.regex != nil {
-			if at := p.regex.FindSubmatchIndex(v); at != nil {
-				v = append(p.with.appendMatch(slices.Clone(v[:at[0]]), note, v, at), v[at[1]:]...)
-			}
+			at = p.regex.FindSubmatchIndex(v)
 		}
-		if p.encode {
-			dst = appendEncoded(dst, v)
-		} else {
-			dst = t.form.escape(dst, v, p.raw)
-		}
-	}
-	return dst
-}
-
-// escape appends a value so that it stays one: whatever a client has sent, it ends no line, no string and no element. raw says that it was a part of a
-// URL before.
-func (f form) escape(dst, v []byte, raw bool) []byte {
-	for i, c := range v {
 		switch {
-		case f == inPlain:
-			return append(dst, v[i:]...)
-		case f == inHTML:
-			switch c {
-			case '&':
-				dst = append(dst, "&amp;"...)
-			case '<':
-				dst = append(dst, "&lt;"...)
-			case '>':
-				dst = append(dst, "&gt;"...)
-			case '"':
-				dst = append(dst, "&#34;"...)
-			case '\'':
-				dst = append(dst, "&#39;"...)
-			default:
-				dst = append(dst, c)
+		case at == nil:
+			dst = p.Place.Append(dst, v)
+		case p.Piecewise:
+			if at[0] > 0 {
+				dst = p.Place.Append(dst, v[:at[0]])
 			}
-		case f == inJSON:
-			if c < ' ' || strings.IndexByte("\"\\'<>&`\x7f", c) >= 0 {
-				dst = append(dst, '\\', 'u', '0', '0', hexDigits[c>>4], hexDigits[c&15])
-			} else {
-				dst = append(dst, c)
+			if dst = p.with.appendMatch(dst, note, v, at); at[1] < len(v) {
+				dst = p.Rest.Append(dst, v[at[1]:])
 			}
-		case f == inHead:
-			if c < ' ' && c != '\t' || c == 0x7f {
-				dst = appendPercent(dst, c)
-			} else {
-				dst = append(dst, c)
-			}
-		case c <= ' ', c >= 0x7f, c == '\\', c == '"', c == '<', c == '>', c == '#' && f == inPath, c == '?' && f == inPath && !raw,
-			c == '%' && !raw && !(i+2 < len(v) && isHex(v[i+1]) && isHex(v[i+2])):
-			dst = appendPercent(dst, c)
 		default:
-			dst = append(dst, c)
+			dst = p.Place.Append(dst, append(p.with.appendMatch(slices.Clone(v[:at[0]]), note, v, at), v[at[1]:]...))
 		}
 	}
 	return dst
 }
 
-// appendEncoded appends a value as a part of a URL's query: of it stay letters, digits, and "-", "_", ".", "~".
-func appendEncoded(dst, v []byte) []byte {
-	for _, c := range v {
-		if 'a' <= c && c <= 'z' || 'A' <= c && c <= 'Z' || '0' <= c && c <= '9' || c == '-' || c == '_' || c == '.' || c == '~' {
-			dst = append(dst, c)
-		} else {
-			dst = appendPercent(dst, c)
+// operands yields the number in Values of each value in t, which may be nil.
+func (t *Text) operands(yield func(int)) {
+	if t == nil {
+		return
+	}
+	for _, p := range t.parts {
+		if p.with.operands(yield); p.Kind != escape.Literal && p.group == 0 {
+			yield(p.value)
 		}
 	}
-	return dst
-}
-
-const hexDigits = "0123456789ABCDEF"
-
-func appendPercent(dst []byte, c byte) []byte {
-	return append(dst, '%', hexDigits[c>>4], hexDigits[c&15])
-}
-
-func isHex(c byte) bool {
-	return '0' <= c && c <= '9' || 'a' <= c && c <= 'f' || 'A' <= c && c <= 'F'
 }

@@ -5,6 +5,7 @@ import (
 
 	"github.com/skeinlb/skein/config"
 	"github.com/skeinlb/skein/engine/h1"
+	"github.com/skeinlb/skein/internal/escape"
 )
 
 // What a text has of nothing is nothing, and no value of another one.
@@ -15,11 +16,11 @@ func TestAnEmptyPieceOfATextIsEmpty(t *testing.T) {
 	}
 	v := &Values{}
 	path := config.TextPart{Value: config.Operand{Field: config.FieldPath}}
-	full, err := compileText(&config.Text{Parts: []config.TextPart{{Literal: "<"}, path, {}, {Literal: ">"}}}, v, inHead)
+	full, err := compileText(&config.Text{Parts: []config.TextPart{{Literal: "<"}, path, {}, {Literal: ">"}}}, v, escape.Header)
 	if err != nil {
 		t.Fatal(err)
 	}
-	empty, err := compileText(&config.Text{Parts: []config.TextPart{{}}}, v, inHead)
+	empty, err := compileText(&config.Text{Parts: []config.TextPart{{}}}, v, escape.Header)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -26,6 +26,8 @@ const (
 
 // Users is who may log in. Immutable but for what each loop remembers; it outlives plans that do not change it.
 type Users struct {
+	Name string
+
 	// Challenge is what a client is told that has not logged in: the value of WWW-Authenticate.
 	Challenge []byte
 
@@ -54,7 +56,7 @@ const (
 func compileUsers(c *config.Config, old *Plan) map[string]*Users {
 	all := map[string]*Users{}
 	for _, l := range c.Userlists {
-		u := &Users{hashes: map[string]string{}}
+		u := &Users{Name: l.Name, hashes: map[string]string{}}
 		realm := strings.NewReplacer(`\`, `\\`, `"`, `\"`).Replace(l.Realm)
 		u.Challenge = []byte(`Basic realm="` + realm + `", charset="UTF-8"`)
 		for _, user := range l.Users {
@@ -108,6 +110,20 @@ func (u *Users) Judge(loop int, q *h1.Request) (Verdict, Credentials) {
 	}
 	c.password = string(password)
 	return Unsure, c
+}
+
+// appendUser appends the name in the Basic credentials of q.
+func appendUser(dst []byte, q *h1.Request) []byte {
+	said := q.Header("authorization")
+	if len(said) > maxCredentials || len(said) < len("Basic ") {
+		return dst
+	}
+	out, err := base64.StdEncoding.AppendDecode(dst, bytes.TrimSpace(said[len("Basic "):]))
+	colon := bytes.IndexByte(out[len(dst):], ':')
+	if err != nil || colon < 0 {
+		return dst
+	}
+	return out[:len(dst)+colon]
 }
 
 // Check says whether the password is right. It takes up to a quarter of a second.

@@ -117,6 +117,10 @@ func (f *fileAnswer) advance() bool {
 		f.err = f.answer.Find(f.files, &f.q, &w.near)
 		f.found = f.err == nil
 	}
+	if f.found && !f.headed && x.Bars(f.answer.Found()) {
+		x.RefuseFile()
+		return false
+	}
 	if c := f.socket(); c != nil {
 		if !f.headed {
 			f.headed = true

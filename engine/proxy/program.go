@@ -25,6 +25,7 @@ type program struct {
 	body    []byte // what came with it and has not been sent yet
 	allows  bool   // the client waits to be told to go on
 	own     bool   // there is no program for it: the answer is ours
+	barred  bool   // The script's guard refuses the request.
 	moved   []byte
 
 	// The response under way. What the client does not take yet of its body is in server.in.
@@ -132,7 +133,7 @@ func (p *program) ask(text []byte) ioState {
 	x, w := p.s.x, p.s.w
 	q := &w.cgi.q
 	body := text[q.N:]
-	if p.script.Name == nil {
+	if p.barred = p.script.Name != nil && x.Bars(p.script.Name, p.script.IsFront(x.Backend().FastCGI)); p.barred || p.script.Name == nil {
 		if p.own, p.moved = true, p.moved[:0]; p.script.Moved != nil {
 			if p.moved = append(p.moved, p.script.Moved...); q.Query != nil {
 				p.moved = append(append(p.moved, '?'), q.Query...)
@@ -233,6 +234,9 @@ func (p *program) Resume() {
 	x, w, turn := p.s.x, p.s.w, p.turn
 	switch {
 	case p.looking:
+		return
+	case p.own && p.barred:
+		x.RefuseFile()
 		return
 	case p.own:
 		p.answer()

@@ -42,6 +42,8 @@ type Decision struct {
 	Passthrough bool     `json:"passthrough,omitempty"` // the route forwards the connection without ending TLS
 	Unknown     []string `json:"unknown,omitempty"`     // routes that may decide otherwise: they compare with a secret
 
+	Reading string `json:"reading,omitempty"` // A server could read the request so, which leads to Route.
+
 	NeedsCertificate bool `json:"needs_certificate,omitempty"` // of the client
 
 	Auth   string   `json:"auth,omitempty"`
@@ -106,7 +108,7 @@ func Of(c *config.Config, r *Request) (*Decision, error) {
 			d.Unknown = append(d.Unknown, o.Name)
 		}
 	}
-	d.NeedsCertificate = a.Drop == config.Answered && (a.NeedsCertificate || front.NeedsCertificate(q, s))
+	d.NeedsCertificate = a.Drop == config.Answered && (s.Guards.Certificate || front.NeedsCertificate(q, s))
 	pass := func(o *config.Route) {
 		words := lacks(c, f, o, r, port)
 		if m := p.Map(o.Map); m != nil && len(words) == 0 {
@@ -133,7 +135,23 @@ func Of(c *config.Config, r *Request) (*Decision, error) {
 			d.Split = append(d.Split, fmt.Sprintf("%s %d", share.Backend, share.Weight))
 		}
 	}
+	d.addGuards(&s.Guards)
 	return d, d.act(a, q, r, s)
+}
+
+// addGuards adds what the other readings of the request have met.
+func (d *Decision) addGuards(g *plan.Guards) {
+	if d.Reading = string(g.Reading.Path); g.Reading.Values {
+		d.Reading += ", with another value of a header, cookie or parameter"
+	}
+	if u := g.Login.Users; u != nil {
+		d.Auth = u.Name
+	} else if f := g.Login.Asks; f != nil {
+		d.Auth = f.Name
+	}
+	for _, l := range g.Limits {
+		d.Limits = append(slices.Clip(d.Limits), l.Name)
+	}
 }
 
 // compile makes the plan of c, with the runtime changes of r.

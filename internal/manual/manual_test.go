@@ -51,7 +51,7 @@ func TestALinkThatLeadsNowhereIsAnError(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	for file, text := range map[string]string{"README.md": "# skein\n\n[there](docs/tour.md#nowhere) [not there](docs/gone.md)\n", "CONTRIBUTING.md": "# a\n", "CHANGELOG.md": "# b\n"} {
+	for file, text := range map[string]string{"README.md": "# skein\n\n[there](docs/tour.md#nowhere) [not there](docs/gone.md)\n", "CONTRIBUTING.md": "# a\n", "CHANGELOG.md": "# b\n", "SECURITY.md": "# c\n"} {
 		if err := write(clone, file, []byte(text)); err != nil {
 			t.Fatal(err)
 		}

@@ -25,7 +25,7 @@ const maxGuess = 24 * time.Hour
 type Circumstances struct {
 	Now        int64         // of day
 	Delay      int64         // since the request was sent
-	Identified bool          // the client has proved who it is, to skein or by Authorization
+	Identified bool          // The client has proved to skein who it is, by a login or a certificate.
 	Valid      time.Duration // how long an answer with that status is fresh where its server says nothing; 0: as the rules have it
 }
 
@@ -36,7 +36,8 @@ func Stores(asked Asked, p *message.Response, w Circumstances) (l Life, ok bool)
 	switch {
 	case string(asked.Method) != "GET" || asked.Body != message.NoBody:
 	case !whole(p.Status), of.NoStore, c.Private, c.NoStore && !c.MustUnderstand, c.MustUnderstand && http.StatusText(p.Status) == "":
-	case w.Identified && !spoken && !c.MustRevalidate: // RFC 9111 3.5
+	case w.Identified && !spoken: // The server has seen no login, so must-revalidate permits nothing.
+	case asked.Header("authorization") != nil && !spoken && !c.MustRevalidate: // RFC 9111 3.5
 	case p.Header("set-cookie") != nil && !spoken:
 	case names(p.Fields, "vary", "*"), p.Bound:
 	default:

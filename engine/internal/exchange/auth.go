@@ -36,32 +36,57 @@ func (x *Exchange) giveUpLogin() {
 // admits says whether the client may come. It returns false with the exchange answered. While the password is still to be checked, x.login is set: the
 // request goes on as far as it can without a server, and await does the rest.
 func (x *Exchange) admits(q *message.Request) bool {
-	if f := x.action.Asks; f != nil {
+	if f := x.needs.Asks; f != nil {
+		fields := q.Fields
+		if x.Front.Vouched != nil { // The service may verify such a header, and return it.
+			q.Fields = slices.Concat(fields, x.g.withheld)
+		}
 		x.login = &login{asks: f, question: f.Question(q, x.asked(q), x.addr)}
+		q.Fields = fields
 		f.Strip(q)
 		return true
 	}
-	u := x.action.Users
+	u := x.needs.Users
 	if u == nil {
 		return true
 	}
-	verdict, c := u.Judge(x.g.ID, q)
-	switch verdict {
-	case plan.Welcome:
-		return true
-	case plan.Unsure:
+	keepFirstAuthorization(q)
+	switch verdict, c := u.Judge(x.g.ID, q); {
+	case verdict == plan.Welcome:
+		x.liftBars()
+	case verdict == plan.Unsure:
 		x.login = &login{users: u, Credentials: c}
-		return true
+	case !x.forBars:
+		x.refuseLogin()
+		return false
 	}
-	x.unauthorized(u)
-	return false
+	return true
 }
 
-func (x *Exchange) unauthorized(u *plan.Users) {
-	x.g.challenge = u.Challenge
+// keepFirstAuthorization keeps a server from reading a user's name that was not verified.
+func keepFirstAuthorization(q *message.Request) {
+	seen := false
+	for i := range q.Fields {
+		if f := &q.Fields[i]; f.Is("authorization") {
+			f.Hop, seen = f.Hop || seen, true
+		}
+	}
+}
+
+// refuseLogin answers a client that has not passed the login.
+func (x *Exchange) refuseLogin() {
 	g := x.g
-	x.Page(401, plan.Unauthorized, message.OK)
-	g.challenge = nil
+	switch r := x.loginPage; {
+	case r != nil:
+		x.Fail(plan.Unauthorized)
+		x.answerHere(r.Head(x.head), nil, r.Body, true)
+	case x.needs.Users == nil:
+		x.Page(503, plan.AuthService, message.OK)
+	default:
+		g.challenge = x.needs.Users.Challenge
+		x.Page(401, plan.Unauthorized, message.OK)
+		g.challenge = nil
+	}
 }
 
 // await has the password checked beside the loops, and the exchange go on when that is done. text is the request as far as it is there.
@@ -70,7 +95,6 @@ func (x *Exchange) await(text []byte) {
 	x.retain(text)
 	x.from.Await(Nothing)
 	if l.asks != nil {
-		x.stripTrailers()
 		x.ask()
 		return
 	}
@@ -86,18 +110,6 @@ func (x *Exchange) await(text []byte) {
 	if l.cancel == nil {
 		x.login = nil
 		x.Page(503, plan.PasswordsFull, message.OK)
-	}
-}
-
-// stripTrailers removes the service's fields from trailers that were read together with the head. Upload does it for later ones.
-func (x *Exchange) stripTrailers() {
-	if !x.whole || x.body != message.Unknown {
-		return
-	}
-	const lastChunk = "\n0\r\n" // no trailer looks like it
-	if at := bytes.LastIndex(x.req, []byte(lastChunk)); at >= 0 {
-		at += len(lastChunk)
-		x.req = append(x.req[:at], x.action.Asks.StripTrailers(x.req[at:])...)
 	}
 }
 
@@ -126,15 +138,18 @@ func (x *Exchange) permitted(said *plan.Permission, err error) {
 	}
 	x.login = nil
 	x.g.Loop.StopTimer(&x.timer)
-	switch {
-	case err != nil:
-		x.Page(503, plan.AuthService, message.OK)
-	case said.Reply != nil:
-		x.Fail(plan.Unauthorized)
-		x.answerHere(said.Reply.Head(x.head), nil, said.Reply.Body, true)
+	if err == nil {
+		x.loginPage = said.Reply
+	}
+	switch refused := err != nil || said.Reply != nil; {
+	case refused && x.forBars:
+		x.proceed(x.req, false)
+	case refused:
+		x.refuseLogin()
 	case x.backend == nil:
 		x.reply(x.action.Reply)
 	default:
+		x.liftBars()
 		if len(said.Lines) > 0 { // behind the first line
 			at := bytes.IndexByte(x.req, '\n') + 1
 			x.retain(slices.Concat(x.req[:at], said.Lines, x.req[at:]))
@@ -152,9 +167,12 @@ func (x *Exchange) loggedIn(right bool) {
 	}
 	x.login = nil
 	x.g.Loop.StopTimer(&x.timer)
+	if right {
+		x.liftBars()
+	}
 	switch {
-	case !right:
-		x.unauthorized(l.users)
+	case !right && !x.forBars:
+		x.refuseLogin()
 	case x.backend == nil:
 		x.reply(x.action.Reply)
 	default:

@@ -36,8 +36,9 @@ type cached struct {
 	key   cache.Key
 	url   []byte // of key
 
-	host   int  // the length of its beginning that is scheme and host
-	unsafe bool // the request may change what its address stands for
+	host       int  // the length of its beginning that is scheme and host
+	identified bool // The client proves to skein who it is.
+	unsafe     bool // the request may change what its address stands for
 
 	text    []byte // the request as its server would see it, without what is added to validate an answer; on loan
 	control cache.Control
@@ -100,7 +101,8 @@ func (x *Exchange) noteAddress(q *message.Request) {
 	k.url = url
 	if k.unsafe = !reads; reads {
 		k.rules = rules
-		k.key = cache.Key{Hash: store.Hash(url), URL: url, Scope: x.action.Rewrite.Scope(rules.Scope, x.note), From: x.backend.Name}
+		k.key = cache.Key{Hash: store.Hash(url), URL: url, From: x.backend.Name}
+		k.identified = x.needs != plan.Login{} || x.Certificate != nil
 	}
 }
 
@@ -135,6 +137,7 @@ func (k *cached) lookUp(text []byte) (question []byte, ok bool) {
 		return text, true
 	}
 	k.control = cache.RequestControl(asked)
+	k.key.Scope = k.rules.ScopeOf(x.note, k.identified, x.bars) // The login has lifted bars by now.
 	now := g.day()
 	k.drop()
 	if o := k.store.Find(k.key, asked); o != nil {
@@ -242,7 +245,7 @@ func (k *cached) renew(o *cache.Object, text []byte, asked cache.Asked) {
 		n.note = g.Buffers.Save(nil, x.note)
 	}
 	c := g.lendCached(n, k.store)
-	c.rules = k.rules
+	c.rules, c.identified, n.bars, n.needs = k.rules, k.identified, append(n.bars, x.bars...), x.needs
 	c.url = append(c.url[:0], k.url...)
 	c.key = k.key
 	c.key.URL = c.url
@@ -314,7 +317,7 @@ func (k *cached) validated(p *message.Response) bool {
 	k.had = nil
 	g.question = cache.AppendRenewed(g.question[:0], k.headOf(o), p)
 	g.kept.Parse(g.question, false, message.Any(g.question))
-	if l, ok := cache.Stores(asked, &g.kept, k.circumstances(asked, o.Status, now)); !ok { // not for others any more
+	if l, ok := cache.Stores(asked, &g.kept, k.circumstances(o.Status, now)); !ok { // not for others any more
 		k.store.Remove(o)
 		k.private()
 	} else if n := k.store.Renewed(o, k.key, asked, &g.kept, l, g.question); n != nil {
@@ -370,13 +373,12 @@ func (k *cached) covers(how End, unreached bool) bool {
 	return true
 }
 
-func (k *cached) circumstances(asked cache.Asked, status int, now int64) cache.Circumstances {
+func (k *cached) circumstances(status int, now int64) cache.Circumstances {
 	x := k.x
-	w := cache.Circumstances{Now: now, Valid: k.rules.Valid(status)}
+	w := cache.Circumstances{Now: now, Valid: k.rules.Valid(status), Identified: k.identified}
 	if x.rec.connected != 0 {
 		w.Delay = x.g.Loop.Now() - x.rec.connected
 	}
-	w.Identified = x.action.Users != nil || x.action.Asks != nil || x.Certificate != nil || asked.Header("authorization") != nil
 	return w
 }
 
@@ -387,7 +389,7 @@ func (k *cached) records(p *message.Response) bool {
 	}
 	g, now := k.x.g, k.x.g.day()
 	asked := k.asked(k.text)
-	l, ok := cache.Stores(asked, p, k.circumstances(asked, p.Status, now))
+	l, ok := cache.Stores(asked, p, k.circumstances(p.Status, now))
 	if k.had != nil {
 		if p.Status < 500 { // there is a newer one
 			k.store.Remove(k.had)

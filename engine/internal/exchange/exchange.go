@@ -30,6 +30,7 @@ type Exchange struct {
 	brake      *brake     // before that; nil: it has never been needed
 
 	watched []plan.Watch // by limits on errors; empty when it is over
+	bars    []plan.Bar   // These files must not answer. It is empty when the exchange is over.
 }
 
 // Origin is where an exchange comes from.
@@ -63,6 +64,12 @@ type use struct {
 	login   *login  // its password is being checked; nil: it is not
 	backend *plan.Backend
 	target  *plan.Server // that the exchange counts as active on; nil: none
+
+	// The login that the request needs, over all its readings.
+	needs     plan.Login
+	forBars   bool         // It is needed only for bars.
+	loginPage *plan.Reply  // The forward_auth service has refused it with this answer.
+	barredBy  *plan.Action // This route bars the file that was found. nil: the login does.
 
 	// The request.
 	session    bool // there is none: bytes flow both ways, unread
@@ -171,7 +178,7 @@ func (x *Exchange) free() {
 	}
 	g.Loop.StopTimer(&x.timer)
 	x.use = use{}
-	x.watched = x.watched[:0]
+	x.watched, x.bars = x.watched[:0], x.bars[:0]
 	x.serial++
 	x.next, g.spare = g.spare, x
 }

@@ -54,6 +54,7 @@ type Group struct {
 	addr     []byte
 	page     message.Response
 	route    plan.Scratch
+	withheld []message.Field // These vouched headers came from the client of the request that is being routed.
 	toServer message.ToServer
 	texts    texts
 

@@ -18,7 +18,7 @@ var location = []byte("Location")
 
 // toHTTPS says that a request is to come again with TLS. A proxy in front of us may have ended TLS already.
 func (x *Exchange) toHTTPS(q *message.Request) bool {
-	if x.Front.ToHTTPS == 0 || x.TLS || bytes.HasPrefix(q.Path, []byte(plan.ChallengePath)) {
+	if x.Front.ToHTTPS == 0 || x.TLS || bytes.HasPrefix(q.Path, []byte(plan.ChallengePath)) && plan.HasOneReading(q) {
 		return false
 	}
 	return x.Front.Trusted == nil || q.ForwardedProto() != "https" || !x.Front.Trusts(x.Peer.Addr())

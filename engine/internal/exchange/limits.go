@@ -21,15 +21,29 @@ func (x *Exchange) tooMuch(q *message.Request) (*plan.Limit, plan.Failure) {
 	if q == nil {
 		return nil, plan.None
 	}
-	for _, l := range x.action.Limits {
-		if !x.allows(l, q) {
-			return l, plan.RateLimit
+	for _, limits := range [...][]*plan.Limit{x.action.Limits, x.g.route.Guards.Limits} {
+		for _, l := range limits {
+			if !x.allows(l, q) {
+				return l, plan.RateLimit
+			}
 		}
 	}
 	return nil, plan.None
 }
 
+// allows counts a request, or a session if q is nil, against each of its keys in l.
 func (x *Exchange) allows(l *plan.Limit, q *message.Request) bool {
+	if q == nil {
+		return x.allowsKey(l, nil)
+	}
+	others, ok := l.OtherKeys(q, &x.g.route)
+	for _, other := range others {
+		ok = ok && x.allowsKey(l, other)
+	}
+	return ok && x.allowsKey(l, q)
+}
+
+func (x *Exchange) allowsKey(l *plan.Limit, q *message.Request) bool {
 	if l.CountsErrors() {
 		w, wait := l.Watch(q, x.addr, x.g.now())
 		if x.watched = append(x.watched, w); wait > 0 {

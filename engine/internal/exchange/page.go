@@ -155,6 +155,9 @@ func (x *Exchange) Page(status int, kind plan.Failure, e message.Error) {
 	}
 	reason := http.StatusText(status)
 	before, after := meaning(kind)
+	if kind == plan.Unauthorized && status != http.StatusUnauthorized {
+		before = "the file that answers for this path is not open to this request"
+	}
 	if status == http.StatusLengthRequired {
 		before = "a body of this size needs a Content-Length"
 	}

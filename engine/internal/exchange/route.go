@@ -19,6 +19,9 @@ func (x *Exchange) Begin(q *message.Request, first int64, n int) {
 	if x.Front.Trusted != nil {
 		x.addr = x.Front.Client(q, x.Peer.Addr())
 	}
+	if x.Front.Vouched != nil {
+		x.g.withheld = x.Front.Vouched.Withhold(x.g.withheld[:0], q)
+	}
 	proof := x.choose(q)
 	x.open(first)
 	x.Took(n)
@@ -60,9 +63,9 @@ func (x *Exchange) choose(q *message.Request) (proof bool) {
 	g := x.g
 	switch answer := g.Challenges.Answer(q.Path); {
 	case answer != nil:
-		x.action, proof = answer, true
+		x.action, proof = g.route.Take(answer), true
 	case x.toHTTPS(q):
-		x.action = &againWithTLS
+		x.action = g.route.Take(&againWithTLS)
 	default:
 		g.route.SNI, g.route.Scheme, g.route.Port = x.SNI, x.asked(q), x.Port
 		g.route.Certificate = x.Certificate
@@ -77,6 +80,11 @@ func (x *Exchange) choose(q *message.Request) (proof bool) {
 	} else if x.action.Map != nil {
 		x.backend = g.route.Mapped
 	}
+	if x.backend != nil {
+		x.Front.JudgeFiles(x.backend, &g.route)
+	}
+	guards := &g.route.Guards
+	x.needs, x.forBars, x.bars = guards.Login, guards.ForBars, append(x.bars, guards.Bars...)
 	return proof
 }
 
@@ -99,7 +107,7 @@ func (x *Exchange) passes(q *message.Request, proof bool) bool {
 	case x.action.Values != nil && !x.noteValues(q):
 		return false
 	}
-	if !proof && (x.Surplus != nil || x.Front.Limits != nil || x.action.Limits != nil) {
+	if !proof && (x.Surplus != nil || x.Front.Limits != nil || x.action.Limits != nil || len(x.g.route.Guards.Limits) > 0) {
 		if l, why := x.tooMuch(q); l != nil {
 			x.refuse(l, why)
 			return false
@@ -111,14 +119,20 @@ func (x *Exchange) passes(q *message.Request, proof bool) bool {
 // identified says that the client has proved in TLS what q wants to know of it. Else the request has been answered.
 func (x *Exchange) identified(q *message.Request) bool {
 	switch {
-	case x.TLS && x.Front.Selective() && x.Front.Misdirected(q, x.SNI, &x.g.route):
+	case x.TLS && x.Front.Selective() && x.misdirected(q):
 		x.Page(421, plan.Misdirected, message.OK)
-	case x.Certificate == nil && (x.action.NeedsCertificate || x.Front.NeedsCertificate(q, &x.g.route)): // also where TLS does not end here
+	case x.Certificate == nil && (x.g.route.Guards.Certificate || x.Front.NeedsCertificate(q, &x.g.route)): // also where TLS does not end here
 		x.Page(403, plan.ClientUnproven, message.OK)
 	default:
 		return true
 	}
 	return false
+}
+
+// misdirected reports whether the request is for a host that its connection does not lead to. Over
+// TCP, the routes by name have seen the connection's own name. Over QUIC they have not.
+func (x *Exchange) misdirected(q *message.Request) bool {
+	return x.Front.Misdirected(q, x.SNI, &x.g.route) || x.Major == 3 && x.Front.PassesThrough(x.SNI)
 }
 
 // toBackend sends a request to a server of the backend to which it was routed.
@@ -144,6 +158,9 @@ func (x *Exchange) toBackend(q *message.Request) {
 	g.toServer.Trace = x.traceLine(q)
 	g.toServer.Via = x.Front.Trusted != nil && x.Front.Trusts(x.Peer.Addr())
 	text, more, ok := x.from.Start(q.AppendHead(g.Out[:0], &g.toServer))
+	if ok && x.Front.Vouched != nil {
+		text = x.stripTrailers(text)
+	}
 	switch {
 	case !ok || !x.looksUp() && !x.enter():
 	case x.login != nil:

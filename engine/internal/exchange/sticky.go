@@ -46,6 +46,29 @@ func (x *Exchange) cookie() []byte {
 	return x.backend.SetCookie(x.target)
 }
 
+// bindStored binds a new client that gets a stored answer, and returns the cookie for that. If a
+// split has chosen the backend, the client's next request must get the same one.
+func (x *Exchange) bindStored() []byte {
+	b := x.backend
+	switch {
+	case x.stuck != nil, b.StickyCookie == nil && !x.keyed:
+		return nil
+	case x.target != nil && x.target.Backend == b.Name: // It has validated the answer.
+		return x.cookie()
+	case x.action.Split == nil:
+		return nil
+	}
+	s := x.pick()
+	if s == nil {
+		return nil
+	}
+	if x.keyed {
+		x.g.Sticky.Learn(b.StickyTable.ID, x.key, s.ID, b.StickyTable.TTL)
+		return nil
+	}
+	return b.SetCookie(s)
+}
+
 // remember enters the choice of a server into the sticky table.
 func (x *Exchange) remember() {
 	if x.learn && x.keyed {

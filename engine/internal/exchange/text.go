@@ -55,7 +55,7 @@ func (x *Exchange) noteValues(q *message.Request) bool {
 		x.beginTexts(q)
 	}
 	fields := q.Fields
-	if f := x.action.Asks; f != nil { // only for the texts: the service may need what it replaces, such as Authorization
+	if f := x.needs.Asks; f != nil { // only for the texts: the service may need what it replaces, such as Authorization
 		q.Fields = f.Blanked(fields)
 	}
 	t.note = x.action.Values.Note(t.note[:0], q, &t.asked, &g.route)

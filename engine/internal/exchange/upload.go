@@ -22,8 +22,8 @@ func (x *Exchange) Upload(p Piece) bool {
 	if x.relayed {
 		return x.said(p)
 	}
-	if len(p.Trailers) > 0 && x.action.Asks != nil {
-		p.Trailers = x.action.Asks.StripTrailers(p.Trailers)
+	if len(p.Trailers) > 0 && x.Front.Vouched != nil {
+		p.Trailers = x.Front.Vouched.StripTrailers(nil, p.Trailers)
 	}
 	x.retainPiece(p)
 	return x.Uploaded(int64(len(p.Data)), p.Last) && x.to.Write(p)

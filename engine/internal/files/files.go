@@ -38,6 +38,7 @@ type Answer struct {
 	whole  int64  // bytes of the file
 	moment uint64 // of the Near by which it was found; 0: by none
 	found  []byte // its name there
+	fixed  bool   // The name is an entry of try_files without the path.
 	warm   int64  // part of the file that has been brought into memory, counted from 1; 0: none, or the kernel says by itself what is there
 	kind   string // its content type, for the parts of an answer with several
 	border [20]byte
@@ -49,6 +50,10 @@ type Answer struct {
 
 // Left is how much of the body has not been read yet.
 func (a *Answer) Left() int64 { return a.left }
+
+// Found returns the name of the file below the root, which is empty if no file answers. fallback
+// reports that the name does not depend on the request's path.
+func (a *Answer) Found() (name []byte, fallback bool) { return a.found, a.fixed }
 
 // Close gives the file back. The answer can be used again.
 func (a *Answer) Close() {
@@ -62,6 +67,7 @@ func (a *Answer) Close() {
 // directory itself, or with this process, is an error. With near nothing is waited for, as elsewhere with cached.
 func (a *Answer) Find(d *config.Files, q *message.Request, near *Near) error {
 	a.Close()
+	a.found, a.fixed = a.found[:0], false
 	head, located := string(q.Method) == "HEAD", false
 	if head || string(q.Method) == "GET" {
 		located = a.locate(q.Path, d.DotFiles)
@@ -167,7 +173,7 @@ func (a *Answer) search(r *root, d *config.Files, q *message.Request, cached boo
 			name = append(name, a.path...)
 		}
 		name = append(name, t.After...)
-		a.name = name
+		a.name, a.fixed = name, !t.Path
 		if err = a.try(r, d, q, name, cached); err == nil {
 			return nil
 		}

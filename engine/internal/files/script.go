@@ -55,6 +55,11 @@ func (s *Script) Find(f *config.FastCGI, path []byte, here bool, near *Near) err
 	return s.look(r, f, near != nil)
 }
 
+// IsFront reports whether the script is the front controller, and the path does not name it.
+func (s *Script) IsFront(f *config.FastCGI) bool {
+	return string(s.Name) == f.Front && !bytes.HasPrefix(s.plain.path, s.Name)
+}
+
 // FindByPath decides by the path alone.
 func (s *Script) FindByPath(f *config.FastCGI, path []byte) {
 	if s.begin(f, path) {
@@ -68,6 +73,7 @@ func (s *Script) begin(f *config.FastCGI, path []byte) bool {
 	if s.plain.locate(path, false) {
 		return true
 	}
+	s.plain.path = s.plain.path[:0]
 	s.front(f)
 	return false
 }

@@ -1,0 +1,182 @@
+package config
+
+import (
+	"regexp/syntax"
+	"slices"
+	"strings"
+
+	"github.com/skeinlb/skein/internal/escape"
+)
+
+// Template returns the parts of t as the engine escapes them. It is not meant for other programs.
+func (t *Text) Template() []escape.Part {
+	parts := make([]escape.Part, len(t.Parts))
+	for i, p := range t.Parts {
+		parts[i] = escape.Part{Kind: p.Value.kind(), Literal: p.Literal, Component: p.Encode}
+		if p.Replace != nil {
+			parts[i].Replaces, parts[i].Anchored, parts[i].With = true, p.Replace.anchored(), p.Replace.With.Template()
+		}
+	}
+	return parts
+}
+
+// Template returns the parts of the replacement, located for a value of that syntax and kind. It is
+// not meant for other programs.
+func (r *Replace) Template(s escape.Syntax, of escape.Kind) []escape.Part {
+	parts := r.With.Template()
+	escape.LocateReplacement(s, parts, of, r.anchored())
+	return parts
+}
+
+// anchored reports whether the expression matches only at the beginning of a value.
+func (r *Replace) anchored() bool {
+	re, err := syntax.Parse(r.Regex.String(), syntax.Perl)
+	for err == nil && (re.Op == syntax.OpConcat || re.Op == syntax.OpCapture) {
+		re = re.Sub[0]
+	}
+	return err == nil && (re.Op == syntax.OpBeginText || re.Op == syntax.OpBeginLine)
+}
+
+func (o Operand) kind() escape.Kind {
+	switch f := o.Field; {
+	case f == 0:
+		return escape.Literal
+	case f == FieldGroup:
+		return escape.Group
+	case f == FieldClient, f == FieldScheme, f == FieldPort, f == FieldRequestID, f == FieldStatus:
+		return escape.Safe
+	case f == FieldHost, f == FieldSNI, f == FieldHeader && o.Name == "host":
+		return escape.Host
+	case f == FieldPath:
+		return escape.Path
+	case f == FieldURI:
+		return escape.URI
+	case f == FieldQuery && o.Name == "":
+		return escape.Query
+	case f == FieldCookie, f == FieldHeader && o.Name == "cookie":
+		return escape.Cookie
+	case f == FieldCertificate && (o.Name == "subject" || o.Name == "issuer"):
+		return escape.Name
+	}
+	return escape.Text
+}
+
+// placeCheck warns of values whose place in a text is not known.
+type placeCheck struct {
+	p      *parser
+	bodies []typedBody
+	seen   map[*Text]bool
+}
+
+type typedBody struct {
+	text        *Text
+	contentType string
+	owner       any
+}
+
+// validatePlaces notes the types that response_headers give to bodies, and checks every text.
+func (p *parser) validatePlaces() {
+	if len(p.errors.kept) > 0 {
+		return
+	}
+	c := &placeCheck{p: p, seen: map[*Text]bool{}}
+	for _, f := range p.config.Frontends {
+		types := contentTypes(nil, &f.ResponseHeaders)
+		c.headers(f, &f.RequestHeaders, &f.ResponseHeaders)
+		c.pages(f, f.Pages, types, f.Backend == "")
+		for _, r := range f.Routes {
+			types := contentTypes(types, &r.ResponseHeaders)
+			c.headers(r, &r.RequestHeaders, &r.ResponseHeaders)
+			c.pages(r, slices.Concat(r.Pages, f.Pages), types, false)
+			c.check(r, r.Location, escape.URL)
+			if r.Respond != nil {
+				c.body(r, r.Body, r.Respond.ContentType, types)
+			}
+		}
+	}
+	for _, b := range c.bodies {
+		c.check(b.owner, b.text, escape.OfTypes(b.contentType, b.text.OtherTypes...))
+	}
+}
+
+// contentTypes returns the types that a response has after the edits, besides its own. An empty
+// type is one that is not known in advance.
+func contentTypes(before []string, e *HeaderEdits) []string {
+	is := func(name string) bool { return strings.EqualFold(name, "content-type") }
+	types := slices.Clone(before)
+	if slices.ContainsFunc(e.Remove, is) {
+		types = []string{"text/html"} // Browsers guess the type, and may take the body for a page.
+	}
+	for _, h := range e.Set {
+		if is(h.Name) {
+			types = []string{h.Value}
+		}
+	}
+	for _, h := range e.Add {
+		if is(h.Name) {
+			types = append(types, h.Value)
+		}
+	}
+	if slices.ContainsFunc(slices.Concat(e.SetText, e.AddText), func(h HeaderText) bool { return is(h.Name) }) {
+		types = append(types, "")
+	}
+	return types
+}
+
+func (c *placeCheck) headers(owner any, edits ...*HeaderEdits) {
+	for _, e := range edits {
+		for _, h := range slices.Concat(e.SetText, e.AddText) {
+			c.check(owner, h.Text, escape.OfHeader(h.Name))
+		}
+		for _, r := range e.Replace {
+			c.warn(owner, r.With, r.Template(escape.OfHeader(r.Name), escape.Own))
+		}
+	}
+}
+
+// pages checks pages. The response_headers apply to those that replace a server's answer, and with
+// unrouted to the one for requests without a route.
+func (c *placeCheck) pages(owner any, pages []*Page, types []string, unrouted bool) {
+	for _, g := range pages {
+		switch {
+		case g.Redirect != "":
+			c.check(owner, g.Text, escape.URL)
+		case g.Servers || unrouted && g.For(404):
+			c.body(owner, g.Text, g.ContentType, types)
+		default:
+			c.body(owner, g.Text, g.ContentType, nil)
+		}
+	}
+}
+
+func (c *placeCheck) body(owner any, t *Text, contentType string, others []string) {
+	if t == nil {
+		return
+	}
+	for _, other := range others {
+		if !slices.Contains(t.OtherTypes, other) {
+			t.OtherTypes = append(t.OtherTypes, other)
+		}
+	}
+	c.bodies = append(c.bodies, typedBody{t, contentType, owner})
+}
+
+func (c *placeCheck) check(owner any, t *Text, s escape.Syntax) {
+	if t != nil && !c.seen[t] {
+		c.seen[t] = true
+		parts := t.Template()
+		escape.Locate(s, parts)
+		c.warn(owner, t, parts)
+	}
+}
+
+func (c *placeCheck) warn(owner any, t *Text, parts []escape.Part) {
+	at, ok := c.p.ranges[t]
+	if !ok {
+		at = c.p.ranges[owner]
+	}
+	for i, d := range escape.Doubts(parts) {
+		c.p.warnf(at, d.Hint, "${%s} %s", t.Parts[i].call(), d.Why)
+		return
+	}
+}

@@ -1,0 +1,79 @@
+package engine_test
+
+import (
+	"fmt"
+	"net/http"
+	"strings"
+	"testing"
+
+	"github.com/skeinlb/skein/engine"
+)
+
+// The server answers with whoever it takes the client for, and with the Cache-Control that the
+// query asks for. Only what it declares public is shared between users.
+func TestOneUsersAnswerNeverReachesAnother(t *testing.T) {
+	portal := serveHTTP(t, func(w http.ResponseWriter, q *http.Request) { w.Header().Set("Remote-User", q.Header.Get("X-Session")) })
+	server := serveHTTP(t, func(w http.ResponseWriter, q *http.Request) {
+		w.Header().Set("Cache-Control", "max-age=600, "+q.URL.Query().Get("say"))
+		fmt.Fprint(w, q.Header.Get("Remote-User"), q.Header.Get("X-Tenant"), q.URL.Query().Get("for"), " .")
+	})
+	ann, ben := []string{"X-Session", "ann", "Cookie", "tenant=ann"}, []string{"X-Session", "ben", "Cookie", "tenant=ben"}
+	probeEveryVersion(t, `
+		cache { ignore_query = "user" }
+		route "portal" {
+			path    = "/portal"
+			auth    = "portal"
+			backend = "b"
+		}
+		route "cookie" {
+			path    = "/cookie"
+			backend = "b"
+			request_headers {
+				remove = "Cookie"
+				set    = { X-Tenant = "${cookie["tenant"]}" }
+			}
+		}
+		route "ignored" {
+			path    = "/ignored"
+			backend = "b"
+			rewrite { path = "/?for=${query["user"]}" }
+		}`, fmt.Sprintf("forward_auth \"portal\" {\nurl = \"http://%s/\"\ncopy_headers = \"Remote-User\"\n}\n", portal), server, []probe{
+		{"/portal?say=must-revalidate", ann, "200 ann ."},
+		{"/portal?say=must-revalidate", ben, "200 ben ."},
+		{"/portal?say=public", ann, "200 ann ."},
+		{"/portal?say=public", ben, "200 ann ."},
+		{"/cookie", ann, "200 ann ."},
+		{"/cookie", ben, "200 ben ."},
+		{"/ignored?user=ann", nil, "200 ann ."},
+		{"/ignored?user=ben", nil, "200 ben ."},
+	})
+}
+
+func TestAStoredAnswerBindsANewClientToTheBackendOfASplit(t *testing.T) {
+	for _, control := range []string{"max-age=600", "no-cache"} {
+		text := `frontend "f" {
+			bind = "127.0.0.1"
+			http = %d
+			cache {}
+			route "all" { split = { stable = 50, canary = 50 } }
+		}`
+		for _, name := range []string{"stable", "canary"} {
+			text += fmt.Sprintf("\nbackend %q {\nsticky \"cookie\" {}\nserver \"s\" { address = %q }\n}", name, serveHTTP(t, func(w http.ResponseWriter, q *http.Request) {
+				w.Header().Set("Cache-Control", control)
+				w.Header().Set("ETag", `"1"`)
+				if q.Header.Get("If-None-Match") != "" {
+					w.WriteHeader(http.StatusNotModified)
+				}
+				fmt.Fprint(w, name)
+			}))
+		}
+		r := start(t, engine.Options{}, func(port int) string { return fmt.Sprintf(text, port) })
+		for range 30 {
+			p, _, page := fetch(t, http.DefaultClient, r, "GET", "/")
+			cookie, _, _ := strings.Cut(p.Header.Get("Set-Cookie"), ";")
+			if _, _, script := fetch(t, http.DefaultClient, r, "GET", "/app.js", "Cookie", cookie); cookie == "" || script != page {
+				t.Fatalf("%s: a visitor with the cookie %q got the page of %s and the script of %s", control, cookie, page, script)
+			}
+		}
+	}
+}

@@ -1,0 +1,128 @@
+// Package reading lists the ways in which servers read one request.
+//
+// Servers differ in whether they decode a path before they split it, whether they resolve dot
+// segments, and which of several values of a header, cookie or parameter they use. The package
+// knows neither routes nor guards. It allocates nothing once its buffers have grown.
+package reading
+
+import (
+	"bytes"
+	"strings"
+)
+
+// Traits are the features of a path on which servers disagree. A path without any has one reading.
+type Traits uint8
+
+const (
+	Spelling  Traits = 1 << iota // an escape, an empty segment or the segment "."
+	Separator                    // an escaped slash or backslash, or a parameter after ";"
+	Parent                       // the segment "..", in any spelling
+)
+
+// TraitsOf returns the traits of a path as it was sent.
+func TraitsOf(path []byte) (t Traits) {
+	if !suspect(path) {
+		return 0
+	}
+	length, dots, parameter := 0, 0, false // These describe the current segment.
+	for i := 0; i <= len(path); i++ {
+		c, escaped := byte('/'), false
+		if i < len(path) {
+			if c, escaped = byteAt(path, i); escaped {
+				i += 2
+			}
+			if escaped || c == '%' {
+				t |= Spelling
+			}
+		}
+		if c != '/' && c != '\\' && c != ';' {
+			if length++; c == '.' {
+				dots++
+			}
+			continue
+		}
+		switch {
+		case parameter || length != dots:
+		case dots == 2:
+			t |= Parent
+		case dots == 1, dots == 0 && i > 0 && i < len(path):
+			t |= Spelling
+		}
+		if escaped || c != '/' {
+			t |= Separator
+		}
+		length, dots, parameter = 0, 0, c == ';'
+	}
+	return t
+}
+
+// suspect reports whether a path can have traits. Most have none, and this is all that they cost.
+func suspect(path []byte) bool {
+	for i, c := range path {
+		if c == '%' || c == ';' || c == '/' && i+1 < len(path) && (path[i+1] == '/' || path[i+1] == '.') {
+			return true
+		}
+	}
+	return false
+}
+
+// ScriptEnd returns where the first script name after from ends that is followed by more of the
+// path, or -1. A server runs "/a.php" for "/a.php/x" (RFC 3875 3.3). endings are those of scripts
+// besides the usual ones, each with its dot.
+func ScriptEnd(path []byte, from int, endings []string) int {
+	for {
+		dot := bytes.IndexByte(path[from:], '.')
+		if dot < 0 {
+			return -1
+		}
+		slash := bytes.IndexByte(path[from+dot:], '/')
+		if slash < 0 {
+			return -1
+		}
+		from += dot + slash
+		if isScript(path[bytes.LastIndexByte(path[:from], '.'):from], endings) {
+			return from
+		}
+	}
+}
+
+// scriptEndings are the endings that web servers usually hand to an interpreter.
+var scriptEndings = [...]string{".php", ".phtml", ".phar", ".cgi", ".fcgi", ".pl", ".py", ".asp", ".aspx", ".ashx", ".jsp"}
+
+func isScript(ending []byte, more []string) bool {
+	for _, e := range more {
+		if string(ending) == e {
+			return true
+		}
+	}
+	if n := len(ending); n == len(".php8") && '0' <= ending[n-1] && ending[n-1] <= '9' {
+		ending = ending[:n-1]
+	}
+	for _, e := range scriptEndings {
+		if len(e) == len(ending) && strings.EqualFold(e, string(ending)) {
+			return true
+		}
+	}
+	return false
+}
+
+// byteAt returns the byte that b[i:] begins with, and whether it is written as an escape.
+func byteAt(b []byte, i int) (c byte, escaped bool) {
+	if b[i] == '%' && i+2 < len(b) {
+		if hi, lo := hexValue(b[i+1]), hexValue(b[i+2]); hi < 16 && lo < 16 {
+			return hi<<4 | lo, true
+		}
+	}
+	return b[i], false
+}
+
+// hexValue returns the value of a hexadecimal digit, and 16 for any other byte.
+func hexValue(c byte) byte {
+	switch {
+	case '0' <= c && c <= '9':
+		return c - '0'
+	case 'a' <= c|0x20 && c|0x20 <= 'f':
+		return c | 0x20 - 'a' + 10
+	}
+	return 16
+}

@@ -1,0 +1,233 @@
+package plan
+
+import (
+	"bytes"
+	"slices"
+
+	"github.com/skeinlb/skein/config"
+	"github.com/skeinlb/skein/engine/h1"
+	"github.com/skeinlb/skein/engine/internal/reading"
+)
+
+// A guard is what keeps a request from a server: a login, a client certificate, a limit, or a route
+// that answers by itself. A request is routed by its resolved path and its first values, but a
+// server may read it in another way. So every other reading is routed too, and the request has to
+// pass the guards of all of them. This file is the only place that decides that.
+
+// Guards are what a request has to pass before it reaches a server, over all its readings.
+type Guards struct {
+	Login       Login
+	Certificate bool     // The client must have shown a certificate.
+	Limits      []*Limit // These apply besides the limits of the request's own route.
+
+	// Bars are the files and scripts that must not answer the request.
+	Bars []Bar
+	// ForBars reports that only the bars without a Refusal need the Login. A request that fails
+	// it goes on, with these bars in place.
+	ForBars bool
+
+	// Reading describes the reading for which Route has returned another route's action.
+	Reading Reading
+}
+
+// Login is a userlist or a forward_auth service. The zero value admits everybody.
+type Login struct {
+	Users *Users
+	Asks  *ForwardAuth
+}
+
+// Reading is one way in which a server may read a request.
+type Reading struct {
+	Path   []byte // The path in that reading; nil if there is no such reading.
+	Values bool   // It uses another value of a header, cookie or parameter, or another method.
+}
+
+func (a *Action) login() Login { return Login{a.Users, a.Asks} }
+
+// forwards reports whether a server gets the requests of a.
+func (a *Action) forwards() bool { return a.Reply == nil && a.Drop == config.Answered }
+
+// refuses reports whether a answers with an error or not at all.
+func (a *Action) refuses() bool { return !a.forwards() && (a.Reply == nil || a.Reply.Status >= 400) }
+
+// guards reports whether a keeps any request from a server.
+func (a *Action) guards() bool {
+	return !a.forwards() || a.login() != Login{} || a.NeedsCertificate || a.Limits != nil
+}
+
+// findGuards notes which kinds of readings can meet different guards in f.
+func (f *Frontend) findGuards(p *Plan) {
+	f.rest = route{action: f.fallback}
+	f.guarded = f.fallback.guards()
+	for _, r := range f.routes {
+		if r.action != nil && r.action.guards() {
+			f.guarded, f.guardsNames = true, f.guardsNames || r.readsPath()
+		}
+	}
+	f.scriptEndings = p.scriptEndings
+}
+
+// Bounds of the work for the readings of one request. A request that needs more is refused.
+const (
+	maxReadings     = 512
+	maxReadingBytes = 2 << 20 // The size of the head, times the number of readings.
+)
+
+// judgement is the state of Route while it compares the readings of a request.
+type judgement struct {
+	own     int32 // The route of the first reading.
+	budget  int   // The number of readings that may still be routed.
+	diverge bool  // A reading of the path leads to another route.
+	paths   reading.Paths
+}
+
+// judge routes the other readings of the request in s, whose first reading has led to s.own.
+// It returns the action that answers the request.
+func (f *Frontend) judge(s *Scratch, traits reading.Traits) *Action {
+	q, path, mapped, own := s.q, s.path, s.Mapped, s.own
+	s.budget = min(maxReadings, maxReadingBytes/max(q.N, 1))
+	refusal := f.judgePaths(s, traits)
+	if s.diverge && (traits == reading.Spelling || traits&reading.Parent != 0 && refusal == nil) {
+		// The server gets the path that was judged, which has the same meaning and fewer readings.
+		q.Path, s.path = path, path
+		if traits == reading.Spelling {
+			s.require(f.action(own))
+		}
+		traits = reading.TraitsOf(path)
+		if refusal = f.judgePaths(s, traits); refusal == nil && s.diverge && traits&reading.Parent != 0 {
+			refusal = f.ambiguous // It has "..;", which only some servers resolve.
+		}
+	}
+	if refusal != nil {
+		s.Guards.Reading = Reading{s.path, s.choices.varied()}
+		s.Guards.Login, s.Guards.Certificate = refusal.login(), refusal.NeedsCertificate
+		s.Guards.Limits = s.Guards.Limits[:0]
+	} else {
+		refusal = f.action(own)
+	}
+	s.path, s.Mapped = path, mapped
+	return refusal
+}
+
+// judgePaths routes every reading of the path. It returns the action that refuses one, or nil. In
+// that case s.path is this reading.
+func (f *Frontend) judgePaths(s *Scratch, traits reading.Traits) *Action {
+	resolved := s.path
+	s.diverge = false
+	if traits == 0 {
+		return f.judgePath(s, resolved, resolved)
+	}
+	if !s.paths.Find(s.q.Path) {
+		if s.diverge = true; !f.guarded {
+			return nil
+		}
+		return f.ambiguous
+	}
+	if a := f.judgePath(s, resolved, resolved); a != nil {
+		return a
+	}
+	for i := range s.paths.Len() {
+		if path := s.paths.At(i); !bytes.Equal(path, resolved) {
+			if a := f.judgePath(s, path, resolved); a != nil {
+				return a
+			}
+		}
+	}
+	return nil
+}
+
+// judgePath routes one reading of the path, and each script that a server could run for it.
+func (f *Frontend) judgePath(s *Scratch, path, resolved []byte) *Action {
+	s.path = path
+	for i := range f.readings(s) {
+		if i != s.own && !s.choices.varied() && !bytes.Equal(path, resolved) {
+			s.diverge = true
+		}
+		if a := f.meet(s, i, !s.choices.lenient()); a != nil {
+			return a
+		}
+	}
+	if !f.guarded {
+		return nil
+	}
+	for end := 0; ; {
+		if end = reading.ScriptEnd(path, end, f.scriptEndings); end < 0 {
+			return nil
+		}
+		opened := f.route(s.own).opens(path, end)
+		s.path = path[:end]
+		for i := range f.readings(s) {
+			if opened && i > s.own {
+				continue
+			}
+			if a := f.meet(s, i, f.route(i).personal && !s.choices.lenient()); a != nil {
+				return a
+			}
+		}
+	}
+}
+
+// overBudget is the number that readings yields in the place of a route when there are too many.
+const overBudget = -1
+
+// readings yields the route of s.path for each combination of the values that the routes look at.
+func (f *Frontend) readings(s *Scratch) func(func(int32) bool) {
+	return func(yield func(int32) bool) {
+		for s.choices.reset(f.guarded); ; {
+			if s.budget--; s.budget < 0 && f.guarded {
+				yield(overBudget)
+				return
+			}
+			if !yield(f.find(s)) || !s.choices.advance() {
+				return
+			}
+		}
+	}
+}
+
+// meet adds the guards of route i to the request. It returns the action that refuses the request,
+// or nil. With answers, a redirect or another answer that is no error refuses it too.
+func (f *Frontend) meet(s *Scratch, i int32, answers bool) *Action {
+	if i == overBudget {
+		return f.ambiguous
+	}
+	a, g := f.action(i), &s.Guards
+	switch {
+	case a.refuses(), !a.forwards() && answers:
+		return a
+	case !a.forwards():
+		return nil
+	case g.Login == Login{}:
+		g.Login = a.login()
+	case a.login() != Login{} && a.login() != g.Login: // A request has room for one login.
+		return f.ambiguous
+	}
+	g.Certificate = g.Certificate || a.NeedsCertificate
+	g.addLimits(a, f.action(s.own))
+	return nil
+}
+
+// addLimits adds the limits of a that neither g nor the request's own action has.
+func (g *Guards) addLimits(a, own *Action) {
+	for _, l := range a.Limits {
+		if !slices.Contains(own.Limits, l) && !slices.Contains(g.Limits, l) {
+			g.Limits = append(g.Limits, l)
+		}
+	}
+}
+
+// require starts the guards of a request anew, with those of a.
+func (s *Scratch) require(a *Action) {
+	g := &s.Guards
+	g.Login, g.Certificate, g.ForBars, g.Reading = a.login(), a.NeedsCertificate, false, Reading{}
+	g.Limits, g.Bars = g.Limits[:0], g.Bars[:0]
+}
+
+// Take returns a as the action of a request that no route decides on, and resets s.Guards.
+func (s *Scratch) Take(a *Action) *Action {
+	s.require(a)
+	return a
+}
+
+// HasOneReading reports whether all servers read the path of q alike.
+func HasOneReading(q *h1.Request) bool { return reading.TraitsOf(q.Path) == 0 }

@@ -1,0 +1,231 @@
+package plan
+
+import (
+	"bytes"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/skeinlb/skein/config"
+)
+
+// FileName is a name under which a directory or a FastCGI server may answer a request, other than
+// the request's path. Which name answers depends on the disk, so the guards of all are found first.
+type FileName struct {
+	// Suffix is appended to the path: an index, or an ending of try_files. With Fallback it is
+	// the whole name: the front controller, or an entry of try_files without ${path}.
+	Suffix   string
+	Fallback bool
+
+	directory bool // It completes only paths that end with a slash.
+	copy      bool // Suffix is removed instead: the file is a compressed copy of another.
+}
+
+// Bar is a file or script whose guard the request has not passed.
+type Bar struct {
+	FileName
+	Refusal *Action // Its route. nil: the request passes with Guards.Login.
+}
+
+// Is reports whether n is the file with that name below the root.
+func (n *FileName) Is(name []byte, fallback bool) bool {
+	return fallback == n.Fallback && len(name) >= len(n.Suffix) && string(name[len(name)-len(n.Suffix):]) == n.Suffix
+}
+
+// fileNames lists the names that b tries.
+func fileNames(b *Backend) (names []FileName) {
+	add := func(n FileName) {
+		if n.Suffix != "" && !slices.Contains(names, n) {
+			names = append(names, n)
+		}
+	}
+	if f := b.FastCGI; f != nil {
+		add(FileName{Suffix: f.Index, directory: true})
+		add(FileName{Suffix: f.Front, Fallback: true})
+	}
+	if b.Files == nil {
+		return names
+	}
+	tries := b.Files.Try
+	if len(tries) == 0 {
+		tries = []config.TryFile{{Path: true}}
+	}
+	for _, t := range tries {
+		n := FileName{Suffix: t.After}
+		if !t.Path {
+			n = FileName{Suffix: t.Before + t.After, Fallback: true}
+		}
+		if n.Suffix != "" && !strings.HasSuffix(n.Suffix, "/") {
+			add(n)
+			continue
+		}
+		for _, index := range b.Files.Index {
+			add(FileName{Suffix: n.Suffix + index, Fallback: n.Fallback, directory: n.Suffix == ""})
+		}
+	}
+	if b.Files.Precompressed {
+		for _, ending := range []string{".br", ".zst", ".gz"} {
+			add(FileName{Suffix: ending, copy: true})
+		}
+	}
+	return names
+}
+
+// appendPath appends the path by which a client would ask for n. It returns nil if n cannot answer
+// a request for path, or if no path leads to n.
+func (n *FileName) appendPath(dst, path []byte, r *Rewrite) []byte {
+	switch {
+	case n.copy:
+		if !n.Is(path, false) {
+			return nil
+		}
+		return append(dst, path[:len(path)-len(n.Suffix)]...)
+	case n.directory && !bytes.HasSuffix(path, []byte{'/'}) && (r == nil || string(path) != r.strip):
+		return nil
+	case n.directory:
+		dst = append(append(dst, bytes.TrimSuffix(path, []byte{'/'})...), '/')
+	case !n.Fallback:
+		dst = append(dst, path...)
+		if n.Suffix[0] == '/' {
+			dst = bytes.TrimSuffix(dst, []byte{'/'})
+		}
+	case r == nil:
+	case r.path == nil && r.regex == nil:
+		dst = append(dst, r.strip...)
+	default:
+		return nil
+	}
+	return append(dst, n.Suffix...)
+}
+
+// JudgeFiles adds the guards of the files and scripts of b that may answer the request which has
+// just been routed with s.
+func (f *Frontend) JudgeFiles(b *Backend, s *Scratch) {
+	if !f.guardsNames || b.Files == nil && b.FastCGI == nil {
+		return
+	}
+	path, mapped := s.path, s.Mapped
+	s.budget = maxReadings
+	for ; b != nil; b = b.Otherwise {
+		for _, n := range b.fileNames {
+			name := n.appendPath(s.name[:0], path, f.action(s.own).Rewrite)
+			if name == nil {
+				continue
+			}
+			s.name, s.path = name, name
+			for i := range f.readings(s) {
+				if i == overBudget {
+					s.bar(n, f.ambiguous)
+				} else if i != s.own && !f.exempts(s, i, path) {
+					f.meetFile(s, i, n)
+				}
+			}
+		}
+	}
+	s.path, s.Mapped = path, mapped
+	s.choices.reset(false)
+}
+
+// exempts reports whether the request's own route is an exception from route i: that route matches
+// the request too, and was written later.
+func (f *Frontend) exempts(s *Scratch, i int32, path []byte) bool {
+	if i < s.own {
+		return false
+	}
+	name := s.path
+	s.path = path
+	matches := f.route(i).matches(s)
+	s.path = name
+	return matches
+}
+
+// meetFile adds the guards of route i, which apply if the file n answers.
+func (f *Frontend) meetFile(s *Scratch, i int32, n FileName) {
+	r, g := f.route(i), &s.Guards
+	a := r.action
+	switch {
+	case !a.forwards():
+		// A route that hides the name of a fallback from everybody does not close the whole site.
+		if a.refuses() && !n.Fallback || r.personal && (a.refuses() || !s.choices.lenient()) {
+			s.bar(n, a)
+		}
+		return
+	case a.NeedsCertificate && s.Certificate == nil:
+		s.bar(n, a)
+	case a.login() == Login{}, a.login() == g.Login && !g.ForBars:
+	case g.Login == Login{} || a.login() == g.Login:
+		g.Login, g.ForBars = a.login(), true
+		s.bar(n, nil)
+	default:
+		s.bar(n, a)
+	}
+	if !n.Fallback {
+		g.addLimits(a, f.action(s.own))
+	}
+}
+
+func (s *Scratch) bar(n FileName, refusal *Action) {
+	if b := (Bar{n, refusal}); !slices.Contains(s.Guards.Bars, b) {
+		s.Guards.Bars = append(s.Guards.Bars, b)
+	}
+}
+
+// conditions describes what a route looks at.
+type conditions struct {
+	personal bool // They look at more than the method, the host and the path.
+
+	prefixes []string         // The texts that they compare the path with.
+	regexes  []*regexp.Regexp // The expressions that they match it with.
+	mapped   bool             // They look it up in a map.
+}
+
+func conditionsOf(r *config.Route, m *Map) conditions {
+	s := conditions{personal: len(r.Headers)+len(r.Queries)+len(r.Cookies) > 0, mapped: m != nil && m.key.Field == config.FieldPath}
+	for _, p := range r.Paths {
+		s.prefixes = append(s.prefixes, plainPath(strings.TrimSuffix(p, "*")))
+	}
+	s.add(r.When)
+	return s
+}
+
+func (s *conditions) add(c *config.Cond) {
+	if c == nil {
+		return
+	}
+	for _, arg := range c.Args {
+		s.add(arg)
+	}
+	switch c.Left.Field {
+	case config.FieldClient, config.FieldHeader, config.FieldCookie, config.FieldQuery, config.FieldCertificate, config.FieldDestination:
+		s.personal = true
+	case config.FieldPath, config.FieldURI:
+		if c.Regex != nil {
+			s.regexes = append(s.regexes, c.Regex)
+		} else if c.Op == config.OneOf {
+			s.prefixes = append(s.prefixes, c.Set...)
+		} else {
+			s.prefixes = append(s.prefixes, c.Value)
+		}
+	}
+}
+
+func (s *conditions) readsPath() bool { return s.mapped || len(s.prefixes)+len(s.regexes) > 0 }
+
+// opens reports whether the route names the script path[:end] together with what follows it, as
+// "/index.php/public/*" does. The route is then an exception from later guards of the script.
+func (s *conditions) opens(path []byte, end int) bool {
+	for _, p := range s.prefixes {
+		if len(p) > end && len(p) <= len(path) && string(path[:len(p)]) == p {
+			return true
+		}
+	}
+	dot := bytes.LastIndexByte(path[:end], '.')
+	for _, re := range s.regexes {
+		if strings.Contains(re.String(), string(path[dot+1:end])) {
+			if at := re.FindIndex(path); at != nil && at[0] <= dot && at[1] > end {
+				return true
+			}
+		}
+	}
+	return false
+}
