@@ -8,6 +8,9 @@ import "github.com/skeinlb/skein/vip/internal/lease"
 func (g *guard) act() {
 	for {
 		a, ok := g.m.Order()
+		if !ok || a.Kind != lease.ActGate {
+			g.flushGate()
+		}
 		if !ok {
 			if g.work(); len(g.queue.removed) > 0 {
 				g.reportRemoved()
@@ -36,14 +39,14 @@ func (g *guard) execute(a lease.Action) {
 			g.enqueue(taskPut, a.VIP)
 		}
 	case lease.ActRefresh:
-		g.enqueue(taskPut, a.VIP)
+		g.enqueue(taskRenew, a.VIP)
 	case lease.ActDel:
 		v := g.vips[a.VIP]
 		g.leave(a.VIP)
 		g.log.Info("vip released", "vip", v.Name, "epoch", v.HeldEpoch().String(), "why", g.m.WhyLost(a.VIP))
 		g.enqueue(taskTake, a.VIP)
 	case lease.ActGate:
-		g.openGate(a.VIP)
+		g.gatherGate(a.VIP)
 	case lease.ActProbe:
 		g.enqueue(taskProbe, a.VIP)
 	case lease.ActAnnounce:

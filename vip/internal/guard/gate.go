@@ -1,6 +1,7 @@
 package guard
 
 import (
+	"math"
 	"net/netip"
 	"slices"
 
@@ -88,9 +89,10 @@ func (g *guard) gateHeard(was link.GateState, out link.GateOutcome, done bool) {
 	if !done || out.Made { // nothing is open in new rules
 		for i, v := range g.vips {
 			if v.Held() {
-				g.openGate(i)
+				g.gatherGate(i)
 			}
 		}
+		g.flushGate()
 	}
 	if !done {
 		return
@@ -107,14 +109,57 @@ func (g *guard) gateHeard(was link.GateState, out link.GateOutcome, done bool) {
 	g.dirty = g.dirty || out.State != was
 }
 
+// opening collects addresses of one family for which the gate is to be opened. A datagram for each
+// of a thousand addresses, 50 times a second, would take a third of a processor.
+type opening struct {
+	addrs [link.GateBatch]netip.Addr
+	vips  [link.GateBatch]int
+	n     int
+}
+
 // openGate lets the kernel answer for VIP i for one gate more, if the lease lasts that long and a VRRP group lets us.
 func (g *guard) openGate(i int) {
+	g.gatherGate(i)
+	g.flushGate()
+}
+
+// gatherGate is openGate, but the last addresses wait for flushGate.
+func (g *guard) gatherGate(i int) {
 	if !g.routed(i) {
 		return
 	}
 	for _, p := range g.vips[i].Addresses {
-		if g.m.LeaseEnd(i) >= g.now()+g.m.Gate() {
-			g.tick(p.Addr(), g.m.Gate())
+		o := &g.openings[p.Addr().BitLen()/128]
+		o.addrs[o.n], o.vips[o.n] = p.Addr(), i
+		if o.n++; o.n == link.GateBatch {
+			g.sendOpening(o)
+		}
+	}
+}
+
+func (g *guard) flushGate() {
+	g.sendOpening(&g.openings[0])
+	g.sendOpening(&g.openings[1])
+}
+
+// sendOpening opens the gate for those addresses whose leases last long enough. It reads the clock
+// right before each datagram.
+func (g *guard) sendOpening(o *opening) {
+	vips, d := o.vips[:o.n], g.m.Gate()
+	o.n = 0
+	if len(vips) == link.GateBatch {
+		end := int64(math.MaxInt64)
+		for _, i := range vips {
+			end = min(end, g.m.LeaseEnd(i))
+		}
+		if end >= g.now()+d {
+			g.gate.TickBatch(&o.addrs, d)
+			return
+		}
+	}
+	for k, i := range vips {
+		if g.m.LeaseEnd(i) >= g.now()+d {
+			g.tick(o.addrs[k], d)
 		}
 	}
 }

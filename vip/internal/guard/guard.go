@@ -59,6 +59,7 @@ type guard struct {
 	nd         link.NDSocket
 	gate       *link.Gate
 	tick       func(netip.Addr, int64) error   // opens it; Gate.Tick, but for tests
+	openings   [2]opening                      // of IPv4 and IPv6
 	settle     func() (realTime, locked bool)  // settle, but for tests
 	rules      *link.GateRules                 // the worker's, from open on
 	joinAt     int64                           // not to try again to join a group before
@@ -66,6 +67,7 @@ type guard struct {
 	peers      [][]unix.Sockaddr               // as the machine's, by link
 
 	vips           []*vip // as the machine's
+	sixEvery       int64  // seconds between renewals of an IPv6 address, see renewSix
 	queue          taskQueue
 	setup          *model.Setup
 	refused        *model.Setup // could not be taken yet; tried again, since an address may come up later

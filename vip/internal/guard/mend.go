@@ -40,6 +40,7 @@ func (g *guard) hearKernel(int) {
 // would leave the clients with an address that flickers.
 func (g *guard) addressLost(i int, a netip.Addr) {
 	v := g.vips[i]
+	v.sixDue = 0
 	if g.m.Lost(g.now(), i) {
 		g.log.Error("another program removed an address; it is added again", "vip", v.Name, "addr", a)
 		return

@@ -102,6 +102,7 @@ func (g *guard) listenFor(addrs []netip.Addr) {
 			six = append(six, a)
 		}
 	}
+	g.sixEvery = renewSix(len(six))
 	if err := errors.Join(g.arp.Only(four), g.nd.Only(six)); err != nil {
 		g.log.Error("use of the addresses by other hosts cannot be detected", "err", err)
 	}

@@ -21,6 +21,7 @@ type taskKind uint8
 const (
 	taskProbe taskKind = 1 << iota
 	taskPut
+	taskRenew // taskPut, but for the IPv6 addresses only when they are due
 	taskAnnounce
 	taskTake
 	taskPark
@@ -31,8 +32,9 @@ const (
 type task struct {
 	kind taskKind
 	vip  *vip
-	next int   // the address to go on with
-	err  error // of the addresses before it
+	next int    // the address to go on with
+	life uint32 // of the IPv6 addresses that it puts, in seconds; 0: it leaves them
+	err  error  // of the addresses before it
 }
 
 // taskQueue has at most one task of each kind and VIP that has not begun.
@@ -104,8 +106,15 @@ func (g *guard) advance(t *task) (more bool) {
 		if k < len(v.frames) {
 			g.say(v.dev.Bottom(), v.frames[k], v.frames[k].Probe)
 		}
-	case taskPut:
-		return g.put(v, a, k == 0) && !last
+	case taskPut, taskRenew:
+		if k == 0 {
+			t.life = g.sixLife(v, t.kind == taskPut)
+		}
+		life := uint32(link.ValidLife)
+		if a.Is6() {
+			life = t.life
+		}
+		return (life == 0 || g.put(v, a, life, k == 0)) && !last
 	case taskAnnounce:
 		if k >= len(v.frames) || !g.answers(v) {
 			return false
@@ -140,8 +149,31 @@ func (g *guard) answers(v *vip) bool {
 	return v.Held() && g.routed(v.index) && g.m.LeaseEnd(v.index) > g.now()
 }
 
+// renewSix returns the seconds between renewals of each of n IPv6 addresses. For every renewal the
+// kernel walks all addresses and multicast groups: 1,024 a second would take a whole processor.
+func renewSix(n int) int64 { return int64(max(1, n*n>>16)) }
+
+// sixLife returns the life that the IPv6 addresses of v get now, or 0 if they are not due. Without
+// the gate, their life is all that silences a stopped guard's host, so it is not prolonged.
+func (g *guard) sixLife(v *vip, fresh bool) uint32 {
+	now, every := g.now(), g.sixEvery
+	if every <= 1 || !g.gate.Up() {
+		v.sixDue = 0
+		return link.ValidLife
+	}
+	if !fresh && now < v.sixDue {
+		return 0
+	}
+	wait := every
+	if fresh {
+		wait -= int64(v.index) % every // VIPs that came together are renewed at different times
+	}
+	v.sixDue = now + wait*1000*ms
+	return uint32(every * link.ValidLife)
+}
+
 // put adds an address of v or prolongs its life, and reports whether that was done.
-func (g *guard) put(v *vip, a netip.Addr, first bool) bool {
+func (g *guard) put(v *vip, a netip.Addr, life uint32, first bool) bool {
 	var err error
 	if first && g.answers(v) {
 		err = g.links.Raise(v.dev)
@@ -150,7 +182,7 @@ func (g *guard) put(v *vip, a netip.Addr, first bool) bool {
 		if !g.answers(v) {
 			return false
 		}
-		err = g.links.Put(v.dev, a)
+		err = g.links.PutFor(v.dev, a, life)
 	}
 	if err != nil {
 		g.log.Error("vip could not be added to the interface; another node has to hold it", "vip", v.Name, "err", err)

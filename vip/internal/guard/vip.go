@@ -18,6 +18,7 @@ type vip struct {
 	router *router // nil: it is in no VRRP group
 
 	index  int      // in guard.vips; -1: it is gone
+	sixDue int64    // when its IPv6 addresses are to be renewed
 	queued taskKind // its tasks that have not begun
 	retake bool     // its addresses did not leave the link, and no task tries again yet
 	stuck  string   // why they did not, as it was logged

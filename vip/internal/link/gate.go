@@ -52,8 +52,11 @@ type Gate struct {
 
 const (
 	gatePort = 7949
-	gateSize = 24   // secret (8, the last byte xor class), address (4 or 16)
+	gateMany = 0x40 // in the class: the datagram has GateBatch addresses
 	gateSix  = 0x80 // in the class: the address is one of IPv6
+
+	// GateBatch is how many addresses TickBatch opens with one datagram.
+	GateBatch = 16
 
 	// GateMost is for how long anything waits for the worker: a claim for the gate of what is new, and the guard's end for the gate's.
 	GateMost = int64(time.Second)
@@ -86,6 +89,9 @@ type GateState struct {
 	Left bool   // the table may be there, also while it is not up: then it has to be opened all the same
 	Why  string // that it is not up
 }
+
+// Up reports whether the rules are known to work.
+func (s GateState) Up() bool { return s.up }
 
 // String is what State.Gate says.
 func (s GateState) String() string {
@@ -193,6 +199,14 @@ func (g *Gate) Tick(a netip.Addr, d int64) error {
 	return g.opener.tick(a, d)
 }
 
+// TickBatch is Tick for several addresses of one family.
+func (g *Gate) TickBatch(addrs *[GateBatch]netip.Addr, d int64) error {
+	if !g.Left {
+		return nil
+	}
+	return g.opener.send(gateMany, addrs[:], d)
+}
+
 // hearNews returns a socket that becomes readable when somebody changes nftables' rules, or -1: then they are looked at every second.
 func hearNews() int {
 	const group = 7 // NFNLGRP_NFTABLES
@@ -240,7 +254,7 @@ type opener struct {
 	secret [8]byte
 	fd     int
 	to     unix.SockaddrInet4
-	pkt    [gateSize]byte
+	pkt    [8 + 16*GateBatch]byte
 }
 
 func newOpener() opener {
@@ -275,23 +289,22 @@ func (o *opener) secretFor(class byte) [8]byte {
 }
 
 // tick opens the gate for a, for d, which is one of gates.
-func (o *opener) tick(a netip.Addr, d int64) error {
-	class := slices.Index(model.Gates[:], d)
-	if class < 0 {
+func (o *opener) tick(a netip.Addr, d int64) error { return o.send(0, []netip.Addr{a}, d) }
+
+// send writes a datagram: the secret, its last byte xor the class, and then the addresses.
+func (o *opener) send(class byte, addrs []netip.Addr, d int64) error {
+	gate := slices.Index(model.Gates[:], d)
+	if gate < 0 {
 		return nil
 	}
-	size := gateSize
-	if a.Is6() {
-		s := o.secretFor(byte(class) | gateSix)
-		copy(o.pkt[:], s[:])
-		b := a.As16()
-		copy(o.pkt[8:], b[:])
-	} else {
-		s := o.secretFor(byte(class))
-		copy(o.pkt[:], s[:])
-		b := a.As4()
-		copy(o.pkt[8:], b[:])
-		size = 12
+	if class |= byte(gate); addrs[0].Is6() {
+		class |= gateSix
 	}
-	return raw.Send(o.fd, o.pkt[:size], &o.to)
+	secret := o.secretFor(class)
+	b := append(o.pkt[:0], secret[:]...)
+	for _, a := range addrs {
+		bytes := a.As16()
+		b = append(b, bytes[16-a.BitLen()/8:]...)
+	}
+	return raw.Send(o.fd, b, &o.to)
 }

@@ -225,16 +225,24 @@ func (g *GateRules) tickChain(fams *[2]gateFamily) {
 	}})
 	for i, d := range model.Gates {
 		for _, f := range fams {
-			s := g.secretFor(byte(i) | f.class)
-			g.Conn.AddRule(&nftables.Rule{Table: g.table, Chain: ch, Exprs: []expr.Any{
-				&expr.Meta{Key: expr.MetaKeyPROTOCOL, Register: RegKey}, is(0x08, 0x00),
-				netPart(0, 1), is(0x45), netPart(9, 1), is(unix.IPPROTO_UDP), netPart(28, 8), is(s[:]...),
-				netPart(36, uint32(len(f.proof.AsSlice()))),
-				&expr.Dynset{SrcRegKey: RegKey, SetName: f.live.Name, SetID: f.live.ID, Operation: uint32(unix.NFT_DYNSET_OP_UPDATE), Timeout: time.Duration(d)},
-				&expr.Verdict{Kind: expr.VerdictDrop},
-			}})
+			g.tickRule(ch, &f, byte(i), 1, d)
+			g.tickRule(ch, &f, byte(i)|gateMany, GateBatch, d)
 		}
 	}
+}
+
+// tickRule opens the gate for d, for the n addresses in a datagram of that class.
+func (g *GateRules) tickRule(ch *nftables.Chain, f *gateFamily, class byte, n uint32, d int64) {
+	s, size := g.secretFor(class|f.class), uint32(f.proof.BitLen()/8)
+	exprs := []expr.Any{
+		&expr.Meta{Key: expr.MetaKeyPROTOCOL, Register: RegKey}, is(0x08, 0x00),
+		netPart(0, 1), is(0x45), netPart(9, 1), is(unix.IPPROTO_UDP), netPart(28, 8), is(s[:]...),
+	}
+	for k := range n {
+		exprs = append(exprs, netPart(36+k*size, size),
+			&expr.Dynset{SrcRegKey: RegKey, SetName: f.live.Name, SetID: f.live.ID, Operation: uint32(unix.NFT_DYNSET_OP_UPDATE), Timeout: time.Duration(d)})
+	}
+	g.Conn.AddRule(&nftables.Rule{Table: g.table, Chain: ch, Exprs: append(exprs, &expr.Verdict{Kind: expr.VerdictDrop})})
 }
 
 func (g *GateRules) chain(name string, hook *nftables.ChainHook, dev string) *nftables.Chain {
@@ -316,7 +324,7 @@ func (g *GateRules) look() (whole bool, err error) {
 		}
 		have[c.Name] = len(rules)
 	}
-	want := map[string]int{"tick": 1 + 2*len(model.Gates)}
+	want := map[string]int{"tick": 1 + 4*len(model.Gates)}
 	for i := range g.made.Devs {
 		want[fmt.Sprintf("in-%d", i)] = 2
 		if g.egress {

@@ -23,6 +23,9 @@ const ms = int64(time.Millisecond)
 // ValidLife is how long the kernel keeps an address by itself, in seconds: it sweeps after guard and agent have both died.
 const ValidLife = 3
 
+// longestLife is that of each of the most IPv6 addresses.
+const longestLife = 48
+
 // Layer puts addresses on interfaces and takes them off.
 type Layer struct {
 	h       *netlink.Handle // for what is done now and then
@@ -185,8 +188,11 @@ func NewDevice(link netlink.Link) *Device {
 }
 
 // Put adds an address or prolongs its life.
-func (l *Layer) Put(d *Device, a netip.Addr) error {
-	err := l.ask.address(d.To.Ifindex, l.as(d, a), ValidLife)
+func (l *Layer) Put(d *Device, a netip.Addr) error { return l.PutFor(d, a, ValidLife) }
+
+// PutFor is Put with a life of so many seconds, at most longestLife.
+func (l *Layer) PutFor(d *Device, a netip.Addr, life uint32) error {
+	err := l.ask.address(d.To.Ifindex, l.as(d, a), min(life, longestLife))
 	switch {
 	case err == nil:
 		return nil
@@ -222,7 +228,7 @@ func (l *Layer) Sweep(addrs map[netip.Addr]bool) (swept []string, err error) {
 		for _, a := range list {
 			ip, _ := netip.AddrFromSlice(a.IP)
 			ip = ip.Unmap()
-			if ones, bits := a.Mask.Size(); addrs[ip] && (ones == bits && !loopback || a.ValidLft <= ValidLife) {
+			if ones, bits := a.Mask.Size(); addrs[ip] && (ones == bits && !loopback || a.ValidLft <= ValidLife || ip.Is6() && a.ValidLft <= longestLife) {
 				if err := l.takeAs(NewDevice(link), netip.PrefixFrom(ip, ones)); err != nil {
 					return swept, err
 				}
