@@ -47,7 +47,11 @@ func (s *Server) propose(ctx context.Context, cmd state.Command) (state.Result, 
 	if forced(ctx) || !canCauseOutage(cmd) {
 		return s.commit(ctx, withMessage(ctx, cmd))
 	}
-	health := healthOf(s.status(ctx))
+	// A status costs as much as all certificates, and no certificate changes the health of a server.
+	var health serverHealth
+	if _, ok := cmd.(state.PutCertificate); !ok {
+		health = healthOf(s.status(ctx))
+	}
 	select { // Changes through this node take turns, so that only those of other nodes make it judge again.
 	case s.judging <- struct{}{}:
 		defer func() { <-s.judging }()

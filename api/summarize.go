@@ -221,6 +221,10 @@ func vipsOf(f Facts, leader string, nodes []NodeStatus) []VIPStatus {
 	if f.View.Config == nil {
 		return out
 	}
+	askedGroups := map[string]bool{} // as Placements sees it
+	for _, v := range f.View.Config.VIPs {
+		askedGroups[v.Group] = askedGroups[v.Group] || f.View.Placements[v.Name].Asked
+	}
 	for _, v := range f.View.Config.VIPs {
 		vs := VIPStatus{
 			Name: v.Name, Prefer: v.Prefer, Failback: v.Failback.Seconds(), Group: v.Group, MinUsable: v.MinimumServers, RouterID: int(v.RouterID),
@@ -230,9 +234,7 @@ func vipsOf(f Facts, leader string, nodes []NodeStatus) []VIPStatus {
 			vs.Addresses = append(vs.Addresses, a.String())
 		}
 		vs.Placed, vs.Epoch = placementOf(f, leader, v.Name)
-		for _, name := range state.Unit(f.View, v.Name) { // as Placements sees it
-			vs.Asked = vs.Asked || f.View.Placements[name].Asked
-		}
+		vs.Asked = f.View.Placements[v.Name].Asked || v.Group != "" && askedGroups[v.Group]
 		for _, n := range nodes {
 			if n.Report == nil {
 				if n.Name == vs.Placed && slices.Contains(n.Holds, v.Name) {
@@ -276,8 +278,11 @@ func placementOf(f Facts, leader, vip string) (node, epoch string) {
 			continue
 		}
 		for _, h := range r.VIPs {
+			if h.Name != vip {
+				continue
+			}
 			var e state.Epoch
-			if _, err := fmt.Sscanf(h.Epoch, "%d.%d", &e.Generation, &e.Index); h.Name == vip && err == nil && e.Compare(newest) > 0 {
+			if _, err := fmt.Sscanf(h.Epoch, "%d.%d", &e.Generation, &e.Index); err == nil && e.Compare(newest) > 0 {
 				node, epoch, newest = n.Name, h.Epoch, e
 			}
 		}
