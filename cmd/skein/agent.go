@@ -14,6 +14,7 @@ import (
 	"github.com/skeinlb/skein/config"
 	"github.com/skeinlb/skein/internal/inputfile"
 	"github.com/skeinlb/skein/internal/node"
+	"github.com/skeinlb/skein/internal/node/upgrade"
 	"github.com/skeinlb/skein/internal/rights"
 )
 
@@ -45,7 +46,7 @@ the running version without a stop, use "skein node upgrade". After a log rotati
 				return err
 			}
 			c.serveLong()
-			inherited, err := node.Inherit()
+			inherited, err := upgrade.Inherit()
 			if err != nil {
 				return failf("", "%v", err)
 			}
@@ -55,7 +56,7 @@ the running version without a stop, use "skein node upgrade". After a log rotati
 				return err
 			}
 			if inherited != nil {
-				if err := inherited.CanTake(conf); err != nil {
+				if err := inherited.CanTake(node.ClusterDir(conf)); err != nil {
 					inherited.Refuse(err)
 					return failed(err)
 				}
@@ -74,7 +75,7 @@ the running version without a stop, use "skein node upgrade". After a log rotati
 			}
 			n, err := node.Open(node.Options{
 				Config: conf, Version: version().Version, Log: log, LogFare: c.log.State, RecentLog: c.log.Recent, File: file, GuardWait: wait,
-				Program: node.ProgramPath(os.Args[0]), Inherited: inherited, Serving: func() {
+				Program: upgrade.ProgramPath(os.Args[0]), Inherited: inherited, Serving: func() {
 					if err := notifyFollows(); err != nil {
 						log.Error("the service manager could not be told the new process of the agent", "err", err)
 					}
@@ -95,7 +96,7 @@ the running version without a stop, use "skein node upgrade". After a log rotati
 			}
 			defer onSignal(func(os.Signal) { n.ReopenLog() }, syscall.SIGUSR1, syscall.SIGHUP)()
 			err = n.Run(cmd.Context(), drain)
-			var anew *node.Restart
+			var anew *upgrade.Restart
 			if errors.As(err, &anew) && cmd.Context().Err() == nil {
 				c.log.Flush(lastLines)
 				return anew.Exec()

@@ -87,11 +87,7 @@ func (o operations) NewToken(ctx context.Context, role string, expires time.Dura
 }
 
 func (o operations) Upgrade(ctx context.Context, drain time.Duration) (api.Successor, error) {
-	s, err := o.n.Upgrade(ctx, drain)
-	if err != nil {
-		return api.Successor{}, upgradeError(err, o.n.conf.Name)
-	}
-	return api.Successor{Node: o.n.conf.Name, From: o.n.version, To: s.Version, PID: s.PID, DrainSeconds: drain.Seconds()}, nil
+	return o.n.upgrade.Upgrade(ctx, drain)
 }
 
 func (o operations) RemoveNode(ctx context.Context, name string) error {

@@ -4,6 +4,10 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
+	"fmt"
+	"hash/fnv"
+	"maps"
+	"slices"
 
 	"github.com/skeinlb/skein/api"
 	"github.com/skeinlb/skein/config"
@@ -24,14 +28,7 @@ func summarize(s failover.Summary, c *config.Config, running api.Running, verdic
 
 // coupleGossip: what this node runs, and what its checks see -> its gossip.
 func (n *Node) coupleGossip(ctx context.Context) {
-	own := failover.Summary{Level: n.level, Version: n.version[:min(len(n.version), versionMax)]}
-	if n.level < 2 {
-		own = failover.Summary{} // a version of that level says nothing
-	}
-	if n.conf.Role == config.Witness {
-		n.gossipAsWitness(ctx, own)
-		return
-	}
+	own := n.ownSummary()
 	var last string
 	for {
 		view, viewed := n.machine.Views().Watch()
@@ -72,7 +69,8 @@ func (n *Node) coupleGossip(ctx context.Context) {
 }
 
 // gossipAsWitness is coupleGossip for a node that serves and checks nothing.
-func (n *Node) gossipAsWitness(ctx context.Context, own failover.Summary) {
+func (n *Node) gossipAsWitness(ctx context.Context) {
+	own := n.ownSummary()
 	for {
 		disk, broke := n.cluster.Disk().Watch()
 		own.DiskFailed = disk != nil
@@ -84,4 +82,25 @@ func (n *Node) gossipAsWitness(ctx context.Context, own failover.Summary) {
 			return
 		}
 	}
+}
+
+// ownSummary is the part of the summary that never changes.
+func (n *Node) ownSummary() failover.Summary {
+	own := failover.Summary{Level: n.level, Version: n.version[:min(len(n.version), versionMax)]}
+	if n.level < 2 {
+		own = failover.Summary{} // a version of that level says nothing
+	}
+	return own
+}
+
+// fingerprint changes with the leader, with a node's life and fitness, with the holder of an address, and with whatever nodes gossip: their versions,
+// their revisions and the servers that they find down. Its cost does not depend on the size of the configuration.
+func (n *Node) fingerprint() uint64 {
+	h, guard := fnv.New64a(), n.guard.State().Get()
+	fmt.Fprintln(h, n.cluster.Leadership().Get().Leader, guard.Connected, guard.Fit, slices.Sorted(maps.Keys(guard.Held)))
+	for _, m := range n.cluster.Members().Get() {
+		peer := guard.Peers[m.Name]
+		fmt.Fprintln(h, m.Name, m.Alive, m.Voter, string(m.Meta), peer.Alive, peer.AgentAlive, peer.Fit, peer.Held)
+	}
+	return h.Sum64()
 }

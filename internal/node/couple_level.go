@@ -2,7 +2,6 @@ package node
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"time"
 
@@ -101,6 +100,3 @@ func (n *Node) behind(level int) string {
 func (n *Node) outdated() error {
 	return n.cluster.Outdated().Get()
 }
-
-// errOld says that another version is too old for the cluster.
-var errOld = errors.New("it is too old for this cluster")

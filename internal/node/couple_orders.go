@@ -17,7 +17,7 @@ import (
 func (n *Node) coupleOrders(ctx context.Context) {
 	k := acme.New(acme.Options{
 		Node: n.conf.Name, Version: n.version, Log: n.log.With("part", "acme"), Views: n.machine.Views(), Propose: n.Propose, Seal: n.cluster.SealKey(),
-		Alive: n.heardOf, Answered: n.answered, Transport: n.authorities, Fill: n.filledACME,
+		Alive: n.heardOf, Answered: n.answered, Transport: n.opts.Authorities, Fill: n.filledACME,
 	})
 	for {
 		lead, led := n.cluster.Leadership().Watch()
@@ -56,7 +56,7 @@ const answerTime = 30 * time.Second
 func (n *Node) answered(ctx context.Context, index uint64) error {
 	ctx, cancel := context.WithTimeout(ctx, answerTime)
 	defer cancel()
-	if n.conf.Role != config.Witness {
+	if !n.witness() {
 		if _, err := n.plane.Challenges().Wait(ctx, func(newest uint64) bool { return newest >= index }); err != nil {
 			return fmt.Errorf("%s cannot answer the authority's challenge yet: %w", n.conf.Name, err)
 		}

@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"github.com/skeinlb/skein/cluster"
-	"github.com/skeinlb/skein/config"
 	"github.com/skeinlb/skein/healthcheck"
 	"github.com/skeinlb/skein/internal/node/failover"
 	"github.com/skeinlb/skein/state"
@@ -17,13 +16,10 @@ const seedWithin = 5 * time.Second
 
 // coupleSeed: the other nodes' verdicts -> what this node's checks begin with. Its own first probe outranks them.
 func (n *Node) coupleSeed(ctx context.Context) {
-	if n.conf.Role == config.Witness {
-		return
-	}
 	ctx, cancel := context.WithTimeout(ctx, seedWithin)
 	defer cancel()
 	n.cluster.Members().Each(ctx, func(members []cluster.Member) {
-		down := n.inherited.verdicts() // again: seeds replace those before them, and the checks may not have their servers yet
+		down := n.opts.Inherited.State().Verdicts() // again: seeds replace those before them, and the checks may not have their servers yet
 		maps.Copy(down, seeds(members, n.conf.Name, n.machine.Views().Get()))
 		n.plane.Seed(down)
 	})

@@ -5,7 +5,6 @@ import (
 	"time"
 
 	"github.com/skeinlb/skein/cluster"
-	"github.com/skeinlb/skein/config"
 	"github.com/skeinlb/skein/state"
 )
 
@@ -21,9 +20,6 @@ const (
 // coupleSticky: what this node's loops learned -> the log, in batches. What is lost with the node is what it had not yet committed,
 // normally one batch.
 func (n *Node) coupleSticky(ctx context.Context) {
-	if n.conf.Role == config.Witness {
-		return
-	}
 	tables := n.machine.Tables()
 	flight := make(chan struct{}, stickyFlight)
 	for {

@@ -17,12 +17,12 @@ var ownTables = []string{"netdev skein-vip", "netdev skein-handover"}
 
 // debug gathers what a question to others needs to say of this node and its host, with the secrets of its own file.
 func (n *Node) debug(ctx context.Context) (files []api.DebugFile, secrets []string) {
-	own, secrets := OwnFile(n.file)
+	own, secrets := OwnFile(n.opts.File)
 	found := append([]evidence.File{own}, evidence.Process()...)
 	found = append(found, evidence.Host(ctx, ownTables...)...)
 	found = append(found, evidence.File{Name: "metrics.txt", Text: evidence.Cut(n.metricsText(ctx), false)})
-	if n.recentLog != nil {
-		found = append(found, evidence.File{Name: "log.txt", Text: evidence.Cut(n.recentLog(), true)})
+	if n.opts.RecentLog != nil {
+		found = append(found, evidence.File{Name: "log.txt", Text: evidence.Cut(n.opts.RecentLog(), true)})
 	}
 	for _, f := range found {
 		one := api.DebugFile{Name: f.Name, Text: f.Text}

@@ -61,11 +61,11 @@ func joinAddress(s string) (netip.AddrPort, error) {
 }
 
 func newcomer(c *config.Node) cluster.Newcomer {
-	return cluster.Newcomer{Dir: clusterDir(c), Name: c.Name, Advertise: advertise(c), Role: roleOf(c.Role)}
+	return cluster.Newcomer{Dir: ClusterDir(c), Name: c.Name, Advertise: advertise(c), Role: roleOf(c.Role)}
 }
 
-// clusterDir is where identity, log and snapshots live: of package cluster alone.
-func clusterDir(c *config.Node) string { return filepath.Join(c.DataDir, "cluster") }
+// ClusterDir is where identity, log and snapshots live: of package cluster alone.
+func ClusterDir(c *config.Node) string { return filepath.Join(c.DataDir, "cluster") }
 
 func advertise(c *config.Node) netip.AddrPort { return netip.AddrPortFrom(c.Advertise, c.Port) }
 

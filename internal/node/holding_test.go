@@ -11,7 +11,7 @@ import (
 	"github.com/skeinlb/skein/internal/lab"
 	"github.com/skeinlb/skein/internal/node/announce"
 	"github.com/skeinlb/skein/internal/node/dataplane"
-	"github.com/skeinlb/skein/internal/node/drain"
+	"github.com/skeinlb/skein/internal/watch"
 	"github.com/skeinlb/skein/state"
 	"github.com/skeinlb/skein/vip"
 )
@@ -76,5 +76,10 @@ func planeWith(e Engine) *dataplane.Plane {
 	return p
 }
 
-// idleDrainer has no connections.
-func idleDrainer() *drain.Drainer { return drain.New(drain.Options{Guard: &stillGuard{}}) }
+// stillGuard is a guard of which nothing is new.
+type stillGuard struct {
+	Guard
+	state watch.Value[vip.State]
+}
+
+func (g *stillGuard) State() *watch.Value[vip.State] { return &g.state }

@@ -16,11 +16,8 @@ import (
 
 // openHost prepares what node.hcl adds to the node.
 func (n *Node) openHost() {
-	var bad []string
-	if n.inherited != nil {
-		bad = n.inherited.take.Unfit
-	}
-	n.checks = host.NewChecks(host.Run, n.conf.Checks, n.conf.Watch, bad, n.inherited != nil, n.log.With("part", "host"))
+	inherited := n.opts.Inherited.State()
+	n.checks = host.NewChecks(host.Run, n.conf.Checks, n.conf.Watch, inherited.Unfit, n.opts.Inherited != nil, n.log.With("part", "host"))
 	for _, c := range n.conf.Notify {
 		way := notice.Web(c.URL, c.Headers)
 		if len(c.Mail) > 0 {
@@ -29,8 +26,8 @@ func (n *Node) openHost() {
 		n.notices = append(n.notices, notice.NewSender(way, n.log.With("part", "notify", "notify", c.Name)))
 	}
 	n.hooks = announce.NewHooks(n.conf, n.machine.Views(), n.log.With("part", "hooks"))
-	if n.inherited != nil {
-		n.hooks.Resume((*announce.HookState)(n.inherited.take.Hooks))
+	if n.opts.Inherited != nil {
+		n.hooks.Resume((*announce.HookState)(inherited.Hooks))
 	}
 }
 

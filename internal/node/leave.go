@@ -4,7 +4,6 @@ import (
 	"context"
 	"time"
 
-	"github.com/skeinlb/skein/config"
 	"github.com/skeinlb/skein/vip"
 )
 
@@ -21,7 +20,7 @@ func (n *Node) leave(drain time.Duration) {
 	n.failover.Leaving().Set(true)
 	ctx, cancel := context.WithTimeout(context.Background(), drain)
 	defer cancel()
-	if n.conf.Role != config.Witness { // a witness says nothing, and flaps for nobody
+	if !n.witness() { // a witness says nothing, and flaps for nobody
 		// A node with nothing to give away has left before its gossip is woken, and would be one that was lost.
 		word, enough := context.WithTimeout(context.Background(), wordSpreads)
 		_, _ = n.farewell.Wait(word, func(said bool) bool { return said })
@@ -50,14 +49,7 @@ func (n *Node) leave(drain time.Duration) {
 	defer enough()
 	_, _ = n.guard.State().Wait(polite, func(s vip.State) bool { return len(s.Parked) == 0 || !s.Connected })
 	n.drainEngine(ctx)
-	n.awaitFormer(ctx)
-}
-
-// awaitFormer waits until the agent that this process has followed has nothing left, which it serves on addresses that go with this process.
-func (n *Node) awaitFormer(ctx context.Context) {
-	if n.inherited != nil {
-		_, _ = n.former.Wait(ctx, func(f former) bool { return f.ended })
-	}
+	n.upgrade.AwaitPredecessor(ctx)
 }
 
 // pause returns after d, or when ctx ends.
@@ -69,9 +61,6 @@ func pause(ctx context.Context, d time.Duration) {
 }
 
 func (n *Node) drainEngine(ctx context.Context) {
-	if n.conf.Role == config.Witness {
-		return
-	}
 	if err := n.plane.Engine().Drain(ctx); err != nil {
 		n.log.Info("drain ended early", "why", err)
 	}

@@ -1,15 +1,14 @@
-// Package node puts a node of skein together: it opens the packages that know nothing of one another and connects them, one small
-// file per flow.
+// Package node puts a node of skein together. It opens, starts and stops the subsystems in the
+// directories below, serves the API, joins their reports, and runs the flows of the Raft log.
 //
-// It is the same for the program and for tests, and the only place that sees all of them. It decides nothing that another package
-// could: a coupler takes the newest value here and tells it there. The one rule: traffic never waits for anything in this package.
+// It is the same for the program and for tests, and the only package that sees all subsystems. It
+// decides nothing that one of them could. The one rule: traffic never waits for this package.
 package node
 
 import (
 	"log/slog"
 	"net"
 	"net/http"
-	"net/netip"
 	"sync/atomic"
 	"time"
 
@@ -22,6 +21,7 @@ import (
 	"github.com/skeinlb/skein/internal/node/dataplane"
 	"github.com/skeinlb/skein/internal/node/drain"
 	"github.com/skeinlb/skein/internal/node/failover"
+	"github.com/skeinlb/skein/internal/node/upgrade"
 	"github.com/skeinlb/skein/internal/notice"
 	"github.com/skeinlb/skein/internal/watch"
 	"github.com/skeinlb/skein/state"
@@ -50,10 +50,10 @@ type Options struct {
 	RecentLog func() []byte // the newest lines of Log; nil: they are not kept
 	File      string        // that Config was read from; "": none
 
-	// Program is the file that Upgrade starts, see ProgramPath; empty: this node cannot be upgraded in place.
+	// Program is the file that an upgrade starts; empty: this node cannot be upgraded in place.
 	Program string
 	// Inherited is what this process has from the one that it follows; nil: it follows none. Serving is called once it has taken over.
-	Inherited *Inheritance
+	Inherited *upgrade.Inheritance
 	Serving   func()
 
 	// GuardWait is how long a guard that somebody else starts is waited for before this node starts one of its own.
@@ -75,48 +75,32 @@ type Options struct {
 // Node is one running member of a cluster.
 type Node struct {
 	// Immutable.
-	conf    *config.Node
-	called  string // by node.hcl; conf has the name in the cluster
+	opts    Options
+	conf    *config.Node // opts.Config, with the node's name in the cluster
 	version string
 	level   int
 	log     *slog.Logger
 	started time.Time
 
-	machine     *state.Machine
-	cluster     *cluster.Cluster
-	guard       Guard
-	failover    *failover.Controller
-	drain       *drain.Drainer
-	plane       *dataplane.Plane
-	loops       int                    // of the engine
-	ownLog      func() logline.State   // see Options.LogFare
-	recentLog   func() []byte          // see Options.RecentLog
-	file        string                 // see Options.File
-	summed      atomic.Pointer[summed] // of the last report
-	checks      *host.Checks           // of this host
-	hooks       *announce.Hooks
-	announce    *announce.Group
-	notices     []*notice.Sender           // in the order of node.hcl
+	machine *state.Machine
+	cluster *cluster.Cluster
+	guard   Guard
+	checks  *host.Checks     // of this host
+	notices []*notice.Sender // in the order of node.hcl
+
+	// The subsystems. A witness has all of them, and runs only failover and upgrade.
+	plane    *dataplane.Plane
+	failover *failover.Controller
+	drain    *drain.Drainer
+	announce *announce.Group
+	hooks    *announce.Hooks
+	upgrade  *upgrade.Upgrader
+
 	server      atomic.Pointer[api.Server] // nil until the API is served
-	adminShut   watch.Value[error]         // why the admin port is not open; nil: it is, or there is none
-	metricsShut watch.Value[error]         // the same of the metrics port
-	admin       net.Listener
-	authorities http.RoundTripper // see Options
-
-	program   string        // see Options
-	inherited *Inheritance  // the same
-	serving   func()        // the same
-	follow    chan struct{} // closed when the guard may be asked to serve this process; nil: it always could
-	heirs     chan *heir    // a process that is ready to follow this one
-	ending    chan struct{} // closed when this node ends, and nobody may follow it any more
-	former    watch.Value[former]
-	upgrading atomic.Bool
-	onDisk    watch.Value[api.Program]
-
-	addresses func() []netip.Addr // of the host; nil: it has none of its own
-
-	farewell watch.Value[bool] // its gossip says so
-
+	summed      atomic.Pointer[summed]     // of the last report
+	adminShut   watch.Value[error]         // why the admin port is not open
+	metricsShut watch.Value[error]         // why the metrics port is not open
+	farewell    watch.Value[bool]          // The node's gossip reports that it stops.
 }
 
 // ReopenLog has the access log's file be opened anew, after it was moved away.

@@ -5,7 +5,9 @@ import (
 	"errors"
 	"net"
 	"net/netip"
-	"sync/atomic"
+	"os"
+	"path/filepath"
+	"strconv"
 	"time"
 
 	"github.com/skeinlb/skein/cluster"
@@ -17,30 +19,23 @@ import (
 	"github.com/skeinlb/skein/internal/node/dataplane"
 	"github.com/skeinlb/skein/internal/node/drain"
 	"github.com/skeinlb/skein/internal/node/failover"
+	"github.com/skeinlb/skein/internal/node/upgrade"
 	"github.com/skeinlb/skein/state"
 	"github.com/skeinlb/skein/vip"
 )
 
-// Open opens the log of the cluster that this host belongs to, finds or starts the guard, and returns a node that does nothing
-// yet. A host that belongs to no cluster gets cluster.ErrNoCluster.
+// Open opens the log of the cluster that this host belongs to, finds or starts the guard, and
+// returns a node that does nothing yet. A host that belongs to no cluster gets cluster.ErrNoCluster.
 func Open(o Options) (*Node, error) {
-	called := o.Config.Name
-	o.Config = asMember(o.Config)
-	n := &Node{
-		conf: o.Config, called: called, version: o.Version, log: o.Log, started: time.Now(),
-		ownLog: o.LogFare, recentLog: o.RecentLog, file: o.File, program: o.Program, inherited: o.Inherited, serving: o.Serving, heirs: make(chan *heir), ending: make(chan struct{}),
-		level: cmp.Or(o.Level, state.Level),
-	}
+	c := asMember(o.Config)
+	n := &Node{opts: o, conf: c, version: o.Version, level: cmp.Or(o.Level, state.Level), log: o.Log, started: time.Now()}
 	n.machine = state.NewAt(n.level)
 	n.openHost()
-	if o.Network == nil {
-		n.addresses = hostAddresses
-	}
 	var err error
 	n.cluster, err = cluster.Open(cluster.Options{
-		Applied: o.Inherited.applied(), Peers: o.Config.Peers,
-		Dir: clusterDir(o.Config), Advertise: advertise(o.Config), Heartbeat: o.Config.Heartbeat, Role: roleOf(o.Config.Role), Machine: n.machine,
-		Views: n.machine.Views(), Network: o.Network, Log: o.Log.With("part", "cluster"), Behind: n.behind, Disk: o.Disk,
+		Dir: ClusterDir(c), Advertise: advertise(c), Heartbeat: c.Heartbeat, Role: roleOf(c.Role), Peers: c.Peers,
+		Applied: o.Inherited.State().Applied, Machine: n.machine, Views: n.machine.Views(),
+		Network: o.Network, Disk: o.Disk, Log: o.Log.With("part", "cluster"), Behind: n.behind,
 		Confirmed: func(index uint64) bool { return n.failover.Confirmed(index) },
 		Grants:    func(name string) bool { return n.failover.Grants(name) },
 		Heard:     func(name string) bool { return n.failover.Heard(name) },
@@ -48,30 +43,18 @@ func Open(o Options) (*Node, error) {
 	if err != nil {
 		return nil, err
 	}
-	n.authorities = o.Authorities
-	if err := n.openEdges(o); err != nil {
+	loops, err := n.openEdges()
+	if err != nil {
 		return nil, errors.Join(err, n.cluster.Close())
 	}
-	n.drain = drain.New(drain.Options{
-		Node: n.conf.Name, Log: n.log, Views: n.machine.Views(), Cluster: n.cluster, Guard: n.guard, Engine: n.plane.Engine(),
-		Kernel: o.Guard == nil && n.conf.Role != config.Witness,
-	})
-	n.failover = failover.New(failover.Options{
-		Node: n.conf, Log: n.log, Views: n.machine.Views(), Cluster: n.cluster, Propose: n.Propose, Guard: n.guard, Checks: n.checks,
-		Addresses: n.addresses, Running: n.plane.Running(), BeforeSetup: n.drain.SetForwarding,
-		BlockedVIPs: func(c *config.Config) []string { return dataplane.BlockedVIPs(c, n.plane.Blocked().Get()) },
-	})
-	n.announce = announce.New(announce.Options{
-		Views: n.machine.Views(), Guard: n.guard.State(), Checks: n.checks, Stopping: n.failover.Released,
-		Announcers: append([]announce.Announcer{&announce.Routes{Log: n.log}, n.hooks}, o.Announcers...),
-	})
+	n.openSubsystems(loops)
 	return n, nil
 }
 
 // asMember returns a host's own file with the name that the cluster knows the node by. A host that was renamed goes on as who it is: by another name
 // it would be nobody, hold no address and grant none.
 func asMember(conf *config.Node) *config.Node {
-	name, err := cluster.MemberName(clusterDir(conf))
+	name, err := cluster.MemberName(ClusterDir(conf))
 	if err != nil || name == conf.Name { // what is wrong is said by who opens the directory
 		return conf
 	}
@@ -80,42 +63,75 @@ func asMember(conf *config.Node) *config.Node {
 	return &c
 }
 
-// openEdges takes the edges of o, or makes the real ones.
-func (n *Node) openEdges(o Options) error {
-	var progress []*atomic.Uint64
-	var sockets []engine.Sockets
-	n.loops = min(loop.Processors(), plan.MaxLoops)
-	n.guard, n.admin = o.Guard, o.Admin
-	alone := o.Guard == nil // a node in a process of its own
-	if i := n.inherited; i != nil {
-		n.follow, sockets, n.loops = make(chan struct{}), i.sockets, i.take.Loops
+// openEdges opens the guard and the data plane, and returns the number of the engine's loops.
+func (n *Node) openEdges() (loops int, err error) {
+	o := n.opts
+	eo := engine.Options{
+		Loops: min(loop.Processors(), plan.MaxLoops), Version: o.Version, Sticky: n.machine.Tables(), FreeBind: true,
+		MaxConnections: n.conf.MaxConnections, ClusterKey: n.cluster.SealKey(), Rests: o.Guard == nil,
 	}
-	if n.guard == nil {
+	vo := vip.Options{Dir: n.conf.DataDir, Wait: o.GuardWait, Log: o.Log.With("part", "vip")}
+	if o.Inherited != nil {
+		eo.Sockets, eo.Loops = o.Inherited.Sockets()
+		eo.KeepSockets, vo.When = true, o.Inherited.Briefed()
+	}
+	if n.guard = o.Guard; n.guard == nil {
 		calmMonitor()
-		agent, err := vip.Start(vip.Options{Dir: o.Config.DataDir, Wait: o.GuardWait, When: n.follow, Log: o.Log.With("part", "vip")})
+		agent, err := vip.Start(vo)
 		if err != nil {
-			return err
+			return 0, err
 		}
-		n.guard, progress = agent, agent.Progress(n.loops)
+		n.guard, eo.Progress = agent, agent.Progress(eo.Loops)
 	}
-	if o.Config.Role == config.Witness {
+	if n.witness() {
 		n.plane = dataplane.NewIdle(o.Log)
-		return nil
+		return eo.Loops, nil
 	}
-	po := dataplane.Options{Node: o.Config.Name, Log: o.Log, Scripts: o.Config.Scripts, Addresses: n.addresses, EngineOptions: engine.Options{
-		Loops: n.loops, Version: o.Version, Sockets: sockets, KeepSockets: n.inherited != nil, Sticky: n.machine.Tables(), Progress: progress,
-		FreeBind: true, MaxConnections: o.Config.MaxConnections, ClusterKey: n.cluster.SealKey(), Rests: alone,
-	}}
+	po := dataplane.Options{Node: n.conf.Name, Log: o.Log, Scripts: n.conf.Scripts, Addresses: n.addresses(), EngineOptions: eo}
 	if o.Engine != nil {
 		po.Engine = o.Engine(n.machine)
 	}
-	var err error
 	if n.plane, err = dataplane.New(po); err != nil {
 		n.guard.Close()
-		return err
+		return 0, err
 	}
-	n.plane.Seed(n.inherited.verdicts())
-	return nil
+	n.plane.Seed(o.Inherited.State().Verdicts())
+	return eo.Loops, nil
+}
+
+// openSubsystems connects the other subsystems.
+func (n *Node) openSubsystems(loops int) {
+	o, views := n.opts, n.machine.Views()
+	n.drain = drain.New(drain.Options{
+		Node: n.conf.Name, Log: n.log, Views: views, Cluster: n.cluster, Guard: n.guard,
+		Engine: n.plane.Engine(), Kernel: o.Guard == nil && !n.witness(),
+	})
+	n.failover = failover.New(failover.Options{
+		Node: n.conf, Log: n.log, Views: views, Cluster: n.cluster, Propose: n.Propose, Guard: n.guard,
+		Checks: n.checks, Addresses: n.addresses(), Running: n.plane.Running(), BeforeSetup: n.drain.SetForwarding,
+		BlockedVIPs: func(c *config.Config) []string { return dataplane.BlockedVIPs(c, n.plane.Blocked().Get()) },
+	})
+	n.announce = announce.New(announce.Options{
+		Views: views, Guard: n.guard.State(), Checks: n.checks, Stopping: n.failover.Released,
+		Announcers: append([]announce.Announcer{&announce.Routes{Log: n.log}, n.hooks}, o.Announcers...),
+	})
+	n.upgrade = upgrade.New(upgrade.Options{
+		Node: n.conf, File: o.File, ClusterDir: ClusterDir(n.conf), Program: o.Program, Log: n.log,
+		Version: n.version, Level: n.level, Loops: loops, Inherited: o.Inherited, Serving: o.Serving,
+		Machine: n.machine, Cluster: n.cluster, Guard: n.guard, Engine: n.plane.Engine(),
+		Running: n.plane.Running(), Blocked: n.plane.Blocked(), Addresses: n.addresses(),
+		Busy: n.drain.Busy, AwaitBriefed: n.failover.AwaitBriefed, StoreSticky: n.proposeSticky,
+	})
+}
+
+func (n *Node) witness() bool { return n.conf.Role == config.Witness }
+
+// addresses returns the function that reads the host's addresses, or nil in a simulation.
+func (n *Node) addresses() func() []netip.Addr {
+	if n.opts.Network != nil {
+		return nil
+	}
+	return hostAddresses
 }
 
 // hostAddresses are the addresses of this host in its network namespace; nil when it can't tell.
@@ -131,4 +147,23 @@ func hostAddresses() []netip.Addr {
 		}
 	}
 	return have
+}
+
+// monitorSlack is by how much longer than it asks for the monitor of Go's runtime may sleep, in nanoseconds.
+const monitorSlack = 1_000_000
+
+// calmMonitor lets the runtime's monitor sleep longer. From the first system call after a rest on until all is at rest again it looks after the process
+// every 20 us, 70 with the kernel's usual slack: half of what an idle agent cost, in 300 to 550 wake-ups a second. What it is for, taking
+// processors from goroutines that block or run for long, can wait for a millisecond. Where the kernel does not let us
+// (CAP_SYS_NICE), it stays as it is.
+func calmMonitor() {
+	tasks, err := os.Open("/proc/self/task")
+	if err != nil {
+		return
+	}
+	defer tasks.Close()
+	// In the order in which they were made: the main thread, then the monitor, which is the first that the runtime starts.
+	if names, err := tasks.Readdirnames(2); err == nil && len(names) == 2 {
+		_ = os.WriteFile(filepath.Join("/proc", names[1], "timerslack_ns"), strconv.AppendInt(nil, monitorSlack, 10), 0o644)
+	}
 }

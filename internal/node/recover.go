@@ -61,7 +61,7 @@ func OpenRecovery(ctx context.Context, c *config.Node) (*Recovery, error) {
 		return nil, err
 	}
 	r, err := cluster.OpenRecovery(cluster.Options{
-		Dir: clusterDir(c), Advertise: advertise(c), Role: roleOf(c.Role), Machine: machine, Views: machine.Views(),
+		Dir: ClusterDir(c), Advertise: advertise(c), Role: roleOf(c.Role), Machine: machine, Views: machine.Views(),
 		Log: slog.New(slog.DiscardHandler),
 	})
 	if err != nil {

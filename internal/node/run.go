@@ -8,8 +8,9 @@ import (
 	"time"
 
 	"github.com/skeinlb/skein/api"
-	"github.com/skeinlb/skein/config"
 	"github.com/skeinlb/skein/internal/metrics"
+	"github.com/skeinlb/skein/internal/node/dataplane"
+	"github.com/skeinlb/skein/internal/node/upgrade"
 )
 
 // life is everything that runs for a node, and the order in which it ends: first who answers requests, then what decides, last the data plane. Log and
@@ -78,24 +79,14 @@ func (l *life) close() {
 // (until drain has passed), then the log.
 func (n *Node) Run(ctx context.Context, drain time.Duration) error {
 	l := newLife(ctx, n.cluster.Started())
-	n.onDisk.Set(api.Program{Path: n.program, Version: n.version, Level: n.level})
-	if n.inherited == nil {
-		n.noteFailed(restartedAfter())
-	}
-	if n.conf.Role != config.Witness {
-		l.task("engine", &l.plane, l.serving, n.plane.Engine().Run)
-		l.task("health checks", &l.rest, l.ctx, n.plane.Run)
-	}
-	l.task("cluster", &l.rest, l.ctx, n.cluster.Run)
+	n.hooks.Start()
+	n.startAll(l)
 	stop := ctx.Done()
-	if n.inherited != nil {
-		l.task("succession", &l.rest, l.ctx, n.coupleSuccession)
+	if n.opts.Inherited != nil {
 		asked := make(chan struct{})
 		stop = asked
-		l.run(func(life context.Context) { defer close(asked); n.untilStop(ctx, life) })
+		l.run(func(life context.Context) { defer close(asked); n.upgrade.AwaitStop(ctx, life) })
 	}
-	n.hooks.Start()
-	n.coupleAll(l)
 	l.task("admin API", &l.answers, l.answering, n.serveAPI)
 	n.serveMetrics(l)
 	n.log.Info("node runs", "name", n.conf.Name, "role", n.conf.Role.String(), "version", n.version)
@@ -109,23 +100,28 @@ func (n *Node) Run(ctx context.Context, drain time.Duration) error {
 	return err
 }
 
-// coupleAll starts the flows between the packages, each in the file of its name.
-func (n *Node) coupleAll(l *life) {
+// startAll starts the subsystems, and the flows, each of which is in the file of its name.
+func (n *Node) startAll(l *life) {
+	l.task("cluster", &l.rest, l.ctx, n.cluster.Run)
+	l.task("failover", &l.rest, l.ctx, n.failover.Run)
+	l.task("succession", &l.rest, l.ctx, n.upgrade.Run)
+	l.couple(func(ctx context.Context) { n.plane.Follow(ctx, n.machine.Views(), n.cluster.SealKey()) })
 	for _, f := range []func(context.Context){
-		n.coupleConfirmation, n.coupleGossip, n.coupleLevel, n.coupleSeed,
-		n.coupleSticky, n.coupleTime, n.coupleHistory, n.coupleTickets, n.coupleOrders,
+		n.coupleConfirmation, n.coupleLevel, n.coupleTime, n.coupleHistory, n.coupleTickets, n.coupleOrders,
 	} {
 		l.couple(f)
 	}
-	l.couple(func(ctx context.Context) { n.plane.Follow(ctx, n.machine.Views(), n.cluster.SealKey()) })
-	l.task("failover", &l.rest, l.ctx, n.failover.Run)
-	if n.conf.Role != config.Witness {
-		l.run(n.checks.Run)
-		l.subsystem("drain", n.drain.Run)
-		l.subsystem("announce", n.announce.Run)
+	if n.witness() {
+		l.couple(n.gossipAsWitness)
+		return
 	}
-	if n.program != "" {
-		l.run(n.coupleProgram)
+	l.task("engine", &l.plane, l.serving, n.plane.Engine().Run)
+	l.task("health checks", &l.rest, l.ctx, n.plane.Run)
+	l.run(n.checks.Run)
+	l.subsystem("drain", n.drain.Run)
+	l.subsystem("announce", n.announce.Run)
+	for _, f := range []func(context.Context){n.coupleGossip, n.coupleSeed, n.coupleSticky} {
+		l.couple(f)
 	}
 }
 
@@ -150,7 +146,7 @@ func (n *Node) metricsSources() metrics.Sources {
 		}
 		return nil
 	}
-	if n.conf.Role != config.Witness {
+	if !n.witness() {
 		from.Engine = n.plane.Engine().Stats
 	}
 	return from
@@ -160,26 +156,33 @@ func (n *Node) metricsSources() metrics.Sources {
 func (n *Node) untilEnd(ctx context.Context, l *life, stop <-chan struct{}, drain time.Duration) error {
 	select {
 	case <-stop:
-		close(n.ending)
+		n.upgrade.Refuse()
 		n.leave(drain)
 		return nil
 	case err := <-l.failed:
-		close(n.ending)
+		n.upgrade.Refuse()
 		n.log.Error("node ends", "why", err)
 		n.failover.Release()
 		n.failover.AwaitRelease()
 		return err
-	case h := <-n.heirs:
+	case h := <-n.upgrade.Successors():
 		return n.untilFollowed(ctx, l, h, drain)
 	}
 }
 
 // untilFollowed gives everything to the process h.
-func (n *Node) untilFollowed(ctx context.Context, l *life, h *heir, drain time.Duration) error {
+func (n *Node) untilFollowed(ctx context.Context, l *life, h *upgrade.Successor, drain time.Duration) error {
 	over := context.AfterFunc(ctx, func() { n.log.Info("this node stops when the new agent has taken over") })
 	l.hush()
 	l.answers.Wait() // who has asked for this hears that it is done
-	h, err := n.handOn(context.WithoutCancel(ctx), h, func() { l.end(); l.rest.Wait() })
+	h, err := n.upgrade.HandOver(context.WithoutCancel(ctx), h, func() upgrade.State {
+		s := upgrade.State{Down: dataplane.DownServers(n.plane.Verdicts().Get()), Unfit: n.checks.Bad()}
+		l.end()
+		l.rest.Wait()
+		s.Hooks = (*upgrade.HookState)(n.hooks.State())
+		n.drain.Close() // The successor sets its own rules, with the same names.
+		return s
+	})
 	over()
 	if err != nil {
 		n.log.Error("no new agent has taken over; this one releases its addresses and restarts", "why", err)
@@ -188,9 +191,17 @@ func (n *Node) untilFollowed(ctx context.Context, l *life, h *heir, drain time.D
 	}
 	stopped := func() {}
 	if ctx.Err() != nil {
-		stopped = n.stopHeir(h, drain)
+		stopped = n.upgrade.StopSuccessor(h, drain)
 	}
-	n.retire(ctx, h, drain)
+	n.upgrade.Retire(ctx, h, drain, min(drain/2, politeMost))
 	stopped()
 	return nil
+}
+
+// abandon ends what is left when nobody follows: the address goes, and what is under way may finish.
+func (n *Node) abandon(drain time.Duration) {
+	ctx, cancel := context.WithTimeout(context.Background(), drain)
+	defer cancel()
+	n.failover.Release()
+	n.drainEngine(ctx)
 }

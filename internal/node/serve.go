@@ -19,7 +19,7 @@ const SocketName = "skein.sock"
 
 // serveAPI serves the admin API on the unix socket, on the cluster's port and at the admin port until ctx ends.
 func (n *Node) serveAPI(ctx context.Context) error {
-	local := n.admin
+	local := n.opts.Admin
 	if local == nil {
 		var err error
 		if local, err = api.Listen(filepath.Join(n.conf.DataDir, SocketName)); err != nil {
@@ -31,7 +31,7 @@ func (n *Node) serveAPI(ctx context.Context) error {
 		Purge: n.plane.Purge, Connections: n.plane.Connections, Debug: n.debug, Fingerprint: n.fingerprint,
 		Seal: n.cluster.SealKey().Seal, Open: n.cluster.SealKey().Open,
 		Profiles: func(ctx context.Context, a *config.ACME) (map[string]string, error) {
-			return acme.Profiles(ctx, a, n.authorities, n.version)
+			return acme.Profiles(ctx, a, n.opts.Authorities, n.version)
 		},
 		Keep:     func(b *api.Backup) (string, error) { return backup.Keep(filepath.Join(n.conf.DataDir, "backups"), b) },
 		Page:     web.Handler(),
@@ -41,7 +41,7 @@ func (n *Node) serveAPI(ctx context.Context) error {
 	var observing sync.WaitGroup
 	defer observing.Wait()
 	defer cancel()
-	if n.admin == nil { // in a simulation an hour has many looks, and nobody reads of them
+	if n.opts.Admin == nil { // in a simulation an hour has many looks, and nobody reads of them
 		observing.Go(func() { server.Observe(ctx) })
 		n.server.Store(server)
 		observing.Go(func() { n.coupleNotices(ctx) })

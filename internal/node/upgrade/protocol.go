@@ -1,4 +1,4 @@
-package node
+package upgrade
 
 import (
 	"encoding/json"
@@ -15,79 +15,86 @@ import (
 	"github.com/skeinlb/skein/vip"
 )
 
-// A running agent and the process that is to follow it, which it has started, talk over a pair of seqpacket sockets: one JSON object
-// per packet, one field set in each. Nobody else can have an end of it.
+// An agent and the successor that it has started talk over a private pair of seqpacket sockets.
+// Each packet is one JSON object with one field set.
 //
 //	successor                               agent
 //	Ready: node.hcl is good, who I am   ->
-//	                                    <-  Sockets, as many packets as it takes; Take: the log is yours
+//	                                    <-  Sockets, in several packets; Take: the log is yours
 //	(opens the log, the engine, the
 //	configuration, then the guard)
-//	Serving                             ->  stops accepting, serves what it has to its end
+//	Serving                             ->  stops accepting, and serves what it has to its end
 //	                                    <-  Learned: sticky entries that came too late for the log
 //	                                    <-  Stop: give the addresses away and end
 //
-// One of the two is the newer. Each passes over fields and packets that it does not know, and closes the descriptors that come with such
-// a packet; what the other has to understand is refused with a Problem, or by the want of an answer, while nothing has changed yet.
+// Either may be the newer one. Each skips unknown fields and packets, and closes the descriptors
+// that come with them. What the other must understand is refused before anything has changed.
 
-// successionEnv tells a process that it is to follow another, and which descriptor its end of the pair is.
+// successionEnv makes a process a successor. Its value is the descriptor of its socket.
 const successionEnv = "SKEIN_SUCCESSION"
 
-// Bounds of a succession.
+// These bound an upgrade.
 const (
 	readyWithin   = 10 * time.Second // from exec to Ready
 	servingWithin = 20 * time.Second // from Take to Serving
-	yieldGrace    = 10 * time.Second // for the successor to tell the guard how it is, from its greeting on
+	yieldGrace    = 10 * time.Second // from the successor's greeting to its setup, at the guard
 	socketsMax    = 128              // descriptors in a packet; the kernel takes 253
 	stopWithin    = 10 * time.Second // for a successor that stops, beyond its time to drain
 	packetMax     = 128 << 10
-	downMax       = 80 << 10 // bytes of names in a Take; the rest of a packet is enough for a whyMax of which each byte takes six, and for the names of all VIPs and checks
-	whyMax        = 4096     // bytes
+	// downMax bounds the bytes of State.Down. The rest of a packet holds a reason of whyMax bytes
+	// that JSON makes six times as long, and the names of all VIPs and checks.
+	downMax = 80 << 10
+	whyMax  = 4096 // bytes
 )
 
-// toHeir is what an agent says.
-type toHeir struct {
+// toSuccessor is a message of the agent.
+type toSuccessor struct {
 	Sockets []wireSockets `json:"sockets,omitempty"`
 	Take    *take         `json:"take,omitempty"`
 	Learned []byte        `json:"learned,omitempty"` // a batch for state.StickyLearn
-	Stop    bool          `json:"stop,omitempty"`    // the node shall stop, as this agent was told while the successor took over
+	Stop    bool          `json:"stop,omitempty"`    // The agent was stopped during the handover.
 }
 
-// wireSockets says what the descriptors of a packet are, in their order.
+// wireSockets describes the descriptors of a packet, in their order.
 type wireSockets struct {
 	Addr netip.AddrPort `json:"addr"`
 	N    int            `json:"n"`
 	UDP  bool           `json:"udp,omitempty"`
 }
 
-// take hands over everything but the established connections.
+// take hands over everything but the sockets and the established connections.
 type take struct {
-	Loops   int            `json:"loops"`
-	Applied uint64         `json:"applied"`          // how far the log was applied: the successor serves nothing older
-	Down    []string       `json:"down,omitempty"`   // "backend/server", the first of those that the checks find down, see downMax
-	Failed  *failedUpgrade `json:"failed,omitempty"` // of another successor, before this one
-	Unfit   []string       `json:"unfit,omitempty"`  // checks of the host that fail, by name
-	Hooks   *toldHooks     `json:"hooks,omitempty"`  // nil: the version knows of none, or there was nothing to tell
+	Loops  int            `json:"loops"`
+	Failed *failedUpgrade `json:"failed,omitempty"` // an attempt of another successor before this one
+	State
 }
 
-// failedUpgrade is an attempt to follow the agent that came to nothing.
+// State is what a successor continues from.
+type State struct {
+	Applied uint64     `json:"applied"`         // The successor serves no older log index.
+	Down    []string   `json:"down,omitempty"`  // "backend/server" that fail their checks, see downMax
+	Unfit   []string   `json:"unfit,omitempty"` // checks of the host that fail
+	Hooks   *HookState `json:"hooks,omitempty"` // nil if hooks have not run, or the version has none
+}
+
+// failedUpgrade is an attempt to take over that has failed.
 type failedUpgrade struct {
 	PID     int       `json:"pid"`
 	Version string    `json:"version"`
 	Why     string    `json:"why"`
 	At      time.Time `json:"at"`
 
-	Restarted bool `json:"restarted,omitempty"` // the agent had to begin anew: what was established is lost
+	Restarted bool `json:"restarted,omitempty"` // The agent had to restart, and lost its connections.
 }
 
-// toAgent is what a successor says.
+// toAgent is a message of the successor.
 type toAgent struct {
-	Ready   *heirReady `json:"ready,omitempty"`
-	Problem string     `json:"problem,omitempty"` // why it will not follow
-	Serving bool       `json:"serving,omitempty"`
+	Ready   *ready `json:"ready,omitempty"`
+	Problem string `json:"problem,omitempty"` // why it does not take over
+	Serving bool   `json:"serving,omitempty"`
 }
 
-type heirReady struct {
+type ready struct {
 	Version string `json:"version"`
 	Name    string `json:"name,omitempty"`     // of the node, in node.hcl
 	DataDir string `json:"data_dir,omitempty"` // there, too
@@ -128,8 +135,8 @@ func connOf(f *os.File) (*net.UnixConn, error) {
 	return u, nil
 }
 
-// say sends one packet.
-func say(c *net.UnixConn, m any, fds ...int) error {
+// send sends one packet.
+func send(c *net.UnixConn, m any, fds ...int) error {
 	b, err := json.Marshal(m)
 	if err != nil {
 		return err
@@ -142,8 +149,8 @@ func say(c *net.UnixConn, m any, fds ...int) error {
 	return err
 }
 
-// hear reads one packet into m and returns the descriptors that came with it.
-func hear(c *net.UnixConn, m any) ([]int, error) {
+// receive reads one packet into m, and returns the descriptors that came with it.
+func receive(c *net.UnixConn, m any) ([]int, error) {
 	buf, oob := make([]byte, packetMax), make([]byte, unix.CmsgSpace(4*(socketsMax+1)))
 	n, oobn, flags, _, err := c.ReadMsgUnix(buf, oob)
 	if err != nil {
@@ -187,9 +194,25 @@ func packets(all []engine.Sockets) (ps [][]engine.Sockets) {
 	return ps
 }
 
-// toldHooks is what hooks were told last, for a process that follows this one.
-type toldHooks struct {
+// HookState is what the hooks were last run for.
+type HookState struct {
 	Held  []string `json:"held,omitempty"`
 	Other []string `json:"other,omitempty"` // VIPs that are not held
 	Fit   bool     `json:"fit"`
+}
+
+// fitting returns as many of the names as fit into max bytes of JSON.
+func fitting(names []string, max int) []string {
+	for i, name := range names {
+		if max -= len(name) + len(`"",`); max < 0 {
+			return names[:i]
+		}
+	}
+	return names
+}
+
+// truncate returns as much of the text of err as fits into a packet.
+func truncate(err error) string {
+	text := err.Error()
+	return text[:min(len(text), whyMax)]
 }

@@ -3,6 +3,7 @@ package node
 import (
 	"errors"
 	"log/slog"
+	"net/netip"
 	"os"
 	"path/filepath"
 	"testing"
@@ -11,6 +12,8 @@ import (
 
 	"github.com/skeinlb/skein/config"
 	"github.com/skeinlb/skein/internal/node/failover"
+	"github.com/skeinlb/skein/internal/node/upgrade"
+	"github.com/skeinlb/skein/state"
 	"github.com/skeinlb/skein/vip"
 )
 
@@ -35,7 +38,7 @@ func TestHooksHearOfTheReleaseWhenTheTimeToDrainIsOver(t *testing.T) {
 func TestANodeThatFailsLetsGoWhileItsHooksStillListen(t *testing.T) {
 	g := &holdingGuard{}
 	g.state.Set(vip.State{Connected: true, Held: map[string]vip.Holding{"public": {}}})
-	n := &Node{plane: planeWith(lingering{}), conf: &config.Node{Role: config.Balancer}, guard: g, log: slog.New(slog.DiscardHandler), ending: make(chan struct{})}
+	n := &Node{conf: &config.Node{Role: config.Balancer}, guard: g, log: slog.New(slog.DiscardHandler), upgrade: upgrade.New(upgrade.Options{})}
 	n.failover = failover.New(failover.Options{Node: n.conf, Guard: g})
 	synctest.Test(t, func(t *testing.T) {
 		l := newLife(t.Context(), nil)
@@ -48,4 +51,25 @@ func TestANodeThatFailsLetsGoWhileItsHooksStillListen(t *testing.T) {
 			t.Errorf("it ends while it holds %v", held)
 		}
 	})
+}
+
+// Two balancers are restarted one after the other, and the first is not fit yet when the second stops. That one gave up at once: it kept the
+// address for its whole time to drain, and accepted nothing.
+func TestANodeThatStopsWaitsForOneThatIsAboutToBeFit(t *testing.T) {
+	n, g, stop := holding(t)
+	defer stop()
+	lb2 := state.Node{Name: "lb2", Role: state.Balancer, Fingerprint: "lb2", Advertise: netip.AddrPortFrom(n.conf.Advertise, uint16(freePort(t)))}
+	if err := n.Propose(t.Context(), state.PutNode{Node: lb2, Level: state.Level}); err != nil {
+		t.Fatal(err)
+	}
+	if n.failover.GiveAway(t.Context(), 100*time.Millisecond) {
+		t.Error("the address is given to a node that never comes")
+	}
+	fit := time.AfterFunc(50*time.Millisecond, func() {
+		g.state.Set(vip.State{Connected: true, Fit: true, Peers: map[string]vip.PeerState{"lb2": {Alive: true, AgentAlive: true, Fit: true}}})
+	})
+	defer fit.Stop()
+	if moved, at := n.failover.GiveAway(t.Context(), time.Minute), n.machine.Views().Get().Placements["public"].Node; !moved || at != "lb2" {
+		t.Errorf("given away: %v, placed on %s; want it on lb2", moved, at)
+	}
 }

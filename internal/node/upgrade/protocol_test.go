@@ -1,10 +1,9 @@
-package node
+package upgrade
 
 import (
 	"context"
 	"errors"
 	"fmt"
-	"log/slog"
 	"net/netip"
 	"os"
 	"path/filepath"
@@ -16,10 +15,8 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/skeinlb/skein/cluster"
 	"github.com/skeinlb/skein/config"
 	"github.com/skeinlb/skein/engine"
-	"github.com/skeinlb/skein/state"
 	"github.com/skeinlb/skein/vip"
 )
 
@@ -49,10 +46,10 @@ func TestSocketsGoFromAgentToSuccessor(t *testing.T) {
 	if n := len(packets(all)); n != 2 {
 		t.Errorf("%d packets for 180 descriptors, want 2", n)
 	}
-	h := &heir{conn: ours, ended: make(chan struct{})}
+	h := &Successor{conn: ours, ended: make(chan struct{})}
 	given := make(chan error, 1)
 	go func() {
-		given <- h.give(context.Background(), all, take{Loops: 2, Applied: 7, Down: []string{"api/a1"}})
+		given <- h.give(context.Background(), all, take{Loops: 2, State: State{Applied: 7, Down: []string{"api/a1"}}})
 	}()
 
 	i := &Inheritance{conn: conn}
@@ -95,17 +92,17 @@ func TestTheLargestTakeFitsAPacket(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer conn.Close()
-	hooks, unfit := &toldHooks{}, []string{}
+	hooks, unfit := &HookState{}, []string{}
 	for i := range config.MaxPrograms {
 		unfit = append(unfit, fmt.Sprintf("check %q", long[2:]+strconv.Itoa(10+i)))
 	}
 	for i := range vip.MaxVIPs {
 		hooks.Other = append(hooks.Other, long[3:]+strconv.Itoa(100+i))
 	}
-	all := take{Hooks: hooks, Unfit: unfit, Loops: 64, Applied: 1<<64 - 1, Down: fitting(down, downMax), Failed: &failedUpgrade{
-		PID: 1 << 22, Version: long + long, Why: cut(errors.New(strings.Repeat("\x01", packetMax))), At: time.Now(),
+	all := take{State: State{Hooks: hooks, Unfit: unfit, Applied: 1<<64 - 1, Down: fitting(down, downMax)}, Loops: 64, Failed: &failedUpgrade{
+		PID: 1 << 22, Version: long + long, Why: truncate(errors.New(strings.Repeat("\x01", packetMax))), At: time.Now(),
 	}}
-	if err := say(ours, toHeir{Take: &all}); err != nil {
+	if err := send(ours, toSuccessor{Take: &all}); err != nil {
 		t.Fatal(err)
 	}
 	i := &Inheritance{conn: conn}
@@ -126,25 +123,6 @@ func TestNamesThatFit(t *testing.T) {
 	}
 }
 
-// A successor has a loop for each socket that it is handed, however many processors there are for it by now; so has the next one after it.
-func TestASuccessorHasTheLoopsOfTheFormerAgent(t *testing.T) {
-	for loops := 1; loops <= 5; loops += 2 {
-		log := slog.New(slog.DiscardHandler)
-		n := &Node{machine: state.New(), cluster: new(cluster.Cluster), inherited: &Inheritance{take: take{Loops: loops}}}
-		if err := n.openEdges(Options{Config: &config.Node{Name: "lb1", Role: config.Balancer}, Guard: &stillGuard{}, Log: log}); err != nil {
-			t.Fatal(err)
-		}
-		if got := len(n.plane.Engine().Stats().Loops); got != loops || n.loops != loops {
-			t.Errorf("after %d loops: %d in the engine, %d for the guard and whoever follows", loops, got, n.loops)
-		}
-		ended, end := context.WithCancel(t.Context())
-		end()
-		if err := n.plane.Engine().Run(ended); err != nil {
-			t.Error(err)
-		}
-	}
-}
-
 // A newer version says more than this one knows, before it is ready and in that.
 func TestASuccessorMaySayMore(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "newer")
@@ -152,7 +130,7 @@ func TestASuccessorMaySayMore(t *testing.T) {
 	if err := os.WriteFile(path, fmt.Appendf(nil, text, vip.Protocol), 0o755); err != nil {
 		t.Fatal(err)
 	}
-	h, err := startHeir(t.Context(), path, []string{path})
+	h, err := startSuccessor(t.Context(), path, []string{path})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -184,7 +162,7 @@ func TestProcessesThatCannotFollow(t *testing.T) {
 					t.Fatal(err)
 				}
 			}
-			h, err := startHeir(t.Context(), path, []string{path})
+			h, err := startSuccessor(t.Context(), path, []string{path})
 			if err == nil || !strings.Contains(err.Error(), c.want) {
 				t.Errorf("%+v, %v; want %q", h, err, c.want)
 			}

@@ -1,4 +1,4 @@
-package node
+package upgrade
 
 import (
 	"context"
@@ -18,7 +18,7 @@ import (
 
 	"github.com/skeinlb/skein/api"
 	"github.com/skeinlb/skein/config"
-	"github.com/skeinlb/skein/state"
+	"github.com/skeinlb/skein/engine"
 	"github.com/skeinlb/skein/vip"
 )
 
@@ -52,16 +52,16 @@ func TestANodeThatStopsIsNotFollowed(t *testing.T) {
 		if err := os.WriteFile(program, []byte(text), 0o755); err != nil {
 			t.Fatal(err)
 		}
-		n := &Node{plane: planeWith(lingering{}), conf: &config.Node{Name: "lb1"}, machine: state.New(), drain: idleDrainer(), guard: &yieldingGuard{}, program: program, heirs: make(chan *heir), ending: make(chan struct{})}
-		n.log = slog.New(hears{text: "the new agent is ready", then: sync.OnceFunc(func() { close(n.ending) })})
+		u := testUpgrader(Options{Node: &config.Node{Name: "lb1"}, Guard: &yieldingGuard{}, Program: program})
+		u.Log = slog.New(hears{text: "the new agent is ready", then: sync.OnceFunc(func() { close(u.ending) })})
 		if early {
-			n.log.Info("the new agent is ready")
+			u.Log.Info("the new agent is ready")
 		}
-		next, err := n.Upgrade(t.Context(), time.Minute)
+		next, err := u.start(t.Context(), time.Minute)
 		if !errors.Is(err, errEnding) {
 			t.Errorf("early %v: %+v, %v; want that it is refused", early, next, err)
 		}
-		if n.upgrading.Load() {
+		if u.upgrading.Load() {
 			t.Errorf("early %v: an upgrade is still under way", early)
 		}
 		switch b, err := os.ReadFile(started); {
@@ -86,7 +86,7 @@ func TestAProcessThatTakesOverStopsAfterThat(t *testing.T) {
 	const never = -1
 	for _, c := range []struct {
 		name                       string
-		signal, followed, passedOn time.Duration
+		signal, tookOver, passedOn time.Duration
 		want                       time.Duration
 	}{
 		{"a signal later", 9 * time.Second, time.Second, never, 9 * time.Second},
@@ -96,7 +96,7 @@ func TestAProcessThatTakesOverStopsAfterThat(t *testing.T) {
 		{"both had it", time.Second, 3 * time.Second, 3 * time.Second, 3 * time.Second},
 	} {
 		synctest.Test(t, func(t *testing.T) {
-			n := &Node{}
+			u := testUpgrader(Options{})
 			ctx, signal := context.WithCancel(t.Context())
 			defer signal()
 			life, end := context.WithCancel(t.Context())
@@ -107,10 +107,10 @@ func TestAProcessThatTakesOverStopsAfterThat(t *testing.T) {
 				}
 			}
 			at(c.signal, signal)
-			at(c.followed, func() { n.former.Update(func(f former) former { f.followed = true; return f }) })
-			at(c.passedOn, func() { n.former.Update(func(f former) former { f.stop = true; return f }) })
+			at(c.tookOver, func() { u.predecessor.Update(func(f predecessor) predecessor { f.tookOver = true; return f }) })
+			at(c.passedOn, func() { u.predecessor.Update(func(f predecessor) predecessor { f.stop = true; return f }) })
 			begin := time.Now()
-			n.untilStop(ctx, life)
+			u.AwaitStop(ctx, life)
 			if took := time.Since(begin); took != c.want {
 				t.Errorf("%s: it stops after %v, want %v", c.name, took, c.want)
 			}
@@ -136,14 +136,14 @@ func TestAFormerAgentOutlivesTheStopThatItPassesOn(t *testing.T) {
 				t.Fatal(err)
 			}
 			defer conn.Close()
-			n := &Node{log: slog.New(slog.DiscardHandler)}
-			h := &heir{conn: ours, ended: make(chan struct{})}
+			u := testUpgrader(Options{})
+			h := &Successor{conn: ours, ended: make(chan struct{})}
 			ending := time.AfterFunc(c.ends, func() { close(h.ended) })
 			defer ending.Stop()
 			begin := time.Now()
-			stopped := n.stopHeir(h, drain)
-			var m toHeir
-			if _, err := hear(conn, &m); err != nil || !m.Stop {
+			stopped := u.StopSuccessor(h, drain)
+			var m toSuccessor
+			if _, err := receive(conn, &m); err != nil || !m.Stop {
 				t.Errorf("%s: it hears %+v, %v", c.name, m, err)
 			}
 			stopped()
@@ -159,13 +159,13 @@ func TestAFormerAgentOutlivesTheStopThatItPassesOn(t *testing.T) {
 func TestAStopWaitsForWhatTheFormerAgentServes(t *testing.T) {
 	for _, c := range []struct{ ends, want time.Duration }{{3 * time.Second, 3 * time.Second}, {time.Hour, 30 * time.Second}} {
 		synctest.Test(t, func(t *testing.T) {
-			n := &Node{inherited: &Inheritance{}}
-			ending := time.AfterFunc(c.ends, func() { n.former.Update(func(f former) former { f.ended = true; return f }) })
+			u := testUpgrader(Options{Inherited: &Inheritance{}})
+			ending := time.AfterFunc(c.ends, func() { u.predecessor.Update(func(f predecessor) predecessor { f.ended = true; return f }) })
 			defer ending.Stop()
 			ctx, cancel := context.WithTimeout(t.Context(), 30*time.Second)
 			defer cancel()
 			begin := time.Now()
-			n.awaitFormer(ctx)
+			u.AwaitPredecessor(ctx)
 			if took := time.Since(begin); took != c.want {
 				t.Errorf("it ends after %v: waited %v, want %v", c.ends, took, c.want)
 			}
@@ -185,23 +185,66 @@ func TestAFormerAgentStopsAsAnyOther(t *testing.T) {
 		name   string
 		engine interface {
 			Engine
-			socketed
+			socketOwner
 		}
 		want time.Duration
-	}{{"idle connections", lingering{}, asked + politeMost}, {"one that lasts", lastingEngine{}, asked + drain}} {
+	}{{"idle connections", lingering{}, asked + 5*time.Second}, {"one that lasts", lastingEngine{}, asked + drain}} {
 		synctest.Test(t, func(t *testing.T) {
 			ours, theirs, err := pair()
 			if err != nil {
 				t.Fatal(err)
 			}
 			defer theirs.Close()
-			n := &Node{log: slog.New(slog.DiscardHandler), machine: state.New(), plane: planeWith(c.engine), conf: &config.Node{}}
+			u := testUpgrader(Options{Engine: c.engine})
 			ctx, signal := context.WithTimeout(t.Context(), asked)
 			defer signal()
 			begin := time.Now()
-			n.retire(ctx, &heir{conn: ours, drain: time.Hour, ended: make(chan struct{})}, drain)
+			u.Retire(ctx, &Successor{conn: ours, drain: time.Hour, ended: make(chan struct{})}, drain, 5*time.Second)
 			if took := time.Since(begin); took != c.want {
 				t.Errorf("%s: it ended after %v, want %v", c.name, took, c.want)
+			}
+		})
+	}
+}
+
+// lingering is an engine whose connections never end by themselves.
+type lingering struct{ Engine }
+
+func (lingering) Sockets() ([]engine.Sockets, error) { return nil, nil }
+func (lingering) Retire(ctx context.Context) error   { <-ctx.Done(); return ctx.Err() }
+func (lingering) Drain(context.Context) error        { return nil }
+
+// A former agent serves what it has for as long as it may, but not when the one that followed it has failed: systemd, which is told of the
+// death of its children only, would start no other while it lasts.
+func TestAFormerAgentEndsWithASuccessorThatFails(t *testing.T) {
+	const drain, fails = 5 * time.Minute, 3 * time.Second
+	for _, c := range []struct {
+		name   string
+		status error // of the successor, after fails; nil: it goes on
+		want   time.Duration
+	}{
+		{"it serves", nil, drain},
+		{"it was followed itself", errDone, drain},
+		{"it was killed", errors.New("signal: killed"), fails},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			ours, theirs, err := pair()
+			if err != nil {
+				t.Fatal(err)
+			}
+			defer theirs.Close()
+			u := testUpgrader(Options{Engine: lingering{}})
+			h := &Successor{conn: ours, drain: drain, ended: make(chan struct{})}
+			if c.status != nil {
+				time.AfterFunc(fails, func() {
+					h.status = c.status
+					close(h.ended)
+				})
+			}
+			begin := time.Now()
+			u.Retire(t.Context(), h, 0, 0)
+			if took := time.Since(begin); took != c.want {
+				t.Errorf("%s: the former agent ended after %v, want %v", c.name, took, c.want)
 			}
 		})
 	}

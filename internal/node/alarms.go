@@ -1,0 +1,128 @@
+package node
+
+import (
+	"errors"
+	"fmt"
+	"strings"
+	"syscall"
+	"time"
+
+	"golang.org/x/sys/unix"
+
+	"github.com/skeinlb/skein/api"
+	"github.com/skeinlb/skein/cluster"
+	"github.com/skeinlb/skein/internal/alarm"
+	"github.com/skeinlb/skein/state"
+	"github.com/skeinlb/skein/vip"
+)
+
+// spaceLow is how little room on the log's file system is worth an alarm: a snapshot is written beside the former one, and the log goes on
+// meanwhile.
+const spaceLow = 64 << 20
+
+// room is how many bytes can still be written below dir; not known when the file system can't tell.
+func room(dir string) (free uint64, known bool) {
+	var fs unix.Statfs_t
+	if err := unix.Statfs(dir, &fs); err != nil || fs.Blocks == 0 {
+		return 0, false
+	}
+	return fs.Bavail * uint64(fs.Bsize), true
+}
+
+// spaceAlarms are about a disk that is nearly full. Once it is, the node acknowledges nothing any more.
+func spaceAlarms(node, dir string, room func(dir string) (uint64, bool)) []api.Alarm {
+	free, known := room(dir)
+	if !known || free >= spaceLow {
+		return nil
+	}
+	return []api.Alarm{{
+		Code: "disk_nearly_full", Severity: api.Warning, Node: node,
+		What: fmt.Sprintf("the disk is nearly full: %.1f MiB are left for %s; when it is full, this node cannot vote", float64(free)/(1<<20), dir),
+		Hint: "free space there (`du -xsh " + dir + "/..` shows what data_dir uses), or give data_dir a file system of its own",
+	}}
+}
+
+// logAlarms are about this node's part in the log, and its disk.
+func (n *Node) logAlarms(as *alarm.List, view *state.View, guard vip.State, disk error) {
+	if disk != nil {
+		as.Critical("disk_failed", "", diskHint(n.conf.Name, disk), "the disk failed, and this node confirms no changes any more: %s", diskCause(disk))
+	}
+	if n.opts.Config.Name != n.conf.Name {
+		as.Warning("node_renamed", "", fmt.Sprintf("write name = %q in node.hcl. To give the node another name: `skein node remove %s` on another node, stop the agent here, move %s away, and join again", n.conf.Name, n.conf.Name, ClusterDir(n.conf)),
+			"node.hcl calls this node %s; its name in the cluster is %s, and it keeps that", n.opts.Config.Name, n.conf.Name)
+	}
+	*as = append(*as, slowDiskAlarms(n.conf.Name, time.Now(), n.cluster.Stats().Write.Slow)...)
+	*as = append(*as, spaceAlarms(n.conf.Name, ClusterDir(n.conf), room)...)
+	if t := n.cluster.Twin(); !t.At.IsZero() && time.Since(t.At) < twinFor {
+		as.Critical("node_cloned", "", "stop the agent at "+t.Addr.Addr().String()+". To make that host a node of its own: write another name in its node.hcl, move its cluster directory away, and type `skein cluster join` there",
+			"two hosts run as %s, with one identity: %v has a copy of this one's disk", n.conf.Name, t.Addr.Addr())
+	}
+	if s := guard.Superseded; s != nil {
+		as.Critical("node_superseded", "", leftBehindHint(s.By, ClusterDir(n.conf)), "the cluster was recovered without this node, as %s reports (generation %d, here %d)",
+			s.By, s.Generation, view.Cluster.Generation)
+	}
+	if err := n.outdated(); errors.Is(err, cluster.ErrForked) {
+		as.Critical("log_diverged", "", fmt.Sprintf("`skein show > FILE` on %s saves its configuration, of revision %d. If that is the right one, apply it on another node. Then remove %s from the cluster and join it again", n.conf.Name, view.Revision.Number, n.conf.Name),
+			"the nodes have data from different times: %v", err)
+	} else if err != nil {
+		as.Critical("version_too_old", "", "install a newer version there, then `skein node upgrade "+n.conf.Name+"`; nothing is lost", "this version of skein is too old to apply the cluster's newest changes: %v", err)
+	}
+}
+
+// serviceAlarms are about what this node runs.
+func (n *Node) serviceAlarms(as *alarm.List) {
+	if err := n.adminShut.Get(); err != nil {
+		as.Warning("admin_port_closed", "", "free the port, and skein opens it by itself; or correct admin in node.hcl, then `skein node upgrade "+n.conf.Name+"`", "the admin port is not open: %v", err)
+	}
+	if err := n.metricsShut.Get(); err != nil {
+		as.Warning("metrics_port_closed", "", "free the port, and skein opens it by itself; or correct metrics in node.hcl, then `skein node upgrade "+n.conf.Name+"`", "the metrics port is not open: %v", err)
+	}
+	if l := n.reportLog(); l != nil && l.Problem != "" {
+		as.Warning("agent_log_failed", "", "restart the program that reads the agent's standard error, for example `systemctl restart systemd-journald`",
+			"the agent's own log is not written: %s; %d lines are lost", l.Problem, l.Dropped)
+	}
+	for i, s := range n.notices {
+		if why := s.Trouble(); why != "" {
+			as.Warning("notify_failed", n.conf.Notify[i].Name, "correct the cause, or `notify` in node.hcl. The agent's log and `skein events` have the events that were not sent", "notify %s does not work: %s", n.conf.Notify[i].Name, why)
+		}
+	}
+}
+
+// diskCause is why a disk failed, without what that means for the node.
+func diskCause(err error) string {
+	return strings.TrimPrefix(err.Error(), cluster.ErrDisk.Error()+": ")
+}
+
+// diskHint is what to do about a write that failed. A disk that is full or read-only has lost nothing.
+func diskHint(node string, err error) string {
+	switch {
+	case errors.Is(err, syscall.ENOSPC), errors.Is(err, syscall.EDQUOT):
+		return "free space there, then restart the agent; nothing is lost"
+	case errors.Is(err, syscall.EROFS):
+		return "the file system became read-only, usually after a disk error: see `dmesg`. Mount it writable again, then restart the agent"
+	}
+	return "repair the disk, then restart the agent. If the data is lost: `skein node remove " + node + "` on another node and join again"
+}
+
+// twinFor is for how long another host that has shown itself as this node is worth an alarm: it comes back as soon as somebody starts it.
+const twinFor = 10 * time.Minute
+
+// slowDiskFor is for how long a slow write is worth an alarm.
+const slowDiskFor = 10 * time.Minute
+
+// slowDiskAlarms are about a disk that would hold up a fail-over, or just has.
+func slowDiskAlarms(node string, now time.Time, slow cluster.SlowWrite) []api.Alarm {
+	if slow.Took == 0 || now.Sub(slow.At) >= slowDiskFor {
+		return nil
+	}
+	return []api.Alarm{{
+		Code: "disk_slow", Severity: api.Warning, Node: node,
+		What: fmt.Sprintf("a write to the log took %v, %v ago: the disk is slow, and a failover waits for three to five writes", slow.Took.Round(time.Millisecond), now.Sub(slow.At).Round(time.Second)),
+		Hint: "find out what else writes to that disk, for example with `iotop`, or give data_dir a disk of its own",
+	}}
+}
+
+// leftBehindHint is how a node that was left behind comes back.
+func leftBehindHint(by, dir string) string {
+	return fmt.Sprintf("join it again: stop its agent, move %s away, type `skein cluster token` on %s, and the printed `skein cluster join` here", dir, by)
+}

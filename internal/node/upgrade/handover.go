@@ -1,0 +1,281 @@
+package upgrade
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"os"
+	"os/exec"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/skeinlb/skein/engine"
+	"github.com/skeinlb/skein/vip"
+)
+
+// Successor is a process that is to take over from this one.
+type Successor struct {
+	name       string // of the node in node.hcl; the first release does not send it
+	dir        string // its data_dir, if it sends one
+	version    string
+	level      int
+	heartbeats vip.Formats   // that a guard of its version reads
+	drain      time.Duration // for the connections of this process
+	pid        int
+	conn       *net.UnixConn
+	proc       *os.Process
+	ended      chan struct{} // closed when the process has ended
+	status     error         // It is valid once ended is closed.
+}
+
+// ownImage starts the running binary, whatever is at its path by now.
+const ownImage = "/proc/self/exe"
+
+// errDone is the status of a successor that was stopped, or was upgraded itself.
+var errDone = errors.New("exit status 0")
+
+// startSuccessor starts binary as this process was started, and returns when it is ready.
+func startSuccessor(ctx context.Context, binary string, argv []string) (*Successor, error) {
+	ours, theirs, err := pair()
+	if err != nil {
+		return nil, err
+	}
+	cmd := exec.Command(binary)
+	cmd.Args = slices.Clone(argv)
+	cmd.Env = append(slices.DeleteFunc(os.Environ(), func(e string) bool { return strings.HasPrefix(e, successionEnv+"=") }), successionEnv+"=3")
+	cmd.Stdout, cmd.Stderr = os.Stdout, os.Stderr
+	cmd.ExtraFiles = []*os.File{theirs}
+	err = cmd.Start()
+	theirs.Close()
+	if err != nil {
+		ours.Close()
+		return nil, fmt.Errorf("%w: start %s: %w", errSuccessor, binary, explainStart(err))
+	}
+	s := &Successor{pid: cmd.Process.Pid, conn: ours, proc: cmd.Process, ended: make(chan struct{})}
+	go func() { // It ends with the process, which may outlive this one.
+		if s.status = cmd.Wait(); s.status == nil {
+			s.status = errDone
+		}
+		close(s.ended)
+	}()
+	ctx, cancel := context.WithTimeoutCause(ctx, readyWithin, fmt.Errorf("it sent nothing within %v", readyWithin))
+	defer cancel()
+	m, err := s.receive(ctx)
+	if err == nil && m.Ready == nil {
+		err = errors.New("its first message has no name")
+	}
+	if err == nil && m.Ready.Guard != vip.Protocol {
+		err = fmt.Errorf("%w: %s uses protocol %d with its guard, and the running guard uses %d", errGuard, m.Ready.Version, m.Ready.Guard, vip.Protocol)
+	}
+	if err != nil {
+		s.kill()
+		return nil, fmt.Errorf("%w: %s: %w", errSuccessor, binary, err)
+	}
+	s.name, s.dir, s.version, s.level, s.heartbeats = m.Ready.Name, m.Ready.DataDir, m.Ready.Version, max(1, m.Ready.Level), m.Ready.Heartbeats
+	return s, nil
+}
+
+// receive returns the next message that this version knows. A Problem is an error.
+func (s *Successor) receive(ctx context.Context) (toAgent, error) {
+	stop := context.AfterFunc(ctx, func() { s.conn.SetReadDeadline(time.Unix(1, 0)) })
+	defer stop()
+	var m toAgent
+	var err error
+	for err == nil && m == (toAgent{}) { // A newer version may send more.
+		_, err = receive(s.conn, &m)
+	}
+	switch {
+	case ctx.Err() != nil:
+		return m, context.Cause(ctx)
+	case err != nil:
+		select {
+		case <-s.ended:
+			return m, fmt.Errorf("it ended: %w; its last messages are in the agent's log", s.status)
+		case <-time.After(time.Second):
+			return m, err
+		}
+	case m.Problem != "":
+		return m, refusal(m.Problem)
+	}
+	return m, nil
+}
+
+// kill ends the process, and waits until it holds nothing any more.
+func (s *Successor) kill() {
+	s.proc.Kill()
+	<-s.ended
+	s.conn.Close()
+}
+
+// give hands over the sockets and t, and returns when the successor serves.
+func (s *Successor) give(ctx context.Context, sockets []engine.Sockets, t take) error {
+	ctx, cancel := context.WithTimeoutCause(ctx, servingWithin, fmt.Errorf("it did not start to serve within %v", servingWithin))
+	defer cancel()
+	for _, p := range packets(sockets) {
+		var names []wireSockets
+		var fds []int
+		for _, k := range p {
+			names, fds = append(names, wireSockets{k.Addr, len(k.FDs), k.UDP}), append(fds, k.FDs...)
+		}
+		if err := send(s.conn, toSuccessor{Sockets: names}, fds...); err != nil {
+			return fmt.Errorf("hand over sockets: %w", err)
+		}
+	}
+	if err := send(s.conn, toSuccessor{Take: &t}); err != nil {
+		return fmt.Errorf("hand over: %w", err)
+	}
+	m, err := s.receive(ctx)
+	if err == nil && !m.Serving {
+		err = errors.New("it did not confirm that it serves")
+	}
+	return err
+}
+
+func (p refusal) Error() string { return string(p) }
+
+// HandOver ends the control plane by calling end, and gives everything but the established
+// connections to s. It returns the process that serves, which is another one if s has failed. A
+// node that is asked to stop meanwhile goes on, because it can give nothing away without a control
+// plane.
+func (u *Upgrader) HandOver(ctx context.Context, s *Successor, end func() State) (*Successor, error) {
+	begin := time.Now()
+	u.Log.Info("handing over to the new agent", "pid", s.pid, "version", s.version)
+	if u.Cluster.Leadership().Get().Self {
+		if err := u.Cluster.Transfer(""); err != nil {
+			u.Log.Info("leadership not handed over", "why", err)
+		}
+	}
+	if s.name == "" {
+		// The first release applies every configuration in its log, and loses sockets on the way.
+		// A snapshot leaves it only the newest.
+		if err := u.Cluster.Snapshot(); err != nil {
+			u.Log.Warn("the snapshot that an older version needs could not be made", "why", err)
+		}
+	}
+	u.Cluster.Return()
+	u.Guard.(yielder).Yield(yieldGrace)
+	t := take{Loops: u.Loops, State: end()}
+	slices.Sort(t.Down)
+	t.Down, t.Applied = fitting(t.Down, downMax), u.Cluster.AppliedIndex()
+	var sockets []engine.Sockets
+	if e, ok := u.Engine.(socketOwner); ok {
+		var err error
+		if sockets, err = e.Sockets(); err != nil {
+			u.Log.Error("the listening sockets cannot be handed over", "err", err)
+		}
+	}
+	defer func() {
+		for _, k := range sockets {
+			k.Close()
+		}
+	}()
+	err := s.give(ctx, sockets, t)
+	if err == nil {
+		u.Log.Info("the new agent has taken over", "pid", s.pid, "version", s.version, "after", time.Since(begin).Round(time.Millisecond))
+		return s, nil
+	}
+	s.kill()
+	u.Log.Error("the new agent failed; the former binary continues", "version", s.version, "why", err)
+	t.Failed = &failedUpgrade{PID: s.pid, Version: s.version, Why: truncate(err), At: time.Now()}
+	own, err := startSuccessor(ctx, ownImage, append([]string{u.Program}, os.Args[1:]...))
+	if err != nil {
+		return nil, &Restart{*t.Failed, err}
+	}
+	own.drain = s.drain
+	if err := own.give(ctx, sockets, t); err != nil {
+		own.kill()
+		return nil, &Restart{*t.Failed, fmt.Errorf("%w: %w", errSuccessor, err)}
+	}
+	u.Log.Info("the former binary continues in a new process", "pid", own.pid, "after", time.Since(begin).Round(time.Millisecond))
+	return own, nil
+}
+
+// Retire serves the established connections until they end or the successor's drain is over. Once
+// ctx has ended, idle connections get idle and the others drain. If s fails, Retire returns at
+// once: the service manager learns of that only by the end of this process.
+func (u *Upgrader) Retire(ctx context.Context, s *Successor, drain, idle time.Duration) {
+	e, ok := u.Engine.(socketOwner)
+	if !ok { // A witness has no connections.
+		s.conn.Close()
+		return
+	}
+	most, cancel := context.WithTimeout(context.WithoutCancel(ctx), s.drain)
+	defer cancel()
+	stop := context.AfterFunc(ctx, func() { time.AfterFunc(idle, cancel) })
+	defer stop()
+	var late sync.WaitGroup
+	defer late.Wait()
+	done := make(chan struct{})
+	defer close(done)
+	late.Go(func() { u.forwardSticky(s, done) })
+	late.Go(func() {
+		select {
+		case <-s.ended:
+			if s.status != errDone {
+				u.Log.Error("the new agent has failed; the former one ends too, so that the service manager starts another", "pid", s.pid, "why", s.status)
+				cancel()
+			}
+		case <-done:
+		}
+	})
+	if err := e.Retire(most); err != nil {
+		u.Log.Info("remaining connections are closed", "why", err)
+	}
+	rest := time.Second // Many connections end within a moment.
+	if ctx.Err() != nil {
+		rest = max(rest, drain-idle)
+	}
+	last, enough := context.WithTimeout(context.Background(), rest)
+	defer enough()
+	u.Engine.Drain(last)
+	u.Log.Info("the former agent ends")
+}
+
+// StopSuccessor passes on a stop that this process got during the handover. The function that it
+// returns waits for the end of s, because the end of this process tells the service manager that
+// the node has stopped.
+func (u *Upgrader) StopSuccessor(s *Successor, drain time.Duration) (stopped func()) {
+	u.Log.Info("the new agent is told to stop", "pid", s.pid)
+	if err := send(s.conn, toSuccessor{Stop: true}); err != nil {
+		u.Log.Error("the new agent could not be told to stop", "pid", s.pid, "err", err)
+	}
+	most := time.NewTimer(drain + stopWithin)
+	return func() {
+		defer most.Stop()
+		select {
+		case <-s.ended:
+		case <-most.C:
+		}
+	}
+}
+
+// forwardSticky sends s the sticky entries that are learned here after the log was closed.
+func (u *Upgrader) forwardSticky(s *Successor, done <-chan struct{}) {
+	defer s.conn.Close()
+	tick := time.NewTicker(100 * time.Millisecond)
+	defer tick.Stop()
+	for {
+		for u.Machine.Tables().Pending() > 0 {
+			batch, entries := u.Machine.Tables().Drain(stickyBatch)
+			if entries == 0 {
+				break
+			}
+			s.conn.SetWriteDeadline(time.Now().Add(time.Second))
+			if err := send(s.conn, toSuccessor{Learned: batch}); err != nil {
+				u.Machine.Tables().Abandon(batch)
+				return // The successor has ended, or was upgraded itself.
+			}
+		}
+		select {
+		case <-tick.C:
+		case <-done:
+			return
+		}
+	}
+}
+
+// stickyBatch is how many sticky entries go into one packet.
+const stickyBatch = 500

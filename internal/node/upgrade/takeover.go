@@ -1,0 +1,262 @@
+package upgrade
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"os"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"golang.org/x/sys/unix"
+
+	"github.com/skeinlb/skein/engine"
+	"github.com/skeinlb/skein/healthcheck"
+	"github.com/skeinlb/skein/state"
+	"github.com/skeinlb/skein/vip"
+)
+
+// Inheritance is what a successor gets from its predecessor, which serves until this process
+// reports that it does.
+type Inheritance struct {
+	conn    *net.UnixConn
+	take    take
+	sockets []engine.Sockets
+	briefed chan struct{}
+}
+
+// predecessor is the state of the process that has started this one.
+type predecessor struct {
+	tookOver bool // This process serves in its place.
+	stop     bool // It has passed on a stop.
+	ended    bool // It serves nothing any more.
+}
+
+// catchUp is how long a successor waits for peers to send the entries that its predecessor had
+// applied. Without a quorum they cannot.
+const catchUp = 5 * time.Second
+
+// Inherit returns the connection to the agent that has started this process as its successor, or
+// nil.
+func Inherit() (*Inheritance, error) {
+	text, ok := os.LookupEnv(successionEnv)
+	if !ok {
+		return nil, nil
+	}
+	os.Unsetenv(successionEnv) // Child processes must not get it.
+	fd, err := strconv.Atoi(text)
+	if err != nil || fd < 3 {
+		return nil, fmt.Errorf("%s=%q: want the number of a file descriptor", successionEnv, text)
+	}
+	unix.CloseOnExec(fd)
+	conn, err := connOf(os.NewFile(uintptr(fd), "succession"))
+	if err != nil {
+		return nil, err
+	}
+	return &Inheritance{conn: conn, briefed: make(chan struct{})}, nil
+}
+
+// Refuse tells the agent why this process does not take over. The agent continues.
+func (i *Inheritance) Refuse(why error) {
+	if i == nil {
+		return
+	}
+	send(i.conn, toAgent{Problem: truncate(why)}) // If this fails, the agent sees the process end.
+	i.conn.Close()
+}
+
+// Take reports that this process is ready to be the node with that name and data directory. It
+// returns when the agent has handed over, and the log can be opened.
+func (i *Inheritance) Take(name, dir, version string) error {
+	err := send(i.conn, toAgent{Ready: &ready{
+		Version: version, Name: name, DataDir: dir, PID: os.Getpid(), Guard: vip.Protocol, Level: state.Level, Heartbeats: vip.OwnFormats(),
+	}})
+	for err == nil {
+		var m toSuccessor
+		var fds []int
+		if fds, err = receive(i.conn, &m); err != nil {
+			break
+		}
+		for _, s := range m.Sockets {
+			if s.N < 0 || s.N > len(fds) {
+				engine.Sockets{FDs: fds}.Close()
+				return fmt.Errorf("take over from the running agent: %d sockets of %v were announced, %d are left", s.N, s.Addr, len(fds))
+			}
+			i.sockets = append(i.sockets, engine.Sockets{Addr: s.Addr, FDs: fds[:s.N:s.N], UDP: s.UDP})
+			fds = fds[s.N:]
+		}
+		engine.Sockets{FDs: fds}.Close()
+		if m.Take != nil {
+			i.take = *m.Take
+			return nil
+		}
+	}
+	return fmt.Errorf("take over from the running agent: %w", err)
+}
+
+// Briefed is closed when the guard may be asked to serve this process.
+func (i *Inheritance) Briefed() <-chan struct{} { return i.briefed }
+
+// Sockets returns the listening sockets, and the number of loops that they were made for.
+func (i *Inheritance) Sockets() (all []engine.Sockets, loops int) { return i.sockets, i.take.Loops }
+
+// State returns what the predecessor has passed on. For a nil Inheritance it is empty.
+func (i *Inheritance) State() State {
+	if i == nil {
+		return State{}
+	}
+	return i.take.State
+}
+
+// Verdicts returns Down as seeds for the health checks.
+func (s State) Verdicts() map[healthcheck.Key]bool {
+	down := map[healthcheck.Key]bool{}
+	for _, name := range s.Down {
+		if backend, server, ok := strings.Cut(name, "/"); ok {
+			down[healthcheck.Key{Backend: backend, Server: server}] = false
+		}
+	}
+	return down
+}
+
+// AwaitStop returns when ctx has ended or the predecessor passes on a stop, but not before this
+// process has taken over, if it can. Until then no process could give the addresses away in order.
+func (u *Upgrader) AwaitStop(ctx, life context.Context) {
+	asked, cancel := context.WithCancel(ctx)
+	defer cancel()
+	defer context.AfterFunc(life, cancel)()
+	_, _ = u.predecessor.Wait(asked, func(f predecessor) bool { return f.stop })
+	most, enough := context.WithTimeout(life, servingWithin)
+	defer enough()
+	_, _ = u.predecessor.Wait(most, func(f predecessor) bool { return f.tookOver })
+}
+
+// takeOver waits until this node has what its predecessor had. Then it connects to the guard, and
+// lets the predecessor retire.
+func (u *Upgrader) takeOver(ctx context.Context) error {
+	defer context.AfterFunc(ctx, func() { u.Inherited.conn.Close() })()
+	defer u.predecessor.Update(func(f predecessor) predecessor { f.ended = true; return f })
+	if err := u.awaitRunning(ctx); err != nil {
+		if ctx.Err() == nil {
+			u.Inherited.Refuse(err)
+		}
+		return err
+	}
+	if err := u.AwaitBriefed(ctx); err != nil {
+		return err
+	}
+	close(u.Inherited.briefed)
+	_, err := u.Guard.State().Wait(ctx, func(s vip.State) bool { return s.Connected })
+	if err != nil {
+		return err
+	}
+	if err := send(u.Inherited.conn, toAgent{Serving: true}); err != nil {
+		// It has given up or died, so this process has to serve.
+		u.Log.Error("the former agent could not be told that this one has taken over", "err", err)
+	}
+	u.Log.Info("took over from the former agent", "sockets", len(u.Inherited.sockets))
+	if u.Serving != nil {
+		u.Serving()
+	}
+	u.predecessor.Update(func(f predecessor) predecessor { f.tookOver = true; return f })
+	// This means "the former binary continues", which was not certain before.
+	u.noteFailed(u.Inherited.take.Failed)
+	if e, ok := u.Engine.(interface{ ReleaseSockets() }); ok {
+		settled := make(chan struct{})
+		defer func() { <-settled }()
+		go func() { defer close(settled); u.awaitCaughtUp(ctx); e.ReleaseSockets() }()
+	}
+	for {
+		var m toSuccessor
+		fds, err := receive(u.Inherited.conn, &m)
+		if err != nil {
+			return nil // It has ended.
+		}
+		engine.Sockets{FDs: fds}.Close()
+		if m.Stop {
+			u.Log.Info("this node was told to stop, by way of the former agent")
+			u.predecessor.Update(func(f predecessor) predecessor { f.stop = true; return f })
+		}
+		if len(m.Learned) > 0 {
+			u.StoreSticky(ctx, m.Learned)
+		}
+	}
+}
+
+// takingOver reports whether the predecessor still serves. This process already has the admin API.
+func (u *Upgrader) takingOver() bool {
+	f := u.predecessor.Get()
+	return u.Inherited != nil && !f.tookOver && !f.ended
+}
+
+// awaitCaughtUp returns when a leader is known and all that it has committed is applied, or after
+// catchUp. It waits a moment longer, because a leader's first message may not have the last entry.
+func (u *Upgrader) awaitCaughtUp(ctx context.Context) {
+	most, enough := context.WithTimeout(ctx, catchUp)
+	defer enough()
+	tick := time.NewTicker(50 * time.Millisecond)
+	defer tick.Stop()
+	for more := 10; more > 0; {
+		lead, s := u.Cluster.Leadership().Get(), u.Cluster.Stats()
+		if lead.Barrier || lead.Leader != "" && !lead.Self && s.Commit >= u.Inherited.take.Applied && s.Applied >= s.Commit {
+			more--
+		}
+		select {
+		case <-tick.C:
+		case <-most.Done():
+			return
+		}
+	}
+}
+
+// awaitRunning waits until this node has applied what its predecessor had, and runs the
+// configuration.
+func (u *Upgrader) awaitRunning(ctx context.Context) error {
+	begin := time.Now()
+	tick := time.NewTicker(2 * time.Millisecond)
+	defer tick.Stop()
+	late := false
+	for {
+		applied := u.Cluster.AppliedIndex()
+		if !late && applied > 0 && applied < u.Inherited.take.Applied && time.Since(begin) > catchUp {
+			late = true
+			u.Log.Warn("took over without the newest log entries, because no other node sends them", "applied", applied, "was", u.Inherited.take.Applied)
+		}
+		if applied > 0 && (late || applied >= u.Inherited.take.Applied) {
+			want, running := u.Machine.Views().Get().Revision.Number, u.Running.Get()
+			switch {
+			case running.Error != "" && running.Tried == want:
+				return fmt.Errorf("revision %d is not in force: %s", want, running.Error)
+			case running.Revision == want:
+				return u.lostListeners()
+			}
+		}
+		select {
+		case <-tick.C:
+		case <-ctx.Done():
+			return errors.Join(ctx.Err(), context.Cause(ctx))
+		}
+	}
+}
+
+// lostListeners returns an error if this node cannot listen where its predecessor does.
+func (u *Upgrader) lostListeners() error {
+	var errs []error
+	for _, b := range u.Blocked.Get() {
+		if slices.ContainsFunc(u.Inherited.sockets, func(s engine.Sockets) bool { return s.Addr == b.Addr }) {
+			errs = append(errs, b)
+		}
+	}
+	return errors.Join(errs...)
+}
+
+// AwaitPredecessor waits until the predecessor has ended. Its connections need the addresses that
+// go with this process.
+func (u *Upgrader) AwaitPredecessor(ctx context.Context) {
+	if u.Inherited != nil {
+		_, _ = u.predecessor.Wait(ctx, func(f predecessor) bool { return f.ended })
+	}
+}

@@ -1,0 +1,172 @@
+// Package upgrade replaces the agent's process by another one, without losing a connection: a new
+// binary, or the same one with another node.hcl. It has both sides, handover.go and takeover.go.
+//
+// The one rule: until the successor serves, its predecessor accepts and serves, and the guard
+// watches it; only the log is given away. A successor that fails is replaced by a new process of
+// the running binary, so a bad binary costs only a moment without a control plane.
+package upgrade
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"net/netip"
+	"os"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/skeinlb/skein/api"
+	"github.com/skeinlb/skein/cluster"
+	"github.com/skeinlb/skein/config"
+	"github.com/skeinlb/skein/engine"
+	"github.com/skeinlb/skein/internal/alarm"
+	"github.com/skeinlb/skein/internal/watch"
+	"github.com/skeinlb/skein/state"
+	"github.com/skeinlb/skein/vip"
+)
+
+// Guard is the process that holds the addresses. An upgrade needs one that is also a yielder.
+type Guard interface {
+	State() *watch.Value[vip.State]
+}
+
+// Engine serves the connections. An upgrade hands over the sockets of one that is a socketOwner.
+type Engine interface{ Drain(context.Context) error }
+
+// yielder is a guard that can change over to a successor. *vip.Agent is one.
+type yielder interface{ Yield(grace time.Duration) }
+
+// socketOwner is an engine with listening sockets. *engine.Engine is one.
+type socketOwner interface {
+	Sockets() ([]engine.Sockets, error)
+	Retire(context.Context) error
+}
+
+// Options are the inputs of an Upgrader.
+type Options struct {
+	Node             *config.Node
+	File, ClusterDir string // node.hcl, and the directory of the log
+	Program          string // that an upgrade starts, see ProgramPath; without it there is none
+	Version          string
+	Level, Loops     int
+	Log              *slog.Logger
+
+	Inherited *Inheritance // nil unless this process is a successor
+	Serving   func()       // It is called when this process has taken over.
+
+	Machine   *state.Machine
+	Cluster   *cluster.Cluster
+	Guard     Guard
+	Engine    Engine
+	Running   *watch.Value[api.Running]
+	Blocked   *watch.Value[[]engine.Blocked]
+	Addresses func() []netip.Addr // of this host; nil in a simulation
+
+	Busy         func() bool                 // Connections of a moved address depend on this process.
+	AwaitBriefed func(context.Context) error // It returns when the guard's setup is up to date.
+	StoreSticky  func(ctx context.Context, batch []byte)
+}
+
+// Upgrader is one process's part in upgrades: as a successor first, and as a predecessor last.
+type Upgrader struct {
+	Options
+
+	successors  chan *Successor
+	ending      chan struct{}
+	upgrading   atomic.Bool
+	predecessor watch.Value[predecessor]
+	onDisk      watch.Value[api.Program]
+}
+
+// New returns an Upgrader that does nothing yet.
+func New(o Options) *Upgrader {
+	u := &Upgrader{Options: o, successors: make(chan *Successor), ending: make(chan struct{})}
+	u.onDisk.Set(api.Program{Path: o.Program, Version: o.Version, Level: o.Level})
+	if o.Inherited == nil {
+		u.noteFailed(restartedAfter())
+	}
+	return u
+}
+
+// Run takes over from the predecessor, if there is one, and watches the installed binary until ctx
+// ends. It returns an error if it cannot take over.
+func (u *Upgrader) Run(ctx context.Context) error {
+	ctx, cancel := context.WithCancel(ctx)
+	var wg sync.WaitGroup
+	defer wg.Wait()
+	defer cancel()
+	if u.Program != "" {
+		wg.Go(func() { u.watchProgram(ctx) })
+	}
+	if u.Inherited != nil {
+		if err := u.takeOver(ctx); err != nil {
+			return err
+		}
+	}
+	<-ctx.Done()
+	return nil
+}
+
+// Status is the Upgrader's part of a node's report.
+type Status struct {
+	PID     int // of the process that serves: the predecessor, until this one has taken over
+	Program api.Program
+	Alarms  alarm.List
+}
+
+// Status returns the current status.
+func (u *Upgrader) Status() Status {
+	s := Status{PID: os.Getpid(), Program: u.onDisk.Get()}
+	if u.takingOver() {
+		s.PID = os.Getppid()
+	}
+	if f := s.Program.Failed; f != nil {
+		went := "continued"
+		if f.Restarted {
+			went = "was restarted"
+		}
+		s.Alarms.Warning("upgrade_failed", "", "correct the cause, then `skein node upgrade "+u.Node.Name+"`", "the upgrade to %s failed, and %s %s: %s", f.Version, u.Version, went, f.Why)
+	}
+	return s
+}
+
+// Upgrade starts the installed binary, and sends it to Successors once it is ready. This process
+// then serves its connections for drain. After an error nothing has changed.
+func (u *Upgrader) Upgrade(ctx context.Context, drain time.Duration) (api.Successor, error) {
+	s, err := u.start(ctx, drain)
+	if err != nil {
+		return api.Successor{}, upgradeError(err, u.Node.Name)
+	}
+	return api.Successor{Node: u.Node.Name, From: u.Version, To: s.version, PID: s.pid, DrainSeconds: drain.Seconds()}, nil
+}
+
+func (u *Upgrader) start(ctx context.Context, drain time.Duration) (*Successor, error) {
+	if _, ok := u.Guard.(yielder); u.Program == "" || !ok {
+		return nil, errors.New("this agent was not started from a file, so a new one cannot be started in its place")
+	}
+	if u.takingOver() || !u.upgrading.CompareAndSwap(false, true) {
+		return nil, errors.New("another upgrade of this node is in progress")
+	}
+	s, err := u.readySuccessor(ctx)
+	if err == nil {
+		s.drain = drain
+		u.Log.Info("the new agent is ready", "pid", s.pid, "version", s.version, "was", u.Version)
+		select {
+		case u.successors <- s:
+			return s, nil
+		case <-u.ending:
+			s.kill()
+			err = errEnding
+		}
+	}
+	u.upgrading.Store(false)
+	u.Log.Error("upgrade refused", "binary", u.Program, "why", err)
+	return nil, err
+}
+
+// Successors has a process that is ready to take over. The receiver calls HandOver.
+func (u *Upgrader) Successors() <-chan *Successor { return u.successors }
+
+// Refuse makes all upgrades fail from now on, because the node ends. It is called once.
+func (u *Upgrader) Refuse() { close(u.ending) }
