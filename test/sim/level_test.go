@@ -28,7 +28,9 @@ func (n *Node) newer() error {
 	ctx, cancel := context.WithTimeout(context.Background(), 5*time.Second)
 	defer cancel()
 	last := n.view().LastChange()
-	return n.node.Propose(ctx, state.Annotated{After: &last, Command: state.SetServer{Backend: "shop", Server: "s1"}})
+	return n.node.Propose(ctx, state.Annotated{
+		Command: state.SetServer{Backend: "shop", Server: "s1"}, Annotation: state.Annotation{After: &last},
+	})
 }
 
 // A cluster of the version before is upgraded node by node. While one old node is a member, be it away, nothing is written that it
