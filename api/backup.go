@@ -44,6 +44,8 @@ type BackupList struct {
 	Name   string         `json:"name"`
 	Add    []netip.Prefix `json:"add,omitempty"`
 	Remove []netip.Prefix `json:"remove,omitempty"`
+
+	Until map[string]time.Time `json:"until,omitempty"` // by network, of those that expire
 }
 
 // BackupMap is what was set on a map at run time.
@@ -155,6 +157,12 @@ func (s *Server) backup() (*Backup, error) {
 	for _, name := range slices.Sorted(maps.Keys(v.Lists)) {
 		l := BackupList{Name: name}
 		for _, e := range v.Lists[name] {
+			if !e.Until.IsZero() {
+				if l.Until == nil {
+					l.Until = map[string]time.Time{}
+				}
+				l.Until[e.Prefix.String()] = e.Until
+			}
 			if e.In {
 				l.Add = append(l.Add, e.Prefix)
 			} else {
@@ -233,8 +241,8 @@ func (s *Server) backupKeys(v *state.View, b *Backup) error {
 
 // RestoreRequest brings a backup into the cluster, if its configuration is still at BasedOn.
 type RestoreRequest struct {
-	Backup  Backup  `json:"backup"`
-	BasedOn *uint64 `json:"based_on"`
+	Backup  Backup  `json:"backup"`   // as GET /v1/backup has returned it
+	BasedOn *uint64 `json:"based_on"` // the number of the current revision, or 0 if there is none
 }
 
 // postRestore makes the cluster serve what the backup's did. Nothing is replaced until the configuration has been checked, and keys come
@@ -250,6 +258,9 @@ func (s *Server) postRestore(w http.ResponseWriter, r *http.Request) error {
 	v := s.viewAt(r.Context(), *req.BasedOn)
 	revision := restoreCommand(v, b, conf, by, at)
 	revision.BasedOn = *req.BasedOn
+	if !v.KeepsReplaced() && slices.ContainsFunc(b.Lists, func(l BackupList) bool { return len(l.Until) > 0 }) {
+		return Outdated(&state.TooEarly{Need: state.Level, Have: v.Level()})
+	}
 	if after, _, err := previewRestore(v, b, conf); err == nil && !forced(r.Context()) {
 		if err := outageError(outages(v, after, healthOf(s.status(r.Context())))); err != nil {
 			return err
@@ -275,7 +286,17 @@ func (s *Server) postRestore(w http.ResponseWriter, r *http.Request) error {
 		revision.Replace, revision.Settings = false, nil
 		notes = append(notes, "the runtime changes were too many for one step, so a rollback does not undo them")
 	}
-	res, err := s.propose(r.Context(), revision)
+	res := state.Result{Revision: *req.BasedOn}
+	reached, err := s.reached(r.Context(), func(v *state.View) string {
+		after, err := v.Preview(revision)
+		if err != nil || !revision.Replace || v.Unconfirmed != nil || string(v.Revision.Text) != b.Text || len(settingChanges(v, after)) > 0 {
+			return ""
+		}
+		return "the cluster has all that the backup has"
+	})
+	if err == nil && !reached {
+		res, err = s.propose(r.Context(), revision)
+	}
 	if err != nil {
 		return partlyRestored(err)
 	}
@@ -411,8 +432,8 @@ func (s *Server) restoreKeys(ctx context.Context, b *Backup, by string, at time.
 			return err
 		}
 		old, _ := v.Managed(m.Name, m.Directory)
-		if old.Issued.After(m.Issued) {
-			continue // the cluster has renewed it since
+		if old.Issued.After(m.Issued) || string(old.Chain) == m.Chain {
+			continue // the cluster has renewed it since, or has it
 		}
 		if _, err := s.propose(ctx, state.PutManaged{Expect: old.Index, Managed: state.Managed{
 			Name: m.Name, Directory: m.Directory, Chain: []byte(m.Chain), Key: sealed, Issued: m.Issued, Account: m.Account, Proof: m.Proof, Renew: m.Renew,
@@ -444,8 +465,10 @@ func (s *Server) restoreSettings(ctx context.Context, b *Backup, by string, at t
 		}
 	}
 	for _, l := range lists {
-		if _, err := s.propose(ctx, state.SetList{List: l.Name, Add: l.Add, Remove: l.Remove, ClearAll: true, By: by, At: at}); err != nil {
-			return err
+		for _, cmd := range l.commands(by, at) {
+			if _, err := s.propose(ctx, cmd); err != nil {
+				return err
+			}
 		}
 	}
 	for _, m := range sets {

@@ -12,7 +12,7 @@ type PurgeRequest struct {
 	Host   string `json:"host,omitempty"`   // with a port, or of any
 	Path   string `json:"path,omitempty"`   // with whatever query, unless it has one
 	Prefix string `json:"prefix,omitempty"` // of the path
-	All    bool   `json:"all,omitempty"`
+	All    bool   `json:"all,omitempty"`    // remove every response
 }
 
 // Purged says what has gone from the cache of each node.

@@ -15,6 +15,9 @@ import (
 	"github.com/skeinlb/skein/state/cert"
 )
 
+// algorithms are the kinds of key.
+var algorithms = []string{"ecdsa", "ed25519", "rsa"}
+
 // CertificateStatus is a certificate of the store. Keys are never shown.
 type CertificateStatus struct {
 	Name     string        `json:"name"`
@@ -60,7 +63,7 @@ type (
 
 // CertificateRequest imports a certificate: PEM files, chains and keys in any order.
 type CertificateRequest struct {
-	Files  []CertificateFile `json:"files"`
+	Files  []CertificateFile `json:"files"`            // the certificate, its chain and its key
 	Client bool              `json:"client,omitempty"` // backends show it to servers: it needs no alternative name and no serverAuth
 }
 
@@ -253,6 +256,7 @@ func (s *Server) putCertificate(w http.ResponseWriter, r *http.Request) error {
 	}
 	cmd := state.PutCertificate{Name: name, By: s.author(r), At: time.Now()}
 	var kinds []string
+	plain := BackupCertificate{Name: name}
 	for _, p := range pairs {
 		sealed, err := s.opts.Seal(cert.KeyPurpose(name, p.Algorithm), p.Key)
 		if err != nil {
@@ -260,11 +264,18 @@ func (s *Server) putCertificate(w http.ResponseWriter, r *http.Request) error {
 		}
 		cmd.Pairs = append(cmd.Pairs, state.CertificatePair{Algorithm: p.Algorithm, Chain: p.Chain, Key: sealed})
 		kinds = append(kinds, p.Algorithm)
+		plain.Pairs = append(plain.Pairs, BackupPair{Algorithm: p.Algorithm, Chain: string(p.Chain), Key: string(p.Key)})
 	}
-	if _, err := s.propose(r.Context(), cmd); err != nil {
+	if reached, err := s.reached(r.Context(), func(v *state.View) string {
+		return when(s.hasCertificate(v, plain), "certificate %q has this chain and key", name)
+	}); err != nil {
 		return err
+	} else if !reached {
+		if _, err := s.propose(r.Context(), cmd); err != nil {
+			return err
+		}
+		s.opts.Log.Info("certificate imported", "name", name, "keys", strings.Join(kinds, "+"), "by", cmd.By)
 	}
-	s.opts.Log.Info("certificate imported", "name", name, "keys", strings.Join(kinds, "+"), "by", cmd.By)
 	v := s.opts.Views.Get()
 	c, ok := v.Certificate(name)
 	if !ok {
@@ -278,6 +289,19 @@ func (s *Server) putCertificate(w http.ResponseWriter, r *http.Request) error {
 
 func (s *Server) deleteCertificate(w http.ResponseWriter, r *http.Request) error {
 	name := r.PathValue("certificate")
+	if reached, err := s.reached(r.Context(), func(v *state.View) string {
+		c, ok := storedCertificate(v, name)
+		if !ok {
+			return absent("certificate", name, certificateNames(v))
+		}
+		algorithm := r.URL.Query().Get("algorithm")
+		has := slices.ContainsFunc(c.Pairs, func(p state.CertificatePair) bool { return p.Algorithm == algorithm })
+		return when(!has && slices.Contains(algorithms, algorithm), "certificate %q has no %s chain", name, algorithm)
+	}); err != nil {
+		return err
+	} else if reached {
+		return answer(w, CertificateRemoved{Name: name})
+	}
 	v := s.opts.Views.Get()
 	c, ok := storedCertificate(v, name)
 	if !ok {

@@ -36,20 +36,27 @@ func forceIn(r *http.Request) (bool, error) {
 	return force, nil
 }
 
+var errCredential = errorf(CodeBadRequest, "check the order of the arguments", "a token or a private key cannot be a name; nothing was changed")
+
 // propose sends a command through the log and waits until this node sees the result, so that a
 // read after a write through the same node shows it. Every change of the API passes through here,
-// so here it is refused if it has a credential in it or takes a service down.
+// so here it is refused if it has a credential in it or takes a service down, and dropped if it
+// has no effect.
 func (s *Server) propose(ctx context.Context, cmd state.Command) (state.Result, error) {
 	s.started(ctx)
 	if redact.Contains(string(state.Encode(cmd))) { // Texts of configurations and sealed keys are base64.
-		return state.Result{}, errorf(CodeBadRequest, "check the order of the arguments", "a token or a private key cannot be a name; nothing was changed")
+		return state.Result{}, errCredential
+	}
+	if reached, err := s.reached(ctx, func(v *state.View) string { return withoutEffect(v, cmd) }); reached || err != nil {
+		return state.Result{}, err
 	}
 	if forced(ctx) || !canCauseOutage(cmd) {
 		return s.commit(ctx, withMessage(ctx, cmd))
 	}
-	// A status costs as much as all certificates, and no certificate changes the health of a server.
-	var health serverHealth
-	if _, ok := cmd.(state.PutCertificate); !ok {
+	var health serverHealth // A status costs as much as all servers and certificates.
+	switch cmd.(type) {
+	case state.SetList, state.PutCertificate, state.RemoveCertificate, state.RevertCertificate: // No health matters to them.
+	default:
 		health = healthOf(s.status(ctx))
 	}
 	select { // Changes through this node take turns, so that only those of other nodes make it judge again.
@@ -132,6 +139,7 @@ func (s *Server) commit(ctx context.Context, cmd state.Command) (state.Result, e
 	if err := res.Err(); err != nil {
 		return res, err
 	}
+	effectOf(ctx).committed = true
 	if res.Index == 0 {
 		res.Index = index
 	}

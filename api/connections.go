@@ -51,13 +51,13 @@ type Connection struct {
 
 // ConnectionFilter says which connections are meant: those that everything fits that is said.
 type ConnectionFilter struct {
-	IDs          []string `json:"ids,omitempty"`
-	Node         string   `json:"node,omitempty"`
-	Client       string   `json:"client,omitempty"` // an address or a network, as in 192.0.2.0/24
-	Frontend     string   `json:"frontend,omitempty"`
-	Backend      string   `json:"backend,omitempty"`
-	Server       string   `json:"server,omitempty"` // of the backend, if that is said too
-	OlderSeconds float64  `json:"older_seconds,omitempty"`
+	IDs          []string `json:"ids,omitempty"`           // connections with these IDs
+	Node         string   `json:"node,omitempty"`          // connections to this node
+	Client       string   `json:"client,omitempty"`        // an address or a network, as in 192.0.2.0/24
+	Frontend     string   `json:"frontend,omitempty"`      // connections to this frontend
+	Backend      string   `json:"backend,omitempty"`       // connections with an open request or session on this backend
+	Server       string   `json:"server,omitempty"`        // of the backend, if that is said too
+	OlderSeconds float64  `json:"older_seconds,omitempty"` // connections that have been open for at least this time
 }
 
 // ConnectionList is the newest connections that were chosen, and how many there are.

@@ -161,6 +161,10 @@ type ServerStatus struct {
 	Errors map[string]uint64 `json:"errors,omitempty"` // Failures, by cause: the names are those of the access log
 
 	Pace Pace `json:"pace"` // of all nodes
+
+	Responses   StatusClasses `json:"responses,omitzero"`     // of all nodes, since each started
+	Waiting     int64         `json:"waiting,omitempty"`      // clients in the queues of its backend, on all nodes; they take the next free server
+	QueueLength int           `json:"queue_length,omitempty"` // how many clients may wait on each node, if the server has max_connections
 }
 
 // Seen is one node's opinion of one server.
@@ -224,10 +228,10 @@ type ConfigDocument struct {
 // ApplyRequest is a new configuration and the revision that it was made from. BasedOn is a pointer so that leaving it out is an
 // error rather than "on nothing".
 type ApplyRequest struct {
-	File    string  `json:"file"` // for messages; "revision N" with the text of that revision is a rollback to it
-	Text    string  `json:"text"`
-	BasedOn *uint64 `json:"based_on"`
-	Message string  `json:"message,omitempty"`
+	File    string  `json:"file"`              // for messages; "revision N" with the text of that revision is a rollback to it
+	Text    string  `json:"text"`              // the whole configuration
+	BasedOn *uint64 `json:"based_on"`          // the number of the current revision, or 0 if there is none
+	Message string  `json:"message,omitempty"` // the reason, for the history
 
 	ConfirmSeconds float64 `json:"confirm_seconds,omitempty"` // the text before comes back unless the revision is confirmed within this; 0: it stays
 }
@@ -264,8 +268,8 @@ type ApplyDone struct {
 
 // PlanRequest asks what a text would change.
 type PlanRequest struct {
-	File string `json:"file"`
-	Text string `json:"text"`
+	File string `json:"file"` // as in ApplyRequest
+	Text string `json:"text"` // the whole configuration
 }
 
 // Plan is the difference between the stored configuration and a text.
@@ -278,7 +282,7 @@ type Plan struct {
 
 	// These are nil when two files were compared, and in the plan of an older agent.
 	Runtime []Change `json:"runtime,omitzero"` // what becomes of the things that commands have set
-	Undo    []string `json:"undo,omitempty"`   // how to get them back, or that they are lost
+	Undo    []string `json:"undo,omitempty"`   // whose commands the text undoes, and whether a rollback gets runtime changes back
 	Outages []string `json:"outages,omitzero"` // services that the text would take down
 
 	Confirmation *Confirmation `json:"confirmation,omitempty"` // the current revision waits for it
@@ -293,15 +297,15 @@ type Change struct {
 
 // ServerRequest changes what an operator wants of a server. Nil fields stay as they are. Weight -1 gives the word back to the file.
 type ServerRequest struct {
-	State  *string `json:"state,omitempty"` // "enabled", "drain", "disabled"
-	Weight *int    `json:"weight,omitempty"`
+	State  *string `json:"state,omitempty"`  // "enabled", "drain", "disabled"
+	Weight *int    `json:"weight,omitempty"` // 0 to 256; -1 restores the weight of the configuration
 }
 
 // TokenRequest asks for a secret with which a new host may join. A zero Expires is one hour; Uses 0 is one.
 type TokenRequest struct {
-	Role           string `json:"role"` // "balancer" or "witness"
-	ExpiresSeconds int64  `json:"expires_seconds,omitempty"`
-	Uses           int    `json:"uses,omitempty"`
+	Role           string `json:"role"`                      // "balancer" or "witness"
+	ExpiresSeconds int64  `json:"expires_seconds,omitempty"` // how long it is valid; 0: one hour
+	Uses           int    `json:"uses,omitempty"`            // how many hosts can join with it; 0: one
 }
 
 // Token is the answer: the only time that the secret is shown.

@@ -5,6 +5,7 @@ import (
 	"net/http"
 	"slices"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/skeinlb/skein/config"
@@ -89,6 +90,15 @@ func (s *Server) postConfirm(w http.ResponseWriter, r *http.Request) error {
 	number, err := revisionIn(r)
 	if err != nil {
 		return err
+	}
+	if reached, err := s.reached(r.Context(), func(v *state.View) string {
+		// After an undo, the caller meant the revision that is gone.
+		undone := strings.HasSuffix(v.Revision.Message, "was not confirmed in time")
+		return when(number > 0 && number == v.Revision.Number && v.Unconfirmed == nil && !undone, "revision %d needs no confirmation", number)
+	}); err != nil {
+		return err
+	} else if reached {
+		return answer(w, revisionOf(s.opts.Views.Get()))
 	}
 	by := s.author(r)
 	if _, err := s.propose(r.Context(), state.Confirm{Revision: number, By: by, At: time.Now()}); err != nil {

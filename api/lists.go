@@ -32,14 +32,17 @@ type ListNetwork struct {
 	File    bool      `json:"file"` // it is in the configuration, whatever was set
 	By      string    `json:"by,omitempty"`
 	At      time.Time `json:"at,omitzero"`
+	Until   time.Time `json:"until,omitzero"` // when the runtime change ends
 }
 
 // ListRequest changes a list at run time. Networks are written as in a configuration.
 type ListRequest struct {
-	Add      []string `json:"add,omitempty"`
-	Remove   []string `json:"remove,omitempty"`
-	Clear    []string `json:"clear,omitempty"` // as the configuration says
-	ClearAll bool     `json:"clear_all,omitempty"`
+	Add      []string `json:"add,omitempty"`       // networks that are in the list from now on
+	Remove   []string `json:"remove,omitempty"`    // networks that are not, whatever the configuration says
+	Clear    []string `json:"clear,omitempty"`     // as the configuration says
+	ClearAll bool     `json:"clear_all,omitempty"` // first undo all runtime changes of the list
+
+	ExpiresSeconds int64 `json:"expires_seconds,omitempty"` // after which add and remove end; 0: never
 }
 
 func (s *Server) getLists(w http.ResponseWriter, r *http.Request) error {
@@ -64,7 +67,7 @@ func describeList(v *state.View, c *config.List) AddressList {
 		all = append(all, network{p, ListNetwork{In: true, File: true}})
 	}
 	for _, e := range v.Lists[c.Name] {
-		n := ListNetwork{In: e.In, Set: true, By: e.By, At: e.At}
+		n := ListNetwork{In: e.In, Set: true, By: e.By, At: e.At, Until: e.Until}
 		if i := slices.IndexFunc(all, func(o network) bool { return o.Prefix == e.Prefix }); i >= 0 {
 			n.File = true
 			all[i].ListNetwork = n
@@ -132,12 +135,25 @@ func (s *Server) postList(w http.ResponseWriter, r *http.Request) error {
 	if len(cmd.Add)+len(cmd.Remove)+len(cmd.Clear) == 0 && !cmd.ClearAll {
 		return errorf(CodeBadRequest, "", "the request has no add, remove or clear, so there is nothing to change")
 	}
+	if req.ExpiresSeconds != 0 {
+		if req.ExpiresSeconds < 0 || req.ExpiresSeconds > int64(longestEntry/time.Second) || len(cmd.Add)+len(cmd.Remove) == 0 {
+			return errorf(CodeBadRequest, "", "networks that are added or removed can expire after a second to %d days", longestEntry/(24*time.Hour))
+		}
+		cmd.Until = cmd.At.Add(time.Duration(req.ExpiresSeconds) * time.Second).Round(time.Second)
+	}
+	// tidy drops what the view has already, so the view must not lag.
+	v, err := s.current(r.Context())
+	if err != nil {
+		return err
+	}
 	tidy(v, &cmd)
 	if len(cmd.Add)+len(cmd.Remove)+len(cmd.Clear) > 0 || cmd.ClearAll {
 		if _, err := s.propose(r.Context(), cmd); err != nil {
 			return err
 		}
 		s.opts.Log.Info("list set", "list", name, "added", len(cmd.Add), "removed", len(cmd.Remove), "cleared", len(cmd.Clear), "by", cmd.By)
+	} else {
+		effectOf(r.Context()).reached = []string{fmt.Sprintf("list %q has these entries", name)}
 	}
 	v = s.opts.Views.Get()
 	if v.Config == nil || v.Config.List(name) == nil {
@@ -146,19 +162,26 @@ func (s *Server) postList(w http.ResponseWriter, r *http.Request) error {
 	return answer(w, describeList(v, v.Config.List(name)))
 }
 
+// longestEntry bounds the time after which an entry of a list expires.
+const longestEntry = 366 * 24 * time.Hour
+
 // tidy keeps what is set short: what would be so without it is cleared, or not set in the first place.
 func tidy(v *state.View, cmd *state.SetList) {
-	// v cannot say what is so after the other parts of the same request.
-	if cmd.ClearAll || len(cmd.Clear) > 0 || len(cmd.Add) > 0 && len(cmd.Remove) > 0 {
+	// v cannot say what is so after the other parts of the same request, or when an entry expires.
+	if cmd.ClearAll || !cmd.Until.IsZero() || len(cmd.Clear) > 0 || len(cmd.Add) > 0 && len(cmd.Remove) > 0 {
 		return
 	}
 	set := map[netip.Prefix]bool{}
+	var expiring []netip.Prefix // What is so because of them does not last.
 	for _, e := range v.Lists[cmd.List] {
 		set[e.Prefix] = true
+		if !e.Until.IsZero() && !slices.Contains(cmd.Add, e.Prefix) && !slices.Contains(cmd.Remove, e.Prefix) {
+			expiring = append(expiring, e.Prefix)
+		}
 	}
 	keep := func(ps []netip.Prefix, in bool) []netip.Prefix {
 		return slices.DeleteFunc(ps, func(p netip.Prefix) bool {
-			if v.InList(cmd.List, p, p) != in {
+			if v.InList(cmd.List, p, p) != in || slices.ContainsFunc(expiring, p.Overlaps) {
 				return false
 			}
 			if set[p] {

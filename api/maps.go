@@ -47,10 +47,10 @@ type MapKey struct {
 
 // MapRequest changes a map at run time.
 type MapRequest struct {
-	Set      map[string]string `json:"set,omitempty"`    // the backend of each key
-	Remove   []string          `json:"remove,omitempty"` // keys that lead nowhere, whatever the configuration says
-	Clear    []string          `json:"clear,omitempty"`  // keys that lead where the configuration says
-	ClearAll bool              `json:"clear_all,omitempty"`
+	Set      map[string]string `json:"set,omitempty"`       // the backend of each key
+	Remove   []string          `json:"remove,omitempty"`    // keys that lead nowhere, whatever the configuration says
+	Clear    []string          `json:"clear,omitempty"`     // keys that lead where the configuration says
+	ClearAll bool              `json:"clear_all,omitempty"` // first undo all runtime changes of the map
 }
 
 func (s *Server) getMaps(w http.ResponseWriter, r *http.Request) error {

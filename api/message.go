@@ -52,3 +52,8 @@ func withMessage(ctx context.Context, cmd state.Command) state.Command {
 	a.Why = message
 	return a
 }
+
+// withoutMessage returns a context whose commands get no annotation: a revision has its own message.
+func withoutMessage(ctx context.Context) context.Context {
+	return context.WithValue(ctx, messageKey{}, "")
+}

@@ -17,8 +17,8 @@ const moveTimeout = 10 * time.Second
 
 // MoveRequest asks for a VIP on another node. An empty Node leaves the choice to the cluster; a zero DrainSeconds is five minutes.
 type MoveRequest struct {
-	Node         string  `json:"node,omitempty"`
-	DrainSeconds float64 `json:"drain_seconds,omitempty"`
+	Node         string  `json:"node,omitempty"`          // the new holder; if it is left out, the cluster chooses
+	DrainSeconds float64 `json:"drain_seconds,omitempty"` // how long established connections may last; 0: five minutes
 }
 
 // Moved is the answer: every VIP that moved, since those of a group go together.
@@ -39,8 +39,8 @@ type MovedVIP struct {
 
 // NodeRequest changes what an operator wants of a node.
 type NodeRequest struct {
-	State        string  `json:"state"` // "drain" or "enabled"
-	DrainSeconds float64 `json:"drain_seconds,omitempty"`
+	State        string  `json:"state"`                   // "drain" or "enabled"
+	DrainSeconds float64 `json:"drain_seconds,omitempty"` // how long established connections may last; 0: five minutes
 }
 
 // NodeDocument is one node.
@@ -86,6 +86,11 @@ func (s *Server) postMove(w http.ResponseWriter, r *http.Request) error {
 			return s.nobody(v, &st, name)
 		}
 	}
+	if reached, err := s.reached(r.Context(), func(v *state.View) string { return st.reachedMove(v, name, to) }); err != nil {
+		return err
+	} else if reached {
+		return answer(w, Moved{AsOf: s.asOf(), VIPs: []MovedVIP{}})
+	}
 	if err := s.suits(v, &st, name, to); err != nil {
 		return err
 	}
@@ -118,6 +123,17 @@ func (s *Server) postMove(w http.ResponseWriter, r *http.Request) error {
 	}
 	moved.AsOf = s.asOf()
 	return answer(w, moved)
+}
+
+// reachedMove says that a VIP and its group are on a node already, and stay there; otherwise "".
+func (s *Status) reachedMove(v *state.View, name, to string) string {
+	unit := state.Unit(v, name)
+	for _, vip := range s.VIPs {
+		if slices.Contains(unit, vip.Name) && (v.Placements[vip.Name].Node != to || vip.Holder != to || vip.Returns != nil || vip.VRRP.Standby()) {
+			return ""
+		}
+	}
+	return when(len(unit) > 0, "vip %q is on %s", name, to)
 }
 
 // place has a VIP placed where it is to move from where it was at that epoch.

@@ -43,6 +43,7 @@ func (s *Server) Observe(ctx context.Context) {
 	s.seen.journal.Set(newJournal(time.Now()))
 	var asks sync.WaitGroup
 	defer asks.Wait()
+	asks.Go(func() { s.expireListEntries(ctx) })
 	cursor, queue := eventCursor{moves: map[string]state.Past{}}, newEventQueue()
 	o := outlook{asked: cursor.moves}
 	rounds := schedule{observer: &s.seen, fingerprint: s.opts.Fingerprint, active: time.Now()}

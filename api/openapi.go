@@ -1,6 +1,8 @@
 package api
 
 import (
+	"fmt"
+	"maps"
 	"net/http"
 	"reflect"
 	"regexp"
@@ -46,6 +48,8 @@ type parameter struct {
 type operation struct {
 	ID         string              `json:"operationId"`
 	About      string              `json:"summary"`
+	Details    string              `json:"description"`
+	Tags       []string            `json:"tags"`
 	Role       string              `json:"x-skein-role,omitempty"` // the least that is needed at the admin port
 	Parameters []parameter         `json:"parameters,omitempty"`
 	Body       *content            `json:"requestBody,omitempty"`
@@ -72,9 +76,9 @@ func (s *Server) getOpenAPI(w http.ResponseWriter, _ *http.Request) error {
 // Description describes the API of a version as OpenAPI 3.1, from the table of routes and the types of their documents.
 func Description(version string) map[string]any {
 	s := &Server{} // its routes are wanted, and not their answers
-	var types schema.Set
+	types := schema.Set{Notes: fieldNotes()}
 	failure := content{About: "What is wrong, and what to do about it", Kinds: as("application/json", &types, Error{})}
-	paths := map[string]map[string]operation{}
+	paths, tags := map[string]map[string]operation{}, map[string]bool{}
 	for _, r := range append(s.sessionRoutes(), s.routes()...) {
 		method, path, _ := strings.Cut(r.pattern, " ")
 		kind := "application/json"
@@ -83,34 +87,52 @@ func Description(version string) map[string]any {
 		}
 		op := operation{
 			ID: operationID(method, path), About: r.about, Role: string(r.least), Security: []map[string][]bool{},
-			Answers: map[string]content{"200": {About: "Done", Kinds: as(kind, &types, r.gives)}, "default": failure},
+			Answers: map[string]content{"200": {About: "Done", Kinds: map[string]typedAs{kind: {answerSchema(r, &types)}}}, "4XX": failure, "default": failure},
+			Details: r.about + ". It needs no login.", Tags: []string{tagOf(path)},
 		}
+		tags[op.Tags[0]] = true
 		if r.least != "" {
 			op.Security = []map[string][]bool{{"token": {}}, {"session": {}}, {"certificate": {}}}
+			op.Details = fmt.Sprintf("%s. At the admin port it needs at least the role %s.", r.about, r.least)
 		}
 		for _, word := range pathWord.FindAllStringSubmatch(path, -1) {
-			op.Parameters = append(op.Parameters, parameter{Name: word[1], In: "path", Required: true, Schema: schema.Schema{"type": "string"}})
+			op.Parameters = append(op.Parameters, parameter{Name: word[1], In: "path", Required: true, About: pathParameters[word[1]], Schema: parameterSchema(word[1])})
 		}
 		query := queries[r.pattern]
 		if r.acts() && path != "/v1/session" {
 			query = append(slices.Clone(query), messageParameter, forceParameter)
 		}
 		for _, q := range query {
-			q.In, q.Schema = "query", schema.Schema{"type": "string"}
+			q.In, q.Schema = "query", parameterSchema(q.Name)
 			op.Parameters = append(op.Parameters, q)
 		}
 		if r.takes != nil {
 			op.Body = &content{Required: true, Kinds: as("application/json", &types, r.takes)}
+			types.Named()[reflect.TypeOf(r.takes).Name()]["additionalProperties"] = false // decode refuses them.
 		}
 		if paths[path] == nil {
 			paths[path] = map[string]operation{}
 		}
 		paths[path][strings.ToLower(method)] = op
 	}
+	var tagList []map[string]string
+	for _, name := range slices.Sorted(maps.Keys(tags)) {
+		tagList = append(tagList, map[string]string{"name": name, "description": "The routes at /v1/" + name})
+	}
 	return map[string]any{
 		"openapi": "3.1.0",
-		"info":    map[string]string{"title": "skein", "version": version},
-		"paths":   paths,
+		"info": map[string]any{
+			"title": "skein", "version": version,
+			"description": "The admin API of a skein cluster. Every node answers for the whole cluster, at its admin port and at its agent's socket.",
+			"license":     map[string]string{"name": "Apache-2.0", "identifier": "Apache-2.0"},
+			"contact":     map[string]string{"name": "The skein authors", "url": "https://github.com/skeinlb/skein"},
+		},
+		"servers": []map[string]any{{
+			"url": "https://{node}:{port}", "description": "The admin port of a node",
+			"variables": map[string]any{"node": map[string]string{"default": "lb1"}, "port": map[string]string{"default": "7943"}},
+		}},
+		"tags":  tagList,
+		"paths": paths,
 		"components": map[string]any{
 			"schemas": types.Named(),
 			"securitySchemes": map[string]any{
@@ -120,6 +142,12 @@ func Description(version string) map[string]any {
 			},
 		},
 	}
+}
+
+// tagOf groups the routes by the first word of their path.
+func tagOf(path string) string {
+	word, _, _ := strings.Cut(strings.TrimPrefix(path, "/v1/"), "/")
+	return word
 }
 
 func as(kind string, types *schema.Set, doc any) map[string]typedAs {

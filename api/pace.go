@@ -8,6 +8,8 @@ type Pace struct {
 	BytesOut float64 `json:"bytes_out"` // per second
 	P50Ms    float64 `json:"p50_ms"`    // of a frontend and a backend: to the end; of a server: to the response's head. 0: nothing ended
 	P99Ms    float64 `json:"p99_ms"`
+
+	Responses StatusClasses `json:"responses,omitzero"` // per second
 }
 
 // With is the pace of two together, those of two nodes for example. Quantiles cannot be added: the slower one counts.
@@ -15,5 +17,19 @@ func (p Pace) With(o Pace) Pace {
 	return Pace{
 		Requests: p.Requests + o.Requests, Failed: p.Failed + o.Failed, BytesIn: p.BytesIn + o.BytesIn, BytesOut: p.BytesOut + o.BytesOut,
 		P50Ms: max(p.P50Ms, o.P50Ms), P99Ms: max(p.P99Ms, o.P99Ms),
+		Responses: p.Responses.With(o.Responses),
 	}
+}
+
+// StatusClasses counts HTTP responses by the first digit of their status.
+type StatusClasses struct {
+	Status2xx float64 `json:"2xx"`
+	Status3xx float64 `json:"3xx"`
+	Status4xx float64 `json:"4xx"`
+	Status5xx float64 `json:"5xx"`
+}
+
+// With returns the sum of c and o.
+func (c StatusClasses) With(o StatusClasses) StatusClasses {
+	return StatusClasses{c.Status2xx + o.Status2xx, c.Status3xx + o.Status3xx, c.Status4xx + o.Status4xx, c.Status5xx + o.Status5xx}
 }

@@ -346,7 +346,7 @@ msg=audit who=nobody@192.0.2.7 what="log in" result="the user or the password is
 msg=audit who=admin@192.0.2.7 what="log in" result="the user or the password is wrong"
 msg=audit who=admin@192.0.2.7 what="log in" result=done
 msg=audit who=admin@192.0.2.7 what="PUT /v1/users/bert" result=done
-msg=audit who=admin@192.0.2.7 what="DELETE /v1/users/x\nmsg=audit" result="there is no user \"x\\nmsg=audit\""
+msg=audit who=admin@192.0.2.7 what="DELETE /v1/users/x\nmsg=audit" result=unchanged
 msg=audit who=viewer@192.0.2.7 what="log in" result=done
 msg=audit who=viewer@192.0.2.7 what="POST /v1/nodes/lb1" result="this needs the role operator, and viewer has the role viewer"
 msg=audit who=viewer@192.0.2.7 what="GET /v1/backup" result="this needs the role admin, and viewer has the role viewer"

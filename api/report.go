@@ -207,7 +207,8 @@ type ServerReport struct {
 	Failures  uint64    `json:"failures"`
 	Pace      Pace      `json:"pace"`
 
-	Errors map[string]uint64 `json:"errors,omitempty"` // Failures, by cause
+	Errors    map[string]uint64 `json:"errors,omitempty"`   // Failures, by cause
+	Responses StatusClasses     `json:"responses,omitzero"` // since this node started
 
 	Address string `json:"address,omitempty"` // of one whose name this node has looked up
 	Of      string `json:"of,omitempty"`      // the `servers` of the configuration that it is one of

@@ -1,7 +1,10 @@
 package api
 
 import (
+	"crypto/tls"
+	"errors"
 	"fmt"
+	"maps"
 	"net/http"
 	"slices"
 	"time"
@@ -21,10 +24,10 @@ func (b *Backup) settings() (all []state.Setting) {
 	}
 	for _, l := range b.Lists {
 		for _, p := range l.Add {
-			all = append(all, state.Setting{Kind: state.ListSetting, Object: l.Name, Key: p.String(), Value: state.ListIn})
+			all = append(all, state.Setting{Kind: state.ListSetting, Object: l.Name, Key: p.String(), Value: state.ListIn, Until: l.Until[p.String()]})
 		}
 		for _, p := range l.Remove {
-			all = append(all, state.Setting{Kind: state.ListSetting, Object: l.Name, Key: p.String(), Value: state.ListOut})
+			all = append(all, state.Setting{Kind: state.ListSetting, Object: l.Name, Key: p.String(), Value: state.ListOut, Until: l.Until[p.String()]})
 		}
 	}
 	for _, m := range b.Maps {
@@ -142,4 +145,50 @@ func (s *Server) planRestore(w http.ResponseWriter, r *http.Request) error {
 	}
 	p.Confirmation = confirmationOf(v)
 	return answer(w, p)
+}
+
+// commands returns the commands that make a list as it is in l: one for each time of expiry.
+func (l *BackupList) commands(by string, at time.Time) []state.SetList {
+	cmds := []state.SetList{{List: l.Name, ClearAll: true, By: by, At: at}}
+	index := map[time.Time]int{{}: 0}
+	for i, p := range slices.Concat(l.Add, l.Remove) {
+		until := l.Until[p.String()]
+		if _, ok := index[until]; !ok {
+			index[until] = len(cmds)
+			cmds = append(cmds, state.SetList{List: l.Name, Until: until, By: by, At: at})
+		}
+		if cmd := &cmds[index[until]]; i < len(l.Add) {
+			cmd.Add = append(cmd.Add, p)
+		} else {
+			cmd.Remove = append(cmd.Remove, p)
+		}
+	}
+	return cmds
+}
+
+// Verify returns why a new cluster of this version could not restore b, or nil. It needs no cluster,
+// and so does not know the files and ports of its hosts.
+func (b *Backup) Verify() error {
+	conf, found := config.ParseFile("the configuration", []byte(b.Text))
+	if conf == nil {
+		return errors.New(found.Error())
+	}
+	if _, _, err := previewRestore(&state.View{}, b, conf); err != nil {
+		return err
+	}
+	pairs := map[string][]BackupPair{}
+	for _, c := range b.Imported {
+		pairs[c.Name] = c.Pairs
+	}
+	for _, m := range b.Managed {
+		pairs[m.Name] = append(pairs[m.Name], BackupPair{Chain: m.Chain, Key: m.Key})
+	}
+	for _, name := range slices.Sorted(maps.Keys(pairs)) {
+		for _, p := range pairs[name] {
+			if _, err := tls.X509KeyPair([]byte(p.Chain), []byte(p.Key)); err != nil {
+				return fmt.Errorf("certificate %q: %w", name, err)
+			}
+		}
+	}
+	return nil
 }

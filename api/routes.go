@@ -2,6 +2,8 @@ package api
 
 import (
 	"net/http"
+	"path"
+	"slices"
 	"strings"
 
 	"github.com/skeinlb/skein/state"
@@ -23,6 +25,12 @@ type route struct {
 // acts reports whether the route is for an act that is written down: a change, or a look at private keys. A plan changes nothing.
 func (r route) acts() bool {
 	return !strings.HasPrefix(r.pattern, "GET ") && !strings.HasSuffix(r.pattern, "/plan") || r.pattern == "GET /v1/backup"
+}
+
+// reportsChange reports whether the route's answer has the field "changed".
+func (r route) reportsChange() bool {
+	method, route, _ := strings.Cut(r.pattern, " ")
+	return method != "GET" && !slices.Contains([]string{"plan", "config", "export", "purge", "close", "session", "password"}, path.Base(route))
 }
 
 // routeOf returns the route that a request takes; it may take none.
@@ -105,10 +113,14 @@ func (s *Server) routes() []route {
 		{"POST /v1/acme/account/key", state.Administrator, s.postAccountKey,
 			"Give that account another key", nil, AccountStatus{}},
 
-		{"POST /v1/plan", state.Administrator, s.postPlan,
+		{"POST /v1/plan", state.Viewer, s.postPlan,
 			"Check a configuration and compare it with the current one", PlanRequest{}, Plan{}},
 		{"PUT /v1/config", state.Administrator, s.putConfig,
 			"Apply a configuration. The answer has a line of JSON for the commit, for each node, and for the end", ApplyRequest{}, ApplyEvent{}},
+		{"PUT /v1/servers/{backend}/{server}", state.Administrator, s.putServer,
+			"Add a server to the configuration, as a new revision", NewServer{}, ServerEdited{}},
+		{"DELETE /v1/servers/{backend}/{server}", state.Administrator, s.deleteServer,
+			"Remove a server from the configuration, as a new revision", nil, ServerEdited{}},
 		{"POST /v1/config/{revision}/confirmation", state.Administrator, s.postConfirm,
 			"Confirm a configuration that would otherwise be undone", nil, Revision{}},
 		{"PUT /v1/certificates/{certificate}", state.Administrator, s.putCertificate,
@@ -178,6 +190,9 @@ func (s *Server) sessionRoutes() []route {
 func (s *Server) route() {
 	s.by = map[string]route{}
 	for _, r := range s.routes() {
+		if r.reportsChange() {
+			r.answer = withEffect(r.answer)
+		}
 		if r.acts() {
 			r.answer = s.audited(r.answer)
 		}

@@ -30,7 +30,7 @@ const MaxSecret = state.MaxSecret
 
 // SecretRequest gives a secret its value.
 type SecretRequest struct {
-	Value string `json:"value"`
+	Value string `json:"value"` // 1 byte to 64 KiB
 }
 
 // SecretRemoved is the answer to a removal.
@@ -74,6 +74,13 @@ func (s *Server) putSecret(w http.ResponseWriter, r *http.Request) error {
 		return errorf(CodeBadRequest, "", "the value is empty")
 	case len(req.Value) > state.MaxSecret:
 		return errorf(CodeBadRequest, "", "the value has %d bytes, more than %d", len(req.Value), state.MaxSecret)
+	}
+	if reached, err := s.reached(r.Context(), func(v *state.View) string {
+		return when(s.hasSecret(v, name, req.Value), "secret %q has this value", name)
+	}); err != nil {
+		return err
+	} else if reached {
+		return s.answerSecret(w, name)
 	}
 	sealed, err := s.opts.Seal(state.SecretPurpose(name), []byte(req.Value))
 	if err != nil {
@@ -123,6 +130,10 @@ func (s *Server) changeSecret(w http.ResponseWriter, r *http.Request, name strin
 		return err
 	}
 	s.opts.Log.Info("secret set", "name", name, "by", s.author(r))
+	return s.answerSecret(w, name)
+}
+
+func (s *Server) answerSecret(w http.ResponseWriter, name string) error {
 	v := s.opts.Views.Get()
 	now, ok := v.Secret(name)
 	if !ok {
@@ -133,6 +144,11 @@ func (s *Server) changeSecret(w http.ResponseWriter, r *http.Request, name strin
 
 func (s *Server) deleteSecret(w http.ResponseWriter, r *http.Request) error {
 	name := r.PathValue("secret")
+	if reached, err := s.reached(r.Context(), func(v *state.View) string { return absent("secret", name, secretNames(v)) }); err != nil {
+		return err
+	} else if reached {
+		return answer(w, SecretRemoved{Name: name})
+	}
 	v := s.opts.Views.Get()
 	one, ok := v.Secret(name)
 	if !ok {

@@ -50,13 +50,14 @@ type Server struct {
 	checks    chan struct{} // has room for the one that is checked
 
 	judging chan struct{} // has room for the one change that is being judged
+	editing chan struct{} // has room for the one edit of the text that is being made
 
 	seen observer
 }
 
 // New returns a server of o. It listens nowhere yet.
 func New(o Options) *Server {
-	s := &Server{opts: o, mux: http.NewServeMux(), checks: make(chan struct{}, 1), judging: make(chan struct{}, 1)}
+	s := &Server{opts: o, mux: http.NewServeMux(), checks: make(chan struct{}, 1), judging: make(chan struct{}, 1), editing: make(chan struct{}, 1)}
 	s.seen.followed, s.seen.answers, s.seen.asking = make(chan struct{}, 1), map[string]Answer{}, map[string]bool{}
 	s.seen.slow = map[string]time.Time{}
 	s.peers = &http.Client{Transport: &http.Transport{
@@ -234,6 +235,10 @@ func writeJSON(w http.ResponseWriter, status int, doc any) {
 }
 
 func answer(w http.ResponseWriter, doc any) error {
+	if e, ok := w.(*effect); ok {
+		e.answer(doc)
+		return nil
+	}
 	writeJSON(w, http.StatusOK, doc)
 	return nil
 }

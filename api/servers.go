@@ -21,7 +21,7 @@ func (s *Server) postServer(w http.ResponseWriter, r *http.Request) error {
 	if err := decode(r.Body, &req); err != nil {
 		return err
 	}
-	done, err := s.setServers(r, []state.ServerKey{{Backend: r.PathValue("backend"), Server: r.PathValue("server")}}, req)
+	done, err := s.setServers(r, []state.ServerKey{serverKeyIn(r)}, req)
 	if err != nil {
 		return err
 	}

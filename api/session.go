@@ -27,8 +27,8 @@ type Session struct {
 
 // Login asks for a session.
 type Login struct {
-	User     string `json:"user"`
-	Password string `json:"password"`
+	User     string `json:"user"`     // the name of the user
+	Password string `json:"password"` // the password of the user
 }
 
 const (
@@ -176,7 +176,7 @@ func (s *Server) begin(w http.ResponseWriter, u state.User) error {
 // OwnPassword asks for another password of who is logged in.
 type OwnPassword struct {
 	Password string `json:"password"` // the present one
-	New      string `json:"new"`
+	New      string `json:"new"`      // 8 to 72 bytes
 }
 
 // putOwnPassword changes the password of who is logged in, who has to know the present one: a browser may have been left alone. Other sessions of the

@@ -15,7 +15,7 @@ func backendsOf(f Facts) []BackendStatus {
 	if f.View.Config == nil {
 		return out
 	}
-	reports := reportsOf(f)
+	reports, waiting := reportsOf(f), queuesOf(f)
 	users, panics, pooled := usedBy(f.View), panicking(f), pooledOf(reports)
 	for _, b := range f.View.Config.Backends {
 		bs := BackendStatus{
@@ -24,6 +24,9 @@ func backendsOf(f Facts) []BackendStatus {
 		}
 		for _, srv := range membersOf(b, pooled) {
 			ss := serverOf(f, b, srv, reports[state.ServerKey{Backend: b.Name, Server: srv.Name}])
+			if ss.Waiting = waiting[b.Name]; srv.MaxConnections > 0 {
+				ss.QueueLength = b.Queue.Length
+			}
 			if ss.State == ServerUp || ss.State == ServerUnchecked {
 				bs.Usable++
 			}
@@ -32,6 +35,19 @@ func backendsOf(f Facts) []BackendStatus {
 		out = append(out, bs)
 	}
 	return out
+}
+
+// queuesOf has, by backend, the clients in its queues on all nodes.
+func queuesOf(f Facts) map[string]int64 {
+	waiting := map[string]int64{}
+	for _, a := range f.Answers {
+		if a.Report != nil {
+			for _, b := range a.Report.Backends {
+				waiting[b.Backend] += b.Waiting
+			}
+		}
+	}
+	return waiting
 }
 
 // panicking has, by backend, the nodes that ignore the health of its servers.
@@ -168,6 +184,7 @@ func serverOf(f Facts, b *config.Backend, srv *config.Server, reports []nodeServ
 		})
 		ss.Active += sr.Active
 		ss.Requests += sr.Requests
+		ss.Responses = ss.Responses.With(sr.Responses)
 		ss.Failures += sr.Failures
 		for cause, n := range sr.Errors {
 			if ss.Errors == nil {

@@ -80,6 +80,10 @@ func settingWords(s state.Setting) string {
 		return fmt.Sprintf("%s, weight %d", s.Value, s.Weight)
 	case s.Kind == state.VIPSetting:
 		return "moved to " + s.Value
+	case !s.Until.IsZero():
+		until := s.Until.UTC().Format(time.DateTime)
+		s.Until = time.Time{}
+		return settingWords(s) + " until " + until
 	case s.Kind == state.ListSetting && s.Value == state.ListIn:
 		return s.Key + " added"
 	case s.Kind == state.MapSetting && s.Value != "":

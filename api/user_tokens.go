@@ -7,6 +7,7 @@ import (
 	"encoding/hex"
 	"net/http"
 	"regexp"
+	"slices"
 	"strings"
 	"time"
 
@@ -18,6 +19,8 @@ import (
 const tokenPrefix = "skein_"
 
 var tokenText = regexp.MustCompile(`^` + tokenPrefix + `[A-Za-z0-9._-]+\.[0-9a-f]+\.[A-Z2-7]+$`)
+
+var tokenID = regexp.MustCompile(`^(cert-)?[0-9a-f]{16}$`)
 
 // IsToken reports whether text looks like the token of a user.
 func IsToken(text string) bool { return tokenText.MatchString(text) }
@@ -74,8 +77,8 @@ func (s *Server) postUserToken(w http.ResponseWriter, r *http.Request) error {
 
 func (s *Server) deleteUserToken(w http.ResponseWriter, r *http.Request) error {
 	name, id := r.PathValue("user"), r.PathValue("token")
-	if user, tokenID, ok := redact.UserToken(id + " " + name); ok { // The token itself says whose it is.
-		name, id = user, tokenID
+	if user, itsID, ok := redact.UserToken(id + " " + name); ok { // The token itself says whose it is.
+		name, id = user, itsID
 	}
 	u, _ := s.opts.Views.Get().User(name)
 	sum := sha256.Sum256([]byte(id))
@@ -83,6 +86,16 @@ func (s *Server) deleteUserToken(w http.ResponseWriter, r *http.Request) error {
 		if subtle.ConstantTimeCompare(sum[:], t.SecretHash) == 1 { // The last part of the token was given.
 			id = t.ID
 		}
+	}
+	if reached, err := s.reached(r.Context(), func(v *state.View) string {
+		// A wrong user or a malformed ID stays an error: the token that was meant may still be valid.
+		_, known := v.User(name)
+		valid := slices.ContainsFunc(v.Users, func(u state.User) bool { _, has := u.Token(id); return has })
+		return when(known && !valid && tokenID.MatchString(id), "user %s has no token %s", name, id)
+	}); err != nil {
+		return err
+	} else if reached {
+		return answer(w, UserToken{ID: id})
 	}
 	t, _ := u.Token(id)
 	if _, err := s.propose(r.Context(), state.RemoveUserToken{User: name, ID: id, By: s.author(r), At: time.Now()}); err != nil {

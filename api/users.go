@@ -50,8 +50,8 @@ type NewUserToken struct {
 
 // UserRequest adds a user, or changes one: what is not given stays.
 type UserRequest struct {
-	Role     string `json:"role,omitempty"`
-	Password string `json:"password,omitempty"`
+	Role     string `json:"role,omitempty"`     // what the user may do; a new user needs it
+	Password string `json:"password,omitempty"` // 8 to 72 bytes; a new user needs it
 }
 
 var userName = regexp.MustCompile(`^[A-Za-z0-9][A-Za-z0-9._-]{0,62}$`)
@@ -96,6 +96,17 @@ func (s *Server) setUser(w http.ResponseWriter, r *http.Request, added bool) err
 	case req.Role == "" && req.Password == "":
 		return errorf(CodeBadRequest, "", "the request has neither a role nor a password, so there is nothing to change")
 	}
+	var found state.User
+	if reached, err := s.reached(r.Context(), func(v *state.View) string {
+		found, _ = v.User(name)
+		same := found.Name != "" && (role == "" || role == found.Role) &&
+			(req.Password == "" || len(req.Password) <= maxPassword && bcrypt.CompareHashAndPassword([]byte(found.Hash), []byte(req.Password)) == nil)
+		return when(same, "user %s has the role %s%s", name, found.Role, when(req.Password != "", " and this password"))
+	}); err != nil {
+		return err
+	} else if reached {
+		return answer(w, describeUser(found))
+	}
 	cmd := state.PutUser{Name: name, New: added, Role: role, By: s.author(r), At: time.Now()}
 	var err error
 	if req.Password != "" {
@@ -129,6 +140,17 @@ func hashPassword(password string) (string, error) {
 
 func (s *Server) deleteUser(w http.ResponseWriter, r *http.Request) error {
 	name := r.PathValue("user")
+	if reached, err := s.reached(r.Context(), func(v *state.View) string {
+		var names []string
+		for _, u := range v.Users {
+			names = append(names, u.Name)
+		}
+		return absent("user", name, names)
+	}); err != nil {
+		return err
+	} else if reached {
+		return answer(w, User{Name: name})
+	}
 	u, _ := s.opts.Views.Get().User(name)
 	if _, err := s.propose(r.Context(), state.RemoveUser{Name: name, By: s.author(r), At: time.Now()}); err != nil {
 		return err

@@ -24,6 +24,12 @@ func (s *Server) started(ctx context.Context) {
 
 // validate parses a text and asks the engine to compile it.
 func (s *Server) validate(ctx context.Context, file, text string) (*config.Config, []Diagnostic, error) {
+	return s.validateFor(ctx, state.Administrator, file, text)
+}
+
+// validateFor is validate for a user with that role. Only the text of an admin makes the node read
+// files, ask a certificate authority or use the values of secrets.
+func (s *Server) validateFor(ctx context.Context, role state.UserRole, file, text string) (*config.Config, []Diagnostic, error) {
 	if file == "" {
 		file = "config"
 	}
@@ -38,13 +44,21 @@ func (s *Server) validate(ctx context.Context, file, text string) (*config.Confi
 	if err := s.certificatesThere(ctx, file, conf); err != nil {
 		return nil, nil, err
 	}
-	if err := s.profileThere(ctx, file, conf); err != nil {
-		return nil, nil, err
-	}
 	if err := mapsLead(s.opts.Views.Get(), file, conf); err != nil {
 		return nil, nil, err
 	}
 	if err := addressesFree(s.opts.Views.Get(), file, conf); err != nil {
+		return nil, nil, err
+	}
+	if !role.Covers(state.Administrator) {
+		for _, u := range conf.Secrets {
+			if _, ok := s.opts.Views.Get().Secret(u.Name); !ok || u.Env {
+				return nil, nil, errorf(CodeInvalidConfig, "", "%s, line %d: the cluster has no %s", file, u.Pos.Line, u)
+			}
+		}
+		return conf, found, nil
+	}
+	if err := s.profileThere(ctx, file, conf); err != nil {
 		return nil, nil, err
 	}
 	filled, err := s.fill(ctx, file, conf)
@@ -76,11 +90,15 @@ func (s *Server) postPlan(w http.ResponseWriter, r *http.Request) error {
 	}
 	req := body.PlanRequest
 	req.Text = *body.Text
-	conf, warnings, err := s.validate(r.Context(), req.File, req.Text)
+	role := state.Administrator
+	if p, ok := personOf(r); ok {
+		role = p.user.Role
+	}
+	conf, warnings, err := s.validateFor(r.Context(), role, req.File, req.Text)
 	if err != nil {
 		return err
 	}
-	if s.opts.Absent != nil {
+	if s.opts.Absent != nil && role.Covers(state.Administrator) {
 		warnings = append(warnings, Diagnostics(s.opts.Absent(r.Context(), conf))...)
 	}
 	v := s.opts.Views.Get()
@@ -92,12 +110,29 @@ func (s *Server) postPlan(w http.ResponseWriter, r *http.Request) error {
 	if after, err := v.Preview(cmd); err == nil {
 		after.Config = conf
 		p.Runtime, p.Outages = settingChanges(v, after), outages(v, after, healthOf(s.status(r.Context())), cmd)
-		p.Undo = undoNotes(v, after, cmd)
+		p.Undo = append(driftNotes(v, s.history(v).Changes, conf), undoNotes(v, after, cmd)...)
+	}
+	if !role.Covers(state.Administrator) && len(p.Changes) > 0 {
+		p.Notes = append(p.Notes, "files on the nodes, the values of secrets and the ACME profile are checked only for the role admin")
+	}
+	if !role.Covers(state.Operator) {
+		hideConfiguration(p.Changes)
 	}
 	if p.Confirmation = confirmationOf(v); p.Confirmation != nil {
 		p.Notes = append(p.Notes, pendingNote(p.Confirmation))
 	}
 	return answer(w, p)
+}
+
+// hideConfiguration takes out of a plan what a viewer may not read: the present values of all but
+// servers.
+func hideConfiguration(changes []Change) {
+	for i, c := range changes {
+		public := strings.HasPrefix(c.Object, "backend ") && strings.Contains(c.Object, `" server "`)
+		if c.Kind != "add" && c.Detail != "" && !public {
+			changes[i].Detail = "(details need the role operator)"
+		}
+	}
 }
 
 // maxRevisionMessage is where the message of a revision is cut, in bytes. A longer one is not refused: pipelines pass on whole commit messages.
@@ -132,7 +167,6 @@ func (s *Server) putConfig(w http.ResponseWriter, r *http.Request) error {
 	cmd := revisionCommand(before, req.File, conf)
 	cmd.Message, cmd.Author, cmd.At, cmd.BasedOn = req.Message, author, at, *req.BasedOn
 	cmd.Confirm = time.Duration(req.ConfirmSeconds * float64(time.Second))
-	trial := trialNotes(before, *req.BasedOn, req.ConfirmSeconds > 0)
 	res, err := s.propose(r.Context(), cmd)
 	if err != nil {
 		return err
@@ -146,14 +180,7 @@ func (s *Server) putConfig(w http.ResponseWriter, r *http.Request) error {
 		flush.Flush()
 	}
 	rev := Revision{Number: res.Revision, Message: req.Message, Author: author, At: at}
-	notes := append(slices.DeleteFunc([]string{res.Message}, func(s string) bool { return s == "" }), preferNotes(s.opts.Views.Get(), conf)...)
-	notes = append(notes, trial...)
-	if s.opts.Absent != nil {
-		for _, d := range s.opts.Absent(r.Context(), conf) {
-			notes = append(notes, d.Summary)
-		}
-	}
-	emit(ApplyEvent{Committed: &Committed{Revision: rev, Notes: strings.Join(notes, "; ")}})
+	emit(ApplyEvent{Committed: &Committed{Revision: rev, Notes: s.commitNotes(r.Context(), before, conf, res, req.ConfirmSeconds > 0)}})
 	done := ApplyDone{Revision: res.Revision}
 	for a := range s.everyoneApplied(r.Context(), res.Revision) {
 		done.Nodes++
@@ -164,6 +191,18 @@ func (s *Server) putConfig(w http.ResponseWriter, r *http.Request) error {
 	}
 	emit(ApplyEvent{Done: &done})
 	return nil
+}
+
+// commitNotes says what else there is to know of the revision that has followed before.
+func (s *Server) commitNotes(ctx context.Context, before *state.View, conf *config.Config, res state.Result, onTrial bool) string {
+	notes := append(slices.DeleteFunc([]string{res.Message}, func(s string) bool { return s == "" }), preferNotes(s.opts.Views.Get(), conf)...)
+	notes = append(notes, trialNotes(before, res.Revision-1, onTrial)...)
+	if s.opts.Absent != nil {
+		for _, d := range s.opts.Absent(ctx, conf) {
+			notes = append(notes, d.Summary)
+		}
+	}
+	return strings.Join(notes, "; ")
 }
 
 // viewAt returns this node's view when it has a revision that a client has seen on another node, or
@@ -262,13 +301,20 @@ func knownServer(conf *config.Config, backend, server string) error {
 
 func (s *Server) deleteNode(w http.ResponseWriter, r *http.Request) error {
 	name := r.PathValue("node")
+	names := func(v *state.View) (all []string) {
+		for _, n := range v.Nodes {
+			all = append(all, n.Name)
+		}
+		return all
+	}
+	if reached, err := s.reached(r.Context(), func(v *state.View) string { return absent("node", name, names(v)) }); err != nil {
+		return err
+	} else if reached {
+		return answer(w, Removed{Node: name})
+	}
 	v := s.opts.Views.Get()
 	if _, ok := v.Node(name); !ok {
-		var names []string
-		for _, n := range v.Nodes {
-			names = append(names, n.Name)
-		}
-		return errorf(CodeNotFound, suggest(name, names, "`skein node list` shows all"), "there is no node %q", name)
+		return errorf(CodeNotFound, suggest(name, names(v), "`skein node list` shows all"), "there is no node %q", name)
 	}
 	if len(v.Nodes) == 1 {
 		return errorf(CodeConflict, "to end the cluster, stop its agent and remove its data_dir", "%s is the only node and cannot be removed", name)

@@ -37,8 +37,9 @@ const (
 	kindPutTicketKey      kind = 22
 	kindRevertCertificate kind = 23
 
-	kindSetList kind = 30
-	kindSetMap  kind = 31
+	kindSetList           kind = 30
+	kindSetMap            kind = 31
+	kindExpireListEntries kind = 32
 
 	kindMove     kind = 40
 	kindSetNode  kind = 41
@@ -290,6 +291,8 @@ func Decode(b []byte) (Command, error) {
 		return decode[RevertCertificate](body)
 	case kindPlaceAll:
 		return decode[PlaceAll](body)
+	case kindExpireListEntries:
+		return decode[ExpireListEntries](body)
 	case kindRevertSecret:
 		return decode[RevertSecret](body)
 	case kindAnnotated:

@@ -164,6 +164,9 @@ func listWords(c SetList, named bool) string {
 			parts = append(parts, fmt.Sprintf("%d %s", n, part.what))
 		}
 	}
+	if !c.Until.IsZero() {
+		parts = append(parts, "until "+c.Until.UTC().Format(time.DateTime)+" UTC")
+	}
 	return "list " + c.List + ": " + strings.Join(parts, ", ")
 }
 

@@ -25,7 +25,7 @@ import (
 //	   SetConfig.DropEntries; secrets: PutSecret, RemoveSecret, Scope.Secrets
 //	4  Annotated, RecordEvents; the history names the networks of a SetList
 //	5  SetConfig.Undo, Replace and Settings; RevertCertificate, RevertSecret; Annotation.After; the state keeps what
-//	   changes have replaced, and an undo goes back to the last confirmed revision; PlaceAll
+//	   changes have replaced, and an undo goes back to the last confirmed revision; PlaceAll; SetList.Until, ExpireListEntries
 const Level = 5
 
 // introduced is the level that brought each kind.
@@ -38,7 +38,7 @@ var introduced = map[kind]int{
 	kindPutUser: 3, kindRemoveUser: 3, kindEndSession: 3, kindPutUserToken: 3, kindRemoveUserToken: 3,
 	kindSetMap: 3, kindPutSecret: 3, kindRemoveSecret: 3,
 	kindAnnotated: annotationLevel, kindRecordEvents: eventsLevel,
-	kindRevertCertificate: undoLevel, kindRevertSecret: undoLevel, kindPlaceAll: placeAllLevel,
+	kindRevertCertificate: undoLevel, kindRevertSecret: undoLevel, kindExpireListEntries: undoLevel, kindPlaceAll: placeAllLevel,
 }
 
 // needs is the level that a command needs, its fields counted.
@@ -67,6 +67,10 @@ func needs(cmd Command) int {
 			n = max(n, 3)
 		}
 		if c.Undo != 0 || c.Replace || len(c.Settings) > 0 {
+			n = max(n, undoLevel)
+		}
+	case SetList:
+		if !c.Until.IsZero() {
 			n = max(n, undoLevel)
 		}
 	case Move:

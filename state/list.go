@@ -20,6 +20,8 @@ type SetList struct {
 	ClearAll bool           `json:",omitempty"` // all of them, before the others are carried out
 	By       string
 	At       time.Time
+
+	Until time.Time `json:",omitzero"` // when Add and Remove end; zero: never
 }
 
 func (SetList) kind() kind { return kindSetList }
@@ -29,6 +31,8 @@ type ListEntry struct {
 	config.ListEntry
 	By string
 	At time.Time // by the proposer's clock, for people only
+
+	Until time.Time `json:",omitzero"` // see ExpireListEntries
 }
 
 // MaxListEntries bounds what can be set on one list. What is longer belongs into the configuration.
@@ -58,7 +62,7 @@ func (v *View) setList(c SetList) Result {
 				return refuse(Invalid, "%v is not a network", p)
 			}
 			i, ok := find(p)
-			e := ListEntry{config.ListEntry{Prefix: p, In: change.in}, c.By, c.At.UTC()}
+			e := ListEntry{config.ListEntry{Prefix: p, In: change.in}, c.By, c.At.UTC(), c.Until.UTC()}
 			switch {
 			case !change.set && ok:
 				entries = slices.Delete(entries, i, i+1)

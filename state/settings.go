@@ -37,6 +37,8 @@ type Setting struct {
 	Weight int    `json:",omitempty"` // of a server, as in Admin
 	Of     string `json:",omitempty"` // of a server, as in Admin
 
+	Until time.Time `json:",omitzero"` // of an entry of a list, as in ListEntry
+
 	By string    `json:",omitempty"`
 	At time.Time `json:",omitzero"`
 }
@@ -52,8 +54,9 @@ func (s Setting) ID() SettingID { return SettingID{s.Kind, s.Object, s.Key} }
 
 // SameEffect reports whether s and o differ at most in their author and time.
 func (s Setting) SameEffect(o Setting) bool {
-	s.By, s.At = o.By, o.At
-	return s == o
+	sameEnd := s.Until.Equal(o.Until)
+	s.By, s.At, s.Until = o.By, o.At, o.Until
+	return sameEnd && s == o
 }
 
 func (s Setting) equal(o Setting) bool { return s.SameEffect(o) && s.By == o.By && s.At.Equal(o.At) }
@@ -76,7 +79,7 @@ func (v *View) settings() map[SettingID]Setting {
 	}
 	for name, entries := range v.Lists {
 		for _, e := range entries {
-			s := Setting{Kind: ListSetting, Object: name, Key: e.Prefix.String(), Value: ListOut, By: e.By, At: e.At}
+			s := Setting{Kind: ListSetting, Object: name, Key: e.Prefix.String(), Value: ListOut, Until: e.Until, By: e.By, At: e.At}
 			if e.In {
 				s.Value = ListIn
 			}
@@ -140,7 +143,7 @@ func (v *View) putSettings(all map[SettingID]Setting) {
 			v.Servers[ServerKey{s.Object, s.Key}] = Admin{State: AdminState(s.Value), Weight: s.Weight, By: s.By, At: at, Of: s.Of}
 		case ListSetting:
 			p, _ := netip.ParsePrefix(s.Key) // The setting is valid.
-			v.Lists[s.Object] = append(v.Lists[s.Object], ListEntry{config.ListEntry{Prefix: p, In: s.Value == ListIn}, s.By, at})
+			v.Lists[s.Object] = append(v.Lists[s.Object], ListEntry{config.ListEntry{Prefix: p, In: s.Value == ListIn}, s.By, at, s.Until.UTC()})
 		case MapSetting:
 			v.Maps[s.Object] = append(v.Maps[s.Object], MapEntry{config.MapEntry{Key: s.Key, Backend: s.Value}, s.By, at})
 		case VIPSetting:

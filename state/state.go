@@ -214,6 +214,8 @@ func (v *View) step(index, now uint64, logged Command) (*View, Result) {
 		r = next.removeSecret(c)
 	case RevertCertificate:
 		r = next.revertCertificate(c)
+	case ExpireListEntries:
+		r = next.expireListEntries(c)
 	case RevertSecret:
 		r = next.revertSecret(c)
 	case RecordEvents:

@@ -598,6 +598,8 @@ func every() []Command {
 		RemoveCertificate{Name: "www", By: "ann", At: testTime.UTC()},
 		RemoveNode{Name: "lb2", Gossip: fixedKey('b', 16), Heartbeat: fixedKey('b', 32), By: "ann", At: testTime.UTC()},
 		RevertCertificate{Name: "www", By: "ann", At: testTime.UTC()},
+		ExpireListEntries{Now: testTime.UTC()},
+		SetList{List: "office", Add: prefixes("198.18.1.0/24"), Until: testTime.UTC()},
 		RevertSecret{Name: "db", By: "ann", At: testTime.UTC()},
 		PlaceAll{Places: []Place{{VIP: "public", Node: "lb1", Expect: Epoch{1, 7}}}},
 		SetConfig{Text: []byte("x"), At: testTime.UTC(), BasedOn: 3, Undo: 2},

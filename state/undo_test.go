@@ -49,7 +49,8 @@ func randomSetting(r *rand.Rand, l *log) Command {
 	p, placed := l.view.Placements[vip]
 	switch n := r.IntN(8); {
 	case n == 0:
-		return SetList{List: fmt.Sprintf("l%d", r.IntN(2)), Add: prefixes(network()), Remove: prefixes(network()), Clear: prefixes(network()), By: "ann", At: testTime}
+		return SetList{List: fmt.Sprintf("l%d", r.IntN(2)), Add: prefixes(network()), Remove: prefixes(network()), Clear: prefixes(network()), By: "ann", At: testTime,
+			Until: []time.Time{{}, testTime}[r.IntN(2)]}
 	case n == 1 && placed:
 		return Move{VIP: vip, Node: node, Expect: p.Epoch, Drain: time.Minute, Asked: true}
 	case n == 1:

@@ -218,6 +218,16 @@ func (c *Client) SetServer(ctx context.Context, backend, server string, req api.
 	return send[api.ServerStatus](ctx, c, http.MethodPost, path, req)
 }
 
+// AddServer adds a server to the configuration, and returns when the nodes run the new revision.
+func (c *Client) AddServer(ctx context.Context, backend, server string, req api.NewServer) (*api.ServerEdited, error) {
+	return send[api.ServerEdited](ctx, c, http.MethodPut, "/v1/servers/"+url.PathEscape(backend)+"/"+url.PathEscape(server), req)
+}
+
+// RemoveServer removes a server from the configuration, and returns when the nodes run the new revision.
+func (c *Client) RemoveServer(ctx context.Context, backend, server string) (*api.ServerEdited, error) {
+	return send[api.ServerEdited](ctx, c, http.MethodDelete, "/v1/servers/"+url.PathEscape(backend)+"/"+url.PathEscape(server), nil)
+}
+
 // SetServers changes several servers and returns them as they are then.
 func (c *Client) SetServers(ctx context.Context, req api.ServersRequest) (*api.ServerList, error) {
 	return send[api.ServerList](ctx, c, http.MethodPost, "/v1/servers", req)
@@ -449,6 +459,7 @@ func (c *Client) doAs(ctx context.Context, method, path string, body any, accept
 		}
 		return nil, &Unreachable{Where: c.where, Err: err}
 	}
+	noteOutcome(req, resp)
 	if resp.StatusCode/100 == 2 {
 		return resp, nil
 	}

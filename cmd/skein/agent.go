@@ -159,13 +159,16 @@ func (c *cli) clusterInitCommand() *cobra.Command {
 		Use:   "init",
 		Short: "Create a cluster with this host as its first node",
 		Long: `Create a cluster with this host as its first node. If the host has no /etc/skein/node.hcl, the command writes it.
-With --start it also starts the service, and prints the command for the next host.`,
+With --start it also starts the service, and prints the command for the next host. A host that is a node already stays one.`,
 		Args: args(),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			host.named = cmd.Flags().Changed("config")
 			conf, written, err := host.conf(c, "")
 			if err != nil {
 				return err
+			}
+			if m, member := membershipOf(conf); member {
+				return c.stayMember(cmd.Context(), m, host.start)
 			}
 			id, err := node.Found(conf)
 			if err != nil {
@@ -174,25 +177,30 @@ With --start it also starts the service, and prints the command for the next hos
 				}
 				return notMember(err)
 			}
-			if written {
-				fmt.Fprintf(c.out, "%s has the name and address of this host: %s, %s.\n", host.file, conf.Name, conf.Advertise)
-			}
-			fmt.Fprintf(c.out, "Cluster %s is created; %s is its first node.\n\n", id, conf.Name)
-			if !host.start {
-				fmt.Fprintf(c.out, "Next:\n  start it here           systemctl enable --now skein   (or: skein agent --config %s)\n", host.file)
-				fmt.Fprintf(c.out, "  add the next host       skein cluster token            (prints the command for that host)\n")
+			return c.becomeMember(membership{id, conf.Name}, func() error {
+				if written {
+					fmt.Fprintf(c.out, "%s has the name and address of this host: %s, %s.\n", host.file, conf.Name, conf.Advertise)
+				}
+				fmt.Fprintf(c.out, "Cluster %s is created; %s is its first node.\n\n", id, conf.Name)
+				if !host.start {
+					fmt.Fprintf(c.out, "Next:\n  start it here           systemctl enable --now skein   (or: skein agent --config %s)\n", host.file)
+					fmt.Fprintf(c.out, "  add the next host       skein cluster token            (prints the command for that host)\n")
+					return nil
+				}
+				if err := startService(cmd.Context()); err != nil {
+					return err
+				}
+				if c.machine() { // A program would not use the token.
+					return nil
+				}
+				t, err := firstToken(cmd.Context(), conf)
+				if err != nil {
+					return err
+				}
+				c.drawToken(t)
+				fmt.Fprintf(c.out, "Then apply a configuration: skein apply FILE%s\n", exampleFile())
 				return nil
-			}
-			if err := startService(cmd.Context()); err != nil {
-				return err
-			}
-			t, err := firstToken(cmd.Context(), conf)
-			if err != nil {
-				return err
-			}
-			c.drawToken(t)
-			fmt.Fprintf(c.out, "Then apply a configuration: skein apply FILE%s\n", exampleFile())
-			return nil
+			})
 		},
 	}
 	host.flags(cmd)

@@ -133,7 +133,7 @@ func (c *cli) drawSameText(doc *applyDoc) {
 		fmt.Fprintf(c.out, "revision %d is this text; skein undoes it at %s, unless you type: skein confirm\n", doc.Revision, t.Until.Local().Format(time.TimeOnly))
 		return
 	}
-	fmt.Fprintf(c.out, "nothing to do: revision %d is this text\n", doc.Revision)
+	fmt.Fprintf(c.out, "nothing to do: revision %d is this text (unchanged)\n", doc.Revision)
 }
 
 // announce lists what a revision does besides changing the text, before it is sent. With an output

@@ -33,6 +33,7 @@ const passphraseFileUsage = "read the passphrase from the first line of this fil
 
 func (c *cli) backupCommand() *cobra.Command {
 	var from string
+	var keep int
 	cmd := &cobra.Command{
 		Use:     "backup FILE",
 		Short:   "Save the cluster's data in one file, encrypted with a passphrase",
@@ -42,9 +43,18 @@ secrets, users, and what commands have set on servers, lists and maps. "skein re
 with other hosts. The file does not contain nodes, placements of addresses and sticky tables.
 
 The file is encrypted with a passphrase of at least 10 characters. Without the passphrase nobody can read it. The format is
-that of age (age-encryption.org): "age -d FILE" shows the content.`,
+that of age (age-encryption.org): "age -d FILE" shows the content.
+
+With "-" as FILE, the backup goes to standard output. If FILE is a directory, the backup gets a name with its time there, and --keep
+removes older ones.`,
 		Args: args("FILE"),
 		RunE: func(cmd *cobra.Command, a []string) error {
+			switch {
+			case keep < 0 || keep > 0 && !isDirectory(a[0]):
+				return usagef("create the directory first", "--keep needs a directory, and a number above 0")
+			case a[0] == "-" && c.outTTY:
+				return usagef("redirect it to a file or a program", "a backup is not written to a terminal")
+			}
 			passphrase, err := c.passphrase(cmd.Context(), from, true)
 			if err != nil {
 				return err
@@ -59,10 +69,11 @@ that of age (age-encryption.org): "age -d FILE" shows the content.`,
 			if err != nil {
 				return failed(err)
 			}
-			if err := createFile(a[0], text, 0o600); err != nil {
+			file, err := c.storeBackup(a[0], b, text, keep)
+			if err != nil || file == "-" {
 				return err
 			}
-			doc := backupDoc{File: a[0], Revision: b.Revision.Number, Certificates: len(b.Imported) + len(b.Managed), Bytes: len(text)}
+			doc := backupDoc{File: file, Revision: b.Revision.Number, Certificates: len(b.Imported) + len(b.Managed), Bytes: len(text)}
 			return c.show(view{
 				doc: doc,
 				draw: func(bool) {
@@ -73,6 +84,8 @@ that of age (age-encryption.org): "age -d FILE" shows the content.`,
 		},
 	}
 	cmd.Flags().StringVar(&from, "passphrase-file", "", passphraseFileUsage)
+	cmd.Flags().IntVar(&keep, "keep", 0, "how many backups stay in the directory (default: all)")
+	cmd.AddCommand(c.backupVerifyCommand(), c.backupListCommand())
 	return cmd
 }
 
@@ -102,15 +115,7 @@ Before an upgrade, each node makes a backup by itself in the directory backups/ 
 beside them opens them.`,
 		Args: args("FILE"),
 		RunE: func(cmd *cobra.Command, a []string) error {
-			name, sealed, err := c.readBackup(a[0])
-			if err != nil {
-				return err
-			}
-			with, err := c.keyOf(cmd.Context(), a[0], sealed, from)
-			if err != nil {
-				return err
-			}
-			b, err := openBackup(name, sealed, with)
+			b, err := c.loadBackup(cmd.Context(), a[0], from)
 			if err != nil {
 				return err
 			}
@@ -324,11 +329,12 @@ func (c *cli) passphrase(ctx context.Context, file string, isNew bool) (string, 
 			return "", failed(fmt.Errorf("read the passphrase: %w", err))
 		}
 		p = firstLine(text)
-	} else {
+	} else if p = c.typedPassphrase; p == "" {
 		var err error
 		if p, err = c.secret("passphrase: "); err != nil {
 			return "", err
 		}
+		c.typedPassphrase = p
 		if isNew {
 			again, err := c.secret("once more: ")
 			if err != nil {

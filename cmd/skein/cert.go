@@ -68,14 +68,15 @@ days and before the present one, or is self-signed and replaces one that is not.
 				return err
 			}
 			return c.show(view{
-				doc: done,
+				isState: true,
+				doc:     done,
 				draw: func(wide bool) {
 					c.drawTable(c.certificateTable([]api.CertificateStatus{done.CertificateStatus}, wide))
 					p := painter(c.color(c.outTTY))
 					for _, w := range done.Warnings {
 						fmt.Fprintf(c.out, "%s %s\n", p.paint(warn, "warning:"), clean(w))
 					}
-					if done.Replaced {
+					if done.Replaced && c.outcome.Changed {
 						fmt.Fprintf(c.out, "to restore the former certificate: skein cert rollback %s\n", done.Name)
 					}
 				},
@@ -130,8 +131,8 @@ that kind of key (ecdsa, ed25519 or rsa).`,
 		RunE: func(cmd *cobra.Command, a []string) error {
 			ctx, cancel := bounded(cmd)
 			defer cancel()
-			if !yes {
-				d, err := c.node().Certificate(ctx, a[0])
+			// What is not there needs no question. The removal says so, or reports the error.
+			if d, err := c.node().Certificate(ctx, a[0]); !yes && !isNotFound(err) {
 				if err != nil {
 					return err
 				}

@@ -48,6 +48,11 @@ type cli struct {
 
 	message string // --message of the commands in recorded
 
+	token, caText   string // of the environment
+	typedPassphrase string // so that it is asked for once
+
+	outcome *client.Outcome // of a command that changes something; nil: of any other
+
 	cl  *client.Client  // made by the first use
 	log *logline.Writer // behind errOut, of a process that must not wait for it; nil: of any other
 }
@@ -80,8 +85,14 @@ func (c *cli) run(ctx context.Context, args []string) int {
 	root := c.rootCommand()
 	root.SetArgs(args)
 	err := root.ExecuteContext(ctx)
+	if isNotFound(err) && c.outcome != nil && !c.outcome.Changed && c.outcome.Unchanged == err.Error() { // What was to be removed is not there.
+		err = c.show(view{doc: map[string]string{"reason": err.Error()}, names: func() []string { return nil }})
+	}
 	if c.cl != nil {
 		c.cl.Close()
+	}
+	if err != nil && c.output == "" { // A wrong flag ends the reading of those after it.
+		c.output = outputIn(args)
 	}
 	code := c.finish(out.judge(err))
 	c.endLog()
@@ -107,18 +118,22 @@ To try it: "skein demo", or "skein run FILE". Commands for the cluster ask the a
 	)
 	root.PersistentFlags().StringVar(&c.socket, "socket", "",
 		"socket of the agent (default $SKEIN_SOCKET, else "+client.DefaultSocket+")")
-	root.PersistentFlags().StringVar(&c.address, "address", "", "ask the node at HOST[:PORT] instead, with this node's certificate; https://HOST[:PORT] is its admin port")
+	root.PersistentFlags().StringVar(&c.address, "address", "", "ask the node at HOST[:PORT] instead, with this node's certificate; https://HOST[:PORT] is its admin port (default $SKEIN_ADDRESS)")
 	root.PersistentFlags().StringVar(&c.dataDir, "data-dir", client.DefaultDir, "this node's data directory, which has the certificate for --address")
-	root.PersistentFlags().StringVar(&c.tokenAt, "token-file", "", "file with a token that \"skein user token\" has made, for an admin port")
-	root.PersistentFlags().StringVar(&c.certAt, "cert-file", "", "file that \"skein user cert\" has written, for an admin port")
-	root.PersistentFlags().StringVar(&c.caAt, "ca-file", "", "file with the CA of the admin port's certificate (default: those that this host trusts)")
+	root.PersistentFlags().StringVar(&c.tokenAt, "token-file", "", "file with a token that \"skein user token\" has made, for an admin port (default $SKEIN_TOKEN_FILE, or the token in $SKEIN_TOKEN)")
+	root.PersistentFlags().StringVar(&c.certAt, "cert-file", "", "file that \"skein user cert\" has written, for an admin port (default $SKEIN_CERT_FILE)")
+	root.PersistentFlags().StringVar(&c.caAt, "ca-file", "", "file with the CA of the admin port's certificate (default $SKEIN_CA_FILE, or the PEM text in $SKEIN_CA, else those that this host trusts)")
 	root.PersistentFlags().StringVarP(&c.output, "output", "o", "", "table, wide, json, yaml or name (default table)")
 	root.PersistentPreRunE = func(cmd *cobra.Command, _ []string) error {
 		cmd.SetContext(client.WithMessage(cmd.Context(), c.message))
+		if changesState(cmd) {
+			c.outcome = &client.Outcome{}
+			cmd.SetContext(client.WithOutcome(cmd.Context(), c.outcome))
+		}
 		if err := c.checkOutput(); err != nil {
 			return err
 		}
-		return c.connect()
+		return c.connectByEnvironment()
 	}
 	root.SetFlagErrorFunc(func(cmd *cobra.Command, err error) error { return usagef(seeHelp(cmd), "%s", flagWords(err)) })
 	root.SetHelpCommandGroupID(groupNode)
@@ -156,7 +171,7 @@ func nounsRefuse(cmd *cobra.Command) {
 	for _, sub := range cmd.Commands() {
 		nounsRefuse(sub)
 	}
-	if !cmd.HasSubCommands() {
+	if !cmd.HasSubCommands() || cmd.Runnable() {
 		return
 	}
 	cmd.Args = cobra.ArbitraryArgs
@@ -273,6 +288,12 @@ func (c *cli) connectAdmin() error {
 		err   error
 	)
 	switch {
+	case c.token != "" && c.tokenAt+c.certAt != "":
+		err = usagef("set only one of them", "SKEIN_TOKEN, SKEIN_TOKEN_FILE and SKEIN_CERT_FILE are different logins")
+	case c.token != "":
+		if token = strings.TrimSpace(c.token); !api.IsToken(token) {
+			err = failf("`skein user token NAME` prints a token", "there is no token in SKEIN_TOKEN")
+		}
 	case c.tokenAt != "" && c.certAt != "":
 		err = usagef("use only one of them", "--token-file and --cert-file are two different logins")
 	case c.tokenAt != "":
@@ -280,7 +301,7 @@ func (c *cli) connectAdmin() error {
 	case c.certAt != "":
 		cert, err = c.readUserCertificate()
 	default:
-		err = usagef("create a token with `skein user token NAME` on a node, and give its file with --token-file", "%s needs a login", c.address)
+		err = usagef("create a token with `skein user token NAME` on a node, and give its file with --token-file, or put it into SKEIN_TOKEN", "%s needs a login", c.address)
 	}
 	if err != nil {
 		return err
@@ -289,6 +310,10 @@ func (c *cli) connectAdmin() error {
 	if c.caAt != "" {
 		if roots, err = c.readRoots(); err != nil {
 			return err
+		}
+	} else if c.caText != "" {
+		if roots = x509.NewCertPool(); !roots.AppendCertsFromPEM([]byte(c.caText)) {
+			return failf("it takes the text of cluster/ca.crt; SKEIN_CA_FILE takes the name of a file", "there is no certificate in SKEIN_CA")
 		}
 	}
 	if c.certAt != "" {

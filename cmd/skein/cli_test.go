@@ -183,6 +183,29 @@ func (w *world) change(line string) {
 		w.cluster.Nodes[f[1]].Set(func(n *apitest.World) { n.Refuse = rest(2) })
 	case "lenient": // NODE: its engine takes a configuration without frontends
 		w.cluster.Nodes[f[1]].Set(func(n *apitest.World) { n.AcceptsEmpty = true })
+	case "idle": // BACKEND/SERVER DURATION: after so long it has no requests on any node
+		d, _ := time.ParseDuration(f[2])
+		from := time.Now().Add(d)
+		for node := range w.cluster.Nodes {
+			w.edit(node, func(r *api.NodeReport) {
+				for i := range r.Servers {
+					if s := &r.Servers[i]; s.Backend+"/"+s.Server == f[1] && time.Now().After(from) {
+						s.Active = 0
+					}
+				}
+			})
+		}
+	case "answers": // NODE BACKEND/SERVER ERRORS WAITING: so many 5xx, a tenth of them each second, and clients in the queue
+		failed, _ := strconv.ParseFloat(f[3], 64)
+		waiting, _ := strconv.ParseInt(f[4], 10, 64)
+		w.edit(f[1], func(r *api.NodeReport) {
+			for i := range r.Servers {
+				if s := &r.Servers[i]; s.Backend+"/"+s.Server == f[2] {
+					s.Responses, s.Pace.Responses = api.StatusClasses{Status2xx: 960, Status5xx: failed}, api.StatusClasses{Status2xx: 26, Status5xx: failed / 10}
+					r.Backends = append(r.Backends, api.BackendReport{Backend: s.Backend, Waiting: waiting})
+				}
+			}
+		})
 	case "slow": // NODE DURATION
 		d, err := time.ParseDuration(f[2])
 		if err != nil {

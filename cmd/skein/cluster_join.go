@@ -29,7 +29,8 @@ func (c *cli) clusterJoinCommand() *cobra.Command {
 		Use:   "join ADDRESS --token TOKEN",
 		Short: "Make this host a node of the cluster at ADDRESS",
 		Long: `Make this host a node of the cluster at ADDRESS. If the host has no /etc/skein/node.hcl, the command writes it. With --start it
-also starts the service. If the service runs, the command waits until the node votes.`,
+also starts the service. If the service runs, the command waits until the node votes. A host that is a node of that cluster
+already stays one, whatever the token.`,
 		Args: args("ADDRESS"),
 		RunE: func(cmd *cobra.Command, a []string) error {
 			if token == "" {
@@ -43,7 +44,12 @@ also starts the service. If the service runs, the command waits until the node v
 			}
 			ctx, cancel := context.WithTimeout(cmd.Context(), 30*time.Second)
 			defer cancel()
-			fmt.Fprintf(c.errOut, "joining at %s ...\n", at)
+			if m, member := membershipOf(conf); member && isMemberAt(ctx, conf, at) {
+				return c.stayMember(cmd.Context(), m, host.start)
+			}
+			if !c.machine() {
+				fmt.Fprintf(c.errOut, "joining at %s ...\n", at)
+			}
 			id, err := node.Join(ctx, conf, at, token)
 			if err != nil {
 				if written {
@@ -51,21 +57,23 @@ also starts the service. If the service runs, the command waits until the node v
 				}
 				return notMember(err)
 			}
-			if written {
-				fmt.Fprintf(c.out, "%s has the name and address of this host: %s, %s.\n", host.file, conf.Name, conf.Advertise)
-			}
-			fmt.Fprintf(c.out, "%s is a node of cluster %s.\n", conf.Name, id)
-			if host.start {
-				if err := startService(cmd.Context()); err != nil {
-					return err
+			return c.becomeMember(membership{id, conf.Name}, func() error {
+				if written {
+					fmt.Fprintf(c.out, "%s has the name and address of this host: %s, %s.\n", host.file, conf.Name, conf.Advertise)
 				}
-			}
-			if !agentComes(cmd.Context(), conf) {
-				fmt.Fprintf(c.out, "\nNext:\n  start it here  systemctl enable --now skein   (or: skein agent --config %s)\n", host.file)
-				fmt.Fprintf(c.out, "It gets a vote a few seconds after that. Until then, `skein status` gives the reason.\n")
-				return nil
-			}
-			return c.awaitVote(cmd.Context(), conf)
+				fmt.Fprintf(c.out, "%s is a node of cluster %s.\n", conf.Name, id)
+				if host.start {
+					if err := startService(cmd.Context()); err != nil {
+						return err
+					}
+				}
+				if !agentComes(cmd.Context(), conf) {
+					fmt.Fprintf(c.out, "\nNext:\n  start it here  systemctl enable --now skein   (or: skein agent --config %s)\n", host.file)
+					fmt.Fprintf(c.out, "It gets a vote a few seconds after that. Until then, `skein status` gives the reason.\n")
+					return nil
+				}
+				return c.awaitVote(cmd.Context(), conf)
+			})
 		},
 	}
 	host.flags(cmd)

@@ -20,8 +20,13 @@ func (c *cli) parse(path string) (name string, conf *config.Config, found config
 	}
 	conf, found = config.ParseFile(name, text)
 	if conf == nil {
-		c.printFound(found)
-		return name, nil, found, failf("", "%s; nothing was changed", mistakes(name, found))
+		refused := &refusal{code: exitFailed, what: mistakes(name, found) + "; nothing was changed"}
+		if c.output == "json" {
+			refused.diagnostics = api.Diagnostics(found)
+		} else {
+			c.printFound(found)
+		}
+		return name, nil, found, refused
 	}
 	return name, conf, found, nil
 }

@@ -1,7 +1,9 @@
 package main
 
 import (
+	"cmp"
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -26,6 +28,8 @@ type refusal struct {
 	code int
 	what string
 	hint string
+
+	diagnostics []api.Diagnostic // for `-o json`; otherwise they have been printed
 }
 
 func (r *refusal) Error() string { return r.what }
@@ -52,6 +56,17 @@ type silent int
 
 func (s silent) Error() string { return fmt.Sprintf("exit code %d", int(s)) }
 
+// failure is an error as `-o json` prints it: the API's form, with the exit code.
+type failure struct {
+	api.Error
+	ExitCode int `json:"exit_code"`
+}
+
+// codes are those of errors that the command has found itself, by exit code.
+var codes = map[int]api.Code{
+	exitFailed: "failed", exitDifference: "incomplete", exitUsage: "usage", exitUnreachable: "unreachable", exitNoQuorum: api.CodeStaleRevision,
+}
+
 // finish prints err, once, and returns the exit code that belongs to it. It is the only place where one is chosen from an error.
 func (c *cli) finish(err error) int {
 	var (
@@ -60,42 +75,57 @@ func (c *cli) finish(err error) int {
 		answer *api.Error
 		gone   *client.Unreachable
 	)
-	switch {
-	case err == nil:
+	if err == nil {
 		return exitOK
+	}
+	f := failure{api.Error{Message: err.Error()}, exitFailed}
+	switch {
 	case errors.As(err, &said):
 		return int(said)
 	case errors.As(err, &ref):
-		c.complain(err.Error(), ref.hint)
-		return ref.code
+		if errors.As(err, &gone) { // The client could not be made.
+			f.Message = ref.what
+		}
+		f.Hint, f.Diagnostics, f.ExitCode = ref.hint, ref.diagnostics, ref.code
 	case errors.As(err, &answer):
-		c.printDiagnostics(answer.Diagnostics)
-		c.complain(err.Error(), answer.Hint)
+		f.Error = *answer
+		f.Message = err.Error()
 		switch answer.Code {
 		case api.CodeBadRequest:
-			return exitUsage
+			f.ExitCode = exitUsage
 		case api.CodeDenied:
-			return exitUnreachable
+			f.ExitCode = exitUnreachable
 		case api.CodeNoQuorum, api.CodeStaleRevision, api.CodeUnknownOutcome:
-			return exitNoQuorum
+			f.ExitCode = exitNoQuorum
 		}
-		return exitFailed
 	case errors.Is(err, context.Canceled):
-		c.complain("interrupted", "")
-		return exitFailed
+		f.Message = "interrupted"
 	case errors.As(err, &gone):
-		c.complain(err.Error(), gone.Hint())
-		return exitUnreachable
+		f.Hint, f.ExitCode = gone.Hint(), exitUnreachable
 	}
-	c.complain(err.Error(), "")
-	return exitFailed
+	c.printFailure(f)
+	return f.ExitCode
 }
 
-// complain prints one error and what to do about it.
+// complain prints an error of a command that goes on, or ends with exitDifference.
 func (c *cli) complain(what, hint string) {
+	c.printFailure(failure{api.Error{Message: what, Hint: hint}, exitDifference})
+}
+
+// printFailure prints one error and what to do about it. With `-o json` it is one line of JSON.
+func (c *cli) printFailure(f failure) {
+	f.Message, f.Hint = redact.Text(f.Message), redact.Text(f.Hint)
+	if c.output == "json" {
+		f.Code = cmp.Or(f.Code, codes[f.ExitCode])
+		enc := json.NewEncoder(c.errOut)
+		enc.SetEscapeHTML(false)
+		enc.Encode(f) // There is nowhere else to report an error.
+		return
+	}
+	c.printDiagnostics(f.Diagnostics)
 	p := painter(c.color(c.errTTY))
-	fmt.Fprintf(c.errOut, "%s %s\n", p.paint(bad, "error:"), redact.Text(what))
-	if hint != "" {
-		fmt.Fprintf(c.errOut, " %s %s\n", p.paint(dim, "hint:"), redact.Text(hint))
+	fmt.Fprintf(c.errOut, "%s %s\n", p.paint(bad, "error:"), f.Message)
+	if f.Hint != "" {
+		fmt.Fprintf(c.errOut, " %s %s\n", p.paint(dim, "hint:"), f.Hint)
 	}
 }

@@ -53,8 +53,17 @@ func TestWhatKeepsAHostOutHasAHint(t *testing.T) {
 	if said := run("cluster", "init"); said != "" {
 		t.Fatalf("the first time: %s", said)
 	}
-	if said := run("cluster", "init"); !strings.Contains(said, "already a member") || !strings.Contains(said, " hint: start its agent: systemctl start skein") {
+	if said := run("cluster", "init"); said != "" {
 		t.Errorf("the second time: %s", said)
+	}
+	// No member at that address confirms that this is the cluster which was meant.
+	gone, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	gone.Close()
+	if said := run("cluster", "join", gone.Addr().String(), "--token", "x"); !strings.Contains(said, "error: ") {
+		t.Errorf("a join: %s", said)
 	}
 	for _, tc := range []struct {
 		err  error

@@ -181,6 +181,10 @@ The output and the exit codes are those of "skein apply".`,
 			}
 			base := now.Revision.Number
 			doc := applyDoc{Revision: base, BasedOn: base, Changes: changesBetween(now.Text, back.Text), Nodes: []api.NodeApplied{}}
+			if len(a) > 0 && !c.differs(ctx, now, back) {
+				c.outcome.Unchanged = fmt.Sprintf("revision %d has the same text as the current one", back.Revision.Number)
+				return c.show(view{doc: doc, names: func() []string { return []string{fmt.Sprint(base)} }})
+			}
 			if !c.machine() {
 				fmt.Fprintf(c.out, "back to %s\n", c.revisionWords(back.Revision))
 				if back.Text != now.Text {
@@ -205,23 +209,20 @@ func rollbackFile(back *api.ConfigDocument) string {
 	return fmt.Sprintf("revision %d", back.Revision.Number)
 }
 
-// differs reports whether a rollback to back would change the text, or what commands have set.
+// differs reports whether a rollback to back would change the text or what commands have set,
+// or prevent an undo.
 func (c *cli) differs(ctx context.Context, now, back *api.ConfigDocument) bool {
 	if back.Text != now.Text {
 		return true
 	}
 	p, err := c.node().Plan(ctx, api.PlanRequest{File: rollbackFile(back), Text: back.Text})
-	return err != nil || len(p.Runtime) > 0 // The rollback reports the error.
+	return err != nil || len(p.Runtime) > 0 || p.Confirmation != nil // The rollback reports the error.
 }
 
 // before is the configuration to go back to: the one that is named, or the newest that differs.
 func (c *cli) before(ctx context.Context, now *api.ConfigDocument, a []string) (*api.ConfigDocument, error) {
 	if len(a) > 0 {
-		back, err := c.stored(ctx, a[0])
-		if err == nil && !c.differs(ctx, now, back) {
-			err = failf("`skein history` shows the others", "revision %d has the same text as the current one", back.Revision.Number)
-		}
-		return back, err
+		return c.stored(ctx, a[0])
 	}
 	h, err := c.node().History(ctx)
 	if err != nil {

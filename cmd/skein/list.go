@@ -4,6 +4,7 @@ import (
 	"context"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/spf13/cobra"
 
@@ -95,6 +96,9 @@ func (c *cli) listTable(lists []api.AddressList) *table {
 				if !n.At.IsZero() {
 					why += ", " + since(c.ago(n.At))
 				}
+				if !n.Until.IsZero() {
+					why += ", ends in " + span(n.Until.Sub(c.now()))
+				}
 				if n.File && !n.In {
 					why += ", overrides the file"
 				}
@@ -106,17 +110,24 @@ func (c *cli) listTable(lists []api.AddressList) *table {
 }
 
 func (c *cli) listChangeCommand(verb, short string, set func(*api.ListRequest, []string)) *cobra.Command {
-	return &cobra.Command{
+	var lasts lifetime
+	cmd := &cobra.Command{
 		Use:               verb + " LIST NETWORK...",
 		Short:             short,
 		Args:              args("LIST", "NETWORK..."),
 		ValidArgsFunction: c.complete(1, c.listNames),
 		RunE: func(cmd *cobra.Command, a []string) error {
-			var req api.ListRequest
+			req := api.ListRequest{ExpiresSeconds: int64(time.Duration(lasts) / time.Second)}
+			if cmd.Flags().Changed("for") && req.ExpiresSeconds < 1 {
+				return usagef("use a time from 1s to 366d", "--for %s is not valid", &lasts)
+			}
 			set(&req, a[1:])
 			return c.setList(cmd, a[0], req)
 		},
 	}
+	cmd.Flags().Var(&lasts, "for", "undo the change after this time, as in 1h or 7d (default: never)")
+	cmd.Flag("for").DefValue = ""
+	return cmd
 }
 
 func (c *cli) listClearCommand() *cobra.Command {
@@ -138,8 +149,9 @@ func (c *cli) setList(cmd *cobra.Command, name string, req api.ListRequest) erro
 		return err
 	}
 	return c.show(view{
-		doc:   l,
-		draw:  func(bool) { c.drawTable(c.listTable([]api.AddressList{*l})) },
-		names: func() []string { return []string{l.Name} },
+		isState: true,
+		doc:     l,
+		draw:    func(bool) { c.drawTable(c.listTable([]api.AddressList{*l})) },
+		names:   func() []string { return []string{l.Name} },
 	})
 }

@@ -90,9 +90,10 @@ func (c *cli) mapShowCommand() *cobra.Command {
 
 func (c *cli) showMap(m *api.MapDocument, empty string) error {
 	return c.show(view{
-		doc:   m,
-		draw:  func(bool) { c.drawList(c.keyTable(m.Keys), m.AsOf, empty) },
-		names: func() []string { return names(m.Keys, func(k api.MapKey) string { return k.Key }) },
+		isState: true,
+		doc:     m,
+		draw:    func(bool) { c.drawList(c.keyTable(m.Keys), m.AsOf, empty) },
+		names:   func() []string { return names(m.Keys, func(k api.MapKey) string { return k.Key }) },
 	})
 }
 

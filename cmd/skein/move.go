@@ -62,7 +62,7 @@ New connections go to the other node at once. Established connections stay on th
 				return err
 			}
 			last := leaving{left: remaining{uncounted: true}}
-			if !f.noWait {
+			if !f.noWait && len(m.VIPs) > 0 {
 				if last, err = c.waitDrained(cmd.Context(), begin, f, func(s *api.Status) leaving { return leftOfMove(s, m) }); err != nil {
 					return err
 				}
@@ -142,9 +142,10 @@ The exit code is 2 when the node still holds an address, because no other node c
 				}
 			}
 			if err := c.show(view{
-				doc:   d,
-				draw:  func(bool) { c.drawReset(last.reset); c.drawDrained(&d.Node) },
-				names: func() []string { return []string{d.Node.Name} },
+				isState: true,
+				doc:     d,
+				draw:    func(bool) { c.drawReset(last.reset); c.drawDrained(&d.Node) },
+				names:   func() []string { return []string{d.Node.Name} },
 			}); err != nil || !last.here {
 				return err
 			}

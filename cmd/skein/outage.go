@@ -58,6 +58,10 @@ func change[T any](c *cli, cmd *cobra.Command, timeout time.Duration, send func(
 
 // lacksRoute reports whether err comes from an agent that is older than the route.
 func lacksRoute(err error) bool {
+	return isNotFound(err) && strings.HasPrefix(err.Error(), "no such resource")
+}
+
+func isNotFound(err error) bool {
 	e, ok := errors.AsType[*api.Error](err)
-	return ok && e.Code == api.CodeNotFound && strings.HasPrefix(e.Message, "no such resource")
+	return ok && e.Code == api.CodeNotFound
 }

@@ -23,6 +23,20 @@ func (c *cli) checkOutput() error {
 	return usagef("use one of "+strings.Join(outputs, ", "), "unknown output format %q", c.output)
 }
 
+// outputIn finds the output format in a command line that could not be parsed.
+func outputIn(args []string) string {
+	for i, arg := range args {
+		for _, flag := range []string{"--output=", "-o=", "--output", "-o"} {
+			if value, ok := strings.CutPrefix(arg, flag); ok && value != "" {
+				return value
+			} else if ok && i+1 < len(args) {
+				return args[i+1]
+			}
+		}
+	}
+	return ""
+}
+
 // sink is standard output. It remembers that something could not be written: on a full disk, `skein show > edge.hcl` is no success.
 type sink struct {
 	io.Writer
@@ -59,10 +73,13 @@ type view struct {
 	doc   any
 	draw  func(wide bool)
 	names func() []string
+
+	isState bool // draw shows a state and reports no change, so it is right also if nothing was changed
 }
 
 // show writes v in the form that -o asks for.
 func (c *cli) show(v view) error {
+	v = c.withOutcome(v)
 	switch c.output {
 	case "json":
 		return c.writeJSON(v.doc)

@@ -20,7 +20,7 @@ Commands for objects begin with the object (` + "`skein vip list`" + `). Frequen
 |---|---|
 | the agent on this host, as root | nothing. ` + "`--socket`" + ` or ` + "`SKEIN_SOCKET`" + ` name another socket than ` + "`/var/lib/skein/skein.sock`" + ` |
 | another node, with this node's certificate | ` + "`--address HOST`" + ` |
-| the [admin port](operating.md#users-and-the-admin-port) of a node, from any host | ` + "`--address https://HOST --token-file FILE`" + `, or ` + "`--cert-file FILE`" + ` |
+| the [admin port](operating.md#users-and-the-admin-port) of a node, from any host | ` + "`--address https://HOST --token-file FILE`" + `, or ` + "`--cert-file FILE`" + `, or [variables of the environment](automation.md#plans-in-pull-requests) |
 
 | output | for |
 |---|---|
@@ -109,7 +109,7 @@ func describe(t *testing.T, b *strings.Builder, cmd *cobra.Command) int {
 		return 0
 	}
 	used := 0
-	if cmd.HasSubCommands() {
+	if cmd.HasSubCommands() && cmd.Name() != "backup" { // That one is a command itself, too.
 		for _, sub := range cmd.Commands() {
 			used += describe(t, b, sub)
 		}
@@ -126,6 +126,9 @@ func describe(t *testing.T, b *strings.Builder, cmd *cobra.Command) int {
 	if lines, ok := examples[cmd.CommandPath()]; ok {
 		used = 1
 		fmt.Fprintf(b, "\n```\n%s```\n", example(t, lines))
+	}
+	for _, sub := range cmd.Commands() {
+		used += describe(t, b, sub)
 	}
 	return used
 }

@@ -39,8 +39,11 @@ Write the name of a server as BACKEND/SERVER.`,
 
 func (c *cli) serverListCommand() *cobra.Command {
 	return &cobra.Command{
-		Use:               "list [BACKEND]",
-		Short:             "List the servers with their state and its reason",
+		Use:   "list [BACKEND]",
+		Short: "List the servers with their state and its reason",
+		Long: `List the servers with their state and its reason. -o wide also counts their responses by status, 2XX to 5XX. MAX is
+max_connections on each node, and QUEUE the clients that wait for a server of the backend. 5XX, MAX and QUEUE are also shown without
+-o wide if a server has sent such a response or clients wait.`,
 		Args:              args("[BACKEND]"),
 		ValidArgsFunction: c.complete(1, c.backendNames),
 		RunE: func(cmd *cobra.Command, a []string) error {
@@ -73,14 +76,24 @@ func (c *cli) serverListCommand() *cobra.Command {
 func serverName(s api.ServerStatus) string { return s.Backend + "/" + s.Name }
 
 func (c *cli) serverTable(servers []api.ServerStatus, wide bool) *table {
-	head := []string{"SERVER", "STATE", "ADDRESS", "WEIGHT", "ACTIVE", "REQUESTS", "FAILURES", "WHY"}
-	if wide {
-		head = slices.Insert(slices.Clone(head), 7, "REQ/S", "P50", "P99", "MAX", "BACKUP")
-	}
 	failing := slices.ContainsFunc(servers, func(s api.ServerStatus) bool { return len(s.Errors) > 0 })
+	classes := newClassColumns(wide, slices.ContainsFunc(servers, func(s api.ServerStatus) bool { return s.Responses.Status5xx > 0 }))
+	limits := wide || anyWaiting(servers)
+	head := []string{"SERVER", "STATE", "ADDRESS", "WEIGHT", "ACTIVE", "REQUESTS", "FAILURES"}
 	if failing {
-		head = slices.Insert(slices.Clone(head), 7, "CAUSES")
+		head = append(head, "CAUSES")
 	}
+	head = append(head, classes.heads("")...)
+	if wide {
+		head = append(head, "REQ/S", "P50", "P99")
+	}
+	if limits {
+		head = append(head, "MAX", "QUEUE")
+	}
+	if wide {
+		head = append(head, "BACKUP")
+	}
+	head = append(head, "WHY")
 	t := newTable(head...)
 	for _, s := range servers {
 		weight := strconv.Itoa(s.Weight)
@@ -91,15 +104,15 @@ func (c *cli) serverTable(servers []api.ServerStatus, wide bool) *table {
 		if failing {
 			cells = append(cells, causes(s.Errors))
 		}
+		cells = append(cells, classes.cells(s.Responses, total)...)
 		if wide {
-			limit, backup := "", "no"
-			if s.MaxConnections > 0 {
-				limit = strconv.Itoa(s.MaxConnections)
-			}
-			if s.Backup {
-				backup = "yes"
-			}
-			cells = append(cells, rate(s.Pace.Requests), duration(s.Pace.P50Ms), duration(s.Pace.P99Ms), limit, backup)
+			cells = append(cells, rate(s.Pace.Requests), duration(s.Pace.P50Ms), duration(s.Pace.P99Ms))
+		}
+		if limits {
+			cells = append(cells, limitCells(s.MaxConnections, s.Waiting)...)
+		}
+		if wide {
+			cells = append(cells, map[bool]string{true: "yes", false: "no"}[s.Backup])
 		}
 		t.row(append(cells, c.serverWhy(&s))...)
 	}
@@ -158,15 +171,20 @@ func splitServer(word string) (backend, server string, err error) {
 }
 
 func (c *cli) serverStateCommand(verb, short, state string) *cobra.Command {
+	wait := &serverWait{enable: state == "enabled"}
 	cmd := &cobra.Command{
 		Use:               verb + " BACKEND/SERVER...",
 		Short:             short,
 		Args:              args("BACKEND/SERVER..."),
 		ValidArgsFunction: c.complete(0, c.serverNames),
 		RunE: func(cmd *cobra.Command, a []string) error {
-			return c.setServers(cmd, a, api.ServerRequest{State: &state})
+			if err := wait.check(cmd); err != nil {
+				return err
+			}
+			return c.setServers(cmd, a, api.ServerRequest{State: &state}, wait)
 		},
 	}
+	wait.addFlags(cmd)
 	if state != "enabled" {
 		addYes(cmd)
 	}
@@ -191,7 +209,7 @@ func (c *cli) serverWeightCommand() *cobra.Command {
 				}
 				weight = n
 			}
-			return c.setServers(cmd, a[:1], api.ServerRequest{Weight: &weight})
+			return c.setServers(cmd, a[:1], api.ServerRequest{Weight: &weight}, &serverWait{})
 		},
 	})
 }
@@ -218,7 +236,7 @@ func (c *cli) sendServers(ctx context.Context, words []string, req api.ServerReq
 }
 
 // setServers changes servers and shows them as they are then.
-func (c *cli) setServers(cmd *cobra.Command, words []string, req api.ServerRequest) error {
+func (c *cli) setServers(cmd *cobra.Command, words []string, req api.ServerRequest, wait *serverWait) error {
 	for _, word := range words {
 		if _, _, err := splitServer(word); err != nil {
 			return err
@@ -227,10 +245,14 @@ func (c *cli) setServers(cmd *cobra.Command, words []string, req api.ServerReque
 	done, err := change(c, cmd, changeTimeout+time.Duration(len(words))*time.Second, func(ctx context.Context) ([]api.ServerStatus, error) {
 		return c.sendServers(ctx, words, req)
 	})
+	if err == nil && wait.on {
+		err = wait.run(cmd.Context(), c, done)
+	}
 	if err != nil {
 		return err
 	}
 	return c.show(view{
+		isState: true,
 		doc: struct {
 			Servers []api.ServerStatus `json:"servers"`
 		}{done},

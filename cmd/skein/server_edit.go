@@ -2,16 +2,18 @@ package main
 
 import (
 	"context"
+	"fmt"
 	"strings"
 
 	"github.com/spf13/cobra"
 
 	"github.com/skeinlb/skein/api"
+	"github.com/skeinlb/skein/api/client"
 	"github.com/skeinlb/skein/config"
 )
 
-const editHelp = `The command changes the configuration's text and applies it. If somebody else applies another
-configuration at the same time, it is refused and nothing changes. If you keep the configuration in a file, update that with "skein show > FILE".`
+const editHelp = `The command changes the configuration's text and applies it. Several of these commands can run
+at the same time. If you keep the configuration in a file, update that with "skein show > FILE".`
 
 func (c *cli) serverAddCommand() *cobra.Command {
 	var weight int
@@ -25,7 +27,9 @@ func (c *cli) serverAddCommand() *cobra.Command {
 			if weight < 0 || weight > 256 {
 				return usagef("", "weight %d is not between 1 and 256", weight)
 			}
-			return c.editServers(cmd, a[0], message, "server "+a[0]+" added", func(text []byte, backend, server string) ([]byte, error) {
+			return c.editServers(cmd, a[0], message, "added", func(ctx context.Context, backend, server string) (*api.ServerEdited, error) {
+				return c.node().AddServer(ctx, backend, server, api.NewServer{Address: a[1], Weight: weight})
+			}, func(text []byte, backend, server string) ([]byte, error) {
 				return config.AddServer(text, backend, server, a[1], weight)
 			})
 		},
@@ -44,19 +48,54 @@ func (c *cli) serverRemoveCommand() *cobra.Command {
 		Args:              args("BACKEND/SERVER"),
 		ValidArgsFunction: c.complete(1, c.serverNames),
 		RunE: func(cmd *cobra.Command, a []string) error {
-			return c.editServers(cmd, a[0], message, "server "+a[0]+" removed", config.RemoveServer)
+			return c.editServers(cmd, a[0], message, "removed", c.node().RemoveServer, config.RemoveServer)
 		},
 	}
 	cmd.Flags().StringVarP(&message, "message", "m", "", "a comment for the history")
 	return addYes(cmd)
 }
 
-// editServers changes the configuration's text and applies it.
-func (c *cli) editServers(cmd *cobra.Command, name, message, done string, edit func(text []byte, backend, server string) ([]byte, error)) error {
+// textEdit returns the text of a configuration with a server added or removed.
+type textEdit func(text []byte, backend, server string) ([]byte, error)
+
+// editServers has the agent add or remove a server by send. An older agent gets the text that edit makes.
+func (c *cli) editServers(cmd *cobra.Command, name, message, verb string, send func(ctx context.Context, backend, server string) (*api.ServerEdited, error), edit textEdit) error {
 	backend, server, both := strings.Cut(name, "/")
 	if !both || backend == "" || server == "" {
 		return usagef("write it as shop/web4", "%q is not the name of a backend and a server", name)
 	}
+	// The API takes 500 bytes of a reason; pipelines pass on whole commit messages.
+	reason := strings.ToValidUTF8(message[:min(len(message), 500)], "")
+	done, err := change(c, cmd, applyTimeout, func(ctx context.Context) (*api.ServerEdited, error) {
+		defer c.progress("waiting for the nodes to run it").stop()
+		return send(client.WithMessage(ctx, reason), backend, server)
+	})
+	if lacksRoute(err) {
+		return c.editText(cmd, backend, server, strings.TrimSuffix("server "+name+" "+verb+": "+message, ": "), edit)
+	} else if err != nil {
+		return err
+	}
+	doc := applyDoc{Revision: done.Revision, BasedOn: done.BasedOn, Changes: done.Changes, Nodes: []api.NodeApplied{}}
+	if !c.outcome.Changed {
+		return c.show(view{doc: doc, names: func() []string { return []string{fmt.Sprint(doc.Revision)} }})
+	}
+	if !c.machine() {
+		c.drawApplying(doc.Changes)
+	}
+	ctx, cancel := context.WithTimeout(cmd.Context(), applyTimeout)
+	defer cancel()
+	return c.followApply(ctx, &doc, func(event func(api.ApplyEvent)) error {
+		event(api.ApplyEvent{Committed: &api.Committed{Revision: api.Revision{Number: done.Revision}, Notes: done.Notes}})
+		for _, n := range done.Nodes {
+			event(api.ApplyEvent{Node: &n})
+		}
+		event(api.ApplyEvent{Done: &api.ApplyDone{}})
+		return nil
+	}, 0)
+}
+
+// editText changes the configuration's text here and applies it.
+func (c *cli) editText(cmd *cobra.Command, backend, server, message string, edit textEdit) error {
 	ctx, cancel := context.WithTimeout(cmd.Context(), applyTimeout)
 	defer cancel()
 	now, err := c.node().Config(ctx)
@@ -71,9 +110,6 @@ func (c *cli) editServers(cmd *cobra.Command, name, message, done string, edit f
 	if conf == nil {
 		c.printFound(found)
 		return failf("", "the configuration would not be valid; nothing was changed")
-	}
-	if message == "" {
-		message = done
 	}
 	base := now.Revision.Number
 	doc := applyDoc{Revision: base, BasedOn: base, Changes: difference(now, conf), Nodes: []api.NodeApplied{}}

@@ -22,7 +22,10 @@ func (c *cli) topCommand() *cobra.Command {
 display is updated every second until you interrupt it. If standard output is not a terminal, it is printed once.
 
 P50 and P99 are times in milliseconds. For frontends they end with the request or session, for servers with the response's head.
-With several nodes, the values are those of the slowest one.`,
+With several nodes, the values are those of the slowest one.
+
+-o wide also has the responses per second by status, 2XX to 5XX. MAX is max_connections on each node, and QUEUE the clients that wait
+for a server of the backend. 5XX, MAX and QUEUE are also shown without -o wide while there are such responses or clients wait.`,
 		Args: args(),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if !c.outTTY || c.machine() {
@@ -68,6 +71,9 @@ type serverTraffic struct {
 	State   api.ServerState `json:"state"`
 	Active  int64           `json:"active"`
 	Pace    api.Pace        `json:"pace"`
+
+	MaxConnections int   `json:"max_connections,omitempty"`
+	Waiting        int64 `json:"waiting,omitempty"` // for its backend
 }
 
 // trafficOf sums up a status. Frontends and servers with the most to do come first; those of equal rates keep the configuration's order.
@@ -92,7 +98,7 @@ func trafficOf(s *api.Status) traffic {
 	}
 	for _, b := range s.Backends {
 		for _, v := range b.Servers {
-			t.Servers = append(t.Servers, serverTraffic{v.Backend, v.Name, v.State, v.Active, v.Pace})
+			t.Servers = append(t.Servers, serverTraffic{v.Backend, v.Name, v.State, v.Active, v.Pace, v.MaxConnections, v.Waiting})
 		}
 	}
 	slices.SortStableFunc(t.Frontends, func(a, b frontendTraffic) int { return cmp.Compare(b.Pace.Requests, a.Pace.Requests) })
@@ -104,24 +110,35 @@ func (c *cli) topView(s *api.Status) view {
 	t := trafficOf(s)
 	return view{
 		doc:   t,
-		draw:  func(bool) { c.drawTop(s, t) },
+		draw:  func(wide bool) { c.drawTop(s, t, wide) },
 		names: func() []string { return names(t.Frontends, func(f frontendTraffic) string { return f.Name }) },
 	}
 }
 
-func (c *cli) drawTop(s *api.Status, t traffic) {
+func (c *cli) drawTop(s *api.Status, t traffic, wide bool) {
 	c.drawVerdict(s, painter(c.color(c.outTTY)))
 	nodes := newTable("NODE", "CONNS", "REQ/S", "FAIL/S", "IN/S", "OUT/S", "P50", "P99", "HOLDS")
 	for _, n := range t.Nodes {
 		nodes.row(append(paceCells(n.Pace, n.Name, n.Connections), holdsCell(n))...)
 	}
-	frontends := newTable("FRONTEND", "CONNS", "REQ/S", "FAIL/S", "IN/S", "OUT/S", "P50", "P99")
+	classes := newClassColumns(wide, slices.ContainsFunc(t.Frontends, func(f frontendTraffic) bool { return f.Pace.Responses.Status5xx > 0 }) ||
+		slices.ContainsFunc(t.Servers, func(v serverTraffic) bool { return v.Pace.Responses.Status5xx > 0 }))
+	paces := append([]string{"REQ/S", "FAIL/S", "IN/S", "OUT/S", "P50", "P99"}, classes.heads("/S")...)
+	frontends := newTable(append([]string{"FRONTEND", "CONNS"}, paces...)...)
 	for _, f := range t.Frontends {
-		frontends.row(paceCells(f.Pace, f.Name, f.Connections)...)
+		frontends.row(append(paceCells(f.Pace, f.Name, f.Connections), classes.cells(f.Pace.Responses, rate)...)...)
 	}
-	servers := newTable("SERVER", "ACTIVE", "REQ/S", "FAIL/S", "IN/S", "OUT/S", "P50", "P99", "STATE")
+	limits := wide || slices.ContainsFunc(t.Servers, func(v serverTraffic) bool { return v.Waiting > 0 })
+	if limits {
+		paces = append(paces, "MAX", "QUEUE")
+	}
+	servers := newTable(slices.Concat([]string{"SERVER", "ACTIVE"}, paces, []string{"STATE"})...)
 	for _, v := range t.Servers {
-		servers.row(append(paceCells(v.Pace, v.Backend+"/"+v.Server, v.Active), serverCell(v.State))...)
+		cells := append(paceCells(v.Pace, v.Backend+"/"+v.Server, v.Active), classes.cells(v.Pace.Responses, rate)...)
+		if limits {
+			cells = append(cells, limitCells(v.MaxConnections, v.Waiting)...)
+		}
+		servers.row(append(cells, serverCell(v.State))...)
 	}
 	for _, section := range []*table{nodes, frontends, servers} {
 		if len(section.rows) > 0 {

@@ -213,7 +213,7 @@ func (c *cli) upgradeCluster(ctx context.Context, drain time.Duration, yes bool)
 		doc: &done,
 		draw: func(bool) {
 			if len(done.Nodes) == 0 {
-				fmt.Fprintf(c.out, "Every node runs its installed version (%s).\n", versionsOf(s.Nodes))
+				fmt.Fprintf(c.out, "Every node runs its installed version (%s): unchanged.\n", versionsOf(s.Nodes))
 				fmt.Fprintln(c.out, "To upgrade, install the new version on every host first.")
 				return
 			}

@@ -20,7 +20,7 @@ func (c *cli) userCommand() *cobra.Command {
 		GroupID: groupObjects,
 		Long: `Users of the admin port, and their rights. A user can log in on every node, and has one of these roles:
 
-  viewer    sees the state of the cluster
+  viewer    sees the state of the cluster, and plans configurations
   operator  also reads the configuration, drains and enables servers and nodes, moves addresses, changes lists and maps, renews certificates
   admin     also applies configurations, and changes certificates, secrets, nodes and users
 

@@ -10,6 +10,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -54,21 +55,42 @@ func Keep(dir string, b *api.Backup) (string, error) {
 	if err != nil {
 		return "", err
 	}
+	return Store(dir, b, sealed, most)
+}
+
+// Store writes the encrypted form of b into dir, under a name with its time, and returns the path.
+// Of the files with such names, the newest keep stay; 0: all.
+func Store(dir string, b *api.Backup, sealed []byte, keep int) (string, error) {
 	path := filepath.Join(dir, b.At.UTC().Format(stamp)+"-revision-"+fmt.Sprint(b.Revision.Number)+suffix)
 	if err := durable.WriteFile(path, sealed, 0o600); err != nil {
 		return "", fmt.Errorf("keep a backup: %w", err)
 	}
-	old, err := filepath.Glob(filepath.Join(dir, "*-revision-*"+suffix))
+	old, err := Files(dir)
 	if err != nil {
 		return "", fmt.Errorf("keep a backup: %w", err)
 	}
-	slices.Sort(old)
-	for _, name := range old[:max(0, len(old)-most)] {
+	// The new one stays even if the clock has been set back.
+	old = slices.DeleteFunc(old, func(name string) bool { return keep == 0 || name == path || !stored.MatchString(filepath.Base(name)) })
+	for _, name := range old[:max(0, len(old)+1-max(keep, 1))] {
 		if err := os.Remove(name); err != nil {
 			return "", fmt.Errorf("remove an old backup: %w", err)
 		}
 	}
 	return path, nil
+}
+
+// stored matches the names that Store gives.
+var stored = regexp.MustCompile(`^\d{8}T\d{6}\.\d{6}-revision-\d+\.age$`)
+
+// Files returns the paths of the backups in dir, sorted by name.
+func Files(dir string) (paths []string, err error) {
+	entries, err := os.ReadDir(dir)
+	for _, e := range entries {
+		if !e.IsDir() && strings.HasSuffix(e.Name(), suffix) {
+			paths = append(paths, filepath.Join(dir, e.Name()))
+		}
+	}
+	return paths, err
 }
 
 // KeyBeside returns the identity for a backup that Keep has made, and nil for one with a passphrase.

@@ -38,7 +38,18 @@ type schema struct {
 	AnyOf      []schema
 	Items      *schema
 	More       *schema `json:"additionalProperties"`
+	About      string  `json:"description"`
+	Enum       []string
 	Properties map[string]schema
+}
+
+// UnmarshalJSON also reads false, which forbids additional properties.
+func (s *schema) UnmarshalJSON(text []byte) error {
+	type plain schema
+	if string(text) == "false" {
+		return nil
+	}
+	return json.Unmarshal(text, (*plain)(s))
 }
 
 // String says in a word what the schema is, with a link to the document that it names.
@@ -56,6 +67,8 @@ func (s schema) String() string {
 		kind = fmt.Sprint(list[0])
 	}
 	switch {
+	case len(s.Enum) > 0:
+		return "`" + strings.Join(s.Enum, "`, `") + "`"
 	case s.Items != nil:
 		return "list of " + s.Items.String()
 	case s.More != nil:
@@ -100,10 +113,10 @@ func apiReference() ([]byte, error) {
 	}
 	b.WriteString("\n## Documents\n\n")
 	for _, name := range slices.Sorted(maps.Keys(d.Components.Schemas)) {
-		fmt.Fprintf(&b, "### %s\n\n| field | type |\n|---|---|\n", name)
+		fmt.Fprintf(&b, "### %s\n\n| field | type | meaning |\n|---|---|---|\n", name)
 		fields := d.Components.Schemas[name].Properties
 		for _, field := range slices.Sorted(maps.Keys(fields)) {
-			fmt.Fprintf(&b, "| `%s` | %s |\n", field, fields[field])
+			fmt.Fprintf(&b, "| `%s` | %s | %s |\n", field, fields[field], strings.ReplaceAll(fields[field].About, "|", "\\|"))
 		}
 		b.WriteString("\n")
 	}

@@ -2,6 +2,7 @@
 //
 //	```hcl        a cluster's configuration; written to NAME when it begins with "# NAME"; also "hcl node" and "hcl bad"
 //	```haproxy    another program's file, written to NAME when it begins with "# NAME"
+//	```yaml       the same for a playbook
 //	```console    commands after "$ ", each with the output below it; run in the order of the page, see world_test.go
 //	```sh         commands for a real host: not run, but every verb, flag, script, target and unit in them must exist
 //

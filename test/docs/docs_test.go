@@ -80,7 +80,7 @@ func TestConfigurationsAreRight(t *testing.T) {
 	}
 }
 
-var fileName = regexp.MustCompile(`^# ([\w.-]+\.(?:hcl|cfg|conf))\b`)
+var fileName = regexp.MustCompile(`^# ([\w.-]+\.(?:hcl|cfg|conf|yml))\b`)
 
 // Every page's commands print what the page shows.
 func TestCommandsPrintWhatPagesShow(t *testing.T) {
@@ -167,7 +167,7 @@ func playPage(t *testing.T, p *page) (all []wrong) {
 		return []wrong{{err: fmt.Errorf("no world: %w\n%s", err, out)}}
 	}
 	for _, b := range p.blocks {
-		if name := fileName.FindStringSubmatch(b.body); name != nil && (b.kind == "haproxy" || strings.HasPrefix(b.kind, "hcl")) {
+		if name := fileName.FindStringSubmatch(b.body); name != nil && (b.kind == "haproxy" || b.kind == "yaml" || strings.HasPrefix(b.kind, "hcl")) {
 			if err := os.WriteFile(filepath.Join(w.dir, name[1]), []byte(b.body), 0o644); err != nil {
 				t.Fatal(err)
 			}

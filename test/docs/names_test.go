@@ -64,7 +64,7 @@ func (v *verbs) check(line string) error {
 	if err != nil {
 		return err
 	}
-	if len(rest) > 0 && word.MatchString(rest[0]) && strings.Contains(h, "Available Commands:") || len(rest) > 0 && path == "skein" && word.MatchString(rest[0]) {
+	if len(rest) > 0 && word.MatchString(rest[0]) && strings.Contains(h, "Available Commands:") && !strings.Contains(h, path+" FILE") || len(rest) > 0 && path == "skein" && word.MatchString(rest[0]) {
 		return fmt.Errorf("`%s` has no command %q", path, rest[0])
 	}
 	for _, w := range rest {
@@ -199,7 +199,10 @@ func checkShell(v *verbs, line string) error {
 				if strings.HasPrefix(unit, "-") {
 					continue
 				}
-				if _, err := os.ReadFile(filepath.Join(root, "scripts/systemd", strings.TrimSuffix(unit, ".service")+".service")); err != nil {
+				if filepath.Ext(unit) == "" {
+					unit += ".service"
+				}
+				if _, err := os.ReadFile(filepath.Join(root, "scripts/systemd", unit)); err != nil {
 					return err
 				}
 			}

@@ -75,7 +75,7 @@ func parsePage(t *testing.T, path, text string) *page {
 			if len(b.steps) == 0 {
 				t.Errorf("%s:%d: a console block without a command: begin its line with \"$ \"", path, b.line)
 			}
-		case "", "hcl", "hcl node", "hcl bad", "haproxy", "sh", "nft":
+		case "", "hcl", "hcl node", "hcl bad", "haproxy", "yaml", "sh", "nft":
 		default:
 			t.Errorf("%s:%d: unknown kind of block %q", path, b.line, b.kind)
 		}

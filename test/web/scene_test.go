@@ -114,6 +114,7 @@ func (s *scene) busy(down, why string) {
 					r.Frontends[i].Pace.P99Ms *= wave
 				}
 				for i := range r.Servers {
+					r.Servers[i].Pace.Responses = api.StatusClasses{Status2xx: 29, Status4xx: 1}
 					if v := &r.Servers[i]; v.Backend+"/"+v.Server == down {
 						v.Up, v.Why, v.Pace = false, why, api.Pace{}
 					}

@@ -101,6 +101,7 @@ func TestAnOperatorWorksWithThePage(t *testing.T) {
 	evil := `<img src=x onerror="document.title='owned'">`
 	s.busy("shop/web2", evil)
 	b.see("the reason", fmt.Sprintf(`document.getElementById("backends").textContent.includes(%q)`, evil))
+	b.see("the responses", `document.getElementById("backends").textContent.includes("2xx 87/s · 4xx 3.0/s")`)
 	b.see("the event", fmt.Sprintf(`document.getElementById("events").textContent.includes(%q)`, evil))
 	b.see("no other picture", `document.images.length === 1 && !document.title.includes("owned")`)
 

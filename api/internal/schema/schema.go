@@ -1,6 +1,6 @@
 // Package schema says as JSON Schema what encoding/json makes of Go types, for the description of the API.
 //
-// It knows types alone, no values and no API. The one rule: what it says of a type is what the encoder writes, also where that is null.
+// It knows types and the notes that it is given, and no API. The one rule: what it says of a type is what the encoder writes, also where that is null.
 package schema
 
 import (
@@ -15,8 +15,33 @@ import (
 // Schema is one schema, ready to be encoded.
 type Schema map[string]any
 
+// Note is what a type or a field does not say of itself.
+type Note struct {
+	About    string    `json:"about,omitempty"`
+	Values   []string  `json:"values,omitempty"` // all that a string may have
+	Range    []float64 `json:"-"`                // the least and the largest number
+	Optional bool      `json:"-"`                // a field may be left out, although the encoder writes it
+	NotNull  bool      `json:"-"`                // a field is never null, although its type allows that
+}
+
+// addTo returns s with the note in it.
+func (n Note) addTo(s Schema) Schema {
+	if n.About != "" {
+		s["description"] = n.About
+	}
+	if len(n.Values) > 0 {
+		s["enum"] = n.Values
+	}
+	if len(n.Range) == 2 {
+		s["minimum"], s["maximum"] = n.Range[0], n.Range[1]
+	}
+	return s
+}
+
 // Set holds the schemas of named structs, which refer to one another by name. The zero Set is ready.
 type Set struct {
+	Notes map[string]Note // by "Type" and "Type.Field", with the names that Go has
+
 	named map[string]Schema
 	types map[string]reflect.Type // by the same names
 }
@@ -46,7 +71,7 @@ func (s *Set) Of(t reflect.Type) Schema {
 	case reflect.Bool:
 		return Schema{"type": "boolean"}
 	case reflect.String:
-		return Schema{"type": "string"}
+		return s.Notes[t.Name()].addTo(Schema{"type": "string"})
 	case reflect.Float32, reflect.Float64:
 		return Schema{"type": "number"}
 	case reflect.Int, reflect.Int8, reflect.Int16, reflect.Int32, reflect.Int64:
@@ -93,7 +118,7 @@ func (s *Set) object(t reflect.Type) Schema {
 			s.named, s.types = map[string]Schema{}, map[string]reflect.Type{}
 		}
 		s.named[name], s.types[name] = nil, t // a type may have itself in it
-		s.named[name] = s.fields(t)
+		s.named[name] = s.Notes[name].addTo(s.fields(t))
 	}
 	return Schema{"$ref": "#/components/schemas/" + name}
 }
@@ -117,13 +142,15 @@ func (s *Set) collect(t reflect.Type, properties map[string]Schema, required *[]
 		case name == "":
 			name = f.Name
 		}
-		one := s.Of(f.Type)
-		if strings.Contains(options, "omitempty") || strings.Contains(options, "omitzero") {
+		one, note := s.Of(f.Type), s.Notes[t.Name()+"."+f.Name]
+		omitted := strings.Contains(options, "omitempty") || strings.Contains(options, "omitzero")
+		if omitted || note.NotNull {
 			one = present(one)
-		} else {
+		}
+		if !omitted && !note.Optional {
 			*required = append(*required, name)
 		}
-		properties[name] = one
+		properties[name] = note.addTo(one)
 	}
 }
 

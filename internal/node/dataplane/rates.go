@@ -98,6 +98,7 @@ func rateOf(before, now *plan.Totals, span plan.Span, elapsed time.Duration) api
 	p := api.Pace{
 		Requests: per(now.Requests, before.Requests), Failed: per(now.Failed(), before.Failed()),
 		BytesIn: per(now.BytesIn, before.BytesIn), BytesOut: per(now.BytesOut, before.BytesOut),
+		Responses: statusClasses(func(class int) float64 { return per(now.Status[class], before.Status[class]) }),
 	}
 	if t := now.Times[span]; t != nil {
 		recent := *t
@@ -107,6 +108,11 @@ func rateOf(before, now *plan.Totals, span plan.Span, elapsed time.Duration) api
 		p.P50Ms, p.P99Ms = millis(recent.Quantile(0.5)), millis(recent.Quantile(0.99))
 	}
 	return p
+}
+
+// statusClasses has the value of each class of status, by its first digit.
+func statusClasses(of func(class int) float64) api.StatusClasses {
+	return api.StatusClasses{Status2xx: of(2), Status3xx: of(3), Status4xx: of(4), Status5xx: of(5)}
 }
 
 // dropAlarmFor is how long the alarm about dropped lines of the access log lasts.

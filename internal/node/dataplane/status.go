@@ -105,6 +105,7 @@ func (p *Plane) addTraffic(r *Status, c *config.Config) {
 				sr.RampPercent = s.Ramp
 			}
 			sr.Agent, sr.Errors = v.Wish.String(), failures(s.Totals)
+			sr.Responses = statusClasses(func(class int) float64 { return float64(s.Status[class]) })
 			for _, f := range s.Failures {
 				sr.Failures += f
 			}

@@ -11,7 +11,8 @@ const many = 12;
 const tones = { up: "good", unchecked: "good", partly: "warn", down: "bad", unknown: "warn", drain: "rest", disabled: "none" };
 const words = { up: "up", unchecked: "not checked", partly: "down for some nodes", down: "down", unknown: "unknown", drain: "drained", disabled: "disabled" };
 
-const troubled = (s) => tones[s.state] !== "good" || s.seen.some((n) => n.ejected_until && !n.ejected_until.startsWith("0001"));
+const erring = (s) => s.pace.responses?.["5xx"] > 0;
+const troubled = (s) => tones[s.state] !== "good" || erring(s) || s.seen.some((n) => n.ejected_until && !n.ejected_until.startsWith("0001"));
 const usable = (s) => tones[s.state] === "good" || s.state === "partly";
 
 let latest;
@@ -27,6 +28,9 @@ function why(s) {
   }
   return [...said].map(([reason, nodes]) => (nodes.length === s.seen.length ? reason : `${reason} (${list(nodes)})`)).join("; ");
 }
+
+// responses are those of the last seconds by class of status, without the classes that have none.
+const responses = (s) => Object.entries(s.pace.responses ?? {}).filter(([, n]) => n > 0).map(([kind, n]) => `${kind} ${rate(n)}/s`).join(" · ");
 
 const change = (s, body, data) => ask("POST", withReason(at("servers", s.backend, s.name), data), body);
 
@@ -49,11 +53,12 @@ function server() {
   const address = el("span", { class: "soft" });
   const state = badge();
   const reason = el("span", { class: "note" });
+  const classes = el("span", { class: "note" });
   const weight = may("operator") ? el("button", { type: "button", class: "small quiet", onclick: () => weigh(is) }) : el("span");
   const cells = [0, 1, 2, 3].map((i) => el("td", { role: "cell", class: i ? "n roomy" : "n flow" }));
   const act = el("button", { type: "button", class: "small", onclick: () => turn(act, is) }, el("span"), el("span", { class: "unseen" }));
   // The roles are said, because on a narrow screen the rows are no table to the browser any more.
-  const row = el("tr", { role: "row" }, el("th", { scope: "row", role: "rowheader" }, name, address), el("td", { role: "cell", class: "state" }, state.el, reason), el("td", { role: "cell", class: "n weight" }, weight), ...cells, may("operator") ? el("td", { role: "cell", class: "act" }, act) : null);
+  const row = el("tr", { role: "row" }, el("th", { scope: "row", role: "rowheader" }, name, address), el("td", { role: "cell", class: "state" }, state.el, reason, classes), el("td", { role: "cell", class: "n weight" }, weight), ...cells, may("operator") ? el("td", { role: "cell", class: "act" }, act) : null);
   return {
     el: row,
     update(s) {
@@ -65,10 +70,12 @@ function server() {
       const said = why(s);
       text(reason, said);
       reason.hidden = !said;
+      text(classes, responses(s));
+      classes.hidden = !responses(s);
       text(weight, s.weight);
       set(weight, "aria-label", `Weight of ${s.backend}/${s.name}: ${s.weight}`);
       set(weight, "data-set", s.weight_set);
-      [rate(s.pace.requests), millis(s.pace.p99_ms), rate(s.pace.failed), s.active].forEach((v, i) => text(cells[i], v));
+      [rate(s.pace.requests), millis(s.pace.p99_ms), rate(s.pace.failed), s.max_connections ? `${s.active} (max ${s.max_connections})` : s.active].forEach((v, i) => text(cells[i], v));
       text(act.firstChild, s.admin === "enabled" ? "Drain" : "Enable");
       text(act.lastChild, ` ${s.backend}/${s.name}`);
     },
@@ -95,6 +102,7 @@ function backend(first) {
       const all = b.servers.length;
       state.update(b.panic?.length ? "bad" : n === all ? "good" : n ? "warn" : "bad", `${n} of ${plural(all, "server")}`);
       const notes = [b.balance.replaceAll("_", " "), b.sticky, b.check ? "checked by " + b.check : "not checked"];
+      if (b.servers[0]?.waiting) notes.unshift(plural(b.servers[0].waiting, "client") + " in the queue");
       if (b.panic?.length) notes.unshift("too few are healthy, so requests go to all of them on " + list(b.panic));
       text(about, notes.filter(Boolean).join(" · "));
       shown = b.shown;

@@ -1,0 +1,200 @@
+package api
+
+import (
+	"errors"
+	"fmt"
+	"net/http"
+	"net/netip"
+	"regexp"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/skeinlb/skein/config"
+	"github.com/skeinlb/skein/internal/redact"
+	"github.com/skeinlb/skein/state"
+)
+
+// NewServer adds a server to a backend of the configuration.
+type NewServer struct {
+	Address string `json:"address"`          // as in the configuration: "198.51.100.23:8080"
+	Weight  int    `json:"weight,omitempty"` // 1 to 256; 0: that of the backend
+}
+
+// ServerEdited is the answer when a server is added to the configuration or removed from it.
+type ServerEdited struct {
+	Revision uint64        `json:"revision"` // that has the change; if nothing was changed, the current one
+	BasedOn  uint64        `json:"based_on"` // the revision before
+	Changes  []Change      `json:"changes"`
+	Notes    string        `json:"notes,omitempty"`
+	Nodes    []NodeApplied `json:"nodes"` // whether each node runs the revision
+}
+
+// serverEdit is the addition or removal of a server in the text of the configuration.
+type serverEdit struct {
+	key  state.ServerKey
+	verb string                            // "added" or "removed"
+	done func(*config.Backend) string      // why there is nothing to do; "": there is
+	edit func(text []byte) ([]byte, error) // returns the new text
+}
+
+func serverKeyIn(r *http.Request) state.ServerKey {
+	return state.ServerKey{Backend: r.PathValue("backend"), Server: r.PathValue("server")}
+}
+
+func (s *Server) putServer(w http.ResponseWriter, r *http.Request) error {
+	var req NewServer
+	if err := decode(r.Body, &req); err != nil {
+		return err
+	}
+	k := serverKeyIn(r)
+	switch {
+	case req.Address == "":
+		return errorf(CodeBadRequest, "", "address is missing")
+	case req.Weight < 0 || req.Weight > 256:
+		return errorf(CodeBadRequest, "", "weight %d is not between 1 and 256", req.Weight)
+	case redact.Contains(k.Server + " " + req.Address): // propose does not look into the text.
+		return errCredential
+	}
+	address := req.Address
+	if a, err := netip.ParseAddrPort(address); err == nil {
+		address = a.String()
+	}
+	return s.editServers(w, r, serverEdit{
+		key: k, verb: "added",
+		done: func(b *config.Backend) string {
+			if is := b.Server(k.Server); is == nil || !strings.EqualFold(is.Where(), address) || req.Weight != 0 && req.Weight != is.Weight {
+				return ""
+			}
+			return fmt.Sprintf("server %s has the address %s", k, address)
+		},
+		edit: func(text []byte) ([]byte, error) {
+			return config.AddServer(text, k.Backend, k.Server, req.Address, req.Weight)
+		},
+	})
+}
+
+func (s *Server) deleteServer(w http.ResponseWriter, r *http.Request) error {
+	k := serverKeyIn(r)
+	return s.editServers(w, r, serverEdit{
+		key: k, verb: "removed",
+		done: func(b *config.Backend) string {
+			if b.PoolOf(k.Server) != nil { // It is there, and only its name's records can remove it.
+				return ""
+			}
+			var names []string
+			for _, srv := range b.Servers {
+				names = append(names, k.Backend+"/"+srv.Name)
+			}
+			return absent("server", k.String(), names)
+		},
+		edit: func(text []byte) ([]byte, error) { return config.RemoveServer(text, k.Backend, k.Server) },
+	})
+}
+
+// editServers makes an edit in the newest text, however often other revisions come between.
+func (s *Server) editServers(w http.ResponseWriter, r *http.Request, e serverEdit) error {
+	ctx := r.Context()
+	select { // Edits through this node take turns, so that only those of other nodes make it begin again.
+	case s.editing <- struct{}{}:
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+	done, err := s.tryEdit(r, e)
+	for refused := (*state.Refusal)(nil); errors.As(err, &refused) && errors.Is(err, state.ErrStaleRevision) && ctx.Err() == nil; {
+		s.viewAt(ctx, refused.Result.Revision)
+		done, err = s.tryEdit(r, e)
+	}
+	<-s.editing
+	if err != nil {
+		return err
+	}
+	if done.Revision != done.BasedOn {
+		for a := range s.everyoneApplied(ctx, done.Revision) {
+			done.Nodes = append(done.Nodes, a)
+		}
+	}
+	return answer(w, done)
+}
+
+func (s *Server) tryEdit(r *http.Request, e serverEdit) (ServerEdited, error) {
+	ctx := r.Context()
+	reached, err := s.reached(ctx, func(v *state.View) string {
+		if v.Config == nil || v.Config.Backend(e.key.Backend) == nil || v.Unconfirmed != nil {
+			return ""
+		}
+		return e.done(v.Config.Backend(e.key.Backend))
+	})
+	v := s.opts.Views.Get()
+	done := ServerEdited{Revision: v.Revision.Number, BasedOn: v.Revision.Number, Changes: []Change{}, Nodes: []NodeApplied{}}
+	if reached || err != nil {
+		return done, err
+	}
+	text, err := e.edit(v.Revision.Text)
+	if err != nil {
+		hint := "`skein server list` shows all; `skein show > FILE` and `skein apply FILE` change the rest"
+		if c := confirmationOf(v); c != nil {
+			hint = pendingNote(c)
+		}
+		return done, errorf(CodeConflict, hint, "%v", err)
+	}
+	conf, _, err := s.validate(ctx, "configuration", string(text))
+	if err != nil {
+		return done, err
+	}
+	message := fmt.Sprintf("server %s %s", e.key, e.verb)
+	if why := MessageOf(ctx); why != "" {
+		message += ": " + why
+	}
+	res, err := s.propose(withoutMessage(ctx), state.SetConfig{
+		Text: conf.Text, Scope: state.ScopeOf(conf), Message: message, Author: s.author(r), At: time.Now(), BasedOn: done.BasedOn,
+	})
+	if err != nil {
+		return done, err
+	}
+	s.opts.Log.Info("configuration committed", "revision", res.Revision, "was", done.BasedOn, "by", s.author(r), "message", message)
+	done.Revision, done.Changes, done.Notes = res.Revision, Changes(v.Config, conf), s.commitNotes(ctx, v, conf, res, false)
+	return done, nil
+}
+
+// editedServer matches the history's entry for a serverEdit.
+var editedServer = regexp.MustCompile(`^configuration: server ([^/ ]+)/([^ ]+) (added|removed)(?:: (.*))?$`)
+
+// driftNotes names the commands that have changed the text since a file was last applied, and whose
+// change conf would undo.
+func driftNotes(v *state.View, changes []Past, conf *config.Config) (notes []string) {
+	where := func(c *config.Config, k state.ServerKey) string {
+		if b := c.Backend(k.Backend); b != nil && b.Server(k.Server) != nil {
+			return b.Server(k.Server).Where()
+		}
+		return ""
+	}
+	seen := map[state.ServerKey]bool{}
+	for _, p := range changes {
+		if p.Revision == 0 || p.What == "configuration confirmed" || v.Config == nil {
+			continue
+		}
+		who := fmt.Sprintf("by %s at %s UTC (revision %d)", p.By, p.At.UTC().Format(time.DateTime), p.Revision)
+		m := editedServer.FindStringSubmatch(p.What)
+		if m == nil {
+			if !strings.HasPrefix(p.What, "configuration: back to revision ") {
+				break
+			}
+			if undone, ok := v.FormerRevision(p.Revision - 1); ok && p.Revision == v.Revision.Number && slices.Equal(undone.Text, conf.Text) {
+				notes = append(notes, fmt.Sprintf("this is the text of revision %d, which was rolled back %s", undone.Number, who))
+			}
+			continue
+		}
+		k := state.ServerKey{Backend: m[1], Server: m[2]}
+		if now := where(v.Config, k); !seen[k] && (now != "") == (m[3] == "added") && now != where(conf, k) {
+			command := map[string]string{"added": "`skein server add`", "removed": "`skein server remove`"}[m[3]]
+			note := fmt.Sprintf("this undoes %s of %s %s", command, k, who)
+			if m[4] != "" {
+				note += ": " + m[4]
+			}
+			notes = append(notes, note)
+		}
+		seen[k] = true
+	}
+	return notes
+}

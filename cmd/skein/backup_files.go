@@ -1,0 +1,195 @@
+package main
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"maps"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/skeinlb/skein/api"
+	"github.com/skeinlb/skein/internal/backup"
+)
+
+// backupSummary is what a backup has, without keys and values.
+type backupSummary struct {
+	File           string    `json:"file"`
+	Error          string    `json:"error,omitempty"` // why it cannot be opened
+	At             time.Time `json:"at,omitzero"`
+	Node           string    `json:"node,omitempty"`
+	Version        string    `json:"version,omitempty"`
+	Revision       uint64    `json:"revision"`
+	RuntimeChanges int       `json:"runtime_changes"`
+	Certificates   []string  `json:"certificates"`
+	Secrets        []string  `json:"secrets"`
+	Users          []string  `json:"users"`
+}
+
+func summarizeBackup(file string, b *api.Backup) backupSummary {
+	s := backupSummary{
+		File: file, At: b.At, Node: b.Node, Version: b.Version, Revision: b.Revision.Number, RuntimeChanges: len(b.Servers),
+		Certificates: append([]string{}, slices.Concat(
+			names(b.Imported, func(c api.BackupCertificate) string { return c.Name }),
+			names(b.Managed, func(c api.BackupManaged) string { return c.Name }))...),
+		Secrets: append([]string{}, names(b.Secrets, func(s api.BackupSecret) string { return s.Name })...),
+		Users:   append([]string{}, names(b.Users, func(u api.BackupUser) string { return u.Name })...),
+	}
+	for _, l := range b.Lists {
+		s.RuntimeChanges += len(l.Add) + len(l.Remove)
+	}
+	for _, m := range b.Maps {
+		s.RuntimeChanges += len(m.Set) + len(m.Remove)
+	}
+	return s
+}
+
+// loadBackup reads and decrypts a backup. It needs no agent.
+func (c *cli) loadBackup(ctx context.Context, path, passphraseFile string) (*api.Backup, error) {
+	name, sealed, err := c.readBackup(path)
+	if err != nil {
+		return nil, err
+	}
+	with, err := c.keyOf(ctx, path, sealed, passphraseFile)
+	if err != nil {
+		return nil, err
+	}
+	return openBackup(name, sealed, with)
+}
+
+func (c *cli) backupVerifyCommand() *cobra.Command {
+	var from string
+	cmd := &cobra.Command{
+		Use:   "verify FILE",
+		Short: "Check that a backup can be restored, without a cluster",
+		Long: `Check that a backup can be restored. The command decrypts the whole file, reads its configuration, and checks that every certificate
+has its key and that everything the configuration names is there. It needs no agent. With "-" as FILE it reads standard input.`,
+		Args: args("FILE"),
+		RunE: func(cmd *cobra.Command, a []string) error {
+			b, err := c.loadBackup(cmd.Context(), a[0], from)
+			if err != nil {
+				return err
+			}
+			if err := b.Verify(); err != nil {
+				return failf("use another backup", "%s cannot be restored: %s", a[0], clean(err.Error()))
+			}
+			s := summarizeBackup(a[0], b)
+			return c.show(view{
+				doc: s,
+				draw: func(bool) {
+					fmt.Fprintf(c.out, "%s is complete: revision %d, %s, %s, %s, %s\n", s.File, s.Revision, count(len(s.Certificates), "certificate"),
+						count(len(s.Secrets), "secret"), count(len(s.Users), "user"), count(s.RuntimeChanges, "runtime change"))
+				},
+				names: func() []string { return []string{s.File} },
+			})
+		},
+	}
+	cmd.Flags().StringVar(&from, "passphrase-file", "", passphraseFileUsage)
+	return cmd
+}
+
+func (c *cli) backupListCommand() *cobra.Command {
+	var from string
+	cmd := &cobra.Command{
+		Use:   "list [FILE|DIRECTORY...]",
+		Short: "List backups and what they contain, without a cluster",
+		Long: `List backups and what they contain, without keys and values. Of a directory it lists the files that end in .age. Without an
+argument it lists the backups that this node has made before upgrades. It needs no agent.
+
+The exit code is 2 if one of the files cannot be opened.`,
+		Args: args("[FILE|DIRECTORY]..."),
+		RunE: func(cmd *cobra.Command, a []string) error {
+			if len(a) == 0 {
+				a = []string{filepath.Join(c.dataDir, "backups")}
+			}
+			all, problems := []backupSummary{}, map[string]error{}
+			for _, path := range a {
+				files := []string{path}
+				if isDirectory(path) {
+					var err error
+					if files, err = backup.Files(path); err != nil {
+						return failed(err)
+					}
+				}
+				for _, file := range files {
+					b, err := c.loadBackup(cmd.Context(), file, from)
+					if err != nil {
+						problems[file], b = err, &api.Backup{}
+					}
+					s := summarizeBackup(file, b)
+					s.Error = says(err)
+					all = append(all, s)
+				}
+				if err := cmd.Context().Err(); err != nil {
+					return err
+				}
+			}
+			if len(problems) > 0 && len(problems) == len(all) {
+				return problems[slices.Min(slices.Collect(maps.Keys(problems)))]
+			}
+			err := c.show(view{
+				doc: struct {
+					Backups []backupSummary `json:"backups"`
+				}{all},
+				draw:  func(wide bool) { c.drawBackups(all, wide) },
+				names: func() []string { return names(all, func(s backupSummary) string { return s.File }) },
+			})
+			if len(problems) > 0 {
+				return cmp.Or(err, error(silent(exitDifference)))
+			}
+			return err
+		},
+	}
+	cmd.Flags().StringVar(&from, "passphrase-file", "", passphraseFileUsage)
+	return cmd
+}
+
+func (c *cli) drawBackups(all []backupSummary, wide bool) {
+	if len(all) == 0 {
+		fmt.Fprintln(c.out, "there are no backups")
+		return
+	}
+	some := func(names []string) string {
+		if wide {
+			return clean(strings.Join(names, ", "))
+		}
+		return clean(few(names, 3))
+	}
+	t := newTable("FILE", "MADE", "NODE", "REVISION", "RUNTIME", "CERTIFICATES", "SECRETS", "USERS")
+	for _, s := range all {
+		if s.Error != "" {
+			t.row(clean(s.File), toned(bad, "unreadable"), "", "", "", "", "", "")
+			fmt.Fprintln(c.errOut, clean(s.Error))
+			continue
+		}
+		t.row(clean(s.File), s.At.Local().Format(time.DateTime), clean(s.Node), s.Revision, s.RuntimeChanges, some(s.Certificates), some(s.Secrets), some(s.Users))
+	}
+	c.drawTable(t)
+}
+
+func isDirectory(path string) bool {
+	info, err := os.Stat(path)
+	return err == nil && info.IsDir()
+}
+
+// storeBackup writes a backup to a file, into a directory or, for "-", to standard output. It
+// returns the name of the file.
+func (c *cli) storeBackup(to string, b *api.Backup, sealed []byte, keep int) (string, error) {
+	switch {
+	case to == "-":
+		_, err := c.out.Write(sealed)
+		return to, err
+	case isDirectory(to):
+		path, err := backup.Store(to, b, sealed, keep)
+		if err != nil {
+			return "", failed(err)
+		}
+		return path, nil
+	}
+	return to, createFile(to, sealed, 0o600)
+}

@@ -1,0 +1,86 @@
+package main
+
+import (
+	"bytes"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/skeinlb/skein/api"
+	"github.com/skeinlb/skein/internal/backup"
+)
+
+func TestBackupsAreVerifiedAndListedWithoutACluster(t *testing.T) {
+	enterFiles(t)
+	text, err := os.ReadFile("https.hcl")
+	if err != nil {
+		t.Fatal(err)
+	}
+	chain, _ := os.ReadFile("shop.pem")
+	key, _ := os.ReadFile("shop.key")
+	with := func(key []byte) []api.BackupCertificate {
+		return []api.BackupCertificate{{Name: "shop", Pairs: []api.BackupPair{{Algorithm: "ecdsa", Chain: string(chain), Key: string(key)}}}}
+	}
+	w := &world{t: t}
+	for i, c := range []struct {
+		certificates []api.BackupCertificate
+		want         string
+	}{
+		{with(key), "is complete: revision 3, 1 certificate"},
+		{nil, `cannot be restored: there is no certificate "shop"`},
+		{with(chain), `cannot be restored: certificate "shop"`},
+	} {
+		b := &api.Backup{Format: 1, At: time.Unix(int64(i), 0), Revision: api.Revision{Number: 3}, Text: string(text), Imported: c.certificates}
+		path, err := backup.Keep("backups", b)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if got := w.run("skein backup verify " + path); !strings.Contains(got, c.want) {
+			t.Errorf("got %s, want %s", got, c.want)
+		}
+	}
+	if err := os.WriteFile("backups/cut.age", []byte("age-encryption.org/v1\n-> X25519 "), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	if got := w.run("skein backup list backups"); strings.Count(got, " shop ") != 2 || !strings.Contains(got, "unreadable") || !strings.HasSuffix(got, "exit 2\n") {
+		t.Errorf("got\n%s", got)
+	}
+}
+
+func TestOnlyOldBackupsAreRemovedFromADirectory(t *testing.T) {
+	dir := t.TempDir()
+	if err := os.WriteFile(filepath.Join(dir, "0-revision-of-mine.age"), nil, 0o600); err != nil {
+		t.Fatal(err)
+	}
+	var newest string
+	for _, second := range []int64{10, 11, 12, 5} { // The clock is set back at last.
+		var err error
+		if newest, err = new(cli).storeBackup(dir, &api.Backup{At: time.Unix(second, 0)}, []byte("x"), 2); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if files, _ := backup.Files(dir); len(files) != 3 || files[1] != newest || !strings.Contains(files[2], "000012") {
+		t.Errorf("got %v", files)
+	}
+}
+
+func TestTheEnvironmentNamesTheAgentUnlessAFlagDoes(t *testing.T) {
+	enterFiles(t)
+	synctest.Test(t, func(t *testing.T) {
+		for line, want := range map[string]string{
+			"status":                    "error: there is no token in SKEIN_TOKEN",
+			"status --socket none.sock": "no agent on none.sock",
+			"check edge.hcl":            "edge.hcl is valid",
+		} {
+			var out bytes.Buffer
+			env := map[string]string{"SKEIN_ADDRESS": "https://127.0.0.1:7943", "SKEIN_TOKEN": "wrong"}
+			c := &cli{out: &out, errOut: &out, env: func(name string) string { return env[name] }}
+			if c.run(t.Context(), strings.Fields(line)); !strings.Contains(out.String(), want) {
+				t.Errorf("%s: got %q, want %q", line, &out, want)
+			}
+		}
+	})
+}

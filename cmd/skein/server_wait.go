@@ -1,0 +1,133 @@
+package main
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/skeinlb/skein/api"
+	"github.com/skeinlb/skein/config"
+)
+
+// serverPoll is the time between two questions about the servers that a command waits for.
+const serverPoll = 250 * time.Millisecond
+
+// serverWait waits until a change of servers has had its effect on every node.
+type serverWait struct {
+	on      bool
+	timeout time.Duration
+	enable  bool // it waits for health; otherwise for the end of all requests
+
+	begin  time.Time
+	notice map[string]time.Duration // by backend: how long its check may take to find a server down
+}
+
+func (w *serverWait) addFlags(cmd *cobra.Command) {
+	usage := "return when the servers have no requests or connections left"
+	if w.enable {
+		usage = "return when every node has found the servers healthy"
+	}
+	cmd.Flags().BoolVar(&w.on, "wait", false, usage)
+	cmd.Flags().DurationVar(&w.timeout, "timeout", 5*time.Minute, "how long --wait may take; then the exit code is 2")
+}
+
+func (w *serverWait) check(cmd *cobra.Command) error {
+	if cmd.Flags().Changed("timeout") && (!w.on || w.timeout <= 0) {
+		return usagef("use for example --wait --timeout 2m", "--timeout needs --wait, and a time above 0")
+	}
+	return nil
+}
+
+// run waits, and updates servers to their last known state.
+func (w *serverWait) run(ctx context.Context, c *cli, servers []api.ServerStatus) error {
+	w.begin = c.now()
+	ctx, cancel := context.WithTimeout(ctx, w.timeout)
+	defer cancel()
+	defer c.progress("waiting for the servers").stop()
+	var index uint64 // of the log, with the change
+	why, calm := "the agent does not answer", 0
+	for {
+		s, err := w.look(ctx, c)
+		if err == nil {
+			if index == 0 {
+				index = s.AsOf.Index
+			}
+			if why = w.pending(s, servers, index, c.now()); why != "" {
+				calm = 0
+			} else if calm++; calm == 2 { // The engine follows the log a moment later.
+				return nil
+			}
+		}
+		select {
+		case <-time.After(serverPoll):
+		case <-ctx.Done():
+			if ctx.Err() == context.Canceled {
+				return ctx.Err()
+			}
+			if why == "" {
+				return nil
+			}
+			return &refusal{code: exitDifference, what: fmt.Sprintf("after %v, %s", w.timeout, clean(why)), hint: "the change stays in force; `skein server list` shows the servers"}
+		}
+	}
+}
+
+// look returns the status. The first time, it also reads the health checks.
+func (w *serverWait) look(ctx context.Context, c *cli) (*api.Status, error) {
+	if w.enable && w.notice == nil {
+		doc, err := c.node().Config(ctx)
+		if err != nil {
+			return nil, err
+		}
+		w.notice = map[string]time.Duration{}
+		if conf, _ := config.Parse("stored", []byte(doc.Text)); conf != nil {
+			for _, b := range conf.Backends {
+				if k := b.Check; k != nil {
+					w.notice[b.Name] = time.Duration(k.Fall)*k.Interval + k.Timeout
+				}
+			}
+		}
+	}
+	return c.node().Status(ctx)
+}
+
+// pending says what is still waited for; "": nothing.
+func (w *serverWait) pending(s *api.Status, servers []api.ServerStatus, index uint64, now time.Time) (why string) {
+	for _, n := range s.Nodes {
+		if n.Alive && n.Role == config.Balancer.String() && (n.Report == nil || n.Report.Raft.AppliedIndex < index) {
+			return n.Name + " has not confirmed the change"
+		}
+	}
+	current := map[string]api.ServerStatus{}
+	for _, b := range s.Backends {
+		for _, srv := range b.Servers {
+			current[serverName(srv)] = srv
+		}
+	}
+	for i := range servers {
+		name := serverName(servers[i])
+		srv, known := current[name]
+		if !known {
+			return name + " is not in the configuration any more"
+		}
+		servers[i] = srv
+		switch {
+		case (srv.Admin == "enabled") != w.enable:
+			why = fmt.Sprintf("%s has been set to %s by %s", name, srv.Admin, srv.AdminBy)
+		case !w.enable && srv.Active > 0:
+			why = fmt.Sprintf("%s still has %d requests or connections", name, srv.Active)
+		case !w.enable:
+		case srv.State != api.ServerUp && srv.State != api.ServerUnchecked:
+			why = fmt.Sprintf("%s is %s%s", name, srv.State, whyDown(&srv))
+		case slices.ContainsFunc(srv.Seen, func(n api.Seen) bool {
+			// A result from before a restart of the server stands until its check has had time to fail.
+			return n.Pending || n.Since.Before(w.begin) && now.Sub(w.begin) < w.notice[srv.Backend]
+		}):
+			why = name + " has not been checked long enough"
+		}
+	}
+	return why
+}
