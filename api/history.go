@@ -92,13 +92,14 @@ func (s *Server) postConfirm(w http.ResponseWriter, r *http.Request) error {
 		return err
 	}
 	if reached, err := s.reached(r.Context(), func(v *state.View) string {
-		// After an undo, the caller meant the revision that is gone.
-		undone := strings.HasSuffix(v.Revision.Message, "was not confirmed in time")
-		return when(number > 0 && number == v.Revision.Number && v.Unconfirmed == nil && !undone, "revision %d needs no confirmation", number)
+		return when(number > 0 && number == v.Revision.Number && v.Unconfirmed == nil && !isUndo(v.Revision), "revision %d needs no confirmation", number)
 	}); err != nil {
 		return err
 	} else if reached {
 		return answer(w, revisionOf(s.opts.Views.Get()))
+	}
+	if now := s.opts.Views.Get().Revision; number == now.Number && isUndo(now) { // The caller meant the revision that is gone.
+		return errorf(CodeBadRequest, "apply it again", "it is too late: the cluster has gone %s", now.Message)
 	}
 	by := s.author(r)
 	if _, err := s.propose(r.Context(), state.Confirm{Revision: number, By: by, At: time.Now()}); err != nil {
@@ -106,6 +107,11 @@ func (s *Server) postConfirm(w http.ResponseWriter, r *http.Request) error {
 	}
 	s.opts.Log.Info("configuration confirmed", "revision", number, "by", by)
 	return answer(w, revisionOf(s.opts.Views.Get()))
+}
+
+// isUndo reports whether the leader has made a revision, because the one before was not confirmed.
+func isUndo(r state.ConfigRevision) bool {
+	return strings.HasSuffix(r.Message, "was not confirmed in time")
 }
 
 // confirmationOf says what a view waits for, by the clock of who applied.

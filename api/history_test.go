@@ -93,3 +93,14 @@ func TestTheMessageOfARevisionIsBounded(t *testing.T) {
 		}
 	})
 }
+
+// A playbook that confirms too late must fail, although nothing waits for a confirmation any more.
+func TestAConfirmationAfterTheUndoIsAnError(t *testing.T) {
+	c := apitest.New(t, "lb1")
+	undo := setConfig(t, c, smallSite)
+	undo.Message = "back to revision 1: revision 2 was not confirmed in time"
+	c.Must(t, undo)
+	if _, err := c.Client(t, "lb1").Confirm(t.Context(), 1); err == nil || !strings.Contains(err.Error(), "too late") {
+		t.Errorf("got %v, want a refusal", err)
+	}
+}

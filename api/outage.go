@@ -19,6 +19,8 @@ func canCauseOutage(cmd state.Command) bool {
 	switch c := cmd.(type) {
 	case state.Annotated:
 		return canCauseOutage(c.Command)
+	case state.SetServer:
+		return c.State != state.Enabled || c.Weight != nil
 	case state.PutUser, state.RemoveUser, state.EndSession, state.PutUserToken, state.RemoveUserToken,
 		state.Confirm, state.RecordEvents, state.PutAccount, state.PutManaged,
 		state.PutSecret, state.RemoveSecret, state.RevertSecret, // The engine checks the value.

@@ -22,6 +22,7 @@ import (
 	"github.com/skeinlb/skein/config"
 	"github.com/skeinlb/skein/internal/inputfile"
 	"github.com/skeinlb/skein/internal/logline"
+	"github.com/skeinlb/skein/internal/redact"
 )
 
 // cli is one invocation of the command: where it reads and writes, and the flags that every verb has.
@@ -261,6 +262,8 @@ func (c *cli) connect() error {
 	switch {
 	case c.cl != nil:
 		return nil
+	case redact.Contains(c.address): // It would be looked up in the DNS.
+		return usagef("give the token with --token-file or SKEIN_TOKEN", "the address has a token in it")
 	case c.address != "" && c.socket != "":
 		return usagef("use only one of them", "--socket and --address name two different agents")
 	case client.IsAdmin(c.address):

@@ -17,6 +17,7 @@ import (
 	"github.com/skeinlb/skein/api/client"
 	"github.com/skeinlb/skein/config"
 	"github.com/skeinlb/skein/internal/node"
+	"github.com/skeinlb/skein/internal/redact"
 )
 
 // clusterJoinCommand is `skein cluster join`.
@@ -35,6 +36,9 @@ already stays one, whatever the token.`,
 		RunE: func(cmd *cobra.Command, a []string) error {
 			if token == "" {
 				return usagef("type `skein cluster token` on a node of the cluster to get one", "`skein cluster join` needs --token")
+			}
+			if redact.Contains(a[0]) { // It would be looked up in the DNS.
+				return usagef("usage: "+cmd.UseLine(), "ADDRESS is a token")
 			}
 			host.named = cmd.Flags().Changed("config")
 			at := strings.TrimSpace(a[0])

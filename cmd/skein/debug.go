@@ -18,6 +18,7 @@ import (
 	"github.com/skeinlb/skein/api/client"
 	"github.com/skeinlb/skein/internal/evidence"
 	"github.com/skeinlb/skein/internal/node"
+	"github.com/skeinlb/skein/internal/redact"
 )
 
 // bundleTimeout bounds what one node may take.
@@ -157,6 +158,9 @@ func (b *bundle) add(from string, f api.DebugFile) {
 	f.Name = path.Join(from, path.Join("/", f.Name))
 	if f.Error != "" {
 		b.missing = append(b.missing, f.Name+": "+f.Error)
+	}
+	if !strings.HasSuffix(f.Name, ".gz") { // An older agent does not do this itself.
+		f.Text = []byte(redact.Text(string(f.Text)))
 	}
 	if len(f.Text) > 0 {
 		b.files = append(b.files, f)
