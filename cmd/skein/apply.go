@@ -117,7 +117,7 @@ if somebody else has applied another configuration.`,
 // not. within is the time of --confirm.
 func worthAnotherTry(st *api.Status, rev uint64, within time.Duration) string {
 	// Below level 5, the undo of a second unconfirmed revision would restore the same text.
-	if st.Confirmation != nil && (within == 0 || st.Cluster.Level >= 5) {
+	if st.Confirmation != nil && (within == 0 || st.Cluster.Level >= undoLevel) {
 		return "it is not confirmed"
 	}
 	if st.Confirmation == nil && slices.ContainsFunc(st.Nodes, func(n api.NodeStatus) bool {

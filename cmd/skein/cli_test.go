@@ -183,6 +183,9 @@ func (w *world) change(line string) {
 		w.cluster.Nodes[f[1]].Set(func(n *apitest.World) { n.Refuse = rest(2) })
 	case "lenient": // NODE: its engine takes a configuration without frontends
 		w.cluster.Nodes[f[1]].Set(func(n *apitest.World) { n.AcceptsEmpty = true })
+	case "level": // NODE LEVEL: that its agent reports
+		level, _ := strconv.Atoi(f[2])
+		w.cluster.Nodes[f[1]].Set(func(n *apitest.World) { n.Level = level })
 	case "idle": // BACKEND/SERVER DURATION: after so long it has no requests on any node
 		d, _ := time.ParseDuration(f[2])
 		from := time.Now().Add(d)

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -15,6 +16,9 @@ import (
 
 // changeTimeout is the time that the agent has for a small change.
 const changeTimeout = 15 * time.Second
+
+// undoLevel is the level from which agents judge changes, and the cluster keeps what they replace.
+const undoLevel = 5
 
 // addYes adds --yes to a command whose change can take a service down.
 func addYes(cmd *cobra.Command) *cobra.Command {
@@ -64,4 +68,28 @@ func lacksRoute(err error) bool {
 func isNotFound(err error) bool {
 	e, ok := errors.AsType[*api.Error](err)
 	return ok && e.Code == api.CodeNotFound
+}
+
+// confirmLastServers asks before the last usable servers of a backend are taken out through an
+// agent that is too old to judge that.
+func (c *cli) confirmLastServers(cmd *cobra.Command, servers []string) error {
+	ctx, cancel := bounded(cmd)
+	defer cancel()
+	if agent, err := c.node().Node(ctx); err != nil || agent.Level >= undoLevel {
+		return err
+	}
+	l, err := c.node().Backends(ctx)
+	if err != nil {
+		return err
+	}
+	for _, b := range l.Backends {
+		usable := slices.DeleteFunc(b.Servers, func(s api.ServerStatus) bool {
+			return s.State != api.ServerUp && s.State != api.ServerUnchecked && s.State != api.ServerPartly
+		})
+		if len(usable) > 0 && !slices.ContainsFunc(usable, func(s api.ServerStatus) bool { return !slices.Contains(servers, serverName(s)) }) {
+			fmt.Fprintf(c.errOut, "This leaves backend %q without a usable server.\n", b.Name)
+			return c.confirm(cmd.Context(), "do it anyway?")
+		}
+	}
+	return nil
 }

@@ -242,6 +242,11 @@ func (c *cli) setServers(cmd *cobra.Command, words []string, req api.ServerReque
 			return err
 		}
 	}
+	if req.State != nil && *req.State != "enabled" && !saidYes(cmd) {
+		if err := c.confirmLastServers(cmd, words); err != nil {
+			return err
+		}
+	}
 	done, err := change(c, cmd, changeTimeout+time.Duration(len(words))*time.Second, func(ctx context.Context) ([]api.ServerStatus, error) {
 		return c.sendServers(ctx, words, req)
 	})
