@@ -22,13 +22,16 @@ import (
 func Of(root, binary string) ([]string, error) {
 	var all []string
 	for _, list := range []func() ([]string, error){
-		func() ([]string, error) { return exported(root) },
+		func() ([]string, error) { return Exported(root) },
 		func() ([]string, error) { return verbs(binary) },
 		func() ([]string, error) {
 			return found(filepath.Join(root, "api/routes.go"), "route ", `"((?:GET|POST|PUT|DELETE) /[^"]*)"`)
 		},
 		func() ([]string, error) {
 			return found(filepath.Join(root, "docs/metrics.md"), "metric ", "(?m)^\\| `(skein_[a-z_]+)` \\|")
+		},
+		func() ([]string, error) {
+			return found(filepath.Join(root, "docs/alarms.md"), "alarm ", "(?m)^\\| `([a-z0-9_]+)` \\|")
 		},
 	} {
 		names, err := list()
@@ -85,8 +88,8 @@ func verbs(binary string) (names []string, err error) {
 	return names, walk(nil)
 }
 
-// exported lists the exported names of all packages that others can import.
-func exported(root string) (names []string, err error) {
+// Exported lists the exported names of all packages that others can import.
+func Exported(root string) (names []string, err error) {
 	err = filepath.WalkDir(root, func(path string, d fs.DirEntry, err error) error {
 		if err != nil || !d.IsDir() {
 			return err
