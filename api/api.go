@@ -3,6 +3,8 @@
 // It decides nothing about the cluster: it shows the replicated state and the nodes' reports, and hands writes to a Proposer.
 // What it needs from the rest of a node is in Options. The one rule: a read is answered with what this node has, without a
 // quorum too, and says how old that is.
+//
+// Its documents, such as Status, are meant for other programs. Its server is not.
 package api
 
 import (

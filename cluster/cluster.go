@@ -3,6 +3,8 @@
 //
 // It decides nothing about addresses, traffic or configuration. The one rule: what raft agreed on is wanted, what gossip says is
 // only seen; nothing that gossip says ever changes a voter, a key or a command.
+//
+// It is not meant for other programs. Its exported names stay, but it gets no new ones.
 package cluster
 
 import (

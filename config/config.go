@@ -2,6 +2,8 @@
 //
 // It knows no cluster, no socket and no clock: text in, values or diagnostics out. A *Config that Parse returned without an
 // error is valid as a whole (every name resolves, every number is in its range), so that nobody after it checks again.
+//
+// It is meant for other programs.
 package config
 
 import (

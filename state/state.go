@@ -4,6 +4,8 @@
 // It holds no Raft, no clock, no randomness and no I/O: package cluster feeds it, everybody else reads its View. It also holds
 // the pure decisions that a leader makes about it (Placements, Voters). The one rule: the same commands at the same indexes
 // make the same state, to the byte, on every node and in every version.
+//
+// It is not meant for other programs. Its exported names stay, but it gets no new ones.
 package state
 
 import (

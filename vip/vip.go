@@ -6,6 +6,8 @@
 // told placements. The one rule: nothing that claims, refreshes or announces an address runs without a look at the lease first.
 //
 // This file is all that others may use. What is behind it, and the arithmetic, is in DESIGN.md.
+//
+// It is not meant for other programs. Its exported names stay, but it gets no new ones.
 package vip
 
 import (

@@ -2,6 +2,8 @@
 //
 // It knows the documents of package api and nothing else: no retries, no cache, no output. The one rule: whatever goes wrong is
 // either an *api.Error, which the node has answered, or an *Unreachable, which says what to try next.
+//
+// It is meant for other programs.
 package client
 
 import (

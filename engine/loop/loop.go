@@ -3,6 +3,8 @@
 // It knows descriptors and nanoseconds; it knows no protocol, no connection and no configuration. Raw system calls and unsafe
 // live here and nowhere else on the request path. The one rule: everything but Post, Stop and the counters belongs to the
 // goroutine that runs Run, and a handler never blocks.
+//
+// It is not meant for other programs. Its exported names stay, but it gets no new ones.
 package loop
 
 import (

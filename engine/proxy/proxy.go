@@ -3,6 +3,8 @@
 // It knows no sockets' birth (the engine opens listeners), no configuration text and no cluster: it does what a plan says. Each
 // Worker belongs to one loop, and so does everything it makes. The one rule: a connection remembers at most one scratch per
 // direction; when the taker is full, its producer is not read.
+//
+// It is not meant for other programs. Its exported names stay, but it gets no new ones.
 package proxy
 
 import (

@@ -4,6 +4,8 @@
 // true on all nodes when the batch comes back through the log to Apply. It proposes nothing itself, owns no goroutine and reads
 // no clock. The one rule: what is committed is a function of the log alone; which shard, slot or ring a thing sits in never
 // shows.
+//
+// It is not meant for other programs. Its exported names stay, but it gets no new ones.
 package sticky
 
 import (

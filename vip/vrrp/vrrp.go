@@ -4,6 +4,8 @@
 // It opens no socket, reads no clock and holds no address: time and packets go in, what to do comes out. It is for joining a group
 // that exists, so that a pair of hosts can be taken over one by one; a cluster of skein's own needs none of it. The one rule: an
 // advertisement that does not belong to the group changes nothing.
+//
+// It is not meant for other programs. Its exported names stay, but it gets no new ones.
 package vrrp
 
 import (
