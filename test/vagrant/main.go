@@ -7,6 +7,7 @@ package main
 
 import (
 	"bufio"
+	"cmp"
 	"encoding/json"
 	"errors"
 	"flag"
@@ -104,7 +105,11 @@ func run(only, results string) error {
 		rows = append(rows, r)
 		if r.Problem != "" {
 			bad = append(bad, s.name)
-			fmt.Printf("%-16s FAILED: %s\n", "", r.Problem)
+			dir := filepath.Join(cmp.Or(results, os.TempDir()), "logs", strings.NewReplacer(" ", "-", ":", "").Replace(s.name))
+			fmt.Printf("%-16s FAILED: %s; the logs of the nodes are in %s\n", "", r.Problem, dir)
+			if err := saveLogs(dir, l.ssh); err != nil {
+				fmt.Printf("%-16s some logs are missing: %v\n", "", err)
+			}
 		}
 		if results != "" { // at once: who interrupts this keeps what has been played
 			if err := keep(results, rows); err != nil {

@@ -1,6 +1,9 @@
 package main
 
 import (
+	"errors"
+	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 )
@@ -32,5 +35,19 @@ func TestARowIsJudgedByWhatTheProbeSaw(t *testing.T) {
 		if got := c.r.judge(c.s); (got == "") != (c.want == "") || !strings.Contains(got, c.want) {
 			t.Errorf("%s: %q, want %q", c.name, got, c.want)
 		}
+	}
+}
+
+func TestLogsAreSavedAlthoughAMachineIsDown(t *testing.T) {
+	dir := filepath.Join(t.TempDir(), "logs")
+	err := saveLogs(dir, func(host, _ string) (string, error) {
+		if host == "lb1" {
+			return "", os.ErrDeadlineExceeded
+		}
+		return "log of " + host, nil
+	})
+	got, _ := os.ReadFile(filepath.Join(dir, "lb3.log"))
+	if !errors.Is(err, os.ErrDeadlineExceeded) || string(got) != "log of lb3\n" {
+		t.Errorf("got %v and %q, want the error of lb1 and the log of lb3", err, got)
 	}
 }
