@@ -69,6 +69,9 @@ func (g *guard) run(ctx context.Context) error {
 	rand.Read(boot[:])
 	now := g.now()
 	g.m = lease.New(now, binary.NativeEndian.Uint64(boot[:]), rt)
+	if os.Getenv("SKEIN_LONG_LEASES") == "1" {
+		g.m.UseLongLeases()
+	}
 	g.orphan = now
 	g.log.Info("guard runs", "pid", os.Getpid(), "realtime", rt, "locked", g.locked)
 	err = g.loop()

@@ -87,6 +87,9 @@ func gateFor(lease int64) (gate int64) {
 	return gate
 }
 
+// UseLongLeases gives the machine the profile far from now on, whatever the round trip is.
+func (m *Machine) UseLongLeases() { m.minRTT, m.prof = farRTT, profileFor(m.realTime, 0, farRTT) }
+
 // Detection is for how long the peers may not hear this node before they suspect it.
 func (m *Machine) Detection() int64 { return m.prof.promise }
 
@@ -115,7 +118,7 @@ func (m *Machine) retune(now int64) {
 		slices.Sort(rtts[:n])
 		rtt = rtts[q-1]
 	}
-	p := profileFor(m.realTime, max(m.needLate.put(now, late), m.delays.worst(now)), m.needRTT.put(now, rtt))
+	p := profileFor(m.realTime, max(m.needLate.put(now, late), m.delays.worst(now)), max(m.needRTT.put(now, rtt), m.minRTT))
 	p.gate = min(p.gate, m.tieGate())
 	if was := m.prof; p != was {
 		if m.prof = p; p.interval != was.interval || p.promise != was.promise {
@@ -150,6 +153,8 @@ func (m *Machine) profileWhy(now int64) string {
 	why, need := "", &m.needLate
 	base := safe
 	switch {
+	case m.minRTT > 0:
+		return "SKEIN_LONG_LEASES is set"
 	case m.needRTT.value >= farRTT:
 		base, need = far, &m.needRTT
 		why = fmt.Sprintf("the round trip to a majority of voters takes %v", span(m.needRTT.value))
