@@ -15,8 +15,8 @@ build: ## bin/skein, one static binary
 test: ## everything that must hold: unit, simulation, real nodes in namespaces, the demo; installs what it needs
 	scripts/test
 
-test-long: ## the same with the long series: more seeds and rounds, and the tests with the build tag long
-	SKEIN_TEST_LONG=1 GOFLAGS="$$($(GO) env GOFLAGS) -tags=long" scripts/test
+test-long: ## the same with more seeds, the tests with the build tag long, and the race detector
+	SKEIN_TEST_LONG=1 scripts/test
 
 package: ## dist/*.deb and *.rpm for amd64 and arm64; then: apt install ./dist/skein_*_amd64.deb
 	scripts/package
@@ -33,7 +33,7 @@ check: ## the inner loop, in under two minutes: format, vet, lint, unit tests
 race: ## the unit tests and simulations under the race detector
 	CGO_ENABLED=1 $(GO) test -race -timeout 20m ./...
 
-lint: ## gofmt, vet, staticcheck
+lint: ## gofmt, vet, staticcheck, apidiff
 	scripts/lint
 
 fuzz: ## every fuzz target for FUZZTIME (10s)
@@ -78,7 +78,7 @@ testssl: build ## testssl.sh against this build; writes test/conform/results/
 import-compare: ## other programs beside skein: the same requests with their files and the import of them, and what each says of 100 mistakes; tables in bin/import-compare/
 	scripts/packages nginx-light libnginx-mod-stream haproxy keepalived
 	mkdir -p bin/import-compare
-	$(GO) test -count=1 -v ./test/importer -args -import.results $(CURDIR)/bin/import-compare
+	$(GO) test -tags e2e -count=1 -v ./test/importer -args -import.results $(CURDIR)/bin/import-compare
 
 sticky: ## sticky tables of three nodes at scale; writes test/bench/results/sticky/
 	scripts/bench-sticky

@@ -14,6 +14,7 @@ import (
 	"net/netip"
 	"slices"
 	"sync"
+	"time"
 
 	"github.com/vishvananda/netlink"
 )
@@ -46,6 +47,11 @@ const Interface = "eth0"
 
 // World is one switch with hosts on it. Any goroutine may call any method.
 type World struct {
+	// These are set before the first process or Load starts.
+	Env      []string      // It is added to the environment of every process.
+	Deadline time.Duration // for each Load without one of its own
+	UnderWay int           // If it is set, a Load with so many open requests waits, as on a slow machine.
+
 	log     *slog.Logger
 	sweeper *sweeper
 	sw      *space

@@ -23,7 +23,7 @@ type Load struct {
 	HostName  string        // of the Host field; "": the target's address
 	Path      string        // "": "/"
 	Every     time.Duration // 0: 5 ms
-	Deadline  time.Duration // for each request, connecting included; 0: 250 ms
+	Deadline  time.Duration // for each request, connecting included; 0: the World's, or 250 ms
 	KeepAlive bool          // all requests one after another on one connection that is kept open
 	Echo      bool          // the target is an echo server: every request is a short TCP session instead, see echo
 	Status    int           // that a good answer has; 0: 200
@@ -38,6 +38,9 @@ const maxUnderWay = 2000
 func (l *Load) Run(ctx context.Context, h *Host) error {
 	if !l.Target.IsValid() {
 		return fmt.Errorf("load from %s: the target %v is no address and port", h.Name, l.Target)
+	}
+	if l.Deadline == 0 {
+		l.Deadline = h.world.Deadline
 	}
 	every := l.Every
 	if every <= 0 {
@@ -59,6 +62,9 @@ func (l *Load) Run(ctx context.Context, h *Host) error {
 		case <-ctx.Done():
 			return nil
 		case <-tick.C:
+		}
+		if most := h.world.UnderWay; most > 0 && len(slots) >= most {
+			continue
 		}
 		select {
 		case slots <- struct{}{}:

@@ -35,6 +35,9 @@ func Command(name string, args ...string) *exec.Cmd {
 
 // Start starts cmd inside the host.
 func (h *Host) Start(cmd *exec.Cmd) (*Process, error) {
+	if env := h.world.Env; len(env) > 0 {
+		cmd.Env = append(cmd.Environ(), env...)
+	}
 	if err := h.ns().do(cmd.Start); err != nil {
 		return nil, fmt.Errorf("start %s on %s: %w", cmd.Path, h.Name, err)
 	}

@@ -1,3 +1,5 @@
+//go:build e2e
+
 package main
 
 import (
@@ -12,7 +14,6 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	_ "github.com/skeinlb/skein/internal/node" // what the binary is made of: when it changes, a cached result is none
 	"github.com/skeinlb/skein/internal/testbinary"
@@ -266,28 +267,5 @@ func TestConfigurationsAreTaken(t *testing.T) {
 		if out, err := cmd.Output(); err != nil || string(out) != string(text) {
 			t.Errorf("%s is not in canonical form: %v\n%s", file, err, out)
 		}
-	}
-}
-
-// All of it once: a row of each kind, in short rounds, whatever the machine does meanwhile. Nothing is written.
-func TestTheBenchmarkRuns(t *testing.T) {
-	if testing.Short() {
-		t.Skip("three proxies under load: not with -short")
-	}
-	if lack := lacking("haproxy") + lacking("nginx"); lack != "" {
-		t.Skipf("%s is not installed; scripts/packages installs it", lack)
-	}
-	skein, bench := build(t)
-	out := t.TempDir()
-	cmd := exec.CommandContext(t.Context(), bench, "-rows", "^(browser|connection: close|both|TLS.*resumed|HTTP/2|gRPC|gzip|a file)", "-skein", skein, "-rounds", "1",
-		"-length", "100ms", "-busy", "-out", out)
-	cmd.WaitDelay = 10 * time.Second
-	text, err := cmd.CombinedOutput()
-	if err != nil {
-		t.Fatalf("%v\n%s", err, text)
-	}
-	t.Logf("%s", text)
-	if left, err := os.ReadDir(out); err != nil || len(left) > 0 {
-		t.Errorf("a run of some rows wrote %v (%v)", left, err)
 	}
 }

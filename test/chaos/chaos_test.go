@@ -1,3 +1,5 @@
+//go:build e2e && long
+
 package chaos
 
 import (
@@ -69,9 +71,6 @@ func (a *arena) say(format string, args ...any) {
 // TestChaos makes faults, one after the other and sometimes two at a time, each on a random node or on the one that holds the address. A
 // cluster that has a majority must serve again while the fault lasts, every cluster when it is over.
 func TestChaos(t *testing.T) {
-	if testing.Short() {
-		t.Skip("real processes on a network of their own: not with -short")
-	}
 	if enterErr != nil {
 		t.Skipf("no lab on this machine: %v", enterErr)
 	}

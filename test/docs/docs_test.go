@@ -1,3 +1,5 @@
+//go:build e2e
+
 package docs
 
 import (
@@ -84,9 +86,6 @@ var fileName = regexp.MustCompile(`^# ([\w.-]+\.(?:hcl|cfg|conf|yml))\b`)
 
 // Every page's commands print what the page shows.
 func TestCommandsPrintWhatPagesShow(t *testing.T) {
-	if testing.Short() {
-		t.Skip("it builds whole clusters; not with -short")
-	}
 	ps := pages(t)
 	for _, p := range ps {
 		for _, b := range p.blocks {
@@ -111,29 +110,14 @@ func TestCommandsPrintWhatPagesShow(t *testing.T) {
 	}
 }
 
-// runPage runs a page in a world of its own. Who holds the address and who takes it over is the same in every world (see demoConfig); who leads
-// is not compared. What is left is a machine so overloaded that a node is not in time, or the world itself: a page that did not fit gets a second
-// world, and a third, and the log says what was different.
+// runPage runs a page in a world of its own. Who holds the address and who takes it over is the
+// same in every world (see demoConfig); who leads is not compared.
 func runPage(t *testing.T, p *page) {
-	for world := 1; ; world++ {
-		last, wrong := world == 3, playPage(t, p)
-		if len(wrong) == 0 {
-			return
-		}
-		if last || golden.Rewriting() {
-			for _, w := range wrong {
-				if w.err != nil {
-					t.Errorf("%s: %v", p.path, w.err)
-				} else {
-					complain(t, p, w.block, w.step, false)
-				}
-			}
-			return
-		}
-		if first := wrong[0]; first.err != nil {
-			t.Logf("%s: once more in a new world: %v", p.path, first.err)
+	for _, w := range playPage(t, p) {
+		if w.err != nil {
+			t.Errorf("%s: %v", p.path, w.err)
 		} else {
-			t.Logf("%s:%d: $ %s: once more in a new world (-page +real):\n%s", p.path, first.block.line, first.step.command, difference(first.step, false))
+			complain(t, p, w.block, w.step, false)
 		}
 	}
 }

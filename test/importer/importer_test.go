@@ -1,3 +1,5 @@
+//go:build e2e
+
 // Package importer_test shows that `skein import` keeps what a configuration means: the program whose file it is and skein with the import get the same
 // requests, and have to treat them alike.
 //
@@ -120,9 +122,6 @@ func TestImport(t *testing.T) {
 
 // The other program with its own file, and skein with the import, do the same with the same requests.
 func TestBothAnswerAlike(t *testing.T) {
-	if testing.Short() {
-		t.Skip("real programs on a network of their own: not with -short")
-	}
 	if enterErr != nil {
 		t.Skipf("no lab on this machine: %v", enterErr)
 	}

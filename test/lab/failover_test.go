@@ -1,3 +1,5 @@
+//go:build e2e
+
 package lab
 
 import (
@@ -10,10 +12,6 @@ import (
 	"github.com/skeinlb/skein/api"
 	"github.com/skeinlb/skein/internal/lab"
 )
-
-// excuse is from which standstill of the machine on a deadline of 250 ms may be missed. A lease is good for 50 ms where nodes beat every 20 ms: a
-// machine that stands still for longer has its gate closed until a majority has granted again, and who connects meanwhile tries again after a second.
-const excuse = 50 * time.Millisecond
 
 // result is one run of one failure.
 type result struct {

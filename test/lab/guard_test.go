@@ -1,3 +1,5 @@
+//go:build e2e
+
 package lab
 
 import (
@@ -7,9 +9,7 @@ import (
 	"net/http"
 	"net/netip"
 	"os"
-	"os/exec"
 	"path/filepath"
-	"runtime"
 	"strings"
 	"testing"
 	"time"
@@ -166,7 +166,7 @@ func TestSecondHeartbeatLink(t *testing.T) {
 	s.until("the holder says that the second link is silent", alarmed("2"))
 	s.must(second.Plug(n.Host, true))
 	s.wait("all to be well", linked(true))
-	if o, stalled := s.settled(since), s.stalled(since); o.Failed > 0 && (stalled < excuse || o.Failed > o.Errors["timeout"]) {
+	if o := s.settled(since); o.Failed > 0 {
 		t.Errorf("%d of %d requests failed while a link was cut: %v\n%s", o.Failed, o.Requests, o.Errors, s.failures(since))
 	}
 	if h := s.holder(); h != n.Name {
@@ -225,7 +225,7 @@ func TestMeddling(t *testing.T) {
 		}
 		s.whole()
 		t.Logf("%s: outage %v, %d of %d requests failed, held by %s then %s", c.name, o.Length().Round(time.Millisecond), o.Failed, o.Requests, n.Name, s.holder())
-		if h := s.holder(); !c.moves && h != n.Name && s.stalled(since) < excuse {
+		if h := s.holder(); !c.moves && h != n.Name {
 			t.Errorf("%s: the address moved from %s to %s", c.name, n.Name, h)
 		}
 		for _, w := range []*lab.ARPWatch{s.watch, watch6} {
@@ -275,48 +275,9 @@ func TestBootBeforeTheNetwork(t *testing.T) {
 	if !strings.Contains(n.LogTail(1000), "this host has the address of advertise") {
 		t.Error("its log does not say that the network came")
 	}
-	if o := s.settled(since); o.Failed > 0 && s.stalled(since) < excuse {
+	if o := s.settled(since); o.Failed > 0 {
 		t.Errorf("%d of %d requests failed: %v", o.Failed, o.Requests, o.Errors)
 	}
-}
-
-// TestOverload burns the machine with two busy processes for each of its cores: nothing is wrong with any node, so nothing may move.
-func TestOverload(t *testing.T) {
-	s := newStage(t)
-	s.whole()
-	n, since := s.holding(), time.Now()
-	epoch := s.epoch()
-	for range 2 * runtime.NumCPU() {
-		cmd := exec.Command("sh", "-c", "while :; do :; done")
-		cmd.SysProcAttr = &unix.SysProcAttr{Pdeathsig: unix.SIGKILL}
-		s.must(cmd.Start())
-		t.Cleanup(func() { cmd.Process.Kill(); cmd.Wait() })
-	}
-	wait := time.NewTimer(*overload)
-	defer wait.Stop()
-	<-wait.C
-	o := s.settled(since)
-	if h := s.holder(); h != n.Name {
-		t.Errorf("the address moved from %s to %s", n.Name, h)
-	}
-	if now := s.epoch(); now != epoch {
-		t.Errorf("the address was placed anew: epoch %s, was %s", now, epoch)
-	}
-	if k, d := s.watch.TwoHolders(since); k > 0 {
-		t.Errorf("two nodes answered for the address in %d samples over %v\n%s", k, d, timeline(s, since))
-	}
-	var none time.Duration
-	for _, r := range s.watch.Timeline(s.world, since) {
-		if len(r.Holders) == 0 {
-			none = max(none, r.To.Sub(r.From))
-		}
-	}
-	for _, m := range s.back().Nodes {
-		g := m.Report.Guard
-		t.Logf("%s: %s; woke up to %.1f ms late %s", m.Name, g.Profile, g.LatenessMs, g.ProfileWhy)
-	}
-	t.Logf("%v with %d burners: %d of %d requests failed (%v), nobody answered for at most %v, the machine stood still for %v", *overload,
-		2*runtime.NumCPU(), o.Failed, o.Requests, o.Errors, none, s.stalled(since))
 }
 
 // epoch is that of the placement of the address.

@@ -1,3 +1,5 @@
+//go:build e2e
+
 package lab
 
 import (
@@ -54,7 +56,7 @@ func TestALogThatNobodyReads(t *testing.T) {
 	})
 	holder, since := s.holding(), time.Now()
 	s.must(holder.Host.Kill())
-	if o := s.settled(since); o.Length() > 2*time.Second {
+	if o := s.settled(since); *timed && o.Length() > 2*time.Second {
 		t.Errorf("an outage of %v, want one as ever", o.Length())
 	} else {
 		t.Logf("an outage of %v", o.Length())

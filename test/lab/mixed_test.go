@@ -1,3 +1,5 @@
+//go:build e2e
+
 package lab
 
 import (
@@ -58,7 +60,13 @@ type mishap struct {
 	err      error
 }
 
-const mixedServers = 3
+const (
+	mixedServers = 3
+	securePort   = 443
+	mixedPort    = 8443 // the same without TLS
+	// A server is dead for so long, and then there are all for as long.
+	deadFor = 3 * time.Second
+)
 
 // newMixed starts the servers.
 func newMixed(s *stage) *mixed {

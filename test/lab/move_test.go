@@ -1,3 +1,5 @@
+//go:build e2e
+
 package lab
 
 import (
@@ -120,7 +122,7 @@ func (c *cargo) arrived(when string) {
 func (s *stage) nobodyNoticed(what string, since time.Time) result {
 	s.t.Helper()
 	r := result{outage: s.settled(since), stalled: s.stalled(since), after: s.holder()}
-	if o := r.outage; o.Failed > 0 && (r.stalled < excuse || o.Failed > o.Errors["timeout"]) {
+	if o := r.outage; o.Failed > 0 {
 		s.t.Errorf("%s: %d of %d requests failed: %v; the machine stood still for %v\n%s", what, o.Failed, o.Requests, o.Errors, r.stalled, s.failures(since))
 	}
 	r.two, r.twoFor = s.watch.TwoHolders(since)

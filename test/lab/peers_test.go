@@ -1,3 +1,5 @@
+//go:build e2e && long
+
 package lab
 
 import (
@@ -24,9 +26,6 @@ const nobody = 65534
 // TestRealPeersSeeTheFailover puts nginx behind the HTTP frontend and PostgreSQL behind the TCP frontend, loads the address with
 // wrk and writes rows through psql while the holder is killed. Every row that psql was told is committed must be there.
 func TestRealPeersSeeTheFailover(t *testing.T) {
-	if testing.Short() {
-		t.Skip("a whole cluster: not with -short")
-	}
 	tools := find(t, "nginx", "wrk", "psql", "initdb", "postgres")
 	otherUsers(t, "PostgreSQL")
 	s := newStageWith(t, func(s *stage, h *lab.Host) netip.AddrPort { return s.nginx(h, tools["nginx"]) },
@@ -108,30 +107,6 @@ func (s *stage) answered(n *fleet.Node) (sum uint64) {
 		sum += srv.Requests
 	}
 	return sum
-}
-
-// find returns the paths of programs, also of those that Debian keeps out of PATH.
-func find(t *testing.T, names ...string) map[string]string {
-	t.Helper()
-	dirs, _ := filepath.Glob("/usr/lib/postgresql/*/bin")
-	dirs = append(dirs, "/usr/sbin")
-	paths, missing := map[string]string{}, []string(nil)
-	for _, n := range names {
-		path, err := exec.LookPath(n)
-		for _, d := range dirs {
-			if p := filepath.Join(d, n); err != nil {
-				path, err = exec.LookPath(p)
-			}
-		}
-		if err != nil {
-			missing = append(missing, n)
-		}
-		paths[n] = path
-	}
-	if missing != nil {
-		t.Skipf("not installed: %s; scripts/packages installs them", strings.Join(missing, ", "))
-	}
-	return paths
 }
 
 // nginx starts nginx on h, in one process, with everything it writes below the stage's directory.

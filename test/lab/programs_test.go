@@ -1,3 +1,5 @@
+//go:build e2e && long
+
 package lab
 
 import (
@@ -64,9 +66,6 @@ const (
 )
 
 func newPrograms(t *testing.T) *programs {
-	if testing.Short() {
-		t.Skip("real programs: not with -short")
-	}
 	p := &programs{tools: find(t, "apache2", "git", "curl")}
 	otherUsers(t, "Apache")
 	p.stage = newWorld(t)

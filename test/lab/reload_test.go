@@ -1,3 +1,5 @@
+//go:build e2e
+
 package lab
 
 import (
@@ -40,6 +42,7 @@ const reloadSeed = 7
 // TestChangesUnderLoad changes the configuration again and again, through every node in turn, while clients open fresh connections,
 // keep theirs alive and hold TCP sessions, through the address and past it at every node. Not one of them may notice.
 func TestChangesUnderLoad(t *testing.T) {
+	serial(t)
 	s := newCluster(t, serveWeb, serveEcho)
 	web, echo := s.servants()
 	var direct []string
@@ -125,6 +128,7 @@ func TestChangesUnderLoad(t *testing.T) {
 // TestSingleNodeReloads does so with one node without a cluster, which reads its file again when it is told to. Every fourth file
 // is bad, in one of the ways in which files are; such a one must change nothing. A port that is taken costs only its own listener.
 func TestSingleNodeReloads(t *testing.T) {
+	serial(t)
 	s := newWorld(t)
 	host := s.host("lb1")
 	for _, name := range []string{"web1", "web2", "web3"} {

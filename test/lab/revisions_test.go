@@ -1,7 +1,8 @@
+//go:build e2e
+
 package lab
 
 import (
-	"bytes"
 	"context"
 	"crypto/tls"
 	"errors"
@@ -9,7 +10,6 @@ import (
 	"math/rand/v2"
 	"net/netip"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"slices"
 	"strconv"
@@ -21,9 +21,6 @@ import (
 	"github.com/skeinlb/skein/api"
 	"github.com/skeinlb/skein/internal/lab/fleet"
 )
-
-// firstRelease is the commit of the oldest version that can be upgraded in place.
-const firstRelease = "db3698d"
 
 // wares are what a configuration of the stage may have or not: listeners of every node at its own address, and one more virtual address.
 type wares struct {
@@ -207,48 +204,6 @@ func TestRevisionsAndUpgrades(t *testing.T) {
 	c.arrived("at the end")
 }
 
-// TestUpgradeFromTheFirstRelease upgrades a cluster of that version, whose log has seen ports come and go, under load: one node there and back, then all of them,
-// one after the other. From then on the log has what the first release does not know, and no node goes back to it.
-func TestUpgradeFromTheFirstRelease(t *testing.T) {
-	old := released(t)
-	s := market(t, old)
-	var w wares
-	for _, ports := range [][]int{{8101}, {8101, 8102}, {8102, 8103}, {8101, 8103}} {
-		w = wares{ports: ports, secure: wareCerts[len(ports)-1]}
-		s.sell(s.fleet.Nodes()[0], w)
-	}
-	s.wares(w)
-	c := s.cargo()
-	s.whole()
-	since := time.Now()
-	first := s.fleet.Nodes()[0]
-	for _, program := range []string{*binary, old} {
-		s.place(copyOf(program))
-		s.skein(first, "node", "upgrade", first.Name)
-		s.whole()
-		s.wares(w)
-	}
-	s.place(copyOf(*binary))
-	s.wait("the nodes to see the new binary", func(st *api.Status) bool {
-		return !slices.ContainsFunc(st.Nodes, func(n api.NodeStatus) bool { return n.Report == nil || !n.Report.Program.Differs })
-	})
-	t.Log(strings.TrimSpace(s.skein(first, "cluster", "upgrade", "--yes")))
-	s.wares(w)
-	s.nobodyNoticed("an upgrade from the first release", since)
-	c.arrived("after the upgrade")
-	s.whole()
-	w.ports = warePorts
-	s.sell(s.fleet.Nodes()[1], w)
-	s.wares(w)
-	s.wait("the log to have what only the new version knows", func(st *api.Status) bool { return st.Cluster.Level > 2 })
-	s.place(copyOf(old))
-	if out, err := first.Skein(s.ctx, "node", "upgrade", first.Name); err == nil || !strings.Contains(err.Error(), "it is too old for this cluster") {
-		t.Errorf("back to the first release: %v\n%s\nwant a refusal", err, out)
-	}
-	s.whole()
-	s.wares(w)
-}
-
 // TestAPortThatAnotherProgramHas applies a configuration with a port that another program has on the holder of the address. All the rest comes into
 // force, apply and status name the port, the address goes where it can be opened, and it opens by itself when it is free.
 func TestAPortThatAnotherProgramHas(t *testing.T) {
@@ -284,34 +239,6 @@ func (s *stage) write(name, text string) string {
 	s.t.Helper()
 	path := filepath.Join(s.dir, name)
 	s.must(os.WriteFile(path, []byte(text), 0o600))
-	return path
-}
-
-// released builds the first release from this repository's history.
-func released(t *testing.T) string {
-	t.Helper()
-	if testing.Short() || enterErr != nil {
-		return "" // newWorld says it
-	}
-	dir := t.TempDir()
-	archive := exec.Command("git", "-C", "../..", "archive", firstRelease)
-	unpack := exec.Command("tar", "-x", "-C", dir)
-	var said bytes.Buffer
-	archive.Stderr, unpack.Stderr = &said, &said
-	var err error
-	if unpack.Stdin, err = archive.StdoutPipe(); err != nil {
-		t.Fatal(err)
-	}
-	err = errors.Join(unpack.Start(), archive.Run())
-	if err = errors.Join(err, unpack.Wait()); err != nil {
-		t.Fatalf("take %s from the history (a shallow clone has none: git fetch --unshallow): %v\n%s", firstRelease, err, &said)
-	}
-	path := filepath.Join(dir, "skein-"+firstRelease)
-	build := exec.Command("go", "build", "-o", path, "-ldflags", "-X main.release=1.0.0", "./cmd/skein")
-	build.Dir, build.Env = dir, append(os.Environ(), "CGO_ENABLED=0")
-	if out, err := build.CombinedOutput(); err != nil {
-		t.Fatalf("build %s: %v\n%s", firstRelease, err, out)
-	}
 	return path
 }
 

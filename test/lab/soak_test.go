@@ -1,3 +1,5 @@
+//go:build e2e && long
+
 package lab
 
 import (
@@ -21,12 +23,8 @@ import (
 var soak = flag.Duration("lab.soak", 20*time.Second, "how long the cluster is used with everything at once")
 
 const (
-	securePort  = 443
-	mixedPort   = 8443 // the same without TLS
 	metricsPort = 9100
 	reloadEvery = time.Second
-	// A server is dead for so long, and then there are all for as long.
-	deadFor = 3 * time.Second
 	// Growth that is none: a heap, and what a moment more of traffic takes.
 	moreGoroutines = 60
 )
@@ -36,6 +34,7 @@ const (
 // behind some of the clients web servers die and return. A request may fail only if the server that had it died under it. When it is over,
 // nobody has grown: neither memory nor descriptors nor goroutines.
 func TestSoak(t *testing.T) {
+	alone(t)
 	s := newWorld(t)
 	s.fleet = &fleet.Fleet{World: s.world, Binary: *binary, Dir: s.dir}
 	s.logsOnFailure()

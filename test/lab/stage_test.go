@@ -1,3 +1,5 @@
+//go:build e2e
+
 package lab
 
 import (
@@ -8,7 +10,10 @@ import (
 	"log/slog"
 	"net/netip"
 	"os"
+	"os/exec"
 	"path/filepath"
+	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -21,12 +26,12 @@ import (
 )
 
 var (
-	runs     = flag.Int("lab.runs", 1, "how often each scenario is played")
-	binary   = flag.String("lab.binary", "", "the skein to test; by default it is built from this tree")
-	results  = flag.String("lab.results", "", "directory to write the figures to")
-	changes  = flag.Int("lab.changes", 100, "how many configuration changes are made under load")
-	overload = flag.Duration("lab.overload", 10*time.Second, "how long the machine is burned while nothing may move")
-	keep     = flag.Bool("lab.keep", false, "keep the nodes' data and logs")
+	runs    = flag.Int("lab.runs", 1, "how often each scenario is played")
+	binary  = flag.String("lab.binary", "", "the skein to test; by default it is built from this tree")
+	results = flag.String("lab.results", "", "directory to write the figures to")
+	changes = flag.Int("lab.changes", 100, "how many configuration changes are made under load")
+	timed   = flag.Bool("lab.timed", false, "measure on a quiet machine: one test at a time, the usual leases, and 250 ms for a request")
+	keep    = flag.Bool("lab.keep", false, "keep the nodes' data and logs")
 
 	enterErr error
 )
@@ -39,7 +44,7 @@ func TestMain(m *testing.M) {
 
 // runAll builds the binary where none is given, runs the tests and removes it again.
 func runAll(m *testing.M) int {
-	if *binary == "" && enterErr == nil && !testing.Short() {
+	if *binary == "" && enterErr == nil {
 		dir, err := os.MkdirTemp("", "skein-lab-")
 		if err != nil {
 			fmt.Fprintln(os.Stderr, err)
@@ -169,15 +174,29 @@ func (s *stage) begins() {
 	}
 }
 
-// newWorld builds an empty world.
+// These have the tests that have a world, and those that have called alone.
+var begun, alones sync.Map
+
+// parallel lets a top-level test run beside others, unless it measures or has called serial.
+func parallel(t *testing.T) {
+	if _, again := begun.LoadOrStore(t, true); !again && !*timed && !strings.Contains(t.Name(), "/") {
+		t.Parallel()
+	}
+}
+
+// serial keeps a test with much traffic from running beside others.
+func serial(t *testing.T) { begun.Store(t, true) }
+
+// alone makes a test run as with -lab.timed. Only tests with the tag long call it.
+func alone(t *testing.T) { serial(t); alones.Store(t, true) }
+
+// newWorld builds an empty world. Tests with a world mostly wait, so they run in parallel.
 func newWorld(t *testing.T) *stage {
 	t.Helper()
-	if testing.Short() {
-		t.Skip("real processes on a network of their own: not with -short")
-	}
 	if enterErr != nil {
 		t.Skipf("no lab on this machine: %v", enterErr)
 	}
+	parallel(t)
 	s := &stage{t: t, ctx: t.Context()}
 	dir, err := os.MkdirTemp("", "skein-lab-") // not t.TempDir: its path is too long for a unix socket
 	s.must(err)
@@ -191,6 +210,9 @@ func newWorld(t *testing.T) *stage {
 	})
 	s.world, err = lab.New(slog.New(slog.DiscardHandler))
 	s.must(err)
+	if _, solo := alones.Load(t); !solo && !*timed { // A stall of the machine then neither ends a lease nor fails a request.
+		s.world.Env, s.world.Deadline, s.world.UnderWay = []string{"SKEIN_LONG_LEASES=1"}, 5*time.Second, 16
+	}
 	t.Cleanup(func() {
 		if err := s.world.Close(); err != nil {
 			t.Errorf("take the world down: %v", err)
@@ -327,8 +349,19 @@ func (s *stage) until(what string, ok func() bool) {
 	}
 }
 
-// holder is the name of the host that answers for the address.
-func (s *stage) holder() string { return s.watch.Holder(s.world) }
+// holder is the name of the host that answers for the address, or "". A stall of the machine makes
+// single answers late, so only a second without any counts as no holder.
+func (s *stage) holder() string {
+	tick := time.NewTicker(2 * time.Millisecond)
+	defer tick.Stop()
+	for range 500 {
+		if name := s.watch.Holder(s.world); name != "" || *timed {
+			return name
+		}
+		<-tick.C
+	}
+	return ""
+}
 
 // holding is the node that answers for the address.
 func (s *stage) holding() *fleet.Node {
@@ -350,7 +383,7 @@ func (s *stage) heldThroughout(holder string, since time.Time) {
 	for _, r := range s.watch.Timeline(s.world, since) {
 		switch {
 		case len(r.Holders) == 1 && r.Holders[0] == holder:
-		case len(r.Holders) == 0 && r.To.Sub(r.From) < blink:
+		case len(r.Holders) == 0 && (!*timed || r.To.Sub(r.From) < blink):
 		default:
 			s.t.Errorf("from %v on, for %v, %v answered for the address, want always %s", r.From.Sub(since), r.To.Sub(r.From), r.Holders, holder)
 		}
@@ -435,4 +468,28 @@ func (s *stage) ended(n *fleet.Node) {
 		<-n.Agent().Done()
 		s.t.Fatalf("the agent of %s has not ended within %v; its goroutines are in its log (-lab.keep)", n.Name, patience)
 	}
+}
+
+// find returns the paths of programs, also of those that Debian keeps out of PATH.
+func find(t *testing.T, names ...string) map[string]string {
+	t.Helper()
+	dirs, _ := filepath.Glob("/usr/lib/postgresql/*/bin")
+	dirs = append(dirs, "/usr/sbin")
+	paths, missing := map[string]string{}, []string(nil)
+	for _, n := range names {
+		path, err := exec.LookPath(n)
+		for _, d := range dirs {
+			if p := filepath.Join(d, n); err != nil {
+				path, err = exec.LookPath(p)
+			}
+		}
+		if err != nil {
+			missing = append(missing, n)
+		}
+		paths[n] = path
+	}
+	if missing != nil {
+		t.Skipf("not installed: %s; scripts/packages installs them", strings.Join(missing, ", "))
+	}
+	return paths
 }

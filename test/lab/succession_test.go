@@ -1,3 +1,5 @@
+//go:build e2e
+
 package lab
 
 import (
@@ -73,6 +75,7 @@ var staying = routers{
 // TestImportKeepsTheOrderOfSuccession has keepalived run its files on some hosts, and skein what `skein import` makes of the same files on others. After
 // each of the same faults the same host has the address.
 func TestImportKeepsTheOrderOfSuccession(t *testing.T) {
+	parallel(t)
 	for name, r := range map[string]routers{"two hosts with an address each": crossed, "three hosts, nopreempt": staying} {
 		t.Run(name, func(t *testing.T) {
 			t.Run("keepalived", func(t *testing.T) { r.play(t, false) })

@@ -1,3 +1,5 @@
+//go:build e2e
+
 package lab
 
 import (
@@ -18,9 +20,6 @@ import (
 // A node that checks its servers by a script enters the group of a keepalived with another password, and stays a backup. With the right secret it
 // takes the address and adds its route, and keepalived accepts its advertisements.
 func TestMigrationFromKeepalivedWithPasswordRouteAndScript(t *testing.T) {
-	if testing.Short() {
-		t.Skip("real processes on a network of their own: not with -short")
-	}
 	path := find(t, "keepalived")["keepalived"]
 	s := newWorld(t)
 	ctx, cancel := context.WithTimeout(s.ctx, patience)

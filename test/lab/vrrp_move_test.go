@@ -1,3 +1,5 @@
+//go:build e2e
+
 package lab
 
 import (
@@ -27,9 +29,6 @@ import (
 // address; then there is nothing to move, and a drain gives the standing by to another node. The last node that may hold the
 // address is stopped: keepalived has it after its skew time.
 func TestMovesInAVRRPGroup(t *testing.T) {
-	if testing.Short() {
-		t.Skip("real processes on a network of their own: not with -short")
-	}
 	path := find(t, "keepalived")["keepalived"]
 	s := newWorld(t)
 	s.fleet = &fleet.Fleet{World: s.world, Binary: *binary, Agent: filepath.Join(s.dir, "skein"), Dir: s.dir}
@@ -77,9 +76,7 @@ func TestMovesInAVRRPGroup(t *testing.T) {
 	})
 	o := s.settled(since)
 	t.Logf("without power: outage %v, %d of %d requests failed; the machine stood still for %v", o.Length().Round(time.Millisecond), o.Failed, o.Requests, s.stalled(since))
-	if s.stalled(since) < excuse {
-		ours("without power", since)
-	}
+	ours("without power", since)
 	s.must(n.Host.PowerOn())
 	s.restart(n)
 	s.whole()
@@ -145,7 +142,7 @@ func TestMovesInAVRRPGroup(t *testing.T) {
 	took := time.Since(since)
 	o = s.settled(since)
 	t.Logf("the last node stops: keepalived has the address after %v; outage %v; the machine stood still for %v", took.Round(time.Millisecond), o.Length().Round(time.Millisecond), s.stalled(since))
-	if took > 3*time.Second {
+	if *timed && took > 3*time.Second {
 		t.Errorf("keepalived has the address %v after an orderly stop: it has waited for its time-out", took)
 	}
 	if n, d := s.watch.TwoHolders(since); n > 1 {

@@ -1,3 +1,5 @@
+//go:build e2e
+
 package lab
 
 import (
@@ -22,9 +24,7 @@ import (
 // left. The client's outage is what VRRP itself costs; the last step costs nothing. On the way keepalived comes back and takes the
 // address, as its priority says, and loses its power.
 func TestMigrationFromKeepalived(t *testing.T) {
-	if testing.Short() {
-		t.Skip("real processes on a network of their own: not with -short")
-	}
+	parallel(t)
 	path := find(t, "keepalived")["keepalived"]
 	for _, version := range []int{2, 3} {
 		t.Run(fmt.Sprintf("version %d", version), func(t *testing.T) { migrate(t, path, version) })
@@ -102,16 +102,13 @@ func migrate(t *testing.T, path string, version int) {
 	s.must(lb1.Apply(ctx, s.config(), "leave the group"))
 	s.until("the address is held without a group", func() bool { return !explains("VRRP router")() })
 	step("skein leaves the group", since, "lb1")
-	if o := s.load.Record.Outage(since); o.Failed > 0 && s.stalled(since) < excuse {
+	if o := s.load.Record.Outage(since); o.Failed > 0 {
 		t.Errorf("leaving the group cost %d requests", o.Failed)
 	}
 }
 
 // TestVRRPForIPv6 has keepalived active for an IPv6 address, skein as its backup, and stops keepalived.
 func TestVRRPForIPv6(t *testing.T) {
-	if testing.Short() {
-		t.Skip("real processes on a network of their own: not with -short")
-	}
 	path := find(t, "keepalived")["keepalived"]
 	s := newWorld(t)
 	s.fleet = &fleet.Fleet{World: s.world, Binary: *binary, Dir: s.dir}

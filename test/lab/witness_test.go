@@ -1,3 +1,5 @@
+//go:build e2e
+
 package lab
 
 import (
@@ -72,7 +74,7 @@ func TestWitness(t *testing.T) {
 			return false
 		})
 		o := s.settled(since)
-		if o.Failed > 0 && s.stalled(since) < excuse {
+		if o.Failed > 0 {
 			t.Errorf("%s: %d of %d requests failed: %v", c.name, o.Failed, o.Requests, o.Errors)
 		}
 		c.undo()

@@ -42,7 +42,7 @@ type played struct {
 
 // seeds calls test for each seed: so many, fewer in a short run, or as many as were asked for; or for the one seed that was.
 func (p *played) seeds(t *testing.T, few, short, asked int, test func(t *testing.T, seed uint64)) {
-	if p.runs = few; testing.Short() {
+	if p.runs = few; os.Getenv("SKEIN_TEST_LONG") != "1" {
 		p.runs = short
 	}
 	if asked > 0 {

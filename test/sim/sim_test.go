@@ -21,7 +21,7 @@ func TestMain(m *testing.M) {
 
 // some is how many seeds a test plays: one in a short run.
 func some(seeds uint64) uint64 {
-	if testing.Short() {
+	if os.Getenv("SKEIN_TEST_LONG") != "1" {
 		return 1
 	}
 	return seeds

@@ -5,6 +5,7 @@ import (
 	"flag"
 	"fmt"
 	"math/rand/v2"
+	"os"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -56,7 +57,7 @@ func (c *Clients) past(n *Node, rng *rand.Rand) string {
 // its power. Some order of all that explains what each of them was told, and what was acknowledged stands in every history.
 func TestChangesAndRollbacksHaveOneOrder(t *testing.T) {
 	total := int64(400)
-	if testing.Short() {
+	if os.Getenv("SKEIN_TEST_LONG") != "1" {
 		total = 100
 	}
 	if *simOperations > 0 {

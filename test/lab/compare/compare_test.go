@@ -1,3 +1,5 @@
+//go:build e2e
+
 package main
 
 import (
@@ -55,14 +57,16 @@ func build(t *testing.T) string {
 // then nor when the failed one comes back, and the client must be served again. For how long it was not is for the comparison, on
 // a machine that does nothing else.
 func TestEveryFaultIsSurvived(t *testing.T) {
-	if testing.Short() {
-		t.Skip("real processes on a network of their own: not with -short")
-	}
 	if enterErr != nil {
 		t.Skipf("no lab on this machine: %v", enterErr)
 	}
 	o := options{binary: build(t), keep: *keep, overload: 10 * time.Second}
-	for _, name := range []string{"skein", "skein-witness", "skein-tiebreak"} {
+	contenders := []string{"skein", "skein-witness", "skein-tiebreak"}
+	if os.Getenv("SKEIN_TEST_LONG") != "1" { // Leases then outlast a stall of the machine.
+		contenders, o.scenarios = contenders[:1], []string{"killed", "all-killed", "stopped", "power-off", "cut"}
+		t.Setenv("SKEIN_LONG_LEASES", "1")
+	}
+	for _, name := range contenders {
 		t.Run(name, func(t *testing.T) {
 			m, err := makerOf(name)
 			if err != nil {

@@ -99,7 +99,7 @@ func (g *game) run(t *testing.T) counts {
 			t.Fatal(broken)
 		}
 		return seen
-	case runs == 0 && testing.Short():
+	case runs == 0 && os.Getenv("SKEIN_TEST_LONG") != "1":
 		runs = 30
 	case runs == 0:
 		runs = 150

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"net/netip"
+	"os"
 	"testing"
 	"time"
 
@@ -356,7 +357,7 @@ func TestPairNodeThatBootsAlone(t *testing.T) {
 // answered for by one.
 func TestPairUnderRandomTrouble(t *testing.T) {
 	seeds := 60
-	if testing.Short() {
+	if os.Getenv("SKEIN_TEST_LONG") != "1" {
 		seeds = 20
 	}
 	raced := 0

@@ -1,0 +1,30 @@
+//go:build e2e && long
+
+package main
+
+import (
+	"os"
+	"os/exec"
+	"testing"
+	"time"
+)
+
+// All of it once: a row of each kind, in short rounds, whatever the machine does meanwhile. Nothing is written.
+func TestTheBenchmarkRuns(t *testing.T) {
+	if lack := lacking("haproxy") + lacking("nginx"); lack != "" {
+		t.Skipf("%s is not installed; scripts/packages installs it", lack)
+	}
+	skein, bench := build(t)
+	out := t.TempDir()
+	cmd := exec.CommandContext(t.Context(), bench, "-rows", "^(browser|connection: close|both|TLS.*resumed|HTTP/2|gRPC|gzip|a file)", "-skein", skein, "-rounds", "1",
+		"-length", "100ms", "-busy", "-out", out)
+	cmd.WaitDelay = 10 * time.Second
+	text, err := cmd.CombinedOutput()
+	if err != nil {
+		t.Fatalf("%v\n%s", err, text)
+	}
+	t.Logf("%s", text)
+	if left, err := os.ReadDir(out); err != nil || len(left) > 0 {
+		t.Errorf("a run of some rows wrote %v (%v)", left, err)
+	}
+}

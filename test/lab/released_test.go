@@ -1,0 +1,126 @@
+//go:build e2e && long
+
+package lab
+
+import (
+	"bytes"
+	"errors"
+	"flag"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/skeinlb/skein/api"
+)
+
+var lastBinary = flag.String("lab.released", "", "the binary of the last release; by default it is built from the history")
+
+// firstRelease is the commit of the oldest version that can be upgraded in place.
+const firstRelease = "db3698d"
+
+// lastRelease is the commit of the newest release.
+const lastRelease = "e7d62099"
+
+// TestUpgradeFromTheFirstRelease upgrades a cluster of that version, whose log has seen ports come and go, under load: one node there and back, then all of them,
+// one after the other. From then on the log has what the first release does not know, and no node goes back to it.
+func TestUpgradeFromTheFirstRelease(t *testing.T) {
+	old := released(t, firstRelease)
+	s := market(t, old)
+	var w wares
+	for _, ports := range [][]int{{8101}, {8101, 8102}, {8102, 8103}, {8101, 8103}} {
+		w = wares{ports: ports, secure: wareCerts[len(ports)-1]}
+		s.sell(s.fleet.Nodes()[0], w)
+	}
+	s.wares(w)
+	c := s.cargo()
+	s.whole()
+	since := time.Now()
+	first := s.fleet.Nodes()[0]
+	for _, program := range []string{*binary, old} {
+		s.place(copyOf(program))
+		s.skein(first, "node", "upgrade", first.Name)
+		s.whole()
+		s.wares(w)
+	}
+	s.place(copyOf(*binary))
+	s.wait("the nodes to see the new binary", func(st *api.Status) bool {
+		return !slices.ContainsFunc(st.Nodes, func(n api.NodeStatus) bool { return n.Report == nil || !n.Report.Program.Differs })
+	})
+	t.Log(strings.TrimSpace(s.skein(first, "cluster", "upgrade", "--yes")))
+	s.wares(w)
+	s.nobodyNoticed("an upgrade from the first release", since)
+	c.arrived("after the upgrade")
+	s.whole()
+	w.ports = warePorts
+	s.sell(s.fleet.Nodes()[1], w)
+	s.wares(w)
+	s.wait("the log to have what only the new version knows", func(st *api.Status) bool { return st.Cluster.Level > 2 })
+	s.place(copyOf(old))
+	if out, err := first.Skein(s.ctx, "node", "upgrade", first.Name); err == nil || !strings.Contains(err.Error(), "it is too old for this cluster") {
+		t.Errorf("back to the first release: %v\n%s\nwant a refusal", err, out)
+	}
+	s.whole()
+	s.wares(w)
+}
+
+// A cluster of the last release is upgraded under load. It also works while its versions are mixed.
+func TestUpgradeFromTheLastRelease(t *testing.T) {
+	old := *lastBinary
+	if old == "" {
+		old = released(t, lastRelease)
+	}
+	s := market(t, old)
+	w := wares{ports: warePorts[:1], secure: wareCerts[0]}
+	s.sell(s.fleet.Nodes()[0], w)
+	c := s.cargo()
+	s.whole()
+	holder, since := s.holding(), time.Now()
+	s.place(copyOf(*binary))
+	for i, n := range s.fleet.Nodes() {
+		s.skein(n, "node", "upgrade", n.Name)
+		s.whole()
+		w.ports = warePorts[:1+i%2]
+		s.sell(s.fleet.Nodes()[(i+1)%3], w)
+		s.wares(w)
+	}
+	if r := s.nobodyNoticed("an upgrade from the last release", since); r.after != holder.Name {
+		t.Errorf("the address went from %s to %s", holder.Name, r.after)
+	}
+	c.arrived("after the upgrade")
+}
+
+// released builds a release from this repository's history. It takes the modules of this tree,
+// because a release may name versions that are no longer approved.
+func released(t *testing.T, commit string) string {
+	t.Helper()
+	if enterErr != nil {
+		return "" // newWorld says it
+	}
+	dir := t.TempDir()
+	archive := exec.Command("git", "-C", "../..", "archive", commit)
+	unpack := exec.Command("tar", "-x", "-C", dir)
+	var said bytes.Buffer
+	archive.Stderr, unpack.Stderr = &said, &said
+	var err error
+	if unpack.Stdin, err = archive.StdoutPipe(); err != nil {
+		t.Fatal(err)
+	}
+	err = errors.Join(unpack.Start(), archive.Run())
+	if err = errors.Join(err, unpack.Wait()); err != nil {
+		t.Fatalf("take %s from the history (a shallow clone has none: git fetch --unshallow): %v\n%s", commit, err, &said)
+	}
+	if out, err := exec.Command("cp", "../../go.mod", "../../go.sum", dir).CombinedOutput(); err != nil {
+		t.Fatalf("%v\n%s", err, out)
+	}
+	path := filepath.Join(dir, "skein-"+commit)
+	build := exec.Command("go", "build", "-o", path, "-ldflags", "-X main.release=1.0.0", "./cmd/skein")
+	build.Dir, build.Env = dir, append(os.Environ(), "CGO_ENABLED=0")
+	if out, err := build.CombinedOutput(); err != nil {
+		t.Fatalf("build %s: %v\n%s", commit, err, out)
+	}
+	return path
+}

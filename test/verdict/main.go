@@ -1,0 +1,133 @@
+// Command verdict reads the output of scripts/test, and ends with the line
+// "N passed, N failed, N skipped". Its exit code is 1 if anything has failed.
+//
+// The input is that of `go test -json`, and a line "PASS: NAME" or "FAIL: NAME" after each step of
+// the script. Other lines are copied. Of tests it prints only what failed or was skipped.
+package main
+
+import (
+	"bufio"
+	"encoding/json"
+	"flag"
+	"fmt"
+	"io"
+	"os"
+	"slices"
+	"strings"
+)
+
+func main() {
+	strict := flag.Bool("no-skips", false, "fail if a test is skipped")
+	flag.Parse()
+	if !judge(os.Stdin, os.Stdout, *strict) {
+		os.Exit(1)
+	}
+}
+
+// maxShown bounds the lines of one test that are printed.
+const maxShown = 200
+
+type event struct {
+	Action, Package, Test, Output string
+	Elapsed                       float64
+}
+
+type tally struct {
+	out             io.Writer
+	output          map[[2]string][]string // of tests that have not ended, by package and test
+	passed          int
+	failed, skipped []string
+	explained       int // len(failed) when the current step began
+}
+
+// judge reports whether everything has passed.
+func judge(in io.Reader, out io.Writer, noSkips bool) bool {
+	t := &tally{out: out, output: map[[2]string][]string{}}
+	for r := bufio.NewReader(in); ; {
+		line, err := r.ReadString('\n')
+		if e := (event{}); json.Unmarshal([]byte(line), &e) == nil && e.Action != "" {
+			t.event(e)
+		} else {
+			t.line(line)
+		}
+		if err != nil {
+			break
+		}
+	}
+	fmt.Fprintln(out)
+	for _, name := range t.skipped {
+		fmt.Fprintln(out, "skipped:", name)
+	}
+	for _, name := range t.failed {
+		fmt.Fprintln(out, "failed:", name)
+	}
+	refused := noSkips && len(t.skipped) > 0
+	if refused {
+		fmt.Fprintln(out, "as root no test may be skipped")
+	}
+	fmt.Fprintf(out, "%d passed, %d failed, %d skipped\n", t.passed, len(t.failed), len(t.skipped))
+	return t.passed > 0 && len(t.failed) == 0 && !refused
+}
+
+func (t *tally) line(line string) {
+	fmt.Fprint(t.out, line)
+	switch word, step, _ := strings.Cut(strings.TrimSpace(line), ": "); {
+	case word == "PASS":
+		t.passed++
+	case word != "FAIL":
+		return
+	case len(t.failed) == t.explained: // No test is the reason.
+		t.failed = append(t.failed, step)
+	}
+	t.explained = len(t.failed)
+}
+
+func (t *tally) event(e event) {
+	key, name := [2]string{e.Package, e.Test}, strings.TrimSpace(e.Package+" "+e.Test)
+	switch e.Action {
+	case "build-output":
+		fmt.Fprint(t.out, e.Output)
+		return
+	case "output":
+		if !strings.HasPrefix(e.Output, "=== ") {
+			t.output[key] = append(t.output[key], e.Output)
+		}
+		return
+	case "pass":
+		if e.Test == "" {
+			fmt.Fprintf(t.out, "ok    %s  %.1fs\n", name, e.Elapsed)
+		} else {
+			t.passed++
+		}
+	case "skip":
+		if e.Test != "" { // Otherwise the package has no tests.
+			t.show(key)
+			t.skipped = append(t.skipped, name)
+		}
+	case "fail":
+		// After a panic or a timeout, tests of the package have not ended.
+		for other := range t.output {
+			if e.Test == "" && other[0] == e.Package && other != key {
+				t.show(other)
+			}
+		}
+		t.show(key)
+		if !slices.ContainsFunc(t.failed, func(f string) bool {
+			return strings.HasPrefix(f, name+" ") || e.Test != "" && strings.HasPrefix(f, name+"/")
+		}) {
+			t.failed = append(t.failed, name)
+		}
+	default:
+		return
+	}
+	delete(t.output, key)
+}
+
+func (t *tally) show(key [2]string) {
+	lines := t.output[key]
+	if n := len(lines) - maxShown; n > 0 { // The first lines usually have the cause.
+		lines = slices.Concat(lines[:maxShown/2], []string{fmt.Sprintf("... %d lines ...\n", n)}, lines[n+maxShown/2:])
+	}
+	fmt.Fprint(t.out, strings.Join(lines, ""))
+	delete(t.output, key)
+}

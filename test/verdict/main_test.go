@@ -1,0 +1,32 @@
+package main
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+)
+
+func TestTheVerdictCountsEachFailureOnce(t *testing.T) {
+	e := func(action, pkg, test string) string {
+		return fmt.Sprintf(`{"Action":%q,"Package":%q,"Test":%q,"Output":"why\n"}`+"\n", action, pkg, test)
+	}
+	good := e("output", "a", "TestA") + e("pass", "a", "TestA") + e("pass", "a", "") + e("skip", "empty", "")
+	for _, c := range []struct {
+		name, in, last string
+		ok, shows      bool
+	}{
+		{"all is well", good + "PASS: tests\n", "2 passed, 0 failed, 0 skipped", true, false},
+		{"nothing ran", "", "0 passed, 0 failed, 0 skipped", false, false},
+		{"a subtest", good + e("output", "b", "TestB/x") + e("fail", "b", "TestB/x") + e("fail", "b", "TestB") + e("fail", "b", "") + "FAIL: tests\n",
+			"1 passed, 1 failed, 0 skipped", false, true},
+		{"a timeout", good + e("output", "b", "TestB") + e("fail", "b", "") + "FAIL: tests\n", "1 passed, 1 failed, 0 skipped", false, true},
+		{"a second step", good + e("fail", "b", "") + "FAIL: tests\nFAIL: lint\n", "1 passed, 2 failed, 0 skipped", false, false},
+		{"a skip", good + e("output", "b", "TestB") + e("skip", "b", "TestB"), "1 passed, 0 failed, 1 skipped", false, true},
+	} {
+		var out strings.Builder
+		ok := judge(strings.NewReader(c.in), &out, true)
+		if ok != c.ok || !strings.HasSuffix(out.String(), c.last+"\n") || strings.Contains(out.String(), "why") != c.shows {
+			t.Errorf("%s: got %v and\n%swant %v and %q", c.name, ok, &out, c.ok, c.last)
+		}
+	}
+}
