@@ -11,6 +11,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 	"time"
@@ -298,4 +299,25 @@ exit 7
 	if r := s.agentOf(holder.Name); r.PID != pid || r.Program.Failed == nil || !r.Program.Failed.Restarted {
 		t.Errorf("process %d runs, it was %d; failed: %+v", r.PID, pid, r.Program.Failed)
 	}
+}
+
+// The guard dies while a new binary starts, and then the upgrade is refused. The agent had
+// announced a successor, and must go back to its guard all the same.
+func TestAGuardThatDiesDuringARefusedUpgradeIsReplaced(t *testing.T) {
+	s := newWorld(t)
+	s.fleet = &fleet.Fleet{World: s.world, Binary: *binary, Agent: filepath.Join(s.dir, "skein"), Dir: s.dir}
+	s.place(copyOf(*binary))
+	s.logsOnFailure()
+	n, err := s.fleet.Add("lb1")
+	s.must(err)
+	s.must(s.fleet.Found(s.ctx, func(string, string) {}))
+	guards := func() [][]string {
+		return regexp.MustCompile(`"guard runs" pid=(\d+)`).FindAllStringSubmatch(n.GuardLogTail(1000), -1)
+	}
+	s.until("the guard runs", func() bool { return s.agentOf(n.Name).Guard.Running })
+	s.place(script(fmt.Sprintf(`[ "$1" = version ] || { kill -9 %s; sleep 0.2; }; exit 7`, guards()[0][1])))
+	if _, err := n.Skein(s.ctx, "node", "upgrade", n.Name); err == nil || !strings.Contains(err.Error(), "exit status 7") {
+		t.Fatalf("got %v, want that the upgrade is refused", err)
+	}
+	s.until("another guard runs", func() bool { return len(guards()) > 1 && s.agentOf(n.Name).Guard.Running })
 }

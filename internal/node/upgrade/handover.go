@@ -156,7 +156,6 @@ func (u *Upgrader) HandOver(ctx context.Context, s *Successor, end func() State)
 		}
 	}
 	u.Cluster.Return()
-	u.Guard.(yielder).Yield(yieldGrace)
 	t := take{Loops: u.Loops, State: end()}
 	slices.Sort(t.Down)
 	t.Down, t.Applied = fitting(t.Down, downMax), u.Cluster.AppliedIndex()

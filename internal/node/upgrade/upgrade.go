@@ -142,12 +142,15 @@ func (u *Upgrader) Upgrade(ctx context.Context, drain time.Duration) (api.Succes
 }
 
 func (u *Upgrader) start(ctx context.Context, drain time.Duration) (*Successor, error) {
-	if _, ok := u.Guard.(yielder); u.Program == "" || !ok {
+	guard, ok := u.Guard.(yielder)
+	if u.Program == "" || !ok {
 		return nil, errors.New("this agent was not started from a file, so a new one cannot be started in its place")
 	}
 	if u.takingOver() || !u.upgrading.CompareAndSwap(false, true) {
 		return nil, errors.New("another upgrade of this node is in progress")
 	}
+	// Starting a process may stall this one, and the guard must not take that for a hang.
+	guard.Yield(yieldGrace)
 	s, err := u.readySuccessor(ctx)
 	if err == nil {
 		s.drain = drain
@@ -160,6 +163,7 @@ func (u *Upgrader) start(ctx context.Context, drain time.Duration) (*Successor, 
 			err = errEnding
 		}
 	}
+	guard.Yield(0)
 	u.upgrading.Store(false)
 	u.Log.Error("upgrade refused", "binary", u.Program, "why", err)
 	return nil, err

@@ -240,7 +240,16 @@ func (a *Agent) run(ctx context.Context) {
 				s.Connected, s.Problem, s.Held = false, "the guard now serves the new agent, which has taken over from this one", nil
 				return s
 			})
-			return
+			// The guard may have died instead. Then the upgrade can fail, and Yield is taken back.
+			for a.succeeded() {
+				select {
+				case <-a.wake:
+				case <-ctx.Done():
+				}
+				if ctx.Err() != nil || a.leaving() {
+					return
+				}
+			}
 		}
 		if err.Error() != last {
 			a.opts.Log.Error("guard lost", "err", err)

@@ -67,7 +67,9 @@ func (g *guard) obey(c *guest, m *packet) {
 		g.watch(g.now())
 	case m.Yield != nil:
 		c.yields = int64(min(max(m.Yield.Grace, 0), time.Minute))
-		g.log.Info("agent is about to be replaced by a new one", "pid", c.pid, "grace", m.Yield.Grace)
+		if c.yields > 0 {
+			g.log.Info("agent is about to be replaced by a new one", "pid", c.pid, "grace", m.Yield.Grace)
+		}
 	case m.Drained != nil:
 		now := g.now()
 		g.m.Together(now, func() {
@@ -168,6 +170,9 @@ func (g *guard) watch(now int64) {
 	}
 	n := 1 + int(min(g.page.Word(control.LineLoops).Load(), control.MaxLoops))
 	g.dog.slowBy(g.m.Detection())
+	if agent.yields > 0 { // The successor gets the rest of this time.
+		g.dog.upgrading(now + agent.yields)
+	}
 	v := g.dog.look(now, n, g.progress, g.proc.state)
 	if v != g.dogSay {
 		g.log.Info("agent's state changed", "was", g.dogSay.String(), "is", v.String())

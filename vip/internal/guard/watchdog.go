@@ -12,6 +12,7 @@ type watchdog struct {
 	words        [control.MaxLoops + 1]stamp // the agent's own, then the loops'
 	patience     int64                       // for a process that is runnable and does not stamp
 	least        int64                       // of patience, see slowBy
+	upgradeUntil int64                       // see upgrading
 	long         int64                       // when it last took long
 	deaths       []int64                     // of agents, of late
 	penaltyUntil int64                       // an agent that keeps dying is not fit before this
@@ -27,6 +28,9 @@ const (
 	patienceMin  = 500 * ms // gaps of 180 to 1068 ms were measured in a loaded Go process
 	patienceMax  = int64(2 * time.Second)
 	patienceHalf = int64(time.Minute) // patience that was not needed for this long is halved
+
+	// An upgrade starts a second process beside the agent. On a slow host that stalls both.
+	patienceUpgrade = int64(5 * time.Second)
 
 	crashWindow = int64(time.Minute)
 	crashMax    = int64(30 * time.Second)
@@ -62,6 +66,10 @@ func (w *watchdog) attach(now int64) {
 // slowBy takes the time after which the peers suspect this node. Where that is long, the host is known to stall, and the agent, which has no real
 // time, stalls for longer than its guard.
 func (w *watchdog) slowBy(detection int64) { w.least = min(2*detection, patienceMax) }
+
+// upgrading makes the watchdog wait for patienceUpgrade until then. A process that is stopped or
+// dead is still found at once.
+func (w *watchdog) upgrading(until int64) { w.upgradeUntil = until }
 
 // died notes an agent's death. The second within a minute costs the next agent two seconds, each further one twice as much: a
 // crash loop ends as a node that is not fit, not as an address that flaps.
@@ -105,7 +113,11 @@ func (w *watchdog) look(now int64, n int, read func(i int) uint64, state func() 
 	if now-w.long > patienceHalf {
 		w.patience, w.long = max(w.patience/2, patienceMin), now
 	}
-	if patience := max(w.patience, w.least); own > stampMissing || loops > patience {
+	patience := max(w.patience, w.least)
+	if now < w.upgradeUntil {
+		patience = patienceUpgrade
+	}
+	if own > stampMissing || loops > patience {
 		switch state() {
 		case 'T', 't', 'Z', 'X', 'x', 0:
 			return agentStopped

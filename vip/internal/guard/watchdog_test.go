@@ -139,3 +139,21 @@ func TestASlowHostHasMoreTimeForItsLoops(t *testing.T) {
 		}
 	}
 }
+
+// During an upgrade a stall is no hang for five seconds. A stopped process is still found at once.
+func TestAnUpgradeMayStallTheAgent(t *testing.T) {
+	for _, c := range []struct {
+		until, at int64 // ms
+		state     byte
+		want      verdict
+	}{{9000, 4900, 'R', agentFine}, {9000, 5100, 'R', agentHangs}, {9000, 70, 'T', agentStopped}, {500, 600, 'R', agentHangs}} {
+		var w watchdog
+		w.attach(0)
+		w.upgrading(c.until * ms)
+		read, state := func(int) uint64 { return 1 }, func() byte { return c.state }
+		w.look(0, 1, read, state)
+		if got := w.look(c.at*ms, 1, read, state); got != c.want {
+			t.Errorf("%+v: got %q", c, got)
+		}
+	}
+}
