@@ -54,10 +54,7 @@ func (n *Node) serveAdmin(ctx context.Context, server *api.Server) {
 			said = err.Error()
 			log.Warn("admin port not open", "why", err)
 		}
-		select {
-		case <-ctx.Done():
-		case <-time.After(adminRetry):
-		}
+		watch.Next(ctx, time.After(adminRetry))
 	}
 }
 

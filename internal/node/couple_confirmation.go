@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/skeinlb/skein/config"
+	"github.com/skeinlb/skein/internal/watch"
 	"github.com/skeinlb/skein/state"
 )
 
@@ -30,11 +31,7 @@ func (n *Node) coupleConfirmation(ctx context.Context) {
 				}
 			}
 		}
-		select {
-		case <-led:
-		case <-viewed:
-		case <-again:
-		case <-ctx.Done():
+		if !watch.Next(ctx, again, led, viewed) {
 			return
 		}
 	}

@@ -14,6 +14,7 @@ import (
 	"github.com/skeinlb/skein/healthcheck"
 	"github.com/skeinlb/skein/internal/node/dataplane"
 	"github.com/skeinlb/skein/internal/node/failover"
+	"github.com/skeinlb/skein/internal/watch"
 )
 
 // versionMax bounds the version in a summary.
@@ -52,17 +53,7 @@ func (n *Node) coupleGossip(ctx context.Context) {
 		if leaving {
 			n.farewell.Set(true)
 		}
-		select {
-		case <-viewed:
-		case <-judged:
-		case <-ran:
-		case <-left:
-		case <-moved:
-		case <-refilled:
-		case <-answered:
-		case <-looked:
-		case <-broke:
-		case <-ctx.Done():
+		if !watch.Next(ctx, nil, viewed, judged, ran, left, moved, refilled, answered, looked, broke) {
 			return
 		}
 	}
@@ -76,9 +67,7 @@ func (n *Node) gossipAsWitness(ctx context.Context) {
 		own.DiskFailed = disk != nil
 		b, _ := json.Marshal(own)
 		n.cluster.SetMeta(b)
-		select {
-		case <-broke:
-		case <-ctx.Done():
+		if !watch.Next(ctx, nil, broke) {
 			return
 		}
 	}

@@ -7,6 +7,7 @@ import (
 
 	"github.com/skeinlb/skein/cluster"
 	"github.com/skeinlb/skein/internal/node/failover"
+	"github.com/skeinlb/skein/internal/watch"
 	"github.com/skeinlb/skein/state"
 )
 
@@ -28,12 +29,7 @@ func (n *Node) coupleLevel(ctx context.Context) {
 			again = time.After(raiseAgain)
 			viewed = nil // its own command is no reason to try again at once
 		}
-		select {
-		case <-led:
-		case <-viewed:
-		case <-met:
-		case <-again:
-		case <-ctx.Done():
+		if !watch.Next(ctx, again, led, viewed, met) {
 			return
 		}
 	}

@@ -10,6 +10,7 @@ import (
 
 	"github.com/skeinlb/skein/api"
 	"github.com/skeinlb/skein/internal/notice"
+	"github.com/skeinlb/skein/internal/watch"
 )
 
 // coupleNotices: what happened in the cluster -> the addresses in node.hcl that want to hear of it. All nodes hear of everything, and one of them tells.
@@ -35,10 +36,7 @@ func (n *Node) coupleNotices(ctx context.Context) {
 			}
 		}
 		_, led := n.cluster.Leadership().Watch()
-		select {
-		case <-more:
-		case <-led:
-		case <-ctx.Done():
+		if !watch.Next(ctx, nil, more, led) {
 			return
 		}
 	}

@@ -10,6 +10,7 @@ import (
 	"github.com/skeinlb/skein/config"
 	"github.com/skeinlb/skein/internal/acme"
 	"github.com/skeinlb/skein/internal/node/failover"
+	"github.com/skeinlb/skein/internal/watch"
 	"github.com/skeinlb/skein/state"
 )
 
@@ -35,9 +36,7 @@ func (n *Node) coupleOrders(ctx context.Context) {
 			end()
 			<-done
 		}
-		select {
-		case <-led:
-		case <-ctx.Done():
+		if !watch.Next(ctx, nil, led) {
 			return
 		}
 	}

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/skeinlb/skein/cluster"
+	"github.com/skeinlb/skein/internal/watch"
 	"github.com/skeinlb/skein/state"
 )
 
@@ -30,10 +31,8 @@ func (n *Node) coupleSticky(ctx context.Context) {
 		}
 		for tables.Pending() > 0 {
 			if tables.Pending() < stickyBatch {
-				select {
-				case <-ctx.Done():
+				if !watch.Next(ctx, time.After(stickyEvery)) {
 					return
-				case <-time.After(stickyEvery): // for company
 				}
 			}
 			if _, err := n.cluster.Leadership().Wait(ctx, func(l cluster.Leadership) bool { return l.Leader != "" }); err != nil {
@@ -67,12 +66,10 @@ func (n *Node) proposeSticky(ctx context.Context, batch []byte) {
 		if err == nil {
 			return
 		}
-		select {
-		case <-ctx.Done():
+		if !watch.Next(ctx, time.After(20*time.Millisecond)) {
 			n.machine.Tables().Abandon(batch)
 			n.log.Warn("sticky entries could not be sent to the other nodes", "bytes", len(batch), "why", err)
 			return
-		case <-time.After(20 * time.Millisecond):
 		}
 	}
 }

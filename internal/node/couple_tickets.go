@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/skeinlb/skein/internal/node/dataplane"
+	"github.com/skeinlb/skein/internal/watch"
 	"github.com/skeinlb/skein/state"
 	"github.com/skeinlb/skein/state/cert"
 )
@@ -26,10 +27,7 @@ func (n *Node) coupleTickets(ctx context.Context) {
 		if ticketDue(view, 0) {
 			changed = nil // it may be due all the time on a node that cannot make one: not at every change, then
 		}
-		select {
-		case <-changed:
-		case <-look.C:
-		case <-ctx.Done():
+		if !watch.Next(ctx, look.C, changed) {
 			return
 		}
 	}

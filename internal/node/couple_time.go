@@ -23,10 +23,8 @@ const ticketTick = 10 * time.Minute
 func (n *Node) coupleTime(ctx context.Context) {
 	var clock logClock
 	for {
-		select {
-		case <-ctx.Done():
+		if !watch.Next(ctx, watch.Again(logTick)) {
 			return
-		case <-watch.Again(logTick):
 		}
 		if !n.cluster.Leadership().Get().Self {
 			clock = logClock{}

@@ -12,8 +12,6 @@ import (
 	"github.com/skeinlb/skein/internal/notice"
 )
 
-// This file is what the programs and links of this host have to say to people.
-
 // openHost prepares what node.hcl adds to the node.
 func (n *Node) openHost() {
 	inherited := n.opts.Inherited.State()

@@ -4,6 +4,7 @@ import (
 	"context"
 	"time"
 
+	"github.com/skeinlb/skein/internal/watch"
 	"github.com/skeinlb/skein/vip"
 )
 
@@ -27,7 +28,7 @@ func (n *Node) leave(drain time.Duration) {
 		enough()
 	}
 	if n.failover.WouldFailBack() {
-		pause(ctx, min(wordSpreads, drain/4))
+		watch.Next(ctx, time.After(min(wordSpreads, drain/4)))
 	}
 	moved := n.failover.GiveAway(ctx, drain)
 	if n.cluster.Leadership().Get().Self {
@@ -50,14 +51,6 @@ func (n *Node) leave(drain time.Duration) {
 	_, _ = n.guard.State().Wait(polite, func(s vip.State) bool { return len(s.Parked) == 0 || !s.Connected })
 	n.drainEngine(ctx)
 	n.upgrade.AwaitPredecessor(ctx)
-}
-
-// pause returns after d, or when ctx ends.
-func pause(ctx context.Context, d time.Duration) {
-	select {
-	case <-time.After(d):
-	case <-ctx.Done():
-	}
 }
 
 func (n *Node) drainEngine(ctx context.Context) {

@@ -99,21 +99,13 @@ func (g *Group) follow(ctx context.Context, a Announcer) {
 		var due <-chan time.Time
 		if guard.Connected && view.Config != nil {
 			last = g.next(last, view.Config, guard)
-			if again := a.Announce(ctx, last); !again.IsZero() {
-				due = time.After(time.Until(again))
-			}
+			due = watch.At(a.Announce(ctx, last))
 		}
 		if ended { // The last pass has announced what was released last.
 			a.Withdraw()
 			return
 		}
-		select {
-		case <-viewChanged:
-		case <-guardChanged:
-		case <-hostChanged:
-		case <-due:
-		case <-ctx.Done():
-		}
+		watch.Next(ctx, due, viewChanged, guardChanged, hostChanged)
 	}
 }
 

@@ -8,6 +8,7 @@ import (
 	"github.com/skeinlb/skein/api"
 	"github.com/skeinlb/skein/engine"
 	"github.com/skeinlb/skein/engine/plan"
+	"github.com/skeinlb/skein/internal/watch"
 )
 
 // sampleEvery is how often the counters are copied. Rates cover the time since the copy before the
@@ -38,9 +39,7 @@ func (p *rateMeter) run(ctx context.Context, stats func() engine.Stats) {
 			p.before = now
 		}
 		p.mu.Unlock()
-		select {
-		case <-tick.C:
-		case <-ctx.Done():
+		if !watch.Next(ctx, tick.C) {
 			return
 		}
 	}

@@ -10,6 +10,7 @@ import (
 	"github.com/skeinlb/skein/engine"
 	"github.com/skeinlb/skein/engine/plan"
 	"github.com/skeinlb/skein/healthcheck"
+	"github.com/skeinlb/skein/internal/watch"
 	"github.com/skeinlb/skein/state"
 )
 
@@ -183,15 +184,10 @@ func (p *Plane) followNames(ctx context.Context) {
 			p.log.Error("the engine refused new addresses of servers", "why", err)
 			retry = time.After(retryEvery)
 		}
-		select {
-		case <-changed:
-		case <-retry:
-		case <-ctx.Done():
+		if !watch.Next(ctx, retry, changed) {
 			return
 		}
-		select {
-		case <-time.After(gatherNames):
-		case <-ctx.Done():
+		if !watch.Next(ctx, time.After(gatherNames)) {
 			return
 		}
 	}

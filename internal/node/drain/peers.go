@@ -11,6 +11,7 @@ import (
 
 	"github.com/skeinlb/skein/cluster"
 	"github.com/skeinlb/skein/internal/vipstate"
+	"github.com/skeinlb/skein/internal/watch"
 	"github.com/skeinlb/skein/state"
 	"github.com/skeinlb/skein/vip"
 )
@@ -43,10 +44,7 @@ func (d *Drainer) sendTo(ctx context.Context, name string) {
 			return
 		}
 		d.dialAndSend(ctx, name)
-		select {
-		case <-time.After(dialTimeout):
-		case <-ctx.Done():
-		}
+		watch.Next(ctx, time.After(dialTimeout))
 	}
 }
 

@@ -33,9 +33,7 @@ func (f *Controller) watchAddresses(ctx context.Context) {
 				f.Log.Info("this host has the address of advertise")
 			}
 		}
-		select {
-		case <-watch.Again(addressPoll):
-		case <-ctx.Done():
+		if !watch.Next(ctx, watch.Again(addressPoll)) {
 			return
 		}
 	}

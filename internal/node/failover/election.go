@@ -7,6 +7,7 @@ import (
 	"github.com/skeinlb/skein/cluster"
 	"github.com/skeinlb/skein/config"
 	"github.com/skeinlb/skein/internal/vipstate"
+	"github.com/skeinlb/skein/internal/watch"
 	"github.com/skeinlb/skein/state"
 	"github.com/skeinlb/skein/vip"
 )
@@ -101,12 +102,7 @@ func (f *Controller) electOnLoss(ctx context.Context) {
 				continue // Wait for the next attempt.
 			}
 		}
-		select {
-		case <-leaderChanged:
-		case <-rivalChanged:
-		case <-guardChanged:
-		case <-due:
-		case <-ctx.Done():
+		if !watch.Next(ctx, due, leaderChanged, rivalChanged, guardChanged) {
 			return
 		}
 	}
@@ -153,12 +149,7 @@ func (f *Controller) transferLeadership(ctx context.Context) {
 				again = time.After(transferEvery)
 			}
 		}
-		select {
-		case <-leaderChanged:
-		case <-viewChanged:
-		case <-membersChanged:
-		case <-again:
-		case <-ctx.Done():
+		if !watch.Next(ctx, again, leaderChanged, viewChanged, membersChanged) {
 			return
 		}
 	}

@@ -8,6 +8,7 @@ import (
 
 	"github.com/skeinlb/skein/cluster"
 	"github.com/skeinlb/skein/config"
+	"github.com/skeinlb/skein/internal/watch"
 	"github.com/skeinlb/skein/state"
 	"github.com/skeinlb/skein/vip"
 )
@@ -36,11 +37,7 @@ func (f *Controller) updateGuard(ctx context.Context) {
 			}
 		}
 		f.briefed.Update(func(b briefing) briefing { b.index = view.Index; return b })
-		select {
-		case <-viewChanged:
-		case <-votersChanged:
-		case <-guardChanged:
-		case <-ctx.Done():
+		if !watch.Next(ctx, nil, viewChanged, votersChanged, guardChanged) {
 			return
 		}
 	}
@@ -202,9 +199,7 @@ func (f *Controller) watchSuperseded(ctx context.Context) {
 		if s := guard.Superseded; s != nil && guard.Connected {
 			f.Cluster.Supersede(s.By, s.Generation)
 		}
-		select {
-		case <-guardChanged:
-		case <-ctx.Done():
+		if !watch.Next(ctx, nil, guardChanged) {
 			return
 		}
 	}

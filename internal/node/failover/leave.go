@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/skeinlb/skein/internal/watch"
 	"github.com/skeinlb/skein/state"
 	"github.com/skeinlb/skein/vip"
 )
@@ -40,9 +41,7 @@ func (f *Controller) GiveAway(ctx context.Context, drain time.Duration) bool {
 			}
 			f.placeAll(ctx, f.Views.Get().Batches(ds))
 		}
-		select {
-		case <-tick.C:
-		case <-ctx.Done():
+		if !watch.Next(ctx, tick.C) {
 			return len(f.Guard.State().Get().Held) == 0
 		}
 	}

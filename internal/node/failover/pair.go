@@ -8,6 +8,7 @@ import (
 
 	"github.com/skeinlb/skein/cluster"
 	"github.com/skeinlb/skein/config"
+	"github.com/skeinlb/skein/internal/watch"
 	"github.com/skeinlb/skein/state"
 	"github.com/skeinlb/skein/vip"
 )
@@ -35,11 +36,7 @@ func (f *Controller) recordTakeovers(ctx context.Context) {
 				f.adopt(ctx, c)
 			}
 		}
-		select {
-		case <-leaderChanged:
-		case <-viewChanged:
-		case <-guardChanged:
-		case <-ctx.Done():
+		if !watch.Next(ctx, nil, leaderChanged, viewChanged, guardChanged) {
 			return
 		}
 	}

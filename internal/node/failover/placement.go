@@ -10,6 +10,7 @@ import (
 
 	"github.com/skeinlb/skein/cluster"
 	"github.com/skeinlb/skein/internal/vipstate"
+	"github.com/skeinlb/skein/internal/watch"
 	"github.com/skeinlb/skein/state"
 	"github.com/skeinlb/skein/vip"
 )
@@ -50,19 +51,7 @@ func (f *Controller) placeAddresses(ctx context.Context) {
 			}
 		}
 		f.returns.Set(returns)
-		var due <-chan time.Time
-		if !wake.IsZero() {
-			due = time.After(time.Until(wake))
-		}
-		select {
-		case <-leaderChanged:
-		case <-viewChanged:
-		case <-guardChanged:
-		case <-membersChanged:
-		case <-runningChanged:
-		case <-hostChanged:
-		case <-due:
-		case <-ctx.Done():
+		if !watch.Next(ctx, watch.At(wake), leaderChanged, viewChanged, guardChanged, membersChanged, runningChanged, hostChanged) {
 			return
 		}
 	}

@@ -45,9 +45,7 @@ func (f *Controller) watchReach(ctx context.Context) {
 				}
 			}
 		}
-		select {
-		case <-watch.Again(reachPoll):
-		case <-ctx.Done():
+		if !watch.Next(ctx, watch.Again(reachPoll)) {
 			return
 		}
 	}

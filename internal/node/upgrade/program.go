@@ -112,9 +112,7 @@ func (u *Upgrader) watchProgram(ctx context.Context) {
 				return p
 			})
 		}
-		select {
-		case <-watch.Again(statEvery):
-		case <-ctx.Done():
+		if !watch.Next(ctx, watch.Again(statEvery)) {
 			return
 		}
 	}

@@ -15,6 +15,7 @@ import (
 
 	"github.com/skeinlb/skein/engine"
 	"github.com/skeinlb/skein/healthcheck"
+	"github.com/skeinlb/skein/internal/watch"
 	"github.com/skeinlb/skein/state"
 	"github.com/skeinlb/skein/vip"
 )
@@ -204,9 +205,7 @@ func (u *Upgrader) awaitCaughtUp(ctx context.Context) {
 		if lead.Barrier || lead.Leader != "" && !lead.Self && s.Commit >= u.Inherited.take.Applied && s.Applied >= s.Commit {
 			more--
 		}
-		select {
-		case <-tick.C:
-		case <-most.Done():
+		if !watch.Next(most, tick.C) {
 			return
 		}
 	}
@@ -234,9 +233,7 @@ func (u *Upgrader) awaitRunning(ctx context.Context) error {
 				return u.lostListeners()
 			}
 		}
-		select {
-		case <-tick.C:
-		case <-ctx.Done():
+		if !watch.Next(ctx, tick.C) {
 			return errors.Join(ctx.Err(), context.Cause(ctx))
 		}
 	}
