@@ -312,8 +312,12 @@ func (b *book) judge(t *testing.T, c *crowd) {
 		half := len(a.weights) / 2
 		first, second := heaviest(a.weights[:half]), heaviest(a.weights[half:])
 		fmt.Fprintf(&table, "%-36s %9d %9d %9d %9d\n", a.name, first.KB, second.KB, first.FDs, second.FDs)
-		if second.KB > first.KB+moreKB || second.FDs > first.FDs+moreFDs {
-			t.Errorf("%s has grown from %+v to %+v", a.name, first, second)
+		// After a stall many connections are open at once. A leak also raises the least value.
+		quarter := max(half/2, 1)
+		begin := heaviest(a.weights[:quarter])
+		end := slices.MinFunc(a.weights[len(a.weights)-quarter:], func(a, b footprint) int { return a.FDs - b.FDs })
+		if second.KB > first.KB+moreKB || end.FDs > begin.FDs+moreFDs {
+			t.Errorf("%s has grown from %d to %d kB, and from %d to %d descriptors", a.name, first.KB, second.KB, begin.FDs, end.FDs)
 		}
 	}
 	if len(b.took) >= many && doc.RequestsPS < rate {
