@@ -184,7 +184,7 @@ func keepRevisions(all []ConfigRevision, r ConfigRevision, needed uint64) []Conf
 	all = appendMost(all, r, mostRevisions)
 	size := 0
 	for i := len(all) - 1; i >= 0; i-- {
-		size += len(all[i].Text) + settingSize*(len(all[i].Removed)+len(all[i].Added))
+		size += len(all[i].Text) + settingSize*(len(all[i].Removed)+len(all[i].Added)+len(all[i].Overwritten))
 		if size > mostTexts && all[i].Number < needed {
 			return all[i+1:]
 		}

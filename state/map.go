@@ -64,8 +64,13 @@ func (v *View) setMap(c SetMap) Result {
 	if len(entries) > MaxMapEntries {
 		return refuse(Invalid, "map %q would have %d entries from commands; the maximum is %d", c.Map, len(entries), MaxMapEntries)
 	}
+	v.noteOverwritten(c.Map, entries)
 	v.keepMap(c.Map, slices.SortedFunc(maps.Values(entries), func(a, b MapEntry) int { return cmp.Compare(a.Key, b.Key) }))
 	return Result{}
+}
+
+func (e MapEntry) setting(name string) Setting {
+	return Setting{Kind: MapSetting, Object: name, Key: e.Key, Value: e.Backend, By: e.By, At: e.At}
 }
 
 // keepMap makes entries what was set on a map.

@@ -88,7 +88,7 @@ func (v *View) settings() map[SettingID]Setting {
 	}
 	for name, entries := range v.Maps {
 		for _, e := range entries {
-			add(Setting{Kind: MapSetting, Object: name, Key: e.Key, Value: e.Backend, By: e.By, At: e.At})
+			add(e.setting(name))
 		}
 	}
 	for _, p := range v.Placements {

@@ -58,6 +58,11 @@ func (v *View) settingsAt(number uint64, fits func(Setting) bool) map[SettingID]
 		if r.Number <= number {
 			break
 		}
+		for _, s := range r.Overwritten {
+			if now, set := all[s.ID()]; set && !fits(now) {
+				all[s.ID()] = s
+			}
+		}
 		for _, s := range r.Added {
 			switch now, set := all[s.ID()]; {
 			case !set:
@@ -73,6 +78,32 @@ func (v *View) settingsAt(number uint64, fits func(Setting) bool) map[SettingID]
 		}
 	}
 	return all
+}
+
+// noteOverwritten records in the current revision the entries of a map that next leads to another
+// backend. An undo may remove that backend, and then brings back the recorded entry. Only keys that
+// the map still has are kept, so the record is never larger than the map.
+func (v *View) noteOverwritten(name string, next map[string]MapEntry) {
+	if !v.KeepsReplaced() {
+		return
+	}
+	var kept []Setting
+	noted := map[string]bool{}
+	for _, s := range v.Revision.Overwritten {
+		if s.Object == name {
+			if _, stays := next[s.Key]; !stays {
+				continue
+			}
+			noted[s.Key] = true
+		}
+		kept = append(kept, s)
+	}
+	for _, e := range v.Maps[name] {
+		if now, stays := next[e.Key]; stays && now.Backend != e.Backend && !noted[e.Key] {
+			kept = append(kept, e.setting(name))
+		}
+	}
+	v.Revision.Overwritten = kept
 }
 
 // RevertCertificate exchanges a certificate with the one that it has replaced.

@@ -223,3 +223,42 @@ func TestReplacedKeysAreNotShown(t *testing.T) {
 		t.Errorf("after the rollback: %+v, %+v", c, s)
 	}
 }
+
+func TestAnUndoRestoresAnEntryThatWasLedToABackendOfTheTrial(t *testing.T) {
+	scope := func(backends ...string) Scope {
+		s := Scope{Maps: []string{"sites"}}
+		for _, b := range append(backends, "shop", "spare") {
+			s.Servers = append(s.Servers, ServerKey{b, "s1"})
+		}
+		return s
+	}
+	set := func(backend string, keys ...string) SetMap {
+		c := SetMap{Map: "sites"}
+		for _, key := range keys {
+			c.Set = append(c.Set, config.MapEntry{Key: key, Backend: backend})
+		}
+		return c
+	}
+	for _, undo := range []struct {
+		within time.Duration
+		number uint64
+	}{{time.Minute, 0}, {0, 1}} {
+		l := undoCluster(t, Level)
+		l.must(SetConfig{Scope: scope()},
+			set("shop", "once", "twice", "valid", "cleared"), SetMap{Map: "sites", Remove: []string{"removed"}},
+			SetConfig{BasedOn: 1, Scope: scope("t1"), Confirm: undo.within},
+			set("t1", "once", "twice", "valid", "cleared", "removed", "new"),
+			set("spare", "valid"), SetMap{Map: "sites", Clear: []string{"cleared"}}, set("t1", "cleared"),
+			SetConfig{BasedOn: 2, Scope: scope("t1", "t2"), Confirm: undo.within},
+			set("t2", "twice"))
+		fresh := &log{t: t, Machine: New(), index: l.index}
+		if err := fresh.Restore(bytes.NewReader(l.snapshot())); err != nil {
+			t.Fatal(err)
+		}
+		fresh.must(SetConfig{BasedOn: 3, Scope: scope(), DropEntries: true, Undo: undo.number})
+		want := []config.MapEntry{{Key: "once", Backend: "shop"}, {Key: "removed"}, {Key: "twice", Backend: "shop"}, {Key: "valid", Backend: "spare"}}
+		if diff := cmp.Diff(want, fresh.view.MapEntries("sites")); diff != "" {
+			t.Errorf("%+v (-want +got):\n%s", undo, diff)
+		}
+	}
+}

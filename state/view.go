@@ -80,6 +80,10 @@ type ConfigRevision struct {
 	// The settings that this revision has removed and added. An undo reverses both.
 	Removed []Setting `json:",omitempty"`
 	Added   []Setting `json:",omitempty"`
+
+	// The entries of maps that commands have led to another backend while this revision was in
+	// force, as they were before the first such command. See noteOverwritten.
+	Overwritten []Setting `json:",omitempty"`
 }
 
 // Scope is what the machine itself has to know of a configuration. The proposer takes it from the text, because replicas of
