@@ -69,6 +69,9 @@ type Options struct {
 	Absent  func(context.Context, *config.Config) config.Diagnostics // warns of what this host lacks for it; nil: nothing is looked for
 	Explain func(vip string) []string                                // why this node holds it or does not, line by line
 
+	// GuardsHold returns an error if a guard is too old for so many VIPs and addresses. Nil: none is.
+	GuardsHold func(vips, addresses int) error
+
 	// Fingerprint is a cheap hash of what this node hears of the cluster without asking. While it stays the same, the nodes are asked for their
 	// reports less often. Nil: they are asked every second.
 	Fingerprint func() uint64

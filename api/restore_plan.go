@@ -124,7 +124,7 @@ func readRestore(r *http.Request) (req RestoreRequest, _ *config.Config, _ error
 	if req.BasedOn == nil {
 		return req, nil, errorf(CodeBadRequest, "GET /v1/config says the current one", "based_on is missing")
 	}
-	conf, found := config.ParseFile("backup", []byte(b.Text))
+	conf, found := config.Parse("backup", []byte(b.Text))
 	if conf == nil {
 		return req, nil, &Error{Code: CodeInvalidConfig, Diagnostics: Diagnostics(found), Message: "this version cannot read the backup's configuration; nothing was changed"}
 	}
@@ -169,7 +169,7 @@ func (l *BackupList) commands(by string, at time.Time) []state.SetList {
 // Verify returns why a new cluster of this version could not restore b, or nil. It needs no cluster,
 // and so does not know the files and ports of its hosts.
 func (b *Backup) Verify() error {
-	conf, found := config.ParseFile("the configuration", []byte(b.Text))
+	conf, found := config.Parse("the configuration", []byte(b.Text))
 	if conf == nil {
 		return errors.New(found.Error())
 	}

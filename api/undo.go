@@ -9,15 +9,22 @@ import (
 	"github.com/skeinlb/skein/state"
 )
 
-// revisionCommand returns the command that makes conf the next revision. It is a rollback if file
-// is "revision N" and conf has the text of that revision, as every released client sends it.
+// rollbackTo returns N if file is "revision N" and text is that of this revision, as every released
+// client sends a rollback. Otherwise it returns 0.
+func rollbackTo(v *state.View, file, text string) (number uint64) {
+	if _, err := fmt.Sscanf(file, "revision %d", &number); err != nil {
+		return 0
+	}
+	if former, ok := v.FormerRevision(number); !ok || string(former.Text) != text {
+		return 0
+	}
+	return number
+}
+
+// revisionCommand returns the command that makes conf the next revision.
 func revisionCommand(v *state.View, file string, conf *config.Config) state.SetConfig {
 	cmd := state.SetConfig{Text: conf.Text, Scope: state.ScopeOf(conf), BasedOn: v.Revision.Number}
-	var number uint64
-	if _, err := fmt.Sscanf(file, "revision %d", &number); err != nil || !v.KeepsReplaced() {
-		return cmd
-	}
-	if former, ok := v.FormerRevision(number); ok && string(former.Text) == string(conf.Text) {
+	if number := rollbackTo(v, file, string(conf.Text)); number != 0 && v.KeepsReplaced() {
 		cmd.Undo, cmd.DropEntries = number, true
 	}
 	return cmd

@@ -1,6 +1,7 @@
 package api
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -33,12 +34,26 @@ func (s *Server) validateFor(ctx context.Context, role state.UserRole, file, tex
 	if file == "" {
 		file = "config"
 	}
-	conf, ds := config.ParseFile(file, []byte(text))
+	v := s.opts.Views.Get()
+	rollback := rollbackTo(v, file, text) != 0 // What the cluster has stored is bound by no newer limit.
+	var conf *config.Config
+	var ds config.Diagnostics
+	if rollback {
+		conf, ds = config.Parse(file, []byte(text))
+	} else {
+		conf, ds = config.ParseNext(file, []byte(text), func() []byte { return v.Revision.Text })
+	}
 	found := Diagnostics(ds)
 	if conf == nil {
 		return nil, nil, &Error{
 			Code: CodeInvalidConfig, Diagnostics: found,
 			Message: fmt.Sprintf("%s is not valid; nothing was changed", file),
+		}
+	}
+	if err := s.guardsHold(v.Config, conf); err != nil && !rollback {
+		return nil, nil, &Error{
+			Code: CodeInvalidConfig, Diagnostics: found,
+			Message: fmt.Sprintf("%s is too large for an older guard: %v; nothing was changed", file, err),
 		}
 	}
 	if err := s.certificatesThere(ctx, file, conf); err != nil {
@@ -72,6 +87,26 @@ func (s *Server) validateFor(ctx context.Context, role state.UserRole, file, tex
 		}
 	}
 	return conf, found, nil
+}
+
+// guardsHold returns an error if next has more VIPs, or more addresses, than now and than a guard
+// can hold.
+func (s *Server) guardsHold(now, next *config.Config) error {
+	if s.opts.GuardsHold == nil {
+		return nil
+	}
+	count := func(c *config.Config) (vips, addresses int) {
+		for _, v := range cmp.Or(c, &config.Config{}).VIPs {
+			vips, addresses = vips+1, addresses+len(v.Addresses)
+		}
+		return vips, addresses
+	}
+	vips, addresses := count(next)
+	hadVIPs, hadAddresses := count(now)
+	if vips > hadVIPs && s.opts.GuardsHold(vips, 0) != nil || addresses > hadAddresses && s.opts.GuardsHold(0, addresses) != nil {
+		return s.opts.GuardsHold(vips, addresses)
+	}
+	return nil
 }
 
 // errNoText refuses a request that lacks the configuration. An empty text is a valid one.

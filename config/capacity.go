@@ -70,10 +70,22 @@ func (p *parser) validateStore() {
 
 // atMost reports a number that exceeds its limit.
 func (p *parser) atMost(at hcl.Range, n, limit int, what, hint string) {
-	if n > limit {
-		p.never(at, hint, "the configuration has %d %s; the limit is %d", n, what, limit)
+	if n <= limit {
+		return
 	}
+	if p.excess == nil {
+		p.excess = excess{}
+	}
+	p.excess[what] = max(p.excess[what], n)
+	report := p.never
+	if n <= p.tolerated[what] {
+		report = p.warnf
+	}
+	report(at, hint, "the configuration has %d %s; the limit is %d", n, what, limit)
 }
+
+// excess has the highest number of a text for each limit that it exceeds.
+type excess map[string]int
 
 func (c *Config) addressCount() (n int) {
 	for _, v := range c.VIPs {

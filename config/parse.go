@@ -21,6 +21,27 @@ func ParseFile(file string, src []byte) (*Config, Diagnostics) {
 	return p.finish()
 }
 
+// ParseNext is ParseFile for a file that is to follow the text that stored returns. A limit that
+// this text exceeds is only a warning, as long as the file does not exceed it further. So a cluster
+// that an older version has filled can be changed. stored is called only if a limit is exceeded.
+func ParseNext(file string, src []byte, stored func() []byte) (*Config, Diagnostics) {
+	parse := func(tolerated excess) (*Config, Diagnostics, excess) {
+		p := newParser(file, fromFile(src))
+		p.fresh, p.tolerated = true, tolerated
+		p.returns()
+		c, found := p.finish()
+		return c, found, p.excess
+	}
+	c, found, over := parse(nil)
+	if len(over) > 0 {
+		former := newParser(file, stored())
+		if former.run(); len(former.excess) > 0 {
+			c, found, _ = parse(former.excess)
+		}
+	}
+	return c, found
+}
+
 // ParseStandalone is ParseFile for a process without a cluster, which the limits of a cluster's
 // store do not bind.
 func ParseStandalone(file string, src []byte) (*Config, Diagnostics) {
@@ -87,6 +108,9 @@ type parser struct {
 	defaults defaults
 	alone    bool // the text is for a process without a cluster
 	fresh    bool // the text was taken by no cluster yet
+
+	excess    excess // of this text
+	tolerated excess // of the text that it follows
 
 	// Of what does not stand in the text, see secret.go.
 	value       func(SecretUse) (string, error) // nil: it stays open

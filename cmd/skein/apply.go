@@ -60,7 +60,7 @@ The exit code is 2 if the configuration was committed, but a node does not run a
 if somebody else has applied another configuration.`,
 		Args: args("FILE"),
 		RunE: func(cmd *cobra.Command, a []string) error {
-			name, conf, found, err := c.parse(a[0])
+			name, conf, found, err := c.parse(a[0], c.currentText(cmd))
 			if err != nil {
 				return err
 			}

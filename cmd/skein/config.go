@@ -13,12 +13,13 @@ import (
 )
 
 // parse reads FILE and refuses it with all its mistakes; warnings are printed and kept.
-func (c *cli) parse(path string) (name string, conf *config.Config, found config.Diagnostics, err error) {
+// stored returns the text that the file is to follow.
+func (c *cli) parse(path string, stored func() []byte) (name string, conf *config.Config, found config.Diagnostics, err error) {
 	name, text, err := c.readFile(path)
 	if err != nil {
 		return name, nil, nil, err
 	}
-	conf, found = config.ParseFile(name, text)
+	conf, found = config.ParseNext(name, text, stored)
 	if conf == nil {
 		refused := &refusal{code: exitFailed, what: mistakes(name, found) + "; nothing was changed"}
 		if c.output == "json" {
@@ -29,6 +30,20 @@ func (c *cli) parse(path string) (name string, conf *config.Config, found config
 		return name, nil, found, refused
 	}
 	return name, conf, found, nil
+}
+
+// currentText returns a function that asks the agent for the cluster's configuration. If that
+// fails, there is no text, and a file is judged by itself.
+func (c *cli) currentText(cmd *cobra.Command) func() []byte {
+	return func() []byte {
+		ctx, cancel := bounded(cmd)
+		defer cancel()
+		now, err := c.node().Config(ctx)
+		if err != nil {
+			return nil
+		}
+		return []byte(now.Text)
+	}
 }
 
 // mistakes is the last line below a list of mistakes: "edge.hcl has 3 mistakes".
@@ -153,13 +168,17 @@ With --against it compares two files and needs no agent.
 The exit code is 0 when there is no difference, and 2 when there is one or the current revision is not confirmed yet.`,
 		Args: args("FILE"),
 		RunE: func(cmd *cobra.Command, a []string) error {
-			name, conf, found, err := c.parse(a[0])
+			stored := c.currentText(cmd)
+			if against != "" {
+				stored = func() []byte { return nil }
+			}
+			name, conf, found, err := c.parse(a[0], stored)
 			if err != nil {
 				return err
 			}
 			var p *api.Plan
 			if against != "" {
-				_, old, _, err := c.parse(against)
+				_, old, _, err := c.parse(against, stored)
 				if err != nil {
 					return err
 				}

@@ -102,7 +102,11 @@ func (c *cli) configOf(cmd *cobra.Command, file string) (*config.Config, error) 
 			return nil, err
 		}
 	}
-	conf, found := config.ParseFile(name, text)
+	parse := config.ParseFile
+	if file == "" {
+		parse = config.Parse
+	}
+	conf, found := parse(name, text)
 	if conf == nil {
 		c.printFound(found)
 		return nil, failf("", "%s", mistakes(name, found))

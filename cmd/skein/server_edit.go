@@ -106,7 +106,7 @@ func (c *cli) editText(cmd *cobra.Command, backend, server, message string, edit
 	if err != nil {
 		return failf("`skein server list` shows all; `skein show > FILE` and `skein apply FILE` change the rest", "%v", err)
 	}
-	conf, found := config.ParseFile("configuration", text)
+	conf, found := config.ParseNext("configuration", text, func() []byte { return []byte(now.Text) })
 	if conf == nil {
 		c.printFound(found)
 		return failf("", "the configuration would not be valid; nothing was changed")

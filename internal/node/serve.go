@@ -27,7 +27,7 @@ func (n *Node) serveAPI(ctx context.Context) error {
 		}
 	}
 	server := api.New(api.Options{
-		Self: n.conf.Name, Views: n.machine.Views(), Running: n.plane.Running(), Report: n.report, Check: n.check, Absent: n.plane.Absent, Explain: n.failover.Explain,
+		Self: n.conf.Name, Views: n.machine.Views(), Running: n.plane.Running(), Report: n.report, Check: n.plane.Engine().Check, GuardsHold: n.guardsHold, Absent: n.plane.Absent, Explain: n.failover.Explain,
 		Purge: n.plane.Purge, Connections: n.plane.Connections, Debug: n.debug, Fingerprint: n.fingerprint,
 		Seal: n.cluster.SealKey().Seal, Open: n.cluster.SealKey().Open,
 		Profiles: func(ctx context.Context, a *config.ACME) (map[string]string, error) {
@@ -57,15 +57,8 @@ func (n *Node) serveAPI(ctx context.Context) error {
 	return err
 }
 
-// check reports why the engine of this node, or a guard of the cluster, could not run c.
-func (n *Node) check(c *config.Config) error {
-	addresses := 0
-	for _, v := range c.VIPs {
-		addresses += len(v.Addresses)
-	}
+// guardsHold returns an error if a guard of the cluster is too old for so many VIPs and addresses.
+func (n *Node) guardsHold(vips, addresses int) error {
 	guards := n.guard.State().Get()
-	if err := guards.Fits(len(c.VIPs), addresses); err != nil {
-		return err
-	}
-	return n.plane.Engine().Check(c)
+	return guards.Fits(vips, addresses)
 }
