@@ -21,10 +21,15 @@ type Named struct {
 	Port uint16 // 0: the name has SRV records, which say the port
 	Size int    // of `servers`: one server for each address, this many at most; 0: one server
 	Of   string // of a server that stands for one of these addresses: the name of its `servers`
+
+	Absolute bool // Host was written with a final dot, so no search domain is tried
 }
 
 // Written is how n stands in a configuration.
 func (n Named) Written() string {
+	if n.Absolute {
+		n.Host += "."
+	}
 	if n.Port == 0 {
 		return n.Host
 	}
@@ -88,10 +93,12 @@ func (c *Config) Names() []Named {
 	for _, b := range c.Backends {
 		for _, s := range b.Servers {
 			if s.Host != "" {
-				all = append(all, Named{Host: s.Host, Port: s.Port})
+				all = append(all, Named{Host: s.Host, Port: s.Port, Absolute: s.Absolute})
 			}
 		}
 	}
-	slices.SortFunc(all, func(a, b Named) int { return cmp.Or(cmp.Compare(a.Host, b.Host), cmp.Compare(a.Port, b.Port)) })
+	slices.SortFunc(all, func(a, b Named) int {
+		return cmp.Or(cmp.Compare(a.Host, b.Host), cmp.Compare(a.Port, b.Port), cmp.Compare(a.Written(), b.Written()))
+	})
 	return slices.Compact(all)
 }

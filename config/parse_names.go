@@ -20,9 +20,9 @@ const defaultPool = 100
 // serverName reads the name of a server: "app.example.com:8080", or one that has SRV records. ok is false when v is something else, an address as a rule.
 func serverName(v string) (n Named, ok bool) {
 	host, port, hasPort := strings.Cut(asciiHost(tidy(v)), ":")
-	host = strings.TrimSuffix(host, ".")
+	host, n.Absolute = strings.CutSuffix(host, ".")
 	if !goodHost(host) || !strings.ContainsFunc(host[strings.LastIndexByte(host, '.')+1:], func(r rune) bool { return r > '9' }) {
-		return n, false // the last part of an address is a number, and of a name it is not
+		return Named{}, false // the last part of an address is a number, and of a name it is not
 	}
 	n.Host = host
 	if hasPort {

@@ -29,6 +29,8 @@ type Server struct {
 	hosts    map[string][]netip.Addr
 	services map[string][]SRV
 	failing  map[string]bool
+	records  map[string][]dnsmessage.ResourceBody // CNAME, NS and TXT
+	cuts     bool
 	ttl      uint32
 	silent   bool
 	asked    int
@@ -51,6 +53,7 @@ func Start(t testing.TB) *Server {
 		t.Fatal(err)
 	}
 	s := &Server{Addr: netip.MustParseAddrPort(u.LocalAddr().String()), hosts: map[string][]netip.Addr{}, services: map[string][]SRV{}, failing: map[string]bool{}}
+	s.records = map[string][]dnsmessage.ResourceBody{}
 	var wg sync.WaitGroup
 	t.Cleanup(func() { u.Close(); l.Close(); wg.Wait() })
 	wg.Go(func() { s.packets(u) })
@@ -94,6 +97,34 @@ func (s *Server) Service(name string, records ...SRV) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.services[name] = records
+}
+
+// Zone gives a name NS records.
+func (s *Server) Zone(name string, servers ...string) {
+	for _, server := range servers {
+		s.add(name, &dnsmessage.NSResource{NS: dnsmessage.MustNewName(server + ".")})
+	}
+}
+
+// Alias gives a name, which may be a wildcard, a CNAME record. The server does not follow it.
+func (s *Server) Alias(name, target string) {
+	s.add(name, &dnsmessage.CNAMEResource{CNAME: dnsmessage.MustNewName(target + ".")})
+}
+
+// Text gives a name a TXT record.
+func (s *Server) Text(name, text string) { s.add(name, &dnsmessage.TXTResource{TXT: []string{text}}) }
+
+func (s *Server) add(name string, record dnsmessage.ResourceBody) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.records[name] = append(s.records[name], record)
+}
+
+// CutSilently has the server cut long answers by UDP without the TC bit, as Consul does.
+func (s *Server) CutSilently() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.cuts = true
 }
 
 // Fail has the server answer SERVFAIL for a name.
@@ -173,14 +204,24 @@ func (s *Server) answer(question []byte, most int) []byte {
 			add(&dnsmessage.SRVResource{Priority: r.Priority, Port: r.Port, Target: dnsmessage.MustNewName(r.Target + ".")})
 		}
 	}
-	if len(s.hosts[name]) == 0 && len(s.services[name]) == 0 {
+	records := s.records[name]
+	if _, parent, _ := strings.Cut(name, "."); records == nil {
+		records = s.records["*."+parent]
+	}
+	for _, r := range records {
+		_, alias := r.(*dnsmessage.CNAMEResource)
+		if _, ns := r.(*dnsmessage.NSResource); alias || ns && q.Type == dnsmessage.TypeNS || !ns && q.Type == dnsmessage.TypeTXT {
+			add(r)
+		}
+	}
+	if len(s.hosts[name])+len(s.services[name])+len(records) == 0 {
 		m.RCode = dnsmessage.RCodeNameError
 	}
 	if s.failing[name] {
 		m.RCode, m.Answers = dnsmessage.RCodeServerFailure, nil
 	}
 	if len(m.Answers) > most {
-		m.Truncated, m.Answers = true, m.Answers[:most]
+		m.Truncated, m.Answers = !s.cuts, m.Answers[:most]
 	}
 	b, err := m.Pack()
 	if err != nil {

@@ -1,6 +1,7 @@
 package resolve
 
 import (
+	"cmp"
 	"slices"
 	"time"
 
@@ -34,7 +35,7 @@ func (f *Follower) Fill(c *config.Config) *config.Config {
 
 // servers are those that s stands for. f.mu is held.
 func (f *Follower) servers(s *config.Server) []*config.Server {
-	n := f.names[config.Named{Host: s.Host, Port: s.Port}]
+	n := f.names[nameOf(s)]
 	if n == nil || len(n.found) == 0 {
 		return []*config.Server{s}
 	}
@@ -56,23 +57,28 @@ func (f *Follower) servers(s *config.Server) []*config.Server {
 	return all
 }
 
-// best returns the first size of found, in their order. Backups are left out first.
-func best(found []Found, size int) (out []Found) {
-	spare := size // room for backups
-	for _, at := range found {
-		if !at.Backup {
-			spare--
-		}
+func nameOf(s *config.Server) config.Named {
+	return config.Named{Host: s.Host, Port: s.Port, Absolute: s.Absolute}
+}
+
+// best returns size of found, in their order. Backups are left out first, and then the newest
+// addresses, so that a new one takes the place of no server that has clients.
+func best(found []Found, size int) []Found {
+	if len(found) <= size {
+		return found
 	}
-	for _, at := range found {
-		if at.Backup {
-			if spare--; spare < 0 {
-				continue
-			}
+	found = slices.Clone(found)
+	slices.SortStableFunc(found, func(a, b Found) int {
+		switch {
+		case a.Backup == b.Backup:
+			return cmp.Compare(a.since, b.since)
+		case a.Backup:
+			return 1
 		}
-		out = append(out, at)
-	}
-	return out[:min(len(out), size)]
+		return -1
+	})
+	slices.SortFunc(found[:size], func(a, b Found) int { return a.Address.Compare(b.Address) })
+	return found[:size]
 }
 
 // Why says why no address of s is known, and since when.
@@ -80,7 +86,7 @@ func (f *Follower) Why(s *config.Server) (why string, since time.Time) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	why = "it has not been looked up yet"
-	if n := f.names[config.Named{Host: s.Host, Port: s.Port}]; n != nil && n.why != "" {
+	if n := f.names[nameOf(s)]; n != nil && n.why != "" {
 		why, since = n.why, n.since
 	}
 	return "no address of " + s.Written() + ": " + why, since

@@ -7,17 +7,16 @@ import (
 	"net"
 	"net/netip"
 	"strings"
-	"sync"
 	"time"
-
-	"golang.org/x/net/dns/dnsmessage"
 
 	"github.com/skeinlb/skein/config"
 )
 
 const (
-	lookupTime = 5 * time.Second // for one name, whoever is asked
-	serverTime = 2 * time.Second // for one of our own resolvers, when there is another one
+	// lookupTime bounds the lookup of one name. The timeout of each query is that of resolv.conf:
+	// by default 5 s, for each of up to three servers, twice.
+	lookupTime = time.Minute
+	serverTime = 2 * time.Second // for a query to one of our own resolvers, when there is another one
 )
 
 // lookup finds out where a name leads to, and for how long that is true. It goes the way of the host's programs: /etc/hosts, search domains, and the
@@ -26,16 +25,10 @@ func lookup(ctx context.Context, of config.Named, resolvers []netip.AddrPort) (f
 	ctx, cancel := context.WithTimeout(ctx, lookupTime)
 	defer cancel()
 	if len(resolvers) == 0 {
-		return lookupBy(ctx, of, netip.AddrPort{})
+		return lookupBy(ctx, of, netip.AddrPort{}, false)
 	}
 	for i, by := range resolvers {
-		one := ctx
-		if i < len(resolvers)-1 {
-			var done context.CancelFunc
-			one, done = context.WithTimeout(ctx, serverTime)
-			defer done()
-		}
-		if found, life, err = lookupBy(one, of, by); err == nil || notFound(err) {
+		if found, life, err = lookupBy(ctx, of, by, i < len(resolvers)-1); err == nil || notFound(err) {
 			break
 		}
 	}
@@ -44,51 +37,60 @@ func lookup(ctx context.Context, of config.Named, resolvers []netip.AddrPort) (f
 
 func notFound(err error) bool {
 	var e *net.DNSError
-	return errors.As(err, &e) && e.IsNotFound
+	return errors.As(err, &e) && e.IsNotFound || errors.Is(err, errNoSRV)
 }
 
-// lookupBy asks one resolver; the zero address: those of the host.
-func lookupBy(ctx context.Context, of config.Named, by netip.AddrPort) ([]Found, time.Duration, error) {
-	h := &heard{}
+// lookupBy asks one resolver; the zero address: those of the host. With hasNext, it gives up at the
+// first query that is not answered within serverTime.
+func lookupBy(ctx context.Context, of config.Named, by netip.AddrPort, hasNext bool) ([]Found, time.Duration, error) {
+	s := newSession()
+	s.hasNext = hasNext
 	r := &net.Resolver{PreferGo: true, Dial: func(ctx context.Context, network, address string) (net.Conn, error) {
 		if by.IsValid() {
 			address = by.String()
 		}
-		return h.dial(ctx, network, address)
+		return s.dial(ctx, network, address)
 	}}
-	found, err := ask(ctx, r, of)
-	return found, h.life(), err
+	found, err := ask(ctx, r, s, of)
+	return found, s.life(), err
 }
 
-func ask(ctx context.Context, r *net.Resolver, of config.Named) ([]Found, error) {
+func ask(ctx context.Context, r *net.Resolver, s *session, of config.Named) ([]Found, error) {
+	name := of.Host
+	if of.Absolute {
+		name += "."
+	}
 	if of.Port != 0 {
-		addrs, err := addresses(ctx, r, of.Host)
+		addrs, err := addresses(ctx, r, s, name)
 		var found []Found
 		for _, a := range addrs {
 			found = append(found, Found{Address: netip.AddrPortFrom(a, of.Port), Host: of.Host})
 		}
 		return found, err
 	}
-	_, records, err := r.LookupSRV(ctx, "", "", of.Host)
-	if err != nil {
-		if notFound(err) {
+	_, records, err := r.LookupSRV(ctx, "", "", name)
+	if err = s.conclude(err); len(records) == 0 { // With some records, the error is about malformed others.
+		if err == nil || notFound(err) {
 			return nil, errNoSRV
 		}
 		return nil, err
 	}
 	var found, unanswered []Found
 	var last error
-	for _, s := range records[:min(len(records), 1000)] { // by priority
-		host := strings.ToLower(strings.TrimSuffix(s.Target, "."))
-		addrs, err := addresses(ctx, r, s.Target)
+	for _, srv := range records[:min(len(records), 1000)] { // by priority
+		host := strings.ToLower(strings.TrimSuffix(srv.Target, "."))
+		addrs, err := addresses(ctx, r, s, srv.Target)
 		if err != nil {
-			if last = err; !notFound(err) {
-				unanswered = append(unanswered, Found{Address: netip.AddrPortFrom(netip.Addr{}, s.Port), Host: host})
+			if !notFound(err) {
+				unanswered = append(unanswered, Found{Address: netip.AddrPortFrom(netip.Addr{}, srv.Port), Host: host})
+			}
+			if last == nil || notFound(last) { // The service is gone only if all targets are.
+				last = err
 			}
 			continue
 		}
 		for _, a := range addrs {
-			found = append(found, Found{Address: netip.AddrPortFrom(a, s.Port), Host: host, Backup: s.Priority > records[0].Priority})
+			found = append(found, Found{Address: netip.AddrPortFrom(a, srv.Port), Host: host, Backup: srv.Priority > records[0].Priority})
 		}
 	}
 	if len(found) == 0 {
@@ -101,10 +103,12 @@ func ask(ctx context.Context, r *net.Resolver, of config.Named) ([]Found, error)
 var errNoSRV = errors.New("it has no SRV records; if it has addresses, write the port after the name")
 
 // addresses are the IPv4 addresses of a host, or else those of IPv6: a host with both is one server.
-func addresses(ctx context.Context, r *net.Resolver, host string) ([]netip.Addr, error) {
+func addresses(ctx context.Context, r *net.Resolver, s *session, host string) ([]netip.Addr, error) {
 	all, err := r.LookupNetIP(ctx, "ip4", host)
-	if err != nil && notFound(err) {
+	var other *net.AddrError // /etc/hosts has the name, with IPv6 addresses only
+	if err = s.conclude(err); notFound(err) || errors.As(err, &other) {
 		all, err = r.LookupNetIP(ctx, "ip6", host)
+		err = s.conclude(err)
 	}
 	for i := range all {
 		all[i] = all[i].Unmap().WithZone("")
@@ -129,85 +133,4 @@ func reason(err error) string {
 		return e.Err
 	}
 	return err.Error()
-}
-
-// heard reads along what resolvers answer: Go's says nothing of how long it is true.
-type heard struct {
-	mu sync.Mutex
-	// mu guards the following.
-	any   bool
-	least uint32 // seconds
-}
-
-// life is how long all of the answers are true. What came from a file says nothing.
-func (h *heard) life() time.Duration {
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	if !h.any {
-		return maxLife
-	}
-	return time.Duration(h.least) * time.Second
-}
-
-func (h *heard) dial(ctx context.Context, network, address string) (net.Conn, error) {
-	var d net.Dialer
-	c, err := d.DialContext(ctx, network, address)
-	if u, ok := c.(*net.UDPConn); ok {
-		return &packets{u, h}, err // it must stay a PacketConn: that tells Go how to read it
-	}
-	if err != nil {
-		return nil, err
-	}
-	return &stream{Conn: c, h: h}, nil
-}
-
-// packets is a connection by UDP.
-type packets struct {
-	*net.UDPConn
-	h *heard
-}
-
-func (p *packets) Read(b []byte) (int, error) {
-	n, err := p.UDPConn.Read(b)
-	p.h.note(b[:n])
-	return n, err
-}
-
-// stream is a connection by TCP, over which long answers come, each behind its length.
-type stream struct {
-	net.Conn
-	h   *heard
-	got []byte
-}
-
-func (s *stream) Read(b []byte) (int, error) {
-	n, err := s.Conn.Read(b)
-	s.got = append(s.got, b[:n]...)
-	if len(s.got) > 2 && len(s.got)-2 >= int(s.got[0])<<8|int(s.got[1]) {
-		s.h.note(s.got[2:])
-	}
-	return n, err
-}
-
-// note notes the shortest life in a message; what is no answer has none.
-func (h *heard) note(message []byte) {
-	var p dnsmessage.Parser
-	head, err := p.Start(message)
-	if err != nil || !head.Response || head.Truncated || p.SkipAllQuestions() != nil {
-		return
-	}
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	for {
-		r, err := p.AnswerHeader()
-		if err != nil {
-			return
-		}
-		if !h.any || r.TTL < h.least {
-			h.any, h.least = true, r.TTL
-		}
-		if p.SkipAnswer() != nil {
-			return
-		}
-	}
 }

@@ -1,7 +1,8 @@
 // Package resolve follows the names of servers: it looks up their addresses, again and again, and says what a configuration is with them.
 //
-// It knows neither engine nor health. The one rule: what was found once stays until something else is found, so that a resolver that fails costs nobody
-// a server (unless the configuration says for how long it may: hold).
+// It knows neither engine nor health. The one rule: what was found stays until DNS gives another
+// answer. "No such name" is an answer. A resolver that fails or is silent gives none, and costs no
+// server, unless the configuration limits that time (hold).
 package resolve
 
 import (
@@ -29,6 +30,12 @@ const (
 	// gone when it was missing from this many in a row.
 	partial = 8
 	misses  = 3
+
+	// denials is how many answers "no such name" in a row remove the addresses, which takes three
+	// seconds. One alone may come from a resolver that has just started.
+	denials = 3
+	// deniedLife is the longest time after which such a name is looked up again.
+	deniedLife = 5 * time.Second
 )
 
 // Found is one place that a name leads to.
@@ -36,6 +43,8 @@ type Found struct {
 	Address netip.AddrPort
 	Host    string // the name that the server itself has: that of an SRV record, or the one that was looked up
 	Backup  bool   // an SRV record of lower priority
+
+	since uint64 // the number of the answer from which on the name has had it
 }
 
 // Follower follows the names of one configuration after the other. Any goroutine may call any method.
@@ -56,18 +65,20 @@ type Follower struct {
 
 // name is one name and what is known of it. Follower.mu guards all but what is said otherwise.
 type name struct {
-	of     config.Named // immutable
-	asked  bool
-	found  []Found // by address
-	chosen Found   // of a name that stands for one server
-	lacked map[netip.AddrPort]int
-	why    string    // the newest answer was none
-	since  time.Time // when the first of these came
-	good   time.Time // when the last one was
-	whole  time.Time // when the last one was that had all targets of SRV records
-	failed int       // lookups in a row
-	due    time.Time
-	cancel context.CancelFunc // nil while nobody follows it
+	of      config.Named // immutable
+	asked   bool
+	found   []Found // by address
+	chosen  Found   // of a name that stands for one server
+	lacked  map[netip.AddrPort]int
+	why     string    // the newest answer was none
+	since   time.Time // when the first of these came
+	good    time.Time // when the last one was
+	whole   time.Time // when the last one was that had all targets of SRV records
+	failed  int       // lookups in a row
+	denied  int       // answers "no such name" in a row
+	answers uint64    // good ones so far
+	due     time.Time
+	cancel  context.CancelFunc // nil while nobody follows it
 }
 
 // New returns a Follower without names.
@@ -182,7 +193,7 @@ func (f *Follower) look(ctx context.Context, n *name) {
 		if n.why != "" {
 			f.log.Info("name resolves again", "name", n.of.Written(), "addresses", len(found))
 		}
-		n.why, n.failed, n.good = "", 0, time.Now()
+		n.why, n.failed, n.denied, n.good = "", 0, 0, time.Now()
 		n.due = n.good.Add(min(max(life, f.least), maxLife))
 	} else {
 		if n.why == "" {
@@ -192,9 +203,15 @@ func (f *Follower) look(ctx context.Context, n *name) {
 			n.why = why
 			f.log.Warn("name does not resolve", "name", n.of.Written(), "why", why, "kept", len(n.found))
 		}
-		n.due = time.Now().Add(min(f.least<<min(n.failed, 5), maxLife))
-		n.failed++
-		if by.Hold > 0 && len(n.found) > 0 && time.Since(n.good) > by.Hold {
+		wait := min(f.least<<min(n.failed, 5), maxLife)
+		if n.failed++; notFound(err) {
+			n.denied++
+			wait = min(f.least<<min(n.denied-1, 5), deniedLife)
+		} else {
+			n.denied = 0
+		}
+		n.due = time.Now().Add(wait)
+		if len(n.found) > 0 && (n.denied >= denials || by.Hold > 0 && time.Since(n.good) > by.Hold) {
 			n.found, n.chosen, changed = nil, Found{}, true
 		}
 	}
@@ -235,16 +252,13 @@ func (n *name) take(found []Found) bool {
 	there := func(in []Found, a netip.AddrPort) bool {
 		return slices.ContainsFunc(in, func(f Found) bool { return f.Address == a })
 	}
-	chosen := n.chosen
-	if i := slices.IndexFunc(found, func(f Found) bool { return f.Address == chosen.Address }); i >= 0 {
-		chosen = found[i]
-	} else {
-		chosen = slices.MinFunc(found, func(a, b Found) int {
-			if a.Backup != b.Backup {
-				return map[bool]int{true: 1, false: -1}[a.Backup]
-			}
-			return a.Address.Compare(b.Address)
-		})
+	n.answers++
+	since := map[netip.AddrPort]uint64{}
+	for _, old := range n.found {
+		since[old.Address] = old.since
+	}
+	for i := range found {
+		found[i].since = cmp.Or(since[found[i].Address], n.answers)
 	}
 	lacked := map[netip.AddrPort]int{}
 	if len(found) >= partial {
@@ -257,6 +271,17 @@ func (n *name) take(found []Found) bool {
 		slices.SortFunc(found, func(a, b Found) int { return a.Address.Compare(b.Address) })
 	}
 	n.lacked = lacked
+	chosen := n.chosen
+	if i := slices.IndexFunc(found, func(f Found) bool { return f.Address == chosen.Address }); i >= 0 {
+		chosen = found[i]
+	} else {
+		chosen = slices.MinFunc(found, func(a, b Found) int {
+			if a.Backup != b.Backup {
+				return map[bool]int{true: 1, false: -1}[a.Backup]
+			}
+			return a.Address.Compare(b.Address)
+		})
+	}
 	if slices.Equal(n.found, found) && n.chosen == chosen {
 		return false
 	}

@@ -97,25 +97,24 @@ func TestServersFollowTheirName(t *testing.T) {
 	become(t, f, c, "web-127.0.0.2=127.0.0.2:80, web-127.0.0.5=127.0.0.5:80, one=127.0.0.2:81")
 }
 
-// A resolver that fails, or has forgotten the name, costs nobody a server, unless it has done so for longer than hold.
+// A resolver that fails costs nobody a server, unless it has done so for longer than hold.
 func TestTheLastGoodAnswerIsKept(t *testing.T) {
 	for _, tc := range []struct{ name, hold, want string }{
 		{"for as long as that takes", "", "s=127.0.0.3:80"},
-		{"until hold is over", `hold = "1s"`, "s: no address of web.example.com:80: no such host"},
+		{"until hold is over", `hold = "1s"`, "s: no address of web.example.com:80: "},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
 			dns := dnstest.Start(t)
 			dns.Host("web.example.com", "127.0.0.3")
 			f, c := follow(t, dns, tc.hold, `server "s" { address = "web.example.com:80" }`)
 			become(t, f, c, "s=127.0.0.3:80")
-			dns.Host("web.example.com")
-			asked := dns.Asked()
-			for dns.Asked() < asked+4 { // two lookups, for IPv4 and IPv6
+			dns.Fail("web.example.com")
+			for asked := dns.Asked(); dns.Asked() < asked+4*denials; {
 				time.Sleep(10 * time.Millisecond) // the server tells nobody
 			}
-			become(t, f, c, tc.want)
-			dns.Host("web.example.com", "127.0.0.4")
-			become(t, f, c, "s=127.0.0.4:80")
+			if _, err := f.Changes().Wait(t.Context(), func(uint64) bool { return strings.HasPrefix(serversOf(f, c), tc.want) }); err != nil {
+				t.Fatal(err)
+			}
 		})
 	}
 }
@@ -184,4 +183,36 @@ func TestAnotherResolverIsAsked(t *testing.T) {
 	if err != nil || len(found) != 1 || found[0].Address.String() != "127.0.0.3:80" {
 		t.Errorf("%v, %v", found, err)
 	}
+}
+
+func TestANameThatIsGoneLosesItsServers(t *testing.T) {
+	dns := dnstest.Start(t)
+	dns.Host("web.example.com", "127.0.0.3")
+	dns.Service("_http._tcp.example.com", dnstest.SRV{Port: 80, Target: "web.example.com"})
+	f, c := follow(t, dns, `hold = "1h"`, "servers \"a\" { address = \"web.example.com:80\" }\n server \"b\" { address = \"_http._tcp.example.com\" }")
+	dns.Host("web.example.com")
+	dns.Service("_http._tcp.example.com")
+	become(t, f, c, "a: no address of web.example.com:80: no such host, b: no address of _http._tcp.example.com: "+errNoSRV.Error())
+}
+
+func TestAListThatIsCutWithoutNoticeComesWhole(t *testing.T) {
+	dns := dnstest.Start(t)
+	dns.CutSilently()
+	var all []string
+	for i := range 50 {
+		all = append(all, fmt.Sprintf("127.0.1.%d", i+1))
+	}
+	dns.Host("web.example.com", all...)
+	f, c := follow(t, dns, "", `servers "s" { address = "web.example.com:80" }`)
+	if n := len(f.Fill(c).Backends[0].Servers); n != 50 {
+		t.Errorf("%d servers, want 50", n)
+	}
+}
+
+func TestANewAddressDisplacesNoServer(t *testing.T) {
+	dns := dnstest.Start(t)
+	dns.Host("web.example.com", "127.0.0.7", "127.0.0.8")
+	f, c := follow(t, dns, "", "servers \"s\" {\n address = \"web.example.com:80\"\n size = 2\n}")
+	dns.Host("web.example.com", "127.0.0.2", "127.0.0.3", "127.0.0.8")
+	become(t, f, c, "s-127.0.0.2=127.0.0.2:80, s-127.0.0.8=127.0.0.8:80")
 }
