@@ -22,9 +22,11 @@ type ACME struct {
 
 // DNS is who serves the zones of the names, and what it wants to know before it changes a record.
 type DNS struct {
-	Provider string // "cloudflare", "hetzner" or "rfc2136"
+	Provider string // the label of the block, such as "cloudflare"
 	Zone     string // "": it is looked for
-	Token    string // of cloudflare and hetzner
+	Token    string // of the provider's API; of porkbun, the API key, whose secret is Key
+	URL      string // of webhook
+	Script   string // of script: its name in node.hcl
 
 	// Of rfc2136: the server that takes changes, and the key that they are signed with (TSIG).
 	Server, KeyName, KeyAlgorithm, Key string

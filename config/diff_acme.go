@@ -16,7 +16,11 @@ func describeACME(a *ACME) object {
 	}
 	dns := ""
 	if d := a.DNS; d != nil {
-		dns = fmt.Sprintf("%s %s, key %x", d.Provider, d.Server, sha256.Sum256([]byte(d.Token+d.Key)))[:len(d.Provider)+len(d.Server)+len(" , key ")+8]
+		sum := sha256.Sum256([]byte(d.Token + d.Key + d.URL + d.KeyName + strings.TrimPrefix(d.KeyAlgorithm, "hmac-sha256")))
+		dns = fmt.Sprintf("%s %s, key %x", d.Provider, d.Server+d.Script, sum[:4])
+		if d.Zone != "" {
+			dns += ", zone " + d.Zone
+		}
 	}
 	return object{"acme", "certificates from " + a.Directory, []attribute{
 		{"directory", a.Directory}, {"contact", strings.Join(a.Contact, ", ")}, {"profile", a.Profile}, {"ca", ca}, {"external_account", account}, {"dns", dns},

@@ -51,9 +51,15 @@ func (p *parser) acme(b *body) {
 	p.config.ACME = a
 }
 
-// dnsProviders are those who can be told to change records, with the words that each needs.
-var dnsProviders = map[string][]string{
-	"cloudflare": {"token"}, "hetzner": {"token"}, "rfc2136": {"server", "key_name", "key"},
+// dnsProviders are the providers of dns-01, with the words that each needs and those that it may have.
+var dnsProviders = map[string]struct{ needs, may []string }{
+	"cloudflare": {needs: []string{"token"}},
+	"gandi":      {needs: []string{"token"}},
+	"hetzner":    {needs: []string{"token"}},
+	"porkbun":    {needs: []string{"api_key", "secret_key"}},
+	"rfc2136":    {needs: []string{"server", "key_name", "key"}, may: []string{"key_algorithm"}},
+	"script":     {needs: []string{"name"}},
+	"webhook":    {needs: []string{"url"}, may: []string{"token"}},
 }
 
 // dns reads who changes records.
@@ -64,22 +70,27 @@ func (p *parser) dns(parent *body) *DNS {
 	}
 	d := &DNS{Provider: p.label(c, "cloudflare"), KeyAlgorithm: "hmac-sha256"}
 	b := p.read(c, fmt.Sprintf("dns %q", d.Provider))
-	needs, known := dnsProviders[d.Provider]
+	words, known := dnsProviders[d.Provider]
 	if !known {
-		p.errorf(c.DefRange(), "one of "+strings.Join(slices.Sorted(maps.Keys(dnsProviders)), ", ")+"; rfc2136 is for BIND, Knot, PowerDNS and others that accept signed updates",
+		p.errorf(c.DefRange(), "one of "+strings.Join(slices.Sorted(maps.Keys(dnsProviders)), ", ")+"; rfc2136 is for BIND, Knot, PowerDNS and others that accept signed updates, script and webhook for all the rest",
 			"this version of skein does not support the DNS provider %q", d.Provider)
 	}
 	for _, w := range []struct {
-		word string
-		into *string
-	}{{"zone", &d.Zone}, {"token", &d.Token}, {"server", &d.Server}, {"key_name", &d.KeyName}, {"key_algorithm", &d.KeyAlgorithm}, {"key", &d.Key}} {
-		needed := slices.Contains(needs, w.word)
-		if known && !needed && w.word != "zone" && (w.word != "key_algorithm" || d.Provider != "rfc2136") {
+		word   string
+		into   *string
+		secret bool
+	}{
+		{"zone", &d.Zone, false}, {"token", &d.Token, true}, {"api_key", &d.Token, true}, {"secret_key", &d.Key, true},
+		{"server", &d.Server, false}, {"key_name", &d.KeyName, false}, {"key_algorithm", &d.KeyAlgorithm, false}, {"key", &d.Key, true},
+		{"name", &d.Script, false}, {"url", &d.URL, false},
+	} {
+		needed := slices.Contains(words.needs, w.word)
+		if known && !needed && w.word != "zone" && !slices.Contains(words.may, w.word) {
 			b.misplaced(w.word, fmt.Sprintf("%q has no effect for %s", w.word, d.Provider), "delete it")
 			continue
 		}
 		if e := b.attr(w.word); e != nil {
-			if w.word == "token" || w.word == "key" {
+			if w.secret {
 				*w.into, _, _ = p.confidential(e, strconv.Quote(w.word), fieldSecret)
 			} else {
 				*w.into, _ = p.str(e, strconv.Quote(w.word))
@@ -89,8 +100,16 @@ func (p *parser) dns(parent *body) *DNS {
 			p.errorf(b.header, fmt.Sprintf("write %s = \"...\"", w.word), "%s has no %s", b.what, w.word)
 		}
 	}
-	if d.Server != "" && !strings.Contains(d.Server, ":") {
+	if a, err := netip.ParseAddr(strings.Trim(d.Server, "[]")); err == nil {
+		d.Server = netip.AddrPortFrom(a, 53).String()
+	} else if d.Server != "" && !strings.Contains(d.Server, ":") {
 		d.Server += ":53"
+	}
+	if u, err := url.Parse(d.URL); d.URL != "" && (err != nil || u.Scheme != "https" && u.Scheme != "http" || u.Host == "") {
+		p.errorf(b.valueRange("url"), `write the whole URL, as in "https://dns.example.com/acme"`, "this is not a URL")
+	}
+	if d.Script != "" && !goodName(d.Script) {
+		p.errorf(b.valueRange("name"), "write the name of a script block of node.hcl", "%q cannot be the name of a script", d.Script)
 	}
 	b.done()
 	return d

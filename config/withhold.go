@@ -82,7 +82,7 @@ func (w *withholder) body(b *hclsyntax.Body, kind string) {
 	for name, a := range b.Attributes {
 		switch {
 		case kind == "userlist" && name == "realm", name == "active_key":
-		case secretWords.MatchString(name) || kind == "notify" && name == "url":
+		case secretWords.MatchString(name) || (kind == "notify" || kind == "dns") && name == "url", kind == "notify" && name == "body":
 			w.values(a.Expr, nil)
 		case name == "command":
 			if list, ok := unwrap(a.Expr).(*hclsyntax.TupleConsExpr); ok && len(list.Exprs) > 0 {

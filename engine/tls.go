@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"net/netip"
 	"slices"
+	"time"
 
 	"github.com/skeinlb/skein/config"
 	"github.com/skeinlb/skein/engine/plan"
@@ -69,10 +70,8 @@ func (e *Engine) pruneStaples() {
 		if f.TLS == nil {
 			continue
 		}
-		for _, name := range f.TLS.Certificates {
-			if c := e.certs[name]; c != nil {
-				shown = append(shown, c.Chains...)
-			}
+		for _, c := range servedCertificates(f.TLS.Certificates, e.certs, time.Now()) {
+			shown = append(shown, c.Chains...)
 		}
 	}
 	e.staples.Keep(shown)
@@ -125,10 +124,12 @@ func (e *Engine) terminators(c *config.Config, certs map[string]*Certificate, ti
 			errs = append(errs, fmt.Errorf("frontend %q: %w", f.Name, err))
 			continue
 		}
+		for _, cert := range servedCertificates(f.TLS.Certificates, certs, time.Now()) {
+			o.Certificates = append(o.Certificates, e.stapled(cert))
+		}
 		missing := false
 		for _, name := range f.TLS.Certificates {
-			if cert := certs[name]; cert != nil {
-				o.Certificates = append(o.Certificates, e.stapled(cert))
+			if certs[name] != nil {
 				continue
 			}
 			if names := config.ManagedNames(name); names != nil { // it is being ordered

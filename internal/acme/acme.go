@@ -9,6 +9,7 @@ import (
 	"context"
 	"errors"
 	"log/slog"
+	"net"
 	"net/http"
 	"sync"
 	"time"
@@ -39,6 +40,7 @@ type Options struct {
 
 	Transport http.RoundTripper // to authorities; nil: the host's network
 	Records   Records           // nil: those of the zones themselves
+	Scripts   ScriptRunner      // for dns "script"; nil: there is no node.hcl
 }
 
 // Keeper keeps the managed certificates of a cluster, as long as its node leads.
@@ -67,7 +69,7 @@ const (
 // New returns a keeper that does nothing yet.
 func New(o Options) *Keeper {
 	if o.Records == nil {
-		o.Records = zones{}
+		o.Records = zones{resolver: net.DefaultResolver, port: "53", scripts: o.Scripts}
 	}
 	return &Keeper{Options: o, turns: make(chan struct{}, maxOrders)}
 }
@@ -191,6 +193,7 @@ func (k *Keeper) turn(ctx context.Context) bool {
 
 // attempt does step after step until there is a certificate, or something goes wrong. It returns false after a failure that could not be stored.
 func (k *Keeper) attempt(ctx context.Context, a *authority, name string) bool {
+	ctx = withRetryAfter(ctx)
 	limited, cancel := context.WithTimeout(ctx, attemptTime)
 	defer cancel()
 	for {

@@ -26,7 +26,6 @@ type authority struct {
 	log           *slog.Logger // nil: none
 
 	ahead atomic.Int64 // by how many nanoseconds its clock is ahead of ours; 0: by less than tolerable
-	alone atomic.Int64 // until when it wants to be left alone, in Unix seconds
 }
 
 const (
@@ -85,13 +84,29 @@ func (a *authority) RoundTrip(r *http.Request) (*http.Response, error) {
 		}
 	}
 	if wait, ok := a.retryAfter(resp.Header.Get("Retry-After")); ok && resp.StatusCode >= 400 {
-		a.alone.Store(a.now().Add(min(max(wait, 0), askRarely)).Unix())
+		notBefore(r.Context()).Store(a.now().Add(min(max(wait, 0), askRarely)).Unix())
 	}
 	resp.Body = struct {
 		io.Reader
 		io.Closer
 	}{io.LimitReader(resp.Body, maxAnswer), resp.Body}
 	return resp, nil
+}
+
+type retryAfterKey struct{}
+
+// withRetryAfter returns a context that records the Retry-After of its own refused requests.
+// Authorities limit by name, so the refusal of one certificate says nothing about another.
+func withRetryAfter(ctx context.Context) context.Context {
+	return context.WithValue(ctx, retryAfterKey{}, new(atomic.Int64))
+}
+
+// notBefore returns that record, in Unix seconds.
+func notBefore(ctx context.Context) *atomic.Int64 {
+	if at, ok := ctx.Value(retryAfterKey{}).(*atomic.Int64); ok {
+		return at
+	}
+	return new(atomic.Int64)
 }
 
 // retryAfter reads a Retry-After: seconds, or a date (RFC 9110 10.2.3).

@@ -6,15 +6,12 @@ import (
 	"encoding/base64"
 	"errors"
 	"fmt"
+	"maps"
 	"net"
 	"slices"
 	"strings"
+	"sync"
 	"time"
-
-	"github.com/libdns/cloudflare"
-	"github.com/libdns/hetzner"
-	"github.com/libdns/libdns"
-	"github.com/libdns/rfc2136"
 
 	"github.com/skeinlb/skein/config"
 	"github.com/skeinlb/skein/state"
@@ -22,7 +19,8 @@ import (
 
 // Records change what a zone says, for dns-01.
 type Records interface {
-	// Publish returns when every server of the zone says these texts of TXT records, by name. What is there already is no error.
+	// Publish returns when the servers of the zones have these texts of TXT records, by name. What
+	// is there already is no error. If only some names have failed, the error is an unpublished.
 	Publish(ctx context.Context, conf *config.DNS, texts map[string][]string) error
 	// Remove takes them away, as far as they are there.
 	Remove(ctx context.Context, conf *config.DNS, texts map[string][]string) error
@@ -38,118 +36,158 @@ func textsOf(challenges []state.Challenge) (texts map[string][]string) {
 			texts = map[string][]string{}
 		}
 		sum := sha256.Sum256([]byte(c.Answer))
-		name := "_acme-challenge." + strings.TrimPrefix(c.Name, "*.")
+		name := recordOf(c.Name)
 		texts[name] = append(texts[name], base64.RawURLEncoding.EncodeToString(sum[:]))
 	}
 	return texts
 }
 
-// Bounds of waiting for a zone's servers.
+// recordOf returns the name of the record that proves a host or its wildcard.
+func recordOf(host string) string {
+	return "_acme-challenge." + strings.ToLower(strings.TrimPrefix(host, "*."))
+}
+
 const (
-	publishTime = 5 * time.Minute
-	publishLook = 5 * time.Second
+	publishTime = 5 * time.Minute // for all records of an order
+	publishLook = 5 * time.Second // the longest pause between two looks at a zone's servers
+	changeTime  = 2 * time.Minute // for one change at a provider
 	textTTL     = time.Minute
+	maxAliases  = 8 // CNAMEs in a row
 )
 
-// zones change records by the interfaces of those who serve them.
-type zones struct{}
+// unpublished is why records could not be published, by their names.
+type unpublished map[string]error
 
-type provider interface {
-	libdns.RecordGetter
-	libdns.RecordAppender
-	libdns.RecordDeleter
-}
-
-func providerOf(c *config.DNS) (provider, error) {
-	switch c.Provider {
-	case "cloudflare":
-		return &cloudflare.Provider{APIToken: c.Token}, nil
-	case "hetzner":
-		return hetzner.New(c.Token), nil
-	case "rfc2136":
-		return &rfc2136.Provider{Server: c.Server, KeyName: c.KeyName, KeyAlg: c.KeyAlgorithm, Key: c.Key}, nil
+func (u unpublished) Error() string {
+	var all []string
+	for _, name := range slices.Sorted(maps.Keys(u)) {
+		all = append(all, u[name].Error())
 	}
-	return nil, fmt.Errorf("this version of skein does not support the DNS provider %q", c.Provider)
+	return strings.Join(all, "; ")
 }
 
-func (zones) Publish(ctx context.Context, c *config.DNS, texts map[string][]string) error {
-	p, err := providerOf(c)
+// zones change records at their providers, and look at the zones' own servers for the result.
+type zones struct {
+	resolver *net.Resolver
+	port     string // of name servers
+	scripts  ScriptRunner
+}
+
+func (z zones) Publish(ctx context.Context, c *config.DNS, texts map[string][]string) error {
+	p, err := providerOf(c, z.scripts)
 	if err != nil {
 		return err
 	}
 	ctx, cancel := context.WithTimeout(ctx, publishTime)
 	defer cancel()
-	for name, all := range texts {
-		zone, servers, err := zoneOf(ctx, net.DefaultResolver, name, c.Zone)
+	// The names wait together. Changes take turns, because some providers read a set of records
+	// and write it back.
+	var changing, mu sync.Mutex
+	var all sync.WaitGroup
+	failed := unpublished{}
+	for name, want := range texts {
+		all.Go(func() {
+			if err := z.publish(ctx, c, p, &changing, name, want); err != nil {
+				mu.Lock()
+				defer mu.Unlock()
+				failed[name] = withoutSecrets(err, c)
+			}
+		})
+	}
+	if all.Wait(); len(failed) > 0 {
+		return failed
+	}
+	return nil
+}
+
+func (z zones) publish(ctx context.Context, c *config.DNS, p provider, changing *sync.Mutex, name string, want []string) error {
+	r, servers, err := z.locate(ctx, name, c.Zone)
+	if err != nil {
+		return err
+	}
+	there := z.textsAt(ctx, r.name, servers, time.Second)
+	r.texts = slices.DeleteFunc(slices.Clone(want), func(text string) bool { return slices.Contains(there, text) })
+	if len(r.texts) > 0 {
+		changing.Lock()
+		limited, cancel := context.WithTimeout(ctx, changeTime)
+		err = p.add(limited, r)
+		cancel()
+		changing.Unlock()
 		if err != nil {
-			return err
+			return fmt.Errorf("add the record %s to the zone %s: %w", r.name, r.zone, err)
 		}
-		var lacking []libdns.Record
-		said := textsAt(ctx, name, servers)
-		for _, text := range all {
-			if !slices.Contains(said, text) {
-				lacking = append(lacking, libdns.TXT{Name: libdns.RelativeName(name+".", zone), Text: text, TTL: textTTL})
-			}
-		}
-		if len(lacking) == 0 {
-			continue
-		}
-		if _, err := p.AppendRecords(ctx, zone, lacking); err != nil && !has(ctx, p, zone, lacking) {
-			return fmt.Errorf("add the record %s to the zone %s: %w", name, zone, err)
-		}
-		for !contains(textsAt(ctx, name, servers), all) {
-			select {
-			case <-time.After(publishLook):
-			case <-ctx.Done():
-				return fmt.Errorf("the servers of %s do not show the record %s yet: %w", zone, name, context.Cause(ctx))
-			}
+	}
+	// A server gets a second query before it counts as silent, since the first may have been lost.
+	for wait := time.Second; !contains(z.textsAt(ctx, r.name, servers, time.Second, 2*time.Second), want); wait *= 2 {
+		wait = min(wait, publishLook)
+		select {
+		case <-time.After(wait):
+		case <-ctx.Done():
+			return fmt.Errorf("the servers of %s do not show the record %s yet: %w", r.zone, r.name, context.Cause(ctx))
 		}
 	}
 	return nil
 }
 
-func (zones) Remove(ctx context.Context, c *config.DNS, texts map[string][]string) error {
-	p, err := providerOf(c)
+func (z zones) Remove(ctx context.Context, c *config.DNS, texts map[string][]string) error {
+	p, err := providerOf(c, z.scripts)
 	if err != nil {
 		return err
 	}
+	ctx, cancel := context.WithTimeout(ctx, changeTime)
+	defer cancel()
 	var errs []error
 	for name, all := range texts {
-		zone, _, err := zoneOf(ctx, net.DefaultResolver, name, c.Zone)
-		if err != nil {
+		r, _, err := z.locate(ctx, name, c.Zone)
+		if r.texts = all; err != nil {
 			errs = append(errs, err)
-			continue
-		}
-		var old []libdns.Record
-		for _, text := range all {
-			old = append(old, libdns.TXT{Name: libdns.RelativeName(name+".", zone), Text: text, TTL: textTTL})
-		}
-		if _, err := p.DeleteRecords(ctx, zone, old); err != nil {
-			errs = append(errs, fmt.Errorf("remove the record %s from the zone %s: %w", name, zone, err))
+		} else if err := p.remove(ctx, r); err != nil {
+			errs = append(errs, withoutSecrets(fmt.Errorf("remove the record %s from the zone %s: %w", r.name, r.zone, err), c))
 		}
 	}
 	return errors.Join(errs...)
+}
+
+// withoutSecrets returns the text of a provider's error, which is logged and stored.
+func withoutSecrets(err error, c *config.DNS) error {
+	text := err.Error()
+	for _, secret := range []string{c.Token, c.Key} {
+		if secret != "" {
+			text = strings.ReplaceAll(text, secret, config.Withheld)
+		}
+	}
+	return errors.New(text)
 }
 
 func contains(all, some []string) bool {
 	return !slices.ContainsFunc(some, func(s string) bool { return !slices.Contains(all, s) })
 }
 
-// has says whether a zone has records that could not be added: a leader before may have seen to it.
-func has(ctx context.Context, p provider, zone string, want []libdns.Record) bool {
-	all, err := p.GetRecords(ctx, zone)
-	if err != nil {
-		return false
+// locate finds where an authority looks for the texts of a name, and the servers of that zone.
+func (z zones) locate(ctx context.Context, name, zone string) (r record, servers []string, err error) {
+	target := z.alias(ctx, name)
+	// A CNAME that a wildcard gives to every name is no delegation. A record at the name overrides it.
+	if target != name && z.alias(ctx, "_skein-probe"+name) == target {
+		target = name
 	}
-	for _, w := range want {
-		if !slices.ContainsFunc(all, func(r libdns.Record) bool {
-			a, b := r.RR(), w.RR()
-			return a.Type == b.Type && strings.EqualFold(a.Name, b.Name) && strings.Trim(a.Data, `"`) == b.Data
-		}) {
-			return false
+	for at, hops := name, 0; target != at; hops++ {
+		if hops == maxAliases {
+			return r, nil, fmt.Errorf("%s leads through more than %d CNAME records", name, maxAliases)
 		}
+		at, target = target, z.alias(ctx, target)
 	}
-	return true
+	r.name = target + "."
+	r.zone, servers, err = zoneOf(ctx, z.resolver, target, zone)
+	return r, servers, err
+}
+
+// alias returns the target of a name's CNAME record, or the name if it has none.
+func (z zones) alias(ctx context.Context, name string) string {
+	target, err := z.resolver.LookupCNAME(ctx, name+".")
+	if err != nil || target == "" {
+		return name
+	}
+	return strings.ToLower(strings.TrimSuffix(target, "."))
 }
 
 // zoneOf finds the zone of a name, with the servers that answer for it. said is what the operator says.
@@ -159,13 +197,19 @@ func zoneOf(ctx context.Context, r *net.Resolver, name, said string) (zone strin
 			continue
 		}
 		found, err := r.LookupNS(ctx, at+".")
-		if err != nil || said == "" && aliasOfZone(ctx, r, at+".") {
+		if e := (*net.DNSError)(nil); errors.As(err, &e) && e.IsTimeout { // The parent would be the wrong zone.
+			return "", nil, fmt.Errorf("find the zone of %s: %w", name, err)
+		}
+		if len(found) == 0 || said == "" && aliasOfZone(ctx, r, at+".") {
 			continue
 		}
 		for _, ns := range found {
 			servers = append(servers, ns.Host)
 		}
 		return at + ".", servers, nil
+	}
+	if said != "" {
+		return "", nil, fmt.Errorf("%s is not in the zone %s, or that has no NS records: correct `zone` in the dns block", name, said)
 	}
 	return "", nil, fmt.Errorf("no zone contains the name %s: write `zone` in the dns block", name)
 }
@@ -180,21 +224,41 @@ func aliasOfZone(ctx context.Context, r *net.Resolver, name string) bool {
 	return err == nil
 }
 
-// textsAt are the texts of a name that all of these servers say.
-func textsAt(ctx context.Context, name string, servers []string) (common []string) {
+// textsAt returns the texts of a name that all servers have that answer. An authority's resolver
+// also passes over a server that is silent or refuses. Each timeout is one query to a server.
+func (z zones) textsAt(ctx context.Context, name string, servers []string, timeouts ...time.Duration) (common []string) {
+	answers := make([][]string, len(servers)) // nil: no answer
+	var all sync.WaitGroup
 	for i, server := range servers {
-		r := &net.Resolver{PreferGo: true, Dial: func(ctx context.Context, network, _ string) (net.Conn, error) {
-			return new(net.Dialer).DialContext(ctx, network, net.JoinHostPort(strings.TrimSuffix(server, "."), "53"))
-		}}
-		said, err := r.LookupTXT(ctx, name+".")
-		if err != nil {
-			return nil
-		}
-		if i == 0 {
-			common = said
-		} else {
-			common = slices.DeleteFunc(common, func(s string) bool { return !slices.Contains(said, s) })
+		all.Go(func() { answers[i] = z.ask(ctx, name, server, timeouts) })
+	}
+	all.Wait()
+	for _, texts := range answers {
+		if common == nil {
+			common = texts
+		} else if texts != nil {
+			common = slices.DeleteFunc(common, func(s string) bool { return !slices.Contains(texts, s) })
 		}
 	}
 	return common
+}
+
+// ask returns the texts that one server has for a name, or nil if it does not answer.
+func (z zones) ask(ctx context.Context, name, server string, timeouts []time.Duration) []string {
+	addresses, _ := z.resolver.LookupHost(ctx, server)
+	if len(addresses) == 0 {
+		return nil
+	}
+	for i := range max(len(timeouts), len(addresses)) {
+		r := &net.Resolver{PreferGo: true, Dial: func(ctx context.Context, network, _ string) (net.Conn, error) {
+			return new(net.Dialer).DialContext(ctx, network, net.JoinHostPort(addresses[i%len(addresses)], z.port))
+		}}
+		limited, cancel := context.WithTimeout(ctx, timeouts[min(i, len(timeouts)-1)])
+		texts, err := r.LookupTXT(limited, name)
+		cancel()
+		if e := (*net.DNSError)(nil); err == nil || errors.As(err, &e) && e.IsNotFound {
+			return append([]string{}, texts...)
+		}
+	}
+	return nil
 }

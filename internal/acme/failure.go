@@ -44,13 +44,16 @@ func (k *Keeper) failed(ctx context.Context, a *authority, m state.Managed, err 
 	next := m
 	next.Failures++
 	next.Error, next.Failed = message(err), now.UTC()
+	if why, _, _ := strings.Cut(m.Error, afterFallback); m.Order != nil && strings.HasPrefix(why, fallbackNote) {
+		next.Error = why + afterFallback + next.Error
+	}
 	wait := waits[min(next.Failures, len(waits))-1]
 	p := problemOf(err)
 	if p == nil { // it was not reached, and has counted nothing
 		wait = min(wait, waits[2])
 	}
 	next.Retry = now.Add(wait).UTC()
-	if alone := time.Unix(a.alone.Load(), 0); alone.After(next.Retry) {
+	if alone := time.Unix(notBefore(ctx).Load(), 0); alone.After(next.Retry) {
 		next.Retry = alone.UTC()
 	}
 	if over := (*dead)(nil); errors.As(err, &over) || m.Order != nil && m.Order.URL == "" && p != nil {

@@ -48,7 +48,11 @@ func (k *Keeper) advance(ctx context.Context, a *authority, conf *config.ACME, m
 		if len(m.Order.Challenges) == 0 {
 			return k.challenges(ctx, a, acct, o, m)
 		}
-		return nil, k.prove(ctx, a, conf, acct, o, m)
+		err := k.prove(ctx, a, conf, acct, o, m)
+		if failed := unpublished(nil); errors.As(err, &failed) && ctx.Err() == nil {
+			return k.withoutDNS(ctx, a, conf, acct, o, m, failed)
+		}
+		return nil, err
 	case protocol.StatusReady:
 		return nil, k.finalize(ctx, a, acct, o, m)
 	case protocol.StatusProcessing:
@@ -96,6 +100,7 @@ func (k *Keeper) begin(ctx context.Context, a *authority, m state.Managed) (*sta
 	if err != nil {
 		return nil, err
 	}
+	m.Error = strings.TrimPrefix(m.Error, fallbackNote) // The fallback was that of the order before.
 	m.Order = &state.Order{Key: key, By: k.Node, Begun: a.now().UTC()}
 	k.Log.Info("certificate is ordered", "certificate", m.Name, "authority", a.directory, "renewal", m.Has())
 	return &m, nil
@@ -156,7 +161,7 @@ func (k *Keeper) challenges(ctx context.Context, a *authority, acct protocol.Acc
 		}
 		kinds := proofs(conf, &m)
 		if conf.ACME != nil && conf.ACME.DNS != nil && z.Identifier.Type == "dns" {
-			kinds = []string{byDNS}
+			kinds = append([]string{byDNS}, kinds...)
 		}
 		c := choose(z.Challenges, kinds)
 		if c == nil {

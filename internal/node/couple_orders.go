@@ -9,6 +9,7 @@ import (
 	"github.com/skeinlb/skein/cluster"
 	"github.com/skeinlb/skein/config"
 	"github.com/skeinlb/skein/internal/acme"
+	"github.com/skeinlb/skein/internal/host"
 	"github.com/skeinlb/skein/internal/node/failover"
 	"github.com/skeinlb/skein/internal/watch"
 	"github.com/skeinlb/skein/state"
@@ -19,6 +20,7 @@ func (n *Node) coupleOrders(ctx context.Context) {
 	k := acme.New(acme.Options{
 		Node: n.conf.Name, Version: n.version, Log: n.log.With("part", "acme"), Views: n.machine.Views(), Propose: n.Propose, Seal: n.cluster.SealKey(),
 		Alive: n.heardOf, Answered: n.answered, Transport: n.opts.Authorities, Fill: n.filledACME,
+		Scripts: host.NewScripts(n.conf.Scripts).Run,
 	})
 	for {
 		lead, led := n.cluster.Leadership().Watch()

@@ -85,6 +85,7 @@ var mayImport = map[string][]string{
 	"internal/segment":    {},
 	"internal/resolve":    {"config"},
 	"internal/dnstest":    {},
+	"internal/peertest":   {},
 	"internal/race":       {},
 	"internal/lab":        {},
 	"internal/lab/fleet":  {"internal/lab", "api"},
@@ -108,7 +109,7 @@ var testsMayImport = map[string][]string{
 	"vip/internal/guard": {"vip/internal/agent", "vip/internal/space"},
 	"vip/internal/lease": {"vip/internal/control"},
 	"vip/internal":       {"vip/internal/space"},
-	"":                   {"internal/golden", "internal/testbinary", "internal/race", "internal/lab", "internal/dnstest"}, // edge tests need network namespaces
+	"":                   {"internal/golden", "internal/testbinary", "internal/race", "internal/lab", "internal/dnstest", "internal/peertest"}, // edge tests need network namespaces
 }
 
 // owners says who may use a heavy dependency. Tests may where their neighbours may.

@@ -14,6 +14,7 @@ import (
 	"log/slog"
 	"maps"
 	"net/http"
+	"strings"
 	"sync"
 	"time"
 
@@ -57,7 +58,7 @@ func New(changed func(), log *slog.Logger) *Keeper {
 
 // Staple returns what the authority has said last of a chain, nil while that is not known, and sees to it that it will be.
 func (k *Keeper) Staple(chain *tls.Certificate) []byte {
-	if len(chain.Certificate) < 2 || chain.Leaf == nil || len(chain.Leaf.OCSPServer) == 0 {
+	if len(chain.Certificate) < 2 || chain.Leaf == nil || responderOf(chain.Leaf) == "" {
 		return nil
 	}
 	key := sha256.Sum256(chain.Certificate[0])
@@ -194,7 +195,7 @@ func (k *Keeper) question(ctx context.Context, e *entry) (*ocsp.Response, []byte
 	if err != nil {
 		return nil, nil, err
 	}
-	r, err := http.NewRequestWithContext(ctx, http.MethodPost, e.leaf.OCSPServer[0], bytes.NewReader(q))
+	r, err := http.NewRequestWithContext(ctx, http.MethodPost, responderOf(e.leaf), bytes.NewReader(q))
 	if err != nil {
 		return nil, nil, err
 	}
@@ -206,7 +207,7 @@ func (k *Keeper) question(ctx context.Context, e *entry) (*ocsp.Response, []byte
 	}
 	defer resp.Body.Close()
 	if resp.StatusCode != http.StatusOK {
-		return nil, nil, fmt.Errorf("%s answers %s", e.leaf.OCSPServer[0], resp.Status)
+		return nil, nil, fmt.Errorf("%s answers %s", responderOf(e.leaf), resp.Status)
 	}
 	raw, err := io.ReadAll(io.LimitReader(resp.Body, mostAnswer+1))
 	if err != nil {
@@ -215,9 +216,19 @@ func (k *Keeper) question(ctx context.Context, e *entry) (*ocsp.Response, []byte
 	if len(raw) > mostAnswer {
 		return nil, nil, errors.New("the answer is too large")
 	}
-	said, err := ocsp.ParseResponseForCert(raw, e.leaf, e.issuer)
+	said, err := verify(raw, e.leaf, e.issuer, k.now())
 	if err == nil && !said.NextUpdate.IsZero() && !k.now().Before(said.NextUpdate) {
 		err = errors.New("the answer is out of date")
 	}
 	return said, raw, err
+}
+
+// responderOf returns the first responder of leaf that speaks HTTP, or "".
+func responderOf(leaf *x509.Certificate) string {
+	for _, u := range leaf.OCSPServer {
+		if strings.HasPrefix(strings.ToLower(u), "http") {
+			return u
+		}
+	}
+	return ""
 }
