@@ -2,6 +2,9 @@ module github.com/skeinlb/skein
 
 go 1.26.8
 
+// Appliances have certificates with negative serial numbers, which crypto/x509 would not parse.
+godebug x509negativeserial=1
+
 require (
 	filippo.io/age v1.3.2
 	github.com/andybalholm/brotli v1.3.0

@@ -78,6 +78,9 @@ type BackendTLS struct {
 	Unchecked bool   // verify = false: any certificate will do
 
 	Certificate string // of the store, for servers that ask for one; "": none is shown
+
+	ByHost bool // The name is the Host of each request, or the SNI of each TCP connection.
+	Old    bool // The servers may use TLS 1.0, and ciphers that are no longer recommended.
 }
 
 // BackendTimeouts bound the server's side.

@@ -195,6 +195,7 @@ type Caps struct {
 	Head        int   // bytes of a request's head
 	Headers     int   // fields of it
 	Body        int64 // bytes of a request's body; 0: any number
+	Streams     int   // Requests that are open on one connection; 0 is the default of 100.
 }
 
 // Limit bounds what one client may do on one node.
@@ -294,6 +295,7 @@ type Route struct {
 	Bandwidth Bandwidth // of each request
 
 	NoTraces         bool // traces = false: keeps its requests out of traces
+	Internal         bool // Only X-Accel-Redirect leads to it. Clients get 404.
 	NeedsCertificate bool // client_certificate = true: clients that have shown none are refused
 
 	Compression *Compression // the frontend's, unless the route has its own; nil: none

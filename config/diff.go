@@ -249,7 +249,7 @@ func describeRoute(f *Frontend, r *Route) object {
 		{"header", describePairs(r.Headers)}, {"query", describePairs(r.Queries)}, {"cookie", describePairs(r.Cookies)},
 		{"when", when}, {"client_certificate", yesOrNothing(r.NeedsCertificate)}, {"limit", strings.Join(r.Limits, ", ")}, {"action", action}, {"rewrite", r.Rewrite.String()}, {"auth", r.Auth}, {"pages", describePages(r.Pages)},
 		{"compression", describeCompression(r.Compression)}, {"cache", describeCache(r.Cache)}, {"priority", nonzero(r.Priority)},
-		{"bandwidth", r.Bandwidth.String()}, {"traces", noOrNothing(r.NoTraces)},
+		{"bandwidth", r.Bandwidth.String()}, {"traces", noOrNothing(r.NoTraces)}, {"internal", yesOrNothing(r.Internal)},
 	}}
 	o.attrs = append(o.attrs, describeEdits(r.RequestHeaders, r.ResponseHeaders)...)
 	o.attrs = append(o.attrs, attribute{"server_cookies", describeServerCookies(r.ServerCookies)})

@@ -29,7 +29,8 @@ func describeList(l *List) object {
 
 func describeCaps(f *Frontend) []attribute {
 	c := f.Caps
-	attrs := []attribute{{"limit", strings.Join(f.Limits, ", ")}, {"max_connections", nonzero(c.Connections)}, {"keepalive_requests", nonzero(c.Requests)}}
+	attrs := []attribute{{"limit", strings.Join(f.Limits, ", ")}, {"max_connections", nonzero(c.Connections)}, {"keepalive_requests", nonzero(c.Requests)},
+		{"max_streams", nonzero(c.Streams)}}
 	http2, http3, head, headers, body := "", "", "", "", ""
 	if f.Mode == HTTP {
 		http2, http3 = yes(!f.NoHTTP2), yesOrNothing(f.HTTP3)

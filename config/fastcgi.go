@@ -16,6 +16,8 @@ type FastCGI struct {
 	Index string // the program of a directory; its ending is that of all programs
 	Front string // a path below Root: the program that answers for what has none; "": nobody
 	Given []Param
+
+	ResolveRoot bool // The servers get Root with its links resolved, for each request.
 }
 
 // Param is something that a program is told.
@@ -49,6 +51,9 @@ func (p *parser) fastCGI(parent *body) *FastCGI {
 				p.errorf(e.Range(), `write a name with an ending, as in "index.php"`, "%q is not the name of a program", v)
 			}
 		}
+	}
+	if e := b.attr("resolve_root"); e != nil {
+		f.ResolveRoot, _ = p.boolean(e, `"resolve_root"`)
 	}
 	f.Front = "/" + f.Index
 	if e := b.attr("front_controller"); e != nil {
@@ -95,6 +100,9 @@ func describeFastCGI(f *FastCGI) string {
 	s := f.Root + " index=" + f.Index
 	if f.Front != "" {
 		s += " front_controller=" + f.Front
+	}
+	if f.ResolveRoot {
+		s += " resolve_root"
 	}
 	if len(f.Given) > 0 {
 		s += " params"

@@ -7,9 +7,10 @@ type Files struct {
 	Root          string   // an absolute path
 	Index         []string // what is looked for in a directory, in order
 	Try           []TryFile
-	Precompressed bool // a file with the ending .br, .zst or .gz beside another is the same, compressed
-	Autoindex     bool // a directory without one of Index is listed
-	DotFiles      bool // names that begin with a dot are for everybody, too
+	Precompressed bool     // a file with the ending .br, .zst or .gz beside another is the same, compressed
+	Autoindex     bool     // a directory without one of Index is listed
+	DotFiles      bool     // names that begin with a dot are for everybody, too
+	Links         []string // Links may lead into these directories, besides Root.
 
 	Otherwise string // the backend that answers what is not a file; "": nobody
 }
@@ -54,6 +55,9 @@ func describeFiles(f *Files) string {
 	}
 	if f.DotFiles {
 		s += " dot_files"
+	}
+	if len(f.Links) > 0 {
+		s += " links=" + strings.Join(f.Links, ",")
 	}
 	if f.Otherwise != "" {
 		s += " otherwise=" + f.Otherwise

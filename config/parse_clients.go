@@ -33,7 +33,7 @@ func (c *ClientCertificates) Asks(name string) bool {
 }
 
 // CertificateWords are the parts of a client's certificate that conditions and texts can name: client_certificate.subject.
-var CertificateWords = []string{"subject", "common_name", "issuer", "serial", "fingerprint", "not_before", "not_after", "pem"}
+var CertificateWords = []string{"subject", "common_name", "issuer", "serial", "fingerprint", "not_before", "not_after", "pem", "dns_names", "uris", "emails", "addresses"}
 
 // clientCertificates reads what a frontend asks of its clients' certificates.
 func (p *parser) clientCertificates(parent *body, f *Frontend) {

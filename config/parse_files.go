@@ -80,6 +80,15 @@ func (p *parser) files(b *body) *Files {
 	if e := b.attr("dot_files"); e != nil {
 		f.DotFiles, _ = p.boolean(e, `"dot_files"`)
 	}
+	if e := b.attr("links"); e != nil {
+		for _, t := range p.strs(e, `"links"`) {
+			dir := filepath.Clean(t.string)
+			if !filepath.IsAbs(dir) || dir == "/" || strings.ContainsFunc(dir, unicode.IsControl) {
+				p.errorf(t.rng, `write the directory that the links lead into, as in "/srv/app/storage/app/public"`, "%q is not an absolute path below /", t.string)
+			}
+			f.Links = append(f.Links, dir)
+		}
+	}
 	if e := b.attr("otherwise"); e != nil {
 		if v, ok := p.str(e, `"otherwise"`); ok {
 			f.Otherwise = v

@@ -111,7 +111,7 @@ func (p *parser) frontend(c *hclsyntax.Block) {
 		}
 	} else {
 		p.tcpRoutes(b, f)
-		for _, word := range []string{"request_headers", "response_headers", "server_cookies", "page", "auth", "min_rate", "trusted", "keepalive_requests", "max_head", "max_headers", "max_body", "http2", "http3", "compression", "compression_types", "compression_minimum", "cache", "traces"} {
+		for _, word := range []string{"request_headers", "response_headers", "server_cookies", "page", "auth", "min_rate", "trusted", "keepalive_requests", "max_head", "max_headers", "max_streams", "max_body", "http2", "http3", "compression", "compression_types", "compression_minimum", "cache", "traces"} {
 			b.misplaced(word, fmt.Sprintf("%q needs http, and %s is for tcp", word, b.what), "tcp connections are forwarded without changes")
 		}
 	}

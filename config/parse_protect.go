@@ -150,6 +150,7 @@ func (p *parser) caps(b *body, c *Caps, http bool) {
 	}
 	number("keepalive_requests", &c.Requests, 0, maxCap)
 	number("max_headers", &c.Headers, 8, maxHeaders)
+	number("max_streams", &c.Streams, 1, limits.Streams)
 	if e := b.attr("max_head"); e != nil {
 		if n, ok := p.size(e, `"max_head"`, minHead, maxHead); ok {
 			c.Head = int(n)

@@ -70,9 +70,30 @@ func (p *parser) route(f *Frontend, c *hclsyntax.Block, names map[string]hcl.Ran
 	r.NoTraces = p.noTraces(b)
 	b.misplaced("list", "a route has no list", `write when = in_list(client, "NAME")`)
 	r.Rewrite = p.rewrite(b)
+	r.Internal = p.internal(b, r)
 	b.misplaced("timeouts", `"timeouts" cannot be set for a route`, "set them in the frontend or in the backend")
 	b.done()
 	f.Routes = append(f.Routes, r)
+}
+
+// internal reads whether only servers can send requests to a route.
+func (p *parser) internal(b *body, r *Route) bool {
+	e := b.attr("internal")
+	if e == nil {
+		return false
+	}
+	if is, _ := p.boolean(e, `"internal"`); !is {
+		return false
+	}
+	if r.Backend == "" {
+		p.errorf(e.Range(), `write backend = "NAME"`, "an internal route needs one backend")
+	}
+	for _, word := range []string{"auth", "limit", "client_certificate"} {
+		b.each(word, func(rng hcl.Range) {
+			p.errorf(rng, "write it in the route of the server that sends X-Accel-Redirect", "%q has no effect in an internal route", word)
+		})
+	}
+	return true
 }
 
 // matchers reads what a request must have for the route to take it.

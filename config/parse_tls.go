@@ -133,7 +133,20 @@ func (p *parser) backendTLS(parent *body) *BackendTLS {
 	}
 	t := &BackendTLS{}
 	if e := b.attr("name"); e != nil {
-		t.Name, _ = p.str(e, `"name"`)
+		v, text, _ := p.textOf(e, `"name"`)
+		if t.ByHost = text != nil; !t.ByHost {
+			t.Name = v
+		} else if v != "${host}" {
+			p.errorf(e.Range(), `write name = "${host}", and change the host with rewrite in the route`, `"name" can be a name or "${host}"`)
+		} else if parent.has("proxy_protocol") {
+			p.errorf(e.Range(), "write one name, or delete proxy_protocol", `name = "${host}" does not work with proxy_protocol`)
+		}
+	}
+	if e := b.attr("profile"); e != nil {
+		v, ok := p.str(e, `"profile"`)
+		if t.Old = v == "old"; ok && !t.Old && v != "intermediate" {
+			p.errorf(e.Range(), `write "intermediate" or "old"`, "%q is not a profile for servers", v)
+		}
 	}
 	if e := b.attr("ca"); e != nil {
 		t.CA = p.authorities(e)

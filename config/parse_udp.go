@@ -37,7 +37,7 @@ func (p *parser) udp(b *body, f *Frontend) {
 		t.done()
 	}
 	for _, word := range []string{
-		"request_headers", "response_headers", "page", "auth", "min_rate", "trusted", "keepalive_requests", "max_head", "max_headers", "max_body", "http2", "http3", "redirect",
+		"request_headers", "response_headers", "page", "auth", "min_rate", "trusted", "keepalive_requests", "max_head", "max_headers", "max_streams", "max_body", "http2", "http3", "redirect",
 		"redirect_status", "redirect_port", "certificates", "tls_options", "client_certificates", "proxy_protocol", "route", "limit", "priority", "drop", "bandwidth",
 	} {
 		b.misplaced(word, fmt.Sprintf("%q has no effect for udp", word), "datagrams are forwarded without changes")

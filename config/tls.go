@@ -134,6 +134,12 @@ func describeBackendTLS(t *BackendTLS) string {
 	if t.Name != "" {
 		s = "as " + t.Name
 	}
+	if t.ByHost {
+		s = "as ${host}"
+	}
+	if t.Old {
+		s += ", profile old"
+	}
 	switch {
 	case t.Unchecked:
 		s += ", unverified"

@@ -376,7 +376,7 @@ func (p *parser) validateRoutes(f *Frontend) {
 			when[i] = r.When.String()
 		}
 		for j, earlier := range routes[:i] {
-			if earlier.passes || when[j] != "" && when[j] != when[i] || !covers(earlier, r) {
+			if earlier.passes || r.Internal && !earlier.Internal || when[j] != "" && when[j] != when[i] || !covers(earlier, r) {
 				continue
 			}
 			hint := "put it before that route, or delete it"

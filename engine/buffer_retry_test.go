@@ -12,19 +12,15 @@ import (
 	"github.com/skeinlb/skein/engine"
 )
 
-// When the memory for requests is used up, even a short one goes to its server before it is whole.
-func TestPartlyBufferedRequestIsRetriedWithItsEnd(t *testing.T) {
-	var held, tries atomic.Int64
+// When the memory for requests is used up, a further one waits in a spool and arrives whole.
+func TestARequestIsBufferedWhenTheMemoryIsUsedUp(t *testing.T) {
+	var held atomic.Int64
 	deaf := serve(t, func(net.Conn) {
 		held.Add(1)
 		<-t.Context().Done()
 	})
 	h := func(w http.ResponseWriter, q *http.Request) {
-		first := tries.Add(1) == 1
 		body, _ := io.ReadAll(q.Body)
-		if first {
-			w.WriteHeader(503)
-		}
 		w.Write(body)
 	}
 	_, a := serveHTTP2(t, h)
@@ -44,7 +40,6 @@ func TestPartlyBufferedRequestIsRetriedWithItsEnd(t *testing.T) {
 	br := bufio.NewReader(c)
 	ask(t, c, br, "PUT", "PUT / HTTP/1.1\r\nHost: x\r\nContent-Length: 3\r\nExpect: 100-continue\r\n\r\n")
 	io.WriteString(c, "a")
-	waitFor(t, "the first try", func() bool { return tries.Load() == 1 })
 	resp, body := ask(t, c, br, "PUT", "bc")
 	for resp.StatusCode == 100 {
 		resp, body = answer(t, br, "PUT")

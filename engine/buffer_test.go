@@ -50,9 +50,10 @@ func TestBufferedRequestsReachTheirServerWhole(t *testing.T) {
 	}
 }
 
-// What is too long to be kept goes on while it comes.
+// What is too long for the memory goes on while it comes if there is no room for a file.
 func TestLongRequestsAreNotBufferedToTheEnd(t *testing.T) {
 	const size = 40 << 20
+	t.Setenv("TMPDIR", "/absent")
 	begun := make(chan bool, 1)
 	r := start(t, engine.Options{}, func(port int) string {
 		return httpFrontend(port, " buffer_requests = true", serveHTTP(t, func(w http.ResponseWriter, q *http.Request) {

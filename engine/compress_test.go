@@ -81,12 +81,12 @@ func TestAnswersAreCompressedForWhoTakesThat(t *testing.T) {
 	defer client.CloseIdleConnections()
 	const all = "gzip, deflate, br, zstd"
 	for _, tc := range []struct{ method, path, accept, want string }{
-		{"GET", "/", all, `zstd "Accept-Encoding" W/"1"`}, {"GET", "/length", all, `zstd "Accept-Encoding" W/"1"`}, {"GET", "/missing", all, `zstd "Accept-Encoding" W/"1"`},
-		{"GET", "/", "gzip", `gzip "Accept-Encoding" W/"1"`}, {"GET", "/", "br, gzip;q=0.5", `br "Accept-Encoding" W/"1"`}, {"GET", "/", "zstd;q=0, *", `br "Accept-Encoding" W/"1"`},
+		{"GET", "/", all, `zstd "Accept-Encoding" "1~zstd"`}, {"GET", "/length", all, `zstd "Accept-Encoding" "1~zstd"`}, {"GET", "/missing", all, `zstd "Accept-Encoding" "1~zstd"`},
+		{"GET", "/", "gzip", `gzip "Accept-Encoding" "1~gzip"`}, {"GET", "/", "br, gzip;q=0.5", `br "Accept-Encoding" "1~br"`}, {"GET", "/", "zstd;q=0, *", `br "Accept-Encoding" "1~br"`},
 		{"GET", "/", "", ` "Accept-Encoding" "1"`}, {"GET", "/", "identity, gzip;q=0.5", ` "Accept-Encoding" "1"`}, {"GET", "/", "deflate", ` "Accept-Encoding" "1"`},
-		{"HEAD", "/length", all, ` "Accept-Encoding" "1"`}, {"GET", "/varies", "gzip", `gzip "Cookie, accept-encoding" W/"1"`},
+		{"HEAD", "/length", all, ` "Accept-Encoding" "1"`}, {"GET", "/varies", "gzip", `gzip "Cookie, accept-encoding" "1~gzip"`},
 		{"GET", "/short", all, ` "" "1"`}, {"GET", "/picture", all, ` "" "1"`}, {"GET", "/done", all, `deflate "" "1"`}, {"GET", "/no-transform", all, ` "" "1"`},
-		{"GET", "/part", all, ` "" "1"`}, {"GET", "/none", all, ` "" "1"`}, {"GET", "/raw", all, ` "" "1"`}, {"GET", "/picture?all=1", all, `gzip "Accept-Encoding" W/"1"`},
+		{"GET", "/part", all, ` "Accept-Encoding" "1"`}, {"GET", "/none", all, ` "" "1"`}, {"GET", "/raw", all, ` "" "1"`}, {"GET", "/picture?all=1", all, `gzip "Accept-Encoding" "1~gzip"`},
 	} {
 		q := request(t, tc.method, "http://"+r.addr+tc.path, nil)
 		if tc.accept != "" {

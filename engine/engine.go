@@ -352,7 +352,7 @@ func (e *Engine) emptied(ctx context.Context) error {
 		for _, w := range e.workers {
 			n += w.Connections()
 		}
-		if n == 0 {
+		if n = max(n, e.endingHTTP3()); n == 0 {
 			return nil
 		}
 		select {

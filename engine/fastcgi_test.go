@@ -132,14 +132,15 @@ func TestClientsOfProgramsAreToldToGoOn(t *testing.T) {
 	}
 }
 
-func TestABodyWithoutALengthHasABound(t *testing.T) {
+func TestABodyWithoutALengthIsRefusedIfItCannotBeStored(t *testing.T) {
 	r, _ := programs(t, "", engine.Options{}, func(w http.ResponseWriter, q *http.Request) { io.Copy(io.Discard, q.Body) })
+	t.Setenv("TMPDIR", "/absent")
 	c := r.dial()
 	go func() {
 		io.WriteString(c, "POST / HTTP/1.1\r\nHost: x\r\nTransfer-Encoding: chunked\r\n\r\n")
 		part := append([]byte("10000\r\n"), make([]byte, 0x10000+2)...)
 		copy(part[len(part)-2:], "\r\n")
-		for range 16<<20/0x10000 + 1 {
+		for range 17 << 20 / 0x10000 {
 			if _, err := c.Write(part); err != nil {
 				return
 			}
@@ -292,9 +293,9 @@ func TestASlowUploadHoldsNoProgram(t *testing.T) {
 	}
 }
 
-// What is too long to be gathered goes to the program as it comes.
+// What can be stored nowhere goes to the program as it comes.
 func TestALongUploadGoesAsItComes(t *testing.T) {
-	const size = 20 << 20
+	const size = 36 << 20
 	begun := make(chan struct{})
 	r, _ := programs(t, "", engine.Options{}, func(w http.ResponseWriter, q *http.Request) {
 		q.Body.Read(make([]byte, 1))
@@ -302,6 +303,7 @@ func TestALongUploadGoesAsItComes(t *testing.T) {
 		n, err := io.Copy(io.Discard, q.Body)
 		fmt.Fprint(w, n+1, err)
 	})
+	t.Setenv("TMPDIR", "/absent")
 	c := r.dial()
 	fmt.Fprintf(c, "PUT / HTTP/1.1\r\nHost: x\r\nContent-Length: %d\r\n\r\n", size)
 	half := make([]byte, size/2)

@@ -113,3 +113,35 @@ func TestAServerOfFewRequestsAtOnceRefusesNone(t *testing.T) {
 		crowd(t, r, 60)
 	}
 }
+
+// The server takes a whole upload, and only then says that it has not looked at it.
+func TestALongBodyIsSentAgainAfterAGoAway(t *testing.T) {
+	const size = 60 << 10
+	var connections atomic.Int32
+	server := serve(t, func(c net.Conn) {
+		io.ReadFull(c, make([]byte, len(http2.ClientPreface)))
+		f, first := http2.NewFramer(c, c), connections.Add(1) == 1
+		f.WriteSettings()
+		for got := 0; ; {
+			frame, err := f.ReadFrame()
+			if err != nil {
+				return
+			}
+			data, is := frame.(*http2.DataFrame)
+			if !is {
+				continue
+			}
+			switch got += len(data.Data()); {
+			case !data.StreamEnded():
+			case first:
+				f.WriteGoAway(0, http2.ErrCodeNo, nil)
+			case got == size:
+				f.WriteHeaders(http2.HeadersFrameParam{StreamID: data.StreamID, BlockFragment: ok(), EndHeaders: true, EndStream: true})
+			}
+		}
+	})
+	r := start(t, engine.Options{}, func(port int) string { return httpFrontend(port, " http2 = true", server) })
+	if p, body := overHTTP2(t, r, r.http2Client(false), request(t, "POST", "http://x/", io.LimitReader(zeros{}, size))); p.StatusCode != 200 {
+		t.Errorf("got %s %s", p.Status, body)
+	}
+}

@@ -23,8 +23,8 @@ import (
 	"github.com/skeinlb/skein/internal/proxyproto"
 )
 
-// followedFor is how long a former engine on this host may keep a port of HTTP/3, for connections that go on there. Its clients find out nothing, and new
-// ones speak HTTP/2 meanwhile.
+// followedFor is how long a former engine on this host may keep a port of HTTP/3, for connections that go on there. It refuses new
+// clients, which speak HTTP/2 meanwhile.
 const followedFor = 5 * time.Minute
 
 // farListener is where clients speak HTTP/3: beside a listener for TCP, on the same port.
@@ -90,14 +90,11 @@ func (e *Engine) listenHTTP3(l *listener, f *plan.Frontend) (*h3.Listener, error
 			return f != nil && !f.Denies(a)
 		},
 		Dial: func(c h3.Client) (net.Conn, error) { return e.carry(l.shared, c) },
-		MaxHead: func() int {
-			if now := l.shared.Frontend(); now != nil {
-				return now.Head.Head
-			}
-			return f.Head.Head
+		Limits: func() h3.Limits {
+			now := cmp.Or(l.shared.Frontend(), f)
+			return h3.Limits{Head: now.Head.Head, Requests: now.Streams, Handshake: now.Timeouts.Handshake, Idle: now.Timeouts.Idle, Client: now.Timeouts.Client}
 		},
-		ClientTimeout:    func() time.Duration { return cmp.Or(l.shared.Frontend(), f).Timeouts.Client },
-		HandshakeTimeout: f.Timeouts.Handshake, IdleTimeout: f.Timeouts.Idle, Key: e.opts.ClusterKey, Mark: e.mark,
+		Key: e.opts.ClusterKey, Mark: e.mark,
 	})
 }
 
@@ -206,6 +203,17 @@ func (e *Engine) http3At(addrs []netip.Addr) (ls []farListener) {
 		}
 	}
 	return ls
+}
+
+// endingHTTP3 counts the connections that have been asked to end. A loop is done with one before
+// its client has the end of the last response.
+func (e *Engine) endingHTTP3() (n int64) {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	for _, o := range e.ending {
+		n += int64(len(o.Peers()))
+	}
+	return n
 }
 
 // closeHTTP3 ends what is left of HTTP/3.

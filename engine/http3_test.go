@@ -301,9 +301,14 @@ func TestHTTP3ClientsAreToldThatTheirNodeIsGone(t *testing.T) {
 	if _, err := c.AcceptUniStream(t.Context()); err != nil { // the node has heard all of the handshake
 		t.Fatal(err)
 	}
-	second := startTLS(t, o, "https", "http3 = true", server)
-	at, err := net.ResolveUDPAddr("udp4", second.addr)
-	if err != nil {
+	port := first.port()
+	mu.Lock()
+	at := holder
+	holder = &net.UDPAddr{IP: net.IPv4(127, 0, 0, 1), Port: freePort(t)}
+	mu.Unlock()
+	first.stop()
+	second := startTLS(t, o, "https", "", server)
+	if err := second.e.Apply(parse(t, frontendTLS("https", port, "http3 = true", server))); err != nil {
 		t.Fatal(err)
 	}
 	mu.Lock()

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"net/netip"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"github.com/skeinlb/skein/config"
@@ -181,7 +182,7 @@ func (e *Engine) secure(p *plan.Plan) error {
 		}
 		in := func(s *plan.Server, protocol string) (any, error) {
 			key := toServer{*b.TLS, s.Addr.Addr(), protocol}
-			key.Name = cmp.Or(key.Name, s.Host)
+			key.Name, key.ByHost = cmp.Or(key.Name, s.Host), false // A request without a host verifies the server's own name.
 			i := cmp.Or(used[key], e.toServers[key])
 			if i == nil {
 				c, err := servertls.Config(&key.BackendTLS, key.addr, protocol, &e.own)
@@ -189,6 +190,7 @@ func (e *Engine) secure(p *plan.Plan) error {
 					return nil, fmt.Errorf("backend %q: %w", b.Name, err)
 				}
 				i = tlsterm.NewInitiator(c)
+				i.Failed = e.logHandshakes(cmp.Or(s.Socket, key.addr.String()))
 			}
 			used[key] = i
 			return i, nil
@@ -206,4 +208,15 @@ func (e *Engine) secure(p *plan.Plan) error {
 	}
 	e.toServers = used
 	return nil
+}
+
+// logHandshakes returns a function that logs the failed handshakes with a server, once a minute.
+func (e *Engine) logHandshakes(server string) func(error) {
+	var next atomic.Int64
+	return func(err error) {
+		if now, at := int64(time.Since(e.base)), next.Load(); now >= at && next.CompareAndSwap(at, now+int64(time.Minute)) {
+			e.log.Warn("the TLS handshake with a server has failed", "address", server, "why", err,
+				"hint", `see name, ca and profile in the backend's tls block`)
+		}
+	}
 }

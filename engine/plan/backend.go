@@ -35,8 +35,9 @@ type Backend struct {
 
 	Files *config.Files // that it answers with, as its one server; nil: its servers are others
 
-	Otherwise *Backend // that answers what Files has not; nil: nobody does
-	fileNames []FileName
+	Otherwise   *Backend // that answers what Files has not; nil: nobody does
+	ScriptRoots []string // skein looks for the scripts of FastCGI in the first of these that has them.
+	fileNames   []FileName
 
 	FastCGI *config.FastCGI // how its servers are asked that speak it; nil: they speak HTTP
 	Here    bool            // all servers are on this host

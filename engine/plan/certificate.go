@@ -23,10 +23,13 @@ func NewCertificate(c *x509.Certificate) *Certificate {
 	}
 	sum := sha256.Sum256(c.Raw)
 	values := map[string][]byte{}
+	for word, v := range alternativeNames(c) {
+		values[word] = []byte(v)
+	}
 	for word, v := range map[string]string{
-		"subject":     c.Subject.String(),
+		"subject":     distinguishedName(c.RawSubject),
 		"common_name": c.Subject.CommonName,
-		"issuer":      c.Issuer.String(),
+		"issuer":      distinguishedName(c.RawIssuer),
 		"serial":      strings.ToUpper(hex.EncodeToString(c.SerialNumber.Bytes())),
 		"fingerprint": hex.EncodeToString(sum[:]),
 		"not_before":  c.NotBefore.UTC().Format(time.RFC3339),

@@ -43,6 +43,9 @@ func CompileWith(c *config.Config, old *Plan, files map[string]File) (*Plan, err
 	for _, b := range p.Backends {
 		if b.Files != nil && b.Files.Otherwise != "" {
 			b.Otherwise = p.backends[b.Files.Otherwise]
+			if o := b.Otherwise; o != nil && o.FastCGI != nil && !slices.Contains(o.ScriptRoots, b.Files.Root) {
+				o.ScriptRoots = append(o.ScriptRoots, b.Files.Root)
+			}
 		}
 		b.fileNames = fileNames(b)
 		if b.FastCGI != nil && !slices.Contains(p.scriptEndings, b.FastCGI.Ending()) {
@@ -122,6 +125,9 @@ func compileBackend(c *config.Backend, live map[identity]*Live, old *Backend) (*
 		Aborts:        c.Aborts,
 		Here:          !slices.ContainsFunc(c.Servers, func(s *config.Server) bool { return s.Socket == "" }),
 	}
+	if c.FastCGI != nil {
+		b.ScriptRoots = []string{c.FastCGI.Root}
+	}
 	if old != nil {
 		b.Room, b.Stats, b.age = old.Room, old.Stats, old.age+1
 	}
@@ -176,6 +182,7 @@ func (p *Plan) compileFrontend(c *config.Frontend) (f *Frontend, errs []error) {
 		Listeners: p.Config.Listeners(c),
 		Timeouts:  c.Timeouts,
 		MinRate:   c.MinRate,
+		Streams:   cmp.Or(c.Caps.Streams, defaultStreams),
 		Responses: c.Responses,
 		Priority:  int16(c.Priority),
 		Log:       !c.NoLog,
@@ -218,7 +225,7 @@ func (p *Plan) compileFrontend(c *config.Frontend) (f *Frontend, errs []error) {
 	f.fallback.Users, f.fallback.Asks, f.fallback.Compression = p.users[c.Auth], p.asks[c.Auth], compileCompression(c.Compression)
 	f.fallback.Bandwidth = f.Bandwidth
 	f.fallback.Cache, f.fallback.Priority = compileCache(c.Cache, c.Name, ""), f.Priority
-	f.Caches = c.Cache != nil
+	f.Caches, f.Compresses = c.Cache != nil, c.Compression != nil
 	if err := f.fallback.compileTexts(); err != nil {
 		return nil, append(errs, err)
 	}
@@ -252,6 +259,8 @@ func (p *Plan) compileFrontend(c *config.Frontend) (f *Frontend, errs []error) {
 		fixed("max-forwards", 405, "Allow: OPTIONS\r\n", "405 Method Not Allowed: TRACE is not supported\n"),
 	}
 	f.ambiguous = fixed("ambiguous", 400, "", "400 Bad Request: servers can read this request in ways that meet different guards\n")
+	var internal []*config.Route
+	inside := &Frontend{}
 	for _, cr := range c.Routes {
 		r, err := p.compileRoute(c, cr)
 		if err != nil {
@@ -259,7 +268,16 @@ func (p *Plan) compileFrontend(c *config.Frontend) (f *Frontend, errs []error) {
 		}
 		f.Caches = f.Caches || cr.Cache != nil
 		f.UsesDestination = f.UsesDestination || usesDestination(cr.When)
+		f.Compresses = f.Compresses || cr.Compression != nil
+		if cr.Internal {
+			internal, inside.routes = append(internal, cr), append(inside.routes, r)
+			r.action = fixed(cr.Name, 404, "", "404 Not Found\n")
+		}
 		f.routes = append(f.routes, r)
+	}
+	if internal != nil {
+		inside.index, inside.rest.action, f.Internal = newIndex(internal), f.ambiguous, inside
+		inside.ambiguous = f.ambiguous
 	}
 	f.Vouched = p.compileVouched(c)
 	f.findGuards(p)
@@ -276,6 +294,9 @@ func foreign(f *config.Frontend) (e config.HeaderEdits) {
 	}
 	return e
 }
+
+// defaultStreams is the least that RFC 9113 6.5.2 recommends.
+const defaultStreams = 100
 
 const altSvc = "Alt-Svc"
 

@@ -20,6 +20,7 @@ type Frontend struct {
 	HTTP2     bool        // clients may speak it
 	HTTP3     bool        // the same, where TLS ends
 	Announces bool        // and they are told so
+	Streams   int         // So many requests may be open on one connection of HTTP/2 or HTTP/3.
 	Responses int         // of UDP: after which a flow ends; 0: any number
 	Bandwidth *Bandwidth  // of TCP mode; nil: any speed
 	Drop      config.Drop // what those see whom Denies is about
@@ -46,7 +47,9 @@ type Frontend struct {
 	ToHTTPS uint16
 	TLS     *config.FrontendTLS // nil: nowhere
 
-	Vouched Vouched
+	Vouched    Vouched
+	Compresses bool      // Some of its responses are compressed.
+	Internal   *Frontend // It has the routes for X-Accel-Redirect; nil: there are none.
 
 	guarded       bool     // Readings of a request can meet different guards.
 	guardsNames   bool     // So can the names of files.

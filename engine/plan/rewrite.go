@@ -68,6 +68,9 @@ func (r *Rewrite) Scope(scope string, note []byte) string {
 	return a.Cache.ScopeOf(note, false, nil)
 }
 
+// Strips reports whether r removes a prefix of the path.
+func (r *Rewrite) Strips() bool { return r.strip != "" }
+
 // putInFront is what a text has before the path that the client asked for, if it has nothing else: "/v2" of "/v2${path}".
 func putInFront(t *config.Text) string {
 	if len(t.Parts) != 2 || t.Parts[0].Value.Field != 0 {

@@ -79,7 +79,7 @@ func appendValue(dst []byte, o config.Operand, get value, q *h1.Request, a *Aske
 		if s.Guards.Login.Users == nil || s.Guards.ForBars { // No password is verified.
 			return dst
 		}
-		return appendUser(dst, q)
+		return AppendUser(dst, q)
 	case config.FieldRequestID:
 		return a.ID(dst)
 	case fieldAuthority:

@@ -112,8 +112,8 @@ func (u *Users) Judge(loop int, q *h1.Request) (Verdict, Credentials) {
 	return Unsure, c
 }
 
-// appendUser appends the name in the Basic credentials of q.
-func appendUser(dst []byte, q *h1.Request) []byte {
+// AppendUser appends the name in the Basic credentials of q.
+func AppendUser(dst []byte, q *h1.Request) []byte {
 	said := q.Header("authorization")
 	if len(said) > maxCredentials || len(said) < len("Basic ") {
 		return dst

@@ -27,7 +27,7 @@ func (p *pool) connect(w *Worker, x *exchange.Exchange) (*server, plan.Failure) 
 	}
 	w.serial++
 	s.pool, s.x, s.way, s.serial = p, x, p.way.withTunnels(p.server), w.serial
-	s.state = serverConnecting
+	s.state, s.name = serverConnecting, string(x.ServerName())
 	s.reused, s.spoke, s.failed, s.more, s.keep = false, false, false, false, false
 	s.holder, s.bound, s.idle = nil, false, 0
 	if s.way.fastcgi && s.program == nil {
@@ -110,7 +110,7 @@ func (s *server) connected() {
 		return
 	}
 	serial := s.serial
-	s.w.encrypt(&s.conn, s.way.tls.(*tlsterm.Initiator), s.x.Backend().Timeouts.Connect, func() bool { return s.serial == serial }, func(ok bool) {
+	s.w.encrypt(&s.conn, s.way.tls.(*tlsterm.Initiator).For(s.name), s.x.Backend().Timeouts.Connect, func() bool { return s.serial == serial }, func(ok bool) {
 		x := s.x
 		from := x.From()
 		if ok {

@@ -82,6 +82,8 @@ func (w *Worker) filesOf(s *plan.Server, b *plan.Backend) exchange.Server {
 // Begin takes the request. It is looked at when its turn comes.
 func (f *fileAnswer) Begin(x *exchange.Exchange, text []byte, _ bool) bool {
 	f.x = x
+	original, stripped := x.OriginalTarget()
+	f.answer.Original, f.answer.Stripped = append(f.answer.Original[:0], original...), stripped
 	f.text = f.w.bufs.Save(f.text, text)
 	if f.q.Parse(f.text, h1.Limits{Head: len(text) + 1, Fields: len(text)}) != h1.OK || f.q.N == 0 {
 		f.q.Method, f.q.Path = nil, nil // it was made here

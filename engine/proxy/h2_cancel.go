@@ -6,16 +6,14 @@ import (
 	"github.com/skeinlb/skein/engine/internal/exchange"
 )
 
-// h2AtServers bounds the requests of one connection, with those that were reset and on which servers still work. A client may cancel all of its streams
-// and open as many new ones at once, as browsers do when the user leaves a page.
-const h2AtServers = 2 * h2Streams
-
 // h2Rapid bounds the streams that are opened and reset within one iteration. Each may cost a connection to a server, while all other clients of the loop wait.
 const h2Rapid = 50
 
 // cancelsTooMany says that a new stream is refused for now, because of those that the client has reset.
+// Those on which servers still work count. A client may cancel all of its streams and open as many
+// new ones at once, as browsers do when the user leaves a page.
 func (m *h2conn) cancelsTooMany() bool {
-	return len(m.streams)+len(m.canceled) >= h2AtServers || m.rapid >= h2Rapid && m.rapidAt == m.w.loop.Now()
+	return len(m.streams)+len(m.canceled) >= 2*m.Streams || m.rapid >= h2Rapid && m.rapidAt == m.w.loop.Now()
 }
 
 // countRapid counts a stream that is reset, if it has only just been opened.

@@ -9,10 +9,11 @@ import (
 )
 
 // Bounds of an HTTP/2 connection. What a server does not take of the bodies yet is kept here, as much as the client may send ahead.
+// The connection's window has room for those of all streams, so stalled bodies block no others.
 const (
-	h2Streams = 100
-	h2Window  = 256 << 10 // of one body
-	h2Total   = 1 << 20   // of all together
+	h2Window = 64 << 10 // of one body at first
+	h2Boost  = 192 << 10
+	h2Boosts = 4
 )
 
 // h2conn is a client's connection that carries many exchanges at once. Each has a stream as its client side.
@@ -36,7 +37,8 @@ func (c *client) beginH2(have []byte) {
 	m := &h2conn{c: c}
 	m.goAway.Owner = m
 	m.wire = wire{w: w, on: &c.conn, Conn: h2.New(h2.Config{
-		Owner: m, Limits: h2.Limits{Size: c.front.Head.Head, Fields: c.front.Head.Fields}, Streams: h2Streams, Window: h2Window, Total: h2Total,
+		Owner: m, Limits: h2.Limits{Size: c.front.Head.Head, Fields: c.front.Head.Fields}, Streams: c.front.Streams,
+		Window: h2Window, Boost: h2Boost, Boosts: h2Boosts, Total: c.front.Streams*h2Window + h2Boosts*h2Boost,
 	}, &w.block)}
 	c.h2, c.state = m, clientMany
 	if c.in != nil {

@@ -27,7 +27,8 @@ type link struct {
 	wire
 	conn    conn
 	pool    *pool
-	way     way // in which it was begun
+	way     way    // in which it was begun
+	name    string // TLS has asked for this name; "": for the backend's.
 	serial  uint64
 	holder  *client // the one whom its PROXY header names, and whose requests alone it carries; nil: anybody's, or that one has gone
 	calls   []*call
@@ -47,7 +48,7 @@ func (p *pool) call(w *Worker, x *exchange.Exchange) (s *call, ready bool, why p
 		links = clientOf(x).links
 	}
 	for _, o := range links {
-		if o.pool == p && o.way == p.way && o.takes() {
+		if o.pool == p && o.way == p.way && o.name == string(x.ServerName()) && o.takes() {
 			l = o
 			break
 		}
@@ -58,7 +59,7 @@ func (p *pool) call(w *Worker, x *exchange.Exchange) (s *call, ready bool, why p
 			w.group.Freed(p.server)
 			return nil, false, why
 		}
-		l.due = w.loop.Now() + int64(x.Backend().Timeouts.Connect)
+		l.name, l.due = string(x.ServerName()), w.loop.Now()+int64(x.Backend().Timeouts.Connect)
 		if p.way.proxy != 0 {
 			l.holdFor(clientOf(x))
 		}
@@ -149,7 +150,7 @@ func (l *link) connected() {
 	}
 	serial := l.serial
 	timeout := l.calls[0].x.Backend().Timeouts.Connect
-	l.w.encrypt(&l.conn, l.way.tls.(*tlsterm.Initiator), timeout, func() bool { return l.serial == serial }, func(ok bool) {
+	l.w.encrypt(&l.conn, l.way.tls.(*tlsterm.Initiator).For(l.name), timeout, func() bool { return l.serial == serial }, func(ok bool) {
 		if ok && l.conn.tls.Protocol() == "h2" {
 			l.begin(plan.None)
 		} else {

@@ -69,10 +69,13 @@ const sure = 500 * time.Millisecond
 // settled is how long after an answer the end of its connection has arrived, if the server closes behind each without having said so.
 const settled = 20 * time.Millisecond
 
-// take returns the idle connection that was used last, or nil. A request that may not be sent again gets only one that lasts.
-func (p *pool) take(repeatable bool) *server {
+// take returns the idle connection for a server name that was used last, or nil. A request that may not be sent again gets only one that lasts.
+func (p *pool) take(name []byte, repeatable bool) *server {
 	for i := len(p.idle) - 1; i >= 0; i-- {
 		s := p.idle[i]
+		if s.name != string(name) {
+			continue
+		}
 		if repeatable || s.lasts() {
 			p.idle = append(p.idle[:i], p.idle[i+1:]...)
 			return s

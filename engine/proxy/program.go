@@ -79,7 +79,7 @@ func (p *program) find(near *files.Near) error {
 		files.AsSelf()
 		defer files.AsNobody()
 	}
-	return p.script.Find(b.FastCGI, w.cgi.q.Path, b.Here, near)
+	return p.script.Find(b.FastCGI, b.ScriptRoots, w.cgi.q.Path, b.Here, near)
 }
 
 // look has a goroutine look for the script, since a disk would have to be waited for.
@@ -90,7 +90,7 @@ func (p *program) look() {
 	path := append([]byte(nil), w.cgi.q.Path...)
 	go func() {
 		var found files.Script
-		err := found.Find(b.FastCGI, path, b.Here, nil)
+		err := found.Find(b.FastCGI, b.ScriptRoots, path, b.Here, nil)
 		back := func() {
 			pool.looking--
 			p.found(turn, found, err)
@@ -165,6 +165,13 @@ func (p *program) send(length int64, body []byte, whole bool) ioState {
 	f := x.Backend().FastCGI
 	a := &w.cgi.asked
 	a.Root, a.Own = append(a.Root[:0], f.Root...), f.Given
+	if len(p.script.Root) > 0 {
+		a.Root = append(a.Root[:0], p.script.Root...)
+	}
+	if original, _ := x.OriginalTarget(); original != nil {
+		q.Target = original
+	}
+	a.User = x.User()
 	a.Script, a.Info, a.Length = p.script.Name, p.script.Info, length
 	a.Secure = x.TLS
 	if proto := q.ForwardedProto(); proto != "" { // skein's own word, unless a route has changed it

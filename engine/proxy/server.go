@@ -16,6 +16,7 @@ type server struct {
 	w      *Worker
 	serial uint64 // of this use: tells a stale reference
 	pool   *pool
+	name   string             // TLS has asked for this name; "": for the backend's.
 	way    way                // in which it was begun
 	x      *exchange.Exchange // that it carries; nil: idle
 	timer  loop.Timer         // set while it is idle

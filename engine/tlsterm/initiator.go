@@ -7,13 +7,28 @@ import (
 )
 
 // Initiator begins TLS with one server. Immutable; any goroutine may use it.
-type Initiator struct{ config *tls.Config }
+type Initiator struct {
+	// Failed, when set before the first use, gets the error of each handshake that fails.
+	Failed func(error)
+
+	config *tls.Config
+}
 
 // NewInitiator returns how a server is spoken to.
 func NewInitiator(c *tls.Config) *Initiator {
 	c = c.Clone()
 	c.DynamicRecordSizingDisabled = true // as with clients
-	return &Initiator{c}
+	return &Initiator{config: c}
+}
+
+// For returns i for another server name, which the server's certificate must have. With "" it is i.
+func (i *Initiator) For(name string) *Initiator {
+	if name == "" {
+		return i
+	}
+	c := i.config.Clone()
+	c.ServerName = name
+	return &Initiator{i.Failed, c}
 }
 
 // side is one end of a handshake: a Terminator or an Initiator.

@@ -16,7 +16,8 @@ type Asked struct {
 	Info   []byte // what of the request's path follows the program's
 	Length int64  // of the body; -1: there is none
 
-	Secure   bool // the client has asked by https
+	User     []byte // This user has logged in; nil: none has.
+	Secure   bool   // the client has asked by https
 	Protocol string
 	Client   netip.AddrPort
 	Server   netip.AddrPort // that the client has connected to; invalid: not known
@@ -91,6 +92,10 @@ func AppendRequest(dst []byte, q *h1.Request, a *Asked) []byte {
 	if a.Client.IsValid() {
 		add(&p, "REMOTE_ADDR", a.Client.Addr().AppendTo(a.scratch[:0]))
 		add(&p, "REMOTE_PORT", strconv.AppendUint(a.scratch[:0], uint64(a.Client.Port()), 10))
+	}
+	if a.User != nil {
+		add(&p, "AUTH_TYPE", "Basic")
+		add(&p, "REMOTE_USER", a.User)
 	}
 	p.fields(q, a)
 	for i := range a.Own {

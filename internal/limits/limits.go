@@ -27,6 +27,7 @@ const (
 	CheckSendBytes    = 1024
 	HeadBytes         = 60 << 10
 	Headers           = 1000
+	Streams           = 1000
 	Comparisons       = 256
 	RegexpBytes       = 1024
 	SplitBackends     = 16
@@ -106,6 +107,7 @@ func Table() []Limit {
 		{traffic, "bytes that a health check sends", CheckSendBytes},
 		{traffic, "bytes of max_head", HeadBytes},
 		{traffic, "headers of max_headers", Headers},
+		{traffic, "streams of max_streams", Streams},
 		{traffic, "comparisons in a condition", Comparisons},
 		{traffic, "bytes of a regular expression", RegexpBytes},
 		{traffic, "backends of a split", SplitBackends},

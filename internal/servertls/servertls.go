@@ -8,6 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"net/netip"
+	"strings"
 	"sync"
 	"sync/atomic"
 
@@ -89,6 +90,17 @@ func Config(t *config.BackendTLS, server netip.Addr, protocol string, own *Store
 			return nil, errors.New("ca of the servers' certificates has no certificate")
 		}
 	}
+	if t.Old {
+		c.MinVersion = tls.VersionTLS10
+		for _, suite := range append(tls.CipherSuites(), tls.InsecureCipherSuites()...) {
+			if !strings.Contains(suite.Name, "_RC4_") {
+				c.CipherSuites = append(c.CipherSuites, suite.ID)
+			}
+		}
+	}
+	if t.ByHost && t.Name == "" && !t.Unchecked { // A health check has no host, and verifies the chain alone.
+		c.InsecureSkipVerify, c.VerifyConnection = true, verifyChain(c.RootCAs)
+	}
 	if t.Certificate != "" {
 		c.GetClientCertificate = func(asked *tls.CertificateRequestInfo) (*tls.Certificate, error) {
 			return own.show(t.Certificate, asked)
@@ -96,4 +108,15 @@ func Config(t *config.BackendTLS, server netip.Addr, protocol string, own *Store
 		c.ClientSessionCache = &ownSessions{store: own, name: t.Certificate}
 	}
 	return c, nil
+}
+
+func verifyChain(roots *x509.CertPool) func(tls.ConnectionState) error {
+	return func(s tls.ConnectionState) error {
+		o := x509.VerifyOptions{Roots: roots, Intermediates: x509.NewCertPool()}
+		for _, c := range s.PeerCertificates[1:] {
+			o.Intermediates.AddCert(c)
+		}
+		_, err := s.PeerCertificates[0].Verify(o)
+		return err
+	}
 }

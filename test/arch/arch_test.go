@@ -93,7 +93,7 @@ var mayImport = map[string][]string{
 	"test":                {"api", "cluster", "cmd", "config", "engine", "healthcheck", "internal", "state", "vip"},
 
 	// What is done once for all versions of HTTP knows none of them, nor a connection: neither the codec nor the proxy.
-	"engine/internal/exchange": {"config", "engine/internal/cache", "engine/internal/coding", "engine/internal/message", "engine/internal/traces", "engine/plan", "engine/loop", "engine/accesslog"},
+	"engine/internal/exchange": {"config", "engine/internal/cache", "engine/internal/coding", "engine/internal/message", "engine/internal/spool", "engine/internal/traces", "engine/plan", "engine/loop", "engine/accesslog"},
 	"engine/internal/message":  {"engine/h1"},
 	"engine/internal/coding":   {},
 	"engine/internal/traces":   {},

@@ -236,6 +236,7 @@ func probes() map[string][]probe {
 		"bytes that a health check sends":              {runs(long(backend(server + "check \"tcp\" {\nsend = \"%s\"\nexpect { body = \"a\" }\n}")))},
 		"bytes of max_head":                            {runs(number(frontend("max_head = %d")))},
 		"headers of max_headers":                       {runs(number(frontend("max_headers = %d")))},
+		"streams of max_streams":                       {runs(number(frontend("max_streams = %d")))},
 		"comparisons in a condition":                   {runs(many(route("backend = \"b\"\nwhen = %s"), `path == "/#"`, " || "))},
 		"bytes of a regular expression":                {runs(long(route("backend = \"b\"\nwhen = matches(path, \"%s\")")))},
 		"backends of a split": {runs(func(n int) string {

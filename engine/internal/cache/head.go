@@ -17,6 +17,11 @@ func AppendHead(dst []byte, p *message.Response, now int64) []byte {
 			dst = appendField(dst, f)
 		}
 	}
+	return appendEnd(dst, p, now)
+}
+
+// appendEnd ends a head, with the Date that p lacks.
+func appendEnd(dst []byte, p *message.Response, now int64) []byte {
 	if p.Header("date") == nil {
 		dst = time.Unix(0, now).UTC().AppendFormat(append(dst, "Date: "...), http.TimeFormat)
 		dst = append(dst, "\r\n"...)
@@ -37,7 +42,7 @@ func appendField(dst []byte, f *message.Field) []byte {
 func stays(f *message.Field) bool { return !f.Hop && !is(f.Name, "set-cookie") && !is(f.Name, "age") }
 
 // AppendRenewed appends the stored head old with what the server says in p, a 304 (RFC 9111 3.2). What names the body or its form stays.
-func AppendRenewed(dst []byte, old, p *message.Response) []byte {
+func AppendRenewed(dst []byte, old, p *message.Response, now int64) []byte {
 	news := func(f *message.Field) bool {
 		return stays(f) && !is(f.Name, "content-encoding") && !is(f.Name, "content-range") && !is(f.Name, "content-md5") && !is(f.Name, "etag")
 	}
@@ -50,7 +55,7 @@ next:
 				continue next
 			}
 		}
-		if !f.Hop {
+		if !f.Hop && !is(f.Name, "date") { // The age counts from the 304, also if that has no Date.
 			dst = appendField(dst, f)
 		}
 	}
@@ -59,7 +64,7 @@ next:
 			dst = appendField(dst, f)
 		}
 	}
-	return append(dst, "\r\n"...)
+	return appendEnd(dst, p, now)
 }
 
 // AppendQuestion appends a request that asks its server whether an answer with the head old is still good. text is the request as it would go out, asked the

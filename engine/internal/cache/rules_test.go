@@ -239,7 +239,7 @@ func TestHeadsThatAreStored(t *testing.T) {
 	old.Parse(text, false, message.Any(text))
 	news := answering(t, "304", "X-A: new\nContent-Encoding: br\nSet-Cookie: c=d\nCache-Control: max-age=5\nDate: Sun, 01 Mar 2026 13:00:00 GMT")
 	const renewed = "HTTP/1.1 200 \r\nETag: \"1\"\r\nContent-Type: text/plain\r\nContent-Encoding: gzip\r\nX-A: new\r\nCache-Control: max-age=5\r\nDate: Sun, 01 Mar 2026 13:00:00 GMT\r\n\r\n"
-	if got := AppendRenewed(nil, old, news); string(got) != renewed {
+	if got := AppendRenewed(nil, old, news, 0); string(got) != renewed {
 		t.Errorf("renewed to %q\nwant %q", got, renewed)
 	}
 	asked := asking(t, "If-None-Match: \"7\"\nRange: bytes=1-2\nX-B: 1")

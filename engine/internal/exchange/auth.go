@@ -51,6 +51,9 @@ func (x *Exchange) admits(q *message.Request) bool {
 		return true
 	}
 	keepFirstAuthorization(q)
+	if b := x.backend; b != nil && (b.FastCGI != nil || b.Otherwise != nil) {
+		x.user = plan.AppendUser(nil, q)
+	}
 	switch verdict, c := u.Judge(x.g.ID, q); {
 	case verdict == plan.Welcome:
 		x.liftBars()
@@ -71,6 +74,14 @@ func keepFirstAuthorization(q *message.Request) {
 			f.Hop, seen = f.Hop || seen, true
 		}
 	}
+}
+
+// User returns the name of the user who has logged in to a userlist, for FastCGI servers, or nil.
+func (x *Exchange) User() []byte {
+	if x.forBars {
+		return nil
+	}
+	return x.user
 }
 
 // refuseLogin answers a client that has not passed the login.

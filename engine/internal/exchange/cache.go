@@ -158,7 +158,7 @@ func (k *cached) lookUp(text []byte) (question []byte, ok bool) {
 		x.Page(504, plan.NotCached, message.OK)
 		return nil, false
 	}
-	whole := !x.head && (k.had != nil || asked.Header("range") == nil && asked.Header("if-none-match") == nil && asked.Header("if-modified-since") == nil)
+	whole := !x.head && (k.had != nil || fromStart(asked.Header("range")) && asked.Header("if-none-match") == nil && asked.Header("if-modified-since") == nil)
 	if whole && !k.control.NoStore && (k.since == 0 || g.Loop.Now()-k.since < int64(maxFetchWait)) {
 		serial := x.serial
 		lead, waits := k.store.Join(k.key, now, func() {
@@ -184,6 +184,22 @@ func (k *cached) lookUp(text []byte) (question []byte, ok bool) {
 	g.question = cache.AppendQuestion(g.question[:0], text, asked, k.headOf(k.had))
 	x.req = g.Buffers.Save(x.req, g.question)
 	return x.req, true
+}
+
+// fromStart reports whether a Range, which may be nil, asks for the whole body. Browsers ask for
+// films in that way.
+func fromStart(ranges []byte) bool { return ranges == nil || string(ranges) == "bytes=0-" }
+
+// asWhole returns a 206 that has the whole body as the 200 that it equals, and any other p itself.
+func asWhole(p *message.Response) *message.Response {
+	var room [64]byte
+	if p.Status != 206 || p.Length <= 0 || !bytes.Equal(p.Header("content-range"), message.AppendExtent(room[:0], message.Span{End: p.Length}, p.Length)) {
+		return p
+	}
+	whole := *p
+	whole.Status, whole.Reason, whole.Fields = 200, []byte("OK"), slices.Clone(p.Fields)
+	message.Drop(&whole, "content-range")
+	return &whole
 }
 
 // headOf reads the head of a stored answer. It is good until the next call, and while o is lent.
@@ -241,6 +257,9 @@ func (k *cached) renew(o *cache.Object, text []byte, asked cache.Asked) {
 	a.x = n
 	n.Origin, n.addr, n.action, n.backend = x.Origin, x.addr, x.action, x.backend
 	n.Keeps, n.whole, n.idempotent, n.hash, n.hashed = false, true, true, x.hash, x.hashed
+	if x.original != nil {
+		n.original = g.Buffers.Save(nil, x.original)
+	}
 	if x.note != nil {
 		n.note = g.Buffers.Save(nil, x.note)
 	}
@@ -315,7 +334,7 @@ func (k *cached) validated(p *message.Response) bool {
 	x.rec.answered = g.Loop.Now()
 	o, asked, now := k.had, k.asked(k.text), g.day()
 	k.had = nil
-	g.question = cache.AppendRenewed(g.question[:0], k.headOf(o), p)
+	g.question = cache.AppendRenewed(g.question[:0], k.headOf(o), p, now)
 	g.kept.Parse(g.question, false, message.Any(g.question))
 	if l, ok := cache.Stores(asked, &g.kept, k.circumstances(o.Status, now)); !ok { // not for others any more
 		k.store.Remove(o)
@@ -388,8 +407,8 @@ func (k *cached) records(p *message.Response) bool {
 		return false
 	}
 	g, now := k.x.g, k.x.g.day()
-	asked := k.asked(k.text)
-	l, ok := cache.Stores(asked, p, k.circumstances(p.Status, now))
+	asked, whole := k.asked(k.text), asWhole(p)
+	l, ok := cache.Stores(asked, whole, k.circumstances(whole.Status, now))
 	if k.had != nil {
 		if p.Status < 500 { // there is a newer one
 			k.store.Remove(k.had)
@@ -397,8 +416,8 @@ func (k *cached) records(p *message.Response) bool {
 		k.drop()
 	}
 	if ok && p.Length <= k.rules.MaxObject && !(k.behind && p.Status >= 500) {
-		g.question = cache.AppendHead(g.question[:0], p, now)
-		k.recorder.o = k.store.Begin(k.key, asked, p, l, g.question)
+		g.question = cache.AppendHead(g.question[:0], whole, now)
+		k.recorder.o = k.store.Begin(k.key, asked, whole, l, g.question)
 	}
 	if k.recorder.o == nil {
 		k.private()

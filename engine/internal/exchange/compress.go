@@ -47,13 +47,17 @@ type compressor struct {
 func (x *Exchange) compresses(p *message.Response) bool {
 	z := x.action.Compression
 	kind := p.Header("content-type")
-	switch {
-	case p.Status < 200 || p.Status == 204 || p.Status == 206 || p.Status == 304, kind == nil || !z.Takes(kind),
-		p.Header("content-encoding") != nil, p.Header("content-range") != nil, p.Length >= 0 && p.Length < z.Minimum, has(p, "cache-control", "no-transform"):
+	compressible := kind != nil && z.Takes(kind) && p.Header("content-encoding") == nil && (p.Length < 0 || p.Length >= z.Minimum) &&
+		!has(p, "cache-control", "no-transform")
+	if p.Status == 304 {
+		x.describeUnchanged(p, compressible)
 		return false
 	}
-	if !has(p, "vary", "accept-encoding") && !has(p, "vary", "*") {
-		message.Add(p, varyField, varyValue)
+	if !compressible || p.Status < 200 || p.Status == 204 {
+		return false
+	}
+	if addVary(p); p.Status == 206 || p.Header("content-range") != nil {
+		return false
 	}
 	if x.encoding == coding.Identity || x.head || message.Bodiless(p) {
 		return false
@@ -66,14 +70,24 @@ func (x *Exchange) compresses(p *message.Response) bool {
 	c.eager = coding.Within(coding.Kind(kind), "text/event-stream")
 	p.Body, p.Length = message.Unknown, -1
 	message.Add(p, encodingField, x.encoding.Name())
-	if tag := p.Header("etag"); len(tag) > 0 && tag[0] == '"' { // another form of the same, byte for byte another one
-		c.tag = append(append(c.tag[:0], "W/"...), tag...)
-		p.Replace("etag", c.tag)
-	}
+	x.codeTag(p, x.encoding)
 	for _, name := range [...]string{"accept-ranges", "content-md5", "digest", "content-digest"} { // of the plain body
 		message.Drop(p, name)
 	}
 	return true
+}
+
+func addVary(p *message.Response) {
+	if !has(p, "vary", "accept-encoding") && !has(p, "vary", "*") {
+		message.Add(p, varyField, varyValue)
+	}
+}
+
+// chooseEncoding notes in which of its route's codings the client would like the response.
+func (x *Exchange) chooseEncoding(q *message.Request) {
+	if z := x.action.Compression; z != nil {
+		x.encoding = coding.Choose(q.Header("accept-encoding"), z.Codings)
+	}
 }
 
 var (
@@ -291,7 +305,7 @@ func (c *compressor) lags() bool { return c.coding != coding.Identity && !c.over
 
 // outlasts says that the client has not got all of a body that has just ended. Then the server's part is over.
 func (x *Exchange) outlasts() bool {
-	if !x.compressor.lags() && (x.cached == nil || !x.cached.recorder.lags()) {
+	if !x.compressor.lags() && !x.spooler.lags() && (x.cached == nil || !x.cached.recorder.lags()) {
 		return false
 	}
 	how := Whole

@@ -23,7 +23,7 @@ func (x *Exchange) Arm() {
 		x.from.Await(Nothing)
 		return
 	case asked:
-		full := x.to.Room() == 0
+		full := x.to.Room() == 0 || x.held > 0
 		switch {
 		case x.whole && !full:
 			if x.timer.Set() && x.awaiting {
@@ -86,6 +86,8 @@ func (x *Exchange) Expired() {
 		}
 	case x.stage == connecting:
 		x.Unreached(plan.ConnectTimeout)
+	case x.to == Server(&x.gathering): // The disk hangs.
+		x.Page(503, plan.Internal, message.OK)
 	case x.stage == asked:
 		kind := plan.ResponseTimeout
 		if x.to.Room() == 0 {

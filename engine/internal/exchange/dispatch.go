@@ -1,6 +1,11 @@
 package exchange
 
-import "github.com/skeinlb/skein/engine/plan"
+import (
+	"bytes"
+
+	"github.com/skeinlb/skein/engine/internal/message"
+	"github.com/skeinlb/skein/engine/plan"
+)
 
 // dispatch sends the request to a server: over an unused connection, or by connecting. text is the request as far as it is there; more says that the
 // rest comes at once.
@@ -19,6 +24,7 @@ func (x *Exchange) dispatch(text []byte, more bool) {
 			return
 		}
 	}
+	x.noteServerName(text)
 	if to, s := x.kept(); to != nil {
 		if x.sendOver(to, s, text, more) {
 			return
@@ -59,7 +65,7 @@ func (x *Exchange) dispatch(text []byte, more bool) {
 				continue
 			}
 		}
-		if !s.Acquire() && !((x.fresh || !x.idempotent || x.backend.ProxyProtocol != 0) && g.Host.CloseUnused(s) && s.Acquire()) {
+		if !s.Acquire() && !((x.fresh || !x.idempotent || x.backend.ProxyProtocol != 0 || len(x.serverName) > 0) && g.Host.CloseUnused(s) && s.Acquire()) {
 			var found bool
 			if only, found = x.tryElsewhere(s); found {
 				continue
@@ -80,6 +86,23 @@ func (x *Exchange) dispatch(text []byte, more bool) {
 		}
 	}
 }
+
+// noteServerName notes the name for TLS to the server, if that follows the request in text.
+func (x *Exchange) noteServerName(text []byte) {
+	x.serverName = x.serverName[:0]
+	switch t := x.backend.TLS; {
+	case t == nil || !t.ByHost:
+	case x.session:
+		x.serverName = append(x.serverName, x.SNI...)
+	default:
+		q := &x.g.asking
+		q.Parse(text, message.Any(text))
+		x.serverName = append(x.serverName, bytes.Trim(q.Host, "[].")...)
+	}
+}
+
+// ServerName returns the name that TLS to the server asks for. It is empty if that is the backend's.
+func (x *Exchange) ServerName() []byte { return x.serverName }
 
 // kept returns the side that the client has for itself, if it leads to where the request may go.
 func (x *Exchange) kept() (Server, *plan.Server) {

@@ -10,6 +10,7 @@ import (
 
 	"github.com/skeinlb/skein/engine/internal/coding"
 	"github.com/skeinlb/skein/engine/internal/message"
+	"github.com/skeinlb/skein/engine/internal/spool"
 	"github.com/skeinlb/skein/engine/loop"
 	"github.com/skeinlb/skein/engine/plan"
 )
@@ -27,10 +28,12 @@ type Exchange struct {
 	gathering gathering // while it waits for the rest of a request
 
 	compressor compressor // before the client, when its response is compressed
+	spooler    spooler    // It stands before all others, in responses of FastCGI servers.
 	brake      *brake     // before that; nil: it has never been needed
 
-	watched []plan.Watch // by limits on errors; empty when it is over
-	bars    []plan.Bar   // These files must not answer. It is empty when the exchange is over.
+	serverName []byte       // dispatch sets it.
+	watched    []plan.Watch // by limits on errors; empty when it is over
+	bars       []plan.Bar   // These files must not answer. It is empty when the exchange is over.
 }
 
 // Origin is where an exchange comes from.
@@ -68,6 +71,7 @@ type use struct {
 	// The login that the request needs, over all its readings.
 	needs     plan.Login
 	forBars   bool         // It is needed only for bars.
+	user      []byte       // The client has sent this name.
 	loginPage *plan.Reply  // The forward_auth service has refused it with this answer.
 	barredBy  *plan.Action // This route bars the file that was found. nil: the login does.
 
@@ -89,6 +93,11 @@ type use struct {
 	encoding   coding.Coding // in which the client would like the response, of those that its route has
 	expects    bool          // the client sends no body before it has been told 100 (Continue)
 	req        []byte        // head and body as far as sent, for as long as they may have to be sent (again); on loan
+
+	upload    *spool.Spool  // It has what follows req of a gathered body; nil: nothing does.
+	original  []byte        // This is the head before the route's changes, if it is kept; on loan.
+	tagged    bool          // The request has If-None-Match.
+	hasCoding coding.Coding // Its tags are those of a response in this coding.
 
 	// The way to a server.
 	tried   uint64 // servers that cannot be reached, by index
@@ -119,10 +128,11 @@ type use struct {
 	again   int64       // when the limit would let it pass
 
 	// The response.
-	answered   bool   // its head has gone out, at least in part
-	awaiting   bool   // its deadline has been set
-	fetched    bool   // it is a page from a backend: a request gets only one
-	keptStatus uint16 // of the error, which that page is sent with; 0: the backend's
+	answered   bool            // its head has gone out, at least in part
+	awaiting   bool            // its deadline has been set
+	fetched    bool            // it is a page from a backend: a request gets only one
+	fields     []message.Field // They are kept from a response with X-Accel-Redirect.
+	keptStatus uint16          // of the error, which that page is sent with; 0: the backend's
 
 	rec record
 }
@@ -157,6 +167,15 @@ func (x *Exchange) free() {
 	g := x.g
 	x.ForgetRequest()
 	x.forgetNote()
+	if x.original != nil {
+		g.Buffers.Put(x.original)
+	}
+	if x.upload != nil {
+		x.upload.Close()
+	}
+	if x.spooler.x != nil {
+		x.spooler.stop()
+	}
 	if x.trace != nil {
 		x.endTrace()
 	}
@@ -259,13 +278,15 @@ func (x *Exchange) Run(serial uint64) {
 
 // ResumeResponse has the response go on: the client takes more.
 func (x *Exchange) ResumeResponse() {
-	if x.compressor.coding != coding.Identity && !x.compressor.goOn() {
-		return
+	serial := x.serial
+	ready := x.compressor.coding == coding.Identity || x.compressor.goOn()
+	if k := x.cached; ready && k != nil && k.recorder.active() {
+		ready = k.recorder.goOn()
 	}
-	if k := x.cached; k != nil && k.recorder.active() && !k.recorder.goOn() {
-		return
+	if x.spooler.x != nil && x.serial == serial {
+		ready = x.spooler.goOn(ready)
 	}
-	if x.to != nil {
+	if ready && x.to != nil {
 		x.to.Resume()
 	}
 }
@@ -290,6 +311,8 @@ func (x *Exchange) Asker() Client {
 		case *recorder:
 			c = before.Client
 		case *compressor:
+			c = before.Client
+		case *spooler:
 			c = before.Client
 		case *brake:
 			c = before.Client

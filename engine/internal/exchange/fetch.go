@@ -45,26 +45,32 @@ func (x *Exchange) fetchPage(status int, why plan.Failure) bool {
 		x.outcome(0, why)
 		x.detach(Closed)
 	}
+	x.restart(status, text, page.HasPath())
+	if page.KeepsStatus() {
+		x.keptStatus = uint16(status)
+	}
+	x.handOn(page.Backend, why)
+	return true
+}
+
+// restart prepares the exchange for another request in the place of the one that has got status.
+// text is that request, on loan. bodiless reports that it is a GET or HEAD without the first's body.
+func (x *Exchange) restart(status int, text []byte, bodiless bool) {
 	x.rec.backend.Status[min(status/100, 5)].Inc()
 	x.leave()
 	x.rec.server, x.fetched, x.called = nil, true, false
-	if k != nil { // the page is not what stands under the request's address
+	if k := x.cached; k != nil { // Its response is not what stands under the request's address.
 		k.drop()
 		k.private()
 		k.rules, k.asks = nil, false
 	}
 	x.ForgetRequest()
 	x.req = text
-	if page.HasPath() {
+	if bodiless {
 		x.body, x.length, x.gathered, x.idempotent = message.NoBody, 0, false, true
 	} else if x.gathered {
 		x.count(len(text))
 	}
-	if page.KeepsStatus() {
-		x.keptStatus = uint16(status)
-	}
-	x.handOn(page.Backend, why)
-	return true
 }
 
 // mayFetch says whether the request is in a state to be sent to the backend of page.

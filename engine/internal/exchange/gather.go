@@ -3,20 +3,23 @@ package exchange
 import (
 	"bytes"
 	"fmt"
+	"math"
 	"net/http"
+	"slices"
 
 	"github.com/skeinlb/skein/engine/internal/message"
 	"github.com/skeinlb/skein/engine/plan"
 )
 
-// Bounds of the bodies that are gathered in memory: of each, and of all on a loop.
+// Bounds of the bodies that are gathered in memory: of each, and of all on a loop. The rest
+// of a body waits in a temporary file.
 const (
 	maxGathered    = 16 << 20
 	maxAllGathered = 64 << 20
 )
 
 // gathering is the server side that stands in for one that wants requests whole (plan.Backend.Gathers): a program that serves one connection at a time
-// would be held by each client that sends slowly. What is too long for it goes on as it comes. Only a FastCGI server has to know its length: there, the client has to say it.
+// would be held by each client that sends slowly. What the disk has no room for goes on as it comes. Only a FastCGI server has to know its length: there, the client has to say it.
 type gathering struct {
 	x    *Exchange
 	done bool
@@ -24,7 +27,7 @@ type gathering struct {
 
 // gathers says that the request is not fit for its server yet.
 func (x *Exchange) gathers() bool {
-	return x.backend.Gathers && !x.gathered && !x.session && (x.body == message.Unknown || !x.whole && x.length <= maxGathered)
+	return x.backend.Gathers && !x.gathered && !x.session && (x.body == message.Unknown || !x.whole)
 }
 
 // gather begins with what there is of the request, and returns it when that is all; else nil.
@@ -66,11 +69,18 @@ func (x *Exchange) measure() {
 	head := bytes.Index(x.req, []byte("\r\n\r\n")) + 4
 	const unknown = "\r\nTransfer-Encoding: chunked\r\n"
 	if at := bytes.Index(x.req[:head], []byte(unknown)); at >= 0 {
-		known := fmt.Appendf(x.g.body[:0], "\r\nContent-Length: %d\r\n", len(x.req)-head) // never longer
-		spare := len(unknown) - len(known)
-		copy(x.req[spare:], x.req[:at]) // what is before it moves, and not the body
-		copy(x.req[at+spare:], known)
-		x.req = x.req[spare:]
+		length := int64(len(x.req) - head)
+		if x.upload != nil {
+			length += x.upload.Len()
+		}
+		known := fmt.Appendf(x.g.body[:0], "\r\nContent-Length: %d\r\n", length)
+		if spare := len(unknown) - len(known); spare >= 0 {
+			copy(x.req[spare:], x.req[:at]) // What is before it moves, and not the body.
+			copy(x.req[at+spare:], known)
+			x.req = x.req[spare:]
+		} else {
+			x.req = slices.Replace(x.req, at, at+len(unknown), known...)
+		}
 		x.body = message.Known
 	}
 }
@@ -78,11 +88,11 @@ func (x *Exchange) measure() {
 // opening is what a server gets of text at once. What has been gathered may be long, and goes on behind its head as the server takes it.
 func (x *Exchange) opening(text []byte) []byte {
 	x.held = 0
-	if !x.gathered || x.backend.FastCGI != nil {
+	if !x.gathered || x.backend.FastCGI != nil && x.upload == nil {
 		return text
 	}
 	x.whole = x.complete
-	if x.body != message.Unknown && len(text) <= 2*ScratchSize {
+	if x.upload == nil && x.body != message.Unknown && len(text) <= 2*ScratchSize {
 		return text
 	}
 	x.whole, x.held = false, bytes.Index(text, []byte("\r\n\r\n"))+4
@@ -100,8 +110,20 @@ func (x *Exchange) hand() bool {
 		if room == 0 {
 			return false
 		}
-		p := Piece{Data: x.req[x.held:min(len(x.req), x.held+room)]}
-		if x.held += len(p.Data); x.held == len(x.req) {
+		var p Piece
+		if x.upload == nil || x.held < len(x.req) {
+			p.Data = x.req[x.held:min(len(x.req), x.held+room)]
+			x.held += len(p.Data)
+		} else {
+			x.ForgetRequest() // The file is read only once.
+			if p.Data = x.upload.Next(room); x.upload.Err() != nil {
+				x.Page(http.StatusServiceUnavailable, plan.Internal, message.OK)
+			}
+			if len(p.Data) == 0 {
+				return false
+			}
+		}
+		if x.held >= len(x.req) && (x.upload == nil || x.upload.Len() == 0) {
 			x.held, x.whole, p.Last = 0, x.complete, x.complete
 		}
 		if !x.to.Write(p) || x.serial != serial {
@@ -123,20 +145,25 @@ func (r *gathering) Room() int {
 	if r.done {
 		return 0
 	}
+	if s := r.x.upload; s != nil {
+		return min(s.Room(), ScratchSize)
+	}
 	return ScratchSize
 }
 
 // Write takes a piece of the body. The server gets it at the end of the iteration, when no handler is in the middle of something.
 func (r *gathering) Write(p Piece) bool {
 	x := r.x
-	tooMuch := len(x.req)+len(p.Data) > maxGathered+message.MaxHead || x.g.gathered+len(p.Data) > maxAllGathered
-	if tooMuch && x.body == message.Unknown && x.backend.FastCGI != nil {
-		x.Page(http.StatusLengthRequired, plan.BodyTooLarge, message.OK)
-		return false
+	if x.upload == nil && len(p.Data) > 0 && (len(x.req)+len(p.Data) > maxGathered || x.g.gathered+len(p.Data) > maxAllGathered) {
+		x.upload = x.newSpool(math.MaxInt64)
 	}
-	x.req = append(x.req, p.Data...)
-	x.count(len(p.Data))
-	if tooMuch || p.Last {
+	if x.upload != nil {
+		x.upload.Write(p.Data)
+	} else {
+		x.req = append(x.req, p.Data...)
+		x.count(len(p.Data))
+	}
+	if p.Last {
 		r.done = true
 		x.Again()
 	}
@@ -149,6 +176,12 @@ func (r *gathering) Resume() {
 	if x.expects {
 		message.Answer(&x.g.page, http.StatusContinue, "Continue", 0, true)
 		if serial := x.serial; !x.Interim(&x.g.page) || x.serial != serial {
+			return
+		}
+	}
+	if !r.done && x.upload != nil && x.upload.Full() {
+		if r.done = true; x.body == message.Unknown && x.backend.FastCGI != nil {
+			x.Page(http.StatusLengthRequired, plan.BodyTooLarge, message.OK)
 			return
 		}
 	}

@@ -109,6 +109,10 @@ func meaning(kind plan.Failure) (before, after string) {
 		return "the body of the request is too large", ""
 	case plan.Unauthorized:
 		return "this needs a name and a password", ""
+	case plan.NoRoute:
+		return "a server of backend ", " has sent an X-Accel-Redirect that no internal route can answer"
+	case plan.Internal:
+		return "the body of the request could not be stored", ""
 	case plan.PasswordsFull:
 		return "too many logins at the moment; try again", ""
 	case plan.AuthService:
@@ -159,7 +163,7 @@ func (x *Exchange) Page(status int, kind plan.Failure, e message.Error) {
 		before = "the file that answers for this path is not open to this request"
 	}
 	if status == http.StatusLengthRequired {
-		before = "a body of this size needs a Content-Length"
+		before = "there is no room to store a body of this size; send it with a Content-Length"
 	}
 	b := strconv.AppendInt(g.body[:0], int64(status), 10)
 	b = append(append(append(b, ' '), reason...), ": "...)

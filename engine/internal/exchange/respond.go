@@ -25,7 +25,7 @@ func (x *Exchange) Respond(p *message.Response, more bool) bool {
 		return false
 	}
 	x.remember()
-	if k := x.cached; k != nil && k.settles(p) {
+	if k := x.cached; k != nil && k.settles(p) || x.redirectInside(p) {
 		return false
 	}
 	if p.Status >= 400 {
@@ -80,24 +80,31 @@ func (x *Exchange) answer(p *message.Response, more bool) bool {
 		x.countStatus(p.Status, true)
 	}
 	k := x.cached
-	if k == nil || k.rules == nil {
-		return x.give(p, x.cookie(), more)
-	}
-	records, bodiless := k.records(p), message.Bodiless(p)
-	if !x.give(p, x.cookie(), more) {
+	caches, bodiless := k != nil && k.rules != nil, message.Bodiless(p)
+	records := caches && k.records(p)
+	if !x.give(p, x.cookie(), more) || caches && !k.record(bodiless, records, more) {
 		return false
 	}
-	return k.record(bodiless, records, more)
+	if x.backend.FastCGI != nil && !bodiless {
+		x.spooler.begin(x, more)
+	}
+	return true
 }
 
 // give gives the client the head of a response, as its route has it.
 func (x *Exchange) give(p *message.Response, cookie []byte, more bool) bool {
+	if x.fields != nil {
+		x.addKept(p)
+	}
 	x.change(x.action.ResponseChanges, &p.Head)
-	if x.action.Rewrite != nil {
+	if x.action.Rewrite != nil && x.backend.Files == nil { // Files redirect to the client's own path.
 		x.relocate(p)
 	}
 	slowed := x.slowsResponse() && p.Status != 101 && !message.Bodiless(p)
 	compressed := x.action.Compression != nil && x.compresses(p)
+	if p.Status == 304 && x.Own() {
+		p.Length = -1 // It was there for compresses.
+	}
 	if !x.from.Head(p, x.edits(x.action.Response, x.action.ResponseLines), cookie, more) {
 		return false
 	}

@@ -4,7 +4,6 @@ import (
 	"net/netip"
 
 	"github.com/skeinlb/skein/config"
-	"github.com/skeinlb/skein/engine/internal/coding"
 	"github.com/skeinlb/skein/engine/internal/message"
 	"github.com/skeinlb/skein/engine/plan"
 )
@@ -32,8 +31,8 @@ func (x *Exchange) Begin(q *message.Request, first int64, n int) {
 	if !x.passes(q, proof) {
 		return
 	}
-	if z := x.action.Compression; z != nil {
-		x.encoding = coding.Choose(q.Header("accept-encoding"), z.Codings)
+	if x.chooseEncoding(q); x.Front.Compresses {
+		x.restoreTags(q)
 	}
 	most := x.Front.Caps.Body
 	switch {
@@ -67,12 +66,7 @@ func (x *Exchange) choose(q *message.Request) (proof bool) {
 	case x.toHTTPS(q):
 		x.action = g.route.Take(&againWithTLS)
 	default:
-		g.route.SNI, g.route.Scheme, g.route.Port = x.SNI, x.asked(q), x.Port
-		g.route.Certificate = x.Certificate
-		if x.Front.UsesDestination {
-			g.route.Destination = x.destination()
-		}
-		x.action = x.Front.Route(q, x.addr, &g.route)
+		x.action = x.route(x.Front, q)
 	}
 	if x.backend = x.action.Backend; x.action.Split != nil {
 		x.backend = x.split(x.action.Split, q)
@@ -86,6 +80,16 @@ func (x *Exchange) choose(q *message.Request) (proof bool) {
 	guards := &g.route.Guards
 	x.needs, x.forBars, x.bars = guards.Login, guards.ForBars, append(x.bars, guards.Bars...)
 	return proof
+}
+
+// route finds the action for q among the routes of f.
+func (x *Exchange) route(f *plan.Frontend, q *message.Request) *plan.Action {
+	s := &x.g.route
+	s.SNI, s.Scheme, s.Port, s.Certificate = x.SNI, x.asked(q), x.Port, x.Certificate
+	if x.Front.UsesDestination {
+		s.Destination = x.destination()
+	}
+	return f.Route(q, x.addr, s)
 }
 
 // destination is the address that the client connected to, if its side has one.
@@ -148,6 +152,7 @@ func (x *Exchange) toBackend(q *message.Request) {
 	if x.Front.Caches {
 		x.noteAddress(q)
 	}
+	x.keepOriginal(q)
 	if x.action.Rewrite != nil && !x.rewrite(q) {
 		return
 	}

@@ -87,7 +87,7 @@ var (
 func (s *stored) choose(asked cache.Asked, p *message.Response) {
 	g, size := s.k.x.g, s.left
 	if unchanged(asked, p) {
-		p.Status, p.Reason, p.Body, p.Length, s.left = http.StatusNotModified, notModified, message.NoBody, -1, 0
+		p.Status, p.Reason, p.Body, p.Length, s.left = http.StatusNotModified, notModified, message.NoBody, size, 0
 		for _, name := range ofTheWhole {
 			message.Drop(p, name)
 		}

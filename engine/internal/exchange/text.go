@@ -23,6 +23,7 @@ type texts struct {
 	edits    message.Edits
 	target   []byte // what a server is asked for
 	location []byte
+	tags     []byte // These are the values of If-Match and its like.
 	changed  []byte // values of fields
 }
 

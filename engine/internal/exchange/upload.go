@@ -32,17 +32,31 @@ func (x *Exchange) Upload(p Piece) bool {
 // keptBody bounds what is kept of a request whose body comes in pieces, head included. Most calls of APIs are shorter.
 const keptBody = 16 << 10
 
+// keptForStreams is the same bound for servers that speak HTTP/2. Such a server ends connections
+// with requests unread, which have to be sent again. Until then it has got one flow-control window
+// of each, which is 1 MiB at most for the usual servers.
+const keptForStreams = 2 << 20
+
+// keepsLong reports whether a request that has outgrown keptBody is kept with n more bytes, which
+// it then counts.
+func (x *Exchange) keepsLong(n int) bool {
+	if !x.backend.HTTP2 || len(x.req)+n > keptForStreams || x.g.gathered+n > maxAllGathered {
+		return false
+	}
+	x.count(n)
+	return true
+}
+
 // retainPiece keeps a piece of the body behind what is kept of the request, so that it can be sent again as a whole.
 func (x *Exchange) retainPiece(p Piece) {
 	switch {
 	case x.req == nil, x.to == Server(&x.gathering):
 		return
-	case len(x.req)+len(p.Data)+len(p.Trailers) > keptBody:
+	case len(x.req)+len(p.Data)+len(p.Trailers) > keptBody && !x.keepsLong(len(p.Data)):
 		x.ForgetRequest()
 		return
 	case x.body != message.Unknown:
 		x.req = append(x.req, p.Data...)
-		x.complete = p.Last // of a request that was gathered only in part
 		return
 	}
 	if len(p.Data) > 0 {

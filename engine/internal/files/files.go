@@ -1,6 +1,6 @@
 // Package files answers requests from a directory: it finds the file that a path stands for, says what HTTP wants to have said about it, and reads it.
 //
-// It knows neither connections nor exchanges. Nothing outside of the directory is ever opened. The one rule: what is called with cached set never waits
+// It knows neither connections nor exchanges. Nothing outside of the directory and its permitted links is ever opened. The one rule: what is called with cached set never waits
 // for a disk. It says ErrNeedsDisk instead, and is called again where there is time.
 package files
 
@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/skeinlb/skein/config"
+	"github.com/skeinlb/skein/engine/h1"
 	"github.com/skeinlb/skein/engine/internal/coding"
 	"github.com/skeinlb/skein/engine/internal/message"
 )
@@ -31,6 +32,10 @@ var (
 type Answer struct {
 	Head message.Response
 
+	// Original is the target that the client has asked for, if a rewrite has changed it; else empty.
+	Original []byte
+	Stripped bool // The rewrite has removed a prefix.
+
 	file   file // whose body it is; none: text is all
 	body   []message.Span
 	text   []byte // what comes before the next of body
@@ -45,6 +50,7 @@ type Answer struct {
 
 	// Scratch for the values of fields and for names.
 	path, plain, name, value []byte
+	directory                []byte
 	etag, modified, extent   []byte
 }
 
@@ -85,11 +91,11 @@ func (a *Answer) Find(d *config.Files, q *message.Request, near *Near) error {
 	}
 	r, err := (*root)(nil), error(nil)
 	if near != nil {
-		r, err = near.open(d.Root)
+		r, err = near.open(d.Root, d.Links)
 	} else {
 		var own root
 		if own, err = openRoot(d.Root, false); err == nil {
-			r = &own
+			r, own.links = &own, d.Links
 			defer r.close()
 		}
 	}
@@ -186,6 +192,15 @@ func (a *Answer) search(r *root, d *config.Files, q *message.Request, cached boo
 
 // try answers with the file of that name: the path as it is meant, with a slash before it and perhaps behind it.
 func (a *Answer) try(r *root, d *config.Files, q *message.Request, name []byte, cached bool) error {
+	asked, query := q.Path, q.Query
+	if len(a.Original) > 0 {
+		asked, query, _ = bytes.Cut(a.Original, []byte{'?'})
+	}
+	// A prefix that was stripped is the root, and needs its slash like any directory.
+	if string(name) == "/" && !a.fixed && a.Stripped && asked[len(asked)-1] != '/' {
+		a.addSlash(q, asked, query)
+		return nil
+	}
 	if name[len(name)-1] == '/' {
 		err := error(syscall.ENOENT)
 		for _, index := range d.Index {
@@ -214,15 +229,26 @@ func (a *Answer) try(r *root, d *config.Files, q *message.Request, name []byte, 
 			return err
 		}
 	}
-	// Its own links lead elsewhere while the address has no slash behind it.
-	a.value = appendURL(a.value[:0], name)
-	a.value = append(a.value, '/')
-	if q.Query != nil {
-		a.value = append(append(a.value, '?'), q.Query...)
+	if len(a.Original) > 0 && asked[len(asked)-1] == '/' { // A rewrite has removed the slash.
+		a.directory = append(append(a.directory[:0], name...), '/')
+		return a.try(r, d, q, a.directory, cached)
+	}
+	if a.fixed {
+		asked = appendURL(a.directory[:0], name)
+	}
+	a.addSlash(q, asked, query)
+	return nil
+}
+
+// addSlash redirects to a directory's path with a slash. Without it, relative links in its index
+// would lead elsewhere.
+func (a *Answer) addSlash(q *message.Request, path, query []byte) {
+	a.value = append(append(a.value[:0], h1.PlainPath(path, a.plain)...), '/')
+	if len(query) > 0 {
+		a.value = append(append(a.value, '?'), query...)
 	}
 	message.Answer(&a.Head, http.StatusMovedPermanently, "Moved Permanently", 0, string(q.Method) == "HEAD")
 	message.Add(&a.Head, fieldLocation, a.value)
-	return nil
 }
 
 // findIndex returns nil if there is something to be shown for a directory, else EISDIR or ErrNeedsDisk.
@@ -289,6 +315,10 @@ func isProgram(name []byte) bool {
 	return bytes.EqualFold(ending, []byte("php")) || bytes.EqualFold(ending, []byte("phtml")) || bytes.EqualFold(ending, []byte("phar"))
 }
 
+// copySlack is how much older than its file a compressed copy may be. Bundlers write both at once in
+// any order, and some compressors copy the file's time in whole seconds.
+const copySlack = 2 * time.Second
+
 // smaller returns the file beside f that is the same in the coding that the client likes best, or f. One that is older than f is not the same any more.
 func (a *Answer) smaller(r *root, f file, name, accept []byte, cached bool) (file, coding.Coding, error) {
 	var left [len(precompressed)]coding.Coding
@@ -319,7 +349,7 @@ func (a *Answer) smaller(r *root, f file, name, accept []byte, cached bool) (fil
 		case err == ErrNeedsDisk:
 			return f, coding.Identity, err
 		case err != nil:
-		case other.modified < f.modified:
+		case other.modified < f.modified-int64(copySlack):
 			other.close()
 		default:
 			f.close()
@@ -367,6 +397,9 @@ func (a *Answer) describe(q *message.Request, as coding.Coding, varies bool) {
 			message.Add(p, fieldType, a.value)
 		}
 		message.Add(p, fieldRanges, bytesUnit)
+	} else { // It is not sent, but shows whether the file would be compressed.
+		a.value = append(a.value[:0], a.kind...)
+		p.Fields = append(p.Fields, message.Field{Name: fieldType, Value: a.value, Hop: true})
 	}
 	if as != coding.Identity {
 		a.name = append(a.name[:0], as.String()...)

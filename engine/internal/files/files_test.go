@@ -67,6 +67,9 @@ func ask(t *testing.T, a *Answer, d *config.Files, request string, cached bool) 
 	}
 	out := fmt.Sprint(a.Head.Status)
 	for _, f := range a.Head.Fields {
+		if f.Hop {
+			continue
+		}
 		switch name := string(f.Name); name {
 		case "Content-Type", "Content-Encoding", "Content-Range", "Location", "Vary", "Allow":
 			out += " " + strings.ReplaceAll(string(f.Value), string(a.border[:]), "BORDER")
@@ -116,7 +119,7 @@ func TestAnswers(t *testing.T) {
 		{"GET /..%5csecret HTTP/1.1", none},
 		{"GET /out HTTP/1.1", none},
 		{"GET /above/secret HTTP/1.1", none},
-		{"GET /above/www/index.html HTTP/1.1", none},
+		{"GET /above/www/index.html HTTP/1.1", "200 text/html; charset=utf-8 Accept-Encoding <p>start"},
 		{"GET /.env HTTP/1.1", none},
 		{"GET /%2eenv HTTP/1.1", none},
 		{"GET /docs/%2e%2e/.env HTTP/1.1", none},

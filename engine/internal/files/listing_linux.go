@@ -40,6 +40,14 @@ func (r *root) entries(name []byte, dots bool) (all []listed, more bool, err err
 		return nil, false, syscall.ENOENT // the kernel cannot be asked to keep to the directory
 	}
 	fd, e := openAt(r.fd, where, flags, resolve, false)
+	if e == syscall.EXDEV && !r.resolved {
+		inner, below, e := r.beyondLink(name)
+		if e != 0 {
+			return nil, false, e
+		}
+		defer inner.close()
+		return inner.entries(append(below, '/'), dots)
+	}
 	if e != 0 {
 		return nil, false, e
 	}
@@ -62,6 +70,14 @@ func (r *root) entries(name []byte, dots bool) (all []listed, more bool, err err
 		}
 		if s.Mode&unix.S_IFMT == unix.S_IFLNK { // what leads out of the root is not here
 			to, e := openAt(r.fd, where+"/"+n, unix.O_PATH, resolve, false)
+			if e == syscall.EXDEV && !r.resolved {
+				var inner root
+				var below []byte
+				if inner, below, e = r.beyondLink([]byte(string(name) + n)); e == 0 {
+					to, e = openAt(inner.fd, string(below[1:]), unix.O_PATH, resolve, false)
+					inner.close()
+				}
+			}
 			if e != 0 {
 				continue
 			}

@@ -1,5 +1,7 @@
 package files
 
+import "slices"
+
 // Near keeps the directory that was looked into last, and the file that was sent last, for other requests of the same moment: to open them anew for each
 // would cost a third of all that is asked of the kernel. Whoever has one closes it before he waits for anything, so that the next look finds what the names
 // lead to by then. The zero value is ready.
@@ -19,8 +21,8 @@ func (n *Near) Keep(a *Answer) {
 }
 
 // open returns the directory of that name, as far as it is in memory.
-func (n *Near) open(name string) (*root, error) {
-	if n.is && n.where == name {
+func (n *Near) open(name string, links []string) (*root, error) {
+	if n.is && n.where == name && slices.Equal(n.links, links) {
 		return &n.root, nil
 	}
 	n.Close()
@@ -28,7 +30,7 @@ func (n *Near) open(name string) (*root, error) {
 	if err != nil {
 		return nil, err
 	}
-	r.moment, r.name = n.moment+1, n.name
+	r.moment, r.name, r.links = n.moment+1, n.name, links
 	n.root, n.is = r, true
 	return &n.root, nil
 }

@@ -25,6 +25,9 @@ type root struct {
 	where  string
 	moment uint64 // of a Near: which time this is that it is open; 0: it is none's
 
+	links    []string // Links may lead into these directories too.
+	resolved bool     // Names in it have been resolved: beyondLink has opened it.
+
 	last file   // that was sent, see Near
 	name []byte // its name
 }
@@ -87,7 +90,7 @@ func openRoot(name string, cached bool) (root, error) {
 	return r, nil
 }
 
-// open opens a regular file for reading, whose name begins with a slash. No link, and nothing else, leads out of r. The error is a syscall.Errno: EISDIR
+// open opens a regular file for reading, whose name begins with a slash. Nothing leads out of r and its links. The error is a syscall.Errno: EISDIR
 // for a directory, or ErrNeedsDisk.
 func (r *root) open(name []byte, cached bool) (file, error) {
 	if r.last.is && string(name) == string(r.name) {
@@ -115,6 +118,14 @@ func (r *root) open(name []byte, cached bool) (file, error) {
 	}
 	if cached && (e == syscall.EAGAIN || e == syscall.EXDEV) {
 		return file{}, ErrNeedsDisk
+	}
+	if e == syscall.EXDEV && !r.resolved {
+		inner, below, e := r.beyondLink(name)
+		if e != 0 {
+			return file{}, e
+		}
+		defer inner.close()
+		return inner.open(below, false)
 	}
 	if e != 0 {
 		return file{}, e

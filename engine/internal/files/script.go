@@ -16,43 +16,58 @@ import (
 type Script struct {
 	Name  []byte // the program's path below the root, with a slash before it; nil: there is none
 	Info  []byte // what of the path follows it
+	Root  []byte // This is the directory for the server, if it is not the configured one.
 	Moved []byte // there is none, but for this path: the same with a slash behind it
 
-	plain Answer // scratch
-	name  []byte
+	plain  Answer // scratch
+	name   []byte
+	hidden int // The first name with a leading dot begins here; without one it is the length of the path.
 }
 
-// Find looks for the program. Only a file that is there is one: PHP, asked for /picture.jpg/x.php, would else run the picture. Where the directory is not on
-// this host, the path alone has to say it. here says that the servers are on this host. With near nothing is waited for, as elsewhere with cached.
-func (s *Script) Find(f *config.FastCGI, path []byte, here bool, near *Near) error {
+// Find looks for the program. Only a file that is there is one: PHP, asked for /picture.jpg/x.php,
+// would else run the picture. It looks in the first of roots that has the front controller. The
+// first is the server's own, which needs none if here reports that the server is on this host.
+// Without such a root, the path alone decides. With near, nothing is waited for.
+func (s *Script) Find(f *config.FastCGI, roots []string, path []byte, here bool, near *Near) error {
 	if !s.begin(f, path) {
 		return nil
 	}
+	for i, dir := range roots {
+		if found, err := s.findIn(f, dir, i == 0, here && i == 0, near); found || err != nil {
+			return err
+		}
+	}
+	s.read(f)
+	return nil
+}
+
+// findIn looks for the program in one directory, and reports whether that has the programs.
+func (s *Script) findIn(f *config.FastCGI, dir string, own, certain bool, near *Near) (bool, error) {
 	r, err := (*root)(nil), error(nil)
 	if near != nil {
-		r, err = near.open(f.Root)
+		r, err = near.open(dir, nil)
 	} else {
-		var own root
-		if own, err = openRoot(f.Root, false); err == nil {
-			r = &own
+		var opened root
+		if opened, err = openRoot(dir, false); err == nil {
+			r = &opened
 			defer r.close()
 		}
 	}
-	if err == ErrNeedsDisk || err == ErrExhausted {
-		return err
+	if err == ErrNoRoot {
+		return false, nil
 	}
-	if err == nil && !here {
-		var is entry
-		if is, err = r.kindOf(s.join([]byte(f.Front), nil), near != nil); err == ErrNeedsDisk {
-			return err
+	if err != nil {
+		return false, err
+	}
+	if !certain {
+		if is, err := r.kindOf(s.join([]byte(f.Front), nil), near != nil); is != regular {
+			return false, err
 		}
-		here = is == regular
 	}
-	if err != nil || !here {
-		s.read(f)
-		return nil
+	if f.ResolveRoot && own {
+		s.Root = r.appendRealPath(s.Root)
 	}
-	return s.look(r, f, near != nil)
+	return true, s.look(r, f, near != nil)
 }
 
 // IsFront reports whether the script is the front controller, and the path does not name it.
@@ -67,15 +82,22 @@ func (s *Script) FindByPath(f *config.FastCGI, path []byte) {
 	}
 }
 
-// begin takes in a path. It returns false for one with a name that begins with a dot: nothing of it is looked for.
+// begin takes in a path, and returns false if it can name no file. No program is looked for in or
+// below a name that begins with a dot. Such a name may follow the program, as PATH_INFO.
 func (s *Script) begin(f *config.FastCGI, path []byte) bool {
-	s.Name, s.Info, s.Moved = nil, nil, nil
-	if s.plain.locate(path, false) {
-		return true
+	s.Name, s.Info, s.Moved, s.Root = nil, nil, nil, s.Root[:0]
+	if !s.plain.locate(path, true) {
+		s.plain.path = s.plain.path[:0]
+		s.front(f)
+		return false
 	}
-	s.plain.path = s.plain.path[:0]
-	s.front(f)
-	return false
+	path = s.plain.path
+	for s.hidden = 1; s.hidden < len(path); s.hidden++ {
+		if path[s.hidden] == '.' && path[s.hidden-1] == '/' && !(s.hidden == 1 && wellKnown(path[1:])) {
+			break
+		}
+	}
+	return true
 }
 
 // join writes a name, with a slash before it.
@@ -90,7 +112,7 @@ func (s *Script) join(a, b []byte) []byte {
 // look finds the program on the disk.
 func (s *Script) look(r *root, f *config.FastCGI, cached bool) error {
 	path, ending := s.plain.path, f.Ending()
-	for end := range ends(path, ending) {
+	for end := range ends(path[:s.hidden], ending) {
 		is, err := r.kindOf(path[:end], cached)
 		if err != nil {
 			return err
@@ -99,6 +121,10 @@ func (s *Script) look(r *root, f *config.FastCGI, cached bool) error {
 			s.Name, s.Info = path[:end], path[end:]
 			return nil
 		}
+	}
+	if s.hidden < len(path) {
+		s.front(f)
+		return nil
 	}
 	slash := path[len(path)-1] == '/'
 	if !slash {
@@ -123,7 +149,7 @@ func (s *Script) look(r *root, f *config.FastCGI, cached bool) error {
 // read finds the program by the path alone. A name with a dot before that of the program may be a file, and is passed over.
 func (s *Script) read(f *config.FastCGI) {
 	path := s.plain.path
-	for end := range ends(path, f.Ending()) {
+	for end := range ends(path[:s.hidden], f.Ending()) {
 		if name := bytes.LastIndexByte(path[:end], '/'); bytes.IndexByte(path[:name], '.') < 0 {
 			s.Name, s.Info = path[:end], path[end:]
 			return

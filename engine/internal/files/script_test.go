@@ -50,7 +50,7 @@ func TestWhichProgramAnswersAPath(t *testing.T) {
 		{away, "/admin/", "/index.php"},
 	} {
 		var s Script
-		if err := s.Find(c.of, []byte(c.path), c.of != away, nil); err != nil {
+		if err := s.Find(c.of, []string{c.of.Root}, []byte(c.path), c.of != away, nil); err != nil {
 			t.Errorf("%s: %v", c.path, err)
 			continue
 		}

@@ -31,6 +31,9 @@ type Config struct {
 	Streams int    // that may be open at once, whoever opens them
 	Window  int    // bytes of one body that the peer may send ahead
 	Total   int    // and of all of them together
+
+	// Up to Boosts streams whose bodies are being taken get a window that is larger by Boost.
+	Boost, Boosts int
 }
 
 // Conn is one connection, from the side of its server or of its client.
@@ -48,7 +51,7 @@ type Conn struct {
 	headEnd  bool
 	headSelf bool // it is to depend on itself
 	parts    int
-	ours     [128]uint32 // streams that we have ended last: a peer may have as many open, and not know yet
+	ours     []uint32 // streams that we have ended last: a peer may have as many open, and not know yet
 	oursAt   int
 
 	prefaced bool // the preface has come
@@ -261,6 +264,9 @@ func (c *Conn) close(s *Stream) {
 	}
 	s.closed = true
 	delete(c.streams, s.ID)
+	if s.boost > 0 {
+		c.Boosts++
+	}
 	c.returned(s.owed)
 	s.owed = 0
 	if c.of == s {

@@ -477,3 +477,27 @@ func TestWhichResponsesMayLackTheirBody(t *testing.T) {
 		}
 	}
 }
+
+// 50 callers on one gRPC channel pass their deadline of 100 ms again and again. That is no attack.
+func TestResetsAfterADeadlineAreNoAttack(t *testing.T) {
+	p := newPeer(t)
+	p.c.Owner = releaser{p.recorder}
+	for id := uint32(1); id < 10_000; id += 100 {
+		for i := range uint32(50) {
+			p.request(id+2*i, true, plainGet...)
+		}
+		p.send()
+		p.now += 100e6
+		for i := range uint32(50) {
+			p.WriteRSTStream(id+2*i, http2.ErrCodeCancel)
+		}
+		if answers := p.send(); len(answers) > 0 {
+			t.Fatalf("after %d calls: %v", id/2, answers)
+		}
+	}
+}
+
+// releaser ends the exchange of a stream that is reset.
+type releaser struct{ *recorder }
+
+func (r releaser) Gone(s *Stream, _ Code) { r.c.Release(s) }

@@ -133,8 +133,12 @@ func (c *Conn) reset(id uint32, p []byte) {
 		c.fail(ProtocolError)
 		return
 	}
-	c.abused()
 	s := c.streams[id]
+	if s != nil && c.now-s.opened < earnestWait {
+		c.abused()
+	} else {
+		c.annoyed()
+	}
 	if s == nil || c.stopped {
 		return
 	}

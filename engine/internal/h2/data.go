@@ -98,7 +98,11 @@ func (c *Conn) Took(s *Stream, n int) {
 	}
 	s.owed -= n
 	c.returned(n)
-	if s.taken += n; s.taken >= c.Window/2 && !s.ended {
+	if s.taken += n; s.taken >= (c.Window+s.boost)/2 && !s.ended {
+		if s.boost == 0 && c.Boosts > 0 {
+			c.Boosts--
+			s.boost, s.taken = c.Boost, s.taken+c.Boost
+		}
 		c.Out = appendShort(c.Out, frameWindow, s.ID, uint32(s.taken))
 		s.due += s.taken
 		s.taken = 0

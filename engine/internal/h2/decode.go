@@ -7,9 +7,10 @@ type Block struct {
 
 	asked // of a request
 
-	excess  int    // fields that were thrown away
-	text    []byte // what Fields point into
-	decoded []byte // strings of the field at hand that were in the Huffman code
+	size, crumbs int    // These count the bytes as a head of HTTP/1.1 has them, and the cookies.
+	excess       int    // fields that were thrown away
+	text         []byte // what Fields point into
+	decoded      []byte // strings of the field at hand that were in the Huffman code
 }
 
 // Field is one field of a header block.
@@ -25,6 +26,7 @@ type Limits struct {
 // then have different tables, and the connection is lost.
 func (b *Block) decode(t *table, in []byte, lim Limits) bool {
 	b.Fields, b.text, b.Over, b.excess = b.Fields[:0], b.text[:0], false, 0
+	b.size, b.crumbs = 0, 0
 	for first := true; len(in) > 0; first = false {
 		var name, value []byte
 		var ok bool
@@ -89,16 +91,25 @@ func (b *Block) literal(t *table, in []byte) (name, value, rest []byte, ok bool)
 	return name, value, in, true
 }
 
+// maxCrumbs bounds the cookies that count as one field. Browsers keep 180 for each domain.
+const maxCrumbs = 1000
+
 // take copies a field to where it stays.
 func (b *Block) take(name, value []byte, lim Limits) {
 	n := len(b.text)
-	if b.Over || len(b.Fields) == lim.Fields || n+len(name)+len(value) > lim.Size {
+	if string(name) == "cookie" && b.crumbs < maxCrumbs { // All are one field (RFC 9113 8.2.3).
+		b.size += len("; ") + len(value)
+		b.crumbs++
+	} else {
+		b.size += len(name) + len(value)
+	}
+	if b.Over || len(b.Fields)-b.crumbs >= lim.Fields || b.size > lim.Size {
 		b.Over = true
 		b.excess++
 		return
 	}
 	if need := n + len(name) + len(value); need > cap(b.text) { // Fields may point into the former one
-		b.text = append(make([]byte, 0, min(lim.Size, max(2*cap(b.text), need, 4<<10))), b.text...)
+		b.text = append(make([]byte, 0, max(need, min(lim.Size, max(2*cap(b.text), 4<<10)))), b.text...)
 	}
 	mid := n + len(name)
 	b.text = append(append(b.text, name...), value...)

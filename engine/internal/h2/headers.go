@@ -155,7 +155,7 @@ func (c *Conn) begin(id uint32, self bool) {
 		c.turnAway(id, RefusedStream)
 		return
 	}
-	*s = Stream{ID: id, Owner: s.Owner, sendable: c.window, due: c.Window, left: b.Length, counted: true, ended: c.headEnd, Urgency: 3}
+	*s = Stream{ID: id, Owner: s.Owner, sendable: c.window, due: c.Window, left: b.Length, counted: true, ended: c.headEnd, Urgency: 3, opened: c.now}
 	c.prioritize(s, b.priority)
 	c.streams[id] = s
 	c.open++
@@ -172,6 +172,13 @@ func (c *Conn) turnAway(id uint32, why Code) {
 
 // ownEnd remembers a stream that we have ended: the peer may not know yet, and still say something.
 func (c *Conn) ownEnd(id uint32) {
+	if c.Client {
+		return
+	}
+	if len(c.ours) < max(128, c.Streams) {
+		c.ours = append(c.ours, id)
+		return
+	}
 	c.ours[c.oursAt%len(c.ours)] = id
 	c.oursAt++
 }

@@ -24,10 +24,10 @@ func TestMalformedAndOversizedTrailersEndTheStream(t *testing.T) {
 	}
 }
 
-func TestCookiePiecesCountAsFields(t *testing.T) {
+func TestCookiePiecesAreBounded(t *testing.T) {
 	p := newPeer(t)
 	p.request(1, true, append(plainGet, slices.Repeat([]string{"cookie", "a"}, 5000)...)...)
-	if p.send(); !p.c.block.Over || len(p.c.block.Fields) > 128 {
+	if p.send(); !p.c.block.Over || len(p.c.block.Fields) > 128+maxCrumbs {
 		t.Errorf("over %v, %d fields", p.c.block.Over, len(p.c.block.Fields))
 	}
 }

@@ -15,6 +15,10 @@ const (
 	abuses        = 500
 	abuseInterval = 10e6
 
+	// A stream that is reset after so many ns has waited for its response, as a gRPC call does until
+	// its deadline. The limit of open streams bounds how often that can happen.
+	earnestWait = 5e6
+
 	// maxParts bounds the frames of one header block, whose size is bounded too.
 	maxParts = 64
 	// shortPart is the length below which a CONTINUATION that is not the last one only makes work.

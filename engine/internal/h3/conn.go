@@ -18,6 +18,7 @@ import (
 type conn struct {
 	*quic.Conn
 	o        Options
+	limits   Limits // These were in force when it began.
 	who      Client
 	mostHead int // bytes of a request's head that a link takes
 	leaving  context.Context
@@ -50,12 +51,12 @@ const (
 
 // serve handles a connection until it has ended, and all its requests with it.
 func (l *Listener) serve(q *quic.Conn) {
-	c := &conn{Conn: q, o: l.o, requests: map[quic.StreamID]*request{}, seen: map[uint64]bool{}}
+	c := &conn{Conn: q, o: l.o, limits: l.o.Limits(), requests: map[quic.StreamID]*request{}, seen: map[uint64]bool{}}
 	c.who = Client{Addr: addrPort(q.RemoteAddr()), At: addrPort(q.LocalAddr()), TLS: q.ConnectionState().TLS}
 	c.leaving, c.leave = context.WithCancel(context.Background())
 	defer c.leave()
 	defer context.AfterFunc(l.leaving, func() { time.AfterFunc(l.goAwayDelay(), c.leave) })()
-	defer time.AfterFunc(l.o.IdleTimeout, c.leaveIfUnused).Stop()
+	defer time.AfterFunc(c.limits.Idle, c.leaveIfUnused).Stop()
 	l.mu.Lock()
 	l.open[c] = true
 	l.mu.Unlock()
@@ -63,8 +64,9 @@ func (l *Listener) serve(q *quic.Conn) {
 		l.mu.Lock()
 		defer l.mu.Unlock()
 		delete(l.open, c)
+		l.ended.Broadcast()
 	}()
-	most := l.o.MaxHead()
+	most := c.limits.Head
 	c.mostHead = 2*most - 1<<10 // a loop ends connections with more, and answers what is above its limit
 	if control, err := c.greet(most); err == nil {
 		c.work.Go(c.controls)
@@ -140,7 +142,7 @@ func (c *conn) accept(control *quic.SendStream) {
 const (
 	// noticeTime is how long a client goes on sending requests, at most, before it has heard of GOAWAY.
 	noticeTime = 500 * time.Millisecond
-	// restTime is how long the client may take for its last response.
+	// restTime is the shortest silence that shows that the client has all responses.
 	restTime = 200 * time.Millisecond
 )
 
@@ -151,8 +153,6 @@ func (c *conn) goAway(control *quic.SendStream, from quic.StreamID) {
 
 // endWhenQuiet waits for the requests that have begun, and ends the connection.
 func (c *conn) endWhenQuiet() {
-	ctx, cancel := context.WithTimeout(c.Context(), farewellTime)
-	defer cancel()
 	c.mu.Lock()
 	quiet := make(chan struct{})
 	if c.quiet = quiet; len(c.requests) == 0 {
@@ -162,13 +162,36 @@ func (c *conn) endWhenQuiet() {
 	c.mu.Unlock()
 	select {
 	case <-quiet:
-		select {
-		case <-time.After(restTime):
-		case <-ctx.Done():
-		}
-	case <-ctx.Done():
+		c.awaitAcknowledgements()
+	case <-c.Context().Done():
 	}
 	c.abort(http3.ErrCodeNoError)
+}
+
+// awaitAcknowledgements returns when the client has all that was sent, has closed the connection,
+// or has had its time. quic-go does not report the first. But it sends a probe whenever something
+// is unacknowledged for a probe timeout, which doubles each time (RFC 9002 6.2). So a silence that
+// is longer than the next probe timeout shows it.
+func (c *conn) awaitAcknowledgements() {
+	ctx, cancel := context.WithTimeout(c.Context(), c.o.Limits().Client)
+	defer cancel()
+	for wait := restTime; ; {
+		before := c.ConnectionStats()
+		wait = max(wait, 4*(before.SmoothedRTT+4*before.MeanDeviation))
+		select {
+		case <-ctx.Done():
+			return
+		case <-time.After(wait):
+		}
+		after := c.ConnectionStats()
+		sent, received := after.PacketsSent-before.PacketsSent, after.PacketsReceived-before.PacketsReceived
+		if sent <= received && after.PacketsLost == before.PacketsLost { // These only acknowledge PINGs.
+			return
+		}
+		if received == 0 {
+			wait *= 3
+		}
+	}
 }
 
 // controls reads the client's unidirectional streams.

@@ -27,9 +27,17 @@ import (
 
 // Bounds of a listener and of its connections.
 const (
-	maxRequests  = 100              // at once, on a connection
-	maxUnproven  = 256              // handshakes at once; then clients first have to prove that their address is theirs
-	farewellTime = 10 * time.Second // for requests that are under way when a connection is asked to end
+	maxUnproven = 256 // handshakes at once; then clients first have to prove that their address is theirs
+
+	// QUIC's idle timeout cannot tell a silent client from one that waits for a slow server. So
+	// PINGs keep a connection alive, and the loop ends it when it has no requests. Clients' own
+	// timeouts are 30 s and more.
+	keepAlive  = 10 * time.Second
+	minSilence = 30 * time.Second
+
+	// These are the windows of a request's body, as for HTTP/2.
+	firstWindow = 64 << 10
+	lastWindow  = 256 << 10
 )
 
 // Client is who has connected.
@@ -38,16 +46,22 @@ type Client struct {
 	TLS      tls.ConnectionState
 }
 
+// Limits bound a connection.
+type Limits struct {
+	Head     int // bytes of a request's head
+	Requests int // at once
+
+	Handshake time.Duration
+	Idle      time.Duration // without a request
+	Client    time.Duration // for a client that sends and takes nothing
+}
+
 // Options of a Listener.
 type Options struct {
-	TLS     func(*tls.ClientHelloInfo) (*tls.Config, error) // for each handshake
-	Admits  func(netip.Addr) bool                           // before anything is done for a client
-	Dial    func(Client) (net.Conn, error)                  // connects a client with a loop, for requests in HTTP/2
-	MaxHead func() int                                      // bytes of a request's head
-
-	HandshakeTimeout, IdleTimeout time.Duration
-
-	ClientTimeout func() time.Duration // for a client that takes nothing of a response
+	TLS    func(*tls.ClientHelloInfo) (*tls.Config, error) // for each handshake
+	Admits func(netip.Addr) bool                           // before anything is done for a client
+	Dial   func(Client) (net.Conn, error)                  // connects a client with a loop, for requests in HTTP/2
+	Limits func() Limits                                   // It is called for each connection and each wait.
 
 	Mark [MarkLength]byte // with which connection IDs begin
 
@@ -69,8 +83,9 @@ type Listener struct {
 	done    chan struct{} // closed: the socket is
 	conns   sync.WaitGroup
 
-	mu   sync.Mutex
-	open map[*conn]bool // connections that have not ended
+	mu    sync.Mutex
+	open  map[*conn]bool // connections that have not ended
+	ended sync.Cond      // It signals that one has.
 }
 
 func init() {
@@ -81,6 +96,7 @@ func init() {
 // Listen takes connections on udp, which is the listener's from now on, even if it fails.
 func Listen(udp *net.UDPConn, o Options) (*Listener, error) {
 	l := &Listener{o: o, done: make(chan struct{}), open: map[*conn]bool{}}
+	l.ended.L = &l.mu
 	l.leaving, l.leave = context.WithCancel(context.Background())
 	l.transport = &quic.Transport{
 		Conn: &socket{UDPConn: udp}, ConnectionIDGenerator: ids(o.Mark),
@@ -88,7 +104,7 @@ func Listen(udp *net.UDPConn, o Options) (*Listener, error) {
 		VerifySourceAddress: func(net.Addr) bool { return l.unproven.Load() > maxUnproven },
 	}
 	if o.Key != nil {
-		reset, err := hkdf.Key(sha256.New, o.Key, nil, "skein QUIC stateless reset", len(quic.StatelessResetKey{}))
+		reset, err := hkdf.Key(sha256.New, o.Key, nil, "skein QUIC stateless reset "+resetScope(addrPort(udp.LocalAddr())), len(quic.StatelessResetKey{}))
 		if err == nil {
 			l.transport.StatelessResetKey = (*quic.StatelessResetKey)(reset)
 			reset, err = hkdf.Key(sha256.New, o.Key, nil, "skein QUIC address token", len(quic.TokenGeneratorKey{}))
@@ -100,11 +116,9 @@ func Listen(udp *net.UDPConn, o Options) (*Listener, error) {
 		l.transport.TokenGeneratorKey = (*quic.TokenGeneratorKey)(reset)
 	}
 	var err error
-	l.socket, err = l.transport.Listen(http3.ConfigureTLSConfig(&tls.Config{MinVersion: tls.VersionTLS13, GetConfigForClient: o.TLS}), &quic.Config{
-		HandshakeIdleTimeout: o.HandshakeTimeout, MaxIdleTimeout: o.IdleTimeout, MaxIncomingStreams: maxRequests,
-		// What a server does not take yet is kept here.
-		MaxStreamReceiveWindow: 1 << 20, MaxConnectionReceiveWindow: 2 << 20,
-	})
+	config := l.config()
+	config.GetConfigForClient = func(*quic.ClientInfo) (*quic.Config, error) { return l.config(), nil }
+	l.socket, err = l.transport.Listen(http3.ConfigureTLSConfig(&tls.Config{MinVersion: tls.VersionTLS13, GetConfigForClient: o.TLS}), config)
 	if err != nil {
 		l.transport.Close()
 		udp.Close()
@@ -114,11 +128,35 @@ func Listen(udp *net.UDPConn, o Options) (*Listener, error) {
 	return l, nil
 }
 
+// config returns the settings of a new connection. Its window has room for those of all requests,
+// so that bodies which a server does not take block no others.
+func (l *Listener) config() *quic.Config {
+	limits := l.o.Limits()
+	total := uint64(limits.Requests+1) * lastWindow
+	return &quic.Config{
+		HandshakeIdleTimeout: limits.Handshake, MaxIdleTimeout: max(limits.Client, minSilence), KeepAlivePeriod: keepAlive,
+		MaxIncomingStreams:         int64(limits.Requests),
+		InitialStreamReceiveWindow: firstWindow, MaxStreamReceiveWindow: lastWindow,
+		InitialConnectionReceiveWindow: total, MaxConnectionReceiveWindow: total,
+	}
+}
+
+// resetScope returns what distinguishes the stateless resets of a listener. One that does not know
+// a connection hands its token to anybody, so only the listeners that take over from each other
+// may share a key (RFC 9000 21.11). These have the same address, unless it is a wildcard.
+func resetScope(at netip.AddrPort) string {
+	if !at.Addr().IsUnspecified() {
+		return at.String()
+	}
+	host, _ := os.Hostname()
+	return at.String() + " " + host
+}
+
 var errNotAdmitted = errors.New("not admitted")
 
 // arrives decides about a client that has said a first word.
 func (l *Listener) arrives(ctx context.Context, who *quic.ClientInfo) (context.Context, error) {
-	if !l.o.Admits(addrPort(who.RemoteAddr).Addr()) {
+	if l.leaving.Err() != nil || !l.o.Admits(addrPort(who.RemoteAddr).Addr()) {
 		return nil, errNotAdmitted
 	}
 	h := &handshake{l: l}
@@ -150,12 +188,18 @@ func (l *Listener) accept() {
 	}
 }
 
-// Leave takes no more connections, and asks those that there are to end. It returns at once; Done says when the last one has.
+// Leave asks the connections to end, and refuses new ones, so that their clients use TCP at once.
+// It returns at once; Done reports when the last connection has ended.
 func (l *Listener) Leave() {
 	l.once.Do(func() {
 		l.leave()
 		go func() {
-			_ = l.socket.Close()
+			l.mu.Lock()
+			for len(l.open) > 0 {
+				l.ended.Wait()
+			}
+			l.mu.Unlock()
+			_ = l.socket.Close() // From now on, handshakes get no answer.
 			l.conns.Wait()
 			l.end()
 		}()
@@ -165,7 +209,7 @@ func (l *Listener) Leave() {
 // The GOAWAY frames of a listener that leaves are spread in time, so that its clients do not all connect anew at once.
 const (
 	goAwayGap    = 10 * time.Millisecond  // on average, between two
-	goAwaySpread = 250 * time.Millisecond // from the first to the last; noticeTime and restTime follow, and a drain may have only a second
+	goAwaySpread = 250 * time.Millisecond // from the first to the last; noticeTime and the last acknowledgements follow, and a drain may have only a second
 )
 
 // goAwayDelay draws how long one connection waits for its GOAWAY.

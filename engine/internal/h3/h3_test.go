@@ -56,12 +56,10 @@ func listenWith(t *testing.T, h http.HandlerFunc, change func(*Options)) *Listen
 	t.Cleanup(func() { server.Close() })
 	conf := &tls.Config{Certificates: []tls.Certificate{{Certificate: [][]byte{der}, PrivateKey: key}}}
 	o := Options{
-		TLS:              func(*tls.ClientHelloInfo) (*tls.Config, error) { return conf, nil },
-		Admits:           func(netip.Addr) bool { return true },
-		MaxHead:          func() int { return 32 << 10 },
-		Dial:             func(Client) (net.Conn, error) { return net.Dial("tcp4", loop.Addr().String()) },
-		HandshakeTimeout: 5 * time.Second, IdleTimeout: 5 * time.Second,
-		ClientTimeout: func() time.Duration { return time.Minute },
+		TLS:    func(*tls.ClientHelloInfo) (*tls.Config, error) { return conf, nil },
+		Admits: func(netip.Addr) bool { return true },
+		Dial:   func(Client) (net.Conn, error) { return net.Dial("tcp4", loop.Addr().String()) },
+		Limits: limits(func(*Limits) {}),
 	}
 	change(&o)
 	l, err := Listen(socket, o)
@@ -232,4 +230,11 @@ func TestRequestsDoNotMixUp(t *testing.T) {
 		})
 	}
 	all.Wait()
+}
+
+// limits returns the limits of the tests, after a change.
+func limits(change func(*Limits)) func() Limits {
+	l := Limits{Head: 32 << 10, Requests: 100, Handshake: 5 * time.Second, Idle: 5 * time.Second, Client: time.Minute}
+	change(&l)
+	return func() Limits { return l }
 }

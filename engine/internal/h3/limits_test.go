@@ -31,7 +31,7 @@ func clientTLS() *tls.Config {
 
 func TestAResponseThatTheClientDoesNotTakeIsGivenUp(t *testing.T) {
 	l := listenWith(t, func(w http.ResponseWriter, _ *http.Request) { w.Write(make([]byte, 100_000)) }, func(o *Options) {
-		o.ClientTimeout = func() time.Duration { return 20 * time.Millisecond }
+		o.Limits = limits(func(l *Limits) { l.Client = 20 * time.Millisecond })
 	})
 	c, err := quic.DialAddr(t.Context(), l.socket.Addr().String(), clientTLS(), &quic.Config{InitialStreamReceiveWindow: 1000, MaxStreamReceiveWindow: 1000})
 	if err != nil {
@@ -154,7 +154,7 @@ func deafLoop(t *testing.T) func(Client) (net.Conn, error) {
 }
 
 func TestACancelledUploadDoesNotWaitForRoom(t *testing.T) {
-	l := listenWith(t, http.NotFound, func(o *Options) { o.Dial, o.IdleTimeout = deafLoop(t), time.Minute })
+	l := listenWith(t, http.NotFound, func(o *Options) { o.Dial, o.Limits = deafLoop(t), limits(func(l *Limits) { l.Idle = time.Minute }) })
 	s, err := dial(t, l.socket.Addr().String()).OpenStream()
 	if err != nil {
 		t.Fatal(err)
@@ -179,7 +179,7 @@ func TestACancelledUploadDoesNotWaitForRoom(t *testing.T) {
 
 // No loop knows of such a connection, so none of its timeouts ends it.
 func TestAConnectionWithoutRequestsEndsDespitePings(t *testing.T) {
-	l := listenWith(t, http.NotFound, func(o *Options) { o.IdleTimeout = 200 * time.Millisecond })
+	l := listenWith(t, http.NotFound, func(o *Options) { o.Limits = limits(func(l *Limits) { l.Idle = 200 * time.Millisecond }) })
 	c, err := quic.DialAddr(t.Context(), l.socket.Addr().String(), clientTLS(), &quic.Config{KeepAlivePeriod: 10 * time.Millisecond})
 	if err != nil {
 		t.Fatal(err)

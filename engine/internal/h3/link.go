@@ -13,7 +13,6 @@ import (
 // Bounds of a link. What clients do not take of their responses yet is kept here.
 const (
 	linkWindow = 128 << 10 // of one response
-	linkTotal  = 4 << 20   // of all responses of a client together
 	linkHead   = 1 << 20   // of a response's head
 	linkFields = 4096
 	linkRead   = 64 << 10 // bytes that are read at once, at most
@@ -48,7 +47,8 @@ func (c *conn) open() *link {
 	}
 	l := &link{c: c, loop: way, wider: sync.NewCond(&c.mu)}
 	l.http = h2.New(h2.Config{
-		Client: true, Owner: l, Limits: h2.Limits{Size: linkHead, Fields: linkFields}, Streams: maxRequests, Window: linkWindow, Total: linkTotal,
+		Client: true, Owner: l, Limits: h2.Limits{Size: linkHead, Fields: linkFields}, Streams: c.limits.Requests,
+		Window: linkWindow, Total: c.limits.Requests * linkWindow,
 	}, &l.block)
 	c.link = l
 	c.work.Go(l.read)

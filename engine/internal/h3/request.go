@@ -40,7 +40,7 @@ type request struct {
 func (r *request) serve() {
 	in := newReader(r.str)
 	defer in.free()
-	_ = r.str.SetReadDeadline(time.Now().Add(r.c.o.HandshakeTimeout))
+	_ = r.str.SetReadDeadline(time.Now().Add(r.c.limits.Handshake))
 	err := in.request(r.c.mostHead)
 	if err == nil {
 		h := &in.head
@@ -236,7 +236,7 @@ func (r *request) drain() {
 // for a response that the link has taken whole. It is called without the mutex.
 func (r *request) write(p []byte) error {
 	for {
-		_ = r.str.SetWriteDeadline(time.Now().Add(r.c.o.ClientTimeout()))
+		_ = r.str.SetWriteDeadline(time.Now().Add(r.c.o.Limits().Client))
 		before := r.c.written.Load()
 		n, err := r.str.Write(p)
 		r.c.written.Add(uint64(n))

@@ -1,0 +1,124 @@
+package exchange
+
+import (
+	"time"
+
+	"github.com/skeinlb/skein/engine/internal/spool"
+	"github.com/skeinlb/skein/engine/plan"
+)
+
+// maxSpooledResponse bounds the part of one response that waits in a file. It is nginx's default.
+const maxSpooledResponse = 1 << 30
+
+// newSpool returns a spool that gives x a turn whenever its file has done something.
+func (x *Exchange) newSpool(limit int64) *spool.Spool {
+	l, serial := x.g.Loop, x.serial
+	return spool.New(limit, func(f func()) {
+		for !l.Post(f) && !l.Ended() {
+			time.Sleep(time.Millisecond) // The mailbox is full.
+		}
+	}, func() { x.Run(serial) })
+}
+
+// spooler stands before a client of a FastCGI server. It takes the response as fast as the server
+// writes it, so that a slow client does not occupy one of the server's few processes.
+type spooler struct {
+	Client // It stays when the exchange is over, as a compressor's does.
+
+	x        *Exchange    // nil: The response is not spooled.
+	queue    *spool.Spool // nil: The client has taken everything so far.
+	promised bool         // The client waits for a piece in the same call.
+	ended    bool         // The server has written everything.
+	over     bool         // The client has got everything.
+}
+
+// begin stands before the client, which has the head.
+func (s *spooler) begin(x *Exchange, more bool) {
+	*s = spooler{Client: x.from, x: x, promised: more}
+	x.from = s
+}
+
+func (s *spooler) waits() bool { return s.queue != nil && s.queue.Len() > 0 }
+
+// lags reports whether the response has ended, and the client has not got all of it.
+func (s *spooler) lags() bool { return s.x != nil && s.ended && !s.over }
+
+// Room returns the client's room, or else that of the queue.
+func (s *spooler) Room() int {
+	switch {
+	case s.ended:
+		return 0
+	case s.waits():
+		return min(s.queue.Room(), ScratchSize)
+	}
+	if n := s.Client.Room(); n > 0 {
+		return n
+	}
+	return ScratchSize
+}
+
+// Write passes a piece on, or queues it.
+func (s *spooler) Write(p Piece) bool {
+	promised := s.promised
+	s.promised, s.ended = false, p.Last
+	if !s.waits() && len(p.Data) <= s.Client.Room() {
+		s.over = p.Last
+		return s.Client.Write(p)
+	}
+	if s.queue == nil {
+		s.queue = s.x.newSpool(maxSpooledResponse)
+	}
+	s.queue.Write(p.Data)
+	if promised && !s.Client.Write(Piece{}) {
+		return false
+	}
+	return s.push()
+}
+
+// push gives the client what it takes of the queue. It returns false when the exchange is over.
+func (s *spooler) push() bool {
+	x := s.x
+	for range fairPieces {
+		room := s.Client.Room()
+		if room == 0 || s.over || !s.waits() && !s.ended {
+			return true
+		}
+		p := Piece{Data: s.queue.Next(room)}
+		if s.queue.Err() != nil {
+			x.Fail(plan.Internal)
+			x.cut(Reset)
+			return false
+		}
+		if p.Last = s.ended && !s.waits(); len(p.Data) == 0 && !p.Last {
+			return true
+		}
+		if s.over = p.Last; !s.Client.Write(p) {
+			return false
+		}
+	}
+	x.Again()
+	return true
+}
+
+// goOn gives the client more if it is ready. It reports whether the server should go on.
+func (s *spooler) goOn(ready bool) bool {
+	x := s.x
+	if !ready || !s.lags() && !s.waits() {
+		return !s.ended
+	}
+	if !s.push() {
+		return false
+	}
+	if s.over && !x.outlasts() {
+		x.finish()
+		return false
+	}
+	return !s.ended
+}
+
+func (s *spooler) stop() {
+	if s.queue != nil {
+		s.queue.Close()
+	}
+	s.x, s.queue = nil, nil
+}

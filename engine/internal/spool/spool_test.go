@@ -1,0 +1,50 @@
+package spool
+
+import (
+	"bytes"
+	"math/rand/v2"
+	"os"
+	"testing"
+)
+
+// A writer and a reader take random turns. The reader gets exactly what was written, whether the
+// file may grow freely, has a low limit, or cannot be created.
+func TestBytesLeaveInTheOrderInWhichTheyCame(t *testing.T) {
+	body := make([]byte, 3<<20)
+	rand.NewChaCha8([32]byte{}).Read(body)
+	for seed := range 30 {
+		dir := t.TempDir()
+		if t.Setenv("TMPDIR", dir); seed%5 == 4 {
+			t.Setenv("TMPDIR", dir+"/missing")
+		}
+		rng, mailbox, limit := rand.New(rand.NewPCG(uint64(seed), 0)), make(chan func(), 1), []int64{1 << 30, 300 << 10}[seed%2]
+		s := New(limit, func(f func()) { mailbox <- f }, func() {})
+		var got []byte
+		longest := int64(0)
+		for left := body; len(got) < len(body); {
+			switch turn := rng.IntN(10); {
+			case turn < 5:
+				n := min(len(left), s.Room(), rng.IntN(70_000))
+				s.Write(left[:n])
+				left = left[n:]
+			case turn < 7 && (seed%3 > 0 || len(left) == 0 || s.Full()):
+				got = append(got, s.Next(rng.IntN(70_000))...)
+			case s.busy:
+				(<-mailbox)()
+			}
+			longest = max(longest, s.Len())
+		}
+		if !bytes.Equal(got, body) || s.Len() != 0 || s.Err() != nil {
+			t.Fatalf("seed %d: the body has changed; %d bytes are left, error %v", seed, s.Len(), s.Err())
+		}
+		if longest > limit+4*chunk || seed%30 == 0 && longest != int64(len(body)) {
+			t.Errorf("seed %d: the queue had up to %d bytes with a limit of %d", seed, longest, limit)
+		}
+		if s.Close(); s.writing {
+			(<-mailbox)()
+		}
+		if names, _ := os.ReadDir(dir); len(names) > 0 {
+			t.Errorf("seed %d: %s is left", seed, names[0].Name())
+		}
+	}
+}
