@@ -37,6 +37,7 @@ func (n *Node) coupleGossip(ctx context.Context) {
 		verdicts, judged := n.plane.Verdicts().Watch()
 		leaving, left := n.failover.Leaving().Watch()
 		own.Stopping, own.Blocked = leaving, dataplane.BlockedVIPs(view.Config, n.plane.Blocked().Get())
+		own.VIPs = view.Scope.VIPs
 		var moved <-chan struct{}
 		own.Reach, moved = n.failover.WatchReach()
 		with, refilled := n.plane.Served().Watch()

@@ -110,10 +110,11 @@ func (f *Controller) health(v *state.View, s vip.State, members []cluster.Member
 	for _, m := range members {
 		if known, ok := h[m.Name]; ok {
 			summary := ReadSummary(m.Meta)
+			complete := summary.expand(v.Scope.VIPs)
 			if known.Short, known.Down = summary.Short, summary.Down; m.Name != f.Node.Name {
 				known.Runs, known.Failed, known.Blocked, known.Stopping = summary.Runs, summary.Failed, summary.Blocked, summary.Stopping && m.Alive
 				known.Reach, known.HostUnfit, known.Penalty = unpackReach(summary.Reach, v), summary.HostUnfit, summary.Penalty
-				known.Unheard = summary.Runs == 0 // Without a configuration it checks no servers.
+				known.Unheard = summary.Runs == 0 || !complete // Without a configuration it checks no servers.
 			}
 			h[m.Name] = known
 		}

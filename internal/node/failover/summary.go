@@ -2,7 +2,9 @@ package failover
 
 import (
 	"encoding/json"
+	"hash/crc32"
 	"slices"
+	"strings"
 
 	"github.com/skeinlb/skein/api"
 	"github.com/skeinlb/skein/state"
@@ -30,6 +32,54 @@ type Summary struct {
 	Short []string `json:"short,omitempty"` // VIPs with fewer healthy servers than their minimum
 	Down  []string `json:"down,omitempty"`  // "backend/server"
 	More  int      `json:"more,omitempty"`  // how many of Down did not fit
+
+	// Sets has all of Blocked and Short if their names do not fit. Encode makes it of VIPs, the
+	// sorted names of the configuration's VIPs. Older versions read only the names.
+	Sets *vipSets `json:"sets,omitempty"`
+	VIPs []string `json:"-"`
+}
+
+// vipSets has Blocked and Short with one bit for each VIP.
+type vipSets struct {
+	Of      uint32 `json:"of"` // the checksum of the names that the bits stand for
+	Blocked []byte `json:"b,omitempty"`
+	Short   []byte `json:"s,omitempty"`
+}
+
+func checksum(vips []string) uint32 { return crc32.ChecksumIEEE([]byte(strings.Join(vips, " "))) }
+
+func toBits(names, vips []string) (bits []byte) {
+	for _, name := range names {
+		if i, found := slices.BinarySearch(vips, name); found {
+			if bits == nil {
+				bits = make([]byte, (len(vips)+7)/8)
+			}
+			bits[i/8] |= 1 << (i % 8)
+		}
+	}
+	return bits
+}
+
+func fromBits(bits []byte, vips []string) (names []string) {
+	for i, name := range vips {
+		if i/8 < len(bits) && bits[i/8]&(1<<(i%8)) != 0 {
+			names = append(names, name)
+		}
+	}
+	return names
+}
+
+// expand completes Blocked and Short for a reader with these VIPs. It returns false if it cannot,
+// because one of the two nodes does not have the newest revision yet.
+func (s *Summary) expand(vips []string) bool {
+	if s.Sets == nil {
+		return true
+	}
+	if s.Sets.Of != checksum(vips) {
+		return false
+	}
+	s.Blocked, s.Short = fromBits(s.Sets.Blocked, vips), fromBits(s.Sets.Short, vips)
+	return true
 }
 
 // SummaryMax bounds an encoded Summary, in bytes.
@@ -37,6 +87,7 @@ const SummaryMax = 480
 
 // Encode returns s as JSON in a stable order, with the lists shortened until it fits.
 func (s Summary) Encode() []byte {
+	const mostNames = SummaryMax / len(`"v",`)
 	slices.Sort(s.Down)
 	if most := SummaryMax / len(`"b/s",`); len(s.Down) > most { // Each try below encodes them all.
 		s.Down, s.More = s.Down[:most], len(s.Down)-most
@@ -49,20 +100,21 @@ func (s Summary) Encode() []byte {
 		if len(b) <= SummaryMax {
 			return b
 		}
-		switch { // Even the names of 64 VIPs may be too long.
+		switch {
 		case len(s.Down) > 0:
+			s.Down = s.Down[:len(s.Down)-1]
+			s.More++
+		case s.Sets == nil && len(s.Short)+len(s.Blocked) > 0:
+			s.Sets = &vipSets{Of: checksum(s.VIPs), Blocked: toBits(s.Blocked, s.VIPs), Short: toBits(s.Short, s.VIPs)}
 		case len(s.Short) > 0:
-			s.Short = s.Short[:len(s.Short)-1]
-			continue
+			s.Short = s.Short[:min(len(s.Short)-1, mostNames)]
 		case len(s.Blocked) > 0:
-			s.Blocked = s.Blocked[:len(s.Blocked)-1]
-			continue
-		default:
+			s.Blocked = s.Blocked[:min(len(s.Blocked)-1, mostNames)]
+		case s.Reach != nil:
 			s.Reach = nil
-			continue
+		default: // An older version has stored far more VIPs than the limit.
+			s.Sets = nil
 		}
-		s.Down = s.Down[:len(s.Down)-1]
-		s.More++
 	}
 }
 
