@@ -62,6 +62,10 @@ type (
 	Formats    = model.Formats
 )
 
+// LeftOut is the reason in State.Unable for a VIP that the guard was not given. State.Problem has
+// the cause.
+const LeftOut = model.LeftOut
+
 // OwnFormats are those that a guard of this version reads.
 func OwnFormats() Formats { return model.OwnFormats() }
 

@@ -141,6 +141,9 @@ func (f *Controller) Explain(name string) []string {
 		}
 		return lines
 	}
+	if s.Unable[name] == vip.LeftOut {
+		return []string{vip.LeftOut + ": " + s.Problem}
+	}
 	return []string{"the guard does not know this vip yet"}
 }
 

@@ -101,7 +101,7 @@ func (f *Controller) linkAlarms(guard vip.State) []api.Alarm {
 	}
 	restart := "`skein node drain " + f.Node.Name + "`, which moves its addresses away, `systemctl restart skein-guard skein` on that host, `skein node enable " + f.Node.Name + "`"
 	if guard.Problem != "" {
-		as.Warning("guard_refused_settings", "", "`journalctl -u skein-guard`, or guard.log in the data_dir, says why. If the guard is older than the agent, restart it: "+restart, "the guard refused new settings and continues with the former ones: %s", guard.Problem)
+		as.Warning("guard_refused_settings", "", "if it is too large, apply a smaller configuration. Otherwise `journalctl -u skein-guard`, or guard.log in the data_dir, says why. If the guard is older than the agent, restart it: "+restart, "the guard refused new settings and continues with the former ones: %s", guard.Problem)
 	}
 	if guard.Unknown != "" {
 		as.Warning("guard_ignores_setting", "", restart, "the guard of this node is older than its agent and does not know %q, which has no effect", guard.Unknown)
@@ -143,6 +143,9 @@ func (f *Controller) linkAlarms(guard vip.State) []api.Alarm {
 	}
 	if f.Node.Role == config.Balancer {
 		for _, name := range slices.Sorted(maps.Keys(guard.Unable)) {
+			if guard.Unable[name] == vip.LeftOut { // guard_refused_settings is about all of these.
+				continue
+			}
 			as.Warning("cannot_hold_address", name, "`skein vip explain "+name+"` gives the reason", "this node could not hold vip %s: %s", name, guard.Unable[name])
 		}
 	}

@@ -42,6 +42,7 @@ func TestLinkAlarms(t *testing.T) {
 			[]string{`the guard of this node is older than its agent and does not know "colour", which has no effect`}},
 		{"a guard that does not take it", vip.State{Connected: true, Problem: "the node has no name"}, []string{"the guard refused new settings and continues with the former ones: the node has no name"}},
 		{"the guard does not say what it reads", vip.State{Connected: true}, nil},
+		{"a vip is left out", vip.State{Connected: true, Unable: map[string]string{"public": vip.LeftOut}}, nil},
 		{"there is no guard", vip.State{Unable: map[string]string{"public": "interface eth1 has no carrier"}}, nil},
 		{"our own firewall", vip.State{Connected: true, Links: []vip.Link{{Addr: "10.0.1.1:7941", Problem: "heartbeats cannot be sent from 10.0.1.1: operation not permitted"}}},
 			[]string{"heartbeats cannot be sent from 10.0.1.1:7941: heartbeats cannot be sent from 10.0.1.1: operation not permitted"}},

@@ -150,7 +150,7 @@ type leftOut struct {
 func leftOutOf(wanted, fitted *model.Setup, why error) leftOut {
 	l := leftOut{why: why.Error(), vips: map[string]string{}}
 	for _, v := range wanted.VIPs {
-		l.vips[v.Name] = "the guard could not take it into its settings"
+		l.vips[v.Name] = model.LeftOut
 	}
 	if fitted != nil {
 		for _, v := range fitted.VIPs {

@@ -26,6 +26,9 @@ func (f Formats) Capacity() Capacity {
 // Format2VIPs is the number of VIPs that a heartbeat of format 2 can carry.
 const Format2VIPs = 64
 
+// LeftOut is the reason in State.Unable for a VIP that Fit has left out.
+const LeftOut = "the guard could not take it into its settings"
+
 // Fit returns a setup that a guard of capacity c takes, so that it goes on failing over. That is s
 // itself if nothing is wrong with it. Otherwise the error reports what is not in force, and the
 // setup is as much of s as can be run, or nil if there is none. former is the setup in force, or
