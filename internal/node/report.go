@@ -7,6 +7,7 @@ import (
 
 	"github.com/skeinlb/skein/api"
 	"github.com/skeinlb/skein/cluster"
+	"github.com/skeinlb/skein/config"
 	"github.com/skeinlb/skein/internal/alarm"
 	"github.com/skeinlb/skein/internal/logline"
 	"github.com/skeinlb/skein/internal/node/dataplane"
@@ -14,7 +15,10 @@ import (
 )
 
 // report is what this node observes, for `skein status` on any node. It never waits.
-func (n *Node) report() api.NodeReport {
+func (n *Node) report() api.NodeReport { return n.reportWith(n.plane.Status) }
+
+// reportWith is report with the data plane's part from plane.
+func (n *Node) reportWith(plane func(*config.Config) dataplane.Status) api.NodeReport {
 	view, guard, running := n.machine.Views().Get(), n.guard.State().Get(), n.plane.Running().Get()
 	disk := n.cluster.Disk().Get()
 	f, drained, process := n.failover.Status(view, guard), n.drain.Status(guard), n.upgrade.Status()
@@ -41,7 +45,7 @@ func (n *Node) report() api.NodeReport {
 	if err := n.outdated(); err != nil && !errors.Is(err, cluster.ErrForked) {
 		r.Outdated = err.Error()
 	}
-	traffic := n.plane.Status(view.Config)
+	traffic := plane(view.Config)
 	r.Frontends, r.Backends, r.Servers, r.Blocked = traffic.Frontends, traffic.Backends, traffic.Servers, traffic.Blocked
 	r.Absent, r.Short, r.Revision.Lacks = traffic.Absent, traffic.ShortVIPs, traffic.MissingPages
 	var own alarm.List

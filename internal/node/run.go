@@ -137,9 +137,10 @@ func (n *Node) serveMetrics(l *life) {
 }
 
 func (n *Node) metricsSources() metrics.Sources {
-	from := metrics.Sources{Version: n.version, Node: n.report, Certificates: func() []api.CertificateStatus {
+	from := metrics.Sources{Version: n.version, Certificates: func() []api.CertificateStatus {
 		return api.Certificates(n.machine.Views().Get(), time.Now())
 	}}
+	from.Node = func() api.NodeReport { return n.reportWith(n.plane.Health) }
 	from.Alarms = func() []api.Alarm {
 		if s := n.server.Load(); s != nil {
 			return s.Alarms()

@@ -31,11 +31,41 @@ type Status struct {
 // Status returns what the engine has counted and the checks have found. The newest configuration
 // is c, which may be nil or not in force.
 func (p *Plane) Status(c *config.Config) Status {
+	s := p.problems(c)
+	if !p.idle {
+		p.addTraffic(&s, c)
+	}
+	return s
+}
+
+// Health is Status for a scrape, which reads the engine's counters itself. It has no frontends and
+// backends, and of the servers only those with a health check, with its result.
+func (p *Plane) Health(c *config.Config) Status {
+	s := p.problems(c)
+	if p.idle {
+		return s
+	}
+	verdicts := p.checker.Verdicts().Get()
+	for _, b := range cmp.Or(p.served.Get(), &config.Config{}).Backends {
+		if b.Check == nil {
+			continue
+		}
+		for _, server := range b.Servers {
+			v, seen := verdicts[healthcheck.Key{Backend: b.Name, Server: server.Name}]
+			s.Servers = append(s.Servers, api.ServerReport{
+				Backend: b.Name, Server: server.Name, Checked: true, Up: !server.Lost() && (v.Up || !seen), LatencyMs: millis(v.LastLatency),
+			})
+		}
+	}
+	return s
+}
+
+// problems returns the part of Status that is about no frontend, backend or server.
+func (p *Plane) problems(c *config.Config) Status {
 	s := Status{Alarms: p.alarms(c)}
 	if p.idle {
 		return s
 	}
-	p.addTraffic(&s, c)
 	s.Blocked, s.Absent = reportBlocked(p.blocked.Get()), absent(c, p.opts.Addresses)
 	s.ShortVIPs = ShortVIPs(cmp.Or(p.served.Get(), c), p.checker.Verdicts().Get())
 	if err := p.engine.Problems().Pages; err != nil {
@@ -63,7 +93,11 @@ func (p *Plane) addTraffic(r *Status, c *config.Config) {
 			}
 		}
 	}
-	r.Servers = p.unresolved()
+	servers := 0
+	for i := range stats.Backends {
+		servers += len(stats.Backends[i].Servers)
+	}
+	r.Servers, r.Backends = slices.Grow(p.unresolved(), servers), slices.Grow(r.Backends, len(stats.Backends))
 	if c := p.served.Get(); c != nil {
 		for _, b := range c.Backends {
 			for _, s := range b.Servers {
