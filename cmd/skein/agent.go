@@ -168,6 +168,9 @@ With --start it also starts the service, and prints the command for the next hos
 				return err
 			}
 			if m, member := membershipOf(conf); member {
+				if err := checkNotRemoved(cmd.Context(), conf, m); err != nil {
+					return err
+				}
 				return c.stayMember(cmd.Context(), m, host.start)
 			}
 			id, err := node.Found(conf)

@@ -48,8 +48,10 @@ already stays one, whatever the token.`,
 			}
 			ctx, cancel := context.WithTimeout(cmd.Context(), 30*time.Second)
 			defer cancel()
-			if m, member := membershipOf(conf); member && isMemberAt(ctx, conf, at) {
-				return c.stayMember(cmd.Context(), m, host.start)
+			if m, member := membershipOf(conf); member {
+				if counted, _ := isMemberAt(ctx, conf, at); counted { // Otherwise the join says what is wrong.
+					return c.stayMember(cmd.Context(), m, host.start)
+				}
 			}
 			if !c.machine() {
 				fmt.Fprintf(c.errOut, "joining at %s ...\n", at)

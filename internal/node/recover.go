@@ -94,6 +94,12 @@ func (r *Recovery) ask(ctx context.Context) []cluster.Peer {
 // Self is this node's name.
 func (r *Recovery) Self() string { return r.self }
 
+// Removed reports whether this node has learned of its own removal.
+func (r *Recovery) Removed() bool {
+	_, member := r.r.View().Node(r.self)
+	return r.r.View().Founded() && !member
+}
+
 // Check asks the others again and says why the cluster must not be recovered with the nodes in keep, this one among them. Nodes in
 // force may answer.
 func (r *Recovery) Check(ctx context.Context, keep, force []string) error {
