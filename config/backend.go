@@ -216,6 +216,8 @@ type Check struct {
 type Expect struct {
 	Status []StatusRange
 	Body   string // must occur in the first 64 KiB; "": anything
+
+	Headers []Header // that an HTTP answer must have; an empty Value is any
 }
 
 // StatusRange is an inclusive range of HTTP status codes.

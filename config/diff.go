@@ -403,6 +403,9 @@ func describeCheck(k *Check) string {
 				s += "-" + strconv.Itoa(r.To)
 			}
 		}
+		for _, h := range k.Expect.Headers {
+			s += " expect " + h.Name + "=" + quote(h.Value)
+		}
 		if k.Expect.Body != "" {
 			s += " body=" + brief(k.Expect.Body)
 		}

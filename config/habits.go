@@ -161,7 +161,7 @@ var habits = map[string][]byHabit{
 	"keepalive_timeout":     {{"http", `write timeouts { idle = "75s" }`}},
 	"lb_algo":               {{"balance", `write balance = "least_conn"`}},
 	"lb_kind":               {{"", "skein is always a proxy: delete it"}},
-	"mysql_check":           {{"balance", `write check "mysql" {}`}},
+	"mysql_check":           {{"balance", `write check "mysql" { user = "skein" }`}},
 	"nopreempt":             {{"prefer", "delete it: without failback, an address stays where it is"}},
 	"pgsql_check":           {{"balance", `write check "postgres" { user = "skein" }`}},
 	"preempt_delay":         {{"prefer", `write failback = "30s"`}},

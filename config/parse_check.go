@@ -116,6 +116,8 @@ func (p *parser) checkTLS(b *body, k *Check) {
 // checkKinds are those that can be written, in the order in which they are named.
 var checkKinds = []CheckKind{CheckICMP, CheckTCP, CheckUDP, CheckHTTP, CheckGRPC, CheckDNS, CheckPostgres, CheckMySQL, CheckRedis, CheckSMTP, CheckLDAP, CheckScript}
 
+var loginChecks = []CheckKind{CheckPostgres, CheckMySQL, CheckRedis}
+
 // ofChecks are the words that not every kind of check has, with the kinds that do.
 var ofChecks = []struct {
 	word  string
@@ -123,8 +125,8 @@ var ofChecks = []struct {
 }{
 	{"method", []CheckKind{CheckHTTP}}, {"path", []CheckKind{CheckHTTP}}, {"headers", []CheckKind{CheckHTTP}}, {"expect", []CheckKind{CheckHTTP, CheckTCP, CheckUDP}},
 	{"host", []CheckKind{CheckHTTP, CheckGRPC}}, {"service", []CheckKind{CheckGRPC}}, {"name", []CheckKind{CheckDNS, CheckScript}}, {"send", []CheckKind{CheckTCP, CheckHTTP, CheckUDP}},
-	{"role", []CheckKind{CheckPostgres, CheckRedis}}, {"user", []CheckKind{CheckPostgres, CheckMySQL}}, {"password", []CheckKind{CheckPostgres, CheckRedis}},
-	{"database", []CheckKind{CheckPostgres}}, {"hex", []CheckKind{CheckUDP}},
+	{"role", loginChecks}, {"user", loginChecks}, {"password", loginChecks},
+	{"database", []CheckKind{CheckPostgres, CheckMySQL}}, {"hex", []CheckKind{CheckUDP}},
 }
 
 // checkWords reads what belongs to the kind of a check.
@@ -162,8 +164,15 @@ func (p *parser) checkWords(b *body, k *Check) {
 		if e := b.attr("role"); e != nil {
 			k.Role, _ = p.oneOf(e, `"role"`, "primary", "standby")
 		}
-		if k.Kind == CheckPostgres && k.Role != "" && k.User == "" {
-			p.errorf(b.nameRange("role"), `write user = "skein", a user without any rights, and its password`, "checking the role needs a login")
+		const hint = `write user = "skein", a user without any rights, and its password`
+		switch {
+		case k.User != "" || k.Kind == CheckRedis:
+		case k.Role != "":
+			p.errorf(b.nameRange("role"), hint, "checking the role needs a login")
+		case k.Kind == CheckMySQL && (k.Password != "" || k.Database != ""):
+			p.errorf(b.header, hint, "%s has no user", b.what)
+		case k.Kind == CheckMySQL:
+			p.warnf(b.header, hint, `without a user, check "mysql" sees only whether the port is open`)
 		}
 	}
 }
@@ -271,6 +280,14 @@ func (p *parser) checkHTTP(b *body, k *Check) {
 	}
 	if e := x.attr("status"); e != nil {
 		k.Expect.Status = p.statuses(e)
+	}
+	if e := x.attr("headers"); e != nil {
+		for _, h := range p.strMap(e, `"headers"`) {
+			if !isToken(h.key.string) || h.value.string != "" && !fieldSecret.fits(h.value.string) {
+				p.errorf(h.key.rng, `write as in { "X-Ready" = "yes" }`, "%q cannot be a header, or has a value that cannot", h.key.string)
+			}
+			k.Expect.Headers = append(k.Expect.Headers, Header{Name: h.key.string, Value: h.value.string})
+		}
 	}
 	if e := x.attr("body"); e != nil {
 		if k.Method == "HEAD" {

@@ -9,7 +9,8 @@ import (
 type ServerHealth struct {
 	Backend, Server string
 	Usable          bool
-	Less            int // percent of its weight that the server does not want; 100: it takes no new clients
+	Less            int // percent of its weight that the server does not want; 100: it takes no new clients; negative: it wants more
+	MaxConnections  int // that its agent has set; 0: as configured; -1: no limit
 }
 
 // ServerAdmin is what the operator wants of a server; it outranks health. Weight outranks the file's; -1: the file's holds.
@@ -39,8 +40,9 @@ func (e *Engine) SetHealth(all []ServerHealth) {
 		if s == nil {
 			continue
 		}
-		first, was, less := s.Unproven.Swap(false), s.Usable.Swap(h.Usable), int32(min(max(h.Less, 0), 100))
-		if s.Less.Swap(less) == less && was == h.Usable && !first {
+		first, was, less := s.Unproven.Swap(false), s.Usable.Swap(h.Usable), int32(min(max(h.Less, 100-plan.MaxShare), 100))
+		limit := int64(h.MaxConnections)
+		if sameLimit := s.AgentLimit.Swap(limit) == limit; s.Less.Swap(less) == less && sameLimit && was == h.Usable && !first {
 			continue
 		}
 		if was != h.Usable {

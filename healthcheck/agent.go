@@ -1,6 +1,7 @@
 package healthcheck
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -19,9 +20,11 @@ type Wish struct {
 	Down   bool // "down": it can do nothing
 	Drain  bool // "drain": no new clients
 	Maint  bool // "maint": nothing at all
-	Less   int  // percent of its weight that it does not want
+	Less   int  // percent of its weight that it does not want; negative: it wants more
 	Said   string
 	Silent string // why the agent could not be asked the last time; "": it was. Its last word holds
+
+	MaxConnections int // "maxconn:N"; 0: as configured; -1: no limit
 }
 
 // Refuses says that the server is not to be used.
@@ -49,16 +52,22 @@ func (w Wish) String() string {
 	return fmt.Sprintf("%s; its last answer was %q", w.Silent, w.Said)
 }
 
+// maxPercent makes the highest weight of the lowest.
+const maxPercent = 256 * 100
+
 // mostWords bounds the line of an agent.
 const mostWords = 1024
 
 // heed returns w after a line of the agent, in the words of HAProxy's agent-check. What follows a # explains the word before it.
 func (w Wish) heed(line string) (Wish, error) {
-	line, _, _ = strings.Cut(line, "\n")
+	if end := strings.IndexAny(line, "\r\n"); end >= 0 {
+		line = line[:end]
+	}
 	w.Said, w.Silent = strings.TrimSpace(line), ""
 	words, _, _ := strings.Cut(w.Said, "#")
 	var unknown []string
-	for _, word := range strings.FieldsFunc(words, func(r rune) bool { return r == ' ' || r == '\t' || r == ',' || r == '\r' }) {
+	fields := strings.FieldsFunc(words, func(r rune) bool { return r == ' ' || r == '\t' || r == ',' })
+	for _, word := range fields {
 		switch word = strings.ToLower(word); word {
 		case "up":
 			w.Down = false
@@ -71,16 +80,22 @@ func (w Wish) heed(line string) (Wish, error) {
 		case "maint":
 			w.Drain, w.Maint = false, true
 		default:
+			if limit, ok := strings.CutPrefix(word, "maxconn:"); ok {
+				if n, err := strconv.ParseUint(limit, 10, 31); err == nil {
+					w.MaxConnections = cmp.Or(int(n), -1)
+					continue
+				}
+			}
 			n, err := strconv.Atoi(strings.TrimSuffix(word, "%"))
 			if err != nil || n < 0 || !strings.HasSuffix(word, "%") {
 				unknown = append(unknown, word)
 				continue
 			}
-			w.Less = 100 - min(n, 100)
+			w.Less = 100 - min(n, maxPercent)
 		}
 	}
 	switch {
-	case len(unknown) > 0:
+	case len(unknown) == len(fields) && len(fields) > 0: // Beside known words they are a description.
 		return w, fmt.Errorf("the agent's answer has an unknown word: %q", unknown[0])
 	case strings.TrimSpace(words) == "":
 		return w, errors.New("it sent no answer")
@@ -141,7 +156,7 @@ func askAgent(ctx context.Context, at netip.AddrPort, a *config.Agent) (string, 
 	b := make([]byte, mostWords)
 	for len(line) < mostWords {
 		n, err := conn.Read(b)
-		if line = append(line, b[:n]...); strings.Contains(string(line), "\n") || err == io.EOF && len(line) > 0 {
+		if line = append(line, b[:n]...); strings.ContainsAny(string(line), "\r\n") || err == io.EOF && len(line) > 0 {
 			return string(line), nil
 		}
 		if err != nil {

@@ -29,9 +29,9 @@ func TestTheWordsOfAnAgentAddUp(t *testing.T) {
 		{"ready\n", false, 25, false},
 		{"down # out of disk, 10%\n", true, 25, false},
 		{"100%", true, 0, false},
-		{"Up,ready\t200%\nanother line", false, 0, false},
-		{"maint", true, 0, false},
-		{"maxconn:30 ready", false, 0, true},
+		{"Up,ready\t200%\nanother line", false, -100, false},
+		{"maint 100%\rready", true, 0, false},
+		{"maxconn:30 ready (all is well)", false, 0, false},
 		{"-5%", false, 0, true},
 		{" \n", false, 0, true},
 	} {
@@ -40,6 +40,9 @@ func TestTheWordsOfAnAgentAddUp(t *testing.T) {
 		if w.Refuses() != c.refuses || w.Reduction() != c.less || (err != nil) != c.bad {
 			t.Errorf("%q: refuses %v, less %d, %v; want %v, %d, bad %v", c.line, w.Refuses(), w.Reduction(), err, c.refuses, c.less, c.bad)
 		}
+	}
+	if w.MaxConnections != 30 {
+		t.Errorf("maxconn is %d, want 30", w.MaxConnections)
 	}
 }
 

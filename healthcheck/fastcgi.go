@@ -91,5 +91,5 @@ func hear(c io.Reader, check *config.Check) (string, error) {
 	if _, err := readHead(bytes.NewReader(text), &p, check.Method == "HEAD"); err != nil {
 		return "", err
 	}
-	return judge(p.Status, bytes.NewReader(said[n:]), check.Expect)
+	return judge(&p, bytes.NewReader(said[n:]), check.Expect)
 }

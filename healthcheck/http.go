@@ -48,6 +48,7 @@ func httpProbe(addr netip.AddrPort, t Target) probe {
 		asked := conn
 		if secure != nil {
 			asked = tls.Client(conn, secure)
+			defer asked.Close() // Servers log an end without close_notify.
 		}
 		said, err := converse(asked, question, check)
 		if err != nil && ctx.Err() != nil {
@@ -89,7 +90,20 @@ func converse(conn net.Conn, question []byte, check *config.Check) (string, erro
 	if err != nil {
 		return "", err
 	}
-	return judge(p.Status, bodyOf(&p, io.MultiReader(bytes.NewReader(rest), conn)), check.Expect)
+	body := bodyOf(&p, io.MultiReader(bytes.NewReader(rest), conn))
+	said, err := judge(&p, body, check.Expect)
+	drain(conn, body)
+	return said, err
+}
+
+// drainTime bounds how long a check that has its result waits for the server to finish.
+const drainTime = 50 * time.Millisecond
+
+// drain reads the rest of an answer. A connection that is closed with unread data is reset, and
+// servers log that as an error.
+func drain(conn net.Conn, rest io.Reader) {
+	conn.SetReadDeadline(time.Now().Add(drainTime))
+	io.CopyN(io.Discard, rest, 16*maxBody)
 }
 
 // readHead reads the head of the answer, after any interim ones, and returns what has come of the body.

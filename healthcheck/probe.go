@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/skeinlb/skein/config"
+	"github.com/skeinlb/skein/engine/h1"
 	"github.com/skeinlb/skein/internal/proxyproto"
 )
 
@@ -35,9 +36,6 @@ func newProbe(t Target) probe {
 	if t.Check.Port != 0 {
 		addr = netip.AddrPortFrom(addr.Addr(), t.Check.Port)
 	}
-	if t.Check.Kind == config.CheckPostgres && t.Check.Role != "" {
-		return postgresRole(addr, t)
-	}
 	if ask := talks[t.Check.Kind]; ask != nil {
 		return talkProbe(addr, t, ask)
 	}
@@ -48,6 +46,12 @@ func newProbe(t Target) probe {
 		return talkProbe(addr, t, askHello)
 	}
 	switch t.Check.Kind {
+	case config.CheckPostgres:
+		return postgresProbe(addr, t)
+	case config.CheckMySQL:
+		return mysqlProbe(addr, t)
+	case config.CheckRedis:
+		return sparing(talkProbe(addr, t, askRedis), talkProbe(addr, t, quitRedis))
 	case config.CheckICMP:
 		return icmpProbe(addr.Addr())
 	case config.CheckGRPC:
@@ -126,8 +130,8 @@ func (t Target) dialAs(ctx context.Context, addr netip.AddrPort) (net.Conn, erro
 }
 
 // judge says whether an answer is what was expected.
-func judge(status int, body io.Reader, want config.Expect) (string, error) {
-	ranges := want.Status
+func judge(p *h1.Response, body io.Reader, want config.Expect) (string, error) {
+	status, ranges := p.Status, want.Status
 	if len(ranges) == 0 {
 		ranges = []config.StatusRange{{From: 200, To: 399}}
 	}
@@ -137,6 +141,11 @@ func judge(status int, body io.Reader, want config.Expect) (string, error) {
 	}
 	if !ok {
 		return said, fmt.Errorf("%s, want %s", said, inRanges(ranges))
+	}
+	for _, h := range want.Headers {
+		if !hasHeader(p, h) {
+			return said, fmt.Errorf("%s, but without the expected header %s", said, h.Name)
+		}
 	}
 	if want.Body == "" {
 		return said, nil
@@ -150,6 +159,16 @@ func judge(status int, body io.Reader, want config.Expect) (string, error) {
 		return said, fmt.Errorf("%s, but %q is not in the first %d bytes of the body", said, want.Body, len(text))
 	}
 	return said, nil
+}
+
+// hasHeader reports whether a field of p has the name and value of want; an empty value is any.
+func hasHeader(p *h1.Response, want config.Header) bool {
+	for _, f := range p.Fields {
+		if strings.EqualFold(string(f.Name), want.Name) && (want.Value == "" || string(f.Value) == want.Value) {
+			return true
+		}
+	}
+	return false
 }
 
 func inRanges(rs []config.StatusRange) string {

@@ -22,7 +22,7 @@ type talk func(c net.Conn, check *config.Check) (said string, err error)
 
 // talks are the kinds of checks that are a short conversation.
 var talks = map[config.CheckKind]talk{
-	config.CheckRedis: askRedis, config.CheckSMTP: askSMTP, config.CheckLDAP: askLDAP, config.CheckMySQL: askMySQL, config.CheckPostgres: askPostgres,
+	config.CheckSMTP: askSMTP, config.CheckLDAP: askLDAP,
 }
 
 // talkProbe connects as traffic does, with TLS where the servers want it, and talks.
@@ -41,6 +41,7 @@ func talkProbe(addr netip.AddrPort, t Target, ask talk) probe {
 		asked := conn
 		if secure != nil {
 			asked = tls.Client(conn, secure)
+			defer asked.Close() // Servers log an end without close_notify.
 		}
 		said, err := ask(asked, t.Check)
 		if err != nil && ctx.Err() != nil {
@@ -67,6 +68,8 @@ func askHello(c net.Conn, _ *config.Check) (string, error) {
 	if err := c.(*tls.Conn).Handshake(); err != nil {
 		return "", err
 	}
+	c.(*tls.Conn).CloseWrite()
+	drain(c, c) // Session tickets follow the handshake.
 	return "speaks TLS", nil
 }
 
@@ -106,17 +109,23 @@ func askRedis(c net.Conn, check *config.Check) (string, error) {
 		line, err := r.ReadString('\n')
 		return strings.TrimSpace(line), err
 	}
-	if check.Password != "" {
-		if said, err := ask("AUTH", check.Password); err != nil || !strings.HasPrefix(said, "+") {
+	if check.User != "" || check.Password != "" {
+		auth := []string{"AUTH", check.Password}
+		if check.User != "" {
+			auth = []string{"AUTH", check.User, check.Password}
+		}
+		if said, err := ask(auth...); err != nil || !strings.HasPrefix(said, "+") {
 			return said, refusal(said, err)
 		}
 	}
 	said, err := ask("PING")
-	if err != nil || !strings.HasPrefix(said, "+PONG") && !strings.HasPrefix(said, "-NOAUTH") || check.Role == "" {
-		if err == nil && !strings.HasPrefix(said, "+PONG") && !strings.HasPrefix(said, "-NOAUTH") {
-			err = errors.New(said)
-		}
-		return strings.TrimLeft(said, "+-"), err
+	switch {
+	case err == nil && strings.HasPrefix(said, "-NOAUTH") && check.Role == "":
+		return "", loginRefused{said[1:]}
+	case err != nil || !strings.HasPrefix(said, "+PONG"):
+		return "", refusal(said, err)
+	case check.Role == "":
+		return said[1:], nil
 	}
 	// *3, or *5 of a replica: its first element is $6 master, or $5 slave.
 	if said, err = ask("ROLE"); err != nil || !strings.HasPrefix(said, "*") {
@@ -130,6 +139,18 @@ func askRedis(c net.Conn, check *config.Check) (string, error) {
 	}
 	is := map[string]string{"master": "primary", "slave": "standby"}[strings.TrimSpace(word)]
 	return inRole(is, check.Role)
+}
+
+// quitRedis sends a command that needs no login. A server that is full answers with an error.
+func quitRedis(c net.Conn, _ *config.Check) (string, error) {
+	if _, err := io.WriteString(c, "*1\r\n$4\r\nQUIT\r\n"); err != nil {
+		return "", err
+	}
+	line, err := bufio.NewReader(io.LimitReader(c, maxBody)).ReadString('\n')
+	if err != nil || !strings.HasPrefix(line, "+") && !strings.HasPrefix(line, "-NOAUTH") {
+		return "", refusal(strings.TrimSpace(line), err)
+	}
+	return "OK", nil
 }
 
 func refusal(said string, err error) error {
@@ -169,12 +190,12 @@ func askSMTP(c net.Conn, _ *config.Check) (string, error) {
 		return "", err
 	}
 	said, err := hear()
-	if err == nil && !strings.HasPrefix(said, "250") {
-		err = errors.New(said)
+	if err != nil {
+		return "", err
 	}
-	if err == nil {
-		io.WriteString(c, "QUIT\r\n")
-		hear()
+	io.WriteString(c, "QUIT\r\n")
+	if hear(); !strings.HasPrefix(said, "250") {
+		err = errors.New(said)
 	}
 	return "SMTP " + greeting[:3], err
 }
@@ -192,6 +213,7 @@ func askLDAP(c net.Conn, _ *config.Check) (string, error) {
 		// After the id comes the answer to a bind, 0x61 with its length, and in it the result as an enumeration of one byte.
 		if at := bytes.Index(b[:n], []byte{0x0a, 0x01}); at >= 0 && at+2 < n && bytes.IndexByte(b[:at], 0x61) >= 0 {
 			c.Write([]byte{0x30, 0x05, 0x02, 0x01, 0x02, 0x42, 0x00}) // unbind
+			drain(c, c)                                               // OpenLDAP logs a client that closes before it does.
 			switch code := b[at+2]; code {
 			case 51, 52:
 				return "", fmt.Errorf("LDAP result %d: busy or unavailable", code)

@@ -265,7 +265,7 @@ func (b *Backend) leastOf(p *picker, r *roster, shares []int32) int {
 // firstFree returns the first server, in the order of the configuration, that has less under way than it may have connections.
 func (b *Backend) firstFree(r *roster, shares []int32) int {
 	for _, k := range r.takers {
-		if s := b.Servers[k]; shares[k] > 0 && (s.MaxConnections == 0 || s.Active.Load() < s.MaxConnections) {
+		if s := b.Servers[k]; shares[k] > 0 && (s.ConnectionLimit() == 0 || s.Active.Load() < s.ConnectionLimit()) {
 			return int(k)
 		}
 	}

@@ -104,7 +104,7 @@ func (b *Backend) build(from *Backend) *roster {
 			continue
 		}
 		if r.scale > 1 {
-			w = max(1, w*s.Ramp.Load()*(100-s.Less.Load())/100)
+			w = max(1, min(w*(100-s.Less.Load()), MaxShare)*s.Ramp.Load()/100)
 		}
 		sum += int64(w)
 		r.even = r.even && w == r.shares[firstOf(r.takers, i)] || len(r.takers) == 0
@@ -210,7 +210,7 @@ func (b *Backend) Refresh(now int64) (next int64) {
 	}
 	b.hold()
 	for _, s := range b.Servers {
-		s.Bounded.Store(s.MaxConnections > 0)
+		s.Bounded.Store(s.ConnectionLimit() > 0)
 		if until := s.EjectedUntil.Load(); until != 0 {
 			if until <= now || s.Outlier == nil { // or a new configuration does not want it any more
 				s.EjectedUntil.Store(0)

@@ -60,7 +60,8 @@ type Live struct {
 	Unproven       atomic.Bool   // that it is well is assumed only: it joined others that are, see Refresh
 	Admin          atomic.Uint32 // an Admin
 	WeightOverride atomic.Int32  // outranks Weight; -1: none
-	Less           atomic.Int32  // percent of its weight that it does not want, as its agent says; 100: no new clients
+	Less           atomic.Int32  // percent of its weight that it does not want, as its agent says; 100: no new clients; negative: more
+	AgentLimit     atomic.Int64  // outranks MaxConnections; 0: none is set; -1: no limit
 
 	// Written by Refresh and Eject.
 	Ramp         atomic.Int32 // percent of its weight that it has got to: 100, but for slow starts
@@ -68,7 +69,7 @@ type Live struct {
 	Bounded      atomic.Bool  // the plan in force has a MaxConnections for it, whatever the plans say that are still in use
 	EjectedUntil atomic.Int64 // by traffic; 0: not
 	Ejections    atomic.Uint64
-	_            [24]byte
+	_            [16]byte
 
 	// Written by all loops.
 	Active  atomic.Int64  // requests and sessions under way: what least_conn compares
@@ -109,6 +110,17 @@ func (s *Server) EffectiveWeight() int32 {
 	return s.Weight
 }
 
+// MaxShare is the highest weight to which an agent can raise a server, in hundredths.
+const MaxShare = 256 * 100
+
+// ConnectionLimit is the max_connections in force; 0: there is none.
+func (s *Server) ConnectionLimit() int64 {
+	if n := s.AgentLimit.Load(); n != 0 {
+		return max(n, 0)
+	}
+	return s.MaxConnections
+}
+
 // Well says that neither health nor traffic has anything against s.
 func (s *Server) Well() bool { return s.Usable.Load() && s.EjectedUntil.Load() == 0 }
 
@@ -133,13 +145,14 @@ func (s *Server) Bit() uint64 { return 1 << (s.Index % 64) }
 
 // Acquire reserves room for one more connection, or reports that s has all it may have. Release gives it back.
 func (s *Server) Acquire() bool {
-	if s.MaxConnections == 0 {
+	limit := s.ConnectionLimit()
+	if limit == 0 {
 		s.Open.Add(1)
 		return true
 	}
 	for {
 		n := s.Open.Load()
-		if n >= s.MaxConnections {
+		if n >= limit {
 			return false
 		}
 		if s.Open.CompareAndSwap(n, n+1) {

@@ -127,6 +127,7 @@ var owners = map[string][]string{
 	"github.com/spf13/cobra":              {"cmd/skein"},
 	"github.com/anishathalye/porcupine":   {"test/sim"},
 	"golang.org/x/net/icmp":               {"healthcheck"},
+	"github.com/go-sql-driver/mysql":      {"healthcheck"},
 	"github.com/jackc/pgx/v5":             {"healthcheck"},
 	"github.com/stretchr/testify":         {},
 	"github.com/pires/go-proxyproto":      {"internal/proxyproto"},

@@ -189,7 +189,10 @@ func (x *Exchange) canUse(s *plan.Server) bool {
 }
 
 // hasPlace says whether s would take another connection now.
-func hasPlace(s *plan.Server) bool { return s.MaxConnections == 0 || s.Open.Load() < s.MaxConnections }
+func hasPlace(s *plan.Server) bool {
+	limit := s.ConnectionLimit()
+	return limit == 0 || s.Open.Load() < limit
+}
 
 // Repin gives the exchanges that wait the backends of the new plan: the old one's servers are not looked after any more.
 func (g *Group) Repin(p *plan.Plan) {
