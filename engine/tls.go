@@ -190,7 +190,7 @@ func (e *Engine) secure(p *plan.Plan) error {
 					return nil, fmt.Errorf("backend %q: %w", b.Name, err)
 				}
 				i = tlsterm.NewInitiator(c)
-				i.Failed = e.logHandshakes(cmp.Or(s.Socket, key.addr.String()))
+				i.OnFailure(e.logHandshakes(cmp.Or(s.Socket, key.addr.String())))
 			}
 			used[key] = i
 			return i, nil

@@ -210,8 +210,8 @@ func (h *Handshakes) handshake(j job) (*Conn, Reason) {
 	c.tls = j.term.begin(&c.raw)
 	_, c.raw.client = j.term.(*Initiator)
 	if err := c.tls.Handshake(); err != nil {
-		if i, ok := j.term.(*Initiator); ok && i.Failed != nil {
-			i.Failed(err)
+		if i, ok := j.term.(*Initiator); ok && i.failed != nil {
+			(*i.failed)(err)
 		}
 		why := c.raw.reason(err)
 		if why == NoClientCertificate {

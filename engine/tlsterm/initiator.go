@@ -8,11 +8,12 @@ import (
 
 // Initiator begins TLS with one server. Immutable; any goroutine may use it.
 type Initiator struct {
-	// Failed, when set before the first use, gets the error of each handshake that fails.
-	Failed func(error)
-
+	failed *func(error) // It is a pointer, so that Initiator keeps ==.
 	config *tls.Config
 }
+
+// OnFailure passes the error of each failed handshake to f. It is called before the first use.
+func (i *Initiator) OnFailure(f func(error)) { i.failed = &f }
 
 // NewInitiator returns how a server is spoken to.
 func NewInitiator(c *tls.Config) *Initiator {
@@ -28,7 +29,7 @@ func (i *Initiator) For(name string) *Initiator {
 	}
 	c := i.config.Clone()
 	c.ServerName = name
-	return &Initiator{i.Failed, c}
+	return &Initiator{i.failed, c}
 }
 
 // side is one end of a handshake: a Terminator or an Initiator.
