@@ -64,6 +64,8 @@ type Backend struct {
 
 	ProxyProtocol uint8 // the version of the PROXY header with which connections to its servers begin; 0: none
 
+	CircuitBreaker *CircuitBreaker // nil: there is none
+
 	Agent *Agent // nil: servers are not asked how much they want to do
 
 	Files *Files // nil: it has servers

@@ -281,7 +281,7 @@ func backendAttributes(b *Backend) []attribute {
 		{"retries budget", short(b.Retries.Budget)},
 		{"queue length", strconv.Itoa(b.Queue.Length)}, {"queue timeout", shortDuration(b.Queue.Timeout)},
 		{"max_requests", nonzero(b.MaxRequests)}, {"slow_start", nonzeroDuration(b.SlowStart)}, {"minimum_healthy", nonzeroShare(b.MinHealthy)},
-		{"outlier", describeOutlier(b.Outlier)},
+		{"outlier", describeOutlier(b.Outlier)}, {"circuit_breaker", describeCircuitBreaker(b.CircuitBreaker)},
 	}
 }
 

@@ -188,6 +188,7 @@ func (p *parser) resilience(b *body, be *Backend) {
 	if e := b.attr("minimum_healthy"); e != nil {
 		be.MinHealthy, _ = p.decimal(e, `"minimum_healthy"`, 0.01, 1)
 	}
+	be.CircuitBreaker = circuitBreaker(p, b)
 	c := b.plain("outlier")
 	if c == nil {
 		return

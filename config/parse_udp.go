@@ -55,6 +55,7 @@ func (p *parser) validateDatagrams(f *Frontend) {
 		word string
 	}{
 		{b.Files != nil, "files"}, {slices.ContainsFunc(b.Servers, func(s *Server) bool { return s.Socket != "" }), "a server on a unix socket"}, {b.HTTP2, "http2 = true"}, {b.Buffers, "buffer_requests = true"}, {b.Aborts, "abort_on_close = true"}, {b.FastCGI != nil, "a fastcgi block"}, {b.TLS != nil, "a tls block"}, {b.ProxyProtocol != 0, "proxy_protocol"},
+		{b.CircuitBreaker != nil, "a circuit_breaker block"},
 	} {
 		if w.said {
 			p.errorf(p.ranges[b], "use a separate backend for the frontend", "backend %q has %s, and frontend %q is for udp", b.Name, w.word, f.Name)

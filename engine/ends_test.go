@@ -68,6 +68,10 @@ func turnedAway(t *testing.T) []turned {
 		{"413 body_too_large PR", to(fine, "", "", "max_body = 4"), say(post("Content-Length: 5") + "large")},
 		{"413 body_too_large PR", to(deaf, "", "", "max_body = 4"), say(post("Transfer-Encoding: chunked") + "5\r\nlarge\r\n")},
 		{"503 over_limit PC", to(deaf, "max_requests = 1", "", ""), first},
+		{"503 circuit_open PC", to(answers(t, "HTTP/1.1 500 No\r\nContent-Length: 0\r\n\r\n", true), "circuit_breaker {\n min_requests = 1\n cooldown = \"1h\"\n}", "", ""), func(t *testing.T, r *rig) {
+			r.get("")
+			say(get)(t, r)
+		}},
 		{"503 queue_full SQ", func(port int) string { return limited(httpFrontend(port, "queue {\n length = 0\n}", deaf), 1) }, first},
 		{"503 queue_timeout sQ", func(port int) string {
 			return limited(httpFrontend(port, "queue {\n timeout = \"30ms\"\n}", deaf), 1)

@@ -35,12 +35,13 @@ type FrontendStats struct {
 
 // BackendStats is one backend. Retries counts requests that were tried on another server.
 type BackendStats struct {
-	Name    string
-	Usable  int   // servers that take new clients
-	Panic   bool  // fewer than minimum_healthy are well, and health is ignored
-	Waiting int64 // clients in queues, of all loops
-	Balance plan.BalanceTotals
-	Servers []ServerStats
+	Name        string
+	Usable      int   // servers that take new clients
+	CircuitOpen bool  // its circuit breaker refuses requests
+	Panic       bool  // fewer than minimum_healthy are well, and health is ignored
+	Waiting     int64 // clients in queues, of all loops
+	Balance     plan.BalanceTotals
+	Servers     []ServerStats
 	plan.Totals
 }
 
@@ -90,7 +91,7 @@ func (e *Engine) Stats() Stats {
 	}
 	for _, b := range p.Backends {
 		bs := BackendStats{
-			Name: b.Name, Usable: b.Usable(), Panic: b.Room.Panic.Load(), Waiting: b.Room.Waiting.Load(), Balance: b.Room.Stats.Totals(),
+			Name: b.Name, Usable: b.Usable(), CircuitOpen: b.Breaker.Open(), Panic: b.Room.Panic.Load(), Waiting: b.Room.Waiting.Load(), Balance: b.Room.Stats.Totals(),
 			Totals: b.Stats.Totals(),
 		}
 		bs.Servers = slices.Grow(bs.Servers, len(b.Servers))

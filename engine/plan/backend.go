@@ -28,6 +28,7 @@ type Backend struct {
 	MaxRequests  int64 // 0: no limit
 	SlowStart    time.Duration
 	MinHealthy   float64
+	Breaker      *Breaker // nil: there is none
 	Room         *Room
 	Stats        *Stats
 

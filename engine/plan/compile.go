@@ -112,6 +112,7 @@ func compileBackend(c *config.Backend, live map[identity]*Live, old *Backend) (*
 		MaxRequests: int64(c.MaxRequests),
 		SlowStart:   c.SlowStart,
 		MinHealthy:  c.MinHealthy,
+		Breaker:     compileBreaker(c.CircuitBreaker, old),
 		Room:        new(Room),
 		Stats:       new(Stats),
 		byID:        map[uint64]*Server{},

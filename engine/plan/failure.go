@@ -48,6 +48,7 @@ const (
 	EndedByOperator                 // somebody has closed the connection by hand
 	Dropped                         // a route answers nobody whom it takes
 	Delayed                         // a route's answer was held back
+	CircuitOpen                     // the backend's circuit breaker is open
 
 	NumFailures // the length of an array that counts by Failure
 )
@@ -101,6 +102,7 @@ var failures = [NumFailures]struct {
 	NotCached:        {"not_cached", 'P'},
 	EndedByOperator:  {"ended_by_operator", 'K'},
 	Dropped:          {"dropped", 'P'},
+	CircuitOpen:      {"circuit_open", 'P'},
 	Delayed:          {"delayed", 'P'},
 }
 

@@ -74,6 +74,7 @@ func (x *Exchange) couldNot(why plan.Failure) {
 
 // Joined says that the two sides have been joined to a tunnel: from here on bytes flow both ways, past the exchange.
 func (x *Exchange) Joined() {
+	x.reportToBreaker(false)
 	x.ForgetRequest()
 	x.remember()
 	x.stage = tunnel

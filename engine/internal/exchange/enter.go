@@ -12,6 +12,16 @@ func (x *Exchange) enter() bool {
 	x.entered = counted
 	if !ok {
 		x.Page(503, plan.OverLimit, message.OK)
+	} else if x.admission, ok = x.backend.Breaker.Admit(x.g.Loop.Now()); !ok {
+		x.Page(503, plan.CircuitOpen, message.OK)
 	}
 	return ok
+}
+
+// reportToBreaker reports once how the backend has done, after all retries.
+func (x *Exchange) reportToBreaker(failed bool) {
+	if x.admission != 0 {
+		x.backend.Breaker.Report(x.admission, failed, x.g.Loop.Now())
+		x.admission = 0
+	}
 }

@@ -100,25 +100,26 @@ type use struct {
 	hasCoding coding.Coding // Its tags are those of a response in this coding.
 
 	// The way to a server.
-	tried   uint64 // servers that cannot be reached, by index
-	retries int
-	reason  plan.Failure // why the last server could not be reached
-	failed  bool         // just now
-	fresh   bool         // no idle connection: one has just failed
-	moves   uint8        // connections that had served enough requests before its turn came
-	waiting bool         // for a place on a server that is full
-	called  bool         // it has waited, and it is its turn
-	entered bool         // counted by its backend
-	placed  bool         // it has a place on its server itself, not by a connection
-	proving bool         // a session that has not shown yet whether its server answers
-	hashed  bool
-	hash    uint64
-	key     [16]byte // into the sticky table
-	keyed   bool
-	stuck   *plan.Server // where stickiness says that it belongs; nil: nowhere yet
-	learn   bool         // a client that is new, or had to move, is told or remembered
-	nextW   *Exchange    // in the queue
-	prevW   *Exchange
+	tried     uint64 // servers that cannot be reached, by index
+	retries   int
+	reason    plan.Failure   // why the last server could not be reached
+	failed    bool           // just now
+	fresh     bool           // no idle connection: one has just failed
+	moves     uint8          // connections that had served enough requests before its turn came
+	waiting   bool           // for a place on a server that is full
+	called    bool           // it has waited, and it is its turn
+	entered   bool           // counted by its backend
+	admission plan.Admission // by its backend's circuit breaker, until that has the result
+	placed    bool           // it has a place on its server itself, not by a connection
+	proving   bool           // a session that has not shown yet whether its server answers
+	hashed    bool
+	hash      uint64
+	key       [16]byte // into the sticky table
+	keyed     bool
+	stuck     *plan.Server // where stickiness says that it belongs; nil: nowhere yet
+	learn     bool         // a client that is new, or had to move, is told or remembered
+	nextW     *Exchange    // in the queue
+	prevW     *Exchange
 
 	priority int16 // there: the lowest goes first
 

@@ -11,7 +11,7 @@ import (
 // ofBackend says that a request was admitted, and its backend has failed. A request that skein has refused must not reach a backend by way of a page.
 func ofBackend(kind plan.Failure) bool {
 	switch kind {
-	case plan.NoServer, plan.QueueFull, plan.QueueTimeout, plan.ServerClosed, plan.ServerMalformed, plan.ResponseTimeout, plan.ServerTimeout, plan.MarkedDown:
+	case plan.NoServer, plan.CircuitOpen, plan.QueueFull, plan.QueueTimeout, plan.ServerClosed, plan.ServerMalformed, plan.ResponseTimeout, plan.ServerTimeout, plan.MarkedDown:
 		return true
 	}
 	return kind.Connecting()

@@ -19,7 +19,7 @@ func (x *Exchange) handOn(b *plan.Backend, why plan.Failure) {
 	}
 	x.stage, x.awaiting, x.entered = noServer, false, false
 	x.tried, x.retries, x.failed, x.fresh, x.moves, x.learn = 0, 0, false, false, 0, false
-	x.key, x.keyed = [16]byte{}, false
+	x.key, x.keyed, x.admission = [16]byte{}, false, 0
 
 	r.backend.Active.Add(-1)
 	r.backend.Failures[why].Inc()

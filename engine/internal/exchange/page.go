@@ -85,6 +85,8 @@ func meaning(kind plan.Failure) (before, after string) {
 		return "every server of backend ", " is busy, and the queue is full"
 	case plan.OverLimit:
 		return "backend ", " has reached its maximum number of requests"
+	case plan.CircuitOpen:
+		return "backend ", " has failed too many requests, and gets none for a moment"
 	case plan.ServerClosed:
 		return "a server of backend ", " closed the connection before it answered"
 	case plan.ServerMalformed:
@@ -141,6 +143,9 @@ func (x *Exchange) Page(status int, kind plan.Failure, e message.Error) {
 	if x.stage == hearing { // what is wrong with the rest of a request is nothing for who has its answer
 		x.finish()
 		return
+	}
+	if kind.Blames() {
+		x.reportToBreaker(true)
 	}
 	if k := x.cached; k != nil && status >= 500 && kind != plan.NotCached && !x.answered && k.covers(Closed, true) {
 		return

@@ -24,6 +24,7 @@ func (x *Exchange) Respond(p *message.Response, more bool) bool {
 		x.repeat(Whole, plan.NoServer)
 		return false
 	}
+	x.reportToBreaker(plan.Unable(p.Status))
 	x.remember()
 	if k := x.cached; k != nil && k.settles(p) || x.redirectInside(p) {
 		return false
