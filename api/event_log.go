@@ -66,6 +66,9 @@ func observedEvent(o state.Event) Event {
 		SeenBy: o.Node, Local: o.Number == 0, Code: alarmCode(o.Subject),
 		At: o.At, Kind: EventKind(o.Kind), What: o.What, Name: o.Name, Why: o.Why, By: o.By, From: o.From, To: o.To, Severity: Severity(o.Severity),
 	}
+	if e.Code != "" {
+		e.AlarmKey = o.Subject
+	}
 	if !e.Local {
 		e.ID = "e" + strconv.FormatUint(o.Number, 10)
 	}

@@ -18,6 +18,7 @@ type Notify struct {
 	On      []string          // kinds of events; none: all
 	URL     string            // "": by mail
 	Headers map[string]string // of the requests
+	Body    *NotifyBody       // of the requests; nil: the event as JSON
 	Mail    []string          // addresses
 	From    string            // the sender's
 	SMTP    string            // host:port of the mail server
@@ -74,6 +75,11 @@ func (p *parser) notify(c *hclsyntax.Block, node *Node) *Notify {
 		}
 		if web == nil {
 			p.errorf(b.nameRange("headers"), "", "headers are only for url")
+		}
+	}
+	if e := b.attr("body"); e != nil {
+		if n.Body = notifyBody(p, e, n.Headers); web == nil {
+			p.errorf(b.nameRange("body"), "delete it", "body is only for url")
 		}
 	}
 	if mail != nil {

@@ -17,12 +17,15 @@ groups:
           summary: "{{ $labels.job }} has no leader"
           description: "Nothing can be changed, and no address can move. `skein status` says which nodes are missing."
       - alert: SkeinAddressNotHeld
-        expr: max by (job, vip) (max_over_time(skein_vip_held[10m])) unless max by (job, vip) (skein_vip_held)
+        # While no node reports its configuration, the addresses are those that were held in the last week.
+        expr: >-
+          (max by (job, vip) (skein_vip_configured) or (max by (job, vip) (max_over_time(skein_vip_held[7d])) unless on (job) skein_vips))
+          unless on (job, vip) skein_vip_held == 1
         for: 30s
         labels: { severity: critical }
         annotations:
           summary: "no node holds {{ $labels.vip }}"
-          description: "`skein vip explain {{ $labels.vip }}` says why. An address that was taken out of the configuration is reported for ten minutes, too."
+          description: "`skein vip explain {{ $labels.vip }}` says why."
       - alert: SkeinAddressHeldTwice
         expr: sum by (job, vip) (skein_vip_held) > 1
         for: 1m
@@ -37,6 +40,13 @@ groups:
         annotations:
           summary: "{{ $labels.backend }} has no usable server"
           description: "Clients get 503. `skein server list {{ $labels.backend }}` says what each node sees."
+      - alert: SkeinCircuitOpen
+        expr: max by (job, backend) (skein_backend_circuit_open) == 1
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: "the circuit breaker of {{ $labels.backend }} is open"
+          description: "Clients get 503, because too many requests have failed. The logs of its servers have the cause."
       - alert: SkeinServerDown
         expr: max by (job, backend, server) (skein_server_check_up) == 0
         for: 5m
@@ -79,7 +89,10 @@ groups:
           summary: "the nodes of {{ $labels.job }} have different copies of the state"
           description: "`skein status` names the node whose copy is wrong."
       - alert: SkeinCertificateEnds
-        expr: min by (job, certificate) (skein_certificate_not_after_timestamp_seconds) - time() < 14 * 86400
+        # Less than 14 days are left, and less than a quarter of the lifetime. Renewals begin at a third, or earlier.
+        expr: >-
+          min by (job, certificate) (skein_certificate_not_after_timestamp_seconds - time() < 14 * 86400
+          unless skein_certificate_not_after_timestamp_seconds - time() > (skein_certificate_not_after_timestamp_seconds - skein_certificate_not_before_timestamp_seconds) / 4)
         labels: { severity: warning }
         annotations:
           summary: "the certificate {{ $labels.certificate }} ends in {{ $value | humanizeDuration }}"

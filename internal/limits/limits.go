@@ -64,6 +64,7 @@ const (
 	WordBytes         = 4096
 	WatchedInterfaces = 16
 	Notifications     = 8
+	NotifyBodyBytes   = 16 << 10
 )
 
 // RevisionMessageBytes is where the message of a revision is cut. A longer one is not refused.
@@ -141,5 +142,6 @@ func Table() []Limit {
 		{host, "bytes of a word of a command", WordBytes},
 		{host, "interfaces in watch", WatchedInterfaces},
 		{host, "notify blocks of a node", Notifications},
+		{host, "bytes of the body of a notify block", NotifyBodyBytes},
 	}
 }

@@ -165,6 +165,7 @@ func (s *sink) frontend(f *engine.FrontendStats) {
 func (s *sink) backend(b *engine.BackendStats) {
 	s.gauge("skein_backend_servers", float64(len(b.Servers)), b.Name)
 	s.gauge("skein_backend_usable_servers", float64(b.Usable), b.Name)
+	s.flag("skein_backend_circuit_open", b.CircuitOpen, b.Name)
 	s.flag("skein_backend_panic", b.Panic, b.Name)
 	s.gauge("skein_backend_active_requests", float64(b.Active), b.Name)
 	s.gauge("skein_backend_queued_requests", float64(b.Waiting), b.Name)
@@ -296,6 +297,12 @@ func (s *sink) certificates(all []api.CertificateStatus) {
 	for _, cert := range all {
 		if !cert.NotAfter.IsZero() { // others are still being ordered
 			s.gauge("skein_certificate_not_after_timestamp_seconds", float64(cert.NotAfter.Unix()), cert.Name)
+		}
+		for _, chain := range cert.Chains {
+			if !cert.NotAfter.IsZero() && chain.NotAfter.Equal(cert.NotAfter) {
+				s.gauge("skein_certificate_not_before_timestamp_seconds", float64(chain.NotBefore.Unix()), cert.Name)
+				break
+			}
 		}
 		if cert.Renewal != nil {
 			s.gauge("skein_certificate_renewal_failures", float64(cert.Renewal.Failures), cert.Name)

@@ -45,6 +45,7 @@ func families() []family {
 	labels = []string{"backend"}
 	add(gauge, "backend_servers", "Servers that are configured.")
 	add(gauge, "backend_usable_servers", "Servers that can get new clients.")
+	add(gauge, "backend_circuit_open", "1 while the circuit breaker of the backend refuses requests.")
 	add(gauge, "backend_panic", "1 while fewer servers than minimum_healthy are healthy, so that requests go to all of them.")
 	add(gauge, "backend_active_requests", "Open requests and sessions, including those in the queue.")
 	add(gauge, "backend_queued_requests", "Requests and sessions in the queue, which wait for a free server.")
@@ -148,6 +149,8 @@ func families() []family {
 	add(gauge, "guard_real_time", "1 if the guard has real-time priority.")
 	add(gauge, "guard_lateness_seconds", "The largest recent delay of the guard's timer.")
 	add(gauge, "node_fit", "1 while this node may hold addresses.")
+	add(gauge, "vips", "The number of vips in the configuration.")
+	add(gauge, "vip_configured", "1 for each vip in the configuration.", "vip")
 	add(gauge, "vip_held", "1 for each vip that this node holds.", "vip")
 	add(gauge, "vip_lease_seconds", "How long this node may hold the vip until it has to renew the lease.", "vip")
 	add(gauge, "peer_alive", "1 while heartbeats of that node arrive.", "peer")
@@ -157,6 +160,7 @@ func families() []family {
 	add(gauge, "alarm", "1 for each alarm of the cluster, as this node sees it. `raised_by` is empty if no single node has raised it.", "code", "subject", "severity", "raised_by")
 	add(gauge, "alarms", "Alarms that this node raises; `skein status` shows them.", "severity")
 
+	add(gauge, "certificate_not_before_timestamp_seconds", "When the certificate became valid, in seconds since 1970; with several chains, the first to expire.", "certificate")
 	add(gauge, "certificate_not_after_timestamp_seconds", "When the certificate expires, in seconds since 1970; with several chains, the first to expire.", "certificate")
 	add(gauge, "certificate_renewal_failures", "Failed attempts to renew the certificate since the last successful one, for certificates that skein orders.", "certificate")
 

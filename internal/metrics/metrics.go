@@ -33,6 +33,7 @@ type Sources struct {
 	Alone        func() api.NodeReport // of a node without one: StartedAt, Blocked, Servers and Tables
 	Certificates func() []api.CertificateStatus
 	Alarms       func() []api.Alarm // of the whole cluster
+	VIPs         func() []string    // the names of those in the configuration
 }
 
 // read asks each source once, and returns what shows the answers to a sink.
@@ -53,6 +54,15 @@ func (from Sources) read() (show []func(*sink)) {
 	if from.Alarms != nil {
 		alarms := from.Alarms()
 		show = append(show, func(s *sink) { s.alarms(alarms) })
+	}
+	if from.VIPs != nil {
+		names := from.VIPs()
+		show = append(show, func(s *sink) {
+			s.gauge("skein_vips", float64(len(names)))
+			for _, name := range names {
+				s.gauge("skein_vip_configured", 1, name)
+			}
+		})
 	}
 	if from.Certificates != nil {
 		certs := from.Certificates()

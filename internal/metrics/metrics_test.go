@@ -241,9 +241,9 @@ func TestEveryFamilyIsShown(t *testing.T) {
 		}
 	}
 	certs := func() []api.CertificateStatus {
-		return []api.CertificateStatus{{Name: "shop", NotAfter: time.Unix(1_800_000_000, 0)}, {Name: "acme:new", Renewal: &api.RenewalStatus{Failures: 3}}}
+		return []api.CertificateStatus{{Name: "shop", NotAfter: time.Unix(1_800_000_000, 0), Chains: []api.ChainStatus{{NotAfter: time.Unix(1_800_000_000, 0)}}}, {Name: "acme:new", Renewal: &api.RenewalStatus{Failures: 3}}}
 	}
-	got := scrape(t, Handler(Sources{Engine: all, Node: report, Certificates: certs, Alarms: someAlarms}))
+	got := scrape(t, Handler(Sources{Engine: all, Node: report, Certificates: certs, Alarms: someAlarms, VIPs: func() []string { return []string{"public"} }}))
 	if v := value(t, got, "skein_certificate_not_after_timestamp_seconds", "certificate=shop"); v != 1_800_000_000 {
 		t.Errorf("the certificate ends at %v", v)
 	}

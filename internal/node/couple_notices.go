@@ -1,6 +1,7 @@
 package node
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"slices"
@@ -9,6 +10,7 @@ import (
 	"time"
 
 	"github.com/skeinlb/skein/api"
+	"github.com/skeinlb/skein/config"
 	"github.com/skeinlb/skein/internal/notice"
 	"github.com/skeinlb/skein/internal/watch"
 )
@@ -31,7 +33,7 @@ func (n *Node) coupleNotices(ctx context.Context) {
 		for _, e := range turn.take(time.Now(), n.speaks(), events) {
 			for i, to := range n.conf.Notify {
 				if len(to.On) == 0 || slices.Contains(to.On, string(e.Kind)) {
-					n.notices[i].Send(messageOf(n.conf.Name, e))
+					n.notices[i].Send(messageOf(n.conf.Name, e, to.Body))
 				}
 			}
 		}
@@ -88,7 +90,7 @@ func (t *turn) take(now time.Time, speaks bool, events []api.Event) (tell []api.
 }
 
 // messageOf is an event as it is told. The field "text" is what chats show.
-func messageOf(node string, e api.Event) notice.Message {
+func messageOf(node string, e api.Event, template *config.NotifyBody) notice.Message {
 	text := e.What
 	if e.By != "" {
 		text += ", by " + e.By
@@ -97,6 +99,9 @@ func messageOf(node string, e api.Event) notice.Message {
 		text += ": " + e.Why
 	}
 	text = strings.Join(strings.Fields(text), " ")
+	if template != nil {
+		return notice.Message{Text: text, Body: template.Render(valuesOf(node, text, e))}
+	}
 	body, err := json.Marshal(struct {
 		Text  string    `json:"text"`
 		Node  string    `json:"node"` // that tells
@@ -106,4 +111,17 @@ func messageOf(node string, e api.Event) notice.Message {
 		body = []byte("{}") // strings, numbers and a time: cannot be
 	}
 	return notice.Message{Text: text, Body: body}
+}
+
+// valuesOf returns the values of an event for the template of a body.
+func valuesOf(node, text string, e api.Event) map[string]string {
+	action := "trigger"
+	if e.Kind == api.EventAlarm && e.Severity == "" {
+		action = "resolve"
+	}
+	return map[string]string{
+		"text": text, "node": node, "id": e.ID, "at": e.At.UTC().Format(time.RFC3339), "kind": string(e.Kind), "name": e.Name,
+		"what": e.What, "why": e.Why, "by": e.By, "from": e.From, "to": e.To, "code": e.Code, "action": action,
+		"severity": cmp.Or(string(e.Severity), "info"), "key": cmp.Or(e.AlarmKey, e.ID),
+	}
 }

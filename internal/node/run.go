@@ -141,6 +141,14 @@ func (n *Node) metricsSources() metrics.Sources {
 		return api.Certificates(n.machine.Views().Get(), time.Now())
 	}}
 	from.Node = func() api.NodeReport { return n.reportWith(n.plane.Health) }
+	from.VIPs = func() (names []string) {
+		if c := n.machine.Views().Get().Config; c != nil {
+			for _, v := range c.VIPs {
+				names = append(names, v.Name)
+			}
+		}
+		return names
+	}
 	from.Alarms = func() []api.Alarm {
 		if s := n.server.Load(); s != nil {
 			return s.Alarms()

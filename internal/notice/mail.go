@@ -1,79 +1,190 @@
 package notice
 
 import (
+	"bytes"
+	"cmp"
 	"context"
+	"crypto/rand"
 	"crypto/tls"
+	"errors"
 	"fmt"
 	"mime"
+	"mime/quotedprintable"
 	"net"
 	"net/smtp"
+	"net/textproto"
+	"os"
+	"slices"
 	"strings"
 	"time"
 )
 
-// Mail sends the Text of messages to people by the mail server at host:port. A server that offers encryption gets it, unless it is this host's own.
+// Mail sends the Text of messages to people by the mail server at host:port. A server that offers
+// encryption gets it, unless it is this host's own. A refused recipient does not keep the mail from
+// the others, and a further attempt is only for those who were deferred.
 func Mail(server, from string, to []string) Way {
 	return func(ctx context.Context, m Message) error {
-		if err := mail(ctx, server, from, to, m); err != nil {
-			return fmt.Errorf("mail server %s: %w", server, err)
+		d := cmp.Or(m.delivery, newDelivery())
+		err := d.attempt(ctx, server, from, to, m.Text)
+		if err == nil && len(d.refusals) == 0 {
+			return nil
 		}
-		return nil
+		reasons := slices.Clone(d.refusals)
+		if err != nil {
+			reasons = append(reasons, err.Error())
+		}
+		all := fmt.Errorf("mail server %s: %s", server, strings.Join(reasons, "; "))
+		if err == nil || permanent(err) {
+			return Final{all}
+		}
+		return all
 	}
 }
 
-func mail(ctx context.Context, server, from string, to []string, m Message) error {
+// delivery is what the attempts to send one message have in common.
+type delivery struct {
+	id       string
+	began    time.Time
+	settled  map[string]bool // recipients who have the mail, or were refused for good
+	refusals []string
+}
+
+func newDelivery() *delivery {
+	return &delivery{id: rand.Text(), began: time.Now(), settled: map[string]bool{}}
+}
+
+// permanent reports whether err is a reply that is not to be retried (RFC 5321, 4.2.1).
+func permanent(err error) bool {
+	var reply *textproto.Error
+	return errors.As(err, &reply) && reply.Code/100 == 5
+}
+
+func (d *delivery) attempt(ctx context.Context, server, from string, to []string, text string) error {
+	domain := hostDomainName(ctx)
+	from = qualified(from, domain)
 	conn, err := new(net.Dialer).DialContext(ctx, "tcp", server)
 	if err != nil {
 		return err
 	}
 	defer context.AfterFunc(ctx, func() { conn.Close() })()
 	defer conn.Close()
-	host, _, err := net.SplitHostPort(server)
+	c, err := greet(conn, server, domain)
 	if err != nil {
 		return err
 	}
-	c, err := smtp.NewClient(conn, host)
-	if err != nil {
-		return err
-	}
-	own := true
-	if at, ok := conn.RemoteAddr().(*net.TCPAddr); ok {
-		own = at.IP.IsLoopback()
-	}
-	if offered, _ := c.Extension("STARTTLS"); offered && !own {
-		if err := c.StartTLS(&tls.Config{ServerName: host}); err != nil {
-			return err
-		}
-	}
+	defer c.Quit() // The mail is delivered before, whatever the server replies to this.
 	if err := c.Mail(from); err != nil {
 		return err
 	}
+	var accepted []string
+	var deferred error
 	for _, a := range to {
-		if err := c.Rcpt(a); err != nil {
-			return err
+		if d.settled[a] {
+			continue
 		}
+		switch err := c.Rcpt(a); {
+		case err == nil:
+			accepted = append(accepted, a)
+		case permanent(err):
+			d.settled[a], d.refusals = true, append(d.refusals, a+": "+err.Error())
+		default:
+			deferred = fmt.Errorf("%s: %w", a, err)
+		}
+	}
+	if len(accepted) == 0 {
+		return deferred
 	}
 	w, err := c.Data()
 	if err != nil {
 		return err
 	}
-	if _, err := w.Write(letter(from, to, m.Text, time.Now())); err != nil {
+	if _, err := w.Write(d.letter(from, to, text)); err != nil {
 		return err
 	}
 	if err := w.Close(); err != nil {
 		return err
 	}
-	return c.Quit()
+	for _, a := range accepted {
+		d.settled[a] = true
+	}
+	return deferred
+}
+
+// greet begins a session. Servers refuse a client that calls itself "localhost", so a host without
+// a domain name gives its address (RFC 5321, 4.1.4).
+func greet(conn net.Conn, server, name string) (*smtp.Client, error) {
+	host, _, err := net.SplitHostPort(server)
+	if err != nil {
+		return nil, err
+	}
+	c, err := smtp.NewClient(conn, host)
+	if err != nil {
+		return nil, err
+	}
+	local := conn.LocalAddr().(*net.TCPAddr).IP
+	literal := "[" + local.String() + "]"
+	if local.To4() == nil {
+		literal = "[IPv6:" + local.String() + "]"
+	}
+	if err := c.Hello(cmp.Or(name, literal)); err != nil {
+		return nil, err
+	}
+	if offered, _ := c.Extension("STARTTLS"); offered && !conn.RemoteAddr().(*net.TCPAddr).IP.IsLoopback() {
+		err = c.StartTLS(&tls.Config{ServerName: host})
+	}
+	return c, err
+}
+
+// hostDomainName returns the full name of this host, as `hostname -f` does, or "" if it has none.
+func hostDomainName(ctx context.Context) string {
+	name, _ := os.Hostname()
+	if !strings.Contains(name, ".") {
+		ctx, cancel := context.WithTimeout(ctx, time.Second)
+		defer cancel()
+		full, _ := net.DefaultResolver.LookupCNAME(ctx, name)
+		name = strings.TrimSuffix(full, ".")
+	}
+	if !strings.Contains(name, ".") || strings.HasSuffix(name, ".localdomain") {
+		return ""
+	}
+	return name
+}
+
+// qualified completes an address such as skein@lb1 with the domain of the host's full name.
+func qualified(address, hostName string) string {
+	_, at, _ := strings.Cut(address, "@")
+	if _, domain, ok := strings.Cut(hostName, "."); ok && !strings.Contains(at, ".") && at != "localhost" {
+		return address + "." + domain
+	}
+	return address
 }
 
 // subjectMost is how much of a text stands in the subject, in characters.
 const subjectMost = 120
 
-// letter is a mail. The text can't add lines to its head.
-func letter(from string, to []string, text string, at time.Time) []byte {
+// letter returns a mail of short lines in ASCII, with the fields that RFC 5322 and large providers
+// require. The text cannot add lines to its head.
+func (d *delivery) letter(from string, to []string, text string) []byte {
 	subject := []rune(strings.Join(strings.Fields(text), " "))
-	subject = subject[:min(len(subject), subjectMost)]
-	return []byte("From: " + from + "\r\nTo: " + strings.Join(to, ", ") + "\r\nSubject: " + mime.QEncoding.Encode("utf-8", "skein: "+string(subject)) +
-		"\r\nDate: " + at.Format(time.RFC1123Z) + "\r\nMIME-Version: 1.0\r\nContent-Type: text/plain; charset=utf-8\r\nContent-Transfer-Encoding: 8bit\r\n\r\n" +
-		strings.ReplaceAll(text, "\n", "\r\n") + "\r\n")
+	encoded := mime.QEncoding.Encode("utf-8", "skein: "+string(subject[:min(len(subject), subjectMost)]))
+	_, domain, _ := strings.Cut(from, "@")
+	var b bytes.Buffer
+	for _, field := range []string{
+		"From: " + from,
+		"To: " + strings.Join(to, ",\r\n "),
+		"Subject: " + strings.ReplaceAll(encoded, "?= =?", "?=\r\n =?"),
+		"Date: " + d.began.Format(time.RFC1123Z),
+		"Message-ID: <" + d.id + "@" + domain + ">",
+		"Auto-Submitted: auto-generated",
+		"MIME-Version: 1.0",
+		"Content-Type: text/plain; charset=utf-8",
+		"Content-Transfer-Encoding: quoted-printable",
+		"",
+	} {
+		b.WriteString(field + "\r\n")
+	}
+	body := quotedprintable.NewWriter(&b) // A buffer does not fail.
+	_, _ = body.Write([]byte(text + "\n"))
+	_ = body.Close()
+	return b.Bytes()
 }

@@ -16,6 +16,8 @@ import (
 type Message struct {
 	Text string // in one line
 	Body []byte // the same for programs, as JSON
+
+	delivery *delivery // nil: this is the only attempt
 }
 
 // Way takes a message to where it is read. An error that is Final is not tried again.
@@ -88,6 +90,7 @@ func (s *Sender) Run(ctx context.Context) {
 }
 
 func (s *Sender) send(ctx context.Context, m Message) {
+	m.delivery = newDelivery()
 	for attempt := 0; ; attempt++ {
 		one, cancel := context.WithTimeout(ctx, attemptMost)
 		err := s.way(one, m)

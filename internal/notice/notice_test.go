@@ -127,7 +127,7 @@ func TestAMail(t *testing.T) {
 		t.Error(err)
 	}
 	got := <-heard
-	for _, want := range []string{"MAIL FROM:<skein@lb1>", "RCPT TO:<a@example.com>", "RCPT TO:<b@example.com>", "\nSubject: skein: vip public moved Bcc: c@example.com\n", "\n\nvip public moved\nBcc: c@example.com\n"} {
+	for _, want := range []string{"MAIL FROM:<skein@lb1", "RCPT TO:<a@example.com>", "RCPT TO:<b@example.com>", "\nSubject: skein: vip public moved Bcc: c@example.com\n", "\n\nvip public moved\nBcc: c@example.com\n"} {
 		if !strings.Contains(got, want) {
 			t.Errorf("the server did not hear %q:\n%s", want, got)
 		}

@@ -294,11 +294,12 @@ func probes() map[string][]probe {
 		"bytes of a request":           {padded("POST", "/v1/plan")},
 		"bytes of a backup to restore": {padded("POST", "/v1/restore")},
 
-		"hooks, and checks, of a node": {host(many("%s", strings.NewReplacer(`"h"`, `"h#"`, "%s", `"/bin/true"`).Replace(hook), "\n"))},
-		"words of a command":           {host(many(hook, `"/a"`, ","))},
-		"bytes of a word of a command": {host(long(fmt.Sprintf(hook, `"/bin/true", "%s"`)))},
-		"interfaces in watch":          {host(many("watch = [%s]", `"eth#"`, ","))},
-		"notify blocks of a node":      {host(many("%s", `notify "n#" { url = "https://hooks.example.com/#" }`, "\n"))},
+		"hooks, and checks, of a node":        {host(many("%s", strings.NewReplacer(`"h"`, `"h#"`, "%s", `"/bin/true"`).Replace(hook), "\n"))},
+		"words of a command":                  {host(many(hook, `"/a"`, ","))},
+		"bytes of a word of a command":        {host(long(fmt.Sprintf(hook, `"/bin/true", "%s"`)))},
+		"interfaces in watch":                 {host(many("watch = [%s]", `"eth#"`, ","))},
+		"bytes of the body of a notify block": {host(long("notify \"n\" {\nurl = \"https://example.com\"\nheaders = { Content-Type = \"text/plain\" }\nbody = \"%s\"\n}"))},
+		"notify blocks of a node":             {host(many("%s", `notify "n#" { url = "https://hooks.example.com/#" }`, "\n"))},
 	}
 }
 
