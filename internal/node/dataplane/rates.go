@@ -27,21 +27,34 @@ type sample struct {
 	stats engine.Stats
 }
 
-// run copies the counters until ctx ends.
+// sampleLate is how long run waits for Status to offer a copy that is due. A copy is large, and in a
+// cluster Status makes one often enough.
+const sampleLate = time.Second
+
+// run copies the counters until ctx ends, unless copies are offered in time.
 func (p *rateMeter) run(ctx context.Context, stats func() engine.Stats) {
-	tick := time.NewTicker(sampleEvery)
-	defer tick.Stop()
 	for {
-		now := sample{time.Now(), stats()}
 		p.mu.Lock()
-		p.before, p.last = p.last, now
-		if p.before.at.IsZero() {
-			p.before = now
-		}
+		wait := time.Until(p.last.at.Add(sampleEvery + sampleLate))
 		p.mu.Unlock()
-		if !watch.Next(ctx, tick.C) {
+		if wait <= 0 {
+			p.offer(sample{time.Now(), stats()})
+		} else if !watch.Next(ctx, time.After(wait)) {
 			return
 		}
+	}
+}
+
+// offer keeps a copy of the counters if one is due.
+func (p *rateMeter) offer(now sample) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if now.at.Sub(p.last.at) < sampleEvery {
+		return
+	}
+	p.before, p.last = p.last, now
+	if p.before.at.IsZero() {
+		p.before = now
 	}
 }
 

@@ -2,6 +2,7 @@ package dataplane
 
 import (
 	"context"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -53,12 +54,12 @@ func TestThePaceIsOfTheLastSeconds(t *testing.T) {
 		if got := now(); got != (api.Pace{}) {
 			t.Errorf("after 14 s, of which the last 12 were quiet: %+v", got)
 		}
-		traffic(&counted, 90, 2*time.Millisecond)
-		if got := now(); got.Requests != 10 || got.P99Ms > 2.5 { // of the last 9 s: the slow ones are over
+		traffic(&counted, 80, 2*time.Millisecond)
+		if got := now(); got.Requests != 10 || got.P99Ms > 2.5 { // of the last 8 s: the slow ones are over
 			t.Errorf("then: %+v", got)
 		}
 		counted = plan.Stats{} // the frontend was taken out and put back
-		traffic(&counted, 9, time.Millisecond)
+		traffic(&counted, 8, time.Millisecond)
 		if got := now(); got.Requests != 1 {
 			t.Errorf("after a new beginning: %+v", got)
 		}
@@ -90,6 +91,21 @@ func TestAnAccessLogThatDropsLinesIsAnAlarm(t *testing.T) {
 			if got := len(p.alarms(nil)) == 1; got != step.want {
 				t.Errorf("step %d: alarm: %v, want %v", i, got, step.want)
 			}
+		}
+	})
+}
+
+func TestTheCountersAreNotCopiedWhileCopiesAreOffered(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var meter rateMeter
+		var copies atomic.Int32
+		go meter.run(t.Context(), func() engine.Stats { copies.Add(1); return engine.Stats{} })
+		for range 10 {
+			time.Sleep(sampleEvery)
+			meter.offer(sample{at: time.Now()})
+		}
+		if _, age, _ := meter.since(time.Now()); copies.Load() != 1 || age != sampleEvery {
+			t.Errorf("%d copies and rates over %v; want the first copy only, and %v", copies.Load(), age, sampleEvery)
 		}
 	})
 }

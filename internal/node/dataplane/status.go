@@ -111,6 +111,7 @@ func (p *Plane) addTraffic(r *Status, c *config.Config) {
 	if before, elapsed, ok := p.rates.since(time.Now()); ok {
 		pace = ratesOf(before, stats, elapsed)
 	}
+	p.rates.offer(sample{time.Now(), stats})
 	for _, f := range stats.Frontends {
 		r.Frontends = append(r.Frontends, api.FrontendReport{
 			Name: f.Name, Mode: f.Mode.String(), Listeners: listeners[f.Name], Active: f.Open(), Connections: f.Connections,
