@@ -56,12 +56,18 @@ func (n *Node) metricsText(ctx context.Context) []byte {
 	return w.body.Bytes()
 }
 
-// page is an answer that stays here.
+// page is an answer that stays here. It keeps only what evidence.Cut needs of it.
 type page struct {
 	head http.Header
 	body bytes.Buffer
 }
 
-func (p *page) Header() http.Header         { return p.head }
-func (p *page) WriteHeader(int)             {}
-func (p *page) Write(b []byte) (int, error) { return p.body.Write(b) }
+func (p *page) Header() http.Header { return p.head }
+func (p *page) WriteHeader(int)     {}
+
+func (p *page) Write(b []byte) (int, error) {
+	if p.body.Len() <= evidence.MaxFile {
+		p.body.Write(b)
+	}
+	return len(b), nil
+}
