@@ -19,7 +19,7 @@ func TestAnAgentRaisesTheWeightAndSetsTheConnectionLimit(t *testing.T) {
 	}
 	s := b.Servers[0]
 	s.AgentLimit.Store(2)
-	if !s.Acquire() || !s.Acquire() || s.Acquire() {
+	if got := [3]bool{s.Acquire(), s.Acquire(), s.Acquire()}; got != [3]bool{true, true, false} {
 		t.Error("maxconn:2 does not admit two connections")
 	}
 	if s.AgentLimit.Store(-1); !s.Acquire() {

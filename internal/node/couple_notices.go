@@ -3,7 +3,9 @@ package node
 import (
 	"cmp"
 	"context"
+	"crypto/sha256"
 	"encoding/json"
+	"fmt"
 	"slices"
 	"strings"
 	"sync"
@@ -115,13 +117,16 @@ func messageOf(node string, e api.Event, template *config.NotifyBody) notice.Mes
 
 // valuesOf returns the values of an event for the template of a body.
 func valuesOf(node, text string, e api.Event) map[string]string {
-	action := "trigger"
+	key, action := e.ID, "trigger"
+	if e.AlarmKey != "" { // Pagers limit its length, and the subject of an alarm may be long.
+		key = fmt.Sprintf("%s-%.8x", e.Code, sha256.Sum256([]byte(e.AlarmKey)))
+	}
 	if e.Kind == api.EventAlarm && e.Severity == "" {
 		action = "resolve"
 	}
 	return map[string]string{
 		"text": text, "node": node, "id": e.ID, "at": e.At.UTC().Format(time.RFC3339), "kind": string(e.Kind), "name": e.Name,
 		"what": e.What, "why": e.Why, "by": e.By, "from": e.From, "to": e.To, "code": e.Code, "action": action,
-		"severity": cmp.Or(string(e.Severity), "info"), "key": cmp.Or(e.AlarmKey, e.ID),
+		"severity": cmp.Or(string(e.Severity), "info"), "key": key,
 	}
 }
