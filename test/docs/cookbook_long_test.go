@@ -1,4 +1,4 @@
-//go:build long && e2e
+//go:build e2e && long
 
 package docs
 

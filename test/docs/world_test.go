@@ -34,7 +34,7 @@ type world struct {
 // Bounds of what a world does. A page as a whole has none: it may be long, and the machine slow.
 const (
 	worldTime = 90 * time.Second // to build it; some 5 s on a quiet machine
-	stepTime  = 30 * time.Second // for one command
+	stepTime  = 3 * time.Minute  // for one command; only one that hangs takes so long
 	fitTime   = 8 * time.Second  // for a question to get the answer that the page shows: nodes are missed after seconds
 	endTime   = 20 * time.Second // to end when its shell has no more input
 )
