@@ -38,6 +38,7 @@ const (
 	StartsWith
 	Matches
 	HasServers
+	Present
 )
 
 // Operand is a value taken from the request.
@@ -73,6 +74,8 @@ const (
 	FieldDestination // the address that the client connected to; only InCIDR looks at it
 
 	FieldUser // Texts alone have it: the name with which the client logs in to a userlist.
+
+	FieldRawPath // Conditions alone have it: the path byte for byte as the client has sent it.
 )
 
 func (f Field) String() string {
@@ -107,6 +110,8 @@ func (f Field) String() string {
 		return "status"
 	case FieldDestination:
 		return "destination"
+	case FieldRawPath:
+		return "raw_path"
 	case FieldUser:
 		return "user"
 	case FieldGroup:
@@ -168,6 +173,8 @@ func (c *Cond) String() string {
 		return fmt.Sprintf("has_servers(%s, %d)", quote(c.Value), c.Least)
 	case StartsWith:
 		return "starts_with(" + c.Left.String() + ", " + quote(c.Value) + ")"
+	case Present:
+		return "present(" + c.Left.String() + ")"
 	case Matches:
 		return "matches(" + c.Left.String() + ", " + quote(c.Regex.String()) + ")"
 	}

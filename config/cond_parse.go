@@ -24,7 +24,7 @@ const (
 
 var (
 	condFields    = []string{"method", "host", "path", "query", "header", "cookie", "client", "sni", "scheme", "port", "uri", "client_certificate"}
-	condFunctions = []string{"one_of", "in_cidr", "in_list", "starts_with", "matches", "lower", "has_servers"}
+	condFunctions = []string{"one_of", "in_cidr", "in_list", "starts_with", "matches", "lower", "has_servers", "present"}
 )
 
 // condition reads a `when`. It returns nil when it reported something.
@@ -158,7 +158,7 @@ func (p *parser) equal(e *hclsyntax.BinaryOpExpr, terms *int) *Cond {
 	if constant(left) && !constant(right) {
 		left, right = right, left
 	}
-	o, ok := p.operand(left)
+	o, ok := p.compared(left)
 	if !ok {
 		return nil
 	}
@@ -263,6 +263,9 @@ func (p *parser) call(e *hclsyntax.FunctionCallExpr, terms *int) *Cond {
 	if e.Name == "has_servers" {
 		return p.hasServers(e, terms)
 	}
+	if e.Name == "present" {
+		return p.present(e, terms)
+	}
 	example, known := usage[e.Name]
 	if o, foreign := operators[e.Name]; foreign {
 		p.errorf(e.NameRange, o.right, "%s", o.wrong)
@@ -278,7 +281,7 @@ func (p *parser) call(e *hclsyntax.FunctionCallExpr, terms *int) *Cond {
 	}
 	o, ok := Operand{Field: FieldDestination}, true
 	if e.Name != "in_cidr" || hcl.ExprAsKeyword(unwrap(e.Args[0])) != "destination" {
-		o, ok = p.operand(e.Args[0])
+		o, ok = p.compared(e.Args[0])
 	}
 	if !ok {
 		return nil
@@ -423,6 +426,30 @@ func (p *parser) operand(e hclsyntax.Expression) (Operand, bool) {
 	return Operand{}, false
 }
 
+// present reads the question whether a request has a header, cookie or parameter, even an empty one.
+func (p *parser) present(e *hclsyntax.FunctionCallExpr, terms *int) *Cond {
+	if len(e.Args) == 1 && !e.ExpandFinal {
+		o, ok := p.operand(e.Args[0])
+		if !ok {
+			return nil
+		}
+		if !o.Lower && (o.Field == FieldHeader || o.Field == FieldCookie || o.Field == FieldQuery) {
+			return p.term(e.Range(), Present, o, terms)
+		}
+	}
+	p.errorf(e.Range(), `write as in present(header["x-debug"])`, "present() needs one header, cookie or parameter")
+	return nil
+}
+
+// compared reads the part of a request that a condition compares.
+func (p *parser) compared(e hclsyntax.Expression) (Operand, bool) {
+	word, is := unwrap(e).(*hclsyntax.ScopeTraversalExpr)
+	if is && len(word.Traversal) == 1 && word.Traversal.RootName() == FieldRawPath.String() {
+		return Operand{Field: FieldRawPath}, true
+	}
+	return p.operand(e)
+}
+
 func (p *parser) lower(e *hclsyntax.FunctionCallExpr) (Operand, bool) {
 	if e.Name != "lower" {
 		if slices.Contains(condFunctions, e.Name) {
@@ -451,6 +478,10 @@ func (p *parser) traversal(e *hclsyntax.ScopeTraversalExpr) (Operand, bool) {
 	rest := e.Traversal[1:]
 	if root == "destination" || root == "dst" {
 		p.errorf(e.Range(), `write in_cidr(destination, ["192.0.2.10"]) in a condition`, "%s cannot be used like this", root)
+		return none, false
+	}
+	if root == FieldRawPath.String() {
+		p.errorf(e.Range(), `write path, or matches(raw_path, "//") in a condition`, "%s cannot be used like this", root)
 		return none, false
 	}
 	i := slices.Index(condFields, root)

@@ -122,6 +122,10 @@ type Frontend struct {
 	Deny    []string // who connects from there is refused, whatever Allow says
 	Trusted []string // proxies whose X-Forwarded-For is believed; HTTP only
 
+	// ClientHeader is the header whose last address is the client's, if a trusted proxy sends it.
+	// Without it, the client is the last address in X-Forwarded-For that is not trusted.
+	ClientHeader string
+
 	ProxyProtocol []string // proxies whose connections begin with a PROXY header; names of lists
 
 	Passages  []*Passage // first match wins, before TLS ends and before Routes
@@ -246,6 +250,8 @@ type HeaderEdits struct {
 	AddText []HeaderText
 
 	Replace []HeaderReplace // of the values that came; one after the other
+
+	NotOnErrors []string // These headers are neither set nor added in answers with a status from 400.
 }
 
 // HeaderReplace has another text in the place of what an expression matches in the value of a field.
@@ -294,9 +300,10 @@ type Route struct {
 	Priority  int       // in the queue of its backend: the lowest goes first
 	Bandwidth Bandwidth // of each request
 
-	NoTraces         bool // traces = false: keeps its requests out of traces
-	Internal         bool // Only X-Accel-Redirect leads to it. Clients get 404.
-	NeedsCertificate bool // client_certificate = true: clients that have shown none are refused
+	NoTraces         bool  // traces = false: keeps its requests out of traces
+	MaxBody          int64 // It replaces the frontend's limit. 0 keeps that limit, and AnyBody lifts it.
+	Internal         bool  // Only X-Accel-Redirect leads to it. Clients get 404.
+	NeedsCertificate bool  // client_certificate = true: clients that have shown none are refused
 
 	Compression *Compression // the frontend's, unless the route has its own; nil: none
 	Cache       *Cache       // the same
@@ -311,12 +318,16 @@ type Redirect struct {
 	Status   int // 301, 302, 303, 307, 308
 }
 
+// AnyBody is the MaxBody of a route that takes bodies of any size.
+const AnyBody = -1
+
 // Respond answers without a server.
 type Respond struct {
 	Status      int
 	Body        string
 	ContentType string
 	Delay       time.Duration // the client waits for it
+	Page        bool          // The page for the status is sent, if there is one.
 }
 
 // Backend returns the backend of that name, or nil.

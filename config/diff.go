@@ -199,6 +199,7 @@ func describeFrontend(f *Frontend) object {
 		{"timeouts headers", shortDuration(f.Timeouts.Headers)}, {"timeouts client", shortDuration(f.Timeouts.Client)},
 		{"timeouts idle", shortDuration(f.Timeouts.Idle)}, {"min_rate", describeMinRate(f)},
 		{"allow", strings.Join(f.Allow, ", ")}, {"deny", strings.Join(f.Deny, ", ")}, {"drop", f.Drop.String()}, {"trusted", strings.Join(f.Trusted, ", ")},
+		{"client_header", f.ClientHeader},
 		{"proxy_protocol", strings.Join(f.ProxyProtocol, ", ")},
 		{"log", yes(!f.NoLog)}, {"traces", noOrNothing(f.NoTraces)},
 	}}
@@ -228,6 +229,9 @@ func describeRoute(f *Frontend, r *Route) object {
 			}
 			action += fmt.Sprintf(" %s, %s", body, r.Respond.ContentType)
 		}
+		if r.Respond.Page {
+			action += " with its page"
+		}
 		if r.Respond.Delay > 0 {
 			action += " after " + shortDuration(r.Respond.Delay)
 		}
@@ -250,6 +254,7 @@ func describeRoute(f *Frontend, r *Route) object {
 		{"when", when}, {"client_certificate", yesOrNothing(r.NeedsCertificate)}, {"limit", strings.Join(r.Limits, ", ")}, {"action", action}, {"rewrite", r.Rewrite.String()}, {"auth", r.Auth}, {"pages", describePages(r.Pages)},
 		{"compression", describeCompression(r.Compression)}, {"cache", describeCache(r.Cache)}, {"priority", nonzero(r.Priority)},
 		{"bandwidth", r.Bandwidth.String()}, {"traces", noOrNothing(r.NoTraces)}, {"internal", yesOrNothing(r.Internal)},
+		{"max_body", describeMaxBody(r.MaxBody)},
 	}}
 	o.attrs = append(o.attrs, describeEdits(r.RequestHeaders, r.ResponseHeaders)...)
 	o.attrs = append(o.attrs, attribute{"server_cookies", describeServerCookies(r.ServerCookies)})
@@ -430,7 +435,8 @@ func describeEdits(request, response HeaderEdits) []attribute {
 			return strings.Join(all, ", ")
 		}
 		attrs = append(attrs, attribute{e.name + " set", list(e.Set, e.SetText)}, attribute{e.name + " add", list(e.Add, e.AddText)},
-			attribute{e.name + " remove", strings.Join(e.Remove, ", ")}, attribute{e.name + " replace", describeReplaces(e.Replace)})
+			attribute{e.name + " remove", strings.Join(e.Remove, ", ")}, attribute{e.name + " replace", describeReplaces(e.Replace)},
+			attribute{e.name + " not_on_errors", strings.Join(e.NotOnErrors, ", ")})
 	}
 	return attrs
 }

@@ -69,3 +69,13 @@ func describeLimit(l *Limit) object {
 		{"ipv6_prefix", strconv.Itoa(l.IPv6Prefix)}, {"size", strconv.Itoa(l.Size)},
 	}}
 }
+
+func describeMaxBody(size int64) string {
+	switch size {
+	case 0:
+		return ""
+	case AnyBody:
+		return "any size"
+	}
+	return sizeText(size)
+}

@@ -81,6 +81,7 @@ func (p *parser) frontend(c *hclsyntax.Block) {
 	if http {
 		p.minRate(b, &f.MinRate)
 		f.Trusted = p.lists(b, "trusted")
+		f.ClientHeader = p.clientHeader(b)
 		if e := b.attr("http2"); e != nil {
 			v, ok := p.boolean(e, `"http2"`)
 			f.NoHTTP2 = ok && !v
@@ -111,7 +112,7 @@ func (p *parser) frontend(c *hclsyntax.Block) {
 		}
 	} else {
 		p.tcpRoutes(b, f)
-		for _, word := range []string{"request_headers", "response_headers", "server_cookies", "page", "auth", "min_rate", "trusted", "keepalive_requests", "max_head", "max_headers", "max_streams", "max_body", "http2", "http3", "compression", "compression_types", "compression_minimum", "cache", "traces"} {
+		for _, word := range []string{"request_headers", "response_headers", "server_cookies", "page", "auth", "min_rate", "trusted", "client_header", "keepalive_requests", "max_head", "max_headers", "max_streams", "max_body", "http2", "http3", "compression", "compression_types", "compression_minimum", "cache", "traces"} {
 			b.misplaced(word, fmt.Sprintf("%q needs http, and %s is for tcp", word, b.what), "tcp connections are forwarded without changes")
 		}
 	}
@@ -252,4 +253,21 @@ func (p *parser) bindAddress(t text) (netip.Addr, bool) {
 		return a, true
 	}
 	return netip.Addr{}, false
+}
+
+// clientHeader reads the header in which trusted proxies name the client.
+func (p *parser) clientHeader(b *body) string {
+	e := b.attr("client_header")
+	if e == nil {
+		return ""
+	}
+	name, ok := p.str(e, `"client_header"`)
+	if !ok || !p.headerName(text{name, e.Range()}) {
+		return ""
+	}
+	if !b.has("trusted") {
+		p.errorf(b.nameRange("client_header"), `write trusted = "NAME", with a list of the proxies`,
+			`"client_header" needs proxies that may send it`)
+	}
+	return name
 }

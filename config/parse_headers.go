@@ -2,6 +2,7 @@ package config
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/hashicorp/hcl/v2"
@@ -38,7 +39,45 @@ func (p *parser) headerEdits(b *body, name string) HeaderEdits {
 			}
 		})
 	}
+	if name == "response_headers" {
+		h.NotOnErrors = p.notOnErrors(hb, &h)
+	}
 	hb.done()
+	return h
+}
+
+// notOnErrors reads which of the headers that h writes are left out of error answers.
+func (p *parser) notOnErrors(b *body, h *HeaderEdits) (names []string) {
+	e := b.attr("not_on_errors")
+	if e == nil {
+		return nil
+	}
+	for _, t := range p.strs(e, `"not_on_errors"`) {
+		one := *h
+		one.NotOnErrors = []string{t.string}
+		if left := one.OnErrors(); left.written() == h.written() {
+			p.errorf(t.rng, `name a header of "set" or "add"`, "this block does not write %q", t.string)
+		}
+		names = append(names, t.string)
+	}
+	return names
+}
+
+func (h *HeaderEdits) written() int {
+	return len(h.Set) + len(h.Add) + len(h.SetText) + len(h.AddText)
+}
+
+// OnErrors returns the edits that apply to answers with a status from 400.
+func (h HeaderEdits) OnErrors() HeaderEdits {
+	named := func(name string) bool {
+		return slices.ContainsFunc(h.NotOnErrors, func(n string) bool { return strings.EqualFold(n, name) })
+	}
+	for _, all := range []*[]Header{&h.Set, &h.Add} {
+		*all = slices.DeleteFunc(slices.Clone(*all), func(f Header) bool { return named(f.Name) })
+	}
+	for _, all := range []*[]HeaderText{&h.SetText, &h.AddText} {
+		*all = slices.DeleteFunc(slices.Clone(*all), func(f HeaderText) bool { return named(f.Name) })
+	}
 	return h
 }
 

@@ -71,6 +71,11 @@ func (p *parser) route(f *Frontend, c *hclsyntax.Block, names map[string]hcl.Ran
 	b.misplaced("list", "a route has no list", `write when = in_list(client, "NAME")`)
 	r.Rewrite = p.rewrite(b)
 	r.Internal = p.internal(b, r)
+	if e := b.attr("max_body"); e != nil {
+		if n, ok := p.size(e, `"max_body"`, 0, 1<<50); ok {
+			r.MaxBody = cmp.Or(n, AnyBody)
+		}
+	}
 	b.misplaced("timeouts", `"timeouts" cannot be set for a route`, "set them in the frontend or in the backend")
 	b.done()
 	f.Routes = append(f.Routes, r)
@@ -407,6 +412,12 @@ func (p *parser) respond(b *body) (*Respond, *Text) {
 		}
 		if r.Body != "" {
 			r.ContentType = "text/plain; charset=utf-8"
+		}
+	}
+	if e := b.attr("page"); e != nil {
+		r.Page, _ = p.boolean(e, `"page"`)
+		if r.Page && r.Status != 0 && r.Status < 400 {
+			p.errorf(e.Range(), "delete this line", "pages are for errors, and %d is none", r.Status)
 		}
 	}
 	r.Delay = p.delay(b)

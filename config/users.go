@@ -1,16 +1,15 @@
 package config
 
 import (
-	"encoding/base64"
 	"fmt"
 	"hash/crc32"
-	"regexp"
 	"strings"
 	"unicode"
 
 	"github.com/hashicorp/hcl/v2/hclsyntax"
 
 	"github.com/skeinlb/skein/internal/limits"
+	"github.com/skeinlb/skein/internal/password"
 )
 
 // Userlist is who may log in with a name and a password (basic authentication, RFC 7617).
@@ -21,13 +20,10 @@ type Userlist struct {
 	Pos   Pos
 }
 
-// User is a name with the hash of a password: bcrypt ("$2y$..."), or SHA-1 as htpasswd writes it ("{SHA}...").
+// User is a name with the hash of a password, in a form that htpasswd or crypt(3) writes.
 type User struct{ Name, Hash string }
 
-const (
-	maxUsers  = limits.UserlistUsers
-	maxBcrypt = "12" // the cost up to which a password can be checked while somebody waits: a quarter of a second
-)
+const maxUsers = limits.UserlistUsers
 
 // noUsers is the word for a route that everybody may use.
 const noUsers = "none"
@@ -104,8 +100,6 @@ func (p *parser) users(e hclsyntax.Expression) (all []login) {
 	return all
 }
 
-var bcryptHash = regexp.MustCompile(`^\$2[aby]\$(\d\d)\$[./A-Za-z0-9]{53}$`)
-
 // passwordHash checks that t is a hash of a kind that is known.
 func (p *parser) passwordHash(t text) bool {
 	wrong, hint := hashWrong(t.string)
@@ -117,25 +111,10 @@ func (p *parser) passwordHash(t text) bool {
 
 // hashWrong says why something is no hash of a kind that is known; "": it is one. It shows none: a password may have been written in its place.
 func hashWrong(hash string) (wrong, hint string) {
-	const make = "make one with `htpasswd -nB NAME`"
-	if m := bcryptHash.FindStringSubmatch(hash); m != nil {
-		if m[1] > maxBcrypt {
-			return fmt.Sprintf("a hash of cost %s takes too long to check", m[1]), fmt.Sprintf("make one with `htpasswd -nB -C %s NAME`", maxBcrypt)
-		}
-		return "", ""
+	if err := password.Check(hash); err != nil {
+		return err.Error(), "make one with `htpasswd -nB -C 10 NAME`"
 	}
-	if sum, ok := strings.CutPrefix(hash, "{SHA}"); ok {
-		if b, err := base64.StdEncoding.DecodeString(sum); err == nil && len(b) == 20 {
-			return "", ""
-		}
-	}
-	switch {
-	case strings.HasPrefix(hash, "$apr1$"), strings.HasPrefix(hash, "$1$"):
-		return "MD5 hashes do not protect passwords any more", make
-	case strings.HasPrefix(hash, "$5$"), strings.HasPrefix(hash, "$6$"):
-		return "of the hashes of crypt(3), only bcrypt is supported", make
-	}
-	return "this is not the hash of a password", make
+	return "", ""
 }
 
 // auth reads who may come.

@@ -224,6 +224,24 @@ func TestAFileKeepsTheGuardOfItsOwnName(t *testing.T) {
 		{"/", nil, "200 ran /index.php"},
 		{"/blog/hello/", nil, "200 ran /index.php"},
 		{"/blog/hello?do=erase", nil, "403"},
+		{"/blog/hello?do%00x=erase", nil, "403"},
+	})
+}
+
+func TestAGuardSeesTheDecodedQuery(t *testing.T) {
+	probeEveryVersion(t, `
+		route "debug" {
+			when = starts_with(uri, "/find?debug=")
+			`+denied+`
+		}
+		route "trace" {
+			when = matches(uri, "[?&]trace=a b")
+			`+denied+`
+		}
+		route "open" { backend = "b" }`, "", targetEcho(t), []probe{
+		{"/find?q=%64ebug", nil, "200"},
+		{"/find?%64ebug=1", nil, "403"},
+		{"/find?x=1&tr%61ce=a+b", nil, "403"},
 	})
 }
 

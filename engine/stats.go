@@ -80,6 +80,14 @@ type LoopStats struct {
 	Busy       time.Duration
 }
 
+// Clients returns the number of open client connections.
+func (e *Engine) Clients() (open int64) {
+	for _, w := range e.workers {
+		open += w.Connections()
+	}
+	return open
+}
+
 // Stats returns what has been counted. The numbers are right one by one; they are not of one instant.
 func (e *Engine) Stats() Stats {
 	p := e.plan.Load()

@@ -1,6 +1,8 @@
 package plan
 
 import (
+	"slices"
+
 	"github.com/skeinlb/skein/config"
 	"github.com/skeinlb/skein/engine/h1"
 	"github.com/skeinlb/skein/internal/escape"
@@ -38,6 +40,37 @@ type Action struct {
 
 	Compression *Compression // of what servers answer; nil: none
 	Cache       *Cache       // the same
+
+	MaxBody int64 // It replaces the frontend's limit, as in config.Route.
+
+	onErrors *errorEdits // It is nil where errors get the same edits as other answers.
+}
+
+// errorEdits take the place of Response and ResponseLines in answers with a status from 400.
+type errorEdits struct {
+	edits *h1.Edits
+	lines *Lines
+}
+
+// editResponses sets what a changes in the heads of answers, in the order of all.
+func (a *Action) editResponses(all ...config.HeaderEdits) {
+	a.Response = h1.CompileEdits(all...)
+	if !slices.ContainsFunc(all, func(e config.HeaderEdits) bool { return e.NotOnErrors != nil }) {
+		return
+	}
+	fewer := make([]config.HeaderEdits, len(all))
+	for i, e := range all {
+		fewer[i] = e.OnErrors()
+	}
+	a.onErrors = &errorEdits{edits: h1.CompileEdits(fewer...)}
+}
+
+// ResponseEdits returns the edits of an answer with that status, and the lines that they add.
+func (a *Action) ResponseEdits(status int) (*h1.Edits, *Lines) {
+	if status >= 400 && a.onErrors != nil {
+		return a.onErrors.edits, a.onErrors.lines
+	}
+	return a.Response, a.ResponseLines
 }
 
 // compileTexts compiles the texts of a, whose edits are there.
@@ -50,8 +83,11 @@ func (a *Action) compileTexts() error {
 	if a.ResponseLines, err = compileLines(a.Response, v); err != nil {
 		return err
 	}
+	if a.onErrors != nil {
+		a.onErrors.lines, err = compileLines(a.onErrors.edits, v)
+	}
 	a.keep(v)
-	return nil
+	return err
 }
 
 // changes compiles what becomes of fields from clients and servers.
@@ -79,18 +115,19 @@ func (a *Action) keep(v *Values) {
 }
 
 // fixed are the edits of a's replies that can be made once for all requests.
-func (a *Action) fixed() *h1.Edits {
-	if a.ResponseLines != nil {
+func (a *Action) fixed(status int) *h1.Edits {
+	edits, lines := a.ResponseEdits(status)
+	if lines != nil {
 		return nil
 	}
-	return a.Response
+	return edits
 }
 
 // redirect compiles a reply that sends a client elsewhere.
 func (a *Action) redirect(c *config.Route) error {
 	if c.Location == nil {
 		var err error
-		a.Reply, err = newRedirect(c.Redirect, a.fixed())
+		a.Reply, err = newRedirect(c.Redirect, a.fixed(c.Redirect.Status))
 		return err
 	}
 	v := a.values()
@@ -104,14 +141,14 @@ func (a *Action) redirect(c *config.Route) error {
 func (a *Action) respond(c *config.Route) error {
 	if c.Body == nil {
 		var err error
-		if a.Reply, err = newRespond(c.Respond, a.fixed()); err == nil {
-			a.Reply.Delay = c.Respond.Delay
+		if a.Reply, err = newRespond(c.Respond, a.fixed(c.Respond.Status)); err == nil {
+			a.Reply.Delay, a.Reply.Error = c.Respond.Delay, c.Respond.Page
 		}
 		return err
 	}
 	v := a.values()
 	t, err := compileText(c.Body, v, escape.OfTypes(c.Respond.ContentType, c.Body.OtherTypes...))
-	a.Reply = &Reply{Status: c.Respond.Status, Delay: c.Respond.Delay, text: t, contentType: []byte(c.Respond.ContentType)}
+	a.Reply = &Reply{Status: c.Respond.Status, Delay: c.Respond.Delay, Error: c.Respond.Page, text: t, contentType: []byte(c.Respond.ContentType)}
 	a.keep(v)
 	return err
 }

@@ -221,8 +221,9 @@ func (p *Plan) compileFrontend(c *config.Frontend) (f *Frontend, errs []error) {
 	if err := checkEdits(c.RequestHeaders, c.ResponseHeaders); err != nil {
 		return nil, append(errs, err)
 	}
-	response := h1.CompileEdits(foreign(c), c.ResponseHeaders)
-	f.fallback = &Action{Name: "default", Backend: f.Backend, Request: h1.CompileEdits(c.RequestHeaders), Response: response}
+	f.clientHeader = strings.ToLower(c.ClientHeader)
+	f.fallback = &Action{Name: "default", Backend: f.Backend, Request: h1.CompileEdits(c.RequestHeaders)}
+	f.fallback.editResponses(foreign(c), c.ResponseHeaders)
 	f.fallback.Users, f.fallback.Asks, f.fallback.Compression = p.users[c.Auth], p.asks[c.Auth], compileCompression(c.Compression)
 	f.fallback.Bandwidth = f.Bandwidth
 	f.fallback.Cache, f.fallback.Priority = compileCache(c.Cache, c.Name, ""), f.Priority
@@ -239,10 +240,11 @@ func (p *Plan) compileFrontend(c *config.Frontend) (f *Frontend, errs []error) {
 	}
 	text := "text/plain; charset=utf-8"
 	fixed := func(name string, status int, fields, body string) *Action {
-		a := &Action{Name: name, Response: response}
+		a := &Action{Name: name}
+		a.editResponses(foreign(c), c.ResponseHeaders)
 		err := errors.Join(a.compileTexts(), a.compilePages(p, c.Pages))
 		if err == nil {
-			a.Reply, err = newReply(status, fields, text, body, a.fixed())
+			a.Reply, err = newReply(status, fields, text, body, a.fixed(status))
 		}
 		if err != nil {
 			errs = append(errs, err)
@@ -320,7 +322,7 @@ func (p *Plan) compileRoute(f *config.Frontend, c *config.Route) (route, error) 
 	a := &Action{
 		Name:             c.Name,
 		Request:          h1.CompileEdits(f.RequestHeaders, c.RequestHeaders),
-		Response:         h1.CompileEdits(foreign(f), f.ResponseHeaders, c.ResponseHeaders),
+		MaxBody:          c.MaxBody,
 		Limits:           p.bounds(c.Limits),
 		NeedsCertificate: c.NeedsCertificate,
 		Untraced:         c.NoTraces,
@@ -331,6 +333,7 @@ func (p *Plan) compileRoute(f *config.Frontend, c *config.Route) (route, error) 
 		Priority:         int16(c.Priority),
 		Bandwidth:        compileBandwidth(c.Bandwidth, slices.Concat(p.bounds(f.Limits), p.bounds(c.Limits))),
 	}
+	a.editResponses(foreign(f), f.ResponseHeaders, c.ResponseHeaders)
 	if err = errors.Join(a.compileTexts(), a.compilePages(p, slices.Concat(c.Pages, f.Pages))); err != nil {
 		return route{}, err
 	}

@@ -70,6 +70,8 @@ func compileCond(c *config.Cond, in *Plan) (test, error) {
 	case config.StartsWith:
 		prefix := text(c.Value)
 		return compare(c.Left, func(v []byte) bool { return len(v) >= len(prefix) && string(v[:len(prefix)]) == prefix })
+	case config.Present:
+		return compare(c.Left, func(v []byte) bool { return v != nil })
 	case config.Matches:
 		return compare(c.Left, c.Regex.Match)
 	case config.InCIDR:
@@ -82,6 +84,21 @@ func compileCond(c *config.Cond, in *Plan) (test, error) {
 func compare(o config.Operand, is func([]byte) bool) (test, error) {
 	v, err := compileOperand(o)
 	n := nameOf(o)
+	if o.Field == config.FieldURI {
+		return func(s *Scratch) bool {
+			if is(v(s)) {
+				return true
+			}
+			if !s.choices.on {
+				return false
+			}
+			uri := s.values.DecodedURI(s.q, s.path)
+			if uri != nil && o.Lower {
+				uri = s.toLower(uri)
+			}
+			return uri != nil && is(uri) && s.choices.either(lenientParser)
+		}, err
+	}
 	if n.Source == 0 {
 		return func(s *Scratch) bool { return is(v(s)) }, err
 	}
@@ -179,6 +196,8 @@ func compileOperand(o config.Operand) (value, error) {
 		v = func(s *Scratch) []byte { return s.host }
 	case config.FieldPath:
 		v = func(s *Scratch) []byte { return s.path }
+	case config.FieldRawPath:
+		v = func(s *Scratch) []byte { return s.rawPath }
 	case config.FieldURI:
 		v = (*Scratch).uri
 	case config.FieldHeader, config.FieldQuery, config.FieldCookie:

@@ -36,8 +36,9 @@ type Frontend struct {
 
 	UsesDestination bool // a route has a condition on it; to find it out takes a system call
 
-	Trusted []*List // proxies whose X-Forwarded-For is believed
-	Proxies []*List // proxies whose connections begin with a PROXY header
+	Trusted      []*List // proxies whose X-Forwarded-For is believed
+	clientHeader string  // It is in lower case, or empty.
+	Proxies      []*List // proxies whose connections begin with a PROXY header
 
 	Passages *Passages // before TLS ends, or instead of it; nil: none
 
@@ -65,18 +66,19 @@ type Frontend struct {
 
 // Scratch is a loop's working space for Route. Its zero value is ready.
 type Scratch struct {
-	q      *h1.Request
-	client netip.Addr
-	SNI    string // the name that the client asked for in TLS, in lower case; set before Route, as the two below
-	Scheme string // "http" or "https"
-	Port   uint16 // that the client connected to
-	host   []byte // the request's host in lower case, without the dot of the root
-	path   []byte // the request's as servers will read it: routes and conditions judge that
-	room   []byte // for path
-	query  []byte // room for a decoded query parameter
-	lower  []byte // room for a value in lower case
-	names  [256]byte
-	found  [][]int32 // lists of routes, see index
+	q       *h1.Request
+	rawPath []byte
+	client  netip.Addr
+	SNI     string // the name that the client asked for in TLS, in lower case; set before Route, as the two below
+	Scheme  string // "http" or "https"
+	Port    uint16 // that the client connected to
+	host    []byte // the request's host in lower case, without the dot of the root
+	path    []byte // the request's as servers will read it: routes and conditions judge that
+	room    []byte // for path
+	query   []byte // room for a decoded query parameter
+	lower   []byte // room for a value in lower case
+	names   [256]byte
+	found   [][]int32 // lists of routes, see index
 
 	Destination netip.Addr // that the client connected to; set before Route if the frontend UsesDestination
 
@@ -123,6 +125,7 @@ func (f *Frontend) Route(q *h1.Request, client netip.Addr, s *Scratch) *Action {
 	}
 	s.q, s.client = q, client.Unmap()
 	s.setHost(q)
+	s.rawPath = q.Path
 	if s.path = h1.PlainPath(q.Path, s.room); len(s.path) > 0 && len(q.Path) > 0 && &s.path[0] != &q.Path[0] {
 		s.room = s.path
 	}
@@ -167,5 +170,5 @@ func (s *Scratch) setHost(q *h1.Request) {
 			s.host[i] = c | 0x20
 		}
 	}
-	s.host = bytes.TrimSuffix(s.host, []byte{'.'})
+	s.host = bytes.TrimRight(s.host, ".")
 }

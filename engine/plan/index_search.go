@@ -85,7 +85,9 @@ func (x *literalSearch) find(s *Scratch, path []byte) {
 	case config.FieldPath:
 		few = x.scan(s, from, path)
 	case config.FieldURI:
-		few = x.scan(s, from, s.uri())
+		if few = x.scan(s, from, s.uri()); few && s.choices.on {
+			few = x.scan(s, from, s.values.DecodedURI(s.q, s.path))
+		}
 	case config.FieldHost:
 		few = x.scan(s, from, s.host)
 	default:

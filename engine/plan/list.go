@@ -1,6 +1,8 @@
 package plan
 
 import (
+	"bytes"
+	"cmp"
 	"net/netip"
 	"sync/atomic"
 
@@ -117,6 +119,9 @@ func (f *Frontend) Client(q *h1.Request, peer netip.Addr) netip.Addr {
 	if !f.Trusts(peer) {
 		return client
 	}
+	if f.clientHeader != "" {
+		return lastAddress(q, f.clientHeader, peer)
+	}
 	q.ForwardedFor(func(text []byte) bool {
 		a := parseHop(text)
 		if hops++; !a.IsValid() || hops > maxHops {
@@ -126,6 +131,17 @@ func (f *Frontend) Client(q *h1.Request, peer netip.Addr) netip.Addr {
 		return contains(f.Trusted, a)
 	})
 	return client
+}
+
+// lastAddress returns the address at the end of the headers with that name, or else peer.
+func lastAddress(q *h1.Request, name string, peer netip.Addr) netip.Addr {
+	for i := len(q.Fields) - 1; i >= 0; i-- {
+		if field := &q.Fields[i]; field.Is(name) {
+			last := field.Value[bytes.LastIndexByte(field.Value, ',')+1:]
+			return cmp.Or(parseHop(bytes.Trim(last, " \t")), peer)
+		}
+	}
+	return peer
 }
 
 // parseHop reads an address as X-Forwarded-For has them, with or without a port. IPv4 is read here, since netip.ParseAddr wants a

@@ -10,10 +10,9 @@ import (
 	"maps"
 	"strings"
 
-	"golang.org/x/crypto/bcrypt"
-
 	"github.com/skeinlb/skein/config"
 	"github.com/skeinlb/skein/engine/h1"
+	"github.com/skeinlb/skein/internal/password"
 )
 
 const (
@@ -126,9 +125,9 @@ func AppendUser(dst []byte, q *h1.Request) []byte {
 	return out[:len(dst)+colon]
 }
 
-// Check says whether the password is right. It takes up to a quarter of a second.
+// Check says whether the password is right. It takes too long for an event loop.
 func (c *Credentials) Check() bool {
-	return bcrypt.CompareHashAndPassword([]byte(c.hash), []byte(c.password)) == nil && c.named
+	return password.Matches(c.hash, c.password) && c.named
 }
 
 // Remember has a loop know credentials that were right.

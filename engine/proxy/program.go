@@ -240,6 +240,8 @@ func (p *program) Write(piece exchange.Piece) bool {
 func (p *program) Resume() {
 	x, w, turn := p.s.x, p.s.w, p.turn
 	switch {
+	case p.s.state != serverProgram: // It still connects, and its fields are of an earlier request.
+		return
 	case p.looking:
 		return
 	case p.own && p.barred:

@@ -90,7 +90,7 @@ func (p *Place) Append(dst, v []byte) []byte {
 	case p.afterHost && (len(v) > 0 && v[0] != '/' && v[0] != '?' || len(v) == 0 && p.valueIsNext):
 		dst = append(dst, '/')
 	case p.webScheme:
-		if scheme, _, ok := bytes.Cut(v, []byte{':'}); ok && bytes.IndexAny(scheme, "/?#") < 0 && string(scheme) != "http" && string(scheme) != "https" {
+		if scheme, _, ok := bytes.Cut(v, []byte{':'}); ok && !bytes.ContainsAny(scheme, "/?#") && string(scheme) != "http" && string(scheme) != "https" {
 			dst = append(dst, "./"...)
 		}
 	case p.atRoot != 0:

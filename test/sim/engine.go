@@ -57,7 +57,9 @@ func (e *engine) refuse(err error) {
 
 func (e *engine) Check(*config.Config) error    { return nil }
 func (e *engine) SetHealth([]data.ServerHealth) {}
-func (e *engine) Stats() data.Stats             { return data.Stats{} }
+func (*engine) Clients() int64                  { return 0 }
+
+func (e *engine) Stats() data.Stats { return data.Stats{} }
 func (e *engine) SetCertificates(certs []*data.Certificate) error {
 	e.mu.Lock()
 	defer e.mu.Unlock()

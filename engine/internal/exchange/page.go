@@ -246,13 +246,13 @@ func (x *Exchange) reply(r *plan.Reply) {
 func (x *Exchange) replyNow(r *plan.Reply) {
 	if r.Error {
 		if p := x.action.PageFor(r.Status, false); p != nil {
-			x.show(p, r.Status, x.edits(x.action.Response, x.action.ResponseLines))
+			x.show(p, r.Status, x.edits(x.action.ResponseEdits(r.Status)))
 			return
 		}
 	}
 	var edits *message.Edits // r has them, but where they are others for each request
-	if x.action.ResponseLines != nil || r.Varies() {
-		edits = x.edits(x.action.Response, x.action.ResponseLines)
+	if own, lines := x.action.ResponseEdits(r.Status); lines != nil || r.Varies() {
+		edits = x.edits(own, lines)
 	}
 	if !r.Varies() {
 		x.answerHere(r.Head(x.head), edits, r.Body, true)

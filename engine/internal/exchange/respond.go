@@ -36,7 +36,7 @@ func (x *Exchange) Respond(p *message.Response, more bool) bool {
 		if page := x.action.PageFor(p.Status, x.backend.Files == nil); page != nil { // what files answer is our own
 			x.rec.server.Status[min(p.Status/100, 5)].Inc()
 			x.ForgetRequest()
-			x.show(page, p.Status, x.edits(x.action.Response, x.action.ResponseLines))
+			x.show(page, p.Status, x.edits(x.action.ResponseEdits(p.Status)))
 			return false
 		}
 	}
@@ -106,7 +106,7 @@ func (x *Exchange) give(p *message.Response, cookie []byte, more bool) bool {
 	if p.Status == 304 && x.Own() {
 		p.Length = -1 // It was there for compresses.
 	}
-	if !x.from.Head(p, x.edits(x.action.Response, x.action.ResponseLines), cookie, more) {
+	if !x.from.Head(p, x.edits(x.action.ResponseEdits(p.Status)), cookie, more) {
 		return false
 	}
 	if slowed {

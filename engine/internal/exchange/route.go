@@ -34,7 +34,7 @@ func (x *Exchange) Begin(q *message.Request, first int64, n int) {
 	if x.chooseEncoding(q); x.Front.Compresses {
 		x.restoreTags(q)
 	}
-	most := x.Front.Caps.Body
+	most := x.maxBody()
 	switch {
 	case x.action == &againWithTLS:
 		x.sendToHTTPS(q)

@@ -77,12 +77,20 @@ func (x *Exchange) Uploaded(n int64, last bool) bool {
 	if x.braked {
 		x.brake.request.Spend(int(n))
 	}
-	if most := x.Front.Caps.Body; most > 0 && x.uploaded > most {
+	if most := x.maxBody(); most > 0 && x.uploaded > most {
 		x.bodyTooLarge()
 		return false
 	}
 	x.whole = last
 	return true
+}
+
+// maxBody returns the size that the body of the request may have. Below 1 there is no limit.
+func (x *Exchange) maxBody() int64 {
+	if x.action != nil && x.action.MaxBody != 0 {
+		return x.action.MaxBody
+	}
+	return x.Front.Caps.Body
 }
 
 // Aborts says that the exchange is over when its client ends its direction: its backend wants that, and the client has sent all and got nothing.

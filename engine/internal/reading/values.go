@@ -115,6 +115,20 @@ func (v *Values) Lenient(q *h1.Request, n Name, match func([]byte) bool) bool {
 	return false
 }
 
+// DecodedURI returns a path with the decoded query of q, or nil if the query has no escapes.
+func (v *Values) DecodedURI(q *h1.Request, path []byte) []byte {
+	if !HasEscapes(q.Query) {
+		return nil
+	}
+	v.value = append(append(append(v.value[:0], path...), '?'), decoded(&v.key, q.Query, true)...)
+	return v.value
+}
+
+// HasEscapes reports whether decoding may change a query.
+func HasEscapes(query []byte) bool {
+	return bytes.IndexByte(query, '%') >= 0 || bytes.IndexByte(query, '+') >= 0
+}
+
 // pairs yields the "name=value" parts of the query or of the cookies. With lenient, it also splits
 // a query at ";" and cookies at ",".
 func pairs(q *h1.Request, source Source, lenient bool) func(func([]byte) bool) {
@@ -148,6 +162,7 @@ func split(list []byte, separator, other byte, lenient bool, yield func([]byte) 
 // foldsTo reports whether a framework can take key for name. ASP.NET ignores case. PHP ignores
 // leading blanks and writes "_" for blanks and dots. PHP and Rails read "a[]" as a list named "a".
 func foldsTo(key []byte, name string) bool {
+	key, _, _ = bytes.Cut(key, []byte{0}) // PHP ends a name there.
 	key = bytes.Trim(key, " \t")
 	if len(key) < len(name) || len(key) > len(name) && key[len(name)] != '[' {
 		return false
@@ -173,7 +188,7 @@ func fold(c byte) byte {
 // decoded returns b without escapes, and with blanks for "+" if plus is set. It writes to *room if
 // that differs from b.
 func decoded(room *[]byte, b []byte, plus bool) []byte {
-	if bytes.IndexByte(b, '%') < 0 && bytes.IndexByte(b, '+') < 0 {
+	if !HasEscapes(b) {
 		return b
 	}
 	out := (*room)[:0]

@@ -33,6 +33,7 @@ type Engine interface {
 	SetList(name string, entries []config.ListEntry)
 	SetMap(name string, entries []config.MapEntry)
 	Stats() engine.Stats
+	Clients() int64
 	Problems() engine.Stats
 	Leave([]netip.Addr)
 	Drain(context.Context) error

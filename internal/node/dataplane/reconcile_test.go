@@ -73,6 +73,7 @@ func (e *recorder) SetList(name string, l []config.ListEntry) { e.record("list %
 func (e *recorder) SetMap(name string, m []config.MapEntry)   { e.record("map %s %d", name, len(m)) }
 func (e *recorder) SetHealth([]engine.ServerHealth)           { e.record("health") }
 func (e *recorder) Stats() engine.Stats                       { return engine.Stats{} }
+func (e *recorder) Clients() int64                            { return 0 }
 
 // site is a configuration with a list, a map, and a header that identifies it.
 func site(t *testing.T, header string) *config.Config {

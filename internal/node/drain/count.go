@@ -38,7 +38,7 @@ func (d *Drainer) drainParked(ctx context.Context) {
 		view := d.Views.Get()
 		d.Engine.Leave(parkedAddrs(view, guard))
 		begin := time.Now()
-		if len(before) > 0 || len(guard.Parked) > 0 || !sameParked(counted, guard) || begin.Sub(last) >= idleCountEvery || d.clients() > 0 {
+		if len(before) > 0 || len(guard.Parked) > 0 || !sameParked(counted, guard) || begin.Sub(last) >= idleCountEvery || d.Engine.Clients() > 0 {
 			now := d.count(view, guard)
 			d.longLived.Set(longLived(before, now))
 			before, counted, last = now, guard, begin
@@ -79,14 +79,6 @@ func (d *Drainer) drainParked(ctx context.Context) {
 			}
 		}
 	}
-}
-
-// clients returns the number of client connections in the engine.
-func (d *Drainer) clients() (open int64) {
-	for _, l := range d.Engine.Stats().Loops {
-		open += int64(l.Clients)
-	}
-	return open
 }
 
 // resets has the epoch at which the connections of each lost VIP were reset.

@@ -31,7 +31,7 @@ type Guard interface {
 // Engine serves the connections. *engine.Engine is one.
 type Engine interface {
 	Leave([]netip.Addr)
-	Stats() engine.Stats
+	Clients() int64
 }
 
 // http3Engine is an engine with HTTP/3. The kernel does not list those connections.

@@ -256,13 +256,15 @@ func (*noGuard) Close()                           {}
 // noEngine carries no traffic: what loops would call, the benchmark calls.
 type noEngine struct{}
 
-func (noEngine) Run(ctx context.Context) error               { <-ctx.Done(); return nil }
-func (noEngine) Apply(*config.Config) error                  { return nil }
-func (noEngine) Check(*config.Config) error                  { return nil }
-func (noEngine) SetHealth([]engine.ServerHealth)             {}
-func (noEngine) SetAdmins([]engine.ServerAdmin)              {}
-func (noEngine) SetList(string, []config.ListEntry)          {}
-func (noEngine) SetMap(string, []config.MapEntry)            {}
+func (noEngine) Run(ctx context.Context) error      { <-ctx.Done(); return nil }
+func (noEngine) Apply(*config.Config) error         { return nil }
+func (noEngine) Check(*config.Config) error         { return nil }
+func (noEngine) SetHealth([]engine.ServerHealth)    {}
+func (noEngine) SetAdmins([]engine.ServerAdmin)     {}
+func (noEngine) SetList(string, []config.ListEntry) {}
+func (noEngine) SetMap(string, []config.MapEntry)   {}
+func (noEngine) Clients() int64                     { return 0 }
+
 func (noEngine) Stats() engine.Stats                         { return engine.Stats{} }
 func (noEngine) Problems() engine.Stats                      { return engine.Stats{} }
 func (noEngine) SetCertificates([]*engine.Certificate) error { return nil }
