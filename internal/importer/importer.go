@@ -54,6 +54,7 @@ func Import(files []File, opts Options) (*Result, error) {
 	d := &draft.Draft{}
 	res := &Result{Programs: map[string]Program{}}
 	texts := map[Program][]draft.File{}
+	opts = fromCopy(files, opts)
 	read := opts.Read
 	opts.Read = func(path string) ([]byte, error) {
 		b, err := read(path)
@@ -76,6 +77,7 @@ func Import(files []File, opts Options) (*Result, error) {
 			r.read(d, texts[r.program], opts)
 		}
 	}
+	d.JoinWildcards()
 	d.AtVIPs()
 	if !slices.ContainsFunc(d.Parts, func(p draft.Part) bool { _, block := p.(*draft.Block); return !block }) && !d.Notes.Has(draft.Decide) {
 		d.Notes.Add(draft.Note{Place: draft.Place{File: files[0].Name, Line: 1}, Kind: draft.Decide, What: files[0].Name, Why: "it has no frontend, server or virtual address",

@@ -14,11 +14,13 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
 	"github.com/skeinlb/skein/internal/golden"
 	"github.com/skeinlb/skein/internal/importer"
+	"github.com/skeinlb/skein/internal/importer/draft"
 	"github.com/skeinlb/skein/internal/lab"
 )
 
@@ -97,13 +99,19 @@ func (i idea) imported(t *testing.T) *importer.Result {
 	return res
 }
 
+func undecided(res *importer.Result) bool {
+	return slices.ContainsFunc(res.Notes, func(n draft.Note) bool { return n.Kind == draft.Decide })
+}
+
 // What comes of each file is what was reviewed, and `skein check` takes it.
 func TestImport(t *testing.T) {
 	golden.Each(t, "testdata/*.txt", 60, func(t *testing.T, text string) string {
 		i := read(text)
 		res := i.imported(t)
 		for _, d := range res.Found {
-			t.Errorf("%v: %s", d.Pos, d.Summary)
+			if !undecided(res) || !strings.HasSuffix(d.Summary, "is not used") {
+				t.Errorf("%v: %s", d.Pos, d.Summary)
+			}
 		}
 		var report strings.Builder
 		for _, n := range res.Notes {

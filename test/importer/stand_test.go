@@ -298,7 +298,10 @@ func (s *stand) ask(c *http.Client, line string) (string, error) {
 	}
 	for _, f := range fields {
 		name, value, _ := strings.Cut(f, ": ")
-		q.Header.Add(name, value)
+		if q.Header.Add(name, value); name == "Content-Length" {
+			q.ContentLength, _ = strconv.ParseInt(value, 10, 64)
+			q.Body = io.NopCloser(bytes.NewReader(make([]byte, q.ContentLength)))
+		}
 	}
 	resp, err := c.Do(q)
 	if err != nil {

@@ -81,7 +81,7 @@ func (c Change) valueOf(part string) (value string, changed, known bool) {
 		case i.Word == "host" && part == "host":
 			v, _, _ = strings.Cut(strings.ToLower(v), ":")
 			return v, true, constant
-		case i.Word != "host" && (part == "path" || part == "uri"):
+		case i.Word != "host" && (part == "path" || part == "uri" || part == "raw_path"):
 			v, _, _ = strings.Cut(v, "?")
 			return v, true, constant && part == "path"
 		}
@@ -109,6 +109,8 @@ func (h Headers) valueOf(name string) (value string, changed, known bool) {
 func (t test) holds(text string) bool {
 	return slices.ContainsFunc(t.values, func(v string) bool {
 		switch t.how {
+		case "present":
+			return text != ""
 		case "starts_with":
 			return strings.HasPrefix(text, v)
 		case "matches":

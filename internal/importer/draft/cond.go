@@ -58,6 +58,14 @@ func StartsWith(left string, values ...string) Cond {
 // Matches is true when one of the regular expressions matches somewhere in left.
 func Matches(left string, expressions ...string) Cond { return compare(left, "matches", expressions) }
 
+// Present is true when a request has a value, which may be empty if it is that of a name.
+func Present(left string) Cond {
+	if !strings.HasSuffix(left, `"]`) {
+		return Not(Equal(left, ""))
+	}
+	return compare(left, "present", []string{""})
+}
+
 // In is true when the client's address is in one of the networks.
 func In(networks ...string) Cond { return compare("client", "in_cidr", networks) }
 
@@ -255,6 +263,8 @@ func (t test) String() string {
 	switch {
 	case t.wild():
 		return t.below()
+	case t.how == "present":
+		return "present(" + t.left + ")"
 	case t.how == "has_servers":
 		return "has_servers(" + t.left + ", " + t.values[0] + ")"
 	case t.how == "in_cidr":

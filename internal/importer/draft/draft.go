@@ -105,6 +105,7 @@ type Backend struct {
 	Rest    Block
 	Servers []*Block
 	Rules   []Rule
+	Choices []Rule  // They lead some requests to the backend of one of its servers.
 	Files   bool    // Rest says that it answers from a directory
 	Closed  Respond // without servers: what is answered in their place
 }
@@ -138,6 +139,8 @@ type Respond struct {
 	Body        Text
 	ContentType string
 	Delay       time.Duration // after which it comes
+
+	page bool // The page for the status is shown.
 }
 
 // Drop ends a connection without an answer.
@@ -157,6 +160,8 @@ type Change struct {
 	Pages             []*Block // of the route
 	Bandwidth         []Item   // attributes of the block
 	Priority          *int     // in the queue of a backend; nil: nothing is said
+	MaxBody           string   // It is a size as the language writes it, or empty for any size.
+	Internal          bool     // Only X-Accel-Redirect leads to the route.
 }
 
 func (To) action()       {}

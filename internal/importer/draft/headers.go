@@ -19,6 +19,8 @@ type Headers struct {
 type Field struct {
 	Name  string
 	Value Text
+
+	NotOnErrors bool
 }
 
 // Replacement has With, in which $1 is a group, in the place of what an expression matches in the value of a field.
@@ -97,7 +99,22 @@ func (h Headers) add(b *Block, kind string) {
 	if len(h.Add) > 0 {
 		inner.Set("add", fields(together(h.Add)))
 	}
+	if names := h.notOnErrors(); names != nil {
+		inner.Set("not_on_errors", OneOrList(names))
+	}
 	b.Add(inner)
+}
+
+// notOnErrors returns the headers of which no value is for error answers.
+func (h Headers) notOnErrors() (names []string) {
+	all := concat(h.Set, h.Add)
+	always := slices.DeleteFunc(slices.Clone(all), func(f Field) bool { return f.NotOnErrors })
+	for i, f := range all {
+		if !has(always, f.Name) && !has(all[:i], f.Name) {
+			names = append(names, fieldName(f.Name))
+		}
+	}
+	return names
 }
 
 // replacements writes those of one header together.
@@ -144,7 +161,8 @@ func fieldName(s string) string { return strings.TrimRight(s, ": ") }
 
 // String tells headers apart.
 func (h Headers) String() string {
-	return strings.Join(h.Remove, ",") + " " + fields(h.Set) + " " + fields(h.Add) + " " + (Headers{Replace: h.Replace}).replaced()
+	return strings.Join(h.Remove, ",") + " " + fields(h.Set) + " " + fields(h.Add) + " " + (Headers{Replace: h.Replace}).replaced() +
+		strings.Join(h.notOnErrors(), ",")
 }
 
 func (h Headers) replaced() string {

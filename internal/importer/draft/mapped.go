@@ -66,7 +66,7 @@ func (m *Map) Leads(backend string) bool { return slices.Contains(m.backends(), 
 func (w *walker) plain(m *Map) bool {
 	return !slices.ContainsFunc(m.backends(), func(name string) bool {
 		b := w.backends[name]
-		return b != nil && (len(b.Rules) > 0 || len(b.Servers) == 0 && !b.Files)
+		return b != nil && (len(b.Rules)+len(b.Choices) > 0 || len(b.Servers) == 0 && !b.Files)
 	})
 }
 

@@ -1,6 +1,7 @@
 package draft
 
 import (
+	"cmp"
 	"slices"
 	"strconv"
 	"strings"
@@ -160,7 +161,7 @@ func (w *walker) end(r Rule, when Cond, done Change) {
 		return
 	}
 	if !isTo {
-		w.routes = append(w.routes, route{r.Above, r.Name, when, r.Do, Change{Response: done.Response, Limits: done.Limits, Auth: done.Auth, Pages: done.Pages}})
+		w.routes = append(w.routes, route{r.Above, r.Name, when, r.Do, Change{Response: done.Response, Limits: done.Limits, Auth: done.Auth, Pages: done.Pages, MaxBody: done.MaxBody}})
 		return
 	}
 	b := w.backends[to.Backend]
@@ -180,7 +181,7 @@ func (w *walker) end(r Rule, when Cond, done Change) {
 	from := len(w.routes)
 	answers := done.Response
 	done.Response = Headers{}
-	inner.walk(append(rules, Rule{Name: r.Name, Do: last}), when, done)
+	inner.walk(slices.Concat(rules, b.Choices, []Rule{{Name: r.Name, Do: last}}), when, done)
 	w.routes, w.full = inner.routes, w.full || inner.full
 	for i := range w.routes[from:] { // an answer comes by the backend first
 		c := &w.routes[from+i].change
@@ -194,6 +195,7 @@ func (w *walker) end(r Rule, when Cond, done Change) {
 func (c Change) and(more Change) Change {
 	out := Change{Request: c.Request.and(more.Request), Response: c.Response.and(more.Response), Limits: concat(c.Limits, more.Limits), Cookies: concat(c.Cookies, more.Cookies), Auth: c.Auth, Compression: c.Compression, Cache: c.Cache, Priority: c.Priority}
 	out.Pages = concat(c.Pages, more.Pages)
+	out.MaxBody, out.Internal = cmp.Or(more.MaxBody, c.MaxBody), c.Internal || more.Internal
 	if more.Priority != nil {
 		out.Priority = more.Priority
 	}
@@ -278,6 +280,24 @@ func commonItems(routes []route, of func(*Change) *[]Item) []Item {
 		*of(&routes[i].change) = nil
 	}
 	return first
+}
+
+// commonMaxBody takes out of routes the limit for bodies that most of them have.
+func commonMaxBody(routes []route) (usual string) {
+	count := map[string]int{}
+	for _, r := range routes {
+		if size := r.change.MaxBody; size != "" && !(Rule{Do: r.do}).refuses() {
+			if count[size]++; count[size] >= count[usual] {
+				usual = size
+			}
+		}
+	}
+	for i := range routes {
+		if r := &routes[i]; (Rule{Do: r.do}).refuses() || r.change.MaxBody == usual {
+			r.change.MaxBody = ""
+		}
+	}
+	return usual
 }
 
 // commonCache takes out of routes what is kept of the answers of all servers. Where that differs, a route without it needs no word.

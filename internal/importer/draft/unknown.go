@@ -1,7 +1,5 @@
 package draft
 
-import "slices"
-
 // This file is about rules that refuse clients by a condition of which a part cannot be converted. What they guard answers 503 until somebody decides.
 
 const unknown = "unknown"
@@ -11,21 +9,10 @@ func Unknown(words string) Cond { return Equal(unknown, words) }
 
 // Closed is the answer in the place of a guard that was not converted.
 func Closed(at Place, when Cond) Rule {
-	return Rule{Place: at, Name: "undecided", When: when, Do: Respond{Status: 503}}
-}
-
-// Guarded is true of every request that a rule with the condition c may refuse. It leaves out an alternative that picks some out of all requests by
-// nothing that is known, such as a list of robots: its scope would be the whole site.
-func (c Cond) Guarded() Cond {
-	var all []Cond
-	for _, a := range c.Alternatives() {
-		if wide := a.Widest(); !wide.IsAlways() || a.excepts(false) {
-			all = append(all, wide)
-		} else {
-			all = append(all, a.assuming(false))
-		}
+	if when.IsAlways() { // Without a condition, the routes behind it could not be written.
+		when = Matches("path", ".*")
 	}
-	return Or(all...)
+	return Rule{Place: at, Name: "undecided", When: when, Do: Respond{Status: 503}}
 }
 
 // Widest is true wherever c may be.
@@ -57,14 +44,6 @@ func (c Cond) lacking() bool {
 	return c.op == testing && (c.test.left == unknown || c.test.left == Authenticated || c.test.left == Answered)
 }
 
-// excepts reports whether c is true unless something unknown is, as a rule that refuses all but those on a list.
-func (c Cond) excepts(turned bool) bool {
-	if c.op == testing {
-		return turned && c.lacking()
-	}
-	return slices.ContainsFunc(c.args, func(a Cond) bool { return a.excepts(turned != (c.op == not)) })
-}
-
 // guards reports whether r keeps clients from something, and not only from too much of it.
 func (r Rule) guards() bool {
 	if c, is := r.Do.(Change); is {
@@ -81,11 +60,12 @@ func (w *walker) closes(r Rule, when Cond, done Change) bool {
 			return Unknown(t.String())
 		}
 		return t
-	})).Guarded()
+	})).Widest()
 	if c.IsNever() || c.contradicts() {
 		return false
 	}
 	w.note(r, Decide, "skein cannot compare what an earlier rule has changed; until you decide, the changed requests get 503", "write this rule for the request as the client sends it")
-	w.end(Closed(r.Place, c), c, done)
+	closed := Closed(r.Place, c)
+	w.end(closed, closed.When, done)
 	return true
 }

@@ -5,6 +5,8 @@ import (
 	"encoding/base64"
 	"slices"
 	"strings"
+
+	"github.com/skeinlb/skein/internal/password"
 )
 
 // Authenticated is the operand of a condition that a client has logged in with a userlist. No condition of the language can ask for it: `auth` does.
@@ -55,8 +57,9 @@ func Userlist(name, realm string, users []string) (b *Block, unusable []string) 
 	var good []string
 	for _, u := range users {
 		user, hash, ok := strings.Cut(u, ":")
-		if known := strings.HasPrefix(hash, "$2a$") || strings.HasPrefix(hash, "$2b$") || strings.HasPrefix(hash, "$2y$") || strings.HasPrefix(hash, "{SHA}"); ok && known {
-			good = append(good, u)
+		hash, _, _ = strings.Cut(hash, ":") // A comment may follow.
+		if ok && password.Check(hash) == nil {
+			good = append(good, user+":"+hash)
 		} else {
 			unusable = append(unusable, user)
 		}
@@ -73,8 +76,8 @@ func Userlist(name, realm string, users []string) (b *Block, unusable []string) 
 }
 
 // SHA is the hash of a password that was in the clear.
-func SHA(password string) string {
-	sum := sha1.Sum([]byte(password))
+func SHA(plain string) string {
+	sum := sha1.Sum([]byte(plain))
 	return "{SHA}" + base64.StdEncoding.EncodeToString(sum[:])
 }
 

@@ -128,6 +128,8 @@ func (d *Draft) frontend(f *Frontend, backends map[string]*Backend) (all []*Bloc
 	compression := commonItems(routes, func(c *Change) *[]Item { return &c.Compression })
 	bandwidth := commonItems(routes, func(c *Change) *[]Item { return &c.Bandwidth })
 	priority, cookies := commonPriority(routes), commonCookies(routes)
+	maxBody := commonMaxBody(routes)
+	d.showPages(f, routes)
 	var limits []string
 	if f.TCP { // what no route takes goes to the frontend's backend, by no route of its own
 		limits = commonLimits(routes)
@@ -149,6 +151,9 @@ func (d *Draft) frontend(f *Frontend, backends map[string]*Backend) (all []*Bloc
 		}
 		set.write(b, f.TCP, f.UDP)
 		b.Items = append(b.Items, f.Rest.Items...)
+		if maxBody != "" && maxBody != "0B" {
+			b.Set("max_body", Quote(maxBody))
+		}
 		if auth != "" {
 			b.Set("auth", Quote(auth))
 		}
@@ -180,6 +185,30 @@ func (d *Draft) frontend(f *Frontend, backends map[string]*Backend) (all []*Bloc
 	return all
 }
 
+// showPages has each answer without a text of its own show the page for its status, if there is one.
+func (d *Draft) showPages(f *Frontend, routes []route) {
+	items := f.Rest.Items
+	if d.Defaults != nil {
+		items = concat(items, d.Defaults.Rest.Items)
+	}
+	var shared []*Block
+	for _, i := range items {
+		if i.Block != nil && i.Block.Kind == "page" {
+			shared = append(shared, i.Block)
+		}
+	}
+	for i, r := range routes {
+		if do, answers := r.do.(Respond); answers && len(do.Body) == 0 {
+			do.page = slices.ContainsFunc(concat(shared, r.change.Pages), func(p *Block) bool {
+				return slices.ContainsFunc(p.Items, func(i Item) bool {
+					return i.Word == "status" && strings.Contains(i.Value, strconv.Itoa(do.Status))
+				})
+			})
+			routes[i].do = do
+		}
+	}
+}
+
 // writeRoutes writes the last one as the frontend's own backend where it is no more than that.
 func writeRoutes(b *Block, routes []route, tcp bool) {
 	for i, r := range routes {
@@ -193,7 +222,8 @@ func writeRoutes(b *Block, routes []route, tcp bool) {
 }
 
 func (c Change) empty() bool {
-	return c.Request.empty() && c.Response.empty() && len(c.Rewrite) == 0 && len(c.Limits) == 0 && len(c.Compression) == 0 && len(c.Cookies) == 0 && c.Cache == nil && c.Auth == "" && c.Priority == nil && len(c.Bandwidth) == 0 && len(c.Pages) == 0
+	return c.Request.empty() && c.Response.empty() && len(c.Rewrite) == 0 && len(c.Limits) == 0 && len(c.Compression) == 0 && len(c.Cookies) == 0 && c.Cache == nil && c.Auth == "" && c.Priority == nil && len(c.Bandwidth) == 0 && len(c.Pages) == 0 &&
+		c.MaxBody == "" && !c.Internal
 }
 
 func (r route) block(tcp bool) *Block {
@@ -223,6 +253,12 @@ func (r route) block(tcp bool) *Block {
 	if len(r.change.Limits) > 0 {
 		b.Set("limit", OneOrList(r.change.Limits))
 	}
+	if r.change.MaxBody != "" {
+		b.Set("max_body", Quote(r.change.MaxBody))
+	}
+	if r.change.Internal {
+		b.Set("internal", "true")
+	}
 	switch do := r.do.(type) {
 	case To:
 		b.Set("backend", Quote(do.Backend))
@@ -248,6 +284,9 @@ func (r route) block(tcp bool) *Block {
 		}
 		if do.ContentType != "" {
 			inner.Set("content_type", Quote(do.ContentType))
+		}
+		if do.page {
+			inner.Set("page", "true")
 		}
 		if do.Delay > 0 {
 			inner.Set("delay", Quote(Duration(do.Delay)))

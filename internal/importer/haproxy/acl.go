@@ -160,6 +160,10 @@ func (t *site) test(words []string) (draft.Cond, error) {
 		t.r.note(t.now, draft.Changed, "skein compares whether the header is there, not whether it is there only once", "")
 		p.values = nil
 	}
+	if strings.Contains(strings.ToLower(words[0]), "(x-forwarded-") && len(t.proxies) == 0 {
+		t.r.note(t.now, draft.Changed, "servers get X-Forwarded-For and X-Forwarded-Proto only from trusted proxies, else skein writes its own",
+			"write the proxies in front of skein into `trusted`")
+	}
 	if c, is, err := t.exceeded(words[0], p); is {
 		return c, err
 	}

@@ -256,18 +256,33 @@ func (t *site) certificate(l line, file string) []string {
 func (t *site) certificateList(l line, file string) (all []string) {
 	text, err := t.r.file(l, file)
 	if err != nil {
-		t.r.note(l, draft.Decide, file+" is missing", "import on the host that has it, or put it into the directory of the configuration")
+		t.r.note(l, draft.Decide, file+" is missing"+t.closeTLS(l), "import on the host that has it, or put it into the directory of the configuration")
 		return []string{draft.Name(path.Base(file))}
 	}
 	for entry := range strings.SplitSeq(text, "\n") {
 		if f := strings.Fields(entry); len(f) > 0 && !strings.HasPrefix(f[0], "#") {
 			all = append(all, t.certificate(l, f[0])...)
-			if strings.Contains(entry, "verify required") || strings.Contains(entry, "verify optional") {
-				t.r.note(l, draft.Decide, file+" asks the clients of "+f[0]+" for a certificate, and the new file does not", "write `client_certificates` with `names` in the frontend")
+			why := file + " asks the clients of " + f[0] + " for a certificate, and the new file does not"
+			options := strings.Join(f, " ")
+			if strings.Contains(options, "verify required") {
+				why += t.closeTLS(l)
+			}
+			if strings.Contains(options, "verify required") || strings.Contains(options, "verify optional") {
+				t.r.note(l, draft.Decide, why, "write `client_certificates` with `names` in the frontend")
 			}
 		}
 	}
 	return all
+}
+
+// closeTLS refuses the clients who may have needed a certificate, and returns the words for a note.
+func (t *site) closeTLS(l line) string {
+	if t.tcp {
+		t.refused = append(t.refused, refusal{line: l, networks: everybody, inside: true})
+	} else {
+		t.closed = true
+	}
+	return ": no client can connect by TLS"
 }
 
 // directory are the files in a directory, nil when path is none, or not here.
@@ -296,11 +311,11 @@ func (t *site) clientCertificates(l line, b *bound) {
 	}
 	pem, err := t.r.file(l, file)
 	if err != nil {
-		why := "clients are not asked for a certificate"
-		if t.closed = !t.tcp && verify == "required"; t.closed {
-			why = "no client can connect by TLS"
+		why := ": clients are not asked for a certificate"
+		if verify == "required" {
+			why = t.closeTLS(l)
 		}
-		t.r.note(l, draft.Decide, file+" is missing: "+why, "import on the host that has it, or write `client_certificates` with its text")
+		t.r.note(l, draft.Decide, file+" is missing"+why, "import on the host that has it, or write `client_certificates` with its text")
 		return
 	}
 	b.option("client_certificates", "ca", "<<EOT\n"+strings.TrimSpace(pem)+"\nEOT")

@@ -84,7 +84,44 @@ func fetch(name string, p pattern) (draft.Cond, error) {
 	if err := convert(&operand, converters, &p); err != nil {
 		return draft.Never, err
 	}
-	return compare(operand, p)
+	if strings.EqualFold(operand, `header["host"]`) && anyPort(p.values) && (p.how == "" || p.how == "str") {
+		return hostsAndPorts(p), nil
+	}
+	c, err := compare(operand, p)
+	if p.values = spellings(p); err != nil || len(p.values) == 0 || operand != "path" && operand != "uri" {
+		return c, err
+	}
+	raw, err := compare("raw_path", p)
+	return draft.Or(c, raw), err
+}
+
+// hostsAndPorts compares Host with names, of which some have a port.
+func hostsAndPorts(p pattern) draft.Cond {
+	var bare, ported []string
+	for _, v := range p.values {
+		if v = strings.ToLower(v); anyPort([]string{v}) {
+			ported = append(ported, v)
+		} else {
+			bare = append(bare, v)
+		}
+	}
+	ported = slices.DeleteFunc(ported, func(v string) bool {
+		return slices.Contains(bare, v[:strings.LastIndexByte(v, ':')])
+	})
+	return draft.Or(draft.Equal("host", bare...), draft.Equal(`lower(header["host"])`, ported...))
+}
+
+// spelling matches what the path no longer has when skein has resolved it.
+var spelling = regexp.MustCompile(`\.\.|//|/\./|%($|[0-7])|;|\\`)
+
+// spellings returns the values of p that are about the way in which a client writes a path.
+func spellings(p pattern) []string {
+	return slices.DeleteFunc(slices.Clone(p.values), func(v string) bool {
+		if p.how == "reg" {
+			v = strings.NewReplacer(`\\`, `\`, `\.`, ".", `[.]`, ".", ".", "x", `\`, "").Replace(v)
+		}
+		return !spelling.MatchString(v)
+	})
 }
 
 // hostAndPath converts a comparison of `base`, which is the host followed by the path.
@@ -169,6 +206,7 @@ func convert(operand *string, converters string, p *pattern) error {
 	for c := range strings.SplitSeq(converters, ",") {
 		switch c = strings.TrimSpace(c); {
 		case c == "", c == "lower" && *operand == "host", (strings.HasPrefix(c, "field(1") || strings.HasPrefix(c, "word(1")) && *operand == "host", c == ":)" || c == "1)":
+		case (c == "url_dec" || c == "url_dec()") && *operand == "path" && len(spellings(*p)) == 0: // skein compares the decoded path.
 		case c == "lower":
 			p.fold = true
 		default:
@@ -203,14 +241,14 @@ func compare(left string, p pattern) (draft.Cond, error) {
 		return draft.Matches("uri", `\?.`), nil
 	}
 	if p.how == "found" {
-		return draft.Not(draft.Equal(left, "")), nil
+		return draft.Present(left), nil
 	}
 	if p.how == "cnt" {
 		switch strings.Join(p.values, " ") {
 		case "", "gt 0", "ge 1", "ne 0":
-			return draft.Not(draft.Equal(left, "")), nil
+			return draft.Present(left), nil
 		case "0", "eq 0", "lt 1", "le 0":
-			return draft.Equal(left, ""), nil
+			return draft.Not(draft.Present(left)), nil
 		}
 		return draft.Never, &impossible{"a condition cannot count headers", ""}
 	}
@@ -232,6 +270,13 @@ func compare(left string, p pattern) (draft.Cond, error) {
 		return asked(values, p)
 	case left == "uri" && p.how == "beg" && !strings.Contains(strings.Join(values, ""), "?"):
 		left = "path"
+	case left == "raw_path" && (p.how == "" || p.how == "str" || p.how == "beg"):
+		for i, v := range values {
+			if values[i] = "^" + regexp.QuoteMeta(v); p.how != "beg" {
+				values[i] += "$"
+			}
+		}
+		return expressions(left, values, p.fold)
 	case listed(left) && (p.how == "" || p.how == "str" || p.how == "beg"):
 		end := map[bool]string{true: "", false: `[ \t]*(,|$)`}[p.how == "beg"]
 		for i, v := range values {

@@ -53,12 +53,6 @@ func (t *site) guarded(l line, past draft.Cond) draft.Cond {
 	if strings.HasPrefix(strings.ToLower(l.words[0]), "req") {
 		when = draft.And(when, draft.Unknown(l.word(1)))
 	}
-	if strings.EqualFold(l.word(1), "auth") {
-		return draft.And(when, draft.Not(past)).Widest()
-	}
-	if !when.IsAlways() {
-		when = when.Guarded()
-	}
 	return draft.And(when, draft.Not(past)).Widest()
 }
 
@@ -76,11 +70,9 @@ func (t *site) closing(l line, when draft.Cond) (rules []draft.Rule, until strin
 	case connection && byAddress:
 		t.refused = append(t.refused, refusal{line: l, networks: nets, inside: inside})
 		return nil, refused
-	case t.tcp && when.IsAlways():
+	case t.tcp:
 		t.refused = append(t.refused, refusal{line: l, networks: everybody, inside: true})
 		return nil, refused
-	case t.tcp:
-		return nil, open
 	}
 	r := draft.Closed(place(l), when)
 	r.Said = l.raw

@@ -78,28 +78,6 @@ func Import(d *draft.Draft, files []draft.File, opts draft.Options) {
 	r.resolvePorts()
 }
 
-// branches leaves out what stands between .if and .endif behind the first branch.
-func (r *reader) branches(lines []line) (kept []line) {
-	skip := false
-	for _, l := range lines {
-		switch l.words[0] {
-		case ".if":
-			r.note(l, draft.Decide, "skein has no conditions in its file", "the lines after .if were converted, those after .else were not")
-			skip = false
-		case ".elif", ".else":
-			skip = true
-		case ".endif":
-			skip = false
-		case ".notice", ".warning", ".alert", ".diag":
-		default:
-			if !skip {
-				kept = append(kept, l)
-			}
-		}
-	}
-	return kept
-}
-
 // shared reads a section that carries no traffic.
 func (r *reader) shared(s *section) {
 	switch s.kind {

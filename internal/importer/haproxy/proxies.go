@@ -389,6 +389,7 @@ func (t *site) backendOf() *draft.Backend {
 			b.Servers = append(b.Servers, sb)
 		}
 	}
+	t.useServers(b)
 	return b
 }
 

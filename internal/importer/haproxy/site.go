@@ -31,6 +31,7 @@ type site struct {
 	rules    []rule
 	to       line // default_backend
 	servers  []line
+	chosen   []line                   // These are its `use-server` rules.
 	defaults []string                 // default-server
 	before   map[draft.Place][]string // what that has said above each server
 	loose    []string                 // comments of what is no line of its own in the end
@@ -247,8 +248,11 @@ func (t *site) ruled(word string, l line) bool {
 		phase = phaseRedirect
 	case "use_backend":
 		phase = phaseBackend
-	case "use-server", "force-persist", "ignore-persist":
-		t.r.note(l, draft.Decide, "a rule cannot choose a server within a backend", "write a backend with only that server, and a route to it")
+	case "use-server":
+		t.chosen = append(t.chosen, l)
+		return true
+	case "force-persist", "ignore-persist":
+		t.r.note(l, draft.Decide, "a rule cannot turn stickiness on or off", "write a backend with only that server, and a route to it")
 		return true
 	default:
 		return false

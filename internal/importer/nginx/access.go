@@ -113,21 +113,6 @@ func (s *site) either(l location, when draft.Cond) (rules []draft.Rule) {
 	return rules
 }
 
-// limits are the names of those that count for a location.
-func (s *site) limits(l location) (names []string) {
-	for _, z := range s.nearest(l, "limit_req") {
-		for _, w := range z.words {
-			name, is := strings.CutPrefix(w, "zone=")
-			if is && s.r.limited[draft.Name(name)] {
-				names = append(names, draft.Name(name))
-			} else if is {
-				s.r.note(z, draft.Decide, "the zone "+name+" is missing", "give nginx.conf too, or write a `limit` of that name, and `limit` in the route")
-			}
-		}
-	}
-	return names
-}
-
 // connections limits those that a client has open, where that counts for all that a frontend serves.
 func (r *reader) connections(f *draft.Frontend, sites []*site) {
 	s := sites[0]

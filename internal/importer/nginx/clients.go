@@ -22,6 +22,7 @@ func (s *site) proof() (p proof, wanted bool) {
 // asked so is closed.
 func (r *reader) clientCertificates(sites []*site) *draft.Block {
 	var asked proof
+	var asking directive
 	var names []string
 	all := true
 	for _, s := range sites {
@@ -31,13 +32,13 @@ func (r *reader) clientCertificates(sites []*site) *draft.Block {
 			continue
 		}
 		verify := s.said("ssl_verify_client")
-		if _, err := r.opts.Read(p.authority); err != nil {
+		if _, err := r.readFile(p.authority, verify); err != nil {
 			s.closed = true
 			r.note(verify, draft.Decide, p.authority+" is missing: no client gets access", "import on the host that has it, or write `client_certificates` with its text")
 			continue
 		}
 		if asked == (proof{}) {
-			asked = p
+			asked, asking = p, verify
 		}
 		if p != asked {
 			s.closed = true
@@ -63,7 +64,7 @@ func (r *reader) clientCertificates(sites []*site) *draft.Block {
 	if asked == (proof{}) {
 		return nil
 	}
-	pem, _ := r.opts.Read(asked.authority)
+	pem, _ := r.readFile(asked.authority, asking)
 	b := &draft.Block{Kind: "client_certificates"}
 	b.Set("ca", "<<EOT\n"+strings.TrimSpace(string(pem))+"\nEOT")
 	if all = all && !slices.ContainsFunc(sites, func(s *site) bool { return s.closed }); !all && len(names) > 0 {

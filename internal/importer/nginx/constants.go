@@ -70,7 +70,7 @@ func (r *reader) mapped(name string, matches func(string) bool) (draft.Cond, boo
 		case key == "default" && good:
 			c = draft.Always
 		case slices.Contains([]string{"default", "hostnames", "volatile", "ranges"}, key):
-		case len(e.words) != 2 || !ok:
+		case len(e.words) != 2 || !ok || e.missing():
 			return draft.Never, false
 		case strings.HasPrefix(key, "~*"):
 			expressions = append(expressions, entry{draft.Matches(operand, "(?i)"+expr), good})
@@ -86,8 +86,8 @@ func (r *reader) mapped(name string, matches func(string) bool) (draft.Cond, boo
 			exact = append(exact, entry{draft.Equal("lower("+operand+")", strings.ToLower(key)), good})
 		}
 	}
-	if !matches("") && !slices.ContainsFunc(d.inner, func(e directive) bool { return e.name() == "default" }) {
-		c = draft.Never
+	if matches("") && d.last("default").name() == "" {
+		c = draft.Always
 	}
 	for all := append(exact, expressions...); len(all) > 0; { // the first that matches counts
 		var run []draft.Cond

@@ -30,6 +30,13 @@ func (s *site) serves(l location) (root directive, alias, ok bool) {
 // filesOf makes a route to a backend that answers from the directory of a location.
 func (s *site) filesOf(l location, root directive, alias bool, when draft.Cond, secure bool) (draft.Rule, bool) {
 	dir := s.r.directory(root)
+	var file draft.Text
+	if at := group.FindStringIndex(dir); at != nil && alias && l.alias == "" && (l.how == "~" || l.how == "~*") {
+		cut := max(0, strings.LastIndexByte(dir[:at[0]], '/'))
+		if t, err := s.template(dir[cut:]); err == nil {
+			dir, file = dir[:cut], t
+		}
+	}
 	if !path.IsAbs(dir) || dir == "/" || strings.Contains(dir, "$") {
 		s.r.note(root, draft.Decide, "the directory has to be the same for all requests, and an absolute path", "write a route for each, to a backend with `files`")
 		return draft.Rule{}, false
@@ -38,6 +45,12 @@ func (s *site) filesOf(l location, root directive, alias bool, when draft.Cond, 
 	if alias {
 		base := orElse(l.alias, l.path)
 		switch {
+		case file != nil:
+			expr, _ := draft.Expression(l.path)
+			if l.how == "~*" {
+				expr = "(?i)" + expr
+			}
+			do.Rewrite = (&onward{expr, file}).items("", "")
 		case l.how == "=":
 			do.Rewrite = []draft.Item{{Word: "path", Value: draft.Quote("/" + path.Base(dir))}}
 			dir = path.Dir(dir)
@@ -74,7 +87,7 @@ func (s *site) filesOf(l location, root directive, alias bool, when draft.Cond, 
 		f.Set("autoindex", "true")
 	}
 	if age, ok := s.expires(l); ok {
-		do.Response.Set = append(do.Response.Set, draft.Field{Name: "Cache-Control", Value: draft.Text{{Plain: age}}})
+		do.Response.Set = append(do.Response.Set, draft.Field{Name: "Cache-Control", Value: draft.Text{{Plain: age}}, NotOnErrors: true})
 	}
 	var refusal int
 	if do.Auth, refusal = s.auth(l); refusal != 0 {
@@ -116,6 +129,7 @@ func (r *reader) filesBackend(d directive, name string, f *draft.Block) *draft.B
 	r.backends[key] = b
 	r.draft.Parts = append(r.draft.Parts, b)
 	r.note(d, draft.Changed, "the directory must exist on every node, and be readable by every user", "")
+	r.note(d, draft.Changed, "skein sends neither the source of a PHP program, nor files whose names begin with a dot", "write `dot_files = true` in the `files` block if clients need them")
 	return b
 }
 

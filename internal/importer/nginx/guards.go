@@ -33,8 +33,14 @@ func (s *site) wantsLogin(l location) bool {
 	return slices.ContainsFunc(logins, func(name string) bool { _, on := s.active(l, name); return on })
 }
 
+// incomplete reports whether a file is missing that may guard the location.
+func (s *site) incomplete(l location) bool { return len(s.nearest(l, "include")) > 0 }
+
 // auth is the userlist or the forward_auth of a location. If skein cannot ask clients as nginx does, all get the status refusal.
 func (s *site) auth(l location) (name string, refusal int) {
+	if s.incomplete(l) {
+		return "", 503
+	}
 	for _, m := range modules {
 		if d, on := s.active(l, m); on {
 			s.r.done[place(d)] = true
@@ -63,20 +69,15 @@ func (s *site) auth(l location) (name string, refusal int) {
 
 // refusing reports whether a block answers with a status that keeps clients out.
 func refusing(d directive) bool {
-	return slices.Contains([]string{"401", "403", "444"}, d.last("return").arg(1))
+	status := d.last("return").arg(1)
+	return len(status) == 3 && status[0] == '4' || d.last("include").missing()
 }
 
-// unknownIf notes an `if` that cannot be converted, and closes what it guards: its location, or its server if it refuses all but some.
-func (s *site) unknownIf(d directive, when draft.Cond, l location) []draft.Rule {
+// unknownIf notes an `if` that cannot be converted, and closes the location or server that it guards.
+func (s *site) unknownIf(d directive, when draft.Cond) []draft.Rule {
 	const why, way = "skein has no such `if`", "write a route with `when`"
 	if !refusing(d) {
 		s.r.note(d, draft.Decide, why, way)
-		return nil
-	}
-	f := strings.Fields(strings.Trim(d.args(), "() "))
-	excepts := len(f) > 1 && (strings.HasPrefix(f[1], "!") || f[1] == "=" && slices.Contains([]string{"", "0"}, strings.Join(f[2:], "")))
-	if !excepts && (l.path == "" || l.path == "/" && l.how != "=") {
-		s.r.note(d, draft.Decide, why+"; until you decide, it refuses nobody", way)
 		return nil
 	}
 	s.r.note(d, draft.Decide, why+untilDecided, way)
@@ -95,8 +96,7 @@ func (s *site) unknownPaths(l location, host draft.Cond) []draft.Rule {
 	l.path, _ = draft.Wider(l.path)
 	when, ok := l.when()
 	if !ok {
-		s.r.note(l.directive, draft.Decide, why+"; until you decide, it refuses nobody", way)
-		return nil
+		when = l.within
 	}
 	s.r.note(l.directive, draft.Decide, why+untilDecided, way)
 	return []draft.Rule{draft.Closed(place(l.directive), draft.And(host, when))}

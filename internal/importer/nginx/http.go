@@ -1,7 +1,6 @@
 package nginx
 
 import (
-	"fmt"
 	"net"
 	"net/netip"
 	"path"
@@ -21,7 +20,9 @@ type site struct {
 	names   []string
 	certs   []string
 	isFirst map[string]bool // by listener: it answers for names that no server has
+	proxied map[string]bool // These listeners take the PROXY protocol.
 
+	stream  bool // It is a server of `stream`.
 	closed  bool // nobody gets in, since nobody could be asked who he is
 	proving bool // only clients that ask for its names are asked for a certificate
 
@@ -51,7 +52,7 @@ func (r *reader) http(block directive) {
 	servers := map[string][]*site{}
 	var order []string
 	for _, d := range block.all("server") {
-		s := &site{directive: indexed(d), r: r, around: block, isFirst: map[string]bool{}}
+		s := &site{directive: indexed(d), r: r, around: block, isFirst: map[string]bool{}, proxied: map[string]bool{}}
 		for _, n := range d.all("server_name") {
 			s.names = append(s.names, n.words[1:]...)
 		}
@@ -74,13 +75,19 @@ func (r *reader) http(block directive) {
 		if done[key] {
 			continue
 		}
-		f := r.frontend(block, servers[key], key, listeners[key])
+		sites, first := servers[key], defaultServer(servers[key], key)
+		proxied := func(key string) bool {
+			return slices.ContainsFunc(sites, func(s *site) bool { return s.proxied[key] })
+		}
+		var same []draft.Listener
 		for _, other := range order {
-			if !done[other] && slices.Equal(servers[other], servers[key]) && listeners[other].TLS == listeners[key].TLS {
-				f.Listeners = append(f.Listeners, listeners[other])
+			if !done[other] && slices.Equal(servers[other], sites) && listeners[other].TLS == listeners[key].TLS &&
+				defaultServer(sites, other) == first && proxied(other) == proxied(key) {
+				same = append(same, listeners[other])
 				done[other] = true
 			}
 		}
+		f := r.frontend(sites, first, same, proxied(key))
 		r.draft.Parts = append(r.draft.Parts, f)
 	}
 	r.caches = slices.ContainsFunc(every(block, "proxy_cache"), func(d directive) bool { return d.arg(1) != "off" })
@@ -132,7 +139,9 @@ func (s *site) listeners() (all []draft.Listener) {
 			if secure {
 				d.Certificates = s.certs
 			}
-			s.isFirst[a+" "+port] = slices.Contains(l.words, "default_server") || slices.Contains(l.words, "default")
+			key := a + " " + strconv.Itoa(n)
+			s.proxied[key] = s.proxied[key] || slices.Contains(l.words, proxyProtocol)
+			s.isFirst[key] = s.isFirst[key] || slices.Contains(l.words, "default_server") || slices.Contains(l.words, "default")
 			all = append(all, d)
 		}
 	}
@@ -185,14 +194,14 @@ func stem(file string) string {
 	return name
 }
 
+// defaultServer returns which of the servers of a listener answers for unknown names.
+func defaultServer(sites []*site, key string) int {
+	return max(0, slices.IndexFunc(sites, func(s *site) bool { return s.isFirst[key] }))
+}
+
 // frontend makes the rules of all servers that share a listener. The one for unknown names comes last.
-func (r *reader) frontend(block directive, sites []*site, key string, l draft.Listener) *draft.Frontend {
-	first := 0
-	for i, s := range sites {
-		if s.isFirst[key] {
-			first = i
-		}
-	}
+func (r *reader) frontend(sites []*site, first int, listeners []draft.Listener, proxied bool) *draft.Frontend {
+	l := listeners[0]
 	name := "http"
 	if l.TLS {
 		name = "https"
@@ -204,6 +213,8 @@ func (r *reader) frontend(block directive, sites []*site, key string, l draft.Li
 		}
 	}
 	f := &draft.Frontend{Place: place(sites[0].directive), Above: sites[0].above, Name: draft.Unique(name, r.frontends), Times: draft.Times{}}
+	f.Listeners = listeners
+	r.proxies(f, sites, proxied)
 	var proofs *draft.Block
 	if l.TLS {
 		proofs = r.clientCertificates(sites)
@@ -238,11 +249,9 @@ func (r *reader) frontend(block directive, sites []*site, key string, l draft.Li
 	if l.TLS {
 		f.Rest.Add(tlsOptions(sites[first]))
 	}
-	r.largestBody(f, sites)
 	if l.TLS && slices.ContainsFunc(sites, (*site).quic) {
 		f.Rest.Set("http3", "true")
 	}
-	r.proxies(f, sites[first])
 	if !apart {
 		for _, p := range r.pages(sites[first]) {
 			f.Rest.Add(p)
@@ -262,7 +271,7 @@ func (r *reader) frontend(block directive, sites []*site, key string, l draft.Li
 // comments are those of what is no rule in the end, nor an attribute with a comment of its own.
 func (s *site) comments() (all []string) {
 	for _, d := range s.inner {
-		if !slices.Contains([]string{"location", "if", "return", "rewrite", "client_max_body_size"}, d.name()) {
+		if !slices.Contains([]string{"location", "if", "return", "rewrite"}, d.name()) {
 			all = append(all, d.above...)
 		}
 	}
@@ -318,38 +327,6 @@ func tlsOptions(s *site) *draft.Block {
 // rejects reports whether a server is there to refuse handshakes.
 func (s *site) rejects() bool { return s.said("ssl_reject_handshake").arg(1) == "on" }
 
-// largestBody takes over the size that bodies may have: of those that servers and locations say, the one that lets all of them pass.
-func (r *reader) largestBody(f *draft.Frontend, sites []*site) {
-	var most directive
-	largest := int64(-1)
-	for _, s := range sites {
-		all := every(s.directive, "client_max_body_size")
-		if s.last("client_max_body_size").name() == "" {
-			all = append(all, s.around.all("client_max_body_size")...)
-		}
-		for _, d := range all {
-			n, ok := sizeOf(d.arg(1))
-			if n == 0 && ok {
-				return // any
-			}
-			if ok && n > largest {
-				most, largest = d, n
-			}
-		}
-	}
-	if largest > 0 {
-		size, _ := bytes(most.arg(1))
-		f.Rest.Set("max_body", draft.Quote(size), most.above...)
-	}
-}
-
-// sizeOf is a size of nginx's in bytes.
-func sizeOf(s string) (int64, bool) {
-	number := strings.TrimRight(s, "kKmMgG")
-	n, err := strconv.ParseInt(number, 10, 40)
-	return n << map[string]int{"k": 10, "m": 20, "g": 30}[strings.ToLower(s[len(number):])], err == nil
-}
-
 // bytes writes nginx's sizes, whose letters count in 1024.
 func bytes(s string) (string, bool) {
 	number := strings.TrimRight(s, "kKmMgG")
@@ -376,54 +353,6 @@ func duration(s string) (time.Duration, bool) {
 		s = rest
 	}
 	return all, true
-}
-
-// limits makes a `limit` of each zone.
-func (r *reader) limits(block directive) {
-	for _, z := range block.all("limit_req_zone") {
-		b := &draft.Block{Kind: "limit", Above: z.above}
-		for _, w := range z.words[1:] {
-			if name, is := strings.CutPrefix(w, "zone="); is {
-				name, _, _ = strings.Cut(name, ":")
-				b.Name = draft.Name(name)
-			}
-			if rate, is := strings.CutPrefix(w, "rate="); is {
-				b.Set("rate", draft.Quote(strings.Replace(rate, "r/", "/", 1)))
-			}
-		}
-		var values []string
-		pieces, err := text(strings.NewReplacer("$server_name", "$host", "${server_name}", "$host").Replace(z.arg(1)))
-		for _, p := range pieces {
-			if p.Value != "" {
-				values = append(values, p.Value)
-			}
-		}
-		key, ok := draft.LimitKey(values)
-		if err != nil || !ok {
-			r.note(z, draft.Decide, "the key of a limit can be the client's address, the host, the path, a header, a cookie or a parameter", "write a `limit` with `key`")
-			continue
-		}
-		if key != "client" {
-			b.Set("key", key)
-		}
-		burst := 0
-		for _, l := range every(block, "limit_req") {
-			for _, w := range l.words {
-				if n, is := strings.CutPrefix(w, "burst="); is && slices.Contains(l.words, "zone="+b.Name) {
-					v, _ := strconv.Atoi(n)
-					burst = max(burst, v)
-				}
-			}
-		}
-		b.Set("burst", fmt.Sprint(burst+1)) // on top of the one that the rate allows
-		status := "503"
-		if all := every(block, "limit_req_status"); len(all) > 0 {
-			status = all[0].arg(1)
-		}
-		b.Number("status", status)
-		r.limited[b.Name] = true
-		r.draft.Parts = append(r.draft.Parts, b)
-	}
 }
 
 // log makes the access log of the first file that is named.

@@ -12,7 +12,7 @@ import (
 var known = []string{
 	"server", "upstream", "map", "limit_req_zone", "limit_req", "access_log", "ssl_certificate", "ssl_certificate_key", "client_max_body_size", "keepalive_timeout", "client_header_timeout",
 	"client_body_timeout", "proxy_set_header", "add_header", "proxy_read_timeout", "proxy_connect_timeout", "ssl_protocols", "proxy_timeout", "proxy_responses", "proxy_hide_header", "log_format", "listen",
-	"server_name", "location", "if", "return", "rewrite", "allow", "deny", "proxy_pass", "grpc_pass", "grpc_set_header", "set_real_ip_from", "real_ip_header", "internal", "ssl_preread", "ssl_reject_handshake", "ssl", "ssl_verify_client", "ssl_client_certificate", "ssl_crl", "auth_basic", "auth_basic_user_file", "proxy_protocol",
+	"server_name", "location", "if", "return", "rewrite", "allow", "deny", "proxy_pass", "grpc_pass", "grpc_set_header", "set_real_ip_from", "real_ip_header", "real_ip_recursive", "include", "internal", "ssl_preread", "ssl_reject_handshake", "ssl", "ssl_verify_client", "ssl_client_certificate", "ssl_crl", "auth_basic", "auth_basic_user_file", "proxy_protocol",
 	"proxy_intercept_errors", "root", "alias", "index", "try_files", "expires", "autoindex", "gzip", "gzip_types", "gzip_min_length", "gzip_static", "brotli", "zstd", "proxy_cache", "proxy_cache_valid",
 	"limit_rate", "limit_rate_after", "proxy_download_rate", "proxy_upload_rate", "limit_conn_zone", "limit_conn_status", "limit_req_status", "geo", "limit_except", "stub_status", "check_status", "more_set_headers", "more_clear_headers", "more_clear_input_headers",
 	"satisfy", "proxy_redirect", "proxy_cookie_path", "proxy_cookie_flags", "proxy_cookie_domain", "proxy_ssl", "proxy_ssl_verify", "proxy_ssl_trusted_certificate", "proxy_ssl_certificate", "proxy_ssl_certificate_key", "proxy_ssl_name",
@@ -23,7 +23,7 @@ var known = []string{
 var needless = []string{
 	"accept_mutex", "aio", "aio_write", "autoindex_", "types_hash_", "limit_conn_", "absolute_redirect", "chunked_transfer_encoding", "client_", "connection_pool_size", "default_type", "directio", "disable_symlinks", "error_log", "etag", "fastcgi_", "geoip", "grpc_", "gunzip",
 	"http2", "http2_", "http3", "http3_", "if_modified_since", "ignore_invalid_headers", "keepalive_", "large_client_header_buffers", "lingering_", "limit_req_", "load_module", "log_", "map_hash", "max_ranges", "merge_slashes", "min_delete_depth",
-	"msie_", "open_file_cache", "open_log_file_cache", "output_buffers", "override_charset", "port_in_redirect", "postpone_output", "preread_", "proxy_", "quic_", "random_index", "read_ahead", "real_ip_recursive",
+	"msie_", "open_file_cache", "open_log_file_cache", "output_buffers", "override_charset", "port_in_redirect", "postpone_output", "preread_", "proxy_", "quic_", "random_index", "read_ahead",
 	"recursive_error_pages", "request_pool_size", "reset_timedout_connection", "resolver", "root", "scgi_", "send_", "sendfile", "server_name_in_redirect", "server_names_hash", "server_tokens", "source_charset", "ssi", "status_zone", "subrequest_",
 	"tcp_", "types", "underscores_in_headers", "uninitialized_variable_warn", "uwsgi_", "variables_hash", "vhost_traffic_status", "worker_", "memcached_", "perl_modules", "passenger_", "addition_types", "image_filter", "flv", "mp4", "charset", "userid",
 	"otel_", "gzip", "brotli", "ssl_", "pagespeed", "allow", "deny", "empty_gif", "thread_pool", "slice", "zstd", "break", "internal", "rewrite_log", "auth_delay",
@@ -83,38 +83,6 @@ func (r *reader) ignored(block directive) {
 	}
 }
 
-// proxies has a frontend believe the proxies in front that `set_real_ip_from` names: in a PROXY header, or in X-Forwarded-For.
-func (r *reader) proxies(f *draft.Frontend, s *site) {
-	from := s.all("set_real_ip_from")
-	if len(from) == 0 {
-		from = s.around.all("set_real_ip_from")
-	}
-	proxied := slices.ContainsFunc(s.all("listen"), func(l directive) bool { return slices.Contains(l.words, "proxy_protocol") })
-	if len(from) == 0 && !proxied {
-		return
-	}
-	var nets []string
-	for _, d := range from {
-		if d.arg(1) != "unix:" {
-			nets = append(nets, d.arg(1))
-		}
-	}
-	word := "trusted"
-	if proxied {
-		word = "proxy_protocol"
-		if len(nets) == 0 {
-			nets = everybody
-			r.note(s.directive, draft.Changed, "as in nginx, every client of this port can claim another address", "write the addresses of the proxies in front of skein into the list "+f.Name+"-proxies")
-		}
-	} else if h := s.said("real_ip_header").arg(1); h != "" && !strings.EqualFold(h, "X-Forwarded-For") {
-		r.note(s.said("real_ip_header"), draft.Decide, "skein finds the client in X-Forwarded-For", "let the proxy in front of skein set it")
-	}
-	b := &draft.Block{Kind: "list", Name: f.Name + "-proxies"}
-	b.Set("cidrs", draft.List(nets))
-	r.draft.Parts = append(r.draft.Parts, b)
-	f.Rest.Set(word, draft.Quote(b.Name))
-}
-
 // userlist is that of a location with `auth_basic`. closed says that there is nobody in it whom skein could let in.
 func (s *site) userlist(l location) (list string, closed bool) {
 	realms, files := s.nearest(l, "auth_basic"), s.nearest(l, "auth_basic_user_file")
@@ -131,7 +99,7 @@ func (s *site) userlist(l location) (list string, closed bool) {
 	}
 	name := draft.Unique(draft.Name(strings.TrimPrefix(filepath.Base(file), ".")), s.r.lists)
 	var users []string
-	text, err := s.r.opts.Read(file)
+	text, err := s.r.readFile(file, files[0])
 	if err != nil {
 		s.r.note(files[0], draft.Decide, file+" is missing: no client gets access", "import on the host that has it, or write a `userlist` with its text")
 	}

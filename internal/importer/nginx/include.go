@@ -23,7 +23,7 @@ func (r *reader) together(files []draft.File) (tops []directive) {
 		case slices.ContainsFunc(all, func(d directive) bool { return d.name() == "server" || d.name() == "upstream" }):
 			sites = append(sites, all...)
 		default:
-			tops = append(tops, all...)
+			tops = append(tops, slices.DeleteFunc(all, directive.missing)...)
 		}
 	}
 	if i := slices.IndexFunc(tops, func(d directive) bool { return d.name() == "http" }); i >= 0 {
@@ -39,6 +39,7 @@ func (r *reader) included(all []directive) (out []directive) {
 	for _, d := range all {
 		if d.inner != nil {
 			d.inner = r.included(d.inner)
+			d.inner = closeMissing(d)
 		}
 		if d.name() != "include" {
 			out = append(out, d)
@@ -50,6 +51,34 @@ func (r *reader) included(all []directive) (out []directive) {
 		out = append(out, r.include(d)...)
 	}
 	return out
+}
+
+// missing reports whether d is an `include` whose file could not be read. It stays in its block,
+// and closes it: the file may have kept clients out.
+func (d directive) missing() bool { return d.name() == "include" }
+
+// closeMissing returns what a block has, with its missing files in the form that its reader takes.
+func closeMissing(block directive) []directive {
+	switch block.name() {
+	case "upstream":
+		return slices.DeleteFunc(block.inner, directive.missing)
+	case "stream":
+		for i, server := range block.inner {
+			if d := server.last("include"); server.name() == "server" && (d.missing() || block.last("include").missing()) {
+				deny := directive{no: server.no, file: server.file, words: []string{"deny", "all"}}
+				block.inner[i].inner = append([]directive{deny}, server.inner...)
+			}
+		}
+	}
+	return block.inner
+}
+
+// readFile reads a file that the directive d names.
+func (r *reader) readFile(name string, d directive) ([]byte, error) {
+	if found := r.find(name, d.file); len(found) == 1 {
+		name = found[0]
+	}
+	return r.opts.Read(name)
 }
 
 const (
@@ -77,18 +106,21 @@ func (r *reader) include(d directive) (out []directive) {
 			r.note(d, draft.Changed, "the file is missing, so the usual content from the packages is used", "import on the host that has it, if it was changed")
 			return r.parse(d.file, usualParams)
 		default:
-			r.note(d, draft.Decide, d.arg(1)+" is missing", "import on the host that has it, or put it into the directory of the configuration")
+			r.note(d, draft.Decide, d.arg(1)+" is missing"+untilDecided,
+				"import on the host that has it, put it into the directory of the configuration, or delete the line")
+			return []directive{d}
 		}
 	}
 	for _, f := range files {
 		if r.files++; r.files > mostFiles {
 			r.note(d, draft.Decide, "more than 1000 files are included", "check whether a file includes itself")
-			return out
+			return append(out, d)
 		}
 		r.read[filepath.Clean(f)] = true
 		text, err := r.opts.Read(f)
 		if err != nil {
-			r.note(d, draft.Decide, err.Error(), "")
+			r.note(d, draft.Decide, err.Error()+untilDecided, "")
+			out = append(out, d)
 			continue
 		}
 		out = append(out, r.parse(f, string(text))...)

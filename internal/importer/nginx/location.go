@@ -14,8 +14,15 @@ func (s *site) pass(l location, when draft.Cond, secure bool) (draft.Rule, bool)
 	if l.last("internal").name() != "" {
 		shown := slices.ContainsFunc(append(every(s.directive, "error_page"), s.around.all("error_page")...), func(d directive) bool { return strings.HasPrefix(d.arg(len(d.words)-1), l.path) })
 		asked := slices.ContainsFunc(append(every(s.directive, "auth_request"), s.around.all("auth_request")...), func(d directive) bool { return strings.HasPrefix(d.arg(1), l.path) })
-		if !shown && !asked && (l.last("alias").name() != "" || l.last("root").name() != "" || l.last("proxy_pass").name() != "") {
-			s.r.note(l.directive, draft.Decide, "servers use it by X-Accel-Redirect, which skein does not support", "let the servers send the files, or write a route to a backend with `files`")
+		if !shown && !asked && l.last("alias").name()+l.last("root").name()+l.last("proxy_pass").name() != "" {
+			inside := l
+			inside.inner = slices.DeleteFunc(slices.Clone(l.inner), func(d directive) bool { return d.name() == "internal" })
+			rule, ok := s.pass(inside, when, secure)
+			if _, leads := rule.Do.(draft.To); ok && leads && !guards(l.directive) && rule.With.Auth == "" {
+				rule.With.Internal, rule.With.Limits = true, nil
+				return rule, true
+			}
+			s.r.note(l.directive, draft.Decide, "servers may use it by X-Accel-Redirect, and it was not converted", "write a route with `internal = true`")
 		}
 		return draft.Rule{Place: place(l.directive), Above: l.above, Name: "internal", When: when, Do: draft.Respond{Status: 404}}, true
 	}
@@ -89,7 +96,7 @@ func (s *site) pass(l location, when draft.Cond, secure bool) (draft.Rule, bool)
 	s.serverTimes(l, b)
 	do := draft.Change{Request: s.requestHeaders(l, secure), Response: s.responseHeaders(l), Cookies: s.cookies(l), Compression: s.compression(l), Cache: s.cache(l), Bandwidth: s.bandwidth(l)}
 	if all := s.nearest(l, "expires"); len(all) > 0 && all[0].arg(1) != "off" {
-		s.r.note(all[0], draft.Changed, "answers of servers keep their own Cache-Control", "`response_headers { set = { Cache-Control = \"max-age=3600\" } }` in the route sets it, also on error answers")
+		s.r.note(all[0], draft.Changed, "answers of servers keep their own Cache-Control", "`response_headers` in the route sets it, with `set` and `not_on_errors`")
 	}
 	switch {
 	case strings.Contains(uri, "$"):
@@ -176,6 +183,10 @@ func (s *site) sentHost(l location, host string) (text2 string, same bool) {
 			if err != nil {
 				s.r.note(d, draft.Decide, err.Error(), "")
 				return "", true
+			}
+			other := func(l draft.Listener) bool { return l.Port != 80 && l.Port != 443 }
+			if d.arg(2) == "$host" && slices.ContainsFunc(s.listeners(), other) {
+				s.r.note(d, draft.Changed, "servers get Host with the port that the client has sent", "write `rewrite { host = \"${host}\" }` in the route to remove it")
 			}
 			if v := t.String(); v == `"${host}"` || v == `"${header["host"]}"` {
 				return "", true
@@ -286,9 +297,10 @@ func (s *site) added(all []directive) (fields []draft.Field) {
 		t, err := s.text(d.arg(2))
 		if err != nil {
 			s.r.note(d, draft.Decide, err.Error(), "")
-			continue
 		}
-		fields = append(fields, draft.Field{Name: d.arg(1), Value: t})
+		if len(t) > 0 { // nginx sends no empty header.
+			fields = append(fields, draft.Field{Name: d.arg(1), Value: t, NotOnErrors: d.arg(3) != "always"})
+		}
 	}
 	return fields
 }

@@ -57,6 +57,9 @@ func (r *reader) table(pass directive) *draft.Map {
 			m.Add(k, b.Name)
 		}
 	}
+	if m.Key != "host" {
+		r.note(d, draft.Changed, "nginx ignores letter case here; skein finds only keys that clients write in lower case", "add other spellings to the map")
+	}
 	m.Name = draft.Unique(draft.Name(name), r.tabled)
 	r.tables[scheme+name] = m
 	return m

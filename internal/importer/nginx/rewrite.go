@@ -32,10 +32,15 @@ func (s *site) direct(d directive, when draft.Cond, l location) (rules []draft.R
 					continue
 				}
 			}
-			if closed := s.unknownIf(i, when, l); closed != nil {
+			if closed := s.unknownIf(i, when); closed != nil {
 				return append(rules, closed...)
 			}
+		case "include":
+			return append(rules, draft.Closed(place(i), when))
 		case "return":
+			if there, is := s.jump(i, l, when); is {
+				return append(rules, there...)
+			}
 			if do, ok := s.answer(i, l); ok {
 				return append(rules, draft.Rule{Place: place(i), Above: i.above, Name: routeName(l.path, do), When: when, Do: do, With: s.headed(l, do)})
 			}
@@ -88,7 +93,11 @@ func (s *site) headed(l location, do draft.Action) draft.Change {
 	all := slices.DeleteFunc(slices.Clone(s.nearest(l, "add_header")), func(d directive) bool {
 		return d.arg(3) != "always" && !slices.Contains([]int{200, 201, 204, 206, 301, 302, 303, 304, 307, 308}, status) || strings.EqualFold(d.arg(1), "Content-Type")
 	})
-	return draft.Change{Response: draft.Headers{Add: s.added(all)}}
+	added := s.added(all)
+	for i := range added {
+		added[i].NotOnErrors = false
+	}
+	return draft.Change{Response: draft.Headers{Add: added}}
 }
 
 func routeName(path string, do draft.Action) string {
@@ -109,7 +118,9 @@ func (s *site) answer(d directive, l location) (draft.Action, bool) {
 		code, body = 302, d.arg(1)
 	}
 	t, err := s.text(body)
-	if err != nil {
+	if err != nil && code >= 400 {
+		s.r.note(d, draft.Changed, err.Error()+": the answer has no text", "")
+	} else if err != nil {
 		s.r.note(d, draft.Decide, err.Error(), "")
 		return nil, false
 	}

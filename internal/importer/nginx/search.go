@@ -21,6 +21,7 @@ type location struct {
 	alias    string     // the path of the location around it whose `alias` counts; "": its own
 	admitted bool       // by `satisfy any`, its clients need no login
 	around   string     // the path of the location around it; "": there is none
+	cases    int        // The values of maps have split it into this many routes so far.
 }
 
 // Ranks of locations.
@@ -39,7 +40,8 @@ func (s *site) rules(host draft.Cond, secure bool) (rules []draft.Rule) {
 	}
 	all := s.locations()
 	s.apart = slices.ContainsFunc(append(every(s.directive, "satisfy"), s.around.all("satisfy")...), func(d directive) bool { return d.arg(1) == "any" }) ||
-		slices.ContainsFunc(all, func(l location) bool { return guards(l.directive) })
+		slices.ContainsFunc(all, func(l location) bool { return guards(l.directive) }) ||
+		guards(s.guardOf(location{})) && slices.ContainsFunc(all, func(l location) bool { return len(every(l.directive, "return")) > 0 })
 	if s.said("root").name() == "" && s.last("try_files").name() != "" {
 		all = append(all, location{directive: directive{no: s.last("try_files").no, file: s.file, words: []string{"root", "html"}, inner: []directive{{no: s.last("try_files").no, file: s.file, words: []string{"root", "html"}}}}, path: "/", rank: prefixed})
 	}
@@ -49,19 +51,19 @@ func (s *site) rules(host draft.Cond, secure bool) (rules []draft.Rule) {
 	}
 	s.found, s.secure, s.answers = all, secure, nil
 
-	rules = s.direct(s.directive, host, location{})
+	rules = s.withMaxBody(location{}, s.direct(s.directive, host, location{}))
 	for _, r := range rules {
 		if r.When.String() == host.String() {
 			return rules // every request has found its end
 		}
 	}
+	rules = append(rules, slashes...)
 	if !s.apart {
 		rules = append(rules, s.access(location{}, host)...)
 		if ended(rules, host) {
 			return rules // nobody gets in
 		}
 	}
-	rules = append(rules, slashes...)
 	plain := slices.DeleteFunc(slices.Clone(all), func(l location) bool { return l.how != "" })
 	slices.SortStableFunc(plain, func(a, b location) int { return strings.Compare(a.path, b.path) })
 	for _, l := range all {
@@ -73,7 +75,12 @@ func (s *site) rules(host draft.Cond, secure bool) (rules []draft.Rule) {
 		if l.how == "^~" {
 			when = draft.And(when, notBelow(l.path, plain))
 		}
-		rules = append(rules, s.serve(l, draft.And(host, when))...)
+		if when = draft.And(host, when); l.last("internal").name() != "" {
+			rule, _ := s.pass(l, when, secure)
+			rules = append(rules, rule)
+			continue
+		}
+		rules = append(rules, s.withMaxBody(l, s.serve(l, when))...)
 	}
 	return rules
 }
@@ -95,11 +102,14 @@ func ended(rules []draft.Rule, when draft.Cond) bool {
 
 // serve is what a location does with requests for which when is true: what answers at once, who may come, and where the rest is passed on.
 func (s *site) serve(l location, when draft.Cond) (rules []draft.Rule) {
-	rules = s.direct(l.directive, when, l)
+	if rules, is := s.byCases(l, when); is {
+		return rules
+	}
+	// Within `limit_except`, nginx does not run the location's `return`, `rewrite` and `if`.
+	rules = append(s.methods(l, when), s.direct(l.directive, when, l)...)
 	if ended(rules, when) {
 		return rules
 	}
-	rules = append(rules, s.methods(l, when)...)
 	var who []draft.Rule
 	if s.apart {
 		who = s.access(l, when)
@@ -202,7 +212,7 @@ func (l *location) nested(around location) {
 	}
 	l.inner = slices.Concat(slices.DeleteFunc(slices.Clone(around.inner), func(i directive) bool {
 		name := i.name()
-		return slices.Contains([]string{"location", "if", "return", "rewrite", "break", "limit_except", "try_files", "internal", "stub_status"}, name) || slices.Contains(handlers, name) ||
+		return slices.Contains([]string{"location", "if", "return", "rewrite", "break", "limit_except", "try_files", "stub_status"}, name) || slices.Contains(handlers, name) ||
 			l.last(name).name() != "" || guards(l.directive) && (name == "allow" || name == "deny") || (name == "root" || name == "alias") && l.last("root").name()+l.last("alias").name() != ""
 	}), l.inner)
 	switch {
@@ -234,8 +244,9 @@ func (l location) when() (c draft.Cond, ok bool) {
 }
 
 // slashes sends clients to /app/ who ask for /app, where a location is for what lies below it alone: nginx does so where it passes requests on.
-func (s *site) slashes(all []location, host draft.Cond) []draft.Rule {
-	var paths []string
+func (s *site) slashes(all []location, host draft.Cond) (rules []draft.Rule) {
+	var paths [][]string
+	alike := map[string]int{} // Locations with the same headers and limit share a rule.
 	own := map[string]bool{}
 	for _, l := range all {
 		own[l.path] = own[l.path] || l.how != "~" && l.how != "~*"
@@ -245,15 +256,28 @@ func (s *site) slashes(all []location, host draft.Cond) []draft.Rule {
 		if name == "" || name == l.path || l.how != "" && l.how != "^~" || !slices.ContainsFunc(l.inner, func(d directive) bool { return strings.HasSuffix(d.name(), "_pass") }) {
 			continue
 		}
-		if !own[name] {
-			paths = append(paths, name)
+		if own[name] {
+			continue
 		}
+		fixed := slices.DeleteFunc(slices.Clone(s.nearest(l, "add_header")), func(d directive) bool {
+			return s.mapUsed(location{directive: directive{inner: []directive{d}}}) != ""
+		})
+		rule := s.withMaxBody(l, []draft.Rule{{Place: place(s.directive), Name: "slash",
+			Do:   draft.Redirect{To: draft.Value(`replace(uri, "^([^?]*)", "$1/")`), Status: 301},
+			With: draft.Change{Response: draft.Headers{Add: s.added(fixed)}}}})[0]
+		key := rule.With.MaxBody + rule.With.Response.String()
+		if l.last("internal").name() != "" {
+			rule.Do, rule.With, key = draft.Respond{Status: 404}, draft.Change{}, "internal"
+		}
+		if _, known := alike[key]; !known {
+			alike[key], rules, paths = len(rules), append(rules, rule), append(paths, nil)
+		}
+		paths[alike[key]] = append(paths[alike[key]], name)
 	}
-	if len(paths) == 0 {
-		return nil
+	for i := range rules {
+		rules[i].When = draft.And(host, draft.Equal("path", paths[i]...))
 	}
-	return []draft.Rule{{Place: place(s.directive), Name: "slash", When: draft.And(host, draft.Equal("path", paths...)), Do: draft.Redirect{To: draft.Value(`replace(uri, "^([^?]*)", "$1/")`), Status: 301},
-		With: draft.Change{Response: s.responseHeaders(location{})}}}
+	return rules
 }
 
 // landing is a location that a path may come to, and when it does.

@@ -26,7 +26,7 @@ func (r *reader) stream(block directive) {
 
 // streamServer reads a server for one of the two protocols.
 func (r *reader) streamServer(d, block directive, udp bool) {
-	s := &site{directive: d, r: r, around: block, isFirst: map[string]bool{}}
+	s := &site{directive: d, r: r, around: block, isFirst: map[string]bool{}, proxied: map[string]bool{}, stream: true}
 	f := &draft.Frontend{Place: place(d), Above: d.above, TCP: true, UDP: udp, Listeners: s.listeners(), Times: draft.Times{"client": draft.MostTime}}
 	if udp {
 		f.Times = draft.Times{"idle": 10 * time.Minute}
@@ -70,7 +70,7 @@ func (r *reader) streamServer(d, block directive, udp bool) {
 // streamClients reads who may connect, and what clients send first.
 func (s *site) streamClients(f *draft.Frontend) {
 	if slices.ContainsFunc(s.all("listen"), func(l directive) bool { return slices.Contains(l.words, "proxy_protocol") }) {
-		s.r.proxies(f, s)
+		s.r.proxies(f, []*site{s}, true)
 	}
 	if slices.ContainsFunc(f.Listeners, func(l draft.Listener) bool { return l.TLS }) {
 		f.Rest.Add(s.r.clientCertificates([]*site{s}))

@@ -3,6 +3,7 @@ package nginx
 import (
 	"fmt"
 	"regexp"
+	"slices"
 	"strings"
 
 	"github.com/skeinlb/skein/internal/importer/draft"
@@ -21,11 +22,16 @@ func (s *site) text(v string) (draft.Text, error) {
 	if len(s.names) > 0 && s.names[0] != "_" && !strings.ContainsAny(s.names[0], "*~^") && !strings.HasPrefix(s.names[0], ".") {
 		name = s.names[0]
 	}
-	return text(strings.NewReplacer("${server_name}", name, "$server_name", name, "$uri$is_args$args", "$request_uri", "$request_uri$is_args$args", "$request_uri").Replace(v))
+	return textWith(onlyInTexts, strings.NewReplacer("${server_name}", name, "$server_name", name, "$uri$is_args$args", "$request_uri", "$request_uri$is_args$args", "$request_uri").Replace(v))
 }
 
+// onlyInTexts are the variables that skein can write, but cannot compare.
+var onlyInTexts = map[string]string{"remote_user": "user"}
+
 // text turns a value with variables into ours.
-func text(s string) (draft.Text, error) {
+func text(s string) (draft.Text, error) { return textWith(nil, s) }
+
+func textWith(more map[string]string, s string) (draft.Text, error) {
 	var t draft.Text
 	for s != "" {
 		head, tail, found := strings.Cut(s, "$")
@@ -36,7 +42,7 @@ func text(s string) (draft.Text, error) {
 			break
 		}
 		name, rest := variable(tail)
-		v := variables[name]
+		v := orElse(variables[name], more[name])
 		if after, is := strings.CutPrefix(rest, "$args"); is && name == "is_args" {
 			v, rest = queryAfter("").Value, after
 		}
@@ -166,7 +172,7 @@ func (r *reader) valueOf(name, all string, f []string) (draft.Cond, error) {
 		}
 	}
 	c, ok := r.mapped(name, matches)
-	if !ok {
+	if !ok || slices.ContainsFunc(valuesOf(r.maps["$"+name]), variableUse.MatchString) {
 		return c, fmt.Errorf("skein has no condition for $%s", name)
 	}
 	return c, nil

@@ -1,0 +1,68 @@
+package draft
+
+import (
+	"fmt"
+	"net/netip"
+	"slices"
+	"strconv"
+)
+
+// JoinWildcards moves each listener on one address into the frontend that listens on all addresses
+// of that port. skein cannot have both, so its rules apply there by the address of the connection.
+func (d *Draft) JoinWildcards() {
+	var all []*Frontend
+	for _, p := range d.Parts {
+		if f, is := p.(*Frontend); is {
+			all = append(all, f)
+		}
+	}
+	for _, f := range all {
+		had := len(f.Listeners)
+		f.Listeners = slices.DeleteFunc(slices.Clone(f.Listeners), func(l Listener) bool {
+			return slices.ContainsFunc(all, func(wide *Frontend) bool { return d.join(wide, f, l) })
+		})
+		if had > 0 && len(f.Listeners) == 0 {
+			d.Parts = slices.DeleteFunc(d.Parts, func(p Part) bool { return p == Part(f) })
+		}
+	}
+}
+
+// join reports whether wide serves the listener l of f from now on.
+func (d *Draft) join(wide, f *Frontend, l Listener) bool {
+	one, err := netip.ParseAddr(l.Address)
+	if err != nil || one.IsUnspecified() || wide.UDP != f.UDP {
+		return false
+	}
+	i := slices.IndexFunc(wide.Listeners, func(w Listener) bool {
+		all, err := netip.ParseAddr(w.Address)
+		return err == nil && w.Port == l.Port && all.IsUnspecified() && all.Is4() == one.Is4()
+	})
+	if i < 0 {
+		return false
+	}
+	w := &wide.Listeners[i]
+	if w.TLS != l.TLS || wide != f && (f.TCP || wide.TCP || f.Alone || f.Rest.Text() != wide.Rest.Text()) {
+		d.Notes.Add(Note{Place: l.Place, Kind: Decide, What: fmt.Sprintf("frontend %q", f.Name),
+			Why: fmt.Sprintf("frontend %q listens on all addresses of port %d, with other settings", wide.Name, l.Port),
+			Way: "write the addresses of that frontend into its `bind`"})
+		return false
+	}
+	w.Certificates = concat(w.Certificates, l.Certificates)
+	if wide == f {
+		return true
+	}
+	here := At(l.Address)
+	if slices.ContainsFunc(wide.Listeners, func(o Listener) bool { return o.Port != l.Port }) {
+		here = And(here, Equal("port", strconv.Itoa(l.Port)))
+	}
+	last := Rule{Place: f.Place, Name: f.Name, Do: Respond{Status: 404}}
+	if f.Backend != "" {
+		last.Do = To{f.Backend}
+	}
+	rules := concat(f.Rules, []Rule{last})
+	for i := range rules {
+		rules[i].When = And(here, rules[i].When)
+	}
+	wide.Rules = append(rules, wide.Rules...)
+	return true
+}
