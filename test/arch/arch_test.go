@@ -18,12 +18,12 @@ const module = "github.com/skeinlb/skein"
 // mayImport says which of our packages the packages at or below a directory may import. The longest matching directory counts;
 // a directory is always allowed to import what lies below itself. Every package may import the leaves.
 var mayImport = map[string][]string{
-	"config":             {"internal/plaintext", "internal/escape"},
+	"config":             {"internal/plaintext", "internal/escape", "internal/password"},
 	"engine":             {"config", "engine", "internal/plaintext", "internal/servertls", "internal/proxyproto"},
 	"engine/loop":        {},
 	"engine/h1":          {"config"},
 	"engine/accesslog":   {"config"},
-	"engine/plan":        {"config", "engine/h1", "engine/balance", "engine/internal/coding", "engine/internal/hello", "engine/internal/reading", "internal/escape"},
+	"engine/plan":        {"config", "engine/h1", "engine/balance", "engine/internal/coding", "engine/internal/hello", "engine/internal/reading", "internal/escape", "internal/password"},
 	"engine/proxy":       {"config", "engine/h1", "engine/balance", "engine/plan", "engine/loop", "engine/tlsterm", "engine/accesslog", "engine/internal", "internal/proxyproto", "internal/fastcgi"},
 	"engine/tlsterm":     {"engine/loop", "internal/plaintext"},
 	"vip/vrrp":           {},
@@ -63,6 +63,7 @@ var mayImport = map[string][]string{
 	"internal/decision":     {"config", "engine/h1", "engine/plan"},
 	"internal/plaintext":    {},
 	"internal/escape":       {},
+	"internal/password":     {},
 
 	// The subsystems of a node import neither the node nor one another. See also TestANodeIsMadeOfSubsystems.
 	"internal/node/announce":   {"api", "config", "state", "vip", "internal/alarm", "internal/host"},
