@@ -117,7 +117,12 @@ func released(t *testing.T, commit string) string {
 		t.Fatalf("%v\n%s", err, out)
 	}
 	path := filepath.Join(dir, "skein-"+commit)
-	build := exec.Command("go", "build", "-o", path, "-ldflags", "-X main.release=1.0.0", "./cmd/skein")
+	needed := exec.Command("go", "mod", "edit", "-require=github.com/libdns/hetzner@v1.0.0") // Only releases use it.
+	needed.Dir = dir
+	if out, err := needed.CombinedOutput(); err != nil {
+		t.Fatalf("%v\n%s", err, out)
+	}
+	build := exec.Command("go", "build", "-mod=mod", "-o", path, "-ldflags", "-X main.release=1.0.0", "./cmd/skein")
 	build.Dir, build.Env = dir, append(os.Environ(), "CGO_ENABLED=0")
 	if out, err := build.CombinedOutput(); err != nil {
 		t.Fatalf("build %s: %v\n%s", commit, err, out)

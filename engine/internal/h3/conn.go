@@ -134,7 +134,7 @@ func (c *conn) accept(control *quic.SendStream) {
 		default:
 			ctx, last = context.Background(), true
 			c.goAway(control, next)
-			c.work.Go(c.endWhenQuiet)
+			c.work.Go(func() { c.endWhenQuiet(control, next) })
 		}
 	}
 }
@@ -144,6 +144,8 @@ const (
 	noticeTime = 500 * time.Millisecond
 	// restTime is the shortest silence that shows that the client has all responses.
 	restTime = 200 * time.Millisecond
+	// goneTime is how long a client may acknowledge nothing before it counts as gone.
+	goneTime = 5 * time.Second
 )
 
 // goAway says that requests from that stream on will not be served.
@@ -152,7 +154,7 @@ func (c *conn) goAway(control *quic.SendStream, from quic.StreamID) {
 }
 
 // endWhenQuiet waits for the requests that have begun, and ends the connection.
-func (c *conn) endWhenQuiet() {
+func (c *conn) endWhenQuiet(control *quic.SendStream, next quic.StreamID) {
 	c.mu.Lock()
 	quiet := make(chan struct{})
 	if c.quiet = quiet; len(c.requests) == 0 {
@@ -162,7 +164,7 @@ func (c *conn) endWhenQuiet() {
 	c.mu.Unlock()
 	select {
 	case <-quiet:
-		c.awaitAcknowledgements()
+		c.awaitAcknowledgements(func() { c.goAway(control, next) })
 	case <-c.Context().Done():
 	}
 	c.abort(http3.ErrCodeNoError)
@@ -170,11 +172,14 @@ func (c *conn) endWhenQuiet() {
 
 // awaitAcknowledgements returns when the client has all that was sent, has closed the connection,
 // or has had its time. quic-go does not report the first. But it sends a probe whenever something
-// is unacknowledged for a probe timeout, which doubles each time (RFC 9002 6.2). So a silence that
-// is longer than the next probe timeout shows it.
-func (c *conn) awaitAcknowledgements() {
+// is unacknowledged for a probe timeout (RFC 9002 6.2), so a longer silence shows it. The timeout
+// doubles until the client acknowledges something. So the silence counts only after a new
+// round-trip time was measured, for which ask sends a frame.
+func (c *conn) awaitAcknowledgements(ask func()) {
 	ctx, cancel := context.WithTimeout(c.Context(), c.o.Limits().Client)
 	defer cancel()
+	asked, first := time.Now(), c.ConnectionStats()
+	ask()
 	for wait := restTime; ; {
 		before := c.ConnectionStats()
 		wait = max(wait, 4*(before.SmoothedRTT+4*before.MeanDeviation))
@@ -184,6 +189,12 @@ func (c *conn) awaitAcknowledgements() {
 		case <-time.After(wait):
 		}
 		after := c.ConnectionStats()
+		if after.LatestRTT == first.LatestRTT && after.MeanDeviation == first.MeanDeviation {
+			if time.Since(asked) > goneTime {
+				return
+			}
+			continue
+		}
 		sent, received := after.PacketsSent-before.PacketsSent, after.PacketsReceived-before.PacketsReceived
 		if sent <= received && after.PacketsLost == before.PacketsLost { // These only acknowledge PINGs.
 			return
