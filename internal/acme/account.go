@@ -22,8 +22,8 @@ import (
 // account returns the cluster's account at an authority, and makes it when there is none. Its key is stored before it is used: to the same key
 // an authority gives the same account again, whoever asks.
 func (k *Keeper) account(ctx context.Context, a *authority, conf *config.ACME) (protocol.Account, error) {
-	k.registering.Lock()
-	defer k.registering.Unlock()
+	k.registering <- struct{}{}
+	defer func() { <-k.registering }()
 	for {
 		stored, ok := k.Views.Get().Account(a.directory)
 		if !ok {

@@ -48,7 +48,9 @@ type Keeper struct {
 	Options
 	turns chan struct{} // held by whoever speaks to an authority, see maxOrders
 
-	registering sync.Mutex // held by whoever makes an account or changes it
+	// Whoever makes an account or changes it holds registering. It is a channel because its holder
+	// sleeps, and virtual time stands still while a goroutine waits for a mutex.
+	registering chan struct{}
 
 	mu sync.Mutex
 	// mu guards the following.
@@ -71,7 +73,7 @@ func New(o Options) *Keeper {
 	if o.Records == nil {
 		o.Records = zones{resolver: net.DefaultResolver, port: "53", scripts: o.Scripts}
 	}
-	return &Keeper{Options: o, turns: make(chan struct{}, maxOrders)}
+	return &Keeper{Options: o, turns: make(chan struct{}, maxOrders), registering: make(chan struct{}, 1)}
 }
 
 // Run orders and renews what configurations name, until ctx ends.

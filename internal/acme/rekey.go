@@ -77,8 +77,8 @@ func (k *Keeper) rekey(ctx context.Context, a *authority, conf *config.ACME) err
 			<-k.turns
 		}
 	}()
-	k.registering.Lock()
-	defer k.registering.Unlock()
+	k.registering <- struct{}{}
+	defer func() { <-k.registering }()
 	stored, _ := k.Views.Get().Account(a.directory)
 	if stored.Asked.IsZero() {
 		return nil
