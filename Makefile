@@ -5,12 +5,15 @@ VERSION   ?= $(shell git describe --tags --always --dirty 2>/dev/null || echo de
 LDFLAGS   := -s -w -X main.release=$(VERSION)
 export CGO_ENABLED = 0
 
-.PHONY: help build package manual package-test test test-long check race lint fuzz sim lab lab-compare chaos soak bench bench-scale attack conform testssl cache-tests import-compare sticky demo doctor vagrant-files vagrant-test
+.PHONY: help build generate package manual package-test test test-long check race lint fuzz sim lab lab-compare chaos soak bench bench-scale attack conform testssl cache-tests import-compare sticky demo doctor vagrant-files vagrant-test
 help: ## this list
 	@awk -F ':.*## ' '/^[a-z-]+:.*## /{printf "  make %-13s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
 
 build: ## bin/skein, one static binary
 	$(GO) build -trimpath -ldflags '$(LDFLAGS)' -o $(BIN) ./cmd/skein
+
+generate: ## compile the eBPF programs into the committed objects; needs clang 19
+	scripts/generate
 
 test: ## everything that must hold: unit, simulation, real nodes in namespaces, the demo; installs what it needs
 	scripts/test

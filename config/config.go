@@ -49,6 +49,7 @@ type VIP struct {
 	Prefer    []string       // node names, best first; ranks only
 	Failback  time.Duration  // go back to a node that Prefer ranks higher once it has been well for so long; 0: never
 	Group     string         // VIPs of one group are held by one node; "": on its own
+	Spread    bool           // Spread lets all fit nodes serve the addresses, not only the holder.
 
 	// MinimumServers is how many healthy servers a node must see in every backend behind the VIP to be a good holder; 0: none.
 	MinimumServers int

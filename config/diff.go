@@ -136,7 +136,7 @@ func objects(c *Config) []object {
 		all = append(all, object{"vip " + quote(v.Name), join(v.Addresses), []attribute{
 			{"address", join(v.Addresses)}, {"interface", v.Interface}, {"virtual_mac", nonzero(v.RouterID)}, {"prefer", strings.Join(v.Prefer, ", ")},
 			{"failback", after(v.Failback)}, {"group", v.Group}, {"minimum_servers", nonzero(v.MinimumServers)},
-			{"vrrp", describeVRRP(v.VRRP)}, {"ip_route", join(v.Routes)},
+			{"vrrp", describeVRRP(v.VRRP)}, {"ip_route", join(v.Routes)}, {"spread", yesOrNothing(v.Spread)},
 		}})
 	}
 	for _, l := range c.Lists {

@@ -50,6 +50,9 @@ type Node struct {
 
 	MaxConnections int // of clients, at once; 0: as many as there are descriptors
 
+	// Weight is this host's share of the flows of a VIP with Spread. Zero means 100.
+	Weight int
+
 	// Heartbeat are further addresses of this host at which its guard is heard, each on a link of its own. The first ones of all nodes
 	// belong to one network, and so do the second ones.
 	Heartbeat []netip.Addr
@@ -136,6 +139,9 @@ func (p *parser) node() *Node {
 	}
 	if e := b.attr("max_connections"); e != nil {
 		n.MaxConnections, _ = p.integer(e, `"max_connections"`, 0, maxCap)
+	}
+	if e := b.attr("weight"); e != nil {
+		n.Weight, _ = p.integer(e, `"weight"`, 1, 1000)
 	}
 	p.programs(b, n)
 	p.notices(b, n)

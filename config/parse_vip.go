@@ -66,6 +66,9 @@ func (p *parser) vip(c *hclsyntax.Block) {
 	if e := b.attr("minimum_servers"); e != nil {
 		v.MinimumServers, _ = p.integer(e, `"minimum_servers"`, 1, 1000)
 	}
+	if e := b.attr("spread"); e != nil {
+		v.Spread, _ = p.boolean(e, `"spread"`)
+	}
 	b.misplaced("password", `"password" is not needed`, "nodes identify each other by the cluster's certificates. The password of a group with keepalived belongs in the vrrp block")
 	b.misplaced("virtual_router_id", `"virtual_router_id" is not needed`, `to join a VRRP group of keepalived, write vrrp { router_id = 51 }`)
 	b.misplaced("priority", `"priority" exists only in VRRP`, `write the nodes in order of preference: prefer = ["lb1", "lb2"]`)

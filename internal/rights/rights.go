@@ -23,6 +23,7 @@ func Agent() []int {
 		unix.CAP_SETUID, unix.CAP_SETGID, // files are looked at as nobody; programs of a host that run as another user
 		unix.CAP_KILL,                        // to end those
 		unix.CAP_SYS_NICE, unix.CAP_IPC_LOCK, // the guard's real-time thread, and its memory
+		unix.CAP_BPF, unix.CAP_PERFMON, // the eBPF programs of spread and forwarding
 	}
 }
 

@@ -63,6 +63,8 @@ var mayImport = map[string][]string{
 	"internal/decision":     {"config", "engine/h1", "engine/plan"},
 	"internal/plaintext":    {},
 	"internal/escape":       {},
+	"internal/director":     {},
+	"internal/director/tc":  {},
 	"internal/password":     {},
 
 	// The subsystems of a node import neither the node nor one another. See also TestANodeIsMadeOfSubsystems.
@@ -119,7 +121,8 @@ var owners = map[string][]string{
 	"github.com/hashicorp/raft":           {"cluster", "test/sim"},
 	"github.com/hashicorp/memberlist":     {"cluster", "test/sim"},
 	"go.etcd.io/bbolt":                    {"cluster"},
-	"github.com/vishvananda/netlink":      {"vip/internal/link", "vip/internal/space", "internal/lab", "test/lab"},
+	"github.com/cilium/ebpf":              {"internal/director"},
+	"github.com/vishvananda/netlink":      {"internal/director", "vip/internal/link", "vip/internal/space", "internal/lab", "test/lab"},
 	"github.com/vishvananda/netns":        {"vip/internal/space", "internal/lab", "test/lab"},
 	"github.com/mdlayher/arp":             {"vip/internal/link", "internal/lab"},
 	"github.com/google/nftables":          {"vip/internal/link", "vip/internal/handover", "internal/lab"},

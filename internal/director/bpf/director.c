@@ -1,0 +1,397 @@
+// The director passes each packet for a shared address to the node that has its flow.
+// ../DESIGN.md has the reasons. The structures are repeated in ../maps.go.
+
+#include <stddef.h>
+
+#include "packet.h"
+
+#define MAX_NODES 33
+#define MAX_VIPS 256
+#define LOG_STEPS 1024
+#define QUIC_ID_LENGTH 11
+#define SELF 0
+
+#define LOCAL TC_ACT_UNSPEC
+
+// A node writes the step into the TTL of each packet that it passes on. The step never rises, and
+// SEARCH visits the nodes in an order on which all agree. So no packet can go round in a loop.
+enum step {
+	DELIVER = 1, // The receiver keeps the packet.
+	SEARCH,      // The receiver keeps it if it has the flow, or passes it to the next node.
+	GUESS,       // The receiver keeps it if it has the flow, or starts the search.
+	ENTRY,       // The packet comes from a client.
+};
+
+struct node {
+	__u64 seed;
+	struct address tunnel;
+	__u32 quic_mark; // Its connection IDs start with these bytes.
+	__u32 cost;      // The inverse of its weight; zero if it takes no new flows.
+	__u8 mac[ETH_ALEN];
+	__u8 zero[2];
+};
+
+#define VIP_HOLD 1   // A node has just fallen silent, so unknown segments get no reset yet.
+#define VIP_STRAYS 2 // UDP flows may be on other nodes than their hash selects.
+
+struct vip {
+	__u64 udp_idle_ns;
+	__u32 flags;
+	__u32 ifindex, tunnel_ifindex;
+	__u32 count;
+	struct node nodes[MAX_NODES]; // The first is this node.
+};
+
+struct service_key {
+	struct address address;
+	__be16 port;
+	__u8 protocol; // Zero, with port zero, stands for the address itself.
+	__u8 zero;
+};
+
+#define SERVICE_BY_CLIENT 1 // All flows of a client go to one node.
+#define SERVICE_QUIC 2
+#define SERVICE_PROBE 4
+
+struct service {
+	__u32 vip, flags;
+};
+
+struct settings {
+	__u64 seed;
+	__u32 vni, zero;
+	__u32 minus_log[LOG_STEPS];
+};
+
+struct counters {
+	__u64 flows, passed;
+	__u64 last_datagram_ns, last_stray_ns;
+};
+
+struct fragment_key {
+	struct address source, destination;
+	__u32 id;
+	__u32 step; // A packet can come to a node twice.
+};
+
+#define MAP(name, kind, key_type, value_type, entries, flags)                                      \
+	struct {                                                                                   \
+		__uint(type, kind);                                                                \
+		__type(key, key_type);                                                             \
+		__type(value, value_type);                                                         \
+		__uint(max_entries, entries);                                                      \
+		__uint(map_flags, flags);                                                          \
+	} name SEC(".maps")
+
+MAP(settings, BPF_MAP_TYPE_ARRAY, __u32, struct settings, 1, 0);
+MAP(services, BPF_MAP_TYPE_HASH, struct service_key, struct service, 1 << 17, BPF_F_NO_PREALLOC);
+MAP(vips, BPF_MAP_TYPE_HASH, __u32, struct vip, MAX_VIPS, BPF_F_NO_PREALLOC);
+MAP(counters, BPF_MAP_TYPE_PERCPU_HASH, __u32, struct counters, MAX_VIPS, 0);
+MAP(udp_flows, BPF_MAP_TYPE_LRU_HASH, struct flow, __u64, 1 << 17, 0);
+MAP(fragments, BPF_MAP_TYPE_LRU_HASH, struct fragment_key, int, 8192, 0);
+MAP(tunnel_peers, BPF_MAP_TYPE_HASH, struct address, __u8, 2 * MAX_NODES, 0);
+MAP(probes, BPF_MAP_TYPE_HASH, __u64, __u64, 1 << 17, BPF_F_NO_PREALLOC);
+
+// The functions with plain int results are global, so that the verifier checks each loop once.
+
+// guess returns the node for new flows with this hash, by weighted rendezvous hashing.
+__noinline int guess(const struct vip *v, const struct settings *s, __u64 hash)
+{
+	if (!v || !s)
+		return SELF;
+	__u64 lowest = ~0ULL;
+	int best = SELF;
+	for (int i = 0; i < MAX_NODES && i < v->count; i++) {
+		__u64 score = mix(hash ^ v->nodes[i].seed);
+		// The low bits break ties, so equal weights give the order of the search.
+		__u64 rank = (__u64)s->minus_log[score >> 54] * v->nodes[i].cost << 24 | ~score >> 40;
+		if (v->nodes[i].cost && rank < lowest) {
+			lowest = rank;
+			best = i;
+		}
+	}
+	return best;
+}
+
+// next_below returns the other node with the highest score below limit, or SELF if there is none.
+__noinline int next_below(const struct vip *v, __u64 hash, __u64 limit)
+{
+	if (!v)
+		return SELF;
+	__u64 highest = 0;
+	int best = SELF;
+	for (int i = 1; i < MAX_NODES && i < v->count; i++) {
+		__u64 score = mix(hash ^ v->nodes[i].seed);
+		if (score < limit && score >= highest) {
+			highest = score;
+			best = i;
+		}
+	}
+	return best;
+}
+
+// quic_owner returns the node that has issued the packet's connection ID, or -1 (RFC 8999).
+__noinline int quic_owner(struct __sk_buff *skb, const struct vip *v, __u32 payload)
+{
+	__u8 head[10];
+	__u32 mark;
+	if (!v || bpf_skb_load_bytes(skb, payload, head, sizeof(head)))
+		return -1;
+	if (!(head[0] & 0x80))
+		__builtin_memcpy(&mark, &head[1], sizeof(mark));
+	else if (head[5] == QUIC_ID_LENGTH)
+		__builtin_memcpy(&mark, &head[6], sizeof(mark));
+	else
+		return -1;
+	for (int i = 0; i < MAX_NODES && i < v->count; i++)
+		if (v->nodes[i].quic_mark == mark)
+			return i;
+	return -1;
+}
+
+// has_socket reports whether this host has the packet's TCP connection.
+//
+// The client's port may be in use again for a connection to another node. So a socket in TIME_WAIT
+// counts only for closing segments, and only if closing is true.
+static __always_inline int has_socket(struct __sk_buff *skb, const struct packet *p, int closing)
+{
+	struct bpf_sock_tuple tuple = {};
+	struct bpf_sock *socket;
+	if (p->ipv6) {
+		__builtin_memcpy(&tuple.ipv6, &p->flow, sizeof(tuple.ipv6));
+		socket = bpf_skc_lookup_tcp(skb, &tuple, sizeof(tuple.ipv6), BPF_F_CURRENT_NETNS, 0);
+	} else {
+		tuple.ipv4.saddr = p->flow.source.word[3];
+		tuple.ipv4.daddr = p->flow.destination.word[3];
+		tuple.ipv4.sport = p->flow.source_port;
+		tuple.ipv4.dport = p->flow.destination_port;
+		socket = bpf_skc_lookup_tcp(skb, &tuple, sizeof(tuple.ipv4), BPF_F_CURRENT_NETNS, 0);
+	}
+	if (!socket)
+		return 0;
+	__u32 state = socket->state;
+	bpf_sk_release(socket);
+	if (state == BPF_TCP_TIME_WAIT)
+		return closing && p->tcp_flags & (TCP_FIN | TCP_RST);
+	return state != BPF_TCP_LISTEN;
+}
+
+static __always_inline int opens_connection(const struct packet *p)
+{
+	return (p->tcp_flags & (TCP_SYN | TCP_ACK)) == TCP_SYN;
+}
+
+static __always_inline __u32 step_of(const struct packet *p)
+{
+	return p->ttl >= ENTRY ? ENTRY : p->ttl ?: DELIVER;
+}
+
+// route decides where a packet goes, and counts the flows that stay here. It returns a node in the
+// low half and a step in the high half, or -1 for a packet that is dropped.
+__noinline int route(struct __sk_buff *skb, const struct packet *p, const struct service *service,
+		     const struct vip *v)
+{
+	__u32 zero = 0;
+	const struct settings *s = bpf_map_lookup_elem(&settings, &zero);
+	if (!p || !service || !v || !s)
+		return SELF;
+	struct counters *counts = bpf_map_lookup_elem(&counters, &service->vip);
+	if (!counts)
+		return SELF;
+	__u64 hash = hash_address(s->seed, &p->flow.source);
+	if (!(service->flags & SERVICE_BY_CLIENT))
+		hash = hash_address(hash ^ (p->flow.source_port << 16 | p->flow.destination_port), &p->flow.destination);
+	int first = guess(v, s, hash), step = step_of(p), tcp = p->flow.protocol == IPPROTO_TCP;
+	int datagram = !tcp && !p->quoted_l4, owner = -1, known, is_new;
+	__u64 now = 0, *seen = 0;
+	if (tcp) {
+		known = has_socket(skb, p, step != ENTRY || first == SELF);
+		is_new = opens_connection(p);
+	} else {
+		now = bpf_ktime_get_ns();
+		seen = bpf_map_lookup_elem(&udp_flows, &p->flow);
+		known = seen && (__s64)(now - *seen) < (__s64)v->udp_idle_ns;
+		is_new = datagram && !(v->flags & VIP_STRAYS);
+		if (datagram && service->flags & SERVICE_QUIC)
+			owner = quic_owner(skb, v, p->l4 + 8);
+	}
+
+	int to = SELF, next_step = DELIVER;
+	if (step == DELIVER) {
+	} else if (owner >= 0) {
+		to = owner;
+	} else if (known) {
+	} else if (is_new && step != SEARCH) {
+		to = step == ENTRY ? first : SELF;
+	} else if (step == ENTRY && first != SELF) {
+		to = first;
+		next_step = GUESS;
+	} else if ((to = next_below(v, hash, step == SEARCH ? mix(hash ^ v->nodes[SELF].seed) : ~0ULL))) {
+		next_step = SEARCH;
+	} else if (tcp && v->flags & VIP_HOLD) {
+		return -1;
+	} else {
+		// No node has the flow. The guessed one starts it, accepts its SYN cookie, or resets it.
+		to = first;
+	}
+
+	if (to != SELF) {
+		counts->passed++;
+		return next_step << 16 | to;
+	}
+	if (!known && (datagram || opens_connection(p)))
+		counts->flows++;
+	if (datagram) {
+		if (seen)
+			*seen = now;
+		else
+			bpf_map_update_elem(&udp_flows, &p->flow, &now, BPF_ANY);
+		if (owner < 0)
+			counts->last_datagram_ns = now;
+		if (owner < 0 && first != SELF)
+			counts->last_stray_ns = now;
+	}
+	return SELF;
+}
+
+static __always_inline int set_ttl(struct __sk_buff *skb, __u8 ttl)
+{
+	if (skb->protocol == bpf_htons(ETH_P_IPV6))
+		return bpf_skb_store_bytes(skb, ETH_HLEN + offsetof(struct ipv6hdr, hop_limit), &ttl, 1, BPF_F_RECOMPUTE_CSUM);
+	__u8 old;
+	return bpf_skb_load_bytes(skb, ETH_HLEN + offsetof(struct iphdr, ttl), &old, 1) ||
+	       bpf_l3_csum_replace(skb, ETH_HLEN + offsetof(struct iphdr, check), bpf_htons(old << 8), bpf_htons(ttl << 8), 2) ||
+	       bpf_skb_store_bytes(skb, ETH_HLEN + offsetof(struct iphdr, ttl), &ttl, 1, 0);
+}
+
+static __always_inline int is_ipv4(const struct address *a)
+{
+	return !(a->word[0] | a->word[1] | (a->word[2] ^ bpf_htonl(0xffff)));
+}
+
+// address_to prepares the packet for a node. It returns the interface for it, or zero.
+__noinline int address_to(struct __sk_buff *skb, const struct vip *v, __u32 node, __u32 step)
+{
+	__u32 zero = 0;
+	const struct settings *s = bpf_map_lookup_elem(&settings, &zero);
+	if (!v || !s || node >= MAX_NODES || node >= v->count)
+		return 0;
+	const struct node *from = &v->nodes[SELF], *to = &v->nodes[node];
+	__u8 macs[2 * ETH_ALEN];
+	__builtin_memcpy(macs, to->mac, ETH_ALEN);
+	__builtin_memcpy(macs + ETH_ALEN, from->mac, ETH_ALEN);
+	if (bpf_skb_store_bytes(skb, 0, macs, sizeof(macs), 0) || set_ttl(skb, step))
+		return 0;
+	if (!v->tunnel_ifindex)
+		return v->ifindex;
+	struct bpf_tunnel_key key = { .tunnel_id = s->vni, .tunnel_ttl = 64 };
+	__u64 flags = 0;
+	if (is_ipv4(&to->tunnel)) {
+		key.remote_ipv4 = bpf_ntohl(to->tunnel.word[3]);
+		key.local_ipv4 = bpf_ntohl(from->tunnel.word[3]);
+	} else {
+		__builtin_memcpy(key.remote_ipv6, &to->tunnel, 16);
+		__builtin_memcpy(key.local_ipv6, &from->tunnel, 16);
+		flags = BPF_F_TUNINFO_IPV6;
+	}
+	return bpf_skb_set_tunnel_key(skb, &key, sizeof(key), flags) ? 0 : v->tunnel_ifindex;
+}
+
+// copy_to_all is for a fragment that has overtaken the first one, which alone has the ports.
+__noinline int copy_to_all(struct __sk_buff *skb, const struct vip *v)
+{
+	if (!v)
+		return 0;
+	for (int i = 1; i < MAX_NODES && i < v->count; i++) {
+		int ifindex = address_to(skb, v, i, DELIVER);
+		if (ifindex)
+			bpf_clone_redirect(skb, ifindex, 0);
+	}
+	return 0;
+}
+
+static __always_inline const struct service *service_of(const struct packet *p, int with_port)
+{
+	struct service_key key = { p->flow.destination };
+	if (with_port) {
+		key.port = p->flow.destination_port;
+		key.protocol = p->flow.protocol;
+	}
+	return bpf_map_lookup_elem(&services, &key);
+}
+
+// count_probe counts a frame by which a peer tests its path to this node.
+static __always_inline int count_probe(struct __sk_buff *skb, const struct packet *p)
+{
+	__u64 tag, *count;
+	if (!bpf_skb_load_bytes(skb, p->l4 + 8, &tag, sizeof(tag)) && (count = bpf_map_lookup_elem(&probes, &tag)))
+		__sync_fetch_and_add(count, 1);
+	return TC_ACT_SHOT;
+}
+
+SEC("tc")
+int direct(struct __sk_buff *skb)
+{
+	struct packet p;
+	if (!parse(skb, &p))
+		return LOCAL;
+	const struct service *service = has_ports(&p) ? service_of(&p, 1) : 0;
+	if (service && service->flags & SERVICE_PROBE)
+		return count_probe(skb, &p);
+	int served = service != 0;
+	if (!served && (p.fragment == WHOLE || !(service = service_of(&p, 0))))
+		return LOCAL;
+	const struct vip *v = bpf_map_lookup_elem(&vips, &service->vip);
+	if (!v)
+		return LOCAL;
+
+	int hop = served ? route(skb, &p, service, v) : SELF;
+	if (p.fragment != WHOLE) {
+		struct fragment_key key = { p.flow.source, p.flow.destination, p.fragment_id, step_of(&p) };
+		int *of_first;
+		if (p.fragment == FIRST_FRAGMENT)
+			bpf_map_update_elem(&fragments, &key, &hop, BPF_ANY);
+		else if ((of_first = bpf_map_lookup_elem(&fragments, &key)))
+			hop = *of_first;
+		else if (key.step == ENTRY)
+			copy_to_all(skb, v);
+	}
+	if (hop == SELF)
+		return LOCAL;
+	int ifindex = hop < 0 ? 0 : address_to(skb, v, hop & 0xffff, hop >> 16);
+	return ifindex ? bpf_redirect(ifindex, 0) : TC_ACT_SHOT;
+}
+
+// from_peer reports whether the tunnel packet was sent by one of the VIP's nodes.
+__noinline int from_peer(struct __sk_buff *skb, const struct vip *v)
+{
+	__u32 zero = 0;
+	const struct settings *s = bpf_map_lookup_elem(&settings, &zero);
+	if (!v || !s)
+		return 0;
+	struct bpf_tunnel_key key = {};
+	int ipv4 = is_ipv4(&v->nodes[SELF].tunnel);
+	if (bpf_skb_get_tunnel_key(skb, &key, sizeof(key), ipv4 ? 0 : BPF_F_TUNINFO_IPV6) || key.tunnel_id != s->vni)
+		return 0;
+	struct address source;
+	if (ipv4)
+		map_ipv4(&source, bpf_htonl(key.remote_ipv4));
+	else
+		__builtin_memcpy(&source, key.remote_ipv6, 16);
+	return bpf_map_lookup_elem(&tunnel_peers, &source) != 0;
+}
+
+// unwrap runs on the tunnel interface. It passes a frame to the VIP's interface, as if it had
+// arrived there. So the host's reverse path filter and firewall treat all packets of a flow alike.
+SEC("tc")
+int unwrap(struct __sk_buff *skb)
+{
+	struct packet p;
+	if (!parse_frame(skb, &p) || step_of(&p) == ENTRY)
+		return TC_ACT_SHOT;
+	const struct service *service = service_of(&p, 0);
+	const struct vip *v = service ? bpf_map_lookup_elem(&vips, &service->vip) : 0;
+	if (!v || !v->tunnel_ifindex || !from_peer(skb, v))
+		return TC_ACT_SHOT;
+	return bpf_redirect(v->ifindex, BPF_F_INGRESS);
+}

@@ -1,0 +1,43 @@
+package director
+
+import (
+	"bytes"
+	"crypto/sha256"
+	"encoding/hex"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+)
+
+// Each object contains the hash of the sources from which scripts/generate compiled it.
+func TestObjectsAreCompiledFromThePresentSources(t *testing.T) {
+	read := func(path string) []byte {
+		b, err := os.ReadFile(path)
+		if err != nil {
+			t.Fatal(err)
+		}
+		return b
+	}
+	headers, _ := filepath.Glob("*.h")
+	checked := 0
+	err := filepath.WalkDir(".", func(path string, _ fs.DirEntry, err error) error {
+		name, isSource := strings.CutSuffix(path, ".c")
+		if !isSource {
+			return err
+		}
+		sum := sha256.New()
+		for _, file := range append(headers[:len(headers):len(headers)], path) {
+			sum.Write(read(file))
+		}
+		if !bytes.Contains(read(name+".o"), hex.AppendEncode(nil, sum.Sum(nil))) {
+			t.Errorf("%s.o is stale: run `make generate`", name)
+		}
+		checked++
+		return nil
+	})
+	if err != nil || checked == 0 {
+		t.Fatalf("checked %d objects: %v", checked, err)
+	}
+}

@@ -1,0 +1,150 @@
+// Package tc loads eBPF programs and attaches them to the ingress of interfaces.
+//
+// It uses tcx, or a clsact filter on kernels before 6.6. Neither attachment is a BPF link, so a
+// program stays when its process is killed, and needs no BPF file system. A file records what is
+// attached, so that the next process can replace or remove it. The one rule: an interface is never
+// without a program while one replaces another.
+package tc
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"maps"
+	"net"
+	"slices"
+
+	"github.com/cilium/ebpf"
+	"github.com/cilium/ebpf/rlimit"
+	"golang.org/x/sys/unix"
+)
+
+// Options identify an object on a host.
+type Options struct {
+	Dir    string // The record of the attachments is kept here.
+	Name   string
+	First  bool // Its programs run before those of the other object.
+	Clsact bool // It does not try tcx.
+}
+
+// Object is a loaded ELF object. One goroutine uses it at a time.
+type Object struct {
+	*ebpf.Collection
+	// Inherited reports that all maps came from a running process, with their content.
+	Inherited bool
+
+	opts     Options
+	ids      map[string]ebpf.ProgramID
+	record   record
+	listener *net.UnixListener
+	served   chan struct{} // It is closed when listener has ended.
+}
+
+// Load loads an object. If the process that loaded it last still runs, as in an upgrade, the two
+// share each map whose name and layout are unchanged. After a crash the maps are new, and the old
+// programs go on with the old maps until Attach replaces them.
+func Load(o Options, elf []byte) (*Object, error) {
+	spec, err := ebpf.LoadCollectionSpecFromReader(bytes.NewReader(elf))
+	if err != nil {
+		return nil, fmt.Errorf("read the eBPF object %s: %w", o.Name, err)
+	}
+	_ = rlimit.RemoveMemlock() // Only kernels before 5.11 need it, and loading fails there without it.
+	object := &Object{opts: o, record: readRecord(o), ids: map[string]ebpf.ProgramID{}}
+	shared := receiveMaps(object.record.Socket)
+	object.Inherited = len(shared) > 0
+	maps.DeleteFunc(shared, func(name string, m *ebpf.Map) bool {
+		unusable := spec.Maps[name] == nil || spec.Maps[name].Compatible(m) != nil
+		if unusable {
+			object.Inherited = false
+			m.Close()
+		}
+		return unusable
+	})
+	object.Collection, err = ebpf.NewCollectionWithOptions(spec, ebpf.CollectionOptions{MapReplacements: shared})
+	for _, m := range shared {
+		m.Close()
+	}
+	if errors.Is(err, unix.EPERM) {
+		return nil, errors.New("this process may not load eBPF programs: it needs CAP_BPF, CAP_PERFMON and CAP_NET_ADMIN")
+	}
+	if err != nil {
+		return nil, fmt.Errorf("the kernel refuses the eBPF program %s: %w", o.Name, err)
+	}
+	for name, p := range object.Programs {
+		info, err := p.Info()
+		if err != nil {
+			object.Close()
+			return nil, fmt.Errorf("identify the eBPF program %s: %w", name, err)
+		}
+		object.ids[name], _ = info.ID()
+	}
+	if err := object.shareMaps(); err != nil {
+		object.Close()
+		return nil, err
+	}
+	return object, nil
+}
+
+// Attach makes the named programs the only ones of this object on the host, by interface index.
+// It also restores an attachment that another program has removed, so it is called regularly.
+func (o *Object) Attach(want map[int]string) error {
+	wanted := slices.Sorted(maps.Keys(want))
+	next := record{Socket: o.listener.Addr().String(), Interfaces: wanted, Programs: slices.Sorted(maps.Values(o.ids))}
+	// The record lists the old and the new attachments while both may exist.
+	if err := o.store(o.record.union(next)); err != nil {
+		return err
+	}
+	var errs []error
+	for _, index := range o.record.Interfaces {
+		var keep ebpf.ProgramID
+		var keepFilter bool
+		if name, ok := want[index]; ok {
+			tcx, err := o.attach(index, name)
+			if err != nil {
+				errs = append(errs, fmt.Errorf("attach the eBPF program %s to interface %d: %w", name, index, err))
+				continue
+			}
+			keep, keepFilter = o.ids[name], !tcx
+		}
+		errs = append(errs, detachTCX(index, o.record.Programs, keep))
+		if !keepFilter {
+			errs = append(errs, detachFilter(index, o.opts))
+		}
+	}
+	if err := errors.Join(errs...); err != nil {
+		return err
+	}
+	return o.store(next)
+}
+
+func (o *Object) attach(index int, name string) (tcx bool, err error) {
+	if !o.opts.Clsact {
+		if err := attachTCX(index, o.Programs[name], o.ids[name], o.opts.First); !errors.Is(err, ebpf.ErrNotSupported) {
+			return true, err
+		}
+	}
+	return false, attachFilter(index, o.Programs[name], o.ids[name], o.opts)
+}
+
+// Close releases the object. Attached programs go on running with their maps.
+func (o *Object) Close() {
+	if o.listener != nil {
+		o.listener.Close()
+		<-o.served
+	}
+	o.Collection.Close()
+}
+
+// Remove detaches the programs that any process has attached with these options. It does not
+// touch the kernel if there are none.
+func Remove(o Options) error {
+	r := readRecord(o)
+	var errs []error
+	for _, index := range r.Interfaces {
+		errs = append(errs, detachTCX(index, r.Programs, 0), detachFilter(index, o))
+	}
+	if err := errors.Join(errs...); err != nil {
+		return err
+	}
+	return removeRecord(o)
+}
