@@ -252,6 +252,9 @@ func knownMap(v *state.View, name string) (*config.Map, error) {
 	if m := v.Config.Map(name); m != nil {
 		return m, nil
 	}
+	if v.Config.TextMap(name) != nil {
+		return nil, errorf(CodeBadRequest, "change it in the file, then `skein apply FILE`", "map %q has texts, and commands handle only maps of backends", name)
+	}
 	var names []string
 	for _, m := range v.Config.Maps {
 		names = append(names, m.Name)

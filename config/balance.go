@@ -9,6 +9,9 @@ type HashKey struct {
 }
 
 func (k HashKey) String() string {
+	if k.Source == "map" {
+		return "map(" + quote(k.Name) + ")"
+	}
 	if k.Name != "" {
 		return k.Source + "[" + quote(k.Name) + "]"
 	}

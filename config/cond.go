@@ -76,6 +76,8 @@ const (
 	FieldUser // Texts alone have it: the name with which the client logs in to a userlist.
 
 	FieldRawPath // Conditions alone have it: the path byte for byte as the client has sent it.
+
+	FieldMap // Texts alone have it: Name is that of a TextMap.
 )
 
 func (f Field) String() string {
@@ -112,6 +114,8 @@ func (f Field) String() string {
 		return "destination"
 	case FieldRawPath:
 		return "raw_path"
+	case FieldMap:
+		return "map"
 	case FieldUser:
 		return "user"
 	case FieldGroup:
@@ -124,6 +128,8 @@ func (f Field) String() string {
 func (o Operand) String() string {
 	s := o.Field.String()
 	switch {
+	case o.Field == FieldMap:
+		s += "(" + quote(o.Name) + ")"
 	case o.Field == FieldCertificate:
 		s += "." + o.Name
 	case o.Field == FieldHeader, o.Field == FieldQuery && o.Name != "", o.Field == FieldCookie:

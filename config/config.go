@@ -18,6 +18,7 @@ type Config struct {
 	VIPs         []*VIP
 	Lists        []*List
 	Maps         []*Map
+	TextMaps     []*TextMap
 	Limits       []*Limit
 	Userlists    []*Userlist
 	ForwardAuths []*ForwardAuth

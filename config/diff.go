@@ -145,6 +145,9 @@ func objects(c *Config) []object {
 	for _, m := range c.Maps {
 		all = append(all, describeMap(m))
 	}
+	for _, m := range c.TextMaps {
+		all = append(all, describeTextMap(m))
+	}
 	for _, l := range c.Limits {
 		all = append(all, describeLimit(l))
 	}

@@ -89,6 +89,9 @@ func mapEntries(c *Config) map[string][]MapEntry {
 		for _, m := range c.Maps {
 			all["map "+quote(m.Name)] = m.Entries
 		}
+		for _, m := range c.TextMaps {
+			all["map "+quote(m.Name)] = m.exactEntries()
+		}
 	}
 	return all
 }

@@ -117,6 +117,8 @@ type parser struct {
 	unfit       error                           // the first that cannot be had
 	secretsHere bool                            // it may stand in the text that is being read
 
+	textMaps *textMaps
+
 	withStatus bool      // texts have the word status, too
 	inFrontend *Frontend // that is being read; nil: something else is
 
@@ -132,13 +134,15 @@ type parser struct {
 }
 
 func newParser(file string, src []byte) *parser {
-	return &parser{
+	p := &parser{
 		source:   newSource(file, src),
 		config:   &Config{Text: append([]byte(nil), src...), CacheMemory: cacheMemory},
 		defaults: factory(),
 		ranges:   map[any]hcl.Range{},
 		groups:   map[string]ranking{},
 	}
+	p.textMaps = newTextMaps(p, nil)
+	return p
 }
 
 // defaults is what a block that leaves something out gets. `defaults` blocks change it for what follows.
@@ -193,6 +197,7 @@ func (p *parser) run() *Config {
 	if tree == nil {
 		return nil
 	}
+	p.textMaps = newTextMaps(p, tree.Blocks)
 	top := &body{source: p.source, kind: "file", what: "the configuration", body: tree, header: tree.SrcRange}
 	for _, name := range []string{"vip", "list", "map", "limit", "userlist", "forward_auth", "frontend", "backend", "defaults"} {
 		top.all(name)
@@ -232,7 +237,11 @@ func (p *parser) run() *Config {
 		case "list":
 			p.list(c)
 		case "map":
-			p.mapping(c)
+			if hasTexts(c) {
+				p.textMaps.add(c)
+			} else {
+				p.mapping(c)
+			}
 		case "limit":
 			p.limit(c)
 		case "userlist":

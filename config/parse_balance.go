@@ -68,6 +68,9 @@ type hashed struct {
 
 func (p *parser) hashKey(e hclsyntax.Expression) HashKey {
 	const choice = `one of client, host, path, uri, header["x"], cookie["x"], query["x"]`
+	if name, is := p.textMaps.asKey(e); is {
+		return HashKey{Source: "map", Name: name}
+	}
 	if v, isString, _ := p.literal(e); slices.Contains([]string{"client", "host", "path", "uri"}, tidy(v)) {
 		return HashKey{Source: tidy(v)}
 	} else if isString {

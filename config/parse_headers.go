@@ -121,7 +121,7 @@ func (p *parser) headerTexts(e hclsyntax.Expression, what, block string) (plain 
 	p.secretsHere = true
 	defer func() { p.secretsHere = false }()
 	p.eachOf(e, what, func(key text, value hclsyntax.Expression, what string) {
-		v, t, ok := p.textOf(value, what)
+		v, t, ok := p.mappedText(value, what)
 		if !ok || !p.headerName(key) || !p.editable(key, block) || !p.headerText(v, t, value.Range()) || !p.once(key, seen) {
 			return
 		}

@@ -33,6 +33,9 @@ func (p *parser) limitKey(e hclsyntax.Expression) (first StickyKey, more []Stick
 }
 
 func (p *parser) limitKeyPart(e hclsyntax.Expression) StickyKey {
+	if name, is := p.textMaps.asKey(e); is {
+		return StickyKey{Source: "map", Name: name}
+	}
 	if word := hcl.ExprAsKeyword(unwrap(e)); word == "host" || word == "path" {
 		return StickyKey{Source: word}
 	}
@@ -79,6 +82,9 @@ func (l *Limit) looksAt() string {
 
 // String writes k as in a configuration.
 func (k StickyKey) String() string {
+	if k.Source == "map" {
+		return "map(" + quote(k.Name) + ")"
+	}
 	if k.Name == "" {
 		return k.Source
 	}

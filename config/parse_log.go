@@ -59,7 +59,7 @@ func (p *parser) log(b *body) {
 // logFields reads the texts that lines have in addition.
 func (p *parser) logFields(e hclsyntax.Expression) (fields []LogField) {
 	p.eachOf(e, `"fields"`, func(name text, value hclsyntax.Expression, what string) {
-		v, t, ok := p.textOf(value, what)
+		v, t, ok := p.mappedText(value, what)
 		switch {
 		case !ok:
 		case !goodName(name.string):

@@ -106,7 +106,9 @@ func (p *parser) destination(b *body) (backend, byMap string) {
 		return "", ""
 	}
 	v, ok := p.str(call.Args[0], "map()")
-	if ok {
+	if ok && p.textMaps.blocks[v] != nil {
+		p.errorf(call.Range(), `write a map with entries = { "a" = "BACKEND" }`, "map %q has texts, not backends", v)
+	} else if ok {
 		p.refer(toMap, text{v, call.Args[0].Range()}, b.what)
 	}
 	return "", v

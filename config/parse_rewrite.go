@@ -2,6 +2,7 @@ package config
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/hashicorp/hcl/v2"
@@ -53,17 +54,19 @@ func (p *parser) whole(v string, t *Text, at hcl.Range) *Text {
 }
 
 func (p *parser) rewrittenPath(e hclsyntax.Expression) *Text {
-	v, t, ok := p.textOf(e, `"path"`)
+	v, t, ok := p.mappedText(e, `"path"`)
 	if !ok {
 		return nil
 	}
 	p.habits(strings.Join(literals(v, t), " "), e.Range())
 	t = p.whole(v, t, e.Range())
-	for i := range t.Parts {
-		t.Parts[i].Literal = asciiPath(t.Parts[i].Literal)
+	for variant := range t.Variants() {
+		for i := range variant.Parts {
+			variant.Parts[i].Literal = asciiPath(variant.Parts[i].Literal)
+		}
 	}
 	first := t.Parts[0]
-	switch known := first.Value.Field == FieldPath || first.Value.Field == FieldURI; {
+	switch known := slices.Contains([]Field{FieldPath, FieldURI, FieldMap}, first.Value.Field); {
 	case first.Value.Field == 0 && !strings.HasPrefix(first.Literal, "/"), first.Value.Field != 0 && !known:
 		p.errorf(e.Range(), `a path begins with a slash, as in "/v2${path}"`, "%s is not a path", t)
 	case strings.Contains(t.sample(), "#"):
@@ -158,7 +161,7 @@ func (p *parser) matched(t *Text, most int, at hcl.Range, sent func(string) stri
 }
 
 func (p *parser) rewrittenHost(e hclsyntax.Expression) *Text {
-	v, t, ok := p.textOf(e, `"host"`)
+	v, t, ok := p.mappedText(e, `"host"`)
 	if !ok {
 		return nil
 	}

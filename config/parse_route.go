@@ -347,7 +347,7 @@ func (p *parser) redirect(e, status hclsyntax.Expression) (*Redirect, *Text) {
 	if status != nil {
 		r.Status = cmp.Or(p.redirectStatus(status, `"status"`), r.Status)
 	}
-	v, t, ok := p.textOf(e, `"redirect"`)
+	v, t, ok := p.mappedText(e, `"redirect"`)
 	if !ok {
 		return r, nil
 	}
@@ -358,12 +358,14 @@ func (p *parser) redirect(e, status hclsyntax.Expression) (*Redirect, *Text) {
 		v = asciiURL(v)
 		to = v
 	} else {
-		for i := range t.Parts {
-			t.Parts[i].Literal = asciiURL(t.Parts[i].Literal)
+		for variant := range t.Variants() {
+			for i := range variant.Parts {
+				variant.Parts[i].Literal = asciiURL(variant.Parts[i].Literal)
+			}
 		}
 		v = strings.Trim(t.String(), `"`)
 		to = t.sample()
-		if f := t.Parts[0].Value.Field; f == FieldHeader || f == FieldQuery || f == FieldCookie {
+		if f := t.Parts[0].Value.Field; f == FieldHeader || f == FieldQuery || f == FieldCookie || f == FieldMap {
 			to = "/" + to
 		}
 	}
@@ -403,7 +405,7 @@ func (p *parser) respond(b *body) (*Respond, *Text) {
 		p.errorf(b.header, "write status = 404", "%s has no status", b.what)
 	}
 	if e := b.attr("body"); e != nil {
-		r.Body, t, _ = p.textOf(e, `"body"`)
+		r.Body, t, _ = p.mappedText(e, `"body"`)
 		if len(r.Body) > maxBody {
 			p.errorf(e.Range(), "use a server for long answers", "the body has %d bytes, more than %d", len(r.Body), maxBody)
 		}

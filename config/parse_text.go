@@ -21,7 +21,7 @@ const maxValues = limits.TemplateValues
 var textFields = []string{"client", "host", "uri", "path", "query", "header", "cookie", "method", "scheme", "port", "sni", "client_certificate", "user", "request_id"}
 
 // textFunctions are what a text can do with a value.
-var textFunctions = []string{"lower", "urlencode", "replace"}
+var textFunctions = []string{"lower", "urlencode", "replace", "map"}
 
 // onlyOfTexts are those of textFields that conditions do not know.
 var onlyOfTexts = map[string]Field{"uri": FieldURI, "request_id": FieldRequestID, "status": FieldStatus, "user": FieldUser}
@@ -55,6 +55,17 @@ var foreignValues = map[string]string{
 // textOf reads a string in which values of the request may stand. One without any comes back as a string, and so does what others have as it was
 // written, for people.
 func (p *parser) textOf(e hclsyntax.Expression, what string) (string, *Text, bool) {
+	v, t, ok := p.mappedText(e, what)
+	if t != nil && t.Map != nil {
+		p.errorf(e.Range(), "maps work in set and add of headers, in redirect, respond, the path and host of rewrite, and the log",
+			"%s cannot use map()", what)
+		return "", nil, false
+	}
+	return v, t, ok
+}
+
+// mappedText is textOf for a place where maps may be used.
+func (p *parser) mappedText(e hclsyntax.Expression, what string) (string, *Text, bool) {
 	if call, is := secretCall(e); is && p.secretsHere {
 		v, _, ok := p.secret(call, fieldSecret)
 		return v, nil, ok
@@ -90,6 +101,9 @@ func (p *parser) textOf(e hclsyntax.Expression, what string) (string, *Text, boo
 	}
 	if values == 0 && len(p.config.Secrets) > secrets {
 		return strings.Join(literals("", t), ""), nil, good
+	}
+	if good {
+		t = p.textMaps.expand(t, e.Range())
 	}
 	written := t.String()
 	return written[1 : len(written)-1], t, good
@@ -131,6 +145,13 @@ func (p *parser) textPart(e hclsyntax.Expression) (TextPart, bool) {
 				return TextPart{}, false
 			}
 			return part, ok
+		}
+		if u.Name == "map" {
+			m := p.textMaps.use(u)
+			if m == nil {
+				return TextPart{}, false
+			}
+			return TextPart{Value: Operand{Field: FieldMap, Name: m.Name}}, true
 		}
 		if u.Name == "replace" {
 			return p.replacing(u)

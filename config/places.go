@@ -164,19 +164,24 @@ func (c *placeCheck) body(owner any, t *Text, contentType string, others []strin
 func (c *placeCheck) check(owner any, t *Text, s escape.Syntax) {
 	if t != nil && !c.seen[t] {
 		c.seen[t] = true
-		parts := t.Template()
-		escape.Locate(s, parts)
-		c.warn(owner, t, parts)
+		for variant := range t.Variants() {
+			parts := variant.Template()
+			escape.Locate(s, parts)
+			if c.warn(owner, variant, parts) {
+				break
+			}
+		}
 	}
 }
 
-func (c *placeCheck) warn(owner any, t *Text, parts []escape.Part) {
+func (c *placeCheck) warn(owner any, t *Text, parts []escape.Part) (warned bool) {
 	at, ok := c.p.ranges[t]
 	if !ok {
 		at = c.p.ranges[owner]
 	}
 	for i, d := range escape.Doubts(parts) {
 		c.p.warnf(at, d.Hint, "${%s} %s", t.Parts[i].call(), d.Why)
-		return
+		return true
 	}
+	return false
 }

@@ -2,6 +2,7 @@ package config
 
 import (
 	"regexp"
+	"slices"
 	"strings"
 )
 
@@ -14,6 +15,10 @@ type Text struct {
 	// OtherTypes are the content types that response_headers give to a body. "" is one that
 	// depends on the request.
 	OtherTypes []string
+
+	// If the text uses a map, Cases has what it becomes for each entry of Map.
+	Map   *TextMap
+	Cases []*Text
 }
 
 // TextPart is a piece of a Text: what stands there as it is, or else a value.
@@ -77,6 +82,9 @@ func (t *Text) Values() bool {
 
 // Tells tells whether t has a value of that kind.
 func (t *Text) Tells(of Field) bool {
+	if t.Map != nil {
+		return t.Map.Key.Tells(of) || slices.ContainsFunc(t.Cases, func(c *Text) bool { return c.Tells(of) })
+	}
 	for _, p := range t.Parts {
 		if p.Value.Field == of || p.Replace != nil && p.Replace.With.Tells(of) {
 			return true

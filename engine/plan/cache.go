@@ -21,6 +21,7 @@ type Cache struct {
 	personal string  // This is the Scope for clients that skein has identified.
 	values   *Values // They are noted for each request.
 	keyed    []int   // These of the values decide on the answer, and are not in the URL.
+	chosen   []*Text // So do the entries that the maps in these texts choose.
 }
 
 func compileCache(c *config.Cache, frontend, route string) *Cache {
@@ -58,15 +59,20 @@ func (a *Action) keyCache(rewrite *config.Rewrite) {
 			c.keyed = append(c.keyed, i)
 		}
 	}
+	addText := func(t *Text) {
+		if t.operands(add); t != nil && t.choice != nil {
+			c.chosen = append(c.chosen, t)
+		}
+	}
 	if r := a.Rewrite; r != nil {
-		r.path.operands(add)
-		r.with.operands(add)
-		r.host.operands(add)
+		addText(r.path)
+		addText(r.with)
+		addText(r.host)
 	}
 	inHeader = true
 	if a.RequestLines != nil {
 		for _, l := range a.RequestLines.all {
-			l.of.operands(add)
+			addText(l.of)
 		}
 	}
 	if a.RequestChanges != nil {
@@ -83,7 +89,7 @@ func (c *Cache) ScopeOf(note []byte, identified bool, bars []Bar) string {
 	if identified {
 		scope = c.personal
 	}
-	if len(c.keyed)+len(bars) == 0 {
+	if len(c.keyed)+len(c.chosen)+len(bars) == 0 {
 		return scope
 	}
 	b := append(make([]byte, 0, 256), scope...)
@@ -91,10 +97,27 @@ func (c *Cache) ScopeOf(note []byte, identified bool, bars []Bar) string {
 		v := c.values.valueAt(note, i)
 		b = append(append(strconv.AppendInt(append(b, 0), int64(len(v)), 10), ':'), v...)
 	}
+	if len(c.chosen) > 0 {
+		b = append(b, c.choices(note)...)
+	}
 	for _, bar := range bars {
 		b = strconv.AppendBool(append(append(b, 0), bar.Suffix...), bar.Fallback)
 	}
 	return string(b)
+}
+
+// choices returns the texts of the entries that the maps choose for a request. Their numbers would
+// not do, because stored answers outlive a change of a map.
+func (c *Cache) choices(note []byte) (b []byte) {
+	for _, t := range c.chosen {
+		for t.choice != nil {
+			var i int
+			i, b = t.choice.find(b, note)
+			b = append(append(b, 0), t.choice.by.Entries[i].Text.String()...)
+			t = t.choice.cases[i]
+		}
+	}
+	return b
 }
 
 // Valid is how long an answer with that status is fresh when its server does not say; 0: as the rules of HTTP have it.

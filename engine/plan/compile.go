@@ -34,6 +34,9 @@ func CompileWith(c *config.Config, old *Plan, files map[string]File) (*Plan, err
 			errs = append(errs, fmt.Errorf("backend %q: %w", cb.Name, err))
 			continue
 		}
+		if b.hash != nil && cb.HashKey.Source == "map" {
+			b.hash.byMap = compileMapKey(c.TextMap(cb.HashKey.Name))
+		}
 		p.Backends = append(p.Backends, b)
 		p.backends[b.Name] = b
 	}

@@ -12,13 +12,14 @@ import (
 type HashKey struct {
 	key   config.HashKey
 	bound float64 // 0: none
+	byMap *mapKey
 }
 
 func compileHash(c *config.Backend) *HashKey {
 	if c.Balance != config.Hash && c.Balance != config.SourceHash {
 		return nil
 	}
-	return &HashKey{c.HashKey, c.HashBound}
+	return &HashKey{key: c.HashKey, bound: c.HashBound}
 }
 
 // Of returns the hash of the request's key, the same on every node. ok is false when the request has no such thing: it is then
@@ -33,6 +34,8 @@ func (k *HashKey) Of(q *h1.Request, client netip.Addr) (hash uint64, ok bool) {
 	var v []byte
 	var scratch [512]byte
 	switch k.key.Source {
+	case "map":
+		return k.byMap.hash(q, client, func(v []byte) uint64 { return hashBytes(fnvOffset, v) })
 	case "host":
 		return hashHost(q.Host), len(q.Host) > 0
 	case "path":

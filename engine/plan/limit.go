@@ -113,9 +113,9 @@ func compileLimits(c *config.Config, old *Plan) map[string]*Limit {
 			l.interval = max(1, int64(cl.Rate.Per)/int64(cl.Rate.Count))
 			l.burst = l.interval * int64(cl.Burst)
 		}
-		l.ban, l.parts, l.names = int64(cl.Ban), compileParts(cl), keyNames(cl)
+		l.ban, l.parts, l.names = int64(cl.Ban), compileParts(cl, c), keyNames(cl, c)
 		was := old.limits[cl.Name]
-		if was == nil || was.key.Key != cl.Key || !slices.Equal(was.parts, l.parts) || (was.ban > 0) != (l.ban > 0) || was.key.Size != cl.Size || was.prefix != cl.IPv6Prefix {
+		if was == nil || was.key.Key != cl.Key || !slices.EqualFunc(was.parts, l.parts, keyPart.equal) || (was.ban > 0) != (l.ban > 0) || was.key.Size != cl.Size || was.prefix != cl.IPv6Prefix {
 			was = &Limit{}
 		}
 		if l.table = was.table; l.table == nil {

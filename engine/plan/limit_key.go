@@ -14,18 +14,27 @@ import (
 )
 
 // keyPart is one of the parts of a request by which a limit knows a client.
-type keyPart struct{ source, name string }
+type keyPart struct {
+	source, name string
+	byMap        *mapKey
+}
+
+func (k keyPart) equal(o keyPart) bool { return k.source == o.source && k.name == o.name }
 
 // compileParts returns nil where a client is known by its address, or by one value that it sends.
-func compileParts(c *config.Limit) (parts []keyPart) {
-	if s := c.Key.Source; len(c.More) == 0 && s != "host" && s != "path" {
+func compileParts(c *config.Limit, in *config.Config) (parts []keyPart) {
+	if s := c.Key.Source; len(c.More) == 0 && s != "host" && s != "path" && s != "map" {
 		return nil
 	}
 	for _, k := range append([]config.StickyKey{c.Key}, c.More...) {
 		if k.Source == "header" {
 			k.Name = strings.ToLower(k.Name)
 		}
-		parts = append(parts, keyPart{k.Source, k.Name})
+		part := keyPart{source: k.Source, name: k.Name}
+		if k.Source == "map" {
+			part.byMap = compileMapKey(in.TextMap(k.Name))
+		}
+		parts = append(parts, part)
 	}
 	return parts
 }
@@ -41,6 +50,11 @@ func (l *Limit) together(q *h1.Request, client netip.Addr) uint64 {
 		}
 	}
 	for i := range l.parts {
+		if m := l.parts[i].byMap; m != nil {
+			hash, ok := m.hash(q, client, func(v []byte) uint64 { return maphash.Bytes(l.table.seed, v) })
+			sum, known = sum*prime+hash, known || ok
+			continue
+		}
 		v := l.parts[i].of(q, client, scratch[:])
 		known = known || len(v) > 0
 		sum = sum*prime + maphash.Bytes(l.table.seed, v)
@@ -75,11 +89,19 @@ func (k *keyPart) of(q *h1.Request, client netip.Addr, scratch []byte) []byte {
 }
 
 // keyNames returns the headers, cookies and parameters in the key of a limit.
-func keyNames(c *config.Limit) (names []reading.Name) {
+func keyNames(c *config.Limit, in *config.Config) (names []reading.Name) {
 	fields := map[string]config.Field{"header": config.FieldHeader, "cookie": config.FieldCookie, "query": config.FieldQuery}
 	for _, k := range append([]config.StickyKey{c.Key}, c.More...) {
 		if field, ok := fields[k.Source]; ok {
 			names = append(names, nameOf(config.Operand{Field: field, Name: k.Name}))
+		}
+		if k.Source != "map" {
+			continue
+		}
+		for o := range in.TextMap(k.Name).Text().Operands() {
+			if n := nameOf(o); n.Name != "" && !slices.Contains(names, n) {
+				names = append(names, n)
+			}
 		}
 	}
 	return names

@@ -95,6 +95,13 @@ func appendValue(dst []byte, o config.Operand, get value, q *h1.Request, a *Aske
 			dst = append(append(dst, '?'), q.Query...)
 		}
 		return dst
+	case fieldResolvedPath, fieldResolvedURI:
+		dst = slices.Grow(dst, len(q.Path))
+		dst = append(dst, h1.PlainPath(q.Path, dst[len(dst):])...)
+		if o.Field == fieldResolvedURI && q.Query != nil {
+			dst = append(append(dst, '?'), q.Query...)
+		}
+		return dst
 	case config.FieldQuery:
 		if o.Name == "" {
 			return append(dst, q.Query...)
@@ -141,7 +148,7 @@ func (v *Values) add(o config.Operand) (int, error) {
 		if get, err = compileOperand(plain); err != nil {
 			return 0, err
 		}
-	case config.FieldClient, config.FieldHost, config.FieldPath, config.FieldURI, config.FieldScheme, config.FieldPort, config.FieldSNI, config.FieldRequestID, config.FieldUser, fieldAuthority:
+	case config.FieldClient, config.FieldHost, config.FieldPath, config.FieldURI, config.FieldScheme, config.FieldPort, config.FieldSNI, config.FieldRequestID, config.FieldUser, fieldAuthority, fieldResolvedPath, fieldResolvedURI:
 	default:
 		return 0, fmt.Errorf("unknown value %d in a text", o.Field)
 	}
@@ -153,6 +160,8 @@ func (v *Values) add(o config.Operand) (int, error) {
 type Text struct {
 	of    *Values
 	parts []textPart
+
+	choice *textChoice // A text with a map has this in the place of parts.
 }
 
 // textPart is a literal, or else a value or what a group of an expression has matched.
@@ -167,6 +176,9 @@ type textPart struct {
 
 // compileText compiles t, which has the syntax s. What it wants to know is added to v.
 func compileText(t *config.Text, v *Values, s escape.Syntax) (*Text, error) {
+	if t.Map != nil {
+		return compileChoice(t, v, s)
+	}
 	return compileLocated(t, v, locate(t, s))
 }
 
@@ -210,7 +222,14 @@ func compileLocated(t *config.Text, v *Values, located []escape.Part) (*Text, er
 }
 
 // Append appends t, made from the note of a request.
-func (t *Text) Append(dst, note []byte) []byte { return t.appendMatch(dst, note, nil, nil) }
+func (t *Text) Append(dst, note []byte) []byte {
+	for t.choice != nil {
+		var i int
+		i, dst = t.choice.find(dst, note)
+		t = t.choice.cases[i]
+	}
+	return t.appendMatch(dst, note, nil, nil)
+}
 
 // appendMatch appends t with what groups have matched in src.
 func (t *Text) appendMatch(dst, note, src []byte, match []int) []byte {
@@ -251,6 +270,11 @@ func (t *Text) appendMatch(dst, note, src []byte, match []int) []byte {
 func (t *Text) operands(yield func(int)) {
 	if t == nil {
 		return
+	}
+	if t.choice != nil {
+		for _, c := range t.choice.cases {
+			c.operands(yield)
+		}
 	}
 	for _, p := range t.parts {
 		if p.with.operands(yield); p.Kind != escape.Literal && p.group == 0 {

@@ -1,0 +1,230 @@
+package config
+
+import (
+	"fmt"
+	"maps"
+	"net/netip"
+	"slices"
+	"strings"
+
+	"github.com/hashicorp/hcl/v2"
+	"github.com/hashicorp/hcl/v2/hclsyntax"
+)
+
+// maxVariants bounds the texts that all uses of maps in one configuration can become.
+const maxVariants = 200_000
+
+// textMaps reads the maps whose values are texts. Each is read when it is first used, so that it
+// may stand anywhere in the file.
+type textMaps struct {
+	p        *parser
+	blocks   map[string]*hclsyntax.Block
+	read     map[string]*TextMap // A map that is being read or has a mistake is nil.
+	reading  []string
+	variants int
+}
+
+// hasTexts reports whether a block is a map whose values are texts.
+func hasTexts(c *hclsyntax.Block) bool {
+	a := c.Body.Attributes
+	return c.Type == "map" && (a["values"] != nil || a["patterns"] != nil)
+}
+
+func newTextMaps(p *parser, blocks hclsyntax.Blocks) *textMaps {
+	all := &textMaps{p: p, blocks: map[string]*hclsyntax.Block{}, read: map[string]*TextMap{}}
+	for _, c := range blocks {
+		if hasTexts(c) && len(c.Labels) > 0 && all.blocks[c.Labels[0]] == nil {
+			all.blocks[c.Labels[0]] = c
+		}
+	}
+	return all
+}
+
+// add puts the map of a block into the configuration.
+func (all *textMaps) add(c *hclsyntax.Block) {
+	if name := all.p.name(c, "tiers"); name != "" && all.p.unique(c, name, "map") {
+		if m := all.get(c.Labels[0]); m != nil {
+			all.p.config.TextMaps = append(all.p.config.TextMaps, m)
+		}
+	}
+}
+
+// use returns the map that map("NAME") names, or nil after an error.
+func (all *textMaps) use(call *hclsyntax.FunctionCallExpr) *TextMap {
+	p := all.p
+	if len(call.Args) != 1 || call.ExpandFinal {
+		p.errorf(call.Range(), `write as in map("tiers")`, "map() needs the name of a map")
+		return nil
+	}
+	name, ok := p.str(call.Args[0], "map()")
+	switch {
+	case !ok:
+	case all.blocks[name] == nil:
+		p.errorf(call.Range(), fmt.Sprintf(`write map %q { values = { "a" = "text" } }`, name),
+			"there is no map %q with values or patterns", name)
+	case slices.Contains(all.reading, name):
+		p.errorf(call.Range(), "", "map %q uses itself", name)
+	default:
+		return all.get(name)
+	}
+	return nil
+}
+
+func (all *textMaps) get(name string) *TextMap {
+	if m, done := all.read[name]; done {
+		return m
+	}
+	p := all.p
+	errors, secrets, status := p.errors.total, p.secretsHere, p.withStatus
+	p.secretsHere, p.withStatus, all.reading = false, false, append(all.reading, name)
+	m := all.parse(name, all.blocks[name])
+	p.secretsHere, p.withStatus, all.reading = secrets, status, all.reading[:len(all.reading)-1]
+	if p.errors.total > errors || m.Key == nil {
+		m = nil
+	}
+	all.read[name] = m
+	return m
+}
+
+func (all *textMaps) parse(name string, c *hclsyntax.Block) *TextMap {
+	p := all.p
+	m := &TextMap{Name: name, Pos: p.pos(c.DefRange()), exact: map[string]int{},
+		networks: map[netip.Prefix]int{}, Key: &Text{Parts: []TextPart{{Value: Operand{Field: FieldHost}}}}}
+	b := p.read(c, fmt.Sprintf("map %q", name))
+	if e := b.attr("key"); e != nil {
+		m.Key = all.key(e)
+	}
+	if e := b.attr("ignore_case"); e != nil {
+		m.IgnoreCase, _ = p.boolean(e, `"ignore_case"`)
+	}
+	if e := b.attr("values"); e != nil && m.Key != nil {
+		p.eachOf(e, `"values"`, func(key text, value hclsyntax.Expression, what string) {
+			all.addExact(m, key)
+			m.Entries = append(m.Entries, TextMapEntry{Key: key.string, Text: all.value(value, what)})
+		})
+	}
+	m.patterns = len(m.Entries)
+	if e := b.attr("patterns"); e != nil {
+		p.eachOf(e, `"patterns"`, func(key text, value hclsyntax.Expression, what string) {
+			regex, _ := p.regex(key)
+			m.Entries = append(m.Entries, TextMapEntry{key.string, regex, all.value(value, what)})
+		})
+	}
+	otherwise := &Text{}
+	if e := b.attr("default"); e != nil {
+		otherwise = all.value(e, `"default"`)
+	}
+	m.Entries = append(m.Entries, TextMapEntry{Text: otherwise})
+	lengths := map[int]bool{}
+	for network := range m.networks {
+		lengths[network.Bits()] = true
+	}
+	m.lengths = slices.SortedFunc(maps.Keys(lengths), func(a, b int) int { return b - a })
+	b.misplaced("entries", `a map has backends in "entries", or texts, but not both`, "write two maps")
+	b.done()
+	return m
+}
+
+// key reads one value without quotes, or a text with values.
+func (all *textMaps) key(e hclsyntax.Expression) *Text {
+	var t *Text
+	if constant(e) {
+		_, t, _ = all.p.mappedText(e, `"key"`)
+	} else if part, ok := all.p.textPart(e); ok {
+		t = all.expand(&Text{Parts: []TextPart{part}}, e.Range())
+	} else {
+		return nil
+	}
+	if t == nil {
+		all.p.errorf(e.Range(), `write as in key = header["x-plan"]`, `"key" has no value of the request`)
+	}
+	return t
+}
+
+// addExact records the key of the next entry of m.
+func (all *textMaps) addExact(m *TextMap, key text) {
+	var twice bool
+	if parts := m.Key.Parts; len(parts) == 1 && parts[0] == (TextPart{Value: Operand{Field: FieldClient}}) {
+		network, ok := all.p.network(key)
+		_, twice = m.networks[network]
+		twice, m.networks[network] = twice && ok, len(m.Entries)
+	} else {
+		word := key.string
+		if m.IgnoreCase {
+			word = strings.ToLower(word)
+		}
+		_, twice = m.exact[word]
+		m.exact[word] = len(m.Entries)
+	}
+	if twice {
+		all.p.errorf(key.rng, "", "%q is written twice", key.string)
+	}
+}
+
+func (all *textMaps) value(e hclsyntax.Expression, what string) *Text {
+	v, t, _ := all.p.mappedText(e, what)
+	if strings.ContainsFunc(strings.Join(literals(v, t), ""), func(r rune) bool { return r < ' ' || r == 0x7f }) {
+		all.p.errorf(e.Range(), "", "a text of a map cannot have control characters")
+	}
+	return all.p.whole(v, t, e.Range())
+}
+
+// expand gives t a case for each entry of the first map that it uses, in which the entry's text
+// stands in the place of the map. So its values are escaped for the place where they end up.
+func (all *textMaps) expand(t *Text, at hcl.Range) *Text {
+	i := slices.IndexFunc(t.Parts, func(p TextPart) bool { return p.Value.Field == FieldMap })
+	if i < 0 {
+		return t
+	}
+	use := t.Parts[i]
+	if use != (TextPart{Value: Operand{Field: FieldMap, Name: use.Value.Name}}) {
+		all.p.errorf(at, "write the function into the texts of the map", "map() cannot be inside of a function")
+		return t
+	}
+	t.Map = all.read[use.Value.Name]
+	for _, e := range t.Map.Entries {
+		if all.variants++; all.variants > maxVariants {
+			all.p.errorf(at, "use a large map in fewer places, and only one in a text",
+				"the uses of maps have more than %d different texts together", maxVariants)
+			return t
+		}
+		c := &Text{Pos: t.Pos}
+		for _, part := range t.Parts {
+			parts := []TextPart{part}
+			if part == use {
+				parts = e.Text.Parts
+			}
+			for _, part := range parts {
+				if last := len(c.Parts) - 1; last >= 0 && part.Value.Field == 0 && c.Parts[last].Value.Field == 0 {
+					c.Parts[last].Literal += part.Literal
+				} else if part != (TextPart{}) {
+					c.Parts = append(c.Parts, part)
+				}
+			}
+		}
+		t.Cases = append(t.Cases, all.expand(c, at))
+	}
+	return t
+}
+
+// keyFields are the values that a map can use as the key of a limit or of a hash.
+var keyFields = []Field{FieldClient, FieldHost, FieldPath, FieldURI, FieldMethod, FieldHeader, FieldCookie, FieldQuery}
+
+// asKey reads map("NAME") as the key of a limit or of a hash. is reports whether e is such a call.
+func (all *textMaps) asKey(e hclsyntax.Expression) (name string, is bool) {
+	call, is := unwrap(e).(*hclsyntax.FunctionCallExpr)
+	if !is || call.Name != "map" {
+		return "", false
+	}
+	m := all.use(call)
+	if m == nil {
+		return "", true
+	}
+	for o := range m.Text().Operands() {
+		if !slices.Contains(keyFields, o.Field) {
+			all.p.errorf(e.Range(), "a key can use "+join(keyFields), "map %q uses %s, which a key cannot", m.Name, o)
+			break
+		}
+	}
+	return m.Name, true
+}

@@ -1,0 +1,129 @@
+package config
+
+import (
+	"fmt"
+	"iter"
+	"net/netip"
+	"regexp"
+	"slices"
+	"strings"
+	"unsafe" // unsafe: an address is parsed from bytes without a copy.
+)
+
+// TextMap chooses a text by a value of the request. Texts and keys use it as map("NAME").
+type TextMap struct {
+	Name       string
+	Key        *Text
+	IgnoreCase bool           // It applies to the entries without a Regex.
+	Entries    []TextMapEntry // The exact entries come first, and the default is the last one.
+	Pos        Pos
+
+	exact    map[string]int
+	networks map[netip.Prefix]int
+	lengths  []int // They are those of the networks, with the longest first.
+	patterns int   // It is the number of the first entry with a Regex.
+}
+
+// TextMapEntry is the text for one key, for the keys that an expression matches, or for all others.
+type TextMapEntry struct {
+	Key   string
+	Regex *regexp.Regexp
+	Text  *Text
+}
+
+// TextMap returns the map of that name whose values are texts, or nil.
+func (c *Config) TextMap(name string) *TextMap {
+	if i := slices.IndexFunc(c.TextMaps, func(m *TextMap) bool { return m.Name == name }); i >= 0 {
+		return c.TextMaps[i]
+	}
+	return nil
+}
+
+// Find returns the number of the entry for a key. It may write to the spare capacity of key.
+func (m *TextMap) Find(key []byte) int {
+	folded := key
+	if m.IgnoreCase {
+		folded = append(key, key...)[len(key):]
+		for i, c := range folded {
+			if 'A' <= c && c <= 'Z' {
+				folded[i] = c | 0x20
+			}
+		}
+	}
+	if i, found := m.exact[string(folded)]; found {
+		return i
+	}
+	if len(m.lengths) > 0 {
+		// An address keeps no reference to the text, and a copy would be allocated.
+		a, _ := netip.ParseAddr(unsafe.String(unsafe.SliceData(key), len(key)))
+		for _, bits := range m.lengths {
+			network, _ := a.Prefix(bits)
+			if i, found := m.networks[network]; found {
+				return i
+			}
+		}
+	}
+	i := m.patterns
+	for i < len(m.Entries)-1 && !m.Entries[i].Regex.Match(key) {
+		i++
+	}
+	return i
+}
+
+// Text returns the text that is only the value of m.
+func (m *TextMap) Text() *Text {
+	t := &Text{Map: m}
+	for _, e := range m.Entries {
+		t.Cases = append(t.Cases, e.Text)
+	}
+	return t
+}
+
+// Variants yields each text without a map that t can become. A text without a map is its own.
+func (t *Text) Variants() iter.Seq[*Text] {
+	return func(yield func(*Text) bool) { t.walk(false, yield) }
+}
+
+// Operands yields each value of the request that t or the keys of its maps depend on.
+func (t *Text) Operands() iter.Seq[Operand] {
+	return func(yield func(Operand) bool) {
+		t.walk(true, func(t *Text) bool {
+			return !slices.ContainsFunc(t.Parts, func(p TextPart) bool {
+				return p.Value.Field != 0 && !yield(p.Value)
+			})
+		})
+	}
+}
+
+func (t *Text) walk(keys bool, yield func(*Text) bool) bool {
+	if t.Map == nil {
+		return yield(t)
+	}
+	return (!keys || t.Map.Key.walk(keys, yield)) &&
+		!slices.ContainsFunc(t.Cases, func(c *Text) bool { return !c.walk(keys, yield) })
+}
+
+func describeTextMap(m *TextMap) object {
+	last := len(m.Entries) - 1
+	return object{"map " + quote(m.Name), fmt.Sprintf("%d texts by %s", last, m.Key), []attribute{
+		{"key", m.Key.String()}, {"ignore_case", fmt.Sprint(m.IgnoreCase)},
+		{"default", m.Entries[last].Text.String()}, {"patterns", m.describePatterns()},
+	}}
+}
+
+// describePatterns lists the patterns together, because their order counts.
+func (m *TextMap) describePatterns() string {
+	var all []string
+	for _, e := range m.Entries[m.patterns : len(m.Entries)-1] {
+		all = append(all, quote(e.Key)+" = "+e.Text.String())
+	}
+	return strings.Join(all, ", ")
+}
+
+// exactEntries returns the entries without a pattern in the form that diffEntries compares.
+func (m *TextMap) exactEntries() (all []MapEntry) {
+	for _, e := range m.Entries[:m.patterns] {
+		all = append(all, MapEntry{e.Key, e.Text.String()})
+	}
+	return all
+}
