@@ -13,6 +13,7 @@ import (
 	"github.com/skeinlb/skein/config"
 	"github.com/skeinlb/skein/internal/importer"
 	"github.com/skeinlb/skein/internal/importer/draft"
+	"github.com/skeinlb/skein/internal/lab"
 )
 
 // importDoc is what `import -o json` prints.
@@ -22,6 +23,8 @@ type importDoc struct {
 	Hosts map[string]string `json:"hosts,omitempty"` // what each host adds to its node.hcl
 	OK    bool              `json:"ok"`              // `skein check` takes the text, and nothing needs a decision
 	Notes []importNote      `json:"notes"`
+
+	Verified []verifiedDoc `json:"verified,omitempty"`
 }
 
 type importNote struct {
@@ -35,6 +38,7 @@ type importNote struct {
 
 func (c *cli) importCommand() *cobra.Command {
 	var output, version string
+	var compare bool
 	cmd := &cobra.Command{
 		Use:     "import FILE...",
 		Short:   "Convert the files of haproxy, keepalived and nginx",
@@ -47,13 +51,21 @@ everything that needs a decision, was changed, or was left out, and what to do a
 starts, as blocks for the host's node.hcl. Certificates, maps and lists are read from the paths in the files, or from the
 directory of the files. Nothing is applied.
 
-The exit code is 2 when something needs a decision.`,
+With --verify, the installed haproxy or nginx and skein get the same requests, and the report lists the differences. Both run in a
+network namespace of their own, with recording servers in the place of yours. No script of the files runs.
+
+The exit code is 2 when something needs a decision, or when --verify has found a difference.`,
 		Example: `  skein import /etc/haproxy/haproxy.cfg /etc/keepalived/keepalived.conf -o edge.hcl
   skein check edge.hcl`,
 		Args: args("FILE..."),
 		RunE: func(cmd *cobra.Command, a []string) error {
 			if slices.Contains([]string{"json", "yaml", "name", "table", "wide"}, output) {
 				c.output, output = output, ""
+			}
+			if compare {
+				if err := lab.Enter(); err != nil {
+					return failf("", "cannot verify: %v", err)
+				}
 			}
 			var files []importer.File
 			for _, path := range a {
@@ -63,17 +75,23 @@ The exit code is 2 when something needs a decision.`,
 				}
 				files = append(files, importer.File{Name: name, Data: text})
 			}
-			res, err := importer.Import(files, importer.Options{
-				Version: version, Env: os.LookupEnv, Read: readImported, Glob: glob, List: filesIn,
-			})
+			opts := importer.Options{Version: version, Env: os.LookupEnv, Read: readImported, Glob: glob, List: filesIn}
+			res, err := importer.Import(files, opts)
 			if err != nil {
 				return failf("`skein import --help` lists the files that it reads", "%v", err)
 			}
-			return c.showImport(res, output)
+			var verified []verifiedDoc
+			if compare {
+				if verified, err = verifyImport(cmd.Context(), files, opts, res); err != nil {
+					return err
+				}
+			}
+			return c.showImport(res, verified, output)
 		},
 	}
 	cmd.Flags().StringVarP(&output, "output", "o", "", "the file to write; or json, yaml or name, for programs")
 	cmd.Flags().StringVar(&version, "haproxy-version", "", "the version of haproxy whose defaults apply, as in 3.3 (default: a version before 3.3)")
+	cmd.Flags().BoolVar(&compare, "verify", false, "send the same requests to the original program and to skein, and print the differences")
 	return cmd
 }
 
@@ -109,8 +127,10 @@ func filesIn(dir string) (names []string) {
 	return names
 }
 
-func (c *cli) showImport(res *importer.Result, path string) error {
+func (c *cli) showImport(res *importer.Result, verified []verifiedDoc, path string) error {
 	doc := importDoc{Files: map[string]string{}, Text: string(res.Text), OK: !res.Found.HasErrors(), Notes: []importNote{}}
+	doc.Verified = verified
+	doc.OK = doc.OK && !slices.ContainsFunc(verified, func(v verifiedDoc) bool { return len(v.Differences) > 0 })
 	for f, p := range res.Programs {
 		doc.Files[f] = string(p)
 	}
@@ -180,6 +200,9 @@ func (c *cli) drawImport(doc *importDoc, res *importer.Result) {
 		fmt.Fprintf(c.errOut, "\nadd this to %s on %s:\n\n%s\n", defaultNodeFile, clean(h.Name), h.Text)
 	}
 	fmt.Fprintf(c.errOut, "%d to decide, %d changed, %d dropped\n", count["decide"], count["changed"], count["dropped"])
+	for _, v := range doc.Verified {
+		v.draw(c.errOut, p)
+	}
 }
 
 // shorten keeps a line of a report readable.

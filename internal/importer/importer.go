@@ -12,6 +12,7 @@ import (
 	"github.com/skeinlb/skein/internal/importer/haproxy"
 	"github.com/skeinlb/skein/internal/importer/keepalived"
 	"github.com/skeinlb/skein/internal/importer/nginx"
+	"github.com/skeinlb/skein/internal/importer/standin"
 	"github.com/skeinlb/skein/internal/plaintext"
 )
 
@@ -54,12 +55,7 @@ func Import(files []File, opts Options) (*Result, error) {
 	d := &draft.Draft{}
 	res := &Result{Programs: map[string]Program{}}
 	texts := map[Program][]draft.File{}
-	opts = fromCopy(files, opts)
-	read := opts.Read
-	opts.Read = func(path string) ([]byte, error) {
-		b, err := read(path)
-		return clean(b), err
-	}
+	opts = reading(files, opts)
 	for _, f := range files {
 		text := blanks.Replace(string(clean(f.Data)))
 		p := detect(f.Name, text)
@@ -99,6 +95,34 @@ func Import(files []File, opts Options) (*Result, error) {
 	}
 	res.Notes = d.Notes.Sorted()
 	return res, nil
+}
+
+// reading returns opts with the functions that read what the files name.
+func reading(files []File, opts Options) Options {
+	opts = fromCopy(files, opts)
+	read := opts.Read
+	opts.Read = func(path string) ([]byte, error) {
+		b, err := read(path)
+		return clean(b), err
+	}
+	return opts
+}
+
+// StandIn returns a harmless copy of the files of haproxy or nginx, for the directory dir.
+func StandIn(p Program, files []File, opts Options, dir string) *standin.Copy {
+	var own []draft.File
+	for _, f := range files {
+		if text := blanks.Replace(string(clean(f.Data))); detect(f.Name, text) == p {
+			own = append(own, draft.File{Name: f.Name, Text: text})
+		}
+	}
+	c := &standin.Copy{Dir: dir}
+	if p == HAProxy {
+		haproxy.StandIn(c, own, reading(files, opts))
+	} else {
+		nginx.StandIn(c, own, reading(files, opts))
+	}
+	return c
 }
 
 // blanks are what web pages and word processors leave between the words of a configuration, of which none of the programs takes any.

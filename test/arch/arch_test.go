@@ -78,9 +78,11 @@ var mayImport = map[string][]string{
 	// Each program's reader knows what a draft is, and no other program.
 	"internal/importer":            {"config", "internal/plaintext"},
 	"internal/importer/draft":      {"internal/password"},
-	"internal/importer/haproxy":    {"internal/importer/draft"},
+	"internal/importer/standin":    {"internal/importer/draft"},
+	"internal/importer/verify":     {"internal/importer", "internal/lab"},
+	"internal/importer/haproxy":    {"internal/importer/draft", "internal/importer/standin"},
 	"internal/importer/keepalived": {"internal/importer/draft"},
-	"internal/importer/nginx":      {"internal/importer/draft"},
+	"internal/importer/nginx":      {"internal/importer/draft", "internal/importer/standin"},
 
 	"internal/manual":     {"api"},
 	"internal/golden":     {},

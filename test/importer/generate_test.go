@@ -5,8 +5,12 @@ package importer_test
 import (
 	"fmt"
 	"math/rand/v2"
+	"net/netip"
 	"slices"
 	"strings"
+
+	"github.com/skeinlb/skein/internal/importer/standin"
+	"github.com/skeinlb/skein/internal/importer/verify"
 )
 
 // node is a line of a generated configuration, or a block with the lines within it. The file stays
@@ -61,11 +65,7 @@ func (g generator) some(n int, lines ...string) (all []node) {
 
 func (g generator) server() string { return fmt.Sprint("127.0.0.1:", 9001+g.IntN(4)) }
 
-// passwords has the user ann with the password "secret".
-const (
-	passwords = "ann:$apr1$pepper12$cUp/BgaDaXwv5xBsnQG3J.\n"
-	login     = "Authorization: Basic YW5uOnNlY3JldA=="
-)
+const errorFile = "HTTP/1.1 403 Forbidden\r\nContent-Type: text/plain\r\nContent-Length: 7\r\n\r\nsaid no"
 
 func (g generator) nginx() node {
 	top := node{open: `events {}
@@ -73,7 +73,11 @@ http {
 access_log off;
 client_body_temp_path body;
 map $arg_v $mark { "" ""; 1 one; default other; }
+map $http_x_team $to { blue 127.0.0.1:9002; default 127.0.0.1:9003; }
+geo $office { default 0; 198.18.0.0/24 1; }
+map $office $guest { 1 ""; default "guest-$arg_v"; }
 map $http_x_team $stranger { blue 0; ~^green 0; default 1; }
+limit_req_zone $http_x_key zone=keys:64k rate=1r/m;
 server { listen 80; listen 81; server_name first.example.com; return 404; }`, close: "}"}
 	top.inner = g.nginxSettings(8)
 	defaults := [2]int{g.IntN(4), g.IntN(4)}
@@ -90,9 +94,14 @@ server { listen 80; listen 81; server_name first.example.com; return 404; }`, cl
 			realIP = g.nginxRealIP()
 		}
 		s.inner = slices.Concat(realIP, g.nginxSettings(5), g.some(8, g.nginxIf()))
+		pages := g.some(4, "error_page "+g.one("403", "403 503", "413")+" /said.html;")
 		places := []string{"/", "/admin", "/admin/", "= /login.php", "^~ /css/", `~ \.php$`, `~* \.txt$`, "/api/"}
 		for _, at := range g.Perm(len(places))[:1+g.IntN(4)] {
 			s.inner = append(s.inner, g.nginxLocation(places[at]))
+		}
+		for _, p := range pages {
+			p.open += " location = /said.html { allow all; auth_basic off; client_max_body_size 0; }"
+			s.inner = append(s.inner, p)
 		}
 		top.inner = append(top.inner, s)
 	}
@@ -109,13 +118,22 @@ func (g generator) nginxSettings(rarity int) []node {
 		g.one("allow 127.0.0.0/8; deny all;", "deny 198.18.0.7;", "allow 198.18.0.0/24; deny all;", "allow all;"),
 		g.one("auth_basic staff; auth_basic_user_file users;", "auth_basic off;"),
 		"client_max_body_size "+g.one("1k", "0", "10k")+";",
+		"limit_req zone=keys"+g.one("", " burst=1 nodelay", " burst=2 nodelay")+";",
 		"add_header "+g.one("X-A 1", "X-B 2 always", "X-C $mark")+";",
-		"proxy_set_header "+g.one("Host $host", "X-Mark $mark", `X-Team ""`)+";")
+		"proxy_set_header "+g.one("Host $host", "X-Mark $mark", "X-Mark $guest", `X-Team ""`)+";")
 }
 
 func (g generator) nginxIf() string {
-	return "if (" + g.one("$stranger", "$request_method = POST", "$arg_v = 1", "$http_x_team != blue",
-		"$http_x_team ~* RED", "$request_uri ~ admin", `$request_uri ~ "//"`, "$ssl_client_s_dn") + ") { return 403; }"
+	if g.IntN(3) > 0 {
+		return "if (" + g.nginxCondition() + ") { return 403; }"
+	}
+	return `set $n ""; if (` + g.nginxCondition() + ") { set $n a; } if (" + g.nginxCondition() +
+		`) { set $n "${n}b"; } if (` + g.one("$n = ab", "$n", "$n != a") + ") { return 403; }"
+}
+
+func (g generator) nginxCondition() string {
+	return g.one("$stranger", "$arg_v", "$guest", "$office", "$request_method = POST", "$arg_v = 1", "$http_x_team != blue",
+		"$http_x_team ~* RED", "$request_uri ~ admin", `$request_uri ~ "//"`, "$ssl_client_s_dn")
 }
 
 func (g generator) nginxLocation(place string) node {
@@ -128,10 +146,11 @@ func (g generator) nginxLocation(place string) node {
 	case strings.HasSuffix(place, "/"):
 		pass = g.one(pass+";", pass+";", pass+"/v2/;", "return 200 said;", "return 301 /moved;")
 	default:
-		pass = g.one(pass+";", pass+";", "return 403;", "")
+		pass = g.one(pass+";", pass+";", "proxy_set_header Host $host; proxy_pass http://$to;", "return 403;", "")
 	}
 	l.open += "\n" + pass
 	l.inner = slices.Concat(g.nginxSettings(5), g.some(10, "internal;", "limit_except GET { deny all; }", "satisfy any;"))
+	l.inner = slices.DeleteFunc(l.inner, func(n node) bool { return strings.HasPrefix(pass, n.open) })
 	if !strings.HasPrefix(pass, "return") {
 		l.inner = append(l.inner, g.some(8, g.nginxIf())...)
 	}
@@ -142,15 +161,19 @@ func (g generator) nginxLocation(place string) node {
 }
 
 func (g generator) haproxy() node {
-	top := node{open: `userlist staff
-user ann password $5$pepper12$c9ooDW/8OTo10Qx.E5Qe5ur35xZp7CWPqMtE5ziGbIB
+	top := node{open: `global
+maxconn 50
+nbthread 1
+userlist staff
+user ann password $1$pepper12$Og8bpt8WKmfku2a8Dm79l0
 defaults
 mode http
 timeout connect 5s
 timeout client 5s
 timeout server 5s`}
 	front := node{fixed: true, open: "frontend web\nbind :80\nbind :81\n" + g.one("default_backend one", "default_backend two", "use_backend one if { dst_port 80 }")}
-	front.inner = g.haproxyRules(1 + g.IntN(4))
+	front.inner = slices.Concat(g.some(4, "errorfile 403 "+site+"/403.http"), g.some(4, g.haproxyLimit()),
+		g.haproxyRules(1+g.IntN(4)))
 	for range g.IntN(3) {
 		front.inner = append(front.inner, node{open: "use_backend " + g.one("one", "two") + g.haproxyCondition()})
 	}
@@ -161,6 +184,15 @@ timeout server 5s`}
 	return top
 }
 
+// haproxyLimit returns a rule on a counter, which skein has or has not.
+func (g generator) haproxyLimit() string {
+	counter := g.one("http_req_rate", "http_req_rate", "http_req_cnt")
+	return "stick-table type string size 100 expire 1h store http_req_rate(1h),http_req_cnt\n" +
+		"http-request track-sc0 req.hdr(X-Key)\n" +
+		"http-request deny deny_status 429 if { sc0_" + counter + " gt " + g.one("1", "2") + " }" +
+		g.one("", " { path_beg /api }")
+}
+
 func (g generator) haproxyRules(n int) (all []node) {
 	for range n {
 		action := g.one("deny", "deny", "deny deny_status 404", "allow", "redirect location /moved",
@@ -169,8 +201,9 @@ func (g generator) haproxyRules(n int) (all []node) {
 		if action == "auth" {
 			condition = " if " + g.haproxyTest() + " !{ http_auth(staff) }"
 		}
-		if action == "deny" && g.IntN(3) == 0 { // Rules refuse odd spellings, and never require them.
-			condition = " if { path_sub " + g.one("..", "//", "-i %2f") + " }" + g.one("", " "+g.haproxyTest())
+		if (action == "deny" || action == "allow") && g.IntN(3) == 0 { // It refuses or requires a spelling.
+			condition = g.one(" if { ", " unless { ") + g.one("path_sub ..", "path_sub //", "path_sub -i %2f",
+				"path_beg /api//", "path /./admin", "url_beg //admin", "url /api//a?v=1") + " }" + g.one("", " "+g.haproxyTest())
 		}
 		all = append(all, node{open: "http-request " + action + condition})
 	}
@@ -190,37 +223,28 @@ func (g generator) haproxyTest() string {
 		"method POST", "dst_port 81", "src 127.0.0.1", "src 198.18.0.0/24") + " }"
 }
 
-// probe is a request. One with a spelling or a repeated value that servers read in different ways
-// is odd, and skein may refuse it where the original does not.
-type probe struct {
-	line     string
-	odd      bool
-	resolved string // It is the same request with the resolved path.
-}
-
-func (g generator) probes(n int) (all []probe) {
-	paths := []string{"/", "/admin", "/admin/", "/admin/index.php", "/admin/open/a", "/login.php", "/css/site.css", "/readme.txt", "/api/a"}
-	request := func() string {
-		line := "GET http://" + g.one("www", "www", "shop", "shop", "other") + ".example.com" + g.one("", "", ":81") + "PATH" + g.one("", "", "?v=1", "?v=2", "?status=404")
-		for _, f := range g.some(3, login, "X-Team: "+g.one("blue", "red", "green"), "Cookie: id=1",
-			g.one("X-Real-IP", "X-Forwarded-For", "X-Client")+": "+g.one("198.18.0.7", "198.18.0.8", "198.19.0.1")) {
-			line += " | " + f.open
-		}
-		if g.IntN(5) == 0 {
-			return strings.Replace(line, "GET", "POST", 1) + " | Content-Length: 2000"
-		}
-		return line
+// probes returns random requests, and then runs of one request that exceed each limit. Only these
+// have the header that limits count by, so the others use nothing up.
+func (g generator) probes() []verify.Probe {
+	v := verify.Values{
+		Paths: []string{"/", "/admin", "/admin/", "/admin/index.php", "/admin/open/a", "/login.php",
+			"/css/site.css", "/readme.txt", "/api/a", "/api//a"},
+		Methods: []string{"POST"},
+		Queries: []string{"v=1", "v=2", "v=0", "status=404"},
+		Headers: []string{"X-Team: blue", "X-Team: BLUE", "X-Team: red", "X-Team: green", "Cookie: id=1"},
+		Clients: []netip.Addr{netip.MustParseAddr("198.18.0.7"), netip.MustParseAddr("198.19.0.1")},
 	}
-	for range n {
-		plain, odd, p := strings.Replace(request(), "PATH", g.one(paths...), 1), request(), g.one(paths...)
-		if g.IntN(2) == 0 {
-			p = g.one("/"+p, "/css/.."+p, "/admin/.."+p, "/."+p, p+"/x.php", p+"%2fx", strings.Replace(p, "a", "%61", 1))
-		} else {
-			odd += g.one(" | X-Team: red | X-Team: blue", " | X-Team: blue | X-Team: red", " | X-Team: blue, red", " | X-Team: ")
-		}
-		resolved := strings.NewReplacer("%61", "a", "/css/..", "", "/admin/..", "", "/./", "/", "//", "/").Replace(p)
-		all = append(all, probe{plain, false, plain},
-			probe{strings.Replace(odd, "PATH", p, 1), true, strings.Replace(odd, "PATH", resolved, 1)})
+	for _, name := range []string{"X-Real-IP", "X-Forwarded-For", "X-Client"} {
+		v.Headers = append(v.Headers, name+": "+g.one("198.18.0.7", "198.18.0.8", "198.19.0.1"))
+	}
+	for _, site := range []string{"www.example.com", "shop.example.com", "other.example.com"} {
+		v.Sites = append(v.Sites, verify.Site{URL: "http://" + site}, verify.Site{URL: "http://" + site + ":81"})
+	}
+	all := v.Probes(g.Rand, 40)
+	for key := range 3 {
+		line := fmt.Sprint("GET ", v.Sites[g.IntN(4)].URL, g.one("/api/a", "/admin/", "/readme.txt"),
+			" | ", standin.Login, " | X-Key: ", key)
+		all = append(all, slices.Repeat([]verify.Probe{{Line: line}}, 4)...)
 	}
 	return all
 }

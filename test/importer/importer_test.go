@@ -10,7 +10,6 @@ package importer_test
 import (
 	"flag"
 	"fmt"
-	"log/slog"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -130,10 +129,7 @@ func TestImport(t *testing.T) {
 
 // The other program with its own file, and skein with the import, do the same with the same requests.
 func TestBothAnswerAlike(t *testing.T) {
-	if enterErr != nil {
-		t.Skipf("no lab on this machine: %v", enterErr)
-	}
-	w := newStand(t, slog.New(slog.DiscardHandler))
+	w := newStand(t)
 	var table strings.Builder
 	table.WriteString("| file | requests | alike |\n|---|---|---|\n")
 	files, err := filepath.Glob("testdata/*.txt")
@@ -151,9 +147,7 @@ func TestBothAnswerAlike(t *testing.T) {
 		}
 		name := strings.TrimSuffix(filepath.Base(path), ".txt")
 		t.Run(name, func(t *testing.T) {
-			res := i.imported(t)
-			theirs := w.play(t, w.other(t, i, res.Programs), i.probes)
-			ours := w.play(t, w.skein(t, res), i.probes)
+			theirs, ours := w.play(t, i.files[0].Name, w.imported(t, i), i.probes)
 			alike := 0
 			for n, p := range i.probes {
 				if theirs[n] == ours[n] {

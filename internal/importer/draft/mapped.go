@@ -14,6 +14,7 @@ func (Mapped) action() {}
 type Map struct {
 	Name    string
 	Key     string // as conditions write it
+	Folds   bool   // The key is compared in lower case.
 	Entries []Entry
 	Default string // the backend for what has no entry; "": the next rule counts
 
@@ -24,6 +25,14 @@ type Map struct {
 // Entry leads a value to a backend.
 type Entry struct{ Key, Backend string }
 
+// operand is the key as it is compared.
+func (m *Map) operand() string {
+	if m.Folds && m.Key != "host" && m.Key != "sni" {
+		return "lower(" + m.Key + ")"
+	}
+	return m.Key
+}
+
 // Fits reports whether a map of Key can have such a key.
 func (m *Map) Fits(key string) bool {
 	switch m.Key {
@@ -32,7 +41,7 @@ func (m *Map) Fits(key string) bool {
 		return name != "" && strings.Trim(name, "abcdefghijklmnopqrstuvwxyz0123456789-_.") == "" && strings.Trim(name, ".-") == name && !strings.Contains(name, "..")
 	case "path":
 		return strings.HasPrefix(key, "/") && !strings.ContainsAny(strings.TrimSuffix(key, "/*"), "*?#")
-	case "client":
+	case "client", "query":
 		return false
 	}
 	return key != ""
@@ -88,7 +97,7 @@ func (m *Map) apart(r Rule) (rules []Rule) {
 			switch {
 			case e.Backend != b:
 			case below && m.Key == "path":
-				any = Or(any, StartsWith("path", tree+"/"))
+				any = Or(any, StartsWith(m.operand(), tree+"/"))
 				if tree != "" {
 					exact = append(exact, tree)
 				}
@@ -96,7 +105,7 @@ func (m *Map) apart(r Rule) (rules []Rule) {
 				exact = append(exact, e.Key)
 			}
 		}
-		if when := Or(Equal(m.Key, exact...), any); !when.IsNever() {
+		if when := Or(Equal(m.operand(), exact...), any); !when.IsNever() {
 			add(b, b, when)
 		}
 	}
@@ -110,7 +119,7 @@ func (m *Map) apart(r Rule) (rules []Rule) {
 func (m *Map) block() *Block {
 	b := &Block{Kind: "map", Name: m.Name}
 	if m.Key != "host" {
-		b.Set("key", m.Key)
+		b.Set("key", m.operand())
 	}
 	if m.Default != "" {
 		b.Set("default", Quote(m.Default))

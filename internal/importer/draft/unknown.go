@@ -1,5 +1,7 @@
 package draft
 
+import "slices"
+
 // This file is about rules that refuse clients by a condition of which a part cannot be converted. What they guard answers 503 until somebody decides.
 
 const unknown = "unknown"
@@ -18,7 +20,7 @@ func Closed(at Place, when Cond) Rule {
 // Widest is true wherever c may be.
 func (c Cond) Widest() Cond { return c.assuming(true) }
 
-// assuming has each comparison that the language lacks make c true, or false. Nobody has done too much yet: a counter guards no path.
+// assuming has each comparison that the language lacks make c true, or false.
 func (c Cond) assuming(holds bool) Cond {
 	switch {
 	case c.op == not:
@@ -32,7 +34,7 @@ func (c Cond) assuming(holds bool) Cond {
 			return And(args...)
 		}
 		return Or(args...)
-	case c.op == testing && c.test.left == Surplus, c.lacking() && !holds:
+	case c.lacking() && !holds:
 		return Never
 	case c.lacking():
 		return Always
@@ -41,7 +43,7 @@ func (c Cond) assuming(holds bool) Cond {
 }
 
 func (c Cond) lacking() bool {
-	return c.op == testing && (c.test.left == unknown || c.test.left == Authenticated || c.test.left == Answered)
+	return c.op == testing && slices.Contains([]string{unknown, Authenticated, Answered, Surplus}, c.test.left)
 }
 
 // guards reports whether r keeps clients from something, and not only from too much of it.

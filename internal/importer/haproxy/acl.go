@@ -103,7 +103,7 @@ func (t *site) named(name string) (draft.Cond, error) {
 func (t *site) compared(words []string) (draft.Cond, error) {
 	c, err := t.test(words)
 	if err != nil && t.tolerant {
-		return tolerated(words), nil
+		return draft.Unknown(strings.Join(words, " ")), nil
 	}
 	return c, err
 }

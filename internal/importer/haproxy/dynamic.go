@@ -3,6 +3,7 @@ package haproxy
 import (
 	"path"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/skeinlb/skein/internal/importer/draft"
@@ -22,12 +23,16 @@ func (t *site) dynamic(name string, when draft.Cond) ([]draft.Rule, error) {
 	if err != nil {
 		return nil, err
 	}
-	operand = strings.TrimSuffix(strings.TrimPrefix(operand, "lower("), ")")
+	operand, folds := strings.CutPrefix(operand, "lower(")
+	operand = strings.TrimSuffix(operand, ")")
 	if operand == `header["host"]` || operand == `header["Host"]` || operand == `header["HOST"]` {
 		operand = "host"
 	}
 	if isMap {
-		return t.mapped(operand, mapped, when)
+		return t.mapped(operand, folds, mapped, when)
+	}
+	if folds && operand != "host" {
+		operand = "lower(" + operand + ")"
 	}
 	var rules []draft.Rule
 	for _, b := range sorted(t.r.sites) {
@@ -47,7 +52,7 @@ func (t *site) dynamic(name string, when draft.Cond) ([]draft.Rule, error) {
 }
 
 // mapped reads a map file, in which each line has a key and the name of a backend.
-func (t *site) mapped(operand, call string, when draft.Cond) ([]draft.Rule, error) {
+func (t *site) mapped(operand string, folds bool, call string, when draft.Cond) ([]draft.Rule, error) {
 	how, args, ok := strings.Cut(call, "(")
 	file, other, _ := strings.Cut(strings.TrimSuffix(args, ")"), ",")
 	if !ok {
@@ -71,14 +76,14 @@ func (t *site) mapped(operand, call string, when draft.Cond) ([]draft.Rule, erro
 		}
 		keys[f[1]] = append(keys[f[1]], f[0])
 	}
-	m, err := t.mapOf(operand, strings.TrimPrefix(how, "_"), file, strings.TrimSpace(other), order, keys)
+	m, err := t.mapOf(operand, folds, strings.TrimPrefix(how, "_"), file, strings.TrimSpace(other), order, keys)
 	switch {
 	case err != nil:
 		return nil, err
 	case m != nil:
 		return one(m.Name, when, draft.Mapped{Map: m}), nil
 	}
-	p := pattern{how: strings.TrimPrefix(how, "_")}
+	p := pattern{how: strings.TrimPrefix(how, "_"), fold: folds}
 	var rules []draft.Rule
 	for _, run := range runs(entries, p.how) {
 		b := run[0].Backend
@@ -132,12 +137,12 @@ func runs(entries []draft.Entry, how string) (all [][]draft.Entry) {
 }
 
 // mapOf makes a map of the lines of a map file. nil: a map of skein's does not compare so, and there has to be a route for each backend.
-func (t *site) mapOf(operand, how, file, other string, order []string, keys map[string][]string) (m *draft.Map, err error) {
-	said := strings.Join([]string{operand, how, file, other}, " ")
+func (t *site) mapOf(operand string, folds bool, how, file, other string, order []string, keys map[string][]string) (m *draft.Map, err error) {
+	said := strings.Join([]string{operand, strconv.FormatBool(folds), how, file, other}, " ")
 	if t.tcp && operand != "sni" || t.r.tables[said] != nil {
 		return t.r.tables[said], nil
 	}
-	m = &draft.Map{Key: operand}
+	m = &draft.Map{Key: operand, Folds: folds}
 	for _, b := range order {
 		to, err := t.r.backend(b)
 		if err != nil {
@@ -198,13 +203,16 @@ func (t *site) tcpRequest(l line, when draft.Cond) ([]draft.Rule, error) {
 		t.r.note(l, draft.Dropped, "skein waits for the data that it needs to choose a backend, within the timeouts", "")
 		return nil, nil
 	case len(args) >= 3 && args[2] == "accept":
+		if l.word(1) == "content" {
+			t.passing = append(t.passing, when.Alternatives()...)
+		}
 		if nets, inside, ok := when.Networks(); ok && inside && (l.word(1) == "connection" || t.tcp) {
 			t.accepted = append(t.accepted, nets...)
 		} else if !when.IsAlways() && l.word(1) == "connection" {
 			return nil, &impossible{"rules that refuse connections cannot have exceptions in skein", "write `allow` and `deny` lists in the frontend"}
 		}
 		return nil, nil
-	case refuses && when.IsAlways() && l.word(1) == "content" && t.tcp && len(t.accepted) == 0 && t.to.no == 0 && slices.ContainsFunc(t.rules, func(r rule) bool { return r.phase == phaseBackend }):
+	case refuses && when.IsAlways() && l.word(1) == "content" && t.tcp && len(t.accepted) == 0 && t.leadsOnlyAccepted():
 		return nil, nil // whom no rule leads anywhere is refused all the same
 	case refuses && (l.word(1) != "content" || t.tcp):
 		nets, inside, ok := when.Networks()

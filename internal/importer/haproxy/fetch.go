@@ -87,12 +87,48 @@ func fetch(name string, p pattern) (draft.Cond, error) {
 	if strings.EqualFold(operand, `header["host"]`) && anyPort(p.values) && (p.how == "" || p.how == "str") {
 		return hostsAndPorts(p), nil
 	}
-	c, err := compare(operand, p)
-	if p.values = spellings(p); err != nil || len(p.values) == 0 || operand != "path" && operand != "uri" {
-		return c, err
+	if operand == "path" || operand == "uri" {
+		return comparePath(operand, p)
 	}
-	raw, err := compare("raw_path", p)
-	return draft.Or(c, raw), err
+	return compare(operand, p)
+}
+
+// comparePath compares the values that are about a spelling with the path as it was sent. The
+// resolved path would match more, and a rule may require such a value as well as refuse it.
+func comparePath(operand string, p pattern) (draft.Cond, error) {
+	odd := spellings(p)
+	if len(odd) == 0 {
+		return compare(operand, p)
+	}
+	var all []draft.Cond
+	var errs []error
+	part := func(operand, how string, values ...string) draft.Cond {
+		c, err := compare(operand, pattern{how, p.fold, values})
+		errs = append(errs, err)
+		return c
+	}
+	if plain := slices.DeleteFunc(slices.Clone(p.values), func(v string) bool { return slices.Contains(odd, v) }); len(plain) > 0 {
+		all = append(all, part(operand, p.how, plain...))
+	}
+	switch exact := p.how == "" || p.how == "str"; {
+	case operand == "path":
+		all = append(all, part("raw_path", p.how, odd...))
+	case !exact && p.how != "beg": // The value may be in the query.
+		all = append(all, part("uri", p.how, odd...), part("raw_path", p.how, odd...))
+	default:
+		for _, v := range odd {
+			path, query, asks := strings.Cut(v, "?")
+			switch {
+			case asks:
+				all = append(all, draft.And(part("raw_path", "str", path), part("query", p.how, query)))
+			case exact:
+				all = append(all, draft.And(part("raw_path", "str", path), draft.Not(draft.Matches("uri", `\?`))))
+			default:
+				all = append(all, part("raw_path", "beg", path))
+			}
+		}
+	}
+	return draft.Or(all...), cmp.Or(errs...)
 }
 
 // hostsAndPorts compares Host with names, of which some have a port.

@@ -3,7 +3,6 @@ package haproxy
 import (
 	"errors"
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
 
@@ -18,7 +17,7 @@ func (t *site) unconverted(l line, err error, past draft.Cond) (rules []draft.Ru
 		way = no.way
 	}
 	t.loose = append(append(t.loose, l.above...), fmt.Sprintf("not converted, line %d: %s", l.no, l.raw))
-	if guards(l) {
+	if guards(l) || t.leadsToGuard(l) {
 		var until string
 		rules, until = t.closing(l, t.guarded(l, past))
 		why += "; until you decide, " + until
@@ -33,16 +32,27 @@ func (t *site) unconverted(l line, err error, past draft.Cond) (rules []draft.Ru
 // guards reports whether a rule keeps clients out.
 func guards(l line) bool {
 	switch strings.ToLower(l.words[0]) {
-	case "block", "reqdeny", "reqideny", "reqtarpit", "reqitarpit":
+	case "block", "redirect", "reqdeny", "reqideny", "reqtarpit", "reqitarpit", "rspdeny", "rspideny":
 		return true
-	case "tcp-request":
-		return l.word(2) == "reject" || l.word(2) == "silent-drop"
-	case "http-request":
+	case "tcp-request", "tcp-response":
+		return slices.Contains([]string{"reject", "silent-drop", "close"}, l.word(2)) || strings.HasPrefix(l.word(2), "lua.")
+	case "http-request", "http-response":
 		action := strings.ToLower(l.word(1))
-		return slices.Contains([]string{"deny", "tarpit", "reject", "silent-drop", "auth"}, action) ||
-			action == "return" && slices.Contains([]int{401, 403, 404}, status(l.words, "status", 200))
+		return slices.Contains(ending, action) || strings.HasPrefix(action, "lua.") // A script may refuse.
 	}
 	return false
+}
+
+// ending are the actions that can keep a request from its server, or an answer from its client.
+var ending = []string{"deny", "tarpit", "reject", "silent-drop", "auth", "redirect", "return", "use-service"}
+
+// leadsToGuard reports whether l is a `use_backend` whose backend may refuse requests.
+func (t *site) leadsToGuard(l line) bool {
+	if l.words[0] != "use_backend" {
+		return false
+	}
+	to := t.r.sites[l.word(1)]
+	return to == nil || len(to.servers) == 0 || slices.ContainsFunc(to.rules, func(r rule) bool { return guards(r.line) })
 }
 
 // guarded are the requests that a rule may refuse, as far as that is known.
@@ -50,7 +60,7 @@ func (t *site) guarded(l line, past draft.Cond) draft.Cond {
 	t.tolerant = true
 	when, _ := t.when(l.words)
 	t.tolerant = false
-	if strings.HasPrefix(strings.ToLower(l.words[0]), "req") {
+	if word := strings.ToLower(l.words[0]); strings.HasPrefix(word, "req") || strings.HasPrefix(word, "rsp") {
 		when = draft.And(when, draft.Unknown(l.word(1)))
 	}
 	return draft.And(when, draft.Not(past)).Widest()
@@ -77,17 +87,6 @@ func (t *site) closing(l line, when draft.Cond) (rules []draft.Rule, until strin
 	r := draft.Closed(place(l), when)
 	r.Said = l.raw
 	return []draft.Rule{r}, "all requests that it may apply to get 503"
-}
-
-// counts are the fetches of what stick tables count.
-var counts = regexp.MustCompile(`^(sc[0-9]?|src)_.*(gpc|rate|cnt|cur|kbytes)|,table_.*(gpc|rate|cnt|cur)`)
-
-// tolerated is a comparison that cannot be converted, while the scope of a guard is looked for.
-func tolerated(words []string) draft.Cond {
-	if len(words) > 0 && counts.MatchString(words[0]) {
-		return draft.Equal(draft.Surplus, "")
-	}
-	return draft.Unknown(strings.Join(words, " "))
 }
 
 // removal takes the place of a `set-header` whose value is unknown: servers trust that header, and would get the client's.

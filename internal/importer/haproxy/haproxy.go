@@ -50,14 +50,18 @@ type reader struct {
 	vars         map[string]string   // variables that are the same for all requests; "": those that are not
 }
 
-// Import adds what the files say to d. Several are read as one, as haproxy does with several -f.
-func Import(d *draft.Draft, files []draft.File, opts draft.Options) {
-	r := &reader{
+func newReader(d *draft.Draft, opts draft.Options) *reader {
+	return &reader{
 		opts: opts, lex: lexer{env: opts.Env}, draft: d,
 		users: map[string][]line{}, errorFiles: map[string][]line{}, taken: map[string]bool{}, frontends: map[string]bool{}, maps: map[string]bool{}, tables: map[string]*draft.Map{},
 		listens: map[string]*section{}, sites: map[string]*site{}, names: map[string]string{}, lists: map[string]bool{}, listed: map[string]bool{}, caches: map[string]*section{}, apps: map[string]*section{}, limited: map[string]bool{},
 		addressLists: map[string]*addressList{}, counts: map[string]line{}, vars: map[string]string{},
 	}
+}
+
+// Import adds what the files say to d. Several are read as one, as haproxy does with several -f.
+func Import(d *draft.Draft, files []draft.File, opts draft.Options) {
+	r := newReader(d, opts)
 	var lines []line
 	for _, f := range files {
 		more, rest := r.lex.lines(f.Name, f.Text)

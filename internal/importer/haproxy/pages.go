@@ -1,6 +1,7 @@
 package haproxy
 
 import (
+	"path/filepath"
 	"slices"
 	"strconv"
 	"strings"
@@ -23,7 +24,7 @@ func (r *reader) pagesOf(b *draft.Block, lines []line) {
 				continue
 			}
 			p.Number("status", status)
-			p.Set("file", draft.Quote(l.word(2)))
+			p.Set("file", draft.Quote(r.absolute(l, l.word(2))))
 			r.note(l, draft.Changed, "the file must exist on every node", "")
 		case "errorloc", "errorloc302", "errorloc303":
 			p.Number("status", status)
@@ -46,6 +47,16 @@ func (r *reader) pagesOf(b *draft.Block, lines []line) {
 			b.Add(&draft.Block{Kind: p.Kind, Above: p.Above, Items: p.Items, Bare: true})
 		}
 	}
+}
+
+// absolute returns the whole path of a file that l names.
+func (r *reader) absolute(l line, path string) string {
+	if filepath.IsAbs(path) {
+		return path
+	}
+	path, _ = filepath.Abs(filepath.Join(filepath.Dir(l.file), path)) // `skein check` reports a failure.
+	r.note(l, draft.Changed, "the path is relative, and was taken for "+path, "")
+	return path
 }
 
 // packaged is how many pages a file names that is as packages bring it along, at least.
@@ -92,7 +103,7 @@ func (r *reader) httpError(l line) *draft.Block {
 		case "string":
 			p.Set("body", draft.Quote(next))
 		case "file", "errorfile":
-			p.Set("file", draft.Quote(next))
+			p.Set("file", draft.Quote(r.absolute(l, next)))
 		case "lf-string", "lf-file", "errorfiles", "hdr":
 			r.note(l, draft.Decide, "a page has no `"+w+"`", "write `body` with values: \"${host}\"")
 			return nil

@@ -190,16 +190,17 @@ func (r *reader) frontend(t *site) {
 				"all ports of a frontend have the same options, so this one became frontend "+part.Name, "")
 		}
 		part.Listeners, part.Rules = b.listeners, slices.Clone(f.Rules)
-		if byPort && !t.onPort(&part, b.listeners[0].Port) {
+		if part.Rest.Items = slices.Clone(f.Rest.Items); byPort && !t.onPort(&part, b.listeners[0].Port) {
 			continue
 		}
+		shared := part.Rest.Items
 		part.Rest.Items = append([]draft.Item{{Above: t.loose}}, b.options...)
 		t.loose = nil
 		if len(b.proxied) > 0 {
 			r.proxied(&part, b.proxied[0])
 		}
 		t.secureRedirect(&part)
-		part.Rest.Items = append(part.Rest.Items, f.Rest.Items...)
+		part.Rest.Items = append(part.Rest.Items, shared...)
 		r.draft.Parts = append(r.draft.Parts, &part)
 		if !t.logged {
 			r.silent = append(r.silent, &part)
@@ -285,6 +286,10 @@ func (t *site) frontendOptions(f *draft.Frontend) {
 // tcpRules keeps the rules that a tcp frontend can have: by the name that a TLS client asks for.
 func (t *site) tcpRules(f *draft.Frontend) {
 	f.Rules = slices.DeleteFunc(f.Rules, func(ru draft.Rule) bool {
+		if t.leadsNowhere(ru) {
+			t.dropTCPRule(f, ru, "a tcp frontend cannot refuse clients by the name in the TLS handshake")
+			return true
+		}
 		_, to := ru.Do.(draft.To)
 		if _, mapped := ru.Do.(draft.Mapped); mapped && ru.When.IsAlways() {
 			return false
@@ -297,8 +302,7 @@ func (t *site) tcpRules(f *draft.Frontend) {
 		if changes && ru.When.IsAlways() || (to || changes && change.Priority != nil) && (ru.When.IsAlways() || ru.When.About("sni", "alpn")) {
 			return false
 		}
-		t.r.draft.Notes.Add(draft.Note{Place: ru.Place, Kind: draft.Decide, What: t.lineAt(ru.Place), Why: "a tcp frontend can choose a backend only by the name in the TLS handshake",
-			Way: "use a separate port or address for it"})
+		t.dropTCPRule(f, ru, "a tcp frontend can choose a backend only by the name in the TLS handshake")
 		return true
 	})
 	if f.Backend == "" && len(f.Rules) > 0 {

@@ -53,6 +53,7 @@ type site struct {
 	everybody                                       []string        // limits that count for all clients
 	proxies                                         []string        // who says in X-Forwarded-For who the client is
 	accepted                                        []string        // networks whose connections no later rule refuses
+	passing                                         []draft.Cond    // No later rule of `tcp-request content` refuses these connections.
 	client                                          line            // the option that names another header for the client's address
 	id                                              line            // unique-id-header
 	closed                                          bool            // to clients by TLS, who cannot be asked who they are

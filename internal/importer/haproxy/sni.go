@@ -2,7 +2,10 @@ package haproxy
 
 import (
 	"regexp"
+	"slices"
 	"strings"
+
+	"github.com/skeinlb/skein/internal/importer/draft"
 )
 
 // nameExpression is an expression for one name, and perhaps for those below it.
@@ -37,4 +40,55 @@ func named(p pattern) pattern {
 		}
 	}
 	return pattern{how: "str", values: names}
+}
+
+// leadsOnlyAccepted reports whether a frontend passes on only connections that it has accepted.
+func (t *site) leadsOnlyAccepted() bool {
+	var names []string
+	for _, c := range t.passing {
+		if more, rest := c.Take("sni"); rest.IsAlways() {
+			names = append(names, more...)
+		}
+	}
+	accepted := func(c draft.Cond) bool {
+		own, _ := c.Take("sni")
+		other := func(name string) bool { return !slices.Contains(names, name) && !slices.Contains(names, "*") }
+		return own != nil && !slices.ContainsFunc(own, other) ||
+			slices.ContainsFunc(t.passing, func(p draft.Cond) bool { return p.IsAlways() || p.String() == c.String() })
+	}
+	leads := false
+	for _, r := range t.rules {
+		if r.phase != phaseBackend {
+			continue
+		}
+		when, err := t.when(r.words)
+		if leads = true; strings.Contains(r.word(1), "ssl_sni") {
+			when = draft.And(draft.Equal("sni", "*"), when)
+		}
+		if err != nil || slices.ContainsFunc(when.Alternatives(), func(c draft.Cond) bool { return !accepted(c) }) {
+			return false
+		}
+	}
+	return leads && t.to.no == 0 && len(t.servers) == 0
+}
+
+// leadsNowhere reports whether a rule refuses connections by a backend without servers.
+func (t *site) leadsNowhere(ru draft.Rule) bool {
+	for name, to := range t.r.sites {
+		if len(to.servers) == 0 && leadsTo(&draft.Frontend{Rules: []draft.Rule{ru}}, t.r.names[name]) {
+			return true
+		}
+	}
+	return false
+}
+
+// dropTCPRule notes a rule that a tcp frontend cannot have. If it may refuse clients, f is closed.
+func (t *site) dropTCPRule(f *draft.Frontend, ru draft.Rule, why string) {
+	i := slices.IndexFunc(t.rules, func(r rule) bool { return place(r.line) == ru.Place })
+	if i >= 0 && (guards(t.rules[i].line) || t.leadsToGuard(t.rules[i].line)) {
+		t.r.refuse(f, refusal{networks: everybody, inside: true})
+		why += "; until you decide, skein refuses all connections of this frontend"
+	}
+	t.r.draft.Notes.Add(draft.Note{Place: ru.Place, Kind: draft.Decide, What: t.lineAt(ru.Place), Why: why,
+		Way: "use a separate port or address for it"})
 }

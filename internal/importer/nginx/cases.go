@@ -3,6 +3,7 @@ package nginx
 import (
 	"regexp"
 	"slices"
+	"strings"
 
 	"github.com/skeinlb/skein/internal/importer/draft"
 )
@@ -10,35 +11,46 @@ import (
 // maxCases bounds the routes into which the values of maps split one location.
 const maxCases = 32
 
-// valued are the directives in which a location may use the value of a map.
-var valued = []string{"proxy_pass", "add_header", "proxy_set_header", "expires", "root", "return"}
+// valued are the directives whose values are no texts in skein, but parts of a backend or a route.
+var valued = []string{"proxy_pass", "expires", "root", "limit_rate"}
 
 var variableUse = regexp.MustCompile(`\$(?:\w+|\{\w+\})`)
 
-// byCases serves a location that uses the variable of a map once for each value of the map.
+// byCases serves a location once for each value of a map that one of these directives uses.
 func (s *site) byCases(l location, when draft.Cond) (rules []draft.Rule, is bool) {
-	l.inner = slices.Clone(l.inner)
-	for _, name := range []string{"add_header", "proxy_set_header", "expires"} {
-		if len(l.all(name)) == 0 {
-			l.inner = append(l.inner, s.nearest(l, name)...)
-		}
+	if l.inner = slices.Clone(l.inner); len(l.all("expires")) == 0 {
+		l.inner = append(l.inner, s.nearest(l, "expires")...)
 	}
-	name := s.mapUsed(l)
-	if name == "" {
+	name, m := s.mapUsed(l)
+	if m == nil {
 		return nil, false
 	}
-	values := valuesOf(s.r.maps["$"+name])
+	values := m.results()
 	if l.cases = max(l.cases, 1) * max(len(values), 2); l.cases > maxCases {
 		return nil, false
 	}
-	for i, value := range values {
-		c := draft.Always
-		if i < len(values)-1 {
-			c, _ = s.r.mapped(name, func(v string) bool { return v == value })
+	cases := make([]draft.Cond, len(values)) // The last one takes the rest.
+	for i, value := range values[:len(values)-1] {
+		var err error
+		cases[i], err = (&conditions{r: s.r}).fold(m, func(result string) (draft.Cond, error) {
+			if result == value {
+				return draft.Always, nil
+			}
+			return draft.Never, nil
+		})
+		if err != nil {
+			return nil, false
 		}
+	}
+	for i, value := range values {
 		one := l
-		one.inner = withValue(l.inner, name, value)
-		c = draft.And(when, c)
+		one.inner = slices.Clone(l.inner)
+		for j, d := range one.inner {
+			if slices.Contains(valued, d.name()) {
+				one.inner[j] = assignments{"$" + name: value}.in(d)
+			}
+		}
+		c := draft.And(when, cases[i])
 		if rules = append(rules, s.serve(one, c)...); !ended(rules, c) {
 			rules = append(rules, draft.Closed(place(l.directive), c))
 		}
@@ -46,53 +58,20 @@ func (s *site) byCases(l location, when draft.Cond) (rules []draft.Rule, is bool
 	return rules, true
 }
 
-// mapUsed returns the first variable in l that a map sets by conditions which skein has.
-func (s *site) mapUsed(l location) string {
+// mapUsed returns the first map whose variable is in one of these directives of l.
+func (s *site) mapUsed(l location) (string, *valueMap) {
 	for _, d := range l.inner {
-		if !slices.Contains(valued, d.name()) || d.name() == "proxy_pass" && s.r.table(d) != nil ||
-			d.name() == "proxy_set_header" && draft.Controlled(d.arg(1)) {
+		if !slices.Contains(valued, d.name()) || d.name() == "proxy_pass" && s.r.table(d) != nil {
 			continue
 		}
 		for _, use := range variableUse.FindAllString(d.args(), -1) {
 			name, _ := variable(use[1:])
-			if _, ok := s.r.mapped(name, func(string) bool { return true }); ok {
-				return name
+			if m, _ := s.r.valueMap(name); m != nil {
+				return name, m
 			}
 		}
 	}
-	return ""
-}
-
-// valuesOf returns the different values of a map, with its default last.
-func valuesOf(m directive) (values []string) {
-	otherwise := m.last("default").arg(1)
-	seen := map[string]bool{otherwise: true}
-	for _, e := range m.inner {
-		if len(e.words) == 2 && !seen[e.arg(1)] {
-			values, seen[e.arg(1)] = append(values, e.arg(1)), true
-		}
-	}
-	return append(values, otherwise)
-}
-
-// withValue returns the directives with a value in the place of a variable.
-func withValue(all []directive, name, value string) []directive {
-	all = slices.Clone(all)
-	for i, d := range all {
-		if !slices.Contains(valued, d.name()) {
-			continue
-		}
-		all[i].words = slices.Clone(d.words)
-		for j, word := range d.words {
-			all[i].words[j] = variableUse.ReplaceAllStringFunc(word, func(use string) string {
-				if used, _ := variable(use[1:]); used == name {
-					return value
-				}
-				return use
-			})
-		}
-	}
-	return all
+	return "", nil
 }
 
 // jump serves a `return` whose status an `error_page STATUS = @name` takes to a named location.
@@ -105,23 +84,65 @@ func (s *site) jump(ret directive, l location, when draft.Cond) (rules []draft.R
 		if n < 4 || page.words[n-2] != "=" || !slices.Contains(page.words[1:n-2], ret.arg(1)) {
 			continue
 		}
-		for _, d := range s.all("location") {
-			to := location{directive: d, path: d.arg(1)}
-			if !to.named() || to.path != page.words[n-1] {
-				continue
-			}
+		if rules, is = s.serveNamed(page.words[n-1], when); is {
 			s.r.done[place(page)] = s.r.done[place(page)] || n == 4
-			apart := s.apart
-			s.apart = true // Its own address rules count, also where the server's have not been asked.
-			rules = s.serve(to, when)
-			s.apart = apart
-			if !ended(rules, when) {
-				rules = append(rules, draft.Closed(place(d), when))
-			}
 			return rules, true
 		}
 	}
 	return nil, false
+}
+
+// passOn serves a location whose `try_files /dev/null @name` passes every request on. A request
+// has to pass the guards of both locations.
+func (s *site) passOn(l location, when draft.Cond) (rules []draft.Rule, is bool) {
+	try := l.last("try_files")
+	if len(try.words) != 3 || try.arg(1) != "/dev/null" || l.named() {
+		return nil, false
+	}
+	auth, refusal := s.auth(l)
+	if refusal != 0 {
+		closed := draft.Rule{Place: place(l.directive), Name: "closed", When: when, Do: draft.Respond{Status: refusal}}
+		return []draft.Rule{closed}, true
+	}
+	rules, is = s.serveNamed(try.arg(2), when)
+	for i, r := range rules {
+		if r.With.Auth != "" && auth != "" && r.With.Auth != auth {
+			return nil, false
+		}
+		rules[i].With.Auth = orElse(r.With.Auth, auth)
+		if own := s.limits(l); len(own) > 0 { // nginx counts a request once.
+			rules[i].With.Limits = own
+		}
+		if _, leads := r.Do.(draft.To); leads && strings.Trim(l.path, "/") != "" {
+			rules[i].Name = routeName(l.path, r.Do)
+		}
+	}
+	return rules, is
+}
+
+// namedLocation finds the location @name.
+func (s *site) namedLocation(name string) (to location, found bool) {
+	for _, d := range s.all("location") {
+		if to = (location{directive: d, path: d.arg(1)}); to.named() && to.path == name {
+			return to, true
+		}
+	}
+	return to, false
+}
+
+// serveNamed serves requests by the location @name.
+func (s *site) serveNamed(name string, when draft.Cond) (rules []draft.Rule, found bool) {
+	to, found := s.namedLocation(name)
+	if !found {
+		return nil, false
+	}
+	apart := s.apart
+	s.apart = true // Its own address rules count, also where the server's have not been asked.
+	rules = s.serve(to, when)
+	if s.apart = apart; !ended(rules, when) {
+		rules = append(rules, draft.Closed(place(to.directive), when))
+	}
+	return rules, true
 }
 
 func (l location) named() bool { return len(l.path) > 0 && l.path[0] == '@' }

@@ -147,7 +147,7 @@ func (s *site) index(l location, f *draft.Block, run bool) {
 			}
 			continue
 		}
-		if strings.ContainsAny(n, "/$") && run && strings.Contains(n, programEnding) { // what is no file goes there anyway
+		if strings.ContainsAny(n, "/$") && (run || len(every(s.directive, "fastcgi_pass")) > 0) && strings.Contains(n, programEnding) { // what is no file goes there anyway
 			continue
 		}
 		if strings.ContainsAny(n, "/$") {

@@ -14,7 +14,8 @@ const untilDecided = "; until you decide, all requests that it may apply to get 
 // modules are the directives of modules that decide who may come.
 var modules = []string{
 	"auth_jwt", "auth_jwt_enabled", "auth_oidc", "auth_ldap", "auth_pam", "auth_gss", "auth_digest", "auth_radius", "shib_request", "js_access",
-	"access_by_lua", "access_by_lua_block", "access_by_lua_file",
+	"access_by_lua", "access_by_lua_block", "access_by_lua_file", "rewrite_by_lua", "rewrite_by_lua_block", "rewrite_by_lua_file",
+	"modsecurity",
 }
 
 // logins are all directives that ask who a client is.
@@ -38,13 +39,14 @@ func (s *site) incomplete(l location) bool { return len(s.nearest(l, "include"))
 
 // auth is the userlist or the forward_auth of a location. If skein cannot ask clients as nginx does, all get the status refusal.
 func (s *site) auth(l location) (name string, refusal int) {
-	if s.incomplete(l) {
+	if s.incomplete(l) || s.unlimited(l) {
 		return "", 503
 	}
 	for _, m := range modules {
 		if d, on := s.active(l, m); on {
 			s.r.done[place(d)] = true
-			s.r.note(d, draft.Decide, "skein has no `"+m+"`"+untilDecided, "let the servers check it, or write a `forward_auth`, and use it with `auth`")
+			s.r.note(d, draft.Decide, "skein has no `"+m+"`"+untilDecided,
+				orElse(matters[m], "let the servers check it, or write a `forward_auth`, and use it with `auth`"))
 			refusal = 503
 		}
 	}
@@ -67,10 +69,9 @@ func (s *site) auth(l location) (name string, refusal int) {
 	return name, 0
 }
 
-// refusing reports whether a block answers with a status that keeps clients out.
+// refusing reports whether a block keeps requests from its servers, also by a redirect.
 func refusing(d directive) bool {
-	status := d.last("return").arg(1)
-	return len(status) == 3 && status[0] == '4' || d.last("include").missing()
+	return len(d.all("return")) > 0 || slices.ContainsFunc(d.all("rewrite"), outside) || d.last("include").missing()
 }
 
 // unknownIf notes an `if` that cannot be converted, and closes the location or server that it guards.
@@ -102,11 +103,17 @@ func (s *site) unknownPaths(l location, host draft.Cond) []draft.Rule {
 	return []draft.Rule{draft.Closed(place(l.directive), draft.And(host, when))}
 }
 
-// passGuarded is pass, but where that fails behind a login, the next location does not get the requests.
+// passGuarded is pass, but where that fails, the next location does not get the requests.
 func (s *site) passGuarded(l location, when draft.Cond) (draft.Rule, bool) {
 	r, ok := s.pass(l, when, s.secure)
-	if !ok && s.wantsLogin(l) && l.last("proxy_pass").name()+l.last("root").name()+l.last("alias").name() != "" && !strings.Contains(l.path, "/.well-known") && l.path != "/50x.html" {
+	if !ok && !l.forChallenges() && l.path != "/50x.html" {
 		return draft.Closed(place(l.directive), when), true
 	}
 	return r, ok
+}
+
+// forChallenges reports whether a location has the files by which a host proves its names to a CA.
+func (l location) forChallenges() bool {
+	_, below, is := strings.Cut(l.path, "/.well-known")
+	return is && strings.Contains(below, "acme") && l.last("proxy_pass").name() == ""
 }

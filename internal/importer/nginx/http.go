@@ -215,6 +215,7 @@ func (r *reader) frontend(sites []*site, first int, listeners []draft.Listener, 
 	f := &draft.Frontend{Place: place(sites[0].directive), Above: sites[0].above, Name: draft.Unique(name, r.frontends), Times: draft.Times{}}
 	f.Listeners = listeners
 	r.proxies(f, sites, proxied)
+	r.connections(f, sites)
 	var proofs *draft.Block
 	if l.TLS {
 		proofs = r.clientCertificates(sites)
@@ -244,7 +245,6 @@ func (r *reader) frontend(sites []*site, first int, listeners []draft.Listener, 
 	if len(f.Rules) == 0 { // what it would send lies in no file here
 		f.Rules = []draft.Rule{{Place: place(sites[first].directive), Name: "nothing", When: draft.Always, Do: draft.Respond{Status: 404}}}
 	}
-	r.connections(f, sites)
 	r.times(f, sites[first])
 	if l.TLS {
 		f.Rest.Add(tlsOptions(sites[first]))

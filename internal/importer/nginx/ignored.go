@@ -31,7 +31,7 @@ var needless = []string{
 
 // matters are those without which something is open, or goes another way, with what is near.
 var matters = map[string]string{
-	"auth_request": "write a `forward_auth` with this URL, and use it with `auth`", "auth_jwt": "let the servers check the token",
+	"auth_request": "write a `forward_auth` with this URL, and use it with `auth`",
 	"limit_conn":   "write a `limit` with `connections`, and use it in the frontend",
 	"health_check": "write a `check` in the backend", "modsecurity": "skein has no web application firewall: run it in a server behind skein", "SecRulesEnabled": "skein has no web application firewall: run it in a server behind skein",
 	"valid_referers": "write `when = matches(header[\"referer\"], \"...\")`", "secure_link": "",
@@ -55,6 +55,8 @@ func (r *reader) ignored(block directive) {
 		case slices.Contains(modules, name) && d.arg(1) == "off":
 		case strings.HasPrefix(name, "modsecurity_"): // which says how
 		case strings.HasPrefix(name, "proxy_pass_request") && d.arg(1) == "on":
+		case name == "limit_conn":
+			r.note(d, draft.Decide, "skein limits connections only for a whole port"+untilDecided, way)
 		case decide && (d.arg(1) != "off" || strings.HasPrefix(name, "proxy_pass_request")):
 			r.note(d, draft.Decide, "skein has no `"+name+"`", way)
 		case slices.Contains(known, name), decide, r.differs(d):

@@ -9,11 +9,11 @@ import (
 )
 
 // together are the directives of all files. Those of sites, as in conf.d, are in one `http`: they share ports and upstreams.
-func (r *reader) together(files []draft.File) (tops []directive) {
+func (r *reader) together(files []draft.File, prepare func([]directive) []directive) (tops []directive) {
 	parsed := make([][]directive, len(files))
 	for i, f := range files {
 		r.top = f.Name
-		parsed[i] = tried(constants(r.parse(f.Name, f.Text)))
+		parsed[i] = prepare(r.parse(f.Name, f.Text))
 	}
 	r.top = files[0].Name
 	var sites []directive

@@ -36,7 +36,7 @@ func (r *reader) limits(block directive) {
 		status = all[0].arg(1)
 	}
 	for _, z := range block.all("limit_req_zone") {
-		key, ok := limitKey(z.arg(1))
+		key, ok := r.limitKey(z.arg(1))
 		if !ok {
 			r.note(z, draft.Decide, "the key of a limit can be the client's address, the host, the path, a header, a cookie or a parameter", "write a `limit` with `key`")
 			continue
@@ -68,8 +68,8 @@ func burstName(zone string, burst int) string {
 	return draft.Name(zone + "-burst-" + strconv.Itoa(burst))
 }
 
-func limitKey(written string) (key string, ok bool) {
-	pieces, err := text(strings.NewReplacer("$server_name", "$host", "${server_name}", "$host").Replace(written))
+func (r *reader) limitKey(written string) (key string, ok bool) {
+	pieces, err := textWith(r.textMap, strings.NewReplacer("$server_name", "$host", "${server_name}", "$host").Replace(written))
 	var values []string
 	for _, p := range pieces {
 		if p.Value != "" {
@@ -85,7 +85,7 @@ func (s *site) limits(l location) (names []string) {
 	for _, d := range s.nearest(l, "limit_req") {
 		zone := d.option("zone")
 		if !s.r.limited[draft.Name(zone)] {
-			s.r.note(d, draft.Decide, "the zone "+zone+" is missing", "give nginx.conf too, or write a `limit` of that name, and `limit` in the route")
+			s.r.note(d, draft.Decide, "the zone "+zone+" is missing"+untilDecided, "give nginx.conf too, or write a `limit` of that name, and `limit` in the route")
 			continue
 		}
 		if own := burstName(zone, burstOf(d)); s.r.limited[own] {
@@ -113,4 +113,13 @@ func (s *site) withMaxBody(l location, rules []draft.Rule) []draft.Rule {
 		rules[i].With.MaxBody = orElse(rules[i].With.MaxBody, size)
 	}
 	return rules
+}
+
+// unlimited reports whether a location has a limit that is not converted.
+func (s *site) unlimited(l location) bool {
+	return slices.ContainsFunc(s.nearest(l, "limit_req"), func(d directive) bool {
+		return !s.r.limited[draft.Name(d.option("zone"))]
+	}) || slices.ContainsFunc(s.nearest(l, "limit_conn"), func(d directive) bool {
+		return !s.r.done[place(d)]
+	})
 }

@@ -38,7 +38,7 @@ func (s *site) pass(l location, when draft.Cond, secure bool) (draft.Rule, bool)
 		if l.how == "=" && l.path == "/50x.html" && !path.IsAbs(l.last("root").arg(1)) {
 			return draft.Rule{}, false // the page that nginx brings along
 		}
-		if _, below, is := strings.Cut(l.path, "/.well-known"); is && (strings.Trim(below, "/.*$()") == "" || strings.Contains(below, "acme")) {
+		if l.forChallenges() {
 			s.r.note(l.directive, draft.Changed, "skein answers the challenges for certificates itself", "`certificates = [\"acme:NAME\"]` in the frontend orders and renews them")
 			return draft.Rule{}, false
 		}

@@ -39,7 +39,9 @@ func (r *reader) table(pass directive) *draft.Map {
 		if names && strings.HasPrefix(keys[0], ".") {
 			keys = []string{keys[0][1:], "*" + keys[0]}
 		}
-		if e.name() == "include" || e.name() != "default" && slices.ContainsFunc(keys, func(k string) bool { return !m.Fits(k) || strings.HasPrefix(k, "*") && !names }) {
+		if e.name() == "include" || e.name() != "default" && slices.ContainsFunc(keys, func(k string) bool {
+			return !m.Fits(k) || strings.HasPrefix(e.name(), "~") || m.Key == "path" && strings.Contains(k, "*") || strings.HasPrefix(k, "*") && !names
+		}) {
 			return nil
 		}
 		if e.arg(1) == "" {
@@ -57,9 +59,7 @@ func (r *reader) table(pass directive) *draft.Map {
 			m.Add(k, b.Name)
 		}
 	}
-	if m.Key != "host" {
-		r.note(d, draft.Changed, "nginx ignores letter case here; skein finds only keys that clients write in lower case", "add other spellings to the map")
-	}
+	m.Folds = true
 	m.Name = draft.Unique(draft.Name(name), r.tabled)
 	r.tables[scheme+name] = m
 	return m

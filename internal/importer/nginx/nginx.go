@@ -22,6 +22,7 @@ type reader struct {
 	frontends map[string]bool
 	maps      map[string]directive  // by the variable that they set
 	tables    map[string]*draft.Map // those that became maps, by variable and scheme
+	textMaps  map[string]string     // They are the values for variables of maps; "" has failed.
 	tabled    map[string]bool       // their names
 	listed    map[string]string     // userlists by their files; "": nobody is in it
 	lists     map[string]bool       // their names
@@ -42,10 +43,14 @@ type reader struct {
 	done   map[draft.Place]bool // directives that some places have, and others cannot
 }
 
+func newReader(d *draft.Draft, opts draft.Options) *reader {
+	return &reader{opts: opts, draft: d, backends: map[string]*draft.Backend{}, taken: map[string]bool{}, frontends: map[string]bool{}, maps: map[string]directive{}, tables: map[string]*draft.Map{}, textMaps: map[string]string{}, tabled: map[string]bool{}, listed: map[string]string{}, lists: map[string]bool{}, read: map[string]bool{}, spoken: map[*draft.Backend][2]bool{}, limited: map[string]bool{}, programs: map[string]*program{}, done: map[draft.Place]bool{}, copying: map[string]bool{}, services: map[string]string{}, upstreamsOf: map[string]directive{}}
+}
+
 // Import adds what the files say to d.
 func Import(d *draft.Draft, files []draft.File, opts draft.Options) {
-	r := &reader{opts: opts, draft: d, backends: map[string]*draft.Backend{}, taken: map[string]bool{}, frontends: map[string]bool{}, maps: map[string]directive{}, tables: map[string]*draft.Map{}, tabled: map[string]bool{}, listed: map[string]string{}, lists: map[string]bool{}, read: map[string]bool{}, spoken: map[*draft.Backend][2]bool{}, limited: map[string]bool{}, programs: map[string]*program{}, done: map[draft.Place]bool{}, copying: map[string]bool{}, services: map[string]string{}, upstreamsOf: map[string]directive{}}
-	for _, top := range r.together(files) {
+	r := newReader(d, opts)
+	for _, top := range r.together(files, func(all []directive) []directive { return tried(r.resolveSets(all)) }) {
 		switch top.name() {
 		case "http":
 			r.http(top)
@@ -202,7 +207,7 @@ func orElse(s, other string) string {
 }
 
 func (r *reader) hash(s directive, b *draft.Backend, tcp bool) {
-	t, err := text(s.arg(1))
+	t, err := textWith(r.textMap, s.arg(1))
 	if err != nil || len(t) != 1 || t[0].Value == "" || tcp && t[0].Value != "client" {
 		r.note(s, draft.Decide, "a hash can have only one part of the request", "`hash { key = path }`")
 		return

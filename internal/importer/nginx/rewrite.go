@@ -1,6 +1,7 @@
 package nginx
 
 import (
+	"errors"
 	"fmt"
 	"regexp"
 	"slices"
@@ -44,6 +45,7 @@ func (s *site) direct(d directive, when draft.Cond, l location) (rules []draft.R
 			if do, ok := s.answer(i, l); ok {
 				return append(rules, draft.Rule{Place: place(i), Above: i.above, Name: routeName(l.path, do), When: when, Do: do, With: s.headed(l, do)})
 			}
+			return append(rules, draft.Closed(place(i), when))
 		case "rewrite":
 			if !outside(i) {
 				if !l.alone(i) {
@@ -61,10 +63,20 @@ func (s *site) direct(d directive, when draft.Cond, l location) (rules []draft.R
 				if whole {
 					return rules
 				}
+			} else {
+				rules = append(rules, draft.Closed(place(i), draft.And(when, matchingAtMost(i.arg(1)))))
 			}
 		}
 	}
 	return rules
+}
+
+// matchingAtMost is true for every path that an expression may match.
+func matchingAtMost(expr string) draft.Cond {
+	if wider, ok := draft.Wider(expr); ok {
+		return draft.Matches("path", wider)
+	}
+	return draft.Always
 }
 
 // missingProgram reports whether an `if` answers 404 where the file of a program is not there.
@@ -121,7 +133,7 @@ func (s *site) answer(d directive, l location) (draft.Action, bool) {
 	if err != nil && code >= 400 {
 		s.r.note(d, draft.Changed, err.Error()+": the answer has no text", "")
 	} else if err != nil {
-		s.r.note(d, draft.Decide, err.Error(), "")
+		s.r.note(d, draft.Decide, err.Error()+untilDecided, "")
 		return nil, false
 	}
 	if slices.Contains([]int{301, 302, 303, 307, 308}, code) {
@@ -303,6 +315,9 @@ func (s *site) template(v string) (t draft.Text, err error) {
 		part, err := s.text(v[:at[0]])
 		if err != nil {
 			return nil, err
+		}
+		if strings.Contains(part.String(), `${map(`) {
+			return nil, errors.New("a replacement cannot use a map")
 		}
 		for _, p := range append(part, draft.Piece{Plain: v[at[0]:at[1]]}) {
 			if n := len(t); n > 0 && t[n-1].Value == "" && p.Value == "" {

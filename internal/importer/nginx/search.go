@@ -120,6 +120,9 @@ func (s *site) serve(l location, when draft.Cond) (rules []draft.Rule) {
 	if rules = append(rules, who...); ended(who, when) {
 		return rules
 	}
+	if there, is := s.passOn(l, when); is {
+		return append(rules, there...)
+	}
 	for _, d := range l.all("if") {
 		if c, err := s.r.condition(d.words[1:]); err == nil && changes(d) {
 			one := l
@@ -259,12 +262,9 @@ func (s *site) slashes(all []location, host draft.Cond) (rules []draft.Rule) {
 		if own[name] {
 			continue
 		}
-		fixed := slices.DeleteFunc(slices.Clone(s.nearest(l, "add_header")), func(d directive) bool {
-			return s.mapUsed(location{directive: directive{inner: []directive{d}}}) != ""
-		})
 		rule := s.withMaxBody(l, []draft.Rule{{Place: place(s.directive), Name: "slash",
 			Do:   draft.Redirect{To: draft.Value(`replace(uri, "^([^?]*)", "$1/")`), Status: 301},
-			With: draft.Change{Response: draft.Headers{Add: s.added(fixed)}}}})[0]
+			With: draft.Change{Response: draft.Headers{Add: s.added(s.nearest(l, "add_header"))}}}})[0]
 		key := rule.With.MaxBody + rule.With.Response.String()
 		if l.last("internal").name() != "" {
 			rule.Do, rule.With, key = draft.Respond{Status: 404}, draft.Change{}, "internal"

@@ -1,0 +1,88 @@
+package main
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"maps"
+	"os"
+	"slices"
+
+	"github.com/skeinlb/skein/internal/importer"
+	"github.com/skeinlb/skein/internal/importer/verify"
+)
+
+// verifiedDoc is the comparison with one program, in `import --verify -o json`.
+type verifiedDoc struct {
+	Program     string          `json:"program"`
+	Probes      int             `json:"probes"`
+	Differences []differenceDoc `json:"differences"`
+	Omitted     []importNote    `json:"omitted"`
+}
+
+type differenceDoc struct {
+	Request  string `json:"request"`
+	Original string `json:"original"`
+	Skein    string `json:"skein"`
+	Opened   bool   `json:"opened"` // The original refuses the request, and skein does not.
+}
+
+// verifyImport compares each balancer among the files with its import.
+func verifyImport(ctx context.Context, files []importer.File, opts importer.Options, res *importer.Result) (all []verifiedDoc, err error) {
+	self, err := os.Executable()
+	if err != nil {
+		return nil, err
+	}
+	for _, p := range []importer.Program{importer.HAProxy, importer.Nginx} {
+		if !slices.Contains(slices.Collect(maps.Values(res.Programs)), p) {
+			continue
+		}
+		if _, err := verify.Installed(p); err != nil {
+			return nil, failf("install it, or run the command on a host that has it", "cannot verify: %v", err)
+		}
+		r, err := verify.Files(ctx, p, files, opts, self)
+		if err != nil {
+			return nil, failf("without --verify, the files are only converted", "cannot verify: %v", err)
+		}
+		doc := verifiedDoc{string(p), r.Probes, []differenceDoc{}, []importNote{}}
+		for _, d := range r.Differences {
+			doc.Differences = append(doc.Differences,
+				differenceDoc{d.Probe.Line, d.Original, d.Import, d.Opened})
+		}
+		for _, n := range r.Omitted {
+			doc.Omitted = append(doc.Omitted, importNote{Kind: "omitted", File: n.File, Line: n.Line,
+				What: n.What, Why: "it is not part of the comparison"})
+		}
+		all = append(all, doc)
+	}
+	if all == nil {
+		return nil, failf("leave out --verify", "cannot verify: none of the files is one of haproxy or nginx")
+	}
+	return all, nil
+}
+
+// draw prints the shortest request for each pair of statuses and servers.
+func (doc verifiedDoc) draw(w io.Writer, p painter) {
+	const maxShown = 20
+	fmt.Fprintln(w)
+	for _, n := range doc.Omitted {
+		fmt.Fprintf(w, "%s %s:%d: %s\n", p.paint(dim, n.Kind), clean(n.File), n.Line, clean(shorten(n.What)))
+	}
+	opened, shown := 0, map[string]bool{}
+	for _, d := range doc.Differences {
+		word := p.paint(warn, "differs")
+		if d.Opened {
+			word, opened = p.paint(bad, "opened "), opened+1
+		}
+		if kind := verify.Kind(d.Original) + verify.Kind(d.Skein); !shown[kind] && len(shown) < maxShown {
+			shown[kind] = true
+			fmt.Fprintf(w, "%s %s\n        %-8s %s\n        skein:   %s\n",
+				word, clean(d.Request), doc.Program+":", clean(d.Original), clean(d.Skein))
+		}
+	}
+	if more := len(doc.Differences) - len(shown); more > 0 {
+		fmt.Fprintf(w, "and %d more: -o json lists all\n", more)
+	}
+	fmt.Fprintf(w, "%d requests to %s and skein: %d opened, %d with other differences\n",
+		doc.Probes, doc.Program, opened, len(doc.Differences)-opened)
+}

@@ -1,0 +1,203 @@
+package haproxy
+
+import (
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/skeinlb/skein/internal/importer/draft"
+	"github.com/skeinlb/skein/internal/importer/standin"
+)
+
+// StandIn makes c a harmless copy of the proxies, userlists and error pages of the files.
+func StandIn(c *standin.Copy, files []draft.File, opts draft.Options) {
+	w := &copier{Copy: c, r: newReader(&draft.Draft{}, opts)}
+	w.out.WriteString("global\nmaxconn 200\nnbthread 1\n")
+	var lines []line
+	for _, f := range files {
+		more, _ := w.r.lex.lines(f.Name, f.Text)
+		lines = append(lines, w.r.branches(more)...)
+	}
+	for _, s := range w.r.sections(lines) {
+		if !slices.Contains(proxies, s.kind) &&
+			!slices.Contains([]string{"defaults", "userlist", "http-errors"}, s.kind) {
+			continue
+		}
+		w.write(s.words)
+		for _, l := range s.lines {
+			if words := w.copied(s, l); words != nil {
+				w.write(words)
+			}
+		}
+		if s.kind == "userlist" {
+			w.write([]string{"user", standin.User, "insecure-password", standin.Password})
+		}
+	}
+	c.Text = w.out.String()
+}
+
+// copier writes the lines of a harmless copy.
+type copier struct {
+	*standin.Copy
+	r   *reader
+	out strings.Builder
+}
+
+var (
+	// verbatim matches the lines that are copied, unless risky matches them too.
+	verbatim = regexp.MustCompile(`^(mode|acl|use_backend|default_backend|use-server|redirect|` +
+		`http-request|http-response|http-after-response|tcp-request|monitor-uri|monitor|http-error|` +
+		`errorfiles?|errorloc(30[23])?|unique-id-(format|header)|timeout|group|disabled|` +
+		`(no )?option (forwardfor|originalto))( |$)`)
+
+	// risky matches scripts, other services, and the counters that many probes would exhaust.
+	risky = regexp.MustCompile(`lua\.|spoe|do-resolve|set-dst|use-service|cache-|track-sc|\bsc-|` +
+		`tarpit|silent-drop|bandwidth-limit|\b(sc[0-9]?|src)_|,table_|set-(map|acl)|(add|del)-(map|acl)`)
+
+	// irrelevant matches the lines whose absence changes nothing that is compared.
+	irrelevant = regexp.MustCompile(`^(no |option |log|balance|hash-|default-server|http-check|` +
+		`tcp-check|external-check|retr|maxconn|fullconn|backlog|stick|cookie|compression|capture|` +
+		`description|http-reuse|user |email-alert)`)
+
+	// namedFile matches a file in the arguments of a map converter.
+	namedFile = regexp.MustCompile(`(\bmap\w*\()([^,)]+)`)
+)
+
+// copied returns the words of l in the copy, or nil.
+func (w *copier) copied(s *section, l line) []string {
+	text := strings.Join(l.words, " ")
+	switch word := strings.ToLower(l.words[0]); {
+	case word == "bind":
+		return w.bind(s, l)
+	case word == "server" || word == "server-template":
+		words := []string{"server", l.word(1), w.Server(s.name)}
+		for _, option := range []string{"backup", "disabled"} {
+			if slices.Contains(l.words, option) {
+				words = append(words, option)
+			}
+		}
+		return words
+	case verbatim.MatchString(text) && !risky.MatchString(text) && !w.usesOmitted(s, l):
+		return w.withFiles(l)
+	case !irrelevant.MatchString(text):
+		w.Omit(place(l), l.raw)
+	}
+	return nil
+}
+
+// usesOmitted reports whether the condition of l names an acl that is not in the copy.
+func (w *copier) usesOmitted(s *section, l line) bool {
+	condition := l.from(len(untilCondition(l.words)))
+	return len(condition) > 0 && slices.ContainsFunc(s.lines, func(acl line) bool {
+		name := acl.word(1)
+		return acl.words[0] == "acl" &&
+			(slices.Contains(condition, name) || slices.Contains(condition, "!"+name)) &&
+			risky.MatchString(strings.Join(acl.words, " "))
+	})
+}
+
+func (w *copier) bind(s *section, l line) []string {
+	address, unset := w.r.lex.expand(l.word(1))
+	secure, proxied := slices.Contains(l.words, "ssl"), slices.Contains(l.words, "accept-proxy")
+	var kept []string
+	for one := range strings.SplitSeq(address, ",") {
+		found := (&site{section: s, r: w.r}).addresses(l, one, unset)
+		if len(found) == 0 || len(unset) > 0 || strings.HasPrefix(one, "quic") {
+			w.Omit(place(l), l.raw)
+			continue
+		}
+		kept = append(kept, one)
+		w.Listen(draft.Listener{Address: found[0].address, Port: found[0].port, TLS: secure}, proxied)
+	}
+	if kept == nil {
+		return nil
+	}
+	words := []string{"bind", strings.Join(kept, ",")}
+	if secure {
+		words = append(words, "ssl", "crt", w.Certificate())
+	}
+	if proxied {
+		words = append(words, "accept-proxy")
+	}
+	if slices.Contains(l.words, "verify") || slices.Contains(l.words, "crt-list") {
+		w.Omit(place(l), "the client certificates of "+l.raw)
+	}
+	return words
+}
+
+// withFiles returns the words of l with copies of the files that they name, and records its values.
+func (w *copier) withFiles(l line) []string {
+	words := slices.Clone(l.words)
+	fetch, how := "", ""
+	file := func(name string) string {
+		text, _ := w.r.file(l, name) // The import has reported a missing one.
+		for entry := range strings.Lines(text) {
+			if f := strings.Fields(entry); len(f) > 0 && !strings.HasPrefix(f[0], "#") {
+				w.mention(fetch, how, f[0])
+			}
+		}
+		return w.File(name, text)
+	}
+	for i := 1; i < len(words); i++ {
+		switch word, before := words[i], l.words[i-1]; {
+		case slices.Contains([]string{"-f", "file", "lf-file", "errorfile"}, before) && i > 1,
+			l.words[0] == "errorfile" && i == 2:
+			if words[i] = file(word); before != "-f" {
+				standin.Add(&w.Pages, words[i])
+			}
+		case word == "}":
+			fetch = ""
+		case strings.HasSuffix(before, "{") || l.words[0] == "acl" && i == 2:
+			fetch, how = word, ""
+			w.mention(fetch, how, "1")
+		case before == "-m":
+			how = word
+		case before == "set-header" || before == "del-header":
+			w.Value("header", word, "1")
+		case fetch != "" && !strings.HasPrefix(word, "-"):
+			w.mention(fetch, how, word)
+		}
+		if m := namedFile.FindStringSubmatch(words[i]); m != nil {
+			outer := fetch
+			fetch = strings.TrimPrefix(words[i], "%[")
+			words[i], fetch = strings.Replace(words[i], m[0], m[1]+file(m[2]), 1), outer
+		}
+	}
+	return words
+}
+
+// mention records a value that a fetch is compared with.
+func (w *copier) mention(fetch, how, value string) {
+	fetch, _, _ = strings.Cut(fetch, ",")
+	base, arg, _ := strings.Cut(strings.TrimSuffix(fetch, ")"), "(")
+	p := pattern{how: how}
+	operand, _ := operandOf(base, arg, &p)
+	values := []string{value}
+	if p.how == "reg" {
+		values = standin.Examples(value)
+	}
+	kind, name, _ := strings.Cut(strings.TrimSuffix(operand, `"]`), `["`)
+	for _, v := range values {
+		switch w.Client(v); {
+		case kind == "header" || kind == "cookie" || kind == "query":
+			w.Value(kind, name, v)
+		case v == "1":
+		case kind == "path" || kind == "uri":
+			w.Path(v)
+		case kind == "host" || kind == "sni":
+			w.Host(v)
+		case kind == "method":
+			standin.Add(&w.Methods, v)
+		}
+	}
+}
+
+var quoting = strings.NewReplacer(`\`, `\\`, " ", `\ `, "#", `\#`, `"`, `\"`, "'", `\'`,
+	"\n", `\n`, "\r", `\r`, "\t", `\t`)
+
+func (w *copier) write(words []string) {
+	for _, word := range words {
+		w.out.WriteString(orElse(quoting.Replace(word), `""`) + " ")
+	}
+	w.out.WriteString("\n")
+}

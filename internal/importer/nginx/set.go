@@ -1,0 +1,172 @@
+package nginx
+
+import (
+	"fmt"
+	"maps"
+	"regexp"
+	"slices"
+	"strings"
+)
+
+// assignments are the values of the variables of `set` at one point of a request, by their names.
+// A value that an `if` has set is the variable of a map that was made for it.
+type assignments map[string]string
+
+// resolveSets puts the value of each `set` in the place of its variable. A variable that cannot be
+// followed keeps its `set` lines, which are then reported.
+func (r *reader) resolveSets(all []directive) []directive {
+	for i, d := range all {
+		switch {
+		case d.name() != "server":
+			all[i].inner = r.resolveSets(d.inner)
+		case len(every(d, "set")) > 0:
+			all[i].inner = (&setResolver{r: r, kept: unfollowable(d)}).server(d)
+		}
+	}
+	return all
+}
+
+// setResolver follows the variables of one server.
+type setResolver struct {
+	r    *reader
+	kept map[string]bool // These variables are left as they are.
+}
+
+// unfollowable returns the variables that are nginx's own, that get a group of an expression, or
+// that are set under a condition which is no comparison or behind a `break`.
+func unfollowable(server directive) map[string]bool {
+	kept := map[string]bool{}
+	var walk func(block directive, unsure bool)
+	walk = func(block directive, unsure bool) {
+		for _, d := range block.inner {
+			if d.name() == "set" {
+				_, foreign := text(d.arg(1))
+				kept[d.arg(1)] = kept[d.arg(1)] || unsure || foreign == nil || group.MatchString(d.arg(2))
+			}
+			_, _, _, compares := comparison(d.words[1:])
+			walk(d, d.name() == "if" && (unsure || !compares))
+			unsure = unsure || d.name() == "break" || d.name() == "if" && len(d.all("break")) > 0
+		}
+	}
+	walk(server, false)
+	return kept
+}
+
+func (x *setResolver) server(d directive) []directive {
+	values := assignments{}
+	inner := x.run(d.inner, values)
+	// The other lines of the server, and named locations, may also see what a location has set.
+	settled := maps.Clone(values)
+	for _, l := range d.all("location") {
+		for _, s := range every(l, "set") {
+			delete(settled, s.arg(1))
+		}
+	}
+	return x.finish(inner, settled, values)
+}
+
+// run follows the `set`, `if`, `return` and `rewrite` of a block in their order.
+func (x *setResolver) run(all []directive, values assignments) (out []directive) {
+	for _, d := range all {
+		switch name := d.arg(1); d.name() {
+		case "set":
+			if !x.kept[name] {
+				values[name] = values.in(d).arg(2)
+				continue
+			}
+		case "return", "rewrite":
+			d = values.in(d)
+		case "if":
+			if source, _, _, ok := comparison(d.words[1:]); ok && values.expand(source) != source {
+				// A value may be empty, so the brackets become words of their own.
+				d.words = slices.Concat([]string{"if", "("}, bare(d.words[1:]), []string{")"})
+			}
+			d = values.in(d)
+			within, had := maps.Clone(values), len(d.inner)
+			d.inner = x.run(d.inner, within)
+			for _, name := range slices.Sorted(maps.Keys(within)) {
+				if before, was := values[name]; !was || before != within[name] {
+					values[name] = x.conditional(d, name, within[name], before)
+				}
+			}
+			if len(d.inner) == 0 && had > 0 {
+				continue
+			}
+		}
+		out = append(out, d)
+	}
+	return out
+}
+
+// conditional makes a map that has one value if the condition of d holds, and returns its variable.
+func (x *setResolver) conditional(d directive, name, then, otherwise string) string {
+	source, test, negated, _ := comparison(d.words[1:])
+	switch test.how {
+	case isSet:
+		test.value, negated = "^0?$", !negated
+	case equals:
+		test.value = "^" + regexp.QuoteMeta(test.value) + "$"
+	}
+	if negated {
+		then, otherwise = otherwise, then
+	}
+	variable := fmt.Sprintf("%s_%d", name, len(x.r.maps)+1)
+	d.words, d.inner = []string{"map", source, variable}, []directive{
+		{words: []string{"~" + test.value, then}}, {words: []string{"default", otherwise}},
+	}
+	x.r.maps[variable] = d
+	return "${" + variable[1:] + "}"
+}
+
+// finish gives the other lines of a block their values. Its locations begin with those of server.
+func (x *setResolver) finish(all []directive, values, server assignments) []directive {
+	for i, d := range all {
+		switch d.name() {
+		case "set", "return", "rewrite":
+		case "location":
+			own := maps.Clone(server)
+			if strings.HasPrefix(d.arg(1), "@") {
+				own = maps.Clone(values)
+			}
+			inner := x.run(d.inner, own)
+			if rate, is := own["$limit_rate"]; is {
+				inner = append(slices.DeleteFunc(inner, func(d directive) bool { return d.name() == "limit_rate" }),
+					directive{no: d.no, file: d.file, words: []string{"limit_rate", rate}})
+			}
+			all[i].inner = x.finish(inner, own, server)
+		case "if":
+			all[i].inner = x.finish(d.inner, values, server)
+		default:
+			all[i] = values.in(d)
+			all[i].inner = x.finish(slices.Clone(d.inner), values, server)
+		}
+	}
+	return all
+}
+
+// in returns d with the values in the place of their variables, but for one that d sets.
+func (a assignments) in(d directive) directive {
+	d.words = slices.Clone(d.words)
+	for i, word := range d.words {
+		if i > 1 || i == 1 && d.name() != "set" {
+			d.words[i] = a.expand(word)
+		}
+	}
+	return d
+}
+
+func (a assignments) expand(word string) string {
+	return variableUse.ReplaceAllStringFunc(word, func(use string) string {
+		name, _ := variable(use[1:])
+		value, is := a["$"+name]
+		if !is {
+			return use
+		}
+		if word != use { // A name must not run into what follows.
+			value = lastVariable.ReplaceAllString(value, "$${$1}")
+		}
+		return value
+	})
+}
+
+var lastVariable = regexp.MustCompile(`\$(\w+)$`)

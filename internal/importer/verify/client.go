@@ -1,0 +1,192 @@
+package verify
+
+import (
+	"bufio"
+	"cmp"
+	"crypto/tls"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"net/http"
+	"net/http/cookiejar"
+	"net/netip"
+	"net/url"
+	"os"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+	"syscall"
+	"time"
+)
+
+// request is a parsed Probe.
+type request struct {
+	method, target string
+	url            *url.URL // It has the scheme and the host.
+	fields         []string
+	body           int
+	route
+}
+
+// route is what two requests must have in common to share a connection.
+type route struct {
+	from    netip.Addr
+	to      netip.AddrPort
+	name    string // It is the name in the TLS handshake, and empty without TLS.
+	proxied bool
+}
+
+var probeLine = regexp.MustCompile(`^(\S+) (https?://[^/]+)(/\S*)$`)
+
+func parse(line string) (q request, err error) {
+	parts := strings.Split(line, " | ")
+	m := probeLine.FindStringSubmatch(parts[0])
+	if m == nil {
+		return q, fmt.Errorf("%q is not a request", line)
+	}
+	q.method, q.target = m[1], m[3]
+	if q.url, err = url.Parse(m[2]); err != nil {
+		return q, err
+	}
+	address, port := "127.0.0.1", "80"
+	if q.url.Scheme == "https" {
+		q.name, port = q.url.Hostname(), "443"
+	}
+	for _, part := range parts[1:] {
+		switch word, value, _ := strings.Cut(part, " "); word {
+		case "from":
+			q.from, _ = netip.ParseAddr(value)
+		case "to":
+			address = value
+		case "proxied":
+			q.proxied = true
+		case "Content-Length:":
+			q.body, _ = strconv.Atoi(value)
+			fallthrough
+		default:
+			q.fields = append(q.fields, part)
+		}
+	}
+	q.to, err = netip.ParseAddrPort(net.JoinHostPort(address, cmp.Or(q.url.Port(), port)))
+	return q, err
+}
+
+// client sends requests byte for byte as they are written, and keeps cookies. It opens its sockets
+// on the calling thread, and so in that thread's network namespace.
+type client struct {
+	jar  *cookiejar.Jar
+	idle map[route]*peekedConn
+}
+
+// answerTimeout bounds the wait for an answer of a process on the same machine.
+const answerTimeout = 10 * time.Second
+
+func (c *client) close() {
+	for _, conn := range c.idle {
+		conn.Close()
+	}
+	clear(c.idle)
+}
+
+func (c *client) dial(r route) (*peekedConn, error) {
+	var d net.Dialer
+	if r.from.IsValid() {
+		d.LocalAddr = net.TCPAddrFromAddrPort(netip.AddrPortFrom(r.from, 0))
+	}
+	conn, err := d.Dial("tcp", r.to.String())
+	if err != nil {
+		return nil, err
+	}
+	if r.proxied {
+		from, family := netip.MustParseAddrPort(conn.LocalAddr().String()), "TCP6"
+		if r.to.Addr().Is4() {
+			family = "TCP4"
+		}
+		fmt.Fprintf(conn, "PROXY %s %v %v %d %d\r\n",
+			family, from.Addr(), r.to.Addr(), from.Port(), r.to.Port())
+	}
+	if r.name != "" { // The certificate is the bench's own.
+		conn = tls.Client(conn, &tls.Config{ServerName: r.name, InsecureSkipVerify: true})
+	}
+	return &peekedConn{conn, bufio.NewReader(conn)}, nil
+}
+
+// ask returns the part of the answer that an import has to keep.
+func (c *client) ask(q request) string {
+	conn, reused := c.idle[q.route]
+	delete(c.idle, q.route)
+	var err error
+	if !reused {
+		if conn, err = c.dial(q.route); errors.Is(err, syscall.ECONNRESET) {
+			return "failed: ended"
+		} else if err != nil {
+			return "failed: refused"
+		}
+	}
+	resp, body, err := c.exchange(conn, q)
+	if err != nil || resp.Close || q.body > 0 && resp.StatusCode >= 300 {
+		conn.Close()
+	} else {
+		if len(c.idle) >= 32 {
+			c.close()
+		}
+		c.idle[q.route] = conn
+	}
+	switch {
+	case err == nil:
+		return summary(q, resp, body)
+	case errors.Is(err, os.ErrDeadlineExceeded):
+		return "failed: no answer"
+	case reused:
+		return c.ask(q)
+	case strings.Contains(err.Error(), "tls") && !errors.Is(err, syscall.ECONNRESET):
+		return "failed: TLS"
+	}
+	return "failed: ended"
+}
+
+func (c *client) exchange(conn *peekedConn, q request) (*http.Response, []byte, error) {
+	head := q.method + " " + q.target + " HTTP/1.1\r\nHost: " + q.url.Host + "\r\n"
+	for _, f := range q.fields {
+		head += f + "\r\n"
+	}
+	for _, cookie := range c.jar.Cookies(q.url) {
+		head += "Cookie: " + cookie.String() + "\r\n"
+	}
+	conn.SetDeadline(time.Now().Add(answerTimeout))
+	// A proxy may answer and close before it has read the body, so the answer decides.
+	_, unsent := conn.Write(append([]byte(head+"\r\n"), make([]byte, q.body)...))
+	resp, err := http.ReadResponse(conn.in, &http.Request{Method: q.method})
+	if err != nil {
+		return nil, nil, cmp.Or(unsent, err)
+	}
+	c.jar.SetCookies(q.url, resp.Cookies())
+	body, err := io.ReadAll(resp.Body)
+	return resp, body, err
+}
+
+// Marker is the word by which a page or a file asks for its text to be compared. Other pages are
+// each program's own.
+const Marker = "said"
+
+var comparedHeader = regexp.MustCompile(`^(X-|Access-Control-|Location$|Strict-|.*-Policy$)`)
+
+func summary(q request, resp *http.Response, body []byte) string {
+	if to := resp.Header.Get("Location"); strings.HasPrefix(to, "/") {
+		resp.Header.Set("Location", q.url.String()+to)
+	}
+	out := []string{strconv.Itoa(resp.StatusCode)}
+	for k, v := range resp.Header {
+		// Only the cookies that the probe has asked for have the same values in both programs.
+		if comparedHeader.MatchString(k) || k == "Set-Cookie" && strings.Contains(q.target, "cookie=") {
+			out = append(out, k+"="+strings.Join(v, ","))
+		}
+	}
+	slices.Sort(out[1:])
+	if resp.Header.Get("X-Server") != "" || strings.Contains(string(body), Marker) {
+		out = append(out, string(body))
+	}
+	return strings.Join(out, " ")
+}

@@ -1,0 +1,110 @@
+package verify
+
+import (
+	"regexp"
+	"strings"
+)
+
+// Probe is a request.
+type Probe struct {
+	// Line has the method and the URL, and behind each " | " a header, `from ADDRESS`,
+	// `to ADDRESS` or `proxied`: "GET http://www.example.com/a | X-A: 1 | from 192.0.2.1".
+	Line string
+
+	// Resolved is empty for a plain request. An odd one has a spelling or a repeated value that
+	// servers read in different ways, and Resolved is the same request with the resolved path.
+	Resolved string
+}
+
+// Difference is a probe that the import treats otherwise than the original.
+type Difference struct {
+	Probe            Probe
+	Original, Import string
+	Opened           bool // The original refuses the request, and the import does not.
+}
+
+// Lines returns the requests to send for the probes, in the order that Compare expects.
+func Lines(probes []Probe) (lines []string) {
+	for _, p := range probes {
+		if lines = append(lines, p.Line); p.Resolved != "" {
+			lines = append(lines, p.Resolved)
+		}
+	}
+	return lines
+}
+
+// Compare returns the differences between the answers to Lines(probes), without those that
+// docs/importing.md lists for every import. The import may refuse any odd request.
+func Compare(probes []Probe, theirs, ours []string) (all []Difference) {
+	for _, p := range probes {
+		a, b := normalize(p, theirs[0]), normalize(p, ours[0])
+		opened := refuses(a) && !refuses(b) && b[0] != '3' // A redirect reaches no server.
+		n := 1
+		if p.Resolved != "" {
+			// A server gets a path above the root as it was sent, and resolves it itself.
+			asResolved := p.Resolved != p.Line && !refuses(theirs[1]) &&
+				(b == normalize(p, ours[1]) || a[:3] == "400" && Kind(b) == Kind(normalize(p, ours[1])))
+			fixed := !fromServer(b) && !strings.Contains(b, fileText)
+			opened, n = opened && !asResolved && !fixed, 2
+		}
+		if opened || p.Resolved == "" && !alike(p.Line, a, b) {
+			all = append(all, Difference{p, a, b, opened})
+		}
+		theirs, ours = theirs[n:], ours[n:]
+	}
+	return all
+}
+
+// fileText is how the text of every served file begins.
+const fileText = Marker + " file "
+
+var (
+	// listed matches the framing of a body, the port in Host, and the IDs of requests.
+	listed = regexp.MustCompile(` Content-Length=\S*|\b[0-9a-fA-F][0-9a-fA-F-]{31,35}\b`)
+	port   = regexp.MustCompile(`([a-z]):[0-9]+\b`)
+
+	// forwarding matches the headers that only trusted proxies may send.
+	forwarding = regexp.MustCompile(`(?i)\b(X-Real-IP|Forwarded|X-Forwarded-[a-z]+)(:|=\S*)`)
+
+	hiddenFile = regexp.MustCompile(`^\S+ \S+://[^/]+\S*(\.php|/\.)`)
+	pathOf     = regexp.MustCompile(`^\S+ \S+://[^/]+([^?\s]*)`)
+)
+
+func normalize(p Probe, answer string) string {
+	if forwarding.MatchString(p.Line) {
+		answer = strings.Join(strings.Fields(forwarding.ReplaceAllString(answer, "")), " ")
+	}
+	return port.ReplaceAllString(listed.ReplaceAllString(answer, ""), "$1")
+}
+
+// alike reports whether two answers to a plain request differ only as the manual lists it.
+func alike(line, theirs, ours string) bool {
+	if theirs == ours {
+		return true
+	}
+	directory := regexp.MustCompile(`^301 .*Location=\S*` +
+		regexp.QuoteMeta(pathOf.FindStringSubmatch(line)[1]) + `/(\?\S*)?( |$)`)
+	switch {
+	case directory.MatchString(theirs):
+		return strings.HasPrefix(ours, "405") || directory.MatchString(ours)
+	case theirs[0] == '2' && strings.Contains(theirs, fileText) && hiddenFile.MatchString(line):
+		return true // skein treats such a file as missing.
+	case !refuses(ours):
+		return false
+	}
+	// A request with several faults may get the status of any of them.
+	return refuses(theirs) &&
+		(theirs[:3] != ours[:3] || strings.Contains(theirs, Marker) == strings.Contains(ours, Marker))
+}
+
+func fromServer(answer string) bool { return strings.Contains(answer, "X-Server=") }
+
+// refuses reports whether an answer is an error that no server has sent.
+func refuses(answer string) bool {
+	return !fromServer(answer) && answer[0] != '2' && answer[0] != '3'
+}
+
+var kindOf = regexp.MustCompile(`^\S+|X-Server=\S+| [A-Z][A-Za-z-]+=`)
+
+// Kind returns what similar answers have in common: the status, the server and the names of headers.
+func Kind(answer string) string { return strings.Join(kindOf.FindAllString(answer, -1), "") }

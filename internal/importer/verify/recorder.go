@@ -1,0 +1,98 @@
+package verify
+
+import (
+	"bufio"
+	"crypto/tls"
+	"fmt"
+	"io"
+	"log"
+	"net"
+	"net/http"
+	"net/http/fcgi"
+	"slices"
+	"strconv"
+	"strings"
+)
+
+// uncompared are the request headers that every proxy writes in its own way.
+var uncompared = []string{
+	"X-Forwarded-For", "X-Forwarded-Proto", "Connection", "Accept-Encoding", "User-Agent", "Cookie",
+}
+
+// echo answers with its name and the request that it got. The parameters status, location and
+// cookie of the query ask for that status and these headers.
+func echo(name string) http.HandlerFunc {
+	return func(w http.ResponseWriter, q *http.Request) {
+		io.Copy(io.Discard, q.Body)
+		query := q.URL.Query()
+		w.Header().Set("X-Server", name)
+		if env := fcgi.ProcessEnv(q); env != nil {
+			fmt.Fprintf(w, "%s %s by %s", q.Method, q.URL.RequestURI(), env["SCRIPT_FILENAME"])
+			return
+		}
+		w.Header().Set("X-Secret", "inside")
+		w.Header()["Set-Cookie"] = query["cookie"]
+		if to := query.Get("location"); to != "" {
+			w.Header().Set("Location", to)
+			w.WriteHeader(http.StatusFound)
+		} else if status, _ := strconv.Atoi(query.Get("status")); status >= 200 && status <= 599 {
+			w.WriteHeader(status)
+		}
+		var fields []string
+		for k, v := range q.Header {
+			if !slices.Contains(uncompared, k) {
+				fields = append(fields, fmt.Sprintf(" %s=%s", k, strings.Join(v, ",")))
+			}
+		}
+		slices.Sort(fields)
+		fmt.Fprintf(w, "%s %s %s%s", q.Method, q.Host, q.RequestURI, strings.Join(fields, ""))
+	}
+}
+
+// record serves HTTP, HTTPS and FastCGI on l until it is closed.
+func record(l net.Listener, name string, secure *tls.Config) {
+	for {
+		c, err := l.Accept()
+		if err != nil {
+			return
+		}
+		go func() {
+			const fastCGIVersion, tlsHandshake = 1, 22
+			peeked := &peekedConn{c, bufio.NewReader(c)}
+			server := &http.Server{Handler: echo(name), ErrorLog: log.New(io.Discard, "", 0)}
+			switch first, err := peeked.in.Peek(1); {
+			case err != nil:
+				c.Close()
+			case first[0] == fastCGIVersion:
+				fcgi.Serve(&oneConn{l, peeked}, server.Handler)
+			case first[0] == tlsHandshake:
+				server.Serve(&oneConn{l, tls.Server(peeked, secure)})
+			default:
+				server.Serve(&oneConn{l, peeked})
+			}
+		}()
+	}
+}
+
+// peekedConn is a connection whose first bytes are in a buffer.
+type peekedConn struct {
+	net.Conn
+	in *bufio.Reader
+}
+
+func (c *peekedConn) Read(b []byte) (int, error) { return c.in.Read(b) }
+
+// oneConn is a listener that has one connection.
+type oneConn struct {
+	net.Listener
+	conn net.Conn
+}
+
+func (l *oneConn) Close() error { return nil }
+
+func (l *oneConn) Accept() (c net.Conn, err error) {
+	if c, l.conn = l.conn, nil; c == nil {
+		return nil, net.ErrClosed
+	}
+	return c, nil
+}

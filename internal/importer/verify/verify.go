@@ -1,0 +1,122 @@
+// Package verify runs haproxy or nginx and skein side by side, and compares how they treat the same
+// requests. `skein import --verify` and the tests of the importer use the same probes, recording
+// servers and comparison. All of it runs on a Bench, which nothing leaves.
+package verify
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/skeinlb/skein/internal/importer"
+	"github.com/skeinlb/skein/internal/importer/draft"
+	"github.com/skeinlb/skein/internal/importer/standin"
+)
+
+// Report is the result of a comparison with one program.
+type Report struct {
+	Program     importer.Program
+	Probes      int
+	Differences []Difference // Those that are opened come first.
+	Omitted     []draft.Note // These lines were left out of the comparison.
+}
+
+// The number of pairs of probes follows the size of the configuration, within these bounds.
+const minPairs, maxPairs = 200, 5000
+
+// maxFiles bounds the files that are made to be served.
+const maxFiles = 20_000
+
+// Files compares a harmless copy of the files of one program with its import, which the binary
+// skein serves. The program must have called lab.Enter.
+func Files(ctx context.Context, p importer.Program, files []importer.File, opts importer.Options, skein string) (_ *Report, err error) {
+	b, err := NewBench()
+	if err != nil {
+		return nil, err
+	}
+	defer func() { err = errors.Join(err, b.Close()) }()
+	c := importer.StandIn(p, files, opts, b.Dir)
+	if len(c.Listeners) == 0 {
+		return nil, fmt.Errorf("the files of %s have no port that probes could be sent to", p)
+	}
+	values := valuesOf(c)
+	name := string(p) + ".conf"
+	err = b.Write(name, c.Text)
+	for path, text := range c.Files {
+		write := b.Write
+		if slices.Contains(c.Pages, path) {
+			write = b.Publish
+		}
+		err = errors.Join(err, write(path, text))
+	}
+	for i, server := range c.Servers {
+		err = errors.Join(err, b.Record("tcp", standin.Address(i), server))
+	}
+	if err != nil {
+		return nil, err
+	}
+	b.Fill(c.Roots, values.Paths)
+	opts.Read, opts.Glob = os.ReadFile, func(pattern string) []string {
+		found, _ := filepath.Glob(pattern)
+		return found
+	}
+	copied := importer.File{Name: filepath.Join(b.Dir, name), Data: []byte(c.Text)}
+	res, err := importer.Import([]importer.File{copied}, opts)
+	if err != nil {
+		return nil, err
+	}
+	pairs := min(max(4*len(values.Sites)*len(values.Paths), minPairs), maxPairs)
+	probes := values.Probes(rand.New(rand.NewPCG(1, 1)), pairs)
+	theirs, err := b.Original(ctx, p, name, Lines(probes))
+	if err != nil {
+		return nil, err
+	}
+	ours, err := b.Imported(ctx, skein, res.Text, Lines(probes))
+	if err != nil {
+		return nil, err
+	}
+	return &Report{p, len(probes), b.readable(c, Compare(probes, theirs, ours)), c.Omitted}, nil
+}
+
+// Fill makes a file for each path in each directory. A path that others lie below is a directory.
+func (b *Bench) Fill(roots, paths []string) {
+	paths = append(slices.Clone(paths), "/a.txt", "/a.php")
+	slices.SortStableFunc(paths, func(a, b string) int { return len(b) - len(a) })
+	for _, root := range roots {
+		for _, p := range paths[:min(len(paths), maxFiles/len(roots))] {
+			if strings.HasSuffix(p, "/") {
+				p += "index.html"
+			}
+			// The write fails for a directory, and both programs find the same then.
+			name := filepath.Join(root, filepath.Clean(p))
+			_ = b.Publish(name, fileText+strings.TrimPrefix(name, filepath.Join(b.Dir, "files")))
+		}
+	}
+}
+
+// readable gives stand-ins their original names, and puts the opened and the short probes first.
+func (b *Bench) readable(c *standin.Copy, all []Difference) []Difference {
+	pairs := []string{filepath.Join(b.Dir, "files"), "", " X-Secret=inside", "", fileText, "file "}
+	for i, server := range c.Servers {
+		pairs = append(pairs, standin.Address(i), server)
+	}
+	names := strings.NewReplacer(pairs...)
+	for i, d := range all {
+		all[i].Original, all[i].Import = names.Replace(d.Original), names.Replace(d.Import)
+	}
+	slices.SortStableFunc(all, func(a, b Difference) int {
+		switch {
+		case a.Opened == b.Opened:
+			return len(a.Probe.Line) - len(b.Probe.Line)
+		case a.Opened:
+			return -1
+		}
+		return 1
+	})
+	return slices.Compact(all)
+}
