@@ -25,6 +25,8 @@ type differenceDoc struct {
 	Original string `json:"original"`
 	Skein    string `json:"skein"`
 	Opened   bool   `json:"opened"` // The original refuses the request, and skein does not.
+
+	kind string
 }
 
 // verifyImport compares each balancer among the files with its import.
@@ -47,7 +49,7 @@ func verifyImport(ctx context.Context, files []importer.File, opts importer.Opti
 		doc := verifiedDoc{string(p), r.Probes, []differenceDoc{}, []importNote{}}
 		for _, d := range r.Differences {
 			doc.Differences = append(doc.Differences,
-				differenceDoc{d.Probe.Line, d.Original, d.Import, d.Opened})
+				differenceDoc{d.Probe.Line, d.Original, d.Import, d.Opened, d.Kind()})
 		}
 		for _, n := range r.Omitted {
 			doc.Omitted = append(doc.Omitted, importNote{Kind: "omitted", File: n.File, Line: n.Line,
@@ -61,7 +63,7 @@ func verifyImport(ctx context.Context, files []importer.File, opts importer.Opti
 	return all, nil
 }
 
-// draw prints the shortest request for each pair of statuses and servers.
+// draw prints the shortest request of each kind.
 func (doc verifiedDoc) draw(w io.Writer, p painter) {
 	const maxShown = 20
 	fmt.Fprintln(w)
@@ -74,8 +76,8 @@ func (doc verifiedDoc) draw(w io.Writer, p painter) {
 		if d.Opened {
 			word, opened = p.paint(bad, "opened "), opened+1
 		}
-		if kind := verify.Kind(d.Original) + verify.Kind(d.Skein); !shown[kind] && len(shown) < maxShown {
-			shown[kind] = true
+		if !shown[d.kind] && len(shown) < maxShown {
+			shown[d.kind] = true
 			fmt.Fprintf(w, "%s %s\n        %-8s %s\n        skein:   %s\n",
 				word, clean(d.Request), doc.Program+":", clean(d.Original), clean(d.Skein))
 		}

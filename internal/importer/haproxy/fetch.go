@@ -81,8 +81,15 @@ func fetch(name string, p pattern) (draft.Cond, error) {
 	if err != nil {
 		return draft.Never, err
 	}
+	folded := p.fold
 	if err := convert(&operand, converters, &p); err != nil {
 		return draft.Never, err
+	}
+	if n := len(p.values); p.fold && !folded && p.how != "reg" && n > 0 {
+		// The converter `lower` never gives a value with capitals.
+		if p.values = slices.DeleteFunc(p.values, func(v string) bool { return v != strings.ToLower(v) }); len(p.values) == 0 {
+			return draft.Never, nil
+		}
 	}
 	if strings.EqualFold(operand, `header["host"]`) && anyPort(p.values) && (p.how == "" || p.how == "str") {
 		return hostsAndPorts(p), nil

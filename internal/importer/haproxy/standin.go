@@ -71,6 +71,9 @@ func (w *copier) copied(s *section, l line) []string {
 		return w.bind(s, l)
 	case word == "server" || word == "server-template":
 		words := []string{"server", l.word(1), w.Server(s.name)}
+		if word == "server-template" {
+			words[1] += "1"
+		}
 		for _, option := range []string{"backup", "disabled"} {
 			if slices.Contains(l.words, option) {
 				words = append(words, option)

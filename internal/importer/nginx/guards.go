@@ -106,7 +106,7 @@ func (s *site) unknownPaths(l location, host draft.Cond) []draft.Rule {
 // passGuarded is pass, but where that fails, the next location does not get the requests.
 func (s *site) passGuarded(l location, when draft.Cond) (draft.Rule, bool) {
 	r, ok := s.pass(l, when, s.secure)
-	if !ok && !l.forChallenges() && l.path != "/50x.html" {
+	if !ok && l.path != "/50x.html" {
 		return draft.Closed(place(l.directive), when), true
 	}
 	return r, ok

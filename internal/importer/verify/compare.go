@@ -43,7 +43,7 @@ func Compare(probes []Probe, theirs, ours []string) (all []Difference) {
 		if p.Resolved != "" {
 			// A server gets a path above the root as it was sent, and resolves it itself.
 			asResolved := p.Resolved != p.Line && !refuses(theirs[1]) &&
-				(b == normalize(p, ours[1]) || a[:3] == "400" && Kind(b) == Kind(normalize(p, ours[1])))
+				(b == normalize(p, ours[1]) || a[:3] == "400" && outcome(b) == outcome(ours[1]))
 			fixed := !fromServer(b) && !strings.Contains(b, fileText)
 			opened, n = opened && !asResolved && !fixed, 2
 		}
@@ -104,7 +104,15 @@ func refuses(answer string) bool {
 	return !fromServer(answer) && answer[0] != '2' && answer[0] != '3'
 }
 
-var kindOf = regexp.MustCompile(`^\S+|X-Server=\S+| [A-Z][A-Za-z-]+=`)
+var statusAndServer = regexp.MustCompile(`^\S+|X-Server=\S+`)
 
-// Kind returns what similar answers have in common: the status, the server and the names of headers.
-func Kind(answer string) string { return strings.Join(kindOf.FindAllString(answer, -1), "") }
+func outcome(answer string) string {
+	return strings.Join(statusAndServer.FindAllString(answer, 2), " ")
+}
+
+// Kind returns what similar differences have in common: the statuses, the servers, and the first
+// segment of the path.
+func (d Difference) Kind() string {
+	first, _, _ := strings.Cut(strings.TrimLeft(pathOf.FindStringSubmatch(d.Probe.Line)[1], "/."), "/")
+	return first + " " + outcome(d.Original) + " " + outcome(d.Import)
+}
