@@ -182,6 +182,9 @@ func (s *Server) getExplain(w http.ResponseWriter, r *http.Request) error {
 	wg.Wait()
 	for i := range st.Nodes {
 		ex.Nodes[i].Lines = append(ex.Nodes[i].Lines, st.against(&st.Nodes[i], name)...)
+		if c := v.Config; c != nil && c.VIP(name) != nil && c.VIP(name).BGP && st.Nodes[i].Report != nil {
+			ex.Nodes[i].Lines = append(ex.Nodes[i].Lines, st.Nodes[i].Report.BGP.explain(name)...)
+		}
 	}
 	if v.Placements[name].Node != "" {
 		ex.Next = state.Target(v, st.health(), name)

@@ -33,6 +33,7 @@ type NodeReport struct {
 	Flapping  []string          `json:"flapping,omitempty"`   // nodes that were lost too often of late, by its count
 	Returns   []Return          `json:"returns,omitempty"`    // VIPs that it will move back, as the leader
 	Peers     []PeerReport      `json:"peers"`
+	BGP       *BGPReport        `json:"bgp,omitempty"` // nil: it announces nothing by BGP
 	Servers   []ServerReport    `json:"servers"`
 	Backends  []BackendReport   `json:"backends"`
 	Frontends []FrontendReport  `json:"frontends"`

@@ -29,6 +29,7 @@ type Config struct {
 	Traces       *Traces  // nil: none
 	Pair         *Pairing // nil: two nodes are no pair
 	ACME         *ACME    // nil: no certificate is ordered
+	BGP          *BGP     // nil: no VIP is announced by BGP
 	CacheMemory  int64    // bytes that the cache of each node has
 
 	Secrets []SecretUse // what does not stand in the text, in the order of reading; see Fill
@@ -51,6 +52,8 @@ type VIP struct {
 	Failback  time.Duration  // go back to a node that Prefer ranks higher once it has been well for so long; 0: never
 	Group     string         // VIPs of one group are held by one node; "": on its own
 	Spread    bool           // Spread lets all fit nodes serve the addresses, not only the holder.
+
+	BGP bool // announce = "bgp": routers learn its addresses, which are on no segment
 
 	// MinimumServers is how many healthy servers a node must see in every backend behind the VIP to be a good holder; 0: none.
 	MinimumServers int

@@ -132,11 +132,14 @@ func objects(c *Config) []object {
 			{"pair", p.Mode.String()}, {"tiebreak", join(p.Tiebreak)},
 		}})
 	}
+	if c.BGP != nil {
+		all = append(all, describeBGP(c.BGP)...)
+	}
 	for _, v := range c.VIPs {
 		all = append(all, object{"vip " + quote(v.Name), join(v.Addresses), []attribute{
 			{"address", join(v.Addresses)}, {"interface", v.Interface}, {"virtual_mac", nonzero(v.RouterID)}, {"prefer", strings.Join(v.Prefer, ", ")},
 			{"failback", after(v.Failback)}, {"group", v.Group}, {"minimum_servers", nonzero(v.MinimumServers)},
-			{"vrrp", describeVRRP(v.VRRP)}, {"ip_route", join(v.Routes)}, {"spread", yesOrNothing(v.Spread)},
+			{"vrrp", describeVRRP(v.VRRP)}, {"ip_route", join(v.Routes)}, {"announce", describeAnnounce(v)}, {"spread", yesOrNothing(v.Spread)},
 		}})
 	}
 	for _, l := range c.Lists {

@@ -217,6 +217,9 @@ func (p *parser) run() *Config {
 	if c := top.plain("cluster"); c != nil {
 		p.cluster(c)
 	}
+	if b := top.plain("bgp"); b != nil {
+		bgpParser{p}.block(b)
+	}
 	if r := top.plain("resolver"); r != nil {
 		p.resolver(r)
 	}

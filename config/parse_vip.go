@@ -15,9 +15,16 @@ func (p *parser) vip(c *hclsyntax.Block) {
 	v := &VIP{Name: p.name(c, "public"), Pos: p.pos(c.DefRange())}
 	b := p.read(c, fmt.Sprintf("vip %q", v.Name))
 	inGroup := slices.ContainsFunc(c.Body.Blocks, func(b *hclsyntax.Block) bool { return b.Type == "vrrp" })
+	bgpParser{p}.announce(v, b)
 	if e := b.attr("address"); e != nil {
 		for _, t := range p.strs(e, `"address"`) {
-			if a, ok := p.vipAddress(t, b.has("interface"), inGroup); ok {
+			if bare, err := addressOf(t.string); err == nil && v.BGP && bare.Zone() == "" {
+				t.string = netip.PrefixFrom(bare, bare.BitLen()).String()
+			}
+			if a, ok := p.vipAddress(t, b.has("interface") || v.BGP, inGroup); ok {
+				if v.BGP {
+					bgpParser{p}.routable(t, a)
+				}
 				v.Addresses = append(v.Addresses, a)
 				p.noteVIPAddress(v, a, t.rng)
 			}

@@ -236,6 +236,9 @@ func (u *unit) awaits(v *View, health map[string]NodeHealth) bool {
 	return slices.ContainsFunc(v.Nodes, func(n Node) bool {
 		h := health[n.Name]
 		h.Fit = true
+		if u.routed(v) { // Its BGP sessions may be about to come up.
+			h.Unable = nil
+		}
 		return h.Coming && u.can(v, map[string]NodeHealth{n.Name: h}, n.Name)
 	})
 }
@@ -258,6 +261,8 @@ func (u *unit) wrong(v *View, health map[string]NodeHealth, best string) string 
 		return u.holder + " is down"
 	case !h.Fit:
 		return u.holder + " is unfit"
+	case u.unable(h) && u.routed(v):
+		return u.holder + " cannot hold it: it has no router, or its interface is down"
 	case u.unable(h):
 		return u.holder + " cannot hold it: its interface is missing or down there"
 	case isDrained(v, u.holder):
@@ -267,6 +272,9 @@ func (u *unit) wrong(v *View, health map[string]NodeHealth, best string) string 
 	case health[best].Fitter(h) && !health[best].Flapping:
 		return u.holder + " is unfit: a check or an interface of its host failed"
 	case u.blocked(h) && u.behind(v, health, best) == 0 && !health[best].Flapping:
+		if u.routed(v) {
+			return u.holder + " cannot open a port on it, or has no router for one of its addresses"
+		}
 		return u.holder + " cannot open a port on it"
 	case u.behind(v, health, u.holder) > 0 && u.behind(v, health, best) == 0 && !health[best].Flapping:
 		return fmt.Sprintf("%s could not put revision %d in force, %s has", u.holder, v.Revision.Number, best)
@@ -309,6 +317,11 @@ func (u *unit) can(v *View, health map[string]NodeHealth, node string) bool {
 	n, member := v.Node(node)
 	h := health[node]
 	return member && n.Role == Balancer && h.Alive && h.Fit && !h.Stopping && !u.unable(h) && !isDrained(v, node)
+}
+
+// routed reports whether BGP announces one of u's VIPs.
+func (u *unit) routed(v *View) bool {
+	return v.Config != nil && slices.ContainsFunc(v.Config.VIPs, func(c *config.VIP) bool { return c.BGP && slices.Contains(u.vips, c.Name) })
 }
 
 // unable reports whether the node of that health cannot hold one of u's VIPs.

@@ -69,7 +69,8 @@ func (c *cli) awaitHolders(ctx context.Context, vips []string) bool {
 			if last, open = s, unheld(s, vips); len(open) == 0 {
 				return true
 			}
-			if time.Since(begin) >= settleUnable && !slices.ContainsFunc(open, func(v api.VIPStatus) bool { return unableEverywhere(s, v.Name) == "" }) {
+			connecting := slices.ContainsFunc(s.Nodes, func(n api.NodeStatus) bool { return n.Report != nil && n.Report.BGP != nil })
+			if time.Since(begin) >= settleUnable && !connecting && !slices.ContainsFunc(open, func(v api.VIPStatus) bool { return unableEverywhere(s, v.Name) == "" }) {
 				break
 			}
 		}

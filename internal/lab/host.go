@@ -28,6 +28,9 @@ type Host struct {
 	MAC   net.HardwareAddr
 	world *World
 
+	bridge  netlink.Link
+	gateway netip.Addr // zero in a world without a router
+
 	mu sync.Mutex
 	// mu guards the following.
 	space   *space // another one after PowerOn
@@ -51,7 +54,7 @@ func (h *Host) attach() (err error) {
 	}
 	sw, port := h.world.sw, portOf(h)
 	attrs := linkAttrs(port)
-	attrs.MasterIndex = h.world.bridge.Attrs().Index
+	attrs.MasterIndex = h.bridge.Attrs().Index
 	veth := &netlink.Veth{
 		LinkAttrs: attrs, PeerName: Interface, PeerHardwareAddr: h.MAC, PeerNamespace: netlink.NsFd(s.fd),
 	}
@@ -74,6 +77,9 @@ func (h *Host) attach() (err error) {
 	}
 	if err == nil {
 		err = s.links.AddrAdd(link, addrOf(netip.PrefixFrom(h.Addr6, Subnet6.Bits())))
+	}
+	if err == nil && h.gateway.IsValid() {
+		err = errors.Join(s.links.RouteAdd(&netlink.Route{Gw: h.gateway.AsSlice()}), s.links.RouteAdd(&netlink.Route{Gw: sixth(h.gateway).AsSlice()}))
 	}
 	if err != nil {
 		return fmt.Errorf("configure %s: %w", Interface, err)

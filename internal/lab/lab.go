@@ -32,10 +32,10 @@ var (
 	firstSender6 = sixth(firstSender)
 )
 
-// sixth is the address of Subnet6 that ends as the IPv4 address a does.
+// sixth is the IPv6 address that ends as the IPv4 address a does: in Subnet6, or in a rack's subnet.
 func sixth(a netip.Addr) netip.Addr {
 	b, last := Subnet6.Addr().As16(), a.As4()
-	b[15] = last[3]
+	b[7], b[15] = last[2], last[3]
 	return netip.AddrFrom16(b)
 }
 
@@ -61,6 +61,7 @@ type World struct {
 	mu sync.Mutex
 	// mu guards the following.
 	hosts  []*Host
+	router *Router // nil: there are no racks
 	closed bool
 }
 
@@ -109,14 +110,19 @@ func (w *World) AddHost(name string) (*Host, error) {
 		if h.Name == name {
 			return nil, fmt.Errorf("add host %q: there is one of that name already", name)
 		}
-		addr = h.Addr.Next()
+		addr = inRack(h.Addr, 0).Next()
 	}
 	if lastHost.Less(addr) {
 		return nil, fmt.Errorf("add host %q: the addresses up to %v are taken", name, lastHost)
 	}
+	bridge, gateway := w.bridge, netip.Addr{}
+	if r := w.router; r != nil {
+		rack := r.placed[name]
+		addr, bridge, gateway = inRack(addr, rack), r.bridges[rack], r.Gateway(rack)
+	}
 	four := addr.As4()
 	h := &Host{
-		Name: name, Addr: addr, Addr6: sixth(addr), world: w,
+		Name: name, Addr: addr, Addr6: sixth(addr), world: w, bridge: bridge, gateway: gateway,
 		// A MAC that one can read in a packet dump: locally administered, then the IPv4 address.
 		MAC: net.HardwareAddr{0x02, 0, four[0], four[1], four[2], four[3]},
 	}

@@ -15,6 +15,9 @@ const (
 	VRRPKeys      = 4
 	IPRoutes      = 256
 
+	BGPPeers       = 256
+	BGPCommunities = 32
+
 	FileBytes   = 4 << 20
 	StoredBytes = 6 << 20
 	NameBytes   = 63
@@ -97,6 +100,8 @@ func Table() []Limit {
 		{addresses, "addresses of a vip with vrrp", VRRPAddresses},
 		{addresses, "keys of auth_hmac", VRRPKeys},
 		{addresses, "ip_route blocks of a vip", IPRoutes},
+		{addresses, "peers of the bgp block", BGPPeers},
+		{addresses, "communities of a BGP peer", BGPCommunities},
 		{configuration, "bytes of a configuration file", FileBytes},
 		{configuration, "bytes of a configuration as the cluster stores it", StoredBytes},
 		{configuration, "bytes of a block's name", NameBytes},

@@ -257,6 +257,19 @@ func (s *sink) node(r api.NodeReport) {
 		}
 		s.gauge("skein_peer_round_trip_seconds", float64(p.RTTUs)/1e6, p.Name)
 	}
+	if r.BGP != nil {
+		for _, p := range r.BGP.Peers {
+			s.flag("skein_bgp_session_up", p.Established, p.Name)
+			s.counter("skein_bgp_session_drops_total", p.Drops, p.Name)
+			s.gauge("skein_bgp_announced_routes", float64(p.Routes), p.Name)
+			if p.BFD != "" {
+				s.flag("skein_bgp_bfd_up", p.BFD == "up", p.Name)
+			}
+			if p.Error != "" {
+				s.gauge("skein_bgp_last_error_info", 1, p.Name, p.Error)
+			}
+		}
+	}
 	for _, severity := range []api.Severity{api.Warning, api.Critical} {
 		n := 0
 		for _, a := range r.Alarms {

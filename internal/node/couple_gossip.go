@@ -36,7 +36,8 @@ func (n *Node) coupleGossip(ctx context.Context) {
 		running, ran := n.plane.Running().Watch() // before the verdicts: who hears of a revision takes them to be of its servers
 		verdicts, judged := n.plane.Verdicts().Watch()
 		leaving, left := n.failover.Leaving().Watch()
-		own.Stopping, own.Blocked = leaving, dataplane.BlockedVIPs(view.Config, n.plane.Blocked().Get())
+		_, rerouted := n.bgp.Routers().Watch()
+		own.Stopping, own.Blocked = leaving, n.blockedVIPs(view.Config)
 		own.VIPs = view.Scope.VIPs
 		var moved <-chan struct{}
 		own.Reach, moved = n.failover.WatchReach()
@@ -54,7 +55,7 @@ func (n *Node) coupleGossip(ctx context.Context) {
 		if leaving {
 			n.farewell.Set(true)
 		}
-		if !watch.Next(ctx, nil, viewed, judged, ran, left, moved, refilled, answered, looked, broke) {
+		if !watch.Next(ctx, nil, viewed, judged, ran, left, moved, refilled, answered, looked, broke, rerouted) {
 			return
 		}
 	}

@@ -18,6 +18,7 @@ import (
 	"github.com/skeinlb/skein/internal/host"
 	"github.com/skeinlb/skein/internal/logline"
 	"github.com/skeinlb/skein/internal/node/announce"
+	"github.com/skeinlb/skein/internal/node/bgp"
 	"github.com/skeinlb/skein/internal/node/dataplane"
 	"github.com/skeinlb/skein/internal/node/drain"
 	"github.com/skeinlb/skein/internal/node/failover"
@@ -93,6 +94,7 @@ type Node struct {
 	failover *failover.Controller
 	drain    *drain.Drainer
 	announce *announce.Group
+	bgp      *bgp.Announcer
 	hooks    *announce.Hooks
 	upgrade  *upgrade.Upgrader
 

@@ -16,10 +16,12 @@ import (
 	"github.com/skeinlb/skein/engine/loop"
 	"github.com/skeinlb/skein/engine/plan"
 	"github.com/skeinlb/skein/internal/node/announce"
+	"github.com/skeinlb/skein/internal/node/bgp"
 	"github.com/skeinlb/skein/internal/node/dataplane"
 	"github.com/skeinlb/skein/internal/node/drain"
 	"github.com/skeinlb/skein/internal/node/failover"
 	"github.com/skeinlb/skein/internal/node/upgrade"
+	"github.com/skeinlb/skein/internal/watch"
 	"github.com/skeinlb/skein/state"
 	"github.com/skeinlb/skein/vip"
 )
@@ -106,10 +108,14 @@ func (n *Node) openSubsystems(loops int) {
 		Node: n.conf.Name, Log: n.log, Views: views, Cluster: n.cluster, Guard: n.guard,
 		Engine: n.plane.Engine(), Kernel: o.Guard == nil && !n.witness(),
 	})
+	n.bgp = bgp.New(bgp.Options{
+		Node: n.conf, Log: n.log.With("part", "bgp"), Config: n.plane.Served(), Views: views, Guard: n.guard.State(),
+		Spread: new(watch.Value[[]string]), Stopping: func() bool { return n.failover.Released() },
+	})
 	n.failover = failover.New(failover.Options{
 		Node: n.conf, Log: n.log, Views: views, Cluster: n.cluster, Propose: n.Propose, Guard: n.guard,
 		Checks: n.checks, Addresses: n.addresses(), Running: n.plane.Running(), BeforeSetup: n.drain.SetForwarding,
-		BlockedVIPs: func(c *config.Config) []string { return dataplane.BlockedVIPs(c, n.plane.Blocked().Get()) },
+		BlockedVIPs: n.blockedVIPs, Routers: n.bgp.Routers(),
 	})
 	n.announce = announce.New(announce.Options{
 		Views: views, Guard: n.guard.State(), Checks: n.checks, Stopping: n.failover.Released,
@@ -122,6 +128,11 @@ func (n *Node) openSubsystems(loops int) {
 		Running: n.plane.Running(), Blocked: n.plane.Blocked(), Addresses: n.addresses(),
 		Busy: n.drain.Busy, AwaitBriefed: n.failover.AwaitBriefed, StoreSticky: n.proposeSticky,
 	})
+}
+
+// blockedVIPs returns the VIPs that this node could serve only in part.
+func (n *Node) blockedVIPs(c *config.Config) []string {
+	return append(dataplane.BlockedVIPs(c, n.plane.Blocked().Get()), n.bgp.PartlyRouted(c)...)
 }
 
 func (n *Node) witness() bool { return n.conf.Role == config.Witness }

@@ -49,6 +49,7 @@ func (n *Node) reportWith(plane func(*config.Config) dataplane.Status) api.NodeR
 	r.Frontends, r.Backends, r.Servers, r.Blocked = traffic.Frontends, traffic.Backends, traffic.Servers, traffic.Blocked
 	r.Absent, r.Short, r.Revision.Lacks = traffic.Absent, traffic.ShortVIPs, traffic.MissingPages
 	var own alarm.List
+	r.BGP, own = n.bgp.Status()
 	n.logAlarms(&own, view, guard, disk)
 	n.serviceAlarms(&own)
 	r.Alarms = slices.Concat(own, process.Alarms, traffic.Alarms, f.Alarms, drained.Alarms, n.announce.Status())

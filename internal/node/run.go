@@ -120,6 +120,7 @@ func (n *Node) startAll(l *life) {
 	l.run(n.checks.Run)
 	l.subsystem("drain", n.drain.Run)
 	l.subsystem("announce", n.announce.Run)
+	l.subsystem("bgp", n.bgp.Run)
 	for _, f := range []func(context.Context){n.coupleGossip, n.coupleSeed, n.coupleSticky} {
 		l.couple(f)
 	}

@@ -32,6 +32,9 @@ func Guard() []int {
 	return []int{unix.CAP_NET_BIND_SERVICE, unix.CAP_NET_ADMIN, unix.CAP_NET_RAW, unix.CAP_SYS_NICE, unix.CAP_IPC_LOCK}
 }
 
+// Speaker is what the BGP speaker needs: it writes routes into a kernel table.
+func Speaker() []int { return []int{unix.CAP_NET_ADMIN} }
+
 // Keep gives up all capabilities but these, on every thread of this process and for what it starts.
 func Keep(capabilities []int) error {
 	var keep [2]uint32

@@ -6,9 +6,9 @@ import (
 )
 
 // Next waits until timer fires or one of the channels from Watch is closed. It reports false if ctx
-// has ended instead. Any of the channels may be nil, and there may be nine of them.
+// has ended instead. Any of the channels may be nil, and there may be twelve of them.
 func Next(ctx context.Context, timer <-chan time.Time, changed ...<-chan struct{}) bool {
-	var c [9]<-chan struct{}
+	var c [12]<-chan struct{}
 	copy(c[:len(changed)], changed)
 	select {
 	case <-ctx.Done():
@@ -23,6 +23,9 @@ func Next(ctx context.Context, timer <-chan time.Time, changed ...<-chan struct{
 	case <-c[6]:
 	case <-c[7]:
 	case <-c[8]:
+	case <-c[9]:
+	case <-c[10]:
+	case <-c[11]:
 	}
 	return true
 }

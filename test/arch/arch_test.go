@@ -69,6 +69,7 @@ var mayImport = map[string][]string{
 
 	// The subsystems of a node import neither the node nor one another. See also TestANodeIsMadeOfSubsystems.
 	"internal/node/announce":   {"api", "config", "state", "vip", "internal/alarm", "internal/host"},
+	"internal/node/bgp":        {"api", "config", "state", "vip", "internal/alarm", "internal/speaker", "internal/vipstate"},
 	"internal/node/drain":      {"api", "cluster", "engine", "state", "vip", "config", "internal/alarm", "internal/vipstate"},
 	"internal/node/dataplane":  {"api", "config", "engine", "healthcheck", "state", "internal/acme", "internal/alarm", "internal/host", "internal/resolve"},
 	"internal/node/failover":   {"api", "cluster", "config", "state", "vip", "internal/alarm", "internal/host", "internal/segment", "internal/vipstate"},
@@ -88,13 +89,14 @@ var mayImport = map[string][]string{
 	"internal/golden":     {},
 	"internal/testbinary": {},
 	"internal/segment":    {},
+	"internal/speaker":    {"config"},
 	"internal/resolve":    {"config"},
 	"internal/dnstest":    {},
 	"internal/peertest":   {},
 	"internal/race":       {},
 	"internal/lab":        {},
 	"internal/lab/fleet":  {"internal/lab", "api"},
-	"cmd/skein":           {"internal/backup", "internal/decision", "internal/evidence", "internal/importer", "internal/inputfile", "internal/logline", "internal/node", "internal/plaintext", "internal/redact", "internal/rights", "internal/lab", "api", "api/client", "config", "state/cert"},
+	"cmd/skein":           {"internal/backup", "internal/decision", "internal/evidence", "internal/importer", "internal/inputfile", "internal/logline", "internal/node", "internal/plaintext", "internal/redact", "internal/rights", "internal/speaker", "internal/lab", "api", "api/client", "config", "state/cert"},
 	"test":                {"api", "cluster", "cmd", "config", "engine", "healthcheck", "internal", "state", "vip"},
 
 	// What is done once for all versions of HTTP knows none of them, nor a connection: neither the codec nor the proxy.
@@ -124,8 +126,9 @@ var owners = map[string][]string{
 	"github.com/hashicorp/memberlist":     {"cluster", "test/sim"},
 	"go.etcd.io/bbolt":                    {"cluster"},
 	"github.com/cilium/ebpf":              {"internal/director"},
-	"github.com/vishvananda/netlink":      {"internal/director", "vip/internal/link", "vip/internal/space", "internal/lab", "test/lab"},
+	"github.com/vishvananda/netlink":      {"internal/director", "internal/speaker", "vip/internal/link", "vip/internal/space", "internal/lab", "test/lab"},
 	"github.com/vishvananda/netns":        {"vip/internal/space", "internal/lab", "test/lab"},
+	"github.com/osrg/gobgp/v4":            {"internal/speaker"},
 	"github.com/mdlayher/arp":             {"vip/internal/link", "internal/lab"},
 	"github.com/google/nftables":          {"vip/internal/link", "vip/internal/handover", "internal/lab"},
 	"github.com/mdlayher/netlink":         {"vip/internal/link"},

@@ -222,7 +222,9 @@ func probes() map[string][]probe {
 		"addresses of a vip with vrrp":   {runs(many(vips("address = [%s]\nvrrp { router_id = 1 }"), `"@/16"`, ","))},
 		"keys of auth_hmac": {runs(many(vips(oneAddress+"vrrp {\nrouter_id = 1\nauth_hmac {\nactive_key = 1\nkeys = { %s }\n}\n}"),
 			`# = "`+strings.Repeat("k", 32)+`#"`, ","))},
-		"ip_route blocks of a vip": {runs(many(vips(oneAddress+"%s"), `ip_route { to = "@/32" }`, "\n"))},
+		"ip_route blocks of a vip":  {runs(many(vips(oneAddress+"%s"), `ip_route { to = "@/32" }`, "\n"))},
+		"peers of the bgp block":    {runs(many("bgp {\nasn = 65001\n%s\n}\n", "peer \"p#\" {\naddress = \"198.18.0.254\"\nport = #\nasn = 65000\n}", "\n"))},
+		"communities of a BGP peer": {runs(many("bgp {\nasn = 65001\npeer \"p\" {\naddress = \"198.18.0.254\"\nasn = 65000\ncommunities = [%s]\n}\n}\n", `"1:2:#"`, ","))},
 
 		"bytes of a configuration file":                     {runs(func(n int) string { return "# " + strings.Repeat("a", n-3) + "\n" })},
 		"bytes of a configuration as the cluster stores it": {runs(storedAs)},

@@ -29,7 +29,7 @@ func (d *Drainer) SetForwarding(v *state.View, guard vip.State) {
 			}
 		}
 	}
-	err := d.rules.ServeQUIC(at, mark)
+	err := errors.Join(d.rules.ServeQUIC(at, mark), d.rules.SetTunnel(tunnelEnds(d.Node, v)))
 	changed, failed := d.rules.Set(hands)
 	err = errors.Join(err, failed)
 	if changed {
@@ -66,28 +66,51 @@ func forwardings(self string, v *state.View, guard vip.State) (hands []vip.Hand)
 		if c == nil || !linked || at < 0 || p.Node != self && !serves(p.VIP, guard.Held, guard.Parked) {
 			continue
 		}
-		var next []byte
-		hops := 0
+		hand := vip.Hand{Link: link.Name}
 		for i := range len(p.Ring) - 1 {
 			name := p.Ring[(at-1-i+len(p.Ring))%len(p.Ring)]
 			peer := guard.Peers[name]
 			mac, err := net.ParseMAC(peer.MACs[p.VIP])
-			if err != nil || !slices.Contains(peer.Parked, p.VIP) && (vipstate.Gone(peer) || !slices.Contains(peer.Held, p.VIP)) {
+			node, member := v.Node(name)
+			if c.BGP && !member || !c.BGP && err != nil || !slices.Contains(peer.Parked, p.VIP) && (vipstate.Gone(peer) || !slices.Contains(peer.Held, p.VIP)) {
 				continue
 			}
-			hops++
-			if next == nil {
-				next = mac
+			if hand.Hops++; hand.Hops == 1 && c.BGP {
+				hand.Node = node.Advertise.Addr()
+			} else if hand.Hops == 1 {
+				hand.To = mac
 			}
 		}
-		if next == nil {
+		if hand.Hops == 0 {
 			continue
 		}
 		for _, a := range c.Addresses {
-			hands = append(hands, vip.Hand{Address: a.Addr(), Link: link.Name, To: next, Hops: hops})
+			hand.Address = a.Addr()
+			hands = append(hands, hand)
 		}
 	}
 	return hands
+}
+
+// tunnelEnds returns the addresses of the node self, of the other balancers, and of the VIPs that
+// BGP announces. The nodes of those may be in different subnets.
+func tunnelEnds(self string, v *state.View) (own netip.Addr, others, vips []netip.Addr) {
+	if v.Config == nil {
+		return own, nil, nil
+	}
+	for _, c := range v.Config.VIPs {
+		if c.BGP {
+			vips = append(vips, vipstate.Addresses(v, c.Name)...)
+		}
+	}
+	for _, n := range v.Nodes {
+		if n.Name == self {
+			own = n.Advertise.Addr()
+		} else if n.Role == state.Balancer {
+			others = append(others, n.Advertise.Addr())
+		}
+	}
+	return own, others, vips
 }
 
 // serves reports whether this node holds a VIP, or still serves its connections.

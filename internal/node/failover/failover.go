@@ -18,6 +18,7 @@ import (
 	"github.com/skeinlb/skein/config"
 	"github.com/skeinlb/skein/internal/host"
 	"github.com/skeinlb/skein/internal/segment"
+	"github.com/skeinlb/skein/internal/vipstate"
 	"github.com/skeinlb/skein/internal/watch"
 	"github.com/skeinlb/skein/state"
 	"github.com/skeinlb/skein/vip"
@@ -41,8 +42,9 @@ type Options struct {
 	Checks    *host.Checks        // of this host
 	Addresses func() []netip.Addr // of this host; nil in a simulation
 
-	Running     *watch.Value[api.Running]     // the revision in force
-	BlockedVIPs func(*config.Config) []string // at which a listener cannot be opened
+	Running     *watch.Value[api.Running]      // the revision in force
+	BlockedVIPs func(*config.Config) []string  // with a listener or an address that clients cannot reach
+	Routers     *watch.Value[vipstate.Routers] // that this node announces to by BGP
 
 	// BeforeSetup is called before the guard gets a view, and after each change of the guard.
 	BeforeSetup func(*state.View, vip.State)

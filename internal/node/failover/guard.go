@@ -8,6 +8,7 @@ import (
 
 	"github.com/skeinlb/skein/cluster"
 	"github.com/skeinlb/skein/config"
+	"github.com/skeinlb/skein/internal/vipstate"
 	"github.com/skeinlb/skein/internal/watch"
 	"github.com/skeinlb/skein/state"
 	"github.com/skeinlb/skein/vip"
@@ -18,26 +19,29 @@ import (
 func (f *Controller) updateGuard(ctx context.Context) {
 	var sent *state.View
 	var sentVoters cluster.VoterSet
+	var sentRouters vipstate.Routers
 	var secrets vrrpSecrets
 	fill := func(v *state.View) (*config.Config, error) { return v.Fill(v.Config, f.Cluster.SealKey().Open) }
 	for {
 		view, viewChanged := f.Views.Watch()
 		voters, votersChanged := f.Cluster.Voters().Watch()
 		guard, guardChanged := f.Guard.State().Watch()
+		routers, routersChanged := f.Routers.Watch()
 		f.BeforeSetup(view, guard)
-		if view.Founded() && len(voters.Names) > 0 && (view != sent || !reflect.DeepEqual(voters, sentVoters)) {
-			sent, sentVoters = view, voters
+		if view.Founded() && len(voters.Names) > 0 && (view != sent || routers != sentRouters || !reflect.DeepEqual(voters, sentVoters)) {
+			sent, sentVoters, sentRouters = view, voters, routers
 			if err := secrets.update(view, fill); err != nil {
 				f.Log.Error("passwords and keys of VRRP groups could not be read; the former ones stay", "why", err)
 			}
 			s := setup(f.Node, view, voters)
 			secrets.addTo(s.VIPs)
+			markUnrouted(s.VIPs, routers)
 			if err := f.Guard.Update(s); err != nil {
 				f.Log.Error("guard refused the placements", "why", err)
 			}
 		}
 		f.briefed.Update(func(b briefing) briefing { b.index = view.Index; return b })
-		if !watch.Next(ctx, nil, viewChanged, votersChanged, guardChanged) {
+		if !watch.Next(ctx, nil, viewChanged, votersChanged, guardChanged, routersChanged) {
 			return
 		}
 	}
@@ -90,6 +94,9 @@ func setup(self *config.Node, v *state.View, voters cluster.VoterSet) vip.Setup 
 			iface = self.Interface
 		}
 		one := vip.VIP{Name: c.Name, Addresses: c.Addresses, Interface: iface, RouterID: uint8(c.RouterID)}
+		if c.BGP {
+			one.Routed, one.Interface = true, "lo"
+		}
 		if r := c.VRRP; r != nil {
 			one.VRRP = &vip.VRRP{ID: r.RouterID, Version: r.Version, Priority: r.Priority, Interval: r.Interval, Preempt: r.Preempt}
 		}
@@ -97,11 +104,20 @@ func setup(self *config.Node, v *state.View, voters cluster.VoterSet) vip.Setup 
 		if p, ok := v.Placements[c.Name]; ok {
 			// In a VRRP group another router may rightly have a new address.
 			s.Placements = append(s.Placements, vip.Placement{
-				VIP: p.VIP, Node: p.Node, Epoch: vip.Epoch(p.Epoch), Drain: p.Drain, First: p.First && c.VRRP == nil,
+				VIP: p.VIP, Node: p.Node, Epoch: vip.Epoch(p.Epoch), Drain: p.Drain, First: p.First && c.VRRP == nil && !c.BGP,
 			})
 		}
 	}
 	return s
+}
+
+// markUnrouted makes this node unable to hold the routed VIPs that it cannot announce at all.
+func markUnrouted(vips []vip.VIP, routers vipstate.Routers) {
+	for i, v := range vips {
+		if v.Routed && routers.Count(v.Addresses) == 0 {
+			vips[i].Unrouted = "this node has no BGP session with a router"
+		}
+	}
 }
 
 // Confirmed reports whether every guard that holds or claims an address has the voters of that log

@@ -97,7 +97,7 @@ func (f *Controller) health(v *state.View, s vip.State, members []cluster.Member
 		if m.Name == f.Node.Name {
 			running := f.Running.Get()
 			h[m.Name] = state.NodeHealth{
-				Alive: true, Fit: s.Fit, Unable: slices.Sorted(maps.Keys(s.Unable)), Runs: running.Revision, Failed: FailedRevision(running),
+				Alive: true, Fit: s.Fit, Unable: unableHere(v, s), Runs: running.Revision, Failed: FailedRevision(running),
 				Stopping: f.leaving.Get(), Blocked: f.BlockedVIPs(v.Config), Reach: reachOf(f.reach.Get()),
 				HostUnfit: len(f.Checks.Unfit()) > 0, Penalty: f.Checks.Penalty(),
 			}
@@ -122,6 +122,21 @@ func (f *Controller) health(v *state.View, s vip.State, members []cluster.Member
 	return h
 }
 
+// unableHere returns the VIPs that this node cannot hold. A new one for BGP is among them until the
+// guard has reported on it, because the node may have no router yet.
+func unableHere(v *state.View, guard vip.State) []string {
+	unable := slices.Collect(maps.Keys(guard.Unable))
+	if v.Config != nil {
+		for _, c := range v.Config.VIPs {
+			if _, known := guard.Interfaces[c.Name]; c.BGP && !known && guard.Unable[c.Name] == "" {
+				unable = append(unable, c.Name)
+			}
+		}
+	}
+	slices.Sort(unable)
+	return unable
+}
+
 // newRevisionFor is how long peers get to apply a new revision before its VIPs are placed. They
 // need some 10 ms longer than the leader, which would otherwise get all of them.
 const newRevisionFor = 500 * time.Millisecond
@@ -132,7 +147,7 @@ type newRevision struct {
 	since    time.Time
 }
 
-// expect marks the live nodes that may still become fit with a new revision; a guard reports that
+// expect marks the live nodes that may still become fit, or reach a router, with a new revision; a guard reports that
 // shortly after its node runs the revision. It returns when the wait ends, or zero if there is
 // none.
 func (f *newRevision) expect(now time.Time, v *state.View, health map[string]state.NodeHealth) (again time.Time) {
@@ -144,7 +159,10 @@ func (f *newRevision) expect(now time.Time, v *state.View, health map[string]sta
 		return again
 	}
 	for name, h := range health {
-		if h.Alive && !h.Fit && h.Failed < newest {
+		connecting := slices.ContainsFunc(h.Unable, func(name string) bool {
+			return v.Config != nil && v.Config.VIP(name) != nil && v.Config.VIP(name).BGP
+		})
+		if h.Alive && (!h.Fit || connecting) && h.Failed < newest {
 			h.Coming = true
 			health[name] = h
 			again = f.since.Add(newRevisionFor)

@@ -200,7 +200,7 @@ func (f *Controller) reportPeers(guard vip.State) (all []api.PeerReport) {
 func (f *Controller) guardAlarms(as *alarm.List, view *state.View, guard vip.State) {
 	if !guard.Connected {
 		as.Critical("guard_down", "", "`systemctl status skein-guard` on that host, or guard.log in its data_dir, says why", "the guard does not run, so this node cannot hold an address: %s", guard.Problem)
-	} else if f.Node.Role == config.Balancer && len(view.Scope.VIPs) > 0 && guard.Gate != "" && guard.Gate != "nftables" {
+	} else if f.Node.Role == config.Balancer && usesARP(view) && guard.Gate != "" && guard.Gate != "nftables" {
 		as.Warning("arp_gate_missing", "", "`modprobe nf_tables` on this host", "the ARP gate does not work, so this host would answer for an address for up to 3 s after its guard hangs: %s", guard.Gate)
 	}
 	if a := f.missing.Get(); a.IsValid() {
@@ -210,6 +210,14 @@ func (f *Controller) guardAlarms(as *alarm.List, view *state.View, guard vip.Sta
 	*as = append(*as, f.linkAlarms(guard)...)
 	*as = append(*as, f.reachAlarms(time.Now(), f.Cluster.Reaches().Get())...)
 	*as = append(*as, unreachableAlarms(f.Node.Name, view, guard.Held, f.reach.Get())...)
+}
+
+// usesARP reports whether some VIP is not announced by BGP.
+func usesARP(view *state.View) bool {
+	if view.Config == nil {
+		return len(view.Scope.VIPs) > 0
+	}
+	return slices.ContainsFunc(view.Config.VIPs, func(v *config.VIP) bool { return !v.BGP })
 }
 
 // vipAlarms is about addresses and their holders.

@@ -56,6 +56,23 @@ function address() {
   };
 }
 
+// router is one line about a BGP session of a node.
+function router() {
+  const state = badge();
+  const name = el("span");
+  const error = el("span", { class: "note" });
+  return {
+    el: el("li", {}, name, state.el, error),
+    update(p) {
+      text(name, `BGP with ${p.name} (${p.address})${p.bfd ? ", BFD " + p.bfd : ""} `);
+      state.update(p.established ? "good" : "bad", p.established ? "established" : "connecting");
+      const earlier = p.notification && !p.error.includes(p.notification) ? "; before that: " + p.notification : "";
+      text(error, p.error ? ` last error: ${p.error}${earlier}` : "");
+      error.hidden = !p.error;
+    },
+  };
+}
+
 function drainNode(n) {
   const back = Boolean(n.drained);
   return dialog({
@@ -74,9 +91,10 @@ function node() {
   const flow = el("p", { class: "soft" });
   const trouble = el("p", { class: "note" });
   const held = el("ul", { class: "held" });
+  const routers = el("ul", { class: "routers soft" });
   const nothing = el("p", { class: "empty" });
   const drain = el("button", { type: "button", class: "small", onclick: () => drainNode(now) }, el("span"), el("span", { class: "unseen" }));
-  const card = el("li", { class: "node" }, el("div", { class: "headline" }, name, state.el), facts, trouble, held, nothing, el("div", { class: "headline foot" }, flow, may("operator") ? drain : null));
+  const card = el("li", { class: "node" }, el("div", { class: "headline" }, name, state.el), facts, trouble, held, nothing, routers, el("div", { class: "headline foot" }, flow, may("operator") ? drain : null));
   return {
     el: card,
     update(n) {
@@ -101,6 +119,9 @@ function node() {
       const vips = latest.vips.filter((v) => v.holder === n.name);
       keep(held, vips, (v) => v.name, address);
       held.hidden = !vips.length;
+      const peers = n.report?.bgp?.peers ?? [];
+      keep(routers, peers, (p) => p.name, router);
+      routers.hidden = !peers.length;
       text(nothing, n.role === "witness" ? "A witness votes, and never holds an address." : "This node holds no address.");
       nothing.hidden = vips.length > 0;
       text(drain.firstChild, n.drained ? "Enable" : "Drain");

@@ -1,6 +1,7 @@
 package guard
 
 import (
+	"cmp"
 	"net/netip"
 	"slices"
 
@@ -16,7 +17,7 @@ func (g *guard) findDevices() {
 	g.links.Survey(func() {
 		for i, v := range g.vips {
 			d, err := g.links.Again(v.dev)
-			if err != nil {
+			if err != nil || v.Routed {
 				d, err = g.links.Find(&v.VIP.VIP)
 			}
 			if err != nil {
@@ -39,11 +40,29 @@ func (g *guard) findDevices() {
 	g.m.Together(now, func() {
 		for i, d := range found {
 			if d != nil {
-				g.m.Link(now, i, d.Up, d.Why)
+				g.link(now, i, d)
 			}
 		}
 	})
 	g.act()
+}
+
+// link tells the machine whether clients can reach VIP i on its interface d.
+func (g *guard) link(now int64, i int, d *link.Device) {
+	why := g.vips[i].Unrouted
+	g.m.Link(now, i, d.Up && why == "", cmp.Or(d.Why, why))
+}
+
+// followRouters passes on what a new setup says about the routers of routed VIPs.
+func (g *guard) followRouters() {
+	now := g.now()
+	g.m.Together(now, func() {
+		for i, v := range g.vips {
+			if v.Routed && v.dev != nil {
+				g.link(now, i, v.dev)
+			}
+		}
+	})
 }
 
 // loseDevices releases the VIPs that have no interface, for the given reasons.

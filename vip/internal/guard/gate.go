@@ -10,6 +10,9 @@ import (
 
 func (g *guard) gateNeeds() (vips []netip.Addr, devs []link.GateDev) {
 	for _, v := range g.vips {
+		if v.Routed {
+			continue
+		}
 		for _, p := range v.Addresses {
 			vips = append(vips, p.Addr())
 		}
@@ -33,6 +36,9 @@ func (g *guard) installGate() {
 	switch {
 	case g.m.Witness() || len(w.VIPs) == 0:
 		w = link.GateWish{Why: "there are no addresses on this node"}
+		if len(g.vips) > 0 && !g.m.Witness() {
+			w.Why = "not needed: no address uses ARP"
+		}
 	case err != nil:
 		w = link.GateWish{Why: err.Error()}
 		if !was {
@@ -125,7 +131,7 @@ func (g *guard) openGate(i int) {
 
 // gatherGate is openGate, but the last addresses wait for flushGate.
 func (g *guard) gatherGate(i int) {
-	if !g.routed(i) {
+	if !g.routed(i) || g.vips[i].Routed {
 		return
 	}
 	for _, p := range g.vips[i].Addresses {

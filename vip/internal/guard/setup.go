@@ -49,6 +49,8 @@ func (g *guard) configure(s *model.Setup) error {
 		addrs, _ := g.gateNeeds()
 		g.listenFor(addrs)
 		g.findDevices()
+	} else {
+		g.followRouters()
 	}
 	g.setRouters(former, s)
 	if virtual {

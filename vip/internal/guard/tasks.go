@@ -124,14 +124,14 @@ func (g *guard) advance(t *task) (more bool) {
 			g.say(v.dev, f, f.Reply)
 		}
 	case taskTake:
-		if v.dev != nil {
+		if v.dev != nil && !(v.Routed && v.Parked()) { // A routed address is parked where it is held.
 			t.err = errors.Join(t.err, g.links.Take(v.dev, a))
 		}
 		if last {
 			g.taken(v, t.err)
 		}
 	case taskPark, taskUnpark:
-		if v.Parked() != (t.kind == taskPark) {
+		if v.Parked() != (t.kind == taskPark) || v.Routed && v.Held() {
 			return false
 		}
 		if err := g.park(a, v.Parked()); t.err == nil {

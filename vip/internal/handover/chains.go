@@ -144,12 +144,14 @@ func (h *Handover) leaveChain(f *handFamily, leave *nftables.Chain) {
 			&expr.Payload{OperationType: expr.PayloadWrite, SourceRegister: link.RegKey, Base: expr.PayloadBaseLLHeader, Offset: offset, Len: 6},
 		})
 	}
-	h.rule(leave, mac(f.selfs, 6), mac(f.nexts, 0), []expr.Any{
-		&expr.Meta{Key: expr.MetaKeyIIF, Register: link.RegKey},
+	send := []expr.Any{
 		&expr.Dup{RegAddr: link.RegKey, RegDev: link.RegKey, IsRegDevSet: true},
 		&expr.Counter{},
 		&expr.Verdict{Kind: expr.VerdictDrop},
-	})
+	}
+	macs := slices.Concat(mac(f.selfs, 6), mac(f.nexts, 0))
+	h.rule(leave, macs, f.vip(), []expr.Any{lookup(f.tunnels)}, send)
+	h.rule(leave, macs, []expr.Any{&expr.Meta{Key: expr.MetaKeyIIF, Register: link.RegKey}}, send)
 }
 
 // reg32 is the first of the registers of four bytes, which RegKey overlaps.

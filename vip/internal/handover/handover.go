@@ -31,6 +31,7 @@ import (
 //	  set closing4    those of them that the client has closed: soon it may use the port again, for a connection with another node
 //	  map next4       VIP : MAC of the node to hand on to
 //	  map self4       VIP : our MAC on that link
+//	  map tunnel4     VIP : the tunnel's interface, if its packets leave by that
 //	  map hops4       VIP : how often a packet of it is handed on
 //	  set quic4       VIP . port on which this node serves HTTP/3
 //	  set marks4      the mark in the connection IDs that this node's QUIC server issues
@@ -63,6 +64,8 @@ type Handover struct {
 	ask   *link.Asker // for the generation
 	asked int         // how often Intact was called
 	whole uint32      // the generation in which all was there; 0: to be looked at
+
+	tunnel tunnel
 }
 
 // Hand is to whom this node hands what is not its own of one address.
@@ -71,6 +74,10 @@ type Hand struct {
 	Link    string           // where its packets arrive
 	To      net.HardwareAddr // the node's MAC there
 	Hops    int              // how many nodes beside this one may have what is looked for; 1 to MaxHops
+
+	// Node is the address of a node in any subnet. If it is valid, packets go there through the tunnel,
+	// from whichever link they arrive on; Link and To are not needed.
+	Node netip.Addr
 }
 
 // The connection IDs that a node's QUIC server issues have this length, and begin with a mark of the node. The IDs that clients make up for their first packets
@@ -102,7 +109,7 @@ type handFamily struct {
 	ttl     uint32 // where the time to live is in a header
 	counted bool   // by a checksum of the header
 
-	watched, own, begun, closing, quic, marks, nexts, selfs, hops, rounds *nftables.Set
+	watched, own, begun, closing, quic, marks, nexts, selfs, hops, rounds, tunnels *nftables.Set
 }
 
 const (
@@ -144,6 +151,7 @@ func (h *Handover) Close() {
 	h.conn.AddTable(h.table) // so that there is one to delete
 	h.conn.DelTable(h.table)
 	h.flush()
+	h.SetTunnel(netip.Addr{}, nil, nil)
 	h.diag.close()
 	h.ask.Close()
 }
@@ -186,6 +194,9 @@ func (h *Handover) Set(hands []Hand) (changed bool, err error) {
 	want := map[netip.Addr]Hand{}
 	for _, hand := range hands {
 		hand.Hops = max(1, min(hand.Hops, MaxHops))
+		if hand.Node.IsValid() {
+			hand.Link, hand.To = link.TunnelName, link.TunnelMAC(hand.Node)
+		}
 		want[hand.Address] = hand
 	}
 	if maps.EqualFunc(want, h.hands, Hand.equal) {
@@ -205,13 +216,26 @@ func (h *Handover) Set(hands []Hand) (changed bool, err error) {
 
 func (h *Handover) set(want map[netip.Addr]Hand) error {
 	var fresh []netip.Addr
+	links := map[string]bool{}
 	for a, hand := range want {
-		if !slices.Contains(h.chains, hand.Link) {
-			h.linkChain(len(h.chains), hand.Link)
-			h.chains = append(h.chains, hand.Link)
-		}
+		links[hand.Link] = true
 		if _, ok := h.hands[a]; !ok {
 			fresh = append(fresh, a)
+		}
+	}
+	if links[link.TunnelName] {
+		uplinks, err := link.Uplinks()
+		if err != nil {
+			return err
+		}
+		for _, name := range uplinks {
+			links[name] = true
+		}
+	}
+	for name := range links {
+		if !slices.Contains(h.chains, name) {
+			h.linkChain(len(h.chains), name)
+			h.chains = append(h.chains, name)
 		}
 	}
 	slices.SortFunc(fresh, netip.Addr.Compare)
@@ -254,7 +278,7 @@ func (h *Handover) handOn(want map[netip.Addr]Hand) error {
 			deleted[watched] = append(deleted[watched], nftables.SetElement{Key: a.AsSlice()})
 		}
 		if !ok || !hand.equal(old) {
-			h.elements(deleted, a, Hand{}, nil)
+			h.elements(deleted, a, Hand{Node: old.Node}, nil)
 		}
 	}
 	macs := map[string]net.HardwareAddr{}
@@ -291,16 +315,20 @@ func (h *Handover) familyOf(a netip.Addr) *handFamily {
 	return &h.fams[0]
 }
 
-// elements collects what the maps say of an address. The zero Hand gives the keys alone.
+// elements collects what the maps say of an address. A Hand without hops gives the keys alone.
 func (h *Handover) elements(to map[*nftables.Set][]nftables.SetElement, a netip.Addr, hand Hand, self []byte) {
 	add := func(set *nftables.Set, value []byte) {
 		to[set] = append(to[set], nftables.SetElement{Key: a.AsSlice(), Val: value})
 	}
 	hops, rounds := []byte{byte(hand.Hops)}, []byte{byte(hand.Hops) + 1}
+	tunnel := binaryutil.NativeEndian.PutUint32(uint32(h.tunnel.index))
 	if hand.Hops == 0 {
-		hops, rounds = nil, nil
+		hops, rounds, tunnel = nil, nil, nil
 	}
 	f := h.familyOf(a)
+	if hand.Node.IsValid() {
+		add(f.tunnels, tunnel)
+	}
 	add(f.nexts, hand.To)
 	add(f.selfs, self)
 	add(f.hops, hops)
@@ -382,7 +410,7 @@ func (h *Handover) Intact() bool {
 			n++
 		}
 	}
-	if n != familyChains*len(h.fams)+len(h.chains) {
+	if n != familyChains*len(h.fams)+len(h.chains) || !h.tunnelIntact() {
 		return false
 	}
 	h.whole = now
@@ -392,7 +420,7 @@ func (h *Handover) Intact() bool {
 // Again makes the rules anew, after somebody else has removed them.
 func (h *Handover) Again() error {
 	want := h.hands
-	if err := h.build(); err != nil {
+	if err := errors.Join(h.makeTunnel(), h.build()); err != nil {
 		return err
 	}
 	_, err := h.Set(slices.Collect(maps.Values(want)))
@@ -406,7 +434,7 @@ func (h *Handover) idle() error {
 	}
 	for i := range h.fams {
 		f := &h.fams[i]
-		for _, s := range []*nftables.Set{f.watched, f.own, f.begun, f.closing, f.nexts, f.selfs, f.hops, f.rounds} {
+		for _, s := range []*nftables.Set{f.watched, f.own, f.begun, f.closing, f.nexts, f.selfs, f.hops, f.rounds, f.tunnels} {
 			h.conn.FlushSet(s)
 		}
 	}
@@ -457,6 +485,7 @@ func (h *Handover) build() error {
 		f.selfs = must(set(nftables.Set{Name: "self" + f.suffix, IsMap: true, KeyType: addr, DataType: nftables.TypeEtherAddr}))
 		f.hops = must(set(nftables.Set{Name: "hops" + f.suffix, IsMap: true, KeyType: addr, DataType: nftables.TypeInetProto})) // a type of one byte
 		f.rounds = must(set(nftables.Set{Name: "rounds" + f.suffix, IsMap: true, KeyType: addr, DataType: nftables.TypeInetProto}))
+		f.tunnels = must(set(nftables.Set{Name: "tunnel" + f.suffix, IsMap: true, KeyType: addr, DataType: nftables.TypeIFIndex}))
 		h.addChains(f)
 	}
 	if err := errors.Join(errs...); err != nil {

@@ -106,5 +106,5 @@ func (m *Machine) renewPeers(now int64, s *model.Setup, index []int) []*peer {
 
 // Is tells whether the VIP is configured like c: then what is held stays held.
 func (v *VIP) Is(c model.VIP) bool {
-	return v.Name == c.Name && slices.Equal(v.Addresses, c.Addresses) && v.Interface == c.Interface && v.RouterID == c.RouterID
+	return v.Name == c.Name && slices.Equal(v.Addresses, c.Addresses) && v.Interface == c.Interface && v.RouterID == c.RouterID && v.Routed == c.Routed
 }

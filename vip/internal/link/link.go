@@ -87,6 +87,9 @@ func Open() (*Layer, error) {
 // Find is the interface for a VIP: its macvlan, when it has a virtual MAC, on the one that findBelow returns.
 func (l *Layer) Find(v *model.VIP) (*Device, error) {
 	d, err := l.findBelow(v)
+	if err == nil && v.Routed {
+		return routedDevice(d), nil
+	}
 	if err == nil && v.RouterID != 0 {
 		d, err = l.virtual(v, d)
 	}

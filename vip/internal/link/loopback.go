@@ -20,3 +20,13 @@ func (l *Layer) LoopbackUp() error {
 	}
 	return nil // or unknown: a call that was interrupted says nothing
 }
+
+// routedDevice returns the loopback interface as the place of a routed VIP. It has no MAC, so the
+// guard sends neither probes nor announcements for the VIP.
+func routedDevice(lo *Device) *Device {
+	lo.MAC, lo.Why = nil, ""
+	if lo.Up = lo.Link.Attrs().RawFlags&unix.IFF_UP != 0; !lo.Up {
+		lo.Why = "the loopback interface is down"
+	}
+	return lo
+}

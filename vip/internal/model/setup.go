@@ -56,6 +56,11 @@ type VIP struct {
 	Interface string // empty: the one that has an address in the same subnet
 	VRRP      *VRRP  `json:",omitempty"` // nil: in no group
 	RouterID  uint8  // not 0: the addresses have VRRP's MAC of this virtual router, wherever they are held
+
+	// Routed addresses are on no segment: routers send their packets to the holder, which has them on
+	// its loopback interface. Interface is "lo", which a guard without this field cannot use.
+	Routed   bool   `json:",omitempty"`
+	Unrouted string `json:",omitempty"` // why no router would send them here; it makes the node unable
 }
 
 // Placement is a committed decision: this node shall hold that VIP.

@@ -1,0 +1,55 @@
+package main
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"os/signal"
+	"syscall"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/skeinlb/skein/api"
+	"github.com/skeinlb/skein/internal/rights"
+	"github.com/skeinlb/skein/internal/speaker"
+)
+
+// speakerCommand is `skein bgp-speaker`, which only the agent starts.
+func speakerCommand() *cobra.Command {
+	return &cobra.Command{
+		Use:    speaker.Command + " SOCKET",
+		Short:  "Announce virtual addresses to routers for the agent of this host",
+		Hidden: true,
+		Args:   args("SOCKET"),
+		RunE: func(cmd *cobra.Command, a []string) error {
+			// A service manager signals all processes of the agent's unit at once. The routes have to
+			// stay until the agent has moved the addresses away.
+			signal.Ignore(syscall.SIGTERM, syscall.SIGINT, syscall.SIGHUP, syscall.SIGUSR1)
+			_ = os.WriteFile("/proc/self/comm", []byte("skein-bgp"), 0) // It would be "exe".
+			_ = rights.Keep(rights.Speaker())                           // The agent has logged why this fails.
+			return speaker.Run(context.WithoutCancel(cmd.Context()), a[0])
+		},
+	}
+}
+
+// bgpTable draws the BGP sessions of all nodes.
+func bgpTable(nodes []api.NodeStatus, ago func(time.Time) string) *table {
+	t := newTable("ROUTER", "NODE", "STATE", "SINCE", "ADDRESS", "AS", "BFD", "ROUTES")
+	for _, n := range nodes {
+		if n.Report == nil || n.Report.BGP == nil {
+			continue
+		}
+		for _, p := range n.Report.BGP.Peers {
+			state, note := toned(good, "established"), plain
+			if !p.Established {
+				state, note = toned(bad, "connecting"), bad
+			}
+			t.row(p.Name, n.Name, state, ago(p.Since), p.Address, fmt.Sprint(p.ASN), p.BFD, fmt.Sprint(p.Routes))
+			if p.Error != "" {
+				t.note(note, "last error: "+clean(p.LastError()))
+			}
+		}
+	}
+	return t
+}

@@ -1,0 +1,55 @@
+package bgp
+
+import (
+	"time"
+
+	"github.com/skeinlb/skein/api"
+	"github.com/skeinlb/skein/internal/alarm"
+)
+
+// Status returns the node's sessions and routes, or nil if it has none, and its alarms.
+func (a *Announcer) Status() (r *api.BGPReport, alarms alarm.List) {
+	s, c := a.speaker.Get(), a.Config.Get()
+	if why := a.problem.Get(); why != "" {
+		alarms.Critical("bgp_speaker_down", "", "the agent starts it again every second; the agent's log has its last messages",
+			"the BGP speaker does not run, so this node cannot announce an address: %s", why)
+	}
+	if s.TableError != "" {
+		alarms.Critical("bgp_table_failed", "", "skein tries again every few seconds; the agent needs CAP_NET_ADMIN",
+			"routes cannot be written into table %d: %s", s.Table, s.TableError)
+	}
+	for _, name := range a.PartlyRouted(c) {
+		alarms.Warning("bgp_family_missing", name, "correct the BGP session of the other family; the vip moves to a node that has both, if there is one",
+			"this node can announce only the IPv4 or only the IPv6 addresses of vip %s", name)
+	}
+	if !a.uses(c) {
+		return nil, alarms
+	}
+	for _, v := range c.VIPs {
+		if v.BGP && len(s.Peers) > 0 && a.routers.Get().Count(v.Addresses) == 0 {
+			alarms.Critical("bgp_no_router", "", "`skein status` shows the last error of each session",
+				"this node has no BGP session with a router, so it cannot hold vip %s", v.Name)
+			break
+		}
+	}
+	r = &api.BGPReport{Table: s.Table, Routes: a.routes.Get()}
+	for _, p := range s.Peers {
+		peer := api.BGPPeerReport{
+			Name: p.Name, Address: p.Address.Addr().String(), ASN: p.ASN, Established: p.Established, Since: p.Since,
+			Routes: p.Routes, Drops: p.Drops, BFD: p.BFD, Error: p.Error, Notification: p.Notification,
+		}
+		r.Peers = append(r.Peers, peer)
+		switch {
+		case !p.Established && p.Error != "":
+			alarms.Warning("bgp_session_down", p.Name, "compare the peer block with the router's configuration, and read the router's log",
+				"the BGP session with %s (%s) is down: %s", p.Name, peer.Address, peer.LastError())
+		case p.Established && p.BFD == "down" && time.Since(p.Since) > bfdStartMax:
+			alarms.Warning("bfd_down", p.Name, "switch BFD on for this node at the router, and open UDP port 3784 (4784 over several hops) in both directions",
+				"BFD with %s (%s) is not up, so only the hold time detects a failure of the path", p.Name, peer.Address)
+		}
+	}
+	return r, alarms
+}
+
+// bfdStartMax is how long BFD may take to come up. Until then both sides send one packet a second.
+const bfdStartMax = 5 * time.Second

@@ -1,0 +1,106 @@
+package link
+
+import (
+	"crypto/sha256"
+	"errors"
+	"fmt"
+	"net"
+	"net/netip"
+	"os"
+	"slices"
+
+	"github.com/vishvananda/netlink"
+	"golang.org/x/sys/unix"
+)
+
+// The tunnel is a VXLAN interface (RFC 7348). It puts nodes of different subnets on one link, for
+// the packets of connections that stay on the former holder of a routed VIP.
+const (
+	TunnelName = "skein-move"
+	TunnelPort = 7943 // UDP
+	tunnelVNI  = 7943
+)
+
+// tunnelAddress is for the reverse path filter, which drops all packets of an interface without an
+// IPv4 address. It is never the source of a packet.
+var tunnelAddress = &netlink.Addr{IPNet: &net.IPNet{IP: net.IPv4(127, 79, 43, 1), Mask: net.CIDRMask(32, 32)}, Scope: unix.RT_SCOPE_HOST}
+
+// TunnelMAC returns the MAC of the tunnel's interface on the node with that address.
+func TunnelMAC(node netip.Addr) net.HardwareAddr {
+	sum := sha256.Sum256(node.AsSlice())
+	return append(net.HardwareAddr{0x02}, sum[:5]...)
+}
+
+// MakeTunnel makes the tunnel from own to the other nodes, and returns its interface's index. A
+// tunnel that exists stays, and gets the nodes that it lacks.
+func MakeTunnel(own netip.Addr, others []netip.Addr) (index int, err error) {
+	l, err := netlink.LinkByName(TunnelName)
+	if err != nil || !slices.Equal(l.Attrs().HardwareAddr, TunnelMAC(own)) {
+		if err := RemoveTunnel(); err != nil {
+			return 0, err
+		}
+		attrs := netlink.NewLinkAttrs()
+		attrs.Name, attrs.HardwareAddr = TunnelName, TunnelMAC(own)
+		l = &netlink.Vxlan{LinkAttrs: attrs, VxlanId: tunnelVNI, Port: TunnelPort, SrcAddr: own.AsSlice(), UDPCSum: true}
+		if err := netlink.LinkAdd(l); err != nil {
+			return 0, fmt.Errorf("add the VXLAN interface %s (`modprobe vxlan`): %w", TunnelName, err)
+		}
+	}
+	// The filter is loose, because replies leave by another interface.
+	err = errors.Join(os.WriteFile(sysctlPath(TunnelName, "rp_filter"), []byte("2"), 0o644), netlink.AddrReplace(l, tunnelAddress))
+	for _, node := range others {
+		if node.Is4() != own.Is4() {
+			err = errors.Join(err, fmt.Errorf("the nodes at %v and %v advertise addresses of different families", own, node))
+			continue
+		}
+		err = errors.Join(err, netlink.NeighSet(&netlink.Neigh{
+			LinkIndex: l.Attrs().Index, Family: unix.AF_BRIDGE, Flags: netlink.NTF_SELF, State: netlink.NUD_PERMANENT,
+			IP: node.AsSlice(), HardwareAddr: TunnelMAC(node),
+		}))
+	}
+	if err = errors.Join(err, netlink.LinkSetUp(l)); err != nil {
+		err = fmt.Errorf("set up %s at UDP port %d: %w", TunnelName, TunnelPort, err)
+	}
+	return l.Attrs().Index, err
+}
+
+// RemoveTunnel removes the tunnel's interface, if there is one.
+func RemoveTunnel() error {
+	l, err := netlink.LinkByName(TunnelName)
+	if _, absent := errors.AsType[netlink.LinkNotFoundError](err); absent {
+		return nil
+	}
+	if err == nil {
+		err = netlink.LinkDel(l)
+	}
+	if err != nil {
+		return fmt.Errorf("remove %s: %w", TunnelName, err)
+	}
+	return nil
+}
+
+// Uplinks returns the Ethernet interfaces on which a router can reach this host.
+func Uplinks() (names []string, err error) {
+	addrs, err := netlink.AddrList(nil, netlink.FAMILY_ALL)
+	if err != nil && !errors.Is(err, netlink.ErrDumpInterrupted) {
+		return nil, fmt.Errorf("list addresses: %w", err)
+	}
+	links, err := netlink.LinkList()
+	if err != nil && !errors.Is(err, netlink.ErrDumpInterrupted) {
+		return nil, fmt.Errorf("list interfaces: %w", err)
+	}
+	addressed := map[int]bool{}
+	for _, a := range addrs {
+		addressed[a.LinkIndex] = true
+	}
+	for _, l := range links {
+		// The far ends of containers' links come and go, and no router is there.
+		container := l.Type() == "veth" && !slices.ContainsFunc(addrs, func(a netlink.Addr) bool {
+			return a.LinkIndex == l.Attrs().Index && a.IP.IsGlobalUnicast()
+		})
+		if a := l.Attrs(); a.EncapType == "ether" && addressed[a.Index] && !container {
+			names = append(names, a.Name)
+		}
+	}
+	return names, nil
+}
