@@ -62,7 +62,7 @@ func (c *Copy) File(name, text string) string {
 	if c.Files == nil {
 		c.Files = map[string]string{}
 	}
-	path := filepath.Join(c.Dir, "named", filepath.Clean("/"+name))
+	path := filepath.Join(c.Dir, "file-"+strings.ReplaceAll(name, "/", "_"))
 	c.Files[path] = text
 	return path
 }
