@@ -115,14 +115,16 @@ type VIPStatus struct {
 
 // BackendStatus is a backend with its servers.
 type BackendStatus struct {
-	Name    string         `json:"name"`
-	Balance string         `json:"balance"`
-	Sticky  string         `json:"sticky,omitempty"` // "cookie NAME" or "table KEY"
-	Check   string         `json:"check,omitempty"`  // "http /healthz every 2s"; "": not checked
-	Usable  int            `json:"usable"`           // servers that every reporting node may use
-	Panic   []string       `json:"panic,omitempty"`  // nodes on which too few servers are well, so that health is ignored
-	Servers []ServerStatus `json:"servers"`
-	UsedBy  []string       `json:"used_by"` // frontends
+	Name    string   `json:"name"`
+	Balance string   `json:"balance"`
+	Sticky  string   `json:"sticky,omitempty"` // "cookie NAME" or "table KEY"
+	Check   string   `json:"check,omitempty"`  // "http /healthz every 2s"; "": not checked
+	Usable  int      `json:"usable"`           // servers that every reporting node may use
+	Panic   []string `json:"panic,omitempty"`  // nodes on which too few servers are well, so that health is ignored
+
+	CircuitOpen []string       `json:"circuit_open,omitempty"` // nodes on which its circuit breaker refuses requests
+	Servers     []ServerStatus `json:"servers"`
+	UsedBy      []string       `json:"used_by"` // frontends
 }
 
 // ServerState is a server's state in one word, over all nodes that report.

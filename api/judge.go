@@ -260,6 +260,9 @@ func (s *Status) judgeServers() {
 		}
 	}
 	for _, b := range s.Backends {
+		if len(b.CircuitOpen) > 0 {
+			s.because(Degraded, "backend %q: too many requests fail, so its circuit breaker refuses them on %s", b.Name, strings.Join(b.CircuitOpen, " and "))
+		}
 		if len(b.Panic) > 0 {
 			s.because(Degraded, "backend %q: too few servers are healthy, so requests go to all of them on %s", b.Name, strings.Join(b.Panic, " and "))
 		}

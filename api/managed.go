@@ -100,13 +100,38 @@ func toMend(failure string) string {
 	return "correct the cause that it gives"
 }
 
+// unserved returns the names of an awaited certificate that no valid certificate has. The engine
+// serves the others with those certificates meanwhile.
+func (s *Status) unserved(awaited string) []string {
+	served := map[string]bool{}
+	for _, c := range s.Certificates {
+		for _, chain := range c.Chains {
+			for _, name := range chain.Names {
+				name = strings.ToLower(name)
+				served[name] = served[name] || chain.NotAfter.After(s.AsOf.At)
+			}
+		}
+	}
+	return slices.DeleteFunc(config.ManagedNames(awaited), func(name string) bool {
+		_, parent, _ := strings.Cut(name, ".")
+		return served[name] || served["*."+parent]
+	})
+}
+
 // judgeRenewal warns of a managed certificate that does not come.
 func (s *Status) judgeRenewal(c *CertificateStatus) {
 	r := c.Renewal
 	what := fmt.Sprintf("certificate %q", c.Name)
 	hint := fmt.Sprintf("%s, then `skein cert renew %s`; otherwise the next attempt is at %s", toMend(r.Error), c.Name, r.RetryAt.UTC().Format(time.DateTime+" UTC"))
 	if len(c.Chains) == 0 {
-		s.because(Degraded, "%s is being ordered; until then, clients that need it are refused", what)
+		switch names, missing := config.ManagedNames(c.Name), s.unserved(c.Name); len(missing) {
+		case 0:
+			s.because(Degraded, "%s is being ordered; until then, other certificates serve its names", what)
+		case len(names):
+			s.because(Degraded, "%s is being ordered; until then, clients that need it are refused", what)
+		default:
+			s.because(Degraded, "%s is being ordered; until then, clients of %s are refused", what, strings.Join(missing, " and "))
+		}
 		if r.Failures > 0 {
 			s.alarm("certificate_not_issued", c.Name, Critical, hint, "%s could not be ordered: %s", what, r.Error)
 		}
@@ -118,6 +143,10 @@ func (s *Status) judgeRenewal(c *CertificateStatus) {
 		why = "no attempt has ended yet"
 		hint = "`skein cert show " + c.Name + "` shows the state of the order"
 	}
+	onTrial := config.Staging(r.Authority) && !r.Staging
+	if onTrial && r.Failures == 0 {
+		why, hint = "the configured authority is one for tests", "delete `directory` from the acme block and `skein apply`"
+	}
 	switch {
 	case left <= 0:
 		s.because(Down, "%s expired", what)
@@ -128,6 +157,8 @@ func (s *Status) judgeRenewal(c *CertificateStatus) {
 	case left < life/renewalDegrades:
 		s.because(Degraded, "%s expires in %s", what, days(left))
 		s.alarm("certificate_not_renewed", c.Name, Warning, hint, "%s expires in %s, and is not renewed: %s", what, days(left), why)
+	case onTrial && r.Failures == 0:
+		s.alarm("certificate_not_renewed", c.Name, Warning, hint, "%s is trusted and stays in use, but is not renewed: %s", what, why)
 	case r.Failures >= renewalWarns:
 		s.alarm("certificate_not_renewed", c.Name, Warning, hint, "%s was not renewed in %d attempts, and expires in %s: %s", what, r.Failures, days(left), why)
 	}

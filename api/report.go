@@ -223,8 +223,9 @@ type ServerReport struct {
 // BackendReport is a backend as the engine of this node balances it, with what it counted since it started.
 type BackendReport struct {
 	Backend      string `json:"backend"`
-	Usable       int    `json:"usable"` // servers that take new clients
-	Panic        bool   `json:"panic"`  // fewer than minimum_healthy are well, and health is ignored
+	Usable       int    `json:"usable"`                 // servers that take new clients
+	Panic        bool   `json:"panic"`                  // fewer than minimum_healthy are well, and health is ignored
+	CircuitOpen  bool   `json:"circuit_open,omitempty"` // its circuit breaker refuses requests
 	Waiting      int64  `json:"waiting"`
 	Pace         Pace   `json:"pace"`
 	Panicked     uint64 `json:"panicked"`     // clients that were balanced while health was ignored

@@ -16,11 +16,13 @@ func backendsOf(f Facts) []BackendStatus {
 		return out
 	}
 	reports, waiting := reportsOf(f), queuesOf(f)
-	users, panics, pooled := usedBy(f.View), panicking(f), pooledOf(reports)
+	users, panics, pooled := usedBy(f.View), nodesWhere(f, func(b BackendReport) bool { return b.Panic }), pooledOf(reports)
+	open := nodesWhere(f, func(b BackendReport) bool { return b.CircuitOpen })
 	for _, b := range f.View.Config.Backends {
 		bs := BackendStatus{
 			Name: b.Name, Balance: b.Balance.String(), Sticky: stickyWords(b), Check: checkWords(b.Check),
 			Servers: make([]ServerStatus, 0, len(b.Servers)), UsedBy: append([]string{}, users[b.Name]...), Panic: panics[b.Name],
+			CircuitOpen: open[b.Name],
 		}
 		for _, srv := range membersOf(b, pooled) {
 			ss := serverOf(f, b, srv, reports[state.ServerKey{Backend: b.Name, Server: srv.Name}])
@@ -50,8 +52,8 @@ func queuesOf(f Facts) map[string]int64 {
 	return waiting
 }
 
-// panicking has, by backend, the nodes that ignore the health of its servers.
-func panicking(f Facts) map[string][]string {
+// nodesWhere returns, by backend, the nodes whose report of it passes is.
+func nodesWhere(f Facts, is func(BackendReport) bool) map[string][]string {
 	nodes := map[string][]string{}
 	for _, n := range f.View.Nodes {
 		r := f.Answers[n.Name].Report
@@ -59,7 +61,7 @@ func panicking(f Facts) map[string][]string {
 			continue
 		}
 		for _, b := range r.Backends {
-			if b.Panic {
+			if is(b) {
 				nodes[b.Backend] = append(nodes[b.Backend], n.Name)
 			}
 		}

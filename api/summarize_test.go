@@ -172,6 +172,8 @@ func readFacts(t *testing.T, in string) Facts {
 			}
 		case "panics": // NODE
 			report().Backends = append(report().Backends, BackendReport{Backend: "shop", Panic: true})
+		case "breaks": // NODE
+			report().Backends = append(report().Backends, BackendReport{Backend: "shop", CircuitOpen: true})
 		case "unchecked": // SERVER
 			for _, a := range f.Answers {
 				for i := range a.Report.Servers {

@@ -2,6 +2,8 @@ package state
 
 import (
 	"cmp"
+	"crypto/x509"
+	"encoding/pem"
 	"fmt"
 	"slices"
 	"time"
@@ -127,22 +129,40 @@ func (v *View) managed(name, directory string) (int, bool) {
 	})
 }
 
-// Shown returns the certificate to show under a managed name: that of the configured authority. While there is none, it is the newest of another
-// one: who changes from trials to certificates that are trusted has the former until the latter are there.
+// Shown returns the certificate to show under a managed name: that of the configured authority, or
+// else the newest of another one. A test authority's certificate does not replace a trusted one,
+// unless that had expired when it was issued.
 func (v *View) Shown(name string) (shown Managed, ok bool) {
+	configured := func(m *Managed) bool {
+		return v.Config != nil && v.Config.ACME != nil && v.Config.ACME.Directory == m.Directory
+	}
+	var trusted, trial Managed
 	first, _ := v.managed(name, "")
 	for _, m := range v.ManagedCertificates[first:] {
-		switch {
-		case m.Name != name:
-			return shown, ok
-		case !m.Has():
-		case v.Config != nil && v.Config.ACME != nil && v.Config.ACME.Directory == m.Directory:
-			return m, true
-		case !ok || m.Issued.After(shown.Issued):
-			shown, ok = m, true
+		if m.Name != name {
+			break
+		}
+		best := &trusted
+		if config.Staging(m.Directory) {
+			best = &trial
+		}
+		if m.Has() && (!best.Has() || configured(&m) || !configured(best) && m.Issued.After(best.Issued)) {
+			*best = m
 		}
 	}
-	return shown, ok
+	if trial.Has() && (!trusted.Has() || !configured(&trusted) && trusted.expiredAt(trial.Issued)) {
+		return trial, true
+	}
+	return trusted, trusted.Has()
+}
+
+func (m *Managed) expiredAt(t time.Time) bool {
+	block, _ := pem.Decode(m.Chain)
+	if block == nil {
+		return true
+	}
+	leaf, err := x509.ParseCertificate(block.Bytes)
+	return err != nil || t.After(leaf.NotAfter)
 }
 
 // AllCertificates returns what there is to show to clients, by name: imported certificates, and of each managed one what is Shown.

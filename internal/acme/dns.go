@@ -81,13 +81,15 @@ func (z zones) Publish(ctx context.Context, c *config.DNS, texts map[string][]st
 	ctx, cancel := context.WithTimeout(ctx, publishTime)
 	defer cancel()
 	// The names wait together. Changes take turns, because some providers read a set of records
-	// and write it back.
-	var changing, mu sync.Mutex
+	// and write it back. The turn is a channel: its holder may sleep, and virtual time stands still
+	// while a goroutine waits for a mutex.
+	changing := make(chan struct{}, 1)
+	var mu sync.Mutex
 	var all sync.WaitGroup
 	failed := unpublished{}
 	for name, want := range texts {
 		all.Go(func() {
-			if err := z.publish(ctx, c, p, &changing, name, want); err != nil {
+			if err := z.publish(ctx, c, p, changing, name, want); err != nil {
 				mu.Lock()
 				defer mu.Unlock()
 				failed[name] = withoutSecrets(err, c)
@@ -100,7 +102,7 @@ func (z zones) Publish(ctx context.Context, c *config.DNS, texts map[string][]st
 	return nil
 }
 
-func (z zones) publish(ctx context.Context, c *config.DNS, p provider, changing *sync.Mutex, name string, want []string) error {
+func (z zones) publish(ctx context.Context, c *config.DNS, p provider, changing chan struct{}, name string, want []string) error {
 	r, servers, err := z.locate(ctx, name, c.Zone)
 	if err != nil {
 		return err
@@ -108,11 +110,11 @@ func (z zones) publish(ctx context.Context, c *config.DNS, p provider, changing 
 	there := z.textsAt(ctx, r.name, servers, time.Second)
 	r.texts = slices.DeleteFunc(slices.Clone(want), func(text string) bool { return slices.Contains(there, text) })
 	if len(r.texts) > 0 {
-		changing.Lock()
+		changing <- struct{}{}
 		limited, cancel := context.WithTimeout(ctx, changeTime)
 		err = p.add(limited, r)
 		cancel()
-		changing.Unlock()
+		<-changing
 		if err != nil {
 			return fmt.Errorf("add the record %s to the zone %s: %w", r.name, r.zone, err)
 		}

@@ -134,6 +134,9 @@ func TestAnotherAuthorityIssuesAnew(t *testing.T) {
 		}
 		l.apply(fmt.Sprintf("directory = %q", trials.Directory), shop) // and back: it is still there
 		time.Sleep(time.Minute)
+		if m, _ := l.view().Shown(shop); m.Directory != trusted.Directory {
+			t.Errorf("a certificate of %s has replaced the trusted one", m.Directory)
+		}
 		for _, a := range []*acmetest.Authority{trials, trusted} {
 			counts(t, a, map[string]int{acmetest.NewAccount: 1, acmetest.NewOrder: 1})
 		}
