@@ -148,7 +148,7 @@ var owners = map[string][]string{
 	"github.com/prometheus/client_golang": {"internal/metrics"},
 	"github.com/klauspost/compress":       {"engine/internal/coding", "internal/metrics", "test/bench/load"}, // which compares what comes
 	"github.com/andybalholm/brotli":       {"engine/internal/coding"},
-	"github.com/chromedp/chromedp":        {"test/web"},
+	"github.com/chromedp/chromedp":        {"test/web", "test/lab"},
 	"go.opentelemetry.io/proto/otlp":      {"engine"}, // its tests
 }
 
