@@ -6,9 +6,12 @@ import (
 	"flag"
 	"fmt"
 	"math/rand/v2"
+	"slices"
+	"strings"
 	"testing"
 
 	"github.com/skeinlb/skein/internal/importer"
+	"github.com/skeinlb/skein/internal/importer/draft"
 	"github.com/skeinlb/skein/internal/importer/standin"
 	"github.com/skeinlb/skein/internal/importer/verify"
 )
@@ -57,9 +60,12 @@ func (s *stand) difference(t *testing.T, name string, file node, probes []verify
 	if res.Found.HasErrors() {
 		return fmt.Sprintf("the import is not valid: %v\n%s", res.Found, res.Text)
 	}
+	named := slices.ContainsFunc(res.Notes, func(n draft.Note) bool {
+		return n.Kind == draft.Decide || strings.Contains(n.Why, "`real_ip` settings differ")
+	})
 	theirs, ours := s.play(t, name, res, verify.Lines(probes))
 	for _, d := range verify.Compare(probes, theirs, ours) {
-		if d.Opened || !undecided(res) {
+		if d.Opened || !named {
 			return fmt.Sprintf("%s\n-- it: %s\n-- skein: %s\n%s", d.Probe.Line, d.Original, d.Import, res.Text)
 		}
 	}

@@ -58,9 +58,13 @@ func (s *site) paged(rules []draft.Rule) []draft.Rule {
 	pages := s.r.pages(s)
 	for i, r := range rules {
 		_, redirects := r.Do.(draft.Redirect)
-		if do, answers := r.Do.(draft.Respond); !redirects && (!answers || do.Status >= 400) {
-			rules[i].With.Pages = slices.Concat(r.With.Pages, pages)
+		own := pages
+		if do, answers := r.Do.(draft.Respond); redirects || answers && do.Status < 400 {
+			own = slices.DeleteFunc(slices.Clone(pages), func(p *draft.Block) bool {
+				return !strings.Contains(p.Items[0].Value, "413") // Only the body can be refused here.
+			})
 		}
+		rules[i].With.Pages = slices.Concat(r.With.Pages, own)
 	}
 	return rules
 }

@@ -84,6 +84,12 @@ func (r *reader) proxies(f *draft.Frontend, sites []*site, proxied bool) {
 	if chosen.header != "" {
 		f.Rest.Set("client_header", draft.Quote(chosen.header))
 	}
+	if chosen.header != "" && !strings.EqualFold(chosen.header, "X-Forwarded-For") && sites[i].judgesAddresses() {
+		// nginx reads the first of several lines, and skein the last. A guard sees them as a list.
+		f.Rules = append(f.Rules, draft.Rule{Place: place(sites[i].directive), Name: "two-clients",
+			When: draft.Matches("header["+draft.Quote(strings.ToLower(chosen.header))+"]", ","),
+			Do:   draft.Respond{Status: 400}})
+	}
 }
 
 func (s *site) realIPInLocations() bool {

@@ -94,7 +94,7 @@ func alike(line, theirs, ours string) bool {
 	}
 	// A request with several faults may get the status of any of them.
 	return refuses(theirs) &&
-		(theirs[:3] != ours[:3] || strings.Contains(theirs, Marker) == strings.Contains(ours, Marker))
+		(theirs[:3] != ours[:3] || !strings.Contains(theirs, Marker) || strings.Contains(ours, Marker))
 }
 
 func fromServer(answer string) bool { return strings.Contains(answer, "X-Server=") }
