@@ -33,7 +33,7 @@ type Connection struct {
 	Frontend    string  `json:"frontend"`
 	Protocol    string  `json:"protocol"`      // "http/1.1", "http/2", "http/3", "tcp", "udp"
 	TLS         string  `json:"tls,omitempty"` // its version; "": none
-	State       string  `json:"state"`         // "handshake", "idle", "request", "queued", "connecting", "waiting", "answering", "tunnel", "closing"
+	State       string  `json:"state"`         // "handshake", "idle", "request", "queued", "connecting", "waiting", "answering", "tunnel", "closing", "forwarded"
 	AgeSeconds  float64 `json:"age_seconds"`
 	IdleSeconds float64 `json:"idle_seconds"` // since a byte came or went
 	BytesIn     uint64  `json:"bytes_in"`     // from the client

@@ -42,6 +42,9 @@ type NodeReport struct {
 	Log       *LogReport        `json:"log,omitempty"` // nil: the version knows of none
 	Tables    []TableReport     `json:"tables"`
 	Alarms    []Alarm           `json:"alarms"` // disk, refused revision and guard among them: the node knows best what to do
+
+	// Forwarded is the number of connections in the kernel's table, with the copies from other nodes.
+	Forwarded int `json:"forwarded,omitempty"`
 }
 
 // LogReport is how an agent's own log fares, not the access log.
@@ -250,6 +253,9 @@ type FrontendReport struct {
 	Resumed     uint64            `json:"resumed,omitempty"`    // of those, with an earlier session
 	Errors      map[string]uint64 `json:"errors,omitempty"`     // by kind
 	Pace        Pace              `json:"pace"`
+
+	// Forwarding is "nat" or "direct" while the kernel forwards, and "proxy" while it should and cannot.
+	Forwarding string `json:"forwarding,omitempty"`
 }
 
 // TableReport is a sticky table as this node holds it.

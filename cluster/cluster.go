@@ -152,7 +152,8 @@ type Cluster struct {
 	mux   *mux
 	api   *queue
 	flows *queue
-	joins chan struct{} // one for each newcomer that is being answered
+	feeds map[string]*queue // by protocol
+	joins chan struct{}     // one for each newcomer that is being answered
 
 	seal       cert.SealKey // nil: none
 	identity   atomic.Pointer[identity]
@@ -291,6 +292,10 @@ func Open(opt Options) (*Cluster, error) {
 		started:  make(chan struct{}),
 		ended:    make(chan struct{}),
 	}
+	c.feeds = map[string]*queue{}
+	for _, alpn := range feeds {
+		c.feeds[alpn] = newQueue(opt.Advertise)
+	}
 	c.life, c.born, c.over = rand.Uint64(), time.Now(), make(chan error, 1)
 	c.identity.Store(id)
 	c.links.ctx, c.links.stop = context.WithCancel(context.Background())
@@ -352,6 +357,13 @@ type PeerConn struct {
 
 // FlowListener accepts the connections of other nodes that speak ALPNFlows, each a *PeerConn. Whoever serves them closes it.
 func (c *Cluster) FlowListener() net.Listener { return c.flows }
+
+// Feed returns both ends of the feed "connections" or "limits". The listener accepts the subscriptions
+// of other nodes, each a *PeerConn, and dial subscribes to another node.
+func (c *Cluster) Feed(name string) (l net.Listener, dial func(ctx context.Context, node string) (net.Conn, error)) {
+	alpn := "skein-" + name
+	return c.feeds[alpn], func(ctx context.Context, node string) (net.Conn, error) { return c.dial(ctx, node, alpn) }
+}
 
 // Dial opens a connection to a member and speaks alpn on it.
 func (c *Cluster) Dial(ctx context.Context, node, alpn string) (net.Conn, error) {
@@ -484,6 +496,9 @@ func (c *Cluster) Run(ctx context.Context) error {
 	c.links.close()
 	c.api.Close()
 	c.flows.Close()
+	for _, q := range c.feeds {
+		q.Close()
+	}
 	raftQueue.Close()
 	listener.Close()
 	c.mux.close()

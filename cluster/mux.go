@@ -23,6 +23,9 @@ const (
 	ALPNJoin    = "skein-join" // the only one without a client certificate
 )
 
+// feeds are the protocols by which a node subscribes to observed state of another. See Cluster.Feed.
+var feeds = []string{"skein-connections", "skein-limits"}
+
 const (
 	handshakeTime = 5 * time.Second
 	// maxHandshakes bounds the strangers that are served at once; what comes beyond is closed. Members need a handful.
@@ -68,6 +71,9 @@ func (m *mux) handle(c *Cluster, raftQueue *queue, gossip *gossipTransport) {
 		ALPNFlows:   func(conn *tls.Conn, p peer) { c.flows.put(&PeerConn{Conn: conn, Node: p.name}) },
 		ALPNForward: c.serveForward,
 		ALPNJoin:    c.serveJoin,
+	}
+	for alpn, q := range c.feeds {
+		m.handlers[alpn] = func(conn *tls.Conn, p peer) { q.put(&PeerConn{Conn: conn, Node: p.name}) }
 	}
 }
 
@@ -179,7 +185,7 @@ func (m *mux) serverConfig(p *peer) *tls.Config {
 			c.NextProtos = []string{ALPNJoin}
 			return c, nil
 		}
-		c.NextProtos = []string{ALPNRaft, ALPNForward, ALPNGossip, ALPNAPI, ALPNFlows}
+		c.NextProtos = append([]string{ALPNRaft, ALPNForward, ALPNGossip, ALPNAPI, ALPNFlows}, feeds...)
 		c.ClientAuth = tls.RequireAnyClientCert
 		c.VerifyConnection = func(cs tls.ConnectionState) error {
 			if cs.NegotiatedProtocol == "" {

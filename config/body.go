@@ -250,3 +250,36 @@ func goodName(name string) bool {
 	}
 	return 0 < len(name) && len(name) <= maxName
 }
+
+// contains reports whether a word is an attribute or a block of b, without asking for it.
+func (b *body) contains(word string) (found bool) {
+	b.each(word, func(hcl.Range) { found = true })
+	return found
+}
+
+// wordRange returns the last place of an attribute or a block, or else b's header.
+func (b *body) wordRange(word string) hcl.Range {
+	at := b.header
+	b.each(word, func(rng hcl.Range) { at = rng })
+	return at
+}
+
+// nested returns the first block of a type, without asking for it, or nil.
+func (b *body) nested(word string) *body {
+	for _, c := range b.body.Blocks {
+		if c.Type == word {
+			return b.read(c, fmt.Sprintf("%s of %s", word, b.what))
+		}
+	}
+	return nil
+}
+
+// serverRange returns the header of the block in a backend that has made s.
+func (b *body) serverRange(s *Server) hcl.Range {
+	for _, c := range b.body.Blocks {
+		if at := c.DefRange(); at.Start.Line == s.Pos.Line && b.pos(at) == s.Pos {
+			return at
+		}
+	}
+	return b.header
+}

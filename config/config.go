@@ -104,6 +104,9 @@ type Frontend struct {
 
 	TLS *FrontendTLS // nil: none of its ports ends TLS
 
+	Forwarding    Forwarding    // TCP and UDP only
+	ForwardedIdle time.Duration // After this time without a packet the kernel forgets a flow; 0 for a proxy.
+
 	Routes  []*Route // first match wins, in written order; HTTP only
 	Backend string   // when no route matches; "": 404 (HTTP)
 	Auth    string   // the userlist of who may come, or the ForwardAuth that knows; "": everybody. HTTP only

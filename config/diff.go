@@ -199,8 +199,13 @@ func describeFrontend(f *Frontend) object {
 	}
 	ports := describePorts(f)
 	where := join(append(slices.Clone(f.VIPs), texts(f.Bind)...))
+	forwarding := ""
+	if f.Forwarding != ForwardProxy {
+		forwarding = f.Forwarding.String()
+		where += ", forwarding " + forwarding
+	}
 	o := object{"frontend " + quote(f.Name), ports + " on " + where, []attribute{
-		{"vip", join(f.VIPs)}, {"bind", join(f.Bind)}, {"ports", ports}, {"backend", f.Backend},
+		{"vip", join(f.VIPs)}, {"bind", join(f.Bind)}, {"ports", ports}, {"forwarding", forwarding}, {"backend", f.Backend},
 		{"routes", strings.Join(routes, ", ")},
 		{"timeouts headers", shortDuration(f.Timeouts.Headers)}, {"timeouts client", shortDuration(f.Timeouts.Client)},
 		{"timeouts idle", shortDuration(f.Timeouts.Idle)}, {"min_rate", describeMinRate(f)},

@@ -160,7 +160,7 @@ var habits = map[string][]byHabit{
 	"inter":                 {{"weight", `write check "tcp" { interval = "2s" } in the backend`}},
 	"keepalive_timeout":     {{"http", `write timeouts { idle = "75s" }`}},
 	"lb_algo":               {{"balance", `write balance = "least_conn"`}},
-	"lb_kind":               {{"", "skein is always a proxy: delete it"}},
+	"lb_kind":               {{"", `write forwarding = "nat" or forwarding = "direct" in the frontend`}},
 	"mysql_check":           {{"balance", `write check "mysql" { user = "skein" }`}},
 	"nopreempt":             {{"prefer", "delete it: without failback, an address stays where it is"}},
 	"pgsql_check":           {{"balance", `write check "postgres" { user = "skein" }`}},

@@ -130,6 +130,7 @@ type parser struct {
 	limited    []limited
 	groups     map[string]ranking // by group
 	hashed     []hashed
+	forwarding forwardingRules
 	managed    []text // names of certificates that are to be ordered
 }
 

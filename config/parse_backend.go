@@ -19,6 +19,7 @@ func (p *parser) backend(c *hclsyntax.Block) {
 	be := &Backend{Name: p.name(c, "shop"), Balance: d.balance, Timeouts: d.backend, Retries: d.retries, Pos: p.pos(c.DefRange())}
 	b := p.read(c, fmt.Sprintf("backend %q", be.Name))
 	p.ranges[be] = b.header
+	p.forwarding.noteBackend(be, b)
 	if f := b.plain("files"); f != nil {
 		p.filesBackend(b, f, be)
 		if b.done(); be.Name != "" && p.unique(c, be.Name, "backend") {

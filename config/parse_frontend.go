@@ -39,6 +39,7 @@ func (p *parser) frontend(c *hclsyntax.Block) {
 
 	note.ports = p.ports(b, f)
 	f.Backend = p.backendName(b)
+	p.forwarding.read(p, b, f)
 	if f.Mode == UDP {
 		p.udp(b, f)
 		p.keepFrontend(c, b, f, note)

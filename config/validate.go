@@ -100,6 +100,7 @@ func (p *parser) validate() {
 	p.validatePlaces()
 	p.validateListeners()
 	p.validateUses()
+	p.forwarding.validate(p)
 	p.validateLimits()
 	p.validateDelays()
 	p.validatePair()

@@ -43,6 +43,7 @@ func (e *Engine) Apply(c *config.Config) error {
 	e.publish(g)
 	e.preset(g)
 	e.applied = true
+	e.announcePlan()
 	if err := e.tellLoops(g); err != nil {
 		return fmt.Errorf("apply a configuration: %w", err)
 	}

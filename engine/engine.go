@@ -28,6 +28,7 @@ import (
 	"github.com/skeinlb/skein/engine/proxy"
 	"github.com/skeinlb/skein/engine/tlsterm"
 	"github.com/skeinlb/skein/internal/servertls"
+	"github.com/skeinlb/skein/internal/watch"
 )
 
 // Options of an engine. The zero value is useful.
@@ -96,6 +97,7 @@ type Engine struct {
 	retry      chan struct{}  // holds one: there are blocked listeners
 
 	plan    atomic.Pointer[plan.Plan]
+	plans   watch.Value[*plan.Plan]
 	running atomic.Bool           // set once, under mu
 	lacking atomic.Pointer[error] // why pages have no file
 
@@ -236,6 +238,15 @@ func (e *Engine) Run(ctx context.Context) error {
 	endLog() // after the last line
 	log.Wait()
 	return nil
+}
+
+// Plans is the plan in force, or nil before the first. It is set again when a list changes, or the
+// servers that take new clients.
+func (e *Engine) Plans() *watch.Value[*plan.Plan] { return &e.plans }
+
+// announcePlan sets Plans.
+func (e *Engine) announcePlan() {
+	e.plans.Update(func(*plan.Plan) *plan.Plan { return e.plan.Load() })
 }
 
 // ReopenLog has the access log's file be opened anew, after it was moved away.

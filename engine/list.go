@@ -19,6 +19,7 @@ func (e *Engine) SetList(name string, entries []config.ListEntry) {
 	}
 	p.SetList(name, slices.Clone(entries))
 	e.log.Info("list set", "list", name, "entries", len(entries))
+	e.announcePlan()
 	e.evict(p)
 }
 

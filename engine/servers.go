@@ -106,6 +106,7 @@ func (e *Engine) follow(c serverChanges) {
 	for _, name := range c.backends {
 		e.changed(name)
 	}
+	e.announcePlan()
 	e.tell(func(w *proxy.Worker) {
 		for _, d := range c.down {
 			w.Down(d.server, d.all)

@@ -31,6 +31,10 @@ type FrontendStats struct {
 	Name string
 	Mode config.Mode
 	plan.Totals
+
+	// The engine leaves these to the part of a node that has the kernel forward.
+	Forwarding config.Forwarding
+	InKernel   bool // It is false while a proxy serves in the kernel's place.
 }
 
 // BackendStats is one backend. Retries counts requests that were tried on another server.

@@ -2,6 +2,7 @@ package engine
 
 import (
 	"context"
+	"slices"
 	"time"
 
 	"github.com/skeinlb/skein/engine/plan"
@@ -58,6 +59,7 @@ func (e *Engine) eject(s suspect) {
 			e.log.Warn("server ejected after failed requests", "backend", b.Name, "server", srv.Name, "for", time.Duration(until-now).String(),
 				"ejections", srv.Ejections.Load())
 			e.refresh(b)
+			e.announcePlan()
 			e.tell(func(w *proxy.Worker) { w.Rouse() })
 		}
 	}
@@ -69,9 +71,12 @@ func (e *Engine) refreshAll() (next int64) {
 		if !b.Tended() {
 			continue
 		}
-		usable := b.Usable()
+		usable, shares := b.Usable(), b.Shares()
 		if at := e.refresh(b); at != 0 && (next == 0 || at < next) {
 			next = at
+		}
+		if !slices.Equal(b.Shares(), shares) {
+			e.announcePlan()
 		}
 		if b.Usable() != usable {
 			e.log.Info("servers are usable again", "backend", b.Name, "usable", b.Usable())

@@ -75,6 +75,7 @@ var examples = map[string][]string{
 	"skein server disable": {"skein server disable api/a1", "skein server disable api/a1 --yes"},
 	"skein server enable":  {"skein server enable shop/s1"},
 	"skein server weight":  {"skein server weight shop/s2 5", "skein server weight shop/s2 file"},
+	"skein server prepare": {"skein server prepare shop/s1"},
 	"skein node list":      {"skein node list"},
 	"skein user add":       {"@ type password", "skein user add ann --role operator"},
 	"skein user list":      {"@ type password", "skein user add ann --role operator", "skein user list"},

@@ -18,7 +18,7 @@ import (
 func (c *cli) serverCommand() *cobra.Command {
 	noun := &cobra.Command{
 		Use:     "server",
-		Short:   "Servers: list, drain, disable, enable, weight, add, remove",
+		Short:   "Servers: list, drain, disable, enable, weight, add, remove, prepare",
 		GroupID: groupObjects,
 		Long: `Show servers, and change them at run time. A change applies on every node, survives restarts, and takes precedence over the
 configuration until you undo it ("enable", "weight ... file").
@@ -33,6 +33,7 @@ Write the name of a server as BACKEND/SERVER.`,
 		c.serverWeightCommand(),
 		c.serverAddCommand(),
 		c.serverRemoveCommand(),
+		serverPrepareCommand(c),
 	)
 	return noun
 }

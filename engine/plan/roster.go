@@ -129,6 +129,9 @@ func (b *Backend) build(from *Backend) *roster {
 	return r
 }
 
+// Shares returns for each server its share of new clients. It is zero for one that takes none.
+func (b *Backend) Shares() []int32 { return slices.Clone(b.roster.Load().shares) }
+
 // maxRound bounds a round that is written down, times the servers in it: to make one takes about as many steps.
 const maxRound = 1 << 16
 

@@ -7,6 +7,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 )
@@ -28,7 +29,8 @@ func TestObjectsAreCompiledFromThePresentSources(t *testing.T) {
 			return err
 		}
 		sum := sha256.New()
-		for _, file := range append(headers[:len(headers):len(headers)], path) {
+		own, _ := filepath.Glob(filepath.Join(filepath.Dir(path), "*.h"))
+		for _, file := range slices.Concat(headers, own, []string{path}) {
 			sum.Write(read(file))
 		}
 		if !bytes.Contains(read(name+".o"), hex.AppendEncode(nil, sum.Sum(nil))) {

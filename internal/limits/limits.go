@@ -47,6 +47,8 @@ const (
 	IgnoredParameters = 64
 	LogHeaders        = 8
 	LogFields         = 8
+	ForwardedLists    = 8
+	ForwardedSticky   = 250_000
 
 	Certificates        = 4096
 	OrderedCertificates = Certificates
@@ -130,6 +132,8 @@ func Table() []Limit {
 		{traffic, "names in ignore_query", IgnoredParameters},
 		{traffic, "headers in the access log", LogHeaders},
 		{traffic, "fields in the access log", LogFields},
+		{traffic, "lists of a frontend that the kernel forwards", ForwardedLists},
+		{traffic, "entries of a sticky table in the kernel", ForwardedSticky},
 		{store, "imported certificates", Certificates},
 		{store, "certificates ordered by ACME", OrderedCertificates},
 		{store, "names in a certificate ordered by ACME", OrderedNames},

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/skeinlb/skein/api"
+	"github.com/skeinlb/skein/config"
 	"github.com/skeinlb/skein/engine"
 	"github.com/skeinlb/skein/engine/h1"
 	"github.com/skeinlb/skein/engine/plan"
@@ -145,6 +146,9 @@ func (s *sink) cache(c engine.CacheStats) {
 
 func (s *sink) frontend(f *engine.FrontendStats) {
 	s.gauge("skein_frontend_connections", float64(max(f.Open(), 0)), f.Name)
+	if f.Forwarding != config.ForwardProxy {
+		s.flag("skein_frontend_kernel_forwarding", f.InKernel, f.Name)
+	}
 	s.counter("skein_frontend_connections_total", f.Connections, f.Name)
 	s.counter("skein_frontend_requests_total", f.Requests, f.Name)
 	s.counter("skein_frontend_received_bytes_total", f.BytesIn, f.Name)

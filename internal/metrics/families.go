@@ -28,6 +28,7 @@ func families() []family {
 
 	labels = []string{"frontend"}
 	add(gauge, "frontend_connections", "Connections of clients that are open.")
+	add(gauge, "frontend_kernel_forwarding", "Of a frontend with forwarding nat or direct: 1 while the kernel forwards it, 0 while it is served as a proxy.")
 	add(counter, "frontend_connections_total", "Connections of clients that were accepted.")
 	add(counter, "frontend_requests_total", "Requests or TCP sessions that were started.")
 	add(counter, "frontend_received_bytes_total", "Bytes from clients.")

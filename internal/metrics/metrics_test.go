@@ -235,7 +235,7 @@ func TestEveryFamilyIsShown(t *testing.T) {
 	bad.Malformed[h1.MissingHost], bad.Failures[plan.ServerClosed] = 1, 1
 	all := func() engine.Stats {
 		return engine.Stats{
-			Frontends: []engine.FrontendStats{{Name: "f", Totals: bad}},
+			Frontends: []engine.FrontendStats{{Name: "f", Totals: bad, Forwarding: config.ForwardNAT}},
 			Backends:  []engine.BackendStats{{Name: "b", Totals: bad, Servers: []engine.ServerStats{{Name: "s1", Totals: bad}}}},
 			Limits:    []engine.LimitStats{{Name: "l", Refused: 1}},
 			Loops:     []engine.LoopStats{{}},

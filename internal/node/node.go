@@ -22,6 +22,7 @@ import (
 	"github.com/skeinlb/skein/internal/node/dataplane"
 	"github.com/skeinlb/skein/internal/node/drain"
 	"github.com/skeinlb/skein/internal/node/failover"
+	"github.com/skeinlb/skein/internal/node/forwarding"
 	"github.com/skeinlb/skein/internal/node/upgrade"
 	"github.com/skeinlb/skein/internal/notice"
 	"github.com/skeinlb/skein/internal/watch"
@@ -91,6 +92,7 @@ type Node struct {
 
 	// The subsystems. A witness has all of them, and runs only failover and upgrade.
 	plane    *dataplane.Plane
+	kernel   *forwarding.Forwarder
 	failover *failover.Controller
 	drain    *drain.Drainer
 	announce *announce.Group

@@ -20,6 +20,7 @@ import (
 	"github.com/skeinlb/skein/internal/node/dataplane"
 	"github.com/skeinlb/skein/internal/node/drain"
 	"github.com/skeinlb/skein/internal/node/failover"
+	"github.com/skeinlb/skein/internal/node/forwarding"
 	"github.com/skeinlb/skein/internal/node/upgrade"
 	"github.com/skeinlb/skein/internal/watch"
 	"github.com/skeinlb/skein/state"
@@ -104,6 +105,15 @@ func (n *Node) openEdges() (loops int, err error) {
 // openSubsystems connects the other subsystems.
 func (n *Node) openSubsystems(loops int) {
 	o, views := n.opts, n.machine.Views()
+	subscribers, subscribe := n.cluster.Feed("connections")
+	n.kernel = forwarding.New(forwarding.Options{
+		Log: n.log.With("part", "forwarding"), Dir: n.conf.DataDir, Plans: n.plane.Plans(), Successor: o.Inherited != nil,
+		Cluster: &forwarding.Cluster{
+			Node: n.conf.Name, Views: views, Guard: n.guard.State(), Listener: subscribers, Dial: subscribe,
+			NodeOf: func(c net.Conn) string { return c.(*cluster.PeerConn).Node },
+		},
+	})
+	n.plane.SetKernel(n.kernel)
 	n.drain = drain.New(drain.Options{
 		Node: n.conf.Name, Log: n.log, Views: views, Cluster: n.cluster, Guard: n.guard,
 		Engine: n.plane.Engine(), Kernel: o.Guard == nil && !n.witness(),

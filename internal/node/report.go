@@ -35,6 +35,7 @@ func (n *Node) reportWith(plane func(*config.Config) dataplane.Status) api.NodeR
 		Log:       n.reportLog(),
 		Tables:    dataplane.TableReports(n.machine.Tables()),
 		Parked:    drained.Parked,
+		Forwarded: n.kernel.Known(),
 	}
 	for i := range r.Peers {
 		r.Peers[i].Connections = n.drain.PeerConnections(r.Peers[i].Name)

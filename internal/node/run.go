@@ -94,6 +94,7 @@ func (n *Node) Run(ctx context.Context, drain time.Duration) error {
 	err := n.untilEnd(ctx, l, stop, drain)
 	l.close()
 	n.drain.Close()
+	n.kernel.Close()
 	n.guard.Close() // after the loops: they stamp their progress in memory that it gives back
 	err = errors.Join(err, n.cluster.Close())
 	n.hooks.Close() // last: a node that failed has held its addresses until here, and no program may keep them
@@ -119,6 +120,7 @@ func (n *Node) startAll(l *life) {
 	l.task("health checks", &l.rest, l.ctx, n.plane.Run)
 	l.run(n.checks.Run)
 	l.subsystem("drain", n.drain.Run)
+	l.subsystem("forwarding", n.kernel.Run)
 	l.subsystem("announce", n.announce.Run)
 	l.subsystem("bgp", n.bgp.Run)
 	for _, f := range []func(context.Context){n.coupleGossip, n.coupleSeed, n.coupleSticky} {
@@ -157,7 +159,7 @@ func (n *Node) metricsSources() metrics.Sources {
 		return nil
 	}
 	if !n.witness() {
-		from.Engine = n.plane.Engine().Stats
+		from.Engine = n.plane.Stats
 	}
 	return from
 }
@@ -190,6 +192,7 @@ func (n *Node) untilFollowed(ctx context.Context, l *life, h *upgrade.Successor,
 		l.end()
 		l.rest.Wait()
 		s.Hooks = (*upgrade.HookState)(n.hooks.State())
+		n.kernel.Release()
 		n.drain.Close() // The successor sets its own rules, with the same names.
 		return s
 	})

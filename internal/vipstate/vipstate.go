@@ -37,3 +37,13 @@ func (r Routers) Count(addrs []netip.Prefix) (n int) {
 	}
 	return n
 }
+
+// OtherBalancers returns the names of the balancers in view, except for self.
+func OtherBalancers(view *state.View, self string) (names []string) {
+	for _, n := range view.Nodes {
+		if n.Role == state.Balancer && n.Name != self {
+			names = append(names, n.Name)
+		}
+	}
+	return names
+}

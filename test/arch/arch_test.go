@@ -54,6 +54,7 @@ var mayImport = map[string][]string{
 	"internal/web":          {},
 	"internal/acme":         {"config", "state"},
 	"internal/host":         {"config"},
+	"internal/feed":         {},
 	"internal/notice":       {},
 	"internal/alarm":        {"api"},
 	"internal/node":         {"internal/acme", "internal/alarm", "internal/backup", "internal/evidence", "internal/host", "internal/inputfile", "internal/logline", "internal/metrics", "internal/notice", "internal/vipstate", "internal/web", "api", "cluster", "config", "engine", "healthcheck", "state", "vip"},
@@ -74,7 +75,8 @@ var mayImport = map[string][]string{
 	"internal/node/dataplane":  {"api", "config", "engine", "healthcheck", "state", "internal/acme", "internal/alarm", "internal/host", "internal/resolve"},
 	"internal/node/failover":   {"api", "cluster", "config", "state", "vip", "internal/alarm", "internal/host", "internal/segment", "internal/vipstate"},
 	"internal/node/upgrade":    {"api", "cluster", "config", "engine", "healthcheck", "state", "vip", "internal/alarm", "internal/inputfile"},
-	"internal/node/standalone": {"api", "config", "engine", "healthcheck", "state", "internal/acme", "internal/inputfile", "internal/metrics", "internal/node/dataplane"},
+	"internal/node/standalone": {"api", "config", "engine", "healthcheck", "state", "internal/acme", "internal/inputfile", "internal/metrics", "internal/node/dataplane", "internal/node/forwarding"},
+	"internal/node/forwarding": {"api", "config", "engine", "state", "vip", "internal/alarm", "internal/director/forward", "internal/feed", "internal/vipstate"},
 
 	// Each program's reader knows what a draft is, and no other program.
 	"internal/importer":            {"config", "internal/plaintext"},
@@ -126,7 +128,7 @@ var owners = map[string][]string{
 	"github.com/hashicorp/memberlist":     {"cluster", "test/sim"},
 	"go.etcd.io/bbolt":                    {"cluster"},
 	"github.com/cilium/ebpf":              {"internal/director"},
-	"github.com/vishvananda/netlink":      {"internal/director", "internal/speaker", "vip/internal/link", "vip/internal/space", "internal/lab", "test/lab"},
+	"github.com/vishvananda/netlink":      {"internal/director", "internal/node/forwarding", "internal/speaker", "vip/internal/link", "vip/internal/space", "internal/lab", "test/lab"},
 	"github.com/vishvananda/netns":        {"vip/internal/space", "internal/lab", "test/lab"},
 	"github.com/osrg/gobgp/v4":            {"internal/speaker"},
 	"github.com/mdlayher/arp":             {"vip/internal/link", "internal/lab"},

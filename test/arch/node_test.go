@@ -24,7 +24,7 @@ func TestANodeIsMadeOfSubsystems(t *testing.T) {
 		for _, imp := range f.ast.Imports {
 			target := strings.TrimPrefix(strings.Trim(imp.Path.Value, `"`), module+"/")
 			// standalone is a second, smaller node.
-			allowed := below(target, home+"/"+own) || own == "standalone" && target == home+"/dataplane"
+			allowed := below(target, home+"/"+own) || own == "standalone" && (target == home+"/dataplane" || target == home+"/forwarding")
 			if below(target, home) && !allowed {
 				t.Errorf("%s imports %s: take a watch.Value or a small interface in Options instead", f.path, target)
 			}

@@ -13,7 +13,11 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
+	"strings"
 	"time"
+
+	"github.com/skeinlb/skein/internal/lab"
 )
 
 // options are what a run was asked for.
@@ -34,6 +38,12 @@ func main() {
 			finish(role(os.Args[2:]))
 		}
 	}
+	// A lab starts this program again as its sweeper.
+	if slices.ContainsFunc(os.Args, func(a string) bool { return strings.TrimLeft(a, "-") == "forwarding" || a == "lab-sweeper" }) {
+		if err := lab.Enter(); err != nil {
+			finish(err)
+		}
+	}
 	var o options
 	rows := flag.String("rows", "", "measure only rows whose name matches this regular expression")
 	flag.IntVar(&o.rounds, "rounds", 9, "rounds of every proxy in every row, of each kind")
@@ -46,6 +56,7 @@ func main() {
 	flag.BoolVar(&o.busy, "busy", false, "measure and write although the machine is not quiet; the results say so")
 	scale := flag.Bool("scale", false, "measure the cost per request over connections, routes and servers instead")
 	idle := flag.Bool("idle", false, "measure the memory of idle connections only")
+	forwarding := flag.Bool("forwarding", false, "measure forwarding in the kernel instead, as the CPU time of the whole machine; needs root")
 	draw := flag.Bool("draw", false, "measure nothing; draw the pictures and tables anew from the figures in -out")
 	flag.Parse()
 	var err error
@@ -59,6 +70,8 @@ func main() {
 	switch {
 	case *draw:
 		finish(redraw(o.out))
+	case *forwarding:
+		finish(runForwarding(o))
 	case *scale:
 		o.what = "scale"
 	case *idle:

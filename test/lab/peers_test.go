@@ -142,7 +142,7 @@ http {
 }
 
 // postgres starts PostgreSQL on h, as nobody, and waits until it takes connections.
-func (s *stage) postgres(h *lab.Host, tools map[string]string) netip.AddrPort {
+func (s *stage) postgres(h *lab.Host, tools map[string]string, more ...string) netip.AddrPort {
 	s.t.Helper()
 	dir, err := os.MkdirTemp("", "skein-lab-pg-") // the stage's directory is closed to nobody
 	s.must(err)
@@ -165,8 +165,8 @@ func (s *stage) postgres(h *lab.Host, tools map[string]string) netip.AddrPort {
 	s.must(err)
 	s.must(hba.Close())
 	addr := netip.AddrPortFrom(h.Addr, tcpPort)
-	_, err = h.Start(as("postgres", "-D", data, "-h", h.Addr.String(), "-p", fmt.Sprint(tcpPort), "-k", dir,
-		"-c", "fsync=off", "-c", "shared_buffers=16MB"))
+	_, err = h.Start(as("postgres", append([]string{"-D", data, "-h", h.Addr.String(), "-p", fmt.Sprint(tcpPort), "-k", dir,
+		"-c", "fsync=off", "-c", "shared_buffers=16MB"}, more...)...))
 	s.must(err)
 	s.until("PostgreSQL takes connections", func() bool {
 		out, err := h.Output(s.ctx, tools["psql"], "-X", "-t", "-A", "-h", h.Addr.String(), "-p", fmt.Sprint(tcpPort), "-U", "nobody", "-d", "postgres", "-c", "select 7")

@@ -235,12 +235,16 @@ func probes() map[string][]probe {
 		"servers of one servers block":                 {runs(number(backend("servers \"s\" {\naddress = \"app.example.com:80\"\nsize = %d\n}")))},
 		"bytes of the path of a unix socket":           {runs(func(n int) string { return long(backend(`server "s" { address = "unix:/%s" }`))(n - 1) })},
 		"entries of a sticky table":                    {runs(number(backend(server + "sticky \"table\" {\nkey = client\nsize = %d\n}")))},
-		"bytes that a health check sends":              {runs(long(backend(server + "check \"tcp\" {\nsend = \"%s\"\nexpect { body = \"a\" }\n}")))},
-		"bytes of max_head":                            {runs(number(frontend("max_head = %d")))},
-		"headers of max_headers":                       {runs(number(frontend("max_headers = %d")))},
-		"streams of max_streams":                       {runs(number(frontend("max_streams = %d")))},
-		"comparisons in a condition":                   {runs(many(route("backend = \"b\"\nwhen = %s"), `path == "/#"`, " || "))},
-		"bytes of a regular expression":                {runs(long(route("backend = \"b\"\nwhen = matches(path, \"%s\")")))},
+		"lists of a frontend that the kernel forwards": {runs(func(n int) string {
+			return times(n, "list \"l#\" {}\n", "") + forwarded("deny = ["+times(n, `"l#"`, ",")+"]", "")
+		})},
+		"entries of a sticky table in the kernel": {runs(number(forwarded("", "sticky \"table\" {\nkey = client\nsize = %d\n}")))},
+		"bytes that a health check sends":         {runs(long(backend(server + "check \"tcp\" {\nsend = \"%s\"\nexpect { body = \"a\" }\n}")))},
+		"bytes of max_head":                       {runs(number(frontend("max_head = %d")))},
+		"headers of max_headers":                  {runs(number(frontend("max_headers = %d")))},
+		"streams of max_streams":                  {runs(number(frontend("max_streams = %d")))},
+		"comparisons in a condition":              {runs(many(route("backend = \"b\"\nwhen = %s"), `path == "/#"`, " || "))},
+		"bytes of a regular expression":           {runs(long(route("backend = \"b\"\nwhen = matches(path, \"%s\")")))},
 		"backends of a split": {runs(func(n int) string {
 			return many(route("split = { %s }"), "b# = 1", ",")(n) + times(n, "backend \"b#\" {\n"+server+"}\n", "")
 		})},
@@ -312,4 +316,10 @@ func TestAStoredTextAboveTheLimitsOpensWhole(t *testing.T) {
 	if c == nil || len(c.VIPs) != vips || len(found) != 2 {
 		t.Fatalf("want %d vips and two warnings: %v", vips, found)
 	}
+}
+
+// forwarded returns a frontend that the kernel forwards and its backend, with more lines for each.
+func forwarded(front, back string) string {
+	return "frontend \"f\" {\nbind = [\"198.18.0.1\"]\ntcp = 80\nforwarding = \"nat\"\nbackend = \"b\"\n" + front + "\n}\n" +
+		"backend \"b\" {\nserver \"s\" { address = \"198.18.0.2:80\" }\n" + back + "\n}\n"
 }

@@ -36,19 +36,17 @@ func (r *reader) virtualServer(n node) {
 	name := draft.Unique("service-"+port, r.taken)
 	f := &draft.Frontend{Place: place, Above: n.above, Name: name, TCP: true, UDP: udp, Backend: name, Listeners: []draft.Listener{{Place: place, Address: address, Port: number}}}
 	b := &draft.Backend{Place: place, Name: name, TCP: true, Times: draft.Times{}}
-	if f.Times = (draft.Times{"client": draft.MostTime}); udp {
+	r.algorithm(n, b, udp)
+	forwarding, idle := r.forwarding(n, port), draft.MostTime
+	if forwarding != "" {
+		f.Rest.Set("forwarding", draft.Quote(forwarding))
+		idle = forwardedIdle
+	}
+	if f.Times = (draft.Times{"client": idle}); udp {
 		f.Times = draft.Times{"idle": 5 * time.Minute} // as the kernel has it
 	} else {
-		b.Times["server"] = draft.MostTime
+		b.Times["server"] = idle
 	}
-	r.algorithm(n, b, udp)
-	kind := n // NAT, unless it says another
-	for _, word := range []string{"lb_kind", "lvs_method"} {
-		if said, ok := n.find(word); ok {
-			kind = said
-		}
-	}
-	r.note(kind, draft.Changed, "skein is a proxy: servers must listen on their own addresses, and see the node's address instead of the client's", "for TCP, `proxy_protocol` in the backend sends the client's address")
 	r.unread(n)
 	taken := map[string]bool{}
 	checked := false
@@ -87,7 +85,7 @@ func (r *reader) virtualServer(n node) {
 }
 
 // serviceWords are the lines of a service, its servers and their checks that are converted.
-var serviceWords = strings.Fields(`lb_algo lvs_sched lb_kind lvs_method protocol delay_loop persistence_timeout virtualhost real_server sorry_server weight uthreshold
+var serviceWords = strings.Fields(`lb_algo lvs_sched lb_kind lvs_method sorry_server_lvs_method protocol delay_loop persistence_timeout virtualhost real_server sorry_server weight uthreshold
 	tcp_check http_get ssl_get ping_check smtp_check dns_check misc_check bfd_check udp_check file_check
 	url path status_code digest connect_port connect_ip connect_timeout name misc_path misc_timeout misc_dynamic user
 	payload require_reply min_reply_length max_reply_length`)

@@ -1,6 +1,9 @@
 package dataplane
 
 import (
+	"cmp"
+	"slices"
+
 	"github.com/skeinlb/skein/api"
 	"github.com/skeinlb/skein/engine"
 )
@@ -17,10 +20,18 @@ func (p *Plane) Connections(c api.ConnectionChoice, most int, end bool) (shown [
 	choice := engine.ConnectionChoice{
 		IDs: c.IDs, Client: c.Client, Frontend: c.Frontend, Backend: c.Backend, Server: c.Server, Older: c.Older,
 	}
+	var found []engine.Connection
 	if end {
-		return nil, e.EndConnections(choice)
+		count = e.EndConnections(choice)
+	} else {
+		found, count = e.Connections(choice, most)
 	}
-	found, count := e.Connections(choice, most)
+	if p.kernel != nil {
+		more, n := p.kernel.Connections(choice, most, end)
+		found, count = append(found, more...), count+n
+		slices.SortStableFunc(found, func(a, b engine.Connection) int { return cmp.Compare(a.Age, b.Age) })
+		found = found[:min(len(found), most)]
+	}
 	for _, f := range found {
 		one := api.Connection{
 			ID: api.ConnectionID(p.opts.Node, f.ID), Node: p.opts.Node, Client: f.Client.String(), Frontend: f.Frontend, Protocol: f.Protocol, TLS: f.TLS,

@@ -62,6 +62,7 @@ type Plane struct {
 	log     *slog.Logger
 	idle    bool
 	engine  Engine
+	kernel  Kernel // It is nil until SetKernel.
 	checker *healthcheck.Checker
 	names   *resolve.Follower
 
@@ -130,7 +131,7 @@ func (p *Plane) Run(ctx context.Context) error {
 	defer cancel()
 	wg.Go(func() { _ = p.names.Run(ctx) }) // It ends only with ctx.
 	wg.Go(func() { p.followNames(ctx) })
-	wg.Go(func() { p.rates.run(ctx, p.engine.Stats) })
+	wg.Go(func() { p.rates.run(ctx, p.Stats) })
 	wg.Go(func() { p.checker.Verdicts().Each(ctx, func(Verdicts) { p.applyHealth() }) })
 	return p.checker.Run(ctx)
 }

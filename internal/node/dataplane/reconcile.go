@@ -84,6 +84,9 @@ func (p *Plane) reconcile(d Desired) (err error) {
 		p.checker.Set(healthcheck.Targets(served))
 		p.applyHealth()
 	}
+	if p.kernel != nil {
+		p.kernel.Sync()
+	}
 	return err
 }
 

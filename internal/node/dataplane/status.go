@@ -76,7 +76,7 @@ func (p *Plane) problems(c *config.Config) Status {
 
 // addTraffic adds the frontends, backends and servers to r.
 func (p *Plane) addTraffic(r *Status, c *config.Config) {
-	stats, verdicts := p.engine.Stats(), p.checker.Verdicts().Get()
+	stats, verdicts := p.Stats(), p.checker.Verdicts().Get()
 	checked := map[string]bool{}
 	named := map[healthcheck.Key]*config.Server{}
 	listeners := map[string][]string{}
@@ -116,7 +116,7 @@ func (p *Plane) addTraffic(r *Status, c *config.Config) {
 		r.Frontends = append(r.Frontends, api.FrontendReport{
 			Name: f.Name, Mode: f.Mode.String(), Listeners: listeners[f.Name], Active: f.Open(), Connections: f.Connections,
 			Requests: f.Requests, BytesIn: f.BytesIn, BytesOut: f.BytesOut, Handshakes: f.Handshakes, Resumed: f.Resumed, Errors: failures(f.Totals),
-			Pace: pace.frontends[f.Name],
+			Pace: pace.frontends[f.Name], Forwarding: forwardingOf(f),
 		})
 	}
 	for _, b := range stats.Backends {
@@ -192,6 +192,9 @@ func (p *Plane) alarms(c *config.Config) (as alarm.List) {
 	}
 	if p.idle {
 		return as
+	}
+	if p.kernel != nil {
+		as = append(as, p.kernel.Status()...)
 	}
 	stats := p.engine.Problems()
 	if stats.Revoked != nil {

@@ -4,13 +4,16 @@
 package standalone
 
 import (
+	"cmp"
 	"context"
+	"crypto/sha256"
 	"errors"
 	"fmt"
 	"log/slog"
 	"net"
 	"net/http"
 	"os"
+	"path/filepath"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -22,6 +25,7 @@ import (
 	"github.com/skeinlb/skein/internal/inputfile"
 	"github.com/skeinlb/skein/internal/metrics"
 	"github.com/skeinlb/skein/internal/node/dataplane"
+	"github.com/skeinlb/skein/internal/node/forwarding"
 	"github.com/skeinlb/skein/state"
 	"github.com/skeinlb/skein/state/sticky"
 )
@@ -47,6 +51,7 @@ type Server struct {
 	log     *slog.Logger
 	started time.Time
 	plane   *dataplane.Plane
+	kernel  *forwarding.Forwarder
 	tables  *sticky.Tables
 	store   *store // nil without a data directory
 
@@ -79,12 +84,28 @@ func New(file string, o Options, log *slog.Logger) (*Server, config.Diagnostics,
 	s.plane, err = dataplane.New(dataplane.Options{Node: host, Log: log, Strict: true, EngineOptions: eo})
 	var diags config.Diagnostics
 	if err == nil {
-		diags, err = s.Reload()
+		s.kernel = forwarding.New(forwarding.Options{Log: log.With("part", "forwarding"), Dir: runtimeDir(file, o), Plans: s.plane.Plans()})
+		s.plane.SetKernel(s.kernel)
+		if diags, err = s.Reload(); err != nil {
+			s.kernel.Close()
+		}
 	}
 	if err != nil && s.store != nil {
 		err = errors.Join(err, s.store.close())
 	}
 	return s, diags, err
+}
+
+// runtimeDir returns where the next process for the same file finds what this one has left in the
+// kernel if it is killed.
+func runtimeDir(file string, o Options) string {
+	if o.DataDir != "" {
+		return o.DataDir
+	}
+	path, _ := filepath.Abs(file)
+	network, _ := os.Readlink("/proc/self/ns/net")
+	sum := sha256.Sum256([]byte(path + network))
+	return filepath.Join(cmp.Or(os.Getenv("RUNTIME_DIRECTORY"), "/run"), fmt.Sprintf("skein-run-%x", sum[:8]))
 }
 
 // apply calls change under s.mu, and then applies the desired state. A nil c keeps the
@@ -177,6 +198,7 @@ func (s *Server) Run(ctx context.Context, drain time.Duration) (err error) {
 	ended := make(chan error, 2)
 	wg.Go(func() { ended <- s.plane.Engine().Run(life) })
 	wg.Go(func() { ended <- s.plane.Run(life) })
+	wg.Go(func() { _ = s.kernel.Run(life) }) // It ends only with its context.
 	wg.Go(func() { s.runTables(life) })
 	wg.Go(func() { s.rotateTicketKeys(life) })
 	if s.store != nil {
@@ -195,6 +217,7 @@ func (s *Server) Run(ctx context.Context, drain time.Duration) (err error) {
 	}
 	end()
 	wg.Wait()
+	s.kernel.Close()
 	if s.store != nil {
 		err = errors.Join(err, s.store.close())
 	}
@@ -204,7 +227,7 @@ func (s *Server) Run(ctx context.Context, drain time.Duration) (err error) {
 // ServeMetrics serves Prometheus on l until ctx ends.
 func (s *Server) ServeMetrics(ctx context.Context, l net.Listener, version string) error {
 	return metrics.Serve(ctx, l, metrics.Handler(metrics.Sources{
-		Version: version, Engine: s.plane.Engine().Stats, Alone: s.Status,
+		Version: version, Engine: s.plane.Stats, Alone: s.Status,
 		Certificates: func() []api.CertificateStatus { return api.Certificates(s.view(), time.Now()) },
 	}))
 }

@@ -1,0 +1,134 @@
+// maps.h has the tables of forward.c. maps.go has the same layouts for Go.
+
+#define MAX_LISTS 8
+#define CHUNK_SLOTS 256
+
+// The source ports of NAT lie below those that Linux gives to sockets by default.
+#define FIRST_PORT 1024
+#define PORTS (32768 - FIRST_PORT)
+
+enum method { PROXY, NAT, DIRECT };
+enum balance { IN_TURN, BY_CLIENT, AT_RANDOM, LEAST_OPEN };
+enum state { OPENING, OPEN, CLOSED, ENDED };
+
+struct endpoint {
+	struct address address;
+	__be16 port;
+	__u8 protocol, zero;
+};
+
+struct listener {
+	__u64 frontend;
+	__u64 pool;   // The servers that take new clients.
+	__u64 sticky; // Zero if the backend has no sticky table.
+	__u64 sticky_ns;
+	__u64 lists[MAX_LISTS]; // The deny lists come first.
+	__u32 slots;            // The size of the pool.
+	__u32 turn;
+	__u32 responses; // A UDP flow ends after so many for each datagram; zero is any number.
+	__u8 method, balance, deny_lists, allow_lists;
+};
+
+struct chunk_key {
+	__u64 pool, index;
+};
+
+struct chunk {
+	__u64 servers[CHUNK_SLOTS];
+};
+
+// Only servers that may get a new flow are in the table.
+struct server {
+	struct address address;
+	__u32 link, weight, next_port;
+	__be16 port, zero;
+};
+
+struct list_key {
+	__u32 bits;
+	__u32 list[2];
+	struct address address;
+};
+
+struct sticky_key {
+	__u64 table;
+	struct address client;
+};
+
+struct sticky_entry {
+	__u64 server, used;
+};
+
+// A connection is stored under the flow of the client's packets. With NAT a second entry is stored
+// under the flow of the server's packets, of which only other, born and is_reply are set.
+struct connection {
+	// The key of the other entry. Without NAT only its source is set, which is the server.
+	struct flow other;
+	__u64 id, frontend, server;
+	__u64 born, seen;
+	__u64 confirmed; // When another node last reported it.
+	__u64 bytes_in, bytes_out;
+	__u32 ingress, client_link, server_link;
+	__u32 responses; // So many are left; zero is any number.
+	__u8 method, state, is_reply, was_open, client_fin, server_fin, zero[2];
+};
+
+struct event {
+	struct flow flow;
+	struct connection connection;
+};
+
+struct counter_key {
+	__u64 frontend, server;
+};
+
+// overflows counts the new flows that went to the proxy, because a table or the ports were full.
+struct counters {
+	__u64 attempts, opened, closed, bytes_in, bytes_out, overflows;
+};
+
+// A route is what is done with a packet.
+struct route {
+	// With NAT this is the packet's new flow. Otherwise the destination is the next hop.
+	struct flow flow;
+	__u32 link, method;
+};
+
+struct fragment_key {
+	struct address source, destination;
+	__u32 id, protocol;
+};
+
+#define MAP(name, kind, key_type, value_type, entries, flags) \
+	struct {                                              \
+		__uint(type, BPF_MAP_TYPE_##kind);            \
+		__type(key, key_type);                        \
+		__type(value, value_type);                    \
+		__uint(max_entries, entries);                 \
+		__uint(map_flags, flags);                     \
+	} name SEC(".maps")
+
+// The agent writes these. nat_endpoints has the addresses of NAT listeners without a port, and the
+// TCP servers behind them. reply_links maps an interface with a virtual MAC to the one below it.
+MAP(listeners, HASH, struct endpoint, struct listener, 1 << 13, BPF_F_NO_PREALLOC);
+MAP(nat_endpoints, HASH, struct endpoint, __u32, 1 << 16, BPF_F_NO_PREALLOC);
+MAP(pools, HASH, struct chunk_key, struct chunk, 1 << 16, BPF_F_NO_PREALLOC);
+MAP(servers, HASH, __u64, struct server, 1 << 16, BPF_F_NO_PREALLOC);
+MAP(lists, LPM_TRIE, struct list_key, __u32, 1 << 21, BPF_F_NO_PREALLOC);
+MAP(reply_links, HASH, __u32, __u32, 1 << 9, BPF_F_NO_PREALLOC);
+
+// The program writes these too. Open connections are never evicted. Those that are being opened or
+// have closed are in a table of their own, so a flood of SYNs cannot displace an open one.
+MAP(connections, HASH, struct flow, struct connection, 1 << 20, BPF_F_NO_PREALLOC);
+MAP(transients, LRU_HASH, struct flow, struct connection, 1 << 17, 0);
+MAP(sticky, HASH, struct sticky_key, struct sticky_entry, 1 << 19, BPF_F_NO_PREALLOC);
+MAP(loads, HASH, __u64, __s64, 1 << 16, BPF_F_NO_PREALLOC);
+MAP(counters, PERCPU_HASH, struct counter_key, struct counters, 1 << 16, BPF_F_NO_PREALLOC);
+// unknown_flows has the time until which the packets of a flow without an entry are dropped.
+MAP(unknown_flows, LRU_HASH, struct flow, __u64, 1 << 15, 0);
+MAP(fragments, LRU_HASH, struct fragment_key, struct route, 1 << 12, 0);
+
+struct {
+	__uint(type, BPF_MAP_TYPE_RINGBUF);
+	__uint(max_entries, 1 << 22);
+} events SEC(".maps");

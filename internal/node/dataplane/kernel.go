@@ -1,0 +1,48 @@
+package dataplane
+
+import (
+	"github.com/skeinlb/skein/config"
+	"github.com/skeinlb/skein/engine"
+	"github.com/skeinlb/skein/engine/plan"
+	"github.com/skeinlb/skein/internal/alarm"
+	"github.com/skeinlb/skein/internal/watch"
+)
+
+// Kernel serves some frontends in the engine's place. *forwarding.Forwarder is one.
+type Kernel interface {
+	Sync() // It returns when the kernel has the engine's newest plan.
+	AddStats(*engine.Stats)
+	Connections(c engine.ConnectionChoice, most int, end bool) ([]engine.Connection, int)
+	Status() alarm.List
+}
+
+// SetKernel makes k a part of the Plane. It is called before any other method that uses the engine.
+func (p *Plane) SetKernel(k Kernel) { p.kernel = k }
+
+// Plans is the engine's plan in force. It stays nil on a witness and in a simulation.
+func (p *Plane) Plans() *watch.Value[*plan.Plan] {
+	if e, ok := p.engine.(*engine.Engine); ok {
+		return e.Plans()
+	}
+	return new(watch.Value[*plan.Plan])
+}
+
+// Stats returns what the engine and the kernel have counted.
+func (p *Plane) Stats() engine.Stats {
+	st := p.engine.Stats()
+	if p.kernel != nil {
+		p.kernel.AddStats(&st)
+	}
+	return st
+}
+
+// forwardingOf returns how a frontend is served now, if the kernel should forward it.
+func forwardingOf(f engine.FrontendStats) string {
+	switch {
+	case f.Forwarding == config.ForwardProxy:
+		return ""
+	case f.InKernel:
+		return f.Forwarding.String()
+	}
+	return config.ForwardProxy.String()
+}

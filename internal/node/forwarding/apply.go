@@ -1,0 +1,148 @@
+package forwarding
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"os"
+	"slices"
+	"time"
+
+	"github.com/skeinlb/skein/config"
+	"github.com/skeinlb/skein/engine/plan"
+	"github.com/skeinlb/skein/internal/director/forward"
+	"github.com/skeinlb/skein/vip"
+)
+
+// applied is what the kernel was last given. It is immutable.
+type applied struct {
+	*compiled
+	places   places
+	held     map[forward.Address]time.Time // This host answers for these addresses, since then.
+	attached bool
+	changed  int // It counts the changes of the plan and of the held addresses.
+}
+
+// needed reports whether the program runs or should run.
+func (a *applied) needed() bool { return a != nil && (a.attached || len(a.frontends) > 0) }
+
+func (a *applied) holds(addr forward.Address) bool { _, ok := a.held[addr]; return ok }
+
+// places is the part of the guard's state that matters here.
+type places struct {
+	held       map[string]bool
+	interfaces map[string]string // by VIP
+}
+
+func placesOf(guard vip.State) places {
+	p := places{map[string]bool{}, map[string]string{}}
+	for name := range guard.Held {
+		p.held[name] = true
+	}
+	for name, link := range guard.Interfaces {
+		p.interfaces[name] = link.Name
+	}
+	return p
+}
+
+func inKernel(f *config.Frontend) bool { return f.Forwarding != config.ForwardProxy }
+
+// apply writes the newest plan to the kernel. The caller holds f.mu.
+func (f *Forwarder) apply() {
+	p, changed := f.opts.Plans.Watch()
+	if p == nil || f.released {
+		return
+	}
+	replanned := f.unchanged != changed
+	f.unchanged = changed
+	before := cmp.Or(f.current.Get(), &applied{compiled: &compiled{}})
+	wanted := slices.ContainsFunc(p.Config.Frontends, inKernel)
+	if !wanted && f.clean && !before.needed() {
+		return
+	}
+	if wanted && f.tables.Get() == nil && (f.loadError == nil || time.Since(f.loadedAt) > reloadEvery) {
+		f.load()
+	}
+	now := &applied{}
+	host := newKernelHost()
+	if c := f.opts.Cluster; c != nil {
+		now.places = placesOf(c.Guard.Get())
+		host.addCluster(c.Views.Get(), now.places)
+	}
+	now.compiled = compile(p, host, f.deadPaths.Get(), before.compiled)
+	err := f.loadError
+	if t := f.tables.Get(); t != nil {
+		err = cmp.Or(t.Apply(now.setup), f.attach(t, now.compiled, host))
+		now.attached = len(f.links) > 0
+	} else {
+		f.detach() // The program of a killed process would go on with its old address lists.
+	}
+	f.clean = true
+	if err != nil {
+		now.failAll(err)
+	}
+	now.held = heldAddresses(p, now.places, host, before.held)
+	if now.changed = before.changed; replanned || !maps.Equal(now.held, before.held) {
+		now.changed++
+	}
+	f.logChanges(before.compiled, now.compiled)
+	f.current.Set(now)
+}
+
+// load loads the program. The caller holds f.mu, or is the only user of f.
+func (f *Forwarder) load() {
+	var t *forward.Tables
+	err := os.MkdirAll(f.opts.Dir, 0o700)
+	if err == nil {
+		t, err = forward.Load(f.opts.Dir)
+	}
+	if f.loadError, f.loadedAt = err, time.Now(); err == nil {
+		f.tables.Set(t)
+	}
+}
+
+// attach adds the interfaces of c. The former ones stay, because connections may still use them.
+func (f *Forwarder) attach(t *forward.Tables, c *compiled, host *kernelHost) error {
+	maps.Copy(f.links, c.links)
+	maps.DeleteFunc(f.links, func(index int, _ bool) bool { return host.gone(index) })
+	return t.Attach(slices.Collect(maps.Keys(f.links)))
+}
+
+// detach removes the program from all interfaces. The caller holds f.mu.
+func (f *Forwarder) detach() {
+	clear(f.links)
+	if err := forward.Remove(f.opts.Dir); err != nil {
+		f.opts.Log.Error("the eBPF program for forwarding stays attached", "why", err)
+	}
+}
+
+// heldAddresses returns the addresses of the held VIPs, and those of the host that a frontend binds.
+func heldAddresses(p *plan.Plan, at places, host *kernelHost, before map[forward.Address]time.Time) map[forward.Address]time.Time {
+	held, virtual := map[forward.Address]time.Time{}, map[forward.Address]bool{}
+	hold := func(a forward.Address) { held[a] = cmp.Or(before[a], time.Now()) }
+	for _, v := range p.Config.VIPs {
+		for _, a := range v.Addresses {
+			if virtual[a.Addr().As16()] = true; at.held[v.Name] {
+				hold(a.Addr().As16())
+			}
+		}
+	}
+	for a := range host.addresses {
+		if !virtual[a.As16()] {
+			hold(a.As16())
+		}
+	}
+	return held
+}
+
+func (f *Forwarder) logChanges(before, now *compiled) {
+	for id, front := range now.frontends {
+		switch old := before.frontends[id]; {
+		case old != nil && old.Forwarding == front.Forwarding && fmt.Sprint(old.problem) == fmt.Sprint(front.problem):
+		case front.problem != nil:
+			f.opts.Log.Error("the kernel cannot forward, so the frontend is a proxy", "frontend", front.Name, "why", front.problem)
+		default:
+			f.opts.Log.Info("the kernel forwards", "frontend", front.Name, "forwarding", front.Forwarding.String())
+		}
+	}
+}
