@@ -8,6 +8,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 )
@@ -38,6 +39,7 @@ const (
 	kept   // answers from memory
 	coded  // compressed text
 	static // files
+	quic   // HTTP/3
 )
 
 // peer is one of the programs compared.
@@ -74,17 +76,25 @@ func installed(skein string) programs {
 func peers(of programs) []*peer {
 	untuned := map[service]service{bodies: web, bulk: tcp}
 	return []*peer{
-		{name: "haproxy", base: 8100, not: []service{static}, args: func(string, int) []string {
+		{name: "haproxy", base: 8100, not: append(withoutQUIC(of.haproxy, "-vv", "+QUIC"), static), args: func(string, int) []string {
 			return []string{of.haproxy, "-db", "-f", "haproxy.cfg"}
 		}},
 		{name: "skein", base: 8200, as: untuned, args: func(string, int) []string {
 			return []string{of.skein, "run", "skein.hcl", "--certificate", "ecdsa=ecdsa.pem", "--certificate", "rsa=rsa.pem"}
 		}},
-		{name: "nginx", base: 8300, as: untuned, args: func(dir string, threads int) []string {
+		{name: "nginx", base: 8300, as: untuned, not: withoutQUIC(of.nginx, "-V", "http_v3_module"), args: func(dir string, threads int) []string {
 			return []string{of.nginx, "-p", dir, "-e", "stderr", "-c", filepath.Join(dir, "nginx.conf"), "-g",
 				fmt.Sprintf("user root; worker_processes %d;", threads)}
 		}},
 	}
+}
+
+// withoutQUIC returns the service for HTTP/3 if a program was built without it, as Debian's are.
+func withoutQUIC(program, flag, feature string) []service {
+	if said, _ := exec.Command(program, flag).CombinedOutput(); bytes.Contains(said, []byte(feature)) {
+		return nil
+	}
+	return []service{quic}
 }
 
 // files is the configuration of every peer for the rows, by peer and file.
@@ -102,6 +112,11 @@ func (p *peer) prepare(dir string, files, certs map[string]string, threads int) 
 		return nil, err
 	}
 	all := maps.Clone(files)
+	for name, text := range all {
+		if !slices.Contains(p.not, quic) {
+			all[name] = strings.ReplaceAll(text, "#quic ", "")
+		}
+	}
 	maps.Copy(all, certs)
 	args := p.args(dir, threads)
 	if conf, ok := all["nginx.conf"]; ok {
@@ -151,5 +166,5 @@ func streamModule(nginx string) string {
 var needed = []service{web, shop, tcp, tlsECDSA, tlsRSA, grpc, kept, coded, static}
 
 func (s service) String() string {
-	return strings.Fields("web bodies shop tcp bulk tls tls-rsa grpc kept coded static")[s]
+	return strings.Fields("web bodies shop tcp bulk tls tls-rsa grpc kept coded static http3")[s]
 }

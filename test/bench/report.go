@@ -49,10 +49,12 @@ type side struct {
 
 // reference is whom the others are held against: HAProxy, or nginx in what HAProxy does not do.
 func reference(all []sample) string {
-	if slices.ContainsFunc(all, func(s sample) bool { return s.Proxy == "haproxy" }) {
-		return "haproxy"
+	for _, proxy := range []string{"haproxy", "nginx"} {
+		if slices.ContainsFunc(all, func(s sample) bool { return s.Proxy == proxy }) {
+			return proxy
+		}
 	}
-	return "nginx"
+	return "skein" // No installed peer has the service.
 }
 
 // judge makes a row's result of its rounds.
@@ -88,6 +90,12 @@ func judge(name string, conns int, g goal, all []sample) result {
 		r.Proxies[proxy] = s
 	}
 	h, s := r.Proxies[of], r.Proxies["skein"]
+	if of == "skein" {
+		r.Missed = []string{fmt.Sprintf("a peer that has it (skein needs %.1f us)", s.Us.Median)}
+		s.CPURatio, s.RateRatio, s.P99Ratio = spread{}, spread{}, spread{}
+		r.Proxies["skein"] = s
+		return r
+	}
 	miss := func(missed bool, what string) {
 		if missed {
 			r.Missed = append(r.Missed, what)

@@ -90,6 +90,9 @@ func rows() []row {
 		{name: "TLS handshakes, resumed", conns: 64, to: tlsECDSA, tls: true, close: true, resume: true, requests: []string{get("/b128", "Connection: close")}, want: 128, goal: goal{.70, 1.3, 1}},
 		{name: "TLS handshakes, RSA", conns: 64, to: tlsRSA, tls: true, close: true, requests: []string{get("/b128", "Connection: close")}, want: 128},
 		{name: "HTTP/2 over TLS, 32 streams", conns: 8, to: tlsECDSA, streams: 32, requests: []string{get("/b128")}, want: 128, goal: goal{.85, 1, 1}},
+		{name: "HTTP/3, 8 streams", conns: 8, to: quic, streams: 8, requests: []string{get("/b128")}, want: 128, goal: goal{CPU: 1.1}},
+		{name: "HTTP/3 64 KB, 4 streams", conns: 4, to: quic, streams: 4, requests: []string{get("/b65536")}, want: kb64, goal: goal{CPU: 1.1}},
+		{name: "HTTP/3 1 MB, 4 streams", conns: 4, to: quic, streams: 4, requests: []string{get("/b1048576")}, want: mb, goal: goal{CPU: 1.1}},
 		{name: "gRPC calls, 32 streams", conns: 8, to: grpc, streams: 32, grpc: true, upload: grpcBytes, want: grpcBytes + 5, goal: goal{.85, 1, 1},
 			requests: []string{"POST /echo.Echo/b128 HTTP/1.1\r\nHost: www.example.com\r\nContent-Type: application/grpc\r\nTE: trailers\r\n\r\n"}},
 		{name: "from the cache, 1 KB", conns: 64, to: kept, requests: []string{get("/b1024")}, want: 1024, goal: goal{.85, 1, 1}},
@@ -107,7 +110,7 @@ func (r row) title() string { return fmt.Sprintf("%s, %d", r.name, r.conns) }
 
 // job asks one proxy. cookie is what it has set before.
 func (r row) job(p *peer, cookie string) load.Job {
-	j := load.Job{Addr: p.addr(r.to), Upload: r.upload, Want: r.want, Conns: r.conns, Coded: r.coded, Close: r.close, TLS: r.tls, Resume: r.resume, Streams: r.streams, GRPC: r.grpc}
+	j := load.Job{Addr: p.addr(r.to), Upload: r.upload, Want: r.want, Conns: r.conns, Coded: r.coded, Close: r.close, TLS: r.tls, Resume: r.resume, Streams: r.streams, GRPC: r.grpc, HTTP3: r.to == quic}
 	if cookie != "" {
 		cookie = "; " + cookie
 	}

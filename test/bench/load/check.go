@@ -19,6 +19,9 @@ import (
 // Check sends every request of a job once, as any client would, and compares all of the answer. It returns the cookies that were set,
 // as a client sends them back.
 func Check(j Job) (cookie string, err error) {
+	if j.HTTP3 {
+		return "", checkHTTP3(j)
+	}
 	if j.Streams > 0 {
 		return "", checkStreams(j)
 	}

@@ -28,6 +28,7 @@ type Job struct {
 	Resume bool `json:"resume,omitempty"` // of each session but the first
 
 	Streams int  `json:"streams,omitempty"` // on each connection, at once: HTTP/2 over TLS; 0: HTTP/1.1
+	HTTP3   bool `json:"http3,omitempty"`   // The streams are those of HTTP/3.
 	GRPC    bool `json:"grpc,omitempty"`    // what is uploaded, and wanted, is one message
 
 	Warm time.Duration `json:"warm"` // not counted
@@ -61,6 +62,9 @@ const (
 func Run(j Job) (Result, error) {
 	if len(j.Requests) == 0 || j.Conns < 1 {
 		return Result{}, fmt.Errorf("a job needs a request and a connection")
+	}
+	if j.HTTP3 {
+		return runHTTP3(j)
 	}
 	if j.TLS && j.Close {
 		return shake(j)

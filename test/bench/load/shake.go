@@ -18,7 +18,14 @@ func shake(j Job) (Result, error) {
 	if j.Resume {
 		cache = tls.NewLRUClientSessionCache(8)
 	}
-	s := &shaker{Job: j, config: tlsConfig(cache), until: 1 << 62, since: 1 << 62}
+	s := &shaker{Job: j, config: tlsConfig(cache)}
+	return s.run(s.ask)
+}
+
+// run has a goroutine for each connection call ask, which reports whether a session was resumed.
+func (s *shaker) run(ask func() (bool, error)) (Result, error) {
+	j := s.Job
+	s.until, s.since = 1<<62, 1<<62
 	var work sync.WaitGroup
 	var stop atomic.Bool
 	due := make(chan int64, 1<<16) // with a rate: what is due, never full within the length of a job
@@ -28,10 +35,10 @@ func shake(j Job) (Result, error) {
 	for range j.Conns {
 		work.Go(func() {
 			for at := range due {
-				s.once(at)
+				s.once(at, ask)
 			}
 			for j.Rate == 0 && !stop.Load() {
-				s.once(nanos())
+				s.once(nanos(), ask)
 			}
 		})
 	}
@@ -116,8 +123,8 @@ func (s *shaker) close(at int64) {
 	s.until = at
 }
 
-func (s *shaker) once(due int64) {
-	resumed, err := s.ask()
+func (s *shaker) once(due int64, ask func() (bool, error)) {
+	resumed, err := ask()
 	now := nanos()
 	if err != nil {
 		s.last.Store(&err)

@@ -122,3 +122,11 @@ frontend "static" {
 backend "static" {
   files { root = "%dir%/content" }
 }
+
+frontend "http3" {
+  bind         = ["127.0.0.1"]
+  https        = 8211
+  http3        = true
+  certificates = ["ecdsa"]
+  backend      = "web"
+}
