@@ -89,7 +89,7 @@ func (f *Frontend) judge(s *Scratch, traits reading.Traits) *Action {
 	refusal := f.judgePaths(s, traits)
 	if s.diverge && (traits == reading.Spelling || traits&reading.Parent != 0 && refusal == nil) {
 		// The server gets the path that was judged, which has the same meaning and fewer readings.
-		q.Path, s.path = path, path
+		q.Path, s.path, s.rawPath = path, path, path
 		if traits == reading.Spelling {
 			s.require(f.action(own))
 		}
