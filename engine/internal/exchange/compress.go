@@ -2,6 +2,7 @@ package exchange
 
 import (
 	"bytes"
+	"slices"
 	"time"
 
 	"github.com/skeinlb/skein/engine/internal/coding"
@@ -15,6 +16,9 @@ const (
 	piece      = 16 << 10 // at once
 	lapful     = 64 << 10 // in one iteration; who comes later goes first in the next
 	flushAfter = 4 * time.Millisecond
+
+	// With so many bodies waiting for their turn, new ones get the coding that needs the least CPU.
+	backlog = 2
 )
 
 // compressor stands before a client that gets its response compressed: it is all that the side that answers sees of the client. What it has taken goes
@@ -66,6 +70,9 @@ func (x *Exchange) compresses(p *message.Response) bool {
 	if !x.g.encoders.Admit() {
 		return false
 	}
+	if x.takesGzip && len(x.g.first)+len(x.g.next) >= backlog {
+		x.encoding = coding.Gzip
+	}
 	c.x, c.coding = x, x.encoding // stop needs x, also if the client does not take the head
 	c.eager = coding.Within(coding.Kind(kind), "text/event-stream")
 	p.Body, p.Length = message.Unknown, -1
@@ -86,7 +93,9 @@ func addVary(p *message.Response) {
 // chooseEncoding notes in which of its route's codings the client would like the response.
 func (x *Exchange) chooseEncoding(q *message.Request) {
 	if z := x.action.Compression; z != nil {
-		x.encoding = coding.Choose(q.Header("accept-encoding"), z.Codings)
+		accept := q.Header("accept-encoding")
+		x.encoding = coding.Choose(accept, z.Codings)
+		x.takesGzip = slices.Contains(z.Codings, coding.Gzip) && coding.Takes(accept, coding.Gzip)
 	}
 }
 

@@ -91,6 +91,7 @@ type use struct {
 	counted    int           // of req in Group.gathered
 	whole      bool          // it has been read to its end
 	encoding   coding.Coding // in which the client would like the response, of those that its route has
+	takesGzip  bool          // The client and the route also have gzip.
 	expects    bool          // the client sends no body before it has been told 100 (Continue)
 	req        []byte        // head and body as far as sent, for as long as they may have to be sent (again); on loan
 

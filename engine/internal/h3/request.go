@@ -5,7 +5,6 @@ import (
 	"errors"
 	"io"
 	"os"
-	"sync"
 	"time"
 
 	"github.com/quic-go/quic-go"
@@ -24,7 +23,6 @@ type request struct {
 	// The connection's mutex guards the following.
 	link     *link         // that carries it; nil: none yet
 	unwatch  func() bool   // stops the watch for a client that gives the request up
-	lent     *buffer       // what out began with
 	out      []byte        // frames for the client that have not been written
 	body     int           // bytes of the response's body in out
 	quick    int           // bytes that were written without waiting
@@ -214,14 +212,16 @@ func (r *request) drain() {
 	c := r.c
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	var spare []byte
 	for len(r.out) > 0 && !r.answered {
 		p, body := r.out, r.body
-		r.out, r.body = spare, 0
+		r.out, r.body = nil, 0
 		c.mu.Unlock()
 		err := r.write(p)
+		if err == nil { // After an error, quic-go may still refer to p.
+			recycle(p)
+		}
 		c.mu.Lock()
-		if spare = p[:0]; err != nil {
+		if err != nil {
 			r.abandon()
 			break
 		}
@@ -318,10 +318,8 @@ func (r *request) settle() {
 		return
 	}
 	delete(c.requests, id)
-	if r.lent != nil && !r.writing {
-		buffers.Put(r.lent)
-		r.lent, r.out = nil, nil
-	}
+	recycle(r.out)
+	r.out = nil
 	c.nuisance = max(0, c.nuisance-1)
 	if l := r.link; l != nil {
 		l.http.Release(&r.Stream)
@@ -342,18 +340,10 @@ func (r *request) givenUp() {
 	r.link.flush()
 }
 
-// buffer has room for most responses.
-type buffer [2 << 10]byte
-
-var buffers = sync.Pool{New: func() any { return new(buffer) }}
-
-// add begins a frame for the client.
+// add begins a frame for the client, and makes room for its payload.
 func (r *request) add(kind byte, length int) {
-	if r.out == nil && r.lent == nil {
-		r.lent = buffers.Get().(*buffer)
-		r.out = r.lent[:0]
-	}
-	r.out = quicvarint.Append(append(r.out, kind), uint64(length))
+	const maxFrameHead = 9
+	r.out = quicvarint.Append(append(reserve(r.out, maxFrameHead+length), kind), uint64(length))
 }
 
 // code is an error as QUIC has it for streams.
