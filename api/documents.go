@@ -144,8 +144,10 @@ const (
 type ServerStatus struct {
 	Backend        string      `json:"backend"`
 	Name           string      `json:"name"`
-	Address        string      `json:"address"`      // as the configuration has it: a name, perhaps
-	Of             string      `json:"of,omitempty"` // the `servers` of the configuration that it is one of
+	Address        string      `json:"address"`            // as the configuration has it: a name, perhaps
+	Of             string      `json:"of,omitempty"`       // the `servers` of the configuration that it is one of
+	Source         string      `json:"source,omitempty"`   // that lists it; "": the configuration or DNS
+	Draining       string      `json:"draining,omitempty"` // why its source gives it no new clients
 	State          ServerState `json:"state"`
 	Weight         int         `json:"weight"`      // in force
 	FileWeight     int         `json:"file_weight"` // what the configuration says

@@ -157,7 +157,9 @@ func (s *Status) judgeBackends() {
 			case ServerDown:
 				known++
 			case ServerDrain, ServerDisabled:
-				known, admin = known+1, cmp.Or(admin, srv.Name)
+				if known++; srv.Draining == "" {
+					admin = cmp.Or(admin, srv.Name)
+				}
 			}
 		}
 		if alive > 0 || known < len(b.Servers) {

@@ -35,6 +35,7 @@ type NodeReport struct {
 	Peers     []PeerReport      `json:"peers"`
 	BGP       *BGPReport        `json:"bgp,omitempty"` // nil: it announces nothing by BGP
 	Servers   []ServerReport    `json:"servers"`
+	Sources   []SourceReport    `json:"sources,omitempty"`
 	Backends  []BackendReport   `json:"backends"`
 	Frontends []FrontendReport  `json:"frontends"`
 	Blocked   []BlockedListener `json:"blocked,omitempty"`
@@ -217,6 +218,9 @@ type ServerReport struct {
 	Address string `json:"address,omitempty"` // of one whose name this node has looked up
 	Of      string `json:"of,omitempty"`      // the `servers` of the configuration that it is one of
 
+	Weight   *int   `json:"weight,omitempty"`   // that its source gives it; nil: it has no source
+	Draining string `json:"draining,omitempty"` // why its source gives it no new clients
+
 	EjectedUntil time.Time `json:"ejected_until,omitzero"` // by traffic
 	Ejections    uint64    `json:"ejections"`              // since this node started
 	RampPercent  int       `json:"ramp_percent,omitempty"` // of its weight, in a slow start; 0: there is none
@@ -321,4 +325,14 @@ func list[T any](l *[]T) {
 	if *l == nil {
 		*l = []T{}
 	}
+}
+
+// SourceReport is the source of a `servers` block, as one node sees it.
+type SourceReport struct {
+	Backend string    `json:"backend"`
+	Servers string    `json:"servers"` // the name of the block
+	Source  string    `json:"source"`
+	Members int       `json:"members"`
+	Error   string    `json:"error,omitempty"` // why it fails; then the members are the last that it has listed
+	Since   time.Time `json:"since,omitzero"`  // when it began to fail
 }

@@ -163,6 +163,9 @@ func membersOf(b *config.Backend, pooled map[state.ServerKey][]*ServerReport) []
 			one := *s
 			one.Name, one.Named = r.Server, config.Named{Of: r.Of}
 			one.Address, _ = netip.ParseAddrPort(r.Address)
+			if r.Weight != nil {
+				one.Weight, one.Draining = *r.Weight, r.Draining
+			}
 			all = append(all, &one)
 		}
 	}
@@ -175,6 +178,9 @@ func serverOf(f Facts, b *config.Backend, srv *config.Server, reports []nodeServ
 		Backend: b.Name, Name: srv.Name, Address: srv.Where(), Of: srv.Of,
 		Weight: srv.Weight, FileWeight: srv.Weight, Backup: srv.Backup, MaxConnections: srv.MaxConnections,
 		Admin: string(admin.State), AdminBy: admin.By, AdminAt: admin.At, Seen: []Seen{},
+	}
+	if srv.Source != nil {
+		ss.Source = srv.Source.String()
 	}
 	if admin.Weight >= 0 {
 		ss.Weight, ss.WeightSet = admin.Weight, true
@@ -205,6 +211,8 @@ func serverOf(f Facts, b *config.Backend, srv *config.Server, reports []nodeServ
 		ss.State = ServerDrain
 	case admin.State == state.Disabled:
 		ss.State = ServerDisabled
+	case srv.Draining != "" && ss.Weight == 0:
+		ss.State, ss.Draining = ServerDrain, srv.Draining
 	case len(ss.Seen) == 0:
 		ss.State = ServerUnknown
 	case up == 0:

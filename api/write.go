@@ -328,7 +328,7 @@ func knownServer(conf *config.Config, backend, server string) error {
 		return nil
 	}
 	if pool := b.Server(server); pool != nil {
-		return errorf(CodeBadRequest, "`skein server list "+backend+"` shows them", "%s means all servers behind %s: give the name of one of them", server, pool.Written())
+		return errorf(CodeBadRequest, "`skein server list "+backend+"` shows them", "%s means all servers behind %s: give the name of one of them", server, pool.Where())
 	}
 	hint := suggest(server, names, "`skein server list "+backend+"` shows all")
 	return errorf(CodeNotFound, hint, "there is no server %q in backend %q", server, backend)

@@ -129,6 +129,10 @@ type Server struct {
 	Pos            Pos
 	Named
 
+	// Source lists the members of a `servers` block that has no DNS name. The members have it too.
+	Source   *Source
+	Draining string // of such a member: why its Source gives it no new clients
+
 	CheckAddress netip.Addr // that its health check goes to; invalid: its own
 
 	Socket string // of one that is reached by a unix socket: its path, or "@name" of one without a file; it has no address

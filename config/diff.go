@@ -176,13 +176,16 @@ func objects(c *Config) []object {
 		}
 		for _, s := range b.Servers {
 			name := fmt.Sprintf("backend %s server %s", quote(b.Name), quote(s.Name))
-			checked := ""
+			checked, size := "", nonzero(s.Size)
+			if s.Source != nil {
+				size = ""
+			}
 			if s.CheckAddress.IsValid() {
 				checked = s.CheckAddress.String()
 			}
 			all = append(all, object{name, s.Where(), []attribute{
-				{"address", s.Where()}, {"size", nonzero(s.Size)}, {"weight", strconv.Itoa(s.Weight)}, {"backup", yes(s.Backup)},
-				{"max_connections", nonzero(s.MaxConnections)}, {"check_address", checked},
+				{"address", s.Where()}, {"size", size}, {"weight", strconv.Itoa(s.Weight)}, {"backup", yes(s.Backup)},
+				{"max_connections", nonzero(s.MaxConnections)}, {"check_address", checked}, {"source", describeSource(s.Source)},
 			}})
 		}
 	}

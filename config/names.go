@@ -36,7 +36,7 @@ func (n Named) Written() string {
 	return n.Host + ":" + strconv.Itoa(int(n.Port))
 }
 
-// Where is where s is, as it was written: its address, its name, or a directory.
+// Where is where s is, as it was written: its address, its name, its source, or a directory.
 func (s *Server) Where() string {
 	if s.Root != "" {
 		return s.Root
@@ -44,7 +44,10 @@ func (s *Server) Where() string {
 	if s.Socket != "" {
 		return "unix:" + s.Socket
 	}
-	if s.Host == "" {
+	if s.Source != nil && s.Lost() {
+		return s.Source.String()
+	}
+	if s.Host == "" || s.Source != nil {
 		return s.Address.String()
 	}
 	return s.Written()
@@ -60,8 +63,8 @@ func MemberName(pool string, a netip.AddrPort, port bool) string {
 	return name
 }
 
-// Lost says that s is named, and that no address of it is known.
-func (s *Server) Lost() bool { return s.Host != "" && !s.Address.IsValid() }
+// Lost says that s has a name or a source, and that no address of it is known.
+func (s *Server) Lost() bool { return (s.Host != "" || s.Source != nil) && !s.Address.IsValid() }
 
 // Server returns the server of that name, or nil.
 func (b *Backend) Server(name string) *Server {

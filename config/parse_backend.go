@@ -104,7 +104,8 @@ func (p *parser) server(parent *body, c *hclsyntax.Block, names map[string]hcl.R
 	s.Name, s.Pos = p.name(c, "s1"), p.pos(c.DefRange())
 	var ports span
 	b := p.read(c, fmt.Sprintf("%s %q of %s", c.Type, s.Name, parent.what))
-	if e := b.attr("address"); e != nil {
+	discovered := c.Type == "servers" && sourceParser{p}.source(b, s)
+	if e := b.attr("address"); e != nil && !discovered {
 		if v, ok := p.str(e, `"address"`); ok {
 			at := text{v, e.Range()}
 			if a, span, ranges := portsOfAddress(v); ranges && c.Type == "servers" {
@@ -120,8 +121,13 @@ func (p *parser) server(parent *body, c *hclsyntax.Block, names map[string]hcl.R
 		if c.Type == "servers" && ports.from == 0 {
 			p.pool(b, s, e)
 		}
-	} else {
+	} else if !discovered {
 		p.errorf(b.header, `write address = "198.51.100.21:8080"`, "%s has no address", b.what)
+	}
+	if c.Type == "server" {
+		for _, word := range []string{"consul", "kubernetes"} {
+			b.misplaced(word, fmt.Sprintf("%q lists several servers", word), "write servers instead of server")
+		}
 	}
 	p.checkAddress(b, s)
 	p.likeAll(b, s)

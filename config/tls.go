@@ -72,6 +72,11 @@ func (c *Config) CertificateUses() []CertificateUse {
 		if b.TLS != nil && b.TLS.Certificate != "" {
 			uses = append(uses, CertificateUse{Backend: b.Name, Certificate: b.TLS.Certificate})
 		}
+		for _, s := range b.Servers {
+			if s.Source != nil && s.Source.Access.Certificate != "" {
+				uses = append(uses, CertificateUse{Backend: b.Name, Certificate: s.Source.Access.Certificate})
+			}
+		}
 	}
 	return uses
 }

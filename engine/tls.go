@@ -150,9 +150,9 @@ func (e *Engine) terminators(c *config.Config, certs map[string]*Certificate, ti
 		}
 		terms[f.Name] = t
 	}
-	for _, b := range c.Backends {
-		if b.TLS != nil && b.TLS.Certificate != "" && certs[b.TLS.Certificate] == nil {
-			errs = append(errs, fmt.Errorf("backend %q: there is no certificate %q", b.Name, b.TLS.Certificate))
+	for _, use := range slices.Compact(c.CertificateUses()) {
+		if use.Frontend == "" && certs[use.Certificate] == nil {
+			errs = append(errs, fmt.Errorf("backend %q: there is no certificate %q", use.Backend, use.Certificate))
 		}
 	}
 	return terms, errors.Join(errs...)

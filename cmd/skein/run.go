@@ -49,7 +49,7 @@ SIGTERM or Ctrl-C closes the listeners, waits until open requests have ended, an
 	}
 	cmd.Flags().DurationVar(&drain, "drain", 30*time.Second, "how long open requests may last after SIGTERM")
 	cmd.Flags().StringArrayVar(&certs, "certificate", nil, "a certificate, as NAME=FILE[,FILE...]: chain and key in PEM, DER or PKCS #12; may be given more than once")
-	cmd.Flags().StringVar(&dataDir, "data-dir", "", "a directory for ordered certificates, their keys and the account; no other process may use it")
+	cmd.Flags().StringVar(&dataDir, "data-dir", "", "a directory for ordered certificates with their keys and account, and for discovered servers; no other process may use it")
 	cmd.Flags().StringVar(&metrics, "metrics", "", "address and port of the metrics for Prometheus, as in 127.0.0.1:7942")
 	cmd.Flags().BoolVarP(&verbose, "verbose", "v", false, "log every change of state, debugging details too")
 	return cmd

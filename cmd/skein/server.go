@@ -94,11 +94,17 @@ func (c *cli) serverTable(servers []api.ServerStatus, wide bool) *table {
 	if wide {
 		head = append(head, "BACKUP")
 	}
+	discovered := slices.ContainsFunc(servers, func(s api.ServerStatus) bool { return s.Source != "" })
+	if discovered {
+		head = append(head, "FROM")
+	}
 	head = append(head, "WHY")
 	t := newTable(head...)
 	for _, s := range servers {
 		weight := strconv.Itoa(s.Weight)
-		if s.WeightSet {
+		if s.WeightSet && s.Source != "" {
+			weight += fmt.Sprintf(" (source: %d)", s.FileWeight)
+		} else if s.WeightSet {
 			weight += fmt.Sprintf(" (file: %d)", s.FileWeight)
 		}
 		cells := []any{serverName(s), serverCell(s.State), s.Address, weight, s.Active, s.Requests, s.Failures}
@@ -115,9 +121,20 @@ func (c *cli) serverTable(servers []api.ServerStatus, wide bool) *table {
 		if wide {
 			cells = append(cells, map[bool]string{true: "yes", false: "no"}[s.Backup])
 		}
+		if discovered {
+			cells = append(cells, clean(serverOrigin(&s)))
+		}
 		t.row(append(cells, c.serverWhy(&s))...)
 	}
 	return t
+}
+
+// serverOrigin says where a server is listed.
+func serverOrigin(s *api.ServerStatus) string {
+	if s.Source == "" && s.Of != "" {
+		return "DNS"
+	}
+	return cmp.Or(s.Source, "configuration")
 }
 
 // causes are the reasons of failures as the access log names them, the most frequent first: "connect_refused 12, server_closed 1".

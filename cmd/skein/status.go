@@ -418,6 +418,9 @@ func (c *cli) trafficWords(s *api.ServerStatus) string {
 }
 
 func adminWords(c *cli, s *api.ServerStatus) string {
+	if s.Draining != "" {
+		return ", " + s.Draining
+	}
 	words := ""
 	if s.AdminBy != "" {
 		words = " by " + s.AdminBy

@@ -25,6 +25,7 @@ const (
 	Listeners         = 4096
 	HashServers       = 65535
 	PoolServers       = 1000
+	DiscoveredServers = 50_000
 	SocketPathBytes   = 107
 	StickyEntries     = 10_000_000
 	CheckSendBytes    = 1024

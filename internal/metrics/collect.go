@@ -295,6 +295,10 @@ func (s *sink) local(r api.NodeReport) {
 			s.gauge("skein_server_check_seconds", v.LatencyMs/1e3, v.Backend, v.Server)
 		}
 	}
+	for _, from := range r.Sources {
+		s.flag("skein_discovery_up", from.Error == "", from.Backend, from.Servers)
+		s.gauge("skein_discovery_servers", float64(from.Members), from.Backend, from.Servers)
+	}
 	for _, t := range r.Tables {
 		s.gauge("skein_sticky_entries", float64(t.Entries), t.Backend)
 		s.gauge("skein_sticky_size", float64(t.Size), t.Backend)

@@ -130,6 +130,8 @@ func families() []family {
 
 	add(counter, "log_dropped_lines_total", "Lines of the agent's own log that were lost, because no program read them.")
 	add(gauge, "blocked_listeners", "Listeners of the configuration that cannot be opened on this node, for example because another program uses the port.")
+	add(gauge, "discovery_up", "0 while the source of that servers block fails. Its last servers stay.", "backend", "servers")
+	add(gauge, "discovery_servers", "Servers that the source of that block has listed last.", "backend", "servers")
 
 	add(gauge, "start_time_seconds", "When this node started, in seconds since 1970.")
 	add(gauge, "revision_committed", "The newest revision of the configuration that this node knows.")

@@ -39,6 +39,7 @@ func report() api.NodeReport {
 		Guard:    api.GuardReport{Running: true, Fit: true, LatenessMs: 0.25},
 		VIPs:     []api.HeldVIP{{Name: "public", LeaseLeftMs: 55}},
 		Peers:    []api.PeerReport{{Name: "lb2", Alive: true, RTTUs: 180, Reached: new(bool)}},
+		Sources:  []api.SourceReport{{Backend: "shop", Servers: "pods", Members: 2}},
 		BGP:      &api.BGPReport{Peers: []api.BGPPeerReport{{Name: "tor1", Established: true, BFD: "up", Error: "the router closed the connection"}}},
 		Servers:  []api.ServerReport{{Backend: "b", Server: "s1", Checked: true, Up: true, LatencyMs: 2}},
 		Tables:   []api.TableReport{{Backend: "b", Entries: 5, Size: 100, Hits: 9}},

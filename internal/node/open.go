@@ -90,7 +90,7 @@ func (n *Node) openEdges() (loops int, err error) {
 		n.plane = dataplane.NewIdle(o.Log)
 		return eo.Loops, nil
 	}
-	po := dataplane.Options{Node: n.conf.Name, Log: o.Log, Scripts: n.conf.Scripts, Addresses: n.addresses(), EngineOptions: eo}
+	po := dataplane.Options{Node: n.conf.Name, Log: o.Log, Scripts: n.conf.Scripts, DataDir: n.conf.DataDir, Addresses: n.addresses(), EngineOptions: eo}
 	if o.Engine != nil {
 		po.Engine = o.Engine(n.machine)
 	}

@@ -91,3 +91,11 @@ func (f *Follower) Why(s *config.Server) (why string, since time.Time) {
 	}
 	return "no address of " + s.Written() + ": " + why, since
 }
+
+// Unanswered reports whether DNS has said nothing about the name of s so far.
+func (f *Follower) Unanswered(s *config.Server) bool {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	n := f.names[nameOf(s)]
+	return n == nil || n.answers == 0 && n.denied == 0
+}

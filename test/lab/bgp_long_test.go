@@ -5,7 +5,6 @@ package lab
 import (
 	"context"
 	"fmt"
-	"net/netip"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -84,7 +83,7 @@ func TestBGPWithFRR(t *testing.T) {
 	r.until("the router drops the route", func() bool { return !slices.Contains(r.router.NextHops(bgpVIP), holder.Name) })
 	r.ready()
 
-	r.setPassword("wrong")
+	r.setSecret("tor", "wrong")
 	r.wait("a hint at the password", func(s *api.Status) bool {
 		return slices.ContainsFunc(s.Alarms, func(a api.Alarm) bool {
 			return a.Code == "bgp_session_down" && strings.Contains(a.What, "the same password")
@@ -110,7 +109,7 @@ func TestBGPOverSeveralHops(t *testing.T) {
 // shown returns the block of a page of the manual that begins with the comment "# name".
 func shown(t *testing.T, page, name string) string {
 	text, err := os.ReadFile(filepath.Join("../../docs", page))
-	block := regexp.MustCompile("(?s)```\\w+\n(# " + regexp.QuoteMeta(name) + "\n.*?)```").FindSubmatch(text)
+	block := regexp.MustCompile("(?s)```\\w*\n(# " + regexp.QuoteMeta(name) + "\n.*?)```").FindSubmatch(text)
 	if block == nil {
 		t.Fatalf("%s does not show %s: %v", page, name, err)
 	}
@@ -148,13 +147,11 @@ func TestCookbookTwoRacks(t *testing.T) {
 	inLab := strings.NewReplacer(`"192.0.2.1"`, `"198.18.1.1"`, `"198.51.100.1"`, `"198.18.3.1"`, "192.0.2.11", "198.18.1.2", "192.0.2.12", "198.18.1.3",
 		"198.51.100.13", "198.18.3.4", "203.0.113.10", bgpVIP.String(), "10.0.0.21", "198.18.0.5")
 	r := newRacksIn(t, "BIRD", []int{1, 1, 3}, func(b *lab.BGP) { b.Neighbours, b.More = nil, inLab.Replace(shown(t, "cookbook.md", "bird.conf")) })
-	r.setPassword("open-sesame")
+	r.setSecret("tor", "open-sesame")
 	r.apply(inLab.Replace(shown(t, "cookbook.md", "racks.hcl")))
 	r.whole()
 	r.wait("all to be well", func(s *api.Status) bool { return s.Verdict == api.OK && len(r.router.NextHops(bgpVIP)) == 1 })
-	r.start, r.load = time.Now(), &lab.Load{Target: netip.AddrPortFrom(bgpVIP, 80)}
-	r.background("the client", func(ctx context.Context) error { return r.load.Run(ctx, r.client) })
-	r.begins()
+	r.loadAt(bgpVIP)
 	r.skein("vip", "move", "--no-wait", "public", "lb3")
 	r.until("the route moves", func() bool { return slices.Equal(r.router.NextHops(bgpVIP), []string{"lb3"}) })
 	if o := r.settled(r.start); o.Failed > 0 {

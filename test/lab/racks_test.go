@@ -124,11 +124,11 @@ backend "db" {
 `, bgpVIP, bgpVIP6, vipLines, tcpPort, r.servers[0].addr, r.db)
 }
 
-func (r *racks) setPassword(password string) {
+func (r *racks) setSecret(name, value string) {
 	r.t.Helper()
 	n := r.fleet.Nodes()[0]
-	cmd := lab.Command(*binary, "secret", "set", "tor", "--socket", n.Socket())
-	cmd.Stdin = strings.NewReader(password)
+	cmd := lab.Command(*binary, "secret", "set", name, "--socket", n.Socket())
+	cmd.Stdin = strings.NewReader(value)
 	p, err := n.Host.Start(cmd)
 	r.must(err)
 	r.must(p.Err())
@@ -145,12 +145,10 @@ func (r *racks) apply(text string) {
 func (r *racks) serve(text string) {
 	r.t.Helper()
 	r.wait("a cluster that takes secrets", func(s *api.Status) bool { return s.AsOf.Quorum })
-	r.setPassword(r.bgp.Password)
+	r.setSecret("tor", r.bgp.Password)
 	r.apply(text)
 	r.ready()
-	r.start, r.load = time.Now(), &lab.Load{Target: netip.AddrPortFrom(bgpVIP, 80)}
-	r.background("the client", func(ctx context.Context) error { return r.load.Run(ctx, r.client) })
-	r.begins()
+	r.loadAt(bgpVIP)
 }
 
 // ready waits until all nodes could take the address, and the router has routes to it.

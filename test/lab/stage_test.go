@@ -474,7 +474,7 @@ func (s *stage) ended(n *fleet.Node) {
 func find(t *testing.T, names ...string) map[string]string {
 	t.Helper()
 	dirs, _ := filepath.Glob("/usr/lib/postgresql/*/bin")
-	dirs = append(dirs, "/usr/sbin")
+	dirs = append(dirs, "/usr/sbin", "/opt/skein-peers/bin")
 	paths, missing := map[string]string{}, []string(nil)
 	for _, n := range names {
 		path, err := exec.LookPath(n)

@@ -9,12 +9,14 @@ import (
 	"context"
 	"log/slog"
 	"net/netip"
+	"path/filepath"
 	"sync"
 
 	"github.com/skeinlb/skein/api"
 	"github.com/skeinlb/skein/config"
 	"github.com/skeinlb/skein/engine"
 	"github.com/skeinlb/skein/healthcheck"
+	"github.com/skeinlb/skein/internal/discovery"
 	"github.com/skeinlb/skein/internal/host"
 	"github.com/skeinlb/skein/internal/resolve"
 	"github.com/skeinlb/skein/internal/watch"
@@ -45,6 +47,7 @@ type Options struct {
 	Log       *slog.Logger
 	Scripts   []*config.Script    // for checks of the kind "script"
 	Addresses func() []netip.Addr // of the host; nil in a simulation
+	DataDir   string              // keeps the last servers of sources over a restart; "": nothing does
 
 	// Engine replaces the real engine. If it is nil, New makes one with EngineOptions.
 	Engine        Engine
@@ -65,6 +68,7 @@ type Plane struct {
 	kernel  Kernel // It is nil until SetKernel.
 	checker *healthcheck.Checker
 	names   *resolve.Follower
+	sources *discovery.Follower
 
 	running    watch.Value[api.Running]
 	served     watch.Value[*config.Config]
@@ -79,7 +83,7 @@ type Plane struct {
 	// mu guards the following, and is held for a whole pass of the reconciler.
 	mu          sync.Mutex
 	applied     Desired // what the engine has accepted
-	nameChanges uint64  // the count of names.Changes when the names were last resolved
+	nameChanges uint64  // serverChanges when the servers were last filled in
 }
 
 // New returns a Plane that serves nothing yet.
@@ -107,10 +111,15 @@ func NewIdle(log *slog.Logger) *Plane {
 }
 
 func newPlane(o Options) *Plane {
+	stored := ""
+	if o.DataDir != "" {
+		stored = filepath.Join(o.DataDir, "discovery")
+	}
 	p := &Plane{
 		opts: o, log: o.Log, engine: o.Engine,
 		checker: healthcheck.New(o.Log.With("part", "check")),
 		names:   resolve.New(o.Log.With("part", "names")),
+		sources: discovery.New(o.Log.With("part", "discovery"), stored),
 	}
 	p.checker.SetScriptRunner(host.NewScripts(o.Scripts).Run)
 	return p
@@ -122,7 +131,7 @@ type idleEngine struct{ Engine }
 func (idleEngine) Check(*config.Config) error  { return nil }
 func (idleEngine) Drain(context.Context) error { return nil }
 
-// Run checks the servers and follows their DNS names until ctx ends. The caller runs the engine
+// Run checks the servers and follows their DNS names and sources until ctx ends. The caller runs the engine
 // itself, because that outlives the checks when a node drains or is upgraded.
 func (p *Plane) Run(ctx context.Context) error {
 	ctx, cancel := context.WithCancel(ctx)
@@ -130,6 +139,7 @@ func (p *Plane) Run(ctx context.Context) error {
 	defer wg.Wait()
 	defer cancel()
 	wg.Go(func() { _ = p.names.Run(ctx) }) // It ends only with ctx.
+	wg.Go(func() { p.sources.Run(ctx) })
 	wg.Go(func() { p.followNames(ctx) })
 	wg.Go(func() { p.rates.run(ctx, p.Stats) })
 	wg.Go(func() { p.checker.Verdicts().Each(ctx, func(Verdicts) { p.applyHealth() }) })

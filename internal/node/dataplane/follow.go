@@ -56,9 +56,10 @@ func (f follower) applyRevision(v *state.View) error {
 	if err != nil {
 		return err
 	}
-	// DNS may take seconds to answer for new names. A drain or a denied client must not wait.
+	// DNS and new sources may take seconds to answer. A drain or a denied client must not wait.
 	resolving, resolved := context.WithCancel(context.Background())
-	go func() { defer resolved(); f.names.Set(context.Background(), c) }()
+	certs := f.unsealer.Desired(v).Certificates
+	go func() { defer resolved(); f.findServers(c, certs) }()
 	f.views.Each(resolving, f.applySettings)
 
 	d := f.desired(f.views.Get())

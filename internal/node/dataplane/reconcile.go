@@ -1,15 +1,18 @@
 package dataplane
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/skeinlb/skein/config"
 	"github.com/skeinlb/skein/engine"
 	"github.com/skeinlb/skein/engine/plan"
 	"github.com/skeinlb/skein/healthcheck"
+	"github.com/skeinlb/skein/internal/discovery"
 	"github.com/skeinlb/skein/internal/watch"
 	"github.com/skeinlb/skein/state"
 )
@@ -29,7 +32,7 @@ type Desired struct {
 	ChallengeIndex uint64             // the log index of the newest challenge
 
 	// Config has its secrets filled in. The Plane adds the addresses of servers that have DNS
-	// names. If Config is nil, the configuration in force stays.
+	// names or a source. If Config is nil, the configuration in force stays.
 	Config *config.Config
 
 	// Operators set these at run time. A nil Admin sets nothing.
@@ -42,9 +45,29 @@ type Desired struct {
 // stays in force; the other parts of d are applied all the same, unless the Plane is strict.
 func (p *Plane) Apply(d Desired) error {
 	if d.Config != nil {
-		p.names.Set(context.Background(), d.Config) // It waits a bounded time for new names.
+		p.findServers(d.Config, d.Certificates)
 	}
 	return p.lockAndReconcile(d)
+}
+
+// findServers begins to follow the DNS names and sources of c, and waits a bounded time for new ones.
+func (p *Plane) findServers(c *config.Config, certs []*engine.Certificate) {
+	p.sources.SetCertificates(chainsOf(certs))
+	var wg sync.WaitGroup
+	wg.Go(func() { p.sources.Set(c) })
+	p.names.Set(context.Background(), c)
+	wg.Wait()
+}
+
+// serverChanges is a number that grows when DNS or a source has other servers.
+func (p *Plane) serverChanges() uint64 { return p.names.Changes().Get() + p.sources.Changes().Get() }
+
+func chainsOf(certs []*engine.Certificate) map[string][]tls.Certificate {
+	chains := make(map[string][]tls.Certificate, len(certs))
+	for _, c := range certs {
+		chains[c.Name] = c.Chains
+	}
+	return chains
 }
 
 func (p *Plane) lockAndReconcile(d Desired) error {
@@ -98,11 +121,9 @@ func (p *Plane) applyCertificates(certs []*engine.Certificate) error {
 		p.log.Error("the engine refused the certificates", "why", err)
 		return err
 	}
-	chains := make(map[string][]tls.Certificate, len(certs))
-	for _, c := range certs {
-		chains[c.Name] = c.Chains
-	}
+	chains := chainsOf(certs)
 	p.checker.SetCertificates(chains)
+	p.sources.SetCertificates(chains)
 	p.applied.Certificates = certs
 	return nil
 }
@@ -136,13 +157,14 @@ func (p *Plane) applyConfig(c *config.Config) error {
 			return err
 		}
 	}
-	changes := p.names.Changes().Get()
-	resolved := p.names.Fill(c)
+	changes := p.serverChanges()
+	resolved := p.sources.Fill(p.names.Fill(c))
 	if err := p.engine.Apply(resolved); err != nil {
 		return err
 	}
 	p.applied.Config, p.nameChanges = c, changes
 	p.served.Set(resolved)
+	p.sources.InForce(c)
 	return nil
 }
 
@@ -178,19 +200,26 @@ func admins(c *config.Config, of func(backend, server string) state.Admin) []eng
 	return all
 }
 
-// followNames applies the configuration in force again whenever its DNS names have new addresses.
+// followNames applies the configuration in force again whenever DNS or a source has other
+// servers. The more servers there are, the longer it waits between two changes.
 func (p *Plane) followNames(ctx context.Context) {
 	for {
 		_, changed := p.names.Changes().Watch()
+		_, discovered := p.sources.Changes().Watch()
 		var retry <-chan time.Time
 		if err := p.applyNames(); err != nil {
 			p.log.Error("the engine refused new addresses of servers", "why", err)
 			retry = time.After(retryEvery)
 		}
-		if !watch.Next(ctx, retry, changed) {
+		servers := 0
+		for _, b := range cmp.Or(p.served.Get(), &config.Config{}).Backends {
+			servers += len(b.Servers)
+		}
+		earliest := time.Now().Add(discovery.Pause(servers))
+		if !watch.Next(ctx, retry, changed, discovered) {
 			return
 		}
-		if !watch.Next(ctx, time.After(gatherNames)) {
+		if !watch.Next(ctx, time.After(max(gatherNames, time.Until(earliest)))) {
 			return
 		}
 	}
@@ -199,7 +228,7 @@ func (p *Plane) followNames(ctx context.Context) {
 func (p *Plane) applyNames() error {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if p.applied.Config == nil || p.nameChanges == p.names.Changes().Get() {
+	if p.applied.Config == nil || p.nameChanges == p.serverChanges() {
 		return nil
 	}
 	return p.reconcile(p.applied)

@@ -21,6 +21,7 @@ type Status struct {
 	Frontends    []api.FrontendReport
 	Backends     []api.BackendReport
 	Servers      []api.ServerReport
+	Sources      []api.SourceReport
 	Blocked      []api.BlockedListener
 	Absent       []api.AbsentListener
 	ShortVIPs    []string
@@ -66,6 +67,7 @@ func (p *Plane) problems(c *config.Config) Status {
 	if p.idle {
 		return s
 	}
+	p.addSources(&s)
 	s.Blocked, s.Absent = reportBlocked(p.blocked.Get()), absent(c, p.opts.Addresses)
 	s.ShortVIPs = ShortVIPs(cmp.Or(p.served.Get(), c), p.checker.Verdicts().Get())
 	if err := p.engine.Problems().Pages; err != nil {
@@ -101,7 +103,7 @@ func (p *Plane) addTraffic(r *Status, c *config.Config) {
 	if c := p.served.Get(); c != nil {
 		for _, b := range c.Backends {
 			for _, s := range b.Servers {
-				if s.Host != "" {
+				if s.Host != "" || s.Source != nil {
 					named[healthcheck.Key{Backend: b.Name, Server: s.Name}] = s
 				}
 			}
@@ -135,6 +137,9 @@ func (p *Plane) addTraffic(r *Status, c *config.Config) {
 			}
 			if at := named[healthcheck.Key{Backend: b.Name, Server: s.Name}]; at != nil {
 				sr.Address, sr.Of = at.Address.String(), at.Of
+				if at.Source != nil {
+					sr.Weight, sr.Draining = &at.Weight, at.Draining
+				}
 			}
 			if s.Ramp < 100 {
 				sr.RampPercent = s.Ramp
@@ -172,12 +177,16 @@ func TableReports(tables *sticky.Tables) []api.TableReport {
 	return ts
 }
 
-// unresolved reports the servers whose DNS names have no address.
+// unresolved reports the servers whose DNS names or sources give no address.
 func (p *Plane) unresolved() (all []api.ServerReport) {
 	for _, b := range cmp.Or(p.served.Get(), &config.Config{}).Backends {
 		for _, s := range b.Servers {
 			if s.Lost() {
-				why, since := p.names.Why(s)
+				explain := p.names.Why
+				if s.Source != nil {
+					explain = p.sources.Why
+				}
+				why, since := explain(s)
 				all = append(all, api.ServerReport{Backend: b.Name, Server: s.Name, Checked: b.Check != nil, Why: why, Since: since})
 			}
 		}

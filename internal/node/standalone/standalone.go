@@ -36,7 +36,7 @@ const stickyBatch = 500
 // Options are the optional inputs of a Server.
 type Options struct {
 	Certificates []CertificateFiles
-	DataDir      string            // for ordered certificates; without it, none are ordered
+	DataDir      string            // for ordered certificates and discovered servers; without it, none are kept
 	Version      string            // of skein
 	Authorities  http.RoundTripper // to certificate authorities; nil means the host's network
 }
@@ -81,7 +81,7 @@ func New(file string, o Options, log *slog.Logger) (*Server, config.Diagnostics,
 	}
 	// Without StartWhole the same file could be run twice, and one process would serve nothing.
 	eo := engine.Options{Version: o.Version, Sticky: s.tables, StartWhole: true}
-	s.plane, err = dataplane.New(dataplane.Options{Node: host, Log: log, Strict: true, EngineOptions: eo})
+	s.plane, err = dataplane.New(dataplane.Options{Node: host, Log: log, DataDir: o.DataDir, Strict: true, EngineOptions: eo})
 	var diags config.Diagnostics
 	if err == nil {
 		s.kernel = forwarding.New(forwarding.Options{Log: log.With("part", "forwarding"), Dir: runtimeDir(file, o), Plans: s.plane.Plans()})
@@ -235,7 +235,7 @@ func (s *Server) ServeMetrics(ctx context.Context, l net.Listener, version strin
 // Status returns the parts of a node's report that need no cluster.
 func (s *Server) Status() api.NodeReport {
 	p := s.plane.Status(s.inForce.Load().Config)
-	return api.NodeReport{StartedAt: s.started, Tables: dataplane.TableReports(s.tables), Blocked: p.Blocked, Servers: p.Servers}
+	return api.NodeReport{StartedAt: s.started, Tables: dataplane.TableReports(s.tables), Blocked: p.Blocked, Servers: p.Servers, Sources: p.Sources}
 }
 
 // ReopenLog opens the file of the access log again, after it was moved away.

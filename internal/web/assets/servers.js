@@ -21,6 +21,7 @@ let now;
 // why groups the nodes that find a server down by what they say.
 function why(s) {
   if (s.admin !== "enabled") return [s.admin_by && "by " + s.admin_by, ago(s.admin_at, now)].filter(Boolean).join(", ");
+  if (s.draining) return s.draining;
   const said = new Map();
   for (const n of s.seen) {
     if (!n.up) said.set(n.why || "no reason given", [...(said.get(n.why || "no reason given") ?? []), n.node]);
@@ -64,7 +65,7 @@ function server() {
     update(s) {
       is = s;
       text(name, s.name);
-      text(address, s.address);
+      text(address, s.source && s.source !== s.address ? `${s.address} from ${s.source}` : s.address);
       state.update(tones[s.state] ?? "none", words[s.state] ?? s.state);
       set(row, "data-tone", tones[s.state]);
       const said = why(s);
@@ -118,7 +119,7 @@ function draw() {
   const find = $("find").value.trim().toLowerCase();
   const trouble = $("trouble").checked;
   searching = Boolean(find) || trouble;
-  const fits = (b, s) => (!trouble || troubled(s)) && (!find || [b.name, s.name, s.address].some((t) => t.toLowerCase().includes(find)));
+  const fits = (b, s) => (!trouble || troubled(s)) && (!find || [b.name, s.name, s.address, s.source ?? ""].some((t) => t.toLowerCase().includes(find)));
   const all = latest.map((b) => ({ ...b, shown: searching ? b.servers.filter((s) => fits(b, s)) : b.servers })).filter((b) => !searching || b.shown.length);
   keep($("backends"), all, (b) => b.name, backend);
   $("no-servers").hidden = all.length > 0;

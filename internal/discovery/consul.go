@@ -1,0 +1,172 @@
+package discovery
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"hash/maphash"
+	"net/url"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/skeinlb/skein/internal/watch"
+)
+
+const (
+	// consulWait is how long a query waits for a change. Consul adds up to a sixteenth.
+	consulWait = time.Minute
+	// consulPause is the least time between two queries.
+	consulPause = 100 * time.Millisecond
+)
+
+// consul lists the instances of a service by blocking queries to /v1/health/service. It does not
+// ask for passing instances only, because that would hide those in maintenance.
+type consul struct{ client }
+
+func (c consul) watch(ctx context.Context, update func(...[]member)) error {
+	defer c.transport.CloseIdleConnections()
+	query := url.Values{"wait": {consulWait.String()}}
+	if c.Tag != "" {
+		query.Set("tag", c.Tag)
+	}
+	if c.Datacenter != "" {
+		query.Set("dc", c.Datacenter)
+	}
+	var body bytes.Buffer
+	entries := consulEntries{seed: maphash.MakeSeed()}
+	for index := uint64(0); ; {
+		query.Set("index", strconv.FormatUint(index, 10))
+		most := answerMax
+		if index > 0 {
+			most += consulWait
+		}
+		asking, cancel := context.WithTimeout(ctx, most)
+		resp, err := c.get(asking, c.Address+"/v1/health/service/"+url.PathEscape(c.Service)+"?"+query.Encode())
+		if err == nil {
+			err = readBody(resp, &body)
+		}
+		if cancel(); err != nil {
+			return err
+		}
+		next, err := strconv.ParseUint(resp.Header.Get("X-Consul-Index"), 10, 64)
+		if err != nil {
+			return errors.New("the answer has no X-Consul-Index, so it is not from Consul")
+		}
+		members, err := entries.parse(body.Bytes())
+		if err != nil {
+			return err
+		}
+		if len(entries.known) == 0 && resp.Header.Get("X-Consul-Results-Filtered-By-ACLs") == "true" {
+			return errors.New("the token may not read the service or its nodes")
+		}
+		update(members)
+		// An index that is too high would hide changes, and 0 would not block.
+		if next < index {
+			index = 0
+		} else {
+			index = max(next, 1)
+		}
+		if !watch.Next(ctx, time.After(max(consulPause, Pause(len(members))))) {
+			return ctx.Err()
+		}
+	}
+}
+
+// consulEntry is an element of Consul's answer.
+type consulEntry struct {
+	Node    struct{ Address string }
+	Service struct {
+		Address string
+		Port    int
+		Weights *struct{ Passing, Warning uint16 }
+	}
+	Checks []struct{ CheckID, Status string }
+}
+
+// member returns the instance as a member, unless a check finds it critical. One without a usable
+// address is left out too: any program may register it, and it must not stop all changes.
+func (e *consulEntry) member() (m member, ok bool) {
+	m, err := newMember(cmp.Or(e.Service.Address, e.Node.Address), e.Service.Port)
+	warning := false
+	for _, c := range e.Checks {
+		switch {
+		case c.CheckID == "_node_maintenance", strings.HasPrefix(c.CheckID, "_service_maintenance:"):
+			m.Drain = "in maintenance in Consul"
+		case c.Status == "critical":
+			return m, false
+		case c.Status == "warning":
+			warning = true
+		}
+	}
+	if w := e.Service.Weights; w != nil && warning {
+		m.Weight = int(w.Warning)
+	} else if w != nil {
+		m.Weight = int(w.Passing)
+	}
+	return m, err == nil
+}
+
+// consulEntries decodes answers. Each has all instances, 5 MB for 5,000, and few of them differ
+// from the answer before. So only the elements with a new hash are decoded.
+type consulEntries struct {
+	seed  maphash.Seed
+	known map[uint64]*member // by the hash of an element; nil: it is left out
+}
+
+func (c *consulEntries) parse(answer []byte) ([]member, error) {
+	elements, ok := splitObjects(answer)
+	if !ok {
+		return nil, errors.New("the answer is not a list of instances")
+	}
+	members, known := make([]member, 0, len(elements)), make(map[uint64]*member, len(elements))
+	for _, text := range elements {
+		hash := maphash.Bytes(c.seed, text)
+		m, seen := c.known[hash]
+		if !seen {
+			var e consulEntry
+			if err := json.Unmarshal(text, &e); err != nil {
+				return nil, fmt.Errorf("read the answer: %w", err)
+			}
+			if one, ok := e.member(); ok {
+				m = &one
+			}
+		}
+		if known[hash] = m; m != nil {
+			members = append(members, *m)
+		}
+	}
+	c.known = known
+	return members, nil
+}
+
+// splitObjects returns the texts of the objects in a JSON array. It only matches their braces.
+func splitObjects(text []byte) (objects [][]byte, ok bool) {
+	text, opened := bytes.CutPrefix(bytes.TrimSpace(text), []byte("["))
+	text, closed := bytes.CutSuffix(text, []byte("]"))
+	depth, start := 0, 0
+	for i := 0; i < len(text); i++ {
+		switch c := text[i]; {
+		case c == '"' && depth > 0:
+			for i++; i < len(text) && text[i] != '"'; i++ {
+				if text[i] == '\\' {
+					i++
+				}
+			}
+		case c == '{':
+			if depth++; depth == 1 {
+				start = i
+			}
+		case c == '}' && depth > 0:
+			if depth--; depth == 0 {
+				objects = append(objects, text[start:i+1])
+			}
+		case depth == 0 && c != ',' && c > ' ':
+			return nil, false
+		}
+	}
+	return objects, opened && closed && depth == 0
+}

@@ -1,0 +1,173 @@
+package discovery
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"net"
+	"net/http"
+	"os"
+	"path/filepath"
+	"strconv"
+	"syscall"
+	"time"
+
+	"gopkg.in/yaml.v3"
+
+	"github.com/skeinlb/skein/internal/watch"
+)
+
+const (
+	// filePoll is how often a file is looked at. Unlike inotify, that works for every way of
+	// replacing it, and on every file system.
+	filePoll    = 200 * time.Millisecond
+	maxFileSize = 32 << 20
+)
+
+// parseTargets reads Prometheus's format for file_sd and http_sd, with the labels weight and drain.
+func parseTargets(text []byte, decode func([]byte, any) error) (members []member, err error) {
+	var groups *[]struct {
+		Targets *[]string
+		Labels  map[string]string
+	}
+	if len(bytes.TrimSpace(text)) == 0 {
+		return nil, errors.New("it is empty; a list without servers is []")
+	}
+	if err := decode(text, &groups); err != nil || groups == nil {
+		if syntax, ok := errors.AsType[*json.SyntaxError](err); ok {
+			return nil, fmt.Errorf("line %d: %w", 1+bytes.Count(text[:syntax.Offset], []byte("\n")), err)
+		}
+		return nil, errors.New(`it is not a list such as [{"targets": ["198.51.100.21:8080"], "labels": {"weight": "2"}}]`)
+	}
+	for i, g := range *groups {
+		if g.Targets == nil {
+			return nil, fmt.Errorf("group %d has no targets", i+1)
+		}
+		weight, drain := uint64(1), ""
+		if label, ok := g.Labels["weight"]; ok {
+			if weight, err = strconv.ParseUint(label, 10, 16); err != nil {
+				return nil, fmt.Errorf("group %d: the weight %.20q is not a number from 0 to 65535", i+1, label)
+			}
+		}
+		switch label := g.Labels["drain"]; label {
+		case "true":
+			drain = "its source has the label drain"
+		case "", "false":
+		default:
+			return nil, fmt.Errorf("group %d: the label drain is %.20q, not true or false", i+1, label)
+		}
+		for _, target := range *g.Targets {
+			host, port, err := net.SplitHostPort(target)
+			if err != nil {
+				return nil, fmt.Errorf("group %d: %.80q is not an address with a port", i+1, target)
+			}
+			number, _ := strconv.Atoi(port)
+			m, err := newMember(host, number)
+			if err != nil {
+				return nil, fmt.Errorf("group %d: %w", i+1, err)
+			}
+			m.Weight, m.Drain = int(weight), drain
+			members = append(members, m)
+		}
+	}
+	return members, nil
+}
+
+// file is a list of targets on this host, in JSON, or in YAML if its name says so.
+type file struct{ path string }
+
+func (f file) watch(ctx context.Context, update func(...[]member)) error {
+	ext := filepath.Ext(f.path)
+	isYAML, decode := ext == ".yml" || ext == ".yaml", json.Unmarshal
+	if isYAML {
+		decode = yaml.Unmarshal
+	}
+	var read fs.FileInfo
+	var seen, parsed []byte
+	for {
+		now, err := os.Stat(f.path)
+		if err != nil {
+			return err
+		}
+		// Two writes within one tick of the file system's clock leave the same time.
+		if read == nil || !os.SameFile(now, read) || now.Size() != read.Size() || !now.ModTime().Equal(read.ModTime()) ||
+			time.Since(now.ModTime()).Abs() < 2*time.Second {
+			before := seen
+			if seen, read, err = readFile(f.path, maxFileSize); err != nil {
+				return err
+			}
+			// Half of a YAML file may be valid, so that counts only when it has stopped changing.
+			if isYAML && (before == nil || !bytes.Equal(seen, before)) {
+				read = nil
+			} else if parsed == nil || !bytes.Equal(seen, parsed) {
+				members, err := parseTargets(seen, decode)
+				if err != nil {
+					return err
+				}
+				parsed = seen
+				update(members)
+			}
+		}
+		if !watch.Next(ctx, time.After(filePoll)) {
+			return ctx.Err()
+		}
+	}
+}
+
+// readFile reads a regular file of a bounded size. It does not wait for a named pipe.
+func readFile(path string, most int64) ([]byte, fs.FileInfo, error) {
+	f, err := os.OpenFile(path, os.O_RDONLY|syscall.O_NONBLOCK, 0)
+	if err != nil {
+		return nil, nil, err
+	}
+	defer f.Close()
+	info, err := f.Stat()
+	if err != nil {
+		return nil, nil, err
+	}
+	if !info.Mode().IsRegular() || info.Size() > most {
+		return nil, nil, fmt.Errorf("%s is not a regular file of at most %d KiB", path, most>>10)
+	}
+	text, err := io.ReadAll(io.LimitReader(f, most))
+	return text, info, err
+}
+
+// page is a list of targets at a URL, in JSON.
+type page struct{ client }
+
+func (p page) watch(ctx context.Context, update func(...[]member)) error {
+	defer p.transport.CloseIdleConnections()
+	var body bytes.Buffer
+	var parsed []byte
+	var condition []string
+	for {
+		asking, cancel := context.WithTimeout(ctx, answerMax)
+		resp, err := p.get(asking, p.Address, condition...)
+		if err == nil {
+			err = readBody(resp, &body)
+		}
+		if cancel(); err != nil {
+			return err
+		}
+		if resp.StatusCode == http.StatusOK {
+			if parsed == nil || !bytes.Equal(body.Bytes(), parsed) {
+				members, err := parseTargets(body.Bytes(), json.Unmarshal)
+				if err != nil {
+					return err
+				}
+				parsed = bytes.Clone(body.Bytes())
+				update(members)
+			}
+			if condition = nil; resp.Header.Get("ETag") != "" {
+				condition = []string{"If-None-Match", resp.Header.Get("ETag")}
+			}
+		}
+		if !watch.Next(ctx, time.After(p.Access.Interval)) {
+			return ctx.Err()
+		}
+	}
+}

@@ -1,0 +1,70 @@
+//go:build e2e
+
+package lab
+
+import (
+	"context"
+	"fmt"
+	"net/netip"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/skeinlb/skein/api"
+	"github.com/skeinlb/skein/internal/lab"
+	"github.com/skeinlb/skein/internal/lab/fleet"
+)
+
+// newSingle returns racks with one node and no BGP. The node and the client are in rack 0.
+func newSingle(t *testing.T) *racks {
+	r := &racks{stage: newWorld(t)}
+	var err error
+	r.router, err = r.world.AddRouter("router", 1)
+	r.must(err)
+	r.fleet = &fleet.Fleet{World: r.world, Binary: *binary, Dir: r.dir}
+	r.logsOnFailure()
+	_, err = r.fleet.Add("lb1")
+	r.must(err)
+	r.client = r.host("client")
+	ctx, cancel := context.WithTimeout(r.ctx, patience)
+	defer cancel()
+	r.must(r.fleet.Found(ctx, func(string, string) {}))
+	return r
+}
+
+// loadAt starts the client, and waits until it is served.
+func (r *racks) loadAt(a netip.Addr) {
+	r.start, r.load = time.Now(), &lab.Load{Target: netip.AddrPortFrom(a, 80)}
+	r.background("the client", func(ctx context.Context) error { return r.load.Run(ctx, r.client) })
+	r.begins()
+}
+
+// An operator sees where servers come from, and drains one. Then the node restarts while the source
+// is broken: it serves the same servers, with the same settings, and raises an alarm.
+func TestDiscoveredServersCanBeOperatedAndSurviveARestart(t *testing.T) {
+	r := newSingle(t)
+	n, web1, web2 := r.fleet.Nodes()[0], webOf(r.stage, r.host("web1")), webOf(r.stage, r.host("web2"))
+	path := filepath.Join(r.dir, "shop.json")
+	r.must(os.WriteFile(path, fmt.Appendf(nil, `[{"targets": ["%v", "%v"], "labels": {"weight": "7"}}, {"targets": ["%v:81"], "labels": {"drain": "true"}}]`,
+		web1, web2, web2.Addr()), 0o600))
+	r.apply(fmt.Sprintf("frontend \"shop\" {\nbind = %q\nhttp = 80\nbackend = \"shop\"\n}\nbackend \"shop\" {\nservers \"s\" { file = %q }\n}\n", n.Host.Addr, path))
+	r.skein("server", "drain", fmt.Sprintf("shop/s-%v-8080", web1.Addr()))
+	list := r.skein("server", "list")
+	t.Log("\n" + list)
+	r.contains("skein server list", strings.Join(strings.Fields(list), " "), "FROM", "file "+path, "its source has the label drain", fmt.Sprintf("%v 7", web2))
+
+	r.must(os.WriteFile(path, []byte("[{"), 0o600))
+	r.must(n.Stop(r.ctx))
+	r.restart(n)
+	r.wait("the alarm", func(s *api.Status) bool {
+		return s.Verdict == api.Degraded && slices.ContainsFunc(s.Alarms, func(a api.Alarm) bool { return a.Code == "discovery_failed" })
+	})
+	t.Log("\n" + r.skein("status"))
+	r.loadAt(n.Host.Addr)
+	if seen := r.load.Record.Summary(r.start); seen.Failed > 0 || len(seen.From) != 1 || seen.From["web2"] == 0 {
+		t.Errorf("want answers of web2 alone, got %+v", seen)
+	}
+}
