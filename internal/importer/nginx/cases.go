@@ -12,7 +12,7 @@ import (
 const maxCases = 32
 
 // valued are the directives whose values are no texts in skein, but parts of a backend or a route.
-var valued = []string{"proxy_pass", "expires", "root", "limit_rate"}
+var valued = []string{"proxy_pass", "expires", "root", "alias", "try_files", "rewrite", "limit_rate"}
 
 var variableUse = regexp.MustCompile(`\$(?:\w+|\{\w+\})`)
 
@@ -61,7 +61,8 @@ func (s *site) byCases(l location, when draft.Cond) (rules []draft.Rule, is bool
 // mapUsed returns the first map whose variable is in one of these directives of l.
 func (s *site) mapUsed(l location) (string, *valueMap) {
 	for _, d := range l.inner {
-		if !slices.Contains(valued, d.name()) || d.name() == "proxy_pass" && s.r.table(d) != nil {
+		if !slices.Contains(valued, d.name()) || d.name() == "proxy_pass" && s.r.table(d) != nil ||
+			d.name() == "rewrite" && outside(d) {
 			continue
 		}
 		for _, use := range variableUse.FindAllString(d.args(), -1) {

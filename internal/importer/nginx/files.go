@@ -61,6 +61,9 @@ func (s *site) filesOf(l location, root directive, alias bool, when draft.Cond, 
 			do.Rewrite = s.rewritten(l, strings.TrimSuffix(base, "/")+"/", "/")
 		}
 	}
+	if try, path, is := l.triesGroup(); is && !alias && do.Rewrite == nil {
+		l.directive, do.Rewrite = l.with(directive{no: l.no, above: l.above, inner: []directive{try}}), path.items("", "")
+	}
 	f := &draft.Block{Kind: "files"}
 	f.Set("root", draft.Quote(dir))
 	tried := &draft.Block{}
@@ -99,6 +102,29 @@ func (s *site) filesOf(l location, root directive, alias bool, when draft.Cond, 
 		name = b.Name
 	}
 	return draft.Rule{Place: place(l.directive), Above: l.above, Name: name, When: when, Do: draft.To{Backend: b.Name}, With: do}, true
+}
+
+// triesGroup converts `try_files /new/$1 /old/$1 =404` of a location with an expression. The group
+// becomes the path, and try has $uri in its place.
+func (l location) triesGroup() (try directive, path *onward, is bool) {
+	try = l.last("try_files")
+	expr, fits := draft.Expression(l.path)
+	n := len(try.words)
+	if l.how != "~" && l.how != "~*" || !fits || n < 3 || try.words[n-1] != "=404" {
+		return try, nil, false
+	}
+	try.words = slices.Clone(try.words)
+	first := group.FindString(try.arg(1))
+	for i, name := range try.words[1 : n-1] {
+		if first == "" || strings.Count(name, "$") != 1 || !strings.Contains(name, "/"+first) {
+			return try, nil, false
+		}
+		try.words[i+1] = strings.Replace(name, "/"+first, "$uri", 1)
+	}
+	if l.how == "~*" {
+		expr = "(?i)" + expr
+	}
+	return try, &onward{expr, draft.Plain("/" + first)}, true
 }
 
 // directory is what a `root` or `alias` names. One that is not whole begins at nginx's own directory, which is above that of nginx.conf in builds from source.
@@ -155,6 +181,9 @@ func (s *site) index(l location, f *draft.Block, run bool) {
 			continue
 		}
 		names = append(names, n)
+	}
+	if own := all[len(all)-1].arg(1); len(names) == 0 && own != "" && !strings.ContainsAny(own, "/$") {
+		names = []string{own} // Its source is never sent, and without a name index.html would be.
 	}
 	if len(names) > 0 && !(len(names) == 1 && names[0] == "index.html") {
 		f.Set("index", draft.OneOrList(names))

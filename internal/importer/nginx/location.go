@@ -99,7 +99,7 @@ func (s *site) pass(l location, when draft.Cond, secure bool) (draft.Rule, bool)
 		s.r.note(all[0], draft.Changed, "answers of servers keep their own Cache-Control", "`response_headers` in the route sets it, with `set` and `not_on_errors`")
 	}
 	switch {
-	case strings.Contains(uri, "$"):
+	case strings.ContainsAny(uri, "$?"):
 		if do.Rewrite, ok = s.target(p, l, uri); !ok {
 			return draft.Rule{Place: place(l.directive), Above: l.above, Name: "nowhere", When: when, Do: draft.Respond{Status: 503}}, true
 		}

@@ -167,6 +167,8 @@ func (s *site) params(l location) (all []string) {
 		switch {
 		case slices.Contains(toldAnyway, name), name == "HTTPS" && (strings.HasPrefix(value, "$") || s.secure):
 			continue
+		case name == "REMOTE_USER" && value == "$remote_user", name == "HTTP_HOST" && (value == "$host" || value == "$http_host"):
+			continue // Debian's files have these, and skein sends them too.
 		case strings.Contains(value, "$"):
 			s.r.note(d, draft.Decide, "programs get only fixed parameters, and the request's headers as HTTP_...", "set a header with the value in `request_headers` of the route")
 			continue

@@ -48,7 +48,7 @@ func (s *site) direct(d directive, when draft.Cond, l location) (rules []draft.R
 			return append(rules, draft.Closed(place(i), when))
 		case "rewrite":
 			if !outside(i) {
-				if !l.alone(i) {
+				if _, err := s.made(i); err != nil || !l.alone(i) {
 					rules = append(rules, s.again(i, when, l)...)
 				}
 				continue
@@ -240,8 +240,8 @@ var everyPath = []string{"^", "^.*$", "^(.*)$", "^/(.*)$", "^/.*$", "^/(.*)", "^
 func (s *site) again(w directive, when draft.Cond, l location) (rules []draft.Rule) {
 	to, err := s.made(w)
 	if err != nil {
-		s.r.note(w, draft.Decide, err.Error(), "write a route with a `rewrite`")
-		return nil
+		s.r.note(w, draft.Decide, err.Error()+untilDecided, "write a route with a `rewrite`")
+		return []draft.Rule{draft.Closed(place(w), draft.And(when, matchingAtMost(w.arg(1))))}
 	}
 	if !slices.Contains(everyPath, w.arg(1)) {
 		when = draft.And(when, draft.Matches("path", to.expr))
@@ -351,7 +351,6 @@ func (s *site) rewritten(l location, cut, put string) []draft.Item {
 				if to, err := s.made(w); err == nil {
 					return to.items("", "")
 				}
-				s.r.note(w, draft.Decide, "skein cannot make this path", "write `rewrite` in the route")
 			}
 		}
 		if cut == put {

@@ -4,6 +4,7 @@ import (
 	"regexp"
 	"slices"
 	"sort"
+	"strconv"
 	"strings"
 
 	"github.com/skeinlb/skein/internal/importer/draft"
@@ -184,6 +185,9 @@ func within(d directive, around *location) (all []location) {
 		} else if m := signAtPath.FindStringSubmatch(l.path); m != nil {
 			l.how, l.path = m[1], m[2]
 		}
+		if l.how == "~" || l.how == "~*" {
+			l.numberGroups()
+		}
 		if !strings.HasPrefix(l.path, "@") {
 			own = append(own, l)
 		}
@@ -204,6 +208,26 @@ func within(d directive, around *location) (all []location) {
 		all = append(append(all, within(l.directive, &chosen)...), l)
 	}
 	return all
+}
+
+// numberGroups writes the named groups of l's expression by their numbers where l uses them.
+func (l *location) numberGroups() {
+	re, err := regexp.Compile(l.path)
+	if err != nil {
+		return
+	}
+	numbers := assignments{}
+	for n, name := range re.SubexpNames()[:min(re.NumSubexp()+1, 10)] {
+		if name != "" {
+			numbers["$"+name] = "$" + strconv.Itoa(n)
+		}
+	}
+	l.inner = slices.Clone(l.inner)
+	for i, d := range l.inner {
+		if slices.Contains([]string{"alias", "try_files", "proxy_pass"}, d.name()) {
+			l.inner[i] = numbers.in(d)
+		}
+	}
 }
 
 // nested gives l what it has of the location around it.

@@ -146,14 +146,21 @@ func (x *setResolver) finish(all []directive, values, server assignments) []dire
 
 // in returns d with the values in the place of their variables, but for one that d sets.
 func (a assignments) in(d directive) directive {
+	before := d.arg(1)
 	d.words = slices.Clone(d.words)
 	for i, word := range d.words {
 		if i > 1 || i == 1 && d.name() != "set" {
 			d.words[i] = a.expand(word)
 		}
 	}
+	// With a variable, the path of a proxy_pass replaces the whole target. A "?" at its end says so.
+	if to := d.arg(1); d.name() == "proxy_pass" && to != before && fixedPath.MatchString(to) && !strings.Contains(to, "unix:") {
+		d.words[1] += "?"
+	}
 	return d
 }
+
+var fixedPath = regexp.MustCompile(`^\w+://[^/]+/[^$?]*$`)
 
 func (a assignments) expand(word string) string {
 	return variableUse.ReplaceAllStringFunc(word, func(use string) string {
@@ -169,4 +176,4 @@ func (a assignments) expand(word string) string {
 	})
 }
 
-var lastVariable = regexp.MustCompile(`\$(\w+)$`)
+var lastVariable = regexp.MustCompile(`\$([A-Za-z_]\w*)$`)

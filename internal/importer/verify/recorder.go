@@ -9,6 +9,7 @@ import (
 	"net"
 	"net/http"
 	"net/http/fcgi"
+	"os"
 	"slices"
 	"strconv"
 	"strings"
@@ -25,8 +26,12 @@ func echo(name string) http.HandlerFunc {
 	return func(w http.ResponseWriter, q *http.Request) {
 		io.Copy(io.Discard, q.Body)
 		query := q.URL.Query()
-		w.Header().Set("X-Server", name)
-		if env := fcgi.ProcessEnv(q); env != nil {
+		env := fcgi.ProcessEnv(q)
+		if _, err := os.Stat(env["SCRIPT_FILENAME"]); env != nil && err != nil {
+			w.WriteHeader(http.StatusNotFound) // So does php-fpm, and no program runs.
+			return
+		}
+		if w.Header().Set("X-Server", name); env != nil {
 			fmt.Fprintf(w, "%s %s by %s", q.Method, q.URL.RequestURI(), env["SCRIPT_FILENAME"])
 			return
 		}
