@@ -111,6 +111,7 @@ type VIPStatus struct {
 	VRRP     *VRRP      `json:"vrrp,omitempty"`     // the holder's standing in its group; nil: it is in none
 	Returns  *Return    `json:"returns,omitempty"`  // where Failback will move it, and when; nil: it stays
 	Draining []Draining `json:"draining,omitempty"` // nodes that held it before and serve what they had
+	Shares   []Share    `json:"shares,omitempty"`   // with spread: the part of each node
 }
 
 // BackendStatus is a backend with its servers.

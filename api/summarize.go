@@ -254,7 +254,7 @@ func vipsOf(f Facts, leader string, nodes []NodeStatus) []VIPStatus {
 				}
 			}
 		}
-		vs.Returns = returnOf(nodes, v.Name)
+		vs.Returns, vs.Shares = returnOf(nodes, v.Name), sharesOf(&vs, v.BGP, nodes)
 		for _, fe := range f.View.Config.Frontends {
 			if fe.ListensAt(v) {
 				vs.Frontends = append(vs.Frontends, fe.Name)

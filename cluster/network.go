@@ -26,6 +26,18 @@ type Host struct{}
 // that (raft and gossip have their own clocks), but descriptors and goroutines do not pile up either.
 var keepAlive = net.KeepAliveConfig{Enable: true, Idle: 5 * time.Second, Interval: 2 * time.Second, Count: 3}
 
+// boundRetransmission applies the same time to data that is not acknowledged. Keep-alive does not
+// run then, and a peer that comes back behind a stateful firewall sends no reset.
+func boundRetransmission(_, _ string, c syscall.RawConn) (err error) {
+	limit := keepAlive.Idle + time.Duration(keepAlive.Count)*keepAlive.Interval
+	if e := c.Control(func(fd uintptr) {
+		err = unix.SetsockoptInt(int(fd), unix.IPPROTO_TCP, unix.TCP_USER_TIMEOUT, int(limit.Milliseconds()))
+	}); e != nil {
+		return e
+	}
+	return err
+}
+
 // freeBind lets a node listen on its address before this host has it: at boot the network often comes later, and must find the node
 // waiting and not ended.
 func freeBind(network, _ string, c syscall.RawConn) error {
@@ -50,7 +62,7 @@ func (Host) Listen(addr netip.AddrPort) (net.Listener, error) {
 }
 
 func (Host) Dial(ctx context.Context, addr netip.AddrPort) (net.Conn, error) {
-	d := net.Dialer{KeepAliveConfig: keepAlive}
+	d := net.Dialer{KeepAliveConfig: keepAlive, Control: boundRetransmission}
 	c, err := d.DialContext(ctx, "tcp", addr.String())
 	if err != nil {
 		return nil, err

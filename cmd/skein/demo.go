@@ -40,6 +40,7 @@ func (c *cli) demoCommand() *cobra.Command {
 		Long: `Build a small network on this machine, in network namespaces: three balancers with a virtual address, three web servers, and a
 client that opens 250 connections a second. Then kill the balancer that holds the address, cut another one off, change the
 configuration under load, and show what the client saw. Ordinary users can run it if the kernel permits user namespaces.
+As root it then lets every node serve the address, and shows which connections survive when the holder loses power.
 
 With --shell nothing is killed: you get a shell on the client, to try it yourself.
 
@@ -85,6 +86,7 @@ type demoSummary struct {
 	TwoHolderSamples int         `json:"two_holder_samples"`
 	HolderSamples    int         `json:"holder_samples"`
 	Events           []demoEvent `json:"events"`
+	Spread           []demoShare `json:"spread,omitempty"`
 }
 
 // demo is one performance.
@@ -98,6 +100,7 @@ type demo struct {
 	start time.Time // of the load
 
 	events []demoEvent
+	shares []demoShare
 
 	mu sync.Mutex
 	// mu guards the following.
@@ -180,7 +183,8 @@ func (d *demo) perform(ctx context.Context) error {
 	})
 	wg.Go(func() { d.live(lctx) })
 
-	for _, scene := range []func(context.Context) error{d.calm, d.killHolder, d.cutHolder, d.heal, d.reload} {
+	spread := func(ctx context.Context) error { return d.spread(ctx, client) }
+	for _, scene := range []func(context.Context) error{d.calm, d.killHolder, d.cutHolder, d.heal, d.reload, spread} {
 		if err := scene(ctx); err != nil {
 			return err
 		}
@@ -369,13 +373,17 @@ func (d *demo) whole(ctx context.Context) error {
 	return err
 }
 
-func (d *demo) reload(ctx context.Context) error {
-	var servers []*lab.WebServer
+func (d *demo) webServers() (servers []*lab.WebServer) {
 	for _, h := range d.world.Hosts() {
 		if strings.HasPrefix(h.Name, "web") {
 			servers = append(servers, &lab.WebServer{Name: h.Name, Addr: netip.AddrPortFrom(h.Addr, 8080)})
 		}
 	}
+	return servers
+}
+
+func (d *demo) reload(ctx context.Context) error {
+	servers := d.webServers()
 	return d.event(ctx, "reloaded", fmt.Sprintf("%d configuration changes under load", demoReloads), func() error {
 		for i := range demoReloads {
 			n := d.fleet.Nodes()[i%3]
@@ -446,7 +454,7 @@ func (d *demo) summary() error {
 	two, _ := d.watch.TwoHolders(d.start)
 	doc := demoSummary{
 		Requests: all.Requests, Failed: all.Failed, RequestsPerSec: all.PerSec, TwoHolderSamples: two,
-		HolderSamples: len(d.watch.Samples(d.start)), Events: d.events,
+		HolderSamples: len(d.watch.Samples(d.start)), Events: d.events, Spread: d.shares,
 	}
 	return d.c.show(view{doc: doc, draw: func(bool) { d.draw(doc) }, names: func() []string {
 		var names []string

@@ -287,6 +287,9 @@ func (c *cli) drawVIP(v *api.VIPStatus) {
 		fact("mac", "the one of virtual router %d, on every node", v.RouterID)
 	}
 	fact("frontends", "%s", strings.Join(v.Frontends, ", "))
+	for _, s := range v.Shares {
+		fact("spread", "%s", shareWords(s))
+	}
 	for _, d := range v.Draining {
 		fact("draining", "%s on %s, for %v at most", connections(d.Connections), d.Node, (time.Duration(d.LeftMs) * time.Millisecond).Round(time.Second))
 	}

@@ -57,6 +57,8 @@ type nodeTraffic struct {
 	Connections int64    `json:"connections"`
 	Pace        api.Pace `json:"pace"`
 	Error       string   `json:"error,omitempty"`
+
+	Shares []api.Share `json:"shares,omitempty"`
 }
 
 type frontendTraffic struct {
@@ -80,7 +82,7 @@ type serverTraffic struct {
 func trafficOf(s *api.Status) traffic {
 	t := traffic{AsOf: s.AsOf, Verdict: s.Verdict, Nodes: []nodeTraffic{}, Frontends: []frontendTraffic{}, Servers: []serverTraffic{}}
 	for _, n := range s.Nodes {
-		nt := nodeTraffic{Name: n.Name, Holds: n.Holds, Error: n.Error}
+		nt := nodeTraffic{Name: n.Name, Holds: n.Holds, Error: n.Error, Shares: sharesOfNode(s, n.Name)}
 		if n.Report != nil {
 			for _, f := range n.Report.Frontends {
 				nt.Connections += f.Active
@@ -153,7 +155,11 @@ func holdsCell(n nodeTraffic) cell {
 	if n.Error != "" {
 		return toned(bad, "cannot be reached: "+clean(n.Error))
 	}
-	return cell{text: strings.Join(n.Holds, ", ")}
+	parts := slices.Clone(n.Holds)
+	for _, s := range n.Shares {
+		parts = append(parts, fmt.Sprintf("%.0f %% of %s", s.Percent, s.VIP))
+	}
+	return cell{text: strings.Join(parts, ", ")}
 }
 
 // paceCells are a row's name, what is open, and its pace.

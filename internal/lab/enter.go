@@ -48,6 +48,13 @@ func Enter() error {
 	return nil
 }
 
+// HostRoot reports whether this process is the machine's root, and not only root in a user
+// namespace. Only then may the nodes of a lab load eBPF programs.
+func HostRoot() bool {
+	ids, _ := os.ReadFile("/proc/self/uid_map")
+	return os.Geteuid() == 0 && strings.Contains(string(ids), " 4294967295")
+}
+
 // tryNamespace makes a network namespace and drops it.
 func tryNamespace() error {
 	done := make(chan error, 1)

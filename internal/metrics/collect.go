@@ -253,6 +253,11 @@ func (s *sink) node(r api.NodeReport) {
 		s.gauge("skein_vip_held", 1, v.Name)
 		s.gauge("skein_vip_lease_seconds", float64(v.LeaseLeftMs)/1e3, v.Name)
 	}
+	for _, share := range r.Shares {
+		s.flag("skein_spread_serving", share.State == api.ShareServing, share.VIP)
+		s.counter("skein_spread_flows_total", share.Flows, share.VIP)
+		s.counter("skein_spread_passed_packets_total", share.PassedPackets, share.VIP)
+	}
 	for _, p := range r.Peers {
 		s.flag("skein_peer_alive", p.Alive, p.Name)
 		s.flag("skein_peer_fit", p.Fit, p.Name)

@@ -38,6 +38,7 @@ func report() api.NodeReport {
 		Log:      &api.LogReport{Dropped: 3},
 		Guard:    api.GuardReport{Running: true, Fit: true, LatenessMs: 0.25},
 		VIPs:     []api.HeldVIP{{Name: "public", LeaseLeftMs: 55}},
+		Shares:   []api.Share{{VIP: "public", State: api.ShareServing, Flows: 3, PassedPackets: 9}},
 		Peers:    []api.PeerReport{{Name: "lb2", Alive: true, RTTUs: 180, Reached: new(bool)}},
 		Sources:  []api.SourceReport{{Backend: "shop", Servers: "pods", Members: 2}},
 		BGP:      &api.BGPReport{Peers: []api.BGPPeerReport{{Name: "tor1", Established: true, BFD: "up", Error: "the router closed the connection"}}},

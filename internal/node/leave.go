@@ -49,6 +49,7 @@ func (n *Node) leave(drain time.Duration) {
 	polite, enough := context.WithTimeout(ctx, min(drain/2, politeMost))
 	defer enough()
 	_, _ = n.guard.State().Wait(polite, func(s vip.State) bool { return len(s.Parked) == 0 || !s.Connected })
+	n.spread.AwaitDrained(polite)
 	n.drainEngine(ctx)
 	n.upgrade.AwaitPredecessor(ctx)
 }

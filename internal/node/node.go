@@ -23,6 +23,7 @@ import (
 	"github.com/skeinlb/skein/internal/node/drain"
 	"github.com/skeinlb/skein/internal/node/failover"
 	"github.com/skeinlb/skein/internal/node/forwarding"
+	"github.com/skeinlb/skein/internal/node/spread"
 	"github.com/skeinlb/skein/internal/node/upgrade"
 	"github.com/skeinlb/skein/internal/notice"
 	"github.com/skeinlb/skein/internal/watch"
@@ -95,6 +96,7 @@ type Node struct {
 	kernel   *forwarding.Forwarder
 	failover *failover.Controller
 	drain    *drain.Drainer
+	spread   *spread.Spreader
 	announce *announce.Group
 	bgp      *bgp.Announcer
 	hooks    *announce.Hooks

@@ -21,6 +21,7 @@ import (
 	"github.com/skeinlb/skein/internal/node/drain"
 	"github.com/skeinlb/skein/internal/node/failover"
 	"github.com/skeinlb/skein/internal/node/forwarding"
+	"github.com/skeinlb/skein/internal/node/spread"
 	"github.com/skeinlb/skein/internal/node/upgrade"
 	"github.com/skeinlb/skein/internal/watch"
 	"github.com/skeinlb/skein/state"
@@ -114,18 +115,25 @@ func (n *Node) openSubsystems(loops int) {
 		},
 	})
 	n.plane.SetKernel(n.kernel)
+	accepting := new(watch.Value[[]string])
 	n.drain = drain.New(drain.Options{
 		Node: n.conf.Name, Log: n.log, Views: views, Cluster: n.cluster, Guard: n.guard,
 		Engine: n.plane.Engine(), Kernel: o.Guard == nil && !n.witness(),
 	})
 	n.bgp = bgp.New(bgp.Options{
 		Node: n.conf, Log: n.log.With("part", "bgp"), Config: n.plane.Served(), Views: views, Guard: n.guard.State(),
-		Spread: new(watch.Value[[]string]), Stopping: func() bool { return n.failover.Released() },
+		Spread: accepting, Stopping: func() bool { return n.failover.Released() },
 	})
 	n.failover = failover.New(failover.Options{
 		Node: n.conf, Log: n.log, Views: views, Cluster: n.cluster, Propose: n.Propose, Guard: n.guard,
 		Checks: n.checks, Addresses: n.addresses(), Running: n.plane.Running(), BeforeSetup: n.drain.SetForwarding,
 		BlockedVIPs: n.blockedVIPs, Routers: n.bgp.Routers(),
+	})
+	subscribers, subscribe = n.cluster.Feed("spread")
+	n.spread = spread.New(spread.Options{
+		Node: n.conf, Log: n.log, Views: views, Guard: n.guard.State(), Listener: subscribers, Dial: subscribe, Kernel: n.drain.Kernel,
+		QUICMark: n.drain.QUICMark(), Stopping: n.failover.Leaving(), Objections: n.failover.Objections,
+		Connections: n.drain.Connections(), Shares: n.drain.Shares(), Accepting: accepting,
 	})
 	n.announce = announce.New(announce.Options{
 		Views: views, Guard: n.guard.State(), Checks: n.checks, Stopping: n.failover.Released,

@@ -22,6 +22,7 @@ func (n *Node) reportWith(plane func(*config.Config) dataplane.Status) api.NodeR
 	view, guard, running := n.machine.Views().Get(), n.guard.State().Get(), n.plane.Running().Get()
 	disk := n.cluster.Disk().Get()
 	f, drained, process := n.failover.Status(view, guard), n.drain.Status(guard), n.upgrade.Status()
+	shared := n.spread.Status()
 	r := api.NodeReport{
 		Page: n.pageURL(),
 		Name: n.conf.Name, Version: n.version, Role: n.conf.Role.String(), At: time.Now(), StartedAt: n.started,
@@ -36,6 +37,7 @@ func (n *Node) reportWith(plane func(*config.Config) dataplane.Status) api.NodeR
 		Tables:    dataplane.TableReports(n.machine.Tables()),
 		Parked:    drained.Parked,
 		Forwarded: n.kernel.Known(),
+		Shares:    shared.Shares,
 	}
 	for i := range r.Peers {
 		r.Peers[i].Connections = n.drain.PeerConnections(r.Peers[i].Name)
@@ -54,7 +56,7 @@ func (n *Node) reportWith(plane func(*config.Config) dataplane.Status) api.NodeR
 	r.BGP, own = n.bgp.Status()
 	n.logAlarms(&own, view, guard, disk)
 	n.serviceAlarms(&own)
-	r.Alarms = slices.Concat(own, process.Alarms, traffic.Alarms, f.Alarms, drained.Alarms, n.announce.Status())
+	r.Alarms = slices.Concat(own, process.Alarms, traffic.Alarms, f.Alarms, drained.Alarms, shared.Alarms, n.announce.Status())
 	for i := range r.Alarms {
 		r.Alarms[i].Node = n.conf.Name
 	}

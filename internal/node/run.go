@@ -95,6 +95,7 @@ func (n *Node) Run(ctx context.Context, drain time.Duration) error {
 	l.close()
 	n.drain.Close()
 	n.kernel.Close()
+	n.spread.Close(!n.failover.Released())
 	n.guard.Close() // after the loops: they stamp their progress in memory that it gives back
 	err = errors.Join(err, n.cluster.Close())
 	n.hooks.Close() // last: a node that failed has held its addresses until here, and no program may keep them
@@ -121,6 +122,7 @@ func (n *Node) startAll(l *life) {
 	l.run(n.checks.Run)
 	l.subsystem("drain", n.drain.Run)
 	l.subsystem("forwarding", n.kernel.Run)
+	l.subsystem("spread", n.spread.Run)
 	l.subsystem("announce", n.announce.Run)
 	l.subsystem("bgp", n.bgp.Run)
 	for _, f := range []func(context.Context){n.coupleGossip, n.coupleSeed, n.coupleSticky} {

@@ -71,6 +71,7 @@ var mayImport = map[string][]string{
 	// The subsystems of a node import neither the node nor one another. See also TestANodeIsMadeOfSubsystems.
 	"internal/node/announce":   {"api", "config", "state", "vip", "internal/alarm", "internal/host"},
 	"internal/node/bgp":        {"api", "config", "state", "vip", "internal/alarm", "internal/speaker", "internal/vipstate"},
+	"internal/node/spread":     {"api", "config", "state", "vip", "internal/alarm", "internal/feed", "internal/director", "internal/vipstate"},
 	"internal/node/drain":      {"api", "cluster", "engine", "state", "vip", "config", "internal/alarm", "internal/vipstate"},
 	"internal/node/dataplane":  {"api", "config", "engine", "healthcheck", "state", "internal/acme", "internal/alarm", "internal/discovery", "internal/host", "internal/resolve"},
 	"internal/node/failover":   {"api", "cluster", "config", "state", "vip", "internal/alarm", "internal/host", "internal/segment", "internal/vipstate"},

@@ -13,10 +13,12 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
 
+	"github.com/skeinlb/skein/api"
 	"github.com/skeinlb/skein/api/client"
 	"github.com/skeinlb/skein/internal/lab"
 	"github.com/skeinlb/skein/internal/lab/fleet"
@@ -204,11 +206,34 @@ func (a *arena) end(t *testing.T) {
 	t.Logf("the logs of the nodes: %s", a.dir)
 }
 
+// noLoop checks that the directors have passed packets on no more often than the client's packets
+// allow: to the guessed node, through each node, and back.
+func (a *arena) noLoop(ctx context.Context, s *api.Status) error {
+	devices, err := a.Client.Output(ctx, "cat", "/proc/net/dev")
+	if err != nil {
+		return err
+	}
+	_, counters, _ := strings.Cut(devices, lab.Interface+":")
+	sent, err := strconv.ParseUint(strings.Fields(counters)[9], 10, 64)
+	var passed uint64
+	for _, share := range s.VIPs[0].Shares {
+		passed += share.PassedPackets
+	}
+	if a.say("the client has sent %d packets, and the directors have passed %d on", sent, passed); passed > sent*uint64(len(s.Nodes)+1) {
+		return fmt.Errorf("packets are in a loop: the client has sent %d, and the directors have passed %d on", sent, passed)
+	}
+	return err
+}
+
 // strike makes one fault or two, and holds what came of it against what must be.
 func (a *arena) strike(ctx context.Context, r *report) (event string, err error) {
 	ready, cancel := context.WithTimeout(ctx, bootPatience)
 	defer cancel()
-	if _, err := a.fleet.WaitWhole(ready); err != nil {
+	status, err := a.fleet.WaitWhole(ready)
+	if err == nil {
+		err = a.noLoop(ready, status)
+	}
+	if err != nil {
 		return "before the next fault", err
 	}
 	// On a machine that stands still for a moment the address may just be on its way to another node.

@@ -13,6 +13,7 @@ import (
 
 	"github.com/skeinlb/skein/api"
 	"github.com/skeinlb/skein/api/client"
+	"github.com/skeinlb/skein/internal/lab"
 	"github.com/skeinlb/skein/internal/lab/fleet"
 	"github.com/skeinlb/skein/internal/lab/stage"
 )
@@ -44,10 +45,14 @@ func (w *writer) String() string {
 	return fmt.Sprintf("%d acknowledged at revision %d (%d changes were, %d were not)", w.acked, w.revision, w.count, w.refused)
 }
 
-// text is the configuration with a number in it.
+// text is the configuration with a number in it. Spread is on for two thirds of the time, so the
+// faults also meet a holder that serves alone, and the changes between the two.
 func (w *writer) text(number int) string {
 	text := fmt.Sprintf(`# number %d
-vip "public" { address = "%v/24" }
+vip "public" {
+  address = "%v/24"
+  spread  = %v
+}
 
 frontend "shop" {
   vip     = "public"
@@ -71,7 +76,7 @@ backend "shop" {
     timeout  = "300ms"
     fall     = 2
   }
-`, number, stage.VIP, stage.FrontPort, number)
+`, number, stage.VIP, number/40%3 < 2 && lab.HostRoot(), stage.FrontPort, number)
 	for _, s := range w.a.Servers {
 		text += fmt.Sprintf("  server %q { address = %q }\n", s.Name, s.Addr)
 	}

@@ -16,6 +16,7 @@ import (
 
 	"github.com/skeinlb/skein/config"
 	"github.com/skeinlb/skein/internal/golden"
+	"github.com/skeinlb/skein/internal/lab"
 	"github.com/skeinlb/skein/internal/testbinary"
 )
 
@@ -182,6 +183,9 @@ func perform(t *testing.T, p *page, b *block) {
 		t.Fatalf("%v\n%s", err, out)
 	}
 	s.got = string(out)
+	if whole := regexp.MustCompile(`lb\d #+ \d+ of \d+ go on`).FindAllString(s.got, -1); lab.HostRoot() && len(whole) != 2 {
+		t.Errorf("with spread, two nodes should keep all their connections:\n%s", out)
+	}
 	if s.failed = *renew || !fits(masked(s.want, true), masked(s.got, true)); s.failed {
 		complain(t, p, b, s, true)
 	}

@@ -34,6 +34,8 @@ var demoMasks = []struct {
 	put  string
 }{
 	{regexp.MustCompile(`(?m)^.* requests/s .*\n`), ""}, // the live line
+	// The page shows the demo of an ordinary user, which has no spread.
+	{regexp.MustCompile(`(?m)^.*spread = true.*\n(.+\n)*|^.*with spread.*\n`), ""},
 	{regexp.MustCompile(` \([^)\n]* (refused|reset|timeout|eof|other|status)[^)\n]*\)`), ""},
 	{regexp.MustCompile(`\d+(\.\d+)?`), "N"},
 	{regexp.MustCompile(`N ms`), "N"},

@@ -89,10 +89,10 @@ func (r *racks) skein(args ...string) string {
 // config returns a configuration with both families. The lines go into each peer and into the vip.
 func (r *racks) config(peerLines, vipLines string) string {
 	text := fmt.Sprintf("bgp {\n  asn = %d\n", r.bgp.NeighbourAS)
-	for _, h := range r.bgp.Neighbours {
+	for n, h := range r.bgp.Neighbours {
 		for i, a := range []netip.Addr{r.router.Gateway(h.Rack()), r.router.Gateway6(h.Rack())} {
 			text += fmt.Sprintf("  peer \"tor%d-v%d\" {\n    address = %q\n    asn = %d\n    nodes = [%q]\n    password = secret(\"tor\")\n    %s\n  }\n",
-				h.Rack(), 4+2*i, a, r.bgp.ASN, h.Name, peerLines)
+				n+1, 4+2*i, a, r.bgp.ASN, h.Name, peerLines)
 		}
 	}
 	return text + "}\n" + r.service(vipLines)

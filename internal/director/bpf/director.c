@@ -9,7 +9,14 @@
 #define MAX_VIPS 256
 #define LOG_STEPS 1024
 #define QUIC_ID_LENGTH 11
+#define TCP_HEADER 20
 #define SELF 0
+#define DROP -1
+#define RESET -2
+
+// The SYNs of the last 8 to 12 s are remembered in so many slots, in ticks of 2^32 ns.
+#define SYN_SLOTS (1 << 16)
+#define SYN_TICKS 3
 
 #define LOCAL TC_ACT_UNSPEC
 
@@ -33,6 +40,8 @@ struct node {
 
 #define VIP_HOLD 1   // A node has just fallen silent, so unknown segments get no reset yet.
 #define VIP_STRAYS 2 // UDP flows may be on other nodes than their hash selects.
+#define VIP_RESET 4  // A node has died, so this program resets segments that no node knows.
+#define VIP_KEEP 8   // Routers share the connections, so new ones stay where they arrive.
 
 struct vip {
 	__u64 udp_idle_ns;
@@ -52,6 +61,7 @@ struct service_key {
 #define SERVICE_BY_CLIENT 1 // All flows of a client go to one node.
 #define SERVICE_QUIC 2
 #define SERVICE_PROBE 4
+#define SERVICE_CLOSED 8 // Only established connections are passed on.
 
 struct service {
 	__u32 vip, flags;
@@ -85,10 +95,11 @@ struct fragment_key {
 
 MAP(settings, BPF_MAP_TYPE_ARRAY, __u32, struct settings, 1, 0);
 MAP(services, BPF_MAP_TYPE_HASH, struct service_key, struct service, 1 << 17, BPF_F_NO_PREALLOC);
-MAP(vips, BPF_MAP_TYPE_HASH, __u32, struct vip, MAX_VIPS, BPF_F_NO_PREALLOC);
-MAP(counters, BPF_MAP_TYPE_PERCPU_HASH, __u32, struct counters, MAX_VIPS, 0);
+MAP(vips, BPF_MAP_TYPE_HASH, __u32, struct vip, 2 * MAX_VIPS, BPF_F_NO_PREALLOC);
+MAP(counters, BPF_MAP_TYPE_PERCPU_HASH, __u32, struct counters, 2 * MAX_VIPS, BPF_F_NO_PREALLOC);
 MAP(udp_flows, BPF_MAP_TYPE_LRU_HASH, struct flow, __u64, 1 << 17, 0);
 MAP(fragments, BPF_MAP_TYPE_LRU_HASH, struct fragment_key, int, 8192, 0);
+MAP(recent_syns, BPF_MAP_TYPE_ARRAY, __u32, __u32, SYN_SLOTS, 0);
 MAP(tunnel_peers, BPF_MAP_TYPE_HASH, struct address, __u8, 2 * MAX_NODES, 0);
 MAP(probes, BPF_MAP_TYPE_HASH, __u64, __u64, 1 << 17, BPF_F_NO_PREALLOC);
 
@@ -130,6 +141,18 @@ __noinline int next_below(const struct vip *v, __u64 hash, __u64 limit)
 	return best;
 }
 
+// search_origin returns the node that has started the search for a packet in the tunnel.
+__noinline int search_origin(struct __sk_buff *skb, const struct vip *v)
+{
+	__u64 mac = 0;
+	if (!v || bpf_skb_load_bytes(skb, ETH_ALEN, &mac, ETH_ALEN))
+		return SELF;
+	for (int i = 1; i < MAX_NODES && i < v->count; i++)
+		if (*(const __u64 *)v->nodes[i].mac == mac)
+			return i;
+	return SELF;
+}
+
 // quic_owner returns the node that has issued the packet's connection ID, or -1 (RFC 8999).
 __noinline int quic_owner(struct __sk_buff *skb, const struct vip *v, __u32 payload)
 {
@@ -149,11 +172,8 @@ __noinline int quic_owner(struct __sk_buff *skb, const struct vip *v, __u32 payl
 	return -1;
 }
 
-// has_socket reports whether this host has the packet's TCP connection.
-//
-// The client's port may be in use again for a connection to another node. So a socket in TIME_WAIT
-// counts only for closing segments, and only if closing is true.
-static __always_inline int has_socket(struct __sk_buff *skb, const struct packet *p, int closing)
+// socket_state returns the state of the packet's TCP connection on this host, or zero.
+static __always_inline int socket_state(struct __sk_buff *skb, const struct packet *p)
 {
 	struct bpf_sock_tuple tuple = {};
 	struct bpf_sock *socket;
@@ -171,9 +191,7 @@ static __always_inline int has_socket(struct __sk_buff *skb, const struct packet
 		return 0;
 	__u32 state = socket->state;
 	bpf_sk_release(socket);
-	if (state == BPF_TCP_TIME_WAIT)
-		return closing && p->tcp_flags & (TCP_FIN | TCP_RST);
-	return state != BPF_TCP_LISTEN;
+	return state == BPF_TCP_LISTEN ? 0 : state;
 }
 
 static __always_inline int opens_connection(const struct packet *p)
@@ -186,8 +204,21 @@ static __always_inline __u32 step_of(const struct packet *p)
 	return p->ttl >= ENTRY ? ENTRY : p->ttl ?: DELIVER;
 }
 
+// is_orphan reports whether a segment without a socket belongs to a connection that has ended. It
+// could also carry a SYN cookie, if a SYN with its hash has come a moment ago.
+static __always_inline int is_orphan(const struct packet *p, __u64 hash)
+{
+	__u32 slot = (hash ^ p->flow.source_port) % SYN_SLOTS, tick = bpf_ktime_get_ns() >> 32;
+	__u32 *last_syn = bpf_map_lookup_elem(&recent_syns, &slot);
+	if (!last_syn)
+		return 0;
+	if (opens_connection(p))
+		*last_syn = tick;
+	return (p->tcp_flags & (TCP_SYN | TCP_RST | TCP_ACK)) == TCP_ACK && tick - *last_syn >= SYN_TICKS;
+}
+
 // route decides where a packet goes, and counts the flows that stay here. It returns a node in the
-// low half and a step in the high half, or -1 for a packet that is dropped.
+// low half and a step in the high half, or DROP, or RESET.
 __noinline int route(struct __sk_buff *skb, const struct packet *p, const struct service *service,
 		     const struct vip *v)
 {
@@ -201,11 +232,17 @@ __noinline int route(struct __sk_buff *skb, const struct packet *p, const struct
 	__u64 hash = hash_address(s->seed, &p->flow.source);
 	if (!(service->flags & SERVICE_BY_CLIENT))
 		hash = hash_address(hash ^ (p->flow.source_port << 16 | p->flow.destination_port), &p->flow.destination);
-	int first = guess(v, s, hash), step = step_of(p), tcp = p->flow.protocol == IPPROTO_TCP;
-	int datagram = !tcp && !p->quoted_l4, owner = -1, known, is_new;
+	int step = step_of(p), tcp = p->flow.protocol == IPPROTO_TCP;
+	int keep = v->flags & VIP_KEEP && !(service->flags & SERVICE_BY_CLIENT) && (tcp || service->flags & SERVICE_QUIC);
+	int first = keep || service->flags & SERVICE_CLOSED ? SELF : guess(v, s, hash);
+	int datagram = !tcp && !p->quoted_l4, owner = -1, state = 0, known, is_new;
 	__u64 now = 0, *seen = 0;
 	if (tcp) {
-		known = has_socket(skb, p, step != ENTRY || first == SELF);
+		// The client's port may be in use again for a connection to another node. So a socket in
+		// TIME_WAIT counts only for closing segments, and only after the guessed node.
+		state = socket_state(skb, p);
+		known = state != BPF_TCP_TIME_WAIT ? state :
+			p->tcp_flags & (TCP_FIN | TCP_RST) && (step != ENTRY || first == SELF);
 		is_new = opens_connection(p);
 	} else {
 		now = bpf_ktime_get_ns();
@@ -229,16 +266,18 @@ __noinline int route(struct __sk_buff *skb, const struct packet *p, const struct
 	} else if ((to = next_below(v, hash, step == SEARCH ? mix(hash ^ v->nodes[SELF].seed) : ~0ULL))) {
 		next_step = SEARCH;
 	} else if (tcp && v->flags & VIP_HOLD) {
-		return -1;
+		return DROP;
 	} else {
 		// No node has the flow. The guessed one starts it, accepts its SYN cookie, or resets it.
-		to = first;
+		to = v->tunnel_ifindex && step == SEARCH ? search_origin(skb, v) : first;
 	}
 
 	if (to != SELF) {
 		counts->passed++;
 		return next_step << 16 | to;
 	}
+	if (tcp && !state && v->flags & VIP_RESET && is_orphan(p, hash))
+		return RESET;
 	if (!known && (datagram || opens_connection(p)))
 		counts->flows++;
 	if (datagram) {
@@ -270,7 +309,7 @@ static __always_inline int is_ipv4(const struct address *a)
 }
 
 // address_to prepares the packet for a node. It returns the interface for it, or zero.
-__noinline int address_to(struct __sk_buff *skb, const struct vip *v, __u32 node, __u32 step)
+__noinline int address_to(struct __sk_buff *skb, const struct vip *v, __u32 node, __u32 step, __u32 received)
 {
 	__u32 zero = 0;
 	const struct settings *s = bpf_map_lookup_elem(&settings, &zero);
@@ -280,7 +319,9 @@ __noinline int address_to(struct __sk_buff *skb, const struct vip *v, __u32 node
 	__u8 macs[2 * ETH_ALEN];
 	__builtin_memcpy(macs, to->mac, ETH_ALEN);
 	__builtin_memcpy(macs + ETH_ALEN, from->mac, ETH_ALEN);
-	if (bpf_skb_store_bytes(skb, 0, macs, sizeof(macs), 0) || set_ttl(skb, step))
+	// No switch sees the MACs in the tunnel, so the source can stay that of the search's origin.
+	__u32 length = v->tunnel_ifindex && received == SEARCH ? ETH_ALEN : sizeof(macs);
+	if (bpf_skb_store_bytes(skb, 0, macs, length, 0) || set_ttl(skb, step))
 		return 0;
 	if (!v->tunnel_ifindex)
 		return v->ifindex;
@@ -303,11 +344,49 @@ __noinline int copy_to_all(struct __sk_buff *skb, const struct vip *v)
 	if (!v)
 		return 0;
 	for (int i = 1; i < MAX_NODES && i < v->count; i++) {
-		int ifindex = address_to(skb, v, i, DELIVER);
+		int ifindex = address_to(skb, v, i, DELIVER, ENTRY);
 		if (ifindex)
 			bpf_clone_redirect(skb, ifindex, 0);
 	}
 	return 0;
+}
+
+// reset turns a segment into the reset for it. The kernel would do so, but a stateful firewall
+// drops the segment first, and the client would wait until its retransmissions end.
+__noinline int reset(struct __sk_buff *skb, const struct packet *p, __u32 ifindex)
+{
+	if (!p)
+		return LOCAL;
+	__u32 l4 = ETH_HLEN + (p->ipv6 ? sizeof(struct ipv6hdr) : sizeof(struct iphdr));
+	struct {
+		struct address source, destination;
+		__be32 protocol_and_length;
+		__be16 source_port, destination_port;
+		__be32 sequence, acknowledgement;
+		__u8 offset, flags;
+		__be16 window, checksum, urgent;
+	} r = { p->flow.destination, p->flow.source, bpf_htonl(IPPROTO_TCP << 16 | TCP_HEADER),
+		p->flow.destination_port, p->flow.source_port, .offset = TCP_HEADER << 2, .flags = TCP_RST };
+	if (p->l4 != l4 || p->fragment != WHOLE || bpf_skb_load_bytes(skb, l4 + 8, &r.sequence, 4) ||
+	    bpf_skb_change_tail(skb, l4 + TCP_HEADER, 0))
+		return LOCAL;
+	if (p->ipv6) {
+		struct ipv6hdr ip = { .version = 6, .payload_len = bpf_htons(TCP_HEADER), .nexthdr = IPPROTO_TCP, .hop_limit = 64 };
+		__builtin_memcpy(&ip.saddr, &r.source, 16);
+		__builtin_memcpy(&ip.daddr, &r.destination, 16);
+		bpf_skb_store_bytes(skb, ETH_HLEN, &ip, sizeof(ip), 0);
+	} else {
+		struct iphdr ip = { .version = 4, .ihl = 5, .tot_len = bpf_htons(sizeof(ip) + TCP_HEADER), .frag_off = bpf_htons(0x4000),
+				    .ttl = 64, .protocol = IPPROTO_TCP, .saddr = r.source.word[3], .daddr = r.destination.word[3] };
+		bpf_skb_store_bytes(skb, ETH_HLEN, &ip, sizeof(ip), 0);
+		bpf_l3_csum_replace(skb, ETH_HLEN + offsetof(struct iphdr, check), 0, bpf_csum_diff(0, 0, (void *)&ip, sizeof(ip), 0), 0);
+	}
+	// The prefix of a mapped address adds nothing to a checksum. The two sums are added separately,
+	// because the kernel leaves out the second if the network card will compute it.
+	bpf_skb_store_bytes(skb, l4, &r.source_port, TCP_HEADER, 0);
+	bpf_l4_csum_replace(skb, l4 + 16, 0, bpf_csum_diff(0, 0, (void *)&r, sizeof(r) - TCP_HEADER, 0), BPF_F_PSEUDO_HDR);
+	bpf_l4_csum_replace(skb, l4 + 16, 0, bpf_csum_diff(0, 0, (void *)&r.source_port, TCP_HEADER, 0), 0);
+	return bpf_redirect_neigh(ifindex, 0, 0, 0);
 }
 
 static __always_inline const struct service *service_of(const struct packet *p, int with_port)
@@ -346,6 +425,8 @@ int direct(struct __sk_buff *skb)
 		return LOCAL;
 
 	int hop = served ? route(skb, &p, service, v) : SELF;
+	if (hop == RESET)
+		return reset(skb, &p, v->ifindex);
 	if (p.fragment != WHOLE) {
 		struct fragment_key key = { p.flow.source, p.flow.destination, p.fragment_id, step_of(&p) };
 		int *of_first;
@@ -358,7 +439,7 @@ int direct(struct __sk_buff *skb)
 	}
 	if (hop == SELF)
 		return LOCAL;
-	int ifindex = hop < 0 ? 0 : address_to(skb, v, hop & 0xffff, hop >> 16);
+	int ifindex = hop == DROP ? 0 : address_to(skb, v, hop & 0xffff, hop >> 16, step_of(&p));
 	return ifindex ? bpf_redirect(ifindex, 0) : TC_ACT_SHOT;
 }
 

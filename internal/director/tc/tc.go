@@ -135,6 +135,9 @@ func (o *Object) Close() {
 	o.Collection.Close()
 }
 
+// Attached reports whether any process has attached programs with these options.
+func Attached(o Options) bool { return len(readRecord(o).Programs) > 0 }
+
 // Remove detaches the programs that any process has attached with these options. It does not
 // touch the kernel if there are none.
 func Remove(o Options) error {

@@ -87,6 +87,13 @@ func (f *Fleet) Nodes() []*Node {
 	return append([]*Node(nil), f.nodes...)
 }
 
+// Forget takes a node that was removed from the cluster off the list.
+func (f *Fleet) Forget(n *Node) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.nodes = slices.DeleteFunc(f.nodes, func(o *Node) bool { return o == n })
+}
+
 // Node returns the node of that name, or nil.
 func (f *Fleet) Node(name string) *Node {
 	for _, n := range f.Nodes() {

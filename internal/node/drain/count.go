@@ -34,8 +34,14 @@ func (d *Drainer) drainParked(ctx context.Context) {
 	var counted vip.State          // at the last count
 	var last time.Time             // of it
 	for {
-		guard, guardChanged := d.Guard.State().Watch()
-		view := d.Views.Get()
+		actual, guardChanged := d.Guard.State().Watch()
+		shares, sharesChanged := d.shares.Watch()
+		view, guard := d.Views.Get(), withShares(actual, shares, time.Now())
+		for name, p := range actual.Parked {
+			if shares[name].Serves { // The address stays here without the guard.
+				d.Guard.Drained(name, p.Epoch)
+			}
+		}
 		d.Engine.Leave(parkedAddrs(view, guard))
 		begin := time.Now()
 		if len(before) > 0 || len(guard.Parked) > 0 || !sameParked(counted, guard) || begin.Sub(last) >= idleCountEvery || d.Engine.Clients() > 0 {
@@ -46,6 +52,10 @@ func (d *Drainer) drainParked(ctx context.Context) {
 		for name, p := range guard.Parked {
 			addrs := vipstate.Addresses(view, name)
 			switch count := d.counts.Get()[name]; {
+			case shares[name].Serves:
+				if p.Left <= 0 && count != 0 {
+					d.reset(name, addrs, "the time to drain is over")
+				}
 			case !p.Planned && reset.first(name, p.Epoch):
 				// This node is unfit, so its clients would wait in vain.
 				d.reset(name, addrs, "this node lost the address and is not fit any more")
@@ -71,7 +81,9 @@ func (d *Drainer) drainParked(ctx context.Context) {
 				// Only a change of what is held or parked ends the wait.
 				next, again := d.Guard.State().Watch()
 				guardChanged = again
-				waiting = sameParked(guard, next)
+				waiting = sameParked(actual, next)
+			case <-sharesChanged:
+				waiting = false
 			case <-step:
 				waiting = false
 			case <-ctx.Done():

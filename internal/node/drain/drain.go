@@ -12,11 +12,13 @@ import (
 	"log/slog"
 	"net/netip"
 	"sync"
+	"time"
 
 	"github.com/skeinlb/skein/api"
 	"github.com/skeinlb/skein/cluster"
 	"github.com/skeinlb/skein/engine"
 	"github.com/skeinlb/skein/internal/alarm"
+	"github.com/skeinlb/skein/internal/vipstate"
 	"github.com/skeinlb/skein/internal/watch"
 	"github.com/skeinlb/skein/state"
 	"github.com/skeinlb/skein/vip"
@@ -81,9 +83,10 @@ type Drainer struct {
 	openError string      // why rules or sockets is nil
 
 	forwardError watch.Value[string]         // why connections would not survive a move
-	counts       watch.Value[map[string]int] // by held or parked VIP; -1 means unknown
+	counts       watch.Value[map[string]int] // by VIP that is served here; -1 means unknown
 	longLived    watch.Value[[]flow]         // this node's connections, sorted
 	peerFlows    peerFlows
+	shares       watch.Value[map[string]vipstate.Share]
 }
 
 // New returns a Drainer. It works without the kernel's help too, and then raises an alarm.
@@ -118,7 +121,10 @@ func (d *Drainer) Run(ctx context.Context) error {
 		wg.Go(func() { d.wakeClients(ctx) })
 	}
 	wg.Go(func() { d.receiveFromPeers(ctx) })
-	d.drainParked(ctx)
+	// Until the shares are known, the connections of a predecessor would look like leftovers.
+	if _, err := d.shares.Wait(ctx, func(m map[string]vipstate.Share) bool { return m != nil || !d.Kernel }); err == nil {
+		d.drainParked(ctx)
+	}
 	return nil
 }
 
@@ -131,7 +137,7 @@ type Status struct {
 // Status returns the status for the guard's state.
 func (d *Drainer) Status(guard vip.State) (s Status) {
 	counts := d.counts.Get()
-	for name, p := range guard.Parked {
+	for name, p := range withShares(guard, d.shares.Get(), time.Now()).Parked {
 		parked := api.ParkedVIP{Name: name, Epoch: p.Epoch.String(), Planned: p.Planned, ForMs: p.For.Milliseconds(), LeftMs: p.Left.Milliseconds()}
 		if count, counted := counts[name]; counted && count >= 0 {
 			parked.Connections = &count
@@ -147,9 +153,15 @@ func (d *Drainer) Status(guard vip.State) (s Status) {
 
 // Busy reports whether connections depend on what this process has set up in the kernel.
 func (d *Drainer) Busy() bool {
-	guard := d.Guard.State().Get()
+	guard := withoutShares(d.Guard.State().Get(), d.shares.Get())
 	return len(guard.Parked) > 0 || d.rules != nil && len(forwardings(d.Node, d.Views.Get(), guard)) > 0
 }
+
+// Shares is an input: the VIPs whose packets the director steers. Nil means that it is not known yet.
+func (d *Drainer) Shares() *watch.Value[map[string]vipstate.Share] { return &d.shares }
+
+// Connections has the number of connections to each VIP that is served here; -1 means unknown.
+func (d *Drainer) Connections() *watch.Value[map[string]int] { return &d.counts }
 
 // Close removes the rules from the kernel. Run has returned. A second call does nothing.
 func (d *Drainer) Close() {

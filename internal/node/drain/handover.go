@@ -18,18 +18,16 @@ func (d *Drainer) SetForwarding(v *state.View, guard vip.State) {
 	if d.rules == nil {
 		return
 	}
-	begin, hands := time.Now(), forwardings(d.Node, v, guard)
+	begin, hands := time.Now(), forwardings(d.Node, v, withoutShares(guard, d.shares.Get()))
 	var at []netip.AddrPort
-	var mark [vip.QUICMark]byte
 	if d.http3 != nil {
-		mark = d.http3.HTTP3Mark()
 		for _, l := range d.http3.Listeners() {
 			if l.HTTP3 {
 				at = append(at, l.Addr)
 			}
 		}
 	}
-	err := errors.Join(d.rules.ServeQUIC(at, mark), d.rules.SetTunnel(tunnelEnds(d.Node, v)))
+	err := errors.Join(d.rules.ServeQUIC(at, d.QUICMark()), d.rules.SetTunnel(tunnelEnds(d.Node, v)))
 	changed, failed := d.rules.Set(hands)
 	err = errors.Join(err, failed)
 	if changed {
@@ -47,6 +45,14 @@ func (d *Drainer) SetForwarding(v *state.View, guard vip.State) {
 	if d.forwardError.Get() != d.openError {
 		d.forwardError.Set(d.openError)
 	}
+}
+
+// QUICMark returns the start of the connection IDs of this node's HTTP/3.
+func (d *Drainer) QUICMark() (mark [vip.QUICMark]byte) {
+	if d.http3 != nil {
+		mark = d.http3.HTTP3Mark()
+	}
+	return mark
 }
 
 // forwardings returns where the node self forwards packets of connections that it does not have.

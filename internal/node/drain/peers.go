@@ -181,11 +181,16 @@ func (d *Drainer) wakeClients(ctx context.Context) {
 	var due <-chan time.Time
 	for {
 		guard, guardChanged := d.Guard.State().Watch()
+		shares, sharesChanged := d.shares.Watch()
 		view := d.Views.Get()
 		for name := range guard.Held {
 			for _, m := range view.Nodes {
 				p := guard.Peers[m.Name]
-				if m.Name == d.Node || slices.Contains(p.Parked, name) || !vipstate.Gone(p) && slices.Contains(p.Held, name) {
+				serves := slices.Contains(p.Parked, name) || !vipstate.Gone(p) && slices.Contains(p.Held, name)
+				if share, shared := shares[name]; shared {
+					serves = slices.Contains(share.Peers, m.Name) || p.Alive && !vipstate.Gone(p)
+				}
+				if m.Name == d.Node || serves {
 					continue
 				}
 				if lost := d.peerFlows.take(m.Name, vipstate.Addresses(view, name)); len(lost) > 0 {
@@ -197,6 +202,7 @@ func (d *Drainer) wakeClients(ctx context.Context) {
 		}
 		select {
 		case <-guardChanged:
+		case <-sharesChanged:
 		case <-due:
 			_, _ = flows.Tickle(ctx, again)
 			again, due = nil, nil

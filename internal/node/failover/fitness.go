@@ -102,3 +102,14 @@ func (f *Controller) fit(running api.Running, disk error) (ok bool, why string) 
 
 // Released reports whether Release was called.
 func (f *Controller) Released() bool { return f.released.Load() }
+
+// Objections returns a function that gives this node's state.Objection for a VIP.
+func (f *Controller) Objections(v *state.View, guard vip.State) func(vip string) string {
+	health, reach := f.health(v, guard, f.Cluster.Members().Get()), f.reach.Get()
+	return func(vip string) string {
+		if why := state.Objection(v, health, vip, f.Node.Name); why != "" || reach[vip].Lost == "" {
+			return why
+		}
+		return "fewer clients can reach it than before: " + reach[vip].Lost
+	}
+}

@@ -83,6 +83,19 @@ function drainNode(n) {
   });
 }
 
+// share shows a node's part in a vip with spread.
+function share() {
+  const words = el("span");
+  const bar = el("meter", { min: 0, max: 100 });
+  return {
+    el: el("li", {}, el("label", {}, words, bar)),
+    update(s) {
+      text(words, `${Math.round(s.percent)} % of new connections to ${s.vip}, ${s.connections} open${s.why ? ": " + s.why : ""}`);
+      set(bar, "value", s.percent);
+    },
+  };
+}
+
 function node() {
   let now;
   const name = el("h3");
@@ -93,8 +106,9 @@ function node() {
   const held = el("ul", { class: "held" });
   const routers = el("ul", { class: "routers soft" });
   const nothing = el("p", { class: "empty" });
+  const shares = el("ul", { class: "shares" });
   const drain = el("button", { type: "button", class: "small", onclick: () => drainNode(now) }, el("span"), el("span", { class: "unseen" }));
-  const card = el("li", { class: "node" }, el("div", { class: "headline" }, name, state.el), facts, trouble, held, nothing, routers, el("div", { class: "headline foot" }, flow, may("operator") ? drain : null));
+  const card = el("li", { class: "node" }, el("div", { class: "headline" }, name, state.el), facts, trouble, held, nothing, shares, routers, el("div", { class: "headline foot" }, flow, may("operator") ? drain : null));
   return {
     el: card,
     update(n) {
@@ -123,7 +137,10 @@ function node() {
       keep(routers, peers, (p) => p.name, router);
       routers.hidden = !peers.length;
       text(nothing, n.role === "witness" ? "A witness votes, and never holds an address." : "This node holds no address.");
-      nothing.hidden = vips.length > 0;
+      const own = latest.vips.flatMap((v) => v.shares ?? []).filter((s) => s.node === n.name);
+      keep(shares, own, (s) => s.vip, share);
+      shares.hidden = !own.length;
+      nothing.hidden = vips.length + own.length > 0;
       text(drain.firstChild, n.drained ? "Enable" : "Drain");
       text(drain.lastChild, " " + n.name);
       drain.hidden = n.role === "witness";

@@ -1,0 +1,90 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/netip"
+	"slices"
+	"strings"
+
+	"github.com/skeinlb/skein/api"
+	"github.com/skeinlb/skein/internal/lab"
+)
+
+const demoConnections = 90
+
+// demoShare is what became of the long connections of one node when the holder lost its power.
+type demoShare struct {
+	Node        string `json:"node"`
+	Connections int    `json:"connections"`
+	Survived    int    `json:"survived"`
+}
+
+// spread lets all nodes serve the address, opens long connections, and powers the holder off. The
+// demo leaves this out where the nodes cannot load eBPF programs, as for an ordinary user.
+func (d *demo) spread(ctx context.Context, client *lab.Host) error {
+	if !lab.HostRoot() {
+		return nil
+	}
+	db, err := d.world.AddHost("db1")
+	if err != nil {
+		return err
+	}
+	server, err := db.ServeVia(5432)
+	if err != nil {
+		return err
+	}
+	d.tell("spread = true: every node serves the address")
+	text := strings.Replace(demoConfig(d.webServers(), 1), "\n}\n", "\n  spread  = true\n}\n", 1) + fmt.Sprintf(
+		"frontend \"db\" {\n  vip     = \"public\"\n  tcp     = 5432\n  backend = \"db\"\n}\nbackend \"db\" {\n  server \"db1\" { address = %q }\n}\n", server)
+	if err := d.fleet.Nodes()[0].Apply(ctx, text, "every node serves"); err != nil {
+		return err
+	}
+	ctx, cancel := context.WithTimeout(ctx, 2*demoStep)
+	defer cancel()
+	status, err := d.fleet.WaitStatus(ctx, "every node to serve", func(s *api.Status) bool {
+		pending := func(s api.Share) bool { return s.State != api.ShareServing && s.State != api.ShareUnavailable }
+		return len(s.VIPs[0].Shares) == len(d.fleet.Nodes()) && !slices.ContainsFunc(s.VIPs[0].Shares, pending)
+	})
+	if err != nil {
+		return err
+	}
+	if s := status.VIPs[0].Shares[0]; s.State == api.ShareUnavailable {
+		d.line("  -> the holder serves alone: " + s.Why)
+		return nil
+	}
+	via := map[string][]*lab.Connection{}
+	for range demoConnections {
+		c, err := client.Connect(ctx, netip.AddrPortFrom(demoVIP, 5432))
+		if err != nil {
+			return err
+		}
+		via[c.Via] = append(via[c.Via], c)
+	}
+	for _, n := range d.fleet.Nodes() {
+		d.line(fmt.Sprintf("        %s %s %d long connections", n.Name, strings.Repeat("#", len(via[n.Name])), len(via[n.Name])))
+	}
+	holder := d.fleet.Node(d.holder())
+	if holder == nil {
+		return errors.New("no node holds the address")
+	}
+	err = d.event(ctx, "spread_holder_lost", holder.Name+" loses power, with spread", holder.Host.PowerOff, func() error {
+		return d.until(ctx, "another node holds the address", func() bool { h := d.holder(); return h != "" && h != holder.Name })
+	})
+	if err != nil {
+		return err
+	}
+	for _, n := range d.fleet.Nodes() {
+		share := demoShare{Node: n.Name, Connections: len(via[n.Name])}
+		for _, c := range via[n.Name] {
+			if c.Send(1); c.Await(ctx) == nil {
+				share.Survived++
+			}
+		}
+		bar := strings.Repeat("#", share.Survived) + strings.Repeat(".", share.Connections-share.Survived)
+		d.line(fmt.Sprintf("        %s %s %d of %d go on", n.Name, bar, share.Survived, share.Connections))
+		d.shares = append(d.shares, share)
+	}
+	return nil
+}

@@ -1,0 +1,93 @@
+package spread
+
+import (
+	"slices"
+	"time"
+
+	"github.com/skeinlb/skein/internal/vipstate"
+	"github.com/skeinlb/skein/vip"
+)
+
+const (
+	// beat is the time between two reports of a node, and between two rounds of probes.
+	beat = 400 * time.Millisecond
+	// fastBeat is that time while a path is untested.
+	fastBeat = 50 * time.Millisecond
+	// deadAfter is how long a peer has to be silent until its connections are given up. It is
+	// longer than beat, so a peer whose guard alone has failed keeps them.
+	deadAfter = 500 * time.Millisecond
+	// maxMisses is the number of lost rounds of probes after which a path counts as broken.
+	maxMisses = 3
+)
+
+// liveness follows whether one peer is alive. The guards notice a failure within milliseconds,
+// and the peer's own reports show when they are wrong.
+type liveness struct {
+	lost   time.Time // The guards have missed the peer since then; zero if they do not.
+	silent bool
+	dead   time.Time // The reports up to this time are from before its death.
+}
+
+// step updates the state for the time of the peer's last report. It returns when it has to be
+// called again, or zero.
+func (l *liveness) step(now time.Time, guard vip.State, name string, reported time.Time) (again time.Time) {
+	p := guard.Peers[name]
+	// A pair has no majority that could confirm a death.
+	if !vipstate.Gone(p) && (guard.Pair == nil || p.Alive || p.Age < 0) {
+		l.lost, l.silent = time.Time{}, false
+		return time.Time{}
+	}
+	if l.lost.IsZero() {
+		l.lost = now
+	}
+	since := l.lost
+	if reported.After(l.lost) {
+		since = reported.Add(2 * beat)
+	}
+	switch l.silent = !now.Before(since); {
+	case !l.silent:
+		return since
+	case now.Sub(since) < deadAfter:
+		return since.Add(deadAfter)
+	}
+	l.dead = reported
+	return time.Time{}
+}
+
+// path is the result of a peer's probes.
+type path uint8
+
+const (
+	pathUntested path = iota
+	pathWorks
+	pathBroken
+)
+
+// pathTest compares the probes that a peer has sent with those that have arrived. It counts rounds
+// and not time, so a peer that stalls or is upgraded does not seem to have a broken path.
+type pathTest struct {
+	result path
+	round  uint64
+	counts []uint64
+	misses int
+}
+
+// step takes the number of the peer's last round, and the counts of each kind of its probes.
+func (t *pathTest) step(round uint64, counts []uint64) {
+	if len(t.counts) != len(counts) {
+		t.counts = make([]uint64, len(counts))
+	}
+	arrived := true
+	for i := range counts {
+		arrived = arrived && counts[i] != t.counts[i]
+	}
+	switch {
+	case arrived:
+		t.result, t.misses, t.counts = pathWorks, 0, slices.Clone(counts)
+	case round != t.round:
+		if t.misses++; t.misses > maxMisses {
+			t.result = pathBroken
+		}
+	}
+	t.round = round
+}

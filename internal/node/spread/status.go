@@ -1,0 +1,79 @@
+package spread
+
+import (
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/skeinlb/skein/api"
+	"github.com/skeinlb/skein/internal/alarm"
+	"github.com/skeinlb/skein/internal/director"
+	"github.com/skeinlb/skein/state"
+)
+
+// Status is the Spreader's part of a node's report.
+type Status struct {
+	Shares []api.Share
+	Alarms alarm.List
+}
+
+// Status returns the state after the last decision.
+func (s *Spreader) Status() Status {
+	status := s.status.Get()
+	status.Shares = slices.Clone(status.Shares)
+	for i := range status.Shares {
+		status.Shares[i].Connections = max(0, s.Connections.Get()[status.Shares[i].VIP])
+	}
+	return status
+}
+
+func (m *member) state() string {
+	switch {
+	case m.accepting:
+		return api.ShareServing
+	case !m.leaving.IsZero():
+		return api.ShareDraining
+	}
+	return api.ShareOut
+}
+
+func (s *Spreader) describe(view *state.View) (status Status) {
+	failed := map[string]bool{}
+	lost := map[string][]string{} // It has the VIPs by the peer whose probes are lost.
+	for _, name := range slices.Sorted(maps.Keys(s.vips)) {
+		v := s.vips[name]
+		share := api.Share{
+			VIP: name, Node: s.Node.Name, State: v.state(), Why: v.why, Weight: s.own.Weight,
+			Flows: v.counters.Flows, PassedPackets: v.counters.Passed,
+		}
+		if err := s.problemOf(v); err != nil {
+			share.State, share.Why = api.ShareUnavailable, err.Error()
+			failed[share.Why] = failed[share.Why] || !errors.Is(err, errNoInterface)
+		}
+		for _, p := range v.facts.peers {
+			if p.path == pathBroken && !p.silent {
+				lost[p.name] = append(lost[p.name], name)
+			}
+		}
+		status.Shares = append(status.Shares, share)
+	}
+	for _, why := range slices.Sorted(maps.Keys(failed)) {
+		if failed[why] {
+			status.Alarms.Warning("spread_unavailable", "",
+				"spread needs Linux 6.1, and CAP_BPF and CAP_PERFMON in the agent's unit; restart the agent after a change of the unit",
+				"this node takes no part in spread, and serves alone when it holds the address: %s", why)
+			break
+		}
+	}
+	for _, peer := range slices.Sorted(maps.Keys(lost)) {
+		hint := "let the switch or hypervisor pass frames with foreign source addresses between the nodes, and give the nodes the same MTU"
+		if view.Config.VIP(lost[peer][0]).BGP {
+			hint = fmt.Sprintf("let UDP port %d and its fragments pass between the nodes", director.TunnelPort)
+		}
+		status.Alarms.Warning("spread_path_broken", peer, hint,
+			"the test packets of %s for %s do not arrive here, so these two nodes do not share its connections", peer, strings.Join(lost[peer], ", "))
+	}
+	return status
+}

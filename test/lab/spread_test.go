@@ -1,0 +1,518 @@
+//go:build e2e
+
+package lab
+
+import (
+	"context"
+	"crypto/tls"
+	"fmt"
+	"io"
+	"maps"
+	"net"
+	"net/netip"
+	"os"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"golang.org/x/sys/unix"
+
+	"github.com/skeinlb/skein/api"
+	"github.com/skeinlb/skein/internal/lab"
+	"github.com/skeinlb/skein/internal/lab/fleet"
+)
+
+// spreadStage is a cluster whose VIP is spread, with long connections through it.
+type spreadStage struct {
+	*stage
+	targets []netip.AddrPort
+
+	mu sync.Mutex
+	// mu guards the following.
+	conns []*lab.Connection
+}
+
+func viaOf(s *stage, h *lab.Host) netip.AddrPort {
+	addr, err := h.ServeVia(echoPort)
+	s.must(err)
+	return addr
+}
+
+func needsEBPF(t *testing.T) {
+	if !lab.HostRoot() {
+		t.Skip("eBPF needs root")
+	}
+}
+
+// harden gives a host strict reverse path filtering, and a firewall that drops every packet of a
+// connection whose start it has not seen.
+func (s *stage) harden(h *lab.Host) {
+	s.t.Helper()
+	s.must(h.Sysctl("net.ipv4.conf.all.rp_filter", "1"))
+	_, err := h.Output(s.ctx, find(s.t, "nft")["nft"], `table inet host { chain input { type filter hook input priority 0; policy drop;
+		ct state established,related accept; meta l4proto ipv6-icmp accept; ct state invalid drop;
+		tcp flags & (syn | ack) == syn accept; meta l4proto udp accept; }; }`)
+	s.must(err)
+}
+
+// newSpreadStage starts a cluster with a node for each line, which goes into its node.hcl.
+func newSpreadStage(t *testing.T, lines ...string) *spreadStage {
+	needsEBPF(t)
+	s := &spreadStage{stage: newWorld(t), targets: []netip.AddrPort{netip.AddrPortFrom(vip, tcpPort), netip.AddrPortFrom(vip6, tcpPort)}}
+	s.fleet = &fleet.Fleet{World: s.world, Binary: *binary, Dir: s.dir}
+	s.logsOnFailure()
+	for i, line := range lines {
+		n, err := s.fleet.Add(fmt.Sprint("lb", i+1), line)
+		s.must(err)
+		s.harden(n.Host)
+	}
+	s.bootOn(webOf, viaOf)
+	return s
+}
+
+// apply applies a configuration with these lines in its vip, and more text at its end.
+func (s *spreadStage) apply(lines, more string) {
+	s.t.Helper()
+	s.must(s.fleet.Nodes()[0].Apply(s.ctx, fmt.Sprintf(`vip "public" {
+  address = ["%v/24", "%v/64"]
+  %s
+}
+frontend "db" {
+  vip     = "public"
+  tcp     = %d
+  backend = "db"
+  timeouts { client = "1h" }
+}
+backend "db" {
+  check "none" {}
+  timeouts { server = "1h" }
+  server "db1" { address = "%v" }
+}
+%s`, vip, vip6, lines, tcpPort, s.db, more), "spread"))
+}
+
+// serving waits until exactly these nodes take new connections.
+func (s *spreadStage) serving(names ...string) api.VIPStatus {
+	s.t.Helper()
+	return s.wait(fmt.Sprint(names, " to serve"), func(st *api.Status) bool {
+		var got []string
+		for _, share := range st.VIPs[0].Shares {
+			if share.Percent > 0 {
+				got = append(got, share.Node)
+			}
+		}
+		return st.VIPs[0].Holder != "" && slices.Equal(got, names)
+	}).VIPs[0]
+}
+
+func (s *spreadStage) allServe() {
+	s.t.Helper()
+	var names []string
+	for _, n := range s.fleet.Nodes() {
+		names = append(names, n.Name)
+	}
+	s.serving(names...)
+	s.whole()
+}
+
+// connect opens n connections, and returns their number by node. Every second one sends all the time.
+func (s *spreadStage) connect(n int) map[string]int {
+	s.t.Helper()
+	via := map[string]int{}
+	for i := range n {
+		c, err := s.client.Connect(s.ctx, s.targets[i/2%len(s.targets)])
+		s.must(err)
+		via[c.Via]++
+		s.mu.Lock()
+		s.conns = append(s.conns, c)
+		s.mu.Unlock()
+		if i%2 == 0 {
+			go func() {
+				for tick := time.Tick(250 * time.Millisecond); ; c.Send(1) {
+					select {
+					case <-tick:
+					case <-c.Ended():
+						return
+					}
+				}
+			}()
+		}
+	}
+	return via
+}
+
+// intact fails the test unless every connection still carries packets of full size.
+func (s *spreadStage) intact(after string) {
+	s.t.Helper()
+	ctx, cancel := context.WithTimeout(s.ctx, patience)
+	defer cancel()
+	lost := map[string]int{}
+	for _, c := range s.conns {
+		c.Send(3000)
+	}
+	for _, c := range s.conns {
+		if err := c.Await(ctx); err != nil {
+			lost[c.Via+": "+err.Error()[strings.LastIndex(err.Error(), ":")+1:]]++
+		}
+	}
+	if len(lost) > 0 {
+		s.t.Fatalf("after %s, of %d connections these are lost: %v", after, len(s.conns), lost)
+	}
+}
+
+// forget removes the connections of a node, and returns them.
+func (s *spreadStage) forget(node string) (gone []*lab.Connection) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.conns = slices.DeleteFunc(s.conns, func(c *lab.Connection) bool {
+		if c.Via == node {
+			gone = append(gone, c)
+		}
+		return c.Via == node
+	})
+	return gone
+}
+
+// counted opens a connection to a node, and waits until all peers know exactly that node's ones.
+func (s *spreadStage) counted(n *fleet.Node) {
+	s.t.Helper()
+	for s.connect(1)[n.Name] == 0 {
+	}
+	want := 0
+	for _, c := range s.conns {
+		if c.Via == n.Name {
+			want++
+		}
+	}
+	s.wait("the peers to know the connections of "+n.Name, func(st *api.Status) bool {
+		return !slices.ContainsFunc(st.Nodes, func(peer api.NodeStatus) bool {
+			return peer.Report == nil || slices.ContainsFunc(peer.Report.Peers, func(p api.PeerReport) bool { return p.Name == n.Name && p.Connections != want })
+		})
+	})
+}
+
+// fail applies a fault to a node. Its clients have to learn of it, even the silent ones, and no
+// other client may lose its connection.
+func (s *spreadStage) fail(what string, n *fleet.Node, fault func() error) {
+	s.t.Helper()
+	s.counted(n)
+	own := s.forget(n.Name)
+	begin := time.Now()
+	s.must(fault())
+	for _, c := range own {
+		select {
+		case <-c.Ended():
+		case <-time.After(patience):
+			s.t.Fatalf("after %s, a client of %s still waits", what, n.Name)
+		}
+	}
+	s.t.Logf("%s: its %d clients knew after %v", what, len(own), time.Since(begin).Round(time.Millisecond))
+	s.intact(what)
+}
+
+// refill tops the connections up to 300.
+func (s *spreadStage) refill() { s.connect(300 - len(s.conns)) }
+
+func (s *spreadStage) other() *fleet.Node {
+	holder := s.holding()
+	return s.fleet.Nodes()[(slices.Index(s.fleet.Nodes(), holder)+1)%len(s.fleet.Nodes())]
+}
+
+// reshuffle replaces half of the connections, so that every node has some.
+func (s *spreadStage) reshuffle() {
+	s.mu.Lock()
+	for _, c := range s.conns[:len(s.conns)/2] {
+		c.Close()
+	}
+	s.conns = s.conns[len(s.conns)/2:]
+	s.mu.Unlock()
+	s.refill()
+}
+
+// guardOf returns the process ID of a node's guard, or zero.
+func (s *stage) guardOf(n *fleet.Node) int {
+	pids, err := n.Host.Processes()
+	s.must(err)
+	for _, pid := range pids {
+		if args, _ := os.ReadFile(fmt.Sprintf("/proc/%d/cmdline", pid)); strings.Contains(string(args), "\x00guard\x00") {
+			return pid
+		}
+	}
+	return 0
+}
+
+func (s *spreadStage) powerOn(n *fleet.Node) {
+	s.t.Helper()
+	s.ended(n)
+	s.must(n.Host.PowerOn())
+	s.harden(n.Host)
+	s.restart(n)
+}
+
+func TestACrashOfOneNodeOfASpreadVIPCostsOnlyItsConnections(t *testing.T) {
+	s := newSpreadStage(t, "", "", "")
+	s.apply("spread = true", "")
+	s.allServe()
+	if via := s.connect(300); min(via["lb1"], via["lb2"], via["lb3"]) < 50 {
+		t.Fatalf("connections by node: %v, want about 100 each", via)
+	}
+	for range *runs {
+		for _, fault := range []struct {
+			what string
+			node func() *fleet.Node
+			kill bool
+		}{{"power loss of the holder", s.holding, false}, {"power loss of another node", s.other, false}, {"kill -9 of the holder's agent", s.holding, true}} {
+			n := fault.node()
+			if fault.kill {
+				s.fail(fault.what, n, n.Kill)
+				s.ended(n)
+				s.refill()
+				s.restart(n)
+			} else {
+				s.fail(fault.what, n, n.Host.PowerOff)
+				s.refill()
+				s.powerOn(n)
+			}
+			s.allServe()
+			s.intact("the return of " + n.Name)
+			s.reshuffle()
+		}
+		n := s.holding()
+		guard := s.guardOf(n)
+		s.must(unix.Kill(guard, unix.SIGKILL))
+		s.until("a new guard runs", func() bool { return s.guardOf(n) != guard && s.guardOf(n) != 0 })
+		s.allServe()
+		s.intact("kill -9 of the holder's guard")
+	}
+	if samples, _ := s.watch.TwoHolders(time.Time{}); samples > 0 {
+		t.Errorf("two nodes answered ARP in %d samples", samples)
+	}
+}
+
+func TestPlannedChangesOfASpreadVIPBreakNoConnection(t *testing.T) {
+	s := newSpreadStage(t, "", "", "")
+	s.apply("", "")
+	s.held()
+	s.whole()
+	s.connect(60)
+	s.apply("spread = true", "")
+	s.allServe()
+	s.refill()
+	s.intact("spread was switched on")
+	first := s.fleet.Nodes()[0]
+	for round := range *runs {
+		holder, other := s.holding(), s.other()
+		var wg sync.WaitGroup
+		for _, n := range []*fleet.Node{holder, other} {
+			wg.Go(func() { s.skein(n, "node", "drain", n.Name, "--drain", "1h", "--no-wait") })
+		}
+		wg.Wait()
+		last := s.holding()
+		s.serving(last.Name)
+		if via := s.connect(20); via[last.Name] != 20 {
+			t.Fatalf("new connections by node: %v, want all on %s", via, last.Name)
+		}
+		s.intact("two drains at once")
+		s.skein(first, "node", "enable", holder.Name)
+		s.skein(first, "node", "enable", other.Name)
+		s.allServe()
+		s.reshuffle()
+		s.skein(first, "vip", "move", "public", s.other().Name)
+		s.intact("two returns and a move")
+		for _, n := range s.fleet.Nodes()[:3] {
+			s.skein(n, "node", "upgrade", n.Name, "--drain", "1h")
+			s.intact("the upgrade of " + n.Name)
+		}
+		s.allServe()
+
+		joiner, err := s.fleet.Add(fmt.Sprint("lb4-", round))
+		s.must(err)
+		token, err := first.Token(s.ctx, "balancer")
+		s.must(err)
+		s.skein(joiner, "cluster", "join", first.Host.Addr.String(), "--config", joiner.Dir+"/node.hcl", "--token", token)
+		s.restart(joiner)
+		s.serving("lb1", "lb2", "lb3", joiner.Name)
+		s.intact("a join")
+		if via := s.connect(100); via[joiner.Name] == 0 {
+			t.Fatalf("new connections by node: %v, want some on %s", via, joiner.Name)
+		}
+		for _, c := range s.forget(joiner.Name) {
+			c.Close()
+		}
+		s.must(joiner.Stop(s.ctx))
+		s.wantClean(joiner)
+		s.skein(first, "node", "remove", joiner.Name, "--yes")
+		s.fleet.Forget(joiner)
+		s.intact("a stop")
+	}
+
+	s.apply("", "")
+	holder := s.holding()
+	s.serving(holder.Name)
+	s.intact("spread was switched off")
+	for _, n := range s.fleet.Nodes() {
+		if n != holder {
+			for _, c := range s.forget(n.Name) {
+				c.Close()
+			}
+		}
+	}
+	s.wait("the directors to end", func(st *api.Status) bool { return len(st.VIPs[0].Shares) == 0 })
+	s.intact("the last other connection has ended")
+	for _, n := range s.fleet.Nodes() {
+		s.wantClean(n)
+	}
+}
+
+// wantClean fails the test if a node has left anything of its director in the kernel.
+func (s *stage) wantClean(n *fleet.Node) {
+	s.t.Helper()
+	s.until(n.Name+" has removed its program", func() bool {
+		_, err := os.Stat(n.Dir + "/ebpf-director.json")
+		return err != nil
+	})
+	if routes, err := n.Host.Output(s.ctx, "ip", "route", "show", "table", "all", "proto", "116"); err != nil || routes != "" {
+		s.t.Errorf("routes on %s: %q, %v", n.Name, routes, err)
+	}
+}
+
+// viaUDP sends a datagram, and returns the node and the port from which the server has got it.
+func (s *spreadStage) viaUDP(c net.Conn, size int) (node, session string) {
+	s.t.Helper()
+	_, err := c.Write(make([]byte, size))
+	s.must(err)
+	s.must(c.SetReadDeadline(time.Now().Add(patience)))
+	reply := make([]byte, 1<<16)
+	n, err := c.Read(reply)
+	s.must(err)
+	session, echo, _ := strings.Cut(string(reply[:n]), "\n")
+	if len(echo) != size {
+		s.t.Fatalf("sent %d bytes, and got %d back", size, len(echo))
+	}
+	return s.world.HostAt(session), session
+}
+
+func TestASpreadVIPCarriesUDPAndHTTP3AndKeepsClientsSticky(t *testing.T) {
+	s := newSpreadStage(t, "", "", "weight = 400")
+	secure := &tls.Config{RootCAs: s.importCertificate(), ServerName: "lab.example.com"}
+	s.apply("spread = true\n  virtual_mac = 51", fmt.Sprintf(`frontend "datagrams" {
+  vip     = "public"
+  udp     = 53
+  backend = "datagrams"
+  timeouts { idle = "10m" }
+}
+backend "datagrams" {
+  check "none" {}
+  server "db1" { address = "%[1]v" }
+}
+frontend "shop" {
+  vip          = "public"
+  https        = 443
+  http3        = true
+  certificates = ["lab"]
+  backend      = "shop"
+}
+backend "shop" {
+  server "web1" { address = "%[2]v" }
+}
+frontend "sticky" {
+  vip     = "public"
+  tcp     = 7
+  backend = "sticky"
+}
+backend "sticky" {
+  sticky "table" { key = client }
+  server "db1" { address = "%[1]v" }
+}
+`, s.db, s.servers[0].addr))
+	s.allServe()
+	if via := s.connect(300); via["lb3"] < 160 || via["lb3"] > 240 {
+		t.Errorf("connections by node: %v, want about 200 on lb3", via)
+	}
+	s.targets = []netip.AddrPort{netip.AddrPortFrom(vip, 7)}
+	if via := s.connect(30); len(via) != 1 {
+		t.Errorf("the connections of a sticky client by node: %v, want one node", via)
+	}
+
+	sessions := map[net.Conn]string{}
+	addFlows := func() []string {
+		nodes := map[string]bool{}
+		for i := range 80 {
+			c, err := s.client.Dial(s.ctx, "udp", netip.AddrPortFrom([]netip.Addr{vip, vip6}[i%2], 53).String())
+			s.must(err)
+			t.Cleanup(func() { c.Close() })
+			node, session := s.viaUDP(c, 10)
+			nodes[node], sessions[c] = true, session
+		}
+		return slices.Sorted(maps.Keys(nodes))
+	}
+	flowsStay := func(after string) {
+		for c, want := range sessions {
+			if _, got := s.viaUDP(c, 4000); got != want { // It is sent in fragments.
+				t.Fatalf("after %s, a UDP flow comes from %s, and before from %s", after, got, want)
+			}
+		}
+	}
+	if nodes := addFlows(); len(nodes) != 3 {
+		t.Errorf("UDP flows came through %v, want all nodes", nodes)
+	}
+	var requests []func() error
+	for i := range 20 {
+		client, end := (&carrier{target: netip.AddrPortFrom([]netip.Addr{vip, vip6}[i%2], 443), secure: secure}).http3(s.client)
+		t.Cleanup(end)
+		requests = append(requests, func() error { return getHTTP3(s.ctx, client, "/bytes/100000", io.Discard) })
+	}
+	request := func() {
+		for _, get := range requests {
+			s.must(get())
+		}
+	}
+	request()
+	first := s.fleet.Nodes()[0]
+	s.skein(first, "node", "drain", "lb3", "--no-wait")
+	s.serving("lb1", "lb2")
+	flowsStay("a drain")
+	request()
+	if nodes := addFlows(); slices.Contains(nodes, "lb3") {
+		t.Errorf("new UDP flows came through %v after the drain of lb3", nodes)
+	}
+	s.skein(first, "node", "enable", "lb3")
+	next := map[bool]string{false: "lb1", true: "lb2"}[s.serving("lb1", "lb2", "lb3").Holder == "lb1"]
+	s.skein(first, "vip", "move", "public", next)
+	flowsStay("a return and a move")
+	request()
+	s.intact("a return and a move")
+	t.Log("\n" + s.skein(first, "vip", "show", "public") + s.skein(first, "top"))
+}
+
+// The switch drops the frames of one node whose source is not that node's own address.
+func TestANodeWhoseFramesAreFilteredTakesNoPartInSpread(t *testing.T) {
+	s := newSpreadStage(t, "", "", "")
+	nft := find(t, "nft")["nft"]
+	filter := func(n *fleet.Node) {
+		_, err := n.Host.Output(s.ctx, nft, fmt.Sprintf(`table netdev port { chain out { type filter hook egress device %s priority 0;
+			ip saddr != { %v, %v } drop; }; }`, lab.Interface, n.Host.Addr, vip))
+		s.must(err)
+	}
+	filter(s.fleet.Node("lb3"))
+	s.apply("spread = true\n  prefer = [\"lb1\"]", "")
+	s.serving("lb1", "lb2")
+	if via := s.connect(60); via["lb3"] > 0 || via["lb2"] == 0 {
+		t.Fatalf("connections by node: %v, want them on lb1 and lb2", via)
+	}
+	s.wait("the reason in the status", func(st *api.Status) bool {
+		return strings.Contains(st.VIPs[0].Shares[2].Why, "drops test packets") &&
+			slices.ContainsFunc(st.Alarms, func(a api.Alarm) bool { return a.Code == "spread_path_broken" })
+	})
+
+	filter(s.fleet.Node("lb1"))
+	s.forget("lb2")
+	s.serving("lb1")
+	if via := s.connect(60); via["lb1"] != 60 {
+		t.Fatalf("connections by node: %v, want the holder to serve alone", via)
+	}
+	s.intact("the holder's frames were filtered")
+	t.Log("\n" + s.skein(s.fleet.Node("lb1"), "vip", "show", "public"))
+}
