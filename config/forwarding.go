@@ -144,6 +144,12 @@ func (k kernelFrontend) checkFrontend() {
 		k.p.errorf(b.nameRange("forwarding"), "merge some of the lists",
 			"%s has %d lists in allow and deny; the kernel reads at most %d", b.what, n, limits.ForwardedLists)
 	}
+	for _, name := range f.VIPs {
+		if v := k.p.config.VIP(name); v != nil && v.BGP && v.Spread && f.Forwarding == ForwardNAT {
+			k.p.errorf(b.valueRange("forwarding"), `write forwarding = "direct", or use a vip without spread`,
+				`forwarding = "nat" cannot work at vip %q: with BGP and spread, routers send a server's reply to any node`, name)
+		}
+	}
 	for _, a := range f.Bind {
 		if a.IsUnspecified() || a.IsLoopback() {
 			k.p.errorf(b.valueRange("bind"), "write a vip, or an address of a network interface",

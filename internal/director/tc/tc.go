@@ -151,6 +151,3 @@ func Remove(o Options) error {
 	}
 	return removeRecord(o)
 }
-
-// Attached reports whether any process has left programs attached with these options.
-func Attached(o Options) bool { return len(readRecord(o).Interfaces) > 0 }
