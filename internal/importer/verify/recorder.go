@@ -3,6 +3,7 @@ package verify
 import (
 	"bufio"
 	"crypto/tls"
+	"errors"
 	"fmt"
 	"io"
 	"log"
@@ -13,6 +14,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"syscall"
 )
 
 // uncompared are the request headers that every proxy writes in its own way.
@@ -27,7 +29,7 @@ func echo(name string) http.HandlerFunc {
 		io.Copy(io.Discard, q.Body)
 		query := q.URL.Query()
 		env := fcgi.ProcessEnv(q)
-		if _, err := os.Stat(env["SCRIPT_FILENAME"]); env != nil && err != nil {
+		if env != nil && !hasScript(env["SCRIPT_FILENAME"]) {
 			w.WriteHeader(http.StatusNotFound) // So does php-fpm, and no program runs.
 			return
 		}
@@ -52,6 +54,13 @@ func echo(name string) http.HandlerFunc {
 		slices.Sort(fields)
 		fmt.Fprintf(w, "%s %s %s%s", q.Method, q.Host, q.RequestURI, strings.Join(fields, ""))
 	}
+}
+
+// hasScript reports whether PHP finds a script: the file of that name, or one above it, for which
+// the rest is PATH_INFO.
+func hasScript(name string) bool {
+	_, err := os.Stat(name)
+	return err == nil || errors.Is(err, syscall.ENOTDIR)
 }
 
 // record serves HTTP, HTTPS and FastCGI on l until it is closed.
