@@ -16,9 +16,9 @@ import (
 )
 
 const (
-	// A sweep reads the whole table. Its interval grows until it takes 1/sweepShare of the time.
+	// A sweep reads the whole table, so its interval grows with the number of connections.
 	sweepEvery, longestSweepPause = 2 * time.Second, 30 * time.Second
-	sweepShare                    = 200
+	pausePerConnection            = 100 * time.Microsecond
 
 	// halfClosedIdle bounds the idle time after a client's FIN, where the server's is not seen.
 	halfClosedIdle = 2 * time.Minute
@@ -84,9 +84,8 @@ func (f *Forwarder) sweepUntil(ctx context.Context) {
 		if t := f.tables.Get(); t == nil || a == nil || !a.attached {
 			due = time.Time{}
 		} else if last == nil || a.changed != last.changed || !time.Now().Before(due) {
-			began := time.Now()
 			f.sweep(ctx, t, a)
-			due = time.Now().Add(min(max(sweepEvery, sweepShare*time.Since(began)), longestSweepPause))
+			due = time.Now().Add(min(max(sweepEvery, time.Duration(f.Known())*pausePerConnection), longestSweepPause))
 		}
 		last = a
 		if !watch.Next(ctx, watch.At(due), changed, asked) {
