@@ -125,7 +125,7 @@ type Server struct {
 	Address        netip.AddrPort // of one that is Named: invalid, until its name has been looked up
 	Weight         int            // 0..256; 0 gets only what is stuck to it
 	Backup         bool
-	MaxConnections int // per node, 0: no limit
+	MaxConnections int // of all nodes together, 0: no limit
 	Pos            Pos
 	Named
 

@@ -210,7 +210,7 @@ type Caps struct {
 	Streams     int   // Requests that are open on one connection; 0 is the default of 100.
 }
 
-// Limit bounds what one client may do on one node.
+// Limit bounds what one client may do in the cluster.
 type Limit struct {
 	Name        string
 	Key         StickyKey     // what a client is known by; its Source may be "host" and "path", too

@@ -251,7 +251,7 @@ func (p *parser) limit(c *hclsyntax.Block) {
 	case b.has("connections") && l.Key.Source != "client" && l.Key.Source != "":
 		p.errorf(b.nameRange("connections"), "write a separate limit for it, with key = client", "a connection has no %s", l.Key.Source)
 	}
-	b.refuse("scope", "delete it: every node counts its own connections")
+	b.refuse("scope", "delete it: a limit counts over all nodes")
 	b.done()
 	if l.Name != "" && p.unique(c, l.Name, "limit") {
 		p.config.Limits = append(p.config.Limits, l)

@@ -40,6 +40,9 @@ func (e *Engine) Apply(c *config.Config) error {
 	if err != nil {
 		return err
 	}
+	if e.preparePlan != nil {
+		e.preparePlan(g.next)
+	}
 	e.publish(g)
 	e.preset(g)
 	e.applied = true

@@ -121,6 +121,8 @@ type Engine struct {
 	draining  bool
 	leaving   []netip.Addr
 	ended     bool
+
+	preparePlan func(*plan.Plan) // See Share.
 }
 
 // New returns an engine that listens on nothing yet. It raises GOMAXPROCS to what its loops need.

@@ -43,7 +43,7 @@ func (c *cli) serverListCommand() *cobra.Command {
 		Use:   "list [BACKEND]",
 		Short: "List the servers with their state and its reason",
 		Long: `List the servers with their state and its reason. -o wide also counts their responses by status, 2XX to 5XX. MAX is
-max_connections on each node, and QUEUE the clients that wait for a server of the backend. 5XX, MAX and QUEUE are also shown without
+max_connections of all nodes, and QUEUE the clients that wait for a server of the backend. 5XX, MAX and QUEUE are also shown without
 -o wide if a server has sent such a response or clients wait.`,
 		Args:              args("[BACKEND]"),
 		ValidArgsFunction: c.complete(1, c.backendNames),

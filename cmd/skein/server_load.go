@@ -44,7 +44,7 @@ func anyWaiting(servers []api.ServerStatus) bool {
 	return slices.ContainsFunc(servers, func(s api.ServerStatus) bool { return s.Waiting > 0 })
 }
 
-// limitCells are a server's max_connections on each node, and the clients that wait for its backend.
+// limitCells are a server's max_connections, and the clients that wait for its backend.
 func limitCells(limit int, waiting int64) []any {
 	queue := cell{text: strconv.FormatInt(waiting, 10)}
 	if waiting > 0 {

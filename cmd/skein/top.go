@@ -24,7 +24,7 @@ display is updated every second until you interrupt it. If standard output is no
 P50 and P99 are times in milliseconds. For frontends they end with the request or session, for servers with the response's head.
 With several nodes, the values are those of the slowest one.
 
--o wide also has the responses per second by status, 2XX to 5XX. MAX is max_connections on each node, and QUEUE the clients that wait
+-o wide also has the responses per second by status, 2XX to 5XX. MAX is max_connections of all nodes, and QUEUE the clients that wait
 for a server of the backend. 5XX, MAX and QUEUE are also shown without -o wide while there are such responses or clients wait.`,
 		Args: args(),
 		RunE: func(cmd *cobra.Command, _ []string) error {

@@ -266,8 +266,13 @@ func (b *Backend) leastOf(p *picker, r *roster, shares []int32) int {
 // firstFree returns the first server, in the order of the configuration, that has less under way than it may have connections.
 func (b *Backend) firstFree(r *roster, shares []int32) int {
 	for _, k := range r.takers {
-		if s := b.Servers[k]; shares[k] > 0 && (s.ConnectionLimit() == 0 || s.Active.Load() < s.ConnectionLimit()) {
+		s := b.Servers[k]
+		places, bounded := s.Places()
+		if shares[k] > 0 && (!bounded || s.Active.Load() < places) {
 			return int(k)
+		}
+		if shares[k] > 0 {
+			s.noteMiss(places)
 		}
 	}
 	return balance.None

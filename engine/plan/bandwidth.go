@@ -76,13 +76,12 @@ type flowLimit struct {
 }
 
 // compileFlowLimit makes the limit of one direction, which goes on with the accounts of the last plan. A client has the same key in all tables of a limit.
-func compileFlowLimit(c *config.Limit, perSecond int64, was, beside *limitTable) flowLimit {
+func compileFlowLimit(c *config.Limit, perSecond int64, was *limitTable) flowLimit {
 	if perSecond == 0 {
 		return flowLimit{}
 	}
 	if was == nil {
 		was = newLimitTable(c.Size)
-		was.seed = beside.seed
 	}
 	return flowLimit{newSpeed(perSecond, c.Bandwidth.Burst), was}
 }

@@ -1,8 +1,8 @@
 package plan
 
 import (
-	"hash/maphash"
 	"math/bits"
+	"math/rand/v2"
 	"net/netip"
 	"slices"
 	"sync"
@@ -38,7 +38,8 @@ type Limit struct {
 // account that was used longest ago makes room, one without connections first. So whoever can make up keys pushes out accounts in
 // proportion to the table's size, and costs neither memory nor time.
 type limitTable struct {
-	seed    maphash.Seed
+	seed    hashSeed
+	changes *changes // It is nil unless the limit counts over a cluster.
 	mask    uint64
 	buckets []limitBucket
 	refused atomic.Uint64
@@ -59,11 +60,15 @@ type account struct {
 	due  int64  // theoretical arrival time (GCRA): when the key will have had no more than its rate
 	used int64  // last
 	open int32  // connections
+
+	elsewhere  int32  // These are the connections on other nodes.
+	slack      int32  // See maxSlack.
+	unreported uint32 // It is twice the requests or errors to report, plus one if there is anything to report.
 }
 
 func newLimitTable(size int) *limitTable {
 	n := 1 << bits.Len(uint((size-1)/limitWays))
-	return &limitTable{seed: maphash.MakeSeed(), mask: uint64(n - 1), buckets: make([]limitBucket, n)}
+	return &limitTable{seed: hashSeed{rand.Uint64(), rand.Uint64()}, mask: uint64(n - 1), buckets: make([]limitBucket, n)}
 }
 
 // find returns the account of a key. The caller holds b.mu.
@@ -87,7 +92,7 @@ func (b *limitBucket) take(key uint64, now int64) *account {
 				a = o
 				break
 			}
-			if idle := o.open == 0; idle != (a.open == 0) {
+			if idle := o.open+o.elsewhere == 0; idle != (a.open+a.elsewhere == 0) {
 				if idle {
 					a = o
 				}
@@ -121,8 +126,8 @@ func compileLimits(c *config.Config, old *Plan) map[string]*Limit {
 		if l.table = was.table; l.table == nil {
 			l.table = newLimitTable(cl.Size)
 		}
-		l.response = compileFlowLimit(cl, cl.Bandwidth.Response, was.response.table, l.table)
-		l.request = compileFlowLimit(cl, cl.Bandwidth.Request, was.request.table, l.table)
+		l.response = compileFlowLimit(cl, cl.Bandwidth.Response, was.response.table)
+		l.request = compileFlowLimit(cl, cl.Bandwidth.Request, was.request.table)
 		limits[cl.Name] = l
 	}
 	return limits
@@ -157,7 +162,7 @@ func (l *Limit) account(q *h1.Request, client netip.Addr) uint64 {
 	if !ok {
 		return 0
 	}
-	return max(1, maphash.Bytes(l.table.seed, key[:]))
+	return max(1, l.table.seed.sum(key[:]))
 }
 
 // Allow takes one request of the client from its rate. When that is too much, it returns after how long it would not be. now is in
@@ -174,12 +179,13 @@ func (l *Limit) Allow(q *h1.Request, client netip.Addr, now int64) (wait time.Du
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	a := b.take(key, now)
-	due := max(a.due, now)
-	if early := due + l.interval - now - l.burst; early > 0 {
+	a.catchUp(now)
+	if early := a.due + l.interval - now - l.burst; early > 0 {
 		l.table.refused.Add(1)
 		return time.Duration(early), false
 	}
-	a.due = due + l.interval
+	a.due += l.interval
+	l.table.changed(a, 1)
 	return 0, true
 }
 
@@ -198,11 +204,12 @@ func (l *Limit) Open(peer netip.Addr, now int64) (acct uint64, ok bool) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	a := b.take(key, now)
-	if a.open >= l.connections {
+	if a.open+a.elsewhere >= l.connections {
 		l.table.refused.Add(1)
 		return 0, false
 	}
 	a.open++
+	l.table.changed(a, 0)
 	return key, true
 }
 
@@ -213,6 +220,7 @@ func (l *Limit) Close(acct uint64) {
 	defer b.mu.Unlock()
 	if a := b.find(acct); a != nil && a.open > 0 {
 		a.open--
+		l.table.changed(a, 0)
 	}
 }
 

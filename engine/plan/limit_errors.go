@@ -51,4 +51,5 @@ func (w Watch) Failed(now int64) {
 	if a.due = max(a.due, now) + l.interval; a.due-now > l.burst {
 		a.due = -(now + l.ban)
 	}
+	l.table.changed(a, 1)
 }

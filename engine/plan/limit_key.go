@@ -2,7 +2,6 @@ package plan
 
 import (
 	"bytes"
-	"hash/maphash"
 	"net/netip"
 	"net/url"
 	"slices"
@@ -51,13 +50,13 @@ func (l *Limit) together(q *h1.Request, client netip.Addr) uint64 {
 	}
 	for i := range l.parts {
 		if m := l.parts[i].byMap; m != nil {
-			hash, ok := m.hash(q, client, func(v []byte) uint64 { return maphash.Bytes(l.table.seed, v) })
+			hash, ok := m.hash(q, client, func(v []byte) uint64 { return l.table.seed.sum(v) })
 			sum, known = sum*prime+hash, known || ok
 			continue
 		}
 		v := l.parts[i].of(q, client, scratch[:])
 		known = known || len(v) > 0
-		sum = sum*prime + maphash.Bytes(l.table.seed, v)
+		sum = sum*prime + l.table.seed.sum(v)
 	}
 	if !known {
 		return 0

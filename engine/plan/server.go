@@ -80,6 +80,7 @@ type Live struct {
 	_       [24]byte
 
 	Stats Stats
+	share serverShare
 
 	// Room.mu guards the following.
 	serving bool  // took new clients when Refresh last looked
@@ -145,19 +146,25 @@ func (s *Server) Bit() uint64 { return 1 << (s.Index % 64) }
 
 // Acquire reserves room for one more connection, or reports that s has all it may have. Release gives it back.
 func (s *Server) Acquire() bool {
-	limit := s.ConnectionLimit()
-	if limit == 0 {
+	limit, bounded := s.Places()
+	if !bounded {
 		s.Open.Add(1)
 		return true
 	}
 	for {
 		n := s.Open.Load()
 		if n >= limit {
+			s.noteMiss(limit)
 			return false
 		}
-		if s.Open.CompareAndSwap(n, n+1) {
+		if !s.Open.CompareAndSwap(n, n+1) {
+			continue
+		}
+		// The share may have gone to another node meanwhile.
+		if limit, bounded = s.Places(); !bounded || n < limit {
 			return true
 		}
+		s.Release()
 	}
 }
 

@@ -83,6 +83,13 @@ func (w *Worker) Forget(gone []*plan.Server) {
 	}
 }
 
+// Trim closes unused connections to s while this node has more than its share.
+func (w *Worker) Trim(s *plan.Server) {
+	if p := w.pools[s.Live]; p != nil {
+		p.closeIdle(int(s.Surplus()))
+	}
+}
+
 // Down closes the unused connections to a server that is not usable any more, and with sessions everything that goes on there.
 func (w *Worker) Down(live *plan.Live, sessions bool) {
 	p := w.pools[live]

@@ -21,6 +21,7 @@ import (
 	"github.com/skeinlb/skein/internal/node/drain"
 	"github.com/skeinlb/skein/internal/node/failover"
 	"github.com/skeinlb/skein/internal/node/forwarding"
+	"github.com/skeinlb/skein/internal/node/sharing"
 	"github.com/skeinlb/skein/internal/node/spread"
 	"github.com/skeinlb/skein/internal/node/upgrade"
 	"github.com/skeinlb/skein/internal/watch"
@@ -151,6 +152,19 @@ func (n *Node) openSubsystems(loops int) {
 // blockedVIPs returns the VIPs that this node could serve only in part.
 func (n *Node) blockedVIPs(c *config.Config) []string {
 	return append(dataplane.BlockedVIPs(c, n.plane.Blocked().Get()), n.bgp.PartlyRouted(c)...)
+}
+
+// newSharer returns what makes limits count over the cluster, or nil if there is no real engine.
+func (n *Node) newSharer() *sharing.Sharer {
+	e, ok := n.plane.Engine().(*engine.Engine)
+	if !ok {
+		return nil
+	}
+	subscribers, subscribe := n.cluster.Feed("limits")
+	return sharing.New(sharing.Options{
+		Node: n.conf.Name, Secret: n.cluster.SealKey(), Views: n.machine.Views(), Guard: n.guard.State(), Plans: e.Plans(),
+		Successor: n.opts.Inherited != nil, Listener: subscribers, Dial: subscribe,
+	}, func(prepare func(*plan.Plan)) sharing.Engine { return e.Share(prepare) })
 }
 
 func (n *Node) witness() bool { return n.conf.Role == config.Witness }

@@ -107,6 +107,9 @@ func (n *Node) startAll(l *life) {
 	l.task("cluster", &l.rest, l.ctx, n.cluster.Run)
 	l.task("failover", &l.rest, l.ctx, n.failover.Run)
 	l.task("succession", &l.rest, l.ctx, n.upgrade.Run)
+	if sharer := n.newSharer(); sharer != nil { // It has to see the first plan.
+		l.subsystem("limits", sharer.Run)
+	}
 	l.couple(func(ctx context.Context) { n.plane.Follow(ctx, n.machine.Views(), n.cluster.SealKey()) })
 	for _, f := range []func(context.Context){
 		n.coupleConfirmation, n.coupleLevel, n.coupleTime, n.coupleHistory, n.coupleTickets, n.coupleOrders,

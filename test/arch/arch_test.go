@@ -77,6 +77,7 @@ var mayImport = map[string][]string{
 	"internal/node/failover":   {"api", "cluster", "config", "state", "vip", "internal/alarm", "internal/host", "internal/segment", "internal/vipstate"},
 	"internal/node/upgrade":    {"api", "cluster", "config", "engine", "healthcheck", "state", "vip", "internal/alarm", "internal/inputfile"},
 	"internal/node/standalone": {"api", "config", "engine", "healthcheck", "state", "internal/acme", "internal/inputfile", "internal/metrics", "internal/node/dataplane", "internal/node/forwarding"},
+	"internal/node/sharing":    {"config", "engine/plan", "state", "vip", "internal/feed", "internal/vipstate"},
 	"internal/node/forwarding": {"api", "config", "engine", "state", "vip", "internal/alarm", "internal/director/forward", "internal/feed", "internal/vipstate"},
 
 	// Each program's reader knows what a draft is, and no other program.

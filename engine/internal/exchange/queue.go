@@ -190,8 +190,8 @@ func (x *Exchange) canUse(s *plan.Server) bool {
 
 // hasPlace says whether s would take another connection now.
 func hasPlace(s *plan.Server) bool {
-	limit := s.ConnectionLimit()
-	return limit == 0 || s.Open.Load() < limit
+	limit, bounded := s.Places()
+	return !bounded || s.Open.Load() < limit
 }
 
 // Repin gives the exchanges that wait the backends of the new plan: the old one's servers are not looked after any more.

@@ -1,0 +1,177 @@
+package plan
+
+import (
+	"encoding/binary"
+	"math/bits"
+	"sync/atomic"
+	"time"
+)
+
+// maxSlack is the unused rate that an account keeps for requests which other nodes report late. Without
+// it, a client within its rate would be refused whenever a report arrives with several at once.
+const maxSlack = int64(200 * time.Millisecond)
+
+// Usage is what one client has used of a limit on one node.
+type Usage struct {
+	Key   uint64
+	Count uint32        // These are the requests or errors since the last report.
+	Open  int32         // These are the connections now.
+	Ahead time.Duration // The client is so far ahead of its rate. Only Snapshot sets it.
+	Ban   time.Duration // So much of a ban is left.
+}
+
+// changes lists the buckets of a table that have accounts to report.
+type changes struct {
+	buckets []atomic.Uint64 // It has one bit for each.
+	any     atomic.Bool
+	notify  chan<- struct{}
+	next    int // Collect goes on at this word.
+}
+
+// Share prepares a limit for counting with other nodes, before its plan is used. All nodes need the
+// same secret. After a change notify gets a value, if it has room. Share reports whether the accounts
+// are new, and does nothing if they are those of an earlier plan.
+func (l *Limit) Share(secret [16]byte, notify chan<- struct{}) (isNew bool) {
+	t := l.table
+	if t.changes != nil {
+		return false
+	}
+	t.seed = hashSeed{binary.LittleEndian.Uint64(secret[:]), binary.LittleEndian.Uint64(secret[8:])}
+	t.changes = &changes{buckets: make([]atomic.Uint64, (len(t.buckets)+63)/64), notify: notify}
+	return true
+}
+
+// changed notes that a has count more requests or errors to report. The caller holds its lock.
+func (t *limitTable) changed(a *account, count uint32) {
+	c := t.changes
+	if c == nil {
+		return
+	}
+	listed := a.unreported&1 != 0
+	if a.unreported = (a.unreported + count<<1) | 1; !listed {
+		i := a.key & t.mask
+		c.buckets[i/64].Or(1 << (i % 64))
+		c.announce()
+	}
+}
+
+func (c *changes) announce() {
+	if !c.any.Load() && !c.any.Swap(true) {
+		select {
+		case c.notify <- struct{}{}:
+		default:
+		}
+	}
+}
+
+// catchUp moves an account that is behind its rate to the present.
+func (a *account) catchUp(now int64) {
+	if a.due < now {
+		a.slack, a.due = int32(min(int64(a.slack)+now-a.due, maxSlack)), now
+	}
+}
+
+func (a *account) usage(now int64) Usage {
+	u := Usage{Key: a.key, Open: a.open}
+	if a.due < 0 {
+		u.Ban = time.Duration(max(0, -a.due-now))
+	}
+	return u
+}
+
+// Collect appends about most accounts that have changed since they were last collected. The others
+// wait for the next call. One goroutine calls it, after Share.
+func (l *Limit) Collect(all []Usage, most int, now int64) []Usage {
+	t, c := l.table, l.table.changes
+	if !c.any.Swap(false) {
+		return all
+	}
+	for range c.buckets {
+		if len(all) >= most {
+			c.announce()
+			break
+		}
+		c.next = (c.next + 1) % len(c.buckets)
+		if c.buckets[c.next].Load() == 0 {
+			continue
+		}
+		for word := c.buckets[c.next].Swap(0); word != 0; word &= word - 1 {
+			var found [limitWays]Usage
+			n, b := 0, &t.buckets[c.next*64+bits.TrailingZeros64(word)]
+			b.mu.Lock()
+			for i := range b.accounts {
+				if a := &b.accounts[i]; a.unreported != 0 {
+					found[n] = a.usage(now)
+					found[n].Count, a.unreported = a.unreported>>1, 0
+					n++
+				}
+			}
+			b.mu.Unlock()
+			all = append(all, found[:n]...)
+		}
+	}
+	return all
+}
+
+// Snapshot calls f for each account that has connections here, is banned, or is ahead of its rate.
+// Merging the results twice does no harm.
+func (l *Limit) Snapshot(now func() int64, f func(Usage)) {
+	var at int64
+	for i := range l.table.buckets {
+		if i%1024 == 0 {
+			at = now()
+		}
+		b := &l.table.buckets[i]
+		b.mu.Lock()
+		accounts := b.accounts
+		b.mu.Unlock()
+		for k := range accounts {
+			u := accounts[k].usage(at)
+			if u.Ahead = time.Duration(max(0, accounts[k].due-at)); u != (Usage{Key: u.Key}) {
+				f(u)
+			}
+		}
+	}
+}
+
+// OpenHere returns the connections that a client has on this node.
+func (l *Limit) OpenHere(key uint64) int32 {
+	b := &l.table.buckets[key&l.table.mask]
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if a := b.find(key); a != nil {
+		return a.open
+	}
+	return 0
+}
+
+// Merge counts what another node has reported. u.Open is the sum over all other nodes.
+func (l *Limit) Merge(u Usage, now int64) {
+	b := &l.table.buckets[u.Key&l.table.mask]
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if u.Key == 0 || u == (Usage{Key: u.Key}) && b.find(u.Key) == nil {
+		return
+	}
+	a := b.take(u.Key, now)
+	a.elsewhere = u.Open
+	cost := int64(min(u.Count, maxMerged)) * l.interval
+	switch {
+	case l.interval == 0:
+	case l.ban == 0:
+		a.catchUp(now)
+		free := min(cost, int64(a.slack))
+		a.slack -= int32(free)
+		a.due = max(a.due+cost-free, now+int64(u.Ahead))
+	case u.Ban > 0:
+		a.due = min(a.due, -(now + min(int64(u.Ban), l.ban)))
+	case -a.due <= now:
+		if a.due = max(max(a.due, now)+cost, now+int64(u.Ahead)); a.due-now > l.burst {
+			a.due = -(now + l.ban)
+			l.table.changed(a, 0)
+		}
+	}
+}
+
+// maxMerged keeps a count times an interval of up to an hour within 63 bits.
+const maxMerged = 1 << 20
