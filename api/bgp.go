@@ -5,6 +5,9 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/skeinlb/skein/config"
+	"github.com/skeinlb/skein/state"
 )
 
 // BGPReport is how a node announces the VIPs that have announce = "bgp".
@@ -72,4 +75,28 @@ func (r *BGPReport) explain(vip string) (lines []string) {
 		lines = append(lines, line)
 	}
 	return lines
+}
+
+// routerNotes names the nodes that a bgp block mentions and the cluster lacks, and the balancers
+// that it gives no router. Both may be meant. c may be nil.
+func routerNotes(v *state.View, c *config.BGP) (notes []string) {
+	if c == nil {
+		return nil
+	}
+	var without []string
+	for _, n := range v.Nodes {
+		if n.Role == state.Balancer && c.Table == 0 && len(c.PeersOf(n.Name)) == 0 {
+			without = append(without, n.Name)
+			notes = append(notes, fmt.Sprintf("%s is in no BGP peer's nodes, so it cannot hold a vip that BGP announces", n.Name))
+		}
+	}
+	for _, p := range c.Peers {
+		for _, name := range p.Nodes {
+			if _, member := v.Node(name); !member {
+				notes = append(notes, fmt.Sprintf("peer %q is for %q, which is not a node of this cluster: %s", p.Name, name,
+					suggest(name, without, "this takes effect when it joins")))
+			}
+		}
+	}
+	return notes
 }

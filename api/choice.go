@@ -142,5 +142,5 @@ func preferNotes(v *state.View, conf *config.Config) (notes []string) {
 			}
 		}
 	}
-	return notes
+	return append(notes, routerNotes(v, conf.BGP)...)
 }

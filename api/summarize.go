@@ -227,7 +227,7 @@ func vipsOf(f Facts, leader string, nodes []NodeStatus) []VIPStatus {
 	}
 	for _, v := range f.View.Config.VIPs {
 		vs := VIPStatus{
-			Name: v.Name, Prefer: v.Prefer, Failback: v.Failback.Seconds(), Group: v.Group, MinUsable: v.MinimumServers, RouterID: int(v.RouterID),
+			Name: v.Name, BGP: v.BGP, Prefer: v.Prefer, Failback: v.Failback.Seconds(), Group: v.Group, MinUsable: v.MinimumServers, RouterID: int(v.RouterID),
 			Addresses: []string{}, Frontends: []string{},
 		}
 		for _, a := range v.Addresses {

@@ -259,6 +259,9 @@ func (c *cli) drawVIP(v *api.VIPStatus) {
 		}
 	}
 	fact("held by", "%s", holder)
+	if v.BGP {
+		fact("announce", "by BGP")
+	}
 	if g := v.VRRP; g != nil {
 		fact("vrrp", "%s", groupWords(v))
 	}

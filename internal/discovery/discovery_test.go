@@ -2,7 +2,11 @@ package discovery
 
 import (
 	"context"
+	"crypto/tls"
+	"encoding/pem"
 	"fmt"
+	"io"
+	"log"
 	"log/slog"
 	"net/http"
 	"net/http/httptest"
@@ -15,6 +19,7 @@ import (
 
 	"github.com/skeinlb/skein/config"
 	"github.com/skeinlb/skein/internal/dnstest"
+	"github.com/skeinlb/skein/internal/limits"
 )
 
 // followed is a Follower with one block, whose name is "s".
@@ -251,4 +256,34 @@ func TestNamesInAYAMLFileAreResolved(t *testing.T) {
 	if s := f.Fill(f.config).Backends[0].Servers[0]; s.Host != "web.example.com" || s.Name != config.MemberName("s", netip.MustParseAddrPort("198.18.0.1:80"), true) {
 		t.Errorf("the server is %+v", s)
 	}
+}
+
+func TestListBeyondTheLimitIsAFailure(t *testing.T) {
+	t.Parallel()
+	path := filepath.Join(t.TempDir(), "s.json")
+	list := func(n int) string {
+		return `[{"targets": ["198.18.0.1:80"` + strings.Repeat(`,"198.18.0.1:80"`, n-1) + "]}]"
+	}
+	write(t, path, list(limits.DiscoveredServers))
+	f := follow(t, "").set("", "file = %q", path)
+	f.await(one, "")
+	write(t, path, list(limits.DiscoveredServers+1))
+	f.await(one, "it lists 50001 servers")
+}
+
+func TestSourceIsVerifiedAndGetsTheClientCertificate(t *testing.T) {
+	t.Parallel()
+	source := httptest.NewUnstartedServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		fmt.Fprint(w, `[{"targets": ["198.18.0.1:80"]}]`)
+	}))
+	source.TLS, source.Config.ErrorLog = &tls.Config{ClientAuth: tls.RequireAnyClientCert}, log.New(io.Discard, "", 0)
+	source.StartTLS()
+	defer source.Close()
+	f := follow(t, "").set("", "url = %q", source.URL)
+	f.await("", "unknown authority")
+	ca := filepath.Join(t.TempDir(), "ca.crt")
+	write(t, ca, string(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: source.Certificate().Raw})))
+	f.set("", "url = %q\nca_file = %q\ncertificate = \"own\"", source.URL, ca).await("", `there is no certificate "own"`)
+	f.SetCertificates(map[string][]tls.Certificate{"own": source.TLS.Certificates})
+	f.await(one, "")
 }

@@ -3,7 +3,6 @@ package discovery
 import (
 	"context"
 	"fmt"
-	"maps"
 	"net/url"
 	"slices"
 	"strings"
@@ -15,7 +14,7 @@ type kubernetes struct{ client }
 
 // endpointSlice has the fields of discovery.k8s.io/v1 that are used.
 type endpointSlice struct {
-	Metadata    metadata
+	header
 	AddressType string
 	Ports       []servicePort
 	Endpoints   []endpoint
@@ -35,8 +34,8 @@ type servicePort struct {
 }
 
 type service struct {
-	Metadata metadata
-	Spec     struct {
+	header
+	Spec struct {
 		Ports                 []servicePort
 		IPFamilies            []string
 		ExternalTrafficPolicy string
@@ -44,9 +43,9 @@ type service struct {
 }
 
 type node struct {
-	Metadata metadata
-	Spec     struct{ Unschedulable bool }
-	Status   struct {
+	header
+	Spec   struct{ Unschedulable bool }
+	Status struct {
 		Addresses  []struct{ Type, Address string }
 		Conditions []nodeCondition
 	}
@@ -54,9 +53,8 @@ type node struct {
 
 type nodeCondition struct{ Type, Status string }
 
-func (s *endpointSlice) meta() metadata { return orZero(s).Metadata }
-func (s service) meta() metadata        { return s.Metadata }
-func (n node) meta() metadata           { return n.Metadata }
+// head is safe for the nil that JSON's null leaves.
+func (s *endpointSlice) head() header { return orZero(s).header }
 
 func orZero[T any](p *T) (v T) {
 	if p != nil {
@@ -216,7 +214,7 @@ func (k kubernetes) nodePorts(c cluster) (members []member, err error) {
 		return nil, fmt.Errorf("the service has no nodePort: give it the type NodePort")
 	}
 	ready := map[string]bool{} // by node that has a pod which serves
-	for s := range maps.Values(c.slices) {
+	for _, s := range c.slices {
 		for _, e := range orZero(s).Endpoints {
 			if serves, terminating := e.state(); serves {
 				ready[e.NodeName] = ready[e.NodeName] || !terminating

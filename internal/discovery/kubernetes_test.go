@@ -97,4 +97,6 @@ func TestNodesServeTheNodePort(t *testing.T) {
 	f.await("198.18.1.1:30080*0 cordoned in Kubernetes, 198.18.1.2:30080*1, 198.18.1.5:30080*1", "")
 	watches["services"].send(event("MODIFIED", service("Local")))
 	f.await("198.18.1.2:30080*1, 198.18.1.5:30080*0 terminating in Kubernetes", "")
+	watches["nodes"].send(event("ERROR", `{"status": "Failure", "code": 500, "message": "etcd is down"}`))
+	f.await("198.18.1.2:30080*1, 198.18.1.5:30080*0 terminating in Kubernetes", "HTTP 500: etcd is down")
 }

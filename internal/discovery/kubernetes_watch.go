@@ -24,15 +24,23 @@ const (
 	watchPause  = 200 * time.Millisecond // between two watches
 )
 
-// metadata is what every object of Kubernetes has.
-type metadata struct {
-	Name            string
-	ResourceVersion string
-	Labels          map[string]string
+// header is what every object of Kubernetes has.
+type header struct {
+	Metadata struct {
+		Name            string
+		ResourceVersion string
+		Labels          map[string]string
+	}
+
+	// A failed watch sends a Status in the place of an object.
+	Code    int
+	Message string
 }
 
+func (h header) head() header { return h }
+
 // object is a kind of object that can be watched.
-type object interface{ meta() metadata }
+type object interface{ head() header }
 
 // listAndWatch calls changed with all objects of a collection, by name: at first, and after each
 // change. It returns when ctx ends or the API server fails.
@@ -50,11 +58,11 @@ func listAndWatch[T object](ctx context.Context, c client, path string, selector
 			maps.Copy(query, selector)
 			watching, cancel := context.WithDeadline(ctx, end.Add(answerMax))
 			err = events(watching, c, c.Address+path+"?"+query.Encode(), func(kind string, o T) error {
-				switch version = o.meta().ResourceVersion; kind {
+				switch version = o.head().Metadata.ResourceVersion; kind {
 				case "ADDED", "MODIFIED":
-					objects[o.meta().Name] = o
+					objects[o.head().Metadata.Name] = o
 				case "DELETED":
-					delete(objects, o.meta().Name)
+					delete(objects, o.head().Metadata.Name)
 				default: // a bookmark
 					return nil
 				}
@@ -86,15 +94,15 @@ func list[T object](ctx context.Context, c client, address string) (objects map[
 		return nil, "", err
 	}
 	var answer struct {
-		Metadata metadata
-		Items    []T
+		header
+		Items []T
 	}
 	if err := json.Unmarshal(body.Bytes(), &answer); err != nil || answer.Metadata.ResourceVersion == "" {
 		return nil, "", errors.New("the answer is not a list of Kubernetes")
 	}
 	objects = map[string]T{}
 	for _, o := range answer.Items {
-		objects[o.meta().Name] = o
+		objects[o.head().Metadata.Name] = o
 	}
 	return objects, answer.Metadata.ResourceVersion, nil
 }
@@ -110,24 +118,18 @@ func events[T object](ctx context.Context, c client, address string, each func(k
 	for in := json.NewDecoder(body); ; {
 		var event struct {
 			Type   string
-			Object json.RawMessage
+			Object T
 		}
 		body.N = maxAnswer // for each event
-		if err := in.Decode(&event); err == io.EOF {
+		switch err := in.Decode(&event); {
+		case event.Type == "ERROR": // It comes with the status 200, and its object may not fit T.
+			return statusError{event.Object.head().Code, event.Object.head().Message}
+		case err == io.EOF:
 			return nil
-		} else if err != nil {
+		case err != nil:
 			return fmt.Errorf("watch: %w", withoutPorts(err))
 		}
-		if event.Type == "ERROR" { // It comes with the status 200.
-			var status struct{ Code int }
-			_ = json.Unmarshal(event.Object, &status) // Without a code it is still an error.
-			return statusError{status.Code, statusMessage(event.Object)}
-		}
-		var o T
-		if err := json.Unmarshal(event.Object, &o); err != nil {
-			return fmt.Errorf("watch: %w", err)
-		}
-		if err := each(event.Type, o); err != nil {
+		if err := each(event.Type, event.Object); err != nil {
 			return err
 		}
 	}

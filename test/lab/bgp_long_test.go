@@ -5,9 +5,11 @@ package lab
 import (
 	"context"
 	"fmt"
+	"net/netip"
 	"os"
 	"path/filepath"
 	"regexp"
+	"runtime"
 	"slices"
 	"strings"
 	"testing"
@@ -157,4 +159,38 @@ func TestCookbookTwoRacks(t *testing.T) {
 	if o := r.settled(r.start); o.Failed > 0 {
 		t.Errorf("%d requests failed: %v", o.Failed, o.Errors)
 	}
+}
+
+// With the default intervals, BFD stays up while every processor has four busy threads. Then the
+// vip changes to ARP: speaker, tunnel and routes go.
+func TestBFDUnderLoadAndTheEndOfBGP(t *testing.T) {
+	serial(t)
+	r := newRacksIn(t, "BIRD", []int{1, 1, 1}, func(b *lab.BGP) { b.BFD = true })
+	r.serve(r.config("bfd = true", ""))
+	var busy []*lab.Process
+	for range 4 * runtime.NumCPU() {
+		p, err := r.client.Start(lab.Command("timeout", "4", "sh", "-c", "while :; do :; done"))
+		r.must(err)
+		busy = append(busy, p)
+	}
+	for _, p := range busy {
+		<-p.Done()
+	}
+	for _, n := range r.whole().Nodes {
+		for _, p := range n.Report.BGP.Peers {
+			if p.Drops > 0 || p.BFD != "up" {
+				t.Errorf("%s: %+v", n.Name, p)
+			}
+		}
+	}
+
+	r.apply(regexp.MustCompile(`address  = .*\n.*announce = "bgp"`).ReplaceAllString(r.service(""), `address = "198.18.1.100/24"`))
+	r.loadAt(netip.MustParseAddr("198.18.1.100"))
+	for _, n := range r.fleet.Nodes() {
+		r.until("nothing of BGP is left on "+n.Name, func() bool {
+			addrs, err := n.Host.Output(r.ctx, "ip", "address")
+			return err == nil && !strings.Contains(addrs, "skein-move") && !strings.Contains(addrs, bgpVIP.String()) && r.speaker(n) == 0 && !r.announcedBy(n)
+		})
+	}
+	r.wait("all to be well", func(s *api.Status) bool { return s.Verdict == api.OK && len(s.Alarms) == 0 })
 }

@@ -102,8 +102,22 @@ func TestBGPKeepsConnectionsThroughUpgradesAndMoves(t *testing.T) {
 			t.Errorf("%s listens on port 179:\n%s", n.Name, sockets)
 		}
 	}
+	typo := filepath.Join(r.dir, "typo.hcl")
+	r.must(os.WriteFile(typo, []byte(strings.ReplaceAll(r.config(peer, ""), `["lb3"]`, `["lb33"]`)), 0o600))
+	plan, err := r.fleet.Nodes()[0].Skein(r.ctx, "plan", typo)
+	r.contains("skein plan", fmt.Sprint(plan, err), "nodes lb3 -> lb33", "lb3 is in no BGP peer's nodes", `is for "lb33", which is not a node`)
+
+	// The tunnel takes nothing from a host that is no node.
+	stranger, err := r.client.Dial(r.ctx, "udp", first.Host.Addr.String()+":7943")
+	r.must(err)
+	defer stranger.Close()
+	_, err = stranger.Write(append([]byte{0x08, 0, 0, 0, 0, 7943 >> 8, 7943 & 0xff, 0}, make([]byte, 60)...))
+	r.must(err)
 	intact, upload := r.streams(3), r.uploads()
 	upload()
+	links, err := first.Host.Output(r.ctx, "cat", "/proc/net/dev")
+	r.must(err)
+	r.contains("the counters of the tunnel", strings.Join(strings.Fields(links), " "), "skein-move: 0 0 ")
 
 	logged := 0
 	log := func() string {

@@ -13,6 +13,7 @@ import (
 	"github.com/chromedp/cdproto/emulation"
 	"github.com/chromedp/chromedp"
 
+	"github.com/skeinlb/skein/api"
 	"github.com/skeinlb/skein/api/apitest"
 	"github.com/skeinlb/skein/internal/golden"
 	"github.com/skeinlb/skein/state"
@@ -106,6 +107,19 @@ func TestAnOperatorWorksWithThePage(t *testing.T) {
 	b.see("the responses", `document.getElementById("backends").textContent.includes("2xx 87/s · 4xx 3.0/s")`)
 	b.see("the event", fmt.Sprintf(`document.getElementById("events").textContent.includes(%q)`, evil))
 	b.see("no other picture", `document.images.length === 1 && !document.title.includes("owned")`)
+
+	// So is what a router says.
+	s.Nodes["lb3"].Set(func(w *apitest.World) {
+		edit := w.Edit
+		w.Edit = func(r *api.NodeReport) {
+			edit(r)
+			r.BGP = &api.BGPReport{Peers: []api.BGPPeerReport{
+				{Name: "tor1", Address: "198.51.100.254", Established: true, BFD: "up"}, {Name: "tor2", Address: "198.51.100.253", Error: evil},
+			}}
+		}
+	})
+	b.see("the sessions", fmt.Sprintf(`["tor1 (198.51.100.254), BFD up", "established", "connecting", %q].every((t) => %s.textContent.includes(t))`, evil, card("lb3")))
+	b.forAll("with BGP sessions")
 
 	// A server is drained with the keyboard, and the focus stays where it was although all figures change.
 	b.do("drain", chromedp.Evaluate(`[...document.querySelectorAll("button")].find((b) => b.textContent === "Drain shop/web1").focus()`, nil), chromedp.KeyEvent("\r"))

@@ -145,6 +145,9 @@ func (s *Server) Reload() (config.Diagnostics, error) {
 	if len(c.VIPs) > 0 {
 		return diags, fmt.Errorf("%s: vip %q needs a cluster. With `skein run`, write bind = [\"ADDRESS\"] in the frontend instead; or create a cluster with `skein cluster init`", s.file, c.VIPs[0].Name)
 	}
+	if c.BGP != nil {
+		return diags, fmt.Errorf("%s: bgp announces vips, which need a cluster. Delete the block, or create a cluster with `skein cluster init`", s.file)
+	}
 	if now := s.inForce.Load(); now != nil && len(now.Config.Frontends) > 0 && len(c.Frontends) == 0 {
 		return diags, fmt.Errorf("%s has no frontend, so it would close every listener", s.file)
 	}
