@@ -36,7 +36,7 @@ func playECMP(t *testing.T, daemon string) {
 	}
 	joiner := r.fleet.Node("lb4")
 	r.wait("a cluster that takes secrets", func(s *api.Status) bool { return s.AsOf.Quorum })
-	r.setPassword(r.bgp.Password)
+	r.setSecret("tor", r.bgp.Password)
 	r.apply("defaults {\n  timeouts {\n    client = \"1h\"\n    server = \"1h\"\n  }\n}\n" + r.config("", "spread = true"))
 	r.ready()
 	r.must(joiner.Stop(r.ctx))
