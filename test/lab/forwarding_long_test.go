@@ -11,6 +11,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -321,5 +322,90 @@ func TestForwardingNeverBypassesAnAddressList(t *testing.T) {
 	defer p.Kill()
 	if s.dial("tcp", lb.Addr, natPort); !strings.Contains(log, "CAP_BPF") {
 		t.Errorf("the log does not give the reason:\n%s", log)
+	}
+}
+
+// The client is behind a router whose link to it has a small MTU, and the addresses have a virtual
+// MAC. So large answers arrive only if replies find their route, and ICMP errors their server.
+func TestForwardingServesClientsBehindARouterWithASmallMTU(t *testing.T) {
+	s := newForwarded(t)
+	router := s.host("router")
+	far, err := s.world.AddSegment("far", netip.MustParsePrefix("198.18.1.0/24"))
+	s.must(err)
+	gateway, err := far.Attach(router, "eth1")
+	s.must(err)
+	client, err := far.Attach(s.client, "eth1")
+	s.must(err)
+	s.shell(router, fmt.Sprintf("sysctl -w net.ipv4.ip_forward=1; ip route add %v/32 dev eth1 mtu lock 1000", client))
+	s.shell(s.client, fmt.Sprintf("ip route add %v/31 via %v", vip, gateway))
+	for _, h := range append(s.others(nil), s.hosts...) {
+		s.shell(h, fmt.Sprintf("ip route add default via %v", router.Addr))
+	}
+	text := fmt.Sprintf("vip \"public\" {\naddress = [\"%v/24\", \"%v/24\"]\nvirtual_mac = 51\n}\n", vip, vip.Next())
+	for i, method := range []string{"nat", "direct"} {
+		text += fmt.Sprintf("frontend %[1]q {\nbind = [\"%[2]v\"]\ntcp = %[3]d\nforwarding = %[1]q\nbackend = %[1]q\n}\n"+
+			"backend %[1]q {\nserver \"s\" { address = \"%[4]v:%[3]d\" }\n}\n", method, []netip.Addr{vip, vip.Next()}[i], returnPort, s.hosts[i].Addr)
+	}
+	s.must(s.running().Apply(s.ctx, text, "behind a router"))
+	s.shell(s.hosts[1], s.skein(s.running(), "server", "prepare", "direct"))
+	s.whole()
+	s.wait("a holder", func(st *api.Status) bool {
+		return slices.ContainsFunc(st.Nodes, func(n api.NodeStatus) bool { return len(n.Holds) > 0 })
+	})
+	s.calls = []*call{s.dial("tcp", vip, returnPort), s.dial("tcp", vip.Next(), returnPort)}
+	if got := s.calls[0].seen + " " + s.calls[1].seen; got != fmt.Sprint(vip, " ", client) {
+		t.Fatalf("the servers see %s", got)
+	}
+	s.noneLost(strings.Repeat("x", 1<<20))
+	s.copied(2)
+	st, err := s.running().Status(s.ctx)
+	s.must(err)
+	holder := slices.IndexFunc(st.Nodes, func(n api.NodeStatus) bool { return len(n.Holds) > 0 })
+	s.must(s.fleet.Node(st.Nodes[holder].Name).Host.PowerOff())
+	s.noneLost(strings.Repeat("y", 1<<20))
+}
+
+// Some handshakes begin at one node and end at the next.
+func TestForwardingLosesNoNewConnectionInAPlannedMove(t *testing.T) {
+	s := newForwarded(t)
+	s.apply(s.hosts, "")
+	s.held()
+	s.prepare()
+	s.whole()
+	stop, results := make(chan struct{}), make(chan error)
+	var count atomic.Int64
+	const clients = 4
+	for i := range clients {
+		at := []netip.AddrPort{netip.AddrPortFrom(vip, natPort), netip.AddrPortFrom(vip.Next(), returnPort)}[i%2]
+		go func() {
+			for {
+				select {
+				case <-stop:
+					results <- nil
+					return
+				case <-time.After(2 * time.Millisecond):
+				}
+				conn, err := s.client.Dial(s.ctx, "tcp", at.String())
+				if err == nil {
+					err = (&call{Conn: conn, in: bufio.NewReader(conn)}).ask("hello")
+					conn.Close()
+				}
+				if count.Add(1); err != nil {
+					results <- err
+					return
+				}
+			}
+		}()
+	}
+	for range 4 * *runs {
+		s.move(s.fleet.Node(s.others(s.holding())[0].Name))
+		before := count.Load()
+		s.until("further connections", func() bool { return count.Load() > before+200 })
+	}
+	close(stop)
+	for range clients {
+		if err := <-results; err != nil {
+			t.Errorf("of %d connections: %v", count.Load(), err)
+		}
 	}
 }

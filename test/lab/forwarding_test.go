@@ -262,7 +262,7 @@ func (s *forwarded) noneLost(event string) {
 		}
 	}
 	if len(lost) > 0 {
-		s.t.Fatalf("%s: %d of %d connections are lost, for example %v", event, len(lost), len(s.calls), lost[0])
+		s.t.Fatalf("%.40s: %d of %d connections are lost, for example %v", event, len(lost), len(s.calls), lost[0])
 	}
 }
 
