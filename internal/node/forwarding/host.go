@@ -1,6 +1,7 @@
 package forwarding
 
 import (
+	"bytes"
 	"fmt"
 	"maps"
 	"net"
@@ -81,11 +82,13 @@ func (h *kernelHost) entrances(addr netip.Addr, v *config.VIP) (found map[int]in
 			continue
 		}
 		if v == nil && index == h.addresses[addr] || v != nil && (name == h.vipLinks[addr] || name == v.Interface) {
-			answer := index
-			if v != nil && v.RouterID != 0 && l.Type() == "macvlan" {
-				answer = l.Attrs().ParentIndex
-			}
-			found[index], found[answer], usual = answer, answer, answer
+			found[index], usual = index, index
+		}
+	}
+	for index, l := range h.links { // The guard's interface with the virtual MAC has no routes.
+		if at := l.Attrs(); usual != 0 && v != nil && v.RouterID != 0 && l.Type() == "macvlan" && at.ParentIndex == usual &&
+			bytes.HasPrefix(at.HardwareAddr, []byte{0, 0, 0x5e}) {
+			found[index] = usual
 		}
 	}
 	if usual != 0 {
