@@ -4,6 +4,7 @@ package lab
 
 import (
 	"bufio"
+	"context"
 	"errors"
 	"fmt"
 	"net/netip"
@@ -123,13 +124,25 @@ func (s *forwarded) survive(connections int, check func(event string)) {
 	s.whole()
 	s.move(dead)
 	check("a move to the agent that was killed")
+
+	s.must(dead.Stop(s.ctx))
+	s.replaced(dead)
+	check("a stopped agent")
+	s.restart(dead)
 }
 
 func TestForwardedConnectionsSurviveEverythingThatHappensToTheirNode(t *testing.T) {
-	s := loaded(t)
+	s := loaded(t, "")
 	for range *runs {
 		s.survive(0, func(event string) { s.noneLost(event); s.open("tcp", 4) })
 	}
+}
+
+func TestForwardedConnectionsSurviveAtAVIPWithSpread(t *testing.T) {
+	s := loaded(t, "spread = true\n")
+	s.losePower(0)
+	s.noneLost("a power loss")
+	s.open("tcp", 20)
 }
 
 func (s *forwarded) alarm(code string) *api.Alarm {
@@ -166,6 +179,14 @@ func TestOperatorsSteerForwardedConnections(t *testing.T) {
 		}
 		return got
 	}
+	unprepared, giveUp := context.WithCancel(s.ctx)
+	defer giveUp()
+	go s.client.Dial(unprepared, "tcp", netip.AddrPortFrom(vip.Next(), returnPort).String())
+	s.until("status says what the server lacks", func() bool {
+		a := s.alarm("forwarding_unanswered")
+		return a != nil && strings.Contains(a.Hint, "skein server prepare tcp/web")
+	})
+	giveUp()
 	s.prepare()
 
 	s.skein(node, "server", "weight", "tcp/web1", "3")
@@ -212,7 +233,7 @@ func TestOperatorsSteerForwardedConnections(t *testing.T) {
 	s.until("the client sticks to the second server", func() bool { return shares(4)["web2"] == 4 })
 	s.skein(node, "server", "enable", "tcp/web1")
 	s.whole()
-	s.move(nil)
+	s.move(s.fleet.Node(s.others(s.holding())[0].Name))
 	if got := shares(4); got["web2"] != 4 {
 		t.Errorf("after a move, the sticky client goes to %v", got)
 	}

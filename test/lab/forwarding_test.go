@@ -45,6 +45,8 @@ type forwarded struct {
 	*stage
 	hosts []*lab.Host // They are the servers.
 	calls []*call
+
+	vipWords string // They are added to both VIPs.
 }
 
 // call is a connection of the client.
@@ -135,7 +137,7 @@ func serveDatagrams(s *stage, h *lab.Host, addrs ...netip.Addr) {
 // apply configures the four frontends with these servers, and further words for their backend.
 func (s *forwarded) apply(servers []*lab.Host, words string) {
 	s.t.Helper()
-	text := forwardedVIPs + "list \"blocked\" {}\n"
+	text := strings.ReplaceAll(forwardedVIPs, "}", s.vipWords+"}") + "list \"blocked\" {}\n"
 	for _, protocol := range []string{"tcp", "udp"} {
 		for method, port := range map[string]int{"nat": natPort, "direct": returnPort} {
 			text += fmt.Sprintf("frontend \"%s-%s\" {\nvip = %q\n%s = %d\nforwarding = %q\ndeny = \"blocked\"\nbackend = %q\n}\n",
@@ -284,8 +286,9 @@ func (s *forwarded) replaced(old *fleet.Node) {
 
 // loaded returns a cluster with 300 connections, half of them to a server that has left the
 // configuration since.
-func loaded(t *testing.T) *forwarded {
+func loaded(t *testing.T, vipWords string) *forwarded {
 	s := newForwarded(t)
+	s.vipWords = vipWords
 	s.apply(s.hosts[:2], "")
 	s.held()
 	s.prepare()
@@ -296,7 +299,7 @@ func loaded(t *testing.T) *forwarded {
 }
 
 func TestForwardedConnectionsSurviveThePowerLossOfTheirNode(t *testing.T) {
-	s := loaded(t)
+	s := loaded(t, "")
 	for _, c := range s.calls[300:] {
 		s.must(c.ask(strings.Repeat("x", 5000))) // It travels in fragments.
 	}

@@ -11,7 +11,6 @@ import (
 	"github.com/skeinlb/skein/config"
 	"github.com/skeinlb/skein/engine/plan"
 	"github.com/skeinlb/skein/internal/director/forward"
-	"github.com/skeinlb/skein/vip"
 )
 
 // applied is what the kernel was last given. It is immutable.
@@ -31,13 +30,22 @@ func (a *applied) holds(addr forward.Address) bool { _, ok := a.held[addr]; retu
 // places is the part of the guard's state that matters here.
 type places struct {
 	held       map[string]bool
+	addressed  map[string]bool   // Clients send to this node for these VIPs, or are about to, or just did.
 	interfaces map[string]string // by VIP
 }
 
-func placesOf(guard vip.State) places {
-	p := places{map[string]bool{}, map[string]string{}}
+func (c *Cluster) places() places {
+	p, guard := places{map[string]bool{}, map[string]bool{}, map[string]string{}}, c.Guard.Get()
 	for name := range guard.Held {
-		p.held[name] = true
+		p.held[name], p.addressed[name] = true, true
+	}
+	for name := range guard.Parked {
+		p.addressed[name] = true
+	}
+	for name, placement := range c.Views.Get().Placements {
+		if placement.Node == c.Node {
+			p.addressed[name] = true
+		}
 	}
 	for name, link := range guard.Interfaces {
 		p.interfaces[name] = link.Name
@@ -66,10 +74,11 @@ func (f *Forwarder) apply() {
 	now := &applied{}
 	host := newKernelHost()
 	if c := f.opts.Cluster; c != nil {
-		now.places = placesOf(c.Guard.Get())
+		now.places = c.places()
 		host.addCluster(c.Views.Get(), now.places)
 	}
 	now.compiled = compile(p, host, f.deadPaths.Get(), before.compiled)
+	now.leaveSpreadFlows(p.Config)
 	err := f.loadError
 	if t := f.tables.Get(); t != nil {
 		err = cmp.Or(t.Apply(now.setup), f.attach(t, now.compiled, host))
@@ -87,6 +96,23 @@ func (f *Forwarder) apply() {
 	}
 	f.logChanges(before.compiled, now.compiled)
 	f.current.Set(now)
+}
+
+// leaveSpreadFlows has the engine serve the new flows that the holder of a VIP with spread passes to
+// this node. The holder passes on only what it has decided not to forward.
+func (a *applied) leaveSpreadFlows(c *config.Config) {
+	elsewhere := map[forward.Address]bool{}
+	for _, v := range c.VIPs {
+		for _, addr := range v.Addresses {
+			elsewhere[addr.Addr().As16()] = v.Spread && !a.places.addressed[v.Name]
+		}
+	}
+	for at, l := range a.setup.Listeners {
+		if elsewhere[at.Address] {
+			l.Method = forward.Proxy
+			a.setup.Listeners[at] = l
+		}
+	}
 }
 
 // load loads the program. The caller holds f.mu, or is the only user of f.

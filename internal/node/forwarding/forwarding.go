@@ -110,14 +110,15 @@ func (f *Forwarder) Run(ctx context.Context) error {
 	for {
 		_, planned := f.opts.Plans.Watch()
 		f.Sync()
-		var guarded <-chan struct{}
+		var guarded, viewed <-chan struct{}
 		if f.current.Get().needed() {
 			if review == nil {
 				review = time.After(reviewEvery)
 			}
 			if c := f.opts.Cluster; c != nil {
-				var guard vip.State
-				if guard, guarded = c.Guard.Watch(); !reflect.DeepEqual(placesOf(guard), f.current.Get().places) {
+				_, guarded = c.Guard.Watch()
+				_, viewed = c.Views.Watch()
+				if !reflect.DeepEqual(c.places(), f.current.Get().places) {
 					f.review()
 				}
 			}
@@ -125,6 +126,7 @@ func (f *Forwarder) Run(ctx context.Context) error {
 		select {
 		case <-planned:
 		case <-guarded:
+		case <-viewed:
 		case <-review:
 			review = nil
 			f.review()
