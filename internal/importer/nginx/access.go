@@ -81,6 +81,10 @@ func (s *site) methods(l location, when draft.Cond) (rules []draft.Rule) {
 		others := draft.And(when, draft.Not(draft.Equal("method", names...)))
 		one := l
 		one.directive = l.with(d)
+		if s.satisfiesAny(one) && s.wantsLogin(one) {
+			rules = append(rules, s.either(one, others)...)
+			continue
+		}
 		if s.apart || guards(d) {
 			rules = append(rules, s.access(one, others)...)
 		}
