@@ -116,6 +116,8 @@ func (c *forwardingCost) verdict() string {
 		return fmt.Sprintf("%d errors", c.Errors)
 	case c.Goal == 0:
 		return ""
+	case c.Share < -c.Goal: // No way is cheaper than the one without a balancer.
+		return "not measurable"
 	case c.Share <= c.Goal:
 		return fmt.Sprintf("%.2f: met", c.Goal)
 	}
