@@ -44,7 +44,7 @@ type forwardingCost struct {
 }
 
 func runForwarding(o options) error {
-	if os.Geteuid() != 0 {
+	if !strings.Contains(text("/proc/self/uid_map"), "4294967295") { // An ordinary user is root only in a user namespace.
 		return errors.New("-forwarding needs root, because it loads eBPF programs")
 	}
 	made, err := newMachine(o)

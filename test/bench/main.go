@@ -71,7 +71,7 @@ func main() {
 	case *draw:
 		finish(redraw(o.out))
 	case *forwarding:
-		finish(runForwarding(o))
+		o.what = "forwarding"
 	case *scale:
 		o.what = "scale"
 	case *idle:
@@ -96,6 +96,9 @@ func finish(err error) {
 }
 
 func run(o options) error {
+	if o.what == "forwarding" {
+		return runForwarding(o)
+	}
 	made, err := newMachine(o)
 	if err != nil {
 		return err

@@ -50,6 +50,9 @@ func enter() int {
 // control by acknowledgements. A namespace inherits the machine's, and BBR paces by timers: on a loopback that more than doubled the cost of
 // large bodies for every proxy and held one in a hundred for 30 ms. Reno is in every kernel and open to every namespace, as cubic is not.
 func furnish() error {
+	if !inside() {
+		return errors.New("the benchmark's settings are for a network namespace of its own, and this is the machine's")
+	}
 	fd, err := unix.Socket(unix.AF_INET, unix.SOCK_DGRAM|unix.SOCK_CLOEXEC, 0)
 	if err != nil {
 		return err
