@@ -21,50 +21,64 @@ import (
 	"github.com/skeinlb/skein/internal/lab"
 )
 
-// The holder loses power, the address is moved, and all nodes are upgraded: -lab.runs times each,
-// behind both routers, without BFD. With -lab.timed the log has the times of a quiet machine.
-func TestBGPSeries(t *testing.T) {
+// behindEachRouter runs a series behind BIRD and FRR, without BFD. Both mostly wait.
+func behindEachRouter(t *testing.T, series func(*racks)) {
+	parallel(t)
 	for _, daemon := range []string{"BIRD", "FRR"} {
 		t.Run(daemon, func(t *testing.T) {
-			t.Parallel() // Both mostly wait.
+			t.Parallel()
 			r := newRacks(t, daemon, nil)
 			r.serve(r.config("", ""))
-			intact := r.streams(2)
-			for range *runs {
-				from, nodes := r.routedTo(nil), r.fleet.Nodes()
-				r.skein("vip", "move", "--no-wait", "public", nodes[(slices.Index(nodes, from)+1)%3].Name)
-				r.routedTo(from)
-				intact("after a move")
-			}
-			r.endStreams() // An upgrade waits until moved connections have ended.
-			r.wait("the drains to end", func(s *api.Status) bool { return len(s.VIPs[0].Draining) == 0 })
-			intact = r.streams(2)
-			for range *runs {
-				for _, n := range r.fleet.Nodes() {
-					r.skein("node", "upgrade", n.Name)
-				}
-				intact("after a rolling upgrade")
-			}
-			r.endStreams()
-			var outages []time.Duration
-			for range *runs {
-				r.ready()
-				holder := r.routedTo(nil)
-				begin := time.Now()
-				r.must(holder.Host.PowerOff())
-				r.routedTo(holder)
-				ctx, cancel := context.WithTimeout(r.ctx, patience)
-				o, err := r.load.Record.Settled(ctx, begin, served)
-				cancel()
-				r.must(err)
-				outages = append(outages, o.Length().Round(time.Millisecond))
-				r.must(holder.Host.PowerOn())
-				r.restart(holder)
-			}
-			slices.Sort(outages)
-			t.Logf("%s: no request lost in %d moves and rolling upgrades; after a loss of power: median %v, all %v", daemon, *runs, outages[len(outages)/2], outages)
+			series(r)
 		})
 	}
+}
+
+// The address is moved, and all nodes are upgraded, -lab.runs times each.
+func TestBGPSeriesOfPlannedChanges(t *testing.T) {
+	behindEachRouter(t, func(r *racks) {
+		intact := r.streams(2)
+		for range *runs {
+			from, nodes := r.routedTo(nil), r.fleet.Nodes()
+			r.skein("vip", "move", "--no-wait", "public", nodes[(slices.Index(nodes, from)+1)%3].Name)
+			r.routedTo(from)
+			intact("after a move")
+		}
+		r.endStreams() // An upgrade waits until moved connections have ended.
+		r.wait("the drains to end", func(s *api.Status) bool { return len(s.VIPs[0].Draining) == 0 })
+		intact = r.streams(2)
+		for range *runs {
+			for _, n := range r.fleet.Nodes() {
+				r.skein("node", "upgrade", n.Name)
+			}
+			intact("after a rolling upgrade")
+		}
+		r.t.Logf("none of %d requests failed in %d moves and rolling upgrades", r.load.Record.Summary(r.start).Requests, *runs)
+	})
+}
+
+// The holder loses power -lab.runs times. With -lab.timed the log has how long clients were not served.
+func TestBGPSeriesOfPowerLosses(t *testing.T) {
+	behindEachRouter(t, func(r *racks) {
+		var outages []time.Duration
+		for range *runs {
+			r.ready()
+			holder := r.routedTo(nil)
+			begin := time.Now()
+			r.must(holder.Host.PowerOff())
+			r.routedTo(holder)
+			ctx, cancel := context.WithTimeout(r.ctx, patience)
+			o, err := r.load.Record.Settled(ctx, begin, served)
+			cancel()
+			r.must(err)
+			outages = append(outages, o.Length().Round(time.Millisecond))
+			r.must(holder.Host.PowerOn())
+			r.restart(holder)
+		}
+		if slices.Sort(outages); *timed {
+			r.t.Logf("%s: clients were served again after %v (median); all: %v", r.t.Name(), outages[len(outages)/2], outages)
+		}
+	})
 }
 
 // BFD comes up with FRR, and makes it drop a frozen speaker. A node that stops loses no request,
