@@ -208,3 +208,14 @@ func TestBFDUnderLoadAndTheEndOfBGP(t *testing.T) {
 	}
 	r.wait("all to be well", func(s *api.Status) bool { return s.Verdict == api.OK && len(s.Alarms) == 0 })
 }
+
+// The kernel does not fragment in a tunnel between IPv6 nodes, so clients must send smaller segments.
+func TestBGPMoveBetweenIPv6Nodes(t *testing.T) {
+	r := bootRacks(t, "BIRD", true, []int{1, 2, 3}, nil)
+	r.serve(r.config("", ""))
+	intact, upload, upload6 := r.streams(1), r.uploads(bgpVIP), r.uploads(bgpVIP6)
+	r.move()
+	upload()
+	upload6()
+	intact("after a move")
+}

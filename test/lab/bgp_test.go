@@ -69,8 +69,8 @@ func (r *racks) move() {
 }
 
 // uploads opens a connection. check sends full-sized packets on it, and wants them back.
-func (r *racks) uploads() (check func()) {
-	c, err := r.client.Dial(r.ctx, "tcp", netip.AddrPortFrom(bgpVIP, tcpPort).String())
+func (r *racks) uploads(to netip.Addr) (check func()) {
+	c, err := r.client.Dial(r.ctx, "tcp", netip.AddrPortFrom(to, tcpPort).String())
 	r.must(err)
 	r.t.Cleanup(func() { c.Close() })
 	return func() {
@@ -113,7 +113,7 @@ func TestBGPKeepsConnectionsThroughUpgradesAndMoves(t *testing.T) {
 	defer stranger.Close()
 	_, err = stranger.Write(append([]byte{0x08, 0, 0, 0, 0, 7943 >> 8, 7943 & 0xff, 0}, make([]byte, 60)...))
 	r.must(err)
-	intact, upload := r.streams(3), r.uploads()
+	intact, upload := r.streams(3), r.uploads(bgpVIP)
 	upload()
 	links, err := first.Host.Output(r.ctx, "cat", "/proc/net/dev")
 	r.must(err)

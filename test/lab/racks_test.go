@@ -41,6 +41,12 @@ func newRacks(t *testing.T, daemon string, change func(*lab.BGP)) *racks {
 // newRacksIn is newRacks with a node in each of the given racks, 1 to 3.
 func newRacksIn(t *testing.T, daemon string, placed []int, change func(*lab.BGP)) *racks {
 	t.Helper()
+	return bootRacks(t, daemon, false, placed, change)
+}
+
+// bootRacks is newRacksIn. With ipv6 the nodes advertise their IPv6 addresses.
+func bootRacks(t *testing.T, daemon string, ipv6 bool, placed []int, change func(*lab.BGP)) *racks {
+	t.Helper()
 	find(t, map[string]string{"BIRD": "bird", "FRR": "/usr/lib/frr/bgpd"}[daemon])
 	r := &racks{stage: newWorld(t)}
 	var err error
@@ -48,7 +54,7 @@ func newRacksIn(t *testing.T, daemon string, placed []int, change func(*lab.BGP)
 	r.must(err)
 	r.must(os.Chmod(r.dir, 0o711)) // for FRR's user
 	r.bgp = lab.BGP{Dir: filepath.Join(r.dir, "router"), ASN: 65000, NeighbourAS: 4200000001, Password: "open-sesame"}
-	r.fleet = &fleet.Fleet{World: r.world, Binary: *binary, Dir: r.dir}
+	r.fleet = &fleet.Fleet{World: r.world, Binary: *binary, Dir: r.dir, IPv6: ipv6}
 	r.logsOnFailure()
 	for i, rack := range placed {
 		name := fmt.Sprintf("lb%d", i+1)

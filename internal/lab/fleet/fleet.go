@@ -11,6 +11,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"net/netip"
 	"os"
 	"path/filepath"
 	"slices"
@@ -30,6 +31,7 @@ type Fleet struct {
 	Binary string // skein
 	Agent  string // what runs as agent; empty: Binary
 	Dir    string // a directory per node below it
+	IPv6   bool   // The nodes advertise their IPv6 addresses.
 
 	mu sync.Mutex
 	// mu guards the following.
@@ -70,7 +72,7 @@ func (f *Fleet) add(name, role string, extra []string) (*Node, error) {
 	if err := os.MkdirAll(n.Dir, 0o700); err != nil {
 		return nil, err
 	}
-	text := fmt.Sprintf("name      = %q\ndata_dir  = %q\nadvertise = %q\n%s", name, n.Dir, h.Addr, strings.Join(append(extra, ""), "\n"))
+	text := fmt.Sprintf("name      = %q\ndata_dir  = %q\nadvertise = %q\n%s", name, n.Dir, f.advertised(h), strings.Join(append(extra, ""), "\n"))
 	if err := os.WriteFile(n.file(), []byte(text), 0o600); err != nil {
 		return nil, err
 	}
@@ -78,6 +80,13 @@ func (f *Fleet) add(name, role string, extra []string) (*Node, error) {
 	f.nodes = append(f.nodes, n)
 	f.mu.Unlock()
 	return n, nil
+}
+
+func (f *Fleet) advertised(h *lab.Host) netip.Addr {
+	if f.IPv6 {
+		return h.Addr6
+	}
+	return h.Addr
 }
 
 // Nodes returns the nodes in the order in which they were added.
@@ -134,7 +143,7 @@ func (f *Fleet) Found(ctx context.Context, told func(node, command string)) erro
 				return err
 			}
 			told(n.Name, fmt.Sprintf("skein cluster join %v --token %.16s...", first.Host.Addr, token))
-			if _, err := n.Skein(ctx, "cluster", "join", first.Host.Addr.String(), "--config", n.file(), "--token", token); err != nil {
+			if _, err := n.Skein(ctx, "cluster", "join", f.advertised(first.Host).String(), "--config", n.file(), "--token", token); err != nil {
 				return err
 			}
 		}

@@ -24,6 +24,7 @@ const tunnelRetry = 5 * time.Second
 //	table inet skein-tunnel {
 //	  chain outer   input: drops all else at the tunnel's port
 //	  chain inner   prerouting: drops all else from the tunnel's interface
+//	  chain mss     output: between IPv6 nodes, asks the VIPs' clients for segments that fit the tunnel
 //	}
 type tunnel struct {
 	own          netip.Addr
@@ -88,6 +89,10 @@ func (h *Handover) addTunnelFilter() (err error) {
 		&expr.Payload{DestRegister: link.RegKey, Base: expr.PayloadBaseTransportHeader, Offset: 2, Len: 2},
 		binaryutil.BigEndian.PutUint16(link.TunnelPort)...))
 	inside := is(meta(expr.MetaKeyIIFNAME), append([]byte(link.TunnelName), 0)...)
+	var mss *nftables.Chain
+	if t.own.Is6() { // The kernel fragments what a tunnel sends only in IPv4.
+		mss = hooked("mss", nftables.ChainHookOutput)
+	}
 	for i := range h.fams {
 		f := &h.fams[i]
 		family, key := is(meta(expr.MetaKeyNFPROTO), unix.NFPROTO_IPV4), nftables.TypeIPAddr
@@ -100,6 +105,14 @@ func (h *Handover) addTunnelFilter() (err error) {
 			return append([]expr.Any{&expr.Payload{DestRegister: link.RegKey, Base: expr.PayloadBaseNetworkHeader, Offset: offset, Len: f.size}}, in(set)...)
 		}
 		rule(inner, inside, family, among("vips", f.to, t.vips...), accept)
+		if mss != nil {
+			const syn, tcpHeader, maxSegmentOption = 2, 20, 2
+			size := uint16(link.TunnelMTU6(t.own) - int(f.inner) - tcpHeader)
+			rule(mss, family, is(meta(expr.MetaKeyL4PROTO), unix.IPPROTO_TCP), flags(syn, expr.CmpOpEq, syn), among("sources", f.from, t.vips...), []expr.Any{
+				&expr.Immediate{Register: link.RegKey, Data: binaryutil.BigEndian.PutUint16(size)},
+				&expr.Exthdr{SourceRegister: link.RegKey, Op: expr.ExthdrOpTcpopt, Type: maxSegmentOption, Offset: 2, Len: 2}, // It never raises the size.
+			})
+		}
 		if len(f.of([]netip.Addr{t.own})) > 0 {
 			rule(outer, port, family, among("nodes", f.from, t.others...), among("own", f.to, t.own), accept)
 		}

@@ -64,6 +64,20 @@ func MakeTunnel(own netip.Addr, others []netip.Addr) (index int, err error) {
 	return l.Attrs().Index, err
 }
 
+// TunnelMTU6 returns the size of the largest packet that fits into the tunnel of the node with the
+// IPv6 address own.
+func TunnelMTU6(own netip.Addr) int {
+	const headers = 40 + 8 + 8 + 14 // IPv6, UDP, VXLAN, Ethernet
+	mtu := 1500
+	addrs, _ := netlink.AddrList(nil, netlink.FAMILY_V6)
+	if i := slices.IndexFunc(addrs, func(a netlink.Addr) bool { return a.IP.Equal(own.AsSlice()) }); i >= 0 {
+		if l, err := netlink.LinkByIndex(addrs[i].LinkIndex); err == nil && l.Attrs().Flags&net.FlagLoopback == 0 {
+			mtu = l.Attrs().MTU
+		}
+	}
+	return mtu - headers
+}
+
 // RemoveTunnel removes the tunnel's interface, if there is one.
 func RemoveTunnel() error {
 	l, err := netlink.LinkByName(TunnelName)
