@@ -23,7 +23,7 @@ func speakerCommand() *cobra.Command {
 		Hidden: true,
 		Args:   args("SOCKET"),
 		RunE: func(cmd *cobra.Command, a []string) error {
-			// A service manager signals all processes of the agent's unit at once. The routes have to
+			// A service manager may signal all processes of the agent's unit at once. The routes have to
 			// stay until the agent has moved the addresses away.
 			signal.Ignore(syscall.SIGTERM, syscall.SIGINT, syscall.SIGHUP, syscall.SIGUSR1)
 			// Keepalives and BFD have to be punctual on a busy host. The process group has only this

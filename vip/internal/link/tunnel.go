@@ -6,10 +6,10 @@ import (
 	"fmt"
 	"net"
 	"net/netip"
-	"os"
 	"slices"
 
 	"github.com/vishvananda/netlink"
+	"github.com/vishvananda/netlink/nl"
 	"golang.org/x/sys/unix"
 )
 
@@ -46,8 +46,7 @@ func MakeTunnel(own netip.Addr, others []netip.Addr) (index int, err error) {
 			return 0, fmt.Errorf("add the VXLAN interface %s (`modprobe vxlan`): %w", TunnelName, err)
 		}
 	}
-	// The filter is loose, because replies leave by another interface.
-	err = errors.Join(os.WriteFile(sysctlPath(TunnelName, "rp_filter"), []byte("2"), 0o644), netlink.AddrReplace(l, tunnelAddress))
+	err = errors.Join(loosenPathFilter(l.Attrs().Index), netlink.AddrReplace(l, tunnelAddress))
 	for _, node := range others {
 		if node.Is4() != own.Is4() {
 			err = errors.Join(err, fmt.Errorf("the nodes at %v and %v advertise addresses of different families", own, node))
@@ -62,6 +61,20 @@ func MakeTunnel(own netip.Addr, others []netip.Addr) (index int, err error) {
 		err = fmt.Errorf("set up %s at UDP port %d: %w", TunnelName, TunnelPort, err)
 	}
 	return l.Attrs().Index, err
+}
+
+// loosenPathFilter sets rp_filter to 2, because replies leave by another interface. It uses netlink,
+// because the agent's systemd unit makes /proc/sys read-only.
+func loosenPathFilter(index int) error {
+	const rpFilter, loose = 8, 2 // IPV4_DEVCONF_RP_FILTER of linux/ip.h
+	req, msg := nl.NewNetlinkRequest(unix.RTM_SETLINK, unix.NLM_F_ACK), nl.NewIfInfomsg(unix.AF_UNSPEC)
+	msg.Index = int32(index)
+	spec := nl.NewRtAttr(unix.IFLA_AF_SPEC, nil)
+	spec.AddRtAttr(unix.AF_INET, nil).AddRtAttr(unix.IFLA_INET_CONF, nil).AddRtAttr(rpFilter, nl.Uint32Attr(loose))
+	req.AddData(msg)
+	req.AddData(spec)
+	_, err := req.Execute(unix.NETLINK_ROUTE, 0)
+	return err
 }
 
 // TunnelMTU6 returns the size of the largest packet that fits into the tunnel of the node with the
