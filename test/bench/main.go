@@ -39,7 +39,9 @@ func main() {
 		}
 	}
 	// A lab starts this program again as its sweeper.
-	if slices.ContainsFunc(os.Args, func(a string) bool { return strings.TrimLeft(a, "-") == "forwarding" || a == "lab-sweeper" }) {
+	if slices.ContainsFunc(os.Args, func(a string) bool {
+		return slices.Contains([]string{"forwarding", "spread", "lab-sweeper"}, strings.TrimLeft(a, "-"))
+	}) {
 		if err := lab.Enter(); err != nil {
 			finish(err)
 		}
@@ -57,6 +59,7 @@ func main() {
 	scale := flag.Bool("scale", false, "measure the cost per request over connections, routes and servers instead")
 	idle := flag.Bool("idle", false, "measure the memory of idle connections only")
 	forwarding := flag.Bool("forwarding", false, "measure forwarding in the kernel instead, as the CPU time of the whole machine; needs root")
+	spread := flag.Bool("spread", false, "measure how spread scales and what its director costs instead; needs root")
 	draw := flag.Bool("draw", false, "measure nothing; draw the pictures and tables anew from the figures in -out")
 	flag.Parse()
 	var err error
@@ -72,6 +75,8 @@ func main() {
 		finish(redraw(o.out))
 	case *forwarding:
 		o.what = "forwarding"
+	case *spread:
+		o.what = "spread"
 	case *scale:
 		o.what = "scale"
 	case *idle:
@@ -96,8 +101,11 @@ func finish(err error) {
 }
 
 func run(o options) error {
-	if o.what == "forwarding" {
+	switch o.what {
+	case "forwarding":
 		return runForwarding(o)
+	case "spread":
+		return runSpread(o)
 	}
 	made, err := newMachine(o)
 	if err != nil {

@@ -4,46 +4,23 @@ package lab
 
 import (
 	"context"
-	"fmt"
 	"net/netip"
 	"os"
-	"path/filepath"
-	"strconv"
-	"strings"
 	"testing"
 	"time"
 
 	"github.com/skeinlb/skein/internal/lab"
 )
 
-// limitCPU gives a process and its later children quota of CPU time in every second, as CPUQuota
-// does for a systemd service. When that is used up, they stand still until the second is over.
+// limitCPU gives a process quota of CPU time in every second, until the test ends.
 func (s *stage) limitCPU(pid int, quota time.Duration) {
 	s.t.Helper()
 	if os.Getuid() != 0 {
 		s.t.Skip("a control group needs root")
 	}
-	root := "/sys/fs/cgroup"
-	limits := [][2]string{{"cpu.max", fmt.Sprint(quota.Microseconds(), " 1000000")}}
-	if _, err := os.Stat(root + "/cpu/cpu.cfs_quota_us"); err == nil {
-		root += "/cpu"
-		limits = [][2]string{{"cpu.cfs_period_us", "1000000"}, {"cpu.cfs_quota_us", fmt.Sprint(quota.Microseconds())}}
-	}
-	group, err := os.MkdirTemp(root, "skein-lab-")
+	remove, err := lab.LimitCPU(pid, quota, time.Second)
 	s.must(err)
-	t := s.t
-	t.Cleanup(func() {
-		pids, _ := os.ReadFile(filepath.Join(group, "cgroup.procs"))
-		for pid := range strings.FieldsSeq(string(pids)) {
-			os.WriteFile(filepath.Join(root, "cgroup.procs"), []byte(pid), 0) // It may have ended.
-		}
-		if err := os.Remove(group); err != nil {
-			t.Error(err)
-		}
-	})
-	for _, l := range append(limits, [2]string{"cgroup.procs", strconv.Itoa(pid)}) {
-		s.must(os.WriteFile(filepath.Join(group, l[0]), []byte(l[1]), 0))
-	}
+	s.t.Cleanup(func() { s.must(remove()) })
 }
 
 // The holder has enough CPU time for its traffic, but not for starting a second process beside it.

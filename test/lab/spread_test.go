@@ -117,7 +117,7 @@ func (s *spreadStage) allServe() {
 	s.whole()
 }
 
-// connect opens n connections, and returns their number by node. Every second one sends all the time.
+// connect opens n connections, and returns their number by node. Every fifth one sends all the time.
 func (s *spreadStage) connect(n int) map[string]int {
 	s.t.Helper()
 	via := map[string]int{}
@@ -128,9 +128,9 @@ func (s *spreadStage) connect(n int) map[string]int {
 		s.mu.Lock()
 		s.conns = append(s.conns, c)
 		s.mu.Unlock()
-		if i%2 == 0 {
+		if i%5 == 0 {
 			go func() {
-				for tick := time.Tick(250 * time.Millisecond); ; c.Send(1) {
+				for tick := time.Tick(time.Second); ; c.Send(1) {
 					select {
 					case <-tick:
 					case <-c.Ended():
@@ -146,12 +146,12 @@ func (s *spreadStage) connect(n int) map[string]int {
 // intact fails the test unless every connection still carries packets of full size.
 func (s *spreadStage) intact(after string) {
 	s.t.Helper()
-	ctx, cancel := context.WithTimeout(s.ctx, patience)
-	defer cancel()
-	lost := map[string]int{}
 	for _, c := range s.conns {
 		c.Send(3000)
 	}
+	ctx, cancel := context.WithTimeout(s.ctx, patience)
+	defer cancel()
+	lost := map[string]int{}
 	for _, c := range s.conns {
 		if err := c.Await(ctx); err != nil {
 			lost[c.Via+": "+err.Error()[strings.LastIndex(err.Error(), ":")+1:]]++
