@@ -226,7 +226,10 @@ __noinline int route(struct __sk_buff *skb, const struct packet *p, const struct
 	const struct settings *s = bpf_map_lookup_elem(&settings, &zero);
 	if (!p || !service || !v || !s)
 		return SELF;
-	struct counters *counts = bpf_map_lookup_elem(&counters, &service->vip);
+	// Linux 6.1 takes the key of a map only from the stack, not from the argument of a function.
+	__u32 id = service->vip;
+	struct flow flow = p->flow;
+	struct counters *counts = bpf_map_lookup_elem(&counters, &id);
 	if (!counts)
 		return SELF;
 	__u64 hash = hash_address(s->seed, &p->flow.source);
@@ -246,7 +249,7 @@ __noinline int route(struct __sk_buff *skb, const struct packet *p, const struct
 		is_new = opens_connection(p);
 	} else {
 		now = bpf_ktime_get_ns();
-		seen = bpf_map_lookup_elem(&udp_flows, &p->flow);
+		seen = bpf_map_lookup_elem(&udp_flows, &flow);
 		known = seen && (__s64)(now - *seen) < (__s64)v->udp_idle_ns;
 		is_new = datagram && !(v->flags & VIP_STRAYS);
 		if (datagram && service->flags & SERVICE_QUIC)
@@ -284,7 +287,7 @@ __noinline int route(struct __sk_buff *skb, const struct packet *p, const struct
 		if (seen)
 			*seen = now;
 		else
-			bpf_map_update_elem(&udp_flows, &p->flow, &now, BPF_ANY);
+			bpf_map_update_elem(&udp_flows, &flow, &now, BPF_ANY);
 		if (owner < 0)
 			counts->last_datagram_ns = now;
 		if (owner < 0 && first != SELF)
