@@ -1,7 +1,7 @@
 # skein: `make` lists what can be made.
 GO        ?= go
 BIN       := bin/skein
-VERSION   ?= $(shell git describe --tags --always --dirty 2>/dev/null || echo dev)
+VERSION   ?= $(shell scripts/version)
 LDFLAGS   := -s -w -X main.release=$(VERSION)
 export CGO_ENABLED = 0
 

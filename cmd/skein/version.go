@@ -23,17 +23,17 @@ type versionDoc struct {
 	Arch     string `json:"arch"`
 }
 
+// number is the version that this source makes. The changelog begins with it.
+const number = "0.3.0"
+
 // release is the version that the Makefile's linker flags set; "" in a binary built without them.
 var release string
 
 func version() versionDoc {
-	v := versionDoc{Version: cmp.Or(release, "devel"), Level: min(node.Level, legacyLevel), MaxLevel: node.Level, Go: runtime.Version(), OS: runtime.GOOS, Arch: runtime.GOARCH}
+	v := versionDoc{Version: cmp.Or(release, number), Level: min(node.Level, legacyLevel), MaxLevel: node.Level, Go: runtime.Version(), OS: runtime.GOOS, Arch: runtime.GOARCH}
 	info, ok := debug.ReadBuildInfo()
 	if !ok {
 		return v
-	}
-	if release == "" && info.Main.Version != "" && info.Main.Version != "(devel)" {
-		v.Version = info.Main.Version
 	}
 	for _, s := range info.Settings {
 		switch s.Key {
