@@ -27,12 +27,20 @@ func (t *site) when(words []string) (draft.Cond, error) {
 	if i < 0 {
 		return draft.Always, nil
 	}
+	outer := t.decodes
+	defer func() { t.decodes = outer }()
+	t.decodes = slices.ContainsFunc(words[i+1:], func(w string) bool {
+		return decodes(w) || slices.ContainsFunc(t.acls[strings.TrimLeft(w, "!")],
+			func(l line) bool { return decodes(l.word(2)) })
+	})
 	c, err := t.condition(words[i+1:])
 	if err == nil && words[i] == "unless" {
 		c = draft.Not(c)
 	}
 	return c, err
 }
+
+func decodes(fetch string) bool { return strings.Contains(fetch, ",url_dec") }
 
 // condition reads names and tests in braces: those beside one another are all needed, and of what `or` parts one is.
 func (t *site) condition(words []string) (draft.Cond, error) {
@@ -113,6 +121,9 @@ type pattern struct {
 	how    string // "str", "beg", "end", "sub", "dir", "dom", "reg", "found", "ip", "int", "bool"
 	fold   bool
 	values []string
+
+	// Beside a comparison of the decoded path, the others are about the path as it was sent.
+	asSent bool
 }
 
 // test reads a fetch, its flags, and the values of which one has to match.
@@ -123,7 +134,7 @@ func (t *site) test(words []string) (draft.Cond, error) {
 	if t.tcp && words[0] == "dst" {
 		return draft.Never, &impossible{"a route for tcp cannot compare the address that the client connected to", "write a frontend for each address"}
 	}
-	p := pattern{how: ""}
+	p := pattern{asSent: t.decodes && !decodes(words[0])}
 	rest := words[1:]
 	for len(rest) > 0 && strings.HasPrefix(rest[0], "-") && len(rest[0]) == 2 {
 		flag := rest[0]

@@ -103,6 +103,9 @@ func fetch(name string, p pattern) (draft.Cond, error) {
 // comparePath compares the values that are about a spelling with the path as it was sent. The
 // resolved path would match more, and a rule may require such a value as well as refuse it.
 func comparePath(operand string, p pattern) (draft.Cond, error) {
+	if p.asSent && operand == "path" {
+		return compare("raw_path", p)
+	}
 	odd := spellings(p)
 	if len(odd) == 0 {
 		return compare(operand, p)
@@ -110,7 +113,7 @@ func comparePath(operand string, p pattern) (draft.Cond, error) {
 	var all []draft.Cond
 	var errs []error
 	part := func(operand, how string, values ...string) draft.Cond {
-		c, err := compare(operand, pattern{how, p.fold, values})
+		c, err := compare(operand, pattern{how: how, fold: p.fold, values: values})
 		errs = append(errs, err)
 		return c
 	}

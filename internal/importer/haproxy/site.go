@@ -13,6 +13,7 @@ import (
 type site struct {
 	monitoring bool // the condition of a `monitor fail` is being read
 	counting   bool // that of another rule is, which may count servers
+	decodes    bool // The condition that is being read has the converter url_dec.
 	tolerant   bool // comparisons that cannot be converted are no errors
 	now        line // the rule that is being read
 
