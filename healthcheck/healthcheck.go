@@ -16,6 +16,7 @@ import (
 	"maps"
 	"net/netip"
 	"reflect"
+	"slices"
 	"strconv"
 	"sync"
 	"sync/atomic"
@@ -100,6 +101,7 @@ func Targets(c *config.Config) []Target {
 		}
 	}
 	for _, b := range c.Backends {
+		ts = slices.Grow(ts, len(b.Servers))
 		for _, s := range b.Servers {
 			if !s.Lost() {
 				check, secure := byName(s, b.Check, encryption(b))
@@ -165,7 +167,7 @@ type Checker struct {
 	urgent   chan struct{} // one token: something worth publishing at once
 
 	verdicts watch.Value[map[Key]Verdict]
-	byKey    atomic.Pointer[map[Key]*member] // a copy of members, for Failed
+	byKey    atomic.Pointer[map[Key]*member] // members, for Failed; the map is replaced and never changed
 
 	mu sync.Mutex
 	// mu guards the following.
@@ -247,8 +249,7 @@ func (c *Checker) Set(targets []Target) {
 		}
 	}
 	c.members = next
-	index := maps.Clone(next)
-	c.byKey.Store(&index)
+	c.byKey.Store(&next)
 	if c.run != nil {
 		for _, m := range next {
 			c.start(m)

@@ -93,7 +93,7 @@ type identity struct {
 }
 
 func (p *Plan) lives() map[identity]*Live {
-	m := map[identity]*Live{}
+	m := make(map[identity]*Live, p.serverCount())
 	for _, b := range p.Backends {
 		for _, s := range b.Servers {
 			m[identity{s.Backend, s.Name, s.Addr, s.Socket}] = s.Live
@@ -118,7 +118,7 @@ func compileBackend(c *config.Backend, live map[identity]*Live, old *Backend) (*
 		Breaker:     compileBreaker(c.CircuitBreaker, old),
 		Room:        new(Room),
 		Stats:       new(Stats),
-		byID:        map[uint64]*Server{},
+		byID:        make(map[uint64]*Server, len(c.Servers)),
 		hash:        compileHash(c),
 		counted:     c.MaxRequests > 0 || c.HashBound > 0,
 
@@ -396,4 +396,11 @@ func checkEdits(edits ...config.HeaderEdits) error {
 		}
 	}
 	return nil
+}
+
+func (p *Plan) serverCount() (n int) {
+	for _, b := range p.Backends {
+		n += len(b.Servers)
+	}
+	return n
 }

@@ -51,7 +51,7 @@ func (p *Plan) Dropped(old *Plan) []*Server {
 	if old == nil {
 		return nil
 	}
-	kept := map[*Live]bool{}
+	kept := make(map[*Live]bool, p.serverCount())
 	for _, b := range p.Backends {
 		for _, s := range b.Servers {
 			kept[s.Live] = true

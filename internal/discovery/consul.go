@@ -70,7 +70,7 @@ func (c consul) watch(ctx context.Context, update func(...[]member)) error {
 		} else {
 			index = max(next, 1)
 		}
-		if !watch.Next(ctx, time.After(max(consulPause, Pause(len(members))))) {
+		if !watch.Next(ctx, time.After(max(consulPause, Pause(len(members))/2))) {
 			return ctx.Err()
 		}
 	}

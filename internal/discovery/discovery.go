@@ -252,7 +252,8 @@ func (f *Follower) Why(block *config.Server) (why string, since time.Time) {
 }
 
 // Pause returns how long changes among n servers are gathered. Handling them takes a time that
-// grows with n, and should take a small share of a processor.
+// grows with n, and should take a small share of a processor. A source waits half as long, so that
+// a change is in force within a second after both pauses.
 func Pause(n int) time.Duration {
-	return min(time.Duration(n)*80*time.Microsecond, 400*time.Millisecond)
+	return min(time.Duration(n)*110*time.Microsecond, 550*time.Millisecond)
 }

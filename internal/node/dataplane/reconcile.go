@@ -185,6 +185,7 @@ func admins(c *config.Config, of func(backend, server string) state.Admin) []eng
 	}
 	var all []engine.ServerAdmin
 	for _, b := range c.Backends {
+		all = slices.Grow(all, len(b.Servers))
 		for _, s := range b.Servers {
 			a := of(b.Name, s.Name)
 			one := engine.ServerAdmin{Backend: b.Name, Server: s.Name, State: plan.Enabled, Weight: a.Weight}
