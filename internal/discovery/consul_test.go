@@ -20,7 +20,7 @@ func TestConsulInstancesBecomeServers(t *testing.T) {
 	t.Parallel()
 	s := newScript(t)
 	f := follow(t, "").begin("consul {\naddress = %q\nservice = \"shop\"\ntag = \"v2\"\ndatacenter = \"dc2\"\ntoken = \"t0ken\"\n}", s.URL)
-	c := s.next("/v1/health/service/shop?", "tag=v2", "dc=dc2", "Bearer t0ken")
+	c := s.next("/v1/health/service/shop?", "consistent", "tag=v2", "dc=dc2", "Bearer t0ken")
 	if c.request.URL.Query().Has("passing") {
 		t.Error("passing would hide the instances in maintenance")
 	}

@@ -30,11 +30,12 @@ type registry struct {
 	http    *http.Client
 	process *lab.Process
 	command []string
-	ready   string // a path that answers 200 once it works
+	ready   string          // a path that answers 200 once it works
+	slices  map[string]bool // that exist
 }
 
 func newRegistry(t *testing.T) *registry {
-	g := &registry{racks: newSingle(t)}
+	g := &registry{racks: newSingle(t), slices: map[string]bool{}}
 	g.infra = g.host("infra")
 	g.http = &http.Client{Timeout: patience, Transport: &http.Transport{DialContext: g.client.Dial, TLSClientConfig: &tls.Config{InsecureSkipVerify: true}}}
 	t.Cleanup(g.http.CloseIdleConnections)
@@ -65,7 +66,7 @@ func (g *registry) try(method, path, body string) error {
 	req, err := http.NewRequest(method, g.base+path, strings.NewReader(body))
 	g.must(err)
 	req.Header.Set("Authorization", "Bearer admin")
-	req.Header.Set("Content-Type", map[string]string{"PATCH": "application/apply-patch+yaml", "POST": "application/yaml"}[method])
+	req.Header.Set("Content-Type", map[string]string{"PUT": "application/json", "POST": "application/yaml"}[method])
 	resp, err := g.http.Do(req)
 	if err != nil {
 		return err
@@ -134,7 +135,11 @@ func (g *registry) putSlice(name string, addrs []netip.Addr, terminating bool) {
 		endpoints = append(endpoints, fmt.Sprintf(`{"addresses": ["%v"], "nodeName": "n1", "conditions": {"ready": %v, "serving": true, "terminating": %v},
 			"targetRef": {"kind": "Pod", "namespace": "ingress", "name": "controller-%[1]v"}}`, a, !terminating, terminating))
 	}
-	g.call("PATCH", slicesPath+name+"?fieldManager=test", `{"apiVersion": "discovery.k8s.io/v1", "kind": "EndpointSlice", "addressType": "IPv4",
+	method, path := "PUT", slicesPath+name
+	if !g.slices[name] {
+		method, path, g.slices[name] = "POST", slicesPath, true
+	}
+	g.call(method, path, `{"apiVersion": "discovery.k8s.io/v1", "kind": "EndpointSlice", "addressType": "IPv4",
 		"metadata": {"name": %q, "labels": {"kubernetes.io/service-name": "controller"}}, "ports": [{"name": "http", "port": 8080}], "endpoints": [%s]}`,
 		name, strings.Join(endpoints, ","))
 }
