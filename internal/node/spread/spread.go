@@ -118,12 +118,12 @@ func (s *Spreader) AwaitDrained(ctx context.Context) {
 }
 
 // Close releases the director after Run has returned. If no successor follows, it also takes the
-// program and the routes off the host.
+// program and the routes off the host. A successor that has failed to take over leaves them.
 func (s *Spreader) Close(followed bool) {
 	if s.director != nil {
 		s.director.Close()
 	}
-	if !followed && s.Kernel {
+	if !followed && !s.started.IsZero() {
 		s.remove()
 	}
 }
