@@ -8,5 +8,5 @@ type Share struct {
 	Serves   bool      // This node may have connections.
 	Leaving  time.Time // It has taken no new ones since then; zero if it does.
 	Deadline time.Time // The connections that are left then are reset.
-	Peers    []string  // These other nodes may have connections.
+	Dead     []string  // The connections of these nodes are given up.
 }

@@ -5,6 +5,7 @@ package lab
 import (
 	"context"
 	"crypto/tls"
+	"errors"
 	"fmt"
 	"io"
 	"maps"
@@ -279,6 +280,18 @@ func TestACrashOfOneNodeOfASpreadVIPCostsOnlyItsConnections(t *testing.T) {
 			s.intact("the return of " + n.Name)
 			s.reshuffle()
 		}
+		// A node that hears nobody still sends heartbeats, and cannot report that it has a fault.
+		deaf := s.other()
+		s.fail("a cut of one direction", deaf, func() (err error) {
+			for _, h := range s.others(deaf) {
+				err = errors.Join(err, s.world.CutOneWay(h, deaf.Host))
+			}
+			return err
+		})
+		s.refill()
+		s.must(s.world.Heal())
+		s.allServe()
+
 		n := s.holding()
 		guard := s.guardOf(n)
 		s.must(unix.Kill(guard, unix.SIGKILL))

@@ -188,7 +188,7 @@ func (d *Drainer) wakeClients(ctx context.Context) {
 				p := guard.Peers[m.Name]
 				serves := slices.Contains(p.Parked, name) || !vipstate.Gone(p) && slices.Contains(p.Held, name)
 				if share, shared := shares[name]; shared {
-					serves = slices.Contains(share.Peers, m.Name) || p.Alive && !vipstate.Gone(p)
+					serves = !slices.Contains(share.Dead, m.Name)
 				}
 				if m.Name == d.Node || serves {
 					continue

@@ -39,7 +39,7 @@ type vipReport struct {
 type peer struct {
 	vipReport
 	name   string
-	fit    bool // Its guard reports it as fit.
+	fit    bool // Its guard reports it as fit, and its report is fresh.
 	silent bool // It may be dead.
 	path   path // It is the result of the peer's probes.
 }

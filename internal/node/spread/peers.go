@@ -25,6 +25,8 @@ const (
 type liveness struct {
 	lost   time.Time // The guards have missed the peer since then; zero if they do not.
 	silent bool
+	buried bool      // It has been silent for deadAfter.
+	stale  bool      // Its reports are overdue, so it may not want new flows any more.
 	dead   time.Time // The reports up to this time are from before its death.
 }
 
@@ -32,9 +34,10 @@ type liveness struct {
 // called again, or zero.
 func (l *liveness) step(now time.Time, guard vip.State, name string, reported time.Time) (again time.Time) {
 	p := guard.Peers[name]
-	// A pair has no majority that could confirm a death.
-	if !vipstate.Gone(p) && (guard.Pair == nil || p.Alive || p.Age < 0) {
-		l.lost, l.silent = time.Time{}, false
+	l.stale = now.Sub(reported) > 3*beat
+	// It is enough that this node cannot reach the peer, whatever a majority sees.
+	if !vipstate.Gone(p) && !p.SuspectsUs && (p.Alive || p.Age < 0) {
+		l.lost, l.silent, l.buried = time.Time{}, false, false
 		return time.Time{}
 	}
 	if l.lost.IsZero() {
@@ -44,10 +47,10 @@ func (l *liveness) step(now time.Time, guard vip.State, name string, reported ti
 	if reported.After(l.lost) {
 		since = reported.Add(2 * beat)
 	}
-	switch l.silent = !now.Before(since); {
+	switch l.silent, l.buried = !now.Before(since), now.Sub(since) >= deadAfter; {
 	case !l.silent:
 		return since
-	case now.Sub(since) < deadAfter:
+	case !l.buried:
 		return since.Add(deadAfter)
 	}
 	l.dead = reported

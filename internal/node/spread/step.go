@@ -229,7 +229,7 @@ func (s *Spreader) peersOf(v *sharedVIP, guard vip.State, live map[string]report
 		p := guard.Peers[name]
 		peers = append(peers, peer{
 			vipReport: reported, name: name, path: test.result, silent: s.liveness[name].silent,
-			fit: p.Age < 0 || p.Fit && !p.ConfirmedDead,
+			fit: !s.liveness[name].stale && (p.Age < 0 || p.Fit && !p.ConfirmedDead),
 		})
 	}
 	return peers
@@ -245,7 +245,12 @@ func (s *Spreader) nodeOf(view *state.View, live map[string]report, name, vip st
 func (s *Spreader) publish(view *state.View) {
 	s.own.VIPs = map[string]vipReport{}
 	shares := map[string]vipstate.Share{}
-	var accepting []string
+	var accepting, dead []string
+	for _, name := range s.exchange.peers.Get() {
+		if s.liveness[name].buried {
+			dead = append(dead, name)
+		}
+	}
 	for name, v := range s.vips {
 		if s.problemOf(v) != nil {
 			continue
@@ -253,12 +258,7 @@ func (s *Spreader) publish(view *state.View) {
 		r := v.report(&v.facts)
 		r.MAC, r.Strays = v.link.MAC, v.counters.StrayAge < v.services.udpIdle
 		s.own.VIPs[name] = r
-		share := vipstate.Share{Serves: v.joined, Leaving: v.leaving, Deadline: v.deadline}
-		for _, p := range v.facts.peers {
-			if p.Member {
-				share.Peers = append(share.Peers, p.name)
-			}
-		}
+		share := vipstate.Share{Serves: v.joined, Leaving: v.leaving, Deadline: v.deadline, Dead: dead}
 		if shares[name] = share; v.accepting {
 			accepting = append(accepting, name)
 		}

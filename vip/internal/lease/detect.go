@@ -1,6 +1,8 @@
 package lease
 
 import (
+	"slices"
+
 	"github.com/skeinlb/skein/vip/internal/model"
 )
 
@@ -158,11 +160,15 @@ func (m *Machine) Receive(now int64, k int, msg *Message) string {
 	p.reads, p.format, p.unread = msg.reads, msg.format, unread{}
 	p.detect, p.flags, p.lateness, p.profile = msg.promise, msg.flags, msg.lateness, msg.profile
 	p.mac, p.votersIndex, p.applied = msg.mac, msg.votersIndex, msg.applied
+	suspectedUs := slices.Contains(p.suspects, m.self)
 	p.suspects = p.suspects[:0]
 	for _, v := range msg.views[:msg.nviews] {
 		if v.suspect {
 			p.suspects = append(p.suspects, v.node)
 		}
+	}
+	if suspectedUs != slices.Contains(p.suspects, m.self) {
+		m.report()
 	}
 	if s != nil && msg.echoSeq != p.echoed { // else it says the same of the same way once more
 		p.echoed = msg.echoSeq

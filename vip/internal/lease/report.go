@@ -2,6 +2,7 @@ package lease
 
 import (
 	"net/netip"
+	"slices"
 	"time"
 
 	"github.com/skeinlb/skein/vip/internal/model"
@@ -184,7 +185,7 @@ func (m *Machine) reportPeer(now int64, p *peer, r *Report) {
 	}
 	if p.ever { // as it said last: that we lost sight of it makes it neither unfit nor dead, ConfirmedDead does
 		s.Fit, s.AgentAlive = p.flags&flagFit != 0, p.flags&flagAgent != 0
-		s.Silent = p.flags&flagSilent != 0
+		s.Silent, s.SuspectsUs = p.flags&flagSilent != 0, slices.Contains(p.suspects, m.self)
 		s.Resigned = p.flags&(flagResigned|flagOrphan) != 0
 	}
 	claims := false

@@ -72,6 +72,9 @@ type PeerState struct {
 	Resigned      bool // its guard has let go of everything: the node can be replaced at once
 	ConfirmedDead bool // a majority of voters has not heard from it, or it said itself that it is gone
 
+	// SuspectsUs reports that its last heartbeat says that it does not hear this node.
+	SuspectsUs bool `json:",omitempty"`
+
 	Age         time.Duration // since the last heartbeat; negative when there never was one
 	RTT         time.Duration // the least one of late; zero when not known
 	Lateness    time.Duration // as told by the peer
