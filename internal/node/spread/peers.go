@@ -16,6 +16,8 @@ const (
 	// deadAfter is how long a peer has to be silent until its connections are given up. It is
 	// longer than beat, so a peer whose guard alone has failed keeps them.
 	deadAfter = 500 * time.Millisecond
+	// wakeAfter is when its clients are woken. By then no other node still drops their answers.
+	wakeAfter = deadAfter + 100*time.Millisecond
 	// maxMisses is the number of lost rounds of probes after which a path counts as broken.
 	maxMisses = 3
 )
@@ -25,7 +27,7 @@ const (
 type liveness struct {
 	lost   time.Time // The guards have missed the peer since then; zero if they do not.
 	silent bool
-	buried bool      // It has been silent for deadAfter.
+	buried bool      // It has been silent for wakeAfter.
 	stale  bool      // Its reports are overdue, so it may not want new flows any more.
 	dead   time.Time // The reports up to this time are from before its death.
 }
@@ -47,13 +49,15 @@ func (l *liveness) step(now time.Time, guard vip.State, name string, reported ti
 	if reported.After(l.lost) {
 		since = reported.Add(2 * beat)
 	}
-	switch l.silent, l.buried = !now.Before(since), now.Sub(since) >= deadAfter; {
+	switch l.silent, l.buried = !now.Before(since), now.Sub(since) >= wakeAfter; {
 	case !l.silent:
 		return since
-	case !l.buried:
+	case now.Sub(since) < deadAfter:
 		return since.Add(deadAfter)
 	}
-	l.dead = reported
+	if l.dead = reported; !l.buried {
+		return since.Add(wakeAfter)
+	}
 	return time.Time{}
 }
 
