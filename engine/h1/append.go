@@ -127,6 +127,9 @@ func (r *Request) ForwardedFor(hop func(text []byte) bool) {
 			continue
 		}
 		v := f.Value
+		if len(v) == 0 && !hop(v) { // An empty field is a hop without an address, as in nginx.
+			return
+		}
 		for len(v) > 0 {
 			comma := bytes.LastIndexByte(v, ',')
 			if !hop(bytes.Trim(v[comma+1:], " \t")) {
