@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"net/http"
 	"net/netip"
-	"net/url"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -32,9 +31,9 @@ The command uses the cluster's configuration with the runtime changes of maps an
 secrets, and names the routes whose result depends on one.`,
 		Args: args("URL"),
 		RunE: func(cmd *cobra.Command, a []string) error {
-			r, err := request(a[0], method, client, frontend, headers)
-			if err != nil {
-				return err
+			r, bad := decision.NewRequest(a[0], method, client, frontend, headers)
+			if bad != nil {
+				return usagef(bad.Hint, "%s", bad.Message)
 			}
 			conf, err := c.configOf(cmd, file)
 			if err != nil {
@@ -57,32 +56,9 @@ secrets, and names the routes whose result depends on one.`,
 	f.StringVarP(&file, "file", "f", "", "a configuration file instead of the cluster's")
 	f.StringVarP(&method, "method", "X", http.MethodGet, "the method")
 	f.StringArrayVarP(&headers, "header", "H", nil, `a header, as in "X-Canary: 1"; can be given several times`)
-	f.StringVar(&client, "client", "198.51.100.1", "the client's address")
+	f.StringVar(&client, "client", decision.DefaultClient, "the client's address")
 	f.StringVar(&frontend, "frontend", "", "the frontend, if several listen on the port")
 	return cmd
-}
-
-// request reads what is asked for.
-func request(text, method, client, frontend string, headers []string) (*decision.Request, error) {
-	if !strings.Contains(text, "://") {
-		text = "http://" + text
-	}
-	u, err := url.Parse(text)
-	if err != nil || u.Host == "" {
-		return nil, usagef("write it as a browser shows it: https://www.example.com/cart", "%q is not a URL", text)
-	}
-	r := &decision.Request{Method: strings.ToUpper(method), URL: u, Header: http.Header{}, Frontend: frontend}
-	if r.Client, err = netip.ParseAddr(client); err != nil {
-		return nil, usagef("", "%q is not an address", client)
-	}
-	for _, h := range headers {
-		name, value, ok := strings.Cut(h, ":")
-		if !ok {
-			return nil, usagef(`write it as in "X-Canary: 1"`, "%q is not a header", h)
-		}
-		r.Header.Add(strings.TrimSpace(name), strings.TrimSpace(value))
-	}
-	return r, nil
 }
 
 // configOf is the configuration of a file, or else of the cluster.
