@@ -12,6 +12,8 @@ const (
 	lookIdle     = 5 * time.Second        // finds what the fingerprint does not cover, such as a disk that fills up
 
 	activeFor = 5 * time.Second
+
+	serversPerStep = 2500 // For each so many servers, followed rounds are another lookFollowed apart.
 )
 
 // schedule decides when the observer's next round begins.
@@ -20,12 +22,13 @@ type schedule struct {
 	fingerprint func() uint64 // Options.Fingerprint
 	last        uint64        // its last result
 	active      time.Time     // when something last changed, or was not yet an event
+	servers     int           // in the last status
 }
 
 // interval is the time between two rounds while something happens.
 func (s *schedule) interval() time.Duration {
 	if s.observer.followers.Load() > 0 {
-		return lookFollowed
+		return min(lookFollowed*time.Duration(1+s.servers/serversPerStep), lookActive)
 	}
 	return lookActive
 }
@@ -44,7 +47,7 @@ func (s *schedule) wait(ctx context.Context, changed <-chan struct{}) bool {
 			case <-ctx.Done():
 			}
 		case <-tick.C:
-			if s.idle() && every != lookFollowed && waited < lookIdle {
+			if s.idle() && s.observer.followers.Load() == 0 && waited < lookIdle {
 				continue
 			}
 		case <-s.observer.followed:
