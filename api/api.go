@@ -94,6 +94,8 @@ type Options struct {
 
 	Page http.Handler // what people see at / of the admin port; nil: a line that says where the API is
 
+	Dashboard Dashboard // makes what Page shows; nil: there is none
+
 	Proposer   Proposer
 	Peers      Peers
 	Operations Operations

@@ -59,11 +59,18 @@ func (s *Server) Observe(ctx context.Context) {
 			if ctx.Err() != nil { // the questions were cancelled, which says nothing about the other nodes
 				return
 			}
+			rounds.servers = 0
+			for _, b := range st.Backends {
+				rounds.servers += len(b.Servers)
+			}
 			o.late = s.seen.late()
 			for _, e := range o.take(&st) {
 				queue.observed(e)
 			}
 			s.seen.paces.Update(func(p paces) paces { p.add(&st); return p })
+			if s.opts.Dashboard != nil {
+				s.opts.Dashboard.Record(&st)
+			}
 			s.seen.status.Set(&st)
 			propose, local := queue.due(st.AsOf, v.StoresEvents())
 			if len(propose) > 0 && s.seen.proposing.CompareAndSwap(false, true) {

@@ -88,6 +88,9 @@ func (s *Server) PeopleHandler() http.Handler {
 		}
 		s.identified(least, s.mux).ServeHTTP(w, r)
 	})
+	if s.opts.Dashboard != nil {
+		dashboardRoutes{s}.addTo(mux)
+	}
 	mux.Handle("/", s.page())
 	foreign := http.NewCrossOriginProtection()
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {

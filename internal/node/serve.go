@@ -11,6 +11,7 @@ import (
 	"github.com/skeinlb/skein/config"
 	"github.com/skeinlb/skein/internal/acme"
 	"github.com/skeinlb/skein/internal/backup"
+	"github.com/skeinlb/skein/internal/dashboard"
 	"github.com/skeinlb/skein/internal/web"
 )
 
@@ -33,8 +34,8 @@ func (n *Node) serveAPI(ctx context.Context) error {
 		Profiles: func(ctx context.Context, a *config.ACME) (map[string]string, error) {
 			return acme.Profiles(ctx, a, n.opts.Authorities, n.version)
 		},
-		Keep:     func(b *api.Backup) (string, error) { return backup.Keep(filepath.Join(n.conf.DataDir, "backups"), b) },
-		Page:     web.Handler(),
+		Keep: func(b *api.Backup) (string, error) { return backup.Keep(filepath.Join(n.conf.DataDir, "backups"), b) },
+		Page: web.Handler(), Dashboard: new(dashboard.Dashboard),
 		Proposer: proposer{n.cluster}, Peers: peers{n}, Operations: operations{n}, Log: n.log.With("part", "api"),
 	})
 	ctx, cancel := context.WithCancel(ctx)

@@ -115,6 +115,30 @@ func (b *browser) press(name string) {
 	b.do("press "+name, chromedp.Evaluate(find+".click()", nil))
 }
 
+// read waits until the view has a text.
+func (b *browser) read(text string) {
+	b.t.Helper()
+	b.see(text, fmt.Sprintf(`document.getElementById("view").textContent.includes(%q)`, text))
+}
+
+// visit goes to the address of a view, and waits for its heading.
+func (b *browser) visit(address, heading string) {
+	b.t.Helper()
+	b.do("go to "+address, chromedp.Evaluate(fmt.Sprintf("location.hash = %q", address), nil))
+	b.arrive(heading)
+}
+
+func (b *browser) arrive(heading string) {
+	b.t.Helper()
+	b.see("the view "+heading, fmt.Sprintf(`document.querySelector("#view h1")?.textContent === %q`, heading))
+}
+
+// click clicks with the mouse on the first element that a selector finds.
+func (b *browser) click(selector string) {
+	b.t.Helper()
+	b.do("click "+selector, chromedp.Click(selector, chromedp.ByQuery))
+}
+
 func (b *browser) login(user, password string) {
 	b.t.Helper()
 	b.do("log in", chromedp.SetValue("#login-user", user), chromedp.SetValue("#login-password", password), chromedp.SendKeys("#login-password", "\r"))

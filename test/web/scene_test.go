@@ -14,8 +14,10 @@ import (
 	"math"
 	"math/big"
 	"net"
+	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -23,6 +25,7 @@ import (
 
 	"github.com/skeinlb/skein/api"
 	"github.com/skeinlb/skein/api/apitest"
+	"github.com/skeinlb/skein/internal/dashboard"
 	"github.com/skeinlb/skein/internal/web"
 	"github.com/skeinlb/skein/state"
 )
@@ -41,6 +44,15 @@ frontend "shop" {
   vip     = "public"
   http    = 80
   backend = "shop"
+
+  route "old" {
+    host     = "old.example.com"
+    redirect = "https://www.example.com/"
+  }
+  route "api" {
+    path  = "/api/*"
+    split = { shop = 90, canary = 10 }
+  }
 }
 
 frontend "mail" {
@@ -54,6 +66,13 @@ backend "shop" {
   server "web1" { address = "198.51.100.21:8080" }
   server "web2" { address = "198.51.100.22:8080" }
   server "web3" { address = "198.51.100.23:8080" }
+}
+
+backend "canary" {
+  server "c1" {
+    address         = "198.51.100.41:8080"
+    max_connections = 100
+  }
 }
 
 backend "mail" {
@@ -70,11 +89,13 @@ type scene struct {
 	t     *testing.T
 	where string // the page
 	stop  func() // ends the node that shows it
+
+	sent atomic.Int64 // bytes to browsers, with TLS
 }
 
-func newScene(t *testing.T) *scene {
+func newScene(t *testing.T, text string) *scene {
 	s := &scene{Cluster: apitest.New(t, "lb1", "lb2", "lb3"), t: t}
-	s.apply(edge, "the shop and the mail")
+	s.apply(text, "the shop and the mail")
 	s.Place(t, "public", "lb1")
 	s.Place(t, "mail", "lb2")
 	hash, err := bcrypt.GenerateFromPassword([]byte(password), bcrypt.MinCost)
@@ -114,12 +135,20 @@ func (s *scene) busy(down, why string) {
 				for i := range r.Frontends {
 					r.Frontends[i].Pace.Requests *= wave
 					r.Frontends[i].Pace.P99Ms *= wave
+					if p := &r.Frontends[i].Pace; r.Frontends[i].Mode == "http" {
+						p.Failed, p.Responses = 0, api.StatusClasses{Status2xx: 0.97 * p.Requests, Status4xx: 0.03 * p.Requests}
+					}
 				}
 				for i := range r.Servers {
 					r.Servers[i].Pace.Responses = api.StatusClasses{Status2xx: 29, Status4xx: 1}
 					if v := &r.Servers[i]; v.Backend+"/"+v.Server == down {
 						v.Up, v.Why, v.Pace = false, why, api.Pace{}
 					}
+					if len(r.Backends) == 0 || r.Backends[len(r.Backends)-1].Backend != r.Servers[i].Backend {
+						r.Backends = append(r.Backends, api.BackendReport{Backend: r.Servers[i].Backend})
+					}
+					b := &r.Backends[len(r.Backends)-1]
+					b.Pace = b.Pace.With(r.Servers[i].Pace)
 				}
 			}
 		})
@@ -129,7 +158,7 @@ func (s *scene) busy(down, why string) {
 // serve shows the page as a node does, with a certificate that nobody knows.
 func (s *scene) serve() {
 	o := s.Nodes["lb1"].Options()
-	o.Page = web.Handler()
+	o.Page, o.Dashboard = web.Handler(), pastHour(o.Report())
 	server := api.New(o)
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
@@ -141,11 +170,60 @@ func (s *scene) serve() {
 	s.t.Cleanup(s.stop)
 	all.Go(func() { server.Observe(ctx) })
 	all.Go(func() {
-		if err := server.ServePeople(ctx, l, &tls.Config{Certificates: []tls.Certificate{certificate(s.t)}}); err != nil {
+		if err := server.ServePeople(ctx, countingListener{l, &s.sent}, &tls.Config{Certificates: []tls.Certificate{certificate(s.t)}}); err != nil {
 			s.t.Error(err)
 		}
 	})
 	s.where = fmt.Sprintf("https://%s/", l.Addr())
+}
+
+// pastHour returns a dashboard that has seen an hour of traffic like that of r, with a burst of errors.
+func pastHour(r api.NodeReport) *dashboard.Dashboard {
+	d := new(dashboard.Dashboard)
+	for back := time.Hour; back > 0; back -= 15 * time.Second {
+		m := back.Minutes()
+		vary := func(p api.Pace) api.Pace {
+			p.Requests *= 3 * (1 - m/150 + 0.08*math.Sin(m/2) + 0.03*math.Sin(m*3))
+			p.P99Ms *= 1 + 0.1*math.Sin(m*1.7)
+			if m > 20 && m < 23 {
+				p.Responses.Status5xx, p.P99Ms = p.Requests*(23-m)/60, p.P99Ms*2
+			}
+			return p
+		}
+		past := api.NodeReport{Frontends: slices.Clone(r.Frontends), Backends: slices.Clone(r.Backends)}
+		for i, f := range past.Frontends {
+			past.Frontends[i].Pace = vary(f.Pace)
+		}
+		for i, b := range past.Backends {
+			past.Backends[i].Pace = vary(b.Pace)
+		}
+		d.Record(&api.Status{AsOf: api.AsOf{At: time.Now().Add(-back)}, Nodes: []api.NodeStatus{{Name: r.Name, Report: &past}}})
+	}
+	return d
+}
+
+// countingListener counts the bytes that are written to its connections.
+type countingListener struct {
+	net.Listener
+	sent *atomic.Int64
+}
+
+type countingConn struct {
+	net.Conn
+	sent *atomic.Int64
+}
+
+func (l countingListener) Accept() (net.Conn, error) {
+	c, err := l.Listener.Accept()
+	if err != nil {
+		return nil, err
+	}
+	return countingConn{c, l.sent}, nil
+}
+
+func (c countingConn) Write(b []byte) (int, error) {
+	c.sent.Add(int64(len(b)))
+	return c.Conn.Write(b)
 }
 
 func certificate(t *testing.T) tls.Certificate {

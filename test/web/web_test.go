@@ -4,8 +4,10 @@ package web
 
 import (
 	_ "embed"
+	"flag"
 	"fmt"
 	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 	"time"
@@ -24,7 +26,7 @@ var accessible string
 
 // card is the part of the page about a node.
 func card(node string) string {
-	return fmt.Sprintf(`[...document.querySelectorAll("#nodes > li")].find((n) => n.querySelector("h3").textContent === %q)`, node)
+	return fmt.Sprintf(`[...document.querySelectorAll("#nodes > li")].find((n) => n.querySelector("h2").textContent === %q)`, node)
 }
 
 func holds(node, vip string) string {
@@ -39,18 +41,28 @@ func (b *browser) as(width int64, scheme string) {
 	}))
 }
 
+var pictures = flag.String("web.pictures", "", "a directory for screenshots of every state that is checked, light and dark, wide and narrow")
+
 // forAll checks the page as it is now: on a phone, dark, and on a wide screen, light.
 func (b *browser) forAll(when string) {
 	b.t.Helper()
-	for _, screen := range []struct {
+	type screen struct {
 		width  int64
 		scheme string
-	}{{390, "dark"}, {1280, "light"}} {
+	}
+	screens := []screen{{390, "dark"}, {1280, "light"}}
+	if *pictures != "" {
+		screens = append([]screen{{390, "light"}, {1280, "dark"}}, screens...)
+	}
+	for _, screen := range screens {
 		b.as(screen.width, screen.scheme)
 		var findings []string
 		b.do("check the page", chromedp.Evaluate(accessible, &findings))
 		for _, f := range append(findings, b.axe()...) {
 			b.t.Errorf("%s, %d wide, %s: %s", when, screen.width, screen.scheme, f)
+		}
+		if *pictures != "" {
+			b.screenshot(filepath.Join(*pictures, fmt.Sprintf("%s-%d-%s.png", strings.ReplaceAll(when, " ", "-"), screen.width, screen.scheme)))
 		}
 	}
 }
@@ -60,9 +72,14 @@ func (b *browser) picture(path string, width, height int64, scheme string) {
 	if !golden.Rewriting() {
 		return
 	}
-	var png []byte
 	b.as(width, scheme)
-	b.do("take a picture", chromedp.EmulateViewport(width, height), chromedp.CaptureScreenshot(&png))
+	b.do("resize", chromedp.EmulateViewport(width, height))
+	b.screenshot(path)
+}
+
+func (b *browser) screenshot(path string) {
+	var png []byte
+	b.do("take a picture", chromedp.CaptureScreenshot(&png))
 	if err := os.WriteFile(path, png, 0o644); err != nil {
 		b.t.Fatal(err)
 	}
@@ -70,7 +87,7 @@ func (b *browser) picture(path string, width, height int64, scheme string) {
 
 // What an operator does in a bad night, with the page alone.
 func TestAnOperatorWorksWithThePage(t *testing.T) {
-	s := newScene(t)
+	s := newScene(t, edge)
 	b := newBrowser(t)
 
 	b.do("open the page", chromedp.Navigate(s.where), chromedp.WaitVisible("#login-user"))
@@ -79,12 +96,12 @@ func TestAnOperatorWorksWithThePage(t *testing.T) {
 	b.see("that it was wrong", `document.getElementById("login-error").textContent.includes("password is wrong")`)
 	b.login("admin", password)
 	b.see("that all is well", `document.getElementById("verdict-title").textContent === "OK: everything runs as configured"`)
-	b.see("who holds what", holds("lb1", "public")+" && "+holds("lb2", "mail"))
+	b.read("holds public")
+	b.see("nothing red at zero", `[...document.querySelectorAll(".graph.alert")].map((g) => [g.querySelector("strong").dataset.tone, g.querySelector(".line").getAttribute("d") !== ""]).join() === ",true,,false"`)
+	b.see("the scale", `document.querySelector(".graph .y").innerText.split("\n").length === 3 && document.querySelector(".graph .x").textContent === "60 min agonow"`)
 	b.forAll("when all is well")
-
-	if golden.Rewriting() {
-		time.Sleep(2 * time.Minute) // for the graphs of the pictures
-	}
+	b.visit("#/nodes", "Nodes")
+	b.see("who holds what", holds("lb1", "public")+" && "+holds("lb2", "mail"))
 
 	// lb1 shows the page; lb2 vanishes. Its address is on lb3 at once, and the verdict says who is missing.
 	s.Nodes["lb2"].Set(func(w *apitest.World) { w.Dead = true })
@@ -92,20 +109,29 @@ func TestAnOperatorWorksWithThePage(t *testing.T) {
 	moved := time.Now()
 	b.see("the fail-over", holds("lb3", "mail"))
 	t.Logf("a fail-over was on the page after %v", time.Since(moved).Round(time.Millisecond))
-	b.see("why", `document.getElementById("events").textContent.includes("vip mail moved from lb2 to lb3: lb2 does not answer")`)
 	b.see("that lb2 is gone", card("lb2")+`.textContent.includes("dead")`)
-	b.see("the alarm", `!document.getElementById("alarms").hidden`)
+	b.visit("#/", "Overview")
+	b.read("vip mail moved from lb2 to lb3: lb2 does not answer")
+	b.read("skein node remove lb2")
+	b.see("the banner", `document.getElementById("verdict-title").textContent.startsWith("Degraded: lb2")`)
 	b.forAll("without lb2")
-	b.picture("../../docs/page.png", 1280, 960, "light")
-	b.picture("../../docs/page-phone.png", 390, 760, "dark")
+	b.picture("../../docs/page.png", 1280, 780, "light")
+	b.picture("../../docs/page-phone.png", 390, 700, "dark")
+	b.click("#verdict-title")
+	b.arrive("lb2")
+	b.read("skein node remove lb2")
+	b.forAll("a dead node")
 	s.Nodes["lb2"].Set(func(w *apitest.World) { w.Dead = false })
 
 	// What a server says is text, whatever it says.
 	evil := `<img src=x onerror="document.title='owned'">`
 	s.busy("shop/web2", evil)
-	b.see("the reason", fmt.Sprintf(`document.getElementById("backends").textContent.includes(%q)`, evil))
-	b.see("the responses", `document.getElementById("backends").textContent.includes("2xx 87/s · 4xx 3.0/s")`)
-	b.see("the event", fmt.Sprintf(`document.getElementById("events").textContent.includes(%q)`, evil))
+	b.visit("#/backends/shop", "shop")
+	b.read(evil)
+	b.see("the responses", `[...document.querySelectorAll(".servers tbody tr")].map((r) => [...r.cells].slice(5, 9).map((c) => c.textContent)).join(" ") === "0,0,0,0 87,0,3.0,0 87,0,3.0,0"`)
+	b.forAll("a backend")
+	b.visit("#/events", "Events")
+	b.read(evil)
 	b.see("no other picture", `document.images.length === 1 && !document.title.includes("owned")`)
 
 	// So is what a router says.
@@ -116,10 +142,34 @@ func TestAnOperatorWorksWithThePage(t *testing.T) {
 			r.BGP = &api.BGPReport{Peers: []api.BGPPeerReport{
 				{Name: "tor1", Address: "198.51.100.254", Established: true, BFD: "up"}, {Name: "tor2", Address: "198.51.100.253", Error: evil},
 			}}
+			r.Shares = []api.Share{{VIP: "mail", Node: "lb3", State: api.ShareServing, Weight: 1, Connections: 7}}
+			r.Peers = []api.PeerReport{{Name: "lb1", Alive: true, Reached: new(true), RTTUs: 240}}
 		}
 	})
+	b.visit("#/nodes", "Nodes")
 	b.see("the sessions", fmt.Sprintf(`["tor1 (198.51.100.254), BFD up", "established", "connecting", %q].every((t) => %s.textContent.includes(t))`, evil, card("lb3")))
+	b.read("100 % of new connections to mail, 7 open")
 	b.forAll("with BGP sessions")
+	b.visit("#/nodes/lb3", "lb3")
+	b.read("tor1 (198.51.100.254), BFD up")
+	b.read("0.2 ms")
+	b.forAll("a node")
+
+	// The picture of a frontend marks the route that a URL takes.
+	b.visit("#/frontends", "Frontends")
+	b.do("type a URL", chromedp.SendKeys("#url", "www.example.com/api/cart\r"))
+	b.read("Frontend shop → route api (line 19) → one of the backends shop 90, canary 10")
+	b.read("old (line 15) does not match: host")
+	b.click("#decision a")
+	b.arrive("shop")
+	b.see("the route", `document.querySelector("[data-taken]")?.textContent.includes("path /api/*shop90 % · 2 of 3 usablecanary10 %")`)
+	b.read("192.0.2.10:80on lb1")
+	b.forAll("a frontend")
+	b.picture("../../docs/page-frontend.png", 1280, 860, "light")
+	b.as(1280, "light")
+	b.visit("#/backends/nothing", "Not found")
+	b.visit("#/certificates", "Certificates")
+	b.visit("#/servers", "Servers")
 
 	// A server is drained with the keyboard, and the focus stays where it was although all figures change.
 	b.do("drain", chromedp.Evaluate(`[...document.querySelectorAll("button")].find((b) => b.textContent === "Drain shop/web1").focus()`, nil), chromedp.KeyEvent("\r"))
@@ -132,8 +182,12 @@ func TestAnOperatorWorksWithThePage(t *testing.T) {
 	b.forAll("while a weight is set")
 	b.press("Set it")
 	b.see("the weight", `[...document.querySelectorAll("button")].some((b) => b.ariaLabel === "Weight of shop/web3: 7")`)
-	b.see("its reason as text", fmt.Sprintf(`document.getElementById("history").textContent.includes(%q) && document.images.length === 1`, "weight 7: "+evil))
+	b.visit("#/changes", "Changes")
+	b.read("weight 7: " + evil)
+	b.see("no other picture", `document.images.length === 1`)
+	b.forAll("the changes")
 
+	b.visit("#/nodes", "Nodes")
 	b.press("Move public")
 	b.see("the choice", `document.querySelectorAll("dialog input[name=node]").length === 2`)
 	b.forAll("while a node is chosen")
@@ -143,6 +197,8 @@ func TestAnOperatorWorksWithThePage(t *testing.T) {
 	// Somebody applies what is no good; it is looked at, and taken back.
 	s.busy("", "")
 	s.apply(bad(), "new addresses")
+	b.visit("#/changes", "Changes")
+	b.read("new addresses")
 	b.press("Revision 1")
 	b.see("the difference", `document.querySelector(".diff .removed")?.textContent.includes("198.51.100.91") && document.querySelector(".diff .added")?.textContent.includes("198.51.100.21")`)
 	b.forAll("while a difference is shown")
@@ -152,14 +208,23 @@ func TestAnOperatorWorksWithThePage(t *testing.T) {
 		t.Errorf("in force is\n%s", v.Revision.Text)
 	}
 
-	// The API refuses to drain the last usable server, and the page asks before it insists.
-	b.press("Drain shop/web2")
-	b.see("that it is drained", `[...document.querySelectorAll("button")].some((b) => b.textContent === "Enable shop/web2")`)
-	b.press("Drain shop/web3")
+	// Two servers are disabled at once. They are the last ones, so the page asks before it insists.
+	b.visit("#/backends/mail", "mail")
+	b.click("thead input")
+	b.read("2 selected")
+	b.forAll("with selected servers")
+	b.press("Disable")
+	b.press("Disable them")
 	b.see("the question", `document.querySelector("#outage[open]")?.textContent.includes("without a usable server")`)
 	b.press("Do it anyway")
-	b.press("Enable shop/web3")
-	b.press("Enable shop/web2")
+	b.read("0 of 2 usable")
+	for _, name := range []string{"mx1", "mx2"} {
+		if got := s.Nodes["lb1"].View().Admin("mail", name); got.State != state.Disabled {
+			t.Errorf("%s is %s, want disabled", name, got.State)
+		}
+	}
+	b.press("Enable mail/mx1")
+	b.read("1 of 2 usable")
 
 	s.Must(t, state.RemoveUser{Name: "admin", By: "root@lb1", At: time.Now()})
 	b.see("that the session is over", `document.getElementById("login-why").textContent === "Your session has ended."`)
@@ -167,14 +232,18 @@ func TestAnOperatorWorksWithThePage(t *testing.T) {
 
 	// Another one comes, who is offered nothing that would be refused, and told why.
 	b.login("viewer", password)
-	b.see("the servers", `document.querySelectorAll(".servers tbody tr").length === 5`)
+	b.see("the same view", `document.querySelectorAll(".servers tbody tr").length === 2`)
 	b.see("the limits", `document.getElementById("user").textContent.includes("read-only")`)
-	b.see("no way to change anything", `[...document.querySelectorAll("#cluster button")].filter((b) => b.offsetParent && b.textContent !== "Show all").length === 0`)
-	b.quiet("409 () https:", "401")
+	b.see("no way to change anything", `[...document.querySelectorAll("#cluster button")].filter((b) => b.offsetParent).length === 0`)
+	b.visit("#/frontends/shop", "shop")
+	b.read("canary")
+	b.see("no configuration", `!document.getElementById("url") && !document.body.textContent.includes("/api/*")`)
+	b.see("that the API refuses a route test too", `fetch("/page/route", { method: "POST", body: "{}" }).then((r) => r.status === 403)`)
+	b.quiet("409 () https:", "401", "403")
 
 	// The node that shows the page ends: that is said, and where else to look.
 	s.stop()
 	b.see("that what is shown is old", `document.getElementById("link").textContent.startsWith("lb1 has not answered for")`)
-	b.see("the other nodes", `[...document.querySelectorAll("#elsewhere a")].map((a) => a.href).join() === "https://lb2.example:7943/,https://lb3.example:7943/"`)
+	b.see("the other nodes", `[...document.querySelectorAll("#elsewhere a")].map((a) => a.href).join() === "https://lb2.example:7943/#/frontends/shop,https://lb3.example:7943/#/frontends/shop"`)
 	b.forAll("without its node")
 }

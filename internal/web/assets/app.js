@@ -1,84 +1,153 @@
-// The page: who is logged in, and what the cluster says.
+// The page: who is logged in, which view is open, and the requests that keep it current.
 import { $, el, empty, set, text } from "./dom.js";
 import { span } from "./format.js";
-import { showCertificates } from "./certificates.js";
-import { showEvent } from "./events.js";
-import { loadHistory, showHistory } from "./history.js";
-import { showMove, showNodes } from "./nodes.js";
+import { backendView, backendsView } from "./backends.js";
+import { certificatesView } from "./certificates.js";
+import { addEvent, eventsView, forgetEvents } from "./events.js";
+import { frontendView, frontendsView } from "./frontends.js";
+import { changesView } from "./history.js";
+import { nodeView, nodesView } from "./nodes.js";
+import { overview } from "./overview.js";
+import { link as linkTo, onRefresh, place, setParams } from "./place.js";
+import { problemsView } from "./problems.js";
 import { become, limits } from "./role.js";
-import { showServers } from "./servers.js";
-import { begin, showTraffic } from "./traffic.js";
+import { searchView } from "./search.js";
+import { serverView, serversView } from "./servers.js";
+import { heading } from "./table.js";
 import { showVerdict } from "./verdict.js";
 import { ask, follow, onEnd } from "./wire.js";
 
-let stop; // the stream; undefined: nothing is followed
-let heard = 0;
-let answering = "";
-let others = []; // nodes that have a page, too
+// A view is a function of the place that returns { el, update(document, now) }. The second one of a
+// pair shows a single object.
+const views = new Map([
+  ["overview", [overview]],
+  ["problems", [problemsView]],
+  ["frontends", [frontendsView, frontendView]],
+  ["backends", [backendsView, backendView]],
+  ["servers", [serversView, serverView]],
+  ["nodes", [nodesView, nodeView]],
+  ["certificates", [certificatesView]],
+  ["events", [eventsView]],
+  ["changes", [changesView]],
+  ["search", [searchView]],
+]);
+
+const every = 1000; // ms between two requests for a view
+const afterEvent = 300; // ms at least between two requests while events arrive
+
+let stop; // ends the stream of events; undefined: nobody is logged in
+let shown; // { view, missing, fresh }
+let timer;
+let request; // the AbortController of the request under way
+let asked = 0;
+let outdated = false; // An event has arrived since the last request began.
+let heard = 0; // when the last answer came
+let waiting = 0; // when the first request since then began
+let banner;
 
 // The cookie of a session cannot be seen from here. This says whether there may be one, so that nobody is asked in vain.
 const hint = "skein-session";
 
-function showStatus(s) {
-  const now = new Date(s.as_of.at);
-  heard = Date.now();
-  answering = s.as_of.node;
+// open makes the view that the address names. It appears with its first document.
+function open() {
+  if (!stop) return;
+  const at = place();
+  const make = views.get(at.view)?.[at.name ? 1 : 0];
+  const missing = el("div", {}, heading("Not found"), el("p", { class: "empty" }, `There is nothing at ${[at.view, at.name, at.server].filter(Boolean).join("/")}. It may have been removed from the configuration.`));
+  shown = { view: make?.(at), missing, fresh: true };
+  for (const tab of $("tabs").children) set(tab, "aria-current", tab.hash === linkTo(at.view) && "page");
+  $("tabs").querySelector("[aria-current]")?.scrollIntoView({ block: "nearest", inline: "nearest" });
+  if (at.view !== "search") $("find").value = "";
+  else if (document.activeElement !== $("find")) $("find").value = at.params.get("q") ?? "";
+  refresh();
+}
+
+async function refresh() {
+  clearTimeout(timer);
+  request?.abort();
+  if (!stop) return;
+  const mine = (request = new AbortController());
+  const { view, name, server, params } = place();
+  const query = new URLSearchParams({ view, name, server });
+  for (const key of ["q", "sort", "only", "page"]) if (params.has(key)) query.set(key, params.get(key));
+  [asked, outdated] = [Date.now(), false];
+  waiting ||= asked;
+  const doc = await ask("GET", "/page/view?" + query, undefined, AbortSignal.any([mine.signal, AbortSignal.timeout(10000)])).catch(() => null);
+  if (mine.signal.aborted) return;
+  request = undefined;
+  schedule();
+  if (doc) show(doc);
+}
+
+function schedule() {
+  if (request) return;
+  clearTimeout(timer);
+  timer = setTimeout(refresh, asked + (outdated ? afterEvent : every) - Date.now());
+}
+
+function show(doc) {
+  // After an upgrade of the node, the documents may have another form.
+  if (banner?.version && doc.banner.version && banner.version !== doc.banner.version) return location.reload();
+  [banner, heard, waiting] = [doc.banner, Date.now(), 0];
+  const now = new Date(banner.as_of.at);
   link();
-  showVerdict(s, now);
-  showNodes(s);
-  showTraffic(s);
-  showServers(s, now);
-  showCertificates(s);
-  showHistory(now);
-  others = s.nodes.filter((n) => n.name !== answering && n.report?.page?.startsWith("https://"));
+  showVerdict(banner, now);
+  const part = shown.view && !doc.missing ? shown.view : { el: shown.missing };
+  if (!part.el.isConnected) $("view").replaceChildren(part.el);
+  set($("cluster"), "data-view", place().view);
+  part.update?.(doc, now);
+  const title = part.el.querySelector("h1");
+  document.title = `${banner.verdict === "ok" ? "" : `(${banner.verdict}) `}${title.textContent} · skein`;
+  if (shown.fresh && !(place().view === "search" && document.activeElement === $("find"))) {
+    title.focus({ preventScroll: true });
+    scrollTo(0, 0);
+  }
+  shown.fresh = false;
 }
 
 // link says whether what is shown is of this moment.
 function link() {
-  const late = heard && Date.now() - heard > 3000;
-  document.body.classList.toggle("stale", Boolean(late));
+  // A tab in the background asks rarely, so only the time since the first unanswered request counts.
+  const late = Boolean(heard && waiting) && Date.now() - waiting > 2000;
+  document.body.classList.toggle("stale", late);
   set($("link"), "data-tone", late ? "bad" : heard ? "good" : "");
-  if (late && $("elsewhere").hidden) $("elsewhere").replaceChildren(...others.map((n) => el("a", { href: n.report.page }, `Open the page of ${n.name}`)));
+  if (late && $("elsewhere").hidden) {
+    const pages = Object.entries(banner.pages);
+    $("elsewhere").replaceChildren(...pages.map(([node, page]) => el("a", { href: page + location.hash }, `Open the page of ${node}`)));
+  }
   $("elsewhere").hidden = !late;
-  text($("link"), !heard ? "" : late ? `${answering} has not answered for ${span(Date.now() - heard)}` : `live from ${answering}`);
+  text($("link"), !heard ? "" : late ? `${banner.as_of.node} has not answered for ${span(Date.now() - heard)}` : `live from ${banner.as_of.node}`);
 }
 
 function start(session) {
   become(session.role);
-  // Somebody else was here before, perhaps, with other buttons.
-  for (const id of ["nodes", "backends", "events", "history", "trial"]) empty($(id));
+  // Another user may have been here before, with other buttons.
+  for (const id of ["view", "trial"]) empty($(id));
+  forgetEvents();
   text($("user"), [session.user, session.role, limits()].filter(Boolean).join(" · "));
-  $("who").hidden = false;
-  $("login").hidden = true;
-  $("cluster").hidden = false;
+  showLogin(false);
   const began = Date.now();
-  let changed;
-  const load = () => loadHistory().catch(() => {}); // the stream says that nobody answers
-  load();
-  stop = follow({
-    paces: begin,
-    status: showStatus,
-    event(e) {
-      const fresh = Date.now() - began > 1500;
-      showEvent(e, fresh);
-      if (!fresh) return;
-      if (e.kind === "vip") showMove(e);
-      clearTimeout(changed);
-      changed = setTimeout(load, 200);
-    },
-    open: link,
-    lost: link,
+  stop = follow((e) => {
+    addEvent(e, Date.now() - began > 1500);
+    outdated = true;
+    schedule();
   });
+  open();
+}
+
+function showLogin(visible) {
+  $("login").hidden = !visible;
+  for (const id of ["who", "search", "tabs", "cluster"]) $(id).hidden = visible;
 }
 
 function logIn(why) {
   localStorage.removeItem(hint);
   stop?.();
   stop = undefined;
+  request?.abort();
+  heard = 0;
   $("dialog").close();
-  $("who").hidden = true;
-  $("cluster").hidden = true;
-  $("login").hidden = false;
+  showLogin(true);
   document.title = "Log in to skein";
   text($("login-why"), why);
   text($("link"), "");
@@ -96,7 +165,6 @@ $("login-form").addEventListener("submit", async (e) => {
     localStorage.setItem(hint, "1");
     e.target.reset();
     start(session);
-    $("main").focus();
   } catch (err) {
     text($("login-error"), [err.message, err.hint].filter(Boolean).join("; "));
     $("login-password").select();
@@ -110,6 +178,24 @@ $("logout").addEventListener("click", async () => {
   location.reload();
 });
 
+$("find").addEventListener("input", (e) => {
+  if (place().view === "search") setParams({ q: e.target.value });
+  else location.hash = `${linkTo("search")}?${new URLSearchParams({ q: e.target.value })}`;
+});
+
+$("search").addEventListener("submit", (e) => {
+  e.preventDefault();
+  $("view").querySelector("a")?.focus();
+});
+
+$("skip").addEventListener("click", (e) => {
+  e.preventDefault(); // The fragment is the address of the view.
+  $("main").focus();
+});
+
+addEventListener("hashchange", open);
+document.addEventListener("visibilitychange", () => document.hidden || refresh());
+onRefresh(refresh);
 onEnd(() => stop && logIn("Your session has ended."));
 setInterval(link, 1000);
 

@@ -1,6 +1,7 @@
 // The certificates, by when they end.
-import { $, badge, el, keep, text } from "./dom.js";
+import { badge, el, keep, text } from "./dom.js";
 import { clock, list, plural } from "./format.js";
+import { filter, heading, pager } from "./table.js";
 
 function certificate() {
   const name = el("strong");
@@ -15,7 +16,7 @@ function certificate() {
       if (!c.chains.length) state.update(failing ? "bad" : "warn", failing ? "could not be ordered" : "being ordered");
       else if (c.days_left < 0) state.update("bad", "expired");
       else state.update(c.days_left < 7 ? "bad" : c.days_left < 21 && (!r || failing) ? "warn" : "good", plural(c.days_left, "day") + " left");
-      const notes = [c.used_by.length ? "for " + list(c.used_by) : "not used"];
+      const notes = [c.used_by?.length ? "for " + list(c.used_by) : "not used"];
       if (failing) notes.push(`the renewal fails: ${r.error}`);
       else if (r && c.chains.length) notes.push("renewed automatically");
       text(about, notes.join(" · "));
@@ -24,8 +25,16 @@ function certificate() {
   };
 }
 
-export function showCertificates(s) {
-  const all = s.certificates.toSorted((a, b) => (a.chains.length ? new Date(a.not_after) : 0) - (b.chains.length ? new Date(b.not_after) : 0));
-  $("no-certificates").hidden = all.length > 0;
-  keep($("certificates"), all, (c) => c.name, certificate);
+export function certificatesView() {
+  const rows = el("ul", { class: "rows" });
+  const none = el("p", { class: "empty" }, "There are none. ", el("code", {}, "skein cert import"), " imports one, and an ", el("code", {}, "acme"), " block in the configuration orders them.");
+  const pages = pager();
+  return {
+    el: el("div", {}, heading("Certificates", filter("certificates", false)), el("div", { class: "card" }, rows, none, pages.el)),
+    update({ certificates }) {
+      none.hidden = certificates.total > 0;
+      keep(rows, certificates.rows, (c) => c.name, certificate);
+      pages.update(certificates);
+    },
+  };
 }

@@ -50,6 +50,17 @@ export function keep(parent, items, key, make) {
   parent.kept = now;
 }
 
+// optional writes into e, and hides e while there is nothing to write.
+export function optional(e, value) {
+  text(e, value);
+  e.hidden = !value;
+}
+
+// card is a box with a heading. more stands at the right of the heading.
+export function card(title, more, ...children) {
+  return el("section", { class: "card", "aria-label": title }, el("div", { class: "headline" }, el("h2", {}, title), more), ...children);
+}
+
 // empty takes away what keep has made, and whatever else is in parent.
 export function empty(parent) {
   parent.kept = undefined;

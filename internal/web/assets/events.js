@@ -1,6 +1,7 @@
 // What happens, the newest first.
-import { $, el, sign, text } from "./dom.js";
+import { $, el, keep, sign, text } from "./dom.js";
 import { clock, known } from "./format.js";
+import { heading } from "./table.js";
 
 const most = 200;
 
@@ -10,13 +11,37 @@ function sentence(e) {
   return [e.what + (e.revision ? ` (revision ${e.revision})` : ""), e.why].filter(Boolean).join(": ") + (e.by ? ", by " + e.by : "") + (e.local ? ` (only on ${e.seen_by})` : "");
 }
 
-export function showEvent(e, fresh) {
-  const list = $("events");
-  $("no-events").hidden = true;
-  list.hidden = false;
-  const when = known(e.at) ? el("time", { datetime: e.at }, clock(e.at)) : el("span", { class: "soft" }, "earlier");
-  list.prepend(el("li", { class: fresh ? "fresh" : "" }, sign(tone(e)).el, el("div", {}, el("span", { class: "what" }, sentence(e)), when)));
-  while (list.childElementCount > most) list.lastElementChild.remove();
+let events = [];
+
+export function forgetEvents() {
+  events = [];
+}
+
+export function addEvent(e, fresh) {
+  events = [e, ...events.slice(0, most - 1)];
   // What moves traffic is read out; the rest is there to be read.
   if (fresh && (e.kind === "vip" || e.kind === "node")) text($("say"), sentence(e));
+}
+
+function line(e) {
+  const when = known(e.at) ? el("time", { datetime: e.at }, clock(e.at)) : el("span", { class: "soft" }, "earlier");
+  return { el: el("li", {}, sign(tone(e)).el, el("span", { class: "what" }, sentence(e)), when), update() {} };
+}
+
+// eventList shows the newest events.
+export function eventList(count) {
+  const list = el("ol", { class: "events" });
+  const none = el("p", { class: "empty" }, "There are no events yet.");
+  return {
+    el: el("div", {}, list, none),
+    update() {
+      none.hidden = events.length > 0;
+      keep(list, events.slice(0, count), (e) => e.id, line);
+    },
+  };
+}
+
+export function eventsView() {
+  const list = eventList(most);
+  return { el: el("div", {}, heading("Events"), el("div", { class: "card" }, list.el)), update: list.update };
 }

@@ -1,12 +1,14 @@
 // Numbers and times in words.
 
-export const plural = (n, noun) => `${n} ${noun}${n === 1 ? "" : "s"}`;
+export const plural = (n, noun) => `${whole(n)} ${noun}${n === 1 ? "" : "s"}`;
 
 export function list(names) {
   return names.length < 2 ? names.join("") : names.slice(0, -1).join(", ") + " and " + names.at(-1);
 }
 
 const thousands = new Intl.NumberFormat("en", { maximumFractionDigits: 0 }); // one for all: to make one takes longer than to use it
+
+export const whole = (n) => thousands.format(n);
 
 export function rate(v) {
   if (v > 0 && v < 10) return v.toFixed(1);

@@ -1,26 +1,74 @@
-// Small graphs of the last two minutes.
-import { el, set } from "./dom.js";
+// A graph of up to an hour, with a scale. It starts at zero.
+import { el, set, text } from "./dom.js";
 
-const points = 120;
-const width = 120;
-const height = 28;
+const width = 240;
+const height = 60;
 
-// graph draws numbers that are added one a second. It says nothing by itself: the newest number stands beside it.
-export function graph(tone) {
-  const area = el("path", { class: "area" });
-  const line = el("path", { class: "line" });
-  const values = [];
+// ceiling returns the next round number from v on.
+function ceiling(v) {
+  const unit = 10 ** Math.floor(Math.log10(v));
+  return [1, 2, 3, 4, 6, 8, 10].find((n) => n * unit >= v) * unit;
+}
+
+// paths returns the line through the values and the area under it. A null value is a gap.
+function paths(values, x, y) {
+  const runs = [[]];
+  values.forEach((v, i) => (v === null ? runs.push([]) : runs.at(-1).push([x(i - 1), y(v)], [x(i), y(v)])));
+  const drawn = runs.filter((r) => r.length).map((r) => r.filter((_, i) => i === 0 || i % 2));
+  const through = (r) => r.map((p) => p.join(" ")).join("L");
+  return [drawn.map((r) => "M" + through(r)).join(""), drawn.map((r) => `M${r[0][0]} ${height}L${through(r)}V${height}Z`).join("")];
+}
+
+// graph shows a figure and its history. With alarming, it is red where the figure is above zero.
+export function graph(title, format, alarming) {
+  const [area, line, cursor] = ["area", "line", "cursor"].map((kind) => el("path", { class: kind }));
+  const grid = el("path", { class: "grid", d: `M0 0H${width}M0 ${height / 2}H${width}` });
+  const axis = el("path", { class: "axis", d: `M0 ${height}H${width}` });
+  const [figure, top, middle, since, when] = [el("strong"), el("span"), el("span"), el("span"), el("span")];
+  const picture = el("svg", { viewBox: `0 0 ${width} ${height}`, preserveAspectRatio: "none", role: "img", onpointermove: point, onpointerleave: point }, grid, area, line, axis, cursor);
+  const scale = (kind, ...labels) => el("div", { class: kind, "aria-hidden": "true" }, ...labels);
+  const box = el("div", { class: "graph" }, el("p", {}, el("span", { class: "soft" }, title), figure), scale("y", top, middle, el("span", {}, "0")), picture, scale("x", since, when));
+  let data;
+  let pointer = null; // the distance from the right edge, from 0 to 1
+
+  function point(e) {
+    const { right, width: wide } = picture.getBoundingClientRect();
+    pointer = e.type === "pointermove" ? (right - e.clientX) / wide : null;
+    if (data) draw();
+  }
+
+  function draw() {
+    const { now, values, step } = data;
+    // A node that has just started has less than an hour to show.
+    const minutes = [5, 15].find((m) => m * 60 >= values.length * step) ?? 60;
+    const slots = (minutes * 60) / step;
+    const most = Math.max(...values);
+    const limit = ceiling(Math.max(most, 1));
+    const x = (i) => (width - ((values.length - 1 - i) * width) / slots).toFixed(1);
+    // Errors are drawn only where there are some, so that nothing is red at zero.
+    const [through, under] = paths(alarming ? values.map((v) => v || null) : values, x, (v) => (height - (v / limit) * height).toFixed(1));
+    set(line, "d", alarming ? under.replaceAll("Z", "") : through);
+    set(area, "d", under);
+    const label = (v) => (v >= 1000 ? v / 1000 + "k" : String(v));
+    text(top, label(limit));
+    text(middle, label(limit / 2));
+    text(since, `${minutes} min ago`);
+    set(picture, "aria-label", `${title} in the last ${minutes} minutes: at most ${format(most)}`);
+
+    const back = pointer === null ? -1 : Math.floor(pointer * slots);
+    const past = values[values.length - 1 - back] ?? null;
+    set(cursor, "d", past === null ? "" : `M${x(values.length - 1 - back)} 0V${height}`);
+    text(when, past === null || !back ? "now" : new Date(Date.now() - back * step * 1000).toLocaleTimeString("en-GB", { timeStyle: "short" }));
+    text(figure, format(past ?? now));
+    set(figure, "data-tone", Boolean(alarming) && (past ?? now) > 0 && "bad");
+  }
+
+  box.classList.toggle("alert", Boolean(alarming));
   return {
-    el: el("svg", { class: "graph " + tone, viewBox: `0 0 ${width} ${height}`, preserveAspectRatio: "none", "aria-hidden": "true" }, area, line),
-    add(...more) {
-      values.push(...more);
-      values.splice(0, values.length - points);
-      const top = Math.max(...values, 1e-9);
-      const y = (v) => (height - 2 - (v / top) * (height - 5)).toFixed(1);
-      const x = (i) => (width - ((values.length - 1 - i) * width) / (points - 1)).toFixed(1);
-      const steps = values.map((v, i) => `${x(i)} ${y(v)}`);
-      set(line, "d", "M" + steps.join("L"));
-      set(area, "d", `M${x(0)} ${height}L${steps.join("L")}L${width} ${height}Z`);
+    el: box,
+    update(now, values, step) {
+      data = { now, values, step };
+      draw();
     },
   };
 }

@@ -1,14 +1,13 @@
 // What operators have changed, and the way back to a former configuration.
-import { $, el, keep, text } from "./dom.js";
+import { el, keep, text } from "./dom.js";
 import { ago } from "./format.js";
 import { dialog } from "./dialog.js";
 import { diff, hunks } from "./diff.js";
 import { may, why } from "./role.js";
+import { heading } from "./table.js";
 import { ask, askLines, at } from "./wire.js";
 
-const few = 8;
-let changes = [];
-let all = false;
+const few = 50;
 let now = Date.now();
 
 function drawDiff(before, after) {
@@ -81,28 +80,45 @@ function change(first) {
   };
 }
 
-function draw() {
-  const numbered = changes.map((c, i) => ({ ...c, key: changes.length - i + c.at + c.what }));
-  keep($("history"), all ? numbered : numbered.slice(0, few), (c) => c.key, change);
-  $("no-history").hidden = changes.length > 0;
-  $("more-history").hidden = all || changes.length <= few;
-}
+export function changesView() {
+  let changes = [];
+  let all = false;
+  let loaded = { index: -1, at: 0 };
+  const rows = el("ol", { id: "history", class: "rows" });
+  const none = el("p", { class: "empty", hidden: true }, "There are no changes yet.");
+  const more = el("button", { type: "button", hidden: true, onclick: showAll }, "Show all");
 
-// showHistory draws what is there, as of a later moment.
-export function showHistory(at) {
-  now = at;
-  draw();
-}
+  function draw() {
+    const numbered = changes.map((c, i) => ({ ...c, key: changes.length - i + c.at + c.what }));
+    keep(rows, all ? numbered : numbered.slice(0, few), (c) => c.key, change);
+    more.hidden = all || changes.length <= few;
+  }
 
-export async function loadHistory() {
-  const h = await ask("GET", "/v1/history");
-  changes = h.changes;
-  now = new Date(h.as_of.at);
-  draw();
-}
+  function showAll() {
+    all = true;
+    draw();
+    rows.children[few]?.querySelector("button")?.focus();
+  }
 
-$("more-history").addEventListener("click", () => {
-  all = true;
-  draw();
-  $("history").children[few]?.querySelector("button")?.focus();
-});
+  async function load(index) {
+    loaded = { index, at: Date.now() };
+    try {
+      changes = (await ask("GET", "/v1/history")).changes;
+    } catch {
+      loaded.index = -1; // The header shows that the node does not answer.
+      return;
+    }
+    none.hidden = changes.length > 0;
+    draw();
+  }
+
+  return {
+    el: el("div", {}, heading("Changes"), el("div", { class: "card" }, rows, none, more)),
+    update({ banner }, at) {
+      now = at;
+      // Sticky tables advance the log all the time, so a long history is loaded less often.
+      if (banner.as_of.index !== loaded.index && Date.now() - loaded.at > 10 * changes.length) load(banner.as_of.index);
+      draw();
+    },
+  };
+}

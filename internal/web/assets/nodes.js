@@ -1,26 +1,21 @@
 // The nodes, and on each the virtual addresses that it holds.
-import { $, badge, el, keep, set, text } from "./dom.js";
-import { list, known, plural, rate, span } from "./format.js";
+import { badge, card, el, keep, optional, set, text } from "./dom.js";
+import { list, known, millis, plural, rate, span } from "./format.js";
 import { dialog, withReason } from "./dialog.js";
+import { link } from "./place.js";
+import { problemList } from "./problems.js";
 import { may } from "./role.js";
+import { column, heading, pager, stateColumn, table } from "./table.js";
+import { trafficPanel } from "./traffic.js";
 import { ask, at } from "./wire.js";
 
-let latest;
-
-// stateOf is a node's state as `skein node list` has it.
-function stateOf(n) {
-  if (!n.alive) return ["bad", "dead"];
-  if (!n.reachable) return ["bad", "unreachable"];
-  if (n.drained) return ["rest", "drained"];
-  return n.summary ? ["warn", "degraded"] : ["good", "ok"];
-}
+let latest; // { nodes, vips, now }
 
 function moveDialog(vip) {
   const others = latest.nodes.filter((n) => n.name !== vip.holder && n.role === "balancer");
-  const choices = others.map((n, i) => {
-    const [, state] = stateOf(n);
-    return el("label", { class: "choice" }, el("input", { type: "radio", name: "node", value: n.name, required: true, checked: i === 0 }), el("span", {}, n.name), el("span", { class: "soft" }, state));
-  });
+  const choices = others.map((n, i) =>
+    el("label", { class: "choice" }, el("input", { type: "radio", name: "node", value: n.name, required: true, checked: i === 0 }), el("span", {}, n.name), el("span", { class: "soft" }, n.state)),
+  );
   const group = vip.group ? ` The other vips of its group, ${vip.group}, move with it.` : "";
   return dialog({
     title: `Move ${vip.name}`,
@@ -96,9 +91,13 @@ function share() {
   };
 }
 
-function node() {
+const roleOf = (n) => [n.role === "witness" && "witness", n.leader ? "leads" : n.voter ? "votes" : "does not vote"].filter(Boolean);
+
+// node is the card of a node. In the node's own view, alone is true.
+function node(first, alone) {
   let now;
-  const name = el("h3");
+  const name = el("h2", {}, alone ? "State and addresses" : el("a", { href: link("nodes", first.name) }, first.name));
+  const more = el("a", { href: link("nodes", first.name) });
   const state = badge();
   const facts = el("p", { class: "soft" });
   const flow = el("p", { class: "soft" });
@@ -108,36 +107,30 @@ function node() {
   const nothing = el("p", { class: "empty" });
   const shares = el("ul", { class: "shares" });
   const drain = el("button", { type: "button", class: "small", onclick: () => drainNode(now) }, el("span"), el("span", { class: "unseen" }));
-  const card = el("li", { class: "node" }, el("div", { class: "headline" }, name, state.el), facts, trouble, held, nothing, shares, routers, el("div", { class: "headline foot" }, flow, may("operator") ? drain : null));
+  const box = el("li", { class: "node" }, el("div", { class: "headline" }, name, state.el), facts, trouble, held, nothing, shares, more, routers, el("div", { class: "headline foot" }, flow, may("operator") ? drain : null));
   return {
-    el: card,
+    el: box,
     update(n) {
       now = n;
-      const [tone, word] = stateOf(n);
-      set(card, "data-tone", tone);
-      text(name, n.name);
-      state.update(tone, word);
-      const parts = [n.leader ? "leads" : n.voter ? "votes" : "does not vote"];
-      if (n.role === "witness") parts.unshift("witness");
-      if (n.report) {
-        const open = n.report.frontends.reduce((sum, f) => sum + f.active, 0);
-        const pace = n.report.frontends.reduce((sum, f) => sum + f.pace.requests, 0);
-        text(flow, n.role === "witness" ? "" : `${rate(pace)} requests/s, ${open} open`);
-        if (known(n.report.started_at)) parts.push("up " + span(new Date(n.report.at) - new Date(n.report.started_at)));
-        if (new Set(latest.nodes.map((o) => o.report?.version).filter(Boolean)).size > 1) parts.push(n.report.version);
-      }
-      else text(flow, "");
-      text(facts, parts.join(" · "));
+      set(box, "data-tone", n.tone);
+      state.update(n.tone, n.state);
+      const parts = roleOf(n);
+      text(flow, n.traffic && n.role !== "witness" ? `${rate(n.traffic.requests)} requests/s, ${n.traffic.active} open` : "");
+      if (known(n.started_at)) parts.push("up " + span(latest.now - new Date(n.started_at)));
+      if (n.version && (alone || new Set(latest.nodes.map((o) => o.version).filter(Boolean)).size > 1)) parts.push(n.version);
+      if (alone) parts.push(n.address, n.traffic ? "runs revision " + n.revision : "");
+      text(facts, parts.filter(Boolean).join(" · "));
       text(trouble, n.summary ?? "");
       trouble.hidden = !n.summary;
       const vips = latest.vips.filter((v) => v.holder === n.name);
       keep(held, vips, (v) => v.name, address);
       held.hidden = !vips.length;
-      const peers = n.report?.bgp?.peers ?? [];
+      const peers = n.bgp ?? [];
       keep(routers, peers, (p) => p.name, router);
       routers.hidden = !peers.length;
       text(nothing, n.role === "witness" ? "A witness votes, and never holds an address." : "This node holds no address.");
-      const own = latest.vips.flatMap((v) => v.shares ?? []).filter((s) => s.node === n.name);
+      const own = n.shares.rows;
+      optional(more, !alone && (n.holds > vips.length || n.shares.total > own.length) ? `All addresses of ${n.name}` : "");
       keep(shares, own, (s) => s.vip, share);
       shares.hidden = !own.length;
       nothing.hidden = vips.length + own.length > 0;
@@ -152,7 +145,7 @@ function node() {
 function nowhere() {
   const held = el("ul", { class: "held" });
   return {
-    el: el("li", { class: "node", "data-tone": "bad" }, el("div", { class: "headline" }, el("h3", {}, "On no node")), held),
+    el: el("li", { class: "node", "data-tone": "bad" }, el("div", { class: "headline" }, el("h2", {}, "On no node")), held),
     update: (vips) => keep(held, vips, (v) => v.name, address),
   };
 }
@@ -164,25 +157,80 @@ function settle(vips) {
   const now = Date.now();
   for (const v of vips) {
     const last = held.get(v.name);
-    if (v.holder && !v.left) held.set(v.name, { node: v.holder, at: now });
-    else if (last && now - last.at < 1500) [v.holder, v.left] = [last.node, true];
-    else v.holder = "";
+    if (v.holder) held.set(v.name, { node: v.holder, at: now });
+    else if (last && now - last.at < 1500) v.holder = last.node;
   }
 }
 
-export function showNodes(s) {
-  latest = s;
-  settle(s.vips);
-  const lost = s.vips.filter((v) => !v.holder);
-  const items = lost.length ? [lost, ...s.nodes] : s.nodes;
-  keep($("nodes"), items, (i) => (Array.isArray(i) ? "" : i.name), (i) => (Array.isArray(i) ? nowhere() : node()));
+function take(doc, now) {
+  latest = { nodes: doc.nodes ?? [], vips: doc.vips.rows, now };
+  settle(latest.vips);
 }
 
-// showMove puts an address where an event says that it is, before the next status.
-export function showMove(e) {
-  const vip = latest?.vips.find((v) => v.name === e.name);
-  if (vip) {
-    [vip.holder, vip.left] = [e.to, false];
-    showNodes(latest);
-  }
+export function nodesView() {
+  const cards = el("ul", { id: "nodes", class: "nodes" });
+  return {
+    el: el("div", {}, heading("Nodes"), cards),
+    update(doc, now) {
+      take(doc, now);
+      const lost = latest.vips.filter((v) => !v.holder);
+      const items = lost.length ? [lost, ...latest.nodes] : latest.nodes;
+      keep(cards, items, (i) => (Array.isArray(i) ? "" : i.name), (i) => (Array.isArray(i) ? nowhere() : node(i)));
+    },
+  };
+}
+
+export function nodeView({ name }) {
+  const traffic = trafficPanel();
+  const cards = el("ul", { class: "nodes" });
+  const pages = pager();
+  const problems = problemList();
+  const wrong = card("Problems", null, problems.el);
+  const peers = table("Heartbeats", (p) => p.name, [
+    column("Node", (p) => p.name),
+    stateColumn("Heartbeats", (p) => (p.alive ? ["good", "received"] : ["bad", "missing"])),
+    stateColumn("Connection", (p) => (p.reached === undefined ? ["none", "not tried"] : p.reached ? ["good", "ok"] : ["bad", "fails", p.reach_error])),
+    column("Round trip", (p) => millis(p.rtt_us / 1000), "n"),
+  ]);
+  const others = card("The other nodes, as this one sees them", null, peers.el);
+  return {
+    el: el("div", { class: "stack" }, heading(name, null, "Nodes"), wrong, traffic.el, cards, pages.el, others),
+    update(doc, now) {
+      take(doc, now);
+      const own = latest.nodes.find((n) => n.name === name);
+      keep(cards, [own], (n) => n.name, (n) => node(n, true));
+      pages.update(doc.vips);
+      traffic.update(doc);
+      problems.update(doc.problems.rows);
+      wrong.hidden = !doc.problems.total;
+      peers.update(own.peers ?? []);
+      others.hidden = !own.peers;
+    },
+  };
+}
+
+// nodeSummary is the list of the overview: a line for each node, with the addresses that it holds.
+export function nodeSummary() {
+  const most = 5;
+  const rows = el("ul", { class: "lines" });
+  const line = (first) => {
+    const [state, about] = [badge(), el("span", { class: "soft" })];
+    return {
+      el: el("li", {}, el("a", { href: link("nodes", first.name) }, first.name), about, state.el),
+      update(n) {
+        const names = latest.vips.filter((v) => v.holder === n.name).map((v) => v.name);
+        if (n.holds > names.length) names.push(n.holds - names.length + " more");
+        text(about, [...roleOf(n).filter((r) => r !== "votes"), names.length && "holds " + list(names)].filter(Boolean).join(" · "));
+        state.update(n.tone, n.state);
+      },
+    };
+  };
+  return {
+    el: rows,
+    update(doc, now) {
+      take(doc, now);
+      const first = latest.nodes.length > most ? latest.nodes.toSorted((a, b) => (a.tone === "good") - (b.tone === "good")) : latest.nodes;
+      keep(rows, first.slice(0, most), (n) => n.name, line);
+    },
+  };
 }

@@ -1,41 +1,28 @@
-// The backends and their servers, with what an operator does to them.
-import { $, badge, el, keep, set, text } from "./dom.js";
-import { ago, list, millis, plural, rate } from "./format.js";
+// Tables of servers, the view of one server, and what an operator does to them.
+import { badge, card, el, keep, optional, set, text } from "./dom.js";
+import { ago, known, list, millis, plural, rate, size, whole } from "./format.js";
 import { attempt, dialog, withReason } from "./dialog.js";
+import { link, refresh } from "./place.js";
 import { may } from "./role.js";
+import { column, filter, heading, nameColumn, pagedTable, stateColumn, table } from "./table.js";
+import { classes, trafficColumns } from "./traffic.js";
 import { ask, at } from "./wire.js";
 
-// Backends of more servers than this begin closed, unless one of them is in trouble.
-const many = 12;
+const words = { unchecked: "not checked", partly: "partly down", drain: "drained" };
 
-const tones = { up: "good", unchecked: "good", partly: "warn", down: "bad", unknown: "warn", drain: "rest", disabled: "none" };
-const words = { up: "up", unchecked: "not checked", partly: "down for some nodes", down: "down", unknown: "unknown", drain: "drained", disabled: "disabled" };
-
-const erring = (s) => s.pace.responses?.["5xx"] > 0;
-const troubled = (s) => tones[s.state] !== "good" || erring(s) || s.seen.some((n) => n.ejected_until && !n.ejected_until.startsWith("0001"));
-const usable = (s) => tones[s.state] === "good" || s.state === "partly";
-
-let latest;
 let now;
 
-// why groups the nodes that find a server down by what they say.
-function why(s) {
-  if (s.admin !== "enabled") return [s.admin_by && "by " + s.admin_by, ago(s.admin_at, now)].filter(Boolean).join(", ");
-  if (s.draining) return s.draining;
-  const said = new Map();
-  for (const n of s.seen) {
-    if (!n.up) said.set(n.why || "no reason given", [...(said.get(n.why || "no reason given") ?? []), n.node]);
-    else if (n.ejected_until && !n.ejected_until.startsWith("0001")) said.set("ejected after failed requests", [...(said.get("ejected after failed requests") ?? []), n.node]);
-  }
-  return [...said].map(([reason, nodes]) => (nodes.length === s.seen.length ? reason : `${reason} (${list(nodes)})`)).join("; ");
+const id = (s) => `${s.backend}/${s.name}`;
+
+function stateOf(s) {
+  const word = s.tone === "warn" && ["up", "unchecked"].includes(s.state) ? "has errors" : (words[s.state] ?? s.state);
+  const why = s.admin === "enabled" ? s.why : [s.admin_by && "by " + s.admin_by, ago(s.admin_at, now)].filter(Boolean).join(", ");
+  return [s.tone, word, why];
 }
 
-// responses are those of the last seconds by class of status, without the classes that have none.
-const responses = (s) => Object.entries(s.pace.responses ?? {}).filter(([, n]) => n > 0).map(([kind, n]) => `${kind} ${rate(n)}/s`).join(" · ");
+const origin = (s) => (s.source && s.source !== s.address ? `${s.address} from ${s.source}` : s.address) + (s.backup ? ", backup" : "");
 
-const change = (s, body, data) => ask("POST", withReason(at("servers", s.backend, s.name), data), body);
-
-const turn = (button, s) => attempt(button, () => change(s, { state: s.admin === "enabled" ? "drain" : "enabled" }));
+const change = (s, body, data) => ask("POST", withReason(at("servers", s.backend, s.name), data), body).then(refresh);
 
 function weigh(s) {
   const input = el("input", { id: "weight", name: "weight", type: "number", min: 0, max: 256, required: true, value: s.weight });
@@ -48,88 +35,189 @@ function weigh(s) {
   });
 }
 
-function server() {
+const actions = {
+  drain: ["Drain", "They get no new clients. Open connections and sticky clients stay."],
+  disabled: ["Disable", "They get no new requests, not even from sticky clients."],
+  enabled: ["Enable", "They get clients again, if they are healthy."],
+};
+
+// setState asks before it changes several servers in one request. done is called after the change.
+function setState(servers, state, done) {
+  const [verb, effect] = actions[state];
+  const named = servers.length > 10 ? [...servers.slice(0, 10), `${servers.length - 10} more`] : servers;
+  return dialog({
+    title: `${verb} ${plural(servers.length, "server")}`,
+    body: [el("p", {}, list(named)), el("p", { class: "soft" }, effect)],
+    verb: `${verb} ${servers.length === 1 ? "it" : "them"}`,
+    act: (data) => ask("POST", withReason("/v1/servers", data), { servers, state }).then(done).then(refresh),
+  });
+}
+
+// toggle drains or enables a server with one click.
+function toggle() {
   let is;
-  const name = el("strong");
-  const address = el("span", { class: "soft" });
-  const state = badge();
-  const reason = el("span", { class: "note" });
-  const classes = el("span", { class: "note" });
-  const weight = may("operator") ? el("button", { type: "button", class: "small quiet", onclick: () => weigh(is) }) : el("span");
-  const cells = [0, 1, 2, 3].map((i) => el("td", { role: "cell", class: i ? "n roomy" : "n flow" }));
-  const act = el("button", { type: "button", class: "small", onclick: () => turn(act, is) }, el("span"), el("span", { class: "unseen" }));
-  // The roles are said, because on a narrow screen the rows are no table to the browser any more.
-  const row = el("tr", { role: "row" }, el("th", { scope: "row", role: "rowheader" }, name, address), el("td", { role: "cell", class: "state" }, state.el, reason, classes), el("td", { role: "cell", class: "n weight" }, weight), ...cells, may("operator") ? el("td", { role: "cell", class: "act" }, act) : null);
+  const [verb, which] = [el("span"), el("span", { class: "unseen" })];
+  const button = el("button", { type: "button", class: "small", onclick: () => attempt(button, () => change(is, { state: is.admin === "enabled" ? "drain" : "enabled" })) }, verb, which);
   return {
-    el: row,
+    parts: [button],
     update(s) {
       is = s;
-      text(name, s.name);
-      text(address, s.source && s.source !== s.address ? `${s.address} from ${s.source}` : s.address);
-      state.update(tones[s.state] ?? "none", words[s.state] ?? s.state);
-      set(row, "data-tone", tones[s.state]);
-      const said = why(s);
-      text(reason, said);
-      reason.hidden = !said;
-      text(classes, responses(s));
-      classes.hidden = !responses(s);
-      text(weight, s.weight);
-      set(weight, "aria-label", `Weight of ${s.backend}/${s.name}: ${s.weight}`);
-      set(weight, "data-set", s.weight_set);
-      [rate(s.pace.requests), millis(s.pace.p99_ms), rate(s.pace.failed), s.max_connections ? `${s.active} (max ${s.max_connections})` : s.active].forEach((v, i) => text(cells[i], v));
-      text(act.firstChild, s.admin === "enabled" ? "Drain" : "Enable");
-      text(act.lastChild, ` ${s.backend}/${s.name}`);
+      text(verb, s.admin === "enabled" ? "Drain" : "Enable");
+      text(which, " " + id(s));
     },
   };
 }
 
-function backend(first) {
-  const name = el("h3");
-  const state = badge();
-  const about = el("span", { class: "soft" });
-  const body = el("tbody", { role: "rowgroup" });
-  const heads = [["Server"], ["State"], ["Weight", "n"], ["Requests/s", "n"], ["p99", "n roomy"], ["Failed/s", "n roomy"], ["Open", "n roomy"]];
-  const table = el("table", { class: "servers", role: "table" }, el("thead", { role: "rowgroup" }, el("tr", { role: "row" }, ...heads.map(([h, c]) => el("th", { scope: "col", role: "columnheader", class: c }, h)), may("operator") ? el("th", { scope: "col", role: "columnheader" }, el("span", { class: "unseen" }, "Change")) : null)), body);
-  let shown = first.servers;
-  const box = el("details", { class: "backend", ontoggle: () => fill() }, el("summary", {}, name, state.el, about), table);
-  box.open = first.servers.length <= many || first.servers.some(troubled);
-  const fill = () => box.open && keep(body, shown, (s) => s.name, server);
+function weight() {
+  let is;
+  const button = el("button", { type: "button", class: "small quiet", onclick: () => weigh(is) });
   return {
-    el: box,
-    update(b) {
-      text(name, b.name);
-      set(table, "aria-label", "Servers of " + b.name);
-      const n = b.servers.filter(usable).length;
-      const all = b.servers.length;
-      state.update(b.panic?.length ? "bad" : n === all ? "good" : n ? "warn" : "bad", `${n} of ${plural(all, "server")}`);
-      const notes = [b.balance.replaceAll("_", " "), b.sticky, b.check ? "checked by " + b.check : "not checked"];
-      if (b.servers[0]?.waiting) notes.unshift(plural(b.servers[0].waiting, "client") + " in the queue");
-      if (b.panic?.length) notes.unshift("too few are healthy, so requests go to all of them on " + list(b.panic));
-      text(about, notes.filter(Boolean).join(" · "));
-      shown = b.shown;
-      if (searching && !box.open) box.open = true;
-      fill();
+    parts: [button],
+    update(s) {
+      is = s;
+      text(button, s.weight);
+      set(button, "aria-label", `Weight of ${id(s)}: ${s.weight}`);
+      set(button, "data-set", s.weight_set);
     },
   };
 }
 
-let searching = false;
+// selection is the servers that are ticked. It is kept across pages and filters.
+function selection() {
+  const chosen = new Set();
+  let rows = [];
+  const boxes = new Map(); // of the rows on this page
+  const count = el("span", { role: "status" });
+  const button = (words, onclick) => el("button", { type: "button", class: "small", onclick }, words);
+  const clear = () => choose([...chosen], false);
+  const bar = el("div", { class: "selected", hidden: true }, count, ...Object.entries(actions).map(([state, [verb]]) => button(verb, () => setState([...chosen], state, clear))), button("Clear", clear));
+  const all = el("input", { type: "checkbox", onchange: (e) => choose(rows, e.target.checked) });
+  const labelled = (box, words) => el("label", { class: "check" }, box, el("span", { class: "unseen" }, words));
 
-function draw() {
-  const find = $("find").value.trim().toLowerCase();
-  const trouble = $("trouble").checked;
-  searching = Boolean(find) || trouble;
-  const fits = (b, s) => (!trouble || troubled(s)) && (!find || [b.name, s.name, s.address, s.source ?? ""].some((t) => t.toLowerCase().includes(find)));
-  const all = latest.map((b) => ({ ...b, shown: searching ? b.servers.filter((s) => fits(b, s)) : b.servers })).filter((b) => !searching || b.shown.length);
-  keep($("backends"), all, (b) => b.name, backend);
-  $("no-servers").hidden = all.length > 0;
-  text($("no-servers"), !latest.length ? "There are no backends yet." : trouble && !find ? "No server has a problem." : "No server matches.");
+  function choose(names, on) {
+    for (const name of names) on ? chosen.add(name) : chosen.delete(name);
+    const here = rows.filter((name) => chosen.has(name)).length;
+    for (const [name, box] of boxes) {
+      if (rows.includes(name)) box.checked = chosen.has(name);
+      else boxes.delete(name);
+    }
+    all.checked = here > 0 && here === rows.length;
+    all.indeterminate = here > 0 && here < rows.length;
+    bar.hidden = !chosen.size;
+    text(count, `${whole(chosen.size)} selected`);
+  }
+
+  function cell(s) {
+    const box = el("input", { type: "checkbox", onchange: () => choose([id(s)], box.checked) });
+    boxes.set(id(s), box);
+    return { parts: [labelled(box, "Select " + id(s))], update() {} };
+  }
+
+  return {
+    bar,
+    column: { head: labelled(all, "Select all on this page"), class: "select", cell },
+    update(servers) {
+      rows = servers.map(id);
+      choose([]);
+    },
+  };
 }
 
-export function showServers(s, at) {
-  latest = s.backends;
-  now = at;
-  draw();
+// serverTable lists the servers of a backend, or of all backends.
+export function serverTable(backend) {
+  const selected = may("operator") ? selection() : null;
+  const columns = [
+    selected?.column,
+    nameColumn("Server", (s) => [backend ? s.name : id(s), link("servers", s.backend, s.name), origin(s)]),
+    stateColumn("State", stateOf),
+    selected ? { head: "Weight", class: "n mid", cell: weight } : column("Weight", (s) => s.weight, "n mid"),
+    ...trafficColumns(),
+    column("Open", (s) => whole(s.traffic.active), "n roomy"),
+    column("Limit", (s) => (s.max_connections ? whole(s.max_connections) : "–"), "n roomy"),
+    column("Queue", (s) => (s.max_connections || s.waiting ? whole(s.waiting ?? 0) : "–"), "n roomy"),
+    selected && { head: el("span", { class: "unseen" }, "Change"), class: "n mid act", cell: toggle },
+  ];
+  const rows = pagedTable(backend ? "Servers of " + backend : "Servers", id, columns.filter(Boolean), "There are no servers.");
+  return {
+    el: el("div", { class: "servers" }, rows.el, selected?.bar),
+    update(page, at) {
+      now = at;
+      rows.update(page);
+      selected?.update(page.rows);
+    },
+  };
 }
 
-for (const id of ["find", "trouble"]) $(id).addEventListener("input", () => latest && draw());
+export function serversView() {
+  const servers = serverTable();
+  return {
+    el: el("div", {}, heading("Servers", filter("servers")), el("div", { class: "card" }, servers.el)),
+    update: (doc, at) => servers.update(doc.servers, at),
+  };
+}
+
+// facts is a list of [name, value, alarming].
+function facts() {
+  const box = el("dl", { class: "facts" });
+  const fact = ([name]) => {
+    const value = el("dd");
+    return {
+      el: el("div", {}, el("dt", {}, name), value),
+      update([, words, alarming]) {
+        text(value, words);
+        set(value, "data-tone", Boolean(alarming) && "bad");
+      },
+    };
+  };
+  return { el: box, update: (all) => keep(box, all, ([name]) => name, fact) };
+}
+
+function opinion(n) {
+  if (n.pending) return ["none", "no result yet"];
+  if (n.up && known(n.ejected_until)) return ["warn", "ejected", "after failed requests"];
+  const notes = [n.why, n.ramp_percent && `slow start at ${n.ramp_percent} %`, n.agent && "agent: " + n.agent, n.address];
+  return [n.up ? "good" : "bad", n.up ? "up" : "down", notes.filter(Boolean).join(" · ")];
+}
+
+export function serverView({ name: backend, server: name }) {
+  let is;
+  const [state, why, where] = [badge(), el("p", { class: "why" }), el("span")];
+  const [current, limits, totals] = [facts(), facts(), facts()];
+  const seen = table("Health on each node", (n) => n.node, [nameColumn("Node", (n) => [n.node, link("nodes", n.node)]), stateColumn("State", opinion), column("Since", (n) => ago(n.since, now), "n")]);
+  const turn = toggle();
+  const disable = el("button", { type: "button", class: "small", onclick: () => setState([id(is)], "disabled") }, "Disable");
+  const buttons = may("operator") ? [...turn.parts, disable, el("button", { type: "button", class: "small", onclick: () => weigh(is) }, "Set the weight")] : [];
+  return {
+    el: el(
+      "div",
+      { class: "stack" },
+      heading(`${backend}/${name}`, el("div", { class: "filter" }, state.el, ...buttons), "Servers"),
+      el("p", { class: "soft about" }, where, " · in backend ", el("a", { href: link("backends", backend) }, backend)),
+      card("Health", null, why, seen.el),
+      card("Traffic now", null, current.el),
+      card("Weight and limits", null, limits.el),
+      card("Since the nodes started", null, totals.el),
+    ),
+    update({ server: s, details: d }, at) {
+      [is, now] = [s, at];
+      const [tone, word, reason] = stateOf(s);
+      const t = s.traffic;
+      const byClass = (of, format, unit) => classes.map((kind) => [kind + unit, format(of?.[kind] ?? 0), unit && kind === "5xx" && of?.[kind] > 0]);
+      state.update(tone, word);
+      optional(why, reason && `${word[0].toUpperCase() + word.slice(1)}: ${reason}`);
+      text(where, origin(s));
+      turn.update(s);
+      disable.hidden = s.admin === "disabled";
+      seen.update(d.seen);
+      current.update([["Requests/s", rate(t.requests)], ...byClass(t.responses, rate, "/s"), ["Failed/s", rate(t.failed), t.failed > 0], ["p50", millis(t.p50_ms)], ["p99", millis(t.p99_ms)], ["Sent", size(t.bytes_out)]]);
+      limits.update([
+        ["Weight", s.weight_set ? `${s.weight} (file: ${s.file_weight})` : s.weight],
+        ["Open connections", whole(t.active)],
+        ["Limit on each node", s.max_connections ? whole(s.max_connections) : "none"],
+        ["In the backend's queue", whole(s.waiting ?? 0)],
+        ["Queue limit on each node", s.queue_length ? whole(s.queue_length) : "–"],
+      ]);
+      totals.update([["Requests", whole(d.requests)], ...byClass(d.responses, whole, ""), ["Failed", whole(d.failures)], ...Object.entries(d.errors ?? {}).map(([cause, n]) => ["Failed: " + cause, whole(n)])]);
+    },
+  };
+}

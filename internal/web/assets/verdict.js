@@ -1,5 +1,5 @@
-// The verdict, why it is not better, and what to do.
-import { $, el, keep, set, sign, text, withCommands } from "./dom.js";
+// The banner of every view: the verdict, with a link to what is wrong.
+import { $, el, optional, set, sign, text } from "./dom.js";
 import { ago, clock, plural } from "./format.js";
 import { attempt } from "./dialog.js";
 import { may, why } from "./role.js";
@@ -11,28 +11,6 @@ const mark = sign("none");
 let said = "";
 let shown; // the verdict
 let worse = 0; // since when it is worse than that
-
-function line(tag) {
-  const e = el(tag);
-  return { el: e, update: (words) => withCommands(e, words) };
-}
-
-function alarm() {
-  const mark = sign("warn");
-  const rank = el("span", { class: "unseen" });
-  const what = el("strong");
-  const hint = el("p", { class: "soft" });
-  return {
-    el: el("li", {}, mark.el, el("div", {}, rank, what, hint)),
-    update(a) {
-      mark.update(a.severity === "critical" ? "bad" : "warn");
-      text(rank, a.severity + ": ");
-      withCommands(what, a.node && !a.what.includes(a.node) ? `${a.node}: ${a.what}` : a.what);
-      withCommands(hint, a.hint ?? "");
-      hint.hidden = !a.hint;
-    },
-  };
-}
 
 // early reports whether a verdict is worse than the one that is shown, and has not lasted yet: an address that moves is nowhere for a moment.
 function early(verdict) {
@@ -52,12 +30,13 @@ export function showVerdict(s, now) {
   if (!mark.el.isConnected) $("verdict-sign").append(mark.el);
   mark.update(tone);
   set($("verdict"), "data-tone", tone);
-  const [first = "everything runs as configured", ...others] = s.reasons;
-  const title = `${verdicts[s.verdict]}: ${first}`;
+  const title = `${verdicts[s.verdict]}${s.verdict === "ok" && s.reason ? ", but" : ":"} ${s.reason ?? "everything runs as configured"}`;
   text($("verdict-title"), title);
-  document.title = s.verdict === "ok" ? "skein" : `(${s.verdict}) skein`;
-  if (said && said !== title) text($("say"), title);
-  said = title;
+  set($("verdict-title"), "href", s.reason ? s.link : null);
+  optional($("all-problems"), s.problems > 1 ? `All ${plural(s.problems, "problem")}` : "");
+  const gist = title.replace(/\d+/g, ""); // A figure that changes is not read out again.
+  if (said && said !== gist) text($("say"), title);
+  said = gist;
 
   const c = s.cluster;
   const facts = [
@@ -66,9 +45,6 @@ export function showVerdict(s, now) {
     s.revision.number ? `revision ${s.revision.number}${s.revision.author ? " by " + s.revision.author : ""}, ${ago(s.revision.at, now)}` : "no configuration yet",
   ];
   text($("facts"), facts.join("  ·  "));
-  keep($("reasons"), others, (r) => r, () => line("li"));
-  $("alarms").hidden = s.alarms.length === 0;
-  keep($("alarm-list"), s.alarms, (a) => [a.severity, a.node, a.what].join("\n"), alarm);
   showTrial(s.confirmation);
 }
 
@@ -89,4 +65,3 @@ function showTrial(c) {
     may("admin") ? keepIt : el("p", { class: "soft" }, why("admin")),
   );
 }
-

@@ -27,11 +27,12 @@ function meant(outages) {
   return new Promise((done) => box.addEventListener("close", () => done(box.returnValue === "force"), { once: true }));
 }
 
-async function send(method, path, body) {
+async function send(method, path, body, signal) {
   let response;
   try {
     response = await fetch(path, {
       method,
+      signal,
       headers: body === undefined ? {} : { "Content-Type": "application/json" },
       body: body === undefined ? undefined : JSON.stringify(body),
     });
@@ -51,8 +52,8 @@ async function send(method, path, body) {
 }
 
 // ask returns one document.
-export async function ask(method, path, body) {
-  return (await send(method, path, body)).json();
+export async function ask(method, path, body, signal) {
+  return (await send(method, path, body, signal)).json();
 }
 
 // askLines returns the documents of an answer that has one a line.
@@ -63,18 +64,15 @@ export async function askLines(method, path, body) {
 
 export const at = (...parts) => "/v1/" + parts.map(encodeURIComponent).join("/");
 
-// follow calls the listeners with each status and event until the function that it returns is called. It comes again by itself, and goes on after the
-// last event; lost is told how long that takes.
-export function follow({ paces, status, event, open, lost }) {
+// follow calls event with each event until the function that it returns is called. It connects again
+// by itself, and goes on after the last event.
+export function follow(event) {
   let source;
   let last = "";
   let again;
   const begin = () => {
-    const query = new URLSearchParams(last ? { status: "", after: last } : { status: "", last: "200" });
+    const query = new URLSearchParams(last ? { after: last } : { last: "200" });
     source = new EventSource("/v1/events?" + query);
-    source.onopen = open;
-    source.addEventListener("paces", (e) => paces(JSON.parse(e.data)));
-    source.addEventListener("status", (e) => status(JSON.parse(e.data)));
     source.onmessage = (e) => {
       const one = JSON.parse(e.data);
       last = one.id;
@@ -82,7 +80,6 @@ export function follow({ paces, status, event, open, lost }) {
     };
     source.onerror = () => {
       source.close();
-      lost();
       // The stream does not say why it ended. This does, and ends the session where it is over.
       ask("GET", "/v1/session").catch((err) => err.status === 401 && ended());
       clearTimeout(again);

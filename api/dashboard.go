@@ -1,0 +1,63 @@
+package api
+
+import (
+	"compress/gzip"
+	"encoding/json"
+	"net/http"
+	"net/url"
+	"strings"
+
+	"github.com/skeinlb/skein/state"
+)
+
+// Dashboard makes the documents that the web page shows. They are served at /page/ of the admin
+// port. They change with the page, so they are not part of the API at /v1/.
+type Dashboard interface {
+	// Record receives every status that Observe makes.
+	Record(*Status)
+	// View returns what the view in the query shows to a user with that role.
+	View(st *Status, v *state.View, role state.UserRole, query url.Values) any
+	// TestRoute returns how the configuration handles the request that the form describes.
+	TestRoute(v *state.View, form map[string]string) (any, error)
+}
+
+// dashboardRoutes serves the Dashboard of a server.
+type dashboardRoutes struct{ *Server }
+
+func (d dashboardRoutes) addTo(mux *http.ServeMux) {
+	mux.Handle("GET /page/view", d.identified(state.Viewer, d.handle(d.view)))
+	// The result reveals parts of the configuration, which a viewer may not read.
+	mux.Handle("POST /page/route", d.identified(state.Operator, d.handle(d.testRoute)))
+}
+
+// view uses the observer's last status, so that open pages cause no requests to other nodes.
+func (d dashboardRoutes) view(w http.ResponseWriter, r *http.Request) error {
+	st := d.seen.status.Get()
+	if st == nil {
+		st = new(d.status(r.Context()))
+	}
+	p, _ := personOf(r)
+	doc := d.opts.Dashboard.View(st, d.opts.Views.Get(), p.user.Role, r.URL.Query())
+	w.Header().Set("Cache-Control", "no-store")
+	if !strings.Contains(r.Header.Get("Accept-Encoding"), "gzip") {
+		return answer(w, doc)
+	}
+	w.Header().Set("Content-Type", "application/json")
+	w.Header().Set("Content-Encoding", "gzip")
+	zip, _ := gzip.NewWriterLevel(w, gzip.BestSpeed) // The level is valid.
+	json.NewEncoder(zip).Encode(doc)                 // An error means that the client has gone.
+	zip.Close()
+	return nil
+}
+
+func (d dashboardRoutes) testRoute(w http.ResponseWriter, r *http.Request) error {
+	var form map[string]string
+	if err := decode(r.Body, &form); err != nil {
+		return err
+	}
+	doc, err := d.opts.Dashboard.TestRoute(d.opts.Views.Get(), form)
+	if err != nil {
+		return err
+	}
+	return answer(w, doc)
+}

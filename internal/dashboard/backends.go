@@ -1,0 +1,208 @@
+package dashboard
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/skeinlb/skein/api"
+)
+
+// backendRow is a backend without its servers.
+type backendRow struct {
+	Name    string  `json:"name"`
+	Tone    tone    `json:"tone"`
+	Note    string  `json:"note,omitempty"`
+	About   string  `json:"about"`
+	Servers int     `json:"servers"`
+	Usable  int     `json:"usable"`
+	Failing int     `json:"failing"`
+	Resting int     `json:"resting"`
+	Waiting int64   `json:"waiting"`
+	Traffic traffic `json:"traffic"`
+
+	status *api.BackendStatus
+}
+
+func newBackendRow(b *api.BackendStatus, t traffic) *backendRow {
+	r := &backendRow{Name: b.Name, Tone: good, Servers: len(b.Servers), Traffic: t.rounded(), status: b}
+	for i := range b.Servers {
+		s := &b.Servers[i]
+		if s.State == api.ServerUp || s.State == api.ServerUnchecked || s.State == api.ServerPartly {
+			r.Usable++
+		}
+		switch serverTone(s) {
+		case warn, bad:
+			r.Failing++
+		case rest:
+			r.Resting++
+		}
+		r.Waiting = s.Waiting // All servers share the queue of their backend.
+	}
+	r.About = strings.ReplaceAll(b.Balance, "_", " ")
+	if b.Sticky != "" {
+		r.About += " · sticky " + b.Sticky
+	}
+	if b.Check != "" {
+		r.About += " · checked by " + b.Check
+	} else {
+		r.About += " · not checked"
+	}
+	switch {
+	case len(b.CircuitOpen) > 0:
+		r.Tone, r.Note = bad, "its circuit breaker refuses requests on "+strings.Join(b.CircuitOpen, ", ")
+	case len(b.Panic) > 0:
+		r.Tone, r.Note = bad, "too few are healthy, so requests go to all of them on "+strings.Join(b.Panic, ", ")
+	case r.Usable == 0 && r.Servers > 0:
+		r.Tone = bad
+	case r.Failing > 0:
+		r.Tone, r.Note = warn, fmt.Sprintf("%d failing", r.Failing)
+	}
+	return r
+}
+
+func (c *cluster) backendRows(q query) []backendRow {
+	var rows []backendRow
+	for _, b := range c.Backends {
+		if r := c.backends[b.Name]; q.matches(r.Name) && (!q.onlyProblems || r.Tone != good) {
+			rows = append(rows, *r)
+		}
+	}
+	sortRows(rows, q.order, func(r *backendRow) sortKey { return sortKey{r.Name, r.Tone, &r.Traffic.Pace} })
+	return rows
+}
+
+func (c *cluster) backendView(doc *document, q query) {
+	b := c.backends[q.name]
+	if doc.Missing = b == nil; doc.Missing {
+		return
+	}
+	doc.Backend, doc.UsedBy = b, pageOf(b.status.UsedBy, 1, few)
+	doc.Servers = serverPage([]api.BackendStatus{*b.status}, q)
+}
+
+// serverRow is a server without what each node reports of it.
+type serverRow struct {
+	Backend        string          `json:"backend"`
+	Name           string          `json:"name"`
+	Address        string          `json:"address"`
+	Source         string          `json:"source,omitempty"`
+	State          api.ServerState `json:"state"`
+	Tone           tone            `json:"tone"`
+	Why            string          `json:"why,omitempty"`
+	Admin          string          `json:"admin"`
+	AdminBy        string          `json:"admin_by,omitempty"`
+	AdminAt        time.Time       `json:"admin_at,omitzero"`
+	Weight         int             `json:"weight"`
+	FileWeight     int             `json:"file_weight"`
+	WeightSet      bool            `json:"weight_set,omitempty"`
+	Backup         bool            `json:"backup,omitempty"`
+	MaxConnections int             `json:"max_connections,omitempty"`
+	Waiting        int64           `json:"waiting,omitempty"`
+	QueueLength    int             `json:"queue_length,omitempty"`
+	Traffic        traffic         `json:"traffic"`
+}
+
+func newServerRow(s *api.ServerStatus) serverRow {
+	return serverRow{
+		Backend: s.Backend, Name: s.Name, Address: s.Address, Source: s.Source, State: s.State, Tone: serverTone(s), Why: serverReason(s),
+		Admin: s.Admin, AdminBy: s.AdminBy, AdminAt: s.AdminAt, Weight: s.Weight, FileWeight: s.FileWeight, WeightSet: s.WeightSet,
+		Backup: s.Backup, MaxConnections: s.MaxConnections, Waiting: s.Waiting, QueueLength: s.QueueLength,
+		Traffic: traffic{s.Pace, s.Active}.rounded(),
+	}
+}
+
+// errorLimit is the share of 5xx responses, or of failed requests, from which a server that is up
+// counts as failing. Large sites always have a few errors.
+const errorLimit = 0.05
+
+func share(errors float64, p *api.Pace) float64 {
+	if errors == 0 {
+		return 0
+	}
+	return errors / max(p.Requests, errors)
+}
+
+func ejected(s api.Seen) bool { return !s.EjectedUntil.IsZero() }
+
+func serverTone(s *api.ServerStatus) tone {
+	switch s.State {
+	case api.ServerDrain, api.ServerDisabled:
+		return rest
+	case api.ServerDown:
+		return bad
+	case api.ServerPartly, api.ServerUnknown:
+		return warn
+	}
+	if share(max(s.Pace.Responses.Status5xx, s.Pace.Failed), &s.Pace) >= errorLimit || slices.ContainsFunc(s.Seen, ejected) {
+		return warn
+	}
+	return good
+}
+
+// serverReason explains the state of a server. Nodes that give the same reason are named together.
+func serverReason(s *api.ServerStatus) string {
+	if serverTone(s) == rest {
+		return s.Draining
+	}
+	var reasons []string
+	nodes := map[string][]string{}
+	for _, n := range s.Seen {
+		reason := cmp.Or(n.Why, "no reason given")
+		if n.Up && !ejected(n) {
+			continue
+		} else if n.Up {
+			reason = "ejected after failed requests"
+		}
+		if nodes[reason] == nil {
+			reasons = append(reasons, reason)
+		}
+		nodes[reason] = append(nodes[reason], n.Node)
+	}
+	for i, reason := range reasons {
+		if len(nodes[reason]) < len(s.Seen) {
+			reasons[i] += " (" + strings.Join(nodes[reason], ", ") + ")"
+		}
+	}
+	if part := share(s.Pace.Responses.Status5xx, &s.Pace); part >= errorLimit {
+		reasons = append(reasons, fmt.Sprintf("%.0f %% of its responses are 5xx", 100*part))
+	}
+	if part := share(s.Pace.Failed, &s.Pace); part >= errorLimit {
+		reasons = append(reasons, fmt.Sprintf("%.0f %% of its requests fail", 100*part))
+	}
+	return strings.Join(reasons, "; ")
+}
+
+func (q query) matchesServer(s *api.ServerStatus) bool {
+	return q.text == "" || q.matches(s.Backend+"/"+s.Name, s.Address, s.Source)
+}
+
+func serverPage(backends []api.BackendStatus, q query) *page[serverRow] {
+	type entry struct {
+		*api.ServerStatus
+		tone tone
+	}
+	var all []entry
+	for _, b := range backends {
+		for i := range b.Servers {
+			s := &b.Servers[i]
+			if t := serverTone(s); q.matchesServer(s) && (!q.onlyProblems || t != good) {
+				all = append(all, entry{s, t})
+			}
+		}
+	}
+	sortRows(all, q.order, func(e *entry) sortKey { return sortKey{e.Name, e.tone, &e.Pace} })
+	return convert(pageOf(all, q.page, pageSize), func(e entry) serverRow { return newServerRow(e.ServerStatus) })
+}
+
+func (c *cluster) serverView(doc *document, q query) {
+	if b := c.backends[q.name]; b != nil {
+		if i := slices.IndexFunc(b.status.Servers, func(s api.ServerStatus) bool { return s.Name == q.server }); i >= 0 {
+			doc.Details = &b.status.Servers[i]
+			doc.Server = new(newServerRow(doc.Details))
+		}
+	}
+	doc.Missing = doc.Server == nil
+}

@@ -1,0 +1,227 @@
+package dashboard
+
+import (
+	"encoding/json"
+	"fmt"
+	"net/netip"
+	"net/url"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/skeinlb/skein/api"
+	"github.com/skeinlb/skein/config"
+	"github.com/skeinlb/skein/state"
+)
+
+// sites returns a cluster of three nodes with a frontend and a backend for each site. edit changes
+// what the nodes report of a server.
+func sites(t *testing.T, count, servers int, edit func(*api.ServerReport)) (*api.Status, *state.View) {
+	t.Helper()
+	var text strings.Builder
+	text.WriteString("vip \"public\" { address = \"192.0.2.10/24\" }\nmap \"tenants\" {}\n")
+	for i := range count {
+		fmt.Fprintf(&text, `frontend "site%d" {
+  vip     = "public"
+  http    = %d
+  backend = "app%[1]d"
+  route "staff" {
+    host    = "staff%[1]d.example.com"
+    header  = { "X-Key" = "hunter2" }
+    backend = "app0"
+  }
+  route "tenants" { backend = map("tenants") }
+}
+backend "app%[1]d" {
+`, i, 8000+i)
+		for j := range servers {
+			fmt.Fprintf(&text, "  server \"s%d\" { address = \"198.18.%d.%d:80\" }\n", j, i, j+1)
+		}
+		text.WriteString("}\n")
+	}
+	conf, found := config.Parse("sites.hcl", []byte(text.String()))
+	if conf == nil {
+		t.Fatal(found)
+	}
+	v := &state.View{Config: conf, Revision: state.ConfigRevision{Number: 1}, Placements: map[string]state.Placement{"public": {VIP: "public", Node: "lb1"}}}
+	f := api.Facts{Self: "lb1", At: time.Now(), View: v, Answers: map[string]api.Answer{}}
+	pace := api.Pace{Requests: 1234.5678, BytesIn: 1e7 / 3, BytesOut: 1e9 / 3, P50Ms: 1.0 / 3, P99Ms: 100.0 / 3, Responses: api.StatusClasses{Status2xx: 1200.1, Status5xx: 1.0 / 3}}
+	for _, name := range []string{"lb1", "lb2", "lb3"} {
+		v.Nodes = append(v.Nodes, state.Node{Name: name, Role: state.Balancer, Advertise: netip.MustParseAddrPort("198.51.100.1:7940")})
+		f.Members = append(f.Members, api.Member{Name: name, Voter: true, Alive: true})
+		r := &api.NodeReport{
+			Name: name, Raft: api.RaftReport{Leader: "lb1", Quorum: true}, Revision: api.RevisionReport{Running: 1},
+			Disk: api.DiskReport{OK: true}, Guard: api.GuardReport{Running: true, Fit: true},
+		}
+		if name == "lb1" {
+			r.VIPs = []api.HeldVIP{{Name: "public", Epoch: state.Epoch{}.String()}}
+		}
+		for i, b := range conf.Backends {
+			r.Frontends = append(r.Frontends, api.FrontendReport{Name: conf.Frontends[i].Name, Pace: pace})
+			r.Backends = append(r.Backends, api.BackendReport{Backend: b.Name, Pace: pace})
+			for _, s := range b.Servers {
+				r.Servers = append(r.Servers, api.ServerReport{Backend: b.Name, Server: s.Name, Checked: true, Up: true, Pace: pace})
+				edit(&r.Servers[len(r.Servers)-1])
+			}
+		}
+		f.Answers[name] = api.Answer{Report: r}
+	}
+	return new(api.Summarize(f)), v
+}
+
+func view(t *testing.T, d *Dashboard, st *api.Status, v *state.View, role state.UserRole, query string) (*document, string) {
+	t.Helper()
+	values, err := url.ParseQuery(query)
+	if err != nil {
+		t.Fatal(err)
+	}
+	doc := d.View(st, v, role, values).(*document)
+	text, err := json.Marshal(doc)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return doc, string(text)
+}
+
+// The page asks once a second. Even without compression, and with half of 10,000 servers down, no
+// view is larger than 50 KB.
+func TestNoViewGrowsWithTheCluster(t *testing.T) {
+	st, v := sites(t, 50, 200, func(s *api.ServerReport) {
+		if s.Server[len(s.Server)-1]%2 == 0 {
+			s.Up, s.Why = false, "connection refused"
+		}
+	})
+	var d Dashboard
+	for i, all := int64(0), trafficOf(st); i < 2*points; i++ {
+		d.history.record(st.AsOf.At.Add(time.Duration(i)*step), all)
+	}
+	for _, q := range []string{
+		"overview", "problems", "frontends", "frontends&name=site7", "backends", "backends&name=app7", "servers", "servers&sort=p99&page=99",
+		"servers&name=app7&server=s3", "nodes", "nodes&name=lb1", "certificates", "events", "search&q=s",
+	} {
+		doc, text := view(t, &d, st, v, state.Administrator, "view="+q)
+		if t.Logf("%s: %d bytes", q, len(text)); len(text) > 50_000 || doc.Missing {
+			t.Errorf("%s has %d bytes; missing: %v", q, len(text), doc.Missing)
+		}
+		if doc.Banner.Problems != 5000 {
+			t.Errorf("%s counts %d problems, want 5000", q, doc.Banner.Problems)
+		}
+	}
+}
+
+func TestProblemsLinkToWhatIsWrong(t *testing.T) {
+	st, v := sites(t, 2, 2, func(s *api.ServerReport) {
+		if s.Backend == "app1" {
+			s.Up, s.Why = false, "type `rm -r`"
+		} else if s.Server == "s1" {
+			s.Pace.Responses.Status5xx = s.Pace.Requests
+		}
+	})
+	doc, _ := view(t, new(Dashboard), st, v, state.Viewer, "view=problems")
+	var got []string
+	for _, p := range doc.Problems.Rows {
+		got = append(got, fmt.Sprintf("%s %s %s: %s", p.Tone, p.Link, p.What, p.Hint))
+	}
+	want := []string{
+		"bad #/backends/app1 backend \"app1\" has no usable server: its clients get errors: `skein server list app1` shows what each node sees",
+		"bad #/servers/app1/s0 server app1/s0 is down: type 'rm -r'",
+		"bad #/servers/app1/s1 server app1/s1 is down: type 'rm -r'",
+		"warn #/servers/app0/s1 server app0/s1 has errors: 100 % of its responses are 5xx",
+	}
+	if !slices.Equal(got, want) || doc.Banner.Link != "#/backends/app1" {
+		t.Errorf("the banner links to %s, and the problems are\n%s", doc.Banner.Link, strings.Join(got, "\n"))
+	}
+}
+
+func TestListsAreFilteredSortedAndPaged(t *testing.T) {
+	st, v := sites(t, 2, 60, func(s *api.ServerReport) {
+		if s.Up = s.Server != "s59"; s.Server == "s7" {
+			s.Pace.P99Ms = 900
+		}
+	})
+	for query, want := range map[string]string{
+		"view=servers":                           "app0/s59, 0+50 of 120",
+		"view=servers&page=-3":                   "app0/s59, 0+50 of 120",
+		"view=servers&page=9223372036854775807":  "app1/s39, 100+20 of 120",
+		"view=servers&only=problems":             "app0/s59, 0+2 of 2",
+		"view=servers&q=APP1/s4":                 "app1/s4, 0+11 of 11",
+		"view=backends&name=app1&sort=p99":       "app1/s7, 0+50 of 60",
+		"view=backends&name=app1&q=198.18.1.10:": "app1/s9, 0+1 of 1",
+	} {
+		doc, _ := view(t, new(Dashboard), st, v, state.Viewer, query)
+		p := doc.Servers
+		if got := fmt.Sprintf("%s/%s, %d+%d of %d", p.Rows[0].Backend, p.Rows[0].Name, p.First, len(p.Rows), p.Total); got != want {
+			t.Errorf("%s: got %s, want %s", query, got, want)
+		}
+	}
+}
+
+// A viewer may not read the configuration, not through the search either. Values of headers are in
+// no view.
+func TestRulesOfRoutesNeedTheRoleOperator(t *testing.T) {
+	st, v := sites(t, 1, 1, func(*api.ServerReport) {})
+	for role, want := range map[state.UserRole]bool{state.Viewer: false, state.Operator: true} {
+		_, text := view(t, new(Dashboard), st, v, role, "view=frontends&name=site0")
+		if strings.Contains(text, "staff0.example.com") != want || strings.Contains(text, "hunter2") {
+			t.Errorf("%s gets %s", role, text)
+		}
+		if doc, _ := view(t, new(Dashboard), st, v, role, "view=search&q=staff0"); (doc.Results.Total == 1) != want {
+			t.Errorf("%s finds %v", role, doc.Results.Rows)
+		}
+	}
+}
+
+func TestEveryViewWorksWithoutAConfiguration(t *testing.T) {
+	v := &state.View{}
+	st := api.Summarize(api.Facts{View: v})
+	for _, name := range []string{"frontends", "backends", "servers", "nodes", "overview", "problems", "certificates", "search"} {
+		if doc, _ := view(t, new(Dashboard), &st, v, state.Viewer, "view="+name); doc.Missing {
+			t.Errorf("%s is missing", name)
+		}
+	}
+	for _, name := range []string{"frontends", "backends", "servers", "nodes"} {
+		if doc, _ := view(t, new(Dashboard), &st, v, state.Viewer, "name=x&view="+name); !doc.Missing {
+			t.Errorf("%s has x", name)
+		}
+	}
+}
+
+func TestRouteTestUsesRuntimeEntriesOfMaps(t *testing.T) {
+	_, v := sites(t, 2, 1, func(*api.ServerReport) {})
+	v.Maps = map[string][]state.MapEntry{"tenants": {{MapEntry: config.MapEntry{Key: "new.example.com", Backend: "app1"}}}}
+	for _, c := range []struct{ url, headers, want string }{
+		{"new.example.com:8000", "", `"entry":"new.example.com","backend":"app1"`},
+		{"staff1.example.com:8001", "A: b\r\nX-Key: hunter2", `"route":"staff"`},
+		{"example.com:8000", "oops", `\"oops\" is not a header`},
+		{"example.com", "", "no frontend has http on port 80"},
+	} {
+		result, err := new(Dashboard).TestRoute(v, map[string]string{"url": c.url, "headers": c.headers})
+		if text, _ := json.Marshal([]any{result, err}); !strings.Contains(string(text), c.want) {
+			t.Errorf("%s gives %s, want %s", c.url, text, c.want)
+		}
+	}
+}
+
+func TestHistoryKeepsAnHourWithItsGaps(t *testing.T) {
+	var h history
+	start, shop := time.Now(), object{frontendKind, "shop"}
+	record := func(after time.Duration, requests float64) {
+		h.record(start.Add(after), map[object]traffic{shop: {Pace: api.Pace{Requests: requests, P99Ms: requests}}})
+	}
+	record(0, 10)
+	record(5*time.Second, 20)
+	record(30*time.Second, 0)
+	g := h.graphs(shop)
+	if text, _ := json.Marshal([]any{g.Requests, g.P99Ms}); string(text) != "[[15,null,0],[20,null,0]]" {
+		t.Errorf("requests and p99 are %s", text)
+	}
+	record(time.Hour-step, 0)
+	if g := h.graphs(shop); len(g.Requests) != 240 || *g.Requests[0] != 15 {
+		t.Errorf("after an hour there are %d points, from %v", len(g.Requests), *g.Requests[0])
+	}
+	record(time.Hour, 0)
+	if g := h.graphs(shop); len(g.Requests) != 240 || g.Requests[0] != nil || *g.Requests[239] != 0 || len(h.series) > 0 {
+		t.Errorf("the first point was not forgotten: %d points, %d series", len(g.Requests), len(h.series))
+	}
+}

@@ -1,0 +1,66 @@
+package dashboard
+
+import (
+	"net/url"
+	"slices"
+	"strings"
+)
+
+// result is an object that the search has found.
+type result struct {
+	Kind  string `json:"kind"`
+	Name  string `json:"name"`
+	About string `json:"about,omitempty"`
+	Tone  tone   `json:"tone,omitempty"`
+	State string `json:"state,omitempty"`
+	Link  string `json:"link"`
+}
+
+// search finds objects of every kind by name or address. An exact name comes first.
+func (c *cluster) search(q query) *page[result] {
+	var all []result
+	if q.text == "" {
+		return pageOf(all, 1, pageSize)
+	}
+	for _, n := range c.Nodes {
+		if t, state := nodeState(&n); q.matches(n.Name, n.Address) {
+			all = append(all, result{"node", n.Name, n.Address, t, state, link("nodes", n.Name)})
+		}
+	}
+	for _, v := range c.VIPs {
+		r := result{"address", v.Name, strings.Join(shorten(v.Addresses), ", "), bad, "on no node", link("nodes")}
+		if v.Holder != "" {
+			r.Tone, r.State, r.Link = good, "on "+v.Holder, link("nodes", v.Holder)
+		}
+		if q.matches(v.Name) || q.matches(v.Addresses...) {
+			all = append(all, r)
+		}
+	}
+	for _, f := range c.frontendRows(query{text: q.text}) {
+		all = append(all, result{"frontend", f.Name, f.Listens, f.Tone, f.State, link("frontends", f.Name)})
+	}
+	for _, b := range c.backendRows(query{text: q.text}) {
+		state := map[tone]string{good: "ok", warn: "a server fails", bad: "fails"}[b.Tone]
+		all = append(all, result{"backend", b.Name, b.About, b.Tone, state, link("backends", b.Name)})
+	}
+	for _, s := range c.Certificates {
+		if q.matches(s.Name) {
+			all = append(all, result{Kind: "certificate", Name: s.Name, Link: link("certificates") + "?q=" + url.QueryEscape(s.Name)})
+		}
+	}
+	for _, b := range c.Backends {
+		for i := range b.Servers {
+			if s := &b.Servers[i]; q.matchesServer(s) {
+				all = append(all, result{"server", b.Name + "/" + s.Name, s.Address, serverTone(s), string(s.State), link("servers", b.Name, s.Name)})
+			}
+		}
+	}
+	rank := func(r result) int {
+		if strings.EqualFold(r.Name, q.text) || strings.EqualFold(r.Name[strings.Index(r.Name, "/")+1:], q.text) {
+			return 0
+		}
+		return 1
+	}
+	slices.SortStableFunc(all, func(a, b result) int { return rank(a) - rank(b) })
+	return pageOf(all, q.page, pageSize)
+}
