@@ -8,7 +8,8 @@ import (
 // An empty last field used to be skipped, so the address before it passed for the client's.
 func TestAnEmptyForwardedForIsAHop(t *testing.T) {
 	name := []byte("X-Forwarded-For")
-	r := Request{Fields: []Field{{Name: name, Value: []byte("192.0.2.1, 192.0.2.2")}, {Name: name}}}
+	var r Request
+	r.Fields = []Field{{Name: name, Value: []byte("192.0.2.1, 192.0.2.2")}, {Name: name}}
 	var got []string
 	r.ForwardedFor(func(text []byte) bool { got = append(got, string(text)); return true })
 	if want := []string{"", "192.0.2.2", "192.0.2.1"}; !slices.Equal(got, want) {
