@@ -36,6 +36,20 @@ func forceIn(r *http.Request) (bool, error) {
 	return force, nil
 }
 
+type healthKey struct{}
+
+// withHealth makes all changes of a request use one look at the health of the servers.
+func withHealth(ctx context.Context, h serverHealth) context.Context {
+	return context.WithValue(ctx, healthKey{}, h)
+}
+
+func (s *Server) healthFor(ctx context.Context) serverHealth {
+	if h, ok := ctx.Value(healthKey{}).(serverHealth); ok {
+		return h
+	}
+	return healthOf(s.status(ctx))
+}
+
 var errCredential = errorf(CodeBadRequest, "check the order of the arguments", "a token or a private key cannot be a name; nothing was changed")
 
 // propose sends a command through the log and waits until this node sees the result, so that a
@@ -57,7 +71,7 @@ func (s *Server) propose(ctx context.Context, cmd state.Command) (state.Result, 
 	switch cmd.(type) {
 	case state.SetList, state.PutCertificate, state.RemoveCertificate, state.RevertCertificate: // No health matters to them.
 	default:
-		health = healthOf(s.status(ctx))
+		health = s.healthFor(ctx)
 	}
 	select { // Changes through this node take turns, so that only those of other nodes make it judge again.
 	case s.judging <- struct{}{}:
@@ -155,7 +169,7 @@ func (s *Server) judgeAhead(ctx context.Context, cmds ...state.Command) error {
 	if forced(ctx) {
 		return nil
 	}
-	return refuseOutage(s.opts.Views.Get(), healthOf(s.status(ctx)), cmds...)
+	return refuseOutage(s.opts.Views.Get(), s.healthFor(ctx), cmds...)
 }
 
 // preview returns the view that commands would make of v.

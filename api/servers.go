@@ -61,13 +61,15 @@ func (s *Server) setServers(r *http.Request, keys []state.ServerKey, req ServerR
 		}
 		cmds = append(cmds, cmd)
 	}
-	if len(cmds) > 1 {
-		if err := s.judgeAhead(r.Context(), cmds...); err != nil {
+	ctx := r.Context()
+	if len(cmds) > 1 && !forced(ctx) {
+		ctx = withHealth(ctx, s.healthFor(ctx))
+		if err := s.judgeAhead(ctx, cmds...); err != nil {
 			return nil, err
 		}
 	}
 	for i, k := range keys {
-		if _, err := s.propose(r.Context(), cmds[i]); err != nil {
+		if _, err := s.propose(ctx, cmds[i]); err != nil {
 			return nil, err
 		}
 		is := s.opts.Views.Get().Admin(k.Backend, k.Server)
