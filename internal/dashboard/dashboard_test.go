@@ -224,4 +224,8 @@ func TestHistoryKeepsAnHourWithItsGaps(t *testing.T) {
 	if g := h.graphs(shop); len(g.Requests) != 240 || g.Requests[0] != nil || *g.Requests[239] != 0 || len(h.series) > 0 {
 		t.Errorf("the first point was not forgotten: %d points, %d series", len(g.Requests), len(h.series))
 	}
+	record(time.Hour+2*step, 30)
+	if got := *h.graphs(shop).Requests[239]; got != 30 {
+		t.Errorf("a place of the ring that is used again has %v, want 30", got)
+	}
 }
