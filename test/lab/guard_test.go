@@ -46,6 +46,7 @@ backend "shop" {
     path     = "/healthz"
     interval = "500ms"
     timeout  = "400ms"
+    fall     = 30 # A stall of the machine must not take the servers down.
   }
   server "six" { address = "[%v]:%d" }
 }

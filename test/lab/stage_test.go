@@ -297,6 +297,7 @@ backend "shop" {
     path     = "/healthz"
     interval = "500ms"
     timeout  = "400ms"
+    fall     = 30 # A stall of the machine must not take the servers down.
   }
 `, vip, tcpPort, s.db)
 	for _, w := range s.servers {
