@@ -351,7 +351,7 @@ func (s *Status) collectAlarms(f Facts) {
 			if slices.Contains(s.Alarms, a) {
 				continue
 			}
-			if a.Severity == Critical && n.Summary == "" { // else the node's trouble is a reason already
+			if (a.Severity == Critical || slices.Contains(fallbacks, a.Code)) && n.Summary == "" { // else the node's trouble is a reason already
 				s.because(Degraded, "%s: %s", a.Node, a.What)
 			}
 			s.Alarms = append(s.Alarms, a)
@@ -366,3 +366,6 @@ func rank(s Severity) int {
 	}
 	return 1
 }
+
+// fallbacks are the warnings of a node that serves in another way than the configuration says.
+var fallbacks = []string{"spread_unavailable", "spread_path_broken", "forwarding_unavailable"}

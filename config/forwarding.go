@@ -145,9 +145,9 @@ func (k kernelFrontend) checkFrontend() {
 			"%s has %d lists in allow and deny; the kernel reads at most %d", b.what, n, limits.ForwardedLists)
 	}
 	for _, name := range f.VIPs {
-		if v := k.p.config.VIP(name); v != nil && v.BGP && v.Spread && f.Forwarding == ForwardNAT {
-			k.p.errorf(b.valueRange("forwarding"), `write forwarding = "direct", or use a vip without spread`,
-				`forwarding = "nat" cannot work at vip %q: with BGP and spread, routers send a server's reply to any node`, name)
+		if v := k.p.config.VIP(name); v != nil && v.BGP && v.Spread {
+			k.p.errorf(b.valueRange("forwarding"), "use a vip without spread",
+				"forwarding = %q cannot work at vip %q: only the holder forwards, and with BGP and spread the routers send to every node", f.Forwarding, name)
 		}
 	}
 	for _, a := range f.Bind {

@@ -46,6 +46,7 @@ func (p *parser) frontend(c *hclsyntax.Block) {
 		return
 	}
 	b.misplaced("responses", `"responses" is for udp`, "delete it")
+	b.misplaced("spread", `"spread" belongs to an address, not to a frontend`, "write spread = true in the vip")
 	p.redirectHTTPS(b, f)
 
 	if e := b.attr("log"); e != nil {

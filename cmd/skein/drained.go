@@ -53,6 +53,7 @@ type leaving struct {
 	drains bool      // a node still serves one where it was
 	left   remaining // connections there
 	reset  remaining // connections that were there when the time for them was over
+	shared bool      // The VIP has spread, so the move does not affect connections.
 }
 
 // drawReset says that not everything that was served has ended by itself.

@@ -63,7 +63,11 @@ New connections go to the other node at once. Established connections stay on th
 			}
 			last := leaving{left: remaining{uncounted: true}}
 			if !f.noWait && len(m.VIPs) > 0 {
-				if last, err = c.waitDrained(cmd.Context(), begin, f, func(s *api.Status) leaving { return leftOfMove(s, m) }); err != nil {
+				if last, err = c.waitDrained(cmd.Context(), begin, f, func(s *api.Status) leaving {
+					l := leftOfMove(s, m)
+					l.shared = slices.ContainsFunc(s.VIPs, func(v api.VIPStatus) bool { return v.Name == a[0] && len(v.Shares) > 0 })
+					return l
+				}); err != nil {
 					return err
 				}
 			}
@@ -84,7 +88,9 @@ func (c *cli) drawMoved(m *api.Moved, last leaving) {
 		fmt.Fprintf(c.out, "%s moved from %s to %s in %d ms.\n", v.Name, v.From, v.To, v.TookMs)
 	}
 	c.drawReset(last.reset)
-	if last.left.none() {
+	if last.shared {
+		fmt.Fprintln(c.out, "With spread, every node keeps its connections.")
+	} else if last.left.none() {
 		fmt.Fprintln(c.out, "The former holder has no connections left.")
 	} else if len(m.VIPs) > 0 {
 		fmt.Fprintf(c.out, "Established connections stay on the former holder, for %v at most: skein vip show %s\n", seconds(m.VIPs[0].DrainSeconds), m.VIPs[0].Name)

@@ -497,7 +497,28 @@ backend "sticky" {
 	flowsStay("a return and a move")
 	request()
 	s.intact("a return and a move")
-	t.Log("\n" + s.skein(first, "vip", "show", "public") + s.skein(first, "top"))
+	for _, args := range [][]string{{"vip", "show", "public"}, {"top"}} {
+		if out := s.skein(first, args...); !strings.Contains(out, "67 % of ") {
+			t.Errorf("skein %s does not show the share of lb3:\n%s", args[0], out)
+		}
+	}
+
+	// Its TCP connections keep a stopping agent running after it has closed its UDP ports.
+	stopping := s.fleet.Node("lb3")
+	s.must(stopping.Agent().Signal(unix.SIGTERM))
+	for c := range sessions {
+		s.until("another node serves a UDP flow", func() bool {
+			reply := make([]byte, 100)
+			_, err := c.Write(reply[:1])
+			s.must(errors.Join(err, c.SetReadDeadline(time.Now().Add(time.Second))))
+			n, err := c.Read(reply)
+			if !errors.Is(err, os.ErrDeadlineExceeded) { // A datagram under way may be lost.
+				s.must(err)
+			}
+			from, _, _ := strings.Cut(string(reply[:n]), "\n")
+			return err == nil && s.world.HostAt(from) != stopping.Name
+		})
+	}
 }
 
 // The switch drops the frames of one node whose source is not that node's own address.
@@ -516,7 +537,7 @@ func TestANodeWhoseFramesAreFilteredTakesNoPartInSpread(t *testing.T) {
 		t.Fatalf("connections by node: %v, want them on lb1 and lb2", via)
 	}
 	s.wait("the reason in the status", func(st *api.Status) bool {
-		return strings.Contains(st.VIPs[0].Shares[2].Why, "drops test packets") &&
+		return st.Verdict == api.Degraded && strings.Contains(st.VIPs[0].Shares[2].Why, "drops test packets") &&
 			slices.ContainsFunc(st.Alarms, func(a api.Alarm) bool { return a.Code == "spread_path_broken" })
 	})
 
@@ -527,5 +548,4 @@ func TestANodeWhoseFramesAreFilteredTakesNoPartInSpread(t *testing.T) {
 		t.Fatalf("connections by node: %v, want the holder to serve alone", via)
 	}
 	s.intact("the holder's frames were filtered")
-	t.Log("\n" + s.skein(s.fleet.Node("lb1"), "vip", "show", "public"))
 }

@@ -35,9 +35,11 @@ type compiled struct {
 	links     map[int]bool
 	frontends map[uint64]*frontend
 	listeners map[forward.Endpoint]listener // It has those of proxies too.
-	servers   map[uint64]*plan.Server
-	sticky    map[uint64]*plan.StickyTable
-	natPaths  []tcpPath
+	// guards has every frontend by ID. Its lists also apply at a port that it no longer has.
+	guards   map[uint64]*plan.Frontend
+	servers  map[uint64]*plan.Server
+	sticky   map[uint64]*plan.StickyTable
+	natPaths []tcpPath
 }
 
 // frontend is one that the kernel should forward.
@@ -74,6 +76,7 @@ func compile(p *plan.Plan, h host, dead map[natPath]bool, before *compiled) *com
 			Lists: map[uint64][]forward.ListEntry{}, ReplyLinks: map[uint32]uint32{},
 		},
 		links: map[int]bool{}, frontends: map[uint64]*frontend{}, listeners: map[forward.Endpoint]listener{},
+		guards:  map[uint64]*plan.Frontend{},
 		servers: map[uint64]*plan.Server{}, sticky: map[uint64]*plan.StickyTable{},
 	}
 	vips := map[netip.Addr]*config.VIP{}
@@ -84,6 +87,7 @@ func compile(p *plan.Plan, h host, dead map[natPath]bool, before *compiled) *com
 	}
 	for i, conf := range p.Config.Frontends {
 		front := &frontend{Frontend: conf}
+		c.guards[idOf(conf.Name)] = p.Frontends[i]
 		for _, l := range p.Frontends[i].Listeners {
 			at := forward.EndpointOf(l.Addr, protocolOf(l.Mode))
 			// A connection that the kernel has begun outlives a change to a proxy, and keeps its time.

@@ -255,3 +255,15 @@ func TestAServerIsUnansweredOnlyWhenItsHandshakesHaveHadTheirTime(t *testing.T) 
 		}
 	}
 }
+
+func TestADeniedClientLosesItsConnectionToAFormerPort(t *testing.T) {
+	a := &applied{compiled: compile(planOf(t, "nat", ""), network{}, nil, &compiled{})}
+	a.held = map[forward.Address]time.Time{front.Address: {}}
+	var e forward.Entry
+	e.Frontend, e.Seen = idOf("f"), forward.Now()
+	e.Flow.Destination, e.Flow.Protocol = front.Address, 6
+	e.Flow.Source = forward.EndpointOf(netip.MustParseAddrPort("198.18.9.1:40000"), 6).Address
+	if got := a.fateOf(e, e.Seen, nil); got != end {
+		t.Errorf("got the fate %d, want its end", got)
+	}
+}

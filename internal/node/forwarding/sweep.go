@@ -51,7 +51,8 @@ func (a *applied) fateOf(e forward.Entry, now forward.Time, confirmed map[forwar
 	if !held || e.Confirmed != 0 && time.Since(since) < listEvery {
 		limit += 2 * listEvery
 	}
-	over := now.Sub(e.Seen) > limit || l.Frontend != nil && l.Denies(e.Flow.Source.Addr())
+	guard := cmp.Or(l.Frontend, a.guards[e.Frontend])
+	over := now.Sub(e.Seen) > limit || guard != nil && guard.Denies(e.Flow.Source.Addr())
 	listed, judged := confirmed[e.Flow.Destination]
 	switch {
 	case !held && (over || judged && max(e.Seen, e.Confirmed) < listed):

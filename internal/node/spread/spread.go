@@ -52,6 +52,8 @@ type Spreader struct {
 	Options
 
 	exchange exchange
+	closing  watch.Value[bool] // The engine is about to close its listeners.
+	closed   watch.Value[bool] // The kernel has the tables for that.
 	status   watch.Value[Status]
 
 	// Owned by Run.
@@ -95,17 +97,20 @@ func (s *Spreader) Run(ctx context.Context) error {
 		guard, guardChanged := s.Guard.Watch()
 		reports, reported := s.exchange.received.Watch()
 		_, stopping := s.Stopping.Watch()
+		closing, closes := s.closing.Watch()
 		var due <-chan time.Time
 		if again := s.step(time.Now(), view, guard, reports); !again.IsZero() {
 			due = time.After(time.Until(again))
 		}
-		if !watch.Next(ctx, due, viewChanged, guardChanged, reported, stopping) {
+		setIfChanged(&s.closed, closing)
+		if !watch.Next(ctx, due, viewChanged, guardChanged, reported, stopping, closes) {
 			return nil
 		}
 	}
 }
 
-// AwaitDrained returns when no VIP has connections here any more, or when ctx ends.
+// AwaitDrained returns when no VIP has connections here any more, or when ctx ends. The engine then
+// closes its listeners, so the UDP flows that are left go to other nodes.
 func (s *Spreader) AwaitDrained(ctx context.Context) {
 	_, _ = s.Shares.Wait(ctx, func(shares map[string]vipstate.Share) bool {
 		for _, share := range shares {
@@ -115,6 +120,11 @@ func (s *Spreader) AwaitDrained(ctx context.Context) {
 		}
 		return true
 	})
+	if s.closing.Set(true); len(s.Shares.Get()) > 0 {
+		wait, cancel := context.WithTimeout(context.Background(), time.Second)
+		defer cancel()
+		_, _ = s.closed.Wait(wait, func(closed bool) bool { return closed })
+	}
 }
 
 // Close releases the director after Run has returned. If no successor follows, it also takes the

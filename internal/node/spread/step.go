@@ -143,6 +143,9 @@ func (s *Spreader) decide(now time.Time, v *sharedVIP, view *state.View, guard v
 	name, self := v.config.Name, s.Node.Name
 	former := v.table.Nodes
 	v.table = director.VIP{Name: name, Addresses: v.services.addresses, Services: v.services.list(now), UDPIdle: v.services.udpIdle, Link: v.link}
+	if s.closing.Get() {
+		v.table.UDPIdle = 0
+	}
 	v.counters = s.director.Counters(name)
 	connections, counted := s.Connections.Get()[name]
 	v.facts = facts{
