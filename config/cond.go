@@ -46,6 +46,7 @@ type Operand struct {
 	Field Field
 	Name  string // of Header (in lower case), Query, Cookie
 	Lower bool   // lower(...)
+	Raw   bool   // With raw(...), the name has any letter case, and the value is not decoded.
 }
 
 // Field is a part of a request that a condition can look at.
@@ -128,12 +129,17 @@ func (f Field) String() string {
 func (o Operand) String() string {
 	s := o.Field.String()
 	switch {
+	case o.Field == FieldHeader && o.Raw:
+		s = o.Name
 	case o.Field == FieldMap:
 		s += "(" + quote(o.Name) + ")"
 	case o.Field == FieldCertificate:
 		s += "." + o.Name
 	case o.Field == FieldHeader, o.Field == FieldQuery && o.Name != "", o.Field == FieldCookie:
 		s += "[" + quote(o.Name) + "]"
+	}
+	if o.Raw {
+		s = "raw(" + s + ")"
 	}
 	if o.Lower {
 		s = "lower(" + s + ")"

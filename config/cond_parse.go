@@ -447,6 +447,19 @@ func (p *parser) compared(e hclsyntax.Expression) (Operand, bool) {
 	if is && len(word.Traversal) == 1 && word.Traversal.RootName() == FieldRawPath.String() {
 		return Operand{Field: FieldRawPath}, true
 	}
+	if call, is := unwrap(e).(*hclsyntax.FunctionCallExpr); is && call.Name == "raw" {
+		if len(call.Args) == 1 && !call.ExpandFinal {
+			o, ok := p.operand(call.Args[0])
+			if ok && o.Field == FieldHost {
+				return Operand{Field: FieldHeader, Name: "host", Raw: true}, true
+			}
+			if o.Raw = true; !ok || !o.Lower && o.Name != "" && (o.Field == FieldQuery || o.Field == FieldCookie) {
+				return o, ok
+			}
+		}
+		p.errorf(e.Range(), `write as in raw(query["token"]) == "a"`, "raw() needs host, or one parameter or cookie")
+		return Operand{}, false
+	}
 	return p.operand(e)
 }
 

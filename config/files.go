@@ -1,6 +1,9 @@
 package config
 
-import "strings"
+import (
+	"regexp"
+	"strings"
+)
 
 // Files is a directory, of the same name on each node, from which a backend answers in the place of servers.
 type Files struct {
@@ -13,6 +16,15 @@ type Files struct {
 	Links         []string // Links may lead into these directories, besides Root.
 
 	Otherwise string // the backend that answers what is not a file; "": nobody
+
+	// Programs limits what a FastCGI backend runs as Otherwise. Without it, that runs any program.
+	Programs *Programs
+}
+
+// Programs are those that may answer what is not a file. None runs because the path names it.
+type Programs struct {
+	Front   bool           // The front controller may run.
+	Indexes *regexp.Regexp // The index of a directory may run if its path matches; nil matches none.
 }
 
 // TryFile is a name that is tried for a path: what stands before and after it. Without Path it is the same for every path.
@@ -61,6 +73,15 @@ func describeFiles(f *Files) string {
 	}
 	if f.Otherwise != "" {
 		s += " otherwise=" + f.Otherwise
+	}
+	if p := f.Programs; p != nil {
+		s += " programs"
+		if p.Front {
+			s += " front_controller"
+		}
+		if p.Indexes != nil {
+			s += " indexes=" + p.Indexes.String()
+		}
 	}
 	return s
 }

@@ -95,6 +95,18 @@ func (p *parser) files(b *body) *Files {
 			p.refer(toBackend, text{v, e.Range()}, b.what)
 		}
 	}
+	if only := b.plain("programs"); only != nil {
+		f.Programs = &Programs{Front: true}
+		if e := only.attr("front_controller"); e != nil {
+			f.Programs.Front, _ = p.boolean(e, `"front_controller"`)
+		}
+		if e := only.attr("indexes"); e != nil {
+			if v, ok := p.str(e, `"indexes"`); ok {
+				f.Programs.Indexes, _ = p.regex(text{v, e.Range()})
+			}
+		}
+		only.done()
+	}
 	b.done()
 	return f
 }

@@ -302,7 +302,11 @@ func (p *parser) validateUses() {
 	}
 	named := p.config.backendsByName()
 	for _, b := range p.config.Backends {
-		if to := named[b.Otherwise()]; to != nil {
+		to := named[b.Otherwise()]
+		if b.Files != nil && b.Files.Programs != nil && (b.Otherwise() == "" || to != nil && to.FastCGI == nil) {
+			p.errorf(p.ranges[b], "delete the block, or write otherwise with the name of such a backend", "backend %q has programs, which needs a backend with fastcgi as otherwise", b.Name)
+		}
+		if to != nil {
 			http[to.Name] = true
 			if to.Files != nil {
 				p.errorf(p.ranges[b], "use a backend with servers. To serve several directories from one backend, put symbolic links to them into its root", "backend %q has otherwise = %q, which is also a backend with files", b.Name, to.Name)

@@ -130,7 +130,7 @@ func filesIn(dir string) (names []string) {
 func (c *cli) showImport(res *importer.Result, verified []verifiedDoc, path string) error {
 	doc := importDoc{Files: map[string]string{}, Text: string(res.Text), OK: !res.Found.HasErrors(), Notes: []importNote{}}
 	doc.Verified = verified
-	doc.OK = doc.OK && !slices.ContainsFunc(verified, func(v verifiedDoc) bool { return len(v.Differences) > 0 })
+	doc.OK = doc.OK && !slices.ContainsFunc(verified, func(v verifiedDoc) bool { return len(v.Differences) > 0 || v.Inconclusive })
 	for f, p := range res.Programs {
 		doc.Files[f] = string(p)
 	}

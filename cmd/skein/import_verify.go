@@ -18,6 +18,8 @@ type verifiedDoc struct {
 	Probes      int             `json:"probes"`
 	Differences []differenceDoc `json:"differences"`
 	Omitted     []importNote    `json:"omitted"`
+
+	Inconclusive bool `json:"inconclusive"` // The original has refused every request.
 }
 
 type differenceDoc struct {
@@ -46,7 +48,7 @@ func verifyImport(ctx context.Context, files []importer.File, opts importer.Opti
 		if err != nil {
 			return nil, failf("without --verify, the files are only converted", "cannot verify: %v", err)
 		}
-		doc := verifiedDoc{string(p), r.Probes, []differenceDoc{}, []importNote{}}
+		doc := verifiedDoc{string(p), r.Probes, []differenceDoc{}, []importNote{}, r.Inconclusive}
 		for _, d := range r.Differences {
 			doc.Differences = append(doc.Differences,
 				differenceDoc{d.Probe.Line, d.Original, d.Import, d.Opened, d.Kind()})
@@ -87,4 +89,8 @@ func (doc verifiedDoc) draw(w io.Writer, p painter) {
 	}
 	fmt.Fprintf(w, "%d requests to %s and skein: %d opened, %d with other differences\n",
 		doc.Probes, doc.Program, opened, len(doc.Differences)-opened)
+	if doc.Inconclusive {
+		fmt.Fprintf(w, "%s: %s has refused all of them, so compare requests of your own clients\n",
+			p.paint(warn, "not verified"), doc.Program)
+	}
 }

@@ -131,13 +131,21 @@ func (r *Request) ForwardedFor(hop func(text []byte) bool) {
 			return
 		}
 		for len(v) > 0 {
-			comma := bytes.LastIndexByte(v, ',')
-			if !hop(bytes.Trim(v[comma+1:], " \t")) {
+			var last []byte
+			if v, last = CutLastHop(v); !hop(last) {
 				return
 			}
-			v = v[:max(comma, 0)]
 		}
 	}
+}
+
+// CutLastHop splits a list of addresses before its last one. As in nginx, commas and blanks
+// separate them, and those at the end are skipped.
+func CutLastHop(list []byte) (rest, last []byte) {
+	const separators = ", \t"
+	list = bytes.TrimRight(list, separators)
+	at := bytes.LastIndexAny(list, separators)
+	return list[:max(at, 0)], list[at+1:]
 }
 
 // ClientBody is how the body goes to a client of that minor version: as it came, but HTTP/1.0 knows no chunks. Chunks with Raw

@@ -119,11 +119,14 @@ func compare(o config.Operand, is func([]byte) bool) (test, error) {
 func nameOf(o config.Operand) reading.Name {
 	switch o.Field {
 	case config.FieldHeader:
+		if o.Raw { // It is raw(host), which has one value.
+			break
+		}
 		return reading.Name{Source: reading.Header, Name: strings.ToLower(o.Name)}
 	case config.FieldCookie:
-		return reading.Name{Source: reading.Cookie, Name: o.Name}
+		return reading.Name{Source: reading.Cookie, Name: o.Name, Raw: o.Raw}
 	case config.FieldQuery:
-		return reading.Name{Source: reading.Query, Name: o.Name}
+		return reading.Name{Source: reading.Query, Name: o.Name, Raw: o.Raw}
 	}
 	return reading.Name{}
 }
@@ -203,6 +206,9 @@ func compileOperand(o config.Operand) (value, error) {
 	case config.FieldHeader, config.FieldQuery, config.FieldCookie:
 		n := nameOf(o)
 		v = func(s *Scratch) []byte { return s.valueOf(n) }
+		if o.Field == config.FieldHeader && o.Raw { // An absolute target outranks the header.
+			v = func(s *Scratch) []byte { return s.q.Authority }
+		}
 	case config.FieldCertificate:
 		v = func(s *Scratch) []byte { return s.Certificate.Value(name) }
 	case config.FieldSNI:

@@ -45,6 +45,9 @@ func needsOf(c *config.Cond) (needs []need) {
 	switch in.field {
 	case config.FieldPath, config.FieldURI, config.FieldHost:
 	case config.FieldHeader:
+		if c.Left.Raw {
+			return nil
+		}
 		in.header = strings.ToLower(c.Left.Name)
 	case config.FieldCookie:
 		in = subject{config.FieldHeader, "cookie"}

@@ -1,7 +1,6 @@
 package plan
 
 import (
-	"bytes"
 	"cmp"
 	"net/netip"
 	"sync/atomic"
@@ -137,8 +136,8 @@ func (f *Frontend) Client(q *h1.Request, peer netip.Addr) netip.Addr {
 func lastAddress(q *h1.Request, name string, peer netip.Addr) netip.Addr {
 	for i := len(q.Fields) - 1; i >= 0; i-- {
 		if field := &q.Fields[i]; field.Is(name) {
-			last := field.Value[bytes.LastIndexByte(field.Value, ',')+1:]
-			return cmp.Or(parseHop(bytes.Trim(last, " \t")), peer)
+			_, last := h1.CutLastHop(field.Value)
+			return cmp.Or(parseHop(last), peer)
 		}
 	}
 	return peer

@@ -49,6 +49,7 @@ func (p *program) Begin(x *exchange.Exchange, text []byte, _ bool) bool {
 	p.turn++
 	p.headed, p.own = false, false
 	p.reader.Reset()
+	p.script.Only = x.Programs()
 	if p.allows = x.Expects() && !x.Whole(); p.allows {
 		x.Again()
 	}
@@ -88,8 +89,9 @@ func (p *program) look() {
 	w, turn, b, pool := p.s.w, p.turn, p.s.x.Backend(), p.s.pool
 	pool.looking++
 	path := append([]byte(nil), w.cgi.q.Path...)
+	only := p.script.Only
 	go func() {
-		var found files.Script
+		found := files.Script{Only: only}
 		err := found.Find(b.FastCGI, b.ScriptRoots, path, b.Here, nil)
 		back := func() {
 			pool.looking--

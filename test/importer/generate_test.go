@@ -99,6 +99,7 @@ server { listen 80; listen 81; server_name first.example.com; return 404; }`, cl
 		for _, at := range g.Perm(len(places))[:1+g.IntN(4)] {
 			s.inner = append(s.inner, g.nginxLocation(places[at]))
 		}
+		s.inner = append(s.inner, g.some(4, "location /en/ { rewrite ^/en/(.*)$ /$1 last; }")...)
 		for _, p := range pages {
 			p.open += " location = /said.html { allow all; auth_basic off; client_max_body_size 0; }"
 			s.inner = append(s.inner, p)
@@ -132,7 +133,7 @@ func (g generator) nginxIf() string {
 }
 
 func (g generator) nginxCondition() string {
-	return g.one("$stranger", "$arg_v", "$guest", "$office", "$request_method = POST", "$arg_v = 1", "$http_x_team != blue",
+	return g.one("$stranger", "$arg_v", "$guest", "$office", "$request_method = POST", "$arg_v = 1", "$arg_v != 1", "$cookie_ID", "$http_x_team != blue",
 		"$http_x_team ~* RED", "$request_uri ~ admin", `$request_uri ~ "//"`, "$ssl_client_s_dn")
 }
 
@@ -205,6 +206,9 @@ func (g generator) haproxyRules(n int) (all []node) {
 			condition = g.one(" if { ", " unless { ") + g.one("path_sub ..", "path_sub //", "path_sub -i %2f",
 				"path_beg /api//", "path /./admin", "url_beg //admin", "url /api//a?v=1") + " }" + g.one("", " "+g.haproxyTest())
 		}
+		if action == "deny" && g.IntN(6) == 0 {
+			condition = " unless { hdr(host) -i www.example.com }"
+		}
 		all = append(all, node{open: "http-request " + action + condition})
 	}
 	return all
@@ -228,7 +232,7 @@ func (g generator) haproxyTest() string {
 func (g generator) probes() []verify.Probe {
 	v := verify.Values{
 		Paths: []string{"/", "/admin", "/admin/", "/admin/index.php", "/admin/open/a", "/login.php",
-			"/css/site.css", "/readme.txt", "/api/a", "/api//a"},
+			"/css/site.css", "/readme.txt", "/api/a", "/api//a", "/en/admin/open/a", "/en/readme.txt"},
 		Methods: []string{"POST"},
 		Queries: []string{"v=1", "v=2", "v=0", "status=404"},
 		Headers: []string{"X-Team: blue", "X-Team: BLUE", "X-Team: red", "X-Team: green", "Cookie: id=1"},

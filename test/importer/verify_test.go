@@ -95,3 +95,45 @@ func must(t *testing.T, err error) {
 		t.Fatal(err)
 	}
 }
+
+// A comparison says what it has left out, and does not pass if no request got through.
+func TestVerifySaysWhatItHasNotCompared(t *testing.T) {
+	if enterErr != nil {
+		t.Skipf("no lab on this machine: %v", enterErr)
+	}
+	for name, c := range map[string]struct {
+		text      string
+		want, not []string
+	}{
+		"nginx.conf": {`events {}
+		http {
+			perl_set $p 'sub { return 1; }';
+			server {
+				listen 8080;
+				if ($http_user_agent = "") { return 403; }
+				location / { add_header X-P $p; return 204; }
+			}
+		}`, []string{"perl_set", "0 opened"}, []string{"not verified"}},
+		"haproxy.cfg": {`global
+			lua-load /nowhere.lua
+		frontend tls
+			mode tcp
+			bind :8080
+			use_backend app if { req.ssl_sni -i a.test }
+		backend app
+			mode tcp
+			external-check command /bin/true
+			server a 127.0.0.1:9001`,
+			[]string{"omitted haproxy.cfg:2", "omitted haproxy.cfg:6", "omitted haproxy.cfg:9", "not verified"}, nil},
+	} {
+		cmd := exec.Command(testbinary.Path(t), "import", "--verify", name)
+		cmd.Dir = t.TempDir()
+		must(t, os.WriteFile(filepath.Join(cmd.Dir, name), []byte(c.text), 0o644))
+		out, _ := cmd.CombinedOutput()
+		for i, text := range append(c.want, c.not...) {
+			if want := i < len(c.want); strings.Contains(string(out), text) != want {
+				t.Errorf("%s: %q in the output: want %v\n%s", name, text, want, out)
+			}
+		}
+	}
+}

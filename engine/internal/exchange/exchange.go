@@ -8,6 +8,7 @@ package exchange
 import (
 	"net/netip"
 
+	"github.com/skeinlb/skein/config"
 	"github.com/skeinlb/skein/engine/internal/coding"
 	"github.com/skeinlb/skein/engine/internal/message"
 	"github.com/skeinlb/skein/engine/internal/spool"
@@ -60,13 +61,14 @@ type use struct {
 	stage stage
 	addr  netip.Addr // who the client is: the peer, or what a trusted proxy says of the request
 
-	action  *plan.Action
-	cached  *cached // nil: the cache has nothing to do with it
-	note    []byte  // what texts want to know of the request; on loan
-	trace   *trace  // nil: it is a part of none
-	login   *login  // its password is being checked; nil: it is not
-	backend *plan.Backend
-	target  *plan.Server // that the exchange counts as active on; nil: none
+	action   *plan.Action
+	cached   *cached // nil: the cache has nothing to do with it
+	note     []byte  // what texts want to know of the request; on loan
+	trace    *trace  // nil: it is a part of none
+	login    *login  // its password is being checked; nil: it is not
+	backend  *plan.Backend
+	programs *config.Programs // See Programs.
+	target   *plan.Server     // that the exchange counts as active on; nil: none
 
 	// The login that the request needs, over all its readings.
 	needs     plan.Login

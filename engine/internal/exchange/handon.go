@@ -1,6 +1,7 @@
 package exchange
 
 import (
+	"github.com/skeinlb/skein/config"
 	"github.com/skeinlb/skein/engine/internal/message"
 	"github.com/skeinlb/skein/engine/plan"
 )
@@ -8,6 +9,9 @@ import (
 // HandOn has a server of another backend answer a request of which the present one has answered nothing and taken nothing. All that is a backend's
 // (stickiness, balancing, its queue and its bounds) begins anew there; what routes and clients say stays.
 func (x *Exchange) HandOn(b *plan.Backend) { x.handOn(b, plan.None) }
+
+// Programs returns the only ones that may answer a request which files have handed on, or nil.
+func (x *Exchange) Programs() *config.Programs { return x.programs }
 
 // handOn is HandOn for a request whose end at the present backend is counted as why.
 func (x *Exchange) handOn(b *plan.Backend, why plan.Failure) {
@@ -23,6 +27,9 @@ func (x *Exchange) handOn(b *plan.Backend, why plan.Failure) {
 
 	r.backend.Active.Add(-1)
 	r.backend.Failures[why].Inc()
+	if x.programs = nil; x.backend.Otherwise == b {
+		x.programs = x.backend.Files.Programs
+	}
 	x.backend = b
 	r.backend = b.Stats.Loop(g.ID)
 	r.backend.Requests.Inc()

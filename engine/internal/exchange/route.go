@@ -68,6 +68,7 @@ func (x *Exchange) choose(q *message.Request) (proof bool) {
 	default:
 		x.action = x.route(x.Front, q)
 	}
+	x.programs = nil
 	if x.backend = x.action.Backend; x.action.Split != nil {
 		x.backend = x.split(x.action.Split, q)
 		x.key, x.keyed = [16]byte{}, false // of another backend's table, perhaps

@@ -19,6 +19,8 @@ type Script struct {
 	Root  []byte // This is the directory for the server, if it is not the configured one.
 	Moved []byte // there is none, but for this path: the same with a slash behind it
 
+	Only *config.Programs // The caller sets it to limit the search; nil permits every program.
+
 	plain  Answer // scratch
 	name   []byte
 	hidden int // The first name with a leading dot begins here; without one it is the length of the path.
@@ -117,7 +119,7 @@ func (s *Script) look(r *root, f *config.FastCGI, cached bool) error {
 		if err != nil {
 			return err
 		}
-		if is == regular {
+		if is == regular && s.Only == nil {
 			s.Name, s.Info = path[:end], path[end:]
 			return nil
 		}
@@ -135,7 +137,7 @@ func (s *Script) look(r *root, f *config.FastCGI, cached bool) error {
 	switch {
 	case err != nil:
 		return err
-	case is != regular:
+	case is != regular || !s.permitsIndex(s.name):
 		s.front(f)
 	case slash:
 		s.Name = s.name
@@ -150,14 +152,14 @@ func (s *Script) look(r *root, f *config.FastCGI, cached bool) error {
 func (s *Script) read(f *config.FastCGI) {
 	path := s.plain.path
 	for end := range ends(path[:s.hidden], f.Ending()) {
-		if name := bytes.LastIndexByte(path[:end], '/'); bytes.IndexByte(path[:name], '.') < 0 {
+		if name := bytes.LastIndexByte(path[:end], '/'); bytes.IndexByte(path[:name], '.') < 0 && s.Only == nil {
 			s.Name, s.Info = path[:end], path[end:]
 			return
 		}
 		break
 	}
-	if len(path) == 1 && f.Front == "" {
-		s.Name = s.join(path, []byte(f.Index))
+	if len(path) == 1 && !s.hasFront(f) && s.permitsIndex(s.join(path, []byte(f.Index))) {
+		s.Name = s.name
 		return
 	}
 	s.front(f)
@@ -165,9 +167,17 @@ func (s *Script) read(f *config.FastCGI) {
 
 // front has the program answer that is there for all other paths.
 func (s *Script) front(f *config.FastCGI) {
-	if f.Front != "" {
+	if s.hasFront(f) {
 		s.Name = s.join([]byte(f.Front), nil)
 	}
+}
+
+func (s *Script) hasFront(f *config.FastCGI) bool {
+	return f.Front != "" && (s.Only == nil || s.Only.Front)
+}
+
+func (s *Script) permitsIndex(name []byte) bool {
+	return s.Only == nil || s.Only.Indexes != nil && s.Only.Indexes.Match(name)
 }
 
 // ends yields where the segments of a path end that end so.

@@ -19,6 +19,7 @@ const (
 type Name struct {
 	Source Source
 	Name   string
+	Raw    bool // The name has any letter case, and nothing is decoded. nginx reads them so.
 }
 
 // Values reads the values of names. The zero value is ready. A result is valid until the next call.
@@ -34,10 +35,13 @@ func (v *Values) Nth(q *h1.Request, n Name, nth int) (value []byte, more bool) {
 	found := 0
 	for raw := range pairs(q, n.Source, false) {
 		key, text, ok := bytes.Cut(raw, []byte{'='})
-		if n.Source == Query {
+		switch {
+		case n.Raw && n.Source == Cookie:
+			key, text = bytes.TrimRight(key, " "), bytes.TrimLeft(text, " ")
+		case !n.Raw && n.Source == Query:
 			key, ok = decoded(&v.key, key, true), true
 		}
-		if !ok || string(key) != n.Name {
+		if !ok || string(key) != n.Name && !(n.Raw && len(key) == len(n.Name) && bytes.EqualFold(key, []byte(n.Name))) {
 			continue
 		}
 		if found++; found > nth+1 {
@@ -46,7 +50,7 @@ func (v *Values) Nth(q *h1.Request, n Name, nth int) (value []byte, more bool) {
 		if found <= nth {
 			continue
 		}
-		if value = raw[len(raw)-len(text):]; n.Source == Query { // An empty value is not nil.
+		if value = raw[len(raw)-len(text):]; n.Source == Query && !n.Raw { // An empty value is not nil.
 			value = decoded(&v.value, value, true)
 		}
 	}

@@ -215,3 +215,17 @@ func (r Rule) refuses() bool {
 	}
 	return false
 }
+
+// MapPaths replaces each comparison of the path with a value. how is "==" or the function's name.
+func (c Cond) MapPaths(f func(how, value string) Cond) Cond {
+	return c.mapTests(func(t Cond) Cond {
+		if t.test.left != "path" {
+			return t
+		}
+		var any []Cond
+		for _, v := range t.test.values {
+			any = append(any, f(t.test.how, v))
+		}
+		return Or(any...)
+	})
+}

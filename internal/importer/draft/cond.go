@@ -239,7 +239,7 @@ func (c Cond) write(around condOp) string {
 	case testing:
 		return c.test.String()
 	case not:
-		if t := c.args[0].test; c.args[0].op == testing && t.how == "==" && len(t.values) == 1 && !t.wild() {
+		if t := c.args[0].test; c.args[0].op == testing && t.how == "==" && len(t.values) == 1 && !t.wild() && !t.readsHostHeader() {
 			return t.left + " != " + Quote(t.values[0])
 		}
 		return "!" + c.args[0].write(not)
@@ -259,7 +259,34 @@ func (c Cond) write(around condOp) string {
 	return s
 }
 
+// onRawHost writes a comparison of the header Host as the language has it.
+func (t test) onRawHost() test {
+	out := test{"raw(host)", t.how, t.values}
+	if t.how == "present" {
+		out.how, out.values = "matches", []string{"."}
+	} else if strings.HasPrefix(t.left, "lower(") {
+		out.how, out.values = "matches", nil
+		for _, v := range t.values {
+			if t.how != "matches" {
+				v = "^" + regexp.QuoteMeta(v)
+			}
+			if t.how == "==" {
+				v += "$"
+			}
+			out.values = append(out.values, "(?i)"+v)
+		}
+	}
+	return out
+}
+
+func (t test) readsHostHeader() bool {
+	return strings.EqualFold(t.left, `header["host"]`) || strings.EqualFold(t.left, `lower(header["host"])`)
+}
+
 func (t test) String() string {
+	if t.readsHostHeader() {
+		t = t.onRawHost()
+	}
 	switch {
 	case t.wild():
 		return t.below()

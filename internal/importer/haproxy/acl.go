@@ -33,17 +33,38 @@ func (t *site) when(words []string) (draft.Cond, error) {
 		return decodes(w) || slices.ContainsFunc(t.acls[strings.TrimLeft(w, "!")],
 			func(l line) bool { return decodes(l.word(2)) })
 	})
-	c, err := t.condition(words[i+1:])
+	c, err := t.condition(words[i+1:], admitting(words, words[i] == "unless"))
 	if err == nil && words[i] == "unless" {
 		c = draft.Not(c)
 	}
 	return c, err
 }
 
+// admitting returns whether a test of a rule lets clients in, by whether it has a "!". Such a test
+// must not match more than in haproxy.
+func admitting(rule []string, unless bool) func(turned bool) bool {
+	action := rule[0]
+	if len(rule) > 2 && action == "tcp-request" {
+		action = rule[2]
+	} else if len(rule) > 1 && action == "http-request" {
+		action = rule[1]
+	}
+	return func(turned bool) bool {
+		switch action {
+		case "allow", "accept":
+			return turned == unless
+		case "deny", "block", "reject", "tarpit", "silent-drop", "auth", "return", "redirect":
+			return turned != unless
+		}
+		return false
+	}
+}
+
 func decodes(fetch string) bool { return strings.Contains(fetch, ",url_dec") }
 
 // condition reads names and tests in braces: those beside one another are all needed, and of what `or` parts one is.
-func (t *site) condition(words []string) (draft.Cond, error) {
+func (t *site) condition(words []string, admits func(turned bool) bool) (draft.Cond, error) {
+	defer func(outer bool) { t.admits = outer }(t.admits)
 	any, all := draft.Never, draft.Always
 	turned := false
 	for i := 0; i < len(words); i++ {
@@ -55,6 +76,7 @@ func (t *site) condition(words []string) (draft.Cond, error) {
 		for strings.HasPrefix(w, "!") {
 			turned, w = !turned, w[1:]
 		}
+		t.admits = admits(turned)
 		var c draft.Cond
 		var err error
 		switch {
@@ -124,6 +146,10 @@ type pattern struct {
 
 	// Beside a comparison of the decoded path, the others are about the path as it was sent.
 	asSent bool
+
+	// The test lets clients in. Host then counts with its port and its final dot, and a parameter
+	// with its escapes.
+	admits bool
 }
 
 // test reads a fetch, its flags, and the values of which one has to match.
@@ -134,7 +160,7 @@ func (t *site) test(words []string) (draft.Cond, error) {
 	if t.tcp && words[0] == "dst" {
 		return draft.Never, &impossible{"a route for tcp cannot compare the address that the client connected to", "write a frontend for each address"}
 	}
-	p := pattern{asSent: t.decodes && !decodes(words[0])}
+	p := pattern{asSent: t.decodes && !decodes(words[0]), admits: t.admits}
 	rest := words[1:]
 	for len(rest) > 0 && strings.HasPrefix(rest[0], "-") && len(rest[0]) == 2 {
 		flag := rest[0]

@@ -77,6 +77,7 @@ func fetch(name string, p pattern) (draft.Cond, error) {
 		p.how = how
 		return hostAndPath(p)
 	}
+	p.admits = p.admits && (converters == "" || converters == "lower")
 	operand, err := operandOf(base, arg, &p)
 	if err != nil {
 		return draft.Never, err
@@ -91,13 +92,17 @@ func fetch(name string, p pattern) (draft.Cond, error) {
 			return draft.Never, nil
 		}
 	}
-	if strings.EqualFold(operand, `header["host"]`) && anyPort(p.values) && (p.how == "" || p.how == "str") {
+	if strings.EqualFold(operand, `header["host"]`) && anyPort(p.values) && !p.admits && (p.how == "" || p.how == "str") {
 		return hostsAndPorts(p), nil
 	}
 	if operand == "path" || operand == "uri" {
 		return comparePath(operand, p)
 	}
-	return compare(operand, p)
+	c, err := compare(operand, p)
+	if p.admits && strings.HasPrefix(operand, "query[") && (p.how == "" || p.how == "str") {
+		c = draft.And(c, draft.Not(draft.Matches("raw("+operand+")", "%")))
+	}
+	return c, err
 }
 
 // comparePath compares the values that are about a spelling with the path as it was sent. The
@@ -182,7 +187,11 @@ func hostAndPath(p pattern) (draft.Cond, error) {
 		if err != nil {
 			return all, err
 		}
-		all = draft.Or(all, draft.And(draft.Equal("host", strings.ToLower(host)), path))
+		left := "host"
+		if p.admits {
+			left = `lower(header["host"])`
+		}
+		all = draft.Or(all, draft.And(draft.Equal(left, strings.ToLower(host)), path))
 	}
 	return all, nil
 }
@@ -207,6 +216,8 @@ func operandOf(base, arg string, p *pattern) (string, error) {
 		return "", &impossible{"skein has no condition for `" + base + "`", ""}
 	case strings.HasSuffix(base, "_cnt"):
 		p.how = "cnt"
+	case kind == "header" && strings.EqualFold(arg, "host") && p.admits && slices.Contains([]string{"", "str", "end", "reg"}, p.how):
+		arg = "host"
 	case kind == "header" && strings.EqualFold(arg, "host") && !anyPort(p.values):
 		p.fold = p.fold && p.how == "reg" // it is in lower case already, and an expression may not be
 		for i, v := range p.values {

@@ -14,6 +14,7 @@ type site struct {
 	monitoring bool // the condition of a `monitor fail` is being read
 	counting   bool // that of another rule is, which may count servers
 	decodes    bool // The condition that is being read has the converter url_dec.
+	admits     bool // The test that is being read lets clients in.
 	tolerant   bool // comparisons that cannot be converted are no errors
 	now        line // the rule that is being read
 

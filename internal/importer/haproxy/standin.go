@@ -21,6 +21,11 @@ func StandIn(c *standin.Copy, files []draft.File, opts draft.Options) {
 	for _, s := range w.r.sections(lines) {
 		if !slices.Contains(proxies, s.kind) &&
 			!slices.Contains([]string{"defaults", "userlist", "http-errors"}, s.kind) {
+			for _, l := range s.lines {
+				if scripts.MatchString(l.words[0]) {
+					c.Omit(place(l), l.raw)
+				}
+			}
 			continue
 		}
 		w.write(s.words)
@@ -56,8 +61,14 @@ var (
 
 	// irrelevant matches the lines whose absence changes nothing that is compared.
 	irrelevant = regexp.MustCompile(`^(no |option |log|balance|hash-|default-server|http-check|` +
-		`tcp-check|external-check|retr|maxconn|fullconn|backlog|stick|cookie|compression|capture|` +
+		`tcp-check|retr|maxconn|fullconn|backlog|stick|cookie|compression|capture|` +
 		`description|http-reuse|user |email-alert)`)
+
+	// scripts matches the first word of a line that loads or starts other code.
+	scripts = regexp.MustCompile(`^(lua-load|external-check|command$)`)
+
+	// notHTTP matches the lines about other protocols than that of the probes.
+	notHTTP = regexp.MustCompile(`^mode tcp$|\breq[._](ssl_|payload|len|rdp)|\bpayload(_lv)?\(`)
 
 	// namedFile matches a file in the arguments of a map converter.
 	namedFile = regexp.MustCompile(`(\bmap\w*\()([^,)]+)`)
@@ -81,6 +92,9 @@ func (w *copier) copied(s *section, l line) []string {
 		}
 		return words
 	case verbatim.MatchString(text) && !risky.MatchString(text) && !w.usesOmitted(s, l):
+		if notHTTP.MatchString(text) {
+			w.Omit(place(l), "TLS passthrough and other protocols than HTTP: "+l.raw)
+		}
 		return w.withFiles(l)
 	case !irrelevant.MatchString(text):
 		w.Omit(place(l), l.raw)

@@ -195,6 +195,12 @@ func (t test) ofRequest(operand string) (draft.Cond, error) {
 	if operand == `header["host"]` && t.how != matches && !strings.Contains(t.value, ":") {
 		operand, named = "host", false
 	}
+	if strings.HasPrefix(operand, "query[") || strings.HasPrefix(operand, "cookie[") {
+		operand = "raw(" + operand + ")"
+		if t.how == equalsFolded && t.value != "" {
+			return draft.Matches(operand, "(?i)^"+regexp.QuoteMeta(t.value)+"$"), nil
+		}
+	}
 	switch {
 	case t.how == equals && strings.Contains(t.value, "$"), operand == "request_id":
 		return draft.Never, errNoCondition

@@ -68,7 +68,12 @@ func (s *site) filesOf(l location, root directive, alias bool, when draft.Cond, 
 	f.Set("root", draft.Quote(dir))
 	tried := &draft.Block{}
 	with, ok := s.tries(l, tried, when, secure)
-	other, runs := slices.ContainsFunc(tried.Items, func(i draft.Item) bool { return i.Word == "otherwise" }), s.indexPrograms(l)
+	var to string
+	if i := slices.IndexFunc(tried.Items, func(i draft.Item) bool { return i.Word == "otherwise" }); i >= 0 {
+		to = strings.Trim(tried.Items[i].Value, `"`)
+	}
+	other := to != ""
+	runs, indexes := s.indexPrograms(l, to)
 	s.index(l, f, other || runs != nil)
 	f.Items = append(f.Items, tried.Items...)
 	if !ok {
@@ -88,6 +93,9 @@ func (s *site) filesOf(l location, root directive, alias bool, when draft.Cond, 
 	}
 	if all := s.nearest(l, "autoindex"); len(all) > 0 && all[0].arg(1) == "on" {
 		f.Set("autoindex", "true")
+	}
+	if runs != nil || s.r.runsPrograms(to) {
+		limitPrograms(f, other, indexes)
 	}
 	if age, ok := s.expires(l); ok {
 		do.Response.Set = append(do.Response.Set, draft.Field{Name: "Cache-Control", Value: draft.Text{{Plain: age}}, NotOnErrors: true})
@@ -143,10 +151,7 @@ func (r *reader) directory(d directive) string {
 
 // filesBackend is the backend that answers so; the first that wants it makes it.
 func (r *reader) filesBackend(d directive, name string, f *draft.Block) *draft.Backend {
-	key := "files"
-	for _, i := range f.Items {
-		key += " " + i.Word + "=" + i.Value
-	}
+	key := f.Text()
 	if b := r.backends[key]; b != nil {
 		return b
 	}

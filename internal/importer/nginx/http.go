@@ -283,6 +283,11 @@ func (s *site) host() draft.Cond {
 	var exact []string
 	any := draft.Never
 	for _, n := range s.names {
+		if !strings.HasPrefix(n, "~") {
+			n = strings.ToLower(n)
+		} else if capital.MatchString(n) { // nginx ignores the case then.
+			n = "~(?i)" + n[1:]
+		}
 		switch {
 		case strings.HasPrefix(n, "~"):
 			any = draft.Or(any, draft.Matches("host", n[1:]))
@@ -291,7 +296,7 @@ func (s *site) host() draft.Cond {
 		case strings.HasSuffix(n, ".*"):
 			any = draft.Or(any, draft.StartsWith("host", strings.TrimSuffix(n, "*")))
 		case n != "_" && n != "":
-			exact = append(exact, strings.ToLower(n))
+			exact = append(exact, n)
 		}
 	}
 	if len(exact) == 0 {

@@ -23,44 +23,105 @@ func burstOf(d directive) int {
 	return n
 }
 
-// limits makes a `limit` of each zone, with the largest burst that is used with it. Each smaller
-// burst becomes another limit, which its locations have beside that of the zone.
-func (r *reader) limits(block directive) {
-	bursts := map[string][]int{}
-	for _, d := range every(block, "limit_req") {
-		zone := d.option("zone")
-		bursts[zone] = append(bursts[zone], burstOf(d))
+// limitUse is a `limit_req` in one server or location that it applies to.
+type limitUse struct {
+	directive
+	server, status string
+}
+
+// limitUses returns the uses in a block and below it. Those of inner blocks come first.
+func limitUses(d directive, active []directive, server, status string) (all []limitUse) {
+	if own := d.all("limit_req"); len(own) > 0 {
+		active = own
 	}
-	status := "503"
-	if all := every(block, "limit_req_status"); len(all) > 0 {
-		status = all[0].arg(1)
+	if status = orElse(d.last("limit_req_status").arg(1), status); d.name() == "server" {
+		server = serverName(d)
+	}
+	for _, i := range slices.Concat(d.all("server"), d.all("location")) {
+		all = append(all, limitUses(i, active, server, status)...)
+	}
+	for _, a := range active {
+		if d.name() != "http" {
+			all = append(all, limitUse{a, server, status})
+		}
+	}
+	return all
+}
+
+// serverName returns the value of $server_name.
+func serverName(server directive) string {
+	if all := server.all("server_name"); len(all) > 0 {
+		return strings.ToLower(all[0].arg(1))
+	}
+	return ""
+}
+
+var serverNameUse = strings.NewReplacer("${server_name}", "", "$server_name", "")
+
+// limits makes a `limit` of each zone, with the largest burst that is used with it. Each smaller
+// burst becomes another limit, which its locations have beside that of the zone. A zone whose key
+// has $server_name becomes such limits for each server.
+func (r *reader) limits(block directive) {
+	uses := map[string][]limitUse{}
+	for _, u := range limitUses(block, nil, "", "503") {
+		uses[u.option("zone")] = append(uses[u.option("zone")], u)
 	}
 	for _, z := range block.all("limit_req_zone") {
-		key, ok := r.limitKey(z.arg(1))
+		zone, _, _ := strings.Cut(z.option("zone"), ":")
+		written := serverNameUse.Replace(z.arg(1))
+		apart := written != z.arg(1)
+		key, ok := r.limitKey(written, apart)
 		if !ok {
 			r.note(z, draft.Decide, "the key of a limit can be the client's address, the host, the path, a header, a cookie or a parameter", "write a `limit` with `key`")
 			continue
 		}
-		zone, _, _ := strings.Cut(z.option("zone"), ":")
-		used := slices.Compact(slices.Sorted(slices.Values(bursts[zone])))
-		if len(used) == 0 {
-			used = []int{0}
-		}
-		slices.Reverse(used)
-		for i, burst := range used {
-			b := &draft.Block{Kind: "limit", Name: draft.Name(zone), Above: z.above}
-			if i > 0 {
-				b.Name, b.Above = burstName(zone, burst), nil
+		r.zones[zone] = apart
+		var names []string
+		byName := map[string][]limitUse{}
+		for _, u := range uses[zone] {
+			name := r.limitName(zone, u.server)
+			if byName[name] = append(byName[name], u); len(byName[name]) == 1 {
+				names = append(names, name)
 			}
-			b.Set("rate", draft.Quote(strings.Replace(z.option("rate"), "r/", "/", 1)))
-			if key != "client" {
-				b.Set("key", key)
-			}
-			b.Set("burst", strconv.Itoa(burst+1)) // nginx counts it on top of one request.
-			b.Number("status", status)
-			r.limited[b.Name] = true
-			r.draft.Parts = append(r.draft.Parts, b)
 		}
+		if names == nil {
+			r.limit(z, zone, key, []limitUse{{z, "", "503"}})
+		}
+		for _, name := range names {
+			r.limit(z, name, key, byName[name])
+		}
+	}
+}
+
+// limitName returns the name of the limit that counts for a zone in a server.
+func (r *reader) limitName(zone, server string) string {
+	if r.zones[zone] && server != "" {
+		return draft.Name(zone + "-" + server)
+	}
+	return draft.Name(zone)
+}
+
+// limit writes the limits for some uses of the zone z.
+func (r *reader) limit(z directive, name, key string, uses []limitUse) {
+	var bursts []int
+	for _, u := range uses {
+		bursts = append(bursts, burstOf(u.directive))
+	}
+	bursts = slices.Compact(slices.Sorted(slices.Values(bursts)))
+	slices.Reverse(bursts)
+	for i, burst := range bursts {
+		b := &draft.Block{Kind: "limit", Name: draft.Name(name), Above: z.above}
+		if i > 0 {
+			b.Name, b.Above = burstName(name, burst), nil
+		}
+		b.Set("rate", draft.Quote(strings.Replace(z.option("rate"), "r/", "/", 1)))
+		if key != "client" {
+			b.Set("key", key)
+		}
+		b.Set("burst", strconv.Itoa(burst+1)) // nginx counts it on top of one request.
+		b.Number("status", uses[0].status)
+		r.limited[b.Name], r.statuses[b.Name] = true, uses[0].status
+		r.draft.Parts = append(r.draft.Parts, b)
 	}
 }
 
@@ -68,23 +129,39 @@ func burstName(zone string, burst int) string {
 	return draft.Name(zone + "-burst-" + strconv.Itoa(burst))
 }
 
-func (r *reader) limitKey(written string) (key string, ok bool) {
-	pieces, err := textWith(r.textMap, strings.NewReplacer("$server_name", "$host", "${server_name}", "$host").Replace(written))
+// limitKey converts a key. With always, a request without its values is counted too.
+func (r *reader) limitKey(written string, always bool) (key string, ok bool) {
+	pieces, err := textWith(r.textMap, written)
 	var values []string
 	for _, p := range pieces {
 		if p.Value != "" {
 			values = append(values, p.Value)
 		}
 	}
+	if always && !slices.Contains(values, "client") {
+		values = append(values, r.constantKey())
+	}
 	key, ok = draft.LimitKey(values)
 	return key, ok && err == nil
+}
+
+// constantKey returns a value that is the same for all requests.
+func (r *reader) constantKey() string {
+	const id = "$" // No variable has this name.
+	if r.textMaps[id] == "" {
+		b := &draft.Block{Kind: "map", Name: draft.Unique("everybody", r.tabled)}
+		b.Set("patterns", `{ "^" = "all" }`)
+		r.draft.Parts = append(r.draft.Parts, b)
+		r.textMaps[id] = "map(" + draft.Quote(b.Name) + ")"
+	}
+	return r.textMaps[id]
 }
 
 // limits returns the names of those that count for a location.
 func (s *site) limits(l location) (names []string) {
 	for _, d := range s.nearest(l, "limit_req") {
-		zone := d.option("zone")
-		if !s.r.limited[draft.Name(zone)] {
+		zone := s.r.limitName(d.option("zone"), serverName(s.directive))
+		if !s.r.limited[zone] {
 			s.r.note(d, draft.Decide, "the zone "+zone+" is missing"+untilDecided, "give nginx.conf too, or write a `limit` of that name, and `limit` in the route")
 			continue
 		}
@@ -92,7 +169,10 @@ func (s *site) limits(l location) (names []string) {
 			names = append(names, own)
 			s.r.note(d, draft.Changed, "requests to other locations of the zone do not use up this smaller burst", "")
 		}
-		names = append(names, draft.Name(zone))
+		names = append(names, zone)
+		if own, _ := s.active(l, "limit_req_status"); orElse(own.arg(1), "503") != s.r.statuses[zone] {
+			s.r.note(d, draft.Changed, "a limit has one status, so refused requests get "+s.r.statuses[zone]+" as in other places of the zone", "")
+		}
 		if burstOf(d) > 0 && !slices.Contains(d.words, "nodelay") {
 			s.r.note(d, draft.Changed, "nginx delays the requests of a burst; skein passes them at once, and refuses more",
 				"raise `burst` if clients must not be refused")
@@ -118,7 +198,7 @@ func (s *site) withMaxBody(l location, rules []draft.Rule) []draft.Rule {
 // unlimited reports whether a location has a limit that is not converted.
 func (s *site) unlimited(l location) bool {
 	return slices.ContainsFunc(s.nearest(l, "limit_req"), func(d directive) bool {
-		return !s.r.limited[draft.Name(d.option("zone"))]
+		return !s.r.limited[s.r.limitName(d.option("zone"), serverName(s.directive))]
 	}) || slices.ContainsFunc(s.nearest(l, "limit_conn"), func(d directive) bool {
 		return !s.r.done[place(d)]
 	})

@@ -16,6 +16,9 @@ const (
 	byExpression
 )
 
+// capital matches an expression with a capital letter that is no part of its syntax.
+var capital = regexp.MustCompile(`[^\\?][A-Z]`)
+
 func kindOf(name string) int {
 	switch {
 	case strings.HasPrefix(name, "~"):
@@ -30,6 +33,9 @@ func kindOf(name string) int {
 
 // covers reports whether a name of one server takes requests that another one's is for.
 func covers(name, other string) bool {
+	if kindOf(name) == starBehind && kindOf(other) == starInFront {
+		return true // Some name has this beginning and that end.
+	}
 	other = strings.TrimPrefix(strings.TrimPrefix(strings.ToLower(other), "*"), ".")
 	switch kindOf(name) {
 	case starInFront:
@@ -44,7 +50,7 @@ func covers(name, other string) bool {
 }
 
 // byNames are servers in the order in which their names are looked for, of which routes have only their own. Where names of several kinds cross those of
-// other servers, a server is there once for each kind. The one for unknown names is among them only if others would take what it has a name for.
+// other servers, a server is there once for each kind and length. The one for unknown names is among them only if others would take what it has a name for.
 func byNames(sites []*site, rest int) (all []*site) {
 	crosses := func(s *site, turned bool) bool {
 		if !turned && !slices.ContainsFunc(s.names, func(name string) bool { return kindOf(name) != whole }) {
@@ -73,22 +79,26 @@ func byNames(sites []*site, rest int) (all []*site) {
 			}
 			continue
 		}
-		for kind := whole; kind <= byExpression; kind++ {
-			one := *s
-			one.names = nil
-			length := 0
-			for _, n := range s.names {
-				if strings.HasPrefix(n, ".") && kind == whole {
-					one.names = append(one.names, n[1:])
-				} else if strings.HasPrefix(n, ".") && kind == starInFront {
-					one.names, length = append(one.names, "*"+n), max(length, len(n))
-				} else if kindOf(n) == kind {
-					one.names, length = append(one.names, n), max(length, len(n))
-				}
+		from := len(parts)
+		add := func(name string) {
+			kind, labels := kindOf(name), 0
+			if kind == starInFront || kind == starBehind {
+				labels = strings.Count(name, ".")
 			}
-			if len(one.names) > 0 {
-				parts = append(parts, part{&one, kind, length})
+			at := slices.IndexFunc(parts[from:], func(p part) bool { return p.kind == kind && p.length == labels })
+			if at < 0 {
+				one := *s
+				one.names = nil
+				at, parts = len(parts)-from, append(parts, part{&one, kind, labels})
 			}
+			parts[from+at].names = append(parts[from+at].names, name)
+		}
+		for _, name := range s.names {
+			if strings.HasPrefix(name, ".") {
+				add(name[1:])
+				name = "*" + name
+			}
+			add(name)
 		}
 	}
 	slices.SortStableFunc(parts, func(a, b part) int {

@@ -31,6 +31,8 @@ type reader struct {
 	top       string                // the file that includes the others
 	limited   map[string]bool       // blocks `limit` that were written
 	programs  map[string]*program   // backends of `fastcgi_pass`, by all that it says
+	zones     map[string]bool       // It is true for a zone that counts for each server apart.
+	statuses  map[string]string     // These are the answers of limits, by their names.
 
 	services map[string]string // blocks `forward_auth`, by all that they say
 	copying  map[string]bool   // those with `copy_headers`, by name
@@ -44,7 +46,7 @@ type reader struct {
 }
 
 func newReader(d *draft.Draft, opts draft.Options) *reader {
-	return &reader{opts: opts, draft: d, backends: map[string]*draft.Backend{}, taken: map[string]bool{}, frontends: map[string]bool{}, maps: map[string]directive{}, tables: map[string]*draft.Map{}, textMaps: map[string]string{}, tabled: map[string]bool{}, listed: map[string]string{}, lists: map[string]bool{}, read: map[string]bool{}, spoken: map[*draft.Backend][2]bool{}, limited: map[string]bool{}, programs: map[string]*program{}, done: map[draft.Place]bool{}, copying: map[string]bool{}, services: map[string]string{}, upstreamsOf: map[string]directive{}}
+	return &reader{opts: opts, draft: d, backends: map[string]*draft.Backend{}, taken: map[string]bool{}, frontends: map[string]bool{}, maps: map[string]directive{}, tables: map[string]*draft.Map{}, textMaps: map[string]string{}, tabled: map[string]bool{}, listed: map[string]string{}, lists: map[string]bool{}, read: map[string]bool{}, spoken: map[*draft.Backend][2]bool{}, limited: map[string]bool{}, zones: map[string]bool{}, statuses: map[string]string{}, programs: map[string]*program{}, done: map[draft.Place]bool{}, copying: map[string]bool{}, services: map[string]string{}, upstreamsOf: map[string]directive{}}
 }
 
 // Import adds what the files say to d.
@@ -66,7 +68,7 @@ func Import(d *draft.Draft, files []draft.File, opts draft.Options) {
 }
 
 func (r *reader) note(d directive, kind draft.Kind, why, way string) {
-	r.draft.Notes.Add(draft.Note{Place: place(d), Kind: kind, What: strings.Join(d.words, " "), Why: why, Way: way})
+	r.draft.Notes.Add(draft.Note{Place: place(d), Kind: kind, What: orElse(d.written, strings.Join(d.words, " ")), Why: why, Way: way})
 }
 
 func place(d directive) draft.Place { return draft.Place{File: d.file, Line: d.no} }

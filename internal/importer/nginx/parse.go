@@ -10,6 +10,8 @@ type directive struct {
 	above []string // comments before it and behind it
 	inner []directive
 	index *index // nil: it has none
+
+	written string // The report shows it if words have values in the place of their variables.
 }
 
 func (d directive) name() string { return d.words[0] }

@@ -2,6 +2,7 @@ package nginx
 
 import (
 	"path"
+	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -46,13 +47,14 @@ func (s *site) toPrograms(l location, when draft.Cond) (draft.Rule, bool) {
 		return rule, true
 	}
 	_, always := s.programsIn(l)
-	if always != "" {
-		s.r.note(l.directive, draft.Changed, "other programs in the directory are also run for their own paths, and "+always+" for all others", "if clients must not run some of them, write a route before it that answers 404 for these")
-	}
 	if always != "" && !p.answersFor(always) || always == "" && l.how == "=" && !strings.Contains(l.path, programEnding) {
 		s.r.note(l.directive, draft.Decide, "skein finds the program by the path, and "+l.path+" is not the path of a program", "write `rewrite { path = \"/NAME.php\" }` in the route; the status pages of php-fpm cannot be reached")
 	}
 	do := draft.Change{Response: s.responseHeaders(l), Compression: s.compression(l), Limits: s.limits(l), Bandwidth: s.bandwidth(l)}
+	if do.Rewrite = s.rewritten(l, "", ""); always != "" { // The path must not choose another program.
+		do.Rewrite = []draft.Item{{Word: "replace",
+			Value: draft.List([]string{"^(?:" + regexp.QuoteMeta(always) + "(/.*)|.*)$", always + "$1"})}}
+	}
 	do.Request.Remove = slices.DeleteFunc(s.cleared(l, "more_clear_input_headers"), draft.Controlled)
 	var refusal int
 	if do.Auth, refusal = s.auth(l); refusal != 0 {
@@ -236,28 +238,4 @@ func nameOf(p *program) string {
 		return ""
 	}
 	return p.Name
-}
-
-// indexPrograms finds who runs the programs that `index` names; nil: no path of the location is a directory's. Where others have a program for all that is
-// no file, this location would have it too.
-func (s *site) indexPrograms(l location) *program {
-	_, fronts := remembered(s, "fronts", func() (int, bool) {
-		i := slices.IndexFunc(every(s.directive, "try_files"), func(d directive) bool {
-			last := d.arg(len(d.words) - 1)
-			return strings.Contains(last, programEnding) || strings.HasPrefix(last, "@")
-		})
-		return i, i >= 0
-	})
-	if !strings.HasSuffix(l.path, "/") || l.how == "~" || l.how == "~*" || fronts && l.how != "=" {
-		return nil
-	}
-	index := s.indexOf(location{directive: directive{words: l.words, inner: slices.DeleteFunc(slices.Clone(l.inner), func(d directive) bool { return d.name() == "fastcgi_index" })}})
-	if index == "" {
-		return nil
-	}
-	found, _ := s.landings("", "/"+index)
-	if len(found) == 0 || found[0].last("fastcgi_pass").name() == "" || s.refusesMore(found[0].location, l) {
-		return nil
-	}
-	return s.program(found[0].location)
 }

@@ -247,8 +247,11 @@ func (s *site) again(w directive, when draft.Cond, l location) (rules []draft.Ru
 		when = draft.And(when, draft.Matches("path", to.expr))
 	}
 	goals, sure := []landing{{l, draft.Always}}, true
+	swap, swaps := swapOf(w)
 	if l.path == "" || w.arg(3) != "break" {
-		goals, sure = s.landings(w.arg(1), w.arg(2))
+		if goals, sure = s.landings(w.arg(1), w.arg(2)); swaps {
+			goals, sure = s.swapped(swap)
+		}
 	}
 	if l.path == "" && !s.apart {
 		rules = s.access(location{}, when)
@@ -256,22 +259,55 @@ func (s *site) again(w directive, when draft.Cond, l location) (rules []draft.Ru
 			return rules
 		}
 	}
+	if !sure {
+		s.r.note(w, draft.Decide, "skein cannot tell which location has the new path"+untilDecided, "write a route with a `rewrite` for each location")
+		return append(rules, draft.Closed(place(w), when))
+	}
 	for _, g := range goals {
-		g.onward = to
-		if g.path != l.path && slices.ContainsFunc(g.inner, rewrites) {
-			sure = false
+		there := draft.And(when, g.when)
+		twice := g.path != l.path && slices.ContainsFunc(g.inner, rewrites)
+		if swaps && w.arg(3) != "break" || twice {
+			// Only the paths that a rewrite of that location matches would change again.
+			again := draft.Never
+			for _, next := range g.rewritesWithin() {
+				c, exact := swap.before(matchingAtMost(next.arg(1)))
+				if !swaps || !exact {
+					c = draft.Always
+				}
+				again = draft.Or(again, c)
+			}
+			if !again.IsNever() {
+				kind, why := draft.Decide, "skein changes a path only once, and the location of the new path has a `rewrite`"+untilDecided
+				if !twice && !again.IsAlways() {
+					kind, why = draft.Changed, "skein changes a path only once: a request whose new path would change again gets 503"
+				}
+				s.r.note(w, kind, why, "write a route with one `rewrite` that does both")
+				if rules = append(rules, draft.Closed(place(w), draft.And(there, again))); again.IsAlways() {
+					continue
+				}
+			}
 		}
-		g.inner = slices.DeleteFunc(slices.Clone(g.inner), rewrites)
-		made := s.serve(g.location, draft.And(when, g.when))
+		g.onward = to
+		g.inner = slices.DeleteFunc(slices.Clone(g.inner), func(d directive) bool { return rewrites(d) || d.name() == "internal" })
+		made := s.serve(g.location, there)
 		if len(made) > 0 {
 			made[0].Above = append(slices.Clone(w.above), made[0].Above...)
 		}
 		rules = append(rules, made...)
 	}
-	if !sure {
-		s.r.note(w, draft.Decide, "the location of the new path depends on the end of the path; it goes to the most frequent one", "check the route, and write one for each location")
-	}
 	return rules
+}
+
+// rewritesWithin returns each `rewrite` of a location and of its `if` blocks.
+func (l location) rewritesWithin() (all []directive) {
+	for _, d := range l.inner {
+		if d.name() == "rewrite" {
+			all = append(all, d)
+		} else if rewrites(d) {
+			all = append(all, every(d, "rewrite")...)
+		}
+	}
+	return all
 }
 
 // rewrites reports whether d is a `rewrite`, or an `if` with one that looks for a location again.

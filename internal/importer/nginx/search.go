@@ -351,6 +351,8 @@ func (s *site) findLandings(expr, to string) (all []landing, sure bool) {
 				return append(all, landing{l, draft.Always}), sure
 			case !varies:
 			case anchored && !alike(source[1:], begin):
+			case !anchored && l.guarded() && mayBecome(expr, to, re):
+				sure = false
 			case !anchored && same:
 				all = append(all, landing{l, when})
 			case !anchored && !re.MatchString(regexp.MustCompile(`\$[0-9]`).ReplaceAllString(to, "x")):

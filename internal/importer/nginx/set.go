@@ -78,6 +78,7 @@ func (x *setResolver) run(all []directive, values assignments) (out []directive)
 			d = values.in(d)
 		case "if":
 			if source, _, _, ok := comparison(d.words[1:]); ok && values.expand(source) != source {
+				d.written = strings.Join(d.words, " ")
 				// A value may be empty, so the brackets become words of their own.
 				d.words = slices.Concat([]string{"if", "("}, bare(d.words[1:]), []string{")"})
 			}
@@ -101,10 +102,13 @@ func (x *setResolver) run(all []directive, values assignments) (out []directive)
 // conditional makes a map that has one value if the condition of d holds, and returns its variable.
 func (x *setResolver) conditional(d directive, name, then, otherwise string) string {
 	source, test, negated, _ := comparison(d.words[1:])
-	switch test.how {
-	case isSet:
+	sign := "~"
+	switch _, err := network(test.value); {
+	case test.how == equals && source == "$remote_addr" && err == nil:
+		sign = "" // An address is not compared as a text.
+	case test.how == isSet:
 		test.value, negated = "^0?$", !negated
-	case equals:
+	case test.how == equals:
 		test.value = "^" + regexp.QuoteMeta(test.value) + "$"
 	}
 	if negated {
@@ -112,7 +116,7 @@ func (x *setResolver) conditional(d directive, name, then, otherwise string) str
 	}
 	variable := fmt.Sprintf("%s_%d", name, len(x.r.maps)+1)
 	d.words, d.inner = []string{"map", source, variable}, []directive{
-		{words: []string{"~" + test.value, then}}, {words: []string{"default", otherwise}},
+		{words: []string{sign + test.value, then}}, {words: []string{"default", otherwise}},
 	}
 	x.r.maps[variable] = d
 	return "${" + variable[1:] + "}"

@@ -74,12 +74,31 @@ func (w *copier) block(parent directive) {
 			if !irrelevant.MatchString(d.name()) {
 				w.Omit(place(d), strings.Join(d.words, " "))
 			}
+			w.declare(parent, d)
 			continue
 		case !w.replace(parent, &d):
 			continue
 		}
 		w.mention(d)
 		w.write(d)
+	}
+}
+
+// setters matches the directives of scripts and modules that define a variable.
+var setters = regexp.MustCompile(`^(perl_set|js_set|js_var|set_by_lua\w*|split_clients)$`)
+
+// declare makes the variable of an omitted directive empty. nginx does not start without it.
+func (w *copier) declare(parent, d directive) {
+	name := d.arg(1)
+	if d.name() == "split_clients" {
+		name = d.arg(2)
+	}
+	switch {
+	case !setters.MatchString(d.name()) || variableUse.FindString(name) != name || name == "":
+	case parent.name() == "http":
+		fmt.Fprintf(&w.out, "map $host %s { default \"\"; }\n", name)
+	default:
+		fmt.Fprintf(&w.out, "set %s \"\";\n", name)
 	}
 }
 

@@ -163,13 +163,16 @@ func (r *reader) textMapBlock(m *valueMap) (*draft.Block, error) {
 	if folds {
 		b.Set("ignore_case", "true")
 	}
-	if values != "" || patterns == "" {
+	t, err := textWith(r.inTexts, m.otherwise)
+	if values == "" && patterns == "" { // A map needs an entry.
+		patterns = `"^" = ` + t.String() + "\n"
+	}
+	if values != "" {
 		b.Set("values", "{\n"+values+"}")
 	}
 	if patterns != "" {
 		b.Set("patterns", "{\n"+patterns+"}")
 	}
-	t, err := textWith(r.inTexts, m.otherwise)
 	if len(t) > 0 {
 		b.Set("default", t.String())
 	}

@@ -152,6 +152,9 @@ func (c *client) exchange(conn *peekedConn, q request) (*http.Response, []byte, 
 	for _, f := range q.fields {
 		head += f + "\r\n"
 	}
+	if !strings.Contains(strings.ToLower(head), "\nuser-agent:") { // Many sites refuse clients without one.
+		head += "User-Agent: skein-verify\r\n"
+	}
 	for _, cookie := range c.jar.Cookies(q.url) {
 		head += "Cookie: " + cookie.String() + "\r\n"
 	}

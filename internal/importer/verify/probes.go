@@ -6,6 +6,7 @@ import (
 	"math/rand/v2"
 	"net/netip"
 	"path"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -47,12 +48,22 @@ func (v Values) Probes(r *rand.Rand, n int) (all []Probe) {
 		} else {
 			name, value, _ := strings.Cut(pick(r, v.Headers), ": ")
 			odd += strings.NewReplacer("N", name, "V", value, "U", strings.ReplaceAll(name, "-", "_")).Replace(
-				pick(r, []string{" | N: red | N: V", " | N: V | N: red", " | N: V, red", " | N: ", " | U: V"}))
+				pick(r, []string{" | N: red | N: V", " | N: V | N: red", " | N: V, red", " | N: ", " | U: V",
+					" | N: V,", " | N: red V"}))
+		}
+		if r.IntN(3) == 0 {
+			odd = parameter.ReplaceAllStringFunc(odd, func(p string) string {
+				last := len(p) - 1
+				return pick(r, []string{strings.ToUpper(p), fmt.Sprintf("%s%%%02x", p[:last], p[last])})
+			})
 		}
 		all = append(all, withPath(odd, p, true))
 	}
 	return all
 }
+
+// parameter matches the name of the first parameter of a request, and one letter of its value.
+var parameter = regexp.MustCompile(`PATH\?\w+=\w`)
 
 // withPath returns the probe of a line with a path. A path with several readings makes it odd.
 func withPath(line, p string, odd bool) Probe {

@@ -24,6 +24,9 @@ type Report struct {
 	Probes      int
 	Differences []Difference // Those that are opened come first.
 	Omitted     []draft.Note // These lines were left out of the comparison.
+
+	// Inconclusive says that the original has refused every probe, so that agreement proves nothing.
+	Inconclusive bool
 }
 
 // The number of pairs of probes follows the size of the configuration, within these bounds.
@@ -80,7 +83,8 @@ func Files(ctx context.Context, p importer.Program, files []importer.File, opts 
 	if err != nil {
 		return nil, err
 	}
-	return &Report{p, len(probes), b.readable(c, Compare(probes, theirs, ours)), c.Omitted}, nil
+	passed := slices.ContainsFunc(theirs, func(answer string) bool { return !refuses(answer) })
+	return &Report{p, len(probes), b.readable(c, Compare(probes, theirs, ours)), c.Omitted, !passed}, nil
 }
 
 // Fill makes a file for each path in each directory. A path that others lie below is a directory.
