@@ -19,7 +19,8 @@ func TestAnEmptyForwardedForIsAHop(t *testing.T) {
 
 func TestCommasAndBlanksSeparateHops(t *testing.T) {
 	for _, list := range []string{"a, b,", "a b", "a,,b , ", "a ,b"} {
-		r := Request{Fields: []Field{{Name: []byte("X-Forwarded-For"), Value: []byte(list)}}}
+		var r Request
+		r.Fields = []Field{{Name: []byte("X-Forwarded-For"), Value: []byte(list)}}
 		var got []string
 		r.ForwardedFor(func(text []byte) bool { got = append(got, string(text)); return true })
 		if want := []string{"b", "a"}; !slices.Equal(got, want) {

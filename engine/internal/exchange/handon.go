@@ -27,7 +27,7 @@ func (x *Exchange) handOn(b *plan.Backend, why plan.Failure) {
 
 	r.backend.Active.Add(-1)
 	r.backend.Failures[why].Inc()
-	if x.programs = nil; x.backend.Otherwise == b {
+	if x.programs = nil; x.backend.Files != nil && x.backend.Files.Otherwise == b.Name {
 		x.programs = x.backend.Files.Programs
 	}
 	x.backend = b

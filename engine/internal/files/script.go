@@ -158,7 +158,8 @@ func (s *Script) read(f *config.FastCGI) {
 		}
 		break
 	}
-	if len(path) == 1 && !s.hasFront(f) && s.permitsIndex(s.join(path, []byte(f.Index))) {
+	directory := len(path) == 1 || s.Only != nil && path[len(path)-1] == '/' && bytes.IndexByte(path, '.') < 0
+	if directory && !s.hasFront(f) && s.permitsIndex(s.join(path, []byte(f.Index))) {
 		s.Name = s.name
 		return
 	}

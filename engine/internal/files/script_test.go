@@ -3,6 +3,7 @@ package files
 import (
 	"os"
 	"path/filepath"
+	"regexp"
 	"testing"
 
 	"github.com/skeinlb/skein/config"
@@ -65,6 +66,37 @@ func TestWhichProgramAnswersAPath(t *testing.T) {
 		}
 		if got != c.want {
 			t.Errorf("%s: %s, want %s", c.path, got, c.want)
+		}
+	}
+}
+
+// The limit on programs holds on the disk, and where the path alone decides.
+func TestOnlyPermittedProgramsRun(t *testing.T) {
+	root := t.TempDir()
+	for _, name := range []string{"index.php", "admin/index.php", "up/index.php", "up/x.php"} {
+		name = filepath.Join(root, name)
+		if os.MkdirAll(filepath.Dir(name), 0o700) != nil || os.WriteFile(name, nil, 0o600) != nil {
+			t.Fatal("cannot write", name)
+		}
+	}
+	f := &config.FastCGI{Root: root, Index: "index.php", Front: "/index.php"}
+	admin := &config.Programs{Indexes: regexp.MustCompile("^/admin/")}
+	for _, c := range []struct {
+		only       *config.Programs
+		path, want string
+	}{
+		{&config.Programs{Front: true}, "/up/x.php", "/index.php"},
+		{&config.Programs{Front: true}, "/up/", "/index.php"},
+		{admin, "/admin/", "/admin/index.php"},
+		{admin, "/admin/a.jpg/", ""},
+		{admin, "/up/x.php/a", ""},
+		{admin, "/", ""},
+	} {
+		for _, roots := range [][]string{{root}, nil} {
+			s := Script{Only: c.only}
+			if err := s.Find(f, roots, []byte(c.path), true, nil); err != nil || string(s.Name) != c.want {
+				t.Errorf("%s in %q: got %q, %v; want %q", c.path, roots, s.Name, err, c.want)
+			}
 		}
 	}
 }

@@ -13,7 +13,7 @@ import (
 
 // direct reads what is done before anybody asks who may come: `return`, `rewrite`, and `if` with one of them.
 func (s *site) direct(d directive, when draft.Cond, l location) (rules []draft.Rule) {
-	for _, i := range d.inner {
+	for n, i := range d.inner {
 		switch i.name() {
 		case "if":
 			if d.last("fastcgi_pass").name() != "" && missingProgram(i) {
@@ -47,6 +47,11 @@ func (s *site) direct(d directive, when draft.Cond, l location) (rules []draft.R
 			}
 			return append(rules, draft.Closed(place(i), when))
 		case "rewrite":
+			if !outside(i) && i.arg(3) == "" && slices.ContainsFunc(d.inner[n+1:], endsRequests) {
+				s.r.note(i, draft.Decide, "a later `return` or `if` also applies to the new path"+untilDecided, "write the `rewrite` behind it, and import again")
+				rules = append(rules, draft.Closed(place(i), draft.And(when, matchingAtMost(i.arg(1)))))
+				continue
+			}
 			if !outside(i) {
 				if _, err := s.made(i); err != nil || !l.alone(i) {
 					rules = append(rules, s.again(i, when, l)...)
@@ -69,6 +74,11 @@ func (s *site) direct(d directive, when draft.Cond, l location) (rules []draft.R
 		}
 	}
 	return rules
+}
+
+// endsRequests reports whether d is a `return`, or an `if` that keeps requests from their servers.
+func endsRequests(d directive) bool {
+	return d.name() == "return" || d.name() == "if" && refusing(d) && !missingProgram(d)
 }
 
 // matchingAtMost is true for every path that an expression may match.
