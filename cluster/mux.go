@@ -23,7 +23,8 @@ const (
 	ALPNJoin    = "skein-join" // the only one without a client certificate
 )
 
-// feeds are the protocols by which a node subscribes to observed state of another. See Cluster.Feed.
+// feeds are the protocols by which a node subscribes to observed state of another. See
+// Cluster.Feed.
 var feeds = []string{"skein-connections", "skein-limits", "skein-spread"}
 
 const (

@@ -28,7 +28,8 @@ func (f Forwarding) String() string {
 }
 
 // forwardedIdle is the default idle time of a TCP connection that the kernel forwards. Neither end
-// learns that it was forgotten, so it is longer than the two hours after which TCP sends keep-alives.
+// learns that it was forgotten, so it is longer than the two hours after which TCP sends
+// keep-alives.
 const forwardedIdle = 3 * time.Hour
 
 // forwardingRules reads the word "forwarding", and refuses what the kernel cannot do.

@@ -23,11 +23,11 @@ func speakerCommand() *cobra.Command {
 		Hidden: true,
 		Args:   args("SOCKET"),
 		RunE: func(cmd *cobra.Command, a []string) error {
-			// A service manager may signal all processes of the agent's unit at once. The routes have to
-			// stay until the agent has moved the addresses away.
+			// A service manager may signal all processes of the agent's unit at once. The routes
+			// have to stay until the agent has moved the addresses away.
 			signal.Ignore(syscall.SIGTERM, syscall.SIGINT, syscall.SIGHUP, syscall.SIGUSR1)
-			// Keepalives and BFD have to be punctual on a busy host. The process group has only this
-			// process, and stands for all its threads.
+			// Keepalives and BFD have to be punctual on a busy host. The process group has only
+			// this process, and stands for all its threads.
 			_ = syscall.Setpriority(syscall.PRIO_PGRP, os.Getpid(), -10)
 			_ = os.WriteFile("/proc/self/comm", []byte("skein-bgp"), 0) // It would be "exe".
 			_ = rights.Keep(rights.Speaker())                           // The agent has logged why this fails.

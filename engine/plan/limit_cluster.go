@@ -7,8 +7,9 @@ import (
 	"time"
 )
 
-// maxSlack is the unused rate that an account keeps for requests which other nodes report late. Without
-// it, a client within its rate would be refused whenever a report arrives with several at once.
+// maxSlack is the unused rate that an account keeps for requests which other nodes report late.
+// Without it, a client within its rate would be refused whenever a report arrives with several at
+// once.
 const maxSlack = int64(200 * time.Millisecond)
 
 // Usage is what one client has used of a limit on one node.
@@ -29,8 +30,8 @@ type changes struct {
 }
 
 // Share prepares a limit for counting with other nodes, before its plan is used. All nodes need the
-// same secret. After a change notify gets a value, if it has room. Share reports whether the accounts
-// are new, and does nothing if they are those of an earlier plan.
+// same secret. After a change notify gets a value, if it has room. Share reports whether the
+// accounts are new, and does nothing if they are those of an earlier plan.
 func (l *Limit) Share(secret [16]byte, notify chan<- struct{}) (isNew bool) {
 	t := l.table
 	if t.changes != nil {

@@ -9,8 +9,8 @@ type serverShare struct {
 	notify  atomic.Pointer[chan<- struct{}]
 }
 
-// SetShare bounds the connections from this node below ConnectionLimit. notify gets a value, if it has
-// room, when a connection is not opened because of that.
+// SetShare bounds the connections from this node below ConnectionLimit. notify gets a value, if it
+// has room, when a connection is not opened because of that.
 func (s *Server) SetShare(n int64, notify chan<- struct{}) {
 	if s.share.notify.Load() == nil {
 		s.share.notify.Store(&notify)

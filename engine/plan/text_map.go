@@ -17,7 +17,8 @@ type textChoice struct {
 	cases []*Text
 }
 
-// The key of a map has the resolved path, as conditions do. These are no words of the configuration.
+// The key of a map has the resolved path, as conditions do. These are no words of the
+// configuration.
 const (
 	fieldResolvedPath = config.Field(254)
 	fieldResolvedURI  = config.Field(253)

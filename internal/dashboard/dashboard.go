@@ -1,7 +1,8 @@
 // Package dashboard makes the data of the web page: one document for each view.
 //
-// It asks no node and changes nothing: it selects from the status that the API has observed. The one
-// rule: the size of a document does not grow with the configuration. Every list is cut into pages.
+// It asks no node and changes nothing: it selects from the status that the API has observed. The
+// one rule: the size of a document does not grow with the configuration. Every list is cut into
+// pages.
 package dashboard
 
 import (

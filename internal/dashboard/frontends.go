@@ -74,7 +74,8 @@ type address struct {
 	Listeners []string `json:"listeners"`
 }
 
-// routeRow is a route in the picture of a frontend. The one without a name takes all other requests.
+// routeRow is a route in the picture of a frontend. The one without a name takes all other
+// requests.
 type routeRow struct {
 	Name        string        `json:"name"`
 	Passthrough bool          `json:"passthrough,omitempty"`

@@ -21,8 +21,8 @@ import (
 const (
 	connectMax = 3 * time.Second
 	answerMax  = 30 * time.Second // for a request that does not wait for a change
-	// maxAnswer bounds a list in bytes. Consul needs up to 2 kB for a server, and Kubernetes 10 kB for
-	// a node.
+	// maxAnswer bounds a list in bytes. Consul needs up to 2 kB for a server, and Kubernetes 10 kB
+	// for a node.
 	maxAnswer = 256 << 20
 )
 

@@ -29,7 +29,8 @@ type consul struct{ client }
 
 func (c consul) watch(ctx context.Context, update func(...[]member)) error {
 	defer c.transport.CloseIdleConnections()
-	// Without "consistent", a leader that has just started may answer before it has applied its log.
+	// Without "consistent", a leader that has just started may answer before it has applied its
+	// log.
 	query := url.Values{"wait": {consulWait.String()}, "consistent": {""}}
 	if c.Tag != "" {
 		query.Set("tag", c.Tag)

@@ -53,8 +53,8 @@ type member struct {
 	Host    string         `json:"host,omitempty"` // if the source gave a DNS name
 	Weight  int            `json:"weight"`
 
-	// Drain says why the member gets no new clients. With LastResort it gets them all the same while
-	// no member is ready.
+	// Drain says why the member gets no new clients. With LastResort it gets them all the same
+	// while no member is ready.
 	Drain      string `json:"drain,omitempty"`
 	LastResort bool   `json:"last_resort,omitempty"`
 }

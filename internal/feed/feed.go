@@ -1,7 +1,7 @@
 // Package feed streams observed state from a node to the other nodes that subscribe to it.
 //
-// A stream carries frames in one direction, in order, and begins anew after every break. The package
-// does not know what a frame means. The one rule: a stream that has gone silent ends within
+// A stream carries frames in one direction, in order, and begins anew after every break. The
+// package does not know what a frame means. The one rule: a stream that has gone silent ends within
 // Silence, so that neither end relies on a dead one.
 package feed
 

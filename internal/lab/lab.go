@@ -32,7 +32,8 @@ var (
 	firstSender6 = sixth(firstSender)
 )
 
-// sixth is the IPv6 address that ends as the IPv4 address a does: in Subnet6, or in a rack's subnet.
+// sixth is the IPv6 address that ends as the IPv4 address a does: in Subnet6, or in a rack's
+// subnet.
 func sixth(a netip.Addr) netip.Addr {
 	b, last := Subnet6.Addr().As16(), a.As4()
 	b[7], b[15] = last[2], last[3]

@@ -149,7 +149,8 @@ func onLink(a netip.Addr) bool {
 // send has no result: the router detects lost packets.
 func (s bfdSockets) send(packet []byte) { _, _ = s.out.WriteToUDPAddrPort(packet, s.to) }
 
-// receive returns the next packet. One from a neighbour must have the TTL 255 (RFC 5881, section 5).
+// receive returns the next packet. One from a neighbour must have the TTL 255 (RFC 5881, section
+// 5).
 func (s bfdSockets) receive() ([]byte, error) {
 	packet, control := make([]byte, 64), make([]byte, unix.CmsgSpace(4))
 	for {

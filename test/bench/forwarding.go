@@ -20,9 +20,9 @@ import (
 	"github.com/skeinlb/skein/test/bench/load"
 )
 
-// The kernel's forwarding runs in no process, so this benchmark measures the whole machine. A client,
-// a cluster of three nodes, HAProxy and a server are hosts of a lab. The cost of a way to the server
-// is what the machine uses for a request, above what it uses without a balancer.
+// The kernel's forwarding runs in no process, so this benchmark measures the whole machine. A
+// client, a cluster of three nodes, HAProxy and a server are hosts of a lab. The cost of a way to
+// the server is what the machine uses for a request, above what it uses without a balancer.
 
 // way is a way from the client to the server.
 type way struct {

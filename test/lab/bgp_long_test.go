@@ -57,7 +57,8 @@ func TestBGPSeriesOfPlannedChanges(t *testing.T) {
 	})
 }
 
-// The holder loses power -lab.runs times. With -lab.timed the log has how long clients were not served.
+// The holder loses power -lab.runs times. With -lab.timed the log has how long clients were not
+// served.
 func TestBGPSeriesOfPowerLosses(t *testing.T) {
 	behindEachRouter(t, func(r *racks) {
 		var outages []time.Duration
@@ -209,7 +210,8 @@ func TestBFDUnderLoadAndTheEndOfBGP(t *testing.T) {
 	r.wait("all to be well", func(s *api.Status) bool { return s.Verdict == api.OK && len(s.Alarms) == 0 })
 }
 
-// The kernel does not fragment in a tunnel between IPv6 nodes, so clients must send smaller segments.
+// The kernel does not fragment in a tunnel between IPv6 nodes, so clients must send smaller
+// segments.
 func TestBGPMoveBetweenIPv6Nodes(t *testing.T) {
 	r := bootRacks(t, "BIRD", true, []int{1, 2, 3}, nil)
 	r.serve(r.config("", ""))

@@ -154,8 +154,8 @@ func TestBGPKeepsConnectionsThroughUpgradesAndMoves(t *testing.T) {
 	upload()
 }
 
-// The holder freezes, and nothing tells the router: the successor's better MED moves the route. Then
-// a holder loses its speaker, its router, and its agent.
+// The holder freezes, and nothing tells the router: the successor's better MED moves the route.
+// Then a holder loses its speaker, its router, and its agent.
 func TestBGPRouteFollowsTheHolderThroughFailures(t *testing.T) {
 	r := newRacks(t, "BIRD", nil)
 	r.serve(r.config(`hold_time = "240s"`, ""))

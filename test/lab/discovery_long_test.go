@@ -146,7 +146,8 @@ func (g *registry) putSlice(name string, addrs []netip.Addr, terminating bool) {
 
 const slicesPath = "/apis/discovery.k8s.io/v1/namespaces/ingress/endpointslices/"
 
-// members waits until the last backend has so many servers that take new clients, and these drained ones.
+// members waits until the last backend has so many servers that take new clients, and these drained
+// ones.
 func (g *registry) members(ready int, drained ...netip.Addr) {
 	g.t.Helper()
 	g.wait(fmt.Sprintf("%d ready and %d drained servers", ready, len(drained)), func(s *api.Status) bool {

@@ -290,8 +290,8 @@ backend "local" {
 	}
 }
 
-// Without the rights for eBPF, a process serves as a proxy with the same lists. With them, it removes
-// the program that a killed process has left, which has the former lists.
+// Without the rights for eBPF, a process serves as a proxy with the same lists. With them, it
+// removes the program that a killed process has left, which has the former lists.
 func TestForwardingNeverBypassesAnAddressList(t *testing.T) {
 	needEBPF(t)
 	tools := find(t, "setpriv")

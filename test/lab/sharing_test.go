@@ -90,7 +90,8 @@ backend "small" {
 	for get(vip, "/bad") == http.StatusNotFound {
 	}
 
-	// One node alone gets all places. The others wait for them, although its connections are kept alive.
+	// One node alone gets all places. The others wait for them, although its connections are kept
+	// alive.
 	statuses := make(chan int, 30)
 	ask := func(n int, addr netip.Addr) {
 		for range n {

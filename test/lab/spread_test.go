@@ -118,7 +118,8 @@ func (s *spreadStage) allServe() {
 	s.whole()
 }
 
-// connect opens n connections, and returns their number by node. Every fifth one sends all the time.
+// connect opens n connections, and returns their number by node. Every fifth one sends all the
+// time.
 func (s *spreadStage) connect(n int) map[string]int {
 	s.t.Helper()
 	via := map[string]int{}

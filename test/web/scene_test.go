@@ -177,7 +177,8 @@ func (s *scene) serve() {
 	s.where = fmt.Sprintf("https://%s/", l.Addr())
 }
 
-// pastHour returns a dashboard that has seen an hour of traffic like that of r, with a burst of errors.
+// pastHour returns a dashboard that has seen an hour of traffic like that of r, with a burst of
+// errors.
 func pastHour(r api.NodeReport) *dashboard.Dashboard {
 	d := new(dashboard.Dashboard)
 	for back := time.Hour; back > 0; back -= 15 * time.Second {

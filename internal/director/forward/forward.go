@@ -1,8 +1,8 @@
 // Package forward is the kernel's side of forwarding = "nat" and "direct": an eBPF program and its
 // tables.
 //
-// It knows no configuration and no cluster. The one rule: a packet that the program does not forward
-// reaches the host unchanged, where the engine serves or refuses its client.
+// It knows no configuration and no cluster. The one rule: a packet that the program does not
+// forward reaches the host unchanged, where the engine serves or refuses its client.
 package forward
 
 import (

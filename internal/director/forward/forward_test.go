@@ -20,7 +20,8 @@ const (
 	frontend = 9
 )
 
-// bench is the program with one listener for each of TCP and UDP, and three servers with IDs 1 to 3.
+// bench is the program with one listener for each of TCP and UDP, and three servers with IDs 1 to
+// 3.
 type bench struct {
 	*Tables
 	t           *testing.T
@@ -105,7 +106,8 @@ func (b *bench) flow(protocol uint8) Flow {
 	return FlowOf(EndpointOf(b.client, protocol), EndpointOf(b.vip, protocol))
 }
 
-// connect opens a connection from a new port, and returns it with the two ends on the server's side.
+// connect opens a connection from a new port, and returns it with the two ends on the server's
+// side.
 func (b *bench) connect(protocol uint8) (c Connection, source, server netip.AddrPort) {
 	b.t.Helper()
 	b.client = netip.AddrPortFrom(b.client.Addr(), b.client.Port()+1)

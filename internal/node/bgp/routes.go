@@ -16,8 +16,8 @@ const (
 	// to spread, and is withdrawn markedFor later. Its address stays for 3 s at least.
 	markAfter, markedFor = 250 * time.Millisecond, 1500 * time.Millisecond
 
-	// The routes of a spread VIP have spreadMED or a little less, and leftMED while they leave. Those
-	// of holders have the MEDs above, up to 2³² - 2: some routers read 2³² - 1 as infinity.
+	// The routes of a spread VIP have spreadMED or a little less, and leftMED while they leave.
+	// Those of holders have the MEDs above, up to 2³² - 2: some routers read 2³² - 1 as infinity.
 	spreadMED, leftMED = 100, 200
 	worstMED           = math.MaxUint32 - 1
 )

@@ -131,8 +131,8 @@ type idleEngine struct{ Engine }
 func (idleEngine) Check(*config.Config) error  { return nil }
 func (idleEngine) Drain(context.Context) error { return nil }
 
-// Run checks the servers and follows their DNS names and sources until ctx ends. The caller runs the engine
-// itself, because that outlives the checks when a node drains or is upgraded.
+// Run checks the servers and follows their DNS names and sources until ctx ends. The caller runs
+// the engine itself, because that outlives the checks when a node drains or is upgraded.
 func (p *Plane) Run(ctx context.Context) error {
 	ctx, cancel := context.WithCancel(ctx)
 	var wg sync.WaitGroup

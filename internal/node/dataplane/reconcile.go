@@ -50,7 +50,8 @@ func (p *Plane) Apply(d Desired) error {
 	return p.lockAndReconcile(d)
 }
 
-// findServers begins to follow the DNS names and sources of c, and waits a bounded time for new ones.
+// findServers begins to follow the DNS names and sources of c, and waits a bounded time for new
+// ones.
 func (p *Plane) findServers(c *config.Config, certs []*engine.Certificate) {
 	p.sources.SetCertificates(chainsOf(certs))
 	var wg sync.WaitGroup

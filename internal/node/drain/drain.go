@@ -157,7 +157,8 @@ func (d *Drainer) Busy() bool {
 	return len(guard.Parked) > 0 || d.rules != nil && len(forwardings(d.Node, d.Views.Get(), guard)) > 0
 }
 
-// Shares is an input: the VIPs whose packets the director steers. Nil means that it is not known yet.
+// Shares is an input: the VIPs whose packets the director steers. Nil means that it is not known
+// yet.
 func (d *Drainer) Shares() *watch.Value[map[string]vipstate.Share] { return &d.shares }
 
 // Connections has the number of connections to each VIP that is served here; -1 means unknown.

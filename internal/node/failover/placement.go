@@ -147,9 +147,9 @@ type newRevision struct {
 	since    time.Time
 }
 
-// expect marks the live nodes that may still become fit, or reach a router, with a new revision; a guard reports that
-// shortly after its node runs the revision. It returns when the wait ends, or zero if there is
-// none.
+// expect marks the live nodes that may still become fit, or reach a router, with a new revision; a
+// guard reports that shortly after its node runs the revision. It returns when the wait ends, or
+// zero if there is none.
 func (f *newRevision) expect(now time.Time, v *state.View, health map[string]state.NodeHealth) (again time.Time) {
 	newest := v.Revision.Number
 	if newest != f.revision {

@@ -98,8 +98,8 @@ func (f *Forwarder) apply() {
 	f.current.Set(now)
 }
 
-// leaveSpreadFlows has the engine serve the new flows that the holder of a VIP with spread passes to
-// this node. The holder passes on only what it has decided not to forward.
+// leaveSpreadFlows has the engine serve the new flows that the holder of a VIP with spread passes
+// to this node. The holder passes on only what it has decided not to forward.
 func (a *applied) leaveSpreadFlows(c *config.Config) {
 	elsewhere := map[forward.Address]bool{}
 	for _, v := range c.VIPs {
@@ -142,7 +142,8 @@ func (f *Forwarder) detach() {
 	}
 }
 
-// heldAddresses returns the addresses of the held VIPs, and those of the host that a frontend binds.
+// heldAddresses returns the addresses of the held VIPs, and those of the host that a frontend
+// binds.
 func heldAddresses(p *plan.Plan, at places, host *kernelHost, before map[forward.Address]time.Time) map[forward.Address]time.Time {
 	held, virtual := map[forward.Address]time.Time{}, map[forward.Address]bool{}
 	hold := func(a forward.Address) { held[a] = cmp.Or(before[a], time.Now()) }

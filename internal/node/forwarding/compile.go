@@ -17,7 +17,8 @@ import (
 // host is the network as this host sees it.
 type host interface {
 	// entrances returns the interfaces at which packets for an address arrive, each with the one by
-	// which they are answered, and the usual one of the latter. v is nil for an address of the host.
+	// which they are answered, and the usual one of the latter. v is nil for an address of the
+	// host.
 	entrances(addr netip.Addr, v *config.VIP) (all map[int]int, usual int)
 	routeTo(netip.Addr) route
 }
@@ -90,7 +91,8 @@ func compile(p *plan.Plan, h host, dead map[natPath]bool, before *compiled) *com
 		c.guards[idOf(conf.Name)] = p.Frontends[i]
 		for _, l := range p.Frontends[i].Listeners {
 			at := forward.EndpointOf(l.Addr, protocolOf(l.Mode))
-			// A connection that the kernel has begun outlives a change to a proxy, and keeps its time.
+			// A connection that the kernel has begun outlives a change to a proxy, and keeps its
+			// time.
 			known := listener{p.Frontends[i], cmp.Or(conf.ForwardedIdle, before.listeners[at].idle), before.listeners[at].link}
 			if inKernel(conf) {
 				one := compiler{c, p, h, dead, before, front, p.Frontends[i].Backend, at, l.Addr.Addr().Is4()}

@@ -18,12 +18,12 @@ const (
 	gatherEvents = 10 * time.Millisecond
 	eventBatch   = 4096
 
-	// listEvery is how often a holder sends all its connections. That repairs lost events, and tells
-	// the other nodes which connections are in use.
+	// listEvery is how often a holder sends all its connections. That repairs lost events, and
+	// tells the other nodes which connections are in use.
 	listEvery = 30 * time.Second
 
-	// After an address has moved away, the handshakes under way here are sent several times: clients
-	// that have not learned of the move still begin some.
+	// After an address has moved away, the handshakes under way here are sent several times:
+	// clients that have not learned of the move still begin some.
 	handshakeRounds, handshakePause = 12, 250 * time.Millisecond
 	handshakeAge                    = 5 * time.Second
 

@@ -47,7 +47,8 @@ func (a *applied) fateOf(e forward.Entry, now forward.Time, confirmed map[forwar
 		limit = min(limit, halfClosedIdle)
 	}
 	since, held := a.held[e.Flow.Destination]
-	// Until this host sees a packet, it knows the time of the last one only from the holder's lists.
+	// Until this host sees a packet, it knows the time of the last one only from the holder's
+	// lists.
 	if !held || e.Confirmed != 0 && time.Since(since) < listEvery {
 		limit += 2 * listEvery
 	}

@@ -10,10 +10,10 @@ type party struct {
 
 // divide returns the share that each party should have. The shares never add up to more than limit.
 //
-// Demands are met first, the smallest first and the larger ones equally. The rest is spread over the
-// parties that serve. A party with more connections than its share keeps them until they end, and the
-// others divide what is left meanwhile. first gets the first odd place of the rest, and turn that of
-// the demands; the caller changes turn with time, so that no party starves.
+// Demands are met first, the smallest first and the larger ones equally. The rest is spread over
+// the parties that serve. A party with more connections than its share keeps them until they end,
+// and the others divide what is left meanwhile. first gets the first odd place of the rest, and
+// turn that of the demands; the caller changes turn with time, so that no party starves.
 func divide(limit int64, parties []party, first, turn uint64) []int64 {
 	shares, over := make([]int64, len(parties)), make([]bool, len(parties))
 	for again := true; again; {

@@ -13,12 +13,13 @@ import (
 const (
 	// stepEvery is how often demands are measured while several nodes use a server.
 	stepEvery = 100 * time.Millisecond
-	// trimEvery is how soon connections beyond a share are counted again: another node waits for them.
+	// trimEvery is how soon connections beyond a share are counted again: another node waits for
+	// them.
 	trimEvery = 20 * time.Millisecond
 	// demandLasts is how long the highest demand counts.
 	demandLasts = 500 * time.Millisecond
-	// A node that does not confirm claims within these times counts as cut off. The second one is for
-	// a node that its guard reports as not fit.
+	// A node that does not confirm claims within these times counts as cut off. The second one is
+	// for a node that its guard reports as not fit.
 	confirmWithin, confirmUnfitWithin = time.Second, 200 * time.Millisecond
 )
 
@@ -31,9 +32,9 @@ type claim struct {
 // shares divides each server's max_connections among the nodes.
 //
 // A node lowers its share before it publishes a lower claim. It raises its share only after all
-// others have confirmed the higher claim, and only as far as their claims leave room. A confirmation
-// travels behind its sender's own claims. So of two nodes that raise at once, at least one sees the
-// other's claim, and the shares never add up to more than the limit.
+// others have confirmed the higher claim, and only as far as their claims leave room. A
+// confirmation travels behind its sender's own claims. So of two nodes that raise at once, at least
+// one sees the other's claim, and the shares never add up to more than the limit.
 type shares struct {
 	// Immutable.
 	self   string

@@ -75,8 +75,8 @@ type Hand struct {
 	To      net.HardwareAddr // the node's MAC there
 	Hops    int              // how many nodes beside this one may have what is looked for; 1 to MaxHops
 
-	// Node is the address of a node in any subnet. If it is valid, packets go there through the tunnel,
-	// from whichever link they arrive on; Link and To are not needed.
+	// Node is the address of a node in any subnet. If it is valid, packets go there through the
+	// tunnel, from whichever link they arrive on; Link and To are not needed.
 	Node netip.Addr
 }
 

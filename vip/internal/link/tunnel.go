@@ -63,8 +63,8 @@ func MakeTunnel(own netip.Addr, others []netip.Addr) (index int, err error) {
 	return l.Attrs().Index, err
 }
 
-// loosenPathFilter sets rp_filter to 2, because replies leave by another interface. It uses netlink,
-// because the agent's systemd unit makes /proc/sys read-only.
+// loosenPathFilter sets rp_filter to 2, because replies leave by another interface. It uses
+// netlink, because the agent's systemd unit makes /proc/sys read-only.
 func loosenPathFilter(index int) error {
 	const rpFilter, loose = 8, 2 // IPV4_DEVCONF_RP_FILTER of linux/ip.h
 	req, msg := nl.NewNetlinkRequest(unix.RTM_SETLINK, unix.NLM_F_ACK), nl.NewIfInfomsg(unix.AF_UNSPEC)

@@ -57,8 +57,8 @@ type VIP struct {
 	VRRP      *VRRP  `json:",omitempty"` // nil: in no group
 	RouterID  uint8  // not 0: the addresses have VRRP's MAC of this virtual router, wherever they are held
 
-	// Routed addresses are on no segment: routers send their packets to the holder, which has them on
-	// its loopback interface. Interface is "lo", which a guard without this field cannot use.
+	// Routed addresses are on no segment: routers send their packets to the holder, which has them
+	// on its loopback interface. Interface is "lo", which a guard without this field cannot use.
 	Routed   bool   `json:",omitempty"`
 	Unrouted string `json:",omitempty"` // why no router would send them here; it makes the node unable
 }
