@@ -46,6 +46,7 @@ func (h *Host) attach() (err error) {
 	}
 	defer func() {
 		if err != nil {
+			h.world.sweeper.forget(s.inode)
 			s.close()
 		}
 	}()
@@ -106,6 +107,7 @@ func (h *Host) detach() error {
 	if port, e := h.world.sw.links.LinkByName(portOf(h)); e == nil {
 		err = errors.Join(err, h.world.sw.links.LinkDel(port))
 	}
+	h.world.sweeper.forget(s.inode)
 	s.close()
 	return err
 }

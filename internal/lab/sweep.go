@@ -7,6 +7,7 @@ import (
 	"io"
 	"os"
 	"os/exec"
+	"slices"
 	"strconv"
 	"strings"
 	"syscall"
@@ -53,6 +54,10 @@ func (s *sweeper) add(inode uint64) error {
 	return nil
 }
 
+// forget takes a namespace off the list before it is closed. The kernel gives its number to the
+// next namespace, which may belong to another lab.
+func (s *sweeper) forget(inode uint64) { _, _ = fmt.Fprintf(s.pipe, "-%d\n", inode) }
+
 // stop lets it sweep and waits for its end.
 func (s *sweeper) stop() error {
 	s.pipe.Close()
@@ -66,11 +71,14 @@ func (s *sweeper) stop() error {
 func sweep(names io.Reader) error {
 	var inodes []uint64
 	for lines := bufio.NewScanner(names); lines.Scan(); {
-		n, err := strconv.ParseUint(strings.TrimSpace(lines.Text()), 10, 64)
+		number, forget := strings.CutPrefix(strings.TrimSpace(lines.Text()), "-")
+		n, err := strconv.ParseUint(number, 10, 64)
 		if err != nil {
 			return fmt.Errorf("read a namespace's number: %w", err)
 		}
-		inodes = append(inodes, n)
+		if inodes = slices.DeleteFunc(inodes, func(o uint64) bool { return o == n }); !forget {
+			inodes = append(inodes, n)
+		}
 	}
 	if len(inodes) == 0 {
 		return nil
