@@ -270,10 +270,30 @@ func TestAConnectionOfThisHostStaysHere(t *testing.T) {
 	c.must(err)
 	defer conn.Close()
 	f := flow{netip.MustParseAddrPort(conn.LocalAddr().String()), netip.AddrPortFrom(vip4, 80)}
-	other := flowsTo(80, 1)[0]
-	got := []int{c.owner(0, f.tcp(flagACK)), c.owner(0, f.tooBig(unix.IPPROTO_TCP)), c.owner(0, other.tcp(flagACK)), c.owner(0, other.tooBig(unix.IPPROTO_TCP))}
-	if want := []int{0, 0, 1, 1}; !slices.Equal(got, want) {
-		t.Errorf("segment and error of an own connection, and of another: at nodes %v, want %v", got, want)
+	// The client's socket has the sequence number that it expects next, which repair mode shows.
+	raw, err := conn.(*net.TCPConn).SyscallConn()
+	c.must(err)
+	var next int
+	c.must(raw.Control(func(fd uintptr) {
+		const receiveQueue = 1
+		c.must(unix.SetsockoptInt(int(fd), unix.IPPROTO_TCP, unix.TCP_REPAIR, 1))
+		c.must(unix.SetsockoptInt(int(fd), unix.IPPROTO_TCP, unix.TCP_REPAIR_QUEUE, receiveQueue))
+		next, err = unix.GetsockoptInt(int(fd), unix.IPPROTO_TCP, unix.TCP_QUEUE_SEQ)
+	}))
+	c.must(err)
+	current, stale, other := f.tcp(flagACK), f.tcp(flagACK), flowsTo(80, 1)[0]
+	be.PutUint32(current[42:], uint32(next))
+	be.PutUint32(stale[42:], uint32(next)+1<<30)
+	for what, try := range map[string]struct {
+		frame []byte
+		node  int
+	}{
+		"a segment of this host": {current, 0}, "an error about it": {f.tooBig(unix.IPPROTO_TCP), 0}, "a newer connection with its ports": {stale, 1},
+		"a segment of another host": {other.tcp(flagACK), 1}, "an error about that": {other.tooBig(unix.IPPROTO_TCP), 1},
+	} {
+		if got := c.owner(0, try.frame); got != try.node {
+			t.Errorf("%s came to node %d, want node %d", what, got, try.node)
+		}
 	}
 }
 

@@ -124,7 +124,9 @@ func (s *spreadStage) connect(n int) map[string]int {
 	s.t.Helper()
 	via := map[string]int{}
 	for i := range n {
+		stuck := time.AfterFunc(patience/3, s.logSockets)
 		c, err := s.client.Connect(s.ctx, s.targets[i/2%len(s.targets)])
+		stuck.Stop()
 		s.must(err)
 		via[c.Via]++
 		s.mu.Lock()
@@ -143,6 +145,18 @@ func (s *spreadStage) connect(n int) map[string]int {
 		}
 	}
 	return via
+}
+
+// logSockets shows what each host knows of a connection that the client cannot open.
+func (s *spreadStage) logSockets() {
+	opening, _ := s.client.Output(s.ctx, "ss", "-Htn", "state", "syn-sent")
+	if fields := strings.Fields(opening); len(fields) > 2 {
+		port := fields[2][strings.LastIndex(fields[2], ":"):]
+		for _, n := range s.fleet.Nodes() {
+			sockets, _ := n.Host.Output(s.ctx, "ss", "-Htano", "dport", "=", port)
+			s.t.Logf("%s cannot connect; %s has %q", fields[2], n.Name, sockets)
+		}
+	}
 }
 
 // intact fails the test unless every connection still carries packets of full size.

@@ -10,6 +10,7 @@
 #define LOG_STEPS 1024
 #define QUIC_ID_LENGTH 11
 #define TCP_HEADER 20
+#define ACK_SLACK (1 << 24)
 #define SELF 0
 #define DROP -1
 #define RESET -2
@@ -173,6 +174,9 @@ __noinline int quic_owner(struct __sk_buff *skb, const struct vip *v, __u32 payl
 }
 
 // socket_state returns the state of the packet's TCP connection on this host, or zero.
+//
+// A host that has crashed or was cut off may still have the socket of a connection that the client
+// has opened again since, to another node. Its acknowledgements then are far from what was sent.
 static __always_inline int socket_state(struct __sk_buff *skb, const struct packet *p)
 {
 	struct bpf_sock_tuple tuple = {};
@@ -190,6 +194,13 @@ static __always_inline int socket_state(struct __sk_buff *skb, const struct pack
 	if (!socket)
 		return 0;
 	__u32 state = socket->state;
+	struct bpf_tcp_sock *tcp = state == BPF_TCP_LISTEN ? 0 : bpf_tcp_sock((void *)socket);
+	__be32 ack;
+	if (tcp && p->tcp_flags & TCP_ACK && !bpf_skb_load_bytes(skb, p->l4 + 8, &ack, sizeof(ack))) {
+		__u32 oldest = tcp->snd_una - ACK_SLACK;
+		if (bpf_ntohl(ack) - oldest > tcp->snd_nxt + ACK_SLACK - oldest)
+			state = 0;
+	}
 	bpf_sk_release(socket);
 	return state == BPF_TCP_LISTEN ? 0 : state;
 }
