@@ -306,6 +306,10 @@ func TestACrashOfOneNodeOfASpreadVIPCostsOnlyItsConnections(t *testing.T) {
 		s.refill()
 		s.must(s.world.Heal())
 		s.allServe()
+		s.intact("the end of the cut")
+		s.must(deaf.Stop(s.ctx)) // It still has the sockets of its former clients.
+		s.restart(deaf)
+		s.allServe()
 
 		n := s.holding()
 		guard := s.guardOf(n)

@@ -33,6 +33,7 @@ type vipReport struct {
 	Hears     []string `json:",omitempty"` // The probes of these peers arrive.
 	Misses    []string `json:",omitempty"` // The probes of these peers are lost.
 	Table     []string `json:",omitempty"` // Its kernel passes packets to these peers.
+	Guesses   []string `json:",omitempty"` // It gives new flows to these nodes.
 }
 
 // peer is another node that reports a VIP, as this node sees it.
@@ -164,7 +165,7 @@ func (f *facts) inDoubt() bool {
 // report returns what the peers need to know, except for the MAC and the strays.
 func (m *member) report(f *facts) vipReport {
 	r := vipReport{Member: m.joined, Accepting: m.accepting}
-	r.Table, _ = m.table(f)
+	r.Table, r.Guesses = m.table(f)
 	for _, p := range f.peers {
 		switch p.path {
 		case pathWorks:

@@ -48,6 +48,17 @@ func (s *Spreader) describe(view *state.View) (status Status) {
 			VIP: name, Node: s.Node.Name, State: v.state(), Why: v.why, Weight: s.own.Weight,
 			Flows: v.counters.Flows, PassedPackets: v.counters.Passed,
 		}
+		// The status follows the holder's table, which may lag behind this node's decision.
+		for _, p := range v.facts.peers {
+			if p.name != v.facts.holder || v.facts.routed {
+				continue
+			}
+			if slices.Contains(p.Guesses, s.Node.Name) {
+				share.State = api.ShareServing
+			} else if v.accepting {
+				share.State, share.Why = api.ShareOut, "the holder does not pass connections to it yet"
+			}
+		}
 		if err := s.problemOf(v); err != nil {
 			share.State, share.Why = api.ShareUnavailable, err.Error()
 			failed[share.Why] = failed[share.Why] || !errors.Is(err, errNoInterface)
