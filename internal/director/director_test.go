@@ -148,6 +148,8 @@ func frameOf(packet []byte) []byte {
 // flow is a client's flow to a port of the VIP.
 type flow struct{ client, vip netip.AddrPort }
 
+func (f flow) String() string { return fmt.Sprint(f.client, " to ", f.vip) }
+
 func flowsTo(port uint16, n int) (flows []flow) {
 	for i := range n {
 		client, vip := client4, vip4
@@ -351,6 +353,21 @@ func TestSegmentsOfADeadNodeAreHeldAndThenReset(t *testing.T) {
 		}
 		if a, b := c.owner(0, f.tcp(flagSYN)), c.owner(1, f.tcp(flagACK)); a != b {
 			t.Errorf("%v: the answer to a SYN cookie of node %d came to node %d", f, a, b)
+		}
+	}
+}
+
+// New connections used to be mistaken for a few of the dead ones, whose clients then got no reset.
+func TestNewConnectionsDoNotHideThoseOfADeadNode(t *testing.T) {
+	c := newCluster(t, 1)
+	c.set(VIP{Reset: true}, 100)
+	flows := flowsTo(80, 1300)
+	for _, f := range flows[:300] {
+		c.owner(0, f.tcp(flagSYN))
+	}
+	for _, f := range flows[300:] {
+		if verdict, _ := c.run(0, f.tcp(flagACK)); verdict != verdictRedirect {
+			t.Errorf("%v gets no reset", f)
 		}
 	}
 }

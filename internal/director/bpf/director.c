@@ -85,6 +85,11 @@ struct fragment_key {
 	__u32 step; // A packet can come to a node twice.
 };
 
+struct recent_syn {
+	__u32 tick;
+	__u32 tag; // More of the flow's hash, or zero if several flows have used the slot.
+};
+
 #define MAP(name, kind, key_type, value_type, entries, flags)                                      \
 	struct {                                                                                   \
 		__uint(type, kind);                                                                \
@@ -100,7 +105,7 @@ MAP(vips, BPF_MAP_TYPE_HASH, __u32, struct vip, 2 * MAX_VIPS, BPF_F_NO_PREALLOC)
 MAP(counters, BPF_MAP_TYPE_PERCPU_HASH, __u32, struct counters, 2 * MAX_VIPS, BPF_F_NO_PREALLOC);
 MAP(udp_flows, BPF_MAP_TYPE_LRU_HASH, struct flow, __u64, 1 << 17, 0);
 MAP(fragments, BPF_MAP_TYPE_LRU_HASH, struct fragment_key, int, 8192, 0);
-MAP(recent_syns, BPF_MAP_TYPE_ARRAY, __u32, __u32, SYN_SLOTS, 0);
+MAP(recent_syns, BPF_MAP_TYPE_ARRAY, __u32, struct recent_syn, SYN_SLOTS, 0);
 MAP(tunnel_peers, BPF_MAP_TYPE_HASH, struct address, __u8, 2 * MAX_NODES, 0);
 MAP(probes, BPF_MAP_TYPE_HASH, __u64, __u64, 1 << 17, BPF_F_NO_PREALLOC);
 
@@ -219,13 +224,15 @@ static __always_inline __u32 step_of(const struct packet *p)
 // could also carry a SYN cookie, if a SYN with its hash has come a moment ago.
 static __always_inline int is_orphan(const struct packet *p, __u64 hash)
 {
-	__u32 slot = (hash ^ p->flow.source_port) % SYN_SLOTS, tick = bpf_ktime_get_ns() >> 32;
-	__u32 *last_syn = bpf_map_lookup_elem(&recent_syns, &slot);
-	if (!last_syn)
+	hash = mix(hash ^ p->flow.source_port);
+	__u32 slot = hash % SYN_SLOTS, tick = bpf_ktime_get_ns() >> 32, tag = hash >> 32 | 1;
+	struct recent_syn *last = bpf_map_lookup_elem(&recent_syns, &slot);
+	if (!last)
 		return 0;
+	int recent = tick - last->tick < SYN_TICKS;
 	if (opens_connection(p))
-		*last_syn = tick;
-	return (p->tcp_flags & (TCP_SYN | TCP_RST | TCP_ACK)) == TCP_ACK && tick - *last_syn >= SYN_TICKS;
+		*last = (struct recent_syn){ tick, recent && last->tag != tag ? 0 : tag };
+	return (p->tcp_flags & (TCP_SYN | TCP_RST | TCP_ACK)) == TCP_ACK && !(recent && (last->tag == tag || !last->tag));
 }
 
 // route decides where a packet goes, and counts the flows that stay here. It returns a node in the
