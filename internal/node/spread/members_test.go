@@ -229,3 +229,19 @@ func TestAPathIsBrokenOnlyWhenProbesAreSentAndLost(t *testing.T) {
 		t.Fatal("a path that loses one kind of probe works")
 	}
 }
+
+func TestAPeerThatWasCutOffIsUsedWhenItKnowsTheOthersAgain(t *testing.T) {
+	start := time.Unix(1, 0)
+	f := facts{self: "lb1", holder: "lb1", peers: []peer{{name: "lb3", vipReport: vipReport{Member: true}}}}
+	test := pathTest{returned: start}
+	for _, step := range []struct {
+		after time.Duration
+		table []string
+		want  bool
+	}{{0, []string{"lb1", "lb3"}, false}, {settleTime, []string{"lb1"}, false}, {settleTime, []string{"lb1", "lb3"}, true}, {time.Minute, nil, true}} {
+		p := peer{name: "lb2", vipReport: vipReport{Member: true, Table: step.table}}
+		if got := test.admit(start.Add(step.after), p, &f); got != step.want {
+			t.Fatalf("after %v, with the table %v: admitted %v, want %v", step.after, step.table, got, step.want)
+		}
+	}
+}

@@ -18,6 +18,8 @@ const (
 	deadAfter = 500 * time.Millisecond
 	// wakeAfter is when its clients are woken. By then no other node still drops their answers.
 	wakeAfter = deadAfter + 100*time.Millisecond
+	// settleTime is how long the reports of a peer that was cut off may be from before the cut.
+	settleTime = time.Second
 	// maxMisses is the number of lost rounds of probes after which a path counts as broken.
 	maxMisses = 3
 )
@@ -77,6 +79,8 @@ type pathTest struct {
 	round  uint64
 	counts []uint64
 	misses int
+
+	returned time.Time // The peer came back then, and is not used yet; otherwise zero.
 }
 
 // step takes the number of the peer's last round, and the counts of each kind of its probes.
@@ -97,4 +101,17 @@ func (t *pathTest) step(round uint64, counts []uint64) {
 		}
 	}
 	t.round = round
+}
+
+// admit reports whether a peer counts as the member that it claims to be. One that was cut off has
+// given the others up too, and would reset their connections until its table has them again.
+func (t *pathTest) admit(now time.Time, p peer, f *facts) bool {
+	lacks := func(o peer) bool {
+		return o.name != p.name && o.Member && !o.silent && !slices.Contains(p.Table, o.name)
+	}
+	complete := slices.Contains(p.Table, f.holder) && !slices.ContainsFunc(f.peers, lacks)
+	if !p.Member || p.name == f.holder || complete && now.Sub(t.returned) >= settleTime {
+		t.returned = time.Time{}
+	}
+	return t.returned.IsZero()
 }

@@ -151,7 +151,12 @@ func (s *Spreader) decide(now time.Time, v *sharedVIP, view *state.View, guard v
 	v.facts = facts{
 		self: self, holder: holderOf(name, self, view, guard), routed: v.config.BGP, objection: objection, drain: state.DefaultDrain,
 		busy:  !counted || connections != 0 || v.counters.DatagramAge < v.services.udpIdle,
-		peers: s.peersOf(v, guard, live),
+		peers: s.peersOf(now, v, guard, live),
+	}
+	for i, p := range v.facts.peers {
+		if !v.paths[p.name].admit(now, p, &v.facts) {
+			v.facts.peers[i].Member, v.facts.peers[i].Accepting = false, false
+		}
 	}
 	for other, l := range s.liveness {
 		_, reports := live[other].VIPs[name]
@@ -209,7 +214,7 @@ func holderOf(name, self string, view *state.View, guard vip.State) string {
 }
 
 // peersOf returns the peers that report a VIP, and advances the tests of their paths.
-func (s *Spreader) peersOf(v *sharedVIP, guard vip.State, live map[string]report) (peers []peer) {
+func (s *Spreader) peersOf(now time.Time, v *sharedVIP, guard vip.State, live map[string]report) (peers []peer) {
 	maps.DeleteFunc(v.paths, func(name string, _ *pathTest) bool { _, ok := live[name].VIPs[v.config.Name]; return !ok })
 	for _, name := range slices.Sorted(maps.Keys(live)) {
 		r := live[name]
@@ -223,6 +228,9 @@ func (s *Spreader) peersOf(v *sharedVIP, guard vip.State, live map[string]report
 			test = &pathTest{round: r.Round, counts: counts}
 			if v.joined && slices.Contains(reported.Table, s.Node.Name) {
 				test.counts = nil
+			}
+			if !s.liveness[name].dead.IsZero() {
+				test.returned = now
 			}
 			v.paths[name] = test
 		}
