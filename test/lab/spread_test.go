@@ -12,6 +12,7 @@ import (
 	"net"
 	"net/netip"
 	"os"
+	"regexp"
 	"slices"
 	"strings"
 	"sync"
@@ -124,9 +125,7 @@ func (s *spreadStage) connect(n int) map[string]int {
 	s.t.Helper()
 	via := map[string]int{}
 	for i := range n {
-		stuck := time.AfterFunc(patience/3, s.logSockets)
 		c, err := s.client.Connect(s.ctx, s.targets[i/2%len(s.targets)])
-		stuck.Stop()
 		s.must(err)
 		via[c.Via]++
 		s.mu.Lock()
@@ -145,18 +144,6 @@ func (s *spreadStage) connect(n int) map[string]int {
 		}
 	}
 	return via
-}
-
-// logSockets shows what each host knows of a connection that the client cannot open.
-func (s *spreadStage) logSockets() {
-	opening, _ := s.client.Output(s.ctx, "ss", "-Htn", "state", "syn-sent")
-	if fields := strings.Fields(opening); len(fields) > 2 {
-		port := fields[2][strings.LastIndex(fields[2], ":"):]
-		for _, n := range s.fleet.Nodes() {
-			sockets, _ := n.Host.Output(s.ctx, "ss", "-Htano", "dport", "=", port)
-			s.t.Logf("%s cannot connect; %s has %q", fields[2], n.Name, sockets)
-		}
-	}
 }
 
 // intact fails the test unless every connection still carries packets of full size.
@@ -226,6 +213,14 @@ func (s *spreadStage) fail(what string, n *fleet.Node, fault func() error) {
 	}
 	s.t.Logf("%s: its %d clients knew after %v", what, len(own), time.Since(begin).Round(time.Millisecond))
 	s.intact(what)
+	// The packets that have woken them must not keep the firewall from admitting their ports again.
+	for _, other := range s.others(n) {
+		s.until(other.Name+" tracks no connection from the VIP to a client", func() bool {
+			tracked, err := other.Output(s.ctx, "cat", "/proc/net/nf_conntrack")
+			s.must(err)
+			return !regexp.MustCompile(fmt.Sprintf(`sport=%d dport=\d+ \[UNREPLIED\]`, tcpPort)).MatchString(tracked)
+		})
+	}
 }
 
 // refill tops the connections up to 300.

@@ -177,7 +177,7 @@ func (d *Drainer) wakeClients(ctx context.Context) {
 		return
 	}
 	defer flows.Close()
-	var again []vip.Flow
+	var again, directed []vip.Flow // The director answers the clients of the second list.
 	var due <-chan time.Time
 	for {
 		guard, guardChanged := d.Guard.State().Watch()
@@ -197,6 +197,10 @@ func (d *Drainer) wakeClients(ctx context.Context) {
 					sent, err := flows.Tickle(ctx, lost)
 					d.Log.Info("clients of a failed node told to reconnect", "vip", name, "of", m.Name, "clients", sent, "err", err)
 					again, due = append(again, lost...), time.After(wakeAgain)
+					if _, shared := shares[name]; shared {
+						directed = append(directed, lost...)
+						_ = flows.Untrack(ctx, lost) // Tickle has failed in the same way.
+					}
 				}
 			}
 		}
@@ -205,7 +209,8 @@ func (d *Drainer) wakeClients(ctx context.Context) {
 		case <-sharesChanged:
 		case <-due:
 			_, _ = flows.Tickle(ctx, again)
-			again, due = nil, nil
+			_ = flows.Untrack(ctx, directed)
+			again, directed, due = nil, nil, nil
 		case <-ctx.Done():
 			return
 		}

@@ -296,7 +296,8 @@ func (r *ring) stray() {
 	const port = 1234
 	tick := newTickler()
 	defer tick.close()
-	r.must(tick.send(Flow{VIP: netip.MustParseAddrPort(fmt.Sprintf("198.18.0.100:%d", port)), Client: netip.AddrPortFrom(r.vips[0], ringPort)}, nil))
+	flow := Flow{VIP: netip.MustParseAddrPort(fmt.Sprintf("198.18.0.100:%d", port)), Client: netip.AddrPortFrom(r.vips[0], ringPort)}
+	r.must(tick.send(flow, appendTickle(nil, flow)))
 	buf := make([]byte, 2048)
 	for {
 		n, err := unix.Read(fd, buf)

@@ -51,6 +51,24 @@ func (t *tickler) open(i int) error {
 
 // Tickle has the clients of connections that this host does not have find that out. It returns how many it has sent to.
 func (h *Flows) Tickle(ctx context.Context, flows []Flow) (sent int, err error) {
+	return h.sendAll(ctx, flows, appendTickle)
+}
+
+// Untrack removes the entries that Tickle has made in this host's connection tracking. If the kernel
+// does not see the clients' answers, they stay for five minutes, and make a SYN from the same port
+// invalid. A reset ends such an entry. Its numbers are wrong too, so the client ignores it.
+func (h *Flows) Untrack(ctx context.Context, flows []Flow) error {
+	_, err := h.sendAll(ctx, flows, func(b []byte, fl Flow) []byte {
+		b = appendTickle(b, fl)
+		segment := b[len(b)-21:]
+		segment[7], segment[13], segment[16], segment[17] = 1, 0x04, 0, 0 // the next sequence number; RST
+		binary.BigEndian.PutUint16(segment[16:], tcpChecksum(fl.VIP.Addr(), fl.Client.Addr(), segment))
+		return b
+	})
+	return err
+}
+
+func (h *Flows) sendAll(ctx context.Context, flows []Flow, build func([]byte, Flow) []byte) (sent int, err error) {
 	var buf [tickleSize]byte
 	for i, fl := range flows {
 		if i > 0 && i%tickleBatch == 0 {
@@ -60,7 +78,7 @@ func (h *Flows) Tickle(ctx context.Context, flows []Flow) (sent int, err error) 
 				return sent, ctx.Err()
 			}
 		}
-		if e := h.tick.send(fl, buf[:0]); e != nil {
+		if e := h.tick.send(fl, build(buf[:0], fl)); e != nil {
 			err = fmt.Errorf("tell %v to reconnect: %w", fl.Client, e)
 			continue // no route to this one; there may be to the next
 		}
@@ -69,17 +87,17 @@ func (h *Flows) Tickle(ctx context.Context, flows []Flow) (sent int, err error) 
 	return sent, err
 }
 
-func (t *tickler) send(fl Flow, buf []byte) error {
+func (t *tickler) send(fl Flow, packet []byte) error {
 	if fl.Client.Addr().Is4() {
 		if err := t.open(0); err != nil {
 			return err
 		}
-		return unix.Sendto(t.fds[0], appendTickle(buf, fl), 0, &unix.SockaddrInet4{Addr: fl.Client.Addr().As4()})
+		return unix.Sendto(t.fds[0], packet, 0, &unix.SockaddrInet4{Addr: fl.Client.Addr().As4()})
 	}
 	if err := t.open(1); err != nil {
 		return err
 	}
-	return unix.Sendto(t.fds[1], appendTickle(buf, fl), 0, &unix.SockaddrInet6{Addr: fl.Client.Addr().As16()})
+	return unix.Sendto(t.fds[1], packet, 0, &unix.SockaddrInet6{Addr: fl.Client.Addr().As16()})
 }
 
 // appendTickle appends the packet. The kernel fills in what is left open of an IPv4 header: length, identification, checksum.
