@@ -13,7 +13,7 @@ const (
 
 	activeFor = 5 * time.Second
 
-	serversPerStep = 2500 // For each so many servers, followed rounds are another lookFollowed apart.
+	serversPerStep = 2500 // For each so many servers, rounds are another interval apart.
 )
 
 // schedule decides when the observer's next round begins.
@@ -27,10 +27,11 @@ type schedule struct {
 
 // interval is the time between two rounds while something happens.
 func (s *schedule) interval() time.Duration {
+	steps := time.Duration(1 + s.servers/serversPerStep)
 	if s.observer.followers.Load() > 0 {
-		return min(lookFollowed*time.Duration(1+s.servers/serversPerStep), lookActive)
+		return min(lookFollowed*steps, lookActive)
 	}
-	return lookActive
+	return min(lookActive*steps, lookIdle)
 }
 
 // wait returns when the next round is due, and false when ctx has ended. changed is the next change of the replicated state.

@@ -60,7 +60,8 @@ type Target struct {
 // same reports whether u asks for nothing else than t does. Configurations are parsed anew for every change, so that the
 // checks are compared by value.
 func (t Target) same(u Target) bool {
-	return t.Key == u.Key && t.Address == u.Address && t.CheckAddress == u.CheckAddress && reflect.DeepEqual(t.Check, u.Check) && reflect.DeepEqual(t.TLS, u.TLS) && t.ProxyProtocol == u.ProxyProtocol && t.Root == u.Root && t.Socket == u.Socket && t.udp == u.udp &&
+	u.certs, u.scripts = t.certs, t.scripts
+	return t == u || t.Key == u.Key && t.Address == u.Address && t.CheckAddress == u.CheckAddress && reflect.DeepEqual(t.Check, u.Check) && reflect.DeepEqual(t.TLS, u.TLS) && t.ProxyProtocol == u.ProxyProtocol && t.Root == u.Root && t.Socket == u.Socket && t.udp == u.udp &&
 		reflect.DeepEqual(t.Agent, u.Agent) && reflect.DeepEqual(t.FastCGI, u.FastCGI)
 }
 

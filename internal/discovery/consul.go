@@ -16,12 +16,8 @@ import (
 	"github.com/skeinlb/skein/internal/watch"
 )
 
-const (
-	// consulWait is how long a query waits for a change. Consul adds up to a sixteenth.
-	consulWait = time.Minute
-	// consulPause is the least time between two queries.
-	consulPause = 100 * time.Millisecond
-)
+// consulWait is how long a query waits for a change. Consul adds up to a sixteenth.
+const consulWait = time.Minute
 
 // consul lists the instances of a service by blocking queries to /v1/health/service. It does not
 // ask for passing instances only, because that would hide those in maintenance.
@@ -72,7 +68,7 @@ func (c consul) watch(ctx context.Context, update func(...[]member)) error {
 		} else {
 			index = max(next, 1)
 		}
-		if !watch.Next(ctx, time.After(max(consulPause, Pause(len(members))/2))) {
+		if !watch.Next(ctx, time.After(time.Until(NextTurn(len(members))))) {
 			return ctx.Err()
 		}
 	}

@@ -74,6 +74,7 @@ type Follower struct {
 	// mu guards the following.
 	feeds  map[config.Source]*feed
 	newest map[config.Source]bool // of the last call of Set
+	served map[[2]string][]member // at the last call of InForce, by backend and block
 }
 
 // New returns a Follower without sources. It keeps their last answers in dir, unless that is empty.
@@ -137,6 +138,15 @@ func (f *Follower) InForce(c *config.Config) {
 	used := sourcesOf(c)
 	f.mu.Lock()
 	defer f.mu.Unlock()
+	served := map[[2]string][]member{}
+	for _, b := range c.Backends {
+		for _, s := range b.Servers {
+			if s.Source != nil {
+				served[[2]string{b.Name, s.Name}] = f.membersOf(b, s)
+			}
+		}
+	}
+	f.served = served
 	for from, one := range f.feeds {
 		if !used[from] && !f.newest[from] {
 			delete(f.feeds, from)
@@ -154,6 +164,17 @@ func (f *Follower) feedLike(from config.Source) *feed {
 		}
 	}
 	return nil
+}
+
+// membersOf returns the members of a block. One whose new source has not answered yet keeps those
+// of its former source, so that a mistyped address takes no server away. f.mu is held.
+func (f *Follower) membersOf(b *config.Backend, block *config.Server) []member {
+	if one := f.feeds[*block.Source]; one != nil {
+		if s := one.state.Get(); s.answered || len(s.members) > 0 {
+			return s.members
+		}
+	}
+	return f.served[[2]string{b.Name, block.Name}]
 }
 
 func (f *Follower) stateOf(from *config.Source) state {
@@ -182,7 +203,9 @@ func (f *Follower) Fill(c *config.Config) *config.Config {
 		for _, s := range b.Servers {
 			var members []member
 			if s.Source != nil {
-				members = f.stateOf(s.Source).members
+				f.mu.Lock()
+				members = f.membersOf(b, s)
+				f.mu.Unlock()
 			}
 			with.Servers = appendServers(with.Servers, s, members)
 		}
@@ -251,9 +274,21 @@ func (f *Follower) Why(block *config.Server) (why string, since time.Time) {
 	return fmt.Sprintf("no address of %v: %s", block.Source, why), since
 }
 
-// Pause returns how long changes among n servers are gathered. Handling them takes a time that
-// grows with n, and should take a small share of a processor. A source waits half as long, so that
-// a change is in force within a second after both pauses.
-func Pause(n int) time.Duration {
-	return min(time.Duration(n)*110*time.Microsecond, 550*time.Millisecond)
+// Changes are handled in turns. Handling them takes a time that grows with the number of servers,
+// and so does the length of a turn.
+const (
+	longestTurn    = 750 * time.Millisecond
+	serversPerTurn = 5000 // in the longest one
+)
+
+// NextTurn returns when changes among n servers may be handled again. The turns of all lengths
+// begin together. So the pauses of a source and of its reader do not add up, and a change is in
+// force within a second.
+func NextTurn(n int) time.Time {
+	turn := longestTurn
+	for most := serversPerTurn / 2; n <= most && turn > longestTurn/8; most /= 2 {
+		turn /= 2
+	}
+	now := time.Now()
+	return now.Add(turn - time.Duration(now.UnixNano())%turn)
 }

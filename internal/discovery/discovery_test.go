@@ -15,6 +15,7 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/skeinlb/skein/config"
@@ -226,6 +227,42 @@ func TestLastServersSurviveARestartAndANewToken(t *testing.T) {
 	if left, _ := os.ReadDir(dir); len(left) > 0 {
 		t.Errorf("%v is left of a source that is gone", left)
 	}
+}
+
+func TestMistypedSourceTakesNoServerAway(t *testing.T) {
+	t.Parallel()
+	good, mistyped := filepath.Join(t.TempDir(), "shop.json"), filepath.Join(t.TempDir(), "shpo.json")
+	write(t, good, `[{"targets": ["198.18.0.1:80"]}]`)
+	f := follow(t, "").set("", "file = %q", good)
+	f.await(one, "")
+	f.InForce(f.config)
+	f.set("", "file = %q", mistyped).await(one, "no such file")
+	before := f.Changes().Get()
+	write(t, mistyped, "[]")
+	f.await("", "")
+	if _, err := f.Changes().Wait(f.ctx, func(n uint64) bool { return n > before }); err != nil {
+		t.Error("the end of the former members is no change")
+	}
+}
+
+// A source publishes at the start of a turn, and its reader may have more servers than it has.
+func TestTurnsOfAllLengthsBeginTogether(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		sizes := []int{0, 700, 2000, 5000, limits.DiscoveredServers}
+		for range 20 {
+			time.Sleep(137 * time.Millisecond)
+			longest := NextTurn(sizes[len(sizes)-1])
+			if wait := time.Until(longest); wait <= 0 || wait > 750*time.Millisecond {
+				t.Fatalf("the next turn begins in %v", wait)
+			}
+			time.Sleep(time.Until(longest) - time.Millisecond)
+			for _, n := range sizes {
+				if next := NextTurn(n); !next.Equal(longest) {
+					t.Fatalf("the turn of %d servers begins %v after the longest", n, next.Sub(longest))
+				}
+			}
+		}
+	})
 }
 
 func TestURLIsAskedAgainWithItsETagAndTheNewestToken(t *testing.T) {

@@ -161,7 +161,8 @@ func (d *feed) publish(ctx context.Context) {
 				return cmp.Or(cmp.Compare(a.Drain, b.Drain), cmp.Compare(b.Weight, a.Weight), cmp.Compare(a.Host, b.Host))
 			})
 			members = slices.CompactFunc(members, func(a, b member) bool { return a.Address == b.Address })
-			changed := !slices.Equal(members, d.state.Get().members)
+			before := d.state.Get() // Even an empty first answer ends the members of a former source.
+			changed := !before.answered || !slices.Equal(members, before.members)
 			d.state.Update(func(s state) state {
 				if s.answered = true; changed {
 					s.members, s.version = members, s.version+1
@@ -171,7 +172,7 @@ func (d *feed) publish(ctx context.Context) {
 			if changed {
 				d.follower.changes.Update(func(n uint64) uint64 { return n + 1 })
 			}
-			watch.Next(ctx, time.After(Pause(len(members))/2))
+			watch.Next(ctx, time.After(time.Until(NextTurn(len(members)))))
 		}
 		if !watch.Next(ctx, nil, listed, resolverChanged, resolved) {
 			return

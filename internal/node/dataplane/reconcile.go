@@ -217,11 +217,11 @@ func (p *Plane) followNames(ctx context.Context) {
 		for _, b := range cmp.Or(p.served.Get(), &config.Config{}).Backends {
 			servers += len(b.Servers)
 		}
-		earliest := time.Now().Add(discovery.Pause(servers))
+		earliest := discovery.NextTurn(servers)
 		if !watch.Next(ctx, retry, changed, discovered) {
 			return
 		}
-		if !watch.Next(ctx, time.After(max(gatherNames, time.Until(earliest)))) {
+		if !watch.Next(ctx, time.After(max(0, time.Until(earliest))+gatherNames)) {
 			return
 		}
 	}
