@@ -33,13 +33,13 @@ type way struct {
 
 // forwardingCost is one cell of the result.
 type forwardingCost struct {
-	Row     string  `json:"row"`
-	Way     string  `json:"way"`
-	CPUus   float64 `json:"cpu_us"` // It is the median for a request, of the whole machine.
-	Share   float64 `json:"share_of_haproxy"`
-	Goal    float64 `json:"goal,omitempty"`
-	PerSec  float64 `json:"requests_per_second"`
-	Errors  uint64  `json:"errors,omitempty"`
+	Row     string
+	Way     string
+	CPUus   float64 // It is the median for a request, of the whole machine.
+	Share   float64
+	Goal    float64
+	PerSec  float64
+	Errors  uint64
 	samples []float64
 }
 
@@ -70,8 +70,8 @@ func runForwarding(o options) error {
 	if err != nil {
 		return err
 	}
-	fmt.Print("| row | way | requests/s | CPU of the machine, µs | added, as a share of HAProxy's | goal |\n|---|---|---|---|---|---|\n")
-	var all []*forwardingCost
+	var t table
+	t.add("| row | way | requests/s | CPU of the machine, µs | added, as a share of HAProxy's | goal |\n|---|---|---|---|---|---|\n")
 	for _, r := range rows() {
 		if r.to != tcp && r.to != bulk || !o.rows.MatchString(r.title()) {
 			continue
@@ -98,16 +98,11 @@ func runForwarding(o options) error {
 		}
 		for _, c := range costs {
 			c.Share = (c.CPUus - costs[0].CPUus) / (costs[1].CPUus - costs[0].CPUus)
-			fmt.Printf("| %s | %s | %.0f | %.1f | %.2f | %s |\n", c.Row, c.Way, c.PerSec, c.CPUus, c.Share, c.verdict())
+			t.add("| %s | %s | %.0f | %.1f | %.2f | %s |\n", c.Row, c.Way, c.PerSec, c.CPUus, c.Share, c.verdict())
 		}
-		all = append(all, costs...)
 	}
 	made.end([]float64{rest.busy / rest.wall})
-	fmt.Printf("\n%v\n", made)
-	if o.rows.String() != "" {
-		return nil
-	}
-	return o.write("forwarding.json", map[string]any{"machine": made, "costs": all})
+	return o.keep("forwarding.md", "Forwarding in the kernel beside HAProxy", &t, made)
 }
 
 func (c *forwardingCost) verdict() string {

@@ -10,6 +10,7 @@ import (
 	"encoding/json"
 	"flag"
 	"fmt"
+	"io"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -146,6 +147,25 @@ func (o options) write(name string, v any) error {
 		return err
 	}
 	return os.WriteFile(filepath.Join(o.out, name), append(b, '\n'), 0o644)
+}
+
+// table is a result that is printed line by line, and kept as a page of its own.
+type table struct{ strings.Builder }
+
+func (t *table) add(format string, args ...any) {
+	fmt.Fprintf(io.MultiWriter(os.Stdout, t), format, args...)
+}
+
+// keep ends a table with the machine, and writes it unless only some rows were measured.
+func (o options) keep(name, title string, t *table, made *machine) error {
+	t.add("\n%v\n", made)
+	if o.out == "" || o.rows.String() != "" {
+		return nil
+	}
+	if err := os.MkdirAll(o.out, 0o755); err != nil {
+		return err
+	}
+	return os.WriteFile(filepath.Join(o.out, name), []byte("# "+title+"\n\n"+t.String()), 0o644)
 }
 
 // read takes figures that were written. A file that is not there leaves v as it is.

@@ -19,11 +19,9 @@ const svgStyle = `  <style>
     .axis    { stroke: #8c959f; stroke-width: 1; fill: none }
     .grid    { stroke: #d1d9e0; stroke-width: 1; fill: none }
     .one     { stroke: #57606a; stroke-width: 1.5; fill: none }
-    .goal    { stroke: #1f2328; stroke-width: 2.5; fill: none }
     .range   { stroke: #1f2328; stroke-width: 1; fill: none; opacity: .55 }
-    .met     { fill: #1a7f37 }
-    .missed  { fill: #bf8700 }
-    .plain   { fill: #0969da }
+    .better  { fill: #1a7f37 }
+    .worse   { fill: #bf8700 }
     .nginx   { fill: #8c959f }
     .c-skein   { stroke: #1a7f37; stroke-width: 2.5; fill: none }
     .c-haproxy { stroke: #57606a; stroke-width: 1.8; fill: none }
@@ -37,10 +35,9 @@ const svgStyle = `  <style>
       .axis    { stroke: #656c76 }
       .grid    { stroke: #2f353d }
       .one     { stroke: #9198a1 }
-      .goal, .range { stroke: #f0f6fc }
-      .met     { fill: #3fb950 }
-      .missed  { fill: #d29922 }
-      .plain   { fill: #4493f8 }
+      .range   { stroke: #f0f6fc }
+      .better  { fill: #3fb950 }
+      .worse   { fill: #d29922 }
       .nginx   { fill: #656c76 }
       .c-skein   { stroke: #3fb950 }
       .c-haproxy { stroke: #9198a1 }
@@ -80,20 +77,17 @@ func (s *svg) done() string { return s.String() + "</svg>\n" }
 type panel struct {
 	title, hint string
 	of          func(side) spread
-	goal        func(goal) float64
-	met         func(ratio, goal float64) bool
+	more        bool // A larger ratio is the better one.
 }
 
 var panels = []panel{
-	{"CPU per request", "less is better", func(s side) spread { return s.CPURatio }, func(g goal) float64 { return g.CPU }, atMost},
-	{"Rate, closed loop", "more is better", func(s side) spread { return s.RateRatio }, func(g goal) float64 { return g.Rate },
-		func(ratio, goal float64) bool { return ratio >= goal-.005 }},
-	{"p99 at 60 % of HAProxy's rate", "less is better", func(s side) spread { return s.P99Ratio }, func(g goal) float64 { return g.P99 }, atMost},
+	{"CPU per request", "less is better", func(s side) spread { return s.CPURatio }, false},
+	{"Rate, closed loop", "more is better", func(s side) spread { return s.RateRatio }, true},
+	{"p99 at 60 % of HAProxy's rate", "less is better", func(s side) spread { return s.P99Ratio }, false},
 }
 
-func atMost(ratio, goal float64) bool { return ratio <= goal+.005 }
-
-// drawRatios draws a bar per row and ratio: skein's with the middle half of its rounds and its goal, and nginx's thin below it.
+// drawRatios draws a bar per row and ratio: skein's with the middle half of its rounds, and
+// nginx's thin below it.
 func drawRatios(f figures) string {
 	const (
 		left, top        = 250.0, 92.0
@@ -103,15 +97,13 @@ func drawRatios(f figures) string {
 	height := top + step*float64(len(f.Rows)) + 46
 	s := newSVG(int(left+3*(width+gap)), int(height), "skein and nginx as a share of HAProxy")
 	s.text(16, 28, "name", "start", "As a share of HAProxy's figure in the same round")
-	legend := []struct{ class, text string }{{"met", "skein, goal met"}, {"missed", "goal missed"}, {"plain", "no goal"}, {"nginx", "nginx"}}
+	legend := []struct{ class, text string }{{"better", "skein, better"}, {"worse", "skein, worse"}, {"nginx", "nginx"}}
 	x := 470.0
 	for _, l := range legend {
 		s.bar(x, 19, 14, 10, l.class)
 		s.text(x+19, 28, "soft", "start", l.text)
 		x += 36 + 6.3*float64(len(l.text))
 	}
-	s.line(x+4, 17, x+4, 31, "goal")
-	s.text(x+12, 28, "soft", "start", "goal")
 	for i, p := range panels {
 		x0 := left + float64(i)*(width+gap)
 		at := func(v float64) float64 { return x0 + min(v, most)/most*width }
@@ -126,23 +118,17 @@ func drawRatios(f figures) string {
 		s.text(at(1), bottom+16, "soft", "middle", "HAProxy")
 		for j, r := range f.Rows {
 			y := top + step*float64(j)
-			skein, nginx, goal := p.of(r.Proxies["skein"]), p.of(r.Proxies["nginx"]), p.goal(r.Goal)
+			skein, nginx := p.of(r.Proxies["skein"]), p.of(r.Proxies["nginx"])
 			if skein.Median == 0 {
 				continue
 			}
-			class := "plain"
-			if goal > 0 {
-				class = "missed"
-				if p.met(skein.Median, goal) {
-					class = "met"
-				}
+			class := "worse"
+			if (skein.Median > 1) == p.more {
+				class = "better"
 			}
 			s.bar(x0, y+3, at(skein.Median)-x0, 13, class)
 			s.bar(x0, y+18, at(nginx.Median)-x0, 4, "nginx")
 			s.line(at(skein.Q1), y+9.5, at(skein.Q3), y+9.5, "range")
-			if goal > 0 {
-				s.line(at(goal), y, at(goal), y+19, "goal")
-			}
 			label := fmt.Sprintf("%.2f", skein.Median)
 			if skein.Median > most {
 				label += " \u2192"

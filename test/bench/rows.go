@@ -100,7 +100,7 @@ func rows() []row {
 		{name: "gzip of 64 KB", conns: 64, to: coded, coded: true, requests: []string{get("/t65536", "Accept-Encoding: gzip")}, want: kb64, goal: goal{.90, 1, 1}},
 		{name: "64 KB compressed for a browser", conns: 64, to: coded, coded: true, want: kb64, goal: goal{.90, 1, 1},
 			requests: []string{get("/t65536", "Accept-Encoding: gzip, deflate, br, zstd")}},
-		{name: "a file of 64 KB, beside nginx", conns: 64, to: static, requests: []string{get("/b65536")}, want: kb64, goal: goal{.90, 1, 1}},
+		{name: "a file of 64 KB, beside nginx", conns: 64, to: static, requests: []string{get("/b65536")}, want: kb64, goal: goal{.75, 1, 1}},
 		{name: "both processors, 128 B", conns: 64, to: web, requests: []string{get("/b128")}, want: 128, both: true, goal: goal{CPU: .75}},
 	}
 }

@@ -25,11 +25,11 @@ var spreadVIP = netip.MustParseAddr("198.18.0.100")
 
 // spreadRow is one result. Ratio is the median of the rounds' ratios to the table's first row.
 type spreadRow struct {
-	Row   string  `json:"row"`
-	Value float64 `json:"value"`
-	Unit  string  `json:"unit"`
-	Ratio float64 `json:"ratio"`
-	Goal  string  `json:"goal,omitempty"`
+	Row   string
+	Value float64
+	Unit  string
+	Ratio float64
+	Goal  string
 }
 
 // spreadLab is a cluster of three nodes, with a client and a server.
@@ -48,8 +48,8 @@ func runSpread(o options) error {
 	if err != nil {
 		return err
 	}
-	fmt.Print("| row | result | ratio | goal |\n|---|---|---|---|\n")
-	var all []spreadRow
+	var t table
+	t.add("| row | result | ratio | goal |\n|---|---|---|---|\n")
 	for _, part := range []struct {
 		weights [3]int
 		measure func(*spreadLab) ([]spreadRow, error)
@@ -59,14 +59,12 @@ func runSpread(o options) error {
 			return err
 		}
 		for _, r := range rows {
-			fmt.Printf("| %s | %.1f %s | %.2f | %s |\n", r.Row, r.Value, r.Unit, r.Ratio, r.Goal)
+			t.add("| %s | %.1f %s | %.2f | %s |\n", r.Row, r.Value, r.Unit, r.Ratio, r.Goal)
 		}
-		all = append(all, rows...)
 	}
 	rest, _ := machineTime(func() error { time.Sleep(2 * time.Second); return nil })
 	made.end([]float64{rest.busy / rest.wall})
-	fmt.Printf("\n%v\n", made)
-	return o.write("spread.json", map[string]any{"machine": made, "rows": all})
+	return o.keep("spread.md", "One address on several nodes", &t, made)
 }
 
 func inSpreadLab(o options, weights [3]int, measure func(*spreadLab) ([]spreadRow, error)) ([]spreadRow, error) {

@@ -161,6 +161,9 @@ func tabulate(rows []row) string {
 	fmt.Fprintln(w, "SCENARIO\tOUTAGE ms\tFAILED\tLONG LOST\tTWO HOLDERS\tHOLDER")
 	for _, r := range rows {
 		outage := fmt.Sprintf("%.0f", r.Seen.OutageMs)
+		if r.Seen.OutageMs == 0 { // No request took longer than its deadline.
+			outage = "< deadline"
+		}
 		if r.Problem != "" {
 			outage += " !"
 		}

@@ -259,16 +259,17 @@ func intro(all []judged) string {
 			versions = append(versions, j.Version)
 		}
 	}
+	commit, _ := exec.Command("git", "rev-parse", "--short=12", "HEAD").Output() // A test misses it.
 	return fmt.Sprintf(`# The conformance battery beside HAProxy and nginx
 
 %d cases of HTTP/1.1, and of HTTP/2 that is translated to it (RFC 9110, 9112 and 9113, and the public attack literature), sent on raw sockets to each proxy with a strict recording origin
 behind it, and to skein once more through TLS. A case passes when the client gets what the case wants, only canonical HTTP/1.1 reaches the origin, the origin sees no request
-that was not sent, and two canaries afterwards get their own answers. Made by `+"`go run ./test/conform/score`"+` with
+that was not sent, and two canaries afterwards get their own answers. Made by `+"`go run ./test/conform/score`"+` from commit %s with
 %s.
 Every proxy has one thread and the configuration in test/conform/proxy.go. raw.json has every case and what came of it.
 
 A case under MUST that reads "refused or 200" leaves a choice that the RFC leaves; it fails by one of the invariants. Some of what HAProxy
 and nginx lack here can be configured (Via, for one) or is deliberate leniency. The scores say what they do as they come.
 
-`, len(all[0].Results), strings.Join(versions, ";\n"))
+`, len(all[0].Results), strings.TrimSpace(string(commit)), strings.Join(versions, ";\n"))
 }

@@ -2,7 +2,7 @@
 // the same tuned, in one lab, and writes down what a client saw of it.
 //
 // It is not a test of speed: it passes and fails nothing but prints who meets the goals; safety is tested beside it. The one rule: every
-// contender gets the same network, servers, clients and faults, one after the other on a machine that does nothing else. Each run is kept,
+// contender gets the same network, servers, clients and faults, by turns on a machine that does nothing else. Each run is kept,
 // raw, with the commit and the load of the machine; a comparison that was interrupted goes on where it was.
 package main
 
@@ -40,7 +40,7 @@ func main() {
 	}
 	var o options
 	var contenders, played string
-	flag.StringVar(&contenders, "contenders", "skein,skein-witness,skein-tiebreak,keepalived,keepalived-tuned", "who plays, in this order")
+	flag.StringVar(&contenders, "contenders", "skein,skein-witness,skein-tiebreak,keepalived,keepalived-tuned", "who plays, by turns in this order")
 	flag.StringVar(&played, "scenarios", "", "what is played, by key; empty: all that are compared (-list names them)")
 	flag.IntVar(&o.runs, "runs", 20, "how often each scenario is played by each contender, those counted that are kept already")
 	flag.StringVar(&o.binary, "binary", "bin/skein", "the skein to test")
@@ -80,6 +80,9 @@ func fatal(err error) {
 	os.Exit(1)
 }
 
+// turn is how often a contender plays each scenario before the next one starts.
+const turn = 5
+
 // compare plays what is missing and writes the figures after each round.
 func compare(ctx context.Context, o options) error {
 	doc, err := readDocument(o.results)
@@ -91,7 +94,10 @@ func compare(ctx context.Context, o options) error {
 			return fmt.Errorf("no scenario %q; -list names them", key)
 		}
 	}
-	if !o.draw {
+	// The contenders take turns, so that a slow quarter of an hour is slow for all of them.
+	for all, runs := o.runs, 0; !o.draw && runs < all; o.fresh = false {
+		runs = min(runs+turn, all)
+		o.runs = runs
 		for _, name := range o.contenders {
 			m, err := makerOf(name)
 			if err != nil {

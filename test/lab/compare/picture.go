@@ -22,7 +22,6 @@ const style = `  <style>
     .soft  { fill: #59636e; font-size: 12px }
     .name  { font-weight: 600 }
     .grid  { stroke: #d1d9e0; stroke-width: 1 }
-    .goal  { stroke: #1f2328; stroke-width: 2 }
     .band  { fill: #818b98; opacity: .09 }
     .c-skein            { fill: #1a7f37; stroke: #1a7f37 }
     .c-skein-witness    { fill: #0969da; stroke: #0969da }
@@ -35,7 +34,6 @@ const style = `  <style>
       text   { fill: #f0f6fc }
       .soft  { fill: #9198a1 }
       .grid  { stroke: #2f353d }
-      .goal  { stroke: #f0f6fc }
       .c-skein            { fill: #3fb950; stroke: #3fb950 }
       .c-skein-witness    { fill: #4493f8; stroke: #4493f8 }
       .c-skein-tiebreak   { fill: #ab7df8; stroke: #ab7df8 }
@@ -94,8 +92,6 @@ func (d *document) picture() string {
 		text(x+15, 50, "soft", "start", m.title)
 		x += 40 + 6.3*float64(len(m.title))
 	}
-	add(`  <line x1="%[1]g" y1="15" x2="%[1]g" y2="29" class="goal"/>`, left+20)
-	text(left+28, 26, "soft", "start", "goal of skein, longest")
 	for _, tick := range []struct {
 		ms   float64
 		name string
@@ -125,9 +121,6 @@ func (d *document) picture() string {
 					x = left + width - never/3 + float64(k%7-3)*2
 				}
 				add(`  <circle cx="%.1f" cy="%.1f" r="3.2" class="dot c-%s"/>`, x, middle+dy, c.Contender)
-			}
-			if g := r.s.goalOf(c.Contender); g.Max > 0 {
-				add(`  <line x1="%.1[1]f" y1="%.1[2]f" x2="%.1[1]f" y2="%.1[3]f" class="goal"/>`, at(ms(g.Max)), middle-7.5, middle+7.5)
 			}
 			words := fmt.Sprintf("%s, %s", span(f.Median), span(f.Max))
 			switch {
