@@ -117,6 +117,7 @@ type StickyTable struct {
 type StickyKey struct {
 	Source string // "client", "header", "cookie", "query"
 	Name   string // of the header (in lower case), cookie or query parameter
+	Raw    bool   // In the key of a limit, the cookie or parameter is read as with Operand.Raw.
 }
 
 // Server is one place where work gets done.

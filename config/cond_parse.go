@@ -463,6 +463,16 @@ func (p *parser) compared(e hclsyntax.Expression) (Operand, bool) {
 	return p.operand(e)
 }
 
+// rawValue reads raw() in a text or in a key, where it takes only a parameter or a cookie.
+func (p *parser) rawValue(call *hclsyntax.FunctionCallExpr) (Operand, bool) {
+	o, ok := p.compared(call)
+	if ok && o.Field == FieldHeader {
+		p.errorf(call.Range(), `write as in raw(query["token"])`, "only conditions have raw(host)")
+		return Operand{}, false
+	}
+	return o, ok
+}
+
 func (p *parser) lower(e *hclsyntax.FunctionCallExpr) (Operand, bool) {
 	if e.Name != "lower" {
 		if slices.Contains(condFunctions, e.Name) {

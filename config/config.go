@@ -134,6 +134,8 @@ type Frontend struct {
 	// Without it, the client is the last address in X-Forwarded-For that is not trusted.
 	ClientHeader string
 
+	StrictPaths bool // A path whose ".." segments climb above the root, or with an invalid escape, gets 400.
+
 	ProxyProtocol []string // proxies whose connections begin with a PROXY header; names of lists
 
 	Passages  []*Passage // first match wins, before TLS ends and before Routes

@@ -213,7 +213,7 @@ func describeFrontend(f *Frontend) object {
 		{"timeouts headers", shortDuration(f.Timeouts.Headers)}, {"timeouts client", shortDuration(f.Timeouts.Client)},
 		{"timeouts idle", shortDuration(f.Timeouts.Idle)}, {"min_rate", describeMinRate(f)},
 		{"allow", strings.Join(f.Allow, ", ")}, {"deny", strings.Join(f.Deny, ", ")}, {"drop", f.Drop.String()}, {"trusted", strings.Join(f.Trusted, ", ")},
-		{"client_header", f.ClientHeader},
+		{"client_header", f.ClientHeader}, {"strict_paths", map[bool]string{true: "true"}[f.StrictPaths]},
 		{"proxy_protocol", strings.Join(f.ProxyProtocol, ", ")},
 		{"log", yes(!f.NoLog)}, {"traces", noOrNothing(f.NoTraces)},
 	}}

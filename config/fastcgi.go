@@ -18,6 +18,8 @@ type FastCGI struct {
 	Given []Param
 
 	ResolveRoot bool // The servers get Root with its links resolved, for each request.
+	NoPathInfo  bool // A program runs only if the path ends with its name.
+	NoFallback  bool // Front answers only for a backend with Files and Programs.
 }
 
 // Param is something that a program is told.
@@ -51,6 +53,14 @@ func (p *parser) fastCGI(parent *body) *FastCGI {
 				p.errorf(e.Range(), `write a name with an ending, as in "index.php"`, "%q is not the name of a program", v)
 			}
 		}
+	}
+	if e := b.attr("path_info"); e != nil {
+		v, ok := p.boolean(e, `"path_info"`)
+		f.NoPathInfo = ok && !v
+	}
+	if e := b.attr("fallback"); e != nil {
+		v, ok := p.boolean(e, `"fallback"`)
+		f.NoFallback = ok && !v
 	}
 	if e := b.attr("resolve_root"); e != nil {
 		f.ResolveRoot, _ = p.boolean(e, `"resolve_root"`)
@@ -103,6 +113,12 @@ func describeFastCGI(f *FastCGI) string {
 	}
 	if f.ResolveRoot {
 		s += " resolve_root"
+	}
+	if f.NoPathInfo {
+		s += " path_info=false"
+	}
+	if f.NoFallback {
+		s += " fallback=false"
 	}
 	if len(f.Given) > 0 {
 		s += " params"

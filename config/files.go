@@ -17,6 +17,10 @@ type Files struct {
 
 	Otherwise string // the backend that answers what is not a file; "": nobody
 
+	// With StopAtFiles, a file that exists answers all methods, if only with 405. With
+	// StopAtDirectories, so does a directory, and it answers 403 if it has no index.
+	StopAtFiles, StopAtDirectories bool
+
 	// Programs limits what a FastCGI backend runs as Otherwise. Without it, that runs any program.
 	Programs *Programs
 }
@@ -73,6 +77,12 @@ func describeFiles(f *Files) string {
 	}
 	if f.Otherwise != "" {
 		s += " otherwise=" + f.Otherwise
+	}
+	if f.StopAtFiles {
+		s += " stop_at=files"
+	}
+	if f.StopAtDirectories {
+		s += " stop_at=directories"
 	}
 	if p := f.Programs; p != nil {
 		s += " programs"

@@ -57,8 +57,12 @@ func (p *parser) files(b *body) *Files {
 		p.errorf(b.header, `write root = "/srv/www"`, "%s has no root", b.what)
 	}
 	if e := b.attr("index"); e != nil {
+		var names []text
+		if list, is := unwrap(e).(*hclsyntax.TupleConsExpr); !is || len(list.Exprs) > 0 {
+			names = p.strs(e, `"index"`)
+		}
 		f.Index = nil
-		for _, t := range p.strs(e, `"index"`) {
+		for _, t := range names {
 			if t.string == "" || strings.Contains(t.string, "/") || strings.ContainsFunc(t.string, unicode.IsControl) {
 				p.errorf(t.rng, `write a name as in "index.html"`, "%q is not the name of a file", t.string)
 			}
@@ -93,6 +97,18 @@ func (p *parser) files(b *body) *Files {
 		if v, ok := p.str(e, `"otherwise"`); ok {
 			f.Otherwise = v
 			p.refer(toBackend, text{v, e.Range()}, b.what)
+		}
+	}
+	if e := b.attr("stop_at"); e != nil {
+		for _, t := range p.strs(e, `"stop_at"`) {
+			switch t.string {
+			case "files":
+				f.StopAtFiles = true
+			case "directories":
+				f.StopAtDirectories = true
+			default:
+				p.errorf(t.rng, `write "files", "directories", or a list of both`, "the search cannot stop at %q", t.string)
+			}
 		}
 	}
 	if only := b.plain("programs"); only != nil {

@@ -84,6 +84,9 @@ func (p *parser) frontend(c *hclsyntax.Block) {
 		p.minRate(b, &f.MinRate)
 		f.Trusted = p.lists(b, "trusted")
 		f.ClientHeader = p.clientHeader(b)
+		if e := b.attr("strict_paths"); e != nil {
+			f.StrictPaths, _ = p.boolean(e, `"strict_paths"`)
+		}
 		if e := b.attr("http2"); e != nil {
 			v, ok := p.boolean(e, `"http2"`)
 			f.NoHTTP2 = ok && !v
@@ -114,7 +117,7 @@ func (p *parser) frontend(c *hclsyntax.Block) {
 		}
 	} else {
 		p.tcpRoutes(b, f)
-		for _, word := range []string{"request_headers", "response_headers", "server_cookies", "page", "auth", "min_rate", "trusted", "client_header", "keepalive_requests", "max_head", "max_headers", "max_streams", "max_body", "http2", "http3", "compression", "compression_types", "compression_minimum", "cache", "traces"} {
+		for _, word := range []string{"request_headers", "response_headers", "server_cookies", "page", "auth", "min_rate", "trusted", "client_header", "strict_paths", "keepalive_requests", "max_head", "max_headers", "max_streams", "max_body", "http2", "http3", "compression", "compression_types", "compression_minimum", "cache", "traces"} {
 			b.misplaced(word, fmt.Sprintf("%q needs http, and %s is for tcp", word, b.what), "tcp connections are forwarded without changes")
 		}
 	}

@@ -39,6 +39,13 @@ func (p *parser) limitKeyPart(e hclsyntax.Expression) StickyKey {
 	if word := hcl.ExprAsKeyword(unwrap(e)); word == "host" || word == "path" {
 		return StickyKey{Source: word}
 	}
+	if call, is := unwrap(e).(*hclsyntax.FunctionCallExpr); is && call.Name == "raw" {
+		o, ok := p.rawValue(call)
+		if !ok {
+			return StickyKey{}
+		}
+		return StickyKey{Source: o.Field.String(), Name: o.Name, Raw: true}
+	}
 	return p.stickyKey(e, "a limit")
 }
 
@@ -87,6 +94,9 @@ func (k StickyKey) String() string {
 	}
 	if k.Name == "" {
 		return k.Source
+	}
+	if k.Raw {
+		return "raw(" + k.Source + "[" + quote(k.Name) + "])"
 	}
 	return k.Source + "[" + quote(k.Name) + "]"
 }

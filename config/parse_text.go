@@ -21,7 +21,7 @@ const maxValues = limits.TemplateValues
 var textFields = []string{"client", "host", "uri", "path", "query", "header", "cookie", "method", "scheme", "port", "sni", "client_certificate", "user", "request_id"}
 
 // textFunctions are what a text can do with a value.
-var textFunctions = []string{"lower", "urlencode", "replace", "map"}
+var textFunctions = []string{"lower", "urlencode", "replace", "map", "raw"}
 
 // onlyOfTexts are those of textFields that conditions do not know.
 var onlyOfTexts = map[string]Field{"uri": FieldURI, "request_id": FieldRequestID, "status": FieldStatus, "user": FieldUser}
@@ -152,6 +152,10 @@ func (p *parser) textPart(e hclsyntax.Expression) (TextPart, bool) {
 				return TextPart{}, false
 			}
 			return TextPart{Value: Operand{Field: FieldMap, Name: m.Name}}, true
+		}
+		if u.Name == "raw" {
+			o, ok := p.rawValue(u)
+			return TextPart{Value: o}, ok
 		}
 		if u.Name == "replace" {
 			return p.replacing(u)

@@ -53,6 +53,8 @@ func (o Operand) kind() escape.Kind {
 		return escape.URI
 	case f == FieldQuery && o.Name == "":
 		return escape.Query
+	case f == FieldQuery && o.Raw:
+		return escape.Parameter
 	case f == FieldCookie, f == FieldHeader && o.Name == "cookie":
 		return escape.Cookie
 	case f == FieldCertificate && (o.Name == "subject" || o.Name == "issuer"):

@@ -47,7 +47,7 @@ func (a *Action) keyCache(rewrite *config.Rewrite) {
 		case config.FieldScheme, config.FieldHost, config.FieldPath, config.FieldURI, config.FieldRequestID:
 			return
 		case config.FieldQuery:
-			if o.Name == "" || !c.ignores([]byte(o.Name)) {
+			if o.Name == "" || !o.Raw && !c.ignores([]byte(o.Name)) {
 				return
 			}
 		case config.FieldClient, config.FieldMethod, config.FieldCertificate, config.FieldUser:

@@ -265,6 +265,9 @@ func (p *Plan) compileFrontend(c *config.Frontend) (f *Frontend, errs []error) {
 		fixed("max-forwards", 405, "Allow: OPTIONS\r\n", "405 Method Not Allowed: TRACE is not supported\n"),
 	}
 	f.ambiguous = fixed("ambiguous", 400, "", "400 Bad Request: servers can read this request in ways that meet different guards\n")
+	if c.StrictPaths {
+		f.invalidPath = fixed("invalid-path", 400, "", "400 Bad Request: the path climbs above the root, or has an invalid escape\n")
+	}
 	var internal []*config.Route
 	inside := &Frontend{}
 	for _, cr := range c.Routes {

@@ -55,6 +55,7 @@ type Frontend struct {
 	guarded       bool     // Readings of a request can meet different guards.
 	guardsNames   bool     // So can the names of files.
 	scriptEndings []string // These are the endings of the FastCGI backends.
+	invalidPath   *Action  // It refuses what reading.Invalid reports; nil: such paths are routed.
 	ambiguous     *Action  // It refuses a request whose readings cannot all be judged.
 
 	routes   []route
@@ -114,6 +115,9 @@ func (r *route) matches(s *Scratch) bool {
 // The request has to pass s.Guards first. If servers could read its path as that of another route,
 // Route may replace q.Path by the resolved path.
 func (f *Frontend) Route(q *h1.Request, client netip.Addr, s *Scratch) *Action {
+	if f.invalidPath != nil && reading.Invalid(q.Path) {
+		return s.Take(f.invalidPath)
+	}
 	if q.MaxForwards == 0 {
 		if len(q.Method) == len("TRACE") {
 			return s.Take(f.last[1])

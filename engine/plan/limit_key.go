@@ -15,14 +15,17 @@ import (
 // keyPart is one of the parts of a request by which a limit knows a client.
 type keyPart struct {
 	source, name string
+	raw          reading.Name // It is set if the part is written with raw().
 	byMap        *mapKey
 }
 
-func (k keyPart) equal(o keyPart) bool { return k.source == o.source && k.name == o.name }
+func (k keyPart) equal(o keyPart) bool {
+	return k.source == o.source && k.name == o.name && k.raw == o.raw
+}
 
 // compileParts returns nil where a client is known by its address, or by one value that it sends.
 func compileParts(c *config.Limit, in *config.Config) (parts []keyPart) {
-	if s := c.Key.Source; len(c.More) == 0 && s != "host" && s != "path" && s != "map" {
+	if s := c.Key.Source; len(c.More) == 0 && s != "host" && s != "path" && s != "map" && !c.Key.Raw {
 		return nil
 	}
 	for _, k := range append([]config.StickyKey{c.Key}, c.More...) {
@@ -30,6 +33,9 @@ func compileParts(c *config.Limit, in *config.Config) (parts []keyPart) {
 			k.Name = strings.ToLower(k.Name)
 		}
 		part := keyPart{source: k.Source, name: k.Name}
+		if k.Raw {
+			part.raw = keyName(k)
+		}
 		if k.Source == "map" {
 			part.byMap = compileMapKey(in.TextMap(k.Name))
 		}
@@ -65,6 +71,11 @@ func (l *Limit) together(q *h1.Request, client netip.Addr) uint64 {
 }
 
 func (k *keyPart) of(q *h1.Request, client netip.Addr, scratch []byte) []byte {
+	if k.raw.Raw {
+		var values reading.Values
+		v, _ := values.Nth(q, k.raw, 0)
+		return v
+	}
 	switch k.source {
 	case "client":
 		a := client.As16()
@@ -87,12 +98,17 @@ func (k *keyPart) of(q *h1.Request, client netip.Addr, scratch []byte) []byte {
 	return q.QueryValue(k.name, scratch)
 }
 
+// keyName returns the header, cookie or parameter that k reads. It is zero for other parts.
+func keyName(k config.StickyKey) reading.Name {
+	fields := map[string]config.Field{"header": config.FieldHeader, "cookie": config.FieldCookie, "query": config.FieldQuery}
+	return nameOf(config.Operand{Field: fields[k.Source], Name: k.Name, Raw: k.Raw})
+}
+
 // keyNames returns the headers, cookies and parameters in the key of a limit.
 func keyNames(c *config.Limit, in *config.Config) (names []reading.Name) {
-	fields := map[string]config.Field{"header": config.FieldHeader, "cookie": config.FieldCookie, "query": config.FieldQuery}
 	for _, k := range append([]config.StickyKey{c.Key}, c.More...) {
-		if field, ok := fields[k.Source]; ok {
-			names = append(names, nameOf(config.Operand{Field: field, Name: k.Name}))
+		if n := keyName(k); n.Name != "" {
+			names = append(names, n)
 		}
 		if k.Source != "map" {
 			continue
@@ -141,7 +157,10 @@ func withFirst(q *h1.Request, n reading.Name, v string) *h1.Request {
 	c := *q
 	switch n.Source {
 	case reading.Query:
-		c.Query = append([]byte(url.QueryEscape(n.Name)+"="+url.QueryEscape(v)+"&"), q.Query...)
+		if !n.Raw {
+			n.Name, v = url.QueryEscape(n.Name), url.QueryEscape(v)
+		}
+		c.Query = append([]byte(n.Name+"="+v+"&"), q.Query...)
 	case reading.Cookie:
 		c.Fields = append([]h1.Field{{Name: []byte("cookie"), Value: []byte(n.Name + "=" + v)}}, q.Fields...)
 	default:

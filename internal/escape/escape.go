@@ -78,17 +78,18 @@ func ofType(contentType string) Syntax {
 type Kind uint8
 
 const (
-	Literal Kind = iota // It is no value, but a part of the text.
-	Text                // Any bytes.
-	Name                // A distinguished name, whose commas belong to it.
-	Cookie              // One cookie's value, or all cookies, as they were sent.
-	Safe                // A scheme, a number or an address. It needs no escaping.
-	Host                // A host, with or without a port, which the parser has checked.
-	Path                // A path as it was sent.
-	URI                 // A path and a query as they were sent.
-	Query               // A query as it was sent.
-	Group               // What a group of an expression has matched.
-	Own                 // A part of the header that the text replaces.
+	Literal   Kind = iota // It is no value, but a part of the text.
+	Text                  // Any bytes.
+	Name                  // A distinguished name, whose commas belong to it.
+	Cookie                // One cookie's value, or all cookies, as they were sent.
+	Safe                  // A scheme, a number or an address. It needs no escaping.
+	Host                  // A host, with or without a port, which the parser has checked.
+	Path                  // A path as it was sent.
+	URI                   // A path and a query as they were sent.
+	Query                 // A query as it was sent.
+	Parameter             // One parameter's value as it was sent.
+	Group                 // What a group of an expression has matched.
+	Own                   // A part of the header that the text replaces.
 
 	pathPiece  // A Group of a Path.
 	queryPiece // A Group of a URI or a Query.
@@ -196,7 +197,7 @@ func pieceOf(k Kind) Kind {
 		return pathPiece
 	case URI, Query:
 		return queryPiece
-	case Host, Own:
+	case Host, Own, Parameter:
 		return k
 	}
 	return Text

@@ -82,8 +82,8 @@ func (p *Place) Append(dst, v []byte) []byte {
 		return append(dst, v...)
 	case p.bare && !isScalar(v):
 		return p.put(p.appendBytes(p.put(dst, '"'), v), '"')
-	case p.segment && (string(v) == "." || string(v) == ".."):
-		for range v {
+	case p.segment && dotSegment(v, p.escapes) > 0:
+		for range dotSegment(v, p.escapes) {
 			dst = append(dst, "%252E"...) // Browsers resolve "%2E" like a dot.
 		}
 		return dst
@@ -159,3 +159,20 @@ func isScalar(v []byte) bool {
 
 // AppendHTML appends a value as the text of an element or of a quoted attribute.
 func AppendHTML(dst, v []byte) []byte { return (&Place{markup: true}).Append(dst, v) }
+
+// dotSegment returns 1 for ".", 2 for "..", and else 0. With escapes, "%2E" is a dot too.
+func dotSegment(v []byte, escapes bool) (dots int) {
+	for ; len(v) > 0; dots++ {
+		switch {
+		case dots == 2:
+			return 0
+		case v[0] == '.':
+			v = v[1:]
+		case escapes && len(v) >= 3 && v[0] == '%' && v[1] == '2' && v[2]|0x20 == 'e':
+			v = v[3:]
+		default:
+			return 0
+		}
+	}
+	return dots
+}

@@ -38,7 +38,7 @@ func inURL(s Syntax, before, after string, k Kind) Place {
 	case whole:
 		p.keeps = allBut('!', '~', neverInURL+"%")
 	default:
-		p.keeps, p.escapes, p.segment = setOf("-_.~!$'()*,:"), false, s == URL
+		p.keeps, p.escapes, p.segment = setOf("-_.~!$'()*,:"), k == Parameter, s == URL
 	}
 	if s == URL && !strings.Contains(before, "/") && k != Path && k != URI {
 		p.keeps[':'>>6] &^= 1 << (':' & 63) // It would end a scheme.
@@ -80,7 +80,7 @@ func inQuery(before string, k Kind) Place {
 	switch {
 	case starts && (k == Query || k == URI || k == queryPiece): // These are the client's own parameters.
 		p.keeps, p.inURL = allBut('!', '~', neverInURL+"#"), true
-	case k == queryPiece:
+	case k == queryPiece, k == Parameter:
 		p.keeps, p.escapes = setOf("-_.~!$'()*,:@/?+"), true
 	case k == Path, k == pathPiece:
 		p.escapes = true

@@ -75,12 +75,12 @@ func (a *Answer) Find(d *config.Files, q *message.Request, near *Near) error {
 	a.Close()
 	a.found, a.fixed = a.found[:0], false
 	head, located := string(q.Method) == "HEAD", false
-	if head || string(q.Method) == "GET" {
-		located = a.locate(q.Path, d.DotFiles)
-	} else if d.Otherwise == "" {
-		a.refuse(http.StatusMethodNotAllowed, "files support only GET and HEAD", false)
-		message.Add(&a.Head, []byte("Allow"), []byte("GET, HEAD"))
+	if !reads(q) && d.Otherwise == "" {
+		a.refuseMethod()
 		return nil
+	}
+	if reads(q) || d.StopAtFiles || d.StopAtDirectories {
+		located = a.locate(q.Path, d.DotFiles)
 	}
 	if !located && d.Otherwise != "" {
 		return ErrElsewhere
@@ -192,6 +192,9 @@ func (a *Answer) search(r *root, d *config.Files, q *message.Request, cached boo
 
 // try answers with the file of that name: the path as it is meant, with a slash before it and perhaps behind it.
 func (a *Answer) try(r *root, d *config.Files, q *message.Request, name []byte, cached bool) error {
+	if !reads(q) {
+		return a.tryOtherMethod(r, d, q, name, cached)
+	}
 	asked, query := q.Path, q.Query
 	if len(a.Original) > 0 {
 		asked, query, _ = bytes.Cut(a.Original, []byte{'?'})
@@ -213,6 +216,8 @@ func (a *Answer) try(r *root, d *config.Files, q *message.Request, name []byte, 
 			}
 		}
 		switch {
+		case !d.Autoindex && d.StopAtDirectories:
+			return a.refuseDirectory(r, q, name, cached)
 		case !d.Autoindex:
 			return err
 		case cached: // to read a directory takes as long as it is
@@ -224,7 +229,7 @@ func (a *Answer) try(r *root, d *config.Files, q *message.Request, name []byte, 
 	if err != syscall.EISDIR {
 		return err
 	}
-	if !d.Autoindex && (len(d.Try) > 0 || d.Otherwise != "") {
+	if !d.Autoindex && !d.StopAtDirectories && (len(d.Try) > 0 || d.Otherwise != "") {
 		if err := a.findIndex(r, d, name, cached); err != nil {
 			return err
 		}

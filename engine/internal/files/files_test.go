@@ -423,3 +423,21 @@ func TestTypesOfWhatIsServedAreKnown(t *testing.T) {
 		t.Errorf("the test's own tag: %x", at.UnixNano())
 	}
 }
+
+func TestTheSearchStopsAtWhatExists(t *testing.T) {
+	d := &config.Files{Root: site(t), Index: []string{"index.php", "index.html"}, Otherwise: "app", StopAtFiles: true, StopAtDirectories: true}
+	if err := os.WriteFile(filepath.Join(d.Root, "index.php"), nil, 0o644); err != nil {
+		t.Fatal(err)
+	}
+	var a Answer
+	elsewhere := ErrElsewhere.Error()
+	for request, want := range map[string]string{
+		"GET /app.js": "200", "POST /app.js": "405", "DELETE /docs": "405", "POST /docs/": "405", "DELETE /": "405",
+		"GET /empty/": "403", "GET /empty": "301",
+		"POST /": elsewhere, "GET /orders/": elsewhere, "GET /app.js/": elsewhere, "DELETE /orders/17": elsewhere, "POST /.env": elsewhere,
+	} {
+		if got := ask(t, &a, d, request+" HTTP/1.1", false); !strings.HasPrefix(got, want) {
+			t.Errorf("%s: got %q, want %q", request, got, want)
+		}
+	}
+}

@@ -119,7 +119,7 @@ func (s *Script) look(r *root, f *config.FastCGI, cached bool) error {
 		if err != nil {
 			return err
 		}
-		if is == regular && s.Only == nil {
+		if is == regular && s.permitsNamed(f, end) {
 			s.Name, s.Info = path[:end], path[end:]
 			return nil
 		}
@@ -152,7 +152,7 @@ func (s *Script) look(r *root, f *config.FastCGI, cached bool) error {
 func (s *Script) read(f *config.FastCGI) {
 	path := s.plain.path
 	for end := range ends(path[:s.hidden], f.Ending()) {
-		if name := bytes.LastIndexByte(path[:end], '/'); bytes.IndexByte(path[:name], '.') < 0 && s.Only == nil {
+		if name := bytes.LastIndexByte(path[:end], '/'); bytes.IndexByte(path[:name], '.') < 0 && s.permitsNamed(f, end) {
 			s.Name, s.Info = path[:end], path[end:]
 			return
 		}
@@ -174,7 +174,12 @@ func (s *Script) front(f *config.FastCGI) {
 }
 
 func (s *Script) hasFront(f *config.FastCGI) bool {
-	return f.Front != "" && (s.Only == nil || s.Only.Front)
+	return f.Front != "" && (s.Only == nil && !f.NoFallback || s.Only != nil && s.Only.Front)
+}
+
+// permitsNamed reports whether the program may run whose name ends at that place in the path.
+func (s *Script) permitsNamed(f *config.FastCGI, end int) bool {
+	return s.Only == nil && (!f.NoPathInfo || end == len(s.plain.path))
 }
 
 func (s *Script) permitsIndex(name []byte) bool {

@@ -100,3 +100,21 @@ func TestOnlyPermittedProgramsRun(t *testing.T) {
 		}
 	}
 }
+
+func TestAScriptWithoutPathInfoAndFallback(t *testing.T) {
+	f := &config.FastCGI{Root: t.TempDir(), Index: "index.php", Front: "/index.php", NoPathInfo: true, NoFallback: true}
+	if err := os.WriteFile(filepath.Join(f.Root, "a.php"), nil, 0o600); err != nil {
+		t.Fatal(err)
+	}
+	for _, c := range []struct {
+		only       *config.Programs
+		path, want string
+	}{{nil, "/a.php", "/a.php"}, {nil, "/a.php/b.php", ""}, {nil, "/other", ""}, {&config.Programs{Front: true}, "/other", "/index.php"}} {
+		for _, roots := range [][]string{{f.Root}, nil} {
+			s := Script{Only: c.only}
+			if err := s.Find(f, roots, []byte(c.path), true, nil); err != nil || string(s.Name) != c.want {
+				t.Errorf("%s in %q: got %q, %v; want %q", c.path, roots, s.Name, err, c.want)
+			}
+		}
+	}
+}

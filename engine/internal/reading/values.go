@@ -88,14 +88,24 @@ func (v *Values) header(q *h1.Request, name string, nth int) (value []byte, more
 }
 
 // Lenient reports whether match accepts a value that only lenient parsers find under n: an element
-// of a list, a value without its quotes or escapes, or the value of a name that they fold into n.
+// of a list in one or several lines, a value without its quotes or escapes, or the value of a name
+// that they fold into n.
 func (v *Values) Lenient(q *h1.Request, n Name, match func([]byte) bool) bool {
 	if n.Source == Header {
+		var first []byte
 		for i := range q.Fields {
 			f := &q.Fields[i]
-			if len(f.Name) != len(n.Name) || bytes.IndexByte(f.Value, ',') < 0 || !f.LooksLike(n.Name) {
+			if len(f.Name) != len(n.Name) || !f.LooksLike(n.Name) {
 				continue
 			}
+			if first == nil && bytes.IndexByte(f.Value, ',') < 0 { // Alone, it is no list.
+				first = f.Value
+				continue
+			}
+			if len(first) > 0 && match(first) {
+				return true
+			}
+			first = f.Value[:0]
 			for element := range bytes.SplitSeq(f.Value, []byte{','}) {
 				if element = bytes.Trim(element, " \t"); len(element) > 0 && match(element) {
 					return true
