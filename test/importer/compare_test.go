@@ -6,8 +6,8 @@ import (
 	"flag"
 	"fmt"
 	"math/rand/v2"
+	"regexp"
 	"slices"
-	"strings"
 	"testing"
 
 	"github.com/skeinlb/skein/internal/importer"
@@ -48,6 +48,10 @@ func TestGeneratedFilesMeanTheSame(t *testing.T) {
 	}
 }
 
+// namesDifference matches the notes about plain requests that get other responses. None of them
+// excuses a request that only the original refuses.
+var namesDifference = regexp.MustCompile("`real_ip` settings differ|whose `try_files` leads here|get the headers of this location")
+
 // difference describes the first probe that the import of a file treats wrongly.
 func (s *stand) difference(t *testing.T, name string, file node, probes []verify.Probe) string {
 	res := s.imported(t, idea{
@@ -61,7 +65,7 @@ func (s *stand) difference(t *testing.T, name string, file node, probes []verify
 		return fmt.Sprintf("the import is not valid: %v\n%s", res.Found, res.Text)
 	}
 	named := slices.ContainsFunc(res.Notes, func(n draft.Note) bool {
-		return n.Kind == draft.Decide || strings.Contains(n.Why, "`real_ip` settings differ")
+		return n.Kind == draft.Decide || namesDifference.MatchString(n.Why)
 	})
 	theirs, ours := s.play(t, name, res, verify.Lines(probes))
 	for _, d := range verify.Compare(probes, theirs, ours) {

@@ -77,12 +77,19 @@ map $http_x_team $to { blue 127.0.0.1:9002; default 127.0.0.1:9003; }
 geo $office { default 0; 198.18.0.0/24 1; }
 map $office $guest { 1 ""; default "guest-$arg_v"; }
 map $http_x_team $stranger { blue 0; ~^green 0; default 1; }
-limit_req_zone $http_x_key zone=keys:64k rate=1r/m;
+map $arg_key $keyed { "" ""; default $binary_remote_addr; }
+map $office $outsider { 1 ""; default $cookie_key; }
+limit_req_zone ` + g.one("$http_x_key", "$arg_key", "$cookie_key", "$http_x_key$arg_key", "$keyed", "$outsider") +
+		` zone=keys:64k rate=1r/m;
 server { listen 80; listen 81; server_name first.example.com; return 404; }`, close: "}"}
 	top.inner = g.nginxSettings(8)
 	defaults := [2]int{g.IntN(4), g.IntN(4)}
 	realIP := g.nginxRealIP()
-	for i, name := range []string{"www.example.com", "shop.example.com"} {
+	names := []string{
+		g.one("www.example.com", "www.example.com", "*.example.com", "www.*", `~^(www|other)\.`, "WWW.example.com www.example.org"),
+		g.one("shop.example.com", "shop.example.com", ".shop.example.com", ".com", "shop.* *.org", `~^[a-s]+\.example\.com$`, `~SHOP`),
+	}
+	for i, name := range names {
 		s := node{open: "server {\nserver_name " + name + ";\nroot " + site + "/site;", close: "}"}
 		for j, port := range []string{"80", "81"} {
 			if defaults[j] == i {
@@ -96,6 +103,10 @@ server { listen 80; listen 81; server_name first.example.com; return 404; }`, cl
 		s.inner = slices.Concat(realIP, g.nginxSettings(5), g.some(8, g.nginxIf()))
 		pages := g.some(4, "error_page "+g.one("403", "403 503", "413")+" /said.html;")
 		places := []string{"/", "/admin", "/admin/", "= /login.php", "^~ /css/", `~ \.php$`, `~* \.txt$`, "/api/"}
+		if g.IntN(3) == 0 {
+			s.inner = append(s.inner, g.nginxPHP()...)
+			places = slices.DeleteFunc(places, func(p string) bool { return p == "/" || p == `~ \.php$` })
+		}
 		for _, at := range g.Perm(len(places))[:1+g.IntN(4)] {
 			s.inner = append(s.inner, g.nginxLocation(places[at]))
 		}
@@ -138,25 +149,49 @@ func (g generator) nginxCondition() string {
 }
 
 func (g generator) nginxLocation(place string) node {
-	l := node{open: "location " + place + " {", close: "}"}
 	pass := "proxy_pass http://" + g.server()
 	switch {
 	case strings.Contains(place, "php"):
-		pass = g.one(pass+";", "deny all;", "include /etc/nginx/fastcgi_params; "+
-			"fastcgi_param SCRIPT_FILENAME $document_root$fastcgi_script_name; fastcgi_pass unix:"+site+"/fpm.sock;")
+		pass = g.one(pass+";", "deny all;", toPHP)
 	case strings.HasSuffix(place, "/"):
 		pass = g.one(pass+";", pass+";", pass+"/v2/;", "return 200 said;", "return 301 /moved;")
 	default:
 		pass = g.one(pass+";", pass+";", "proxy_set_header Host $host; proxy_pass http://$to;", "return 403;", "")
 	}
-	l.open += "\n" + pass
+	l := g.nginxBlock(place, pass)
+	if place == "/admin/" && g.IntN(3) == 0 {
+		l.inner = append(l.inner, g.nginxLocation("/admin/open/"))
+	}
+	return l
+}
+
+const toPHP = "include /etc/nginx/fastcgi_params; " +
+	"fastcgi_param SCRIPT_FILENAME $document_root$fastcgi_script_name; fastcgi_pass unix:" + site + "/fpm.sock;"
+
+// nginxPHP returns the lines of a site with files, programs and a front controller.
+func (g generator) nginxPHP() []node {
+	const split = `fastcgi_split_path_info ^(.+\.php)(/.*)$; `
+	programs := g.nginxBlock(`~ \.php$`, g.one("", "try_files $uri =404; ", "try_files $uri /index.php =404; ",
+		"if (!-f $request_filename) { return 404; } ")+toPHP)
+	if g.IntN(3) == 0 {
+		programs = g.nginxBlock(g.one(`~ \.php(/|$)`, `~ ^/index\.php(/|$)`),
+			split+g.one("", "try_files $fastcgi_script_name =404; ")+toPHP)
+	}
+	last := g.one("/index.php?$args", "/index.php$is_args$args", "@app", "=404", "/said.html")
+	files := g.nginxBlock("/", g.one("", "try_files $uri "+last+";", "try_files $uri $uri/ "+last+";", "try_files $uri $uri/ "+last+";"))
+	app := g.nginxBlock("@app", "proxy_pass http://"+g.server()+";")
+	programs.fixed, app.fixed = true, true
+	return slices.Concat(g.some(2, g.one("index index.php;", "index index.html index.php;")),
+		g.some(4, `location ~ ^/admin/.*\.php$ { deny all; }`), []node{programs, files, app})
+}
+
+// nginxBlock returns a location with a line that says who answers, and with random settings.
+func (g generator) nginxBlock(place, pass string) node {
+	l := node{open: "location " + place + " {\n" + pass, close: "}"}
 	l.inner = slices.Concat(g.nginxSettings(5), g.some(10, "internal;", "limit_except GET { deny all; }", "satisfy any;"))
 	l.inner = slices.DeleteFunc(l.inner, func(n node) bool { return strings.HasPrefix(pass, n.open) })
 	if !strings.HasPrefix(pass, "return") {
 		l.inner = append(l.inner, g.some(8, g.nginxIf())...)
-	}
-	if place == "/admin/" && g.IntN(3) == 0 {
-		l.inner = append(l.inner, g.nginxLocation("/admin/open/"))
 	}
 	return l
 }
@@ -223,17 +258,18 @@ func (g generator) haproxyTest() string {
 	return "{ " + g.one("path_beg /admin", "path_beg -i /API", "path /login.php", "path_end .txt",
 		`path_reg ^/css/.*\.css$`, "path,url_dec -m beg /admin", "url_sub v=1",
 		"hdr(host) -i shop.example.com shop.example.com:81", "hdr_beg(host) -i www.", "hdr(X-Team) blue",
-		"hdr(X-Team) -i RED", "hdr(X-Team) -m found", "hdr_sub(X-Team) ee", "url_param(v) 1", "cook(id) -m found",
+		"hdr(X-Team) -i RED", "hdr(X-Team) -m found", "hdr_sub(X-Team) ee", "url_param(v) 1", "url_param(v) -i -m beg %3", "cook(id) -m found",
 		"method POST", "dst_port 81", "src 127.0.0.1", "src 198.18.0.0/24") + " }"
 }
 
 // probes returns random requests, and then runs of one request that exceed each limit. Only these
-// have the header that limits count by, so the others use nothing up.
+// have the values that limits count by, so the others use nothing up.
 func (g generator) probes() []verify.Probe {
 	v := verify.Values{
 		Paths: []string{"/", "/admin", "/admin/", "/admin/index.php", "/admin/open/a", "/login.php",
-			"/css/site.css", "/readme.txt", "/api/a", "/api//a", "/en/admin/open/a", "/en/readme.txt"},
-		Methods: []string{"POST"},
+			"/css/site.css", "/readme.txt", "/api/a", "/api//a", "/en/admin/open/a", "/en/readme.txt",
+			"/css/", "/missing.php", "/../readme.txt"},
+		Methods: []string{"POST", "POST", "DELETE"},
 		Queries: []string{"v=1", "v=2", "v=0", "status=404"},
 		Headers: []string{"X-Team: blue", "X-Team: BLUE", "X-Team: red", "X-Team: green", "Cookie: id=1"},
 		Clients: []netip.Addr{netip.MustParseAddr("198.18.0.7"), netip.MustParseAddr("198.19.0.1")},
@@ -241,13 +277,13 @@ func (g generator) probes() []verify.Probe {
 	for _, name := range []string{"X-Real-IP", "X-Forwarded-For", "X-Client"} {
 		v.Headers = append(v.Headers, name+": "+g.one("198.18.0.7", "198.18.0.8", "198.19.0.1"))
 	}
-	for _, site := range []string{"www.example.com", "shop.example.com", "other.example.com"} {
+	for _, site := range []string{"www.example.com", "shop.example.com", g.one("other.example.com", "a.shop.example.com", "www.example.org")} {
 		v.Sites = append(v.Sites, verify.Site{URL: "http://" + site}, verify.Site{URL: "http://" + site + ":81"})
 	}
 	all := v.Probes(g.Rand, 40)
 	for key := range 3 {
 		line := fmt.Sprint("GET ", v.Sites[g.IntN(4)].URL, g.one("/api/a", "/admin/", "/readme.txt"),
-			" | ", standin.Login, " | X-Key: ", key)
+			"?", g.one("key", "KEY"), "=", key, " | ", standin.Login, " | X-Key: ", key, " | Cookie: ", g.one("key", "Key"), "=", key)
 		all = append(all, slices.Repeat([]verify.Probe{{Line: line}}, 4)...)
 	}
 	return all

@@ -15,7 +15,7 @@ func LimitKey(values []string) (key string, ok bool) {
 		case `header["host"]`, `header["Host"]`:
 			v = "host"
 		}
-		if v != "client" && v != "host" && v != "path" && !strings.HasPrefix(v, "header[") && !strings.HasPrefix(v, "cookie[") && !strings.HasPrefix(v, "query[") && !strings.HasPrefix(v, "map(") {
+		if v != "client" && v != "host" && v != "path" && !strings.HasPrefix(v, "header[") && !strings.HasPrefix(v, "cookie[") && !strings.HasPrefix(v, "query[") && !strings.HasPrefix(v, "map(") && !strings.HasPrefix(v, "raw(") {
 			return "", false
 		}
 		if !slices.Contains(parts, v) {

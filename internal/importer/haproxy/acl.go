@@ -64,7 +64,7 @@ func decodes(fetch string) bool { return strings.Contains(fetch, ",url_dec") }
 
 // condition reads names and tests in braces: those beside one another are all needed, and of what `or` parts one is.
 func (t *site) condition(words []string, admits func(turned bool) bool) (draft.Cond, error) {
-	defer func(outer bool) { t.admits = outer }(t.admits)
+	defer func(admits, refuses bool) { t.admits, t.refuses = admits, refuses }(t.admits, t.refuses)
 	any, all := draft.Never, draft.Always
 	turned := false
 	for i := 0; i < len(words); i++ {
@@ -76,7 +76,7 @@ func (t *site) condition(words []string, admits func(turned bool) bool) (draft.C
 		for strings.HasPrefix(w, "!") {
 			turned, w = !turned, w[1:]
 		}
-		t.admits = admits(turned)
+		t.admits, t.refuses = admits(turned), admits(!turned)
 		var c draft.Cond
 		var err error
 		switch {
@@ -147,9 +147,11 @@ type pattern struct {
 	// Beside a comparison of the decoded path, the others are about the path as it was sent.
 	asSent bool
 
-	// The test lets clients in. Host then counts with its port and its final dot, and a parameter
-	// with its escapes.
+	// The test lets clients in. Host then counts with its port and its final dot.
 	admits bool
+
+	// The test keeps clients out. A parameter then also matches with needless escapes.
+	refuses bool
 }
 
 // test reads a fetch, its flags, and the values of which one has to match.
@@ -160,7 +162,7 @@ func (t *site) test(words []string) (draft.Cond, error) {
 	if t.tcp && words[0] == "dst" {
 		return draft.Never, &impossible{"a route for tcp cannot compare the address that the client connected to", "write a frontend for each address"}
 	}
-	p := pattern{asSent: t.decodes && !decodes(words[0]), admits: t.admits}
+	p := pattern{asSent: t.decodes && !decodes(words[0]), admits: t.admits, refuses: t.refuses}
 	rest := words[1:]
 	for len(rest) > 0 && strings.HasPrefix(rest[0], "-") && len(rest[0]) == 2 {
 		flag := rest[0]

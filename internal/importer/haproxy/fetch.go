@@ -98,11 +98,27 @@ func fetch(name string, p pattern) (draft.Cond, error) {
 	if operand == "path" || operand == "uri" {
 		return comparePath(operand, p)
 	}
-	c, err := compare(operand, p)
-	if p.admits && strings.HasPrefix(operand, "query[") && (p.how == "" || p.how == "str") {
-		c = draft.And(c, draft.Not(draft.Matches("raw("+operand+")", "%")))
+	if strings.HasPrefix(operand, "query[") && p.how != "found" {
+		return compareParameter(operand, p)
 	}
-	return c, err
+	return compare(operand, p)
+}
+
+// compareParameter compares a parameter, which HAProxy does not decode. raw() alone would also find
+// the name in another letter case.
+func compareParameter(operand string, p pattern) (draft.Cond, error) {
+	decoded, err := compare(operand, p)
+	raw, _ := compare("raw("+operand+")", p)
+	values := strings.Join(p.values, "")
+	switch escaped := strings.Contains(values, "%") || p.how != "reg" && strings.Contains(values, "+"); {
+	case escaped && p.refuses:
+		return raw, err
+	case escaped:
+		return draft.And(draft.Present(operand), raw), err
+	case p.refuses:
+		return decoded, err
+	}
+	return draft.And(decoded, raw), err
 }
 
 // comparePath compares the values that are about a spelling with the path as it was sent. The
@@ -327,7 +343,7 @@ func compare(left string, p pattern) (draft.Cond, error) {
 		return asked(values, p)
 	case left == "uri" && p.how == "beg" && !strings.Contains(strings.Join(values, ""), "?"):
 		left = "path"
-	case left == "raw_path" && (p.how == "" || p.how == "str" || p.how == "beg"):
+	case (left == "raw_path" || p.fold && strings.HasPrefix(left, "raw(")) && (p.how == "" || p.how == "str" || p.how == "beg"):
 		for i, v := range values {
 			if values[i] = "^" + regexp.QuoteMeta(v); p.how != "beg" {
 				values[i] += "$"

@@ -15,6 +15,7 @@ type site struct {
 	counting   bool // that of another rule is, which may count servers
 	decodes    bool // The condition that is being read has the converter url_dec.
 	admits     bool // The test that is being read lets clients in.
+	refuses    bool // It keeps clients out.
 	tolerant   bool // comparisons that cannot be converted are no errors
 	now        line // the rule that is being read
 

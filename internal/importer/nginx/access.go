@@ -157,6 +157,9 @@ func (s *site) refusesMore(to, from location) bool {
 	if d := to.last("limit_except"); d.name() != "" && d.args() != from.last("limit_except").args() {
 		return true
 	}
+	if s.incomplete(to) && !s.incomplete(from) || s.unlimited(to) && !s.unlimited(from) {
+		return true
+	}
 	addresses := func(l location) (text string) {
 		for _, r := range denied(s.guardOf(l), draft.Always) {
 			text += r.When.String() + "\n"

@@ -191,15 +191,12 @@ func (t test) ofTLS() (draft.Cond, error) {
 
 // ofRequest returns when a part of the request passes t.
 func (t test) ofRequest(operand string) (draft.Cond, error) {
-	named := strings.HasSuffix(operand, "]")
+	named := strings.HasSuffix(decoded(operand), "]")
 	if operand == `header["host"]` && t.how != matches && !strings.Contains(t.value, ":") {
 		operand, named = "host", false
 	}
-	if strings.HasPrefix(operand, "query[") || strings.HasPrefix(operand, "cookie[") {
-		operand = "raw(" + operand + ")"
-		if t.how == equalsFolded && t.value != "" {
-			return draft.Matches(operand, "(?i)^"+regexp.QuoteMeta(t.value)+"$"), nil
-		}
+	if strings.HasPrefix(operand, "raw(") && t.how == equalsFolded && t.value != "" {
+		return draft.Matches(operand, "(?i)^"+regexp.QuoteMeta(t.value)+"$"), nil
 	}
 	switch {
 	case t.how == equals && strings.Contains(t.value, "$"), operand == "request_id":

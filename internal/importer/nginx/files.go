@@ -73,9 +73,14 @@ func (s *site) filesOf(l location, root directive, alias bool, when draft.Cond, 
 		to = strings.Trim(tried.Items[i].Value, `"`)
 	}
 	other := to != ""
-	runs, indexes := s.indexPrograms(l, to)
-	s.index(l, f, other || runs != nil)
+	runs, indexes, indexed := s.indexPrograms(l, to)
+	if s.triesDirectories(l) {
+		s.index(l, f, other || runs != nil)
+	} else {
+		f.Set("index", "[]")
+	}
 	f.Items = append(f.Items, tried.Items...)
+	s.stopAt(l, f, other || runs != nil)
 	if !ok {
 		return draft.Rule{Place: place(l.directive), Above: l.above, Name: "programs", When: when, Do: draft.Respond{Status: 503}}, true
 	}
@@ -84,14 +89,12 @@ func (s *site) filesOf(l location, root directive, alias bool, when draft.Cond, 
 	} else if other {
 		do.Request, do.Cookies, do.Cache = with.Request, with.Cookies, with.Cache
 		do.Rewrite = append(do.Rewrite, with.Rewrite...)
-		if l.last("add_header").name()+l.last("expires").name() != "" {
-			s.r.note(l.directive, draft.Changed, "its headers are also set on answers that are not files", "write a route for the paths of the files")
-		}
 	}
+	s.handOn(l, &do, indexed)
 	if all := s.nearest(l, "gzip_static"); len(all) > 0 && all[0].arg(1) != "off" {
 		f.Set("precompressed", "true")
 	}
-	if all := s.nearest(l, "autoindex"); len(all) > 0 && all[0].arg(1) == "on" {
+	if all := s.nearest(l, "autoindex"); len(all) > 0 && all[0].arg(1) == "on" && s.triesDirectories(l) {
 		f.Set("autoindex", "true")
 	}
 	if runs != nil || s.r.runsPrograms(to) {
@@ -171,7 +174,7 @@ func (s *site) index(l location, f *draft.Block, run bool) {
 		return
 	}
 	var names []string
-	for _, n := range all[len(all)-1].words[1:] {
+	for _, n := range s.indexNames(l) {
 		if strings.HasSuffix(n, programEnding) && !run {
 			if len(every(s.directive, "fastcgi_pass")) == 0 { // else it answers where directories are looked for
 				s.r.note(all[len(all)-1], draft.Dropped, n+" is a program, and is not sent as a file", "")
@@ -197,11 +200,10 @@ func (s *site) index(l location, f *draft.Block, run bool) {
 
 // tries reads `try_files`. with is what is done to requests that another backend answers. It returns false for what skein cannot try.
 func (s *site) tries(l location, f *draft.Block, when draft.Cond, secure bool) (with draft.Change, ok bool) {
-	all := s.nearest(l, "try_files")
-	if len(all) == 0 {
+	d := s.tryFiles(l)
+	if d.name() == "" {
 		return with, true
 	}
-	d := all[len(all)-1]
 	var names []string
 	for i, n := range d.words[1:] {
 		last := i == len(d.words)-2

@@ -245,6 +245,7 @@ func (r *reader) frontend(sites []*site, first int, listeners []draft.Listener, 
 	if len(f.Rules) == 0 { // what it would send lies in no file here
 		f.Rules = []draft.Rule{{Place: place(sites[first].directive), Name: "nothing", When: draft.Always, Do: draft.Respond{Status: 404}}}
 	}
+	f.Rest.Set("strict_paths", "true")
 	r.times(f, sites[first])
 	if l.TLS {
 		f.Rest.Add(tlsOptions(sites[first]))

@@ -10,25 +10,26 @@ import (
 
 // indexPrograms returns who runs the `index` of the directories of a location with files, and an
 // expression for the paths of these programs. nginx runs one only if its path leads to a location
-// with `fastcgi_pass`. If to is not empty, only the backend of that name counts.
-func (s *site) indexPrograms(l location, to string) (p *program, paths string) {
+// with `fastcgi_pass`. If to is not empty, only the backend of that name counts. places are the
+// locations of these programs.
+func (s *site) indexPrograms(l location, to string) (p *program, paths string, places []location) {
 	plain := l
 	plain.inner = slices.DeleteFunc(slices.Clone(l.inner), func(d directive) bool { return d.name() == "fastcgi_index" })
-	all := s.nearest(plain, "index")
-	if len(all) == 0 || l.how == "=" && !strings.HasSuffix(l.path, "/") {
-		return nil, ""
+	names := s.indexNames(l)
+	if len(names) == 0 || l.how == "=" && !strings.HasSuffix(l.path, "/") {
+		return nil, "", nil
 	}
-	if try := s.nearest(l, "try_files"); len(try) > 0 && !slices.Contains(try[0].words, "$uri/") {
-		return nil, ""
+	if !s.triesDirectories(l) {
+		return nil, "", nil
 	}
 	if to == "" && l.byExpression() {
-		return nil, ""
+		return nil, "", nil
 	}
 	if alias := l.last("alias"); alias.name() != "" {
 		if s.indexOf(plain) != "" && len(every(l.directive, "fastcgi_pass")) > 0 {
 			s.r.note(alias, draft.Changed, "the `index` program of a directory does not run below an alias", "write `otherwise` in the `files` block, to a backend with `fastcgi` and this root")
 		}
-		return nil, ""
+		return nil, "", nil
 	}
 	var exprs []string
 	for _, o := range s.programLocations() {
@@ -37,19 +38,19 @@ func (s *site) indexPrograms(l location, to string) (p *program, paths string) {
 		}
 		expr, fits := o.expression()
 		if o.last("fastcgi_pass").name() == "" {
-			if p == nil && (o.how != "=" || slices.Contains(all[0].words, o.path[strings.LastIndexByte(o.path, '/')+1:])) {
+			if p == nil && (o.how != "=" || slices.Contains(names, o.path[strings.LastIndexByte(o.path, '/')+1:])) {
 				s.r.note(o.directive, draft.Changed, "it may have programs that nginx does not run, so skein runs the `index` of no directory", "write `indexes` in the `programs` block")
-				return nil, ""
+				return nil, "", nil
 			}
 			continue
 		}
 		index := orElse(s.indexOf(o), "index.php")
-		if _, always := s.programsIn(o); !fits || always != "" || !slices.Contains(all[0].words, index) ||
+		if _, always := s.programsIn(o); !fits || always != "" || !slices.Contains(names, index) ||
 			o.how == "=" && !strings.HasSuffix(o.path, "/"+index) || s.refusesMore(o, l) && p == nil && to == "" {
 			continue
 		}
 		if own := s.program(o); own != nil && (own == p || p == nil && (to == "" || to == own.Name)) {
-			p, exprs = own, append(exprs, expr)
+			p, exprs, places = own, append(exprs, expr), append(places, o)
 		}
 	}
 	for i, expr := range exprs {
@@ -57,7 +58,7 @@ func (s *site) indexPrograms(l location, to string) (p *program, paths string) {
 			exprs[i] = "(?:" + expr + ")"
 		}
 	}
-	return p, strings.Join(exprs, "|")
+	return p, strings.Join(exprs, "|"), places
 }
 
 // programLocations returns those that take programs by their names, and do not refuse everybody.

@@ -1,6 +1,7 @@
 package nginx
 
 import (
+	"math"
 	"slices"
 	"strconv"
 	"strings"
@@ -137,6 +138,7 @@ func (r *reader) limitKey(written string, always bool) (key string, ok bool) {
 		if p.Value != "" {
 			values = append(values, p.Value)
 		}
+		always = always || p.Plain != "" // nginx exempts only an empty key.
 	}
 	if always && !slices.Contains(values, "client") {
 		values = append(values, r.constantKey())
@@ -183,16 +185,35 @@ func (s *site) limits(l location) (names []string) {
 
 // withMaxBody gives rules the size that bodies may have in a location, unless they have one.
 func (s *site) withMaxBody(l location, rules []draft.Rule) []draft.Rule {
-	size := "1MiB" // It is nginx's default.
-	if all := s.nearest(l, "client_max_body_size"); len(all) > 0 {
-		if own, ok := bytes(all[0].arg(1)); ok {
-			size = own
-		}
-	}
 	for i := range rules {
-		rules[i].With.MaxBody = orElse(rules[i].With.MaxBody, size)
+		rules[i].With.MaxBody = orElse(rules[i].With.MaxBody, s.maxBody(l))
 	}
 	return rules
+}
+
+// maxBody returns the size that a body may have to pass all of the locations.
+func (s *site) maxBody(passed ...location) (size string) {
+	for _, l := range passed {
+		d, _ := s.active(l, "client_max_body_size")
+		own, _ := bytes(d.arg(1))
+		size = smallerSize(size, orElse(own, "1MiB")) // It is nginx's default.
+	}
+	return size
+}
+
+// smallerSize returns the stricter of two results of bytes. a may be empty, and 0 is no limit.
+func smallerSize(a, b string) string {
+	value := func(size string) float64 {
+		digits := strings.TrimRight(size, "KMGiB")
+		if n, _ := strconv.ParseFloat(digits, 64); n > 0 {
+			return math.Ldexp(n, 10*strings.IndexByte("BKMG", size[len(digits)]))
+		}
+		return math.Inf(1)
+	}
+	if a != "" && value(a) <= value(b) {
+		return a
+	}
+	return b
 }
 
 // unlimited reports whether a location has a limit that is not converted.

@@ -25,7 +25,7 @@ func (r *reader) logFormat(block directive, name string) {
 		if slices.Contains(standardVariables, v) {
 			continue
 		}
-		if t, err := text("$" + v); err != nil || !fields.Add(t[0].Value) {
+		if t, err := text("$" + v); err != nil || !fields.Add(decoded(t[0].Value)) {
 			missing = append(missing, "$"+v)
 		}
 	}

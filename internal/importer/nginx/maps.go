@@ -26,7 +26,7 @@ func (r *reader) table(pass directive) *draft.Map {
 	if m := r.tables[scheme+name]; m != nil {
 		return m
 	}
-	m := &draft.Map{Key: key[0].Value}
+	m := &draft.Map{Key: decoded(key[0].Value)}
 	if m.Key == `header["host"]` {
 		m.Key = "host"
 	}

@@ -36,6 +36,9 @@ func covers(name, other string) bool {
 	if kindOf(name) == starBehind && kindOf(other) == starInFront {
 		return true // Some name has this beginning and that end.
 	}
+	if kindOf(name) == byExpression && kindOf(other) != whole {
+		return true
+	}
 	other = strings.TrimPrefix(strings.TrimPrefix(strings.ToLower(other), "*"), ".")
 	switch kindOf(name) {
 	case starInFront:
@@ -44,7 +47,7 @@ func covers(name, other string) bool {
 		return strings.HasPrefix(other, strings.ToLower(strings.TrimSuffix(name, "*")))
 	case byExpression:
 		expr, ok := draft.Expression(name[1:])
-		return !ok || kindOf(other) != whole || regexp.MustCompile("(?i)"+expr).MatchString(other)
+		return !ok || regexp.MustCompile("(?i)"+expr).MatchString(other)
 	}
 	return false
 }

@@ -220,7 +220,7 @@ func (r *reader) hash(s directive, b *draft.Backend, tcp bool) {
 	}
 	b.Rest.Set("balance", `"hash"`)
 	h := &draft.Block{Kind: "hash"}
-	h.Set("key", t[0].Value)
+	h.Set("key", decoded(t[0].Value))
 	b.Rest.Add(h)
 }
 

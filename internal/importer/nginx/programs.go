@@ -15,6 +15,8 @@ type program struct {
 	*draft.Backend
 	block *draft.Block
 	front string // the program for paths that have none; "": nobody
+
+	fallsBack bool // The front controller also answers for the missing programs that clients name.
 }
 
 // answersFor has the program of that path answer what has none of its own.
@@ -22,7 +24,9 @@ func (p *program) answersFor(front string) bool {
 	if p.front != "" {
 		return p.front == front
 	}
-	p.front = front
+	if p.front = front; !p.fallsBack {
+		p.block.Set("fallback", "false")
+	}
 	i := slices.IndexFunc(p.block.Items, func(i draft.Item) bool { return i.Word == "front_controller" })
 	if index := slices.IndexFunc(p.block.Items, func(i draft.Item) bool { return i.Word == "index" }); index < 0 && front == "/index.php" {
 		p.block.Items = slices.Delete(p.block.Items, i, i+1) // as skein has it
@@ -87,7 +91,11 @@ func (s *site) program(l location) *program {
 	if params := s.params(l); len(params) > 0 {
 		b.Set("params", "{ "+strings.Join(params, ", ")+" }")
 	}
-	key := to
+	whole, front := s.programTries(l)
+	if whole {
+		b.Set("path_info", "false")
+	}
+	key := to + " " + front
 	for _, i := range b.Items {
 		key += " " + i.Word + "=" + i.Value
 	}
@@ -95,7 +103,10 @@ func (s *site) program(l location) *program {
 		return p
 	}
 	name := strings.TrimSuffix(path.Base(to), ".sock")
-	p := &program{Backend: &draft.Backend{Place: place(pass), Times: draft.Times{}}, block: b}
+	p := &program{Backend: &draft.Backend{Place: place(pass), Times: draft.Times{}}, block: b, fallsBack: front != ""}
+	if front != "" {
+		p.answersFor(front)
+	}
 	if u, is := r.upstreamsOf[to]; is {
 		r.fill(p.Backend, u, false)
 	} else {
@@ -115,6 +126,37 @@ func (s *site) program(l location) *program {
 	r.programs[key] = p
 	r.draft.Parts = append(r.draft.Parts, p.Backend)
 	return p
+}
+
+// programTries reads what a location with `fastcgi_pass` demands of the file of a program. whole
+// reports that the whole path has to name it. front is the program for a missing one, if any.
+func (s *site) programTries(l location) (whole bool, front string) {
+	if _, always := s.programsIn(l); always != "" {
+		return false, ""
+	}
+	isPath := func(name string) bool {
+		return name == "$uri" || strings.HasSuffix(name, "$request_filename") ||
+			strings.HasSuffix(name, "$fastcgi_script_name") && len(s.nearest(l, "fastcgi_split_path_info")) == 0
+	}
+	try := l.last("try_files")
+	whole = isPath(try.arg(1)) || slices.ContainsFunc(l.all("if"), func(d directive) bool {
+		return missingProgram(d) && isPath(strings.Trim(d.args(), "() "))
+	})
+	for _, name := range try.words[min(2, len(try.words)):] {
+		if program := programOf(name); strings.HasSuffix(program, programEnding) {
+			return whole, program
+		}
+		if strings.IndexAny(name, "@/") == 0 {
+			s.r.note(try, draft.Changed, "a program that does not exist gets 404, and does not go to "+name, "")
+			break
+		}
+	}
+	return whole, ""
+}
+
+// programOf returns the path with which the last word of a `try_files` begins.
+func programOf(word string) string {
+	return word[:len(word)-len(strings.TrimLeft(word, "/abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._-"))]
 }
 
 // programsIn is the directory of programs, as SCRIPT_FILENAME begins. always is the one that answers every path; "": each has its own.
@@ -218,7 +260,7 @@ func (s *site) otherwise(from location, d directive, last string, when draft.Con
 			return to.Backend, rule.With, true
 		}
 	}
-	program := last[:len(last)-len(strings.TrimLeft(last, "/abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._-"))]
+	program := programOf(last)
 	found, _ := s.landings("", program)
 	if !strings.HasPrefix(program, "/") || len(found) == 0 || found[0].last("fastcgi_pass").name() == "" || s.refusesMore(found[0].location, from) {
 		return "", with, false

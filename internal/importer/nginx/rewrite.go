@@ -298,8 +298,24 @@ func (s *site) again(w directive, when draft.Cond, l location) (rules []draft.Ru
 			}
 		}
 		g.onward = to
+		if l.path != "" && w.arg(3) == "break" {
+			g.stays = true
+		} else if cut := g.replacedPrefix(); cut != "" && (len(to.to) == 0 || !strings.HasPrefix(to.to[0].Plain, cut)) {
+			if !swaps || strings.Contains(w.arg(2), "?") {
+				s.r.note(w, draft.Decide, "skein changes a path only once, and "+g.path+" replaces the beginning of the new path"+untilDecided, "write a route with one `rewrite` that does both")
+				rules = append(rules, draft.Closed(place(w), there))
+				continue
+			}
+			g.onward = swap.below(cut)
+		}
 		g.inner = slices.DeleteFunc(slices.Clone(g.inner), func(d directive) bool { return rewrites(d) || d.name() == "internal" })
-		made := s.serve(g.location, there)
+		made, passed := s.serve(g.location, there), []location{g.location}
+		if l.path != "" {
+			passed = append(passed, l)
+		}
+		for i := range made {
+			made[i].With.MaxBody = smallerSize(made[i].With.MaxBody, s.maxBody(passed...))
+		}
 		if len(made) > 0 {
 			made[0].Above = append(slices.Clone(w.above), made[0].Above...)
 		}
@@ -403,6 +419,9 @@ func (s *site) rewritten(l location, cut, put string) []draft.Item {
 			return nil
 		}
 		return prefix(cut, put)
+	}
+	if l.stays { // nginx ignores the path of `proxy_pass` then.
+		cut, put = "", ""
 	}
 	return l.onward.items(cut, put)
 }

@@ -19,6 +19,7 @@ type location struct {
 	rank     int        // those of a lower one are tried before
 	within   draft.Cond // what the location around it takes, where that is not passed by its path
 	onward   *onward    // what a `rewrite` has made of the path; nil: it is the client's
+	stays    bool       // That `rewrite` is the location's own, and has `break`.
 	alias    string     // the path of the location around it whose `alias` counts; "": its own
 	admitted bool       // by `satisfy any`, its clients need no login
 	around   string     // the path of the location around it; "": there is none
@@ -116,13 +117,16 @@ func (s *site) serve(l location, when draft.Cond) (rules []draft.Rule) {
 		who = s.access(l, when)
 	}
 	if s.satisfiesAny(l) && s.wantsLogin(l) {
-		return append(rules, s.either(l, when)...)
+		return slices.Concat(rules, s.fallbackRefusals(l, when), s.either(l, when))
 	}
 	if rules = append(rules, who...); ended(who, when) {
 		return rules
 	}
 	if there, is := s.passOn(l, when); is {
 		return append(rules, there...)
+	}
+	if rules = append(rules, s.fallbackRefusals(l, when)...); ended(rules, when) {
+		return rules
 	}
 	for _, d := range l.all("if") {
 		if c, err := s.r.condition(d.words[1:]); err == nil && changes(d) {

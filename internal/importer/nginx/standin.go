@@ -260,7 +260,7 @@ func (w *copier) values(variable string, values []string) {
 	if err != nil || len(t) != 1 {
 		return
 	}
-	kind, name, _ := strings.Cut(strings.TrimSuffix(t[0].Value, `"]`), `["`)
+	kind, name, _ := strings.Cut(strings.TrimSuffix(decoded(t[0].Value), `"]`), `["`)
 	for _, v := range values {
 		switch kind {
 		case "path", "uri":

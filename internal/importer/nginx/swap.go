@@ -33,6 +33,27 @@ func swapOf(w directive) (swap, bool) {
 	return swap{from[1], to[1]}, (from[2][0] == '/') == (to[2] == "/")
 }
 
+// below returns the change for those paths whose new path begins with prefix, which it spells out.
+func (w swap) below(prefix string) *onward {
+	expr := "^" + w.from + regexp.QuoteMeta(strings.TrimPrefix(prefix, w.to)) + "(.*)$"
+	return &onward{expr, draft.Plain(prefix + "$" + strconv.Itoa(regexp.MustCompile(expr).NumSubexp()))}
+}
+
+// replacedPrefix returns the beginning of paths that l's `alias` or `proxy_pass` replaces, if any.
+func (l location) replacedPrefix() string {
+	if base := orElse(l.alias, l.path); l.last("alias").name() != "" && base != "/" && l.how != "=" && (l.alias != "" || !l.byExpression()) {
+		return strings.TrimSuffix(base, "/") + "/"
+	}
+	_, to, _ := strings.Cut(l.last("proxy_pass").arg(1), "://")
+	if socket, is := strings.CutPrefix(to, "unix:"); is {
+		_, to, _ = strings.Cut(socket, ":")
+	}
+	if _, uri, has := strings.Cut(to, "/"); has && !strings.ContainsAny(to, "$?") && "/"+uri != l.path && !l.byExpression() {
+		return l.path
+	}
+	return ""
+}
+
 // before turns a condition on the new path into one on the client's path.
 func (w swap) before(c draft.Cond) (_ draft.Cond, exact bool) {
 	exact = true

@@ -47,7 +47,9 @@ func textWith(more func(name string) (string, error), s string) (draft.Text, err
 				if kind == "header" {
 					key = strings.ReplaceAll(key, "_", "-")
 				}
-				v = kind + "[" + draft.Quote(key) + "]"
+				if v = kind + "[" + draft.Quote(key) + "]"; kind != "header" {
+					v = "raw(" + v + ")"
+				}
 			}
 		}
 		if v == "" && more != nil {
@@ -63,6 +65,14 @@ func textWith(more func(name string) (string, error), s string) (draft.Text, err
 		s = rest
 	}
 	return t, nil
+}
+
+// decoded returns a value without its raw(), for the settings that do not have it.
+func decoded(value string) string {
+	if inner, is := strings.CutPrefix(value, "raw("); is {
+		return strings.TrimSuffix(inner, ")")
+	}
+	return value
 }
 
 func variable(s string) (name, rest string) {

@@ -1,0 +1,120 @@
+package nginx
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/skeinlb/skein/internal/importer/draft"
+)
+
+// This file is about the requests that a location with files hands on: which these are, and what
+// they meet in the location that gets them.
+
+// tryFiles returns the `try_files` of l. That of a server counts only where no location matches.
+func (s *site) tryFiles(l location) directive {
+	if d := l.last("try_files"); d.name() != "" || l.name() == "location" && len(l.words) > 1 {
+		return d
+	}
+	return s.last("try_files")
+}
+
+// triesDirectories reports whether a directory can answer in l.
+func (s *site) triesDirectories(l location) bool {
+	try := s.tryFiles(l)
+	return try.name() == "" || slices.ContainsFunc(try.words, func(name string) bool { return strings.HasSuffix(name, "/") })
+}
+
+// indexNames returns the names of all `index` directives that count for l.
+func (s *site) indexNames(l location) (names []string) {
+	for _, d := range s.nearest(l, "index") {
+		names = append(names, d.words[1:]...)
+	}
+	return names
+}
+
+// stopAt writes that nginx refuses a request for what exists, and does not try the next name.
+// handsOn reports that the files f have `otherwise`.
+func (s *site) stopAt(l location, f *draft.Block, handsOn bool) {
+	var kinds []string
+	if handsOn {
+		kinds = []string{"files"}
+	}
+	try := s.tryFiles(l)
+	at := slices.Index(try.words, "$uri/")
+	followed := at > 0 && at+1 < len(try.words) && !strings.HasPrefix(try.words[at+1], "=")
+	switch {
+	case slices.ContainsFunc(s.indexNames(l), func(name string) bool { return strings.HasPrefix(name, "/") }):
+		// Every directory has this index.
+	case followed && at > 2:
+		s.r.note(try, draft.Changed, "a directory without an `index` gets the next name, and not 403",
+			"write `stop_at = [\"files\", \"directories\"]` if no file has the name of a directory")
+	case followed, handsOn && s.triesDirectories(l):
+		kinds = append(kinds, "directories")
+	}
+	if kinds != nil {
+		f.Set("stop_at", draft.OneOrList(kinds))
+	}
+}
+
+// fallbacks returns the locations that a request without a file passes after l, in their order.
+func (s *site) fallbacks(l location) (all []location) {
+	try := s.tryFiles(l)
+	if _, _, files := s.serves(l); !files || try.name() == "" {
+		return nil
+	}
+	last := try.words[len(try.words)-1]
+	for _, d := range s.all("location") {
+		if strings.HasPrefix(last, "@") && d.arg(1) == last {
+			all, last = append(all, location{directive: d, path: "/"}), d.last("rewrite").arg(2)
+		}
+	}
+	if program := programOf(last); strings.Contains(program, programEnding) {
+		if found, _ := s.landings("", program); len(found) > 0 {
+			all = append(all, found[0].location)
+		}
+	}
+	return all
+}
+
+// fallbackRefusals returns the rules for each `if` with a `return` in the fallbacks of l. A route is
+// chosen before the file is looked for, so they apply to files too.
+func (s *site) fallbackRefusals(l location, when draft.Cond) (rules []draft.Rule) {
+	for _, to := range s.fallbacks(l) {
+		for _, d := range to.all("if") {
+			// The path there is the program's, whose own route has this rule.
+			ofProgram := !strings.HasPrefix(to.arg(1), "@") && (strings.Contains(d.args(), "$uri") || strings.Contains(d.args(), "$fastcgi_"))
+			if endsRequests(d) && !ofProgram {
+				s.r.note(d, draft.Changed, "it also applies to the files of a location whose `try_files` leads here", "write a route for the paths of the files")
+				rules = append(rules, s.direct(directive{inner: []directive{d}, words: []string{"if"}}, when, to)...)
+			}
+		}
+	}
+	return rules
+}
+
+// handOn adds to the route of l's files the limits of its fallbacks, and of the locations of its
+// index programs. It notes the headers that the route cannot keep apart.
+func (s *site) handOn(l location, do *draft.Change, indexes []location) {
+	fallbacks := s.fallbacks(l)
+	for _, to := range fallbacks {
+		if do.Limits == nil { // nginx counts a request only in its first location with a limit.
+			if do.Limits = s.limits(to); do.Limits != nil {
+				s.r.note(s.nearest(to, "limit_req")[0], draft.Changed, "it also counts the files of a location whose `try_files` leads here",
+					"write a route without `limit` for the paths of the files")
+			}
+		}
+	}
+	passed := []location{l}
+	for _, to := range slices.Concat(fallbacks, indexes) {
+		if !strings.HasPrefix(to.arg(1), "@") { // nginx checks the size when it searches a location.
+			passed = append(passed, to)
+		}
+		if l.last("expires").name() != "" || s.responseHeaders(to).String() != s.responseHeaders(l).String() {
+			s.r.note(l.directive, draft.Changed, "responses of the application get the headers of this location, and not those of their own",
+				"write a route for the paths of the files")
+		}
+	}
+	if len(passed) > 1 {
+		do.MaxBody = s.maxBody(passed...)
+	}
+}
