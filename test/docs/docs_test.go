@@ -48,6 +48,24 @@ func TestMain(m *testing.M) {
 	}())
 }
 
+// aroundFragment and beforeNodeFragment complete the examples that show only a part of a file.
+const (
+	aroundFragment = `frontend "shop" {
+  bind         = "127.0.0.1"
+  https        = 8443
+  certificates = "shop"
+  backend      = "shop"
+%s}
+backend "shop" {
+  server "s1" { address = "198.51.100.21:8080" }
+%s}
+`
+	beforeNodeFragment = `name      = "lb1"
+data_dir  = "/var/lib/skein"
+advertise = "198.51.100.1"
+`
+)
+
 // Every configuration that a page shows is read as an operator's file would be, without a warning, and stands in canonical form.
 // One that is marked as bad is wrong.
 func TestConfigurationsAreRight(t *testing.T) {
@@ -61,6 +79,12 @@ func TestConfigurationsAreRight(t *testing.T) {
 				_, diags = config.Parse(p.path, []byte(b.body))
 			case "hcl node":
 				_, diags = config.ParseNode(p.path, []byte(b.body))
+			case "hcl in frontend":
+				_, diags = config.Parse(p.path, fmt.Appendf(nil, aroundFragment, b.body, ""))
+			case "hcl in backend":
+				_, diags = config.Parse(p.path, fmt.Appendf(nil, aroundFragment, "", b.body))
+			case "hcl in node":
+				_, diags = config.ParseNode(p.path, []byte(beforeNodeFragment+b.body))
 			}
 			if len(diags) == 1 && diags[0].Summary == "the configuration is empty" {
 				diags = nil // a fragment that defines nothing yet
