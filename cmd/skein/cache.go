@@ -11,7 +11,7 @@ import (
 func (c *cli) cacheCommand() *cobra.Command {
 	noun := &cobra.Command{
 		Use:     "cache",
-		Short:   "The cache of answers: purge",
+		Short:   "The cache of responses: purge",
 		GroupID: groupObjects,
 		Long: `Answers of servers that the nodes store in memory, if the configuration has a cache. Each node has its own cache.
 The metrics have its hits and misses.`,
@@ -24,8 +24,8 @@ func (c *cli) cachePurgeCommand() *cobra.Command {
 	var req api.PurgeRequest
 	cmd := &cobra.Command{
 		Use:   "purge",
-		Short: "Remove answers from the cache of every node",
-		Long: `Removes answers from the cache of every node, and prints their number. The next requests go to the servers again.
+		Short: "Remove responses from the cache of every node",
+		Long: `Remove responses from the cache of every node, and prints their number. The next requests go to the servers again.
 
 You can combine --host with --path or --prefix. A path without a query includes all queries.`,
 		Args: args(),
@@ -59,9 +59,9 @@ You can combine --host with --path or --prefix. A path without a query includes 
 			return err
 		},
 	}
-	cmd.Flags().StringVar(&req.Host, "host", "", "answers of this host")
-	cmd.Flags().StringVar(&req.Path, "path", "", "answers of this path")
-	cmd.Flags().StringVar(&req.Prefix, "prefix", "", "answers of all paths that begin like this")
-	cmd.Flags().BoolVar(&req.All, "all", false, "all answers")
+	cmd.Flags().StringVar(&req.Host, "host", "", "responses of this host")
+	cmd.Flags().StringVar(&req.Path, "path", "", "responses of this path")
+	cmd.Flags().StringVar(&req.Prefix, "prefix", "", "responses of all paths that begin like this")
+	cmd.Flags().BoolVar(&req.All, "all", false, "all responses")
 	return cmd
 }

@@ -24,7 +24,7 @@ at once. A replaced certificate is used from the next handshake on, without a re
 
 Certificates that frontends name as "acme:shop.example.com" are ordered and renewed automatically.`,
 	}
-	ls := listCommandOf(c, "What is stored, for which names, and until when", (*client.Client).Certificates, func(l *api.CertificateList) view {
+	ls := listCommandOf(c, "List the certificates with their names and expiry", (*client.Client).Certificates, func(l *api.CertificateList) view {
 		return view{
 			doc: l,
 			draw: func(wide bool) {

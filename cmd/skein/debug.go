@@ -45,8 +45,8 @@ type bundleDoc struct {
 func (c *cli) debugBundleCommand() *cobra.Command {
 	return &cobra.Command{
 		Use:   "bundle [FILE]",
-		Short: "Collect in one file what others need to find a fault",
-		Long: `Collect in one .tar.gz what others need to find a fault in this cluster: versions, status, configuration, history, events, metrics, and the newest
+		Short: "Write a support bundle",
+		Long: `Write a support bundle, a .tar.gz with what others need to find a fault: versions, status, configuration, history, events, metrics, and the newest
 log lines, goroutines and heap of every agent. Of every host it has the kernel's settings, addresses, routes and skein's nftables rules. README.txt in the
 file explains the content.
 

@@ -21,7 +21,7 @@ precedence over the configuration until you clear it. It does not affect open re
 
 In a map of hosts, a key is www.example.com, or *.example.com for every name below example.com. In a map of paths, it is /a, or /a/* for everything below /a.`,
 	}
-	ls := listCommandOf(c, "Which maps there are", (*client.Client).Maps, func(l *api.MapList) view {
+	ls := listCommandOf(c, "List the maps", (*client.Client).Maps, func(l *api.MapList) view {
 		return view{
 			doc:   l,
 			draw:  func(bool) { c.drawList(mapTable(l.Maps), l.AsOf, "no map is configured") },

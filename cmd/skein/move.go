@@ -37,7 +37,7 @@ func (c *cli) vipMoveCommand() *cobra.Command {
 		Long: `Move an address to NODE, or to the node that the cluster chooses. VIPs of a group move together.
 
 New connections go to the other node at once. Established connections stay on the former node until they end, or until the time of
---drain is over. HTTP clients are asked to close their connections with the next answer.`,
+--drain is over. HTTP clients are asked to close their connections with the next response.`,
 		Args: args("VIP", "[NODE]"),
 		ValidArgsFunction: func(cmd *cobra.Command, given []string, word string) ([]string, cobra.ShellCompDirective) {
 			if len(given) == 1 {

@@ -84,7 +84,7 @@ func (c *cli) drawExplanation(ex *api.Explanation) {
 
 func (c *cli) backendCommand() *cobra.Command {
 	noun := &cobra.Command{Use: "backend", Short: "Backends: groups of servers", GroupID: groupObjects}
-	noun.AddCommand(listCommandOf(c, "Backends, and which of their servers are usable", (*client.Client).Backends, func(l *api.BackendList) view {
+	noun.AddCommand(listCommandOf(c, "List the backends, and which of their servers are usable", (*client.Client).Backends, func(l *api.BackendList) view {
 		return view{
 			doc:   l,
 			draw:  func(wide bool) { c.drawList(c.backendTable(l.Backends, wide), l.AsOf, "no backend is configured") },

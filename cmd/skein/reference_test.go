@@ -8,15 +8,16 @@ import (
 	"testing/synctest"
 
 	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
 
 	"github.com/skeinlb/skein/internal/golden"
 )
 
 const referenceHead = `# Commands
 
-Commands for objects begin with the object (` + "`skein vip list`" + `). Frequent commands are single words (` + "`skein apply`" + `).
+Commands for objects begin with the object (` + "`skein vip list`" + `). Frequent commands stand alone (` + "`skein apply`" + `).
 
-| a command asks | with |
+| a command connects to | with |
 |---|---|
 | the agent on this host, as root | nothing. ` + "`--socket`" + ` or ` + "`SKEIN_SOCKET`" + ` name another socket than ` + "`/var/lib/skein/skein.sock`" + ` |
 | another node, with this node's certificate | ` + "`--address HOST`" + ` |
@@ -39,47 +40,37 @@ Commands that only read work on any node, also without a quorum. Then they say h
 | 4 | no agent could be reached, or access was denied |
 | 5 | no quorum, or somebody else has made another change at the same time |
 
+These flags mean the same for every command whose usage line has them:
+
+| flag | meaning |
+|---|---|
+| ` + "`-m`, `--message`" + ` | a comment for the history |
+| ` + "`--yes`" + ` | do not ask, even if the change [takes a service down](operating.md#changes-that-take-a-service-down) |
+
 A test writes this page from the commands and their real output: ` + "`go test ./cmd/skein -run Reference -rewrite`" + `.
 `
 
 // examples are shown below a command: changes of the world (@) and command lines, run one after the other on a cluster of three.
 var examples = map[string][]string{
-	"skein status":         {"@ wait 2h", "skein status", "@ down lb1 shop/s1 connection refused", "@ down lb2 shop/s1 connection refused", "@ dead lb3", "@ wait 3m", "skein status"},
-	"skein check":          {"skein check edge.hcl", "skein check bad.hcl"},
-	"skein fmt":            {"skein fmt --diff ugly.hcl"},
-	"skein route test":     {"skein route test http://www.example.com/api/v1 --file edge.hcl"},
-	"skein plan":           {"skein plan next.hcl"},
+	"skein status":         {"@ wait 2h", "@ down lb1 shop/s1 connection refused", "@ down lb2 shop/s1 connection refused", "@ dead lb3", "@ wait 3m", "skein status"},
 	"skein apply":          {`skein apply next.hcl -m "s3 joins, the old API goes"`, "skein apply edge.hcl --revision 1"},
-	"skein show":           {"skein show -o name"},
 	"skein vip list":       {"skein vip list -o wide"},
 	"skein history":        {`skein server drain shop/s1 -m "new disk" -o name`, "@ wait 5m", "skein history"},
-	"skein cert export":    {"skein cert import shop shop.pem shop.key -o name", "skein cert export shop copy.pem"},
 	"skein top":            {"skein top"},
 	"skein events":         {"@ observed", "skein server drain shop/s1 -o name", "@ wait 317ms", "skein vip move public lb2 --no-wait -o name", "@ wait 62033ms", "@ dead lb2", "@ wait 2s", "@ place public lb3", "@ wait 3s", "skein events -n 5"},
 	"skein vip show":       {"@ drains lb1 1318 4m", "skein vip move public lb2 --no-wait", "skein vip show public"},
 	"skein vip move":       {"@ drains lb1 1318 12s", "skein vip move public"},
 	"skein node show":      {"skein node show lb1"},
 	"skein node drain":     {"@ drains lb1 1318 12s", "skein node drain lb1", "skein node list"},
-	"skein node enable":    {"skein node drain lb2 --no-wait", "skein node enable lb2"},
-	"skein vip explain":    {"skein vip explain public"},
 	"skein backend list":   {"@ down lb2 api/a1 connection refused", "skein backend list"},
-	"skein map set":        {"@ config maps.hcl", "skein map set sites new.example.com beta", "skein map show sites"},
 	"skein secret set":     {"@ type password", "skein secret set db-check", "skein secret list"},
 	"skein cache purge":    {"@ cached lb1 1204", "@ cached lb2 37", "skein cache purge --host www.example.com --prefix /img/"},
 	"skein conn list":      {"@ connected lb1 mb6lq3m0x2 198.51.100.7:51234 shop 3s answering shop/s1 GET www.example.com/cart", "@ connected lb1 mb6lq3k2qi 203.0.113.9:40112 shop 95s idle", "skein conn list", "skein conn list --server shop/s1 -o wide"},
 	"skein conn close":     {"@ connected lb1 mb6lq3m0x2 198.51.100.7:51234 shop 3s answering shop/s1 GET www.example.com/cart", "@ connected lb2 mb6lq3k2qi 198.51.100.7:40112 shop 95s idle", "skein conn close lb1/mb6lq3m0x2", "skein conn close --client 198.51.100.0/24"},
 	"skein server list":    {"skein server list"},
 	"skein server add":     {"skein server add shop/s3 198.51.100.23:8080", "skein server add shop/s3 198.51.100.24:8080"},
-	"skein server remove":  {"skein server remove shop/s2"},
-	"skein server drain":   {"skein server drain shop/s1"},
 	"skein server disable": {"skein server disable api/a1", "skein server disable api/a1 --yes"},
-	"skein server enable":  {"skein server enable shop/s1"},
 	"skein server weight":  {"skein server weight shop/s2 5", "skein server weight shop/s2 file"},
-	"skein server prepare": {"skein server prepare shop/s1"},
-	"skein node list":      {"skein node list"},
-	"skein user add":       {"@ type password", "skein user add ann --role operator"},
-	"skein user list":      {"@ type password", "skein user add ann --role operator", "skein user list"},
-	"skein node remove":    {"@ answer y", "skein node remove lb3"},
 	"skein cluster token":  {"skein cluster token --role witness"},
 }
 
@@ -120,8 +111,12 @@ func describe(t *testing.T, b *strings.Builder, cmd *cobra.Command) int {
 	if text == "" {
 		text = cmd.Short + "."
 	}
-	fmt.Fprintf(b, "\n## %s\n\n%s\n\n    %s\n", cmd.CommandPath(), text, cmd.UseLine())
-	if flags := cmd.LocalFlags().FlagUsages(); flags != "" {
+	usage, flags := usageAndFlags(cmd)
+	fmt.Fprintf(b, "\n## %s\n\n%s\n", cmd.CommandPath(), text)
+	if usage != cmd.CommandPath() {
+		fmt.Fprintf(b, "\n    %s\n", usage)
+	}
+	if flags != "" {
 		fmt.Fprintf(b, "\n```\n%s```\n", flags)
 	}
 	if lines, ok := examples[cmd.CommandPath()]; ok {
@@ -132,6 +127,26 @@ func describe(t *testing.T, b *strings.Builder, cmd *cobra.Command) int {
 		used += describe(t, b, sub)
 	}
 	return used
+}
+
+// sharedFlags are the flags that the head of the page explains, by their help texts.
+var sharedFlags = map[string]string{
+	"a comment for the history":                           "[-m TEXT]",
+	"do not ask, even if the change takes a service down": "[--yes]",
+}
+
+// usageAndFlags returns the usage line of cmd with its shared flags, and the help for the others.
+func usageAndFlags(cmd *cobra.Command) (usage, flags string) {
+	usage = strings.TrimSuffix(cmd.UseLine(), " [flags]")
+	own := new(cobra.Command).Flags()
+	cmd.LocalFlags().VisitAll(func(f *pflag.Flag) {
+		if short, ok := sharedFlags[f.Usage]; ok && (f.DefValue == "" || f.DefValue == "false") {
+			usage += " " + short
+		} else {
+			own.AddFlag(f)
+		}
+	})
+	return usage, own.FlagUsages()
 }
 
 // example runs command lines as an operator would and returns the terminal.

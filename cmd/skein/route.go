@@ -25,7 +25,7 @@ func (c *cli) routeTestCommand() *cobra.Command {
 		Use:   "test URL",
 		Short: "Show which route a request takes, and why the ones before it do not match",
 		Long: `Show how the configuration handles a request: its frontend and route, why the routes before do not match, and the request that the server gets or
-the answer of skein. Nothing is sent.
+skein's own response. Nothing is sent.
 
 The command uses the cluster's configuration with the runtime changes of maps and lists, or the file of --file. It does not know the values of
 secrets, and names the routes whose result depends on one.`,

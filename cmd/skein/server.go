@@ -29,7 +29,7 @@ Write the name of a server as BACKEND/SERVER.`,
 		c.serverListCommand(),
 		c.serverStateCommand("drain", "Send a server no new clients; its present clients stay", "drain"),
 		c.serverStateCommand("disable", "Send a server no requests at all", "disabled"),
-		c.serverStateCommand("enable", "Use it again, as its health allows", "enabled"),
+		c.serverStateCommand("enable", "Put a server back into service", "enabled"),
 		c.serverWeightCommand(),
 		c.serverAddCommand(),
 		c.serverRemoveCommand(),
@@ -212,7 +212,7 @@ func (c *cli) serverStateCommand(verb, short, state string) *cobra.Command {
 func (c *cli) serverWeightCommand() *cobra.Command {
 	return addYes(&cobra.Command{
 		Use:               "weight BACKEND/SERVER WEIGHT",
-		Short:             `Its share of new requests: 0 to 256, or "file" for what the configuration says`,
+		Short:             `Set the weight of a server: 0 to 256, or "file" for what the configuration says`,
 		Args:              args("BACKEND/SERVER", "WEIGHT"),
 		ValidArgsFunction: c.complete(1, c.serverNames),
 		RunE: func(cmd *cobra.Command, a []string) error {

@@ -39,8 +39,8 @@ func families() []family {
 	add(counter, "frontend_idle_closed_total", "Connections that were closed after their idle time.")
 	add(counter, "frontend_tls_handshakes_total", "TLS handshakes that were completed.")
 	add(counter, "frontend_tls_resumed_total", "TLS handshakes that resumed an earlier session.")
-	add(histogram, "frontend_head_seconds", "Time from the first to the last byte of a request's head, for heads that arrived in more than one part.")
-	add(histogram, "frontend_response_seconds", "Time from the connection to the server until its response's head arrived.")
+	add(histogram, "frontend_head_seconds", "Time from the first to the last byte of the request headers, if they arrived in more than one part.")
+	add(histogram, "frontend_response_seconds", "Time from the connection to the server until its response headers arrived.")
 	add(histogram, "frontend_total_seconds", "Time from the first byte of a request, or the start of a session, to its end.")
 
 	labels = []string{"backend"}
@@ -65,7 +65,7 @@ func families() []family {
 	add(counter, "backend_ejections_total", "How often a server was ejected after failed requests.")
 	add(histogram, "backend_queue_seconds", "Time in the queue, for requests that waited.")
 	add(histogram, "backend_connect_seconds", "Time to open a new connection to a server.")
-	add(histogram, "backend_response_seconds", "Time from the connection to the server until its response's head arrived.")
+	add(histogram, "backend_response_seconds", "Time from the connection to the server until its response headers arrived.")
 	add(histogram, "backend_total_seconds", "Time from the first byte of a request, or the start of a session, to its end.")
 
 	labels = []string{"backend", "server"}
@@ -87,7 +87,7 @@ func families() []family {
 	add(counter, "server_failures_total", "Failures of the server, by cause.", "cause")
 	add(counter, "server_malformed_responses_total", "Responses that are not valid HTTP, by reason.", "reason")
 	add(histogram, "server_connect_seconds", "Time to open a new connection to the server.")
-	add(histogram, "server_response_seconds", "Time from the connection to the server until its response's head arrived.")
+	add(histogram, "server_response_seconds", "Time from the connection to the server until its response headers arrived.")
 	add(histogram, "server_total_seconds", "Time from the first byte of a request, or the start of a session, to its end.")
 	add(gauge, "server_check_up", "1 if the last health check of this node succeeded.")
 	add(gauge, "server_check_seconds", "Duration of the last health check.")
@@ -98,14 +98,14 @@ func families() []family {
 	labels = []string{}
 	add(gauge, "cache_size_bytes", "Memory that the cache may use; 0 if no route has a cache.")
 	add(gauge, "cache_used_bytes", "Memory that the cache uses.")
-	add(gauge, "cache_objects", "Answers in the cache.")
-	add(counter, "cache_evicted_objects_total", "Answers that were removed to make space for others.")
-	add(counter, "cache_stored_objects_total", "Answers that were stored.")
-	add(counter, "cache_hits_total", "Requests that were answered without a server.")
-	add(counter, "cache_stale_total", "Requests that got an expired answer, while a new one was fetched or because no server could give one.")
+	add(gauge, "cache_objects", "Responses in the cache.")
+	add(counter, "cache_evicted_objects_total", "Responses that were removed to make space for others.")
+	add(counter, "cache_stored_objects_total", "Responses that were stored.")
+	add(counter, "cache_hits_total", "Requests that were served without a server.")
+	add(counter, "cache_stale_total", "Requests that got an expired response, while a new one was fetched or because no server could give one.")
 	add(counter, "cache_misses_total", "Requests that went to a server.")
-	add(counter, "cache_validated_total", "Requests that went to a server, which confirmed that the stored answer is still valid.")
-	add(counter, "cache_waited_total", "Requests that waited for the answer to another client's request.")
+	add(counter, "cache_validated_total", "Requests that went to a server, which confirmed that the stored response is still valid.")
+	add(counter, "cache_waited_total", "Requests that waited for the response to another client's request.")
 	add(gauge, "tls_pending_handshakes", "TLS handshakes that are in progress or wait.")
 
 	labels = []string{"loop"}
