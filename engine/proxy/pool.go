@@ -19,6 +19,7 @@ type pool struct {
 	most   int     // requests that the server lets be under way on one of them, as it last said
 	age    int64   // after which an unused connection is closed
 	gone   bool    // the plan has the server no more
+	large  uint8   // responses in a row that were long enough to be spliced, up to largeStreak
 	keeps  bool    // its server is known to keep connections: see lasts
 
 	looking int // requests for whose program a disk is waited for, at most maxAway

@@ -9,6 +9,13 @@ import (
 // headRead bounds what is read in search of a head: what is beyond it of a large body is left for splicing.
 const headRead = 16 << 10
 
+// After largeStreak large responses in a row, the next one is likely to be large too. Then only
+// shortRead bytes are read with its head, so that nearly all of the body is spliced.
+const (
+	largeStreak = 4
+	shortRead   = 1 << 10
+)
+
 // streamAhead is how much more is read with a head than its stream has room for. The rest stays in the kernel: one client may have a hundred streams
 // that take nothing.
 const streamAhead = 4 << 10
@@ -27,6 +34,8 @@ func (s *server) readHead() {
 			if st, ok := x.From().(*h2stream); ok && len(s.in) == 0 {
 				b = b[:min(len(b), st.m.room(&st.Stream)+streamAhead)]
 			}
+		} else if len(s.in) == 0 && s.pool.large == largeStreak {
+			b = b[:shortRead]
 		}
 		n := copy(b, s.in)
 		if !s.more {
@@ -145,6 +154,11 @@ func (s *server) respond(have []byte) {
 	}
 	if s.reused {
 		s.pool.keeps = true
+	}
+	if p.Body == h1.Length && p.Length >= headRead+spliceFrom {
+		s.pool.large = min(s.pool.large+1, largeStreak)
+	} else {
+		s.pool.large = 0
 	}
 	s.body.begin(p.Body, p.Length, true)
 	s.keep = false
