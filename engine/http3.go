@@ -5,6 +5,7 @@ import (
 	"crypto/tls"
 	"errors"
 	"fmt"
+	"io"
 	"maps"
 	"net"
 	"net/netip"
@@ -14,8 +15,7 @@ import (
 	"syscall"
 	"time"
 
-	"golang.org/x/sys/unix"
-
+	"github.com/skeinlb/skein/engine/internal/duplex"
 	"github.com/skeinlb/skein/engine/internal/h3"
 	"github.com/skeinlb/skein/engine/loop"
 	"github.com/skeinlb/skein/engine/plan"
@@ -89,7 +89,7 @@ func (e *Engine) listenHTTP3(l *listener, f *plan.Frontend) (*h3.Listener, error
 			f := l.shared.Frontend()
 			return f != nil && !f.Denies(a)
 		},
-		Dial: func(c h3.Client) (net.Conn, error) { return e.carry(l.shared, c) },
+		Dial: func(c h3.Client) (io.ReadWriteCloser, error) { return e.carry(l.shared, c) },
 		Limits: func() h3.Limits {
 			now := cmp.Or(l.shared.Frontend(), f)
 			return h3.Limits{Head: now.Head.Head, Requests: now.Streams, Handshake: now.Timeouts.Handshake, Idle: now.Timeouts.Idle, Client: now.Timeouts.Client}
@@ -99,19 +99,12 @@ func (e *Engine) listenHTTP3(l *listener, f *plan.Frontend) (*h3.Listener, error
 }
 
 // carry opens a way to a loop for the requests of a client of l.
-func (e *Engine) carry(l *proxy.Listener, c h3.Client) (net.Conn, error) {
-	pair, err := unix.Socketpair(unix.AF_UNIX, unix.SOCK_STREAM|unix.SOCK_CLOEXEC|unix.SOCK_NONBLOCK, 0)
+func (e *Engine) carry(l *proxy.Listener, c h3.Client) (io.ReadWriteCloser, error) {
+	conn, queues, fd, err := duplex.New()
 	if err != nil {
-		return nil, fmt.Errorf("open a pair of sockets: %w", err)
+		return nil, err
 	}
-	file := os.NewFile(uintptr(pair[0]), "http3")
-	conn, err := net.FileConn(file)
-	file.Close()
-	if err != nil {
-		loop.Close(pair[1])
-		return nil, fmt.Errorf("use a pair of sockets: %w", err)
-	}
-	who := &proxy.Carried{Resumed: c.TLS.DidResume}
+	who := &proxy.Carried{Resumed: c.TLS.DidResume, Queues: queues}
 	who.Client = proxyproto.Client{
 		Endpoints: proxyproto.Endpoints{Source: c.Addr, Destination: c.At},
 		TLS:       true, Version: "TLSv1.3", Protocol: c.TLS.NegotiatedProtocol, Name: strings.ToLower(strings.TrimSuffix(c.TLS.ServerName, ".")),
@@ -121,9 +114,9 @@ func (e *Engine) carry(l *proxy.Listener, c h3.Client) (net.Conn, error) {
 		who.Verified, who.Subject = true, who.Certificate.CommonName
 	}
 	w := e.workers[e.turn.Add(1)%uint32(len(e.workers))]
-	if !post(w, func() { w.Carry(l, pair[1], who) }) {
-		loop.Close(pair[1])
+	if !post(w, func() { w.Carry(l, fd, who) }) {
 		conn.Close()
+		loop.Close(fd)
 		return nil, errEnded
 	}
 	return conn, nil

@@ -2,27 +2,29 @@ package proxy
 
 import (
 	"github.com/skeinlb/skein/config"
-	"github.com/skeinlb/skein/engine/loop"
+	"github.com/skeinlb/skein/engine/internal/duplex"
 	"github.com/skeinlb/skein/engine/plan"
 	"github.com/skeinlb/skein/internal/proxyproto"
 )
 
-// Carried is a client that speaks HTTP/3. Its connection is no loop's; its requests come to one in HTTP/2, over a pair of sockets.
+// Carried is a client that speaks HTTP/3. Its connection is no loop's; its requests come to one in HTTP/2.
 type Carried struct {
 	proxyproto.Client                   // its own address, ours, and what it said in TLS
 	Certificate       *plan.Certificate // that it has shown; nil: none
 	Resumed           bool
+	Queues            *duplex.LoopEnd // that carry the requests; nil: the descriptor is a socket that does
 }
 
 // Carry takes the requests of a client of l. fd is the worker's from now on.
 func (w *Worker) Carry(l *Listener, fd int, who *Carried) {
-	front := l.front.Load()
+	front, from := l.front.Load(), conn{fd: fd, queues: who.Queues, readable: true}
 	if front == nil || w.draining || !w.admits(front) {
-		loop.Close(fd)
+		w.release(&from, false)
 		return
 	}
 	c := w.spareClient()
-	c.conn = conn{fd: fd, owner: c, readable: true}
+	c.conn = from
+	c.owner = c
 	c.listener, c.front, c.peer = l, front, who.Source
 	c.served, c.headDue, c.incomplete, c.onHold = 0, 0, false, false
 	c.carried = who

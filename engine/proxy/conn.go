@@ -3,6 +3,7 @@ package proxy
 import (
 	"syscall"
 
+	"github.com/skeinlb/skein/engine/internal/duplex"
 	"github.com/skeinlb/skein/engine/loop"
 )
 
@@ -10,17 +11,18 @@ import (
 type conn struct {
 	fd       int
 	owner    loop.Handler
-	tls      *secure // nil: none
-	readable bool    // there may be something to read, the end included
-	ended    bool    // the peer has said that it sends no more, or is broken: a short read does not mean that all is read
-	broken   bool    // reset, or both directions shut
-	local    bool    // a unix socket
-	full     bool    // the socket took less than it was given; the next Writable resumes
-	watched  bool    // registered with the loop
-	gathers  bool    // the scratch for output has something for it, which goes with what follows in the same call
-	silent   bool    // to reset it says nothing to the peer
-	abrupt   bool    // its end counts without TLS's close_notify, too
-	held     bool    // the kernel holds back the end of what was sent, for more to go with it (see hold)
+	tls      *secure         // nil: none
+	queues   *duplex.LoopEnd // that has the bytes in place of fd; nil: fd is a socket
+	readable bool            // there may be something to read, the end included
+	ended    bool            // the peer has said that it sends no more, or is broken: a short read does not mean that all is read
+	broken   bool            // reset, or both directions shut
+	local    bool            // a unix socket
+	full     bool            // the socket took less than it was given; the next Writable resumes
+	watched  bool            // registered with the loop
+	gathers  bool            // the scratch for output has something for it, which goes with what follows in the same call
+	silent   bool            // to reset it says nothing to the peer
+	abrupt   bool            // its end counts without TLS's close_notify, too
+	held     bool            // the kernel holds back the end of what was sent, for more to go with it (see hold)
 
 	pend []byte // accepted for sending, but the socket is full; on loan from the buffer pool
 	off  int    // 0 <= off <= len(pend): sent already
@@ -52,7 +54,13 @@ func (c *conn) recv(b []byte) (int, ioState) {
 	if c.tls != nil {
 		return c.tls.recv(c, b)
 	}
-	n, e := loop.Recv(c.fd, b)
+	var n int
+	var e syscall.Errno
+	if c.queues != nil {
+		n, c.ended, e = c.queues.Recv(b)
+	} else {
+		n, e = loop.Recv(c.fd, b)
+	}
 	switch {
 	case e == syscall.EAGAIN:
 		c.readable = false
@@ -86,7 +94,7 @@ func (w *Worker) send(c *conn, b []byte, more bool) ioState {
 func (w *Worker) transmit(c *conn, b []byte, more bool) ioState {
 	if !c.full {
 		c.held = more
-		n, e := loop.Send(c.fd, b, more)
+		n, e := c.offer(b, more)
 		switch {
 		case e == syscall.EAGAIN:
 			n = 0
@@ -110,10 +118,18 @@ func (w *Worker) transmit(c *conn, b []byte, more bool) ioState {
 	return ioOK
 }
 
+// offer sends as much of b as there is room for.
+func (c *conn) offer(b []byte, more bool) (int, syscall.Errno) {
+	if c.queues != nil {
+		return c.queues.Send(b)
+	}
+	return loop.Send(c.fd, b, more)
+}
+
 // flush sends what was kept.
 func (w *Worker) flush(c *conn) ioState {
 	for c.off < len(c.pend) {
-		n, e := loop.Send(c.fd, c.pend[c.off:], false)
+		n, e := c.offer(c.pend[c.off:], false)
 		if e == syscall.EAGAIN {
 			c.full = true
 			return ioAgain
@@ -134,6 +150,9 @@ func (w *Worker) flush(c *conn) ioState {
 
 // release closes the descriptor and gives back what c had on loan.
 func (w *Worker) release(c *conn, reset bool) {
+	if c.queues != nil {
+		c.queues.Close()
+	}
 	switch {
 	case c.fd < 0: // a handshake has it
 	case reset && c.silent:

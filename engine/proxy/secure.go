@@ -179,6 +179,10 @@ func (w *Worker) closeWrite(c *conn) {
 			return // the end of TCP's stream must not overtake what is kept; TLS's word is enough
 		}
 	}
+	if c.queues != nil {
+		c.queues.CloseWrite()
+		return
+	}
 	loop.CloseWrite(c.fd)
 }
 

@@ -24,6 +24,7 @@ type conn struct {
 	leaving  context.Context
 	leave    context.CancelFunc
 	work     sync.WaitGroup
+	credits  credits
 	written  atomic.Uint64 // bytes of responses that had to wait for the client
 
 	mu sync.Mutex
@@ -52,6 +53,7 @@ const (
 // serve handles a connection until it has ended, and all its requests with it.
 func (l *Listener) serve(q *quic.Conn) {
 	c := &conn{Conn: q, o: l.o, limits: l.o.Limits(), requests: map[quic.StreamID]*request{}, seen: map[uint64]bool{}}
+	c.credits.limit = c.limits.Requests
 	c.who = Client{Addr: addrPort(q.RemoteAddr()), At: addrPort(q.LocalAddr()), TLS: q.ConnectionState().TLS}
 	c.leaving, c.leave = context.WithCancel(context.Background())
 	defer c.leave()
@@ -112,7 +114,7 @@ func (c *conn) accept(control *quic.SendStream) {
 	var next quic.StreamID
 	ctx, last := c.leaving, false
 	for {
-		s, err := c.AcceptStream(ctx)
+		s, err := c.nextStream(ctx)
 		switch {
 		case err == nil && !last:
 			next = s.StreamID() + 4
@@ -120,10 +122,12 @@ func (c *conn) accept(control *quic.SendStream) {
 			c.mu.Lock()
 			c.requests[s.StreamID()] = r
 			c.mu.Unlock()
-			c.work.Go(r.serve)
+			c.credits.opened()
+			r.start()
 		case err == nil:
 			s.CancelRead(code(http3.ErrCodeRequestRejected))
 			s.CancelWrite(code(http3.ErrCodeRequestRejected))
+			s.ReleaseStreamCredit()
 		case c.Context().Err() != nil || last:
 			return
 		case ctx == c.leaving: // the client shall connect anew, and has time to hear of it
@@ -137,6 +141,27 @@ func (c *conn) accept(control *quic.SendStream) {
 			c.work.Go(func() { c.endWhenQuiet(control, next) })
 		}
 	}
+}
+
+// expired makes a call return that would have to wait.
+var expired = func() context.Context {
+	ctx, cancel := context.WithCancel(context.Background())
+	cancel()
+	return ctx
+}()
+
+// nextStream returns the next request. Before it waits for one, it sends those that have begun to
+// the loop, so that requests which arrive together share a system call and a wake-up.
+func (c *conn) nextStream(ctx context.Context) (*quic.Stream, error) {
+	if s, err := c.AcceptStream(expired); err == nil {
+		return s, nil
+	}
+	c.mu.Lock()
+	if l := c.link; l != nil && l.flushOnce() {
+		l.flushLater()
+	}
+	c.mu.Unlock()
+	return c.AcceptStream(ctx)
 }
 
 const (
@@ -212,6 +237,7 @@ func (c *conn) controls() {
 		if err != nil {
 			return
 		}
+		s.ReleaseStreamCredit()
 		c.work.Go(func() { c.control(s) })
 	}
 }

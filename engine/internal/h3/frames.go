@@ -3,7 +3,10 @@ package h3
 import (
 	"errors"
 	"io"
+	"os"
 	"sync"
+	"sync/atomic"
+	"time"
 
 	"github.com/quic-go/quic-go"
 	"github.com/quic-go/quic-go/http3"
@@ -74,6 +77,24 @@ func (in *reader) fill() error {
 		return nil
 	}
 	return err
+}
+
+// gapWait is how long whole waits for a packet that is missing before the end of a stream. QUIC
+// has no read that never waits.
+const gapWait = 100 * time.Microsecond
+
+// whole reads the stream if its end has arrived, and reports that all of it is in the buffer.
+func (in *reader) whole() bool {
+	var ended atomic.Bool
+	in.from.SetReceiveFinalSizeCallback(func(int64) { ended.Store(true) })
+	if !ended.Load() {
+		return false
+	}
+	_ = in.from.SetReadDeadline(time.Now().Add(gapWait))
+	if _ = in.fill(); errors.Is(in.err, os.ErrDeadlineExceeded) {
+		in.err = nil
+	}
+	return errors.Is(in.err, io.EOF)
 }
 
 // over reports that nothing follows, as far as is known without waiting.

@@ -1,6 +1,6 @@
 // Package h3 speaks HTTP/3 with clients.
 //
-// quic-go provides QUIC, in goroutines of its own. Each connection sends its requests on as HTTP/2, over a pair of sockets that the owner of the listener
+// quic-go provides QUIC, in goroutines of its own. Each connection sends its requests on as HTTP/2, over a stream that the owner of the listener
 // opens (link). So an event loop treats them like all other requests. The package knows neither configurations nor routes.
 package h3
 
@@ -11,6 +11,7 @@ import (
 	"crypto/tls"
 	"errors"
 	"fmt"
+	"io"
 	"maps"
 	"math/rand/v2"
 	"net"
@@ -60,7 +61,7 @@ type Limits struct {
 type Options struct {
 	TLS    func(*tls.ClientHelloInfo) (*tls.Config, error) // for each handshake
 	Admits func(netip.Addr) bool                           // before anything is done for a client
-	Dial   func(Client) (net.Conn, error)                  // connects a client with a loop, for requests in HTTP/2
+	Dial   func(Client) (io.ReadWriteCloser, error)        // connects a client with a loop, for requests in HTTP/2
 	Limits func() Limits                                   // It is called for each connection and each wait.
 
 	Mark [MarkLength]byte // with which connection IDs begin
@@ -135,7 +136,7 @@ func (l *Listener) config() *quic.Config {
 	total := uint64(limits.Requests+1) * lastWindow
 	return &quic.Config{
 		HandshakeIdleTimeout: limits.Handshake, MaxIdleTimeout: max(limits.Client, minSilence), KeepAlivePeriod: keepAlive,
-		MaxIncomingStreams:         int64(limits.Requests),
+		MaxIncomingStreams: int64(limits.Requests), RequireStreamCreditRelease: true,
 		InitialStreamReceiveWindow: firstWindow, MaxStreamReceiveWindow: lastWindow,
 		InitialConnectionReceiveWindow: total, MaxConnectionReceiveWindow: total,
 	}

@@ -58,7 +58,7 @@ func listenWith(t *testing.T, h http.HandlerFunc, change func(*Options)) *Listen
 	o := Options{
 		TLS:    func(*tls.ClientHelloInfo) (*tls.Config, error) { return conf, nil },
 		Admits: func(netip.Addr) bool { return true },
-		Dial:   func(Client) (net.Conn, error) { return net.Dial("tcp4", loop.Addr().String()) },
+		Dial:   func(Client) (io.ReadWriteCloser, error) { return net.Dial("tcp4", loop.Addr().String()) },
 		Limits: limits(func(*Limits) {}),
 	}
 	change(&o)

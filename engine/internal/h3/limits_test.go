@@ -144,8 +144,8 @@ func TestABombOfTrailersIsNotPassedOn(t *testing.T) {
 }
 
 // deafLoop is a loop that reads all and answers nothing, so it gives no more room for bodies.
-func deafLoop(t *testing.T) func(Client) (net.Conn, error) {
-	return func(Client) (net.Conn, error) {
+func deafLoop(t *testing.T) func(Client) (io.ReadWriteCloser, error) {
+	return func(Client) (io.ReadWriteCloser, error) {
 		ours, theirs := net.Pipe()
 		t.Cleanup(func() { theirs.Close() })
 		go io.Copy(io.Discard, theirs)

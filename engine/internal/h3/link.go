@@ -1,7 +1,7 @@
 package h3
 
 import (
-	"net"
+	"io"
 	"sync"
 	"time"
 
@@ -18,11 +18,11 @@ const (
 	linkRead   = 64 << 10 // bytes that are read at once, at most
 )
 
-// link carries requests of a client to a loop, over a pair of sockets and in HTTP/2: there they are what all other requests are. The connection's mutex
+// link carries requests of a client to a loop in HTTP/2: there they are what all other requests are. The connection's mutex
 // guards it.
 type link struct {
 	c        *conn
-	loop     net.Conn
+	loop     io.ReadWriteCloser
 	http     *h2.Conn
 	block    h2.Block
 	section  []byte // scratch
@@ -121,24 +121,27 @@ func (l *link) data(r *request, p []byte, end bool) error {
 
 // flush sends what there is for the loop. It gives the mutex back while it writes, and must not be called by read: the loop may wait for that.
 func (l *link) flush() {
-	if l.flushing {
-		return
+	for l.flushOnce() {
 	}
-	l.flushing = true
-	for len(l.http.Out) > 0 {
-		p := l.http.Out
-		l.http.Out, l.spare = l.spare, nil
-		l.c.mu.Unlock()
-		_, err := l.loop.Write(p)
-		l.c.mu.Lock()
-		if cap(p) <= linkRead {
-			l.spare = p[:0]
-		}
-		if err != nil { // read hears of it too
-			l.http.Out = nil
-		}
+}
+
+// flushOnce is flush without what others add meanwhile. It reports whether it has written.
+func (l *link) flushOnce() bool {
+	if l.flushing || len(l.http.Out) == 0 {
+		return false
 	}
-	l.flushing = false
+	p := l.http.Out
+	l.http.Out, l.spare, l.flushing = l.spare, nil, true
+	l.c.mu.Unlock()
+	_, err := l.loop.Write(p)
+	l.c.mu.Lock()
+	if l.flushing = false; cap(p) <= linkRead {
+		l.spare = p[:0]
+	}
+	if err != nil { // read hears of it too
+		l.http.Out = nil
+	}
+	return true
 }
 
 // flushLater is flush for those who must not wait.

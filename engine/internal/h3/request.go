@@ -34,9 +34,30 @@ type request struct {
 	answered bool          // the response has been written, or nobody wants the rest
 }
 
-// serve reads the request and passes it on. The response is written by others meanwhile.
-func (r *request) serve() {
+// start passes a request on at once if it has arrived whole and has no body. For all others it
+// starts a goroutine, which may wait.
+func (r *request) start() {
 	in := newReader(r.str)
+	if in.whole() {
+		if in.request(r.c.mostHead) == nil && in.over() && r.beginNow(&in.head) {
+			in.free()
+			return
+		}
+		in.r = 0 // The buffer still has all of it.
+	}
+	r.c.work.Go(func() { r.serve(in) })
+}
+
+// beginNow passes on a request that is only a head, if the link has room for it.
+func (r *request) beginNow(h *head) bool {
+	r.c.mu.Lock()
+	defer r.c.mu.Unlock()
+	r.read = r.c.link != nil && !r.c.link.http.Left() && r.enter(r.c.link, h, true)
+	return r.read
+}
+
+// serve reads the request and passes it on. The response is written by others meanwhile.
+func (r *request) serve(in *reader) {
 	defer in.free()
 	_ = r.str.SetReadDeadline(time.Now().Add(r.c.limits.Handshake))
 	err := in.request(r.c.mostHead)
@@ -80,30 +101,35 @@ func (r *request) begin(h *head, end bool) bool {
 	c := r.c
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if h.priority != nil {
-		c.aware = true
-	}
-	if c.aware {
-		r.prefer(h.priority)
-	}
-	r.Owner, r.Bodiless = r, h.bodiless
 	for {
 		l := c.open()
 		if l == nil {
 			r.cut = http3.ErrCodeRequestRejected
 			return false
 		}
-		if l.http.Open(&r.Stream) {
-			r.link = l
-			break
+		if r.enter(l, h, end) {
+			l.flush()
+			return true
 		}
 		if !l.http.Left() {
 			l.wider.Wait()
 		}
 	}
+}
+
+// enter opens the request's stream on l, and reports whether there was room for it. The caller
+// holds the connection's mutex.
+func (r *request) enter(l *link, h *head, end bool) bool {
+	r.Owner, r.Bodiless = r, h.bodiless
+	if !l.http.Open(&r.Stream) {
+		return false
+	}
+	if r.c.aware = r.c.aware || h.priority != nil; r.c.aware {
+		r.prefer(h.priority)
+	}
+	r.link = l
 	r.unwatch = context.AfterFunc(r.str.Context(), r.givenUp)
-	r.link.http.Head(&r.Stream, h.block, end)
-	r.link.flush()
+	l.http.Head(&r.Stream, h.block, end)
 	return true
 }
 
@@ -318,6 +344,7 @@ func (r *request) settle() {
 		return
 	}
 	delete(c.requests, id)
+	c.credits.ended(r.str)
 	recycle(r.out)
 	r.out = nil
 	c.nuisance = max(0, c.nuisance-1)
