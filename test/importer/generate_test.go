@@ -145,7 +145,7 @@ func (g generator) nginxIf() string {
 
 func (g generator) nginxCondition() string {
 	return g.one("$stranger", "$arg_v", "$guest", "$office", "$request_method = POST", "$arg_v = 1", "$arg_v != 1", "$cookie_ID", "$http_x_team != blue",
-		"$http_x_team ~* RED", "$request_uri ~ admin", `$request_uri ~ "//"`, "$ssl_client_s_dn")
+		"$http_x_team ~* RED", "$request_uri ~ admin", `$request_uri ~ "//"`, "$http_host != www.example.com", "$ssl_client_s_dn")
 }
 
 func (g generator) nginxLocation(place string) node {

@@ -239,7 +239,11 @@ func (c Cond) write(around condOp) string {
 	case testing:
 		return c.test.String()
 	case not:
-		if t := c.args[0].test; c.args[0].op == testing && t.how == "==" && len(t.values) == 1 && !t.wild() && !t.readsHostHeader() {
+		t := c.args[0].test
+		if t.readsHostHeader() {
+			t = t.onRawHost()
+		}
+		if c.args[0].op == testing && t.how == "==" && len(t.values) == 1 && !t.wild() {
 			return t.left + " != " + Quote(t.values[0])
 		}
 		return "!" + c.args[0].write(not)

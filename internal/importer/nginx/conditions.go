@@ -192,9 +192,6 @@ func (t test) ofTLS() (draft.Cond, error) {
 // ofRequest returns when a part of the request passes t.
 func (t test) ofRequest(operand string) (draft.Cond, error) {
 	named := strings.HasSuffix(decoded(operand), "]")
-	if operand == `header["host"]` && t.how != matches && !strings.Contains(t.value, ":") {
-		operand, named = "host", false
-	}
 	if strings.HasPrefix(operand, "raw(") && t.how == equalsFolded && t.value != "" {
 		return draft.Matches(operand, "(?i)^"+regexp.QuoteMeta(t.value)+"$"), nil
 	}

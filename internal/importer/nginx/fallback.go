@@ -68,8 +68,8 @@ func (s *site) fallbacks(l location) (all []location) {
 			all, last = append(all, location{directive: d, path: "/"}), d.last("rewrite").arg(2)
 		}
 	}
-	if program := programOf(last); strings.Contains(program, programEnding) {
-		if found, _ := s.landings("", program); len(found) > 0 {
+	if path := programOf(last); strings.HasPrefix(path, "/") {
+		if found, _ := s.landings("", path); len(found) > 0 && place(found[0].directive) != place(l.directive) {
 			all = append(all, found[0].location)
 		}
 	}
@@ -104,15 +104,26 @@ func (s *site) handOn(l location, do *draft.Change, indexes []location) {
 			}
 		}
 	}
-	passed := []location{l}
+	passed, headers, try := []location{l}, s.responseHeaders(l).String(), s.tryFiles(l)
+	last := try.arg(len(try.words) - 1)
+	dropsQuery := strings.HasPrefix(last, "/") && !strings.Contains(last, "$")
+	apart := dropsQuery && strings.Contains(headers, "${")
+	if dropsQuery && !strings.Contains(last, programEnding) && len(fallbacks) > 0 {
+		own, _, _ := s.serves(l)
+		if root, _, files := s.serves(fallbacks[0]); !files || root.args() != own.args() {
+			s.r.note(try, draft.Decide, "skein looks for "+last+" in this location's directory, and nginx in another location",
+				"write `otherwise` in the `files` block, with the name of a backend")
+		}
+	}
 	for _, to := range slices.Concat(fallbacks, indexes) {
 		if !strings.HasPrefix(to.arg(1), "@") { // nginx checks the size when it searches a location.
 			passed = append(passed, to)
 		}
-		if l.last("expires").name() != "" || s.responseHeaders(to).String() != s.responseHeaders(l).String() {
-			s.r.note(l.directive, draft.Changed, "responses of the application get the headers of this location, and not those of their own",
-				"write a route for the paths of the files")
-		}
+		apart = apart || s.responseHeaders(to).String() != headers || l.last("expires").name() != ""
+	}
+	if apart {
+		s.r.note(l.directive, draft.Changed, "requests without a file get the response headers of this location and of the original request",
+			"write a route for the paths of the files")
 	}
 	if len(passed) > 1 {
 		do.MaxBody = s.maxBody(passed...)

@@ -175,10 +175,9 @@ func (s *site) index(l location, f *draft.Block, run bool) {
 	}
 	var names []string
 	for _, n := range s.indexNames(l) {
-		if strings.HasSuffix(n, programEnding) && !run {
-			if len(every(s.directive, "fastcgi_pass")) == 0 { // else it answers where directories are looked for
-				s.r.note(all[len(all)-1], draft.Dropped, n+" is a program, and is not sent as a file", "")
-			}
+		// Where nginx runs programs, the name stays, so that a later one does not answer in its place.
+		if strings.HasSuffix(n, programEnding) && !run && len(every(s.directive, "fastcgi_pass")) == 0 {
+			s.r.note(all[len(all)-1], draft.Dropped, n+" is a program, and is not sent as a file", "")
 			continue
 		}
 		if strings.ContainsAny(n, "/$") && (run || len(every(s.directive, "fastcgi_pass")) > 0) && strings.Contains(n, programEnding) { // what is no file goes there anyway

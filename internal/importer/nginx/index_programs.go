@@ -46,7 +46,11 @@ func (s *site) indexPrograms(l location, to string) (p *program, paths string, p
 		}
 		index := orElse(s.indexOf(o), "index.php")
 		if _, always := s.programsIn(o); !fits || always != "" || !slices.Contains(names, index) ||
-			o.how == "=" && !strings.HasSuffix(o.path, "/"+index) || s.refusesMore(o, l) && p == nil && to == "" {
+			o.how == "=" && !strings.HasSuffix(o.path, "/"+index) {
+			continue
+		}
+		if s.refusesMore(o, l) && p == nil && to == "" {
+			s.r.note(o.directive, draft.Changed, "it has guards of its own, so its programs do not run as the `index` of a directory", "write a route for the path of each such directory")
 			continue
 		}
 		if own := s.program(o); own != nil && (own == p || p == nil && (to == "" || to == own.Name)) {

@@ -87,7 +87,8 @@ func alike(line, theirs, ours string) bool {
 	switch {
 	case directory.MatchString(theirs):
 		return strings.HasPrefix(ours, "405") || directory.MatchString(ours)
-	case theirs[0] == '2' && strings.Contains(theirs, fileText) && hiddenFile.MatchString(line):
+	case theirs[0] == '2' && strings.Contains(theirs, fileText) &&
+		(hiddenFile.MatchString(line) || strings.HasSuffix(theirs, ".php")):
 		return true // skein treats such a file as missing.
 	case !refuses(ours):
 		return false

@@ -59,8 +59,8 @@ func echo(name string) http.HandlerFunc {
 // hasScript reports whether PHP finds a script: the file of that name, or one above it, for which
 // the rest is PATH_INFO.
 func hasScript(name string) bool {
-	_, err := os.Stat(name)
-	return err == nil || errors.Is(err, syscall.ENOTDIR)
+	info, err := os.Stat(name)
+	return err == nil && !info.IsDir() || errors.Is(err, syscall.ENOTDIR)
 }
 
 // record serves HTTP, HTTPS and FastCGI on l until it is closed.
