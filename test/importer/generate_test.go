@@ -77,7 +77,7 @@ map $http_x_team $to { blue 127.0.0.1:9002; default 127.0.0.1:9003; }
 geo $office { default 0; 198.18.0.0/24 1; }
 map $office $guest { 1 ""; default "guest-$arg_v"; }
 map $http_x_team $stranger { blue 0; ~^green 0; default 1; }
-map $arg_key $keyed { "" ""; default $binary_remote_addr; }
+map $arg_key $keyed { "" ""; default "$arg_key $binary_remote_addr"; }
 map $office $outsider { 1 ""; default $cookie_key; }
 limit_req_zone ` + g.one("$http_x_key", "$arg_key", "$cookie_key", "$http_x_key$arg_key", "$keyed", "$outsider") +
 		` zone=keys:64k rate=1r/m;
@@ -190,7 +190,9 @@ func (g generator) nginxBlock(place, pass string) node {
 	l := node{open: "location " + place + " {\n" + pass, close: "}"}
 	l.inner = slices.Concat(g.nginxSettings(5), g.some(10, "internal;", "limit_except GET { deny all; }", "satisfy any;"))
 	l.inner = slices.DeleteFunc(l.inner, func(n node) bool { return strings.HasPrefix(pass, n.open) })
-	if !strings.HasPrefix(pass, "return") {
+	if strings.Contains(pass, "try_files") { // An `if` that does not return would switch it off.
+		l.inner = append(l.inner, g.some(8, "if ("+g.nginxCondition()+") { return 403; }")...)
+	} else if !strings.HasPrefix(pass, "return") {
 		l.inner = append(l.inner, g.some(8, g.nginxIf())...)
 	}
 	return l

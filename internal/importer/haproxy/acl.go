@@ -196,8 +196,11 @@ func (t *site) test(words []string) (draft.Cond, error) {
 		return t.serverCount(strings.TrimSuffix(name, ")"), p.values)
 	}
 	if v := strings.Join(p.values, " "); strings.Contains(words[0], "hdr_cnt(") && (v == "eq 1" || v == "1") {
-		t.r.note(t.now, draft.Changed, "skein compares whether the header is there, not whether it is there only once", "")
+		// HAProxy counts the elements of a list, and a guard sees several lines as a list.
 		p.values = nil
+		present, err := fetch(words[0], p)
+		list, _ := fetch(strings.Replace(words[0], "hdr_cnt(", "hdr_sub(", 1), pattern{values: []string{","}})
+		return draft.And(present, draft.Not(list)), err
 	}
 	if strings.Contains(strings.ToLower(words[0]), "(x-forwarded-") && len(t.proxies) == 0 {
 		t.r.note(t.now, draft.Changed, "servers get X-Forwarded-For and X-Forwarded-Proto only from trusted proxies, else skein writes its own",

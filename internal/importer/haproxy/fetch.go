@@ -95,6 +95,19 @@ func fetch(name string, p pattern) (draft.Cond, error) {
 	if strings.EqualFold(operand, `header["host"]`) && anyPort(p.values) && !p.admits && (p.how == "" || p.how == "str") {
 		return hostsAndPorts(p), nil
 	}
+	if operand == "path" {
+		p.values = slices.Clone(p.values)
+		for i, v := range p.values {
+			if p.how == "reg" && strings.Contains(converters, "url_dec") {
+				p.values[i] = draft.EscapedExpression(v)
+			} else if p.how != "reg" && !strings.ContainsAny(v, "%?#") {
+				p.values[i] = draft.EscapedPath(v)
+			}
+		}
+		if strings.Contains(converters, "url_dec") {
+			return compare(operand, p)
+		}
+	}
 	if operand == "path" || operand == "uri" {
 		return comparePath(operand, p)
 	}

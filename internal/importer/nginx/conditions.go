@@ -192,6 +192,11 @@ func (t test) ofTLS() (draft.Cond, error) {
 // ofRequest returns when a part of the request passes t.
 func (t test) ofRequest(operand string) (draft.Cond, error) {
 	named := strings.HasSuffix(decoded(operand), "]")
+	if operand == "path" && t.how == matches {
+		t.value = draft.EscapedExpression(t.value)
+	} else if operand == "path" {
+		t.value = draft.EscapedPath(t.value)
+	}
 	if strings.HasPrefix(operand, "raw(") && t.how == equalsFolded && t.value != "" {
 		return draft.Matches(operand, "(?i)^"+regexp.QuoteMeta(t.value)+"$"), nil
 	}

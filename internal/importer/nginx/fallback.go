@@ -129,3 +129,18 @@ func (s *site) handOn(l location, do *draft.Change, indexes []location) {
 		do.MaxBody = s.maxBody(passed...)
 	}
 }
+
+// noteSkippedTries notes each `if` after which nginx goes on without the location's `try_files`.
+func (r *reader) noteSkippedTries(all []directive) {
+	for _, l := range all {
+		r.noteSkippedTries(l.inner)
+		if l.name() != "location" || l.last("try_files").name() == "" {
+			continue
+		}
+		for _, d := range l.all("if") {
+			if !refusing(d) && !rewrites(d) {
+				r.note(d, draft.Changed, "nginx ignores `try_files` for the requests that match this `if`, and skein does not", "")
+			}
+		}
+	}
+}

@@ -52,7 +52,10 @@ func newReader(d *draft.Draft, opts draft.Options) *reader {
 // Import adds what the files say to d.
 func Import(d *draft.Draft, files []draft.File, opts draft.Options) {
 	r := newReader(d, opts)
-	for _, top := range r.together(files, func(all []directive) []directive { return tried(r.resolveSets(all)) }) {
+	for _, top := range r.together(files, func(all []directive) []directive {
+		r.noteSkippedTries(all)
+		return tried(r.resolveSets(all))
+	}) {
 		switch top.name() {
 		case "http":
 			r.http(top)

@@ -190,7 +190,10 @@ func within(d directive, around *location) (all []location) {
 			l.how, l.path = m[1], m[2]
 		}
 		if l.how == "~" || l.how == "~*" {
+			l.path = draft.EscapedExpression(l.path)
 			l.numberGroups()
+		} else {
+			l.path = draft.EscapedPath(l.path)
 		}
 		if !strings.HasPrefix(l.path, "@") {
 			own = append(own, l)

@@ -114,7 +114,7 @@ func (w *copier) write(d directive) {
 		d.words[i] = word
 	}
 	w.out.WriteString(strings.Join(d.words, " "))
-	if d.inner == nil {
+	if d.inner == nil && !slices.Contains([]string{"location", "if", "limit_except", "types", "map", "geo"}, d.name()) {
 		w.out.WriteString(";\n")
 		return
 	}
