@@ -94,9 +94,9 @@ func (c *cli) checkCommand() *cobra.Command {
 	var isNode bool
 	cmd := &cobra.Command{
 		Use:     "check FILE",
-		Short:   "Find all mistakes of a configuration file, without an agent",
+		Short:   "Find all errors in a configuration file, without an agent",
 		GroupID: groupDaily,
-		Long: `Find all mistakes of a configuration file in one run, each with its line and a hint. The command needs no agent and changes
+		Long: `Find all errors in a configuration file in one run, each with its line and a hint. The command needs no agent and changes
 nothing. With "-" as FILE it reads standard input. With --node, FILE is a node.hcl.`,
 		Args: args("FILE"),
 		RunE: func(cmd *cobra.Command, a []string) error {

@@ -53,7 +53,7 @@ file explains the content.
 The file does not contain passwords and their hashes, keys, tokens, credentials in URLs, values of headers that may be secret, comments, and certificates.
 It does contain names, addresses and paths: read it before you publish it.
 
-If no agent answers, the file has only the information of this host. The exit code is 2 when a node is missing. Without FILE, the name is
+If no agent responds, the file has only the information of this host. The exit code is 2 when a node is missing. Without FILE, the name is
 skein-debug-DATE.tar.gz in the current directory.`,
 		Args: args("[FILE]"),
 		RunE: func(cmd *cobra.Command, a []string) error {

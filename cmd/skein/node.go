@@ -28,8 +28,8 @@ func (c *cli) nodeRemoveCommand() *cobra.Command {
 	var yes bool
 	cmd := &cobra.Command{
 		Use:   "remove NODE",
-		Short: "Remove a node from the cluster for good",
-		Long: `Remove a node from the cluster for good. Its addresses move to other nodes, its certificate is refused from then on, and the
+		Short: "Remove a node from the cluster permanently",
+		Long: `Remove a node from the cluster permanently. Its addresses move to other nodes, its certificate is refused from then on, and the
 cluster uses new keys for gossip and heartbeats. To come back, the host has to join again with an empty data_dir.`,
 		Args:              args("NODE"),
 		ValidArgsFunction: c.complete(1, c.nodeNames),

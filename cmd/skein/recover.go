@@ -23,11 +23,11 @@ func (c *cli) clusterRecoverCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "recover",
 		Short: "Continue with this node when the majority is lost for good",
-		Long: `Continue with this node when the majority of the voters is lost for good. Stop the agent of a surviving node, and type the command there.
+		Long: `Continue with this node when the majority of the voters is lost permanently. Stop the agent of a surviving node, and run the command there.
 That node becomes the whole cluster, with its configuration, certificates and sticky entries. Nodes that you name with --keep stay
 members and take over its data. The lost nodes are refused from then on, and have to join again.
 
-The command first shows what it will do and what it cannot know, and asks. It refuses while a majority answers: then start the missing
+The command first shows what it will do and what it cannot know, and asks. It refuses while a majority responds: then start the missing
 agents instead. You can interrupt and repeat it, because it makes all changes in one step.`,
 		Args: args(),
 		RunE: func(cmd *cobra.Command, _ []string) error {
@@ -80,7 +80,7 @@ agents instead. You can interrupt and repeat it, because it makes all changes in
 	}
 	nodeFileFlag(cmd, &file)
 	cmd.Flags().StringSliceVar(&keep, "keep", nil, "other surviving nodes that stay members: NAME,...")
-	cmd.Flags().StringSliceVar(&force, "force", nil, "recover although these nodes answer: NAME,...")
+	cmd.Flags().StringSliceVar(&force, "force", nil, "recover although these nodes respond: NAME,...")
 	cmd.Flags().BoolVar(&yes, "yes", false, "do not ask")
 	return cmd
 }

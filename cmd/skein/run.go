@@ -34,8 +34,8 @@ Give the certificates that FILE names as files: --certificate shop.example.com=c
 Certificates with names like "acme:shop.example.com" are ordered and renewed, and stored in --data-dir.
 Values that FILE has as env("NAME") come from the environment.
 
-SIGHUP reads FILE and the certificates again. If they have mistakes, these are printed, and the old configuration stays in force.
-A port that is in use is an error at the start. After SIGHUP it is named and opens as soon as it is free; the rest of FILE is in force.
+SIGHUP reads FILE and the certificates again. If they have errors, these are printed, and the old configuration stays active.
+A port that is in use is an error at the start. After SIGHUP it is named and opens as soon as it is free; the rest of FILE is served.
 SIGUSR1 or SIGHUP opens a new access log after a rotation.
 SIGTERM or Ctrl-C closes the listeners, waits until open requests have ended, and ends.`,
 		Args: args("FILE"),

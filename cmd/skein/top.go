@@ -21,7 +21,7 @@ func (c *cli) topCommand() *cobra.Command {
 		Long: `Show the cluster's traffic live, for each node, frontend and server: the rates and times of the last five to ten seconds. The
 display is updated every second until you interrupt it. If standard output is not a terminal, it is printed once.
 
-P50 and P99 are times in milliseconds. For frontends they end with the request or session, for servers with the response's head.
+P50 and P99 are times in milliseconds. For frontends they end with the request or session, for servers with the response headers.
 With several nodes, the values are those of the slowest one.
 
 -o wide also has the responses per second by status, 2XX to 5XX. MAX is max_connections of all nodes, and QUEUE the clients that wait

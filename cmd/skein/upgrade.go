@@ -28,7 +28,7 @@ func (c *cli) nodeUpgradeCommand() *cobra.Command {
 		Use:   "upgrade NODE",
 		Short: "Change a node to the installed version without losing a connection",
 		Long: `Start the installed binary on a node, and replace the running agent with it. The new process takes over the listening sockets, and the
-guard keeps the addresses. The new process reads node.hcl again, so this command also puts a changed node.hcl into force.
+guard keeps the addresses. The new process reads node.hcl again, so this command also reloads a changed node.hcl.
 
 Established connections stay with the former process until they end, or until the time of --drain is over. If the new process fails,
 the former version continues, and no connection is lost.`,
