@@ -4,11 +4,10 @@ import (
 	"context"
 	"time"
 
-	"github.com/skeinlb/skein/internal/watch"
 	"github.com/skeinlb/skein/vip"
 )
 
-// Times of an orderly stop, within the time to drain that the operator gives.
+// Times of an orderly stop.
 const (
 	politeMost  = 5 * time.Second        // for idle connections to be used once more, and be told to close
 	wordSpreads = 300 * time.Millisecond // that this node stops: gossip says it every 200 ms
@@ -19,8 +18,6 @@ const (
 func (n *Node) leave(drain time.Duration) {
 	n.log.Info("node leaves", "drain", drain)
 	n.failover.Leaving().Set(true)
-	ctx, cancel := context.WithTimeout(context.Background(), drain)
-	defer cancel()
 	if !n.witness() { // a witness says nothing, and flaps for nobody
 		// A node with nothing to give away has left before its gossip is woken, and would be one that was lost.
 		word, enough := context.WithTimeout(context.Background(), wordSpreads)
@@ -28,9 +25,12 @@ func (n *Node) leave(drain time.Duration) {
 		enough()
 	}
 	if n.failover.WouldFailBack() {
-		watch.Next(ctx, time.After(min(wordSpreads, drain/4)))
+		time.Sleep(wordSpreads)
 	}
-	moved := n.failover.GiveAway(ctx, drain)
+	// However short the drain is, the addresses move in good order. It begins after that.
+	moved := n.failover.GiveAway(context.Background(), drain)
+	ctx, cancel := context.WithTimeout(context.Background(), drain)
+	defer cancel()
 	if n.cluster.Leadership().Get().Self {
 		if err := n.cluster.Transfer(""); err != nil {
 			n.log.Info("leadership not handed over", "why", err)

@@ -25,7 +25,7 @@ func (f *Controller) GiveAway(ctx context.Context, drain time.Duration) bool {
 	defer cancel()
 	tick := time.NewTicker(giveAwayStep)
 	defer tick.Stop()
-	patience := time.Now().Add(min(takerMost, drain/4))
+	patience := time.Now().Add(takerMost)
 	for {
 		view, guard := f.Views.Get(), f.Guard.State().Get()
 		if len(guard.Held) == 0 && (!f.isPlacedHere(view) || f.Cluster.Disk().Get() != nil) || !guard.Connected {
