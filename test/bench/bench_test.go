@@ -219,7 +219,7 @@ func TestAPageKeepsWhatIsNotMeasured(t *testing.T) {
 
 // The three take their configurations, in every form that the benchmark gives them; skein's is in canonical form.
 func TestConfigurationsAreTaken(t *testing.T) {
-	skein, _ := build(t)
+	skein := testbinary.Path(t)
 	certs, err := certificates()
 	if err != nil {
 		t.Fatal(err)

@@ -118,7 +118,9 @@ func TestCommandsPrintWhatPagesShow(t *testing.T) {
 				t.Run("demo/"+p.path, func(t *testing.T) { t.Parallel(); perform(t, p, b) })
 			}
 		}
-		if p.runs() {
+		// Ansible takes as long as all other pages together.
+		slow := strings.Contains(p.text, "$ ansible-playbook") && os.Getenv("SKEIN_TEST_LONG") != "1"
+		if p.runs() && !slow {
 			t.Run(p.path, func(t *testing.T) { t.Parallel(); runPage(t, p) })
 		}
 	}

@@ -221,3 +221,71 @@ func TestBGPMoveBetweenIPv6Nodes(t *testing.T) {
 	upload6()
 	intact("after a move")
 }
+
+// Nodes in three subnets upgrade, change their configuration and move the address twice. The router
+// sees no session end and no gap, and no client loses anything.
+func TestBGPKeepsConnectionsThroughUpgradesAndMoves(t *testing.T) {
+	r := newRacks(t, "BIRD", func(b *lab.BGP) { b.BFD = true })
+	const peer = "bfd = true\n bfd_interval = \"1s\"\n communities = [\"65000:100\", \"4200000001:1:2\"]"
+	r.serve(r.config(peer, ""))
+	first := r.routedTo(nil)
+	r.contains("the router's route", r.bird("show route all"), "BGP.as_path: 4200000001", "(65000,100)", "(4200000001, 1, 2)", "BGP.med: 42949")
+	r.contains("skein status", r.skein("status"), "OK:", "tor3-v6  lb3   established")
+	r.contains("skein vip explain", r.skein("vip", "explain", "public"), "announced with MED 42949", "BGP with tor2-v4 (198.18.2.1): established, BFD up")
+	for _, n := range r.fleet.Nodes() {
+		sockets, err := n.Host.Output(r.ctx, "cat", "/proc/net/tcp", "/proc/net/tcp6")
+		if r.must(err); strings.Contains(sockets, ":00B3 0000") {
+			t.Errorf("%s listens on port 179:\n%s", n.Name, sockets)
+		}
+	}
+	typo := filepath.Join(r.dir, "typo.hcl")
+	r.must(os.WriteFile(typo, []byte(strings.ReplaceAll(r.config(peer, ""), `["lb3"]`, `["lb33"]`)), 0o600))
+	plan, err := r.fleet.Nodes()[0].Skein(r.ctx, "plan", typo)
+	r.contains("skein plan", fmt.Sprint(plan, err), "nodes lb3 -> lb33", "lb3 is in no BGP peer's nodes", `is for "lb33", which is not a node`)
+
+	// The tunnel takes nothing from a host that is no node.
+	stranger, err := r.client.Dial(r.ctx, "udp", first.Host.Addr.String()+":7943")
+	r.must(err)
+	defer stranger.Close()
+	_, err = stranger.Write(append([]byte{0x08, 0, 0, 0, 0, 7943 >> 8, 7943 & 0xff, 0}, make([]byte, 60)...))
+	r.must(err)
+	intact, upload := r.streams(3), r.uploads(bgpVIP)
+	upload()
+	links, err := first.Host.Output(r.ctx, "cat", "/proc/net/dev")
+	r.must(err)
+	r.contains("the counters of the tunnel", strings.Join(strings.Fields(links), " "), "skein-move: 0 0 ")
+
+	logged := 0
+	log := func() string {
+		b, err := os.ReadFile(filepath.Join(r.bgp.Dir, "bird.log"))
+		r.must(err)
+		return string(b[logged:])
+	}
+	logged = len(log())
+	speaker := r.speaker(first)
+	r.skein("node", "upgrade", first.Name)
+	r.apply(strings.ReplaceAll(r.config(peer, ""), "tor1-", "top1-") + "list \"unrelated\" { cidrs = [\"198.18.9.0/24\"] }\n")
+	intact("after an upgrade and a change")
+	if now := r.speaker(first); now != speaker {
+		t.Errorf("the speaker was process %d, and is %d after the upgrade", speaker, now)
+	}
+	if text := log(); strings.Contains(text, "> removed") || strings.Contains(text, "State changed") {
+		t.Errorf("a route was withdrawn, or a session has ended:\n%s", text)
+	}
+
+	r.move()
+	intact("after a move")
+	second := r.routedTo(nil)
+	upload()
+	r.until("the router forgets the former holder", func() bool { return !r.announcedBy(first) })
+	text := log()
+	announced, marked, withdrawn := strings.Index(text, second.Name+"_4.ipv4 > added"), strings.LastIndex(text, first.Name+"_4.ipv4 > added"), strings.Index(text, first.Name+"_4.ipv4 > removed")
+	if announced < 0 || announced > marked || marked > withdrawn {
+		t.Errorf("want the new route, then the mark on the old one, then its withdrawal:\n%s", text)
+	}
+	later := r.streams(1)
+	r.move()
+	intact("after a second move")
+	later("after a second move")
+	upload()
+}

@@ -5,6 +5,7 @@ package lab
 import (
 	"flag"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 )
@@ -53,4 +54,24 @@ func TestFailoverByTurns(t *testing.T) {
 				failure, shape[0], shape[1], median, float64(median)/float64(took[k][0][*turns/2]), took[k][i])
 		}
 	}
+}
+
+// TestTheMostAddressesMoveAndFailOver runs the largest number of vips and addresses.
+func TestTheMostAddressesMoveAndFailOver(t *testing.T) {
+	s := newAddressStage(t)
+	s.configure(256, 4)
+	first := s.ready()
+	_, err := first.Skein(s.ctx, "node", "drain", first.Name)
+	s.must(err)
+	second, _ := s.allOn(first.Name)
+	_, err = first.Skein(s.ctx, "node", "enable", first.Name)
+	s.must(err)
+	if log := second.LogTail(10000); strings.Contains(log, "established connections cannot be kept") {
+		t.Errorf("the move lost connections:\n%s", second.LogTail(20))
+	}
+	second = s.ready()
+	s.must(second.Kill())
+	since := time.Now()
+	_, at := s.allOn(second.Name)
+	t.Logf("1,024 addresses failed over in %v", at.Sub(since).Round(time.Millisecond))
 }

@@ -1,4 +1,4 @@
-//go:build e2e
+//go:build e2e && long
 
 package lab
 
@@ -77,24 +77,4 @@ func (s *addressStage) ready() *fleet.Node {
 	})
 	holder, _ := s.allOn("")
 	return holder
-}
-
-// TestTheMostAddressesMoveAndFailOver runs the largest number of vips and addresses.
-func TestTheMostAddressesMoveAndFailOver(t *testing.T) {
-	s := newAddressStage(t)
-	s.configure(256, 4)
-	first := s.ready()
-	_, err := first.Skein(s.ctx, "node", "drain", first.Name)
-	s.must(err)
-	second, _ := s.allOn(first.Name)
-	_, err = first.Skein(s.ctx, "node", "enable", first.Name)
-	s.must(err)
-	if log := second.LogTail(10000); strings.Contains(log, "established connections cannot be kept") {
-		t.Errorf("the move lost connections:\n%s", second.LogTail(20))
-	}
-	second = s.ready()
-	s.must(second.Kill())
-	since := time.Now()
-	_, at := s.allOn(second.Name)
-	t.Logf("1,024 addresses failed over in %v", at.Sub(since).Round(time.Millisecond))
 }
