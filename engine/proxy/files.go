@@ -210,6 +210,8 @@ func (f *fileAnswer) cannot() bool {
 	switch {
 	case err == files.ErrNeedsDisk:
 		f.ask()
+	case err == files.ErrElsewhere && f.indexBarred():
+		x.RefuseFile()
 	case err == files.ErrElsewhere:
 		x.HandOn(f.otherwise)
 	case f.headed:
@@ -224,6 +226,14 @@ func (f *fileAnswer) cannot() bool {
 		return true
 	}
 	return false
+}
+
+// indexBarred reports whether the request is for a directory whose index program it must not reach.
+// The front controller has the guards of a fallback, which its backend applies.
+func (f *fileAnswer) indexBarred() bool {
+	name, fallback := f.answer.Found()
+	cgi := f.otherwise.FastCGI
+	return (cgi == nil || string(name) != cgi.Front) && f.x.Bars(name, fallback)
 }
 
 // ask has a goroutine do what needs the disk.

@@ -58,7 +58,8 @@ type Answer struct {
 func (a *Answer) Left() int64 { return a.left }
 
 // Found returns the name of the file below the root, which is empty if no file answers. fallback
-// reports that the name does not depend on the request's path.
+// reports that the name does not depend on the request's path. After ErrElsewhere, it is the name of
+// the index program at which the search has stopped, if any.
 func (a *Answer) Found() (name []byte, fallback bool) { return a.found, a.fixed }
 
 // Close gives the file back. The answer can be used again.
@@ -210,6 +211,9 @@ func (a *Answer) try(r *root, d *config.Files, q *message.Request, name []byte, 
 			a.value = append(append(a.value[:0], name...), index...)
 			if err = a.open(r, d, q, a.value, cached); err == nil {
 				return nil
+			}
+			if err == ErrElsewhere && d.StopAtDirectories {
+				a.found = append(a.found, a.value...)
 			}
 			if e, ok := err.(syscall.Errno); !ok || !absent(e) {
 				return err

@@ -48,6 +48,7 @@ func (a *Answer) tryOtherMethod(r *root, d *config.Files, q *message.Request, na
 				return err
 			}
 			if is == regular && isProgram(a.value) {
+				a.found = append(a.found, a.value...)
 				return ErrElsewhere
 			}
 			if is == regular {

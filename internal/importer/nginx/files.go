@@ -74,6 +74,11 @@ func (s *site) filesOf(l location, root directive, alias bool, when draft.Cond, 
 	}
 	other := to != ""
 	runs, indexes, indexed := s.indexPrograms(l, to)
+	if other && !s.r.runsPrograms(to) {
+		if p, _, _ := s.indexPrograms(l, ""); p != nil {
+			s.r.note(s.tryFiles(l), draft.Changed, "programs do not run as the `index` of a directory here: "+to+" gets these requests", "write a route for the path of each such directory")
+		}
+	}
 	if s.triesDirectories(l) {
 		s.index(l, f, other || runs != nil)
 	} else {
