@@ -35,11 +35,13 @@ func TestGeneratedFilesMeanTheSame(t *testing.T) {
 				if difference == "" {
 					return
 				}
-				for less := file.smaller(); len(less) > 0; {
-					if d := w.difference(t, name, less[0], probes); d != "" {
-						file, difference, less = less[0], d, less[0].smaller()
+				t.Log("found a difference; shrinking the file")
+				// Each try starts two programs, so a line that has to stay is not tried again.
+				for i, less := 0, file.smaller(); i < len(less); {
+					if d := w.difference(t, name, less[i], probes); d != "" {
+						file, difference, less = less[i], d, less[i].smaller()
 					} else {
-						less = less[1:]
+						i++
 					}
 				}
 				t.Errorf("%s\n%s", difference, file)
