@@ -87,12 +87,19 @@ func tree(root int) ([]int, error) {
 	pids := []int{root}
 	for i := 0; i < len(pids); i++ {
 		for pid, parent := range parents {
-			if parent == pids[i] {
+			if parent == pids[i] && !isCacheLoader(pid) {
 				pids = append(pids, pid)
 			}
 		}
 	}
 	return pids, nil
+}
+
+// isCacheLoader recognizes the process of nginx that ends a minute after its start, which may be
+// in the middle of a round. It serves no requests.
+func isCacheLoader(pid int) bool {
+	title, _ := os.ReadFile(fmt.Sprintf("/proc/%d/cmdline", pid))
+	return bytes.HasPrefix(title, []byte("nginx: cache loader"))
 }
 
 // memory returns the proportional set size of processes in bytes: what is shared among them counts once.

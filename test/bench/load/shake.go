@@ -135,7 +135,11 @@ func (s *shaker) once(due int64, ask func() (bool, error)) {
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if due < s.since || due >= s.until {
+	at := due
+	if s.Rate == 0 { // A closed loop counts each answer that arrives while CPU time is taken.
+		at = now
+	}
+	if at < s.since || at >= s.until {
 		return
 	}
 	if now < s.until {
