@@ -272,3 +272,27 @@ func TestTheFirstAddressesAreSpreadFromTheBeginning(t *testing.T) {
 		})
 	}
 }
+
+// The time to drain is for connections. It does not bound the handover of the address.
+func TestAStopWithoutTimeToDrainGivesTheAddressAway(t *testing.T) {
+	inBubble(t, 75, 3, func(w *World, c *Clients) {
+		for _, n := range w.Nodes {
+			n.stop()
+			n.drain = time.Nanosecond
+			n.startAgent()
+			w.Settled(20 * time.Second)
+		}
+		w.Run(5 * time.Second)
+		for range w.Nodes {
+			holder := w.Holder("public")
+			holder.stop()
+			next := w.Holder("public")
+			if next == nil || next == holder || next.view().Placements["public"].Drain == 0 {
+				w.Fatalf("%s has stopped without a planned move of its address", holder.Name)
+			}
+			holder.startAgent()
+			w.Settled(20 * time.Second)
+			w.Run(5 * time.Second)
+		}
+	})
+}
