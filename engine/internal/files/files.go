@@ -233,7 +233,7 @@ func (a *Answer) try(r *root, d *config.Files, q *message.Request, name []byte, 
 	if err != syscall.EISDIR {
 		return err
 	}
-	if !d.Autoindex && !d.StopAtDirectories && (len(d.Try) > 0 || d.Otherwise != "") {
+	if !d.Autoindex && !d.StopAtDirectories && (len(d.Try) > 0 || d.Otherwise != "" || len(d.Index) == 0) {
 		if err := a.findIndex(r, d, name, cached); err != nil {
 			return err
 		}

@@ -441,3 +441,12 @@ func TestTheSearchStopsAtWhatExists(t *testing.T) {
 		}
 	}
 }
+
+func TestWithoutAnIndexADirectoryIsMissing(t *testing.T) {
+	d := &config.Files{Root: site(t)}
+	for _, path := range []string{"/docs", "/docs/"} {
+		if got := ask(t, new(Answer), d, "GET "+path+" HTTP/1.1", false); !strings.HasPrefix(got, "404") {
+			t.Errorf("%s: got %q, want 404", path, got)
+		}
+	}
+}
