@@ -177,7 +177,7 @@ func (g generator) nginxPHP() []node {
 		programs = g.nginxBlock(g.one(`~ \.php(/|$)`, `~ ^/index\.php(/|$)`),
 			split+g.one("", "try_files $fastcgi_script_name =404; ")+toPHP)
 	}
-	last := g.one("/index.php?$args", "/index.php$is_args$args", "@app", "=404", "/said.html")
+	last := g.one("/index.php?$args", "/index.php$is_args$args", "@app", "=404", "/said.html$is_args$args")
 	files := g.nginxBlock("/", g.one("", "try_files $uri "+last+";", "try_files $uri $uri/ "+last+";", "try_files $uri $uri/ "+last+";"))
 	app := g.nginxBlock("@app", "proxy_pass http://"+g.server()+";")
 	programs.fixed, app.fixed = true, true

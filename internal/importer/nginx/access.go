@@ -81,6 +81,9 @@ func (s *site) methods(l location, when draft.Cond) (rules []draft.Rule) {
 		others := draft.And(when, draft.Not(draft.Equal("method", names...)))
 		one := l
 		one.directive = l.with(d)
+		if _, _, files := s.serves(l); files { // nginx ignores `try_files` within `limit_except`.
+			one.inner = slices.DeleteFunc(one.inner, func(i directive) bool { return i.name() == "try_files" })
+		}
 		if s.satisfiesAny(one) && s.wantsLogin(one) {
 			rules = append(rules, s.either(one, others)...)
 			continue

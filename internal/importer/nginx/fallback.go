@@ -1,6 +1,7 @@
 package nginx
 
 import (
+	"regexp"
 	"slices"
 	"strings"
 
@@ -92,6 +93,8 @@ func (s *site) fallbackRefusals(l location, when draft.Cond) (rules []draft.Rule
 	return rules
 }
 
+var queryUse = regexp.MustCompile(`\$(args|query_string)\b`)
+
 // handOn adds to the route of l's files the limits of its fallbacks, and of the locations of its
 // index programs. It notes the headers that the route cannot keep apart.
 func (s *site) handOn(l location, do *draft.Change, indexes []location) {
@@ -108,6 +111,14 @@ func (s *site) handOn(l location, do *draft.Change, indexes []location) {
 	last := try.arg(len(try.words) - 1)
 	dropsQuery := strings.HasPrefix(last, "/") && !strings.Contains(last, "$")
 	apart := dropsQuery && strings.Contains(headers, "${")
+	for _, d := range slices.Concat(s.all("if"), l.all("if")) {
+		if !dropsQuery || !refusing(d) {
+			continue
+		}
+		if c, _ := s.r.condition(d.words[1:]); strings.Contains(c.String(), "query[") || queryUse.MatchString(d.args()) {
+			s.r.note(d, draft.Changed, "nginx may test this again without the query when it goes on to "+last+"; skein tests it once", "")
+		}
+	}
 	if dropsQuery && !strings.Contains(last, programEnding) && len(fallbacks) > 0 {
 		own, _, _ := s.serves(l)
 		if root, _, files := s.serves(fallbacks[0]); !files || root.args() != own.args() {
@@ -130,16 +141,16 @@ func (s *site) handOn(l location, do *draft.Change, indexes []location) {
 	}
 }
 
-// noteSkippedTries notes each `if` after which nginx goes on without the location's `try_files`.
+// noteSkippedTries notes each block in which nginx goes on without the location's `try_files`.
 func (r *reader) noteSkippedTries(all []directive) {
 	for _, l := range all {
 		r.noteSkippedTries(l.inner)
 		if l.name() != "location" || l.last("try_files").name() == "" {
 			continue
 		}
-		for _, d := range l.all("if") {
-			if !refusing(d) && !rewrites(d) {
-				r.note(d, draft.Changed, "nginx ignores `try_files` for the requests that match this `if`, and skein does not", "")
+		for _, d := range slices.Concat(l.all("if"), l.all("limit_except")) {
+			if !refusing(d) && !rewrites(d) && (d.last("deny").arg(1) != "all" || len(d.inner) > 1) {
+				r.note(d, draft.Changed, "nginx ignores `try_files` for the requests that this block applies to, and skein may not", "")
 			}
 		}
 	}
