@@ -49,7 +49,7 @@ func (s *site) indexPrograms(l location, to string) (p *program, paths string, p
 			o.how == "=" && !strings.HasSuffix(o.path, "/"+index) {
 			continue
 		}
-		if s.refusesMore(o, l) && p == nil && to == "" {
+		if (s.refusesMore(o, l) || o.last("internal").name() != "") && p == nil && to == "" {
 			s.r.note(o.directive, draft.Changed, "it has guards of its own, so its programs do not run as the `index` of a directory", "write a route for the path of each such directory")
 			continue
 		}
