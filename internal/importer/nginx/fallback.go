@@ -105,6 +105,9 @@ func (s *site) handOn(l location, do *draft.Change, indexes []location) {
 				s.r.note(s.nearest(to, "limit_req")[0], draft.Changed, "it also counts the files of a location whose `try_files` leads here",
 					"write a route without `limit` for the paths of the files")
 			}
+		} else if slices.ContainsFunc(s.limits(to), func(name string) bool { return !slices.Contains(do.Limits, name) }) {
+			s.r.note(s.nearest(to, "limit_req")[0], draft.Changed, "it may also count requests that have passed the limit of a location whose `try_files` leads here",
+				"give both locations the same `limit_req`")
 		}
 	}
 	passed, headers, try := []location{l}, s.responseHeaders(l).String(), s.tryFiles(l)
