@@ -25,6 +25,7 @@ const maxGuess = 24 * time.Hour
 type Circumstances struct {
 	Now        int64         // of day
 	Delay      int64         // since the request was sent
+	OwnFile    bool          // A files backend has answered. Asking it again is cheap, so no lifetime is guessed.
 	Identified bool          // The client has proved to skein who it is, by a login or a certificate.
 	Valid      time.Duration // how long an answer with that status is fresh where its server says nothing; 0: as the rules have it
 }
@@ -90,7 +91,7 @@ func lifeOf(p *message.Response, c *Control, w Circumstances) Life {
 		l.assumed = true
 		if changed, ok := dateOf(p.Header("last-modified")); w.Valid > 0 {
 			l.Born, l.Fresh = w.Now, int64(w.Valid)
-		} else if ok && (guessable(p.Status) || c.Public) {
+		} else if ok && !w.OwnFile && (guessable(p.Status) || c.Public) {
 			l.Fresh = min(max(date-changed, 0)/10, int64(maxGuess))
 		}
 	}

@@ -395,6 +395,7 @@ func (k *cached) covers(how End, unreached bool) bool {
 func (k *cached) circumstances(status int, now int64) cache.Circumstances {
 	x := k.x
 	w := cache.Circumstances{Now: now, Valid: k.rules.Valid(status), Identified: k.identified}
+	w.OwnFile = x.backend != nil && x.backend.Files != nil
 	if x.rec.connected != 0 {
 		w.Delay = x.g.Loop.Now() - x.rec.connected
 	}
