@@ -74,12 +74,15 @@ type Follower struct {
 	// mu guards the following.
 	feeds  map[config.Source]*feed
 	newest map[config.Source]bool // of the last call of Set
-	served map[[2]string][]member // at the last call of InForce, by backend and block
+	served map[string][]member    // at the last call of InForce, by "backend/block"
+	former map[string][]member    // those of served that are from a former source, as they are stored
 }
 
 // New returns a Follower without sources. It keeps their last answers in dir, unless that is empty.
 func New(log *slog.Logger, dir string) *Follower {
 	f := &Follower{log: log, dir: dir, feeds: map[config.Source]*feed{}}
+	f.former = f.loadFormer()
+	f.served = f.former
 	f.ctx, f.stop = context.WithCancel(context.Background())
 	return f
 }
@@ -138,15 +141,7 @@ func (f *Follower) InForce(c *config.Config) {
 	used := sourcesOf(c)
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	served := map[[2]string][]member{}
-	for _, b := range c.Backends {
-		for _, s := range b.Servers {
-			if s.Source != nil {
-				served[[2]string{b.Name, s.Name}] = f.membersOf(b, s)
-			}
-		}
-	}
-	f.served = served
+	f.remember(c)
 	for from, one := range f.feeds {
 		if !used[from] && !f.newest[from] {
 			delete(f.feeds, from)
@@ -164,17 +159,6 @@ func (f *Follower) feedLike(from config.Source) *feed {
 		}
 	}
 	return nil
-}
-
-// membersOf returns the members of a block. One whose new source has not answered yet keeps those
-// of its former source, so that a mistyped address takes no server away. f.mu is held.
-func (f *Follower) membersOf(b *config.Backend, block *config.Server) []member {
-	if one := f.feeds[*block.Source]; one != nil {
-		if s := one.state.Get(); s.answered || len(s.members) > 0 {
-			return s.members
-		}
-	}
-	return f.served[[2]string{b.Name, block.Name}]
 }
 
 func (f *Follower) stateOf(from *config.Source) state {
@@ -204,7 +188,7 @@ func (f *Follower) Fill(c *config.Config) *config.Config {
 			var members []member
 			if s.Source != nil {
 				f.mu.Lock()
-				members = f.membersOf(b, s)
+				members, _ = f.membersOf(b, s)
 				f.mu.Unlock()
 			}
 			with.Servers = appendServers(with.Servers, s, members)
