@@ -3,6 +3,7 @@ package api
 import (
 	"cmp"
 	"fmt"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -251,6 +252,9 @@ func oddCopies(nodes []NodeStatus) (odd []string, sure bool) {
 // noAddress begins what a node says of a server whose name leads nowhere.
 const noAddress = "no address of "
 
+// otherRole is what a check says of a healthy database that is not in the role for its backend.
+var otherRole = regexp.MustCompile(`\bit is a (primary|standby), not a `)
+
 // namedServers bounds the reasons that are about single servers, so that the other reasons stay on the screen.
 const namedServers = 20
 
@@ -280,6 +284,9 @@ func (s *Status) judgeServers() {
 			}
 			switch srv.State {
 			case ServerDown:
+				if b.Usable > 0 && !slices.ContainsFunc(srv.Seen, func(n Seen) bool { return !otherRole.MatchString(n.Why) }) {
+					continue
+				}
 				why := ""
 				if len(srv.Seen) > 0 && srv.Seen[0].Address == "" && strings.HasPrefix(srv.Seen[0].Why, noAddress) {
 					why = ": " + srv.Seen[0].Why

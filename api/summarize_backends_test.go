@@ -56,6 +56,21 @@ func TestStatusNamesSomeServersAndCountsTheRest(t *testing.T) {
 	}
 }
 
+func TestADatabaseInTheOtherRoleIsNoFault(t *testing.T) {
+	const standby = "it is a standby, not a primary"
+	for _, c := range []struct {
+		usable int
+		why    string
+		want   Verdict
+	}{{1, standby, OK}, {0, standby, Degraded}, {1, "connection refused", Degraded}} {
+		down := ServerStatus{Name: "pg2", State: ServerDown, Seen: []Seen{{Why: standby}, {Why: c.why}}}
+		s := Status{Verdict: OK, Backends: []BackendStatus{{Name: "primary", Usable: c.usable, Servers: []ServerStatus{down}}}}
+		if s.judgeServers(); s.Verdict != c.want {
+			t.Errorf("%+v: %s, %q", c, s.Verdict, s.Reasons)
+		}
+	}
+}
+
 func BenchmarkStatusOfManySites(b *testing.B) {
 	f := manySites(b, 5000)
 	for b.Loop() {
