@@ -20,6 +20,10 @@ type NodeReport struct {
 	Outdated  string    `json:"outdated,omitempty"` // why the version can't apply the log any more
 	Page      string    `json:"page,omitempty"`     // URL at which people see the cluster; "": it has no admin port
 
+	// FormerAgent says that the agent from before an upgrade still serves connections. They are in
+	// no count of this report.
+	FormerAgent bool `json:"former_agent,omitempty"`
+
 	Revision  RevisionReport    `json:"revision"`
 	Raft      RaftReport        `json:"raft"`
 	State     *StateReport      `json:"state,omitempty"` // nil: there is none yet, or the version knows of none

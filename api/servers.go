@@ -1,11 +1,14 @@
 package api
 
 import (
+	"context"
 	"net/http"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
+	"github.com/skeinlb/skein/config"
 	"github.com/skeinlb/skein/state"
 )
 
@@ -62,6 +65,9 @@ func (s *Server) setServers(r *http.Request, keys []state.ServerKey, req ServerR
 		cmds = append(cmds, cmd)
 	}
 	ctx := r.Context()
+	if err := s.knownMembers(ctx, keys); err != nil {
+		return nil, err
+	}
 	if len(cmds) > 1 && !forced(ctx) {
 		ctx = withHealth(ctx, s.healthFor(ctx))
 		if err := s.judgeAhead(ctx, cmds...); err != nil {
@@ -75,20 +81,39 @@ func (s *Server) setServers(r *http.Request, keys []state.ServerKey, req ServerR
 		is := s.opts.Views.Get().Admin(k.Backend, k.Server)
 		s.opts.Log.Info("server set", "backend", k.Backend, "server", k.Server, "state", is.State, "weight", is.Weight, "by", s.author(r))
 	}
-	now := map[state.ServerKey]*ServerStatus{}
-	for _, b := range s.status(r.Context()).Backends {
-		for i, srv := range b.Servers {
-			now[state.ServerKey{Backend: b.Name, Server: srv.Name}] = &b.Servers[i]
-		}
-	}
+	now, view := s.serversByKey(r.Context()), s.opts.Views.Get()
 	var done []ServerStatus
 	for _, k := range keys {
-		if now[k] == nil {
-			return nil, errorf(CodeNotFound, "", "server %s has been removed from the configuration in the meantime", k)
+		if now[k] == nil { // It has gone, and the setting waits for its return.
+			now[k] = new(serverOf(Facts{View: view}, &config.Backend{Name: k.Backend}, &config.Server{Name: k.Server}, nil))
+			now[k].Address = ""
 		}
 		done = append(done, *now[k])
 	}
 	return done, nil
+}
+
+func (s *Server) serversByKey(ctx context.Context) map[state.ServerKey]*ServerStatus {
+	all := map[state.ServerKey]*ServerStatus{}
+	for _, b := range s.status(ctx).Backends {
+		for i, srv := range b.Servers {
+			all[state.ServerKey{Backend: b.Name, Server: srv.Name}] = &b.Servers[i]
+		}
+	}
+	return all
+}
+
+// knownMembers refuses a member of a `servers` block that no node has, unless it has a setting
+// already. The configuration cannot tell such a name from a typing error.
+func (s *Server) knownMembers(ctx context.Context, keys []state.ServerKey) error {
+	view, present := s.opts.Views.Get(), sync.OnceValue(func() map[state.ServerKey]*ServerStatus { return s.serversByKey(ctx) })
+	for _, k := range keys {
+		b, set := view.Config.Backend(k.Backend), view.Admin(k.Backend, k.Server)
+		if b != nil && b.PoolOf(k.Server) != nil && set.State == state.Enabled && set.Weight < 0 && present()[k] == nil {
+			return errorf(CodeNotFound, "`skein server list "+k.Backend+"` shows all", "there is no server %q in backend %q", k.Server, k.Backend)
+		}
+	}
+	return nil
 }
 
 func (s *Server) serverCommand(k state.ServerKey, req ServerRequest, by string) (state.Command, error) {

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -55,7 +56,7 @@ func (w *serverWait) run(ctx context.Context, c *cli, servers []api.ServerStatus
 			if index == 0 {
 				index = s.AsOf.Index
 			}
-			if why = w.pending(s, servers, index, c.now()); why != "" {
+			if why = w.pending(ctx, c, s, servers, index); why != "" {
 				calm = 0
 			} else if calm++; calm == 2 { // The engine follows the log a moment later.
 				return nil
@@ -95,10 +96,14 @@ func (w *serverWait) look(ctx context.Context, c *cli) (*api.Status, error) {
 }
 
 // pending says what is still waited for; "": nothing.
-func (w *serverWait) pending(s *api.Status, servers []api.ServerStatus, index uint64, now time.Time) (why string) {
+func (w *serverWait) pending(ctx context.Context, c *cli, s *api.Status, servers []api.ServerStatus, index uint64) (why string) {
+	now := c.now()
 	for _, n := range s.Nodes {
 		if n.Alive && n.Role == config.Balancer.String() && (n.Report == nil || n.Report.Raft.AppliedIndex < index) {
 			return n.Name + " has not confirmed the change"
+		}
+		if !w.enable && n.Report != nil && n.Report.FormerAgent {
+			why = "the former agent of " + n.Name + " still serves connections from before its upgrade"
 		}
 	}
 	current := map[string]api.ServerStatus{}
@@ -110,8 +115,13 @@ func (w *serverWait) pending(s *api.Status, servers []api.ServerStatus, index ui
 	for i := range servers {
 		name := serverName(servers[i])
 		srv, known := current[name]
+		if !known && w.enable {
+			return name + " is not a server of its backend any more"
+		}
 		if !known {
-			return name + " is not in the configuration any more"
+			servers[i].Active = 0
+			why = cmp.Or(stillOpen(ctx, c, servers[i]), why)
+			continue
 		}
 		servers[i] = srv
 		switch {
@@ -130,4 +140,17 @@ func (w *serverWait) pending(s *api.Status, servers []api.ServerStatus, index ui
 		}
 	}
 	return why
+}
+
+// stillOpen says what is open on a server that its backend has lost; "": nothing. The status has
+// no count for it.
+func stillOpen(ctx context.Context, c *cli, srv api.ServerStatus) string {
+	open, err := c.node().Connections(ctx, api.ConnectionFilter{Backend: srv.Backend, Server: srv.Name}, 1)
+	switch {
+	case err != nil:
+		return fmt.Sprintf("the connections of %s cannot be counted: %v", serverName(srv), err)
+	case open.Count > 0:
+		return fmt.Sprintf("%s still has %d connections", serverName(srv), open.Count)
+	}
+	return ""
 }

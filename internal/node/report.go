@@ -26,7 +26,7 @@ func (n *Node) reportWith(plane func(*config.Config) dataplane.Status) api.NodeR
 	r := api.NodeReport{
 		Page: n.pageURL(),
 		Name: n.conf.Name, Version: n.version, Role: n.conf.Role.String(), At: time.Now(), StartedAt: n.started,
-		PID: process.PID, Program: process.Program, Level: n.level,
+		PID: process.PID, Program: process.Program, FormerAgent: process.Former, Level: n.level,
 		Revision: api.RevisionReport{Committed: view.Revision.Number, Running: running.Revision, Error: running.Error},
 		Raft:     n.reportRaft(), State: n.reportState(),
 		Disk:  api.DiskReport{OK: disk == nil, FsyncMs: millis(n.cluster.Stats().Write.Max)},

@@ -68,3 +68,42 @@ func TestDiscoveredServersCanBeOperatedAndSurviveARestart(t *testing.T) {
 		t.Errorf("want answers of web2 alone, got %+v", seen)
 	}
 }
+
+// A deployment stops a server when the wait ends. So the wait must see the connections that the
+// status does not count: those of a former agent, and those of a member that has gone.
+func TestDrainWaitsForEveryConnectionOfAMember(t *testing.T) {
+	r := newSingle(t)
+	n, db, path := r.fleet.Nodes()[0], viaOf(r.stage, r.host("db1")), filepath.Join(r.dir, "db.json")
+	r.must(os.WriteFile(path, fmt.Appendf(nil, `[{"targets": ["%v"]}]`, db), 0o600))
+	r.apply(fmt.Sprintf("frontend \"db\" {\nbind = %q\ntcp = 5432\nbackend = \"db\"\n}\nbackend \"db\" {\nservers \"s\" { file = %q }\n}\n", n.Host.Addr, path))
+	name := fmt.Sprintf("db/s-%v-%d", db.Addr(), db.Port())
+	refused := func(want string, args ...string) {
+		t.Helper()
+		if out, err := n.Skein(r.ctx, append([]string{"server", "drain", "--yes"}, args...)...); err == nil || !strings.Contains(err.Error(), want) {
+			t.Fatalf("drain %q: %v\n%s\nwant an error with %q", args, err, out, want)
+		}
+	}
+	refused("there is no server", name+"1")
+	if history := r.skein("history"); strings.Contains(history, name) {
+		t.Errorf("a refused command is in the history:\n%s", history)
+	}
+	for _, c := range []struct {
+		why  string
+		hide func()
+	}{
+		{"former agent", func() { r.skein("node", "upgrade", n.Name) }},
+		{"still has 1", func() {
+			r.skein("server", "drain", name, "--yes")
+			r.must(os.WriteFile(path, []byte("[]"), 0o600))
+			r.until("the member has gone", func() bool { return !strings.Contains(r.skein("server", "list"), name) })
+		}},
+	} {
+		r.skein("server", "enable", name, "--wait")
+		conn, err := r.client.Connect(r.ctx, netip.AddrPortFrom(n.Host.Addr, 5432))
+		r.must(err)
+		c.hide()
+		refused(c.why, name, "--wait", "--timeout", "3s")
+		conn.Close()
+		r.skein("server", "drain", name, "--yes", "--wait")
+	}
+}

@@ -110,14 +110,15 @@ func (u *Upgrader) Run(ctx context.Context) error {
 
 // Status is the Upgrader's part of a node's report.
 type Status struct {
-	PID     int // of the process that serves: the predecessor, until this one has taken over
+	PID     int  // of the process that serves: the predecessor, until this one has taken over
+	Former  bool // The predecessor has not ended yet.
 	Program api.Program
 	Alarms  alarm.List
 }
 
 // Status returns the current status.
 func (u *Upgrader) Status() Status {
-	s := Status{PID: os.Getpid(), Program: u.onDisk.Get()}
+	s := Status{PID: os.Getpid(), Program: u.onDisk.Get(), Former: u.Inherited != nil && !u.predecessor.Get().ended}
 	if u.takingOver() {
 		s.PID = os.Getppid()
 	}
