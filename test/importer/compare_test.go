@@ -52,7 +52,7 @@ func TestGeneratedFilesMeanTheSame(t *testing.T) {
 
 // namesDifference matches the notes about plain requests that get other responses. None of them
 // excuses a request that only the original refuses.
-var namesDifference = regexp.MustCompile("`real_ip` settings differ|whose `try_files` leads here|" +
+var namesDifference = regexp.MustCompile("`real_ip` settings differ|whose `(try_files|index)` leads here|" +
 	"do not run as the `index`|response headers of this location")
 
 // difference describes the first probe that the import of a file treats wrongly.

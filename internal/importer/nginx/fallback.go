@@ -90,6 +90,23 @@ func (s *site) fallbackRefusals(l location, when draft.Cond) (rules []draft.Rule
 			}
 		}
 	}
+	return append(rules, s.indexRefusals(l, when)...)
+}
+
+// indexRefusals returns the rules for each `if` on $request_uri in the locations of l's index
+// programs. The guards of an index see its own path, and nginx sees what the client has sent.
+func (s *site) indexRefusals(l location, when draft.Cond) (rules []draft.Rule) {
+	if _, _, files := s.serves(l); !files || !s.triesDirectories(l) || len(s.indexNames(l)) == 0 {
+		return nil
+	}
+	for _, to := range s.programLocations() {
+		for _, d := range to.all("if") {
+			if l.indexLeadsTo(to) && endsRequests(d) && strings.Contains(d.args(), "$request_uri") {
+				s.r.note(d, draft.Changed, "it also applies to all directories of a location whose `index` leads here", "write a route for the paths of the other directories")
+				rules = append(rules, s.direct(directive{inner: []directive{d}, words: []string{"if"}}, draft.And(when, draft.Matches("path", "/$")), to)...)
+			}
+		}
+	}
 	return rules
 }
 
