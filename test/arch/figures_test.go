@@ -1,0 +1,140 @@
+package arch
+
+import (
+	"fmt"
+	"math"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"strconv"
+	"strings"
+	"testing"
+
+	"github.com/skeinlb/skein/internal/golden"
+)
+
+// git runs git in the repository, and reports whether it succeeded.
+func git(args ...string) (string, bool) {
+	out, err := exec.Command("git", append([]string{"-C", "../.."}, args...)...).Output()
+	return strings.TrimSpace(string(out)), err == nil
+}
+
+func contents(t *testing.T, path string) string {
+	t.Helper()
+	text, err := os.ReadFile(filepath.Join("../..", path))
+	if err != nil {
+		t.Fatal(err)
+	}
+	return string(text)
+}
+
+// A reader must be able to build what was measured. So every result names its commit, without
+// changes on top of it.
+func TestResultsNameACommitOfTheRepository(t *testing.T) {
+	if shallow, _ := git("rev-parse", "--is-shallow-repository"); shallow != "false" {
+		t.Log("this copy has no history to compare with")
+		return
+	}
+	paths, _ := git("ls-files", "*/results/*.md", "*/results/*.txt")
+	for path := range strings.FieldsSeq(paths) {
+		named := regexp.MustCompile(`commit ([0-9a-f]{7,40})(-dirty|, changed)?`).FindAllStringSubmatch(contents(t, path), -1)
+		if len(named) == 0 {
+			t.Errorf("%s does not name the commit that was measured", path)
+		}
+		for _, m := range named {
+			if _, found := git("merge-base", "--is-ancestor", m[1], "HEAD"); !found || m[2] != "" {
+				t.Errorf("%s names %s, which is not in the history; measure again on main", path, m[0])
+			}
+		}
+	}
+}
+
+// headline is a row of the README's table. Less is better in each.
+type headline struct {
+	what, unit    string
+	skein, others float64
+}
+
+func number(t *testing.T, text, pattern string) []float64 {
+	t.Helper()
+	m := regexp.MustCompile(pattern).FindStringSubmatch(text)
+	if m == nil {
+		t.Fatalf("the results have no figure that matches %s", pattern)
+	}
+	var all []float64
+	for _, s := range m[1:] {
+		n, _ := strconv.ParseFloat(s, 64) // The patterns take only numbers.
+		all = append(all, n)
+	}
+	return all
+}
+
+func headlines(t *testing.T) []headline {
+	compared, bench := contents(t, "test/lab/results/compare.txt"), contents(t, "test/bench/results/README.md")
+	const skein, tuned = "skein, three nodes", "keepalived + haproxy, 0.1 s"
+	cells := func(scenario, contender, columns string) []float64 {
+		return number(t, compared, `\n`+regexp.QuoteMeta(scenario)+`.*\n(?:  .*\n)*?  `+regexp.QuoteMeta(contender)+columns)
+	}
+	outage := func(what, scenario string) headline {
+		const median = ` +\d+ +([\d.]+)`
+		return headline{what, " ms", cells(scenario, skein, median)[0], cells(scenario, tuned, median)[0]}
+	}
+	lost := func(contender string) float64 {
+		both := cells("Planned move", contender, `.* ([\d.]+) \+ ([\d.]+)`)
+		return both[0] + both[1]
+	}
+	cpu := func(what, row string) headline {
+		n := number(t, bench, `\n\| `+regexp.QuoteMeta(row)+` \| ([\d.]+) \| \*\*([\d.]+)\*\*`)
+		return headline{what, " µs", n[0] * n[1], n[0]}
+	}
+	return []headline{
+		outage("Outage after the proxy is killed", "Agent (proxy) killed"),
+		outage("Outage after a power loss", "Node powered off"),
+		{"Connections lost in a planned move, of 50", "", lost(skein), lost(tuned)},
+		cpu("CPU time of an HTTP/1.1 request", "keep-alive 128 B | 64"),
+		cpu("CPU time of an HTTP/2 request", "HTTP/2 over TLS, 32 streams | 8"),
+		cpu("CPU time of an HTTP/3 request", "HTTP/3, 8 streams | 8"),
+	}
+}
+
+func (h headline) show(v float64) string { return fmt.Sprintf("%.0f%s", math.Round(v), h.unit) }
+
+// The README's table and picture come from the result files. -rewrite writes both.
+func TestReadmeHasTheMeasuredFigures(t *testing.T) {
+	const head = "| less is better | skein | HAProxy + Keepalived |\n"
+	rows, table := headlines(t), head+"|---|--:|--:|\n"
+	for _, h := range rows {
+		table += fmt.Sprintf("| %s | %s | %s |\n", h.what, h.show(h.skein), h.show(h.others))
+	}
+	before, rest, _ := strings.Cut(contents(t, "README.md"), head)
+	_, after, _ := strings.Cut(rest, "\n\n")
+	golden.File(t, "../../README.md", before+table+"\n"+after)
+	golden.File(t, "../../docs/measured.svg", drawHeadlines(rows))
+}
+
+// drawHeadlines draws a pair of bars for each row. The longer one of a pair has the full width.
+func drawHeadlines(rows []headline) string {
+	const left, width, top, step = 300, 460, 44, 46
+	var b strings.Builder
+	fmt.Fprintf(&b, `<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 840 %d" role="img" font-family="sans-serif" font-size="13">
+<title>skein beside HAProxy and Keepalived; less is better</title>
+<style>
+text { fill: #1f2328 } .skein { fill: #1a7f37 } .others { fill: #8c959f }
+@media (prefers-color-scheme: dark) { text { fill: #f0f6fc } .skein { fill: #3fb950 } .others { fill: #656c76 } }
+</style>
+`, top+step*len(rows))
+	bar := func(class string, x, y int, length float64, label string) {
+		fmt.Fprintf(&b, `<rect class=%q x="%d" y="%d" width="%.1f" height="14"/><text x="%.1f" y="%d">%s</text>`+"\n",
+			class, x, y, length, float64(x)+length+6, y+12, label)
+	}
+	bar("skein", left, 10, 14, "skein")
+	bar("others", left+90, 10, 14, "HAProxy + Keepalived")
+	for i, h := range rows {
+		y, longest := top+i*step, max(h.skein, h.others)
+		fmt.Fprintf(&b, `<text x="%d" y="%d" text-anchor="end">%s</text>`+"\n", left-12, y+20, h.what)
+		bar("skein", left, y, max(1, width*h.skein/longest), h.show(h.skein))
+		bar("others", left, y+17, max(1, width*h.others/longest), h.show(h.others))
+	}
+	return b.String() + "</svg>\n"
+}
