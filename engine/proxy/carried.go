@@ -7,7 +7,8 @@ import (
 	"github.com/skeinlb/skein/internal/proxyproto"
 )
 
-// Carried is a client that speaks HTTP/3. Its connection is no loop's; its requests come to one in HTTP/2.
+// Carried is a client that speaks HTTP/3. Its connection is no loop's; its requests come to one in
+// HTTP/2.
 type Carried struct {
 	proxyproto.Client                   // its own address, ours, and what it said in TLS
 	Certificate       *plan.Certificate // that it has shown; nil: none

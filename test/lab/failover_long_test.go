@@ -7,8 +7,9 @@ import (
 	"time"
 )
 
-// TestTheThirdTakesOverWhenTheNextIsUnfit kills an agent, has it back, and kills its successor. Whoever has just crashed is not trusted
-// with the address for a while, at each crash for longer. It may lead, and must give the address to the third.
+// TestTheThirdTakesOverWhenTheNextIsUnfit kills an agent, has it back, and kills its successor.
+// Whoever has just crashed is not trusted with the address for a while, at each crash for longer.
+// It may lead, and must give the address to the third.
 func TestTheThirdTakesOverWhenTheNextIsUnfit(t *testing.T) {
 	s := newStage(t)
 	killed := func() {

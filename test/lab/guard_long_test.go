@@ -13,8 +13,8 @@ import (
 	"github.com/skeinlb/skein/internal/lab"
 )
 
-// TestBootBeforeTheNetwork starts a node whose host has no network yet: no interface that is up, no address. It says what it waits
-// for, and takes part as soon as that comes.
+// TestBootBeforeTheNetwork starts a node whose host has no network yet: no interface that is up, no
+// address. It says what it waits for, and takes part as soon as that comes.
 func TestBootBeforeTheNetwork(t *testing.T) {
 	s := newStage(t)
 	s.whole()

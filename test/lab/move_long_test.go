@@ -10,8 +10,9 @@ import (
 	"github.com/skeinlb/skein/api"
 )
 
-// TestPlannedMovesLoseNothing moves the address around while everything that a client can have open is open: once, twice in quick
-// succession to a third node, and twice in quick succession back again. Then a node is drained, and enabled, and one is stopped.
+// TestPlannedMovesLoseNothing moves the address around while everything that a client can have open
+// is open: once, twice in quick succession to a third node, and twice in quick succession back
+// again. Then a node is drained, and enabled, and one is stopped.
 func TestPlannedMovesLoseNothing(t *testing.T) {
 	s := newStage(t)
 	s.whole()

@@ -13,8 +13,9 @@ import (
 	"github.com/skeinlb/skein/api"
 )
 
-// TestAPortThatAnotherProgramHas applies a configuration with a port that another program has on the holder of the address. All the rest comes into
-// force, apply and status name the port, the address goes where it can be opened, and it opens by itself when it is free.
+// TestAPortThatAnotherProgramHas applies a configuration with a port that another program has on
+// the holder of the address. All the rest comes into force, apply and status name the port, the
+// address goes where it can be opened, and it opens by itself when it is free.
 func TestAPortThatAnotherProgramHas(t *testing.T) {
 	s := newStage(t)
 	s.whole()

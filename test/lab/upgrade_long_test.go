@@ -21,9 +21,10 @@ import (
 	skeinvip "github.com/skeinlb/skein/vip"
 )
 
-// TestAStopDuringAnUpgradeGivesEverythingAway stops a node while one of its processes takes over from another: by a signal to both, as a
-// service manager sends it to all of a unit, and by one to the process that was started. The address moves as in any planned stop, nobody
-// notices, and neither process is left. A node that stops already is not upgraded, and says so.
+// TestAStopDuringAnUpgradeGivesEverythingAway stops a node while one of its processes takes over
+// from another: by a signal to both, as a service manager sends it to all of a unit, and by one to
+// the process that was started. The address moves as in any planned stop, nobody notices, and
+// neither process is left. A node that stops already is not upgraded, and says so.
 func TestAStopDuringAnUpgradeGivesEverythingAway(t *testing.T) {
 	s := newStage(t)
 	stopped := func(name string, what func(holder *fleet.Node)) {
@@ -78,8 +79,9 @@ func TestAStopDuringAnUpgradeGivesEverythingAway(t *testing.T) {
 	})
 }
 
-// TestAnAgentThatNobodyFollowsBeginsAnew upgrades a node to a binary that fails and leaves the log locked, so that one more process of the binary
-// that runs cannot follow either. The agent begins anew in its own process, and says what came of the upgrade.
+// TestAnAgentThatNobodyFollowsBeginsAnew upgrades a node to a binary that fails and leaves the log
+// locked, so that one more process of the binary that runs cannot follow either. The agent begins
+// anew in its own process, and says what came of the upgrade.
 func TestAnAgentThatNobodyFollowsBeginsAnew(t *testing.T) {
 	s := newWorld(t)
 	s.fleet = &fleet.Fleet{World: s.world, Binary: *binary, Agent: filepath.Join(s.dir, "skein"), Dir: s.dir}

@@ -58,8 +58,8 @@ type Answer struct {
 func (a *Answer) Left() int64 { return a.left }
 
 // Found returns the name of the file below the root, which is empty if no file answers. fallback
-// reports that the name does not depend on the request's path. After ErrElsewhere, it is the name of
-// the index program at which the search has stopped, if any.
+// reports that the name does not depend on the request's path. After ErrElsewhere, it is the name
+// of the index program at which the search has stopped, if any.
 func (a *Answer) Found() (name []byte, fallback bool) { return a.found, a.fixed }
 
 // Close gives the file back. The answer can be used again.

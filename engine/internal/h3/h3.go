@@ -1,7 +1,8 @@
 // Package h3 speaks HTTP/3 with clients.
 //
-// quic-go provides QUIC, in goroutines of its own. Each connection sends its requests on as HTTP/2, over a stream that the owner of the listener
-// opens (link). So an event loop treats them like all other requests. The package knows neither configurations nor routes.
+// quic-go provides QUIC, in goroutines of its own. Each connection sends its requests on as HTTP/2,
+// over a stream that the owner of the listener opens (link). So an event loop treats them like all
+// other requests. The package knows neither configurations nor routes.
 package h3
 
 import (

@@ -18,8 +18,8 @@ const (
 	linkRead   = 64 << 10 // bytes that are read at once, at most
 )
 
-// link carries requests of a client to a loop in HTTP/2: there they are what all other requests are. The connection's mutex
-// guards it.
+// link carries requests of a client to a loop in HTTP/2: there they are what all other requests
+// are. The connection's mutex guards it.
 type link struct {
 	c        *conn
 	loop     io.ReadWriteCloser

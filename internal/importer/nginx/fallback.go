@@ -77,8 +77,8 @@ func (s *site) fallbacks(l location) (all []location) {
 	return all
 }
 
-// fallbackRefusals returns the rules for each `if` with a `return` in the fallbacks of l. A route is
-// chosen before the file is looked for, so they apply to files too.
+// fallbackRefusals returns the rules for each `if` with a `return` in the fallbacks of l. A route
+// is chosen before the file is looked for, so they apply to files too.
 func (s *site) fallbackRefusals(l location, when draft.Cond) (rules []draft.Rule) {
 	for _, to := range s.fallbacks(l) {
 		for _, d := range to.all("if") {

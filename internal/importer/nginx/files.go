@@ -180,7 +180,8 @@ func (s *site) index(l location, f *draft.Block, run bool) {
 	}
 	var names []string
 	for _, n := range s.indexNames(l) {
-		// Where nginx runs programs, the name stays, so that a later one does not answer in its place.
+		// Where nginx runs programs, the name stays, so that a later one does not answer in its
+		// place.
 		if strings.HasSuffix(n, programEnding) && !run && len(every(s.directive, "fastcgi_pass")) == 0 {
 			s.r.note(all[len(all)-1], draft.Dropped, n+" is a program, and is not sent as a file", "")
 			continue

@@ -54,9 +54,10 @@ func (h *Flows) Tickle(ctx context.Context, flows []Flow) (sent int, err error) 
 	return h.sendAll(ctx, flows, appendTickle)
 }
 
-// Untrack removes the entries that Tickle has made in this host's connection tracking. If the kernel
-// does not see the clients' answers, they stay for five minutes, and make a SYN from the same port
-// invalid. A reset ends such an entry. Its numbers are wrong too, so the client ignores it.
+// Untrack removes the entries that Tickle has made in this host's connection tracking. If the
+// kernel does not see the clients' answers, they stay for five minutes, and make a SYN from the
+// same port invalid. A reset ends such an entry. Its numbers are wrong too, so the client ignores
+// it.
 func (h *Flows) Untrack(ctx context.Context, flows []Flow) error {
 	_, err := h.sendAll(ctx, flows, func(b []byte, fl Flow) []byte {
 		b = appendTickle(b, fl)
