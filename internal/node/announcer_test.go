@@ -72,3 +72,15 @@ func TestAnAnnouncerNeedsNoChangeElsewhere(t *testing.T) {
 		t.Errorf("got %q, want %q", got, calls)
 	}
 }
+
+// A guard that has gone holds nothing, even if no other one can start.
+func TestAnnouncersReleaseWhatALostGuardHeld(t *testing.T) {
+	c := &cloud{}
+	_, g, stop := holdingWith(t, []announce.Announcer{c}, nil)
+	c.attached.Wait(t.Context(), func(name string) bool { return name == "public" })
+	g.state.Set(vip.State{Fit: true, Problem: "the guard closed the connection"})
+	stop()
+	if got := c.calls.Get(); !slices.Contains(got, "released public at 0") {
+		t.Errorf("got %q, without a release", got)
+	}
+}

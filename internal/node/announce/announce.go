@@ -22,8 +22,8 @@ import (
 // Announcer makes something outside skein follow the addresses that this node holds.
 type Announcer interface {
 	// Announce is called after every change, and at the time that it returns unless that is zero.
-	// A slow Announcer skips states. It is not called while the guard or the configuration is
-	// absent. When the node stops, ctx has already ended in the last call.
+	// A slow Announcer skips states. It is not called before the guard's first report, or without
+	// a configuration. When the node stops, ctx has already ended in the last call.
 	Announce(ctx context.Context, s State) (again time.Time)
 	// Withdraw is called once, after the last Announce, when the node stops. It is not called in an
 	// upgrade: there the addresses stay, and the next process announces them again.
@@ -88,6 +88,7 @@ func (g *Group) Status() (alarms []api.Alarm) {
 
 func (g *Group) follow(ctx context.Context, a Announcer) {
 	var last State
+	reported := false // From then on, an absent guard means that nothing is held.
 	for {
 		ended := ctx.Err() != nil
 		if ended && !g.opts.Stopping() {
@@ -97,7 +98,7 @@ func (g *Group) follow(ctx context.Context, a Announcer) {
 		guard, guardChanged := g.opts.Guard.Watch()
 		_, hostChanged := g.opts.Checks.Watch()
 		var due <-chan time.Time
-		if guard.Connected && view.Config != nil {
+		if reported = reported || guard.Connected; reported && view.Config != nil {
 			last = g.next(last, view.Config, guard)
 			due = watch.At(a.Announce(ctx, last))
 		}

@@ -42,6 +42,8 @@ type Agent struct {
 	page  *control.Page
 	state watch.Value[model.State]
 
+	silence silence // Only run uses it.
+
 	stop context.CancelFunc
 	done chan struct{}
 	wake chan struct{} // capacity 1: something below is new
@@ -313,7 +315,16 @@ func (a *Agent) converse(ctx context.Context) error {
 
 	buf := make([]byte, control.MaxPacket)
 	for {
+		if a.state.Get().Connected { // A guard reports only once it has a setup.
+			conn.SetReadDeadline(time.Now().Add(reportWait))
+		}
 		n, err := conn.Read(buf)
+		if hung := a.silence.note(err); hung != nil {
+			return hung
+		}
+		if errors.Is(err, os.ErrDeadlineExceeded) {
+			continue
+		}
 		if err != nil || n == 0 {
 			return fmt.Errorf("the guard closed the connection: %w", errors.Join(err, io0(n)))
 		}
@@ -435,7 +446,9 @@ func (a *Agent) connect(ctx context.Context) (*net.UnixConn, error) {
 	var other error // there is a guard of another protocol
 	for {
 		conn, welcome, err := control.Greet(a.page)
-		switch {
+		switch hung := a.silence.note(err); {
+		case hung != nil:
+			return nil, hung
 		case err == nil:
 			a.mu.Lock()
 			a.capacity = welcome.Reads.Capacity()

@@ -15,9 +15,9 @@ var ErrProtocol = errors.New("the running guard uses another protocol")
 // Greet dials the guard of this network namespace and says hello, with the page p.
 func Greet(p *Page) (*net.UnixConn, Welcome, error) {
 	var welcome Welcome
-	conn, err := net.DialUnix("unixpacket", nil, &net.UnixAddr{Name: "@" + Name, Net: "unixpacket"})
+	conn, _, err := dial()
 	if err != nil {
-		return nil, welcome, fmt.Errorf("dial guard: %w", err)
+		return nil, welcome, err
 	}
 	conn.SetDeadline(time.Now().Add(StartMost))
 	err = func() error {
@@ -55,8 +55,5 @@ func Greet(p *Page) (*net.UnixConn, Welcome, error) {
 		return nil, welcome, err
 	}
 	conn.SetDeadline(time.Time{})
-	if raw, err := conn.SyscallConn(); err == nil {
-		_ = raw.Control(func(fd uintptr) { Widen(int(fd)) })
-	}
 	return conn, welcome, nil
 }

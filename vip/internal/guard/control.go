@@ -3,7 +3,6 @@ package guard
 import (
 	"errors"
 	"fmt"
-	"os"
 
 	"golang.org/x/sys/unix"
 
@@ -60,7 +59,7 @@ func (s *controlServer) accept() {
 			return
 		}
 		cred, err := unix.GetsockoptUcred(fd, unix.SOL_SOCKET, unix.SO_PEERCRED)
-		if err != nil || (cred.Uid != 0 && int(cred.Uid) != os.Geteuid()) {
+		if err != nil || !control.Trusted(cred) {
 			unix.Close(fd)
 			continue
 		}
