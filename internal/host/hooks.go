@@ -46,10 +46,10 @@ type hook struct {
 
 // Failure is how the last run of a hook went wrong, or why the next one would.
 type Failure struct {
-	Hook  string
-	Event string // "": it has not run yet
-	Why   string
-	At    time.Time
+	Hook  string    `json:"hook"`
+	Event string    `json:"event,omitempty"` // "": it has not run yet
+	Why   string    `json:"why"`
+	At    time.Time `json:"at"`
 }
 
 // NewHooks returns those of a node, which run nothing before Start. Their locks in dir let a process that follows this one wait until what it has begun is done.
@@ -59,6 +59,17 @@ func NewHooks(run Runner, ready func(config.Program) error, hooks []*config.Hook
 		h.all = append(h.all, &hook{Hook: c, more: make(chan struct{}, 1)})
 	}
 	return h
+}
+
+// Resume takes over the failures of the former process. It is called before Start.
+func (h *Hooks) Resume(failed []Failure) {
+	for _, one := range h.all {
+		for _, f := range failed {
+			if f.Hook == one.Name && f.Event != "" {
+				one.failed = &f
+			}
+		}
+	}
 }
 
 // Start has them run until Close.

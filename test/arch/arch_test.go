@@ -76,7 +76,7 @@ var mayImport = map[string][]string{
 	"internal/node/drain":      {"api", "cluster", "engine", "state", "vip", "config", "internal/alarm", "internal/vipstate"},
 	"internal/node/dataplane":  {"api", "config", "engine", "healthcheck", "state", "internal/acme", "internal/alarm", "internal/discovery", "internal/host", "internal/resolve"},
 	"internal/node/failover":   {"api", "cluster", "config", "state", "vip", "internal/alarm", "internal/host", "internal/segment", "internal/vipstate"},
-	"internal/node/upgrade":    {"api", "cluster", "config", "engine", "healthcheck", "state", "vip", "internal/alarm", "internal/inputfile"},
+	"internal/node/upgrade":    {"api", "cluster", "config", "engine", "healthcheck", "state", "vip", "internal/alarm", "internal/host", "internal/inputfile"},
 	"internal/node/standalone": {"api", "config", "engine", "healthcheck", "state", "internal/acme", "internal/inputfile", "internal/metrics", "internal/node/dataplane", "internal/node/forwarding"},
 	"internal/node/sharing":    {"config", "engine/plan", "state", "vip", "internal/feed", "internal/vipstate"},
 	"internal/node/forwarding": {"api", "config", "engine", "state", "vip", "internal/alarm", "internal/director/forward", "internal/feed", "internal/vipstate"},

@@ -27,6 +27,7 @@ const (
 type HookState struct {
 	Held, Other []string // names of VIPs
 	Fit         bool
+	Failed      []host.Failure
 }
 
 // Hooks is the Announcer that runs the `hook`s of node.hcl.
@@ -50,6 +51,7 @@ func (h *Hooks) Resume(s *HookState) {
 	if h.standing = nil; s != nil {
 		h.standing = host.Follow(slices.Concat(s.Held, s.Other), s.Held, s.Fit)
 		h.begun = true
+		h.runner.Resume(s.Failed)
 	}
 }
 
@@ -74,7 +76,7 @@ func (h *Hooks) Announce(_ context.Context, s State) time.Time {
 	return again
 }
 
-// Withdraw implements Announcer. Hooks run only for a release that the guard has confirmed.
+// Withdraw implements Announcer. Hooks run only for a release that has happened.
 func (h *Hooks) Withdraw() {}
 
 // State returns what the next process resumes from, or nil. The Group has ended.
@@ -84,7 +86,7 @@ func (h *Hooks) State() *HookState {
 	}
 	vips, held, fit := h.standing.Said()
 	other := slices.DeleteFunc(vips, func(name string) bool { return slices.Contains(held, name) })
-	return &HookState{Held: held, Other: other, Fit: fit}
+	return &HookState{Held: held, Other: other, Fit: fit, Failed: h.runner.Failures()}
 }
 
 // Alarms implements Announcer.

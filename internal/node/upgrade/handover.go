@@ -157,8 +157,8 @@ func (u *Upgrader) HandOver(ctx context.Context, s *Successor, end func() State)
 	}
 	u.Cluster.Return()
 	t := take{Loops: u.Loops, State: end()}
-	slices.Sort(t.Down)
-	t.Down, t.Applied = fitting(t.Down, downMax), u.Cluster.AppliedIndex()
+	t.bound()
+	t.Applied = u.Cluster.AppliedIndex()
 	var sockets []engine.Sockets
 	if e, ok := u.Engine.(socketOwner); ok {
 		var err error

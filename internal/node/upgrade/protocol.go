@@ -7,11 +7,14 @@ import (
 	"net"
 	"net/netip"
 	"os"
+	"slices"
+	"strings"
 	"time"
 
 	"golang.org/x/sys/unix"
 
 	"github.com/skeinlb/skein/engine"
+	"github.com/skeinlb/skein/internal/host"
 	"github.com/skeinlb/skein/vip"
 )
 
@@ -41,10 +44,11 @@ const (
 	socketsMax    = 128              // descriptors in a packet; the kernel takes 253
 	stopWithin    = 10 * time.Second // for a successor that stops, beyond its time to drain
 	packetMax     = 128 << 10
-	// downMax bounds the bytes of State.Down. The rest of a packet holds a reason of whyMax bytes
-	// that JSON makes six times as long, and the names of all VIPs and checks.
-	downMax = 80 << 10
-	whyMax  = 4096 // bytes
+	// downMax bounds the bytes of State.Down and of failed hooks. The rest of a packet holds a
+	// reason of whyMax bytes that JSON makes six times as long, and the names of VIPs and checks.
+	downMax    = 80 << 10
+	whyMax     = 4096 // bytes
+	hookWhyMax = 256  // bytes
 )
 
 // toSuccessor is a message of the agent.
@@ -199,6 +203,23 @@ type HookState struct {
 	Held  []string `json:"held,omitempty"`
 	Other []string `json:"other,omitempty"` // VIPs that are not held
 	Fit   bool     `json:"fit"`
+
+	Failed []host.Failure `json:"failed,omitempty"`
+}
+
+// bound shortens what can be too long for a packet.
+func (s *State) bound() {
+	room := downMax
+	if s.Hooks != nil {
+		for i := range s.Hooks.Failed {
+			f := &s.Hooks.Failed[i]
+			f.Why = strings.ToValidUTF8(f.Why[:min(len(f.Why), hookWhyMax)], "")
+			b, _ := json.Marshal(f) // Strings and a time of today cannot fail.
+			room -= len(b) + len(",")
+		}
+	}
+	slices.Sort(s.Down)
+	s.Down = fitting(s.Down, room)
 }
 
 // fitting returns as many of the names as fit into max bytes of JSON.

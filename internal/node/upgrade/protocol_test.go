@@ -8,6 +8,7 @@ import (
 	"os"
 	"path/filepath"
 	"runtime"
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -17,6 +18,7 @@ import (
 
 	"github.com/skeinlb/skein/config"
 	"github.com/skeinlb/skein/engine"
+	"github.com/skeinlb/skein/internal/host"
 	"github.com/skeinlb/skein/vip"
 )
 
@@ -96,12 +98,17 @@ func TestTheLargestTakeFitsAPacket(t *testing.T) {
 	for i := range config.MaxPrograms {
 		unfit = append(unfit, fmt.Sprintf("check %q", long[2:]+strconv.Itoa(10+i)))
 	}
+	for range config.MaxPrograms {
+		hooks.Failed = append(hooks.Failed, host.Failure{Hook: long, Event: "released " + long, Why: strings.Repeat("\x01", 4096), At: time.Now()})
+	}
 	for i := range vip.MaxVIPs {
 		hooks.Other = append(hooks.Other, long[3:]+strconv.Itoa(100+i))
 	}
-	all := take{State: State{Hooks: hooks, Unfit: unfit, Applied: 1<<64 - 1, Down: fitting(down, downMax)}, Loops: 64, Failed: &failedUpgrade{
+	all := take{State: State{Hooks: hooks, Unfit: unfit, Applied: 1<<64 - 1, Down: slices.Clone(down)}, Loops: 64, Failed: &failedUpgrade{
 		PID: 1 << 22, Version: long + long, Why: truncate(errors.New(strings.Repeat("\x01", packetMax))), At: time.Now(),
 	}}
+	all.bound()
+	slices.Sort(down)
 	if err := send(ours, toSuccessor{Take: &all}); err != nil {
 		t.Fatal(err)
 	}
@@ -109,7 +116,7 @@ func TestTheLargestTakeFitsAPacket(t *testing.T) {
 	if err := i.Take("lb1", "/nowhere", "v2"); err != nil {
 		t.Fatal(err)
 	}
-	if n := len(i.take.Down); n < 600 || i.take.Down[n-1] != down[n-1] || len(i.take.Failed.Why) != whyMax || len(i.take.Hooks.Other) != vip.MaxVIPs || len(i.take.Unfit) != config.MaxPrograms {
+	if n := len(i.take.Down); n < 150 || len(i.take.Hooks.Failed) != config.MaxPrograms || i.take.Down[n-1] != down[n-1] || len(i.take.Failed.Why) != whyMax || len(i.take.Hooks.Other) != vip.MaxVIPs || len(i.take.Unfit) != config.MaxPrograms {
 		t.Errorf("%d names, a reason of %d bytes", n, len(i.take.Failed.Why))
 	}
 }

@@ -1,0 +1,85 @@
+//go:build e2e
+
+package lab
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+
+	"golang.org/x/sys/unix"
+
+	"github.com/skeinlb/skein/api"
+	"github.com/skeinlb/skein/internal/lab/fleet"
+)
+
+// hookedNode runs a single node that holds a VIP. Its hook runs the shell command script after it
+// has noted the event. heard waits until the hook has had these events in a row.
+func hookedNode(t *testing.T, script string) (s *stage, n *fleet.Node, heard func(events string)) {
+	s = newWorld(t)
+	s.fleet = &fleet.Fleet{World: s.world, Binary: *binary, Dir: s.dir}
+	s.logsOnFailure()
+	ctx, cancel := context.WithTimeout(s.ctx, patience)
+	defer cancel()
+	notes := filepath.Join(s.dir, "heard")
+	n, err := s.fleet.Add("lb1", fmt.Sprintf(`hook "note" {
+  on      = ["held", "released"]
+  command = ["/bin/sh", "-c", %q, %q]
+}`, `[ $SKEIN_FIRST$SKEIN_EVENT = yesreleased ] || echo $SKEIN_EVENT >>"$0"; `+script, notes))
+	s.must(err)
+	s.must(s.fleet.Boot(ctx, func(string, string) {}))
+	s.must(n.Apply(ctx, `vip "public" { address = "198.18.0.100/24" }`, "first"))
+	heard = func(events string) {
+		t.Helper()
+		s.until("the hook has heard: "+events, func() bool {
+			b, _ := os.ReadFile(notes)
+			return strings.Contains(strings.Join(strings.Fields(string(b)), " "), events)
+		})
+	}
+	heard("held")
+	return s, n, heard
+}
+
+// A frozen guard loses its addresses without a word. The agent replaces it, and the hooks run. An
+// agent that starts beside a frozen guard replaces it too.
+func TestAFrozenGuardIsReplaced(t *testing.T) {
+	s, n, heard := hookedNode(t, "true")
+	freeze := func() int {
+		guard := s.guardOf(n)
+		if guard == 0 {
+			t.Fatal("no guard runs")
+		}
+		s.must(unix.Kill(guard, unix.SIGSTOP))
+		return guard
+	}
+	replaced := func(guard int) {
+		s.until("another guard runs", func() bool { return !slices.Contains([]int{0, guard}, s.guardOf(n)) })
+	}
+	replaced(freeze())
+	heard("held released held")
+
+	guard := freeze()
+	s.must(n.Kill())
+	s.ended(n)
+	s.restart(n)
+	replaced(guard)
+	heard("held released held held")
+}
+
+// An upgrade runs no hook, so the alarm about a failed one stays.
+func TestAFailedHookIsKnownAfterAnUpgrade(t *testing.T) {
+	s, n, _ := hookedNode(t, "exit 3")
+	failed := func(st *api.Status) bool {
+		return slices.ContainsFunc(st.Alarms, func(a api.Alarm) bool { return a.Code == "hook_failed" })
+	}
+	s.wait("the alarm about the hook", failed)
+	ctx, cancel := context.WithTimeout(s.ctx, patience)
+	defer cancel()
+	_, err := n.Skein(ctx, "node", "upgrade", "lb1")
+	s.must(err)
+	s.wait("the alarm about the hook, from the new process", failed)
+}
