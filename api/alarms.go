@@ -11,14 +11,23 @@ func alarmKey(a Alarm) string {
 	return "alarm:" + a.Code + " " + a.Node + " " + a.Subject
 }
 
-// alarmCode returns the code in a key that alarmKey has made, and "" for any other key.
-func alarmCode(key string) string {
+// parseAlarmKey returns the code and subject in a key that alarmKey has made, or else nothing.
+func parseAlarmKey(key string) (code, subject string) {
 	rest, ok := strings.CutPrefix(key, "alarm:")
 	if !ok {
-		return ""
+		return "", ""
 	}
-	code, _, _ := strings.Cut(rest, " ")
-	return code
+	code, rest, _ = strings.Cut(rest, " ")
+	_, subject, _ = strings.Cut(rest, " ")
+	return code, subject
+}
+
+// Text returns What, after the name of the node that raised the alarm unless What contains it.
+func (a Alarm) Text() string {
+	if strings.Contains(a.What, a.Node) {
+		return a.What
+	}
+	return a.Node + ": " + a.What
 }
 
 // alarmState is the state of a raised alarm in its events. A change of severity is an event too.

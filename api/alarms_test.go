@@ -11,7 +11,7 @@ import (
 func TestAlarmsAreKnownByTheirCodes(t *testing.T) {
 	one := Alarm{Code: "address_not_held", Subject: "1", Severity: Warning, What: "first"}
 	two, reworded := one, one
-	two.Subject, reworded.What = "2", "second"
+	two.Subject, two.Node, reworded.What = "2", "lb2", "second"
 	worse := reworded
 	worse.Severity = Critical
 	var o outlook
@@ -22,13 +22,13 @@ func TestAlarmsAreKnownByTheirCodes(t *testing.T) {
 			now = now.Add(settleAlarm)
 			for _, stored := range o.take(&Status{AsOf: AsOf{At: now}, Alarms: alarms}) {
 				e := observedEvent(stored)
-				got = append(got, e.Code+" "+e.What)
+				got = append(got, e.Code+" "+e.Subject+" "+e.What)
 			}
 		}
 	}
 	want := []string{
-		"address_not_held alarm: first", "address_not_held alarm: first",
-		"address_not_held alarm: second", "address_not_held alarm over: first",
+		"address_not_held 1 alarm: first", "address_not_held 2 alarm: lb2: first",
+		"address_not_held 1 alarm: second", "address_not_held 2 alarm over: lb2: first",
 	}
 	if !slices.Equal(got, want) {
 		t.Errorf("got %q, want %q", got, want)

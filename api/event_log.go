@@ -63,10 +63,10 @@ func observation(e Event, node, subject, is string) state.Event {
 // observedEvent is the reverse. An observation without a number is not in the log.
 func observedEvent(o state.Event) Event {
 	e := Event{
-		SeenBy: o.Node, Local: o.Number == 0, Code: alarmCode(o.Subject),
+		SeenBy: o.Node, Local: o.Number == 0,
 		At: o.At, Kind: EventKind(o.Kind), What: o.What, Name: o.Name, Why: o.Why, By: o.By, From: o.From, To: o.To, Severity: Severity(o.Severity),
 	}
-	if e.Code != "" {
+	if e.Code, e.Subject = parseAlarmKey(o.Subject); e.Code != "" {
 		e.AlarmKey = o.Subject
 	}
 	if !e.Local {

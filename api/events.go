@@ -46,6 +46,7 @@ type Event struct {
 	SeenBy   string    `json:"seen_by,omitempty"`  // the node that has observed it
 	Local    bool      `json:"local,omitempty"`    // it could not be replicated, so only the node that answers has it
 	Code     string    `json:"code,omitempty"`     // of an alarm that begins or ends, see Alarm
+	Subject  string    `json:"subject,omitempty"`  // of an alarm, see Alarm
 	AlarmKey string    `json:"-"`                  // the same in all events of one alarm
 }
 

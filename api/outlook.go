@@ -242,7 +242,7 @@ func (o *outlook) alarms(s *Status) (all []finding) {
 		}
 		there[key] = true
 		all = append(all, finding{key: key, is: alarmState(a), was: "over", settles: settleAlarm, alarm: a, event: func(string) Event {
-			return Event{Kind: EventAlarm, Name: a.Node, What: "alarm: " + a.What, Severity: a.Severity}
+			return Event{Kind: EventAlarm, Name: a.Node, What: "alarm: " + a.Text(), Severity: a.Severity}
 		}})
 	}
 	for _, key := range slices.Sorted(maps.Keys(o.subjects)) {
@@ -251,7 +251,7 @@ func (o *outlook) alarms(s *Status) (all []finding) {
 			continue
 		}
 		all = append(all, finding{key: key, is: "over", settles: settleAlarm, alarm: known.alarm, event: func(string) Event {
-			return Event{Kind: EventAlarm, Name: known.alarm.Node, What: "alarm over: " + known.alarm.What}
+			return Event{Kind: EventAlarm, Name: known.alarm.Node, What: "alarm over: " + known.alarm.Text()}
 		}})
 	}
 	return all

@@ -176,11 +176,7 @@ func alarmTable(alarms []api.Alarm) *table {
 		if a.Severity == api.Critical {
 			tn = bad
 		}
-		what := a.What
-		if a.Node != "" && !strings.Contains(what, a.Node) {
-			what = a.Node + ": " + what
-		}
-		t.row(toned(tn, string(a.Severity)), clean(what))
+		t.row(toned(tn, string(a.Severity)), clean(a.Text()))
 		if a.Hint != "" {
 			t.note(plain, "-> "+clean(a.Hint))
 		}
