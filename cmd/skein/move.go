@@ -390,7 +390,7 @@ func (c *cli) drawNode(n *api.NodeStatus) {
 		if r.Guard.RealTime {
 			guard += ", real time"
 		}
-		if r.Guard.Gate != "" {
+		if r.Guard.Gate != "" && n.Role != "witness" {
 			guard += ", gate " + r.Guard.Gate
 		}
 		if v := r.Guard.Version; v != "" && v != r.Version {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"slices"
 	"strings"
 	"time"
@@ -47,9 +48,7 @@ the former version continues, and no connection is lost.`,
 				draw: func(bool) {
 					fmt.Fprintf(c.out, "%s runs %s (process %d); it ran %s. Established connections stay with the former process for %v at most.\n",
 						next.Node, next.To, next.PID, next.From, drain)
-					if next.Backup != "" {
-						fmt.Fprintf(c.out, "A backup from before the upgrade is on %s: %s\n", next.Node, next.Backup)
-					}
+					printBackup(c.out, next)
 				},
 				names: func() []string { return []string{next.Node} },
 			})
@@ -57,6 +56,12 @@ the former version continues, and no connection is lost.`,
 	}
 	cmd.Flags().DurationVar(&drain, "drain", 5*time.Minute, "how long established connections may last; then they are closed")
 	return cmd
+}
+
+func printBackup(w io.Writer, next *api.Successor) {
+	if next.Backup != "" {
+		fmt.Fprintf(w, "A backup from before the upgrade is on %s: %s\n", next.Node, next.Backup)
+	}
 }
 
 // upgradeNode upgrades a node and waits until the new process has taken over and serves all that the former one served.
@@ -252,6 +257,7 @@ func (c *cli) upgradeCluster(ctx context.Context, drain time.Duration, yes bool)
 		}
 		done.Nodes = append(done.Nodes, *next)
 		fmt.Fprintf(c.errOut, "%s runs %s and has caught up after %v (%d of %d).\n", n.Name, next.To, c.now().Sub(begin).Round(100*time.Millisecond), i+1, len(todo))
+		printBackup(c.errOut, next)
 	}
 	return c.show(result)
 }

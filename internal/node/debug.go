@@ -12,14 +12,18 @@ import (
 	"github.com/skeinlb/skein/internal/metrics"
 )
 
-// ownTables are those that a node makes in nftables.
+// ownTables are those that a balancer makes in nftables.
 var ownTables = []string{"netdev skein-vip", "netdev skein-handover"}
 
 // debug gathers what a question to others needs to say of this node and its host, with the secrets of its own file.
 func (n *Node) debug(ctx context.Context) (files []api.DebugFile, secrets []string) {
 	own, secrets := OwnFile(n.opts.File)
 	found := append([]evidence.File{own}, evidence.Process()...)
-	found = append(found, evidence.Host(ctx, ownTables...)...)
+	tables := ownTables
+	if n.witness() {
+		tables = nil
+	}
+	found = append(found, evidence.Host(ctx, tables...)...)
 	found = append(found, evidence.File{Name: "metrics.txt", Text: evidence.Cut(n.metricsText(ctx), false)})
 	if n.opts.RecentLog != nil {
 		found = append(found, evidence.File{Name: "log.txt", Text: evidence.Cut(n.opts.RecentLog(), true)})
