@@ -55,8 +55,9 @@ const (
 	gateMany = 0x40 // in the class: the datagram has GateBatch addresses
 	gateSix  = 0x80 // in the class: the address is one of IPv6
 
-	// GateBatch is how many addresses TickBatch opens with one datagram.
-	GateBatch = 16
+	// GateBatch is how many addresses TickBatch opens with one datagram. Linux 6.1 refuses a rule
+	// that reads at an offset above 255, and the last IPv6 address of these begins at 244.
+	GateBatch = 14
 
 	// GateMost is for how long anything waits for the worker: a claim for the gate of what is new, and the guard's end for the gate's.
 	GateMost = int64(time.Second)

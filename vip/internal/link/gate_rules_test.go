@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/google/nftables"
+	"github.com/google/nftables/expr"
 
 	"github.com/skeinlb/skein/vip/internal/model"
 	"github.com/skeinlb/skein/vip/internal/space"
@@ -79,5 +80,33 @@ func TestTheGateIsLookedAtAfterACommit(t *testing.T) {
 	by(func(c *nftables.Conn) { c.FlushTable(table) })
 	if g.intact() {
 		t.Error("the rules are deleted, and the gate counts as whole where nobody counts")
+	}
+}
+
+// Newer kernels take larger offsets, but Linux 6.1 would refuse the whole gate.
+func TestTheGateReadsAtOffsetsThatFitAByte(t *testing.T) {
+	if !space.Enter(t) {
+		return
+	}
+	space.Link(t)
+	g := NewGateRules()
+	defer g.Close()
+	if err := g.install(GateWish{VIPs: []netip.Addr{netip.MustParseAddr("198.18.0.50")}}, nil); err != nil {
+		t.Fatal(err)
+	}
+	rules, err := g.Conn.GetRules(g.table, &nftables.Chain{Name: "tick"})
+	if err != nil {
+		t.Fatal(err)
+	}
+	var largest uint32
+	for _, r := range rules {
+		for _, e := range r.Exprs {
+			if p, ok := e.(*expr.Payload); ok {
+				largest = max(largest, p.Offset)
+			}
+		}
+	}
+	if largest == 0 || largest > 255 {
+		t.Errorf("the largest offset is %d, want 1 to 255", largest)
 	}
 }
