@@ -8,7 +8,8 @@ import (
 )
 
 // Here returns the machine that the program runs on as a Host: what measures from a host of a World measures from a real machine too.
-// name is for reports; iface is the interface to look at the wire from. It belongs to no World: its power and its cables are not ours.
+// name is for reports; iface is the interface to look at the wire from. Its World is empty: its
+// power and its cables are not ours.
 func Here(name, iface string) (*Host, error) {
 	s, err := hereSpace()
 	if err != nil {
@@ -28,5 +29,5 @@ func Here(name, iface string) (*Host, error) {
 		return nil, fmt.Errorf("interface %s: %w", iface, err)
 	}
 	addr, _ := netip.AddrFromSlice(addrs[0].IP.To4())
-	return &Host{Name: name, Addr: addr, MAC: link.Attrs().HardwareAddr, space: s, link: link}, nil
+	return &Host{Name: name, Addr: addr, MAC: link.Attrs().HardwareAddr, space: s, link: link, world: &World{}}, nil
 }

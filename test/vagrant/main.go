@@ -372,7 +372,6 @@ func (l *world) probe(s scenario, r *row) error {
 		fmt.Fprintln(&out, lines.Text())
 	}
 	begun := time.Now()
-	go io.Copy(io.Discard, said)
 	l.sleep(lead)
 	acted := s.act(l, r.Before)
 	r.ActedMs = (time.Since(begun) / l.slowdown).Milliseconds()
@@ -381,8 +380,10 @@ func (l *world) probe(s scenario, r *row) error {
 		acted = errors.Join(acted, s.undo(l, r.Before))
 	}
 	l.sleep(trail)
-	if err := errors.Join(acted, end.Close(), probe.Wait()); err != nil {
-		return fmt.Errorf("%w\n%s", err, out.String())
+	acted = errors.Join(acted, end.Close())
+	rest, _ := io.ReadAll(said) // Wait reports a probe that has failed, and this says why.
+	if err := errors.Join(acted, probe.Wait()); err != nil {
+		return fmt.Errorf("%w\n%s%s", err, out.String(), rest)
 	}
 	if err := json.Unmarshal([]byte(out.String()), &r.Seen); err != nil {
 		return fmt.Errorf("%w: %s", err, out.String())
