@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"slices"
 	"strings"
 	"time"
@@ -48,7 +47,7 @@ the former version continues, and no connection is lost.`,
 				draw: func(bool) {
 					fmt.Fprintf(c.out, "%s runs %s (process %d); it ran %s. Established connections stay with the former process for %v at most.\n",
 						next.Node, next.To, next.PID, next.From, drain)
-					printBackup(c.out, next)
+					c.printBackups(*next)
 				},
 				names: func() []string { return []string{next.Node} },
 			})
@@ -58,9 +57,11 @@ the former version continues, and no connection is lost.`,
 	return cmd
 }
 
-func printBackup(w io.Writer, next *api.Successor) {
-	if next.Backup != "" {
-		fmt.Fprintf(w, "A backup from before the upgrade is on %s: %s\n", next.Node, next.Backup)
+func (c *cli) printBackups(upgraded ...api.Successor) {
+	for _, next := range upgraded {
+		if next.Backup != "" {
+			fmt.Fprintf(c.out, "A backup from before the upgrade is on %s: %s\n", next.Node, next.Backup)
+		}
 	}
 }
 
@@ -223,6 +224,7 @@ func (c *cli) upgradeCluster(ctx context.Context, drain time.Duration, yes bool)
 				return
 			}
 			fmt.Fprintf(c.out, "%s upgraded. Established connections stay with the former processes for %v at most.\n", count(len(done.Nodes), "node"), drain)
+			c.printBackups(done.Nodes...)
 			if others := withoutNewer(s.Nodes, done.Nodes); len(others) > 0 {
 				fmt.Fprintf(c.out, "Not upgraded: %s. Install %s there too, then type this again.\n", list(others), done.Nodes[0].To)
 			}
@@ -257,7 +259,6 @@ func (c *cli) upgradeCluster(ctx context.Context, drain time.Duration, yes bool)
 		}
 		done.Nodes = append(done.Nodes, *next)
 		fmt.Fprintf(c.errOut, "%s runs %s and has caught up after %v (%d of %d).\n", n.Name, next.To, c.now().Sub(begin).Round(100*time.Millisecond), i+1, len(todo))
-		printBackup(c.errOut, next)
 	}
 	return c.show(result)
 }

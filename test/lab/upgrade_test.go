@@ -152,7 +152,9 @@ func TestUpgradeInPlaceLosesNothing(t *testing.T) {
 			}
 			return seen == 3
 		})
-		t.Log(strings.TrimSpace(s.skein(s.fleet.Nodes()[0], "cluster", "upgrade", "--yes")))
+		if out := s.skein(s.fleet.Nodes()[0], "cluster", "upgrade", "--yes"); strings.Count(out, "A backup from") != 3 {
+			t.Errorf("the upgrade does not name three backups:\n%s", out)
+		}
 		for _, n := range s.fleet.Nodes() {
 			if r := s.agentOf(n.Name); r.Version != nextVersion || r.Program.Differs {
 				t.Errorf("%s runs %s, of %+v", n.Name, r.Version, r.Program)
