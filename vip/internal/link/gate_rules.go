@@ -263,9 +263,6 @@ func (g *GateRules) shut(ch *nftables.Chain, f *gateFamily, such []expr.Any, key
 // kernel took the rules but does not run them: a gate that can't be opened would be worse than none.
 func (g *GateRules) prove() error {
 	for _, f := range gateFamilies() {
-		if err := g.tick(f.proof, model.Gates[len(model.Gates)-1]); err != nil {
-			return fmt.Errorf("open the ARP gate (is the loopback interface up?): %w", err)
-		}
 		set, err := g.Conn.GetSetByName(g.table, "live"+f.suffix)
 		if err != nil {
 			return fmt.Errorf("read the rules of the ARP gate: %w", err)
@@ -275,7 +272,10 @@ func (g *GateRules) prove() error {
 			return slices.ContainsFunc(got, func(e nftables.SetElement) bool { return slices.Equal(e.Key, f.proof.AsSlice()) }), err
 		}
 		ok := false
-		for range 20 {
+		for range 20 { // Each try has its own tick, since on a slow host one may expire unseen.
+			if err := g.tick(f.proof, model.Gates[len(model.Gates)-1]); err != nil {
+				return fmt.Errorf("open the ARP gate (is the loopback interface up?): %w", err)
+			}
 			if ok, err = arrived(); err != nil {
 				return fmt.Errorf("read the rules of the ARP gate: %w", err)
 			} else if ok {
