@@ -92,7 +92,7 @@ func TestVirtualMACMovesWithTheVIP(t *testing.T) {
 	n[2].tell(order{Close: true})
 	l.until("n2 has no macvlan left", func() bool { return state(n[2]) == "none" })
 	_, guard0 := n[0].get()
-	l.place(0)
+	l.place(0, 2)
 	l.until("n0 holds", func() bool { s, _ := n[0].get(); return len(s.Held) == 1 })
 	before, err := n[0].link.LinkByName("skein-v51")
 	if err != nil {

@@ -43,11 +43,7 @@ func shortOf(t *testing.T, answers []bpf.Instruction) *nftables.Conn {
 	if err != nil {
 		t.Fatal(err)
 	}
-	most := time.Duration(AskMost) // what does come must be read in that time, also on a busy machine
-	if slices.Equal(answers, loseAll) {
-		most = 50 * time.Millisecond
-	}
-	c, err := OpenRules(most, func(c *netlink.Conn) error { return c.SetBPF(prog) })
+	c, err := OpenRules(time.Duration(AskMost), func(c *netlink.Conn) error { return c.SetBPF(prog) })
 	if err != nil {
 		t.Fatal(err)
 	}
