@@ -5,7 +5,7 @@ VERSION   ?= $(shell scripts/version)
 LDFLAGS   := -s -w -X main.release=$(VERSION)
 export CGO_ENABLED = 0
 
-.PHONY: help build generate package manual package-test test test-long check race lint fuzz sim lab lab-compare chaos soak bench bench-scale attack conform testssl cache-tests import-compare sticky demo doctor vagrant-files vagrant-test
+.PHONY: help build generate package manual package-test kernel-test test test-long check race lint fuzz sim lab lab-compare chaos soak bench bench-scale attack conform testssl cache-tests import-compare sticky demo doctor vagrant-files vagrant-test
 help: ## this list
 	@awk -F ':.*## ' '/^[a-z-]+:.*## /{printf "  make %-13s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
 
@@ -18,7 +18,7 @@ generate: ## compile the eBPF programs into the committed objects; needs clang 1
 test: ## everything that must hold: unit, simulation, real nodes in namespaces, the demo; installs what it needs
 	scripts/test
 
-test-long: ## the same with more seeds, the tests with the build tag long, and the race detector
+test-long: ## the same with more seeds, the tests with the build tag long, the race detector, and kernel-test
 	SKEIN_TEST_LONG=1 scripts/test
 
 package: ## dist/*.deb and *.rpm for amd64 and arm64; then: apt install ./dist/skein_*_amd64.deb
@@ -29,6 +29,9 @@ manual: ## dist/manual: the pages of docs/ and the API's reference as a website,
 
 package-test: ## two bare hosts install the package, become a pair, lose a node, are upgraded and remove it; needs root
 	scripts/package-test
+
+kernel-test: ## the tests of nftables rules and eBPF programs under Debian's kernel, in an emulated machine
+	scripts/kernel-test
 
 check: ## the inner loop, in under two minutes: format, vet, lint, unit tests
 	scripts/check
