@@ -40,7 +40,9 @@ func (f *Controller) updateGuard(ctx context.Context) {
 				f.Log.Error("guard refused the placements", "why", err)
 			}
 		}
-		f.briefed.Update(func(b briefing) briefing { b.index = view.Index; return b })
+		if view == sent || !view.Founded() { // Otherwise the voters are not known yet.
+			f.briefed.Update(func(b briefing) briefing { b.index = view.Index; return b })
+		}
 		if !watch.Next(ctx, nil, viewChanged, votersChanged, guardChanged, routersChanged) {
 			return
 		}
