@@ -170,11 +170,12 @@ func (d *demo) perform(ctx context.Context) error {
 			failed <- err
 		}
 	})
-	if err := d.until(ctx, "a node holds the address", func() bool { return d.holder() != "" }); err != nil {
+	first, err := d.holding(ctx)
+	if err != nil {
 		return err
 	}
 	fmt.Fprintf(d.say, "\n%s holds %v. The client opens %d fresh connections a second, each with one request.\n\n",
-		d.holder(), demoVIP, time.Second/demoEvery)
+		first.Name, demoVIP, time.Second/demoEvery)
 	d.start = time.Now()
 	wg.Go(func() {
 		if err := d.load.Run(lctx, client); err != nil {
@@ -272,6 +273,26 @@ func (d *demo) until(ctx context.Context, what string, ok func() bool) error {
 	return nil
 }
 
+// holding waits until a node answers for the address. After a stall of the machine, the newest
+// answer may be too old to count.
+func (d *demo) holding(ctx context.Context) (n *fleet.Node, err error) {
+	err = d.until(ctx, "a node holds the address", func() bool {
+		n = d.fleet.Node(d.holder())
+		return n != nil
+	})
+	return n, err
+}
+
+// takeover waits until a node other than from answers for the address.
+func (d *demo) takeover(ctx context.Context, from *fleet.Node) func() error {
+	return func() error {
+		return d.until(ctx, "another node holds the address", func() bool {
+			name := d.holder()
+			return name != "" && name != from.Name
+		})
+	}
+}
+
 // calm lets the client have some requests with nothing going on.
 func (d *demo) calm(ctx context.Context) error {
 	_, err := d.seen(ctx, time.Now())
@@ -287,7 +308,10 @@ func (d *demo) seen(ctx context.Context, since time.Time) (lab.Outage, error) {
 
 // event does something, waits for its end and writes down what the client saw.
 func (d *demo) event(ctx context.Context, id, name string, act, over func() error) error {
-	before := d.holder()
+	before, err := d.holding(ctx)
+	if err != nil {
+		return err
+	}
 	d.tell(name)
 	since := time.Now()
 	if err := act(); err != nil {
@@ -302,9 +326,13 @@ func (d *demo) event(ctx context.Context, id, name string, act, over func() erro
 	if err != nil {
 		return fmt.Errorf("%s: %w", name, err)
 	}
+	after, err := d.holding(ctx)
+	if err != nil {
+		return fmt.Errorf("%s: %w", name, err)
+	}
 	e := demoEvent{
 		Event: id, What: name, OutageMs: float64(o.Length().Microseconds()) / 1000, Failed: o.Failed, Requests: o.Requests, Errors: o.Errors,
-		HolderBefore: before, HolderAfter: d.holder(),
+		HolderBefore: before.Name, HolderAfter: after.Name,
 	}
 	d.events = append(d.events, e)
 	d.line(fmt.Sprintf("  -> outage %s, %d of %d requests failed%s; the address is on %s", ms(o.Length()), o.Failed, o.Requests,
@@ -313,18 +341,15 @@ func (d *demo) event(ctx context.Context, id, name string, act, over func() erro
 }
 
 func (d *demo) killHolder(ctx context.Context) error {
-	before := d.holder()
-	n := d.fleet.Node(before)
-	if n == nil {
-		return fmt.Errorf("the address is held by %q, which is not a node", before)
-	}
-	err := d.event(ctx, "agent_killed", "agent of "+before+" killed (kill -9)", n.Kill, func() error {
-		return d.until(ctx, "another node holds the address", func() bool { h := d.holder(); return h != "" && h != before })
-	})
+	n, err := d.holding(ctx)
 	if err != nil {
 		return err
 	}
-	d.tell(before + " is started again")
+	err = d.event(ctx, "agent_killed", "agent of "+n.Name+" killed (kill -9)", n.Kill, d.takeover(ctx, n))
+	if err != nil {
+		return err
+	}
+	d.tell(n.Name + " is started again")
 	if err := n.Start(); err != nil {
 		return err
 	}
@@ -336,14 +361,12 @@ func (d *demo) killHolder(ctx context.Context) error {
 }
 
 func (d *demo) cutHolder(ctx context.Context) error {
-	before := d.holder()
-	n := d.fleet.Node(before)
-	if n == nil {
-		return fmt.Errorf("the address is held by %q, which is not a node", before)
+	n, err := d.holding(ctx)
+	if err != nil {
+		return err
 	}
-	return d.event(ctx, "holder_cut_off", before+" cut off from the network", func() error { return d.world.Cut(n.Host) }, func() error {
-		return d.until(ctx, "another node holds the address", func() bool { h := d.holder(); return h != "" && h != before })
-	})
+	cut := func() error { return d.world.Cut(n.Host) }
+	return d.event(ctx, "holder_cut_off", n.Name+" cut off from the network", cut, d.takeover(ctx, n))
 }
 
 func (d *demo) heal(ctx context.Context) error {

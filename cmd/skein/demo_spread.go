@@ -2,7 +2,6 @@ package main
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"net/netip"
 	"slices"
@@ -65,13 +64,12 @@ func (d *demo) spread(ctx context.Context, client *lab.Host) error {
 	for _, n := range d.fleet.Nodes() {
 		d.line(fmt.Sprintf("        %s %s %d long connections", n.Name, strings.Repeat("#", len(via[n.Name])), len(via[n.Name])))
 	}
-	holder := d.fleet.Node(d.holder())
-	if holder == nil {
-		return errors.New("no node holds the address")
+	holder, err := d.holding(ctx)
+	if err != nil {
+		return err
 	}
-	err = d.event(ctx, "spread_holder_lost", holder.Name+" loses power, with spread", holder.Host.PowerOff, func() error {
-		return d.until(ctx, "another node holds the address", func() bool { h := d.holder(); return h != "" && h != holder.Name })
-	})
+	err = d.event(ctx, "spread_holder_lost", holder.Name+" loses power, with spread",
+		holder.Host.PowerOff, d.takeover(ctx, holder))
 	if err != nil {
 		return err
 	}

@@ -28,6 +28,9 @@ var renew = flag.Bool("demo", false, "with -rewrite: put the figures of this per
 
 func TestMain(m *testing.M) {
 	flag.Parse()
+	if !*renew { // Pages show who holds an address, and a stall of the machine must not move it.
+		os.Setenv("SKEIN_LONG_LEASES", "1")
+	}
 	os.Exit(func() int {
 		dir, err := os.MkdirTemp("", "skein-docs-")
 		if err != nil {
@@ -223,10 +226,7 @@ func complain(t *testing.T, p *page, b *block, s *step, demo bool) {
 		t.Logf("%s:%d: $ %s: rewritten", p.path, b.line, s.command)
 		return
 	}
-	t.Errorf("%s:%d: $ %s: the page shows something else (-page +real, times and the like masked):\n%s", p.path, b.line, s.command,
-		difference(s, demo))
-}
-
-func difference(s *step, demo bool) string {
-	return cmp.Diff(strings.Split(masked(s.want, demo), "\n"), strings.Split(masked(s.got, demo), "\n"))
+	// A diff would match "..." line by line, and leave out the line that does not fit.
+	t.Errorf("%s:%d: $ %s: with times and the like masked, the page shows\n%s\n\nbut it printed\n%s",
+		p.path, b.line, s.command, masked(s.want, demo), masked(s.got, demo))
 }

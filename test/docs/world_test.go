@@ -48,7 +48,7 @@ func newWorld(t *testing.T, binary string) *world {
 	cmd.WaitDelay = 10 * time.Second
 	w := &world{dir: t.TempDir(), lines: make(chan string, 4096)}
 	cmd.Dir = w.dir
-	cmd.Env = append(os.Environ(), "SHELL=/bin/sh", "NO_COLOR=1", "TZ=UTC", "SKEIN_LONG_LEASES=1")
+	cmd.Env = append(os.Environ(), "SHELL=/bin/sh", "NO_COLOR=1", "TZ=UTC")
 	r, pw, err := os.Pipe()
 	if err != nil {
 		t.Fatal(err)
