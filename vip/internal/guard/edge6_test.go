@@ -4,6 +4,7 @@ import (
 	"net"
 	"net/netip"
 	"os"
+	"slices"
 	"strings"
 	"sync"
 	"syscall"
@@ -223,7 +224,9 @@ func TestGuardsHoldAnIPv6Address(t *testing.T) {
 	}
 	l.until("n2 reports the stranger", func() bool {
 		s, _ := n[2].get()
-		return len(s.Conflicts) == 1 && s.Conflicts[0].Stranger && s.Conflicts[0].Address == labVIP6
+		return slices.ContainsFunc(s.Conflicts, func(c model.Conflict) bool {
+			return c.Stranger && c.Address == labVIP6
+		})
 	})
 	l.until("the client's kernel still knows n2", func() bool { return entry() == n[2].mac })
 

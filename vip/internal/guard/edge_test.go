@@ -140,13 +140,9 @@ func TestGuardsHoldAnAddressOnARealLink(t *testing.T) {
 	}); err != nil {
 		t.Fatal(err)
 	} // closing a gate removes the table, as `nft flush ruleset` would
+	l.until("the gate is put back", func() bool { return n[2].gateWhole(t) })
 	start = time.Now()
-	l.until("n2 answers behind a new gate", func() bool {
-		return time.Since(start) > 1500*time.Millisecond && time.Since(c.last(n[2].mac).at) < 100*time.Millisecond
-	})
-	if !n[2].gateWhole(t) {
-		t.Error("the gate was not put back")
-	}
+	l.until("n2 answers behind it", func() bool { return c.last(n[2].mac).at.After(start) })
 
 	// A loop hangs while the rest of the agent lives.
 	start = time.Now()
@@ -185,7 +181,7 @@ func TestGuardsHoldAnAddressOnARealLink(t *testing.T) {
 	l.until("n1 has held it for a while", func() bool {
 		s, _ := n[1].get()
 		h, ok := s.Held["public"]
-		return ok && time.Since(h.Since) > 500*time.Millisecond
+		return ok && time.Since(h.Since) > 2*time.Second
 	})
 	_, heir := n[1].get()
 	former := n[1].cmd

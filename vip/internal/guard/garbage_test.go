@@ -109,29 +109,20 @@ func TestAGuardAtRestMakesLittleGarbage(t *testing.T) {
 		}
 	}
 	const reports = 8 // so many are four seconds, with all that is done every second
-	measure := func() (rate float64) {
-		var before, after runtime.MemStats
-		for range reports { // what the kernel says of the new addresses and interfaces
-			conn.Read(buf)
-		}
-		runtime.ReadMemStats(&before)
-		start := time.Now()
-		for range reports {
-			conn.Read(buf)
-		}
-		runtime.ReadMemStats(&after)
-		rate = float64(after.TotalAlloc-before.TotalAlloc) / time.Since(start).Seconds()
-		t.Logf("%.0f bytes a second, in %.1f allocations", rate, float64(after.Mallocs-before.Mallocs)/time.Since(start).Seconds())
-		return rate
+	var before, after runtime.MemStats
+	for range reports { // what the kernel says of the new addresses and interfaces
+		conn.Read(buf)
 	}
-	// A host that stands still for longer than a lease has its guard let go and claim again, which is no rest: the next look is.
-	const most = 10_000 // the race detector makes some, too
-	rate := measure()
-	for k := 0; k < 3 && rate > most; k++ {
-		rate = measure()
+	runtime.ReadMemStats(&before)
+	start := time.Now()
+	for range reports {
+		conn.Read(buf)
 	}
-	if rate > most {
-		t.Errorf("a guard at rest makes %.0f bytes of garbage a second, want next to none", rate)
+	runtime.ReadMemStats(&after)
+	rate := float64(after.TotalAlloc-before.TotalAlloc) / time.Since(start).Seconds()
+	t.Logf("%.0f bytes of garbage a second", rate)
+	if rate > 10_000 { // The race detector makes some, too.
+		t.Error("a guard at rest should make next to no garbage")
 	}
 	if s := hear(buf); len(s.Held) != 3 || s.Gate != "nftables" {
 		t.Errorf("it does not hold any more: %+v", s)

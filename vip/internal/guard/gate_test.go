@@ -47,6 +47,11 @@ func muteFor(dir string) *nftables.Conn {
 		if err := c.SetBPF(prog); err != nil {
 			return err
 		}
+		if string(what) == "answers" { // A guard that waited for them would lose its lease.
+			if err := c.SetDeadline(time.Now().Add(1500 * time.Millisecond)); err != nil {
+				return err
+			}
+		}
 		f, err := os.OpenFile(filepath.Join(dir, "waits"), os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o644)
 		if err != nil {
 			return err
@@ -100,7 +105,6 @@ func TestAHolderWaitsForNoRules(t *testing.T) {
 	if !space.Enter(t) {
 		return
 	}
-	longLeases(t)
 	l := newLab(t, 3)
 	n := l.nodes
 	l.ready()
@@ -116,9 +120,6 @@ func TestAHolderWaitsForNoRules(t *testing.T) {
 	}
 
 	// Its heartbeats go on, and so does its lease.
-	held := func() time.Time { s, _ := n[0].get(); return s.Held["public"].Since }
-	l.until("n0 says that it holds", func() bool { return !held().IsZero() })
-	since := held()
 	flush()
 	first := n[0].waits()
 	l.until("it has waited in vain, and waits again", func() bool { return n[0].waits() > first })
@@ -126,10 +127,8 @@ func TestAHolderWaitsForNoRules(t *testing.T) {
 	l.until("the gate is put back", func() bool { return n[0].gateWhole(t) })
 	start := time.Now()
 	l.until("n0 answers behind its new gate", func() bool { return c.last("").at.After(start) })
-	told := n[0].tellings()
-	l.until("n0 tells how it is now", func() bool { return n[0].tellings() >= told+2 }) // the next may have been under way
-	if now := held(); now.Sub(since).Abs() > 100*time.Millisecond {
-		t.Errorf("held since %v, was held since %v: the lease was lost while the guard waited", now, since)
+	if log := n[0].guardLog(); strings.Contains(log, "vip released") {
+		t.Errorf("the lease was lost while the guard waited:\n%s", log)
 	}
 
 	// It hears of its successor, and lets go first.
@@ -153,7 +152,6 @@ func TestNothingIsClaimedBeforeItsGateWasTried(t *testing.T) {
 	if !space.Enter(t) {
 		return
 	}
-	longLeases(t)
 	l := newLab(t, 1) // alone: nobody else has to be asked
 	n := l.nodes[0]
 	l.ready()
@@ -171,16 +169,13 @@ func TestNothingIsClaimedBeforeItsGateWasTried(t *testing.T) {
 	s.Placements = append(s.Placements, model.Placement{VIP: "second", Node: labName(0), Epoch: model.Epoch{Generation: 1, Index: 2}})
 	n.tell(order{Setup: s})
 	l.until("the second VIP is held", held("second"))
-	var b []byte
-	l.until("its log says so", func() bool { // which is written beside the loop
-		b, _ = os.ReadFile(filepath.Join(n.dir, "guard.log"))
-		return strings.Contains(string(b), "vip=second")
-	})
-	tried, claimed := strings.Index(string(b), "the ARP gate cannot be set up"), strings.Index(string(b), "vip=second")
+	l.until("its log says so", func() bool { return strings.Contains(n.guardLog(), "vip=second") })
+	b := n.guardLog()
+	tried, claimed := strings.Index(b, "the ARP gate cannot be set up"), strings.Index(b, "vip=second")
 	if tried < 0 || claimed < tried {
 		t.Errorf("claimed at %d, the gate tried at %d of its log:\n%s", claimed, tried, b)
 	}
-	if strings.Count(string(b), "vip held") != 2 || strings.Contains(string(b), "vip released") {
+	if strings.Count(b, "vip held") != 2 || strings.Contains(b, "vip released") {
 		t.Errorf("want both held once, and none let go:\n%s", b)
 	}
 }

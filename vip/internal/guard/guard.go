@@ -60,7 +60,6 @@ type guard struct {
 	gate       *link.Gate
 	tick       func(netip.Addr, int64) error   // opens it; Gate.Tick, but for tests
 	openings   [2]opening                      // of IPv4 and IPv6
-	settle     func() (realTime, locked bool)  // settle, but for tests
 	rules      *link.GateRules                 // the worker's, from open on
 	joinAt     int64                           // not to try again to join a group before
 	heartbeats [model.MaxLinks]heartbeatSocket // where heartbeats go out and come in, by link

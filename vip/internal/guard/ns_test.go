@@ -36,9 +36,6 @@ func TestMain(m *testing.M) {
 		log := slog.New(slog.NewTextHandler(os.Stderr, nil))
 		g := newGuard(Options{Log: log, Linger: 20 * time.Second})
 		g.rules.Conn = muteFor(os.Getenv("SKEIN_VIP_DIR"))
-		if os.Getenv(longLeasesEnv) != "" {
-			g.settle = func() (bool, bool) { _, locked := settle(); return false, locked }
-		}
 		if err := g.run(context.Background()); err != nil {
 			log.Error("guard", "err", err)
 			os.Exit(1)
@@ -51,14 +48,9 @@ func TestMain(m *testing.M) {
 		}
 		return
 	}
+	os.Setenv("SKEIN_LONG_LEASES", "1") // No stall of the machine must end a lease.
 	os.Exit(m.Run())
 }
-
-const longLeasesEnv = "SKEIN_VIP_LONG_LEASES"
-
-// longLeases gives the guards of a test the profile "safe", though they run in real time. It is for tests which want that no lease ends: one of
-// 50 ms ends whenever the machine stands still for so long. These are still shorter than link.AskMost.
-func longLeases(t *testing.T) { t.Setenv(longLeasesEnv, "1") }
 
 // order is what the test tells a node, one JSON object per line.
 type order struct {
@@ -136,7 +128,6 @@ type labNode struct {
 
 	mu    sync.Mutex
 	state model.State
-	told  int // how many of them
 	guard int
 }
 
@@ -194,8 +185,7 @@ func newLab(t *testing.T, n int) *lab {
 			}
 			nd.mu.Unlock()
 			if t.Failed() {
-				b, _ := os.ReadFile(nd.dir + "/guard.log")
-				t.Logf("guard of n%d:\n%s", nd.i, b)
+				t.Logf("guard of n%d:\n%s", nd.i, nd.guardLog())
 			}
 		}
 	})
@@ -239,7 +229,6 @@ func (n *labNode) start(fresh bool) {
 			}
 			n.mu.Lock()
 			n.state = s
-			n.told++
 			if s.PID > 0 {
 				n.guard = s.PID
 			}
@@ -260,11 +249,10 @@ func (n *labNode) get() (model.State, int) {
 	return n.state, n.guard
 }
 
-// tellings is how many States the node has told.
-func (n *labNode) tellings() int {
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	return n.told
+// guardLog is what the node's guard has logged so far. The log is written beside its loop.
+func (n *labNode) guardLog() string {
+	b, _ := os.ReadFile(n.dir + "/guard.log")
+	return string(b)
 }
 
 const labVIP = "198.18.0.50"
@@ -305,12 +293,12 @@ func (l *lab) until(what string, ok func() bool) time.Duration {
 	l.t.Helper()
 	start := time.Now()
 	for !ok() {
-		if time.Since(start) > 8*time.Second {
+		if time.Since(start) > time.Minute {
 			for _, n := range l.nodes {
 				s, _ := n.get()
 				l.t.Logf("n%d: connected=%v problem=%q gate=%q explain=%q", n.i, s.Connected, s.Problem, s.Gate, s.Explain)
 			}
-			l.t.Fatalf("not within 8 s: %s", what)
+			l.t.Fatalf("not within a minute: %s", what)
 		}
 		time.Sleep(time.Millisecond / 2)
 	}

@@ -64,7 +64,7 @@ func (g *guard) run(ctx context.Context) error {
 	}()
 
 	var rt bool
-	rt, g.locked = g.settle()
+	rt, g.locked = settle()
 	var boot [8]byte
 	rand.Read(boot[:])
 	now := g.now()
@@ -86,7 +86,7 @@ func newGuard(opts Options) *guard {
 		opts.Linger = lingerDefault
 	}
 	g := &guard{opts: opts, codec: lease.NewCodec("", nil), gate: link.NewGate(), rules: link.NewGateRules(), wakeFd: -1, nd: link.NDSocket{FD: -1}, rest: breather{every: restEvery, sleeps: threadSleeps}, dropped: map[string]uint64{}}
-	g.tick, g.settle = g.gate.Tick, settle
+	g.tick = g.gate.Tick
 	for k := range g.heartbeats {
 		g.heartbeats[k].fd = -1
 	}

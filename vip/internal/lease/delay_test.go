@@ -114,3 +114,19 @@ func TestDelaysAreAsLongAsTheyWereOfLate(t *testing.T) {
 		}
 	}
 }
+
+// Tests rely on long leases. A margin that grew with the lateness would halve them.
+func TestLongLeasesOutlastRepeatedStalls(t *testing.T) {
+	for _, stalled := range [][]int{{0}, {1, 2}, {0, 1, 2}} {
+		w := holding(t, 3)
+		for _, n := range w.nodes {
+			n.m.UseLongLeases()
+		}
+		for i := range 10 {
+			w.run(1000*ms + int64(i)*37*ms)
+			if w.lapses(w.stalls(650*ms, stalled...)) {
+				t.Fatalf("stall %d of the nodes %v has ended the lease", i+1, stalled)
+			}
+		}
+	}
+}

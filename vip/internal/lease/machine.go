@@ -50,7 +50,7 @@ type Machine struct {
 	links      int // for heartbeats, our ends
 
 	prof         profile
-	minRTT       int64  // see UseLongLeases
+	longLeases   bool   // see UseLongLeases
 	needLate     damped // lateness of the worst voter, ours included
 	needRTT      damped // to the nearest majority
 	delays       delays // of a majority's heartbeats

@@ -87,8 +87,12 @@ func gateFor(lease int64) (gate int64) {
 	return gate
 }
 
-// UseLongLeases gives the machine the profile far from now on, whatever the round trip is.
-func (m *Machine) UseLongLeases() { m.minRTT, m.prof = farRTT, profileFor(m.realTime, 0, farRTT) }
+// longest is the profile that outlasts the longest stall. It does not follow the lateness, because
+// at maxPromise a larger margin can only come out of the lease.
+var longest = class{far.name, 100 * ms, 10}.stretched(0, 0)
+
+// UseLongLeases gives the machine the longest leases from now on, whatever it measures.
+func (m *Machine) UseLongLeases() { m.longLeases, m.prof = true, longest }
 
 // Detection is for how long the peers may not hear this node before they suspect it.
 func (m *Machine) Detection() int64 { return m.prof.promise }
@@ -118,7 +122,10 @@ func (m *Machine) retune(now int64) {
 		slices.Sort(rtts[:n])
 		rtt = rtts[q-1]
 	}
-	p := profileFor(m.realTime, max(m.needLate.put(now, late), m.delays.worst(now)), max(m.needRTT.put(now, rtt), m.minRTT))
+	p := profileFor(m.realTime, max(m.needLate.put(now, late), m.delays.worst(now)), m.needRTT.put(now, rtt))
+	if m.longLeases {
+		p = longest
+	}
 	p.gate = min(p.gate, m.tieGate())
 	if was := m.prof; p != was {
 		if m.prof = p; p.interval != was.interval || p.promise != was.promise {
@@ -153,7 +160,7 @@ func (m *Machine) profileWhy(now int64) string {
 	why, need := "", &m.needLate
 	base := safe
 	switch {
-	case m.minRTT > 0:
+	case m.longLeases:
 		return "SKEIN_LONG_LEASES is set"
 	case m.needRTT.value >= farRTT:
 		base, need = far, &m.needRTT
