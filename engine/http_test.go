@@ -398,12 +398,11 @@ func TestALingeringClientMakesRoom(t *testing.T) {
 	if resp, _ := answer(t, bufio.NewReader(c), "POST"); resp.StatusCode != 413 {
 		t.Fatal(resp.Status)
 	}
-	began := time.Now()
-	if resp, _ := r.get(""); resp.StatusCode != 204 {
+	go drip(c, strings.Repeat("x", 2000)) // It could linger for half a minute so.
+	next := r.dial()
+	next.SetDeadline(time.Now().Add(20 * time.Second))
+	if resp, _ := ask(t, next, bufio.NewReader(next), "GET", get); resp.StatusCode != 204 {
 		t.Error(resp.Status)
-	}
-	if d := time.Since(began); d > 3*time.Second {
-		t.Errorf("the next client waited %v for one that has had its answer", d)
 	}
 }
 

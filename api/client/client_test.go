@@ -21,6 +21,7 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/skeinlb/skein/api"
@@ -68,20 +69,18 @@ func TestASocketThatIsAwayForAMomentIsWaitedFor(t *testing.T) {
 
 // Where no agent has run lately, the answer comes at once.
 func TestAHostWithoutAnAgentIsNotWaitedFor(t *testing.T) {
-	dir := t.TempDir()
-	long := time.Now().Add(-time.Hour)
-	if err := os.Chtimes(dir, long, long); err != nil {
-		t.Fatal(err)
-	}
-	for _, path := range []string{filepath.Join(dir, "skein.sock"), filepath.Join(dir, "none", "skein.sock")} {
-		begin := time.Now()
-		if _, err := client.New(path).Node(t.Context()); !errors.Is(err, fs.ErrNotExist) {
-			t.Errorf("%s: %v", path, err)
+	synctest.Test(t, func(t *testing.T) {
+		dir, begin := t.TempDir(), time.Now()
+		if err := os.Chtimes(dir, begin, begin.Add(-time.Hour)); err != nil {
+			t.Fatal(err)
 		}
-		if took := time.Since(begin); took > time.Second {
-			t.Errorf("%s: the answer took %v", path, took)
+		for _, name := range []string{"skein.sock", "none/skein.sock"} {
+			_, err := client.New(filepath.Join(dir, name)).Node(t.Context())
+			if took := time.Since(begin); !errors.Is(err, fs.ErrNotExist) || took > 0 {
+				t.Errorf("%s: %v after %v", name, err, took)
+			}
 		}
-	}
+	})
 }
 
 func TestUnreachableSaysWhyAndWhatToDo(t *testing.T) {
