@@ -11,12 +11,13 @@ import (
 	"testing"
 
 	"github.com/skeinlb/skein/engine"
+	"github.com/skeinlb/skein/internal/lab"
 )
 
 // A port that another program has costs its frontend alone: all others take the new configuration, and it opens when the port is free.
 func TestABlockedListenerCostsOnlyItself(t *testing.T) {
 	server := named(t, "s1")
-	taken, err := net.Listen("tcp", "127.0.0.1:0")
+	taken, err := lab.ListenLoopback()
 	if err != nil {
 		t.Fatal(err)
 	}

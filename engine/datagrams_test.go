@@ -116,12 +116,8 @@ func TestFlowsEnd(t *testing.T) {
 
 // Where nobody is at a server's port the next datagram goes to another one; who may not come is not heard.
 func TestDatagramsGoRoundADeadServer(t *testing.T) {
-	dead, err := net.ListenPacket("udp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	dead.Close()
-	r := start(t, engine.Options{}, func(port int) string { return frontend("udp", port, "", dead.LocalAddr(), echoUDP(t, "b")) })
+	dead := &net.UDPAddr{IP: net.IPv4(127, 0, 0, 1), Port: freePort(t)}
+	r := start(t, engine.Options{}, func(port int) string { return frontend("udp", port, "", dead, echoUDP(t, "b")) })
 	c, err := net.Dial("udp", r.addr)
 	if err != nil {
 		t.Fatal(err)

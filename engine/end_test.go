@@ -44,11 +44,6 @@ func TestTheEndOfAConnectionGoesWithItsLastBytes(t *testing.T) {
 	}
 	length := says("Content-Length: 5\r\n\r\nhello", true)
 	const request = "GET / HTTP/1.1\r\nHost: a\r\nConnection: close\r\n\r\n"
-	refuses, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	refuses.Close()
 	// ask returns what came on a connection and in how many segments.
 	ask := func(t *testing.T, c, socket net.Conn) (string, int) {
 		before := segments(t, socket)
@@ -74,7 +69,7 @@ func TestTheEndOfAConnectionGoesWithItsLastBytes(t *testing.T) {
 		{"chunked", "http", says("Transfer-Encoding: chunked\r\n\r\n5\r\nhello\r\n0\r\n\r\n", true), "hello\r\n0\r\n\r\n"},
 		{"until close", "http", says("\r\nhello", false), "hello"},
 		{"tcp", "tcp", says("\r\nhello", false), "hello"},
-		{"page", "http", refuses.Addr(), "reached\n"},
+		{"page", "http", dead(t), "reached\n"},
 	} {
 		t.Run(k.name, func(t *testing.T) {
 			r := start(t, engine.Options{}, func(port int) string { return frontend(k.mode, port, "", k.to) })

@@ -88,11 +88,7 @@ func answers(t *testing.T, raw string, keep bool) net.Addr {
 func ends(t *testing.T) []end {
 	fine := answers(t, "HTTP/1.1 200 OK\r\nContent-Length: 5\r\n\r\nhello", true)
 	half := "HTTP/1.1 200 OK\r\nContent-Length: 10\r\n\r\nhalf"
-	nobody, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	nobody.Close()
+	nobody := dead(t)
 	stands := serve(t, func(c net.Conn) { // begins a body and stops
 		http.ReadRequest(bufio.NewReader(c))
 		io.WriteString(c, half)
@@ -127,7 +123,7 @@ func ends(t *testing.T) []end {
 		{name: "not a request", config: plain(fine, "", ""), do: say("GET\r\n\r\n"), local: true},
 		{name: "half a head, and then nothing", config: plain(fine, "", `headers = "30ms"`), do: say("GET / HTTP/1.1\r\nHo"), local: true},
 		{name: "the client leaves within the head", config: plain(fine, "", ""), do: leave("GET / HTTP/1.1\r\nHo", 0), local: true},
-		{name: "refused by the server's host", config: plain(nobody.Addr(), "retries {\n attempts = 0\n}", ""), do: say(get)},
+		{name: "refused by the server's host", config: plain(nobody, "retries {\n attempts = 0\n}", ""), do: say(get)},
 		{name: "no server is usable", config: plain(fine, "", ""), do: func(t *testing.T, r *rig) {
 			r.e.SetUsable("b", "s1", false)
 			say(get)(t, r)
@@ -170,7 +166,7 @@ func ends(t *testing.T) []end {
 		{name: "a session that is silent for too long", config: tcp(hello, "", `client = "30ms"`), do: func(t *testing.T, r *rig) {
 			io.Copy(io.Discard, r.dial())
 		}},
-		{name: "a session without a server", config: tcp(nobody.Addr(), "retries {\n attempts = 0\n}", ""), do: func(t *testing.T, r *rig) {
+		{name: "a session without a server", config: tcp(nobody, "retries {\n attempts = 0\n}", ""), do: func(t *testing.T, r *rig) {
 			if c, err := net.Dial("tcp", r.addr); err == nil { // it may be reset that early
 				io.Copy(io.Discard, c)
 				c.Close()

@@ -4,13 +4,13 @@ import (
 	"context"
 	"io"
 	"log/slog"
-	"net"
 	"net/netip"
 	"sync/atomic"
 	"testing"
 	"time"
 
 	"github.com/skeinlb/skein/config"
+	"github.com/skeinlb/skein/internal/lab"
 )
 
 // What an agent has said of one thing holds until it says something else of that.
@@ -50,7 +50,7 @@ func TestTheWordsOfAnAgentAddUp(t *testing.T) {
 func TestAnAgentSpeaksForItsServer(t *testing.T) {
 	var line atomic.Value
 	line.Store("50%\n")
-	l, err := net.Listen("tcp", "127.0.0.1:0")
+	l, err := lab.ListenLoopback()
 	if err != nil {
 		t.Fatal(err)
 	}

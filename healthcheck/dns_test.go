@@ -10,6 +10,7 @@ import (
 	"golang.org/x/net/dns/dnsmessage"
 
 	"github.com/skeinlb/skein/config"
+	"github.com/skeinlb/skein/internal/lab"
 )
 
 // A resolver is well when it answers, also that there is no such name.
@@ -49,12 +50,11 @@ func TestResolversAreAskedForAName(t *testing.T) {
 			t.Errorf("%v: %q, %v", c.code, said, good)
 		}
 	}
-	closed, err := net.ListenPacket("udp", "127.0.0.1:0")
+	closed, err := lab.FreePort()
 	if err != nil {
 		t.Fatal(err)
 	}
-	addr := netip.MustParseAddrPort(closed.LocalAddr().String())
-	closed.Close()
+	addr := netip.AddrPortFrom(netip.MustParseAddr("127.0.0.1"), uint16(closed))
 	if said, good := ask(t, Target{Address: addr, Check: &config.Check{Kind: config.CheckDNS, Name: ".", Timeout: 10 * time.Second}}); good || said != "connection refused" {
 		t.Errorf("nobody there: %q, %v", said, good)
 	}

@@ -19,6 +19,7 @@ import (
 	healthpb "google.golang.org/grpc/health/grpc_health_v1"
 
 	"github.com/skeinlb/skein/config"
+	"github.com/skeinlb/skein/internal/lab"
 )
 
 // ask makes one probe of t and returns what it said, good or bad.
@@ -118,7 +119,7 @@ func TestProbesSayWhatWentWrong(t *testing.T) {
 			c.Close()
 		}
 	}()
-	closed, err := net.Listen("tcp", "127.0.0.1:0")
+	closed, err := lab.ListenLoopback()
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -14,6 +14,7 @@ import (
 	"syscall"
 	"testing"
 
+	"github.com/skeinlb/skein/internal/lab"
 	"github.com/skeinlb/skein/internal/node"
 )
 
@@ -57,7 +58,7 @@ func TestWhatKeepsAHostOutHasAHint(t *testing.T) {
 		t.Errorf("the second time: %s", said)
 	}
 	// No member at that address confirms that this is the cluster which was meant.
-	gone, err := net.Listen("tcp", "127.0.0.1:0")
+	gone, err := lab.ListenLoopback()
 	if err != nil {
 		t.Fatal(err)
 	}

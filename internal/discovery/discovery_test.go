@@ -20,6 +20,7 @@ import (
 
 	"github.com/skeinlb/skein/config"
 	"github.com/skeinlb/skein/internal/dnstest"
+	"github.com/skeinlb/skein/internal/lab"
 	"github.com/skeinlb/skein/internal/limits"
 )
 
@@ -207,12 +208,18 @@ func TestBadTargetsAreRefusedAsAWhole(t *testing.T) {
 
 func TestLastServersSurviveARestartAndANewToken(t *testing.T) {
 	t.Parallel()
-	source := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+	source := httptest.NewUnstartedServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if r.Header.Get("Authorization") != "Bearer good" {
 			w.WriteHeader(http.StatusForbidden)
 		}
 		fmt.Fprint(w, `[{"targets": ["198.18.0.1:80"]}]`)
 	}))
+	source.Listener.Close()
+	var err error
+	if source.Listener, err = lab.ListenLoopback(); err != nil {
+		t.Fatal(err)
+	}
+	source.Start()
 	defer source.Close()
 	const block = "url = %q\ntoken = %q"
 	dir := t.TempDir()

@@ -288,7 +288,7 @@ func TestBucketsAreExact(t *testing.T) {
 }
 
 func TestAnAddressThatIsTakenIsTriedAgain(t *testing.T) {
-	taken, err := net.Listen("tcp", "127.0.0.1:0")
+	taken, err := lab.ListenLoopback()
 	if err != nil {
 		t.Fatal(err)
 	}

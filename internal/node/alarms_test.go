@@ -2,7 +2,6 @@ package node
 
 import (
 	"log/slog"
-	"net"
 	"net/netip"
 	"strings"
 	"testing"
@@ -12,6 +11,7 @@ import (
 	"github.com/skeinlb/skein/cluster"
 	"github.com/skeinlb/skein/config"
 	"github.com/skeinlb/skein/internal/alarm"
+	"github.com/skeinlb/skein/internal/lab"
 )
 
 // A disk that is nearly full is named while writes still succeed, and one that says nothing of its room is not.
@@ -75,7 +75,7 @@ func (n *Node) serviceSays(words string) bool {
 
 // Another program has the admin port. Status says so until the port is free.
 func TestAnAdminPortInUseIsAnAlarm(t *testing.T) {
-	other, err := net.Listen("tcp", "127.0.0.1:0")
+	other, err := lab.ListenLoopback()
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -100,7 +100,7 @@ func TestAnAdminPortInUseIsAnAlarm(t *testing.T) {
 
 // The same for the metrics port.
 func TestAMetricsPortInUseIsAnAlarm(t *testing.T) {
-	other, err := net.Listen("tcp", "127.0.0.1:0")
+	other, err := lab.ListenLoopback()
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
-	"net"
 	"net/http"
 	"net/http/httptest"
 	"slices"
@@ -15,6 +14,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/skeinlb/skein/internal/lab"
 )
 
 // What can't be told is tried again in order, and given up in the end; what would never work is given up at once.
@@ -83,14 +84,18 @@ func TestAPost(t *testing.T) {
 			t.Errorf("%d: %v, final %v; want %v, and no secret", code, err, errors.As(err, &Final{}), final)
 		}
 	}
-	server.Close()
+	closed, err := lab.FreePort()
+	if err != nil {
+		t.Fatal(err)
+	}
+	way = Web(fmt.Sprintf("http://127.0.0.1:%d/secret", closed), nil)
 	if err := way(t.Context(), Message{}); err == nil || strings.Contains(err.Error(), "secret") || errors.As(err, &Final{}) {
 		t.Errorf("nobody there: %v; want another attempt, and no secret", err)
 	}
 }
 
 func TestAMail(t *testing.T) {
-	l, err := net.Listen("tcp", "127.0.0.1:0")
+	l, err := lab.ListenLoopback()
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -13,17 +13,19 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"github.com/skeinlb/skein/internal/lab"
 )
 
 // Another program has the port of a new frontend. The other frontends take the new file, and that one opens when the port is free. At the start
 // the same file is an error: most likely it is served already.
 func TestAPortThatIsTakenDoesNotStopAReload(t *testing.T) {
-	taken, err := net.Listen("tcp4", "127.0.0.1:0")
+	taken, err := lab.ListenLoopback()
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer taken.Close()
-	metrics, err := net.Listen("tcp4", "127.0.0.1:0")
+	metrics, err := lab.ListenLoopback()
 	if err != nil {
 		t.Fatal(err)
 	}
