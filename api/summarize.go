@@ -192,6 +192,24 @@ func nodeTrouble(n *NodeStatus, committed, newest uint64) string {
 	return strings.Join(t, "; ")
 }
 
+// State is the node's condition in one word: "ok", "unfit", "degraded", "drained", "unreachable"
+// or "dead". An unfit node works, but a check or an interface of its host has failed.
+func (n *NodeStatus) State() string {
+	switch {
+	case !n.Alive:
+		return "dead"
+	case !n.Reachable:
+		return "unreachable"
+	case n.Drained != nil:
+		return "drained"
+	case n.Summary != "":
+		return "degraded"
+	case n.Report != nil && len(n.Report.HostUnfit) > 0:
+		return "unfit"
+	}
+	return "ok"
+}
+
 func by(who string) string {
 	if who == "" {
 		return ""

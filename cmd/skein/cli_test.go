@@ -255,6 +255,8 @@ func (w *world) change(line string) {
 		w.cluster.Nodes[f[1]].Set(func(n *apitest.World) { n.Breaks = rest(2) })
 	case "unfit": // NODE WHY
 		w.edit(f[1], func(r *api.NodeReport) { r.Guard.Fit, r.Guard.FitReason = false, rest(2) })
+	case "hostunfit": // NODE WHY: a check of its host fails
+		w.edit(f[1], func(r *api.NodeReport) { r.HostUnfit = []string{rest(2)} })
 	case "lacks": // NODE WHAT: of the configuration that it runs
 		w.edit(f[1], func(r *api.NodeReport) { r.Revision.Lacks = rest(2) })
 	case "noquorum":

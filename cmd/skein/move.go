@@ -349,7 +349,7 @@ func (c *cli) nodeShowCommand() *cobra.Command {
 
 func (c *cli) drawNode(n *api.NodeStatus) {
 	fact := c.facts(9)
-	state, _ := nodeState(n)
+	state := n.State()
 	switch {
 	case strings.HasPrefix(n.Summary, state):
 		state = n.Summary

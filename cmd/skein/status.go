@@ -196,8 +196,8 @@ func (c *cli) nodeTable(nodes []api.NodeStatus, wide bool) *table {
 	}
 	t := newTable(head...)
 	for _, n := range nodes {
-		state, tn := nodeState(&n)
-		cells := []any{n.Name, toned(tn, state), n.Role, raftWord(&n)}
+		tn := nodeTones[n.State()]
+		cells := []any{n.Name, toned(tn, n.State()), n.Role, raftWord(&n)}
 		r := n.Report
 		if r == nil {
 			r = &api.NodeReport{}
@@ -231,6 +231,9 @@ func (c *cli) nodeTable(nodes []api.NodeStatus, wide bool) *table {
 		if n.Summary != "" {
 			t.note(tn, clean(n.Summary))
 		}
+		for _, why := range r.HostUnfit {
+			t.note(warn, clean(why))
+		}
 	}
 	return t
 }
@@ -250,18 +253,8 @@ func mixedVersions(nodes []api.NodeStatus) bool {
 	return false
 }
 
-func nodeState(n *api.NodeStatus) (string, tone) {
-	switch {
-	case !n.Alive:
-		return "dead", bad
-	case !n.Reachable:
-		return "unreachable", bad
-	case n.Drained != nil:
-		return "drained", warn
-	case n.Summary != "":
-		return "degraded", warn
-	}
-	return "ok", good
+var nodeTones = map[string]tone{
+	"ok": good, "unfit": warn, "degraded": warn, "drained": warn, "unreachable": bad, "dead": bad,
 }
 
 func raftWord(n *api.NodeStatus) string {

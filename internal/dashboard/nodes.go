@@ -29,20 +29,11 @@ type nodeCard struct {
 	Peers  []api.PeerReport    `json:"peers,omitempty"`
 }
 
-// nodeState is the state that `skein node list` shows.
-func nodeState(n *api.NodeStatus) (tone, string) {
-	switch {
-	case !n.Alive:
-		return bad, "dead"
-	case !n.Reachable:
-		return bad, "unreachable"
-	case n.Drained != nil:
-		return rest, "drained"
-	case n.Summary != "":
-		return warn, "degraded"
-	}
-	return good, "ok"
+var nodeTones = map[string]tone{
+	"ok": good, "unfit": warn, "degraded": warn, "drained": rest, "unreachable": bad, "dead": bad,
 }
+
+func nodeState(n *api.NodeStatus) (tone, string) { return nodeTones[n.State()], n.State() }
 
 // nodeCards returns all nodes. With details, the cards have BGP sessions and shares. The card of
 // the selected node has its heartbeats too.
