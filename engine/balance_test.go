@@ -154,6 +154,7 @@ func TestABoundedHashSendsWhatIsTooMuchElsewhere(t *testing.T) {
 }
 
 func TestRetriesByReason(t *testing.T) {
+	t.Parallel()
 	get := "GET / HTTP/1.1\r\nHost: x\r\n\r\n"
 	post := "POST / HTTP/1.1\r\nHost: x\r\nContent-Length: 2\r\n\r\nhi"
 	put := "PUT / HTTP/1.1\r\nHost: x\r\nContent-Length: 2\r\n\r\nhi"
@@ -187,7 +188,7 @@ func TestRetriesByReason(t *testing.T) {
 	} {
 		t.Run(tc.name, func(t *testing.T) {
 			r := start(t, engine.Options{}, func(port int) string {
-				return httpFrontend(port, "retries {\n on = "+tc.on+"\n}\ntimeouts {\n response = \"50ms\"\n}", tc.bad(t), named(t, "ok"))
+				return httpFrontend(port, "retries {\n on = "+tc.on+"\n}\ntimeouts {\n response = "+brief+"\n}", tc.bad(t), named(t, "ok"))
 			})
 			c := r.dial()
 			br := bufio.NewReader(c)
@@ -371,8 +372,9 @@ func TestMaxRequestsTurnsTheRestAway(t *testing.T) {
 }
 
 func TestTheQueueIsBoundedInLengthAndTime(t *testing.T) {
+	t.Parallel()
 	r := start(t, engine.Options{}, func(port int) string {
-		return limited(httpFrontend(port, "queue {\n length = 2\n timeout = \"300ms\"\n}", silent(t)), 1)
+		return limited(httpFrontend(port, "queue {\n length = 2\n timeout = \"2s\"\n}", silent(t)), 1)
 	})
 	send := func() (net.Conn, *bufio.Reader) {
 		c := r.dial()

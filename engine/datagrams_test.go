@@ -91,11 +91,12 @@ func TestDatagramsOfAClientGoToOneServer(t *testing.T) {
 
 // A flow ends after its answers, where they are counted, and after its time in silence.
 func TestFlowsEnd(t *testing.T) {
+	t.Parallel()
 	for _, c := range []struct {
 		name, more string
 	}{
 		{"after the answer", " responses = 1\n"},
-		{"after silence", " timeouts {\n idle = \"300ms\"\n}\n"},
+		{"after silence", " timeouts {\n idle = " + brief + "\n}\n"},
 	} {
 		r := start(t, engine.Options{}, func(port int) string {
 			return strings.Replace(frontend("udp", port, "", echoUDP(t, "a")), " backend =", c.more+" backend =", 1)

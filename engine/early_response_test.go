@@ -12,6 +12,7 @@ import (
 
 // A server responds before it reads the upload. When that is complete, the client's connection is between two requests like any other.
 func TestConnectionGoesOnAfterAnUploadThatWasAnsweredEarly(t *testing.T) {
+	t.Parallel()
 	origin := serve(t, func(c net.Conn) {
 		for br := bufio.NewReader(c); ; {
 			q, err := http.ReadRequest(br)
@@ -23,7 +24,7 @@ func TestConnectionGoesOnAfterAnUploadThatWasAnsweredEarly(t *testing.T) {
 		}
 	})
 	answered := func(t *testing.T) (net.Conn, *bufio.Reader) {
-		r := start(t, engine.Options{}, func(port int) string { return withTimeouts(httpFrontend(port, "", origin), `idle = "50ms"`) })
+		r := start(t, engine.Options{}, func(port int) string { return withTimeouts(httpFrontend(port, "", origin), "idle = "+brief) })
 		c := r.dial()
 		br := bufio.NewReader(c)
 		ask(t, c, br, "POST", "POST / HTTP/1.1\r\nHost: x\r\nContent-Length: 5\r\n\r\n")

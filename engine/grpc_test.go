@@ -99,12 +99,13 @@ func TestClientsOfGRPCUnderstandWhyNobodyAnswers(t *testing.T) {
 
 // A stream that waits for news begins anew when its server is gone, but only if it hears that in the way of gRPC: a reset looks like a mistake of the program.
 func TestStreamsOfGRPCThatBreakMayBeginAnew(t *testing.T) {
+	t.Parallel()
 	for _, c := range []struct {
 		name, more string
 		breaks     func(*grpc.Server)
 	}{
 		{"the server ends", "", (*grpc.Server).Stop},
-		{"nothing happens for too long", "\n timeouts { server = \"50ms\" }", func(*grpc.Server) {}},
+		{"nothing happens for too long", "\n timeouts { server = " + brief + " }", func(*grpc.Server) {}},
 	} {
 		s, at := serverGRPC(t)
 		r := start(t, engine.Options{}, func(port int) string { return httpFrontend(port, " http2 = true"+c.more, at) })

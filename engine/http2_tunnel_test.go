@@ -160,7 +160,8 @@ func TestAStreamIsNoTunnelUnlessTheServerAgrees(t *testing.T) {
 
 // A tunnel in which nobody says anything ends when the backend's timeout for tunnels has passed.
 func TestASilentTunnelOnAStreamEnds(t *testing.T) {
-	r := start(t, engine.Options{}, func(port int) string { return httpFrontend(port, `timeouts { tunnel = "50ms" }`, socketServer(t)) })
+	t.Parallel()
+	r := start(t, engine.Options{}, func(port int) string { return httpFrontend(port, "timeouts { tunnel = "+brief+" }", socketServer(t)) })
 	in, out := io.Pipe()
 	defer out.Close()
 	resp, err := r.connect(t.Context(), "websocket", "/chat", in)

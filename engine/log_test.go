@@ -121,7 +121,7 @@ func ends(t *testing.T) []end {
 				strings.SplitAfterN(httpFrontend(port, "", fine), "}\n", 2)[1]
 		}},
 		{name: "not a request", config: plain(fine, "", ""), do: say("GET\r\n\r\n"), local: true},
-		{name: "half a head, and then nothing", config: plain(fine, "", `headers = "30ms"`), do: say("GET / HTTP/1.1\r\nHo"), local: true},
+		{name: "half a head, and then nothing", config: plain(fine, "", "headers = "+brief), do: say("GET / HTTP/1.1\r\nHo"), local: true},
 		{name: "the client leaves within the head", config: plain(fine, "", ""), do: leave("GET / HTTP/1.1\r\nHo", 0), local: true},
 		{name: "refused by the server's host", config: plain(nobody, "retries {\n attempts = 0\n}", ""), do: say(get)},
 		{name: "no server is usable", config: plain(fine, "", ""), do: func(t *testing.T, r *rig) {
@@ -132,10 +132,10 @@ func ends(t *testing.T) []end {
 		{name: "the server does not speak HTTP", config: plain(answers(t, "hello\r\n\r\n", false), "", ""), do: say(get)},
 		{name: "the server does not answer in time", config: plain(silent(t), "timeouts {\n response = \"30ms\"\n}", ""), do: say(get)},
 		{name: "the server closes within the body", config: plain(answers(t, half, false), "", ""), do: say(get)},
-		{name: "the server stops within the body", config: plain(stands, "timeouts {\n server = \"30ms\"\n}", ""), do: say(get)},
+		{name: "the server stops within the body", config: plain(stands, "timeouts {\n server = "+brief+"\n}", ""), do: say(get)},
 		{name: "the client leaves before the answer", config: plain(silent(t), "", ""), do: leave(get, 0)},
 		{name: "the client leaves within the body", config: plain(stands, "", ""), do: leave(get, 60)},
-		{name: "the client stops within its body", config: plain(silent(t), "", `client = "30ms"`), do: say(post + "half")},
+		{name: "the client stops within its body", config: plain(silent(t), "", "client = "+brief), do: say(post + "half")},
 		{name: "the client leaves within its body", config: plain(silent(t), "", ""), do: leave(post+"half", 0)},
 		{name: "a body that is no body", config: plain(silent(t), "", ""),
 			do: say("POST /thing HTTP/1.1\r\nHost: x\r\nTransfer-Encoding: chunked\r\n\r\nnonsense\r\n")},
@@ -163,7 +163,7 @@ func ends(t *testing.T) []end {
 			io.Copy(io.Discard, c)
 		}},
 		{name: "a session that its client resets", config: tcp(hello, "", ""), do: leave("hi", 5)},
-		{name: "a session that is silent for too long", config: tcp(hello, "", `client = "30ms"`), do: func(t *testing.T, r *rig) {
+		{name: "a session that is silent for too long", config: tcp(hello, "", "client = "+brief), do: func(t *testing.T, r *rig) {
 			io.Copy(io.Discard, r.dial())
 		}},
 		{name: "a session without a server", config: tcp(nobody, "retries {\n attempts = 0\n}", ""), do: func(t *testing.T, r *rig) {

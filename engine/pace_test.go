@@ -200,6 +200,7 @@ func TestWhoWaitsForTheServerIsNotSlow(t *testing.T) {
 }
 
 func TestTheHeadersTimeoutDoesNotReachBeyondTheHead(t *testing.T) {
+	t.Parallel()
 	// The head takes its time, and then the connection to the server does: the first clock must not go on while the second runs.
 	full, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
@@ -208,7 +209,7 @@ func TestTheHeadersTimeoutDoesNotReachBeyondTheHead(t *testing.T) {
 	t.Cleanup(func() { full.Close() })
 	fill(t, full)
 	r := start(t, engine.Options{}, func(port int) string {
-		return withTimeouts(httpFrontend(port, "timeouts {\n connect = \"600ms\"\n}\n retries {\n attempts = 0\n}", full.Addr()), `headers = "300ms"`)
+		return withTimeouts(httpFrontend(port, "timeouts {\n connect = \"1s\"\n}\n retries {\n attempts = 0\n}", full.Addr()), "headers = "+brief)
 	})
 	c := r.dial()
 	io.WriteString(c, "GET / HTTP/1.1\r\nHo")

@@ -161,8 +161,9 @@ func TestWhoIsNoProxyNamesNobody(t *testing.T) {
 
 // A header has to be there in time, and holds up nobody else until then.
 func TestAProxyHeaderHasItsTime(t *testing.T) {
+	t.Parallel()
 	for _, mode := range []string{"http", "tls"} {
-		r := behindProxies(t, mode, " timeouts {\n headers = \"300ms\"\n}")
+		r := behindProxies(t, mode, " timeouts {\n headers = "+brief+"\n}")
 		slow := r.dialFrom("127.0.0.40")
 		began := time.Now()
 		io.WriteString(slow, "PROXY TCP4 ")

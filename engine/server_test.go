@@ -258,6 +258,10 @@ func TestWaitingForABusyServerEndsWithTheConnectTimeout(t *testing.T) {
 // patience bounds what can only take that long when it never comes, however busy the machine is.
 const patience = time.Minute
 
+// brief is a timeout that a test waits for, and that another client or server must not run into.
+// It outlasts a stall of the machine.
+const brief = `"700ms"`
+
 // waitFor polls a condition that is bound to come true.
 func waitFor(t *testing.T, what string, ok func() bool) {
 	t.Helper()

@@ -32,6 +32,7 @@ func withTimeouts(text, timeouts string) string {
 }
 
 func TestEveryPhaseHasItsTimeout(t *testing.T) {
+	t.Parallel()
 	ok := serveHTTP(t, echo)
 	stuck := serve(t, func(c net.Conn) { // begins a body and stops
 		http.ReadRequest(bufio.NewReader(c))
@@ -50,19 +51,19 @@ func TestEveryPhaseHasItsTimeout(t *testing.T) {
 		kind     plan.Failure
 		servers  bool // counted by the server, too
 	}{
-		{name: "half a head", server: ok, frontend: `headers = "50ms"`, send: "GET / HTTP/1.1\r\nHo", status: 408,
+		{name: "half a head", server: ok, frontend: "headers = " + brief, send: "GET / HTTP/1.1\r\nHo", status: 408,
 			says: "the head of the request", kind: plan.HeadersTimeout},
-		{name: "half a body", server: silent(t), frontend: `client = "50ms"`,
+		{name: "half a body", server: silent(t), frontend: "client = " + brief,
 			send: "POST / HTTP/1.1\r\nHost: x\r\nContent-Length: 10\r\n\r\nhalf", status: 408,
 			says: "the body of the request", kind: plan.ClientTimeout},
-		{name: "half a chunk", server: silent(t), frontend: `client = "50ms"`,
+		{name: "half a chunk", server: silent(t), frontend: "client = " + brief,
 			send: "POST / HTTP/1.1\r\nHost: x\r\nTransfer-Encoding: chunked\r\n\r\n5\r\nha", status: 408,
 			says: "the body of the request", kind: plan.ClientTimeout},
 		{name: "no response", server: silent(t), backend: `response = "50ms"`, send: "GET / HTTP/1.1\r\nHost: x\r\n\r\n", status: 504,
 			says: "did not answer in time", kind: plan.ResponseTimeout, servers: true},
-		{name: "half a response", server: stuck, backend: `server = "50ms"`, send: "GET / HTTP/1.1\r\nHost: x\r\n\r\n", status: 200,
+		{name: "half a response", server: stuck, backend: "server = " + brief, send: "GET / HTTP/1.1\r\nHost: x\r\n\r\n", status: 200,
 			kind: plan.ServerTimeout, servers: true},
-		{name: "a request that the server does not take", server: never, backend: `server = "50ms"`,
+		{name: "a request that the server does not take", server: never, backend: "server = " + brief,
 			send: "POST / HTTP/1.1\r\nHost: x\r\nContent-Length: 30000000\r\n\r\n" + strings.Repeat("x", 30_000_000), status: 504,
 			says: "did not take the request", kind: plan.ServerTimeout, servers: true},
 	} {
@@ -141,8 +142,9 @@ func TestAClientThatConnectsAndSaysNothingIsClosed(t *testing.T) {
 }
 
 func TestASilentStreamEndsAfterTheShorterTimeout(t *testing.T) {
+	t.Parallel()
 	r := start(t, engine.Options{}, func(port int) string {
-		return withTimeouts(frontend("tcp", port, "", silent(t)), `client = "50ms"`)
+		return withTimeouts(frontend("tcp", port, "", silent(t)), "client = "+brief)
 	})
 	c := r.dial()
 	io.WriteString(c, "hello")

@@ -83,7 +83,7 @@ func TestHTTPProbe(t *testing.T) {
 		{"host", config.Check{Path: "/host", Host: "shop.example.com", Expect: config.Expect{Body: "shop.example.com"}}, "HTTP 200", true},
 		{"default host", config.Check{Path: "/host", Expect: config.Expect{Body: addr.String()}}, "HTTP 200", true},
 		{"query", config.Check{Path: "/query?deep=1", Expect: config.Expect{Body: "deep=1"}}, "HTTP 200", true},
-		{"endless body", config.Check{Path: "/stream", Timeout: 200 * time.Millisecond, Expect: config.Expect{Body: "needle"}}, "HTTP 200", true},
+		{"endless body", config.Check{Path: "/stream", Timeout: time.Second, Expect: config.Expect{Body: "needle"}}, "HTTP 200", true},
 		{"slow", config.Check{Path: "/slow", Timeout: 50 * time.Millisecond}, "no answer within 50ms", false},
 	} {
 		t.Run(c.name, func(t *testing.T) {

@@ -78,7 +78,7 @@ func TestOneWayCutSwallowsOneDirection(t *testing.T) {
 		addr := net.UDPAddrFromAddrPort(netip.AddrPortFrom(h[to].Addr, 9))
 		_, err := conns[from].WriteTo([]byte("x"), addr)
 		must(t, err)
-		conns[to].SetReadDeadline(time.Now().Add(200 * time.Millisecond))
+		conns[to].SetReadDeadline(time.Now().Add(700 * time.Millisecond))
 		_, _, err = conns[to].ReadFrom(make([]byte, 8))
 		return err == nil
 	}

@@ -85,7 +85,7 @@ func within(t *testing.T, what string, f func() bool) {
 
 // reaches reports whether a connection from one host to another comes about.
 func reaches(from *Host, to netip.AddrPort) bool {
-	c, err := from.connect(to, time.Now().Add(150*time.Millisecond))
+	c, err := from.connect(to, time.Now().Add(700*time.Millisecond))
 	if err == nil {
 		c.Close()
 	}

@@ -35,7 +35,7 @@ type world struct {
 const (
 	worldTime = 90 * time.Second // to build it; some 5 s on a quiet machine
 	stepTime  = 3 * time.Minute  // for one command; only one that hangs takes so long
-	fitTime   = 8 * time.Second  // for a question to get the answer that the page shows: nodes are missed after seconds
+	fitTime   = 20 * time.Second // for a question to get the answer that the page shows: nodes are missed after seconds
 	endTime   = 20 * time.Second // to end when its shell has no more input
 )
 

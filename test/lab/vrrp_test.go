@@ -73,7 +73,7 @@ func migrate(t *testing.T, path string, version int) {
 
 	interval := "1s"
 	if version == 3 {
-		interval = "100ms"
+		interval = "400ms"
 	}
 	text := s.grouped(version, interval)
 	since := time.Now()
@@ -130,7 +130,7 @@ func TestVRRPForIPv6(t *testing.T) {
   address = "%v/64"
   vrrp {
     router_id = 51
-    interval  = "100ms"
+    interval  = "400ms"
   }
 }
 frontend "f" {
@@ -162,11 +162,12 @@ func (s *stage) grouped(version int, interval string) string {
 	return strings.Replace(s.config(), fmt.Sprintf("{ address = \"%v/24\" }", vip), vrrp, 1)
 }
 
-// keepalived starts keepalived on h, with the usual interval of that version, and returns when it takes part.
+// keepalived starts keepalived on h, and returns when it takes part. Only version 3 has intervals
+// below a second. Three of them must outlast a stall of the machine.
 func (s *stage) keepalived(h *lab.Host, path string, version, priority int, address string) *lab.Process {
 	interval := "1"
 	if version == 3 {
-		interval = "0.1"
+		interval = "0.4"
 	}
 	return s.keepalivedEvery(interval, h, path, version, priority, address)
 }

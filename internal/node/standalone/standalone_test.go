@@ -187,8 +187,8 @@ backend "s" {
   }
   check "http" {
     path     = "/"
-    interval = "100ms"
-    timeout  = "50ms"
+    interval = "700ms"
+    timeout  = "700ms"
     fall     = 1
     rise     = 1
   }

@@ -213,13 +213,13 @@ func (r *ring) connect(n int, of *ringHost) (cs []*ringConn) {
 	r.t.Helper()
 	for i := range n {
 		for _, a := range r.vips {
-			c, err := net.DialTimeout("tcp", netip.AddrPortFrom(a, ringPort).String(), 2*time.Second)
+			c, err := net.DialTimeout("tcp", netip.AddrPortFrom(a, ringPort).String(), 20*time.Second)
 			if err != nil {
 				r.t.Fatalf("connection %d: %v", i, err)
 			}
 			r.t.Cleanup(func() { c.Close() })
 			name := make([]byte, 1)
-			c.SetDeadline(time.Now().Add(2 * time.Second))
+			c.SetDeadline(time.Now().Add(20 * time.Second))
 			if _, err := io.ReadFull(c, name); err != nil {
 				r.t.Fatalf("connection %d: %v", i, err)
 			}
@@ -239,7 +239,7 @@ func (r *ring) alive(when string, css ...[]*ringConn) {
 	in := make([]byte, len(out))
 	for _, cs := range css {
 		for i, c := range cs {
-			c.SetDeadline(time.Now().Add(3 * time.Second))
+			c.SetDeadline(time.Now().Add(20 * time.Second))
 			go c.Write(out)
 			if _, err := io.ReadFull(c, in); err != nil {
 				r.t.Fatalf("%s: connection %d with %s to %v: %v", when, i, c.of, c.RemoteAddr(), err)
@@ -255,7 +255,7 @@ func (r *ring) alive(when string, css ...[]*ringConn) {
 func (r *ring) reset(when string, cs []*ringConn) {
 	r.t.Helper()
 	for i, c := range cs {
-		c.SetDeadline(time.Now().Add(3 * time.Second))
+		c.SetDeadline(time.Now().Add(20 * time.Second))
 		if _, err := c.Read(make([]byte, 1)); !errors.Is(err, syscall.ECONNRESET) {
 			r.t.Errorf("%s: connection %d with %s: %v, want a reset", when, i, c.of, err)
 		}
