@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"net/netip"
 	"os"
+	"path/filepath"
 	"runtime"
 	"slices"
 	"strings"
@@ -210,6 +211,27 @@ func (b *book) weigh() {
 	}
 }
 
+// unpooled counts the agent's descriptors without those that it keeps for later clients: pipes, and
+// established connections to web servers.
+func (a *agent) unpooled() (n int) {
+	pooled := map[string]bool{}
+	sockets, _ := os.ReadFile(fmt.Sprintf("/proc/%d/net/tcp", a.pid))
+	for line := range strings.Lines(string(sockets)) {
+		var addr uint32
+		var port uint16
+		f := strings.Fields(line) // Number, local address, remote address, state, ..., inode.
+		fmt.Sscanf(f[2], "%x:%x", &addr, &port)
+		pooled["socket:["+f[9]+"]"] = f[3] == "01" && (port == webPort || port == webPort+1)
+	}
+	fds, _ := filepath.Glob(fmt.Sprintf("/proc/%d/fd/*", a.pid))
+	for _, fd := range fds {
+		if to, _ := os.Readlink(fd); !pooled[to] && !strings.HasPrefix(to, "pipe:") {
+			n++
+		}
+	}
+	return n
+}
+
 // book is what is noted of a test that changes configurations.
 type book struct {
 	name         string
@@ -266,7 +288,7 @@ const (
 	// An agent's weight in the second half is held against its weight in the first, at their heaviest: the garbage collector lets a heap
 	// grow to a multiple of what is alive, which it does in the first hundreds of changes. What leaks goes on and on.
 	moreKB  = 24 << 10
-	moreFDs = 100
+	moreFDs = 50
 	// From so many changes on, there must have been the traffic that was promised.
 	many, rate = 1000, 500
 )
@@ -312,13 +334,18 @@ func (b *book) judge(t *testing.T, c *crowd) {
 		half := len(a.weights) / 2
 		first, second := heaviest(a.weights[:half]), heaviest(a.weights[half:])
 		fmt.Fprintf(&table, "%-36s %9d %9d %9d %9d\n", a.name, first.KB, second.KB, first.FDs, second.FDs)
-		// After a stall many connections are open at once. A leak also raises the least value.
-		quarter := max(half/2, 1)
-		begin := heaviest(a.weights[:quarter])
-		end := slices.MinFunc(a.weights[len(a.weights)-quarter:], func(a, b footprint) int { return a.FDs - b.FDs })
-		if second.KB > first.KB+moreKB || end.FDs > begin.FDs+moreFDs {
-			t.Errorf("%s has grown from %d to %d kB, and from %d to %d descriptors", a.name, first.KB, second.KB, begin.FDs, end.FDs)
+		margin := moreKB
+		if len(b.took) < many {
+			margin *= 3 // The heap has not reached its size yet.
 		}
+		if second.KB > first.KB+margin {
+			t.Errorf("%s has grown from %d to %d kB", a.name, first.KB, second.KB)
+		}
+		// Under load the number follows the speed of the machine, so it is judged at rest.
+		most := a.weights[0].FDs + moreFDs
+		c.s.until(fmt.Sprintf("%s keeps at most %d descriptors", a.name, most), func() bool {
+			return a.unpooled() <= most
+		})
 	}
 	if len(b.took) >= many && doc.RequestsPS < rate {
 		t.Errorf("%.0f requests a second, want at least %d: this machine is too busy", doc.RequestsPS, rate)
