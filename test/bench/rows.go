@@ -231,7 +231,8 @@ func measure(s *stage, o options, r row, p *progress) ([]sample, error) {
 					}
 					got.Unlogged = got.Requests - min(got.Logged, got.Requests)
 				}
-				if r.resume && got.Resumed < got.Requests*9/10 {
+				// A client's first handshake is a full one, and may end after the warm-up.
+				if r.resume && got.Resumed+uint64(j.Conns) < got.Requests*9/10 {
 					return nil, fmt.Errorf("%s: only %d of %d handshakes were resumed", peer.name, got.Resumed, got.Requests)
 				}
 				all = append(all, got)
