@@ -118,7 +118,7 @@ func TestCommandsAreReadBackAsTheyWereWritten(t *testing.T) {
 	}
 }
 
-// The commands that change nothing but the state of an existing cluster, as they stood in the first released log.
+// These commands from the first released log must still decode.
 func TestTheLogOfTheFirstVersionIsRead(t *testing.T) {
 	for _, text := range []string{
 		`3{"VIP":"a","Node":"lb1","Expect":{"Generation":1,"Index":2}}`,
