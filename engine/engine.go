@@ -54,6 +54,9 @@ type Options struct {
 	Budgeted bool
 	Memory   int64
 
+	// Overloaded, when set, is told when clients begin and cease to make the process short of memory.
+	Overloaded func(bool)
+
 	// ClusterKey is a secret that the nodes of a cluster share: a client of HTTP/3 whose connection was another node's is told at once that it has ended.
 	// Nil: clients find that out by a time-out.
 	ClusterKey []byte
@@ -172,7 +175,7 @@ func New(o Options) (*Engine, error) {
 	}
 	if o.Budgeted {
 		shared.Memory = budget.NewState()
-		e.governor = &budget.Governor{State: shared.Memory, Process: budget.This(o.Memory)}
+		e.governor = &budget.Governor{State: shared.Memory, Process: budget.This(o.Memory), Log: o.Log, Overloaded: o.Overloaded}
 	}
 	if err := loop.TrySplice(); err != nil {
 		o.Log.Warn("large bodies are copied, which costs more CPU time, because this kernel does not let skein move them", "err", err)

@@ -92,7 +92,7 @@ func (n *Node) openEdges() (loops int, err error) {
 		if err != nil {
 			return 0, err
 		}
-		n.guard, eo.Progress = agent, agent.Progress(eo.Loops)
+		n.guard, eo.Progress, eo.Overloaded = agent, agent.Progress(eo.Loops), agent.SetOverloaded
 	}
 	if n.witness() {
 		n.plane = dataplane.NewIdle(o.Log)

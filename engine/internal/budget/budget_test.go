@@ -1,8 +1,10 @@
 package budget
 
 import (
+	"log/slog"
 	"net/netip"
 	"slices"
+	"strings"
 	"testing"
 	"testing/fstest"
 	"time"
@@ -46,7 +48,37 @@ func (w *world) count(client string, bytes int64) int {
 	return len(slices.DeleteFunc(w.Holders(), func(h Holder) bool { return h.Client.String() != client || h.Bytes != bytes }))
 }
 
-func govern(w *world) *Governor { return &Governor{State: NewState(), Process: w, Engine: w} }
+func govern(w *world) *Governor {
+	return &Governor{State: NewState(), Process: w, Engine: w, Log: slog.New(slog.DiscardHandler)}
+}
+
+func TestOverloadIsReportedOnlyWhileClientsCauseIt(t *testing.T) {
+	var told []bool
+	var lines strings.Builder
+	w, now := &world{base: 95 << 20}, time.Now()
+	g := govern(w)
+	g.Log, g.Overloaded = slog.New(slog.NewTextHandler(&lines, nil)), func(is bool) { told = append(told, is) }
+	for i, c := range []struct {
+		base           int64
+		clients, lines int
+		after          time.Duration
+		told           []bool
+	}{
+		{95 << 20, 0, 0, time.Second, nil},
+		{10 << 20, 80, 1, time.Second, []bool{true}},
+		{10 << 20, 80, 1, time.Second, []bool{true}},
+		{10 << 20, 0, 1, time.Second, []bool{true, false}},
+		{10 << 20, 0, 2, logEvery, []bool{true, false}},
+		{10 << 20, 0, 2, logEvery, []bool{true, false}},
+	} {
+		w.base, w.holders, now = c.base, nil, now.Add(c.after)
+		w.connect("198.18.0.1", c.clients, 1<<20)
+		g.step(now)
+		if !slices.Equal(told, c.told) || strings.Count(lines.String(), "memory was short") != c.lines {
+			t.Fatalf("step %d: told %v, and logged:\n%s", i, told, &lines)
+		}
+	}
+}
 
 func TestTheHeaviestClientPaysFirst(t *testing.T) {
 	const greedy, neighbour, large, modest = "2001:2::1", "2001:2::2", "198.18.0.2", "198.18.0.3"

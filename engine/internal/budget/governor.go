@@ -2,6 +2,7 @@ package budget
 
 import (
 	"context"
+	"log/slog"
 	"sync"
 	"time"
 
@@ -47,12 +48,19 @@ type Governor struct {
 	State   *State
 	Process Process
 	Engine  Engine
+	Log     *slog.Logger
+
+	// Overloaded, when set, is told when clients begin and cease to keep the level above Normal.
+	Overloaded func(bool)
 
 	// Owned by Run.
 	cached  int64
 	counted time.Time // of the last census
 	peak    int64     // clients since the last Trim
 	pressed time.Time // The level was above Normal, and no Trim has followed.
+	crowded bool      // Overloaded was told so.
+	refused uint64    // So many refusals are in the log.
+	logged  time.Time // The last of those lines was written.
 
 	mu     sync.Mutex
 	status Status
@@ -66,6 +74,9 @@ const (
 	censusAge  = 100 * time.Millisecond
 	trimAfter  = 3 * time.Second
 )
+
+// logEvery is the least time between two lines about refusals.
+const logEvery = time.Minute
 
 // Run measures until ctx ends.
 func (g *Governor) Run(ctx context.Context) {
@@ -110,7 +121,14 @@ func (g *Governor) step(now time.Time) Level {
 		g.counted = now
 		g.relieve(level, used, budget)
 	}
+	if level == Normal {
+		g.crowd(false)
+	}
 	g.trim(level, now)
+	if refused := g.State.Refused.Load(); refused > g.refused && now.Sub(g.logged) >= logEvery {
+		g.Log.Warn("memory was short, so the heaviest clients were refused", "refused", refused-g.refused, "budget_mib", whole>>20)
+		g.refused, g.logged = refused, now
+	}
 
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -124,7 +142,8 @@ func (g *Governor) step(now time.Time) Level {
 // relieve finds the heavy clients, and from Over on closes their largest connections.
 func (g *Governor) relieve(level Level, used, budget int64) {
 	c := censusOf(g.Engine.Holders())
-	if c.total < budget/32 { // Something else takes the memory, and no client can help that.
+	g.crowd(c.total >= budget/32)
+	if !g.crowded { // Something else takes the memory, and no client can help that.
 		g.State.heavy.Store(nil)
 		return
 	}
@@ -145,6 +164,14 @@ func (g *Governor) relieve(level Level, used, budget int64) {
 	g.Engine.Shed(chosen)
 	g.Engine.Trim()
 	g.Process.Collect()
+}
+
+// crowd notes whether it is clients that make memory short.
+func (g *Governor) crowd(is bool) {
+	if is != g.crowded && g.Overloaded != nil {
+		g.Overloaded(is)
+	}
+	g.crowded = is
 }
 
 // trim gives memory back after a crowd has left.

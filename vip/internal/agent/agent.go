@@ -98,6 +98,16 @@ func (a *Agent) Progress(n int) []*atomic.Uint64 {
 	return a.page.Loops(n)
 }
 
+// SetOverloaded says whether clients make this process short of memory. It then stalls to collect
+// garbage, so the guard waits longer before it takes a stall for a hang.
+func (a *Agent) SetOverloaded(is bool) {
+	v := uint64(0)
+	if is {
+		v = 1
+	}
+	a.page.Word(control.LineShort).Store(v)
+}
+
 // SetFit says whether this node may hold addresses, and if not, why not.
 func (a *Agent) SetFit(ok bool, reason string) {
 	v := uint64(0)

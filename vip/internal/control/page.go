@@ -25,6 +25,7 @@ const (
 	LineFit   = 1
 	LineAgent = 2
 	LineLoops = 3
+	LineShort = 4 // It is 1 while clients make the agent short of memory.
 	LineFirst = 8
 
 	// MaxLoops is how many progress words the page has.

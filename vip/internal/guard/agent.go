@@ -171,7 +171,10 @@ func (g *guard) watch(now int64) {
 	n := 1 + int(min(g.page.Word(control.LineLoops).Load(), control.MaxLoops))
 	g.dog.slowBy(g.m.Detection())
 	if agent.yields > 0 { // The successor gets the rest of this time.
-		g.dog.upgrading(now + agent.yields)
+		g.dog.expectStalls(now + agent.yields)
+	}
+	if g.page.Word(control.LineShort).Load() == 1 { // The same clients would follow the addresses.
+		g.dog.expectStalls(now + patienceStalls)
 	}
 	v := g.dog.look(now, n, g.progress, g.proc.state)
 	if v != g.dogSay {

@@ -166,6 +166,26 @@ func TestASuccessorMayHaveAnotherNumberOfLoops(t *testing.T) {
 	}
 }
 
+func TestAnOverloadedAgentMayStallForLonger(t *testing.T) {
+	for short, want := range []int64{patienceMin, patienceStalls} {
+		g := newGuard(Options{})
+		g.log = slog.New(slog.DiscardHandler)
+		g.ctl, g.m = &controlServer{listen: -1}, lease.New(0, 1, false)
+		t.Cleanup(g.close)
+		page, _ := greets(t, g, 0, seated(t, g, 0))
+		page.Loops(1)[0].Store(7)
+		page.Word(control.LineShort).Store(uint64(short))
+		begin, stall := g.now(), int64(0)
+		for ; g.dogSay == agentFine && stall < 2*patienceStalls; stall += 20 * ms {
+			page.Word(control.LineAgent).Add(1)
+			g.watch(begin + stall)
+		}
+		if g.dogSay != loopHangs || stall < want || stall > want+100*ms {
+			t.Errorf("short of memory: %d: %q after %d ms, want a hang after %d", short, g.dogSay, stall/ms, want/ms)
+		}
+	}
+}
+
 // A newer agent says what this guard does not know, then something of another shape. The guard names both, holds on to its agent, and
 // hears what comes next.
 func TestAnOlderGuardAnswersANewerAgent(t *testing.T) {

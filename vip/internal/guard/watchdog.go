@@ -12,7 +12,7 @@ type watchdog struct {
 	words        [control.MaxLoops + 1]stamp // the agent's own, then the loops'
 	patience     int64                       // for a process that is runnable and does not stamp
 	least        int64                       // of patience, see slowBy
-	upgradeUntil int64                       // see upgrading
+	stallsUntil  int64                       // see expectStalls
 	long         int64                       // when it last took long
 	deaths       []int64                     // of agents, of late
 	penaltyUntil int64                       // an agent that keeps dying is not fit before this
@@ -29,8 +29,9 @@ const (
 	patienceMax  = int64(2 * time.Second)
 	patienceHalf = int64(time.Minute) // patience that was not needed for this long is halved
 
-	// An upgrade starts a second process beside the agent. On a slow host that stalls both.
-	patienceUpgrade = int64(5 * time.Second)
+	// An upgrade starts a second process beside the agent. On a slow host that stalls both. An agent
+	// that is short of memory stalls too, for its garbage collector.
+	patienceStalls = int64(5 * time.Second)
 
 	crashWindow = int64(time.Minute)
 	crashMax    = int64(30 * time.Second)
@@ -67,9 +68,9 @@ func (w *watchdog) attach(now int64) {
 // time, stalls for longer than its guard.
 func (w *watchdog) slowBy(detection int64) { w.least = min(2*detection, patienceMax) }
 
-// upgrading makes the watchdog wait for patienceUpgrade until then. A process that is stopped or
+// expectStalls makes the watchdog wait for patienceStalls until then. A process that is stopped or
 // dead is still found at once.
-func (w *watchdog) upgrading(until int64) { w.upgradeUntil = until }
+func (w *watchdog) expectStalls(until int64) { w.stallsUntil = max(w.stallsUntil, until) }
 
 // died notes an agent's death. The second within a minute costs the next agent two seconds, each further one twice as much: a
 // crash loop ends as a node that is not fit, not as an address that flaps.
@@ -114,8 +115,8 @@ func (w *watchdog) look(now int64, n int, read func(i int) uint64, state func() 
 		w.patience, w.long = max(w.patience/2, patienceMin), now
 	}
 	patience := max(w.patience, w.least)
-	if now < w.upgradeUntil {
-		patience = patienceUpgrade
+	if now < w.stallsUntil {
+		patience = patienceStalls
 	}
 	if own > stampMissing || loops > patience {
 		switch state() {

@@ -149,7 +149,7 @@ func TestAnUpgradeMayStallTheAgent(t *testing.T) {
 	}{{9000, 4900, 'R', agentFine}, {9000, 5100, 'R', agentHangs}, {9000, 70, 'T', agentStopped}, {500, 600, 'R', agentHangs}} {
 		var w watchdog
 		w.attach(0)
-		w.upgrading(c.until * ms)
+		w.expectStalls(c.until * ms)
 		read, state := func(int) uint64 { return 1 }, func() byte { return c.state }
 		w.look(0, 1, read, state)
 		if got := w.look(c.at*ms, 1, read, state); got != c.want {
