@@ -12,7 +12,7 @@ import (
 
 // leftoverDoc is one line of `skein cleanup`.
 type leftoverDoc struct {
-	Kind  string `json:"kind"` // program, route or tunnel
+	Kind  string `json:"kind"` // program, route, table or tunnel
 	Name  string `json:"name"`
 	State string `json:"state"` // in_use, left or removed
 }
@@ -22,8 +22,8 @@ func (c *cli) cleanupCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "cleanup",
 		Short: "Remove what a killed process has left in the kernel",
-		Long: `List skein's eBPF programs, routes and tunnels on this host, and remove those whose process has ended. What a running process uses
-stays. It needs root, and no agent.`,
+		Long: `List skein's eBPF programs, nftables tables, routes and tunnels on this host, and remove those whose process has ended. What a running
+process uses stays. It needs root, and no agent.`,
 		GroupID: groupNode,
 		Args:    args(),
 		RunE: func(*cobra.Command, []string) error {
@@ -46,7 +46,7 @@ stays. It needs root, and no agent.`,
 			}
 			draw := func(bool) { c.drawTable(t) }
 			if len(docs) == 0 {
-				draw = func(bool) { fmt.Fprintln(c.out, "the kernel has no program, route or tunnel of skein") }
+				draw = func(bool) { fmt.Fprintln(c.out, "the kernel has no program, table, route or tunnel of skein") }
 			}
 			shown := c.show(view{doc: docs, draw: draw, names: func() []string { return names(docs, func(d leftoverDoc) string { return d.Name }) }})
 			if errors.Is(err, os.ErrPermission) {

@@ -159,7 +159,7 @@ var owners = map[string][]string{
 	"github.com/vishvananda/netns":        {"vip/internal/space", "internal/lab", "test/lab"},
 	"github.com/osrg/gobgp/v4":            {"internal/network/speaker"},
 	"github.com/mdlayher/arp":             {"vip/internal/link", "internal/lab"},
-	"github.com/google/nftables":          {"vip/internal/link", "vip/internal/handover", "internal/lab"},
+	"github.com/google/nftables":          {"internal/network/leftover", "vip/internal/link", "vip/internal/handover", "internal/lab"},
 	"github.com/mdlayher/netlink":         {"vip/internal/link"},
 	"github.com/hashicorp/hcl/v2":         {"config"},
 	"github.com/spf13/cobra":              {"cmd/skein"},

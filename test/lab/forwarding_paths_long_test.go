@@ -288,7 +288,7 @@ func TestCleanupRemovesOnlyWhatHasLostItsProcess(t *testing.T) {
 	}
 	want := func(out, state string) {
 		t.Helper()
-		for _, line := range []string{"program director on " + lab.Interface, fmt.Sprintf("route %v/32 in table 255", vip), fmt.Sprintf("route %v/128 in table 255", vip6)} {
+		for _, line := range []string{"table skein-vip", "table skein-handover", "program director on " + lab.Interface, fmt.Sprintf("route %v/32 in table 255", vip), fmt.Sprintf("route %v/128 in table 255", vip6)} {
 			if !strings.Contains(out, line+" "+state) {
 				t.Errorf("%q lacks %q as %s", out, line, state)
 			}

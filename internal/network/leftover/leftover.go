@@ -12,6 +12,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/google/nftables"
 	"github.com/vishvananda/netlink"
 	"golang.org/x/sys/unix"
 
@@ -21,11 +22,14 @@ import (
 // tunnels are the VXLAN interfaces of planned moves and of spread.
 var tunnels = []string{"skein-move", "skein-spread"}
 
+// tables are those of nftables: the guard's gate, and the rules for planned moves and their tunnel.
+var tables = []string{"skein-vip", "skein-handover", "skein-tunnel"}
+
 // routeProtocols mark the local routes of spread and of probes, the routes of ip_route, and those
 // for a router daemon on the host.
 var routeProtocols = []netlink.RouteProtocol{116, 117, 194, 211}
 
-// Item is a tunnel, a route or a program.
+// Item is a tunnel, a route, a program or a table of nftables.
 type Item struct {
 	Kind  string
 	Name  string
@@ -43,7 +47,7 @@ func (i Item) Remove() error {
 }
 
 // List returns the items in this network namespace, in the order in which they can be removed: a
-// tunnel goes before the program that filters it.
+// tunnel goes before the program and the table that filter it.
 func List() (items []Item, err error) {
 	programs, err := tc.Find()
 	if err != nil {
@@ -69,7 +73,36 @@ func List() (items []Item, err error) {
 	for _, p := range programs {
 		items = append(items, Item{"program", p.Object + " on " + p.Interface, !p.Orphan, p.Detach})
 	}
+	// A guard outlives its agent, and needs its table meanwhile.
+	found, err := listTables(inUse || guardListens())
+	return append(items, found...), err
+}
+
+func listTables(inUse bool) (items []Item, err error) {
+	var conn nftables.Conn
+	all, err := conn.ListTables()
+	// A kernel without nftables has no tables, and an ordinary user may not see them.
+	for _, none := range []error{unix.EPROTONOSUPPORT, unix.EOPNOTSUPP, unix.EINVAL, unix.EPERM} {
+		if errors.Is(err, none) {
+			return nil, nil
+		}
+	}
+	if err != nil {
+		return nil, fmt.Errorf("list the tables of nftables: %w", err)
+	}
+	for _, t := range all {
+		if slices.Contains(tables, t.Name) {
+			items = append(items, Item{"table", t.Name, inUse, func() error { conn.DelTable(t); return conn.Flush() }})
+		}
+	}
 	return items, nil
+}
+
+// guardListens reports whether a guard has its socket in this network namespace. That shows one in
+// a container too.
+func guardListens() bool {
+	sockets, _ := os.ReadFile("/proc/thread-self/net/unix") // Without it no socket is known.
+	return strings.Contains(string(sockets), " @skein/guard\n")
 }
 
 func removeRoute(r netlink.Route) error {
