@@ -15,9 +15,6 @@ const (
 	piece      = 16 << 10 // at once
 	lapful     = 64 << 10 // in one iteration; who comes later goes first in the next
 	flushAfter = 4 * time.Millisecond
-
-	// With so many bodies waiting for their turn, new ones get the coding that needs the least CPU.
-	backlog = 2
 )
 
 // compressor stands before a client that gets its response compressed: it is all that the side that answers sees of the client. What it has taken goes
@@ -77,7 +74,7 @@ func (c *compressor) head(p *message.Response) {
 	if x.g.tight() || !x.g.encoders.Admit() {
 		return
 	}
-	if c.takesGzip && len(x.g.first)+len(x.g.next) >= backlog {
+	if x.g.haste.Lasts(x.g.Loop.Now(), len(x.g.first)+len(x.g.next)) && c.takesGzip {
 		c.accepted = coding.Gzip
 	}
 	c.coding = c.accepted

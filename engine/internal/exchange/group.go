@@ -88,6 +88,7 @@ type Group struct {
 
 	gathered   int // bytes of requests that servers want whole
 	encoders   coding.Pool
+	haste      coding.Haste
 	compressed int    // bytes in this iteration
 	first      []turn // of those who had to wait for that, in the middle of their share; before the others
 	next       []turn // the same of those who have yet to begin with theirs; behind first
