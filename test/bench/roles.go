@@ -6,6 +6,7 @@ import (
 	"io"
 	"net/netip"
 	"os"
+	"runtime"
 	"strconv"
 
 	"github.com/skeinlb/skein/test/bench/load"
@@ -18,6 +19,9 @@ var roles = map[string]func(args []string) error{
 		if err != nil {
 			return err
 		}
+		// The server of HTTP keeps one of Go's processors while it waits. Without another one, that of
+		// gRPC would run only when the runtime preempts it, every 10 ms.
+		runtime.GOMAXPROCS(runtime.GOMAXPROCS(0) + 1)
 		failed := make(chan error, 2)
 		go func() { failed <- load.ServeGRPC(fmt.Sprintf("127.0.0.1:%d", grpcPort), grpcBytes) }()
 		go func() { failed <- load.Serve(port, func() { fmt.Println("ready") }) }()
