@@ -86,7 +86,7 @@ func forwardings(self string, v *state.View, guard vip.State) (hands []vip.Hand)
 		if c == nil || !linked || at < 0 || p.Node != self && !serves(p.VIP, guard.Held, guard.Parked) {
 			continue
 		}
-		hand := vip.Hand{Link: link.Name}
+		hand := vip.Hand{Link: link.Name, Holder: p.Node}
 		for i := range len(p.Ring) - 1 {
 			name := p.Ring[(at-1-i+len(p.Ring))%len(p.Ring)]
 			peer := guard.Peers[name]

@@ -78,6 +78,9 @@ type Hand struct {
 	// Node is the address of a node in any subnet. If it is valid, packets go there through the
 	// tunnel, from whichever link they arrive on; Link and To are not needed.
 	Node netip.Addr
+
+	// Holder names the node that gets the new connections. When it changes, closed ones are forgotten.
+	Holder string
 }
 
 // The connection IDs that a node's QUIC server issues have this length, and begin with a mark of the node. The IDs that clients make up for their first packets
@@ -91,7 +94,7 @@ const (
 const MaxHops = 8
 
 func (h Hand) equal(o Hand) bool {
-	return h.Address == o.Address && h.Link == o.Link && bytes.Equal(h.To, o.To) && h.Hops == o.Hops
+	return h.Address == o.Address && h.Link == o.Link && bytes.Equal(h.To, o.To) && h.Hops == o.Hops && h.Holder == o.Holder
 }
 
 // handFamily is what the rules for one family are made of.
@@ -215,12 +218,14 @@ func (h *Handover) Set(hands []Hand) (changed bool, err error) {
 }
 
 func (h *Handover) set(want map[netip.Addr]Hand) error {
-	var fresh []netip.Addr
+	var fresh, moved []netip.Addr
 	links := map[string]bool{}
 	for a, hand := range want {
 		links[hand.Link] = true
-		if _, ok := h.hands[a]; !ok {
+		if old, ok := h.hands[a]; !ok {
 			fresh = append(fresh, a)
+		} else if old.Holder != hand.Holder {
+			moved = append(moved, a)
 		}
 	}
 	if links[link.TunnelName] {
@@ -241,6 +246,9 @@ func (h *Handover) set(want map[netip.Addr]Hand) error {
 	slices.SortFunc(fresh, netip.Addr.Compare)
 
 	if err := h.forgetOwn(fresh); err != nil {
+		return err
+	}
+	if err := h.forgetClosed(moved); err != nil {
 		return err
 	}
 	// First the new connections of an address are noted, then those that there are, and only then is anything handed on.
@@ -333,28 +341,6 @@ func (h *Handover) elements(to map[*nftables.Set][]nftables.SetElement, a netip.
 	add(f.selfs, self)
 	add(f.hops, hops)
 	add(f.rounds, rounds)
-}
-
-// forgetOwn drops what an earlier hand-over has noted of addrs.
-func (h *Handover) forgetOwn(addrs []netip.Addr) error {
-	if len(h.hands) == 0 || len(addrs) == 0 {
-		return nil // the table is new
-	}
-	for i := range h.fams {
-		f := &h.fams[i]
-		all, err := h.conn.GetSetElements(f.own)
-		if err != nil {
-			return fmt.Errorf("nftables: %w", err)
-		}
-		old := slices.DeleteFunc(all, func(e nftables.SetElement) bool {
-			a, _ := netip.AddrFromSlice(e.Key[f.size : 2*f.size])
-			return !slices.Contains(addrs, a)
-		})
-		for batch := range slices.Chunk(old, ownBatch) {
-			h.conn.SetDeleteElements(f.own, batch)
-		}
-	}
-	return h.flush()
 }
 
 // noteOwn enters this host's own connections to addrs.

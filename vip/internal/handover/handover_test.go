@@ -196,7 +196,7 @@ func (r *ring) hands(ring bool, hosts ...*ringHost) {
 		for _, a := range r.vips {
 			if i+1 < len(hosts) || ring {
 				to := hosts[(i+1)%len(hosts)]
-				hands = append(hands, Hand{Address: a, Link: h.eth.Attrs().Name, To: to.eth.Attrs().HardwareAddr, Hops: len(hosts) - 1})
+				hands = append(hands, Hand{Address: a, Link: h.eth.Attrs().Name, To: to.eth.Attrs().HardwareAddr, Hops: len(hosts) - 1, Holder: hosts[0].name})
 			}
 		}
 		r.must(space.In(h.ns, func() error { _, err := h.hand.Set(hands); return err }))
@@ -384,6 +384,37 @@ func TestASynWithoutAnAnswerMakesNoConnection(t *testing.T) {
 	ofA := r.connect(1, a) // of each family, one after the other: only the first one meets B
 	r.holds(b, a)
 	r.alive("after A to B", ofA)
+}
+
+// A client closes connections with B, uses their ports again with A, and the address returns to B.
+func TestPortsThatWereUsedAgainElsewhereAreHandedOn(t *testing.T) {
+	if !space.Enter(t) {
+		return
+	}
+	r := newRing(t, 2)
+	a, b := r.hosts[0], r.hosts[1]
+	r.holds(a)
+	r.hands(true, b, a)
+	r.holds(b, a)
+	ofB, closed := r.connect(1, b), r.connect(ownBatch+1, b)
+	r.hands(true, a, b)
+	r.holds(a, b)
+	for _, c := range closed {
+		r.must(c.Conn.(*net.TCPConn).SetLinger(0))
+		c.Close()
+	}
+	var ofA []*ringConn
+	for _, c := range closed[len(closed)-2:] {
+		again, err := (&net.Dialer{LocalAddr: c.LocalAddr()}).Dial("tcp", c.RemoteAddr().String())
+		r.must(err)
+		t.Cleanup(func() { again.Close() })
+		_, err = again.Read(make([]byte, 1))
+		r.must(err)
+		ofA = append(ofA, &ringConn{again, a.name})
+	}
+	r.hands(true, b, a)
+	r.holds(b, a)
+	r.alive("after A to B", ofA, ofB)
 }
 
 // Somebody flushes all rules of the host in the middle of a move: they are made anew, and everybody's connections go on.

@@ -1,0 +1,84 @@
+package handover
+
+import (
+	"fmt"
+	"net/netip"
+	"slices"
+
+	"github.com/google/nftables"
+)
+
+// forgetOwn drops what an earlier hand-over has noted of addrs.
+func (h *Handover) forgetOwn(addrs []netip.Addr) error {
+	if len(h.hands) == 0 { // The table is new.
+		return nil
+	}
+	for i := range h.fams {
+		f := &h.fams[i]
+		old, err := h.noted(f, f.own, addrs)
+		if err == nil {
+			err = h.forget(old, f.own)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// forgetClosed drops the connections to addrs that have ended on this host. Their clients may have
+// used the same ports again with the last holder, whose packets now pass here.
+func (h *Handover) forgetClosed(addrs []netip.Addr) error {
+	for i := range h.fams {
+		f := &h.fams[i]
+		closed, err := h.noted(f, f.closing, addrs)
+		if err != nil {
+			return err
+		}
+		if len(closed) == 0 {
+			continue
+		}
+		open := map[string]bool{}
+		err = h.diag.each(f.of(addrs), connected, func(fl Flow, _ byte, _ []byte) { open[string(f.key(fl))] = true })
+		if err == nil {
+			closed = slices.DeleteFunc(closed, func(e nftables.SetElement) bool { return open[string(e.Key)] })
+			err = h.forget(closed, f.own, f.closing)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// noted returns the keys of the connections to addrs in a set.
+func (h *Handover) noted(f *handFamily, set *nftables.Set, addrs []netip.Addr) (keys []nftables.SetElement, err error) {
+	if len(f.of(addrs)) == 0 {
+		return nil, nil
+	}
+	all, err := h.conn.GetSetElements(set)
+	if err != nil {
+		return nil, fmt.Errorf("nftables: %w", err)
+	}
+	for _, e := range all {
+		if a, _ := netip.AddrFromSlice(e.Key[f.size : 2*f.size]); slices.Contains(addrs, a) {
+			keys = append(keys, nftables.SetElement{Key: e.Key})
+		}
+	}
+	return keys, nil
+}
+
+// forget deletes keys from sets. It adds them first, because the kernel refuses the whole batch if
+// one of them has expired meanwhile.
+func (h *Handover) forget(keys []nftables.SetElement, sets ...*nftables.Set) error {
+	for batch := range slices.Chunk(keys, ownBatch) {
+		for _, set := range sets {
+			h.conn.SetAddElements(set, batch)
+			h.conn.SetDeleteElements(set, batch)
+			if err := h.flush(); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
