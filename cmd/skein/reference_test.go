@@ -3,6 +3,7 @@ package main
 import (
 	"fmt"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -40,39 +41,27 @@ Commands that only read work on any node, also without a quorum. Then they say h
 | 4 | no agent could be reached, or access was denied |
 | 5 | no quorum, or somebody else has made another change at the same time |
 
-These flags mean the same for every command whose usage line has them:
+These flags mean the same for every command whose usage line has them. With ` + "`--yes`" + `, a command does not ask, even if the change [takes a service down](operating.md#changes-that-take-a-service-down).
 
-| flag | meaning |
-|---|---|
-| ` + "`-m`, `--message`" + ` | a comment for the history |
-| ` + "`--yes`" + ` | do not ask, even if the change [takes a service down](operating.md#changes-that-take-a-service-down) |
-
-A test writes this page from the commands and their real output: ` + "`go test ./cmd/skein -run Reference -rewrite`" + `.
+%s
+A test writes this page from the help texts and real output of the commands.
 `
 
 // examples are shown below a command: changes of the world (@) and command lines, run one after the other on a cluster of three.
 var examples = map[string][]string{
 	"skein status":         {"@ wait 2h", "@ down lb1 shop/s1 connection refused", "@ down lb2 shop/s1 connection refused", "@ dead lb3", "@ wait 3m", "skein status"},
-	"skein apply":          {`skein apply next.hcl -m "s3 joins, the old API goes"`, "skein apply edge.hcl --revision 1"},
-	"skein vip list":       {"skein vip list -o wide"},
+	"skein apply":          {`skein apply next.hcl -m "s3 joins, the old API goes"`},
 	"skein history":        {`skein server drain shop/s1 -m "new disk" -o name`, "@ wait 5m", "skein history"},
 	"skein top":            {"skein top"},
 	"skein events":         {"@ observed", "skein server drain shop/s1 -o name", "@ wait 317ms", "skein vip move public lb2 --no-wait -o name", "@ wait 62033ms", "@ dead lb2", "@ wait 2s", "@ place public lb3", "@ wait 3s", "skein events -n 5"},
 	"skein vip show":       {"@ drains lb1 1318 4m", "skein vip move public lb2 --no-wait", "skein vip show public"},
-	"skein vip move":       {"@ drains lb1 1318 12s", "skein vip move public"},
 	"skein vip rehearse":   {"@ clients lb2", "skein vip rehearse public"},
 	"skein node show":      {"skein node show lb1"},
-	"skein node drain":     {"@ drains lb1 1318 12s", "skein node drain lb1", "skein node list"},
-	"skein backend list":   {"@ down lb2 api/a1 connection refused", "skein backend list"},
-	"skein secret set":     {"@ type password", "skein secret set db-check", "skein secret list"},
-	"skein cache purge":    {"@ cached lb1 1204", "@ cached lb2 37", "skein cache purge --host www.example.com --prefix /img/"},
+	"skein node drain":     {"@ drains lb1 1318 12s", "skein node drain lb1"},
 	"skein tail":           {"@ requested 1s lb1 502 shop.example.com/cart shop/s1 server_closed", "@ requested 2s lb1 200 shop.example.com/ shop/s2", "@ requested 3s lb2 503 shop.example.com/ shop no_server", "skein tail --status 5xx --host shop.example.com --count 2"},
-	"skein conn list":      {"@ connected lb1 mb6lq3m0x2 198.51.100.7:51234 shop 3s answering shop/s1 GET www.example.com/cart", "@ connected lb1 mb6lq3k2qi 203.0.113.9:40112 shop 95s idle", "skein conn list", "skein conn list --server shop/s1 -o wide"},
-	"skein conn close":     {"@ connected lb1 mb6lq3m0x2 198.51.100.7:51234 shop 3s answering shop/s1 GET www.example.com/cart", "@ connected lb2 mb6lq3k2qi 198.51.100.7:40112 shop 95s idle", "skein conn close lb1/mb6lq3m0x2", "skein conn close --client 198.51.100.0/24"},
-	"skein server list":    {"skein server list"},
-	"skein server add":     {"skein server add shop/s3 198.51.100.23:8080", "skein server add shop/s3 198.51.100.24:8080"},
-	"skein server disable": {"skein server disable api/a1", "skein server disable api/a1 --yes"},
-	"skein server weight":  {"skein server weight shop/s2 5", "skein server weight shop/s2 file"},
+	"skein conn list":      {"@ connected lb1 mb6lq3m0x2 198.51.100.7:51234 shop 3s answering shop/s1 GET www.example.com/cart", "@ connected lb1 mb6lq3k2qi 203.0.113.9:40112 shop 95s idle", "skein conn list"},
+	"skein server disable": {"skein server disable api/a1"},
+	"skein server weight":  {"skein server weight shop/s2 5"},
 	"skein cluster token":  {"skein cluster token --role witness"},
 }
 
@@ -101,7 +90,7 @@ func TestReferenceIsCurrent(t *testing.T) {
 	if used != len(examples) {
 		t.Errorf("%d of %d examples belong to a command", used, len(examples))
 	}
-	golden.File(t, path, title+"\n\n"+index.String()+"\n"+head+b.String())
+	golden.File(t, path, title+"\n\n"+index.String()+"\n"+fmt.Sprintf(head, sharedTable())+b.String())
 }
 
 // describe writes cmd and what is below it, and returns how many of them had examples.
@@ -138,10 +127,53 @@ func describe(t *testing.T, b *strings.Builder, cmd *cobra.Command) int {
 	return used
 }
 
-// sharedFlags are the flags that the head of the page explains, by their help texts.
-var sharedFlags = map[string]string{
-	"a comment for the history":                           "[-m TEXT]",
-	"do not ask, even if the change takes a service down": "[--yes]",
+// sharedFlag is a flag of several commands. The head of the page explains it once.
+type sharedFlag struct {
+	short    string // what a usage line shows
+	help     string
+	defValue string
+}
+
+// sharedFlags replace a command's flag only if its help text and its default are the same.
+var sharedFlags = []sharedFlag{
+	{"-m TEXT", "a comment for the history", ""},
+	{"--yes", "do not ask, even if the change takes a service down", "false"},
+	{"--yes", "do not ask", "false"},
+	{"--yes", "do not ask for confirmation", "false"},
+	{"--strict", "refuse the change if it would harm recent requests, and do not ask", "false"},
+	{"--confirm TIME", `undo it unless you type "skein confirm" within this time, as in 5m`, "0s"},
+	{"--config FILE", "the configuration file of this host", "/etc/skein/node.hcl"},
+	{"--name NAME", "name of this node (default the host's name)", ""},
+	{"--advertise ADDRESS", "address of this host for the other nodes (default its only one, or the one on the way to the cluster)", ""},
+	{"--start", "also start the service, now and at every boot", "false"},
+	{"--passphrase-file FILE", "read the passphrase from the first line of this file, instead of asking for it", ""},
+	{"--timeout TIME", "how long --wait may take; then the exit code is 2", "5m0s"},
+	{"--no-wait", "return when the addresses have moved, without waiting for established connections to end", "false"},
+	{"--frontend NAME", "connections to this frontend", ""},
+	{"--backend NAME", "connections with an open request or session on this backend", ""},
+	{"--server NAME", "connections with an open request or session on this server: SERVER or BACKEND/SERVER", ""},
+	{"--node NAME", "connections to this node", ""},
+	{"--client NETWORK", "connections from this address or network, as in 192.0.2.0/24", ""},
+	{"--older TIME", "connections that have been open for at least this time, as in 1h", "0s"},
+}
+
+// sharedTable explains the shared flags. The sentence before the table explains --yes.
+func sharedTable() string {
+	table := "| flag | meaning |\n|---|---|\n"
+	for _, f := range sharedFlags {
+		name, help := f.short, f.help
+		switch name {
+		case "--yes":
+			continue
+		case "-m TEXT":
+			name = "-m`, `--message TEXT"
+		}
+		if !slices.Contains([]string{"", "false", "0s"}, f.defValue) {
+			help += " (default " + f.defValue + ")"
+		}
+		table += "| `" + name + "` | " + help + " |\n"
+	}
+	return table
 }
 
 // usageAndFlags returns the usage line of cmd with its shared flags, and the help for the others.
@@ -149,8 +181,9 @@ func usageAndFlags(cmd *cobra.Command) (usage, flags string) {
 	usage = strings.TrimSuffix(cmd.UseLine(), " [flags]")
 	own := new(cobra.Command).Flags()
 	cmd.LocalFlags().VisitAll(func(f *pflag.Flag) {
-		if short, ok := sharedFlags[f.Usage]; ok && (f.DefValue == "" || f.DefValue == "false") {
-			usage += " " + short
+		same := func(s sharedFlag) bool { return s.help == f.Usage && s.defValue == f.DefValue }
+		if i := slices.IndexFunc(sharedFlags, same); i >= 0 {
+			usage += " [" + sharedFlags[i].short + "]"
 		} else {
 			own.AddFlag(f)
 		}

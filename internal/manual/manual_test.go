@@ -46,7 +46,7 @@ func TestALinkThatLeadsNowhereIsAnError(t *testing.T) {
 	if err := os.CopyFS(filepath.Join(clone, "docs"), os.DirFS("../../docs")); err != nil {
 		t.Fatal(err)
 	}
-	for _, dir := range []string{"engine", "vip", "cluster", "state"} {
+	for _, dir := range []string{"engine", "vip", "cluster", "state", "internal", "internal/node"} {
 		if err := write(clone, dir+"/DESIGN.md", []byte("# "+dir+"\n")); err != nil {
 			t.Fatal(err)
 		}

@@ -8,6 +8,7 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"os"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -332,10 +333,41 @@ func TestTheReferenceHasEveryFamily(t *testing.T) {
 	if !ok || !ok2 {
 		t.Fatalf("%s has no place for the table", page)
 	}
+	// Families with the same first word and the same labels share a heading, which names those labels.
+	parts := []struct{ prefix, title, labels string }{
+		{"skein_frontend_", "Frontends", "frontend"},
+		{"skein_backend_", "Backends", "backend"},
+		{"skein_server_", "Servers", "backend, server"},
+		{"skein_sticky_", "Sticky tables", "backend"},
+		{"skein_loop_", "Event loops", "loop"},
+		{"skein_", "The node and the cluster", ""},
+	}
 	var table strings.Builder
-	table.WriteString("\n| metric | kind | labels | meaning |\n|---|---|---|---|\n")
-	for _, f := range families() {
-		fmt.Fprintf(&table, "| `%s` | %s | %s | %s |\n", f.name, f.kind, strings.Join(f.labels, ", "), f.help)
+	left := families()
+	for _, part := range parts {
+		fmt.Fprintf(&table, "\n### %s\n\n", part.title)
+		if part.labels != "" {
+			fmt.Fprintf(&table, "Labels of all: %s.\n\n", part.labels)
+		}
+		table.WriteString("| metric | meaning |\n|---|---|\n")
+		left = slices.DeleteFunc(left, func(f family) bool {
+			more, ok := strings.CutPrefix(strings.Join(f.labels, ", "), part.labels)
+			if !ok || !strings.HasPrefix(f.name, part.prefix) {
+				return false
+			}
+			if (f.kind == counter) != strings.HasSuffix(f.name, "_total") {
+				t.Errorf("%s is a %s, but the page says that exactly the counters end in _total", f.name, f.kind)
+			}
+			meaning := f.help
+			if f.kind == histogram {
+				meaning = "Histogram. " + meaning
+			}
+			if more != "" {
+				meaning += " Labels: " + strings.TrimPrefix(more, ", ") + "."
+			}
+			fmt.Fprintf(&table, "| `%s` | %s |\n", f.name, meaning)
+			return true
+		})
 	}
 	table.WriteString("\n")
 	golden.File(t, page, before+begin+table.String()+end+after)
