@@ -16,8 +16,6 @@ import (
 
 const referenceHead = `# Commands
 
-Commands for objects begin with the object (` + "`skein vip list`" + `). Frequent commands stand alone (` + "`skein apply`" + `).
-
 | a command connects to | with |
 |---|---|
 | the agent on this host, as root | nothing. ` + "`--socket`" + ` or ` + "`SKEIN_SOCKET`" + ` name another socket than ` + "`/var/lib/skein/skein.sock`" + ` |
@@ -30,7 +28,7 @@ Commands for objects begin with the object (` + "`skein vip list`" + `). Frequen
 | ` + "`-o json`" + `, ` + "`-o yaml`" + ` | programs: its fields stay the same in later versions |
 | ` + "`-o name`" + ` | shell scripts: names only |
 
-Commands that only read work on any node, also without a quorum. Then they say how old the information is. Commands that change something work on any node while there is a quorum.
+Commands work on any node. Without a quorum they can only read, and say how old the information is.
 
 | exit code | meaning |
 |---|---|
@@ -49,20 +47,14 @@ A test writes this page from the help texts and real output of the commands.
 
 // examples are shown below a command: changes of the world (@) and command lines, run one after the other on a cluster of three.
 var examples = map[string][]string{
-	"skein status":         {"@ wait 2h", "@ down lb1 shop/s1 connection refused", "@ down lb2 shop/s1 connection refused", "@ dead lb3", "@ wait 3m", "skein status"},
-	"skein apply":          {`skein apply next.hcl -m "s3 joins, the old API goes"`},
-	"skein history":        {`skein server drain shop/s1 -m "new disk" -o name`, "@ wait 5m", "skein history"},
-	"skein top":            {"skein top"},
-	"skein events":         {"@ observed", "skein server drain shop/s1 -o name", "@ wait 317ms", "skein vip move public lb2 --no-wait -o name", "@ wait 62033ms", "@ dead lb2", "@ wait 2s", "@ place public lb3", "@ wait 3s", "skein events -n 5"},
-	"skein vip show":       {"@ drains lb1 1318 4m", "skein vip move public lb2 --no-wait", "skein vip show public"},
-	"skein vip rehearse":   {"@ clients lb2", "skein vip rehearse public"},
-	"skein node show":      {"skein node show lb1"},
-	"skein node drain":     {"@ drains lb1 1318 12s", "skein node drain lb1"},
-	"skein tail":           {"@ requested 1s lb1 502 shop.example.com/cart shop/s1 server_closed", "@ requested 2s lb1 200 shop.example.com/ shop/s2", "@ requested 3s lb2 503 shop.example.com/ shop no_server", "skein tail --status 5xx --host shop.example.com --count 2"},
-	"skein conn list":      {"@ connected lb1 mb6lq3m0x2 198.51.100.7:51234 shop 3s answering shop/s1 GET www.example.com/cart", "@ connected lb1 mb6lq3k2qi 203.0.113.9:40112 shop 95s idle", "skein conn list"},
-	"skein server disable": {"skein server disable api/a1"},
-	"skein server weight":  {"skein server weight shop/s2 5"},
-	"skein cluster token":  {"skein cluster token --role witness"},
+	"skein status":    {"@ wait 2h", "@ down lb1 shop/s1 connection refused", "@ down lb2 shop/s1 connection refused", "@ dead lb3", "@ wait 3m", "skein status"},
+	"skein apply":     {`skein apply next.hcl -m "s3 joins, the old API goes"`},
+	"skein top":       {"skein top"},
+	"skein events":    {"@ observed", "skein server drain shop/s1 -o name", "@ wait 317ms", "skein vip move public lb2 --no-wait -o name", "@ wait 62033ms", "@ dead lb2", "@ wait 2s", "@ place public lb3", "@ wait 3s", "skein events -n 5"},
+	"skein vip show":  {"@ drains lb1 1318 4m", "skein vip move public lb2 --no-wait", "skein vip show public"},
+	"skein node show": {"skein node show lb1"},
+	"skein tail":      {"@ requested 1s lb1 502 shop.example.com/cart shop/s1 server_closed", "@ requested 2s lb1 200 shop.example.com/ shop/s2", "@ requested 3s lb2 503 shop.example.com/ shop no_server", "skein tail --status 5xx --host shop.example.com --count 2"},
+	"skein conn list": {"@ connected lb1 mb6lq3m0x2 198.51.100.7:51234 shop 3s answering shop/s1 GET www.example.com/cart", "@ connected lb1 mb6lq3k2qi 203.0.113.9:40112 shop 95s idle", "skein conn list"},
 }
 
 func TestReferenceIsCurrent(t *testing.T) {
@@ -112,10 +104,10 @@ func describe(t *testing.T, b *strings.Builder, cmd *cobra.Command) int {
 	usage, flags := usageAndFlags(cmd)
 	fmt.Fprintf(b, "\n## %s\n\n%s\n", cmd.CommandPath(), text)
 	if usage != cmd.CommandPath() {
-		fmt.Fprintf(b, "\n    %s\n", usage)
+		flags = "    " + usage + "\n" + flags
 	}
 	if flags != "" {
-		fmt.Fprintf(b, "\n```\n%s```\n", flags)
+		b.WriteString("\n" + flags)
 	}
 	if lines, ok := examples[cmd.CommandPath()]; ok {
 		used = 1
