@@ -322,32 +322,47 @@ const (
 // play runs one scenario: act while probe watches, undo after the scenario's pause, then wait until all is well.
 func (l *world) play(s scenario) (r row) {
 	r = row{Scenario: s.name, What: s.what, At: time.Now().UTC().Format(time.RFC3339), Version: l.version, Kernel: l.kernel, Emulated: l.emulated, Slowdown: int(l.slowdown)}
-	fail := func(err error) row { r.Problem = err.Error(); return r }
+	_, err := l.holder(s.where.vip, 5*time.Minute)
+	if err == nil {
+		err = l.with(s.setting, func() error { return l.measure(s, &r) })
+	}
+	if err != nil {
+		r.Problem = err.Error()
+	} else {
+		r.Problem = r.judge(s)
+	}
+	return r
+}
+
+// measure prepares a scenario, plays it and checks that the lab has recovered.
+func (l *world) measure(s scenario, r *row) error {
 	holder, err := l.holder(s.where.vip, 5*time.Minute)
 	if err != nil {
-		return fail(err)
+		return err
 	}
 	if s.before != nil {
 		if err := s.before(l, holder); err != nil {
-			return fail(err)
+			return err
 		}
 		if holder, err = l.holder(s.where.vip, 5*time.Minute); err != nil { // it may be another one now
-			return fail(err)
+			return err
 		}
 	}
 	r.Before = holder
-	if err := l.probe(s, &r); err != nil {
-		return fail(err)
+	if err := l.probe(s, r); err != nil {
+		return err
 	}
 	if r.After, err = l.holder(s.where.vip, 5*time.Minute); err != nil {
-		return fail(err)
+		return err
+	}
+	if s.after != nil {
+		if err := s.after(l, r.After); err != nil {
+			return err
+		}
 	}
 	// The long way, for machines that take their time.
-	if _, err := l.ssh("client", fmt.Sprintf("curl -fsS -o /dev/null --max-time 5 --retry 20 --retry-all-errors http://%s/", s.where.addr(l))); err != nil {
-		return fail(err)
-	}
-	r.Problem = r.judge(s)
-	return r
+	_, err = l.ssh("client", fmt.Sprintf("curl -fsS -o /dev/null --max-time 5 --retry 20 --retry-all-errors http://%s/", s.where.addr(l)))
+	return err
 }
 
 // probe acts and undoes while the client's probe watches. The probe lasts until it is told to end: on a slow machine an act alone can take
@@ -358,7 +373,7 @@ func (l *world) probe(s scenario, r *row) error {
 		pace = "-every 200ms -deadline 3s"
 	}
 	probe := exec.Command("ssh", "-F", l.config(), "-o", "LogLevel=ERROR", "client",
-		fmt.Sprintf("sudo probe -vip %s -if %s -from %s.192 -for %v -until-eof -streams 10 %s", s.where.addr(l), s.where.client, s.where.net(l), probeMost, pace))
+		fmt.Sprintf("sudo probe -vip %s -if %s -from %s.192 -for %v -until-eof -streams %d %s", s.where.addr(l), s.where.client, s.where.net(l), probeMost, streams, pace))
 	var out strings.Builder
 	probe.Stdout = &out
 	end, err := probe.StdinPipe()
@@ -410,6 +425,8 @@ func (r *row) judge(s scenario) string {
 		return "the service was not back at the end"
 	case s.keeps && r.Seen.Failed+r.Seen.Cut+r.Seen.Silent > 0:
 		return fmt.Sprintf("%d requests failed, %d long connections were cut and %d fell silent, and nothing should", r.Seen.Failed, r.Seen.Cut, r.Seen.Silent)
+	case s.resets != nil && (r.Seen.Cut != s.resets() || r.Seen.Silent > 0):
+		return fmt.Sprintf("%d long connections were cut and %d fell silent, want %d and 0", r.Seen.Cut, r.Seen.Silent, s.resets())
 	case s.stays && r.After != r.Before:
 		return fmt.Sprintf("the address moved from %s to %s", r.Before, r.After)
 	case s.stays && len(macs) > 1:

@@ -11,6 +11,7 @@ import (
 // What a probe has not seen shows nothing: a scenario that happens after the probe's end, or whose nodes can't be told apart, fails.
 func TestARowIsJudgedByWhatTheProbeSaw(t *testing.T) {
 	one, two := []string{"52:54:00:00:00:01"}, []string{"52:54:00:00:00:01", "52:54:00:00:00:02", "52:54:00:00:00:01"}
+	three := func() int { return 3 }
 	for _, c := range []struct {
 		name string
 		s    scenario
@@ -28,12 +29,31 @@ func TestARowIsJudgedByWhatTheProbeSaw(t *testing.T) {
 		{"nobody answers until all machines are up", scenario{long: true}, row{Before: "lb3", After: "lb2", Seen: report{Holders: one}}, ""},
 		{"not back", scenario{}, row{Before: "lb1", After: "lb2", Seen: report{Holders: two}}, "not back"},
 		{"not back yet in emulation", scenario{}, row{Before: "lb1", After: "lb2", Emulated: true, Seen: report{Holders: two}}, ""},
+		{"the holder's connections end", scenario{resets: three}, row{Seen: report{Over: true, Holders: two, Cut: 3}}, ""},
+		{"another node's end too", scenario{resets: three}, row{Seen: report{Over: true, Holders: two, Cut: 4}}, "4 long connections were cut"},
+		{"another node's hang", scenario{resets: three}, row{Seen: report{Over: true, Holders: two, Cut: 3, Silent: 1}}, "1 fell silent"},
 		{"two", scenario{}, row{Before: "lb1", After: "lb2", Seen: report{Over: true, Holders: two, TwoHolders: 1}}, "two holders in 1 samples"},
 		{"two within the bound", scenario{twoHoldersMs: 100}, row{Before: "lb1", After: "lb2", Seen: report{Over: true, Holders: two, TwoHolders: 1, TwoMs: 99}}, ""},
 		{"two beyond it", scenario{twoHoldersMs: 100}, row{Before: "lb1", After: "lb2", Seen: report{Over: true, Holders: two, TwoHolders: 3, TwoMs: 100}}, "for 100 ms"},
 	} {
 		if got := c.r.judge(c.s); (got == "") != (c.want == "") || !strings.Contains(got, c.want) {
 			t.Errorf("%s: %q, want %q", c.name, got, c.want)
+		}
+	}
+}
+
+// A setting that finds no block would show only after an hour in the lab.
+func TestSettingsFitTheLabsConfiguration(t *testing.T) {
+	base, err := os.ReadFile("../../vagrant/edge.hcl")
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, s := range scenarios {
+		if s.setting == (setting{}) {
+			continue
+		}
+		if got, err := s.setting.addTo(string(base)); err != nil || !strings.Contains(got, s.setting.line) {
+			t.Errorf("%s: %v\n%s", s.name, err, got)
 		}
 	}
 }

@@ -12,14 +12,17 @@ import (
 type scenario struct {
 	name, what   string
 	where        *segment                            // of the address; nil: labNet
+	setting      setting                             // of the configuration; zero: none
 	before       func(l *world, holder string) error // while nobody looks
 	act          func(l *world, holder string) error
 	pause        time.Duration // between act and undo, or the end
 	undo         func(l *world, holder string) error
-	stays        bool    // the address must not move
-	keeps        bool    // every request is answered, and every long connection goes on
-	long         bool    // the service may be away when the probe ends: all machines start anew
-	twoHoldersMs float64 // two holders for less than this are within the bound that vip/DESIGN.md states; 0: none are
+	after        func(l *world, holder string) error // a check, when the cluster is well again
+	resets       func() int                          // how many long connections must be cut, while the others go on; nil: any
+	stays        bool                                // the address must not move
+	keeps        bool                                // every request is answered, and every long connection goes on
+	long         bool                                // the service may be away when the probe ends: all machines start anew
+	twoHoldersMs float64                             // two holders for less than this are within the bound that vip/DESIGN.md states; 0: none are
 }
 
 // on runs a command as root on the holder.
@@ -82,6 +85,9 @@ var scenarios = []scenario{
 		name: "heir restarted", what: "the same, where another process has followed the one that systemd had started", before: followed,
 		act: on("systemctl restart --no-block skein"), pause: 20 * time.Second, keeps: true,
 	},
+	spreadScenario(),
+	natScenario(),
+	storageScenario(),
 	{
 		name: "vlan: cable", where: vlan, what: "the address is on a VLAN; the holder's cable is cut, later mended",
 		act: cable("down"), pause: 10 * time.Second, undo: cable("up"),
