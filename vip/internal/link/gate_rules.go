@@ -38,6 +38,10 @@ const (
 	// An element that has expired counts against the size of its set until the kernel collects it,
 	// which it does once a second.
 	liveSize = 8 * model.MaxAddresses
+
+	// provePause is the time between two test packets. Linux 6.1 leaves packets to ksoftirqd while
+	// that is runnable, and it gets the processor only when the guard's real-time threads sleep.
+	provePause = 5 * time.Millisecond
 )
 
 // gateFamily is what the gate's rules for one family are made of.
@@ -281,6 +285,7 @@ func (g *GateRules) prove() error {
 			} else if ok {
 				break
 			}
+			time.Sleep(provePause)
 		}
 		if !ok {
 			return fmt.Errorf("a test packet on the loopback interface does not reach the rules of the ARP gate")

@@ -1,11 +1,13 @@
 package link
 
 import (
+	"net"
 	"net/netip"
 	"testing"
 
 	"github.com/google/nftables"
 	"github.com/google/nftables/expr"
+	"github.com/vishvananda/netlink"
 
 	"github.com/skeinlb/skein/vip/internal/model"
 	"github.com/skeinlb/skein/vip/internal/space"
@@ -108,5 +110,40 @@ func TestTheGateReadsAtOffsetsThatFitAByte(t *testing.T) {
 	}
 	if largest == 0 || largest > 255 {
 		t.Errorf("the largest offset is %d, want 1 to 255", largest)
+	}
+}
+
+// Linux 6.1 may leave a packet on the loopback interface to ksoftirqd, which runs only when the
+// guard's real-time threads sleep. Here a token bucket delays the test packets by 20 ms instead.
+func TestTheGateIsProvedAlthoughPacketsArriveLate(t *testing.T) {
+	if !space.Enter(t) {
+		return
+	}
+	space.Link(t)
+	g := NewGateRules()
+	defer g.Close()
+	if err := g.build(GateWish{VIPs: []netip.Addr{netip.MustParseAddr("198.18.0.50")}}); err != nil {
+		t.Fatal(err)
+	}
+	const rate, burst = 50_000, 1100 // bytes a second, and bytes
+	err := netlink.QdiscAdd(&netlink.Tbf{
+		QdiscAttrs: netlink.QdiscAttrs{LinkIndex: 1, Parent: netlink.HANDLE_ROOT},
+		Rate:       rate, Limit: 1 << 16, Buffer: netlink.Xmittime(rate, burst),
+	})
+	if err != nil {
+		t.Skip("the kernel has no token bucket filter:", err)
+	}
+	c, err := net.ListenPacket("udp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer c.Close()
+	for range 2 {
+		if _, err := c.WriteTo(make([]byte, 1000), c.LocalAddr()); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if err := g.prove(); err != nil {
+		t.Error(err)
 	}
 }
