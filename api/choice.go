@@ -35,13 +35,18 @@ func (s *Status) health() map[string]state.NodeHealth {
 			known.Unable = append(known.Unable, u.Name)
 		}
 		for _, v := range s.VIPs {
-			if len(blockedAt(r, &v)) > 0 {
+			if len(blockedAt(r, &v)) > 0 || refusedByProvider(r, &v) {
 				known.Blocked = append(known.Blocked, v.Name)
 			}
 		}
 		h[n.Name] = known
 	}
 	return h
+}
+
+// refusedByProvider reports whether the provider of v does not let the node take it.
+func refusedByProvider(r *NodeReport, v *VIPStatus) bool {
+	return slices.ContainsFunc(r.Alarms, func(a Alarm) bool { return a.Code == "provider_unusable" && strings.HasPrefix(a.Subject, v.Name+" ") })
 }
 
 // blockedAt are the listeners that a node cannot open and that clients of v would reach: 0.0.0.0 stands for all addresses of its family, and so does ::.

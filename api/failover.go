@@ -101,11 +101,11 @@ func (s *Status) failoverTo(next string, v *VIPStatus) *Failover {
 	if slices.ContainsFunc(s.Alarms, func(a Alarm) bool { return a.Code == "move_taken_back" && a.Subject == v.Name+" "+next }) {
 		return &Failover{Next: next, Why: "clients have not followed the last move there"}
 	}
+	if refusedByProvider(r, v) {
+		return &Failover{Next: next, Why: "the provider refuses it"}
+	}
 	for _, a := range r.Alarms {
 		rule, _ := impact.Of(a.Code)
-		if a.Code == "provider_unusable" && strings.HasPrefix(a.Subject, v.Name+" ") {
-			return &Failover{Next: next, Why: "the provider refuses it"}
-		}
 		if rule.WhileServing && a.Severity == Critical && (rule.Subject != impact.VIP || a.Subject == v.Name) {
 			return &Failover{Next: next, Why: a.What}
 		}

@@ -235,6 +235,8 @@ func readFacts(t *testing.T, in string) Facts {
 			report().Alarms = append(report().Alarms, Alarm{Severity: Severity(w[2]), Code: w[3], Impact: rest(4), What: w[3], Hint: "look at it"})
 		case "misses": // NODE OTHER: it raises peer_unreachable
 			report().Alarms = append(report().Alarms, Alarm{Severity: Warning, Code: "peer_unreachable", Subject: w[2], What: "no TCP", Hint: "open the port"})
+		case "untaken": // NODE VIP: its provider refuses the node
+			report().Alarms = append(report().Alarms, Alarm{Severity: Critical, Code: "provider_unusable", Subject: w[2] + " 192.0.2.10", What: "refused", Hint: "correct the token"})
 		case "hangs": // NODE: its disk
 			report().Disk.Hangs = true
 		case "outdated": // NODE

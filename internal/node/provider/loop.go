@@ -3,6 +3,7 @@ package provider
 import (
 	"context"
 	"errors"
+	"fmt"
 	"log/slog"
 	"time"
 
@@ -46,7 +47,7 @@ func (s addressState) describe() string {
 	case s.problem != "":
 		return s.problem
 	case s.owner != "":
-		return s.owner + " still has it"
+		return s.owner + " has it"
 	}
 	return "it has not responded yet"
 }
@@ -68,6 +69,9 @@ type loop struct {
 	state    addressState
 	failures int       // It counts the failed calls in a row.
 	testDue  time.Time // It stays the same when the role changes.
+
+	untaken      string    // Calls to take the address have failed with it, for a cause that no test sees.
+	untakenUntil time.Time // Until then a test that passes does not make the node usable.
 }
 
 func (l *loop) role(s vip.State) role {
@@ -115,7 +119,7 @@ func (l *loop) hold(ctx context.Context, as role) {
 			pause = min(soon, time.Until(takeDue))
 		case l.role(l.guard.Get()) == as:
 			l.log.Info("taking the address", "owner", l.state.owner)
-			if err = l.client.Take(ctx); err == nil {
+			if err = l.take(ctx); err == nil {
 				takes++
 				pause, takeDue, l.failures = 0, time.Now().Add(backoff(takes+1)), 0
 			}
@@ -153,9 +157,42 @@ func (l *loop) standBy(ctx context.Context) {
 	}
 }
 
+// take moves the address here. A call that fails only after a long time is not given three more.
+func (l *loop) take(ctx context.Context) error {
+	begin := time.Now()
+	err := l.client.Take(ctx)
+	if err == nil || ctx.Err() != nil || errors.Is(err, errRefused) {
+		return err
+	}
+	if time.Since(begin) >= l.slowAfter() || l.failures+1 >= unusableAfter {
+		l.state.unusable, l.untaken, l.untakenUntil = true, err.Error(), time.Now().Add(l.distrustFor())
+	}
+	return err
+}
+
+// promptly makes a call that moves nothing, and reports whether it has returned soon. If not, the
+// node counts as unusable while it goes on waiting, so that another one may try.
+func (l *loop) promptly(call func()) bool {
+	done := make(chan struct{})
+	go func() { defer close(done); call() }()
+	select {
+	case <-done:
+		return true
+	case <-time.After(l.slowAfter()):
+	}
+	l.state.problem, l.state.unusable, l.state.read = l.tooSlow().Error(), true, vip.Epoch{}
+	l.publish(l.state)
+	<-done
+	return false
+}
+
+func (l *loop) tooSlow() error { return fmt.Errorf("a call takes more than %v", l.slowAfter()) }
+
 // read asks for the owner.
-func (l *loop) read(ctx context.Context, as vip.Epoch) error {
-	mine, owner, err := l.client.Owner(ctx)
+func (l *loop) read(ctx context.Context, as vip.Epoch) (err error) {
+	var mine bool
+	var owner string
+	l.promptly(func() { mine, owner, err = l.client.Owner(ctx) })
 	if ctx.Err() != nil {
 		return ctx.Err()
 	}
@@ -165,7 +202,7 @@ func (l *loop) read(ctx context.Context, as vip.Epoch) error {
 	}
 	if mine && !l.state.confirms(as) && as != (vip.Epoch{}) {
 		l.log.Info("the provider confirms the address")
-		l.state.problem, l.state.unusable = "", false
+		l.state.problem, l.state.unusable, l.untakenUntil = "", false, time.Time{}
 	}
 	l.state.mine, l.state.owner, l.state.read = mine, owner, as
 	l.publish(l.state)
@@ -176,11 +213,16 @@ func (l *loop) testIfDue(ctx context.Context) {
 	if time.Now().Before(l.testDue) {
 		return
 	}
-	err := l.client.Test(ctx)
+	var err error
+	if !l.promptly(func() { err = l.client.Test(ctx) }) && err == nil {
+		err = l.tooSlow()
+	}
 	switch {
 	case ctx.Err() != nil:
 	case err != nil:
 		l.testDue = time.Now().Add(l.fail(err))
+	case time.Now().Before(l.untakenUntil):
+		l.state.problem, l.testDue = l.untaken, l.untakenUntil
 	default:
 		l.failures, l.state.problem, l.state.unusable = 0, "", false
 		l.testDue = time.Now().Add(time.Duration(l.count) * testEvery)

@@ -9,6 +9,7 @@ import (
 	"context"
 	"log/slog"
 	"maps"
+	"math"
 	"net/netip"
 	"slices"
 	"sync"
@@ -194,9 +195,26 @@ func (m *Mover) Status(guard vip.State) (st Status) {
 
 func (t target) hint() string {
 	if t.provider.Kind == "script" {
-		return "correct script " + t.provider.Script + " of node.hcl, or its credentials; skein tries again"
+		return "correct script " + t.provider.Script + " of node.hcl, or its credentials; skein tries again, and `skein reload` forgets a failed take"
 	}
 	return "check the floating IP in Hetzner's console, and that the token may read and write; skein tries again"
+}
+
+// slowAfter returns the time that a call which only reads may take.
+func (t target) slowAfter() time.Duration {
+	if t.provider.Kind == "script" {
+		return max(15*time.Second, t.provider.Timeout/8)
+	}
+	return callTimeout * 4 / 5
+}
+
+// distrustFor returns for how long a node counts as unusable after it has failed to take the
+// address. The test of a script does not show that it may take, so that lasts as long as the agent.
+func (t target) distrustFor() time.Duration {
+	if t.provider.Kind == "script" {
+		return math.MaxInt64 / 2
+	}
+	return watchFor
 }
 
 // every returns the time between two readings of a holder in quiet times. At Hetzner, all holders

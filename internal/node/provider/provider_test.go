@@ -29,7 +29,8 @@ var address = netip.MustParseAddr("203.0.113.10")
 type fake struct {
 	mu           sync.Mutex
 	mine, deaf   bool // A deaf provider accepts calls and moves nothing.
-	err          error
+	err, takeErr error
+	slow         time.Duration // Each call takes so long.
 	calls, takes int
 }
 
@@ -40,7 +41,17 @@ func (f *fake) with(change func()) {
 	change()
 }
 
-func (f *fake) Owner(context.Context) (bool, string, error) {
+func (f *fake) wait(ctx context.Context) {
+	f.mu.Lock()
+	slow := f.slow
+	f.mu.Unlock()
+	if slow > 0 {
+		watch.Next(ctx, time.After(slow))
+	}
+}
+
+func (f *fake) Owner(ctx context.Context) (bool, string, error) {
+	f.wait(ctx)
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.calls++
@@ -53,8 +64,42 @@ func (f *fake) Take(context.Context) error {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.takes++
-	f.mine = !f.deaf
-	return nil
+	f.mine = !f.deaf && f.takeErr == nil
+	return f.takeErr
+}
+
+func TestANodeWhoseCallsHangOrWhoseTakesFailGivesWay(t *testing.T) {
+	for kind, remembered := range map[string]bool{"script": true, "hetzner": false} {
+		synctest.Test(t, func(t *testing.T) {
+			f, guard, state := &fake{}, new(watch.Value[vip.State]), new(watch.Value[addressState])
+			at := target{vip: "public", count: 1, provider: config.Provider{Kind: kind, Interval: 20 * time.Second, Timeout: 2 * time.Minute}}
+			go (&loop{target: at, client: f, guard: guard, log: slog.New(slog.DiscardHandler), publish: state.Set}).run(t.Context())
+			held := vip.State{Held: map[string]vip.Holding{"public": {Epoch: vip.Epoch{Generation: 1, Index: 7}}}}
+			expect := func(what string, now vip.State, after time.Duration, unusable bool) {
+				t.Helper()
+				guard.Set(now)
+				time.Sleep(after)
+				synctest.Wait()
+				if s := state.Get(); s.unusable != unusable || unusable && s.problem == "" {
+					t.Errorf("%s, %s: %+v", kind, what, s)
+				}
+			}
+			f.with(func() { f.slow = time.Minute })
+			expect("a call that hangs", held, 16*time.Second, true)
+			expect("a slow test", vip.State{}, time.Hour, true)
+			f.with(func() { f.slow = 0 })
+			expect("a quick test", vip.State{}, time.Hour, false)
+
+			f.with(func() { f.takeErr = errors.New("locked") })
+			expect("takes that fail", held, 4*time.Second, true)
+			expect("a test that passes", vip.State{}, watchFor/2, true)
+			expect("much later", vip.State{}, 24*time.Hour, remembered)
+			f.with(func() { f.takeErr = nil })
+			expect("a take that works", held, time.Second, false)
+			f.with(func() { f.mine = false })
+			expect("afterwards", vip.State{}, time.Hour, false)
+		})
+	}
 }
 
 func TestOnlyTheHolderTakesAndAnIdleOneSparesTheQuota(t *testing.T) {
