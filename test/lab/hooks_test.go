@@ -70,9 +70,10 @@ func TestAFrozenGuardIsReplaced(t *testing.T) {
 	heard("held released held held")
 }
 
-// An upgrade runs no hook, so the alarm about a failed one stays.
+// The alarm about a failed hook outlasts an upgrade, and the new process repeats the hook.
 func TestAFailedHookIsKnownAfterAnUpgrade(t *testing.T) {
-	s, n, _ := hookedNode(t, "exit 3")
+	mended := filepath.Join(t.TempDir(), "mended")
+	s, n, _ := hookedNode(t, "test -e "+mended)
 	failed := func(st *api.Status) bool {
 		return slices.ContainsFunc(st.Alarms, func(a api.Alarm) bool { return a.Code == "hook_failed" })
 	}
@@ -82,4 +83,6 @@ func TestAFailedHookIsKnownAfterAnUpgrade(t *testing.T) {
 	_, err := n.Skein(ctx, "node", "upgrade", "lb1")
 	s.must(err)
 	s.wait("the alarm about the hook, from the new process", failed)
+	s.must(os.WriteFile(mended, nil, 0o600))
+	s.wait("the hook to have run again", func(st *api.Status) bool { return !failed(st) })
 }

@@ -28,6 +28,7 @@ type HookState struct {
 	Held, Other []string // names of VIPs
 	Fit         bool
 	Failed      []host.Failure
+	Repeats     map[string][]host.Event
 }
 
 // Hooks is the Announcer that runs the `hook`s of node.hcl.
@@ -51,7 +52,7 @@ func (h *Hooks) Resume(s *HookState) {
 	if h.standing = nil; s != nil {
 		h.standing = host.Follow(slices.Concat(s.Held, s.Other), s.Held, s.Fit)
 		h.begun = true
-		h.runner.Resume(s.Failed)
+		h.runner.Resume(s.Failed, s.Repeats)
 	}
 }
 
@@ -86,7 +87,7 @@ func (h *Hooks) State() *HookState {
 	}
 	vips, held, fit := h.standing.Said()
 	other := slices.DeleteFunc(vips, func(name string) bool { return slices.Contains(held, name) })
-	return &HookState{Held: held, Other: other, Fit: fit, Failed: h.runner.Failures()}
+	return &HookState{Held: held, Other: other, Fit: fit, Failed: h.runner.Failures(), Repeats: h.runner.Repeats()}
 }
 
 // Alarms implements Announcer.

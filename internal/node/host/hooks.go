@@ -73,9 +73,15 @@ func NewHooks(run Runner, ready func(config.Program) error, hooks []*config.Hook
 	return h
 }
 
-// Resume takes over the failures of the former process. It is called before Start.
-func (h *Hooks) Resume(failed []Failure) {
+// Resume takes over the failures of the former process, and the events that it would have repeated.
+// It is called before Start.
+func (h *Hooks) Resume(failed []Failure, repeats map[string][]Event) {
 	for _, one := range h.all {
+		for _, e := range repeats[one.Name] {
+			if one.wants(e) {
+				one.repeatLater(repeat{Event: e})
+			}
+		}
 		for _, f := range failed {
 			if f.Hook == one.Name && f.Event != "" {
 				one.failed = &f
@@ -133,6 +139,19 @@ func (h *Hooks) Failures() (all []Failure) {
 		one.mu.Lock()
 		if one.failed != nil {
 			all = append(all, *one.failed)
+		}
+		one.mu.Unlock()
+	}
+	return all
+}
+
+// Repeats returns, by hook, the events that wait to run again.
+func (h *Hooks) Repeats() map[string][]Event {
+	all := map[string][]Event{}
+	for _, one := range h.all {
+		one.mu.Lock()
+		for _, r := range one.repeats {
+			all[one.Name] = append(all[one.Name], r.Event)
 		}
 		one.mu.Unlock()
 	}

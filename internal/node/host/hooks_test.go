@@ -204,3 +204,22 @@ func TestAFailedHookRunsAgainUntilItWorksOrIsOutdated(t *testing.T) {
 		}
 	})
 }
+
+func TestTheNextProcessRepeatsAFailedHook(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		former := newTestHooks(t, &ran{err: errors.New("exit status 1")}, config.HookHeld)
+		former.Tell([]Event{{Kind: config.HookHeld, Name: "a"}})
+		time.Sleep(time.Minute)
+		former.Close(0)
+
+		r := &ran{}
+		next := NewHooks(r.run, ready, []*config.Hook{former.all[0].Hook}, "lb1", t.TempDir(), slog.New(slog.DiscardHandler))
+		next.Resume(former.Failures(), former.Repeats())
+		next.Start()
+		time.Sleep(time.Minute)
+		next.Close(0)
+		if want := []string{"held a"}; !slices.Equal(r.all, want) || len(next.Failures()) > 0 {
+			t.Errorf("got %v and the failures %v, want %v", r.all, next.Failures(), want)
+		}
+	})
+}

@@ -210,7 +210,8 @@ type HookState struct {
 	Other []string `json:"other,omitempty"` // VIPs that are not held
 	Fit   bool     `json:"fit"`
 
-	Failed []host.Failure `json:"failed,omitempty"`
+	Failed  []host.Failure          `json:"failed,omitempty"`
+	Repeats map[string][]host.Event `json:"repeats,omitempty"` // by hook
 }
 
 // bound shortens what can be too long for a packet.
@@ -225,6 +226,11 @@ func (s *State) bound() {
 			f.Why = strings.ToValidUTF8(f.Why[:min(len(f.Why), hookWhyMax)], "")
 			b, _ := json.Marshal(f) // Strings and a time of today cannot fail.
 			room -= len(b) + len(",")
+		}
+		if b, _ := json.Marshal(s.Hooks.Repeats); len(b) > room/2 { // Its types cannot fail.
+			s.Hooks.Repeats = nil
+		} else {
+			room -= len(b) + len(`"repeats":,`)
 		}
 	}
 	slices.Sort(s.Down)
