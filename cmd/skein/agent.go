@@ -151,7 +151,7 @@ func (c *cli) nodeFile(path string) (*config.Node, error) {
 	conf, diags := config.ParseNode(path, text)
 	c.printFound(diags)
 	if diags.HasErrors() {
-		return nil, failf("", "%s has errors", path)
+		return nil, failf("", "%s", firstError(diags))
 	}
 	return conf, nil
 }

@@ -105,7 +105,7 @@ The exit code is 2 if one of the files cannot be opened.`,
 		Args: args("[FILE|DIRECTORY]..."),
 		RunE: func(cmd *cobra.Command, a []string) error {
 			if len(a) == 0 {
-				a = []string{filepath.Join(c.dataDir, "backups")}
+				a = []string{filepath.Join(c.dataDirectory(), "backups")}
 			}
 			all, problems := []backupSummary{}, map[string]error{}
 			for _, path := range a {

@@ -3,7 +3,6 @@ package main
 import (
 	"bufio"
 	"bytes"
-	"cmp"
 	"context"
 	"crypto/tls"
 	"crypto/x509"
@@ -37,6 +36,7 @@ type cli struct {
 	errTTY   bool
 	outWidth func() int // of the terminal; 0: unlimited
 	version  string     // of this binary; "": unknown
+	host     thisHost
 
 	// Flags of every verb.
 	socket  string
@@ -69,6 +69,7 @@ func newCLI() *cli {
 		errTTY: term.IsTerminal(int(os.Stderr.Fd())),
 
 		version: version().Version,
+		host:    thisHost{file: defaultNodeFile, usualDir: client.DefaultDir, sockets: "/proc/net/unix"},
 	}
 	c.outWidth = func() int {
 		if w, _, err := term.GetSize(int(os.Stdout.Fd())); c.outTTY && err == nil {
@@ -121,7 +122,7 @@ To try it: "skein demo", or "skein run FILE". Commands for the cluster ask the a
 	root.PersistentFlags().StringVar(&c.socket, "socket", "",
 		"socket of the agent (default $SKEIN_SOCKET, else in the data_dir of "+defaultNodeFile+")")
 	root.PersistentFlags().StringVar(&c.address, "address", "", "ask the node at HOST[:PORT] instead, with this node's certificate; https://HOST[:PORT] is its admin port (default $SKEIN_ADDRESS)")
-	root.PersistentFlags().StringVar(&c.dataDir, "data-dir", client.DefaultDir, "this node's data directory, which has the certificate for --address")
+	root.PersistentFlags().StringVar(&c.dataDir, "data-dir", "", "this node's data directory, which has the certificate for --address (default the data_dir of "+defaultNodeFile+")")
 	root.PersistentFlags().StringVar(&c.tokenAt, "token-file", "", "file with a token that \"skein user token\" has made, for an admin port (default $SKEIN_TOKEN_FILE, or the token in $SKEIN_TOKEN)")
 	root.PersistentFlags().StringVar(&c.certAt, "cert-file", "", "file that \"skein user cert\" has written, for an admin port (default $SKEIN_CERT_FILE)")
 	root.PersistentFlags().StringVar(&c.caAt, "ca-file", "", "file with the CA of the admin port's certificate (default $SKEIN_CA_FILE, or the PEM text in $SKEIN_CA, else those that this host trusts)")
@@ -137,7 +138,12 @@ To try it: "skein demo", or "skein run FILE". Commands for the cluster ask the a
 		}
 		return c.connectByEnvironment()
 	}
-	root.SetFlagErrorFunc(func(cmd *cobra.Command, err error) error { return usagef(seeHelp(cmd), "%s", flagWords(err)) })
+	root.SetFlagErrorFunc(func(cmd *cobra.Command, err error) error {
+		if word := cmd.Flags().Arg(0); meant[cmd.CommandPath()+" "+word] != "" {
+			return unknownCommand(cmd, word)
+		}
+		return usagef(seeHelp(cmd), "%s", flagWords(err))
+	})
 	root.SetUsageTemplate(strings.Replace(root.UsageTemplate(), "Global Flags:\n{{.InheritedFlags.FlagUsages | trimTrailingWhitespaces}}",
 		`"skein --help" has the flags of all commands, such as -o json.`, 1))
 	root.SetHelpCommandGroupID(groupNode)
@@ -151,6 +157,7 @@ To try it: "skein demo", or "skein run FILE". Commands for the cluster ask the a
 	root.InitDefaultCompletionCmd() // now, so that it refuses a shell that it does not know
 	helpRefuses(root)
 	nounsRefuse(root)
+	c.addVersionFlag(root)
 	return root
 }
 
@@ -204,9 +211,24 @@ func helpRefuses(root *cobra.Command) {
 	}
 }
 
+// meant has the real command for what people type who know other programs.
+var meant = map[string]string{
+	"skein init":           "skein cluster init",
+	"skein join":           "skein cluster join",
+	"skein token":          "skein cluster token",
+	"skein upgrade":        "skein cluster upgrade",
+	"skein validate":       "skein check",
+	"skein start":          "systemctl start skein",
+	"skein stop":           "systemctl stop skein",
+	"skein restart":        "systemctl restart skein",
+	"skein cluster status": "skein status",
+}
+
 func unknownCommand(cmd *cobra.Command, word string) error {
 	hint := seeHelp(cmd)
-	if near := cmd.SuggestionsFor(word); len(near) > 0 {
+	if command := meant[cmd.CommandPath()+" "+word]; command != "" {
+		hint = fmt.Sprintf("did you mean `%s`?", command)
+	} else if near := cmd.SuggestionsFor(word); len(near) > 0 {
 		hint = fmt.Sprintf("did you mean `%s %s`?", cmd.CommandPath(), near[0])
 	}
 	return usagef(hint, "unknown command %q for `%s`", word, cmd.CommandPath())
@@ -275,7 +297,7 @@ func (c *cli) connect() error {
 	case c.tokenAt != "" || c.certAt != "" || c.caAt != "":
 		return usagef("add --address https://HOST:PORT", "--token-file, --cert-file and --ca-file are for an admin port")
 	case c.address != "":
-		conf, err := client.Identity(c.dataDir)
+		conf, err := client.Identity(c.dataDirectory())
 		if err != nil {
 			return &refusal{code: exitUnreachable, what: err.Error(),
 				hint: "--address needs the certificate of a node: run it on a member as root, or give its --data-dir"}
@@ -283,11 +305,7 @@ func (c *cli) connect() error {
 		c.cl = client.NewTLS(client.WithPort(c.address), conf)
 		return nil
 	}
-	socket := cmp.Or(c.socket, c.env("SKEIN_SOCKET"))
-	if socket == "" {
-		socket = socketByFile(defaultNodeFile)
-	}
-	c.cl = client.New(socket)
+	c.cl = client.New(c.socketPath())
 	return nil
 }
 

@@ -1,9 +1,11 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"fmt"
+	"net"
 	"net/netip"
 	"os"
 	"path/filepath"
@@ -20,6 +22,8 @@ import (
 
 // adminPort is the usual port of the dashboard.
 const adminPort = 7943
+
+const changeAdmin = "change admin in node.hcl, then `skein reload`"
 
 // dashboard opens the admin port of this host's node.
 type dashboard struct {
@@ -64,15 +68,15 @@ func (d *dashboard) link(ctx context.Context) (*api.LoginLink, error) {
 	switch {
 	case err != nil:
 		return nil, err
-	case own.Page != "" && d.listen != "":
-		return nil, failf("change admin in node.hcl, then `skein reload`", "the dashboard is already at %s", own.Page)
 	case own.Page == "":
-		if own, err = d.open(ctx, own.Name); err != nil {
-			return nil, err
+		err = d.open(ctx)
+	default:
+		if err = adminPortClosed(own); err == nil && d.listen != "" && own.Page != "https://"+d.listen+"/" {
+			err = failf(changeAdmin, "the dashboard is already at %s", own.Page)
 		}
 	}
-	if i := slices.IndexFunc(own.Alarms, func(a api.Alarm) bool { return a.Code == "admin_port_closed" }); i >= 0 {
-		return nil, failf(own.Alarms[i].Hint, "%s", own.Alarms[i].What)
+	if err != nil {
+		return nil, err
 	}
 	users, err := d.node().Users(ctx)
 	if err != nil {
@@ -87,38 +91,87 @@ func (d *dashboard) link(ctx context.Context) (*api.LoginLink, error) {
 	return d.node().LoginLink(ctx, d.user)
 }
 
-// open adds the admin port to node.hcl, and has the agent read that.
-func (d *dashboard) open(ctx context.Context, node string) (*api.NodeReport, error) {
+// adminPortClosed returns an error if a node could not open the admin port of its node.hcl.
+func adminPortClosed(r *api.NodeReport) error {
+	if i := slices.IndexFunc(r.Alarms, func(a api.Alarm) bool { return a.Code == "admin_port_closed" }); i >= 0 {
+		return failf(r.Alarms[i].Hint, "%s", r.Alarms[i].What)
+	}
+	return nil
+}
+
+// open adds the admin port to node.hcl, and has the agent read that. After an error the file is as
+// it was.
+func (d *dashboard) open(ctx context.Context) error {
+	own, err := d.reloadable(ctx)
+	if err != nil {
+		return err
+	}
 	text, err := inputfile.Reread(d.file)
 	if err != nil {
-		return nil, failf("type the command as root on the node; --config names its node.hcl", "%v", err)
+		return failf("type the command as root on the node; --config names its node.hcl", "%v", err)
 	}
 	conf, found := config.ParseNode(d.file, text)
 	switch {
 	case conf == nil:
-		return nil, failf("correct it, then type the command again", "%s has an error: %s", d.file, found[0].Summary)
-	case conf.Name != node:
-		return nil, failf("--config names the agent's node.hcl", "%s is the file of %s, and the agent is %s", d.file, conf.Name, node)
-	case !conf.Admin.IsValid():
-		if err := d.addPort(text, conf); err != nil {
-			return nil, err
-		}
+		return failf("correct it, then type the command again", "%s", firstError(found))
+	case conf.Name != own.Name:
+		return failf("--config names the agent's node.hcl", "%s is the file of %s, and the agent is %s", d.file, conf.Name, own.Name)
+	case conf.Admin.IsValid() && d.listen != "" && d.listen != conf.Admin.String():
+		return failf(changeAdmin, "%s has admin = %q already", d.file, conf.Admin)
+	case conf.Admin.IsValid():
+		_, err := d.load(ctx, own.Name)
+		return err
 	}
-	if _, err := d.upgradeNode(ctx, node, reloadDrain, true); err != nil {
-		return nil, err
-	}
-	return d.node().Node(ctx)
-}
-
-func (d *dashboard) addPort(text []byte, conf *config.Node) error {
-	at := d.listen
-	if at == "" {
-		at = netip.AddrPortFrom(conf.Advertise, adminPort).String()
-	}
-	text = fmt.Appendf(nil, "%s\nadmin = %q\n", plaintext.Lines(plaintext.UTF8(text)), at)
-	if next, found := config.ParseNode(d.file, text); next == nil {
+	at := cmp.Or(d.listen, netip.AddrPortFrom(conf.Advertise, adminPort).String())
+	longer := fmt.Appendf(nil, "%s\nadmin = %q\n", plaintext.Lines(plaintext.UTF8(text)), at)
+	if conf, found = config.ParseNode(d.file, longer); conf == nil {
 		return usagef("write it as in --listen 198.51.100.1:7943", "%s", found[0].Summary)
 	}
+	if err := canListen(conf.Admin); err != nil {
+		return failf("give an address of this host and a free port with --listen", "nothing was changed: %v", err)
+	}
+	if err := d.write(longer); err != nil {
+		return err
+	}
+	if reloaded, err := d.load(ctx, own.Name); err != nil {
+		undo := d.write(text)
+		if undo == nil && reloaded {
+			_, undo = d.reload(ctx, own.Name)
+		}
+		if undo != nil {
+			d.complain(fmt.Sprintf("admin = %q could not be taken back: %v", at, undo), changeAdmin)
+		}
+		return err
+	}
+	fmt.Fprintf(d.errOut, "%s has admin = %q now. Permit that TCP port in the firewall.\n", d.file, at)
+	return nil
+}
+
+// load has the agent read node.hcl, and returns an error unless the admin port is open then.
+func (d *dashboard) load(ctx context.Context, node string) (reloaded bool, err error) {
+	if _, err := d.reload(ctx, node); err != nil {
+		return false, err
+	}
+	own, err := d.node().Node(ctx)
+	if err != nil {
+		return true, err
+	}
+	return true, adminPortClosed(own)
+}
+
+// canListen tries the address. Listening alone is no test where ip_nonlocal_bind is set.
+func canListen(at netip.AddrPort) error {
+	if a := at.Addr().WithZone(""); !a.IsUnspecified() && !a.IsLoopback() && !ownsAddress(a) {
+		return fmt.Errorf("this host does not have the address %v", a)
+	}
+	l, err := net.Listen("tcp", at.String())
+	if err != nil {
+		return err
+	}
+	return l.Close()
+}
+
+func (d *dashboard) write(text []byte) error {
 	path, err := filepath.EvalSymlinks(d.file)
 	if err != nil {
 		return failed(err)
@@ -130,6 +183,5 @@ func (d *dashboard) addPort(text []byte, conf *config.Node) error {
 	if err != nil {
 		return failf("type the command as root", "%v", err)
 	}
-	fmt.Fprintf(d.errOut, "%s has admin = %q now. Permit that TCP port in the firewall.\n", d.file, at)
 	return nil
 }

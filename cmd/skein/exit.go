@@ -101,7 +101,7 @@ func (c *cli) finish(err error) int {
 	case errors.Is(err, context.Canceled):
 		f.Message = "interrupted"
 	case errors.As(err, &gone):
-		f.Hint, f.ExitCode = gone.Hint(), exitUnreachable
+		f.Hint, f.ExitCode = c.unreachableHint(gone), exitUnreachable
 	}
 	c.printFailure(f)
 	return f.ExitCode

@@ -56,7 +56,7 @@ func (h *newHost) conf(c *cli, toward string) (conf *config.Node, written bool, 
 		if err != nil {
 			return nil, false, err
 		}
-		return conf, false, h.agrees(conf)
+		return conf, false, cmp.Or(h.agrees(conf), c.host.checkNoOtherData(h.file, conf))
 	}
 	text, err := h.text(toward)
 	if err != nil {
@@ -66,6 +66,9 @@ func (h *newHost) conf(c *cli, toward string) (conf *config.Node, written bool, 
 	c.printFound(diags)
 	if diags.HasErrors() {
 		return nil, false, usagef("give --name or --advertise", "these settings of the host are not valid for a node")
+	}
+	if err := c.host.checkNoOtherData(h.file, conf); err != nil {
+		return nil, false, err
 	}
 	if a, err := netip.ParseAddr(h.advertise); err == nil && !ownsAddress(a) {
 		fmt.Fprintf(c.errOut, "%s this host does not have the address %v: other nodes cannot reach it before it does\n", painter(c.color(c.errTTY)).paint(warn, "warning:"), a)
@@ -221,7 +224,11 @@ const startWait = 30 * time.Second
 // startService has systemd start the agent, and waits until that serves.
 func startService(ctx context.Context) error {
 	if out, err := exec.CommandContext(ctx, "systemctl", "enable", "--now", "skein.service").CombinedOutput(); err != nil {
-		return failf("its log has the reason: journalctl -u skein", "start the service: %v: %s", err, strings.TrimSpace(string(out)))
+		hint := "its log has the reason: journalctl -u skein"
+		if exec.CommandContext(ctx, "systemctl", "cat", "skein.service").Run() != nil {
+			hint = "this host is a node now, but no running systemd has the unit skein.service: install the package, then `systemctl enable --now skein`. Or run `skein agent`"
+		}
+		return failf(hint, "start the service: %v: %s", err, strings.TrimSpace(string(out)))
 	}
 	return nil
 }

@@ -91,3 +91,14 @@ func TestAHostWithoutARouteSaysSo(t *testing.T) {
 		t.Errorf("%v, want that there is no route", err)
 	}
 }
+
+func TestWithoutAUnitThereIsNoJournalToRead(t *testing.T) {
+	dir := t.TempDir()
+	if err := os.Symlink("/bin/false", filepath.Join(dir, "systemctl")); err != nil {
+		t.Fatal(err)
+	}
+	t.Setenv("PATH", dir)
+	if r, ok := startService(t.Context()).(*refusal); !ok || !strings.Contains(r.hint, "install the package") {
+		t.Errorf("%+v", r)
+	}
+}

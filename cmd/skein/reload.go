@@ -1,14 +1,16 @@
 package main
 
 import (
+	"context"
+	"errors"
 	"fmt"
+	"os"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
 
-	"github.com/skeinlb/skein/api/client"
-	"github.com/skeinlb/skein/config"
-	"github.com/skeinlb/skein/internal/base/inputfile"
+	"github.com/skeinlb/skein/api"
 )
 
 // reloadDrain is how long established connections stay with the former process.
@@ -19,17 +21,21 @@ func (c *cli) reloadCommand() *cobra.Command {
 		Use:     "reload",
 		Short:   "Read this host's node.hcl again, without losing a connection",
 		GroupID: groupNode,
-		Long: `Replace the agent of this host by a new process, which reads node.hcl again. It is "skein node upgrade" for this host, and what
-"systemctl reload skein" runs. The cluster's configuration needs no reload: "skein apply" changes it.`,
-		Args: args(),
+		Long: `Replace the agent of this host by a new process, which reads node.hcl again. It is what "systemctl reload skein" runs. It is
+refused while another version is installed than the one that runs. The cluster's configuration needs no reload: "skein apply" changes it.`,
+		Args: func(cmd *cobra.Command, given []string) error {
+			if len(given) > 0 && given[0] != "" {
+				return usagef("`skein apply "+given[0]+"` changes the cluster's configuration; `skein reload` reads only node.hcl again",
+					"`skein reload` does not take %q", given[0])
+			}
+			return args()(cmd, given)
+		},
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			ctx, cancel := bounded(cmd)
-			defer cancel()
-			own, err := c.node().Node(ctx)
+			own, err := c.reloadable(cmd.Context())
 			if err != nil {
 				return err
 			}
-			next, err := c.upgradeNode(cmd.Context(), own.Name, reloadDrain, true)
+			next, err := c.reload(cmd.Context(), own.Name)
 			if err != nil {
 				return err
 			}
@@ -44,16 +50,55 @@ func (c *cli) reloadCommand() *cobra.Command {
 	}
 }
 
-// socketByFile returns the socket in the data_dir of a node.hcl, or the usual one if that cannot be
-// read.
-func socketByFile(nodeFile string) string {
-	text, err := inputfile.Reread(nodeFile)
+// reloadable returns the agent's report, or an error if a new process would be of another version.
+// An agent needs a moment to notice a new binary. So if this command is of another version, it
+// waits for that, unless it is the installed binary itself.
+func (c *cli) reloadable(ctx context.Context) (*api.NodeReport, error) {
+	ctx, cancel := context.WithTimeout(ctx, 15*time.Second)
+	defer cancel()
+	for end := time.Now().Add(noticedWithin); ; time.Sleep(upgradeLook) {
+		own, err := c.node().Node(ctx)
+		if err != nil {
+			return nil, fmt.Errorf("not reloaded: %w", err)
+		}
+		installed, other := own.Program, c.version != "" && c.version != own.Version
+		if other && c.address == "" && isThisProgram(installed.Path) {
+			installed = api.Program{Version: c.version, Differs: true}
+		}
+		switch {
+		case installed.Problem != "":
+			return nil, failf("install a working binary, and try again", "not reloaded: the installed version is not known: %s", installed.Problem)
+		case installed.Differs && (installed.Version != own.Version || installed.Level != own.Level):
+			return nil, failf("`skein cluster upgrade` changes the version, and reads node.hcl too. Or install "+own.Version+" again",
+				"not reloaded, and nothing has changed: %s runs %s, and a reload would start the installed %s", own.Name, own.Version, installed.Version)
+		case !other || time.Now().After(end):
+			return own, nil
+		}
+	}
+}
+
+// isThisProgram reports whether the file at path is the binary of this process.
+func isThisProgram(path string) bool {
+	file, err := os.Stat(path)
 	if err != nil {
-		return client.DefaultSocket
+		return false
 	}
-	conf, _ := config.ParseNode(nodeFile, text)
-	if conf == nil {
-		return client.DefaultSocket
+	own, err := os.Stat("/proc/self/exe")
+	return err == nil && os.SameFile(own, file)
+}
+
+// reload replaces the process of a node that is reloadable. To the agent that is an upgrade, so the
+// words of an error are changed here.
+func (c *cli) reload(ctx context.Context, node string) (*api.Successor, error) {
+	next, err := c.upgradeNode(ctx, node, reloadDrain, false)
+	words := strings.NewReplacer("not upgraded to", "not reloaded with", "not upgraded", "not reloaded", "skein node upgrade "+node, "skein reload")
+	var own *refusal
+	var agents *api.Error
+	switch {
+	case errors.As(err, &own):
+		own.what, own.hint = words.Replace(own.what), words.Replace(own.hint)
+	case errors.As(err, &agents):
+		agents.Message, agents.Hint = words.Replace(agents.Message), words.Replace(agents.Hint)
 	}
-	return socketOf(conf)
+	return next, err
 }

@@ -1,22 +1,131 @@
 package main
 
 import (
+	"bytes"
+	"net"
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
+	"testing/synctest"
 
-	"github.com/skeinlb/skein/api/client"
+	"github.com/skeinlb/skein/api"
+	"github.com/skeinlb/skein/api/apitest"
 )
 
-func TestTheSocketIsInTheDataDirectoryOfTheNode(t *testing.T) {
-	file := filepath.Join(t.TempDir(), "node.hcl")
-	if got := socketByFile(file); got != client.DefaultSocket {
-		t.Errorf("without a file: %s", got)
+// says runs a command line, and checks that its output has every one of the texts.
+func (w *world) says(line string, texts ...string) {
+	w.t.Helper()
+	out := w.run(line)
+	for _, text := range texts {
+		if !strings.Contains(out, text) {
+			w.t.Errorf("%s does not say %q:\n%s", line, text, out)
+		}
 	}
-	if err := os.WriteFile(file, []byte("name = \"lb1\"\ndata_dir = \"/srv/skein\"\nadvertise = \"192.0.2.1\"\n"), 0o600); err != nil {
+}
+
+func mustWrite(t *testing.T, file, text string) {
+	t.Helper()
+	if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	if got := socketByFile(file); got != "/srv/skein/skein.sock" {
-		t.Errorf("with a data_dir: %s", got)
+}
+
+const ownNodeText = "name = \"lb1\"\ndata_dir = \"/srv/skein\"\nadvertise = \"127.0.0.1\"\n"
+
+func TestAReloadChangesNoVersion(t *testing.T) {
+	enterFiles(t)
+	mustWrite(t, "own.hcl", ownNodeText)
+	synctest.Test(t, func(t *testing.T) {
+		w := &world{t: t}
+		w.change("nodes lb1")
+		w.says("skein reload", "has read node.hcl again", "exit 0")
+		w.change("unready lb1 no memory")
+		w.says("skein reload", "not reloaded", "exit 1")
+		w.cluster.Nodes["lb1"].Set(func(n *apitest.World) { n.Unready = nil })
+
+		w.change("installs v1.1.0 lb1") // The agent has not noticed it at the first command.
+		for _, line := range []string{"skein reload", "skein dashboard --config own.hcl"} {
+			w.says(line, "runs v1.0.0, and a reload would start the installed v1.1.0", "skein cluster upgrade", "exit 1")
+		}
+		w.change("disk lb1 v1.0.0")
+		w.edit("lb1", func(r *api.NodeReport) { r.Program.Path = "/proc/self/exe" }) // It never notices.
+		w.says("skein reload", "would start the installed v1.1.0", "exit 1")
+	})
+	if text, _ := os.ReadFile("own.hcl"); string(text) != ownNodeText {
+		t.Errorf("node.hcl has changed:\n%s", text)
+	}
+}
+
+func TestADashboardThatFailsLeavesTheNodeFile(t *testing.T) {
+	enterFiles(t)
+	mustWrite(t, "own.hcl", ownNodeText)
+	var ports [2]net.Listener
+	for i := range ports {
+		l, err := net.Listen("tcp", "127.0.0.1:0")
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer l.Close()
+		ports[i] = l
+	}
+	ports[1].Close()
+	synctest.Test(t, func(t *testing.T) {
+		w := &world{t: t}
+		w.change("nodes lb1")
+		w.change("unready lb1 no memory")
+		for at, why := range map[string]string{
+			"198.18.255.254:7943":    "does not have the address",
+			ports[0].Addr().String(): "in use",
+			ports[1].Addr().String(): "not reloaded",
+		} {
+			w.says("skein dashboard --config own.hcl --listen "+at, why, "exit 1")
+			if text, _ := os.ReadFile("own.hcl"); string(text) != ownNodeText {
+				t.Fatalf("--listen %s has changed node.hcl:\n%s", at, text)
+			}
+		}
+	})
+}
+
+func TestAWrongNodeFileIsNamedAndMakesNoSecondCluster(t *testing.T) {
+	t.Chdir(t.TempDir())
+	dir, err := os.MkdirTemp("", "lb") // The path of a socket has to be short.
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer os.RemoveAll(dir)
+	agent, err := net.Listen("unix", filepath.Join(dir, "skein.sock"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer agent.Close()
+	table, err := os.ReadFile("/proc/net/unix")
+	if err != nil {
+		t.Fatal(err)
+	}
+	for line := range strings.Lines(string(table)) { // Other tests run agents too.
+		if strings.Contains(line, dir) {
+			mustWrite(t, "sockets", line)
+		}
+	}
+	host := thisHost{file: "node.hcl", usualDir: dir + "/usual", sockets: "sockets"}
+	good := strings.Replace(ownNodeText, "/srv/skein", dir+"/other", 1)
+	for _, c := range []struct{ text, line, want string }{
+		{good + "prot = 1\n", "status", "no agent on " + dir + "/other/skein.sock"},
+		{good + "port = {\n", "reload", "not reloaded: no agent on " + dir + "/other/skein.sock"},
+		{good + "prot = 1\n", "reload", "node.hcl has an error in line 4"},
+		{good + "prot = 1\n", "status", "cannot start or reload: node.hcl has an error in line 4"},
+		{good + "prot = 1\n", "cluster init --config node.hcl", "node.hcl has an error in line 4"},
+		{good, "status", "has its data in " + dir + ":"},
+		{good, "status --address 127.0.0.1", dir + "/other/cluster/node.crt"},
+		{good, "cluster init --config node.hcl", "this host is a node already"},
+	} {
+		mustWrite(t, "node.hcl", c.text)
+		var out bytes.Buffer
+		command := (&world{t: t}).cli(&out, &out)
+		command.host = host
+		if code := command.run(t.Context(), strings.Fields(c.line)); code == 0 || !strings.Contains(out.String(), c.want) || strings.Contains(out.String(), "no cluster yet") {
+			t.Errorf("%s: exit %d, want %q:\n%s", c.line, code, c.want, &out)
+		}
 	}
 }

@@ -24,6 +24,7 @@ node, also without a quorum; "as of" has the time of the information.
 The exit code is 0 when everything works, and 2 when something is degraded or down.`,
 		Args: args(),
 		RunE: func(cmd *cobra.Command, _ []string) error {
+			c.warnOfNodeFile()
 			if watch {
 				return c.watch(cmd.Context(), c.statusView)
 			}
@@ -127,8 +128,8 @@ func (c *cli) drawFacts(s *api.Status, p painter) {
 	}
 	fact("config", "%s", c.revisionWords(s.Revision))
 	for _, n := range s.Nodes {
-		if n.Name == s.AsOf.Node && n.Report != nil && n.Report.Page != "" {
-			fact("page", "%s", clean(n.Report.Page))
+		if n.Name == s.AsOf.Node && n.Report != nil && n.Report.Page != "" && adminPortClosed(n.Report) == nil {
+			fact("admin", "dashboard at %s", clean(n.Report.Page))
 		}
 	}
 	fact("as of", "%s, index %d, asked %s", s.AsOf.At.Format("2006-01-02 15:04:05"), s.AsOf.Index, s.AsOf.Node)

@@ -1,7 +1,6 @@
 package main
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -26,11 +25,7 @@ func (r rollback) file() (string, error) {
 	if r.address != "" {
 		return "", usagef("type the command on a node, without --address", "--keep-rollback and --finish change a file of this host's node")
 	}
-	socket := cmp.Or(r.socket, r.env("SKEIN_SOCKET"))
-	if socket == "" {
-		socket = socketByFile(defaultNodeFile)
-	}
-	return filepath.Join(filepath.Dir(socket), node.KeepRollbackFile), nil
+	return filepath.Join(filepath.Dir(r.socketPath()), node.KeepRollbackFile), nil
 }
 
 // keepers returns the nodes that keep the cluster's level down.
@@ -80,7 +75,8 @@ func (r rollback) prepare(ctx context.Context, s *api.Status) error {
 	})
 }
 
-// end removes the file, and waits until the leader has raised the level.
+// end removes the file, and waits until the leader has raised the level. A node notices only after a
+// moment that its file is gone, so what the others report counts only after that time.
 func (r rollback) end(ctx context.Context) error {
 	file, err := r.file()
 	if err != nil {
@@ -95,18 +91,23 @@ func (r rollback) end(ctx context.Context) error {
 			return failf("start it, or `skein cluster upgrade --keep-rollback`", "%s does not run the new version; nothing was changed", n.Name)
 		}
 	}
-	if err := os.Remove(file); err != nil && !errors.Is(err, fs.ErrNotExist) {
+	switch err := os.Remove(file); {
+	case err == nil && r.output != "json":
+		fmt.Fprintf(r.errOut, "--keep-rollback has ended on %s. The cluster's level rises as soon as no other node has it.\n", s.AsOf.Node)
+	case err != nil && !errors.Is(err, fs.ErrNotExist):
 		return failf("type the command as root", "nothing was changed: %v", err)
 	}
-	if others := slices.DeleteFunc(keepers(s), func(name string) bool { return name == s.AsOf.Node }); len(others) > 0 {
-		return failf("type this command on "+list(others), "the upgrade is not finished: --keep-rollback was given on %s", list(others))
-	}
+	noticed := time.Now().Add(noticedWithin)
 	defer r.progress("waiting for the cluster's level to rise").stop()
 	ctx, cancel := context.WithTimeout(ctx, upgradeWithin+time.Second)
 	defer cancel()
 	level := 0
 	err = r.untilNode(ctx, s.AsOf.Node, "has not seen the new level", func(s *api.Status, n *api.NodeStatus) (bool, error) {
 		level = s.Cluster.Level
+		if others := keepers(s); len(others) > 0 && !slices.Contains(others, n.Name) && time.Now().After(noticed) {
+			return false, failf("type this command on "+list(others)+"; after that there is no way back",
+				"the upgrade is not finished: --keep-rollback is still in force on %s, and not on %s", list(others), n.Name)
+		}
 		return n.Report != nil && level >= n.Report.Level, nil
 	})
 	if err != nil {

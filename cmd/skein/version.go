@@ -80,5 +80,16 @@ func (c *cli) versionCommand() *cobra.Command {
 	}
 }
 
+// addVersionFlag makes `skein --version` the same as `skein version`.
+func (c *cli) addVersionFlag(root *cobra.Command) {
+	asked, otherwise := root.Flags().Bool("version", false, "print the version of this binary"), root.RunE
+	root.RunE = func(cmd *cobra.Command, given []string) error {
+		if *asked && len(given) == 0 {
+			return c.versionCommand().RunE(cmd, nil)
+		}
+		return otherwise(cmd, given)
+	}
+}
+
 // legacyLevel is the highest "level" to which `skein cluster upgrade` of the first release goes. Later levels work with that release as well.
 const legacyLevel = 3

@@ -31,3 +31,8 @@ func TestGoInstallReportsTheVersionOfTheModule(t *testing.T) {
 		}
 	}
 }
+
+func TestVersionIsAFlagToo(t *testing.T) {
+	w := &world{t: t}
+	w.says("skein --version", w.run("skein version"))
+}
