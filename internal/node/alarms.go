@@ -76,10 +76,10 @@ func (n *Node) logAlarms(as *alarm.List, view *state.View, guard vip.State, disk
 // serviceAlarms are about what this node runs.
 func (n *Node) serviceAlarms(as *alarm.List) {
 	if err := n.shut.admin.Get(); err != nil {
-		as.Warning("admin_port_closed", "", "free the port, and skein opens it by itself; or correct admin in node.hcl, then `skein node upgrade "+n.conf.Name+"`", "the admin port is not open: %v", err)
+		as.Warning("admin_port_closed", "", "free the port, and skein opens it by itself; or correct admin in node.hcl, then `skein reload` there", "the admin port is not open: %v", err)
 	}
 	if err := n.shut.metrics.Get(); err != nil {
-		as.Warning("metrics_port_closed", "", "free the port, and skein opens it by itself; or correct metrics in node.hcl, then `skein node upgrade "+n.conf.Name+"`", "the metrics port is not open: %v", err)
+		as.Warning("metrics_port_closed", "", "free the port, and skein opens it by itself; or correct metrics in node.hcl, then `skein reload` there", "the metrics port is not open: %v", err)
 	}
 	if l := n.reportLog(); l != nil && l.Problem != "" {
 		as.Warning("agent_log_failed", "", "restart the program that reads the agent's standard error, for example `systemctl restart systemd-journald`",

@@ -114,7 +114,7 @@ func (h *Hooks) Alarms() []api.Alarm {
 			}
 		}
 		if len(unknown) > 0 {
-			as.Warning("hook_unknown_vip", hook.Name, "`skein vip list` shows the names; correct node.hcl, then `skein node upgrade "+h.node.Name+"`",
+			as.Warning("hook_unknown_vip", hook.Name, "`skein vip list` shows the names; correct node.hcl, then `skein reload` there",
 				"hook %s is for a vip that is not in the configuration: %s", hook.Name, strings.Join(unknown, ", "))
 		}
 	}

@@ -236,7 +236,7 @@ func (p *Plane) alarms(c *config.Config) (as alarm.List) {
 	}
 	for _, b := range ScriptBackends(c) {
 		if err := host.NewScripts(p.opts.Scripts).Ready(b.Check.Name); err != nil && p.opts.RunScript == nil {
-			as.Critical("check_script_cannot_run", b.Name, "correct it; after a change of node.hcl, type `skein node upgrade "+p.opts.Node+"`", "the servers of backend %s are not checked: %v", b.Name, err)
+			as.Critical("check_script_cannot_run", b.Name, "correct it; after a change of node.hcl, type `skein reload` there", "the servers of backend %s are not checked: %v", b.Name, err)
 		}
 	}
 	return as
