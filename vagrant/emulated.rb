@@ -11,7 +11,6 @@ def emulated(config)
     p.cpu_mode     = "custom"
     p.cpu_model    = "qemu64"
     p.machine_type = "pc"
-    p.memory       = 320
     p.graphics_type = "none"
     p.video_type    = "none"
     p.kernel   = File.join(dir, "vmlinuz")

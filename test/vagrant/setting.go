@@ -34,9 +34,13 @@ func (l *world) with(s setting, play func() error) error {
 	if err != nil {
 		return err
 	}
-	if err = l.apply(changed); err == nil {
+	// An emulated node can need longer for its eBPF program than apply waits. After a failure, the
+	// node that applies may still be starting.
+	apply := func(config string) error {
+		return l.within(2*time.Minute, func() error { return l.apply(config) })
+	}
+	if err = apply(changed); err == nil {
 		err = play()
 	}
-	// After a failure, the node that applies may still be starting.
-	return errors.Join(err, l.within(5*time.Minute, func() error { return l.apply(base) }))
+	return errors.Join(err, apply(base))
 }
