@@ -54,6 +54,7 @@ func TestResultsNameACommitOfTheRepository(t *testing.T) {
 type headline struct {
 	what, unit    string
 	skein, others float64
+	nginx         float64 // It is 0 where nginx was not measured.
 }
 
 func number(t *testing.T, text, pattern string) []float64 {
@@ -64,7 +65,7 @@ func number(t *testing.T, text, pattern string) []float64 {
 	}
 	var all []float64
 	for _, s := range m[1:] {
-		n, _ := strconv.ParseFloat(s, 64) // The patterns take only numbers.
+		n, _ := strconv.ParseFloat(s, 64) // The patterns take only numbers, or nothing for 0.
 		all = append(all, n)
 	}
 	return all
@@ -72,27 +73,26 @@ func number(t *testing.T, text, pattern string) []float64 {
 
 func headlines(t *testing.T) []headline {
 	compared, bench := contents(t, "test/lab/results/compare.txt"), contents(t, "test/bench/results/README.md")
-	own := contents(t, "test/lab/results/storage.txt") // It has the newer outages of skein.
 	const skein, tuned = "skein, three nodes", "keepalived + haproxy, 0.1 s"
 	cells := func(table, scenario, contender, columns string) []float64 {
 		return number(t, table, `\n`+regexp.QuoteMeta(scenario)+`.*\n(?:  .*\n)*?  `+regexp.QuoteMeta(contender)+columns)
 	}
 	outage := func(what, scenario string) headline {
 		const median = ` +\d+ +([\d.]+)`
-		return headline{what, " ms", cells(own, scenario, skein, median)[0], cells(compared, scenario, tuned, median)[0]}
+		return headline{what, " ms", cells(compared, scenario, skein, median)[0], cells(compared, scenario, tuned, median)[0], 0}
 	}
 	lost := func(contender string) float64 {
 		both := cells(compared, "Planned move", contender, `.* ([\d.]+) \+ ([\d.]+)`)
 		return both[0] + both[1]
 	}
 	cpu := func(what, row string) headline {
-		n := number(t, bench, `\n\| `+regexp.QuoteMeta(row)+` \| ([\d.]+) \| \*\*([\d.]+)\*\*`)
-		return headline{what, " %", 100 * n[1], 100}
+		n := number(t, bench, `\n\| `+regexp.QuoteMeta(row)+` \| ([\d.]+) \| \*\*([\d.]+)\*\*(?:[^|]*\|){3} ([\d.]*)`)
+		return headline{what, " %", 100 * n[1], 100, 100 * n[2]}
 	}
 	return []headline{
 		outage("Outage after the proxy is killed", "Agent (proxy) killed"),
 		outage("Outage after a power loss", "Node powered off"),
-		{"Connections lost in a planned move, of 50", "", lost(skein), lost(tuned)},
+		{"Connections lost in a planned move, of 50", "", lost(skein), lost(tuned), 0},
 		cpu("CPU time of an HTTP/1.1 request", "keep-alive 128 B | 64"),
 		cpu("CPU time of an HTTP/2 request", "HTTP/2 over TLS, 32 streams | 8"),
 		cpu("CPU time of an HTTP/3 request", "HTTP/3, 8 streams | 8"),
@@ -103,10 +103,14 @@ func (h headline) show(v float64) string { return fmt.Sprintf("%.0f%s", math.Rou
 
 // The README's table and picture come from the result files. -rewrite writes both.
 func TestReadmeHasTheMeasuredFigures(t *testing.T) {
-	const head = "| less is better | skein | HAProxy + Keepalived |\n"
-	rows, table := headlines(t), head+"|---|--:|--:|\n"
+	const head = "| less is better | skein | HAProxy + Keepalived | nginx |\n"
+	rows, table := headlines(t), head+"|---|--:|--:|--:|\n"
 	for _, h := range rows {
-		table += fmt.Sprintf("| %s | %s | %s |\n", h.what, h.show(h.skein), h.show(h.others))
+		nginx := ""
+		if h.nginx > 0 {
+			nginx = h.show(h.nginx)
+		}
+		table += fmt.Sprintf("| %s | %s | %s | %s |\n", h.what, h.show(h.skein), h.show(h.others), nginx)
 	}
 	before, rest, _ := strings.Cut(contents(t, "README.md"), head)
 	_, after, _ := strings.Cut(rest, "\n\n")
