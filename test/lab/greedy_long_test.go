@@ -19,6 +19,7 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+	"syscall"
 	"testing"
 	"time"
 
@@ -268,6 +269,16 @@ func anonymous(pid int) int64 {
 	return kib >> 10
 }
 
+// spareDescriptors returns how many sockets greedy clients may open. The servers and the modest
+// client run in this process too, and must not lack any.
+func spareDescriptors(t *testing.T) int64 {
+	var limit syscall.Rlimit
+	if err := syscall.Getrlimit(syscall.RLIMIT_NOFILE, &limit); err != nil {
+		t.Fatal(err)
+	}
+	return int64(limit.Cur - limit.Cur/10)
+}
+
 func TestGreedyClientsEndNoAgentAndHarmNoModestClient(t *testing.T) {
 	serial(t)
 	if os.Getuid() != 0 {
@@ -304,21 +315,22 @@ func TestGreedyClientsEndNoAgentAndHarmNoModestClient(t *testing.T) {
 	const upload = "POST %s HTTP/1.1\r\nHost: lab.example.com\r\nContent-Length: 999999999\r\n\r\n"
 	type kind struct {
 		name    string
-		clients int // for 256 MiB
+		clients int   // for 256 MiB
+		sockets int64 // One client and its servers hold so many in this process.
 		act     func(context.Context)
 	}
 	kinds := []kind{
-		{"unfinished heads", 6000, g.raw(81, "GET / HTTP/1.1\r\nHost: a\r\nX: "+strings.Repeat("x", 30<<10), false)},
-		{"uploads over HTTP/1.1", 3000, g.raw(443, fmt.Sprintf(upload, "/upload"), true)},
-		{"buffered uploads", 1000, g.raw(81, fmt.Sprintf(upload, "/buffered"), true)},
-		{"downloads over HTTP/1.1", 3000, g.raw(443, "GET / HTTP/1.1\r\nHost: lab.example.com\r\n\r\n", false)},
-		{"uploads over HTTP/2", 200, g.streams(2, "POST", "/upload")},
-		{"compressed downloads", 30, g.streams(2, "GET", "/packed")},
-		{"uploads over HTTP/3", 60, g.streams(3, "POST", "/upload")},
-		{"downloads over HTTP/3", 60, g.streams(3, "GET", "/")},
-		{"streams of TCP", 3000, g.raw(444, "x", true)},
-		{"responses for the cache", 8, g.fills},
-		{"flows of UDP", 10, g.flows},
+		{"unfinished heads", 6000, 1, g.raw(81, "GET / HTTP/1.1\r\nHost: a\r\nX: "+strings.Repeat("x", 30<<10), false)},
+		{"uploads over HTTP/1.1", 3000, 2, g.raw(443, fmt.Sprintf(upload, "/upload"), true)},
+		{"buffered uploads", 1000, 2, g.raw(81, fmt.Sprintf(upload, "/buffered"), true)},
+		{"downloads over HTTP/1.1", 3000, 2, g.raw(443, "GET / HTTP/1.1\r\nHost: lab.example.com\r\n\r\n", false)},
+		{"uploads over HTTP/2", 200, 61, g.streams(2, "POST", "/upload")},
+		{"compressed downloads", 30, 61, g.streams(2, "GET", "/packed")},
+		{"uploads over HTTP/3", 60, 61, g.streams(3, "POST", "/upload")},
+		{"downloads over HTTP/3", 60, 61, g.streams(3, "GET", "/")},
+		{"streams of TCP", 3000, 2, g.raw(444, "x", true)},
+		{"responses for the cache", 8, 2, g.fills},
+		{"flows of UDP", 10, 2, g.flows},
 	}
 	chosen := regexp.MustCompile(*greedyKinds)
 	kinds = slices.DeleteFunc(kinds, func(k kind) bool { return !chosen.MatchString(k.name) })
@@ -335,7 +347,12 @@ func TestGreedyClientsEndNoAgentAndHarmNoModestClient(t *testing.T) {
 		ctx, cancel := context.WithTimeout(s.ctx, *greedyFor)
 		var wg sync.WaitGroup
 		for _, kind := range group {
-			for range max(1, int64(kind.clients)**greedyLimit/256) {
+			clients := max(1, int64(kind.clients)**greedyLimit/256)
+			if room := spareDescriptors(t) / kind.sockets; clients > room {
+				t.Logf("%s: the limit of open files allows %d of %d clients", kind.name, room, clients)
+				clients = room
+			}
+			for range clients {
 				wg.Go(func() {
 					for pause := *greedyFor / 4; ctx.Err() == nil; pause = time.Second {
 						time.Sleep(rand.N(min(pause, 2*time.Second)))
