@@ -207,22 +207,36 @@ func (g greedy) flows(ctx context.Context) {
 	}
 }
 
-// sink starts a server that reads nothing, one that sends without end, and one for datagrams.
+// stalledServer listens on h and reads nothing. Its connections stay in the kernel's queue, so they
+// take no descriptor of the test. The function that it returns resets them.
+func (s *stage) stalledServer(h *lab.Host) (reset func()) {
+	const backlog = 1 << 20
+	s.must(h.Sysctl("net.core.somaxconn", strconv.Itoa(backlog)))
+	listener, err := h.Listen("tcp4", ":9000")
+	s.must(err)
+	raw, err := listener.(syscall.Conn).SyscallConn()
+	s.must(err)
+	s.must(raw.Control(func(fd uintptr) { err = syscall.Listen(int(fd), backlog) }))
+	s.must(err)
+	return func() {
+		s.must(raw.Control(func(fd uintptr) {
+			for {
+				c, _, err := syscall.Accept4(int(fd), syscall.SOCK_CLOEXEC)
+				if err != nil {
+					return
+				}
+				_ = syscall.SetsockoptLinger(c, syscall.SOL_SOCKET, syscall.SO_LINGER, &syscall.Linger{Onoff: 1})
+				syscall.Close(c)
+			}
+		}))
+	}
+}
+
+// sink starts a server that sends without end, and one for datagrams.
 func (s *stage) sink() *lab.Host {
 	h := s.host("sink")
 	s.must(h.Sysctl("net.ipv4.tcp_rmem", "4096 4096 4096"))
 	s.must(h.Sysctl("net.ipv4.tcp_wmem", "4096 16384 65536"))
-	stalled, err := h.Listen("tcp4", ":9000")
-	s.must(err)
-	go func() {
-		for {
-			c, err := stalled.Accept()
-			if err != nil {
-				return
-			}
-			time.AfterFunc(*greedyFor, func() { _ = c.(*net.TCPConn).SetLinger(0); c.Close() })
-		}
-	}()
 	endless, err := h.Listen("tcp4", ":9001")
 	s.must(err)
 	server := &http.Server{Handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -299,7 +313,9 @@ func TestGreedyClientsEndNoAgentAndHarmNoModestClient(t *testing.T) {
 	g := greedy{s.host("greedy"), &tls.Config{RootCAs: s.importCertificate(), ServerName: "lab.example.com"}, make(chan struct{}, 2)}
 	s.must(g.host.Sysctl("net.ipv4.tcp_rmem", "4096 16384 32768"))
 	s.must(g.host.Sysctl("net.ipv4.tcp_wmem", "4096 16384 32768"))
-	s.trafficOn(s.config() + strings.ReplaceAll(greedySite, "SINK", s.sink().Addr.String()))
+	sink := s.sink()
+	resetStalled := s.stalledServer(sink)
+	s.trafficOn(s.config() + strings.ReplaceAll(greedySite, "SINK", sink.Addr.String()))
 	holder := s.holding()
 	agent := holder.Agent()
 	remove, err := lab.LimitMemory(agent.Pid, *greedyLimit<<20)
@@ -316,7 +332,7 @@ func TestGreedyClientsEndNoAgentAndHarmNoModestClient(t *testing.T) {
 	type kind struct {
 		name    string
 		clients int   // for 256 MiB
-		sockets int64 // One client and its servers hold so many in this process.
+		sockets int64 // One client takes so many in the agent, and at most so many here.
 		act     func(context.Context)
 	}
 	kinds := []kind{
@@ -373,6 +389,7 @@ func TestGreedyClientsEndNoAgentAndHarmNoModestClient(t *testing.T) {
 		}
 		alarmed = alarmed || slices.ContainsFunc(status.Alarms, func(a api.Alarm) bool { return a.Code == "memory_short" })
 		wg.Wait()
+		resetStalled()
 		fresh, kept := s.load.Record.Summary(since), s.keep.Record.Summary(since)
 		t.Logf("%-24s at most %3d MiB, %6.0f refused; a modest client: %d of %d failed, p99 %v", name, most,
 			s.gauge(holder, "skein_memory_refused_total")-refused, fresh.Failed+kept.Failed, fresh.Requests+kept.Requests, fresh.P99.Round(time.Millisecond))
