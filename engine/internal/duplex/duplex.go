@@ -5,7 +5,6 @@
 package duplex
 
 import (
-	"bytes"
 	"fmt"
 	"io"
 	"os"
@@ -15,47 +14,6 @@ import (
 
 	"golang.org/x/sys/unix"
 )
-
-// capacity is how many bytes can wait in each direction.
-const capacity = 256 << 10
-
-var buffers = sync.Pool{New: func() any { return new(bytes.Buffer) }}
-
-// queue is one direction. It has a buffer only while bytes wait.
-type queue struct {
-	waiting *bytes.Buffer
-	full    bool // The writer waits for room.
-	ended   bool // Nothing more is written.
-}
-
-// put adds what there is room for. wake reports that the reader may be waiting for it.
-func (q *queue) put(b []byte) (n int, wake bool) {
-	if len(b) == 0 {
-		return 0, false
-	}
-	if wake = q.waiting == nil; wake {
-		q.waiting = buffers.Get().(*bytes.Buffer)
-	}
-	n = min(len(b), capacity-q.waiting.Len())
-	q.waiting.Write(b[:n])
-	q.full = n < len(b)
-	return n, wake
-}
-
-// take moves bytes into b. wake reports that the writer waits for the room.
-func (q *queue) take(b []byte) (n int, wake bool) {
-	if q.waiting == nil {
-		return 0, false
-	}
-	n, _ = q.waiting.Read(b)
-	if q.waiting.Len() == 0 {
-		q.waiting.Reset()
-		buffers.Put(q.waiting)
-		q.waiting = nil
-	}
-	wake, q.full = q.full, false
-	return n, wake
-}
 
 // bell is an eventfd that is watched edge-triggered and never read: each write is an event.
 type bell struct {
@@ -141,6 +99,8 @@ func (c *Conn) Read(b []byte) (n int, err error) {
 // Write waits until all of b is in the queue.
 func (c *Conn) Write(b []byte) (done int, err error) {
 	for done < len(b) {
+		// An allocation can wait for the garbage collector. Under the mutex, the loop would wait too.
+		spare := chunks.Get().(*chunk)
 		c.mu.Lock()
 		for c.toLoop.full && !c.toLoop.ended {
 			c.writable.Wait()
@@ -149,7 +109,7 @@ func (c *Conn) Write(b []byte) (done int, err error) {
 			c.mu.Unlock()
 			return done, io.ErrClosedPipe
 		}
-		n, wake := c.toLoop.put(b[done:])
+		n, wake := c.toLoop.put(b[done:min(len(b), done+chunkSize)], spare)
 		c.mu.Unlock()
 		if done += n; wake {
 			c.loopBell.ring()
@@ -199,7 +159,7 @@ func (l *LoopEnd) Send(b []byte) (int, syscall.Errno) {
 		l.mu.Unlock()
 		return 0, syscall.EPIPE
 	}
-	n, wake := l.fromLoop.put(b)
+	n, wake := l.fromLoop.put(b, nil)
 	l.mu.Unlock()
 	if wake {
 		l.readBell.ring()

@@ -16,6 +16,7 @@ const (
 	linkHead   = 1 << 20   // of a response's head
 	linkFields = 4096
 	linkRead   = 64 << 10 // bytes that are read at once, at most
+	linkBatch  = 16 << 10 // Uploads wait while so many bytes are behind a write to the loop.
 )
 
 // link carries requests of a client to a loop in HTTP/2: there they are what all other requests
@@ -29,7 +30,18 @@ type link struct {
 	touched  []*request
 	spare    []byte // for frames to the loop, while others are being written
 	flushing bool
-	wider    *sync.Cond // there may be room for a body, or for another request
+	vacant   sync.Cond // It signals that there may be room for another request.
+	flushed  sync.Cond // It signals to one upload at a time that a write to the loop has ended.
+}
+
+func newLink(c *conn, loop io.ReadWriteCloser) *link {
+	l := &link{c: c, loop: loop}
+	l.vacant.L, l.flushed.L = &c.mu, &c.mu
+	l.http = h2.New(h2.Config{
+		Client: true, Owner: l, Limits: h2.Limits{Size: linkHead, Fields: linkFields}, Streams: c.limits.Requests,
+		Window: linkWindow, Total: c.limits.Requests * linkWindow,
+	}, &l.block)
+	return l
 }
 
 // open returns a link for a new request, nil when there is none. The caller holds c.mu.
@@ -45,11 +57,7 @@ func (c *conn) open() *link {
 		c.leave()
 		return nil
 	}
-	l := &link{c: c, loop: way, wider: sync.NewCond(&c.mu)}
-	l.http = h2.New(h2.Config{
-		Client: true, Owner: l, Limits: h2.Limits{Size: linkHead, Fields: linkFields}, Streams: c.limits.Requests,
-		Window: linkWindow, Total: c.limits.Requests * linkWindow,
-	}, &l.block)
+	l := newLink(c, way)
 	c.link = l
 	c.work.Go(l.read)
 	return l
@@ -94,7 +102,7 @@ func (l *link) read() {
 			r.push()
 		}
 	}
-	l.wider.Broadcast()
+	l.Wider(nil)
 	c.leave()
 }
 
@@ -103,6 +111,11 @@ func (l *link) data(r *request, p []byte, end bool) error {
 	l.c.mu.Lock()
 	defer l.c.mu.Unlock()
 	for {
+		// The rest waits in QUIC, whose windows then slow the client down.
+		for l.flushing && len(l.http.Out) >= linkBatch {
+			l.flushed.Wait()
+		}
+		l.flushed.Signal()
 		if r.Closed() || l.http.Over() {
 			return errUnwanted
 		}
@@ -115,7 +128,7 @@ func (l *link) data(r *request, p []byte, end bool) error {
 			}
 			continue
 		}
-		l.wider.Wait()
+		r.room.Wait()
 	}
 }
 
@@ -135,7 +148,9 @@ func (l *link) flushOnce() bool {
 	l.c.mu.Unlock()
 	_, err := l.loop.Write(p)
 	l.c.mu.Lock()
-	if l.flushing = false; cap(p) <= linkRead {
+	l.flushing = false
+	l.flushed.Signal()
+	if cap(p) <= linkRead {
 		l.spare = p[:0]
 	}
 	if err != nil { // read hears of it too
@@ -204,7 +219,7 @@ func (l *link) Data(s *h2.Stream, p []byte, end bool) {
 // Gone handles a stream that the loop has ended. Behind a whole response that means that the rest of the request is not wanted.
 func (l *link) Gone(s *h2.Stream, why h2.Code) {
 	r := s.Owner.(*request)
-	l.wider.Broadcast()
+	l.closed(r)
 	if r.last {
 		r.str.CancelRead(code(http3.ErrCodeNoError))
 		return
@@ -226,6 +241,22 @@ func (l *link) Gone(s *h2.Stream, why h2.Code) {
 	l.touch(r)
 }
 
-func (l *link) Wider(*h2.Stream) { l.wider.Broadcast() }
+// Wider wakes only the upload that can go on. Loops wait for a processor behind all that are woken.
+func (l *link) Wider(s *h2.Stream) {
+	if s != nil {
+		s.Owner.(*request).room.Signal()
+		return
+	}
+	for _, r := range l.c.requests {
+		r.room.Signal()
+	}
+	l.vacant.Broadcast()
+}
+
+// closed wakes the upload of a request whose stream has ended, and those that wait for a stream.
+func (l *link) closed(r *request) {
+	r.room.Signal()
+	l.vacant.Broadcast()
+}
 
 var _ h2.Owner = (*link)(nil)

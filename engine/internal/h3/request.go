@@ -5,6 +5,7 @@ import (
 	"errors"
 	"io"
 	"os"
+	"sync"
 	"time"
 
 	"github.com/quic-go/quic-go"
@@ -22,6 +23,7 @@ type request struct {
 
 	// The connection's mutex guards the following.
 	link     *link         // that carries it; nil: none yet
+	room     sync.Cond     // It signals that the loop may take more of the body.
 	unwatch  func() bool   // stops the watch for a client that gives the request up
 	out      []byte        // frames for the client that have not been written
 	body     int           // bytes of the response's body in out
@@ -112,7 +114,7 @@ func (r *request) begin(h *head, end bool) bool {
 			return true
 		}
 		if !l.http.Left() {
-			l.wider.Wait()
+			l.vacant.Wait()
 		}
 	}
 }
@@ -127,7 +129,7 @@ func (r *request) enter(l *link, h *head, end bool) bool {
 	if r.c.aware = r.c.aware || h.priority != nil; r.c.aware {
 		r.prefer(h.priority)
 	}
-	r.link = l
+	r.link, r.room.L = l, &r.c.mu
 	r.unwatch = context.AfterFunc(r.str.Context(), r.givenUp)
 	l.http.Head(&r.Stream, h.block, end)
 	return true
@@ -329,7 +331,7 @@ func (r *request) abandon() {
 		r.unwatch()
 		r.link.http.Reset(&r.Stream, h2.Cancel)
 		r.link.flushLater()
-		r.link.wider.Broadcast() // its upload may be waiting for room
+		r.link.closed(r)
 	}
 	r.str.CancelWrite(code(why))
 	r.str.CancelRead(code(why))
@@ -350,7 +352,7 @@ func (r *request) settle() {
 	c.nuisance = max(0, c.nuisance-1)
 	if l := r.link; l != nil {
 		l.http.Release(&r.Stream)
-		l.wider.Broadcast()
+		l.closed(r)
 		l.flushLater()
 	}
 	if len(c.requests) == 0 && c.quiet != nil {
