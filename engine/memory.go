@@ -59,13 +59,21 @@ func (g governed) Holders() (all []budget.Holder) {
 	return all
 }
 
-// shedBatch is how many connections are closed before the loops serve others again.
-const shedBatch = 128
+// So many connections are closed before the loops serve others again, or fewer if they hold
+// shedBytes: a large one has many streams, each with a connection to a server.
+const (
+	shedBatch = 128
+	shedBytes = 32 << 20
+)
 
 func (g governed) Shed(chosen []budget.Holder) {
 	for len(chosen) > 0 {
-		batch := chosen[:min(len(chosen), shedBatch)]
-		chosen = chosen[len(batch):]
+		n := 0
+		for held := int64(0); n < min(len(chosen), shedBatch) && held < shedBytes; n++ {
+			held += chosen[n].Bytes
+		}
+		batch := chosen[:n]
+		chosen = chosen[n:]
 		g.onLoops(func(i int, _ *proxy.Worker) {
 			for _, h := range batch {
 				if h.Loop == i {
@@ -74,6 +82,14 @@ func (g governed) Shed(chosen []budget.Holder) {
 			}
 		})
 	}
+}
+
+// Clients counts connections to servers too, because one client of HTTP/2 or HTTP/3 can have many.
+func (g governed) Clients() (n int64) {
+	for _, w := range g.workers {
+		n += w.Descriptors()
+	}
+	return n
 }
 
 func (g governed) Trim() { g.onLoops(func(_ int, w *proxy.Worker) { w.DropSpares() }) }

@@ -23,7 +23,8 @@ type h2conn struct {
 	streams []*h2stream // in the order in which they were opened
 	stalled int         // of them, whose response waits for room
 	order   schedule
-	moved   uint64 // bytes of bodies, in both directions
+	lane    *exchange.Lane // It is the one of the last read.
+	moved   uint64         // bytes of bodies, in both directions
 
 	canceled []*server  // that still work on requests which the client has reset
 	rapid    int        // streams that were both opened and reset in one iteration
@@ -35,7 +36,7 @@ type h2conn struct {
 // beginH2 goes on in HTTP/2, with what has been read already.
 func (c *client) beginH2(have []byte) {
 	w := c.w
-	m := &h2conn{c: c}
+	m := &h2conn{c: c, lane: w.group.Lane(0)}
 	m.goAway.Owner = m
 	m.crowd.m, m.crowd.timer.Owner = m, &m.crowd
 	firstTotal := h2Boosts * (h2Boost + 2*h2Window)
@@ -70,6 +71,11 @@ func (m *h2conn) run() {
 	}
 	m.widen()
 	if c.h2 != m {
+		return
+	}
+	m.lane = m.w.group.Lane(len(m.streams))
+	if m.reads() && !m.lane.Admits(c, c.serial) {
+		m.send()
 		return
 	}
 	more, ok := m.read(func(n int) bool { c.received(n); return true })
@@ -156,6 +162,7 @@ func (m *h2conn) abandon(reset bool) {
 	if reset {
 		how = exchange.Reset
 	}
+	m.lane.Spend(len(m.streams))
 	for len(m.streams) > 0 {
 		s := m.streams[len(m.streams)-1]
 		x := s.x
@@ -182,6 +189,7 @@ func (m *h2conn) fail(kind plan.Failure) {
 
 // Opened implements h2.Owner, as do the following.
 func (m *h2conn) Opened() *h2.Stream {
+	m.lane.Spend(1)
 	if m.cancelsTooMany() {
 		return nil
 	}
@@ -201,7 +209,10 @@ func (m *h2conn) Opened() *h2.Stream {
 
 func (m *h2conn) Head(s *h2.Stream, b *h2.Block, end bool) { s.Owner.(*h2stream).begin(b, end) }
 
-func (m *h2conn) Data(s *h2.Stream, p []byte, end bool) { s.Owner.(*h2stream).take(p, end) }
+func (m *h2conn) Data(s *h2.Stream, p []byte, end bool) {
+	m.lane.Spend(1)
+	s.Owner.(*h2stream).take(p, end)
+}
 
 func (m *h2conn) Trailers(s *h2.Stream, b *h2.Block) {
 	st := s.Owner.(*h2stream)
@@ -212,6 +223,7 @@ func (m *h2conn) Trailers(s *h2.Stream, b *h2.Block) {
 func (m *h2conn) Gone(s *h2.Stream, why h2.Code) {
 	st := s.Owner.(*h2stream)
 	x := st.x
+	m.lane.Spend(1)
 	m.countRapid(st)
 	st.free()
 	if x != nil {

@@ -173,7 +173,11 @@ func (b *requestBody) retainPiece(p Piece) {
 	case len(b.text)+len(p.Data)+len(p.Trailers) > keptBody && !b.keepsLong(len(p.Data)):
 		b.Forget()
 		return
-	case b.framing != message.Unknown:
+	case len(b.text)+len(p.Data) <= keptBody:
+		const chunkFraming = 16
+		b.text = b.x.g.Buffers.grow(b.text, len(p.Data)+chunkFraming)
+	}
+	if b.framing != message.Unknown {
 		b.text = append(b.text, p.Data...)
 		return
 	}

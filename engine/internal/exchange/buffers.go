@@ -58,15 +58,18 @@ func (p *Buffers) Put(b []byte) {
 }
 
 // Append adds b to dst, which may be nil.
-func (p *Buffers) Append(dst, b []byte) []byte {
-	if cap(dst)-len(dst) < len(b) {
-		more := append(p.Get(len(dst)+len(b)), dst...)
+func (p *Buffers) Append(dst, b []byte) []byte { return append(p.grow(dst, len(b)), b...) }
+
+// grow returns the bytes of dst, which may be nil, in a buffer with room for n more.
+func (p *Buffers) grow(dst []byte, n int) []byte {
+	if cap(dst)-len(dst) < n {
+		more := append(p.Get(len(dst)+n), dst...)
 		if dst != nil {
 			p.Put(dst)
 		}
 		dst = more
 	}
-	return append(dst, b...)
+	return dst
 }
 
 // Keeps says that b will be lent to others when it is put back. Longer ones are left to the garbage collector, and can be read for as long as somebody has them.

@@ -43,14 +43,18 @@ func (g *Group) Moved(s *Streak, n int, spliced bool) {
 }
 
 // Waits reports whether a transfer has to wait for its turn. It then asks for one with Later.
-func (g *Group) Waits(s Streak) bool {
-	b := &g.bulk
-	return s >= bulkFrom && (b.moved >= lap || !b.serving && b.next < len(b.waiting))
-}
+func (g *Group) Waits(s Streak) bool { return s >= bulkFrom && g.bulk.taken() }
+
+// taken reports whether the iteration's allowance is spent, or others wait for it.
+func (b *bulk) taken() bool { return b.moved >= lap || !b.serving && b.next < len(b.waiting) }
 
 // Later gives r a turn after the bulk transfers that wait already.
-func (g *Group) Later(r Runner, serial uint64) {
-	b, t := &g.bulk, turn{r, serial}
+func (g *Group) Later(r Runner, serial uint64) { g.bulk.add(turn{r, serial}) }
+
+func (b *bulk) add(t turn) {
+	if b.queued == nil {
+		b.queued = map[turn]bool{}
+	}
 	if b.serving && t == b.waiting[b.next] {
 		b.stays = true
 	} else if !b.queued[t] {

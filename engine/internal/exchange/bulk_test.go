@@ -26,7 +26,7 @@ func (t *transfer) Run(uint64) {
 }
 
 func TestATurnLastsSeveralIterationsButNoIterationIsLong(t *testing.T) {
-	g := &Group{bulk: bulk{queued: map[turn]bool{}}}
+	g := &Group{}
 	var log []byte
 	for _, name := range []byte("ab") {
 		g.Later(&transfer{g, name, share + lap, bulkFrom, &log}, 0)

@@ -93,16 +93,18 @@ type Group struct {
 	first      []turn // of those who had to wait for that, in the middle of their share; before the others
 	next       []turn // the same of those who have yet to begin with theirs; behind first
 
-	spare      *Exchange
-	queues     map[string]*queue // by backend
-	due        bool              // a queue is
-	ownTurn    bool              // the last place that was freed went to a client of this loop
-	look       func(*Group) bool
-	wanted     bool // what look has found: somebody waits there
-	turns      []turn
-	spareTurns []turn
-	bulk       bulk
-	lines      lines
+	spare       *Exchange
+	queues      map[string]*queue // by backend
+	due         bool              // a queue is
+	ownTurn     bool              // the last place that was freed went to a client of this loop
+	look        func(*Group) bool
+	wanted      bool // what look has found: somebody waits there
+	turns       []turn
+	spareTurns  []turn
+	bulk        bulk
+	fewStreams  Lane
+	manyStreams Lane
+	lines       lines
 
 	// Any goroutine may read the following.
 	waiting atomic.Int64 // exchanges in queues
@@ -112,7 +114,7 @@ type Group struct {
 // Init makes g ready. ring is the loop's part of the access log.
 func (g *Group) Init(ring *accesslog.Ring) {
 	g.Out = make([]byte, 0, LargeBuffer+message.DefaultHead)
-	g.queues, g.bulk.queued = map[string]*queue{}, map[turn]bool{}
+	g.queues = map[string]*queue{}
 	g.Buffers.Growth.State = g.Memory
 	g.look = func(o *Group) bool { // made once: whoever has a bounded server asks after each request
 		g.wanted = o.waiting.Load() > 0
@@ -149,6 +151,8 @@ func (g *Group) After() bool {
 	}
 	more := len(g.woken) > 0 && g.wake()
 	g.compressed = 0
+	g.fewStreams.turns.serve()
+	g.manyStreams.turns.serve()
 	g.bulk.serve()
 	if len(g.first)+len(g.next) > 0 {
 		g.first, g.turns = g.turns[:0], append(append(g.first, g.next...), g.turns...)
@@ -163,6 +167,7 @@ func (g *Group) After() bool {
 		}
 		g.spareTurns = turns
 	}
+	more = more || len(g.fewStreams.turns.waiting)+len(g.manyStreams.turns.waiting) > 0
 	return more || len(g.bulk.waiting) > 0 || g.due || len(g.turns) > 0 || len(g.first)+len(g.next) > 0
 }
 
