@@ -5,26 +5,18 @@ package lab
 import (
 	"bytes"
 	"context"
-	"crypto/tls"
 	"flag"
 	"fmt"
 	"io"
-	"math/rand/v2"
-	"net"
 	"net/http"
-	"net/netip"
 	"os"
 	"regexp"
 	"slices"
 	"strconv"
 	"strings"
-	"sync"
 	"syscall"
 	"testing"
 	"time"
-
-	"github.com/quic-go/quic-go"
-	"github.com/quic-go/quic-go/http3"
 
 	"github.com/skeinlb/skein/api"
 	"github.com/skeinlb/skein/internal/lab"
@@ -93,119 +85,6 @@ backend "datagrams" {
   server "s" { address = "SINK:9002" }
 }
 `
-
-// greedy makes clients that send or ask for much, and take nothing.
-type greedy struct {
-	host   *lab.Host
-	secure *tls.Config
-	turns  chan struct{}
-}
-
-// dial connects by turns: each dial of a host takes a thread, and thousands would stall the test.
-func (g greedy) dial(ctx context.Context, network, address string) (net.Conn, error) {
-	select {
-	case g.turns <- struct{}{}:
-		defer func() { <-g.turns }()
-		return g.host.Dial(ctx, network, address)
-	case <-ctx.Done():
-		return nil, ctx.Err()
-	}
-}
-
-// greedyText compresses to about a half.
-var greedyText = func() (b []byte) {
-	for len(b) < 64<<10 {
-		b = strconv.AppendUint(append(b, ' '), rand.Uint64(), 10)
-	}
-	return b
-}()
-
-type endlessBody struct{}
-
-func (endlessBody) Read(p []byte) (int, error) { return copy(p, greedyText), nil }
-
-// raw writes head to a port, then a body if there is one, and reads nothing.
-func (g greedy) raw(port uint16, head string, body bool) func(context.Context) {
-	return func(ctx context.Context) {
-		c, err := g.dial(ctx, "tcp4", netip.AddrPortFrom(vip, port).String())
-		if err != nil {
-			return
-		}
-		defer c.Close()
-		_ = c.(*net.TCPConn).SetLinger(0)
-		defer context.AfterFunc(ctx, func() { c.Close() })()
-		to := c
-		if port != 81 {
-			to = tls.Client(c, g.secure)
-		}
-		if _, err = io.WriteString(to, head); err == nil && body {
-			_, _ = io.Copy(struct{ io.Writer }{to}, endlessBody{})
-		} else if err == nil {
-			<-ctx.Done()
-		}
-	}
-}
-
-// streams sends 60 requests at once on one connection of HTTP/2 or HTTP/3, and reads no response.
-func (g greedy) streams(version int, method, path string) func(context.Context) {
-	return func(ctx context.Context) {
-		t := &http.Transport{
-			TLSClientConfig: g.secure.Clone(), ForceAttemptHTTP2: true, MaxConnsPerHost: 1, DisableCompression: true,
-			HTTP2:       &http.HTTP2Config{MaxReceiveBufferPerStream: 16 << 10},
-			DialContext: g.dial,
-		}
-		client, end := &http.Client{Transport: t}, t.CloseIdleConnections
-		if version == 3 {
-			k := &carrier{secure: g.secure, target: netip.AddrPortFrom(vip, 443)}
-			client, end = k.http3(g.host)
-			client.Transport.(*http3.Transport).QUICConfig = &quic.Config{InitialStreamReceiveWindow: 16 << 10}
-		}
-		defer end()
-		var wg sync.WaitGroup
-		for range 60 {
-			wg.Go(func() {
-				var body io.Reader
-				if method == "POST" {
-					body = endlessBody{}
-				}
-				req, _ := http.NewRequestWithContext(ctx, method, fmt.Sprintf("https://%v%s", netip.AddrPortFrom(vip, 443), path), body)
-				req.Header.Set("Accept-Encoding", "zstd")
-				if resp, err := client.Do(req); err == nil {
-					defer resp.Body.Close()
-					if resp.StatusCode == http.StatusOK {
-						<-ctx.Done()
-					}
-				}
-			})
-		}
-		wg.Wait()
-	}
-}
-
-// fills downloads one new cacheable response after the other.
-func (g greedy) fills(ctx context.Context) {
-	t := &http.Transport{DialContext: g.dial}
-	defer t.CloseIdleConnections()
-	for ctx.Err() == nil {
-		req, _ := http.NewRequestWithContext(ctx, "GET", fmt.Sprintf("http://%v:81/cached/%d", vip, rand.Uint64()), nil)
-		resp, err := t.RoundTrip(req)
-		if err != nil {
-			return
-		}
-		_, _ = io.Copy(io.Discard, resp.Body)
-		resp.Body.Close()
-	}
-}
-
-// flows sends each datagram from a new port.
-func (g greedy) flows(ctx context.Context) {
-	for i := 0; i < 100 && ctx.Err() == nil; i++ {
-		if c, err := g.dial(ctx, "udp4", netip.AddrPortFrom(vip, 53).String()); err == nil {
-			_, _ = c.Write([]byte("x"))
-			c.Close()
-		}
-	}
-}
 
 // stalledServer listens on h and reads nothing. Its connections stay in the kernel's queue, so they
 // take no descriptor of the test. The function that it returns resets them.
@@ -283,14 +162,14 @@ func anonymous(pid int) int64 {
 	return kib >> 10
 }
 
-// spareDescriptors returns how many sockets greedy clients may open. The servers and the modest
-// client run in this process too, and must not lack any.
+// spareDescriptors returns how many sockets greedy clients may take in the agent, which has the
+// limit of this process. At seven eighths of it the agent stops accepting.
 func spareDescriptors(t *testing.T) int64 {
 	var limit syscall.Rlimit
 	if err := syscall.Getrlimit(syscall.RLIMIT_NOFILE, &limit); err != nil {
 		t.Fatal(err)
 	}
-	return int64(limit.Cur - limit.Cur/10)
+	return int64(limit.Cur - limit.Cur/7)
 }
 
 func TestGreedyClientsEndNoAgentAndHarmNoModestClient(t *testing.T) {
@@ -310,9 +189,10 @@ func TestGreedyClientsEndNoAgentAndHarmNoModestClient(t *testing.T) {
 		s.must(n.Host.Sysctl("net.ipv4.tcp_rmem", "4096 65536 131072"))
 	}
 	s.bootOn(webOf, echoOf)
-	g := greedy{s.host("greedy"), &tls.Config{RootCAs: s.importCertificate(), ServerName: "lab.example.com"}, make(chan struct{}, 2)}
-	s.must(g.host.Sysctl("net.ipv4.tcp_rmem", "4096 16384 32768"))
-	s.must(g.host.Sysctl("net.ipv4.tcp_wmem", "4096 16384 32768"))
+	s.importCertificate()
+	crowd := s.host("greedy")
+	s.must(crowd.Sysctl("net.ipv4.tcp_rmem", "4096 16384 32768"))
+	s.must(crowd.Sysctl("net.ipv4.tcp_wmem", "4096 16384 32768"))
 	sink := s.sink()
 	resetStalled := s.stalledServer(sink)
 	s.trafficOn(s.config() + strings.ReplaceAll(greedySite, "SINK", sink.Addr.String()))
@@ -328,28 +208,8 @@ func TestGreedyClientsEndNoAgentAndHarmNoModestClient(t *testing.T) {
 	})
 	idle, alarmed := anonymous(agent.Pid), false
 
-	const upload = "POST %s HTTP/1.1\r\nHost: lab.example.com\r\nContent-Length: 999999999\r\n\r\n"
-	type kind struct {
-		name    string
-		clients int   // for 256 MiB
-		sockets int64 // One client takes so many in the agent, and at most so many here.
-		act     func(context.Context)
-	}
-	kinds := []kind{
-		{"unfinished heads", 6000, 1, g.raw(81, "GET / HTTP/1.1\r\nHost: a\r\nX: "+strings.Repeat("x", 30<<10), false)},
-		{"uploads over HTTP/1.1", 3000, 2, g.raw(443, fmt.Sprintf(upload, "/upload"), true)},
-		{"buffered uploads", 1000, 2, g.raw(81, fmt.Sprintf(upload, "/buffered"), true)},
-		{"downloads over HTTP/1.1", 3000, 2, g.raw(443, "GET / HTTP/1.1\r\nHost: lab.example.com\r\n\r\n", false)},
-		{"uploads over HTTP/2", 200, 61, g.streams(2, "POST", "/upload")},
-		{"compressed downloads", 30, 61, g.streams(2, "GET", "/packed")},
-		{"uploads over HTTP/3", 60, 61, g.streams(3, "POST", "/upload")},
-		{"downloads over HTTP/3", 60, 61, g.streams(3, "GET", "/")},
-		{"streams of TCP", 3000, 2, g.raw(444, "x", true)},
-		{"responses for the cache", 8, 2, g.fills},
-		{"flows of UDP", 10, 2, g.flows},
-	}
 	chosen := regexp.MustCompile(*greedyKinds)
-	kinds = slices.DeleteFunc(kinds, func(k kind) bool { return !chosen.MatchString(k.name) })
+	kinds := slices.DeleteFunc(greedy{}.kinds(), func(k greedyKind) bool { return !chosen.MatchString(k.name) })
 	atOnce := 1
 	if *together {
 		atOnce = max(1, len(kinds))
@@ -361,21 +221,19 @@ func TestGreedyClientsEndNoAgentAndHarmNoModestClient(t *testing.T) {
 		}
 		since, refused := time.Now(), s.gauge(holder, "skein_memory_refused_total")
 		ctx, cancel := context.WithTimeout(s.ctx, *greedyFor)
-		var wg sync.WaitGroup
+		var running []*lab.Process
 		for _, kind := range group {
 			clients := max(1, int64(kind.clients)**greedyLimit/256)
-			if room := spareDescriptors(t) / kind.sockets; clients > room {
+			if room := spareDescriptors(t) / int64(len(group)) / kind.sockets; clients > room {
 				t.Logf("%s: the limit of open files allows %d of %d clients", kind.name, room, clients)
 				clients = room
 			}
-			for range clients {
-				wg.Go(func() {
-					for pause := *greedyFor / 4; ctx.Err() == nil; pause = time.Second {
-						time.Sleep(rand.N(min(pause, 2*time.Second)))
-						kind.act(ctx)
-					}
-				})
-			}
+			cmd := lab.Command("/proc/self/exe")
+			cmd.Env = append(cmd.Environ(), fmt.Sprintf("%s=%q %d %d", greedyEnv, kind.name, clients, *greedyFor))
+			cmd.Stderr = os.Stderr
+			p, err := crowd.Start(cmd)
+			s.must(err)
+			running = append(running, p)
 		}
 		most := int64(0)
 		for ctx.Err() == nil {
@@ -388,7 +246,10 @@ func TestGreedyClientsEndNoAgentAndHarmNoModestClient(t *testing.T) {
 			t.Fatalf("%s: the agent does not respond after it had %d MiB: %v", name, most, err)
 		}
 		alarmed = alarmed || slices.ContainsFunc(status.Alarms, func(a api.Alarm) bool { return a.Code == "memory_short" })
-		wg.Wait()
+		for _, p := range running {
+			<-p.Done()
+			s.must(p.Err())
+		}
 		resetStalled()
 		fresh, kept := s.load.Record.Summary(since), s.keep.Record.Summary(since)
 		t.Logf("%-24s at most %3d MiB, %6.0f refused; a modest client: %d of %d failed, p99 %v", name, most,
