@@ -4,6 +4,8 @@ import (
 	"slices"
 	"testing"
 	"time"
+
+	"github.com/skeinlb/skein/state"
 )
 
 // An alarm keeps its identity when its text changes. Two alarms that differ only by their subject
@@ -42,5 +44,28 @@ func TestTheSilenceOfAnUpgradeIsNoEvent(t *testing.T) {
 		if got := o.take(&Status{AsOf: AsOf{At: time.Unix(int64(second), 0)}, Alarms: alarms}); len(got) != want {
 			t.Errorf("after %d s: %v, want %d events", second, got, want)
 		}
+	}
+}
+
+// Of three alarms, one ends before a restart, one by it, and one remains.
+func TestAnAlarmThatEndsByARestartGetsItsLastEvent(t *testing.T) {
+	now := time.Unix(100, 0)
+	show := func(o *outlook, subjects ...string) []state.Event {
+		s := &Status{AsOf: AsOf{At: now}}
+		for _, name := range subjects {
+			s.Alarms = append(s.Alarms, Alarm{Code: "memory_short", Node: "lb1", Subject: name, Severity: Critical, What: name})
+		}
+		o.take(s)
+		s.AsOf.At, now = now.Add(settleAlarm), now.Add(2*settleAlarm)
+		return o.take(s)
+	}
+	var before, after outlook
+	stored := append(show(&before, "early", "ended", "remains"), show(&before, "ended", "remains")...)
+	start := now
+	show(&after, "remains")
+	after.recall(stored, start)
+	got := show(&after, "remains")
+	if len(got) != 1 || got[0].What != "alarm over: lb1: ended" || got[0].Subject != stored[1].Subject {
+		t.Errorf("got %+v, want the end of %s", got, stored[1].Subject)
 	}
 }

@@ -49,6 +49,7 @@ func (s *Server) Observe(ctx context.Context) {
 	o := outlook{asked: cursor.moves}
 	rounds := schedule{observer: &s.seen, fingerprint: s.opts.Fingerprint, active: time.Now()}
 	var looked time.Time
+	start, recalled := time.Now(), false
 	for {
 		v, changed := s.opts.Views.Watch()
 		s.seen.publish(s.concealEvents(cursor.read(v, queue, time.Now())))
@@ -67,6 +68,10 @@ func (s *Server) Observe(ctx context.Context) {
 			o.late = s.seen.late()
 			for _, e := range o.take(&st) {
 				queue.observed(e)
+			}
+			if !recalled && time.Since(start) >= recallAfter && st.AsOf.Leader != "" {
+				o.recall(v.Events, start)
+				recalled = true
 			}
 			s.seen.paces.Update(func(p paces) paces { p.add(&st); return p })
 			if s.opts.Dashboard != nil {

@@ -271,6 +271,24 @@ func (o *outlook) alarms(s *Status) (all []finding) {
 	return all
 }
 
+// recallAfter is how long an agent runs before it ends the alarms of its predecessor. One whose
+// cause remains is raised again by then.
+const recallAfter = time.Minute
+
+// recall takes over the stored alarms from before start that have not ended, and that no status has
+// shown since. Without it, an alarm that ends by a restart of all nodes would get no last event.
+func (o *outlook) recall(stored []state.Event, start time.Time) {
+	newer := map[string]bool{}
+	for _, e := range slices.Backward(stored) {
+		code, about := parseAlarmKey(e.Subject)
+		if code != "" && !newer[e.Subject] && e.State != "over" && e.At.Before(start) && o.subjects[e.Subject] == nil {
+			a := Alarm{Code: code, Subject: about, Node: e.Name, What: strings.TrimPrefix(e.What, "alarm: ")}
+			o.subjects[e.Subject] = &subject{is: e.State, alarm: a}
+		}
+		newer[e.Subject] = true
+	}
+}
+
 // unnumbered is a text without its numbers and times, which change while an alarm lasts.
 func unnumbered(s string) string {
 	words := strings.Fields(s)
