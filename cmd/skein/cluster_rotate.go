@@ -17,17 +17,17 @@ const (
 )
 
 func (c *cli) clusterRotateCommand() *cobra.Command {
-	var yes bool
+	var yes, follow bool
 	cmd := &cobra.Command{
 		Use:   "rotate",
 		Short: "Replace all keys of the cluster while it serves",
 		Long: `Replace the cluster's CA, the key of each node, the seal key, and the keys of gossip, heartbeats and session tickets, while the
 cluster serves. Join tokens and users' sessions end, and clients of the admin port need the new ca.crt.
 
-The nodes go on if the command is interrupted. Type it again to see how far they are. A node that is away gets new keys when it returns.`,
+The nodes go on if the command is interrupted. --follow shows how far they are. A node that is away gets new keys when it returns.`,
 		Args: args(),
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			if !yes {
+			if !yes && !follow {
 				fmt.Fprintln(c.errOut, "Join tokens and users' sessions end, and clients of the admin port need the new ca.crt. Traffic goes on.")
 				if err := c.confirm(cmd.Context(), "replace the keys of the cluster?"); err != nil {
 					return err
@@ -35,7 +35,17 @@ The nodes go on if the command is interrupted. Type it again to see how far they
 			}
 			ctx, cancel := context.WithTimeout(cmd.Context(), changeTimeout)
 			defer cancel()
-			r, err := c.node().Rotate(ctx)
+			ask := c.node().Rotate
+			if follow {
+				ask = c.node().Rotation
+			}
+			r, err := ask(ctx)
+			if err == nil && follow && r.Number == 0 {
+				return failf("to replace them: skein cluster rotate", "the keys of this cluster were never replaced")
+			}
+			if err == nil && follow {
+				fmt.Fprintln(c.errOut, "the last replacement began at", r.Began.Local().Format(time.DateTime))
+			}
 			if err == nil {
 				r, err = c.awaitRotation(cmd.Context(), r)
 			}
@@ -50,12 +60,13 @@ The nodes go on if the command is interrupted. Type it again to see how far they
 		},
 	}
 	cmd.Flags().BoolVar(&yes, "yes", false, "do not ask")
+	cmd.Flags().BoolVar(&follow, "follow", false, "begin none, but wait for the last replacement and show its result")
 	return cmd
 }
 
 // awaitRotation prints each step of a rotation until it has ended.
 func (c *cli) awaitRotation(ctx context.Context, r *api.Rotation) (*api.Rotation, error) {
-	const hint = "the nodes go on by themselves; `skein cluster rotate` shows how far they are, and `skein status` what is wrong"
+	const hint = "the nodes go on by themselves; `skein cluster rotate --follow` shows how far they are, and `skein status` what is wrong"
 	said, since := "", time.Now()
 	for r.Step != "" {
 		if line := rotationStep(r); line != said {

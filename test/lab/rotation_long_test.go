@@ -117,6 +117,9 @@ frontend "secure" {
 	if out := run(first, "cluster", "rotate", "--yes"); !strings.Contains(out, "the key of certificate lab") {
 		t.Errorf("the command does not say what else to replace:\n%s", out)
 	}
+	if out := run(first, "cluster", "rotate", "--follow", "-o", "json"); !strings.Contains(out, `"number": 1,`) {
+		t.Errorf("--follow does not show the first replacement:\n%s", out)
+	}
 	if old, now := session(former, "GET", ""), session(first.Dir, "GET", ""); old != 0 || now != http.StatusUnauthorized {
 		t.Errorf("the former session gets %d with the former CA, and %d with the new one", old, now)
 	}
