@@ -76,7 +76,7 @@ func scarceEngine(server string) error {
 		for _, l := range st.Loops {
 			pauses += l.Pauses
 		}
-		fmt.Println(f.Open(), f.Failures[plan.OutOfDescriptors], pauses, use.Utime.Nano()+use.Stime.Nano())
+		fmt.Println(f.Open(), f.Failures[plan.OutOfDescriptors], pauses, use.Utime.Nano()+use.Stime.Nano(), st.Backlog != nil && !st.Backlog.Capped)
 	}
 	return nil
 }
@@ -92,6 +92,7 @@ type scarce struct {
 type scarceNumbers struct {
 	open, failed, pauses int64
 	cpu                  time.Duration
+	backlog              bool
 }
 
 func (s *scarce) numbers() (n scarceNumbers) {
@@ -101,7 +102,7 @@ func (s *scarce) numbers() (n scarceNumbers) {
 	if err != nil {
 		s.t.Fatalf("the engine's process: %v", err)
 	}
-	fmt.Sscan(line, &n.open, &n.failed, &n.pauses, (*int64)(&n.cpu))
+	fmt.Sscan(line, &n.open, &n.failed, &n.pauses, (*int64)(&n.cpu), &n.backlog)
 	return n
 }
 
@@ -224,6 +225,7 @@ func TestAcceptingWaitsWhenEveryDescriptorIsBusy(t *testing.T) {
 	if after.failed != 0 || after.open > before.open+2 {
 		t.Errorf("meanwhile %d failed, and %d were accepted", after.failed, after.open-before.open)
 	}
+	waitFor(t, "the report that clients wait", func() bool { return s.numbers().backlog })
 	waits := s.dial()
 	for _, c := range half {
 		c.Close()

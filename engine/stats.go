@@ -8,6 +8,7 @@ import (
 	"github.com/skeinlb/skein/config"
 	"github.com/skeinlb/skein/engine/accesslog"
 	"github.com/skeinlb/skein/engine/plan"
+	"github.com/skeinlb/skein/engine/proxy"
 )
 
 // Stats is a copy of what the engine has counted since it started, by the configuration in force. What a frontend, backend or
@@ -19,6 +20,7 @@ type Stats struct {
 	Loops     []LoopStats
 	Cache     CacheStats
 	Memory    MemoryStats
+	Backlog   *proxy.Backlog // It is the last one; nil: there was none.
 
 	Handshakes int // of TLS, that go on or wait for their turn
 	Log        accesslog.Stats
@@ -145,7 +147,7 @@ func (e *Engine) Stats() Stats {
 
 // Problems returns Log, Traces, Revoked and Pages of Stats. Its cost does not depend on the size of the configuration.
 func (e *Engine) Problems() Stats {
-	st := Stats{Log: e.access.Stats(), Traces: e.traces.Stats(), Memory: e.memoryStats()}
+	st := Stats{Log: e.access.Stats(), Traces: e.traces.Stats(), Memory: e.memoryStats(), Backlog: e.shared.Backlog.Load()}
 	if why := e.lacking.Load(); why != nil {
 		st.Pages = *why
 	}

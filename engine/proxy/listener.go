@@ -76,6 +76,9 @@ type socket struct {
 	fd       int
 	timer    loop.Timer // set while it is paused
 	paused   bool
+
+	// Clients have waited in its queue at each pause between these times.
+	waitFrom, waitTo int64
 }
 
 // Bounds of accepting.

@@ -2,7 +2,9 @@ package proxy
 
 import (
 	"sync/atomic"
+	"time"
 
+	"github.com/skeinlb/skein/engine/loop"
 	"github.com/skeinlb/skein/engine/plan"
 )
 
@@ -173,6 +175,7 @@ func (s *socket) pause() {
 		return
 	}
 	s.paused = true
+	s.noteWaiting()
 	w.paused.Add(1)
 	if w.pausedSockets++; w.pausedSockets == 1 {
 		w.shared.Descriptors.paused.Add(1)
@@ -180,6 +183,33 @@ func (s *socket) pause() {
 	w.loop.Pause(s.fd)
 	w.loop.SetTimer(&s.timer, w.loop.Now()+int64(acceptPause))
 	w.askForRoom()
+}
+
+// lastingWait is how long clients must have waited to be accepted before that is reported, in ns.
+const lastingWait = 2e9
+
+// noteWaiting reports that clients keep waiting. A pause ends after acceptPause at
+// the latest, so it is called many times a second while they do.
+func (s *socket) noteWaiting() {
+	if loop.Queued(s.fd) == 0 {
+		return
+	}
+	now := s.w.loop.Now()
+	if s.waitTo == 0 || now-s.waitTo > lastingWait/2 {
+		s.waitFrom = now
+	}
+	s.waitTo = now
+	if now-s.waitFrom >= lastingWait {
+		s.waitFrom += lastingWait / 2
+		s.w.shared.Backlog.Store(&Backlog{At: time.Now(), Frontend: s.front.Name, Capped: s.w.capped(s.front)})
+	}
+}
+
+// Backlog reports that new clients had to wait for seconds, because a limit was reached.
+type Backlog struct {
+	At       time.Time
+	Frontend string
+	Capped   bool // The limit is max_connections, and not that of descriptors.
 }
 
 // askForRoom has the other loops make room.

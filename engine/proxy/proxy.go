@@ -58,7 +58,8 @@ type Shared struct {
 	MayKeep        func() bool        // see loop.Options; nil: always
 	Delayed        atomic.Int64       // answers that are held back
 
-	Memory *budget.State // nil: there is no budget
+	Memory  *budget.State           // nil: there is no budget
+	Backlog atomic.Pointer[Backlog] // It is the last one.
 
 	Cache atomic.Pointer[cache.Cache] // nil while no route has one
 }

@@ -104,6 +104,7 @@ var rules = map[string]Rule{
 	"forwarding_not_copied":   {Impact: NoReserve},
 	"list_source_failed":      {Impact: ClientsSuffer, WhileServing: true},
 	"login_keys_failed":       {Impact: ClientsSuffer, WhileServing: true},
+	"connections_wait":        {Impact: ClientsSuffer, WhileServing: true},
 	"memory_short":            {Impact: ClientsSuffer, WhileServing: true},
 	"geoip_failed":            {Impact: ClientsSuffer, WhileServing: true},
 	"discovery_failed":        {Impact: ClientsSuffer, Subject: Backend, WhileServing: true},

@@ -213,9 +213,17 @@ func (p *Plane) alarms(c *config.Config) (as alarm.List) {
 	as = append(as, p.unanswered.Get()...)
 	as = append(as, idleAlarms(p.Plans().Get())...)
 	stats := p.engine.Problems()
-	if m := stats.Memory; !m.Short.IsZero() && time.Since(m.Short) < memoryAlarmTime {
+	if m := stats.Memory; !m.Short.IsZero() && time.Since(m.Short) < overloadAlarmTime {
 		as.Critical("memory_short", "", "find the clients with `skein conn list` and `skein tail --status 503`; or give the agent more memory",
 			"memory is short, so the heaviest clients are refused: the budget is %d MiB", m.Budget>>20)
+	}
+	if b := stats.Backlog; b != nil && time.Since(b.At) < overloadAlarmTime {
+		limit := "the limit of open files (LimitNOFILE)"
+		if b.Capped {
+			limit = "max_connections"
+		}
+		as.Critical("connections_wait", "", "find the clients with `skein conn list`, and limit the connections of each; or raise "+limit,
+			"new clients of frontend %s wait to be accepted: %s is reached", b.Frontend, limit)
 	}
 	if stats.Revoked != nil {
 		as.Critical("revocation_list_invalid", "", "install a valid revocation list: it is read within a minute", "clients' certificates cannot be checked for revocation: %v", stats.Revoked)
@@ -252,5 +260,5 @@ func ScriptBackends(c *config.Config) (all []*config.Backend) {
 	return all
 }
 
-// memoryAlarmTime is how long the alarm stays after memory was short, so that it does not flap.
-const memoryAlarmTime = 10 * time.Second
+// overloadAlarmTime is how long an alarm stays after an overload, so that it does not flap.
+const overloadAlarmTime = 10 * time.Second
