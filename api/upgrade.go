@@ -8,8 +8,8 @@ import (
 	"time"
 )
 
-// upgradeTimeout bounds how long a process that is to follow an agent may take until it says that it is ready.
-const upgradeTimeout = 15 * time.Second
+// upgradeTimeout bounds the wait for the end of a move, and then for the new process to be ready.
+const upgradeTimeout = 25 * time.Second
 
 // UpgradeRequest asks for another process in the place of a node's agent: of the binary that lies at its path. A zero DrainSeconds is
 // five minutes.

@@ -9,11 +9,13 @@ import (
 	"net/netip"
 	"os"
 	"slices"
+	"time"
 
 	"github.com/skeinlb/skein/api"
 	"github.com/skeinlb/skein/cluster"
 	"github.com/skeinlb/skein/config"
 	"github.com/skeinlb/skein/internal/base/inputfile"
+	"github.com/skeinlb/skein/internal/watch"
 	"github.com/skeinlb/skein/vip"
 )
 
@@ -110,6 +112,20 @@ func (u *Upgrader) readySuccessor(ctx context.Context) (*Successor, error) {
 		return nil, err
 	}
 	return s, nil
+}
+
+// drainedWithin is how long an upgrade waits for the end of a move. A moved address is served for
+// some seconds even if it has no connections.
+const drainedWithin = 10 * time.Second
+
+// awaitDrained returns when no move depends on this process, or after drainedWithin.
+func (u *Upgrader) awaitDrained(ctx context.Context) {
+	end := time.Now().Add(drainedWithin)
+	for errors.Is(u.checkNode(), errMoving) && time.Now().Before(end) {
+		if !watch.Next(ctx, time.After(100*time.Millisecond)) {
+			return
+		}
+	}
 }
 
 // checkNode reports why no process could take over now. A successor gets only the newest

@@ -11,6 +11,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"github.com/skeinlb/skein/api"
 	"github.com/skeinlb/skein/cluster"
@@ -211,4 +213,17 @@ func clusterDir(c *config.Node) string { return filepath.Join(c.DataDir, "cluste
 func found(c *config.Node) (string, error) {
 	at := netip.AddrPortFrom(c.Advertise, c.Port)
 	return cluster.Found(cluster.Newcomer{Dir: clusterDir(c), Name: c.Name, Advertise: at, Role: state.Balancer})
+}
+
+// After a short drain the upgrade gets as far as starting the binary, which does not exist.
+func TestAnUpgradeWaitsForAShortDrainOnly(t *testing.T) {
+	for drain, want := range map[time.Duration]error{7 * time.Second: errSuccessor, time.Minute: errMoving} {
+		synctest.Test(t, func(t *testing.T) {
+			u, begin := testUpgrader(Options{Guard: &yieldingGuard{}, Program: "/nowhere"}), time.Now()
+			u.Busy = func() bool { return time.Since(begin) < drain }
+			if _, err := u.start(t.Context(), time.Minute); !errors.Is(err, want) {
+				t.Errorf("a drain of %v: got %v, want %v", drain, err, want)
+			}
+		})
+	}
 }

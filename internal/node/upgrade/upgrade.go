@@ -168,6 +168,7 @@ func (u *Upgrader) start(ctx context.Context, drain time.Duration) (*Successor, 
 	if u.takingOver() || !u.upgrading.CompareAndSwap(false, true) {
 		return nil, errors.New("another upgrade of this node is in progress")
 	}
+	u.awaitDrained(ctx)
 	// Starting a process may stall this one, and the guard must not take that for a hang.
 	guard.Yield(yieldGrace)
 	s, err := u.readySuccessor(ctx)
