@@ -45,8 +45,16 @@ func (s *Status) health() map[string]state.NodeHealth {
 }
 
 // refusedByProvider reports whether the provider of v does not let the node take it.
-func refusedByProvider(r *NodeReport, v *VIPStatus) bool {
-	return slices.ContainsFunc(r.Alarms, func(a Alarm) bool { return a.Code == "provider_unusable" && strings.HasPrefix(a.Subject, v.Name+" ") })
+func refusedByProvider(r *NodeReport, v *VIPStatus) bool { return providerRefusal(r, v) != nil }
+
+// providerRefusal returns the alarm with the cause of that, or nil.
+func providerRefusal(r *NodeReport, v *VIPStatus) *Alarm {
+	for i, a := range r.Alarms {
+		if a.Code == "provider_unusable" && strings.HasPrefix(a.Subject, v.Name+" ") {
+			return &r.Alarms[i]
+		}
+	}
+	return nil
 }
 
 // blockedAt are the listeners that a node cannot open and that clients of v would reach: 0.0.0.0 stands for all addresses of its family, and so does ::.

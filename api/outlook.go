@@ -62,7 +62,7 @@ func (o *outlook) take(s *Status) (events []state.Event) {
 	if o.subjects == nil {
 		o.subjects = map[string]*subject{}
 	}
-	for _, f := range slices.Concat(o.nodes(s), o.vips(s), servers(s), certificates(s), o.alarms(s)) {
+	for _, f := range slices.Concat(o.nodes(s), o.vips(s), retakes(s), servers(s), certificates(s), o.alarms(s)) {
 		known := o.subjects[f.key]
 		if known == nil {
 			known = &subject{is: cmp.Or(f.was, f.is)}
@@ -176,6 +176,8 @@ func (s *Status) whyMoved(v *VIPStatus, from string, late []string) string {
 		return from + ": " + s.Nodes[i].Summary
 	case len(s.Nodes[i].Report.HostUnfit) > 0:
 		return from + " is unfit: " + s.Nodes[i].Report.HostUnfit[0]
+	case refusedByProvider(s.Nodes[i].Report, v):
+		return "the provider has failed for " + from + ": " + providerRefusal(s.Nodes[i].Report, v).What
 	case slices.Contains(s.Nodes[i].Report.Short, v.Name):
 		return from + " sees too few healthy servers"
 	case len(s.Nodes[i].Report.defectsFor(v.Name)) > 0:

@@ -2,6 +2,7 @@ package api
 
 import (
 	"context"
+	"fmt"
 	"slices"
 	"time"
 
@@ -17,6 +18,34 @@ type ProviderReport struct {
 	Address   string `json:"address"`
 	Confirmed bool   `json:"confirmed"`     // the provider sends it to this node
 	Why       string `json:"why,omitempty"` // why that is not confirmed
+
+	RetakenAt   time.Time `json:"retaken_at,omitzero"`    // when this holder last had to take it back
+	RetakenFrom string    `json:"retaken_from,omitempty"` // the owner that the provider had named
+}
+
+// retakes has a finding for each address, which changes when its holder has taken it back.
+func retakes(s *Status) (all []finding) {
+	for _, v := range s.VIPs {
+		r := s.reportOf(v.Holder)
+		if r == nil {
+			continue
+		}
+		for _, p := range r.Provided {
+			if p.VIP != v.Name {
+				continue
+			}
+			all = append(all, finding{key: "retake " + p.Address, is: p.RetakenAt.UTC().Format(time.RFC3339Nano), event: func(string) Event {
+				if p.RetakenAt.IsZero() {
+					return Event{}
+				}
+				return Event{
+					Kind: EventVIP, Name: v.Name, Severity: Warning, Why: p.RetakenFrom + " had it",
+					What: fmt.Sprintf("vip %s: %s took %s back at the provider", v.Name, v.Holder, p.Address),
+				}
+			}})
+		}
+	}
+	return all
 }
 
 // providerMoved returns when the providers of the moved VIPs have confirmed the new holder.

@@ -110,3 +110,27 @@ func TestAProvidersAddressWaitsForAPauseAndIsWaitedFor(t *testing.T) {
 		})
 	})
 }
+
+// The provider refuses the new holder, so the VIP moves on. The operator reloads that node at once.
+func TestAFailedMoveAtAProviderHasAReasonAndAllowsAReload(t *testing.T) {
+	r := newRented(t, providerDelay)
+	holder, refused := r.agreed()
+	r.fault.Store(new(faultFunc(func(server int64, _ string) hetznertest.Fault {
+		if server == r.idOf(refused.Name) {
+			time.Sleep(2 * time.Second) // Events miss a node that holds a VIP only for a moment.
+			return hetznertest.ReadOnly
+		}
+		return hetznertest.None
+	})))
+	r.withoutFailure("a failed move and a reload", func() {
+		if out, err := refused.Skein(r.ctx, "vip", "move", "public", refused.Name); err == nil {
+			t.Fatalf("the move has succeeded:\n%s", out)
+		}
+		begin := time.Now()
+		if out, err := refused.Skein(r.ctx, "reload"); err != nil {
+			t.Errorf("reload: %v\n%s", err, out)
+		}
+		t.Logf("the reload took %v", time.Since(begin))
+	})
+	r.awaitEvent(holder, "the provider has failed for "+refused.Name)
+}

@@ -207,4 +207,17 @@ func TestAProvidersAddressFollowsAMoveAndALateCallIsCorrected(t *testing.T) {
 	r := newRented(t, 500*time.Millisecond)
 	r.move()
 	r.lateCall()
+	// That call may have arrived before the holder's first confirmation, and is no event then.
+	holder, other := r.agreed()
+	r.cloud.Assign(bgpVIP, r.idOf(other.Name))
+	r.awaitEvent(holder, "back at the provider")
+}
+
+// awaitEvent waits until a node lists an event with the text.
+func (r *rented) awaitEvent(n *fleet.Node, text string) {
+	r.t.Helper()
+	r.until("an event with "+text, func() bool {
+		out, _ := n.Skein(r.ctx, "events")
+		return strings.Contains(out, text)
+	})
 }

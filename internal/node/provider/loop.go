@@ -35,6 +35,13 @@ type addressState struct {
 	read     vip.Epoch // The last reading has succeeded, and was made by the holder of this epoch.
 	problem  string    // The last call has failed with it.
 	unusable bool
+	retaken  retake // It is the last one since this node became the holder.
+}
+
+// retake is the return of an address that the provider had moved away from its holder.
+type retake struct {
+	at   time.Time
+	from string
 }
 
 func (s addressState) confirms(e vip.Epoch) bool { return s.mine && s.read == e }
@@ -92,6 +99,7 @@ func (l *loop) run(ctx context.Context) {
 		}()
 		if now.held {
 			l.hold(acting, now)
+			l.state.retaken = retake{}
 		} else {
 			l.standBy(acting)
 		}
@@ -104,6 +112,8 @@ func (l *loop) hold(ctx context.Context, as role) {
 	watchUntil := time.Now().Add(watchFor)
 	var takes int // A provider may accept a call and move the address later, or never.
 	var takeDue time.Time
+	var confirmed bool // The provider has named this host in this role.
+	var taking *retake
 	for l.failures = 0; ; {
 		pause := l.every()
 		if time.Now().Before(watchUntil) {
@@ -113,12 +123,17 @@ func (l *loop) hold(ctx context.Context, as role) {
 		switch {
 		case err != nil:
 		case l.state.mine:
+			if confirmed && taking != nil {
+				l.state.retaken = *taking
+			}
+			confirmed, taking = true, nil
 			takes, takeDue, l.failures = 0, time.Time{}, 0
 			l.testIfDue(ctx)
 		case time.Now().Before(takeDue):
 			pause = min(soon, time.Until(takeDue))
 		case l.role(l.guard.Get()) == as:
 			l.log.Info("taking the address", "owner", l.state.owner)
+			taking = &retake{at: time.Now(), from: l.state.owner}
 			if err = l.take(ctx); err == nil {
 				takes++
 				pause, takeDue, l.failures = 0, time.Now().Add(backoff(takes+1)), 0

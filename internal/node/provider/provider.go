@@ -184,6 +184,7 @@ func (m *Mover) Status(guard vip.State) (st Status) {
 			continue
 		}
 		r := api.ProviderReport{VIP: t.vip, Address: t.address.String(), Confirmed: s.confirms(holding.Epoch)}
+		r.RetakenAt, r.RetakenFrom = s.retaken.at, s.retaken.from
 		if !r.Confirmed {
 			r.Why = s.describe()
 			st.Alarms.Critical("provider_not_confirmed", t.vip+" "+r.Address, t.hint(), "the provider does not confirm that %v is on this node: %s", t.address, r.Why)

@@ -123,8 +123,10 @@ func TestOnlyTheHolderTakesAndAnIdleOneSparesTheQuota(t *testing.T) {
 
 		guard.Set(vip.State{Held: map[string]vip.Holding{"public": {Epoch: epoch}}})
 		expect("a new holder takes once", 10*time.Second, func() bool { return f.takes == 1 && confirmed() })
+		expect("that is no retake", 0, func() bool { return state.Get().retaken.at.IsZero() })
 		f.with(func() { f.mine = false })
 		expect("a late call is corrected", soon, func() bool { return f.takes == 1 && confirmed() })
+		expect("that is a retake", 0, func() bool { return !state.Get().retaken.at.IsZero() })
 		expect("the watch ends", 2*watchFor, confirmed)
 		expect("an idle hour", time.Hour, func() bool { return f.takes == 0 && f.calls < 300 })
 
