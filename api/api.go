@@ -117,6 +117,10 @@ type Options struct {
 
 	Keep func(*Backup) (path string, err error) // on this node, before it is upgraded; nil: none is made
 
+	// EndRollback stops this node from keeping the cluster's level down, and reports whether it did
+	// keep it. It may be nil.
+	EndRollback func() (bool, error)
+
 	Page http.Handler // what people see at / of the admin port; nil: a line that says where the API is
 
 	Dashboard Dashboard // makes what Page shows; nil: there is none

@@ -173,6 +173,8 @@ func (s *Server) routes() []route {
 			"Begin to replace the cluster's keys, unless that is under way", nil, Rotation{}},
 		{"POST /v1/nodes/{node}/upgrade", state.Administrator, s.postUpgrade,
 			"Replace a node's agent with the installed binary", UpgradeRequest{}, Successor{}},
+		{"POST /v1/nodes/{node}/upgrade/finish", state.Administrator, s.postUpgradeFinish,
+			"End --keep-rollback on a node. The cluster's level rises when no node has it", nil, UpgradeFinished{}},
 		{"DELETE /v1/nodes/{node}", state.Administrator, s.deleteNode,
 			"Remove a node from the cluster for good", nil, Removed{}},
 		{"GET /v1/users", state.Administrator, s.getUsers,

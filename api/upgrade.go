@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"net/http"
 	"time"
+
+	"github.com/skeinlb/skein/state"
 )
 
 // upgradeTimeout bounds the wait for the end of a move, and then for the new process to be ready.
@@ -31,6 +33,11 @@ type Successor struct {
 // ClusterUpgraded is what `skein cluster upgrade` has done, in its order.
 type ClusterUpgraded struct {
 	Nodes []Successor `json:"nodes"`
+}
+
+// UpgradeFinished names a node that does not keep the former version usable any more.
+type UpgradeFinished struct {
+	Node string `json:"node"`
 }
 
 // Program is the binary that an agent runs, and the one that an upgrade would start.
@@ -77,12 +84,8 @@ func (s *Server) postUpgrade(w http.ResponseWriter, r *http.Request) error {
 	ctx, cancel := context.WithTimeout(r.Context(), upgradeTimeout)
 	defer cancel()
 	v := s.opts.Views.Get()
-	if _, ok := v.Node(name); !ok {
-		var names []string
-		for _, n := range v.Nodes {
-			names = append(names, n.Name)
-		}
-		return errorf(CodeNotFound, suggest(name, names, "`skein node list` shows all"), "there is no node %q", name)
+	if err := requireMember(v, name); err != nil {
+		return err
 	}
 	var next Successor
 	if name == s.opts.Self {
@@ -103,6 +106,40 @@ func (s *Server) postUpgrade(w http.ResponseWriter, r *http.Request) error {
 	}
 	s.opts.Log.Info("node is upgraded", "node", name, "from", next.From, "to", next.To, "pid", next.PID, "by", s.author(r))
 	return answer(w, next)
+}
+
+// postUpgradeFinish ends --keep-rollback on this node, or passes the request on to another one.
+func (s *Server) postUpgradeFinish(w http.ResponseWriter, r *http.Request) error {
+	name := r.PathValue("node")
+	err := requireMember(s.opts.Views.Get(), name)
+	if err != nil {
+		return err
+	}
+	var done struct{ Changed bool }
+	if name != s.opts.Self {
+		err = s.askMember(r.Context(), http.MethodPost, name, r.URL.Path, nil, &done)
+	} else if s.opts.EndRollback != nil {
+		done.Changed, err = s.opts.EndRollback()
+	}
+	if err != nil {
+		return errorf(CodeConflict, "type `skein cluster upgrade --finish` on "+name, "%v", err)
+	}
+	if e := effectOf(r.Context()); !done.Changed {
+		e.reached = append(e.reached, "--keep-rollback is not in force on "+name)
+	}
+	return answer(w, UpgradeFinished{Node: name})
+}
+
+// requireMember returns an error if the cluster has no node of that name.
+func requireMember(v *state.View, name string) error {
+	if _, ok := v.Node(name); !ok {
+		var names []string
+		for _, n := range v.Nodes {
+			names = append(names, n.Name)
+		}
+		return errorf(CodeNotFound, suggest(name, names, "`skein node list` shows all"), "there is no node %q", name)
+	}
+	return nil
 }
 
 // keep makes a backup on this node. That there is none does not keep a node from being upgraded: a newer version may be the remedy.

@@ -91,6 +91,8 @@ type World struct {
 	Breaks  string             // why one that was ready fails; "": it does not
 	Failed  *api.FailedUpgrade // such an attempt
 
+	EndRollback func() (bool, error) // It ends --keep-rollback; nil: the node does not have that.
+
 	// Of a VIP that moves away from it.
 	Draining int       // connections that stay; negative: it cannot count them
 	Until    time.Time // when they end
@@ -263,6 +265,13 @@ func (n *Node) Options() api.Options {
 			w := n.World()
 			return slices.Clone(w.Debug), w.Secrets
 		},
+		EndRollback: func() (bool, error) {
+			if end := n.World().EndRollback; end != nil {
+				return end()
+			}
+			return false, nil
+		},
+
 		Seal:     cert.SealKey(make([]byte, 32)).Seal,
 		Open:     cert.SealKey(make([]byte, 32)).Open,
 		Proposer: n, Peers: n, Operations: n, Log: slog.New(slog.DiscardHandler),

@@ -381,6 +381,11 @@ func (c *Client) UpgradeNode(ctx context.Context, name string, req api.UpgradeRe
 	return send[api.Successor](ctx, c, http.MethodPost, "/v1/nodes/"+url.PathEscape(name)+"/upgrade", req)
 }
 
+// FinishUpgrade ends --keep-rollback on a node.
+func (c *Client) FinishUpgrade(ctx context.Context, name string) (*api.UpgradeFinished, error) {
+	return send[api.UpgradeFinished](ctx, c, http.MethodPost, "/v1/nodes/"+url.PathEscape(name)+"/upgrade/finish", nil)
+}
+
 // RemoveNode takes a node out of the cluster.
 func (c *Client) RemoveNode(ctx context.Context, name string) (*api.Removed, error) {
 	return send[api.Removed](ctx, c, http.MethodDelete, "/v1/nodes/"+url.PathEscape(name), nil)

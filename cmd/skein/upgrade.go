@@ -197,7 +197,7 @@ func (c *cli) clusterUpgradeCommand() *cobra.Command {
 other, the leader last. The command continues when the upgraded node works and has caught up, and stops if it does not.
 
 Install the new version on every host first, as a package or by hand. If the new version has a higher level, there is no
-way back after the last node. With --keep-rollback there is one, until --finish on the same host.`,
+way back after the last node. With --keep-rollback there is one, until --finish on any node.`,
 		Args: args(),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if err := (&drainFlags{drain: drain}).check(); err != nil {
@@ -278,6 +278,7 @@ func (c *cli) upgradeCluster(ctx context.Context, drain time.Duration, yes bool,
 		done.Nodes = append(done.Nodes, *next)
 		fmt.Fprintf(c.errOut, "%s runs %s and has caught up after %v (%d of %d).\n", n.Name, next.To, c.now().Sub(begin).Round(100*time.Millisecond), i+1, len(todo))
 	}
+	back.remind(ctx)
 	return c.show(result)
 }
 

@@ -28,6 +28,28 @@ func (r rollback) file() (string, error) {
 	return filepath.Join(filepath.Dir(r.socketPath()), node.KeepRollbackFile), nil
 }
 
+// marked reports whether this host's node has the file. It stays after a return to the former
+// version, which does not report it.
+func (r rollback) marked() bool {
+	file, err := r.file()
+	if err == nil {
+		_, err = os.Stat(file)
+	}
+	return err == nil
+}
+
+// remind names the nodes that keep the way back open, after an upgrade without --keep-rollback.
+func (r rollback) remind(ctx context.Context) {
+	if r.keep {
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, 5*time.Second)
+	defer cancel()
+	if s, err := r.node().Status(ctx); err == nil && len(keepers(s)) > 0 {
+		fmt.Fprintf(r.errOut, "An earlier --keep-rollback is still in force on %s. `skein cluster upgrade --finish` ends it.\n", list(keepers(s)))
+	}
+}
+
 // keepers returns the nodes that keep the cluster's level down.
 func keepers(s *api.Status) (nodes []string) {
 	for _, a := range s.Alarms {
@@ -47,7 +69,7 @@ func raisesLevel(s *api.Status) bool {
 func (r rollback) announce(s *api.Status) {
 	switch {
 	case !raisesLevel(s):
-	case r.keep || len(keepers(s)) > 0:
+	case r.keep || len(keepers(s)) > 0 || r.marked():
 		fmt.Fprintln(r.errOut, "You can go back to the former version until `skein cluster upgrade --finish`. Some new features wait for that.")
 	default:
 		fmt.Fprintln(r.errOut, "After the last node there is no way back to the former version, because the cluster's level rises. --keep-rollback postpones that.")
@@ -75,8 +97,8 @@ func (r rollback) prepare(ctx context.Context, s *api.Status) error {
 	})
 }
 
-// end removes the file, and waits until the leader has raised the level. A node notices only after a
-// moment that its file is gone, so what the others report counts only after that time.
+// end removes the file on every node, and waits until the leader has raised the level. It removes
+// that of this host by itself, because an agent of the former version cannot.
 func (r rollback) end(ctx context.Context) error {
 	file, err := r.file()
 	if err != nil {
@@ -91,22 +113,25 @@ func (r rollback) end(ctx context.Context) error {
 			return failf("start it, or `skein cluster upgrade --keep-rollback`", "%s does not run the new version; nothing was changed", n.Name)
 		}
 	}
-	switch err := os.Remove(file); {
-	case err == nil && r.output != "json":
-		fmt.Fprintf(r.errOut, "--keep-rollback has ended on %s. The cluster's level rises as soon as no other node has it.\n", s.AsOf.Node)
-	case err != nil && !errors.Is(err, fs.ErrNotExist):
+	if err := os.Remove(file); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return failf("type the command as root", "nothing was changed: %v", err)
 	}
-	noticed := time.Now().Add(noticedWithin)
 	defer r.progress("waiting for the cluster's level to rise").stop()
 	ctx, cancel := context.WithTimeout(ctx, upgradeWithin+time.Second)
 	defer cancel()
 	level := 0
+	ended := map[string]bool{s.AsOf.Node: true} // A node reports its file for a moment longer.
 	err = r.untilNode(ctx, s.AsOf.Node, "has not seen the new level", func(s *api.Status, n *api.NodeStatus) (bool, error) {
 		level = s.Cluster.Level
-		if others := keepers(s); len(others) > 0 && !slices.Contains(others, n.Name) && time.Now().After(noticed) {
-			return false, failf("type this command on "+list(others)+"; after that there is no way back",
-				"the upgrade is not finished: --keep-rollback is still in force on %s, and not on %s", list(others), n.Name)
+		for _, name := range keepers(s) {
+			if ended[name] {
+				continue
+			}
+			if _, err := r.node().FinishUpgrade(ctx, name); err != nil {
+				return false, failf("type this command on "+name+"; after that there is no way back",
+					"the upgrade is not finished: --keep-rollback is still in force on %s: %v", name, err)
+			}
+			ended[name] = true
 		}
 		return n.Report != nil && level >= n.Report.Level, nil
 	})

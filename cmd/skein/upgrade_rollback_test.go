@@ -1,35 +1,75 @@
 package main
 
 import (
+	"errors"
+	"os"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	"github.com/skeinlb/skein/api"
+	"github.com/skeinlb/skein/api/apitest"
 )
 
-func TestFinishSaysWhatItDidAndBelievesNoStaleReport(t *testing.T) {
+func reportRollbackKept(r *api.NodeReport) {
+	r.Alarms = append(r.Alarms, api.Alarm{Code: "rollback_kept", Severity: api.Warning, Node: r.Name})
+}
+
+// The nodes lb1 and lb3 have the file. At first lb3 cannot remove it, and then it notices only
+// after a second that it is gone.
+func TestOneFinishEndsTheRollbackOnEveryNode(t *testing.T) {
 	t.Chdir(t.TempDir())
 	mustWrite(t, "keep-rollback", "")
 	synctest.Test(t, func(t *testing.T) {
 		w := &world{t: t}
 		w.change("nodes lb1 lb2 lb3")
-		until := time.Now().Add(time.Minute)
-		w.edit("lb3", func(r *api.NodeReport) {
-			if time.Now().Before(until) {
-				r.Alarms = append(r.Alarms, api.Alarm{Code: "rollback_kept", Severity: api.Warning, Node: "lb3"})
+		var writable, noticed atomic.Bool
+		w.cluster.Nodes["lb3"].Set(func(n *apitest.World) {
+			n.EndRollback = func() (bool, error) {
+				if !writable.Load() {
+					return false, errors.New("read-only file system")
+				}
+				time.AfterFunc(time.Second, func() { noticed.Store(true) })
+				return true, nil
 			}
 		})
-		for _, node := range []string{"lb1", "lb2", "lb3"} {
+		for node := range w.cluster.Nodes {
 			w.edit(node, func(r *api.NodeReport) {
-				if time.Now().Before(until) {
-					r.Level++
+				if noticed.Load() {
+					return
+				}
+				r.Level++
+				if node == "lb3" {
+					reportRollbackKept(r)
 				}
 			})
 		}
 		const finish = "skein cluster upgrade --finish --socket ./skein.sock"
-		w.says(finish, "has ended on lb1", "still in force on lb3", "exit 1")
-		time.Sleep(time.Until(until) - time.Second) // The file of lb3 is gone, and it has not noticed that.
+		w.says(finish, "still in force on lb3: read-only file system", "exit 1")
+		writable.Store(true)
 		w.says(finish, "The upgrade is finished", "exit 0")
+	})
+	if _, err := os.Stat("keep-rollback"); err == nil {
+		t.Error("lb1 still has its file")
+	}
+}
+
+func TestAnUpgradeNamesTheNodeWithAnEarlierKeepRollback(t *testing.T) {
+	t.Chdir(t.TempDir())
+	mustWrite(t, "keep-rollback", "")
+	synctest.Test(t, func(t *testing.T) {
+		w := &world{t: t}
+		w.change("nodes lb1 lb2 lb3")
+		for node := range w.cluster.Nodes {
+			w.change("disk " + node + " v1.1.0")
+			w.edit(node, func(r *api.NodeReport) {
+				r.Program.Level++
+				if node == "lb1" && r.Version == "v1.1.0" {
+					reportRollbackKept(r)
+				}
+			})
+		}
+		w.says("skein cluster upgrade --yes --socket ./skein.sock", "You can go back", "still in force on lb1", "exit 0")
 	})
 }

@@ -129,3 +129,26 @@ func released(t *testing.T, commit string) string {
 	}
 	return path
 }
+
+// Two nodes keep the way back open, and --finish is typed on the third.
+func TestOneFinishClosesTheWayBack(t *testing.T) {
+	old := *lastBinary
+	if old == "" {
+		old = released(t, lastRelease)
+	}
+	s := market(t, old)
+	nodes := s.fleet.Nodes()
+	for _, n := range nodes[:2] {
+		s.must(os.WriteFile(filepath.Join(filepath.Dir(n.Socket()), "keep-rollback"), nil, 0o600))
+	}
+	s.place(copyOf(*binary))
+	s.wait("the nodes to see the new binary", func(st *api.Status) bool {
+		return !slices.ContainsFunc(st.Nodes, func(n api.NodeStatus) bool { return n.Report == nil || !n.Report.Program.Differs })
+	})
+	for _, step := range [][2]string{{"--yes", "still in force on lb1 and lb2"}, {"--finish", "The upgrade is finished"}} {
+		out, err := exec.CommandContext(s.ctx, *binary, "cluster", "upgrade", step[0], "--socket", nodes[2].Socket()).CombinedOutput()
+		if err != nil || !strings.Contains(string(out), step[1]) {
+			t.Fatalf("%s: got %v, want %q:\n%s", step[0], err, step[1], out)
+		}
+	}
+}

@@ -2,6 +2,8 @@ package upgrade
 
 import (
 	"context"
+	"errors"
+	"io/fs"
 	"os"
 	"path/filepath"
 
@@ -16,6 +18,15 @@ const KeepRollbackFile = "keep-rollback"
 
 // KeepsRollback is true while this node keeps the cluster below its own level.
 func (u *Upgrader) KeepsRollback() *watch.Value[bool] { return &u.keepsRollback }
+
+// EndRollback removes the file, and reports whether it was there.
+func (u *Upgrader) EndRollback() (bool, error) {
+	err := os.Remove(filepath.Join(u.Node.DataDir, KeepRollbackFile))
+	if errors.Is(err, fs.ErrNotExist) {
+		return false, nil
+	}
+	return err == nil, err
+}
 
 func (u *Upgrader) lookAtRollback(v *state.View) {
 	_, err := os.Stat(filepath.Join(u.Node.DataDir, KeepRollbackFile))

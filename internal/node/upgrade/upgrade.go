@@ -141,7 +141,7 @@ func (u *Upgrader) Status() Status {
 			"%s is installed on this host, and %s still runs", p.Version, u.Version)
 	}
 	if u.keepsRollback.Get() {
-		s.Alarms.Warning("rollback_kept", "", "`skein cluster upgrade --finish` on "+u.Node.Name+" when the new version has proved itself",
+		s.Alarms.Warning("rollback_kept", "", "`skein cluster upgrade --finish` when the new version has proved itself",
 			"the former version can still be used, so some new features are refused")
 	}
 	if path := u.changedTrust.Get(); path != "" {
