@@ -121,6 +121,9 @@ type Options struct {
 	// keep it. It may be nil.
 	EndRollback func() (bool, error)
 
+	// CheckProviders returns an error if this node lacks the script of a provider. It may be nil.
+	CheckProviders func(*config.Config) error
+
 	Page http.Handler // what people see at / of the admin port; nil: a line that says where the API is
 
 	Dashboard Dashboard // makes what Page shows; nil: there is none

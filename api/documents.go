@@ -276,6 +276,9 @@ type NodeApplied struct {
 
 	// BGPError is why the node runs the revision with the BGP sessions of a former one.
 	BGPError string `json:"bgp_error,omitempty"`
+
+	// ProviderError is why the node cannot run the script of a VIP's provider.
+	ProviderError string `json:"provider_error,omitempty"`
 }
 
 // ApplyDone counts the outcome.

@@ -225,6 +225,12 @@ func (s *Server) applied(ctx context.Context, rev uint64) NodeApplied {
 	default:
 		a.Error = run.Error
 	}
+	if runs && s.opts.CheckProviders != nil {
+		if err := s.opts.CheckProviders(s.opts.Views.Get().Config); err != nil {
+			a.ProviderError = err.Error()
+			a.OK, a.Error = false, cmp.Or(a.Error, a.ProviderError)
+		}
+	}
 	if wait := s.sessionsWait(); runs && wait > 0 && s.opts.AwaitSessions != nil {
 		ctx, cancel := context.WithTimeout(ctx, wait)
 		defer cancel()

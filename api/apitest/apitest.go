@@ -91,7 +91,8 @@ type World struct {
 	Breaks  string             // why one that was ready fails; "": it does not
 	Failed  *api.FailedUpgrade // such an attempt
 
-	EndRollback func() (bool, error) // It ends --keep-rollback; nil: the node does not have that.
+	EndRollback   func() (bool, error) // It ends --keep-rollback; nil: the node does not have that.
+	ProviderError error                // why it cannot run the script of a provider
 
 	// Of a VIP that moves away from it.
 	Draining int       // connections that stay; negative: it cannot count them
@@ -271,6 +272,7 @@ func (n *Node) Options() api.Options {
 			}
 			return false, nil
 		},
+		CheckProviders: func(*config.Config) error { return n.World().ProviderError },
 
 		Seal:     cert.SealKey(make([]byte, 32)).Seal,
 		Open:     cert.SealKey(make([]byte, 32)).Open,

@@ -277,8 +277,12 @@ func (c *cli) followApply(ctx context.Context, doc *applyDoc, send func(func(api
 		c.reportChecks(ctx, doc.Revision, doc.Changes)
 		return err
 	}
+	withoutScript := slices.DeleteFunc(slices.Clone(behind), func(n api.NodeApplied) bool { return n.ProviderError == "" })
 	switch {
 	case quiet:
+	case len(withoutScript) > 0:
+		c.complain(fmt.Sprintf("%s not have a usable script for a provider of revision %d", doNot(withoutScript), doc.Revision),
+			"define or correct the script in node.hcl, and type `skein reload` there; or `skein rollback`")
 	case slices.ContainsFunc(behind, func(n api.NodeApplied) bool { return n.BGPError != "" }):
 		c.complain(fmt.Sprintf("%s not use the BGP settings of revision %d", doNot(behind), doc.Revision),
 			"correct the peer block, or `skein rollback`. If you change the router to the new settings, the nodes follow by themselves")
@@ -310,6 +314,8 @@ func (c *cli) drawApplied(n *api.NodeApplied, rev uint64) {
 	running := "does not run it"
 	if n.BGPError != "" && n.BGPError == n.Error {
 		running = "runs it with its former BGP sessions"
+	} else if n.ProviderError != "" && n.ProviderError == n.Error {
+		running = "runs it, but cannot call the provider"
 	} else if n.Running >= rev {
 		running = "runs it without the ports that are in use"
 	} else if n.Running > 0 {

@@ -36,8 +36,8 @@ func (n *Node) serveAPI(ctx context.Context) error {
 		Watch:         n.plane.Watch,
 		Purge:         n.plane.Purge, Connections: n.plane.Connections, Debug: n.debug, Fingerprint: n.fingerprint,
 		Tail: n.plane.Tail(), EmptySource: n.plane.EmptySource, Candidate: n.single.Candidate,
-		EndRollback: n.upgrade.EndRollback,
-		Seal:        sealer{n.cluster}.Seal, Open: sealer{n.cluster}.Open, Rotate: operations{n}.rotate,
+		EndRollback: n.upgrade.EndRollback, CheckProviders: n.outside.provider.Check,
+		Seal: sealer{n.cluster}.Seal, Open: sealer{n.cluster}.Open, Rotate: operations{n}.rotate,
 		Profiles: func(ctx context.Context, a *config.ACME) (map[string]string, error) {
 			return acme.Profiles(ctx, a, n.opts.Authorities, n.opts.Version)
 		},

@@ -134,3 +134,13 @@ func TestAFailedMoveAtAProviderHasAReasonAndAllowsAReload(t *testing.T) {
 	})
 	r.awaitEvent(holder, "the provider has failed for "+refused.Name)
 }
+
+func TestApplyFailsWithoutTheScriptOfAProvider(t *testing.T) {
+	r := newRented(t, providerDelay)
+	holder, _ := r.agreed()
+	text := strings.Replace(r.service(`provider "script" { script = "cloud" }`), `"bgp"`, `"provider"`, 1)
+	out, err := holder.Skein(r.ctx, "apply", r.write("script.hcl", text))
+	if err == nil || !strings.Contains(out, `vip "public": node.hcl has no script "cloud"`) {
+		t.Errorf("got %v, want a failure that names the script:\n%s", err, out)
+	}
+}

@@ -7,6 +7,7 @@ package provider
 
 import (
 	"context"
+	"fmt"
 	"log/slog"
 	"maps"
 	"math"
@@ -88,6 +89,19 @@ func (m *Mover) Run(ctx context.Context) error {
 			wg.Go(func() { defer close(done); l.run(one) })
 		}
 	})
+	return nil
+}
+
+// Check returns an error if this node is a balancer, and cannot run the script of a provider in c.
+func (m *Mover) Check(c *config.Config) error {
+	for _, t := range targetsOf(c) {
+		if t.provider.Kind != "script" || m.opts.Node.Role == config.Witness {
+			continue
+		}
+		if err := m.scripts.Ready(t.provider.Script); err != nil {
+			return fmt.Errorf("vip %q: %w", t.vip, err)
+		}
+	}
 	return nil
 }
 

@@ -231,3 +231,16 @@ esac
 		}
 	}
 }
+
+func TestOnlyABalancerNeedsTheScript(t *testing.T) {
+	c, _ := config.Parse("cloud.hcl", []byte(`vip "public" {
+  address  = "203.0.113.10"
+  announce = "provider"
+  provider "script" { script = "cloud" }
+}`))
+	for _, n := range []*config.Node{{Role: config.Balancer}, {Role: config.Witness}} {
+		if err := New(Options{Node: n}).Check(c); (err == nil) != (n.Role == config.Witness) {
+			t.Errorf("%v: got %v", n.Role, err)
+		}
+	}
+}
