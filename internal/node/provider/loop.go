@@ -23,6 +23,8 @@ const (
 	testEvery = 10 * time.Minute
 	// unusableAfter is the number of failed calls in a row after which another node should try.
 	unusableAfter = 4
+	// futileAfter is the same number for takes without effect. Their pauses add up to 31 s.
+	futileAfter = 5
 )
 
 // errRefused is in the chain of an error that a repetition does not mend.
@@ -132,6 +134,10 @@ func (l *loop) hold(ctx context.Context, as role) {
 		case time.Now().Before(takeDue):
 			pause = min(soon, time.Until(takeDue))
 		case l.role(l.guard.Get()) == as:
+			if takes >= futileAfter {
+				l.state.problem = "calls to take it succeed, but move nothing"
+				l.distrust(l.state.problem)
+			}
 			l.log.Info("taking the address", "owner", l.state.owner)
 			taking = &retake{at: time.Now(), from: l.state.owner}
 			if err = l.take(ctx); err == nil {
@@ -180,9 +186,14 @@ func (l *loop) take(ctx context.Context) error {
 		return err
 	}
 	if time.Since(begin) >= l.slowAfter() || l.failures+1 >= unusableAfter {
-		l.state.unusable, l.untaken, l.untakenUntil = true, err.Error(), time.Now().Add(l.distrustFor())
+		l.distrust(err.Error())
 	}
 	return err
+}
+
+// distrust lets another node try, for a cause that a test of the credentials does not see.
+func (l *loop) distrust(why string) {
+	l.state.unusable, l.untaken, l.untakenUntil = true, why, time.Now().Add(l.distrustFor())
 }
 
 // promptly makes a call that moves nothing, and reports whether it has returned soon. If not, the

@@ -98,6 +98,12 @@ func TestANodeWhoseCallsHangOrWhoseTakesFailGivesWay(t *testing.T) {
 			expect("a take that works", held, time.Second, false)
 			f.with(func() { f.mine = false })
 			expect("afterwards", vip.State{}, time.Hour, false)
+
+			f.with(func() { f.deaf = true })
+			expect("a provider that may only be slow", held, 30*time.Second, false)
+			expect("takes without effect", held, 2*time.Second, true)
+			f.with(func() { f.mine = true })
+			expect("a late effect", held, soon, false)
 		})
 	}
 }
