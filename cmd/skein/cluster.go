@@ -19,7 +19,7 @@ func (c *cli) clusterCommand() *cobra.Command {
 func (c *cli) tokenCommand() *cobra.Command {
 	var (
 		role    string
-		expires time.Duration
+		expires = time.Hour
 		uses    int
 	)
 	cmd := &cobra.Command{
@@ -52,7 +52,7 @@ token like a password.`,
 		},
 	}
 	cmd.Flags().StringVar(&role, "role", "balancer", "role of the new host: balancer or witness")
-	cmd.Flags().DurationVar(&expires, "expires", time.Hour, "how long the token is valid")
+	cmd.Flags().Var((*lifetime)(&expires), "expires", "how long the token is valid")
 	cmd.Flags().IntVar(&uses, "uses", 1, "how many hosts can join with it")
 	cmd.AddCommand(c.tokenListCommand(), c.tokenRevokeCommand())
 	return cmd
