@@ -40,9 +40,11 @@ func TestUpgradeFromTheFirstRelease(t *testing.T) {
 	s.whole()
 	since := time.Now()
 	first := s.fleet.Nodes()[0]
+	// That release may take over before it has found itself fit, and then loses its addresses.
+	standby := s.fleet.Node(s.others(s.holding())[0].Name)
 	for _, program := range []string{*binary, old} {
 		s.place(copyOf(program))
-		s.skein(first, "node", "upgrade", first.Name)
+		s.skein(standby, "node", "upgrade", standby.Name)
 		s.whole()
 		s.wares(w)
 	}
