@@ -58,6 +58,8 @@ func scarceEngine(server string) error {
 	text := with(httpFrontend(port, "timeouts {\n idle = \"60s\"\n}", a), "", "timeouts {\n headers = \"60s\"\n}")
 	if os.Getenv("SKEIN_TEST_SCARCE_UDP") != "" {
 		text = fmt.Sprintf("frontend \"f\" {\n bind = \"127.0.0.1\"\n udp = %d\n backend = \"b\"\n}\nbackend \"b\" {\n server \"s\" { address = %q }\n}\n", port, server)
+		text += fmt.Sprintf("frontend \"web\" {\n bind = \"127.0.0.1\"\n http = %d\n backend = \"web\"\n}\n", port)
+		text += fmt.Sprintf("backend \"web\" {\n server \"s\" { address = %q }\n}\n", os.Getenv("SKEIN_TEST_SCARCE_UDP"))
 	}
 	conf, diags := config.Parse("test.hcl", []byte(text))
 	if conf == nil {
@@ -239,7 +241,7 @@ func TestAcceptingWaitsWhenEveryDescriptorIsBusy(t *testing.T) {
 // Three times as many clients as there are descriptors come one after the other. Each is answered,
 // and each ends one silent flow, not half of them.
 func TestANewFlowEndsOneOtherWhenDescriptorsAreScarce(t *testing.T) {
-	t.Setenv("SKEIN_TEST_SCARCE_UDP", "1")
+	t.Setenv("SKEIN_TEST_SCARCE_UDP", serveHTTP(t, echo).String())
 	s := startScarce(t, echoUDP(t, "s"))
 	most := int64(0)
 	for i := range 3 * few {
@@ -250,5 +252,25 @@ func TestANewFlowEndsOneOtherWhenDescriptorsAreScarce(t *testing.T) {
 		if most = max(most, open); open < most-2*16 { // each loop may end a batch of flows that are idle
 			t.Fatalf("client %d: %d flows are left of %d", i, open, most)
 		}
+	}
+}
+
+// More clients than there are descriptors keep sending datagrams, so no flow becomes idle.
+func TestAFloodOfFlowsKeepsNoConnectionOut(t *testing.T) {
+	t.Setenv("SKEIN_TEST_SCARCE_UDP", serveHTTP(t, echo).String())
+	s := startScarce(t, echoUDP(t, "s"))
+	var talks []func(string) string
+	for range 2 * few {
+		talk := talkUDP(t, &rig{addr: s.addr})
+		talk("hello")
+		talks = append(talks, talk)
+	}
+	c, served := s.dial(), make(chan error, 1)
+	go func() { served <- s.get(c, bufio.NewReader(c)) }()
+	for i := 0; len(served) == 0; i++ {
+		talks[i%len(talks)]("again")
+	}
+	if err := <-served; err != nil {
+		t.Error(err)
 	}
 }

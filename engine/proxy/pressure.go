@@ -91,7 +91,8 @@ func (w *Worker) admits(front *plan.Frontend) bool {
 	return !w.full() || w.makeRoom() && !w.full()
 }
 
-// makeRoom frees descriptors that nobody is using now, and says whether there were any.
+// makeRoom frees descriptors that are idle, or else those of flows that hold most of them. It
+// reports whether there were any.
 func (w *Worker) makeRoom() bool {
 	n := w.loop.DropPipes()
 	n += w.evict(nil)
@@ -101,9 +102,11 @@ func (w *Worker) makeRoom() bool {
 		}
 		n += p.closeIdle(1)
 	}
+	// Anybody can forge the datagrams that begin flows, so flows must not keep connections out.
+	flooded := n == 0 && 2*w.udpFlows.Load() > w.Descriptors()
 	for ; n < evictBatch; n++ {
 		f := w.longestSilent()
-		if f == nil || f.busy() {
+		if f == nil || f.busy() && !flooded {
 			break
 		}
 		f.end(plan.None)
