@@ -78,13 +78,14 @@ func (c *Cluster) gossip(ctx context.Context, t *gossipTransport) {
 
 	var called time.Time
 	var calledFor *state.View
-	tell := func(meta []byte, within time.Duration) {
+	var queued time.Time // At this time the newest summary was queued for gossip.
+	// tell does not wait for the summary's repetitions, which take up to a second. A newer summary
+	// replaces it in the queue, and those of other nodes are published meanwhile.
+	tell := func(meta []byte) {
 		// By what memberlist has, not by what it was given last: it drops an update that coincides with its answer to a suspicion.
-		if bytes.Equal(meta, d.table()[c.name]) {
-			return
-		}
-		if err := ml.UpdateNode(within); err != nil {
-			c.log.Debug("the other nodes could not be told about a change of this node", "err", err)
+		if !bytes.Equal(meta, d.table()[c.name]) {
+			queued = time.Now()
+			_ = ml.UpdateNode(time.Nanosecond) // Its only error is this timeout; 0 would mean none.
 		}
 	}
 	var calls sync.WaitGroup // calls to nodes that are not seen: one round at a time
@@ -96,7 +97,7 @@ func (c *Cluster) gossip(ctx context.Context, t *gossipTransport) {
 			c.log.Warn("the gossip keys could not be changed", "err", err)
 		}
 		meta, metas := c.meta.Watch()
-		tell(meta, time.Second)
+		tell(meta)
 		seen := d.table()
 		c.publishMembers(v, seen)
 		missing := unseen(v, c.name, seen)
@@ -121,7 +122,11 @@ func (c *Cluster) gossip(ctx context.Context, t *gossipTransport) {
 		case <-ctx.Done():
 			c.members.Set(nil)
 			if !c.returning.Load() {
-				tell(c.meta.Get(), leaveTime) // the last word: that it stops on purpose
+				// The last summary says that the node stops on purpose. Leave would drop it.
+				tell(c.meta.Get())
+				if left := leaveTime - time.Since(queued); left > 0 {
+					_ = ml.UpdateNode(left)
+				}
 			}
 			return
 		}
