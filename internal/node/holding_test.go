@@ -21,7 +21,9 @@ type holdingGuard struct{ lateGuard }
 
 func (g *holdingGuard) SetFit(_ bool, why string) {
 	if why == "the agent is stopping" {
-		time.AfterFunc(100*time.Millisecond, func() { g.state.Update(func(s vip.State) vip.State { s.Held = nil; return s }) })
+		time.AfterFunc(100*time.Millisecond, func() {
+			g.state.Update(func(s vip.State) vip.State { s.Held, s.Fit = nil, false; return s })
+		})
 	}
 }
 

@@ -15,7 +15,6 @@ const (
 	providerWait = 30 * time.Second       // for a provider to move the addresses to their new holders
 	quietPoll    = 100 * time.Millisecond // between two looks at the connections
 	refuseMost   = 500 * time.Millisecond // for the last requests of a node without a taker, which refuses new clients meanwhile
-	peersStop    = 60 * time.Millisecond  // for standbys that stop at the same time to report that they are unfit
 	recordMost   = 100 * time.Millisecond // for a lone node to record what it has held
 	wordSpreads  = 300 * time.Millisecond // that this node stops: gossip says it every 200 ms
 )
@@ -31,10 +30,10 @@ func (n *Node) leave(drain time.Duration) {
 		_, _ = n.farewell.Wait(word, func(said bool) bool { return said })
 		enough()
 	}
-	if n.failover.WouldFailBack() {
+	// The leader must know of the stop before an address moves. Else it may move it back, because this
+	// node is preferred or healthier. Standbys that stop at the same time report that meanwhile.
+	if n.failover.HasAddresses() && n.failover.HasTakers() {
 		time.Sleep(wordSpreads)
-	} else if len(n.guard.State().Get().Held) > 0 {
-		time.Sleep(peersStop)
 	}
 	// However short the drain is, the addresses move in good order. It begins after that.
 	moved := n.failover.GiveAway(context.Background(), drain)

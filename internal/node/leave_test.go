@@ -53,6 +53,25 @@ func TestANodeThatFailsLetsGoWhileItsHooksStillListen(t *testing.T) {
 	})
 }
 
+// The guard has just taken a VIP, and its report of that arrives after the node has asked it to
+// release everything. Hooks would hear of the first, and never of the release.
+func TestAReportFromBeforeTheReleaseDoesNotConfirmIt(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		g := &holdingGuard{}
+		g.state.Set(vip.State{Connected: true, Fit: true})
+		f := failover.New(failover.Options{Node: &config.Node{Role: config.Balancer}, Guard: g})
+		time.AfterFunc(time.Millisecond, func() {
+			g.state.Set(vip.State{Connected: true, Fit: true, Held: map[string]vip.Holding{"public": {}}})
+		})
+		f.Release()
+		f.AwaitRelease()
+		time.Sleep(2 * time.Millisecond)
+		if held := g.state.Get().Held; len(held) > 0 {
+			t.Errorf("after the release the guard reports that it holds %v", held)
+		}
+	})
+}
+
 // Two balancers are restarted one after the other, and the first is not fit yet when the second stops. That one gave up at once: it kept the
 // address for its whole time to drain, and accepted nothing.
 func TestANodeThatStopsWaitsForOneThatIsAboutToBeFit(t *testing.T) {

@@ -109,5 +109,5 @@ func TestHostsSayWhetherTheyAreFitAndHearWhatHappens(t *testing.T) {
 		t.Errorf("the operators were told %q", all)
 	}
 	s.must(two.Stop(ctx))
-	heard(two, released)
+	heard(two, "\nfit\n"+released) // The VIP does not return to the fitter node while that stops.
 }

@@ -45,7 +45,7 @@ func TestAPairSurvivesTheDeathOfEither(t *testing.T) {
 		{"agent killed", (*Node).killAgent, (*Node).revive, promiseLeft},
 		{"agent hangs", func(n *Node) { n.hang(true) }, (*Node).revive, promiseLeft + 100*time.Millisecond},
 		{"guard killed", (*Node).crashGuard, func(*Node) {}, promiseTaken + promiseLeft},
-		{"agent told to stop", (*Node).stop, (*Node).revive, promiseLeft},
+		{"agent told to stop", (*Node).stop, (*Node).revive, promiseLeft + 300*time.Millisecond}, // It serves meanwhile.
 	}
 	for _, mode := range pairModes {
 		for i, d := range deaths {

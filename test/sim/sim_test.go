@@ -138,7 +138,7 @@ func TestAPlannedStopHandsTheAddressOverFirst(t *testing.T) {
 			defer close(ended)
 			old.stop()
 		}()
-		for range 300 {
+		for range 1000 {
 			w.Run(time.Millisecond)
 			if w.Holder("public") == nil {
 				gap++

@@ -70,10 +70,13 @@ func (f *Controller) RecordHeld(ctx context.Context, released map[string]vip.Hol
 }
 
 // AwaitRelease waits until the guard reports that it holds nothing. Only then do hooks run.
+// A report in which the node is still fit is older than Release, and the next may have a VIP.
 func (f *Controller) AwaitRelease() {
 	ctx, cancel := context.WithTimeout(context.Background(), releaseMost)
 	defer cancel()
-	_, _ = f.Guard.State().Wait(ctx, func(s vip.State) bool { return len(s.Held) == 0 || !s.Connected })
+	_, _ = f.Guard.State().Wait(ctx, func(s vip.State) bool {
+		return !s.Fit && len(s.Held) == 0 || !s.Connected
+	})
 }
 
 // OnlyInVRRPGroups reports whether all that this node holds is in VRRP groups. Their backups take
@@ -93,19 +96,7 @@ func (f *Controller) OnlyInVRRPGroups() bool {
 	return held
 }
 
-// WouldFailBack reports whether an address would return to this node, which is fit until Release.
-// Then the leader must learn of the stop before the first address moves.
-func (f *Controller) WouldFailBack() bool {
-	view := f.Views.Get()
-	for name, p := range view.Placements {
-		if view.Config == nil || p.Node != f.Node.Name {
-			continue
-		}
-		for _, in := range state.Unit(view, name) {
-			if c := view.Config.VIP(in); c != nil && c.Failback > 0 {
-				return true
-			}
-		}
-	}
-	return false
+// HasAddresses reports whether a VIP is held by this node or placed on it.
+func (f *Controller) HasAddresses() bool {
+	return len(f.Guard.State().Get().Held) > 0 || f.isPlacedHere(f.Views.Get())
 }
