@@ -227,3 +227,21 @@ func TestMostRoutesAndCommunitiesFitIntoMessages(t *testing.T) {
 		t.Errorf("%d routes are announced, want %d", n, len(a.routes))
 	}
 }
+
+// An agent yields and ends at once. Its last request counts, although a status could not be sent.
+func TestRequestsAreReadAfterAStatusCouldNotBeSent(t *testing.T) {
+	r := newRouter(t, 65000, route)
+	r.accept(65000)
+	r.expect(announced)
+	conn, err := net.DialUnix("unix", nil, &net.UnixAddr{Net: "unix", Name: r.socket})
+	r.must(err)
+	defer conn.Close()
+	r.must(conn.CloseRead())
+	agent := &Client{conn: conn}
+	for range 5 {
+		agent.Configure(Config{Peers: r.config.Peers})
+		r.expect("withdraw 198.19.0.1/32")
+		agent.Configure(r.config)
+		r.expect(announced)
+	}
+}

@@ -207,8 +207,6 @@ func (s Status) refreshed() Status {
 
 // sendStatus sends the status to an agent at once, after each change, and as a sign of life.
 func (s *speaker) sendStatus(ctx context.Context, c *net.UnixConn) {
-	defer context.AfterFunc(ctx, func() { c.Close() })()
-	defer c.Close()
 	for out := json.NewEncoder(c); ; {
 		status, changed := s.status.Watch()
 		if out.Encode(status) != nil || !watch.Next(ctx, time.After(beatEvery), changed) {
@@ -217,7 +215,11 @@ func (s *speaker) sendStatus(ctx context.Context, c *net.UnixConn) {
 	}
 }
 
+// receive passes on the requests of c, and then closes it. A failed write must not close it, because
+// the last request of an agent that has ended may still be unread.
 func receive(ctx context.Context, c *net.UnixConn, events chan<- event) {
+	defer context.AfterFunc(ctx, func() { c.Close() })()
+	defer c.Close()
 	for in, closed := json.NewDecoder(c), false; !closed; {
 		var r request
 		if closed = in.Decode(&r) != nil; closed {
