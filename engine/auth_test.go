@@ -107,7 +107,9 @@ func TestWhoHasNoPasswordStaysOutside(t *testing.T) {
 // While a password is checked, which takes a while, its request waits with all that came behind it, and others go on.
 func TestRequestsWaitForTheirPassword(t *testing.T) {
 	origin := serveHTTP(t, echo)
-	r := start(t, engine.Options{}, func(port int) string { return passworded(t, port, bcrypt.DefaultCost, origin) })
+	// A check takes about 10 ms. With the race detector, all together must stay below their 10 s.
+	const cost = 7
+	r := start(t, engine.Options{}, func(port int) string { return passworded(t, port, cost, origin) })
 	c := r.dial()
 	body := strings.Repeat("x", 100_000)
 	go io.WriteString(c, "POST /a HTTP/1.1\r\nHost: x\r\n"+basic("ann", "a:b c")+"Content-Length: "+strconv.Itoa(len(body))+"\r\n\r\n"+body+
