@@ -274,3 +274,19 @@ func TestAFloodOfFlowsKeepsNoConnectionOut(t *testing.T) {
 		t.Error(err)
 	}
 }
+
+func TestAFloodOfFlowsClosesNoIdleConnection(t *testing.T) {
+	t.Setenv("SKEIN_TEST_SCARCE_UDP", serveHTTP(t, echo).String())
+	s := startScarce(t, echoUDP(t, "s"))
+	c := s.dial()
+	responses := bufio.NewReader(c)
+	if err := s.get(c, responses); err != nil {
+		t.Fatal(err)
+	}
+	for range 2 * few {
+		talkUDP(t, &rig{addr: s.addr})("hello")
+	}
+	if err := s.get(c, responses); err != nil {
+		t.Errorf("the second request: %v", err)
+	}
+}

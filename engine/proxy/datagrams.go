@@ -184,10 +184,10 @@ func (d *datagrams) open(tried uint64) *datagramFlow {
 }
 
 // freeDescriptor makes room for one new flow, and reports whether it could. A flow that is busy
-// ends only if this loop has nothing idle.
+// ends only if this loop has nothing idle, or mostly flows.
 func (w *Worker) freeDescriptor() bool {
 	f := w.longestSilent()
-	if f == nil || f.busy() {
+	if f == nil || f.busy() && !w.flooded() {
 		if w.makeRoom() {
 			return true
 		}

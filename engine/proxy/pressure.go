@@ -91,19 +91,24 @@ func (w *Worker) admits(front *plan.Frontend) bool {
 	return !w.full() || w.makeRoom() && !w.full()
 }
 
-// makeRoom frees descriptors that are idle, or else those of flows that hold most of them. It
-// reports whether there were any.
+// flooded reports whether flows hold most of the loop's descriptors. Anybody can forge the datagrams
+// that begin flows, so they must not displace connections then.
+func (w *Worker) flooded() bool { return 2*w.udpFlows.Load() > w.Descriptors() }
+
+// makeRoom frees descriptors of flows that hold most of them, or else idle ones. It reports whether
+// there were any.
 func (w *Worker) makeRoom() bool {
 	n := w.loop.DropPipes()
-	n += w.evict(nil)
-	for _, p := range w.pools {
-		if n >= evictBatch {
-			break
+	flooded := w.flooded()
+	if !flooded {
+		n += w.evict(nil)
+		for _, p := range w.pools {
+			if n >= evictBatch {
+				break
+			}
+			n += p.closeIdle(1)
 		}
-		n += p.closeIdle(1)
 	}
-	// Anybody can forge the datagrams that begin flows, so flows must not keep connections out.
-	flooded := n == 0 && 2*w.udpFlows.Load() > w.Descriptors()
 	for ; n < evictBatch; n++ {
 		f := w.longestSilent()
 		if f == nil || f.busy() && !flooded {
