@@ -106,6 +106,9 @@ The exit code is 2 if one of the files cannot be opened.`,
 		RunE: func(cmd *cobra.Command, a []string) error {
 			if len(a) == 0 {
 				a = []string{filepath.Join(c.dataDirectory(), "backups")}
+				if _, err := os.Stat(a[0]); os.IsNotExist(err) && isDirectory(c.dataDirectory()) {
+					a = nil // The first upgrade creates the directory.
+				}
 			}
 			all, problems := []backupSummary{}, map[string]error{}
 			for _, path := range a {

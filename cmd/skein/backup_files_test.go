@@ -50,6 +50,18 @@ func TestBackupsAreVerifiedAndListedWithoutACluster(t *testing.T) {
 	}
 }
 
+func TestANodeThatWasNeverUpgradedListsNoBackups(t *testing.T) {
+	dir := t.TempDir()
+	for data, want := range map[string]bool{dir: true, filepath.Join(dir, "mistyped"): false} {
+		var out bytes.Buffer
+		c := &cli{out: &out, errOut: &out, env: func(string) string { return "" }}
+		code := c.run(t.Context(), []string{"backup", "list", "--data-dir", data})
+		if (code == 0) != want || strings.Contains(out.String(), "there are no backups") != want {
+			t.Errorf("%s: exit code %d, %q", data, code, &out)
+		}
+	}
+}
+
 func TestOnlyOldBackupsAreRemovedFromADirectory(t *testing.T) {
 	dir := t.TempDir()
 	if err := os.WriteFile(filepath.Join(dir, "0-revision-of-mine.age"), nil, 0o600); err != nil {
