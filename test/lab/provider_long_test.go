@@ -3,6 +3,7 @@
 package lab
 
 import (
+	"context"
 	"flag"
 	"net/http"
 	"slices"
@@ -115,16 +116,25 @@ func TestAProvidersAddressWaitsForAPauseAndIsWaitedFor(t *testing.T) {
 func TestAFailedMoveAtAProviderHasAReasonAndAllowsAReload(t *testing.T) {
 	r := newRented(t, providerDelay)
 	holder, refused := r.agreed()
+	unrecorded, recorded := context.WithCancel(r.ctx)
+	defer recorded()
 	r.fault.Store(new(faultFunc(func(server int64, _ string) hetznertest.Fault {
 		if server == r.idOf(refused.Name) {
-			time.Sleep(2 * time.Second) // Events miss a node that holds a VIP only for a moment.
+			<-unrecorded.Done() // Events miss a node that holds a VIP only for a moment.
 			return hetznertest.ReadOnly
 		}
 		return hetznertest.None
 	})))
 	r.withoutFailure("a failed move and a reload", func() {
-		if out, err := refused.Skein(r.ctx, "vip", "move", "public", refused.Name); err == nil {
-			t.Fatalf("the move has succeeded:\n%s", out)
+		moved := make(chan error, 1)
+		go func() {
+			_, err := refused.Skein(r.ctx, "vip", "move", "public", refused.Name)
+			moved <- err
+		}()
+		r.awaitEvent(holder, "moved from "+holder.Name+" to "+refused.Name)
+		recorded()
+		if <-moved == nil {
+			t.Fatal("the move has succeeded")
 		}
 		begin := time.Now()
 		if out, err := refused.Skein(r.ctx, "reload"); err != nil {
