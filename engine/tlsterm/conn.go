@@ -194,7 +194,11 @@ const recordHead = 5
 // Write sends during the handshake, and appends to the loop's buffer afterwards.
 func (s *socket) Write(b []byte) (int, error) {
 	if s.file != nil {
-		return s.file.Write(b)
+		n, err := s.file.Write(b)
+		// In a flood of handshakes this thread never blocks, and a loop on the same core would wait
+		// for the end of its time slice.
+		syscall.RawSyscall(syscall.SYS_SCHED_YIELD, 0, 0, 0)
+		return n, err
 	}
 	*s.out = append(*s.out, b...)
 	return len(b), nil
