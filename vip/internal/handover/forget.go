@@ -1,8 +1,11 @@
 package handover
 
 import (
+	"bytes"
+	"errors"
 	"fmt"
 	"net/netip"
+	"os"
 	"slices"
 
 	"github.com/google/nftables"
@@ -68,17 +71,29 @@ func (h *Handover) noted(f *handFamily, set *nftables.Set, addrs []netip.Addr) (
 	return keys, nil
 }
 
-// forget deletes keys from sets. It adds them first, because the kernel refuses the whole batch if
-// one of them has expired meanwhile.
+// forget deletes keys from sets. A dump of a set that packets change can have a key twice.
 func (h *Handover) forget(keys []nftables.SetElement, sets ...*nftables.Set) error {
+	slices.SortFunc(keys, func(a, b nftables.SetElement) int { return bytes.Compare(a.Key, b.Key) })
+	keys = slices.CompactFunc(keys, func(a, b nftables.SetElement) bool { return bytes.Equal(a.Key, b.Key) })
 	for batch := range slices.Chunk(keys, ownBatch) {
 		for _, set := range sets {
-			h.conn.SetAddElements(set, batch)
-			h.conn.SetDeleteElements(set, batch)
-			if err := h.flush(); err != nil {
+			if err := h.deleteKeys(set, batch); err != nil {
 				return err
 			}
 		}
 	}
 	return nil
+}
+
+// deleteKeys adds the keys first, because the kernel refuses the whole batch if one is missing. A
+// packet or a timeout can still remove one between the two messages, so it tries a few times.
+func (h *Handover) deleteKeys(set *nftables.Set, keys []nftables.SetElement) (err error) {
+	for range 4 {
+		h.conn.SetAddElements(set, keys)
+		h.conn.SetDeleteElements(set, keys)
+		if err = h.flush(); !errors.Is(err, os.ErrNotExist) {
+			break
+		}
+	}
+	return err
 }
