@@ -194,7 +194,15 @@ func TestAddressLeavesALossyLink(t *testing.T) {
 
 // All agents stop, the holder's last. It serves new clients until one of the others is back.
 func TestStoppingHolderServesUntilANodeReturns(t *testing.T) {
-	s := newStage(t)
+	s := newWorld(t)
+	s.fleet = &fleet.Fleet{World: s.world, Binary: *binary, Dir: s.dir}
+	s.logsOnFailure()
+	for _, name := range []string{"lb1", "lb2", "lb3"} {
+		n, err := s.fleet.Add(name)
+		s.must(err)
+		n.Drain = "30s" // The stream ends with the drain, which has to outlast two starts.
+	}
+	s.stageOn(webOf, echoOf)
 	s.whole()
 	holder, intact, begin := s.holding(), s.streamTo(vip), time.Now()
 	for _, h := range s.others(holder) {

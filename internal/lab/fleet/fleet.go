@@ -44,6 +44,7 @@ type Node struct {
 	Host   *lab.Host
 	Dir    string
 	Role   string // "balancer" or "witness"
+	Drain  string // It is the agent's --drain; empty means 2s.
 	binary string
 	agents string // the agent's binary
 
@@ -277,7 +278,7 @@ func (n *Node) Start() error {
 			return err
 		}
 	}
-	cmd := lab.Command(n.agents, "agent", "--config", n.file(), "--drain", "2s")
+	cmd := lab.Command(n.agents, "agent", "--config", n.file(), "--drain", cmp.Or(n.Drain, "2s"))
 	cmd.Stdout, cmd.Stderr = n.log, n.log
 	p, err := n.Host.Start(cmd)
 	if err != nil {

@@ -80,24 +80,50 @@ func (c campaign) due(rank, candidates int) (at time.Time, ok bool) {
 	return at, true
 }
 
+// firstGrants is the time in which a holder regains its lease from a guard that has begun to grant.
+const firstGrants = 500 * time.Millisecond
+
+// guardStart follows the start of this node's guard, which grants no leases at first.
+type guardStart struct {
+	silent bool
+	ends   time.Time // It is zero while the guard is silent, and after the start.
+}
+
+func (s *guardStart) note(now time.Time, silent bool) {
+	if s.silent && !silent {
+		s.ends = now.Add(firstGrants)
+	} else if !now.Before(s.ends) {
+		s.ends = time.Time{}
+	}
+	s.silent = silent
+}
+
+// gone is vipstate.Gone, except for a running peer that may lack its lease because of this start.
+func (s *guardStart) gone(p vip.PeerState) bool {
+	excused := p.Alive && p.AgentAlive && (s.silent || !s.ends.IsZero())
+	return vipstate.Gone(p) && !excused
+}
+
 // electOnLoss starts an election as soon as a majority of guards has lost the leader, without
 // waiting for Raft's timeouts. Raft still decides the election.
 func (f *Controller) electOnLoss(ctx context.Context) {
 	var c campaign
+	var start guardStart
 	for {
 		lead, leaderChanged := f.Cluster.Leadership().Watch()
 		rival, rivalChanged := f.Cluster.Rival().Watch()
 		guard, guardChanged := f.Guard.State().Watch()
 		pace, paceChanged := f.Cluster.Pace().Watch()
 		c.write = pace.Write
+		start.note(time.Now(), guard.Silent)
 		c = c.next(time.Now(), lead, rival, func(name string) bool {
 			p, known := guard.Peers[name]
-			return guard.Connected && known && vipstate.Gone(p)
+			return guard.Connected && known && start.gone(p)
 		})
-		var due <-chan time.Time
+		due := start.ends
 		if at, ok := c.due(f.rank(c.lost, firstSuccessor(f.Node.Name, c.lost, f.Views.Get(), guard), guard)); ok {
-			if wait := time.Until(at); wait > 0 {
-				due = time.After(wait)
+			if time.Now().Before(at) {
+				due = earlier(due, at)
 			} else {
 				c.tries++
 				f.Log.Info("leader lost, starting an election", "leader", c.lost, "term", lead.Term, "attempt", c.tries)
@@ -107,7 +133,7 @@ func (f *Controller) electOnLoss(ctx context.Context) {
 				continue // Wait for the next attempt.
 			}
 		}
-		if !watch.Next(ctx, due, leaderChanged, rivalChanged, guardChanged, paceChanged) {
+		if !watch.Next(ctx, watch.At(due), leaderChanged, rivalChanged, guardChanged, paceChanged) {
 			return
 		}
 	}

@@ -115,7 +115,7 @@ func firstSuccessor(self, lost string, v *state.View, guard vip.State) string {
 		}
 		for _, next := range v.Successors(name) {
 			p := guard.Peers[next]
-			if next == self && guard.Fit || next != lost && p.Alive && p.Fit {
+			if next == self && guard.Fit && !guard.Silent || next != lost && p.Alive && p.Fit {
 				return next
 			}
 		}
