@@ -83,6 +83,7 @@ func TestOneFailingServerAmongTenThousand(t *testing.T) {
 	b.read("158 of 209 usable")
 	t.Logf("50 servers were drained after %v", time.Since(began).Round(time.Millisecond))
 
+	b.see("no dialog", `!document.querySelector("dialog[open]")`)
 	b.do("search", chromedp.SendKeys("#find", "198.18.7.209"))
 	b.see("one result", `[...document.querySelectorAll("#view tbody a")].map((a) => a.textContent).join() === "app7/s208"`)
 	b.forAll("large search")
