@@ -12,12 +12,13 @@ import (
 )
 
 // Two nodes share one key of the real local API, which has no connection to the central one.
+// It gets one connection to SQLite: with more, a poll of a node can fail a write of cscli.
 func TestBansOfCrowdSec(t *testing.T) {
 	dir, port := peertest.Dir(t), peertest.Port(t)
 	for name, text := range map[string]string{
 		"config.yaml": fmt.Sprintf(`common: {log_media: stdout, log_level: info}
 config_paths: {config_dir: %[1]s, data_dir: %[1]s, hub_dir: %[1]s, index_path: %[1]s/index.json}
-db_config: {type: sqlite, db_path: %[1]s/crowdsec.db, use_wal: true}
+db_config: {type: sqlite, db_path: %[1]s/crowdsec.db, use_wal: true, max_open_conns: 1}
 cscli: {output: raw}
 prometheus: {enabled: false}
 api:
