@@ -76,6 +76,9 @@ type RevisionReport struct {
 	Running   uint64 `json:"running"`         // 0: none yet
 	Error     string `json:"error,omitempty"` // why Running < Committed, once the engine has refused it
 	Lacks     string `json:"lacks,omitempty"` // files of Running that could not be read; the next revision reads them again
+
+	// ProviderError is why the node cannot run the script of a VIP's provider.
+	ProviderError string `json:"provider_error,omitempty"`
 }
 
 // RaftReport is a node's place in the replicated log.

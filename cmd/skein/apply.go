@@ -134,7 +134,7 @@ func worthAnotherTry(st *api.Status, rev uint64, within time.Duration) string {
 	}
 	if st.Confirmation == nil && slices.ContainsFunc(st.Nodes, func(n api.NodeStatus) bool {
 		return n.Report != nil && (n.Report.Revision.Error != "" && n.Report.Revision.Running < rev || n.Report.Revision.Lacks != "" ||
-			n.Report.BGP != nil && n.Report.BGP.SettingsError != "")
+			n.Report.Revision.ProviderError != "" || n.Report.BGP != nil && n.Report.BGP.SettingsError != "")
 	}) {
 		return "not every node runs it"
 	}

@@ -59,7 +59,7 @@ func (n *Node) reportWith(plane func(*config.Config) dataplane.Status) api.NodeR
 	r.Absent, r.Short, r.Revision.Lacks = traffic.Absent, traffic.ShortVIPs, traffic.MissingPages
 	chosen := n.single.Status()
 	provided := n.outside.provider.Status(guard)
-	r.Chosen, r.Provided = chosen.Open, provided.VIPs
+	r.Chosen, r.Provided, r.Revision.ProviderError = chosen.Open, provided.VIPs, provided.ScriptError
 	var own alarm.List
 	r.BGP, own = n.bgp.Status()
 	n.logAlarms(&own, view, guard, disk)

@@ -149,8 +149,13 @@ func TestApplyFailsWithoutTheScriptOfAProvider(t *testing.T) {
 	r := newRented(t, providerDelay)
 	holder, _ := r.agreed()
 	text := strings.Replace(r.service(`provider "script" { script = "cloud" }`), `"bgp"`, `"provider"`, 1)
-	out, err := holder.Skein(r.ctx, "apply", r.write("script.hcl", text))
-	if err == nil || !strings.Contains(out, `vip "public": node.hcl has no script "cloud"`) {
-		t.Errorf("got %v, want a failure that names the script:\n%s", err, out)
+	for _, attempt := range []string{"first", "second"} {
+		out, err := holder.Skein(r.ctx, "apply", r.write("script.hcl", text))
+		if err == nil || !strings.Contains(out, `vip "public": node.hcl has no script "cloud"`) {
+			t.Errorf("%s apply: got %v, want a failure that names the script:\n%s", attempt, err, out)
+		}
+		r.wait("the alarm", func(st *api.Status) bool {
+			return slices.ContainsFunc(st.Alarms, func(a api.Alarm) bool { return a.Code == "provider_unusable" })
+		})
 	}
 }

@@ -36,6 +36,7 @@ type addressState struct {
 	owner    string    // Otherwise it has named this one.
 	read     vip.Epoch // The last reading has succeeded, and was made by the holder of this epoch.
 	problem  string    // The last call has failed with it.
+	noScript bool      // The cause of that problem is errNoScript.
 	unusable bool
 	retaken  retake // It is the last one since this node became the holder.
 }
@@ -261,7 +262,7 @@ func (l *loop) fail(err error) time.Duration {
 		l.log.Error("a call to the provider has failed", "why", err)
 	}
 	l.failures++
-	l.state.problem = err.Error()
+	l.state.problem, l.state.noScript = err.Error(), errors.Is(err, errNoScript)
 	l.state.unusable = l.state.unusable || errors.Is(err, errRefused) || l.failures >= unusableAfter
 	return backoff(l.failures)
 }

@@ -183,6 +183,9 @@ func (m *Mover) Unusable() (names []string, changed <-chan struct{}) {
 type Status struct {
 	VIPs   []api.ProviderReport // These are the held ones.
 	Alarms alarm.List
+
+	// ScriptError is why the last call could not run its script. Unlike Check it waits for no disk.
+	ScriptError string
 }
 
 // Status returns the state of the addresses of c, for the guard's state.
@@ -190,6 +193,9 @@ func (m *Mover) Status(guard vip.State) (st Status) {
 	states := m.states.Get()
 	for _, t := range targetsOf(m.opts.Config.Get()) {
 		s := states[t]
+		if s.noScript && s.problem != "" {
+			st.ScriptError = s.problem
+		}
 		holding, held := guard.Held[t.vip]
 		if s.unusable && s.problem != "" && (!held || s.confirms(holding.Epoch)) {
 			st.Alarms.Critical("provider_unusable", t.vip+" "+t.address.String(), t.hint(), "this node could not take %v: %s", t.address, s.problem)

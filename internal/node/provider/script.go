@@ -8,6 +8,9 @@ import (
 	"github.com/skeinlb/skein/internal/node/host"
 )
 
+// errNoScript is in the chain of the error of a script that is missing, or may not be run.
+var errNoScript = fmt.Errorf("%w", errRefused)
+
 // script is a provider that a program of node.hcl reaches.
 type script struct {
 	target
@@ -18,7 +21,7 @@ type script struct {
 // run returns the last line that the program has printed on its standard output.
 func (s script) run(ctx context.Context, action string) (string, error) {
 	if err := s.scripts.Ready(s.provider.Script); err != nil {
-		return "", fmt.Errorf("%w: %w", errRefused, err)
+		return "", fmt.Errorf("%w: %w", errNoScript, err)
 	}
 	ctx, cancel := context.WithTimeoutCause(ctx, s.provider.Timeout, fmt.Errorf("it was ended after %v", s.provider.Timeout))
 	defer cancel()
