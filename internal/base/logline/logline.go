@@ -86,6 +86,10 @@ func (w *Writer) run() {
 	var spare []byte
 	for range w.wake {
 		w.mu.Lock()
+		if len(w.lines) == 0 { // The last batch had the lines of this wake-up.
+			w.mu.Unlock()
+			continue
+		}
 		batch, n := w.lines, w.count
 		if w.unsaid > 0 {
 			batch = fmt.Appendf(batch, "time=%s level=WARN msg=\"lines of this log were dropped, because no program read it\" lines=%d\n",

@@ -106,3 +106,17 @@ func TestNoTokenReachesTheLog(t *testing.T) {
 		t.Errorf("got %q, want %q twice", got, want)
 	}
 }
+
+// A line that comes between a wake-up and its batch leaves a second wake-up behind. Close does not
+// wait for that one, so it must not write.
+func TestAWakeUpWithoutLinesWritesNothing(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := New(&reader{fails: errors.New("a write was made")})
+		w.wake <- struct{}{}
+		w.Close(time.Second)
+		synctest.Wait()
+		if problem := w.State().Problem; problem != "" {
+			t.Error(problem)
+		}
+	})
+}
