@@ -22,3 +22,31 @@ func TestPairSurvivorThatWakesUpLateGoesOn(t *testing.T) {
 		}
 	}
 }
+
+// A returning node grants nothing in its first second. That costs the holder nothing, unless it
+// pauses for longer than its lease just then: it then has to take its VIP again.
+func TestPairReturnCostsOnlyAHolderThatPauses(t *testing.T) {
+	for pause, most := range map[int64]int64{0: 0, 55 * ms: leftWait + 55*ms} {
+		for after := 100 * ms; after < 800*ms; after += 37 * ms {
+			w := pairPlaced(t, uint64(after), false)
+			back, holder := w.nodes[0], w.nodes[1]
+			back.down = true
+			w.run(2000*ms + after)
+			back.down = false
+			back.boot()
+			var outage int64
+			for at := int64(0); at < 2000*ms; at += ms {
+				if at == after && pause > 0 {
+					holder.stop(pause)
+				}
+				if w.run(ms); !holder.answers(0) {
+					outage += ms
+				}
+			}
+			if outage > most {
+				t.Errorf("pause of %d ms, %d ms after the return: outage of %d ms, want at most %d",
+					pause/ms, after/ms, outage/ms, most/ms)
+			}
+		}
+	}
+}
