@@ -15,6 +15,8 @@ import (
 	"strings"
 	"time"
 
+	"golang.org/x/sys/unix"
+
 	"github.com/skeinlb/skein/internal/lab"
 	"github.com/skeinlb/skein/internal/lab/fleet"
 	"github.com/skeinlb/skein/test/bench/load"
@@ -35,12 +37,11 @@ type way struct {
 type forwardingCost struct {
 	Row     string
 	Way     string
-	CPUus   float64 // It is the median for a request, of the whole machine.
-	Share   float64
+	Share   spread
 	Goal    float64
 	PerSec  float64
 	Errors  uint64
-	samples []float64
+	samples []float64 // Each round has the microseconds of the whole machine for a request.
 }
 
 func runForwarding(o options) error {
@@ -71,7 +72,9 @@ func runForwarding(o options) error {
 		return err
 	}
 	var t table
-	t.add("| row | way | requests/s | CPU of the machine, µs | added, as a share of HAProxy's | goal |\n|---|---|---|---|---|---|\n")
+	var others []float64
+	t.add("| row | way | requests/s | CPU of the machine, µs | added, as a share of HAProxy's | middle half of the rounds | goal |\n")
+	t.add("|---|---|---|---|---|---|---|\n")
 	for _, r := range rows() {
 		if r.to != tcp && r.to != bulk || !o.rows.MatchString(r.title()) {
 			continue
@@ -88,21 +91,29 @@ func runForwarding(o options) error {
 			if err != nil {
 				return fmt.Errorf("%s by %s: %w", r.title(), ways[i].name, err)
 			}
+			others = append(others, used.others)
 			c := costs[i]
 			c.samples = append(c.samples, (used.busy-used.wall*rest.busy/rest.wall)/float64(result.Requests)*1e6)
 			c.PerSec += float64(result.Requests) / result.Seconds / float64(o.rounds)
 			c.Errors += result.Errors
 		}
 		for _, c := range costs {
-			c.CPUus = median(c.samples)
-		}
-		for _, c := range costs {
-			c.Share = (c.CPUus - costs[0].CPUus) / (costs[1].CPUus - costs[0].CPUus)
-			t.add("| %s | %s | %.0f | %.1f | %.2f | %s |\n", c.Row, c.Way, c.PerSec, c.CPUus, c.Share, c.verdict())
+			c.Share = addedShare(c.samples, costs[0].samples, costs[1].samples)
+			t.add("| %s | %s | %.0f | %.1f | %.2f | %.2f to %.2f | %s |\n",
+				c.Row, c.Way, c.PerSec, median(c.samples), c.Share.Median, c.Share.Q1, c.Share.Q3, c.verdict())
 		}
 	}
-	made.end([]float64{rest.busy / rest.wall})
+	made.end(others)
 	return o.keep("forwarding.md", "Forwarding in the kernel beside HAProxy", &t, made)
+}
+
+// addedShare compares within each round, because the speed of the machine changes between rounds.
+func addedShare(costs, unbalanced, haproxy []float64) spread {
+	shares := make([]float64, len(costs))
+	for i, cost := range costs {
+		shares[i] = (cost - unbalanced[i]) / (haproxy[i] - unbalanced[i])
+	}
+	return spreadOf(shares)
 }
 
 func (c *forwardingCost) verdict() string {
@@ -111,9 +122,9 @@ func (c *forwardingCost) verdict() string {
 		return fmt.Sprintf("%d errors", c.Errors)
 	case c.Goal == 0:
 		return ""
-	case c.Share < -c.Goal: // No way is cheaper than the one without a balancer.
+	case c.Share.Median < -c.Goal: // No way is cheaper than the one without a balancer.
 		return "not measurable"
-	case c.Share <= c.Goal:
+	case c.Share.Median <= c.Goal:
 		return fmt.Sprintf("%.2f: met", c.Goal)
 	}
 	return fmt.Sprintf("%.2f: missed", c.Goal)
@@ -206,7 +217,10 @@ func loadFrom(h *lab.Host, j load.Job) (r load.Result, err error) {
 }
 
 // seconds are the length of a measurement, and the time that all processors have worked in it.
-type seconds struct{ wall, busy float64 }
+type seconds struct {
+	wall, busy float64
+	others     float64 // So many processors worked for programs outside the benchmark.
+}
 
 // machineTime subtracts the idle time, which the kernel measures. It only samples the busy time.
 func machineTime(f func() error) (seconds, error) {
@@ -218,8 +232,37 @@ func machineTime(f func() error) (seconds, error) {
 		}
 		return sum
 	}
+	ownBefore, err := benchmarkTime()
+	if err != nil {
+		return seconds{}, err
+	}
 	began, before := time.Now(), unused()
-	err := f()
+	if err := f(); err != nil {
+		return seconds{}, err
+	}
 	wall := time.Since(began).Seconds()
-	return seconds{wall, wall*float64(runtime.NumCPU()) - (unused() - before)}, err
+	worked := wall*float64(runtime.NumCPU()) - (unused() - before)
+	own, err := benchmarkTime()
+	return seconds{wall, worked, max(0, worked-(own-ownBefore)) / wall}, err
+}
+
+// benchmarkTime returns the CPU seconds of this process, its descendants and its ended children.
+func benchmarkTime() (float64, error) {
+	var ended unix.Rusage
+	if err := unix.Getrusage(unix.RUSAGE_CHILDREN, &ended); err != nil {
+		return 0, fmt.Errorf("read the CPU time of ended children: %w", err)
+	}
+	pids, err := tree(os.Getpid())
+	if err != nil {
+		return 0, err
+	}
+	sum := time.Duration(ended.Utime.Nano() + ended.Stime.Nano()).Seconds()
+	for _, pid := range pids {
+		used, err := load.CPUTime(pid)
+		if err != nil {
+			return 0, err
+		}
+		sum += used
+	}
+	return sum, nil
 }
