@@ -12,6 +12,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"regexp"
 	"slices"
 	"strings"
 )
@@ -27,6 +28,13 @@ func main() {
 // maxShown bounds the lines of one test that are printed.
 const maxShown = 200
 
+// maxRepeated bounds the messages of a failed test that the summary repeats. A CI system may keep
+// only the end of the output.
+const maxRepeated = 12
+
+// message matches the first line of what a test reports.
+var message = regexp.MustCompile(`^ +\S+\.go:\d+: |^panic: `)
+
 type event struct {
 	Action, Package, Test, Output string
 	Elapsed                       float64
@@ -35,6 +43,7 @@ type event struct {
 type tally struct {
 	out             io.Writer
 	output          map[[2]string][]string // of tests that have not ended, by package and test
+	messages        map[string][]string    // of failed tests, by name
 	passed          int
 	failed, skipped []string
 	explained       int // len(failed) when the current step began
@@ -42,7 +51,7 @@ type tally struct {
 
 // judge reports whether everything has passed.
 func judge(in io.Reader, out io.Writer, noSkips bool) bool {
-	t := &tally{out: out, output: map[[2]string][]string{}}
+	t := &tally{out: out, output: map[[2]string][]string{}, messages: map[string][]string{}}
 	for r := bufio.NewReader(in); ; {
 		line, err := r.ReadString('\n')
 		if e := (event{}); json.Unmarshal([]byte(line), &e) == nil && e.Action != "" {
@@ -60,6 +69,8 @@ func judge(in io.Reader, out io.Writer, noSkips bool) bool {
 	}
 	for _, name := range t.failed {
 		fmt.Fprintln(out, "failed:", name)
+		lines := t.messages[name]
+		fmt.Fprint(out, strings.Join(lines[max(0, len(lines)-maxRepeated):], ""))
 	}
 	refused := noSkips && len(t.skipped) > 0
 	if refused {
@@ -105,6 +116,11 @@ func (t *tally) event(e event) {
 			t.skipped = append(t.skipped, name)
 		}
 	case "fail":
+		for _, line := range t.output[key] {
+			if message.MatchString(line) {
+				t.messages[name] = append(t.messages[name], strings.TrimSuffix(line, "\n")+"\n")
+			}
+		}
 		// After a panic or a timeout, tests of the package have not ended.
 		for other := range t.output {
 			if e.Test == "" && other[0] == e.Package && other != key {

@@ -30,3 +30,15 @@ func TestTheVerdictCountsEachFailureOnce(t *testing.T) {
 		}
 	}
 }
+
+func TestTheSummaryRepeatsWhyATestFailed(t *testing.T) {
+	const cause, log = "    a_test.go:7: it has moved\n", "    a_test.go:9: the log\n"
+	var in, out strings.Builder
+	for _, line := range []string{cause, log, "        a line of it\n"} {
+		fmt.Fprintf(&in, `{"Action":"output","Package":"a","Test":"TestA","Output":%q}`+"\n", line)
+	}
+	judge(strings.NewReader(in.String()+`{"Action":"fail","Package":"a","Test":"TestA"}`), &out, true)
+	if want := "failed: a TestA\n" + cause + log + "0 passed, 1 failed, 0 skipped\n"; !strings.HasSuffix(out.String(), want) {
+		t.Errorf("got\n%swant it to end with\n%s", &out, want)
+	}
+}
