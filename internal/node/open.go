@@ -142,7 +142,7 @@ func (n *Node) openSubsystems(loops int) {
 	n.evidence.probes = probe.New(probe.Options{
 		Node: n.conf, Log: n.log.With("part", "probe"), Views: views, Addresses: n.addresses(), Clients: n.plane.Clients,
 		Holds:       func(name string) bool { return vipstate.Answers(n.guard.State().Get(), name) },
-		NetworkLost: func(vip string) bool { return n.failover.NetworkLost(vip) },
+		NetworkLost: func(vip string) (bool, bool) { return n.failover.NetworkLost(vip) },
 		Listener:    subscribers, Dial: subscribe,
 	})
 	n.failover = failover.New(failover.Options{

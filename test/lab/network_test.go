@@ -12,6 +12,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/skeinlb/skein/api"
+	"github.com/skeinlb/skein/internal/lab"
 	"github.com/skeinlb/skein/internal/lab/fleet"
 )
 
@@ -19,12 +21,54 @@ import (
 // network, and the link stays up: the address goes to a node that clients reach. Then all ports lose it: it stays where it is, and the status
 // says why nobody is served. It stays there, too, when the network is back.
 func TestAnAddressFollowsItsClients(t *testing.T) {
-	s := newWorld(t)
+	s := newFrontStage(t, 3)
+	first := s.owner()
+	s.must(s.front.Admit(first.Host, false))
+	s.until("the client is served again", s.served)
+	second := s.owner()
+	if second == first {
+		t.Fatalf("the address is still held by %s, whose network is gone", first.Name)
+	}
+
+	for _, n := range s.fleet.Nodes() {
+		s.must(s.front.Admit(n.Host, false))
+	}
+	s.wait("the status to say that clients do not reach the address", func(st *api.Status) bool {
+		return strings.Contains(strings.Join(st.Reasons, "\n"), "vip public (198.18.1.100) is held here, and clients may not reach it")
+	})
+	for _, n := range s.fleet.Nodes() {
+		s.must(s.front.Admit(n.Host, true))
+	}
+	s.until("the client is served once more", s.served)
+	s.whole()
+	if n := s.owner(); n != second {
+		t.Errorf("the address has moved from %s to %s, though no node was better off", second.Name, n.Name)
+	}
+}
+
+var frontVIP = netip.MustParseAddr("198.18.1.100")
+
+// frontStage is a cluster whose VIP and client are on another network than its heartbeats.
+type frontStage struct {
+	*stage
+	front *lab.Segment
+}
+
+// newFrontStage starts three nodes. Those that are no balancers are witnesses.
+func newFrontStage(t *testing.T, balancers int) *frontStage {
+	t.Helper()
+	s := &frontStage{stage: newWorld(t)}
 	s.fleet = &fleet.Fleet{World: s.world, Binary: *binary, Dir: s.dir}
 	s.logsOnFailure()
 	front, err := s.world.AddSegment("front", netip.MustParsePrefix("198.18.1.0/24"))
 	s.must(err)
-	for _, name := range []string{"lb1", "lb2", "lb3"} {
+	s.front = front
+	for i, name := range []string{"lb1", "lb2", "lb3"} {
+		if i >= balancers {
+			_, err = s.fleet.AddWitness(name)
+			s.must(err)
+			continue
+		}
 		n, err := s.fleet.Add(name)
 		s.must(err)
 		_, err = front.Attach(n.Host, "eth1")
@@ -47,58 +91,39 @@ frontend "shop" {
 `, "an address on a network of its own"))
 	s.whole()
 
-	at := netip.MustParseAddr("198.18.1.100")
-	served := func() bool {
-		client := http.Client{Transport: &http.Transport{DialContext: s.client.Dial, DisableKeepAlives: true}, Timeout: time.Second}
-		answer, err := client.Get(fmt.Sprintf("http://%v/", at))
-		if err != nil {
-			return false
-		}
-		answer.Body.Close()
-		return answer.StatusCode == http.StatusNoContent
-	}
-	holder := func() (n *fleet.Node) {
-		for _, o := range s.fleet.Nodes() {
-			var links []net.Addr
-			s.must(o.Host.Run(func() (err error) { links, err = net.InterfaceAddrs(); return err }))
-			for _, a := range links {
-				if p, err := netip.ParsePrefix(a.String()); err != nil || p.Addr() != at {
-					continue
-				}
-				if n != nil {
-					t.Fatalf("both %s and %s have the address", n.Name, o.Name)
-				}
-				n = o
-			}
-		}
-		return n
-	}
-	s.until("the client is served", served)
+	s.until("the client is served", s.served)
 	time.Sleep(7 * time.Second) // a network has to be known for a while to be missed
+	return s
+}
 
-	first := holder()
-	s.must(front.Admit(first.Host, false))
-	s.until("the client is served again", served)
-	second := holder()
-	if second == nil || second == first {
-		t.Fatalf("the address is held by %v, after the network of %s was gone", second, first.Name)
+func (s *frontStage) served() bool {
+	client := http.Client{Transport: &http.Transport{DialContext: s.client.Dial, DisableKeepAlives: true}, Timeout: time.Second}
+	answer, err := client.Get(fmt.Sprintf("http://%v/", frontVIP))
+	if err != nil {
+		return false
 	}
+	answer.Body.Close()
+	return answer.StatusCode == http.StatusNoContent
+}
 
-	for _, n := range s.fleet.Nodes() {
-		s.must(front.Admit(n.Host, false))
+// owner returns the one node that has the address on an interface.
+func (s *frontStage) owner() (n *fleet.Node) {
+	s.t.Helper()
+	for _, o := range s.fleet.Nodes() {
+		var links []net.Addr
+		s.must(o.Host.Run(func() (err error) { links, err = net.InterfaceAddrs(); return err }))
+		for _, a := range links {
+			if p, err := netip.ParsePrefix(a.String()); err != nil || p.Addr() != frontVIP {
+				continue
+			}
+			if n != nil {
+				s.t.Fatalf("both %s and %s have the address", n.Name, o.Name)
+			}
+			n = o
+		}
 	}
-	s.until("the status says that clients do not reach the address", func() bool {
-		ctx, cancel := context.WithTimeout(s.ctx, patience)
-		defer cancel()
-		st, err := second.Status(ctx)
-		return err == nil && strings.Contains(strings.Join(st.Reasons, "\n"), "vip public (198.18.1.100) is held here, and clients may not reach it")
-	})
-	for _, n := range s.fleet.Nodes() {
-		s.must(front.Admit(n.Host, true))
+	if n == nil {
+		s.t.Fatal("no node has the address")
 	}
-	s.until("the client is served once more", served)
-	s.whole()
-	if n := holder(); n != second {
-		t.Errorf("the address has moved from %s to %v, though no node was better off", second.Name, n)
-	}
+	return n
 }

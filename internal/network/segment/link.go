@@ -18,7 +18,9 @@ type link struct {
 	nodes, hosts  map[[6]byte]time.Time
 	there, others int
 	since         time.Time    // of the first look
-	alone         time.Time    // since when no node is heard that was heard before; zero: one is, or none ever was
+	calling       bool         // No node greets, so the other hosts are called.
+	called        int          // The number of these calls.
+	alone         time.Time    // Since then others is reported in place of there; zero if it is not.
 	friends       []netip.Addr // the neighbours that this host knows, while it is alone
 	answered      time.Time    // when one of them last said that it is there
 	mute          bool         // none did while they were asked: it is this host that is cut off
@@ -105,27 +107,39 @@ func (l *link) current(vips []netip.Addr) bool {
 	return true
 }
 
-// count counts who was heard of late. Hosts count while they are called, and at the end of a call.
-func (l *link) count(now time.Time, look int) {
+// count counts who was heard of late. The leader compares the numbers of hosts as soon as no node
+// is reported, so the last node counts as heard until the hosts have been called. With compared
+// they are called even if no node was ever heard.
+func (l *link) count(now time.Time, look int, compared bool) {
 	for _, known := range [...]map[[6]byte]time.Time{l.nodes, l.hosts} {
 		maps.DeleteFunc(known, func(_ [6]byte, at time.Time) bool { return now.Sub(at) > patience })
 	}
-	was := l.there
-	switch l.there = len(l.nodes); {
-	case l.there > 0:
+	greeted := false
+	for _, at := range l.nodes {
+		l.there, greeted = len(l.nodes), greeted || now.Sub(at) <= overdue
+	}
+	switch {
+	case greeted:
+		l.calling, l.called = false, 0
 		l.alone, l.others, l.mute, l.friends = time.Time{}, 0, false, nil
-	case was > 0:
-		l.alone = now
-		clear(l.hosts) // what they said before is no answer
-	case !l.alone.IsZero() && (now.Sub(l.alone) <= callFor || look%callEvery == callLooks):
+	case !l.calling:
+		l.calling = l.there > 0 || compared
+		clear(l.hosts) // What they said before is no answer.
+	case len(l.nodes) > 0 || l.called < firstCalls:
+	case l.alone.IsZero():
+		l.alone, l.there, l.others = now, 0, len(l.hosts)
+	case now.Sub(l.alone) <= callFor || look%callEvery == callLooks:
 		l.others = len(l.hosts)
 		l.mute = now.Sub(l.answered) > patience && now.Sub(l.alone) > patience
 	}
 }
 
+// counting reports whether the hosts are being called for their first count.
+func (l *link) counting() bool { return l.calling && l.alone.IsZero() }
+
 // calls is whether everybody is to be called at this look.
 func (l *link) calls(now time.Time, look int) bool {
-	return !l.alone.IsZero() && (now.Sub(l.alone) <= callFor || look%callEvery < callLooks) && look%2 == 0
+	return l.counting() || l.calling && (now.Sub(l.alone) <= callFor || look%callEvery < callLooks) && look%2 == 0
 }
 
 // skip takes out a time in which nobody listened.

@@ -17,6 +17,10 @@ type VIP struct {
 	Name      string
 	Interface string
 	Addresses []netip.Addr
+
+	// Compared means that another node reports hosts on this network. This node then counts them too,
+	// even if it has heard no node since it started.
+	Compared bool
 }
 
 // Reach is how much of the world reaches a VIP at this host.
@@ -24,6 +28,7 @@ type Reach struct {
 	Known    bool   // false: it was not looked at for long enough
 	Gateways int    // families of the VIP whose default gateway answers
 	Nodes    int    // other nodes that are heard on its network
+	Overdue  bool   // The greetings of all these nodes are late, so the network may be lost.
 	Hosts    int    // other hosts there, counted only when no node is heard any more
 	Alone    bool   // nodes were heard there, and none is any more, nor does a neighbour answer
 	Lost     string // what has become of a gateway that answered; empty: nothing
@@ -38,6 +43,11 @@ const (
 	callFor   = 30 * time.Second
 	callEvery = 60 // looks
 	callLooks = 8
+
+	// The calls begin when two greetings are missing, so the first count is ready when patience ends.
+	// It is made of as many calls as the later ones.
+	overdue    = 1500 * time.Millisecond
+	firstCalls = 2
 )
 
 // presence is whether somebody is there who was asked.
@@ -110,7 +120,7 @@ func (w *Watch) Look(now time.Time, vips []VIP) map[string]Reach {
 				g.heard, g.mac, l.answered = now, f.mac, now
 			}
 		})
-		l.count(now, w.looks)
+		l.count(now, w.looks, slices.ContainsFunc(vips, func(v VIP) bool { return v.Compared && v.Interface == l.name }))
 	}
 	found := map[string]Reach{}
 	for _, v := range vips {
@@ -136,7 +146,7 @@ func (w *Watch) judge(now time.Time, v VIP, hops [2][]hop) Reach {
 	if l == nil || now.Sub(l.since) <= patience {
 		return Reach{}
 	}
-	r := Reach{Known: true, Nodes: l.there, Hosts: l.others}
+	r := Reach{Known: l.there > 0 || !l.counting(), Nodes: l.there, Overdue: l.counting(), Hosts: l.others}
 	lost := ""
 	for _, k := range families(v.Addresses) {
 		there, silent := false, netip.Addr{}
@@ -214,8 +224,9 @@ func (w *Watch) ask(now time.Time, vips []VIP) {
 			// A switch has link-local addresses at most, and may answer for itself whatever has become of the network.
 			l.friends = slices.DeleteFunc(neighbours(l.index), netip.Addr.IsLinkLocalUnicast)
 			for k := range min(len(l.friends), askMost) {
-				l.ask(l.friends[(w.looks/2*askMost+k)%len(l.friends)], [6]byte{})
+				l.ask(l.friends[(l.called*askMost+k)%len(l.friends)], [6]byte{})
 			}
+			l.called++
 		}
 	}
 }

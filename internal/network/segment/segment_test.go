@@ -172,3 +172,55 @@ func FuzzFrames(f *testing.F) {
 		}
 	})
 }
+
+// The leader compares the numbers of hosts, so a node must not report none before it has asked.
+func TestHostsAreCountedBeforeTheLastNodeIsReportedLost(t *testing.T) {
+	for _, late := range []time.Duration{0, 600 * time.Millisecond, 2 * time.Second} {
+		t.Run("looks late by "+late.String(), func(t *testing.T) {
+			p := newPlace(t, "198.18.0.100")
+			p.addNeighbour(p.nodes[1])
+			p.after(6)
+			p.must(p.world.Cut(p.nodes[0]))
+			for look := range 10 {
+				p.now = p.now.Add(late)
+				got := p.after(1)[1]
+				if !got.Known || got.Nodes+got.Hosts == 0 || look >= 3 && got.Nodes > 0 {
+					t.Fatalf("look %d after the cut: %+v", look, got)
+				}
+			}
+		})
+	}
+}
+
+// A node that has started during a partition has heard no other node, but is compared with one.
+func TestHostsAreCountedWhenAnotherNodeCountsThem(t *testing.T) {
+	p := newPlace(t, "198.18.0.100")
+	p.addNeighbour(p.nodes[1])
+	p.must(p.world.Cut(p.nodes[0]))
+	p.want("not compared", p.after(9), Reach{Known: true}, Reach{Known: true})
+	p.vips[0].Compared = true
+	for look := range 6 {
+		if got := p.after(1)[1]; got.Known != (look >= firstCalls) || got.Known && got.Hosts == 0 {
+			t.Fatalf("look %d: %+v", look, got)
+		}
+	}
+}
+
+func TestTwoMissingGreetingsAreOverdueButNoLoss(t *testing.T) {
+	p := newPlace(t, "198.18.0.100")
+	p.after(6)
+	p.must(p.world.Cut(p.nodes[0]))
+	overdue, heard := Reach{Known: true, Nodes: 1, Overdue: true}, Reach{Known: true, Nodes: 1}
+	p.want("after one", p.after(1), heard, heard)
+	p.want("after more", p.after(2), overdue, overdue)
+	p.must(p.world.Heal())
+	p.want("healed", p.after(2), heard, heard)
+}
+
+// addNeighbour adds a host that is no node, and enters it in the neighbour table of a node.
+func (p *place) addNeighbour(node *lab.Host) {
+	p.Helper()
+	h, err := p.world.AddHost("neighbour")
+	p.must(err)
+	p.ip(node, "neigh add "+h.Addr.String()+" lladdr 02:00:00:00:00:09 nud stale dev "+lab.Interface)
+}

@@ -27,7 +27,11 @@ func (f *Controller) watchReach(ctx context.Context) {
 	alone := 0 // probes in a row that no running peer has answered
 	for {
 		view, guard := f.Views.Get(), f.Guard.State().Get()
-		now := look.Look(time.Now(), networks(view, guard))
+		var counted map[string]bool
+		if slices.ContainsFunc(view.Scope.VIPs, func(name string) bool { return f.reach.Get()[name].Nodes == 0 }) {
+			counted = f.countedByPeers(view)
+		}
+		now := look.Look(time.Now(), networks(view, guard, counted))
 		if alone++; !peerBalancerRuns(view, guard) || !slices.ContainsFunc(slices.Collect(maps.Values(now)), func(r segment.Reach) bool { return r.Alone }) {
 			alone = 0
 		}
@@ -62,8 +66,22 @@ func peerBalancerRuns(v *state.View, guard vip.State) bool {
 	})
 }
 
+// countedByPeers returns the VIPs for which another node reports a number of hosts.
+func (f *Controller) countedByPeers(v *state.View) map[string]bool {
+	counted := map[string]bool{}
+	for _, m := range f.Cluster.Members().Get() {
+		if !m.Alive || m.Name == f.Node.Name {
+			continue
+		}
+		for name, r := range unpackReach(ReadSummary(m.Meta).Reach, v) {
+			counted[name] = counted[name] || r.Hosts > 0
+		}
+	}
+	return counted
+}
+
 // networks returns the VIPs with the interfaces that the guard has found for them.
-func networks(v *state.View, guard vip.State) (vips []segment.VIP) {
+func networks(v *state.View, guard vip.State, counted map[string]bool) (vips []segment.VIP) {
 	if v.Config == nil {
 		return nil
 	}
@@ -76,7 +94,7 @@ func networks(v *state.View, guard vip.State) (vips []segment.VIP) {
 		for _, a := range c.Addresses {
 			addrs = append(addrs, a.Addr())
 		}
-		vips = append(vips, segment.VIP{Name: c.Name, Interface: link.Name, Addresses: addrs})
+		vips = append(vips, segment.VIP{Name: c.Name, Interface: link.Name, Addresses: addrs, Compared: counted[c.Name]})
 	}
 	return vips
 }
@@ -168,7 +186,8 @@ func (f *Controller) WatchReach() (map[string]state.Reach, <-chan struct{}) {
 }
 
 // NetworkLost reports whether this host receives no frames of other nodes on the network of a VIP.
-func (f *Controller) NetworkLost(name string) bool {
+// Before that is certain, it is suspected.
+func (f *Controller) NetworkLost(name string) (lost, suspected bool) {
 	r := f.reach.Get()[name]
-	return r.Known && r.Nodes == 0
+	return r.Known && r.Nodes == 0, r.Overdue
 }

@@ -15,8 +15,8 @@ const (
 	unprovenEvery = 15 * time.Second // of a port whose probes prove nothing
 	standbyEvery  = 8 * time.Second  // of an open port at a VIP that another node holds
 
-	// closedAfter is the number of failed rounds in a row. They outlast the 4 s in which a node finds
-	// out that its whole network is gone.
+	// closedAfter is the number of failed rounds in a row. They outlast the 3 s in which a node
+	// comes to suspect that its whole network is gone.
 	closedAfter = 4
 
 	// closedFor is how long a port at a VIP stays closed after the VIP has left, if it cannot be
@@ -189,12 +189,13 @@ func (e *entry) fail(now time.Time, admitted bool, clients func() map[string]vip
 		e.failures, e.due = 0, now.Add(unprovenEvery)
 		return
 	}
-	e.failures, e.failed, e.due = min(e.failures+1, closedAfter), now, now
+	e.failures, e.failed, e.due = e.failures+1, now, now
 }
 
 // excuse discounts the failures that have another cause. A port may be closed at every address. Or
 // the network of its VIP is lost, and then the move must not wait for established connections.
-func (l *ledger) excuse(lost func(vip string) bool) {
+// While that is only suspected, no further port counts as closed.
+func (l *ledger) excuse(networkLost func(vip string) (lost, suspected bool)) {
 	for _, e := range l.entries {
 		if e.failures == 0 {
 			continue
@@ -204,8 +205,12 @@ func (l *ledger) excuse(lost func(vip string) bool) {
 		} else if sibling != nil && e.failures == 1 {
 			sibling.due = e.due
 		}
-		if slices.ContainsFunc(e.vips, lost) {
-			e.failures = 0
+		for _, vip := range e.vips {
+			if lost, suspected := networkLost(vip); lost {
+				e.failures = 0
+			} else if suspected && e.failures == closedAfter {
+				e.failures--
+			}
 		}
 	}
 }

@@ -34,8 +34,8 @@ type Options struct {
 	Clients func() map[string]vipstate.Clients
 	// Holds reports whether this host answers for a VIP.
 	Holds func(vip string) bool
-	// NetworkLost reports whether this host has lost the network of a VIP.
-	NetworkLost func(vip string) bool
+	// NetworkLost reports whether this host has lost the network of a VIP, or may have.
+	NetworkLost func(vip string) (lost, suspected bool)
 
 	// The connections between the probers of the nodes.
 	Listener net.Listener

@@ -127,8 +127,9 @@ backend "d" {
 }
 
 // Each word is a round with two peers. Its first letter is the result: the probe Passes, passes
-// from One peer only, Fails, fails while a Client arrives or the network is Lost, or there is No
-// answer. Its second letter is the port on the peers: Open, Admitting clients only, or Unknown.
+// from One peer only, Fails, fails while a Client arrives or the network is Lost or Suspected, or
+// there is No answer. Its second letter is the port on the peers: Open, Admitting clients only, or
+// Unknown.
 func TestWhenAPortIsClosed(t *testing.T) {
 	for name, c := range map[string]struct {
 		rounds string
@@ -143,6 +144,9 @@ func TestWhenAPortIsClosed(t *testing.T) {
 		"certain clients here":          {"PO FO FO FO FO CO FO FO FO FO", false},
 		"certain clients on the holder": {"PO FU FU FU FU FA FU FU FU FU", false},
 		"the whole network is lost":     {"PO FO FO FO LO LO", false},
+		"the network may be lost":       {"PO FO FO SO SO SO SO", false},
+		"the network was not lost":      {"PO FO FO SO SO FO", true},
+		"closed before the suspicion":   {"PO FO FO FO FO SO", true},
 		"repaired just after a probe":   {"PO FO FO FO FO CO", true},
 		"repaired":                      {"FO FO FO FO PO", false},
 		"no peer answers":               {"PO NU NU NU NU", false},
@@ -165,7 +169,7 @@ func TestWhenAPortIsClosed(t *testing.T) {
 				clients++
 			}
 			l.record(now, l.request(now, nil, nil), answers, func() map[string]vipstate.Clients { return map[string]vipstate.Clients{"web": {Connections: clients}} })
-			l.excuse(func(string) bool { return round[0] == 'L' })
+			l.excuse(func(string) (bool, bool) { return round[0] == 'L', round[0] == 'S' })
 		}
 		if ports, alarms := l.findings(); (ports.Closed == 1) != c.closed || len(alarms) != ports.Closed {
 			t.Errorf("%s: %+v, %v", name, ports, alarms)
@@ -206,7 +210,7 @@ func TestWhenAPortIsClosedAtTheVIP(t *testing.T) {
 				a.Results = append(a.Results, result{Passed: passed, Void: !passed && round[1] == 'U'})
 			}
 			l.record(now, q, []answer{a}, func() map[string]vipstate.Clients { return nil })
-			l.excuse(func(string) bool { return false })
+			l.excuse(func(string) (bool, bool) { return false, false })
 		}
 		var got []string
 		_, alarms := l.findings()
