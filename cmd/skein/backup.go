@@ -203,17 +203,24 @@ func (c *cli) drawReplaced(ctx context.Context, req api.RestoreRequest) {
 	}
 }
 
-// replaced lists the certificates and secrets of now that a restore of b replaces, and who can log in afterwards.
+// replaced lists the certificates and secrets that a restore of b adds to now or replaces, and the
+// users that it adds.
 func replaced(now, b *api.Backup) (lines []string) {
-	for _, c := range b.Imported {
-		if slices.ContainsFunc(now.Imported, func(o api.BackupCertificate) bool { return o.Name == c.Name && !slices.Equal(o.Pairs, c.Pairs) }) {
-			lines = append(lines, fmt.Sprintf("~ certificate %q: replaced by that of the backup", c.Name))
+	note := func(kind, name string, exists, same bool) {
+		switch {
+		case !exists:
+			lines = append(lines, fmt.Sprintf("+ %s %q: from the backup", kind, name))
+		case !same:
+			lines = append(lines, fmt.Sprintf("~ %s %q: replaced by that of the backup", kind, name))
 		}
 	}
+	for _, c := range b.Imported {
+		i := slices.IndexFunc(now.Imported, func(o api.BackupCertificate) bool { return o.Name == c.Name })
+		note("certificate", c.Name, i >= 0, i >= 0 && slices.Equal(now.Imported[i].Pairs, c.Pairs))
+	}
 	for _, s := range b.Secrets {
-		if slices.ContainsFunc(now.Secrets, func(o api.BackupSecret) bool { return o.Name == s.Name && o.Value != s.Value }) {
-			lines = append(lines, fmt.Sprintf("~ secret %q: replaced by that of the backup", s.Name))
-		}
+		i := slices.IndexFunc(now.Secrets, func(o api.BackupSecret) bool { return o.Name == s.Name })
+		note("secret", s.Name, i >= 0, i >= 0 && now.Secrets[i].Value == s.Value)
 	}
 	for _, u := range b.Users {
 		if !slices.ContainsFunc(now.Users, func(o api.BackupUser) bool { return o.Name == u.Name }) {

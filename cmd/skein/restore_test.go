@@ -7,7 +7,8 @@ import (
 	"testing/synctest"
 )
 
-// A user is removed, and a secret, a certificate and a server are changed after the backup. The restore names each before it asks.
+// Users, secrets and certificates are removed or changed after the backup, and a server is changed.
+// The restore names each before it asks.
 func TestARestoreSaysWhatItReplaces(t *testing.T) {
 	enterFiles(t)
 	synctest.Test(t, func(t *testing.T) {
@@ -24,7 +25,9 @@ func TestARestoreSaysWhatItReplaces(t *testing.T) {
 		must("correct horse", "skein user add ann --role admin")
 		must("", "skein user token ann")
 		must("old", "skein secret set changed")
+		must("old", "skein secret set removed")
 		must("old", "skein secret set same")
+		must("", "skein cert import gone shop.pem shop.key")
 		must("", "skein cert import shop shop.pem shop.key")
 		b, err := w.cluster.Client(t, "lb1").Backup(t.Context())
 		if err != nil {
@@ -40,6 +43,8 @@ func TestARestoreSaysWhatItReplaces(t *testing.T) {
 			}
 		}
 		must("", "skein user remove ann")
+		must("", "skein secret remove removed")
+		must("", "skein cert remove gone --yes")
 		must("new", "skein secret set changed")
 		must("", "skein cert import shop soon.pem")
 		must("", "skein server weight shop/s1 7")
@@ -47,8 +52,10 @@ func TestARestoreSaysWhatItReplaces(t *testing.T) {
 		w.answer = "n"
 		out := w.run("skein restore b --passphrase-file passphrase")
 		const want = `the configuration is the current one
+  + certificate "gone": from the backup
   ~ certificate "shop": replaced by that of the backup
   ~ secret "changed": replaced by that of the backup
+  + secret "removed": from the backup
   + user "ann": admin, with the password and 1 token of the backup
 runtime changes, set by commands:
   - server shop/s1: enabled, weight 7 (lb1, 2000-01-01 00:00)
