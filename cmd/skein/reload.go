@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"slices"
 	"strings"
 	"time"
 
@@ -22,7 +23,8 @@ func (c *cli) reloadCommand() *cobra.Command {
 		Short:   "Read this host's node.hcl again, without losing a connection",
 		GroupID: groupNode,
 		Long: `Replace the agent of this host by a new process, which reads node.hcl again. It is what "systemctl reload skein" runs. It is
-refused while another version is installed than the one that runs. The cluster's configuration needs no reload: "skein apply" changes it.`,
+refused while another version is installed than the one that runs. It exits with 2 if a port or program of node.hcl is unusable.
+The cluster's configuration needs no reload: "skein apply" changes it.`,
 		Args: func(cmd *cobra.Command, given []string) error {
 			if len(given) > 0 && given[0] != "" {
 				return usagef("`skein apply "+given[0]+"` changes the cluster's configuration; `skein reload` reads only node.hcl again",
@@ -39,15 +41,42 @@ refused while another version is installed than the one that runs. The cluster's
 			if err != nil {
 				return err
 			}
-			return c.show(view{
+			err = c.show(view{
 				doc: next,
 				draw: func(bool) {
 					fmt.Fprintf(c.out, "%s has read node.hcl again, and runs %s (process %d)\n", next.Node, next.To, next.PID)
 				},
 				names: func() []string { return []string{next.Node} },
 			})
+			if err != nil {
+				return err
+			}
+			return c.reportUnusableSettings(cmd.Context())
 		},
 	}
+}
+
+// unusableSettings are the codes of the alarms for a setting of node.hcl that is valid, and that
+// the host cannot carry out.
+var unusableSettings = []string{
+	"admin_port_closed", "metrics_port_closed", "hook_cannot_run", "check_script_cannot_run",
+}
+
+// reportUnusableSettings prints those alarms of the agent, and returns an error if there is one.
+func (c *cli) reportUnusableSettings(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, 15*time.Second)
+	defer cancel()
+	own, err := c.node().Node(ctx)
+	if err != nil {
+		return fmt.Errorf("reloaded, but the new process does not respond: %w", err)
+	}
+	for _, a := range own.Alarms {
+		if slices.Contains(unusableSettings, a.Code) {
+			c.complain(clean(a.What), clean(a.Hint))
+			err = silent(exitDifference)
+		}
+	}
+	return err
 }
 
 // reloadable returns the agent's report, or an error if a new process would be of another version.

@@ -57,6 +57,29 @@ func TestAReloadChangesNoVersion(t *testing.T) {
 	}
 }
 
+// The new process runs, but cannot open a port or run a program that node.hcl names.
+func TestAReloadNamesWhatTheHostCannotCarryOut(t *testing.T) {
+	enterFiles(t)
+	synctest.Test(t, func(t *testing.T) {
+		w := &world{t: t}
+		w.change("nodes lb1")
+		raise := func(code string) {
+			w.edit("lb1", func(r *api.NodeReport) {
+				r.Alarms = []api.Alarm{{Code: code, What: "cause of " + code, Hint: "remedy"}}
+			})
+		}
+		for _, code := range []string{
+			"admin_port_closed", "metrics_port_closed", "hook_cannot_run", "check_script_cannot_run",
+		} {
+			raise(code)
+			w.says("skein reload", "has read node.hcl again", "error: cause of "+code, "hint: remedy", "exit 2")
+			w.says("skein reload -o json", `"code":"incomplete"`, "exit 2")
+		}
+		raise("disk_slow")
+		w.says("skein reload", "exit 0")
+	})
+}
+
 func TestADashboardThatFailsLeavesTheNodeFile(t *testing.T) {
 	enterFiles(t)
 	mustWrite(t, "own.hcl", ownNodeText)
