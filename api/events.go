@@ -120,7 +120,7 @@ func (j journal) after(id string) []Event {
 	case !local && strings.ContainsAny(id[:1], "ce"): // of a replicated event
 		missed.What = "this node does not have the last event that was read: some events may be missing or appear twice"
 	case start != j.start || err != nil || n >= j.next:
-		missed.What = "the agent was restarted or another node answers: some events may be missing or appear twice"
+		missed.What = "the agent was restarted or another node responds: some events may be missing or appear twice"
 	case n+1 < first:
 		missed.What = strconv.FormatUint(first-n-1, 10) + " events are missing, because they are not stored any more"
 	default:

@@ -128,7 +128,7 @@ func Description(version string) map[string]any {
 		"openapi": "3.1.0",
 		"info": map[string]any{
 			"title": "skein", "version": version,
-			"description": "The admin API of a skein cluster. Every node answers for the whole cluster, at its admin port and at its agent's socket.",
+			"description": "The admin API of a skein cluster. Every node responds for the whole cluster, at its admin port and at its agent's socket.",
 			"license":     map[string]string{"name": "Apache-2.0", "identifier": "Apache-2.0"},
 			"contact":     map[string]string{"name": "The skein authors", "url": "https://github.com/skeinlb/skein"},
 		},

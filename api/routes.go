@@ -46,7 +46,7 @@ func (s *Server) routes() []route {
 		{"GET /v1/status", state.Viewer, s.getStatus,
 			"The state of the whole cluster", nil, Status{}},
 		{"GET /v1/node", state.Viewer, s.getNode,
-			"The state of the node that answers", nil, NodeReport{}},
+			"The state of the node that responds", nil, NodeReport{}},
 		{"GET /v1/node/explain/{vip}", state.Viewer, s.getNodeExplain,
 			"Why this node holds the address, or why not", nil, NodeExplanation{}},
 		{"GET /v1/node/applied/{revision}", state.Viewer, s.getNodeApplied,

@@ -66,7 +66,7 @@ func (c *Cluster) Propose(ctx context.Context, cmd []byte) (result []byte, index
 		return nil, 0, err
 	}
 	if len(b) < 8 {
-		return nil, 0, fmt.Errorf("answer of the leader: %w", errFrame)
+		return nil, 0, fmt.Errorf("response of the leader: %w", errFrame)
 	}
 	return b[8:], binary.BigEndian.Uint64(b), nil
 }

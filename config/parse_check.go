@@ -212,7 +212,7 @@ func (p *parser) checkSend(b *body, k *Check) {
 func (p *parser) checkTCP(b *body, k *Check) {
 	k.Send, k.Expect = stepParser{p}.exchange(b)
 	if k.Send != "" && !b.contains("expect") {
-		p.errorf(b.nameRange("send"), `write expect { body = "PONG" } too`, "the check does not say what a healthy server answers")
+		p.errorf(b.nameRange("send"), `write expect { body = "PONG" } too`, "the check does not say how a healthy server responds")
 	}
 }
 

@@ -176,7 +176,7 @@ var owned = map[string]string{
 	"content-length":    "it gives the length of a body; a wrong value would permit request smuggling",
 	"http2-settings":    "it applies to one connection, and skein has two: the client's and the server's",
 	"trailer":           "it announces what follows the body, which only the sender knows",
-	"expect":            "skein answers or forwards it as HTTP requires",
+	"expect":            "skein responds to it or forwards it as HTTP requires",
 }
 
 // editable tells whether a configuration may touch a field; it reports the ones that skein owns.

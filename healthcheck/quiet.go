@@ -30,7 +30,7 @@ func sparing(login, quiet probe) probe {
 		}
 		said, err := login(ctx)
 		if r := (loginRefused{}); errors.As(err, &r) {
-			refusal, until = "it answers, but the check cannot log in: "+r.why, time.Now().Add(loginPause)
+			refusal, until = "it responds, but the check cannot log in: "+r.why, time.Now().Add(loginPause)
 			return refusal, nil
 		}
 		return said, err

@@ -183,15 +183,15 @@ func (c *cli) drawDecision(d *decision.Decision) {
 		fmt.Fprintf(c.out, "  limits: %s\n", strings.Join(d.Limits, ", "))
 	}
 	for _, f := range d.Files {
-		fmt.Fprintf(c.out, "if the file that answers is %s: %s\n", clean(f.Name), ruleOfFile(f))
+		fmt.Fprintf(c.out, "if the file that is served is %s: %s\n", clean(f.Name), ruleOfFile(f))
 	}
 	switch {
 	case d.Drop != "":
 		fmt.Fprintf(c.out, "no response: %s\n", map[string]string{"reset": "the connection is reset", "silent": "the client gets no response"}[d.Drop])
 	case d.Location != "":
-		fmt.Fprintf(c.out, "answer: %d to %s\n", d.Status, clean(d.Location))
+		fmt.Fprintf(c.out, "response: %d to %s\n", d.Status, clean(d.Location))
 	case d.Status != 0:
-		fmt.Fprintf(c.out, "answer: %d %s\n", d.Status, clean(shorten(strings.TrimSpace(d.Body))))
+		fmt.Fprintf(c.out, "response: %d %s\n", d.Status, clean(shorten(strings.TrimSpace(d.Body))))
 	case len(d.Split) > 0:
 		fmt.Fprintf(c.out, "backend: one of %s\n", strings.Join(d.Split, ", "))
 	default:

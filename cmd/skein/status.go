@@ -316,7 +316,7 @@ func (c *cli) backendTable(backends []api.BackendStatus, wide bool) *table {
 		t.row(b.Name, usableCell(&b), b.Balance, b.Sticky, cmp.Or(b.Check, "none"),
 			strings.Join(b.UsedBy, ", "))
 		if len(b.CircuitOpen) > 0 {
-			t.note(bad, clean("circuit open: requests are refused on "+list(b.CircuitOpen)+" until the servers answer its probes"))
+			t.note(bad, clean("circuit open: requests are refused on "+list(b.CircuitOpen)+" until the servers respond to its probes"))
 		}
 		if len(b.Panic) > 0 {
 			t.note(bad, clean("panic: too few servers are healthy, so requests go to all of them on "+list(b.Panic)))

@@ -157,7 +157,7 @@ func Profiles(ctx context.Context, conf *config.ACME, transport http.RoundTrippe
 	defer resp.Body.Close()
 	var d protocol.Directory
 	if err := json.NewDecoder(resp.Body).Decode(&d); err != nil || d.NewOrder == "" {
-		return nil, fmt.Errorf("%s answers with %s instead of an ACME directory", conf.Directory, resp.Status)
+		return nil, fmt.Errorf("%s responds with %s instead of an ACME directory", conf.Directory, resp.Status)
 	}
 	if d.Meta == nil {
 		return nil, nil

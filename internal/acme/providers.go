@@ -185,7 +185,7 @@ func callJSON(ctx context.Context, method, address, token string, in, out any) e
 	switch {
 	case resp.StatusCode/100 != 2:
 		words := strings.Join(strings.Fields(string(answer[:min(len(answer), 300)])), " ")
-		return fmt.Errorf("%s answers %s: %s", req.URL.Host, resp.Status, words)
+		return fmt.Errorf("%s responds with %s: %s", req.URL.Host, resp.Status, words)
 	case err != nil || out == nil:
 		return err
 	}

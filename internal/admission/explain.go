@@ -20,7 +20,7 @@ func AppendExplanation(dst []byte, r *plan.Reading) []byte {
 	dst = append(dst, " applies because a server could "...)
 	switch {
 	case r.Head:
-		return append(dst, `answer HEAD like GET; an earlier route with method = "HEAD" makes an exception`...)
+		return append(dst, `treat HEAD like GET; an earlier route with method = "HEAD" makes an exception`...)
 	case r.Values:
 		return append(dst, "use another value of a header, cookie or parameter, or the method in upper case; send each value once and plainly"...)
 	}

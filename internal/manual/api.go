@@ -98,7 +98,7 @@ func apiReference() ([]byte, error) {
 	}
 	var b strings.Builder
 	b.WriteString("# The API\n\nEvery node has the API at its admin port. [Operating](operating.md#log-in) says how to log in, and how to get a token for a program. " +
-		"`GET /v1/openapi.json` describes the same in OpenAPI.\n\n## Routes\n\n| route | lowest role | what it does | request | answer |\n|---|---|---|---|---|\n")
+		"`GET /v1/openapi.json` describes the same in OpenAPI.\n\n## Routes\n\n| route | lowest role | what it does | request | response |\n|---|---|---|---|---|\n")
 	for _, path := range slices.Sorted(maps.Keys(d.Paths)) {
 		for _, method := range slices.Sorted(maps.Keys(d.Paths[path])) {
 			r := d.Paths[path][method]

@@ -277,7 +277,7 @@ func (a *access) RefuseFile() {
 	case route.Drop != config.Answered:
 		a.x.drop(route.Drop, plan.Dropped)
 	default:
-		text := "route " + strconv.Quote(route.Name) + " applies to the file that answers for this path; an earlier route makes an exception"
+		text := "route " + strconv.Quote(route.Name) + " applies to the file that is served for this path; an earlier route makes an exception"
 		a.x.errorPage(errorPage{status: admission.StatusOfBar(route), kind: plan.Unauthorized, text: text})
 	}
 }

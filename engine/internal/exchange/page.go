@@ -124,7 +124,7 @@ func meaning(kind plan.Failure) (before, after string) {
 	case plan.Unauthorized:
 		return "this needs a name and a password", ""
 	case plan.NoRoute:
-		return "a server of backend ", " has sent an X-Accel-Redirect that no internal route can answer"
+		return "a server of backend ", " has sent an X-Accel-Redirect that no internal route can serve"
 	case plan.Internal:
 		return "the body of the request could not be stored", ""
 	case plan.PasswordsFull:

@@ -167,7 +167,7 @@ func (k *Keeper) ask(ctx context.Context, e *entry) {
 	if err != nil {
 		e.due, e.pause = now.Add(e.pause), min(2*e.pause, mostPause)
 		k.mu.Unlock()
-		k.log.Warn("the authority does not answer whether a certificate is valid", "name", name, "err", err)
+		k.log.Warn("the authority does not report whether a certificate is valid", "name", name, "err", err)
 		return
 	}
 	e.pause = firstPause
@@ -207,7 +207,7 @@ func (k *Keeper) question(ctx context.Context, e *entry) (*ocsp.Response, []byte
 	}
 	defer resp.Body.Close()
 	if resp.StatusCode != http.StatusOK {
-		return nil, nil, fmt.Errorf("%s answers %s", responderOf(e.leaf), resp.Status)
+		return nil, nil, fmt.Errorf("%s responds with %s", responderOf(e.leaf), resp.Status)
 	}
 	raw, err := io.ReadAll(io.LimitReader(resp.Body, mostAnswer+1))
 	if err != nil {

@@ -264,9 +264,9 @@ func (s *Sender) post(ctx context.Context, to *Settings, body []byte) (refused i
 		return rejected(said), 0, nil
 	case http.StatusTooManyRequests, http.StatusBadGateway, http.StatusServiceUnavailable, http.StatusGatewayTimeout:
 		seconds, _ := strconv.Atoi(resp.Header.Get("Retry-After"))
-		return 0, time.Duration(min(max(seconds, 0), 30)) * time.Second, fmt.Errorf("the collector answers %s", resp.Status)
+		return 0, time.Duration(min(max(seconds, 0), 30)) * time.Second, fmt.Errorf("the collector responds with %s", resp.Status)
 	}
-	return 0, -1, fmt.Errorf("the collector answers %s", resp.Status)
+	return 0, -1, fmt.Errorf("the collector responds with %s", resp.Status)
 }
 
 // rejected reads how many spans were refused, of an ExportTraceServiceResponse: partial_success = 1 { rejected_spans = 1 }.

@@ -88,7 +88,7 @@ func (h *scraper) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	case h.running <- struct{}{}:
 		defer func() { <-h.running }()
 	default:
-		http.Error(w, fmt.Sprintf("%d scrapes are being answered already; try again later", maxScrapes), http.StatusServiceUnavailable)
+		http.Error(w, fmt.Sprintf("%d scrapes are being served already; try again later", maxScrapes), http.StatusServiceUnavailable)
 		return
 	}
 	process, err := h.process.Gather()

@@ -40,9 +40,9 @@ func Web(address string, headers map[string]string) Way {
 		case code/100 == 2:
 			return nil
 		case code/100 == 5, code == http.StatusTooManyRequests, code == http.StatusRequestTimeout:
-			return fmt.Errorf("%s answers %s", req.URL.Host, res.Status)
+			return fmt.Errorf("%s responds with %s", req.URL.Host, res.Status)
 		default:
-			return Final{fmt.Errorf("%s answers %s", req.URL.Host, res.Status)}
+			return Final{fmt.Errorf("%s responds with %s", req.URL.Host, res.Status)}
 		}
 	}
 }

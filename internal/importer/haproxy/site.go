@@ -125,7 +125,7 @@ func (t *site) setting(word string, l line) bool {
 	case "mode":
 		t.tcp, t.moded = l.word(1) != "http", true
 		if l.word(1) == "health" {
-			t.r.note(l, draft.Decide, "skein has no such mode", "a route with `respond { status = 200 }` can answer health checks")
+			t.r.note(l, draft.Decide, "skein has no such mode", "a route with `respond { status = 200 }` can respond to health checks")
 		}
 	case "bind":
 		t.binds = append(t.binds, l)

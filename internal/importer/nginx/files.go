@@ -224,7 +224,7 @@ func (s *site) tries(l location, f *draft.Block, when draft.Cond, secure bool) (
 		case strings.HasPrefix(n, "@"), strings.Contains(n, ".php"), strings.Contains(n, "?"):
 			var backend string
 			if backend, with, ok = s.otherwise(l, d, n, when, secure); !ok || !last {
-				s.r.note(d, draft.Decide, "it is not clear what answers "+n+", or that is not open to all clients", "write `otherwise` in the `files` block, with the name of a backend")
+				s.r.note(d, draft.Decide, "it is not clear what serves "+n+", or that is not open to all clients", "write `otherwise` in the `files` block, with the name of a backend")
 				return with, false
 			}
 			f.Set("otherwise", draft.Quote(backend))

@@ -23,7 +23,7 @@ function explain(d, url) {
     d.map && (d.entry ? `Map ${d.map} gives the backend, by its entry ${d.entry}.` : `Map ${d.map} has no entry for it, so its default backend is used.`),
     d.auth && d.auth !== "none" && `Users: ${d.auth}.`,
     d.limits && `Limits: ${d.limits.join(", ")}.`,
-    ...(d.files ?? []).map((f) => `If the file that answers is ${f.name}: ` + (f.auth ? `it needs a login of ${f.auth}.` : `${f.status ?? "no answer"}, by route ${f.route}.`)),
+    ...(d.files ?? []).map((f) => `If the file that is served is ${f.name}: ` + (f.auth ? `it needs a login of ${f.auth}.` : `${f.status ?? "no answer"}, by route ${f.route}.`)),
     d.delay && `The response comes after ${d.delay}.`,
     d.asks && `The server gets: ${d.asks}`,
   ];

@@ -4,7 +4,7 @@ import { $, el } from "./dom.js";
 // Refused is an answer that is no success, with the API's own words.
 export class Refused extends Error {
   constructor(status, answer) {
-    super(answer.message || `unexpected answer ${status}`);
+    super(answer.message || `unexpected response ${status}`);
     this.status = status;
     this.hint = answer.hint || "";
     this.cancelled = Boolean(answer.cancelled);
