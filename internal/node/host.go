@@ -33,23 +33,15 @@ func (n *Node) openHost() {
 // Unready warns of programs in a node.hcl that this host could not run.
 func Unready(c *config.Node, text []byte) (found config.Diagnostics) {
 	lines := strings.Split(string(text), "\n")
-	look := func(p config.Program, pos config.Pos, what, name string) {
-		if err := host.Ready(p); err != nil {
-			d := config.Diagnostic{Severity: config.Warning, Pos: pos, Summary: fmt.Sprintf("%s %q could not run on this host: %v", what, name, err), Width: len(what)}
-			if pos.Line <= len(lines) {
-				d.Line = strings.TrimRight(lines[pos.Line-1], "\r")
-			}
-			found = append(found, d)
+	for _, p := range host.Unready(c) {
+		d := config.Diagnostic{
+			Severity: config.Warning, Pos: p.Pos, Width: len(p.Block),
+			Summary: fmt.Sprintf("%s %q could not run on this host: %v", p.Block, p.Name, p.Err),
 		}
-	}
-	for _, h := range c.Hooks {
-		look(h.Program, h.Pos, "hook", h.Name)
-	}
-	for _, h := range c.Checks {
-		look(h.Program, h.Pos, "check", h.Name)
-	}
-	for _, s := range c.Scripts {
-		look(s.Program, s.Pos, "script", s.Name)
+		if p.Pos.Line <= len(lines) {
+			d.Line = strings.TrimRight(lines[p.Pos.Line-1], "\r")
+		}
+		found = append(found, d)
 	}
 	return found
 }

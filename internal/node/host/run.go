@@ -96,15 +96,6 @@ func run(ctx context.Context, p config.Program, env []string, stdout *tail) (str
 	return "", fmt.Errorf("%w, and could not be stopped", context.Cause(ctx)) // said may still be written to
 }
 
-// Ready returns why a program could not run now, nil when it could.
-func Ready(p config.Program) error {
-	as, err := identityOf(p.User)
-	if err != nil {
-		return err
-	}
-	return Trusted(p.Command[0], as.uid)
-}
-
 // awaitEnd returns when the process has ended, and leaves it a zombie: so its number belongs to it and to its group.
 func awaitEnd(pid int) {
 	for {

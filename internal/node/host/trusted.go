@@ -9,6 +9,8 @@ import (
 	"slices"
 	"strings"
 	"syscall"
+
+	"github.com/skeinlb/skein/internal/base/sandbox"
 )
 
 // linksMost is how many symbolic links a path may lead over, as in the kernel.
@@ -32,10 +34,10 @@ func Trusted(path string, as uint32) error {
 		next := filepath.Join(at, name)
 		info, err := os.Lstat(next)
 		if errors.Is(err, fs.ErrNotExist) {
-			return fmt.Errorf("there is no %s", next)
+			err = fmt.Errorf("there is no %s", next)
 		}
 		if err != nil {
-			return err
+			return sandbox.Explain(err, next)
 		}
 		if err := kept(next, info, owners); err != nil {
 			return err

@@ -1,0 +1,88 @@
+package host
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"strings"
+
+	"github.com/skeinlb/skein/config"
+)
+
+// Ready returns why a program could not run now, or nil.
+func Ready(p config.Program) error {
+	as, err := identityOf(p.User)
+	if err != nil {
+		return err
+	}
+	if err := Trusted(p.Command[0], as.uid); err != nil {
+		return err
+	}
+	return checkInterpreter(p.Command[0])
+}
+
+// UnreadyProgram is a block of node.hcl whose program could not run.
+type UnreadyProgram struct {
+	Block, Name string // Block is "hook", "check" or "script".
+	Pos         config.Pos
+	Err         error
+}
+
+// Unready returns the programs of n that could not run now.
+func Unready(n *config.Node) (all []UnreadyProgram) {
+	check := func(block, name string, pos config.Pos, p config.Program) {
+		if err := Ready(p); err != nil {
+			all = append(all, UnreadyProgram{block, name, pos, err})
+		}
+	}
+	for _, h := range n.Hooks {
+		check("hook", h.Name, h.Pos, h.Program)
+	}
+	for _, c := range n.Checks {
+		check("check", c.Name, c.Pos, c.Program)
+	}
+	for _, s := range n.Scripts {
+		check("script", s.Name, s.Pos, s.Program)
+	}
+	return all
+}
+
+// shebangBytes is how much of a file Linux reads to find its interpreter (BINPRM_BUF_SIZE).
+const shebangBytes = 256
+
+// checkInterpreter returns an error if the first line of a script names no interpreter that can
+// start. The kernel reports that as if the script itself were missing. A file that cannot be read
+// passes, because it may still be run.
+func checkInterpreter(path string) error {
+	f, err := os.Open(path)
+	if err != nil {
+		return nil
+	}
+	defer f.Close()
+	head, _ := io.ReadAll(io.LimitReader(f, shebangBytes))
+	line, _, _ := strings.Cut(string(head), "\n")
+	if strings.HasPrefix(line, "\uFEFF#!") {
+		return fmt.Errorf("%s begins with a byte-order mark: save it without one", path)
+	}
+	line, isScript := strings.CutPrefix(line, "#!")
+	words := strings.FieldsFunc(line, func(r rune) bool { return r == ' ' || r == '\t' || r == 0 })
+	if !isScript || len(words) == 0 {
+		return nil
+	}
+	// A carriage return after an option does no harm to some interpreters, such as Perl.
+	name := words[0]
+	if filepath.Base(name) == "env" && len(words) == 2 {
+		name = words[1]
+	}
+	if strings.HasSuffix(name, "\r") {
+		return fmt.Errorf("%s has Windows line ends: save it with Unix ones", path)
+	}
+	// Programs run in the root directory, so a relative name begins there.
+	if _, err := os.Stat("/" + words[0]); errors.Is(err, fs.ErrNotExist) {
+		return fmt.Errorf("%s needs the interpreter %q, which is not installed", path, words[0])
+	}
+	return nil
+}
