@@ -23,7 +23,7 @@ func (c *cli) reloadCommand() *cobra.Command {
 		Short:   "Read this host's node.hcl again, without losing a connection",
 		GroupID: groupNode,
 		Long: `Replace the agent of this host by a new process, which reads node.hcl again. It is what "systemctl reload skein" runs. It is
-refused while another version is installed than the one that runs. It exits with 2 if a port or program of node.hcl is unusable.
+refused while another version is installed than the one that runs. It exits with 2 if a port or program of node.hcl stays unusable.
 The cluster's configuration needs no reload: "skein apply" changes it.`,
 		Args: func(cmd *cobra.Command, given []string) error {
 			if len(given) > 0 && given[0] != "" {

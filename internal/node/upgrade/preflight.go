@@ -48,15 +48,19 @@ func (u *Upgrader) checkHost() error {
 		return nil // The successor has read it.
 	}
 	next, _ := config.ParseNode(u.File, text)
-	if next == nil || next.Advertise == u.Node.Advertise && next.Port == u.Node.Port {
-		return nil // If next is nil, the file has words of a newer version.
+	if next == nil {
+		return nil // The file has words of a newer version.
+	}
+	if err := u.checkMissing(next); err != nil {
+		return err
+	}
+	if next.Advertise == u.Node.Advertise && next.Port == u.Node.Port {
+		return nil
+	}
+	if next.Advertise != u.Node.Advertise && u.lacksAddress(next.Advertise) {
+		return fmt.Errorf("%w: %v is not an address of this host", errAddress, next.Advertise)
 	}
 	at := netip.AddrPortFrom(next.Advertise, next.Port)
-	if u.Addresses != nil && next.Advertise != u.Node.Advertise && !next.Advertise.IsLoopback() {
-		if have := u.Addresses(); have != nil && !slices.Contains(have, next.Advertise) {
-			return fmt.Errorf("%w: %v is not an address of this host", errAddress, next.Advertise)
-		}
-	}
 	l, err := cluster.Host{}.Listen(at)
 	if err != nil {
 		return fmt.Errorf("%w: %w", errAddress, err)
@@ -68,6 +72,15 @@ func (u *Upgrader) checkHost() error {
 	}
 	p.Close()
 	return nil
+}
+
+// lacksAddress reports whether this host is known not to have a.
+func (u *Upgrader) lacksAddress(a netip.Addr) bool {
+	if u.Addresses == nil || a.IsLoopback() {
+		return false
+	}
+	have := u.Addresses()
+	return have != nil && !slices.Contains(have, a)
 }
 
 // CanTake reports why this process could not use the log in clusterDir. An older agent hands over
@@ -211,6 +224,8 @@ func upgradeError(err error, node string) error {
 		hint = "correct that on the node's host, and try again. Do not restart the agent before that: it could not start again"
 	case errors.Is(err, errAddress):
 		hint = "correct node.hcl on the node's host or free the port, and try again"
+	case errors.Is(err, errMissing):
+		hint = "correct node.hcl on the node's host or add what is missing there, and try again"
 	case errors.As(err, &unwilling):
 		hint = "correct that on the node's host, and try again; its agent's log has more"
 	case errors.Is(err, fs.ErrNotExist), errors.Is(err, fs.ErrPermission), errors.Is(err, errSuccessor):
