@@ -249,7 +249,7 @@ func (p *parser) run() *Config {
 		"import it with `skein cert import NAME FILE...`, and use it in a frontend: certificates = [\"NAME\"]")
 	for _, word := range []string{"name", "data_dir", "advertise", "port", "interface", "role"} {
 		if top.has(word) {
-			top.misplaced(word, fmt.Sprintf("%q belongs to one host, not to the cluster", word), "write it into that host's node.hcl")
+			top.misplaced(word, fmt.Sprintf("%q belongs to one host, not to the cluster", word), "write it into that host's node.hcl; `skein check --node FILE` checks such a file")
 		}
 	}
 	top.misplaced("pair", `"pair" belongs in a cluster block`, `write cluster { pair = "tiebreak" }`)
