@@ -124,6 +124,9 @@ type Restored struct {
 	Certificates []string `json:"certificates"`
 	Users        []string `json:"users,omitempty"` // that were not there
 	Notes        string   `json:"notes,omitempty"`
+
+	// Nodes reports for each running node whether it runs the revision.
+	Nodes []NodeApplied `json:"nodes,omitempty"`
 }
 
 // here refuses who does not ask through this host's socket: a backup has keys in it.
@@ -313,6 +316,11 @@ func (s *Server) postRestore(w http.ResponseWriter, r *http.Request) error {
 		return partlyRestored(err)
 	}
 	s.opts.Log.Info("backup restored", "revision", res.Revision, "of", b.At, "by", by)
+	for a := range s.everyoneApplied(r.Context(), done.Revision) {
+		if a.Node == s.opts.Self || s.alive(a.Node) { // The others get it from the log when they return.
+			done.Nodes = append(done.Nodes, a)
+		}
+	}
 	return answer(w, done)
 }
 

@@ -297,6 +297,11 @@ func (s *Server) everyoneApplied(ctx context.Context, rev uint64) <-chan NodeApp
 	return answers
 }
 
+// alive reports whether gossip counts another node as alive.
+func (s *Server) alive(node string) bool {
+	return slices.ContainsFunc(s.opts.Peers.Members(), func(m Member) bool { return m.Name == node && m.Alive })
+}
+
 // askApplied asks another node to wait for a revision. One that is alive is asked again when it does not answer: another process may just be taking
 // over there. One that is not will take the revision from the log when it is back.
 func (s *Server) askApplied(ctx context.Context, node string, rev uint64) (a NodeApplied, err error) {
@@ -304,7 +309,7 @@ func (s *Server) askApplied(ctx context.Context, node string, rev uint64) (a Nod
 	ctx, cancel := context.WithTimeout(ctx, most)
 	defer cancel()
 	for {
-		alive := slices.ContainsFunc(s.opts.Peers.Members(), func(m Member) bool { return m.Name == node && m.Alive })
+		alive := s.alive(node)
 		limit := most
 		if !alive {
 			limit = peerTimeout

@@ -277,24 +277,30 @@ func (c *cli) followApply(ctx context.Context, doc *applyDoc, send func(func(api
 		c.reportChecks(ctx, doc.Revision, doc.Changes)
 		return err
 	}
-	withoutScript := slices.DeleteFunc(slices.Clone(behind), func(n api.NodeApplied) bool { return n.ProviderError == "" })
-	switch {
-	case quiet:
-	case len(withoutScript) > 0:
-		c.complain(fmt.Sprintf("%s not have a usable script for a provider of revision %d", doNot(withoutScript), doc.Revision),
-			"define or correct the script in node.hcl, and type `skein reload` there; or `skein rollback`")
-	case slices.ContainsFunc(behind, func(n api.NodeApplied) bool { return n.BGPError != "" }):
-		c.complain(fmt.Sprintf("%s not use the BGP settings of revision %d", doNot(behind), doc.Revision),
-			"correct the peer block, or `skein rollback`. If you change the router to the new settings, the nodes follow by themselves")
-	case !slices.ContainsFunc(behind, func(n api.NodeApplied) bool { return n.Running < doc.Revision }):
-		c.complain(fmt.Sprintf("%s not serve all of revision %d", doNot(behind), doc.Revision),
-			"free the port, or apply a configuration without it. skein opens a free port by itself, and `skein status` shows it")
-	default:
-		c.complain(fmt.Sprintf("%s not run revision %d", doNot(behind), doc.Revision),
-			"a node that was down applies it when it runs again; `skein status` shows the state")
+	if !quiet {
+		c.complainBehind(behind, doc.Revision)
 	}
 	c.reportChecks(ctx, doc.Revision, doc.Changes)
 	return silent(exitDifference)
+}
+
+// complainBehind prints why some nodes do not run all of a revision, and the next step.
+func (c *cli) complainBehind(behind []api.NodeApplied, revision uint64) {
+	withoutScript := slices.DeleteFunc(slices.Clone(behind), func(n api.NodeApplied) bool { return n.ProviderError == "" })
+	switch {
+	case len(withoutScript) > 0:
+		c.complain(fmt.Sprintf("%s not have a usable script for a provider of revision %d", doNot(withoutScript), revision),
+			"define or correct the script in node.hcl, and type `skein reload` there; or `skein rollback`")
+	case slices.ContainsFunc(behind, func(n api.NodeApplied) bool { return n.BGPError != "" }):
+		c.complain(fmt.Sprintf("%s not use the BGP settings of revision %d", doNot(behind), revision),
+			"correct the peer block, or `skein rollback`. If you change the router to the new settings, the nodes follow by themselves")
+	case !slices.ContainsFunc(behind, func(n api.NodeApplied) bool { return n.Running < revision }):
+		c.complain(fmt.Sprintf("%s not serve all of revision %d", doNot(behind), revision),
+			"free the port, or apply a configuration without it. skein opens a free port by itself, and `skein status` shows it")
+	default:
+		c.complain(fmt.Sprintf("%s not run revision %d", doNot(behind), revision),
+			"a node that was down applies it when it runs again; `skein status` shows the state")
+	}
 }
 
 func doNot(behind []api.NodeApplied) string {

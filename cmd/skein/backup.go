@@ -52,6 +52,8 @@ removes older ones.`,
 			switch {
 			case keep < 0 || keep > 0 && !isDirectory(a[0]):
 				return usagef("create the directory first", "--keep needs a directory, and a number above 0")
+			case strings.HasSuffix(a[0], "/") && !isDirectory(a[0]):
+				return failf("create the directory first", "there is no directory %s", a[0])
 			case a[0] == "-" && c.outTTY:
 				return usagef("redirect it to a file or a program", "a backup is not written to a terminal")
 			}
@@ -151,16 +153,17 @@ func (c *cli) restore(cmd *cobra.Command, b *api.Backup, yes bool) error {
 		}
 	}
 	done, err := change(c, cmd, backupTimeout, func(ctx context.Context) (*api.Restored, error) {
-		defer c.progress("waiting for the cluster to store it").stop()
+		defer c.progress("waiting for the nodes to store and run it").stop()
 		return c.node().Restore(ctx, req)
 	})
 	if err != nil {
 		return err
 	}
+	sortByNode(done.Nodes)
 	err = c.show(view{
 		doc: done,
 		draw: func(bool) {
-			fmt.Fprintf(c.out, "restored as revision %d; `skein status` shows whether every node runs it\n", done.Revision)
+			fmt.Fprintf(c.out, "restored as revision %d\n", done.Revision)
 			if done.Notes != "" {
 				fmt.Fprintf(c.out, "  %s\n", clean(done.Notes))
 			}
@@ -173,7 +176,19 @@ func (c *cli) restore(cmd *cobra.Command, b *api.Backup, yes bool) error {
 	if err != nil {
 		return err
 	}
-	return c.settle(ctx, changesBetween(now.Text, b.Text))
+	if !c.machine() {
+		for _, n := range done.Nodes {
+			c.drawApplied(&n, done.Revision)
+		}
+	}
+	behind := slices.DeleteFunc(done.Nodes, func(n api.NodeApplied) bool { return n.OK })
+	if len(behind) == 0 {
+		return c.settle(ctx, changesBetween(now.Text, b.Text))
+	}
+	if !c.machine() {
+		c.complainBehind(behind, done.Revision)
+	}
+	return silent(exitDifference)
 }
 
 // drawReplaced says what a restore changes besides the configuration. What cannot be compared does

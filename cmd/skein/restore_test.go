@@ -1,10 +1,13 @@
 package main
 
 import (
+	"errors"
 	"os"
 	"strings"
 	"testing"
 	"testing/synctest"
+
+	"github.com/skeinlb/skein/api/apitest"
 )
 
 // Users, secrets and certificates are removed or changed after the backup, and a server is changed.
@@ -70,4 +73,37 @@ runtime changes, set by commands:
 			t.Errorf("the rollback has not restored the weight:\n%s", out)
 		}
 	})
+}
+
+// A running node lacks a script that the restored configuration needs. A node that is down gets the
+// revision later, so it is no failure.
+func TestARestoreNamesTheNodeThatCannotServeIt(t *testing.T) {
+	enterFiles(t)
+	mustWrite(t, "passphrase", "correct horse")
+	synctest.Test(t, func(t *testing.T) {
+		w := &world{t: t}
+		w.change("nodes lb1 lb2 lb3")
+		w.change("config edge.hcl")
+		b, err := w.cluster.Client(t, "lb1").Backup(t.Context())
+		if err != nil {
+			t.Fatal(err)
+		}
+		sealed, err := sealBackup(b, "correct horse", 1)
+		if err != nil {
+			t.Fatal(err)
+		}
+		mustWrite(t, "b", string(sealed))
+		const restore = "skein restore b --passphrase-file passphrase --yes"
+		w.cluster.Nodes["lb3"].Set(func(n *apitest.World) { n.Dead = true })
+		w.says(restore, "lb1 runs it", "lb2 runs it", "exit 0")
+
+		w.cluster.Nodes["lb2"].Set(func(n *apitest.World) { n.ProviderError = errors.New("no script") })
+		w.says(restore, "lb2 does not have a usable script", "no script", "exit 2")
+		w.says(restore+" -o json", `"provider_error"`, "exit 2")
+	})
+}
+
+func TestABackupNamesAMissingDirectory(t *testing.T) {
+	t.Chdir(t.TempDir())
+	(&world{t: t}).says("skein backup nightly/", "there is no directory nightly/", "exit 1")
 }
