@@ -24,7 +24,7 @@ var (
 	ErrNeedsDisk = errors.New("this is not in memory")            // call again without cached
 	ErrChanged   = errors.New("the file was changed")             // while it was sent: the rest would not fit what went before
 	ErrNoRoot    = errors.New("the directory is not there")       // the root itself
-	ErrElsewhere = errors.New("another backend serves it")       // Files.Otherwise: nothing is there, or nothing that could be sent as it is
+	ErrElsewhere = errors.New("another backend serves it")        // Files.Otherwise: nothing is there, or nothing that could be sent as it is
 	ErrExhausted = errors.New("there is no file descriptor left") // of the process, or of the host
 )
 
