@@ -37,6 +37,7 @@ type database struct {
 	write      func(id int64) string            // This statement writes, and prints the server's name.
 	switchOver func(from, to int)               // It changes the primary on purpose.
 	ready      func()                           // It waits until the database could fail over; it may be nil.
+	thaw       func(i int)                      // It lets a frozen host continue; the default is resume.
 	announces  func(primary int) bool           // It reports whether Sentinels name that one; it may be nil.
 	stored     func(primary int) map[int64]bool // It is nil if the database may lose writes.
 
@@ -65,6 +66,7 @@ func newDatabase(t *testing.T) *database {
 	serial(t)
 	d := &database{stage: newWorld(t)}
 	d.fleet = &fleet.Fleet{World: d.world, Binary: *binary, Dir: d.dir}
+	d.thaw = d.resume
 	d.logsOnFailure()
 	for i := range 3 {
 		_, err := d.fleet.Add(fmt.Sprint("lb", i+1))
@@ -106,6 +108,9 @@ func (d *database) run(i int, args ...string) *lab.Process {
 	d.must(err)
 	return p
 }
+
+// resume lets the stopped programs of a host continue.
+func (d *database) resume(i int) { d.must(d.hosts[i].Signal(unix.SIGCONT)) }
 
 // file writes a file that the programs of a host may change.
 func (d *database) file(i int, name, format string, args ...any) string {
@@ -286,7 +291,7 @@ func (d *database) exercise(recipe string) {
 	d.moves("switchover", func(i int) { d.switchOver(i, (i+1)%3) })
 	d.start(d.moves("killed", func(i int) { d.must(d.hosts[i].Kill()) }))
 	frozen := d.moves("frozen", func(i int) { d.must(d.hosts[i].Signal(unix.SIGSTOP)) })
-	d.must(d.hosts[frozen].Signal(unix.SIGCONT)) // For a moment it believes that it is the primary.
+	d.thaw(frozen) // For a moment it believes that it is the primary.
 	d.healthy()
 
 	before := d.allWrite("")

@@ -61,6 +61,20 @@ postgresql:
 	d.switchOver = func(from, _ int) {
 		d.succeeds("Successfully", path["patronictl"], "-c", files[0], "switchover", "--force", "--master", d.hosts[from].Name)
 	}
+	// Patroni 3.0 renews its lock in etcd without comparing the holder. A leader that was stopped
+	// within its cycle takes the lock back when it continues, and the new primary's writes are lost.
+	// So it continues without a route to etcd, until it has demoted itself.
+	d.thaw = func(i int) {
+		route := func(verb string) {
+			_, err := d.hosts[i].Output(d.ctx, "ip", "route", verb, "blackhole", etcd.Addr.String())
+			d.must(err)
+		}
+		route("add")
+		d.resume(i)
+		const role = "select 'standby' where pg_is_in_recovery()"
+		d.succeeds("standby", append(d.client(d.hosts[i].Addr), "-c", role)...)
+		route("del")
+	}
 	d.start(0)
 	sql(0, "create table writes (id bigint)")
 	d.start(1)
