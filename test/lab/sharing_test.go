@@ -62,6 +62,11 @@ frontend "everywhere" {
     limit = "slow"
     respond { status = 204 }
   }
+  route "good" {
+    path  = "/good"
+    limit = "scanners"
+    respond { status = 204 }
+  }
 }
 backend "small" {
   queue { timeout = "1m" }
@@ -88,6 +93,10 @@ backend "small" {
 		get(nodes[0].Host.Addr, ":81/limited")
 	}
 	for get(vip, "/bad") == http.StatusNotFound {
+	}
+	// Reports are sent in intervals. A request that succeeds is no error, so it causes no ban itself.
+	for _, n := range nodes {
+		s.until(n.Name+" knows the ban", func() bool { return get(n.Host.Addr, ":81/good") == http.StatusTooManyRequests })
 	}
 
 	// One node alone gets all places. The others wait for them, although its connections are kept
@@ -116,7 +125,7 @@ backend "small" {
 		t.Errorf("the server had %d requests at once, want %d", most.Load(), limit)
 	}
 
-	// The nodes have exchanged shares since, so they have the earlier reports too.
+	// The nodes have the report of the ban, so they have that of the earlier requests too.
 	for _, n := range nodes {
 		if got := get(n.Host.Addr, ":81/limited"); got != http.StatusTooManyRequests {
 			t.Errorf("%s answers %d to a client that has used its rate on %s", n.Name, got, nodes[0].Name)
