@@ -54,12 +54,14 @@ func (c *Cluster) gossip(ctx context.Context, t *gossipTransport) {
 	cfg.TCPTimeout = rpcTimeout
 	cfg.ProbeInterval = 500 * time.Millisecond
 	cfg.ProbeTimeout = 250 * time.Millisecond
+	cfg.GossipInterval = gossipRound
 	cfg.SuspicionMult = 3
 	cfg.PushPullInterval = 15 * time.Second
 	cfg.DeadNodeReclaimTime = 3 * time.Second // a node that comes back with another address
 	cfg.DNSConfigPath = ""
 	cfg.Logger = log.New(lineWriter{c.log}, "", 0)
-	d := &delegate{c: c, seen: map[string][]byte{}}
+	repair := newSummaryRepair(c.name, c.log)
+	d := &delegate{c: c, repair: repair, seen: map[string][]byte{}}
 	cfg.Delegate, cfg.Events, cfg.Alive = d, d, d
 	ml, err := memberlist.Create(cfg)
 	if err != nil {
@@ -76,6 +78,8 @@ func (c *Cluster) gossip(ctx context.Context, t *gossipTransport) {
 		}
 	}()
 
+	defer repair.wait()
+	checksumDue := watch.Again(gossipTick)
 	var called time.Time
 	var calledFor *state.View
 	var queued time.Time // At this time the newest summary was queued for gossip.
@@ -84,7 +88,7 @@ func (c *Cluster) gossip(ctx context.Context, t *gossipTransport) {
 	tell := func(meta []byte) {
 		// By what memberlist has, not by what it was given last: it drops an update that coincides with its answer to a suspicion.
 		if !bytes.Equal(meta, d.table()[c.name]) {
-			queued = time.Now()
+			queued, checksumDue = time.Now(), time.After(checksumDelay)
 			_ = ml.UpdateNode(time.Nanosecond) // Its only error is this timeout; 0 would mean none.
 		}
 	}
@@ -100,6 +104,7 @@ func (c *Cluster) gossip(ctx context.Context, t *gossipTransport) {
 		tell(meta)
 		seen := d.table()
 		c.publishMembers(v, seen)
+		repair.fetch(ml, v)
 		missing := unseen(v, c.name, seen)
 		if len(missing) > 0 && (v != calledFor || time.Since(called) > gossipCall) {
 			select {
@@ -118,7 +123,9 @@ func (c *Cluster) gossip(ctx context.Context, t *gossipTransport) {
 		case <-views:
 		case <-metas:
 		case <-c.nudge:
-		case <-watch.Again(gossipTick):
+		case <-checksumDue: // This is also the loop's tick.
+			repair.sendChecksum(ml, v, seen)
+			checksumDue = watch.Again(gossipTick)
 		case <-ctx.Done():
 			c.members.Set(nil)
 			if !c.returning.Load() {
@@ -138,11 +145,14 @@ func unseen(v *state.View, self string, seen map[string][]byte) []string {
 	var missing []string
 	for _, n := range v.Nodes {
 		if _, ok := seen[n.Name]; !ok && n.Name != self {
-			missing = append(missing, n.Name+"/"+n.Advertise.String())
+			missing = append(missing, joinAddress(n))
 		}
 	}
 	return missing
 }
+
+// joinAddress returns the argument with which memberlist's Join calls a node.
+func joinAddress(n state.Node) string { return n.Name + "/" + n.Advertise.String() }
 
 // rekey makes the ring hold exactly keys, newest first. For a moment nodes that are ahead cannot be read by those that are behind;
 // gossip repeats itself.
@@ -209,7 +219,8 @@ func (c *Cluster) wake() {
 // delegate is what memberlist asks and tells. None of its methods may block: memberlist holds its locks meanwhile. It keeps its own
 // table of who is alive, because the nodes that memberlist hands out go on changing.
 type delegate struct {
-	c *Cluster
+	c      *Cluster
+	repair *summaryRepair
 
 	mu sync.Mutex
 	// mu guards the following.
@@ -243,7 +254,13 @@ func (d *delegate) NodeMeta(limit int) []byte {
 	b := d.c.meta.Get()
 	return b[:min(len(b), limit)]
 }
-func (d *delegate) NotifyMsg([]byte)                         {}
+
+func (d *delegate) NotifyMsg(message []byte) {
+	if d.repair.receive(message, d.table()) {
+		d.c.wake()
+	}
+}
+
 func (d *delegate) GetBroadcasts(overhead, max int) [][]byte { return nil }
 func (d *delegate) LocalState(bool) []byte                   { return nil }
 func (d *delegate) MergeRemoteState([]byte, bool)            {}

@@ -3,6 +3,7 @@ package cluster
 import (
 	"context"
 	"errors"
+	"fmt"
 	"net"
 	"net/netip"
 	"path/filepath"
@@ -187,6 +188,11 @@ func (p *memPacket) SetWriteDeadline(time.Time) error { return nil }
 
 // virtualThree is a cluster of three voters, inside a bubble of virtual time. Whoever calls it calls ended at the end.
 func virtualThree(t *testing.T, dir string, more ...func(*Options)) (*memNet, []*node) {
+	return virtualCluster(t, dir, 3, more...)
+}
+
+// virtualCluster is virtualThree with further members, up to size.
+func virtualCluster(t *testing.T, dir string, size int, more ...func(*Options)) (*memNet, []*node) {
 	network := newMemNet()
 	var nodes []*node
 	start := func(name, ip string, join *node) *node {
@@ -224,6 +230,9 @@ func virtualThree(t *testing.T, dir string, more ...func(*Options)) (*memNet, []
 		wait(t, "three voters", n.Members(), func(ms []Member) bool {
 			return memberOf(ms, "a").Voter && memberOf(ms, "b").Voter && memberOf(ms, "c").Voter
 		})
+	}
+	for i := len(nodes); i < size; i++ {
+		start(string(rune('a'+i)), fmt.Sprint("198.18.0.", i+1), a)
 	}
 	return network, nodes
 }
