@@ -47,13 +47,7 @@ func TestAProvidersAddressAfterAPowerLoss(t *testing.T) {
 	})
 }
 
-func TestAProvidersAddressInPlannedMoves(t *testing.T) {
-	eachRun(t, func(r *rented) time.Duration {
-		begin := time.Now()
-		r.move()
-		return time.Since(begin) - calm
-	})
-}
+func TestAProvidersAddressInPlannedMoves(t *testing.T) { eachRun(t, (*rented).move) }
 
 func TestAProvidersAddressAfterALateCall(t *testing.T) { eachRun(t, (*rented).lateCall) }
 

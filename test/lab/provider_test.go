@@ -131,8 +131,9 @@ func (r *rented) withoutFailure(what string, f func()) {
 	}
 }
 
-// move is a planned move, at which the provider throttles and loses the first calls.
-func (r *rented) move() {
+// move is a planned move, at which the provider throttles and loses the first calls. It returns the
+// duration of the command, before and after which provider and holder agree.
+func (r *rented) move() (took time.Duration) {
 	r.t.Helper()
 	_, to := r.agreed()
 	var calls atomic.Int32
@@ -144,11 +145,14 @@ func (r *rented) move() {
 	})))
 	defer r.fault.Store(nil)
 	r.withoutFailure("a planned move", func() {
+		begin := time.Now()
 		r.stage.skein(to, "vip", "move", "public", to.Name)
+		took = time.Since(begin)
 		if !r.owns(to.Name) {
 			r.t.Errorf("vip move has returned before the provider has moved the addresses to %s", to.Name)
 		}
 	})
+	return took
 }
 
 // lateCall has a node lose power while its call is under way. The call arrives after its successor
