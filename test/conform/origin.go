@@ -9,6 +9,7 @@ import (
 	"net"
 	"strings"
 	"sync"
+	"syscall"
 	"time"
 )
 
@@ -106,6 +107,9 @@ func (o *Origin) answered() {
 
 // settled waits until no connection is within a message, and returns what was seen and whether it came to that in time.
 func (o *Origin) settled(limit time.Duration) (sightings, bool) {
+	if o.awaitAccepted() != nil {
+		return sightings{}, false
+	}
 	late := false
 	t := time.AfterFunc(limit, func() {
 		o.mu.Lock()
@@ -118,8 +122,8 @@ func (o *Origin) settled(limit time.Duration) (sightings, bool) {
 	defer o.mu.Unlock()
 	for {
 		busy := false
-		for _, s := range o.conns {
-			busy = busy || s.busy
+		for c, s := range o.conns {
+			busy = busy || s.busy || hasUnread(c)
 		}
 		if !busy || late {
 			return o.seen, !busy
@@ -128,15 +132,58 @@ func (o *Origin) settled(limit time.Duration) (sightings, bool) {
 	}
 }
 
+// awaitAccepted returns when o.conns has all connections that were opened before the call. The
+// kernel hands them out in order, so it opens one more and waits until the origin closes that.
+func (o *Origin) awaitAccepted() error {
+	c, err := net.DialTimeout("tcp", o.listener.Addr().String(), dialTime)
+	if err != nil {
+		return err
+	}
+	defer c.Close()
+	if err := c.(halfCloser).CloseWrite(); err != nil {
+		return err
+	}
+	c.SetDeadline(time.Now().Add(dialTime))
+	_, err = io.Copy(io.Discard, c)
+	return err
+}
+
+// hasUnread reports whether bytes wait in the socket of c.
+func hasUnread(c net.Conn) bool {
+	var n int
+	if raw, err := c.(syscall.Conn).SyscallConn(); err == nil {
+		_ = raw.Control(func(fd uintptr) { n, _ = peek(fd) })
+	}
+	return n > 0
+}
+
+// awaitReadable returns when c has bytes or has ended. It takes no bytes from the socket.
+func awaitReadable(c net.Conn) {
+	if raw, err := c.(syscall.Conn).SyscallConn(); err == nil {
+		_ = raw.Read(func(fd uintptr) bool {
+			_, err := peek(fd)
+			return err != syscall.EAGAIN
+		})
+	}
+}
+
+func peek(fd uintptr) (int, error) {
+	n, _, err := syscall.Recvfrom(int(fd), make([]byte, 1), syscall.MSG_PEEK|syscall.MSG_DONTWAIT)
+	return n, err
+}
+
 // serve reads requests one by one, as strictly as it can be done.
 func (o *Origin) serve(c net.Conn, s *reached) {
 	r := bufio.NewReader(io.TeeReader(c, &s.raw))
 	for {
 		s.raw.Reset()
+		if r.Buffered() == 0 {
+			awaitReadable(c)
+		}
+		o.mark(s, true) // Bytes leave the socket only after this, so settled misses none.
 		if _, err := r.Peek(1); err != nil {
 			return
 		}
-		o.mark(s, true)
 		play, last, err := o.one(c, r)
 		if err != nil {
 			o.note(s, err)
