@@ -4,10 +4,14 @@ package lab
 
 import (
 	"context"
+	"errors"
 	"flag"
+	"io"
 	"net/http"
+	"net/netip"
 	"slices"
 	"strings"
+	"syscall"
 	"testing"
 	"time"
 
@@ -104,6 +108,31 @@ func TestAProvidersAddressWaitsForAPauseAndIsWaitedFor(t *testing.T) {
 			return st.Verdict != api.OK && slices.ContainsFunc(st.Alarms, func(a api.Alarm) bool { return strings.Contains(a.What, "unauthorized") })
 		})
 	})
+}
+
+// The provider takes longer than the drain. A connection lasts until the address has moved, and is
+// reset when the drain has passed after that.
+func TestAShortDrainWaitsForTheProvider(t *testing.T) {
+	r := newRented(t, 5*time.Second)
+	_, to := r.agreed()
+	c, err := r.client.Dial(r.ctx, "tcp", netip.AddrPortFrom(bgpVIP, tcpPort).String())
+	r.must(err)
+	defer c.Close()
+	r.must(c.SetDeadline(time.Now().Add(patience)))
+	ended := make(chan error, 1)
+	go func() {
+		_, err := io.Copy(io.Discard, c)
+		if !r.owns(to.Name) {
+			err = errors.New("the connection has ended before the provider has moved the address")
+		}
+		ended <- err
+	}()
+	r.withoutFailure("a move with a short drain", func() {
+		r.stage.skein(to, "vip", "move", "public", to.Name, "--drain", "2s")
+	})
+	if err := <-ended; !errors.Is(err, syscall.ECONNRESET) {
+		t.Errorf("got %v, want a reset after the move", err)
+	}
 }
 
 // The provider refuses the new holder, so the VIP moves on. The operator reloads that node at once.

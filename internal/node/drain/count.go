@@ -36,7 +36,7 @@ func (d *Drainer) drainParked(ctx context.Context) {
 	for {
 		actual, guardChanged := d.Guard.State().Watch()
 		shares, sharesChanged := d.shares.Watch()
-		view, guard := d.Views.Get(), withShares(actual, shares, time.Now())
+		view, guard := d.Views.Get(), d.effectiveState(actual, shares)
 		for name, p := range actual.Parked {
 			if shares[name].Serves { // The address stays here without the guard.
 				d.Guard.Drained(name, p.Epoch)

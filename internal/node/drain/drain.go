@@ -12,7 +12,6 @@ import (
 	"log/slog"
 	"net/netip"
 	"sync"
-	"time"
 
 	"github.com/skeinlb/skein/api"
 	"github.com/skeinlb/skein/cluster"
@@ -93,6 +92,7 @@ type Drainer struct {
 	longLived    watch.Value[[]flow]         // this node's connections, sorted
 	closing      watch.Value[bool]           // AskAllToClose was called.
 	peerFlows    peerFlows
+	providers    providerDrains
 	shares       watch.Value[map[string]vipstate.Share]
 }
 
@@ -144,7 +144,7 @@ type Status struct {
 // Status returns the status for the guard's state.
 func (d *Drainer) Status(guard vip.State) (s Status) {
 	counts := d.counts.Get()
-	for name, p := range withShares(guard, d.shares.Get(), time.Now()).Parked {
+	for name, p := range d.effectiveState(guard, d.shares.Get()).Parked {
 		parked := api.ParkedVIP{Name: name, Epoch: p.Epoch.String(), Planned: p.Planned, ForMs: p.For.Milliseconds(), LeftMs: p.Left.Milliseconds()}
 		if count, counted := counts[name]; counted && count >= 0 {
 			parked.Connections = &count

@@ -62,3 +62,12 @@ func OtherBalancers(view *state.View, self string) (names []string) {
 	}
 	return names
 }
+
+// HasProvider reports whether a provider moves the addresses of the VIP with that name.
+func HasProvider(view *state.View, name string) bool {
+	if view.Config == nil {
+		return false
+	}
+	c := view.Config.VIP(name)
+	return c != nil && c.Provider != nil
+}
