@@ -112,3 +112,24 @@ func TestADamagedSealKeyIsFoundAtTheStart(t *testing.T) {
 		}
 	})
 }
+
+// The followers read nothing while they write, and the write takes longer than the leader waits.
+func TestALeaderEndsWhileItsFollowersWrite(t *testing.T) {
+	dir := t.TempDir()
+	synctest.Test(t, func(t *testing.T) {
+		var takes atomic.Int64
+		_, nodes := virtualThree(t, dir, func(o *Options) {
+			if o.Advertise.Addr().String() != "198.18.0.1" {
+				o.Disk = func() error { time.Sleep(time.Duration(takes.Load())); return nil }
+			}
+		})
+		defer ended(nodes[1:])
+		time.Sleep(time.Second)
+		takes.Store(int64(rpcTimeout + time.Second))
+		nodes[0].raft.Barrier(0)
+		synctest.Wait()
+		takes.Store(0)
+		nodes[0].kill()
+		leaderOf(t, nodes[1:]...).tick(1)
+	})
+}

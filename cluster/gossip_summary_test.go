@@ -3,7 +3,6 @@ package cluster
 import (
 	"context"
 	"fmt"
-	"io"
 	"net"
 	"net/netip"
 	"sync/atomic"
@@ -41,7 +40,7 @@ func TestASummaryArrivesWithTheNextRoundOfGossip(t *testing.T) {
 		t.Run(fmt.Sprint(size, " nodes"), func(t *testing.T) {
 			dir := t.TempDir()
 			synctest.Test(t, func(t *testing.T) {
-				_, nodes := virtualCluster(t, dir, size, new(gossipFaults).install)
+				_, nodes := virtualCluster(t, dir, size)
 				defer ended(nodes)
 				time.Sleep(2 * gossipCall)
 				for round := range 60 / size {
@@ -70,22 +69,9 @@ type faultyNetwork struct {
 	faults *gossipFaults
 }
 
-// Dial buffers one write in each direction. Without a buffer, two ends of TLS that close at once
-// wait 5 s for each other, which they never do over TCP.
 func (n faultyNetwork) Dial(ctx context.Context, addr netip.AddrPort) (net.Conn, error) {
 	n.faults.dials.Add(1)
-	conn, err := n.Network.Dial(ctx, addr)
-	if err != nil {
-		return nil, err
-	}
-	relay := func(to, from net.Conn) {
-		_, _ = io.Copy(to, from)
-		to.Close()
-	}
-	near, far := net.Pipe()
-	go relay(conn, far)
-	go relay(far, conn)
-	return near, nil
+	return n.Network.Dial(ctx, addr)
 }
 
 func (n faultyNetwork) ListenPacket(addr netip.AddrPort) (net.PacketConn, error) {

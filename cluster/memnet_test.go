@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -89,14 +90,47 @@ func (h memHost) Dial(ctx context.Context, a netip.AddrPort) (net.Conn, error) {
 	if l == nil {
 		return nil, errors.New("connection refused")
 	}
-	near, far := net.Pipe()
+	near, far := bufferedPipe()
 	select {
 	case l.ch <- &memConn{far, h.m, a.Addr(), h.addr}:
 		return &memConn{near, h.m, h.addr, a.Addr()}, nil
 	case <-l.done:
+		near.Close()
 		return nil, errors.New("connection refused")
 	case <-ctx.Done():
+		near.Close()
 		return nil, ctx.Err()
+	}
+}
+
+// bufferedPipe is a net.Pipe that takes some writes while the other end does not read, as TCP does.
+// Closing a TLS connection writes, and Raft closes under a mutex. If that write waited, a second
+// caller would wait for the mutex, and virtual time would stand still for ever.
+func bufferedPipe() (near, far net.Conn) {
+	near, a := net.Pipe()
+	far, b := net.Pipe()
+	go relay(a, b)
+	go relay(b, a)
+	return near, far
+}
+
+// relay copies until from ends, and closes to after the last byte.
+func relay(to, from net.Conn) {
+	writes := make(chan []byte, 64)
+	defer close(writes)
+	go func() {
+		defer to.Close()
+		for b := range writes {
+			_, _ = to.Write(b) // After an error, the relay of the other direction closes from.
+		}
+	}()
+	buf := make([]byte, 4096)
+	for {
+		n, err := from.Read(buf)
+		if err != nil {
+			return
+		}
+		writes <- bytes.Clone(buf[:n])
 	}
 }
 
