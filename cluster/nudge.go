@@ -29,9 +29,9 @@ type nudges struct {
 
 type commit struct{ index, term uint64 }
 
-// nudged is one follower. Owned by its goroutine while busy.
+// nudged is one follower. Its goroutine runs, and owns told and rest, while due is above 0.
 type nudged struct {
-	busy atomic.Bool
+	due  atomic.Int64 // It counts requests, so one that comes as a nudge ends is not lost.
 	told commit
 	rest time.Time // after a failure: none before
 }
@@ -46,9 +46,12 @@ func newNudges(c *Cluster) *nudges {
 	return &nudges{c: c, wake: make(chan struct{}, 1), peers: map[raft.ServerID]*nudged{}}
 }
 
-// committed takes note of an entry that raft brought to the machine. It never blocks.
+// committed takes note of a committed entry. It never blocks. Several goroutines call it, so an
+// older entry can come after a newer one, which then stays.
 func (n *nudges) committed(index, term uint64) {
-	n.newest.Store(&commit{index, term})
+	for old := n.newest.Load(); old == nil || old.index < index; old = n.newest.Load() {
+		n.newest.CompareAndSwap(old, &commit{index, term})
+	}
 	select {
 	case n.wake <- struct{}{}:
 	default:
@@ -77,10 +80,11 @@ func (n *nudges) run(ctx context.Context) {
 				p = &nudged{}
 				n.peers[s.ID] = p
 			}
-			if p.busy.CompareAndSwap(false, true) {
+			if p.due.Add(1) == 1 {
 				n.wg.Go(func() {
-					n.nudge(ctx, s, p)
-					p.busy.Store(false)
+					for due := p.due.Load(); due > 0; due = p.due.Add(-due) {
+						n.nudge(ctx, s, p)
+					}
 				})
 			}
 		}
