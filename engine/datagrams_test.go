@@ -139,7 +139,7 @@ func TestDatagramsGoRoundADeadServer(t *testing.T) {
 		}
 	}
 	if n := r.e.Stats().Backends[0].Servers[0].Failures[plan.ConnectRefused]; n == 0 {
-		t.Error("the refusal is not counted")
+		t.Errorf("the refusal of %s is not counted by the frontend at %s", dead, r.addr)
 	}
 }
 
