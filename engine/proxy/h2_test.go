@@ -54,3 +54,13 @@ func TestADroppedConnectionWritesToNoBufferThatItHasGivenBack(t *testing.T) {
 		t.Errorf("the next user of the buffer finds %q", others)
 	}
 }
+
+func TestAClientIsNotReadWhenItsAnswersPileUp(t *testing.T) {
+	v := wire{Conn: h2.New(h2.Config{Total: linkTotal}, new(h2.Block)), on: &conn{readable: true, full: true}}
+	for waiting, want := range map[int]bool{exchange.LargeBuffer: true, clientUnsent: false} {
+		v.on.pend = make([]byte, waiting)
+		if got := v.reads(); got != want {
+			t.Errorf("with %d bytes unsent: reads = %v, want %v", waiting, got, want)
+		}
+	}
+}

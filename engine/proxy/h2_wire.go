@@ -5,6 +5,14 @@ import (
 	"github.com/skeinlb/skein/engine/internal/h2"
 )
 
+// Bodies alone reach neither of these bounds, so a download never keeps its client from being read.
+const (
+	// gatherMost is how much may be gathered before it is sent.
+	gatherMost = exchange.ScratchSize + 4<<10
+	// clientUnsent is how much may wait for the socket of a client that is still read.
+	clientUnsent = 2 * exchange.ScratchSize
+)
+
 // wire is HTTP/2 on a socket, of either side: it reads frames and sends what has been gathered, once in an iteration.
 type wire struct {
 	*h2.Conn
@@ -22,7 +30,7 @@ func (v *wire) read(got func(n int) bool) (more, ok bool) {
 	if w.frames == nil {
 		w.frames = make([]byte, exchange.ScratchSize)
 	}
-	for turn := 0; v.reads() && len(v.Out) < exchange.ScratchSize; turn++ {
+	for turn := 0; v.reads() && len(v.Out) < gatherMost; turn++ {
 		if turn == fairTurns || turn > 0 && w.group.Waits(v.streak) {
 			return true, true
 		}
@@ -39,11 +47,15 @@ func (v *wire) read(got func(n int) bool) (more, ok bool) {
 	return v.reads(), true
 }
 
-// reads says that there is something to read, and room for what it may cause. A server is read also while it takes nothing: it may answer early, or wait in the
-// same way for us.
+// reads reports whether there is something to read, and room for the frames that it may cause. A
+// peer is read while its socket is full, because it may send an urgent request, a reset or an early
+// response, or wait for us in the same way.
 func (v *wire) reads() bool {
-	on := v.on
-	return on.readable && !v.Over() && (!on.full || v.Client && len(on.pend) < linkUnsent)
+	most := clientUnsent
+	if v.Client {
+		most = linkUnsent
+	}
+	return v.on.readable && !v.Over() && len(v.on.pend) < most
 }
 
 // take gives b to the codec, and keeps the beginning of a frame. It returns false when the connection was dropped meanwhile.

@@ -1,0 +1,48 @@
+package engine_test
+
+import (
+	"net/http"
+	"testing"
+	"time"
+
+	"golang.org/x/net/http2"
+
+	"github.com/skeinlb/skein/engine"
+)
+
+// A client reads nothing of a download. Its next request reaches the server all the same, and so
+// does its reset of the download.
+func TestAClientIsReadWhileItsSocketIsFull(t *testing.T) {
+	events := make(chan string, 3)
+	origin := serveHTTP(t, func(w http.ResponseWriter, q *http.Request) {
+		if q.URL.Path == "/next" {
+			events <- "next request"
+			return
+		}
+		blocked := time.AfterFunc(time.Hour, func() { events <- "full socket" })
+		for piece := make([]byte, 64<<10); ; blocked.Reset(200 * time.Millisecond) {
+			if _, err := w.Write(piece); err != nil {
+				events <- "end of the download"
+				return
+			}
+		}
+	})
+	await := func(want string) {
+		t.Helper()
+		for got := ""; got != want; {
+			select {
+			case got = <-events:
+			case <-time.After(10 * time.Second):
+				t.Fatalf("the server has seen no %s", want)
+			}
+		}
+	}
+	f := start(t, engine.Options{}, func(port int) string { return httpFrontend(port, "", origin) }).dialFrames(1 << 30)
+	f.WriteWindowUpdate(0, 1<<30)
+	download := f.open("GET", "/")
+	await("full socket")
+	f.open("GET", "/next")
+	await("next request")
+	f.WriteRSTStream(download, http2.ErrCodeCancel)
+	await("end of the download")
+}
