@@ -12,8 +12,8 @@ import (
 	"github.com/skeinlb/skein/state"
 )
 
-// before is the level of the version before this one.
-const before = state.Level - 1
+// before is the level of a version that knows neither successors nor rotations.
+const before = 5
 
 // upgrade ends a node's agent as an operator does and starts one of another version: level is what it applies, 0: all.
 func (n *Node) upgrade(level int) {
@@ -87,7 +87,7 @@ func TestANodeTooOldForItsLogHoldsNothingAndComesBackWithANewerVersion(t *testin
 		old.upgrade(1)
 		w.Until("it says so", 5*time.Second, func() bool { return old.report().Outdated != "" })
 		r := old.report()
-		if r.Guard.Fit || len(r.VIPs) > 0 || len(r.Alarms) == 0 || !strings.Contains(r.Alarms[0].What, "of level 2") && !strings.Contains(r.Alarms[0].What, fmt.Sprintf("level %d; ", state.Level)) {
+		if r.Guard.Fit || len(r.VIPs) > 0 || len(r.Alarms) == 0 || !strings.Contains(r.Alarms[0].What, "of level 2") && !strings.Contains(r.Alarms[0].What, fmt.Sprintf("level %d; ", before+1)) {
 			w.Fatalf("it reports fit %v, %v, alarms %+v", r.Guard.Fit, r.VIPs, r.Alarms)
 		}
 		w.Until("another one holds it", 5*time.Second, func() bool { h := w.Holder("public"); return h != nil && h != old })
