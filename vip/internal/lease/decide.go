@@ -17,13 +17,18 @@ func (m *Machine) decide(now int64, i int) {
 	}
 	if want := why == mayAsk; want && !v.want {
 		v.want, v.wantSends, v.released = true, m.sends, false
-		v.own = lease{}
 		m.chatty = true
+	}
+	if v.held && v.want && v.heldEpoch != v.placed.Epoch && m.leaseAt(i, v.placed.Epoch) > now {
+		v.heldEpoch = v.placed.Epoch
+		m.report()
 	}
 	lapsed := v.held && m.LeaseEnd(i) <= now
 	switch {
 	case v.held && why != mayAsk:
 		m.drop(now, i, why)
+	case lapsed && v.heldEpoch != v.placed.Epoch: // It has not asked in time, which is no failure.
+		m.drop(now, i, placedAgain)
 	case lapsed:
 		if m.hearsMajority(v) {
 			m.drop(now, i, grantsOver)
@@ -65,6 +70,7 @@ const (
 	leftBehind
 	leaseOver // only as the reason of a loss
 	grantsOver
+	placedAgain
 	outranked
 )
 

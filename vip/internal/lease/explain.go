@@ -150,6 +150,8 @@ func (m *Machine) text(r refusal, i int) string {
 			return "the lease expired: neither the other node nor the tie-break answered"
 		}
 		return "the lease expired: no heartbeats from a majority of voters"
+	case placedAgain:
+		return "the lease expired during a move that was undone"
 	case grantsOver:
 		return "the lease expired: no majority of voters granted it in time"
 	}

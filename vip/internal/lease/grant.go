@@ -52,9 +52,7 @@ func (m *Machine) hear(now int64, i int, msg *Message, s *sent) {
 		}
 		if e.flags&entryGranted != 0 && s != nil && s.claimed.has(j) && s.n > v.wantSends && v.want && e.epoch == v.placed.Epoch {
 			l := &p.leases[j]
-			if l.epoch != e.epoch {
-				*l = lease{epoch: e.epoch}
-			}
+			l.epoch = e.epoch
 			l.until = max(l.until, s.at+s.lease)
 			if end := m.LeaseEnd(j); !v.held && end > now && end < now+m.prof.gate {
 				m.chatty = true // granted late, for an old claim: a fresh one is answered within a round trip
@@ -145,20 +143,22 @@ func (m *Machine) owed(now int64) {
 	}
 }
 
-// LeaseEnd is until when VIP i may be held: the q-th longest share, q being a majority of the voters.
+// LeaseEnd is until when VIP i may be held: the q-th longest share, q being a majority of the
+// voters. A promise binds its voter to a node, whatever the epoch. So a holder's grants stay valid
+// through newer placements, until it gives them back.
 func (m *Machine) LeaseEnd(i int) int64 {
-	if v := m.vips[i]; !v.yielding {
-		return m.leaseAt(i, v.placed.Epoch)
+	if v := m.vips[i]; v.held {
+		return m.leaseAt(i, v.heldEpoch)
 	}
-	return m.leaseAt(i, m.vips[i].heldEpoch)
+	return m.leaseAt(i, m.vips[i].placed.Epoch)
 }
 
-// leaseAt is the same of the shares that were granted for that epoch.
+// leaseAt is the same of the shares that were granted for that epoch or a later one.
 func (m *Machine) leaseAt(i int, epoch model.Epoch) int64 {
 	var ends [model.MaxPeers + 2]int64
 	n := 0
 	add := func(l lease) {
-		if l.epoch == epoch {
+		if l.epoch.Compare(epoch) >= 0 {
 			ends[n] = l.until
 		}
 		n++

@@ -46,11 +46,7 @@ func (m *Machine) yields(now int64, i int, why refusal) bool {
 	if c := &m.peers[j].claims[i]; c.flags&entryWant != 0 && c.epoch == v.known {
 		return false
 	}
-	before := v.yielding
-	v.yielding = true // for the end of the lease at which it is held
-	end := m.LeaseEnd(i)
-	v.yielding = before
-	return end > now
+	return m.LeaseEnd(i) > now
 }
 
 // parkFor parks a VIP that is dropped for that reason, if there is something to be served or said after it. The caller removes the
@@ -62,8 +58,8 @@ func (m *Machine) parkFor(now int64, i int, why refusal) {
 	}
 	p := parking{since: now, refreshAt: now + refreshEvery, epoch: v.heldEpoch}
 	switch why {
-	case placedElsewhere, newerKnown:
-		if !v.planned || v.knownNode == m.self || !m.agentAlive {
+	case placedElsewhere, newerKnown, placedAgain:
+		if !v.planned || !m.agentAlive {
 			return
 		}
 		p.planned, p.guessed, p.until = true, true, now+parkGuess

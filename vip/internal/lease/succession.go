@@ -112,12 +112,12 @@ func (m *Machine) succeed(now int64, i int) {
 
 // resume makes the newest placement this node's own if it is a step to this node. That may be a
 // step of the guard before this one. A placement from the log has to come from the agent, which
-// prepares the host for it.
+// prepares the host for it, unless the VIP is still held.
 func (m *Machine) resume(v *VIP) {
-	if m.pair.on || v.knownNode != m.self || v.placed.Node == "" || v.placed.Node == m.name && v.placed.Epoch == v.known {
+	if m.pair.on && !v.held || v.knownNode != m.self || v.placed.Node == "" || v.placed.Node == m.name && v.placed.Epoch == v.known {
 		return
 	}
-	if v.known.Index <= m.applied {
+	if v.held || v.known.Index <= m.applied {
 		m.own(v)
 	}
 }
