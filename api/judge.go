@@ -65,7 +65,7 @@ func (s *Status) judgeOwnLog(f Facts) (known bool) {
 	}
 	a := own.Alarms[i]
 	a.Node, a.Impact = f.Self, s.impactOf(a).String()
-	s.because("no_leader", "", "%s has no log, and no leader has sent it; another node can show the cluster", f.Self)
+	s.because("no_leader", "", "%s has no log, or has not caught up yet; another node can show the cluster", f.Self)
 	s.Alarms = append(s.Alarms, a)
 	return false
 }

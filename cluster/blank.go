@@ -2,25 +2,19 @@ package cluster
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"time"
-
-	"github.com/hashicorp/raft"
 
 	"github.com/skeinlb/skein/internal/watch"
 )
 
-// This file keeps a node with a new database out of elections. The node may have lost entries and
+// This file marks a node with a new database as blank. The node may have lost entries and
 // votes that it had acknowledged, so its vote could elect a leader that lacks a committed change.
 
 // keyBlank is 1 from the creation of a database until the node has caught up with a leader.
 var keyBlank = []byte("skein.blank")
 
 var errBlank = errors.New("this node has started with an empty log, and does not vote before it has caught up with a leader")
-
-// catchUpEvery is the pause between two looks at how far a blank node has come.
-const catchUpEvery = 20 * time.Millisecond
 
 // readBlank sets s.blank from the file. A database of an older version lacks the key.
 func (s *store) readBlank() error {
@@ -33,56 +27,45 @@ func (s *store) readBlank() error {
 }
 
 // admitVotes ends the blank time.
-func (s *store) admitVotes() error {
-	if !s.blank.Load() {
+func (s *store) admitVotes() error { return s.setBlank(false) }
+
+func (s *store) setBlank(blank bool) error {
+	if s.blank.Load() == blank {
 		return nil
 	}
-	if err := s.SetUint64(keyBlank, 0); err != nil {
+	var mark uint64
+	if blank {
+		mark = 1
+		s.blank.Store(true) // Raft's timer does not wait for the disk.
+	}
+	if err := s.SetUint64(keyBlank, mark); err != nil {
 		return err
 	}
-	s.blank.Store(false)
+	s.blank.Store(blank)
 	return nil
 }
 
-// abstains reports whether a request belongs to an election that this node must stay out of.
-func (t *transport) abstains(command any) bool {
-	switch command.(type) {
-	case *raft.RequestVoteRequest, *raft.RequestPreVoteRequest, *raft.TimeoutNowRequest:
-		return t.blank != nil && t.blank.Load()
-	}
-	return false
+// setBlank changes the mark while Raft runs, and Raft's timers with it.
+func (c *Cluster) setBlank(blank bool) error {
+	defer c.election.review()
+	return c.store.setBlank(blank)
 }
 
-// catchUp lets a blank node vote once it has committed all that a leader had when it was asked.
-func (c *Cluster) catchUp(ctx context.Context) {
-	if !c.store.blank.Load() {
-		return
+// silentLeader reports whether a blank node has lost its leader. Its Raft has no timer for that.
+func (c *Cluster) silentLeader() bool {
+	at := c.raft.LastContact()
+	return c.store.blank.Load() && !at.IsZero() && time.Since(at) > 2*raftTimeout+2*c.pace.Get().Write
+}
+
+// voteStore refuses the votes of a blank node. A candidate that an old entry names as the only
+// voter sends no request that could be refused, but it counts its own vote only after storing it.
+type voteStore struct{ *store }
+
+func (s voteStore) SetUint64(key []byte, val uint64) error {
+	if string(key) == string(keyVoteTerm) && s.blank.Load() {
+		return errBlank
 	}
-	c.log.Info("the log is new: this node votes when it has caught up with a leader")
-	var of Leadership
-	var end uint64
-	for {
-		lead, changed := c.leadership.Watch()
-		if lead != of {
-			of, end = lead, 0
-		}
-		var again <-chan time.Time
-		if lead.Leader != "" {
-			again = time.After(catchUpEvery)
-			if end == 0 {
-				end = c.lastIndexOf(ctx, lead.Leader)
-			}
-		}
-		if end > 0 && c.raft.CommitIndex() >= end {
-			if c.store.admitVotes() == nil { // Otherwise the disk has failed, which watchDisk reports.
-				c.log.Info("caught up with the leader", "index", end)
-			}
-			return
-		}
-		if !watch.Next(ctx, again, changed) {
-			return
-		}
-	}
+	return s.store.SetUint64(key, val)
 }
 
 // awaitCatchUp reports whether this node is not blank, or catches up within a second, as one does
@@ -91,23 +74,11 @@ func (c *Cluster) awaitCatchUp(ctx context.Context) bool {
 	ctx, cancel := context.WithTimeout(ctx, time.Second)
 	defer cancel()
 	for c.store.blank.Load() {
-		if !watch.Next(ctx, time.After(catchUpEvery)) {
+		if !watch.Next(ctx, time.After(gateLook)) {
 			return false
 		}
 	}
 	return true
-}
-
-// lastIndexOf returns the end of another node's log, or 0 if that node does not answer.
-func (c *Cluster) lastIndexOf(ctx context.Context, node string) uint64 {
-	ctx, cancel := context.WithTimeout(ctx, rpcTimeout)
-	defer cancel()
-	b, err := c.askOnce(ctx, node, frameLog, nil)
-	var e logEnd
-	if err != nil || json.Unmarshal(b, &e) != nil {
-		return 0
-	}
-	return e.Index
 }
 
 // Blank reports whether this node has started with an empty log, and has not caught up yet.

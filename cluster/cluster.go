@@ -8,6 +8,7 @@
 package cluster
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -85,6 +86,9 @@ type Options struct {
 	Behind func(level int) string
 	// Disk is asked after every synced write whether it failed; simulations make it fail. nil: only the real disk can.
 	Disk func() error
+	// MessageEntries bounds the entries in one message of Raft. 0 means 256. Simulations lower it,
+	// so that a short log arrives in parts.
+	MessageEntries int
 	// Now is the clock that certificates are checked against. nil: time.Now.
 	Now func() time.Time
 }
@@ -176,6 +180,9 @@ type Cluster struct {
 	nudge      chan struct{} // something that members shows has changed
 	stopping   chan struct{} // closed when Run begins to end
 	started    chan struct{} // closed when raft runs
+	surveyed   chan struct{} // closed when raft may get messages, see survey
+	gate       gate
+	election   election
 
 	// Set before started is closed.
 	raft      *raft.Raft
@@ -267,7 +274,12 @@ func Open(opt Options) (*Cluster, error) {
 		log.Warn("the checksum of the sealing key could not be written", "err", err)
 	}
 	if opt.Disk != nil {
-		st.commit = func(f func(*bolt.Tx) error) error { return errors.Join(st.db.Update(f), opt.Disk()) }
+		turn := make(chan struct{}, 1) // A simulated sync holds up other writes, as one inside bbolt does.
+		st.commit = func(f func(*bolt.Tx) error) error {
+			turn <- struct{}{}
+			defer func() { <-turn }()
+			return errors.Join(st.db.Update(f), opt.Disk())
+		}
 	}
 	if err := sweepSnapshots(opt.Dir); err != nil {
 		log.Warn("unfinished snapshots could not be removed", "err", err)
@@ -299,6 +311,9 @@ func Open(opt Options) (*Cluster, error) {
 		started:  make(chan struct{}),
 		ended:    make(chan struct{}),
 	}
+	c.surveyed = make(chan struct{})
+	c.election.c, c.election.begun = c, make(chan struct{}, 1)
+	c.gate.init(c)
 	c.feeds = map[string]*queue{}
 	for _, alpn := range feeds {
 		c.feeds[alpn] = newQueue(opt.Advertise)
@@ -346,8 +361,8 @@ func (c *Cluster) SetMeta(b []byte) error {
 	return nil
 }
 
-// Started is closed when the machine has applied all that this node knows to be committed. Views before that are of the past.
-func (c *Cluster) Started() <-chan struct{} { return c.started }
+// Started is closed when the node may act on its views. Those before are of the past; see gate.
+func (c *Cluster) Started() <-chan struct{} { return c.gate.opened }
 
 // AppliedIndex returns the log index of the newest command that this node's machine has carried out.
 func (c *Cluster) AppliedIndex() uint64 {
@@ -458,8 +473,8 @@ func (c *Cluster) Run(ctx context.Context) error {
 			return nil, err
 		}
 		return pacedConn{conn, &c.pace}, nil
-	}, &wires{}}, c.disk, raftLog(c.log), c.noteRival)
-	c.transport.senior, c.transport.hurry, c.transport.blank = c.senior, c.hurry, &c.store.blank
+	}, &wires{}}, c.disk, raftLog(c.log), &c.election)
+	c.transport.hurry = c.hurry
 	if err := c.startRaft(); err != nil {
 		c.transport.Close()
 		listener.Close()
@@ -467,8 +482,6 @@ func (c *Cluster) Run(ctx context.Context) error {
 		return err
 	}
 	mark := c.takeMark()
-	c.survey(ctx, mark)
-	c.transport.forked = c.forked
 	if err := c.alone(ctx, c.view()); err != nil {
 		c.endRaft().Error()
 		c.transport.Close()
@@ -477,27 +490,28 @@ func (c *Cluster) Run(ctx context.Context) error {
 		return err
 	}
 	close(c.started)
-	c.publishVoters()
 	c.mux.handle(c, raftQueue, streams)
 
 	var background sync.WaitGroup
 	background.Go(func() { c.mux.serve(listener) })
+	background.Go(func() { c.survey(ctx, mark); close(c.surveyed) })
 	background.Go(func() { c.followLeader(ctx) })
 	background.Go(func() { c.nudges.run(ctx) })
-	background.Go(func() { c.followViews(ctx) })
-	background.Go(func() { c.gossip(ctx, streams) })
+	background.Go(c.gate.unlessBlank(ctx, c.followViews))
+	background.Go(c.gate.unlessBlank(ctx, func(ctx context.Context) { c.gossip(ctx, streams) }))
 	background.Go(func() { c.followVoters(ctx) })
 	background.Go(func() { c.found(ctx) })
-	background.Go(func() { c.renew(ctx) })
-	background.Go(func() { c.followRotation(ctx) })
+	background.Go(c.gate.unlessBlank(ctx, c.renew))
+	background.Go(c.gate.unlessBlank(ctx, c.followRotation))
 	background.Go(func() { c.watchDisk(ctx) })
 	background.Go(func() { c.watchOutdated(ctx) })
 	background.Go(func() { c.compare(ctx, mark) })
 	background.Go(func() { c.snapshots(ctx) })
 	background.Go(func() { c.keepWarm(ctx) })
 	background.Go(func() { c.watchRemoval(ctx) })
-	background.Go(func() { c.catchUp(ctx) })
-	c.standAlone()
+	background.Go(func() { c.gate.run(ctx) })
+	background.Go(func() { c.election.run(ctx) })
+	background.Go(func() { c.storeCommits(ctx) })
 
 	var over error
 	select {
@@ -520,6 +534,7 @@ func (c *Cluster) Run(ctx context.Context) error {
 	listener.Close()
 	c.mux.close()
 	background.Wait()
+	streams.Shutdown() // Gossip may never have run.
 	return errors.Join(over, err)
 }
 
@@ -537,11 +552,9 @@ func (c *Cluster) Close() error {
 func (c *Cluster) startRaft() error {
 	cfg := raft.DefaultConfig()
 	cfg.LocalID = raft.ServerID(c.name)
-	cfg.HeartbeatTimeout = raftTimeout
-	cfg.ElectionTimeout = raftTimeout
 	cfg.LeaderLeaseTimeout = 500 * time.Millisecond
 	cfg.CommitTimeout = 250 * time.Millisecond // nudges tell sooner; a connection that died without a word is noticed by it
-	cfg.MaxAppendEntries = 256
+	cfg.MaxAppendEntries = cmp.Or(c.opt.MessageEntries, 256)
 	cfg.TrailingLogs = trailingMax
 	cfg.SnapshotInterval = snapshotInterval
 	cfg.SnapshotThreshold = snapshotThreshold
@@ -567,12 +580,13 @@ func (c *Cluster) startRaft() error {
 	if err := c.fsm.replay(c.snaps, c.opt.Applied); err != nil {
 		return corrupt(c.dir, c.name, fmt.Errorf("replay the log: %w", err))
 	}
-	if founds || len(c.view().Nodes) == 1 { // There is no other node to catch up with.
+	if founds { // There is no other node to catch up with.
 		if err := c.store.admitVotes(); err != nil {
 			return err
 		}
 	}
-	r, err := raft.NewRaft(cfg, c.fsm, c.store, c.store, c.snaps, c.transport)
+	cfg.HeartbeatTimeout, cfg.ElectionTimeout = timeouts(c.store.blank.Load(), false)
+	r, err := raft.NewRaft(cfg, c.fsm, c.store, voteStore{c.store}, c.snaps, c.transport)
 	if err != nil {
 		return fmt.Errorf("start from the log and its snapshots: %w", err)
 	}

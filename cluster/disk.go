@@ -20,7 +20,8 @@ type disk struct {
 	mu sync.Mutex
 	// mu guards the following.
 	err   error
-	since time.Time // of the write under way; zero: none
+	open  int       // writes under way; bbolt makes them one after the other
+	since time.Time // when the present one got its turn; zero: none
 }
 
 // refused returns the error that a write gets now, nil while the disk is well.
@@ -47,14 +48,24 @@ func (d *disk) fail(cause error) error {
 
 func (d *disk) begin(now time.Time) {
 	d.mu.Lock()
-	d.since = now
-	d.mu.Unlock()
+	defer d.mu.Unlock()
+	d.open++
+	if d.open == 1 {
+		d.since = now
+	}
 }
 
-func (d *disk) end() {
+// end returns how long the write took, without its wait for other writes.
+func (d *disk) end(now time.Time) time.Duration {
 	d.mu.Lock()
-	d.since = time.Time{}
-	d.mu.Unlock()
+	defer d.mu.Unlock()
+	took := now.Sub(d.since)
+	d.open--
+	d.since = now
+	if d.open == 0 {
+		d.since = time.Time{}
+	}
+	return took
 }
 
 // stalled returns for how long the write under way has been waiting.

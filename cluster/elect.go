@@ -48,6 +48,8 @@ func (c *Cluster) publishLeader(ctx context.Context) {
 		now.Leader = c.name
 	} else if now.Leader == c.name {
 		now.Leader = "" // it was, and raft has not forgotten yet
+	} else if c.silentLeader() {
+		now.Leader = ""
 	}
 	old := c.leadership.Get()
 	if old.Leader == now.Leader && old.Self == now.Self && (old.Term == now.Term || now.Leader == "") {
@@ -113,7 +115,7 @@ func (c *Cluster) barrier(ctx context.Context, term uint64) {
 }
 
 // Elect starts an election at once, without waiting for raft's own timers. It is for a follower whose leader is known to be dead by
-// better means than raft's; one follower at a time, or votes split.
+// better means than raft's; one follower at a time, or votes split. An election that is under way goes on instead.
 func (c *Cluster) Elect() error {
 	if err := c.running(); err != nil {
 		return err
@@ -127,8 +129,11 @@ func (c *Cluster) Elect() error {
 	if !c.voter(c.name) {
 		return ErrNotVoter
 	}
-	if c.store.blank.Load() {
-		return errBlank
+	if err := c.election.permit(&raft.TimeoutNowRequest{}); err != nil {
+		return err
+	}
+	if c.raft.State() == raft.Candidate || c.election.inRound() {
+		return nil
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), time.Second)
 	defer cancel()
@@ -138,24 +143,8 @@ func (c *Cluster) Elect() error {
 	return nil
 }
 
-// standAlone makes the only voter lead at once: raft would first wait for one to two seconds for a leader that there cannot be. So it is
-// with a cluster that was just founded or recovered, a single node, and the first of a pair.
-func (c *Cluster) standAlone() {
-	if vs := c.voters(); len(vs) != 1 || string(vs[0].ID) != c.name {
-		return
-	}
-	if err := c.Elect(); err != nil {
-		c.log.Info("this node, the only voter, could not start an election at once; it leads after Raft's timeout", "err", err)
-	}
-}
-
 // noteRival publishes that another node stands. Raft has not looked at its request yet.
-func (c *Cluster) noteRival(v *raft.RequestVoteRequest) {
-	select {
-	case <-c.started:
-	default:
-		return
-	}
+func (c *Cluster) noteRival(v *raft.RequestVoteRequest) Rival {
 	now := Rival{Name: string(v.ID), Term: v.Term, At: time.Now()}
 	last := c.raft.LastIndex()
 	var l raft.Log
@@ -163,6 +152,7 @@ func (c *Cluster) noteRival(v *raft.RequestVoteRequest) {
 		now.Behind = l.Term > v.LastLogTerm || l.Term == v.LastLogTerm && last > v.LastLogIndex
 	}
 	c.rival.Set(now)
+	return now
 }
 
 // Transfer hands leadership to the voter of that name; "" is any.
@@ -173,6 +163,7 @@ func (c *Cluster) Transfer(to string) error {
 	if c.raft.State() != raft.Leader {
 		return ErrNotLeader
 	}
+	c.election.review() // Raft bounds a transfer by the timeout of elections, which a round prolongs.
 	var f raft.Future
 	if to == "" {
 		f = c.raft.LeadershipTransfer()

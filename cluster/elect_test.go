@@ -4,7 +4,6 @@ import (
 	"errors"
 	"testing"
 	"testing/synctest"
-	"time"
 )
 
 // The leader dies without a word. The others elect, and take proposals again; nothing that was acknowledged is lost.
@@ -69,43 +68,5 @@ func TestElectAndTransferMoveLeadership(t *testing.T) {
 		if err := lead.Transfer("nobody"); err == nil {
 			t.Error("leadership was handed to nobody")
 		}
-	})
-}
-
-// Two candidates that stood at the same time have split the votes. Raft would have both of them wait for 1 to 2 s; who is asked to stand
-// again does so at once. A candidate that nobody answers stands for one that has too few votes.
-func TestACandidateStandsAgain(t *testing.T) {
-	virtual(t, func(t *testing.T, w *world) {
-		a, b, c := w.three()
-		lead := leaderOf(t, a, b, c)
-		next, third := b, c
-		if lead == b {
-			next = a
-		} else if lead == c {
-			third = a
-		}
-		third.kill()
-		lead.kill()
-		stats := func() Stats { return next.Stats() }
-		term := stats().Term
-		for i := range 3 {
-			if err := next.Elect(); err != nil {
-				t.Fatal(err)
-			}
-			// The first attempt takes one term; each other one takes one to step down, and one to stand.
-			want := term + 1 + 2*uint64(i)
-			for ctx := soon(t); stats().Term < want; {
-				select {
-				case <-ctx.Done():
-					t.Fatalf("after attempt %d the term is %d, want %d", i+1, stats().Term, want)
-				case <-time.After(time.Millisecond):
-				}
-			}
-		}
-		third.start()
-		if err := next.Elect(); err != nil {
-			t.Fatal(err)
-		}
-		leaderOf(t, next, third)
 	})
 }

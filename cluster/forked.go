@@ -19,50 +19,8 @@ import (
 // ErrForked says that the cluster goes on without entries that this node knows to have been agreed on.
 var ErrForked = errors.New("the other nodes continue with older data than this node has")
 
-const (
-	// firstElection is for how long after its start, and before it hears of a leader, a node leaves the lead to those that know more. Raft's own
-	// time-outs have one of them stand within two seconds; one that cannot, because its disk has failed say, holds nobody up for longer.
-	firstElection = 5 * time.Second
-	// surveyWait bounds the question to them.
-	surveyWait = 300 * time.Millisecond
-)
-
-// senior returns a voter that runs and has a newer log than this node, while a cluster that was off elects for the first time; "": none. Who has
-// the newest log gets every vote, so that somebody always stands.
-func (c *Cluster) senior() string {
-	if l := c.leadership.Get(); l.Leader != "" || !l.Since.IsZero() || time.Since(c.born) > firstElection || c.running() != nil {
-		return ""
-	}
-	own, err := c.logEnd()
-	if err != nil {
-		return ""
-	}
-	ctx, cancel := context.WithTimeout(context.Background(), surveyWait)
-	defer cancel()
-	var mu sync.Mutex // guards name
-	name := ""
-	var all sync.WaitGroup
-	for _, s := range c.voters() {
-		if string(s.ID) == c.name {
-			continue
-		}
-		all.Go(func() {
-			b, err := c.askOnce(ctx, string(s.ID), frameLog, nil)
-			var e logEnd
-			if err != nil || json.Unmarshal(b, &e) != nil || !e.newer(own) {
-				return
-			}
-			mu.Lock()
-			name = string(s.ID)
-			mu.Unlock()
-		})
-	}
-	all.Wait()
-	return name
-}
-
-// errJunior keeps raft from standing.
-var errJunior = errors.New("another running voter has a newer log and should lead")
+// surveyWait is how long a node that starts waits for the answers of the others.
+const surveyWait = 300 * time.Millisecond
 
 // forked leaves the log when a leader's entries would replace what this node has applied, and so knows to have been agreed on. That cannot be, unless
 // a majority has lost it.

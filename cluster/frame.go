@@ -29,7 +29,7 @@ const (
 	frameRefused byte = 5 // body: an error code, then its text
 	frameIndex   byte = 6 // no body; the answer is the index that the node has applied. Any node answers
 	frameRelay   byte = 7 // as framePropose, of a node that knows no leader. Any node answers
-	frameLog     byte = 8 // no body; the answer is a logEnd as JSON. Any node answers
+	frameLog     byte = 8 // no body; the answer is a position as JSON. Any node answers
 
 	frameRelease byte = 9  // body: a node's name; the answer is empty when it may be removed
 	frameEntry   byte = 11 // body: an index; the answer is an entryAnswer as JSON. Any node answers

@@ -21,10 +21,6 @@ type Pace struct {
 const (
 	paceStep    = 50 * time.Millisecond
 	slowestPace = 10 * time.Second
-
-	// electionWrites is the number of writes that a candidate waits for: its own vote and that of a
-	// voter, each of which may have to wait for another write first.
-	electionWrites = 4
 )
 
 // Pace tells how fast this node's disk is.
@@ -41,19 +37,15 @@ func (l *latency) usual() time.Duration {
 	return min(shorter.Truncate(paceStep), slowestPace)
 }
 
-// measurePace publishes the pace, and makes Raft's elections wait as long as it requires.
+func (c *Cluster) currentPace() Pace {
+	write := c.store.latency.usual()
+	return Pace{Write: write, Hangs: c.disk.stalled(time.Now()) > stallAfter+2*write}
+}
+
+// measurePace publishes the pace.
 func (c *Cluster) measurePace() Pace {
-	p := Pace{Write: c.store.latency.usual()}
-	p.Hangs = c.disk.stalled(time.Now()) > stallAfter+2*p.Write
-	was := c.pace.Get()
-	if p.Write != was.Write {
-		// The timeout of heartbeats stays, because they need no disk.
-		err := c.reconfigure(func(rc *raft.ReloadableConfig) { rc.ElectionTimeout = raftTimeout + electionWrites*p.Write })
-		if err != nil {
-			c.log.Warn("the timeout of elections could not be changed", "err", err)
-		}
-	}
-	if p != was {
+	p := c.currentPace()
+	if p != c.pace.Get() {
 		c.pace.Set(p)
 	}
 	return p
@@ -85,11 +77,3 @@ func (c pacedConn) later(t time.Time) time.Time {
 func (c pacedConn) SetDeadline(t time.Time) error { return c.Conn.SetDeadline(c.later(t)) }
 
 func (c pacedConn) SetReadDeadline(t time.Time) error { return c.Conn.SetReadDeadline(c.later(t)) }
-
-// writesOwnVote reports whether this node is a candidate in that term and still writes its vote. It
-// refuses pre-votes for the term then. Raft would grant them after the write, and on a slow disk two
-// candidates would split the votes in term after term.
-func (t *transport) writesOwnVote(term uint64) bool {
-	r := t.raft.Load()
-	return r != nil && r.State() == raft.Candidate && r.CurrentTerm() == term && t.disk.stalled(time.Now()) > 0
-}

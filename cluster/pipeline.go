@@ -15,7 +15,18 @@ func (t *transport) AppendEntriesPipeline(id raft.ServerID, addr raft.ServerAddr
 	if err != nil {
 		return nil, err
 	}
-	return newPipeline(inner, t.hurry), nil
+	return newPipeline(mutedPipeline{inner, t}, t.hurry), nil
+}
+
+// mutedPipeline is silent while the leader's disk hangs: to a follower each message is a heartbeat.
+type mutedPipeline struct {
+	raft.AppendPipeline
+	t *transport
+}
+
+func (p mutedPipeline) AppendEntries(args *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) (raft.AppendFuture, error) {
+	p.t.awaitUnmuted()
+	return p.AppendPipeline.AppendEntries(args, resp)
 }
 
 // pipeline passes on the answers of another one up to the first that is no success, and closes that one then, which ends every wait

@@ -201,7 +201,7 @@ func (c *Cluster) serve(ctx context.Context, from peer, kind byte, body []byte) 
 	case frameRelease:
 		return nil, c.releases(ctx, string(body))
 	case frameLog:
-		e, err := c.logEnd()
+		e, err := c.position()
 		if err != nil {
 			return nil, err
 		}

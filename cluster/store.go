@@ -21,7 +21,7 @@ import (
 //	| crc  | type | term  | at    | n (data)   | data ... | extensions ... |
 //
 // Invariants: indexes are contiguous (raft is told so by IsMonotonic); after the first failed write nothing is ever written again,
-// because after a failed fsync nobody knows what is on the disk; the commit index is written together with entries, and at the end.
+// because after a failed fsync nobody knows what is on the disk; the commit index is written with entries, after a view, and at the end.
 type store struct {
 	db    *bolt.DB
 	disk  *disk
@@ -138,15 +138,14 @@ func (s *store) update(what string, f func(*bolt.Tx) error) error {
 	if err := s.disk.refused(); err != nil {
 		return err
 	}
-	start := s.clock()
-	s.disk.begin(start)
+	s.disk.begin(s.clock())
 	err := s.commit(f)
-	s.disk.end()
+	end := s.clock()
+	took := s.disk.end(end)
 	if err != nil {
 		return s.disk.fail(fmt.Errorf("%s: %w", what, err))
 	}
-	end := s.clock()
-	s.latency.add(end.Sub(start), end)
+	s.latency.add(took, end)
 	return nil
 }
 

@@ -6,11 +6,14 @@ import (
 	"fmt"
 	"io"
 	"net"
+	"sync"
 	"sync/atomic"
 	"time"
 
 	"github.com/hashicorp/go-hclog"
 	"github.com/hashicorp/raft"
+
+	"github.com/skeinlb/skein/internal/watch"
 )
 
 // rpcTimeout bounds one exchange between two rafts, dialing included; a snapshot gets more by its size. It is no detector.
@@ -47,9 +50,17 @@ func (byName) ServerAddr(id raft.ServerID) (raft.ServerAddress, error) {
 	return raft.ServerAddress(id), nil
 }
 
+// rules decide which of Raft's messages pass. *election has the real ones.
+type rules interface {
+	permit(request any) error
+	receive(request any) error
+	muted() bool
+	progress(voting bool)
+}
+
 // transport is raft's network transport with four things added: heartbeats that change nothing behind raft's back (heartbeat), a
 // TimeoutNow that comes from this node itself (elect), exchanges that are begun again when a pooled connection turns out to be dead, and
-// silence once the disk has failed.
+// the rules of election.go.
 type transport struct {
 	*raft.NetworkTransport
 	rpcs  chan raft.RPC
@@ -57,19 +68,15 @@ type transport struct {
 	disk  *disk
 	wires *wires
 	log   hclog.Logger
-	voted func(*raft.RequestVoteRequest) // hears of every request for this node's vote; must not block
-
-	senior func() string                         // see there; nil: nobody is
-	forked func(*raft.AppendEntriesRequest) bool // the same
-	hurry  func()                                // the same
-	blank  *atomic.Bool                          // see keyBlank; nil: false
+	rules rules
+	hurry func() // see Cluster.hurry; nil: nothing waits
 
 	raft atomic.Pointer[raft.Raft] // nil until it runs
 	stop chan struct{}
 	done chan struct{}
 }
 
-func newTransport(s stream, d *disk, log hclog.Logger, voted func(*raft.RequestVoteRequest)) *transport {
+func newTransport(s stream, d *disk, log hclog.Logger, r rules) *transport {
 	t := &transport{
 		NetworkTransport: raft.NewNetworkTransportWithConfig(&raft.NetworkTransportConfig{
 			ServerAddressProvider:   byName{},
@@ -84,7 +91,7 @@ func newTransport(s stream, d *disk, log hclog.Logger, voted func(*raft.RequestV
 		disk:  d,
 		wires: s.wires,
 		log:   log,
-		voted: voted,
+		rules: r,
 		stop:  make(chan struct{}),
 		done:  make(chan struct{}),
 	}
@@ -93,34 +100,59 @@ func newTransport(s stream, d *disk, log hclog.Logger, voted func(*raft.RequestV
 	return t
 }
 
-// pass moves what arrives to raft, until close.
+// pass moves what arrives to raft, until close. It never waits for raft, so that a node answers
+// greetings and refuses requests while it writes. A connection has one request at a time, which
+// keeps their order.
 func (t *transport) pass() {
 	defer close(t.done)
+	var waiting sync.WaitGroup
+	defer waiting.Wait()
+	waiting.Go(t.passBeats)
 	for {
 		select {
 		case rpc := <-t.NetworkTransport.Consumer():
-			if v, ok := rpc.Command.(*raft.RequestPreVoteRequest); ok && v.Term == 0 && t.disk.refused() == nil {
-				rpc.Respond(&raft.RequestPreVoteResponse{RPCHeader: v.RPCHeader}, nil) // see greet
+			if err := t.rules.receive(rpc.Command); err != nil {
+				rpc.Respond(nil, err)
 				continue
 			}
-			if v, ok := rpc.Command.(*raft.RequestPreVoteRequest); ok && t.writesOwnVote(v.Term) {
-				rpc.Respond(&raft.RequestPreVoteResponse{RPCHeader: v.RPCHeader, Term: v.Term}, nil)
+			if v, ok := rpc.Command.(*raft.RequestPreVoteRequest); ok && isGreeting(v) {
+				rpc.Respond(&raft.RequestPreVoteResponse{RPCHeader: v.RPCHeader}, nil)
 				continue
 			}
-			if t.abstains(rpc.Command) {
-				rpc.Respond(nil, errBlank)
-				continue
+			select {
+			case t.rpcs <- rpc:
+			default:
+				waiting.Go(func() { t.hand(rpc) })
 			}
-			if v, ok := rpc.Command.(*raft.RequestVoteRequest); ok && t.disk.refused() == nil {
-				t.voted(v)
-			}
-			if a, ok := rpc.Command.(*raft.AppendEntriesRequest); ok && t.forked != nil && t.forked(a) {
-				rpc.Respond(nil, ErrForked)
-				continue
-			}
-			t.hand(rpc)
+		case <-t.stop:
+			return
+		}
+	}
+}
+
+func (t *transport) passBeats() {
+	for {
+		select {
 		case beat := <-t.beats:
 			t.hand(beat)
+		case <-t.stop:
+			return
+		}
+	}
+}
+
+func isGreeting(r *raft.RequestPreVoteRequest) bool { return r.Term == 0 }
+
+func isHeartbeat(r *raft.AppendEntriesRequest) bool {
+	return len(r.Entries) == 0 && r.PrevLogEntry == 0 && r.PrevLogTerm == 0 && r.LeaderCommitIndex == 0
+}
+
+// awaitUnmuted holds a leader's messages while its disk hangs. An error instead would make Raft
+// pause for up to ten seconds after the disk has come back.
+func (t *transport) awaitUnmuted() {
+	for t.rules.muted() {
+		select {
+		case <-time.After(reachEvery):
 		case <-t.stop:
 			return
 		}
@@ -152,6 +184,10 @@ func (t *transport) SetHeartbeatHandler(func(raft.RPC)) {}
 // 695): a leader that is deposed by a heartbeat, and whose next event is a proposal, writes it into its log in the term of its successor,
 // whose entry at that place it then takes for the same. Seen: a cluster in which one node lacked a placement for good.
 func (t *transport) heartbeat(rpc raft.RPC) {
+	if err := t.rules.receive(rpc.Command); err != nil {
+		rpc.Respond(nil, err)
+		return
+	}
 	beat, ok := rpc.Command.(*raft.AppendEntriesRequest)
 	r := t.raft.Load()
 	if !ok || r == nil || r.State() != raft.Follower || r.CurrentTerm() != beat.Term || t.disk.refused() != nil {
@@ -189,51 +225,16 @@ func (t *transport) Close() error {
 
 // elect makes raft start an election now, as if the leader had asked for it: without a pre-vote, and with the other voters allowed
 // to vote although they may still believe in the leader. The log and the votes decide as always.
-//
-// A candidate already would not hear of it, and go on waiting for votes: two that stood at the same time, because the first one's
-// disk was slow and the second one's turn had come, split them and then cost 1 to 2 s, raft's election timeout. So it is made a
-// follower before.
 func (t *transport) elect(ctx context.Context) error {
-	if r := t.raft.Load(); r != nil && r.State() == raft.Candidate {
-		if follows, err := t.yield(ctx, r.CurrentTerm()+1); err != nil || !follows {
-			return err
-		}
-	}
-	_, err := t.self(ctx, &raft.TimeoutNowRequest{RPCHeader: raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax}})
-	return err
-}
-
-// yield makes a candidate a follower in a higher term, by a vote request that nobody sent and that cannot be granted, because its log is
-// empty. When the election has been decided meanwhile, raft refuses it for that reason, and yield reports false.
-func (t *transport) yield(ctx context.Context, term uint64) (bool, error) {
-	nobody := []byte("-")
-	resp, err := t.self(ctx, &raft.RequestVoteRequest{
-		RPCHeader: raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax, Addr: nobody}, Term: term,
-	})
-	if err != nil {
-		return false, err
-	}
-	vote, ok := resp.(*raft.RequestVoteResponse)
-	return ok && vote.Term == term, nil
-}
-
-// self has raft work on a request of this node's own.
-func (t *transport) self(ctx context.Context, command any) (any, error) {
+	request := &raft.TimeoutNowRequest{RPCHeader: raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax}}
 	answer := make(chan raft.RPCResponse, 1)
 	select {
-	case t.rpcs <- raft.RPC{Command: command, RespChan: answer}:
+	case t.rpcs <- raft.RPC{Command: request, RespChan: answer}:
+		return (<-answer).Error // Raft answers before it writes.
 	case <-t.stop:
-		return nil, raft.ErrRaftShutdown
+		return raft.ErrRaftShutdown
 	case <-ctx.Done():
-		return nil, context.Cause(ctx)
-	}
-	select {
-	case r := <-answer:
-		return r.Response, r.Error
-	case <-t.stop:
-		return nil, raft.ErrRaftShutdown
-	case <-ctx.Done():
-		return nil, context.Cause(ctx)
+		return context.Cause(ctx)
 	}
 }
 
@@ -247,31 +248,45 @@ func ask[T any](t *transport, id raft.ServerID, silence time.Duration, exchange 
 	})
 }
 
+// RequestVote waits for a voter for as long as it answers greetings: then it is writing its vote.
+// A vote that is asked for twice in one term is one vote.
 func (t *transport) RequestVote(id raft.ServerID, addr raft.ServerAddress, args *raft.RequestVoteRequest, resp *raft.RequestVoteResponse) error {
-	if err := t.disk.refused(); err != nil {
+	if err := t.rules.permit(args); err != nil {
 		return err
 	}
-	if t.abstains(args) {
-		return errBlank
+	t.rules.progress(true)
+	ctx, cancel := context.WithCancel(context.Background())
+	defer cancel()
+	var writes atomic.Bool
+	go func() {
+		for watch.Next(ctx, time.After(roundLook)) && t.is(raft.Candidate, args.Term) {
+			writes.Store(t.greet(id, args.ID) == nil)
+			if writes.Load() && t.is(raft.Candidate, args.Term) {
+				t.rules.progress(true)
+			}
+		}
+	}()
+	for {
+		err := ask(t, id, voteSilence, func(resp *raft.RequestVoteResponse) error {
+			return t.NetworkTransport.RequestVote(id, addr, args, resp)
+		}, resp)
+		if err == nil || !writes.Swap(false) || !t.is(raft.Candidate, args.Term) {
+			return err
+		}
 	}
-	return ask(t, id, voteSilence, func(resp *raft.RequestVoteResponse) error {
-		return t.NetworkTransport.RequestVote(id, addr, args, resp)
-	}, resp)
 }
 
 func (t *transport) RequestPreVote(id raft.ServerID, addr raft.ServerAddress, args *raft.RequestPreVoteRequest, resp *raft.RequestPreVoteResponse) error {
-	if err := t.disk.refused(); err != nil {
+	if err := t.rules.permit(args); err != nil {
 		return err
 	}
-	if t.abstains(args) {
-		return errBlank
-	}
-	if t.senior != nil && t.senior() != "" {
-		return errJunior
-	}
-	return ask(t, id, voteSilence, func(resp *raft.RequestPreVoteResponse) error {
+	err := ask(t, id, voteSilence, func(resp *raft.RequestPreVoteResponse) error {
 		return t.NetworkTransport.RequestPreVote(id, addr, args, resp)
 	}, resp)
+	if err == nil && resp.Granted {
+		t.rules.progress(false) // Raft starts its timer before it writes its own vote.
+	}
+	return err
 }
 
 // reachEvery is the pause between attempts to reach a follower that is down.
@@ -282,7 +297,8 @@ const reachEvery = 100 * time.Millisecond
 // fail-over. Entries may be sent twice. Heartbeats fail as they are: raft counts them. They find out which connections are dead, for
 // entries as well: those wait for a disk, and their silence says nothing.
 func (t *transport) AppendEntries(id raft.ServerID, addr raft.ServerAddress, args *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) error {
-	if len(args.Entries) == 0 && args.PrevLogEntry == 0 && args.PrevLogTerm == 0 && args.LeaderCommitIndex == 0 { // a heartbeat
+	t.awaitUnmuted()
+	if isHeartbeat(args) {
 		return ask(t, id, beatSilence, func(resp *raft.AppendEntriesResponse) error {
 			return t.NetworkTransport.AppendEntries(id, addr, args, resp)
 		}, resp)
@@ -322,9 +338,11 @@ func (t *transport) InstallSnapshot(id raft.ServerID, addr raft.ServerAddress, a
 	}
 }
 
-func (t *transport) leads(term uint64) bool {
+func (t *transport) leads(term uint64) bool { return t.is(raft.Leader, term) }
+
+func (t *transport) is(state raft.RaftState, term uint64) bool {
 	r := t.raft.Load()
-	return r != nil && r.State() == raft.Leader && r.CurrentTerm() == term
+	return r != nil && r.State() == state && r.CurrentTerm() == term
 }
 
 // TimeoutNow asks a voter to stand at once, over a connection that has just answered: over one that is dead it would be waited for until the

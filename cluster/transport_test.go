@@ -68,7 +68,7 @@ func newLone(t *testing.T) *lone {
 		return near, nil
 	}
 	streamOf := func(name string) stream { return stream{queues[name], dial, &wires{}} }
-	tr := newTransport(streamOf("a"), &disk{}, hclog.NewNullLogger(), func(*raft.RequestVoteRequest) {})
+	tr := newTransport(streamOf("a"), &disk{}, hclog.NewNullLogger(), noRules{})
 	l.b, l.c = l.peer(streamOf("b")), l.peer(streamOf("c"))
 	conf := raft.DefaultConfig()
 	conf.LocalID, conf.Logger = "a", hclog.NewNullLogger()
@@ -214,3 +214,11 @@ func TestAFollowerAnswersHeartbeatsWhileItWrites(t *testing.T) {
 		}
 	})
 }
+
+// noRules lets all messages pass.
+type noRules struct{}
+
+func (noRules) permit(any) error  { return nil }
+func (noRules) receive(any) error { return nil }
+func (noRules) muted() bool       { return false }
+func (noRules) progress(bool)     {}

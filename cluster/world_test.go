@@ -38,7 +38,8 @@ type node struct {
 type world struct {
 	t       *testing.T
 	nodes   []*node
-	network *memNet // nil: loopback
+	network *memNet        // nil: loopback
+	change  func(*Options) // of each new node
 }
 
 // virtual runs f with a world in memory and in virtual time, in which no machine is too busy to be in time. The tests with newWorld show that the
@@ -123,7 +124,7 @@ func freeAddr(t *testing.T) netip.AddrPort {
 }
 
 func (w *world) node(name string) *node {
-	n := &node{t: w.t, name: name, dir: filepath.Join(w.t.TempDir(), "cluster")}
+	n := &node{t: w.t, name: name, dir: filepath.Join(w.t.TempDir(), "cluster"), change: w.change}
 	w.nodes = append(w.nodes, n)
 	w.place(n)
 	return n

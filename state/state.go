@@ -27,7 +27,7 @@ type Machine struct {
 	tables *sticky.Tables
 	level  int // the newest that it applies
 
-	views watch.Value[*View]
+	views publisher
 	view  *View // the newest; written by the applying goroutine alone
 
 	replaying bool // see Replay
@@ -52,13 +52,13 @@ func NewAt(level int) *Machine {
 
 func newMachine(parse func([]byte) (*config.Config, error)) *Machine {
 	m := &Machine{parse: parse, tables: sticky.New(), level: Level, view: &View{}}
-	m.views.Set(m.view)
+	m.views.set(m.view)
 	return m
 }
 
 // Views publishes the state, never nil, after each command that changed it. Sticky batches change no View; ticks do only while
 // there are tokens, whose age is seen in it.
-func (m *Machine) Views() *watch.Value[*View] { return &m.views }
+func (m *Machine) Views() *watch.Value[*View] { return &m.views.current }
 
 // Tables returns the sticky tables. Their Configure, Apply, Advance, Freeze and Adopt are the machine's to call.
 func (m *Machine) Tables() *sticky.Tables { return m.tables }
@@ -308,7 +308,7 @@ func (m *Machine) read(v *View) {
 func (m *Machine) publish(v *View) {
 	v.LogTime = m.LogTime()
 	if m.view = v; !m.replaying {
-		m.views.Set(v)
+		m.views.set(v)
 	}
 }
 

@@ -60,6 +60,9 @@ func (n *Node) logAlarms(as *alarm.List, view *state.View, guard vip.State, disk
 	if n.cluster.Blank() && n.cluster.Leadership().Get().Leader == "" {
 		as.Critical("log_empty", "", "start the other voters; if they are lost for good, `skein cluster recover` on a node that has its data",
 			"this node has started without its log, so it does not vote before a leader has sent it")
+	} else if n.cluster.Blank() {
+		as.Critical("log_empty", "", "wait while it reads the log; if this lasts, start the other voters, and check 7940/tcp to them",
+			"this node has started without its log, so it does not vote or serve before it has caught up and the other voters have confirmed its leader")
 	}
 	if s := guard.Superseded; s != nil {
 		as.Critical("node_superseded", "", leftBehindHint(s.By, ClusterDir(n.conf)), "the cluster was recovered without this node, as %s reports (generation %d, here %d)",

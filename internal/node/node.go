@@ -79,6 +79,8 @@ type Options struct {
 	Admin       net.Listener                // nil: the unix socket in the data directory
 	Scripts     healthcheck.ScriptRunner    // nil: those of Config
 	Disk        func() error                // see cluster.Options
+
+	MessageEntries int // see cluster.Options
 }
 
 // Node is one running member of a cluster.

@@ -17,67 +17,31 @@ import (
 // s. On a slow disk the two votes of an attempt are added.
 const electionStep = 150 * time.Millisecond
 
-// electionTries bounds the attempts after one loss. After them Raft's own timers have taken over.
-const electionTries = 4
-
-// campaign is this node's reaction to the loss of the leader, until there is a new one.
+// campaign is this node's reaction to the loss of the leader: it stands once, in its turn. That is
+// only a shortcut. If it fails, Raft's timers and the rules of package cluster elect a leader.
 type campaign struct {
 	leader string // the last known one
-	term   uint64 // of that leader
 	lost   string // the leader, if it is gone
 	since  time.Time
-	tries  int
-	write  time.Duration // of this node's disk, which the others probably share
-
-	heard uint64    // the term of a rival's last attempt
-	hold  time.Time // The rival may win until then.
-	ahead int       // candidates before this node that cannot win
+	stood  bool
 }
-
-func (c campaign) step() time.Duration { return electionStep + 2*c.write }
 
 // next returns the campaign after new information. It begins when the last leader is gone, whether
 // or not Raft still names it. It continues while no leader is known, because the first attempt
 // makes all nodes forget the old leader, and may fail.
-//
-// A candidate that has asked for this node's vote gets one step from then: on a slow disk its own
-// vote may have taken as long, and a second candidate would depose it. A candidate with an older
-// log than this node's cannot win, so the next one's turn has come.
-func (c campaign) next(now time.Time, lead cluster.Leadership, rival cluster.Rival, gone func(string) bool) campaign {
-	if lead.Leader != "" {
-		if lead.Leader != c.leader || !gone(lead.Leader) {
-			c = campaign{write: c.write}
-		}
-		c.leader, c.term = lead.Leader, lead.Term
+func (c campaign) next(now time.Time, lead cluster.Leadership, gone func(string) bool) campaign {
+	if lead.Leader != "" && (lead.Leader != c.leader || !gone(lead.Leader)) {
+		c = campaign{leader: lead.Leader}
 	}
 	if c.lost == "" && !lead.Self && gone(c.leader) {
 		c.lost, c.since = c.leader, now
 	}
-	if c.lost != "" && rival.Term > max(c.term, c.heard) {
-		c.heard = rival.Term
-		if rival.Behind {
-			c.ahead++
-		} else {
-			c.hold = rival.At.Add(c.step())
-		}
-	}
 	return c
 }
 
-// due returns the time of the next attempt; candidates take turns by rank. Each round is twice as
-// long as the one before, because a new attempt discards the votes under way, which may be slow.
-func (c campaign) due(rank, candidates int) (at time.Time, ok bool) {
-	if c.lost == "" || c.tries >= electionTries {
-		return time.Time{}, false
-	}
-	if c.tries == 0 {
-		rank = max(rank-c.ahead, 0)
-	}
-	at = c.since.Add(time.Duration(rank<<c.tries+(1<<c.tries-1)*candidates) * c.step())
-	if at.Before(c.hold) {
-		at = c.hold
-	}
-	return at, true
+// due returns when the candidate of that rank stands, if its disk takes so long for a write.
+func (c campaign) due(rank int, write time.Duration) (at time.Time, ok bool) {
+	return c.since.Add(time.Duration(rank) * (electionStep + 2*write)), c.lost != "" && !c.stood
 }
 
 // firstGrants is the time in which a holder regains its lease from a guard that has begun to grant.
@@ -111,50 +75,45 @@ func (f *Controller) electOnLoss(ctx context.Context) {
 	var start guardStart
 	for {
 		lead, leaderChanged := f.Cluster.Leadership().Watch()
-		rival, rivalChanged := f.Cluster.Rival().Watch()
 		guard, guardChanged := f.Guard.State().Watch()
 		pace, paceChanged := f.Cluster.Pace().Watch()
-		c.write = pace.Write
 		start.note(time.Now(), guard.Silent)
-		c = c.next(time.Now(), lead, rival, func(name string) bool {
+		c = c.next(time.Now(), lead, func(name string) bool {
 			p, known := guard.Peers[name]
 			return guard.Connected && known && start.gone(p)
 		})
 		due := start.ends
-		if at, ok := c.due(f.rank(c.lost, firstSuccessor(f.Node.Name, c.lost, f.Views.Get(), guard), guard)); ok {
+		if at, ok := c.due(f.rank(c.lost, firstSuccessor(f.Node.Name, c.lost, f.Views.Get(), guard), guard), pace.Write); ok {
 			if time.Now().Before(at) {
 				due = earlier(due, at)
 			} else {
-				c.tries++
-				f.Log.Info("leader lost, starting an election", "leader", c.lost, "term", lead.Term, "attempt", c.tries)
+				c.stood = true
+				f.Log.Info("leader lost, starting an election", "leader", c.lost, "term", lead.Term)
 				if err := f.Cluster.Elect(); err != nil {
 					f.Log.Warn("election could not be started", "why", err)
 				}
-				continue // Wait for the next attempt.
 			}
 		}
-		if !watch.Next(ctx, watch.At(due), leaderChanged, rivalChanged, guardChanged, paceChanged) {
+		if !watch.Next(ctx, watch.At(due), leaderChanged, guardChanged, paceChanged) {
 			return
 		}
 	}
 }
 
-// rank returns this node's place among the possible candidates, and their number. The leader's
+// rank returns this node's place among the possible candidates. The leader's
 // first successor comes first, so that the holder leads again. The others are sorted by name, with
 // witnesses last, because a witness that leads has to give every address away.
-func (f *Controller) rank(leader, first string, s vip.State) (rank, of int) {
-	of = 1
+func (f *Controller) rank(leader, first string, s vip.State) (rank int) {
 	witness := f.Node.Role == config.Witness
 	for name, p := range s.Peers {
 		if name != leader && p.Voter && p.Alive && !vipstate.Gone(p) {
-			of++
 			before := p.Witness == witness && name < f.Node.Name || witness && !p.Witness
 			if name == first || before && first != f.Node.Name {
 				rank++
 			}
 		}
 	}
-	return rank, of
+	return rank
 }
 
 // transferEvery is the pause between attempts to transfer leadership. Each blocks commits for up to

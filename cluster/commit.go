@@ -1,0 +1,46 @@
+package cluster
+
+import (
+	"context"
+	"time"
+
+	bolt "go.etcd.io/bbolt"
+
+	"github.com/skeinlb/skein/internal/watch"
+)
+
+// commitDelay is how long the commit index of a new view waits for entries that take it along.
+const commitDelay = 100 * time.Millisecond
+
+// storeCommits writes the commit index after the last change of a quiet log. Without it, a node
+// that loses power would start with the view before that change, however long ago it was made.
+func (c *Cluster) storeCommits(ctx context.Context) {
+	for {
+		_, changed := c.opt.Views.Watch()
+		if !watch.Next(ctx, time.After(commitDelay+2*c.pace.Get().Write)) {
+			return
+		}
+		if c.store.flushCommit(c.view().Index) != nil {
+			return // The disk has failed, which watchDisk reports.
+		}
+		if !watch.Next(ctx, nil, changed) {
+			return
+		}
+	}
+}
+
+// flushCommit writes the staged commit index, unless the stored one has reached index.
+func (s *store) flushCommit(index uint64) error {
+	stored, err := s.commitIndex()
+	s.mu.Lock()
+	known := min(s.staged, s.last)
+	s.mu.Unlock()
+	if err != nil || stored >= min(index, known) {
+		return err
+	}
+	return s.update("write the commit index", func(tx *bolt.Tx) error {
+		s.mu.Lock()
+		defer s.mu.Unlock()
+		return putCommit(tx.Bucket(bucketStable), s.staged, s.last)
+	})
+}

@@ -1,0 +1,217 @@
+package cluster
+
+import (
+	"context"
+	"errors"
+	"sync"
+	"time"
+
+	"github.com/hashicorp/raft"
+
+	"github.com/skeinlb/skein/internal/watch"
+)
+
+// This file has the three rules that are added to Raft's elections. DESIGN.md has their reasons.
+//
+//  1. A node that cannot write is absent.
+//  2. A round lasts for as long as its votes are being written.
+//  3. A log that may have lost entries decides nothing.
+
+const (
+	// firstElection is how long after its start a node also counts uncommitted entries for rule 3.
+	// Raft's timers make their owner stand within two seconds, if it can.
+	firstElection = 5 * time.Second
+	// roundGrace is how long a round lasts after its last sign of progress. The winner's first
+	// heartbeat takes up to 200 ms.
+	roundGrace = 300 * time.Millisecond
+	// roundLook is the pause between two looks for such a sign.
+	roundLook = 100 * time.Millisecond
+	// roundMost bounds a round that makes progress.
+	roundMost = 6 * slowestPace
+	// never is a timeout that does not end. Raft may double it.
+	never = 100 * 365 * 24 * time.Hour
+)
+
+var (
+	errHangs     = errors.New("a write to this node's disk hangs")
+	errRound     = errors.New("the votes of an election are being written")
+	errOutranked = errors.New("another running voter has a newer log and should lead")
+)
+
+// election applies the rules on one node.
+type election struct {
+	c     *Cluster
+	begun chan struct{} // capacity 1: a round has begun
+
+	mu sync.Mutex
+	// mu guards the following, and keeps changes of Raft's timers in order.
+	until  time.Time // The round ends then, unless it makes progress. It is zero without a round.
+	voting bool      // The round is past its pre-vote.
+}
+
+// absent returns why this node cannot write now (rule 1).
+func (e *election) absent() error {
+	if err := e.c.withdrawn(); err != nil {
+		return err
+	}
+	if e.c.currentPace().Hangs {
+		return errHangs
+	}
+	return nil
+}
+
+// muted reports whether this node, as the leader, must be silent so that another is elected.
+func (e *election) muted() bool { return e.c.currentPace().Hangs && len(e.c.voters()) > 1 }
+
+// permit returns why this node takes no part in a request. The rules are the same for one that it
+// receives and for one that it would send.
+func (e *election) permit(request any) error {
+	switch r := request.(type) {
+	case *raft.RequestPreVoteRequest:
+		if isGreeting(r) {
+			return e.absent()
+		}
+		// A pre-vote that waited behind a write would be granted just when that round is won.
+		if e.inRound() || e.c.disk.stalled(time.Now()) > 0 {
+			return errRound
+		}
+		return e.mayElect(logEnd{Index: r.LastLogIndex, Term: r.LastLogTerm})
+	case *raft.RequestVoteRequest:
+		return e.mayElect(logEnd{Index: r.LastLogIndex, Term: r.LastLogTerm})
+	case *raft.TimeoutNowRequest:
+		own, err := e.c.logEnd()
+		if err != nil {
+			return err
+		}
+		return e.mayElect(own)
+	case *raft.AppendEntriesRequest:
+		if isHeartbeat(r) {
+			return e.absent()
+		}
+	}
+	return e.c.withdrawn()
+}
+
+// mayElect returns why this node does not help to elect a candidate with that log (rules 1 and 3).
+func (e *election) mayElect(candidate logEnd) error {
+	if err := e.absent(); err != nil {
+		return err
+	}
+	if e.c.store.blank.Load() {
+		return errBlank
+	}
+	candidate.Generation = e.c.view().Cluster.Generation
+	first := time.Since(e.c.born) < firstElection && e.c.leadership.Get().Since.IsZero()
+	if e.c.gate.peers.Get().outrank(candidate, first) {
+		return errOutranked
+	}
+	return nil
+}
+
+// receive is permit for a request that has arrived.
+func (e *election) receive(request any) error {
+	<-e.c.surveyed
+	if err := e.permit(request); err != nil {
+		return err
+	}
+	switch r := request.(type) {
+	case *raft.RequestVoteRequest:
+		if rival := e.c.noteRival(r); !rival.Behind && r.Term >= e.c.raft.CurrentTerm() {
+			e.progress(true)
+		}
+	case *raft.AppendEntriesRequest:
+		if e.c.forked(r) {
+			return ErrForked
+		}
+	}
+	return nil
+}
+
+// progress begins a round or prolongs it (rule 2).
+func (e *election) progress(voting bool) {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	begins := e.until.IsZero()
+	e.until, e.voting = time.Now().Add(roundGrace), e.voting || voting
+	if begins {
+		e.setTimers(raft.Candidate)
+		select {
+		case e.begun <- struct{}{}:
+		default:
+		}
+	}
+}
+
+func (e *election) inRound() bool {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	return e.voting && !e.decided()
+}
+
+func (e *election) decided() bool {
+	_, leader := e.c.raft.LeaderWithID()
+	return leader != ""
+}
+
+// run ends each round when it is decided or makes no more progress.
+func (e *election) run(ctx context.Context) {
+	for watch.Next(ctx, nil, e.begun) {
+		for watch.Next(ctx, time.After(roundLook)) && e.review() {
+		}
+	}
+}
+
+// review ends the round if that is due, and reports whether it goes on.
+func (e *election) review() bool {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	now := time.Now()
+	if !e.until.IsZero() && e.c.disk.stalled(now) > 0 {
+		e.until = now.Add(roundGrace)
+	}
+	if now.Before(e.until) && !e.decided() {
+		return true
+	}
+	e.until, e.voting = time.Time{}, false
+	e.setTimers(raft.Candidate)
+	return false
+}
+
+// standFirst starts the first election without waiting for Raft's timer. All voters have answered,
+// so no newer log can turn up. The pre-vote fails if they have a leader.
+func (e *election) standFirst() {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	e.setTimers(raft.Follower)
+}
+
+// timeouts returns Raft's timeouts. A blank node has none: where an old entry names it as the only
+// voter, each timeout would raise its term, which deposes the leader.
+func timeouts(blank, round bool) (follower, candidate time.Duration) {
+	switch {
+	case blank:
+		return never, never
+	case round:
+		return raftTimeout, roundMost
+	}
+	return raftTimeout, raftTimeout
+}
+
+// setTimers gives Raft its timeouts. If Raft is in the state restart, its running timer follows: a
+// candidate's begins anew, and a follower checks at once whether it has a leader. Raft does that
+// only when HeartbeatTimeout falls (1.7.3), so that is raised by a nanosecond first. e.mu is held.
+func (e *election) setTimers(restart raft.RaftState) {
+	follower, candidate := timeouts(e.c.store.blank.Load(), !e.until.IsZero())
+	set := func(more time.Duration) {
+		err := e.c.reconfigure(func(rc *raft.ReloadableConfig) {
+			rc.HeartbeatTimeout, rc.ElectionTimeout = follower+more, candidate+more
+		})
+		if err != nil {
+			e.c.log.Warn("the timeout of elections could not be changed", "err", err)
+		}
+	}
+	if e.c.raft.State() == restart {
+		set(time.Nanosecond)
+	}
+	set(0)
+}
