@@ -25,7 +25,7 @@ type Chosen struct {
 
 // markChosen adds the choice of a backend with balance = "single" to one of its servers.
 func (ss *ServerStatus) markChosen(c state.Choice) {
-	if ss.Standby = c.Server != ss.Name; !ss.Standby {
+	if ss.Standby = c.Retired || c.Server != ss.Name; !ss.Standby {
 		ss.Chosen = &Chosen{At: c.At, By: c.By, Why: c.Why}
 	}
 }
@@ -47,9 +47,10 @@ func (s *Server) postPromote(w http.ResponseWriter, r *http.Request) error {
 		return errorf(CodeConflict, "`skein server list "+k.Backend+"` shows the cause; a database's own tools change its primary", "%v; nothing was changed", err)
 	}
 	cmd := state.Choose{Backend: k.Backend, Server: k.Server, Address: address, Expect: v.Choices[k.Backend].Epoch, By: s.author(r), At: time.Now()}
-	if v.Pair() && v.Choices[k.Backend].Server != k.Server {
+	if v.Choices[k.Backend].Server != k.Server && (v.Pair() || len(v.Keepers) > 0) {
 		for _, n := range s.status(ctx).Nodes {
-			if n.Report == nil {
+			_, keeps := v.Keepers[n.Name]
+			if n.Report == nil && (keeps || v.Level() < state.KeeperLevel) {
 				return errorf(CodeConflict, "start it; or if it is off for good: `skein node remove "+n.Name+"`",
 					"node %s does not respond, and may still send clients to %s; nothing was changed", n.Name, v.Choices[k.Backend].Server)
 			}

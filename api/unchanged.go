@@ -114,7 +114,7 @@ func withoutEffect(v *state.View, cmd state.Command) string {
 	case state.SetMap:
 		why = fmt.Sprintf("map %q has these entries", c.Map)
 	case state.Choose:
-		if was := v.Choices[c.Backend]; was.Server != c.Server || was.Address != c.Address {
+		if was := v.Choices[c.Backend]; was.Retired || was.Server != c.Server || was.Address != c.Address {
 			return ""
 		}
 		return fmt.Sprintf("server %s/%s gets all clients", c.Backend, c.Server)

@@ -1,6 +1,8 @@
 package engine
 
 import (
+	"maps"
+	"slices"
 	"sync"
 	"time"
 
@@ -35,6 +37,9 @@ func (e *Engine) setChoice(backend string, c plan.Choice) {
 		e.choices.of = map[string]plan.Choice{}
 	}
 	e.choices.of[backend] = c
+	if c == (plan.Choice{}) {
+		delete(e.choices.of, backend)
+	}
 	if b := e.plan.Load().Backend(backend); b != nil {
 		b.Room.Choose(c)
 	}
@@ -50,16 +55,30 @@ func (e *Engine) storePlan(p *plan.Plan) {
 		b.Room.Choose(e.choices.of[b.Name])
 		b.Refresh(e.now())
 	}
-	e.plan.Store(p)
+	// The connections of a removed backend stay until its fence, and none may follow that.
+	for _, b := range e.plan.Swap(p).Backends {
+		if b.Balance == config.Single && p.Backend(b.Name) == nil {
+			b.Room.Bar()
+		}
+	}
 }
 
 // FenceAt makes each loop fence all backends with balance = "single" before it handles an event
 // after that time. A zero time cancels it. This holds also if the whole process is stopped
 // meanwhile.
 func (e *Engine) FenceAt(at time.Time) {
+	e.choices.mu.Lock()
+	chosen := slices.Collect(maps.Keys(e.choices.of))
+	e.choices.mu.Unlock()
 	for _, w := range e.workers {
 		w.SetDeadline(at, func() {
-			for _, b := range e.plan.Load().Backends {
+			p := e.plan.Load()
+			for _, name := range chosen {
+				if p.Backend(name) == nil { // It was renamed, and still has connections.
+					w.Fence(name)
+				}
+			}
+			for _, b := range p.Backends {
 				if b.Balance == config.Single {
 					b.Room.Bar()
 					w.Fence(b.Name)

@@ -9,8 +9,15 @@ import (
 	"github.com/skeinlb/skein/config"
 )
 
-// choiceLevel is the level that brought balance = "single".
-const choiceLevel = 6
+const (
+	// choiceLevel is the level that brought balance = "single".
+	choiceLevel = 6
+	// KeeperLevel is the level from which a choice outlives its backend, and the leases of balance =
+	// "single" count voters and keepers.
+	KeeperLevel = 7
+	// maxRetired bounds the retired choices that are remembered for a rollback.
+	maxRetired = 256
+)
 
 // Choice is the one server to which all nodes send the clients of a backend with balance =
 // "single".
@@ -23,6 +30,10 @@ type Choice struct {
 	// opens one.
 	Settled bool `json:",omitempty"`
 
+	// Retired reports that the backend was removed. No node uses the server, and it is the first
+	// candidate if the backend returns.
+	Retired bool `json:",omitempty"`
+
 	By  string    `json:",omitempty"` // It is empty if the leader has chosen.
 	Why string    `json:",omitempty"`
 	At  time.Time // It is by the proposer's clock, for people only.
@@ -32,6 +43,9 @@ type Choice struct {
 type Choose struct {
 	Backend, Server, Address string
 	Expect                   Epoch
+
+	// Above is an epoch that a node has and the log has lost. The new epoch is higher.
+	Above Epoch `json:",omitzero"`
 
 	By  string `json:",omitempty"`
 	Why string `json:",omitempty"`
@@ -44,6 +58,17 @@ type SettleChoice struct {
 	Epoch   Epoch
 }
 
+// RetireChoice makes the nodes close the connections of a backend that the configuration does not
+// have with balance = "single" any more, if its choice is still Expect.
+type RetireChoice struct {
+	Backend string
+	Expect  Epoch
+
+	// Forget deletes the choice and closes nothing, for a backend with another balancing method.
+	Forget bool `json:",omitempty"`
+}
+
+func (RetireChoice) kind() kind { return kindRetireChoice }
 func (Choose) kind() kind       { return kindChoose }
 func (SettleChoice) kind() kind { return kindSettleChoice }
 
@@ -69,7 +94,53 @@ func (s *Scope) HasSingle(backend string) bool {
 	return ok
 }
 
+// InUse reports whether nodes may send clients to the server of c.
+func (c Choice) InUse() bool { return c.Settled && !c.Retired }
+
+// Ended reports whether no node has a connection under c or an older choice of its backend.
+func (c Choice) Ended() bool { return c.Settled && c.Retired }
+
+// Continues reports whether choosing an address for a backend only gives a new name to a server
+// that is in use. Such a choice is settled from the start, because no connection has to end.
+func (v *View) Continues(backend, address string) bool {
+	if v.Level() < KeeperLevel {
+		return false
+	}
+	if own, made := v.Choices[backend]; made && !own.Ended() {
+		return own.InUse() && own.Address == address
+	}
+	for name, c := range v.Choices {
+		if !v.Scope.HasSingle(name) && c.InUse() && c.Address == address {
+			return true
+		}
+	}
+	return false
+}
+
+// WithChoice returns v after a command that changes a choice, for a process without a log.
+func (v *View) WithChoice(cmd Command) (*View, Result) {
+	next := *v
+	next.Index++
+	r := next.changeChoice(cmd)
+	return &next, r
+}
+
+func (v *View) changeChoice(cmd Command) Result {
+	switch c := cmd.(type) {
+	case Choose:
+		return v.choose(c)
+	case SettleChoice:
+		return v.settleChoice(c)
+	case RetireChoice:
+		return v.retireChoice(c)
+	}
+	return refuse(Invalid, "the command changes no choice")
+}
+
 func (v *View) choose(c Choose) Result {
+	if !v.Scope.HasSingle(c.Backend) {
+		return refuse(Invalid, `the configuration has no backend %q with balance = "single"`, c.Backend)
+	}
 	if r := v.expectChoice(c.Backend, c.Expect); r.Code != OK {
 		return r
 	}
@@ -77,6 +148,10 @@ func (v *View) choose(c Choose) Result {
 		return refuse(Invalid, "a choice needs a server and its address")
 	}
 	choice := c.Choice(v.nextEpoch(c.Expect))
+	if c.Above.Compare(choice.Epoch) >= 0 {
+		choice.Epoch.Generation = c.Above.Generation + 1
+	}
+	choice.Settled = c.Above == Epoch{} && v.Continues(c.Backend, c.Address)
 	v.Choices = with(v.Choices, c.Backend, choice)
 	return Result{Epoch: choice.Epoch}
 }
@@ -94,10 +169,23 @@ func (v *View) settleChoice(c SettleChoice) Result {
 	return Result{}
 }
 
-func (v *View) expectChoice(backend string, e Epoch) Result {
-	if !v.Scope.HasSingle(backend) {
-		return refuse(Invalid, `the configuration has no backend %q with balance = "single"`, backend)
+func (v *View) retireChoice(c RetireChoice) Result {
+	if r := v.expectChoice(c.Backend, c.Expect); r.Code != OK {
+		return r
 	}
+	choice, made := v.Choices[c.Backend]
+	if !made || v.Scope.HasSingle(c.Backend) {
+		return refuse(Invalid, "backend %q has no choice to retire", c.Backend)
+	}
+	choice.Epoch, choice.Retired, choice.Settled = v.nextEpoch(choice.Epoch), true, false
+	v.Choices = with(v.Choices, c.Backend, choice)
+	if c.Forget {
+		delete(v.Choices, c.Backend)
+	}
+	return Result{}
+}
+
+func (v *View) expectChoice(backend string, e Epoch) Result {
 	if now := v.Choices[backend]; now.Epoch != e {
 		r := refuse(StaleEpoch, "server %q of backend %q was chosen in the meantime", now.Server, backend)
 		r.Epoch = now.Epoch
@@ -106,11 +194,37 @@ func (v *View) expectChoice(backend string, e Epoch) Result {
 	return Result{}
 }
 
-// forgetChoices removes the choices of backends that have another balancing method now, or are
-// gone.
+// forgetChoices removes the oldest choices that have ended. Below KeeperLevel it removes all whose
+// backend is gone, or has another balancing method.
 func (v *View) forgetChoices() {
-	for _, backend := range missing(v.Choices, strings.Compare, v.Scope.HasSingle) {
+	gone := missing(v.Choices, strings.Compare, v.Scope.HasSingle)
+	if v.Level() >= KeeperLevel {
+		gone = slices.DeleteFunc(gone, func(name string) bool { return !v.Choices[name].Ended() })
+		slices.SortStableFunc(gone, func(a, b string) int { return v.Choices[a].Epoch.Compare(v.Choices[b].Epoch) })
+		gone = gone[:max(0, len(gone)-maxRetired)]
+	}
+	for _, backend := range gone {
 		v.Choices = maps.Clone(v.Choices)
 		delete(v.Choices, backend)
+	}
+}
+
+// renewChoices carries the choices into a generation that an operator has begun, with the word
+// that the absent nodes are off. No choice waits for those any more, and whatever they have chosen
+// in the former generation is older than what this log has.
+func (v *View) renewChoices(present ...string) {
+	if v.Level() < KeeperLevel {
+		return
+	}
+	for name := range v.Keepers {
+		if !slices.Contains(present, name) {
+			v.dropKeeper(name)
+		}
+	}
+	v.Choices = maps.Clone(v.Choices)
+	for name, c := range v.Choices {
+		c.Epoch = v.nextEpoch(c.Epoch)
+		c.Epoch.Generation = max(c.Epoch.Generation, v.Choices[name].Epoch.Generation+1)
+		v.Choices[name] = c
 	}
 }

@@ -50,6 +50,8 @@ const (
 
 	kindChoose       kind = 44
 	kindSettleChoice kind = 45
+	kindRetireChoice kind = 46
+	kindSetKeeper    kind = 47
 
 	kindAdopt kind = 50
 
@@ -288,6 +290,10 @@ func Decode(b []byte) (Command, error) {
 		return decode[SetSuccessors](body)
 	case kindChoose:
 		return decode[Choose](body)
+	case kindRetireChoice:
+		return decode[RetireChoice](body)
+	case kindSetKeeper:
+		return decode[SetKeeper](body)
 	case kindSettleChoice:
 		return decode[SettleChoice](body)
 	case kindAdopt:

@@ -108,6 +108,9 @@ func every() []Command {
 		},
 		Reseal{Values: map[string][]byte{"f": []byte("s")}},
 		Choose{Backend: "db", Server: "a", Address: "192.0.2.1:5432", Expect: Epoch{1, 7}, By: "ann", Why: "b is down", At: testTime.UTC()},
+		Choose{Backend: "db", Server: "db1", Address: "192.0.2.1:5432", Above: Epoch{1, 9}, At: testTime.UTC()},
+		RetireChoice{Backend: "db", Expect: Epoch{1, 8}, Forget: true},
+		SetKeeper{Node: "lb1", Keeps: true, Resigned: Epoch{1, 8}},
 		SettleChoice{Backend: "db", Epoch: Epoch{1, 8}},
 		SetConfig{Text: []byte("x"), At: testTime.UTC(), Scope: Scope{Singles: []string{"db"}}},
 	}

@@ -47,7 +47,7 @@ var introduced = map[kind]int{
 	kindSetSuccessors: successionLevel,
 	kindRevokeToken:   keysLevel, kindBeginRotation: keysLevel, kindOfferNodeKey: keysLevel, kindUseNodeKey: keysLevel,
 	kindAdvanceRotation: keysLevel, kindReseal: keysLevel,
-	kindChoose: choiceLevel, kindSettleChoice: choiceLevel,
+	kindChoose: choiceLevel, kindSettleChoice: choiceLevel, kindRetireChoice: KeeperLevel, kindSetKeeper: KeeperLevel,
 }
 
 // needs is the level that a command needs, its fields counted.
@@ -93,6 +93,10 @@ func needs(cmd Command) int {
 		}
 		if len(c.Scope.Singles) > 0 {
 			n = max(n, choiceLevel)
+		}
+	case Choose:
+		if c.Above != (Epoch{}) {
+			n = max(n, KeeperLevel)
 		}
 	case SetList:
 		if !c.Until.IsZero() {
@@ -140,6 +144,9 @@ func (v *View) raise(c Raise) Result {
 		if !slices.Contains(c.Members, n.Name) {
 			return refuse(Invalid, "node %q has joined in the meantime", n.Name)
 		}
+	}
+	if v.Level() < KeeperLevel && c.To >= KeeperLevel {
+		v.appointKeepers()
 	}
 	v.Cluster.Level, v.Cluster.LevelVersion = c.To, c.Version
 	return Result{}

@@ -83,6 +83,7 @@ func (v *View) setNode(c SetNode) Result {
 
 // forgetNode drops what was said of a node that is removed.
 func (v *View) forgetNode(name string) {
+	v.dropKeeper(name)
 	if isDrained(v, name) {
 		v.Drained = maps.Clone(v.Drained)
 		delete(v.Drained, name)

@@ -82,6 +82,7 @@ func (v *View) recover(c Recover) Result {
 		}
 	}
 	v.Cluster.Generation = generation
+	v.renewChoices(c.Keep...)
 	v.Placements = map[string]Placement{} // each is made anew, and claimed as if nobody had held the address: somebody lost may
 	return Result{Epoch: Epoch{generation, v.Index}}
 }

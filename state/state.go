@@ -192,10 +192,10 @@ func (v *View) step(index, now uint64, logged Command) (*View, Result) {
 		r = next.setNode(c)
 	case SetSuccessors:
 		r = next.setSuccessors(c)
-	case Choose:
-		r = next.choose(c)
-	case SettleChoice:
-		r = next.settleChoice(c)
+	case Choose, SettleChoice, RetireChoice:
+		r = next.changeChoice(c)
+	case SetKeeper:
+		r = next.setKeeper(c)
 	case Adopt:
 		r = next.adopt(c)
 	case Raise:

@@ -36,6 +36,7 @@ type View struct {
 	Lists      map[string][]ListEntry // what was set on lists at run time, by network
 	Maps       map[string][]MapEntry  // what was set on maps at run time, by key
 	Choices    map[string]Choice      // by backend
+	Keepers    map[string]Epoch       // by node; see SetKeeper
 	Drained    map[string]Drained     // nodes that an operator has taken out of service
 
 	Keys   Keys

@@ -15,6 +15,7 @@ import (
 	"github.com/skeinlb/skein/engine"
 	"github.com/skeinlb/skein/engine/loop"
 	"github.com/skeinlb/skein/engine/plan"
+	"github.com/skeinlb/skein/internal/base/note"
 	"github.com/skeinlb/skein/internal/node/announce"
 	"github.com/skeinlb/skein/internal/node/arrival"
 	"github.com/skeinlb/skein/internal/node/bgp"
@@ -179,13 +180,18 @@ func (n *Node) openSubsystems(loops int) {
 func (n *Node) newSwitch() *single.Switch {
 	o := single.Options{
 		Node: n.conf.Name, Log: n.log.With("part", "single"), Plane: n.plane, Views: n.machine.Views(), Propose: n.Propose,
-		Voters: func() []string { return n.cluster.Voters().Get().Names },
+		File: filepath.Join(ClusterDir(n.conf), "choices.json"), Disk: n.opts.Disk,
+		Voters: func() ([]string, <-chan struct{}) {
+			voters, changed := n.cluster.Voters().Watch()
+			return voters.Names, changed
+		},
 		Leads: func() (bool, <-chan struct{}) {
 			lead, changed := n.cluster.Leadership().Watch()
 			return lead.Self && lead.Barrier, changed
 		},
 	}
 	o.Listener, o.Dial = n.cluster.Feed("single")
+	o.Notes, _ = n.guard.(note.Carrier)
 	if n.opts.Inherited != nil {
 		o.Inherited, o.FencePredecessor = n.opts.Inherited.State().Single, n.upgrade.FencePredecessor
 	}

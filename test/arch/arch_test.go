@@ -135,7 +135,7 @@ var mayImport = map[string][]string{
 }
 
 // leaves import no other package of this module.
-var leaves = []string{"internal/base/durable", "internal/base/impact", "internal/base/sandbox", "internal/base/limits", "internal/base/mute", "internal/base/panics", "internal/base/rank", "internal/tail", "internal/watch"}
+var leaves = []string{"internal/base/durable", "internal/base/impact", "internal/base/sandbox", "internal/base/limits", "internal/base/mute", "internal/base/note", "internal/base/panics", "internal/base/rank", "internal/tail", "internal/watch"}
 
 // testsMayImport is what tests use besides: a guard is played with its agent.
 var testsMayImport = map[string][]string{

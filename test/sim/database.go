@@ -13,9 +13,10 @@ type databaseServers struct {
 
 	mu sync.Mutex
 	// mu guards the following.
-	down   map[[2]string]bool // by node and server
-	open   map[*engine]string
-	closed int // It counts the fences of open engines.
+	down     map[[2]string]bool // by node and server
+	open     map[*engine]string
+	backends map[*engine]map[string]string // It has the server of each open backend.
+	closed   int                           // It counts the fences of open engines.
 }
 
 // fail makes the check of a server fail or pass on these nodes, or on all.
@@ -57,14 +58,26 @@ func (d *databaseServers) closings() int {
 	return d.closed
 }
 
-// use records the server of an engine, and fails the world if a living one has another.
-func (d *databaseServers) use(e *engine, server string) {
+// use records the server of an engine's backend, and fails the world if a living engine has another.
+// All backends have the same servers.
+func (d *databaseServers) use(e *engine, backend, server string) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	if server == "" && d.open[e] != "" {
+	if d.backends == nil {
+		d.backends = map[*engine]map[string]string{}
+	}
+	if d.backends[e] == nil {
+		d.backends[e] = map[string]string{}
+	}
+	if server == "" && d.backends[e][backend] != "" {
 		d.closed++
 	}
-	d.open[e] = server
+	d.backends[e][backend], d.open[e] = server, server
+	for name, used := range d.backends[e] {
+		if name != backend && used != "" {
+			d.open[e] = used
+		}
+	}
 	for other, used := range d.open {
 		if server != "" && used != "" && used != server && !other.ended() && !e.ended() {
 			d.w.violate("two servers take clients at once: %s and %s", used, server)
@@ -72,6 +85,10 @@ func (d *databaseServers) use(e *engine, server string) {
 	}
 }
 
-// Choose and Fence support balance = "single".
-func (e *engine) Choose(_, server, _ string) { e.database.use(e, server) }
-func (e *engine) Fence(string)               { e.database.use(e, "") }
+// Choose and Fence support balance = "single". Only Fence ends connections.
+func (e *engine) Choose(backend, server, _ string) {
+	if server != "" {
+		e.database.use(e, backend, server)
+	}
+}
+func (e *engine) Fence(backend string) { e.database.use(e, backend, "") }

@@ -8,6 +8,11 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/skeinlb/skein/api"
+	"github.com/skeinlb/skein/cluster"
+	"github.com/skeinlb/skein/config"
+	"github.com/skeinlb/skein/state"
 )
 
 const database = `
@@ -134,8 +139,9 @@ func TestSingleKeepsItsServerWhenOneNodeLosesItOrANodeIsLost(t *testing.T) {
 func TestSingleInAPairChangesOnlyWithBothNodes(t *testing.T) {
 	withDatabase(t, 93, 2, func(w *World) {
 		voter := w.Leader()
+		w.Run(time.Second)
 		w.Partition(voter)
-		w.database.fail("db1", true, voter)
+		w.database.fail("db1", true)
 		w.Run(20 * time.Second)
 		w.allUse("db1", 0, w.Nodes...)
 		w.Heal()
@@ -149,11 +155,11 @@ func TestSingleNeverHasTwoServersUnderRandomPartitions(t *testing.T) {
 		seeds = 40
 	}
 	for seed := range uint64(seeds) {
-		withDatabase(t, 1000+seed, 3+int(seed%3), func(w *World) {
+		withDatabase(t, 1000+seed, 2+int(seed%4), func(w *World) {
 			r := rand.New(rand.NewPCG(seed, 1))
 			node := func() *Node { return w.Nodes[r.IntN(len(w.Nodes))] }
 			for range steps {
-				switch r.IntN(8) {
+				switch r.IntN(11) {
 				case 0:
 					w.Partition(node(), node())
 				case 1:
@@ -170,6 +176,10 @@ func TestSingleNeverHasTwoServersUnderRandomPartitions(t *testing.T) {
 					w.database.fail(w.database.usedBy(n), true, w.except(n)...)
 				case 5:
 					w.database.fail(w.database.usedBy(node()), true)
+				case 6:
+					w.Cut(node(), node(), []cut{cutStreams, cutDatagrams}[r.IntN(2)])
+				case 7, 8:
+					_ = node().setText([]string{edge, edge + database, edge + renamedDatabase}[r.IntN(3)])
 				default:
 					for _, server := range []string{"db1", "db2", "db3"} {
 						w.database.fail(server, false)
@@ -181,7 +191,187 @@ func TestSingleNeverHasTwoServersUnderRandomPartitions(t *testing.T) {
 			w.database.fail("db1", true)
 			w.database.fail("db2", true)
 			w.database.fail("db3", false)
+			w.Until("the last change", time.Minute, func() bool { return node().setText(edge+database) == nil })
 			w.allUse("db3", 30*time.Second, w.Nodes...)
+		})
+	}
+}
+
+var renamedDatabase = strings.NewReplacer(`backend "db"`, `backend "orders"`, `backend = "db"`, `backend = "orders"`).Replace(database)
+
+func (n *Node) commitWithin(limit time.Duration, cmd state.Command) error {
+	ctx, cancel := context.WithTimeout(context.Background(), limit)
+	defer cancel()
+	return n.node.Propose(ctx, cmd)
+}
+
+// setText commits a configuration without waiting for any node to run it.
+func (n *Node) setText(text string) error {
+	c, diags := config.Parse("skein.hcl", []byte(text))
+	if c == nil {
+		n.w.Fatalf("parse: %v", diags)
+	}
+	return n.commitWithin(time.Second, state.SetConfig{Text: c.Text, Scope: state.ScopeOf(c), BasedOn: n.view().Revision.Number})
+}
+
+func (w *World) mustSetText(text string) {
+	if err := w.Leader().setText(text); err != nil {
+		w.Fatalf("apply: %v", err)
+	}
+}
+
+// moveToSecond leaves the clients with db2, and all servers healthy.
+func (w *World) moveToSecond() {
+	w.database.fail("db1", true)
+	w.allUse("db2", 6*time.Second, w.Nodes...)
+	w.database.fail("db1", false)
+	w.Run(3 * time.Second)
+}
+
+// keepsSessions fails if a node closes connections to the database during f.
+func (w *World) keepsSessions(f func()) {
+	before := w.database.closings()
+	f()
+	if n := w.database.closings() - before; n > 0 {
+		w.Fatalf("connections were closed %d times", n)
+	}
+}
+
+// The sessions under the former name end only when the writer changes, also on a node that was cut
+// off before it heard of the new name.
+func TestSingleKeepsItsWriterAndItsSessionsWhenRenamed(t *testing.T) {
+	withDatabase(t, 94, 3, func(w *World) {
+		w.moveToSecond()
+		w.keepsSessions(func() {
+			w.mustSetText(edge + renamedDatabase)
+			w.Run(5 * time.Second)
+		})
+		if got := w.Leader().report().Chosen["orders"]; got != "db2" {
+			w.Fatalf("the renamed backend uses %q, want db2", got)
+		}
+		alone := w.except(w.Leader())[0]
+		w.Partition(alone)
+		w.mustSetText(edge + strings.ReplaceAll(renamedDatabase, "orders", "third"))
+		w.Run(time.Second)
+		w.database.fail("db2", true, w.except(alone)...)
+		w.allUse("db1", 8*time.Second, w.except(alone)...)
+	})
+}
+
+func TestSingleClosesWhenRemovedAndARollbackBringsTheWriterBack(t *testing.T) {
+	withDatabase(t, 95, 3, func(w *World) {
+		w.moveToSecond()
+		for _, pause := range []time.Duration{0, time.Millisecond, 5 * time.Millisecond, time.Second, 10 * time.Second} {
+			w.mustSetText(edge)
+			w.Run(pause)
+			if pause >= time.Second {
+				w.allUse("", 0, w.Nodes...)
+			}
+			w.mustSetText(edge + database)
+			w.Run(time.Second)
+			w.allUse("db2", 0, w.Nodes...)
+		}
+	})
+}
+
+func TestSingleBearsLostPackets(t *testing.T) {
+	withDatabase(t, 96, 3, func(w *World) {
+		lose := func(what cut, long time.Duration) {
+			for _, o := range w.Nodes[1:] {
+				w.Cut(w.Nodes[0], o, what)
+				w.Cut(o, w.Nodes[0], what)
+			}
+			w.Run(long)
+		}
+		w.keepsSessions(func() {
+			lose(cutDatagrams, 5*time.Second)
+			for range 3 { // TCP takes longer to recover than the heartbeats do.
+				w.Heal()
+				lose(cutStreams, 4100*time.Millisecond)
+				lose(cutAll, 2*time.Second)
+			}
+			w.Heal()
+			lose(cutStreams, time.Second)
+		})
+		// Heartbeats do not keep a former choice alive.
+		w.database.fail("db1", true)
+		w.allUse("db2", 8*time.Second, w.Nodes[1:]...)
+	})
+}
+
+func TestSingleIgnoresANodeThatHasJoinedAndNotStarted(t *testing.T) {
+	for size := 1; size <= 3; size++ {
+		withDatabase(t, 97, size, func(w *World) {
+			started := w.Nodes
+			c := started[0].client()
+			defer c.Close()
+			w.keepsSessions(func() {
+				for _, name := range []string{"new1", "new2", "new3"} {
+					token, err := c.NewToken(context.Background(), api.TokenRequest{Role: "balancer"})
+					if err == nil {
+						_, err = cluster.Join(context.Background(), w.host(name, config.Balancer).newcomer(), started[0].addr, token.Token)
+					}
+					if err != nil {
+						w.Fatalf("join: %v", err)
+					}
+				}
+				w.Run(6 * time.Second)
+			})
+			w.database.fail("db1", true)
+			w.allUse("db2", 1200*time.Millisecond, started...)
+		})
+	}
+}
+
+// The standby of a pair loses all servers, is drained and switched off. It must not reopen the former
+// server when it boots without a network.
+func TestSingleInAPairGoesOnWithoutADrainedNode(t *testing.T) {
+	withDatabase(t, 98, 2, func(w *World) {
+		voter := w.Leader()
+		standby := w.other(voter)
+		w.keepsSessions(func() {
+			w.database.fail("db1", true, standby)
+			w.Run(3 * time.Second)
+			if err := voter.commitWithin(time.Second, state.SetNode{Name: standby.Name, Drained: true, Drain: time.Minute}); err != nil {
+				w.Fatalf("drain: %v", err)
+			}
+			w.Run(5 * time.Second)
+		})
+		standby.powerOff()
+		w.database.fail("db1", true)
+		w.allUse("db2", 5*time.Second, voter)
+		w.Partition(standby)
+		standby.boot()
+		w.Run(10 * time.Second)
+		w.Heal()
+		w.allUse("db2", 10*time.Second, w.Nodes...)
+	})
+}
+
+func TestSingleInAPairReopensItsStoredServerWithoutALeader(t *testing.T) {
+	withDatabase(t, 99, 2, func(w *World) {
+		w.moveToSecond()
+		voter := w.Leader()
+		survivor := w.other(voter)
+		voter.powerOff()
+		for range 2 {
+			survivor.powerOff()
+			survivor.boot()
+			w.allUse("db2", 8*time.Second, survivor)
+		}
+	})
+}
+
+// A keeper whose file has the former server would reopen it after a power cut.
+func TestSingleWaitsForTheDiskOfAKeeperAndOfNoOtherNode(t *testing.T) {
+	for size, want := range map[int]string{2: "", 3: "db2"} {
+		withDatabase(t, 100, size, func(w *World) {
+			w.Run(time.Second)
+			w.except(w.Leader())[0].disk.hang(8 * time.Second)
+			w.database.fail("db1", true)
+			w.Run(6 * time.Second)
+			w.allUse(want, 0, w.Nodes...)
+			w.allUse("db2", 5*time.Second, w.Nodes...)
 		})
 	}
 }

@@ -59,6 +59,14 @@ func Create(path string, data []byte, mode fs.FileMode) error {
 	return err
 }
 
+// Remove deletes a file, if there is one, so that no crash brings it back.
+func Remove(path string) error {
+	if err := os.Remove(path); err != nil && !os.IsNotExist(err) {
+		return err
+	}
+	return syncDir(path)
+}
+
 func writerOf(data []byte) func(io.Writer) error {
 	return func(w io.Writer) error {
 		_, err := w.Write(data)

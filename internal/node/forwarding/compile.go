@@ -48,6 +48,9 @@ type compiled struct {
 	sticky  map[uint64]*plan.StickyTable
 	paths   []path
 	faults  faults
+
+	// single has the IDs of the servers of balance = "single", also after their removal.
+	single map[uint64]bool
 }
 
 // frontend is one that the kernel should forward.
@@ -88,6 +91,7 @@ func compile(p *plan.Plan, h host, faulty faults, before *compiled) *compiled {
 		guards:  map[uint64]*plan.Frontend{},
 		servers: map[uint64]*plan.Server{}, sticky: map[uint64]*plan.StickyTable{}, faults: faulty,
 	}
+	c.single = singleServers(p, before.single)
 	vips := map[netip.Addr]*config.VIP{}
 	for _, v := range p.Config.VIPs {
 		for _, a := range v.Addresses {

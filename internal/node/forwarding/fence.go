@@ -3,8 +3,10 @@ package forwarding
 import (
 	"context"
 	"errors"
+	"maps"
 
 	"github.com/skeinlb/skein/config"
+	"github.com/skeinlb/skein/engine/plan"
 	"github.com/skeinlb/skein/internal/network/director/forward"
 )
 
@@ -39,6 +41,28 @@ func (a *applied) barred(e forward.Entry) bool {
 	if s := a.servers[e.Server]; s != nil {
 		return s.Barred()
 	}
+	if a.single[e.Server] { // Its frontend may be gone too.
+		return true
+	}
 	l := a.listeners[a.listenerOf(e.Flow.To())]
 	return l.Frontend != nil && l.Backend != nil && l.Backend.Balance == config.Single
+}
+
+// singleServers returns the servers of before, changed by what p says of them.
+func singleServers(p *plan.Plan, before map[uint64]bool) map[uint64]bool {
+	ids := map[uint64]bool{}
+	maps.Copy(ids, before)
+	for i, f := range p.Frontends {
+		if f.Backend == nil || p.Config.Frontends[i].Forwarding == config.ForwardProxy {
+			continue
+		}
+		for _, s := range f.Backend.Servers {
+			if f.Backend.Balance == config.Single {
+				ids[serverID(s)] = true
+			} else {
+				delete(ids, serverID(s))
+			}
+		}
+	}
+	return ids
 }

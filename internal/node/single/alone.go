@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"io/fs"
 	"log/slog"
-	"maps"
 	"os"
 	"sync"
 
@@ -30,7 +29,7 @@ type Alone struct {
 func NewAlone(log *slog.Logger, plane Plane, file string) (*Alone, error) {
 	const name = "this process"
 	a := &Alone{file: file}
-	v := &state.View{Nodes: []state.Node{{Name: name, Role: state.Balancer}}}
+	v := &state.View{Cluster: state.Cluster{Level: state.Level}, Nodes: []state.Node{{Name: name, Role: state.Balancer}}}
 	if file != "" {
 		b, err := os.ReadFile(file)
 		if err == nil {
@@ -40,11 +39,14 @@ func NewAlone(log *slog.Logger, plane Plane, file string) (*Alone, error) {
 			return nil, fmt.Errorf("read the chosen servers: %w; delete %s to choose the first healthy ones", err, file)
 		}
 	}
+	for _, c := range v.Choices {
+		v.Index = max(v.Index, c.Epoch.Index)
+	}
 	a.views.Set(v)
 	a.Switch = New(Options{
 		Node: name, Log: log, Plane: plane, Views: &a.views, Propose: a.record,
 		Leads:  func() (bool, <-chan struct{}) { return true, nil },
-		Voters: func() []string { return nil },
+		Voters: func() ([]string, <-chan struct{}) { return []string{name}, nil },
 	})
 	return a, nil
 }
@@ -53,6 +55,7 @@ func NewAlone(log *slog.Logger, plane Plane, file string) (*Alone, error) {
 func (a *Alone) Run(ctx context.Context) error {
 	var wg sync.WaitGroup
 	defer wg.Wait()
+	a.configure(a.opts.Plane.Served().Get())
 	wg.Go(func() { a.opts.Plane.Served().Each(ctx, a.configure) })
 	return a.Switch.Run(ctx)
 }
@@ -64,7 +67,7 @@ func (a *Alone) configure(c *config.Config) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	v := *a.views.Get()
-	v.Scope.Singles = state.SinglesOf(c)
+	v.Config, v.Scope.Singles = c, state.SinglesOf(c)
 	a.views.Set(&v)
 }
 
@@ -72,31 +75,16 @@ func (a *Alone) configure(c *config.Config) {
 func (a *Alone) record(_ context.Context, cmd state.Command) error {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	v := *a.views.Get()
-	v.Choices = maps.Clone(v.Choices)
-	if v.Choices == nil {
-		v.Choices = map[string]state.Choice{}
+	v, result := a.views.Get().WithChoice(cmd)
+	if err := result.Err(); err != nil {
+		return err
 	}
-	switch c := cmd.(type) {
-	case state.Choose:
-		if v.Choices[c.Backend].Epoch != c.Expect {
-			return state.ErrStaleEpoch
-		}
-		v.Choices[c.Backend] = c.Choice(state.Epoch{Index: c.Expect.Index + 1})
-	case state.SettleChoice:
-		choice := v.Choices[c.Backend]
-		if choice.Epoch != c.Epoch || choice.Settled {
-			return state.ErrStaleEpoch
-		}
-		choice.Settled = true
-		v.Choices[c.Backend] = choice
-		if a.file != "" {
-			b, _ := json.Marshal(v.Choices) // Its types cannot fail.
-			if err := durable.WriteFile(a.file, b, 0o600); err != nil {
-				a.opts.Log.Error("the chosen server will be forgotten at a restart", "backend", c.Backend, "why", err)
-			}
+	if a.file != "" {
+		b, _ := json.Marshal(v.Choices) // Its types cannot fail.
+		if err := durable.WriteFile(a.file, b, 0o600); err != nil {
+			a.opts.Log.Error("the chosen servers will be forgotten at a restart", "why", err)
 		}
 	}
-	a.views.Set(&v)
+	a.views.Set(v)
 	return nil
 }

@@ -11,49 +11,94 @@ import (
 
 // cluster is what one node has of all members at one moment. Its methods do no I/O.
 type cluster struct {
-	self        string
-	members     []state.Node
-	voters      []string
-	fingerprint uint64 // It identifies the members.
+	self    string
+	now     time.Time
+	members []state.Node
+	voters  []string
+	keepers map[string]state.Epoch
+	drained map[string]state.Drained
 
-	// These have only the nodes that have echoed a frame within the lease.
+	// A majority of the electorate gives a lease. It consists of the voters, or of all members while
+	// the cluster may have a node of 0.4.0, which counts so.
+	electorate  []string
+	byMembers   bool
+	fingerprint uint64 // It identifies the electorate.
+
+	// These are of this node.
+	synced, keeps bool
+	summary       summary
+
+	// These have only the nodes that have echoed a frame, or a note, within the lease.
 	reports map[string]*report
 	echoed  map[string]time.Time
+	notes   map[string]echoedNote
 }
 
-// cluster returns the other nodes as they are now. The caller adds this node's report.
-func (s *Switch) cluster(v *state.View) cluster {
+// cluster returns the other nodes as they are now. The caller adds what is of this node.
+func (s *Switch) cluster(v *state.View, voters []string) cluster {
 	c := cluster{
-		self: s.opts.Node, members: v.Nodes, voters: s.opts.Voters(),
-		reports: map[string]*report{}, echoed: map[string]time.Time{},
+		self: s.opts.Node, now: time.Now(), members: v.Nodes, voters: voters, keepers: v.Keepers, drained: v.Drained,
+		electorate: voters, byMembers: v.Level() < state.KeeperLevel,
+		reports: map[string]*report{}, echoed: map[string]time.Time{}, notes: map[string]echoedNote{},
+	}
+	if c.byMembers {
+		c.electorate = otherMembers(v, "")
 	}
 	h := fnv.New64a()
+	for _, name := range c.electorate {
+		h.Write([]byte(name + "\x00"))
+	}
+	c.fingerprint = h.Sum64()
+	if c.fingerprint != s.electorate && len(s.own.Get().Backends) > 0 {
+		s.changed = c.now
+	}
+	s.electorate = c.fingerprint
+
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for _, n := range v.Nodes {
-		h.Write([]byte(n.Name + "\x00"))
-		if p := s.peers[n.Name]; p != nil && time.Since(p.echoed) < lease {
+		p := s.peers[n.Name]
+		if p != nil && c.now.Sub(p.echoed) < lease {
 			c.reports[n.Name], c.echoed[n.Name] = p.report, p.echoed
 		}
+		if p != nil && c.now.Sub(p.note.echoed) < lease {
+			c.notes[n.Name] = p.note
+		}
 	}
-	c.fingerprint = h.Sum64()
 	return c
 }
 
-func (c cluster) majority() int { return len(c.members)/2 + 1 }
+func (c cluster) majority() int { return len(c.electorate)/2 + 1 }
+
+// mostReport reports whether a majority of the electorate has sent a report that passes ok.
+func (c cluster) mostReport(ok func(*report) bool) bool {
+	n := 0
+	for _, name := range c.electorate {
+		if r := c.reports[name]; r != nil && ok(r) {
+			n++
+		}
+	}
+	return n >= c.majority()
+}
 
 // needsNoLease reports whether no choice can be settled without this node, so that it may stay
 // open by itself.
-func (c cluster) needsNoLease() bool { return len(c.members) < 3 }
+func (c cluster) needsNoLease() bool {
+	if c.byMembers {
+		return len(c.members) < 3
+	}
+	return c.keeps || len(c.members) == 1 || slices.Equal(c.voters, []string{c.self})
+}
 
-// newest returns the newest choice of a backend that any node has heard of.
-func (c cluster) newest(backend string, own state.Epoch) state.Epoch {
-	for _, r := range c.reports {
-		if known := r.Backends[backend].Known; known.Compare(own) > 0 {
-			own = known
+// hearsOfNewer reports whether only the heartbeats of a node arrive, and show a choice that this
+// node lacks.
+func (c cluster) hearsOfNewer() bool {
+	for node, n := range c.notes {
+		if c.reports[node] == nil && n.Newest.Compare(c.summary.Newest) > 0 {
+			return true
 		}
 	}
-	return own
+	return false
 }
 
 // knowsAllChoices reports whether this node hears the leader. The log that a node replays at its
@@ -67,22 +112,37 @@ func (c cluster) knowsAllChoices() bool {
 	return false
 }
 
-// leaseUntil returns until when a majority, with this node in it, vouches for the newest choice
-// that this node has heard of.
+// leaseUntil returns until when a majority vouches for the newest choice that this node has heard
+// of.
 func (c cluster) leaseUntil(backend string) time.Time {
 	var echoes []time.Time
-	for node, echoed := range c.echoed {
-		r := c.reports[node]
-		if _, has := r.Backends[backend]; has && r.Synced && r.Members == c.fingerprint {
-			echoes = append(echoes, echoed)
+	for _, node := range c.electorate {
+		if at := c.vouched(node, backend); !at.IsZero() {
+			echoes = append(echoes, at)
 		}
 	}
-	need := c.majority() - 1
-	if need == 0 || len(echoes) < need {
+	if len(echoes) < c.majority() {
 		return time.Time{}
 	}
 	slices.SortFunc(echoes, func(a, b time.Time) int { return b.Compare(a) })
-	return echoes[need-1].Add(lease)
+	return echoes[c.majority()-1].Add(lease)
+}
+
+// vouched returns the last moment at which a node certainly knew no newer choice than this one
+// does, or zero.
+func (c cluster) vouched(node, backend string) (at time.Time) {
+	if node == c.self && c.synced {
+		return c.now
+	}
+	if r := c.reports[node]; r != nil && r.Synced && r.Members == c.fingerprint {
+		if _, has := r.Backends[backend]; has {
+			at = c.echoed[node]
+		}
+	}
+	if n := c.notes[node]; n.summary == c.summary && n.echoed.After(at) {
+		at = n.echoed
+	}
+	return at
 }
 
 // awaited returns the balancers that may still have connections from before a choice.
@@ -101,21 +161,29 @@ func (c cluster) fenced(n state.Node, backend string, epoch state.Epoch) bool {
 		b := r.Backends[backend]
 		return b.Fenced && b.Known.Compare(epoch) >= 0
 	}
-	if c.mayNeedNoLease(n) {
-		return false
-	}
-	refusing := 0
-	for _, r := range c.reports {
-		if b := r.Backends[backend]; b.Known.Compare(epoch) >= 0 && !slices.Contains(b.Leased, n.Name) {
-			refusing++
-		}
-	}
-	return refusing >= c.majority()
+	return !c.mayNeedNoLease(n) && c.mostReport(func(r *report) bool {
+		b := r.Backends[backend]
+		return r.Members == c.fingerprint && b.Known.Compare(epoch) >= 0 && !slices.Contains(b.Leased, n.Name)
+	})
 }
 
-// mayNeedNoLease reports whether a node may have missed that the cluster has more than two members.
-// It votes only after it has caught up with the log.
+// absentKeepers returns the balancers that are not heard, and may be open all the same.
+func (c cluster) absentKeepers() (nodes []string) {
+	for _, n := range c.members {
+		if n.Role == state.Balancer && c.reports[n.Name] == nil && c.mayNeedNoLease(n) {
+			nodes = append(nodes, n.Name)
+		}
+	}
+	return nodes
+}
+
+// mayNeedNoLease reports whether a node is a keeper. A node of 0.4.0 acts as one if it has missed
+// that the cluster has more than two members. It votes only after it has caught up with the log.
 func (c cluster) mayNeedNoLease(n state.Node) bool {
+	if !c.byMembers {
+		_, keeps := c.keepers[n.Name]
+		return keeps
+	}
 	older := 0
 	for _, m := range c.members {
 		if m.JoinedIndex < n.JoinedIndex {
@@ -128,27 +196,49 @@ func (c cluster) mayNeedNoLease(n state.Node) bool {
 // tally is how many nodes see a server in each state.
 type tally struct {
 	serverReport
-	up, pending, disabled, nodes int
+	up, down, pending, disabled, nodes int
 }
 
 func (t tally) healthy() bool { return 2*t.up > t.nodes }
 
-// failed reports whether at least half of the nodes cannot use the server, or do not have it.
-func (t tally) failed() bool { return 2*(t.up+t.pending) <= t.nodes }
+// failed reports whether most nodes cannot use the server, or do not have it. Half of them are
+// enough unless it is down for them: the fault may then be theirs, and must not end the sessions of
+// the others.
+func (t tally) failed() bool {
+	usable := 2 * (t.up + t.pending)
+	return usable < t.nodes || usable == t.nodes && t.down == 0
+}
 
-// tallies returns the servers of a backend in the order of the newest configuration.
+// tallies returns the servers of a backend in the order of the newest configuration. A drained node
+// may be under repair, so it counts only if there is no other.
 func (c cluster) tallies(backend string) (all []tally) {
-	var lists []*report
+	var lists, drained []*report
 	for _, n := range c.members {
-		if r := c.reports[n.Name]; r != nil && len(r.Backends[backend].Servers) > 0 {
+		r := c.reports[n.Name]
+		if r == nil || len(r.Backends[backend].Servers) == 0 {
+			continue
+		}
+		if _, is := c.drained[n.Name]; is {
+			drained = append(drained, r)
+		} else {
 			lists = append(lists, r)
 		}
 	}
+	if len(lists) == 0 {
+		lists = drained
+	}
 	slices.SortStableFunc(lists, func(a, b *report) int { return cmp.Compare(b.Revision, a.Revision) })
-	index := map[[2]string]int{}
+	// Servers are matched by address, because the nodes apply a new name one after the other.
+	type place struct {
+		address string
+		nth     int // A backend may have an address twice.
+	}
+	index := map[place]int{}
 	for _, r := range lists {
+		before := map[string]int{}
 		for _, s := range r.Backends[backend].Servers {
-			key := [2]string{s.Name, s.Address}
+			key := place{s.Address, before[s.Address]}
+			before[s.Address]++
 			i, seen := index[key]
 			if !seen {
 				i, index[key] = len(all), len(all)
@@ -157,6 +247,8 @@ func (c cluster) tallies(backend string) (all []tally) {
 			switch s.Health {
 			case up:
 				all[i].up++
+			case down:
+				all[i].down++
 			case pending:
 				all[i].pending++
 			case disabled:

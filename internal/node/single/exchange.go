@@ -28,15 +28,18 @@ type stamp struct {
 
 // report is the state of a node. It is immutable.
 type report struct {
-	Members  uint64                   `json:"members"` // It is a fingerprint of the cluster's members.
+	Members  uint64                   `json:"members"` // It is a fingerprint of the electorate.
 	Synced   bool                     `json:"synced"`
 	Leads    bool                     `json:"leads"`
 	Revision uint64                   `json:"revision"`
 	Backends map[string]backendReport `json:"backends"`
+
+	summary summary // Notes carry it.
 }
 
 type backendReport struct {
 	Known   state.Epoch    `json:"known"`
+	Choice  state.Choice   `json:"choice,omitzero"`
 	Fenced  bool           `json:"fenced"`           // No connection is from an older choice.
 	Leased  []string       `json:"leased,omitempty"` // These nodes may still use this one's echo for an older choice.
 	Servers []serverReport `json:"servers,omitempty"`
@@ -64,6 +67,9 @@ type peer struct {
 	sent   stamp
 	heard  time.Time
 	echoed time.Time // This process sent the frame then that the peer has echoed last.
+
+	noteSent stamp
+	note     echoedNote
 }
 
 // publish sends frames to one subscriber.
@@ -95,11 +101,7 @@ func (s *Switch) Receive(node string, b []byte) error {
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	p := s.peers[node]
-	if p == nil {
-		p = &peer{report: &report{}}
-		s.peers[node] = p
-	}
+	p := s.peer(node)
 	wasSilent := time.Since(p.echoed) > lease/2
 	p.sent, p.heard = f.Sent, time.Now()
 	if echo := f.Echoes[s.opts.Node]; echo.Started == s.started.UnixNano() {
@@ -114,18 +116,31 @@ func (s *Switch) Receive(node string, b []byte) error {
 	return nil
 }
 
+// peer returns the entry of a node, which it adds if need be. The caller holds s.mu.
+func (s *Switch) peer(node string) *peer {
+	if s.peers[node] == nil {
+		s.peers[node] = &peer{report: &report{}}
+	}
+	return s.peers[node]
+}
+
 // Ended implements feed.Receiver. What a node has sent stays valid until its time is over.
 func (s *Switch) Ended(string) {}
 
 // report publishes the state of this node, if it has changed, and returns it.
-func (s *Switch) report(v *state.View, served *config.Config, leads bool, members uint64) *report {
-	r := &report{Members: members, Synced: s.synced, Leads: leads, Revision: v.Revision.Number, Backends: map[string]backendReport{}}
+func (s *Switch) report(v *state.View, served *config.Config, leads bool, c cluster) *report {
+	r := &report{Members: c.fingerprint, Synced: s.synced, Leads: leads, Revision: v.Revision.Number, Backends: map[string]backendReport{}}
+	r.summary = c.summary
+	if !s.synced {
+		r.summary.Digest = 0
+	}
 	verdicts, others, before := s.opts.Plane.Verdicts().Get(), otherMembers(v, s.opts.Node), s.own.Get()
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	now := time.Now()
+	recent := func(t time.Time) bool { return now.Sub(t) < lease+margin }
 	for name, g := range s.gates {
-		b := backendReport{Known: g.Known, Fenced: g.Fenced, Servers: serversOf(backendOf(served, name), v, verdicts)}
+		b := backendReport{Known: g.Known, Choice: g.Choice, Fenced: g.Fenced && s.store.bars(name, g.Known), Servers: serversOf(backendOf(served, name), v, verdicts)}
 		if old, had := before.Backends[name]; !had || old.Known != g.Known {
 			g.learned = now // Echoes have gone out with the older choice until now.
 		}
@@ -134,7 +149,8 @@ func (s *Switch) report(v *state.View, served *config.Config, leads bool, member
 			if p := s.peers[node]; p != nil {
 				heard = p.heard
 			}
-			if now.Sub(heard) < lease+margin && now.Sub(g.learned) < lease+margin {
+			// The lease of a former electorate needed no echo of this node.
+			if recent(heard) && recent(g.learned) || recent(s.changed) {
 				b.Leased = append(b.Leased, node)
 			}
 		}
@@ -157,10 +173,7 @@ func serversOf(b *config.Backend, v *state.View, verdicts map[healthcheck.Key]he
 		if s.Lost() {
 			continue
 		}
-		r := serverReport{Name: s.Name, Address: s.Socket, Health: up}
-		if s.Socket == "" {
-			r.Address = s.Address.String()
-		}
+		r := serverReport{Name: s.Name, Address: addressOf(s), Health: up}
 		admin := v.Admin(b.Name, s.Name)
 		verdict, checked := verdicts[healthcheck.Key{Backend: b.Name, Server: s.Name}]
 		switch {
@@ -178,4 +191,11 @@ func serversOf(b *config.Backend, v *state.View, verdicts map[healthcheck.Key]he
 		}
 	}
 	return append(primaries, backups...)
+}
+
+func addressOf(s *config.Server) string {
+	if s.Socket != "" {
+		return s.Socket
+	}
+	return s.Address.String()
 }

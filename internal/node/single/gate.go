@@ -13,48 +13,92 @@ import (
 type gate struct {
 	Backend string
 	Known   state.Epoch  // This is the newest choice that this node has heard of.
+	Choice  state.Choice // This is that choice, unless only a node of 0.4.0 has reported its epoch.
 	Open    state.Choice // New clients go to this server. Without one the gate is closed.
 	Fenced  bool         // No connection is open but those of Open.
 	Until   time.Time    // The lease ends then.
 
 	learned time.Time // Known has had its value since then.
 	wellAt  time.Time // The gate was open to a healthy server then, or was made.
+	stored  bool      // The last process had it in its file.
 	overdue bool      // The engine may have fenced it by itself.
 	problem error     // The last fence has failed with it.
 }
 
 func (g *gate) open() bool { return g.Open.Server != "" }
 
-// operate closes g if it is outdated or has no lease, and opens it if the choice is settled.
-func (s *Switch) operate(ctx context.Context, g *gate, choice state.Choice, c cluster) {
-	now := time.Now()
-	if newest := c.newest(g.Backend, choice.Epoch); newest.Compare(g.Known) > 0 {
-		g.Known = newest
+func newGate(backend string) *gate {
+	return &gate{Backend: backend, learned: time.Now(), wellAt: time.Now()}
+}
+
+// learn takes a choice from the log, the file or another node. All of them have only committed
+// ones.
+func (g *gate) learn(epoch state.Epoch, c state.Choice) {
+	if epoch.Compare(g.Known) > 0 {
+		g.Known, g.Choice = epoch, state.Choice{}
 	}
+	if c.Epoch == g.Known && !g.Choice.Settled {
+		g.Choice = c
+	}
+}
+
+// whyClose returns why an open gate has to close, or "". It may skip choices if the newest has its
+// server again: none of them can have been settled while the gate was open.
+func (g *gate) whyClose(leased bool) string {
+	switch {
+	case g.Choice.Retired:
+		return "the backend was removed"
+	case g.Open.Address != g.Choice.Address:
+		return "another server is chosen"
+	case !leased || g.overdue:
+		return "no contact with a majority of the nodes"
+	}
+	return ""
+}
+
+// operate closes g if it is outdated or has no lease, and opens it if the choice is settled.
+func (s *Switch) operate(ctx context.Context, g *gate, c cluster) {
 	if until := c.leaseUntil(g.Backend); until.After(g.Until) {
 		g.Until = until
 	}
-	leased := c.needsNoLease() || now.Before(g.Until)
-	if g.open() && (g.Open.Epoch != g.Known || !leased || g.overdue) {
-		why := "another server is chosen"
-		if g.Open.Epoch == g.Known {
-			why = "no contact with a majority of the nodes"
+	if balancesOtherwise(s.opts.Plane.Served().Get(), g.Backend) {
+		// Such a plan opens connections to any server, also after a fence.
+		if g.open() {
+			s.opts.Plane.Choose(g.Backend, "", "")
 		}
+		g.Open, g.Fenced, g.overdue = state.Choice{}, false, false
+		return
+	}
+	leased := func() bool { return c.needsNoLease() || time.Now().Before(g.Until) }
+	if why := g.whyClose(leased()); g.open() && why != "" {
 		s.opts.Log.Warn("backend closed", "backend", g.Backend, "server", g.Open.Server, "why", why)
 		g.Open, g.Fenced, g.overdue = state.Choice{}, false, false
 	}
-	// A former plan with another balancing method would open new connections after the fence.
-	if !g.Fenced && !balancesOtherwise(s.opts.Plane.Served().Get(), g.Backend) {
+	if !g.Fenced {
 		g.problem = s.fence(ctx, g.Backend)
 		g.Fenced = g.problem == nil
 	}
-	leased = leased && (c.needsNoLease() || time.Now().Before(g.Until)) // A fence takes time.
-	if !g.open() && g.Fenced && leased && s.synced && choice.Settled && choice.Epoch == g.Known {
-		g.Open = choice
+	renamed := g.open() && g.Open.Epoch != g.Known
+	ready := !g.open() && g.Fenced && g.Choice.InUse()
+	if renamed || ready && leased() && s.isCurrent(g, c) {
+		g.Open = g.Choice
 		s.setDeadline(c.needsNoLease())
-		s.opts.Plane.Choose(g.Backend, choice.Server, choice.Address)
-		s.opts.Log.Info("backend open", "backend", g.Backend, "server", choice.Server, "epoch", choice.Epoch.String())
+		s.opts.Plane.Choose(g.Backend, g.Open.Server, g.Open.Address)
+		s.opts.Log.Info("backend open", "backend", g.Backend, "server", g.Open.Server, "epoch", g.Known.String())
 	}
+}
+
+// isCurrent reports whether no other server can have been settled after the choice of g while this
+// node was off. It has heard the leader, or it is a keeper, whose file has every such choice.
+//
+// Only an operator's takeover passes over a keeper or a sole voter. So these first give the other
+// nodes time to report one.
+func (s *Switch) isCurrent(g *gate, c cluster) bool {
+	if !c.needsNoLease() {
+		return s.synced
+	}
+	listened := len(c.reports) == len(c.members)-1 || time.Since(s.listening) >= lease
+	return (s.synced || c.keeps && g.stored) && listened && !c.hearsOfNewer()
 }
 
 // setDeadline has the engine fence by itself shortly after the first lease ends. A step does that

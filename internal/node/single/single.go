@@ -3,9 +3,9 @@
 //
 // The leader writes its choice into the log. Every node that hears of it closes its connections,
 // and reports that. Then the leader settles the choice, and the nodes open to the new server. A
-// node that cannot be asked has closed by itself, because it needs a lease from the others.
-// DESIGN.md has the reasons. The one rule: no node is open under one choice while another is open
-// under an older one.
+// node that cannot be asked has closed by itself, because it needs a lease from the voters.
+// DESIGN.md has the reasons. The one rule: no node is open to one server while another is open to
+// a server that was chosen before it.
 package single
 
 import (
@@ -19,6 +19,7 @@ import (
 
 	"github.com/skeinlb/skein/config"
 	"github.com/skeinlb/skein/healthcheck"
+	"github.com/skeinlb/skein/internal/base/note"
 	"github.com/skeinlb/skein/internal/node/feed"
 	"github.com/skeinlb/skein/internal/watch"
 	"github.com/skeinlb/skein/state"
@@ -52,13 +53,17 @@ type Options struct {
 	Views   *watch.Value[*state.View]
 	Propose func(context.Context, state.Command) error
 
-	// Leads reports whether this node leads and has applied the whole log. Its channel is closed
-	// after a change.
+	// Leads reports whether this node leads and has applied the whole log. The channels of both
+	// functions are closed after a change.
 	Leads  func() (bool, <-chan struct{})
-	Voters func() []string
+	Voters func() ([]string, <-chan struct{})
+
+	File string       // The node stores its choices there. Without a file it stores none.
+	Disk func() error // A simulation delays or fails each write with it. It may be nil.
 
 	Listener net.Listener // It accepts the other nodes. It is nil without a cluster.
 	Dial     feed.Dial
+	Notes    note.Carrier // It may be nil.
 
 	// After an upgrade, Inherited is the result of the predecessor's HandOver, and
 	// FencePredecessor closes that process's connections.
@@ -72,6 +77,7 @@ type Switch struct {
 	// Immutable.
 	opts    Options
 	started time.Time
+	store   *store
 
 	heard    watch.Value[struct{}] // It is set when a frame needs a step.
 	own      watch.Value[*report]  // It is set under mu, so that a frame's echo and report agree.
@@ -79,20 +85,26 @@ type Switch struct {
 	lacking  watch.Value[[]string]
 
 	// Owned by Run.
-	gates     map[string]*gate // by backend
-	synced    bool             // This process knows every choice from before its start.
-	deadline  time.Time        // The engine fences by itself then; it is zero without a lease.
-	inherited map[string]bool  // The predecessor may have connections of these backends.
+	gates      map[string]*gate // by backend
+	synced     bool             // This process knows every choice from before its start.
+	keeper     keeper
+	electorate uint64          // It is the fingerprint of the last step.
+	changed    time.Time       // The electorate has changed then.
+	listening  time.Time       // This process began to listen to the other nodes then.
+	deadline   time.Time       // The engine fences by itself then; it is zero without a lease.
+	inherited  map[string]bool // The predecessor may have connections of these backends.
 
 	// mu guards the following.
 	mu    sync.Mutex
 	peers map[string]*peer
+	noted stamp // All notes have this stamp until the next tick.
 }
 
 // New returns a Switch. It opens only what a predecessor had open.
 func New(o Options) *Switch {
 	s := &Switch{opts: o, started: time.Now(), gates: map[string]*gate{}, peers: map[string]*peer{}}
 	s.own.Set(&report{})
+	s.store = openStore(o)
 	s.inherit(o.Inherited)
 	return s
 }
@@ -106,6 +118,13 @@ func (s *Switch) Run(ctx context.Context) error {
 		wg.Go(func() { feed.Serve(ctx, s.opts.Listener, s.publish) })
 		wg.Go(func() { feed.Subscribe(ctx, &subscribed, s.opts.Dial, s) })
 	}
+	if s.opts.Notes != nil {
+		s.opts.Notes.OnNote(s.receiveNote)
+		defer s.opts.Notes.OnNote(nil)
+	}
+	wg.Go(func() { s.store.run(ctx) })
+	s.listening = time.Now()
+	s.recall(s.opts.Views.Get())
 	var due watch.Value[[]state.Command]
 	wg.Go(func() { s.proposeAll(ctx, &due) })
 	for {
@@ -113,57 +132,70 @@ func (s *Switch) Run(ctx context.Context) error {
 		served, applied := s.opts.Plane.Served().Watch()
 		_, judged := s.opts.Plane.Verdicts().Watch()
 		leads, elected := s.opts.Leads()
+		voters, revoted := s.opts.Voters()
+		_, stored := s.store.written.Watch()
 		_, heard := s.heard.Watch()
 
-		commands := s.step(ctx, view, served, leads)
+		commands := s.step(ctx, view, served, voters, leads)
 		if len(commands)+len(due.Get()) > 0 {
 			due.Set(commands)
 		}
 		var others []string
 		var again <-chan time.Time
-		if len(s.gates) > 0 {
+		if len(s.gates)+len(commands) > 0 {
 			others, again = otherMembers(view, s.opts.Node), watch.Again(tick)
+			s.sendNotes(others)
 		} else {
 			judged = nil
 		}
 		if !slices.Equal(others, subscribed.Get()) {
 			subscribed.Set(others)
 		}
-		if !watch.Next(ctx, again, viewed, applied, judged, elected, heard) {
+		if !watch.Next(ctx, again, viewed, applied, judged, elected, revoted, stored, heard) {
 			return nil
 		}
 	}
 }
 
-// step opens and closes the backends, publishes the report, and returns what a leader proposes.
-func (s *Switch) step(ctx context.Context, v *state.View, served *config.Config, leads bool) []state.Command {
-	s.followBackends(v, served)
-	if len(s.gates) == 0 && len(s.own.Get().Backends) == 0 {
-		s.synced = s.synced || leads
-		return nil
-	}
-	c := s.cluster(v)
+// step opens and closes the backends, publishes the report, and returns what this node proposes.
+func (s *Switch) step(ctx context.Context, v *state.View, served *config.Config, voters []string, leads bool) []state.Command {
+	s.followBackends(ctx, v, served)
+	c := s.cluster(v, voters)
 	s.synced = s.synced || leads || c.knowsAllChoices()
+	s.keeper.follow(v, c, s.synced)
+	c.synced, c.keeps = s.synced, s.keeper.keeps
+	for name, g := range s.gates {
+		g.learn(v.Choices[name].Epoch, v.Choices[name])
+		for _, r := range c.reports {
+			g.learn(r.Backends[name].Known, r.Backends[name].Choice)
+		}
+	}
+	c.summary = summarize(c.fingerprint, s.gates)
 	for _, name := range slices.Sorted(maps.Keys(s.gates)) {
-		s.operate(ctx, s.gates[name], v.Choices[name], c)
+		s.operate(ctx, s.gates[name], c)
 	}
 	s.setDeadline(c.needsNoLease())
-	c.reports[s.opts.Node] = s.report(v, served, leads, c.fingerprint)
+	s.store.want(s.record(v))
+	c.reports[s.opts.Node] = s.report(v, served, leads, c)
 	s.publishStatus(v, served, c)
-	if !leads {
-		return nil
+	commands := s.keeperCommands(v, c)
+	if leads {
+		commands = append(commands, c.decide(v)...)
 	}
-	return c.decide(v)
+	return commands
 }
 
 // followBackends keeps a gate for each backend that has balance = "single" in the newest
-// configuration, or in the one that this node serves.
-func (s *Switch) followBackends(v *state.View, served *config.Config) {
-	wanted := slices.Clone(v.Scope.Singles)
+// configuration or in the one that this node serves, or whose choice has not ended.
+func (s *Switch) followBackends(ctx context.Context, v *state.View, served *config.Config) {
+	wanted := slices.Concat(v.Scope.Singles, orphans(v))
 	if served != nil {
 		first := s.inherited == nil
 		if first {
 			s.inherited = map[string]bool{}
+			for name := range s.gates { // A renamed backend is in no configuration.
+				s.inherited[name] = s.opts.FencePredecessor != nil
+			}
 		}
 		for _, b := range served.Backends {
 			if first && s.opts.FencePredecessor != nil {
@@ -177,18 +209,24 @@ func (s *Switch) followBackends(v *state.View, served *config.Config) {
 	slices.Sort(wanted)
 	for _, name := range wanted {
 		if s.gates[name] == nil {
-			s.gates[name] = &gate{Backend: name, learned: time.Now(), wellAt: time.Now()}
+			s.gates[name] = newGate(name)
 		}
 	}
-	for name := range s.gates {
-		if _, stays := slices.BinarySearch(wanted, name); !stays {
-			s.opts.Plane.Choose(name, "", "")
-			delete(s.gates, name)
+	for name, g := range s.gates {
+		if _, stays := slices.BinarySearch(wanted, name); stays {
+			continue
 		}
+		// Without its gate, nothing would ever close the connections of a backend.
+		mayHaveConnections := g.open() || !g.Fenced
+		if mayHaveConnections && !balancesOtherwise(served, name) && s.fence(ctx, name) != nil {
+			continue
+		}
+		s.opts.Plane.Choose(name, "", "")
+		delete(s.gates, name)
 	}
 }
 
-// proposeAll proposes the newest commands of the leader, side by side. A command that fails is
+// proposeAll proposes the newest commands, side by side. A command that fails is
 // decided again by a later step.
 func (s *Switch) proposeAll(ctx context.Context, due *watch.Value[[]state.Command]) {
 	due.Each(ctx, func(commands []state.Command) {

@@ -72,7 +72,7 @@ func (s *Switch) publishStatus(v *state.View, served *config.Config, c cluster) 
 			} else {
 				// The checks of the nodes are not in step, so the others may be about to agree.
 				lasting := time.Since(g.wellAt) > b.Check.Interval+b.Check.Timeout+2*time.Second
-				st.alarms = s.alarms(g, v.Choices[name], c, lasting)
+				st.alarms = s.alarms(g, c, lasting)
 				if lasting || !s.synced {
 					lacking = append(lacking, name)
 				}
@@ -91,14 +91,15 @@ func usable(r serverReport, c state.Choice) bool {
 }
 
 // alarms explains why this node serves no client of a backend.
-func (s *Switch) alarms(g *gate, choice state.Choice, c cluster, lasting bool) (as alarm.List) {
+func (s *Switch) alarms(g *gate, c cluster, lasting bool) (as alarm.List) {
+	choice := g.Choice
 	own := c.reports[c.self].Backends[g.Backend].Servers
 	if !slices.ContainsFunc(own, func(r serverReport) bool { return r.Health == up || r.Health == pending }) {
 		return nil // The alarm of a backend without servers names the cause.
 	}
 	absent := slices.DeleteFunc(otherMembers(&state.View{Nodes: c.members}, c.self), func(n string) bool { return c.reports[n] != nil })
 	bringBack := "start " + strings.Join(absent, ", ") + ", or mend the network; remove a node that is off for good: `skein node remove NODE`"
-	cutOff := len(c.reports) < c.majority()
+	cutOff := len(c.absentKeepers()) > 0 || !c.mostReport(func(*report) bool { return true })
 	why, hint := "the leader has not chosen one yet", "`skein server list "+g.Backend+"` shows what each node finds"
 	switch {
 	case g.open() && cutOff:
@@ -110,12 +111,15 @@ func (s *Switch) alarms(g *gate, choice state.Choice, c cluster, lasting bool) (
 		hint = "correct the way from this node to the server, or choose another: `skein server promote " + g.Backend + "/SERVER`"
 	case g.problem != nil:
 		why, hint = "its connections cannot be closed: "+g.problem.Error(), "restart the agent of this node"
+	case !s.store.bars(g.Backend, g.Known):
+		why, hint = "this node has not stored the newest choice", "`skein node show "+c.self+"` shows its disk"
 	case cutOff:
 		why, hint = "this node has no contact with a majority of the nodes", bringBack
 	case !s.synced:
 		why = "this node has not heard the leader since its start"
 	case g.Known != choice.Epoch:
 		why, hint = "this node's log lacks the newest choice", "`skein node show "+c.self+"` shows its disk and its log"
+	case choice.Retired:
 	case choice.Server != "" && !choice.Settled:
 		awaited := c.awaited(g.Backend, choice.Epoch)
 		why = choice.Server + " is chosen, and the leader has not confirmed that all older connections are closed"

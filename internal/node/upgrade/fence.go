@@ -62,6 +62,7 @@ func (u *Upgrader) obeyFences(s *Successor, done <-chan struct{}) {
 		return
 	default:
 	}
+	e.FenceAt(time.Now()) // This includes backends that were renamed.
 	if p := e.Plans().Get(); p != nil {
 		for _, b := range p.Backends {
 			if b.Balance == config.Single {

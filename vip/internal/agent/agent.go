@@ -44,6 +44,9 @@ type Agent struct {
 
 	silence silence // Only run uses it.
 
+	notes        control.Mailbox
+	carriesNotes atomic.Bool // The guard that was greeted last does.
+
 	stop context.CancelFunc
 	done chan struct{}
 	wake chan struct{} // capacity 1: something below is new
@@ -348,6 +351,10 @@ func (a *Agent) converse(ctx context.Context) error {
 // hear takes a packet of the guard. What this version does not know of it, it passes over: a guard reports, and nothing hangs on
 // what nobody here knows.
 func (a *Agent) hear(b []byte) error {
+	if from, n, ok := control.ParseNote(b); ok {
+		a.notes.Deliver(from, n)
+		return nil
+	}
 	m, _, err := control.Decode[control.ToAgent](b)
 	if err != nil {
 		return fmt.Errorf("read from guard: %w", err)
@@ -434,6 +441,7 @@ func (a *Agent) write(conn *net.UnixConn, last model.State, ended <-chan struct{
 		if newYield && !send(control.ToGuard{Yield: &making}) {
 			return
 		}
+		a.writeNotes(conn)
 		if parting != nil {
 			if send(*parting) {
 				select {
@@ -465,6 +473,7 @@ func (a *Agent) connect(ctx context.Context) (*net.UnixConn, error) {
 		case hung != nil:
 			return nil, hung
 		case err == nil:
+			a.carriesNotes.Store(welcome.Notes)
 			a.mu.Lock()
 			a.capacity = welcome.Reads.Capacity()
 			_ = a.refit() // State.Problem reports it

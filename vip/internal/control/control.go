@@ -68,7 +68,8 @@ type Welcome struct {
 	Protocol int `json:"protocol"`
 	PID      int `json:"pid"`
 
-	Reads model.Formats `json:"reads,omitzero"` // of heartbeats, from which its capacity follows
+	Reads model.Formats `json:"reads,omitzero"`  // of heartbeats, from which its capacity follows
+	Notes bool          `json:"notes,omitempty"` // It carries notes.
 }
 
 type Refused struct {

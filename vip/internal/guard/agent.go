@@ -62,6 +62,9 @@ func (g *guard) hearGuest(c *guest) {
 // obey does what our agent says.
 func (g *guard) obey(c *guest, m *packet) {
 	switch {
+	case m.isNote:
+		c.readsNotes = true
+		g.m.SetNote(m.noteTo, m.note)
 	case m.Fit != nil:
 		g.fit, g.relay = *m.Fit, 0
 		g.watch(g.now())
@@ -142,7 +145,7 @@ func (g *guard) greet(c *guest, h *control.Hello, fd int) {
 	if now >= g.relay {
 		g.fit = control.Fit{Reason: "the agent has not reported yet that the node is fit"}
 	}
-	g.ctl.send(c, control.ToAgent{Welcome: &control.Welcome{Protocol: control.Protocol, PID: os.Getpid(), Reads: model.OwnFormats()}})
+	g.ctl.send(c, control.ToAgent{Welcome: &control.Welcome{Protocol: control.Protocol, PID: os.Getpid(), Reads: model.OwnFormats(), Notes: true}})
 	g.log.Info("agent attached", "pid", c.pid)
 	g.dirty = true
 	g.watch(now)

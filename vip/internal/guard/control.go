@@ -6,7 +6,9 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	agentnote "github.com/skeinlb/skein/internal/base/note"
 	"github.com/skeinlb/skein/vip/internal/control"
+	"github.com/skeinlb/skein/vip/internal/model"
 	"github.com/skeinlb/skein/vip/internal/text"
 )
 
@@ -27,6 +29,8 @@ type guest struct {
 	attached bool
 	quitting bool  // refused; may still say quit
 	yields   int64 // attached, and would make room for a successor, who has this long to say how it is; 0: would not
+
+	readsNotes bool // It has sent one.
 }
 
 // errAnotherGuard says that the name is taken.
@@ -94,6 +98,10 @@ type packet struct {
 	fd      int    // that came with it, or -1
 	unknown string // what of it this version does not know; "": it knows all
 	err     error  // it can't be read; ToGuard is empty
+
+	isNote bool // ToGuard is empty, and note is for the node noteTo.
+	noteTo model.NodeID
+	note   agentnote.Note
 }
 
 // read returns the next packet of a guest. ended: the guest is gone.
@@ -118,7 +126,10 @@ func (s *controlServer) read(g *guest) (m packet, ok, ended bool) {
 			}
 		}
 	}
-	m.ToGuard, m.unknown, m.err = control.Decode[control.ToGuard](s.buf[:n])
+	m.noteTo, m.note, m.isNote = control.ParseNote(s.buf[:n])
+	if !m.isNote {
+		m.ToGuard, m.unknown, m.err = control.Decode[control.ToGuard](s.buf[:n])
+	}
 	return m, true, false
 }
 

@@ -127,6 +127,7 @@ func sockaddr(a netip.AddrPort) unix.Sockaddr {
 
 // hearPeers drains the heartbeats of one link.
 func (g *guard) hearPeers(k int) {
+	defer g.passNotes()
 	for range batchMax {
 		n, err := raw.Read(g.heartbeats[k].fd, g.rx[:])
 		if err != nil {

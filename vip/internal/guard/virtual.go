@@ -82,6 +82,7 @@ func NewVirtual(o VirtualOptions) *Virtual {
 type VirtualAgent struct {
 	v     *Virtual
 	state watch.Value[model.State]
+	notes control.Mailbox
 
 	// Guarded by v.mu.
 	setup   *model.Setup
@@ -308,6 +309,7 @@ func (v *Virtual) turn(in *virtualInput) {
 		f()
 	}
 	v.serve(in)
+	v.passNotes(in)
 	for i, vip := range v.m.VIPs() {
 		if e, ok := in.drained[vip.Name]; ok {
 			v.m.Drained(v.now(), i, e)

@@ -157,6 +157,7 @@ func (m *Machine) Receive(now int64, k int, msg *Message) string {
 	before := p.flags
 	p.note(msg.seq)
 	p.heard, p.ever, p.interval = now, true, msg.interval
+	p.notes.in = msg.note
 	p.reads, p.format, p.unread = msg.reads, msg.format, unread{}
 	p.detect, p.flags, p.lateness, p.profile = msg.promise, msg.flags, msg.lateness, msg.profile
 	p.mac, p.votersIndex, p.applied = msg.mac, msg.votersIndex, msg.applied

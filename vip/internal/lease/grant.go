@@ -236,6 +236,7 @@ func (m *Machine) Fill(now int64, a Action, msg *Message) {
 	if a.Kind == ActGreet {
 		msg.echoBoot, msg.echoSeq, msg.echoDelay = p.newBoot, p.newSeq, 0
 	}
+	msg.note = p.notes.out
 	msg.nlinks = m.ways(p)
 	for k := range msg.links[:msg.nlinks] {
 		w := &p.links[k]

@@ -1,6 +1,7 @@
 package lease
 
 import (
+	"github.com/skeinlb/skein/internal/base/note"
 	"github.com/skeinlb/skein/vip/internal/model"
 )
 
@@ -31,6 +32,8 @@ type Message struct {
 	nviews   int
 	entries  [model.MaxVIPs]entry
 	nentries int
+
+	note note.Note // of the sender's agent
 }
 
 type msgFlags uint16

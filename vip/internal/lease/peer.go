@@ -49,6 +49,8 @@ type peer struct {
 	echoed    uint64 // which message of ours gave the last round trip
 	links     [model.MaxLinks]way
 
+	notes notes // see note.go
+
 	// What we sent.
 	seqOut    uint64
 	answering bool // an answer is among the actions

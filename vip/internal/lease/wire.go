@@ -22,7 +22,7 @@ import (
 //	96  links: echo seq, its end (4), echo delay µs (4)
 //	    views: node (8), suspect (1)
 //	    entries: vip (8), generation (8), index (8), node (8), flags (1), MAC (6)
-//	    tail: what a later version has appended
+//	    tail: see note.go
 //	    tag: HMAC-SHA256 over all before, its first 16 bytes
 const (
 	wireHead  = 96
@@ -113,6 +113,7 @@ func (c *Codec) pack(b []byte, m *Message, first int) (_ []byte, next int) {
 	if b[0] >= formatParts {
 		b, next = packPart(b, m, first)
 		b[5] = byte(next - first)
+		b = m.appendTail(b)
 		return append(b, c.tag(c.keys[0], b)...), next
 	}
 	for _, e := range m.entries[:m.nentries] {
@@ -122,6 +123,7 @@ func (c *Codec) pack(b []byte, m *Message, first int) (_ []byte, next int) {
 		b = append(b, byte(e.flags))
 		b = append(b, e.mac[:]...)
 	}
+	b = m.appendTail(b)
 	return append(b, c.tag(c.keys[0], b)...), m.nentries
 }
 
@@ -175,5 +177,6 @@ func (c *Codec) Unpack(b []byte, m *Message) string {
 		}
 		b = b[wireEntry:]
 	}
+	m.readTail(b)
 	return ""
 }

@@ -40,7 +40,7 @@ func packPart(b []byte, m *Message, first int) (_ []byte, next int) {
 	be := binary.BigEndian
 	b = append(be.AppendUint16(b, uint16(m.nentries)), byte(first))
 	var last entry
-	for next = first; next < m.nentries && len(b)+partEntryMax+wireTag <= partMax; next++ {
+	for next = first; next < m.nentries && len(b)+partEntryMax+m.tailSize()+wireTag <= partMax; next++ {
 		e := &m.entries[next]
 		node := m.formOf(e.node)
 		form := node
@@ -109,7 +109,7 @@ func (c *Codec) unpackPart(b []byte, m *Message, n int) string {
 	return ""
 }
 
-// readEntries fills entries from b, and reports whether b has them all.
+// readEntries fills entries and the tail from b, and reports whether b has them all.
 func (m *Message) readEntries(b []byte, entries []entry) bool {
 	be := binary.BigEndian
 	var e entry
@@ -149,6 +149,7 @@ func (m *Message) readEntries(b []byte, entries []entry) bool {
 		}
 		entries[i] = e
 	}
+	m.readTail(b)
 	return true
 }
 
