@@ -512,6 +512,7 @@ func (c *Cluster) Run(ctx context.Context) error {
 	background.Go(func() { c.gate.run(ctx) })
 	background.Go(func() { c.election.run(ctx) })
 	background.Go(func() { c.storeCommits(ctx) })
+	background.Go(func() { c.transport.followPauses(ctx) })
 
 	var over error
 	select {

@@ -31,6 +31,7 @@ func Next(ctx context.Context, timer <-chan time.Time, changed ...<-chan struct{
 	case <-c[14]:
 	case <-c[15]:
 	}
+	Resume(ctx)
 	return true
 }
 

@@ -67,6 +67,7 @@ func (w *Value[T]) Wait(ctx context.Context, ok func(T) bool) (T, error) {
 		}
 		select {
 		case <-next:
+			Resume(ctx)
 		case <-ctx.Done():
 			return v, context.Cause(ctx)
 		}
@@ -80,6 +81,7 @@ func (w *Value[T]) Each(ctx context.Context, f func(T)) {
 		f(v)
 		select {
 		case <-next:
+			Resume(ctx)
 		case <-ctx.Done():
 			return
 		}

@@ -63,6 +63,9 @@ func (w *World) votesOf(n *Node) {
 
 // reachable notes for every node whether it can exchange heartbeats with a majority of the voters.
 func (w *World) reachable() {
+	if w.equip != nil {
+		return // The voters of a schedule change at any time.
+	}
 	now := time.Now()
 	for _, n := range w.Nodes {
 		voters, heard := 0, 0

@@ -11,6 +11,7 @@ type disk struct {
 	mu     sync.Mutex
 	broken bool
 	takes  time.Duration // each synced write
+	most   time.Duration // that takes has ever been
 	until  time.Time     // It hangs until then.
 }
 
@@ -32,8 +33,25 @@ func (d *disk) sync() error {
 	return nil
 }
 
-func (d *disk) fail()                    { d.mu.Lock(); d.broken = true; d.mu.Unlock() }
-func (d *disk) slow(takes time.Duration) { d.mu.Lock(); d.takes = takes; d.mu.Unlock() }
+func (d *disk) fail() { d.mu.Lock(); d.broken = true; d.mu.Unlock() }
+
+func (d *disk) slow(takes time.Duration) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.takes, d.most = takes, max(d.most, takes)
+}
+
+func (d *disk) pace() time.Duration {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return d.takes
+}
+
+func (d *disk) slowest() time.Duration {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return d.most
+}
 
 func (d *disk) failed() bool {
 	d.mu.Lock()

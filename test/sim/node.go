@@ -20,6 +20,7 @@ import (
 	"github.com/skeinlb/skein/config"
 	"github.com/skeinlb/skein/internal/node"
 	"github.com/skeinlb/skein/internal/testkit/race"
+	"github.com/skeinlb/skein/internal/watch"
 	"github.com/skeinlb/skein/state"
 	"github.com/skeinlb/skein/vip"
 )
@@ -48,6 +49,8 @@ type Node struct {
 	disk   disk
 
 	up, paused, hung bool
+	retired          bool              // It was removed, and another host may have its name.
+	stopped          watch.Value[bool] // It is paused or hung, for the agent's goroutines.
 
 	// Guarded by w.mu.
 	links    map[string]*link
@@ -166,7 +169,7 @@ func (n *Node) startAgent() {
 		Config: &config.Node{
 			Name: cmp.Or(n.Calls, n.Name), DataDir: n.dir, Advertise: n.addr.Addr(), Port: n.addr.Port(), Interface: "eth0", Role: n.role,
 		},
-		Version: "sim", Log: slog.New(n.w.trace.handler(n.Name)),
+		Version: "sim", Log: slog.New(traceHandler{t: &n.w.trace, who: n.Name, of: n.proc}),
 		Scripts: n.w.database.check(n.Name),
 		Level:   n.level, Network: n.proc, Guard: n.agent, Admin: admin, Disk: n.disk.sync, Authorities: wayOut{n.proc, n.w.authority},
 		Engine: func(m *state.Machine) node.Engine {
@@ -177,6 +180,10 @@ func (n *Node) startAgent() {
 			n.w.mu.Unlock()
 			return e
 		},
+	}
+	opt.MessageEntries = n.w.messageEntries
+	if n.w.equip != nil {
+		n.w.equip(n, &opt)
 	}
 	nd, err := node.Open(opt)
 	if err != nil {
@@ -191,7 +198,7 @@ func (n *Node) startAgent() {
 	}
 	go func() {
 		defer close(ended)
-		if err := nd.Run(ctx, drain); err != nil && ctx.Err() == nil && !proc.isDead() {
+		if err := nd.Run(watch.WithPause(ctx, &n.stopped), drain); err != nil && ctx.Err() == nil && !proc.isDead() {
 			n.w.violate("%s: the agent ended: %v", n.Name, err)
 		}
 	}()
@@ -212,6 +219,7 @@ func (n *Node) killAgent() {
 	n.w.Logf("%s agent killed", n.Name)
 	n.agent.Die()
 	n.proc.kill()
+	n.stopped.Set(false)
 	n.cancel()
 	n.agent = nil
 }
@@ -246,13 +254,16 @@ func (n *Node) stop() {
 
 // wait returns when the last agent has ended. One that never does is a bug, of which its goroutines tell most.
 func (n *Node) wait() {
-	if n.ended == nil {
-		return
+	if n.ended != nil {
+		n.w.awaitEnd(n.Name, n.ended)
 	}
+}
+
+func (w *World) awaitEnd(name string, ended <-chan struct{}) {
 	select {
-	case <-n.ended:
+	case <-ended:
 	case <-time.After(time.Minute):
-		panic(fmt.Sprintf("seed %d: the agent of %s does not end\n%s", n.w.seed, n.Name, n.w.trace.String()))
+		panic(fmt.Sprintf("seed %d: the agent of %s does not end\n%s", w.seed, name, w.trace.String()))
 	}
 }
 
@@ -263,6 +274,7 @@ func (n *Node) pause() {
 	}
 	n.w.Logf("%s stopped", n.Name)
 	n.paused = true
+	n.stopped.Set(true)
 	n.guard.Pause(true)
 	n.w.net.change(func() { n.w.net.host(n.addr.Addr()).paused = true })
 	n.w.reachable()
@@ -275,6 +287,7 @@ func (n *Node) resume() {
 	n.w.Logf("%s runs on", n.Name)
 	n.paused = false
 	n.w.net.change(func() { n.w.net.host(n.addr.Addr()).paused = false })
+	n.stopped.Set(n.hung)
 	n.guard.Pause(false)
 	n.w.reachable()
 }
@@ -286,6 +299,7 @@ func (n *Node) hang(on bool) {
 	}
 	n.hung = on
 	n.w.Logf("%s agent hangs: %v", n.Name, on)
+	n.stopped.Set(on || n.paused)
 	n.agent.Stop(on)
 	n.w.net.change(func() { n.w.net.host(n.addr.Addr()).hung = on })
 }

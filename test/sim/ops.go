@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/skeinlb/skein/api"
+	"github.com/skeinlb/skein/api/client"
 	"github.com/skeinlb/skein/state/sticky"
 )
 
@@ -42,6 +43,7 @@ var vips = []string{"public", "inside"}
 type Clients struct {
 	w       *World
 	conf    string // what they apply, with small changes
+	force   bool   // They also apply what takes a service down.
 	wg      sync.WaitGroup
 	history history
 
@@ -72,6 +74,16 @@ func (c *Clients) next() int {
 	return c.n
 }
 
+// newest returns the newest revision that was acknowledged.
+func (c *Clients) newest() (number uint64) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for n := range c.texts {
+		number = max(number, n)
+	}
+	return number
+}
+
 // Wait returns when nobody waits for an answer any more.
 func (c *Clients) Wait() { c.wg.Wait() }
 
@@ -82,18 +94,23 @@ func harmless(err error) bool {
 }
 
 // Apply puts a configuration through a node, and returns once that has answered.
-func (c *Clients) Apply(n *Node, text string) error {
+func (c *Clients) Apply(n *Node, text string) error { return c.applyFile(n, "edge.hcl", text) }
+
+func (c *Clients) applyFile(n *Node, file, text string) error {
 	cl := n.client()
 	defer cl.Close()
 	ctx, cancel := context.WithTimeout(context.Background(), 20*time.Second)
 	defer cancel()
+	if c.force {
+		ctx = client.WithForce(ctx)
+	}
 	doc, err := cl.Config(ctx)
 	if err != nil {
 		return err
 	}
 	base := doc.Revision.Number
 	acknowledged, end := false, c.history.call(write{base})
-	err = cl.Apply(ctx, api.ApplyRequest{File: "edge.hcl", Text: text, BasedOn: &base}, func(e api.ApplyEvent) {
+	err = cl.Apply(ctx, api.ApplyRequest{File: file, Text: text, BasedOn: &base}, func(e api.ApplyEvent) {
 		if e.Committed == nil {
 			return
 		}
@@ -225,16 +242,13 @@ func (c *Clients) Check() {
 	if n, ok := c.history.check(); !ok {
 		c.w.Fatalf("no order of the %d writes explains what their clients were told", n)
 	}
+	newest := c.newest()
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for _, n := range c.w.running() {
 		v := n.view()
 		if v == nil {
 			continue
-		}
-		newest := uint64(0)
-		for number := range c.texts {
-			newest = max(newest, number)
 		}
 		text := string(v.Revision.Text)
 		switch {

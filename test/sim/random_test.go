@@ -11,9 +11,10 @@ import (
 )
 
 var (
-	simSeed = flag.Uint64("sim.seed", 0, "run random trouble with this seed only")
-	simRuns = flag.Int("sim.runs", 0, "run random trouble with this many seeds (0: a few)")
-	simOut  = flag.String("sim.results", "", "file to write what was played to")
+	simSeed  = flag.Uint64("sim.seed", 0, "run random trouble with this seed only")
+	simFirst = flag.Uint64("sim.first", 1, "the first seed of random trouble")
+	simRuns  = flag.Int("sim.runs", 0, "run random trouble with this many seeds (0: a few)")
+	simOut   = flag.String("sim.results", "", "file to write what was played to")
 )
 
 // Whatever happens to three or five nodes, no address is ever answered for by two of them, nor by one that a majority can't hear; and
@@ -48,7 +49,7 @@ func (p *played) seeds(t *testing.T, few, short, asked int, test func(t *testing
 	if asked > 0 {
 		p.runs = asked
 	}
-	if p.first = 1; *simSeed != 0 {
+	if p.first = *simFirst; *simSeed != 0 {
 		p.runs, p.first = 1, *simSeed
 	}
 	for i := range p.runs {

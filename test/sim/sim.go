@@ -2,8 +2,7 @@
 // the admin API and bbolt unmodified, inside a bubble of testing/synctest. A minute passes in seconds.
 //
 // Not real: the wire (Network), the link and the kernel's ARP gate (here), the data plane (engine), and the guard's sockets and
-// clock (vip.Virtual drives the guard's own machine). Two things are only approximated: a stopped node's agent is cut off and its
-// guard stopped, but its own timers go on; and a seed fixes what happens to a cluster, not the order of goroutines at one instant.
+// clock (vip.Virtual drives the guard's own machine). A seed fixes what happens to a cluster, not the order of goroutines at one instant.
 // The one rule: an invariant is judged by what a client would see, never by what a node believes.
 package sim
 
@@ -20,6 +19,7 @@ import (
 	"github.com/skeinlb/skein/api"
 	"github.com/skeinlb/skein/cluster"
 	"github.com/skeinlb/skein/config"
+	"github.com/skeinlb/skein/internal/node"
 )
 
 // World is a cluster and all that can happen to it. Its methods are for the test's goroutine inside the bubble.
@@ -35,6 +35,11 @@ type World struct {
 	trace trace
 	level int   // of new hosts
 	pair  *pair // nil: a majority decides
+
+	// Of a schedule.
+	equip          func(*Node, *node.Options) // It changes the edges of each agent that starts.
+	messageEntries int                        // see cluster.Options
+	killed         []chan struct{}            // Each is closed when the goroutines of a killed agent have ended.
 
 	authority http.RoundTripper // of certificates; nil: there is none to reach
 
@@ -92,6 +97,9 @@ func (w *World) Close() {
 	}
 	for _, n := range w.Nodes {
 		n.wait()
+	}
+	for _, ended := range w.killed {
+		w.awaitEnd("a killed node", ended)
 	}
 	time.Sleep(time.Minute) // memberlist's probes end by their own clocks, and time stops with the test
 	if w.tb.Failed() || *showTrace {
@@ -199,7 +207,7 @@ func (w *World) unsettled() string {
 			w.mu.Lock()
 			answers := n.answers(name)
 			w.mu.Unlock()
-			if want := n.Name == p.Node; answers != want || p.Node == "" {
+			if want := n.Name == p.Node && !n.retired; answers != want || p.Node == "" {
 				return fmt.Sprintf("%s is placed on %q; %s answers: %v", name, p.Node, n.Name, answers)
 			}
 		}

@@ -55,10 +55,14 @@ type traceHandler struct {
 	t    *trace
 	who  string
 	with string
+	of   *process // A killed one logs nothing. It may be nil.
 }
 
-func (h traceHandler) Enabled(_ context.Context, l slog.Level) bool { return l >= slog.LevelInfo }
-func (h traceHandler) WithGroup(string) slog.Handler                { return h }
+func (h traceHandler) Enabled(_ context.Context, l slog.Level) bool {
+	return l >= slog.LevelInfo && (h.of == nil || !h.of.isDead())
+}
+
+func (h traceHandler) WithGroup(string) slog.Handler { return h }
 
 func (h traceHandler) WithAttrs(as []slog.Attr) slog.Handler {
 	for _, a := range as {
