@@ -13,8 +13,8 @@ import (
 	"github.com/skeinlb/skein/config"
 )
 
-// refusalTime is how long a host may take to refuse a datagram.
-const refusalTime = 250 * time.Millisecond
+// refusalTime is how long a host may take to refuse a datagram, also from another continent.
+const refusalTime = 500 * time.Millisecond
 
 // udpProbe sends one datagram. Unless the check wants an answer, it is enough that the server's host does not refuse it: traffic knows no other
 // failure of a server either, and many answer nothing.
