@@ -14,8 +14,9 @@ import (
 // scratch and sent from there. A connection without it pays for the question alone.
 type secure struct {
 	*tlsterm.Conn
-	w   *Worker
-	sni string // that the client asked for, in lower case
+	w       *Worker
+	sni     string // that the client asked for, in lower case
+	records recordSizer
 
 	certificate *plan.Certificate // that the client has shown; nil: none
 }
@@ -156,10 +157,14 @@ func (s *secure) recv(c *conn, b []byte) (int, ioState) {
 
 // seal is Worker.send with TLS.
 func (w *Worker) seal(c *conn, b []byte, more bool) ioState {
-	if !c.tls.Write(b) {
-		w.sealed = w.sealed[:0]
-		c.broken = true
-		return ioError
+	for len(b) > 0 {
+		n := c.tls.records.next(len(b), w.loop.Now())
+		if !c.tls.Write(b[:n]) {
+			w.sealed = w.sealed[:0]
+			c.broken = true
+			return ioError
+		}
+		b = b[n:]
 	}
 	return w.transmit(c, w.take(), more)
 }

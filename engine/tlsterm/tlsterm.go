@@ -71,8 +71,7 @@ func New(o Options) (*Terminator, error) {
 		NextProtos: o.Protocols,
 		// Of TLS 1.2, what has forward secrecy and authenticates what it encrypts. Those of 1.3 are not chosen from.
 		CipherSuites: suites[:],
-		// Records that grow with the connection would save the first bytes of a page some milliseconds on a slow link. They cost
-		// a system call and a seal for every 1.4 KB of every response up to 128 KB.
+		// The loop chooses the sizes of records, by the pieces that it writes.
 		DynamicRecordSizingDisabled: true,
 		SessionTicketsDisabled:      len(o.Tickets) == 0,
 		GetCertificate: func(h *tls.ClientHelloInfo) (*tls.Certificate, error) {
