@@ -75,7 +75,7 @@ bench-scale: build ## the same over 1 to 8,192 connections, 1 to 10,000 routes, 
 pgo: build ## bin/default.pgo from the benchmark's load, and what a build that it guides gains
 	scripts/pgo $(BENCH)
 
-greedy: build ## eleven kinds of greedy clients for a minute each, under 256 MiB and 1 GiB (GREEDY=-lab.together: at once); needs root
+greedy: build ## thirteen kinds of greedy clients for a minute each, under 256 MiB and 1 GiB (GREEDY=-lab.together: at once); needs root
 	for memory in 256 1024; do $(GO) test -tags e2e,long -count=1 -v -timeout 0 ./test/lab -run '^TestGreedyClients' \
 		-lab.binary=$(CURDIR)/$(BIN) -lab.greedy=1m -lab.memory=$$memory $(GREEDY) || exit; done
 

@@ -99,3 +99,19 @@ func TestPrioritiesAreAnnouncedAndPassedOn(t *testing.T) {
 		t.Errorf("the server %s", got)
 	}
 }
+
+// Chromium raises the urgency of an image only by its weight, once it knows that it is visible.
+func TestChromiumsWeightsChangeTheUrgency(t *testing.T) {
+	for exclusive, want := range map[bool]uint32{true: 5, false: 3} {
+		f := congested(t, "")
+		for range 2 {
+			f.open("GET", "/2000", "priority", "i")
+			nextFrame[*http2.MetaHeadersFrame](f)
+		}
+		f.WritePriority(5, http2.PriorityParam{Exclusive: exclusive, Weight: 219})
+		f.WriteWindowUpdate(0, 1000)
+		if got := nextFrame[*http2.DataFrame](f).StreamID; got != want {
+			t.Errorf("exclusive %v: stream %d is sent first, want %d", exclusive, got, want)
+		}
+	}
+}

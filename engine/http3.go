@@ -97,7 +97,7 @@ func (e *Engine) listenHTTP3(l *listener, f *plan.Frontend) (*h3.Listener, error
 			return h3.Limits{Head: now.Head.Head, Requests: now.Streams, Handshake: now.Timeouts.Handshake, Idle: now.Timeouts.Idle, Client: now.Timeouts.Client,
 				Narrow: e.shared.Memory.Level() >= budget.Tight}
 		},
-		Key: e.opts.ClusterKey, Mark: e.mark,
+		Key: e.opts.ClusterKey, Mark: e.mark, Memory: e.shared.Memory,
 	})
 }
 

@@ -72,7 +72,7 @@ func (s *call) push() {
 			s.wait()
 			return
 		}
-		p := s.first.next(room)
+		p := s.first.next(s.l.w, room)
 		s.send(p)
 		if p.Last {
 			s.first.ended = false
@@ -120,8 +120,7 @@ func (s *call) send(p exchange.Piece) {
 	if len(p.Data) > 0 {
 		l.Conn.Data(&s.Stream, p.Data, false)
 	}
-	w.text = h2.AppendLines(w.text[:0], p.Trailers)
-	l.Conn.Head(&s.Stream, w.text, true)
+	w.text = l.SendTrailers(&s.Stream, w.text, p.Trailers)
 }
 
 // head passes on the head of the response.
@@ -187,7 +186,7 @@ func (s *call) Resume() {
 		if room == 0 {
 			return
 		}
-		p := s.body.next(room)
+		p := s.body.next(l.w, room)
 		x.Download(p)
 		if s.x != x {
 			return
@@ -251,16 +250,13 @@ func (s *call) free() {
 	if s.stalled {
 		l.stalled--
 	}
-	for _, b := range [...][]byte{s.first.in, s.body.in} {
-		if b != nil {
-			w.bufs.Put(b)
-		}
-	}
+	s.first.discard(w)
+	s.body.discard(w)
 	if s.place {
 		l.pool.server.Release()
 		w.group.Freed(l.pool.server)
 	}
-	s.x, s.first, s.body, s.stalled = nil, intakeBuffer{}, intakeBuffer{}, false
+	s.x, s.stalled = nil, false
 	if !l.open && l.serial != 0 && len(l.calls) == 0 { // it has not come about, and nobody waits for it any more
 		w.loop.SetTimer(&l.timer, w.loop.Now())
 	}

@@ -25,6 +25,7 @@ type h2conn struct {
 	order   schedule
 	lane    *exchange.Lane // It is the one of the last read.
 	moved   uint64         // bytes of bodies, in both directions
+	wasFull bool           // The client's timer was set for a full socket.
 
 	canceled []*server  // that still work on requests which the client has reset
 	rapid    int        // streams that were both opened and reset in one iteration
@@ -39,15 +40,19 @@ func (c *client) beginH2(have []byte) {
 	m := &h2conn{c: c, lane: w.group.Lane(0)}
 	m.goAway.Owner = m
 	m.crowd.m, m.crowd.timer.Owner = m, &m.crowd
-	firstTotal := h2Boosts * (h2Boost + 2*h2Window)
-	if c.carried != nil { // The bodies would only wait in QUIC's buffers instead, uncounted.
-		firstTotal = 0
-	}
-	m.wire = wire{w: w, on: &c.conn, Conn: h2.New(h2.Config{
+	m.wire = wire{w: w, on: &c.conn}
+	cfg := h2.Config{
 		Owner: m, Limits: h2.Limits{Size: c.front.Head.Head, Fields: c.front.Head.Fields}, Streams: c.front.Streams,
 		Window: h2Window, Boost: h2Boost, Boosts: h2Boosts, Total: c.front.Streams*h2Window + h2Boosts*h2Boost,
-		FirstTotal: firstTotal,
-	}, &w.block)}
+	}
+	// The requests of HTTP/3 come from this process. Bodies that were held back would only wait in
+	// QUIC's buffers instead, uncounted.
+	if c.carried == nil {
+		cfg.FirstTotal = h2Boosts * (h2Boost + 2*h2Window)
+		cfg.Meter, cfg.Account.State, cfg.Indexes = meter{w.loop}, w.shared.Memory, true
+		m.limit.Measure(c.fd, w.loop.Now())
+	}
+	m.Conn = h2.New(cfg, &w.block)
 	c.h2, c.state = m, clientMany
 	if c.in != nil {
 		w.bufs.Put(c.in)
@@ -137,10 +142,11 @@ func (m *h2conn) watchOver() {
 		l.SetTimer(&c.timer, l.Now()+int64(t.Client))
 	case len(m.streams) > 0:
 		l.StopTimer(&c.timer)
-	case !c.timer.Set():
+	case !c.timer.Set() || m.wasFull:
 		c.pace.limit = l.Now() + int64(t.Idle)
 		l.SetTimer(&c.timer, c.pace.limit)
 	}
+	m.wasFull = c.full
 }
 
 // expired ends a connection whose deadline has passed.

@@ -44,7 +44,7 @@ func (s *h2stream) explain(p exchange.Piece) bool {
 		return true
 	}
 	m, w := s.m, s.m.w
-	b := h2.AppendStatus(w.text[:0], 200)
+	b := h2.AppendStatus(m.BeginBlock(&s.Stream, w.text), 200)
 	b = h2.AppendField(b, "content-type", "application/grpc")
 	b = h2.AppendField(b, "grpc-status", strconv.Itoa(grpcStatus(s.refused)))
 	b = h2.AppendField(b, []byte("grpc-message"), percent(bytes.TrimSpace(s.page)))
@@ -60,7 +60,7 @@ func (s *h2stream) explain(p exchange.Piece) bool {
 // streams that wait for news for days. With UNAVAILABLE they begin anew, as when the connection to a server breaks.
 func (s *h2stream) interrupt(why plan.Failure) {
 	w := s.m.w
-	b := h2.AppendField(w.text[:0], "grpc-status", "14")
+	b := h2.AppendField(s.m.BeginBlock(&s.Stream, w.text), "grpc-status", "14")
 	w.text = h2.AppendField(b, "grpc-message", "the response was interrupted: "+why.String())
 	s.m.Conn.Head(&s.Stream, w.text, true)
 }

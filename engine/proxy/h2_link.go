@@ -6,6 +6,7 @@ import (
 	"syscall"
 
 	"github.com/skeinlb/skein/engine/h1"
+	"github.com/skeinlb/skein/engine/internal/budget"
 	"github.com/skeinlb/skein/engine/internal/exchange"
 	"github.com/skeinlb/skein/engine/internal/h2"
 	"github.com/skeinlb/skein/engine/loop"
@@ -35,6 +36,7 @@ type link struct {
 	open    bool  // connected
 	left    bool  // it has ended, as the server had announced
 	stalled int   // calls whose request waits for room
+	served  int   // The index of the call that had the last turn.
 	due     int64 // by when the connection should be there, or the server should have sent something; 0: nothing is waited for
 	timer   loop.Timer
 }
@@ -163,7 +165,10 @@ func (l *link) connected() {
 func (l *link) begin(why plan.Failure) {
 	if why == plan.None {
 		l.open, l.due = true, 0
-		l.Conn = h2.New(h2.Config{Client: true, Owner: l, Limits: h2.Limits{Size: h1.MaxServerHead, Fields: h1.MaxServerFields}, Streams: linkStreams, Window: linkWindow, Total: linkTotal}, &l.w.block)
+		l.Conn = h2.New(h2.Config{
+			Client: true, Owner: l, Limits: h2.Limits{Size: h1.MaxServerHead, Fields: h1.MaxServerFields}, Streams: linkStreams,
+			Window: linkWindow, Total: linkTotal, Meter: meter{l.w.loop}, Account: budget.Account{State: l.w.shared.Memory},
+		}, &l.w.block)
 		l.touch()
 	} else {
 		l.drop(false) // first, or a client's next request would wait for it
@@ -222,10 +227,12 @@ func (l *link) touch() {
 	}
 }
 
-// widen has those requests go on whose bodies waited for room.
+// widen has those requests go on whose bodies waited for room. They take turns, so that a small
+// one does not wait for the end of an upload.
 func (l *link) widen() {
-	for i := 0; i < len(l.calls) && l.stalled > 0; i++ {
-		s := l.calls[i]
+	for left := len(l.calls); left > 0 && l.stalled > 0 && l.socketRoom() > 0; left-- {
+		l.served = (l.served + 1) % len(l.calls)
+		s := l.calls[l.served]
 		if !s.stalled || s.x == nil || l.room(&s.Stream) == 0 {
 			continue
 		}

@@ -1,10 +1,6 @@
 package proxy
 
-import (
-	"time"
-
-	"github.com/skeinlb/skein/engine/internal/exchange"
-)
+import "time"
 
 // schedule decides which response of an HTTP/2 connection is sent next (RFC 9218 10). While the connection has room, each is sent as it arrives. When it
 // has none, responses queue up, and get turns. A turn lasts until the room is used up again, or the response has nothing more for now.
@@ -48,7 +44,7 @@ func (s *h2stream) Room() int {
 func (m *h2conn) widen() {
 	o := &m.order
 	for m.stalled > 0 {
-		if m.on.full || len(m.Out) >= exchange.ScratchSize || m.SharedRoom() <= 0 {
+		if m.socketRoom() == 0 || m.SharedRoom() <= 0 {
 			return
 		}
 		s := m.nextTurn()

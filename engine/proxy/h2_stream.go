@@ -140,7 +140,7 @@ func (s *h2stream) Resume() {
 		if room == 0 {
 			return
 		}
-		p := s.body.next(room)
+		p := s.body.next(m.w, room)
 		x.Upload(p)
 		if s.x != x {
 			return
@@ -163,7 +163,7 @@ func (s *h2stream) Start(text []byte) ([]byte, bool, bool) {
 func (s *h2stream) Head(p *message.Response, edits *message.Edits, cookie []byte, _ bool) bool {
 	m, w := s.m, s.m.c.w
 	switched := p.Status == 101
-	if p.Status < 200 && !switched && m.on.full { // no window bounds interim responses
+	if p.Status < 200 && !switched && len(m.on.pend) > h2.MaxFrame { // no window bounds interim responses
 		if p.Status != 100 || s.continued {
 			return true
 		}
@@ -185,11 +185,10 @@ func (s *h2stream) Head(p *message.Response, edits *message.Edits, cookie []byte
 	if switched {
 		copy(w.group.Out[len("HTTP/1.1 "):], "200")
 	}
-	w.text = h2.AppendResponse(w.text[:0], w.group.Out)
 	end := p.Status >= 200 && message.Bodiless(p)
 	m.gather()
 	m.touch()
-	m.Conn.Head(&s.Stream, w.text, end)
+	w.text = m.Respond(&s.Stream, w.text, w.group.Out, end)
 	s.begun = p.Status >= 200
 	s.x.Sent(len(w.text), end)
 	return true
@@ -213,8 +212,7 @@ func (s *h2stream) Write(p exchange.Piece) bool {
 		if len(p.Data) > 0 {
 			m.Conn.Data(&s.Stream, p.Data, false)
 		}
-		w.text = h2.AppendLines(w.text[:0], append(w.group.Out[:0], p.Trailers...))
-		m.Conn.Head(&s.Stream, w.text, true)
+		w.text = m.SendTrailers(&s.Stream, w.text, append(w.group.Out[:0], p.Trailers...))
 	}
 	s.x.Sent(len(p.Data), p.Last)
 	return true
@@ -286,13 +284,10 @@ func (s *h2stream) linger() {
 		s.stalled = false
 		s.m.stalled--
 	}
-	if held := s.unsent + len(s.body.in) - s.body.off; held > 0 {
+	if held := s.unsent + s.body.discard(w); held > 0 {
 		s.m.Took(&s.Stream, held)
 	}
-	if s.body.in != nil {
-		w.bufs.Put(s.body.in)
-	}
-	s.body, s.unsent, s.tunnel = intakeBuffer{}, 0, tunnel{}
+	s.unsent, s.tunnel = 0, tunnel{}
 	w.loop.SetTimer(&s.timer, w.loop.Now()+h2Linger)
 }
 
@@ -301,9 +296,7 @@ func (s *h2stream) free() {
 	m, w := s.m, s.m.c.w
 	m.Release(&s.Stream)
 	w.loop.StopTimer(&s.timer)
-	if s.body.in != nil {
-		w.bufs.Put(s.body.in)
-	}
+	s.body.discard(w)
 	if s.stalled {
 		m.stalled--
 	}

@@ -2,6 +2,7 @@ package proxy
 
 import (
 	"bytes"
+	"math/rand/v2"
 	"testing"
 
 	"github.com/skeinlb/skein/engine/internal/exchange"
@@ -13,14 +14,20 @@ func TestTheBufferOfASlowStreamDoesNotGrowWithItsBody(t *testing.T) {
 	w := &Worker{bufs: new(exchange.Buffers)}
 	piece := func(i int) []byte { return bytes.Repeat([]byte{byte(i)}, linkWindow/8) }
 	var b intakeBuffer
+	take := func(n int) (p []byte) {
+		for len(p) < n && b.waits() {
+			p = append(p, b.next(w, n-len(p)).Data...)
+		}
+		return p
+	}
 	for i := range 500 {
-		if b.add(w, piece(i), false); i >= 7 && !bytes.Equal(b.next(linkWindow/8).Data, piece(i-7)) {
+		if b.add(w, piece(i), false); i >= 7 && !bytes.Equal(take(linkWindow/8), piece(i-7)) {
 			t.Fatalf("piece %d has changed", i-7)
 		}
 		b.spent(w)
 	}
-	if cap(b.in) > 3*linkWindow {
-		t.Errorf("%d bytes for a window of %d", cap(b.in), linkWindow)
+	if b.holds() > 3*linkWindow {
+		t.Errorf("%d bytes for a window of %d", b.holds(), linkWindow)
 	}
 }
 
@@ -62,5 +69,27 @@ func TestAClientIsNotReadWhenItsAnswersPileUp(t *testing.T) {
 		if got := v.reads(); got != want {
 			t.Errorf("with %d bytes unsent: reads = %v, want %v", waiting, got, want)
 		}
+	}
+}
+
+func TestALargeWindowWaitsInPooledBuffers(t *testing.T) {
+	w, random := &Worker{bufs: new(exchange.Buffers)}, rand.New(rand.NewPCG(1, 2))
+	body := make([]byte, 4<<20)
+	rand.NewChaCha8([32]byte{}).Read(body)
+	var b intakeBuffer
+	var got []byte
+	for added, last := 0, false; !last; {
+		if n := min(random.IntN(100_000), len(body)-added); !b.ended {
+			b.add(w, body[added:added+n], added+n == len(body))
+			added += n
+		}
+		p := b.next(w, random.IntN(50_000))
+		got, last = append(got, p.Data...), p.Last
+		if waiting := added - len(got); b.holds() > waiting+2*exchange.LargeBuffer {
+			t.Fatalf("%d bytes of buffers for %d that wait", b.holds(), waiting)
+		}
+	}
+	if !bytes.Equal(got, body) {
+		t.Errorf("the body has changed, and has %d of %d bytes", len(got), len(body))
 	}
 }

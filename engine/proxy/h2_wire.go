@@ -3,6 +3,7 @@ package proxy
 import (
 	"github.com/skeinlb/skein/engine/internal/exchange"
 	"github.com/skeinlb/skein/engine/internal/h2"
+	"github.com/skeinlb/skein/engine/internal/sendq"
 )
 
 // Bodies alone reach neither of these bounds, so a download never keeps its client from being read.
@@ -20,6 +21,7 @@ type wire struct {
 	on     *conn
 	kept   []byte // the beginning of a frame; on loan
 	streak exchange.Streak
+	limit  sendq.Limit
 	turn   bool // what is gathered is sent at the end of the iteration
 }
 
@@ -92,17 +94,23 @@ func (v *wire) flush() bool {
 	st := ioOK
 	if len(out) > 0 {
 		st = v.w.write(v.on, out)
+		if v.on.queues == nil && v.limit.Wrote(v.on.fd, len(out), v.w.loop.Now()) {
+			v.on.full = true
+		}
 	}
 	v.w.bufs.Put(out)
 	return st == ioOK
 }
 
 // room is how much of a body can be sent on a stream now.
-func (v *wire) room(s *h2.Stream) int {
+func (v *wire) room(s *h2.Stream) int { return min(v.socketRoom(), v.Conn.Room(s)) }
+
+// socketRoom is how much of all bodies the socket takes now.
+func (v *wire) socketRoom() int {
 	if v.on.full {
 		return 0
 	}
-	return max(0, min(exchange.ScratchSize-len(v.Out), v.Conn.Room(s)))
+	return max(0, min(exchange.ScratchSize, v.limit.Batch())-len(v.Out))
 }
 
 // end gives back what v had on loan.
@@ -110,6 +118,7 @@ func (v *wire) end() {
 	if v.Conn == nil {
 		return
 	}
+	v.Account.Return(v.Account.Held())
 	if v.Out != nil {
 		v.w.bufs.Put(v.Out)
 		v.Out = nil // the codec may still be reading frames, and answer them
@@ -118,66 +127,4 @@ func (v *wire) end() {
 		v.w.bufs.Put(v.kept)
 	}
 	v.Conn, v.kept = nil, nil
-}
-
-// intakeBuffer is what has come of a body and cannot go on yet.
-type intakeBuffer struct {
-	in       []byte // on loan
-	off      int    // of it has gone on
-	ended    bool   // the body ends behind it
-	trailers []byte
-}
-
-// add keeps a piece.
-func (b *intakeBuffer) add(w *Worker, p []byte, end bool) {
-	if b.in == nil {
-		b.in = w.bufs.Get(len(p))
-	}
-	if len(p) > cap(b.in)-len(b.in) {
-		b.makeRoom(w, len(p))
-	}
-	b.in = append(b.in, p...)
-	b.ended = end
-}
-
-// makeRoom makes room for n more bytes, and drops those that have gone on: with a slow receiver the buffer never becomes empty, and would grow to the size
-// of the body. A larger buffer is borrowed too, because those that append makes would fill the loop's pools with odd sizes.
-func (b *intakeBuffer) makeRoom(w *Worker, n int) {
-	old, rest := b.in, b.in[b.off:]
-	b.off = 0
-	if need := len(rest) + n; need > cap(old) {
-		b.in = append(w.bufs.Get(grown(need)), rest...)
-		w.bufs.Put(old)
-		return
-	}
-	b.in = old[:copy(old, rest)]
-}
-
-// grown returns the size of a buffer for n bytes. Beyond the pools' sizes it leaves room to grow.
-func grown(n int) int {
-	if n > exchange.LargeBuffer {
-		return max(n+n/2, 2*exchange.LargeBuffer)
-	}
-	return n
-}
-
-// waits says that there is something to go on.
-func (b *intakeBuffer) waits() bool { return len(b.in) > b.off || b.ended }
-
-// next returns the next piece, of room bytes at most.
-func (b *intakeBuffer) next(room int) (p exchange.Piece) {
-	p.Data = b.in[b.off:min(len(b.in), b.off+room)]
-	b.off += len(p.Data)
-	if p.Last = b.ended && b.off == len(b.in); p.Last {
-		p.Trailers = b.trailers
-	}
-	return p
-}
-
-// spent gives the buffer back when all of it has gone on.
-func (b *intakeBuffer) spent(w *Worker) {
-	if b.in != nil && b.off == len(b.in) {
-		w.bufs.Put(b.in)
-		b.in, b.off = nil, 0
-	}
 }

@@ -45,7 +45,7 @@ func (c *client) holds() int {
 	}
 	n += cap(c.h2.kept) + c.h2.Holds()
 	for _, s := range c.h2.streams {
-		n += streamBytes + cap(s.body.in) + c.w.holdsFor(s.x)
+		n += streamBytes + s.body.holds() + c.w.holdsFor(s.x)
 		if c.carried != nil && (s.stalled || s.body.in != nil) {
 			n += quicStreamBytes
 		}
@@ -77,7 +77,7 @@ func (w *Worker) holdsFor(x *exchange.Exchange) int {
 	case *server:
 		n += clientBytes + s.conn.holds() + cap(s.in) + s.down.holds()
 	case *call:
-		n += cap(s.first.in) + cap(s.body.in)
+		n += s.first.holds() + s.body.holds()
 	case *fileAnswer:
 		n += cap(s.buf)
 	}
@@ -159,6 +159,9 @@ func (c *crowdWatch) Expired() {
 // because more would wait in QUIC's buffers instead.
 func (s *h2stream) took(n int) {
 	s.unsent += n
+	if s.m.c.carried != nil {
+		s.boundServerSocket()
+	}
 	if s.m.c.carried != nil || s.x.Room() > 0 || s.x.Body.Whole() {
 		s.m.fitWindows()
 		s.m.Took(&s.Stream, s.unsent)

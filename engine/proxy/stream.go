@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/skeinlb/skein/engine/internal/exchange"
+	"github.com/skeinlb/skein/engine/internal/sendq"
 	"github.com/skeinlb/skein/engine/loop"
 	"github.com/skeinlb/skein/engine/plan"
 )
@@ -123,6 +124,10 @@ func (c *client) half(f *flow, src, dst plan.Failure) halfState {
 // cutTime is how long, in ns, a client may take to acknowledge something of what came before a reset.
 const cutTime = 2e9
 
+// outageTime is added for a client that has room for the data, but whose packets are lost. After a
+// silence of 10 s, TCP may wait as long again before it repeats them.
+const outageTime = 20e9
+
 // cutLook is between two looks whether what came before a reset has been delivered.
 const cutLook = 20 * time.Millisecond
 
@@ -179,7 +184,11 @@ func (c *client) deliver() {
 	if n < p.mark {
 		p.mark, p.limit = n, l.Now()+cutTime
 	}
-	if l.Now() >= p.limit {
+	late := l.Now() - p.limit
+	if late >= 0 && left == &c.conn && int(n) > sendq.Unsent(left.fd) {
+		late -= outageTime
+	}
+	if late >= 0 {
 		c.drop(true)
 		return
 	}

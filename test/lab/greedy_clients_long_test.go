@@ -65,6 +65,31 @@ func (k greedyKind) run(clients int, length time.Duration) {
 type greedy struct {
 	secure *tls.Config
 	dialer net.Dialer
+	delay  time.Duration // of each read from a connection of HTTP/2
+}
+
+// far returns clients whose windows grow, because they react late.
+func (g greedy) far() greedy {
+	g.delay = 100 * time.Millisecond
+	return g
+}
+
+type delayedConn struct {
+	net.Conn
+	delay time.Duration
+}
+
+func (c delayedConn) Read(p []byte) (int, error) {
+	defer time.Sleep(c.delay)
+	return c.Conn.Read(p)
+}
+
+func (g greedy) dial(ctx context.Context, network, addr string) (net.Conn, error) {
+	c, err := g.dialer.DialContext(ctx, network, addr)
+	if err != nil {
+		return nil, err
+	}
+	return delayedConn{c, g.delay}, nil
 }
 
 func (g greedy) kinds() []greedyKind {
@@ -74,10 +99,12 @@ func (g greedy) kinds() []greedyKind {
 		{"uploads over HTTP/1.1", 3000, 2, g.raw(443, fmt.Sprintf(upload, "/upload"), true)},
 		{"buffered uploads", 1000, 2, g.raw(81, fmt.Sprintf(upload, "/buffered"), true)},
 		{"downloads over HTTP/1.1", 3000, 2, g.raw(443, "GET / HTTP/1.1\r\nHost: lab.example.com\r\n\r\n", false)},
-		{"uploads over HTTP/2", 200, 61, g.streams(2, "POST", "/upload")},
-		{"compressed downloads", 30, 61, g.streams(2, "GET", "/packed")},
-		{"uploads over HTTP/3", 60, 61, g.streams(3, "POST", "/upload")},
-		{"downloads over HTTP/3", 60, 61, g.streams(3, "GET", "/")},
+		{"uploads over HTTP/2", 200, 61, g.streams(2, 60, "POST", "/upload")},
+		{"far uploads that stall", 60, 3, g.far().streams(2, 2, "POST", "/tiring")},
+		{"compressed downloads", 30, 61, g.streams(2, 60, "GET", "/packed")},
+		{"uploads over HTTP/3", 60, 61, g.streams(3, 60, "POST", "/upload")},
+		{"HTTP/3 uploads that stall", 60, 3, g.streams(3, 2, "POST", "/tiring")},
+		{"downloads over HTTP/3", 60, 61, g.streams(3, 60, "GET", "/")},
 		{"streams of TCP", 3000, 2, g.raw(444, "x", true)},
 		{"responses for the cache", 8, 2, g.fills},
 		{"flows of UDP", 10, 2, g.flows},
@@ -118,13 +145,13 @@ func (g greedy) raw(port uint16, head string, body bool) func(context.Context) {
 	}
 }
 
-// streams sends 60 requests at once on one connection of HTTP/2 or HTTP/3, and reads no response.
-func (g greedy) streams(version int, method, path string) func(context.Context) {
+// streams sends n requests at once on one connection of HTTP/2 or HTTP/3, and reads no response.
+func (g greedy) streams(version, n int, method, path string) func(context.Context) {
 	return func(ctx context.Context) {
 		t := &http.Transport{
 			TLSClientConfig: g.secure.Clone(), ForceAttemptHTTP2: true, MaxConnsPerHost: 1, DisableCompression: true,
 			HTTP2:       &http.HTTP2Config{MaxReceiveBufferPerStream: 16 << 10},
-			DialContext: g.dialer.DialContext,
+			DialContext: g.dial,
 		}
 		client, end := &http.Client{Transport: t}, t.CloseIdleConnections
 		if version == 3 {
@@ -133,7 +160,7 @@ func (g greedy) streams(version int, method, path string) func(context.Context) 
 		}
 		defer end()
 		var wg sync.WaitGroup
-		for range 60 {
+		for range n {
 			wg.Go(func() {
 				var body io.Reader
 				if method == "POST" {

@@ -14,6 +14,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 	"syscall"
 	"testing"
 	"time"
@@ -40,6 +41,10 @@ frontend "greedy" {
   route "upload" {
     path    = "/upload"
     backend = "stalled"
+  }
+  route "tiring" {
+    path    = "/tiring"
+    backend = "tiring"
   }
   route "buffered" {
     path    = "/buffered"
@@ -70,6 +75,9 @@ frontend "datagrams" {
 }
 backend "stalled" {
   server "s" { address = "SINK:9000" }
+}
+backend "tiring" {
+  server "s" { address = "TIRING:9000" }
 }
 backend "buffered" {
   buffer_requests = true
@@ -109,6 +117,32 @@ func (s *stage) stalledServer(h *lab.Host) (reset func()) {
 			}
 		}))
 	}
+}
+
+// tiringServer reads the first 4 MiB of each connection quickly, so that the window of an upload
+// grows, and then nothing. The function that it returns ends those connections.
+func (s *stage) tiringServer(h *lab.Host) (reset func()) {
+	listener, err := h.Listen("tcp4", ":9000")
+	s.must(err)
+	var open sync.Map
+	go func() {
+		for {
+			c, err := listener.Accept()
+			if err != nil {
+				return
+			}
+			open.Store(c, true)
+			go func() { _, _ = io.CopyN(io.Discard, c, 4<<20) }()
+		}
+	}()
+	reset = func() {
+		for c := range open.Range {
+			open.Delete(c)
+			c.(io.Closer).Close()
+		}
+	}
+	s.t.Cleanup(reset)
+	return reset
 }
 
 // sink starts a server that sends without end, and one for datagrams.
@@ -194,8 +228,10 @@ func TestGreedyClientsEndNoAgentAndHarmNoModestClient(t *testing.T) {
 	s.must(crowd.Sysctl("net.ipv4.tcp_rmem", "4096 16384 32768"))
 	s.must(crowd.Sysctl("net.ipv4.tcp_wmem", "4096 16384 32768"))
 	sink := s.sink()
+	tiring := s.host("tiring")
+	resetTiring := s.tiringServer(tiring)
 	resetStalled := s.stalledServer(sink)
-	s.trafficOn(s.config() + strings.ReplaceAll(greedySite, "SINK", sink.Addr.String()))
+	s.trafficOn(s.config() + strings.NewReplacer("SINK", sink.Addr.String(), "TIRING", tiring.Addr.String()).Replace(greedySite))
 	holder := s.holding()
 	agent := holder.Agent()
 	remove, err := lab.LimitMemory(agent.Pid, *greedyLimit<<20)
@@ -251,6 +287,7 @@ func TestGreedyClientsEndNoAgentAndHarmNoModestClient(t *testing.T) {
 			s.must(p.Err())
 		}
 		resetStalled()
+		resetTiring()
 		fresh, kept := s.load.Record.Summary(since), s.keep.Record.Summary(since)
 		t.Logf("%-24s at most %3d MiB, %6.0f refused; a modest client: %d of %d failed, p99 %v", name, most,
 			s.gauge(holder, "skein_memory_refused_total")-refused, fresh.Failed+kept.Failed, fresh.Requests+kept.Requests, fresh.P99.Round(time.Millisecond))

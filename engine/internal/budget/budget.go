@@ -45,6 +45,10 @@ type State struct {
 	heavy atomic.Pointer[map[netip.Addr]bool]
 	grown chan struct{} // It holds one request for a measurement.
 
+	// The sum of all Accounts, and its limit, which holds from the first measurement on.
+	granted, grantable atomic.Int64
+	measured           atomic.Bool
+
 	Refused atomic.Uint64 // These requests and connections were refused or closed.
 }
 

@@ -117,6 +117,8 @@ func (g *Governor) step(now time.Time) Level {
 	was := g.State.Level()
 	level := levelOf(used, budget, was)
 	g.State.level.Store(uint32(level))
+	g.State.grantable.Store(grantable(used, budget))
+	g.State.measured.Store(true)
 	if level >= Over || level >= Tight && (level > was || now.Sub(g.counted) >= censusAge) {
 		g.counted = now
 		g.relieve(level, used, budget)

@@ -1,6 +1,10 @@
 package h2
 
-import "encoding/binary"
+import (
+	"encoding/binary"
+
+	"github.com/skeinlb/skein/engine/internal/budget"
+)
 
 // Owner is who has a Conn. It is called while that receives, and may send at once.
 type Owner interface {
@@ -38,6 +42,14 @@ type Config struct {
 	// Up to Boosts streams whose bodies are being taken get a window that is larger by Boost.
 	Boost, Boosts int
 
+	// With a Meter, windows grow to what the path needs, as far as Account has room. The owner
+	// returns what that still holds when the connection ends.
+	Meter   Meter
+	Account budget.Account
+
+	// Indexes makes Respond use a dynamic table.
+	Indexes bool
+
 	// The owner may change these at any time. The window of a stream is opened again only up to
 	// Narrow, unless that is 0.
 	Narrow  int
@@ -49,18 +61,20 @@ type Conn struct {
 	Config
 	Out []byte // frames to be sent: the owner takes them away
 
-	streams  map[uint32]*Stream
-	open     int    // streams that count, also those whose peer has lost interest
-	last     uint32 // the highest stream that has been opened
-	table    table
-	block    *Block // scratch, shared by the connections of a loop
-	head     []byte // a header block that has come in part
-	headOf   uint32 // its stream; 0: none
-	headEnd  bool
-	headSelf bool // it is to depend on itself
-	parts    int
-	ours     []uint32 // streams that we have ended last: a peer may have as many open, and not know yet
-	oursAt   int
+	streams    map[uint32]*Stream
+	open       int    // streams that count, also those whose peer has lost interest
+	last       uint32 // the highest stream that has been opened
+	table      table
+	encoder    encoder
+	block      *Block // scratch, shared by the connections of a loop
+	head       []byte // a header block that has come in part
+	headOf     uint32 // its stream; 0: none
+	headEnd    bool
+	headSelf   bool    // it is to depend on itself
+	headWeight [5]byte // its priority of RFC 7540; zero: none
+	parts      int
+	ours       []uint32 // streams that we have ended last: a peer may have as many open, and not know yet
+	oursAt     int
 
 	prefaced bool // the preface has come
 	greeted  bool // the peer's first settings have come
@@ -85,6 +99,7 @@ type Conn struct {
 
 	patience
 	crowding
+	path
 }
 
 const defaultWindow = 65535
@@ -100,7 +115,10 @@ func New(cfg Config, block *Block) *Conn {
 	if cfg.FirstTotal > 0 && cfg.FirstTotal < cfg.Total {
 		c.due, c.withheld = cfg.FirstTotal, cfg.Total-cfg.FirstTotal
 	}
-	c.table.max = tableSize
+	c.table.max, c.encoder.capacity = tableSize, tableSize
+	if cfg.Meter != nil {
+		c.settingsAt = cfg.Meter.Now()
+	}
 	c.patience.begin()
 	type value struct {
 		s setting
@@ -292,6 +310,7 @@ func (c *Conn) Release(s *Stream) {
 	if !s.closed {
 		c.Reset(s, NoError)
 	}
+	c.setGranted(s, 0)
 	if s.counted {
 		s.counted = false
 		c.open--
@@ -299,4 +318,4 @@ func (c *Conn) Release(s *Stream) {
 }
 
 // Holds returns about how many bytes c keeps for its peer.
-func (c *Conn) Holds() int { return tableSize + cap(c.head) + cap(c.Out) }
+func (c *Conn) Holds() int { return tableSize + cap(c.encoder.data) + cap(c.head) + cap(c.Out) }

@@ -21,6 +21,7 @@ func (c *Conn) settings(flags byte, id uint32, p []byte) {
 		c.fail(EnhanceYourCalm)
 		return
 	case flags&flagAck != 0:
+		c.sampleRTT(c.settingsAt)
 		c.annoyed()
 		return
 	case c.greeted:
@@ -31,6 +32,8 @@ func (c *Conn) settings(flags byte, id uint32, p []byte) {
 	for ; len(p) > 0; p = p[6:] {
 		v := binary.BigEndian.Uint32(p[2:])
 		switch setting(binary.BigEndian.Uint16(p)) {
+		case setTableSize:
+			c.encoder.limit(v)
 		case setPush:
 			if v > 1 {
 				c.fail(ProtocolError)
@@ -188,7 +191,7 @@ func (c *Conn) FinishLeaving() {
 // Leaving reports that the first GOAWAY has been sent.
 func (c *Conn) Leaving() bool { return c.leaving }
 
-// priority takes a PRIORITY frame, which means nothing any more (RFC 9113 5.3.2).
+// priority takes a PRIORITY frame, which is deprecated (RFC 9113 5.3.2).
 func (c *Conn) priority(id uint32, p []byte) {
 	c.annoyed()
 	switch {
@@ -198,6 +201,8 @@ func (c *Conn) priority(id uint32, p []byte) {
 		c.wrong(id, FrameSizeError)
 	case binary.BigEndian.Uint32(p)&(1<<31-1) == id:
 		c.wrong(id, ProtocolError)
+	default:
+		c.weigh(c.streams[id], p)
 	}
 }
 

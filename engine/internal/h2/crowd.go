@@ -74,6 +74,7 @@ func (c *Conn) cutWindows(cut int) {
 	c.cut = cut
 	for _, s := range c.streams {
 		s.due += change
+		s.timing = false
 		if s.due <= 0 && s.owed == 0 { // No further Took would open it.
 			c.reopen(s)
 		}

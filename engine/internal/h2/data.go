@@ -42,6 +42,7 @@ func (c *Conn) beginData(p []byte, length int, flags byte, id uint32) (used int)
 		return used
 	}
 	c.arrived(s, length)
+	c.timeData(s, length)
 	c.returned(0)
 	s.due -= length
 	if s.due < -c.cut { // The peer may not know of the cut yet.
@@ -99,22 +100,31 @@ func (c *Conn) Took(s *Stream, n int) {
 	}
 	s.owed -= n
 	c.held -= n
+	s.taken += int64(n)
 	c.returned(n)
 	c.reopen(s)
 }
 
-// reopen opens the window of a stream again, if half of it is free.
+// reopen opens the window of a stream again, if enough of it is free.
 func (c *Conn) reopen(s *Stream) {
+	if s.ended {
+		return
+	}
 	window := c.Window
 	if c.Narrow > 0 {
 		window = min(window, c.Narrow)
 	}
-	boost := s.boost
-	if c.NoBoost {
-		boost = 0
+	if !c.NoBoost {
+		window += s.boost
 	}
-	more := window + boost - s.due - s.owed
-	if more < (window+boost)/2 || s.ended {
+	steps := 2
+	if c.far() || s.granted > 0 {
+		c.tune(s, window)
+		window += s.growth
+		steps = farSteps
+	}
+	more := window - s.due - s.owed
+	if more < window/steps {
 		return
 	}
 	if s.boost == 0 && c.Boosts > 0 && !c.NoBoost {
@@ -122,13 +132,20 @@ func (c *Conn) reopen(s *Stream) {
 		s.boost, more = c.Boost, more+c.Boost
 	}
 	c.Out = appendShort(c.Out, frameWindow, s.ID, uint32(more))
+	c.timeUpdate(s)
 	s.due += more
 }
 
 // returned counts bytes for which there is room again, of all streams together. The peer is told when they are as many as it may still send. To wait for
 // a fixed number would stop all streams when some, whose bodies nobody takes, hold the rest of the window.
+// A far peer is told sooner. A negative n narrows the window, by what is not returned later.
 func (c *Conn) returned(n int) {
-	if c.owed += n; c.owed > 0 && c.owed >= c.due && !c.stopped {
+	c.owed += n
+	enough := c.due
+	if c.far() {
+		enough /= farSteps
+	}
+	if c.owed > 0 && c.owed >= enough && !c.stopped {
 		c.Out = appendShort(c.Out, frameWindow, 0, uint32(c.owed))
 		c.due += c.owed
 		c.owed = 0

@@ -2,8 +2,8 @@ package h2
 
 import "strconv"
 
-// What is written refers to the static table only, and has nothing remembered: no state, no search, and the peer needs no table for us. Strings are
-// not in the Huffman code, which would save some bytes and cost as much time as all the rest.
+// These functions refer to the static table only. They do not use the Huffman code, which would save
+// some bytes and cost as much time as all the rest.
 
 // AppendNumber writes an integer whose first byte has so many bits for it; the others are in first.
 func AppendNumber(dst []byte, first byte, bits, n int) []byte {

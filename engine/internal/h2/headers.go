@@ -12,13 +12,14 @@ func (c *Conn) headers(flags byte, id uint32, p []byte) {
 		}
 		pad, p = int(p[0]), p[1:]
 	}
+	c.headWeight = [5]byte{}
 	if flags&flagPriority != 0 {
 		if len(p) < 5 {
 			c.fail(FrameSizeError)
 			return
 		}
 		self = binary.BigEndian.Uint32(p)&(1<<31-1) == id
-		p = p[5:]
+		c.headWeight, p = [5]byte(p), p[5:]
 	}
 	if id&1 == 0 || pad > len(p) || c.Client && id > c.last {
 		c.fail(ProtocolError)

@@ -26,6 +26,8 @@ var (
 	steps [256][16]decodeStep // of the inner nodes of the tree; 0 is its root
 	// mayEnd says that a string may end there: what is left is padding, ones, and fewer than eight.
 	mayEnd [256]bool
+
+	codes [len(codeLengths)]uint32
 )
 
 func init() {
@@ -47,6 +49,7 @@ func init() {
 				at = tree[at].child[b]
 			}
 			tree[at].child[code&1] = -1 - sym
+			codes[sym] = code
 			code++
 		}
 		code <<= 1
@@ -88,4 +91,30 @@ func AppendDecoded(dst, b []byte) ([]byte, bool) {
 		at = s.next
 	}
 	return dst, mayEnd[at]
+}
+
+// AppendCoded writes a string with its length, as AppendNumber does. It uses the Huffman code if
+// that is shorter, and then sets the bit before the length.
+func AppendCoded(dst []byte, first byte, bits int, s []byte) []byte {
+	total := 0
+	for _, c := range s {
+		total += int(codeLengths[c])
+	}
+	size := (total + 7) / 8
+	if size >= len(s) {
+		return append(AppendNumber(dst, first, bits, len(s)), s...)
+	}
+	dst = AppendNumber(dst, first|1<<bits, bits, size)
+	var pending uint64
+	var n uint8 // So many low bits of pending have not been written.
+	for _, c := range s {
+		pending = pending<<codeLengths[c] | uint64(codes[c])
+		for n += codeLengths[c]; n >= 8; n -= 8 {
+			dst = append(dst, byte(pending>>(n-8)))
+		}
+	}
+	if n > 0 {
+		dst = append(dst, byte(pending<<(8-n))|0xff>>n)
+	}
+	return dst
 }

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"encoding/binary"
 	"slices"
+	"strings"
 )
 
 // Prefer takes how urgent a response is, and whether a part of it is of use (RFC 9218 4): "u=1, i". What cannot be read changes nothing.
@@ -42,6 +43,7 @@ func (c *Conn) prioritize(s *Stream, header []byte) {
 		c.prioritized = true
 		s.Prefer(header)
 	}
+	c.weigh(s, c.headWeight[:])
 	for _, e := range c.early {
 		if e.id == s.ID {
 			s.Urgency, s.Incremental = e.urgency, e.incremental
@@ -72,5 +74,21 @@ func (c *Conn) reprioritize(id uint32, p []byte) {
 			}
 			c.early = append(c.early, earlyPriority{of, want.Urgency, want.Incremental})
 		}
+	}
+}
+
+// chromiumWeights are the weights of RFC 7540 that Chromium sends for each urgency.
+const chromiumWeights = "\xff\xdb\xb6\x92\x6d\x49\x24\x00"
+
+// weigh takes the five bytes of a priority of RFC 7540. When Chromium finds that an image is
+// visible, it raises only this, and neither changes the Priority header nor sends PRIORITY_UPDATE.
+// Its dependencies are all exclusive. The trees of other clients mean nothing here.
+func (c *Conn) weigh(s *Stream, p []byte) {
+	exclusive := p[0]&0x80 != 0
+	if s == nil || !exclusive || !c.prioritized {
+		return
+	}
+	if urgency := strings.IndexByte(chromiumWeights, p[4]); urgency >= 0 {
+		s.Urgency = uint8(urgency)
 	}
 }

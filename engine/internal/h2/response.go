@@ -2,16 +2,39 @@ package h2
 
 import "bytes"
 
-// AppendResponse writes the header block of a response whose head is there as the text that all versions share. What belongs to a connection of
-// HTTP/1.1 stays behind.
-func AppendResponse(dst, text []byte) []byte {
+// Respond sends a response whose head is there as the text that all versions share. What belongs to
+// a connection of HTTP/1.1 stays behind. It returns the header block, which it writes into scratch.
+func (c *Conn) Respond(s *Stream, scratch, text []byte, end bool) []byte {
 	status := int(text[9]-'0')*100 + int(text[10]-'0')*10 + int(text[11]-'0') // behind "HTTP/1.1 "
-	dst = AppendStatus(dst, status)
-	return AppendLines(dst, text[bytes.IndexByte(text, '\n')+1:])
+	block := AppendStatus(c.BeginBlock(s, scratch), status)
+	block = c.encoderFor(s).appendLines(block, text[bytes.IndexByte(text, '\n')+1:])
+	c.Head(s, block, end)
+	return block
 }
 
-// AppendLines writes whole lines of fields. Their names are put into lower case where they stand.
-func AppendLines(dst, lines []byte) []byte {
+// SendTrailers ends a message with whole lines of fields. It uses scratch as Respond does.
+func (c *Conn) SendTrailers(s *Stream, scratch, lines []byte) []byte {
+	block := c.encoderFor(s).appendLines(c.BeginBlock(s, scratch), lines)
+	c.Head(s, block, true)
+	return block
+}
+
+// BeginBlock begins a header block in scratch. With Indexes, each block must begin so, and must be
+// sent on s before the next one begins.
+func (c *Conn) BeginBlock(s *Stream, scratch []byte) []byte {
+	return c.encoderFor(s).begin(scratch[:0])
+}
+
+// encoderFor returns nil for a block that will not be sent, because it must not change the table.
+func (c *Conn) encoderFor(s *Stream) *encoder {
+	if !c.Indexes || s.closed {
+		return nil
+	}
+	return &c.encoder
+}
+
+// appendLines writes whole lines of fields. Their names are put into lower case where they stand.
+func (e *encoder) appendLines(dst, lines []byte) []byte {
 	for len(lines) > 2 {
 		colon := bytes.IndexByte(lines, ':')
 		end := colon + bytes.IndexByte(lines[colon:], '\r')
@@ -23,7 +46,7 @@ func AppendLines(dst, lines []byte) []byte {
 			}
 		}
 		if !connects(name) {
-			dst = AppendField(dst, name, value)
+			dst = e.appendField(dst, name, value)
 		}
 	}
 	return dst
@@ -99,5 +122,6 @@ func AppendRequestBlock(dst, text []byte, scheme string) []byte {
 	dst = AppendField(dst, []byte(":authority"), host[len("Host: "):])
 	dst = AppendField(dst, []byte(":path"), path)
 	dst = AppendField(dst, "te", "trailers") // they are passed on, and servers of gRPC want to hear it
-	return AppendLines(dst, rest[1:])
+	var noTable *encoder                     // The requests of different clients share a connection.
+	return noTable.appendLines(dst, rest[1:])
 }

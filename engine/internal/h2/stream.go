@@ -18,6 +18,8 @@ type Stream struct {
 	said     bool  // we have
 	closed   bool  // nothing more is sent or expected
 
+	tuning
+
 	Bodiless bool // of a request whose response has no body, whatever its Content-Length says
 
 	Urgency     uint8 // 0 is the most urgent (RFC 9218)

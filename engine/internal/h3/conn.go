@@ -12,6 +12,8 @@ import (
 	"github.com/quic-go/quic-go"
 	"github.com/quic-go/quic-go/http3"
 	"github.com/quic-go/quic-go/quicvarint"
+
+	"github.com/skeinlb/skein/engine/internal/budget"
 )
 
 // conn is the connection of one client. Its requests go to a loop over a link.
@@ -27,14 +29,22 @@ type conn struct {
 	credits  credits
 	written  atomic.Uint64 // bytes of responses that had to wait for the client
 
+	lastWindow int // The window of a stream grows up to this size.
+
 	mu sync.Mutex
 	// mu guards the following, and all links and requests of the connection.
 	link     *link                      // for new requests; nil: there is none
 	requests map[quic.StreamID]*request // that have begun and not ended
 	aware    bool                       // the client says how urgent its requests are
+	early    map[quic.StreamID]priority // for requests that have not begun
 	quiet    chan struct{}              // closed when there are no requests; nil: nobody waits for that
 	seen     map[uint64]bool            // types of the client's unidirectional streams
 	nuisance int                        // frames on the control stream that the requests do not explain
+	account  budget.Account
+
+	encoder       encoder
+	encoderStream *quic.SendStream // It is opened for the first entry.
+	decoderCredit int              // Instructions that the client has a reason to send on its decoder stream.
 }
 
 const (
@@ -53,6 +63,10 @@ const (
 // serve handles a connection until it has ended, and all its requests with it.
 func (l *Listener) serve(q *quic.Conn) {
 	c := &conn{Conn: q, o: l.o, limits: l.o.Limits(), requests: map[quic.StreamID]*request{}, seen: map[uint64]bool{}}
+	c.account.State, c.lastWindow = l.o.Memory, lastWindow
+	if h, ok := q.Context().Value(handshakeKey{}).(*handshake); ok {
+		c.lastWindow = h.lastWindow
+	}
 	c.credits.limit = c.limits.Requests
 	c.who = Client{Addr: addrPort(q.RemoteAddr()), At: addrPort(q.LocalAddr()), TLS: q.ConnectionState().TLS}
 	c.leaving, c.leave = context.WithCancel(context.Background())
@@ -121,6 +135,7 @@ func (c *conn) accept(control *quic.SendStream) {
 			r := &request{c: c, str: s}
 			c.mu.Lock()
 			c.requests[s.StreamID()] = r
+			c.decoderCredit += 2 // A client may cancel each direction.
 			c.mu.Unlock()
 			c.credits.opened()
 			r.start()
@@ -133,7 +148,7 @@ func (c *conn) accept(control *quic.SendStream) {
 		case ctx == c.leaving: // the client shall connect anew, and has time to hear of it
 			c.goAway(control, 1<<62-4)
 			var cancel context.CancelFunc
-			ctx, cancel = context.WithTimeout(c.Context(), noticeTime)
+			ctx, cancel = context.WithTimeout(c.Context(), max(noticeTime, 3*c.ConnectionStats().SmoothedRTT))
 			defer cancel()
 		default:
 			ctx, last = context.Background(), true
@@ -166,6 +181,7 @@ func (c *conn) nextStream(ctx context.Context) (*quic.Stream, error) {
 
 const (
 	// noticeTime is how long a client goes on sending requests, at most, before it has heard of GOAWAY.
+	// A far one gets three round trips, which allow for one lost packet.
 	noticeTime = 500 * time.Millisecond
 	// restTime is the shortest silence that shows that the client has all responses.
 	restTime = 200 * time.Millisecond
@@ -260,11 +276,15 @@ func (c *conn) control(s *quic.ReceiveStream) {
 		c.abort(http3.ErrCodeStreamCreationError)
 		return
 	}
-	if kind != streamControl { // the dynamic table has no room: there is nothing to say
+	read := c.settings
+	switch kind {
+	case streamEncoder: // Our dynamic table has no room, so there is nothing to read.
 		return
+	case streamDecoder:
+		read = c.readAcknowledgements
 	}
 	var wrong misuse
-	switch err := c.settings(in); {
+	switch err := read(in); {
 	case errors.As(err, &wrong):
 		c.abort(http3.ErrCode(wrong))
 	case c.Context().Err() == nil:
@@ -290,7 +310,7 @@ func (c *conn) settings(in *bufio.Reader) error {
 		case length > maxSettings, c.annoyed():
 			return misuse(http3.ErrCodeExcessiveLoad)
 		}
-		if kind != framePriorityUpdate { // none of the settings concerns us, nor what a client says of pushes
+		if kind != framePriorityUpdate && kind != frameSettings { // Nothing is pushed.
 			if _, err := in.Discard(int(length)); err != nil {
 				return err
 			}
@@ -300,17 +320,42 @@ func (c *conn) settings(in *bufio.Reader) error {
 		if _, err := io.ReadFull(in, b); err != nil {
 			return err
 		}
+		if kind == frameSettings {
+			if err := c.applySettings(b); err != nil {
+				return err
+			}
+			continue
+		}
 		id, n, err := quicvarint.Parse(b)
 		if err != nil {
 			return misuse(http3.ErrCodeFrameError)
 		}
 		c.mu.Lock()
-		c.aware = true
-		if r := c.requests[quic.StreamID(id)]; r != nil {
-			r.prefer(b[n:])
-		}
+		c.updatePriority(quic.StreamID(id), parsePriority(b[n:]))
 		c.mu.Unlock()
 	}
+}
+
+// applySettings takes the payload of SETTINGS, of which only the size of the table concerns us.
+func (c *conn) applySettings(b []byte) error {
+	const maxTableCapacity = 0x1
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for len(b) > 0 {
+		id, n, err := quicvarint.Parse(b)
+		if err != nil {
+			return misuse(http3.ErrCodeFrameError)
+		}
+		value, m, err := quicvarint.Parse(b[n:])
+		if err != nil {
+			return misuse(http3.ErrCodeFrameError)
+		}
+		if id == maxTableCapacity {
+			c.encoder.capacity = int(min(value, tableSize))
+		}
+		b = b[n+m:]
+	}
+	return nil
 }
 
 // annoyed counts a frame on the control stream, and reports that there are too many.

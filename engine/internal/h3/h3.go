@@ -25,6 +25,8 @@ import (
 
 	"github.com/quic-go/quic-go"
 	"github.com/quic-go/quic-go/http3"
+
+	"github.com/skeinlb/skein/engine/internal/budget"
 )
 
 // Bounds of a listener and of its connections.
@@ -36,10 +38,6 @@ const (
 	// timeouts are 30 s and more.
 	keepAlive  = 10 * time.Second
 	minSilence = 30 * time.Second
-
-	// These are the windows of a request's body, as for HTTP/2.
-	firstWindow = 64 << 10
-	lastWindow  = 256 << 10
 )
 
 // Client is who has connected.
@@ -66,6 +64,8 @@ type Options struct {
 	Dial   func(Client) (io.ReadWriteCloser, error)        // connects a client with a loop, for requests in HTTP/2
 	Limits func() Limits                                   // It is called for each connection and each wait.
 
+	Memory *budget.State // Grown windows count against it.
+
 	Mark [MarkLength]byte // with which connection IDs begin
 
 	// Key is what nodes have in common that may serve the same clients one after the other: a client who speaks to one that does not know its connection
@@ -79,6 +79,10 @@ type Listener struct {
 	transport *quic.Transport
 	socket    *quic.Listener
 	unproven  atomic.Int64
+
+	// lastWindow is that of the latest config. quic-go asks for a connection's config and then for
+	// its context, from one goroutine.
+	lastWindow atomic.Int64
 
 	leaving context.Context // done: connections are asked to end
 	leave   context.CancelFunc
@@ -135,14 +139,17 @@ func Listen(udp *net.UDPConn, o Options) (*Listener, error) {
 // so that bodies which a server does not take block no others.
 func (l *Listener) config() *quic.Config {
 	limits := l.o.Limits()
-	total, last := uint64(limits.Requests+1)*lastWindow, uint64(lastWindow)
+	room := min((&budget.Account{State: l.o.Memory}).Room(), maxGrowth)
+	first, last := uint64(firstWindow), uint64(largestWindow(room))
+	total := uint64(limits.Requests+1)*freeWindow + uint64(room)
 	if limits.Narrow {
-		total, last = lastWindow, firstWindow
+		first, last, total = narrowWindow, narrowWindow, freeWindow
 	}
+	l.lastWindow.Store(int64(last))
 	return &quic.Config{
 		HandshakeIdleTimeout: limits.Handshake, MaxIdleTimeout: max(limits.Client, minSilence), KeepAlivePeriod: keepAlive,
 		MaxIncomingStreams: int64(limits.Requests), RequireStreamCreditRelease: true,
-		InitialStreamReceiveWindow: firstWindow, MaxStreamReceiveWindow: last,
+		InitialStreamReceiveWindow: first, MaxStreamReceiveWindow: last,
 		InitialConnectionReceiveWindow: total, MaxConnectionReceiveWindow: total,
 	}
 }
@@ -165,7 +172,7 @@ func (l *Listener) arrives(ctx context.Context, who *quic.ClientInfo) (context.C
 	if l.leaving.Err() != nil || !l.o.Admits(addrPort(who.RemoteAddr).Addr()) {
 		return nil, errNotAdmitted
 	}
-	h := &handshake{l: l}
+	h := &handshake{l: l, lastWindow: int(l.lastWindow.Load())}
 	l.unproven.Add(1)
 	context.AfterFunc(ctx, h.over)
 	return context.WithValue(ctx, handshakeKey{}, h), nil
@@ -173,8 +180,9 @@ func (l *Listener) arrives(ctx context.Context, who *quic.ClientInfo) (context.C
 
 // handshake is one that counts as under way until it is over, however it ends.
 type handshake struct {
-	l    *Listener
-	once sync.Once
+	l          *Listener
+	lastWindow int
+	once       sync.Once
 }
 
 type handshakeKey struct{}

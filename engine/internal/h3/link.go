@@ -199,7 +199,9 @@ func (l *link) Trailers(s *h2.Stream, b *h2.Block) {
 }
 
 func (l *link) fields(r *request, b *h2.Block) {
-	l.section = appendSection(l.section[:0], b.Fields)
+	l.section = l.c.encoder.appendSection(l.section[:0], b.Fields)
+	l.c.decoderCredit++
+	l.c.sendInstructions()
 	r.add(frameHeaders, len(l.section))
 	r.out = append(r.out, l.section...)
 	l.touch(r)

@@ -6,7 +6,8 @@ import (
 	"github.com/skeinlb/skein/engine/internal/h2"
 )
 
-// QPACK (RFC 9204) without the dynamic table: the settings say that ours has no room, so clients send none of its entries, and each field section stands for itself.
+// Requests have no dynamic table of QPACK (RFC 9204): the settings say that ours has no room, so
+// each of their field sections stands for itself.
 
 // head is the field section of a request as a header block of HTTP/2, and what the connection has to know of it.
 type head struct {
@@ -116,28 +117,36 @@ func (h *head) note(name, value []byte) {
 	}
 }
 
-// appendSection writes the fields of a response, or its trailers.
-func appendSection(dst []byte, fields []h2.Field) []byte {
-	dst = append(dst, 0, 0)
-	for _, f := range fields {
-		dst = appendField(dst, f.Name, f.Value)
+// appendField writes a field line without the dynamic table.
+func appendField(dst, name, value []byte) []byte {
+	i, whole := staticEntry(name, value)
+	if whole {
+		return h2.AppendNumber(dst, 0xc0, 6, i)
 	}
-	return dst
+	var neverIndexed byte
+	if h2.Sensitive(name) {
+		neverIndexed = 1
+	}
+	if i >= 0 {
+		dst = h2.AppendNumber(dst, 0x50|neverIndexed<<5, 4, i)
+	} else {
+		dst = h2.AppendCoded(dst, 0x20|neverIndexed<<4, 3, name)
+	}
+	return h2.AppendCoded(dst, 0, 7, value)
 }
 
-func appendField(dst, name, value []byte) []byte {
+// staticEntry returns the entry that has the whole field, or else one with its name, or else -1.
+func staticEntry(name, value []byte) (i int, whole bool) {
 	entries := named[string(name)]
 	for _, i := range entries {
 		if string(static[i].value) == string(value) {
-			return h2.AppendNumber(dst, 0xc0, 6, int(i))
+			return int(i), true
 		}
 	}
-	if len(entries) > 0 {
-		dst = h2.AppendNumber(dst, 0x50, 4, int(entries[0]))
-	} else {
-		dst = append(h2.AppendNumber(dst, 0x20, 3, len(name)), name...)
+	if len(entries) == 0 {
+		return -1, false
 	}
-	return append(h2.AppendNumber(dst, 0, 7, len(value)), value...)
+	return int(entries[0]), false
 }
 
 // named has the entries of the static table by their names, hpacked each of them as HTTP/2 has it.

@@ -57,7 +57,7 @@ func TestFieldsPassThrough(t *testing.T) {
 	if got := fieldsOf(t, h.block); !reflect.DeepEqual(got, want) {
 		t.Errorf("read as\n%q, want\n%q", got, want)
 	}
-	ours := appendSection(nil, fields)
+	ours := new(encoder).appendSection(nil, fields)
 	if err := h.decode(ours, math.MaxInt); err != nil {
 		t.Fatal(err)
 	}
@@ -95,7 +95,7 @@ func TestSectionsThatAreRefused(t *testing.T) {
 }
 
 func FuzzSection(f *testing.F) {
-	f.Add(appendSection(nil, []h2.Field{{Name: []byte(":method"), Value: []byte("GET")}, {Name: []byte("x"), Value: []byte("y")}}))
+	f.Add(new(encoder).appendSection(nil, []h2.Field{{Name: []byte(":method"), Value: []byte("GET")}, {Name: []byte("x"), Value: []byte("y")}}))
 	f.Add([]byte("\x00\x00\x51\x81\x1f\x2b\x03ab"))
 	f.Fuzz(func(t *testing.T, b []byte) {
 		var h head
@@ -110,7 +110,7 @@ func FuzzSection(f *testing.F) {
 		if _, err := d.Write(h.block); err != nil {
 			t.Fatal(err)
 		}
-		if err := h.decode(appendSection(nil, again), math.MaxInt); err != nil || !reflect.DeepEqual(fieldsOf(t, h.block), fields) {
+		if err := h.decode(new(encoder).appendSection(nil, again), math.MaxInt); err != nil || !reflect.DeepEqual(fieldsOf(t, h.block), fields) {
 			t.Errorf("%q becomes %q, %v", fields, fieldsOf(t, h.block), err)
 		}
 	})

@@ -127,7 +127,8 @@ func (r *request) enter(l *link, h *head, end bool) bool {
 		return false
 	}
 	if r.c.aware = r.c.aware || h.priority != nil; r.c.aware {
-		r.prefer(h.priority)
+		p := r.c.firstPriority(r.str.StreamID(), h.priority)
+		r.str.SetPriority(p.urgency, p.incremental)
 	}
 	r.link, r.room.L = l, &r.c.mu
 	r.unwatch = context.AfterFunc(r.str.Context(), r.givenUp)
@@ -135,18 +136,13 @@ func (r *request) enter(l *link, h *head, end bool) bool {
 	return true
 }
 
-// prefer says how urgent the response is (RFC 9218).
-func (r *request) prefer(v []byte) {
-	s := h2.Stream{Urgency: 3}
-	s.Prefer(v)
-	r.str.SetPriority(int8(s.Urgency), s.Incremental)
-}
-
 // errUnwanted says that the rest of a request is not wanted: it has been answered.
 var errUnwanted = errors.New("the rest of the request is not wanted")
 
 // upload passes the request's body on.
 func (r *request) upload(in *reader) error {
+	window := uploadWindow{size: freeWindow, limit: r.c.lastWindow, since: time.Now()}
+	defer r.releaseWindow(&window)
 	for {
 		kind, length, err := in.frame()
 		switch {
@@ -167,6 +163,7 @@ func (r *request) upload(in *reader) error {
 			if err := r.link.data(r, p, end); err != nil || end {
 				return err
 			}
+			r.chargeWindow(&window, len(p))
 		}
 	}
 }
@@ -196,7 +193,7 @@ func (r *request) trailers(in *reader, length uint64) error {
 
 // refuse answers a request whose head is too large to be passed on.
 func (r *request) refuse() {
-	section := appendSection(nil, []h2.Field{{Name: []byte(":status"), Value: []byte("431")}})
+	section := new(encoder).appendSection(nil, []h2.Field{{Name: []byte(":status"), Value: []byte("431")}})
 	if r.str.TryWriteAll(append([]byte{frameHeaders, byte(len(section))}, section...)) != nil {
 		return
 	}
@@ -299,7 +296,7 @@ func (r *request) conclude() {
 	case r.cut != 0:
 		r.unwatch()
 		if why := code(r.cut); r.quick > 0 { // let the client have what was written before
-			time.AfterFunc(cutDelay, func() { r.str.CancelWrite(why) })
+			time.AfterFunc(cutDelay+2*r.c.ConnectionStats().SmoothedRTT, func() { r.str.CancelWrite(why) })
 		} else {
 			r.str.CancelWrite(why)
 		}
@@ -315,6 +312,7 @@ func (r *request) conclude() {
 }
 
 // cutDelay is how long a stream that ends before its time stays, so that what was written before can leave.
+// Two round trips are added, in which a full congestion window opens or a lost packet is sent again.
 const cutDelay = 20 * time.Millisecond
 
 // abandon gives up a request that the client has given up, or that nobody takes.
