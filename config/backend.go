@@ -215,6 +215,7 @@ type Check struct {
 	Answers  bool   // UDP: the server must answer; otherwise it is enough that its host does not refuse the datagram
 
 	IntervalDown time.Duration // while a server is down; 0: Interval
+	Grace        time.Duration // Failed probes count only after they have lasted so long.
 	TLS          *bool         // whether the probe speaks TLS; nil: as traffic does
 
 	ProxyHeader bool // A PROXY header is sent also to another port or address than that of traffic.

@@ -429,6 +429,9 @@ func describeCheck(k *Check) string {
 	if k.Password != "" {
 		s += fmt.Sprintf(" password=(%08x)", crc32.ChecksumIEEE([]byte(k.Password)))
 	}
+	if k.Grace != 0 {
+		s += " grace=" + shortDuration(k.Grace)
+	}
 	if k.IntervalDown != 0 {
 		s += " interval_down=" + shortDuration(k.IntervalDown)
 	}

@@ -173,6 +173,7 @@ type defaults struct {
 // probeTiming is the part of a check that is inherited by every check, of whatever kind.
 type probeTiming struct {
 	down              time.Duration // the interval while a server is down; 0: the same
+	grace             time.Duration
 	interval, timeout time.Duration
 	timeoutSet        bool // somebody wrote the timeout; else it is never longer than the interval
 	rise, fall        int

@@ -81,6 +81,10 @@ func (p *parser) check(parent *body, forDefaults bool) *Check {
 	if e := b.attr("interval_down"); e != nil {
 		t.down, _ = p.duration(e, `"interval_down"`, minInterval, maxInterval)
 	}
+	if e := b.attr("grace"); e != nil {
+		t.grace, _ = p.duration(e, `"grace"`, 0, maxInterval)
+	}
+	k.Grace = t.grace
 	k.Interval, k.Timeout, k.Rise, k.Fall, k.IntervalDown = t.interval, t.timeout, t.rise, t.fall, t.down
 	if k.Kind == CheckICMP {
 		b.misplaced("port", `"port" has no effect for check "icmp"`, `write check "tcp" to check a port`)

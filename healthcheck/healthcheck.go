@@ -51,7 +51,8 @@ type Target struct {
 
 	FastCGI *config.FastCGI // nil: it speaks HTTP
 
-	udp bool // traffic reaches it by UDP alone
+	udp    bool // traffic reaches it by UDP alone
+	single bool // Its backend has balance = "single".
 
 	// A step or a Sentinel may use TLS where the check does not.
 	backendTLS *config.BackendTLS // It is the backend's tls block.
@@ -67,7 +68,7 @@ type Target struct {
 // checks are compared by value.
 func (t Target) same(u Target) bool {
 	u.certs, u.scripts = t.certs, t.scripts
-	return t == u || t.Key == u.Key && t.Address == u.Address && t.CheckAddress == u.CheckAddress && reflect.DeepEqual(t.Check, u.Check) && reflect.DeepEqual(t.TLS, u.TLS) && t.ProxyProtocol == u.ProxyProtocol && t.Root == u.Root && t.Socket == u.Socket && t.udp == u.udp &&
+	return t == u || t.Key == u.Key && t.Address == u.Address && t.CheckAddress == u.CheckAddress && reflect.DeepEqual(t.Check, u.Check) && reflect.DeepEqual(t.TLS, u.TLS) && t.ProxyProtocol == u.ProxyProtocol && t.Root == u.Root && t.Socket == u.Socket && t.udp == u.udp && t.single == u.single &&
 		reflect.DeepEqual(t.Agent, u.Agent) && reflect.DeepEqual(t.FastCGI, u.FastCGI) &&
 		reflect.DeepEqual(t.backendTLS, u.backendTLS) && t.host == u.host && reflect.DeepEqual(t.resolver, u.resolver)
 }
@@ -100,6 +101,7 @@ type Verdict struct {
 	Since       time.Time     // of the last change of Up
 	Why         string        // the last result in words: "HTTP 503, want 200-399"
 	OtherRole   bool          // the last result is a healthy database in another role than the check wants
+	Full        bool          // the last result is a database that has no connection left
 	Passive     bool          // Up was last changed by traffic, not by a probe
 	Probed      bool          // a probe has ended, whatever it said: Up is no mere assumption
 	Pending     bool          // the present check has no result yet
@@ -126,6 +128,7 @@ func Targets(c *config.Config) []Target {
 			if !s.Lost() {
 				check, secure := byName(s, b.Check, encryption(b))
 				t := Target{Key: Key{b.Name, s.Name}, Address: s.Address, CheckAddress: s.CheckAddress, Check: check, TLS: secure, ProxyProtocol: b.ProxyProtocol, Root: s.Root, Socket: s.Socket, FastCGI: b.FastCGI, Agent: b.Agent, udp: udp[b.Name] && !tcp[b.Name]}
+				t.single = b.Balance == config.Single
 				if check != nil && (check.Steps != nil || check.Sentinels != nil) {
 					t.backendTLS, t.host, t.resolver = b.TLS, s.Host, &c.Resolver
 				}
@@ -212,10 +215,12 @@ type member struct {
 
 	failed atomic.Uint64 // connection failures seen by traffic and not yet counted
 	wake   chan struct{} // one token: failed is not zero
+	again  chan struct{} // one token: the next probe comes at once
 
 	// Guarded by Checker.mu.
 	standing standing
 	verdict  Verdict
+	excuse   excuse
 	cancel   context.CancelFunc // nil while its goroutine does not run
 }
 
@@ -289,7 +294,7 @@ func (c *Checker) newMember(t Target) *member {
 	}
 	t.certs, t.scripts = &c.certs, c.scripts
 	return &member{
-		Target: t, pace: paceOf(t), probe: c.newProbe(t), wake: make(chan struct{}, 1),
+		Target: t, pace: paceOf(t), probe: c.newProbe(t), wake: make(chan struct{}, 1), again: make(chan struct{}, 1),
 		// A server without a check is up by decision: three failures take it down from the start.
 		standing: standing{up: true, decided: t.Check == nil},
 		verdict:  Verdict{Up: true, Since: time.Now(), Why: why, Pending: t.Check != nil},
@@ -399,7 +404,7 @@ type result struct {
 	why     string
 	latency time.Duration
 
-	otherRole bool // see Verdict
+	otherRole, full bool // see Verdict
 }
 
 // record feeds r to m's machine and returns where m stands afterwards. A member that Set has replaced is left alone.
@@ -421,29 +426,38 @@ func (c *Checker) record(m *member, r result) standing {
 		}
 	default:
 		v.Checks++
-		m.standing = m.standing.step(r.good, false, m.pace.rise, m.pace.fall)
+		c.judge(m, r, time.Now())
 		if r.good {
 			v.LastLatency = r.latency
 		} else {
 			v.Failures++
 		}
 	}
-	v.Why, v.OtherRole = r.why, r.otherRole
+	v.Why, v.OtherRole, v.Full = r.why, r.otherRole, r.full
+	c.announce(m, before, r.passive)
+	if r.good && v.Up && (!before.Up || before.Pending) {
+		c.replacePrimary(m)
+	}
+	return m.standing
+}
+
+// announce settles the verdict of m, and logs and publishes a change. c.mu is held.
+func (c *Checker) announce(m *member, before Verdict, passive bool) {
+	v := &m.verdict
 	if m.settle(); v.Up != before.Up {
-		v.Passive = r.passive
+		v.Passive = passive
 		level, text := slog.LevelInfo, "server up"
 		if !v.Up {
 			level, text = slog.LevelWarn, "server down"
 		}
 		c.log.Log(context.Background(), level, text, "backend", m.Backend, "server", m.Server, "addr", m.where(),
-			"why", r.why, "passive", r.passive, "was_for", v.Since.Sub(before.Since).Round(time.Millisecond))
+			"why", v.Why, "passive", passive, "was_for", v.Since.Sub(before.Since).Round(time.Millisecond))
 	}
 	if v.Up != before.Up || v.Why != before.Why || v.Pending != before.Pending {
 		token(c.urgent)
 	} else {
 		c.stale = true
 	}
-	return m.standing
 }
 
 // token leaves a token in a channel of one, unless there is one already.

@@ -46,6 +46,8 @@ const (
 	pgNoDatabase    = "3D000"
 	pgNoPrivilege   = "42501"
 	pgNoConnections = "55000" // The database does not allow any.
+
+	pgTooManyConnections = "53300"
 )
 
 func (p *postgres) ask(ctx context.Context) (string, error) {
@@ -64,6 +66,9 @@ func (p *postgres) ask(ctx context.Context) (string, error) {
 		absent := no.Code == pgNotAuthorized && no.Routine == "InitializeSessionUserId"
 		if (guessed || absent) && check.Password == "" && check.Role == "" {
 			return "", loginRefused{no.Message}
+		}
+		if no.Code == pgTooManyConnections {
+			return "", fullError{no.Message}
 		}
 		return "", errors.New(no.Message)
 	}
@@ -149,7 +154,7 @@ func (p *postgres) login(ctx context.Context, negotiate bool) (string, error) {
 const reservedSlotQuery = `SELECT 1 WHERE (SELECT count(*) FROM pg_stat_activity WHERE backend_type = 'client backend') >
 	current_setting('max_connections')::int - current_setting('superuser_reserved_connections')::int`
 
-var errPostgresFull = errors.New("the remaining connection slots are reserved for superusers")
+var errPostgresFull = fullError{"the remaining connection slots are reserved for superusers"}
 
 const postgresAccepts = "PostgreSQL accepts connections"
 

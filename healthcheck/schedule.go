@@ -48,6 +48,11 @@ func (c *Checker) watch(ctx context.Context, m *member) {
 				timer.Reset(r.soon(time.Now()))
 			}
 
+		case <-m.again:
+			if !probing {
+				timer.Reset(r.soon(time.Now()))
+			}
+
 		case <-timer.C:
 			r.last, probing = time.Now(), true
 			go func() { results <- m.ask(ctx) }()
@@ -82,6 +87,7 @@ func (m *member) ask(ctx context.Context) result {
 	if err != nil {
 		res.why, res.void = inWords(err, m.pace.timeout), isLocal(err)
 		res.otherRole = errors.As(err, new(roleError)) || errors.As(err, new(notNamed))
+		res.full = isFull(err)
 	}
 	if len(res.why) > maxWhy {
 		res.why = strings.ToValidUTF8(res.why[:maxWhy], "") + "..."

@@ -35,12 +35,13 @@ func sentinelProbe(t Target, own probe) probe {
 		polled := make(chan tally, 1)
 		go func() { polled <- poll(polling, all, t.Address) }()
 		said, err := own(ctx)
-		if err != nil {
+		if err != nil && !isFull(err) {
 			cancel()
 			<-polled
 			return said, err
 		}
-		return (<-polled).result()
+		said, unnamed := (<-polled).result()
+		return said, cmp.Or(unnamed, err)
 	}
 }
 

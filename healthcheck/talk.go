@@ -160,6 +160,9 @@ func refusal(said string, err error) error {
 	if err != nil {
 		return err
 	}
+	if strings.HasPrefix(said, "-ERR max number of clients") { // Redis has no code for it.
+		return fullError{said[1:]}
+	}
 	return errors.New(strings.TrimLeft(said, "-"))
 }
 

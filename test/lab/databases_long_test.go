@@ -304,6 +304,10 @@ func (d *database) exercise(recipe string) {
 	// The writes are in the order of their acknowledgements.
 	changes, current := 0, writes[0]
 	for _, w := range writes {
+		// Without balance = "single", each node follows its own check.
+		if d.announces != nil && changes > 0 && w.acked.Sub(current.acked) < 2*checkInterval {
+			continue // Only Redis accepts writes after it has been replaced.
+		}
 		if w.server != current.server {
 			changes, current = changes+1, w
 		}

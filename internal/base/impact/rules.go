@@ -93,6 +93,7 @@ var rules = map[string]Rule{
 	"backend_panic":           {Impact: ClientsSuffer, Subject: Backend},
 	"server_down":             {Impact: NoReserve, Subject: Server},
 	"server_ejected":          {Impact: NoReserve, Subject: Server},
+	"server_full":             {Impact: ClientsSuffer, Subject: Server},
 	"server_failing":          {Impact: ClientsSuffer, Subject: Server},
 	"check_script_cannot_run": {Impact: ClientsSuffer, Subject: Backend, WhileServing: true},
 	"idle_connections_cut":    {Impact: Advice},

@@ -402,6 +402,10 @@ func (t *site) backendOf() *draft.Backend {
 			t.r.note(servers[0].line, draft.Dropped, "`on-marked-down`: without a check, haproxy never finds a server down", "")
 		}
 	}
+	if len(servers) > 0 && t.asksPatroni(check) {
+		check.Set("standby_path", `"/replica"`)
+		bearPauses(check, servers[0])
+	}
 	b.Rest.Add(check)
 	b.Rest.Add(t.agentOf(servers))
 	if len(servers) > 0 {

@@ -43,6 +43,7 @@ func (t *site) followsSentinels(check *draft.Block, servers []*server) bool {
 		}
 		common, voters, chosen = b, append(voters, m[3]), append(chosen, m[1])
 	}
+	bearPauses(check, servers[0])
 	check.Add(common)
 	t.r.replaced = append(t.r.replaced, voters...)
 	t.r.note(t.chosen[0], draft.Changed, "the check asks the Sentinels itself. While no majority names a primary, no server gets clients; haproxy then uses all that call themselves primary", "")

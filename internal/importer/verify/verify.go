@@ -10,6 +10,7 @@ import (
 	"math/rand/v2"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -97,7 +98,11 @@ func Files(ctx context.Context, p importer.Program, files []importer.File, opts 
 	r := &Report{Program: p, Probes: len(probes), Differences: b.readable(c, Compare(probes, theirs, ours)),
 		Omitted: c.Omitted, Inconclusive: !passed}
 	return r, r.drill(ctx, c.Pools, Drills{skein, func(file []byte) (*importer.Result, error) {
-		return importer.Import([]importer.File{{Name: name, Data: file}}, opts)
+		res, err := importer.Import([]importer.File{{Name: name, Data: file}}, opts)
+		if err == nil {
+			res.Text = ownPace.ReplaceAll(res.Text, nil)
+		}
+		return res, err
 	}})
 }
 
@@ -162,3 +167,7 @@ func (b *Bench) readable(c *standin.Copy, all []Difference) []Difference {
 	})
 	return slices.Compact(all)
 }
+
+// ownPace matches the settings that change after how many requests a check notices a failure. A
+// drill counts those requests, and so gives both programs the same pace.
+var ownPace = regexp.MustCompile(`(?m)^ *(grace|standby_path) += .*\n`)

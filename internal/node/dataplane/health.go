@@ -9,6 +9,7 @@ import (
 	"github.com/skeinlb/skein/config"
 	"github.com/skeinlb/skein/engine"
 	"github.com/skeinlb/skein/healthcheck"
+	"github.com/skeinlb/skein/internal/node/alarm"
 	"github.com/skeinlb/skein/internal/watch"
 )
 
@@ -132,4 +133,20 @@ func DownServers(v Verdicts) (names []string) {
 		}
 	}
 	return names
+}
+
+// fullAlarms names the databases that stay up although they refuse new clients.
+func fullAlarms(verdicts Verdicts) (as alarm.List) {
+	var full []healthcheck.Key
+	for k, v := range verdicts {
+		if v.Up && v.Full {
+			full = append(full, k)
+		}
+	}
+	slices.SortFunc(full, func(a, b healthcheck.Key) int { return strings.Compare(a.String(), b.String()) })
+	for _, k := range full {
+		as.Critical("server_full", k.String(), "raise the database's limit, or give the server a lower max_connections so that clients wait in the queue",
+			"server %s keeps its sessions, and refuses new ones: %s", k, verdicts[k].Why)
+	}
+	return as
 }

@@ -211,6 +211,7 @@ func (p *Plane) alarms(c *config.Config) (as alarm.List) {
 		as = append(as, p.kernel.Status()...)
 	}
 	as = append(as, p.unanswered.Get()...)
+	as = append(as, fullAlarms(p.checker.Verdicts().Get())...)
 	as = append(as, idleAlarms(p.Plans().Get())...)
 	stats := p.engine.Problems()
 	if m := stats.Memory; !m.Short.IsZero() && time.Since(m.Short) < overloadAlarmTime {
