@@ -115,6 +115,9 @@ type Options struct {
 
 	Profiles func(context.Context, *config.ACME) (map[string]string, error) // that a certificate authority offers; nil: none is asked
 
+	// Reload applies node.hcl in place, and returns Reloaded.NeedsProcess. It may be nil.
+	Reload func(ctx context.Context, partly bool) ([]string, error)
+
 	Keep func(*Backup) (path string, err error) // on this node, before it is upgraded; nil: none is made
 
 	// EndRollback stops this node from keeping the cluster's level down, and reports whether it did

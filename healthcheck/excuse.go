@@ -51,12 +51,12 @@ func (c *Checker) judge(m *member, r result, now time.Time) {
 	fullWriter := r.full && (m.single || m.seeksPrimary())
 	m.excuse.active = false
 	switch {
-	case !m.standing.up || !inGrace && !fullWriter:
-		m.standing = m.standing.step(r.good, false, m.pace.rise, m.pace.fall)
-	case r.otherRole || c.hasSuccessor(m):
+	case inGrace && r.otherRole:
 		m.standing = standing{decided: true}
-	default:
+	case m.standing.up && (inGrace || fullWriter) && !c.hasSuccessor(m):
 		m.excuse.active, m.standing.decided = true, true
+	default:
+		m.standing = m.standing.step(r.good, false, m.pace.rise, m.pace.fall)
 	}
 }
 

@@ -30,7 +30,7 @@ import (
 //	6  SetSuccessors; SetConfig.Watch and Accepted; the text of a directory; RevokeToken, PutToken.Ends and By;
 //	   rotations: BeginRotation, OfferNodeKey, UseNodeKey, AdvanceRotation, Reseal, Node.PublicKey;
 //	   Choose, SettleChoice, Scope.Singles
-//	7  RetireChoice, SetKeeper, Choose.Above; a choice outlives its backend
+//	7  RetireChoice, SetKeeper, Choose.Above; a choice outlives its backend; Move with OpenDrain
 const Level = 7
 
 // introduced is the level that brought each kind.

@@ -35,8 +35,22 @@ type Drained struct {
 	At    time.Time // by the proposer's clock, for people only
 }
 
-// Bounds of what is established before a move. Longer than MaxDrain nobody waits for a connection: the rules that hand its packets on
-// cost every packet of the address a little.
+// OpenDrain is the Drain of a move that no operator has asked for. It sets no deadline, and is a
+// time only because the guards of all versions understand one.
+const OpenDrain = 20 * 365 * 24 * time.Hour
+
+// openDrainLevel is the level from which a Move may have OpenDrain.
+const openDrainLevel = 7
+
+// longestDrain returns the longest Drain of a Move that all members accept.
+func (v *View) longestDrain() time.Duration {
+	if v.Level() < openDrainLevel {
+		return MaxDrain
+	}
+	return OpenDrain
+}
+
+// Bounds of an operator's deadline for what is established before a move.
 const (
 	DefaultDrain = 5 * time.Minute
 	MaxDrain     = 24 * time.Hour
@@ -46,7 +60,7 @@ const (
 func (v *View) move(c Move) Result {
 	old, placed := v.Placements[c.VIP]
 	switch {
-	case c.Drain <= 0 || c.Drain > MaxDrain:
+	case c.Drain <= 0 || c.Drain > MaxDrain && c.Drain != v.longestDrain():
 		return refuse(Invalid, "established connections may last up to %v, not %v", MaxDrain, c.Drain)
 	case v.Scope.HasVIP(c.VIP) && !placed:
 		return refuse(StaleEpoch, "vip %q is on no node, so it cannot be moved from one", c.VIP)

@@ -129,7 +129,7 @@ func drainOf(v *View, health map[string]NodeHealth, p Placement) time.Duration {
 	if d, drained := v.Drained[p.Node]; drained {
 		return d.Drain
 	}
-	return DefaultDrain
+	return v.longestDrain()
 }
 
 // unit is what moves together: the VIPs of a group, or one alone.

@@ -33,10 +33,10 @@ func TestAnAddressGoesOnlyToANodeThatRanksHigher(t *testing.T) {
 		want, objection string
 	}{
 		"all share it":              {[3]NodeHealth{unrouted, unrouted, unrouted}, "", ""},
-		"past a preferred one":      {[3]NodeHealth{lossy, lossy, sound}, "c 5m0s: a loses packets", "it loses packets"},
-		"past one without a rank":   {[3]NodeHealth{lossy, older, sound}, "c 5m0s: a loses packets", "it loses packets"},
+		"past a preferred one":      {[3]NodeHealth{lossy, lossy, sound}, "c 24h0m0s: a loses packets", "it loses packets"},
+		"past one without a rank":   {[3]NodeHealth{lossy, older, sound}, "c 24h0m0s: a loses packets", "it loses packets"},
 		"not to an unfit host":      {[3]NodeHealth{lossy, unfit, unfit}, "", ""},
-		"but without a router":      {[3]NodeHealth{unrouted, unfit, unfit}, "b 5m0s: a has no BGP session with a router", "it has no BGP session with a router"},
+		"but without a router":      {[3]NodeHealth{unrouted, unfit, unfit}, "b 24h0m0s: a has no BGP session with a router", "it has no BGP session with a router"},
 		"an unfit host that has it": {[3]NodeHealth{unfit, unrouted, unrouted}, "", "a check of its host fails"},
 		"hanging connections end":   {[3]NodeHealth{cut, sound, sound}, "b 0s: a has no BGP session with a router", "it has no BGP session with a router"},
 	} {

@@ -381,6 +381,11 @@ func (c *Client) UpgradeNode(ctx context.Context, name string, req api.UpgradeRe
 	return send[api.Successor](ctx, c, http.MethodPost, "/v1/nodes/"+url.PathEscape(name)+"/upgrade", req)
 }
 
+// Reload has the node that is asked read its node.hcl again, in the running process.
+func (c *Client) Reload(ctx context.Context, req api.ReloadRequest) (*api.Reloaded, error) {
+	return send[api.Reloaded](ctx, c, http.MethodPost, "/v1/node/reload", req)
+}
+
 // FinishUpgrade ends --keep-rollback on a node.
 func (c *Client) FinishUpgrade(ctx context.Context, name string) (*api.UpgradeFinished, error) {
 	return send[api.UpgradeFinished](ctx, c, http.MethodPost, "/v1/nodes/"+url.PathEscape(name)+"/upgrade/finish", nil)

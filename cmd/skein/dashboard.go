@@ -69,7 +69,7 @@ func (d *dashboard) link(ctx context.Context) (*api.LoginLink, error) {
 	case err != nil:
 		return nil, err
 	case own.Page == "":
-		err = d.open(ctx)
+		err = d.open(ctx, own)
 	default:
 		if err = adminPortClosed(own); err == nil && d.listen != "" && own.Page != "https://"+d.listen+"/" {
 			err = failf(changeAdmin, "the dashboard is already at %s", own.Page)
@@ -101,11 +101,7 @@ func adminPortClosed(r *api.NodeReport) error {
 
 // open adds the admin port to node.hcl, and has the agent read that. After an error the file is as
 // it was.
-func (d *dashboard) open(ctx context.Context) error {
-	own, err := d.reloadable(ctx)
-	if err != nil {
-		return err
-	}
+func (d *dashboard) open(ctx context.Context, own *api.NodeReport) error {
 	text, err := inputfile.Reread(d.file)
 	if err != nil {
 		return failf("type the command as root on the node; --config names its node.hcl", "%v", err)
@@ -119,7 +115,7 @@ func (d *dashboard) open(ctx context.Context) error {
 	case conf.Admin.IsValid() && d.listen != "" && d.listen != conf.Admin.String():
 		return failf(changeAdmin, "%s has admin = %q already", d.file, conf.Admin)
 	case conf.Admin.IsValid():
-		_, err := d.load(ctx, own.Name)
+		_, err := d.load(ctx)
 		return err
 	}
 	at := cmp.Or(d.listen, netip.AddrPortFrom(conf.Advertise, adminPort).String())
@@ -133,10 +129,10 @@ func (d *dashboard) open(ctx context.Context) error {
 	if err := d.write(longer); err != nil {
 		return err
 	}
-	if reloaded, err := d.load(ctx, own.Name); err != nil {
+	if reloaded, err := d.load(ctx); err != nil {
 		undo := d.write(text)
 		if undo == nil && reloaded {
-			_, undo = d.reload(ctx, own.Name)
+			_, undo = d.reload(ctx, api.ReloadRequest{Partly: true}, false)
 		}
 		if undo != nil {
 			d.complain(fmt.Sprintf("admin = %q could not be taken back: %v", at, undo), changeAdmin)
@@ -148,8 +144,8 @@ func (d *dashboard) open(ctx context.Context) error {
 }
 
 // load has the agent read node.hcl, and returns an error unless the admin port is open then.
-func (d *dashboard) load(ctx context.Context, node string) (reloaded bool, err error) {
-	if _, err := d.reload(ctx, node); err != nil {
+func (d *dashboard) load(ctx context.Context) (reloaded bool, err error) {
+	if _, err := d.reload(ctx, api.ReloadRequest{Partly: true}, false); err != nil {
 		return false, err
 	}
 	own, err := d.node().Node(ctx)

@@ -307,7 +307,7 @@ func (c *cli) drawVIP(v *api.VIPStatus) {
 		fact("spread", "%s", shareWords(s))
 	}
 	for _, d := range v.Draining {
-		fact("draining", "%s on %s, for %v at most", connections(d.Connections), d.Node, (time.Duration(d.LeftMs) * time.Millisecond).Round(time.Second))
+		fact("draining", "%s on %s, %s", connections(d.Connections), d.Node, drainsFor(d.LeftMs))
 	}
 }
 
@@ -379,7 +379,7 @@ func (c *cli) drawNode(n *api.NodeStatus) {
 		return
 	}
 	for _, p := range r.Parked {
-		fact("draining", "%s of %s, for %v at most", connections(p.Connections), p.Name, (time.Duration(p.LeftMs) * time.Millisecond).Round(time.Second))
+		fact("draining", "%s of %s, %s", connections(p.Connections), p.Name, drainsFor(p.LeftMs))
 	}
 	version := fmt.Sprintf("%s (level %d), up %s", r.Version, max(1, r.Level), c.ago(r.StartedAt))
 	switch p := r.Program; {

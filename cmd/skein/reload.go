@@ -18,12 +18,14 @@ import (
 const reloadDrain = 5 * time.Minute
 
 func (c *cli) reloadCommand() *cobra.Command {
-	return &cobra.Command{
+	var yes bool
+	cmd := &cobra.Command{
 		Use:     "reload",
 		Short:   "Read this host's node.hcl again, without losing a connection",
 		GroupID: groupNode,
-		Long: `Replace the agent of this host by a new process, which reads node.hcl again. It is what "systemctl reload skein" runs. It is
-refused while another version is installed than the one that runs. It exits with 2 if a port or program of node.hcl stays unusable.
+		Long: `Have the agent of this host read node.hcl again. Connections and counters stay. It is what "systemctl reload skein" runs.
+A few settings need a new process, as in "skein node upgrade". The command names them first, and asks if there are TCP sessions.
+It never changes the version. It exits with 2 if a port or program of node.hcl stays unusable.
 The cluster's configuration needs no reload: "skein apply" changes it.`,
 		Args: func(cmd *cobra.Command, given []string) error {
 			if len(given) > 0 && given[0] != "" {
@@ -33,11 +35,7 @@ The cluster's configuration needs no reload: "skein apply" changes it.`,
 			return args()(cmd, given)
 		},
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			own, err := c.reloadable(cmd.Context())
-			if err != nil {
-				return err
-			}
-			next, err := c.reload(cmd.Context(), own.Name)
+			next, err := c.reload(cmd.Context(), api.ReloadRequest{}, yes)
 			if err != nil {
 				return err
 			}
@@ -54,6 +52,8 @@ The cluster's configuration needs no reload: "skein apply" changes it.`,
 			return c.reportUnusableSettings(cmd.Context())
 		},
 	}
+	cmd.Flags().BoolVar(&yes, "yes", false, "do not ask if a new process would end TCP sessions")
+	return cmd
 }
 
 // unusableSettings are the codes of the alarms for a setting of node.hcl that is valid, and that
@@ -68,7 +68,7 @@ func (c *cli) reportUnusableSettings(ctx context.Context) error {
 	defer cancel()
 	own, err := c.node().Node(ctx)
 	if err != nil {
-		return fmt.Errorf("reloaded, but the new process does not respond: %w", err)
+		return fmt.Errorf("reloaded, but the agent does not respond: %w", err)
 	}
 	for _, a := range own.Alarms {
 		if slices.Contains(unusableSettings, a.Code) {
@@ -116,9 +116,45 @@ func isThisProgram(path string) bool {
 	return err == nil && os.SameFile(own, file)
 }
 
-// reload replaces the process of a node that is reloadable. To the agent that is an upgrade, so the
-// words of an error are changed here.
-func (c *cli) reload(ctx context.Context, node string) (*api.Successor, error) {
+// reload has the agent read node.hcl, in place if it can. It returns the process that has read it.
+func (c *cli) reload(ctx context.Context, req api.ReloadRequest, yes bool) (*api.Successor, error) {
+	ask, cancel := context.WithTimeout(ctx, 30*time.Second)
+	defer cancel()
+	own, err := c.node().Node(ask)
+	if err != nil {
+		return nil, fmt.Errorf("not reloaded: %w", err)
+	}
+	done, err := c.node().Reload(ask, req)
+	why := "The agent of " + own.Version + " reads node.hcl only in a new process"
+	var refused *api.Error
+	switch {
+	case errors.As(err, &refused) && refused.Code == api.CodeNotFound:
+	case err != nil:
+		return nil, err
+	case len(done.NeedsProcess) > 0 && !req.Partly:
+		why = "The change of " + list(done.NeedsProcess) + " needs a new process"
+	default:
+		if len(done.NeedsProcess) > 0 {
+			fmt.Fprintf(c.errOut, "The change of %s waits for `skein reload`.\n", list(done.NeedsProcess))
+		}
+		return &api.Successor{Node: own.Name, From: own.Version, To: own.Version, PID: own.PID}, nil
+	}
+	if own, err = c.reloadable(ctx); err != nil {
+		return nil, err
+	}
+	fmt.Fprintf(c.errOut, "%s, whose counters begin at zero.\n", why)
+	c.warnOfSessions(own, reloadDrain)
+	if sessionsOf(own).tcp > 0 && !yes {
+		if err := c.confirm(ctx, "replace the process?"); err != nil {
+			return nil, err
+		}
+	}
+	return c.replaceProcess(ctx, own.Name)
+}
+
+// replaceProcess replaces the process of a node that is reloadable. To the agent that is an
+// upgrade, so the words of an error are changed here.
+func (c *cli) replaceProcess(ctx context.Context, node string) (*api.Successor, error) {
 	next, err := c.upgradeNode(ctx, node, reloadDrain, false)
 	words := strings.NewReplacer("not upgraded to", "not reloaded with", "not upgraded", "not reloaded", "skein node upgrade "+node, "skein reload")
 	var own *refusal

@@ -45,7 +45,7 @@ func TestAReloadChangesNoVersion(t *testing.T) {
 		w.cluster.Nodes["lb1"].Set(func(n *apitest.World) { n.Unready = nil })
 
 		w.change("installs v1.1.0 lb1") // The agent has not noticed it at the first command.
-		for _, line := range []string{"skein reload", "skein dashboard --config own.hcl"} {
+		for _, line := range []string{"skein reload", "skein reload --yes"} {
 			w.says(line, "runs v1.0.0, and a reload would start the installed v1.1.0", "skein cluster upgrade", "exit 1")
 		}
 		w.change("disk lb1 v1.0.0")

@@ -298,7 +298,7 @@ func (c *cli) vipTable(vips []api.VIPStatus, wide bool) *table {
 			t.note(plain, clean("moves back to "+returnWords(v.Returns)))
 		}
 		for _, d := range v.Draining {
-			t.note(plain, fmt.Sprintf("%s on %s, for %v at most", connections(d.Connections), d.Node, (time.Duration(d.LeftMs)*time.Millisecond).Round(time.Second)))
+			t.note(plain, fmt.Sprintf("%s on %s, %s", connections(d.Connections), d.Node, drainsFor(d.LeftMs)))
 		}
 	}
 	return t

@@ -75,6 +75,9 @@ func (c *cli) upgradeNode(ctx context.Context, name string, drain time.Duration,
 	var before *api.NodeReport
 	if s, err := c.node().Status(ask); err == nil { // where it cannot be asked, the upgrade itself says why
 		before = reportOf(s, name)
+		if before != nil && alone {
+			c.warnOfSessions(before, drain)
+		}
 		if lastBelowLevel(s, name) && alone {
 			fmt.Fprintln(c.errOut, "This is the last node of the former version. Afterwards there is no way back, because the cluster's level rises.")
 		}
@@ -250,6 +253,7 @@ func (c *cli) upgradeCluster(ctx context.Context, drain time.Duration, yes bool,
 	}
 	for _, n := range todo {
 		fmt.Fprintf(c.errOut, "%s runs %s, and %s is installed.\n", n.Name, n.Report.Version, n.Report.Program.Version)
+		c.warnOfSessions(n.Report, drain)
 	}
 	back.announce(s)
 	if !yes {

@@ -26,25 +26,29 @@ import (
 // adminRetry is the pause between attempts to listen: the process that this one follows may still be there.
 const adminRetry = 250 * time.Millisecond
 
-// serveAdmin serves people at the admin port, where node.hcl names one, until ctx ends. What keeps it from listening is said once and tried again, and
+// followAdmin serves the admin port that node.hcl names, if any, until ctx ends.
+func (n *Node) followAdmin(ctx context.Context, server *api.Server) {
+	n.local.servePort(ctx, &n.local.admin, adminPort, func(ctx context.Context, p port, tried func(error)) {
+		n.serveAdmin(ctx, server, p, tried)
+	})
+}
+
+// serveAdmin serves people at the admin port until ctx ends. What keeps it from listening is said once and tried again, and
 // ends nothing else.
-func (n *Node) serveAdmin(ctx context.Context, server *api.Server) {
-	at := n.conf.Admin
-	if !at.IsValid() {
-		return
-	}
+func (n *Node) serveAdmin(ctx context.Context, server *api.Server, p port, tried func(error)) {
 	if _, err := n.machine.Views().Wait(ctx, (*state.View).Founded); err != nil { // who may come is in the state, and who signs the certificate
 		return
 	}
 	log := n.log.With("part", "admin")
 	shown := &adminCertificate{
-		name: n.conf.AdminCertificate, views: n.machine.Views(), seal: sealer{n.cluster}, log: log,
-		make: func() (*tls.Certificate, error) { return n.cluster.AdminCertificate(n.adminNames()) },
+		name: p.certificate, views: n.machine.Views(), seal: sealer{n.cluster}, log: log,
+		make: func() (*tls.Certificate, error) { return n.cluster.AdminCertificate(n.adminNames(p.at.Addr())) },
 	}
 	conf := &tls.Config{MinVersion: tls.VersionTLS12, GetCertificate: shown.get}
 	said := ""
 	for ctx.Err() == nil {
-		l, err := n.listenAdmin()
+		l, err := net.Listen("tcp", p.at.String())
+		tried(err)
 		if err == nil {
 			log.Info("admin port open", "address", l.Addr().String(), "certificate", shown.fingerprint())
 			err, said = server.ServePeople(ctx, l, conf), ""
@@ -55,13 +59,6 @@ func (n *Node) serveAdmin(ctx context.Context, server *api.Server) {
 		}
 		watch.Next(ctx, time.After(adminRetry))
 	}
-}
-
-// listenAdmin opens the admin port, and notes for the alarms why it could not.
-func (n *Node) listenAdmin() (net.Listener, error) {
-	l, err := net.Listen("tcp", n.conf.Admin.String())
-	n.shut.admin.Set(err)
-	return l, err
 }
 
 // adminCertificate is what the admin port shows: the certificate that node.hcl names, or else, and while that one is not to be had, the node's own.
@@ -145,13 +142,13 @@ func (a *adminCertificate) fingerprint() string {
 }
 
 // adminNames are under which names and addresses people reach the admin port.
-func (n *Node) adminNames() (names []string, addrs []netip.Addr) {
+func (n *Node) adminNames(at netip.Addr) (names []string, addrs []netip.Addr) {
 	names = []string{n.conf.Name}
 	if host, err := os.Hostname(); err == nil && host != "" && host != n.conf.Name {
 		names = append(names, host)
 	}
-	addrs = []netip.Addr{n.conf.Admin.Addr()}
-	if n.conf.Admin.Addr().IsUnspecified() {
+	addrs = []netip.Addr{at}
+	if at.IsUnspecified() {
 		addrs = []netip.Addr{netip.AddrFrom4([4]byte{127, 0, 0, 1}), netip.IPv6Loopback()}
 		if !slices.Contains(addrs, n.conf.Advertise) {
 			addrs = append(addrs, n.conf.Advertise)
@@ -162,7 +159,7 @@ func (n *Node) adminNames() (names []string, addrs []netip.Addr) {
 
 // pageURL is where people see the cluster; "": nowhere on this node.
 func (n *Node) pageURL() string {
-	at := n.conf.Admin
+	at := n.local.file.Get().Admin
 	switch {
 	case !at.IsValid():
 		return ""

@@ -99,6 +99,7 @@ func TestThePageIsWherePeopleReachIt(t *testing.T) {
 		if admin != "" {
 			n.conf.Admin = netip.MustParseAddrPort(admin)
 		}
+		n.local.file.Set(n.conf)
 		if got := n.pageURL(); got != want {
 			t.Errorf("admin = %q: %q, want %q", admin, got, want)
 		}

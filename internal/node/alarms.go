@@ -78,19 +78,19 @@ func (n *Node) logAlarms(as *alarm.List, view *state.View, guard vip.State, disk
 
 // serviceAlarms are about what this node runs.
 func (n *Node) serviceAlarms(as *alarm.List) {
-	if err := n.shut.admin.Get(); err != nil {
+	if err := n.local.admin.Get().err; err != nil {
 		as.Warning("admin_port_closed", "", "free the port, and skein opens it by itself; or correct admin in node.hcl, then `skein reload` there", "the admin port is not open: %v", err)
 	}
-	if err := n.shut.metrics.Get(); err != nil {
+	if err := n.local.metrics.Get().err; err != nil {
 		as.Warning("metrics_port_closed", "", "free the port, and skein opens it by itself; or correct metrics in node.hcl, then `skein reload` there", "the metrics port is not open: %v", err)
 	}
 	if l := n.reportLog(); l != nil && l.Problem != "" {
 		as.Warning("agent_log_failed", "", "restart the program that reads the agent's standard error, for example `systemctl restart systemd-journald`",
 			"the agent's own log is not written: %s; %d lines are lost", l.Problem, l.Dropped)
 	}
-	for i, s := range n.notices {
+	for _, s := range n.local.notices.Get() {
 		if why := s.Trouble(); why != "" {
-			as.Warning("notify_failed", n.conf.Notify[i].Name, "correct the cause, or `notify` in node.hcl. The agent's log and `skein events` have the events that were not sent", "notify %s does not work: %s", n.conf.Notify[i].Name, why)
+			as.Warning("notify_failed", s.Name, "correct the cause, or `notify` in node.hcl. The agent's log and `skein events` have the events that were not sent", "notify %s does not work: %s", s.Name, why)
 		}
 	}
 }

@@ -4,6 +4,7 @@ import (
 	"log/slog"
 	"net/netip"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -12,6 +13,7 @@ import (
 	"github.com/skeinlb/skein/config"
 	"github.com/skeinlb/skein/internal/lab"
 	"github.com/skeinlb/skein/internal/node/alarm"
+	"github.com/skeinlb/skein/state"
 )
 
 // A disk that is nearly full is named while writes still succeed, and one that says nothing of its room is not.
@@ -73,26 +75,25 @@ func (n *Node) serviceSays(words string) bool {
 	return false
 }
 
-// Another program has the admin port. Status says so until the port is free.
+// Another program has the admin port. Status says so until node.hcl names it no more.
 func TestAnAdminPortInUseIsAnAlarm(t *testing.T) {
 	other, err := lab.ListenLoopback()
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer other.Close()
-	n := &Node{conf: &config.Node{Name: "lb1", Admin: netip.MustParseAddrPort(other.Addr().String())}}
-	if l, err := n.listenAdmin(); err == nil {
-		l.Close()
-	}
+	n := &Node{log: slog.New(slog.DiscardHandler), machine: state.New()}
+	n.machine.Views().Set(&state.View{Cluster: state.Cluster{ID: "c"}})
+	n.local.file.Set(&config.Node{Admin: netip.MustParseAddrPort(other.Addr().String())})
+	var serving sync.WaitGroup
+	t.Cleanup(serving.Wait)
+	serving.Go(func() { n.followAdmin(t.Context(), nil) })
+	_, _ = n.local.admin.Wait(t.Context(), func(s portState) bool { return s.at.IsValid() })
 	if !n.serviceSays("address already in use") {
 		t.Error("there is no alarm")
 	}
-	n.conf.Admin = netip.MustParseAddrPort("127.0.0.1:0")
-	l, err := n.listenAdmin()
-	if err != nil {
-		t.Fatal(err)
-	}
-	l.Close()
+	n.local.file.Set(&config.Node{})
+	_, _ = n.local.admin.Wait(t.Context(), func(s portState) bool { return !s.at.IsValid() })
 	if n.serviceSays("admin port") {
 		t.Error("the alarm stays")
 	}
@@ -108,6 +109,7 @@ func TestAMetricsPortInUseIsAnAlarm(t *testing.T) {
 	n := &Node{plane: planeWith(accepting{}), conf: &config.Node{Name: "lb1", Metrics: netip.MustParseAddrPort(other.Addr().String())}, log: slog.New(slog.DiscardHandler)}
 	l := newLife(t.Context(), nil)
 	defer l.close()
+	n.local.file.Set(n.conf)
 	n.serveMetrics(l)
 	for _, want := range []bool{true, false} {
 		for end := time.Now().Add(20 * time.Second); n.serviceSays("the metrics port is not open") != want; time.Sleep(5 * time.Millisecond) {

@@ -6,6 +6,7 @@ import (
 	"crypto/sha256"
 	"encoding/json"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"sync"
@@ -19,31 +20,69 @@ import (
 
 // coupleNotices: what happened in the cluster -> the addresses in node.hcl that want to hear of it. All nodes hear of everything, and one of them tells.
 func (n *Node) coupleNotices(ctx context.Context) {
-	if len(n.notices) == 0 {
+	if _, err := n.local.file.Wait(ctx, func(c *config.Node) bool { return len(c.Notify) > 0 }); err != nil {
 		return
 	}
 	var sending sync.WaitGroup
 	defer sending.Wait()
-	for _, s := range n.notices {
-		sending.Go(func() { s.Run(ctx) })
-	}
 	turn := turn{since: time.Now()}
 	last := ""
 	for {
+		file, reloaded := n.local.file.Watch()
+		recipients := n.followRecipients(ctx, &sending, file.Notify)
 		events, newest, more := n.server.Load().News(last)
 		last = newest
 		for _, e := range turn.take(time.Now(), n.speaks(), events) {
-			for i, to := range n.conf.Notify {
+			for _, to := range recipients {
 				if len(to.On) == 0 || slices.Contains(to.On, string(e.Kind)) {
-					n.notices[i].Send(messageOf(n.conf.Name, e, to.Body))
+					to.Send(messageOf(n.conf.Name, e, to.Body))
 				}
 			}
 		}
 		_, led := n.cluster.Leadership().Watch()
-		if !watch.Next(ctx, nil, more, led) {
+		if !watch.Next(ctx, nil, more, led, reloaded) {
 			return
 		}
 	}
+}
+
+// recipient is a notify block with its running sender.
+type recipient struct {
+	*config.Notify
+	*notice.Sender
+	stop context.CancelFunc
+}
+
+// followRecipients starts and stops senders until they are those of wanted. A block whose
+// destination stays the same keeps the messages that wait for it.
+func (n *Node) followRecipients(ctx context.Context, sending *sync.WaitGroup, wanted []*config.Notify) (all []recipient) {
+	unused := slices.Clone(n.local.notices.Get())
+	for _, c := range wanted {
+		if i := slices.IndexFunc(unused, func(r recipient) bool { return sameDestination(r.Notify, c) }); i >= 0 {
+			all = append(all, recipient{c, unused[i].Sender, unused[i].stop})
+			unused = slices.Delete(unused, i, i+1)
+			continue
+		}
+		way := notice.Web(c.URL, c.Headers)
+		if len(c.Mail) > 0 {
+			way = notice.Mail(c.SMTP, c.From, c.Mail)
+		}
+		life, stop := context.WithCancel(ctx)
+		r := recipient{c, notice.NewSender(way, n.log.With("part", "notify", "notify", c.Name)), stop}
+		sending.Go(func() { r.Run(life) })
+		all = append(all, r)
+	}
+	for _, r := range unused {
+		r.stop()
+	}
+	n.local.notices.Set(all)
+	return all
+}
+
+func sameDestination(a, b *config.Notify) bool {
+	web := a.URL == b.URL && maps.Equal(a.Headers, b.Headers)
+	mail := a.SMTP == b.SMTP && a.From == b.From && slices.Equal(a.Mail, b.Mail)
+	return a.Name == b.Name && web && mail
 }
 
 // speaks reports whether this node is the one that tells: the leader, and while there is none the first by name of those that hear one another.

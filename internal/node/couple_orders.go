@@ -10,7 +10,6 @@ import (
 	"github.com/skeinlb/skein/config"
 	"github.com/skeinlb/skein/internal/acme"
 	"github.com/skeinlb/skein/internal/node/failover"
-	"github.com/skeinlb/skein/internal/node/host"
 	"github.com/skeinlb/skein/internal/watch"
 	"github.com/skeinlb/skein/state"
 )
@@ -20,7 +19,7 @@ func (n *Node) coupleOrders(ctx context.Context) {
 	k := acme.New(acme.Options{
 		Node: n.conf.Name, Version: n.opts.Version, Log: n.log.With("part", "acme"), Views: n.machine.Views(), Propose: n.Propose, Seal: sealer{n.cluster},
 		Alive: n.heardOf, Answered: n.answered, Transport: n.opts.Authorities, Fill: n.filledACME,
-		Scripts: host.NewScripts(n.conf.Scripts).Run,
+		Scripts: n.local.scripts.Run,
 	})
 	for {
 		lead, led := n.cluster.Leadership().Watch()

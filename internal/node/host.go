@@ -7,7 +7,6 @@ import (
 
 	"github.com/skeinlb/skein/config"
 	"github.com/skeinlb/skein/healthcheck"
-	"github.com/skeinlb/skein/internal/admin/notice"
 	"github.com/skeinlb/skein/internal/node/announce"
 	"github.com/skeinlb/skein/internal/node/bgp"
 	"github.com/skeinlb/skein/internal/node/host"
@@ -17,13 +16,8 @@ import (
 func (n *Node) openHost() {
 	inherited := n.opts.Inherited.State()
 	n.checks = host.NewChecks(host.Run, n.conf.Checks, n.conf.Watch, inherited.Unfit, n.opts.Inherited != nil, n.log.With("part", "host"))
-	for _, c := range n.conf.Notify {
-		way := notice.Web(c.URL, c.Headers)
-		if len(c.Mail) > 0 {
-			way = notice.Mail(c.SMTP, c.From, c.Mail)
-		}
-		n.notices = append(n.notices, notice.NewSender(way, n.log.With("part", "notify", "notify", c.Name)))
-	}
+	n.local.file.Set(n.conf)
+	n.local.scripts = host.NewScripts(n.conf.Scripts)
 	n.outside.hooks = announce.NewHooks(n.conf, n.machine.Views(), n.log.With("part", "hooks"))
 	if n.opts.Inherited != nil {
 		n.outside.hooks.Resume((*announce.HookState)(inherited.Hooks))

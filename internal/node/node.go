@@ -16,7 +16,6 @@ import (
 	"github.com/skeinlb/skein/cluster"
 	"github.com/skeinlb/skein/config"
 	"github.com/skeinlb/skein/healthcheck"
-	"github.com/skeinlb/skein/internal/admin/notice"
 	"github.com/skeinlb/skein/internal/base/logline"
 	"github.com/skeinlb/skein/internal/node/announce"
 	"github.com/skeinlb/skein/internal/node/arrival"
@@ -87,7 +86,7 @@ type Options struct {
 type Node struct {
 	// Immutable.
 	opts    Options
-	conf    *config.Node // opts.Config, with the node's name in the cluster
+	conf    *config.Node // opts.Config, with the node's name in the cluster; local has what may change
 	level   int
 	log     *slog.Logger
 	started time.Time
@@ -95,8 +94,8 @@ type Node struct {
 	machine *state.Machine
 	cluster *cluster.Cluster
 	guard   Guard
-	checks  *host.Checks     // of this host
-	notices []*notice.Sender // in the order of node.hcl
+	checks  *host.Checks // of this host
+	local   local
 
 	// The subsystems. A witness has all of them, and runs only failover, upgrade and probes.
 	plane    *dataplane.Plane
@@ -117,10 +116,9 @@ type Node struct {
 		arrivals *arrival.Watcher
 	}
 
-	server   atomic.Pointer[api.Server]                  // nil until the API is served
-	summed   atomic.Pointer[summed]                      // of the last report
-	shut     struct{ admin, metrics watch.Value[error] } // why these ports are not open
-	farewell watch.Value[bool]                           // The node's gossip reports that it stops.
+	server   atomic.Pointer[api.Server] // nil until the API is served
+	summed   atomic.Pointer[summed]     // of the last report
+	farewell watch.Value[bool]          // The node's gossip reports that it stops.
 }
 
 // ReopenLog has the access log's file be opened anew, after it was moved away.

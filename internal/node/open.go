@@ -99,7 +99,7 @@ func (n *Node) openEdges() (loops int, err error) {
 		n.plane = dataplane.NewIdle(o.Log)
 		return eo.Loops, nil
 	}
-	po := dataplane.Options{Node: n.conf.Name, Log: o.Log, Scripts: n.conf.Scripts, DataDir: n.conf.DataDir, Addresses: n.addresses(), EngineOptions: eo}
+	po := dataplane.Options{Node: n.conf.Name, Log: o.Log, Scripts: n.local.scripts, DataDir: n.conf.DataDir, Addresses: n.addresses(), EngineOptions: eo}
 	po.RunScript = o.Scripts
 	if o.Engine != nil {
 		po.Engine = o.Engine(n.machine)
@@ -154,7 +154,8 @@ func (n *Node) openSubsystems(loops int) {
 	})
 	subscribers, subscribe = n.cluster.Feed("spread")
 	n.spread = spread.New(spread.Options{
-		Node: n.conf, Log: n.log, Views: views, Guard: n.guard.State(), Listener: subscribers, Dial: subscribe, Kernel: n.drain.Kernel,
+		Reloaded: &n.local.file,
+		Node:     n.conf, Log: n.log, Views: views, Guard: n.guard.State(), Listener: subscribers, Dial: subscribe, Kernel: n.drain.Kernel,
 		QUICMark: n.drain.QUICMark(), Stopping: n.failover.Leaving(), Objections: n.failover.Objections,
 		Connections: n.drain.Connections(), Shares: n.drain.Shares(), Accepting: accepting,
 	})
@@ -167,7 +168,7 @@ func (n *Node) openSubsystems(loops int) {
 		Announcers: append([]announce.Announcer{&announce.Routes{Log: n.log}, n.outside.hooks}, o.Announcers...),
 	})
 	n.upgrade = upgrade.New(upgrade.Options{
-		Node: n.conf, File: o.File, ClusterDir: ClusterDir(n.conf), Program: o.Program, Log: n.log,
+		Node: n.conf, Reloaded: &n.local.file, File: o.File, ClusterDir: ClusterDir(n.conf), Program: o.Program, Log: n.log,
 		Version: n.opts.Version, Level: n.level, Loops: loops, Inherited: o.Inherited, Serving: o.Serving,
 		Machine: n.machine, Cluster: n.cluster, Guard: n.guard, Engine: n.plane.Engine(),
 		Running: n.plane.Running(), Blocked: n.plane.Blocked(), Addresses: n.addresses(),

@@ -139,12 +139,10 @@ func (n *Node) startAll(l *life) {
 
 // serveMetrics serves Prometheus, where node.hcl says so.
 func (n *Node) serveMetrics(l *life) {
-	at := n.conf.Metrics
-	if !at.IsValid() {
-		return
-	}
 	l.run(func(ctx context.Context) {
-		metrics.Run(ctx, at.String(), n.metricsSources(), n.log.With("part", "metrics"), func(why error) { n.shut.metrics.Set(why) })
+		n.local.servePort(ctx, &n.local.metrics, metricsPort, func(ctx context.Context, p port, tried func(error)) {
+			metrics.Run(ctx, p.at.String(), n.metricsSources(), n.log.With("part", "metrics"), tried)
+		})
 	})
 }
 

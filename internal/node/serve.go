@@ -36,6 +36,7 @@ func (n *Node) serveAPI(ctx context.Context) error {
 		Watch:         n.plane.Watch,
 		Purge:         n.plane.Purge, Connections: n.plane.Connections, Debug: n.debug, Fingerprint: n.fingerprint,
 		Tail: n.plane.Tail(), EmptySource: n.plane.EmptySource, Candidate: n.single.Candidate,
+		Reload:      n.reload,
 		EndRollback: n.upgrade.EndRollback, CheckProviders: n.outside.provider.Check,
 		Seal: sealer{n.cluster}.Seal, Open: sealer{n.cluster}.Open, Rotate: operations{n}.rotate,
 		Profiles: func(ctx context.Context, a *config.ACME) (map[string]string, error) {
@@ -59,7 +60,7 @@ func (n *Node) serveAPI(ctx context.Context) error {
 		go func() { ended <- server.Serve(ctx, l); cancel() }()
 	}
 	people := make(chan struct{})
-	go func() { defer close(people); n.serveAdmin(ctx, server) }()
+	go func() { defer close(people); n.followAdmin(ctx, server) }()
 	err := errors.Join(<-ended, <-ended)
 	<-people
 	return err

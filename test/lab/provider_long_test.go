@@ -160,10 +160,10 @@ func TestAFailedMoveAtAProviderHasAReasonAndAllowsAReload(t *testing.T) {
 			t.Fatal("the move has succeeded")
 		}
 		begin := time.Now()
-		if out, err := refused.Skein(r.ctx, "reload"); err != nil {
-			t.Errorf("reload: %v\n%s", err, out)
+		if out, err := refused.Skein(r.ctx, "node", "upgrade", refused.Name); err != nil {
+			t.Errorf("upgrade: %v\n%s", err, out)
 		}
-		t.Logf("the reload took %v", time.Since(begin))
+		t.Logf("the upgrade took %v", time.Since(begin))
 	})
 	r.awaitEvent(holder, "the provider has failed for "+refused.Name)
 }

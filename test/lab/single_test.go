@@ -75,4 +75,17 @@ backend "tcp" {
 		}
 		calls = connect(server)
 	}
+
+	// The proxy's sessions outlast the name of their backend, and none outlasts the backend.
+	s.must(s.running().Apply(s.ctx, strings.NewReplacer(`backend "tcp"`, `backend "db"`, `= "tcp"`, `= "db"`).Replace(text), "renamed"))
+	s.wait("all nodes to use the new name", func(st *api.Status) bool {
+		return !slices.ContainsFunc(st.Nodes, func(n api.NodeStatus) bool { return n.Report == nil || n.Report.Chosen["db"] != "web1" })
+	})
+	s.must(calls[0].ask("after the rename"))
+	calls = append(connect("web1")[:len(ports)], calls[0])
+	onlyVIPs, _, _ := strings.Cut(text, "backend ")
+	s.must(s.running().Apply(s.ctx, onlyVIPs, "removed"))
+	for _, c := range calls {
+		s.until("a session of the removed backend to end", func() bool { return c.ask("removed") != nil })
+	}
 }

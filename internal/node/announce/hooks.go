@@ -33,7 +33,6 @@ type HookState struct {
 
 // Hooks is the Announcer that runs the `hook`s of node.hcl.
 type Hooks struct {
-	node     *config.Node
 	views    *watch.Value[*state.View]
 	runner   *host.Hooks
 	standing *host.Standing // nil if the first state is to count as already announced
@@ -43,7 +42,7 @@ type Hooks struct {
 // NewHooks returns the hooks of node, which have not run for anything yet.
 func NewHooks(node *config.Node, views *watch.Value[*state.View], log *slog.Logger) *Hooks {
 	runner := host.NewHooks(host.Run, host.Ready, node.Hooks, node.Name, node.DataDir, log)
-	return &Hooks{node: node, views: views, runner: runner, standing: &host.Standing{}}
+	return &Hooks{views: views, runner: runner, standing: &host.Standing{}}
 }
 
 // Resume continues from the state of the former process. If that had none, the hooks do not run
@@ -58,6 +57,9 @@ func (h *Hooks) Resume(s *HookState) {
 
 // Start starts the goroutines that run the programs.
 func (h *Hooks) Start() { h.runner.Start() }
+
+// Set replaces the hooks after a change of node.hcl.
+func (h *Hooks) Set(hooks []*config.Hook) { h.runner.Set(hooks) }
 
 // Close waits a bounded time for the programs that still have to run.
 func (h *Hooks) Close() { h.runner.Close(closeWait) }
@@ -106,7 +108,7 @@ func (h *Hooks) Alarms() []api.Alarm {
 	if c == nil {
 		return as
 	}
-	for _, hook := range h.node.Hooks {
+	for _, hook := range h.runner.Configured() {
 		var unknown []string
 		for _, name := range hook.VIPs {
 			if c.VIP(name) == nil {

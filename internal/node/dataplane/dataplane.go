@@ -6,6 +6,7 @@
 package dataplane
 
 import (
+	"cmp"
 	"context"
 	"log/slog"
 	"net/netip"
@@ -48,7 +49,7 @@ type Engine interface {
 type Options struct {
 	Node      string
 	Log       *slog.Logger
-	Scripts   []*config.Script    // for checks of the kind "script"
+	Scripts   *host.Scripts       // for checks of the kind "script"; nil: none
 	Addresses func() []netip.Addr // of the host; nil in a simulation
 	DataDir   string              // keeps the last servers of sources over a restart; "": nothing does
 
@@ -100,6 +101,7 @@ type Plane struct {
 
 // New returns a Plane that serves nothing yet.
 func New(o Options) (*Plane, error) {
+	o.Scripts = cmp.Or(o.Scripts, host.NewScripts(nil))
 	p := newPlane(o)
 	if p.engine != nil {
 		return p, nil
@@ -134,7 +136,7 @@ func newPlane(o Options) *Plane {
 		sources: discovery.New(o.Log.With("part", "discovery"), stored),
 	}
 	if o.RunScript == nil {
-		o.RunScript = host.NewScripts(o.Scripts).Run
+		o.RunScript = o.Scripts.Run
 	}
 	p.checker.SetScriptRunner(o.RunScript)
 	return p

@@ -12,7 +12,6 @@ import (
 	"github.com/skeinlb/skein/engine/plan"
 	"github.com/skeinlb/skein/healthcheck"
 	"github.com/skeinlb/skein/internal/node/alarm"
-	"github.com/skeinlb/skein/internal/node/host"
 	"github.com/skeinlb/skein/state/sticky"
 )
 
@@ -68,6 +67,7 @@ func (p *Plane) problems(c *config.Config) Status {
 		return s
 	}
 	p.addSources(&s)
+	s.Alarms = append(s.Alarms, fullAlarms(p.checker.Verdicts().Get())...)
 	s.Blocked, s.Absent = reportBlocked(p.blocked.Get()), absent(c, p.opts.Addresses)
 	s.ShortVIPs = ShortVIPs(cmp.Or(p.served.Get(), c), p.checker.Verdicts().Get())
 	if err := p.engine.Problems().Pages; err != nil {
@@ -211,7 +211,6 @@ func (p *Plane) alarms(c *config.Config) (as alarm.List) {
 		as = append(as, p.kernel.Status()...)
 	}
 	as = append(as, p.unanswered.Get()...)
-	as = append(as, fullAlarms(p.checker.Verdicts().Get())...)
 	as = append(as, idleAlarms(p.Plans().Get())...)
 	stats := p.engine.Problems()
 	if m := stats.Memory; !m.Short.IsZero() && time.Since(m.Short) < overloadAlarmTime {
@@ -244,7 +243,7 @@ func (p *Plane) alarms(c *config.Config) (as alarm.List) {
 			"%v", unusable[name])
 	}
 	for _, b := range ScriptBackends(c) {
-		if err := host.NewScripts(p.opts.Scripts).Ready(b.Check.Name); err != nil && p.opts.RunScript == nil {
+		if err := p.opts.Scripts.Ready(b.Check.Name); err != nil && p.opts.RunScript == nil {
 			as.Critical("check_script_cannot_run", b.Name, "correct it; after a change of node.hcl, type `skein reload` there", "the servers of backend %s are not checked: %v", b.Name, err)
 		}
 	}

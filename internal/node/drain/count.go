@@ -52,7 +52,11 @@ func (d *Drainer) drainParked(ctx context.Context) {
 		}
 		for name, p := range guard.Parked {
 			addrs := vipstate.Addresses(view, name)
-			switch count := d.counts.Get()[name]; {
+			count := d.counts.Get()[name]
+			if count < 0 && p.Left > state.MaxDrain && p.For > state.DefaultDrain {
+				count = int(d.Engine.Clients()) // Nothing else would end a drain without a deadline.
+			}
+			switch {
 			case shares[name].Serves:
 				if p.Left <= 0 && count != 0 {
 					d.reset(name, addrs, "the time to drain is over")

@@ -93,6 +93,7 @@ type Drainer struct {
 	closing      watch.Value[bool]           // AskAllToClose was called.
 	peerFlows    peerFlows
 	providers    providerDrains
+	deadline     operatorDeadline
 	shares       watch.Value[map[string]vipstate.Share]
 }
 

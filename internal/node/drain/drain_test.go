@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/skeinlb/skein/internal/watch"
 	"github.com/skeinlb/skein/state"
 	"github.com/skeinlb/skein/vip"
 )
@@ -94,6 +95,8 @@ func (blindFlows) Close()                                          {}
 // time, and the report has no number.
 func TestConnectionsThatCannotBeCountedAreNotNone(t *testing.T) {
 	view := &state.View{Config: oneVIP(t)}
+	views := new(watch.Value[*state.View])
+	views.Set(view)
 	guard := vip.State{Parked: map[string]vip.Parking{"v": {Planned: true}}}
 	for _, x := range []struct {
 		what string
@@ -106,6 +109,7 @@ func TestConnectionsThatCannotBeCountedAreNotNone(t *testing.T) {
 		{"no way to ask", &Drainer{Options: Options{Kernel: true}}, -1},
 		{"no connections at all, as in a simulation", &Drainer{}, 0},
 	} {
+		x.node.Views = views
 		d := x.node
 		d.Log = slog.New(slog.DiscardHandler)
 		d.count(view, guard)
@@ -120,7 +124,7 @@ func TestConnectionsThatCannotBeCountedAreNotNone(t *testing.T) {
 			t.Errorf("%s: reported %d, want %d", x.what, got, x.want)
 		}
 	}
-	if p := (&Drainer{}).Status(guard).Parked; p[0].Connections != nil {
+	if p := New(Options{Views: views}).Status(guard).Parked; p[0].Connections != nil {
 		t.Errorf("before the first count: reported %d", *p[0].Connections)
 	}
 }

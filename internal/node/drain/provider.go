@@ -49,5 +49,6 @@ func (d *Drainer) effectiveState(guard vip.State, shares map[string]vipstate.Sha
 	if d.Receives != nil {
 		guard = d.providers.adjust(d.Views.Get(), guard, d.Receives)
 	}
+	guard = d.deadline.adjust(time.Now(), d.Views.Get().Drained[d.Node], guard)
 	return withShares(guard, shares, time.Now())
 }

@@ -1,6 +1,7 @@
 package host
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"log/slog"
@@ -26,15 +27,21 @@ var notRun = Verdict{Why: "has not finished yet"}
 type Checks struct {
 	run      Runner
 	log      *slog.Logger
-	checks   []*config.HostCheck
-	links    []string
+	wanted   watch.Value[checkList]
 	verdicts watch.Value[map[string]Verdict] // by what is checked, `check "app"` or `interface eth1`; each map is immutable
+}
+
+// checkList is what node.hcl wants checked.
+type checkList struct {
+	checks []*config.HostCheck
+	links  []string
 }
 
 // NewChecks returns those of a host. begin is what another process found bad that this one follows, nil when it follows none: then nothing is good before it
 // was looked at.
 func NewChecks(run Runner, checks []*config.HostCheck, links, begin []string, follows bool, log *slog.Logger) *Checks {
-	c := &Checks{run: run, log: log, checks: checks, links: links}
+	c := &Checks{run: run, log: log}
+	c.wanted.Set(checkList{checks, links})
 	all := map[string]Verdict{}
 	for _, check := range checks {
 		all[checkName(check)] = notRun
@@ -49,6 +56,22 @@ func NewChecks(run Runner, checks []*config.HostCheck, links, begin []string, fo
 	}
 	c.verdicts.Set(all)
 	return c
+}
+
+// Set replaces the checks and links. A check keeps its verdict, and a new one is good until it has
+// failed, so that reading node.hcl moves no address by itself.
+func (c *Checks) Set(checks []*config.HostCheck, links []string) {
+	c.verdicts.Update(func(before map[string]Verdict) map[string]Verdict {
+		c.wanted.Set(checkList{checks, links}) // Its readers wait for the verdicts below.
+		all := map[string]Verdict{}
+		for _, check := range checks {
+			all[checkName(check)] = cmp.Or(before[checkName(check)], Verdict{OK: true})
+		}
+		for _, link := range links {
+			all[linkName(link)] = look(link)
+		}
+		return all
+	})
 }
 
 func checkName(c *config.HostCheck) string { return fmt.Sprintf("check %q", c.Name) }
@@ -81,25 +104,32 @@ func (c *Checks) Bad() (names []string) {
 
 // Penalty is the sum of the weights of the checks that fail. It is 0 if none fails, and if a link or a check without a weight does.
 func (c *Checks) Penalty() (sum int) {
+	checks := c.wanted.Get().checks
 	for _, name := range c.Bad() {
-		i := slices.IndexFunc(c.checks, func(check *config.HostCheck) bool { return checkName(check) == name })
-		if i < 0 || c.checks[i].Weight == 0 {
+		i := slices.IndexFunc(checks, func(check *config.HostCheck) bool { return checkName(check) == name })
+		if i < 0 || checks[i].Weight == 0 {
 			return 0
 		}
-		sum += c.checks[i].Weight
+		sum += checks[i].Weight
 	}
 	return sum
 }
 
 // Run checks until ctx ends.
 func (c *Checks) Run(ctx context.Context) {
-	var all sync.WaitGroup
-	defer all.Wait()
-	for _, check := range c.checks {
-		all.Go(func() { c.check(ctx, check) })
-	}
-	if len(c.links) > 0 {
-		all.Go(func() { c.watchLinks(ctx) })
+	for ctx.Err() == nil {
+		wanted, changed := c.wanted.Watch()
+		these, end := context.WithCancel(ctx)
+		var all sync.WaitGroup
+		for _, check := range wanted.checks {
+			all.Go(func() { c.check(these, check) })
+		}
+		if len(wanted.links) > 0 {
+			all.Go(func() { c.watchLinks(these, wanted.links) })
+		}
+		watch.Next(ctx, nil, changed)
+		end()
+		all.Wait()
 	}
 }
 
@@ -107,7 +137,7 @@ func (c *Checks) Run(ctx context.Context) {
 func (c *Checks) note(name string, v Verdict) {
 	var was Verdict
 	c.verdicts.Update(func(all map[string]Verdict) map[string]Verdict {
-		was = all[name]
+		was = cmp.Or(all[name], v) // Set may have removed it.
 		if was == v {
 			return all
 		}

@@ -27,9 +27,12 @@ type Hooks struct {
 	node  string
 	dir   string // of their locks
 	log   *slog.Logger
-	all   []*hook
+	all   watch.Value[[]*hook]
+	life  context.Context
 	rest  sync.WaitGroup
 	end   context.CancelFunc
+
+	telling sync.Mutex // It keeps events from a hook that Set is replacing.
 }
 
 // hook is one program and what waits for it.
@@ -67,16 +70,18 @@ type Failure struct {
 // NewHooks returns those of a node, which run nothing before Start. Their locks in dir let a process that follows this one wait until what it has begun is done.
 func NewHooks(run Runner, ready func(config.Program) error, hooks []*config.Hook, node, dir string, log *slog.Logger) *Hooks {
 	h := &Hooks{run: run, ready: ready, node: node, dir: dir, log: log}
+	var all []*hook
 	for _, c := range hooks {
-		h.all = append(h.all, &hook{Hook: c, more: make(chan struct{}, 1)})
+		all = append(all, &hook{Hook: c, more: make(chan struct{}, 1)})
 	}
+	h.all.Set(all)
 	return h
 }
 
 // Resume takes over the failures of the former process, and the events that it would have repeated.
 // It is called before Start.
 func (h *Hooks) Resume(failed []Failure, repeats map[string][]Event) {
-	for _, one := range h.all {
+	for _, one := range h.all.Get() {
 		for _, e := range repeats[one.Name] {
 			if one.wants(e) {
 				one.repeatLater(repeat{Event: e})
@@ -93,16 +98,18 @@ func (h *Hooks) Resume(failed []Failure, repeats map[string][]Event) {
 // Start has them run until Close.
 func (h *Hooks) Start() {
 	ctx, end := context.WithCancel(context.Background())
-	h.end = end
-	for _, one := range h.all {
+	h.life, h.end = ctx, end
+	for _, one := range h.all.Get() {
 		h.rest.Go(func() { h.serve(ctx, one) })
 	}
 }
 
 // Tell has the hooks that want to hear of them run for these events. It never waits.
 func (h *Hooks) Tell(events []Event) {
+	h.telling.Lock()
+	defer h.telling.Unlock()
 	for _, e := range events {
-		for _, one := range h.all {
+		for _, one := range h.all.Get() {
 			if one.wants(e) {
 				one.add(e)
 			}
@@ -112,7 +119,7 @@ func (h *Hooks) Tell(events []Event) {
 
 // Close lets the hooks finish what they were told, for as long as most, and ends what is left.
 func (h *Hooks) Close(most time.Duration) {
-	for _, one := range h.all {
+	for _, one := range h.all.Get() {
 		one.mu.Lock()
 		one.closed = true
 		one.mu.Unlock()
@@ -135,7 +142,7 @@ func (h *Hooks) Close(most time.Duration) {
 
 // Failures are those of hooks whose last run went wrong, in the order of node.hcl.
 func (h *Hooks) Failures() (all []Failure) {
-	for _, one := range h.all {
+	for _, one := range h.all.Get() {
 		one.mu.Lock()
 		if one.failed != nil {
 			all = append(all, *one.failed)
@@ -148,7 +155,7 @@ func (h *Hooks) Failures() (all []Failure) {
 // Repeats returns, by hook, the events that wait to run again.
 func (h *Hooks) Repeats() map[string][]Event {
 	all := map[string][]Event{}
-	for _, one := range h.all {
+	for _, one := range h.all.Get() {
 		one.mu.Lock()
 		for _, r := range one.repeats {
 			all[one.Name] = append(all[one.Name], r.Event)

@@ -213,7 +213,7 @@ func TestTheNextProcessRepeatsAFailedHook(t *testing.T) {
 		former.Close(0)
 
 		r := &ran{}
-		next := NewHooks(r.run, ready, []*config.Hook{former.all[0].Hook}, "lb1", t.TempDir(), slog.New(slog.DiscardHandler))
+		next := NewHooks(r.run, ready, []*config.Hook{former.all.Get()[0].Hook}, "lb1", t.TempDir(), slog.New(slog.DiscardHandler))
 		next.Resume(former.Failures(), former.Repeats())
 		next.Start()
 		time.Sleep(time.Minute)

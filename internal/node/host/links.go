@@ -11,11 +11,11 @@ import (
 // linkPoll is how often watched links are looked at: two system calls for each.
 const linkPoll = 250 * time.Millisecond
 
-func (c *Checks) watchLinks(ctx context.Context) {
+func (c *Checks) watchLinks(ctx context.Context, links []string) {
 	tick := time.NewTicker(linkPoll)
 	defer tick.Stop()
 	for {
-		for _, link := range c.links {
+		for _, link := range links {
 			c.note(linkName(link), look(link))
 		}
 		select {

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/skeinlb/skein/config"
+	"github.com/skeinlb/skein/internal/watch"
 )
 
 // maxRunningScripts bounds the processes that checks of servers have at one time.
@@ -16,22 +17,29 @@ const maxRunningScripts = 256
 
 // Scripts are the programs of node.hcl that check servers. Any goroutine may use them.
 type Scripts struct {
-	byName  map[string]config.Program
+	byName  watch.Value[map[string]config.Program]
 	running chan struct{}
 }
 
 // NewScripts returns those of a host.
 func NewScripts(all []*config.Script) *Scripts {
-	s := &Scripts{byName: map[string]config.Program{}, running: make(chan struct{}, maxRunningScripts)}
-	for _, c := range all {
-		s.byName[c.Name] = c.Program
-	}
+	s := &Scripts{running: make(chan struct{}, maxRunningScripts)}
+	s.Set(all)
 	return s
+}
+
+// Set replaces the scripts. Those that run go on.
+func (s *Scripts) Set(all []*config.Script) {
+	byName := map[string]config.Program{}
+	for _, c := range all {
+		byName[c.Name] = c.Program
+	}
+	s.byName.Set(byName)
 }
 
 // Ready returns why the script could not run now, or nil.
 func (s *Scripts) Ready(name string) error {
-	p, ok := s.byName[name]
+	p, ok := s.byName.Get()[name]
 	if !ok {
 		return fmt.Errorf("node.hcl has no script %q", name)
 	}
@@ -41,7 +49,7 @@ func (s *Scripts) Ready(name string) error {
 // Run runs a script. An argument that is "$NAME" of a variable in env is replaced by its value; parts of arguments are not, since a shell may read
 // them. failed is the exit status and last output of a script that has failed, and err is why it could not be started.
 func (s *Scripts) Run(ctx context.Context, name string, env []string) (failed string, err error) {
-	p, ok := s.byName[name]
+	p, ok := s.byName.Get()[name]
 	if !ok {
 		return "", s.Ready(name)
 	}
@@ -60,7 +68,7 @@ func (s *Scripts) Run(ctx context.Context, name string, env []string) (failed st
 
 // Output runs a script as Run does, and returns the last line of its standard output.
 func (s *Scripts) Output(ctx context.Context, name string, env []string) (string, error) {
-	p, ok := s.byName[name]
+	p, ok := s.byName.Get()[name]
 	if !ok {
 		return "", s.Ready(name)
 	}

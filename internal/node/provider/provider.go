@@ -49,6 +49,7 @@ type Mover struct {
 	opts    Options
 	scripts *host.Scripts
 	states  watch.Value[map[target]addressState] // A map is not changed once it is set.
+	reloads watch.Value[int]
 }
 
 // target is an address with all that its loop depends on.
@@ -62,15 +63,25 @@ type target struct {
 // New returns a Mover that does nothing yet.
 func New(o Options) *Mover { return &Mover{opts: o, scripts: host.NewScripts(o.Node.Scripts)} }
 
+// Reload replaces the scripts, and forgets the failures, whose cause the operator may have mended.
+func (m *Mover) Reload(scripts []*config.Script) {
+	m.scripts.Set(scripts)
+	m.reloads.Update(func(n int) int { return n + 1 })
+}
+
 // Run keeps one loop for each address, until ctx ends.
 func (m *Mover) Run(ctx context.Context) error {
 	var wg sync.WaitGroup
 	defer wg.Wait()
 	running := map[target]func(){}
-	m.opts.Config.Each(ctx, func(c *config.Config) {
+	for seen := 0; ; {
+		c, changed := m.opts.Config.Watch()
+		reloads, reloaded := m.reloads.Watch()
 		wanted := targetsOf(c)
 		for t, stop := range running {
-			if !slices.Contains(wanted, t) {
+			s := m.states.Get()[t]
+			forget := reloads != seen && (s.problem != "" || s.unusable)
+			if forget || !slices.Contains(wanted, t) {
 				stop()
 				delete(running, t)
 			}
@@ -88,8 +99,11 @@ func (m *Mover) Run(ctx context.Context) error {
 			}
 			wg.Go(func() { defer close(done); l.run(one) })
 		}
-	})
-	return nil
+		seen = reloads
+		if !watch.Next(ctx, nil, changed, reloaded) {
+			return nil
+		}
+	}
 }
 
 // Check returns an error if this node is a balancer, and cannot run the script of a provider in c.

@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"slices"
 	"time"
+
+	"github.com/skeinlb/skein/state"
 )
 
 const (
@@ -128,6 +130,9 @@ func (m *member) step(now time.Time, f *facts) {
 	case m.joined:
 		if m.leaving.IsZero() {
 			m.leaving = now
+		}
+		if m.deadline.Sub(m.leaving) > max(f.drain, state.MaxDrain) {
+			m.leaving = now // An operator's deadline counts from now.
 		}
 		m.accepting, m.deadline = false, m.leaving.Add(max(f.drain, minDrain))
 		if now.Sub(m.leaving) >= minDrain && (!f.busy || now.Sub(m.deadline) >= resetTime) {

@@ -27,6 +27,7 @@ const defaultWeight = 100
 // Options are the inputs of a Spreader.
 type Options struct {
 	Node     *config.Node
+	Reloaded *watch.Value[*config.Node] // It has the current weight.
 	Log      *slog.Logger
 	Views    *watch.Value[*state.View]
 	Guard    *watch.Value[vip.State]
@@ -99,12 +100,14 @@ func (s *Spreader) Run(ctx context.Context) error {
 		reports, reported := s.exchange.received.Watch()
 		_, stopping := s.Stopping.Watch()
 		closing, closes := s.closing.Watch()
+		local, reloaded := s.Reloaded.Watch()
+		s.own.Weight = cmp.Or(local.Weight, defaultWeight)
 		var due <-chan time.Time
 		if again := s.step(time.Now(), view, guard, reports); !again.IsZero() {
 			due = time.After(time.Until(again))
 		}
 		setIfChanged(&s.closed, closing)
-		if !watch.Next(ctx, due, viewChanged, guardChanged, reported, stopping, closes) {
+		if !watch.Next(ctx, due, viewChanged, guardChanged, reported, stopping, closes, reloaded) {
 			return nil
 		}
 	}

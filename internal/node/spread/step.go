@@ -153,7 +153,7 @@ func (s *Spreader) decide(now time.Time, v *sharedVIP, view *state.View, guard v
 	v.counters = s.director.Counters(name)
 	connections, counted := s.Connections.Get()[name]
 	v.facts = facts{
-		self: self, holder: holderOf(name, self, view, guard), routed: v.config.BGP, objection: objection, drain: state.DefaultDrain,
+		self: self, holder: holderOf(name, self, view, guard), routed: v.config.BGP, objection: objection, drain: state.OpenDrain,
 		busy:  !counted || connections != 0 || v.counters.DatagramAge < v.services.udpIdle,
 		peers: s.peersOf(now, v, guard, live),
 	}
@@ -173,7 +173,7 @@ func (s *Spreader) decide(now time.Time, v *sharedVIP, view *state.View, guard v
 		v.facts.objection = "it " + v.fault.String()
 	}
 	if !v.config.Spread {
-		v.facts.objection = "spread is off"
+		v.facts.objection, v.facts.drain = "spread is off", state.DefaultDrain
 	}
 	if d, drained := view.Drained[self]; drained {
 		v.facts.drain = d.Drain

@@ -16,7 +16,11 @@ var errMissing = errors.New("the changed node.hcl would not work on this host")
 // checkMissing returns an error if something is missing with next that is not missing with the
 // running node.hcl. What is missing already stops no upgrade, because the upgrade loses nothing.
 func (u *Upgrader) checkMissing(next *config.Node) error {
-	known := u.missing(u.Node)
+	running := u.Node
+	if u.Reloaded != nil {
+		running = u.Reloaded.Get()
+	}
+	known := u.missing(running)
 	added := slices.DeleteFunc(u.missing(next), func(m string) bool { return slices.Contains(known, m) })
 	if len(added) == 0 {
 		return nil

@@ -207,7 +207,7 @@ func upgradeError(err error, node string) error {
 	case errors.Is(err, errEnding):
 		hint = "wait until its agent has ended, then start it: it runs the installed version"
 	case errors.Is(err, errMoving):
-		hint = "try again when they have ended: `skein vip list` shows their number"
+		hint = "try again when they have ended: `skein vip list` shows their number and their node. `skein node drain NODE` sets them a deadline"
 	case errors.Is(err, errBehind):
 		hint = "correct the cause, or apply a configuration that works on this node; `skein status` shows when it is in force"
 	case errors.Is(err, errGuard):

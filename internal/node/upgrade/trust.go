@@ -31,8 +31,7 @@ func watchTrustStore(ctx context.Context, path string, changed *watch.Value[stri
 	var written time.Time
 	for {
 		if info, err := os.Stat(path); err == nil && !info.ModTime().Equal(written) {
-			text, _ := os.ReadFile(path) // A file that cannot be read has no certificates.
-			switch sum := sha256.Sum256(text); {
+			switch sum := trustSum(path); {
 			case written.IsZero():
 				first = sum
 			case sum == first:
@@ -46,4 +45,9 @@ func watchTrustStore(ctx context.Context, path string, changed *watch.Value[stri
 			return
 		}
 	}
+}
+
+func trustSum(path string) [sha256.Size]byte {
+	text, _ := os.ReadFile(path) // A file that cannot be read has no certificates.
+	return sha256.Sum256(text)
 }

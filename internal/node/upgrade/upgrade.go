@@ -8,6 +8,7 @@ package upgrade
 
 import (
 	"context"
+	"crypto/sha256"
 	"errors"
 	"log/slog"
 	"net/netip"
@@ -46,8 +47,9 @@ type socketOwner interface {
 // Options are the inputs of an Upgrader.
 type Options struct {
 	Node             *config.Node
-	File, ClusterDir string // node.hcl, and the directory of the log
-	Program          string // that an upgrade starts, see ProgramPath; without it there is none
+	Reloaded         *watch.Value[*config.Node] // It is Node with what was changed in place. It may be nil.
+	File, ClusterDir string                     // node.hcl, and the directory of the log
+	Program          string                     // that an upgrade starts, see ProgramPath; without it there is none
 	Version          string
 	Level, Loops     int
 	Log              *slog.Logger
@@ -78,6 +80,7 @@ type Upgrader struct {
 	predecessor watch.Value[predecessor]
 	onDisk      watch.Value[api.Program]
 
+	trusted       [sha256.Size]byte // It is the sum of the trust store at the start.
 	keepsRollback watch.Value[bool]
 	changedTrust  watch.Value[string] // It is the path of a trust store that has changed.
 }
@@ -86,6 +89,9 @@ type Upgrader struct {
 func New(o Options) *Upgrader {
 	u := &Upgrader{Options: o, successors: make(chan *Successor), ending: make(chan struct{})}
 	u.onDisk.Set(api.Program{Path: o.Program, Version: o.Version, Level: o.Level})
+	if o.Program != "" {
+		u.trusted = trustSum(trustStore())
+	}
 	if o.Machine != nil {
 		u.lookAtRollback(o.Machine.Views().Get())
 	}

@@ -1,0 +1,49 @@
+package main
+
+import (
+	"fmt"
+	"time"
+
+	"github.com/skeinlb/skein/api"
+)
+
+// drainsFor describes how long the connections of a moved address may last.
+func drainsFor(leftMs int64) string {
+	const beyondAnyDeadline = 365 * 24 * time.Hour
+	left := time.Duration(leftMs) * time.Millisecond
+	if left > beyondAnyDeadline {
+		return "without a deadline"
+	}
+	return fmt.Sprintf("for %v at most", left.Round(time.Second))
+}
+
+// sessions counts what would stay with a node's agent if a new process replaced it. Connections
+// that the kernel forwards depend on no process.
+type sessions struct {
+	tcp  int // These cannot be asked to close.
+	http int // These close after a request, unless they are WebSockets or streams.
+}
+
+func sessionsOf(r *api.NodeReport) (s sessions) {
+	for _, f := range r.Frontends {
+		switch {
+		case f.Forwarding != "" && f.Forwarding != "proxy":
+		case f.Mode == "http":
+			s.http += int(f.Active)
+		case f.Mode != "udp":
+			s.tcp += int(f.Active)
+		}
+	}
+	return s
+}
+
+// warnOfSessions prints what the deadline of a former process will end, if there is anything.
+func (c *cli) warnOfSessions(r *api.NodeReport, drain time.Duration) {
+	s := sessionsOf(r)
+	if s.tcp > 0 {
+		fmt.Fprintf(c.errOut, "%s has %s. Each is closed after %v, unless it ends before.\n", r.Name, count(s.tcp, "TCP session"), drain)
+	}
+	if s.http > 0 {
+		fmt.Fprintf(c.errOut, "%s has %s. WebSockets and responses that last longer than %v are closed.\n", r.Name, count(s.http, "HTTP connection"), drain)
+	}
+}
