@@ -159,7 +159,7 @@ func TestSingleNeverHasTwoServersUnderRandomPartitions(t *testing.T) {
 			r := rand.New(rand.NewPCG(seed, 1))
 			node := func() *Node { return w.Nodes[r.IntN(len(w.Nodes))] }
 			for range steps {
-				switch r.IntN(11) {
+				switch r.IntN(14) {
 				case 0:
 					w.Partition(node(), node())
 				case 1:
@@ -180,6 +180,10 @@ func TestSingleNeverHasTwoServersUnderRandomPartitions(t *testing.T) {
 					w.Cut(node(), node(), []cut{cutStreams, cutDatagrams}[r.IntN(2)])
 				case 7, 8:
 					_ = node().setText([]string{edge, edge + database, edge + renamedDatabase}[r.IntN(3)])
+				case 9:
+					_ = node().commitWithin(time.Second, state.SetNode{Name: w.Nodes[r.IntN(2)].Name, Drained: r.IntN(2) == 0, Drain: time.Minute})
+				case 10:
+					node().disk.hang(time.Duration(r.IntN(8000)) * time.Millisecond)
 				default:
 					for _, server := range []string{"db1", "db2", "db3"} {
 						w.database.fail(server, false)
