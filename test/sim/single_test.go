@@ -379,3 +379,13 @@ func TestSingleWaitsForTheDiskOfAKeeperAndOfNoOtherNode(t *testing.T) {
 		})
 	}
 }
+
+func TestSingleStaysOpenOnANodeThatMissesAChangeOfTheVoters(t *testing.T) {
+	withDatabase(t, 101, 3, func(w *World) {
+		w.keepsSessions(func() {
+			w.except(w.Leader())[1].disk.hang(20 * time.Second)
+			w.Join("lb4", config.Balancer)
+			w.Run(15 * time.Second)
+		})
+	})
+}

@@ -7,7 +7,7 @@
 package note
 
 // Size is the length of a note in bytes.
-const Size = 56
+const Size = 65
 
 // Note is one message. The zero value is none.
 type Note [Size]byte

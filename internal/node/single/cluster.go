@@ -112,39 +112,6 @@ func (c cluster) knowsAllChoices() bool {
 	return false
 }
 
-// leaseUntil returns until when a majority vouches for the newest choice that this node has heard
-// of.
-func (c cluster) leaseUntil(backend string) time.Time {
-	var echoes []time.Time
-	for _, node := range c.electorate {
-		if at := c.vouched(node, backend); !at.IsZero() {
-			echoes = append(echoes, at)
-		}
-	}
-	if len(echoes) < c.majority() {
-		return time.Time{}
-	}
-	slices.SortFunc(echoes, func(a, b time.Time) int { return b.Compare(a) })
-	return echoes[c.majority()-1].Add(lease)
-}
-
-// vouched returns the last moment at which a node certainly knew no newer choice than this one
-// does, or zero.
-func (c cluster) vouched(node, backend string) (at time.Time) {
-	if node == c.self && c.synced {
-		return c.now
-	}
-	if r := c.reports[node]; r != nil && r.Synced && r.Members == c.fingerprint {
-		if _, has := r.Backends[backend]; has {
-			at = c.echoed[node]
-		}
-	}
-	if n := c.notes[node]; n.summary == c.summary && n.echoed.After(at) {
-		at = n.echoed
-	}
-	return at
-}
-
 // awaited returns the balancers that may still have connections from before a choice.
 func (c cluster) awaited(backend string, epoch state.Epoch) (nodes []string) {
 	for _, n := range c.members {

@@ -28,11 +28,12 @@ type stamp struct {
 
 // report is the state of a node. It is immutable.
 type report struct {
-	Members  uint64                   `json:"members"` // It is a fingerprint of the electorate.
-	Synced   bool                     `json:"synced"`
-	Leads    bool                     `json:"leads"`
-	Revision uint64                   `json:"revision"`
-	Backends map[string]backendReport `json:"backends"`
+	Members    uint64                   `json:"members"` // It is a fingerprint of the electorate.
+	Electorate []string                 `json:"electorate,omitempty"`
+	Synced     bool                     `json:"synced"`
+	Leads      bool                     `json:"leads"`
+	Revision   uint64                   `json:"revision"`
+	Backends   map[string]backendReport `json:"backends"`
 
 	summary summary // Notes carry it.
 }
@@ -130,7 +131,7 @@ func (s *Switch) Ended(string) {}
 // report publishes the state of this node, if it has changed, and returns it.
 func (s *Switch) report(v *state.View, served *config.Config, leads bool, c cluster) *report {
 	r := &report{Members: c.fingerprint, Synced: s.synced, Leads: leads, Revision: v.Revision.Number, Backends: map[string]backendReport{}}
-	r.summary = c.summary
+	r.Electorate, r.summary = c.electorate, c.summary
 	if !s.synced {
 		r.summary.Digest = 0
 	}

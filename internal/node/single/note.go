@@ -20,10 +20,11 @@ type leaseNote struct {
 }
 
 // summary stands for all that a node knows of choices. An echo extends a lease only between nodes
-// with the same summary.
+// with the same digest.
 type summary struct {
-	Digest uint64 // It covers the electorate and each backend's epoch. A node that cannot vouch sends 0.
+	Digest uint64 // It covers each backend's epoch. A node that cannot vouch sends 0.
 	Newest state.Epoch
+	Seat   seat
 }
 
 // echoedNote is the summary that a peer had when it echoed the note which this process sent then.
@@ -32,9 +33,9 @@ type echoedNote struct {
 	echoed time.Time
 }
 
-func summarize(electorate uint64, gates map[string]*gate) (s summary) {
+func summarize(own seat, gates map[string]*gate) summary {
+	s := summary{Seat: own}
 	h := fnv.New64a()
-	fmt.Fprintln(h, electorate)
 	for _, name := range slices.Sorted(maps.Keys(gates)) {
 		known := gates[name].Known
 		fmt.Fprintln(h, name, known.Generation, known.Index)

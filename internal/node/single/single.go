@@ -170,7 +170,7 @@ func (s *Switch) step(ctx context.Context, v *state.View, served *config.Config,
 			g.learn(r.Backends[name].Known, r.Backends[name].Choice)
 		}
 	}
-	c.summary = summarize(c.fingerprint, s.gates)
+	c.summary = summarize(seatOf(c.self, c.electorate, c.fingerprint), s.gates)
 	for _, name := range slices.Sorted(maps.Keys(s.gates)) {
 		s.operate(ctx, s.gates[name], c)
 	}
