@@ -542,6 +542,7 @@ func (c *Cluster) RemoveNodeAnnotated(ctx context.Context, name string, a state.
 		return fmt.Errorf("remove node %s: %w", name, err)
 	}
 	removal := state.RemoveNode{Name: name, Gossip: randomKey(), Heartbeat: randomKey()}
+	removal.Staged = c.view().Allows(state.Encode(state.RemoveNode{Staged: true})) == nil
 	if a.By != "" && c.view().Remembers() {
 		removal.By, removal.At = a.By, c.opt.Now()
 	}

@@ -211,6 +211,9 @@ func (c *Cluster) retireKeys(ctx context.Context) error {
 	if err := c.appliedByAll(ctx, v.Index); err != nil {
 		return err
 	}
+	if k := v.Keys; k.Staged {
+		return c.propose(ctx, state.RotateKeys{Gossip: k.Gossip[0], Heartbeat: k.Heartbeat[len(k.Heartbeat)-1], Keep: 2})
+	}
 	if err := c.propose(ctx, state.RotateKeys{Keep: 1}); err != nil {
 		return err
 	}

@@ -255,6 +255,9 @@ func (v *View) removeNode(c RemoveNode) Result {
 		return r
 	}
 	v.Keys = Keys{Gossip: rotate(v.Keys.Gossip, c.Gossip, 2), Heartbeat: rotate(v.Keys.Heartbeat, c.Heartbeat, 2)}
+	if c.Staged {
+		v.Keys.Heartbeat, v.Keys.Staged = reversed(v.Keys.Heartbeat), true
+	}
 	v.Rotation.expose()
 	return Result{}
 }
@@ -262,6 +265,10 @@ func (v *View) removeNode(c RemoveNode) Result {
 func (v *View) rotateKeys(c RotateKeys) Result {
 	if v.Rotation.Step == RotatingShared {
 		return refuse(Invalid, "the keys are being replaced")
+	}
+	// A command that was made before the last removal would drop the staged key, and keep a known one.
+	if k := v.Keys; k.Staged && !bytes.Equal(c.Heartbeat, k.Heartbeat[len(k.Heartbeat)-1]) {
+		return refuse(Invalid, "a node was removed in the meantime")
 	}
 	if c.Keep < 1 {
 		return refuse(Invalid, "at least one key has to be kept")

@@ -166,6 +166,9 @@ type RemoveNode struct {
 	Name      string
 	Gossip    []byte
 	Heartbeat []byte
+	// Staged puts the key of the heartbeats behind the present one, until a RotateKeys brings it to
+	// the front. Otherwise a voter that applies this late would not read the holder's heartbeats.
+	Staged bool `json:",omitempty"`
 
 	By string    `json:",omitempty"`
 	At time.Time `json:",omitzero"`

@@ -31,7 +31,11 @@ import (
 //	   rotations: BeginRotation, OfferNodeKey, UseNodeKey, AdvanceRotation, Reseal, Node.PublicKey;
 //	   Choose, SettleChoice, Scope.Singles
 //	7  RetireChoice, SetKeeper, Choose.Above; a choice outlives its backend; Move with OpenDrain
+//	   RemoveNode.Staged
 const Level = 7
+
+// stagedLevel has brought RemoveNode.Staged.
+const stagedLevel = 7
 
 // introduced is the level that brought each kind.
 var introduced = map[kind]int{
@@ -111,6 +115,9 @@ func needs(cmd Command) int {
 			n = max(n, 3)
 		}
 	case RemoveNode:
+		if c.Staged {
+			n = max(n, stagedLevel)
+		}
 		if c.By != "" || !c.At.IsZero() {
 			n = max(n, 3)
 		}

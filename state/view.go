@@ -263,6 +263,7 @@ var Default = Admin{State: Enabled, Weight: -1}
 type Keys struct {
 	Gossip    [][]byte
 	Heartbeat [][]byte
+	Staged    bool `json:",omitempty"` // The newest of Heartbeat is the second; see RemoveNode.
 }
 
 // CA is the cluster's own certificate authority.
