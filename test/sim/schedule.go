@@ -69,7 +69,7 @@ func playSchedule(w *World, episodes int, counts map[string]int) *Clients {
 // grow gives the cluster a history, in which the founder was the only voter and held the addresses.
 func (s *schedule) grow() {
 	w := s.w
-	w.messageEntries = pick(s, []int{1, 1, 4, 0})
+	w.messageEntries = pick(s, []int{1, 2, 0, 0})
 	if s.chance(8) {
 		w.level = state.Level - 1
 	}

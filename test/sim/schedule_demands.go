@@ -11,10 +11,11 @@ import (
 	"github.com/skeinlb/skein/state"
 )
 
-// What no design can give. A schedule counts each action that it leaves out for such a reason.
+// What no design can give. A schedule counts each action or demand that it leaves out for such a reason.
 const (
 	onlyCopy       = "exception: the only copy of a change would be lost"
 	staleHostAlone = "exception: a stale host would boot alone"
+	absentKeeper   = "exception: of two hosts, the absent one may still use the former server"
 )
 
 func (s *schedule) except(name string) (done bool) {
@@ -228,6 +229,12 @@ func (s *schedule) unserved(majority []*Node, revision uint64) string {
 	}
 	n := s.w.Holder("public")
 	if e := s.hosts[n].engine; databaseOf(e.config()) != "" && v.Level() == state.Level && !e.connect() {
+		for keeper := range v.Keepers {
+			if !slices.Contains(names(majority), keeper) {
+				s.except(absentKeeper)
+				return ""
+			}
+		}
 		return "the database has no writer on " + n.Name
 	}
 	return ""

@@ -134,7 +134,10 @@ func (s *schedule) sharingStorage(n *Node) []*Node {
 }
 
 func (s *schedule) slowDisk(n *Node) bool {
-	takes := pick(s, []time.Duration{100 * time.Millisecond, 700 * time.Millisecond, 2400 * time.Millisecond, 2400 * time.Millisecond})
+	takes := pick(s, []time.Duration{700 * time.Millisecond, 2400 * time.Millisecond, 2400 * time.Millisecond})
+	if s.w.messageEntries > 0 {
+		takes = 100 * time.Millisecond // With a write for each entry, a slower disk would never catch up.
+	}
 	for _, n := range s.sharingStorage(n) {
 		s.w.Logf("%s disk takes %v", n.Name, takes)
 		n.disk.slow(takes)

@@ -48,9 +48,9 @@ func (g *watchedGuard) Update(s vip.Setup) error {
 // Drained drops the report for the address of the sessions. Without a kernel, the agent counts no
 // connections. So that address stays parked for as long as the guard permits.
 func (g *watchedGuard) Drained(name string, at vip.Epoch) {
-if name != "public" {
-g.VirtualAgent.Drained(name, at)
-}
+	if name != "public" {
+		g.VirtualAgent.Drained(name, at)
+	}
 }
 
 // voters returns the voters that the guard knows.

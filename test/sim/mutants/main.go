@@ -6,6 +6,7 @@
 package main
 
 import (
+	"cmp"
 	"encoding/json"
 	"flag"
 	"fmt"
@@ -27,6 +28,8 @@ type mutant struct {
 	new   string
 	pair  bool     // the schedules of pairs find it
 	host  bool     // those of pairs as whole hosts do, see test/sim
+	wide  bool     // the wide schedules of test/sim do
+	also  []edit   // further changes, where two rules cover each other
 	steps bool     // those with successors do
 	in    []string // not schedules, but tests, in the first of these packages that finds it
 	run   string   // which ones
@@ -35,6 +38,11 @@ type mutant struct {
 	After int    `json:"after_schedules,omitempty"`
 	By    string `json:"by,omitempty"` // what did not hold
 }
+
+// edit replaces old by new in a file.
+type edit struct{ file, old, new string }
+
+func (m *mutant) edits() []edit { return append([]edit{{m.file, m.old, m.new}}, m.also...) }
 
 var mutants = []*mutant{
 	{
@@ -137,14 +145,14 @@ func main() {
 var (
 	found      = regexp.MustCompile(`seed \d+, after (\d+) schedules: ([^\n]*)`)
 	failed     = regexp.MustCompile(`(?m)^\s*--- FAIL: (\S+)|^panic: (.*)$`)
-	foundHosts = regexp.MustCompile(`TestPairsHoldUnderRandomTrouble/seed_(\d+)[^\n]*\n\s*\S+_?\w*\.go:\d+: at [^\n:]*: ([^\n]*)`)
+	foundHosts = regexp.MustCompile(`Test\w+/seed_(\d+)[^\n]*\n\s*\S+_?\w*\.go:\d+: at [^\n:]*: ([^\n]*)`)
 )
 
 // hostRuns is in how many schedules of whole hosts a break must be found: each takes about a second.
 const hostRuns = 60
 
 func run(runs int, out, only string) error {
-	mutants := slices.DeleteFunc(slices.Concat(mutants, guardMutants, vrrpMutants, recoverMutants, successionMutants), func(m *mutant) bool { return !strings.Contains(m.Name, only) })
+	mutants := slices.DeleteFunc(slices.Concat(mutants, guardMutants, vrrpMutants, recoverMutants, successionMutants, wideMutants), func(m *mutant) bool { return !strings.Contains(m.Name, only) })
 
 	dir, err := os.MkdirTemp("", "skein-mutants-")
 	if err != nil {
@@ -187,29 +195,38 @@ func run(runs int, out, only string) error {
 	return nil
 }
 
-// look plays schedules against the broken code until one finds it.
-func (m *mutant) look(dir string, runs int) error {
-	src, err := os.ReadFile(m.file)
+// overlay writes the broken sources to dir, and returns the file that names them for the compiler.
+func (m *mutant) overlay(dir string) (string, error) {
+	replace := map[string]string{}
+	for i, e := range m.edits() {
+		abs, err := filepath.Abs(e.file)
+		if err != nil {
+			return "", err
+		}
+		src, err := os.ReadFile(cmp.Or(replace[abs], abs))
+		if err != nil {
+			return "", fmt.Errorf("%w; run it from the root of the tree", err)
+		}
+		if n := strings.Count(string(src), e.old); n != 1 {
+			return "", fmt.Errorf("%q occurs %d times in %s, want once: the rule has moved", e.old, n, e.file)
+		}
+		replace[abs] = filepath.Join(dir, fmt.Sprint(i, filepath.Base(e.file)))
+		if err := os.WriteFile(replace[abs], []byte(strings.Replace(string(src), e.old, e.new, 1)), 0o644); err != nil {
+			return "", err
+		}
+	}
+	overlay, err := json.Marshal(map[string]map[string]string{"Replace": replace})
 	if err != nil {
-		return fmt.Errorf("%w; run it from the root of the tree", err)
-	}
-	if n := strings.Count(string(src), m.old); n != 1 {
-		return fmt.Errorf("%q occurs %d times in %s, want once: the rule has moved", m.old, n, m.file)
-	}
-	broken := filepath.Join(dir, filepath.Base(m.file))
-	if err := os.WriteFile(broken, []byte(strings.Replace(string(src), m.old, m.new, 1)), 0o644); err != nil {
-		return err
-	}
-	abs, err := filepath.Abs(m.file)
-	if err != nil {
-		return err
-	}
-	overlay, err := json.Marshal(map[string]map[string]string{"Replace": {abs: broken}})
-	if err != nil {
-		return err
+		return "", err
 	}
 	file := filepath.Join(dir, "overlay.json")
-	if err := os.WriteFile(file, overlay, 0o644); err != nil {
+	return file, os.WriteFile(file, overlay, 0o644)
+}
+
+// look plays schedules against the broken code until one finds it.
+func (m *mutant) look(dir string, runs int) error {
+	file, err := m.overlay(dir)
+	if err != nil {
 		return err
 	}
 	if m.in != nil {
@@ -225,7 +242,10 @@ func (m *mutant) look(dir string, runs int) error {
 	if m.host {
 		test, found = []string{"-run=^TestPairsHoldUnderRandomTrouble$", "-failfast", "./test/sim", "-sim.pairs", strconv.Itoa(min(runs, hostRuns))}, foundHosts
 	}
-	said, err := exec.Command("go", append([]string{"test", "-overlay", file, "-count=1", "-timeout=20m"}, test...)...).CombinedOutput()
+	if m.wide {
+		test, found = []string{"-run=^TestDemandsHoldWhileFaultsLast$", "-failfast", "-vet=off", "./test/sim", "-sim.schedules", strconv.Itoa(runs)}, foundHosts
+	}
+	said, err := exec.Command("go", append([]string{"test", "-overlay", file, "-count=1", "-timeout=60m"}, test...)...).CombinedOutput()
 	if err == nil {
 		return nil
 	}
