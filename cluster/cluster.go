@@ -190,6 +190,7 @@ type Cluster struct {
 	nudges    *nudges
 	transport *transport
 
+	keysSince  atomic.Pointer[state.View] // see keysIndex
 	returning  atomic.Bool                // see Return
 	superseded atomic.Pointer[Superseded] // see Supersede; nil: no
 

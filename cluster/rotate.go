@@ -1,9 +1,11 @@
 package cluster
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/skeinlb/skein/internal/watch"
@@ -81,7 +83,7 @@ func (c *Cluster) advanceRotation(ctx context.Context, v *state.View, l Leadersh
 		step.Gossip, step.Heartbeat = randomKey(), randomKey()
 		step.SealID, step.Seals, err = nextSeals(c.SealKey(), v.Nodes)
 	case state.RotatingShared:
-		err = c.appliedByAll(ctx, v.Index)
+		err = c.appliedByAll(ctx, c.keysIndex(v))
 	case state.RotatingStored:
 		cmd, err := resealCommand(v, c.SealKey())
 		if err != nil {
@@ -98,6 +100,17 @@ func (c *Cluster) advanceRotation(ctx context.Context, v *state.View, l Leadersh
 		c.log.Info("keys replaced", "rotation", r.Number, "step", r.Step)
 	}
 	return err
+}
+
+// keysIndex returns the index of the first view that was seen with the shared keys of v. The index
+// of v itself moves on with every command, so a node with a slow disk might never reach it.
+func (c *Cluster) keysIndex(v *state.View) uint64 {
+	first := c.keysSince.Load()
+	if first == nil || !slices.EqualFunc(first.Keys.Heartbeat, v.Keys.Heartbeat, bytes.Equal) {
+		first = v
+		c.keysSince.Store(v)
+	}
+	return first.Index
 }
 
 func (c *Cluster) alive(node string) bool {

@@ -208,7 +208,7 @@ func (c *Cluster) retireKeys(ctx context.Context) error {
 	if len(v.Keys.Gossip) < 2 && len(v.Keys.Heartbeat) < 2 || v.Rotation.Step == state.RotatingShared {
 		return nil
 	}
-	if err := c.appliedByAll(ctx, v.Index); err != nil {
+	if err := c.appliedByAll(ctx, c.keysIndex(v)); err != nil {
 		return err
 	}
 	if k := v.Keys; k.Staged {

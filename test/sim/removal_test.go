@@ -16,7 +16,7 @@ func TestARemovalCostsAHolderWithASlowDiskNoLease(t *testing.T) {
 		holder.disk.slow(time.Second)
 		c := lead.client()
 		defer c.Close()
-		if _, err := c.RemoveNode(t.Context(), gone.Name); err != nil {
+		if _, err := c.RemoveNode(w.tb.Context(), gone.Name); err != nil {
 			w.Fatalf("remove: %v", err)
 		}
 		w.Until("only a new key is left", time.Minute, func() bool {
