@@ -27,7 +27,7 @@ func (d *providerDrains) adjust(view *state.View, guard vip.State, receives func
 	moved := map[string]vip.Parking{}
 	guard.Parked = maps.Clone(guard.Parked)
 	for name, p := range guard.Parked {
-		// The guard uses a short time of its own until it has the placement. Then drain < 0.
+		// A guard of 0.4.0 uses a short time of its own until it has the placement. Then drain < 0.
 		drain := p.For + p.Left - api.ProviderWait
 		if drain <= 0 || !vipstate.HasProvider(view, name) || receives(name) {
 			continue

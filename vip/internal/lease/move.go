@@ -26,8 +26,8 @@ type parking struct {
 }
 
 const (
-	parkGuess = 10 * int64(time.Second) // for a move of which only a peer has told us; our own agent applies it within moments
-	parkReset = int64(time.Second)      // for resets to leave
+	parkGuess = 24 * int64(time.Hour) // for a move of which only a peer has told us: our agent's disk may hang, and its clients are served
+	parkReset = int64(time.Second)    // for resets to leave
 )
 
 // yields is whether a held VIP is kept although it is placed elsewhere.
