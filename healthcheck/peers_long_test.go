@@ -5,6 +5,7 @@ package healthcheck
 import (
 	"context"
 	"fmt"
+	"net"
 	"net/netip"
 	"os"
 	"path/filepath"
@@ -43,6 +44,8 @@ func (p peer) write(name, text string) {
 	}
 }
 
+var fullTexts = regexp.MustCompile("Too many connections|slots are reserved|max number of clients")
+
 // check probes n times. want is a part of the reason for which the server is down; "": it is up.
 func (p peer) check(n int, c config.Check, want string) {
 	p.Helper()
@@ -53,6 +56,9 @@ func (p peer) check(n int, c config.Check, want string) {
 		cancel()
 		if (err == nil) != (want == "") || err != nil && !strings.Contains(err.Error(), want) {
 			p.Fatalf("user %q, role %q: %q, %v; want %q", c.User, c.Role, said, err, want)
+		}
+		if full := fullTexts.MatchString(want); isFull(err) != full {
+			p.Fatalf("%v: want full = %v", err, full)
 		}
 	}
 }
@@ -151,6 +157,20 @@ func TestChecksOfRedis(t *testing.T) {
 		}
 	})
 	p.check(1, config.Check{Kind: config.CheckRedis, User: "skein", Password: "wrong"}, "WRONGPASS")
+
+	only, err := net.Dial("tcp", p.addr.String())
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer only.Close()
+	admin := newRedisConn(only)
+	if err := admin.login("admin", "y"); err != nil {
+		t.Fatal(err)
+	}
+	if said, err := admin.ask("CONFIG", "SET", "maxclients", "1"); said != "+OK" {
+		t.Fatal(said, err)
+	}
+	p.check(rounds, config.Check{Kind: config.CheckRedis, User: "skein", Password: "x", Role: "primary"}, "max number of clients")
 }
 
 func TestChecksOfOpenLDAP(t *testing.T) {
