@@ -105,7 +105,7 @@ func (m *Machine) succeed(now int64, i int) {
 	}
 	// Two successors that step from the same placement get different epochs.
 	step := model.Epoch{Generation: v.known.Generation + 1 + uint64(position), Index: v.known.Index}
-	m.learn(v, step, m.self, false)
+	m.learn(v, step, m.self, m.moveUnderWay(i))
 	m.own(v)
 	v.candidacy = candidacy{}
 }
