@@ -78,14 +78,7 @@ func (s *schedule) notePath(n *Node, h *hostState) {
 	if !s.runs(n) || h.removed || n.disk.failed() || voters == nil {
 		h.troubled = now
 	}
-	heard := 0
-	for _, o := range s.members() {
-		answers := s.connected(n, o, cutDatagrams) && s.runs(o) && now.Sub(s.hosts[o].troubled) > guardSilence
-		if slices.Contains(voters, o.Name) && (o == n || answers) {
-			heard++
-		}
-	}
-	if 2*heard <= len(voters) {
+	if !s.hearsMost(n, voters) || !s.hearsMost(n, s.hosts[s.newest()].guard.voters()) {
 		h.isolated = now
 	} else if now.Sub(h.isolated) > guardSilence/3 { // A shorter contact may renew nothing.
 		h.inQuorum = now
@@ -93,6 +86,18 @@ func (s *schedule) notePath(n *Node, h *hostState) {
 	if h.isolated.Equal(now) && now.Sub(h.inQuorum) > bearableLoss+tick {
 		h.leaseless = now
 	}
+}
+
+// hearsMost reports whether a node exchanges heartbeats with a majority of these voters.
+func (s *schedule) hearsMost(n *Node, voters []string) bool {
+	heard := 0
+	for _, o := range s.members() {
+		answers := s.connected(n, o, cutDatagrams) && s.runs(o) && time.Since(s.hosts[o].troubled) > guardSilence
+		if slices.Contains(voters, o.Name) && (o == n || answers) {
+			heard++
+		}
+	}
+	return 2*heard > len(voters)
 }
 
 // hasCause reports whether something on a session's own path explains its end.

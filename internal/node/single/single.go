@@ -159,7 +159,7 @@ func (s *Switch) Run(ctx context.Context) error {
 
 // step opens and closes the backends, publishes the report, and returns what this node proposes.
 func (s *Switch) step(ctx context.Context, v *state.View, served *config.Config, voters []string, leads bool) []state.Command {
-	s.followBackends(ctx, v, served)
+	s.followBackends(ctx, v, served, s.cluster(v, voters).unapplied(v))
 	c := s.cluster(v, voters)
 	s.synced = s.synced || leads || c.knowsAllChoices()
 	s.keeper.follow(v, c, s.synced)
@@ -187,8 +187,8 @@ func (s *Switch) step(ctx context.Context, v *state.View, served *config.Config,
 
 // followBackends keeps a gate for each backend that has balance = "single" in the newest
 // configuration or in the one that this node serves, or whose choice has not ended.
-func (s *Switch) followBackends(ctx context.Context, v *state.View, served *config.Config) {
-	wanted := slices.Concat(v.Scope.Singles, orphans(v))
+func (s *Switch) followBackends(ctx context.Context, v *state.View, served *config.Config, unapplied []string) {
+	wanted := slices.Concat(v.Scope.Singles, orphans(v), unapplied)
 	if served != nil {
 		first := s.inherited == nil
 		if first {
