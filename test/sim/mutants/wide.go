@@ -37,7 +37,7 @@ var wideMutants = []*mutant{
 	wideFault("a rollback leaves no writer",
 		edit{decideFile, "inForce := from == logged && !logged.Retired", "inForce := from == logged"}),
 	wideFault("the lease of single needs TCP",
-		edit{leaseFile, "n.summary == c.summary &&", "false &&"}),
+		edit{"internal/node/single/lease.go", "n.Digest == c.summary.Digest &&", "false &&"}),
 	wideFault("the lease of single counts members",
 		edit{leaseFile, "byMembers: v.Level() < state.KeeperLevel", "byMembers: true"}),
 }
