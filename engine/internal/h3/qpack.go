@@ -117,6 +117,10 @@ func (h *head) note(name, value []byte) {
 	}
 }
 
+// codedFrom is the length from which a value gets the Huffman code. Coding all of them costs 1 % of
+// the CPU time of a small response, and saves some twenty bytes.
+const codedFrom = 30
+
 // appendField writes a field line without the dynamic table.
 func appendField(dst, name, value []byte) []byte {
 	i, whole := staticEntry(name, value)
@@ -130,7 +134,10 @@ func appendField(dst, name, value []byte) []byte {
 	if i >= 0 {
 		dst = h2.AppendNumber(dst, 0x50|neverIndexed<<5, 4, i)
 	} else {
-		dst = h2.AppendCoded(dst, 0x20|neverIndexed<<4, 3, name)
+		dst = append(h2.AppendNumber(dst, 0x20|neverIndexed<<4, 3, len(name)), name...)
+	}
+	if len(value) < codedFrom {
+		return append(h2.AppendNumber(dst, 0, 7, len(value)), value...)
 	}
 	return h2.AppendCoded(dst, 0, 7, value)
 }
