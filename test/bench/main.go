@@ -27,6 +27,8 @@ type options struct {
 	rounds int
 	length time.Duration // of a round's counted part, in a closed loop
 	programs
+	caddy  string
+	peers  *regexp.Regexp // that take part in the rows over lines
 	before string
 	out    string
 	busy   bool
@@ -41,7 +43,7 @@ func main() {
 	}
 	// A lab starts this program again as its sweeper.
 	if slices.ContainsFunc(os.Args, func(a string) bool {
-		return slices.Contains([]string{"forwarding", "spread", "lab-sweeper"}, strings.TrimLeft(a, "-"))
+		return slices.Contains([]string{"forwarding", "spread", "lines", "lab-sweeper"}, strings.TrimLeft(a, "-"))
 	}) {
 		if err := lab.Enter(); err != nil {
 			finish(err)
@@ -63,11 +65,17 @@ func main() {
 	spread := flag.Bool("spread", false, "measure how spread scales and what its director costs instead; needs root")
 	mixed := flag.Bool("mixed", false, "measure small requests beside heavy ones, and overload, instead")
 	floor := flag.Bool("floor", false, "measure plain HTTP beside a relay that only reads and writes instead")
+	lines := flag.Bool("lines", false, "measure far clients and servers over lines with delay, rate and loss instead; needs /dev/net/tun")
+	flag.StringVar(&o.caddy, "caddy", "caddy", "the Caddy to compare with over lines")
+	peers := flag.String("peers", "", "over lines, compare only with peers whose name matches this regular expression")
 	draw := flag.Bool("draw", false, "measure nothing; draw the pictures and tables anew from the figures in -out")
 	flag.Parse()
 	var err error
 	if o.rows, err = regexp.Compile(*rows); err != nil {
 		finish(fmt.Errorf("-rows: %w", err))
+	}
+	if o.peers, err = regexp.Compile(*peers); err != nil {
+		finish(fmt.Errorf("-peers: %w", err))
 	}
 	if o.rounds < 1 || o.length < 100*time.Millisecond || flag.NArg() > 0 {
 		flag.Usage()
@@ -80,6 +88,8 @@ func main() {
 		o.what = "forwarding"
 	case *spread:
 		o.what = "spread"
+	case *lines:
+		o.what = "lines"
 	case *scale:
 		o.what = "scale"
 	case *mixed:
@@ -113,6 +123,8 @@ func run(o options) error {
 		return runForwarding(o)
 	case "spread":
 		return runSpread(o)
+	case "lines":
+		return runLines(o)
 	}
 	made, err := newMachine(o)
 	if err != nil {

@@ -111,6 +111,17 @@ func (s *stage) importCertificate() *x509.CertPool {
 
 func (s *stage) importCertificateOf(name, host string) *x509.CertPool {
 	s.t.Helper()
+	file, roots := s.certificateFile(name, host)
+	ctx, cancel := context.WithTimeout(s.ctx, patience)
+	defer cancel()
+	_, err := s.fleet.Nodes()[0].Skein(ctx, "cert", "import", name, file)
+	s.must(err)
+	return roots
+}
+
+// certificateFile writes a self-signed certificate with its key.
+func (s *stage) certificateFile(name, host string) (string, *x509.CertPool) {
+	s.t.Helper()
 	key, err := ecdsa.GenerateKey(elliptic.P256(), crand.Reader)
 	s.must(err)
 	template := &x509.Certificate{
@@ -127,11 +138,7 @@ func (s *stage) importCertificateOf(name, host string) *x509.CertPool {
 	roots.AppendCertsFromPEM(text)
 	file := filepath.Join(s.dir, name+".pem")
 	s.must(os.WriteFile(file, append(text, pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: private})...), 0o600))
-	ctx, cancel := context.WithTimeout(s.ctx, patience)
-	defer cancel()
-	_, err = s.fleet.Nodes()[0].Skein(ctx, "cert", "import", name, file)
-	s.must(err)
-	return roots
+	return file, roots
 }
 
 // start starts the clients.
