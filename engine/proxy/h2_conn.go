@@ -124,12 +124,21 @@ func (m *h2conn) send() {
 		return
 	}
 	if m.Over() {
-		c.whole, c.closing = true, true
+		c.whole, c.closing = !m.delivers(), true
 		c.close()
 		return
 	}
 	m.crowd.look()
 	m.watchOver()
+}
+
+// delivers reports whether the end of a response is still on its way, so that the connection has to
+// linger. The client sends WINDOW_UPDATE frames for it, and a closed socket would answer them with a
+// reset, and drop the rest.
+func (m *h2conn) delivers() bool {
+	const controlFrames = 256 // These are not worth waiting for.
+	c := m.c
+	return !m.Stopped() && c.carried == nil && len(c.pend)+loop.Unacked(c.fd) > controlFrames
 }
 
 // watchOver sets the deadline of a connection on which nothing is under way, or whose client takes nothing.

@@ -30,6 +30,14 @@ frontend "far" {
   certificates = "lab"
   backend      = "far"
 }
+frontend "once" {
+  bind               = "%[1]v"
+  https              = 446
+  http3              = true
+  certificates       = "lab"
+  keepalive_requests = 1
+  backend            = "near"
+}
 frontend "stream" {
   bind    = "%[1]v"
   tcp     = 445
@@ -170,5 +178,16 @@ func TestAnUrgentResponseOvertakesAFarDownload(t *testing.T) {
 		t.Error("the responses have waited for the end of the download")
 	} else if least > 120_000 {
 		t.Errorf("at least %d bytes of the download came before each response", least)
+	}
+}
+
+// skein is done with the connection while the end of its last response is still in the kernel.
+func TestTheLastResponseReachesAFarClient(t *testing.T) {
+	s := newFarStage(t)
+	s.line(40*time.Millisecond, 20)
+	for _, v := range []visit.Version{visit.HTTP1, visit.HTTP2, visit.HTTP3} {
+		if _, err := s.visitor(s.far, v, 446).Transfer(1, 0, 1<<20); err != nil {
+			t.Errorf("%s: %v", v, err)
+		}
 	}
 }

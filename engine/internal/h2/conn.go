@@ -257,6 +257,9 @@ func (c *Conn) goAway(last uint32, why Code) {
 // Over says that the connection ends as soon as Out has been sent.
 func (c *Conn) Over() bool { return c.stopped || c.left && c.open == 0 }
 
+// Stopped reports whether the connection has ended by an error or by End.
+func (c *Conn) Stopped() bool { return c.stopped }
+
 // Idle says that no exchange is under way.
 func (c *Conn) Idle() bool { return c.open == 0 && c.headOf == 0 }
 
