@@ -64,7 +64,11 @@ func runLines(o options) error {
 
 // linePeers returns the proxies that take part.
 func linePeers(o options, made *machine) ([]*peer, error) {
-	for _, path := range []*string{&o.skein, &o.haproxy, &o.nginx, &o.caddy} {
+	takesPart := func(name string) bool { return name == "skein" || o.peers.MatchString(name) }
+	for name, path := range map[string]*string{"skein": &o.skein, "haproxy": &o.haproxy, "nginx": &o.nginx, "caddy": &o.caddy} {
+		if !takesPart(name) {
+			continue
+		}
 		found, err := exec.LookPath(*path)
 		if err == nil {
 			*path, err = filepath.Abs(found)
@@ -77,7 +81,7 @@ func linePeers(o options, made *machine) ([]*peer, error) {
 	usual := peers(o.programs)
 	caddy := &peer{name: "caddy", base: 8400, args: func(string, int) []string { return []string{o.caddy, "run"} }}
 	all := []*peer{usual[1], usual[0], usual[2], caddy}
-	return slices.DeleteFunc(all, func(p *peer) bool { return p.name != "skein" && !o.peers.MatchString(p.name) }), nil
+	return slices.DeleteFunc(all, func(p *peer) bool { return !takesPart(p.name) }), nil
 }
 
 func (l *lineLab) boot(world *lab.World, dir string) (err error) {

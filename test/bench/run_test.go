@@ -28,6 +28,12 @@ func TestTheBenchmarkRuns(t *testing.T) {
 	if text, err := floor.CombinedOutput(); err != nil {
 		t.Errorf("-floor: %v\n%s", err, text)
 	}
+	if _, err := exec.LookPath("chromium"); err == nil {
+		lines := exec.CommandContext(t.Context(), bench, "-lines", "-rows", "first 30|far server|paint", "-peers", "haproxy|nginx", "-skein", skein, "-rounds", "1", "-busy", "-out", out)
+		if text, err := lines.CombinedOutput(); err != nil {
+			t.Errorf("-lines: %v\n%s", err, text)
+		}
+	}
 	if left, err := os.ReadDir(out); err != nil || len(left) > 0 {
 		t.Errorf("a run of some rows wrote %v (%v)", left, err)
 	}
