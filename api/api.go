@@ -44,6 +44,7 @@ type Member struct {
 // Running is the engine's side of a configuration change: the newest revision in force, and the newest one tried.
 type Running struct {
 	Revision uint64
+	Text     string // TextSum of what is in force; "": not known
 	Tried    uint64
 	Error    string // why Tried is not in force
 	Blocked  string // which listeners of Revision cannot be opened, and why, a line each; "": none
@@ -109,6 +110,10 @@ type Options struct {
 
 	// Rotate begins to replace the keys of the cluster. It may be nil.
 	Rotate func(context.Context) error
+	// Renewed adds to a view the certificates that the node has renewed without a leader. It may be nil.
+	Renewed func(*state.View) *state.View
+	// TakeOver makes this node the only voter, and returns the absent members. It may be nil.
+	TakeOver func(context.Context) (absent []string, err error)
 
 	// EmptySource asks a source of servers once, and returns the cause if it has none. It may be nil.
 	EmptySource func(context.Context, config.Source) string

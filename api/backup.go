@@ -155,8 +155,16 @@ func (s *Server) getBackup(w http.ResponseWriter, r *http.Request) error {
 }
 
 func (s *Server) backup() (*Backup, error) {
-	v := s.opts.Views.Get()
-	b := &Backup{Format: BackupFormat, Version: s.opts.Report().Version, Node: s.opts.Self, At: time.Now().UTC(), Revision: revisionOf(v), Text: string(v.Revision.Text)}
+	return s.backupOf(s.opts.Views.Get(), s.opts.Report().Version)
+}
+
+// BackupOf returns the backup of a node's state. open decrypts its keys and secrets.
+func BackupOf(v *state.View, node, version string, open func(purpose string, sealed []byte) ([]byte, error)) (*Backup, error) {
+	return (&Server{opts: Options{Self: node, Open: open}}).backupOf(v, version)
+}
+
+func (s *Server) backupOf(v *state.View, version string) (*Backup, error) {
+	b := &Backup{Format: BackupFormat, Version: version, Node: s.opts.Self, At: time.Now().UTC(), Revision: revisionOf(v), Text: string(v.Revision.Text)}
 	for _, name := range slices.Sorted(maps.Keys(v.Lists)) {
 		l := BackupList{Name: name}
 		for _, e := range v.Lists[name] {

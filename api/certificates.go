@@ -198,7 +198,15 @@ func days(d time.Duration) string {
 }
 
 func (s *Server) getCertificates(w http.ResponseWriter, r *http.Request) error {
-	return answer(w, CertificateList{AsOf: s.asOf(), Certificates: certificatesOf(s.opts.Views.Get(), time.Now())})
+	return answer(w, CertificateList{AsOf: s.asOf(), Certificates: certificatesOf(s.renewed(s.opts.Views.Get()), time.Now())})
+}
+
+// renewed returns v with the certificates that this node serves.
+func (s *Server) renewed(v *state.View) *state.View {
+	if s.opts.Renewed == nil {
+		return v
+	}
+	return s.opts.Renewed(v)
 }
 
 func (s *Server) getCertificate(w http.ResponseWriter, r *http.Request) error {

@@ -45,6 +45,8 @@ type ClusterStatus struct {
 	Needed int    `json:"voters_needed"` // a majority
 	Level  int    `json:"level"`         // of the commands that every node applies
 
+	WithoutMajority string `json:"without_majority,omitempty"` // "serve" or "stop"
+
 	Pair *PairStatus `json:"pair,omitempty"` // two nodes that do without one
 }
 

@@ -34,7 +34,7 @@ func (s *Status) judgeFailover(f Facts) {
 	}
 	for i := range s.VIPs {
 		v := &s.VIPs[i]
-		if v.Holder == "" || v.Holder != v.Placed && s.AsOf.Quorum { // It moves.
+		if v.Holder == "" || v.Holder != v.Placed && s.AsOf.Quorum && !s.servesAlone() { // It moves.
 			continue
 		}
 		next := s.successor(f.View, v)
@@ -92,7 +92,7 @@ func (s *Status) failoverTo(next string, v *VIPStatus) *Failover {
 	if r == nil || next == v.Holder {
 		return &Failover{Why: "no other node can take it"}
 	}
-	if why := s.ungranted(next, v.Holder); why != "" {
+	if why := s.ungranted(next, v.Holder); why != "" && !s.takesAlone(next, v) {
 		return &Failover{Why: why}
 	}
 	if at := blockedAt(r, v); len(at) > 0 {
@@ -126,6 +126,9 @@ func (s *Status) ungranted(next, holder string) string {
 			return next + " does not reach the tie-break"
 		}
 		return ""
+	}
+	if len(s.Nodes) == 2 && s.reportOf(next).Guard.WithoutMajority != nil { // Neither is a majority.
+		return next + " reaches no gateway"
 	}
 	left := 0
 	for i := range s.Nodes {

@@ -77,14 +77,17 @@ func (s *Status) judgeQuorum() {
 		s.because("leader_not_reachable", s.AsOf.Node, "%s does not receive changes from the leader, %s", s.AsOf.Node, s.AsOf.Leader)
 		s.alarm("leader_not_reachable", s.AsOf.Node, Critical, fmt.Sprintf("%s; until then, type commands on %s", s.toReceive(), s.AsOf.Leader),
 			"%s does not receive changes from the leader, %s: its configuration may be out of date", s.AsOf.Node, s.AsOf.Leader)
-	case s.Cluster.Pair != nil:
+	case s.Cluster.Pair != nil, len(s.Nodes) == 2 && s.servesAlone():
 		s.because("pair_voter_down", "", "the pair's only voter does not respond: the configuration is read-only")
-		s.alarm("pair_voter_down", "", Critical, "start that node again; no other node can vote",
+		s.alarm("pair_voter_down", "", Critical, "start that node again. "+takeoverHint(s.Cluster.Level),
 			"the pair's only voter does not respond: traffic is served, but nothing can be changed")
 	case s.Cluster.Voters > 0 && s.Cluster.Alive < s.Cluster.Needed:
 		s.because("no_quorum", "", "no quorum: %d of %d voters alive, %d needed", s.Cluster.Alive, s.Cluster.Voters, s.Cluster.Needed)
-		s.alarm("no_quorum", "", Critical, "start the missing nodes again; `skein node list` shows them",
-			"no quorum: nothing can be changed, and no address can move")
+		what := "no quorum: nothing can be changed, and no address can move"
+		if s.servesAlone() {
+			what = "no quorum: traffic is served, but nothing can be changed"
+		}
+		s.alarm("no_quorum", "", Critical, "start the missing nodes again; `skein node list` shows them. "+takeoverHint(s.Cluster.Level), "%s", what)
 	default:
 		s.because("no_leader", "", "no leader")
 		s.alarm("no_leader", "", Critical, s.toElect(), "no leader: nothing can be changed")
@@ -111,8 +114,6 @@ func (s *Status) judgeVIPs(f Facts) {
 			s.because("address_held_twice", v.Name, "vip %q is held by %s", v.Name, strings.Join(holders, " and "))
 			s.alarm("address_held_twice", v.Name, Critical, explain, "vip %q is held by more than one node", v.Name)
 		case len(holders) == 1:
-		case len(leaving) > 0 && s.Cluster.Pair != nil && !s.AsOf.Quorum:
-			s.because("address_moving", v.Name, "vip %q was taken by %s from %s", v.Name, strings.Join(leaving, " and "), v.Placed)
 		case len(leaving) > 0:
 			s.because("address_moving", v.Name, "vip %q moves from %s to %s", v.Name, strings.Join(leaving, " and "), v.Placed)
 		case v.Placed == "":
@@ -139,7 +140,7 @@ func (s *Status) holdersOf(v *VIPStatus) (holders, leaving []string) {
 		for _, h := range n.Report.VIPs {
 			switch {
 			case h.Name != v.Name:
-			case h.Epoch == v.Epoch:
+			case h.Epoch == v.Epoch, h.WithoutMajority:
 				holders = append(holders, n.Name)
 			default:
 				leaving = append(leaving, n.Name)
@@ -346,13 +347,15 @@ func (s *Status) judgeSize(f Facts) {
 	case len(f.View.Nodes) == 1 && f.View.Config != nil && len(f.View.Config.VIPs) == 0: // It is meant to stay alone.
 	case len(f.View.Nodes) == 1:
 		s.because("single_node", "", "one node alone has no failover")
-		s.alarm("single_node", "", Warning, hint, "one node is not enough for failover: join two more")
+		s.alarm("single_node", "", Warning, hint, "one node is not enough for failover: join a second")
 	case s.Cluster.Pair != nil:
 	case len(f.View.Nodes) >= 3 && s.AsOf.Quorum && s.Cluster.Voters < 3:
 		s.because("too_few_voters", "", "only %d of %d nodes vote: if one of them fails now, no address can move", s.Cluster.Voters, len(f.View.Nodes))
+	case f.View.Pair() && f.View.ServesWithoutMajority():
+		s.judgeGateways(f.View)
 	case len(f.View.Nodes) == 2:
 		s.because("two_nodes", "", "two nodes have no failover")
-		s.alarm("two_nodes", "", Warning, hint+" (role = \"witness\" is enough)", "two nodes are not enough for failover: join a third, or make them a pair")
+		s.alarm("two_nodes", "", Warning, hint+" (role = \"witness\" is enough)", "two nodes that stop without a majority have no failover: join a third, or apply %s", serveLine)
 	case balancers == 1:
 		s.because("single_balancer", "", "one balancer alone has no failover")
 		s.alarm("single_balancer", "", Warning, hint, "the other nodes are witnesses and cannot hold addresses: join a second balancer")

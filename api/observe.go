@@ -138,7 +138,7 @@ func (s *Server) look(ctx context.Context, v *state.View, asks *sync.WaitGroup) 
 	case <-answered:
 	case <-patience.C:
 	}
-	f := Facts{Self: s.opts.Self, At: time.Now(), View: v, Members: s.opts.Peers.Members(), Answers: map[string]Answer{}}
+	f := Facts{Self: s.opts.Self, At: time.Now(), View: s.renewed(v), Members: s.opts.Peers.Members(), Answers: map[string]Answer{}}
 	own := s.opts.Report().whole()
 	s.seen.mu.Lock()
 	for _, n := range v.Nodes {

@@ -7,16 +7,18 @@ import (
 	"github.com/skeinlb/skein/config"
 )
 
-// PairReport is a pair of nodes as the guard of one sees it.
+// PairReport is how a node would do without a majority, as its guard sees it.
 type PairReport struct {
-	Apart      bool        `json:"apart"`   // the other node is not heard
-	Reaches    bool        `json:"reaches"` // more than half of the tie-break answers; of an available pair: always
+	Apart      bool        `json:"apart"`             // it has no majority; in a pair: the other node is not heard
+	Reaches    bool        `json:"reaches"`           // the gateway, or more than half of the tie-break, answers; of an available pair: always
+	Pings      bool        `json:"pings,omitempty"`   // it asks a tie-break, not the gateway
+	Limited    bool        `json:"limited,omitempty"` // the tie-break answers too few of twenty pings a second
 	Tiebreak   []TieReport `json:"tiebreak,omitempty"`
 	Problem    string      `json:"problem,omitempty"` // why this node can take nothing from the other
-	Generation uint64      `json:"generation"`        // the highest that this node has taken an address at
+	Generation uint64      `json:"generation"`        // the highest that a guard before 0.5.0 has taken an address at
 }
 
-// TieReport is one address of the tie-break.
+// TieReport is a gateway, or one address of the tie-break.
 type TieReport struct {
 	Address string `json:"address"`
 	Up      bool   `json:"up"`
@@ -59,6 +61,9 @@ func (s *Status) judgePair() {
 }
 
 func tieWords(g *PairReport) string {
+	if g.Limited {
+		return "it responds to too few of twenty pings a second, which a lone holder needs"
+	}
 	var all []string
 	for _, t := range g.Tiebreak {
 		word := "silent"

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"cmp"
 	"context"
+	"crypto/sha256"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -20,7 +21,7 @@ import (
 
 // status asks every node at once, each for at most peerTimeout, and summarizes what they said.
 func (s *Server) status(ctx context.Context) Status {
-	f := Facts{Self: s.opts.Self, At: time.Now(), View: s.opts.Views.Get(), Answers: map[string]Answer{}}
+	f := Facts{Self: s.opts.Self, At: time.Now(), View: s.renewed(s.opts.Views.Get()), Answers: map[string]Answer{}}
 	f.Members = s.opts.Peers.Members()
 	own := s.opts.Report().whole()
 	answers := make([]Answer, len(f.View.Nodes))
@@ -207,19 +208,41 @@ func (s *Server) getNodeApplied(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return errorf(CodeBadRequest, "", "revision %q is not a number", r.PathValue("revision"))
 	}
-	return answer(w, s.applied(r.Context(), rev))
+	return answer(w, s.applied(r.Context(), rev, r.URL.Query().Get("text")))
 }
 
-func (s *Server) applied(ctx context.Context, rev uint64) NodeApplied {
+// TextSum identifies the text of a revision. After a takeover, two nodes may have different texts
+// under one number.
+func TextSum(text []byte) string { return fmt.Sprintf("%.8x", sha256.Sum256(text)) }
+
+// textOf returns the TextSum of a revision in this node's log, or "".
+func (s *Server) textOf(rev uint64) string {
+	if r, ok := s.opts.Views.Get().FormerRevision(rev); ok {
+		return TextSum(r.Text)
+	}
+	return ""
+}
+
+// applied waits for a revision with that TextSum, which may be empty.
+func (s *Server) applied(ctx context.Context, rev uint64, text string) NodeApplied {
+	differs := func(r Running) bool {
+		own := s.textOf(rev)
+		if r.Revision == rev {
+			own = cmp.Or(r.Text, own)
+		}
+		return text != "" && own != "" && own != text
+	}
 	start := time.Now()
 	running, cancel := context.WithTimeout(ctx, applyTimeout)
 	defer cancel()
-	run, err := s.opts.Running.Wait(running, func(r Running) bool { return r.Revision >= rev || r.Tried >= rev })
-	runs := run.Revision >= rev
+	run, err := s.opts.Running.Wait(running, func(r Running) bool { return (r.Revision >= rev || r.Tried >= rev) && !differs(r) })
+	runs := run.Revision >= rev && !differs(run)
 	a := NodeApplied{Node: s.opts.Self, Running: run.Revision, OK: runs && run.Blocked == "", TookMs: time.Since(start).Milliseconds()}
 	switch {
 	case runs:
 		a.Error = run.Blocked
+	case differs(run):
+		a.Error = fmt.Sprintf("it has another text as revision %d", rev)
 	case err != nil:
 		a.Error = "not tried within " + applyTimeout.String()
 	default:

@@ -136,6 +136,8 @@ type GuardReport struct {
 	Fit        bool    `json:"fit"`
 	FitReason  string  `json:"fit_reason,omitempty"` // why it is not fit
 
+	WithoutMajority *PairReport `json:"without_majority,omitempty"` // absent: the node stops without a majority
+
 	Pair    *PairReport       `json:"pair,omitempty"`    // of two nodes without a third voter
 	Unable  []UnableVIP       `json:"unable,omitempty"`  // what it could not hold, however fit it is
 	Dropped map[string]uint64 `json:"dropped,omitempty"` // heartbeats that were not taken, by reason
@@ -156,6 +158,8 @@ type HeldVIP struct {
 	Since       time.Time `json:"since"`
 	LeaseLeftMs int64     `json:"lease_left_ms"`
 	VRRP        *VRRP     `json:"vrrp,omitempty"` // nil: it is in no group, and the addresses are on the link
+
+	WithoutMajority bool `json:"without_majority,omitempty"` // it is held because no other host answers for it
 }
 
 // VRRP is the standing of a VIP's holder in the VRRP group that the VIP is in. Only an active router has the addresses.

@@ -167,6 +167,8 @@ func (s *Server) routes() []route {
 			"The join tokens, without their secrets", nil, JoinTokenList{}},
 		{"DELETE /v1/tokens/{token}", state.Administrator, s.deleteJoinToken,
 			"Revoke a join token, given by its ID or as the token itself", nil, JoinToken{}},
+		{"POST /v1/takeover", state.Administrator, s.postTakeover,
+			"Make this node the only voter while the majority is off", nil, Takeover{}},
 		{"GET /v1/rotation", state.Administrator, s.getRotation,
 			"How far the newest replacement of the cluster's keys is", nil, Rotation{}},
 		{"POST /v1/rotation", state.Administrator, s.postRotation,

@@ -175,6 +175,9 @@ func (s *Server) handle(h handler) http.Handler {
 			return
 		}
 		e := *asError(err)
+		if v := s.opts.Views.Get(); errors.Is(err, ErrNoLeader) && s.opts.TakeOver != nil && v.Founded() {
+			e.Hint += ". " + takeoverHint(v.Level())
+		}
 		e.Message, e.Hint = redact.Text(e.Message), redact.Text(e.Hint)
 		if e.Code == CodeInternal {
 			s.opts.Log.Error("api request failed", "method", r.Method, "path", s.conceal(r.URL.Path), "err", e.Message)

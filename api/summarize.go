@@ -43,7 +43,8 @@ func Summarize(f Facts) Status {
 	s.Nodes = nodesOf(f, s.AsOf.Leader)
 	s.Cluster = clusterOf(f, s.Nodes)
 	s.Cluster.Pair = pairOf(f, s.AsOf.Leader)
-	s.VIPs = vipsOf(f, s.AsOf.Leader, s.Nodes)
+	s.Cluster.WithoutMajority = withoutMajority(f.View)
+	s.VIPs = vipsOf(f, s.Nodes)
 	s.Backends = backendsOf(f)
 	s.Certificates = certificatesOf(f.View, f.At)
 	s.judge(f)
@@ -238,7 +239,7 @@ func clusterOf(f Facts, nodes []NodeStatus) ClusterStatus {
 	return c
 }
 
-func vipsOf(f Facts, leader string, nodes []NodeStatus) []VIPStatus {
+func vipsOf(f Facts, nodes []NodeStatus) []VIPStatus {
 	out := []VIPStatus{}
 	if f.View.Config == nil {
 		return out
@@ -259,7 +260,7 @@ func vipsOf(f Facts, leader string, nodes []NodeStatus) []VIPStatus {
 		for _, a := range v.Addresses {
 			vs.Addresses = append(vs.Addresses, a.String())
 		}
-		vs.Placed, vs.Epoch = placementOf(f, leader, v.Name)
+		vs.Placed, vs.Epoch = placementOf(f, v.Name)
 		vs.Asked = f.View.Placements[v.Name].Asked || v.Group != "" && askedGroups[v.Group]
 		for _, n := range nodes {
 			if n.Report == nil {
@@ -292,15 +293,15 @@ func vipsOf(f Facts, leader string, nodes []NodeStatus) []VIPStatus {
 }
 
 // placementOf is the newest placement that is known. Who holds an address by a newer one than this node's copy of the state has is what that copy
-// lacks; but without a leader the nodes of a pair take addresses by epochs of their own.
-func placementOf(f Facts, leader, vip string) (node, epoch string) {
+// lacks.
+func placementOf(f Facts, vip string) (node, epoch string) {
 	newest := state.Epoch{}
 	if p, ok := f.View.Placements[vip]; ok {
 		node, epoch, newest = p.Node, p.Epoch.String(), p.Epoch
 	}
 	for _, n := range f.View.Nodes {
 		r := f.Answers[n.Name].Report
-		if r == nil || leader == "" && f.View.Pair() {
+		if r == nil {
 			continue
 		}
 		for _, h := range r.VIPs {

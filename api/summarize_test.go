@@ -319,7 +319,7 @@ backend "b" {
 	if conf == nil {
 		t.Fatal(ds.Error())
 	}
-	vips := vipsOf(Facts{View: &state.View{Config: conf}}, "", nil)
+	vips := vipsOf(Facts{View: &state.View{Config: conf}}, nil)
 	if got, want := fmt.Sprint(vips[0].Frontends, vips[1].Frontends), "[all] [named]"; got != want {
 		t.Errorf("frontends %s, want %s", got, want)
 	}

@@ -43,6 +43,9 @@ func (s *Status) lower(i impact.Impact) {
 // impactOf returns the impact of an alarm by the table. For a code of another version, the node
 // that has raised it decides. An impact that this version does not know is not OK.
 func (s *Status) impactOf(a Alarm) impact.Impact {
+	if (a.Code == "no_quorum" || a.Code == "no_leader") && s.servesAlone() {
+		return impact.NoReserve
+	}
 	if rule, ok := impact.Of(a.Code); ok {
 		vip := ""
 		if rule.Subject == impact.VIP {

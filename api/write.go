@@ -279,7 +279,7 @@ func (s *Server) everyoneApplied(ctx context.Context, rev uint64) <-chan NodeApp
 	for _, n := range nodes {
 		wg.Go(func() {
 			if n.Name == s.opts.Self {
-				answers <- s.applied(ctx, rev)
+				answers <- s.applied(ctx, rev, s.textOf(rev))
 				return
 			}
 			a, err := s.askApplied(ctx, n.Name, rev)
@@ -315,7 +315,7 @@ func (s *Server) askApplied(ctx context.Context, node string, rev uint64) (a Nod
 			limit = peerTimeout
 		}
 		ask, enough := context.WithTimeout(ctx, limit)
-		err = s.ask(ask, node, fmt.Sprintf("/v1/node/applied/%d", rev), &a)
+		err = s.ask(ask, node, fmt.Sprintf("/v1/node/applied/%d?text=%s", rev, s.textOf(rev)), &a)
 		enough()
 		if err == nil || !alive {
 			return a, err

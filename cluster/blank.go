@@ -59,11 +59,17 @@ func (c *Cluster) silentLeader() bool {
 
 // voteStore refuses the votes of a blank node. A candidate that an old entry names as the only
 // voter sends no request that could be refused, but it counts its own vote only after storing it.
-type voteStore struct{ *store }
+type voteStore struct {
+	*store
+	lacksLineage func(term uint64) bool
+}
 
 func (s voteStore) SetUint64(key []byte, val uint64) error {
 	if string(key) == string(keyVoteTerm) && s.blank.Load() {
 		return errBlank
+	}
+	if string(key) == string(keyVoteTerm) && s.lacksLineage(val) {
+		return errOvertaken
 	}
 	return s.store.SetUint64(key, val)
 }

@@ -81,6 +81,12 @@ type Options struct {
 	Grants func(node string) bool
 	// Heard says whether another node's agent is known to run, by better means than the one port. nil: always.
 	Heard func(node string) bool
+	// Runs reports whether another node's agent is certain to run, which forbids a takeover without
+	// it. Holders returns the node that has each VIP. Both may be nil.
+	Runs    func(node string) bool
+	Holders func() map[string]string
+	// SaveLost stores the present state before a leader that lacks these changes replaces it.
+	SaveLost func(leader string, changes []state.Past) error
 	// Behind says which member holds back the level of the cluster, and what to do about it, for whoever needs a higher one. nil: not
 	// known.
 	Behind func(level int) string
@@ -181,6 +187,7 @@ type Cluster struct {
 	stopping   chan struct{} // closed when Run begins to end
 	started    chan struct{} // closed when raft runs
 	surveyed   chan struct{} // closed when raft may get messages, see survey
+	forks      chan fork     // capacity 1, see settleForks
 	gate       gate
 	election   election
 
@@ -195,6 +202,7 @@ type Cluster struct {
 	superseded atomic.Pointer[Superseded] // see Supersede; nil: no
 
 	reconfiguring sync.Mutex // It makes reading and changing Raft's settings one step.
+	takingOver    sync.Mutex // It is held during a takeover.
 	identityFiles sync.Mutex // It makes replacing the identity and its files one step.
 
 	asked asked         // of raft, and not answered yet
@@ -314,6 +322,7 @@ func Open(opt Options) (*Cluster, error) {
 	}
 	c.surveyed = make(chan struct{})
 	c.election.c, c.election.begun = c, make(chan struct{}, 1)
+	c.forks = make(chan fork, 1)
 	c.gate.init(c)
 	c.feeds = map[string]*queue{}
 	for _, alpn := range feeds {
@@ -507,6 +516,7 @@ func (c *Cluster) Run(ctx context.Context) error {
 	background.Go(func() { c.watchDisk(ctx) })
 	background.Go(func() { c.watchOutdated(ctx) })
 	background.Go(func() { c.compare(ctx, mark) })
+	background.Go(func() { c.settleForks(ctx) })
 	background.Go(func() { c.snapshots(ctx) })
 	background.Go(func() { c.keepWarm(ctx) })
 	background.Go(func() { c.watchRemoval(ctx) })
@@ -582,13 +592,16 @@ func (c *Cluster) startRaft() error {
 	if err := c.fsm.replay(c.snaps, c.opt.Applied); err != nil {
 		return corrupt(c.dir, c.name, fmt.Errorf("replay the log: %w", err))
 	}
+	if err := c.resumeLineage(); err != nil {
+		return err
+	}
 	if founds { // There is no other node to catch up with.
 		if err := c.store.admitVotes(); err != nil {
 			return err
 		}
 	}
 	cfg.HeartbeatTimeout, cfg.ElectionTimeout = timeouts(c.store.blank.Load(), false)
-	r, err := raft.NewRaft(cfg, c.fsm, c.store, voteStore{c.store}, c.snaps, c.transport)
+	r, err := raft.NewRaft(cfg, c.fsm, c.store, voteStore{c.store, c.lacksLineage}, carefulSnapshots{c.snaps, c}, c.transport)
 	if err != nil {
 		return fmt.Errorf("start from the log and its snapshots: %w", err)
 	}

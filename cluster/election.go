@@ -100,6 +100,9 @@ func (e *election) mayElect(candidate logEnd) error {
 	if e.c.store.blank.Load() {
 		return errBlank
 	}
+	if e.c.overtaken() {
+		return errOvertaken
+	}
 	candidate.Generation = e.c.view().Cluster.Generation
 	first := time.Since(e.c.born) < firstElection && e.c.leadership.Get().Since.IsZero()
 	if e.c.gate.peers.Get().outrank(candidate, first) {
@@ -111,6 +114,9 @@ func (e *election) mayElect(candidate logEnd) error {
 // receive is permit for a request that has arrived.
 func (e *election) receive(request any) error {
 	<-e.c.surveyed
+	if err := e.c.checkLineage(request); err != nil {
+		return err
+	}
 	if err := e.permit(request); err != nil {
 		return err
 	}

@@ -33,7 +33,7 @@ func (c *Cluster) forked(args *raft.AppendEntriesRequest) bool {
 		var own raft.Log
 		if c.store.GetLog(e.Index, &own) == nil && entryTag(&own) != entryTag(e) {
 			leader := string(args.ID)
-			c.outdated.Set(fmt.Errorf("%w: the leader, %s, has a different entry %d, and this node has applied entries up to %d", ErrForked, leader, e.Index, applied))
+			c.diverged(leader, fmt.Errorf("%w: the leader, %s, has a different entry %d, and this node has applied entries up to %d", ErrForked, leader, e.Index, applied))
 			return true
 		}
 	}
@@ -72,9 +72,12 @@ func (c *Cluster) takeMark() landmark {
 
 // compare asks each new leader for the entry of the mark. A leader has it, or has long made a snapshot of it.
 func (c *Cluster) compare(ctx context.Context, mark landmark) {
-	for mark.index > 0 && ctx.Err() == nil {
+	for ctx.Err() == nil {
 		l, next := c.leadership.Watch()
-		if l.Leader != "" && !l.Self && c.outdated.Get() == nil && !c.same(ctx, l.Leader, mark) {
+		if l.Leader == "" && len(c.voters()) == 1 { // The only voter may return with an older disk.
+			mark = c.takeMark()
+		}
+		if mark.index > 0 && l.Leader != "" && !l.Self && c.outdated.Get() == nil && !c.same(ctx, l.Leader, mark) {
 			select { // it could not be asked
 			case <-time.After(time.Second):
 				continue
@@ -121,7 +124,7 @@ func (c *Cluster) same(ctx context.Context, leader string, mark landmark) bool {
 		return false // one that leads no more may well lack it
 	}
 	if a.Entry != nil && *a.Entry != mark.tag {
-		c.outdated.Set(fmt.Errorf("%w: the leader, %s, has a different entry %d", ErrForked, leader, mark.index))
+		c.diverged(leader, fmt.Errorf("%w: the leader, %s, has a different entry %d", ErrForked, leader, mark.index))
 	}
 	return true
 }

@@ -35,7 +35,9 @@ const (
 	frameEntry   byte = 11 // body: an index; the answer is an entryAnswer as JSON. Any node answers
 	frameTwin    byte = 10 // body: which life asks, 8 bytes, and its address; the answer is which life answers, and where the state has who asks
 
-	frameClock byte = 12 // no body; the answer is the time by the node's clock, as time.Time marshals it
+	frameClock   byte = 12 // no body; the answer is the time by the node's clock, as time.Time marshals it
+	frameYield   byte = 20 // no body; the node takes the cluster over from the one that asks
+	frameChanges byte = 21 // no body; the answer is its changes as JSON. Any node answers
 )
 
 const (

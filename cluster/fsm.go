@@ -82,6 +82,25 @@ func (f *fsm) replayAll(snaps raft.SnapshotStore, applied uint64) error {
 			}
 			f.replayed = l.Index
 			f.applied.Store(l.Index)
+		} else if l.Type == raft.LogConfiguration {
+			f.voters.Store(l.Index)
+		}
+	}
+	return f.replayVoters(max(from, to) + 1)
+}
+
+// replayVoters finds committed voters behind the known commit index. Raft writes a set of voters only
+// when the one before it is committed.
+func (f *fsm) replayVoters(from uint64) error {
+	newest := f.voters.Load()
+	for _, last, _ := f.store.extent(); from <= last; from++ {
+		var l raft.Log
+		if err := f.store.GetLog(from, &l); err != nil {
+			return fmt.Errorf("log entry %d: %w", from, err)
+		}
+		if l.Type == raft.LogConfiguration {
+			f.voters.Store(newest)
+			newest = l.Index
 		}
 	}
 	return nil

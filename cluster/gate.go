@@ -151,7 +151,7 @@ func (g *gate) poll(ctx context.Context, node string) {
 // caughtUp reports whether this node has applied what a confirmed leader had when it was asked.
 func (g *gate) caughtUp(lead Leadership, own position, peers positions) bool {
 	if lead.Self {
-		return lead.Barrier
+		return lead.Barrier && (len(own.Voters) > 1 || !peers.ahead(own)) // A sole voter asks no one.
 	}
 	leader := peers[lead.Leader]
 	if leader == nil || leader.Term != lead.Term {

@@ -41,6 +41,7 @@ type Newcomer struct {
 	Name      string
 	Advertise netip.AddrPort
 	Role      state.Role
+	Serve     bool             // A cluster that it founds serves without a majority.
 	Level     int              // the newest level of commands that it applies; 0: state.Level
 	Network   Network          // nil: Host
 	Now       func() time.Time // nil: time.Now
@@ -111,6 +112,7 @@ func Found(n Newcomer) (string, error) {
 		Node:      first,
 		At:        now,
 		Level:     levelField(n.Level),
+		Serve:     n.Serve,
 	})
 	if err := writeFile(filepath.Join(n.Dir, fileFound), cmd); err != nil {
 		return "", err

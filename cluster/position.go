@@ -17,6 +17,8 @@ type position struct {
 	Voters      []string `json:",omitempty"` // sorted
 	Blank       bool     `json:",omitempty"`
 	Withdrawn   bool     `json:",omitempty"` // It cannot lead before its next start.
+
+	Changed time.Time `json:",omitzero"` // It is the time of the latest change in its history.
 }
 
 func (c *Cluster) position() (position, error) {
@@ -27,6 +29,7 @@ func (c *Cluster) position() (position, error) {
 	p := position{
 		logEnd: end, CurrentTerm: c.raft.CurrentTerm(), Applied: c.fsm.applied.Load(), Revision: c.view().Revision.Number,
 		Blank: c.store.blank.Load(), Withdrawn: c.withdrawn() != nil || c.superseded.Load() != nil,
+		Changed: lastChanged(c.view()),
 	}
 	for _, s := range c.voters() {
 		p.Voters = append(p.Voters, string(s.ID))
@@ -50,9 +53,12 @@ func (c *Cluster) positionOf(ctx context.Context, node string, wait time.Duratio
 // positions are the last answers of the other nodes, by name. A node that did not answer has nil.
 type positions map[string]*position
 
-// ahead reports whether a node has applied a newer revision than own, or other voters.
+// ahead reports whether a node has applied a newer revision than own, other voters, or a takeover.
 func (ps positions) ahead(own position) bool {
 	for _, p := range ps {
+		if p != nil && !p.Withdrawn && lineage(p.Term) > lineage(own.Term) {
+			return true
+		}
 		if p == nil || p.Blank || p.Withdrawn || p.Generation != own.Generation {
 			continue
 		}

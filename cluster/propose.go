@@ -198,6 +198,11 @@ func (c *Cluster) serve(ctx context.Context, from peer, kind byte, body []byte) 
 		return c.entry(body)
 	case frameTwin:
 		return c.meetTwin(from, body)
+	case frameChanges:
+		v := c.view()
+		return json.Marshal(changes{v.History, v.Takeovers})
+	case frameYield:
+		return nil, c.prevail(ctx, from.name)
 	case frameRelease:
 		return nil, c.releases(ctx, string(body))
 	case frameLog:

@@ -49,7 +49,7 @@ func (c *Cluster) release(ctx context.Context, name string) error {
 			return nil // as that version does it
 		case errors.Is(err, ErrNoLeader) || errors.Is(err, ErrNoQuorum):
 			if v := c.voterSet.Get(); len(v.Names) == 1 && v.Has(name) && name != c.name {
-				return fmt.Errorf("%w; %s is the only voter. If it is lost for good: stop the agent here, type `skein cluster recover`, and start the agent again", err, name)
+				return fmt.Errorf("%w; %s is the only voter", err, name)
 			}
 			return err
 		case !errors.Is(err, errNotYet):
@@ -140,11 +140,15 @@ func (c *Cluster) silent(ctx context.Context, nodes []string) []string {
 	return out
 }
 
-// staying are the nodes that the voters are to be chosen from: all but one that is about to be removed.
+// staying are the nodes that the voters are to be chosen from: all but one that is about to be removed,
+// or that passes its vote on.
 func (c *Cluster) staying(nodes []state.Node) []state.Node {
 	gone := c.leaving.Get()
 	if gone.name == "" || !time.Now().Before(gone.until) {
-		return nodes
+		if !c.drainedOfTwo() {
+			return nodes
+		}
+		gone.name = c.name
 	}
 	return slices.DeleteFunc(slices.Clone(nodes), func(n state.Node) bool { return n.Name == gone.name })
 }

@@ -31,10 +31,14 @@ type Config struct {
 	Log          *Log     // nil: no access log
 	Traces       *Traces  // nil: none
 	Pair         *Pairing // nil: two nodes are no pair
-	ACME         *ACME    // nil: no certificate is ordered
-	BGP          *BGP     // nil: no VIP is announced by BGP
-	GeoIP        *GeoIP   // nil: clients have no country
-	CacheMemory  int64    // bytes that the cache of each node has
+
+	WithoutMajority WithoutMajority // "": what the cluster was created with
+	Tiebreak        []netip.Addr    // A node without a majority pings these in place of the gateway.
+
+	ACME        *ACME  // nil: no certificate is ordered
+	BGP         *BGP   // nil: no VIP is announced by BGP
+	GeoIP       *GeoIP // nil: clients have no country
+	CacheMemory int64  // bytes that the cache of each node has
 
 	Secrets []SecretUse // what does not stand in the text, in the order of reading; see Fill
 }

@@ -159,11 +159,7 @@ func objects(c *Config) []object {
 	if a := c.ACME; a != nil {
 		all = append(all, describeACME(a))
 	}
-	if p := c.Pair; p != nil {
-		all = append(all, object{"cluster", "pair " + p.Mode.String(), []attribute{
-			{"pair", p.Mode.String()}, {"tiebreak", join(p.Tiebreak)},
-		}})
-	}
+	all = append(all, describeCluster(c)...)
 	if c.BGP != nil {
 		all = append(all, describeBGP(c.BGP)...)
 	}

@@ -150,6 +150,7 @@ func (p *parser) node() *Node {
 	}
 	p.programs(b, n)
 	p.notices(b, n)
+	b.misplaced("without_majority", `"without_majority" belongs to the cluster, not to one host`, `write it into the cluster block of the cluster's configuration: skein apply FILE`)
 	b.misplaced("pair", `"pair" belongs to the cluster, not to one host`, `write cluster { pair = "tiebreak" } into the cluster's configuration: skein apply FILE`)
 	for _, word := range []string{"vip", "frontend", "backend", "defaults", "log", "traces", "cluster"} {
 		b.misplaced(word, fmt.Sprintf("%q belongs to the cluster, not to one host", word), "write it into the cluster's configuration: skein apply FILE")

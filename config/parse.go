@@ -253,6 +253,7 @@ func (p *parser) run() *Config {
 			top.misplaced(word, fmt.Sprintf("%q belongs to one host, not to the cluster", word), "write it into that host's node.hcl; `skein check --node FILE` checks such a file")
 		}
 	}
+	top.misplaced("without_majority", `"without_majority" belongs in a cluster block`, `write cluster { without_majority = "serve" }`)
 	top.misplaced("pair", `"pair" belongs in a cluster block`, `write cluster { pair = "tiebreak" }`)
 	top.done()
 	// In written order: a defaults block speaks for what follows it in its file.

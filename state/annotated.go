@@ -91,6 +91,8 @@ func (v *View) pastOfAnnotated(before *View, a Annotated) Past {
 		if c.Uses > 1 {
 			p.What += fmt.Sprintf(", %d uses", c.Uses)
 		}
+	case TakeOver:
+		p.What = "cluster: taken over by " + c.Node
 	case Recover:
 		p.What = "cluster: recovered with " + strings.Join(c.Keep, ", ")
 	case PutAccount:

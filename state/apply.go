@@ -29,7 +29,7 @@ func (v *View) found(c Found) Result {
 	if r := checkKeys(c.Gossip, c.Heartbeat); r.Code != OK {
 		return r
 	}
-	v.Cluster = Cluster{ID: c.ClusterID, Generation: 1, Founded: c.At.UTC(), Level: c.Level}
+	v.Cluster = Cluster{ID: c.ClusterID, Generation: 1, Founded: c.At.UTC(), Level: c.Level, Serve: c.Serve}
 	v.CA = c.CA
 	v.Keys = Keys{Gossip: [][]byte{c.Gossip}, Heartbeat: [][]byte{c.Heartbeat}}
 	return v.putNode(PutNode{Node: c.Node, Level: c.Level})

@@ -32,6 +32,7 @@ const (
 	kindTick        kind = 12
 	kindRecover     kind = 13
 	kindRevokeToken kind = 14
+	kindTakeOver    kind = 15
 
 	kindPutCertificate    kind = 20
 	kindRemoveCertificate kind = 21
@@ -91,7 +92,8 @@ type Found struct {
 	Heartbeat []byte // key: 32 bytes
 	Node      Node   // the first member
 	At        time.Time
-	Level     int `json:",omitempty"` // of the cluster from the first; 0: 1
+	Level     int  `json:",omitempty"` // of the cluster from the first; 0: 1
+	Serve     bool `json:",omitempty"` // see Cluster.Serve
 }
 
 // SetConfig replaces the configuration, if it still is the one that BasedOn names. Admin state of servers, placements of VIPs and
@@ -273,6 +275,8 @@ func Decode(b []byte) (Command, error) {
 		return StickyLearn{Batch: body}, nil
 	case kindTick:
 		return decode[Tick](body)
+	case kindTakeOver:
+		return decode[TakeOver](body)
 	case kindRecover:
 		return decode[Recover](body)
 	case kindPutCertificate:

@@ -111,6 +111,7 @@ func every() []Command {
 		Choose{Backend: "db", Server: "db1", Address: "192.0.2.1:5432", Above: Epoch{1, 9}, At: testTime.UTC()},
 		RetireChoice{Backend: "db", Expect: Epoch{1, 8}, Forget: true},
 		SetKeeper{Node: "lb1", Keeps: true, Resigned: Epoch{1, 8}},
+		TakeOver{Node: "lb2", After: 9, Present: []string{"lb2"}, Holders: map[string]string{"public": "lb2"}},
 		SettleChoice{Backend: "db", Epoch: Epoch{1, 8}},
 		SetConfig{Text: []byte("x"), At: testTime.UTC(), Scope: Scope{Singles: []string{"db"}}},
 	}

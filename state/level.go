@@ -31,7 +31,7 @@ import (
 //	   rotations: BeginRotation, OfferNodeKey, UseNodeKey, AdvanceRotation, Reseal, Node.PublicKey;
 //	   Choose, SettleChoice, Scope.Singles
 //	7  RetireChoice, SetKeeper, Choose.Above; a choice outlives its backend; Move with OpenDrain
-//	   RemoveNode.Staged
+//	   RemoveNode.Staged; Found.Serve, TakeOver
 const Level = 7
 
 // stagedLevel has brought RemoveNode.Staged.
@@ -48,8 +48,8 @@ var introduced = map[kind]int{
 	kindSetMap: 3, kindPutSecret: 3, kindRemoveSecret: 3,
 	kindAnnotated: annotationLevel, kindRecordEvents: eventsLevel,
 	kindRevertCertificate: undoLevel, kindRevertSecret: undoLevel, kindExpireListEntries: undoLevel, kindPlaceAll: placeAllLevel,
-	kindSetSuccessors: successionLevel,
-	kindRevokeToken:   keysLevel, kindBeginRotation: keysLevel, kindOfferNodeKey: keysLevel, kindUseNodeKey: keysLevel,
+	kindSetSuccessors: successionLevel, kindTakeOver: majorityLevel,
+	kindRevokeToken: keysLevel, kindBeginRotation: keysLevel, kindOfferNodeKey: keysLevel, kindUseNodeKey: keysLevel,
 	kindAdvanceRotation: keysLevel, kindReseal: keysLevel,
 	kindChoose: choiceLevel, kindSettleChoice: choiceLevel, kindRetireChoice: KeeperLevel, kindSetKeeper: KeeperLevel,
 }
@@ -64,6 +64,9 @@ func needs(cmd Command) int {
 			n = max(n, undoLevel)
 		}
 	case Found:
+		if c.Serve {
+			n = max(n, majorityLevel)
+		}
 		if c.Node.PublicKey != nil || c.Node.NextKey != nil || c.Node.Rotation != 0 {
 			n = max(n, keysLevel)
 		}

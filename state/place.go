@@ -15,6 +15,8 @@ type NodeHealth struct {
 	Alive bool // false only when its death is confirmed, not when it merely has not been heard
 	Fit   bool // it serves traffic
 
+	Missed bool // Its heartbeats do not arrive. It keeps what it has, and gets nothing.
+
 	Well     time.Duration // for how long it has been alive and fit without a break, and nothing below has changed, as far as the leader has seen
 	Flapping bool          // it was lost too often of late: it gets an address only when nobody else can take it
 	Coming   bool          // it is about to serve the newest configuration, and worth waiting for with what nobody had before
@@ -347,7 +349,7 @@ func Target(v *View, health map[string]NodeHealth, vip string) string {
 func (u *unit) can(v *View, health map[string]NodeHealth, node string) bool {
 	n, member := v.Node(node)
 	h := health[node]
-	return member && n.Role == Balancer && h.Alive && h.Fit && !h.Stopping && !h.Stalled && !u.unable(h) && !isDrained(v, node)
+	return member && n.Role == Balancer && h.Alive && !h.Missed && h.Fit && !h.Stopping && !h.Stalled && !u.unable(h) && !isDrained(v, node)
 }
 
 // routed reports whether BGP announces one of u's VIPs.

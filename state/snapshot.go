@@ -54,6 +54,7 @@ type image struct {
 	Lists      map[string][]ListEntry `json:",omitempty"`
 	Maps       map[string][]MapEntry  `json:",omitempty"`
 	Choices    map[string]Choice      `json:",omitempty"`
+	Takeovers  []Takeover             `json:",omitempty"`
 	Keepers    map[string]Epoch       `json:",omitempty"`
 	Drained    map[string]Drained     `json:",omitempty"`
 	Keys       Keys                   `json:",omitzero"`
@@ -88,7 +89,7 @@ func imageOf(v *View, logTime uint64) image {
 		LogTime: logTime, Index: v.Index, Cluster: v.Cluster, Revision: v.Revision, Scope: v.Scope, Nodes: v.Nodes,
 		Removed: v.Removed, Former: v.Former, Placements: v.SortedPlacements(), Drained: v.Drained, Lists: v.Lists, Maps: v.Maps, Keys: v.Keys, CA: v.CA, Tokens: v.Tokens,
 		Certificates: v.Certificates, Tickets: v.Tickets, ManagedCertificates: v.ManagedCertificates, Accounts: v.Accounts, Users: v.Users,
-		Secrets: v.Secrets, Choices: v.Choices, Keepers: v.Keepers,
+		Secrets: v.Secrets, Choices: v.Choices, Keepers: v.Keepers, Takeovers: v.Takeovers,
 		History: v.History, Revisions: v.Revisions, Unconfirmed: v.Unconfirmed, Events: v.Events, Rotation: v.Rotation,
 	}
 	for _, k := range slices.SortedFunc(maps.Keys(v.Servers), ServerKey.Compare) {
@@ -104,7 +105,8 @@ func (im *image) view() *View {
 		Placements: make(map[string]Placement, len(im.Placements)), Servers: make(map[ServerKey]Admin, len(im.Servers)),
 		Drained: im.Drained, Lists: im.Lists, Maps: im.Maps, Keys: im.Keys, CA: im.CA, Tokens: im.Tokens, Certificates: im.Certificates, Tickets: im.Tickets,
 		ManagedCertificates: im.ManagedCertificates, Accounts: im.Accounts, Users: im.Users, Secrets: im.Secrets, Choices: im.Choices, Keepers: im.Keepers,
-		History: im.History, Revisions: im.Revisions, Unconfirmed: im.Unconfirmed, Events: im.Events, Rotation: im.Rotation,
+		Takeovers: im.Takeovers,
+		History:   im.History, Revisions: im.Revisions, Unconfirmed: im.Unconfirmed, Events: im.Events, Rotation: im.Rotation,
 	}
 	for _, p := range im.Placements {
 		v.Placements[p.VIP] = p

@@ -174,6 +174,8 @@ func (v *View) step(index, now uint64, logged Command) (*View, Result) {
 		r = next.revokeToken(c)
 	case RotateKeys:
 		r = next.rotateKeys(c)
+	case TakeOver:
+		r = next.takeOver(c)
 	case Recover:
 		r = next.recover(c)
 	case PutCertificate:

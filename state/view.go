@@ -45,6 +45,8 @@ type View struct {
 
 	Rotation Rotation
 
+	Takeovers []Takeover // the newest last
+
 	Certificates []Certificate // by name
 	Tickets      []TicketKey   // newest first
 
@@ -67,6 +69,8 @@ type Cluster struct {
 	ID         string
 	Generation uint64    // raised by Recover, and by Adopt; from 1
 	Founded    time.Time // by the founder's clock, for people only
+
+	Serve bool `json:",omitempty"` // The default of without_majority is "serve".
 
 	// StepGeneration is the highest generation that a VIP may have reached by steps of successors.
 	StepGeneration uint64 `json:",omitempty"`

@@ -411,6 +411,11 @@ func (c *Client) RevokeJoinToken(ctx context.Context, id string) (*api.JoinToken
 	return send[api.JoinToken](ctx, c, http.MethodDelete, "/v1/tokens/"+url.PathEscape(id), nil)
 }
 
+// TakeOver makes the node the only voter. The caller vouches that the absent nodes are off.
+func (c *Client) TakeOver(ctx context.Context) (*api.Takeover, error) {
+	return send[api.Takeover](ctx, c, http.MethodPost, "/v1/takeover", nil)
+}
+
 // Rotate begins to replace the keys of the cluster, unless that is under way.
 func (c *Client) Rotate(ctx context.Context) (*api.Rotation, error) {
 	return send[api.Rotation](ctx, c, http.MethodPost, "/v1/rotation", nil)

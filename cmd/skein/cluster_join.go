@@ -154,10 +154,10 @@ func votes(s *api.Status, name string) (done, why string) {
 		return "", "it has not received the cluster's log yet"
 	case s.Nodes[i].Voter:
 		return "It votes.", ""
-	case len(s.Nodes) < 3 && s.AsOf.Quorum && s.Cluster.Pair != nil:
+	case len(s.Nodes) < 3 && s.AsOf.Quorum && (s.Cluster.Pair != nil || s.Cluster.WithoutMajority == "serve"):
 		return "It runs as one node of a pair.", ""
 	case len(s.Nodes) < 3 && s.AsOf.Quorum:
-		return "It runs. Two nodes have only one vote: for failover, join a third node, or apply a configuration with: cluster { pair = \"tiebreak\" }", ""
+		return "It runs. Two nodes have only one vote: for failover, join a third node, or apply a configuration with: cluster { without_majority = \"serve\" }", ""
 	case s.Nodes[i].Waiting != nil && s.Nodes[i].Waiting.Why != "":
 		return "", s.Nodes[i].Waiting.Why
 	}

@@ -18,7 +18,7 @@ func TestJoinKnowsWhenTheNodeVotes(t *testing.T) {
 		{"it waits", []api.NodeStatus{{Name: "lb1", Voter: true}, {Name: "lb2"}, waits}, "", "its guard has just started"},
 		{"the leader is of an older version", []api.NodeStatus{{Name: "lb1", Voter: true}, {Name: "lb2"}, {Name: "lb3"}}, "", "the leader has not given a reason yet"},
 		{"it votes", []api.NodeStatus{{Name: "lb1", Voter: true}, {Name: "lb2", Voter: true}, {Name: "lb3", Voter: true}}, "It votes.", ""},
-		{"the second of two", []api.NodeStatus{{Name: "lb1", Voter: true}, {Name: "lb3"}}, "It runs. Two nodes have only one vote: for failover, join a third node, or apply a configuration with: cluster { pair = \"tiebreak\" }", ""},
+		{"the second of two", []api.NodeStatus{{Name: "lb1", Voter: true}, {Name: "lb3"}}, "It runs. Two nodes have only one vote: for failover, join a third node, or apply a configuration with: cluster { without_majority = \"serve\" }", ""},
 	} {
 		done, why := votes(&api.Status{AsOf: api.AsOf{Quorum: true}, Nodes: c.nodes}, "lb3")
 		if done != c.done || why != c.why {

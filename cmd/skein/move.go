@@ -120,7 +120,8 @@ func (c *cli) nodeDrainCommand() *cobra.Command {
 addresses. Established connections are served until they end, or until the time of --drain is over. The node stays drained, also
 after a restart, until "skein node enable NODE".
 
-The exit code is 2 when the node still holds an address, because no other node can take it.`,
+The exit code is 2 when the node still holds an address, because no other node can take it, or when the others cannot serve
+without its vote.`,
 		Args:              args("NODE"),
 		ValidArgsFunction: c.complete(1, c.nodeNames),
 		RunE: func(cmd *cobra.Command, a []string) error {
@@ -141,6 +142,10 @@ The exit code is 2 when the node still holds an address, because no other node c
 			}
 			after, done := bounded(cmd)
 			defer done()
+			obstacle, err := c.stopObstacle(after, a[0])
+			if err != nil {
+				return err
+			}
 			if l, err := c.node().Nodes(after); err == nil {
 				d.AsOf = l.AsOf
 				for _, n := range l.Nodes {
@@ -152,9 +157,9 @@ The exit code is 2 when the node still holds an address, because no other node c
 			if err := c.show(view{
 				isState: true,
 				doc:     d,
-				draw:    func(bool) { c.drawReset(last.reset); c.drawDrained(&d.Node) },
+				draw:    func(bool) { c.drawReset(last.reset); c.drawDrained(&d.Node, obstacle) },
 				names:   func() []string { return []string{d.Node.Name} },
-			}); err != nil || !last.here {
+			}); err != nil || !last.here && obstacle == "" {
 				return err
 			}
 			return silent(exitDifference)
@@ -164,10 +169,12 @@ The exit code is 2 when the node still holds an address, because no other node c
 	return cmd
 }
 
-func (c *cli) drawDrained(n *api.NodeStatus) {
+func (c *cli) drawDrained(n *api.NodeStatus, obstacle string) {
 	switch {
 	case len(n.Holds) > 0:
 		fmt.Fprintf(c.out, "%s is drained. It still holds %s, because no other node can take it: `skein vip explain %s` gives the reason.\n", n.Name, list(n.Holds), n.Holds[0])
+	case obstacle != "":
+		fmt.Fprintf(c.out, "%s is drained, but do not stop it: %s.\n", n.Name, clean(obstacle))
 	case n.Report == nil:
 		fmt.Fprintf(c.out, "%s is drained. It does not respond, so it is not known whether it still has connections.\n", n.Name)
 	case n.Report != nil && len(n.Report.Parked) > 0:

@@ -88,7 +88,7 @@ func votersLeft(s *api.Status, n *api.NodeStatus) []string {
 	switch left := len(s.Nodes) - 1; {
 	case left == 1:
 		return []string{"One node is left: there is no failover."}
-	case left == 2 && s.Cluster.Pair == nil:
+	case left == 2 && s.Cluster.Pair == nil && s.Cluster.WithoutMajority != "serve":
 		return []string{"Two nodes are left, and only one of them votes. That is not enough for failover: if it fails, no address moves."}
 	case left < 3 || !n.Voter:
 		return nil

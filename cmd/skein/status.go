@@ -122,6 +122,8 @@ func (c *cli) drawFacts(s *api.Status, p painter) {
 	fact("cluster", "%s%s; %s", quorum, voters, leader)
 	if pair := s.Cluster.Pair; pair != nil {
 		fact("pair", "%s", pairWords(pair))
+	} else if words := s.MajorityWords(); words != "" {
+		fact("alone", "%s", clean(words))
 	}
 	if words := s.FailoverWords(); words != "" {
 		fact("failover", "%s", clean(words))

@@ -41,7 +41,7 @@ func (n *Node) serveAdmin(ctx context.Context, server *api.Server, p port, tried
 	}
 	log := n.log.With("part", "admin")
 	shown := &adminCertificate{
-		name: p.certificate, views: n.machine.Views(), seal: sealer{n.cluster}, log: log,
+		name: p.certificate, views: n.survivor.overlay.Views(), seal: sealer{n.cluster}, log: log,
 		make: func() (*tls.Certificate, error) { return n.cluster.AdminCertificate(n.adminNames(p.at.Addr())) },
 	}
 	conf := &tls.Config{MinVersion: tls.VersionTLS12, GetCertificate: shown.get}

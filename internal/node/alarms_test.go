@@ -13,6 +13,7 @@ import (
 	"github.com/skeinlb/skein/config"
 	"github.com/skeinlb/skein/internal/lab"
 	"github.com/skeinlb/skein/internal/node/alarm"
+	"github.com/skeinlb/skein/internal/node/provisional"
 	"github.com/skeinlb/skein/state"
 )
 
@@ -84,6 +85,7 @@ func TestAnAdminPortInUseIsAnAlarm(t *testing.T) {
 	defer other.Close()
 	n := &Node{log: slog.New(slog.DiscardHandler), machine: state.New()}
 	n.machine.Views().Set(&state.View{Cluster: state.Cluster{ID: "c"}})
+	n.survivor.overlay = provisional.New(provisional.Options{})
 	n.local.file.Set(&config.Node{Admin: netip.MustParseAddrPort(other.Addr().String())})
 	var serving sync.WaitGroup
 	t.Cleanup(serving.Wait)

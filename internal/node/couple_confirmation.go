@@ -77,23 +77,33 @@ func (n *Node) judgeWatched(ctx context.Context, view *state.View) error {
 // takeBack makes the text before the present one the configuration again. why completes "revision
 // 7".
 func (n *Node) takeBack(ctx context.Context, view *state.View, why string) error {
-	back, ok := view.Back()
-	if !ok {
-		return fmt.Errorf("the text of the former configuration is not stored any more")
-	}
-	conf, found := config.Parse("stored", back.Text)
-	if conf == nil {
-		return fmt.Errorf("this version of skein cannot read revision %d: %d errors", back.Number, len(found))
+	cmd, err := n.undoCommand(view, why)
+	if err != nil {
+		return err
 	}
 	ctx, cancel := context.WithTimeout(ctx, 5*time.Second)
 	defer cancel()
-	err := n.Propose(ctx, state.SetConfig{
+	if err := n.Propose(ctx, cmd); err != nil {
+		return err
+	}
+	back, _ := view.Back()
+	n.log.Warn("the configuration "+why+": the former one is restored", "revision", view.Revision.Number, "back", back.Number)
+	return nil
+}
+
+// undoCommand returns the command for takeBack.
+func (n *Node) undoCommand(view *state.View, why string) (state.SetConfig, error) {
+	back, ok := view.Back()
+	if !ok {
+		return state.SetConfig{}, fmt.Errorf("the text of the former configuration is not stored any more")
+	}
+	conf, found := config.Parse("stored", back.Text)
+	if conf == nil {
+		return state.SetConfig{}, fmt.Errorf("this version of skein cannot read revision %d: %d errors", back.Number, len(found))
+	}
+	return state.SetConfig{
 		Text: back.Text, Scope: state.ScopeOf(conf), Author: "node " + n.conf.Name, At: time.Now(), BasedOn: view.Revision.Number,
 		Message:     fmt.Sprintf("back to revision %d: revision %d %s", back.Number, view.Revision.Number, why),
 		DropEntries: len(view.Maps) > 0, // they may lead to backends that the text before does not have
-	})
-	if err == nil {
-		n.log.Warn("the configuration "+why+": the former one is restored", "revision", view.Revision.Number, "back", back.Number)
-	}
-	return err
+	}, nil
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/skeinlb/skein/cluster"
@@ -15,32 +16,59 @@ import (
 )
 
 // coupleOrders: certificates that the configuration names as "acme:..." -> their authority, by the node that leads.
+// Without a leader, a node that serves clients renews them for itself.
 func (n *Node) coupleOrders(ctx context.Context) {
-	k := acme.New(acme.Options{
+	o := acme.Options{
 		Node: n.conf.Name, Version: n.opts.Version, Log: n.log.With("part", "acme"), Views: n.machine.Views(), Propose: n.Propose, Seal: sealer{n.cluster},
 		Alive: n.heardOf, Answered: n.answered, Transport: n.opts.Authorities, Fill: n.filledACME,
 		Scripts: n.local.scripts.Run,
-	})
+	}
+	leading, overlay := acme.New(o), n.survivor.overlay
+	o.Views, o.Propose, o.Answered = overlay.Views(), overlay.Store, n.answeredHere
+	alone := acme.New(o)
+
+	var current *acme.Keeper
+	var running sync.WaitGroup
+	stop := func() {}
+	defer running.Wait()
 	for {
 		lead, led := n.cluster.Leadership().Watch()
-		if lead.Self && lead.Barrier {
-			leading, end := context.WithCancel(ctx)
-			done := make(chan struct{})
-			go func() { defer close(done); k.Run(leading) }()
-			for lead.Self && ctx.Err() == nil {
-				select {
-				case <-led:
-					lead, led = n.cluster.Leadership().Watch()
-				case <-ctx.Done():
-				}
+		leaderless, changed := overlay.Alone().Watch()
+		var guardChanged <-chan struct{}
+		var wanted *acme.Keeper
+		if lead.Self && (lead.Barrier || current == leading) {
+			wanted = leading
+		} else if leaderless && !n.witness() {
+			guard, next := n.guard.State().Watch()
+			guardChanged = next
+			if len(guard.Held) > 0 || len(overlay.Views().Get().Scope.VIPs) == 0 {
+				wanted = alone
 			}
-			end()
-			<-done
 		}
-		if !watch.Next(ctx, nil, led) {
+		if wanted != current {
+			stop()
+			running.Wait()
+			current = wanted
+			if wanted != nil {
+				keeping, cancel := context.WithCancel(ctx)
+				stop = cancel
+				running.Go(func() { wanted.Run(keeping) })
+			}
+		}
+		if !watch.Next(ctx, nil, led, changed, guardChanged) {
 			return
 		}
 	}
+}
+
+// answeredHere returns when this node answers the challenges of that index.
+func (n *Node) answeredHere(ctx context.Context, index uint64) error {
+	ctx, cancel := context.WithTimeout(ctx, answerTime)
+	defer cancel()
+	if _, err := n.plane.Challenges().Wait(ctx, func(newest uint64) bool { return newest >= index }); err != nil {
+		return fmt.Errorf("%s cannot answer the authority's challenge yet: %w", n.conf.Name, err)
+	}
+	return nil
 }
 
 // heardOf reports whether a node lives, as far as gossip knows.
@@ -57,8 +85,8 @@ func (n *Node) answered(ctx context.Context, index uint64) error {
 	ctx, cancel := context.WithTimeout(ctx, answerTime)
 	defer cancel()
 	if !n.witness() {
-		if _, err := n.plane.Challenges().Wait(ctx, func(newest uint64) bool { return newest >= index }); err != nil {
-			return fmt.Errorf("%s cannot answer the authority's challenge yet: %w", n.conf.Name, err)
+		if err := n.answeredHere(ctx, index); err != nil {
+			return err
 		}
 	}
 	members, err := n.cluster.Members().Wait(ctx, func(all []cluster.Member) bool { return n.silent(all, index) == "" })

@@ -61,7 +61,7 @@ func joinAddress(s string) (netip.AddrPort, error) {
 }
 
 func newcomer(c *config.Node) cluster.Newcomer {
-	return cluster.Newcomer{Dir: ClusterDir(c), Name: c.Name, Advertise: advertise(c), Role: roleOf(c.Role)}
+	return cluster.Newcomer{Dir: ClusterDir(c), Name: c.Name, Advertise: advertise(c), Role: roleOf(c.Role), Serve: true}
 }
 
 // ClusterDir is where identity, log and snapshots live: of package cluster alone.

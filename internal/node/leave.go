@@ -49,6 +49,11 @@ func (n *Node) leave(drain time.Duration) {
 	if finish {
 		finish = !n.serveUntilTaken(ctx, drain)
 	}
+	if !n.failover.PeerStops() {
+		if err := n.cluster.PassVote(context.Background()); err != nil {
+			n.log.Warn("the vote could not be passed to the other node", "why", err)
+		}
+	}
 	if n.cluster.Leadership().Get().Self && len(n.cluster.Voters().Get().Names) > 1 {
 		if err := n.cluster.Transfer(""); err != nil {
 			n.log.Info("leadership not handed over", "why", err)

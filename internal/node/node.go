@@ -9,6 +9,7 @@ import (
 	"log/slog"
 	"net"
 	"net/http"
+	"net/netip"
 	"sync/atomic"
 	"time"
 
@@ -17,6 +18,7 @@ import (
 	"github.com/skeinlb/skein/config"
 	"github.com/skeinlb/skein/healthcheck"
 	"github.com/skeinlb/skein/internal/base/logline"
+	"github.com/skeinlb/skein/internal/network/segment"
 	"github.com/skeinlb/skein/internal/node/announce"
 	"github.com/skeinlb/skein/internal/node/arrival"
 	"github.com/skeinlb/skein/internal/node/bgp"
@@ -80,6 +82,8 @@ type Options struct {
 	Disk        func() error                // see cluster.Options
 
 	MessageEntries int // see cluster.Options
+
+	Gateways func(vips []netip.Addr) []segment.Gateway // nil: the host's, or none with a Network
 }
 
 // Node is one running member of a cluster.
@@ -101,6 +105,7 @@ type Node struct {
 	plane    *dataplane.Plane
 	kernel   *forwarding.Forwarder
 	failover *failover.Controller
+	survivor survivor
 	drain    *drain.Drainer
 	single   *single.Switch
 	spread   *spread.Spreader

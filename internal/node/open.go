@@ -16,6 +16,7 @@ import (
 	"github.com/skeinlb/skein/engine/loop"
 	"github.com/skeinlb/skein/engine/plan"
 	"github.com/skeinlb/skein/internal/base/note"
+	"github.com/skeinlb/skein/internal/network/segment"
 	"github.com/skeinlb/skein/internal/node/announce"
 	"github.com/skeinlb/skein/internal/node/arrival"
 	"github.com/skeinlb/skein/internal/node/bgp"
@@ -47,6 +48,7 @@ func Open(o Options) (*Node, error) {
 		Dir: ClusterDir(c), Advertise: advertise(c), Heartbeat: c.Heartbeat, Role: roleOf(c.Role), Peers: c.Peers,
 		Applied: o.Inherited.State().Applied, Machine: n.machine, Views: n.machine.Views(),
 		Network: o.Network, Disk: o.Disk, Log: o.Log.With("part", "cluster"), Behind: n.behind, MessageEntries: o.MessageEntries,
+		Runs: n.survivor.runs, Holders: n.survivor.holders, SaveLost: n.survivor.saveLost,
 		Confirmed: func(index uint64) bool { return n.failover.Confirmed(index) },
 		Grants:    func(name string) bool { return n.failover.Grants(name) },
 		Heard:     func(name string) bool { return n.failover.Heard(name) },
@@ -58,6 +60,7 @@ func Open(o Options) (*Node, error) {
 	if err != nil {
 		return nil, errors.Join(err, n.cluster.Close())
 	}
+	n.survivor.open(n)
 	n.openSubsystems(loops)
 	return n, nil
 }
@@ -146,11 +149,14 @@ func (n *Node) openSubsystems(loops int) {
 		NetworkLost: func(vip string) (bool, bool) { return n.failover.NetworkLost(vip) },
 		Listener:    subscribers, Dial: subscribe,
 	})
+	if o.Gateways == nil && o.Network == nil {
+		o.Gateways = segment.Gateways
+	}
 	n.failover = failover.New(failover.Options{
 		Node: n.conf, Log: n.log, Views: views, Cluster: n.cluster, Propose: n.Propose, Guard: n.guard,
 		Checks: n.checks, Addresses: n.addresses(), Running: n.plane.Running(), BeforeSetup: n.drain.SetForwarding,
 		BlockedVIPs: n.blockedVIPs, Routers: n.bgp.Routers(), Sources: n.plane.FailingSources(),
-		Ports: n.evidence.probes.Closed(),
+		Ports: n.evidence.probes.Closed(), Gateways: o.Gateways, Undone: n.survivor.overlay.Undone,
 	})
 	subscribers, subscribe = n.cluster.Feed("spread")
 	n.spread = spread.New(spread.Options{

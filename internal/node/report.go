@@ -64,6 +64,7 @@ func (n *Node) reportWith(plane func(*config.Config) dataplane.Status) api.NodeR
 	r.BGP, own = n.bgp.Status()
 	n.logAlarms(&own, view, guard, disk)
 	n.serviceAlarms(&own)
+	own = slices.Concat(own, n.survivor.overlay.Alarms(), n.survivor.lost.Alarms())
 	r.Alarms = slices.Concat(own, process.Alarms, traffic.Alarms, chosen.Alarms, provided.Alarms, f.Alarms, drained.Alarms, shared.Alarms, n.announce.Status(), n.evidence.probes.Status(), arrivals.Alarms)
 	for i := range r.Alarms {
 		r.Alarms[i].Node = n.conf.Name

@@ -110,9 +110,9 @@ func (n *Node) startAll(l *life) {
 	if sharer := n.newSharer(); sharer != nil { // It has to see the first plan.
 		l.subsystem("limits", sharer.Run)
 	}
-	l.couple(func(ctx context.Context) { n.plane.Follow(ctx, n.machine.Views(), sealer{n.cluster}) })
+	l.couple(n.survivor.run)
 	for _, f := range []func(context.Context){
-		n.coupleConfirmation, n.coupleLevel, n.coupleTime, n.coupleHistory, n.coupleTickets, n.coupleOrders,
+		n.coupleConfirmation, n.coupleLevel, n.coupleTime, n.coupleHistory, n.coupleTickets,
 	} {
 		l.couple(f)
 	}
@@ -148,7 +148,7 @@ func (n *Node) serveMetrics(l *life) {
 
 func (n *Node) metricsSources() metrics.Sources {
 	from := metrics.Sources{Version: n.opts.Version, Certificates: func() []api.CertificateStatus {
-		return api.Certificates(n.machine.Views().Get(), time.Now())
+		return api.Certificates(n.survivor.overlay.Renewed(n.machine.Views().Get()), time.Now())
 	}}
 	from.Node = func() api.NodeReport { return n.reportWith(n.plane.Health) }
 	from.VIPs = func() (names []string) {

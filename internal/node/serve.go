@@ -39,6 +39,7 @@ func (n *Node) serveAPI(ctx context.Context) error {
 		Reload:      n.reload,
 		EndRollback: n.upgrade.EndRollback, CheckProviders: n.outside.provider.Check,
 		Seal: sealer{n.cluster}.Seal, Open: sealer{n.cluster}.Open, Rotate: operations{n}.rotate,
+		TakeOver: n.survivor.takeOver, Renewed: n.survivor.overlay.Renewed,
 		Profiles: func(ctx context.Context, a *config.ACME) (map[string]string, error) {
 			return acme.Profiles(ctx, a, n.opts.Authorities, n.opts.Version)
 		},

@@ -16,13 +16,19 @@ func (n *Node) trial(d time.Duration) (before, now []byte, err error) {
 	v := n.view()
 	before = v.Revision.Text
 	now = append(bytes.Clone(before), "# a trial\n"...)
+	return before, now, n.tryText(now, d)
+}
+
+// tryText applies a text that is to be confirmed within d.
+func (n *Node) tryText(now []byte, d time.Duration) error {
+	v := n.view()
 	conf, found := config.Parse("trial", now)
 	if conf == nil {
-		return nil, nil, errors.New(found[0].Summary)
+		return errors.New(found[0].Summary)
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), 5*time.Second)
 	defer cancel()
-	return before, now, n.node.Propose(ctx, state.SetConfig{Text: now, Scope: state.ScopeOf(conf), BasedOn: v.Revision.Number, Confirm: d})
+	return n.node.Propose(ctx, state.SetConfig{Text: now, Scope: state.ScopeOf(conf), BasedOn: v.Revision.Number, Confirm: d})
 }
 
 // A configuration that nobody confirms is taken back, also when the node on which it was applied has lost its power, and with it the leader. One

@@ -140,7 +140,8 @@ func (n *Node) startGuard() {
 	ctx, cancel := context.WithCancel(context.Background())
 	n.guard, n.kill, n.dead = vip.NewVirtual(vip.VirtualOptions{
 		Edge: n, Pair: n.w.pair.edge(n), Boot: dice(n.w, func(r *rand.Rand) uint64 { return r.Uint64() }), RealTime: true,
-		Late: dice(n.w, func(r *rand.Rand) time.Duration { return time.Duration(r.Int64N(int64(100 * time.Microsecond))) }),
+		Broadcast: pairEdge{n.w.pair, n}.broadcast,
+		Late:      dice(n.w, func(r *rand.Rand) time.Duration { return time.Duration(r.Int64N(int64(100 * time.Microsecond))) }),
 	}), cancel, make(chan struct{})
 	g, dead := n.guard, n.dead
 	n.w.pair.runs(n, g)
@@ -172,6 +173,7 @@ func (n *Node) startAgent() {
 		Version: "sim", Log: slog.New(traceHandler{t: &n.w.trace, who: n.Name, of: n.proc}),
 		Scripts: n.w.database.check(n.Name),
 		Level:   n.level, Network: n.proc, Guard: n.agent, Admin: admin, Disk: n.disk.sync, Authorities: wayOut{n.proc, n.w.authority},
+		Gateways: n.w.pair.gateways,
 		Engine: func(m *state.Machine) node.Engine {
 			e := newEngine(m)
 			e.database, e.ended = n.w.database, n.proc.isDead

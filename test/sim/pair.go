@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"errors"
 	"maps"
 	"math/rand/v2"
 	"net/netip"
@@ -10,27 +11,27 @@ import (
 	"time"
 
 	"github.com/skeinlb/skein/config"
+	lan "github.com/skeinlb/skein/internal/network/segment"
 	"github.com/skeinlb/skein/vip"
 )
 
 // pair is what two balancers without a third voter have beside heartbeats and streams: the segment, on which they ask who has an address
-// and announce what they have, the addresses that break a tie, and the disk that keeps the generation of what was taken. A world of three
+// and announce what they have, and the addresses that break a tie. A world that stops without a majority
 // has none; the methods that every world calls do nothing then.
 //
 // It is also their judge: what docs/two-hosts.md promises of each mode.
 type pair struct {
 	w    *World
-	mode config.PairMode
+	mode config.PairMode // 0: there is no `pair`, and the ties are gateways
 	ties []netip.Addr
 
 	// Guarded by w.mu.
 	guards map[*Node]*vip.Virtual
-	notes  map[*Node]uint64 // the generation on its disk
-	deaf   map[way]bool     // frames on the segment that are lost
-	silent map[asked]bool   // addresses that do not answer a node
-	late   bool             // some answers of the tie-break come late
-	apart  bool             // two may answer: neither can know of the other, and both may go on
-	until  time.Time        // and they may until then, since they could a moment ago
+	deaf   map[way]bool   // frames on the segment that are lost
+	silent map[asked]bool // addresses that do not answer a node
+	late   bool           // some answers of the tie-break come late
+	apart  bool           // two may answer: neither can know of the other, and both may go on
+	until  time.Time      // and they may until then, since they could a moment ago
 	alone  map[*Node]time.Time
 	single bool // an operator has made one of them the cluster
 	over   bool // there is a third node: a majority decides
@@ -50,7 +51,7 @@ const (
 	promiseAvailable = 130 * time.Millisecond // in an available pair
 	promiseLeft      = 160 * time.Millisecond // the agent's death, which its guard tells
 	promiseHeard     = 100 * time.Millisecond // two that hold hear each other again: one lets go
-	promiseSeen      = 1020 * time.Millisecond
+	promiseSeen      = 100 * time.Millisecond
 	promiseTie       = 170 * time.Millisecond // an answer of the tie-break has aged
 	promisePeace     = 15 * time.Second       // everything is held, whatever came before
 	raceWithin       = 150 * time.Millisecond // two that took the same address in such a time: the bound that is documented
@@ -62,6 +63,7 @@ var pairTies = []netip.Addr{netip.MustParseAddr("192.0.2.1")}
 const (
 	tiebreak  = "cluster {\n  pair     = \"tiebreak\"\n  tiebreak = [\"192.0.2.1\"]\n}\n"
 	gateway   = "cluster {\n  pair = \"tiebreak\"\n}\n"
+	serve     = "cluster {\n  without_majority = \"serve\"\n}\n"
 	available = "cluster {\n  pair = \"available\"\n}\n"
 )
 
@@ -78,17 +80,35 @@ func inPair(t *testing.T, seed uint64, head string, f func(w *World, c *Clients)
 // inYoungPair runs one that begins before that.
 func inYoungPair(t *testing.T, seed uint64, head string, f func(w *World, c *Clients), ties ...netip.Addr) {
 	t.Helper()
+	onSegment(t, seed, 2, head, f, ties...)
+}
+
+// inSite runs a scenario of hosts that serve without a majority. They have one segment and a gateway.
+func inSite(t *testing.T, seed uint64, size int, f func(w *World, c *Clients)) {
+	t.Helper()
+	onSegment(t, seed, size, serve, func(w *World, c *Clients) {
+		w.Settled(20 * time.Second)
+		w.Run(3 * time.Second)
+		f(w, c)
+	})
+}
+
+func onSegment(t *testing.T, seed uint64, size int, head string, f func(w *World, c *Clients), ties ...netip.Addr) {
+	t.Helper()
 	synctest.Test(t, func(t *testing.T) {
 		w := empty(t, seed, 0)
 		w.pair = &pair{
-			w: w, mode: config.PairTiebreak, ties: slices.Concat(ties, pairTies[:max(0, 1-len(ties))]), guards: map[*Node]*vip.Virtual{}, notes: map[*Node]uint64{},
+			w: w, mode: config.PairTiebreak, ties: slices.Concat(ties, pairTies[:max(0, 1-len(ties))]), guards: map[*Node]*vip.Virtual{},
 			deaf: map[way]bool{}, silent: map[asked]bool{}, alone: map[*Node]time.Time{}, races: map[string]bool{},
 		}
-		if head == available {
+		switch head {
+		case available:
 			w.pair.mode = config.PairAvailable
+		case serve:
+			w.pair.mode = 0
 		}
 		defer w.Close()
-		w.found(2)
+		w.found(size)
 		c := newClients(w)
 		c.conf = head + edge
 		c.start()
@@ -114,14 +134,12 @@ func (p *pair) runs(n *Node, g *vip.Virtual) {
 	p.guards[n] = g
 }
 
-// generation is what stands on a host's disk.
-func (p *pair) generation(n *Node) uint64 {
+// gateways are those of every host.
+func (p *pair) gateways([]netip.Addr) []lan.Gateway {
 	if p == nil {
-		return 0
+		return nil
 	}
-	p.w.mu.Lock()
-	defer p.w.mu.Unlock()
-	return p.notes[n]
+	return []lan.Gateway{{Addr: p.ties[0]}}
 }
 
 // change changes the segment or the tie-break.
@@ -194,7 +212,7 @@ func (p *pair) look() {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	seen := !p.deaf[way{a, b}] && !p.deaf[way{b, a}]
-	may := p.mode == config.PairAvailable || p.reaches(a) && p.reaches(b)
+	may := p.mode != config.PairTiebreak || p.reaches(a) && p.reaches(b)
 	was := p.apart || now.Before(p.until)
 	p.apart = !heard && !seen && may
 	if was && !p.apart {
@@ -243,7 +261,7 @@ func (p *pair) judge(n *Node, name string) {
 	}
 }
 
-// pairEdge is the segment, the tie-break and the disk as one host has them.
+// pairEdge is the segment and the tie-break as one host has them.
 type pairEdge struct {
 	p *pair
 	n *Node
@@ -277,7 +295,7 @@ func (e pairEdge) each(is func(o *Node) bool, f func(o *Node)) {
 			up := w.net.hosts[o.addr.Addr()].up && w.net.hosts[e.n.addr.Addr()].up
 			w.net.mu.Unlock()
 			w.mu.Lock()
-			arrives := up && !e.p.deaf[way{e.n, o}] && is(o)
+			arrives := up && e.p.guards[o] != nil && !e.p.deaf[way{e.n, o}] && is(o)
 			w.mu.Unlock()
 			if arrives {
 				f(o)
@@ -311,22 +329,13 @@ func (e pairEdge) Ask(tie netip.Addr, answered func()) {
 	}
 }
 
-func (e pairEdge) Generation(string) (uint64, error) { return e.p.generation(e.n), nil }
-
-// Save takes as long as the disk does.
-func (e pairEdge) Save(_ string, generation uint64, done func(error)) {
-	d := e.late(20 * time.Millisecond)
-	go func() {
-		time.Sleep(d)
-		err := e.n.disk.sync()
-		if err == nil {
-			e.p.w.mu.Lock()
-			e.p.notes[e.n] = max(e.p.notes[e.n], generation)
-			e.p.w.mu.Unlock()
-		}
-		done(err)
-	}()
+func (e pairEdge) broadcast(frame []byte) {
+	e.each(func(*Node) bool { return true }, func(o *Node) { e.p.guard(o).Heartbeat(frame) })
 }
+
+// A guard has no disk.
+func (pairEdge) Generation(string) (uint64, error)         { return 0, errors.ErrUnsupported }
+func (pairEdge) Save(_ string, _ uint64, done func(error)) { done(errors.ErrUnsupported) }
 
 // holders are all that answer for a VIP now.
 func (w *World) holders(name string) []*Node {

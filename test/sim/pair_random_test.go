@@ -30,9 +30,9 @@ func TestPairsHoldUnderRandomTrouble(t *testing.T) {
 			})
 			return
 		}
-		inYoungPair(t, seed, []string{available, tiebreak}[seed%2], func(w *World, c *Clients) {
+		inYoungPair(t, seed, []string{available, tiebreak, serve}[(seed+seed/3)%3], func(w *World, c *Clients) {
 			trouble := &PairTrouble{Trouble: Trouble{w: w, c: c}}
-			p.play(w.pair.mode.String(), w, c, 40, trouble.Run, trouble.End)
+			p.play([]string{"serve", "tiebreak", "available"}[w.pair.mode], w, c, 40, trouble.Run, trouble.End)
 			races, deaths, slow = races+len(w.pair.races), deaths+trouble.deaths, slow+trouble.slow
 		})
 	})

@@ -301,53 +301,16 @@ func TestAPairBootsTogether(t *testing.T) {
 	}
 }
 
-// What is taken is taken at a generation that is on the disk. A survivor whose disk is full, or stalls, takes nothing, says why, and
-// takes it as soon as the disk is well.
-func TestASurvivorWithoutADiskTakesNothing(t *testing.T) {
-	for name, d := range map[string]struct{ harm, mend func(n *Node) }{
-		"full":   {func(n *Node) { n.disk.fail() }, func(n *Node) { n.disk.mend() }},
-		"stalls": {func(n *Node) { n.disk.slow(3 * time.Second) }, func(n *Node) { n.disk.slow(0) }},
-	} {
-		t.Run(name, func(t *testing.T) {
-			for seed := uint64(442); !survivesWithoutADisk(t, seed, name == "full", d.harm, d.mend); seed++ {
-				if seed == 462 {
-					t.Fatal("no pair without a generation on the disk")
-				}
-			}
+// A survivor whose disk is full, or stalls, takes the addresses as quickly as any other.
+func TestASurvivorNeedsNoDisk(t *testing.T) {
+	for _, harm := range []func(n *Node){func(n *Node) { n.disk.fail() }, func(n *Node) { n.disk.slow(3 * time.Second) }} {
+		inPair(t, 442, tiebreak, func(w *World, c *Clients) {
+			w.Run(3 * time.Second)
+			harm(w.Nodes[1])
+			w.Nodes[0].powerOff()
+			serves(w, w.Nodes[1], promiseTaken)
 		})
 	}
-}
-
-// survivesWithoutADisk is false, and nothing is shown, if a generation stood on the survivor's disk before: it writes one when it sees the
-// other one's guard start after its own, and may take an address at it whatever its disk does later.
-func survivesWithoutADisk(t *testing.T, seed uint64, says bool, harm, mend func(n *Node)) (shown bool) {
-	inPair(t, seed, tiebreak, func(w *World, c *Clients) {
-		w.Run(3 * time.Second)
-		dead := w.Nodes[0]
-		left := w.other(dead)
-		lost := "public"
-		if w.Holder(lost) != dead {
-			lost = "inside"
-		}
-		if shown = w.pair.generation(left) == 0; !shown {
-			return
-		}
-		harm(left)
-		dead.powerOff()
-		w.Run(2 * time.Second)
-		if h, now := w.holders(lost), w.pair.generation(left); len(h) > 0 || now > 0 {
-			w.Fatalf("%v hold what was taken; generation %d is on the disk", len(h), now)
-		}
-		if p := left.report().Guard.Pair; says && (p == nil || p.Problem == "") {
-			w.Fatalf("its guard does not say why: %+v", p)
-		}
-		mend(left)
-		serves(w, left, 2*time.Second)
-		dead.revive()
-		w.Settled(promisePeace)
-		serves(w, left, 0)
-	})
-	return shown
 }
 
 // The disk of the one that votes, which holds everything, fails. It acknowledges nothing more and lets go; the other one serves.
@@ -419,9 +382,6 @@ func TestTheOtherOneOfAPairIsMadeTheCluster(t *testing.T) {
 			w.Settled(5 * time.Second)
 			lost.powerOff()
 			serves(w, left, promiseTaken)
-			if w.pair.generation(left) == 0 {
-				w.Fatalf("%s: no generation on the disk", mode.name)
-			}
 			left.recover()
 			w.mu.Lock()
 			w.pair.single = true

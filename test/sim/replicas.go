@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"sync"
+	"sync/atomic"
 
 	"github.com/skeinlb/skein/state"
 )
@@ -11,6 +12,8 @@ import (
 // replicas holds the nodes' machines against each other: at one index of one log all have the same state, also one that replays it
 // after a restart. A recovery forks the log, and its generation says so.
 type replicas struct {
+	forked atomic.Bool // The only voter has an old disk, so it writes a second history.
+
 	mu sync.Mutex
 	// mu guards the following.
 	known map[replicaAt]replica
@@ -47,7 +50,7 @@ func (r *replicas) see(node string, v *state.View) (differs string) {
 		r.known[at] = replica{node, now, sum}
 		return ""
 	}
-	if first.sum != sum {
+	if first.sum != sum && !r.forked.Load() {
 		return fmt.Sprintf("the replicas differ at index %d: %s has %s, %s had %s", v.Index, node, now, first.node, first.state)
 	}
 	return ""

@@ -17,6 +17,8 @@ var rules = map[string]Rule{
 	"single_balancer":       {Impact: NoReserve},
 	"too_few_voters":        {Impact: NoReserve},
 	"no_failover":           {Impact: NoReserve, Subject: VIP},
+	"changes_lost":          {Impact: NoReserve},
+	"undone_without_leader": {Impact: NoReserve},
 	"pair_voter_down":       {Impact: NoReserve},
 	"pair_cannot_take_over": {Impact: NoReserve, Subject: Node},
 	"tiebreak_unreachable":  {Impact: NoReserve, Subject: Node},

@@ -52,7 +52,7 @@ func (r *reader) pair() {
 	b.Set("pair", `"available"`)
 	r.draft.Parts = append(r.draft.Parts, b)
 	r.note(r.vips[r.order[i]].node, draft.Changed, "as with keepalived, both hosts may hold an address while they do not reach each other",
-		"`pair = \"tiebreak\"` uses the gateway to prevent that. With a third node (a witness is enough), there is never more than one holder")
+		"`without_majority = \"serve\"` in place of `pair` lets only a host that reaches its gateway take an address")
 }
 
 // weightOf is what a script adds to the priority while it succeeds, or takes away, below zero, while it fails; 0: a failure takes the address away.

@@ -50,6 +50,7 @@ type VIP struct {
 	Interface string    // that the guard has found for it
 	Held      bool      // This node answers for it. In a VRRP group only the active router does.
 	Epoch     vip.Epoch // of the placement, if it is held; a later holder has a higher one
+	Alone     bool      // It is held without a majority.
 	Draining  bool      // It has moved away, and this node still serves established connections.
 }
 
@@ -124,7 +125,7 @@ func (g *Group) next(last State, c *config.Config, guard vip.State) State {
 		one := VIP{Config: v, Interface: guard.Interfaces[v.Name].Name}
 		holding, held := guard.Held[v.Name]
 		if router, inGroup := guard.Routers[v.Name]; held && (!inGroup || router.State == "active") {
-			one.Held, one.Epoch = true, holding.Epoch
+			one.Held, one.Epoch, one.Alone = true, holding.Epoch, holding.Alone
 		}
 		_, one.Draining = guard.Parked[v.Name]
 		s.VIPs = append(s.VIPs, one)

@@ -68,7 +68,7 @@ func (h *Hooks) Close() { h.runner.Close(closeWait) }
 func (h *Hooks) Announce(_ context.Context, s State) time.Time {
 	now := host.Now{VIPs: map[string]host.VIP{}, Fit: s.Fit, Why: s.Unfit}
 	for _, v := range s.VIPs {
-		now.VIPs[v.Config.Name] = host.VIP{Held: v.Held, Addresses: v.Config.Addresses, Interface: v.Interface}
+		now.VIPs[v.Config.Name] = host.VIP{Held: v.Held, Alone: v.Alone, Addresses: v.Config.Addresses, Interface: v.Interface}
 	}
 	if h.standing == nil {
 		h.standing = host.Begin(now)

@@ -1,12 +1,14 @@
 package bgp
 
 import (
+	"cmp"
 	"math"
 	"slices"
 	"time"
 
 	"github.com/skeinlb/skein/api"
 	"github.com/skeinlb/skein/config"
+	"github.com/skeinlb/skein/internal/node/vipstate"
 	"github.com/skeinlb/skein/state"
 	"github.com/skeinlb/skein/vip"
 )
@@ -23,7 +25,7 @@ const (
 )
 
 // holderMED falls with each placement, so routers prefer a new holder to one that cannot withdraw
-// its route. A pair that takes an address raises only the generation.
+// its route. A successor raises only the generation.
 func holderMED(e vip.Epoch) uint32 {
 	return uint32(worstMED - (e.Generation+e.Index)%(worstMED-leftMED))
 }
@@ -51,7 +53,7 @@ func (p *planner) routes(now time.Time, self string, c *config.Config, view *sta
 			continue
 		}
 		holding, held := guard.Held[v.Name]
-		if placed := view.Placements[v.Name]; placed.Node != self && placed.Drain == 0 && vip.Epoch(placed.Epoch).Compare(holding.Epoch) > 0 {
+		if placed := view.Placements[v.Name]; !holding.Alone && placed.Node != self && placed.Drain == 0 && vip.Epoch(placed.Epoch).Compare(holding.Epoch) > 0 {
 			held = false // The guard is stopped, and its last report is outdated.
 		}
 		parking, parked := guard.Parked[v.Name]
@@ -59,6 +61,10 @@ func (p *planner) routes(now time.Time, self string, c *config.Config, view *sta
 		case slices.Contains(spread, v.Name):
 			p.spread[v.Name] = now
 			routes = append(routes, api.BGPRoute{VIP: v.Name, MED: equalMED})
+		case vipstate.MayBeOutvoted(guard, v.Name):
+			routes = append(routes, api.BGPRoute{VIP: v.Name, MED: worstMED})
+		case held && holding.Alone && !placedOn(self, v.Name, view, guard): // as after its step
+			routes = append(routes, api.BGPRoute{VIP: v.Name, MED: holderMED(holding.Epoch) - 1})
 		case held:
 			routes = append(routes, api.BGPRoute{VIP: v.Name, MED: holderMED(holding.Epoch)})
 		case now.Sub(wasSpread[v.Name]) < markedFor:
@@ -79,6 +85,11 @@ func (p *planner) routes(now time.Time, self string, c *config.Config, view *sta
 		}
 	}
 	return routes
+}
+
+// placedOn reports whether the newest placement of a VIP names the node.
+func placedOn(node, name string, view *state.View, guard vip.State) bool {
+	return cmp.Or(guard.Newest[name].Node, view.Placements[name].Node) == node
 }
 
 func heldByPeer(guard vip.State, name string) bool {

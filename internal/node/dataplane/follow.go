@@ -107,7 +107,7 @@ func (p *Plane) setRunning(v *state.View, err error) {
 		if err != nil {
 			r.Error = err.Error()
 		} else {
-			r.Revision = rev.Number
+			r.Revision, r.Text = rev.Number, api.TextSum(rev.Text)
 		}
 		return r
 	})

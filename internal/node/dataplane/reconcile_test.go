@@ -209,16 +209,17 @@ func TestARefusedConfigurationIsTriedAgainWhileSettingsGoOn(t *testing.T) {
 			}
 			return nil
 		}
+		first := f.Running().Get().Text
 		f.configure(`"b"`)
 		calls := f.commit(state.SetServer{Backend: "b", Server: "one", State: state.Drain})
 		wantCall(t, calls, fmt.Sprint("admin ", plan.Drain))
-		if got, want := f.Running().Get(), (api.Running{Revision: 1, Tried: 2, Error: "no"}); got != want {
+		if got, want := f.Running().Get(), (api.Running{Revision: 1, Text: first, Tried: 2, Error: "no"}); got != want {
 			t.Errorf("got %+v, want %+v", got, want)
 		}
 		time.Sleep(retryEvery)
 		synctest.Wait()
-		if got, want := f.Running().Get(), (api.Running{Revision: 2, Tried: 2}); got != want {
-			t.Errorf("after the retry: got %+v, want %+v", got, want)
+		if got := f.Running().Get(); got.Text == first || got != (api.Running{Revision: 2, Text: got.Text, Tried: 2}) {
+			t.Errorf("after the retry: got %+v, want revision 2 with another text", got)
 		}
 	})
 }

@@ -1,6 +1,7 @@
 package drain
 
 import (
+	"cmp"
 	"errors"
 	"net"
 	"net/netip"
@@ -82,6 +83,9 @@ func forwardings(self string, v *state.View, guard vip.State) (hands []vip.Hand)
 	for _, p := range v.SortedPlacements() {
 		c := v.Config.VIP(p.VIP)
 		link, linked := guard.Interfaces[p.VIP]
+		if w := guard.WithoutMajority; w != nil && w.Apart {
+			p = withoutMajority(p, self, v, guard)
+		}
 		at := slices.Index(p.Ring, self)
 		if c == nil || !linked || at < 0 || p.Node != self && !serves(p.VIP, guard.Held, guard.Parked) {
 			continue
@@ -110,6 +114,14 @@ func forwardings(self string, v *state.View, guard vip.State) (hands []vip.Hand)
 		}
 	}
 	return hands
+}
+
+// withoutMajority returns p for nodes that pass a VIP on without the log. Any of them may be its
+// next holder, so all are in the ring, and all prepare while it has none.
+func withoutMajority(p state.Placement, self string, v *state.View, guard vip.State) state.Placement {
+	p.Node = cmp.Or(vipstate.LoneHolder(guard, self, p.VIP), self)
+	p.Ring = vipstate.OtherBalancers(v, "")
+	return p
 }
 
 // tunnelEnds returns the addresses of the node self, of the other balancers, and of the VIPs that

@@ -29,6 +29,7 @@ func TestTheGuardIsNotBriefedBeforeTheVotersAreKnown(t *testing.T) {
 			Node: &config.Node{Name: "lb1"}, Log: slog.New(slog.DiscardHandler), Cluster: &cluster.Cluster{}, Guard: &silentGuard{},
 			Views: &watch.Value[*state.View]{}, Running: &watch.Value[api.Running]{}, Routers: &watch.Value[vipstate.Routers]{},
 			BeforeSetup: func(*state.View, vip.State) {},
+			Undone:      func(v *state.View) (*state.View, <-chan struct{}) { return v, nil },
 		})
 		view := &state.View{Index: 7}
 		view.Cluster.ID = "founded"

@@ -2,7 +2,7 @@
 //
 // It judges this node's fitness, starts an election when the guards have lost the leader, and
 // commits placements and their successors when it leads. It never touches an address: the guard
-// holds one only with a majority's grants.
+// holds one with a majority's grants, or if no host answers for it.
 // The one rule: a placement is void unless the one that it replaces still stands.
 package failover
 
@@ -40,14 +40,18 @@ type Options struct {
 	Cluster   *cluster.Cluster
 	Propose   func(context.Context, state.Command) error
 	Guard     Guard
-	Checks    *host.Checks        // of this host
-	Addresses func() []netip.Addr // of this host; nil in a simulation
+	Checks    *host.Checks                              // of this host
+	Addresses func() []netip.Addr                       // of this host; nil in a simulation
+	Gateways  func(vips []netip.Addr) []segment.Gateway // of this host; it may be nil
 
 	Running     *watch.Value[api.Running]      // the revision in force
 	BlockedVIPs func(*config.Config) []string  // with a listener or an address that clients cannot reach
 	Routers     *watch.Value[vipstate.Routers] // that this node announces to by BGP
 	Sources     *watch.Value[vipstate.Sources] // of servers, that fail
 	Ports       *watch.Value[vipstate.Ports]   // that a firewall has closed
+
+	// Undone returns a view after a provisional undo, and a channel that is closed at the next one.
+	Undone func(*state.View) (*state.View, <-chan struct{})
 
 	// BeforeSetup is called before the guard gets a view, and after each change of the guard.
 	BeforeSetup func(*state.View, vip.State)
@@ -63,6 +67,7 @@ type Controller struct {
 	reach    watch.Value[map[string]segment.Reach] // by VIP
 	flapping watch.Value[map[string]time.Time]     // nodes that were lost too often, and until when
 	returns  watch.Value[[]failback]               // planned by this node, while it leads
+	around   watch.Value[*surroundings]
 	leaving  watch.Value[bool]
 	ranking  ranking
 
@@ -94,9 +99,10 @@ func (f *Controller) Run(ctx context.Context) error {
 	case <-ctx.Done():
 		return nil
 	}
+	f.lookAround() // After an upgrade, the first setup must have the gateways.
 	for _, loop := range []func(context.Context){
-		f.updateGuard, f.judgeFitness, f.placeAddresses, f.recordTakeovers, f.watchSuperseded,
-		f.transferLeadership, f.electOnLoss, f.giveWay, f.judgeRanks,
+		f.updateGuard, f.judgeFitness, f.placeAddresses, f.recordAdoptions, f.watchSuperseded,
+		f.transferLeadership, f.electOnLoss, f.giveWay, f.judgeRanks, f.watchSurroundings,
 	} {
 		wg.Go(func() { loop(ctx) })
 	}

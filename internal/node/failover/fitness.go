@@ -70,10 +70,10 @@ func canMove(self *config.Node, v *state.View, voters cluster.VoterSet, guard vi
 			votes++
 		}
 	}
-	if hasSuccessors(v, guard) {
+	if hasSuccessors(v, guard) && !v.Pair() {
 		return ahead
 	}
-	return successor && (votes > len(voters.Names)/2 || pairOf(self, v) != nil)
+	return successor && (votes > len(voters.Names)/2 || pairOf(self, v) != nil || guard.WithoutMajority != nil)
 }
 
 // reportFitness judges and reports in one step, so an older judgement cannot follow Release.

@@ -17,28 +17,37 @@ import (
 // updateGuard sends members, voters, keys, VIPs and placements to the guard, as soon as they are
 // applied here. The guard claims the placements on this node.
 func (f *Controller) updateGuard(ctx context.Context) {
-	var sent *state.View
+	var sent, sentLogged *state.View
 	var sentVoters cluster.VoterSet
 	var sentUnrouted []string
-	var sentSuccessors bool
+	var sentSuccessors, sentBids bool
+	var sentAround *surroundings
 	var secrets vrrpSecrets
 	fill := func(v *state.View) (*config.Config, error) { return v.Fill(v.Config, f.Cluster.SealKey().Open) }
 	for {
-		view, viewChanged := f.Views.Watch()
+		logged, viewChanged := f.Views.Watch()
+		view, undone := f.Undone(logged)
+		if logged == sentLogged && view.Config == sent.Config {
+			view = sent // Each call of Undone makes another copy.
+		}
 		voters, votersChanged := f.Cluster.Voters().Watch()
 		guard, guardChanged := f.Guard.State().Watch()
 		routers, routersChanged := f.Routers.Watch()
 		yielded, yieldedChanged := f.ranking.yielded.Watch()
+		around, aroundChanged := f.around.Watch()
 		unrouted := unroutedVIPs(f.Node.Name, view, guard, routers, yielded)
 		f.BeforeSetup(f.withSteps(view, guard), guard)
 		changed := view != sent || !slices.Equal(unrouted, sentUnrouted) || guard.Succession != sentSuccessors || !reflect.DeepEqual(voters, sentVoters)
+		changed = changed || around != sentAround || guard.Bids != sentBids
 		if view.Founded() && len(voters.Names) > 0 && changed {
 			sent, sentVoters, sentUnrouted, sentSuccessors = view, voters, unrouted, guard.Succession
+			sentLogged, sentAround, sentBids = logged, around, guard.Bids
 			if err := secrets.update(view, fill); err != nil {
 				f.Log.Error("passwords and keys of VRRP groups could not be read; the former ones stay", "why", err)
 			}
 			s := setup(f.Node, view, voters)
 			secrets.addTo(s.VIPs)
+			addWithoutMajority(&s, view, around, guard)
 			markUnrouted(s.VIPs, unrouted)
 			if guard.Succession { // An older guard would report them as unknown.
 				addSuccessors(s.Placements, view)
@@ -50,7 +59,7 @@ func (f *Controller) updateGuard(ctx context.Context) {
 		if view == sent || !view.Founded() { // Otherwise the voters are not known yet.
 			f.briefed.Update(func(b briefing) briefing { b.index = view.Index; return b })
 		}
-		if !watch.Next(ctx, nil, viewChanged, votersChanged, guardChanged, routersChanged, yieldedChanged) {
+		if !watch.Next(ctx, nil, viewChanged, votersChanged, guardChanged, routersChanged, yieldedChanged, aroundChanged, undone) {
 			return
 		}
 	}

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/skeinlb/skein/cluster"
 	"github.com/skeinlb/skein/internal/watch"
 	"github.com/skeinlb/skein/state"
 	"github.com/skeinlb/skein/vip"
@@ -53,6 +54,13 @@ func (f *Controller) HasTakers() bool {
 	return slices.ContainsFunc(view.Nodes, func(m state.Node) bool {
 		_, drained := view.Drained[m.Name]
 		return m.Name != f.Node.Name && m.Role == state.Balancer && !drained
+	})
+}
+
+// PeerStops reports whether another running node has been asked to stop.
+func (f *Controller) PeerStops() bool {
+	return slices.ContainsFunc(f.Cluster.Members().Get(), func(m cluster.Member) bool {
+		return m.Name != f.Node.Name && m.Alive && ReadSummary(m.Meta).Stopping
 	})
 }
 

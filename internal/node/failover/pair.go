@@ -13,8 +13,11 @@ import (
 	"github.com/skeinlb/skein/vip"
 )
 
-// PairFile is where the guard stores the generation at which this node has taken addresses.
+// PairFile is where a guard before 0.5.0 stores the generation at which it has taken addresses.
 const PairFile = "pair.json"
+
+// successorsLevel is the level of the log that has successors.
+const successorsLevel = 6
 
 // pairOf returns the guard's settings for a pair, or nil if the cluster is none.
 func pairOf(self *config.Node, v *state.View) *vip.Pair {
@@ -25,13 +28,14 @@ func pairOf(self *config.Node, v *state.View) *vip.Pair {
 	return &vip.Pair{Available: p.Mode == config.PairAvailable, Tiebreak: p.Tiebreak, File: filepath.Join(self.DataDir, PairFile)}
 }
 
-// recordTakeovers commits what a guard of a pair has taken without the log, once this node leads.
-func (f *Controller) recordTakeovers(ctx context.Context) {
+// recordAdoptions commits what a guard of a pair has taken without the log, while the cluster is at
+// a level without successors. From that level on, it is recorded as their steps are.
+func (f *Controller) recordAdoptions(ctx context.Context) {
 	for {
 		lead, leaderChanged := f.Cluster.Leadership().Watch()
 		view, viewChanged := f.Views.Watch()
 		guard, guardChanged := f.Guard.State().Watch()
-		if lead.Self && lead.Barrier && guard.Connected && pairOf(f.Node, view) != nil {
+		if lead.Self && lead.Barrier && guard.Connected && view.Level() < successorsLevel && pairOf(f.Node, view) != nil {
 			for _, c := range adoptions(view, guard) {
 				f.adopt(ctx, c)
 			}

@@ -69,7 +69,7 @@ func (f *Controller) lead(ctx context.Context, now time.Time, view *state.View, 
 	decisions, later := state.Placements(view, health, f.Node.Name)
 	decisions, wake = awaited.withhold(now, view, health, decisions, guard.Succession)
 	f.placeAll(ctx, view.Batches(decisions))
-	if len(decisions) == 0 && wake.IsZero() && pairOf(f.Node, view) == nil {
+	if len(decisions) == 0 && wake.IsZero() {
 		f.setSuccessors(ctx, state.Successions(view, view, health, f.Node.Name))
 	}
 	return later, wake
@@ -148,7 +148,7 @@ func (f *Controller) health(v *state.View, s vip.State, members []cluster.Member
 			continue
 		}
 		if p, known := s.Peers[m.Name]; known && (p.Age >= 0 || p.ConfirmedDead) {
-			h[m.Name] = state.NodeHealth{Alive: !vipstate.Gone(p), Fit: p.Fit, Unable: p.Unable, Unheard: true}
+			h[m.Name] = state.NodeHealth{Alive: !vipstate.Gone(p), Missed: !p.Alive, Fit: p.Fit, Unable: p.Unable, Unheard: true}
 		}
 	}
 	for _, m := range members {

@@ -37,7 +37,7 @@ func (f *Controller) Status(view *state.View, guard vip.State) Status {
 		Guard: api.GuardReport{
 			Running: guard.Connected, Version: guard.Version, Profile: guard.Profile, ProfileWhy: guard.ProfileWhy, Dropped: guard.Dropped, RealTime: guard.RealTime, Gate: guard.Gate,
 			LatenessMs: float64(guard.Lateness.Microseconds()) / 1000, Fit: fit, FitReason: why,
-			Pair: reportPair(guard.Pair),
+			Pair: reportPair(guard.Pair), WithoutMajority: reportPair(guard.WithoutMajority),
 		},
 		Flapping: slices.Sorted(maps.Keys(f.flapping.Get())),
 	}
@@ -161,7 +161,7 @@ func (f *Controller) linkAlarms(guard vip.State) []api.Alarm {
 // reportHeld describes the VIPs that this node holds.
 func reportHeld(view *state.View, guard vip.State) (all []api.HeldVIP) {
 	for name, h := range guard.Held {
-		held := api.HeldVIP{Name: name, Epoch: h.Epoch.String(), Since: h.Since, LeaseLeftMs: h.LeaseLeft.Milliseconds()}
+		held := api.HeldVIP{Name: name, Epoch: h.Epoch.String(), Since: h.Since, LeaseLeftMs: h.LeaseLeft.Milliseconds(), WithoutMajority: h.Alone}
 		if g, in := guard.Routers[name]; in {
 			held.VRRP = &api.VRRP{RouterID: g.ID, State: g.State, Active: g.Active, Why: g.Why}
 		}
@@ -274,12 +274,12 @@ func vrrpAuthAlarms(as *alarm.List, guard vip.State) {
 	}
 }
 
-// reportPair describes the guard's view of the pair.
+// reportPair describes how the guard would do without a majority.
 func reportPair(p *vip.Standing) *api.PairReport {
 	if p == nil {
 		return nil
 	}
-	r := &api.PairReport{Apart: p.Apart, Reaches: p.Reaches, Problem: p.Problem, Generation: p.Generation}
+	r := &api.PairReport{Apart: p.Apart, Reaches: p.Reaches, Pings: p.Pings, Limited: p.Limited, Problem: p.Problem, Generation: p.Generation}
 	for _, t := range p.Tiebreak {
 		r.Tiebreak = append(r.Tiebreak, api.TieReport{Address: t.Addr, Up: t.Up})
 	}

@@ -28,10 +28,9 @@ func hasSuccessors(v *state.View, guard vip.State) bool {
 	return false
 }
 
-// withSteps returns v with the steps that the guards have taken and the log lacks. What the nodes
-// of a pair take is recorded by recordTakeovers.
+// withSteps returns v with the steps that the guards have taken and the log lacks.
 func (f *Controller) withSteps(v *state.View, guard vip.State) *state.View {
-	if len(guard.Newest) == 0 || pairOf(f.Node, v) != nil {
+	if len(guard.Newest) == 0 {
 		return v
 	}
 	steps := make([]state.Placement, 0, len(guard.Newest))

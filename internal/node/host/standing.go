@@ -17,6 +17,7 @@ const settles = 5 * time.Second
 // VIP is a virtual address of the configuration, as it stands here.
 type VIP struct {
 	Held      bool
+	Alone     bool // It is held without a majority.
 	Addresses []netip.Prefix
 	Interface string
 }
@@ -160,6 +161,9 @@ func (e Event) env(node string) []string {
 		"SKEIN_WHY=" + strings.ReplaceAll(Plain(e.Why), "\n", " "), "SKEIN_FIRST=no"}
 	if e.First {
 		env[len(env)-1] = "SKEIN_FIRST=yes"
+	}
+	if e.VIP.Alone {
+		env = append(env, "SKEIN_WITHOUT_MAJORITY=yes")
 	}
 	return env
 }

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/skeinlb/skein/api"
+	"github.com/skeinlb/skein/internal/node/vipstate"
 	"github.com/skeinlb/skein/internal/watch"
 	"github.com/skeinlb/skein/vip"
 )
@@ -134,6 +135,7 @@ func (l *loop) hold(ctx context.Context, as role) {
 			l.testIfDue(ctx)
 		case time.Now().Before(takeDue):
 			pause = min(soon, time.Until(takeDue))
+		case !l.mayTake(confirmed):
 		case l.role(l.guard.Get()) == as:
 			if takes >= futileAfter {
 				l.state.problem = "calls to take it succeed, but move nothing"
@@ -158,6 +160,14 @@ func (l *loop) hold(ctx context.Context, as role) {
 			return
 		}
 	}
+}
+
+// mayTake reports whether the holder may have the address moved here. Without a majority only one
+// of two members does, and only once: two that do not hear each other would take it by turns.
+func (l *loop) mayTake(again bool) bool {
+	guard := l.guard.Get()
+	h := guard.Held[l.vip]
+	return !h.Suspended && !vipstate.MayBeOutvoted(guard, l.vip) && !(h.Alone && again)
 }
 
 // standBy waits until an address that this node had has moved, and tests the credentials.

@@ -208,9 +208,11 @@ func (s *Spreader) decide(now time.Time, v *sharedVIP, view *state.View, guard v
 	v.table.Strays = strays || now.Sub(v.changed) < v.services.udpIdle
 }
 
-// holderOf returns the node that has a VIP, or is about to. A node of a pair can take it before the
-// log has the placement.
+// holderOf returns the node that has a VIP, or is about to. A node can take it without the log.
 func holderOf(name, self string, view *state.View, guard vip.State) string {
+	if node := vipstate.LoneHolder(guard, self, name); node != "" {
+		return node
+	}
 	if newest := guard.Newest[name]; newest.Epoch.Compare(vip.Epoch(view.Placements[name].Epoch)) > 0 {
 		return newest.Node
 	}

@@ -3,6 +3,7 @@ package vipstate
 
 import (
 	"net/netip"
+	"slices"
 
 	"github.com/skeinlb/skein/state"
 	"github.com/skeinlb/skein/vip"
@@ -18,6 +19,25 @@ func Answers(guard vip.State, name string) bool {
 	_, held := guard.Held[name]
 	router, grouped := guard.Routers[name]
 	return held && (!grouped || router.State == "active")
+}
+
+// LoneHolder returns the node that holds a VIP without a majority, or "". No placement names it.
+func LoneHolder(guard vip.State, self, name string) string {
+	if guard.Held[name].Alone {
+		return self
+	}
+	for node, p := range guard.Peers {
+		if p.Alive && p.Alone && slices.Contains(p.Held, name) {
+			return node
+		}
+	}
+	return ""
+}
+
+// MayBeOutvoted reports whether a VIP is held without a majority while one may exist elsewhere. Of
+// two members, neither is a majority.
+func MayBeOutvoted(guard vip.State, name string) bool {
+	return guard.Held[name].Alone && len(guard.Peers) > 1
 }
 
 // Addresses returns the addresses of the VIP with that name, if view has it.

@@ -2,8 +2,8 @@ package main
 
 import "slices"
 
-// The rules of the guard that no schedule is about: an address in a VRRP group (vip/internal/lease/routing.go), two nodes that become a pair, what the other
-// one of a pair leaves (vip/internal/lease/pair.go), and claims that arrive late. They are decisions at one moment, so each is found by a transcript
+// The rules of the guard that no schedule is about: an address in a VRRP group (vip/internal/lease/routing.go),
+// and claims that arrive late. They are decisions at one moment, so each is found by a transcript
 // (vip/internal/lease/testdata) or a table.
 const guardTests = "Transcripts|ARouters|APair|APeers|AClaim"
 
@@ -43,7 +43,7 @@ var guardMutants = slices.Concat(
 		[3]string{"vrrp: who stood by knows who was active before", "if !r.active {\n\t\tr.last.node = 0", "if !r.active {"},
 		[3]string{"vrrp: good-bye though it is placed on another node", "passes := why == placedElsewhere || ", "passes := "},
 		[3]string{"vrrp: good-bye though another node has a newer placement", "why == newerKnown || ", ""},
-		[3]string{"vrrp: good-bye though the other one of a pair goes on", " || why == outranked", ""},
+		[3]string{"vrrp: good-bye though the other one of a pair goes on", " || why == contested", ""},
 		[3]string{"vrrp: no good-bye", "passes := why == placedElsewhere ||", "passes := true ||"},
 		[3]string{"vrrp: who let go is active still", "if r.active = false; passes {", "if passes {"},
 		[3]string{"vrrp: who lets go without a good-bye does not say so", "r.passing = now + r.silence", "r.passing = now"},
@@ -84,37 +84,5 @@ var guardMutants = slices.Concat(
 		[3]string{"late: the newest is not noted", "p.window<<(seq-p.seq)|1", "p.window<<(seq-p.seq)"},
 		[3]string{"late: the window stands still", "p.window<<(seq-p.seq)|1", "p.window|1"},
 		[3]string{"late: the window moves by one", "p.window<<(seq-p.seq)|1", "p.window<<1|1"},
-	),
-	broken("vip/internal/lease/pair.go",
-		[3]string{"pair begins: who holds nothing counts on a tie-break that was not asked", "func (m *Machine) keepsAll(now int64) (keeps bool) {\n", "func (m *Machine) keepsAll(now int64) (keeps bool) {\n\tkeeps = true\n"},
-		[3]string{"pair begins: who has no lease does", "if keeps = m.leaseAt(i, v.heldEpoch) > now; !keeps {", "if keeps = m.leaseAt(i, v.heldEpoch) > now || true; !keeps {"},
-		[3]string{"pair begins: a lease that ends now is one", "if keeps = m.leaseAt(i, v.heldEpoch) > now; !keeps {", "if keeps = m.leaseAt(i, v.heldEpoch) >= now; !keeps {"},
-		[3]string{"pair begins: the lease at another epoch counts", "if keeps = m.leaseAt(i, v.heldEpoch) > now; !keeps {", "if keeps = m.leaseAt(i, v.placed.Epoch) > now; !keeps {"},
-		[3]string{"pair begins: the last one that is held decides", "> now; !keeps {", "> now; false {"},
-		[3]string{"pair begins: what is not held needs a lease too", "if v.held {\n\t\t\tif keeps =", "if true {\n\t\t\tif keeps ="},
-		[3]string{"pair begins: the holder does not keep what it has", "\t\t\tif keeps {", "\t\t\tif keeps && false {"},
-		[3]string{"pair begins: the tie-break counts for whoever begins", "\t\t\tif keeps {", "\t\t\tif keeps || true {"},
-		[3]string{"pair begins: the tie-break counts for too long before it was asked", "d.answers[k] = now + tieLife", "d.answers[k] = now + 2*tieLife"},
-
-		[3]string{"pair leaves: what the other one has is ours", "ours := v.knownNode == m.self && ", "ours := "},
-		[3]string{"pair leaves: it is ours before our agent says so", "v.placed.Node == m.name && !v.placed.First", "!v.placed.First"},
-		[3]string{"pair leaves: a first placement is taken without being probed for", " && !v.placed.First && !v.entitled", " && !v.entitled"},
-		[3]string{"pair leaves: what was taken is taken again", " && !v.placed.First && !v.entitled", " && !v.placed.First"},
-		[3]string{"pair leaves: what is ours is never taken from one who is silent", "v.knownNode != p.id && !ours:", "v.knownNode != p.id:"},
-		[3]string{"pair leaves: who is not heard has left what it left", "case p.suspect || v.knownNode", "case v.knownNode"},
-		[3]string{"pair leaves: what is nobody's is taken", "case p.suspect || v.knownNode != p.id && !ours:", "case p.suspect:"},
-		[3]string{"pair leaves: who is silent has left nothing", "case p.flags&flagSilent != 0:", "case false:"},
-		[3]string{"pair leaves: who is silent is not believed that it holds", "return c&(entryHeld|entryWant) == 0", "return c&entryWant == 0"},
-		[3]string{"pair leaves: who is silent is not believed that it asks", "return c&(entryHeld|entryWant) == 0", "return c&entryHeld == 0"},
-		[3]string{"pair leaves: what is ours is taken from one who grants it", "\tcase ours:", "\tcase false:"},
-		[3]string{"pair leaves: who lost its lease has not left it", "(p.flags&flagResigned != 0 || p.flags&flagFit == 0)", "(p.flags&flagFit == 0)"},
-		[3]string{"pair leaves: who is not fit has not left it", "(p.flags&flagResigned != 0 || p.flags&flagFit == 0)", "(p.flags&flagResigned != 0)"},
-		[3]string{"pair leaves: who is well has left what it released", "(p.flags&flagResigned != 0 || p.flags&flagFit == 0)", "true"},
-		[3]string{"pair leaves: it is taken before it is off the link", " && c&entryReleased != 0", ""},
-		[3]string{"pair young: who has just started takes", "\tif young {\n", "\tif false {\n"},
-		[3]string{"pair young: who has just started does not ask", "|| young && left", "|| young"},
-		[3]string{"pair young: the leader's time begins before it is told", " || young && left", ""},
-		[3]string{"pair young: the end of the silence is slept through", "max(min(v.try.next, m.vocal()), now+1)", "v.try.next"},
-		[3]string{"pair leaves: the leader is not waited for", "leftWait  = 100 * ms", "leftWait  = 1 * ms"},
 	),
 )

@@ -75,47 +75,11 @@ var mutants = []*mutant{
 	},
 	{
 		Name: "released is said before the address is off the link", file: "vip/internal/lease/grant.go",
-		old: "if v.released && !v.onLink && !v.want {", new: "if v.lostWhy != mayAsk && !v.held {",
+		old: "if v.released && (!v.onLink || v.suspended()) && !v.want {", new: "if v.lostWhy != mayAsk && !v.held {",
 	},
 	{
-		Name: "pair: nobody yields to an announcement of the other node", file: "vip/internal/lease/pair.go", pair: true,
-		old: "if !m.pair.on || !v.held || !m.peers[0].suspect ||", new: "if true ||",
-	},
-	{
-		Name: "pair: an answer to a probe does not count", file: "vip/internal/lease/pair.go", pair: true,
-		old: "if v.held || v.onLink || v.try.askAt == 0 {", new: "if true {",
-	},
-	{
-		Name: "pair: who is apart does not announce more often", file: "vip/internal/lease/pair.go", pair: true,
-		old: "if m.pair.on && m.peers[0].suspect {\n\t\treturn apartSays", new: "if false {\n\t\treturn apartSays",
-	},
-	{
-		Name: "pair: the agent's older placement undoes what was taken", file: "vip/internal/lease/pair.go", pair: true,
-		old: "if v.taken.Epoch.Compare(v.placed.Epoch) > 0 {", new: "if false {",
-	},
-	{
-		Name: "pair: what is taken gets no higher epoch", file: "vip/internal/lease/pair.go", pair: true,
-		old: "return max(v.known.Generation, m.pair.former) + 1", new: "return max(v.known.Generation, m.pair.former)",
-	},
-	{
-		Name: "pair: it is taken while the other node may live on an answer of the tie-break", file: "vip/internal/lease/pair.go", pair: true,
-		old: "return max(tieLife, m.peers[0].detect) + tieMargin", new: "return 0",
-	},
-	{
-		Name: "pair: the tie-break always answers", file: "vip/internal/lease/pair.go", pair: true,
-		old: "return a[d.asks-(d.asks/2+1)]", new: "return 1<<63 - 1",
-	},
-	{
-		Name: "pair: the tie-break counts for what is not held", file: "vip/internal/lease/pair.go", pair: true,
-		old: "if v := m.vips[i]; v.held || v.onLink || v.entitled {", new: "if v := m.vips[i]; v != nil {",
-	},
-	{
-		Name: "pair: a generation is used before it is on the disk", file: "vip/internal/lease/pair.go", pair: true,
-		old: "if !due || m.pair.saved < generation {", new: "if !due {",
-	},
-	{
-		Name: "pair: who yielded asks in full for good", file: "vip/internal/lease/grant.go", pair: true,
-		old: "v.beaten = false // who is right is known now", new: "",
+		Name: "pair: it is taken while the other node may live on an answer of the tie-break", file: "vip/internal/lease/candidate.go", pair: true,
+		old: "return max(tieLife, m.peers[0].detect) + tieMargin", new: "return 4 * ms",
 	},
 	{
 		Name: "pair of hosts: what was taken does not come into the log", file: "internal/node/failover/pair.go", host: true,
@@ -124,10 +88,6 @@ var mutants = []*mutant{
 	{
 		Name: "pair of hosts: the guard is not told that they are a pair", file: "internal/node/failover/pair.go", host: true,
 		old: "if v.Config == nil || v.Config.Pair == nil || !v.Pair() {", new: "if v.Config == nil || true {",
-	},
-	{
-		Name: "pair of hosts: whoever is apart keeps what it has", file: "vip/internal/lease/pair.go", host: true,
-		old: "return a[d.asks-(d.asks/2+1)]", new: "return 1<<63 - 1",
 	},
 }
 
@@ -152,7 +112,7 @@ var (
 const hostRuns = 60
 
 func run(runs int, out, only string) error {
-	mutants := slices.DeleteFunc(slices.Concat(mutants, guardMutants, vrrpMutants, recoverMutants, successionMutants, wideMutants), func(m *mutant) bool { return !strings.Contains(m.Name, only) })
+	mutants := slices.DeleteFunc(slices.Concat(mutants, guardMutants, vrrpMutants, recoverMutants, successionMutants, wideMutants, loneMutants()), func(m *mutant) bool { return !strings.Contains(m.Name, only) })
 
 	dir, err := os.MkdirTemp("", "skein-mutants-")
 	if err != nil {

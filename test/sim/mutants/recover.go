@@ -121,7 +121,7 @@ var recoverMutants = []*mutant{
 		old: "m.listenTo = now + listenFirst", new: "m.listenTo = now",
 	},
 	{
-		Name: "recover: one of a pair that was left behind takes", file: "vip/internal/lease/pair.go", in: inGuard, run: recoverTests,
-		old: "!m.superseded() && now >= m.listenTo && v.linkUp", new: "now >= m.listenTo && v.linkUp",
+		Name: "recover: one of a pair that was left behind takes", file: "vip/internal/lease/candidate.go", in: inGuard, run: recoverTests,
+		old: "m.witness, m.superseded(),", new: "m.witness,",
 	},
 }

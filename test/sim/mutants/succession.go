@@ -52,7 +52,7 @@ var successionMutants = slices.Concat(
 		[3]string{"a restart of all guards forgets the steps", "s.Steps[pl.VIP]; ok", "s.Steps[pl.VIP]; ok && false"},
 	),
 	successionRules("vip/internal/lease/grant.go", "./vip/internal/lease", "TestSuccessor",
-		[3]string{"two nodes keep the same epoch", "node != v.knownNode && e != (model.Epoch{})", "m.pair.on && e != (model.Epoch{})"},
+		[3]string{"two nodes keep the same epoch", "node != v.knownNode && e != (model.Epoch{})", "m.lone.pair && e != (model.Epoch{})"},
 	),
 	successionRules("cluster/blank.go", "./cluster", "NewDatabase",
 		[3]string{"a node with an empty log votes", "s.blank.Store(n != 0)", "s.blank.Store(n > 1)"},

@@ -32,7 +32,7 @@ var wideMutants = []*mutant{
 	wideFault("a renamed backend loses its writer",
 		edit{decideFile, "own := v.Choices[backend]\n", "own := v.Choices[backend]\nif true {\nreturn own\n}\n"}),
 	wideFault("a move that is undone costs the holder its lease",
-		edit{"vip/internal/lease/grant.go", "if v := m.vips[i]; v.held {", "if v := m.vips[i]; v.held && v.placed.Node != m.name {"},
+		edit{"vip/internal/lease/grant.go", "case v.held:\n\t\treturn m.leaseAt", "case v.held && v.placed.Node != m.name:\n\t\treturn m.leaseAt"},
 		edit{"vip/internal/lease/decide.go", "case lapsed && v.heldEpoch != v.placed.Epoch:", "case false:"}),
 	wideFault("a rollback leaves no writer",
 		edit{decideFile, "inForce := from == logged && !logged.Retired", "inForce := from == logged"}),

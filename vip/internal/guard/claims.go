@@ -26,7 +26,7 @@ func (g *guard) hearClaims(next func() (mac [6]byte, addr netip.Addr, more bool)
 				continue
 			}
 			// A virtual MAC is the other one's, too.
-			if ours := slices.Equal(mac[:], v.dev.MAC); ours && (v.Held() || !g.m.Paired()) {
+			if ours := slices.Equal(mac[:], v.dev.MAC); ours && !v.Probing() {
 				continue
 			}
 			for _, p := range v.Addresses {

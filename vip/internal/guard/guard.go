@@ -42,7 +42,7 @@ const (
 	leastWait     = 100_000                 // never wait for less than this, in ns, twice in a row
 )
 
-// guard is the process: one thread, one loop, and goroutines for what would keep it waiting: signals, log lines, a disk, nftables.
+// guard is the process: one thread, one loop, and goroutines for what would keep it waiting: signals, log lines, nftables.
 type guard struct {
 	opts  Options
 	log   *slog.Logger
@@ -72,9 +72,10 @@ type guard struct {
 	refused        *model.Setup // could not be taken yet; tried again, since an address may come up later
 	refusedUnknown string       // what in it was not known
 
-	ties     []tie // of a pair
-	pairFile string
-	keeper   keeper
+	judges  []judge
+	askedAt int64
+	bids    *link.BidSocket
+	bidOn   []int // It has the interfaces on which sendBids has broadcast.
 
 	page   *control.Page
 	proc   *procState

@@ -133,6 +133,10 @@ func (g *guard) hearPeers(k int) {
 		if err != nil {
 			return // drained, or an ICMP error of an earlier send
 		}
+		if lease.IsBid(g.rx[:n]) {
+			g.m.HearBid(g.now(), g.rx[:n])
+			continue
+		}
 		if lease.IsNotice(g.rx[:n]) {
 			if g.m.Notice(g.now(), g.rx[:n]) {
 				by, own := g.m.LeftBehind()

@@ -59,10 +59,10 @@ type ear struct {
 // listen gathers what the loop waits for, in the order in which it is heard. Agents come after all that goes by the setup, which they may change.
 func (g *guard) listen() {
 	g.fds, g.ears = g.fds[:0], g.ears[:0]
-	g.wait(g.keeper.fd, (*guard).hearKeeper, 0)
+	g.wait(g.bids.FD, (*guard).hearBids, 0)
 	g.wait(g.gate.WakeFD, (*guard).hearGate, 0)
-	for k := range g.ties {
-		g.wait(g.ties[k].fd, (*guard).hearTie, k)
+	for k := range g.judges {
+		g.wait(g.judges[k].fd, (*guard).hearJudge, k)
 	}
 	for i, v := range g.vips {
 		if v.router != nil {

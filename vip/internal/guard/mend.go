@@ -92,7 +92,7 @@ func (g *guard) check() {
 		g.findDevices()
 	}
 	g.rebind()
-	g.checkPair()
+	g.checkJudges()
 	if g.refused != nil {
 		if s := g.refused; g.configure(s) == nil {
 			g.refused = nil

@@ -232,7 +232,8 @@ func TestAFloodDoesNotKillTheGuard(t *testing.T) {
 	}
 	g := newGuard(Options{Linger: 900 * time.Millisecond})
 	g.log = slog.New(slog.DiscardHandler)
-	g.ctl, g.links, g.arp, g.keeper.fd = &controlServer{listen: -1}, &link.Layer{EventFD: -1}, &link.ARPSocket{FD: -1}, -1
+	g.ctl, g.links, g.arp = &controlServer{listen: -1}, &link.Layer{EventFD: -1}, &link.ARPSocket{FD: -1}
+	g.bids = &link.BidSocket{FD: -1}
 	g.wakeFd, g.rest.every = flood, restEvery/20
 	g.m = lease.New(g.now(), 1, rt)
 	g.orphan = g.now()

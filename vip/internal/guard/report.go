@@ -32,11 +32,6 @@ func (g *guard) report() {
 	for k := range g.m.Links() {
 		w.Links = append(w.Links, model.Link{Addr: r.Addr(g.heartbeats[k].at), Problem: g.heartbeats[k].problem()})
 	}
-	for k := range g.ties {
-		if w.Pair != nil && k < len(w.Pair.Tiebreak) {
-			w.Pair.Tiebreak[k].Addr = g.ties[k].addr.String()
-		}
-	}
 	w.Connected = true
 	lease.Cleared(&w.Interfaces)
 	for _, v := range g.vips {

@@ -107,7 +107,7 @@ func (g *guard) open() (err error) {
 	if g.arp, err = link.OpenARP(); err != nil {
 		return err
 	}
-	if err = g.keeper.open(); err != nil {
+	if g.bids, err = link.OpenBids(); err != nil {
 		return err
 	}
 	g.wakeFd, err = unix.Eventfd(0, unix.EFD_CLOEXEC|unix.EFD_NONBLOCK)
@@ -123,7 +123,10 @@ func (g *guard) close() {
 		unix.Close(g.arp.FD)
 	}
 	g.nd.Close()
-	g.closeTies()
+	g.closeJudges()
+	if g.bids != nil {
+		unix.Close(g.bids.FD)
+	}
 	if g.links != nil {
 		if g.setup != nil {
 			g.links.SweepVirtual(nil)

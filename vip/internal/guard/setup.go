@@ -38,7 +38,7 @@ func (g *guard) configure(s *model.Setup) error {
 	g.findPeers(s)
 	now := g.now()
 	resolved := g.resolvePair(s)
-	g.setPair(resolved)
+	g.openJudges(resolved)
 	g.m.Configure(now, resolved)
 	former := g.renewVIPs()
 	if first {

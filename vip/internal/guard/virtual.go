@@ -35,6 +35,9 @@ type VirtualOptions struct {
 	Boot     func() uint64        // tells one life of the guard from another
 	RealTime bool                 // as if it ran in real time
 	Late     func() time.Duration // how late it wakes each time; nil: never
+
+	// Broadcast sends a frame to the Heartbeat method of the other guards on the segment.
+	Broadcast func(frame []byte)
 }
 
 // Virtual is a guard process in virtual time, and the host's part in its life: a guard that was killed is started again by its
@@ -46,7 +49,7 @@ type Virtual struct {
 	mu sync.Mutex
 	// mu guards the following.
 	inbox   [][]byte
-	heard   []func()      // from the segment, the tie-break and the disk, see PairEdge
+	heard   []func()      // from the segment and the judges, see PairEdge
 	agent   *VirtualAgent // nil: none
 	died    *VirtualAgent // its death was not noticed yet
 	paused  bool
@@ -59,7 +62,6 @@ type Virtual struct {
 	msg, in  lease.Message
 	wire     []byte
 	setup    *model.Setup
-	pair     virtualPair
 	setupN   uint64
 	served   *VirtualAgent
 	reportAt int64
@@ -328,6 +330,10 @@ func (v *Virtual) hear(b []byte) {
 	if v.codec == nil {
 		return
 	}
+	if lease.IsBid(b) {
+		v.m.HearBid(v.now(), b)
+		return
+	}
 	if lease.IsNotice(b) {
 		v.m.Notice(v.now(), b)
 		return
@@ -349,7 +355,7 @@ func (v *Virtual) tell(to netip.AddrPort, b []byte) { v.opts.Edge.Send(to, slice
 // boot starts a life that knows nothing.
 func (v *Virtual) boot() {
 	v.m = lease.New(v.now(), v.opts.Boot(), v.opts.RealTime)
-	v.codec, v.setup, v.setupN, v.served, v.dog, v.dirty, v.pair = nil, nil, 0, nil, watchdog{}, true, virtualPair{}
+	v.codec, v.setup, v.setupN, v.served, v.dog, v.dirty = nil, nil, 0, nil, watchdog{}, true
 }
 
 // restart is the time without a guard after a crash. It is false when ctx ended.
@@ -489,9 +495,6 @@ func (v *Virtual) report(now int64, stopped bool) {
 	}
 	w := v.m.Status(now)
 	w.Connected, w.Gate = true, "nftables"
-	for k := 0; w.Pair != nil && k < min(len(w.Pair.Tiebreak), len(v.pair.ties)); k++ {
-		w.Pair.Tiebreak[k].Addr = v.pair.ties[k].String()
-	}
 	s := w.At(time.Now())
 	v.mu.Lock()
 	gone := v.served.gone

@@ -37,14 +37,8 @@ func (m *Machine) Links() int { return m.links }
 // Gate is for how long the gate is opened each time.
 func (m *Machine) Gate() int64 { return m.prof.gate }
 
-// Paired is whether this is one of two nodes without a third voter.
-func (m *Machine) Paired() bool { return m.pair.on }
-
 // PlacedHere reports whether the newest placement of VIP i is on this node.
 func (m *Machine) PlacedHere(i int) bool { return m.vips[i].knownNode == m.self }
-
-// Saving is the generation that is to be put on the disk.
-func (m *Machine) Saving() uint64 { return m.pair.saving }
 
 // MAC is that of this host.
 func (m *Machine) MAC() [6]byte { return m.mac }

@@ -14,8 +14,14 @@ const listenFirst = 250 * ms
 // Configure takes a checked Setup. What it does not change goes on: peers, promises, leases, held addresses.
 func (m *Machine) Configure(now int64, s *model.Setup) {
 	first := !m.configured
-	m.self, m.name, m.selfVoter, m.witness = model.IDOf(s.Self), s.Self, s.SelfVoter, s.Witness
-	m.votersIndex, m.applied, m.configured = s.VotersIndex, s.Applied, true
+	m.self, m.name, m.logVoter, m.witness = model.IDOf(s.Self), s.Self, s.SelfVoter, s.Witness
+	switch { // An agent that has just started may not know the index yet, so it never falls.
+	case s.ClusterID != m.former.cluster || s.Generation != m.former.generation:
+		m.votersPrior, m.votersIndex = 0, s.VotersIndex
+	case s.VotersIndex > m.votersIndex:
+		m.votersPrior, m.votersIndex = m.votersIndex, s.VotersIndex
+	}
+	m.applied, m.configured = s.Applied, true
 	m.links = 1 + len(s.Also)
 	m.former.configure(s)
 	if first && len(s.Peers) > 0 {
@@ -28,11 +34,7 @@ func (m *Machine) Configure(now int64, s *model.Setup) {
 	for i, v := range vips {
 		m.vipIndex[v.id] = i
 	}
-	asks := 0
-	if s.Pair != nil {
-		asks = len(s.Pair.Tiebreak)
-	}
-	m.SetPair(now, s.Pair, asks)
+	m.configureLone(s)
 	for _, pl := range s.Placements {
 		i := m.VIPIndex(model.VIPKey(pl.VIP))
 		if i < 0 {
@@ -78,6 +80,7 @@ func (m *Machine) renewVIPs(s *model.Setup) (vips []*VIP, index []int) {
 		vips[i].VIP, vips[i].placed = c, model.Placement{}
 		vips[i].successors, vips[i].committed, vips[i].committedNode = vips[i].successors[:0], model.Epoch{}, 0
 		vips[i].setGroup(c.VRRP)
+		vips[i].provided = slices.Contains(s.WithoutMajority.Provided, c.Name)
 	}
 	return vips, index
 }
@@ -98,7 +101,7 @@ func (m *Machine) renewPeers(now int64, s *model.Setup, index []int) []*peer {
 			peers[i] = &peer{id: id, name: c.Name, heard: now, detect: maxPromise}
 		}
 		p := peers[i]
-		p.voter, p.witness = c.Voter, c.Witness
+		p.logVoter, p.witness = c.Voter, c.Witness
 		if addrs := append([]netip.AddrPort{c.Addr}, c.Also...); !slices.Equal(addrs, p.addrs) {
 			p.addrs, p.links = addrs, [model.MaxLinks]way{}
 			for k := range p.links {

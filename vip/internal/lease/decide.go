@@ -3,7 +3,7 @@ package lease
 // decide moves one VIP: want it or not, hold it or not, and what a holder has to do now.
 func (m *Machine) decide(now int64, i int) {
 	v := m.vips[i]
-	m.attempt(now, i)
+	m.legitimize(now, i)
 	m.succeed(now, i)
 	why := m.refusal(now, i)
 	if v.placed.Node != m.name || v.known != v.placed.Epoch {
@@ -19,36 +19,52 @@ func (m *Machine) decide(now int64, i int) {
 		v.want, v.wantSends, v.released = true, m.sends, false
 		m.chatty = true
 	}
-	if v.held && v.want && v.heldEpoch != v.placed.Epoch && m.leaseAt(i, v.placed.Epoch) > now {
+	if v.held && !v.Alone() && v.want && v.heldEpoch != v.placed.Epoch && m.leaseAt(i, v.placed.Epoch) > now {
 		v.heldEpoch = v.placed.Epoch
 		m.report()
 	}
-	lapsed := v.held && m.LeaseEnd(i) <= now
-	switch {
-	case v.held && why != mayAsk:
-		m.drop(now, i, why)
-	case lapsed && v.heldEpoch != v.placed.Epoch: // It has not asked in time, which is no failure.
-		m.drop(now, i, placedAgain)
-	case lapsed:
-		if m.hearsMajority(v) {
-			m.drop(now, i, grantsOver)
-		} else {
-			m.drop(now, i, leaseOver)
-		}
-		v.lapsed, v.lapsedAt = true, now
+	if v.held {
+		m.review(now, i, why)
 	}
 	if v.want && why != mayAsk {
 		m.giveBack(i)
 	}
-	if !v.want && !v.onLink && v.promised == m.self {
+	if !v.want && (!v.onLink || v.suspended()) && v.promised == m.self {
 		v.promised, v.promUntil = 0, 0 // our own promise to ourselves
 	}
 	// With less than a gate left the kernel would swallow the announcement.
-	if v.want && !v.held && !v.onLink && m.gateTo == 0 && m.LeaseEnd(i) >= now+m.prof.gate {
+	if v.want && !v.held && !v.onLink && m.gateTo == 0 && m.LeaseEnd(i) >= now+m.prof.gate && !m.defers(now, i) {
 		m.claim(now, i)
 	}
-	if v.held {
+	if !v.held {
+		m.contend(now, i)
+	}
+	if v.held && !v.suspended() {
 		m.keep(now, i)
+	}
+}
+
+// review decides whether VIP i, which is held, stays so. why is its refusal.
+func (m *Machine) review(now int64, i int, why refusal) {
+	v := m.vips[i]
+	lapsed := m.LeaseEnd(i) <= now
+	switch {
+	case v.Alone():
+		m.holdAlone(now, i)
+	case why != mayAsk && why != hearsNobody:
+		m.drop(now, i, why)
+	case m.continuesAlone(now, i, why):
+	case why == hearsNobody:
+		m.lose(now, i, why)
+	case lapsed && v.heldEpoch != v.placed.Epoch: // It has not asked in time, which is no failure.
+		m.drop(now, i, placedAgain)
+	case lapsed:
+		if m.hearsMajority(v) {
+			m.lose(now, i, grantsOver)
+		} else {
+			m.lose(now, i, leaseOver)
+		}
+		v.lapsed, v.lapsedAt = !m.lone.two, now // The other of two members needs this one's grant.
 	}
 }
 
@@ -72,6 +88,9 @@ const (
 	grantsOver
 	placedAgain
 	outranked
+	contested
+	passedOn
+	unbacked
 )
 
 func (m *Machine) refusal(now int64, i int) refusal {
@@ -117,6 +136,7 @@ func (m *Machine) hindrance(now int64, i int) refusal {
 func (m *Machine) drop(now int64, i int, why refusal) {
 	v := m.vips[i]
 	v.held, v.yielding, v.lostWhy = false, false, why
+	m.setRole(now, v, roleNone)
 	v.refreshAt, v.announceAt, v.gateAt, v.gateEnd = 0, 0, 0, 0
 	m.giveBack(i)
 	if why == agentGone || why == notFit {
@@ -144,7 +164,7 @@ func (m *Machine) warn() {
 // giveBack ends the wanting, and with it every grant we have.
 func (m *Machine) giveBack(i int) {
 	v := m.vips[i]
-	v.want, v.released, v.entitled = false, true, false
+	v.want, v.released, v.tenure.deferred = false, true, 0
 	v.probeN, v.probeAt = 0, 0
 	v.own = lease{}
 	for _, p := range m.peers {
@@ -162,6 +182,14 @@ func (m *Machine) claim(now int64, i int) {
 	if !v.placed.First {
 		m.do(ActProbe, i) // one, without waiting; an answer is a conflict to defend against
 	}
+	m.setRole(now, v, roleNone)
+	m.assert(now, v)
+	m.hold(now, i)
+}
+
+// hold puts VIP i on the link.
+func (m *Machine) hold(now int64, i int) {
+	v := m.vips[i]
 	v.held, v.onLink, v.lapsed, v.released = true, true, false, false
 	v.heldSince, v.heldEpoch, v.lostWhy = now, v.placed.Epoch, mayAsk
 	v.routing.passing = 0
@@ -211,14 +239,14 @@ func (m *Machine) keep(now int64, i int) {
 		v.refreshAt = now + refreshEvery
 		m.do(ActRefresh, i)
 	}
-	v.announceAt = min(v.announceAt, now+m.announceGap())
+	v.announceAt = min(v.announceAt, now+m.announceGap(v))
 	if now >= v.announceAt {
 		m.do(ActAnnounce, i)
 		at := v.announceAt
 		if v.announceN++; v.announceN < len(announcements) {
 			at += announcements[v.announceN] - announcements[v.announceN-1]
 		} else {
-			at += m.announceGap()
+			at += m.announceGap(v)
 		}
 		if at <= now {
 			at = now + retryEvery

@@ -32,7 +32,7 @@ func (m *Machine) detect(now int64) {
 		}
 	}
 	for _, p := range m.peers {
-		if c := m.gone(p); c != p.confirmed {
+		if c := m.gone(p) || p.suspect && m.replaces(now, p); c != p.confirmed {
 			p.confirmed = c
 			m.report()
 		}
@@ -94,9 +94,6 @@ func (m *Machine) hearsMajority(v *VIP) bool {
 	}
 	n := 0
 	if m.selfVoter {
-		n++
-	}
-	if m.pair.on && m.pair.reaches && (v.held || v.onLink || v.entitled) {
 		n++
 	}
 	for _, p := range m.peers {
@@ -172,7 +169,7 @@ func (m *Machine) Receive(now int64, k int, msg *Message) string {
 		m.report()
 	}
 	if s != nil && msg.echoSeq != p.echoed { // else it says the same of the same way once more
-		p.echoed = msg.echoSeq
+		p.echoed, p.acknowledged = msg.echoSeq, answer{s.at, now}
 		p.rtt.add(now, now-s.at-msg.echoDelay)
 	}
 	const health = flagAgent | flagOrphan | flagFit | flagResigned | flagSilent

@@ -23,13 +23,17 @@ func (m *Machine) explainTo(l *text.Prose, now int64, i int) {
 	switch {
 	case v.held && v.standsBy():
 		l.Say("this node has had the lease at epoch %v for %v, but not the address: the active router of the VRRP group has it", v.heldEpoch, span(now-v.heldSince))
+	case v.suspended():
+		l.Say("not answered for here, but its connections are kept: %s", m.text(v.lostWhy, i))
+	case v.Alone():
+		l.Say("held here for %v, now without a majority: no other host answers for it", span(now-v.heldSince))
 	case v.held:
 		l.Say("held here at epoch %v for %v; the lease ends in %v unless it is renewed", v.heldEpoch, span(now-v.heldSince), span(m.LeaseEnd(i)-now))
 	case v.onLink:
 		l.Say("being removed from the interface: %s", m.text(v.lostWhy, i))
 	case why != mayAsk:
 		l.Say("not held here: %s", m.text(why, i))
-		if h := m.hindrance(now, i); (why == notPlaced || why == placedElsewhere || why == newerKnown) && h != mayAsk && !(m.pair.on && h == hearsNobody) {
+		if h := m.hindrance(now, i); (why == notPlaced || why == placedElsewhere || why == newerKnown) && h != mayAsk && !(m.lone.on && h == hearsNobody) {
 			l.Say("this node could not take it now: %s", m.text(h, i))
 		}
 	case v.probeAt > now && v.probeN > 0:
@@ -57,11 +61,7 @@ func (m *Machine) explainTo(l *text.Prose, now int64, i int) {
 	if v.want {
 		m.explainGrants(l, now, i)
 	}
-	if t := &v.try; t.askAt > 0 || t.left > 0 {
-		l.Say("%s", m.trying(now, i))
-	} else if m.pair.on && !v.held && m.peers[0].suspect && !m.pair.reaches {
-		l.Say("%s is silent and the tie-break does not respond, so this node takes no address", m.peers[0].name)
-	}
+	m.explainCandidate(l, now, i)
 	for _, p := range m.peers {
 		if p.ever && !p.suspect && p.claims[i].flags&entryHeld != 0 {
 			l.Say("%s reports that it holds the vip (epoch %v)", p.name, p.claims[i].epoch)
@@ -91,13 +91,6 @@ func (m *Machine) explainGrants(l *text.Prose, now int64, i int) {
 		if p.voter {
 			line(p.name, p.leases[i])
 		}
-	}
-	if m.pair.on && (v.held || v.entitled) && m.pair.available {
-		n++
-		l.Say("the pair prefers availability: each node keeps the vip by itself")
-	} else if left := m.tieShare(i) - now; m.pair.on && left > 0 {
-		n++
-		l.Say("the tie-break answered; this counts as a grant for another %v", span(left))
 	}
 	l.Say("%d grants, %d needed", n, m.quorum())
 }
@@ -135,20 +128,15 @@ func (m *Machine) text(r refusal, i int) string {
 		return "its interface is missing or down"
 	case notTaken:
 		return "the kernel refused the address: " + v.refused
-	case outranked:
-		return "the other node uses it too, and its lower MAC takes precedence"
+	case outranked, contested:
+		return "another host answers for it, and this node has no majority"
+	case passedOn:
+		return "another node without a majority has a newer configuration"
+	case unbacked:
+		return "neither the other node nor the " + m.judgeName() + " responded"
 	case hearsNobody:
-		switch {
-		case m.pair.on && m.pair.reaches:
-			return "the other node of the pair is silent, so this node has to take the address over first"
-		case m.pair.on:
-			return "the other node of the pair is silent, and the tie-break does not respond"
-		}
 		return "no heartbeats from a majority of voters"
 	case leaseOver:
-		if m.pair.on {
-			return "the lease expired: neither the other node nor the tie-break answered"
-		}
 		return "the lease expired: no heartbeats from a majority of voters"
 	case placedAgain:
 		return "the lease expired during a move that was undone"

@@ -92,8 +92,7 @@ func (m *Machine) Lost(now int64, i int) bool {
 func (m *Machine) Foreign(now int64, i int, addr netip.Addr, mac [6]byte) (more bool) {
 	v := m.vips[i]
 	probing := v.probeN > 0 && !v.probed
-	m.answered(now, i)
-	if !v.held && !probing {
+	if m.contested(now, i) || !v.held && !probing {
 		return false
 	}
 	before := len(v.conflicts)
@@ -108,9 +107,6 @@ func (m *Machine) Foreign(now int64, i int, addr netip.Addr, mac [6]byte) (more 
 	}
 	v.conflicts[j].at, v.conflicts[j].count = now, v.conflicts[j].count+1
 	switch {
-	case m.yieldsTo(i, mac):
-		m.drop(now, i, outranked)
-		v.beaten = true
 	case probing:
 		v.probeN, v.probeAt = 0, now+probeRetry
 		m.report()

@@ -37,7 +37,6 @@ func (m *Machine) hear(now int64, i int, msg *Message, s *sent) {
 		}
 		v, c := m.vips[j], &p.claims[j]
 		m.learn(v, e.epoch, e.node, e.flags&entryPlanned != 0)
-		v.beaten = false // who is right is known now
 		if (e.flags&entryUnable != 0) != unable.has(j) {
 			m.report()
 		}
@@ -61,11 +60,6 @@ func (m *Machine) hear(now int64, i int, msg *Message, s *sent) {
 	}
 	if p.serving() != serving {
 		m.report() // our agent hands packets on to whoever has connections
-	}
-	if s != nil {
-		for j, v := range m.vips {
-			v.showed = s.held.has(j)
-		}
 	}
 	if asks {
 		m.answer(i)
@@ -95,6 +89,12 @@ func (p *peer) serving() (bits vipSet) {
 // may is whether p could be granted its claim on VIP j now.
 func (m *Machine) may(now int64, j int, p *peer) bool {
 	v, c := m.vips[j], &p.claims[j]
+	// A majority of the voters of two changes ago need not share a node with a present one.
+	// An older guard reports too low an index after each start of its agent.
+	outdated := p.votersIndex < m.votersPrior && !p.predatesBids()
+	if outdated || v.tenure.role == roleLone {
+		return false
+	}
 	return !m.silent(now) && !m.superseded() && c.flags&entryWant != 0 && v.knownNode == p.id && c.epoch == v.known &&
 		(v.promised == p.id || v.promUntil <= now)
 }
@@ -121,7 +121,7 @@ func (m *Machine) answer(i int) {
 // owes is whether somebody heard of late waits for a grant of VIP j that a promise to another still forbids.
 func (m *Machine) owes(j int) bool {
 	for _, p := range m.peers {
-		if c := &p.claims[j]; c.owed && !p.suspect && m.vips[j].knownNode == p.id && c.epoch == m.vips[j].known {
+		if c := &p.claims[j]; c.owed && !p.suspect && m.may(forever, j, p) {
 			return true
 		}
 	}
@@ -147,15 +147,19 @@ func (m *Machine) owed(now int64) {
 // voters. A promise binds its voter to a node, whatever the epoch. So a holder's grants stay valid
 // through newer placements, until it gives them back.
 func (m *Machine) LeaseEnd(i int) int64 {
-	if v := m.vips[i]; v.held {
+	v := m.vips[i]
+	switch {
+	case v.Alone():
+		return m.loneEnd(v)
+	case v.held:
 		return m.leaseAt(i, v.heldEpoch)
 	}
-	return m.leaseAt(i, m.vips[i].placed.Epoch)
+	return m.leaseAt(i, v.placed.Epoch)
 }
 
 // leaseAt is the same of the shares that were granted for that epoch or a later one.
 func (m *Machine) leaseAt(i int, epoch model.Epoch) int64 {
-	var ends [model.MaxPeers + 2]int64
+	var ends [model.MaxPeers + 1]int64
 	n := 0
 	add := func(l lease) {
 		if l.epoch.Compare(epoch) >= 0 {
@@ -173,10 +177,6 @@ func (m *Machine) leaseAt(i int, epoch model.Epoch) int64 {
 	}
 	if n == 0 {
 		return 0
-	}
-	if m.pair.on {
-		ends[n] = m.tieShare(i)
-		n++
 	}
 	slices.Sort(ends[:n])
 	return ends[n-m.quorum()]
@@ -276,14 +276,13 @@ func (m *Machine) fillEntry(now int64, j int, a Action, p *peer, e *entry) {
 		e.flags |= entryWant
 		s.claimed.add(j)
 	}
-	if v.held {
+	if v.held && !v.suspended() {
 		e.flags |= entryHeld
-		s.held.add(j)
 	}
 	if v.held && v.routing.active || now < v.routing.passing {
 		e.flags |= entryActive
 	}
-	if v.released && !v.onLink && !v.want {
+	if v.released && (!v.onLink || v.suspended()) && !v.want {
 		e.flags |= entryReleased
 	}
 	if v.planned {
@@ -305,7 +304,7 @@ func (m *Machine) fillEntry(now int64, j int, a Action, p *peer, e *entry) {
 }
 
 func (m *Machine) flags(now int64) msgFlags {
-	f := flagSteps
+	f := flagSteps | flagBids
 	set := func(on bool, bit msgFlags) {
 		if on {
 			f |= bit
@@ -318,6 +317,8 @@ func (m *Machine) flags(now int64) msgFlags {
 	set(m.witness, flagWitness)
 	set(m.silent(now) || m.superseded(), flagSilent)
 	set(m.realTime, flagRT)
+	set(slices.ContainsFunc(m.vips, (*VIP).Alone), flagAlone)
+	set(m.lone.apartFrom == 0, flagMajority)
 	return f
 }
 
@@ -325,7 +326,7 @@ func (m *Machine) flags(now int64) msgFlags {
 func (m *Machine) resigned(now int64) bool {
 	lapsed := false
 	for _, v := range m.vips {
-		if v.held || v.onLink {
+		if v.onLink && !v.suspended() {
 			return false
 		}
 		lapsed = lapsed || (v.lapsed && v.knownNode == m.self && (now-v.lapsedAt > m.prof.promise || !m.hearsMajority(v)))

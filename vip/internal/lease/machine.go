@@ -26,9 +26,11 @@ type Machine struct {
 	// What we were told.
 	self        model.NodeID
 	name        string
-	selfVoter   bool
+	logVoter    bool // It votes in the log.
+	selfVoter   bool // It votes on leases, see chooseRules.
 	witness     bool
 	votersIndex uint64
+	votersPrior uint64 // It is the index of the voters before those.
 	applied     uint64
 	peers       []*peer
 	vips        []*VIP
@@ -59,7 +61,7 @@ type Machine struct {
 	deathNotices [2]int64 // when to say once more that the agent has died: one lost packet must not cost a detection time
 	chatty       bool     // something changed that the peers shall hear of before the next beat
 
-	pair       pairing    // see pair.go
+	lone       lone       // see lone.go
 	succession succession // see succession.go
 
 	together bool // facts are being collected, and one step follows them
@@ -91,12 +93,12 @@ const (
 	ActReport                         // the state changed in a way that the agent should hear of at once
 	ActPark                           // put the addresses on the loopback, silent, or prolong their life there
 	ActUnpark                         // take them off the loopback
-	ActPing                           // ask the tie-break; then call reached for each answer
-	ActSave                           // put the generation pair.saving on the disk; then call remembered
+	ActPing                           // ask the judges; then call reached for each answer
+	ActBid                            // send the Bids
 )
 
 func (k actionKind) String() string {
-	return [...]string{"", "send", "greet", "add", "del", "refresh", "gate", "probe", "announce", "report", "park", "unpark", "ping", "save"}[k]
+	return [...]string{"", "send", "greet", "add", "del", "refresh", "gate", "probe", "announce", "report", "park", "unpark", "ping", "bid"}[k]
 }
 
 // claim is what a peer said of a VIP.
@@ -159,13 +161,11 @@ type VIP struct {
 	committed     model.Epoch // of the agent's placement, which taken may have replaced in placed
 	committedNode model.NodeID
 	candidacy     candidacy
-	taken         model.Placement // by this node itself, also in a pair; newer than the agent's, or zero
+	taken         model.Placement // by this node itself; newer than the agent's, or zero
 
-	// As one of a pair, see pair.go.
-	entitled bool // it was taken, and not let go since: the tie-break counts
-	beaten   bool // it was yielded to a claim on the wire
-	showed   bool // it was held, as the other one has heard last
-	try      attempt
+	// Without a majority, see lone.go.
+	tenure   tenure
+	provided bool // A provider moves it.
 
 	refreshAt  int64
 	gateAt     int64 // when to open the gate once more for this lease; 0: it was
@@ -207,10 +207,7 @@ const (
 	probeNum      = 3
 	probeInterval = int64(250 * time.Millisecond)
 	probeWait     = int64(250 * time.Millisecond)
-	// Where the answer decides whether a peer is still there, the times are those of section 1.1.
-	askInterval = int64(time.Second)
-	askWait     = int64(2 * time.Second)
-	probeRetry  = int64(10 * time.Second)
+	probeRetry    = int64(10 * time.Second)
 	// After the kernel refused an address: at first, and at most when it does so each time. While no node can hold the address, each retry has it
 	// placed once more on all of them.
 	putRetry     = int64(5 * time.Second)

@@ -47,9 +47,12 @@ const (
 	flagWitness
 	flagSilent // too young to grant
 	flagRT
-	flagSteps // It takes over as a successor.
+	flagSteps    // It takes over as a successor.
+	flagBids     // It reads bids, and knows the two flags below.
+	flagAlone    // It holds a VIP without a majority.
+	flagMajority // A majority of voters that grant hears it.
 
-	flagsKnown = flagSteps<<1 - 1
+	flagsKnown = flagMajority<<1 - 1
 )
 
 // linkEcho is what the sender last heard from the receiver over one link: the end of its seq, and how long ago.

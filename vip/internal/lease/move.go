@@ -26,14 +26,15 @@ type parking struct {
 }
 
 const (
-	parkGuess = 24 * int64(time.Hour) // for a move of which only a peer has told us: our agent's disk may hang, and its clients are served
-	parkReset = int64(time.Second)    // for resets to leave
+	parkGuess = 24 * int64(time.Hour)  // for a move of which only a peer has told us: our agent's disk may hang, and its clients are served
+	parkAlone = int64(5 * time.Minute) // for a move between nodes without a majority
+	parkReset = int64(time.Second)     // for resets to leave
 )
 
 // yields is whether a held VIP is kept although it is placed elsewhere.
 func (m *Machine) yields(now int64, i int, why refusal) bool {
 	v := m.vips[i]
-	if !v.held || !v.planned || v.knownNode == m.self || (why != placedElsewhere && why != newerKnown) {
+	if !v.held || v.Alone() || !v.planned || v.knownNode == m.self || (why != placedElsewhere && why != newerKnown) {
 		return false
 	}
 	if !m.agentAlive || !m.fit || !v.linkUp {
@@ -64,6 +65,8 @@ func (m *Machine) parkFor(now int64, i int, why refusal) {
 		}
 		p.planned, p.guessed, p.until = true, true, now+parkGuess
 		p.told(now, v.placed)
+	case passedOn:
+		p.planned, p.until = true, now+parkAlone
 	case agentGone, notFit:
 		p.until = now + parkReset
 	default:

@@ -16,19 +16,19 @@ import (
 const (
 	// Two that both hold, and hear each other again: one lets go within five heartbeats, a new life's proof included.
 	promiseHeard = 100 * ms
-	// Two that both hold, and share a segment again without hearing each other: at the next announcement.
-	promiseSeen = apartSays + 10*ms
-	// One of two that both hold loses the tie-break as well: its last answer ages, which takes a pairing.life more.
+	// Two that both hold, and share a segment again without hearing each other: at the next bid.
+	promiseSeen = promiseCollision
+	// One of two that both hold loses the tie-break as well: its last answer ages, which takes a judges.life more.
 	promiseTie = 10 * ms
 	// The other one is served by the survivor of a death, from a peace in which nothing else was wrong but that its last heartbeat may
 	// have been under way for 30 ms.
 	promiseTaken     = 330 * ms
 	promiseAvailable = 110*ms + 30*ms
-	promiseLeft      = leftWait + 60*ms // the agent's death, which its guard tells
+	promiseLeft      = 160 * ms // the agent's death, which its guard tells
 	// A survivor that has lost its lease takes the addresses again, as the one of the two that waits longest.
-	promiseAgain = promiseTaken + 3*claimLast
-	// Somebody holds everything, whatever came before, once nothing is wrong any more: a cold attempt, and its second one.
-	promisePeace = 15 * int64(time.Second)
+	promiseAgain = promiseTaken + tieLife
+	// Somebody holds everything, whatever came before, once nothing is wrong any more.
+	promisePeace = 3 * int64(time.Second)
 )
 
 // pairFaults is what a schedule of a pair may do: probabilities, and weights of what happens at a step.
@@ -41,7 +41,7 @@ type pairFaults struct {
 	Late      bool // some answers of the tie-break
 	Wakes     bool // see world.wakes
 
-	Place, Corner, Power, Blackout, Cable, Heartbeats, OneWay, Segment, Gateway, NoGateway, Restart, Stop, Agent, Unfit, Disk, Change, Heal, Death int
+	Place, Corner, Power, Blackout, Cable, Heartbeats, OneWay, Segment, Gateway, NoGateway, Restart, Stop, Agent, Unfit, Change, Heal, Death int
 }
 
 func drawPairFaults(seed uint64) pairFaults {
@@ -51,7 +51,7 @@ func drawPairFaults(seed uint64) pairFaults {
 		SkewPPM: []int64{0, 200}[r.IntN(2)], Late: r.IntN(2) == 0,
 		Place: r.IntN(3), Corner: r.IntN(3), Power: r.IntN(3), Blackout: r.IntN(2), Cable: r.IntN(3), Heartbeats: r.IntN(2), OneWay: r.IntN(3),
 		Segment: r.IntN(3), Gateway: r.IntN(3), NoGateway: r.IntN(2), Restart: r.IntN(2), Stop: r.IntN(3), Agent: r.IntN(2), Unfit: r.IntN(2),
-		Disk: r.IntN(2), Change: r.IntN(2), Heal: 3, Death: r.IntN(2), Wakes: r.IntN(3) == 0,
+		Change: r.IntN(2), Heal: 3, Death: r.IntN(2), Wakes: r.IntN(3) == 0,
 	}
 }
 
@@ -62,7 +62,7 @@ func (f *pairFaults) kinds() map[string]func() {
 		"place": func() { f.Place = 0 }, "corner": func() { f.Corner = 0 }, "power": func() { f.Power = 0 }, "blackout": func() { f.Blackout = 0 },
 		"cable": func() { f.Cable = 0 }, "heartbeats": func() { f.Heartbeats = 0 }, "one way": func() { f.OneWay = 0 }, "segment": func() { f.Segment = 0 },
 		"gateway": func() { f.Gateway = 0 }, "no gateway": func() { f.NoGateway = 0 }, "restart": func() { f.Restart = 0 }, "stop": func() { f.Stop = 0 },
-		"agent": func() { f.Agent = 0 }, "unfit": func() { f.Unfit = 0 }, "disk": func() { f.Disk = 0 }, "change": func() { f.Change = 0 }, "death": func() { f.Death = 0 },
+		"agent": func() { f.Agent = 0 }, "unfit": func() { f.Unfit = 0 }, "change": func() { f.Change = 0 }, "death": func() { f.Death = 0 },
 		"wakes": func() { f.Wakes = false },
 	}
 }
@@ -104,18 +104,9 @@ func (w *world) change(what string, f func()) {
 		bound = min(bound, promiseSeen)
 	}
 	if !p.available && !(p.reach[0] && p.reach[1]) {
-		bound = min(bound, promiseTie+max(w.nodes[0].m.pair.life, w.nodes[1].m.pair.life))
+		bound = min(bound, promiseTie+max(w.nodes[0].m.lone.judges.life, w.nodes[1].m.lone.judges.life))
 	}
 	p.until = w.now + bound
-}
-
-// tookByTheRules is called when a node puts an address on its link: what it took itself, it took at a generation that is on its disk.
-func (n *simNode) tookByTheRules(v int) {
-	x := n.m.vips[v]
-	n.put[v] = n.w.now
-	if x.taken.Epoch == x.heldEpoch && n.disk < x.heldEpoch.Generation {
-		n.w.violate("n%d holds v%d at epoch %v, which it took, and generation %d is on its disk", n.i, v, x.heldEpoch, n.disk)
-	}
 }
 
 // playPair plays the schedule of a seed.
@@ -266,7 +257,6 @@ func (w *world) pairMischief(f *pairFaults) {
 				n.act()
 			}
 		}},
-		{"disk full or well", f.Disk, func() { n.full = !n.full; w.logf("n%d disk full=%v", i, n.full) }},
 		{"network changed", f.Change, func() {
 			w.change("something is different", func() {
 				for _, way := range [][2]int{{0, 1}, {1, 0}} {
@@ -281,8 +271,7 @@ func (w *world) pairMischief(f *pairFaults) {
 	})
 }
 
-// powerOff lets a node be without power for a while. What it finds on its disk then may be older, as from a backup, or newer than what the
-// other one has heard of.
+// powerOff lets a node be without power for a while.
 func (w *world) powerOff(n *simNode, d int64) {
 	if n.down {
 		return
@@ -290,16 +279,10 @@ func (w *world) powerOff(n *simNode, d int64) {
 	w.logf("n%d loses its power", n.i)
 	n.down = true
 	n.outages++
-	this, disk := n.outages, w.rng.IntN(6)
+	this := n.outages
 	w.at(d, func() {
 		if n.outages != this || !n.down {
 			return
-		}
-		switch disk {
-		case 0:
-			n.disk = 0
-		case 1:
-			n.disk += 3
 		}
 		w.powerOn(n)
 	})
@@ -309,7 +292,7 @@ func (w *world) powerOn(n *simNode) {
 	if !n.down {
 		return
 	}
-	w.logf("n%d boots, generation %d on its disk", n.i, n.disk)
+	w.logf("n%d boots", n.i)
 	n.down, n.until = false, 0
 	for v := range n.links {
 		n.links[v] = simLink{}
@@ -333,7 +316,7 @@ func (w *world) healPair() {
 		knows := func(e model.Epoch, node model.NodeID) bool { // of one that wins against the holder's
 			return e.Compare(x.heldEpoch) > 0 || e == x.heldEpoch && node != h.m.self
 		}
-		if taking := y.try.askAt > 0; h.alive && h.fit && x.held && (w.pair.available || w.pair.reach[h.i]) && !taking && !knows(y.known, y.knownNode) && !knows(w.placements[v].Epoch, model.IDOf(w.placements[v].Node)) {
+		if taking := y.Probing(); h.alive && h.fit && x.held && (w.pair.available || w.pair.reach[h.i]) && !taking && !knows(y.known, y.knownNode) && !knows(w.placements[v].Epoch, model.IDOf(w.placements[v].Node)) {
 			has[v] = h
 		}
 	}
@@ -354,7 +337,6 @@ func (w *world) peace() {
 	w.loss = 0
 	for _, n := range w.nodes {
 		w.run(max(n.until-w.now, 0)) // a stopped one resumes
-		n.full = false
 		w.powerOn(n)
 	}
 	w.healPair()

@@ -23,10 +23,10 @@ func TestPairSurvivorThatWakesUpLateGoesOn(t *testing.T) {
 	}
 }
 
-// A returning node grants nothing in its first second. That costs the holder nothing, unless it
-// pauses for longer than its lease just then: it then has to take its VIP again.
+// A returning node grants nothing in its first second. That costs the holder nothing, and a pause
+// just then costs only its own time.
 func TestPairReturnCostsOnlyAHolderThatPauses(t *testing.T) {
-	for pause, most := range map[int64]int64{0: 0, 55 * ms: leftWait + 55*ms} {
+	for pause, most := range map[int64]int64{0: 0, 55 * ms: 55 * ms} {
 		for after := 100 * ms; after < 800*ms; after += 37 * ms {
 			w := pairPlaced(t, uint64(after), false)
 			back, holder := w.nodes[0], w.nodes[1]

@@ -3,7 +3,6 @@ package lease
 import (
 	"fmt"
 	"math/rand/v2"
-	"net/netip"
 	"os"
 	"testing"
 	"time"
@@ -31,7 +30,7 @@ func (p *simPair) passes(i int) bool { return p.wire && !p.mute[i] }
 // segment one of them yields to the other's announcement; if one was cut off in between, it is out as soon as its answer has aged.
 func (p *simPair) race(w *world, a, b *simNode, v int) bool {
 	x, y := a.m.vips[v], b.m.vips[v]
-	if d := a.put[v] - b.put[v]; max(d, -d) > tieLife || x.heldEpoch.Generation == 1 || y.heldEpoch.Generation == 1 {
+	if d := a.put[v] - b.put[v]; max(d, -d) > tieLife || !x.Alone() || !y.Alone() {
 		return false
 	}
 	p.races++
@@ -49,63 +48,8 @@ func (p *simPair) race(w *world, a, b *simNode, v int) bool {
 
 func simMAC(i int) [6]byte { return [6]byte{2, 0, 0, 0, 0, byte(i + 1)} }
 
-// edge does what only pairs and probes need: what is asked of the network and of the disk.
-func (n *simNode) edge(a Action) {
-	w, m := n.w, n.m
-	if w.pair == nil {
-		return
-	}
-	later := func(d int64, f func(now int64)) {
-		var do func()
-		do = func() {
-			switch {
-			case n.m != m || n.down:
-			case !n.running(): // it reads it when it goes on
-				w.at(n.until-w.now, do)
-			default:
-				f(n.now())
-				m.Tick(n.now())
-				n.act()
-			}
-		}
-		w.at(d, do)
-	}
-	claims := func(o *simNode, by *simNode, v int) {
-		w.at(ms/5, func() {
-			if o.running() && o.m != nil && w.pair.passes(by.i) {
-				o.m.Foreign(o.now(), v, netip.MustParseAddr(fmt.Sprintf("198.18.0.%d", v+1)), simMAC(by.i))
-				o.act()
-			}
-		})
-	}
-	other := w.nodes[1-n.i]
-	switch a.Kind {
-	case ActPing:
-		if sent := n.now(); w.pair.reach[n.i] {
-			d := ms/5 + w.rng.Int64N(ms)
-			if w.pair.late && w.rng.IntN(8) == 0 {
-				d += w.rng.Int64N(300 * ms)
-			}
-			later(d, func(now int64) { m.Reached(now, 0, sent) })
-		}
-	case ActSave:
-		generation := m.pair.saving
-		if n.full {
-			later(20*ms, func(int64) { m.Remembered(0, false, "no space left on device") })
-			return
-		}
-		w.at(w.rng.Int64N(20*ms), func() { n.disk = max(n.disk, generation) })
-		later(20*ms, func(int64) { m.Remembered(generation, false, "") })
-	case ActProbe:
-		if w.pair.passes(n.i) && other.answers(a.VIP) {
-			claims(n, other, a.VIP)
-		}
-	case ActAnnounce:
-		if !other.down {
-			claims(other, n, a.VIP)
-		}
-	}
-}
+func (p *simPair) connects(from, _ int) bool  { return p.passes(from) }
+func (p *simPair) judgeAnswers(node int) bool { return p.reach[node] }
 
 // newPair is a world of two, with a tie-break that each reaches or does not.
 func newPair(t *testing.T, seed uint64, available bool) *world {
@@ -253,7 +197,7 @@ func TestPairTakesNothingThatIsAnsweredFor(t *testing.T) {
 }
 
 // Both reach the tie-break, and neither the other: the limit of a pair. Each holds; as soon as they share a segment again, although
-// heartbeats do not pass, one yields; when they pass, the higher epoch wins.
+// heartbeats do not pass, one yields.
 func TestPairYieldsOnTheWire(t *testing.T) {
 	for seed := range uint64(40) {
 		available := seed%2 == 1
@@ -266,12 +210,7 @@ func TestPairYieldsOnTheWire(t *testing.T) {
 			t.Fatal("n0 lets go although it reaches the tie-break")
 		}
 		w.pair.wire = true
-		for _, n := range w.nodes { // the next announcement is seen
-			n.m.healed(n.now())
-			n.m.Tick(n.now())
-			n.act()
-		}
-		w.run(10 * ms)
+		w.run(promiseCollision)
 		w.pair.two = false
 		for v := range simVIPs {
 			if w.nodes[0].answers(v) == w.nodes[1].answers(v) {
@@ -324,7 +263,7 @@ func TestPairTakesWhatTheOtherCannotHold(t *testing.T) {
 	}
 }
 
-// A node that boots alone asks the network in full; one that has the VIP is not disturbed.
+// A node that boots alone takes a free VIP; one that has the VIP is not disturbed.
 func TestPairNodeThatBootsAlone(t *testing.T) {
 	w := pairPlaced(t, 5, false)
 	w.nodes[0].down, w.nodes[1].down = true, true
@@ -335,8 +274,8 @@ func TestPairNodeThatBootsAlone(t *testing.T) {
 	b.seen[0] = w.placements[0]
 	b.tell()
 	b.act()
-	if took := w.until(8*int64(time.Second), func() bool { return b.answers(0) }); took < 5*int64(time.Second) {
-		t.Errorf("taken after %d ms, before the network was asked in full", took/ms)
+	if took := w.until(8*int64(time.Second), func() bool { return b.answers(0) }); took < maxPromise {
+		t.Errorf("taken after %d ms, before the end of its silence", took/ms)
 	}
 	w.between(true)
 	a := w.nodes[0]

@@ -10,11 +10,11 @@ import (
 // peer is another node.
 type peer struct {
 	// Immutable until the next setup.
-	id      model.NodeID
-	name    string
-	addrs   []netip.AddrPort // by link
-	voter   bool
-	witness bool
+	id       model.NodeID
+	name     string
+	addrs    []netip.AddrPort // by link
+	logVoter bool
+	witness  bool
 
 	// What it last said.
 	boot        uint64
@@ -39,6 +39,7 @@ type peer struct {
 	claims      []claim        // by our index of VIPs
 
 	// What we make of it.
+	voter     bool // It votes on leases, see chooseRules.
 	suspect   bool
 	wasFit    bool // at some time in this guard's life
 	confirmed bool // a majority of voters suspects it, or it said itself that it is gone
@@ -49,7 +50,9 @@ type peer struct {
 	echoed    uint64 // which message of ours gave the last round trip
 	links     [model.MaxLinks]way
 
-	notes notes // see note.go
+	notes        notes  // see note.go
+	acknowledged answer // It is our newest message that it has echoed.
+	biddingTo    int64  // Its last bid is valid until then.
 
 	// What we sent.
 	seqOut    uint64
@@ -57,6 +60,9 @@ type peer struct {
 	sent      [sentRing]sent
 	leases    []lease // what it granted us, by our index of VIPs
 }
+
+// present reports whether the peer is heard.
+func (p *peer) present() bool { return p.ever && !p.suspect }
 
 // note remembers that message seq of the peer's present life was heard. False: it was before, or is too old to tell.
 func (p *peer) note(seq uint64) bool {
@@ -135,7 +141,6 @@ type sent struct {
 	at      int64
 	lease   int64
 	claimed vipSet // what it asked for
-	held    vipSet // what it reported as held
 }
 
 // reindex moves what is kept per VIP to the VIPs' new places. Messages under way refer to the old ones and are not counted.
@@ -148,6 +153,6 @@ func (p *peer) reindex(index []int) {
 	}
 	p.claims, p.leases = claims, leases
 	for i := range p.sent {
-		p.sent[i].claimed, p.sent[i].held = vipSet{}, vipSet{}
+		p.sent[i].claimed = vipSet{}
 	}
 }

@@ -20,6 +20,8 @@ type Report struct {
 	explained map[string]*text.Prose
 	explainAt int64
 
+	standing model.Standing
+
 	// What is said in the same words every time.
 	macs  map[[6]byte]string
 	addrs map[netip.AddrPort]string
@@ -96,7 +98,8 @@ func (m *Machine) FillReport(now int64, r *Report) {
 	if !w.Fit {
 		w.Unfit = m.unfitWhy
 	}
-	w.Pair, w.Succession = m.standing(now), m.succession.on
+	w.Succession = m.succession.on
+	m.reportLone(now, r)
 	clear(w.Newest)
 	if m.superseded() {
 		heard := m.former.heard
@@ -149,7 +152,7 @@ func (m *Machine) reportVIP(now int64, i int, v *VIP, r *Report) {
 		w.Unable[v.Name] = m.text(why, i)
 	}
 	if v.held {
-		w.Held[v.Name] = model.Holding{Epoch: v.heldEpoch, LeaseLeft: time.Duration(m.LeaseEnd(i) - now)}
+		w.Held[v.Name] = model.Holding{Epoch: v.heldEpoch, LeaseLeft: time.Duration(max(m.LeaseEnd(i)-now, 0)), Alone: v.tenure.role == roleLone, Suspended: v.suspended()}
 		w.Ages[v.Name] = time.Duration(now - v.heldSince)
 	}
 	if p := v.park; p.until > 0 {
@@ -185,6 +188,7 @@ func (m *Machine) reportPeer(now int64, p *peer, r *Report) {
 	if p.ever { // as it said last: that we lost sight of it makes it neither unfit nor dead, ConfirmedDead does
 		s.Fit, s.AgentAlive = p.flags&flagFit != 0, p.flags&flagAgent != 0
 		s.Silent, s.SuspectsUs = p.flags&flagSilent != 0, slices.Contains(p.suspects, m.self)
+		s.Alone = p.flags&flagAlone != 0
 		s.Resigned = p.flags&(flagResigned|flagOrphan) != 0
 	}
 	claims := false

@@ -23,7 +23,7 @@ func (m *Machine) wants() bool {
 // Follow has a heartbeat that is due soon go out now if a claim is answered now, and is whether the next one should wait for the next claim. The caller
 // calls tick next, then await.
 func (m *Machine) Follow(now int64) bool {
-	if m.pair.on || m.chatty || m.wants() {
+	if m.lone.two || m.chatty || m.wants() {
 		return false
 	}
 	answers := false

@@ -73,7 +73,7 @@ func (m *Machine) endRouting(now int64, v *VIP, why refusal) {
 		r.last.node = 0
 		return
 	}
-	passes := why == placedElsewhere || why == newerKnown || why == outranked
+	passes := why == placedElsewhere || why == newerKnown || why == outranked || why == contested || why == passedOn
 	if r.active = false; passes {
 		r.passing = now + r.silence
 	}

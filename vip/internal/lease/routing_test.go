@@ -25,33 +25,6 @@ func TestARoutersStateIsToldWhenItChanges(t *testing.T) {
 	}
 }
 
-// Two nodes become a pair with a holder only if its leases are all good: of what it holds without one nobody knows who has it.
-func TestAPairBeginsWithAHolderIfAllItHoldsHasALease(t *testing.T) {
-	const now = int64(time.Hour)
-	held, lapsed := now+1, now
-	for _, c := range []struct {
-		name   string
-		leases []int64 // of what is held; 0: it is not
-		want   bool
-	}{
-		{"nothing is held", []int64{0, 0}, false},
-		{"one of two", []int64{held, 0}, true},
-		{"the other one", []int64{0, held}, true},
-		{"both", []int64{held, held}, true},
-		{"one lease is over", []int64{lapsed, held}, false},
-		{"the other one is", []int64{held, lapsed}, false},
-	} {
-		m := New(0, 1, true)
-		m.selfVoter = true
-		for _, until := range c.leases {
-			m.vips = append(m.vips, &VIP{held: until > 0, heldEpoch: model.Epoch{Generation: 1, Index: 3}, own: lease{model.Epoch{Generation: 1, Index: 3}, until}})
-		}
-		if got := m.keepsAll(now); got != c.want {
-			t.Errorf("%s: %v", c.name, got)
-		}
-	}
-}
-
 // What becomes of a VIP that enters a VRRP group, leaves it, or is in another one: what is on the link stays there, what another router has
 // stays off it, and a VIP that is gone says good-bye.
 func TestARoutersGroupChanges(t *testing.T) {

@@ -34,6 +34,7 @@ type world struct {
 	seen     counts
 
 	pair       *simPair          // nil: three nodes or more, and no tie-break
+	site       *simSite          // nil: no node holds without a majority, unless in a pair
 	log        *simLog           // nil: placements have no successors, and no disk hangs
 	placements []model.Placement // newest per VIP
 	index      uint64
@@ -57,10 +58,11 @@ type simNode struct {
 	owed    []int64 // by VIP: until when its promise was seen to last
 	off     int64   // its clock is ahead of the world's by this
 	ppm     int64   // and goes so much faster, in millionths
-	disk    uint64  // the generation that is on it
-	full    bool    // the disk
 	put     []int64 // by VIP: when the address was put on the link, by the world's time
 	codec   *Codec  // nil: messages are handed over as they are
+
+	frames      []func(*Machine) // They wait for a stopped guard.
+	votersIndex uint64
 }
 
 // now is what the node's clock says.
@@ -80,6 +82,8 @@ type simLink struct {
 	has  bool
 	lft  int64
 	gate int64
+
+	alone bool // The gate was opened without a majority.
 }
 
 type event struct {
@@ -171,9 +175,7 @@ func (n *simNode) boot() {
 	}
 	n.inbox = nil
 	clear(n.owed)
-	if n.w.pair != nil {
-		n.m.Remembered(n.disk, true, "")
-	}
+	n.frames = nil
 	n.tell()
 	n.m.Local(n.now(), n.alive, n.fit, "")
 	for v := range simVIPs {
@@ -183,7 +185,7 @@ func (n *simNode) boot() {
 }
 
 func (n *simNode) tell() {
-	s := model.Setup{Self: simName(n.i), SelfVoter: true}
+	s := model.Setup{Self: simName(n.i), SelfVoter: true, VotersIndex: n.votersIndex, Keys: [][]byte{noticeKey}}
 	for j := range n.w.nodes {
 		if j != n.i {
 			s.Peers = append(s.Peers, model.Peer{Name: simName(j), Voter: true})
@@ -192,7 +194,7 @@ func (n *simNode) tell() {
 	if p := n.w.pair; p != nil {
 		s.SelfVoter = n.i == 0 // as Raft has it; the guards have it otherwise
 		s.Peers[0].Voter = n.i == 1
-		s.Pair = &model.Pair{Available: p.available, Tiebreak: []netip.Addr{netip.MustParseAddr("198.18.0.254")}, File: "pair.json"}
+		s.Pair = &model.Pair{Available: p.available, Tiebreak: []netip.Addr{simGateway}, File: "pair.json"}
 	}
 	for j := len(n.w.nodes); j < 3 && n.w.pair == nil; j++ { // while the world is being made
 		if j != n.i {
@@ -209,6 +211,9 @@ func (n *simNode) tell() {
 	}
 	if l := n.w.log; l != nil {
 		l.complete(n, &s)
+	}
+	if site := n.w.site; site != nil {
+		site.complete(n, &s)
 	}
 	n.m.Configure(n.now(), &s)
 	for _, v := range n.m.vips {
@@ -263,11 +268,11 @@ func (n *simNode) act() {
 			if n.m.LeaseEnd(a.VIP) <= n.now() {
 				w.violate("n%d: %v without a lease", n.i, a.Kind)
 			}
-			if w.log != nil && a.Kind == ActAdd {
+			if w.log != nil && w.site == nil && a.Kind == ActAdd {
 				w.log.added(n, a.VIP)
 			}
 			if w.pair != nil && a.Kind == ActAdd {
-				n.tookByTheRules(a.VIP)
+				n.put[a.VIP] = w.now
 			}
 			n.links[a.VIP].has, n.links[a.VIP].lft = true, n.now()+int64(3*time.Second)
 			if !w.gated {
@@ -275,7 +280,9 @@ func (n *simNode) act() {
 			}
 		case ActDel:
 			w.logf("n%d del v%d: %s", n.i, a.VIP, n.m.text(n.m.vips[a.VIP].lostWhy, a.VIP))
-			if w.pair == nil { // the reasons of a pair have epochs in them that differ every time
+			if w.site != nil {
+				w.site.releases[n.i]++
+			} else if w.pair == nil { // the reasons of a pair have epochs in them that differ every time
 				w.seen.count("released: " + n.m.text(n.m.vips[a.VIP].lostWhy, a.VIP))
 			}
 			if w.schedule != nil && w.rng.IntN(3) == 0 { // the kernel takes its time
@@ -293,6 +300,7 @@ func (n *simNode) act() {
 			n.m.Removed(n.now(), a.VIP)
 		case ActGate:
 			n.links[a.VIP].gate = n.now() + n.m.prof.gate
+			n.links[a.VIP].alone = n.m.vips[a.VIP].Alone()
 			w.check(n, a.VIP)
 		default:
 			n.edge(a)
@@ -386,7 +394,11 @@ func (n *simNode) stop(d int64) {
 		for _, msg := range n.inbox {
 			n.m.Receive(n.now(), 0, msg)
 		}
-		n.inbox = nil
+		for _, f := range n.frames {
+			f(n.m)
+			n.act()
+		}
+		n.inbox, n.frames = nil, nil
 		n.m.Tick(n.now())
 		n.act()
 	})
@@ -404,6 +416,9 @@ func (w *world) check(n *simNode, v int) {
 	}
 	w.opened++
 	for _, o := range w.nodes {
+		if w.site != nil && (n.links[v].alone || o.links[v].alone) {
+			continue // world.watch judges that.
+		}
 		if o != n && o.answers(v) && (w.pair == nil || !w.mayBeTwo() && !w.pair.race(w, n, o, v)) {
 			w.violate("at %.3f ms: n%d and n%d both answer for v%d", float64(w.now-worldStart)/1e6, n.i, o.i, v)
 		}

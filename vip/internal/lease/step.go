@@ -21,10 +21,11 @@ func (m *Machine) step(now int64) {
 	if !m.configured || m.together {
 		return
 	}
+	m.chooseRules()
 	m.retune(now)
 	m.detect(now)
 	m.observe(now)
-	m.pace(now)
+	m.followJudges(now)
 	if now >= m.gateTo {
 		m.gateTo = 0
 	}
@@ -39,6 +40,8 @@ func (m *Machine) step(now int64) {
 		m.decide(now, i) // a lone voter grants itself while it speaks
 	}
 	m.owed(now)
+	m.askJudges(now)
+	m.sendBids(now)
 }
 
 // Next is when tick has something to do.
@@ -59,6 +62,7 @@ func (m *Machine) Next() int64 {
 		at(g)
 	}
 	at(m.gateTo)
+	at(m.lone.wake)
 	for _, p := range m.peers {
 		if !p.suspect {
 			at(p.heard + p.detect + 1)
@@ -70,7 +74,7 @@ func (m *Machine) Next() int64 {
 		}
 	}
 	for i, v := range m.vips {
-		if v.held {
+		if v.held && !v.suspended() {
 			at(m.LeaseEnd(i))
 			at(v.refreshAt)
 			at(v.announceAt)
@@ -89,5 +93,5 @@ func (m *Machine) Next() int64 {
 			at(max(v.promUntil, m.vocal()))
 		}
 	}
-	return m.pairNext(t)
+	return t
 }

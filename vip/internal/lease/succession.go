@@ -23,7 +23,7 @@ const startGrace = 500 * ms
 
 // succession is what a machine needs to know of the cluster before it takes a step.
 type succession struct {
-	on          bool  // No guard is known to be too old, and the nodes are no pair.
+	on          bool  // No guard is known to be too old.
 	inTouchFrom int64 // Since then a majority that grants has heard this node; 0: none does.
 	checkedAt   int64
 
@@ -42,7 +42,7 @@ type candidacy struct {
 // observe updates the succession from what the peers have reported.
 func (m *Machine) observe(now int64) {
 	s := &m.succession
-	on := !m.pair.on
+	on := true
 	newest, voters := m.applied, 0
 	if m.selfVoter {
 		voters++
@@ -73,6 +73,11 @@ func (m *Machine) observe(now int64) {
 		s.inTouchFrom = now
 	}
 	s.checkedAt = now
+	if s.inTouchFrom != 0 {
+		m.lone.apartFrom = 0
+	} else if m.lone.apartFrom == 0 {
+		m.lone.apartFrom = now
+	}
 
 	if now-s.sampledAt >= lagAfter {
 		s.expected, s.newest, s.sampledAt = min(s.newest, newest), newest, now
@@ -114,7 +119,7 @@ func (m *Machine) succeed(now int64, i int) {
 // step of the guard before this one. A placement from the log has to come from the agent, which
 // prepares the host for it, unless the VIP is still held.
 func (m *Machine) resume(v *VIP) {
-	if m.pair.on && !v.held || v.knownNode != m.self || v.placed.Node == "" || v.placed.Node == m.name && v.placed.Epoch == v.known {
+	if v.knownNode != m.self || v.placed.Node == "" || v.placed.Node == m.name && v.placed.Epoch == v.known {
 		return
 	}
 	if v.held || v.known.Index <= m.applied {
@@ -126,6 +131,15 @@ func (m *Machine) resume(v *VIP) {
 func (m *Machine) own(v *VIP) {
 	v.taken = model.Placement{VIP: v.Name, Node: m.name, Epoch: v.known}
 	v.placed, v.lapsed = v.taken, false
+}
+
+// keepTaken puts a step of this node in the place of an older placement from the agent.
+func (v *VIP) keepTaken() {
+	if v.taken.Epoch.Compare(v.placed.Epoch) > 0 {
+		v.placed = v.taken
+	} else {
+		v.taken = model.Placement{}
+	}
 }
 
 // holderLost reports whether the node of the newest placement of VIP i will not serve it.

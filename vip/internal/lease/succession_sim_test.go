@@ -143,7 +143,7 @@ func (l *simLog) restarts(n *simNode) {
 // disguise makes a heartbeat one between these two versions.
 func (l *simLog) disguise(from, to *simNode, msg *Message) {
 	if l.old[from.i] {
-		msg.flags &^= flagSteps
+		msg.flags &^= flagSteps | flagBids | flagAlone | flagMajority
 		msg.applied = l.applied[from.i]
 	}
 	for k := range msg.entries[:msg.nentries] {

@@ -17,12 +17,11 @@ import (
 // commands, ----, and what the machine then did; times are milliseconds since the start.
 //
 //	start [norealtime] [witness] [links=N]   a new guard; its silence is over unless "young" is given; "fresh" has just been told of its peers
-//	start pair=tiebreak|available [disk=N]   one of two, n1 and n2, without a third voter; generation N is on its disk
+//	start pair=tiebreak|available    one of two, n1 and n2, without a third voter; n2 reads no bids
 //	start vrrp=INTERVAL              the address is in a VRRP group, version 3, in which we have priority 100
 //	start alone                      n1 has no peers; `pair tiebreak|available` makes it a pair with n2, which is new;
 //	                                 with late=D the guard has not run for D before
 //	tie up|down                      from now on the tie-break answers, or does not
-//	disk full|well                   from now on the generation can't be written, or can
 //	agent up|hung|down               fit [why not]        interface up|down
 //	place NODE EPOCH [first|drain=D] a setup with this placement (EPOCH is the log index, or generation.index); with drain it is a planned move
 //	hear NODE [WORD..] [EPOCH on NODE]   a heartbeat that answers our newest; words: want held released granted planned parked active, agent fit
@@ -94,7 +93,6 @@ type script struct {
 	rtt    int64
 	deaf   [model.MaxLinks]map[string]bool // by link: whom it does not deliver
 	tie    bool                            // the tie-break answers
-	full   bool                            // the disk
 }
 
 func (s *script) say(format string, args ...any) {
@@ -130,9 +128,6 @@ func (s *script) command(f []string) {
 			if mode, ok := strings.CutPrefix(w, "pair="); ok {
 				pair = &model.Pair{Available: mode == "available", Tiebreak: []netip.Addr{netip.MustParseAddr("192.0.2.1")}, File: "pair.json"}
 			}
-			if n, ok := strings.CutPrefix(w, "disk="); ok {
-				s.m.Remembered(uint64(n[0]-'0'), true, "")
-			}
 		}
 		s.setup = model.Setup{Self: "n1", Also: also, Generation: 1, Keys: [][]byte{noticeKey}, SelfVoter: true, Witness: slices.Contains(f, "witness"),
 			Peers: []model.Peer{{Name: "n2", Voter: true, Also: also}, {Name: "n3", Voter: true, Also: also}},
@@ -165,8 +160,6 @@ func (s *script) command(f []string) {
 		m.Configure(s.now, &s.setup)
 	case "tie":
 		s.tie = f[1] == "up"
-	case "disk":
-		s.full = f[1] == "full"
 	case "agent":
 		m.deserted = f[1] == "down"
 		m.Local(s.now, f[1] == "up", f[1] == "up", "")
@@ -395,19 +388,11 @@ func (s *script) act() {
 				s.say("gate opens")
 			}
 			s.gated = true
-		case ActRefresh, ActReport:
+		case ActRefresh, ActReport, ActBid:
 		case ActPing:
 			if s.tie {
-				s.m.Reached(s.now, 0, s.now)
+				s.m.Reached(s.now, s.setup.Pair.Tiebreak[0], s.now)
 			}
-		case ActSave:
-			if s.full {
-				s.say("generation %d can't be written", s.m.pair.saving)
-				s.m.Remembered(0, false, "no space left on device")
-				continue
-			}
-			s.say("write generation %d", s.m.pair.saving)
-			s.m.Remembered(s.m.pair.saving, false, "")
 		case ActPark:
 			if m := s.m.vips[0].park; m.since == s.now {
 				s.say("park, for %v at most", span(m.until-s.now))
@@ -448,7 +433,7 @@ func describe(m *Machine, msg *Message) string {
 			continue
 		}
 		epoch := fmt.Sprint(e.epoch.Index)
-		if m.pair.on {
+		if m.lone.two {
 			epoch = e.epoch.String()
 		}
 		w = append(w, fmt.Sprintf("| %s on %s", epoch, m.nameOf(e.node)))

@@ -13,6 +13,9 @@ func (s *Setup) Check() error {
 	c.nodes(s)
 	vips := c.vips(s)
 	c.pair(s.Pair)
+	if w := &s.WithoutMajority; max(len(w.Gateways), len(w.Tiebreak)) > MaxTiebreak {
+		c.bad("%d gateways and %d tie-break addresses, want at most %d", len(w.Gateways), len(w.Tiebreak), MaxTiebreak)
+	}
 	c.former(s.Former)
 	for _, p := range s.Placements {
 		if _, ok := vips[VIPKey(p.VIP)]; !ok {

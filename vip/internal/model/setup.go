@@ -36,7 +36,8 @@ type Setup struct {
 	// Steps are what the guard before this one has reported as State.Newest. Only Agent sets them.
 	Steps map[string]Newest `json:",omitempty"`
 
-	Pair *Pair `json:",omitempty"` // nil: a majority of voters decides. It takes one peer, and no witness
+	WithoutMajority WithoutMajority `json:",omitzero"`
+	Pair            *Pair           `json:",omitempty"` // It implies WithoutMajority.Serve for two balancers.
 
 	Generation uint64   `json:",omitempty"` // of the cluster: raised when it is recovered without a majority
 	Former     []Former `json:",omitempty"` // nodes that it was recovered without: they are told
@@ -107,11 +108,48 @@ type VRRP struct {
 	HMAC     vrrp.HMAC `json:",omitzero"`
 }
 
+// WithoutMajority is what a guard needs to hold addresses without a majority.
+type WithoutMajority struct {
+	Serve    bool
+	Gateways []Gateway    `json:",omitempty"`
+	Tiebreak []netip.Addr `json:",omitempty"` // These are pinged in place of the gateways.
+	Provided []string     `json:",omitempty"` // A provider moves these VIPs.
+
+	Revision uint64 // It is the configuration that the node serves.
+	Drained  bool   // The node takes only what is placed on it.
+	Removed  bool   // The node holds nothing.
+}
+
+// Gateway is a default gateway. The agent finds it, because a full routing table takes seconds to
+// read. The type has no name, so that the agent needs none from this package.
+type Gateway = struct {
+	Addr      netip.Addr
+	Interface int    // by index
+	Request   []byte // It is the ARP request or neighbour solicitation, as an Ethernet frame.
+}
+
+// Judges returns the hosts whose answers show that the node is not cut off, and whether they are
+// pinged.
+func (s *Setup) Judges() (addrs []netip.Addr, pinged bool) {
+	switch w := &s.WithoutMajority; {
+	case s.Pair != nil && s.Pair.Available:
+		return nil, false
+	case s.Pair != nil:
+		return s.Pair.Tiebreak, true
+	case len(w.Tiebreak) > 0:
+		return w.Tiebreak, true
+	}
+	for _, g := range s.WithoutMajority.Gateways {
+		addrs = append(addrs, g.Addr)
+	}
+	return addrs, false
+}
+
 // Pair is how two nodes do without a majority.
 type Pair struct {
 	Available bool         // each holds on by itself; else Tiebreak decides
 	Tiebreak  []netip.Addr // empty: the default gateway
-	File      string       // keeps the highest generation that this node has taken
+	File      string       // Guards before 0.5.0 store the generation of what they take there.
 }
 
 // Former is a node that the cluster was recovered without.

@@ -30,9 +30,14 @@ type State struct {
 	Listen      string
 	Links       []Link // for heartbeats, this node's ends
 
-	// Succession reports that successors take over by themselves. They do not in a pair, or while a
-	// guard of the cluster is too old for it.
+	// Succession reports that successors take over by themselves. They do not while a guard of
+	// the cluster is too old for it.
 	Succession bool `json:",omitempty"`
+
+	Bids bool `json:",omitempty"` // This guard knows Setup.WithoutMajority.
+	// WithoutMajority is nil if the node stops without a majority: by its setup, or because a guard of
+	// the cluster is too old.
+	WithoutMajority *Standing `json:",omitempty"`
 
 	Reads   Formats           // of heartbeats
 	Dropped map[string]uint64 // heartbeats that were not taken, by reason
@@ -55,6 +60,9 @@ type Holding struct {
 	Epoch     Epoch
 	Since     time.Time
 	LeaseLeft time.Duration
+
+	Alone     bool `json:",omitempty"` // It is held without a majority. Epoch may name another node.
+	Suspended bool `json:",omitempty"` // The lease has ended, and the connections are still kept.
 }
 
 // Parking is a VIP that this node does not answer for any more, while what it has established is still served here.
@@ -74,10 +82,11 @@ type PeerState struct {
 	AgentAlive    bool // as it said last
 	Silent        bool // its guard has just started and grants nothing yet
 	Resigned      bool // its guard has let go of everything: the node can be replaced at once
-	ConfirmedDead bool // a majority of voters has not heard from it, or it said itself that it is gone
+	ConfirmedDead bool // A majority misses it, it said that it is gone, or a lone holder has replaced it.
 
 	// SuspectsUs reports that its last heartbeat says that it does not hear this node.
 	SuspectsUs bool `json:",omitempty"`
+	Alone      bool `json:",omitempty"` // It holds a VIP without a majority.
 
 	Age         time.Duration // since the last heartbeat; negative when there never was one
 	RTT         time.Duration // the least one of late; zero when not known
@@ -168,14 +177,16 @@ func (s Router) String() string {
 	return line
 }
 
-// Standing is a pair as this guard sees it.
+// Standing is how a guard would do without a majority.
 type Standing struct {
 	Available  bool
-	Apart      bool // the other node is not heard
-	Reaches    bool // enough of the tie-break answers
+	Apart      bool // It has no majority; in a pair, the other node is not heard.
+	Reaches    bool // The gateway, or enough of the tie-break, answers.
+	Pings      bool `json:",omitempty"` // It asks a tie-break, not the gateway.
+	Limited    bool `json:",omitempty"` // The tie-break answers too few of a lone holder's pings.
 	Tiebreak   []Tie
-	Problem    string // why nothing could be asked, or why the generation is not on the disk
-	Generation uint64 // the highest that is on the disk
+	Problem    string // Guards before 0.5.0 report why the generation is not on the disk.
+	Generation uint64 // They also report the highest one there.
 }
 
 // Tie is one address of the tie-break.

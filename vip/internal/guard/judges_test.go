@@ -6,21 +6,21 @@ import (
 	"testing"
 )
 
-func TestGenerationIsKept(t *testing.T) {
+func TestGenerationOfAnOlderGuardIsRead(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "pair.json")
-	if n, err := readNote(path); err != nil || n.Generation != 0 {
+	if n, err := PairGeneration(path); err != nil || n != 0 {
 		t.Errorf("of no file: %v, %v", n, err)
 	}
-	if err := writeNote(path, note{7}); err != nil {
+	if err := os.WriteFile(path, []byte(`{"generation":7}`), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	if n, err := readNote(path); err != nil || n.Generation != 7 {
+	if n, err := PairGeneration(path); err != nil || n != 7 {
 		t.Errorf("got %v, %v, want 7", n, err)
 	}
 	if err := os.WriteFile(path, []byte("7"), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	if n, err := readNote(path); err == nil {
+	if n, err := PairGeneration(path); err == nil {
 		t.Errorf("of a damaged file: %v", n)
 	}
 }

@@ -7,8 +7,16 @@ import (
 	"github.com/skeinlb/skein/internal/base/limits"
 )
 
-// Pairing is what two balancers without a third voter do when they lose sight of one another. A nil Pairing is nothing: the addresses stay with
-// whoever has a majority.
+// WithoutMajority is what a balancer does that has no majority.
+type WithoutMajority string
+
+const (
+	Serve WithoutMajority = "serve" // It takes the addresses that no host answers for.
+	Stop  WithoutMajority = "stop"  // It holds no address.
+)
+
+// Pairing is what two balancers without a third voter do when they lose sight of one another.
+// It comes before WithoutMajority.
 type Pairing struct {
 	Mode     PairMode
 	Tiebreak []netip.Addr // what PairTiebreak asks; empty: the host's default gateway
@@ -39,18 +47,25 @@ const maxTiebreak = limits.TiebreakAddresses
 // cluster reads the block about the cluster as a whole.
 func (p *parser) cluster(b *body) {
 	pair := &Pairing{Pos: p.pos(b.header)}
-	if e := b.attr("pair"); e == nil {
-		p.errorf(b.header, `write pair = "tiebreak" or pair = "available", or delete the block`, "%s is empty", b.what)
-	} else {
-		switch v, _ := p.oneOf(e, `"pair"`, PairTiebreak.String(), PairAvailable.String()); v {
+	without, mode, tiebreak := b.attr("without_majority"), b.attr("pair"), b.attr("tiebreak")
+	if without == nil && mode == nil && tiebreak == nil {
+		p.errorf(b.header, `write without_majority = "serve" or "stop", or delete the block`, "%s is empty", b.what)
+	}
+	if without != nil {
+		v, _ := p.oneOf(without, `"without_majority"`, string(Serve), string(Stop))
+		p.config.WithoutMajority = WithoutMajority(v)
+	}
+	if mode != nil {
+		p.config.Pair = pair
+		switch v, _ := p.oneOf(mode, `"pair"`, PairTiebreak.String(), PairAvailable.String()); v {
 		case PairTiebreak.String():
 			pair.Mode = PairTiebreak
 		case PairAvailable.String():
 			pair.Mode = PairAvailable
 		}
 	}
-	if e := b.attr("tiebreak"); e != nil {
-		for _, t := range p.strs(e, `"tiebreak"`) {
+	if tiebreak != nil {
+		for _, t := range p.strs(tiebreak, `"tiebreak"`) {
 			a, err := addressOf(t.string)
 			switch {
 			case err != nil:
@@ -71,24 +86,41 @@ func (p *parser) cluster(b *body) {
 		}
 		if pair.Mode == PairAvailable {
 			p.errorf(b.nameRange("tiebreak"), `write pair = "tiebreak", or delete it`, `"tiebreak" has no effect with pair = "available"`)
+		} else if mode == nil && p.config.WithoutMajority == Stop {
+			p.errorf(b.nameRange("tiebreak"), `write without_majority = "serve", or delete it`, `"tiebreak" has no effect with without_majority = "stop"`)
 		}
 	}
 	b.done()
-	p.ranges[pair] = b.valueRange("tiebreak")
-	p.config.Pair = pair
+	p.config.Tiebreak = pair.Tiebreak
+	p.ranges[&p.config.Tiebreak] = b.valueRange("tiebreak")
 }
 
 // validatePair reports addresses that cannot break a tie: whoever holds a VIP reaches it in any case.
 func (p *parser) validatePair() {
-	c := p.config.Pair
-	if c == nil {
-		return
-	}
 	for _, v := range p.config.VIPs {
 		for _, a := range v.Addresses {
-			if slices.Contains(c.Tiebreak, a.Addr()) {
-				p.errorf(p.ranges[c], "write the address of a router or another host that both nodes reach", "%s is an address of vip %q, which its holder always reaches", a.Addr(), v.Name)
+			if slices.Contains(p.config.Tiebreak, a.Addr()) {
+				p.errorf(p.ranges[&p.config.Tiebreak], "write the address of a router or another host that both nodes reach", "%s is an address of vip %q, which its holder always reaches", a.Addr(), v.Name)
 			}
 		}
 	}
+}
+
+// describeCluster describes the cluster block for a comparison, if c has one.
+func describeCluster(c *Config) []object {
+	var summary, mode string
+	switch {
+	case c.Pair != nil:
+		mode = c.Pair.Mode.String()
+		summary = "pair " + mode
+	case c.WithoutMajority != "":
+		summary = "without_majority " + string(c.WithoutMajority)
+	case len(c.Tiebreak) > 0:
+		summary = "tiebreak " + join(c.Tiebreak)
+	default:
+		return nil
+	}
+	return []object{{"cluster", summary, []attribute{
+		{"without_majority", string(c.WithoutMajority)}, {"pair", mode}, {"tiebreak", join(c.Tiebreak)},
+	}}}
 }

@@ -1,0 +1,124 @@
+package api
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/skeinlb/skein/config"
+	"github.com/skeinlb/skein/state"
+)
+
+const (
+	serveLine    = `cluster { without_majority = "serve" }`
+	tiebreakLine = `cluster { tiebreak = ["ADDRESS"] }`
+)
+
+func withoutMajority(v *state.View) string {
+	if v.ServesWithoutMajority() {
+		return string(config.Serve)
+	}
+	return string(config.Stop)
+}
+
+// servesAlone reports whether a node holds a VIP without a majority.
+func (s *Status) servesAlone() bool {
+	return slices.ContainsFunc(s.Nodes, func(n NodeStatus) bool {
+		return n.Report != nil && slices.ContainsFunc(n.Report.VIPs, func(h HeldVIP) bool { return h.WithoutMajority })
+	})
+}
+
+// takesAlone reports whether a node would take v without a majority. The guard's rules for that are
+// in vip/DESIGN.md.
+func (s *Status) takesAlone(node string, v *VIPStatus) bool {
+	n := &s.Nodes[slices.IndexFunc(s.Nodes, func(n NodeStatus) bool { return n.Name == node })]
+	g, two := n.Report.Guard.WithoutMajority, len(s.Nodes) == 2
+	switch {
+	case g == nil, v.Provider != "" && !two:
+		return false
+	case g.Reaches, g.Pings:
+		return g.Reaches
+	}
+	return v.BGP || v.Provider != "" || len(g.Tiebreak) == 0 && two && n.Voter
+}
+
+// judgeGateways names those of two nodes that could not take an address from the other.
+func (s *Status) judgeGateways(view *state.View) {
+	for _, n := range s.Nodes {
+		if n.Report == nil || !n.Report.Guard.Running {
+			continue
+		}
+		if !slices.ContainsFunc(s.VIPs, func(v VIPStatus) bool { return !s.takesAlone(n.Name, &v) }) {
+			continue
+		}
+		g := n.Report.Guard.WithoutMajority
+		if g == nil {
+			if n.Report.Revision.Running == view.Revision.Number {
+				s.because("two_nodes", "", "two nodes have no failover while a guard is older than 0.5.0")
+				s.alarm("two_nodes", "", Warning, "on each host in turn: `skein node drain NODE`, `systemctl restart skein-guard skein`, `skein node enable NODE`",
+					"two nodes have no failover while a guard is older than 0.5.0")
+			}
+			return
+		}
+		judge := "gateway"
+		if g.Pings {
+			judge = "tie-break"
+		}
+		s.because("tiebreak_unreachable", n.Name, "%s reaches no %s: if the other node fails, it takes no address", n.Name, judge)
+		s.alarm("tiebreak_unreachable", n.Name, Warning, "correct its network, or name a host that responds to ping: "+tiebreakLine,
+			"%s reaches no %s (%s)", n.Name, judge, tieWords(g))
+	}
+}
+
+// MajorityWords says in one line what a node does without a majority. It is empty for one node,
+// without VIPs, and for the status of an older agent.
+func (s *Status) MajorityWords() string {
+	if len(s.Nodes) < 2 || len(s.VIPs) == 0 || s.Cluster.WithoutMajority == "" {
+		return ""
+	}
+	if s.Cluster.WithoutMajority == string(config.Stop) {
+		return "a node without a majority stops; to let it serve, apply " + serveLine
+	}
+	var holders, older, unable []string
+	for _, n := range s.Nodes {
+		lacks := func(v VIPStatus) bool { return v.Provider == "" && !s.takesAlone(n.Name, &v) }
+		switch r := n.Report; {
+		case r == nil || !r.Guard.Running || n.Role != string(state.Balancer):
+		case slices.ContainsFunc(r.VIPs, func(h HeldVIP) bool { return h.WithoutMajority }):
+			holders = append(holders, n.Name)
+		case r.Guard.WithoutMajority == nil:
+			older = append(older, n.Name)
+		case slices.ContainsFunc(s.VIPs, lacks):
+			unable = append(unable, n.Name)
+		}
+	}
+	switch {
+	case len(holders) > 0:
+		return "served without a majority now, by " + strings.Join(holders, " and ")
+	case len(older) > 0:
+		return "a node without a majority stops, until every guard runs 0.5.0 or later"
+	case len(unable) > 0:
+		return fmt.Sprintf("no gateway responds to %s; to serve there without a majority, apply %s", strings.Join(unable, ", "), tiebreakLine)
+	}
+	return "a node without a majority serves the addresses that no host answers for"
+}
+
+// StopObstacle returns why clients would lose service if a node that holds no VIP stopped now, or "".
+func (s *Status) StopObstacle(node string) string {
+	for i := range s.VIPs {
+		v := &s.VIPs[i]
+		r := s.reportOf(v.Holder)
+		if v.Holder == "" || v.Holder == node {
+			continue
+		}
+		if r == nil {
+			return fmt.Sprintf("%s holds %s and does not respond", v.Holder, v.Name)
+		}
+		// Keeping an address needs less than taking one.
+		keeps := r.Guard.WithoutMajority != nil && s.Cluster.Pair == nil && (len(s.Nodes) == 2 || v.Provider != "")
+		if why := s.ungranted(v.Holder, node); why != "" && !keeps && !s.takesAlone(v.Holder, v) {
+			return fmt.Sprintf("%s would lose %s, because %s", v.Holder, v.Name, why)
+		}
+	}
+	return ""
+}

@@ -1,0 +1,166 @@
+package cluster
+
+import (
+	"bytes"
+	"context"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"slices"
+	"sync"
+
+	"github.com/hashicorp/raft"
+
+	"github.com/skeinlb/skein/state"
+)
+
+// This file lets a running node without a majority begin a new history. Its Raft gets a snapshot,
+// as if from a leader, in which this node is the only voter. lineage.go has the others follow.
+
+// TakeOver makes this node the only voter, on the operator's word that the nodes which do not
+// respond are off. It returns their names once this node leads. An ErrNotLost or ErrNotNewest says
+// why nothing was done.
+func (c *Cluster) TakeOver(ctx context.Context, by state.Annotation) (absent []string, err error) {
+	if !c.takingOver.TryLock() {
+		return nil, errors.New("a takeover is under way on this node")
+	}
+	defer c.takingOver.Unlock()
+	own, err := c.position()
+	if err != nil {
+		return nil, err
+	}
+	present := []string{c.name}
+	peers := c.positions(ctx)
+	for name, p := range peers {
+		if p == nil {
+			absent = append(absent, name)
+		} else {
+			present = append(present, name)
+		}
+	}
+	slices.Sort(absent)
+	if err := c.mayTakeOver(own, peers); err != nil {
+		return nil, err
+	}
+	return absent, c.beginHistory(ctx, present, by)
+}
+
+// positions asks all other members at once.
+func (c *Cluster) positions(ctx context.Context) positions {
+	peers := positions{}
+	var mu sync.Mutex
+	var all sync.WaitGroup
+	for _, n := range c.view().Nodes {
+		if n.Name == c.name {
+			continue
+		}
+		all.Go(func() {
+			p := c.positionOf(ctx, n.Name, askWait)
+			mu.Lock()
+			defer mu.Unlock()
+			peers[n.Name] = p
+		})
+	}
+	all.Wait()
+	return peers
+}
+
+func (c *Cluster) mayTakeOver(own position, peers positions) error {
+	switch {
+	case own.Blank:
+		return fmt.Errorf("%w: this node has not received the cluster's log yet", ErrNotNewest)
+	case c.RemovedBy() != "", c.superseded.Load() != nil:
+		return fmt.Errorf("%w: the cluster goes on without this node", ErrNotNewest)
+	case own.Withdrawn:
+		return c.withdrawn()
+	}
+	alive := 0
+	for _, name := range own.Voters {
+		if p := peers[name]; name == c.name || p != nil && !p.Blank && !p.Withdrawn {
+			alive++
+		}
+	}
+	if alive > len(own.Voters)/2 && !c.overtaken() {
+		return fmt.Errorf("%w: %d of %d voters respond", ErrNotLost, alive, len(own.Voters))
+	}
+	for name, p := range peers {
+		switch {
+		case p == nil && c.opt.Runs != nil && c.opt.Runs(name):
+			return fmt.Errorf("%w: heartbeats of %s arrive, so it is not off, but its TCP port does not respond", ErrNotLost, name)
+		case p == nil, p.Blank, p.Withdrawn:
+		case p.newer(own.logEnd):
+			return fmt.Errorf("%w: the log of %s has newer entries", ErrNotNewest, name)
+		}
+	}
+	return nil
+}
+
+// beginHistory installs the first snapshot of a new lineage, and waits until this node leads. Like a
+// recovery, it keeps the entries that are not known to be committed: they may have been.
+func (c *Cluster) beginHistory(ctx context.Context, present []string, by state.Annotation) error {
+	machine := state.New()
+	copied := Recovery{c: &Cluster{
+		name: c.name, store: c.store, snaps: c.snaps, opt: Options{Machine: machine, Views: machine.Views()},
+	}}
+	if err := copied.replay(); err != nil {
+		return fmt.Errorf("read the log: %w", err)
+	}
+	view := copied.View()
+	takeover := state.TakeOver{Node: c.name, After: copied.Last(), Present: present}
+	if c.opt.Holders != nil {
+		takeover.Holders = c.opt.Holders()
+	}
+	by.At = c.opt.Now()
+	cmd := state.Encode(view.Annotate(takeover, by))
+	if err := view.Allows(cmd); err != nil {
+		return err
+	}
+	first := nextLineage(max(copied.Last(), c.raft.CurrentTerm()), view, c.name)
+	encoded, _ := machine.Apply(first, cmd).([]byte)
+	result, err := state.DecodeResult(encoded)
+	if err = errors.Join(err, result.Err()); err != nil {
+		return err
+	}
+	if err := c.install(machine, first); err != nil {
+		return fmt.Errorf("write the new log: %w", err)
+	}
+	c.log.Warn("this node has taken the cluster over, and is the only voter", "after", takeover.After, "index", first)
+	if err := c.transport.elect(ctx); err != nil {
+		return fmt.Errorf("%w (%w)", ErrUnknownOutcome, err)
+	}
+	_, err = c.leadership.Wait(ctx, func(l Leadership) bool { return l.Barrier && l.Term > first })
+	return err
+}
+
+// install hands Raft the state of machine as a snapshot with that index and term.
+func (c *Cluster) install(machine *state.Machine, first uint64) error {
+	snapshot, err := machine.Snapshot()
+	if err != nil {
+		return err
+	}
+	defer snapshot.Release()
+	data := bytes.NewBuffer(binary.BigEndian.AppendUint64(nil, first))
+	if err := snapshot.Persist(data); err != nil {
+		return err
+	}
+	self := raft.Server{ID: raft.ServerID(c.name), Address: raft.ServerAddress(c.opt.Advertise.String())}
+	servers := []raft.Server{self}
+	for _, n := range machine.Views().Get().Nodes {
+		if n.Name != c.name && n.Advertise != c.opt.Advertise {
+			servers = append(servers, raft.Server{Suffrage: raft.Nonvoter, ID: raft.ServerID(n.Name), Address: raft.ServerAddress(n.Advertise.String())})
+		}
+	}
+	request := &raft.InstallSnapshotRequest{
+		RPCHeader:       raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax, ID: []byte(self.ID), Addr: []byte(self.Address)},
+		SnapshotVersion: raft.SnapshotVersionMax, Size: int64(data.Len()),
+		Term: first, LastLogTerm: first, LastLogIndex: first,
+		Configuration: raft.EncodeConfiguration(raft.Configuration{Servers: servers}), ConfigurationIndex: first,
+	}
+	answer := make(chan raft.RPCResponse, 1)
+	c.transport.hand(raft.RPC{Command: request, Reader: data, RespChan: answer})
+	got := <-answer
+	if response, ok := got.Response.(*raft.InstallSnapshotResponse); got.Error == nil && (!ok || !response.Success) {
+		return fmt.Errorf("%w: another node has taken over meanwhile", ErrNotNewest)
+	}
+	return got.Error
+}

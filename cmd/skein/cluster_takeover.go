@@ -1,0 +1,52 @@
+package main
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/spf13/cobra"
+)
+
+const takeoverWarning = `Go on only if the hosts that do not respond are off, and will not serve before they can reach this one.
+Otherwise a database with balance = "single" can get two writers. Changes that only those hosts have are set aside.`
+
+func (c *cli) clusterTakeoverCommand() *cobra.Command {
+	var yes bool
+	cmd := &cobra.Command{
+		Use:   "takeover",
+		Short: "Let this node accept changes while the majority is off",
+		Long: `Make this running node the only voter, so that it accepts changes without the others. Traffic goes on. The other nodes
+stay members, and follow this one when they return.
+
+` + takeoverWarning,
+		Args: args(),
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			if !yes {
+				fmt.Fprintln(c.errOut, takeoverWarning)
+				if err := c.confirm(cmd.Context(), "take the cluster over?"); err != nil {
+					return err
+				}
+			}
+			ctx, cancel := context.WithTimeout(cmd.Context(), changeTimeout)
+			defer cancel()
+			waiting := c.progress("asking the other nodes")
+			t, err := c.node().TakeOver(ctx)
+			waiting.stop()
+			if err != nil {
+				return err
+			}
+			return c.show(view{
+				doc: t,
+				draw: func(bool) {
+					fmt.Fprintf(c.out, "%s has taken the cluster over at revision %d, and accepts changes.\n", t.Node, t.Revision)
+					for _, name := range t.Absent {
+						fmt.Fprintf(c.out, "%s rejoins by itself when it starts. It must not serve before it can reach %s.\n", name, t.Node)
+					}
+				},
+				names: func() []string { return []string{t.Node} },
+			})
+		},
+	}
+	cmd.Flags().BoolVar(&yes, "yes", false, "do not ask")
+	return cmd
+}

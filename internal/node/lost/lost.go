@@ -1,0 +1,126 @@
+// Package lost keeps the changes that a node loses when it follows a takeover, and raises an alarm
+// until an operator deletes them.
+//
+// Each loss is a directory with the node's former configuration, a report, and a backup.
+package lost
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/skeinlb/skein/config"
+	"github.com/skeinlb/skein/internal/base/durable"
+	"github.com/skeinlb/skein/internal/base/redact"
+	"github.com/skeinlb/skein/internal/node/alarm"
+	"github.com/skeinlb/skein/internal/watch"
+	"github.com/skeinlb/skein/state"
+)
+
+const (
+	configFile = "config.hcl"
+	reportFile = "changes.txt" // It is written last, so a directory without it is incomplete.
+
+	// lookEvery is how soon the alarm ends after the directory was deleted.
+	lookEvery = 2 * time.Second
+	// shownMost bounds the differences in an alarm.
+	shownMost = 3
+)
+
+// Archive is the directory of all losses of one node.
+type Archive struct {
+	Dir   string
+	Views *watch.Value[*state.View]
+
+	saved  watch.Value[string]
+	alarms watch.Value[alarm.List]
+}
+
+// Save stores the node's present state, of which the leader lacks these changes. backup writes a
+// backup into a directory. A second call for the same changes replaces the files.
+func (a *Archive) Save(leader string, changes []state.Past, backup func(dir string) error) error {
+	v := a.Views.Get()
+	dir := filepath.Join(a.Dir, fmt.Sprint(changes[len(changes)-1].Index))
+	if err := os.MkdirAll(dir, 0o700); err != nil {
+		return err
+	}
+	if err := backup(dir); err != nil {
+		return fmt.Errorf("save the changes that %s lacks: %w", leader, err)
+	}
+	if err := durable.WriteFile(filepath.Join(dir, configFile), v.Revision.Text, 0o600); err != nil {
+		return err
+	}
+	var report strings.Builder
+	fmt.Fprintf(&report, "%s took the cluster over without %d of this node's changes\n", leader, len(changes))
+	for _, c := range changes {
+		what, _ := v.WithoutSecretKeys(c.What)
+		fmt.Fprintf(&report, "%s UTC  %q  %q\n", c.At.Format(time.DateTime), c.By, what)
+	}
+	defer a.saved.Set(dir)
+	return durable.WriteFile(filepath.Join(dir, reportFile), []byte(report.String()), 0o600)
+}
+
+// Run keeps the alarms up to date until ctx ends. Alarms does not read the disk, which may hang.
+func (a *Archive) Run(ctx context.Context) {
+	var known []string
+	var against *config.Config
+	for {
+		_, saved := a.saved.Watch()
+		dirs, current := a.list(), a.Views.Get().Config
+		if !slices.Equal(dirs, known) || current != against {
+			known, against = dirs, current
+			var alarms alarm.List
+			for _, dir := range dirs {
+				describe(&alarms, dir, current)
+			}
+			a.alarms.Set(alarms)
+		}
+		var due <-chan time.Time
+		if len(dirs) > 0 {
+			due = time.After(lookEvery)
+		}
+		if !watch.Next(ctx, due, saved) {
+			return
+		}
+	}
+}
+
+// Alarms returns an alarm for each loss.
+func (a *Archive) Alarms() alarm.List { return a.alarms.Get() }
+
+func (a *Archive) list() (dirs []string) {
+	entries, _ := os.ReadDir(a.Dir) // It exists only after a loss.
+	for _, e := range entries {
+		dir := filepath.Join(a.Dir, e.Name())
+		if _, err := os.Stat(filepath.Join(dir, reportFile)); err == nil {
+			dirs = append(dirs, dir)
+		}
+	}
+	return dirs
+}
+
+// describe adds the alarm for the loss in dir, with what its configuration would change in current.
+func describe(alarms *alarm.List, dir string, current *config.Config) {
+	report, _ := os.ReadFile(filepath.Join(dir, reportFile))
+	what, _, _ := strings.Cut(string(report), "\n")
+	hint := fmt.Sprintf("on that host, %s lists them", filepath.Join(dir, reportFile))
+	if changes := differences(dir, current); len(changes) > 0 {
+		what += ". Its configuration differs: " + redact.Text(strings.Join(changes[:min(len(changes), shownMost)], "; "))
+		hint += fmt.Sprintf(", and `skein plan %s` shows the whole difference", filepath.Join(dir, configFile))
+	}
+	alarms.Warning("changes_lost", filepath.Base(dir), hint+". Repeat what you still want, then delete "+dir, "%s", what)
+}
+
+func differences(dir string, current *config.Config) (lines []string) {
+	text, _ := os.ReadFile(filepath.Join(dir, configFile))
+	if former, _ := config.Parse(configFile, text); former != nil && current != nil {
+		for _, change := range config.Diff(current, former) {
+			lines = append(lines, change.String())
+		}
+	}
+	return lines
+}

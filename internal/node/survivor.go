@@ -1,0 +1,101 @@
+package node
+
+import (
+	"context"
+	"errors"
+	"path/filepath"
+	"sync"
+
+	"github.com/skeinlb/skein/api"
+	"github.com/skeinlb/skein/cluster"
+	"github.com/skeinlb/skein/internal/admin/backup"
+	"github.com/skeinlb/skein/internal/node/lost"
+	"github.com/skeinlb/skein/internal/node/provisional"
+	"github.com/skeinlb/skein/state"
+)
+
+// survivor is what a node needs to go on without the others, and to return after they have done so.
+type survivor struct {
+	n       *Node
+	overlay *provisional.Overlay
+	lost    *lost.Archive
+}
+
+func (s *survivor) open(n *Node) {
+	views := n.machine.Views()
+	s.n, s.lost = n, &lost.Archive{Dir: filepath.Join(n.conf.DataDir, "lost-changes"), Views: views}
+	s.overlay = provisional.New(provisional.Options{
+		Log: n.log, File: filepath.Join(ClusterDir(n.conf), "provisional.json"), Views: views,
+		Leadership: n.cluster.Leadership(), Propose: n.Propose, TakeBack: n.undoCommand, Harm: s.harm,
+	})
+}
+
+// run has the data plane and ACME follow the log with the provisional changes.
+func (s *survivor) run(ctx context.Context) {
+	var all sync.WaitGroup
+	defer all.Wait()
+	s.overlay.Start()
+	all.Go(func() { s.overlay.Run(ctx) })
+	all.Go(func() { s.lost.Run(ctx) })
+	all.Go(func() { s.n.coupleOrders(ctx) })
+	s.n.plane.Follow(ctx, s.overlay.Views(), sealer{s.n.cluster})
+}
+
+// harm returns the errors that the watched revision of v has caused, or "".
+func (s *survivor) harm(ctx context.Context, v *state.View) string {
+	if server := s.n.server.Load(); server != nil {
+		if w := server.Watch(ctx); w.Revision == v.Revision.Number && w.Verdict == api.WatchBad {
+			return w.Summary
+		}
+	}
+	return ""
+}
+
+// holders returns the node that holds each VIP, as far as the guard knows.
+func (s *survivor) holders() map[string]string {
+	holders, guard := map[string]string{}, s.n.guard.State().Get()
+	for node, p := range guard.Peers {
+		for _, name := range p.Held {
+			if p.Alive {
+				holders[name] = node
+			}
+		}
+	}
+	for name := range guard.Held {
+		holders[name] = s.n.conf.Name
+	}
+	return holders
+}
+
+// runs reports whether the heartbeats of a node show that its agent runs.
+func (s *survivor) runs(node string) bool {
+	return s.n.guard.State().Get().Connected && s.n.failover.Heard(node)
+}
+
+func (s *survivor) saveLost(leader string, changes []state.Past) error {
+	n := s.n
+	n.log.Error("the cluster was taken over without changes that this node has; they are saved", "by", leader, "changes", len(changes), "in", s.lost.Dir)
+	return s.lost.Save(leader, changes, func(dir string) error {
+		b, err := api.BackupOf(n.machine.Views().Get(), n.conf.Name, n.opts.Version, sealer{n.cluster}.Open)
+		if err == nil {
+			_, err = backup.Keep(dir, b)
+		}
+		return err
+	})
+}
+
+func (s *survivor) takeOver(ctx context.Context) (absent []string, err error) {
+	absent, err = s.n.cluster.TakeOver(ctx, annotationOf(ctx))
+	hint := ""
+	switch {
+	case errors.Is(err, cluster.ErrNotLost):
+		hint = "`skein status` shows what keeps the running nodes from accepting changes, if anything does"
+	case errors.Is(err, cluster.ErrNotNewest):
+		hint = "type it on the running node with the newest log"
+	case errors.Is(err, state.ErrTooEarly):
+		hint = "the upgrade to 0.5.0 is not finished. Start the other nodes, or stop the agent here and type `skein cluster recover`"
+	default:
+		return absent, apiError(err)
+	}
+	return nil, &api.Error{Code: api.CodeConflict, Message: "no takeover: " + err.Error(), Hint: hint}
+}

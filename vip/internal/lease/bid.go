@@ -1,0 +1,237 @@
+package lease
+
+import (
+	"cmp"
+	"encoding/binary"
+
+	"github.com/skeinlb/skein/vip/internal/model"
+)
+
+// A bid names the VIPs that a node holds or wants without a majority. ARP carries no rank, and a
+// virtual MAC hides the sender. So bids are broadcast on each VIP's segment, from the physical MAC.
+// They also go to the peers as datagrams, because a routed VIP has no segment. A holder with a
+// majority bids only in response. All numbers are big-endian:
+//
+//	 0  201   1  which key   2  entries   3  zero   4  for how long it is valid, µs
+//	 8  from   16  boot   24  generation   32  revision   40  applied
+//	48  entries: vip (8), role (1), position (1), connected (1)
+//	    tag: HMAC-SHA256 over all before, its first 16 bytes
+//
+// A recorded bid can make a lone holder give way for a moment. A host that can send one could also
+// take the address by ARP.
+const (
+	bidFormat  = 201
+	bidHead    = 48
+	bidEntry   = 11
+	bidEntries = 100 // A bid stays below 1,200 bytes.
+
+	bidEvery = 40 * ms  // A collision ends within 100 ms, even if one bid is lost.
+	bidLife  = 130 * ms // It is longer if the sender's detection time is.
+)
+
+// bid is one node's standing for one VIP.
+type bid struct {
+	from                          model.NodeID
+	boot                          uint64
+	generation, revision, applied uint64 // of its log
+
+	role      role
+	position  uint8
+	connected bool // Its judges answer.
+}
+
+// rival is the best bid of another node.
+type rival struct {
+	bid
+	until int64
+}
+
+// beats reports whether b comes before o. It is a total order, so of two nodes exactly one gives way.
+func (b *bid) beats(o *bid) bool {
+	// The last holder goes first. But of two holders, the clients follow the one that came later.
+	first := func(b *bid) bool { return (b.position == 0) != (b.role == roleLone) }
+	return cmp.Or(
+		cmp.Compare(b.role, o.role),
+		cmp.Compare(bit(b.connected), bit(o.connected)),
+		b.compareConfig(o),
+		cmp.Compare(bit(first(b)), bit(first(o))),
+		cmp.Compare(b.applied, o.applied),
+		cmp.Compare(o.position, b.position),
+		cmp.Compare(o.from, b.from),
+		cmp.Compare(o.boot, b.boot),
+	) > 0
+}
+
+func (b *bid) compareConfig(o *bid) int {
+	return cmp.Or(cmp.Compare(b.generation, o.generation), cmp.Compare(b.revision, o.revision))
+}
+
+func bit(on bool) byte {
+	if on {
+		return 1
+	}
+	return 0
+}
+
+// ownBid returns this node's bid for v.
+func (m *Machine) ownBid(v *VIP) bid {
+	j := &m.lone.judges
+	b := bid{
+		from: m.self, boot: m.boot,
+		generation: m.former.generation, revision: m.lone.Revision, applied: m.applied,
+		role: v.tenure.role, position: m.position(v),
+		connected: j.well && j.misses < 3 || m.needsNoJudge(v),
+	}
+	if v.held && !v.Alone() {
+		b.role = roleGranted
+	}
+	return b
+}
+
+// outbid reports whether another node has a better right to VIP i.
+func (m *Machine) outbid(now int64, i int) bool {
+	v := m.vips[i]
+	r, own := &v.tenure.rival, m.ownBid(v)
+	if !m.reached(now, r.until) && r.beats(&own) {
+		return true
+	}
+	// A candidate probes from the first doubt, while the holder still counts as heard.
+	return v.held && m.heldByPeer(i, 0)
+}
+
+// passesOn reports whether a lone holder leaves VIP i to a candidate with a newer configuration.
+func (m *Machine) passesOn(now int64, i int) bool {
+	v := m.vips[i]
+	r, own := &v.tenure.rival, m.ownBid(v)
+	ready := now < r.until && r.role == roleCandidate && r.connected
+	if !ready || r.compareConfig(&own) <= 0 {
+		v.tenure.outdated = 0
+		return false
+	}
+	if v.tenure.outdated == 0 {
+		v.tenure.outdated = now
+	}
+	return m.reached(now, v.tenure.outdated+2*maxPromise) // The candidate's own waits are over then.
+}
+
+// Bidding reports whether bids name the VIP.
+func (v *VIP) Bidding(now int64) bool { return v.tenure.role != roleNone || now < v.tenure.bidTo }
+
+// sendBids asks for ActBid when it is due.
+func (m *Machine) sendBids(now int64) {
+	for _, v := range m.vips {
+		if !v.Bidding(now) {
+			continue
+		}
+		if now >= m.lone.bidAt {
+			m.lone.bidAt = now + bidEvery
+			m.out = append(m.out, Action{Kind: ActBid})
+		}
+		m.reached(now, m.lone.bidAt)
+		return
+	}
+}
+
+// assert has a holder with a majority respond to the bid of a rival for v.
+func (m *Machine) assert(now int64, v *VIP) {
+	t := &v.tenure
+	if now >= t.rival.until || t.rival.role == roleGranted {
+		return
+	}
+	if now >= t.bidTo {
+		m.lone.bidAt = 0
+	}
+	t.bidTo = now + bidEvery
+}
+
+// ReadsBids reports whether peer i is known to read bids.
+func (m *Machine) ReadsBids(i int) bool { return m.peers[i].flags&flagBids != 0 }
+
+// Bids passes the bids for the VIPs that include selects to send. They are made in buf, which is
+// returned for the next call.
+func (m *Machine) Bids(now int64, buf []byte, include func(vip int) bool, send func([]byte)) []byte {
+	be, c := binary.BigEndian, m.former.own
+	flush := func() {
+		buf = append(buf, c.tag(c.keys[0], buf)...)
+		send(buf)
+		buf = buf[:0]
+	}
+	buf = buf[:0]
+	for i, v := range m.vips {
+		if !v.Bidding(now) || !include(i) {
+			continue
+		}
+		b := m.ownBid(v)
+		if len(buf) == 0 {
+			buf = append(buf, bidFormat, c.keys[0].id, 0, 0)
+			buf = be.AppendUint32(buf, micros(max(bidLife, m.prof.promise)))
+			for _, n := range [...]uint64{uint64(b.from), b.boot, b.generation, b.revision, b.applied} {
+				buf = be.AppendUint64(buf, n)
+			}
+		}
+		buf = append(be.AppendUint64(buf, uint64(v.id)), byte(b.role), b.position, bit(b.connected))
+		buf[2]++
+		if buf[2] == bidEntries {
+			flush()
+		}
+	}
+	if len(buf) > 0 {
+		flush()
+	}
+	return buf
+}
+
+// IsBid tells a bid from a heartbeat.
+func IsBid(b []byte) bool { return len(b) > 0 && b[0] == bidFormat }
+
+// HearBid takes a bid from the segment or from a peer. As after Receive, the caller calls Tick. The
+// sender need not be a known peer, because this node may have an old log.
+func (m *Machine) HearBid(now int64, packet []byte) {
+	if !m.configured || len(packet) < bidHead || !IsBid(packet) {
+		return
+	}
+	end := bidHead + int(packet[2])*bidEntry
+	if len(packet) < end+wireTag || m.former.own.signer(packet[:end+wireTag]) < 0 {
+		return
+	}
+	be := binary.BigEndian
+	b := bid{
+		from: model.NodeID(be.Uint64(packet[8:])), boot: be.Uint64(packet[16:]),
+		generation: be.Uint64(packet[24:]), revision: be.Uint64(packet[32:]), applied: be.Uint64(packet[40:]),
+	}
+	if b.boot == m.boot {
+		return // It has come back over a second interface.
+	}
+	until := now + min(int64(be.Uint32(packet[4:]))*1000, maxPromise)
+	if k := m.peerIndex(b.from); k >= 0 {
+		m.peers[k].biddingTo = until
+	}
+	for e := packet[bidHead:end]; len(e) > 0; e = e[bidEntry:] {
+		if i := m.VIPIndex(model.VIPID(be.Uint64(e))); i >= 0 {
+			b.role, b.position, b.connected = role(e[8]), e[9], e[10] == 1
+			m.noteRival(now, m.vips[i], rival{b, until})
+		}
+	}
+}
+
+// noteRival keeps r if it is the best bid for v, or replaces that one.
+func (m *Machine) noteRival(now int64, v *VIP, r rival) {
+	t := &v.tenure
+	// A holder without its gateway may be able to send, and not to receive. Probes decide then.
+	doubtful := r.role == roleLone && !r.connected && !v.held && m.ownBid(v).connected
+	if r.role == roleNone || doubtful {
+		r.until = 0
+	}
+	if r.from == t.rival.from || r.until > 0 && (now >= t.rival.until || r.beats(&t.rival.bid)) {
+		t.rival = r
+	}
+	if !v.held {
+		return
+	}
+	if !v.Alone() {
+		m.assert(now, v)
+	}
+	if r.role == roleLone && now-v.defendedAt >= conflictPause { // Clients may have followed it.
+		v.defendedAt, v.announceN, v.announceAt = now, 0, now
+	}
+}

@@ -1,0 +1,199 @@
+package lease
+
+import (
+	"slices"
+	"time"
+
+	"github.com/skeinlb/skein/vip/internal/model"
+)
+
+// This file takes a VIP without a majority: when a majority elsewhere has had its time, a judge
+// answers, no better node bids, and no host answers probes for the address.
+
+const (
+	inquiryProbes = 4
+
+	// The probes take shortWindow between two members that know each other, otherwise longWindow.
+	shortWindow, longWindow = 80 * ms, 200 * ms
+
+	// proofFresh is for how long an answer of a judge shows that a probe can reach the segment.
+	proofFresh = 55 * ms
+
+	// The pause after an answered probe doubles from the first value to the second.
+	firstPause, lastPause = 20 * ms, 500 * ms
+
+	// majorityWait is the time beyond a detection in which a majority completes a failover.
+	majorityWait = 400 * ms
+
+	// turnWait separates nodes that do not receive each other's bids.
+	turnWait = 50 * ms
+
+	// providerWait lets a pause of the holder end, because a provider needs seconds for a move.
+	providerWait = int64(2 * time.Second)
+)
+
+// inquiry is a series of probes for a VIP.
+type inquiry struct {
+	sent  int // None of these was answered.
+	next  int64
+	pause int64
+}
+
+// answered starts the series again, because a host has the address.
+func (q *inquiry) answered(now int64) {
+	if q.sent > 0 {
+		q.pause = min(max(2*q.pause, firstPause), lastPause)
+		q.sent, q.next = 0, now+q.pause
+	}
+}
+
+// contend goes the steps until VIP i, which this node does not hold, is taken, if it should be.
+func (m *Machine) contend(now int64, i int) {
+	v := m.vips[i]
+	from, due := forever, forever
+	if m.couldTake(now, i) {
+		from, due = m.turn(now, i)
+	}
+	if !m.reached(now, from) {
+		m.setRole(now, v, roleNone)
+		return
+	}
+	m.setRole(now, v, roleCandidate)
+	if m.outbid(now, i) {
+		v.tenure.inquiry = inquiry{}
+		return
+	}
+	if v.promised != m.self {
+		due = max(due, v.promUntil)
+	}
+	unanswered := m.inquire(now, i, max(due, m.vocal(), m.listenTo))
+	if unanswered && m.gateTo == 0 && !m.heldByPeer(i, 0) {
+		m.hold(now, i)
+		m.answerAs(now, v, roleLone)
+	}
+}
+
+// couldTake reports whether this node may take VIP i alone, at least after its silence.
+func (m *Machine) couldTake(now int64, i int) bool {
+	v, l := m.vips[i], &m.lone
+	switch {
+	case !l.on, l.Removed, m.witness, m.superseded(), !m.agentAlive, !m.fit:
+		return false
+	case v.onLink, !v.linkUp, now < v.brokenTo, v.known == model.Epoch{}:
+		return false
+	case v.knownNode == m.self:
+		return m.LeaseEnd(i) <= now
+	}
+	// No probe shows whether a majority elsewhere serves a provider's address.
+	return !l.Drained && (l.two || !v.provided)
+}
+
+// lacksMajority reports whether neither this node nor a peer that it hears has a majority.
+func (m *Machine) lacksMajority() bool {
+	works := func(p *peer) bool { return p.present() && p.flags&flagMajority != 0 }
+	return m.lone.apartFrom != 0 && (m.lone.two || !slices.ContainsFunc(m.peers, works))
+}
+
+// failoverTime is how long after this node has lost its majority another node would have the VIP.
+func (m *Machine) failoverTime() int64 { return m.prof.promise + majorityWait }
+
+// acquainted reports whether the cluster is two members that have heard each other. A node that has
+// not heard its peer may have an old log, and the cluster may have grown since.
+func (m *Machine) acquainted() bool { return m.lone.two && m.peers[0].ever }
+
+// turn returns when this node becomes a candidate for VIP i, and when it may take it.
+func (m *Machine) turn(now int64, i int) (from, due int64) {
+	v := m.vips[i]
+	since, place := now, int64(m.position(v))*turnWait
+	if v.tenure.role == roleCandidate {
+		since = v.tenure.since
+	}
+	if !m.acquainted() {
+		if !m.lacksMajority() {
+			return forever, forever
+		}
+		return now, max(m.lone.apartFrom+m.failoverTime(), since+m.window(i)) + place
+	}
+	p := m.peers[0]
+	from, due = p.heard+p.detect/2, p.heard+p.detect+1
+	if m.lone.apartFrom != 0 || p.hasLeft(i) {
+		from, due = now, 0
+	}
+	if !p.wasFit && v.knownNode == p.id {
+		due = max(due, m.vocal()+startGrace)
+	}
+	switch {
+	case v.provided && v.knownNode == p.id:
+		due = since + providerWait
+	case v.lostWhy == contested: // Both may have given way at once.
+		due = max(due, since+m.window(i)+place)
+	}
+	return from, due
+}
+
+// hasLeft reports whether p has said that it neither holds VIP i nor can.
+func (p *peer) hasLeft(i int) bool {
+	c := p.claims[i].flags
+	unfit := p.flags&flagFit == 0 || c&entryUnable != 0
+	return unfit && c&(entryHeld|entryWant) == 0
+}
+
+// position is this node's place in the order for v: the placed node, then its successors.
+func (m *Machine) position(v *VIP) uint8 {
+	if v.knownNode == m.self {
+		return 0
+	}
+	if k := slices.Index(v.successors, m.self); k >= 0 {
+		return uint8(1 + k)
+	}
+	return uint8(1 + len(v.successors))
+}
+
+// window is for how long no host must answer for VIP i. With a pair's tie-break it outlasts the
+// last answer that the other member can have got.
+func (m *Machine) window(i int) int64 {
+	switch {
+	case !m.acquainted():
+		return longWindow
+	case m.lone.strict() && !(m.peers[0].present() && m.peers[0].hasLeft(i)):
+		return max(tieLife, m.peers[0].detect) + tieMargin
+	}
+	return shortWindow
+}
+
+// inquire probes for VIP i so that the series ends at due, and reports whether it has ended without
+// an answer. The first and the last probe each follow an answer of a judge. Otherwise a node whose
+// cable has just come back would count probes that no host could have received.
+func (m *Machine) inquire(now int64, i int, due int64) bool {
+	v := m.vips[i]
+	q, window := &v.tenure.inquiry, m.window(i)
+	if !m.reached(now, due-window) {
+		q.sent = 0
+		return false
+	}
+	if m.lone.strict() {
+		m.lone.judges.needed = true
+	}
+	if !m.reached(now, q.next) {
+		return false
+	}
+	proof := m.proof(now, v)
+	if q.sent == inquiryProbes {
+		backed := !m.lone.strict() || proof.asked+m.lone.judges.life >= now+m.prof.gate
+		if now < q.next+window {
+			return m.reached(now, due) && backed
+		}
+		q.sent = 0 // The result is out of date.
+	}
+	outermost := q.sent == 0 || q.sent == inquiryProbes-1
+	if outermost && v.tenure.backed != forever && now-proof.heard > proofFresh {
+		m.lone.judges.needed = true
+		if m.lone.strict() && now-proof.heard > window {
+			q.sent = 0
+		}
+		return false
+	}
+	m.do(ActProbe, i)
+	q.sent, q.next = q.sent+1, now+window/inquiryProbes
+	return m.reached(now, q.next)
+}

@@ -1,0 +1,142 @@
+package lease
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"testing"
+	"time"
+)
+
+// What vip/DESIGN.md promises of a cluster that serves without a majority.
+const (
+	promiseCollision = 100 * ms // Two holders that share a segment are one within this time.
+	promiseService   = 3000 * ms
+)
+
+// siteFaults is what a schedule may do. The last fields are weights.
+type siteFaults struct {
+	Nodes, Steps int
+	Loss         float64
+	Old          bool // The last guard is too old for bids.
+
+	Power, Cable, Split, Firewall, OneWay, Gateway, Restart, Stop, Agent, Move, Disk int
+}
+
+func drawSiteFaults(seed uint64) siteFaults {
+	r := rand.New(rand.NewPCG(seed, 17))
+	return siteFaults{
+		Nodes: 2 + r.IntN(4), Steps: 20, Loss: []float64{0, 0, 0.05}[r.IntN(3)], Old: r.IntN(6) == 0,
+		Power: 1 + r.IntN(5), Cable: r.IntN(3), Split: r.IntN(3), Firewall: r.IntN(4), OneWay: r.IntN(2),
+		Gateway: r.IntN(2), Restart: r.IntN(2), Stop: r.IntN(3), Agent: r.IntN(2), Move: r.IntN(3), Disk: r.IntN(2),
+	}
+}
+
+func (f *siteFaults) kinds() map[string]func() {
+	kinds := map[string]func(){"loss": func() { f.Loss = 0 }}
+	for i, weight := range []*int{&f.Power, &f.Cable, &f.Split, &f.Firewall, &f.OneWay, &f.Gateway, &f.Restart, &f.Stop, &f.Agent, &f.Move, &f.Disk} {
+		kinds[fmt.Sprint(i)] = func() { *weight = 0 }
+	}
+	return kinds
+}
+
+func playSite(t *testing.T, seed uint64, f siteFaults, trace bool) (broken string, seen counts, virtual time.Duration) {
+	w := newSite(t, seed, f.Nodes, nil)
+	w.schedule, w.seen, w.trace, w.loss = &faults{}, counts{}, trace, f.Loss
+	defer func() {
+		seen, virtual = w.seen, time.Duration(w.now-worldStart)
+		if r := recover(); r != nil {
+			broken = fmt.Sprint(r)
+		}
+	}()
+	collision := promiseCollision
+	if f.Old { // A node that has never heard that guard holds alone, and gives way to its ARP.
+		w.log.old[f.Nodes-1], collision = true, announceEvery
+		w.nodes[f.Nodes-1].boot()
+	}
+	for range f.Steps {
+		w.siteMischief(&f)
+		w.watch(w.rng.Int64N(700 * ms))
+		if w.rng.IntN(3) == 0 {
+			w.watch(promiseService)
+			w.demandService(&f)
+		}
+		// The gate of a stopped guard stays open for its time, which is longer in a slow profile.
+		if w.site.longest > collision+int64(min(f.Stop+f.Restart, 1))*160*ms {
+			w.violate("two hosts on one segment have answered for %d ms", w.site.longest/ms)
+		}
+	}
+	if !f.Old {
+		w.seen["longest collision"] = int(w.site.longest / ms)
+	}
+	return "", nil, 0
+}
+
+// demandService fails if a running host reaches the gateway, and its side has no holder.
+func (w *world) demandService(f *siteFaults) {
+	could := func(n *simNode) bool { return w.site.side[n.i] == 0 && n.running() && n.alive }
+	if f.Old || w.site.noGateway || !slices.ContainsFunc(w.nodes, could) {
+		return
+	}
+	w.seen.count("service demanded")
+	w.within(500*ms, "each address has a holder", func() bool {
+		return len(w.answering(0, 0)) > 0 && len(w.answering(0, 1)) > 0
+	})
+}
+
+// siteMischief causes or repairs one fault.
+func (w *world) siteMischief(f *siteFaults) {
+	s, n := w.site, w.nodes[w.rng.IntN(f.Nodes)]
+	running := func(what string, do func()) func() {
+		return func() {
+			if n.running() {
+				w.logf("n%d: %s", n.i, what)
+				do()
+			}
+		}
+	}
+	w.oneOf([]act{
+		{"power", f.Power, func() {
+			if n.down {
+				w.powerOn(n)
+				return
+			}
+			w.logf("n%d loses its power", n.i)
+			n.down = true
+		}},
+		{"cable", f.Cable, func() { s.side[n.i] = 2*n.i + 1; w.rewire() }},
+		{"split", f.Split, func() { s.side[n.i] = 2 * w.rng.IntN(2); w.rewire() }},
+		{"firewall", f.Firewall, func() { s.blocked[n.i] = !s.blocked[n.i]; w.rewire() }},
+		{"one way", f.OneWay, running("one way", func() { w.cut[[2]int{n.i, w.rng.IntN(f.Nodes)}] = true })},
+		{"gateway", f.Gateway, func() { s.noGateway = !s.noGateway; w.logf("no gateway: %v", s.noGateway) }},
+		{"guard restarted", f.Restart, running("restart", n.boot)},
+		{"guard stopped", f.Stop, running("stop", func() { n.stop(w.rng.Int64N(900 * ms)) })},
+		{"agent", f.Agent, running("agent", func() {
+			n.alive = !n.alive
+			n.m.Local(n.now(), n.alive, n.alive, "")
+			n.act()
+		})},
+		{"move", f.Move, running("leads", func() {
+			if n.alive && n.m.lone.apartFrom == 0 {
+				w.log.record(n)
+				w.log.place(w.rng.IntN(simVIPs), n.i, time.Second)
+			}
+		})},
+		{"disk", f.Disk, func() { w.log.hangs[n.i] = !w.log.hangs[n.i] }},
+		{"repair", 2, func() {
+			clear(s.side)
+			s.noGateway = false
+			if w.rng.IntN(2) == 0 {
+				clear(s.blocked)
+			}
+			w.rewire()
+		}},
+	})
+}
+
+// Two to five hosts serve without a majority. While the faults last, two never hold by grants, a
+// collision on one segment ends in time, and a host that reaches the gateway means service.
+func TestLoneSchedules(t *testing.T) {
+	steps := func(f *siteFaults) *int { return &f.Steps }
+	t.Logf("%v", seeded("TestLoneSchedules", drawSiteFaults, (*siteFaults).kinds, steps, playSite).run(t))
+}

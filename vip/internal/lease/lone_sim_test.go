@@ -1,0 +1,193 @@
+package lease
+
+import (
+	"fmt"
+	"net/netip"
+	"slices"
+	"testing"
+
+	"github.com/skeinlb/skein/vip/internal/model"
+)
+
+// segment is what hosts have beside heartbeats: frames between them, and a judge.
+type segment interface {
+	connects(from, to int) bool
+	judgeAnswers(node int) bool
+}
+
+var simGateway = netip.MustParseAddr("198.18.0.254")
+
+// simSite is the segment of a cluster that serves without a majority.
+type simSite struct {
+	side      []int // Hosts on the same side exchange frames. Even sides have a gateway.
+	blocked   []bool
+	noRoute   bool // The hosts have no default route.
+	noGateway bool // The gateway is off.
+	dropsBids bool
+	routed    bool
+	settings  []model.WithoutMajority
+
+	arp      []int // It counts each host's probes and requests to the gateway.
+	releases []int
+	twoFrom  [simVIPs]int64 // Since then two hosts on one side have answered.
+	longest  int64          // It is the longest such time.
+}
+
+func (s *simSite) connects(from, to int) bool { return s.side[from] == s.side[to] && !s.routed }
+func (s *simSite) judgeAnswers(node int) bool { return s.side[node]%2 == 0 && !s.noGateway }
+
+// newSite returns hosts of which n0 holds both VIPs. The others succeed it in their order.
+func newSite(t *testing.T, seed uint64, nodes int, prepare func(*simSite)) *world {
+	w := newSuccessionWorld(t, seed, nodes)
+	w.steady, w.trace = true, *simSeed != 0
+	w.site = &simSite{
+		side: make([]int, nodes), blocked: make([]bool, nodes), arp: make([]int, nodes),
+		releases: make([]int, nodes), settings: slices.Repeat([]model.WithoutMajority{{Serve: true}}, nodes),
+	}
+	if prepare != nil {
+		prepare(w.site)
+	}
+	var order []int
+	for _, n := range w.nodes {
+		n.boot()
+		order = append(order, (n.i+1)%nodes)
+	}
+	w.run(2000 * ms)
+	for v := range simVIPs {
+		w.log.place(v, 0, 0)
+		w.log.order(v, order...)
+	}
+	w.run(500*ms + w.rng.Int64N(1000*ms))
+	return w
+}
+
+// complete adds the site's settings to the setup of n.
+func (s *simSite) complete(n *simNode, setup *model.Setup) {
+	setup.Peers = setup.Peers[:len(s.side)-1]
+	if len(s.side) == 2 { // The log has one voter.
+		setup.SelfVoter, setup.Peers[0].Voter = n.i == 0, n.i == 1
+	}
+	for v := range setup.VIPs {
+		setup.VIPs[v].Routed = s.routed
+	}
+	if n.w.log.old[n.i] {
+		return
+	}
+	setup.WithoutMajority = s.settings[n.i]
+	if !s.noRoute {
+		setup.WithoutMajority.Gateways = []model.Gateway{{Addr: simGateway}}
+	}
+}
+
+// rewire makes the heartbeats follow the sides and the firewalls.
+func (w *world) rewire() {
+	s := w.site
+	w.logf("sides %v, blocked %v", s.side, s.blocked)
+	for a := range s.side {
+		for b := range s.side {
+			w.cut[[2]int{a, b}] = s.side[a] != s.side[b] || s.blocked[a] || s.blocked[b]
+		}
+	}
+}
+
+// answering returns the hosts of a side that answer for VIP v.
+func (w *world) answering(side, v int) (hosts []int) {
+	for _, n := range w.nodes {
+		if w.site.side[n.i] == side && n.answers(v) {
+			hosts = append(hosts, n.i)
+		}
+	}
+	return hosts
+}
+
+// watch runs for a time, and returns the longest time in which nobody on side 0 answered for a VIP.
+func (w *world) watch(d int64) (outage int64) {
+	s := w.site
+	served := slices.Repeat([]int64{w.now}, simVIPs)
+	for end := w.now + d; w.now < end; {
+		w.run(ms)
+		for v := range simVIPs {
+			hosts := w.answering(0, v)
+			if len(hosts) > 0 {
+				served[v] = w.now
+			}
+			if len(hosts) < 2 || s.twoFrom[v] == 0 {
+				s.twoFrom[v] = w.now
+			}
+			outage, s.longest = max(outage, w.now-served[v]), max(s.longest, w.now-s.twoFrom[v])
+		}
+	}
+	return outage
+}
+
+// heldBy fails unless exactly these hosts of side 0 answer for each VIP.
+func (w *world) heldBy(want ...int) {
+	w.t.Helper()
+	w.within(0, fmt.Sprintf("%v answer, want %v", w.answering(0, 0), want), func() bool {
+		return slices.Equal(w.answering(0, 0), want) && slices.Equal(w.answering(0, 1), want)
+	})
+}
+
+// input passes something to the guard after a delay. A stopped guard gets it when it continues.
+func (n *simNode) input(delay int64, f func(m *Machine)) {
+	m := n.m
+	n.w.at(delay, func() {
+		switch {
+		case n.m != m || n.down:
+		case !n.running():
+			n.frames = append(n.frames, f)
+		default:
+			f(m)
+			m.Tick(n.now())
+			n.act()
+		}
+	})
+}
+
+// edge carries out the actions that go to the segment.
+func (n *simNode) edge(a Action) {
+	w := n.w
+	var net segment
+	switch {
+	case w.pair != nil:
+		net = w.pair
+	case w.site != nil:
+		net = w.site
+		if a.Kind == ActPing || a.Kind == ActProbe && a.VIP == 0 {
+			w.site.arp[n.i]++
+		}
+	default:
+		return
+	}
+	claims := func(by, to *simNode) {
+		if net.connects(by.i, to.i) {
+			to.input(ms/5, func(m *Machine) {
+				m.Foreign(to.now(), a.VIP, m.vips[a.VIP].Addresses[0].Addr(), simMAC(by.i))
+			})
+		}
+	}
+	if sent := n.now(); a.Kind == ActPing && net.judgeAnswers(n.i) {
+		delay := ms/5 + w.rng.Int64N(ms)
+		if w.pair != nil && w.pair.late && w.rng.IntN(8) == 0 {
+			delay += w.rng.Int64N(300 * ms)
+		}
+		n.input(delay, func(m *Machine) { m.Reached(n.now(), simGateway, sent) })
+	}
+	for _, o := range w.nodes {
+		switch {
+		case o == n:
+		case a.Kind == ActProbe && net.connects(n.i, o.i) && o.answers(a.VIP):
+			claims(o, n)
+		case a.Kind == ActAnnounce:
+			claims(n, o)
+		case a.Kind == ActBid && (w.log == nil || !w.log.old[o.i]):
+			broadcast := net.connects(n.i, o.i) && (w.site == nil || !w.site.dropsBids)
+			if !broadcast && w.cut[[2]int{n.i, o.i}] {
+				continue
+			}
+			n.m.Bids(n.now(), nil, func(int) bool { return true }, func(b []byte) {
+				o.input(ms/5, func(m *Machine) { m.HearBid(o.now(), b) })
+			})
+		}
+	}
+}
