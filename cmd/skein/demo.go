@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"log/slog"
@@ -21,7 +22,7 @@ import (
 
 // Bounds of the demo.
 const (
-	demoTime    = 90 * time.Second     // in all; it takes some 40 s
+	demoTime    = 2 * time.Minute      // in all; it takes some 45 s
 	demoStep    = 15 * time.Second     // for one thing to happen
 	demoCalm    = 3 * time.Second      // of steady traffic after each event
 	demoEvery   = 4 * time.Millisecond // between fresh connections: 250 a second
@@ -41,6 +42,7 @@ func (c *cli) demoCommand() *cobra.Command {
 client that opens 250 connections a second. Then kill the balancer that holds the address, cut another one off, change the
 configuration under load, try a mistyped host, and show what the client saw. Ordinary users can run it if the kernel permits user namespaces.
 As root it then lets every node serve the address, and shows which connections survive when the holder loses power.
+At the end only one balancer is left, which serves alone.
 
 With --shell nothing is killed: you get a shell on the client, to try it yourself.
 
@@ -188,7 +190,7 @@ func (d *demo) perform(ctx context.Context) error {
 	wg.Go(func() { d.live(lctx) })
 
 	spread := func(ctx context.Context) error { return d.spread(ctx, client) }
-	for _, scene := range []func(context.Context) error{d.calm, d.killHolder, d.cutHolder, d.heal, d.reload, d.mistypeHost, spread} {
+	for _, scene := range []func(context.Context) error{d.calm, d.killHolder, d.cutHolder, d.heal, d.reload, d.mistypeHost, spread, d.lastHost} {
 		if err := scene(ctx); err != nil {
 			return err
 		}
@@ -206,6 +208,9 @@ func (d *demo) perform(ctx context.Context) error {
 // build makes the network, the servers and the cluster, and applies the configuration.
 func (d *demo) build(ctx context.Context) error {
 	fmt.Fprintf(d.say, "Three balancers, three web servers and a client, in network namespaces of this machine:\n\n%s\n", demoPicture)
+	if _, err := d.world.AddRouter("gateway", 0); err != nil {
+		return err
+	}
 	for _, name := range []string{"lb1", "lb2", "lb3"} {
 		if _, err := d.fleet.Add(name, `admin = "0.0.0.0:7943"`); err != nil {
 			return err
@@ -384,6 +389,28 @@ func (d *demo) cutHolder(ctx context.Context) error {
 
 func (d *demo) heal(ctx context.Context) error {
 	return d.event(ctx, "healed", "network healed", d.world.Heal, func() error { return d.whole(ctx) })
+}
+
+// lastHost powers the holder off, and all other nodes but one.
+func (d *demo) lastHost(ctx context.Context) error {
+	holder, err := d.holding(ctx)
+	if err != nil {
+		return err
+	}
+	nodes := d.fleet.Nodes()
+	i := slices.IndexFunc(nodes, func(n *fleet.Node) bool { return n != holder && n.Runs() })
+	if i < 0 {
+		return fmt.Errorf("no node runs besides %s", holder.Name)
+	}
+	powerOff := func() (err error) {
+		for _, n := range nodes {
+			if n != nodes[i] && n != holder {
+				err = errors.Join(err, n.Host.PowerOff())
+			}
+		}
+		return errors.Join(err, holder.Host.PowerOff())
+	}
+	return d.event(ctx, "last_host", "all but "+nodes[i].Name+" lose power", powerOff, d.takeover(ctx, holder))
 }
 
 // whole waits until all nodes are members in good standing.

@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"slices"
 	"sync"
 
 	"github.com/google/nftables"
@@ -21,6 +22,7 @@ type wire struct {
 	mu sync.Mutex
 	// mu guards the following.
 	cut    map[[2]*Host]bool // from, to
+	noIP   map[[2]*Host]bool // from, to
 	silent map[*Host]bool    // powered off
 	down   map[*Host]bool    // unplugged
 	lossy  map[*Host]uint32  // the percentage of its frames that is lost, both ways
@@ -28,6 +30,7 @@ type wire struct {
 
 func newWire(sw *space) (*wire, error) {
 	w := &wire{cut: map[[2]*Host]bool{}, silent: map[*Host]bool{}, down: map[*Host]bool{}, lossy: map[*Host]uint32{}}
+	w.noIP = map[[2]*Host]bool{}
 	err := sw.do(func() (err error) {
 		w.conn, err = nftables.New(nftables.AsLasting())
 		return err
@@ -88,6 +91,15 @@ func (w *World) Partition(groups ...[]*Host) error {
 	})
 }
 
+// Firewall drops IPv4 between h and the others, or passes it again. ARP is not affected.
+func (w *World) Firewall(h *Host, others []*Host, drop bool) error {
+	return w.wire.change("filter "+h.Name, func() {
+		for _, o := range others {
+			w.wire.noIP[[2]*Host{h, o}], w.wire.noIP[[2]*Host{o, h}] = drop, drop
+		}
+	})
+}
+
 // Heal undoes every cut and plugs every cable in again. Hosts that were powered off stay off.
 func (w *World) Heal() error {
 	for _, h := range w.Hosts() {
@@ -97,6 +109,7 @@ func (w *World) Heal() error {
 	}
 	return w.wire.change("heal", func() {
 		clear(w.wire.cut)
+		clear(w.wire.noIP)
 		clear(w.wire.lossy)
 	})
 }
@@ -160,15 +173,21 @@ func (w *wire) change(what string, f func()) error {
 	f()
 	w.conn.FlushChain(w.chain)
 	for pair := range w.cut {
-		w.drop(expr.MetaKeyIIFNAME, pair[0], expr.MetaKeyOIFNAME, pair[1])
+		w.drop(atPort(expr.MetaKeyIIFNAME, pair[0]), atPort(expr.MetaKeyOIFNAME, pair[1]))
+	}
+	for pair, drop := range w.noIP {
+		if drop {
+			ip := hasMeta(expr.MetaKeyPROTOCOL, binary.BigEndian.AppendUint16(nil, unix.ETH_P_IP))
+			w.drop(atPort(expr.MetaKeyIIFNAME, pair[0]), atPort(expr.MetaKeyOIFNAME, pair[1]), ip)
+		}
 	}
 	for h := range w.silent {
-		w.drop(expr.MetaKeyIIFNAME, h)
-		w.drop(expr.MetaKeyOIFNAME, h)
+		w.drop(atPort(expr.MetaKeyIIFNAME, h))
+		w.drop(atPort(expr.MetaKeyOIFNAME, h))
 	}
 	for h, percent := range w.lossy {
-		w.dropSome(expr.MetaKeyIIFNAME, h, percent)
-		w.dropSome(expr.MetaKeyOIFNAME, h, percent)
+		w.drop(atPort(expr.MetaKeyIIFNAME, h), byChance(percent))
+		w.drop(atPort(expr.MetaKeyOIFNAME, h), byChance(percent))
 	}
 	if err := w.conn.Flush(); err != nil {
 		return fmt.Errorf("%s: %w", what, err)
@@ -176,30 +195,30 @@ func (w *wire) change(what string, f func()) error {
 	return nil
 }
 
-// drop adds a rule that drops frames whose ports are as given: key, host, key, host, ...
-func (w *wire) drop(match ...any) {
-	var exprs []expr.Any
-	for i := 0; i < len(match); i += 2 {
-		name := make([]byte, unix.IFNAMSIZ)
-		copy(name, portOf(match[i+1].(*Host)))
-		exprs = append(exprs,
-			&expr.Meta{Key: match[i].(expr.MetaKey), Register: 1},
-			&expr.Cmp{Op: expr.CmpOpEq, Register: 1, Data: name})
-	}
-	exprs = append(exprs, &expr.Verdict{Kind: expr.VerdictDrop})
+// drop adds a rule that drops the frames that meet all conditions.
+func (w *wire) drop(conditions ...[]expr.Any) {
+	exprs := append(slices.Concat(conditions...), &expr.Verdict{Kind: expr.VerdictDrop})
 	w.conn.AddRule(&nftables.Rule{Table: w.table, Chain: w.chain, Exprs: exprs})
 }
 
-// dropSome adds a rule that drops a percentage of the frames at the port of h.
-func (w *wire) dropSome(key expr.MetaKey, h *Host, percent uint32) {
+func hasMeta(key expr.MetaKey, value []byte) []expr.Any {
+	return []expr.Any{
+		&expr.Meta{Key: key, Register: 1},
+		&expr.Cmp{Op: expr.CmpOpEq, Register: 1, Data: value},
+	}
+}
+
+// atPort matches the frames that enter or leave the switch at the port of h.
+func atPort(key expr.MetaKey, h *Host) []expr.Any {
 	name := make([]byte, unix.IFNAMSIZ)
 	copy(name, portOf(h))
-	w.conn.AddRule(&nftables.Rule{Table: w.table, Chain: w.chain, Exprs: []expr.Any{
-		&expr.Meta{Key: key, Register: 1},
-		&expr.Cmp{Op: expr.CmpOpEq, Register: 1, Data: name},
+	return hasMeta(key, name)
+}
+
+func byChance(percent uint32) []expr.Any {
+	return []expr.Any{
 		&expr.Numgen{Register: 1, Modulus: 100, Type: unix.NFT_NG_RANDOM},
 		&expr.Byteorder{SourceRegister: 1, DestRegister: 1, Op: expr.ByteorderHton, Len: 4, Size: 4},
 		&expr.Cmp{Op: expr.CmpOpLt, Register: 1, Data: binary.BigEndian.AppendUint32(nil, percent)},
-		&expr.Verdict{Kind: expr.VerdictDrop},
-	}})
+	}
 }

@@ -89,7 +89,7 @@ func (s *forwarded) harden(h *lab.Host) {
 	}'`)
 }
 
-func (s *forwarded) shell(h *lab.Host, script string) {
+func (s *stage) shell(h *lab.Host, script string) {
 	s.t.Helper()
 	if out, err := h.Output(s.ctx, "sh", "-ec", "PATH=$PATH:/usr/sbin\n"+script); err != nil {
 		s.t.Fatalf("%s on %s: %v\n%s", script, h.Name, err, out)

@@ -85,6 +85,14 @@ var scenarios = []scenario{
 		name: "heir restarted", what: "the same, where another process has followed the one that systemd had started", before: followed,
 		act: on("systemctl restart --no-block skein"), pause: 20 * time.Second, keeps: true,
 	},
+	{
+		name: "last survivor", what: "the holder and another balancer lose their power",
+		act: withNext(virsh("destroy")), pause: 10 * time.Second, undo: withNext(virsh("start")),
+	},
+	{
+		name: "two hosts", what: "one node is removed; then the holder of the two loses its power",
+		act: loseOneOfTwo, pause: 10 * time.Second, undo: growToThree,
+	},
 	spreadScenario(),
 	natScenario(),
 	storageScenario(),

@@ -330,6 +330,16 @@ func (n *Node) Stop(ctx context.Context) error {
 	}
 }
 
+// Runs reports whether the agent that was started last has not ended.
+func (n *Node) Runs() bool {
+	select {
+	case <-n.Agent().Done():
+		return false
+	default:
+		return true
+	}
+}
+
 // LogTail returns the last lines of the agent's log.
 func (n *Node) LogTail(lines int) string { return tail(n.LogPath(), lines) }
 
@@ -386,7 +396,7 @@ func Whole(s *api.Status, nodes int) bool {
 		}
 	}
 	for _, n := range s.Nodes {
-		if !n.Alive || !n.Reachable || !n.Voter || n.Report == nil {
+		if !n.Alive || !n.Reachable || !n.Voter && nodes != 2 || n.Report == nil {
 			return false
 		}
 		if r := n.Report; r.Raft.Leader == "" || r.Raft.AppliedIndex < committed || r.Revision.Running != s.Revision.Number {

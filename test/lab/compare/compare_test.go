@@ -61,7 +61,7 @@ func TestEveryFaultIsSurvived(t *testing.T) {
 		t.Skipf("no lab on this machine: %v", enterErr)
 	}
 	o := options{binary: build(t), keep: *keep, overload: 10 * time.Second}
-	contenders := []string{"skein", "skein-witness", "skein-tiebreak"}
+	contenders := []string{"skein", "skein-witness", "skein-two", "skein-tiebreak"}
 	if os.Getenv("SKEIN_TEST_LONG") != "1" { // Leases then outlast a stall of the machine.
 		contenders, o.scenarios = contenders[:1], []string{"killed", "all-killed", "stopped", "power-off", "cut"}
 		if lab.HasStorage() {

@@ -57,14 +57,17 @@ var makers = []maker{
 	{"skein-witness", "skein, two nodes and a witness", func(o options, s *stage.Stage, dir string) (contender, error) {
 		return newSkein(o.binary, s, dir, "balancer", "balancer", "witness")
 	}, versionOfSkein},
+	{"skein-two", "skein, two nodes", func(o options, s *stage.Stage, dir string) (contender, error) {
+		return newSkein(o.binary, s, dir, "balancer", "balancer")
+	}, versionOfSkein},
 	{"skein-tiebreak", "skein, two nodes, tie-break", func(o options, s *stage.Stage, dir string) (contender, error) {
 		return newTiebreak(o.binary, s, dir)
 	}, versionOfSkein},
 	{"keepalived", "keepalived + haproxy, defaults", func(_ options, s *stage.Stage, dir string) (contender, error) {
-		return newPair(s, dir, usual)
+		return newPair(s, dir, usual, 2)
 	}, versionOfPair},
 	{"keepalived-tuned", "keepalived + haproxy, 0.1 s", func(_ options, s *stage.Stage, dir string) (contender, error) {
-		return newPair(s, dir, tuned)
+		return newPair(s, dir, tuned, 2)
 	}, versionOfPair},
 }
 
@@ -76,6 +79,9 @@ func makerOf(name string) (maker, error) {
 	}
 	return maker{}, fmt.Errorf("no contender %q", name)
 }
+
+// gateway is the name of the balancers' default gateway.
+const gateway = "gateway"
 
 // venue is a stage with a contender on it.
 type venue struct {
@@ -104,6 +110,9 @@ func open(ctx context.Context, o options, m maker) (_ *venue, err error) {
 		}
 	}()
 	if v.Stage, err = stage.New(slog.New(slog.DiscardHandler)); err != nil {
+		return nil, err
+	}
+	if _, err := v.World.AddRouter(gateway, 0); err != nil {
 		return nil, err
 	}
 	v.Fresh.Every = o.every

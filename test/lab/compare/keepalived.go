@@ -8,6 +8,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -35,8 +36,8 @@ var (
 
 // Priorities. The check that succeeds adds its weight: 103 and 102, or 101 with a dead haproxy.
 const (
-	firstPriority, secondPriority, checkWeight = 101, 100, 2
-	leavingPriority                            = 50
+	firstPriority, checkWeight = 101, 2
+	leavingPriority            = 50
 )
 
 // Where Debian has them, out of an ordinary user's path.
@@ -45,7 +46,7 @@ const (
 	haproxyPath    = "/usr/sbin/haproxy"
 )
 
-// pair is keepalived and haproxy on two hosts.
+// pair is keepalived and haproxy on two hosts, or on more.
 type pair struct {
 	s       *stage.Stage
 	dir     string
@@ -57,10 +58,10 @@ type pair struct {
 	haproxy, keepalived map[string]*lab.Process
 }
 
-func newPair(s *stage.Stage, dir string, p profile) (*pair, error) {
+func newPair(s *stage.Stage, dir string, p profile, hosts int) (*pair, error) {
 	c := &pair{s: s, dir: dir, profile: p, haproxy: map[string]*lab.Process{}, keepalived: map[string]*lab.Process{}}
-	for _, name := range []string{"lb1", "lb2"} {
-		h, err := s.World.AddHost(name)
+	for i := range hosts {
+		h, err := s.World.AddHost(fmt.Sprintf("lb%d", i+1))
 		if err != nil {
 			return nil, err
 		}
@@ -140,12 +141,7 @@ vrrp_instance public {
 		os.WriteFile(c.path(h, "keepalived.conf"), []byte(keepalived), 0o600)) // keepalived refuses what can be executed
 }
 
-func (c *pair) priority(h *lab.Host) int {
-	if h == c.hosts[0] {
-		return firstPriority
-	}
-	return secondPriority
-}
+func (c *pair) priority(h *lab.Host) int { return firstPriority - slices.Index(c.hosts, h) }
 
 func (c *pair) boot(ctx context.Context) error {
 	for _, h := range c.hosts {

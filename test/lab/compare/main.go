@@ -43,7 +43,7 @@ func main() {
 	}
 	var o options
 	var contenders, played string
-	flag.StringVar(&contenders, "contenders", "skein,skein-witness,skein-tiebreak,keepalived,keepalived-tuned", "who plays, by turns in this order")
+	flag.StringVar(&contenders, "contenders", "skein,skein-witness,skein-two,skein-tiebreak,keepalived,keepalived-tuned", "who plays, by turns in this order")
 	flag.StringVar(&played, "scenarios", "", "what is played, by key; empty: all that are compared (-list names them)")
 	flag.IntVar(&o.runs, "runs", 20, "how often each scenario is played by each contender, those counted that are kept already")
 	flag.StringVar(&o.binary, "binary", "bin/skein", "the skein to test")

@@ -64,6 +64,9 @@ const millisecond = time.Millisecond
 // How long what is resumed later goes on.
 const hang = 5 * time.Second
 
+// Hosts that reach the gateway, and get no frame from each other, both answer while that lasts.
+const split = 2 * hang
+
 var scenarios = withDiskFaults([]scenario{
 	{
 		key: "killed", title: "agent (proxy) killed", goal: goal{Median: 20 * millisecond, Max: 100 * millisecond}, moves: true,
@@ -135,7 +138,7 @@ var scenarios = withDiskFaults([]scenario{
 		},
 	},
 	{
-		key: "partition", title: "balancers cut off from one another, clients see all", goal: goal{Max: 300 * millisecond}, lasts: hang,
+		key: "partition", title: "balancers cut off from one another, clients see all", goal: goal{Max: 300 * millisecond}, lasts: hang, two: split,
 		do: func(_ context.Context, v *venue, h *lab.Host) error {
 			return v.World.Partition([]*lab.Host{h}, othersOf(v, h))
 		}, undo: heal,
@@ -145,11 +148,11 @@ var scenarios = withDiskFaults([]scenario{
 		do: func(_ context.Context, v *venue, h *lab.Host) error { return v.World.Cut(h) }, undo: heal,
 	},
 	{
-		key: "unheard", title: "the others do not hear the holder (one way)", goal: goal{Max: 300 * millisecond}, lasts: hang, more: true,
+		key: "unheard", title: "the others do not hear the holder (one way)", goal: goal{Max: 300 * millisecond}, lasts: hang, two: split, more: true,
 		do: func(_ context.Context, v *venue, h *lab.Host) error { return oneWay(v, h, true) }, undo: heal,
 	},
 	{
-		key: "deaf", title: "the holder does not hear the others (one way)", goal: goal{Max: 300 * millisecond}, lasts: hang, more: true,
+		key: "deaf", title: "the holder does not hear the others (one way)", goal: goal{Max: 300 * millisecond}, lasts: hang, two: split, more: true,
 		do: func(_ context.Context, v *venue, h *lab.Host) error { return oneWay(v, h, false) }, undo: heal,
 	},
 	{

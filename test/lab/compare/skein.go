@@ -42,38 +42,14 @@ func newSkein(binary string, s *stage.Stage, dir string, roles ...string) (*clus
 	return c, nil
 }
 
-// tiebreak is two nodes, of which one alone goes on while it reaches a third host.
-type tiebreak struct{ *cluster }
-
-func newTiebreak(binary string, s *stage.Stage, dir string) (*tiebreak, error) {
-	gateway, err := s.World.AddHost("gateway")
-	if err != nil {
-		return nil, err
-	}
+// newTiebreak prepares two nodes, of which one goes on alone only while it can ping the gateway.
+func newTiebreak(binary string, s *stage.Stage, dir string) (*cluster, error) {
 	c, err := newSkein(binary, s, dir, "balancer", "balancer")
 	if err != nil {
 		return nil, err
 	}
-	c.head = fmt.Sprintf("cluster {\n  pair     = \"tiebreak\"\n  tiebreak = %q\n}\n", gateway.Addr)
-	return &tiebreak{c}, nil
-}
-
-// whole waits until each could do without the other, and the log knows who holds the address.
-func (c *tiebreak) whole(ctx context.Context) error {
-	_, err := c.WaitStatus(ctx, "both nodes of the pair to be well", func(s *api.Status) bool {
-		well := 0
-		for _, n := range s.Nodes {
-			r := n.Report
-			if r == nil || !r.Guard.Fit || r.Guard.Pair == nil || !r.Guard.Pair.Reaches || r.Guard.Pair.Apart || r.Revision.Running != s.Revision.Number {
-				continue
-			}
-			if p := r.Peers; len(p) == 1 && p[0].Alive && p[0].Fit { // a guard that has just started is not fit to its peer for a second
-				well++
-			}
-		}
-		return well == 2 && s.AsOf.Quorum && len(s.VIPs) == 1 && s.VIPs[0].Placed == s.VIPs[0].Holder && s.VIPs[0].Holder == c.s.Holder()
-	})
-	return err
+	c.head = fmt.Sprintf("cluster {\n  pair     = \"tiebreak\"\n  tiebreak = %q\n}\n", s.Host(gateway).Addr)
+	return c, nil
 }
 
 func versionOfSkein(o options) (version, error) {
@@ -140,8 +116,19 @@ func (c *cluster) boot(ctx context.Context) error {
 	return c.Voting(ctx)
 }
 
+// whole waits until each node could take over, and the log knows who holds the address.
 func (c *cluster) whole(ctx context.Context) error {
-	_, err := c.WaitWhole(ctx)
+	_, err := c.WaitStatus(ctx, "all nodes to be well", func(s *api.Status) bool {
+		if !fleet.Whole(s, len(c.roles)) {
+			return false
+		}
+		for _, n := range s.Nodes { // A guard that has just started is not fit for a second.
+			if p := n.Report.Peers; len(p) == 1 && !p[0].Fit {
+				return false
+			}
+		}
+		return len(s.VIPs) == 1 && s.VIPs[0].Placed == c.s.Holder()
+	})
 	return err
 }
 
@@ -182,9 +169,7 @@ func (c *cluster) loop(h *lab.Host) (int, error) {
 
 func (c *cluster) start(ctx context.Context, h *lab.Host) error {
 	n := c.Node(h.Name)
-	select {
-	case <-n.Agent().Done():
-	default:
+	if n.Runs() {
 		return nil
 	}
 	if err := n.Start(); err != nil {
@@ -219,7 +204,4 @@ func (c *cluster) logs() string {
 	return b.String()
 }
 
-var (
-	_ contender = (*cluster)(nil)
-	_ contender = (*tiebreak)(nil)
-)
+var _ contender = (*cluster)(nil)

@@ -1,0 +1,257 @@
+//go:build e2e && long
+
+package main
+
+import (
+	"context"
+	"errors"
+	"flag"
+	"fmt"
+	"math/rand/v2"
+	"os"
+	"path/filepath"
+	"slices"
+	"testing"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"github.com/skeinlb/skein/internal/lab"
+	"github.com/skeinlb/skein/internal/lab/stage"
+)
+
+var schedules = flag.Int("lab.schedules", 50, "how many schedules skein and keepalived play")
+
+const (
+	steps    = 8
+	stepTime = 4500 * time.Millisecond
+
+	// skein must serve when keepalived has served for servedFor. Two of its hosts may answer for
+	// overlapMore longer than two of keepalived's.
+	servedFor, overlapMore = 3 * time.Second, 200 * time.Millisecond
+
+	// A client that gets no answer for this long is not served.
+	serviceGap = 700 * time.Millisecond
+)
+
+// condition is the state of one balancer.
+type condition string
+
+const (
+	healthy   condition = "healthy"
+	off       condition = "off"
+	reverted  condition = "off, with an old disk"
+	stopped   condition = "stopped"
+	unplugged condition = "unplugged"
+	blocked   condition = "without heartbeats"
+	rebooted  condition = "rebooted" // It is healthy afterwards.
+)
+
+func (c condition) works() bool { return c == healthy || c == rebooted }
+
+// situation is the state of the network after one step of a schedule.
+type situation struct {
+	hosts     []condition
+	noGateway bool
+}
+
+// next changes the gateway, or one, two or all hosts at once.
+func (s situation) next(r *rand.Rand) situation {
+	n := situation{noGateway: s.noGateway}
+	for _, c := range s.hosts {
+		if c.works() {
+			c = healthy
+		}
+		n.hosts = append(n.hosts, c)
+	}
+	if r.IntN(12) == 0 || s.noGateway && r.IntN(3) == 0 {
+		n.noGateway = !s.noGateway
+		return n
+	}
+	faults := []condition{off, off, reverted, stopped, unplugged, blocked, rebooted}
+	count := []int{1, 1, 1, 2, len(n.hosts)}[r.IntN(5)]
+	for _, i := range r.Perm(len(n.hosts))[:count] {
+		if n.hosts[i].works() {
+			n.hosts[i] = faults[r.IntN(len(faults))]
+		} else {
+			n.hosts[i] = healthy
+		}
+	}
+	return n
+}
+
+// excepted reports whether the manual lists s as a situation in which skein may not serve.
+func (s situation) excepted() bool {
+	working := slices.DeleteFunc(slices.Clone(s.hosts), func(c condition) bool { return !c.works() })
+	return s.noGateway && 2*len(working) <= len(s.hosts)
+}
+
+// The same schedules of faults run on skein and on tuned keepalived with HAProxy, side by side.
+func TestServesWheneverKeepalivedDoes(t *testing.T) {
+	if enterErr != nil {
+		t.Skipf("no lab on this machine: %v", enterErr)
+	}
+	o := options{binary: build(t), keep: *keep, every: 50 * time.Millisecond, scenarios: []string{"killed"}}
+	for seed := range *schedules {
+		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
+			t.Parallel()
+			hosts, r := 2+seed%3, rand.New(rand.NewPCG(uint64(seed), 1))
+			ours, theirs := openBoth(t, o, hosts)
+			now := situation{hosts: slices.Repeat([]condition{healthy}, hosts)}
+			for range steps {
+				before, begin := now, time.Now()
+				now = now.next(r)
+				var both errgroup.Group
+				both.Go(func() error { return ours.change(t.Context(), before, now) })
+				both.Go(func() error { return theirs.change(t.Context(), before, now) })
+				if err := both.Wait(); err != nil {
+					t.Fatalf("%+v: %v", now, err)
+				}
+				time.Sleep(time.Until(begin.Add(stepTime)))
+				judgeStep(t, now, ours.observe(begin), theirs.observe(begin))
+			}
+		})
+	}
+}
+
+// observation is what the client and the watcher saw during one step.
+type observation struct {
+	length     time.Duration
+	servedFrom time.Duration // It equals length if the client is not served at the end.
+	overlap    time.Duration
+}
+
+func (v *venue) observe(begin time.Time) observation {
+	o := observation{length: time.Since(begin), overlap: v.Held(begin).Longest}
+	o.servedFrom = o.length
+	for _, r := range slices.Backward(v.Fresh.Record.Since(begin)) {
+		if at := r.At.Sub(begin); r.Good() && o.servedFrom-at < serviceGap {
+			o.servedFrom = max(0, min(at, o.servedFrom))
+		}
+	}
+	return o
+}
+
+func (o observation) String() string {
+	if o.servedFrom == o.length {
+		return "does not serve"
+	}
+	return fmt.Sprintf("serves from %d ms, two holders for %d ms", o.servedFrom.Milliseconds(), o.overlap.Milliseconds())
+}
+
+func judgeStep(t *testing.T, s situation, ours, theirs observation) {
+	t.Helper()
+	t.Logf("%q, gateway %v: skein %v; keepalived %v", s.hosts, !s.noGateway, ours, theirs)
+	switch {
+	case ours.servedFrom <= theirs.servedFrom+servedFor:
+	case s.excepted():
+		t.Log("exception: neither a majority nor the gateway")
+	default:
+		t.Errorf("keepalived has served for %v, and skein does not", servedFor)
+	}
+	if ours.overlap > theirs.overlap+overlapMore {
+		t.Errorf("two hosts of skein answered for %v", ours.overlap)
+	}
+}
+
+// openBoth starts both contenders on that many hosts. It saves skein's disks and then outdates them.
+func openBoth(t *testing.T, o options, hosts int) (ours, theirs *venue) {
+	t.Helper()
+	start := func(m maker) *venue {
+		v, err := open(t.Context(), o, m)
+		if err != nil {
+			t.Fatal(err)
+		}
+		t.Cleanup(func() {
+			if err := v.Close(); err != nil {
+				t.Error(err)
+			}
+		})
+		return v
+	}
+	var c *cluster
+	ours = start(maker{name: "skein", version: versionOfSkein, make: func(o options, s *stage.Stage, dir string) (_ contender, err error) {
+		c, err = newSkein(o.binary, s, dir, slices.Repeat([]string{"balancer"}, hosts)...)
+		return c, err
+	}})
+	t.Cleanup(func() {
+		if t.Failed() {
+			t.Log(ours.logs())
+		}
+	})
+	theirs = start(maker{name: "keepalived", version: versionOfPair, make: func(_ options, s *stage.Stage, dir string) (contender, error) {
+		return newPair(s, dir, tuned, hosts)
+	}})
+	for _, n := range c.Nodes() {
+		if err := replaceDir(n.Dir+".old", filepath.Join(n.Dir, "cluster")); err != nil {
+			t.Fatal(err)
+		}
+	}
+	newer := "defaults { balance = \"round_robin\" }\n" + configuration(ours.Servers)
+	if err := c.Nodes()[0].Apply(t.Context(), newer, "after the snapshot"); err != nil {
+		t.Fatal(err)
+	}
+	return ours, theirs
+}
+
+func replaceDir(dir, with string) error {
+	return errors.Join(os.RemoveAll(dir), os.CopyFS(dir, os.DirFS(with)))
+}
+
+// change takes the venue from one situation to the next.
+func (v *venue) change(ctx context.Context, from, to situation) error {
+	ctx, cancel := context.WithTimeout(ctx, bootPatience)
+	defer cancel()
+	plug := v.World.Plug
+	if to.noGateway {
+		plug = v.World.Unplug
+	}
+	err := plug(v.Host(gateway))
+	var hosts errgroup.Group
+	all := v.balancers()
+	for i, h := range all {
+		for k := range i {
+			drop := to.hosts[i] == blocked || to.hosts[k] == blocked
+			err = errors.Join(err, v.World.Firewall(h, all[k:k+1], drop))
+		}
+		switch {
+		case to.hosts[i] == healthy:
+			hosts.Go(func() error { return v.repair(ctx, h, from.hosts[i]) })
+		case from.hosts[i].works():
+			hosts.Go(func() error { return v.inflict(ctx, h, to.hosts[i]) })
+		}
+	}
+	return errors.Join(err, hosts.Wait())
+}
+
+func (v *venue) inflict(ctx context.Context, h *lab.Host, c condition) error {
+	switch c {
+	case off, reverted:
+		return h.PowerOff()
+	case rebooted:
+		return errors.Join(h.PowerOff(), v.repair(ctx, h, off))
+	case stopped:
+		return v.stop(ctx, h)
+	case unplugged:
+		return v.World.Unplug(h)
+	}
+	return nil
+}
+
+func (v *venue) repair(ctx context.Context, h *lab.Host, c condition) error {
+	if skein, ok := v.contender.(*cluster); ok && c == reverted {
+		dir := skein.Node(h.Name).Dir
+		if err := replaceDir(filepath.Join(dir, "cluster"), dir+".old"); err != nil {
+			return err
+		}
+	}
+	switch c {
+	case off, reverted:
+		return scenarioOf("power-off").undo(ctx, v, h)
+	case stopped:
+		return scenarioOf("stop").undo(ctx, v, h)
+	case unplugged:
+		return v.World.Plug(h)
+	}
+	return nil
+}
