@@ -51,7 +51,7 @@ func (s *Server) postPromote(w http.ResponseWriter, r *http.Request) error {
 		for _, n := range s.status(ctx).Nodes {
 			_, keeps := v.Keepers[n.Name]
 			if n.Report == nil && (keeps || v.Level() < state.KeeperLevel) {
-				return errorf(CodeConflict, "start it; or if it is off for good: `skein node remove "+n.Name+"`",
+				return errorf(CodeConflict, "start it; or if it is off: `skein cluster takeover`",
 					"node %s does not respond, and may still send clients to %s; nothing was changed", n.Name, v.Choices[k.Backend].Server)
 			}
 		}

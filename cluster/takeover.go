@@ -80,7 +80,7 @@ func (c *Cluster) mayTakeOver(own position, peers positions) error {
 			alive++
 		}
 	}
-	if alive > len(own.Voters)/2 && !c.overtaken() {
+	if alive > len(own.Voters)/2 && !c.overtaken() && !c.lacksKeeper(peers) {
 		return fmt.Errorf("%w: %d of %d voters respond", ErrNotLost, alive, len(own.Voters))
 	}
 	for name, p := range peers {
@@ -93,6 +93,17 @@ func (c *Cluster) mayTakeOver(own position, peers positions) error {
 		}
 	}
 	return nil
+}
+
+// lacksKeeper reports whether balance = "single" waits for a node that does not respond. Then even
+// the voter of a pair needs the operator's word that the other host is off.
+func (c *Cluster) lacksKeeper(peers positions) bool {
+	for name := range c.view().Keepers {
+		if name != c.name && peers[name] == nil {
+			return true
+		}
+	}
+	return false
 }
 
 // beginHistory installs the first snapshot of a new lineage, and waits until this node leads. Like a

@@ -389,3 +389,34 @@ func TestSingleStaysOpenOnANodeThatMissesAChangeOfTheVoters(t *testing.T) {
 		})
 	})
 }
+
+// The survivor keeps its sessions through the takeover, and may choose afterwards. The other nodes
+// return with the former server in their logs and files, and must not open it.
+func TestSingleChoosesAfterATakeover(t *testing.T) {
+	for _, c := range []struct{ size, survivor int }{{2, 0}, {2, 1}, {3, 2}} {
+		inSite(t, 102, c.size, func(w *World, _ *Clients) {
+			w.mustSetText(serve + edge + database)
+			w.Run(2 * time.Second)
+			survivor := w.Nodes[c.survivor]
+			for _, n := range w.except(survivor) {
+				n.powerOff()
+			}
+			w.Run(10 * time.Second)
+			w.keepsSessions(func() {
+				w.succeeds("take over", survivor.takeOver())
+				w.Run(5 * time.Second)
+			})
+			w.allUse("db1", 0, survivor)
+			w.database.fail("db1", true)
+			w.allUse("db2", 6*time.Second, survivor)
+			w.database.fail("db1", false)
+			w.keepsSessions(func() {
+				for _, n := range w.except(survivor) {
+					n.boot()
+				}
+				w.allUse("db2", 30*time.Second, w.Nodes...)
+				w.Run(10 * time.Second)
+			})
+		})
+	}
+}

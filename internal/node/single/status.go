@@ -98,7 +98,7 @@ func (s *Switch) alarms(g *gate, c cluster, lasting bool) (as alarm.List) {
 		return nil // The alarm of a backend without servers names the cause.
 	}
 	absent := slices.DeleteFunc(otherMembers(&state.View{Nodes: c.members}, c.self), func(n string) bool { return c.reports[n] != nil })
-	bringBack := "start " + strings.Join(absent, ", ") + ", or mend the network; remove a node that is off for good: `skein node remove NODE`"
+	bringBack := "start " + strings.Join(absent, ", ") + ", or mend the network; if all absent nodes are off: `skein cluster takeover`"
 	cutOff := len(c.absentKeepers()) > 0 || !c.mostReport(func(*report) bool { return true })
 	why, hint := "the leader has not chosen one yet", "`skein server list "+g.Backend+"` shows what each node finds"
 	switch {
