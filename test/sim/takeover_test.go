@@ -217,3 +217,38 @@ func TestRevertedSoleVoterYields(t *testing.T) {
 		})
 	}
 }
+
+// Two of three hosts are reverted, so the third stays out of their log. It still serves when they die.
+func TestNodeOutsideOfTheLogServesLast(t *testing.T) {
+	inSite(t, 10, 3, func(w *World, _ *Clients) {
+		last, reverted, images := w.Nodes[2], w.Nodes[:2], []string{t.TempDir(), t.TempDir()}
+		for i, n := range reverted {
+			n.powerOff()
+			n.wait()
+			w.succeeds("copy", os.CopyFS(images[i], os.DirFS(n.dir)))
+			n.boot()
+			w.agreeOnPort("80")
+		}
+		last.usePort("81")
+		w.agreeOnPort("81")
+		for _, n := range w.Nodes {
+			n.powerOff()
+			n.wait()
+		}
+		w.replicas.forked.Store(true)
+		for i, n := range reverted {
+			n.dir = images[i]
+			n.boot()
+		}
+		w.Run(10 * time.Second)
+		last.boot()
+		w.Run(10 * time.Second)
+		if h := w.Holder("public"); h == nil || h == last {
+			w.Fatalf("the majority does not hold the address")
+		}
+		for _, n := range reverted {
+			n.powerOff()
+		}
+		serves(w, last, 3*time.Second)
+	})
+}

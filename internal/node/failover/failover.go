@@ -74,7 +74,7 @@ type Controller struct {
 	givingWay watch.Value[bool] // see giveWay
 
 	released atomic.Bool // Release was called.
-	stranded atomic.Bool // The disk has failed, and the addresses cannot move.
+	stranded atomic.Bool // The log does not work, and the addresses cannot move.
 	fitMu    sync.Mutex  // It makes judging the fitness and telling the guard one step.
 }
 

@@ -14,20 +14,23 @@ import (
 
 // judgeFitness tells the guard whether this node may hold addresses: its engine runs a
 // configuration, and its log works. With a failed disk it keeps addresses that cannot move, because
-// the engine needs no disk.
+// the engine needs no disk. A node that cannot follow the log is better than none without a majority.
 func (f *Controller) judgeFitness(ctx context.Context) {
 	for changed := true; ; {
 		running, runningChanged := f.Running.Watch()
 		disk, diskChanged := f.Cluster.Disk().Watch()
-		_, outdated := f.Cluster.Outdated().Watch()
+		behind, outdated := f.Cluster.Outdated().Watch()
 		_, gaveWay := f.givingWay.Watch()
-		var guardChanged, membersChanged <-chan struct{} // Peers matter only after the disk has failed.
-		if disk != nil {
+		var guardChanged, membersChanged <-chan struct{} // Peers matter only if the log does not work.
+		if disk != nil || behind != nil {
 			var guard vip.State
 			var members []cluster.Member
 			guard, guardChanged = f.Guard.State().Watch()
 			members, membersChanged = f.Cluster.Members().Watch()
 			stranded := !canMove(f.Node, f.Views.Get(), f.Cluster.Voters().Get(), guard, members)
+			if behind != nil {
+				stranded = guard.WithoutMajority != nil && guard.WithoutMajority.Apart
+			}
 			changed = f.stranded.Swap(stranded) != stranded || changed
 		}
 		if changed { // The guard's report may be its answer to the last one.
@@ -97,7 +100,7 @@ func (f *Controller) fit(running api.Running, disk error) (ok bool, why string) 
 		return false, "the agent is stopping"
 	case disk != nil && !f.stranded.Load():
 		return false, disk.Error()
-	case f.Cluster.Outdated().Get() != nil:
+	case f.Cluster.Outdated().Get() != nil && !f.stranded.Load():
 		return false, f.Cluster.Outdated().Get().Error()
 	case f.givingWay.Get():
 		return false, "a check of its host fails, and no leader has moved its addresses"

@@ -26,9 +26,8 @@ type parking struct {
 }
 
 const (
-	parkGuess = 24 * int64(time.Hour)  // for a move of which only a peer has told us: our agent's disk may hang, and its clients are served
-	parkAlone = int64(5 * time.Minute) // for a move between nodes without a majority
-	parkReset = int64(time.Second)     // for resets to leave
+	parkGuess = 24 * int64(time.Hour) // for a move of which only a peer has told us: our agent's disk may hang, and its clients are served
+	parkReset = int64(time.Second)    // for resets to leave
 )
 
 // yields is whether a held VIP is kept although it is placed elsewhere.
@@ -66,7 +65,7 @@ func (m *Machine) parkFor(now int64, i int, why refusal) {
 		p.planned, p.guessed, p.until = true, true, now+parkGuess
 		p.told(now, v.placed)
 	case passedOn:
-		p.planned, p.until = true, now+parkAlone
+		p.planned, p.until = true, now+parkGuess
 	case agentGone, notFit:
 		p.until = now + parkReset
 	default:
