@@ -226,7 +226,8 @@ func (c *Cluster) appliedByAll(ctx context.Context, index uint64) error {
 	ctx, cancel := context.WithTimeout(ctx, rpcTimeout)
 	defer cancel()
 	for _, m := range c.members.Get() {
-		if m.Name == c.name || !m.Alive {
+		// Gossip may miss a node for a moment, just when its keys change.
+		if m.Name == c.name || !m.Alive && !c.opt.Heard(m.Name) {
 			continue
 		}
 		b, err := c.askOnce(ctx, m.Name, frameIndex, nil)

@@ -93,7 +93,7 @@ func (s *schedule) hearsMost(n *Node, voters []string) bool {
 	heard := 0
 	for _, o := range s.members() {
 		answers := s.connected(n, o, cutDatagrams) && s.runs(o) && time.Since(s.hosts[o].troubled) > guardSilence
-		if slices.Contains(voters, o.Name) && (o == n || answers) {
+		if slices.Contains(voters, o.Name) && (o == n || answers && s.hosts[o].engine.opened.Load()) {
 			heard++
 		}
 	}
@@ -105,7 +105,7 @@ func (s *schedule) hasCause(o *session) bool {
 	n := o.engine.node
 	h, v := s.hosts[n], s.newest().view()
 	removed := slices.ContainsFunc(append(slices.Clone(v.Revisions), v.Revision), func(r state.ConfigRevision) bool {
-		return r.Number > o.revision && !bytes.Contains(r.Text, []byte(`"single"`))
+		return r.Number > o.began.Revision.Number && !bytes.Contains(r.Text, []byte(`"single"`))
 	})
 	switch {
 	case o.engine.ended(), time.Since(h.troubled) < aftermath:
@@ -113,7 +113,7 @@ func (s *schedule) hasCause(o *session) bool {
 	case !o.fenced:
 		return time.Since(h.isolated) < aftermath
 	}
-	return removed || !s.failed[o.server].IsZero() || time.Since(h.leaseless) < aftermath || n.view().Level() < state.Level
+	return removed || !s.failed[o.server].IsZero() || time.Since(h.leaseless) < aftermath || o.began.Level() < state.Level
 }
 
 // checkRevision fails if a host runs an older revision than it has stored, or than it has to know.

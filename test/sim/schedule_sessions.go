@@ -4,16 +4,18 @@ import (
 	"context"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/skeinlb/skein/config"
+	"github.com/skeinlb/skein/state"
 )
 
 // session is a client's connection to the database. The client never closes it.
 type session struct {
 	engine          *sessionEngine
 	backend, server string
-	revision        uint64 // that its node ran when it began
+	began           *state.View // of its node
 	fenced          bool
 }
 
@@ -36,6 +38,7 @@ type sessionEngine struct {
 
 	chosen   map[string]string // by backend
 	deadline time.Time
+	opened   atomic.Bool // It has been open once, so its node has heard a leader.
 }
 
 func newSessions(w *World) *sessions { return &sessions{w: w} }
@@ -76,6 +79,7 @@ func (e *sessionEngine) Choose(backend, server, _ string) {
 	defer e.all.mu.Unlock()
 	e.expire()
 	e.chosen[backend] = server
+	e.opened.CompareAndSwap(false, server != "")
 	if e.ended() {
 		return
 	}
@@ -157,7 +161,7 @@ func (e *sessionEngine) connect() bool {
 		known = known || o.engine == e && o.backend == backend
 	}
 	if !known {
-		ss.open = append(ss.open, &session{engine: e, backend: backend, server: server, revision: e.machine.Views().Get().Revision.Number})
+		ss.open = append(ss.open, &session{engine: e, backend: backend, server: server, began: e.machine.Views().Get()})
 	}
 	return true
 }
