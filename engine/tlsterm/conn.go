@@ -25,6 +25,8 @@ type socket struct {
 	file *os.File // during the handshake: reads and writes wait in the runtime's poller; nil afterwards
 	out  *[]byte  // where ciphertext goes afterwards
 
+	yielder *yielder // of the handshake
+
 	more   bool // the socket may have more to read
 	ended  bool // the peer has said that it sends no more: a short read does not mean that all is read
 	eof    bool // and the end of the stream has been read
@@ -195,9 +197,7 @@ const recordHead = 5
 func (s *socket) Write(b []byte) (int, error) {
 	if s.file != nil {
 		n, err := s.file.Write(b)
-		// In a flood of handshakes this thread never blocks, and a loop on the same core would wait
-		// for the end of its time slice.
-		syscall.RawSyscall(syscall.SYS_SCHED_YIELD, 0, 0, 0)
+		s.yielder.yield()
 		return n, err
 	}
 	*s.out = append(*s.out, b...)

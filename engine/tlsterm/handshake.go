@@ -51,6 +51,7 @@ type Handshakes struct {
 	bound   atomic.Int64 // It lowers most, unless it is 0.
 	workers atomic.Int64
 	idle    atomic.Int64
+	yielder yielder
 
 	once  sync.Once
 	ready chan job // to a worker that waits; unbuffered
@@ -217,7 +218,7 @@ func (h *Handshakes) handshake(j job) (*Conn, Reason) {
 	if refused {
 		return nil, Refused
 	}
-	c := &Conn{raw: socket{file: f}}
+	c := &Conn{raw: socket{file: f, yielder: &h.yielder}}
 	c.tls = j.term.begin(&c.raw)
 	_, c.raw.client = j.term.(*Initiator)
 	if err := c.tls.Handshake(); err != nil {
