@@ -77,7 +77,7 @@ func linePeers(o options, made *machine) ([]*peer, error) {
 			return nil, fmt.Errorf("%w (`make bench` builds and installs what is needed)", err)
 		}
 	}
-	made.Versions = append(made.Versions, "Caddy "+output(o.caddy, "version"), output("chromium", "--version"))
+	made.Versions = append(made.Versions, "Caddy "+output(o.caddy, "version"), output("sh", "-c", "chromium --version 2>/dev/null"))
 	usual := peers(o.programs)
 	caddy := &peer{name: "caddy", base: 8400, args: func(string, int) []string { return []string{o.caddy, "run"} }}
 	all := []*peer{usual[1], usual[0], usual[2], caddy}
@@ -221,6 +221,7 @@ func (l *lineLab) measure(r lineRow, p *peer) (time.Duration, error) {
 	from, port := l.far, p.base
 	if r.farServer {
 		from, port = l.proxy, p.base+1
+		time.Sleep(3 * time.Second) // By then the connection of the former round is in slow start again.
 	}
 	c, err := visit.NewClient(from, r.version, l.addr(port), nil)
 	if err != nil {
