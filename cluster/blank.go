@@ -51,25 +51,31 @@ func (c *Cluster) setBlank(blank bool) error {
 	return c.store.setBlank(blank)
 }
 
-// silentLeader reports whether a blank node has lost its leader. Its Raft has no timer for that.
+// awaitsLog reports whether this node may not stand before a leader has sent its log.
+func (c *Cluster) awaitsLog() bool { return c.store.blank.Load() || c.overtaken() }
+
+// silentLeader reports whether such a node has lost its leader. Its Raft has no timer for that.
 func (c *Cluster) silentLeader() bool {
 	at := c.raft.LastContact()
-	return c.store.blank.Load() && !at.IsZero() && time.Since(at) > 2*raftTimeout+2*c.pace.Get().Write
+	return c.awaitsLog() && !at.IsZero() && time.Since(at) > 2*raftTimeout+2*c.pace.Get().Write
 }
 
 // voteStore refuses the votes of a blank node. A candidate that an old entry names as the only
 // voter sends no request that could be refused, but it counts its own vote only after storing it.
 type voteStore struct {
 	*store
-	lacksLineage func(term uint64) bool
+	c *Cluster
 }
 
 func (s voteStore) SetUint64(key []byte, val uint64) error {
 	if string(key) == string(keyVoteTerm) && s.blank.Load() {
 		return errBlank
 	}
-	if string(key) == string(keyVoteTerm) && s.lacksLineage(val) {
+	if string(key) == string(keyVoteTerm) && s.c.lacksLineage(val) {
 		return errOvertaken
+	}
+	if string(key) == string(keyTerm) && s.c.lacksLineage(val) {
+		defer s.c.election.wake()
 	}
 	return s.store.SetUint64(key, val)
 }

@@ -601,7 +601,7 @@ func (c *Cluster) startRaft() error {
 		}
 	}
 	cfg.HeartbeatTimeout, cfg.ElectionTimeout = timeouts(c.store.blank.Load(), false)
-	r, err := raft.NewRaft(cfg, c.fsm, c.store, voteStore{c.store, c.lacksLineage}, carefulSnapshots{c.snaps, c}, c.transport)
+	r, err := raft.NewRaft(cfg, c.fsm, c.store, voteStore{c.store, c}, carefulSnapshots{c.snaps, c}, c.transport)
 	if err != nil {
 		return fmt.Errorf("start from the log and its snapshots: %w", err)
 	}

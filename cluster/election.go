@@ -41,7 +41,7 @@ var (
 // election applies the rules on one node.
 type election struct {
 	c     *Cluster
-	begun chan struct{} // capacity 1: a round has begun
+	begun chan struct{} // capacity 1: a round has begun, or this node was overtaken
 
 	mu sync.Mutex
 	// mu guards the following, and keeps changes of Raft's timers in order.
@@ -141,10 +141,15 @@ func (e *election) progress(voting bool) {
 	e.until, e.voting = time.Now().Add(roundGrace), e.voting || voting
 	if begins {
 		e.setTimers(raft.Candidate)
-		select {
-		case e.begun <- struct{}{}:
-		default:
-		}
+		e.wake()
+	}
+}
+
+// wake has run review the timers.
+func (e *election) wake() {
+	select {
+	case e.begun <- struct{}{}:
+	default:
 	}
 }
 
@@ -167,7 +172,7 @@ func (e *election) run(ctx context.Context) {
 	}
 }
 
-// review ends the round if that is due, and reports whether it goes on.
+// review ends the round if that is due, and reports whether the timers need another review.
 func (e *election) review() bool {
 	e.mu.Lock()
 	defer e.mu.Unlock()
@@ -179,8 +184,9 @@ func (e *election) review() bool {
 		return true
 	}
 	e.until, e.voting = time.Time{}, false
+	overtaken := e.c.overtaken() // It is read first, so that its end cannot be missed.
 	e.setTimers(raft.Candidate)
-	return false
+	return overtaken
 }
 
 // standFirst starts the first election without waiting for Raft's timer. All voters have answered,
@@ -191,11 +197,11 @@ func (e *election) standFirst() {
 	e.setTimers(raft.Follower)
 }
 
-// timeouts returns Raft's timeouts. A blank node has none: where an old entry names it as the only
-// voter, each timeout would raise its term, which deposes the leader.
-func timeouts(blank, round bool) (follower, candidate time.Duration) {
+// timeouts returns Raft's timeouts. A node that awaits a log has none: where an old entry names it as
+// the only voter, each timeout would raise its term, which deposes the leader.
+func timeouts(awaits, round bool) (follower, candidate time.Duration) {
 	switch {
-	case blank:
+	case awaits:
 		return never, never
 	case round:
 		return raftTimeout, roundMost
@@ -207,7 +213,7 @@ func timeouts(blank, round bool) (follower, candidate time.Duration) {
 // candidate's begins anew, and a follower checks at once whether it has a leader. Raft does that
 // only when HeartbeatTimeout falls (1.7.3), so that is raised by a nanosecond first. e.mu is held.
 func (e *election) setTimers(restart raft.RaftState) {
-	follower, candidate := timeouts(e.c.store.blank.Load(), !e.until.IsZero())
+	follower, candidate := timeouts(e.c.awaitsLog(), !e.until.IsZero())
 	set := func(more time.Duration) {
 		err := e.c.reconfigure(func(rc *raft.ReloadableConfig) {
 			rc.HeartbeatTimeout, rc.ElectionTimeout = follower+more, candidate+more

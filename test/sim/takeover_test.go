@@ -252,3 +252,30 @@ func TestNodeOutsideOfTheLogServesLast(t *testing.T) {
 		serves(w, last, 3*time.Second)
 	})
 }
+
+// The former voter of two hears of a takeover, but the new log is late. It must not stand meanwhile,
+// because each of its terms would depose the leader.
+func TestOvertakenVoterWaitsForTheNewLog(t *testing.T) {
+	inSite(t, 11, 2, func(w *World, _ *Clients) {
+		former, survivor := w.Nodes[0], w.Nodes[1]
+		survivor.powerOff()
+		former.usePort("81")
+		former.powerOff()
+		survivor.boot()
+		serves(w, survivor, 3*time.Second)
+		w.succeeds("takeover", survivor.takeOver())
+		term := survivor.report().Raft.Term
+
+		obstacle := filepath.Join(former.dir, "lost-changes")
+		w.succeeds("write", os.WriteFile(obstacle, nil, 0o600))
+		former.boot()
+		w.Run(5 * time.Second)
+		w.Cut(survivor, former, cutStreams)
+		w.Run(10 * time.Second)
+		w.succeeds("remove", os.Remove(obstacle))
+		w.Heal()
+		if w.agreeOnPort("80"); survivor.report().Raft.Term != term {
+			w.Fatalf("the term has risen from %d to %d", term, survivor.report().Raft.Term)
+		}
+	})
+}
