@@ -44,6 +44,7 @@ type ChainStatus struct {
 	Fingerprint string    `json:"fingerprint"` // SHA-256
 	NotBefore   time.Time `json:"not_before"`
 	NotAfter    time.Time `json:"not_after"`
+	EndsWith    string    `json:"ends_with,omitempty"` // an intermediate that ends before the leaf; not_after is its end
 	Length      int       `json:"length"`
 	Chain       string    `json:"chain,omitempty"` // PEM; of one certificate alone
 	Error       string    `json:"error,omitempty"` // why it cannot be read
@@ -118,6 +119,7 @@ func certificateStatus(v *state.View, c state.Certificate, usedBy []string, now 
 		} else {
 			ch.Key, ch.Names, ch.Issuer, ch.SelfSigned, ch.Serial = info.Key, append(ch.Names, info.Names...), info.Issuer, info.SelfSigned, info.Serial
 			ch.Fingerprint, ch.NotBefore, ch.NotAfter, ch.Length = info.Fingerprint, info.NotBefore, info.NotAfter, info.Length
+			ch.EndsWith = info.EndsWith
 			if cs.NotAfter.IsZero() || info.NotAfter.Before(cs.NotAfter) {
 				cs.NotAfter = info.NotAfter
 			}
@@ -164,6 +166,9 @@ func (s *Status) judgeCertificates() {
 			left, life := ch.NotAfter.Sub(s.AsOf.At), ch.NotAfter.Sub(ch.NotBefore)
 			what := fmt.Sprintf("certificate %q (%s)", c.Name, ch.Key)
 			hint := fmt.Sprintf("get a new one from its issuer, then `skein cert import %s FILE...`", c.Name)
+			if ch.EndsWith != "" { // An early end does not make it a short-lived certificate.
+				what, life = fmt.Sprintf("the intermediate %q of %s", ch.EndsWith, what), math.MaxInt64
+			}
 			ends := fmt.Sprintf("ends in %s, on %s", days(left), ch.NotAfter.UTC().Format(time.DateOnly))
 			switch {
 			case ch.Error != "":

@@ -389,8 +389,9 @@ type Info struct {
 	Serial      string
 	Key         string // "ECDSA P-256", "RSA 2048"
 	NotBefore   time.Time
-	NotAfter    time.Time
-	Fingerprint string // SHA-256
+	NotAfter    time.Time // of the certificate of the chain that ends first
+	EndsWith    string    // the subject of that one, unless it is the leaf
+	Fingerprint string    // SHA-256
 	SelfSigned  bool
 	Length      int // of the chain
 }
@@ -405,6 +406,11 @@ func readInfo(chain []byte) (Info, error) {
 	i := Info{
 		Names: names(c), Issuer: c.Issuer.String(), Serial: c.SerialNumber.Text(16), NotBefore: c.NotBefore, NotAfter: c.NotAfter,
 		Fingerprint: hex.EncodeToString(sum[:]), SelfSigned: selfSigned(c), Length: 1 + bytes.Count(rest, []byte("-----BEGIN CERTIFICATE")),
+	}
+	for issuer, more, err := firstOf(rest); err == nil; issuer, more, err = firstOf(more) {
+		if issuer.NotAfter.Before(i.NotAfter) {
+			i.NotAfter, i.EndsWith = issuer.NotAfter, issuer.Subject.String()
+		}
 	}
 	switch k := c.PublicKey.(type) {
 	case *ecdsa.PublicKey:

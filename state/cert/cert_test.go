@@ -240,3 +240,16 @@ func FuzzRead(f *testing.F) {
 		}
 	})
 }
+
+func TestAChainEndsWithItsFirstCertificate(t *testing.T) {
+	var early time.Time
+	issuer := issue(t, ec(t, elliptic.P256()), nil, "Issuing", func(c *x509.Certificate) {
+		c.NotAfter = c.NotAfter.Add(-time.Hour).Truncate(time.Second)
+		c.IsCA, early = true, c.NotAfter
+	})
+	leaf := issue(t, ec(t, elliptic.P256()), &issuer, "shop.example.com", nil)
+	info, err := InfoOf(append(leaf.chain(), issuer.chain()...))
+	if err != nil || !info.NotAfter.Equal(early) || info.EndsWith != "CN=Issuing" {
+		t.Errorf("got %+v, %v, want the issuer's end, %v", info, err, early)
+	}
+}
