@@ -60,6 +60,29 @@ func (c *Checker) judge(m *member, r result, now time.Time) {
 	}
 }
 
+// judgeTraffic changes the standing of m by failed connections of clients. They never take the last
+// server of a backend down: the probe that follows them decides. c.mu is held.
+func (c *Checker) judgeTraffic(m *member, failures uint64) {
+	for range min(failures, uint64(m.pace.fall)) {
+		next := m.standing.step(false, true, m.pace.rise, m.pace.fall)
+		if m.standing.up && !next.up && c.isLast(m) {
+			return
+		}
+		m.standing = next
+	}
+}
+
+// isLast reports whether no other server of m's backend is up. A primary is always the only one, and
+// has to make way for its successor, so it does not count.
+func (c *Checker) isLast(m *member) bool {
+	for _, o := range c.members {
+		if o != m && o.Backend == m.Backend && o.verdict.Up {
+			return false
+		}
+	}
+	return !m.seeksPrimary()
+}
+
 // rivals returns the other servers of m's backend, if its check seeks the primary.
 func (c *Checker) rivals(m *member) (others []*member) {
 	if !m.seeksPrimary() {

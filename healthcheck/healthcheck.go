@@ -421,9 +421,7 @@ func (c *Checker) record(m *member, r result) standing {
 	case r.void:
 	case r.passive:
 		v.Failures += r.count
-		for range min(r.count, uint64(m.pace.fall)) {
-			m.standing = m.standing.step(false, true, m.pace.rise, m.pace.fall)
-		}
+		c.judgeTraffic(m, r.count)
 	default:
 		v.Checks++
 		c.judge(m, r, time.Now())

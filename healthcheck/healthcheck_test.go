@@ -246,7 +246,7 @@ func TestSeedsHoldUntilTheFirstProbe(t *testing.T) {
 }
 
 func TestFailuresOfTrafficTakeAServerDownBetweenProbes(t *testing.T) {
-	run(t, []Target{target("s1", check)}, func(t *testing.T, c *Checker, f *farm, _ *bytes.Buffer) {
+	run(t, []Target{target("s1", check), target("s2", check)}, func(t *testing.T, c *Checker, f *farm, _ *bytes.Buffer) {
 		time.Sleep(3*time.Second + 300*time.Millisecond)
 		f.set("s1", syscall.ECONNREFUSED)
 		k, start := Key{"shop", "s1"}, time.Now()
@@ -266,6 +266,31 @@ func TestFailuresOfTrafficTakeAServerDownBetweenProbes(t *testing.T) {
 		}
 		if v := verdict(c, "s1"); v.Passive {
 			t.Errorf("it came back by probes, not by traffic: %+v", v)
+		}
+	})
+}
+
+func TestOnlyAProbeTakesTheLastServerDown(t *testing.T) {
+	run(t, []Target{target("s1", check), target("s2", check)}, func(t *testing.T, c *Checker, f *farm, _ *bytes.Buffer) {
+		time.Sleep(3 * time.Second)
+		fail := func(d time.Duration) (served bool) {
+			for range d / time.Millisecond {
+				c.Failed(Key{"shop", "s1"})
+				c.Failed(Key{"shop", "s2"})
+				time.Sleep(time.Millisecond)
+				if !verdict(c, "s1").Up && !verdict(c, "s2").Up {
+					return false
+				}
+			}
+			return true
+		}
+		if !fail(time.Second) {
+			t.Fatal("both servers are down, although they pass their checks")
+		}
+		f.set("s1", syscall.ECONNREFUSED)
+		f.set("s2", syscall.ECONNREFUSED)
+		if fail(2 * minSpacing) {
+			t.Error("a dead server is up after its next probe")
 		}
 	})
 }
@@ -319,7 +344,7 @@ func TestAServerThatIsDownWhenItsCheckIsTakenAwayIsProbedUntilItAnswers(t *testi
 }
 
 func TestServerWithoutACheckIsProbedOnlyWhileDown(t *testing.T) {
-	run(t, []Target{target("s1", nil)}, func(t *testing.T, c *Checker, f *farm, _ *bytes.Buffer) {
+	run(t, []Target{target("s1", nil), target("s2", nil)}, func(t *testing.T, c *Checker, f *farm, _ *bytes.Buffer) {
 		time.Sleep(time.Minute)
 		if v := verdict(c, "s1"); !v.Up || v.Why != "not checked" || len(f.seen("s1")) != 0 {
 			t.Fatalf("an unchecked server in peace: %+v, %d probes; want up and none", v, len(f.seen("s1")))
@@ -352,7 +377,7 @@ func TestServerWithoutACheckIsProbedOnlyWhileDown(t *testing.T) {
 func TestTrafficCountsWhileAProbeHangs(t *testing.T) {
 	slow := *check
 	slow.Timeout, slow.Interval = 10*time.Second, 20*time.Second
-	run(t, []Target{target("s1", &slow)}, func(t *testing.T, c *Checker, f *farm, _ *bytes.Buffer) {
+	run(t, []Target{target("s1", &slow), target("s2", nil)}, func(t *testing.T, c *Checker, f *farm, _ *bytes.Buffer) {
 		time.Sleep(firstSpread)
 		f.mu.Lock()
 		f.hang = time.Hour

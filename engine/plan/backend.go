@@ -102,6 +102,17 @@ func (b *Backend) Pick(w Want) *Server {
 	}
 }
 
+// Spare returns the first usable backup that was not tried, or nil. It is for a client whom the other
+// servers have refused before their checks noticed.
+func (b *Backend) Spare(tried uint64) *Server {
+	for _, s := range b.Servers {
+		if s.Backup && tried&s.Bit() == 0 && s.TakesNew() {
+			return s
+		}
+	}
+	return nil
+}
+
 func (b *Backend) pick(w *Want) *Server {
 	r := b.roster.Load()
 	if r.panic {

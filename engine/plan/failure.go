@@ -8,7 +8,7 @@ const (
 	None             Failure = iota // it got what it came for
 	ConnectRefused                  // the server's host said no
 	ConnectTimeout                  // nobody answered in time
-	ConnectError                    // no route, no port left, ...
+	ConnectError                    // no route, a failed handshake, ...
 	ServerClosed                    // the server ended the connection before its response was complete
 	ServerMalformed                 // the response could not be parsed
 	ResponseTimeout                 // no response head in time
@@ -21,7 +21,7 @@ const (
 	QueueTimeout                    // every server was at max_connections for too long
 	QueueFull                       // and there was no room to wait
 	MarkedDown                      // the session was ended because its server went down (on_down = "close")
-	OutOfDescriptors                // accept or connect found no descriptor left
+	OutOfDescriptors                // accept or connect found no descriptor or local port left
 	OverLimit                       // the backend has max_requests under way
 	Stopped                         // this node ended before the exchange did
 	Internal                        // the balancer could not go on: no memory for the kernel's part of a connection

@@ -117,21 +117,24 @@ func (s *server) connected() {
 		if ok {
 			x.Attempt.Connected()
 		} else {
-			x.Attempt.Unreached(plan.ConnectError)
+			x.Attempt.HandshakeFailed()
 		}
 		from.Settle()
 	})
 }
 
-// connectFailure sorts what a connection attempt ended with.
+// connectFailure sorts what a connection attempt ended with. What this node lacks is no failure of
+// the server.
 func connectFailure(e syscall.Errno) plan.Failure {
 	switch e {
 	case syscall.ECONNREFUSED, syscall.ECONNRESET, syscall.EAGAIN: // the last of a unix socket whose queue is full, for HTTP/2
 		return plan.ConnectRefused
 	case syscall.ETIMEDOUT:
 		return plan.ConnectTimeout
-	case syscall.EMFILE, syscall.ENFILE:
+	case syscall.EMFILE, syscall.ENFILE, syscall.EADDRNOTAVAIL:
 		return plan.OutOfDescriptors
+	case syscall.ENOBUFS, syscall.ENOMEM:
+		return plan.Internal
 	}
 	return plan.ConnectError
 }

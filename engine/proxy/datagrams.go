@@ -163,9 +163,10 @@ func (d *datagrams) open(tried uint64) *datagramFlow {
 		fd, e := loop.ConnectUDP(front.AddressOf(s, d.portOf(&d.from)))
 		if e != 0 {
 			s.Release()
-			if why = plan.ConnectError; e == syscall.EMFILE || e == syscall.ENFILE {
-				why = plan.OutOfDescriptors
-			} else {
+			if e == syscall.EAGAIN { // UDP reports a lack of ports so.
+				e = syscall.EADDRNOTAVAIL
+			}
+			if why = connectFailure(e); why.Connecting() {
 				w.group.ServerFailed(s, why)
 			}
 			continue

@@ -156,7 +156,8 @@ func (l *link) connected() {
 		if ok && l.conn.tls.Protocol() == "h2" {
 			l.begin(plan.None)
 		} else {
-			l.begin(plan.ConnectError)
+			l.drop(false)
+			l.eachCall(func(x *exchange.Exchange) { x.Attempt.HandshakeFailed() })
 		}
 	})
 }
@@ -170,20 +171,22 @@ func (l *link) begin(why plan.Failure) {
 			Window: linkWindow, Total: linkTotal, Meter: meter{l.w.loop}, Account: budget.Account{State: l.w.shared.Memory},
 		}, &l.w.block)
 		l.touch()
+		l.eachCall(func(x *exchange.Exchange) { x.Attempt.Connected() })
 	} else {
 		l.drop(false) // first, or a client's next request would wait for it
+		l.eachCall(func(x *exchange.Exchange) { x.Attempt.Unreached(why) })
 	}
+}
+
+// eachCall continues the exchanges that wait for the connection.
+func (l *link) eachCall(proceed func(*exchange.Exchange)) {
 	for _, s := range slices.Clone(l.calls) {
 		x := s.x
 		if x == nil {
 			continue
 		}
 		from := x.From()
-		if why == plan.None {
-			x.Attempt.Connected()
-		} else {
-			x.Attempt.Unreached(why)
-		}
+		proceed(x)
 		from.Settle()
 	}
 }

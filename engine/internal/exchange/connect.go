@@ -13,7 +13,7 @@ func (a *attempt) connect(s *plan.Server) bool {
 	x.trace.attempt(s, x.Body.kept())
 	to, ready, why := g.Host.Connect(x, s, a.backend)
 	if to == nil {
-		a.couldNot(why)
+		a.couldNot(why, true)
 		return false
 	}
 	x.to, x.stage = to, connecting
@@ -52,8 +52,13 @@ func (a *attempt) Connected() {
 }
 
 // Unreached goes on after a connection that did not come about: nothing of the request has been sent.
-func (a *attempt) Unreached(why plan.Failure) {
-	a.couldNot(why)
+func (a *attempt) Unreached(why plan.Failure) { a.unreached(why, true) }
+
+// HandshakeFailed is Unreached for TLS. If the client has chosen the name, any client can cause that.
+func (a *attempt) HandshakeFailed() { a.unreached(plan.ConnectError, len(a.serverName) == 0) }
+
+func (a *attempt) unreached(why plan.Failure, blame bool) {
+	a.couldNot(why, blame)
 	a.x.detach(Closed)
 	closedPort := a.x.Front.KeepsPort && why == plan.ConnectRefused // A retry could move a sticky client.
 	if !closedPort && a.retryElsewhere(a.target) {
@@ -63,8 +68,8 @@ func (a *attempt) Unreached(why plan.Failure) {
 	a.unreachable()
 }
 
-// couldNot notes that the server could not be reached.
-func (a *attempt) couldNot(why plan.Failure) {
+// couldNot notes that the server could not be reached. Without blame, that is only counted.
+func (a *attempt) couldNot(why plan.Failure, blame bool) {
 	x := a.x
 	now := x.g.Loop.Now()
 	a.reason, a.failed = why, true
@@ -72,9 +77,13 @@ func (a *attempt) couldNot(why plan.Failure) {
 	if x.to != nil { // it was under way
 		x.rec.lost += now - x.rec.dialing
 	}
-	if !x.Front.KeepsPort { // Otherwise a scan of ports would take the servers down.
+	switch {
+	case x.Front.KeepsPort: // A scan of ports must not take the servers down.
+	case blame && why.Connecting():
 		a.punish(now)
 		x.g.failure(a.target, why)
+	default:
+		a.target.Stats.Loop(x.g.ID).Failures[why].Inc()
 	}
 }
 

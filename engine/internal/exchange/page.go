@@ -90,7 +90,7 @@ func meaning(kind plan.Failure) (before, after string) {
 	case plan.OutOfMemory:
 		return "the load balancer has too little memory for more of your requests to backend ", ""
 	case plan.OutOfDescriptors:
-		return "the load balancer has no file descriptor left for a connection to backend ", ""
+		return "the load balancer has no file descriptor or port left for a connection to backend ", ""
 	case plan.QueueTimeout:
 		return "every server of backend ", " is busy, and none became free in time"
 	case plan.QueueFull:

@@ -37,7 +37,11 @@ func (a *attempt) pick() *plan.Server {
 		return s
 	}
 	a.learn = true
-	return a.backend.Pick(plan.Want{Loop: a.x.g.ID, Now: a.x.g.Loop.Now(), Hash: a.hash, Hashed: a.hashed, Tried: a.tried})
+	s := a.backend.Pick(plan.Want{Loop: a.x.g.ID, Now: a.x.g.Loop.Now(), Hash: a.hash, Hashed: a.hashed, Tried: a.tried})
+	if s == nil && a.failed && a.reason == plan.ConnectRefused {
+		return a.backend.Spare(a.tried)
+	}
+	return s
 }
 
 // cookie returns the Set-Cookie value that binds the client to its server, if it is not bound already.
