@@ -35,6 +35,12 @@ type NodeHealth struct {
 
 	Rank rank.Rank // its routers, its sources of servers and its loss of packets
 
+	// Unserved has the sorted backends of which no server passes its check there. It may lack some
+	// unless UnservedKnown is set. UnservedFor is the time since it last changed.
+	Unserved      []string
+	UnservedKnown bool
+	UnservedFor   time.Duration
+
 	StalledFor time.Duration // as far as the leader has seen
 
 	Reach   map[string]Reach // by VIP
@@ -237,7 +243,7 @@ func (u *unit) preference(v *View, health map[string]NodeHealth, held map[string
 			cmp.Compare(u.behind(v, health, a), u.behind(v, health, b)),
 			u.reach(health[a]).compare(u.reach(health[b])),
 			order(u.short(health[a]), u.short(health[b])),
-			order(u.bare(v, health[a]), u.bare(v, health[b])),
+			cmp.Compare(len(u.unserved(v, health[a])), len(u.unserved(v, health[b]))),
 			u.byDefects(health[a], health[b]),
 			order(health[a].Flapping, health[b].Flapping),
 			order(u.holder != "" && health[a].unknown(), u.holder != "" && health[b].unknown()),
@@ -314,6 +320,9 @@ func (u *unit) wrong(v *View, health map[string]NodeHealth, best string) string 
 	case u.short(h) && min(h.Well, health[best].Well) >= u.noticed(v) && !u.short(health[best]) && !health[best].Flapping:
 		return u.holder + " sees fewer healthy servers than minimum_servers"
 	}
+	if backend := u.servedOnlyBy(v, health[best], h); backend != "" && u.noWorse(v, health, best, u.holder) {
+		return fmt.Sprintf("%s reaches no server of backend %q", u.holder, backend)
+	}
 	return ""
 }
 
@@ -365,18 +374,6 @@ func (u *unit) unable(h NodeHealth) bool {
 // short reports whether the node of that health lacks servers behind one of u's VIPs.
 func (u *unit) short(h NodeHealth) bool {
 	return slices.ContainsFunc(u.vips, func(name string) bool { return slices.Contains(h.Short, name) })
-}
-
-// bare reports whether the node of that health finds no server of some backend behind u up. One whose cable was out does, until it has looked again.
-func (u *unit) bare(v *View, h NodeHealth) bool {
-	if len(h.Down) == 0 || v.Config == nil {
-		return false
-	}
-	return slices.ContainsFunc(u.vips, func(name string) bool {
-		return slices.ContainsFunc(v.Config.BackendsBehind(name), func(b *config.Backend) bool {
-			return len(b.Servers) > 0 && !slices.ContainsFunc(b.Servers, func(s *config.Server) bool { return !slices.Contains(h.Down, b.Name+"/"+s.Name) })
-		})
-	})
 }
 
 // blocked reports whether the node of that health cannot open a port at one of u's VIPs.

@@ -25,12 +25,18 @@ func (u *unit) outranks(v *View, health map[string]NodeHealth, node, other strin
 	if !better || kind == rank.NoRouter {
 		return kind, better
 	}
+	return kind, u.noWorse(v, health, node, other)
+}
+
+// noWorse reports whether nothing but their ranks would move u from a node back to the other one.
+func (u *unit) noWorse(v *View, health map[string]NodeHealth, node, other string) bool {
+	n, o := health[node], health[other]
 	worse := n.unknown() || n.Flapping || o.Fitter(n) ||
 		u.behind(v, health, node) > u.behind(v, health, other) ||
 		u.reach(n).Less(u.reach(o)) ||
 		u.short(n) && !u.short(o) ||
-		u.bare(v, n) && !u.bare(v, o)
-	return kind, !worse
+		u.servesLess(v, n, o)
+	return !worse
 }
 
 // outranked returns the first of the nodes that should get u from its holder, and why.

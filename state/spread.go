@@ -26,7 +26,7 @@ func Objection(v *View, health map[string]NodeHealth, vip, node string) string {
 		return "it cannot open a port at the address"
 	case h.Failed > holder.Failed:
 		return "it has refused the configuration"
-	case u.short(h) && !u.short(holder), u.bare(v, h) && !u.bare(v, holder):
+	case u.short(h) && !u.short(holder), u.servesLess(v, h, holder):
 		return "it sees too few healthy servers"
 	}
 	// A missing session is no objection: its router sends the flows to the other nodes.

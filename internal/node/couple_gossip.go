@@ -26,6 +26,7 @@ func summarize(s failover.Summary, c *config.Config, running api.Running, verdic
 	s.Short = slices.Compact(slices.Sorted(slices.Values(slices.Concat(s.Short, dataplane.ShortVIPs(c, verdicts)))))
 	s.Runs, s.Failed = running.Revision, failover.FailedRevision(running)
 	s.Down = append(dataplane.DownServers(verdicts), dataplane.DownByName(c, verdicts)...)
+	s.Unserved, s.UnservedKnown = dataplane.Unserved(c, verdicts)
 	return s.Encode()
 }
 

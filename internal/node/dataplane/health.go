@@ -125,6 +125,33 @@ func ShortVIPs(c *config.Config, verdicts Verdicts) []string {
 	return names
 }
 
+// Unserved returns the sorted names of the checked backends whose servers are all down. known is
+// false while another one has no server that has passed a check. Without a check, only a node with
+// clients would notice, so such backends do not count.
+func Unserved(c *config.Config, verdicts Verdicts) (names []string, known bool) {
+	if c == nil {
+		return nil, false
+	}
+	known = true
+	for _, b := range c.Backends {
+		if b.Check == nil {
+			continue
+		}
+		up, passed := false, false
+		for _, s := range b.Servers {
+			v := verdicts[healthcheck.Key{Backend: b.Name, Server: s.Name}]
+			up, passed = up || isUp(b, s, verdicts), passed || v.Up && v.Checks > 0
+		}
+		if up {
+			known = known && passed
+		} else {
+			names = append(names, b.Name)
+		}
+	}
+	slices.Sort(names)
+	return names, known
+}
+
 // DownServers returns the servers that are down as "backend/server", in no order.
 func DownServers(v Verdicts) (names []string) {
 	for k, verdict := range v {

@@ -26,6 +26,9 @@ type history struct {
 	gained  time.Time                 // when reach last grew
 	counted bool                      // The current absence is losses[0].
 	losses  [flapLosses + 1]time.Time // The newest is first, and may be taken back.
+
+	unserved      []string
+	unservedSince time.Time
 }
 
 // trouble is what a live and fit node cannot do for single VIPs, or with the newest revision. A
@@ -110,7 +113,10 @@ func (s histories) note(now time.Time, health map[string]state.NodeHealth, why m
 			}
 			n.reach, n.settled = h.Reach, now
 		}
-		s[name] = n
+		if n.unservedSince.IsZero() || !slices.Equal(n.unserved, h.Unserved) {
+			n.unserved, n.unservedSince = h.Unserved, now
+		}
+		s[name], h.UnservedFor = n, now.Sub(n.unservedSince)
 		h.Settled, h.Kept = now.Sub(n.settled), now.Sub(n.gained)
 		if n.well {
 			h.Well = now.Sub(n.since)

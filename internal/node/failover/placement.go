@@ -155,6 +155,7 @@ func (f *Controller) health(v *state.View, s vip.State, members []cluster.Member
 		if known, ok := h[m.Name]; ok {
 			summary := ReadSummary(m.Meta)
 			complete := summary.expand(v.Scope.VIPs)
+			known.Unserved, known.UnservedKnown = summary.Unserved, summary.UnservedKnown
 			if known.Short, known.Down = summary.Short, summary.Down; m.Name != f.Node.Name {
 				known.Runs, known.Failed, known.Blocked, known.Stopping = summary.Runs, summary.Failed, summary.Blocked, summary.Stopping && m.Alive
 				known.Reach, known.HostUnfit, known.Penalty = unpackReach(summary.Reach, v), summary.HostUnfit, summary.Penalty

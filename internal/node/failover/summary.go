@@ -40,6 +40,9 @@ type Summary struct {
 	Down  []string `json:"down,omitempty"`  // "backend/server"
 	More  int      `json:"more,omitempty"`  // how many of Down did not fit
 
+	Unserved      []string `json:"none,omitempty"` // see state.NodeHealth
+	UnservedKnown bool     `json:"nk,omitempty"`
+
 	// Sets has all of Blocked and Short if their names do not fit. Encode makes it of VIPs, the
 	// sorted names of the configuration's VIPs. Older versions read only the names.
 	Sets *vipSets `json:"sets,omitempty"`
@@ -111,6 +114,8 @@ func (s Summary) Encode() []byte {
 		case len(s.Down) > 0:
 			s.Down = s.Down[:len(s.Down)-1]
 			s.More++
+		case len(s.Unserved) > 0, s.UnservedKnown:
+			s.Unserved, s.UnservedKnown = s.Unserved[:len(s.Unserved)/2], false
 		case s.Sets == nil && len(s.Short)+len(s.Blocked) > 0:
 			s.Sets = &vipSets{Of: checksum(s.VIPs), Blocked: toBits(s.Blocked, s.VIPs), Short: toBits(s.Short, s.VIPs)}
 		case len(s.Short) > 0:
