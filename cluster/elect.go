@@ -164,16 +164,14 @@ func (c *Cluster) Transfer(to string) error {
 		return ErrNotLeader
 	}
 	c.election.review() // Raft bounds a transfer by the timeout of elections, which a round prolongs.
-	var f raft.Future
-	if to == "" {
-		f = c.raft.LeadershipTransfer()
-	} else {
-		if !c.voter(to) {
-			return fmt.Errorf("transfer leadership to %s: it is not a voter", to)
-		}
-		f = c.raft.LeadershipTransferToServer(raft.ServerID(to), raft.ServerAddress(to))
+	if to != "" && !c.voter(to) {
+		return fmt.Errorf("transfer leadership to %s: it is not a voter", to)
 	}
-	if err := f.Error(); err != nil {
+	id, err := c.readyToLead(to)
+	if err == nil {
+		err = c.raft.LeadershipTransferToServer(id, raft.ServerAddress(id)).Error()
+	}
+	if err != nil {
 		return fmt.Errorf("transfer leadership: %w", err)
 	}
 	return nil

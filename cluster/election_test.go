@@ -142,3 +142,21 @@ func TestABlankVoterDoesNotConfirmItsOwnLeader(t *testing.T) {
 		}
 	}
 }
+
+func TestTransfersToAHangingDiskBlockNoChange(t *testing.T) {
+	dir := t.TempDir()
+	synctest.Test(t, func(t *testing.T) {
+		var disks testDisks
+		_, nodes := virtualThree(t, dir, disks.option)
+		defer ended(nodes)
+		disks[1].Store(int64(time.Hour))
+		defer disks[1].Store(0)
+		for range 4 {
+			nodes[0].tick(1)
+			time.Sleep(5 * time.Second)
+			if nodes[0].Transfer("b") == nil {
+				t.Error("a node that cannot write has got the leadership")
+			}
+		}
+	})
+}

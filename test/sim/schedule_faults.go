@@ -174,6 +174,14 @@ func (s *schedule) replaySlowly(n *Node) {
 	s.after(5*time.Second, func() { n.disk.slow(0) })
 }
 
+// interruptReplay sometimes cuts a node off soon after it has got its first entries.
+func (s *schedule) interruptReplay(n *Node) {
+	if s.chance(2) {
+		s.run(s.upTo(time.Second))
+		s.isolate(n)
+	}
+}
+
 func (s *schedule) emptyDisk(n *Node) bool {
 	if !s.votersSettled() || len(s.members()) < 3 {
 		return s.except(onlyCopy)
@@ -187,6 +195,7 @@ func (s *schedule) emptyDisk(n *Node) bool {
 	}
 	s.replaySlowly(n)
 	s.start(n)
+	s.interruptReplay(n)
 	return true
 }
 
