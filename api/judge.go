@@ -77,6 +77,10 @@ func (s *Status) judgeQuorum() {
 		s.because("leader_not_reachable", s.AsOf.Node, "%s does not receive changes from the leader, %s", s.AsOf.Node, s.AsOf.Leader)
 		s.alarm("leader_not_reachable", s.AsOf.Node, Critical, fmt.Sprintf("%s; until then, type commands on %s", s.toReceive(), s.AsOf.Leader),
 			"%s does not receive changes from the leader, %s: its configuration may be out of date", s.AsOf.Node, s.AsOf.Leader)
+	case s.onlyLog() != "":
+		const what = "the pair's only voter has lost its log: nothing can be changed"
+		s.because("pair_voter_down", "", what)
+		s.alarm("pair_voter_down", "", Critical, "type `skein cluster takeover` on "+s.onlyLog(), what)
 	case s.Cluster.Pair != nil, len(s.Nodes) == 2 && s.servesAlone():
 		s.because("pair_voter_down", "", "the pair's only voter does not respond: the configuration is read-only")
 		s.alarm("pair_voter_down", "", Critical, "start that node again. "+takeoverHint(s.Cluster.Level),
@@ -208,8 +212,11 @@ func (s *Status) judgeNodes(f Facts) {
 			s.alarm("node_api_unreachable", n.Name, Critical, hint, "%s: %s", n.Name, n.Summary)
 		default:
 			s.because("node_down", n.Name, "%s: %s", n.Name, n.Summary)
-			s.alarm("node_down", n.Name, Critical, fmt.Sprintf("start it again, or `skein node remove %s` if it is lost for good", n.Name),
-				"%s: %s", n.Name, n.Summary)
+			hint := "start it again"
+			if s.AsOf.Quorum {
+				hint += fmt.Sprintf(", or `skein node remove %s` if it is lost for good", n.Name)
+			}
+			s.alarm("node_down", n.Name, Critical, hint, "%s: %s", n.Name, n.Summary)
 		}
 	}
 }
@@ -350,7 +357,11 @@ func (s *Status) judgeSize(f Facts) {
 		s.alarm("single_node", "", Warning, hint, "one node is not enough for failover: join a second")
 	case s.Cluster.Pair != nil:
 	case len(f.View.Nodes) >= 3 && s.AsOf.Quorum && s.Cluster.Voters < 3:
-		s.because("too_few_voters", "", "only %d of %d nodes vote: if one of them fails now, no address can move", s.Cluster.Voters, len(f.View.Nodes))
+		loss := "no address can move"
+		if f.View.ServesWithoutMajority() {
+			loss = "nothing can be changed"
+		}
+		s.because("too_few_voters", "", "only %d of %d nodes vote: if one of them fails now, %s", s.Cluster.Voters, len(f.View.Nodes), loss)
 	case f.View.Pair() && f.View.ServesWithoutMajority():
 		s.judgeGateways(f.View)
 	case len(f.View.Nodes) == 2:

@@ -28,6 +28,20 @@ func (s *Status) servesAlone() bool {
 	})
 }
 
+// onlyLog returns the one of two nodes that can take over because the voter has lost its log, or "".
+func (s *Status) onlyLog() string {
+	empty := func(a Alarm) bool { return a.Code == "log_empty" }
+	if len(s.Nodes) != 2 || s.Cluster.Level < takeoverLevel {
+		return ""
+	}
+	for i, n := range s.Nodes {
+		if n.Voter && n.Report != nil && slices.ContainsFunc(n.Report.Alarms, empty) {
+			return s.Nodes[1-i].Name
+		}
+	}
+	return ""
+}
+
 // takesAlone reports whether a node would take v without a majority. The guard's rules for that are
 // in vip/DESIGN.md.
 func (s *Status) takesAlone(node string, v *VIPStatus) bool {

@@ -75,7 +75,7 @@ already stays one, whatever the token.`,
 				}
 				if !agentComes(cmd.Context(), conf) {
 					fmt.Fprintf(c.out, "\nNext:\n  start it here  systemctl enable --now skein   (or: skein agent --config %s)\n", host.file)
-					fmt.Fprintf(c.out, "It gets a vote a few seconds after that. Until then, `skein status` gives the reason.\n")
+					fmt.Fprintf(c.out, "From three nodes on, it gets a vote a few seconds after that. `skein status` shows its state.\n")
 					return nil
 				}
 				return c.awaitVote(cmd.Context(), conf)

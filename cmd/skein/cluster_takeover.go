@@ -40,7 +40,7 @@ stay members, and follow this one when they return.
 				draw: func(bool) {
 					fmt.Fprintf(c.out, "%s has taken the cluster over at revision %d, and accepts changes.\n", t.Node, t.Revision)
 					for _, name := range t.Absent {
-						fmt.Fprintf(c.out, "%s rejoins by itself when it starts. It must not serve before it can reach %s.\n", name, t.Node)
+						fmt.Fprintf(c.out, "%s rejoins by itself when it starts. Start it only when it can reach %s.\n", name, t.Node)
 					}
 				},
 				names: func() []string { return []string{t.Node} },

@@ -58,7 +58,7 @@ func (n *Node) logAlarms(as *alarm.List, view *state.View, guard vip.State, disk
 			"two hosts run as %s, with one identity: %v has a copy of this one's disk", n.conf.Name, t.Addr.Addr())
 	}
 	if n.cluster.Blank() && n.cluster.Leadership().Get().Leader == "" {
-		as.Critical("log_empty", "", "start the other voters; if they are off, `skein cluster takeover` on a node that has its data",
+		as.Critical("log_empty", "", "start the other voters; if there are none, or they are lost, `skein cluster takeover` on a node that has its data",
 			"this node has started without its log, so it does not vote before a leader has sent it")
 	} else if n.cluster.Blank() {
 		as.Critical("log_empty", "", "wait while it reads the log; if this lasts, start the other voters, and check 7940/tcp to them",

@@ -3,6 +3,8 @@ package sim
 import (
 	"context"
 	"fmt"
+	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 	"time"
@@ -63,6 +65,23 @@ func TestStatusWithoutAMajority(t *testing.T) {
 				w.Fatalf("%s may stop, though a strict cluster needs its vote", n.Name)
 			}
 		}
+	})
+}
+
+func TestStatusNamesTheTakeoverWhenTheVoterHasLostItsLog(t *testing.T) {
+	inSite(t, 2, 2, func(w *World, _ *Clients) {
+		voter, other := w.Nodes[0], w.Nodes[1]
+		voter.powerOff()
+		voter.wait()
+		w.succeeds("remove", os.Remove(filepath.Join(voter.dir, "cluster", "raft.db")))
+		voter.boot()
+		w.Run(10 * time.Second)
+		s := call(other, "status", func(ctx context.Context, c *client.Client) (*api.Status, error) { return c.Status(ctx) })
+		if all := fmt.Sprint(s.Alarms); !strings.Contains(all, "`skein cluster takeover` on lb2") || strings.Contains(all, "does not respond") {
+			w.Fatalf("alarms: %s", all)
+		}
+		w.succeeds("takeover", other.takeOver())
+		w.agreeOnPort("80")
 	})
 }
 

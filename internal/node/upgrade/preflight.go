@@ -22,7 +22,7 @@ import (
 // These errors refuse an upgrade while nothing has changed yet.
 var (
 	errEnding    = errors.New("this node is stopping")
-	errMoving    = errors.New("this node still serves established connections of an address that has moved")
+	errMoving    = errors.New("this node still serves or forwards established connections of an address that has moved")
 	errBehind    = errors.New("the newest configuration is not in force on this node, and a new process could not load the older one that is")
 	errSuccessor = errors.New("the new agent does not take over")
 	errGuard     = errors.New("the guard has to be restarted too")
