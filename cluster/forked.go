@@ -155,7 +155,9 @@ func (c *Cluster) entry(body []byte) ([]byte, error) {
 		t := entryTag(&l)
 		a.Entry = &t
 	}
-	if now := c.leadership.Get(); now.Self && now.Barrier && c.asked.begin() { // after the entry was read: it was there while this node led
+	// Raft never answers a question that still waits behind a write when it is shut down.
+	prompt := c.disk.stalled(time.Now()) < roundLook
+	if now := c.leadership.Get(); now.Self && now.Barrier && prompt && c.asked.begin() { // after the entry was read: it was there while this node led
 		verified := make(chan error, 1)
 		go func() { defer c.asked.end(); verified <- c.raft.VerifyLeader().Error() }()
 		select {

@@ -17,12 +17,16 @@ type disk struct {
 
 var errDisk = errors.New("input/output error")
 
-func (d *disk) sync() error {
+func (d *disk) sync() error { return d.syncUnless(func() bool { return false }) }
+
+func (d *disk) syncUnless(killed func() bool) error {
 	d.mu.Lock()
 	takes := d.takes
 	d.mu.Unlock()
-	time.Sleep(takes)
-	for d.hanging() {
+	for ; takes > 0 && !killed(); takes -= 200 * time.Millisecond {
+		time.Sleep(min(takes, 200*time.Millisecond))
+	}
+	for d.hanging() && !killed() {
 		time.Sleep(50 * time.Millisecond)
 	}
 	d.mu.Lock()

@@ -77,6 +77,9 @@ func (s *schedule) equip(n *Node, o *node.Options) {
 	}
 	h := s.hosts[n]
 	h.guard, h.troubled = &watchedGuard{VirtualAgent: n.agent}, time.Now()
+	// The write of a killed agent ends at once, so that Raft answers its open questions and ends.
+	proc := n.proc
+	o.Disk = func() error { return n.disk.syncUnless(proc.isDead) }
 	o.Scripts = s.sessions.check
 	plain := o.Engine
 	o.Guard, o.Engine = h.guard, func(m *state.Machine) node.Engine {
