@@ -227,8 +227,8 @@ the load of the machine and for how long it stood still itself.
 			continue
 		}
 		fmt.Fprintf(&b, "\n%s (goal, median / longest: %v", strings.ToUpper(s.title[:1])+s.title[1:], s.goal)
-		if d.cell("skein-tiebreak", s.key) != nil && !s.goal.Moves {
-			fmt.Fprintf(&b, "; two hosts with a tie-break: %v", s.goalOf("skein-tiebreak"))
+		if (d.cell("skein-tiebreak", s.key) != nil || d.cell("skein-two", s.key) != nil) && !s.goal.Moves {
+			fmt.Fprintf(&b, "; two hosts: %v", s.goalOf("skein-tiebreak"))
 		}
 		b.WriteString(")\n")
 		fmt.Fprintf(&b, "  %-32s %4s %8s %8s %8s %6s %8s %13s %9s %15s %15s\n",

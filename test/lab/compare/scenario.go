@@ -38,13 +38,13 @@ type scenario struct {
 	disks bool
 }
 
-// tiebreakGoal is for two hosts with a tie-break, whatever becomes of one of them.
+// tiebreakGoal is for two hosts with or without a tie-break, whatever becomes of one of them.
 var tiebreakGoal = goal{Median: 300 * millisecond, Max: 500 * millisecond}
 
 // goalOf is the goal of one of skein's contenders; the others have none.
 func (s *scenario) goalOf(contender string) goal {
 	switch {
-	case contender == "skein-tiebreak" && !s.goal.Moves:
+	case (contender == "skein-tiebreak" || contender == "skein-two") && !s.goal.Moves && s.goal.Median < tiebreakGoal.Median:
 		return tiebreakGoal
 	case strings.HasPrefix(contender, "skein"):
 		return s.goal
