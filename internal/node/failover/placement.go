@@ -41,6 +41,7 @@ func (f *Controller) placeAddresses(ctx context.Context) {
 			if at := newest.expect(now, view, health); !at.IsZero() && (wake.IsZero() || at.Before(wake)) {
 				wake = at
 			}
+			newest.markOverdue(now, guard, health)
 			if lead.Self && lead.Barrier {
 				later, again := f.lead(ctx, now, view, guard, health, &awaited)
 				wake = earlier(wake, again)
@@ -192,6 +193,25 @@ const newRevisionFor = 500 * time.Millisecond
 type newRevision struct {
 	revision uint64
 	since    time.Time
+	index    uint64 // The log had come so far then.
+}
+
+// revisionPatience is how long a node may take to receive a revision.
+const revisionPatience = 10 * time.Second
+
+// markOverdue treats a peer that the revision does not reach like one that has refused it, so its
+// addresses go to a node that serves it. That happens if only heartbeats pass a firewall. It follows
+// expect, and the guard's reports repeat it.
+func (f *newRevision) markOverdue(now time.Time, guard vip.State, health map[string]state.NodeHealth) {
+	if now.Sub(f.since) < revisionPatience {
+		return
+	}
+	for name, p := range guard.Peers {
+		if h, known := health[name]; known && p.Alive && p.Applied < f.index && h.Runs < f.revision {
+			h.Failed = f.revision
+			health[name] = h
+		}
+	}
 }
 
 // expect marks the live nodes that may still become fit, or reach a router, with a new revision; a
@@ -200,7 +220,7 @@ type newRevision struct {
 func (f *newRevision) expect(now time.Time, v *state.View, health map[string]state.NodeHealth) (again time.Time) {
 	newest := v.Revision.Number
 	if newest != f.revision {
-		f.revision, f.since = newest, now
+		f.revision, f.since, f.index = newest, now, v.Index
 	}
 	if newest == 0 || now.Sub(f.since) >= newRevisionFor {
 		return again
