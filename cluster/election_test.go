@@ -37,7 +37,12 @@ func TestOneSlowVoterIsWaitedFor(t *testing.T) {
 				time.Sleep(write / 10)
 			}
 			nodes[0].kill()
-			leaderOf(t, nodes[1:]...)
+			// The slow voter ends its writes, and stores its vote and the new entries. A first round
+			// may be lost meanwhile. The time is virtual.
+			time.Sleep(10 * write)
+			if !nodes[1].Leadership().Get().Barrier && !nodes[2].Leadership().Get().Barrier {
+				t.Errorf("nobody leads after ten writes of %v", write)
+			}
 		})
 	}
 }
