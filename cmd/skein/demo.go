@@ -208,7 +208,7 @@ func (d *demo) perform(ctx context.Context) error {
 // build makes the network, the servers and the cluster, and applies the configuration.
 func (d *demo) build(ctx context.Context) error {
 	fmt.Fprintf(d.say, "Three balancers, three web servers and a client, in network namespaces of this machine:\n\n%s\n", demoPicture)
-	if _, err := d.world.AddRouter("gateway", 0); err != nil {
+	if _, err := d.world.AddGateway("gateway"); err != nil {
 		return err
 	}
 	for _, name := range []string{"lb1", "lb2", "lb3"} {

@@ -28,8 +28,9 @@ type Host struct {
 	MAC   net.HardwareAddr
 	world *World
 
-	bridge  netlink.Link
-	gateway netip.Addr // zero in a world without a router
+	bridge    netlink.Link
+	gateway   netip.Addr // zero in a world without a router or gateway
+	isGateway bool
 
 	mu sync.Mutex
 	// mu guards the following.

@@ -98,7 +98,13 @@ func New(log *slog.Logger) (_ *World, err error) {
 }
 
 // AddHost attaches a new host, with the next free address.
-func (w *World) AddHost(name string) (*Host, error) {
+func (w *World) AddHost(name string) (*Host, error) { return w.addHost(name, false) }
+
+// AddGateway attaches the default gateway of all hosts that are added later. It has the last
+// address, so that theirs are the same as without it.
+func (w *World) AddGateway(name string) (*Host, error) { return w.addHost(name, true) }
+
+func (w *World) addHost(name string, isGateway bool) (*Host, error) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if w.closed {
@@ -107,24 +113,31 @@ func (w *World) AddHost(name string) (*Host, error) {
 	if len(name) == 0 || len(name) > 12 {
 		return nil, fmt.Errorf("add host %q: a name has 1 to 12 characters, for its port on the switch carries it", name)
 	}
-	addr := firstHost
+	addr, gateway := firstHost, netip.Addr{}
 	for _, h := range w.hosts {
 		if h.Name == name {
 			return nil, fmt.Errorf("add host %q: there is one of that name already", name)
 		}
-		addr = inRack(h.Addr, 0).Next()
+		if h.isGateway {
+			gateway = h.Addr
+		} else {
+			addr = inRack(h.Addr, 0).Next()
+		}
 	}
-	if lastHost.Less(addr) {
+	if isGateway && addr.Less(lastHost) {
+		addr = lastHost
+	}
+	if lastHost.Less(addr) || addr == gateway {
 		return nil, fmt.Errorf("add host %q: the addresses up to %v are taken", name, lastHost)
 	}
-	bridge, gateway := w.bridge, netip.Addr{}
+	bridge := w.bridge
 	if r := w.router; r != nil {
 		rack := r.placed[name]
 		addr, bridge, gateway = inRack(addr, rack), r.bridges[rack], r.Gateway(rack)
 	}
 	four := addr.As4()
 	h := &Host{
-		Name: name, Addr: addr, Addr6: sixth(addr), world: w, bridge: bridge, gateway: gateway,
+		Name: name, Addr: addr, Addr6: sixth(addr), world: w, bridge: bridge, gateway: gateway, isGateway: isGateway,
 		// A MAC that one can read in a packet dump: locally administered, then the IPv4 address.
 		MAC: net.HardwareAddr{0x02, 0, four[0], four[1], four[2], four[3]},
 	}

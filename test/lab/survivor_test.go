@@ -17,7 +17,7 @@ import (
 
 // addHosts adds a default gateway, and that many nodes of the fleet f.
 func (s *stage) addHosts(f *fleet.Fleet, count int) {
-	_, err := s.world.AddRouter("gateway", 0)
+	_, err := s.world.AddGateway("gateway")
 	s.must(err)
 	s.fleet, f.World, f.Dir = f, s.world, s.dir
 	s.logsOnFailure()

@@ -112,7 +112,7 @@ func open(ctx context.Context, o options, m maker) (_ *venue, err error) {
 	if v.Stage, err = stage.New(slog.New(slog.DiscardHandler)); err != nil {
 		return nil, err
 	}
-	if _, err := v.World.AddRouter(gateway, 0); err != nil {
+	if _, err := v.World.AddGateway(gateway); err != nil {
 		return nil, err
 	}
 	v.Fresh.Every = o.every
