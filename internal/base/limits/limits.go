@@ -104,7 +104,7 @@ func Table() []Limit {
 	return []Limit{
 		{cluster, "nodes of a cluster", Nodes},
 		{cluster, "further heartbeat addresses of a node", HeartbeatAddresses},
-		{cluster, "tie-break addresses of a pair", TiebreakAddresses},
+		{cluster, "tie-break addresses", TiebreakAddresses},
 		{addresses, "vips", VIPs},
 		{addresses, "addresses of all vips together", Addresses},
 		{addresses, "addresses of a vip with vrrp", VRRPAddresses},
