@@ -137,6 +137,7 @@ func (s *Status) judgeVIPs(f Facts) {
 // holdersOf returns who reports that it holds v, and who still does so by an older placement: reports are not made at one instant,
 // so that a node that has let go meanwhile is among the latter, and is no second holder.
 func (s *Status) holdersOf(v *VIPStatus) (holders, leaving []string) {
+	var fallbacks []string // They announce the worst MED, so they count only if no other node holds v.
 	for _, n := range s.Nodes {
 		if n.Report == nil {
 			continue
@@ -144,12 +145,17 @@ func (s *Status) holdersOf(v *VIPStatus) (holders, leaving []string) {
 		for _, h := range n.Report.VIPs {
 			switch {
 			case h.Name != v.Name:
+			case h.WithoutMajority && v.BGP:
+				fallbacks = append(fallbacks, n.Name)
 			case h.Epoch == v.Epoch, h.WithoutMajority:
 				holders = append(holders, n.Name)
 			default:
 				leaving = append(leaving, n.Name)
 			}
 		}
+	}
+	if holders == nil {
+		return fallbacks, leaving
 	}
 	return holders, leaving
 }
