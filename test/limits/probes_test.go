@@ -215,7 +215,7 @@ func probes() map[string][]probe {
 	return map[string][]probe{
 		"nodes of a cluster":                    {func(_ *testing.T, n int) error { s := setupOf(n); return s.Check() }},
 		"further heartbeat addresses of a node": {host(many("heartbeat = [%s]", `"@"`, ","))},
-		"tie-break addresses":         {runs(many("cluster {\npair = \"tiebreak\"\ntiebreak = [%s]\n}\n", `"@"`, ","))},
+		"tie-break addresses":                   {runs(many("cluster {\npair = \"tiebreak\"\ntiebreak = [%s]\n}\n", `"@"`, ","))},
 
 		"vips":                           {runs(many("%s", "vip \"v#\" { address = \"@/16\" }\n", ""))},
 		"addresses of all vips together": {runs(many(vips("address = [%s]"), `"@/16"`, ","))},
