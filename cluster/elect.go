@@ -170,6 +170,9 @@ func (c *Cluster) Transfer(to string) error {
 	id, err := c.readyToLead(to)
 	if err == nil {
 		err = c.raft.LeadershipTransferToServer(id, raft.ServerAddress(id)).Error()
+	} else if _, member := c.view().Node(c.name); !member {
+		// The others answer no question of a removed node. Raft's own connections still work.
+		err = c.raft.LeadershipTransfer().Error()
 	}
 	if err != nil {
 		return fmt.Errorf("transfer leadership: %w", err)
