@@ -310,6 +310,13 @@ func (n *simNode) keeps(v int) bool {
 	return n.answers(v) || n.m.vips[v].held && n.m.LeaseEnd(v) > n.now()
 }
 
+// grantCameLate reports whether the lease in force was too short to open the gate when it arrived.
+// The gate then closes early, whether or not the other node lives.
+func (n *simNode) grantCameLate(v int) bool {
+	vip := n.m.vips[v]
+	return n.keeps(v) && !vip.Alone() && n.m.LeaseEnd(v)-vip.gateEnd >= n.m.prof.interval/2
+}
+
 // healPair repairs the network. Where exactly one of two that are well has an address, and nobody knows better, it stays there.
 func (w *world) healPair() {
 	a, b := w.nodes[0], w.nodes[1]
@@ -460,7 +467,7 @@ func (w *world) checkedDeath() {
 	w.within(bound, fmt.Sprintf("n%d serves what n%d had", o.i, n.i), func() bool {
 		all := true
 		for v := range simVIPs {
-			if own[v] && !o.answers(v) {
+			if own[v] && !o.answers(v) && !o.grantCameLate(v) {
 				w.violate("n%d does not answer for v%d, which it had itself, %d ms after the other one died", o.i, v, (w.now-begin)/ms)
 			}
 			all = all && o.answers(v)
@@ -505,10 +512,11 @@ func TestPairSchedules(t *testing.T) {
 
 func TestRarePairSchedules(t *testing.T) {
 	for seed, story := range map[uint64]string{
-		31:  "a stopped holder asks for its VIP while the other node's kernel still removes it",
-		110: "the holder bids just before it dies",
-		145: "a guard that has just started gets a late heartbeat",
-		671: "the holder's detection time grows just after it was cut off",
+		31:   "a stopped holder asks for its VIP while the other node's kernel still removes it",
+		110:  "the holder bids just before it dies",
+		145:  "a guard that has just started gets a late heartbeat",
+		671:  "the holder's detection time grows just after it was cut off",
+		1551: "the last grant before a death comes late",
 	} {
 		if broken, _, _ := playPair(t, seed, drawPairFaults(seed), false); broken != "" {
 			t.Errorf("%s: %s", story, broken)
