@@ -129,22 +129,24 @@ func TestWindowsFollowAFarLine(t *testing.T) {
 	const size = 8 << 20
 	s := newFarStage(t)
 	line := s.line(150*time.Millisecond, 1000)
+	// On a busy machine the client's QUIC ends slow start early, and then needs many round trips.
+	// So only its waits for skein's window count.
+	quic := s.visitor(s.far, visit.HTTP3, 443)
 	for _, c := range []struct {
 		name     string
 		client   *visit.Client
 		up, down int
-		quiet    bool // The client's QUIC ends slow start when delays grow, as on a busy machine.
+		waits    func() int
 	}{
-		{"an upload over HTTP/2", s.visitor(s.far, visit.HTTP2, 443), size, 1, false},
-		{"an upload over HTTP/3", s.visitor(s.far, visit.HTTP3, 443), size, 1, true},
-		{"a response of a far server", s.visitor(s.proxy, visit.HTTP1, 444), 0, size, false},
+		{"an upload over HTTP/2", s.visitor(s.far, visit.HTTP2, 443), size, 1, line.RoundTrips},
+		{"an upload over HTTP/3", quic, size, 1, quic.CountBlocked()},
+		{"a response of a far server", s.visitor(s.proxy, visit.HTTP1, 444), 0, size, line.RoundTrips},
 	} {
-		before := line.RoundTrips()
+		before := c.waits()
 		_, err := c.client.Transfer(1, c.up, c.down)
-		trips := line.RoundTrips() - before
-		t.Logf("%s: %d round trips", c.name, trips)
-		counted := !c.quiet || os.Getenv("SKEIN_TEST_LONG") == "1"
-		if err != nil || counted && trips >= 32 {
+		waits := c.waits() - before
+		t.Logf("%s: %d waits", c.name, waits)
+		if err != nil || waits >= 32 {
 			t.Errorf("%s is too slow, or has failed: %v", c.name, err)
 		}
 	}
