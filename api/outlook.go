@@ -148,10 +148,14 @@ func (s *Status) hears(name string) bool {
 
 func (o *outlook) vips(s *Status) (all []finding) {
 	for _, v := range s.VIPs {
-		if v.Holder == "" {
+		key, at := "vip "+v.Name, v.Holder
+		if o.subjects[key] == nil { // The first holder may come and go between two statuses.
+			at = cmp.Or(at, v.Placed)
+		}
+		if at == "" {
 			continue // for a moment; an alarm tells of more
 		}
-		all = append(all, finding{key: "vip " + v.Name, is: v.Holder, event: func(was string) Event {
+		all = append(all, finding{key: key, is: at, event: func(was string) Event {
 			e := Event{Kind: EventVIP, Name: v.Name, What: fmt.Sprintf("vip %s moved from %s to %s", v.Name, was, v.Holder), From: was, To: v.Holder}
 			e.Why = s.whyMoved(&v, was, o.late)
 			if move := o.asked[v.Name]; v.Asked && move.By != "" {

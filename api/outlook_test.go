@@ -1,0 +1,26 @@
+package api
+
+import (
+	"slices"
+	"testing"
+)
+
+func TestAMoveIsAnEventEvenIfNoStatusHasShownTheFirstHolder(t *testing.T) {
+	var o outlook
+	var got []string
+	for _, v := range []VIPStatus{
+		{},
+		{Placed: "a"},
+		{Placed: "b", Holder: "b"},
+		{Placed: "c"}, // This placement fails, so it is no move.
+		{Placed: "b", Holder: "b"},
+	} {
+		v.Name = "public"
+		for _, e := range o.take(&Status{VIPs: []VIPStatus{v}}) {
+			got = append(got, e.What)
+		}
+	}
+	if want := []string{"vip public moved from a to b"}; !slices.Equal(got, want) {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}
