@@ -51,6 +51,7 @@ type World struct {
 	// These are set before the first process or Load starts.
 	Env      []string      // It is added to the environment of every process.
 	Deadline time.Duration // for each Load without one of its own
+	Every    time.Duration // It also applies to each Load without one of its own.
 	UnderWay int           // If it is set, a Load with so many open requests waits, as on a slow machine.
 	Storage  *Storage      // If it is set, it answers the syncs of every process.
 

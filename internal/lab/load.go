@@ -2,6 +2,7 @@ package lab
 
 import (
 	"bufio"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -22,7 +23,7 @@ type Load struct {
 	Target    netip.AddrPort
 	HostName  string        // of the Host field; "": the target's address
 	Path      string        // "": "/"
-	Every     time.Duration // 0: 5 ms
+	Every     time.Duration // 0: that of the World, or else 5 ms
 	Deadline  time.Duration // for each request, connecting included; 0: the World's, or 250 ms
 	KeepAlive bool          // all requests one after another on one connection that is kept open
 	Echo      bool          // the target is an echo server: every request is a short TCP session instead, see echo
@@ -42,10 +43,7 @@ func (l *Load) Run(ctx context.Context, h *Host) error {
 	if l.Deadline == 0 {
 		l.Deadline = h.world.Deadline
 	}
-	every := l.Every
-	if every <= 0 {
-		every = 5 * time.Millisecond
-	}
+	every := cmp.Or(l.Every, h.world.Every, 5*time.Millisecond)
 	tick := time.NewTicker(every)
 	defer tick.Stop()
 	if l.KeepAlive && l.Echo {

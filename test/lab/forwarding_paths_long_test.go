@@ -255,7 +255,7 @@ func TestProgramsOnAServingNodeReachOtherPortsAtTheHolder(t *testing.T) {
 		holder := s.holding()
 		serveDatagrams(s.stage, holder.Host, vip, vip6)
 		for _, n := range s.fleet.Nodes() {
-			from := &forwarded{stage: &stage{t: t, ctx: s.ctx, client: n.Host}}
+			from := &forwarded{stage: &stage{t: t, ctx: s.ctx, world: s.world, client: n.Host}}
 			for i, addr := range []netip.Addr{vip, vip6} {
 				for _, network := range []string{"tcp", "udp"} {
 					s.until(fmt.Sprintf("%s from %s to %v reaches the holder", network, n.Name, addr), func() bool {

@@ -213,6 +213,9 @@ func newWorld(t *testing.T) *stage {
 	s.must(err)
 	if _, solo := alones.Load(t); !solo && !*timed { // A stall of the machine then neither ends a lease nor fails a request.
 		s.world.Env, s.world.Deadline, s.world.UnderWay = []string{"SKEIN_LONG_LEASES=1"}, 5*time.Second, 16
+		if os.Getenv("SKEIN_TEST_LONG") != "1" {
+			s.world.Every = 15 * time.Millisecond
+		}
 	}
 	t.Cleanup(func() {
 		if err := s.world.Close(); err != nil {
@@ -340,13 +343,15 @@ func (s *stage) until(what string, ok func() bool) {
 	s.t.Helper()
 	ctx, cancel := context.WithTimeout(s.ctx, patience)
 	defer cancel()
-	tick := time.NewTicker(2 * time.Millisecond)
-	defer tick.Stop()
-	for !ok() {
+	for asked := time.Now(); !ok(); asked = time.Now() {
+		pause := 2 * time.Millisecond
+		if s.world.Every > 0 { // A condition that starts a process must not keep a core busy.
+			pause += min(10*time.Since(asked), 200*time.Millisecond)
+		}
 		select {
 		case <-ctx.Done():
 			s.t.Fatalf("still not after %v: %s", patience, what)
-		case <-tick.C:
+		case <-time.After(pause):
 		}
 	}
 }

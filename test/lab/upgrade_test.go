@@ -49,7 +49,7 @@ func script(text string) func(string) error {
 func (s *stage) builds(path, version string) (wait func() error) {
 	s.t.Helper()
 	var out bytes.Buffer
-	build := exec.CommandContext(s.ctx, "go", "build", "-o", path, "-ldflags", "-X main.release="+version, "../../cmd/skein")
+	build := exec.CommandContext(s.ctx, "go", "build", "-o", path, "-ldflags", "-w -X main.release="+version, "../../cmd/skein")
 	build.Env = append(os.Environ(), "CGO_ENABLED=0")
 	build.Stdout, build.Stderr = &out, &out
 	s.must(build.Start())

@@ -8,7 +8,6 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"io"
 	"net/netip"
@@ -22,6 +21,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/skeinlb/skein/api"
+	"github.com/skeinlb/skein/api/client"
 	"github.com/skeinlb/skein/internal/lab"
 )
 
@@ -240,12 +240,13 @@ func (n *Node) Token(ctx context.Context, role string) (string, error) {
 func (n *Node) Status(ctx context.Context) (*api.Status, error) {
 	ctx, cancel := context.WithTimeout(ctx, 5*time.Second)
 	defer cancel()
-	out, err := n.Skein(ctx, "status", "-o", "json")
-	var s api.Status
-	if jerr := json.Unmarshal([]byte(out), &s); jerr != nil {
-		return nil, errors.Join(err, fmt.Errorf("status of %s: %w", n.Name, jerr))
+	c := client.New(n.Socket()) // Callers poll, and a process for each question is expensive.
+	defer c.Close()
+	s, err := c.Status(ctx)
+	if err != nil {
+		return nil, fmt.Errorf("status of %s: %w", n.Name, err)
 	}
-	return &s, nil
+	return s, nil
 }
 
 // Skein runs a verb of the command line on the node and returns what it printed.

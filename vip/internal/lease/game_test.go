@@ -8,12 +8,19 @@ import (
 	"maps"
 	"os"
 	"runtime"
+	"runtime/debug"
 	"slices"
 	"strings"
 	"sync"
 	"testing"
 	"time"
 )
+
+// The simulations make much garbage on a small heap, and would spend half their time collecting it.
+func TestMain(m *testing.M) {
+	debug.SetGCPercent(800)
+	m.Run()
+}
 
 // This file plays games: schedules of faults that are drawn from a seed, by the thousand, and made small once one breaks an invariant.
 
