@@ -181,7 +181,8 @@ type probeTiming struct {
 	rise, fall        int
 }
 
-// factory are the defaults of a file that changes none. docs/reference/configuration.md gives the reasons to operators.
+// factory are the defaults of a file that changes none. docs/reference/configuration.md gives the
+// reasons to operators.
 func factory() defaults {
 	return defaults{
 		frontend: FrontendTimeouts{

@@ -1,4 +1,5 @@
-// Package docs keeps the documentation true: it runs what the pages show. Blocks of the README and of docs/ are
+// Package docs keeps the documentation true: it runs what the pages show. Blocks of the README and
+// of docs/ are
 //
 //	```hcl        a cluster's configuration; written to NAME when it begins with "# NAME"; also "hcl node" and "hcl bad"
 //	```hcl in X   the lines inside a frontend, a backend, a vip or a node.hcl ("node")

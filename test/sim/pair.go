@@ -45,7 +45,8 @@ type asked struct {
 	tie netip.Addr
 }
 
-// What docs/concepts/two-hosts.md and vip/DESIGN.md promise, with the delays of a simulated agent and of its wire.
+// What docs/concepts/two-hosts.md and vip/DESIGN.md promise, with the delays of a simulated agent
+// and of its wire.
 const (
 	promiseTaken     = 330 * time.Millisecond // the survivor of a death answers
 	promiseAvailable = 130 * time.Millisecond // in an available pair

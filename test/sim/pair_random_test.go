@@ -13,9 +13,11 @@ var (
 	pairOut  = flag.String("sim.pairresults", "", "file to write what was played of pairs to")
 )
 
-// Whatever happens to two hosts, an address is answered for by two of them only where docs/concepts/two-hosts.md says so; when one is lost while
-// all is calm, the other one serves within what is promised; and once everything is repaired each address is held by one, both agree,
-// and nothing that a client was promised is lost. Every third pair has a witness, and is held to what three nodes are.
+// Whatever happens to two hosts, an address is answered for by two of them only where
+// docs/concepts/two-hosts.md says so; when one is lost while all is calm, the other one serves
+// within what is promised; and once everything is repaired each address is held by one, both agree,
+// and nothing that a client was promised is lost. Every third pair has a witness, and is held to
+// what three nodes are.
 func TestPairsHoldUnderRandomTrouble(t *testing.T) {
 	var p played
 	races, deaths, slow := 0, 0, 0

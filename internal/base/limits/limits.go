@@ -1,6 +1,6 @@
 // Package limits has the bounds that a configuration or a command can exceed. The part that has a
-// bound and the validation that protects it use the same constant, and docs/reference/limits.md is written
-// from Table. test/limits runs each row at its limit, and one above it.
+// bound and the validation that protects it use the same constant, and docs/reference/limits.md is
+// written from Table. test/limits runs each row at its limit, and one above it.
 package limits
 
 // Successors bounds the order of successors of a VIP, so that the largest setup fits a packet to the

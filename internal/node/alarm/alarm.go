@@ -12,8 +12,9 @@ type List []api.Alarm
 
 // Critical adds an alarm about something that costs traffic now, or will at the next failure.
 //
-// The code is a literal that never changes; docs/reference/alarms.md describes it. The subject distinguishes
-// alarms with the same code, and must not change while the alarm lasts. The hint says what to do.
+// The code is a literal that never changes; docs/reference/alarms.md describes it. The subject
+// distinguishes alarms with the same code, and must not change while the alarm lasts. The hint says
+// what to do.
 func (l *List) Critical(code, subject, hint, format string, args ...any) {
 	l.add(api.Critical, code, subject, hint, fmt.Sprintf(format, args...))
 }

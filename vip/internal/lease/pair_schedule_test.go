@@ -10,7 +10,8 @@ import (
 	"github.com/skeinlb/skein/vip/internal/model"
 )
 
-// This file plays seeded schedules of two nodes without a third voter, and holds each mode to what docs/concepts/two-hosts.md promises.
+// This file plays seeded schedules of two nodes without a third voter, and holds each mode to what
+// docs/concepts/two-hosts.md promises.
 
 // What a pair promises in these schedules, where all runs in profile fast and no packet is lost.
 const (
