@@ -16,6 +16,7 @@ import (
 	"testing"
 
 	"github.com/skeinlb/skein/cluster"
+	"github.com/skeinlb/skein/config"
 	"github.com/skeinlb/skein/internal/lab"
 	"github.com/skeinlb/skein/state"
 	"github.com/skeinlb/skein/state/cert"
@@ -85,6 +86,13 @@ func TestStoredDataOpensWhole(t *testing.T) {
 				}
 				if len(v.Users) != 1 || len(v.Secrets) != 1 || len(v.Maps["sites"]) != 1 || len(v.Revisions) != 2 || len(v.History) == 0 {
 					t.Errorf("%d users, %d secrets, maps %v, %d former revisions, %d changes", len(v.Users), len(v.Secrets), v.Maps, len(v.Revisions), len(v.History))
+				}
+			}
+			if v.Level() >= 7 {
+				root, _ := v.LocalRoot()
+				_, err := c.SealKey().Open(cert.KeyPurpose(root.Name, state.ManagedAlgorithm), root.Key)
+				if err != nil || len(v.Lists[config.Bans]) != 1 {
+					t.Errorf("the key of the local authority: %v; lists %v", err, v.Lists)
 				}
 			}
 			end()

@@ -1,8 +1,8 @@
 // Command make stores the data that test/released opens: what a cluster of a released version has on one of its nodes, as it left it, with the
 // checksum that this version had of it, and a backup. It is run once for each version that stores another format:
 //
-//	git worktree add /tmp/old 068982f && (cd /tmp/old && go build -o skein ./cmd/skein)
-//	go run ./test/released/make -skein /tmp/old/skein -o test/released/testdata/068982f
+//	git worktree add /tmp/old COMMIT && (cd /tmp/old && go build -o skein ./cmd/skein)
+//	go run ./test/released/make -skein /tmp/old/skein -o test/released/testdata/COMMIT
 package main
 
 import (
@@ -51,6 +51,10 @@ list "banned" {
 }
 
 map "sites" {}
+
+site "wiki.internal:8443" {
+  redirect = "https://shop.example.com/"
+}
 
 frontend "shop" {
   vip          = "public"
@@ -166,6 +170,7 @@ func fill(ctx context.Context, n *fleet.Node, dir, backup string) error {
 		{"server", "weight", "shop/web2", "7"},
 		{"server", "disable", "shop/web1", "--yes"},
 		{"list", "add", "banned", "198.18.0.77"},
+		{"ban", "add", "198.18.0.78"},
 		{"node", "drain", "lb3"},
 		{"cluster", "token"},
 		{"backup", backup, "--passphrase-file", passphrase},
