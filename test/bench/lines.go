@@ -173,6 +173,9 @@ func (l *lineLab) addTimes(t *table, o options) error {
 		best := math.Inf(1)
 		for i, ms := range times {
 			if len(ms) == 0 {
+				if l.peers[i].speaks(r.version) {
+					t.add(" failed")
+				}
 				t.add(" |")
 				continue
 			}
@@ -190,19 +193,26 @@ func (l *lineLab) addTimes(t *table, o options) error {
 }
 
 // byTurns returns the milliseconds of each peer. Within a round all lose the same packets, because
-// the place of the first loss changes the time more than the proxy does.
+// the place of the first loss changes the time more than the proxy does. A peer that fails has no
+// times in this row. Only a failure of skein ends the run.
 func (l *lineLab) byTurns(r lineRow, rounds int) ([][]float64, error) {
-	times := make([][]float64, len(l.peers))
+	times, failed := make([][]float64, len(l.peers)), make([]bool, len(l.peers))
 	for round := range rounds {
 		r.shape.Seed = uint64(round)
 		for i := range l.peers {
 			i = (i + round) % len(l.peers)
-			if p := l.peers[i]; p.speaks(r.version) {
-				took, err := l.measure(r, p)
-				if err != nil {
-					return nil, fmt.Errorf("%s: %w", p.name, err)
-				}
+			p := l.peers[i]
+			if !p.speaks(r.version) || failed[i] {
+				continue
+			}
+			switch took, err := l.measure(r, p); {
+			case err == nil:
 				times[i] = append(times[i], 1000*took.Seconds())
+			case i == 0:
+				return nil, fmt.Errorf("%s: %w", p.name, err)
+			default:
+				fmt.Fprintf(os.Stderr, "%s: %s: %v\n", r.title(), p.name, err)
+				times[i], failed[i] = nil, true
 			}
 		}
 	}

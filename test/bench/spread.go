@@ -54,6 +54,7 @@ func runSpread(o options) error {
 	for _, r := range rows {
 		t.add("| %s | %.1f %s | %.2f | %s |\n", r.Row, r.Value, r.Unit, r.Ratio, r.Goal)
 	}
+	time.Sleep(5 * time.Second) // The kernel removes the hosts, which is no other program's load.
 	rest, _ := machineTime(func() error { time.Sleep(2 * time.Second); return nil })
 	made.end([]float64{rest.busy / rest.wall})
 	return o.keep("spread.md", "One address on several nodes", &t, made)
