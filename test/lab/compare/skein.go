@@ -122,8 +122,13 @@ func (c *cluster) whole(ctx context.Context) error {
 		if !fleet.Whole(s, len(c.roles)) {
 			return false
 		}
-		for _, n := range s.Nodes { // A guard that has just started is not fit for a second.
-			if p := n.Report.Peers; len(p) == 1 && !p[0].Fit {
+		// A guard that has just started is not fit for a second, and grants nothing. A fault in that
+		// second would be the second one at once.
+		unfit := func(p api.PeerReport) bool {
+			return !p.Fit && slices.Contains(c.balancers(), c.Node(p.Name).Host)
+		}
+		for _, n := range s.Nodes {
+			if slices.ContainsFunc(n.Report.Peers, unfit) {
 				return false
 			}
 		}
