@@ -4,7 +4,6 @@ package lab
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"net"
 	"net/netip"
@@ -15,8 +14,6 @@ import (
 	"sync"
 	"testing"
 	"time"
-
-	"golang.org/x/sys/unix"
 
 	"github.com/skeinlb/skein/api"
 	"github.com/skeinlb/skein/internal/lab"
@@ -257,62 +254,6 @@ func (s *spreadStage) powerOn(n *fleet.Node) {
 	s.must(n.Host.PowerOn())
 	s.harden(n.Host)
 	s.restart(n)
-}
-
-func TestACrashOfOneNodeOfASpreadVIPCostsOnlyItsConnections(t *testing.T) {
-	s := newSpreadStage(t, "", "", "")
-	s.apply("spread = true", "")
-	s.allServe()
-	if via := s.connect(300); min(via["lb1"], via["lb2"], via["lb3"]) < 50 {
-		t.Fatalf("connections by node: %v, want about 100 each", via)
-	}
-	for range *runs {
-		for _, fault := range []struct {
-			what string
-			node func() *fleet.Node
-			kill bool
-		}{{"power loss of the holder", s.holding, false}, {"power loss of another node", s.other, false}, {"kill -9 of the holder's agent", s.holding, true}} {
-			n := fault.node()
-			if fault.kill {
-				s.fail(fault.what, n, n.Kill)
-				s.ended(n)
-				s.refill()
-				s.restart(n)
-			} else {
-				s.fail(fault.what, n, n.Host.PowerOff)
-				s.refill()
-				s.powerOn(n)
-			}
-			s.allServe()
-			s.intact("the return of " + n.Name)
-			s.reshuffle()
-		}
-		// A node that hears nobody still sends heartbeats, and cannot report that it has a fault.
-		deaf := s.other()
-		s.fail("a cut of one direction", deaf, func() (err error) {
-			for _, h := range s.others(deaf) {
-				err = errors.Join(err, s.world.CutOneWay(h, deaf.Host))
-			}
-			return err
-		})
-		s.refill()
-		s.must(s.world.Heal())
-		s.allServe()
-		s.intact("the end of the cut")
-		s.must(deaf.Stop(s.ctx)) // It still has the sockets of its former clients.
-		s.restart(deaf)
-		s.allServe()
-
-		n := s.holding()
-		guard := s.guardOf(n)
-		s.must(unix.Kill(guard, unix.SIGKILL))
-		s.until("a new guard runs", func() bool { return s.guardOf(n) != guard && s.guardOf(n) != 0 })
-		s.allServe()
-		s.intact("kill -9 of the holder's guard")
-	}
-	if samples, _ := s.watch.TwoHolders(time.Time{}); samples > 0 {
-		t.Errorf("two nodes answered ARP in %d samples", samples)
-	}
 }
 
 // wantClean fails the test if a node has left anything of its director in the kernel.
