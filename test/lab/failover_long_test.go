@@ -34,8 +34,9 @@ func TestTheThirdTakesOverWhenTheNextIsUnfit(t *testing.T) {
 	}
 }
 
-// TestMinimumServers has the holder alone not reach two of its three web servers: the address moves to a node that does, as on a planned move, and
-// the status says why. When no node reaches them a move would help nobody, and none is made; nor does the address move when they are back.
+// TestMinimumServers has the holder alone not reach two of its three web servers: the address moves
+// to a node that does, as on a planned move, and the status says why. When no node reaches them a
+// move would help nobody, and none is made; nor does the address move when they are back.
 func TestMinimumServers(t *testing.T) {
 	s := newCluster(t, webOf, echoOf)
 	s.trafficOn(strings.Replace(s.config(), fmt.Sprintf(`{ address = "%v/24" }`, vip), fmt.Sprintf("{\n  address = \"%v/24\"\n  minimum_servers = 2\n}", vip), 1))

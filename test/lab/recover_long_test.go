@@ -12,11 +12,13 @@ import (
 	"github.com/skeinlb/skein/internal/lab/fleet"
 )
 
-// Two balancers and a witness. One balancer and the witness lose their power, for good as their operator believes. The other balancer is
-// recovered: it serves the address, and takes changes. The lost ones are switched on again with their old data, a majority of what was:
-// nothing answers for the address but the survivor, and they say that they were left behind. Then they join anew, with empty directories.
-// After that both balancers are lost, and the witness is what is left: it has everything but holds no address, nor do the balancers when
-// they come back as they were. Once they have joined, the address is served again.
+// Two balancers and a witness. One balancer and the witness lose their power, for good as their
+// operator believes. The other balancer is recovered: it serves the address, and takes changes. The
+// lost ones are switched on again with their old data, a majority of what was: nothing answers for
+// the address but the survivor, and they say that they were left behind. Then they join anew, with
+// empty directories. After that both balancers are lost, and the witness is what is left: it has
+// everything but holds no address, nor do the balancers when they come back as they were. Once they
+// have joined, the address is served again.
 func TestRecoverWithoutTheMajority(t *testing.T) {
 	s := newWorld(t)
 	s.fleet = &fleet.Fleet{World: s.world, Binary: *binary, Dir: s.dir}
