@@ -53,6 +53,10 @@ type HostCheck struct {
 	Interval   time.Duration
 	Rise, Fall int // how many results in a row count
 	Weight     int // of a failure, among unfit hosts; 0: more than all weights
+
+	// Drain is how long connections may last on this host while the check fails, after their VIP
+	// has left. It is 0 if the check does not set it.
+	Drain time.Duration
 }
 
 // Bounds of what one host adds.
@@ -166,6 +170,9 @@ func (p *parser) hostCheck(c *hclsyntax.Block) *HostCheck {
 	if e := b.attr("weight"); e != nil {
 		h.Weight, _ = b.integer(e, `"weight"`, -254, 254)
 		h.Weight = max(h.Weight, -h.Weight) // keepalived has both signs, and a failure lowers the priority with either
+	}
+	if e := b.attr("drain"); e != nil {
+		h.Drain, _ = b.duration(e, `"drain"`, time.Second, 24*time.Hour)
 	}
 	h.Program = b.program(Program{Timeout: 2 * time.Second}, "/usr/local/bin/app-works")
 	b.done()

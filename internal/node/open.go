@@ -139,8 +139,8 @@ func (n *Node) openSubsystems(loops int) {
 		Node: n.conf, Log: n.log.With("part", "provider"), Config: n.plane.Served(), Guard: n.guard.State(),
 	})
 	n.drain = drain.New(drain.Options{
-		Receives: n.outside.provider.Receives,
-		Node:     n.conf.Name, Log: n.log, Views: views, Cluster: n.cluster, Guard: n.guard,
+		Receives: n.outside.provider.Receives, CheckLimit: n.checks.DrainLimit,
+		Node: n.conf.Name, Log: n.log, Views: views, Cluster: n.cluster, Guard: n.guard,
 		Engine: n.plane.Engine(), Kernel: o.Guard == nil && !n.witness(),
 	})
 	n.bgp = bgp.New(bgp.Options{

@@ -12,6 +12,7 @@ import (
 	"log/slog"
 	"net/netip"
 	"sync"
+	"time"
 
 	"github.com/skeinlb/skein/api"
 	"github.com/skeinlb/skein/cluster"
@@ -74,6 +75,9 @@ type Options struct {
 
 	// Receives reports whether a provider still sends new clients of a VIP here. It may be nil.
 	Receives func(vip string) bool
+	// CheckLimit returns how long a drain may last because a check of this host fails, or 0.
+	// It may be nil.
+	CheckLimit func() time.Duration
 
 	Kernel bool // It uses nftables and the kernel's list of sockets. A simulation does not.
 }
@@ -94,6 +98,7 @@ type Drainer struct {
 	peerFlows    peerFlows
 	providers    providerDrains
 	deadline     operatorDeadline
+	failedCheck  checkDeadline
 	shares       watch.Value[map[string]vipstate.Share]
 }
 

@@ -50,5 +50,9 @@ func (d *Drainer) effectiveState(guard vip.State, shares map[string]vipstate.Sha
 		guard = d.providers.adjust(d.Views.Get(), guard, d.Receives)
 	}
 	guard = d.deadline.adjust(time.Now(), d.Views.Get().Drained[d.Node], guard)
-	return withShares(guard, shares, time.Now())
+	guard = withShares(guard, shares, time.Now())
+	if d.CheckLimit != nil {
+		guard = d.failedCheck.adjust(time.Now(), d.CheckLimit(), guard, d.Receives)
+	}
+	return guard
 }

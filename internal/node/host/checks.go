@@ -122,6 +122,24 @@ func (c *Checks) Penalty() (sum int) {
 	return sum
 }
 
+// defaultDrain lets the requests under way finish after a check has failed.
+const defaultDrain = 5 * time.Second
+
+// DrainLimit returns the shortest drain of the checks that have failed, or 0 if none has.
+func (c *Checks) DrainLimit() (limit time.Duration) {
+	verdicts := c.verdicts.Get()
+	for _, check := range c.wanted.Get().checks {
+		v, known := verdicts[checkName(check)]
+		if !known || v.OK || v == notRun {
+			continue
+		}
+		if drain := cmp.Or(check.Drain, defaultDrain); limit == 0 || drain < limit {
+			limit = drain
+		}
+	}
+	return limit
+}
+
 // Run checks until ctx ends.
 func (c *Checks) Run(ctx context.Context) {
 	for ctx.Err() == nil {

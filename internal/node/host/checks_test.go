@@ -117,3 +117,28 @@ func TestThePenaltyIsTheSumOfTheWeightsOfFailedChecks(t *testing.T) {
 		}
 	}
 }
+
+func TestTheShortestDrainOfTheFailedChecksCounts(t *testing.T) {
+	node, diags := config.ParseNode("node.hcl", []byte(`name = "lb1"
+data_dir = "/var/lib/skein"
+advertise = "198.51.100.1"
+check "primary" { command = ["/bin/a"] }
+check "maintenance" {
+  command = ["/bin/b"]
+  drain   = "1h"
+}`))
+	if len(diags) > 0 {
+		t.Fatal(diags)
+	}
+	c := NewChecks(nil, node.Checks, nil, nil, false, slog.New(slog.DiscardHandler))
+	expect := func(when string, want time.Duration) {
+		if got := c.DrainLimit(); got != want {
+			t.Errorf("%s: got %v, want %v", when, got, want)
+		}
+	}
+	expect("before any result", 0)
+	c.note(`check "maintenance"`, Verdict{Why: "exit status 1"})
+	expect("one fails", time.Hour)
+	c.note(`check "primary"`, Verdict{Why: "exit status 1"})
+	expect("both fail", 5*time.Second)
+}
