@@ -3,6 +3,8 @@ package api
 import (
 	"fmt"
 	"slices"
+
+	"github.com/skeinlb/skein/internal/fact"
 )
 
 // AbsentListener is a listener of the configuration at an address that the node does not have. One node is enough to serve it: `bind` may
@@ -40,7 +42,7 @@ func (a AbsentListener) Words() (what, hint string) {
 func (s *Status) judgeAbsent() {
 	for _, a := range s.Absent() {
 		what, hint := a.Words()
-		s.because("bind_address_missing", a.Frontend+" "+a.Address, "%s", what)
-		s.alarm("bind_address_missing", a.Frontend+" "+a.Address, Warning, hint, "%s", what)
+		s.because(fact.BindAddressMissing, a.Frontend+" "+a.Address, "%s", what)
+		s.alarm(fact.BindAddressMissing, a.Frontend+" "+a.Address, hint, "%s", what)
 	}
 }

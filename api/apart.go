@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/skeinlb/skein/internal/fact"
 )
 
 // Nodes that run need two ways to each other: heartbeats by UDP, on which hangs who may hold an address, and connections by TCP, on which
@@ -120,7 +122,7 @@ func (s *Status) judgeApart() {
 		if len(n.Unheard) == 0 {
 			continue
 		}
-		s.alarm("heartbeats_blocked", n.Name, Critical, fmt.Sprintf("open %s between them in both directions, on both hosts and in firewalls between them. Until then, an address may stay without a holder when another node fails",
+		s.alarm(fact.HeartbeatsBlocked, n.Name, fmt.Sprintf("open %s between them in both directions, on both hosts and in firewalls between them. Until then, an address may stay without a holder when another node fails",
 			n.port(1, "udp")), "no heartbeats pass between %s and %s, although they run", n.Name, strings.Join(n.Unheard, " and "))
 	}
 }

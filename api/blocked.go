@@ -3,6 +3,8 @@ package api
 import (
 	"fmt"
 	"slices"
+
+	"github.com/skeinlb/skein/internal/fact"
 )
 
 // BlockedListener is a listener of the configuration that a node runs which cannot be opened there: another program has its port, say. It opens
@@ -21,8 +23,8 @@ func (s *Status) judgeBlocked() {
 		}
 		for _, b := range n.Report.Blocked {
 			a := Alarm{
-				Code: "listener_blocked", Subject: b.Frontend + " " + b.Address,
-				Severity: Critical, Node: n.Name, What: "frontend \"" + b.Frontend + "\" cannot listen on " + b.Address + ": " + b.Error,
+				Code: fact.ListenerBlocked.Code, Subject: b.Frontend + " " + b.Address,
+				Severity: Severity(fact.ListenerBlocked.Severity), Node: n.Name, What: "frontend \"" + b.Frontend + "\" cannot listen on " + b.Address + ": " + b.Error,
 				Hint: "free the port (`ss -ltnp` on " + n.Name + " shows the program that uses it), or apply a configuration without it; skein opens a free port by itself",
 			}
 			s.explain(a, fmt.Sprintf("frontend %q is not served on %s: %s cannot be opened", b.Frontend, n.Name, b.Address))

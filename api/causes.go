@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+
+	"github.com/skeinlb/skein/internal/fact"
 )
 
 // outOfLog has the alarms that explain why a node takes no part in the log, with what they are
@@ -35,13 +37,13 @@ func (s *Status) isSymptom(a Alarm) bool {
 		return s.reportOf(a.Node).logTrouble() != "" || s.reportOf(a.Subject).logTrouble() != ""
 	case "guard_down", "no_configuration": // Without a log, the guard has no members.
 		r := s.reportOf(cmp.Or(a.Node, s.AsOf.Node))
-		return r != nil && slices.ContainsFunc(r.Alarms, func(o Alarm) bool { return o.Code == "log_empty" })
+		return r != nil && slices.ContainsFunc(r.Alarms, func(o Alarm) bool { return o.Code == fact.LogEmpty.Code })
 	case "disk_unwritable":
 		r := s.reportOf(a.Node)
 		return r != nil && r.Disk.Error != ""
 	case "disk_slow":
 		r := s.reportOf(a.Node)
-		return r != nil && slices.ContainsFunc(r.Alarms, func(o Alarm) bool { return o.Code == "disk_hangs" })
+		return r != nil && slices.ContainsFunc(r.Alarms, func(o Alarm) bool { return o.Code == fact.DiskHangs.Code })
 	}
 	return false
 }

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/skeinlb/skein/config"
+	"github.com/skeinlb/skein/internal/fact"
 	"github.com/skeinlb/skein/state"
 	"github.com/skeinlb/skein/state/cert"
 )
@@ -172,19 +173,19 @@ func (s *Status) judgeCertificates() {
 			ends := fmt.Sprintf("ends in %s, on %s", days(left), ch.NotAfter.UTC().Format(time.DateOnly))
 			switch {
 			case ch.Error != "":
-				s.because("certificate_unreadable", c.Name+" "+ch.Key, "%s cannot be read", what)
-				s.alarm("certificate_unreadable", c.Name+" "+ch.Key, Critical, hint, "%s cannot be read: %s", what, ch.Error)
+				s.because(fact.CertificateUnreadable, c.Name+" "+ch.Key, "%s cannot be read", what)
+				s.alarm(fact.CertificateUnreadable, c.Name+" "+ch.Key, hint, "%s cannot be read: %s", what, ch.Error)
 			case left <= 0:
-				s.because("certificate_expired", c.Name+" "+ch.Key, "%s expired", what)
-				s.alarm("certificate_expired", c.Name+" "+ch.Key, Critical, hint, "%s expired on %s: clients refuse it", what, ch.NotAfter.UTC().Format(time.DateOnly))
+				s.because(fact.CertificateExpired, c.Name+" "+ch.Key, "%s expired", what)
+				s.alarm(fact.CertificateExpired, c.Name+" "+ch.Key, hint, "%s expired on %s: clients refuse it", what, ch.NotAfter.UTC().Format(time.DateOnly))
 			case left < min(expiryAlarms, life/30):
-				s.because("certificate_ends_soon", c.Name+" "+ch.Key, "%s %s", what, ends)
-				s.alarm("certificate_expiring", c.Name+" "+ch.Key, Critical, hint, "%s %s", what, ends)
+				s.because(fact.CertificateEndsSoon, c.Name+" "+ch.Key, "%s %s", what, ends)
+				s.alarm(fact.CertificateExpiring, c.Name+" "+ch.Key, hint, "%s %s", what, ends)
 			case left < min(expiryDegrades, life/6):
-				s.because("certificate_ends_soon", c.Name+" "+ch.Key, "%s %s", what, ends)
-				s.alarm("certificate_expiring", c.Name+" "+ch.Key, Warning, hint, "%s %s", what, ends)
+				s.because(fact.CertificateEndsSoon, c.Name+" "+ch.Key, "%s %s", what, ends)
+				s.mildAlarm(fact.CertificateExpiring, c.Name+" "+ch.Key, hint, "%s %s", what, ends)
 			case left < min(expiryWarns, life/3):
-				s.alarm("certificate_expiring", c.Name+" "+ch.Key, Warning, hint, "%s %s", what, ends)
+				s.mildAlarm(fact.CertificateExpiring, c.Name+" "+ch.Key, hint, "%s %s", what, ends)
 			}
 		}
 	}

@@ -7,13 +7,14 @@ import (
 	"strings"
 
 	"github.com/skeinlb/skein/config"
+	"github.com/skeinlb/skein/internal/fact"
 	"github.com/skeinlb/skein/state"
 )
 
 // providerRefusal returns why the provider of v does not let the node take it, or nil.
 func providerRefusal(r *NodeReport, v *VIPStatus) *Alarm {
 	for i, a := range r.Alarms {
-		if a.Code == "provider_unusable" && strings.HasPrefix(a.Subject, v.Name+" ") {
+		if a.Code == fact.ProviderUnusable.Code && strings.HasPrefix(a.Subject, v.Name+" ") {
 			return &r.Alarms[i]
 		}
 	}
@@ -64,8 +65,8 @@ func (s *Status) judgeShort() {
 			see = "see"
 		}
 		what := fmt.Sprintf("vip %q: %s %s fewer healthy servers than its minimum_servers", v.Name, strings.Join(who, " and "), see)
-		s.because("too_few_servers", v.Name, "%s", what)
-		s.alarm("too_few_servers", v.Name, Warning, "`skein server list` shows what each node sees. The vip moves to a node that sees enough, if there is one", "%s", what)
+		s.because(fact.TooFewServers, v.Name, "%s", what)
+		s.alarm(fact.TooFewServers, v.Name, "`skein server list` shows what each node sees. The vip moves to a node that sees enough, if there is one", "%s", what)
 	}
 }
 

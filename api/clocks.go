@@ -5,6 +5,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/skeinlb/skein/internal/fact"
 )
 
 // clockMost is how far a node's clock may be off before it is named. Nothing in the cluster goes by it but certificates, which are lenient; logs of
@@ -42,7 +44,7 @@ func (s *Status) judgeClocks(f Facts) {
 				names = append(names, n.Name)
 			}
 		}
-		s.alarm("clocks_apart", "", Warning, hint, "the clocks of %s are %v apart", strings.Join(names, " and "), apart.Round(time.Second))
+		s.alarm(fact.ClocksApart, "", hint, "the clocks of %s are %v apart", strings.Join(names, " and "), apart.Round(time.Second))
 		return
 	}
 	most := all[len(all)/2]
@@ -55,7 +57,7 @@ func (s *Status) judgeClocks(f Facts) {
 			off, word = -off, "behind"
 		}
 		if off > clockMost {
-			s.alarm("clock_off", n.Name, Warning, hint, "%s", fmt.Sprintf("the clock of %s is %v %s", n.Name, off.Round(time.Second), word))
+			s.alarm(fact.ClockOff, n.Name, hint, "%s", fmt.Sprintf("the clock of %s is %v %s", n.Name, off.Round(time.Second), word))
 		}
 	}
 }

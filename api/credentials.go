@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/skeinlb/skein/internal/fact"
 	"github.com/skeinlb/skein/state"
 )
 
@@ -34,7 +35,7 @@ func (s *Status) judgeCredentials(v *state.View) {
 	if err != nil || ca.NotAfter.Sub(s.AsOf.At) > caNotice {
 		return
 	}
-	s.alarm("cluster_ca_expiring", "", Warning, "replace it: `skein cluster rotate`", "the cluster's CA %s", s.ending(ca.NotAfter))
+	s.alarm(fact.ClusterCAExpiring, "", "replace it: `skein cluster rotate`", "the cluster's CA %s", s.ending(ca.NotAfter))
 }
 
 func (s *Status) judgeUserToken(user string, t state.UserToken) {
@@ -47,7 +48,7 @@ func (s *Status) judgeUserToken(user string, t state.UserToken) {
 		what, verb = "certificate", "cert"
 	}
 	hint := fmt.Sprintf("make a new one with `skein user %s %s`, then `skein user revoke %s %s`", verb, user, user, t.ID)
-	s.alarm("user_token_expiring", user+" "+t.ID, Warning, hint, "%s %s of user %s %s", what, t.ID, user, s.ending(t.Ends))
+	s.alarm(fact.UserTokenExpiring, user+" "+t.ID, hint, "%s %s of user %s %s", what, t.ID, user, s.ending(t.Ends))
 }
 
 func (s *Status) ending(at time.Time) string {

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/skeinlb/skein/internal/fact"
 	"github.com/skeinlb/skein/internal/fitness"
 	"github.com/skeinlb/skein/state"
 )
@@ -102,10 +103,10 @@ func explainStanding(node string, s *fitness.Standing, vip string) (lines []stri
 		switch effect := f.Condition.Rule().Effect; {
 		case f.Condition == fitness.Witness:
 			return nil
-		case effect == fitness.Loses:
+		case effect == fact.Loses:
 		case f.Condition == fitness.Drained:
 			lines = append(lines, fmt.Sprintf("this node %v: it gets no address until `skein node enable %s`", f, node))
-		case effect == fitness.Ranks || effect == fitness.Defers:
+		case effect == fact.Ranks || effect == fact.Defers:
 			lines = append(lines, fmt.Sprintf("better nodes take precedence; this node %v", f))
 		default:
 			lines = append(lines, fmt.Sprintf("this node %v, so it gets no address", f))

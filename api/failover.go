@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"github.com/skeinlb/skein/config"
-	"github.com/skeinlb/skein/internal/base/impact"
+	"github.com/skeinlb/skein/internal/fact"
 	"github.com/skeinlb/skein/internal/fitness"
 )
 
@@ -39,7 +39,7 @@ func (s *Status) judgeFailover(f Facts) {
 		return
 	}
 	if i := slices.IndexFunc(s.VIPs, func(v VIPStatus) bool { return v.Failover != nil && !v.Failover.Survives }); i >= 0 {
-		s.because("no_failover", s.VIPs[i].Name, "%s", s.FailoverWords())
+		s.because(fact.NoFailover, s.VIPs[i].Name, "%s", s.FailoverWords())
 	}
 }
 
@@ -65,12 +65,12 @@ func (s *Status) predictFailover(all fitness.Standings, u fitness.Unit, v *VIPSt
 	if lack := all.Shortfall(u, next); lack != nil {
 		return &Failover{Next: next, Why: "it " + lack.String()}
 	}
-	if slices.ContainsFunc(s.Alarms, func(a Alarm) bool { return a.Code == "move_taken_back" && a.Subject == v.Name+" "+next }) {
+	if slices.ContainsFunc(s.Alarms, func(a Alarm) bool { return a.Code == fact.MoveTakenBack.Code && a.Subject == v.Name+" "+next }) {
 		return &Failover{Next: next, Why: "clients have not followed the last move there"}
 	}
 	for _, a := range r.Alarms {
-		rule, _ := impact.Of(a.Code)
-		if rule.WhileServing && a.Severity == Critical && (rule.Subject != impact.VIP || a.Subject == v.Name) {
+		rule, _ := fact.Named(a.Code)
+		if rule.WhileServing && a.Severity == Critical && (rule.About != fact.VIP || a.Subject == v.Name) {
 			return &Failover{Next: next, Why: a.What}
 		}
 	}

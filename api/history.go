@@ -9,6 +9,7 @@ import (
 
 	"github.com/skeinlb/skein/config"
 	"github.com/skeinlb/skein/internal/base/redact"
+	"github.com/skeinlb/skein/internal/fact"
 	"github.com/skeinlb/skein/state"
 )
 
@@ -152,9 +153,9 @@ func (s *Status) judgeConfirmation(f Facts) {
 	if c := confirmationOf(f.View); c != nil {
 		s.Confirmation = c
 		if c.Watched {
-			s.alarm("revision_watched", "", Warning, "`skein confirm` keeps it at once", "revision %d is watched until %s; if it causes errors, the text of revision %d is restored", c.Revision, c.Until.UTC().Format("15:04:05"), c.Back)
+			s.alarm(fact.RevisionWatched, "", "`skein confirm` keeps it at once", "revision %d is watched until %s; if it causes errors, the text of revision %d is restored", c.Revision, c.Until.UTC().Format("15:04:05"), c.Back)
 			return
 		}
-		s.alarm("revision_unconfirmed", "", Warning, "`skein confirm` keeps it", "revision %d is not confirmed yet; at %s the text of revision %d is restored", c.Revision, c.Until.UTC().Format("15:04:05"), c.Back)
+		s.alarm(fact.RevisionUnconfirmed, "", "`skein confirm` keeps it", "revision %d is not confirmed yet; at %s the text of revision %d is restored", c.Revision, c.Until.UTC().Format("15:04:05"), c.Back)
 	}
 }

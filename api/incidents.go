@@ -9,6 +9,7 @@ import (
 	"strconv"
 	"time"
 
+	"github.com/skeinlb/skein/internal/fact"
 	"github.com/skeinlb/skein/internal/outcome"
 )
 
@@ -76,7 +77,7 @@ const (
 // Notes returns the events of a span that may bear on an incident.
 func (s *Server) Notes(from, to time.Time) (notes []outcome.Note) {
 	for _, e := range s.seen.journal.Get().events {
-		itself := e.Code == "clients_fail" || e.Code == "clients_unanswered"
+		itself := e.Code == fact.ClientsFail.Code || e.Code == fact.ClientsUnanswered.Code
 		if itself || e.Kind == EventUser || e.Kind == EventMissed || e.At.Before(from) || e.At.After(to) {
 			continue
 		}

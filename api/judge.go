@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/skeinlb/skein/internal/fact"
 	"github.com/skeinlb/skein/state"
 )
 
@@ -45,8 +46,8 @@ func (s *Status) judgeMembership(f Facts) (member bool) {
 	} else if _, listed := f.View.Node(f.Self); listed || f.Self == "" || !f.View.Founded() {
 		return true
 	}
-	s.because("not_a_member", f.Self, "%s is not a member of this cluster; what follows is its last known state", f.Self)
-	s.alarm("not_a_member", f.Self, Critical, "type the command on another node. To join this one again: stop its agent, move the cluster directory in its data_dir away, type "+
+	s.because(fact.NotAMember, f.Self, "%s is not a member of this cluster; what follows is its last known state", f.Self)
+	s.alarm(fact.NotAMember, f.Self, "type the command on another node. To join this one again: stop its agent, move the cluster directory in its data_dir away, type "+
 		"`skein node remove "+f.Self+"` and `skein cluster token` on a member, and the printed `skein cluster join` here", "%s", what)
 	s.Alarms[0].Impact = s.impactOf(s.Alarms[0]).String()
 	return false
@@ -59,13 +60,13 @@ func (s *Status) judgeOwnLog(f Facts) (known bool) {
 	if own == nil || f.View.Founded() {
 		return true
 	}
-	i := slices.IndexFunc(own.Alarms, func(a Alarm) bool { return a.Code == "log_empty" })
+	i := slices.IndexFunc(own.Alarms, func(a Alarm) bool { return a.Code == fact.LogEmpty.Code })
 	if i < 0 {
 		return true
 	}
 	a := own.Alarms[i]
 	a.Node, a.Impact = f.Self, s.impactOf(a).String()
-	s.because("no_leader", "", "%s has no log, or has not caught up yet; another node can show the cluster", f.Self)
+	s.because(fact.NoLeader, "", "%s has no log, or has not caught up yet; another node can show the cluster", f.Self)
 	s.Alarms = append(s.Alarms, a)
 	return false
 }
@@ -74,27 +75,27 @@ func (s *Status) judgeQuorum() {
 	switch {
 	case s.AsOf.Quorum:
 	case s.AsOf.Leader != "":
-		s.because("leader_not_reachable", s.AsOf.Node, "%s does not receive changes from the leader, %s", s.AsOf.Node, s.AsOf.Leader)
-		s.alarm("leader_not_reachable", s.AsOf.Node, Critical, fmt.Sprintf("%s; until then, type commands on %s", s.toReceive(), s.AsOf.Leader),
+		s.because(fact.LeaderNotReachable, s.AsOf.Node, "%s does not receive changes from the leader, %s", s.AsOf.Node, s.AsOf.Leader)
+		s.alarm(fact.LeaderNotReachable, s.AsOf.Node, fmt.Sprintf("%s; until then, type commands on %s", s.toReceive(), s.AsOf.Leader),
 			"%s does not receive changes from the leader, %s: its configuration may be out of date", s.AsOf.Node, s.AsOf.Leader)
 	case s.onlyLog() != "":
 		const what = "the pair's only voter has lost its log: nothing can be changed"
-		s.because("pair_voter_down", "", what)
-		s.alarm("pair_voter_down", "", Critical, "type `skein cluster takeover` on "+s.onlyLog(), what)
+		s.because(fact.PairVoterDown, "", what)
+		s.alarm(fact.PairVoterDown, "", "type `skein cluster takeover` on "+s.onlyLog(), what)
 	case s.Cluster.Pair != nil, len(s.Nodes) == 2 && s.servesAlone():
-		s.because("pair_voter_down", "", "the pair's only voter does not respond: the configuration is read-only")
-		s.alarm("pair_voter_down", "", Critical, "start that node again. "+takeoverHint(s.Cluster.Level),
+		s.because(fact.PairVoterDown, "", "the pair's only voter does not respond: the configuration is read-only")
+		s.alarm(fact.PairVoterDown, "", "start that node again. "+takeoverHint(s.Cluster.Level),
 			"the pair's only voter does not respond: traffic is served, but nothing can be changed")
 	case s.Cluster.Voters > 0 && s.Cluster.Alive < s.Cluster.Needed:
-		s.because("no_quorum", "", "no quorum: %d of %d voters alive, %d needed", s.Cluster.Alive, s.Cluster.Voters, s.Cluster.Needed)
+		s.because(fact.NoQuorum, "", "no quorum: %d of %d voters alive, %d needed", s.Cluster.Alive, s.Cluster.Voters, s.Cluster.Needed)
 		what := "no quorum: nothing can be changed, and no address can move"
 		if s.servesAlone() {
 			what = "no quorum: traffic is served, but nothing can be changed"
 		}
-		s.alarm("no_quorum", "", Critical, "start the missing nodes again; `skein node list` shows them. "+takeoverHint(s.Cluster.Level), "%s", what)
+		s.alarm(fact.NoQuorum, "", "start the missing nodes again; `skein node list` shows them. "+takeoverHint(s.Cluster.Level), "%s", what)
 	default:
-		s.because("no_leader", "", "no leader")
-		s.alarm("no_leader", "", Critical, s.toElect(), "no leader: nothing can be changed")
+		s.because(fact.NoLeader, "", "no leader")
+		s.alarm(fact.NoLeader, "", s.toElect(), "no leader: nothing can be changed")
 	}
 }
 
@@ -115,21 +116,21 @@ func (s *Status) judgeVIPs(f Facts) {
 		placed := f.Answers[v.Placed]
 		switch {
 		case len(holders) > 1:
-			s.because("address_held_twice", v.Name, "vip %q is held by %s", v.Name, strings.Join(holders, " and "))
-			s.alarm("address_held_twice", v.Name, Critical, explain, "vip %q is held by more than one node", v.Name)
+			s.because(fact.AddressHeldTwice, v.Name, "vip %q is held by %s", v.Name, strings.Join(holders, " and "))
+			s.alarm(fact.AddressHeldTwice, v.Name, explain, "vip %q is held by more than one node", v.Name)
 		case len(holders) == 1:
 		case len(leaving) > 0:
-			s.because("address_moving", v.Name, "vip %q moves from %s to %s", v.Name, strings.Join(leaving, " and "), v.Placed)
+			s.because(fact.AddressMoving, v.Name, "vip %q moves from %s to %s", v.Name, strings.Join(leaving, " and "), v.Placed)
 		case v.Placed == "":
-			s.because("address_not_placed", v.Name, "no node holds vip %q: the cluster has not placed it yet", v.Name)
-			s.alarm("address_not_placed", v.Name, Critical, explain, "no node can hold vip %q", v.Name)
+			s.because(fact.AddressNotPlaced, v.Name, "no node holds vip %q: the cluster has not placed it yet", v.Name)
+			s.alarm(fact.AddressNotPlaced, v.Name, explain, "no node can hold vip %q", v.Name)
 		case placed.Report == nil && v.Holder != "": // its guard says so; that its API can't be asked is said below
 		case placed.Report == nil:
-			s.because("address_holder_unknown", v.Name, "vip %q was placed on %s, which does not respond", v.Name, v.Placed)
-			s.alarm("address_holder_unknown", v.Name, Critical, explain, "%s does not respond, so it is not known whether it holds vip %q", v.Placed, v.Name)
+			s.because(fact.AddressHolderUnknown, v.Name, "vip %q was placed on %s, which does not respond", v.Name, v.Placed)
+			s.alarm(fact.AddressHolderUnknown, v.Name, explain, "%s does not respond, so it is not known whether it holds vip %q", v.Placed, v.Name)
 		default:
-			s.because("address_not_held", v.Name, "no node holds vip %q: it is placed on %s", v.Name, v.Placed)
-			s.alarm("address_not_held", v.Name, Critical, explain, "%s does not hold vip %q", v.Placed, v.Name)
+			s.because(fact.AddressNotHeld, v.Name, "no node holds vip %q: it is placed on %s", v.Name, v.Placed)
+			s.alarm(fact.AddressNotHeld, v.Name, explain, "%s does not hold vip %q", v.Placed, v.Name)
 		}
 	}
 }
@@ -182,12 +183,12 @@ func (s *Status) judgeBackends() {
 		if alive > 0 || known < len(b.Servers) {
 			continue
 		}
-		s.because("backend_down", b.Name, "backend %q has no usable server", b.Name)
+		s.because(fact.BackendDown, b.Name, "backend %q has no usable server", b.Name)
 		hint := fmt.Sprintf("`skein server list %s` shows what each node sees", b.Name)
 		if admin != "" {
 			hint = fmt.Sprintf("`skein server enable %s/%s` puts one back into service", b.Name, admin)
 		}
-		s.alarm("backend_down", b.Name, Critical, hint, "backend %q has no usable server: its clients get errors", b.Name)
+		s.alarm(fact.BackendDown, b.Name, hint, "backend %q has no usable server: its clients get errors", b.Name)
 	}
 }
 
@@ -198,31 +199,31 @@ func (s *Status) judgeNodes(f Facts) {
 		}
 		if n.Drained != nil && n.Report == nil && len(n.Holds) == 0 {
 			// That is maintenance. If it costs the majority or an address, those are alarms of their own.
-			s.because("node_drained", n.Name, "%s is drained%s, and does not run", n.Name, by(n.Drained.By))
-			s.alarm("node_drained", n.Name, Warning, fmt.Sprintf("start it again, then `skein node enable %s`", n.Name), "%s is drained, and does not run", n.Name)
+			s.because(fact.NodeDrained, n.Name, "%s is drained%s, and does not run", n.Name, by(n.Drained.By))
+			s.alarm(fact.NodeDrained, n.Name, fmt.Sprintf("start it again, then `skein node enable %s`", n.Name), "%s is drained, and does not run", n.Name)
 			continue
 		}
 		// What a node can tell of itself is an alarm of its own.
 		if n.Drained != nil {
-			s.alarm("node_drained", n.Name, Warning, fmt.Sprintf("`skein node enable %s` puts it back into service", n.Name), "%s is drained: it takes no address", n.Name)
+			s.alarm(fact.NodeDrained, n.Name, fmt.Sprintf("`skein node enable %s` puts it back into service", n.Name), "%s is drained: it takes no address", n.Name)
 		}
 		switch {
 		case n.Report != nil:
-			s.because("node_degraded", n.Name, "%s: %s", n.Name, n.Summary)
+			s.because(fact.NodeDegraded, n.Name, "%s: %s", n.Name, n.Summary)
 		case n.Alive:
-			s.because("node_api_unreachable", n.Name, "%s: %s", n.Name, n.Summary)
+			s.because(fact.NodeAPIUnreachable, n.Name, "%s: %s", n.Name, n.Summary)
 			hint := "read its agent's log: `journalctl -u skein` on that host"
 			if f.Answers[n.Name].Silent { // nor a refusal: its agent hangs, or nothing comes through
 				hint = fmt.Sprintf("is %s open there, for all nodes? If so, %s", n.port(0, "tcp"), hint)
 			}
-			s.alarm("node_api_unreachable", n.Name, Critical, hint, "%s: %s", n.Name, n.Summary)
+			s.alarm(fact.NodeAPIUnreachable, n.Name, hint, "%s: %s", n.Name, n.Summary)
 		default:
-			s.because("node_down", n.Name, "%s: %s", n.Name, n.Summary)
+			s.because(fact.NodeDown, n.Name, "%s: %s", n.Name, n.Summary)
 			hint := "start it again"
 			if s.AsOf.Quorum {
 				hint += fmt.Sprintf(", or `skein node remove %s` if it is lost for good", n.Name)
 			}
-			s.alarm("node_down", n.Name, Critical, hint, "%s: %s", n.Name, n.Summary)
+			s.alarm(fact.NodeDown, n.Name, hint, "%s: %s", n.Name, n.Summary)
 		}
 	}
 }
@@ -235,14 +236,14 @@ func (s *Status) judgeCopies() {
 	}
 	if !sure {
 		names := strings.Join(odd, " and ")
-		s.because("state_copies_differ", "", "the copies of the state on %s differ", names)
-		s.alarm("state_copies_differ", "", Critical, "a node that joins gets the leader's copy. If that copy is right, remove the other nodes with `skein node remove NODE` on the leader, and join them again",
+		s.because(fact.StateCopiesDiffer, "", "the copies of the state on %s differ", names)
+		s.alarm(fact.StateCopiesDiffer, "", "a node that joins gets the leader's copy. If that copy is right, remove the other nodes with `skein node remove NODE` on the leader, and join them again",
 			"the copies of the state on %s differ, and no majority says which one is right", names)
 		return
 	}
 	for _, name := range odd {
-		s.because("state_differs", name, "%s: its copy of the state differs from the other nodes'", name)
-		s.alarm("state_differs", name, Critical, fmt.Sprintf("`skein node remove %s` on another node and join again", name),
+		s.because(fact.StateDiffers, name, "%s: its copy of the state differs from the other nodes'", name)
+		s.alarm(fact.StateDiffers, name, fmt.Sprintf("`skein node remove %s` on another node and join again", name),
 			"%s: its copy of the state differs from the other nodes'", name)
 	}
 }
@@ -288,10 +289,10 @@ func (s *Status) judgeServers() {
 	}
 	for _, b := range s.Backends {
 		if len(b.CircuitOpen) > 0 {
-			s.because("circuit_open", b.Name, "backend %q: too many requests fail, so its circuit breaker refuses them on %s", b.Name, strings.Join(b.CircuitOpen, " and "))
+			s.because(fact.CircuitOpen, b.Name, "backend %q: too many requests fail, so its circuit breaker refuses them on %s", b.Name, strings.Join(b.CircuitOpen, " and "))
 		}
 		if len(b.Panic) > 0 {
-			s.because("backend_panic", b.Name, "backend %q: too few servers are healthy, so requests go to all of them on %s", b.Name, strings.Join(b.Panic, " and "))
+			s.because(fact.BackendPanic, b.Name, "backend %q: too few servers are healthy, so requests go to all of them on %s", b.Name, strings.Join(b.Panic, " and "))
 		}
 		for _, srv := range b.Servers {
 			var out []string
@@ -302,10 +303,10 @@ func (s *Status) judgeServers() {
 			}
 			name := b.Name + "/" + srv.Name
 			if len(out) > 0 && named() {
-				s.because("server_ejected", name, "server %s is ejected after failed requests on %s", name, strings.Join(out, " and "))
+				s.because(fact.ServerEjected, name, "server %s is ejected after failed requests on %s", name, strings.Join(out, " and "))
 			}
 			if srv.FailsClients && srv.Failing() != "" && named() {
-				s.because("server_failing", name, "server %s: %s", name, srv.Failing())
+				s.because(fact.ServerFailing, name, "server %s: %s", name, srv.Failing())
 			}
 			switch srv.State {
 			case ServerDown:
@@ -316,7 +317,7 @@ func (s *Status) judgeServers() {
 				if len(srv.Seen) > 0 && srv.Seen[0].Cause == CauseNoAddress {
 					why = ": " + srv.Seen[0].Why
 				}
-				s.because("server_down", name, "server %s is down%s", name, why)
+				s.because(fact.ServerDown, name, "server %s is down%s", name, why)
 			case ServerPartly:
 				var no []string
 				for _, seen := range srv.Seen {
@@ -325,25 +326,25 @@ func (s *Status) judgeServers() {
 					}
 				}
 				if named() {
-					s.because("server_down", name, "server %s is down for %s", name, strings.Join(no, " and "))
+					s.because(fact.ServerDown, name, "server %s is down for %s", name, strings.Join(no, " and "))
 				}
 			}
 		}
 	}
 	if problems > namedServers {
-		s.because("server_down", "", "and %d more: `skein server list` shows all servers", problems-namedServers)
+		s.because(fact.ServerDown, "", "and %d more: `skein server list` shows all servers", problems-namedServers)
 	}
 }
 
 func (s *Status) judgeConfig(f Facts) {
 	switch {
 	case f.View.ConfigError != nil:
-		s.because("revision_unreadable", "", "%s cannot read revision %d", f.Self, s.Revision.Number)
-		s.alarm("revision_unreadable", "", Critical, "upgrade all nodes to the same version: `skein cluster upgrade`; `skein version` shows this node's",
+		s.because(fact.RevisionUnreadable, "", "%s cannot read revision %d", f.Self, s.Revision.Number)
+		s.alarm(fact.RevisionUnreadable, "", "upgrade all nodes to the same version: `skein cluster upgrade`; `skein version` shows this node's",
 			"revision %d was written for another version: %v", s.Revision.Number, f.View.ConfigError)
 	case s.Revision.Number == 0:
-		s.because("no_configuration", "", "no configuration yet")
-		s.alarm("no_configuration", "", Warning, "`skein apply FILE`", "no configuration was applied yet, so no port is open")
+		s.because(fact.NoConfiguration, "", "no configuration yet")
+		s.alarm(fact.NoConfiguration, "", "`skein apply FILE`", "no configuration was applied yet, so no port is open")
 	}
 }
 
@@ -359,22 +360,22 @@ func (s *Status) judgeSize(f Facts) {
 	switch {
 	case len(f.View.Nodes) == 1 && f.View.Config != nil && len(f.View.Config.VIPs) == 0: // It is meant to stay alone.
 	case len(f.View.Nodes) == 1:
-		s.because("single_node", "", "one node alone has no failover")
-		s.alarm("single_node", "", Warning, hint, "one node is not enough for failover: join a second")
+		s.because(fact.SingleNode, "", "one node alone has no failover")
+		s.alarm(fact.SingleNode, "", hint, "one node is not enough for failover: join a second")
 	case s.Cluster.Pair != nil:
 	case len(f.View.Nodes) >= 3 && s.AsOf.Quorum && s.Cluster.Voters < 3:
 		loss := "no address can move"
 		if f.View.ServesWithoutMajority() {
 			loss = "nothing can be changed"
 		}
-		s.because("too_few_voters", "", "only %d of %d nodes vote: if one of them fails now, %s", s.Cluster.Voters, len(f.View.Nodes), loss)
+		s.because(fact.TooFewVoters, "", "only %d of %d nodes vote: if one of them fails now, %s", s.Cluster.Voters, len(f.View.Nodes), loss)
 	case f.View.Pair() && f.View.ServesWithoutMajority():
 		s.judgeGateways(f.View)
 	case len(f.View.Nodes) == 2:
-		s.because("two_nodes", "", "two nodes have no failover")
-		s.alarm("two_nodes", "", Warning, hint+" (role = \"witness\" is enough)", "two nodes that stop without a majority have no failover: join a third, or apply %s", serveLine)
+		s.because(fact.TwoNodes, "", "two nodes have no failover")
+		s.alarm(fact.TwoNodes, "", hint+" (role = \"witness\" is enough)", "two nodes that stop without a majority have no failover: join a third, or apply %s", serveLine)
 	case balancers == 1:
-		s.because("single_balancer", "", "one balancer alone has no failover")
-		s.alarm("single_balancer", "", Warning, hint, "the other nodes are witnesses and cannot hold addresses: join a second balancer")
+		s.because(fact.SingleBalancer, "", "one balancer alone has no failover")
+		s.alarm(fact.SingleBalancer, "", hint, "the other nodes are witnesses and cannot hold addresses: join a second balancer")
 	}
 }

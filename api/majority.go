@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/skeinlb/skein/config"
+	"github.com/skeinlb/skein/internal/fact"
 	"github.com/skeinlb/skein/state"
 )
 
@@ -30,7 +31,7 @@ func (s *Status) servesAlone() bool {
 
 // onlyLog returns the one of two nodes that can take over because the voter has lost its log, or "".
 func (s *Status) onlyLog() string {
-	empty := func(a Alarm) bool { return a.Code == "log_empty" }
+	empty := func(a Alarm) bool { return a.Code == fact.LogEmpty.Code }
 	if len(s.Nodes) != 2 || s.Cluster.Level < takeoverLevel {
 		return ""
 	}
@@ -68,8 +69,8 @@ func (s *Status) judgeGateways(view *state.View) {
 		g := n.Report.Guard.WithoutMajority
 		if g == nil {
 			if n.Report.Revision.Running == view.Revision.Number {
-				s.because("two_nodes", "", "two nodes have no failover while a guard is older than 0.5.0")
-				s.alarm("two_nodes", "", Warning, "on each host in turn: `skein node drain NODE`, `systemctl restart skein-guard skein`, `skein node enable NODE`",
+				s.because(fact.TwoNodes, "", "two nodes have no failover while a guard is older than 0.5.0")
+				s.alarm(fact.TwoNodes, "", "on each host in turn: `skein node drain NODE`, `systemctl restart skein-guard skein`, `skein node enable NODE`",
 					"two nodes have no failover while a guard is older than 0.5.0")
 			}
 			return
@@ -78,8 +79,8 @@ func (s *Status) judgeGateways(view *state.View) {
 		if g.Pings {
 			judge = "tie-break"
 		}
-		s.because("tiebreak_unreachable", n.Name, "%s reaches no %s: if the other node fails, it takes no address", n.Name, judge)
-		s.alarm("tiebreak_unreachable", n.Name, Warning, "correct its network, or name a host that responds to ping: "+tiebreakLine,
+		s.because(fact.TiebreakUnreachable, n.Name, "%s reaches no %s: if the other node fails, it takes no address", n.Name, judge)
+		s.mildAlarm(fact.TiebreakUnreachable, n.Name, "correct its network, or name a host that responds to ping: "+tiebreakLine,
 			"%s reaches no %s (%s)", n.Name, judge, tieWords(g))
 	}
 }

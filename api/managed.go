@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/skeinlb/skein/config"
+	"github.com/skeinlb/skein/internal/fact"
 	"github.com/skeinlb/skein/state"
 )
 
@@ -126,14 +127,14 @@ func (s *Status) judgeRenewal(c *CertificateStatus) {
 	if len(c.Chains) == 0 {
 		switch names, missing := config.ManagedNames(c.Name), s.unserved(c.Name); len(missing) {
 		case 0:
-			s.because("certificate_awaited", c.Name, "%s is being ordered; until then, other certificates serve its names", what)
+			s.because(fact.CertificateAwaited, c.Name, "%s is being ordered; until then, other certificates serve its names", what)
 		case len(names):
-			s.because("certificate_awaited", c.Name, "%s is being ordered; until then, clients that need it are refused", what)
+			s.because(fact.CertificateAwaited, c.Name, "%s is being ordered; until then, clients that need it are refused", what)
 		default:
-			s.because("certificate_awaited", c.Name, "%s is being ordered; until then, clients of %s are refused", what, strings.Join(missing, " and "))
+			s.because(fact.CertificateAwaited, c.Name, "%s is being ordered; until then, clients of %s are refused", what, strings.Join(missing, " and "))
 		}
 		if r.Failures > 0 {
-			s.alarm("certificate_not_issued", c.Name, Critical, hint, "%s could not be ordered: %s", what, r.Error)
+			s.alarm(fact.CertificateNotIssued, c.Name, hint, "%s could not be ordered: %s", what, r.Error)
 		}
 		return
 	}
@@ -149,21 +150,21 @@ func (s *Status) judgeRenewal(c *CertificateStatus) {
 	}
 	switch {
 	case left <= 0:
-		s.because("certificate_expired", c.Name, "%s expired", what)
-		s.alarm("certificate_expired", c.Name, Critical, hint, "%s expired on %s, so clients refuse it; it is not renewed: %s", what, c.NotAfter.UTC().Format(time.DateOnly), why)
+		s.because(fact.CertificateExpired, c.Name, "%s expired", what)
+		s.alarm(fact.CertificateExpired, c.Name, hint, "%s expired on %s, so clients refuse it; it is not renewed: %s", what, c.NotAfter.UTC().Format(time.DateOnly), why)
 	case left < life/renewalAlarms:
-		s.because("certificate_ends_soon", c.Name, "%s expires in %s", what, days(left))
-		s.alarm("certificate_not_renewed", c.Name, Critical, hint, "%s expires in %s, and is not renewed: %s", what, days(left), why)
+		s.because(fact.CertificateEndsSoon, c.Name, "%s expires in %s", what, days(left))
+		s.alarm(fact.CertificateNotRenewed, c.Name, hint, "%s expires in %s, and is not renewed: %s", what, days(left), why)
 	case left < life/renewalDegrades:
-		s.because("certificate_ends_soon", c.Name, "%s expires in %s", what, days(left))
-		s.alarm("certificate_not_renewed", c.Name, Warning, hint, "%s expires in %s, and is not renewed: %s", what, days(left), why)
+		s.because(fact.CertificateEndsSoon, c.Name, "%s expires in %s", what, days(left))
+		s.mildAlarm(fact.CertificateNotRenewed, c.Name, hint, "%s expires in %s, and is not renewed: %s", what, days(left), why)
 	case onTrial && r.Failures == 0:
-		s.alarm("certificate_not_renewed", c.Name, Warning, hint, "%s is trusted and stays in use, but is not renewed: %s", what, why)
+		s.mildAlarm(fact.CertificateNotRenewed, c.Name, hint, "%s is trusted and stays in use, but is not renewed: %s", what, why)
 	case r.Failures >= renewalWarns:
-		s.alarm("certificate_not_renewed", c.Name, Warning, hint, "%s was not renewed in %d attempts, and expires in %s: %s", what, r.Failures, days(left), why)
+		s.mildAlarm(fact.CertificateNotRenewed, c.Name, hint, "%s was not renewed in %d attempts, and expires in %s: %s", what, r.Failures, days(left), why)
 	}
 	if r.Staging {
-		s.alarm("certificate_untrusted", c.Name, Warning, "delete `directory` from the acme block and `skein apply`: skein then orders a trusted certificate, and uses it as soon as it is issued",
+		s.alarm(fact.CertificateUntrusted, c.Name, "delete `directory` from the acme block and `skein apply`: skein then orders a trusted certificate, and uses it as soon as it is issued",
 			"%s is from a test authority: browsers do not trust it", what)
 	}
 }

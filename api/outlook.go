@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/skeinlb/skein/internal/fact"
 	"github.com/skeinlb/skein/state"
 )
 
@@ -19,13 +20,6 @@ const (
 	settlePartly = 5 * time.Second
 	settleSilent = 5 * time.Second // of a node whose API does not answer while others hear it
 )
-
-// settleByCode has the alarms that planned work raises for a moment, such as an upgrade.
-var settleByCode = map[string]time.Duration{
-	"node_api_unreachable": settleSilent, "leader_not_reachable": settleSilent,
-	"provider_not_confirmed": 15 * time.Second, // Every move raises it until the provider has followed.
-	"address_not_placed":     5 * time.Second,  // A new VIP waits until a node has loaded its frontends.
-}
 
 // forgotten is for how long something may be unheard of before it is new again.
 const forgotten = time.Hour
@@ -258,7 +252,8 @@ func (o *outlook) alarms(s *Status) (all []finding) {
 			continue
 		}
 		there[key] = true
-		all = append(all, finding{key: key, is: alarmState(a), was: "over", settles: cmp.Or(settleByCode[a.Code], settleAlarm), alarm: a, event: func(string) Event {
+		kind, _ := fact.Named(a.Code)
+		all = append(all, finding{key: key, is: alarmState(a), was: "over", settles: cmp.Or(kind.Delay, settleAlarm), alarm: a, event: func(string) Event {
 			return Event{Kind: EventAlarm, Name: a.Node, What: "alarm: " + a.Text(), Severity: a.Severity}
 		}})
 	}

@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/skeinlb/skein/config"
+	"github.com/skeinlb/skein/internal/fact"
 )
 
 // PairReport is how a node would do without a majority, as its guard sees it.
@@ -50,11 +51,11 @@ func (s *Status) judgePair() {
 			continue
 		}
 		if g := r.Guard.Pair; g.Problem != "" {
-			s.because("pair_cannot_take_over", n.Name, "%s cannot take addresses over from the other node", n.Name)
-			s.alarm("pair_cannot_take_over", n.Name, Critical, "repair the disk or the file that the alarm names", "%s cannot take addresses over from the other node: %s", n.Name, g.Problem)
+			s.because(fact.PairCannotTakeOver, n.Name, "%s cannot take addresses over from the other node", n.Name)
+			s.alarm(fact.PairCannotTakeOver, n.Name, "repair the disk or the file that the alarm names", "%s cannot take addresses over from the other node: %s", n.Name, g.Problem)
 		} else if p.Mode == config.PairTiebreak.String() && !g.Reaches {
-			s.because("tiebreak_unreachable", n.Name, "%s does not reach the tie-break: if the other node fails, it cannot hold an address", n.Name)
-			s.alarm("tiebreak_unreachable", n.Name, Critical, "correct its network, or configure addresses that answer ping: cluster { tiebreak = [...] }",
+			s.because(fact.TiebreakUnreachable, n.Name, "%s does not reach the tie-break: if the other node fails, it cannot hold an address", n.Name)
+			s.alarm(fact.TiebreakUnreachable, n.Name, "correct its network, or configure addresses that answer ping: cluster { tiebreak = [...] }",
 				"%s does not reach the tie-break (%s)", n.Name, tieWords(g))
 		}
 	}

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/skeinlb/skein/internal/base/impact"
+	"github.com/skeinlb/skein/internal/fact"
 )
 
 // NodeReport is what one node observes of itself and around itself, and the document at /v1/node. It is made of facts only: what
@@ -353,8 +353,8 @@ func (r NodeReport) whole() NodeReport {
 	list(&r.Tables)
 	r.Alarms = slices.Clone(r.Alarms)
 	for i, a := range r.Alarms { // A node of another version may not know the code.
-		if rule, ok := impact.Of(a.Code); ok {
-			r.Alarms[i].Impact = rule.On(len(r.VIPs) > 0).String()
+		if rule, ok := fact.Named(a.Code); ok {
+			r.Alarms[i].Impact = rule.ImpactOn(len(r.VIPs) > 0).String()
 		}
 	}
 	list(&r.Alarms)

@@ -5,6 +5,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/skeinlb/skein/internal/fact"
 	"github.com/skeinlb/skein/state"
 )
 
@@ -117,9 +118,9 @@ func (s *Status) judgeRotation(v *state.View) {
 	switch {
 	case r.Step != "" && s.AsOf.At.Sub(r.Began) < rotationPatience:
 	case len(pending) > 0:
-		s.alarm("keys_not_replaced", "", Warning, "start the agent there, or remove the node and type `skein cluster rotate` again",
+		s.alarm(fact.KeysNotReplaced, "", "start the agent there, or remove the node and type `skein cluster rotate` again",
 			"the former key of %s still opens the cluster", strings.Join(pending, " and of "))
 	case r.Step != "":
-		s.alarm("keys_not_replaced", "", Warning, "the leader's log says what it waits for", "the replacement of the keys has not ended")
+		s.alarm(fact.KeysNotReplaced, "", "the leader's log says what it waits for", "the replacement of the keys has not ended")
 	}
 }

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/skeinlb/skein/config"
+	"github.com/skeinlb/skein/internal/fact"
 	"github.com/skeinlb/skein/state"
 )
 
@@ -268,7 +269,7 @@ func (s *Status) nodesWithoutServers() map[string][]lack {
 func (s *Status) judgeBackendOnNodes(backend string, lacking []lack) {
 	for _, l := range lacking {
 		a := Alarm{
-			Code: "backend_down_on_node", Subject: backend, Node: l.node, Severity: Critical,
+			Code: fact.BackendDownOnNode.Code, Subject: backend, Node: l.node, Severity: Severity(fact.BackendDownOnNode.Severity),
 			What: strings.TrimSuffix(fmt.Sprintf("backend %q has no usable server on this node: %s", backend, l.why), ": "),
 			Hint: fmt.Sprintf("correct the way from %s to the servers, or its source; `skein node drain %[1]s` moves its addresses away", l.node),
 		}

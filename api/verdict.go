@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/skeinlb/skein/internal/base/impact"
+	"github.com/skeinlb/skein/internal/fact"
 )
 
 // Finding is a reason why the cluster is not OK.
@@ -27,14 +27,14 @@ func (f Finding) Explains(a Alarm) bool {
 
 // verdicts has the verdict for the worst impact.
 var verdicts = [...]Verdict{
-	impact.Advice:        OK,
-	impact.NoReserve:     Degraded,
-	impact.ClientsSuffer: Degraded,
-	impact.Outage:        Down,
+	fact.Advice:        OK,
+	fact.NoReserve:     Degraded,
+	fact.ClientsSuffer: Degraded,
+	fact.Outage:        Down,
 }
 
 // lower makes the verdict at least as bad as an impact requires. Nothing else changes the verdict.
-func (s *Status) lower(i impact.Impact) {
+func (s *Status) lower(i fact.Impact) {
 	if s.Verdict != Down && verdicts[i] != OK {
 		s.Verdict = verdicts[i]
 	}
@@ -42,24 +42,24 @@ func (s *Status) lower(i impact.Impact) {
 
 // impactOf returns the impact of an alarm by the table. For a code of another version, the node
 // that has raised it decides. An impact that this version does not know is not OK.
-func (s *Status) impactOf(a Alarm) impact.Impact {
-	if (a.Code == "no_quorum" || a.Code == "no_leader") && s.servesAlone() {
-		return impact.NoReserve
-	}
-	if rule, ok := impact.Of(a.Code); ok {
+func (s *Status) impactOf(a Alarm) fact.Impact {
+	if rule, ok := fact.Named(a.Code); ok {
+		if rule.UnlessAlone && s.servesAlone() {
+			return fact.NoReserve
+		}
 		vip := ""
-		if rule.Subject == impact.VIP {
+		if rule.About == fact.VIP {
 			vip = a.Subject
 		}
-		return rule.On(rule.WhileServing && s.serves(a.Node, vip))
+		return rule.ImpactOn(rule.WhileServing && s.serves(a.Node, vip))
 	}
-	if sent, ok := impact.Named(a.Impact); ok {
+	if sent, ok := fact.ImpactNamed(a.Impact); ok {
 		return sent
 	}
 	if a.Code == "" && a.Severity == Warning { // Versions without codes give only the severity.
-		return impact.Advice
+		return fact.Advice
 	}
-	return impact.NoReserve
+	return fact.NoReserve
 }
 
 // serves reports whether a node takes clients of a VIP now, or of any if vip is empty. Without
@@ -71,9 +71,9 @@ func (s *Status) serves(node, vip string) bool {
 	})
 }
 
-// because adds a reason about the cluster. Its code decides the verdict.
-func (s *Status) because(code, subject, format string, args ...any) {
-	s.explain(Alarm{Code: code, Subject: subject}, fmt.Sprintf(format, args...))
+// because adds a reason about the cluster. Its kind decides the verdict.
+func (s *Status) because(k *fact.Kind, subject, format string, args ...any) {
+	s.explain(Alarm{Code: k.Code, Subject: subject}, fmt.Sprintf(format, args...))
 }
 
 // explain adds the reason for an alarm.
@@ -84,11 +84,17 @@ func (s *Status) explain(a Alarm, what string) {
 	s.Findings = append(s.Findings, Finding{Code: a.Code, Subject: a.Subject, Node: a.Node, Impact: i.String(), What: what})
 }
 
-// alarm raises an alarm about the cluster. Every code is described in docs/reference/alarms.md.
-func (s *Status) alarm(code, subject string, sev Severity, hint, format string, args ...any) {
+// alarm raises an alarm about the cluster.
+func (s *Status) alarm(k *fact.Kind, subject, hint, format string, args ...any) {
 	s.Alarms = append(s.Alarms, Alarm{
-		Code: code, Subject: subject, Severity: sev, What: fmt.Sprintf(format, args...), Hint: hint,
+		Code: k.Code, Subject: subject, Severity: Severity(k.Severity), What: fmt.Sprintf(format, args...), Hint: hint,
 	})
+}
+
+// mildAlarm raises one that does no harm yet, so it is only a warning.
+func (s *Status) mildAlarm(k *fact.Kind, subject, hint, format string, args ...any) {
+	s.alarm(k, subject, hint, format, args...)
+	s.Alarms[len(s.Alarms)-1].Severity = Warning
 }
 
 // collectAlarms adds the alarms of the nodes, and lets every alarm decide the verdict. Critical
@@ -103,12 +109,12 @@ func (s *Status) collectAlarms() {
 			if slices.Contains(s.Alarms, a) || s.isSymptom(a) {
 				continue
 			}
-			if n.Drained != nil && len(n.Holds) == 0 && s.impactOf(a) <= impact.NoReserve {
+			if n.Drained != nil && len(n.Holds) == 0 && s.impactOf(a) <= fact.NoReserve {
 				a.Severity = Warning // Somebody works on this node.
 			}
 			s.Alarms = append(s.Alarms, a)
 			// A node's summary is a reason already, and names the cause of its lost reserve.
-			if i := s.impactOf(a); i > impact.NoReserve || i == impact.NoReserve && n.Summary == "" {
+			if i := s.impactOf(a); i > fact.NoReserve || i == fact.NoReserve && n.Summary == "" {
 				s.explain(a, a.Node+": "+a.What)
 			}
 		}

@@ -7,6 +7,7 @@ import (
 
 	"github.com/skeinlb/skein/config"
 	"github.com/skeinlb/skein/internal/base/rank"
+	"github.com/skeinlb/skein/internal/fact"
 	"github.com/skeinlb/skein/internal/fitness"
 )
 
@@ -48,7 +49,7 @@ type NodeHealth struct {
 }
 
 // StallPatience is how long a stalled holder keeps its VIPs.
-const StallPatience = fitness.StallPatience
+const StallPatience = fact.StallPatience
 
 // Fitter reports whether the checks of h's host rank it above o's.
 func (h NodeHealth) Fitter(o NodeHealth) bool {

@@ -18,6 +18,7 @@ import (
 	"github.com/skeinlb/skein/internal/base/durable"
 	"github.com/skeinlb/skein/internal/base/inputfile"
 	"github.com/skeinlb/skein/internal/base/plaintext"
+	"github.com/skeinlb/skein/internal/fact"
 )
 
 // adminPort is the usual port of the dashboard.
@@ -93,7 +94,7 @@ func (d *dashboard) link(ctx context.Context) (*api.LoginLink, error) {
 
 // adminPortClosed returns an error if a node could not open the admin port of its node.hcl.
 func adminPortClosed(r *api.NodeReport) error {
-	if i := slices.IndexFunc(r.Alarms, func(a api.Alarm) bool { return a.Code == "admin_port_closed" }); i >= 0 {
+	if i := slices.IndexFunc(r.Alarms, func(a api.Alarm) bool { return a.Code == fact.AdminPortClosed.Code }); i >= 0 {
 		return failf(r.Alarms[i].Hint, "%s", r.Alarms[i].What)
 	}
 	return nil

@@ -12,6 +12,7 @@ import (
 
 	"github.com/skeinlb/skein/api"
 	"github.com/skeinlb/skein/internal/base/durable"
+	"github.com/skeinlb/skein/internal/fact"
 	"github.com/skeinlb/skein/internal/node"
 )
 
@@ -53,7 +54,7 @@ func (r rollback) remind(ctx context.Context) {
 // keepers returns the nodes that keep the cluster's level down.
 func keepers(s *api.Status) (nodes []string) {
 	for _, a := range s.Alarms {
-		if a.Code == "rollback_kept" {
+		if a.Code == fact.RollbackKept.Code {
 			nodes = append(nodes, a.Node)
 		}
 	}

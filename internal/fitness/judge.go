@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"slices"
 	"time"
+
+	"github.com/skeinlb/skein/internal/fact"
 )
 
 // Unit is what moves together: the VIPs of a group, or one alone.
@@ -71,16 +73,16 @@ const (
 // with constant findings no address returns to a node that it has left.
 func outranks(candidate, holder *Standing, vips []string, when horizon) *Finding {
 	worseIn := func(c Condition) bool {
-		return rules[c].Effect == Ranks && candidate.In[c].worseThan(&holder.In[c], vips)
+		return rules[c].Effect == fact.Ranks && candidate.In[c].worseThan(&holder.In[c], vips)
 	}
 	for c := range Conditions {
 		if worseIn(c) {
 			return nil
 		}
-		rule, has, other := &rules[c], &holder.In[c], &candidate.In[c]
+		rule, has, other := rules[c], &holder.In[c], &candidate.In[c]
 		switch {
-		case rule.Effect != Ranks, has.level(vips, false) <= other.level(vips, true):
-		case !rule.Urgent && candidate.hasEffect(Defers, vips):
+		case rule.Effect != fact.Ranks, has.level(vips, false) <= other.level(vips, true):
+		case !rule.Urgent && candidate.hasEffect(fact.Defers, vips):
 		case rule.Partial && candidate.first(vips, worseIn) != nil:
 		default:
 			for i := range has.Findings {
@@ -98,12 +100,12 @@ func outranks(candidate, holder *Standing, vips []string, when horizon) *Finding
 // counts is the hysteresis. It reports whether a finding of the holder, which the candidate lacks,
 // is a true difference between them, and not one in the time at which they notice a shared fault.
 func counts(f *Finding, holder, candidate *State, when horizon) bool {
-	rule := &rules[f.Condition]
+	rule := rules[f.Condition]
 	switch {
 	case when == eventually:
 		return true
-	case when == sharing && rule.Share != ShareFollows:
-		return rule.Share == ShareEnds
+	case when == sharing && rule.Share != fact.ShareFollows:
+		return rule.Share == fact.ShareEnds
 	}
 	recovered := candidate.Age > holder.Age || candidate.Age >= rule.Recovers+f.Patience
 	return holder.Age >= rule.Lasts+f.Patience && recovered && !candidate.Doubtful
@@ -135,7 +137,7 @@ func (all Standings) Place(u Unit, load Load) Move {
 	}
 	best, holder := order[0], all.Of(u.Holder)
 	evicted := holder.first(u.VIPs, func(c Condition) bool {
-		return rules[c].Effect == Loses || rules[c].Effect == Evicts && holder.In[c].Age >= rules[c].Lasts
+		return rules[c].Effect == fact.Loses || rules[c].Effect == fact.Evicts && holder.In[c].Age >= rules[c].Lasts
 	})
 	if u.Holder == "" || evicted != nil {
 		return Move{To: best, Because: evicted}
@@ -148,7 +150,7 @@ func (all Standings) Place(u Unit, load Load) Move {
 		return Move{To: to, Because: because}
 	}
 	preferred := u.Failback > 0 && u.preference(best) < u.preference(u.Holder)
-	if !preferred || all[best].hasEffect(Defers, u.VIPs) || all[best].Has(HostUnfit) {
+	if !preferred || all[best].hasEffect(fact.Defers, u.VIPs) || all[best].Has(HostUnfit) {
 		return Move{}
 	}
 	if all.Shortfall(u, best) != nil {
@@ -177,7 +179,7 @@ func (all Standings) Judge(u Unit, node string) Verdict {
 func (all Standings) Shortfall(u Unit, node string) *Finding {
 	s, holder := all.Of(node), all.Of(u.Holder)
 	return s.first(u.VIPs, func(c Condition) bool {
-		harmful := rules[c].Effect == Ranks && !rules[c].Harmless && s.In[c].level(u.VIPs, false) > 0
+		harmful := rules[c].Effect == fact.Ranks && !rules[c].Harmless && s.In[c].level(u.VIPs, false) > 0
 		return harmful && s.In[c].worseThan(&holder.In[c], u.VIPs)
 	})
 }

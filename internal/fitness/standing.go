@@ -6,6 +6,8 @@ import (
 	"math"
 	"slices"
 	"time"
+
+	"github.com/skeinlb/skein/internal/fact"
 )
 
 // Finding is one instance of a condition on a node.
@@ -97,7 +99,7 @@ func (s *State) worseThan(other *State, vips []string) bool {
 
 // Standing is all that speaks against a node. The zero Standing has nothing against it.
 type Standing struct {
-	In [Conditions]State
+	In [maxConditions]State
 
 	// Steady is for how long the node has worked with the same findings. Failback waits for it.
 	Steady time.Duration
@@ -174,9 +176,9 @@ func (s *Standing) first(vips []string, match func(Condition) bool) *Finding {
 func (s *Standing) Can(vips ...string) bool { return s.first(vips, Condition.excludes) == nil }
 
 // Lost reports whether the node's guard would neither hold nor take one of the VIPs.
-func (s *Standing) Lost(vips ...string) bool { return s.hasEffect(Loses, vips) }
+func (s *Standing) Lost(vips ...string) bool { return s.hasEffect(fact.Loses, vips) }
 
-func (s *Standing) hasEffect(e Effect, vips []string) bool {
+func (s *Standing) hasEffect(e fact.Effect, vips []string) bool {
 	return s.first(vips, func(c Condition) bool { return rules[c].Effect == e }) != nil
 }
 

@@ -4,6 +4,8 @@ import (
 	"maps"
 	"slices"
 	"time"
+
+	"github.com/skeinlb/skein/internal/fact"
 )
 
 // A node that was lost FlapLosses times within FlapWindow is flapping: an address that moves to it
@@ -116,9 +118,9 @@ func (s *Standing) DropPassing() {
 
 // history is what a Tracker remembers of a node.
 type history struct {
-	last        [Conditions]State // with the firm findings only
-	since       [Conditions]time.Time
-	own         [Conditions]bool // A partial condition was not shared by all nodes.
+	last        [maxConditions]State // with the firm findings only
+	since       [maxConditions]time.Time
+	own         [maxConditions]bool // A partial condition was not shared by all nodes.
 	steadySince time.Time
 
 	works   bool
@@ -134,12 +136,12 @@ func (h *history) observe(now time.Time, s *Standing) {
 		is := s.In[c]
 		is.Findings = slices.DeleteFunc(slices.Clone(is.Findings), func(f Finding) bool { return f.Weak })
 		changed := h.since[c].IsZero() || !slices.EqualFunc(is.Findings, h.last[c].Findings, sameFinding)
-		returned = returned || changed && rules[c].Effect == Loses
+		returned = returned || changed && rules[c].Effect == fact.Loses
 		if changed || is.Progress > h.last[c].Progress || returned && len(is.Findings) == 0 {
 			h.since[c] = now
 		}
 		// A backend that comes and goes for all nodes must not hold a failback back.
-		unsettles := rules[c].Effect == Ranks && !rules[c].Transient && (!rules[c].Partial || h.own[c])
+		unsettles := rules[c].Effect == fact.Ranks && !rules[c].Transient && (!rules[c].Partial || h.own[c])
 		if returned || changed && unsettles {
 			h.steadySince = now
 		}
@@ -180,7 +182,7 @@ type trail struct {
 	holder string
 	moved  time.Time
 
-	conditions [Conditions]struct {
+	conditions [maxConditions]struct {
 		nodes    []string  // They have it.
 		present  bool      // The holder has it.
 		escaped  bool      // The last move was from a node with it to one without.

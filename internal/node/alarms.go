@@ -9,9 +9,8 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/skeinlb/skein/api"
 	"github.com/skeinlb/skein/cluster"
-	"github.com/skeinlb/skein/internal/node/alarm"
+	"github.com/skeinlb/skein/internal/fact"
 	"github.com/skeinlb/skein/state"
 	"github.com/skeinlb/skein/vip"
 )
@@ -30,67 +29,67 @@ func room(dir string) (free uint64, known bool) {
 }
 
 // spaceAlarms are about a disk that is nearly full. Once it is, the node acknowledges nothing any more.
-func spaceAlarms(node, dir string, room func(dir string) (uint64, bool)) []api.Alarm {
+func spaceAlarms(dir string, room func(dir string) (uint64, bool)) fact.Set {
 	free, known := room(dir)
 	if !known || free >= spaceLow {
 		return nil
 	}
-	return []api.Alarm{{
-		Code: "disk_nearly_full", Severity: api.Warning, Node: node,
+	return fact.Set{{
+		Kind: fact.DiskNearlyFull,
 		What: fmt.Sprintf("the disk is nearly full: %.1f MiB are left for %s; when it is full, this node cannot vote", float64(free)/(1<<20), dir),
 		Hint: "free space there (`du -xsh " + dir + "/..` shows what data_dir uses), or give data_dir a file system of its own",
 	}}
 }
 
 // logAlarms are about this node's part in the log, and its disk.
-func (n *Node) logAlarms(as *alarm.List, view *state.View, guard vip.State, disk error) {
+func (n *Node) logAlarms(as *fact.Set, view *state.View, guard vip.State, disk error) {
 	if disk != nil {
-		as.Critical("disk_failed", "", diskHint(n.conf.Name, disk), "the disk failed, and this node confirms no changes any more: %s", diskCause(disk))
+		as.Add(fact.DiskFailed, "", diskHint(n.conf.Name, disk), "the disk failed, and this node confirms no changes any more: %s", diskCause(disk))
 	}
 	if n.opts.Config.Name != n.conf.Name {
-		as.Warning("node_renamed", "", fmt.Sprintf("write name = %q in node.hcl. To give the node another name: `skein node remove %s` on another node, stop the agent here, move %s away, and join again", n.conf.Name, n.conf.Name, ClusterDir(n.conf)),
+		as.Add(fact.NodeRenamed, "", fmt.Sprintf("write name = %q in node.hcl. To give the node another name: `skein node remove %s` on another node, stop the agent here, move %s away, and join again", n.conf.Name, n.conf.Name, ClusterDir(n.conf)),
 			"node.hcl calls this node %s; its name in the cluster is %s, and it keeps that", n.opts.Config.Name, n.conf.Name)
 	}
-	*as = append(*as, slowDiskAlarms(n.conf.Name, time.Now(), n.cluster.Stats().Write.Slow)...)
-	*as = append(*as, spaceAlarms(n.conf.Name, ClusterDir(n.conf), room)...)
+	*as = append(*as, slowDiskAlarms(time.Now(), n.cluster.Stats().Write.Slow)...)
+	*as = append(*as, spaceAlarms(ClusterDir(n.conf), room)...)
 	if t := n.cluster.Twin(); !t.At.IsZero() && time.Since(t.At) < twinFor {
-		as.Critical("node_cloned", "", "stop the agent at "+t.Addr.Addr().String()+". To make that host a node of its own: write another name in its node.hcl, move its cluster directory away, and type `skein cluster join` there",
+		as.Add(fact.NodeCloned, "", "stop the agent at "+t.Addr.Addr().String()+". To make that host a node of its own: write another name in its node.hcl, move its cluster directory away, and type `skein cluster join` there",
 			"two hosts run as %s, with one identity: %v has a copy of this one's disk", n.conf.Name, t.Addr.Addr())
 	}
 	if n.cluster.Blank() && n.cluster.Leadership().Get().Leader == "" {
-		as.Critical("log_empty", "", "start the other voters; if there are none, or they are lost, `skein cluster takeover` on a node that has its data",
+		as.Add(fact.LogEmpty, "", "start the other voters; if there are none, or they are lost, `skein cluster takeover` on a node that has its data",
 			"this node has started without its log, so it does not vote before a leader has sent it")
 	} else if n.cluster.Blank() {
-		as.Critical("log_empty", "", "wait while it reads the log; if this lasts, start the other voters, and check 7940/tcp to them",
+		as.Add(fact.LogEmpty, "", "wait while it reads the log; if this lasts, start the other voters, and check 7940/tcp to them",
 			"this node has started without its log, so it does not vote or serve before it has caught up and the other voters have confirmed its leader")
 	}
 	if s := guard.Superseded; s != nil {
-		as.Critical("node_superseded", "", leftBehindHint(s.By, ClusterDir(n.conf)), "the cluster was recovered without this node, as %s reports (generation %d, here %d)",
+		as.Add(fact.NodeSuperseded, "", leftBehindHint(s.By, ClusterDir(n.conf)), "the cluster was recovered without this node, as %s reports (generation %d, here %d)",
 			s.By, s.Generation, view.Cluster.Generation)
 	}
 	if err := n.outdated(); errors.Is(err, cluster.ErrForked) {
-		as.Critical("log_diverged", "", fmt.Sprintf("`skein show > FILE` on %s saves its configuration, of revision %d. If that is the right one, apply it on another node. Then remove %s from the cluster and join it again", n.conf.Name, view.Revision.Number, n.conf.Name),
+		as.Add(fact.LogDiverged, "", fmt.Sprintf("`skein show > FILE` on %s saves its configuration, of revision %d. If that is the right one, apply it on another node. Then remove %s from the cluster and join it again", n.conf.Name, view.Revision.Number, n.conf.Name),
 			"the nodes have data from different times: %v", err)
 	} else if err != nil {
-		as.Critical("version_too_old", "", "install a newer version there, then `skein node upgrade "+n.conf.Name+"`; nothing is lost", "this version of skein is too old to apply the cluster's newest changes: %v", err)
+		as.Add(fact.VersionTooOld, "", "install a newer version there, then `skein node upgrade "+n.conf.Name+"`; nothing is lost", "this version of skein is too old to apply the cluster's newest changes: %v", err)
 	}
 }
 
 // serviceAlarms are about what this node runs.
-func (n *Node) serviceAlarms(as *alarm.List) {
+func (n *Node) serviceAlarms(as *fact.Set) {
 	if err := n.local.admin.Get().err; err != nil {
-		as.Warning("admin_port_closed", "", "free the port, and skein opens it by itself; or correct admin in node.hcl, then `skein reload` there", "the admin port is not open: %v", err)
+		as.Add(fact.AdminPortClosed, "", "free the port, and skein opens it by itself; or correct admin in node.hcl, then `skein reload` there", "the admin port is not open: %v", err)
 	}
 	if err := n.local.metrics.Get().err; err != nil {
-		as.Warning("metrics_port_closed", "", "free the port, and skein opens it by itself; or correct metrics in node.hcl, then `skein reload` there", "the metrics port is not open: %v", err)
+		as.Add(fact.MetricsPortClosed, "", "free the port, and skein opens it by itself; or correct metrics in node.hcl, then `skein reload` there", "the metrics port is not open: %v", err)
 	}
 	if l := n.reportLog(); l != nil && l.Problem != "" {
-		as.Warning("agent_log_failed", "", "restart the program that reads the agent's standard error, for example `systemctl restart systemd-journald`",
+		as.Add(fact.AgentLogFailed, "", "restart the program that reads the agent's standard error, for example `systemctl restart systemd-journald`",
 			"the agent's own log is not written: %s; %d lines are lost", l.Problem, l.Dropped)
 	}
 	for _, s := range n.local.notices.Get() {
 		if why := s.Trouble(); why != "" {
-			as.Warning("notify_failed", s.Name, "correct the cause, or `notify` in node.hcl. The agent's log and `skein events` have the events that were not sent", "notify %s does not work: %s", s.Name, why)
+			as.Add(fact.NotifyFailed, s.Name, "correct the cause, or `notify` in node.hcl. The agent's log and `skein events` have the events that were not sent", "notify %s does not work: %s", s.Name, why)
 		}
 	}
 }
@@ -118,12 +117,12 @@ const twinFor = 10 * time.Minute
 const slowDiskFor = 10 * time.Minute
 
 // slowDiskAlarms are about a disk that would hold up a fail-over, or just has.
-func slowDiskAlarms(node string, now time.Time, slow cluster.SlowWrite) []api.Alarm {
+func slowDiskAlarms(now time.Time, slow cluster.SlowWrite) fact.Set {
 	if slow.Took == 0 || now.Sub(slow.At) >= slowDiskFor {
 		return nil
 	}
-	return []api.Alarm{{
-		Code: "disk_slow", Severity: api.Warning, Node: node,
+	return fact.Set{{
+		Kind: fact.DiskSlow,
 		What: fmt.Sprintf("a write to the log took %v, %v ago: the disk is slow, and changes wait for it", slow.Took.Round(time.Millisecond), now.Sub(slow.At).Round(time.Second)),
 		Hint: "find out what else writes to that disk, for example with `iotop`, or give data_dir a disk of its own",
 	}}

@@ -8,11 +8,10 @@ import (
 	"testing"
 	"time"
 
-	"github.com/skeinlb/skein/api"
 	"github.com/skeinlb/skein/cluster"
 	"github.com/skeinlb/skein/config"
+	"github.com/skeinlb/skein/internal/fact"
 	"github.com/skeinlb/skein/internal/lab"
-	"github.com/skeinlb/skein/internal/node/alarm"
 	"github.com/skeinlb/skein/internal/node/provisional"
 	"github.com/skeinlb/skein/state"
 )
@@ -26,12 +25,12 @@ func TestADiskThatIsNearlyFullIsNamed(t *testing.T) {
 	}{
 		{spaceLow, true, 0}, {spaceLow - 1, true, 1}, {0, true, 1}, {0, false, 0},
 	} {
-		all := spaceAlarms("lb1", "/var/lib/skein/cluster", func(string) (uint64, bool) { return c.free, c.known })
+		all := spaceAlarms("/var/lib/skein/cluster", func(string) (uint64, bool) { return c.free, c.known })
 		if len(all) != c.want {
 			t.Errorf("%d bytes left (known: %v): %+v, want %d alarms", c.free, c.known, all, c.want)
 		}
 		for _, a := range all {
-			if a.Severity != api.Warning || a.Node != "lb1" || !strings.Contains(a.What, "/var/lib/skein/cluster") || a.Hint == "" {
+			if a.Urgency() != fact.Warning || !strings.Contains(a.What, "/var/lib/skein/cluster") || a.Hint == "" {
 				t.Errorf("%+v", a)
 			}
 		}
@@ -56,7 +55,7 @@ func TestASlowDiskIsAnAlarmForAWhile(t *testing.T) {
 		{cluster.SlowWrite{Took: 2100 * time.Millisecond, At: now.Add(-slowDiskFor)}, ""},
 	} {
 		var got string
-		for _, a := range slowDiskAlarms("lb1", now, c.slow) {
+		for _, a := range slowDiskAlarms(now, c.slow) {
 			got += a.What
 		}
 		if got != c.want {
@@ -66,7 +65,7 @@ func TestASlowDiskIsAnAlarmForAWhile(t *testing.T) {
 }
 
 func (n *Node) serviceSays(words string) bool {
-	as := &alarm.List{}
+	as := &fact.Set{}
 	n.serviceAlarms(as)
 	for _, a := range *as {
 		if strings.Contains(a.What, words) {

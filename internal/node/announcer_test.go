@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/skeinlb/skein/api"
-	"github.com/skeinlb/skein/internal/node/alarm"
+	"github.com/skeinlb/skein/internal/fact"
 	"github.com/skeinlb/skein/internal/node/announce"
 	"github.com/skeinlb/skein/internal/watch"
 	"github.com/skeinlb/skein/vip"
@@ -39,10 +39,10 @@ func (c *cloud) Announce(_ context.Context, s announce.State) (again time.Time) 
 
 func (c *cloud) Withdraw() { c.call("withdrawn") }
 
-func (c *cloud) Alarms() []api.Alarm {
-	var as alarm.List
+func (c *cloud) Alarms() fact.Set {
+	var as fact.Set
 	if name := c.attached.Get(); name != "" {
-		as.Warning("cloud_quota", name, "raise the quota", "vip %s is beyond the quota", name)
+		as.Add(&fact.Kind{Code: "cloud_quota", Severity: fact.Warning}, name, "raise the quota", "vip %s is beyond the quota", name)
 	}
 	return as
 }

@@ -10,7 +10,7 @@ import (
 	"github.com/skeinlb/skein/cluster"
 	"github.com/skeinlb/skein/config"
 	"github.com/skeinlb/skein/internal/base/logline"
-	"github.com/skeinlb/skein/internal/node/alarm"
+	"github.com/skeinlb/skein/internal/fact"
 	"github.com/skeinlb/skein/internal/node/dataplane"
 	"github.com/skeinlb/skein/internal/outcome"
 	"github.com/skeinlb/skein/state"
@@ -61,16 +61,24 @@ func (n *Node) reportWith(plane func(*config.Config) dataplane.Status) api.NodeR
 	chosen := n.single.Status()
 	provided := n.outside.provider.Status(guard)
 	r.Chosen, r.Provided, r.Revision.ProviderError = chosen.Open, provided.VIPs, provided.ScriptError
-	var own alarm.List
+	var own fact.Set
 	r.BGP, own = n.bgp.Status()
 	n.logAlarms(&own, view, guard, disk)
 	n.serviceAlarms(&own)
 	own = slices.Concat(own, n.survivor.overlay.Alarms(), n.survivor.lost.Alarms())
-	r.Alarms = slices.Concat(own, process.Alarms, traffic.Alarms, chosen.Alarms, provided.Alarms, f.Alarms, drained.Alarms, shared.Alarms, n.announce.Status(), n.evidence.probes.Status(), arrivals.Alarms)
-	for i := range r.Alarms {
-		r.Alarms[i].Node = n.conf.Name
-	}
+	facts := slices.Concat(own, process.Alarms, traffic.Alarms, chosen.Alarms, provided.Alarms, f.Alarms, drained.Alarms, shared.Alarms, n.announce.Status(), n.evidence.probes.Status(), arrivals.Alarms)
+	n.reportFacts(&r, facts)
 	return r
+}
+
+// reportFacts writes this node's facts into its report.
+func (n *Node) reportFacts(r *api.NodeReport, facts fact.Set) {
+	for _, f := range facts {
+		r.Alarms = append(r.Alarms, api.Alarm{
+			Code: f.Code, Subject: f.Subject, Severity: api.Severity(f.Urgency()),
+			Node: n.conf.Name, What: f.What, Hint: f.Hint,
+		})
+	}
 }
 
 // reportOf returns the report of another node, or nil.

@@ -59,8 +59,7 @@ var mayImport = map[string][]string{
 	"internal/node/host":           {"config"},
 	"internal/node/feed":           {},
 	"internal/admin/notice":        {},
-	"internal/node/alarm":          {"api"},
-	"internal/node":                {"internal/outcome/monitor", "internal/admin/replay", "internal/network/segment", "internal/acme", "internal/node/alarm", "internal/admin/backup", "internal/admin/dashboard", "internal/admin/decision", "internal/admin/evidence", "internal/node/host", "internal/base/inputfile", "internal/base/logline", "internal/admin/metrics", "internal/admin/notice", "internal/node/vipstate", "internal/admin/web", "api", "cluster", "config", "engine", "healthcheck", "state", "vip"},
+	"internal/node":                {"internal/outcome/monitor", "internal/admin/replay", "internal/network/segment", "internal/acme", "internal/admin/backup", "internal/admin/dashboard", "internal/admin/decision", "internal/admin/evidence", "internal/node/host", "internal/base/inputfile", "internal/base/logline", "internal/admin/metrics", "internal/admin/notice", "internal/node/vipstate", "internal/admin/web", "api", "cluster", "config", "engine", "healthcheck", "state", "vip"},
 	"internal/admin/backup":        {"api"},
 	"internal/node/vipstate":       {"state", "vip"},
 	"internal/base/inputfile":      {"config"},
@@ -83,22 +82,22 @@ var mayImport = map[string][]string{
 	"internal/base/password":           {},
 
 	// The subsystems of a node import neither the node nor one another. See also TestANodeIsMadeOfSubsystems.
-	"internal/node/announce":       {"api", "config", "state", "vip", "internal/node/alarm", "internal/node/host"},
-	"internal/node/bgp":            {"api", "config", "state", "vip", "internal/node/alarm", "internal/network/speaker", "internal/node/vipstate"},
-	"internal/node/spread":         {"api", "config", "state", "vip", "internal/node/alarm", "internal/node/feed", "internal/network/director", "internal/node/vipstate"},
-	"internal/node/drain":          {"api", "cluster", "engine", "state", "vip", "config", "internal/node/alarm", "internal/node/vipstate"},
-	"internal/node/dataplane":      {"internal/admin/haproxy", "internal/outcome/monitor", "internal/network/syns", "api", "config", "engine", "healthcheck", "state", "internal/acme", "internal/admin/decision", "internal/admin/replay", "internal/sample", "internal/node/alarm", "internal/sources/discovery", "internal/sources/geoip", "internal/node/host", "internal/node/vipstate", "internal/sources/resolve"},
-	"internal/node/failover":       {"api", "cluster", "config", "state", "vip", "internal/node/alarm", "internal/node/host", "internal/network/segment", "internal/node/vipstate"},
-	"internal/node/upgrade":        {"api", "cluster", "config", "engine", "healthcheck", "state", "vip", "internal/node/alarm", "internal/node/host", "internal/base/inputfile"},
+	"internal/node/announce":       {"api", "config", "state", "vip", "internal/node/host"},
+	"internal/node/bgp":            {"api", "config", "state", "vip", "internal/network/speaker", "internal/node/vipstate"},
+	"internal/node/spread":         {"api", "config", "state", "vip", "internal/node/feed", "internal/network/director", "internal/node/vipstate"},
+	"internal/node/drain":          {"api", "cluster", "engine", "state", "vip", "config", "internal/node/vipstate"},
+	"internal/node/dataplane":      {"internal/admin/haproxy", "internal/outcome/monitor", "internal/network/syns", "api", "config", "engine", "healthcheck", "state", "internal/acme", "internal/admin/decision", "internal/admin/replay", "internal/sample", "internal/sources/discovery", "internal/sources/geoip", "internal/node/host", "internal/node/vipstate", "internal/sources/resolve"},
+	"internal/node/failover":       {"api", "cluster", "config", "state", "vip", "internal/node/host", "internal/network/segment", "internal/node/vipstate"},
+	"internal/node/upgrade":        {"api", "cluster", "config", "engine", "healthcheck", "state", "vip", "internal/node/host", "internal/base/inputfile"},
 	"internal/node/standalone":     {"api", "config", "engine", "healthcheck", "state", "internal/acme", "internal/base/inputfile", "internal/admin/decision", "internal/admin/metrics", "internal/node/dataplane", "internal/node/forwarding", "internal/node/single"},
-	"internal/node/single":         {"config", "state", "healthcheck", "internal/node/alarm", "internal/node/feed"},
-	"internal/node/lost":           {"config", "state", "internal/base/redact", "internal/node/alarm"},
-	"internal/node/provider":       {"api", "config", "vip", "internal/node/vipstate", "internal/node/alarm", "internal/node/host", "internal/testkit/hetznertest"},
+	"internal/node/single":         {"config", "state", "healthcheck", "internal/node/feed"},
+	"internal/node/lost":           {"config", "state", "internal/base/redact"},
+	"internal/node/provider":       {"api", "config", "vip", "internal/node/vipstate", "internal/node/host", "internal/testkit/hetznertest"},
 	"internal/testkit/hetznertest": {},
-	"internal/node/arrival":        {"api", "config", "state", "vip", "internal/node/alarm", "internal/node/vipstate"},
-	"internal/node/probe":          {"internal/network/rawip", "config", "state", "internal/node/alarm", "internal/node/vipstate"},
+	"internal/node/arrival":        {"api", "config", "state", "vip", "internal/node/vipstate"},
+	"internal/node/probe":          {"internal/network/rawip", "config", "state", "internal/node/vipstate"},
 	"internal/node/sharing":        {"config", "engine/plan", "state", "vip", "internal/node/feed", "internal/node/vipstate"},
-	"internal/node/forwarding":     {"internal/network/rawip", "api", "config", "engine", "state", "vip", "internal/node/alarm", "internal/network/director/forward", "internal/node/feed", "internal/node/vipstate"},
+	"internal/node/forwarding":     {"internal/network/rawip", "api", "config", "engine", "state", "vip", "internal/network/director/forward", "internal/node/feed", "internal/node/vipstate"},
 
 	// Each program's reader knows what a draft is, and no other program.
 	"internal/importer":            {"config", "internal/base/plaintext"},
@@ -139,7 +138,7 @@ var mayImport = map[string][]string{
 }
 
 // leaves import no other package of this module.
-var leaves = []string{"internal/base/durable", "internal/base/impact", "internal/base/sandbox", "internal/base/limits", "internal/base/mute", "internal/base/note", "internal/base/panics", "internal/base/rank", "internal/fitness", "internal/proto/outgoing", "internal/sources/follow", "internal/outcome", "internal/tail", "internal/watch"}
+var leaves = []string{"internal/base/durable", "internal/fact", "internal/base/sandbox", "internal/base/limits", "internal/base/mute", "internal/base/note", "internal/base/panics", "internal/base/rank", "internal/fitness", "internal/proto/outgoing", "internal/sources/follow", "internal/outcome", "internal/tail", "internal/watch"}
 
 // testsMayImport is what tests use besides: a guard is played with its agent.
 var testsMayImport = map[string][]string{

@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"github.com/skeinlb/skein/api"
-	"github.com/skeinlb/skein/internal/base/impact"
+	"github.com/skeinlb/skein/internal/fact"
 )
 
 // problem is an alarm, a reason of the verdict, or a server that fails.
@@ -71,7 +71,7 @@ func (c *cluster) problems() []problem {
 	}
 	for _, f := range c.Findings {
 		// The status names only the first servers. All of them are added below.
-		if rule, _ := impact.Of(f.Code); rule.Subject != impact.Server && !slices.ContainsFunc(c.Alarms, f.Explains) {
+		if rule, _ := fact.Named(f.Code); rule.About != fact.Server && !slices.ContainsFunc(c.Alarms, f.Explains) {
 			all = append(all, problem{Tone: warn, What: f.What, Link: linkTo(f.Code, f.Subject, f.Node)})
 		}
 	}
@@ -108,22 +108,22 @@ func linkTo(code, subject, node string) string {
 	if code == "clients_fail" {
 		return link("incidents")
 	}
-	rule, _ := impact.Of(code)
+	rule, _ := fact.Named(code)
 	name, _, _ := strings.Cut(subject, " ")
 	backend, server, _ := strings.Cut(name, "/")
 	switch {
 	case name == "":
-	case rule.Subject == impact.Server:
+	case rule.About == fact.Server:
 		return link("servers", backend, server)
-	case rule.Subject == impact.Backend:
+	case rule.About == fact.Backend:
 		return link("backends", backend)
-	case rule.Subject == impact.Frontend:
+	case rule.About == fact.Frontend:
 		return link("frontends", name)
-	case rule.Subject == impact.Certificate:
+	case rule.About == fact.Certificate:
 		return link("certificates")
-	case rule.Subject == impact.Node:
+	case rule.About == fact.Node:
 		return link("nodes", name)
-	case rule.Subject == impact.VIP && node == "":
+	case rule.About == fact.VIP && node == "":
 		return link("nodes")
 	}
 	if node != "" {

@@ -11,8 +11,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/skeinlb/skein/api"
 	"github.com/skeinlb/skein/config"
+	"github.com/skeinlb/skein/internal/fact"
 	"github.com/skeinlb/skein/internal/node/host"
 	"github.com/skeinlb/skein/internal/watch"
 	"github.com/skeinlb/skein/state"
@@ -29,7 +29,7 @@ type Announcer interface {
 	// upgrade: there the addresses stay, and the next process announces them again.
 	Withdraw()
 	// Alarms returns what needs a person. Any goroutine may call it, and it must not block.
-	Alarms() []api.Alarm
+	Alarms() fact.Set
 }
 
 // State is what an Announcer follows.
@@ -80,7 +80,7 @@ func (g *Group) Run(ctx context.Context) error {
 }
 
 // Status returns the alarms of all announcers.
-func (g *Group) Status() (alarms []api.Alarm) {
+func (g *Group) Status() (alarms fact.Set) {
 	for _, a := range g.opts.Announcers {
 		alarms = append(alarms, a.Alarms()...)
 	}

@@ -8,9 +8,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/skeinlb/skein/api"
 	"github.com/skeinlb/skein/config"
-	"github.com/skeinlb/skein/internal/node/alarm"
+	"github.com/skeinlb/skein/internal/fact"
 	"github.com/skeinlb/skein/internal/node/host"
 	"github.com/skeinlb/skein/internal/watch"
 	"github.com/skeinlb/skein/state"
@@ -93,14 +92,14 @@ func (h *Hooks) State() *HookState {
 }
 
 // Alarms implements Announcer.
-func (h *Hooks) Alarms() []api.Alarm {
-	var as alarm.List
+func (h *Hooks) Alarms() fact.Set {
+	var as fact.Set
 	for _, f := range h.runner.Failures() {
 		switch {
 		case f.Event == "":
-			as.Warning("hook_cannot_run", f.Hook, "correct it before an address moves; skein looks at it again every few seconds", "hook %s could not run: %s", f.Hook, f.Why)
+			as.Add(fact.HookCannotRun, f.Hook, "correct it before an address moves; skein looks at it again every few seconds", "hook %s could not run: %s", f.Hook, f.Why)
 		case time.Since(f.At) < failureAlarmFor:
-			as.Warning("hook_failed", f.Hook, "the agent's log has its output; skein runs it again until it succeeds",
+			as.Add(fact.HookFailed, f.Hook, "the agent's log has its output; skein runs it again until it succeeds",
 				"hook %s failed at %s, on %s: %s", f.Hook, f.At.Format(time.TimeOnly), f.Event, f.Why)
 		}
 	}
@@ -116,7 +115,7 @@ func (h *Hooks) Alarms() []api.Alarm {
 			}
 		}
 		if len(unknown) > 0 {
-			as.Warning("hook_unknown_vip", hook.Name, "`skein vip list` shows the names; correct node.hcl, then `skein reload` there",
+			as.Add(fact.HookUnknownVIP, hook.Name, "`skein vip list` shows the names; correct node.hcl, then `skein reload` there",
 				"hook %s is for a vip that is not in the configuration: %s", hook.Name, strings.Join(unknown, ", "))
 		}
 	}

@@ -9,8 +9,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/skeinlb/skein/api"
-	"github.com/skeinlb/skein/internal/node/alarm"
+	"github.com/skeinlb/skein/internal/fact"
 	"github.com/skeinlb/skein/internal/watch"
 	"github.com/skeinlb/skein/vip"
 )
@@ -53,10 +52,10 @@ func (r *Routes) Withdraw() {
 }
 
 // Alarms implements Announcer.
-func (r *Routes) Alarms() []api.Alarm {
-	var as alarm.List
+func (r *Routes) Alarms() fact.Set {
+	var as fact.Set
 	if why := r.problem.Get(); why != "" {
-		as.Critical("routes_not_set", "", "correct `ip_route` of the vip, or the network of this host; skein tries again every few seconds", "routes of a vip could not be set: %s", why)
+		as.Add(fact.RoutesNotSet, "", "correct `ip_route` of the vip, or the network of this host; skein tries again every few seconds", "routes of a vip could not be set: %s", why)
 	}
 	return as
 }

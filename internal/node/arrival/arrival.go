@@ -15,7 +15,7 @@ import (
 
 	"github.com/skeinlb/skein/api"
 	"github.com/skeinlb/skein/config"
-	"github.com/skeinlb/skein/internal/node/alarm"
+	"github.com/skeinlb/skein/internal/fact"
 	"github.com/skeinlb/skein/internal/node/vipstate"
 	"github.com/skeinlb/skein/internal/outcome"
 	"github.com/skeinlb/skein/internal/watch"
@@ -116,7 +116,7 @@ func (w *Watcher) sample(view *state.View, guard vip.State, exact bool) (serves 
 // Status is the Watcher's part of a node's report.
 type Status struct {
 	Served []api.Served
-	Alarms alarm.List
+	Alarms fact.Set
 }
 
 // Status returns the current status.

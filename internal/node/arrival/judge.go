@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/skeinlb/skein/api"
-	"github.com/skeinlb/skein/internal/node/alarm"
+	"github.com/skeinlb/skein/internal/fact"
 	"github.com/skeinlb/skein/internal/outcome"
 	"github.com/skeinlb/skein/internal/watch"
 	"github.com/skeinlb/skein/state"
@@ -202,7 +202,7 @@ func (w *Watcher) propose(ctx context.Context, m state.Move, why string) bool {
 }
 
 // alarms returns an alarm for each recent finding, and forgets the others. w.mu is held.
-func (w *Watcher) alarms(view *state.View, now time.Time) (as alarm.List) {
+func (w *Watcher) alarms(view *state.View, now time.Time) (as fact.Set) {
 	maps.DeleteFunc(w.unfollowed, func(key move, u *unfollowed) bool {
 		_, member := view.Node(key.to)
 		return !member || w.meters[key.vip] == nil || now.Sub(u.at) > alarmFor
@@ -212,9 +212,9 @@ func (w *Watcher) alarms(view *state.View, now time.Time) (as alarm.List) {
 		hint := "check the firewall of " + key.to + ", and whether switches and routers accept its announcements. " +
 			"`skein vip rehearse " + key.vip + "` tries again"
 		if w.unfollowed[key].takenBack {
-			as.Critical("move_taken_back", key.vip+" "+key.to, hint, "clients did not follow vip %s to %s, so it was taken back to %s: %s", key.vip, key.to, w.Node, w.unfollowed[key].lost)
+			as.Add(fact.MoveTakenBack, key.vip+" "+key.to, hint, "clients did not follow vip %s to %s, so it was taken back to %s: %s", key.vip, key.to, w.Node, w.unfollowed[key].lost)
 		} else if view.Placements[key.vip].Node == key.to {
-			as.Critical("move_not_followed", key.vip+" "+key.to, hint, "%s since vip %s moved there, and %s cannot take it back", w.unfollowed[key].lost, key.vip, w.Node)
+			as.Add(fact.MoveNotFollowed, key.vip+" "+key.to, hint, "%s since vip %s moved there, and %s cannot take it back", w.unfollowed[key].lost, key.vip, w.Node)
 		}
 	}
 	return as

@@ -5,23 +5,23 @@ import (
 	"time"
 
 	"github.com/skeinlb/skein/api"
+	"github.com/skeinlb/skein/internal/fact"
 	"github.com/skeinlb/skein/internal/network/speaker"
-	"github.com/skeinlb/skein/internal/node/alarm"
 )
 
 // Status returns the node's sessions and routes, or nil if it has none, and its alarms.
-func (a *Announcer) Status() (r *api.BGPReport, alarms alarm.List) {
+func (a *Announcer) Status() (r *api.BGPReport, alarms fact.Set) {
 	s, c := a.speaker.Get(), a.Config.Get()
 	if why := a.problem.Get(); why != "" {
-		alarms.Critical("bgp_speaker_down", "", "the agent starts it again every second; the agent's log has its last messages",
+		alarms.Add(fact.BGPSpeakerDown, "", "the agent starts it again every second; the agent's log has its last messages",
 			"the BGP speaker does not run, so this node cannot announce an address: %s", why)
 	}
 	if s.TableError != "" {
-		alarms.Critical("bgp_table_failed", "", "skein tries again every few seconds; the agent needs CAP_NET_ADMIN",
+		alarms.Add(fact.BGPTableFailed, "", "skein tries again every few seconds; the agent needs CAP_NET_ADMIN",
 			"routes cannot be written into table %d: %s", s.Table, s.TableError)
 	}
 	for _, name := range a.PartlyRouted(c) {
-		alarms.Warning("bgp_family_missing", name, "correct the BGP session of the other family; the vip moves to a node that has both, if there is one",
+		alarms.Add(fact.BGPFamilyMissing, name, "correct the BGP session of the other family; the vip moves to a node that has both, if there is one",
 			"this node can announce only the IPv4 or only the IPv6 addresses of vip %s", name)
 	}
 	if !a.uses(c) {
@@ -29,14 +29,14 @@ func (a *Announcer) Status() (r *api.BGPReport, alarms alarm.List) {
 	}
 	for _, v := range c.VIPs {
 		if v.BGP && len(s.Peers) > 0 && routersOf(s, nil).Count(v.Addresses) == 0 {
-			alarms.Critical("bgp_no_router", "", "`skein status` shows the last error of each session",
+			alarms.Add(fact.BGPNoRouter, "", "`skein status` shows the last error of each session",
 				"this node has no BGP session with a router, so it cannot announce vip %s", v.Name)
 			break
 		}
 	}
 	o := a.outcome.Get()
 	if o.failed {
-		alarms.Critical("bgp_change_failed", "", "correct the peer block or its secret, or `skein rollback`. If the router is changed to the new settings, the nodes follow by themselves",
+		alarms.Add(fact.BGPChangeFailed, "", "correct the peer block or its secret, or `skein rollback`. If the router is changed to the new settings, the nodes follow by themselves",
 			"%s; this node and those after it keep the former settings", o.problem)
 	}
 	r = &api.BGPReport{Table: s.Table, Routes: a.routes.Get(), SettingsError: o.problem}
@@ -45,10 +45,10 @@ func (a *Announcer) Status() (r *api.BGPReport, alarms alarm.List) {
 		r.Peers = append(r.Peers, peer)
 		switch {
 		case !p.Established && p.Error != "":
-			alarms.Warning("bgp_session_down", p.Name, "compare the peer block with the router's configuration, and read the router's log",
+			alarms.Add(fact.BGPSessionDown, p.Name, "compare the peer block with the router's configuration, and read the router's log",
 				"the BGP session with %s (%s) is down: %s", p.Name, peer.Address, peer.LastError())
 		case p.Established && p.BFD == "down" && time.Since(p.Since) > bfdStartMax:
-			alarms.Warning("bfd_down", p.Name, "switch BFD on for this node at the router, and open UDP port 3784 (4784 over several hops) in both directions",
+			alarms.Add(fact.BFDDown, p.Name, "switch BFD on for this node at the router, and open UDP port 3784 (4784 over several hops) in both directions",
 				"BFD with %s (%s) is not up, so only the hold time detects a failure of the path", p.Name, peer.Address)
 		}
 	}

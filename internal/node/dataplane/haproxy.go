@@ -7,7 +7,7 @@ import (
 	"slices"
 
 	"github.com/skeinlb/skein/internal/admin/haproxy"
-	"github.com/skeinlb/skein/internal/node/alarm"
+	"github.com/skeinlb/skein/internal/fact"
 )
 
 // ServeHAProxyTools runs the adapter for the tools of HAProxy until ctx ends. Without a cluster,
@@ -25,10 +25,10 @@ func (p *Plane) RunEngine(ctx context.Context) error {
 	return p.engine.Run(ctx)
 }
 
-func (p *Plane) adapterAlarms() (as alarm.List) {
+func (p *Plane) adapterAlarms() (as fact.Set) {
 	closed := p.adapter.Closed()
 	for _, address := range slices.Sorted(maps.Keys(closed)) {
-		as.Warning("haproxy_socket_closed", address, "stop HAProxy or remove the cause, and skein opens it by itself; or correct the haproxy block",
+		as.Add(fact.HAProxySocketClosed, address, "stop HAProxy or remove the cause, and skein opens it by itself; or correct the haproxy block",
 			"the socket %s for HAProxy's tools is not open: %v", address, closed[address])
 	}
 	return as

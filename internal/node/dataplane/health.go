@@ -9,7 +9,7 @@ import (
 	"github.com/skeinlb/skein/config"
 	"github.com/skeinlb/skein/engine"
 	"github.com/skeinlb/skein/healthcheck"
-	"github.com/skeinlb/skein/internal/node/alarm"
+	"github.com/skeinlb/skein/internal/fact"
 	"github.com/skeinlb/skein/internal/watch"
 )
 
@@ -163,7 +163,7 @@ func DownServers(v Verdicts) (names []string) {
 }
 
 // fullAlarms names the databases that stay up although they refuse new clients.
-func fullAlarms(verdicts Verdicts) (as alarm.List) {
+func fullAlarms(verdicts Verdicts) (as fact.Set) {
 	var full []healthcheck.Key
 	for k, v := range verdicts {
 		if v.Up && v.Full {
@@ -172,7 +172,7 @@ func fullAlarms(verdicts Verdicts) (as alarm.List) {
 	}
 	slices.SortFunc(full, func(a, b healthcheck.Key) int { return strings.Compare(a.String(), b.String()) })
 	for _, k := range full {
-		as.Critical("server_full", k.String(), "raise the database's limit, or give the server a lower max_connections so that clients wait in the queue",
+		as.Add(fact.ServerFull, k.String(), "raise the database's limit, or give the server a lower max_connections so that clients wait in the queue",
 			"server %s keeps its sessions, and refuses new ones: %s", k, verdicts[k].Why)
 	}
 	return as

@@ -6,7 +6,7 @@ import (
 	"github.com/skeinlb/skein/config"
 	"github.com/skeinlb/skein/engine"
 	"github.com/skeinlb/skein/engine/plan"
-	"github.com/skeinlb/skein/internal/node/alarm"
+	"github.com/skeinlb/skein/internal/fact"
 	"github.com/skeinlb/skein/internal/outcome"
 	"github.com/skeinlb/skein/internal/watch"
 )
@@ -19,7 +19,7 @@ type Kernel interface {
 	Outcomes() []outcome.Cell
 	Connections(c engine.ConnectionChoice, most int, end bool) ([]engine.Connection, int)
 	EachDown(func(backend, server, why string, since time.Time))
-	Status() alarm.List
+	Status() fact.Set
 }
 
 // SetKernel makes k a part of the Plane. It is called before any other method that uses the engine.

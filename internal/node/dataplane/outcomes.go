@@ -9,7 +9,7 @@ import (
 	"github.com/skeinlb/skein/api"
 	"github.com/skeinlb/skein/config"
 	"github.com/skeinlb/skein/engine"
-	"github.com/skeinlb/skein/internal/node/alarm"
+	"github.com/skeinlb/skein/internal/fact"
 	"github.com/skeinlb/skein/internal/outcome"
 	"github.com/skeinlb/skein/internal/outcome/monitor"
 )
@@ -72,7 +72,7 @@ func (p *Plane) countedChange() outcome.Change {
 	return c
 }
 
-func (p *Plane) outcomeAlarms() (as alarm.List) {
+func (p *Plane) outcomeAlarms() (as fact.Set) {
 	for _, f := range p.outcomes.Findings().Get() {
 		subject := f.Frontend
 		if f.Site != f.Frontend {
@@ -82,13 +82,13 @@ func (p *Plane) outcomeAlarms() (as alarm.List) {
 		switch {
 		case f.Slow:
 		case f.FirstCause == outcome.NotAccepted:
-			as.Critical("clients_unanswered", subject, "check this host's firewall and NAT rules, and the way from it to the clients; for a VIP, `skein vip move` tries another node", "%s", what)
+			as.Add(fact.ClientsUnanswered, subject, "check this host's firewall and NAT rules, and the way from it to the clients; for a VIP, `skein vip move` tries another node", "%s", what)
 		default:
-			as.Critical("clients_fail", subject, "`skein incident show "+f.ID()+"` has the details, and what happened before", "%s", what)
+			as.Add(fact.ClientsFail, subject, "`skein incident show "+f.ID()+"` has the details, and what happened before", "%s", what)
 		}
 	}
 	if err := p.outcomes.RecordError(); err != nil {
-		as.Warning("record_failed", "", "free space in data_dir, or repair its disk. Traffic and the verdict are not affected", "the record of the traffic is not written: %v", err)
+		as.Add(fact.RecordFailed, "", "free space in data_dir, or repair its disk. Traffic and the verdict are not affected", "the record of the traffic is not written: %v", err)
 	}
 	return as
 }

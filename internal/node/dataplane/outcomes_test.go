@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/skeinlb/skein/engine/plan"
-	"github.com/skeinlb/skein/internal/base/impact"
+	"github.com/skeinlb/skein/internal/fact"
 	"github.com/skeinlb/skein/internal/network/syns"
 	"github.com/skeinlb/skein/internal/outcome"
 	"github.com/skeinlb/skein/internal/outcome/monitor"
@@ -39,8 +39,8 @@ func TestEveryFailureOfTheEngineLowersTheVerdictUnlessItsRowExcusesIt(t *testing
 			time.Sleep(time.Until(broken) + 15*time.Second)
 			named := false
 			for _, a := range p.outcomeAlarms() {
-				rule, _ := impact.Of(a.Code)
-				named = rule.Impact == impact.ClientsSuffer && strings.HasPrefix(a.What, "shop.test") && strings.Contains(a.What, cause.Text())
+				rule, _ := fact.Named(a.Code)
+				named = rule.Impact == fact.ClientsSuffer && strings.HasPrefix(a.What, "shop.test") && strings.Contains(a.What, cause.Text())
 			}
 			if named != (cause.Class(true) == outcome.Failed) {
 				t.Errorf("%v is %v, and the alarms are %v", f, cause.Class(true), p.outcomeAlarms())

@@ -11,8 +11,8 @@ import (
 	"github.com/skeinlb/skein/api"
 	"github.com/skeinlb/skein/config"
 	"github.com/skeinlb/skein/engine"
+	"github.com/skeinlb/skein/internal/fact"
 	"github.com/skeinlb/skein/internal/fitness"
-	"github.com/skeinlb/skein/internal/node/alarm"
 	"github.com/skeinlb/skein/internal/node/vipstate"
 	"github.com/skeinlb/skein/internal/sources/geoip"
 	"github.com/skeinlb/skein/internal/watch"
@@ -24,7 +24,7 @@ const sourceGrace = 3 * time.Second
 
 // addSources adds the sources of the configuration in force to s, with their alarms.
 func (p *Plane) addSources(s *Status) {
-	var as alarm.List
+	var as fact.Set
 	for _, b := range cmp.Or(p.served.Get(), &config.Config{}).Backends {
 		var last *config.Source // The members of a block follow one another.
 		for _, server := range b.Servers {
@@ -38,7 +38,7 @@ func (p *Plane) addSources(s *Status) {
 				LeftOut: status.LeftOut,
 			})
 			if status.Problem != "" && (status.Members == 0 || time.Since(status.Since) > sourceGrace) {
-				as.Critical("discovery_failed", b.Name+"/"+name, "correct the source or its settings; skein tries again every second",
+				as.Add(fact.DiscoveryFailed, b.Name+"/"+name, "correct the source or its settings; skein tries again every second",
 					"the servers of %s/%s are not updated (%d known): %v: %s", b.Name, name, status.Members, last, status.Problem)
 			}
 		}
@@ -103,29 +103,29 @@ func (p *Plane) trials(ctx context.Context, c *config.Config) (all []func() erro
 }
 
 // countryAlarms reports a file of countries that cannot be read. c may be nil.
-func countryAlarms(c *config.Config) (as alarm.List) {
+func countryAlarms(c *config.Config) (as fact.Set) {
 	if c == nil || c.GeoIP == nil {
 		return nil
 	}
 	const hint = "install a valid file: it is read within seconds"
 	file := geoip.At(c.GeoIP.File)
 	if err := file.Problem(); err != nil && file.Loaded() {
-		as.Warning("geoip_failed", "", hint, "the former countries stay: %v", err)
+		as.AddMild(fact.GeoIPFailed, "", hint, "the former countries stay: %v", err)
 	} else if err != nil {
-		as.Critical("geoip_failed", "", hint, "no client has a country: %v", err)
+		as.Add(fact.GeoIPFailed, "", hint, "no client has a country: %v", err)
 	}
 	return as
 }
 
 // listAlarms reports the address lists whose sources fail. Clients suffer only from a list that
 // has never got its networks, so any other is a warning.
-func (p *Plane) listAlarms() (as alarm.List) {
+func (p *Plane) listAlarms() (as fact.Set) {
 	const hint = "correct the source or its settings; skein tries again, at the latest after the interval"
 	for _, l := range p.sources.Lists().Failing() {
 		if !l.Known {
-			as.Critical("list_source_failed", l.Name, hint, "list %s lacks the networks of its source: %v: %s", l.Name, l.Source, l.Problem)
+			as.Add(fact.ListSourceFailed, l.Name, hint, "list %s lacks the networks of its source: %v: %s", l.Name, l.Source, l.Problem)
 		} else if time.Since(l.Since) > sourceGrace {
-			as.Warning("list_source_failed", l.Name, hint, "list %s is not updated (%d networks stay): %v: %s", l.Name, l.Networks, l.Source, l.Problem)
+			as.AddMild(fact.ListSourceFailed, l.Name, hint, "list %s is not updated (%d networks stay): %v: %s", l.Name, l.Networks, l.Source, l.Problem)
 		}
 	}
 	return as
@@ -147,7 +147,7 @@ func (p *Plane) Findings() *watch.Value[[]fitness.Finding] { return &p.lacks.fin
 func (p *Plane) findLacks(c *config.Config) (found []fitness.Finding, needs bool) {
 	// These alarms are critical exactly if there is no good copy.
 	for _, a := range slices.Concat(p.listAlarms(), p.loginAlarms(), countryAlarms(c)) {
-		if a.Severity == api.Critical {
+		if !a.Mild {
 			found = append(found, fitness.Finding{Condition: fitness.DataMissing})
 		}
 	}
@@ -226,7 +226,7 @@ func (p *Plane) findFailingSources(c *config.Config) (s vipstate.Sources, used b
 }
 
 // loginAlarms reports the logins that cannot fetch their keys.
-func (p *Plane) loginAlarms() (as alarm.List) {
+func (p *Plane) loginAlarms() (as fact.Set) {
 	e, real := p.engine.(*engine.Engine)
 	if !real || e.Plans().Get() == nil {
 		return nil
@@ -234,9 +234,9 @@ func (p *Plane) loginAlarms() (as alarm.List) {
 	const hint = "correct the URL or its server; skein tries again every 10 seconds"
 	for name, login := range e.Plans().Get().Followers {
 		if usable, err := login.Problem(); err != nil && usable {
-			as.Warning("login_keys_failed", name, hint, "%s keeps its former keys: %v", name, err)
+			as.AddMild(fact.LoginKeysFailed, name, hint, "%s keeps its former keys: %v", name, err)
 		} else if err != nil {
-			as.Critical("login_keys_failed", name, hint, "no client can log in to %s: %v", name, err)
+			as.Add(fact.LoginKeysFailed, name, hint, "no client can log in to %s: %v", name, err)
 		}
 	}
 	return as

@@ -11,7 +11,7 @@ import (
 	"github.com/skeinlb/skein/engine"
 	"github.com/skeinlb/skein/engine/plan"
 	"github.com/skeinlb/skein/healthcheck"
-	"github.com/skeinlb/skein/internal/node/alarm"
+	"github.com/skeinlb/skein/internal/fact"
 	"github.com/skeinlb/skein/state/sticky"
 )
 
@@ -25,7 +25,7 @@ type Status struct {
 	Absent       []api.AbsentListener
 	ShortVIPs    []string
 	MissingPages string // why error pages are missing
-	Alarms       []api.Alarm
+	Alarms       fact.Set
 }
 
 // Status returns what the engine has counted and the checks have found. The newest configuration
@@ -200,9 +200,9 @@ func (p *Plane) unresolved() (all []api.ServerReport) {
 	return all
 }
 
-func (p *Plane) alarms(c *config.Config) (as alarm.List) {
+func (p *Plane) alarms(c *config.Config) (as fact.Set) {
 	if running := p.running.Get(); running.Error != "" {
-		as.Critical("revision_refused", "", "correct the cause, then apply the same text again: `skein show > FILE; skein apply FILE`",
+		as.Add(fact.RevisionRefused, "", "correct the cause, then apply the same text again: `skein show > FILE; skein apply FILE`",
 			"revision %d is not in force here: %s", running.Tried, running.Error)
 	}
 	if p.idle {
@@ -215,7 +215,7 @@ func (p *Plane) alarms(c *config.Config) (as alarm.List) {
 	as = append(as, idleAlarms(p.Plans().Get())...)
 	stats := p.engine.Problems()
 	if m := stats.Memory; !m.Short.IsZero() && time.Since(m.Short) < overloadAlarmTime {
-		as.Critical("memory_short", "", "find the clients with `skein conn list` and `skein tail --status 503`; or give the agent more memory",
+		as.Add(fact.MemoryShort, "", "find the clients with `skein conn list` and `skein tail --status 503`; or give the agent more memory",
 			"memory is short, so the heaviest clients are refused: the budget is %d MiB", m.Budget>>20)
 	}
 	if b := stats.Backlog; b != nil && time.Since(b.At) < overloadAlarmTime {
@@ -223,29 +223,29 @@ func (p *Plane) alarms(c *config.Config) (as alarm.List) {
 		if b.Capped {
 			limit = "max_connections"
 		}
-		as.Critical("connections_wait", "", "find the clients with `skein conn list`, and limit the connections of each; or raise "+limit,
+		as.Add(fact.ConnectionsWait, "", "find the clients with `skein conn list`, and limit the connections of each; or raise "+limit,
 			"new clients of frontend %s wait to be accepted: %s is reached", b.Frontend, limit)
 	}
 	if stats.Revoked != nil {
-		as.Critical("revocation_list_invalid", "", "install a valid revocation list: it is read within a minute", "clients' certificates cannot be checked for revocation: %v", stats.Revoked)
+		as.Add(fact.RevocationListInvalid, "", "install a valid revocation list: it is read within a minute", "clients' certificates cannot be checked for revocation: %v", stats.Revoked)
 	}
 	if stats.Pages != nil {
-		as.Warning("error_page_missing", "", "install the file, then apply the same text again: `skein show > FILE; skein apply FILE`", "skein uses its standard page for some errors: %v", stats.Pages)
+		as.Add(fact.ErrorPageMissing, "", "install the file, then apply the same text again: `skein show > FILE; skein apply FILE`", "skein uses its standard page for some errors: %v", stats.Pages)
 	}
 	switch log, drops := stats.Log, p.logDrops.recent(stats.Log.Dropped, time.Now()); {
 	case log.Problem != "":
-		as.Warning("access_log_failed", "", "correct the cause: skein tries again every second", "the access log is not written: %s; %d lines are lost", log.Problem, log.Dropped)
+		as.Add(fact.AccessLogFailed, "", "correct the cause: skein tries again every second", "the access log is not written: %s; %d lines are lost", log.Problem, log.Dropped)
 	case drops:
-		as.Warning("access_log_drops", "", "check the program that reads it, or its disk; the alarm ends a minute after the last lost line", "the access log drops lines: %d are lost", log.Dropped)
+		as.Add(fact.AccessLogDrops, "", "check the program that reads it, or its disk; the alarm ends a minute after the last lost line", "the access log drops lines: %d are lost", log.Dropped)
 	}
 	unusable := p.unusable.Get()
 	for _, name := range slices.Sorted(maps.Keys(unusable)) {
-		as.Critical("certificate_unusable", name, "import the certificate again. If that does not help, join the node again: `skein node remove "+p.opts.Node+"` on another node, then `skein cluster join` here",
+		as.Add(fact.CertificateUnusable, name, "import the certificate again. If that does not help, join the node again: `skein node remove "+p.opts.Node+"` on another node, then `skein cluster join` here",
 			"%v", unusable[name])
 	}
 	for _, b := range ScriptBackends(c) {
 		if err := p.opts.Scripts.Ready(b.Check.Name); err != nil && p.opts.RunScript == nil {
-			as.Critical("check_script_cannot_run", b.Name, "correct it; after a change of node.hcl, type `skein reload` there", "the servers of backend %s are not checked: %v", b.Name, err)
+			as.Add(fact.CheckScriptCannotRun, b.Name, "correct it; after a change of node.hcl, type `skein reload` there", "the servers of backend %s are not checked: %v", b.Name, err)
 		}
 	}
 	return as

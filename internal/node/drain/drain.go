@@ -17,7 +17,7 @@ import (
 	"github.com/skeinlb/skein/api"
 	"github.com/skeinlb/skein/cluster"
 	"github.com/skeinlb/skein/engine"
-	"github.com/skeinlb/skein/internal/node/alarm"
+	"github.com/skeinlb/skein/internal/fact"
 	"github.com/skeinlb/skein/internal/node/vipstate"
 	"github.com/skeinlb/skein/internal/watch"
 	"github.com/skeinlb/skein/state"
@@ -144,7 +144,7 @@ func (d *Drainer) Run(ctx context.Context) error {
 // Status is the Drainer's part of a node's report.
 type Status struct {
 	Parked []api.ParkedVIP // addresses that have moved away, and still have connections here
-	Alarms alarm.List
+	Alarms fact.Set
 }
 
 // Status returns the status for the guard's state.
@@ -158,7 +158,7 @@ func (d *Drainer) Status(guard vip.State) (s Status) {
 		s.Parked = append(s.Parked, parked)
 	}
 	if why := d.forwardError.Get(); why != "" && len(d.Views.Get().Scope.VIPs) > 0 {
-		s.Alarms.Warning("handover_unavailable", "", "`modprobe nf_tables` on this host, then restart the agent; the kernel needs nftables' netdev family",
+		s.Alarms.Add(fact.HandoverUnavailable, "", "`modprobe nf_tables` on this host, then restart the agent; the kernel needs nftables' netdev family",
 			"established connections do not survive when an address moves here: %s", why)
 	}
 	return s

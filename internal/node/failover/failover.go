@@ -50,7 +50,7 @@ type Options struct {
 	Sources     *watch.Value[vipstate.Sources] // of servers, that fail
 	Ports       *watch.Value[vipstate.Ports]   // that a firewall has closed
 
-	// Findings are the conditions that other parts find on this node, see fitness.Rule.Reported.
+	// Findings are the conditions that other parts find on this node, see fact.Rule.Reported.
 	Findings []*watch.Value[[]fitness.Finding]
 	// Served reports whether this node has clients, and they are served; also at each of these
 	// frontends.

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/skeinlb/skein/api"
+	"github.com/skeinlb/skein/internal/fact"
 	"github.com/skeinlb/skein/internal/network/segment"
 	"github.com/skeinlb/skein/internal/node/vipstate"
 	"github.com/skeinlb/skein/internal/watch"
@@ -153,18 +153,18 @@ func unpackReach(packed map[string]state.Reach, v *state.View) map[string]state.
 }
 
 // unreachableAlarms returns an alarm for each VIP that fewer clients reach here than before.
-func unreachableAlarms(node string, v *state.View, held map[string]vip.Holding, found map[string]segment.Reach) (as []api.Alarm) {
+func unreachableAlarms(v *state.View, held map[string]vip.Holding, found map[string]segment.Reach) (as fact.Set) {
 	for _, name := range slices.Sorted(maps.Keys(found)) {
 		why := found[name].Lost
 		if why == "" {
 			continue
 		}
-		a := api.Alarm{
-			Code: "address_unreachable", Subject: name, Severity: api.Warning, Node: node, What: fmt.Sprintf("clients may not reach vip %s on this host: %s", name, why),
+		a := fact.Fact{
+			Kind: fact.AddressUnreachable, Subject: name, Mild: true, What: fmt.Sprintf("clients may not reach vip %s on this host: %s", name, why),
 			Hint: "correct this host's network; the address moves to a node with a better connection, if there is one",
 		}
 		if _, here := held[name]; here {
-			a.Severity, a.What = api.Critical, fmt.Sprintf("vip %s (%s) is held here, and clients may not reach it: %s", name, joinAddresses(vipstate.Addresses(v, name)), why)
+			a.Mild, a.What = false, fmt.Sprintf("vip %s (%s) is held here, and clients may not reach it: %s", name, joinAddresses(vipstate.Addresses(v, name)), why)
 		}
 		as = append(as, a)
 	}

@@ -7,8 +7,8 @@ import (
 
 	"github.com/skeinlb/skein/api"
 	"github.com/skeinlb/skein/config"
+	"github.com/skeinlb/skein/internal/fact"
 	"github.com/skeinlb/skein/internal/fitness"
-	"github.com/skeinlb/skein/internal/node/alarm"
 	"github.com/skeinlb/skein/vip"
 )
 
@@ -23,7 +23,7 @@ func (f *Controller) addStanding(s *Status, guard vip.State) {
 	judged := f.judged.Get()
 	if judged.View != nil && f.Node.Role == config.Balancer {
 		for _, d := range f.observe().Standings.Of(f.Node.Name).Against(judged.View.Scope.VIPs...) {
-			if d.Condition.Rule().Effect == fitness.Ranks || d.Condition == fitness.Stopping {
+			if d.Condition.Rule().Effect == fact.Ranks || d.Condition == fitness.Stopping {
 				s.Defects = append(s.Defects, api.Defect{
 					Code: d.Condition.String(), What: d.String(), Level: d.Level, VIPs: d.VIPs, Subject: d.Subject, Weak: d.Weak,
 				})
@@ -46,9 +46,9 @@ func (f *Controller) addStanding(s *Status, guard vip.State) {
 
 // lossAlarms names a lossy node once, on that node. Loss that no single node explains is named by
 // link.
-func lossAlarms(self string, guard vip.State, loss lossFindings) (as alarm.List) {
+func lossAlarms(self string, guard vip.State, loss lossFindings) (as fact.Set) {
 	if percent, lossy := loss.lossy[self]; lossy {
-		as.Critical("packet_loss", "", "check this host's cable, network card and switch port; its addresses move to a node without loss, if there is one",
+		as.Add(fact.PacketLoss, "", "check this host's cable, network card and switch port; its addresses move to a node without loss, if there is one",
 			"this node loses %d %% of its heartbeats with every other node", percent)
 		return as
 	}
@@ -56,7 +56,7 @@ func lossAlarms(self string, guard vip.State, loss lossFindings) (as alarm.List)
 		_, explained := loss.lossy[name]
 		for k, l := range guard.Peers[name].Links {
 			if percent := loss.links[linkID{name, k}]; percent >= lossyPercent && !explained {
-				as.Warning("heartbeat_loss", name+" "+l.Addr, "check the network between "+l.Addr+" and this host",
+				as.Add(fact.HeartbeatLoss, name+" "+l.Addr, "check the network between "+l.Addr+" and this host",
 					"heartbeats of %s are lost on link %d (%s): %.0f %% of them", name, k+1, l.Addr, percent)
 			}
 		}

@@ -10,8 +10,8 @@ import (
 	"github.com/skeinlb/skein/api"
 	"github.com/skeinlb/skein/cluster"
 	"github.com/skeinlb/skein/config"
+	"github.com/skeinlb/skein/internal/fact"
 	"github.com/skeinlb/skein/internal/fitness"
-	"github.com/skeinlb/skein/internal/node/alarm"
 	"github.com/skeinlb/skein/state"
 	"github.com/skeinlb/skein/vip"
 )
@@ -24,7 +24,7 @@ type Status struct {
 	Defects  []api.Defect
 	Flapping []string
 	Returns  []api.Return
-	Alarms   alarm.List
+	Alarms   fact.Set
 }
 
 // Status returns the status for a view and the guard's state.
@@ -54,7 +54,7 @@ func (f *Controller) Status(view *state.View, guard vip.State) Status {
 	vrrpAuthAlarms(as, guard)
 	f.addStanding(&r, guard)
 	for name, why := range f.Checks.Failing {
-		as.Warning("host_unfit", name, "correct the cause: the node then takes addresses again by itself. Until then they move to a fit node, if there is one", "this host is unfit for addresses: %s: %s", name, why)
+		as.Add(fact.HostUnfit, name, "correct the cause: the node then takes addresses again by itself. Until then they move to a fit node, if there is one", "this host is unfit for addresses: %s: %s", name, why)
 	}
 	return r
 }
@@ -81,8 +81,8 @@ const unreachableAfter = 3 * time.Second
 
 // reachAlarms is about voters that are heard but not reached by TCP. Nothing else shows that while
 // a third node connects the two.
-func (f *Controller) reachAlarms(now time.Time, reaches map[string]cluster.Reach) []api.Alarm {
-	var as alarm.List
+func (f *Controller) reachAlarms(now time.Time, reaches map[string]cluster.Reach) fact.Set {
+	var as fact.Set
 	for _, name := range slices.Sorted(maps.Keys(reaches)) {
 		way := reaches[name]
 		if way.OK || way.Since.IsZero() || now.Sub(way.Since) < unreachableAfter {
@@ -92,7 +92,7 @@ func (f *Controller) reachAlarms(now time.Time, reaches map[string]cluster.Reach
 		if slices.ContainsFunc(f.Cluster.Members().Get(), hangs) {
 			continue // Its Raft answers nothing while it waits, and it has an alarm about its disk.
 		}
-		as.Warning("peer_unreachable", name,
+		as.Add(fact.PeerUnreachable, name,
 			fmt.Sprintf("open port %d/tcp between %s and %s in both directions: without a third node, these two could not take over addresses", f.Node.Port, f.Node.Name, name),
 			"heartbeats of %s arrive, but TCP connections to it have failed for %v: %v", name, now.Sub(way.Since).Round(time.Second), way.Err)
 	}
@@ -100,25 +100,25 @@ func (f *Controller) reachAlarms(now time.Time, reaches map[string]cluster.Reach
 }
 
 // linkAlarms is about the guard's version and its links to peers and clients.
-func (f *Controller) linkAlarms(guard vip.State) []api.Alarm {
-	var as alarm.List
+func (f *Controller) linkAlarms(guard vip.State) fact.Set {
+	var as fact.Set
 	if !guard.Connected {
 		return nil // That is an alarm of its own.
 	}
 	restart := "`skein node drain " + f.Node.Name + "`, which moves its addresses away, `systemctl restart skein-guard skein` on that host, `skein node enable " + f.Node.Name + "`"
 	if guard.Problem != "" {
-		as.Warning("guard_refused_settings", "", "if it is too large, apply a smaller configuration. Otherwise `journalctl -u skein-guard`, or guard.log in the data_dir, says why. If the guard is older than the agent, restart it: "+restart, "the guard refused new settings and continues with the former ones: %s", guard.Problem)
+		as.Add(fact.GuardRefusedSettings, "", "if it is too large, apply a smaller configuration. Otherwise `journalctl -u skein-guard`, or guard.log in the data_dir, says why. If the guard is older than the agent, restart it: "+restart, "the guard refused new settings and continues with the former ones: %s", guard.Problem)
 	}
 	if guard.Unknown != "" {
-		as.Warning("guard_ignores_setting", "", restart, "the guard of this node is older than its agent and does not know %q, which has no effect", guard.Unknown)
+		as.Add(fact.GuardIgnoresSetting, "", restart, "the guard of this node is older than its agent and does not know %q, which has no effect", guard.Unknown)
 	}
 	if r := guard.Reads; r != (vip.Formats{}) && r.Newest < vip.OwnFormats().Newest {
-		as.Warning("guard_outdated", "", "restart it before the next upgrade: "+restart,
+		as.Add(fact.GuardOutdated, "", "restart it before the next upgrade: "+restart,
 			"the guard of this node is older than its agent: it reads heartbeats in %v, a new guard reads %v", r, vip.OwnFormats())
 	}
 	for _, name := range slices.Sorted(maps.Keys(guard.Peers)) {
 		if why := guard.Peers[name].NotUnderstood; why != "" {
-			as.Warning("heartbeats_unreadable", name, "install the newer version on the node with the older guard, and restart that guard: `skein node drain NODE`, then `systemctl restart skein-guard skein` on that host, then `skein node enable NODE`",
+			as.Add(fact.HeartbeatsUnreadable, name, "install the newer version on the node with the older guard, and restart that guard: `skein node drain NODE`, then `systemctl restart skein-guard skein` on that host, then `skein node enable NODE`",
 				"heartbeats of %s cannot be read, so it counts as silent: %s", name, why)
 		}
 	}
@@ -130,7 +130,7 @@ func (f *Controller) linkAlarms(guard vip.State) []api.Alarm {
 			if at, err := netip.ParseAddrPort(l.Addr); err == nil && f.Addresses != nil && slices.Contains(f.Addresses(), at.Addr()) {
 				hint = "check the routes of this host, and whether its firewall permits UDP from and to that port"
 			}
-			as.Warning("heartbeats_not_sent", l.Addr, hint, "heartbeats cannot be sent from %s: %s", l.Addr, l.Problem)
+			as.Add(fact.HeartbeatsNotSent, l.Addr, hint, "heartbeats cannot be sent from %s: %s", l.Addr, l.Problem)
 		}
 	}
 	for _, name := range slices.Sorted(maps.Keys(guard.Peers)) {
@@ -143,7 +143,7 @@ func (f *Controller) linkAlarms(guard vip.State) []api.Alarm {
 			if l.Age >= 0 {
 				silent = fmt.Sprintf("none for %v", l.Age.Round(time.Second))
 			}
-			as.Warning("heartbeat_link_down", name+" "+l.Addr, "correct the network between "+l.Addr+" and this host: if the other link fails too, the node counts as dead",
+			as.Add(fact.HeartbeatLinkDown, name+" "+l.Addr, "correct the network between "+l.Addr+" and this host: if the other link fails too, the node counts as dead",
 				"heartbeats of %s do not arrive over link %d (%s): %s; another link works", name, k+1, l.Addr, silent)
 		}
 	}
@@ -152,7 +152,7 @@ func (f *Controller) linkAlarms(guard vip.State) []api.Alarm {
 			if guard.Unable[name] == vip.LeftOut { // guard_refused_settings is about all of these.
 				continue
 			}
-			as.Warning("cannot_hold_address", name, "`skein vip explain "+name+"` gives the reason", "this node could not hold vip %s: %s", name, guard.Unable[name])
+			as.Add(fact.CannotHoldAddress, name, "`skein vip explain "+name+"` gives the reason", "this node could not hold vip %s: %s", name, guard.Unable[name])
 		}
 	}
 	return as
@@ -203,19 +203,19 @@ func (f *Controller) reportPeers(guard vip.State) (all []api.PeerReport) {
 }
 
 // guardAlarms is about the guard and the paths to other hosts.
-func (f *Controller) guardAlarms(as *alarm.List, view *state.View, guard vip.State) {
+func (f *Controller) guardAlarms(as *fact.Set, view *state.View, guard vip.State) {
 	if !guard.Connected {
-		as.Critical("guard_down", "", "`systemctl status skein-guard` on that host, or guard.log in its data_dir, says why", "the guard does not run, so this node cannot hold an address: %s", guard.Problem)
+		as.Add(fact.GuardDown, "", "`systemctl status skein-guard` on that host, or guard.log in its data_dir, says why", "the guard does not run, so this node cannot hold an address: %s", guard.Problem)
 	} else if f.Node.Role == config.Balancer && usesARP(view) && guard.Gate != "" && guard.Gate != "nftables" {
-		as.Warning("arp_gate_missing", "", "`modprobe nf_tables` on this host", "the ARP gate does not work, so this host would answer for an address for up to 3 s after its guard hangs: %s", guard.Gate)
+		as.Add(fact.ARPGateMissing, "", "`modprobe nf_tables` on this host", "the ARP gate does not work, so this host would answer for an address for up to 3 s after its guard hangs: %s", guard.Gate)
 	}
 	if a := f.missing.Get(); a.IsValid() {
-		as.Warning("advertise_address_missing", "", "give this host the address, or correct advertise in node.hcl; the node waits for the address",
+		as.Add(fact.AdvertiseAddressMissing, "", "give this host the address, or correct advertise in node.hcl; the node waits for the address",
 			"other nodes cannot reach this one: %v (advertise) is not an address of this host", a)
 	}
 	*as = append(*as, f.linkAlarms(guard)...)
 	*as = append(*as, f.reachAlarms(time.Now(), f.Cluster.Reaches().Get())...)
-	*as = append(*as, unreachableAlarms(f.Node.Name, view, guard.Held, f.reach.Get())...)
+	*as = append(*as, unreachableAlarms(view, guard.Held, f.reach.Get())...)
 }
 
 // usesARP reports whether some VIP is announced by ARP.
@@ -227,11 +227,11 @@ func usesARP(view *state.View) bool {
 }
 
 // vipAlarms is about addresses and their holders.
-func (f *Controller) vipAlarms(as *alarm.List, view *state.View, guard vip.State) {
+func (f *Controller) vipAlarms(as *fact.Set, view *state.View, guard vip.State) {
 	for _, name := range slices.Sorted(maps.Keys(guard.Routers)) {
 		r := guard.Routers[name]
 		if r.Differs != "" {
-			as.Critical("vrrp_addresses_differ", name, "configure the same addresses on both, link-local ones included. Until then the other router ignores this node and keeps the address",
+			as.Add(fact.VRRPAddressesDiffer, name, "configure the same addresses on both, link-local ones included. Until then the other router ignores this node and keeps the address",
 				"vip %s: another router of its VRRP group has other addresses: %s", name, r.Differs)
 		}
 		if _, here := guard.Held[name]; !here || r.State == "active" {
@@ -241,15 +241,15 @@ func (f *Controller) vipAlarms(as *alarm.List, view *state.View, guard vip.State
 		if r.Active != "" {
 			hint += "; the address comes here when that router stops"
 		}
-		as.Warning("vrrp_not_active", name, hint, "vip %s is not on this node's link: %v", name, r)
+		as.Add(fact.VRRPNotActive, name, hint, "vip %s is not on this node's link: %v", name, r)
 	}
 	for _, a := range f.strays.Get() {
-		as.Critical("address_stray", a, "remove it with `ip addr del`, and from the program or file that adds it, for example keepalived or the network configuration. Otherwise two hosts answer for the address when skein stops here",
+		as.Add(fact.AddressStray, a, "remove it with `ip addr del`, and from the program or file that adds it, for example keepalived or the network configuration. Otherwise two hosts answer for the address when skein stops here",
 			"%s is on an interface of this host, which is not its holder", a)
 	}
 	for _, c := range guard.Conflicts {
 		if c.Stranger {
-			as.Critical("address_conflict", c.Address.String(), "find the machine with that MAC and remove the address there", "a machine that is not a node uses a virtual address: %v", c)
+			as.Add(fact.AddressConflict, c.Address.String(), "find the machine with that MAC and remove the address there", "a machine that is not a node uses a virtual address: %v", c)
 		}
 	}
 	if f.Cluster.Leadership().Get().Self {
@@ -258,17 +258,17 @@ func (f *Controller) vipAlarms(as *alarm.List, view *state.View, guard vip.State
 			if _, member := view.Node(name); !member {
 				continue // It was removed meanwhile.
 			}
-			as.Warning("node_flapping", name, "read the logs of its agent and its guard for the reason: `journalctl -u skein -u skein-guard` on that host", "%s was lost %d times within %v: it gets addresses only when no other node can, until %s",
+			as.Add(fact.NodeFlapping, name, "read the logs of its agent and its guard for the reason: `journalctl -u skein -u skein-guard` on that host", "%s was lost %d times within %v: it gets addresses only when no other node can, until %s",
 				name, fitness.FlapLosses, fitness.FlapWindow, flapping[name].Format(time.TimeOnly))
 		}
 	}
 }
 
 // vrrpAuthAlarms is about routers whose advertisements fail authentication.
-func vrrpAuthAlarms(as *alarm.List, guard vip.State) {
+func vrrpAuthAlarms(as *fact.Set, guard vip.State) {
 	for _, name := range slices.Sorted(maps.Keys(guard.Routers)) {
 		if why := guard.Routers[name].AuthFailure; why != "" {
-			as.Critical("vrrp_auth_failed", name, "write the same `password` or `auth_hmac` into the vrrp block as the other router has. With auth_hmac, both may hold the address until then",
+			as.Add(fact.VRRPAuthFailed, name, "write the same `password` or `auth_hmac` into the vrrp block as the other router has. With auth_hmac, both may hold the address until then",
 				"vip %s: VRRP authentication fails: %s", name, why)
 		}
 	}

@@ -10,23 +10,22 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/skeinlb/skein/api"
 	"github.com/skeinlb/skein/config"
 	"github.com/skeinlb/skein/engine"
 	"github.com/skeinlb/skein/engine/plan"
+	"github.com/skeinlb/skein/internal/fact"
 	"github.com/skeinlb/skein/internal/network/director/forward"
-	"github.com/skeinlb/skein/internal/node/alarm"
 )
 
 // Status returns the alarms.
-func (f *Forwarder) Status() (as alarm.List) {
+func (f *Forwarder) Status() (as fact.Set) {
 	a := f.current.Get()
 	if a == nil {
 		return nil
 	}
 	for _, front := range a.frontends {
 		if front.problem != nil {
-			as.Warning("forwarding_unavailable", front.Name, `correct the cause, or write forwarding = "proxy"`,
+			as.Add(fact.ForwardingUnavailable, front.Name, `correct the cause, or write forwarding = "proxy"`,
 				"frontend %s is served as a proxy instead of by %s, so its connections end in a failover: %v", front.Name, front.Forwarding, front.problem)
 		}
 	}
@@ -38,7 +37,7 @@ func (f *Forwarder) Status() (as alarm.List) {
 		} else if fault.cause != unreachable && front.Forwarding == config.ForwardDirect {
 			hint = "`skein server prepare " + subject + "` prints what the server needs"
 		}
-		as.Warning("forwarding_unanswered", subject, hint, "connections that frontend %s forwards to server %s are not established: it %s", front.Name, subject, fault.why)
+		as.Add(fact.ForwardingUnanswered, subject, hint, "connections that frontend %s forwards to server %s are not established: it %s", front.Name, subject, fault.why)
 	})
 	for id, client := range f.stuck.Get() {
 		front := a.frontends[id]
@@ -49,7 +48,7 @@ func (f *Forwarder) Status() (as alarm.List) {
 		if client.unrouted {
 			cause, hint = "this host has no route to it by the interface at which its packets arrive", "give this host such a route"
 		}
-		as.Critical("clients_unanswered", front.Name, hint, "the replies of frontend %s do not reach its clients, such as %v: %s", front.Name, client.addr, cause)
+		as.Add(fact.ClientsUnanswered, front.Name, hint, "the replies of frontend %s do not reach its clients, such as %v: %s", front.Name, client.addr, cause)
 	}
 	for key, s := range f.census.Get().servers {
 		front, server := a.frontends[key.Frontend], a.servers[key.Server]
@@ -58,15 +57,15 @@ func (f *Forwarder) Status() (as alarm.List) {
 		}
 		subject := server.Backend + "/" + server.Name
 		if time.Since(s.overflowed) < alarmFor {
-			as.Warning("forwarding_full", subject, "add servers or addresses, or shorten the frontend's timeout; the alarm ends a minute after the last such connection",
+			as.Add(fact.ForwardingFull, subject, "add servers or addresses, or shorten the frontend's timeout; the alarm ends a minute after the last such connection",
 				"the kernel had no port or no room for %d connections of frontend %s to server %s: they do not survive a failover", s.counters.Overflows, front.Name, subject)
 		}
 	}
 	if lacking := f.replicas.lacking.Get(); len(lacking) > 0 && len(a.frontends) > 0 {
-		as.Warning("forwarding_not_copied", "", "see the alarms of those nodes, and check that they reach this node's cluster port",
+		as.Add(fact.ForwardingNotCopied, "", "see the alarms of those nodes, and check that they reach this node's cluster port",
 			"forwarded connections are not copied to %s, and end if an address moves there", strings.Join(lacking, ", "))
 	}
-	slices.SortFunc(as, func(x, y api.Alarm) int { return cmp.Or(cmp.Compare(x.Code, y.Code), cmp.Compare(x.What, y.What)) })
+	slices.SortFunc(as, func(x, y fact.Fact) int { return cmp.Or(cmp.Compare(x.Code, y.Code), cmp.Compare(x.What, y.What)) })
 	return as
 }
 

@@ -16,7 +16,7 @@ import (
 	"github.com/skeinlb/skein/config"
 	"github.com/skeinlb/skein/internal/base/durable"
 	"github.com/skeinlb/skein/internal/base/redact"
-	"github.com/skeinlb/skein/internal/node/alarm"
+	"github.com/skeinlb/skein/internal/fact"
 	"github.com/skeinlb/skein/internal/watch"
 	"github.com/skeinlb/skein/state"
 )
@@ -37,7 +37,7 @@ type Archive struct {
 	Views *watch.Value[*state.View]
 
 	saved  watch.Value[string]
-	alarms watch.Value[alarm.List]
+	alarms watch.Value[fact.Set]
 }
 
 // Save stores the node's present state, of which the leader lacks these changes. backup writes a
@@ -73,7 +73,7 @@ func (a *Archive) Run(ctx context.Context) {
 		dirs, current := a.list(), a.Views.Get().Config
 		if !slices.Equal(dirs, known) || current != against {
 			known, against = dirs, current
-			var alarms alarm.List
+			var alarms fact.Set
 			for _, dir := range dirs {
 				describe(&alarms, dir, current)
 			}
@@ -90,7 +90,7 @@ func (a *Archive) Run(ctx context.Context) {
 }
 
 // Alarms returns an alarm for each loss.
-func (a *Archive) Alarms() alarm.List { return a.alarms.Get() }
+func (a *Archive) Alarms() fact.Set { return a.alarms.Get() }
 
 func (a *Archive) list() (dirs []string) {
 	entries, _ := os.ReadDir(a.Dir) // It exists only after a loss.
@@ -104,7 +104,7 @@ func (a *Archive) list() (dirs []string) {
 }
 
 // describe adds the alarm for the loss in dir, with what its configuration would change in current.
-func describe(alarms *alarm.List, dir string, current *config.Config) {
+func describe(alarms *fact.Set, dir string, current *config.Config) {
 	report, _ := os.ReadFile(filepath.Join(dir, reportFile))
 	what, _, _ := strings.Cut(string(report), "\n")
 	hint := fmt.Sprintf("on that host, %s lists them", filepath.Join(dir, reportFile))
@@ -112,7 +112,7 @@ func describe(alarms *alarm.List, dir string, current *config.Config) {
 		what += ". Its configuration differs: " + redact.Text(strings.Join(changes[:min(len(changes), shownMost)], "; "))
 		hint += fmt.Sprintf(", and `skein plan %s` shows the whole difference", filepath.Join(dir, configFile))
 	}
-	alarms.Warning("changes_lost", filepath.Base(dir), hint+". Repeat what you still want, then delete "+dir, "%s", what)
+	alarms.Add(fact.ChangesLost, filepath.Base(dir), hint+". Repeat what you still want, then delete "+dir, "%s", what)
 }
 
 func differences(dir string, current *config.Config) (lines []string) {

@@ -7,10 +7,10 @@ import (
 	"path/filepath"
 	"time"
 
-	"github.com/skeinlb/skein/internal/node/alarm"
-	"github.com/skeinlb/skein/internal/watch"
-
 	"golang.org/x/sys/unix"
+
+	"github.com/skeinlb/skein/internal/fact"
+	"github.com/skeinlb/skein/internal/watch"
 )
 
 const (
@@ -52,13 +52,13 @@ func overwrite(path string) error {
 	return errors.Join(err, f.Sync(), f.Close())
 }
 
-func (d *diskProbe) alarms(dir string, now time.Time) (as alarm.List) {
+func (d *diskProbe) alarms(dir string, now time.Time) (as fact.Set) {
 	switch s := d.state.Get(); {
 	case !s.began.IsZero() && now.Sub(s.began) >= diskHangs:
-		as.Critical("disk_hangs", "", "see `dmesg` on that host, and the storage behind "+dir+"; the alarm ends when the write does",
+		as.Add(fact.DiskHangs, "", "see `dmesg` on that host, and the storage behind "+dir+"; the alarm ends when the write does",
 			"the disk hangs: a write has waited for %v, so this node can confirm no changes", now.Sub(s.began).Round(time.Second))
 	case s.err != nil:
-		as.Critical("disk_unwritable", "", "see `dmesg` and `df "+dir+"` on that host; the alarm ends when a write succeeds",
+		as.Add(fact.DiskUnwritable, "", "see `dmesg` and `df "+dir+"` on that host; the alarm ends when a write succeeds",
 			"the disk takes no writes, so this node will fail at the next change: %v", s.err)
 	}
 	return as

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/skeinlb/skein/internal/node/alarm"
+	"github.com/skeinlb/skein/internal/fact"
 	"github.com/skeinlb/skein/internal/node/vipstate"
 )
 
@@ -238,7 +238,7 @@ func (l *ledger) own(p probe) (s standing, recalled bool) {
 }
 
 // findings returns the closed ports.
-func (l *ledger) findings() (ports vipstate.Ports, alarms alarm.List) {
+func (l *ledger) findings() (ports vipstate.Ports, alarms fact.Set) {
 	named := map[string]bool{}
 	for _, e := range l.entries {
 		if !e.closed() {
@@ -257,7 +257,7 @@ func (l *ledger) findings() (ports vipstate.Ports, alarms alarm.List) {
 		if len(e.openOn) > 0 {
 			others = "it is open on " + strings.Join(e.openOn, " and ")
 		}
-		alarms.Critical("port_closed", e.frontends[0]+" "+name,
+		alarms.Add(fact.PortClosed, e.frontends[0]+" "+name,
 			"open "+e.port.String()+" in this host's firewall. If it admits only certain clients, the alarm ends when one of them arrives",
 			"port %v of frontend %s is closed on this host: %s cannot reach it at %v; %s",
 			e.port, e.frontends[0], strings.Join(e.probers, " and "), e.at, others)

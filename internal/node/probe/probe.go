@@ -17,8 +17,8 @@ import (
 	"time"
 
 	"github.com/skeinlb/skein/config"
+	"github.com/skeinlb/skein/internal/fact"
 	"github.com/skeinlb/skein/internal/fitness"
-	"github.com/skeinlb/skein/internal/node/alarm"
 	"github.com/skeinlb/skein/internal/node/vipstate"
 	"github.com/skeinlb/skein/internal/watch"
 	"github.com/skeinlb/skein/state"
@@ -50,7 +50,7 @@ type Prober struct {
 
 	disk     diskProbe
 	closed   watch.Value[vipstate.Ports]
-	alarms   watch.Value[alarm.List]
+	alarms   watch.Value[fact.Set]
 	routes   watch.Value[[]route]
 	findings watch.Value[[]fitness.Finding]
 	recall   chan struct{} // It wakes the rounds when a peer has found one of its ports closed.
@@ -87,7 +87,7 @@ func (p *Prober) Run(ctx context.Context) error {
 func (p *Prober) Closed() *watch.Value[vipstate.Ports] { return &p.closed }
 
 // Status returns the alarms about the ports, the routes and the disk.
-func (p *Prober) Status() alarm.List {
+func (p *Prober) Status() fact.Set {
 	return slices.Concat(p.alarms.Get(), routeAlarms(p.findings.Get()), p.disk.alarms(p.Node.DataDir, time.Now()))
 }
 
@@ -182,7 +182,7 @@ func (p *Prober) locked(f func(*ledger)) {
 // publish passes on what the ledger has found.
 func (p *Prober) publish() {
 	var closed vipstate.Ports
-	var alarms alarm.List
+	var alarms fact.Set
 	p.locked(func(l *ledger) { closed, alarms = l.findings() })
 	was := p.closed.Get()
 	if closed.Closed != was.Closed {

@@ -12,8 +12,8 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/skeinlb/skein/config"
+	"github.com/skeinlb/skein/internal/fact"
 	"github.com/skeinlb/skein/internal/fitness"
-	"github.com/skeinlb/skein/internal/node/alarm"
 	"github.com/skeinlb/skein/internal/watch"
 )
 
@@ -134,9 +134,9 @@ func routeFindings(vips []*config.VIP, models map[string]string, holder string, 
 // Findings has the routes of holders that this node lacks.
 func (p *Prober) Findings() *watch.Value[[]fitness.Finding] { return &p.findings }
 
-func routeAlarms(found []fitness.Finding) (as alarm.List) {
+func routeAlarms(found []fitness.Finding) (as fact.Set) {
 	for _, f := range found {
-		as.Warning("route_missing", f.Subject,
+		as.Add(fact.RouteMissing, f.Subject,
 			"add the route here. If only the other host needs it, give it a protocol number there, such as `proto 99`",
 			"this node %v", f)
 	}

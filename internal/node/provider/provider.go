@@ -18,7 +18,7 @@ import (
 
 	"github.com/skeinlb/skein/api"
 	"github.com/skeinlb/skein/config"
-	"github.com/skeinlb/skein/internal/node/alarm"
+	"github.com/skeinlb/skein/internal/fact"
 	"github.com/skeinlb/skein/internal/node/host"
 	"github.com/skeinlb/skein/internal/watch"
 	"github.com/skeinlb/skein/vip"
@@ -196,7 +196,7 @@ func (m *Mover) Unusable() (names []string, changed <-chan struct{}) {
 // Status is the part of a node's report.
 type Status struct {
 	VIPs   []api.ProviderReport // These are the held ones.
-	Alarms alarm.List
+	Alarms fact.Set
 
 	// ScriptError is why the last call could not run its script. Unlike Check it waits for no disk.
 	ScriptError string
@@ -212,7 +212,7 @@ func (m *Mover) Status(guard vip.State) (st Status) {
 		}
 		holding, held := guard.Held[t.vip]
 		if s.unusable && s.problem != "" && (!held || s.confirms(holding.Epoch)) {
-			st.Alarms.Critical("provider_unusable", t.vip+" "+t.address.String(), t.hint(), "this node could not take %v: %s", t.address, s.problem)
+			st.Alarms.Add(fact.ProviderUnusable, t.vip+" "+t.address.String(), t.hint(), "this node could not take %v: %s", t.address, s.problem)
 		}
 		if !held {
 			continue
@@ -221,7 +221,7 @@ func (m *Mover) Status(guard vip.State) (st Status) {
 		r.RetakenAt, r.RetakenFrom = s.retaken.at, s.retaken.from
 		if !r.Confirmed {
 			r.Why = s.describe()
-			st.Alarms.Critical("provider_not_confirmed", t.vip+" "+r.Address, t.hint(), "the provider does not confirm that %v is on this node: %s", t.address, r.Why)
+			st.Alarms.Add(fact.ProviderNotConfirmed, t.vip+" "+r.Address, t.hint(), "the provider does not confirm that %v is on this node: %s", t.address, r.Why)
 		}
 		st.VIPs = append(st.VIPs, r)
 	}

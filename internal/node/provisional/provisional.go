@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"github.com/skeinlb/skein/cluster"
-	"github.com/skeinlb/skein/internal/node/alarm"
+	"github.com/skeinlb/skein/internal/fact"
 	"github.com/skeinlb/skein/internal/watch"
 	"github.com/skeinlb/skein/state"
 )
@@ -169,9 +169,9 @@ func (o *Overlay) submit(ctx context.Context, v *state.View) bool {
 }
 
 // Alarms reports that the node serves another configuration than the log has.
-func (o *Overlay) Alarms() (alarms alarm.List) {
+func (o *Overlay) Alarms() (alarms fact.Set) {
 	if u := o.undone.Get(); u.applies(o.opts.Views.Get()) {
-		alarms.Warning("undone_without_leader", "", "the cluster records this when it has a leader again",
+		alarms.Add(fact.UndoneWithoutLeader, "", "the cluster records this when it has a leader again",
 			"this node has no leader, and has gone %s", u.command.Message)
 	}
 	return alarms

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/skeinlb/skein/config"
-	"github.com/skeinlb/skein/internal/node/alarm"
+	"github.com/skeinlb/skein/internal/fact"
 	"github.com/skeinlb/skein/internal/watch"
 	"github.com/skeinlb/skein/state"
 )
@@ -17,13 +17,13 @@ type gateStatus struct {
 	backend string
 	open    string // It is the name of the server, or empty.
 	servers []tally
-	alarms  alarm.List
+	alarms  fact.Set
 }
 
 // Status is the part of a node's report.
 type Status struct {
 	Open   map[string]string // It has the server of each open backend.
-	Alarms alarm.List
+	Alarms fact.Set
 }
 
 // Status returns the state of the backends on this node.
@@ -91,7 +91,7 @@ func usable(r serverReport, c state.Choice) bool {
 }
 
 // alarms explains why this node serves no client of a backend.
-func (s *Switch) alarms(g *gate, c cluster, lasting bool) (as alarm.List) {
+func (s *Switch) alarms(g *gate, c cluster, lasting bool) (as fact.Set) {
 	choice := g.Choice
 	own := c.reports[c.self].Backends[g.Backend].Servers
 	if !slices.ContainsFunc(own, func(r serverReport) bool { return r.Health == up || r.Health == pending }) {
@@ -130,6 +130,6 @@ func (s *Switch) alarms(g *gate, c cluster, lasting bool) (as alarm.List) {
 	case choice.Server != "":
 		why = "a majority of the nodes has not confirmed the choice"
 	}
-	as.Critical("no_chosen_server", g.Backend, hint, "backend %q has no server on this node: %s", g.Backend, why)
+	as.Add(fact.NoChosenServer, g.Backend, hint, "backend %q has no server on this node: %s", g.Backend, why)
 	return as
 }

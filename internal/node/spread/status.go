@@ -8,15 +8,15 @@ import (
 	"strings"
 
 	"github.com/skeinlb/skein/api"
+	"github.com/skeinlb/skein/internal/fact"
 	"github.com/skeinlb/skein/internal/network/director"
-	"github.com/skeinlb/skein/internal/node/alarm"
 	"github.com/skeinlb/skein/state"
 )
 
 // Status is the Spreader's part of a node's report.
 type Status struct {
 	Shares []api.Share
-	Alarms alarm.List
+	Alarms fact.Set
 }
 
 // Status returns the state after the last decision.
@@ -73,13 +73,13 @@ func (s *Spreader) describe(view *state.View) (status Status) {
 			if v.fault.unrouted.IsValid() {
 				hint = "restore this host's default route"
 			}
-			status.Alarms.Critical("handshakes_fail", name, hint, "this node gives up its share of %s, because it %s", name, &v.fault)
+			status.Alarms.Add(fact.HandshakesFail, name, hint, "this node gives up its share of %s, because it %s", name, &v.fault)
 		}
 		status.Shares = append(status.Shares, share)
 	}
 	for _, why := range slices.Sorted(maps.Keys(failed)) {
 		if failed[why] {
-			status.Alarms.Warning("spread_unavailable", "",
+			status.Alarms.Add(fact.SpreadUnavailable, "",
 				"spread needs Linux 6.1, and CAP_BPF and CAP_PERFMON in the agent's unit; restart the agent after a change of the unit",
 				"this node takes no part in spread, and serves alone when it holds the address: %s", why)
 			break
@@ -90,7 +90,7 @@ func (s *Spreader) describe(view *state.View) (status Status) {
 		if view.Config.VIP(lost[peer][0]).BGP {
 			hint = fmt.Sprintf("let UDP port %d and its fragments pass between the nodes", director.TunnelPort)
 		}
-		status.Alarms.Warning("spread_path_broken", peer, hint,
+		status.Alarms.Add(fact.SpreadPathBroken, peer, hint,
 			"the test packets of %s for %s do not arrive here, so these two nodes do not share its connections", peer, strings.Join(lost[peer], ", "))
 	}
 	return status

@@ -21,7 +21,7 @@ import (
 	"github.com/skeinlb/skein/cluster"
 	"github.com/skeinlb/skein/config"
 	"github.com/skeinlb/skein/engine"
-	"github.com/skeinlb/skein/internal/node/alarm"
+	"github.com/skeinlb/skein/internal/fact"
 	"github.com/skeinlb/skein/internal/proto/outgoing"
 	"github.com/skeinlb/skein/internal/watch"
 	"github.com/skeinlb/skein/state"
@@ -128,7 +128,7 @@ type Status struct {
 	PID     int  // of the process that serves: the predecessor, until this one has taken over
 	Former  bool // The predecessor has not ended yet.
 	Program api.Program
-	Alarms  alarm.List
+	Alarms  fact.Set
 }
 
 // Status returns the current status.
@@ -142,17 +142,17 @@ func (u *Upgrader) Status() Status {
 		if f.Restarted {
 			went = "was restarted"
 		}
-		s.Alarms.Warning("upgrade_failed", "", "correct the cause, then `skein node upgrade "+u.Node.Name+"`", "the upgrade to %s failed, and %s %s: %s", f.Version, u.Version, went, f.Why)
+		s.Alarms.Add(fact.UpgradeFailed, "", "correct the cause, then `skein node upgrade "+u.Node.Name+"`", "the upgrade to %s failed, and %s %s: %s", f.Version, u.Version, went, f.Why)
 	} else if p := s.Program; p.Differs && p.Version != "" && p.Version != u.Version {
-		s.Alarms.Warning("upgrade_pending", "", "`skein cluster upgrade`, once all hosts have it; otherwise the next restart starts it",
+		s.Alarms.Add(fact.UpgradePending, "", "`skein cluster upgrade`, once all hosts have it; otherwise the next restart starts it",
 			"%s is installed on this host, and %s still runs", p.Version, u.Version)
 	}
 	if u.keepsRollback.Get() {
-		s.Alarms.Warning("rollback_kept", "", "`skein cluster upgrade --finish` when the new version has proved itself",
+		s.Alarms.Add(fact.RollbackKept, "", "`skein cluster upgrade --finish` when the new version has proved itself",
 			"the former version can still be used, so some new features are refused")
 	}
 	if path := u.changedTrust.Get(); path != "" {
-		s.Alarms.Warning("trust_store_changed", "", "`skein reload` on this host", "the host's trusted CAs have changed since the agent read them: %s", path)
+		s.Alarms.Add(fact.TrustStoreChanged, "", "`skein reload` on this host", "the host's trusted CAs have changed since the agent read them: %s", path)
 	}
 	return s
 }

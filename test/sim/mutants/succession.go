@@ -60,7 +60,7 @@ var successionMutants = slices.Concat(
 	successionRules("cluster/election.go", "./cluster", "SlowDisks|SlowVoter",
 		[3]string{"elections do not wait for slow disks", "return raftTimeout, roundMost", "return raftTimeout, raftTimeout"},
 	),
-	successionRules("internal/fitness/conditions.go", "./test/sim", "DiskHangs|NeedsNoDisk",
+	successionRules("internal/fact/table_fitness.go", "./test/sim", "DiskHangs|NeedsNoDisk",
 		[3]string{"a holder whose disk hangs stays", "Effect: Evicts, Lasts: StallPatience", "Effect: Bars, Lasts: StallPatience"},
 	),
 	successionRules("state/succession.go", "./state", "Step|Generations",

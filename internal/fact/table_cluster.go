@@ -1,0 +1,150 @@
+package fact
+
+import "time"
+
+// The facts about the members and their majority.
+var (
+	NoQuorum = declare(Cluster, Kind{
+		Code: "no_quorum", Severity: Critical, Impact: Outage,
+		UnlessAlone: true,
+		Meaning:     "no quorum: nothing can be changed. While a node [serves alone](../concepts/two-hosts.md), the impact of this and of `no_leader` is only reserve",
+		Remedy:      "start the missing nodes, or [take over](operating.md#when-the-majority-is-gone)",
+	})
+	NoLeader = declare(Cluster, Kind{
+		Code: "no_leader", Severity: Critical, Impact: Outage,
+		UnlessAlone: true,
+		Meaning:     "no leader: an election is under way, or fails",
+		Remedy:      "wait a second; then check the logs and 7940/tcp",
+	})
+	LeaderNotReachable = declare(Cluster, Kind{
+		Code: "leader_not_reachable", Severity: Critical, Impact: NoReserve, About: Node,
+		Delay:   5 * time.Second, // An upgrade raises it for a moment.
+		Meaning: "NODE does not receive changes from the leader. The other nodes work",
+		Remedy:  "open its 7940/tcp; meanwhile use another node",
+	})
+	NodeAPIUnreachable = declare(Cluster, Kind{
+		Code: "node_api_unreachable", Severity: Critical, Impact: NoReserve, About: Node,
+		Delay:   5 * time.Second, // An upgrade raises it for a moment.
+		Meaning: "NODE: its API cannot be reached. Its heartbeats arrive",
+		Remedy:  "open 7940/tcp there; then read its agent's log",
+	})
+	SingleNode = declare(Cluster, Kind{
+		Code: "single_node", Severity: Warning, Impact: NoReserve,
+		Meaning: "one node is not enough for failover. One node without a VIP is OK",
+		Remedy:  "join a second",
+	})
+	TwoNodes = declare(Cluster, Kind{
+		Code: "two_nodes", Severity: Warning, Impact: NoReserve,
+		Meaning: "two nodes have no failover, because they stop without a majority, or a guard is older than 0.5.0",
+		Remedy:  "join a third, or [let them serve](../concepts/two-hosts.md)",
+	})
+	SingleBalancer = declare(Cluster, Kind{
+		Code: "single_balancer", Severity: Warning, Impact: NoReserve,
+		Meaning: "the other nodes are witnesses",
+		Remedy:  "join a second balancer",
+	})
+	PairVoterDown = declare(Cluster, Kind{
+		Code: "pair_voter_down", Severity: Critical, Impact: NoReserve,
+		Meaning: "the pair's only voter does not respond, or has lost its log. Nothing can be changed",
+		Remedy:  "start it, or [take over](../concepts/two-hosts.md#changes)",
+	})
+	PairCannotTakeOver = declare(Cluster, Kind{
+		Code: "pair_cannot_take_over", Severity: Critical, Impact: NoReserve, About: Node,
+		Meaning: "NODE cannot take addresses over from the other node. Its guard cannot send pings, or is older than 0.5.0 and cannot use its file",
+		Remedy:  "as the alarm says",
+	})
+	TiebreakUnreachable = declare(Cluster, Kind{
+		Code: "tiebreak_unreachable", Severity: Critical, Impact: NoReserve, About: Node,
+		Meaning: "NODE, one of two, reaches no gateway or tie-break. It takes no address if the other node fails",
+		Remedy:  "fix its network, or [name other hosts](../concepts/two-hosts.md#without-a-gateway)",
+	})
+	ChangesLost = declare(Cluster, Kind{
+		Code: "changes_lost", Severity: Warning, Impact: NoReserve,
+		Meaning: "this node had changes that the cluster lacks since a [takeover](operating.md#when-the-majority-is-gone)",
+		Remedy:  "repeat those that you want, then delete the named directory",
+	})
+	UndoneWithoutLeader = declare(Cluster, Kind{
+		Code: "undone_without_leader", Severity: Warning, Impact: NoReserve,
+		Meaning: "this node has no leader, and has undone a change that was not confirmed",
+		Remedy:  "start the missing nodes, or take over",
+	})
+	ClockOff = declare(Cluster, Kind{
+		Code: "clock_off", Severity: Warning, Impact: Advice, About: Node,
+		Meaning: "the clock of NODE is ahead, or behind, by more than 5 s. Only the times in logs suffer",
+		Remedy:  "fix NTP there",
+	})
+	ClocksApart = declare(Cluster, Kind{
+		Code: "clocks_apart", Severity: Warning, Impact: Advice,
+		Meaning: "the clocks of NODE and NODE are apart. Too few nodes respond to find the wrong one",
+		Remedy:  "fix NTP on both",
+	})
+	NodeRenamed = declare(Cluster, Kind{
+		Code: "node_renamed", Severity: Warning, Impact: Advice,
+		Meaning: "`name` in `node.hcl` was changed after the node had joined, and has no effect",
+		Remedy:  "restore the former name",
+	})
+	NodeCloned = declare(Cluster, Kind{
+		Code: "node_cloned", Severity: Critical, Impact: NoReserve,
+		Meaning: "two hosts run as NODE, with one identity. The clone refuses to run",
+		Remedy:  "[give it its own identity](operating.md#move-or-clone-hosts)",
+	})
+	NodeSuperseded = declare(Cluster, Kind{
+		Code: "node_superseded", Severity: Critical, Impact: NoReserve,
+		Meaning: "the cluster was recovered without this node, as NODE reports",
+		Remedy:  "[join it again](../guides/dead-host.md)",
+	})
+)
+
+// The facts that lower the verdict, and are no alarms.
+var (
+	TooFewVoters = declare(Reasons, Kind{
+		Code: "too_few_voters", Impact: NoReserve,
+		Meaning: "only N of M nodes vote, because some have just joined",
+		Remedy:  "wait some seconds, then fix what the text names",
+	})
+	NoFailover = declare(Reasons, Kind{
+		Code: "no_failover", Impact: NoReserve, About: VIP,
+		Meaning: "if NODE died now, no other node would take its addresses",
+		Remedy:  "`skein vip explain VIP`",
+	})
+	AddressMoving = declare(Reasons, Kind{
+		Code: "address_moving", Impact: NoReserve, About: VIP,
+		Meaning: "the VIP moves from NODE to NODE",
+		Remedy:  "wait",
+	})
+	ServerDown = declare(Reasons, Kind{
+		Code: "server_down", Impact: NoReserve, About: Server,
+		Meaning: "a server is down, for all nodes or for some",
+		Remedy:  "`skein server list`",
+	})
+	ServerEjected = declare(Reasons, Kind{
+		Code: "server_ejected", Impact: NoReserve, About: Server,
+		Meaning: "a server is ejected after failed requests",
+		Remedy:  "`skein server list`",
+	})
+	ServerFailing = declare(Reasons, Kind{
+		Code: "server_failing", Impact: ClientsSuffer, About: Server,
+		Meaning: "the server at which the clients of `clients_fail` fail",
+		Remedy:  "`skein incident show`",
+	})
+	CircuitOpen = declare(Reasons, Kind{
+		Code: "circuit_open", Impact: ClientsSuffer, About: Backend,
+		Meaning: "a backend's circuit breaker refuses requests",
+		Remedy:  "fix its servers",
+	})
+	BackendPanic = declare(Reasons, Kind{
+		Code: "backend_panic", Impact: ClientsSuffer, About: Backend,
+		Meaning: "too few servers are healthy, so requests go to all",
+		Remedy:  "fix its servers",
+	})
+	CertificateAwaited = declare(Reasons, Kind{
+		Code: "certificate_awaited", Impact: ClientsSuffer, About: Certificate,
+		Meaning: "a certificate is being ordered",
+		Remedy:  "wait",
+	})
+	CertificateEndsSoon = declare(Reasons, Kind{
+		Code: "certificate_ends_soon", Impact: NoReserve, About: Certificate,
+		Meaning: "the alarm about a certificate's end has become urgent",
+		Remedy:  "see that alarm",
+	})
+)

@@ -1,0 +1,129 @@
+package fact
+
+// The facts about disks, data and versions.
+var (
+	DiskFailed = declare(Storage, Kind{
+		Code: "disk_failed", Severity: Critical, Impact: NoReserve,
+		Meaning: "the disk failed, and this node confirms no changes any more",
+		Remedy:  "[a failed disk](operating.md#a-failed-disk)",
+	})
+	DiskUnwritable = declare(Storage, Kind{
+		Code: "disk_unwritable", Severity: Critical, Impact: NoReserve,
+		Meaning: "the disk takes no writes: the write to `data_dir/disk-probe`, every 5 s, has failed",
+		Remedy:  "repair the file system",
+	})
+	DiskSlow = declare(Storage, Kind{
+		Code: "disk_slow", Severity: Warning, Impact: Advice,
+		Meaning: "a write to the log took a second or more within the last ten minutes. This delays changes, but no failover",
+		Remedy:  "find other writers, or give `data_dir` its own disk",
+	})
+	DiskNearlyFull = declare(Storage, Kind{
+		Code: "disk_nearly_full", Severity: Warning, Impact: Advice,
+		Meaning: "less than 64 MiB are left for `data_dir`",
+		Remedy:  "free space there",
+	})
+	StateDiffers = declare(Storage, Kind{
+		Code: "state_differs", Severity: Critical, Impact: NoReserve, About: Node,
+		Meaning: "NODE: its copy of the state differs from the other nodes'. This is a bug, and does not end by itself",
+		Remedy:  "save its `data_dir/cluster` for a bug report, then [join it again](../guides/dead-host.md)",
+	})
+	StateCopiesDiffer = declare(Storage, Kind{
+		Code: "state_copies_differ", Severity: Critical, Impact: NoReserve,
+		Meaning: "the copies of the state on NODE and NODE differ, and no majority says which one is right",
+		Remedy:  "compare `skein show` and `skein vip list` on each. A joining node gets the leader's copy. If that is wrong, stop the leader's agent, and remove it on the next leader",
+	})
+	LogEmpty = declare(Storage, Kind{
+		Code: "log_empty", Severity: Critical, Impact: NoReserve,
+		Meaning: "this node has started without its log. It does not vote, and holds no address, until it has caught up and the other voters have confirmed its leader",
+		Remedy:  "wait; start the other voters, or [recover](operating.md#when-the-majority-is-gone)",
+	})
+	LogDiverged = declare(Storage, Kind{
+		Code: "log_diverged", Severity: Critical, Impact: NoReserve,
+		Meaning: "the nodes have data from different times. This node has newer data, and stays out of the cluster",
+		Remedy:  "[save its configuration and join it again](operating.md#hosts-restored-from-disk-images)",
+	})
+	VersionTooOld = declare(Storage, Kind{
+		Code: "version_too_old", Severity: Critical, Impact: NoReserve,
+		Meaning: "this version of skein is too old to apply the cluster's newest changes",
+		Remedy:  "install a newer version, then `skein node upgrade NODE`",
+	})
+	RollbackKept = declare(Storage, Kind{
+		Code: "rollback_kept", Severity: Warning, Impact: Advice,
+		Meaning: "the former version can still be used, because of [`--keep-rollback`](upgrading.md#go-back)",
+		Remedy:  "`skein cluster upgrade --finish`",
+	})
+	TrustStoreChanged = declare(Storage, Kind{
+		Code: "trust_store_changed", Severity: Warning, Impact: Advice,
+		Meaning: "the host's trusted CAs have changed since the agent started. Connections to servers still use the former ones",
+		Remedy:  "`skein reload`",
+	})
+	UpgradePending = declare(Storage, Kind{
+		Code: "upgrade_pending", Severity: Warning, Impact: Advice,
+		Meaning: "VERSION is installed on this host, and VERSION still runs",
+		Remedy:  "[upgrade](upgrading.md#the-whole-cluster)",
+	})
+	UpgradeFailed = declare(Storage, Kind{
+		Code: "upgrade_failed", Severity: Warning, Impact: Advice,
+		Meaning: "the upgrade to VERSION failed",
+		Remedy:  "fix the cause, then `skein node upgrade NODE`",
+	})
+)
+
+// The facts about the host.
+var (
+	HookFailed = declare(Host, Kind{
+		Code: "hook_failed", Severity: Warning, Impact: Advice,
+		Meaning: "a [hook](config-node.md#hook) failed or took too long, and is repeated",
+		Remedy:  "read its output in the agent's log",
+	})
+	HookCannotRun = declare(Host, Kind{
+		Code: "hook_cannot_run", Severity: Warning, Impact: NoReserve,
+		Meaning: "a hook could not run. Its program is missing, or others than root can change it",
+		Remedy:  "fix that before an address moves",
+	})
+	HookUnknownVIP = declare(Host, Kind{
+		Code: "hook_unknown_vip", Severity: Warning, Impact: Advice,
+		Meaning: "a hook is for a VIP that is not in the configuration",
+		Remedy:  "fix `node.hcl`, then `skein reload`",
+	})
+	NotifyFailed = declare(Host, Kind{
+		Code: "notify_failed", Severity: Warning, Impact: Advice,
+		Meaning: "the URL or mail server of a [`notify`](config-node.md#notify) refuses events, or cannot be reached",
+		Remedy:  "read its response in the alarm",
+	})
+	AccessLogFailed = declare(Host, Kind{
+		Code: "access_log_failed", Severity: Warning, Impact: Advice,
+		Meaning: "the access log is [not written](logging.md#when-it-cannot-be-written)",
+		Remedy:  "check its directory, its disk and its reader",
+	})
+	RecordFailed = declare(Host, Kind{
+		Code: "record_failed", Severity: Warning, Impact: Advice,
+		Meaning: "the [record of the traffic](traffic.md#the-record) is not written",
+		Remedy:  "free space in `data_dir`, or repair its disk",
+	})
+	AccessLogDrops = declare(Host, Kind{
+		Code: "access_log_drops", Severity: Warning, Impact: Advice,
+		Meaning: "the access log drops lines. The alarm ends a minute after the last lost line",
+		Remedy:  "check the reader, or the disk",
+	})
+	AgentLogFailed = declare(Host, Kind{
+		Code: "agent_log_failed", Severity: Warning, Impact: Advice,
+		Meaning: "the agent's own log is not read. It keeps 1 MiB of lines, and counts those that it drops",
+		Remedy:  "restart journald or the container's log driver",
+	})
+	AdminPortClosed = declare(Host, Kind{
+		Code: "admin_port_closed", Severity: Warning, Impact: Advice,
+		Meaning: "the admin port is not open",
+		Remedy:  "free the port, or fix `admin` in `node.hcl`",
+	})
+	HAProxySocketClosed = declare(Host, Kind{
+		Code: "haproxy_socket_closed", Severity: Warning, Impact: Advice,
+		Meaning: "a [socket for HAProxy's tools](haproxy-tools.md) is not open",
+		Remedy:  "stop HAProxy, create the user or group, or fix the `haproxy` block",
+	})
+	MetricsPortClosed = declare(Host, Kind{
+		Code: "metrics_port_closed", Severity: Warning, Impact: Advice,
+		Meaning: "the metrics port is not open",
+		Remedy:  "free the port, or fix `metrics` in `node.hcl`",
+	})
+)

@@ -1,0 +1,182 @@
+package fact
+
+import "time"
+
+// The facts about addresses.
+var (
+	AddressNotPlaced = declare(Addresses, Kind{
+		Code: "address_not_placed", Severity: Critical, Impact: Outage, About: VIP,
+		Delay:   5 * time.Second, // A new VIP waits until a node has loaded its frontends.
+		Meaning: "no node can hold the VIP",
+		Remedy:  "`skein vip explain VIP`",
+	})
+	AddressNotHeld = declare(Addresses, Kind{
+		Code: "address_not_held", Severity: Critical, Impact: Outage, About: VIP,
+		Meaning: "NODE does not hold the VIP",
+		Remedy:  "`skein vip explain VIP`",
+	})
+	AddressHolderUnknown = declare(Addresses, Kind{
+		Code: "address_holder_unknown", Severity: Critical, Impact: Outage, About: VIP,
+		Meaning: "NODE does not respond, so it is not known whether it holds the VIP",
+		Remedy:  "`skein vip explain VIP`",
+	})
+	MoveTakenBack = declare(Addresses, Kind{
+		Code: "move_taken_back", Severity: Critical, Impact: NoReserve, About: VIP,
+		Meaning: "clients did not follow the VIP to NODE, so it was [taken back](../concepts/failover.md#when-clients-do-not-follow). A failover there may not work",
+		Remedy:  "check its firewall, the switches and the routers; then `skein vip rehearse VIP`",
+	})
+	MoveNotFollowed = declare(Addresses, Kind{
+		Code: "move_not_followed", Severity: Critical, Impact: ClientsSuffer, About: VIP,
+		Meaning: "clients are not served since the VIP moved to NODE. The former holder is drained or unfit",
+		Remedy:  "check its firewall, the switches and the routers; then `skein vip rehearse VIP`",
+	})
+	AddressHeldTwice = declare(Addresses, Kind{
+		Code: "address_held_twice", Severity: Critical, Impact: Outage, About: VIP,
+		Meaning: "the VIP is held by more than one node, at the same epoch",
+		Remedy:  "`skein vip explain VIP`, and report this bug",
+	})
+	AddressStray = declare(Addresses, Kind{
+		Code: "address_stray", Severity: Critical, Impact: NoReserve,
+		Meaning: "ADDRESS of the VIP is on an interface of this host, which is not its holder. skein blocks replies for it",
+		Remedy:  "remove it, and whatever added it",
+	})
+	AddressConflict = declare(Addresses, Kind{
+		Code: "address_conflict", Severity: Critical, Impact: ClientsSuffer,
+		Meaning: "a machine that is not a node uses a virtual address",
+		Remedy:  "find that machine; the alarm has its MAC",
+	})
+	HandoverUnavailable = declare(Addresses, Kind{
+		Code: "handover_unavailable", Severity: Warning, Impact: Advice,
+		Meaning: "established connections do not survive when an address moves here. The kernel lacks nftables, or refused the rules",
+		Remedy:  "load `nf_tables`; [why](../concepts/failover.md#planned-moves)",
+	})
+	SpreadUnavailable = declare(Addresses, Kind{
+		Code: "spread_unavailable", Severity: Warning, Impact: NoReserve,
+		Meaning: "this node takes no part in spread. The kernel is too old, or the agent may not load eBPF programs",
+		Remedy:  "see [what spread needs](../concepts/spread.md#requirements)",
+	})
+	HandshakesFail = declare(Addresses, Kind{
+		Code: "handshakes_fail", Severity: Critical, Impact: NoReserve, About: VIP,
+		Meaning: "this node gives up its share of VIP, because it [completes no handshakes](../concepts/spread.md#a-node-that-clients-cannot-use)",
+		Remedy:  "check its firewall and its routes to the clients",
+	})
+	SpreadPathBroken = declare(Addresses, Kind{
+		Code: "spread_path_broken", Severity: Warning, Impact: NoReserve,
+		Meaning: "the test packets of NODE do not arrive here. The network drops foreign source addresses, or the MTUs differ. One of the two nodes takes no new connections",
+		Remedy:  "see [what spread needs](../concepts/spread.md#requirements)",
+	})
+	ProviderNotConfirmed = declare(Addresses, Kind{
+		Code: "provider_not_confirmed", Severity: Critical, Impact: ClientsSuffer, About: VIP,
+		Delay:   15 * time.Second, // Every move raises it until the provider has followed.
+		Meaning: "the [provider](providers.md) does not confirm that ADDRESS is on this node. It is an event after 15 s",
+		Remedy:  "read the provider's response in the alarm",
+	})
+	ProviderUnusable = declare(Addresses, Kind{
+		Code: "provider_unusable", Severity: Critical, Impact: NoReserve, About: VIP,
+		Meaning: "this node could not take ADDRESS. The provider refuses its credentials, or does not respond",
+		Remedy:  "correct the token or the script",
+	})
+	RoutesNotSet = declare(Addresses, Kind{
+		Code: "routes_not_set", Severity: Critical, Impact: ClientsSuffer,
+		Meaning: "the kernel refuses an `ip_route` of a VIP. skein keeps trying",
+		Remedy:  "fix the route, or the host's network",
+	})
+	VRRPNotActive = declare(Addresses, Kind{
+		Code: "vrrp_not_active", Severity: Warning, Impact: Advice, About: VIP,
+		Meaning: "the VIP is not on this node's link, because another router of the VRRP group is active",
+		Remedy:  "the address comes when that router stops",
+	})
+	VRRPAddressesDiffer = declare(Addresses, Kind{
+		Code: "vrrp_addresses_differ", Severity: Critical, Impact: ClientsSuffer, About: VIP,
+		Meaning: "another router of its VRRP group has other addresses. That router keeps the address",
+		Remedy:  "configure the same addresses on both",
+	})
+	VRRPAuthFailed = declare(Addresses, Kind{
+		Code: "vrrp_auth_failed", Severity: Critical, Impact: ClientsSuffer, About: VIP,
+		Meaning: "VRRP authentication fails",
+		Remedy:  "write the same `password` or `auth_hmac` on both",
+	})
+)
+
+// The facts about BGP.
+var (
+	BGPChangeFailed = declare(BGP, Kind{
+		Code: "bgp_change_failed", Severity: Critical, Impact: NoReserve,
+		Meaning: "the BGP session has not returned with the new settings",
+		Remedy:  "[correct them, or the router](bgp.md#changing-a-session)",
+	})
+	BFDDown = declare(BGP, Kind{
+		Code: "bfd_down", Severity: Warning, Impact: NoReserve,
+		Meaning: "BFD with PEER is not up",
+		Remedy:  "switch BFD on at the router, and open its port",
+	})
+	BGPSpeakerDown = declare(BGP, Kind{
+		Code: "bgp_speaker_down", Severity: Critical, Impact: ClientsSuffer, WhileServing: true,
+		Meaning: "the BGP speaker does not run. The agent starts another",
+		Remedy:  "read the agent's log",
+	})
+	BGPTableFailed = declare(BGP, Kind{
+		Code: "bgp_table_failed", Severity: Critical, Impact: ClientsSuffer, WhileServing: true,
+		Meaning: "the kernel refuses the routes for a [routing daemon](bgp.md#hosts-that-run-bird-or-frr)",
+		Remedy:  "give the agent CAP_NET_ADMIN",
+	})
+)
+
+// The facts about guards and heartbeats.
+var (
+	GuardDown = declare(Guards, Kind{
+		Code: "guard_down", Severity: Critical, Impact: NoReserve,
+		Meaning: "the guard does not run, so this node cannot hold an address",
+		Remedy:  "`systemctl status skein-guard` on that host",
+	})
+	ARPGateMissing = declare(Guards, Kind{
+		Code: "arp_gate_missing", Severity: Warning, Impact: Advice,
+		Meaning: "the ARP gate does not work, because the kernel has no nftables",
+		Remedy:  "load `nf_tables`; [why](../concepts/failover.md#split-brain)",
+	})
+	GuardRefusedSettings = declare(Guards, Kind{
+		Code: "guard_refused_settings", Severity: Warning, Impact: NoReserve,
+		Meaning: "the guard refused new settings. It [keeps the former ones](limits.md#a-stored-configuration-above-a-limit)",
+		Remedy:  "apply a smaller configuration, read its log, or [restart it](upgrading.md#a-restart-instead) if it is older than its agent",
+	})
+	GuardIgnoresSetting = declare(Guards, Kind{
+		Code: "guard_ignores_setting", Severity: Warning, Impact: Advice,
+		Meaning: "the guard is older than its agent and does not know SETTING",
+		Remedy:  "[restart the guard](upgrading.md#a-restart-instead)",
+	})
+	GuardOutdated = declare(Guards, Kind{
+		Code: "guard_outdated", Severity: Warning, Impact: Advice,
+		Meaning: "the guard is older than its agent, and may not understand the next version's guards",
+		Remedy:  "[restart the guard](upgrading.md#a-restart-instead) before the next upgrade",
+	})
+	HeartbeatsNotSent = declare(Guards, Kind{
+		Code: "heartbeats_not_sent", Severity: Warning, Impact: Advice,
+		Meaning: "heartbeats cannot be sent from ADDRESS",
+		Remedy:  "fix `advertise` or `heartbeat` in `node.hcl`, or the firewall",
+	})
+	HeartbeatsUnreadable = declare(Guards, Kind{
+		Code: "heartbeats_unreadable", Severity: Warning, Impact: NoReserve,
+		Meaning: "heartbeats of NODE cannot be read, because the guards' versions are too far apart",
+		Remedy:  "upgrade and restart the older guard",
+	})
+	HeartbeatLinkDown = declare(Guards, Kind{
+		Code: "heartbeat_link_down", Severity: Warning, Impact: Advice,
+		Meaning: "heartbeats of NODE do not arrive over link N. Another link works",
+		Remedy:  "fix the network of that link",
+	})
+	HeartbeatLoss = declare(Guards, Kind{
+		Code: "heartbeat_loss", Severity: Warning, Impact: Advice,
+		Meaning: "2 % or more of NODE's heartbeats are lost on link N, and no single node is the cause",
+		Remedy:  "check the network between the two",
+	})
+	PeerUnreachable = declare(Guards, Kind{
+		Code: "peer_unreachable", Severity: Warning, Impact: NoReserve,
+		Meaning: "heartbeats of NODE arrive, but TCP connections to it have failed. The cluster works until a third node fails",
+		Remedy:  "open 7940/tcp both ways",
+	})
+	AdvertiseAddressMissing = declare(Guards, Kind{
+		Code: "advertise_address_missing", Severity: Warning, Impact: NoReserve,
+		Meaning: "other nodes cannot reach this one, because the host lacks the address in `advertise`",
+		Remedy:  "add the address, or fix `node.hcl`",
+	})
+)
