@@ -74,8 +74,11 @@ func deaf(n, other *NodeStatus) bool {
 // unreached reports whether n can make no connection to the other node.
 func unreached(n, other *NodeStatus) bool {
 	p := n.Report.peer(other.Name)
-	explained := n.Report.logTrouble() != "" || other.Report.logTrouble() != ""
-	return p != nil && p.UnreachedMs >= apartLeast.Milliseconds() && !explained
+	if p == nil || p.UnreachedMs < apartLeast.Milliseconds() {
+		return false
+	}
+	both := slices.Concat(n.Report.facts(), other.Report.facts())
+	return both.First(fact.PeerUnreachable.HiddenBy...) == nil
 }
 
 func (r *NodeReport) up() time.Duration { return r.At.Sub(r.StartedAt) }

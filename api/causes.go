@@ -1,51 +1,39 @@
 package api
 
 import (
-	"cmp"
 	"fmt"
-	"slices"
 
 	"github.com/skeinlb/skein/internal/fact"
 )
 
-// outOfLog has the alarms that explain why a node takes no part in the log, with what they are
-// about. Its Raft then answers nobody, which looks like a closed port.
-var outOfLog = map[string]string{"disk_hangs": "disk", "log_diverged": "data", "log_empty": "data", "node_superseded": "data"}
+// facts returns the facts in a report, which may be nil.
+func (r *NodeReport) facts() fact.Set {
+	if r == nil {
+		return nil
+	}
+	facts := fact.Fields{
+		DiskFailed: r.Disk.Error != "", DiskError: r.Disk.Error, DiskHangs: r.Disk.Hangs,
+		Outdated: r.Outdated, HostUnfit: r.HostUnfit,
+	}.Facts()
+	for _, a := range r.Alarms {
+		facts = append(facts, a.fact())
+	}
+	return facts
+}
+
+func (a Alarm) fact() fact.Fact {
+	kind, _ := fact.Named(a.Code)
+	return fact.Fact{Kind: kind, Subject: a.Subject}
+}
+
+func (s *Status) factsOf(node string) fact.Set { return s.reportOf(node).facts() }
 
 // logTrouble returns what keeps a node out of the log: its "version", "disk" or "data"; or "".
 func (r *NodeReport) logTrouble() string {
-	switch {
-	case r == nil:
-		return ""
-	case r.Outdated != "":
-		return "version"
-	case r.Disk.Error != "", r.Disk.Hangs:
-		return "disk"
-	}
-	for _, a := range r.Alarms {
-		if what := outOfLog[a.Code]; what != "" {
-			return what
-		}
+	if cause := r.facts().First(fact.OutOfLog...); cause != nil {
+		return cause.Part
 	}
 	return ""
-}
-
-// isSymptom reports whether an alarm only follows from a cause that has an alarm of its own.
-func (s *Status) isSymptom(a Alarm) bool {
-	switch a.Code {
-	case "peer_unreachable":
-		return s.reportOf(a.Node).logTrouble() != "" || s.reportOf(a.Subject).logTrouble() != ""
-	case "guard_down", "no_configuration": // Without a log, the guard has no members.
-		r := s.reportOf(cmp.Or(a.Node, s.AsOf.Node))
-		return r != nil && slices.ContainsFunc(r.Alarms, func(o Alarm) bool { return o.Code == fact.LogEmpty.Code })
-	case "disk_unwritable":
-		r := s.reportOf(a.Node)
-		return r != nil && r.Disk.Error != ""
-	case "disk_slow":
-		r := s.reportOf(a.Node)
-		return r != nil && slices.ContainsFunc(r.Alarms, func(o Alarm) bool { return o.Code == fact.DiskHangs.Code })
-	}
-	return false
 }
 
 // toReceive is what to do for the node that was asked to receive changes again.

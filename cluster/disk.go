@@ -22,6 +22,8 @@ type disk struct {
 	err   error
 	open  int       // writes under way; bbolt makes them one after the other
 	since time.Time // when the present one got its turn; zero: none
+
+	probeBegan time.Time // see Cluster.ProbeDisk; zero: none is under way
 }
 
 // refused returns the error that a write gets now, nil while the disk is well.
@@ -76,6 +78,26 @@ func (d *disk) stalled(now time.Time) time.Duration {
 		return 0
 	}
 	return now.Sub(d.since)
+}
+
+func (d *disk) setProbe(began time.Time) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.probeBegan = began
+}
+
+// probeStallAfter is stallAfter for a probe. No change waits for it, and the disk of a busy
+// hypervisor needs up to 2 s.
+const probeStallAfter = 5 * time.Second
+
+// hangs reports whether a write or a probe has waited far longer than a usual write takes.
+func (d *disk) hangs(now time.Time, usual time.Duration) bool {
+	if d.stalled(now) > stallAfter+2*usual {
+		return true
+	}
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return !d.probeBegan.IsZero() && now.Sub(d.probeBegan) > probeStallAfter+2*usual
 }
 
 // SlowWrite is a synced write that took so long that changes and elections

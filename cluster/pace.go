@@ -26,6 +26,14 @@ const (
 // Pace tells how fast this node's disk is.
 func (c *Cluster) Pace() *watch.Value[Pace] { return &c.pace }
 
+// ProbeDisk times a write beside the log, so that Pace also reports a disk that hangs while the log
+// is idle. It returns the write's error, which does not stop the log. Calls must not overlap.
+func (c *Cluster) ProbeDisk(write func() error) error {
+	c.disk.setProbe(time.Now())
+	defer c.disk.setProbe(time.Time{})
+	return write()
+}
+
 // usual returns Pace.Write.
 func (l *latency) usual() time.Duration {
 	l.mu.Lock()
@@ -39,7 +47,7 @@ func (l *latency) usual() time.Duration {
 
 func (c *Cluster) currentPace() Pace {
 	write := c.store.latency.usual()
-	return Pace{Write: write, Hangs: c.disk.stalled(time.Now()) > stallAfter+2*write}
+	return Pace{Write: write, Hangs: c.disk.hangs(time.Now(), write)}
 }
 
 // measurePace publishes the pace.

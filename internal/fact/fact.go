@@ -31,6 +31,13 @@ type Kind struct {
 	// Delay is how long the alarm must last to become an event, if a second is too short.
 	Delay time.Duration
 
+	// HiddenBy has the causes of the fact. It is not shown while its node has one of them.
+	HiddenBy []*Kind
+	// Mutual means that the subject begins with the name of a peer, whose causes count too.
+	Mutual bool
+	// Part names what is at fault on the node, for hints that refer to this alarm.
+	Part string
+
 	Fitness *Rule // It is nil if the fact moves no address.
 
 	// These make the row in the manual, in Markdown.

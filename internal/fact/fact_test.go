@@ -1,6 +1,9 @@
 package fact
 
-import "testing"
+import (
+	"reflect"
+	"testing"
+)
 
 func TestEveryRowIsComplete(t *testing.T) {
 	for _, k := range table {
@@ -28,5 +31,44 @@ func TestRulesHaveOneOrder(t *testing.T) {
 		if before := rules[i]; before.Rank == r.Rank || r.Effect == Loses && before.Effect != Loses {
 			t.Errorf("%s must not follow %s with the rank %d", r.Code, before.Code, r.Rank)
 		}
+	}
+}
+
+func TestACauseHidesItsConsequences(t *testing.T) {
+	nodes := map[string]Set{"hangs": Fields{DiskHangs: true}.Facts(), "lossy": {{Kind: PacketLoss}}}
+	for _, c := range []struct {
+		node    string
+		kind    *Kind
+		subject string
+		want    bool
+	}{
+		{"hangs", DiskSlow, "", true},
+		{"well", DiskSlow, "hangs", false},
+		{"hangs", PeerUnreachable, "well", true},
+		{"well", PeerUnreachable, "hangs", true},
+		{"well", PeerUnreachable, "lossy", false},
+		{"well", HeartbeatLoss, "lossy 192.0.2.1:7941", true},
+	} {
+		f := Fact{Kind: c.kind, Subject: c.subject}
+		if got := f.Hidden(c.node, func(node string) Set { return nodes[node] }); got != c.want {
+			t.Errorf("%s %q on %s: hidden is %v, want %v", f.Code, f.Subject, c.node, got, c.want)
+		}
+	}
+}
+
+func TestHidingNeverImprovesTheVerdict(t *testing.T) {
+	for _, k := range table {
+		for _, cause := range k.HiddenBy {
+			if cause.ImpactOn(false) < k.Impact {
+				t.Errorf("%s hides %s, whose impact is worse", cause.Code, k.Code)
+			}
+		}
+	}
+}
+
+func TestReleasedFieldsSurviveTheWayThroughFacts(t *testing.T) {
+	want := Fields{DiskFailed: true, DiskHangs: true, DiskError: "full", Outdated: "level 9", HostUnfit: []string{"a", "b"}}
+	if got := want.Facts().Fields(); !reflect.DeepEqual(got, want) {
+		t.Errorf("got %+v, want %+v", got, want)
 	}
 }

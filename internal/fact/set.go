@@ -1,6 +1,10 @@
 package fact
 
-import "fmt"
+import (
+	"fmt"
+	"slices"
+	"strings"
+)
 
 // Fact is one instance of a Kind.
 type Fact struct {
@@ -11,8 +15,44 @@ type Fact struct {
 	What    string
 	Hint    string // It says what to do.
 
-	// Mild means that this instance does no harm yet, so it is only a warning.
-	Mild bool
+	// Cause is the bare error in What. Only the facts of Fields need it.
+	Cause string
+
+	// Mild means that this instance does no harm yet. It is only a warning, and is not gossiped.
+	Mild  bool
+	Stage Stage
+
+	// Frontends are those whose served clients refute the fact, see Rule.Indirect.
+	Frontends []string
+
+	limited bool // It affects only vips, which may be none.
+	vips    []string
+}
+
+// Stage is how far a fact is established.
+type Stage int
+
+const (
+	// Raised is an alarm, and counts against the node.
+	Raised Stage = iota
+	// Quiet counts against the node, and is no alarm.
+	Quiet
+	// Suspected only keeps the node from counting as better than another.
+	Suspected
+)
+
+// Affects adds VIPs that suffer from the fact. Without any call, all of them do.
+func (f *Fact) Affects(vips []string) {
+	f.limited = true
+	f.vips = append(f.vips, vips...)
+}
+
+// Affected returns the VIPs that suffer from the fact.
+func (f Fact) Affected(all []string) []string {
+	if f.limited {
+		return f.vips
+	}
+	return all
 }
 
 // Urgency returns the severity of this instance.
@@ -35,4 +75,31 @@ func (s *Set) Add(k *Kind, subject, hint, format string, args ...any) *Fact {
 // AddMild adds a fact that is Mild.
 func (s *Set) AddMild(k *Kind, subject, hint, format string, args ...any) {
 	s.Add(k, subject, hint, format, args...).Mild = true
+}
+
+// Alarms returns the facts that are Raised.
+func (s Set) Alarms() Set {
+	return slices.DeleteFunc(slices.Clone(s), func(f Fact) bool { return f.Stage != Raised })
+}
+
+// First returns the first of the kinds that s has, or nil.
+func (s Set) First(kinds ...*Kind) *Kind {
+	for _, k := range kinds {
+		if slices.ContainsFunc(s, func(f Fact) bool { return f.Kind == k }) {
+			return k
+		}
+	}
+	return nil
+}
+
+// Hidden reports whether a fact of a node only follows from a cause that has an alarm of its own.
+func (f Fact) Hidden(node string, factsOf func(node string) Set) bool {
+	if len(f.HiddenBy) == 0 {
+		return false
+	}
+	if factsOf(node).First(f.HiddenBy...) != nil {
+		return true
+	}
+	peer, _, _ := strings.Cut(f.Subject, " ")
+	return f.Mutual && factsOf(peer).First(f.HiddenBy...) != nil
 }

@@ -90,6 +90,7 @@ var (
 	})
 	NodeSuperseded = declare(Cluster, Kind{
 		Code: "node_superseded", Severity: Critical, Impact: NoReserve,
+		Part:    "data",
 		Meaning: "the cluster was recovered without this node, as NODE reports",
 		Remedy:  "[join it again](../guides/dead-host.md)",
 	})

@@ -47,8 +47,11 @@ var (
 
 	DiskHangs = declare(Storage, Kind{
 		Code: "disk_hangs", Severity: Critical, Impact: NoReserve,
-		Meaning: "the disk hangs. The same write has waited for 5 s",
-		Remedy:  "repair the storage",
+		Part:     "disk",
+		HiddenBy: []*Kind{DiskFailed},
+		Delay:    3 * time.Second, // The disk of a busy hypervisor pauses for some seconds.
+		Meaning:  "the disk hangs. A write to the log waits 2 s longer than usual, or one to `data_dir/disk-probe` 5 s",
+		Remedy:   "repair the storage",
 		Fitness: &Rule{
 			Rank: 70, Code: "disk_stalled", Text: "cannot store changes on its disk",
 			Effect: Evicts, Lasts: StallPatience,

@@ -4,18 +4,21 @@ package fact
 var (
 	DiskFailed = declare(Storage, Kind{
 		Code: "disk_failed", Severity: Critical, Impact: NoReserve,
+		Part:    "disk",
 		Meaning: "the disk failed, and this node confirms no changes any more",
 		Remedy:  "[a failed disk](operating.md#a-failed-disk)",
 	})
 	DiskUnwritable = declare(Storage, Kind{
 		Code: "disk_unwritable", Severity: Critical, Impact: NoReserve,
-		Meaning: "the disk takes no writes: the write to `data_dir/disk-probe`, every 5 s, has failed",
-		Remedy:  "repair the file system",
+		HiddenBy: []*Kind{DiskFailed},
+		Meaning:  "the disk takes no writes: the write to `data_dir/disk-probe`, every 5 s, has failed",
+		Remedy:   "repair the file system",
 	})
 	DiskSlow = declare(Storage, Kind{
 		Code: "disk_slow", Severity: Warning, Impact: Advice,
-		Meaning: "a write to the log took a second or more within the last ten minutes. This delays changes, but no failover",
-		Remedy:  "find other writers, or give `data_dir` its own disk",
+		HiddenBy: []*Kind{DiskHangs},
+		Meaning:  "a write to the log took a second or more within the last ten minutes. This delays changes, but no failover",
+		Remedy:   "find other writers, or give `data_dir` its own disk",
 	})
 	DiskNearlyFull = declare(Storage, Kind{
 		Code: "disk_nearly_full", Severity: Warning, Impact: Advice,
@@ -34,16 +37,19 @@ var (
 	})
 	LogEmpty = declare(Storage, Kind{
 		Code: "log_empty", Severity: Critical, Impact: NoReserve,
+		Part:    "data",
 		Meaning: "this node has started without its log. It does not vote, and holds no address, until it has caught up and the other voters have confirmed its leader",
 		Remedy:  "wait; start the other voters, or [recover](operating.md#when-the-majority-is-gone)",
 	})
 	LogDiverged = declare(Storage, Kind{
 		Code: "log_diverged", Severity: Critical, Impact: NoReserve,
+		Part:    "data",
 		Meaning: "the nodes have data from different times. This node has newer data, and stays out of the cluster",
 		Remedy:  "[save its configuration and join it again](operating.md#hosts-restored-from-disk-images)",
 	})
 	VersionTooOld = declare(Storage, Kind{
 		Code: "version_too_old", Severity: Critical, Impact: NoReserve,
+		Part:    "version",
 		Meaning: "this version of skein is too old to apply the cluster's newest changes",
 		Remedy:  "install a newer version, then `skein node upgrade NODE`",
 	})
@@ -68,6 +74,10 @@ var (
 		Remedy:  "fix the cause, then `skein node upgrade NODE`",
 	})
 )
+
+// OutOfLog has the facts that keep a node out of the log. Its Raft then answers no peer, which
+// looks like a closed port.
+var OutOfLog = []*Kind{VersionTooOld, DiskFailed, DiskHangs, LogDiverged, LogEmpty, NodeSuperseded}
 
 // The facts about the host.
 var (

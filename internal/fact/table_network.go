@@ -126,8 +126,9 @@ var (
 var (
 	GuardDown = declare(Guards, Kind{
 		Code: "guard_down", Severity: Critical, Impact: NoReserve,
-		Meaning: "the guard does not run, so this node cannot hold an address",
-		Remedy:  "`systemctl status skein-guard` on that host",
+		HiddenBy: []*Kind{LogEmpty}, // Without a log, the guard has no members.
+		Meaning:  "the guard does not run, so this node cannot hold an address",
+		Remedy:   "`systemctl status skein-guard` on that host",
 	})
 	ARPGateMissing = declare(Guards, Kind{
 		Code: "arp_gate_missing", Severity: Warning, Impact: Advice,
@@ -166,11 +167,13 @@ var (
 	})
 	HeartbeatLoss = declare(Guards, Kind{
 		Code: "heartbeat_loss", Severity: Warning, Impact: Advice,
+		HiddenBy: []*Kind{PacketLoss}, Mutual: true,
 		Meaning: "2 % or more of NODE's heartbeats are lost on link N, and no single node is the cause",
 		Remedy:  "check the network between the two",
 	})
 	PeerUnreachable = declare(Guards, Kind{
 		Code: "peer_unreachable", Severity: Warning, Impact: NoReserve,
+		HiddenBy: OutOfLog, Mutual: true,
 		Meaning: "heartbeats of NODE arrive, but TCP connections to it have failed. The cluster works until a third node fails",
 		Remedy:  "open 7940/tcp both ways",
 	})

@@ -41,11 +41,26 @@ func spaceAlarms(dir string, room func(dir string) (uint64, bool)) fact.Set {
 	}}
 }
 
-// logAlarms are about this node's part in the log, and its disk.
-func (n *Node) logAlarms(as *fact.Set, view *state.View, guard vip.State, disk error) {
-	if disk != nil {
-		as.Add(fact.DiskFailed, "", diskHint(n.conf.Name, disk), "the disk failed, and this node confirms no changes any more: %s", diskCause(disk))
+// hostFacts are about this node's disk, and the checks of its host.
+func (n *Node) hostFacts() (facts fact.Set) {
+	if err := n.cluster.Disk().Get(); err != nil {
+		f := facts.Add(fact.DiskFailed, "", diskHint(n.conf.Name, err), "the disk failed, and this node confirms no changes any more: %s", diskCause(err))
+		f.Cause = diskCause(err)
 	}
+	if n.cluster.Pace().Get().Hangs {
+		facts.Add(fact.DiskHangs, "", "see `dmesg` on that host, and the storage behind "+n.conf.DataDir+"; the alarm ends when the write does",
+			"the disk hangs: a write has waited far longer than usual, so this node can confirm no changes")
+	}
+	for name, why := range n.checks.Failing {
+		f := facts.Add(fact.HostUnfit, name, "correct the cause: the node then takes addresses again by itself. Until then they move to a fit node, if there is one",
+			"this host is unfit for addresses: %s: %s", name, why)
+		f.Cause = name + ": " + why
+	}
+	return facts
+}
+
+// logAlarms are about this node's part in the log, and its disk.
+func (n *Node) logAlarms(as *fact.Set, view *state.View, guard vip.State) {
 	if n.opts.Config.Name != n.conf.Name {
 		as.Add(fact.NodeRenamed, "", fmt.Sprintf("write name = %q in node.hcl. To give the node another name: `skein node remove %s` on another node, stop the agent here, move %s away, and join again", n.conf.Name, n.conf.Name, ClusterDir(n.conf)),
 			"node.hcl calls this node %s; its name in the cluster is %s, and it keeps that", n.opts.Config.Name, n.conf.Name)
@@ -71,7 +86,8 @@ func (n *Node) logAlarms(as *fact.Set, view *state.View, guard vip.State, disk e
 		as.Add(fact.LogDiverged, "", fmt.Sprintf("`skein show > FILE` on %s saves its configuration, of revision %d. If that is the right one, apply it on another node. Then remove %s from the cluster and join it again", n.conf.Name, view.Revision.Number, n.conf.Name),
 			"the nodes have data from different times: %v", err)
 	} else if err != nil {
-		as.Add(fact.VersionTooOld, "", "install a newer version there, then `skein node upgrade "+n.conf.Name+"`; nothing is lost", "this version of skein is too old to apply the cluster's newest changes: %v", err)
+		f := as.Add(fact.VersionTooOld, "", "install a newer version there, then `skein node upgrade "+n.conf.Name+"`; nothing is lost", "this version of skein is too old to apply the cluster's newest changes: %v", err)
+		f.Cause = err.Error()
 	}
 }
 

@@ -41,24 +41,21 @@ func (n *Node) coupleGossip(ctx context.Context) {
 		leaving, left := n.failover.Leaving().Watch()
 		_, rerouted := n.bgp.Routers().Watch()
 		_, tested := n.outside.provider.Unusable()
-		own.Stopping, own.Blocked = leaving, n.blockedVIPs(view.Config)
 		var kept <-chan struct{}
 		own.KeepsRollback, kept = n.upgrade.KeepsRollback().Watch()
 		own.VIPs = view.Scope.VIPs
-		var moved <-chan struct{}
-		own.Reach, moved = n.failover.WatchReach()
+		_, moved := n.failover.WatchReach()
 		with, refilled := n.plane.Served().Watch()
 		lacking, switched := n.single.Lacking().Watch()
 		own.Short = dataplane.VIPsBefore(with, lacking)
 		_, looked := n.checks.Watch()
-		own.HostUnfit, own.Penalty = len(n.checks.Unfit()) > 0, n.checks.Penalty()
 		answers, answered := n.plane.Challenges().Watch()
 		own.Answers = answers
-		disk, broke := n.cluster.Disk().Watch()
-		pace, paced := n.cluster.Pace().Watch()
-		own.DiskFailed, own.DiskHangs = disk != nil, pace.Hangs
-		var ranked, announced <-chan struct{}
-		own.Rank, ranked = n.failover.WatchRank()
+		_, broke := n.cluster.Disk().Watch()
+		_, paced := n.cluster.Pace().Watch()
+		_, ranked := n.failover.WatchRank()
+		n.failover.Describe(&own, view)
+		var announced <-chan struct{}
 		own.BGP, announced = n.bgp.Report().Watch()
 		if b := summarize(own, cmp.Or(with, view.Config), running, verdicts); string(b) != last {
 			last = string(b)
@@ -77,9 +74,9 @@ func (n *Node) coupleGossip(ctx context.Context) {
 func (n *Node) gossipAsWitness(ctx context.Context) {
 	own := n.ownSummary()
 	for {
-		disk, broke := n.cluster.Disk().Watch()
-		pace, paced := n.cluster.Pace().Watch()
-		own.DiskFailed, own.DiskHangs = disk != nil, pace.Hangs
+		_, broke := n.cluster.Disk().Watch()
+		_, paced := n.cluster.Pace().Watch()
+		own.SetFacts(n.hostFacts())
 		var ranked <-chan struct{}
 		own.Rank, ranked = n.failover.WatchRank()
 		var kept <-chan struct{}

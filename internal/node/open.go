@@ -16,7 +16,6 @@ import (
 	"github.com/skeinlb/skein/engine/loop"
 	"github.com/skeinlb/skein/engine/plan"
 	"github.com/skeinlb/skein/internal/base/note"
-	"github.com/skeinlb/skein/internal/fitness"
 	"github.com/skeinlb/skein/internal/network/segment"
 	"github.com/skeinlb/skein/internal/node/announce"
 	"github.com/skeinlb/skein/internal/node/arrival"
@@ -152,6 +151,7 @@ func (n *Node) openSubsystems(loops int) {
 	n.evidence.probes = probe.New(probe.Options{
 		Node: n.conf, Log: n.log.With("part", "probe"), Views: views, Addresses: n.addresses(), Clients: n.plane.Clients,
 		Holds:       func(name string) bool { return vipstate.Answers(n.guard.State().Get(), name) },
+		TimeWrite:   n.cluster.ProbeDisk,
 		NetworkLost: func(vip string) (bool, bool) { return n.failover.NetworkLost(vip) },
 		Listener:    subscribers, Dial: subscribe,
 	})
@@ -161,10 +161,10 @@ func (n *Node) openSubsystems(loops int) {
 	n.failover = failover.New(failover.Options{
 		Node: n.conf, Log: n.log, Views: views, Cluster: n.cluster, Propose: n.Propose, Guard: n.guard,
 		Checks: n.checks, Addresses: n.addresses(), Running: n.plane.Running(), BeforeSetup: n.drain.SetForwarding,
-		BlockedVIPs: n.blockedVIPs, Routers: n.bgp.Routers(), Sources: n.plane.FailingSources(),
-		Ports: n.evidence.probes.Closed(), Gateways: o.Gateways, Undone: n.survivor.overlay.Undone,
-		Findings: []*watch.Value[[]fitness.Finding]{n.evidence.probes.Findings(), n.plane.Findings()},
-		Served:   n.plane.Serves,
+		BlockedVIPs: n.blockedVIPs, Routers: n.bgp.Routers(),
+		Gateways: o.Gateways, Undone: n.survivor.overlay.Undone,
+		Facts: append(n.evidence.probes.Facts(), n.plane.Facts()), HostFacts: n.hostFacts,
+		Served: n.plane.Serves,
 	})
 	subscribers, subscribe = n.cluster.Feed("spread")
 	n.spread = spread.New(spread.Options{

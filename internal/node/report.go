@@ -2,12 +2,10 @@ package node
 
 import (
 	"context"
-	"errors"
 	"slices"
 	"time"
 
 	"github.com/skeinlb/skein/api"
-	"github.com/skeinlb/skein/cluster"
 	"github.com/skeinlb/skein/config"
 	"github.com/skeinlb/skein/internal/base/logline"
 	"github.com/skeinlb/skein/internal/fact"
@@ -22,7 +20,6 @@ func (n *Node) report() api.NodeReport { return n.reportWith(n.plane.Status) }
 // reportWith is report with the data plane's part from plane.
 func (n *Node) reportWith(plane func(*config.Config) dataplane.Status) api.NodeReport {
 	view, guard, running := n.machine.Views().Get(), n.guard.State().Get(), n.plane.Running().Get()
-	disk := n.cluster.Disk().Get()
 	f, drained, process := n.failover.Status(view, guard), n.drain.Status(guard), n.upgrade.Status()
 	shared, arrivals := n.spread.Status(), n.evidence.arrivals.Status()
 	r := api.NodeReport{
@@ -31,9 +28,8 @@ func (n *Node) reportWith(plane func(*config.Config) dataplane.Status) api.NodeR
 		PID: process.PID, Program: process.Program, FormerAgent: process.Former, Level: n.level,
 		Revision: api.RevisionReport{Committed: view.Revision.Number, Running: running.Revision, Error: running.Error},
 		Raft:     n.reportRaft(), State: n.reportState(),
-		Disk:  api.DiskReport{OK: disk == nil, Hangs: n.cluster.Pace().Get().Hangs, FsyncMs: millis(n.cluster.Stats().Write.Max)},
+		Disk:  api.DiskReport{FsyncMs: millis(n.cluster.Stats().Write.Max)},
 		Guard: f.Guard, VIPs: f.VIPs, Peers: f.Peers, Defects: f.Defects, Flapping: f.Flapping, Returns: f.Returns,
-		HostUnfit: n.checks.Unfit(),
 		Penalty:   n.checks.Penalty(),
 		Log:       n.reportLog(),
 		Tables:    dataplane.TableReports(n.machine.Tables()),
@@ -48,12 +44,6 @@ func (n *Node) reportWith(plane func(*config.Config) dataplane.Status) api.NodeR
 	if guard.Superseded == nil { // A recovery removes nodes too, and has an alarm of its own.
 		r.RemovedBy = n.cluster.RemovedBy()
 	}
-	if disk != nil {
-		r.Disk.Error = diskCause(disk)
-	}
-	if err := n.outdated(); err != nil && !errors.Is(err, cluster.ErrForked) {
-		r.Outdated = err.Error()
-	}
 	traffic := plane(view.Config)
 	r.Frontends, r.Backends, r.Servers, r.Blocked = traffic.Frontends, traffic.Backends, traffic.Servers, traffic.Blocked
 	r.Sources = traffic.Sources
@@ -63,17 +53,20 @@ func (n *Node) reportWith(plane func(*config.Config) dataplane.Status) api.NodeR
 	r.Chosen, r.Provided, r.Revision.ProviderError = chosen.Open, provided.VIPs, provided.ScriptError
 	var own fact.Set
 	r.BGP, own = n.bgp.Status()
-	n.logAlarms(&own, view, guard, disk)
+	n.logAlarms(&own, view, guard)
 	n.serviceAlarms(&own)
 	own = slices.Concat(own, n.survivor.overlay.Alarms(), n.survivor.lost.Alarms())
-	facts := slices.Concat(own, process.Alarms, traffic.Alarms, chosen.Alarms, provided.Alarms, f.Alarms, drained.Alarms, shared.Alarms, n.announce.Status(), n.evidence.probes.Status(), arrivals.Alarms)
+	facts := slices.Concat(n.hostFacts(), own, process.Alarms, traffic.Alarms, chosen.Alarms, provided.Alarms, f.Alarms, drained.Alarms, shared.Alarms, n.announce.Status(), n.evidence.probes.Status(), arrivals.Alarms)
 	n.reportFacts(&r, facts)
 	return r
 }
 
 // reportFacts writes this node's facts into its report.
 func (n *Node) reportFacts(r *api.NodeReport, facts fact.Set) {
-	for _, f := range facts {
+	fields := facts.Fields()
+	r.Disk.OK, r.Disk.Error, r.Disk.Hangs = !fields.DiskFailed, fields.DiskError, fields.DiskHangs
+	r.Outdated, r.HostUnfit = fields.Outdated, fields.HostUnfit
+	for _, f := range facts.Alarms() {
 		r.Alarms = append(r.Alarms, api.Alarm{
 			Code: f.Code, Subject: f.Subject, Severity: api.Severity(f.Urgency()),
 			Node: n.conf.Name, What: f.What, Hint: f.Hint,

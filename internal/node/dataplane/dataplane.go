@@ -19,6 +19,7 @@ import (
 	"github.com/skeinlb/skein/engine"
 	"github.com/skeinlb/skein/healthcheck"
 	"github.com/skeinlb/skein/internal/admin/haproxy"
+	"github.com/skeinlb/skein/internal/fact"
 	"github.com/skeinlb/skein/internal/node/host"
 	"github.com/skeinlb/skein/internal/outcome"
 	"github.com/skeinlb/skein/internal/outcome/monitor"
@@ -86,7 +87,7 @@ type Plane struct {
 	running    watch.Value[api.Running]
 	served     watch.Value[*config.Config]
 	replaying  sync.Mutex // It bounds the memory of copies of the sample to one.
-	lacks      lacks
+	facts      watch.Value[fact.Set]
 	blocked    watch.Value[[]engine.Blocked]
 	challenges watch.Value[uint64]
 	unusable   watch.Value[map[string]error] // certificates that cannot be opened, by name

@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/skeinlb/skein/config"
-	"github.com/skeinlb/skein/internal/fitness"
+	"github.com/skeinlb/skein/internal/fact"
 	"github.com/skeinlb/skein/state"
 )
 
@@ -31,9 +31,7 @@ func TestANodeFollowsTheSourceOfAListAndReportsItsFailures(t *testing.T) {
 			if got := fmt.Sprint(f.Served().Get().List("bad").CIDRs); got != networks {
 				t.Errorf("the engine has %s, want %s", got, networks)
 			}
-			var s Status
-			f.addSources(&s)
-			if got := fmt.Sprint(s.Alarms); !strings.Contains(got, alarm) {
+			if got := fmt.Sprint(f.sourceFacts(f.served.Get()).Alarms()); !strings.Contains(got, alarm) {
 				t.Errorf("got the alarms %s, want %q", got, alarm)
 			}
 		}
@@ -64,7 +62,7 @@ func TestAMissingFileOfCountriesIsRefusedAndReported(t *testing.T) {
 	if got := fmt.Sprint(p.Status(c).Alarms); !strings.Contains(got, "no client has a country") {
 		t.Errorf("got the alarms %s", got)
 	}
-	if found, _ := p.findLacks(c); len(found) != 1 || found[0].Condition != fitness.DataMissing {
+	if found := p.sourceFacts(c); len(found) != 1 || found[0].Kind != fact.GeoIPFailed || found[0].Mild {
 		t.Errorf("got the findings %v", found)
 	}
 }
@@ -85,7 +83,7 @@ backend "db" {
 	if c == nil || err != nil {
 		t.Fatal(diags, err)
 	}
-	if found, _ := p.findLacks(c); len(found) != 1 || found[0].Condition != fitness.CannotCheck || fmt.Sprint(found[0].VIPs) != "[a]" {
+	if found := p.sourceFacts(c); len(found) != 1 || found[0].Kind != fact.CheckScriptCannotRun || fmt.Sprint(found[0].Affected(nil)) != "[a]" {
 		t.Errorf("got the findings %+v", found)
 	}
 }

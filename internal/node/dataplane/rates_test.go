@@ -89,7 +89,7 @@ func TestAnAccessLogThatDropsLinesIsAnAlarm(t *testing.T) {
 		}{{0, 0, false}, {time.Second, 40, true}, {dropAlarmFor / 2, 40, true}, {dropAlarmFor, 40, false}, {time.Hour, 41, true}} {
 			time.Sleep(step.after)
 			e.stats.Log.Dropped = step.dropped
-			if got := len(p.alarms(nil)) == 1; got != step.want {
+			if got := len(p.alarms()) == 1; got != step.want {
 				t.Errorf("step %d: alarm: %v, want %v", i, got, step.want)
 			}
 		}

@@ -12,8 +12,6 @@ import (
 	"github.com/skeinlb/skein/config"
 	"github.com/skeinlb/skein/engine"
 	"github.com/skeinlb/skein/internal/fact"
-	"github.com/skeinlb/skein/internal/fitness"
-	"github.com/skeinlb/skein/internal/node/vipstate"
 	"github.com/skeinlb/skein/internal/sources/geoip"
 	"github.com/skeinlb/skein/internal/watch"
 )
@@ -22,10 +20,9 @@ import (
 // for a moment, and a restarted API server is back within seconds.
 const sourceGrace = 3 * time.Second
 
-// addSources adds the sources of the configuration in force to s, with their alarms.
-func (p *Plane) addSources(s *Status) {
-	var as fact.Set
-	for _, b := range cmp.Or(p.served.Get(), &config.Config{}).Backends {
+// sourceReports describes the sources of servers in c.
+func (p *Plane) sourceReports(c *config.Config) (all []api.SourceReport) {
+	for _, b := range c.Backends {
 		var last *config.Source // The members of a block follow one another.
 		for _, server := range b.Servers {
 			if server.Source == nil || server.Source == last {
@@ -33,20 +30,13 @@ func (p *Plane) addSources(s *Status) {
 			}
 			last = server.Source
 			name, status := cmp.Or(server.Of, server.Name), p.sources.Status(last)
-			s.Sources = append(s.Sources, api.SourceReport{
+			all = append(all, api.SourceReport{
 				Backend: b.Name, Servers: name, Source: last.String(), Members: status.Members, Error: status.Problem, Since: status.Since,
 				LeftOut: status.LeftOut,
 			})
-			if status.Problem != "" && (status.Members == 0 || time.Since(status.Since) > sourceGrace) {
-				as.Add(fact.DiscoveryFailed, b.Name+"/"+name, "correct the source or its settings; skein tries again every second",
-					"the servers of %s/%s are not updated (%d known): %v: %s", b.Name, name, status.Members, last, status.Problem)
-			}
 		}
 	}
-	s.Alarms = append(s.Alarms, as...)
-	s.Alarms = append(s.Alarms, p.listAlarms()...)
-	s.Alarms = append(s.Alarms, p.loginAlarms()...)
-	s.Alarms = append(s.Alarms, countryAlarms(p.served.Get())...)
+	return all
 }
 
 // EmptySource asks a source once, and returns the cause if it answers without a server.
@@ -134,53 +124,19 @@ func (p *Plane) listAlarms() (as fact.Set) {
 // sourcePoll is how often sources and DNS names are checked for failures, if there are any.
 const sourcePoll = time.Second
 
-// lacks is what a node cannot get from elsewhere.
-type lacks struct {
-	sources  watch.Value[vipstate.Sources]
-	findings watch.Value[[]fitness.Finding]
-}
+// Facts has what this node cannot get from outside: servers, lists, keys, countries and scripts.
+func (p *Plane) Facts() *watch.Value[fact.Set] { return &p.facts }
 
-// Findings has the outside data and the checks that this node lacks.
-func (p *Plane) Findings() *watch.Value[[]fitness.Finding] { return &p.lacks.findings }
-
-// findLacks also reports whether c needs anything that may come to lack.
-func (p *Plane) findLacks(c *config.Config) (found []fitness.Finding, needs bool) {
-	// These alarms are critical exactly if there is no good copy.
-	for _, a := range slices.Concat(p.listAlarms(), p.loginAlarms(), countryAlarms(c)) {
-		if !a.Mild {
-			found = append(found, fitness.Finding{Condition: fitness.DataMissing})
-		}
-	}
-	scripted := ScriptBackends(c)
-	for _, b := range scripted {
-		if p.opts.RunScript != nil || p.opts.Scripts.Ready(b.Check.Name) == nil {
-			continue
-		}
-		if vips := VIPsBefore(c, []string{b.Name}); len(vips) > 0 {
-			found = append(found, fitness.Finding{Condition: fitness.CannotCheck, VIPs: vips})
-		}
-	}
-	followed := slices.ContainsFunc(c.Lists, func(l *config.List) bool { return l.Source != nil })
-	return found, followed || c.GeoIP != nil || len(c.JWTs)+len(scripted) > 0
-}
-
-// FailingSources describes the sources of servers and the DNS names that this node cannot follow.
-func (p *Plane) FailingSources() *watch.Value[vipstate.Sources] { return &p.lacks.sources }
-
-// watchSources keeps FailingSources and Findings current until ctx ends.
+// watchSources keeps Facts current until ctx ends.
 func (p *Plane) watchSources(ctx context.Context) {
 	for {
-		c, changed := p.served.Watch()
-		failing, used := p.findFailingSources(cmp.Or(c, &config.Config{}))
-		if !reflect.DeepEqual(failing, p.lacks.sources.Get()) {
-			p.lacks.sources.Set(failing)
-		}
-		found, needs := p.findLacks(cmp.Or(c, &config.Config{}))
-		if !reflect.DeepEqual(found, p.lacks.findings.Get()) {
-			p.lacks.findings.Set(found)
+		served, changed := p.served.Watch()
+		c := cmp.Or(served, &config.Config{})
+		if facts := p.sourceFacts(c); !reflect.DeepEqual(facts, p.facts.Get()) {
+			p.facts.Set(facts)
 		}
 		var again <-chan time.Time
-		if used || needs {
+		if usesSources(c) {
 			again = time.After(sourcePoll)
 		}
 		if !watch.Next(ctx, again, changed) {
@@ -189,40 +145,68 @@ func (p *Plane) watchSources(ctx context.Context) {
 	}
 }
 
-// findFailingSources also reports whether c has any source or DNS name.
-func (p *Plane) findFailingSources(c *config.Config) (s vipstate.Sources, used bool) {
-	stale := map[string]bool{}
+// usesSources reports whether c needs anything from outside.
+func usesSources(c *config.Config) bool {
+	discovered := func(s *config.Server) bool { return s.Source != nil || s.Host != "" }
 	for _, b := range c.Backends {
-		var last *config.Source // The members of a block follow one another.
-		for _, server := range b.Servers {
-			used = used || server.Source != nil || server.Host != ""
-			if server.Source == nil || server.Source == last {
-				continue
-			}
-			last = server.Source
-			// A source that is empty for all nodes makes none of them worse than another.
-			if status := p.sources.Status(last); status.Problem != "" || status.Members == 0 {
-				stale[b.Name] = true
-				s.Failing++
-			}
+		if slices.ContainsFunc(b.Servers, discovered) {
+			return true
+		}
+	}
+	followed := slices.ContainsFunc(c.Lists, func(l *config.List) bool { return l.Source != nil })
+	return followed || c.GeoIP != nil || len(c.JWTs)+len(ScriptBackends(c)) > 0
+}
+
+// sourceFacts returns what c needs from outside, and this node lacks.
+func (p *Plane) sourceFacts(c *config.Config) fact.Set {
+	return slices.Concat(p.serverFacts(c), p.listAlarms(), p.loginAlarms(), countryAlarms(c))
+}
+
+// serverFacts reports the servers that this node cannot check, discover or resolve.
+func (p *Plane) serverFacts(c *config.Config) (facts fact.Set) {
+	vips := sync.OnceValue(func() map[string][]string { return vipsByBackend(c) })
+	for _, b := range ScriptBackends(c) {
+		if err := p.opts.Scripts.Ready(b.Check.Name); err != nil && p.opts.RunScript == nil {
+			f := facts.Add(fact.CheckScriptCannotRun, b.Name, "correct it; after a change of node.hcl, type `skein reload` there",
+				"the servers of backend %s are not checked: %v", b.Name, err)
+			f.Affects(vips()[b.Name])
+		}
+	}
+	for _, s := range p.sourceReports(c) {
+		if s.Error == "" && s.Members > 0 {
+			continue
+		}
+		f := facts.Add(fact.DiscoveryFailed, s.Backend+"/"+s.Servers, "correct the source or its settings; skein tries again every second",
+			"the servers of %s/%s are not updated (%d known): %v: %s", s.Backend, s.Servers, s.Members, s.Source, s.Error)
+		f.Affects(vips()[s.Backend])
+		// An empty source is no alarm. If it is empty for all nodes, none is worse than another.
+		inGrace := s.Members > 0 && time.Since(s.Since) <= sourceGrace
+		if s.Error == "" || inGrace {
+			f.Stage = fact.Quiet
 		}
 	}
 	for _, name := range p.names.Failures(time.Now()) {
-		if !name.Lasting {
-			s.Doubtful = true
-			continue
+		f := fact.Fact{Kind: fact.DiscoveryFailed, Stage: fact.Suspected}
+		if name.Lasting {
+			f.Stage = fact.Quiet
 		}
-		s.Failing++
+		f.Affects(nil) // No backend may use the name.
 		for _, backend := range name.Backends {
-			stale[backend] = true
+			f.Affects(vips()[backend])
 		}
+		facts = append(facts, f)
 	}
+	return facts
+}
+
+func vipsByBackend(c *config.Config) map[string][]string {
+	vips := map[string][]string{}
 	for _, v := range c.VIPs {
-		if len(stale) > 0 && slices.ContainsFunc(c.BackendsBehind(v.Name), func(b *config.Backend) bool { return stale[b.Name] }) {
-			s.VIPs = append(s.VIPs, v.Name)
+		for _, b := range c.BackendsBehind(v.Name) {
+			vips[b.Name] = append(vips[b.Name], v.Name)
 		}
 	}
-	return s, used
+	return vips
 }
 
 // loginAlarms reports the logins that cannot fetch their keys.

@@ -62,11 +62,13 @@ func (p *Plane) Health(c *config.Config) Status {
 
 // problems returns the part of Status that is about no frontend, backend or server.
 func (p *Plane) problems(c *config.Config) Status {
-	s := Status{Alarms: p.alarms(c)}
+	s := Status{Alarms: p.alarms()}
 	if p.idle {
 		return s
 	}
-	p.addSources(&s)
+	served := cmp.Or(p.served.Get(), &config.Config{})
+	s.Sources = p.sourceReports(served)
+	s.Alarms = append(s.Alarms, p.sourceFacts(served).Alarms()...)
 	s.Alarms = append(s.Alarms, p.adapterAlarms()...)
 	s.Alarms = append(s.Alarms, fullAlarms(p.checker.Verdicts().Get())...)
 	s.Blocked, s.Absent = reportBlocked(p.blocked.Get()), absent(c, p.opts.Addresses)
@@ -200,7 +202,7 @@ func (p *Plane) unresolved() (all []api.ServerReport) {
 	return all
 }
 
-func (p *Plane) alarms(c *config.Config) (as fact.Set) {
+func (p *Plane) alarms() (as fact.Set) {
 	if running := p.running.Get(); running.Error != "" {
 		as.Add(fact.RevisionRefused, "", "correct the cause, then apply the same text again: `skein show > FILE; skein apply FILE`",
 			"revision %d is not in force here: %s", running.Tried, running.Error)
@@ -242,11 +244,6 @@ func (p *Plane) alarms(c *config.Config) (as fact.Set) {
 	for _, name := range slices.Sorted(maps.Keys(unusable)) {
 		as.Add(fact.CertificateUnusable, name, "import the certificate again. If that does not help, join the node again: `skein node remove "+p.opts.Node+"` on another node, then `skein cluster join` here",
 			"%v", unusable[name])
-	}
-	for _, b := range ScriptBackends(c) {
-		if err := p.opts.Scripts.Ready(b.Check.Name); err != nil && p.opts.RunScript == nil {
-			as.Add(fact.CheckScriptCannotRun, b.Name, "correct it; after a change of node.hcl, type `skein reload` there", "the servers of backend %s are not checked: %v", b.Name, err)
-		}
 	}
 	return as
 }

@@ -16,7 +16,7 @@ import (
 	"github.com/skeinlb/skein/api"
 	"github.com/skeinlb/skein/cluster"
 	"github.com/skeinlb/skein/config"
-	"github.com/skeinlb/skein/internal/fitness"
+	"github.com/skeinlb/skein/internal/fact"
 	"github.com/skeinlb/skein/internal/network/segment"
 	"github.com/skeinlb/skein/internal/node/host"
 	"github.com/skeinlb/skein/internal/node/vipstate"
@@ -47,11 +47,11 @@ type Options struct {
 	Running     *watch.Value[api.Running]      // the revision in force
 	BlockedVIPs func(*config.Config) []string  // with a listener or an address that clients cannot reach
 	Routers     *watch.Value[vipstate.Routers] // that this node announces to by BGP
-	Sources     *watch.Value[vipstate.Sources] // of servers, that fail
-	Ports       *watch.Value[vipstate.Ports]   // that a firewall has closed
 
-	// Findings are the conditions that other parts find on this node, see fact.Rule.Reported.
-	Findings []*watch.Value[[]fitness.Finding]
+	// Facts are published by other parts. Those with a fact.Rule that is Reported are gossiped.
+	Facts []*watch.Value[fact.Set]
+	// HostFacts returns the facts about this node's disk and the checks of its host.
+	HostFacts func() fact.Set
 	// Served reports whether this node has clients, and they are served; also at each of these
 	// frontends.
 	Served func(frontends []string) bool

@@ -8,6 +8,7 @@ import (
 
 	"github.com/skeinlb/skein/cluster"
 	"github.com/skeinlb/skein/config"
+	"github.com/skeinlb/skein/internal/fact"
 	"github.com/skeinlb/skein/internal/fitness"
 	"github.com/skeinlb/skein/internal/node/vipstate"
 	"github.com/skeinlb/skein/internal/watch"
@@ -26,7 +27,7 @@ type RankReport struct {
 	Stale    []byte `json:"v,omitempty"`  // One bit for each VIP that has such a source behind it.
 	Of       uint32 `json:"of,omitempty"` // The checksum of the names that the bits stand for.
 
-	// Found has Options.Findings by their codes. It is nil in versions up to 0.4.0.
+	// Found has the other facts, by the codes of their rules. It is nil in versions up to 0.4.0.
 	Found map[string]findingReport `json:"f,omitzero"`
 
 	// Served and Full are sent only while the node has a finding that they make weak.
@@ -42,14 +43,6 @@ type findingReport struct {
 	Of       uint32 `json:"of,omitempty"` // The checksum of the names that the bits stand for.
 }
 
-func reportFinding(level int, affected []string, doubtful bool, vips []string) findingReport {
-	r := findingReport{Doubtful: doubtful, VIPs: toBits(affected, vips)}
-	if r.VIPs != nil {
-		r.Level, r.Of = level, checksum(vips)
-	}
-	return r
-}
-
 // addTo adds the report to s, as a reader with these VIPs understands it.
 func (r findingReport) addTo(s *fitness.Standing, c fitness.Condition, vips []string) {
 	s.In[c].Doubtful = r.Doubtful
@@ -62,21 +55,42 @@ func (r findingReport) addTo(s *fitness.Standing, c fitness.Condition, vips []st
 	}
 }
 
-// reportFindings makes one report for each condition, whose level is the number of its findings.
-func reportFindings(findings []fitness.Finding, vips []string) map[string]findingReport {
-	levels, affected := map[fitness.Condition]int{}, map[fitness.Condition][]string{}
-	for _, f := range findings {
-		if f.VIPs == nil {
-			f.VIPs = vips
+// reportFacts makes one report for each condition, whose level is the number of its facts.
+func reportFacts(facts fact.Set, vips []string) map[string]findingReport {
+	reports, affected := map[string]findingReport{}, map[string][]string{}
+	for _, f := range facts {
+		if f.Fitness == nil || !f.Fitness.Reported || f.Mild {
+			continue
 		}
-		levels[f.Condition]++
-		affected[f.Condition] = append(affected[f.Condition], f.VIPs...)
+		code := f.Fitness.Code
+		r := reports[code]
+		if f.Stage == fact.Suspected {
+			r.Doubtful = true
+		} else {
+			r.Level++
+			affected[code] = append(affected[code], f.Affected(vips)...)
+		}
+		reports[code] = r
 	}
-	reports := map[string]findingReport{}
-	for c, level := range levels {
-		reports[c.String()] = reportFinding(level, affected[c], false, vips)
+	for code, r := range reports {
+		r.VIPs, r.Of = toBits(affected[code], vips), checksum(vips)
+		if r.VIPs == nil {
+			r = findingReport{Doubtful: r.Doubtful}
+		}
+		reports[code] = r
 	}
 	return reports
+}
+
+// refutable reports whether served clients would refute one of the facts, and at which frontends.
+func refutable(facts fact.Set) (frontends []string, found bool) {
+	for _, f := range facts {
+		if f.Fitness != nil && f.Fitness.Indirect && f.Stage != fact.Suspected {
+			frontends = append(frontends, f.Frontends...)
+			found = true
+		}
+	}
+	return frontends, found
 }
 
 // reportOwn keeps this node's RankReport current. The guard reports every second.
@@ -86,24 +100,19 @@ func (f *Controller) reportOwn(ctx context.Context) {
 		view, viewChanged := f.Views.Watch()
 		guard, guardChanged := f.Guard.State().Watch()
 		routers, routersChanged := f.Routers.Watch()
-		sources, sourcesChanged := f.Sources.Watch()
-		ports, portsChanged := f.Ports.Watch()
-		changes := []<-chan struct{}{viewChanged, guardChanged, routersChanged, sourcesChanged, portsChanged}
-		var findings []fitness.Finding
-		for _, source := range f.Findings {
+		changes := []<-chan struct{}{viewChanged, guardChanged, routersChanged}
+		var facts fact.Set
+		for _, source := range f.Facts {
 			found, changed := source.Watch()
-			findings, changes = append(findings, found...), append(changes, changed)
+			facts, changes = append(facts, found...), append(changes, changed)
 		}
-		was, vips := f.OwnRank(), view.Scope.VIPs
+		was := f.OwnRank()
 		links := meter.measure(time.Now(), guard)
 		f.linkLoss.Set(links)
-		stale := reportFinding(sources.Failing, sources.VIPs, sources.Doubtful, vips)
-		own := &RankReport{
-			Routers: routers, Loss: was.Loss.next(view.Nodes, links), Full: meter.queueIsFull(),
-			Ports: reportFinding(ports.Closed, ports.VIPs, ports.Doubtful, vips), Found: reportFindings(findings, vips),
-			Sources: stale.Level, Doubtful: stale.Doubtful, Stale: stale.VIPs, Of: stale.Of,
-		}
-		own.Served = (own.Full || ports.Closed > 0 || len(findings) > 0) && f.Served(ports.Frontends)
+		own := &RankReport{Routers: routers, Loss: was.Loss.next(view.Nodes, links), Full: meter.queueIsFull()}
+		own.setFound(reportFacts(facts, view.Scope.VIPs))
+		frontends, indirect := refutable(facts)
+		own.Served = (own.Full || indirect) && f.Served(frontends)
 		if !reflect.DeepEqual(own, was) {
 			f.ownReport.Set(own)
 		}
@@ -147,9 +156,7 @@ func (r *RankReport) addTo(s *fitness.Standing, v *state.View, lossy bool) {
 		return
 	}
 	s.Severed = r.Routers.Cut
-	r.Ports.addTo(s, fitness.PortClosed, v.Scope.VIPs)
-	findingReport{r.Sources, r.Doubtful, r.Stale, r.Of}.addTo(s, fitness.SourceFails, v.Scope.VIPs)
-	for code, found := range r.Found {
+	for code, found := range r.found() {
 		if c, known := fitness.Named(code); known {
 			found.addTo(s, c, v.Scope.VIPs)
 		}

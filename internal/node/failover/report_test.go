@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/skeinlb/skein/config"
+	"github.com/skeinlb/skein/internal/fact"
 	"github.com/skeinlb/skein/internal/fitness"
 	"github.com/skeinlb/skein/internal/node/vipstate"
 	"github.com/skeinlb/skein/state"
@@ -92,7 +93,7 @@ func routedView(holder string) *state.View {
 
 func TestRankFollowsFromAReportOrFromHeartbeats(t *testing.T) {
 	v := routedView("lb1")
-	route := reportFindings([]fitness.Finding{{Condition: fitness.RouteMissing}}, v.Scope.VIPs)
+	route := reportFacts(fact.Set{{Kind: fact.RouteMissing}}, v.Scope.VIPs)
 	stale := &RankReport{Routers: vipstate.Routers{IPv4: true, IPv6: true}, Sources: 2, Stale: []byte{1}, Of: checksum(v.Scope.VIPs)}
 	for name, c := range map[string]struct {
 		report *RankReport
@@ -123,7 +124,7 @@ func TestRankFollowsFromAReportOrFromHeartbeats(t *testing.T) {
 }
 
 func TestAnOlderNodeIsNoBetterInWhatItCannotReport(t *testing.T) {
-	current := Summary{Rank: &RankReport{Found: reportFindings(nil, nil)}}.Encode()
+	current := Summary{Rank: &RankReport{Found: reportFacts(nil, nil)}}.Encode()
 	for gossip, want := range map[string][2]bool{`{}`: {true, true}, `{"rank":{}}`: {false, true}, string(current): {}} {
 		var s fitness.Standing
 		ReadSummary([]byte(gossip)).Rank.addTo(&s, &state.View{}, false)

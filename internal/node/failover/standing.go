@@ -38,12 +38,22 @@ func (f *Controller) observe() observation {
 	defer f.observer.mu.Unlock()
 	v, guard := f.Views.Get(), f.Guard.State().Get()
 	summaries := readSummaries(v, f.Cluster.Members().Get())
-	own, running := summaries[f.Node.Name], f.Running.Get()
-	own.Runs, own.Failed, own.Stopping = running.Revision, FailedRevision(running), f.leaving.Get()
-	own.HostUnfit, own.Penalty = len(f.Checks.Unfit()) > 0, f.Checks.Penalty()
-	own.Blocked, own.Reach, own.Rank = f.BlockedVIPs(v.Config), packReach(reachOf(f.reach.Get())), f.OwnRank()
+	own := summaries[f.Node.Name]
+	f.Describe(&own, v)
 	summaries[f.Node.Name] = own // Gossip has these a moment later.
 	return f.observer.observe(time.Now(), f.Node.Name, v, guard, summaries)
+}
+
+// Describe writes what the Controller knows of this node into its summary.
+func (f *Controller) Describe(own *Summary, v *state.View) {
+	running := f.Running.Get()
+	own.Runs, own.Failed = running.Revision, FailedRevision(running)
+	own.Stopping = f.leaving.Get()
+	own.SetFacts(f.HostFacts())
+	own.Penalty = f.Checks.Penalty()
+	own.Blocked = f.BlockedVIPs(v.Config)
+	own.Reach = packReach(reachOf(f.reach.Get()))
+	own.Rank = f.OwnRank()
 }
 
 // judgeNodes observes the nodes after every change, so that no condition goes unnoticed.

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"testing"
 
+	"github.com/skeinlb/skein/internal/fact"
 	"github.com/skeinlb/skein/internal/node/vipstate"
 	"github.com/skeinlb/skein/internal/watch"
 	"github.com/skeinlb/skein/vip"
@@ -14,8 +15,11 @@ func TestLossIsNamedOnceByItsNodeOrElseByLink(t *testing.T) {
 	links := map[linkID]float64{{"lb2", 0}: 0.5, {"lb2", 1}: 10}
 	for lossy, want := range map[string]string{"lb1": "[packet_loss ]", "lb2": "[]", "lb3": "[heartbeat_loss lb2 b]"} {
 		var got []string
+		causes := map[string]fact.Set{lossy: {{Kind: fact.PacketLoss}}}
 		for _, a := range lossAlarms("lb1", guard, lossFindings{links, map[string]int{lossy: 10}}) {
-			got = append(got, a.Code, a.Subject)
+			if !a.Hidden("lb1", func(node string) fact.Set { return causes[node] }) {
+				got = append(got, a.Code, a.Subject)
+			}
 		}
 		if fmt.Sprint(got) != want {
 			t.Errorf("when %s is lossy: got %v, want %s", lossy, got, want)

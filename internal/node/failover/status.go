@@ -53,10 +53,21 @@ func (f *Controller) Status(view *state.View, guard vip.State) Status {
 	f.vipAlarms(as, view, guard)
 	vrrpAuthAlarms(as, guard)
 	f.addStanding(&r, guard)
-	for name, why := range f.Checks.Failing {
-		as.Add(fact.HostUnfit, name, "correct the cause: the node then takes addresses again by itself. Until then they move to a fit node, if there is one", "this host is unfit for addresses: %s: %s", name, why)
-	}
+	r.Alarms = slices.DeleteFunc(r.Alarms, func(a fact.Fact) bool { return a.Hidden(f.Node.Name, f.gossipedFacts) })
 	return r
+}
+
+// gossipedFacts returns the causes that are known of a node without its report.
+func (f *Controller) gossipedFacts(node string) (facts fact.Set) {
+	for _, m := range f.Cluster.Members().Get() {
+		if m.Name == node {
+			facts = ReadSummary(m.Meta).diskFacts()
+		}
+	}
+	if _, lossy := f.judged.Get().lossy[node]; lossy {
+		facts = append(facts, fact.Fact{Kind: fact.PacketLoss})
+	}
+	return facts
 }
 
 // reportLinks describes the heartbeat links to a peer, if there is more than one.
@@ -87,10 +98,6 @@ func (f *Controller) reachAlarms(now time.Time, reaches map[string]cluster.Reach
 		way := reaches[name]
 		if way.OK || way.Since.IsZero() || now.Sub(way.Since) < unreachableAfter {
 			continue
-		}
-		hangs := func(m cluster.Member) bool { return m.Name == name && ReadSummary(m.Meta).DiskHangs }
-		if slices.ContainsFunc(f.Cluster.Members().Get(), hangs) {
-			continue // Its Raft answers nothing while it waits, and it has an alarm about its disk.
 		}
 		as.Add(fact.PeerUnreachable, name,
 			fmt.Sprintf("open port %d/tcp between %s and %s in both directions: without a third node, these two could not take over addresses", f.Node.Port, f.Node.Name, name),

@@ -237,32 +237,33 @@ func (l *ledger) own(p probe) (s standing, recalled bool) {
 	return e.standing, p.Failed
 }
 
-// findings returns the closed ports.
-func (l *ledger) findings() (ports vipstate.Ports, alarms fact.Set) {
-	named := map[string]bool{}
+// facts returns the closed ports, and whether others may be closed too.
+func (l *ledger) facts() (facts fact.Set) {
+	index := map[string]int{} // A routed VIP shares its port with one on the link.
+	suspected := false
 	for _, e := range l.entries {
 		if !e.closed() {
-			ports.Doubtful = ports.Doubtful || e.failures > 0 || e.due.IsZero() && !l.gentle
+			suspected = suspected || e.failures > 0 || e.due.IsZero() && !l.gentle
 			continue
 		}
-		ports.VIPs = append(ports.VIPs, e.vips...)
-		ports.Frontends = append(ports.Frontends, e.frontends...)
 		name := e.port.String() + " " + e.at.String()
-		if named[name] {
-			continue // A routed VIP shares it with one on the link.
+		if _, known := index[name]; !known {
+			index[name] = len(facts)
+			others := "it was open before"
+			if len(e.openOn) > 0 {
+				others = "it is open on " + strings.Join(e.openOn, " and ")
+			}
+			facts.Add(fact.PortClosed, e.frontends[0]+" "+name,
+				"open "+e.port.String()+" in this host's firewall. If it admits only certain clients, the alarm ends when one of them arrives",
+				"port %v of frontend %s is closed on this host: %s cannot reach it at %v; %s",
+				e.port, e.frontends[0], strings.Join(e.probers, " and "), e.at, others)
 		}
-		named[name] = true
-		ports.Closed++
-		others := "it was open before"
-		if len(e.openOn) > 0 {
-			others = "it is open on " + strings.Join(e.openOn, " and ")
-		}
-		alarms.Add(fact.PortClosed, e.frontends[0]+" "+name,
-			"open "+e.port.String()+" in this host's firewall. If it admits only certain clients, the alarm ends when one of them arrives",
-			"port %v of frontend %s is closed on this host: %s cannot reach it at %v; %s",
-			e.port, e.frontends[0], strings.Join(e.probers, " and "), e.at, others)
+		closed := &facts[index[name]]
+		closed.Affects(e.vips)
+		closed.Frontends = append(closed.Frontends, e.frontends...)
 	}
-	slices.Sort(ports.VIPs)
-	ports.VIPs = slices.Compact(ports.VIPs)
-	return ports, alarms
+	if suspected {
+		facts = append(facts, fact.Fact{Kind: fact.PortClosed, Stage: fact.Suspected})
+	}
+	return facts
 }

@@ -18,7 +18,6 @@ import (
 
 	"github.com/skeinlb/skein/config"
 	"github.com/skeinlb/skein/internal/fact"
-	"github.com/skeinlb/skein/internal/fitness"
 	"github.com/skeinlb/skein/internal/node/vipstate"
 	"github.com/skeinlb/skein/internal/watch"
 	"github.com/skeinlb/skein/state"
@@ -38,6 +37,8 @@ type Options struct {
 	Holds func(vip string) bool
 	// NetworkLost reports whether this host has lost the network of a VIP, or may have.
 	NetworkLost func(vip string) (lost, suspected bool)
+	// TimeWrite runs a write to the disk, and notices if it hangs.
+	TimeWrite func(write func() error) error
 
 	// The connections between the probers of the nodes.
 	Listener net.Listener
@@ -48,12 +49,11 @@ type Options struct {
 type Prober struct {
 	Options
 
-	disk     diskProbe
-	closed   watch.Value[vipstate.Ports]
-	alarms   watch.Value[fact.Set]
-	routes   watch.Value[[]route]
-	findings watch.Value[[]fitness.Finding]
-	recall   chan struct{} // It wakes the rounds when a peer has found one of its ports closed.
+	disk       diskProbe
+	portFacts  watch.Value[fact.Set]
+	routes     watch.Value[[]route]
+	routeFacts watch.Value[fact.Set]
+	recall     chan struct{} // It wakes the rounds when a peer has found one of its ports closed.
 
 	mu sync.Mutex
 	// mu guards the following.
@@ -71,7 +71,7 @@ func (p *Prober) Run(ctx context.Context) error {
 		return nil
 	}
 	// Nothing waits for this goroutine, because a write to a disk that hangs cannot be cancelled.
-	go p.disk.run(ctx, p.Node.DataDir)
+	go p.disk.run(ctx, p.Node.DataDir, p.TimeWrite)
 	if p.Node.Role == config.Witness {
 		return nil
 	}
@@ -83,12 +83,14 @@ func (p *Prober) Run(ctx context.Context) error {
 	return nil
 }
 
-// Closed has the ports that the host's firewall keeps from clients.
-func (p *Prober) Closed() *watch.Value[vipstate.Ports] { return &p.closed }
+// Facts has the ports that the host's firewall has closed, and the routes that the host lacks.
+func (p *Prober) Facts() []*watch.Value[fact.Set] {
+	return []*watch.Value[fact.Set]{&p.portFacts, &p.routeFacts}
+}
 
 // Status returns the alarms about the ports, the routes and the disk.
 func (p *Prober) Status() fact.Set {
-	return slices.Concat(p.alarms.Get(), routeAlarms(p.findings.Get()), p.disk.alarms(p.Node.DataDir, time.Now()))
+	return slices.Concat(p.portFacts.Get(), p.routeFacts.Get(), p.disk.alarms(p.Node.DataDir))
 }
 
 const (
@@ -181,15 +183,13 @@ func (p *Prober) locked(f func(*ledger)) {
 
 // publish passes on what the ledger has found.
 func (p *Prober) publish() {
-	var closed vipstate.Ports
-	var alarms fact.Set
-	p.locked(func(l *ledger) { closed, alarms = l.findings() })
-	was := p.closed.Get()
-	if closed.Closed != was.Closed {
-		p.Log.Warn("closed ports", "count", closed.Closed, "was", was.Closed, "vips", closed.VIPs)
+	var facts fact.Set
+	p.locked(func(l *ledger) { facts = l.facts() })
+	was := p.portFacts.Get()
+	if closed, before := len(facts.Alarms()), len(was.Alarms()); closed != before {
+		p.Log.Warn("closed ports", "count", closed, "was", before)
 	}
-	if !reflect.DeepEqual(closed, was) {
-		p.closed.Set(closed)
+	if !reflect.DeepEqual(facts, was) {
+		p.portFacts.Set(facts)
 	}
-	p.alarms.Set(alarms)
 }

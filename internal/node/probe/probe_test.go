@@ -2,7 +2,6 @@ package probe
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"net"
 	"net/netip"
@@ -171,8 +170,8 @@ func TestWhenAPortIsClosed(t *testing.T) {
 			l.record(now, l.request(now, nil, nil), answers, func() map[string]vipstate.Clients { return map[string]vipstate.Clients{"web": {Connections: clients}} })
 			l.excuse(func(string) (bool, bool) { return round[0] == 'L', round[0] == 'S' })
 		}
-		if ports, alarms := l.findings(); (ports.Closed == 1) != c.closed || len(alarms) != ports.Closed {
-			t.Errorf("%s: %+v, %v", name, ports, alarms)
+		if alarms := l.facts().Alarms(); (len(alarms) == 1) != c.closed || len(alarms) > 1 {
+			t.Errorf("%s: %v", name, alarms)
 		}
 	}
 }
@@ -213,7 +212,7 @@ func TestWhenAPortIsClosedAtTheVIP(t *testing.T) {
 			l.excuse(func(string) (bool, bool) { return false, false })
 		}
 		var got []string
-		_, alarms := l.findings()
+		alarms := l.facts().Alarms()
 		for _, a := range alarms {
 			got = append(got, strings.Fields(a.Subject)[2])
 		}
@@ -253,11 +252,11 @@ func TestTheDiskAlarmEndsWithTheRepair(t *testing.T) {
 		ctx, cancel := context.WithCancel(t.Context())
 		defer cancel()
 		var d diskProbe
-		go d.run(ctx, dir)
+		go d.run(ctx, dir, func(write func() error) error { return write() })
 		codes := func() (all []string) {
 			time.Sleep(2 * diskEvery)
 			synctest.Wait()
-			for _, a := range d.alarms(dir, time.Now()) {
+			for _, a := range d.alarms(dir) {
 				all = append(all, a.Code)
 			}
 			return all
@@ -272,17 +271,4 @@ func TestTheDiskAlarmEndsWithTheRepair(t *testing.T) {
 			t.Errorf("after the repair: %v", got)
 		}
 	})
-}
-
-func TestAWriteThatHangsIsAnAlarm(t *testing.T) {
-	var d diskProbe
-	began := time.Unix(100, 0)
-	d.state.Set(diskState{began: began})
-	if as := d.alarms("", began.Add(diskHangs/2)); as != nil {
-		t.Errorf("a slow write: %v", as)
-	}
-	d.state.Set(diskState{began: began, err: errors.New("earlier")})
-	if as := d.alarms("", began.Add(diskHangs)); len(as) != 1 || as[0].Code != "disk_hangs" {
-		t.Errorf("a write that hangs: %v", as)
-	}
 }

@@ -2,7 +2,6 @@ package probe
 
 import (
 	"context"
-	"fmt"
 	"net/netip"
 	"reflect"
 	"slices"
@@ -13,7 +12,6 @@ import (
 
 	"github.com/skeinlb/skein/config"
 	"github.com/skeinlb/skein/internal/fact"
-	"github.com/skeinlb/skein/internal/fitness"
 	"github.com/skeinlb/skein/internal/watch"
 )
 
@@ -96,14 +94,14 @@ func (p *Prober) compareRoutes(ctx context.Context) {
 		}
 		slices.Sort(nodes)
 		links.keep(nodes)
-		var found []fitness.Finding
+		var found fact.Set
 		if own != nil && view.Config != nil {
 			for _, a := range links.ask(ctx, nodes, request{Routes: true}) {
-				found = append(found, routeFindings(view.Config.VIPs, models, a.node, missingRoutes(own, a.Routes))...)
+				found = append(found, missingRouteFacts(view.Config.VIPs, models, a.node, missingRoutes(own, a.Routes))...)
 			}
 		}
-		if !reflect.DeepEqual(found, p.findings.Get()) {
-			p.findings.Set(found)
+		if !reflect.DeepEqual(found, p.routeFacts.Get()) {
+			p.routeFacts.Set(found)
 		}
 		if !watch.Next(ctx, watch.Again(pause)) {
 			return
@@ -111,34 +109,22 @@ func (p *Prober) compareRoutes(ctx context.Context) {
 	}
 }
 
-// routeFindings holds each missing route against those VIPs of its family that a holder has.
-func routeFindings(vips []*config.VIP, models map[string]string, holder string, missing []route) (found []fitness.Finding) {
+// missingRouteFacts holds each missing route against those VIPs of its family that a holder has.
+func missingRouteFacts(vips []*config.VIP, models map[string]string, holder string, missing []route) (found fact.Set) {
 	for _, r := range missing {
-		f := fitness.Finding{
-			Condition: fitness.RouteMissing, Subject: r.To.String(),
-			Text: fmt.Sprintf("lacks the route to %v via %v, which %s has", r.To, r.Via, holder),
-		}
+		var affected []string
 		sameFamily := func(a netip.Prefix) bool { return a.Addr().Is4() == r.To.Addr().Is4() }
 		for _, v := range vips {
 			if models[v.Name] == holder && slices.ContainsFunc(v.Addresses, sameFamily) {
-				f.VIPs = append(f.VIPs, v.Name)
+				affected = append(affected, v.Name)
 			}
 		}
-		if f.VIPs != nil {
-			found = append(found, f)
+		if affected != nil {
+			f := found.Add(fact.RouteMissing, r.To.String(),
+				"add the route here. If only the other host needs it, give it a protocol number there, such as `proto 99`",
+				"this node lacks the route to %v via %v, which %s has", r.To, r.Via, holder)
+			f.Affects(affected)
 		}
 	}
 	return found
-}
-
-// Findings has the routes of holders that this node lacks.
-func (p *Prober) Findings() *watch.Value[[]fitness.Finding] { return &p.findings }
-
-func routeAlarms(found []fitness.Finding) (as fact.Set) {
-	for _, f := range found {
-		as.Add(fact.RouteMissing, f.Subject,
-			"add the route here. If only the other host needs it, give it a protocol number there, such as `proto 99`",
-			"this node %v", f)
-	}
-	return as
 }

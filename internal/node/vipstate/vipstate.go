@@ -53,21 +53,6 @@ func Addresses(view *state.View, name string) (addrs []netip.Addr) {
 	return addrs
 }
 
-// Sources describes the sources of servers that fail on a node.
-type Sources struct {
-	Failing  int
-	VIPs     []string // They have such a source behind them.
-	Doubtful bool     // Other sources have begun to fail, and do not count yet.
-}
-
-// Ports describes the ports of frontends that a firewall has closed on a node.
-type Ports struct {
-	Closed    int
-	VIPs      []string // They have such a port.
-	Frontends []string // So do these.
-	Doubtful  bool     // Other ports may be closed too, and do not count yet.
-}
-
 // Clients is what a frontend has counted on a node.
 type Clients struct {
 	Connections uint64 // It includes UDP flows.

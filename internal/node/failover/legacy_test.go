@@ -1,0 +1,28 @@
+package failover
+
+import (
+	"fmt"
+	"testing"
+
+	"github.com/skeinlb/skein/internal/fact"
+)
+
+// Nodes of 0.5.0 read and write exactly this text.
+func TestFactsAreGossipedInTheReleasedFields(t *testing.T) {
+	vips := []string{"a", "b"}
+	facts := fact.Set{
+		{Kind: fact.PortClosed}, {Kind: fact.PortClosed, Stage: fact.Suspected},
+		{Kind: fact.DiscoveryFailed}, {Kind: fact.DiscoveryFailed, Stage: fact.Quiet},
+		{Kind: fact.GeoIPFailed}, {Kind: fact.ListSourceFailed, Mild: true},
+		{Kind: fact.DiskHangs}, {Kind: fact.HostUnfit}, {Kind: fact.HookFailed},
+	}
+	facts[0].Affects([]string{"b"})
+	s := Summary{Rank: &RankReport{}}
+	s.SetFacts(facts)
+	s.Rank.setFound(reportFacts(facts, vips))
+	want := fmt.Sprintf(`{"disk_hangs":true,"host_unfit":true,"rank":{"p":{"c":1,"d":true,"v":"Ag==","of":%d},`+
+		`"s":2,"v":"Aw==","of":%[1]d,"f":{"data_missing":{"c":1,"v":"Aw==","of":%[1]d}}}}`, checksum(vips))
+	if got := string(s.Encode()); got != want {
+		t.Errorf("got  %s\nwant %s", got, want)
+	}
+}
