@@ -49,7 +49,6 @@ func Import(d *draft.Draft, files []draft.File, opts draft.Options) {
 	for i, f := range files {
 		r.file(f, i, len(files) > 1)
 	}
-	r.pair()
 	for _, name := range r.order {
 		r.instance(name, r.vips[name])
 	}

@@ -42,19 +42,6 @@ func (r *reader) sameLink(in *instance) bool {
 	return true
 }
 
-// pair has two hosts do without a third, as they did.
-func (r *reader) pair() {
-	i := slices.IndexFunc(r.order, func(name string) bool { return len(r.vips[name].priorities) == 2 })
-	if i < 0 || len(r.hosts) != 2 {
-		return
-	}
-	b := &draft.Block{Kind: "cluster"}
-	b.Set("pair", `"available"`)
-	r.draft.Parts = append(r.draft.Parts, b)
-	r.note(r.vips[r.order[i]].node, draft.Changed, "as with keepalived, both hosts may hold an address while they do not reach each other",
-		"`without_majority = \"serve\"` in place of `pair` lets only a host that reaches its gateway take an address")
-}
-
 // weightOf is what a script adds to the priority while it succeeds, or takes away, below zero, while it fails; 0: a failure takes the address away.
 func weightOf(script, use node) int {
 	var words []string
