@@ -92,7 +92,7 @@ func (s *Status) ungranted(next, holder string) string {
 		return ""
 	}
 	if len(s.Nodes) == 2 && s.reportOf(next).Guard.WithoutMajority != nil { // Neither is a majority.
-		return next + " reaches no gateway"
+		return next + " reaches no tie-break or gateway"
 	}
 	left := 0
 	for i := range s.Nodes {

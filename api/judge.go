@@ -82,10 +82,14 @@ func (s *Status) judgeQuorum() {
 		const what = "the pair's only voter has lost its log: nothing can be changed"
 		s.because(fact.PairVoterDown, "", what)
 		s.alarm(fact.PairVoterDown, "", "type `skein cluster takeover` on "+s.onlyLog(), what)
-	case s.Cluster.Pair != nil, len(s.Nodes) == 2 && s.servesAlone():
-		s.because(fact.PairVoterDown, "", "the pair's only voter does not respond: the configuration is read-only")
-		s.alarm(fact.PairVoterDown, "", "start that node again. "+takeoverHint(s.Cluster.Level),
-			"the pair's only voter does not respond: traffic is served, but nothing can be changed")
+	case s.absentVoter() != "":
+		kind, what := fact.NoQuorum, "nothing can be changed, and no address can move"
+		if s.Cluster.Pair != nil || s.servesAlone() {
+			kind, what = fact.PairVoterDown, "traffic is served, but nothing can be changed"
+		}
+		away := s.absentVoter()
+		s.because(kind, "", "%s is away: the configuration is read-only", away)
+		s.alarm(kind, "", "start "+away+" again. "+takeoverHint(s.Cluster.Level), "%s is away: %s", away, what)
 	case s.Cluster.Voters > 0 && s.Cluster.Alive < s.Cluster.Needed:
 		s.because(fact.NoQuorum, "", "no quorum: %d of %d voters alive, %d needed", s.Cluster.Alive, s.Cluster.Voters, s.Cluster.Needed)
 		what := "no quorum: nothing can be changed, and no address can move"

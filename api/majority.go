@@ -13,6 +13,8 @@ import (
 const (
 	serveLine    = `cluster { without_majority = "serve" }`
 	tiebreakLine = `cluster { tiebreak = ["ADDRESS"] }`
+
+	restartGuards = "on each host in turn: `skein node drain NODE`, `systemctl restart skein-guard skein`, `skein node enable NODE`"
 )
 
 func withoutMajority(v *state.View) string {
@@ -70,17 +72,17 @@ func (s *Status) judgeGateways(view *state.View) {
 		if g == nil {
 			if n.Report.Revision.Running == view.Revision.Number {
 				s.because(fact.TwoNodes, "", "two nodes have no failover while a guard is older than 0.5.0")
-				s.alarm(fact.TwoNodes, "", "on each host in turn: `skein node drain NODE`, `systemctl restart skein-guard skein`, `skein node enable NODE`",
+				s.alarm(fact.TwoNodes, "", restartGuards,
 					"two nodes have no failover while a guard is older than 0.5.0")
 			}
 			return
 		}
-		judge := "gateway"
-		if g.Pings {
-			judge = "tie-break"
+		judge, hint := "tie-break", "correct its network, or name a host that responds to ping: "+tiebreakLine
+		if !g.Pings { // Only a guard of 0.5.0 needs a gateway.
+			judge, hint = "gateway", "a newer guard needs none; "+restartGuards
 		}
 		s.because(fact.TiebreakUnreachable, n.Name, "%s reaches no %s: if the other node fails, it takes no address", n.Name, judge)
-		s.mildAlarm(fact.TiebreakUnreachable, n.Name, "correct its network, or name a host that responds to ping: "+tiebreakLine,
+		s.mildAlarm(fact.TiebreakUnreachable, n.Name, hint,
 			"%s reaches no %s (%s)", n.Name, judge, tieWords(g))
 	}
 }
@@ -115,7 +117,27 @@ func (s *Status) MajorityWords() string {
 	case len(unable) > 0:
 		return fmt.Sprintf("no gateway responds to %s; to serve there without a majority, apply %s", strings.Join(unable, ", "), tiebreakLine)
 	}
-	return "a node without a majority serves the addresses that no host answers for"
+	rule := "a node without a majority serves the addresses that no other node claims"
+	if len(s.Nodes) == 2 {
+		rule = "each host takes the addresses when the other is silent"
+	}
+	for _, n := range s.Nodes {
+		if n.Report != nil && len(n.Report.Guard.NoBroadcasts) > 0 {
+			return fmt.Sprintf("%s; %s gets only heartbeats from %s: let the network of the vips pass EtherType 0x88b5",
+				rule, n.Name, strings.Join(n.Report.Guard.NoBroadcasts, ", "))
+		}
+	}
+	return rule
+}
+
+// absentVoter returns the one of two hosts without which nothing can be changed, if it is away.
+func (s *Status) absentVoter() string {
+	for _, n := range s.Nodes {
+		if len(s.Nodes) == 2 && n.Voter && !n.Reachable {
+			return n.Name
+		}
+	}
+	return ""
 }
 
 // StopObstacle returns why clients would lose service if a node that holds no VIP stopped now, or "".

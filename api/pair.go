@@ -11,7 +11,7 @@ import (
 // PairReport is how a node would do without a majority, as its guard sees it.
 type PairReport struct {
 	Apart      bool        `json:"apart"`             // it has no majority; in a pair: the other node is not heard
-	Reaches    bool        `json:"reaches"`           // the gateway, or more than half of the tie-break, answers; of an available pair: always
+	Reaches    bool        `json:"reaches"`           // the gateway, or more than half of the tie-break, answers, or neither is needed
 	Pings      bool        `json:"pings,omitempty"`   // it asks a tie-break, not the gateway
 	Limited    bool        `json:"limited,omitempty"` // the tie-break answers too few of twenty pings a second
 	Tiebreak   []TieReport `json:"tiebreak,omitempty"`

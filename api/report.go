@@ -138,6 +138,9 @@ type GuardReport struct {
 
 	WithoutMajority *PairReport `json:"without_majority,omitempty"` // absent: the node stops without a majority
 
+	// NoBroadcasts names the running nodes whose broadcasts do not arrive on the network of a VIP.
+	NoBroadcasts []string `json:"no_broadcasts,omitempty"`
+
 	Pair    *PairReport       `json:"pair,omitempty"`    // of two nodes without a third voter
 	Unable  []UnableVIP       `json:"unable,omitempty"`  // what it could not hold, however fit it is
 	Dropped map[string]uint64 `json:"dropped,omitempty"` // heartbeats that were not taken, by reason

@@ -11,7 +11,7 @@ import (
 type WithoutMajority string
 
 const (
-	Serve WithoutMajority = "serve" // It takes the addresses that no host answers for.
+	Serve WithoutMajority = "serve" // It takes the addresses that no other node claims.
 	Stop  WithoutMajority = "stop"  // It holds no address.
 )
 

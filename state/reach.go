@@ -2,6 +2,7 @@ package state
 
 import (
 	"cmp"
+	"slices"
 
 	"github.com/skeinlb/skein/internal/fitness"
 )
@@ -13,6 +14,20 @@ type Reach struct {
 	Gateways int  `json:"g,omitempty"` // families of the VIP whose default gateway answers the node
 	Nodes    int  `json:"n,omitempty"` // other nodes that it hears on the VIP's network
 	Hosts    int  `json:"h,omitempty"` // other hosts there, when it hears no node any more
+
+	Early bool `json:"e,omitempty"` // The numbers above are not known yet.
+
+	// These are set only while a live peer's hellos do not arrive on the network.
+	Addressed bool `json:"a,omitempty"` // Frames for the node arrive.
+	Isolated  bool `json:"i,omitempty"` // None does.
+	// Responders is 1 plus the hosts that answered a multicast when the hellos stopped, or 0.
+	Responders int `json:"r,omitempty"`
+}
+
+// cutOffFrom reports whether r is the node that has lost the network which it shared with o.
+func (r Reach) cutOffFrom(o Reach) bool {
+	counted := r.Responders > 0 && o.Responders > r.Responders
+	return r.Isolated && (o.Addressed || counted && o.Responders-1 >= 2*(r.Responders-1))
 }
 
 // compare orders nodes by their reach, the best first. One that does not say is taken for one that hears its like and has no gateway.
@@ -57,6 +72,9 @@ func (v *View) addReach(all fitness.Standings, health map[string]NodeHealth) {
 }
 
 func (r Reach) addTo(s *fitness.Standing, vip string, others []Reach) {
+	if slices.ContainsFunc(others, r.cutOffFrom) {
+		s.Add(fitness.Finding{Condition: fitness.CutOff, VIPs: []string{vip}})
+	}
 	unreached, outnumbered, certain := 0, 0, false
 	for _, o := range others {
 		if r.compare(o) > 0 {

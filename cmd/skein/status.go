@@ -119,7 +119,11 @@ func (c *cli) drawFacts(s *api.Status, p painter) {
 	if s.Cluster.Voters == 0 {
 		voters = "" // the node has just started
 	}
-	fact("cluster", "%s%s; %s", quorum, voters, leader)
+	if len(s.Nodes) == 2 {
+		fact("cluster", "%s; %s", clean(twoHostsWords(s)), leader)
+	} else {
+		fact("cluster", "%s%s; %s", quorum, voters, leader)
+	}
 	if pair := s.Cluster.Pair; pair != nil {
 		fact("pair", "%s", pairWords(pair))
 	} else if words := s.MajorityWords(); words != "" {
@@ -135,6 +139,20 @@ func (c *cli) drawFacts(s *api.Status, p painter) {
 		}
 	}
 	fact("as of", "%s, index %d, asked %s", s.AsOf.At.Format("2006-01-02 15:04:05"), s.AsOf.Index, s.AsOf.Node)
+}
+
+// twoHostsWords says which of two hosts is away, and what that means for changes.
+func twoHostsWords(s *api.Status) string {
+	for _, n := range s.Nodes {
+		switch {
+		case n.Reachable:
+		case s.AsOf.Quorum:
+			return n.Name + " is away, and gets all changes when it is back"
+		default:
+			return n.Name + " is away: to make changes, bring it back or type `skein cluster takeover`"
+		}
+	}
+	return "both hosts are up"
 }
 
 // pairWords says what two nodes do without each other.

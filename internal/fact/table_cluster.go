@@ -45,7 +45,7 @@ var (
 	})
 	PairVoterDown = declare(Cluster, Kind{
 		Code: "pair_voter_down", Severity: Critical, Impact: NoReserve,
-		Meaning: "the pair's only voter does not respond, or has lost its log. Nothing can be changed",
+		Meaning: "of two hosts, the one that accepts changes is away, or has lost its log. Nothing can be changed",
 		Remedy:  "start it, or [take over](../concepts/two-hosts.md#changes)",
 	})
 	PairCannotTakeOver = declare(Cluster, Kind{
@@ -55,8 +55,8 @@ var (
 	})
 	TiebreakUnreachable = declare(Cluster, Kind{
 		Code: "tiebreak_unreachable", Severity: Critical, Impact: NoReserve, About: Node,
-		Meaning: "NODE, one of two, reaches no gateway or tie-break. It takes no address if the other node fails",
-		Remedy:  "fix its network, or [name other hosts](../concepts/two-hosts.md#without-a-gateway)",
+		Meaning: "NODE, one of two, does not reach the tie-break, or has a guard of 0.5.0 and reaches no gateway. It takes no address if the other node fails",
+		Remedy:  "fix its network, or [name other hosts](configuration.md#tiebreak)",
 	})
 	ChangesLost = declare(Cluster, Kind{
 		Code: "changes_lost", Severity: Warning, Impact: NoReserve,

@@ -117,6 +117,12 @@ var (
 		Lasts: 10 * time.Second, Transient: true,
 	}})
 
+	// The nodes time their reports so that a shared fault never shows as a difference.
+	CutOff = declare(Unlisted, Kind{Fitness: &Rule{
+		Rank: 145, Code: "cut_off", Text: "receives nothing on its network",
+		Share: ShareEnds, Urgent: true, Severs: true,
+	}})
+
 	AddressUnreachable = declare(Addresses, Kind{
 		Code: "address_unreachable", Severity: Critical, Impact: ClientsSuffer,
 		About: VIP, WhileServing: true,

@@ -45,6 +45,7 @@ var (
 	PortBlocked   = Of(fact.ListenerBlocked)
 	Refused       = Of(fact.RevisionRefused)
 	Outdated      = Of(fact.RevisionMissed)
+	CutOff        = Of(fact.CutOff)
 	Unreached     = Of(fact.AddressUnreachable)
 	Outnumbered   = Of(fact.Outnumbered)
 	TooFewServers = Of(fact.TooFewServers)

@@ -15,7 +15,6 @@ const (
 	providerWait = 30 * time.Second       // for a provider to move the addresses to their new holders
 	quietPoll    = 100 * time.Millisecond // between two looks at the connections
 	refuseMost   = 500 * time.Millisecond // for the last requests of a node without a taker, which refuses new clients meanwhile
-	recordMost   = 100 * time.Millisecond // for a lone node to record what it has held
 	wordSpreads  = 300 * time.Millisecond // that this node stops: gossip says it every 200 ms
 )
 
@@ -64,15 +63,9 @@ func (n *Node) leave(drain time.Duration) {
 		n.drainEngine(last)
 		enough()
 	}
-	held := n.guard.State().Get().Held
 	n.failover.Release()
 	n.failover.AwaitRelease()
 	if finish {
-		if !n.failover.HasTakers() {
-			record, enough := context.WithTimeout(context.Background(), recordMost)
-			defer enough()
-			n.failover.RecordHeld(record, held)
-		}
 		return
 	}
 	polite, enough := context.WithTimeout(ctx, min(drain/2, politeMost))

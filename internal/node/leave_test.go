@@ -1,6 +1,7 @@
 package node
 
 import (
+	"context"
 	"errors"
 	"log/slog"
 	"net/netip"
@@ -93,14 +94,19 @@ func TestANodeThatStopsWaitsForOneThatIsAboutToBeFit(t *testing.T) {
 	}
 }
 
-// The first placement stayed for ever on a lone host, so each restart began with a full ARP probe.
-func TestALoneNodeRecordsThatItHasHeldItsVIP(t *testing.T) {
-	n, _, stop := holding(t)
+// While a placement is the first one, any host that answers ARP keeps a new guard from the address.
+func TestTheLeaderRecordsThatAVIPWasHeld(t *testing.T) {
+	n, g, stop := holding(t)
+	defer stop()
 	before := n.machine.Views().Get().Placements["public"]
-	n.failover.Release()
-	n.failover.RecordHeld(t.Context(), map[string]vip.Holding{"public": {}})
-	stop()
-	if after := n.machine.Views().Get().Placements["public"]; !before.First || after.First || after.Node != "lb1" {
+	g.state.Set(g.state.Get()) // A real guard reports twice a second.
+	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	defer cancel()
+	v, err := n.machine.Views().Wait(ctx, func(v *state.View) bool { return !v.Placements["public"].First })
+	if err != nil {
+		t.Fatal(err)
+	}
+	if after := v.Placements["public"]; after.Epoch != before.Epoch || after.Node != "lb1" {
 		t.Errorf("the placement was %+v, and is %+v", before, after)
 	}
 }

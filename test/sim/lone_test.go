@@ -41,7 +41,7 @@ func TestStatusWithoutAMajority(t *testing.T) {
 			w.Fatalf("%s: %v", s.Verdict, s.Reasons)
 		}
 		w.pair.mute(w.Nodes[1])
-		if s := status(w.Nodes[0]); !strings.Contains(fmt.Sprint(s.Reasons), "lb2 reaches no gateway") {
+		if s := status(w.Nodes[0]); s.Verdict != api.OK { // Two hosts need no gateway.
 			w.Fatalf("%s: %v", s.Verdict, s.Reasons)
 		}
 	})

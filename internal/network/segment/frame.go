@@ -67,7 +67,7 @@ func parseARP(b []byte) (f heard, ok bool) {
 		return f, false
 	}
 	return heard{
-		has: b[arpOperation+1] == arpReplied, mac: [6]byte(b[22:]), from: netip.AddrFrom4([4]byte(b[arpSender:])),
+		mac: [6]byte(b[22:]), from: netip.AddrFrom4([4]byte(b[arpSender:])),
 		greets: b[arpOperation+1] == arpAsked && [4]byte(b[arpSender:]) == [4]byte(b[arpTarget:]) && [6]byte(b[arpTargetMAC:]) == greeting,
 	}, true
 }
@@ -115,7 +115,7 @@ func parseND(b []byte) (f heard, ok bool) {
 		if len(b) < ndEnd {
 			return f, false
 		}
-		f.from, f.has = netip.AddrFrom16([16]byte(b[ndTarget:])), true
+		f.from = netip.AddrFrom16([16]byte(b[ndTarget:]))
 	}
 	return f, true
 }

@@ -17,13 +17,10 @@ type link struct {
 	// Who was heard last when, by MAC, and how many that are.
 	nodes, hosts  map[[6]byte]time.Time
 	there, others int
-	since         time.Time    // of the first look
-	calling       bool         // No node greets, so the other hosts are called.
-	called        int          // The number of these calls.
-	alone         time.Time    // Since then others is reported in place of there; zero if it is not.
-	friends       []netip.Addr // the neighbours that this host knows, while it is alone
-	answered      time.Time    // when one of them last said that it is there
-	mute          bool         // none did while they were asked: it is this host that is cut off
+	since         time.Time // of the first look
+	calling       bool      // No node greets, so the other hosts are called.
+	called        int       // The number of these calls.
+	alone         time.Time // Since then others is reported in place of there; zero if it is not.
 
 	name  string
 	index int
@@ -121,7 +118,7 @@ func (l *link) count(now time.Time, look int, compared bool) {
 	switch {
 	case greeted:
 		l.calling, l.called = false, 0
-		l.alone, l.others, l.mute, l.friends = time.Time{}, 0, false, nil
+		l.alone, l.others = time.Time{}, 0
 	case !l.calling:
 		l.calling = l.there > 0 || compared
 		clear(l.hosts) // What they said before is no answer.
@@ -130,7 +127,6 @@ func (l *link) count(now time.Time, look int, compared bool) {
 		l.alone, l.there, l.others = now, 0, len(l.hosts)
 	case now.Sub(l.alone) <= callFor || look%callEvery == callLooks:
 		l.others = len(l.hosts)
-		l.mute = now.Sub(l.answered) > patience && now.Sub(l.alone) > patience
 	}
 }
 
@@ -157,7 +153,6 @@ type heard struct {
 	mac    [6]byte
 	from   netip.Addr // who it is from, or which address it is about
 	greets bool       // it says that somebody is there, to everybody
-	has    bool       // it says that its sender has that address
 }
 
 // hear takes what has come since the last time.

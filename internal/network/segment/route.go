@@ -1,9 +1,11 @@
 package segment
 
 import (
+	"cmp"
 	"encoding/binary"
 	"net"
 	"net/netip"
+	"slices"
 	"syscall"
 
 	"golang.org/x/sys/unix"
@@ -88,26 +90,38 @@ func nextHops(b []byte) (hops []hop) {
 	return hops
 }
 
-// neighbours are the hosts that the kernel knows on an interface, or knew.
+// neighbours returns the hosts that the kernel knows on an interface, the most recently confirmed
+// first. It omits link-local addresses, at which a switch may answer for itself.
 func neighbours(index int) (known []netip.Addr) {
-	for _, family := range [...]int{unix.AF_INET, unix.AF_INET6} {
-		each(unix.RTM_GETNEIGH, family, func(m syscall.NetlinkMessage) {
-			if m.Header.Type != unix.RTM_NEWNEIGH || len(m.Data) < unix.SizeofNdMsg || int(binary.NativeEndian.Uint32(m.Data[4:])) != index {
-				return
-			}
-			for b := m.Data[unix.SizeofNdMsg:]; len(b) >= unix.SizeofRtAttr; {
-				n := int(binary.NativeEndian.Uint16(b))
-				if n < unix.SizeofRtAttr || n > len(b) {
-					return
-				}
-				if a, ok := netip.AddrFromSlice(b[unix.SizeofRtAttr:n]); ok && binary.NativeEndian.Uint16(b[2:]) == unix.NDA_DST && !a.IsMulticast() {
-					known = append(known, a)
-				}
-				b = b[min((n+3)&^3, len(b)):]
-			}
-		})
-	}
+	age := map[netip.Addr]uint32{}
+	each(unix.RTM_GETNEIGH, unix.AF_UNSPEC, func(m syscall.NetlinkMessage) {
+		if m.Header.Type != unix.RTM_NEWNEIGH || len(m.Data) < unix.SizeofNdMsg || int(binary.NativeEndian.Uint32(m.Data[4:])) != index {
+			return
+		}
+		if a, confirmed := neighbourOf(m.Data[unix.SizeofNdMsg:]); a.IsGlobalUnicast() {
+			known, age[a] = append(known, a), confirmed
+		}
+	})
+	slices.SortStableFunc(known, func(a, b netip.Addr) int { return cmp.Compare(age[a], age[b]) })
 	return known
+}
+
+// neighbourOf reads a neighbour's address, and the clock ticks since it was last confirmed.
+func neighbourOf(attrs []byte) (a netip.Addr, confirmed uint32) {
+	for len(attrs) >= unix.SizeofRtAttr {
+		n, kind := int(binary.NativeEndian.Uint16(attrs)), binary.NativeEndian.Uint16(attrs[2:])
+		if n < unix.SizeofRtAttr || n > len(attrs) {
+			break
+		}
+		switch value := attrs[unix.SizeofRtAttr:n]; {
+		case kind == unix.NDA_DST:
+			a, _ = netip.AddrFromSlice(value)
+		case kind == unix.NDA_CACHEINFO && len(value) >= 4:
+			confirmed = binary.NativeEndian.Uint32(value)
+		}
+		attrs = attrs[min((n+3)&^3, len(attrs)):]
+	}
+	return a, confirmed
 }
 
 // each asks the kernel for a whole table. What can't be asked is an empty one.

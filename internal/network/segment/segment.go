@@ -30,14 +30,14 @@ type Reach struct {
 	Nodes    int    // other nodes that are heard on its network
 	Overdue  bool   // The greetings of all these nodes are late, so the network may be lost.
 	Hosts    int    // other hosts there, counted only when no node is heard any more
-	Alone    bool   // nodes were heard there, and none is any more, nor does a neighbour answer
+	Alone    bool   // nodes were heard there, and none is any more
 	Lost     string // what has become of a gateway that answered; empty: nothing
 }
 
 const (
 	patience = 3500 * time.Millisecond // three questions without an answer, or three greetings that did not come
 	pause    = 3 * time.Second         // this host stood still: what was not heard meanwhile proves nothing
-	askMost  = 8                       // neighbours at a time
+	askMost  = 2                       // neighbours at a time, because switches limit ARP
 
 	// Where no node is heard any more, everybody is called, who has to answer: for a while, then for some looks out of many.
 	callFor   = 30 * time.Second
@@ -110,14 +110,11 @@ func (w *Watch) Look(now time.Time, vips []VIP) map[string]Reach {
 	for _, l := range w.links {
 		l.hear(func(f heard) {
 			l.hosts[f.mac] = now
-			if f.has && slices.Contains(l.friends, f.from) {
-				l.answered = now
-			}
 			if f.greets {
 				l.nodes[f.mac] = now
 			}
 			if g := w.gateways[hop{l.index, f.from}]; g != nil {
-				g.heard, g.mac, l.answered = now, f.mac, now
+				g.heard, g.mac = now, f.mac
 			}
 		})
 		l.count(now, w.looks, slices.ContainsFunc(vips, func(v VIP) bool { return v.Compared && v.Interface == l.name }))
@@ -173,7 +170,7 @@ func (w *Watch) judge(now time.Time, v VIP, hops [2][]hop) Reach {
 		}
 	}
 	best := w.best[v.Name]
-	r.Alone = best.Nodes > 0 && r.Nodes == 0 && l.mute
+	r.Alone = best.Nodes > 0 && r.Nodes == 0
 	if r.Gateways < best.Gateways {
 		r.Lost = lost
 	}
@@ -221,10 +218,9 @@ func (w *Watch) ask(now time.Time, vips []VIP) {
 		l.greet()
 		if l.calls(now, w.looks) {
 			l.call()
-			// A switch has link-local addresses at most, and may answer for itself whatever has become of the network.
-			l.friends = slices.DeleteFunc(neighbours(l.index), netip.Addr.IsLinkLocalUnicast)
-			for k := range min(len(l.friends), askMost) {
-				l.ask(l.friends[(l.called*askMost+k)%len(l.friends)], [6]byte{})
+			known := neighbours(l.index)
+			for k := range min(len(known), askMost) {
+				l.ask(known[(l.called*askMost+k)%len(known)], [6]byte{})
 			}
 			l.called++
 		}

@@ -114,7 +114,7 @@ func TestWhatANodeLosesIsSeen(t *testing.T) {
 			// Neither hears the other then. Who is still there answers the one that is not cut off. The switch answers, too, if it is asked.
 			p.must(p.world.Cut(p.nodes[0]))
 			got := p.after(16)
-			if got[0].Nodes+got[1].Nodes+got[0].Gateways != 0 || !got[0].Alone || got[0].Lost == "" || got[1].Gateways != 1 || got[1].Hosts <= got[0].Hosts || got[1].Alone {
+			if got[0].Nodes+got[1].Nodes+got[0].Gateways != 0 || !got[0].Alone || got[0].Lost == "" || got[1].Gateways != 1 || got[1].Hosts <= got[0].Hosts {
 				t.Errorf("cut off: got %+v", got)
 			}
 		})

@@ -2,7 +2,7 @@
 //
 // It judges this node's fitness, starts an election when the guards have lost the leader, and
 // commits placements and their successors when it leads. It never touches an address: the guard
-// holds one with a majority's grants, or if no host answers for it.
+// holds one with a majority's grants, or if no other node claims it.
 // The one rule: a placement is void unless the one that it replaces still stands.
 package failover
 
@@ -67,13 +67,15 @@ type Options struct {
 type Controller struct {
 	Options
 
-	briefed watch.Value[briefing]
-	missing watch.Value[netip.Addr]               // `advertise`, while the host lacks it
-	strays  watch.Value[[]string]                 // VIPs that another program has put on this host
-	reach   watch.Value[map[string]segment.Reach] // by VIP
-	returns watch.Value[[]failback]               // planned by this node, while it leads
-	around  watch.Value[*surroundings]
-	leaving watch.Value[bool]
+	briefed       watch.Value[briefing]
+	missing       watch.Value[netip.Addr]               // `advertise`, while the host lacks it
+	strays        watch.Value[[]string]                 // VIPs that another program has put on this host
+	reach         watch.Value[map[string]segment.Reach] // by VIP
+	contacts      watch.Value[map[string]contact]       // by interface
+	gossipedReach watch.Value[map[string]state.Reach]   // by VIP, with the contacts
+	returns       watch.Value[[]failback]               // planned by this node, while it leads
+	around        watch.Value[*surroundings]
+	leaving       watch.Value[bool]
 
 	observer  observer
 	judged    watch.Value[observation] // Its View is nil until the node has started.
@@ -113,12 +115,14 @@ func (f *Controller) Run(ctx context.Context) error {
 	for _, loop := range []func(context.Context){
 		f.updateGuard, f.judgeFitness, f.placeAddresses, f.recordAdoptions, f.watchSuperseded,
 		f.transferLeadership, f.electOnLoss, f.giveWay, f.watchSurroundings,
-		f.reportOwn, f.judgeNodes, f.yieldUnrouted,
+		f.recordClaims, f.reportOwn, f.judgeNodes, f.yieldUnrouted,
 	} {
 		wg.Go(func() { loop(ctx) })
 	}
 	if f.Addresses != nil && f.Node.Role != config.Witness {
 		wg.Go(func() { f.watchReach(ctx) })
+		wg.Go(func() { f.watchContact(ctx) })
+		wg.Go(func() { f.combineReach(ctx) })
 	}
 	return nil
 }

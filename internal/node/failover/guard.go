@@ -20,7 +20,7 @@ func (f *Controller) updateGuard(ctx context.Context) {
 	var sent, sentLogged *state.View
 	var sentVoters cluster.VoterSet
 	var sentUnrouted []string
-	var sentSuccessors, sentBids bool
+	var sentSuccessors, sentBids, sentHellos bool
 	var sentAround *surroundings
 	var secrets vrrpSecrets
 	fill := func(v *state.View) (*config.Config, error) { return v.Fill(v.Config, f.Cluster.SealKey().Open) }
@@ -38,10 +38,10 @@ func (f *Controller) updateGuard(ctx context.Context) {
 		unrouted := unroutedVIPs(f.Node.Name, view, guard, routers, yielded)
 		f.BeforeSetup(f.withSteps(view, guard), guard)
 		changed := view != sent || !slices.Equal(unrouted, sentUnrouted) || guard.Succession != sentSuccessors || !reflect.DeepEqual(voters, sentVoters)
-		changed = changed || around != sentAround || guard.Bids != sentBids
+		changed = changed || around != sentAround || guard.Bids != sentBids || guard.Hellos != sentHellos
 		if view.Founded() && len(voters.Names) > 0 && changed {
 			sent, sentVoters, sentUnrouted, sentSuccessors = view, voters, unrouted, guard.Succession
-			sentLogged, sentAround, sentBids = logged, around, guard.Bids
+			sentLogged, sentAround, sentBids, sentHellos = logged, around, guard.Bids, guard.Hellos
 			if err := secrets.update(view, fill); err != nil {
 				f.Log.Error("passwords and keys of VRRP groups could not be read; the former ones stay", "why", err)
 			}

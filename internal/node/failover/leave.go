@@ -64,19 +64,6 @@ func (f *Controller) PeerStops() bool {
 	})
 }
 
-// RecordHeld places those of the released VIPs that had their first placement on this node once
-// more. So the next agent claims them at once, and does not first ask the network who has them.
-func (f *Controller) RecordHeld(ctx context.Context, released map[string]vip.Holding) {
-	view := f.Views.Get()
-	var ds []state.Decision
-	for name := range released {
-		if p := view.Placements[name]; p.First && p.Node == f.Node.Name {
-			ds = append(ds, state.Decision{VIP: name, Node: p.Node, Expect: p.Epoch, Why: "it takes the vip back when it starts"})
-		}
-	}
-	f.placeAll(ctx, view.Batches(ds))
-}
-
 // AwaitRelease waits until the guard reports that it holds nothing. Only then do hooks run.
 // A report in which the node is still fit is older than Release, and the next may have a VIP.
 func (f *Controller) AwaitRelease() {

@@ -18,23 +18,19 @@ const gatewayPoll, gatewayMissingPoll = 5 * time.Second, time.Second
 
 // surroundings is what the guard needs of this node, beside the view, to hold without a majority.
 type surroundings struct {
-	gateways []segment.Gateway
-	removed  bool // Another node refuses this one as a member.
+	gateways    []segment.Gateway
+	removed     bool     // Another node refuses this one as a member.
+	isolated    []string // No frame for this host arrives at these interfaces.
+	cannotWrite bool
 }
 
 // lookAround updates the surroundings, and returns the time until that is due again.
 func (f *Controller) lookAround() time.Duration {
 	now := surroundings{removed: f.Cluster.RemovedBy() != ""}
+	now.isolated = isolatedInterfaces(f.contacts.Get())
+	now.cannotWrite = f.Cluster.Disk().Get() != nil || f.Cluster.Pace().Get().Hangs
 	if f.Gateways != nil {
-		var vips []netip.Addr
-		if c := f.Views.Get().Config; c != nil {
-			for _, v := range c.VIPs {
-				for _, a := range v.Addresses {
-					vips = append(vips, a.Addr())
-				}
-			}
-		}
-		now.gateways = f.Gateways(vips)
+		now.gateways = f.Gateways(vipAddresses(f.Views.Get()))
 	}
 	if was := f.around.Get(); was == nil || !reflect.DeepEqual(now, *was) {
 		f.around.Set(&now)
@@ -45,15 +41,35 @@ func (f *Controller) lookAround() time.Duration {
 	return gatewayPoll
 }
 
+func vipAddresses(v *state.View) (all []netip.Addr) {
+	if v.Config == nil {
+		return nil
+	}
+	for _, c := range v.Config.VIPs {
+		for _, a := range c.Addresses {
+			all = append(all, a.Addr())
+		}
+	}
+	return all
+}
+
 func (f *Controller) watchSurroundings(ctx context.Context) {
-	for pause := gatewayMissingPoll; watch.Next(ctx, watch.Again(pause)); {
-		pause = f.lookAround()
+	for {
+		_, listened := f.contacts.Watch()
+		_, failed := f.Cluster.Disk().Watch()
+		_, paced := f.Cluster.Pace().Watch()
+		if !watch.Next(ctx, watch.Again(f.lookAround()), listened, failed, paced) {
+			return
+		}
 	}
 }
 
 // addWithoutMajority completes a setup for holding without a majority. A guard that does not know
 // these settings raises an alarm about them, so it gets them only if they were asked for.
 func addWithoutMajority(s *vip.Setup, v *state.View, around *surroundings, guard vip.State) {
+	if guard.Hellos {
+		s.Host.Isolated, s.Host.CannotWrite = around.isolated, around.cannotWrite
+	}
 	if v.Config == nil || !v.ServesWithoutMajority() && (s.Pair == nil || !guard.Bids) {
 		return
 	}

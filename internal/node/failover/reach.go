@@ -24,7 +24,6 @@ const reachPoll = time.Second
 func (f *Controller) watchReach(ctx context.Context) {
 	var look segment.Watch
 	defer look.Close()
-	alone := 0 // probes in a row that no running peer has answered
 	for {
 		view, guard := f.Views.Get(), f.Guard.State().Get()
 		var counted map[string]bool
@@ -32,11 +31,8 @@ func (f *Controller) watchReach(ctx context.Context) {
 			counted = f.countedByPeers(view)
 		}
 		now := look.Look(time.Now(), networks(view, guard, counted))
-		if alone++; !peerBalancerRuns(view, guard) || !slices.ContainsFunc(slices.Collect(maps.Values(now)), func(r segment.Reach) bool { return r.Alone }) {
-			alone = 0
-		}
 		for name, r := range now {
-			if r.Alone && alone >= aloneProbes {
+			if r.Alone && f.contacts.Get()[guard.Interfaces[name].Name].isolated && peerBalancerRuns(view, guard) {
 				r.Lost = fmt.Sprintf("this node does not receive anything from the other nodes on the network of %s any more", guard.Interfaces[name].Name)
 				now[name] = r
 			}
@@ -54,9 +50,6 @@ func (f *Controller) watchReach(ctx context.Context) {
 		}
 	}
 }
-
-// aloneProbes is how many probes a running peer must miss. One that has just started answers late.
-const aloneProbes = 4
 
 // peerBalancerRuns reports whether heartbeats of another balancer arrive.
 func peerBalancerRuns(v *state.View, guard vip.State) bool {
@@ -99,15 +92,30 @@ func networks(v *state.View, guard vip.State, counted map[string]bool) (vips []s
 	return vips
 }
 
-// reachOf converts the findings for a placement.
-func reachOf(found map[string]segment.Reach) map[string]state.Reach {
-	reach := map[string]state.Reach{}
-	for name, r := range found {
-		if r.Known {
-			reach[name] = state.Reach{Known: true, Gateways: r.Gateways, Nodes: r.Nodes, Hosts: r.Hosts}
+// combineReach converts the findings of watchReach and watchContact for a placement.
+func (f *Controller) combineReach(ctx context.Context) {
+	for {
+		found, looked := f.reach.Watch()
+		contacts, listened := f.contacts.Watch()
+		interfaces := f.Guard.State().Get().Interfaces
+		reach := map[string]state.Reach{}
+		for name, link := range interfaces {
+			r := contacts[link.Name].reported
+			if probed := found[name]; probed.Known {
+				r.Known, r.Gateways, r.Nodes, r.Hosts = true, probed.Gateways, probed.Nodes, probed.Hosts
+			}
+			if r != (state.Reach{}) {
+				r.Early = !r.Known
+				reach[name] = r
+			}
+		}
+		if !maps.Equal(reach, f.gossipedReach.Get()) {
+			f.gossipedReach.Set(reach)
+		}
+		if !watch.Next(ctx, nil, looked, listened) {
+			return
 		}
 	}
-	return reach
 }
 
 // reachMost bounds the VIPs in gossip that differ from the most common value.
@@ -146,7 +154,7 @@ func unpackReach(packed map[string]state.Reach, v *state.View) map[string]state.
 		if !ok {
 			r = packed[""]
 		}
-		r.Known = true
+		r.Known = !r.Early
 		reach[name] = r
 	}
 	return reach
@@ -181,8 +189,8 @@ func joinAddresses(addrs []netip.Addr) string {
 
 // WatchReach returns Summary.Reach, and a channel that is closed when it has changed.
 func (f *Controller) WatchReach() (map[string]state.Reach, <-chan struct{}) {
-	found, changed := f.reach.Watch()
-	return packReach(reachOf(found)), changed
+	found, changed := f.gossipedReach.Watch()
+	return packReach(found), changed
 }
 
 // NetworkLost reports whether this host receives no frames of other nodes on the network of a VIP.

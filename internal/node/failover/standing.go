@@ -52,7 +52,7 @@ func (f *Controller) Describe(own *Summary, v *state.View) {
 	own.SetFacts(f.HostFacts())
 	own.Penalty = f.Checks.Penalty()
 	own.Blocked = f.BlockedVIPs(v.Config)
-	own.Reach = packReach(reachOf(f.reach.Get()))
+	own.Reach = packReach(f.gossipedReach.Get())
 	own.Rank = f.OwnRank()
 }
 

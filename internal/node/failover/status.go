@@ -38,6 +38,7 @@ func (f *Controller) Status(view *state.View, guard vip.State) Status {
 			Running: guard.Connected, Version: guard.Version, Profile: guard.Profile, ProfileWhy: guard.ProfileWhy, Dropped: guard.Dropped, RealTime: guard.RealTime, Gate: guard.Gate,
 			LatenessMs: float64(guard.Lateness.Microseconds()) / 1000, Fit: fit, FitReason: why,
 			Pair: reportPair(guard.Pair), WithoutMajority: reportPair(guard.WithoutMajority),
+			NoBroadcasts: missingHellos(guard),
 		},
 		Flapping: slices.Sorted(maps.Keys(f.judged.Get().flapping)),
 	}

@@ -78,7 +78,7 @@ var mutants = []*mutant{
 		old: "if v.released && (!v.onLink || v.suspended()) && !v.want {", new: "if v.lostWhy != mayAsk && !v.held {",
 	},
 	{
-		Name: "pair: it is taken while the other node may live on an answer of the tie-break", file: "vip/internal/lease/candidate.go", pair: true,
+		Name: "pair: it is taken while the other node may live on an answer of the tie-break", file: "vip/internal/lease/inquiry.go", pair: true,
 		old: "return max(tieLife, m.peers[0].detect) + tieMargin", new: "return 4 * ms",
 	},
 	{

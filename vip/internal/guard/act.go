@@ -51,6 +51,8 @@ func (g *guard) execute(a lease.Action) {
 		g.enqueue(taskProbe, a.VIP)
 	case lease.ActAnnounce:
 		g.enqueue(taskAnnounce, a.VIP)
+	case lease.ActReply:
+		g.enqueue(taskReply, a.VIP)
 	case lease.ActReport:
 		g.dirty = true
 	case lease.ActPark:
@@ -61,6 +63,8 @@ func (g *guard) execute(a lease.Action) {
 		g.askJudges()
 	case lease.ActBid:
 		g.sendBids()
+	case lease.ActHello:
+		g.wire = g.m.Hellos(g.wire, g.bids.Broadcast)
 	}
 }
 

@@ -3,6 +3,7 @@ package guard
 import (
 	"slices"
 
+	"github.com/skeinlb/skein/vip/internal/lease"
 	"github.com/skeinlb/skein/vip/internal/link"
 )
 
@@ -20,7 +21,7 @@ func (g *guard) sendBids() {
 			other := g.vips[i].segment()
 			return other != nil && other.To.Ifindex == d.To.Ifindex
 		}
-		g.wire = g.m.Bids(now, g.wire, here, func(b []byte) { g.bids.Broadcast(d, b) })
+		g.wire = g.m.Bids(now, g.wire, here, func(b []byte) { g.bids.Broadcast(d.To.Ifindex, b) })
 	}
 	g.wire = g.m.Bids(now, g.wire, func(int) bool { return true }, func(b []byte) {
 		for i, links := range g.peers {
@@ -39,13 +40,17 @@ func (v *vip) segment() *link.Device {
 	return v.dev.Bottom()
 }
 
-// hearBids drains the bids from all segments.
+// hearBids drains the bids and hellos from all segments.
 func (g *guard) hearBids(int) {
 	for range batchMax {
-		b, ok := g.bids.Read(g.rx[:])
+		b, index, ok := g.bids.Read(g.rx[:])
 		if !ok {
 			return
 		}
-		g.m.HearBid(g.now(), b)
+		if lease.IsHello(b) {
+			g.m.HearHello(g.now(), index, b)
+		} else {
+			g.m.HearBid(g.now(), b)
+		}
 	}
 }

@@ -4,21 +4,22 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
-	"net/netip"
 	"slices"
+
+	"github.com/skeinlb/skein/vip/internal/model"
 )
 
 func (g *guard) hearARP(int) { g.hearClaims(g.arp.ClaimOf) }
 func (g *guard) hearND(int)  { g.hearClaims(g.nd.ClaimOf) }
 
 // hearClaims drains a socket and looks for others who claim what is ours.
-func (g *guard) hearClaims(next func() (mac [6]byte, addr netip.Addr, more bool)) {
+func (g *guard) hearClaims(next func() (c model.Claim, more bool)) {
 	for range batchMax {
-		mac, addr, more := next()
+		c, more := next()
 		if !more {
 			return
 		}
-		if !addr.IsValid() {
+		if !c.Addr.IsValid() {
 			continue
 		}
 		for i, v := range g.vips {
@@ -26,25 +27,25 @@ func (g *guard) hearClaims(next func() (mac [6]byte, addr netip.Addr, more bool)
 				continue
 			}
 			// A virtual MAC is the other one's, too.
-			if ours := slices.Equal(mac[:], v.dev.MAC); ours && !v.Probing() {
+			if ours := slices.Equal(c.MAC[:], v.dev.MAC); ours && !v.Probing() {
 				continue
 			}
 			for _, p := range v.Addresses {
-				if p.Addr() == addr {
-					g.foreign(i, addr, mac)
+				if p.Addr() == c.Addr {
+					g.foreign(i, c)
 				}
 			}
 		}
 	}
 }
 
-func (g *guard) foreign(i int, addr netip.Addr, mac [6]byte) {
-	known := g.m.IsPeers(mac)
-	if g.m.Foreign(g.now(), i, addr, mac) {
+func (g *guard) foreign(i int, c model.Claim) {
+	known := g.m.IsPeers(c.MAC)
+	if g.m.Foreign(g.now(), i, c) {
 		level := slog.LevelError
 		if known {
 			level = slog.LevelInfo // a former holder's last word
 		}
-		g.log.Log(context.Background(), level, "another host uses the address", "vip", g.vips[i].Name, "addr", addr, "mac", fmt.Sprintf("%x", mac), "peer", known)
+		g.log.Log(context.Background(), level, "another host uses the address", "vip", g.vips[i].Name, "addr", c.Addr, "mac", fmt.Sprintf("%x", c.MAC), "peer", known)
 	}
 }

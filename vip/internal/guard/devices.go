@@ -114,6 +114,9 @@ func (g *guard) use(i int, d *link.Device, addrs []netip.Addr) bool {
 		}
 	}
 	v.dev = d
+	if physical := v.segment(); physical != nil {
+		g.m.SetSegment(g.now(), i, physical.To.Ifindex, physical.Name)
+	}
 	if len(d.MAC) == 6 {
 		g.m.SetMAC(i, [6]byte(d.MAC), [6]byte(d.Bottom().MAC)) // a virtual MAC is nobody's own
 	}

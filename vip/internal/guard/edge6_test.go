@@ -52,7 +52,8 @@ func (l *lab) client6() *ndClient {
 		for {
 			c.nd.Send(&to, ask)
 			for {
-				mac, addr, more := c.nd.ClaimOf()
+				claim, more := c.nd.ClaimOf()
+				mac, addr := claim.MAC, claim.Addr
 				if !more {
 					break
 				}

@@ -23,6 +23,7 @@ const (
 	taskPut
 	taskRenew // taskPut, but for the IPv6 addresses only when they are due
 	taskAnnounce
+	taskReply
 	taskTake
 	taskPark
 	taskUnpark
@@ -115,12 +116,13 @@ func (g *guard) advance(t *task) (more bool) {
 			life = t.life
 		}
 		return (life == 0 || g.put(v, a, life, k == 0)) && !last
-	case taskAnnounce:
+	case taskAnnounce, taskReply:
 		if k >= len(v.frames) || !g.answers(v) {
 			return false
 		}
-		f := v.frames[k]
-		if g.say(v.dev, f, f.Request); f.Reply != nil && g.answers(v) {
+		if f := v.frames[k]; t.kind == taskAnnounce {
+			g.say(v.dev, f, f.Request)
+		} else if f.Reply != nil {
 			g.say(v.dev, f, f.Reply)
 		}
 	case taskTake:

@@ -330,6 +330,10 @@ func (v *Virtual) hear(b []byte) {
 	if v.codec == nil {
 		return
 	}
+	if lease.IsHello(b) {
+		v.m.HearHello(v.now(), virtualInterface, b)
+		return
+	}
 	if lease.IsBid(b) {
 		v.m.HearBid(v.now(), b)
 		return
@@ -433,6 +437,9 @@ func (v *Virtual) configure(now int64, s *model.Setup) {
 	for i := range v.m.VIPs() {
 		if v.opts.Pair != nil {
 			v.m.SetMAC(i, v.opts.Pair.MAC(), v.opts.Pair.MAC())
+		}
+		if v.opts.Pair != nil && v.opts.Broadcast != nil && !v.m.VIPs()[i].Routed {
+			v.m.SetSegment(now, i, virtualInterface, "virtual")
 		}
 		v.m.Link(now, i, true, "")
 	}

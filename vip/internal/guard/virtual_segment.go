@@ -10,6 +10,9 @@ import (
 
 // This file is what a Virtual guard asks of the segment and of its judges.
 
+// virtualInterface is the index of a Virtual guard's only interface.
+const virtualInterface = 1
+
 // PairEdge is what lies under a Virtual guard that may hold without a majority. Its methods are called by one goroutine and must not block. What
 // is answered by a func is answered at most once, by any goroutine, at any time; a later life of the guard does not hear it.
 type PairEdge interface {
@@ -26,6 +29,7 @@ type PairEdge interface {
 }
 
 // Claimed says that a frame named mac as the owner of a VIP, in an answer or an announcement.
+// Both count as an answer, since bids are not filtered between Virtual guards.
 func (v *Virtual) Claimed(vip string, mac [6]byte) {
 	v.tellRun(func() {
 		i := v.m.VIPIndex(model.VIPKey(vip))
@@ -33,7 +37,7 @@ func (v *Virtual) Claimed(vip string, mac [6]byte) {
 			return
 		}
 		for _, p := range v.m.VIPs()[i].Addresses {
-			v.m.Foreign(v.now(), i, p.Addr(), mac)
+			v.m.Foreign(v.now(), i, model.Claim{Addr: p.Addr(), MAC: mac})
 		}
 	})
 }
@@ -87,6 +91,8 @@ func (v *Virtual) actPair(a lease.Action) {
 				})
 			})
 		}
+	case lease.ActHello:
+		v.wire = m.Hellos(v.wire, func(_ int, b []byte) { v.opts.Broadcast(slices.Clone(b)) })
 	case lease.ActBid:
 		v.wire = m.Bids(v.now(), v.wire, func(int) bool { return true }, func(b []byte) {
 			if v.opts.Broadcast != nil {

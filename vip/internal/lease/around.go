@@ -59,7 +59,7 @@ func (m *Machine) Deserted(yes bool) { m.deserted = yes }
 func (m *Machine) AwaitGate(until int64) { m.gateTo = until }
 
 // AnnounceAnew tells everybody once more that VIP i is here.
-func (m *Machine) AnnounceAnew(now int64, i int) { m.vips[i].announceN, m.vips[i].announceAt = 0, now }
+func (m *Machine) AnnounceAnew(now int64, i int) { m.vips[i].announcer.begin(now) }
 
 // Hurry has the next tick send heartbeats, whenever they are due.
 func (m *Machine) Hurry() { m.chatty = true }

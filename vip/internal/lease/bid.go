@@ -3,6 +3,7 @@ package lease
 import (
 	"cmp"
 	"encoding/binary"
+	"time"
 
 	"github.com/skeinlb/skein/vip/internal/model"
 )
@@ -12,10 +13,13 @@ import (
 // They also go to the peers as datagrams, because a routed VIP has no segment. A holder with a
 // majority bids only in response. All numbers are big-endian:
 //
-//	 0  201   1  which key   2  entries   3  zero   4  for how long it is valid, µs
+//	 0  201   1  which key   2  entries   3  ranked   4  for how long it is valid, µs
 //	 8  from   16  boot   24  generation   32  revision   40  applied
 //	48  entries: vip (8), role (1), position (1), connected (1)
+//	    if ranked, after each: zero (4), seconds alone (4), reach (1), zero (2)
 //	    tag: HMAC-SHA256 over all before, its first 16 bytes
+//
+// A rank counts as an entry. A guard of 0.5.0 skips it as the entry of an unknown VIP.
 //
 // A recorded bid can make a lone holder give way for a moment. A host that can send one could also
 // take the address by ARP.
@@ -37,7 +41,11 @@ type bid struct {
 
 	role      role
 	position  uint8
-	connected bool // Its judges answer.
+	connected bool // A candidate may take the VIP; a holder's judges answer.
+
+	ranked   bool // The fields below are known. A guard of 0.5.0 and a routed VIP lack them.
+	reach    reach
+	aloneFor uint32 // For so many seconds a lone holder has been one.
 }
 
 // rival is the best bid of another node.
@@ -46,15 +54,25 @@ type rival struct {
 	until int64
 }
 
-// beats reports whether b comes before o. It is a total order, so of two nodes exactly one gives way.
+// beats reports whether b comes before o. Both nodes compute the same order, so exactly one gives
+// way. A node's own aloneFor is never less than the one that it has sent, so a delayed bid cannot
+// make both do so.
 func (b *bid) beats(o *bid) bool {
-	// The last holder goes first. But of two holders, the clients follow the one that came later.
-	first := func(b *bid) bool { return (b.position == 0) != (b.role == roleLone) }
+	rank := cmp.Compare(bit(b.connected), bit(o.connected))
+	placed := cmp.Compare(bit(b.position == 0), bit(o.position == 0))
+	switch ranked := b.ranked && o.ranked; {
+	case ranked && b.role == roleLone:
+		rank = cmp.Or(cmp.Compare(b.reach, o.reach), cmp.Compare(b.aloneFor, o.aloneFor))
+	case ranked:
+		rank = cmp.Or(rank, cmp.Compare(b.reach, o.reach))
+	case b.role == roleLone: // Without ranks the later taker wins, as a guard of 0.5.0 expects.
+		placed = -placed
+	}
 	return cmp.Or(
 		cmp.Compare(b.role, o.role),
-		cmp.Compare(bit(b.connected), bit(o.connected)),
+		rank,
 		b.compareConfig(o),
-		cmp.Compare(bit(first(b)), bit(first(o))),
+		placed,
 		cmp.Compare(b.applied, o.applied),
 		cmp.Compare(o.position, b.position),
 		cmp.Compare(o.from, b.from),
@@ -74,13 +92,18 @@ func bit(on bool) byte {
 }
 
 // ownBid returns this node's bid for v.
-func (m *Machine) ownBid(v *VIP) bid {
-	j := &m.lone.judges
+func (m *Machine) ownBid(now int64, v *VIP) bid {
 	b := bid{
 		from: m.self, boot: m.boot,
 		generation: m.former.generation, revision: m.lone.Revision, applied: m.applied,
-		role: v.tenure.role, position: m.position(v),
-		connected: j.well && j.misses < 3 || m.needsNoJudge(v),
+		role: v.tenure.role, position: m.position(v), connected: m.connected(now, v),
+		ranked: !v.Routed, reach: reachHosts,
+	}
+	if v.segment != nil {
+		b.reach = v.segment.reach
+	}
+	if b.role == roleLone {
+		b.aloneFor = uint32((now - v.tenure.since) / int64(time.Second))
 	}
 	if v.held && !v.Alone() {
 		b.role = roleGranted
@@ -88,30 +111,24 @@ func (m *Machine) ownBid(v *VIP) bid {
 	return b
 }
 
+// connected returns that field of this node's bid for v.
+func (m *Machine) connected(now int64, v *VIP) bool {
+	j := &m.lone.judges
+	if v.tenure.role == roleLone && v.segment != nil {
+		return v.segment.reach == reachGateway
+	}
+	return m.needsNoJudge(v) || j.answering(now) || !j.pinged && now-m.memberHeard() < helloLife
+}
+
 // outbid reports whether another node has a better right to VIP i.
 func (m *Machine) outbid(now int64, i int) bool {
 	v := m.vips[i]
-	r, own := &v.tenure.rival, m.ownBid(v)
+	r, own := &v.tenure.rival, m.ownBid(now, v)
 	if !m.reached(now, r.until) && r.beats(&own) {
 		return true
 	}
-	// A candidate probes from the first doubt, while the holder still counts as heard.
+	// A candidate waits from the first doubt, while the holder still counts as heard.
 	return v.held && m.heldByPeer(i, 0)
-}
-
-// passesOn reports whether a lone holder leaves VIP i to a candidate with a newer configuration.
-func (m *Machine) passesOn(now int64, i int) bool {
-	v := m.vips[i]
-	r, own := &v.tenure.rival, m.ownBid(v)
-	ready := now < r.until && r.role == roleCandidate && r.connected
-	if !ready || r.compareConfig(&own) <= 0 {
-		v.tenure.outdated = 0
-		return false
-	}
-	if v.tenure.outdated == 0 {
-		v.tenure.outdated = now
-	}
-	return m.reached(now, v.tenure.outdated+2*maxPromise) // The candidate's own waits are over then.
 }
 
 // Bidding reports whether bids name the VIP.
@@ -161,16 +178,17 @@ func (m *Machine) Bids(now int64, buf []byte, include func(vip int) bool, send f
 		if !v.Bidding(now) || !include(i) {
 			continue
 		}
-		b := m.ownBid(v)
+		b := m.ownBid(now, v)
 		if len(buf) == 0 {
-			buf = append(buf, bidFormat, c.keys[0].id, 0, 0)
+			buf = append(buf, bidFormat, c.keys[0].id, 0, 1)
 			buf = be.AppendUint32(buf, micros(max(bidLife, m.prof.promise)))
 			for _, n := range [...]uint64{uint64(b.from), b.boot, b.generation, b.revision, b.applied} {
 				buf = be.AppendUint64(buf, n)
 			}
 		}
 		buf = append(be.AppendUint64(buf, uint64(v.id)), byte(b.role), b.position, bit(b.connected))
-		buf[2]++
+		buf = append(be.AppendUint64(buf, uint64(b.aloneFor)), byte(b.reach), 0, 0)
+		buf[2] += 2
 		if buf[2] == bidEntries {
 			flush()
 		}
@@ -204,24 +222,39 @@ func (m *Machine) HearBid(now int64, packet []byte) {
 	}
 	until := now + min(int64(be.Uint32(packet[4:]))*1000, maxPromise)
 	if k := m.peerIndex(b.from); k >= 0 {
-		m.peers[k].biddingTo = until
+		m.peers[k].bidAt, m.peers[k].biddingTo = now, until
 	}
-	for e := packet[bidHead:end]; len(e) > 0; e = e[bidEntry:] {
-		if i := m.VIPIndex(model.VIPID(be.Uint64(e))); i >= 0 {
-			b.role, b.position, b.connected = role(e[8]), e[9], e[10] == 1
-			m.noteRival(now, m.vips[i], rival{b, until})
+	size := bidEntry
+	if packet[3] == 1 {
+		b.ranked, size = true, 2*bidEntry
+	}
+	for e := packet[bidHead:end]; len(e) >= size; e = e[size:] {
+		i := m.VIPIndex(model.VIPID(be.Uint64(e)))
+		if i < 0 {
+			continue
 		}
+		b.role, b.position, b.connected = role(e[8]), e[9], e[10] == 1
+		if b.ranked {
+			b.aloneFor, b.reach = be.Uint32(e[bidEntry+4:]), reach(e[bidEntry+8])
+		}
+		m.noteRival(now, m.vips[i], rival{b, until})
 	}
 }
 
 // noteRival keeps r if it is the best bid for v, or replaces that one.
 func (m *Machine) noteRival(now int64, v *VIP, r rival) {
 	t := &v.tenure
-	// A holder without its gateway may be able to send, and not to receive. Probes decide then.
-	doubtful := r.role == roleLone && !r.connected && !v.held && m.ownBid(v).connected
-	if r.role == roleNone || doubtful {
+	if r.role >= roleLone {
+		v.claimed, v.defenderAt = true, 0
+	}
+	// A holder that hears nobody, not even this node, can send but not receive. It serves no client.
+	deaf := r.role == roleLone && r.ranked && r.reach == reachNobody
+	if r.role == roleNone || deaf && !v.held && v.segment.heardFor(now, replyPatience) {
 		r.until = 0
 	}
+	// Clients may have followed another holder. They are called back when it appears and when it ends.
+	wasHolder := r.from == t.rival.from && t.rival.role == roleLone && now < t.rival.until
+	changed := wasHolder != (r.role == roleLone)
 	if r.from == t.rival.from || r.until > 0 && (now >= t.rival.until || r.beats(&t.rival.bid)) {
 		t.rival = r
 	}
@@ -231,7 +264,8 @@ func (m *Machine) noteRival(now int64, v *VIP, r rival) {
 	if !v.Alone() {
 		m.assert(now, v)
 	}
-	if r.role == roleLone && now-v.defendedAt >= conflictPause { // Clients may have followed it.
-		v.defendedAt, v.announceN, v.announceAt = now, 0, now
+	if changed && r.from == t.rival.from {
+		m.lone.bidAt = 0
+		v.announcer.restart(now)
 	}
 }

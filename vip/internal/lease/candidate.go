@@ -7,21 +7,10 @@ import (
 	"github.com/skeinlb/skein/vip/internal/model"
 )
 
-// This file takes a VIP without a majority: when a majority elsewhere has had its time, a judge
-// answers, no better node bids, and no host answers probes for the address.
+// This file decides when a node without a majority takes a VIP. One of two members does so when the
+// other is silent. In a larger cluster, a majority elsewhere must have had its time.
 
 const (
-	inquiryProbes = 4
-
-	// The probes take shortWindow between two members that know each other, otherwise longWindow.
-	shortWindow, longWindow = 80 * ms, 200 * ms
-
-	// proofFresh is for how long an answer of a judge shows that a probe can reach the segment.
-	proofFresh = 55 * ms
-
-	// The pause after an answered probe doubles from the first value to the second.
-	firstPause, lastPause = 20 * ms, 500 * ms
-
 	// majorityWait is the time beyond a detection in which a majority completes a failover.
 	majorityWait = 400 * ms
 
@@ -31,21 +20,6 @@ const (
 	// providerWait lets a pause of the holder end, because a provider needs seconds for a move.
 	providerWait = int64(2 * time.Second)
 )
-
-// inquiry is a series of probes for a VIP.
-type inquiry struct {
-	sent  int // None of these was answered.
-	next  int64
-	pause int64
-}
-
-// answered starts the series again, because a host has the address.
-func (q *inquiry) answered(now int64) {
-	if q.sent > 0 {
-		q.pause = min(max(2*q.pause, firstPause), lastPause)
-		q.sent, q.next = 0, now+q.pause
-	}
-}
 
 // contend goes the steps until VIP i, which this node does not hold, is taken, if it should be.
 func (m *Machine) contend(now int64, i int) {
@@ -60,16 +34,16 @@ func (m *Machine) contend(now int64, i int) {
 	}
 	m.setRole(now, v, roleCandidate)
 	if r := &v.tenure.rival; r.role == roleGranted && m.window(i) == shortWindow {
-		due = max(due, r.until) // A holder that lives bids again before the probes would begin.
+		due = max(due, r.until) // A holder that lives bids again before the window would open.
 	} else if m.outbid(now, i) {
-		v.tenure.inquiry = inquiry{}
+		v.tenure.inquiry, v.defenderAt = inquiry{}, 0
 		return
 	}
 	if v.promised != m.self {
 		due = max(due, v.promUntil)
 	}
-	unanswered := m.inquire(now, i, max(due, m.vocal(), m.listenTo))
-	if unanswered && m.gateTo == 0 && !m.heldByPeer(i, 0) {
+	unopposed := m.inquire(now, i, max(due, m.vocal(), m.listenTo))
+	if unopposed && m.gateTo == 0 && !m.heldByPeer(i, 0) {
 		m.hold(now, i)
 		m.answerAs(now, v, roleLone)
 	}
@@ -118,7 +92,7 @@ func (m *Machine) turn(now int64, i int) (from, due int64) {
 	}
 	p := m.peers[0]
 	from, due = p.heard+p.detect/2, p.heard+p.detect+1
-	if due+m.window(i) < m.vocal() { // An early bid would only interrupt the probes of the peer.
+	if due+m.window(i) < m.vocal() { // An early bid would only interrupt the wait of the peer.
 		from = due
 	}
 	if m.lone.apartFrom != 0 || p.hasLeft(i) {
@@ -152,53 +126,4 @@ func (m *Machine) position(v *VIP) uint8 {
 		return uint8(1 + k)
 	}
 	return uint8(1 + len(v.successors))
-}
-
-// window is for how long no host must answer for VIP i. With a pair's tie-break it outlasts the
-// last answer that the other member can have got.
-func (m *Machine) window(i int) int64 {
-	switch {
-	case !m.acquainted():
-		return longWindow
-	case m.lone.strict() && !(m.peers[0].present() && m.peers[0].hasLeft(i)):
-		return max(tieLife, m.peers[0].detect) + tieMargin
-	}
-	return shortWindow
-}
-
-// inquire probes for VIP i so that the series ends at due, and reports whether it has ended without
-// an answer. The first and the last probe each follow an answer of a judge. Otherwise a node whose
-// cable has just come back would count probes that no host could have received.
-func (m *Machine) inquire(now int64, i int, due int64) bool {
-	v := m.vips[i]
-	q, window := &v.tenure.inquiry, m.window(i)
-	if !m.reached(now, due-window) {
-		q.sent = 0
-		return false
-	}
-	if m.lone.strict() {
-		m.lone.judges.needed = true
-	}
-	if !m.reached(now, q.next) {
-		return false
-	}
-	proof := m.proof(now, v)
-	if q.sent == inquiryProbes {
-		backed := !m.lone.strict() || proof.asked+m.lone.judges.life >= now+m.prof.gate
-		if now < q.next+window {
-			return m.reached(now, due) && backed
-		}
-		q.sent = 0 // The result is out of date.
-	}
-	outermost := q.sent == 0 || q.sent == inquiryProbes-1
-	if outermost && v.tenure.backed != forever && now-proof.heard > proofFresh {
-		m.lone.judges.needed = true
-		if m.lone.strict() && now-proof.heard > window {
-			q.sent = 0
-		}
-		return false
-	}
-	m.do(ActProbe, i)
-	q.sent, q.next = q.sent+1, now+window/inquiryProbes
-	return m.reached(now, q.next)
 }

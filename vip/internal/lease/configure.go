@@ -34,6 +34,8 @@ func (m *Machine) Configure(now int64, s *model.Setup) {
 	for i, v := range vips {
 		m.vipIndex[v.id] = i
 	}
+	m.host = s.Host
+	m.pruneSegments()
 	m.configureLone(s)
 	for _, pl := range s.Placements {
 		i := m.VIPIndex(model.VIPKey(pl.VIP))

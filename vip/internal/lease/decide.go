@@ -138,7 +138,7 @@ func (m *Machine) drop(now int64, i int, why refusal) {
 	v.held, v.yielding, v.lostWhy = false, false, why
 	v.leftAlone = v.Alone()
 	m.setRole(now, v, roleNone)
-	v.refreshAt, v.announceAt, v.gateAt, v.gateEnd = 0, 0, 0, 0
+	v.refreshAt, v.gateAt, v.gateEnd = 0, 0, 0
 	m.giveBack(i)
 	if why == agentGone || why == notFit {
 		m.warn()
@@ -177,11 +177,11 @@ func (m *Machine) giveBack(i int) {
 // claim goes the last steps from a lease to an address.
 func (m *Machine) claim(now int64, i int) {
 	v := m.vips[i]
-	if v.placed.First && !(v.probed && v.probeEpoch == v.placed.Epoch) && !m.probe(now, i) {
+	if v.unclaimed() && !(v.probed && v.probeEpoch == v.placed.Epoch) && !m.probe(now, i) {
 		return
 	}
-	if !v.placed.First {
-		m.do(ActProbe, i) // one, without waiting; an answer is a conflict to defend against
+	if !v.unclaimed() {
+		m.sendProbe(now, i) // one, without waiting; an answer is a conflict to defend against
 	}
 	m.setRole(now, v, roleNone)
 	m.assert(now, v)
@@ -195,7 +195,8 @@ func (m *Machine) hold(now int64, i int) {
 	v.heldSince, v.heldEpoch, v.lostWhy = now, v.placed.Epoch, mayAsk
 	v.routing.passing = 0
 	v.refreshAt = now + refreshEvery
-	v.announceN, v.announceAt = 0, now
+	v.claimed, v.defenderAt = true, 0
+	v.announcer.begin(now)
 	m.do(ActAdd, i)
 	m.Unpark(i)
 	m.chatty = true
@@ -209,7 +210,7 @@ func (m *Machine) probe(now int64, i int) bool {
 		return false
 	}
 	if v.probeN < probeNum {
-		m.do(ActProbe, i)
+		m.sendProbe(now, i)
 		v.probeN++
 		v.probeAt = now + probeInterval
 		if v.probeN == probeNum {
@@ -232,6 +233,7 @@ func (m *Machine) keep(now int64, i int) {
 		v.gateAt = 0
 	case end-v.gateEnd >= m.prof.interval/2 || (v.gateAt > 0 && now >= v.gateAt):
 		m.do(ActGate, i)
+		v.gateCloses = now + m.prof.gate
 		if v.gateEnd, v.gateAt = end, last; now >= last {
 			v.gateAt = 0
 		}
@@ -240,18 +242,5 @@ func (m *Machine) keep(now int64, i int) {
 		v.refreshAt = now + refreshEvery
 		m.do(ActRefresh, i)
 	}
-	v.announceAt = min(v.announceAt, now+m.announceGap(v))
-	if now >= v.announceAt {
-		m.do(ActAnnounce, i)
-		at := v.announceAt
-		if v.announceN++; v.announceN < len(announcements) {
-			at += announcements[v.announceN] - announcements[v.announceN-1]
-		} else {
-			at += m.announceGap(v)
-		}
-		if at <= now {
-			at = now + retryEvery
-		}
-		v.announceAt = at
-	}
+	m.announce(now, i)
 }

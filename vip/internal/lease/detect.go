@@ -104,15 +104,6 @@ func (m *Machine) hearsMajority(v *VIP) bool {
 	return n >= m.quorum()
 }
 
-// healed announces again what we hold: on the other side of a partition somebody may have claimed it meanwhile.
-func (m *Machine) healed(now int64) {
-	for _, v := range m.vips {
-		if v.held {
-			v.announceN, v.announceAt = 0, now
-		}
-	}
-}
-
 // Receive takes a message whose authenticity was checked and that came over link k. It returns why it was dropped, or "". It decides
 // nothing: after the last message that waits, the caller calls tick, so that nobody is suspected whose word is already in the queue.
 func (m *Machine) Receive(now int64, k int, msg *Message) string {
@@ -152,6 +143,9 @@ func (m *Machine) Receive(now int64, k int, msg *Message) string {
 	}
 
 	before := p.flags
+	if !p.present() || before&flagHellos == 0 {
+		p.presentSince = now
+	}
 	p.note(msg.seq)
 	p.heard, p.ever, p.interval = now, true, msg.interval
 	p.notes.in = msg.note

@@ -26,7 +26,7 @@ func (m *Machine) explainTo(l *text.Prose, now int64, i int) {
 	case v.suspended():
 		l.Say("not answered for here, but its connections are kept: %s", m.text(v.lostWhy, i))
 	case v.Alone():
-		l.Say("held here for %v, now without a majority: no other host answers for it", span(now-v.heldSince))
+		l.Say("held here for %v, now without a majority: no other node claims it", span(now-v.heldSince))
 	case v.held:
 		l.Say("held here at epoch %v for %v; the lease ends in %v unless it is renewed", v.heldEpoch, span(now-v.heldSince), span(m.LeaseEnd(i)-now))
 	case v.onLink:
@@ -133,7 +133,7 @@ func (m *Machine) text(r refusal, i int) string {
 	case passedOn:
 		return "another node without a majority has a newer configuration"
 	case unbacked:
-		return "neither the other node nor the " + m.judgeName() + " responded"
+		return "neither the other node nor the tie-break responded"
 	case hearsNobody:
 		return "no heartbeats from a majority of voters"
 	case leaseOver:

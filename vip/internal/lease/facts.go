@@ -1,10 +1,5 @@
 package lease
 
-import (
-	"net/netip"
-	"slices"
-)
-
 // Facts of this host, as the process around a machine finds them. Each may change what the machine decides, at once.
 
 // Local takes the facts about our own agent: whether it lives, and whether the node may hold.
@@ -82,38 +77,9 @@ func (m *Machine) Lost(now int64, i int) bool {
 		return false
 	}
 	if v.held && m.LeaseEnd(i) > now {
-		v.refreshAt, v.announceN, v.announceAt = now, 0, now
+		v.refreshAt = now
+		v.announcer.restart(now)
 		m.step(now)
 	}
 	return true
-}
-
-// Foreign says that an ARP frame named mac as the owner of addr, which is one of the VIP's. It reports whether that is one more conflict.
-func (m *Machine) Foreign(now int64, i int, addr netip.Addr, mac [6]byte) (more bool) {
-	v := m.vips[i]
-	probing := v.probeN > 0 && !v.probed
-	if m.contested(now, i) || !v.held && !probing {
-		return false
-	}
-	before := len(v.conflicts)
-	j := slices.IndexFunc(v.conflicts, func(f foreign) bool { return f.addr == addr && f.mac == mac })
-	if j < 0 {
-		if len(v.conflicts) == maxConflicts {
-			v.conflicts = slices.Delete(v.conflicts, 0, 1)
-		}
-		v.conflicts = append(v.conflicts, foreign{addr: addr, mac: mac})
-		j = len(v.conflicts) - 1
-		m.report()
-	}
-	v.conflicts[j].at, v.conflicts[j].count = now, v.conflicts[j].count+1
-	switch {
-	case probing:
-		v.probeN, v.probeAt = 0, now+probeRetry
-		m.report()
-	case now-v.defendedAt >= defendEvery:
-		v.defendedAt = now
-		v.announceN, v.announceAt = 0, now
-		m.step(now)
-	}
-	return len(v.conflicts) > before
 }

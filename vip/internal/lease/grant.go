@@ -42,6 +42,9 @@ func (m *Machine) hear(now int64, i int, msg *Message, s *sent) {
 		}
 		c.epoch, c.flags, c.seq, c.mac = e.epoch, e.flags, msg.seq, e.mac
 		v.hearRouting(now, p.id, e.flags)
+		if e.flags&entryHeld != 0 {
+			v.claimed, v.defenderAt = true, 0
+		}
 		c.owed = c.owed && e.flags&entryWant != 0
 		if e.flags&entryReleased != 0 && v.promised == p.id && v.promEpoch.Compare(e.epoch) <= 0 {
 			v.promised, v.promUntil = 0, 0
@@ -320,6 +323,7 @@ func (m *Machine) flags(now int64) msgFlags {
 	set(m.realTime, flagRT)
 	set(slices.ContainsFunc(m.vips, (*VIP).Alone), flagAlone)
 	set(m.lone.apartFrom == 0, flagMajority)
+	set(m.sendsHellos(), flagHellos)
 	return f
 }
 

@@ -1,6 +1,7 @@
 package lease
 
 import (
+	"cmp"
 	"net/netip"
 	"slices"
 	"time"
@@ -9,11 +10,14 @@ import (
 )
 
 // This file asks the judges, whose answers show that this node is not cut off: any default gateway,
-// by ARP or neighbour discovery, or more than half of the tie-break's addresses, by ping.
+// by ARP or neighbour discovery, or more than half of the tie-break's addresses, by ping. With two
+// members a gateway only ranks them.
 
 const (
 	askCalm  = int64(time.Second) // This shows a silent judge before it matters.
 	askOften = 50 * ms
+	askAgain = 350 * ms  // A silent gateway is not asked more often, because switches limit ARP.
+	askLate  = 150 * ms  // A request without an answer for so long lowers the node's rank.
 	askWell  = 2500 * ms // Judges that have answered within this time count as working.
 
 	// An answer of a pair's tie-break is good for tieLife from the request, or for the detection time
@@ -37,8 +41,9 @@ type judges struct {
 	life    int64 // of an answer, as the other member was told last
 	needed  bool  // A decision waits for an answer.
 	askedAt int64
-	misses  int // It counts the requests since the last answer.
 	well    bool
+
+	unanswered int64 // It is the first request since the last answer, or 0.
 
 	trialAt             int64
 	requests, responses int  // of the present trial
@@ -62,7 +67,7 @@ func (m *Machine) Reached(now int64, judge netip.Addr, sent int64) {
 	before := j.verdict()
 	j.answers[k] = answer{asked: max(j.answers[k].asked, sent), heard: now}
 	if j.verdict().asked > before.asked {
-		j.misses = 0
+		j.unanswered = 0
 		j.responses++
 	}
 }
@@ -89,15 +94,23 @@ func (j *judges) verdict() (best answer) {
 
 func (j *judges) heard() int64 { return j.verdict().heard }
 
+// answering reports whether the judges have answered the last request that they had time for.
+func (j *judges) answering(now int64) bool {
+	return j.well && (j.unanswered == 0 || now-j.unanswered < askLate)
+}
+
 // needsNoJudge reports whether this node takes v without asking. For a routed VIP, the BGP session
-// or the provider's API stands for the gateway. Of two members without a gateway, the one with the
-// log's vote goes on, as it would by a majority.
+// or the provider's API stands for the gateway.
 func (m *Machine) needsNoJudge(v *VIP) bool {
-	l := &m.lone
-	if l.available || l.judges.pinged {
-		return l.available
+	return m.lone.plain() || v.Routed && !m.lone.judges.pinged
+}
+
+// memberHeard returns when another member was last heard. That does in the place of a gateway.
+func (m *Machine) memberHeard() (at int64) {
+	for _, p := range m.peers {
+		at = max(at, p.acknowledged.heard, p.helloAt, p.bidAt)
 	}
-	return v.Routed || len(l.judges.addrs) == 0 && l.soleVoter
+	return at
 }
 
 // proof returns the newest evidence that this node can serve v's clients. Of two members, the other
@@ -107,6 +120,9 @@ func (m *Machine) proof(now int64, v *VIP) answer {
 		return answer{now, now}
 	}
 	proof := m.lone.judges.verdict()
+	if at := m.memberHeard(); !m.lone.judges.pinged && at > proof.heard {
+		return answer{at, at}
+	}
 	if !m.lone.two {
 		return proof
 	}
@@ -141,28 +157,29 @@ func (m *Machine) followJudges(now int64) {
 	if well := j.heard() > 0 && now-j.heard() < askWell; well != j.well {
 		j.well = well
 		m.report()
-		if well && m.lone.apartFrom != 0 {
-			m.healed(now)
-		}
 	}
 }
 
-// askJudges sends the requests that are due. A silent gateway is asked less and less often, because
-// switches limit ARP.
+// askJudges sends the requests that are due.
 func (m *Machine) askJudges(now int64) {
 	j := &m.lone.judges
 	if !m.lone.on || m.witness || len(j.addrs) == 0 {
 		return
 	}
 	pause := askCalm
-	if m.lone.strict() && (m.inTrial(now) || j.needed) {
+	switch {
+	case m.lone.strict() && (m.inTrial(now) || j.needed):
 		pause = askOften
-	} else if j.needed {
-		pause = askOften / 2 << min(j.misses, 4)
+	case j.needed && j.unanswered == 0:
+		pause = askOften / 2
+	case j.needed:
+		pause = askAgain
+	case m.lone.two && j.askedAt < m.lone.apartFrom: // The rank has to show a cut soon.
+		pause = askOften
 	}
 	if m.reached(now, j.askedAt+pause) {
 		j.askedAt = now
-		j.misses++
+		j.unanswered = cmp.Or(j.unanswered, now)
 		j.requests++
 		m.out = append(m.out, Action{Kind: ActPing})
 		m.reached(now, now+pause)

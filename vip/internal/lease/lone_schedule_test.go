@@ -19,6 +19,8 @@ type siteFaults struct {
 	Nodes, Steps int
 	Loss         float64
 	Old          bool // The last guard is too old for bids.
+	Responder    responder
+	NoRoute      bool
 
 	Power, Cable, Split, Firewall, OneWay, Gateway, Restart, Stop, Agent, Move, Disk int
 }
@@ -29,6 +31,7 @@ func drawSiteFaults(seed uint64) siteFaults {
 		Nodes: 2 + r.IntN(4), Steps: 20, Loss: []float64{0, 0, 0.05}[r.IntN(3)], Old: r.IntN(6) == 0,
 		Power: 1 + r.IntN(5), Cable: r.IntN(3), Split: r.IntN(3), Firewall: r.IntN(4), OneWay: r.IntN(2),
 		Gateway: r.IntN(2), Restart: r.IntN(2), Stop: r.IntN(3), Agent: r.IntN(2), Move: r.IntN(3), Disk: r.IntN(2),
+		Responder: responder(r.IntN(3)), NoRoute: r.IntN(4) == 0,
 	}
 }
 
@@ -41,7 +44,7 @@ func (f *siteFaults) kinds() map[string]func() {
 }
 
 func playSite(t *testing.T, seed uint64, f siteFaults, trace bool) (broken string, seen counts, virtual time.Duration) {
-	w := newSite(t, seed, f.Nodes, nil)
+	w := newSite(t, seed, f.Nodes, func(s *simSite) { s.responder, s.noRoute = f.Responder, f.NoRoute })
 	w.schedule, w.seen, w.trace, w.loss = &faults{}, counts{}, trace, f.Loss
 	defer func() {
 		seen, virtual = w.seen, time.Duration(w.now-worldStart)
@@ -72,15 +75,22 @@ func playSite(t *testing.T, seed uint64, f siteFaults, trace bool) (broken strin
 	return "", nil, 0
 }
 
-// demandService fails if a running host reaches the gateway, and its side has no holder.
+// demandService fails if the clients' side has a running host, and they do not reach a holder. In a
+// cluster of three or more, that side also needs the gateway or a second member.
 func (w *world) demandService(f *siteFaults) {
-	could := func(n *simNode) bool { return w.site.side[n.i] == 0 && n.running() && n.alive }
-	if f.Old || w.site.noGateway || !slices.ContainsFunc(w.nodes, could) {
+	s, able := w.site, 0
+	for _, n := range w.nodes {
+		if s.side[n.i] == 0 && n.running() && n.alive {
+			able++
+		}
+	}
+	cutOff := f.Nodes > 2 && able == 1 && (s.noGateway || s.noRoute)
+	if f.Old || able == 0 || cutOff {
 		return
 	}
 	w.seen.count("service demanded")
-	w.within(500*ms, "each address has a holder", func() bool {
-		return len(w.answering(0, 0)) > 0 && len(w.answering(0, 1)) > 0
+	w.within(500*ms, "the clients of each address reach a holder", func() bool {
+		return slices.Contains(w.answering(0, 0), s.follows[0]) && slices.Contains(w.answering(0, 1), s.follows[1])
 	})
 }
 
@@ -135,7 +145,7 @@ func (w *world) siteMischief(f *siteFaults) {
 }
 
 // Two to five hosts serve without a majority. While the faults last, two never hold by grants, a
-// collision on one segment ends in time, and a host that reaches the gateway means service.
+// collision on one segment ends in time, and the clients are served if that is promised.
 func TestLoneSchedules(t *testing.T) {
 	steps := func(f *siteFaults) *int { return &f.Steps }
 	t.Logf("%v", seeded("TestLoneSchedules", drawSiteFaults, (*siteFaults).kinds, steps, playSite).run(t))

@@ -9,8 +9,8 @@ import (
 	"github.com/skeinlb/skein/vip/internal/model"
 )
 
-// segment is what hosts have beside heartbeats: frames between them, and a judge.
-type segment interface {
+// simSegment is what hosts have beside heartbeats: frames between them, and a judge.
+type simSegment interface {
 	connects(from, to int) bool
 	judgeAnswers(node int) bool
 }
@@ -21,19 +21,48 @@ var simGateway = netip.MustParseAddr("198.18.0.254")
 type simSite struct {
 	side      []int // Hosts on the same side exchange frames. Even sides have a gateway.
 	blocked   []bool
-	noRoute   bool // The hosts have no default route.
-	noGateway bool // The gateway is off.
+	deaf      []int // These hosts receive no frames.
+	noRoute   bool  // The hosts have no default route.
+	noGateway bool  // The gateway is off.
 	dropsBids bool
 	routed    bool
 	settings  []model.WithoutMajority
 
-	arp      []int // It counts each host's probes and requests to the gateway.
+	// responder answers probes on side 0 in the place of a host.
+	responder responder
+	follows   [simVIPs]int // Clients and switches on side 0 have heard this host's announcement last.
+	diverted  int          // It counts the changes of follows.
+	isolated  []bool       // The agent has reported that its host hears nobody.
+
+	arp      [][]int64 // These are the times of each host's ARP frames for v0 and for the gateway.
 	releases []int
 	twoFrom  [simVIPs]int64 // Since then two hosts on one side have answered.
 	longest  int64          // It is the longest such time.
 }
 
-func (s *simSite) connects(from, to int) bool { return s.side[from] == s.side[to] && !s.routed }
+type responder uint8
+
+const (
+	noResponder   responder = iota
+	cachingSwitch           // It answers with the MAC that has announced the address last.
+	proxyARP                // It answers with its own MAC.
+)
+
+// busiestSecond returns the most ARP frames that a host has sent within one second.
+func (s *simSite) busiestSecond() (most int) {
+	for _, times := range s.arp {
+		for k, at := range times {
+			first, _ := slices.BinarySearch(times, at-1000*ms)
+			most = max(most, k+1-first)
+		}
+	}
+	return most
+}
+
+func (s *simSite) connects(from, to int) bool {
+	return s.side[from] == s.side[to] && !s.routed && !slices.Contains(s.deaf, to)
+}
+
 func (s *simSite) judgeAnswers(node int) bool { return s.side[node]%2 == 0 && !s.noGateway }
 
 // newSite returns hosts of which n0 holds both VIPs. The others succeed it in their order.
@@ -41,7 +70,7 @@ func newSite(t *testing.T, seed uint64, nodes int, prepare func(*simSite)) *worl
 	w := newSuccessionWorld(t, seed, nodes)
 	w.steady, w.trace = true, *simSeed != 0
 	w.site = &simSite{
-		side: make([]int, nodes), blocked: make([]bool, nodes), arp: make([]int, nodes),
+		side: make([]int, nodes), blocked: make([]bool, nodes), arp: make([][]int64, nodes), isolated: make([]bool, nodes),
 		releases: make([]int, nodes), settings: slices.Repeat([]model.WithoutMajority{{Serve: true}}, nodes),
 	}
 	if prepare != nil {
@@ -74,6 +103,9 @@ func (s *simSite) complete(n *simNode, setup *model.Setup) {
 		return
 	}
 	setup.WithoutMajority = s.settings[n.i]
+	if s.isolated[n.i] {
+		setup.Host.Isolated = []string{"eth0"}
+	}
 	if !s.noRoute {
 		setup.WithoutMajority.Gateways = []model.Gateway{{Addr: simGateway}}
 	}
@@ -87,6 +119,18 @@ func (w *world) rewire() {
 		for b := range s.side {
 			w.cut[[2]int{a, b}] = s.side[a] != s.side[b] || s.blocked[a] || s.blocked[b]
 		}
+	}
+	for _, n := range w.nodes { // Odd sides are empty. An agent needs a second to be sure of that.
+		empty, delay := s.side[n.i]%2 == 1, ms
+		if empty {
+			delay = 1200 * ms
+		}
+		w.at(delay, func() {
+			if empty == (s.side[n.i]%2 == 1) && empty != s.isolated[n.i] {
+				s.isolated[n.i] = empty
+				n.input(0, func(*Machine) { n.tell() })
+			}
+		})
 	}
 }
 
@@ -144,26 +188,50 @@ func (n *simNode) input(delay int64, f func(m *Machine)) {
 	})
 }
 
+func (n *simNode) hearClaim(v int, mac [6]byte, announced bool) {
+	n.input(ms/5, func(m *Machine) {
+		m.Foreign(n.now(), v, model.Claim{Addr: m.vips[v].Addresses[0].Addr(), MAC: mac, Announced: announced})
+	})
+}
+
+// overhear is what switches and clients do with the ARP frames of n.
+func (s *simSite) overhear(n *simNode, a Action) {
+	if a.VIP == 0 && slices.Contains([]actionKind{ActPing, ActProbe, ActAnnounce, ActReply}, a.Kind) {
+		s.arp[n.i] = append(s.arp[n.i], n.w.now)
+	}
+	if s.side[n.i] != 0 {
+		return
+	}
+	if a.Kind == ActAnnounce && s.follows[a.VIP] != n.i {
+		n.w.logf("the clients of v%d follow n%d", a.VIP, n.i)
+		s.follows[a.VIP] = n.i
+		s.diverted++
+	}
+	switch {
+	case a.Kind != ActProbe && a.Kind != ActAnnounce:
+	case s.responder == proxyARP:
+		n.hearClaim(a.VIP, simMAC(200), false)
+	case s.responder == cachingSwitch && s.follows[a.VIP] != n.i:
+		n.hearClaim(a.VIP, simMAC(s.follows[a.VIP]), false)
+	}
+}
+
 // edge carries out the actions that go to the segment.
 func (n *simNode) edge(a Action) {
 	w := n.w
-	var net segment
+	var net simSegment
 	switch {
 	case w.pair != nil:
 		net = w.pair
 	case w.site != nil:
 		net = w.site
-		if a.Kind == ActPing || a.Kind == ActProbe && a.VIP == 0 {
-			w.site.arp[n.i]++
-		}
+		w.site.overhear(n, a)
 	default:
 		return
 	}
 	claims := func(by, to *simNode) {
 		if net.connects(by.i, to.i) {
-			to.input(ms/5, func(m *Machine) {
-				m.Foreign(to.now(), a.VIP, m.vips[a.VIP].Addresses[0].Addr(), simMAC(by.i))
-			})
+			to.hearClaim(a.VIP, simMAC(by.i), a.Kind == ActAnnounce)
 		}
 	}
 	if sent := n.now(); a.Kind == ActPing && net.judgeAnswers(n.i) {
@@ -174,14 +242,18 @@ func (n *simNode) edge(a Action) {
 		n.input(delay, func(m *Machine) { m.Reached(n.now(), simGateway, sent) })
 	}
 	for _, o := range w.nodes {
+		broadcast := net.connects(n.i, o.i) && (w.site == nil || !w.site.dropsBids)
 		switch {
 		case o == n:
+		case a.Kind == ActHello && broadcast:
+			n.m.Hellos(nil, func(index int, b []byte) {
+				o.input(ms/5, func(m *Machine) { m.HearHello(o.now(), index, b) })
+			})
 		case a.Kind == ActProbe && net.connects(n.i, o.i) && o.answers(a.VIP):
 			claims(o, n)
 		case a.Kind == ActAnnounce:
 			claims(n, o)
 		case a.Kind == ActBid && (w.log == nil || !w.log.old[o.i]):
-			broadcast := net.connects(n.i, o.i) && (w.site == nil || !w.site.dropsBids)
 			if !broadcast && w.cut[[2]int{n.i, o.i}] {
 				continue
 			}

@@ -1,6 +1,7 @@
 package lease
 
 import (
+	"net/netip"
 	"slices"
 	"testing"
 
@@ -65,15 +66,18 @@ func TestHostThatBootsAlone(t *testing.T) {
 		change       func(*simSite)
 		serves       bool
 	}{
-		"of two":                   {2, 1, func(*simSite) {}, true},
-		"of three":                 {3, 1, func(*simSite) {}, true},
-		"with the strict choice":   {3, 0, func(s *simSite) { s.settings[0].Serve = false }, false},
-		"with a silent gateway":    {2, 0, func(s *simSite) { s.noGateway = true }, false},
-		"without a route":          {2, 1, func(s *simSite) { s.noRoute = true }, false},
-		"the voter, without route": {2, 0, func(s *simSite) { s.noRoute = true }, true},
-		"drained":                  {3, 1, func(s *simSite) { s.settings[1].Drained = true }, false},
-		"removed":                  {3, 0, func(s *simSite) { s.settings[0].Removed = true }, false},
-		"with BGP":                 {3, 1, func(s *simSite) { s.routed, s.noGateway = true, true }, true},
+		"of two":                        {2, 1, func(*simSite) {}, true},
+		"of three":                      {3, 1, func(*simSite) {}, true},
+		"with the strict choice":        {3, 0, func(s *simSite) { s.settings[0].Serve = false }, false},
+		"of two, with a silent gateway": {2, 0, func(s *simSite) { s.noGateway = true }, true},
+		"of two, without a route":       {2, 1, func(s *simSite) { s.noRoute = true }, true},
+		"of three, without a route":     {3, 0, func(s *simSite) { s.noRoute = true }, false},
+		"with a silent tie-break": {2, 0, func(s *simSite) {
+			s.noGateway, s.settings[0].Tiebreak = true, []netip.Addr{simGateway}
+		}, false},
+		"drained":  {3, 1, func(s *simSite) { s.settings[1].Drained = true }, false},
+		"removed":  {3, 0, func(s *simSite) { s.settings[0].Removed = true }, false},
+		"with BGP": {3, 1, func(s *simSite) { s.routed, s.noGateway = true, true }, true},
 		"at a provider": {3, 1, func(s *simSite) {
 			s.routed, s.settings[1].Provided = true, []string{"v0", "v1"}
 		}, false},
@@ -105,7 +109,7 @@ func TestBlockedHeartbeatsMoveNothing(t *testing.T) {
 		w.site.noGateway = true
 		outage := w.watch(10_000 * ms)
 		w.heldBy(0)
-		if s := w.site; outage > 0 || s.longest > 0 || s.releases[0] > 0 || slices.Max(s.arp) > 11 {
+		if s := w.site; outage > 0 || s.longest > 0 || s.releases[0] > 0 || len(slices.Concat(s.arp...)) > 11*nodes+4 {
 			t.Errorf("%d nodes: outage %d ms, %+v", nodes, outage/ms, s)
 		}
 	}
@@ -148,10 +152,15 @@ func TestLoneHolderGivesWayToMajority(t *testing.T) {
 }
 
 // A holder that loses its peers and the gateway together is cut off, and releases the address. If
-// the gateway was off before, it goes on.
+// the gateway was off before, it goes on. Two hosts do so only with a written tie-break.
 func TestHolderWithoutPeersAndGateway(t *testing.T) {
 	for nodes := 2; nodes <= 3; nodes++ {
-		w := newSite(t, 5, nodes, nil)
+		prepare := func(s *simSite) {
+			if nodes == 2 {
+				s.settings[0].Tiebreak = []netip.Addr{simGateway}
+			}
+		}
+		w := newSite(t, 5, nodes, prepare)
 		w.site.side[0] = 1
 		w.rewire()
 		w.watch(2000 * ms)
@@ -159,7 +168,7 @@ func TestHolderWithoutPeersAndGateway(t *testing.T) {
 			t.Errorf("%d nodes: the holder that is cut off keeps the address", nodes)
 		}
 
-		w = newSite(t, 5, nodes, nil)
+		w = newSite(t, 5, nodes, prepare)
 		w.site.noGateway = true
 		w.watch(3000 * ms)
 		w.off([]int{1, 2}[:nodes-1]...)
@@ -250,7 +259,10 @@ func FuzzBid(f *testing.F) {
 		if c := m.former.own; len(b) > 1 {
 			b = slices.Clone(b)
 			b[1] = c.keys[0].id
-			m.HearBid(worldStart, append(b, c.tag(c.keys[0], b)...))
+			b = append(b, c.tag(c.keys[0], b)...)
+			m.SetSegment(worldStart, 0, 1, "eth0")
+			m.HearBid(worldStart, b)
+			m.HearHello(worldStart, 1, b)
 		}
 	})
 }

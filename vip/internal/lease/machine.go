@@ -35,6 +35,7 @@ type Machine struct {
 	peers       []*peer
 	vips        []*VIP
 	vipIndex    map[model.VIPID]int
+	host        model.Host
 	configured  bool
 	former      formers // whom to tell that they were left behind, and whether we were
 	listenTo    int64   // until when nothing is claimed after the first setup
@@ -63,6 +64,9 @@ type Machine struct {
 
 	lone       lone       // see lone.go
 	succession succession // see succession.go
+
+	segments []*segment // see hello.go
+	helloAt  int64
 
 	together bool // facts are being collected, and one step follows them
 
@@ -95,10 +99,12 @@ const (
 	ActUnpark                         // take them off the loopback
 	ActPing                           // ask the judges; then call reached for each answer
 	ActBid                            // send the Bids
+	ActHello                          // send the Hellos
+	ActReply                          // repeat the announcement as an ARP reply
 )
 
 func (k actionKind) String() string {
-	return [...]string{"", "send", "greet", "add", "del", "refresh", "gate", "probe", "announce", "report", "park", "unpark", "ping", "bid"}[k]
+	return [...]string{"", "send", "greet", "add", "del", "refresh", "gate", "probe", "announce", "report", "park", "unpark", "ping", "bid", "hello", "reply"}[k]
 }
 
 // claim is what a peer said of a VIP.
@@ -166,13 +172,20 @@ type VIP struct {
 
 	// Without a majority, see lone.go.
 	tenure   tenure
-	provided bool // A provider moves it.
+	provided bool     // A provider moves it.
+	claimed  bool     // This guard has seen a node hold it.
+	segment  *segment // nil: it is routed, or its interface is unknown.
+
+	// defenderAt is the last announcement of a holder to which this node had to give way, although
+	// no signed word of it arrives. While it announces and replies, a new attempt would only disturb
+	// its clients.
+	defenderAt int64
 
 	refreshAt  int64
 	gateAt     int64 // when to open the gate once more for this lease; 0: it was
 	gateEnd    int64 // the lease's end when the gate was opened last
-	announceN  int
-	announceAt int64
+	gateCloses int64 // That opening ends then.
+	announcer  announcer
 	defendedAt int64
 	lostSince  int64 // when lostN began to count
 	lostN      int   // how often the address was taken off the link by somebody else
@@ -193,15 +206,10 @@ type foreign struct {
 
 const maxConflicts = 8 // per VIP; the oldest goes
 
-// announcements after a claim: the first wins the race, the others cover loss and hosts that lock an entry for a second.
-var announcements = [...]int64{0, 50 * ms, 150 * ms, 400 * ms, 1100 * ms, 2100 * ms, 5000 * ms}
-
 const (
-	announceEvery = int64(30 * time.Second) // switches forget after 300 s, MetalLB's users lost 15 minutes
-	refreshEvery  = int64(time.Second)      // of a kernel life of three
-	defendEvery   = 20 * ms
-	gateSlack     = 4 * ms // before the last moment, for a late wake-up
-	retryEvery    = 5 * ms
+	refreshEvery = int64(time.Second) // of a kernel life of three
+	gateSlack    = 4 * ms             // before the last moment, for a late wake-up
+	retryEvery   = 5 * ms
 
 	// Before the first claim of an address the network is asked who has it, as RFC 5227 section 2.1.1 does, but in less than a second: an operator
 	// waits for the address, a host on the same segment answers within a millisecond, and one that does not is found later (section 2.4).

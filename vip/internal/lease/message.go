@@ -51,8 +51,9 @@ const (
 	flagBids     // It reads bids, and knows the two flags below.
 	flagAlone    // It holds a VIP without a majority.
 	flagMajority // A majority of voters that grant hears it.
+	flagHellos   // It sends hellos.
 
-	flagsKnown = flagMajority<<1 - 1
+	flagsKnown = flagHellos<<1 - 1
 )
 
 // linkEcho is what the sender last heard from the receiver over one link: the end of its seq, and how long ago.

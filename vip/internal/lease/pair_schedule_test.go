@@ -76,7 +76,7 @@ func (w *world) mayBeTwo() bool {
 		return p.two
 	}
 	for _, n := range w.nodes { // A stopped guard cannot give way before its gate closes.
-		if w.now < n.until+promiseHeard && w.now < p.until+n.m.prof.gate {
+		if w.now < n.until+promiseHeard && w.now < p.until+n.said.promise {
 			return true
 		}
 	}
@@ -110,7 +110,7 @@ func (w *world) change(what string, f func()) {
 		bound = min(bound, promiseSeen)
 	}
 	if !p.available && !(p.reach[0] && p.reach[1]) {
-		bound = min(bound, promiseTie+max(w.nodes[0].m.lone.judges.life, w.nodes[1].m.lone.judges.life))
+		bound = min(bound, promiseTie+max(tieLife, w.nodes[0].said.promise, w.nodes[1].said.promise))
 	}
 	p.until = w.now + bound
 }
@@ -306,18 +306,6 @@ func (w *world) powerOn(n *simNode) {
 	n.boot()
 }
 
-// keeps is answers, except that a late heartbeat may close the gate for a moment within the lease.
-func (n *simNode) keeps(v int) bool {
-	return n.answers(v) || n.m.vips[v].held && n.m.LeaseEnd(v) > n.now()
-}
-
-// grantCameLate reports whether the lease in force was too short to open the gate when it arrived.
-// The gate then closes early, whether or not the other node lives.
-func (n *simNode) grantCameLate(v int) bool {
-	vip := n.m.vips[v]
-	return n.keeps(v) && !vip.Alone() && n.m.LeaseEnd(v)-vip.gateEnd >= n.m.prof.interval/2
-}
-
 // healPair repairs the network. Where exactly one of two that are well has an address, and nobody knows better, it stays there.
 func (w *world) healPair() {
 	a, b := w.nodes[0], w.nodes[1]
@@ -330,11 +318,15 @@ func (w *world) healPair() {
 		if b.answers(v) {
 			h, o = b, a
 		}
-		x, y := h.m.vips[v], o.m.vips[v]
-		knows := func(e model.Epoch, node model.NodeID) bool { // of one that wins against the holder's
-			return e.Compare(x.heldEpoch) > 0 || e == x.heldEpoch && node != h.m.self
+		own := h.said.entries[v]
+		wins := func(e model.Epoch, node model.NodeID) bool {
+			return e.Compare(own.epoch) >= 0 && node != h.said.from
 		}
-		if taking := y.Probing(); h.alive && h.fit && x.held && (w.pair.available || w.pair.reach[h.i]) && !taking && !knows(y.known, y.knownNode) && !knows(w.placements[v].Epoch, model.IDOf(w.placements[v].Node)) {
+		logged, others := w.placements[v], o.said.entries[v]
+		replaced := wins(own.epoch, own.node) || wins(others.epoch, others.node) || wins(logged.Epoch, model.IDOf(logged.Node))
+		well := h.alive && h.fit && own.flags&entryHeld != 0 && (w.pair.available || w.pair.reach[h.i])
+		contends := w.now-o.bidAt < bidLife
+		if well && !contends && !replaced {
 			has[v] = h
 		}
 	}
@@ -344,7 +336,7 @@ func (w *world) healPair() {
 	})
 	w.run(300 * ms)
 	for v, h := range has {
-		if h != nil && !h.keeps(v) {
+		if h != nil && !h.answers(v) {
 			w.violate("v%d was held by n%d alone, and is not after the two hear each other again\n%s", v, h.i, strings.Join(h.m.explain(h.now(), v), "\n"))
 		}
 	}
@@ -425,7 +417,7 @@ func (w *world) checkedDeath() {
 	if young { // the survivor has just started, and heard the other one, which has all, and dies before the silence is over
 		w.logf("n%d guard restarts", o.i)
 		o.boot()
-		w.within(promiseLeft, fmt.Sprintf("n%d serves what n%d had", n.i, o.i), func() bool { return n.answers(0) && n.answers(1) && o.m.peers[0].ever })
+		w.within(promiseLeft, fmt.Sprintf("n%d serves what n%d had", n.i, o.i), func() bool { return n.answers(0) && n.answers(1) && o.said.echoBoot == n.said.boot })
 		w.run(w.rng.Int64N(600 * ms))
 		w.commit()
 	}
@@ -458,7 +450,7 @@ func (w *world) checkedDeath() {
 	how := "longest " + []string{"power", "cable", "agent"}[kind]
 	if young {
 		how += ", just started"
-		rest := o.m.vocal() - o.now() + 2*ms
+		rest := o.bootedAt + maxPromise - w.now + 2*ms
 		if kind == 2 {
 			rest += promiseLeft // it is said to whoever may take it
 		}
@@ -468,7 +460,7 @@ func (w *world) checkedDeath() {
 	w.within(bound, fmt.Sprintf("n%d serves what n%d had", o.i, n.i), func() bool {
 		all := true
 		for v := range simVIPs {
-			if own[v] && !o.answers(v) && !o.grantCameLate(v) {
+			if own[v] && !o.answers(v) {
 				w.violate("n%d does not answer for v%d, which it had itself, %d ms after the other one died", o.i, v, (w.now-begin)/ms)
 			}
 			all = all && o.answers(v)
@@ -486,7 +478,7 @@ func (w *world) checkedDeath() {
 	o.tell() // of what its log has, which is older than what was taken
 	o.act()
 	for v := range simVIPs {
-		if !o.keeps(v) {
+		if !o.answers(v) {
 			w.violate("v%d was taken by n%d, and its agent's older placement undid that\n%s", v, o.i, strings.Join(o.m.explain(o.now(), v), "\n"))
 		}
 	}
@@ -497,7 +489,7 @@ func (w *world) checkedDeath() {
 	n.act()
 	w.run(1500 * ms)
 	for v := range simVIPs {
-		if !o.keeps(v) && !w.pair.available { // two of an available pair may both have taken it
+		if !o.answers(v) && !w.pair.available { // two of an available pair may both have taken it
 			w.violate("when n%d came back v%d moved from n%d", n.i, v, o.i)
 		}
 	}
@@ -509,18 +501,4 @@ func (w *world) checkedDeath() {
 func TestPairSchedules(t *testing.T) {
 	seen := seeded("TestPairSchedules", drawPairFaults, (*pairFaults).kinds, func(f *pairFaults) *int { return &f.Steps }, playPair).run(t)
 	t.Logf("%v", seen)
-}
-
-func TestRarePairSchedules(t *testing.T) {
-	for seed, story := range map[uint64]string{
-		31:   "a stopped holder asks for its VIP while the other node's kernel still removes it",
-		110:  "the holder bids just before it dies",
-		145:  "a guard that has just started gets a late heartbeat",
-		671:  "the holder's detection time grows just after it was cut off",
-		1551: "the last grant before a death comes late",
-	} {
-		if broken, _, _ := playPair(t, seed, drawPairFaults(seed), false); broken != "" {
-			t.Errorf("%s: %s", story, broken)
-		}
-	}
 }

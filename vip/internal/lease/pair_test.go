@@ -29,8 +29,7 @@ func (p *simPair) passes(i int) bool { return p.wire && !p.mute[i] }
 // race tolerates what the tie-break cannot prevent, since it remembers nothing: both take the VIP within one life of its answers. On one
 // segment one of them yields to the other's announcement; if one was cut off in between, it is out as soon as its answer has aged.
 func (p *simPair) race(w *world, a, b *simNode, v int) bool {
-	x, y := a.m.vips[v], b.m.vips[v]
-	if d := a.put[v] - b.put[v]; max(d, -d) > tieLife || !x.Alone() || !y.Alone() {
+	if d := a.put[v] - b.put[v]; max(d, -d) > tieLife || !a.links[v].alone || !b.links[v].alone {
 		return false
 	}
 	p.races++

@@ -53,7 +53,13 @@ type peer struct {
 	notes        notes  // see note.go
 	acknowledged answer // It is our newest message that it has echoed.
 	told         int64  // Our detection time in that message.
-	biddingTo    int64  // Its last bid is valid until then.
+	bidAt        int64  // Its last bid arrived then.
+	biddingTo    int64  // That bid is valid until then.
+
+	// See hello.go.
+	presentSince int64 // Since then its heartbeats have arrived and promised hellos.
+	helloAt      int64 // Its last hello arrived then, on any segment.
+	canWrite     bool
 
 	// What we sent.
 	seqOut    uint64

@@ -92,6 +92,7 @@ func (m *Machine) FillReport(now int64, r *Report) {
 		Held: Cleared(&w.Held), Parked: Cleared(&w.Parked), Unable: Cleared(&w.Unable), Newest: w.Newest,
 		Peers:     Again(&w.Peers), // by nodes, which a setup names: each is overwritten
 		Conflicts: w.Conflicts[:0], Links: w.Links[:0], Routers: w.Routers, Interfaces: w.Interfaces,
+		Hellos: true, Segments: m.reportSegments(w.Segments),
 	}
 	Cleared(&w.Ages)
 	w.ConflictAges = w.ConflictAges[:0]
@@ -178,6 +179,8 @@ func (m *Machine) reportPeer(now int64, p *peer, r *Report) {
 		Held: old.Held[:0], Parked: old.Parked[:0], Unable: old.Unable[:0], Links: old.Links[:0], MACs: old.MACs,
 	}
 	clear(s.MACs)
+	s.OnSegment = p.helloAt != 0 && now-p.helloAt < helloLife
+	s.CanWrite = s.OnSegment && p.canWrite
 	if p.ever {
 		s.Age = time.Duration(now - p.heard)
 		s.MAC = r.MAC(p.mac)

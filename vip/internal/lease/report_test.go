@@ -60,7 +60,7 @@ func TestReportsMakeNoGarbage(t *testing.T) {
 	}
 	m := w.nodes[0].m
 	for k := range byte(3 * macsMax % 251) {
-		m.Foreign(w.nodes[0].now(), 0, m.vips[0].Addresses[0].Addr(), [6]byte{2, 0, 0, 0, k, k})
+		m.Foreign(w.nodes[0].now(), 0, model.Claim{Addr: m.vips[0].Addresses[0].Addr(), MAC: [6]byte{2, 0, 0, 0, k, k}})
 	}
 	compare("while strangers claim the address")
 	w.place(0, 2, 2)

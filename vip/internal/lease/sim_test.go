@@ -63,6 +63,11 @@ type simNode struct {
 
 	frames      []func(*Machine) // They wait for a stopped guard.
 	votersIndex uint64
+
+	// The judges of two hosts read these and the links, never the machine.
+	said     *Message // It is the last heartbeat that the node has sent.
+	bidAt    int64    // It has sent its last bid then.
+	bootedAt int64
 }
 
 // now is what the node's clock says.
@@ -173,7 +178,7 @@ func (n *simNode) boot() {
 	for v := range n.links {
 		n.links[v].has = false // swept
 	}
-	n.inbox = nil
+	n.inbox, n.bootedAt = nil, n.w.now
 	clear(n.owed)
 	n.frames = nil
 	n.tell()
@@ -216,8 +221,12 @@ func (n *simNode) tell() {
 		site.complete(n, &s)
 	}
 	n.m.Configure(n.now(), &s)
-	for _, v := range n.m.vips {
+	onSegment := n.w.pair != nil || n.w.site != nil && !n.w.site.routed && !n.w.log.old[n.i]
+	for i, v := range n.m.vips {
 		v.mac = simMAC(n.i)
+		if onSegment {
+			n.m.SetSegment(n.now(), i, 1, "eth0")
+		}
 	}
 	n.m.mac = simMAC(n.i)
 }
@@ -233,6 +242,7 @@ func (n *simNode) act() {
 		case ActSend, ActGreet:
 			msg := new(Message)
 			n.m.Fill(n.now(), a, msg)
+			n.said = msg
 			j := 0
 			for j = range w.nodes {
 				if model.IDOf(simName(j)) == n.m.peers[a.Peer].id {
@@ -302,6 +312,9 @@ func (n *simNode) act() {
 			n.links[a.VIP].gate = n.now() + n.m.prof.gate
 			n.links[a.VIP].alone = n.m.vips[a.VIP].Alone()
 			w.check(n, a.VIP)
+		case ActBid:
+			n.bidAt = w.now
+			n.edge(a)
 		default:
 			n.edge(a)
 		}

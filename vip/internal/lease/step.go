@@ -26,6 +26,7 @@ func (m *Machine) step(now int64) {
 	m.detect(now)
 	m.observe(now)
 	m.followJudges(now)
+	m.followSegments(now)
 	if now >= m.gateTo {
 		m.gateTo = 0
 	}
@@ -42,6 +43,7 @@ func (m *Machine) step(now int64) {
 	m.owed(now)
 	m.askJudges(now)
 	m.sendBids(now)
+	m.sendHello(now)
 }
 
 // Next is when tick has something to do.
@@ -77,7 +79,7 @@ func (m *Machine) Next() int64 {
 		if v.held && !v.suspended() {
 			at(m.LeaseEnd(i))
 			at(v.refreshAt)
-			at(v.announceAt)
+			at(v.announcer.due)
 			at(v.gateAt)
 		} else if v.want && v.probeN > 0 {
 			at(v.probeAt)

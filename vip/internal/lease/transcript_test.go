@@ -36,7 +36,7 @@ import (
 //	profile                          which one, and why
 //	links                            how the peers are heard
 //	broken WHY                       the kernel does not take the address
-//	foreign MAC                      somebody claims the address; of a pair, n1 has MAC 5 and n2 MAC 2
+//	foreign MAC [reply]              a host announces the address, or replies; n2 of a pair has MAC 2
 //	lost                             the address was taken off the link by somebody else
 //	drained EPOCH                    the agent says that nothing is left of what was established at that epoch
 //	router active|backup             what our router in the VRRP group has become
@@ -233,7 +233,7 @@ func (s *script) command(f []string) {
 	case "broken":
 		m.Broken(s.now, 0, strings.Join(f[1:], " "))
 	case "foreign":
-		m.Foreign(s.now, 0, netip.MustParseAddr("192.0.2.10"), nodeMAC(f[1][0]))
+		m.Foreign(s.now, 0, model.Claim{Addr: netip.MustParseAddr("192.0.2.10"), MAC: nodeMAC(f[1][0]), Announced: len(f) == 2})
 	case "lost":
 		m.Lost(s.now, 0)
 	case "drained":
@@ -388,7 +388,7 @@ func (s *script) act() {
 				s.say("gate opens")
 			}
 			s.gated = true
-		case ActRefresh, ActReport, ActBid:
+		case ActRefresh, ActReport, ActBid, ActReply:
 		case ActPing:
 			if s.tie {
 				s.m.Reached(s.now, s.setup.Pair.Tiebreak[0], s.now)

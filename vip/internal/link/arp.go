@@ -8,6 +8,8 @@ import (
 	"github.com/mdlayher/arp"
 	"github.com/mdlayher/ethernet"
 	"golang.org/x/sys/unix"
+
+	"github.com/skeinlb/skein/vip/internal/model"
 )
 
 // Frames are the frames for one address, built once for a MAC so that an announcement is nothing but two sends. Those for IPv6 are in
@@ -85,13 +87,20 @@ func (s *ARPSocket) Send(to *unix.SockaddrLinklayer, frame []byte) error {
 
 // ClaimOf reads one frame, and returns who it names as the owner of which address. Nothing is trusted: what is not a whole
 // ARP packet for IPv4 over Ethernet is skipped, and so is a probe, which claims nothing. more is false when there is no frame.
-func (s *ARPSocket) ClaimOf() (mac [6]byte, addr netip.Addr, more bool) {
+func (s *ARPSocket) ClaimOf() (c model.Claim, more bool) {
 	n, err := unix.Read(s.FD, s.buf[:])
 	if err != nil || n <= 0 {
-		return mac, addr, false
+		return c, false
 	}
-	mac, addr = ParseClaim(s.buf[:n])
-	return mac, addr, true
+	c.MAC, c.Addr = ParseClaim(s.buf[:n])
+	c.Announced = c.Addr.IsValid() && announcesARP(s.buf[:n])
+	return c, true
+}
+
+// announcesARP reports whether a valid claim is a request for the sender's own address.
+func announcesARP(b []byte) bool {
+	const operation, sender, target = 21, 28, 38
+	return b[operation] == byte(arp.OperationRequest) && [4]byte(b[sender:]) == [4]byte(b[target:])
 }
 
 // ParseClaim is ClaimOf's decoder. It decodes by hand what most of a busy network's frames are dropped by, and leaves the rest

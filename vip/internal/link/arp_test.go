@@ -1,6 +1,7 @@
 package link
 
 import (
+	"net/netip"
 	"testing"
 )
 
@@ -11,4 +12,17 @@ func FuzzARP(f *testing.F) {
 			t.Fatalf("%v %v", mac, addr)
 		}
 	})
+}
+
+// A switch or firewall may send any of these replies for a dead host.
+func TestRepliesAreNoAnnouncements(t *testing.T) {
+	four, _ := BuildFrames(ndMAC, netip.MustParseAddr("192.0.2.10"))
+	if !announcesARP(four.Request) || announcesARP(four.Reply) {
+		t.Error("ARP: only the request is an announcement")
+	}
+	six, _ := BuildND(ndMAC, ndAddr)
+	reply := NDFrame(allNodesMAC, ndMAC, ndAddr, allNodes, ndAdvertise, 0x20000000, ndAddr, optTarget)
+	if !announcesND(six.Request) || announcesND(reply) {
+		t.Error("neighbour discovery: the reply to a probe is no announcement")
+	}
 }

@@ -11,11 +11,11 @@ import (
 // bidProtocol is the EtherType of bids in network order: 0x88b5, which IEEE 802 leaves to local use.
 const bidProtocol = 0xb588
 
-// BidSocket sends and receives the guards' bids on every interface. They are no IP packets, so a
-// firewall that drops the heartbeats lets them pass.
+// BidSocket sends and receives the guards' bids and hellos on every interface. They are no IP
+// packets, so a firewall that drops the heartbeats lets them pass.
 type BidSocket struct {
 	FD int
-	to unix.SockaddrLinklayer
+	to unix.RawSockaddrLinklayer
 }
 
 // OpenBids returns a BidSocket.
@@ -25,20 +25,22 @@ func OpenBids() (*BidSocket, error) {
 		return nil, fmt.Errorf("open packet socket (CAP_NET_RAW is needed): %w", err)
 	}
 	all := [8]byte{255, 255, 255, 255, 255, 255}
-	return &BidSocket{FD: fd, to: unix.SockaddrLinklayer{Protocol: bidProtocol, Halen: 6, Addr: all}}, nil
+	return &BidSocket{FD: fd, to: unix.RawSockaddrLinklayer{Family: unix.AF_PACKET, Protocol: bidProtocol, Halen: 6, Addr: all}}, nil
 }
 
-// Broadcast sends a bid from the MAC of d. One that is lost is repeated soon.
-func (s *BidSocket) Broadcast(d *Device, bid []byte) {
-	s.to.Ifindex = d.To.Ifindex
-	_ = unix.Sendto(s.FD, bid, unix.MSG_DONTWAIT, &s.to)
+// Broadcast sends a frame from the interface with that index. One that is lost is repeated soon.
+func (s *BidSocket) Broadcast(index int, frame []byte) {
+	s.to.Ifindex = int32(index)
+	raw.SendFrame(s.FD, frame, &s.to)
 }
 
-// Read returns the next bid in buf, if one is waiting.
-func (s *BidSocket) Read(buf []byte) (bid []byte, ok bool) {
-	n, err := raw.Read(s.FD, buf)
-	if err != nil {
-		return nil, false
+// Read returns the next frame in buf and the index of its interface, if one is waiting. The index
+// is 0 for a frame of a VLAN that this host does not have.
+func (s *BidSocket) Read(buf []byte) (frame []byte, index int, ok bool) {
+	var from unix.RawSockaddrLinklayer
+	n, err := raw.ReadFrame(s.FD, buf, &from)
+	if from.Pkttype != unix.PACKET_OTHERHOST {
+		index = int(from.Ifindex)
 	}
-	return buf[:n], true
+	return buf[:n], index, err == nil
 }

@@ -8,6 +8,8 @@ import (
 	"slices"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/skeinlb/skein/vip/internal/model"
 )
 
 // Neighbour discovery (RFC 4861) is to IPv6 what ARP is to IPv4. Three messages are all that a guard needs, so they are built here
@@ -25,6 +27,10 @@ const (
 	NDSolicit   = 135
 	ndAdvertise = 136
 	ndHopLimit  = 255 // anything less has crossed a router (RFC 4861 section 7.1)
+
+	// The reply to a probe has the form of an announcement (RFC 4861, section 7.2.4). So guards mark
+	// theirs in the last 16 bits of the flow label, which receivers ignore.
+	ndFlowLabel, announcementLabel = ndHead + 2, 0x88b5
 
 	OptSource = 1 // link-layer address of the sender
 	optTarget = 2 // and of the target
@@ -50,10 +56,12 @@ func BuildND(mac net.HardwareAddr, a netip.Addr) (Frames, error) {
 	}
 	group, groupMAC := SolicitedNode(a)
 	const override = 0x20000000
+	announcement := NDFrame(allNodesMAC, mac, a, allNodes, ndAdvertise, override, a, optTarget)
+	binary.BigEndian.PutUint16(announcement[ndFlowLabel:], announcementLabel)
 	return Frames{
 		Six:     true,
 		Probe:   NDFrame(groupMAC, mac, netip.IPv6Unspecified(), group, NDSolicit, 0, a, 0),
-		Request: NDFrame(allNodesMAC, mac, a, allNodes, ndAdvertise, override, a, optTarget),
+		Request: announcement,
 	}, nil
 }
 
@@ -158,16 +166,22 @@ func ndFilter(addrs []netip.Addr) []unix.SockFilter {
 }
 
 // ClaimOf reads one frame, as ARPSocket.ClaimOf does.
-func (s *NDSocket) ClaimOf() (mac [6]byte, addr netip.Addr, more bool) {
+func (s *NDSocket) ClaimOf() (c model.Claim, more bool) {
 	if s.FD < 0 {
-		return mac, addr, false
+		return c, false
 	}
 	n, err := unix.Read(s.FD, s.buf[:])
 	if err != nil || n <= 0 {
-		return mac, addr, false
+		return c, false
 	}
-	mac, addr = parseND(s.buf[:n])
-	return mac, addr, true
+	c.MAC, c.Addr = parseND(s.buf[:n])
+	c.Announced = c.Addr.IsValid() && announcesND(s.buf[:n])
+	return c, true
+}
+
+// announcesND reports whether a valid claim is a guard's announcement.
+func announcesND(b []byte) bool {
+	return b[ndType] == ndAdvertise && binary.BigEndian.Uint16(b[ndFlowLabel:]) == announcementLabel
 }
 
 // parseND returns who is named as the owner of which address by a neighbour advertisement, or by a solicitation sent from the

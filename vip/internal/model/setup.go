@@ -39,8 +39,16 @@ type Setup struct {
 	WithoutMajority WithoutMajority `json:",omitzero"`
 	Pair            *Pair           `json:",omitempty"` // It implies WithoutMajority.Serve for two balancers.
 
+	Host Host `json:",omitzero"` // Only a guard that reports State.Hellos knows it.
+
 	Generation uint64   `json:",omitempty"` // of the cluster: raised when it is recovered without a majority
 	Former     []Former `json:",omitempty"` // nodes that it was recovered without: they are told
+}
+
+// Host is what the agent has found out about this host.
+type Host struct {
+	CannotWrite bool     `json:",omitempty"` // Its log cannot be written.
+	Isolated    []string `json:",omitempty"` // No frame for this host arrives at these interfaces.
 }
 
 // Peer is another node.
@@ -132,9 +140,7 @@ type Gateway = struct {
 // pinged.
 func (s *Setup) Judges() (addrs []netip.Addr, pinged bool) {
 	switch w := &s.WithoutMajority; {
-	case s.Pair != nil && s.Pair.Available:
-		return nil, false
-	case s.Pair != nil:
+	case s.Pair != nil && !s.Pair.Available:
 		return s.Pair.Tiebreak, true
 	case len(w.Tiebreak) > 0:
 		return w.Tiebreak, true

@@ -39,6 +39,9 @@ type State struct {
 	// the cluster is too old.
 	WithoutMajority *Standing `json:",omitempty"`
 
+	Hellos   bool      `json:",omitempty"` // This guard knows Setup.Host, and reports Segments.
+	Segments []Segment `json:",omitempty"`
+
 	Reads   Formats           // of heartbeats
 	Dropped map[string]uint64 // heartbeats that were not taken, by reason
 
@@ -53,6 +56,22 @@ type State struct {
 	Pair       *Standing           // nil: these are no pair
 	Newest     map[string]Newest   // by VIP: in a pair all, otherwise the steps that the agent's placements lack
 	Superseded *Superseded         // the cluster goes on without this node, which holds and grants nothing; nil: nobody says so
+}
+
+// Segment is the network at an interface that has VIPs. Balancers broadcast signed hellos there.
+type Segment struct {
+	Interface string
+	Heard     int      // The hellos of so many peers arrive.
+	Missing   []string `json:",omitempty"` // The heartbeats of these peers arrive, but no hellos.
+}
+
+// Claim is a frame of ARP or neighbour discovery that names the owner of an address.
+type Claim struct {
+	Addr netip.Addr // It is invalid if the frame names none.
+	MAC  [6]byte
+
+	// Announced means that the frame was sent unasked. A reply may come from a switch's cache.
+	Announced bool
 }
 
 // Holding is a VIP held by this node.
@@ -87,6 +106,8 @@ type PeerState struct {
 	// SuspectsUs reports that its last heartbeat says that it does not hear this node.
 	SuspectsUs bool `json:",omitempty"`
 	Alone      bool `json:",omitempty"` // It holds a VIP without a majority.
+	OnSegment  bool `json:",omitempty"` // Its signed hellos arrive on the segment of a VIP.
+	CanWrite   bool `json:",omitempty"` // They report that its agent runs and can write its log.
 
 	Age         time.Duration // since the last heartbeat; negative when there never was one
 	RTT         time.Duration // the least one of late; zero when not known
@@ -183,7 +204,7 @@ func (s Router) String() string {
 type Standing struct {
 	Available  bool
 	Apart      bool // It has no majority; in a pair, the other node is not heard.
-	Reaches    bool // The gateway, or enough of the tie-break, answers.
+	Reaches    bool // The gateway or enough of the tie-break answers, or neither is needed.
 	Pings      bool `json:",omitempty"` // It asks a tie-break, not the gateway.
 	Limited    bool `json:",omitempty"` // The tie-break answers too few of a lone holder's pings.
 	Tiebreak   []Tie

@@ -54,6 +54,23 @@ func Send(fd int, b []byte, to unix.Sockaddr) error {
 	return nil
 }
 
+// SendFrame sends a frame from a packet socket, or not at all.
+func SendFrame(fd int, b []byte, to *unix.RawSockaddrLinklayer) {
+	_, _, _ = syscall.RawSyscall6(unix.SYS_SENDTO, uintptr(fd), uintptr(unsafe.Pointer(unsafe.SliceData(b))),
+		uintptr(len(b)), unix.MSG_DONTWAIT, uintptr(unsafe.Pointer(to)), unix.SizeofSockaddrLinklayer)
+}
+
+// ReadFrame is recvfrom of a packet socket that does not block.
+func ReadFrame(fd int, b []byte, from *unix.RawSockaddrLinklayer) (int, error) {
+	size := uint32(unix.SizeofSockaddrLinklayer)
+	n, _, e := syscall.RawSyscall6(unix.SYS_RECVFROM, uintptr(fd), uintptr(unsafe.Pointer(unsafe.SliceData(b))),
+		uintptr(len(b)), 0, uintptr(unsafe.Pointer(from)), uintptr(unsafe.Pointer(&size)))
+	if e != 0 {
+		return 0, e
+	}
+	return int(n), nil
+}
+
 // Clock is clock_gettime.
 func Clock(clock int32, ts *unix.Timespec) error {
 	if _, _, e := syscall.RawSyscall(unix.SYS_CLOCK_GETTIME, uintptr(clock), uintptr(unsafe.Pointer(ts)), 0); e != 0 {
