@@ -212,6 +212,22 @@ func (h *Host) DelAddr(p netip.Prefix) error {
 	return nil
 }
 
+// RouteVia replaces the default routes that the host has booted with, or removes them if gateway is
+// the zero address.
+func (h *Host) RouteVia(gateway netip.Addr) error {
+	links := h.ns().links
+	err := errors.Join(
+		links.RouteDel(&netlink.Route{Gw: h.gateway.AsSlice()}),
+		links.RouteDel(&netlink.Route{Gw: sixth(h.gateway).AsSlice()}))
+	if err == nil && gateway.IsValid() {
+		err = links.RouteAdd(&netlink.Route{Gw: gateway.AsSlice()})
+	}
+	if err != nil {
+		return fmt.Errorf("change the default route of %s: %w", h.Name, err)
+	}
+	return nil
+}
+
 // Addrs returns the addresses on the host's link.
 func (h *Host) Addrs() ([]netip.Prefix, error) {
 	list, err := h.ns().links.AddrList(h.link, netlink.FAMILY_ALL)

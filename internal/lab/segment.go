@@ -35,7 +35,10 @@ func (w *World) AddSegment(name string, subnet netip.Prefix) (*Segment, error) {
 // Attach gives a host a second interface, on this switch, with the address that ends as its other one does. A host that is powered
 // off and on comes back without it.
 func (s *Segment) Attach(h *Host, iface string) (netip.Addr, error) {
-	addr := s.addr(h)
+	addr := s.Addr(h)
+	if old, err := s.world.sw.links.LinkByName(s.port(h)); err == nil {
+		_ = s.world.sw.links.LinkDel(old) // The kernel may be removing it with the former namespace.
+	}
 	attrs := linkAttrs(s.port(h))
 	attrs.MasterIndex = s.bridge.Attrs().Index
 	in := h.ns()
@@ -98,7 +101,8 @@ func (s *Segment) Admit(h *Host, yes bool) error {
 
 func (s *Segment) port(h *Host) string { return fmt.Sprintf("s%d-%s", s.bridge.Attrs().Index, h.Name) }
 
-func (s *Segment) addr(h *Host) netip.Addr {
+// Addr returns the address that Attach gives to h.
+func (s *Segment) Addr(h *Host) netip.Addr {
 	b, last := s.Subnet.Addr().As4(), h.Addr.As4()
 	b[3] = last[3]
 	return netip.AddrFrom4(b)

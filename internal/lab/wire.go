@@ -64,6 +64,21 @@ func (w *World) Cut(h *Host) error {
 	})
 }
 
+// SetCuts replaces all cuts in one step. cut reports whether frames from one host to another are lost.
+func (w *World) SetCuts(cut func(from, to *Host) bool) error {
+	hosts := w.Hosts()
+	return w.wire.change("set cuts", func() {
+		clear(w.wire.cut)
+		for _, from := range hosts {
+			for _, to := range hosts {
+				if from != to && cut(from, to) {
+					w.wire.cut[[2]*Host{from, to}] = true
+				}
+			}
+		}
+	})
+}
+
 // CutOneWay swallows what from sends to to; the other direction stays.
 func (w *World) CutOneWay(from, to *Host) error {
 	return w.wire.change(fmt.Sprintf("cut %s to %s", from.Name, to.Name), func() { w.wire.cut[[2]*Host{from, to}] = true })

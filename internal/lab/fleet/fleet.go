@@ -33,6 +33,8 @@ type Fleet struct {
 	Dir    string // a directory per node below it
 	IPv6   bool   // The nodes advertise their IPv6 addresses.
 
+	Segment *lab.Segment // If it is set, the nodes advertise their addresses there.
+
 	mu sync.Mutex
 	// mu guards the following.
 	nodes []*Node
@@ -84,6 +86,9 @@ func (f *Fleet) add(name, role string, extra []string) (*Node, error) {
 }
 
 func (f *Fleet) advertised(h *lab.Host) netip.Addr {
+	if f.Segment != nil {
+		return f.Segment.Addr(h)
+	}
 	if f.IPv6 {
 		return h.Addr6
 	}

@@ -17,10 +17,11 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/skeinlb/skein/internal/lab"
+	"github.com/skeinlb/skein/internal/lab/fleet"
 	"github.com/skeinlb/skein/internal/lab/stage"
 )
 
-var schedules = flag.Int("lab.schedules", 50, "how many schedules skein and keepalived play")
+var schedules = flag.Int("lab.schedules", 60, "how many schedules skein and keepalived play; five of six have two hosts")
 
 const (
 	steps    = 8
@@ -38,13 +39,15 @@ const (
 type condition string
 
 const (
-	healthy   condition = "healthy"
-	off       condition = "off"
-	reverted  condition = "off, with an old disk"
-	stopped   condition = "stopped"
-	unplugged condition = "unplugged"
-	blocked   condition = "without heartbeats"
-	rebooted  condition = "rebooted" // It is healthy afterwards.
+	healthy     condition = "healthy"
+	off         condition = "off"
+	reverted    condition = "off, with an old disk"
+	stopped     condition = "stopped"
+	unplugged   condition = "unplugged"
+	blocked     condition = "without heartbeats"
+	portBlocked condition = "behind a blocked port"
+	farHalf     condition = "on the far half of a split"
+	rebooted    condition = "rebooted" // It is healthy afterwards.
 )
 
 func (c condition) works() bool { return c == healthy || c == rebooted }
@@ -55,7 +58,8 @@ type situation struct {
 	noGateway bool
 }
 
-// next changes the gateway, or one, two or all hosts at once.
+// next changes one, two or all hosts at once, and sometimes the gateway of two hosts with them.
+// The last survivor of a larger cluster needs its gateway.
 func (s situation) next(r *rand.Rand) situation {
 	n := situation{noGateway: s.noGateway}
 	for _, c := range s.hosts {
@@ -64,11 +68,10 @@ func (s situation) next(r *rand.Rand) situation {
 		}
 		n.hosts = append(n.hosts, c)
 	}
-	if r.IntN(12) == 0 || s.noGateway && r.IntN(3) == 0 {
+	if len(n.hosts) == 2 && r.IntN(4) == 0 {
 		n.noGateway = !s.noGateway
-		return n
 	}
-	faults := []condition{off, off, reverted, stopped, unplugged, blocked, rebooted}
+	faults := []condition{off, off, reverted, stopped, unplugged, blocked, portBlocked, farHalf, rebooted}
 	count := []int{1, 1, 1, 2, len(n.hosts)}[r.IntN(5)]
 	for _, i := range r.Perm(len(n.hosts))[:count] {
 		if n.hosts[i].works() {
@@ -80,12 +83,6 @@ func (s situation) next(r *rand.Rand) situation {
 	return n
 }
 
-// excepted reports whether the manual lists s as a situation in which skein may not serve.
-func (s situation) excepted() bool {
-	working := slices.DeleteFunc(slices.Clone(s.hosts), func(c condition) bool { return !c.works() })
-	return s.noGateway && 2*len(working) <= len(s.hosts)
-}
-
 // The same schedules of faults run on skein and on tuned keepalived with HAProxy, side by side.
 func TestServesWheneverKeepalivedDoes(t *testing.T) {
 	if enterErr != nil {
@@ -95,8 +92,12 @@ func TestServesWheneverKeepalivedDoes(t *testing.T) {
 	for seed := range *schedules {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
 			t.Parallel()
-			hosts, r := 2+seed%3, rand.New(rand.NewPCG(uint64(seed), 1))
-			ours, theirs := openBoth(t, o, hosts)
+			hosts, on, r := 2, networks[seed%len(networks)], rand.New(rand.NewPCG(uint64(seed), 1))
+			if seed%6 == 5 {
+				hosts, on = 3+seed/6%2, networks[seed/6%3]
+			}
+			t.Logf("%d hosts, %s", hosts, on)
+			ours, theirs := openBoth(t, o, hosts, on)
 			now := situation{hosts: slices.Repeat([]condition{healthy}, hosts)}
 			for range steps {
 				before, begin := now, time.Now()
@@ -142,11 +143,7 @@ func (o observation) String() string {
 func judgeStep(t *testing.T, s situation, ours, theirs observation) {
 	t.Helper()
 	t.Logf("%q, gateway %v: skein %v; keepalived %v", s.hosts, !s.noGateway, ours, theirs)
-	switch {
-	case ours.servedFrom <= theirs.servedFrom+servedFor:
-	case s.excepted():
-		t.Log("exception: neither a majority nor the gateway")
-	default:
+	if ours.servedFrom > theirs.servedFrom+servedFor {
 		t.Errorf("keepalived has served for %v, and skein does not", servedFor)
 	}
 	if ours.overlap > theirs.overlap+overlapMore {
@@ -155,9 +152,21 @@ func judgeStep(t *testing.T, s situation, ours, theirs observation) {
 }
 
 // openBoth starts both contenders on that many hosts. It saves skein's disks and then outdates them.
-func openBoth(t *testing.T, o options, hosts int) (ours, theirs *venue) {
+func openBoth(t *testing.T, o options, hosts int, on network) (ours, theirs *site) {
 	t.Helper()
-	start := func(m maker) *venue {
+	ours, theirs = &site{network: on}, &site{network: on}
+	start := func(at *site, m maker) {
+		prepare := m.make
+		m.make = func(o options, s *stage.Stage, dir string) (contender, error) {
+			if err := at.build(s); err != nil {
+				return nil, err
+			}
+			c, err := prepare(o, s, dir)
+			if err != nil {
+				return nil, err
+			}
+			return c, at.connect(c.balancers()...)
+		}
 		v, err := open(t.Context(), o, m)
 		if err != nil {
 			t.Fatal(err)
@@ -167,11 +176,13 @@ func openBoth(t *testing.T, o options, hosts int) (ours, theirs *venue) {
 				t.Error(err)
 			}
 		})
-		return v
+		at.venue = v
+		at.answerARP(t)
 	}
 	var c *cluster
-	ours = start(maker{name: "skein", version: versionOfSkein, make: func(o options, s *stage.Stage, dir string) (_ contender, err error) {
-		c, err = newSkein(o.binary, s, dir, slices.Repeat([]string{"balancer"}, hosts)...)
+	start(ours, maker{name: "skein", version: versionOfSkein, make: func(o options, s *stage.Stage, dir string) (_ contender, err error) {
+		f := &fleet.Fleet{World: s.World, Binary: o.binary, Dir: dir, Segment: ours.management}
+		c, err = newCluster(f, s, slices.Repeat([]string{"balancer"}, hosts))
 		return c, err
 	}})
 	t.Cleanup(func() {
@@ -179,7 +190,7 @@ func openBoth(t *testing.T, o options, hosts int) (ours, theirs *venue) {
 			t.Log(ours.logs())
 		}
 	})
-	theirs = start(maker{name: "keepalived", version: versionOfPair, make: func(_ options, s *stage.Stage, dir string) (contender, error) {
+	start(theirs, maker{name: "keepalived", version: versionOfPair, make: func(_ options, s *stage.Stage, dir string) (contender, error) {
 		return newPair(s, dir, tuned, hosts)
 	}})
 	for _, n := range c.Nodes() {
@@ -199,21 +210,12 @@ func replaceDir(dir, with string) error {
 }
 
 // change takes the venue from one situation to the next.
-func (v *venue) change(ctx context.Context, from, to situation) error {
+func (v *site) change(ctx context.Context, from, to situation) error {
 	ctx, cancel := context.WithTimeout(ctx, bootPatience)
 	defer cancel()
-	plug := v.World.Plug
-	if to.noGateway {
-		plug = v.World.Unplug
-	}
-	err := plug(v.Host(gateway))
+	err := v.rewire(to)
 	var hosts errgroup.Group
-	all := v.balancers()
-	for i, h := range all {
-		for k := range i {
-			drop := to.hosts[i] == blocked || to.hosts[k] == blocked
-			err = errors.Join(err, v.World.Firewall(h, all[k:k+1], drop))
-		}
+	for i, h := range v.balancers() {
 		switch {
 		case to.hosts[i] == healthy:
 			hosts.Go(func() error { return v.repair(ctx, h, from.hosts[i]) })
@@ -221,10 +223,10 @@ func (v *venue) change(ctx context.Context, from, to situation) error {
 			hosts.Go(func() error { return v.inflict(ctx, h, to.hosts[i]) })
 		}
 	}
-	return errors.Join(err, hosts.Wait())
+	return errors.Join(err, hosts.Wait(), v.rewire(to)) // A host that has booted has a new port.
 }
 
-func (v *venue) inflict(ctx context.Context, h *lab.Host, c condition) error {
+func (v *site) inflict(ctx context.Context, h *lab.Host, c condition) error {
 	switch c {
 	case off, reverted:
 		return h.PowerOff()
@@ -238,7 +240,7 @@ func (v *venue) inflict(ctx context.Context, h *lab.Host, c condition) error {
 	return nil
 }
 
-func (v *venue) repair(ctx context.Context, h *lab.Host, c condition) error {
+func (v *site) repair(ctx context.Context, h *lab.Host, c condition) error {
 	if skein, ok := v.contender.(*cluster); ok && c == reverted {
 		dir := skein.Node(h.Name).Dir
 		if err := replaceDir(filepath.Join(dir, "cluster"), dir+".old"); err != nil {
@@ -247,9 +249,12 @@ func (v *venue) repair(ctx context.Context, h *lab.Host, c condition) error {
 	}
 	switch c {
 	case off, reverted:
-		return scenarioOf("power-off").undo(ctx, v, h)
+		if err := errors.Join(h.PowerOn(), v.connect(h)); err != nil {
+			return err
+		}
+		return v.start(ctx, h)
 	case stopped:
-		return scenarioOf("stop").undo(ctx, v, h)
+		return scenarioOf("stop").undo(ctx, v.venue, h)
 	case unplugged:
 		return v.World.Plug(h)
 	}

@@ -29,7 +29,11 @@ type cluster struct {
 
 // newSkein prepares as many nodes as roles.
 func newSkein(binary string, s *stage.Stage, dir string, roles ...string) (*cluster, error) {
-	c := &cluster{Fleet: &fleet.Fleet{World: s.World, Binary: binary, Dir: dir}, s: s, roles: roles}
+	return newCluster(&fleet.Fleet{World: s.World, Binary: binary, Dir: dir}, s, roles)
+}
+
+func newCluster(f *fleet.Fleet, s *stage.Stage, roles []string) (*cluster, error) {
+	c := &cluster{Fleet: f, s: s, roles: roles}
 	for i, role := range roles {
 		add := c.Add
 		if role == "witness" {
