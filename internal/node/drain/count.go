@@ -17,7 +17,7 @@ const (
 	// learned of the move still come here.
 	minParked = 3 * time.Second
 	// resetAhead is how long before the end of the drain connections are reset, so that the resets
-	// can still be sent.
+	// can still be sent. A short drain loses a quarter of its time instead.
 	resetAhead = 1500 * time.Millisecond
 	// Connections are counted at these intervals, with clients and without. Each count reads every
 	// TCP connection of the host, so the interval grows until counting takes 1/countShare of it.
@@ -33,8 +33,13 @@ func (d *Drainer) drainParked(ctx context.Context) {
 	var before []flow              // the connections of the step before
 	var counted vip.State          // at the last count
 	var last time.Time             // of it
+	var guardChanged <-chan struct{}
+	var reported time.Time // The guard's times count from the arrival of its report.
 	for {
-		actual, guardChanged := d.Guard.State().Watch()
+		actual, changed := d.Guard.State().Watch()
+		if changed != guardChanged {
+			guardChanged, reported = changed, time.Now()
+		}
 		shares, sharesChanged := d.shares.Watch()
 		view, guard := d.Views.Get(), d.effectiveState(actual, shares)
 		for name, p := range actual.Parked {
@@ -50,8 +55,10 @@ func (d *Drainer) drainParked(ctx context.Context) {
 			d.longLived.Set(longLived(before, now))
 			before, counted, last = now, guard, begin
 		}
+		var firstReset time.Time
 		for name, p := range guard.Parked {
 			addrs := vipstate.Addresses(view, name)
+			resetAt := reported.Add(p.Left - min(resetAhead, (p.For+p.Left)/4))
 			count := d.counts.Get()[name]
 			if count < 0 && p.Left > state.MaxDrain && p.For > state.DefaultDrain {
 				count = int(d.Engine.Clients()) // Nothing else would end a drain without a deadline.
@@ -65,12 +72,14 @@ func (d *Drainer) drainParked(ctx context.Context) {
 				// This node is unfit, so its clients would wait in vain.
 				d.reset(name, addrs, "this node lost the address and is not fit any more")
 				d.Guard.Drained(name, p.Epoch)
-			case p.Planned && p.Left <= resetAhead:
+			case p.Planned && !time.Now().Before(resetAt):
 				d.reset(name, addrs, "the time to drain is over")
 				d.Guard.Drained(name, p.Epoch)
 			case p.Planned && count == 0 && p.For >= minParked && (d.Receives == nil || !d.Receives(name)):
 				d.Log.Info("vip drained", "vip", name, "after", p.For.Round(time.Millisecond))
 				d.Guard.Drained(name, p.Epoch)
+			case p.Planned && (firstReset.IsZero() || resetAt.Before(firstReset)):
+				firstReset = resetAt
 			}
 		}
 		for _, name := range lost(view, guard, elsewhere) {
@@ -85,11 +94,13 @@ func (d *Drainer) drainParked(ctx context.Context) {
 			case <-guardChanged:
 				// Only a change of what is held or parked ends the wait.
 				next, again := d.Guard.State().Watch()
-				guardChanged = again
+				guardChanged, reported = again, time.Now()
 				waiting = sameParked(actual, next)
 			case <-sharesChanged:
 				waiting = false
 			case <-closingChanged:
+				waiting = false
+			case <-watch.At(firstReset):
 				waiting = false
 			case <-step:
 				waiting = false
