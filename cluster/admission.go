@@ -23,7 +23,10 @@ func (c *Cluster) admits(p peer, alpn string, dialed bool) bool {
 	if _, member := v.Node(c.name); !member && !v.Refused(c.identity.Load().fingerprint) {
 		return true // It has just joined, and has not read the list of members yet.
 	}
-	return (alpn == ALPNRaft || alpn == ALPNForward && dialed) && !c.knowsLeaderKey()
+	if alpn == alpnComparedRaft && dialed && len(c.voters()) == 1 {
+		return true // The only voter leads even if it has missed a rotation; see handshake.stranger.
+	}
+	return (carriesRaft(alpn) || alpn == ALPNForward && dialed) && !c.knowsLeaderKey()
 }
 
 func (c *Cluster) member(p peer) bool {
@@ -34,6 +37,9 @@ func (c *Cluster) member(p peer) bool {
 // knowsLeaderKey reports whether this node leads, or is connected to a leader whose key it has in
 // its state. Then the log reaches it without trust in a stranger.
 func (c *Cluster) knowsLeaderKey() bool {
+	if c.reunion.defeated() {
+		return false
+	}
 	l := c.leadership.Get()
 	if l.Self {
 		return l.Barrier

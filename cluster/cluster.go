@@ -85,7 +85,11 @@ type Options struct {
 	// it. Holders returns the node that has each VIP. Both may be nil.
 	Runs    func(node string) bool
 	Holders func() map[string]string
-	// SaveLost stores the present state before a leader that lacks these changes replaces it.
+	// SaveLostView stores a state before a leader that lacks these changes of it replaces it.
+	SaveLostView func(leader string, v *state.View, changes []state.Past) error
+	// SaveLost is called if there is no SaveLostView.
+	//
+	// Deprecated: The machine may not have applied all of these changes. Use SaveLostView.
 	SaveLost func(leader string, changes []state.Past) error
 	// Behind says which member holds back the level of the cluster, and what to do about it, for whoever needs a higher one. nil: not
 	// known.
@@ -179,15 +183,13 @@ type Cluster struct {
 	over       chan error // what ends Run
 	outdated   watch.Value[error]
 	reaches    watch.Value[map[string]Reach]
-	removedBy  watch.Value[string]
 	meta       watch.Value[[]byte]
 	pace       watch.Value[Pace]
 	links      links
 	nudge      chan struct{} // something that members shows has changed
 	stopping   chan struct{} // closed when Run begins to end
 	started    chan struct{} // closed when raft runs
-	surveyed   chan struct{} // closed when raft may get messages, see survey
-	forks      chan fork     // capacity 1, see settleForks
+	reunion    reunion
 	gate       gate
 	election   election
 
@@ -197,9 +199,10 @@ type Cluster struct {
 	nudges    *nudges
 	transport *transport
 
-	keysSince  atomic.Pointer[state.View] // see keysIndex
-	returning  atomic.Bool                // see Return
-	superseded atomic.Pointer[Superseded] // see Supersede; nil: no
+	keysSince    atomic.Pointer[state.View] // see keysIndex
+	replacingLog atomic.Bool                // see beginHistory
+	returning    atomic.Bool                // see Return
+	superseded   atomic.Pointer[Superseded] // see Supersede; nil: no
 
 	reconfiguring sync.Mutex // It makes reading and changing Raft's settings one step.
 	takingOver    sync.Mutex // It is held during a takeover.
@@ -320,9 +323,8 @@ func Open(opt Options) (*Cluster, error) {
 		started:  make(chan struct{}),
 		ended:    make(chan struct{}),
 	}
-	c.surveyed = make(chan struct{})
 	c.election.c, c.election.begun = c, make(chan struct{}, 1)
-	c.forks = make(chan fork, 1)
+	c.reunion.init(c)
 	c.gate.init(c)
 	c.feeds = map[string]*queue{}
 	for _, alpn := range feeds {
@@ -401,7 +403,15 @@ func (c *Cluster) FlowListener() net.Listener { return c.flows }
 // accepts the subscriptions of other nodes, each a *PeerConn, and dial subscribes to another node.
 func (c *Cluster) Feed(name string) (l net.Listener, dial func(ctx context.Context, node string) (net.Conn, error)) {
 	alpn := "skein-" + name
-	return c.feeds[alpn], func(ctx context.Context, node string) (net.Conn, error) { return c.dial(ctx, node, alpn) }
+	return c.feeds[alpn], func(ctx context.Context, node string) (net.Conn, error) {
+		// This feed spreads the writer with the highest epoch, which may be that of a losing history.
+		if alpn == alpnSingle {
+			if err := c.reunion.awaitOneHistory(ctx, node); err != nil {
+				return nil, err
+			}
+		}
+		return c.dial(ctx, node, alpn)
+	}
 }
 
 // Dial opens a connection to a member and speaks alpn on it.
@@ -478,7 +488,7 @@ func (c *Cluster) Run(ctx context.Context) error {
 	streams := newGossipTransport(c, packets)
 	raftQueue := newQueue(c.opt.Advertise)
 	c.transport = newTransport(stream{raftQueue, func(ctx context.Context, node string) (net.Conn, error) {
-		conn, err := c.dial(ctx, node, ALPNRaft)
+		conn, err := c.reunion.dial(ctx, node)
 		if err != nil {
 			return nil, err
 		}
@@ -491,7 +501,7 @@ func (c *Cluster) Run(ctx context.Context) error {
 		streams.Shutdown()
 		return err
 	}
-	mark := c.takeMark()
+	c.reunion.loadRemoval()
 	if err := c.alone(ctx, c.view()); err != nil {
 		c.endRaft().Error()
 		c.transport.Close()
@@ -504,7 +514,6 @@ func (c *Cluster) Run(ctx context.Context) error {
 
 	var background sync.WaitGroup
 	background.Go(func() { c.mux.serve(listener) })
-	background.Go(func() { c.survey(ctx, mark); close(c.surveyed) })
 	background.Go(func() { c.followLeader(ctx) })
 	background.Go(func() { c.nudges.run(ctx) })
 	background.Go(c.gate.unlessBlank(ctx, c.followViews))
@@ -515,11 +524,9 @@ func (c *Cluster) Run(ctx context.Context) error {
 	background.Go(c.gate.unlessBlank(ctx, c.followRotation))
 	background.Go(func() { c.watchDisk(ctx) })
 	background.Go(func() { c.watchOutdated(ctx) })
-	background.Go(func() { c.compare(ctx, mark) })
-	background.Go(func() { c.settleForks(ctx) })
+	background.Go(func() { c.reunion.run(ctx) })
 	background.Go(func() { c.snapshots(ctx) })
 	background.Go(func() { c.keepWarm(ctx) })
-	background.Go(func() { c.watchRemoval(ctx) })
 	background.Go(func() { c.gate.run(ctx) })
 	background.Go(func() { c.election.run(ctx) })
 	background.Go(func() { c.storeCommits(ctx) })

@@ -30,8 +30,10 @@ func (c *Cluster) followLeader(ctx context.Context) {
 	c.raft.RegisterObserver(o)
 	defer c.raft.DeregisterObserver(o)
 	for {
+		_, removed := c.Removal().Watch()
 		c.publishLeader(ctx)
 		select {
+		case <-removed:
 		case <-events:
 		case <-watch.Again(time.Second): // an observation that found the channel full
 		case <-ctx.Done():
@@ -50,6 +52,13 @@ func (c *Cluster) publishLeader(ctx context.Context) {
 		now.Leader = "" // it was, and raft has not forgotten yet
 	} else if c.silentLeader() {
 		now.Leader = ""
+	}
+	if c.RemovedBy() != "" {
+		if c.ownSide().refusalStands() {
+			now.Leader, now.Self = "", false
+		} else {
+			c.Removal().Set("")
+		}
 	}
 	old := c.leadership.Get()
 	if old.Leader == now.Leader && old.Self == now.Self && (old.Term == now.Term || now.Leader == "") {

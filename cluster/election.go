@@ -113,21 +113,15 @@ func (e *election) mayElect(candidate logEnd) error {
 
 // receive is permit for a request that has arrived.
 func (e *election) receive(request any) error {
-	<-e.c.surveyed
 	if err := e.c.checkLineage(request); err != nil {
 		return err
 	}
 	if err := e.permit(request); err != nil {
 		return err
 	}
-	switch r := request.(type) {
-	case *raft.RequestVoteRequest:
+	if r, ok := request.(*raft.RequestVoteRequest); ok {
 		if rival := e.c.noteRival(r); !rival.Behind && r.Term >= e.c.raft.CurrentTerm() {
 			e.progress(true)
-		}
-	case *raft.AppendEntriesRequest:
-		if e.c.forked(r) {
-			return ErrForked
 		}
 	}
 	return nil

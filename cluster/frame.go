@@ -36,8 +36,9 @@ const (
 	frameTwin    byte = 10 // body: which life asks, 8 bytes, and its address; the answer is which life answers, and where the state has who asks
 
 	frameClock   byte = 12 // no body; the answer is the time by the node's clock, as time.Time marshals it
-	frameYield   byte = 20 // no body; the node takes the cluster over from the one that asks
+	frameYield   byte = 20 // no body; from or to 0.5.0: the histories differ, and the sender has lost
 	frameChanges byte = 21 // no body; the answer is its changes as JSON. Any node answers
+	frameWrite   byte = 22 // no body; the answer is empty after a synced write. Any node answers
 )
 
 const (

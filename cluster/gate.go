@@ -14,6 +14,8 @@ import (
 )
 
 const (
+	// surveyWait is how long a node that starts waits for the answers of the others.
+	surveyWait = 300 * time.Millisecond
 	// gateLook is the pause between two looks at how far the log has come, while a leader sends it.
 	gateLook = 20 * time.Millisecond
 	// pollSoon is the pause between two questions to a node. After firstElection it is pollRarely,

@@ -1,12 +1,8 @@
 package cluster
 
 import (
-	"context"
-	"encoding/json"
 	"errors"
-	"fmt"
 	"slices"
-	"time"
 
 	"github.com/hashicorp/raft"
 
@@ -15,7 +11,7 @@ import (
 
 // A lineage is a history of the log. A takeover begins one with a term and an index far above all
 // that the former one can reach. So Raft itself replaces a returning node's log by a snapshot, and a
-// term tells its lineage. Two rules are added:
+// term tells its lineage. history.go decides which lineage goes on. Raft gets two more rules:
 //
 //  1. Requests of an older lineage are refused.
 //  2. A node that has seen a term of a newer lineage neither votes nor stands until it has that
@@ -81,141 +77,4 @@ func (c *Cluster) resumeLineage() error {
 		return c.store.SetUint64(keyTerm, c.lineageStart())
 	}
 	return nil
-}
-
-// carefulSnapshots keeps a leader's snapshot from silently replacing what only this node has.
-type carefulSnapshots struct {
-	raft.SnapshotStore
-	c *Cluster
-}
-
-func (s carefulSnapshots) Create(version raft.SnapshotVersion, index, term uint64, voters raft.Configuration, votersIndex uint64, t raft.Transport) (raft.SnapshotSink, error) {
-	if err := s.c.beforeSnapshot(index, term); err != nil {
-		return nil, err
-	}
-	return s.SnapshotStore.Create(version, index, term, voters, votersIndex, t)
-}
-
-func (c *Cluster) beforeSnapshot(index, term uint64) error {
-	if c.running() != nil {
-		return nil
-	}
-	_, id := c.raft.LeaderWithID()
-	switch leader, applied := string(id), c.fsm.applied.Load(); {
-	case leader == c.name:
-	case c.lacksLineage(term):
-		return c.saveLost(leader)
-	case index < applied && len(c.voters()) == 1:
-		if p := c.positionOf(context.Background(), leader, rpcTimeout); p != nil && p.Index < applied {
-			c.diverged(leader, fmt.Errorf("%w: the log of the leader, %s, ends before entry %d", ErrForked, leader, applied))
-			return ErrForked
-		}
-	}
-	return nil
-}
-
-// changes is the answer to frameChanges, on the wire.
-type changes struct {
-	History   []state.Past
-	Takeovers []state.Takeover
-}
-
-// saveLost has this node's state saved if it has changes that a leader of a newer lineage lacks.
-func (c *Cluster) saveLost(leader string) error {
-	if !c.view().Founded() || c.opt.SaveLost == nil {
-		return nil
-	}
-	ctx, cancel := context.WithTimeout(context.Background(), rpcTimeout)
-	defer cancel()
-	var theirs changes
-	b, err := c.askOnce(ctx, leader, frameChanges, nil)
-	if err == nil {
-		err = json.Unmarshal(b, &theirs)
-	}
-	if err != nil {
-		return fmt.Errorf("ask %s which changes it has: %w", leader, err)
-	}
-	if lost := c.view().ChangesLostTo(theirs.History, theirs.Takeovers); len(lost) > 0 {
-		return c.opt.SaveLost(leader, lost)
-	}
-	return nil
-}
-
-// fork is a leader whose log differs from what this node has applied.
-type fork struct {
-	leader string
-	err    error
-}
-
-// diverged takes this node out of the log, unless settleForks can mend the difference.
-func (c *Cluster) diverged(leader string, err error) {
-	if len(c.voters()) > 1 {
-		c.outdated.Set(err)
-		return
-	}
-	select {
-	case c.forks <- fork{leader, err}:
-	default:
-	}
-}
-
-// settleForks mends the log after the only voter was restored from an old copy of its disk. There
-// are two histories then, and both nodes run. The one with the later change by an operator takes
-// the cluster over, and the other one saves what it loses.
-func (c *Cluster) settleForks(ctx context.Context) {
-	for {
-		select {
-		case f := <-c.forks:
-			if err := c.settle(ctx, f.leader); err != nil && ctx.Err() == nil {
-				c.log.Warn("the logs cannot be joined", "peer", f.leader, "err", err)
-				c.outdated.Set(f.err)
-			}
-		case <-ctx.Done():
-			return
-		}
-	}
-}
-
-func (c *Cluster) settle(ctx context.Context, peer string) error {
-	other := c.positionOf(ctx, peer, rpcTimeout)
-	own, err := c.position()
-	switch {
-	case err != nil, other == nil, lineage(own.CurrentTerm) != lineage(other.Term):
-		return nil // It is settled, or the peer's next message shows the difference again.
-	case len(other.Voters) != 1:
-		return errors.New("it is not the only voter")
-	case other.Changed.After(own.Changed):
-		ctx, cancel := context.WithTimeout(ctx, answerWait)
-		defer cancel()
-		_, err := c.askOnce(ctx, peer, frameYield, nil)
-		if errors.Is(err, state.ErrTooEarly) {
-			return err
-		}
-		return nil
-	}
-	return c.prevail(ctx, peer)
-}
-
-// prevail takes the cluster over from a running peer with another history.
-func (c *Cluster) prevail(ctx context.Context, peer string) error {
-	if !c.takingOver.TryLock() {
-		return nil
-	}
-	defer c.takingOver.Unlock()
-	var present []string // No operator has declared a node off.
-	for _, n := range c.view().Nodes {
-		present = append(present, n.Name)
-	}
-	why := "its log and that of " + peer + " differed, because a disk was restored from an old copy"
-	return c.beginHistory(ctx, present, state.Annotation{By: "node " + c.name, Why: why})
-}
-
-// lastChanged returns the time of the latest change in the history of v.
-func lastChanged(v *state.View) (last time.Time) {
-	for _, p := range v.History {
-		if p.At.After(last) {
-			last = p.At
-		}
-	}
-	return last
 }

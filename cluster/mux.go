@@ -8,6 +8,7 @@ import (
 	"log/slog"
 	"net"
 	"net/netip"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -21,11 +22,16 @@ const (
 	ALPNAPI     = "skein-api"
 	ALPNFlows   = "skein-flows"
 	ALPNJoin    = "skein-join" // the only one without a client certificate
+
+	// alpnComparedRaft is ALPNRaft after a comparison of the histories. A node that dials it offers
+	// ALPNRaft too, for versions up to 0.5.0.
+	alpnComparedRaft = "skein-raft-2"
+	alpnSingle       = "skein-single"
 )
 
 // feeds are the protocols by which a node subscribes to observed state of another. See
 // Cluster.Feed.
-var feeds = []string{"skein-connections", "skein-limits", "skein-probes", "skein-single", "skein-spread"}
+var feeds = []string{"skein-connections", "skein-limits", "skein-probes", alpnSingle, "skein-spread"}
 
 const (
 	handshakeTime = 5 * time.Second
@@ -65,13 +71,15 @@ func newMux(log *slog.Logger, network Network, id *atomic.Pointer[identity], key
 
 // handle says who serves which protocol. It comes before serve.
 func (m *mux) handle(c *Cluster, raftQueue *queue, gossip *gossipTransport) {
+	acceptRaft := func(conn *tls.Conn, p peer) { c.reunion.accept(conn, p, raftQueue) }
 	m.handlers = map[string]func(*tls.Conn, peer){
-		ALPNRaft:    func(conn *tls.Conn, _ peer) { raftQueue.put(conn) },
-		ALPNGossip:  func(conn *tls.Conn, _ peer) { gossip.put(conn) },
-		ALPNAPI:     func(conn *tls.Conn, _ peer) { c.api.put(conn) },
-		ALPNFlows:   func(conn *tls.Conn, p peer) { c.flows.put(&PeerConn{Conn: conn, Node: p.name}) },
-		ALPNForward: c.serveForward,
-		ALPNJoin:    c.serveJoin,
+		ALPNRaft:         acceptRaft,
+		alpnComparedRaft: acceptRaft,
+		ALPNGossip:       func(conn *tls.Conn, _ peer) { gossip.put(conn) },
+		ALPNAPI:          func(conn *tls.Conn, _ peer) { c.api.put(conn) },
+		ALPNFlows:        func(conn *tls.Conn, p peer) { c.flows.put(&PeerConn{Conn: conn, Node: p.name}) },
+		ALPNForward:      c.serveForward,
+		ALPNJoin:         c.serveJoin,
 	}
 	for alpn, q := range c.feeds {
 		m.handlers[alpn] = func(conn *tls.Conn, p peer) { q.put(&PeerConn{Conn: conn, Node: p.name}) }
@@ -113,6 +121,15 @@ func (m *mux) identify(c *trackedConn, p peer, own *identity) {
 	c.peer, c.own = p, own.fingerprint
 	m.mu.Unlock()
 }
+
+// peerOf returns the other end of a connection that dial has opened.
+func (m *mux) peerOf(c *tls.Conn) peer {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return c.NetConn().(*trackedConn).peer
+}
+
+func carriesRaft(alpn string) bool { return alpn == ALPNRaft || alpn == alpnComparedRaft }
 
 func (m *mux) admits(p peer, alpn string, dialed bool) bool {
 	return m.keys.admits == nil || m.keys.admits(p, alpn, dialed)
@@ -207,7 +224,7 @@ func (m *mux) serverConfig(id *identity, p *peer) *tls.Config {
 			c.NextProtos = []string{ALPNJoin}
 			return c, nil
 		}
-		c.NextProtos = append([]string{ALPNRaft, ALPNForward, ALPNGossip, ALPNAPI, ALPNFlows}, feeds...)
+		c.NextProtos = append([]string{alpnComparedRaft, ALPNRaft, ALPNForward, ALPNGossip, ALPNAPI, ALPNFlows}, feeds...)
 		c.ClientAuth = tls.RequireAnyClientCert
 		c.VerifyConnection = func(cs tls.ConnectionState) error {
 			if cs.NegotiatedProtocol == "" {
@@ -228,7 +245,7 @@ func (m *mux) dial(ctx context.Context, addr netip.AddrPort, name, alpn string) 
 	if err != nil {
 		return nil, err
 	}
-	if alpn == ALPNRaft {
+	if carriesRaft(alpn) {
 		raw = newSteady(raw)
 	}
 	t, ok := m.track(raw)
@@ -253,10 +270,14 @@ func (m *mux) dial(ctx context.Context, addr netip.AddrPort, name, alpn string) 
 
 // clientConfig is for a connection to a member; name "" takes any.
 func clientConfig(id *identity, name, alpn string, clock func() time.Time, keys keyring, p *peer) *tls.Config {
+	offered := []string{alpn}
+	if alpn == alpnComparedRaft {
+		offered = append(offered, ALPNRaft)
+	}
 	return &tls.Config{
 		MinVersion:             tls.VersionTLS13,
 		Certificates:           []tls.Certificate{id.cert},
-		NextProtos:             []string{alpn},
+		NextProtos:             offered,
 		SessionTicketsDisabled: true,
 		InsecureSkipVerify:     true, // VerifyConnection does it: by node name and cluster, not by host name
 		VerifyConnection: func(cs tls.ConnectionState) error {
@@ -267,7 +288,7 @@ func clientConfig(id *identity, name, alpn string, clock func() time.Time, keys 
 			if name != "" && got.name != name {
 				return fmt.Errorf("%w: node %s answers where %s was expected", ErrForeign, got.name, name)
 			}
-			if cs.NegotiatedProtocol != alpn {
+			if !slices.Contains(offered, cs.NegotiatedProtocol) {
 				return fmt.Errorf("the other node does not support the protocol %s", alpn)
 			}
 			*p = got

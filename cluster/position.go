@@ -18,7 +18,7 @@ type position struct {
 	Blank       bool     `json:",omitempty"`
 	Withdrawn   bool     `json:",omitempty"` // It cannot lead before its next start.
 
-	Changed time.Time `json:",omitzero"` // It is the time of the latest change in its history.
+	Changed time.Time `json:",omitzero"` // the time of its latest change; only 0.5.0 reads it
 }
 
 func (c *Cluster) position() (position, error) {
@@ -29,13 +29,18 @@ func (c *Cluster) position() (position, error) {
 	p := position{
 		logEnd: end, CurrentTerm: c.raft.CurrentTerm(), Applied: c.fsm.applied.Load(), Revision: c.view().Revision.Number,
 		Blank: c.store.blank.Load(), Withdrawn: c.withdrawn() != nil || c.superseded.Load() != nil,
-		Changed: lastChanged(c.view()),
+		Changed: lastChanged(c.view().History), Voters: c.voterNames(),
 	}
-	for _, s := range c.voters() {
-		p.Voters = append(p.Voters, string(s.ID))
-	}
-	slices.Sort(p.Voters)
 	return p, nil
+}
+
+// voterNames returns the sorted names of Raft's voters.
+func (c *Cluster) voterNames() (names []string) {
+	for _, s := range c.voters() {
+		names = append(names, string(s.ID))
+	}
+	slices.Sort(names)
+	return names
 }
 
 // positionOf asks another node for its position. It returns nil if there is no answer.

@@ -200,9 +200,12 @@ func (c *Cluster) serve(ctx context.Context, from peer, kind byte, body []byte) 
 		return c.meetTwin(from, body)
 	case frameChanges:
 		v := c.view()
-		return json.Marshal(changes{v.History, v.Takeovers})
+		return json.Marshal(stateSummary{History: v.History, Takeovers: v.Takeovers})
 	case frameYield:
-		return nil, c.prevail(ctx, from.name)
+		c.reunion.compareWithReleased(from.name)
+		return nil, nil
+	case frameWrite:
+		return nil, c.proveWrite(ctx)
 	case frameRelease:
 		return nil, c.releases(ctx, string(body))
 	case frameLog:
@@ -226,6 +229,10 @@ func (c *Cluster) apply(ctx context.Context, cmd []byte) (answer, error) {
 	if err := c.allows(cmd); err != nil {
 		return answer{}, err
 	}
+	began := c.lineageStart()
+	if c.replacingLog.Load() {
+		return answer{}, ErrNoLeader
+	}
 	if !c.asked.begin() {
 		return answer{}, ErrClosed
 	}
@@ -234,7 +241,10 @@ func (c *Cluster) apply(ctx context.Context, cmd []byte) (answer, error) {
 	go func() { defer c.asked.end(); done <- f.Error() }() // raft decides, or steps down for want of a quorum (500 ms)
 	select {
 	case err := <-done:
+		replaced := c.replacingLog.Load() || c.lineageStart() != began
 		switch {
+		case err == nil && replaced:
+			return answer{}, ErrUnknownOutcome
 		case err == nil:
 			return applied(f)
 		case errors.Is(err, raft.ErrNotLeader), errors.Is(err, raft.ErrLeadershipTransferInProgress), errors.Is(err, raft.ErrEnqueueTimeout):

@@ -104,6 +104,9 @@ func (c *Cluster) successor(ctx context.Context, v *state.View, name string) err
 		}
 		err := c.ready(ctx, n.Name)
 		if err == nil {
+			err = c.askToWrite(ctx, n.Name)
+		}
+		if err == nil {
 			return nil
 		}
 		others, unready = append(others, n.Name), errors.Join(unready, fmt.Errorf("%s cannot vote yet: %w", n.Name, err))

@@ -15,7 +15,7 @@ import (
 )
 
 // This file lets a running node without a majority begin a new history. Its Raft gets a snapshot,
-// as if from a leader, in which this node is the only voter. lineage.go has the others follow.
+// as if from a leader, in which this node is the only voter. history.go decides who follows it.
 
 // TakeOver makes this node the only voter, on the operator's word that the nodes which do not
 // respond are off. It returns their names once this node leads. An ErrNotLost or ErrNotNewest says
@@ -42,10 +42,10 @@ func (c *Cluster) TakeOver(ctx context.Context, by state.Annotation) (absent []s
 	if err := c.mayTakeOver(own, peers); err != nil {
 		return nil, err
 	}
-	return absent, c.beginHistory(ctx, present, by)
+	return absent, c.beginHistory(ctx, state.TakeOver{Present: present}, 0, by)
 }
 
-// positions asks all other members at once.
+// positions asks all other members at once. A voter that cannot write counts as withdrawn.
 func (c *Cluster) positions(ctx context.Context) positions {
 	peers := positions{}
 	var mu sync.Mutex
@@ -56,6 +56,9 @@ func (c *Cluster) positions(ctx context.Context) positions {
 		}
 		all.Go(func() {
 			p := c.positionOf(ctx, n.Name, askWait)
+			if p != nil && c.voter(n.Name) && errors.Is(c.askToWrite(ctx, n.Name), ErrDisk) {
+				p.Withdrawn = true
+			}
 			mu.Lock()
 			defer mu.Unlock()
 			peers[n.Name] = p
@@ -106,18 +109,30 @@ func (c *Cluster) lacksKeeper(peers positions) bool {
 	return false
 }
 
-// beginHistory installs the first snapshot of a new lineage, and waits until this node leads. Like a
-// recovery, it keeps the entries that are not known to be committed: they may have been.
-func (c *Cluster) beginHistory(ctx context.Context, present []string, by state.Annotation) error {
+// replayWholeLog returns a machine that has applied every entry of the log, and the last index. Like
+// a recovery, it keeps the entries that are not known to be committed: they may have been.
+func (c *Cluster) replayWholeLog() (*state.Machine, uint64, error) {
 	machine := state.New()
 	copied := Recovery{c: &Cluster{
 		name: c.name, store: c.store, snaps: c.snaps, opt: Options{Machine: machine, Views: machine.Views()},
 	}}
 	if err := copied.replay(); err != nil {
-		return fmt.Errorf("read the log: %w", err)
+		return nil, 0, fmt.Errorf("read the log: %w", err)
 	}
-	view := copied.View()
-	takeover := state.TakeOver{Node: c.name, After: copied.Last(), Present: present}
+	return machine, copied.Last(), nil
+}
+
+// beginHistory installs the first snapshot of a lineage beyond the index above, and waits until this
+// node leads. Meanwhile it acknowledges no proposal, because the snapshot might lack it.
+func (c *Cluster) beginHistory(ctx context.Context, takeover state.TakeOver, above uint64, by state.Annotation) error {
+	c.replacingLog.Store(true)
+	defer c.replacingLog.Store(false)
+	machine, last, err := c.replayWholeLog()
+	if err != nil {
+		return err
+	}
+	view := machine.Views().Get()
+	takeover.Node, takeover.After = c.name, last
 	if c.opt.Holders != nil {
 		takeover.Holders = c.opt.Holders()
 	}
@@ -126,7 +141,7 @@ func (c *Cluster) beginHistory(ctx context.Context, present []string, by state.A
 	if err := view.Allows(cmd); err != nil {
 		return err
 	}
-	first := nextLineage(max(copied.Last(), c.raft.CurrentTerm()), view, c.name)
+	first := nextLineage(max(last, above, c.raft.CurrentTerm()), view, c.name)
 	encoded, _ := machine.Apply(first, cmd).([]byte)
 	result, err := state.DecodeResult(encoded)
 	if err = errors.Join(err, result.Err()); err != nil {
@@ -134,6 +149,10 @@ func (c *Cluster) beginHistory(ctx context.Context, present []string, by state.A
 	}
 	if err := c.install(machine, first); err != nil {
 		return fmt.Errorf("write the new log: %w", err)
+	}
+	c.replacingLog.Store(false)
+	if err := c.setBlank(false); err != nil { // The gate may have marked a log that has now won.
+		return err
 	}
 	c.log.Warn("this node has taken the cluster over, and is the only voter", "after", takeover.After, "index", first)
 	if err := c.transport.elect(ctx); err != nil {

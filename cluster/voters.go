@@ -187,6 +187,9 @@ func (c *Cluster) ready(ctx context.Context, node string) error {
 	case !c.opt.Grants(node):
 		return errors.New("its guard has just started, or its heartbeats do not arrive")
 	}
+	if nodes := c.view().Nodes; len(c.staying(nodes)) < len(nodes) {
+		return c.askToWrite(ctx, node) // It may become the only voter.
+	}
 	return nil
 }
 

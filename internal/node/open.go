@@ -49,7 +49,7 @@ func Open(o Options) (*Node, error) {
 		Dir: ClusterDir(c), Advertise: advertise(c), Heartbeat: c.Heartbeat, Role: roleOf(c.Role), Peers: c.Peers,
 		Applied: o.Inherited.State().Applied, Machine: n.machine, Views: n.machine.Views(),
 		Network: o.Network, Disk: o.Disk, Log: o.Log.With("part", "cluster"), Behind: n.behind, MessageEntries: o.MessageEntries,
-		Runs: n.survivor.runs, Holders: n.survivor.holders, SaveLost: n.survivor.saveLost,
+		Runs: n.survivor.runs, Holders: n.survivor.holders, SaveLostView: n.survivor.saveLost,
 		Confirmed: func(index uint64) bool { return n.failover.Confirmed(index) },
 		Grants:    func(name string) bool { return n.failover.Grants(name) },
 		Heard:     func(name string) bool { return n.failover.Heard(name) },

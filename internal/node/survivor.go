@@ -72,11 +72,11 @@ func (s *survivor) runs(node string) bool {
 	return s.n.guard.State().Get().Connected && s.n.failover.Heard(node)
 }
 
-func (s *survivor) saveLost(leader string, changes []state.Past) error {
+func (s *survivor) saveLost(leader string, v *state.View, changes []state.Past) error {
 	n := s.n
 	n.log.Error("the cluster was taken over without changes that this node has; they are saved", "by", leader, "changes", len(changes), "in", s.lost.Dir)
-	return s.lost.Save(leader, changes, func(dir string) error {
-		b, err := api.BackupOf(n.machine.Views().Get(), n.conf.Name, n.opts.Version, sealer{n.cluster}.Open)
+	return s.lost.Save(leader, v, changes, func(dir string) error {
+		b, err := api.BackupOf(v, n.conf.Name, n.opts.Version, sealer{n.cluster}.Open)
 		if err == nil {
 			_, err = backup.Keep(dir, b)
 		}

@@ -8,7 +8,7 @@ import (
 
 // Cut stops what a sends to b.
 func (w *World) Cut(a, b *Node, what cut) {
-	w.Logf("cut %s -> %s%s", a.Name, b.Name, map[cut]string{cutStreams: " (tcp only)", cutDatagrams: " (udp only)"}[what])
+	w.Logf("cut %s -> %s%s", a.Name, b.Name, map[cut]string{cutStreams: " (tcp only)", cutDatagrams: " (udp only)", cutDials: " (dials only)"}[what])
 	w.net.cut(a.addr.Addr(), b.addr.Addr(), what)
 	w.reachable()
 }

@@ -36,6 +36,7 @@ type cut uint8
 const (
 	cutStreams cut = 1 << iota
 	cutDatagrams
+	cutDials // No new connection is opened in this direction.
 	cutAll = cutStreams | cutDatagrams
 )
 
@@ -254,7 +255,7 @@ func (p *process) connect(to netip.AddrPort) (net.Conn, error) {
 	if p.dead {
 		return nil, opError("dial", to, net.ErrClosed)
 	}
-	if !n.open(p.addr, to.Addr(), cutStreams) || !n.open(to.Addr(), p.addr, cutStreams) || n.hosts[p.addr].paused || n.hosts[p.addr].hung {
+	if !n.open(p.addr, to.Addr(), cutStreams|cutDials) || !n.open(to.Addr(), p.addr, cutStreams) || n.hosts[p.addr].paused || n.hosts[p.addr].hung {
 		return nil, nil
 	}
 	l := n.hosts[to.Addr()].listeners[to.Port()]

@@ -20,6 +20,7 @@ func (f *Controller) judgeFitness(ctx context.Context) {
 		disk, diskChanged := f.Cluster.Disk().Watch()
 		behind, outdated := f.Cluster.Outdated().Watch()
 		_, gaveWay := f.givingWay.Watch()
+		_, removed := f.Cluster.Removal().Watch()
 		var judged <-chan struct{} // Peers matter only if the log does not work.
 		if disk != nil || behind != nil {
 			_, judged = f.judged.Watch()
@@ -39,6 +40,7 @@ func (f *Controller) judgeFitness(ctx context.Context) {
 		case <-runningChanged:
 		case <-diskChanged:
 		case <-outdated:
+		case <-removed:
 		case <-gaveWay:
 		case <-judged:
 			changed = false
@@ -86,6 +88,8 @@ func (f *Controller) fit(running api.Running, disk error) (ok bool, why string) 
 		return false, "a witness holds no addresses"
 	case f.released.Load():
 		return false, "the agent is stopping"
+	case f.Cluster.RemovedBy() != "":
+		return false, "this node was removed from the cluster"
 	case disk != nil && !f.stranded.Load():
 		return false, disk.Error()
 	case f.Cluster.Outdated().Get() != nil && !f.stranded.Load():

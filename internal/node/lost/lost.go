@@ -40,10 +40,9 @@ type Archive struct {
 	alarms watch.Value[fact.Set]
 }
 
-// Save stores the node's present state, of which the leader lacks these changes. backup writes a
+// Save stores a state of this node, of which the leader lacks these changes. backup writes a
 // backup into a directory. A second call for the same changes replaces the files.
-func (a *Archive) Save(leader string, changes []state.Past, backup func(dir string) error) error {
-	v := a.Views.Get()
+func (a *Archive) Save(leader string, v *state.View, changes []state.Past, backup func(dir string) error) error {
 	dir := filepath.Join(a.Dir, fmt.Sprint(changes[len(changes)-1].Index))
 	if err := os.MkdirAll(dir, 0o700); err != nil {
 		return err

@@ -1,0 +1,267 @@
+package cluster
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/hashicorp/raft"
+
+	"github.com/skeinlb/skein/internal/watch"
+	"github.com/skeinlb/skein/state"
+)
+
+// ErrForked says that the cluster goes on without entries that this node knows to have been agreed on.
+var ErrForked = errors.New("the other nodes continue with older data than this node has")
+
+var (
+	errDiverged     = errors.New("the histories of the two nodes differ, and are not joined yet")
+	errCompareAgain = errors.New("this node's history has changed since it was compared")
+)
+
+// meetEvery is how often a node without a leader compares its history with those of all members.
+const meetEvery = 3 * time.Second
+
+// keyRemovedBy stores Cluster.RemovedBy, so that a removed host does not serve when it boots alone.
+var keyRemovedBy = []byte("skein.removed-by")
+
+// reunion carries out the verdicts of history.go on one node.
+type reunion struct {
+	c         *Cluster
+	victories chan victory // capacity 1; one that is dropped comes again with the next connection
+	removedBy watch.Value[string]
+	round     atomic.Uint64 // Connections that were compared in an earlier round are closed.
+	yielding  atomic.Bool   // A node of 0.5.0 is being asked to take over.
+	replaying chan struct{} // Its holder owns replayed.
+	replayed  struct {
+		last uint64 // the end of the log then
+		view *state.View
+	}
+
+	mu sync.Mutex
+	// mu guards the following. The maps have at most one entry for each member.
+	defeats  map[string]defeat
+	absorbed map[string]uint64 // the lineage of each loser that a takeover here has accounted for
+}
+
+// victory is a comparison after which this node has to take the cluster over.
+type victory struct{ own, loser *side }
+
+// defeat is a comparison after which this node may take the log of the winner.
+type defeat struct{ own, winner *side }
+
+func (r *reunion) init(c *Cluster) {
+	r.c = c
+	r.victories, r.replaying = make(chan victory, 1), make(chan struct{}, 1)
+	r.defeats, r.absorbed = map[string]defeat{}, map[string]uint64{}
+}
+
+// conclude acts on a comparison, and returns the verdict. It does not block.
+func (r *reunion) conclude(own, other *side) verdict {
+	if r.removedBy.Get() == other.name {
+		r.removedBy.Set("")
+	}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	v := compareHistories(own, other)
+	if v == verdictKeep && r.mustAbsorb(own, other) {
+		v = verdictTakeOver
+	}
+	delete(r.defeats, other.name)
+	switch v {
+	case verdictFollow:
+		r.defeats[other.name] = defeat{own, other}
+	case verdictTakeOver:
+		if own.hasMajority(other) && !own.leads() {
+			break // Its leader meets the other node too.
+		}
+		select {
+		case r.victories <- victory{own, other}:
+		default:
+		}
+	case verdictWithdraw:
+		r.c.outdated.Set(fmt.Errorf("%w: the log of the leader, %s, differs at or before entry %d", ErrForked, other.name, own.Mark.Index))
+	}
+	return v
+}
+
+// mustAbsorb reports whether a winner with the newer lineage needs one more takeover: the loser's
+// guard would ignore lower epochs, and its clients would lose their writer. r.mu is held.
+func (r *reunion) mustAbsorb(own, loser *side) bool {
+	if was, done := r.absorbed[loser.name]; done && was == loser.Lineage {
+		return false
+	}
+	return loser.Generation >= own.Generation || len(inheritedChoices(own, loser)) > 0
+}
+
+// defeated reports whether this node waits for the log of a winner.
+func (r *reunion) defeated() bool {
+	own := lineage(r.c.lineageStart())
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	for _, d := range r.defeats {
+		if d.winner.Lineage > own {
+			return true
+		}
+	}
+	return false
+}
+
+// run does the part of the verdicts that waits for the disk, until ctx ends.
+func (r *reunion) run(ctx context.Context) {
+	var background sync.WaitGroup
+	defer background.Wait()
+	background.Go(func() { r.meetWhileLeaderless(ctx) })
+	background.Go(func() { r.removedBy.Each(ctx, r.storeRemoval) })
+	for {
+		select {
+		case v := <-r.victories:
+			if err := r.prevail(ctx, v); err != nil && ctx.Err() == nil {
+				r.c.log.Warn("the histories could not be joined yet", "peer", v.loser.name, "err", err)
+				watch.Next(ctx, time.After(meetEvery))
+			}
+		case <-ctx.Done():
+			return
+		}
+	}
+}
+
+// meetWhileLeaderless starts the comparisons that Raft does not start. A node without a vote dials
+// no other, and after a revert each of two nodes may take the other for the voter.
+func (r *reunion) meetWhileLeaderless(ctx context.Context) {
+	c := r.c
+	for {
+		if c.leadership.Get().Leader == "" && c.withdrawn() == nil {
+			var all sync.WaitGroup
+			for _, n := range c.view().Nodes {
+				if n.Name != c.name {
+					all.Go(func() { _, _ = r.meet(ctx, n.Name) }) // Most errors mean that it is off.
+				}
+			}
+			all.Wait()
+		}
+		_, err := c.leadership.Wait(ctx, func(l Leadership) bool { return l.Leader == "" })
+		if err != nil || !watch.Next(ctx, time.After(meetEvery)) {
+			return
+		}
+	}
+}
+
+// prevail begins a lineage above that of the loser, whose log Raft then replaces.
+func (r *reunion) prevail(ctx context.Context, v victory) error {
+	c := r.c
+	if !c.takingOver.TryLock() {
+		return nil
+	}
+	defer c.takingOver.Unlock()
+	if lineage(c.lineageStart()) != v.own.Lineage {
+		return nil // The verdict is about a former log.
+	}
+	takeover := state.TakeOver{Above: v.loser.Generation, Choices: inheritedChoices(v.own, v.loser)}
+	for _, n := range c.view().Nodes {
+		takeover.Present = append(takeover.Present, n.Name) // No operator has declared a node off.
+	}
+	ctx, cancel := context.WithTimeout(ctx, answerWait)
+	defer cancel()
+	by := state.Annotation{By: nodeAuthor(c.name), Why: "its history and that of " + v.loser.name + " differed"}
+	if err := c.beginHistory(ctx, takeover, max(v.loser.Mark.Index, v.loser.Lineage*lineageSpan), by); err != nil {
+		return err
+	}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.absorbed[v.loser.name] = v.loser.Lineage
+	return nil
+}
+
+// wholeView returns the state after all entries of the log. Those that are not applied yet may have
+// been acknowledged just before a loss of power.
+func (r *reunion) wholeView() (*state.View, error) {
+	c := r.c
+	leads := c.leadership.Get().Barrier && c.raft.State() == raft.Leader
+	if leads || c.caughtUp() || !c.view().Founded() {
+		return c.view(), nil
+	}
+	r.replaying <- struct{}{}
+	defer func() { <-r.replaying }()
+	if last := c.raft.LastIndex(); r.replayed.last != last {
+		machine, _, err := c.replayWholeLog()
+		if err != nil {
+			return nil, err
+		}
+		r.replayed.last, r.replayed.view = last, machine.Views().Get()
+	}
+	return r.replayed.view, nil
+}
+
+// saveBeforeReplacing saves the changes that the log of a winner lacks. It runs on Raft's main
+// goroutine after this node has stepped down, so no change can be acknowledged after it.
+func (r *reunion) saveBeforeReplacing(winner string, term uint64) error {
+	r.mu.Lock()
+	d, compared := r.defeats[winner]
+	r.mu.Unlock()
+	view, err := r.wholeView()
+	if err != nil {
+		return err
+	}
+	now := &side{stateSummary: r.c.summarizeState(view)}
+	if !compared || d.winner.Lineage != lineage(term) || len(now.changesLostTo(d.own)) > 0 {
+		r.round.Add(1)
+		return errCompareAgain
+	}
+	switch lost := now.changesLostTo(d.winner); {
+	case len(lost) == 0:
+	case r.c.opt.SaveLostView != nil:
+		return r.c.opt.SaveLostView(winner, view, lost)
+	case r.c.opt.SaveLost != nil:
+		return r.c.opt.SaveLost(winner, lost)
+	}
+	return nil
+}
+
+// carefulSnapshots keeps the snapshot of another lineage from replacing changes unsaved.
+type carefulSnapshots struct {
+	raft.SnapshotStore
+	c *Cluster
+}
+
+func (s carefulSnapshots) Create(version raft.SnapshotVersion, index, term uint64, voters raft.Configuration, votersIndex uint64, t raft.Transport) (raft.SnapshotSink, error) {
+	if s.c.lacksLineage(term) {
+		if _, leader := s.c.raft.LeaderWithID(); string(leader) != s.c.name {
+			if err := s.c.reunion.saveBeforeReplacing(string(leader), term); err != nil {
+				return nil, err
+			}
+		}
+	}
+	return s.SnapshotStore.Create(version, index, term, voters, votersIndex, t)
+}
+
+// RemovedBy returns a node that refuses this one as a member, or "".
+func (c *Cluster) RemovedBy() string { return c.reunion.removedBy.Get() }
+
+// Removal publishes RemovedBy. A removed node does not lead, and must not hold addresses.
+func (c *Cluster) Removal() *watch.Value[string] { return &c.reunion.removedBy }
+
+// noteRefusal records a removal if err shows that a member has refused this node's certificate.
+func (r *reunion) noteRefusal(member string, err error) {
+	if isAlert(err) && r.removedBy.Get() == "" && r.c.ownSide().refusalStands() {
+		r.c.log.Error("this node was removed from the cluster", "by", member)
+		r.removedBy.Set(member)
+	}
+}
+
+// loadRemoval reads the stored removal. A recovery of this node ends it, by removing the other one.
+func (r *reunion) loadRemoval() {
+	stored, _ := r.c.store.Get(keyRemovedBy) // Most nodes lack the key.
+	if _, member := r.c.view().Node(string(stored)); member {
+		r.removedBy.Set(string(stored))
+	}
+}
+
+func (r *reunion) storeRemoval(by string) {
+	if stored, _ := r.c.store.Get(keyRemovedBy); string(stored) != by {
+		_ = r.c.store.Set(keyRemovedBy, []byte(by)) // watchDisk reports a failure.
+	}
+}

@@ -1,0 +1,170 @@
+package cluster
+
+import (
+	"hash/crc32"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/hashicorp/raft"
+
+	"github.com/skeinlb/skein/state"
+)
+
+// This file reads from a node's log and state what history.go compares.
+
+// tag distinguishes entries with the same index. Terms do not, because a reverted disk repeats them.
+type tag struct {
+	Term uint64
+	At   int64 // when its leader made it, in ns
+	Sum  uint32
+}
+
+func entryTag(l *raft.Log) tag {
+	t := tag{Term: l.Term, Sum: crc32.Update(crc32.Checksum([]byte{byte(l.Type)}, crcTable), crcTable, l.Data)}
+	if !l.AppendedAt.IsZero() {
+		t.At = l.AppendedAt.UnixNano()
+	}
+	return t
+}
+
+// tagAt returns the tag of an entry, or nil if the log does not have that index.
+func (c *Cluster) tagAt(index uint64) *tag {
+	var l raft.Log
+	if c.store.GetLog(index, &l) != nil {
+		return nil
+	}
+	return new(entryTag(&l))
+}
+
+// logMark names a node's newest committed entry. A log that has it has all entries before it.
+type logMark struct {
+	Index uint64
+	Tag   *tag `json:",omitempty"` // nil if the entry is in a snapshot
+
+	// The newest change in the node's history. It can be compared when a snapshot has the entry.
+	ChangeIndex uint64    `json:",omitempty"`
+	ChangeAt    time.Time `json:",omitzero"`
+}
+
+// markStatus is what a log has at another node's mark. The values are on the wire.
+type markStatus string
+
+const (
+	markPresent   markStatus = "present"
+	markAhead     markStatus = "ahead"     // The log is not committed that far.
+	markConflicts markStatus = "conflicts" // The log goes on without that entry.
+)
+
+// committedIndex returns how far this node's log is certain to be committed. The only voter stores
+// an entry before it sends it, which commits it. So then the whole log counts, even if a loss of
+// power has kept the commit index from the disk.
+func (c *Cluster) committedIndex() uint64 {
+	last := c.raft.LastIndex() // It is read first, so that the voters are at least as new.
+	if len(c.voters()) == 1 {
+		return last
+	}
+	return max(c.fsm.applied.Load(), c.fsm.voters.Load())
+}
+
+// statusOf looks for another node's mark in this log. The log may grow meanwhile, so its bounds are
+// read before its content.
+func (c *Cluster) statusOf(mark logMark) markStatus {
+	last, committed := c.raft.LastIndex(), c.committedIndex()
+	own := c.tagAt(mark.Index)
+	switch {
+	case mark.Index > last && own == nil:
+		return markAhead
+	case own == nil || mark.Tag == nil:
+		if c.lacksChange(mark) {
+			return markConflicts
+		}
+		return markPresent
+	case *own == *mark.Tag:
+		return markPresent
+	case mark.Index > committed:
+		return markAhead
+	}
+	return markConflicts
+}
+
+// lacksChange reports whether this history covers the index of the mark's change, and lacks it.
+func (c *Cluster) lacksChange(mark logMark) bool {
+	applied := c.fsm.applied.Load()
+	history := c.view().History
+	covered := len(history) > 0 && history[0].Index <= mark.ChangeIndex && mark.ChangeIndex <= applied
+	return covered && !slices.ContainsFunc(history, func(p state.Past) bool {
+		return p.Index == mark.ChangeIndex && p.At.Equal(mark.ChangeAt)
+	})
+}
+
+// answerMark is statusOf for the other node. A leader has every committed entry of its own history,
+// unless it was deposed without noticing. The first verification may count answers that were sent
+// before that, so there is a second.
+func (c *Cluster) answerMark(mark logMark) markStatus {
+	term, led := c.raft.CurrentTerm(), c.raft.State() == raft.Leader
+	status := c.statusOf(mark)
+	if status != markAhead || !led {
+		return status
+	}
+	for range 2 {
+		if !c.verifyLeader() || c.raft.CurrentTerm() != term {
+			return markAhead
+		}
+	}
+	return markConflicts
+}
+
+// verifyLeader reports whether a majority has just confirmed that this node leads.
+func (c *Cluster) verifyLeader() bool {
+	// Raft never answers a question that still waits behind a write when it is shut down.
+	prompt := c.disk.stalled(time.Now()) < roundLook
+	if !c.leadership.Get().Barrier || !prompt || !c.asked.begin() {
+		return false
+	}
+	verified := make(chan error, 1)
+	go func() {
+		defer c.asked.end()
+		verified <- c.raft.VerifyLeader().Error()
+	}()
+	select {
+	case err := <-verified:
+		return err == nil
+	case <-c.ended:
+		return false
+	}
+}
+
+// ownSide describes this node's log. It waits neither for Raft nor for a write.
+func (c *Cluster) ownSide() *side {
+	view := c.view()
+	_, leader := c.raft.LeaderWithID()
+	s := &side{name: c.name}
+	s.Lineage = lineage(c.lineageStart())
+	s.Mark.Index = c.committedIndex()
+	s.Mark.Tag = c.tagAt(s.Mark.Index)
+	if n := len(view.History); n > 0 {
+		s.Mark.ChangeIndex, s.Mark.ChangeAt = view.History[n-1].Index, view.History[n-1].At
+	}
+	s.Voters, s.Members = c.voterNames(), len(view.Nodes)
+	if !c.silentLeader() {
+		s.Leader = string(leader)
+	}
+	s.Blank = c.store.blank.Load()
+	s.Withdrawn = c.withdrawn() != nil || c.superseded.Load() != nil
+	s.CanTakeOver = view.Allows(state.Encode(state.TakeOver{})) == nil
+	return s
+}
+
+func (c *Cluster) summarizeState(v *state.View) stateSummary {
+	s := stateSummary{
+		History: v.History, Takeovers: v.Takeovers, Choices: v.Choices,
+		Rotation:   v.Rotation.Number,
+		Removed:    slices.Sorted(maps.Keys(v.Removed)),
+		Generation: max(v.Cluster.Generation, v.Cluster.StepGeneration),
+	}
+	if c.opt.Holders != nil {
+		s.Serves = slices.Contains(slices.Collect(maps.Values(c.opt.Holders())), c.name)
+	}
+	return s
+}
