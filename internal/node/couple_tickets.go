@@ -41,14 +41,20 @@ func ticketDue(v *state.View, now uint64) bool {
 	return len(v.Tickets) == 0 || now >= v.Tickets[0].Made+uint64(dataplane.TicketLife/time.Millisecond)
 }
 
-func (n *Node) makeTicketKey(ctx context.Context, v *state.View) error {
+// nextTicketKey returns the command that puts a new key before those of v.
+func (n *Node) nextTicketKey(v *state.View) (state.PutTicketKey, error) {
 	sealed, err := n.cluster.SealKey().Seal(cert.TicketPurpose, cert.NewSealKey())
-	if err != nil {
-		return err
-	}
 	c := state.PutTicketKey{Key: sealed, Keep: dataplane.TicketKeep}
 	if len(v.Tickets) > 0 {
 		c.Expect = v.Tickets[0].Number
+	}
+	return c, err
+}
+
+func (n *Node) makeTicketKey(ctx context.Context, v *state.View) error {
+	c, err := n.nextTicketKey(v)
+	if err != nil {
+		return err
 	}
 	ctx, cancel := context.WithTimeout(ctx, 2*time.Second)
 	defer cancel()

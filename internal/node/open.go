@@ -29,6 +29,7 @@ import (
 	"github.com/skeinlb/skein/internal/node/sharing"
 	"github.com/skeinlb/skein/internal/node/single"
 	"github.com/skeinlb/skein/internal/node/spread"
+	"github.com/skeinlb/skein/internal/node/stickylog"
 	"github.com/skeinlb/skein/internal/node/upgrade"
 	"github.com/skeinlb/skein/internal/node/vipstate"
 	"github.com/skeinlb/skein/internal/outcome/monitor"
@@ -186,7 +187,7 @@ func (n *Node) openSubsystems(loops int) {
 		Version: n.opts.Version, Level: n.level, Loops: loops, Inherited: o.Inherited, Serving: o.Serving,
 		Machine: n.machine, Cluster: n.cluster, Guard: n.guard, Engine: n.plane.Engine(),
 		Running: n.plane.Running(), Blocked: n.plane.Blocked(), Addresses: n.addresses(),
-		Busy: n.drain.Busy, AwaitBriefed: n.failover.AwaitBriefed, StoreSticky: n.proposeSticky,
+		Busy: n.drain.Busy, AwaitBriefed: n.failover.AwaitBriefed, StoreSticky: n.stickyPump().Store,
 	})
 	n.single = n.newSwitch()
 }
@@ -280,4 +281,8 @@ func calmMonitor() {
 	if names, err := tasks.Readdirnames(2); err == nil && len(names) == 2 {
 		_ = os.WriteFile(filepath.Join("/proc", names[1], "timerslack_ns"), strconv.AppendInt(nil, monitorSlack, 10), 0o644)
 	}
+}
+
+func (n *Node) stickyPump() stickylog.Pump {
+	return stickylog.Pump{Tables: n.machine.Tables(), Cluster: n.cluster, Log: n.log}
 }

@@ -132,7 +132,7 @@ func (n *Node) startAll(l *life) {
 	l.subsystem("announce", n.announce.Run)
 	l.subsystem("provider", n.outside.provider.Run)
 	l.subsystem("bgp", n.bgp.Run)
-	for _, f := range []func(context.Context){n.coupleGossip, n.coupleSeed, n.coupleSticky} {
+	for _, f := range []func(context.Context){n.coupleGossip, n.coupleSeed, n.stickyPump().Run} {
 		l.couple(f)
 	}
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/skeinlb/skein/api"
 	"github.com/skeinlb/skein/cluster"
 	"github.com/skeinlb/skein/internal/admin/backup"
+	"github.com/skeinlb/skein/internal/node/dataplane"
 	"github.com/skeinlb/skein/internal/node/lost"
 	"github.com/skeinlb/skein/internal/node/provisional"
 	"github.com/skeinlb/skein/state"
@@ -27,6 +28,7 @@ func (s *survivor) open(n *Node) {
 	s.overlay = provisional.New(provisional.Options{
 		Log: n.log, File: filepath.Join(ClusterDir(n.conf), "provisional.json"), Views: views,
 		Leadership: n.cluster.Leadership(), Propose: n.Propose, TakeBack: n.undoCommand, Harm: s.harm,
+		NextTicketKey: n.nextTicketKey, TicketLife: dataplane.TicketLife,
 	})
 }
 

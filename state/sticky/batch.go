@@ -169,7 +169,10 @@ func (ts *Tables) Apply(batch []byte, logTime uint64) (n int, err error) {
 
 // Abandon forgets the entries of a batch that Drain returned and that could not be proposed: their clients balance again. To
 // abandon a batch that is committed after all does no harm.
-func (ts *Tables) Abandon(batch []byte) {
+func (ts *Tables) Abandon(batch []byte) { ts.forgetSent(batch, 1) }
+
+// forgetSent removes the entries of a batch from the rings, and counts each as so many drops.
+func (ts *Tables) forgetSent(batch []byte, drops uint64) {
 	set := ts.set.Load()
 	_, _ = walk(batch, func(e *batchEntry) { // Drain made it, it is well-formed
 		t := set.byID[e.table]
@@ -183,7 +186,7 @@ func (ts *Tables) Abandon(batch []byte) {
 			if r := &s.over.ring[s.over.slots[i]-1]; r.sent && r.server == e.server {
 				s.over.kill(t, i)
 				s.over.skipDead()
-				s.over.dropped++
+				s.over.dropped += drops
 			}
 		}
 		s.mu.Unlock()

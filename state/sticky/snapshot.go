@@ -148,10 +148,11 @@ func (ts *Tables) Load(r io.Reader) (*Loaded, error) {
 	return &Loaded{set: set}, nil
 }
 
-// Adopt replaces all tables by those of l, at the log time to which they belong. What was learned and not yet committed is lost.
+// Adopt replaces all tables by those of l, at the log time to which they belong. What waits in the rings is lost.
 // l must not be used again.
 func (ts *Tables) Adopt(l *Loaded, logTime uint64) {
 	old := ts.set.Load()
+	ts.backlog.stalledMs.Store(0)
 	ts.logTime.Store(logTime)
 	ts.set.Store(l.set)
 	for _, t := range old.order {

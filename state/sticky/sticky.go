@@ -70,6 +70,7 @@ type Tables struct {
 	// Immutable. The seeds differ per process, so that nobody outside can choose keys that collide; they decide on places only.
 	seed0, seed1 uint64
 	ready        chan struct{} // has a token while something may be pending
+	backlog      *Backlog      // nil in the tables of a Backlog
 
 	logTime atomic.Uint64            // milliseconds
 	pending atomic.Int64             // queued in the rings of all tables
@@ -90,6 +91,12 @@ type tableSet struct {
 
 // New returns Tables without a table.
 func New() *Tables {
+	ts := newTables()
+	ts.backlog = &Backlog{owner: ts, kept: newTables()}
+	return ts
+}
+
+func newTables() *Tables {
 	var seed [16]byte
 	rand.Read(seed[:]) // never fails
 	ts := &Tables{
@@ -117,7 +124,7 @@ func (ts *Tables) Lookup(tableID uint64, key Key) (server uint64, ok bool) {
 		return 0, false
 	}
 	h := ts.hash(&key)
-	now := ts.logTime.Load()
+	now := ts.now()
 	s := t.shard(h)
 	s.mu.Lock()
 	server, ok = s.lookup(t, &key, h, now)
@@ -136,7 +143,7 @@ func (ts *Tables) Learn(tableID uint64, key Key, server uint64, ttl time.Duratio
 		return
 	}
 	h := ts.hash(&key)
-	now := ts.logTime.Load()
+	now := ts.now()
 	s := t.shard(h)
 	s.mu.Lock()
 	s.learn(t, &key, h, server, now, uint64(max(ttl, 0)/time.Millisecond))
@@ -197,6 +204,9 @@ func (ts *Tables) Configure(specs []Spec) error {
 		next.byID[s.ID] = t
 		next.order = append(next.order, t)
 	}
+	if len(old.order) == 0 && ts.backlog != nil {
+		ts.backlog.stalledMs.Store(0) // Log time need not pass while there is no table.
+	}
 	ts.set.Store(next)
 	for _, t := range old.order {
 		if next.byID[t.id] == nil {
@@ -212,6 +222,11 @@ const trimPerTick = 8192
 
 // Advance sets log time, which never goes back, and removes some of what has expired.
 func (ts *Tables) Advance(logTime uint64) {
+	ts.backlog.stalledMs.Store(0)
+	ts.advance(logTime)
+}
+
+func (ts *Tables) advance(logTime uint64) {
 	if logTime > ts.logTime.Load() {
 		ts.logTime.Store(logTime)
 	}
@@ -231,7 +246,7 @@ type Stats struct {
 	Size int
 
 	Entries   int    // committed, expired but not yet removed included
-	Pending   int    // learned here and not yet drained
+	Pending   int    // learned here and not yet drained, or in the backlog
 	Learned   uint64 // new entries committed
 	Moved     uint64 // entries that changed their server
 	Refreshed uint64
@@ -249,6 +264,9 @@ func (ts *Tables) Stats() []Stats {
 	all := make([]Stats, len(set.order))
 	for i, t := range set.order {
 		all[i] = t.stats()
+		if kept := ts.backlog.kept.set.Load().byID[t.id]; kept != nil {
+			all[i].Pending += int(kept.count.Load())
+		}
 	}
 	return all
 }

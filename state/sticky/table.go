@@ -269,17 +269,35 @@ func (s *shard) lookup(t *table, key *Key, h, now uint64) (uint64, bool) {
 		s.hits++
 		return r.server, true
 	}
+	server, leftMs := s.current(t, key, h, now)
+	if leftMs == 0 {
+		s.misses++
+		return 0, false
+	}
+	s.hits++
+	if 2*leftMs < t.spec.Load().ttlMs() {
+		s.over.push(t, record{key: *key, server: server, expires: now + leftMs, hash: uint32(h)})
+	}
+	return server, true
+}
+
+// current returns the entry of the backlog, or else the committed one. The shard's mutex is held,
+// and is always taken before one of the backlog's.
+func (s *shard) current(t *table, key *Key, h, now uint64) (server, leftMs uint64) {
+	if server, leftMs := t.owner.backlog.kept.stored(t.id, key); leftMs > 0 {
+		return server, leftMs
+	}
+	return s.stored(t, key, h, now)
+}
+
+// stored is Tables.stored with the shard's mutex held.
+func (s *shard) stored(t *table, key *Key, h, now uint64) (server, leftMs uint64) {
 	if pos := t.find(s, key, h); pos != none {
 		if e := t.at(pos); e.expires > now {
-			s.hits++
-			if ttl := t.spec.Load().ttlMs(); 2*(e.expires-now) < ttl {
-				s.over.push(t, record{key: *key, server: e.server, expires: e.expires, hash: uint32(h)})
-			}
-			return e.server, true
+			return e.server, e.expires - now
 		}
 	}
-	s.misses++
-	return 0, false
+	return 0, 0
 }
 
 // learn is Learn with the shard's mutex held.
@@ -294,13 +312,11 @@ func (s *shard) learn(t *table, key *Key, h, server, now, ttlMs uint64) {
 			return
 		}
 		r.prev, r.move = o.server, true
-	} else if pos := t.find(s, key, h); pos != none {
-		if e := t.at(pos); e.expires > now {
-			if e.server == server {
-				return
-			}
-			r.prev, r.move = e.server, true
+	} else if former, leftMs := s.current(t, key, h, now); leftMs > 0 {
+		if former == server {
+			return
 		}
+		r.prev, r.move = former, true
 	}
 	s.over.push(t, r)
 }

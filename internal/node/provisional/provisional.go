@@ -1,5 +1,5 @@
 // Package provisional does on one node what cannot wait for a leader: it ends timed bans, undoes an
-// unconfirmed revision, and keeps renewed certificates.
+// unconfirmed revision, rotates the keys of session tickets, and keeps renewed certificates.
 //
 // It publishes the log's views with these changes laid over them, for the data plane. The one rule:
 // the log decides. A change is proposed when there is a leader again, and dropped if the majority
@@ -41,6 +41,9 @@ type Options struct {
 	TakeBack func(v *state.View, why string) (state.SetConfig, error)
 	// Harm returns the errors that a watched revision has caused, or "".
 	Harm func(context.Context, *state.View) string
+	// NextTicketKey returns the command that adds a key of session tickets. It is due every TicketLife.
+	NextTicketKey func(*state.View) (state.PutTicketKey, error)
+	TicketLife    time.Duration
 }
 
 // Overlay is one node's provisional changes.
@@ -55,6 +58,7 @@ type Overlay struct {
 	mu sync.Mutex
 	// mu guards the following, and keeps the published views in order.
 	certificates certificates
+	tickets      tickets
 	expiredTo    time.Time // Entries of lists have ended up to this time.
 
 	waiting waiting // Owned by Run.
@@ -91,6 +95,7 @@ func (o *Overlay) publish(change func()) {
 		change()
 	}
 	v := o.certificates.over(o.undone.Get().over(o.opts.Views.Get()))
+	v = o.tickets.over(v)
 	if !o.expiredTo.IsZero() && hasExpired(v, o.expiredTo) {
 		v, _ = v.Preview(state.ExpireListEntries{Now: o.expiredTo}) // It is never refused.
 	}
@@ -142,6 +147,7 @@ func (o *Overlay) Run(ctx context.Context) {
 
 func (o *Overlay) actAlone(ctx context.Context, v *state.View) {
 	o.undoIfDue(ctx, v)
+	o.rotateTicketsIfDue()
 	if now := time.Now(); hasExpired(o.views.Get(), now) {
 		o.publish(func() { o.expiredTo = now })
 	}

@@ -21,7 +21,11 @@ func start(t *testing.T, v *state.View) *Overlay {
 	o := New(Options{
 		Log: slog.New(slog.DiscardHandler), File: filepath.Join(t.TempDir(), "provisional.json"),
 		Views: new(watch.Value[*state.View]), Leadership: new(watch.Value[cluster.Leadership]),
-		Propose: func(_ context.Context, cmd state.Command) error { t.Errorf("proposed %+v", cmd); return nil },
+		Propose:    func(_ context.Context, cmd state.Command) error { t.Errorf("proposed %+v", cmd); return nil },
+		TicketLife: time.Minute,
+		NextTicketKey: func(v *state.View) (state.PutTicketKey, error) {
+			return state.PutTicketKey{Key: []byte("sealed"), Keep: 2, Expect: newestTicket(v)}, nil
+		},
 		TakeBack: func(v *state.View, _ string) (state.SetConfig, error) {
 			return state.SetConfig{Text: []byte("# former"), BasedOn: v.Revision.Number}, nil
 		},
@@ -73,6 +77,29 @@ func TestMajorityOverrulesProvisionalChanges(t *testing.T) {
 		time.Sleep(5 * time.Second)
 		if stored, err := readCertificates(o.opts.File); o.Views().Get() != &decided || stored.size() > 0 || err != nil {
 			t.Errorf("something is left: %+v, %v", stored, err)
+		}
+	})
+}
+
+func TestTicketKeysRotateWithoutALeader(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		logged := state.View{Tickets: []state.TicketKey{{Number: 7}}}
+		o := start(t, &logged)
+		before := logged.Tickets[0].Number
+		for range 3 {
+			time.Sleep(61 * time.Second)
+			keys := o.Views().Get().Tickets
+			if len(keys) != 2 || keys[0].Number == before || keys[1].Number != before {
+				t.Fatalf("after key %d: %v", before, keys)
+			}
+			before = keys[0].Number
+		}
+		next := logged
+		next.Tickets = []state.TicketKey{{Number: 8}}
+		o.opts.Views.Set(&next)
+		synctest.Wait()
+		if keys := o.Views().Get().Tickets; keys[0].Number != 8 {
+			t.Errorf("the leader's key is not in use: %v", keys)
 		}
 	})
 }

@@ -252,12 +252,21 @@ func (u *Upgrader) StopSuccessor(s *Successor, drain time.Duration) (stopped fun
 	}
 }
 
-// forwardSticky sends s the sticky entries that are learned here after the log was closed.
+// forwardSticky sends s the backlog of sticky entries, and those that are learned here after the
+// log was closed.
 func (u *Upgrader) forwardSticky(s *Successor, done <-chan struct{}) {
 	defer s.conn.Close()
 	tick := time.NewTicker(100 * time.Millisecond)
 	defer tick.Stop()
+	backlog := u.Machine.Tables().Backlog()
 	for {
+		for batch := backlog.Oldest(stickyBatch); batch != nil; batch = backlog.Oldest(stickyBatch) {
+			s.conn.SetWriteDeadline(time.Now().Add(stopWithin))
+			if send(s.conn, toSuccessor{Learned: batch}) != nil {
+				return
+			}
+			backlog.Remove(batch)
+		}
 		for u.Machine.Tables().Pending() > 0 {
 			batch, entries := u.Machine.Tables().Drain(stickyBatch)
 			if entries == 0 {
