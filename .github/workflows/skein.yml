@@ -38,7 +38,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        target: [test-long, fuzz, vulnerabilities]
+        target: [test-long, sim, fuzz, vulnerabilities]
     steps:
       - uses: actions/checkout@v4
         with:
@@ -46,6 +46,8 @@ jobs:
       - run: .github/prepare
       - if: matrix.target == 'test-long'
         uses: mamba-org/setup-micromamba@v2
+      - if: matrix.target == 'sim' # Each night gets seeds of its own.
+        run: echo "SIM_FIRST=$((GITHUB_RUN_NUMBER * 100000))" >>"$GITHUB_ENV"
       - run: make ${{ matrix.target }}
 
   release:
