@@ -87,11 +87,11 @@ func compareHistories(own, other *side) verdict {
 		return verdictIgnore
 	}
 	switch {
-	case wins && own.Lineage > other.Lineage:
+	case wins && own.canReplace(other):
 		return verdictKeep
 	case wins:
 		return verdictTakeOver
-	case other.Lineage > own.Lineage:
+	case other.canReplace(own):
 		return verdictFollow
 	}
 	return verdictYield
@@ -178,6 +178,13 @@ func nodeAuthor(name string) string { return "node " + name }
 
 func (s *side) removedMore(other *side) bool {
 	return slices.ContainsFunc(s.Removed, func(key string) bool { return !slices.Contains(other.Removed, key) })
+}
+
+// canReplace reports whether Raft will send the log of s to other. That takes the newer lineage, and
+// a leader, which one of two cannot have if its voter was reverted to an older lineage.
+func (s *side) canReplace(other *side) bool {
+	lacksVoter := s.Members <= 2 && slices.Contains(s.Voters, other.name) && !other.Blank
+	return s.Lineage > other.Lineage && !lacksVoter
 }
 
 func (s *side) leads() bool { return s.Leader == s.name }

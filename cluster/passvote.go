@@ -21,6 +21,9 @@ func (c *Cluster) PassVote(ctx context.Context) error {
 	}
 	ctx, cancel := context.WithTimeout(ctx, passWait)
 	defer cancel()
+	if err := c.askToWrite(ctx, other); err != nil {
+		return err // The stop need not wait for passWait.
+	}
 	c.leaving.Set(leaving{c.name, time.Now().Add(passWait)})
 	_, err := c.voterSet.Wait(ctx, func(v VoterSet) bool { return !v.Has(c.name) })
 	return err

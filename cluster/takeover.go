@@ -79,7 +79,9 @@ func (c *Cluster) mayTakeOver(own position, peers positions) error {
 	}
 	alive := 0
 	for _, name := range own.Voters {
-		if p := peers[name]; name == c.name || p != nil && !p.Blank && !p.Withdrawn {
+		p := peers[name]
+		canVote := p != nil && !p.Blank && !p.Withdrawn && lineage(p.Term) >= lineage(own.Term)
+		if name == c.name || canVote {
 			alive++
 		}
 	}

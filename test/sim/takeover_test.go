@@ -264,6 +264,7 @@ func TestOvertakenVoterWaitsForTheNewLog(t *testing.T) {
 		survivor.boot()
 		serves(w, survivor, 3*time.Second)
 		w.succeeds("takeover", survivor.takeOver())
+		survivor.usePort("82")
 		term := survivor.report().Raft.Term
 
 		obstacle := filepath.Join(former.dir, "lost-changes")
@@ -274,8 +275,43 @@ func TestOvertakenVoterWaitsForTheNewLog(t *testing.T) {
 		w.Run(10 * time.Second)
 		w.succeeds("remove", os.Remove(obstacle))
 		w.Heal()
-		if w.agreeOnPort("80"); survivor.report().Raft.Term != term {
+		if w.agreeOnPort("82"); survivor.report().Raft.Term != term {
 			w.Fatalf("the term has risen from %d to %d", term, survivor.report().Raft.Term)
 		}
 	})
+}
+
+// The survivor has taken over without a change, and has chosen another writer. The others return
+// with a change that it lacks. Their history goes on, with the survivor's writer.
+func TestTakeoverWithoutChangesErasesNothing(t *testing.T) {
+	for size := 2; size <= 3; size++ {
+		inSite(t, 12, size, func(w *World, c *Clients) {
+			last, others := w.Nodes[size-1], w.Nodes[:size-1]
+			w.succeeds("apply", c.Apply(others[0], c.conf+database))
+			w.allUse("db1", 10*time.Second, w.Nodes...)
+			last.powerOff()
+			w.Run(3 * time.Second)
+			w.succeeds("apply", c.Apply(others[0], strings.Replace(c.conf, "= 80", "= 81", 1)+database))
+			for _, n := range others {
+				n.powerOff()
+			}
+			last.boot()
+			serves(w, last, 3*time.Second)
+			w.succeeds("takeover", last.takeOver())
+			w.database.fail("db1", true)
+			w.allUse("db2", 20*time.Second, last)
+			w.database.fail("db1", false)
+
+			for _, n := range others {
+				n.boot()
+			}
+			w.agreeOnPort("81")
+			w.allUse("db2", 10*time.Second, w.Nodes...)
+			for _, n := range w.Nodes {
+				if what := n.alarmText("changes_lost"); what != "" {
+					w.Fatalf("%s: %s", n.Name, what)
+				}
+			}
+		})
+	}
 }
