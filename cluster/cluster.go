@@ -81,8 +81,8 @@ type Options struct {
 	Grants func(node string) bool
 	// Heard says whether another node's agent is known to run, by better means than the one port. nil: always.
 	Heard func(node string) bool
-	// Runs reports whether another node's agent is certain to run, which forbids a takeover without
-	// it. Holders returns the node that has each VIP. Both may be nil.
+	// Runs reports whether another node's agent runs, and is not known to be unable to write. That
+	// forbids a takeover without it. Holders returns the node that has each VIP. Both may be nil.
 	Runs    func(node string) bool
 	Holders func() map[string]string
 	// SaveLostView stores a state before a leader that lacks these changes of it replaces it.

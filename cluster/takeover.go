@@ -91,7 +91,7 @@ func (c *Cluster) mayTakeOver(own position, peers positions) error {
 	for name, p := range peers {
 		switch {
 		case p == nil && c.opt.Runs != nil && c.opt.Runs(name):
-			return fmt.Errorf("%w: heartbeats of %s arrive, so it is not off, but its TCP port does not respond", ErrNotLost, name)
+			return fmt.Errorf("%w: the guard still hears %s, so it is not off, but its TCP port does not respond", ErrNotLost, name)
 		case p == nil, p.Blank, p.Withdrawn:
 		case p.newer(own.logEnd):
 			return fmt.Errorf("%w: the log of %s has newer entries", ErrNotNewest, name)

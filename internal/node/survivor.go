@@ -69,9 +69,14 @@ func (s *survivor) holders() map[string]string {
 	return holders
 }
 
-// runs reports whether the heartbeats of a node show that its agent runs.
+// runs reports whether the guard hears that a node's agent could still make changes. Its signed
+// messages on the segment also report its disk, which heartbeats do not.
 func (s *survivor) runs(node string) bool {
-	return s.n.guard.State().Get().Connected && s.n.failover.Heard(node)
+	guard := s.n.guard.State().Get()
+	if peer := guard.Peers[node]; guard.Connected && peer.OnSegment {
+		return peer.CanWrite
+	}
+	return guard.Connected && s.n.failover.Heard(node)
 }
 
 func (s *survivor) saveLost(leader string, v *state.View, changes []state.Past) error {

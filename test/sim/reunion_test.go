@@ -74,7 +74,7 @@ func (r *reunions) play() {
 	for _, n := range r.w.Nodes {
 		r.copyDisk(n)
 	}
-	for episode := 0; episode < 2 && r.removed == nil && r.rotated == nil; episode++ {
+	for more := true; more; more = r.removed == nil && r.rotated == nil && r.oneIn(4) {
 		for range r.w.rng.IntN(3) {
 			r.actTogether(r.anyHost())
 		}
