@@ -77,14 +77,20 @@ func (c *Cluster) ask(ctx context.Context, kind byte, body []byte) ([]byte, erro
 	wait, cancel := context.WithTimeoutCause(ctx, leaderWait, ErrNoLeader)
 	defer cancel()
 	var last error
+	began := c.lineageStart()
 	for {
 		l, next := c.leadership.Watch()
+		// The command was made from this node's state. In another history, the same numbers of
+		// revisions and epochs mean something else.
+		otherHistory := l.Leader != "" && lineage(l.Term) != lineage(began)
 		var err error
 		switch {
 		case c.closing():
 			return nil, ErrClosed
 		case c.superseded.Load() != nil:
 			return nil, c.superseded.Load()
+		case otherHistory && kind == framePropose:
+			return nil, fmt.Errorf("%w: it was taken over just now, so look at its state and try again", ErrNoLeader)
 		case l.Self:
 			var b []byte
 			if b, err = c.serve(ctx, peer{name: c.name}, kind, body); err == nil {

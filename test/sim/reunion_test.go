@@ -334,10 +334,16 @@ func (r *reunions) meet() {
 		steps[i]()
 		r.pause()
 	}
-	if r.oneIn(4) {
+	// If both have changes, the operator could read one text and overwrite the other with it.
+	if r.oneIn(4) && !r.bothChanged() {
 		r.change(r.anyHost())
 	}
 	w.Heal()
+}
+
+func (r *reunions) bothChanged() bool {
+	a, b := r.has[r.w.Nodes[0]], r.has[r.w.Nodes[1]]
+	return len(a.without(b)) > 0 && len(b.without(a)) > 0
 }
 
 func (r *reunions) judgeReunion() {
@@ -348,7 +354,7 @@ func (r *reunions) judgeReunion() {
 		text = shownText(a)
 		return ra.Leader != "" && ra.Leader == rb.Leader && ra.AppliedIndex == rb.AppliedIndex && text != "" && text == shownText(b)
 	})
-	bothChanged := len(r.has[a].without(r.has[b])) > 0 && len(r.has[b].without(r.has[a])) > 0
+	bothChanged := r.bothChanged()
 	var kept changeSet
 	for _, n := range w.Nodes {
 		lost := r.has[n].missingIn(text)

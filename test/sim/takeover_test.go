@@ -271,6 +271,10 @@ func TestOvertakenVoterWaitsForTheNewLog(t *testing.T) {
 		w.succeeds("write", os.WriteFile(obstacle, nil, 0o600))
 		former.boot()
 		w.Run(5 * time.Second)
+		// Both histories are at revision 2, but with different texts.
+		if err := newClients(w).Apply(former, serve+edge); !harmless(err) {
+			w.Fatalf("a change that is based on the former history: %v", err)
+		}
 		w.Cut(survivor, former, cutStreams)
 		w.Run(10 * time.Second)
 		w.succeeds("remove", os.Remove(obstacle))
