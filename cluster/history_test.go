@@ -1,8 +1,11 @@
 package cluster
 
 import (
+	"errors"
 	"testing"
 	"time"
+
+	"github.com/hashicorp/raft"
 
 	"github.com/skeinlb/skein/state"
 )
@@ -117,6 +120,27 @@ func TestComparisonByTheQuestionsOfOlderVersions(t *testing.T) {
 		own, other, err = b.reunion.askReleased(soon(t), "a")
 		if err != nil || compareHistories(own, other) != verdictYield {
 			t.Fatalf("got %+v, %v", other, err)
+		}
+	})
+}
+
+// The loser may lead in that very term. Raft would then replace its log without deposing it.
+func TestRequestsFromTheWinnersFormerTermAreRefused(t *testing.T) {
+	virtual(t, func(t *testing.T, w *world) {
+		a := w.found("a")
+		winner := &side{name: "b"}
+		winner.tookOver()
+		if v := a.reunion.conclude(a.ownSide(), winner); v != verdictFollow {
+			t.Fatalf("the verdict is %q", v)
+		}
+		from, term := raft.RPCHeader{ID: []byte("b")}, a.raft.CurrentTerm()
+		for _, request := range []raft.WithRPCHeader{
+			&raft.AppendEntriesRequest{RPCHeader: from, Term: term},
+			&raft.InstallSnapshotRequest{RPCHeader: from, Term: term, LastLogTerm: lineageRound},
+		} {
+			if err := a.election.receive(request); !errors.Is(err, errOlderLineage) {
+				t.Errorf("%T: got %v", request, err)
+			}
 		}
 	})
 }

@@ -39,20 +39,21 @@ func nextLineage(last uint64, v *state.View, node string) uint64 {
 	return round*lineageRound + uint64(len(v.Nodes)-1-place)*lineageSpan
 }
 
-// checkLineage applies rule 1.
+// checkLineage applies rule 1. The sender's own lineage counts too: after its takeover, goroutines
+// of its former term can still send, even the new snapshot (Raft 1.7.3).
 func (c *Cluster) checkLineage(request any) error {
-	var term uint64
+	var term, sender uint64
 	switch r := request.(type) {
 	case *raft.AppendEntriesRequest:
-		term = r.Term
+		term, sender = r.Term, c.reunion.winningLineage(string(r.ID))
 	case *raft.InstallSnapshotRequest:
-		term = r.Term
+		term, sender = r.Term, max(c.reunion.winningLineage(string(r.ID)), lineage(r.LastLogTerm))
 	case *raft.RequestVoteRequest:
 		term = r.Term
 	case *raft.RequestPreVoteRequest:
 		term = r.Term
 	}
-	if term != 0 && lineage(term) < lineage(c.raft.CurrentTerm()) {
+	if term != 0 && lineage(term) < max(sender, lineage(c.raft.CurrentTerm())) {
 		return errOlderLineage
 	}
 	return nil

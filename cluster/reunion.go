@@ -110,6 +110,16 @@ func (r *reunion) defeated() bool {
 	return false
 }
 
+// winningLineage returns the lineage with which a node has won the last comparison, or 0.
+func (r *reunion) winningLineage(node string) uint64 {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if d, lost := r.defeats[node]; lost {
+		return d.winner.Lineage
+	}
+	return 0
+}
+
 // run does the part of the verdicts that waits for the disk, until ctx ends.
 func (r *reunion) run(ctx context.Context) {
 	var background sync.WaitGroup
