@@ -61,19 +61,17 @@ func (s *Server) propose(ctx context.Context, cmd state.Command) (state.Result, 
 	if redact.Contains(string(state.Encode(cmd))) { // Texts of configurations and sealed keys are base64.
 		return state.Result{}, errCredential
 	}
-	if reached, err := s.reached(ctx, func(v *state.View) string { return withoutEffect(v, cmd) }); reached || err != nil {
+	if reached, err := s.reached(ctx, func(v *state.View) string { return v.WithoutEffect(cmd) }); reached || err != nil {
 		return state.Result{}, err
 	}
 	if err := s.refuseFailedTests(s.opts.Views.Get(), cmd); err != nil {
 		return state.Result{}, err
 	}
-	if forced(ctx) || !canCauseOutage(cmd) {
+	if forced(ctx) || state.EffectsOf(cmd).Harmless {
 		return s.commit(ctx, withMessage(ctx, cmd))
 	}
 	var health serverHealth // A status costs as much as all servers and certificates.
-	switch cmd.(type) {
-	case state.SetList, state.PutCertificate, state.RemoveCertificate, state.RevertCertificate: // No health matters to them.
-	default:
+	if !state.EffectsOf(cmd).IgnoresHealth {
 		health = s.healthFor(ctx)
 	}
 	if err := refuseCancelledUndo(s.opts.Views.Get(), cmd); err != nil {

@@ -13,25 +13,6 @@ import (
 	"github.com/skeinlb/skein/state/cert"
 )
 
-// canCauseOutage reports whether a command has to be judged. A new kind of command is judged until
-// it is listed here.
-func canCauseOutage(cmd state.Command) bool {
-	switch c := cmd.(type) {
-	case state.Annotated:
-		return canCauseOutage(c.Command)
-	case state.SetServer:
-		return c.State != state.Enabled || c.Weight != nil
-	case state.PutUser, state.RemoveUser, state.EndSession, state.PutUserToken, state.RemoveUserToken,
-		state.Confirm, state.RecordEvents, state.PutAccount, state.PutManaged,
-		state.PutSecret, state.RemoveSecret, state.RevertSecret, // The engine checks the value.
-		state.Choose,  // The server is checked.
-		state.Move,    // The target is checked, and the former holder drains.
-		state.SetNode: // A drained node keeps an address that no other node can take.
-		return false
-	}
-	return true
-}
-
 // mostOutages bounds what is listed for one change.
 const mostOutages = 10
 

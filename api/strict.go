@@ -98,7 +98,7 @@ func (e *Effect) Refusal(accepted []string) *Error {
 // is strict. The error also lists the outages of cmd, because one force covers both.
 func (s *Server) refuseHarm(ctx context.Context, v *state.View, h serverHealth, cmd state.Command) error {
 	asked := strictnessOf(ctx)
-	if !changesRouting(cmd) || v.Config == nil || !asked.strict && !v.Config.Changes.Strict {
+	if !state.EffectsOf(cmd).Routing || v.Config == nil || !asked.strict && !v.Config.Changes.Strict {
 		return nil
 	}
 	after, err := preview(v, cmd)

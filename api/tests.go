@@ -19,7 +19,7 @@ func (s *Server) testFindings(v *state.View) config.Diagnostics {
 // refuseFailedTests returns an error if a test block would fail after cmd. No force overrides it.
 // A rollback is never refused, and a command on a list or map only for tests that it breaks.
 func (s *Server) refuseFailedTests(v *state.View, cmd state.Command) error {
-	if c, ok := cmd.(state.SetConfig); !changesRouting(cmd) || ok && c.Undo > 0 {
+	if c, ok := cmd.(state.SetConfig); !state.EffectsOf(cmd).Routing || ok && c.Undo > 0 {
 		return nil
 	}
 	after, err := preview(v, cmd)
@@ -32,17 +32,6 @@ func (s *Server) refuseFailedTests(v *state.View, cmd state.Command) error {
 		failed = slices.DeleteFunc(failed, func(d config.Diagnostic) bool { return slices.Contains(before, d) })
 	}
 	return testError(failed)
-}
-
-// changesRouting reports whether cmd can change what happens to a request.
-func changesRouting(cmd state.Command) bool {
-	switch c := cmd.(type) {
-	case state.Annotated:
-		return changesRouting(c.Command)
-	case state.SetConfig, state.SetList, state.SetMap:
-		return true
-	}
-	return false
 }
 
 // testError returns the error for the findings of tests, or nil if none has failed.

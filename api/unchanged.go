@@ -102,41 +102,6 @@ func absent(kind, name string, names []string) string {
 	return strings.TrimSuffix(fmt.Sprintf("there is no %s %q; %s", kind, name, suggest(name, names, "")), "; ")
 }
 
-// withoutEffect says why a command would leave v as it is, apart from authors and times; "": it
-// would not, or that depends on sealed values, which its handler compares.
-func withoutEffect(v *state.View, cmd state.Command) string {
-	var why string
-	switch c := cmd.(type) {
-	case state.SetServer:
-		why = fmt.Sprintf("server %s/%s has this state and weight", c.Backend, c.Server)
-	case state.SetList:
-		why = fmt.Sprintf("list %q has these entries", c.List)
-	case state.SetMap:
-		why = fmt.Sprintf("map %q has these entries", c.Map)
-	case state.Choose:
-		if was := v.Choices[c.Backend]; was.Retired || was.Server != c.Server || was.Address != c.Address {
-			return ""
-		}
-		return fmt.Sprintf("server %s/%s gets all clients", c.Backend, c.Server)
-	case state.SetNode:
-		was, drained := v.Drained[c.Name]
-		if _, member := v.Node(c.Name); !member || drained != c.Drained || drained && was.Drain != c.Drain {
-			return ""
-		}
-		return fmt.Sprintf("node %s is %s", c.Name, map[bool]string{true: "drained", false: "in service"}[drained])
-	default:
-		return ""
-	}
-	after, err := v.Preview(cmd)
-	if err != nil {
-		return ""
-	}
-	if removed, added := state.DiffSettings(v, after); !slices.EqualFunc(removed, added, state.Setting.SameEffect) {
-		return ""
-	}
-	return why
-}
-
 // withEffect has the answer of h say whether something was changed. The released routes that
 // remove something answer 404 if it is not there, and the header tells that from other errors.
 func withEffect(h handler) handler {

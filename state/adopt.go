@@ -9,7 +9,7 @@ type Adopt struct {
 	Expect Epoch // of the placement that stands
 }
 
-func (Adopt) kind() kind { return kindAdopt }
+func (Adopt) isCommand() {}
 
 func (v *View) adopt(c Adopt) Result {
 	if c.Epoch.Generation > v.Cluster.Generation+maxGenerations {

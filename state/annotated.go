@@ -3,8 +3,6 @@ package state
 import (
 	"cmp"
 	"encoding/json"
-	"fmt"
-	"strings"
 	"time"
 )
 
@@ -31,7 +29,7 @@ type Annotated struct {
 	Annotation
 }
 
-func (Annotated) kind() kind { return kindAnnotated }
+func (Annotated) isCommand() {}
 
 // encodedAnnotated is an Annotated in the log.
 type encodedAnnotated struct {
@@ -40,19 +38,16 @@ type encodedAnnotated struct {
 	Annotation
 }
 
-func (encodedAnnotated) kind() kind { return kindAnnotated }
-
 // MarshalJSON adds the kind of the inner command.
 func (c Annotated) MarshalJSON() ([]byte, error) {
-	return json.Marshal(encodedAnnotated{c.Command.kind(), Encode(c.Command)[1:], c.Annotation})
+	return json.Marshal(encodedAnnotated{kindOf(c.Command), Encode(c.Command)[1:], c.Annotation})
 }
 
 func decodeAnnotated(body []byte) (Command, error) {
-	outer, err := decode[encodedAnnotated](body)
-	if err != nil {
+	var c encodedAnnotated
+	if err := decodeBody(kindAnnotated, body, &c); err != nil {
 		return nil, err
 	}
-	c := outer.(encodedAnnotated)
 	if c.Command == nil || c.Kind == kindAnnotated || c.Kind == kindStickyLearn || len(c.Why) > MaxMessage {
 		return nil, refuse(Corrupt, "command is corrupt").Err()
 	}
@@ -82,24 +77,8 @@ func withoutAnnotation(cmd Command) Command {
 	return cmd
 }
 
-// pastOfAnnotated is past for an Annotated. Commands that have no field for an author are in the history only in this form.
-func (v *View) pastOfAnnotated(before *View, a Annotated) Past {
-	p := v.past(before, a.Command)
-	switch c := a.Command.(type) {
-	case PutToken:
-		p.What = fmt.Sprintf("cluster: join token for a %s", c.Role)
-		if c.Uses > 1 {
-			p.What += fmt.Sprintf(", %d uses", c.Uses)
-		}
-	case TakeOver:
-		p.What = "cluster: taken over by " + c.Node
-	case Recover:
-		p.What = "cluster: recovered with " + strings.Join(c.Keep, ", ")
-	case PutAccount:
-		if !c.Account.Asked.IsZero() {
-			p.What = "certificate account at " + c.Account.Directory + ": new key requested"
-		}
-	}
+// complete adds the annotation to an entry of the history.
+func (a Annotation) complete(p Past) Past {
 	if p.At.IsZero() {
 		p.At = a.At
 	}

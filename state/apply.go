@@ -35,6 +35,21 @@ func (v *View) found(c Found) Result {
 	return v.putNode(PutNode{Node: c.Node, Level: c.Level})
 }
 
+// setConfig stores the revision, what an undo needs, and its wait for a confirmation.
+func (t transition) setConfig(c SetConfig) Result {
+	stored := t.after.setConfig(c)
+	if stored.Code != OK {
+		return stored
+	}
+	if r := t.after.revise(t.before, c); r.Code != OK {
+		return r
+	}
+	if r := t.after.await(t.before, c, t.logTime); r.Code != OK {
+		return r
+	}
+	return stored
+}
+
 func (v *View) setConfig(c SetConfig) Result {
 	if c.BasedOn != v.Revision.Number {
 		return refuse(StaleRevision, "the configuration is at revision %d, and this change is based on revision %d",

@@ -59,9 +59,9 @@ type PutTicketKey struct {
 	Keep   int
 }
 
-func (PutCertificate) kind() kind    { return kindPutCertificate }
-func (RemoveCertificate) kind() kind { return kindRemoveCertificate }
-func (PutTicketKey) kind() kind      { return kindPutTicketKey }
+func (PutCertificate) isCommand()    {}
+func (RemoveCertificate) isCommand() {}
+func (PutTicketKey) isCommand()      {}
 
 // Bounds of the certificate store: what every node holds in memory, and what goes into every snapshot.
 const (

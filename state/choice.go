@@ -68,9 +68,9 @@ type RetireChoice struct {
 	Forget bool `json:",omitempty"`
 }
 
-func (RetireChoice) kind() kind { return kindRetireChoice }
-func (Choose) kind() kind       { return kindChoose }
-func (SettleChoice) kind() kind { return kindSettleChoice }
+func (RetireChoice) isCommand() {}
+func (Choose) isCommand()       {}
+func (SettleChoice) isCommand() {}
 
 // Choice returns the choice that c makes at an epoch.
 func (c Choose) Choice(at Epoch) Choice {
@@ -121,20 +121,11 @@ func (v *View) Continues(backend, address string) bool {
 func (v *View) WithChoice(cmd Command) (*View, Result) {
 	next := *v
 	next.Index++
-	r := next.changeChoice(cmd)
-	return &next, r
-}
-
-func (v *View) changeChoice(cmd Command) Result {
-	switch c := cmd.(type) {
-	case Choose:
-		return v.choose(c)
-	case SettleChoice:
-		return v.settleChoice(c)
-	case RetireChoice:
-		return v.retireChoice(c)
+	switch cmd.(type) {
+	case Choose, SettleChoice, RetireChoice:
+		return &next, declarationOf(cmd).step(transition{before: v, after: &next}, cmd)
 	}
-	return refuse(Invalid, "the command changes no choice")
+	return &next, refuse(Invalid, "the command changes no choice")
 }
 
 func (v *View) choose(c Choose) Result {

@@ -13,76 +13,10 @@ import (
 //
 // The log outlives versions: a kind keeps its number and its meaning for ever, and a new meaning is a new kind. A new kind, and a new
 // field of an old one, has a level of its own (level.go): it is proposed only when every member knows it.
-type Command interface{ kind() kind }
+// commands.go declares each kind.
+type Command interface{ isCommand() }
 
 type kind byte
-
-const (
-	kindFound       kind = 1
-	kindSetConfig   kind = 2
-	kindPlace       kind = 3
-	kindUnplace     kind = 4
-	kindSetServer   kind = 5
-	kindPutNode     kind = 6
-	kindRemoveNode  kind = 7
-	kindPutToken    kind = 8
-	kindUseToken    kind = 9
-	kindRotateKeys  kind = 10
-	kindStickyLearn kind = 11
-	kindTick        kind = 12
-	kindRecover     kind = 13
-	kindRevokeToken kind = 14
-	kindTakeOver    kind = 15
-
-	kindPutCertificate    kind = 20
-	kindRemoveCertificate kind = 21
-	kindPutTicketKey      kind = 22
-	kindRevertCertificate kind = 23
-
-	kindSetList           kind = 30
-	kindSetMap            kind = 31
-	kindExpireListEntries kind = 32
-
-	kindMove     kind = 40
-	kindSetNode  kind = 41
-	kindPlaceAll kind = 42
-
-	kindSetSuccessors kind = 43
-
-	kindChoose       kind = 44
-	kindSettleChoice kind = 45
-	kindRetireChoice kind = 46
-	kindSetKeeper    kind = 47
-
-	kindAdopt kind = 50
-
-	kindRaise kind = 60
-
-	kindPutManaged    kind = 70
-	kindPutAccount    kind = 71
-	kindRemoveManaged kind = 72
-
-	kindConfirm kind = 80
-
-	kindPutUser         kind = 90
-	kindRemoveUser      kind = 91
-	kindEndSession      kind = 92
-	kindPutUserToken    kind = 93
-	kindRemoveUserToken kind = 94
-
-	kindPutSecret    kind = 100
-	kindRemoveSecret kind = 101
-	kindRevertSecret kind = 102
-
-	kindAnnotated    kind = 110
-	kindRecordEvents kind = 111
-
-	kindBeginRotation   kind = 120
-	kindOfferNodeKey    kind = 121
-	kindUseNodeKey      kind = 122
-	kindAdvanceRotation kind = 123
-	kindReseal          kind = 124
-)
 
 // Found makes the cluster. It is the first command, and works once.
 type Found struct {
@@ -213,20 +147,20 @@ type StickyLearn struct{ Batch []byte }
 // so that time in the log passes while there is a leader, and no wall clock can make it jump.
 type Tick struct{ ElapsedMs uint64 }
 
-func (Found) kind() kind       { return kindFound }
-func (SetConfig) kind() kind   { return kindSetConfig }
-func (Place) kind() kind       { return kindPlace }
-func (Unplace) kind() kind     { return kindUnplace }
-func (SetServer) kind() kind   { return kindSetServer }
-func (PutNode) kind() kind     { return kindPutNode }
-func (RemoveNode) kind() kind  { return kindRemoveNode }
-func (PutToken) kind() kind    { return kindPutToken }
-func (UseToken) kind() kind    { return kindUseToken }
-func (RotateKeys) kind() kind  { return kindRotateKeys }
-func (StickyLearn) kind() kind { return kindStickyLearn }
-func (Tick) kind() kind        { return kindTick }
-func (Move) kind() kind        { return kindMove }
-func (SetNode) kind() kind     { return kindSetNode }
+func (Found) isCommand()       {}
+func (SetConfig) isCommand()   {}
+func (Place) isCommand()       {}
+func (Unplace) isCommand()     {}
+func (SetServer) isCommand()   {}
+func (PutNode) isCommand()     {}
+func (RemoveNode) isCommand()  {}
+func (PutToken) isCommand()    {}
+func (UseToken) isCommand()    {}
+func (RotateKeys) isCommand()  {}
+func (StickyLearn) isCommand() {}
+func (Tick) isCommand()        {}
+func (Move) isCommand()        {}
+func (SetNode) isCommand()     {}
 
 // Encode returns cmd as it goes into the log: a byte for its kind, then JSON; a sticky batch, of which there are thousands a
 // second, goes as it is.
@@ -238,7 +172,7 @@ func Encode(cmd Command) []byte {
 	if err != nil {
 		panic(fmt.Sprintf("encode %T: %v", cmd, err)) // only values of our own types get here, and none of them can fail
 	}
-	return append([]byte{byte(cmd.kind())}, body...)
+	return append([]byte{byte(kindOf(cmd))}, body...)
 }
 
 // Decode reads what Encode wrote. The error is a *Refusal (ErrCorrupt, ErrUnknownCommand) or a *TooNew. A StickyLearn refers to b.
@@ -248,111 +182,16 @@ func Decode(b []byte) (Command, error) {
 	}
 	k, body := kind(b[0]), b[1:]
 	switch k {
-	case kindFound:
-		return decode[Found](body)
-	case kindSetConfig:
-		return decode[SetConfig](body)
-	case kindPlace:
-		return decode[Place](body)
-	case kindUnplace:
-		return decode[Unplace](body)
-	case kindSetServer:
-		return decode[SetServer](body)
-	case kindPutNode:
-		return decode[PutNode](body)
-	case kindRemoveNode:
-		return decode[RemoveNode](body)
-	case kindPutToken:
-		return decode[PutToken](body)
-	case kindUseToken:
-		return decode[UseToken](body)
-	case kindRevokeToken:
-		return decode[RevokeToken](body)
-	case kindRotateKeys:
-		return decode[RotateKeys](body)
 	case kindStickyLearn:
 		if v := sticky.Later(body); v != 0 {
 			return nil, &TooNew{What: fmt.Sprintf("a sticky batch of version %d", v), Have: Level}
 		}
 		return StickyLearn{Batch: body}, nil
-	case kindTick:
-		return decode[Tick](body)
-	case kindTakeOver:
-		return decode[TakeOver](body)
-	case kindRecover:
-		return decode[Recover](body)
-	case kindPutCertificate:
-		return decode[PutCertificate](body)
-	case kindRemoveCertificate:
-		return decode[RemoveCertificate](body)
-	case kindPutTicketKey:
-		return decode[PutTicketKey](body)
-	case kindSetList:
-		return decode[SetList](body)
-	case kindSetMap:
-		return decode[SetMap](body)
-	case kindMove:
-		return decode[Move](body)
-	case kindSetNode:
-		return decode[SetNode](body)
-	case kindSetSuccessors:
-		return decode[SetSuccessors](body)
-	case kindChoose:
-		return decode[Choose](body)
-	case kindRetireChoice:
-		return decode[RetireChoice](body)
-	case kindSetKeeper:
-		return decode[SetKeeper](body)
-	case kindSettleChoice:
-		return decode[SettleChoice](body)
-	case kindAdopt:
-		return decode[Adopt](body)
-	case kindRaise:
-		return decode[Raise](body)
-	case kindPutManaged:
-		return decode[PutManaged](body)
-	case kindPutAccount:
-		return decode[PutAccount](body)
-	case kindRemoveManaged:
-		return decode[RemoveManaged](body)
-	case kindConfirm:
-		return decode[Confirm](body)
-	case kindPutUser:
-		return decode[PutUser](body)
-	case kindRemoveUser:
-		return decode[RemoveUser](body)
-	case kindEndSession:
-		return decode[EndSession](body)
-	case kindPutUserToken:
-		return decode[PutUserToken](body)
-	case kindRemoveUserToken:
-		return decode[RemoveUserToken](body)
-	case kindPutSecret:
-		return decode[PutSecret](body)
-	case kindRemoveSecret:
-		return decode[RemoveSecret](body)
-	case kindRevertCertificate:
-		return decode[RevertCertificate](body)
-	case kindPlaceAll:
-		return decode[PlaceAll](body)
-	case kindExpireListEntries:
-		return decode[ExpireListEntries](body)
-	case kindRevertSecret:
-		return decode[RevertSecret](body)
 	case kindAnnotated:
 		return decodeAnnotated(body)
-	case kindRecordEvents:
-		return decode[RecordEvents](body)
-	case kindBeginRotation:
-		return decode[BeginRotation](body)
-	case kindOfferNodeKey:
-		return decode[OfferNodeKey](body)
-	case kindUseNodeKey:
-		return decode[UseNodeKey](body)
-	case kindAdvanceRotation:
-		return decode[AdvanceRotation](body)
-	case kindReseal:
-		return decode[Reseal](body)
+	}
+	if d, known := declarationsByKind[k]; known {
+		return d.decode(body)
 	}
 	if firstKind <= k && k <= lastKind {
 		return nil, &TooNew{What: fmt.Sprintf("a command of kind %d", k), Have: Level}
@@ -360,17 +199,16 @@ func Decode(b []byte) (Command, error) {
 	return nil, refuse(UnknownCommand, "no command has kind %d", k).Err()
 }
 
-// decode reads one JSON object and nothing after it. A command that is sound but has a field that this version does not know is too
+// decodeBody reads one JSON object and nothing after it. A command that is sound but has a field that this version does not know is too
 // new: to ignore the field would be to apply something else than the replicas that know it.
-func decode[C Command](body []byte) (Command, error) {
-	var c C
-	if strict(body, &c) {
-		return c, nil
+func decodeBody[C any](k kind, body []byte, c *C) error {
+	if strict(body, c) {
+		return nil
 	}
-	if whole(body, &c, false) {
-		return nil, &TooNew{What: fmt.Sprintf("a command of kind %d with a further field", c.kind()), Have: Level}
+	if whole(body, c, false) {
+		return &TooNew{What: fmt.Sprintf("a command of kind %d with a further field", k), Have: Level}
 	}
-	return nil, refuse(Corrupt, "command is corrupt").Err() // the decoder's text may differ between versions, results must not
+	return refuse(Corrupt, "command is corrupt").Err() // the decoder's text may differ between versions, results must not
 }
 
 // strict reads body as one JSON value of which every field is known.

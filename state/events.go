@@ -41,7 +41,7 @@ type RecordEvents struct {
 	Events []Event
 }
 
-func (RecordEvents) kind() kind { return kindRecordEvents }
+func (RecordEvents) isCommand() {}
 
 // StoresEvents reports whether all members know RecordEvents.
 func (v *View) StoresEvents() bool { return v.Level() >= eventsLevel }

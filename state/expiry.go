@@ -10,7 +10,7 @@ import (
 // by its wall clock, so an entry ends at the time that it shows, also after a restore or an undo.
 type ExpireListEntries struct{ Now time.Time }
 
-func (ExpireListEntries) kind() kind { return kindExpireListEntries }
+func (ExpireListEntries) isCommand() {}
 
 func (v *View) expireListEntries(c ExpireListEntries) Result {
 	v.Lists = maps.Clone(v.Lists)

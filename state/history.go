@@ -57,7 +57,7 @@ type Confirm struct {
 	At       time.Time
 }
 
-func (Confirm) kind() kind { return kindConfirm }
+func (Confirm) isCommand() {}
 
 // MaxConfirm bounds how long a revision may wait to be confirmed.
 const MaxConfirm = 24 * time.Hour
@@ -70,82 +70,17 @@ func (v *View) remember(before *View, cmd Command) {
 	if !v.Remembers() {
 		return
 	}
-	p := v.past(before, cmd)
+	a, annotated := cmd.(Annotated)
+	cmd = withoutAnnotation(cmd)
+	p := a.complete(declarationOf(cmd).pastOf(transition{before: before, after: v, annotated: annotated}, cmd))
 	if p.What == "" {
 		return
 	}
 	p.Index, p.At = v.Index, p.At.UTC()
 	v.History = appendMost(v.History, p, mostHistory)
-	if _, is := withoutAnnotation(cmd).(SetConfig); is && before.Revision.Number > 0 {
+	if _, is := cmd.(SetConfig); is && before.Revision.Number > 0 {
 		v.Revisions = keepRevisions(v.Revisions, before.Revision, v.backNumber())
 	}
-}
-
-// past puts a change into words. Those that nodes make by themselves are none. The words are part of the state: to change them needs a new level.
-func (v *View) past(before *View, cmd Command) (p Past) {
-	switch c := cmd.(type) {
-	case Annotated:
-		p = v.pastOfAnnotated(before, c)
-	case SetConfig:
-		p = Past{At: c.At, By: c.Author, What: "configuration", Revision: v.Revision.Number}
-		if c.Message != "" {
-			p.What += ": " + c.Message
-		}
-	case Confirm:
-		p = Past{At: c.At, By: c.By, What: "configuration confirmed", Revision: c.Revision}
-	case SetServer:
-		p = Past{At: c.At, By: c.By, What: "server " + ServerKey{c.Backend, c.Server}.String() + ": " + serverWords(c)}
-	case Choose:
-		if c.By != "" {
-			p = Past{At: c.At, By: c.By, What: "server " + ServerKey{c.Backend, c.Server}.String() + " promoted"}
-		}
-	case SetNode:
-		p = Past{At: c.At, By: c.By, What: "node " + c.Name + ": " + map[bool]string{true: "drained", false: "enabled"}[c.Drained]}
-	case SetList:
-		p = Past{At: c.At, By: c.By, What: listWords(c, v.StoresAnnotations())}
-	case SetMap:
-		p = Past{At: c.At, By: c.By, What: mapWords(c)}
-		if v.Level() >= mapChangeLevel {
-			p.Map = mapChangeOf(c)
-		}
-	case PutCertificate:
-		p = Past{At: c.At, By: c.By, What: "certificate " + c.Name + " imported"}
-	case RemoveCertificate:
-		p = Past{At: c.At, By: c.By, What: "certificate " + c.Name + " removed"}
-	case RevertCertificate:
-		p = Past{At: c.At, By: c.By, What: "certificate " + c.Name + " rolled back"}
-	case RevertSecret:
-		p = Past{At: c.At, By: c.By, What: "secret " + c.Name + " rolled back"}
-	case PutManaged:
-		if c.By != "" {
-			p = Past{At: c.At, By: c.By, What: "certificate " + c.Managed.Name + " to be renewed"}
-		}
-	case RemoveManaged:
-		if c.By != "" {
-			p = Past{At: c.At, By: c.By, What: "certificate " + c.Name + " removed"}
-		}
-	case PutSecret:
-		p = Past{At: c.At, By: c.By, What: "secret " + c.Name + " set"}
-	case RemoveSecret:
-		p = Past{At: c.At, By: c.By, What: "secret " + c.Name + " removed"}
-	case Move:
-		if c.Asked {
-			p = Past{At: c.At, By: c.By, What: "vip " + c.VIP + " moved from " + before.Placements[c.VIP].Node + " to " + c.Node}
-		}
-	case PutNode:
-		if _, member := before.Node(c.Node.Name); !member {
-			p.What = "node " + c.Node.Name + " joined"
-		}
-	case RemoveNode:
-		p = Past{At: c.At, By: c.By, What: "node " + c.Name + " removed"}
-	case BeginRotation:
-		p = Past{At: c.At, By: c.By, What: "cluster: replacement of the keys begun"}
-	case RevokeToken:
-		p = Past{At: c.At, By: c.By, What: "cluster: join token " + c.ID + " revoked"}
-	default:
-		p = v.pastOfUsers(cmd)
-	}
-	return p
 }
 
 func serverWords(c SetServer) string {

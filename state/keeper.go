@@ -18,7 +18,7 @@ type SetKeeper struct {
 	Resigned Epoch `json:",omitzero"`
 }
 
-func (SetKeeper) kind() kind { return kindSetKeeper }
+func (SetKeeper) isCommand() {}
 
 func (v *View) setKeeper(c SetKeeper) Result {
 	if _, ok := v.node(c.Node); !ok {

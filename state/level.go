@@ -6,7 +6,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/skeinlb/skein/config"
 	"github.com/skeinlb/skein/state/sticky"
 )
 
@@ -14,7 +13,7 @@ import (
 // its state: nothing of a higher one is proposed, so that no member meets what it does not know. The leader raises it once every member
 // can follow, and nothing lowers it.
 //
-// Whoever adds a kind of command, or a field to one, gives it the next level in introduced or needs, unless no version with the
+// Whoever adds a kind of command, or a field to one, gives it the next level in commands.go, unless no version with the
 // present one was released yet.
 
 // Level is the newest level that this version applies.
@@ -42,108 +41,10 @@ const localLevel = 7
 // stagedLevel has brought RemoveNode.Staged.
 const stagedLevel = 7
 
-// introduced is the level that brought each kind.
-var introduced = map[kind]int{
-	kindFound: 1, kindSetConfig: 1, kindPlace: 1, kindUnplace: 1, kindSetServer: 1, kindPutNode: 1, kindRemoveNode: 1, kindPutToken: 1,
-	kindUseToken: 1, kindRotateKeys: 1, kindStickyLearn: 1, kindTick: 1, kindRecover: 1,
-	kindPutCertificate: 1, kindRemoveCertificate: 1, kindPutTicketKey: 1, kindSetList: 1, kindMove: 1, kindSetNode: 1, kindAdopt: 1,
-	kindRaise:      2,
-	kindPutManaged: 3, kindPutAccount: 3, kindRemoveManaged: 3, kindConfirm: 3,
-	kindPutUser: 3, kindRemoveUser: 3, kindEndSession: 3, kindPutUserToken: 3, kindRemoveUserToken: 3,
-	kindSetMap: 3, kindPutSecret: 3, kindRemoveSecret: 3,
-	kindAnnotated: annotationLevel, kindRecordEvents: eventsLevel,
-	kindRevertCertificate: undoLevel, kindRevertSecret: undoLevel, kindExpireListEntries: undoLevel, kindPlaceAll: placeAllLevel,
-	kindSetSuccessors: successionLevel, kindTakeOver: majorityLevel,
-	kindRevokeToken: keysLevel, kindBeginRotation: keysLevel, kindOfferNodeKey: keysLevel, kindUseNodeKey: keysLevel,
-	kindAdvanceRotation: keysLevel, kindReseal: keysLevel,
-	kindChoose: choiceLevel, kindSettleChoice: choiceLevel, kindRetireChoice: KeeperLevel, kindSetKeeper: KeeperLevel,
-}
-
 // needs is the level that a command needs, its fields counted.
 func needs(cmd Command) int {
-	n := introduced[cmd.kind()]
-	switch c := cmd.(type) {
-	case Annotated:
-		n = max(n, needs(c.Command))
-		if c.After != nil {
-			n = max(n, undoLevel)
-		}
-	case Found:
-		if c.Serve {
-			n = max(n, majorityLevel)
-		}
-		if c.Node.PublicKey != nil || c.Node.NextKey != nil || c.Node.Rotation != 0 {
-			n = max(n, keysLevel)
-		}
-		if c.Level != 0 {
-			n = max(n, 2)
-		}
-	case PutNode:
-		if c.Node.PublicKey != nil || c.Node.NextKey != nil || c.Node.Rotation != 0 {
-			n = max(n, keysLevel)
-		}
-		if c.Level != 0 {
-			n = max(n, 2)
-		}
-	case PutToken:
-		if !c.Ends.IsZero() || c.By != "" {
-			n = max(n, keysLevel)
-		}
-	case SetServer:
-		if c.Of != "" {
-			n = max(n, 3)
-		}
-	case SetConfig:
-		if len(c.Scope.Managed)+len(c.Scope.Maps)+len(c.Scope.Secrets) > 0 || c.Confirm != 0 || c.DropEntries {
-			n = max(n, 3)
-		}
-		if c.Undo != 0 || c.Replace || len(c.Settings) > 0 {
-			n = max(n, undoLevel)
-		}
-		if c.Watch || c.Accepted || config.IsDirectory(c.Text) {
-			n = max(n, watchLevel)
-		}
-		if c.MustJudge || slices.ContainsFunc(c.Settings, func(s Setting) bool { return s.Object == config.Bans }) {
-			n = max(n, outcomesLevel)
-		}
-		if len(c.Scope.Singles) > 0 {
-			n = max(n, choiceLevel)
-		}
-		if slices.ContainsFunc(c.Scope.Managed, config.IsLocal) {
-			n = max(n, localLevel)
-		}
-	case PutManaged:
-		if config.IsLocal(c.Managed.Name) {
-			n = max(n, localLevel)
-		}
-	case Choose:
-		if c.Above != (Epoch{}) {
-			n = max(n, KeeperLevel)
-		}
-	case SetList:
-		if c.List == config.Bans {
-			n = max(n, outcomesLevel)
-		}
-		if !c.Until.IsZero() {
-			n = max(n, undoLevel)
-		}
-	case Move:
-		if c.By != "" || !c.At.IsZero() {
-			n = max(n, 3)
-		}
-	case RemoveCertificate:
-		if c.By != "" || !c.At.IsZero() {
-			n = max(n, 3)
-		}
-	case RemoveNode:
-		if c.Staged {
-			n = max(n, stagedLevel)
-		}
-		if c.By != "" || !c.At.IsZero() {
-			n = max(n, 3)
-		}
-	}
-	return n
+	inner := withoutAnnotation(cmd)
+	return max(declarationOf(cmd).needs(cmd), declarationOf(inner).needs(inner))
 }
 
 // Kinds outside of these bounds will never be commands.
@@ -159,7 +60,7 @@ type Raise struct {
 	Members []string // by name
 }
 
-func (Raise) kind() kind { return kindRaise }
+func (Raise) isCommand() {}
 
 // Level is the cluster's.
 func (v *View) Level() int { return max(1, v.Cluster.Level) }
@@ -227,7 +128,7 @@ func (v *View) Allows(cmd []byte) error {
 	}
 	k := kind(cmd[0])
 	later := k == kindStickyLearn && sticky.Later(cmd[1:]) != 0
-	if _, known := introduced[k]; known && !later && v.Level() >= Level {
+	if _, known := declarationsByKind[k]; known && !later && v.Level() >= Level {
 		return nil // the usual case: nothing is decoded
 	}
 	c, err := Decode(cmd)

@@ -16,15 +16,15 @@ func TestEveryCommandIsWrittenAsItAlwaysWas(t *testing.T) {
 	var b strings.Builder
 	seen := map[kind]bool{}
 	for _, c := range every() {
-		seen[c.kind()] = true
+		seen[kindOf(c)] = true
 		text := Encode(c)
 		body := string(text[1:])
-		if c.kind() == kindStickyLearn {
+		if kindOf(c) == kindStickyLearn {
 			body = fmt.Sprintf("%x", text[1:])
 		}
-		fmt.Fprintf(&b, "%d %T level=%d %s\n", text[0], c, introduced[c.kind()], body)
+		fmt.Fprintf(&b, "%d %T level=%d %s\n", text[0], c, declarationOf(c).introduced(), body)
 	}
-	for k := range introduced {
+	for k := range declarationsByKind {
 		if !seen[k] {
 			t.Errorf("kind %d is in no line: add it to every", k)
 		}
@@ -40,13 +40,13 @@ func TestEveryKindHasALevel(t *testing.T) {
 			body = []byte{1}
 		}
 		_, err := Decode(append([]byte{byte(k)}, body...))
-		level, ok := introduced[kind(k)]
+		d, ok := declarationsByKind[kind(k)]
 		known := !errors.Is(err, ErrTooNew) && !errors.Is(err, ErrUnknownCommand)
 		switch {
 		case known != ok:
 			t.Errorf("kind %d is decoded: %v, has a level: %v", k, known, ok)
-		case ok && (level < 1 || level > Level):
-			t.Errorf("kind %d has level %d", k, level)
+		case ok && (d.introduced() < 1 || d.introduced() > Level):
+			t.Errorf("kind %d has level %d", k, d.introduced())
 		}
 	}
 }

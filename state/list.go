@@ -24,7 +24,7 @@ type SetList struct {
 	Until time.Time `json:",omitzero"` // when Add and Remove end; zero: never
 }
 
-func (SetList) kind() kind { return kindSetList }
+func (SetList) isCommand() {}
 
 // ListEntry is what was set of one network of a list.
 type ListEntry struct {

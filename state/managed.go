@@ -98,9 +98,9 @@ type RemoveManaged struct {
 	At   time.Time `json:",omitzero"`
 }
 
-func (PutManaged) kind() kind    { return kindPutManaged }
-func (PutAccount) kind() kind    { return kindPutAccount }
-func (RemoveManaged) kind() kind { return kindRemoveManaged }
+func (PutManaged) isCommand()    {}
+func (PutAccount) isCommand()    {}
+func (RemoveManaged) isCommand() {}
 
 // Bounds of what is stored of managed certificates.
 const (

@@ -23,7 +23,7 @@ type SetMap struct {
 	At       time.Time
 }
 
-func (SetMap) kind() kind { return kindSetMap }
+func (SetMap) isCommand() {}
 
 // MapEntry is what was set of one key of a map.
 type MapEntry struct {

@@ -9,7 +9,7 @@ const placeAllLevel = 5
 // were refused.
 type PlaceAll struct{ Places []Place }
 
-func (PlaceAll) kind() kind { return kindPlaceAll }
+func (PlaceAll) isCommand() {}
 
 func (v *View) placeAll(c PlaceAll) Result {
 	placements := make(map[string]Placement, len(v.Placements))

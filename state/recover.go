@@ -17,7 +17,7 @@ type Recover struct {
 	Heartbeat []byte
 }
 
-func (Recover) kind() kind { return kindRecover }
+func (Recover) isCommand() {}
 
 // Former is a node that the cluster was recovered without. Should it come back with what it has, it is told so, under the keys that
 // it knows.

@@ -81,11 +81,11 @@ type AdvanceRotation struct {
 // changed in the meantime stays. Nothing counts as changed: no Index rises.
 type Reseal struct{ Values map[string][]byte }
 
-func (BeginRotation) kind() kind   { return kindBeginRotation }
-func (OfferNodeKey) kind() kind    { return kindOfferNodeKey }
-func (UseNodeKey) kind() kind      { return kindUseNodeKey }
-func (AdvanceRotation) kind() kind { return kindAdvanceRotation }
-func (Reseal) kind() kind          { return kindReseal }
+func (BeginRotation) isCommand()   {}
+func (OfferNodeKey) isCommand()    {}
+func (UseNodeKey) isCommand()      {}
+func (AdvanceRotation) isCommand() {}
+func (Reseal) isCommand()          {}
 
 // Fingerprint returns the SHA-256 of a public key or of a sealed value, in hexadecimal digits.
 func Fingerprint(b []byte) string {

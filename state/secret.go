@@ -36,8 +36,8 @@ type RemoveSecret struct {
 	At   time.Time
 }
 
-func (PutSecret) kind() kind    { return kindPutSecret }
-func (RemoveSecret) kind() kind { return kindRemoveSecret }
+func (PutSecret) isCommand()    {}
+func (RemoveSecret) isCommand() {}
 
 // Bounds of the secrets: what every node holds in memory, and what goes into every snapshot.
 const (

@@ -87,7 +87,7 @@ func (m *Machine) apply(index uint64, b []byte) (Result, error) {
 		return Result{}, err
 	}
 	if n := needs(cmd); n > m.level {
-		return Result{}, &TooNew{What: fmt.Sprintf("a command of kind %d", cmd.kind()), Level: n, Have: m.level}
+		return Result{}, &TooNew{What: fmt.Sprintf("a command of kind %d", kindOf(cmd)), Level: n, Have: m.level}
 	}
 	if r, ok := withoutAnnotation(cmd).(Raise); ok && r.To > m.level {
 		return Result{}, &TooNew{What: "the log", Level: r.To, Version: r.Version, Have: m.level}
@@ -100,14 +100,8 @@ func (m *Machine) carryOut(index uint64, logged Command) Result {
 	if _, founding := cmd.(Found); !founding && !m.view.Founded() {
 		return refuse(NotFounded, "this cluster has not been created")
 	}
-	switch c := cmd.(type) {
-	case StickyLearn:
-		if _, err := m.tables.Apply(c.Batch, m.LogTime()); err != nil {
-			return refuse(Corrupt, "%v", err)
-		}
-		return Result{}
-	case Tick:
-		return m.tick(index, c)
+	if r, applies := declarationOf(cmd).stepTables(m, index, cmd); applies {
+		return r
 	}
 
 	next, r := m.view.step(index, m.LogTime(), logged)
@@ -140,114 +134,20 @@ func (v *View) step(index, now uint64, logged Command) (*View, Result) {
 	}
 	next := *v
 	next.Index = index
-	var r Result
-	switch c := withoutAnnotation(logged).(type) {
-	case Found:
-		r = next.found(c)
-	case SetConfig:
-		if r = next.setConfig(c); r.Code != OK {
-			break
-		}
-		if r := next.revise(v, c); r.Code != OK {
-			return nil, r
-		}
-		if r := next.await(v, c, now); r.Code != OK {
-			return nil, r
-		}
-	case Place:
-		r = next.place(c)
-	case PlaceAll:
-		r = next.placeAll(c)
-	case Unplace:
-		r = next.unplace(c)
-	case SetServer:
-		r = next.setServer(c)
-	case PutNode:
-		r = next.putNode(c)
-	case RemoveNode:
-		r = next.removeNode(c)
-	case PutToken:
-		r = next.putToken(c, now)
-	case UseToken:
-		r = next.useToken(c, now)
-	case RevokeToken:
-		r = next.revokeToken(c)
-	case RotateKeys:
-		r = next.rotateKeys(c)
-	case TakeOver:
-		r = next.takeOver(c)
-	case Recover:
-		r = next.recover(c)
-	case PutCertificate:
-		r = next.putCertificate(c)
-	case RemoveCertificate:
-		r = next.removeCertificate(c)
-	case PutTicketKey:
-		r = next.putTicketKey(c, now)
-	case SetList:
-		r = next.setList(c)
-	case SetMap:
-		r = next.setMap(c)
-	case Move:
-		r = next.move(c)
-	case SetNode:
-		r = next.setNode(c)
-	case SetSuccessors:
-		r = next.setSuccessors(c)
-	case Choose, SettleChoice, RetireChoice:
-		r = next.changeChoice(c)
-	case SetKeeper:
-		r = next.setKeeper(c)
-	case Adopt:
-		r = next.adopt(c)
-	case Raise:
-		r = next.raise(c)
-	case PutManaged:
-		r = next.putManaged(c)
-	case PutAccount:
-		r = next.putAccount(c)
-	case RemoveManaged:
-		r = next.removeManaged(c)
-	case Confirm:
-		r = next.confirm(c)
-	case PutUser:
-		r = next.putUser(c)
-	case RemoveUser:
-		r = next.removeUser(c)
-	case EndSession:
-		r = next.endSession(c)
-	case PutUserToken:
-		r = next.putUserToken(c)
-	case RemoveUserToken:
-		r = next.removeUserToken(c)
-	case PutSecret:
-		r = next.putSecret(c)
-	case RemoveSecret:
-		r = next.removeSecret(c)
-	case RevertCertificate:
-		r = next.revertCertificate(c)
-	case ExpireListEntries:
-		r = next.expireListEntries(c)
-	case RevertSecret:
-		r = next.revertSecret(c)
-	case RecordEvents:
-		r = next.recordEvents(c)
-	case BeginRotation:
-		r = next.beginRotation(c)
-	case OfferNodeKey:
-		r = next.offerNodeKey(c)
-	case UseNodeKey:
-		r = next.useNodeKey(c)
-	case AdvanceRotation:
-		r = next.advanceRotation(c)
-	case Reseal:
-		r = next.reseal(c)
-	}
+	cmd := withoutAnnotation(logged)
+	r := declarationOf(cmd).step(transition{before: v, after: &next, logTime: now}, cmd)
 	if r.Code != OK {
 		return nil, r
 	}
 	next.remember(v, logged)
 	return &next, r
+}
+
+func (m *Machine) stickyLearn(_ uint64, c StickyLearn) Result {
+	if _, err := m.tables.Apply(c.Batch, m.LogTime()); err != nil {
+		return refuse(Corrupt, "%v", err)
+	}
+	return Result{}
 }
 
 // maxTick bounds what one tick can do to log time; the leader's clock cannot have counted more between two of them.

@@ -26,7 +26,7 @@ type Succession struct {
 	Successors []string `json:",omitempty"`
 }
 
-func (SetSuccessors) kind() kind { return kindSetSuccessors }
+func (SetSuccessors) isCommand() {}
 
 func (v *View) setSuccessors(c SetSuccessors) Result {
 	v.Placements = maps.Clone(v.Placements)

@@ -20,7 +20,7 @@ type TakeOver struct {
 	Choices map[string]Choice `json:",omitempty"`
 }
 
-func (TakeOver) kind() kind { return kindTakeOver }
+func (TakeOver) isCommand() {}
 
 // Takeover is a gap in the indexes of a history: Index follows After.
 type Takeover struct{ After, Index uint64 }

@@ -16,7 +16,7 @@ type RevokeToken struct {
 	At time.Time
 }
 
-func (RevokeToken) kind() kind { return kindRevokeToken }
+func (RevokeToken) isCommand() {}
 
 // ReplacesKeys reports whether all members know the commands that end tokens and replace keys.
 func (v *View) ReplacesKeys() bool { return v.Level() >= keysLevel }

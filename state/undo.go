@@ -120,8 +120,8 @@ type RevertSecret struct {
 	At   time.Time
 }
 
-func (RevertCertificate) kind() kind { return kindRevertCertificate }
-func (RevertSecret) kind() kind      { return kindRevertSecret }
+func (RevertCertificate) isCommand() {}
+func (RevertSecret) isCommand()      {}
 
 func (v *View) revertCertificate(c RevertCertificate) Result {
 	i, known := v.certificate(c.Name)

@@ -98,11 +98,11 @@ type RemoveUserToken struct {
 	At   time.Time
 }
 
-func (PutUser) kind() kind         { return kindPutUser }
-func (RemoveUser) kind() kind      { return kindRemoveUser }
-func (EndSession) kind() kind      { return kindEndSession }
-func (PutUserToken) kind() kind    { return kindPutUserToken }
-func (RemoveUserToken) kind() kind { return kindRemoveUserToken }
+func (PutUser) isCommand()         {}
+func (RemoveUser) isCommand()      {}
+func (EndSession) isCommand()      {}
+func (PutUserToken) isCommand()    {}
+func (RemoveUserToken) isCommand() {}
 
 // Bounds of what is kept of users, which every snapshot has in it.
 const (
@@ -241,27 +241,15 @@ func (v *View) removeUserToken(c RemoveUserToken) Result {
 	return Result{}
 }
 
-// pastOfUsers is past for the commands of this file. What logs out is none: it changes nothing that is wanted.
-func (v *View) pastOfUsers(cmd Command) (p Past) {
-	switch c := cmd.(type) {
-	case PutUser:
-		p = Past{At: c.At, By: c.By, What: "user " + c.Name}
-		switch {
-		case c.New:
-			p.What += " added, " + string(c.Role)
-		case c.Role != "":
-			p.What += ": " + string(c.Role)
-		default:
-			p.What += ": another password"
-		}
-	case RemoveUser:
-		p = Past{At: c.At, By: c.By, What: "user " + c.Name + " removed"}
-	case PutUserToken:
-		p = Past{At: c.Token.At, By: c.Token.By, What: "user " + c.User + ": token " + c.Token.ID + " until " + c.Token.Ends.UTC().Format(time.DateOnly)}
-	case RemoveUserToken:
-		p = Past{At: c.At, By: c.By, What: "user " + c.User + ": token " + c.ID + " revoked"}
+// userWords describes a PutUser for the history, after the user's name.
+func userWords(c PutUser) string {
+	switch {
+	case c.New:
+		return " added, " + string(c.Role)
+	case c.Role != "":
+		return ": " + string(c.Role)
 	}
-	return p
+	return ": another password"
 }
 
 // withoutUserSecrets is users for people.
