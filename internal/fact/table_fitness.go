@@ -80,6 +80,7 @@ var (
 		Fitness: &Rule{
 			Rank: 100, Code: "no_router", Text: "has no BGP session with a router",
 			Lasts: time.Second / 2, Recovers: 5 * time.Second, Urgent: true,
+			Yields: 1500 * time.Millisecond,
 		},
 	})
 
@@ -91,6 +92,7 @@ var (
 		Fitness: &Rule{
 			Rank: 110, Code: "host_unfit", Text: "fails a check of its host",
 			Recovers: 3 * time.Second,
+			Yields:   3 * time.Second, // Gossip takes up to a second of it.
 		},
 	})
 

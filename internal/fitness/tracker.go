@@ -1,6 +1,7 @@
 package fitness
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 	"time"
@@ -27,6 +28,14 @@ const (
 type Tracker struct {
 	nodes map[string]*history
 	vips  map[string]*trail
+
+	outranked map[Outranking]time.Time // since when, see Overdue
+}
+
+// Outranking is a condition for which the leader should move a VIP away from a node.
+type Outranking struct {
+	VIP       string
+	Condition Condition
 }
 
 // Observe records the standings and the holders of the VIPs at now. It then changes the standings
@@ -58,6 +67,30 @@ func (t *Tracker) Observe(now time.Time, all Standings, holders map[string]strin
 		t.vips[vip].observe(now, vip, holder, all)
 	}
 	return due
+}
+
+// Overdue returns the moves that a node has awaited for the time Yields of their condition, and
+// when the next one will be overdue, or zero. served has the unit of each VIP that the node serves.
+// The node must be the same in all calls.
+func (t *Tracker) Overdue(now time.Time, all Standings, node string, served map[string]Unit) (overdue []Outranking, next time.Time) {
+	before := t.outranked
+	t.outranked = map[Outranking]time.Time{}
+	for vip, u := range served {
+		for c := range Conditions {
+			if rules[c].Yields == 0 || !all.Of(node).Has(c, vip) || !all.Outranked(u, node, c) {
+				continue
+			}
+			move := Outranking{vip, c}
+			t.outranked[move] = cmp.Or(before[move], now)
+			due := t.outranked[move].Add(rules[c].Yields)
+			if !now.Before(due) {
+				overdue = append(overdue, move)
+			} else if next.IsZero() || due.Before(next) {
+				next = due
+			}
+		}
+	}
+	return overdue, next
 }
 
 // spareAnother reports whether one of the findings is known to spare another node that works.

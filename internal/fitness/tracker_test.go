@@ -176,3 +176,28 @@ func TestFailbackWaitsAfterALossOfServersUnlessAllNodesHadIt(t *testing.T) {
 		90s   -           -           -            b
 		100s  -           -           -            a`)
 }
+
+func TestAMoveIsOverdueWhenABetterNodeHasBeenThereForAWhile(t *testing.T) {
+	var tracker Tracker
+	served := map[string]Unit{"v": {VIPs: []string{"v"}, Holder: "a"}}
+	for _, step := range []struct {
+		second           int64
+		drained, overdue bool // The better node is drained.
+		next             time.Time
+	}{
+		{second: 0, drained: true},
+		{second: 60, next: time.Unix(63, 0)},
+		{second: 62, drained: true},
+		{second: 63, next: time.Unix(66, 0)},
+		{second: 66, overdue: true},
+	} {
+		now, all := time.Unix(step.second, 0), Standings{"a": {}, "b": {}}
+		all["a"].AddIf(true, HostUnfit)
+		all["b"].AddIf(step.drained, Drained)
+		tracker.Observe(now, all, nil)
+		overdue, next := tracker.Overdue(now, all, "a", served)
+		if (len(overdue) > 0) != step.overdue || !next.Equal(step.next) {
+			t.Errorf("%+v: got %v, and the next at %v", step, overdue, next)
+		}
+	}
+}

@@ -81,9 +81,9 @@ type Controller struct {
 	judged    watch.Value[observation] // Its View is nil until the node has started.
 	ownReport watch.Value[*RankReport]
 	linkLoss  watch.Value[map[linkID]float64] // in percent of the heartbeats that this node receives
-	yielded   watch.Value[[]string]           // see yielding
+	yielded   watch.Value[[]string]           // see yieldedVIPs
 
-	givingWay watch.Value[bool] // see giveWay
+	givingWay watch.Value[bool] // see givesWay
 
 	released atomic.Bool // Release was called.
 	stranded atomic.Bool // The log does not work, and the addresses cannot move.
@@ -114,8 +114,8 @@ func (f *Controller) Run(ctx context.Context) error {
 	f.lookAround() // After an upgrade, the first setup must have the gateways.
 	for _, loop := range []func(context.Context){
 		f.updateGuard, f.judgeFitness, f.placeAddresses, f.recordAdoptions, f.watchSuperseded,
-		f.transferLeadership, f.electOnLoss, f.giveWay, f.watchSurroundings,
-		f.recordClaims, f.reportOwn, f.judgeNodes, f.yieldUnrouted,
+		f.transferLeadership, f.electOnLoss, f.watchSurroundings,
+		f.recordClaims, f.reportOwn, f.judgeNodes,
 	} {
 		wg.Go(func() { loop(ctx) })
 	}

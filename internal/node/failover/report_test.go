@@ -160,12 +160,12 @@ func TestANodeWithoutARouterKeepsWhatItHasAndTakesNothing(t *testing.T) {
 
 // Two nodes without a router passed a VIP back and forth: each was able while it was the other's.
 func TestPlacementDoesNotMakeANodeWithoutARouterAble(t *testing.T) {
-	now := time.Unix(1, 0)
-	y, standings := yielding{}, fitness.Standings{"lb1": {}}
+	var yielded []string
+	standings := fitness.Standings{"lb1": {}}
 	new(RankReport).addTo(standings["lb1"], routedView("lb2"), false)
 	for _, holder := range []string{"lb2", "lb1"} {
-		y.update(now, "lb1", state.Placer{View: routedView(holder), Standings: standings}, vip.State{})
-		if got := unroutedVIPs("lb1", routedView(holder), vip.State{}, vipstate.Routers{}, y.vips); !slices.Contains(got, "four") {
+		yielded = observation{Placer: state.Placer{View: routedView(holder), Standings: standings}}.yieldedVIPs("lb1", yielded)
+		if got := unroutedVIPs("lb1", routedView(holder), vip.State{}, vipstate.Routers{}, yielded); !slices.Contains(got, "four") {
 			t.Errorf("the node is able while the VIP is on %s", holder)
 		}
 	}

@@ -29,6 +29,7 @@ type observation struct {
 	guard    vip.State
 	due      time.Time            // Time alone may change a decision then.
 	lossy    map[string]int       // the percentage of lost heartbeats, by lossy node
+	overdue  []fitness.Outranking // the moves away from this node that the leader has not made
 	flapping map[string]time.Time // until when, by node
 }
 
@@ -67,6 +68,7 @@ func (f *Controller) judgeNodes(ctx context.Context) {
 		_, reportChanged := f.ownReport.Watch()
 		o := f.observe()
 		f.judged.Set(o)
+		f.yield(o)
 		if !watch.Next(ctx, watch.At(o.due), viewChanged, guardChanged, membersChanged, runningChanged, hostChanged, reportChanged) {
 			return
 		}
@@ -98,9 +100,11 @@ func (o *observer) observe(now time.Time, self string, v *state.View, guard vip.
 		holders[name] = p.Node
 	}
 	due := o.tracker.Observe(now, all, holders)
+	placer := state.Placer{View: v, Standings: all, Leader: self}
+	overdue, next := o.tracker.Overdue(now, all, self, servedUnits(self, placer, guard))
 	return observation{
-		Placer: state.Placer{View: v, Standings: all, Leader: self},
-		guard:  guard, due: due, lossy: lossy, flapping: o.tracker.Flapping(now),
+		Placer: placer, guard: guard, due: earlier(due, next), overdue: overdue,
+		lossy: lossy, flapping: o.tracker.Flapping(now),
 	}
 }
 

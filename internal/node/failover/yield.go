@@ -1,77 +1,83 @@
 package failover
 
 import (
-	"context"
+	"maps"
 	"slices"
 	"sync"
-	"time"
 
 	"github.com/skeinlb/skein/internal/fitness"
 	"github.com/skeinlb/skein/internal/node/vipstate"
-	"github.com/skeinlb/skein/internal/watch"
 	"github.com/skeinlb/skein/state"
 	"github.com/skeinlb/skein/vip"
 )
 
-// plannedMoveWait is how long an outranked holder without a router waits for the leader's planned
-// move, which keeps its connections. After that it releases the address.
-const plannedMoveWait = 1500 * time.Millisecond
-
-// yieldUnrouted lets a holder without a router give way without a leader.
-func (f *Controller) yieldUnrouted(ctx context.Context) {
-	var y yielding
-	for {
-		judged, changed := f.judged.Watch()
-		var again time.Time
-		if judged.View != nil {
-			again = y.update(time.Now(), f.Node.Name, judged.Placer, judged.guard)
-		}
-		if !slices.Equal(y.vips, f.yielded.Get()) {
-			f.yielded.Set(y.vips)
-		}
-		if !watch.Next(ctx, watch.At(again), changed) {
-			return
-		}
+// yield gives up the addresses that the leader should have moved, and has not. Successors then
+// take them. Only judgeNodes calls it.
+func (f *Controller) yield(o observation) {
+	if giving := o.givesWay(f.Node.Name, f.givingWay.Get()); giving != f.givingWay.Get() {
+		f.givingWay.Set(giving)
+	}
+	if vips := o.yieldedVIPs(f.Node.Name, f.yielded.Get()); !slices.Equal(vips, f.yielded.Get()) {
+		f.yielded.Set(vips)
 	}
 }
 
-// yielding has the VIPs that a node leaves to others until it has a router again: those that it
-// does not serve, and those for which another node has a router. A placement that arrives later
-// changes nothing, or it would bounce between nodes without a router.
-type yielding struct {
-	vips      []string
-	outranked map[string]time.Time // by VIP
+// givesWay reports whether the node self must be unfit because its host fails a check. That ends
+// when no node is fitter any more. was is the last result.
+func (o observation) givesWay(self string, was bool) bool {
+	overdue := slices.ContainsFunc(o.overdue, func(move fitness.Outranking) bool {
+		_, held := o.guard.Held[move.VIP]
+		return held && move.Condition == fitness.HostUnfit
+	})
+	return (was || overdue) && o.hasFitterHosts(self)
 }
 
-// update returns when it has to be called again, or zero.
-func (y *yielding) update(now time.Time, self string, p state.Placer, guard vip.State) (again time.Time) {
-	own, was := p.Standings.Of(self), *y
-	*y = yielding{outranked: map[string]time.Time{}}
-	units := sync.OnceValue(p.Units)
-	for _, name := range p.View.Scope.VIPs {
+// hasFitterHosts reports whether the leader would move each VIP that the node self could be left
+// with, because of its host's checks, and successors can do that instead.
+func (o observation) hasFitterHosts(self string) bool {
+	own := o.Standings.Of(self)
+	if !own.Has(fitness.HostUnfit) || !hasSuccessors(o.View, o.guard) {
+		return false
+	}
+	for name, u := range o.Units() {
+		moves := len(o.View.Successors(name)) > 0 && o.Standings.Outranked(u, self, fitness.HostUnfit)
+		if !moves && !own.Has(fitness.Unable, name) {
+			return false
+		}
+	}
+	return true
+}
+
+// yieldedVIPs returns the VIPs that the node self leaves to others until it has a router again:
+// those that it does not serve, and those for which another node has a router. A placement that
+// arrives later changes nothing, or it would bounce between nodes without a router. was is the
+// last result.
+func (o observation) yieldedVIPs(self string, was []string) (vips []string) {
+	own, units := o.Standings.Of(self), sync.OnceValue(o.Units)
+	for _, name := range o.View.Scope.VIPs {
 		if !own.Has(fitness.NoRouter, name) {
 			continue
 		}
-		if !serves(self, name, p.View, guard) || slices.Contains(was.vips, name) {
-			y.vips = append(y.vips, name)
-			continue
-		}
-		if !p.Standings.Outranked(units()[name], self, fitness.NoRouter) {
-			continue
-		}
-		y.outranked[name] = earlier(was.outranked[name], now)
-		due := y.outranked[name].Add(plannedMoveWait)
-		switch {
-		case own.Severed:
-			y.vips = append(y.vips, name)
-		case guard.Parked[name].Planned:
-		case now.Before(due):
-			again = earlier(again, due)
-		default:
-			y.vips = append(y.vips, name)
+		gone := !serves(self, name, o.View, o.guard) || slices.Contains(was, name)
+		hangs := own.Severed && o.Standings.Outranked(units()[name], self, fitness.NoRouter)
+		move := fitness.Outranking{VIP: name, Condition: fitness.NoRouter}
+		overdue := slices.Contains(o.overdue, move) && !o.guard.Parked[name].Planned
+		if gone || hangs || overdue {
+			vips = append(vips, name)
 		}
 	}
-	return again
+	return vips
+}
+
+// servedUnits returns the unit of each VIP that the node self serves. It saves that work while
+// nothing speaks against the node.
+func servedUnits(self string, p state.Placer, guard vip.State) map[string]fitness.Unit {
+	if len(p.Standings.Of(self).Against(p.View.Scope.VIPs...)) == 0 {
+		return nil
+	}
+	units := p.Units()
+	maps.DeleteFunc(units, func(name string, _ fitness.Unit) bool { return !serves(self, name, p.View, guard) })
+	return units
 }
 
 // serves reports whether the node self holds a VIP, is about to, or still has connections of it.
