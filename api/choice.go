@@ -2,7 +2,6 @@ package api
 
 import (
 	"fmt"
-	"net/netip"
 	"slices"
 	"strings"
 
@@ -10,43 +9,6 @@ import (
 	"github.com/skeinlb/skein/internal/fact"
 	"github.com/skeinlb/skein/state"
 )
-
-// providerRefusal returns why the provider of v does not let the node take it, or nil.
-func providerRefusal(r *NodeReport, v *VIPStatus) *Alarm {
-	for i, a := range r.Alarms {
-		if a.Code == fact.ProviderUnusable.Code && strings.HasPrefix(a.Subject, v.Name+" ") {
-			return &r.Alarms[i]
-		}
-	}
-	return nil
-}
-
-// blockedAt are the listeners that a node cannot open and that clients of v would reach: 0.0.0.0 stands for all addresses of its family, and so does ::.
-func blockedAt(r *NodeReport, v *VIPStatus) (at []string) {
-	for _, b := range r.Blocked {
-		listener, err := netip.ParseAddrPort(b.Address)
-		if err != nil {
-			continue
-		}
-		if slices.ContainsFunc(v.Addresses, func(text string) bool {
-			a, err := netip.ParsePrefix(text)
-			return err == nil && (a.Addr() == listener.Addr() || listener.Addr().IsUnspecified() && a.Addr().Is4() == listener.Addr().Is4())
-		}) {
-			at = append(at, b.Address)
-		}
-	}
-	return at
-}
-
-// flapping are the nodes that the leader gives an address only when no other one can take it.
-func (s *Status) flapping() []string {
-	for _, n := range s.Nodes {
-		if n.Leader && n.Report != nil {
-			return n.Report.Flapping
-		}
-	}
-	return nil
-}
 
 // judgeShort tells who sees too few servers behind a VIP.
 func (s *Status) judgeShort() {

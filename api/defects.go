@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strings"
 
 	"github.com/skeinlb/skein/internal/fact"
 	"github.com/skeinlb/skein/internal/fitness"
@@ -22,79 +21,67 @@ type Defect struct {
 	Weak    bool     `json:"weak,omitempty"`    // it moves no address
 }
 
-// placer returns the nodes as the leader judges them.
-func (s *Status) placer(v *state.View) state.Placer {
-	p := state.Placer{View: v, Standings: fitness.Standings{}, Leader: s.AsOf.Leader}
-	byServers := v.Standings(s.downServers())
-	for i, n := range s.Nodes {
-		standing := s.standingOf(&s.Nodes[i])
-		if len(standing.In[fitness.NoServer].Findings) == 0 { // It is no defect in 0.4.0.
-			standing.In[fitness.NoServer] = byServers.Of(n.Name).In[fitness.NoServer]
-		}
-		p.Standings[n.Name] = standing
-	}
-	return p
+// finding reports false for a condition of a newer version.
+func (d Defect) finding() (f fitness.Finding, known bool) {
+	c, known := fitness.Named(d.Code)
+	return fitness.Finding{Condition: c, Text: d.What, Level: d.Level, VIPs: d.VIPs, Subject: d.Subject, Weak: d.Weak}, known
 }
 
-// downServers returns the nodes on which servers fail their checks.
-func (s *Status) downServers() map[string]state.NodeHealth {
-	health := map[string]state.NodeHealth{}
-	for _, n := range s.Nodes {
-		for _, server := range cmp.Or(n.Report, &NodeReport{}).Servers {
-			if server.Checked && !server.Up {
-				health[n.Name] = state.NodeHealth{Down: append(health[n.Name].Down, server.Backend+"/"+server.Server)}
+// placer decides as the leader does, or as this node would in its place.
+func (s *Status) placer(v *state.View) state.Placer {
+	return state.Placer{View: v, Standings: s.standings(), Leader: cmp.Or(s.AsOf.Leader, s.AsOf.Node)}
+}
+
+// standings returns those that the leader has published, or else those of the node that was asked.
+func (s *Status) standings() fitness.Standings {
+	for _, node := range []string{s.AsOf.Leader, s.AsOf.Node} {
+		if all := s.publishedBy(node); all != nil {
+			return all
+		}
+	}
+	all := fitness.Standings{}
+	for i, n := range s.Nodes {
+		all[n.Name] = s.reportedStanding(&s.Nodes[i])
+	}
+	return all
+}
+
+// publishedBy returns the standings in the report of a node, or nil.
+func (s *Status) publishedBy(node string) fitness.Standings {
+	r := s.reportOf(node)
+	if r == nil || r.Standings == nil {
+		return nil
+	}
+	all := fitness.Standings{}
+	for i, n := range s.Nodes {
+		defects, judged := r.Standings[n.Name]
+		if !judged {
+			continue
+		}
+		all[n.Name] = &fitness.Standing{}
+		words := s.reportedStanding(&s.Nodes[i])
+		for _, d := range defects {
+			if f, known := d.finding(); known {
+				all[n.Name].AddInWordsOf(words, f)
 			}
 		}
 	}
-	return health
+	return all
 }
 
-// standingOf returns the standing that a node has reported. The other fields of the report come
-// before its Defects, because they have the causes, and 0.4.0 has only some of them as defects.
-func (s *Status) standingOf(n *NodeStatus) *fitness.Standing {
-	standing, r := &fitness.Standing{}, n.Report
-	add := func(holds bool, c fitness.Condition, cause string, vips ...string) {
-		if holds {
-			standing.Add(fitness.Finding{Condition: c, Cause: cause, VIPs: vips})
+// Objection returns why the cluster would not give a VIP to a node, or would move it away again;
+// or "". The text follows the name of the node.
+func (s *Status) Objection(vip VIPStatus, node string) string {
+	unit := fitness.Unit{Holder: vip.Holder}
+	for _, v := range s.VIPs {
+		if v.Name == vip.Name || v.Group != "" && v.Group == vip.Group {
+			unit.VIPs = append(unit.VIPs, v.Name)
 		}
 	}
-	standing.AddIf(n.Role != string(state.Balancer), fitness.Witness)
-	standing.AddIf(n.Drained != nil, fitness.Drained)
-	if r == nil {
-		standing.Add(fitness.Finding{Condition: fitness.Down, Text: "does not respond", Cause: n.Error})
-		return standing
+	if verdict := s.standings().Judge(unit, node); !verdict.Keeps {
+		return verdict.Because.String()
 	}
-	add(!r.Guard.Running, fitness.Unfit, "its guard does not run")
-	add(r.Guard.Running && !r.Guard.Fit, fitness.Unfit, r.Guard.FitReason)
-	add(r.Disk.Error != "", fitness.DiskStalled, r.Disk.Error)
-	add(r.Revision.Error != "", fitness.Refused, r.Revision.Error)
-	add(r.Revision.Error == "" && r.Revision.Running < s.Revision.Number, fitness.Outdated,
-		fmt.Sprintf("it runs %d, and the newest is %d", r.Revision.Running, s.Revision.Number))
-	add(len(r.Short) > 0, fitness.TooFewServers, "", r.Short...)
-	standing.AddIf(slices.Contains(s.flapping(), n.Name), fitness.Flapping)
-	if len(r.HostUnfit) > 0 {
-		standing.Add(fitness.HostFinding(r.Penalty, strings.Join(r.HostUnfit, "; ")))
-	}
-	for _, u := range r.Guard.Unable {
-		standing.Add(fitness.Finding{Condition: fitness.Unable, VIPs: []string{u.Name}, Text: "cannot hold " + u.Name, Cause: u.Why})
-	}
-	for i := range s.VIPs {
-		blocked := fitness.Finding{Condition: fitness.PortBlocked, VIPs: []string{s.VIPs[i].Name}}
-		if at := blockedAt(r, &s.VIPs[i]); len(at) > 0 {
-			blocked.Text = "cannot open " + strings.Join(at, " and ")
-			standing.Add(blocked)
-		} else if refusal := providerRefusal(r, &s.VIPs[i]); refusal != nil {
-			blocked.Text, blocked.Cause = "is refused by the provider", refusal.What
-			standing.Add(blocked)
-		}
-	}
-	detailed := *standing
-	for _, d := range r.Defects {
-		if c, known := fitness.Named(d.Code); known && len(detailed.In[c].Findings) == 0 {
-			standing.Add(fitness.Finding{Condition: c, Text: d.What, Level: d.Level, VIPs: d.VIPs, Subject: d.Subject, Weak: d.Weak})
-		}
-	}
-	return standing
+	return ""
 }
 
 // explainStanding returns a line for each finding against a node that its guard does not know of.
@@ -106,6 +93,7 @@ func explainStanding(node string, s *fitness.Standing, vip string) (lines []stri
 		case effect == fact.Loses:
 		case f.Condition == fitness.Drained:
 			lines = append(lines, fmt.Sprintf("this node %v: it gets no address until `skein node enable %s`", f, node))
+		case s.Has(fitness.Down): // The rest is from its last gossip.
 		case effect == fact.Ranks || effect == fact.Defers:
 			lines = append(lines, fmt.Sprintf("better nodes take precedence; this node %v", f))
 		default:
@@ -117,7 +105,7 @@ func explainStanding(node string, s *fitness.Standing, vip string) (lines []stri
 
 // refuseTarget returns why a VIP cannot be moved to a node, or would not stay there; or nil.
 func refuseTarget(p state.Placer, vip, node string) error {
-	if p.Standings[node] == nil {
+	if _, member := p.View.Node(node); !member {
 		names := slices.Sorted(maps.Keys(p.Standings))
 		return errorf(CodeNotFound, suggest(node, names, "`skein node list` shows all"), "there is no node %q", node)
 	}

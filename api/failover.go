@@ -55,9 +55,12 @@ func (s *Status) reportOf(node string) *NodeReport {
 
 // predictFailover returns what would happen if next, which may be empty, had to take v.
 func (s *Status) predictFailover(all fitness.Standings, u fitness.Unit, v *VIPStatus, next string) *Failover {
-	r := s.reportOf(next)
-	if r == nil || next == v.Holder {
+	if next == "" {
 		return &Failover{Why: "no other node can take it"}
+	}
+	r := s.reportOf(next)
+	if r == nil {
+		return &Failover{Next: next, Why: "its API does not respond"}
 	}
 	if why := s.ungranted(next, v.Holder); why != "" && !s.takesAlone(next, v) {
 		return &Failover{Why: why}

@@ -1,13 +1,16 @@
 package api
 
 import (
+	"cmp"
 	"context"
 	"errors"
+	"maps"
 	"net/http"
 	"slices"
 	"strings"
 	"time"
 
+	"github.com/skeinlb/skein/internal/watch"
 	"github.com/skeinlb/skein/state"
 )
 
@@ -79,7 +82,7 @@ func (s *Server) postMove(w http.ResponseWriter, r *http.Request) error {
 	if !placed {
 		return errorf(CodeConflict, "`skein vip explain "+name+"`", "vip %q is not placed on a node yet", name)
 	}
-	st := s.status(r.Context())
+	st := s.statusForMove(r.Context(), v, name, req.Node)
 	to, placer := req.Node, st.placer(v)
 	if to == "" {
 		if to = placer.Target(name); to == "" {
@@ -93,6 +96,9 @@ func (s *Server) postMove(w http.ResponseWriter, r *http.Request) error {
 	}
 	if err := refuseTarget(placer, name, to); err != nil {
 		return err
+	}
+	if st.reportOf(to) == nil { // The move could not be seen to be done.
+		return errorf(CodeConflict, "`skein status` says why", "%s cannot take it: its API does not respond", to)
 	}
 	unit := state.Unit(v, name)
 	if err := st.moves(unit); err != nil {
@@ -133,6 +139,46 @@ func (s *Server) postMove(w http.ResponseWriter, r *http.Request) error {
 	}
 	moved.AsOf = s.asOf()
 	return answer(w, moved)
+}
+
+// gossipWait is how long a move waits for the leader to learn what its target reports.
+// Gossip calls a missing node every 5 s.
+const gossipWait = 6 * time.Second
+
+// statusForMove returns the status by which a move to a node, or to any if that is empty, is
+// decided. A node notices its own fault or recovery first, so a move right after either waits for
+// the leader.
+func (s *Server) statusForMove(ctx context.Context, v *state.View, vip, to string) Status {
+	deadline := time.Now().Add(gossipWait)
+	for {
+		st := s.status(ctx)
+		if !st.leaderLags(v, vip, to) || time.Now().After(deadline) {
+			return st
+		}
+		if !watch.Next(ctx, time.After(100*time.Millisecond)) {
+			return st
+		}
+	}
+}
+
+// leaderLags reports whether the target's own report would change the leader's answer. If the
+// leader has no target, any node's report counts.
+func (s *Status) leaderLags(v *state.View, vip, to string) bool {
+	leader := s.placer(v)
+	to = cmp.Or(to, leader.Target(vip))
+	for i, n := range s.Nodes {
+		if to != "" && n.Name != to {
+			continue
+		}
+		own := state.Placer{View: v, Standings: maps.Clone(leader.Standings)}
+		own.Standings[n.Name] = s.reportedStanding(&s.Nodes[i])
+		leaderAccepts := refuseTarget(leader, vip, n.Name) == nil
+		nodeAccepts := refuseTarget(own, vip, n.Name) == nil
+		if leaderAccepts != nodeAccepts {
+			return true
+		}
+	}
+	return false
 }
 
 // currentPlacement returns a view that has the VIP's present placement, or this node's view if the

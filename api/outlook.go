@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/skeinlb/skein/internal/fact"
+	"github.com/skeinlb/skein/internal/fitness"
 	"github.com/skeinlb/skein/state"
 )
 
@@ -174,7 +175,7 @@ func (s *Status) whyMoved(v *VIPStatus, from string, late []string) string {
 	case s.Nodes[i].Summary != "":
 		return from + ": " + s.Nodes[i].Summary
 	}
-	switch against := s.standingOf(&s.Nodes[i]).Against(v.Name); {
+	switch against := s.standings().Of(from).Without(fitness.Unheard).Against(v.Name); {
 	case len(against) > 0:
 		return from + " " + against[0].String()
 	case v.Failback > 0 && slices.Index(v.Prefer, v.Holder) >= 0 && (!slices.Contains(v.Prefer, from) || slices.Index(v.Prefer, v.Holder) < slices.Index(v.Prefer, from)):

@@ -180,13 +180,13 @@ func (s *Server) getExplain(w http.ResponseWriter, r *http.Request) error {
 	wg.Wait()
 	placer := st.placer(v)
 	for i, n := range st.Nodes {
-		ex.Nodes[i].Lines = append(ex.Nodes[i].Lines, explainStanding(n.Name, placer.Standings[n.Name], name)...)
+		ex.Nodes[i].Lines = append(ex.Nodes[i].Lines, explainStanding(n.Name, placer.Standings.Of(n.Name), name)...)
 		if c := v.Config; c != nil && c.VIP(name) != nil && c.VIP(name).BGP && st.Nodes[i].Report != nil {
 			ex.Nodes[i].Lines = append(ex.Nodes[i].Lines, st.Nodes[i].Report.BGP.explain(name)...)
 		}
 	}
-	if v.Placements[name].Node != "" {
-		ex.Next = placer.Target(name)
+	if holder := cmp.Or(ex.VIP.Holder, v.Placements[name].Node); holder != "" {
+		ex.Next = placer.Takers()(name, holder)
 	}
 	return answer(w, ex)
 }

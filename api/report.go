@@ -54,6 +54,10 @@ type NodeReport struct {
 	Tables    []TableReport     `json:"tables"`
 	Alarms    []Alarm           `json:"alarms"` // disk, refused revision and guard among them: the node knows best what to do
 
+	// Standings has, by node, all that this node holds against it. The leader places addresses by its
+	// own. A node that it has never heard is absent. Versions up to 0.5.0 send none.
+	Standings map[string][]Defect `json:"standings,omitempty"`
+
 	// Forwarded is the number of connections in the kernel's table, with the copies from other nodes.
 	Forwarded int `json:"forwarded,omitempty"`
 

@@ -140,12 +140,33 @@ func (p Placer) Away(node string, drain time.Duration) []Decision {
 
 // Target returns the node that a VIP would move to if its holder were drained, or "".
 func (p Placer) Target(vip string) string {
-	for _, d := range p.Away(p.View.Placements[vip].Node, DefaultDrain) {
-		if d.VIP == vip {
-			return d.Node
+	holder := p.View.Placements[vip].Node
+	if holder == "" {
+		return ""
+	}
+	return p.targets(holder)[vip]
+}
+
+// targets returns the best other node for each VIP, if a holder gave up all that it has. It reads
+// no ages, so published standings give the same result as the leader's own.
+func (p Placer) targets(holder string) map[string]string {
+	others := maps.Clone(p.Standings)
+	delete(others, holder)
+	units, targets := units(p.View), map[string]string{}
+	load := fitness.Load{Units: heldUnits(units), Leader: p.Leader}
+	for _, u := range units {
+		order := others.Order(u.Unit, load)
+		if len(order) == 0 {
+			continue
+		}
+		if u.Holder == holder {
+			load.Units[order[0]]++
+		}
+		for _, name := range u.VIPs {
+			targets[name] = order[0]
 		}
 	}
-	return ""
+	return targets
 }
 
 // Units returns the unit of each VIP.

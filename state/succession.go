@@ -156,9 +156,6 @@ func (p Placer) Successions(logged *View) (c SetSuccessors) {
 // successors returns the order for u. heldAfter returns the units by node after the loss of the
 // nodes in a list, and u is added to them.
 func (p Placer) successors(u *unit, heldAfter func(lost string) map[string]int) (order []string) {
-	if p.View.anyProvided(u.VIPs) {
-		return nil
-	}
 	left := maps.Clone(p.Standings)
 	delete(left, u.Holder)
 	for lost := u.Holder; len(order) < maxSuccessors; {
@@ -171,6 +168,9 @@ func (p Placer) successors(u *unit, heldAfter func(lost string) map[string]int) 
 		delete(left, able[0])
 		order = append(order, able[0])
 		lost += " " + able[0]
+	}
+	if p.View.anyProvided(u.VIPs) { // It has added to the load of its next holder nevertheless.
+		return nil
 	}
 	if p.View.inService(u.Holder) {
 		order = append(order, u.Holder)
@@ -211,19 +211,18 @@ func (v *View) Provided(vip string) bool { return v.anyProvided(Unit(v, vip)) }
 // Takers returns a function that names the node that would get a VIP if its holder died now, or "".
 // That is the first recorded successor whose guard would take it, and otherwise the leader's choice.
 func (p Placer) Takers() func(vip, holder string) string {
-	away := map[string][]Decision{} // by holder
+	targets := map[string]map[string]string{} // by holder and VIP
 	return func(vip, holder string) string {
 		for _, name := range p.View.Successors(vip) {
-			if name != holder && !p.Standings.Of(name).Lost(vip) {
+			// Without a majority, a dead node is only known to be silent.
+			s := p.Standings.Of(name)
+			if name != holder && !s.Lost(vip) && !s.Has(fitness.Silent) {
 				return name
 			}
 		}
-		if _, known := away[holder]; !known {
-			away[holder] = p.Away(holder, DefaultDrain)
+		if targets[holder] == nil {
+			targets[holder] = p.targets(holder)
 		}
-		if i := slices.IndexFunc(away[holder], func(d Decision) bool { return d.VIP == vip }); i >= 0 {
-			return away[holder][i].Node
-		}
-		return ""
+		return targets[holder][vip]
 	}
 }

@@ -270,6 +270,8 @@ func (w *world) change(line string) {
 		w.edit(f[1], func(r *api.NodeReport) { r.Guard.Fit, r.Guard.FitReason = false, rest(2) })
 	case "hostunfit": // NODE WHY: a check of its host fails
 		w.edit(f[1], func(r *api.NodeReport) { r.HostUnfit = []string{rest(2)} })
+	case "defect": // NODE CODE
+		w.edit(f[1], func(r *api.NodeReport) { r.Defects = append(r.Defects, api.Defect{Code: f[2]}) })
 	case "lacks": // NODE WHAT: of the configuration that it runs
 		w.edit(f[1], func(r *api.NodeReport) { r.Revision.Lacks = rest(2) })
 	case "noquorum":

@@ -85,6 +85,9 @@ func (r *rehearsal) run(cmd *cobra.Command, name string) (*rehearsed, error) {
 	if slices.ContainsFunc(s.Nodes, func(n api.NodeStatus) bool { return n.Name == r.vip.Holder && n.Drained != nil }) {
 		return nil, failf("`skein node enable "+r.vip.Holder+"`", "vip %q could not return to %s, which is drained", name, r.vip.Holder)
 	}
+	if why := s.Objection(r.vip, r.vip.Holder); why != "" {
+		return nil, failf("`skein vip explain "+name+"`", "vip %q could not return to %s, which %s", name, r.vip.Holder, why)
+	}
 	doc := &rehearsed{VIP: name, Holder: r.vip.Holder}
 	for _, n := range s.Nodes {
 		if n.Role != "balancer" || n.Name == r.vip.Holder || n.Drained != nil {

@@ -128,6 +128,25 @@ func (s *Standing) Add(f Finding) {
 	}
 }
 
+// AddInWordsOf adds a finding. Where other has it too, it gets the text and the cause from there.
+func (s *Standing) AddInWordsOf(other *Standing, f Finding) {
+	if len(f.VIPs) > 1 && f.Subject == "" { // Each VIP may have a cause of its own.
+		for _, name := range f.VIPs {
+			part := f
+			part.VIPs = []string{name}
+			s.AddInWordsOf(other, part)
+		}
+		return
+	}
+	for _, o := range other.In[f.Condition].Findings {
+		if o.Subject == f.Subject && o.Weak == f.Weak && o.affects(f.VIPs) {
+			f.Text, f.Cause = o.Text, o.Cause
+			break
+		}
+	}
+	s.Add(f)
+}
+
 // AddIf adds a condition for all VIPs, if it holds.
 func (s *Standing) AddIf(holds bool, c Condition) {
 	if holds {

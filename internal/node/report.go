@@ -30,6 +30,7 @@ func (n *Node) reportWith(plane func(*config.Config) dataplane.Status) api.NodeR
 		Raft:     n.reportRaft(), State: n.reportState(),
 		Disk:  api.DiskReport{FsyncMs: millis(n.cluster.Stats().Write.Max)},
 		Guard: f.Guard, VIPs: f.VIPs, Peers: f.Peers, Defects: f.Defects, Flapping: f.Flapping, Returns: f.Returns,
+		Standings: f.Standings,
 		Penalty:   n.checks.Penalty(),
 		Log:       n.reportLog(),
 		Tables:    dataplane.TableReports(n.machine.Tables()),

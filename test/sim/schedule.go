@@ -133,6 +133,7 @@ func (s *schedule) finish() {
 	s.c.Wait()
 	s.w.Settled(time.Minute)
 	s.c.Check()
+	s.w.judgeSuccessor(s.c, "public")
 }
 
 func (s *schedule) step() {

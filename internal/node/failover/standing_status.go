@@ -18,16 +18,31 @@ type lossFindings struct {
 	lossy map[string]int     // of the nodes that are lossy
 }
 
-// addStanding adds this node's defects and the loss of heartbeats to s.
+// published returns the standings for api.NodeReport.
+func (o observation) published() map[string][]api.Defect {
+	all := make(map[string][]api.Defect, len(o.Standings))
+	for node, standing := range o.Standings {
+		defects := []api.Defect{}
+		for _, f := range standing.Against(o.View.Scope.VIPs...) {
+			defects = append(defects, api.Defect{
+				Code: f.Condition.String(), What: f.String(), Level: f.Level, VIPs: f.VIPs, Subject: f.Subject, Weak: f.Weak,
+			})
+		}
+		all[node] = defects
+	}
+	return all
+}
+
+// addStanding adds the standings, this node's defects and the loss of heartbeats to s.
 func (f *Controller) addStanding(s *Status, guard vip.State) {
 	judged := f.judged.Get()
-	if judged.View != nil && f.Node.Role == config.Balancer {
-		for _, d := range f.observe().Standings.Of(f.Node.Name).Against(judged.View.Scope.VIPs...) {
-			if d.Condition.Rule().Effect == fact.Ranks || d.Condition == fitness.Stopping {
-				s.Defects = append(s.Defects, api.Defect{
-					Code: d.Condition.String(), What: d.String(), Level: d.Level, VIPs: d.VIPs, Subject: d.Subject, Weak: d.Weak,
-				})
-			}
+	if judged.View != nil {
+		s.Standings = f.observe().published()
+	}
+	for _, d := range s.Standings[f.Node.Name] {
+		c, _ := fitness.Named(d.Code)
+		if f.Node.Role == config.Balancer && (c.Rule().Effect == fact.Ranks || c == fitness.Stopping) {
+			s.Defects = append(s.Defects, d)
 		}
 	}
 	loss := lossFindings{f.linkLoss.Get(), judged.lossy}

@@ -18,13 +18,14 @@ import (
 
 // Status is the Controller's part of a node's report.
 type Status struct {
-	Guard    api.GuardReport
-	VIPs     []api.HeldVIP
-	Peers    []api.PeerReport
-	Defects  []api.Defect
-	Flapping []string
-	Returns  []api.Return
-	Alarms   fact.Set
+	Guard     api.GuardReport
+	VIPs      []api.HeldVIP
+	Peers     []api.PeerReport
+	Defects   []api.Defect
+	Standings map[string][]api.Defect
+	Flapping  []string
+	Returns   []api.Return
+	Alarms    fact.Set
 }
 
 // Status returns the status for a view and the guard's state.
