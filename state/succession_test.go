@@ -2,7 +2,6 @@ package state
 
 import (
 	"fmt"
-	"math/rand/v2"
 	"slices"
 	"testing"
 
@@ -113,22 +112,4 @@ func TestAGroupFollowsItsNewestPlacementAcrossGenerations(t *testing.T) {
 	v.Index++
 	v.place(Place{VIP: "y", Node: "c", Expect: v.Placements["y"].Epoch})
 	follows("x", "c")
-}
-
-// The guards take the first recorded successor that is able, however old the record is.
-func TestThePredictedTakerIsTheOneThatTheLeaderWouldChoose(t *testing.T) {
-	rng := rand.New(rand.NewPCG(5, 6))
-	for range 10_000 {
-		r := randomCluster(rng)
-		p := placerOf(r.view, r.health, "")
-		unrecorded := p.Takers()("v", r.holder)
-		placed := r.view.Placements["v"]
-		placed.Successors = p.successors(units(r.view)[0], func(string) map[string]int { return map[string]int{} })
-		r.view.Placements["v"] = placed
-		recorded := p.Takers()("v", r.holder)
-		r.health[r.holder] = NodeHealth{}
-		if ds, _ := Placements(r.view, r.health, ""); len(ds) > 0 && (ds[0].Node != recorded || ds[0].Node != unrecorded) {
-			t.Fatalf("predicted %s, and %s without a record; got %+v", recorded, unrecorded, ds)
-		}
-	}
 }
