@@ -148,7 +148,9 @@ func (s *Source[T]) update(change func(*State[T])) {
 func (s *Source[T]) Run(ctx context.Context, log *slog.Logger) {
 	var wg sync.WaitGroup
 	defer wg.Wait()
-	wg.Go(func() { s.store(ctx, log) })
+	if s.kind.Encode != nil {
+		wg.Go(func() { s.store(ctx, log) })
+	}
 	wg.Go(func() { s.tend(ctx, log) })
 	for {
 		s.Poll(ctx)

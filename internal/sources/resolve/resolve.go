@@ -48,7 +48,8 @@ type Found struct {
 	since uint64 // the number of the answer from which on the name has had it
 }
 
-// Follower follows the names of one configuration after the other. Any goroutine may call any method.
+// Follower follows the names of one configuration after the other. Any goroutine may call any
+// method, but calls of Set must not overlap.
 type Follower struct {
 	// Immutable.
 	log     *slog.Logger
@@ -57,14 +58,13 @@ type Follower struct {
 	changes watch.Value[uint64]
 	store   *follow.Source[storedNames] // It may be nil.
 	atStart storedNames
+	sources follow.Group // of the names
 
 	mu sync.Mutex
 	// mu guards the following.
 	names    map[config.Named]*name
 	backends map[config.Named][]string // that use each of names
 	resolver config.Resolver
-	run      context.Context // nil until Run
-	wg       sync.WaitGroup
 }
 
 // name is one name and what is known of it. Follower.mu guards all but what is said otherwise.
@@ -74,15 +74,13 @@ type name struct {
 	found   []Found // by address
 	chosen  Found   // of a name that stands for one server
 	lacked  map[netip.AddrPort]int
-	why     string    // the newest answer was none
-	since   time.Time // when the first of these came
-	good    time.Time // when the last one was
-	whole   time.Time // when the last one was that had all targets of SRV records
-	failed  int       // lookups in a row
-	denied  int       // answers "no such name" in a row
-	answers uint64    // good ones so far
-	due     time.Time
-	cancel  context.CancelFunc // nil while nobody follows it
+	why     string                        // the newest answer was none
+	since   time.Time                     // when the first of these came
+	good    time.Time                     // when the last one was
+	whole   time.Time                     // when the last one was that had all targets of SRV records
+	denied  int                           // answers "no such name" in a row
+	answers uint64                        // good ones so far
+	source  *follow.Source[time.Duration] // It times the lookups. Its value is the life of the last answer.
 }
 
 // New returns a Follower without names.
@@ -95,17 +93,12 @@ func (f *Follower) Changes() *watch.Value[uint64] { return &f.changes }
 
 // Run looks names up until ctx ends. It is called once.
 func (f *Follower) Run(ctx context.Context) error {
-	f.mu.Lock()
-	f.run = ctx
+	var wg sync.WaitGroup
+	defer wg.Wait()
 	if f.store != nil {
-		f.wg.Go(func() { f.store.Run(ctx, f.log) })
+		wg.Go(func() { f.store.Run(ctx, f.log) })
 	}
-	for _, n := range f.names {
-		f.follow(n)
-	}
-	f.mu.Unlock()
-	<-ctx.Done()
-	f.wg.Wait() // follow adds nothing once ctx has ended
+	f.sources.Run(ctx)
 	return nil
 }
 
@@ -116,71 +109,51 @@ func (f *Follower) Set(ctx context.Context, c *config.Config) {
 	f.resolver, f.backends = c.Resolver, backendsByName(c)
 	old := f.names
 	f.names = map[config.Named]*name{}
-	var fresh []*name
+	var fresh []*follow.Source[time.Duration]
+	var members []follow.Member
+	quiet := slog.New(slog.DiscardHandler) // look logs, because it also reports "no such name".
 	for _, of := range c.Names() {
 		n := old[of]
 		if n == nil {
 			n = &name{of: of}
 		}
 		if !n.asked || !same {
-			fresh = append(fresh, n)
+			n.source = f.newSource(n)
+			fresh = append(fresh, n.source)
 		}
 		f.names[of] = n
-	}
-	for of, n := range old {
-		if f.names[of] == nil && n.cancel != nil {
-			n.cancel()
-		}
+		members = append(members, follow.Member{Source: n.source, Log: quiet})
 	}
 	f.mu.Unlock()
 
 	ctx, cancel := context.WithTimeout(ctx, patience)
 	defer cancel()
 	var first sync.WaitGroup
-	for _, n := range fresh {
-		first.Go(func() { f.look(ctx, n) })
+	for _, source := range fresh {
+		first.Go(func() { source.Poll(ctx) })
 	}
 	first.Wait()
-
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	if f.run != nil {
-		for _, n := range f.names {
-			f.follow(n)
-		}
-	}
+	f.sources.Set(members)
 }
 
-// follow has a goroutine look n up when it is due, unless one does already. f.mu is held.
-func (f *Follower) follow(n *name) {
-	if n.cancel != nil || f.run.Err() != nil {
-		return
-	}
-	ctx, cancel := context.WithCancel(f.run)
-	n.cancel = cancel
-	f.wg.Go(func() {
-		defer cancel()
-		for ctx.Err() == nil {
-			f.mu.Lock()
-			wait := time.NewTimer(time.Until(n.due))
-			f.mu.Unlock()
-			select {
-			case <-wait.C:
-				f.look(ctx, n)
-			case <-ctx.Done():
-				wait.Stop()
-			}
-		}
+func (f *Follower) newSource(n *name) *follow.Source[time.Duration] {
+	return follow.New(follow.Kind[time.Duration]{
+		Fetch: func(ctx context.Context, _ time.Duration) (time.Duration, error) { return f.look(ctx, n) },
+		Every: func(life time.Duration) time.Duration { return min(max(life, f.least), maxLife) },
+		Equal: func(a, b time.Duration) bool { return a == b },
+
+		RetryFirst: f.least,
+		RetryMost:  maxLife,
 	})
 }
 
-// look looks n up once.
-func (f *Follower) look(ctx context.Context, n *name) {
+// look looks n up once, and returns the life of the answer. "No such name" is an answer.
+func (f *Follower) look(ctx context.Context, n *name) (time.Duration, error) {
 	select {
 	case f.turns <- struct{}{}:
 		defer func() { <-f.turns }()
 	case <-ctx.Done():
-		return
+		return 0, ctx.Err()
 	}
 	f.mu.Lock()
 	by := f.resolver
@@ -189,7 +162,7 @@ func (f *Follower) look(ctx context.Context, n *name) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if err != nil && context.Cause(ctx) == context.Canceled { // nobody wants to know any more
-		return
+		return 0, ctx.Err()
 	}
 	first := !n.asked
 	n.asked = true
@@ -200,8 +173,7 @@ func (f *Follower) look(ctx context.Context, n *name) {
 		if n.why != "" {
 			f.log.Info("name resolves again", "name", n.of.Written(), "addresses", len(found))
 		}
-		n.why, n.failed, n.denied, n.good = "", 0, 0, time.Now()
-		n.due = n.good.Add(min(max(life, f.least), maxLife))
+		n.why, n.denied, n.good = "", 0, time.Now()
 	} else {
 		if stored := f.atStart[n.of.Written()]; first && len(stored) > 0 && !notFound(err) {
 			changed, n.good = n.take(stored), time.Now()
@@ -213,14 +185,12 @@ func (f *Follower) look(ctx context.Context, n *name) {
 			n.why = why
 			f.log.Warn("name does not resolve", "name", n.of.Written(), "why", why, "kept", len(n.found))
 		}
-		wait := min(f.least<<min(n.failed, 5), maxLife)
-		if n.failed++; notFound(err) {
+		if notFound(err) {
 			n.denied++
-			wait = min(f.least<<min(n.denied-1, 5), deniedLife)
+			life, err = min(time.Duration(n.denied)*f.least, deniedLife), nil
 		} else {
 			n.denied = 0
 		}
-		n.due = time.Now().Add(wait)
 		if len(n.found) > 0 && (n.denied >= denials || by.Hold > 0 && time.Since(n.good) > by.Hold) {
 			n.found, n.chosen, changed = nil, Found{}, true
 		}
@@ -231,6 +201,7 @@ func (f *Follower) look(ctx context.Context, n *name) {
 	if changed {
 		f.changes.Update(func(v uint64) uint64 { return v + 1 })
 	}
+	return life, err
 }
 
 // complete gives the targets whose lookup has failed the addresses that they had, until hold is over.
