@@ -43,17 +43,17 @@ type WatchGroup struct {
 
 // These classes of errors have no status.
 const (
-	WatchClosed = "closed" // The port of the request is closed.
-	WatchSlow   = "slow"   // The request has taken more than 5 s, or has not ended.
+	WatchClosed = outcome.LossClosed // The port of the request is closed.
+	WatchSlow   = outcome.LossSlow   // The request has taken more than 5 s, or has not ended.
 
-	WatchPath       = "path"       // A path that was served gets 4xx or 5xx.
-	WatchRedirect   = "redirect"   // A server redirects what it has served.
-	WatchUpgrade    = "upgrade"    // A request for a WebSocket or another tunnel gets none.
-	WatchCut        = "cut"        // A timeout has ended a tunnel or a TCP session.
-	WatchBackend    = "backend"    // The request has failed at that backend.
-	WatchConnection = "connection" // A client that was served gets as far as no request, or into a loop.
-	WatchSilent     = "silent"     // Before has the requests that were to be expected since the change.
-	WatchDown       = "down"       // After counts the nodes, and as errors those for which all checks fail.
+	WatchPath       = outcome.LossPath       // A path that was served gets 4xx or 5xx.
+	WatchRedirect   = outcome.LossRedirect   // A server redirects what it has served.
+	WatchUpgrade    = outcome.LossUpgrade    // A request for a WebSocket or another tunnel gets none.
+	WatchCut        = outcome.LossCut        // A timeout has ended a tunnel or a TCP session.
+	WatchBackend    = outcome.LossBackend    // The request has failed at that backend.
+	WatchConnection = outcome.LossConnection // A client that was served gets as far as no request, or into a loop.
+	WatchSilent     = outcome.LossSilent     // Before has the requests that were to be expected since the change.
+	WatchDown       = outcome.LossDown       // After counts the nodes, and as errors those for which all checks fail.
 )
 
 // WatchCount counts requests and their errors, as estimates and as they are in the sample.
@@ -79,34 +79,31 @@ func (c *WatchCount) tally() outcome.Tally {
 	return outcome.Tally{Attempts: c.Requests, Errors: c.Errors, Sampled: c.Sampled, SampledErrors: c.SampledErrors, Clients: c.Clients, Failing: c.FailingClients, Worst: c.WorstClient}
 }
 
-// watchClasses has the classes with another threshold or another word than their name.
-var watchClasses = map[string]struct {
-	rise outcome.Rise
-	word string
-}{
-	WatchSlow:     {outcome.SlowRise, "slow"},
-	WatchPath:     {outcome.PathRise, "errors"},
-	WatchRedirect: {outcome.RedirectRise, "redirects"},
-	WatchBackend:  {outcome.ErrorRise, "failures"},
-	WatchUpgrade:  {outcome.PathRise, "failed upgrades"},
-	WatchCut:      {outcome.CutRise, "cut sessions"},
+// watchWords has the classes whose errors have another word than their name.
+var watchWords = map[string]string{
+	WatchPath:     "errors",
+	WatchRedirect: "redirects",
+	WatchBackend:  "failures",
+	WatchUpgrade:  "failed upgrades",
+	WatchCut:      "cut sessions",
 }
 
 // loss describes the successes that the group has lost, or returns "".
 func (g *WatchGroup) loss() string {
-	before, after, class := g.Before.tally(), g.After.tally(), watchClasses[g.Class]
-	switch {
-	case g.Class == WatchDown && after.Errors == after.Attempts:
+	before, after := g.Before.tally(), g.After.tally()
+	if !outcome.Lost(g.Class, before, after) {
+		return ""
+	}
+	switch g.Class {
+	case WatchDown:
 		return "all servers of " + g.Subject + " fail their checks"
-	case g.Class == WatchSilent && outcome.Silent(before.Attempts, after.Attempts):
+	case WatchSilent:
 		return fmt.Sprintf("%s has had %d requests, where its traffic before would have made %d", g.Subject, after.Attempts, before.Attempts)
-	case g.Class == WatchConnection && outcome.Worse(before, after, outcome.ErrorRise):
+	case WatchConnection:
 		// A share would mislead: what fails before a request is counted apart from the sites' successes.
 		return fmt.Sprintf("%d attempts at %q have failed, of clients that were served before (%s)", after.Errors, g.Subject, g.Example)
-	case outcome.Worse(before, after, cmp.Or(class.rise, outcome.ErrorRise)):
-		return fmt.Sprintf("%s has %.0f %% %s, and had %.0f %% (%s)", g.Subject, 100*after.Share(), cmp.Or(class.word, g.Class), 100*before.Share(), g.Example)
 	}
-	return ""
+	return fmt.Sprintf("%s has %.0f %% %s, and had %.0f %% (%s)", g.Subject, 100*after.Share(), cmp.Or(watchWords[g.Class], g.Class), 100*before.Share(), g.Example)
 }
 
 // precedence puts the errors of routes first, since those name a request and a place in the text.
@@ -139,7 +136,7 @@ func (w *Watch) Merge(o *Watch) {
 			w.Verdict, w.Summary = WatchBad, loss
 			return
 		}
-		if g.Class == "5xx" { // Every touched request is in one such group.
+		if g.Class == outcome.LossFailed { // Every touched request is in one such group.
 			seen.add(g.After)
 		}
 	}

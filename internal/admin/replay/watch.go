@@ -21,6 +21,7 @@ type observation struct {
 	request string
 	example string // It is the request with its result.
 	status  int
+	cause   counted.Cause
 	weight  int64
 	client  uint32
 	after   bool // The new revision has served it.
@@ -37,9 +38,6 @@ type observation struct {
 	former, backends []string // Those of the old revision, and those of the new one.
 }
 
-// served reports whether o has succeeded. A tunnel has no status until it ends.
-func (o *observation) served() bool { return o.status < 400 && (o.status > 0 || o.upgrade) }
-
 // clientSet has the hashes of some clients.
 type clientSet map[uint32]bool
 
@@ -54,7 +52,8 @@ func (c *Change) Watch(samples []*sample.Snapshot, counts counted.Change, now ti
 		for e := range s.Since(now.Add(-sample.Window)) {
 			if o, ok := c.observe(e, &changed, now, accepted); ok {
 				all = append(all, o)
-				worked[o.request] = worked[o.request] || !o.after && o.served()
+				servedBefore := !o.after && o.cause.Class(false) == counted.Served
+				worked[o.request] = worked[o.request] || servedBefore
 				upgraded[o.kind] = upgraded[o.kind] || !o.after && o.upgrade && o.session
 				everyone[o.client] = true
 				for _, name := range o.backends {
@@ -64,7 +63,7 @@ func (c *Change) Watch(samples []*sample.Snapshot, counts counted.Change, now ti
 						backends[name] = name
 					}
 				}
-				worked[o.kind] = worked[o.kind] || !o.after && o.served()
+				worked[o.kind] = worked[o.kind] || servedBefore
 			}
 		}
 	}
@@ -99,55 +98,56 @@ func (c *Change) Watch(samples []*sample.Snapshot, counts counted.Change, now ti
 		n.WorstClient = max(n.WorstClient, failing[i][o.client])
 		g.Example, n.FailingClients = cmp.Or(g.Example, o.example), len(failing[i])
 		// A scraper has paths of its own, and is one among all clients nevertheless.
-		if o.denied || o.status == http.StatusTooManyRequests || class == api.WatchPath {
+		if o.denied || o.status == http.StatusTooManyRequests || class == counted.LossPath {
 			n.Clients = len(everyone)
 		}
 	}
 	for i := range all {
 		o := &all[i]
 		if o.denied {
-			count(o, "denied", true)
+			count(o, counted.LossDenied, true)
 			continue
 		}
 		if o.closed { // No sample has the clients that get no connection, so those before stand for them.
-			count(o, api.WatchClosed, false)
+			count(o, counted.LossClosed, false)
 			o.after, o.example = true, o.request+" gets no connection"
-			count(o, api.WatchClosed, true)
+			count(o, counted.LossClosed, true)
 			continue
 		}
 		if o.old && o.backend {
 			slow := *o
 			slow.example = fmt.Sprintf("%s takes more than %v", o.request, sample.Patience)
-			count(&slow, api.WatchSlow, o.slow)
+			count(&slow, counted.LossSlow, o.slow)
 		}
 		if o.session {
 			cut := *o
 			cut.example = "a timeout ends " + o.request
-			count(&cut, api.WatchCut, o.cut)
+			count(&cut, counted.LossCut, o.cut)
 		}
-		if o.upgrade && upgraded[o.kind] && o.status < 500 { // The rules below judge 5xx.
-			count(o, api.WatchUpgrade, !o.session)
+		class := o.cause.Class(false)
+		if o.upgrade && upgraded[o.kind] && class != counted.Failed { // The rules below judge 5xx.
+			count(o, counted.LossUpgrade, !o.session)
 		}
 		if o.status == 0 {
 			continue
 		}
 		// A server that dies is not the doing of a change that has left the way to it alone.
 		unreachable := o.status >= 502 && o.status <= 504 || o.status == sample.Failed
-		failed := o.status >= 500 && (o.backend || !unreachable)
-		count(o, "5xx", failed)
+		failed := class == counted.Failed && (o.backend || !unreachable)
+		count(o, counted.LossFailed, failed)
 		if len(o.backends) > 0 {
-			count(o, api.WatchRedirect, counted.OfStatus(o.status, false) == counted.Redirect)
+			count(o, counted.LossRedirect, o.cause == counted.Redirect)
 		}
 		if worked[o.request] {
 			path := *o
 			path.subject = o.request
-			count(&path, api.WatchPath, failed || o.status/100 == 4)
+			count(&path, counted.LossPath, failed || class == counted.ClientFault)
 		}
 		if worked[o.kind] { // Any client can cause errors by asking for what has never been there.
-			count(o, "4xx", o.status/100 == 4)
+			count(o, counted.LossRejected, class == counted.ClientFault)
 		}
 	}
-	own.Groups = slices.DeleteFunc(own.Groups, func(g api.WatchGroup) bool { return g.Class == api.WatchPath && g.After.Errors == 0 })
+	own.Groups = slices.DeleteFunc(own.Groups, func(g api.WatchGroup) bool { return g.Class == counted.LossPath && g.After.Errors == 0 })
 	own.Groups = append(own.Groups, countedGroups(counts, &changed, backends)...)
 	return own
 }
@@ -174,6 +174,11 @@ func (c *Change) observe(e *sample.Entry, changed *changedParts, now time.Time, 
 	o.closed = !e.Current && is.front == nil && !was.refused && !is.unsure && age < lately
 	o.upgrade, o.cut = was.upgrade, e.Cut
 	o.session = !e.Request || e.Cut || o.upgrade && (e.Status == 0 || e.Status == http.StatusSwitchingProtocols)
+	// A status of skein's own is judged like a server's, because the change may have brought it.
+	o.cause = counted.OfStatus(o.status, false)
+	if o.status == 0 && !o.upgrade { // A tunnel has no status until it ends.
+		o.cause = counted.Waiting
+	}
 	o.old, o.slow = !o.session && age > sample.Patience, e.Slow || e.Status == 0
 	if !touched || predicted.kind == api.EffectBlocked || accepted && predicted.kind == api.EffectRefused {
 		return o, false

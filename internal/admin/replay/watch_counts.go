@@ -13,13 +13,13 @@ import (
 // backends that the change has altered or given other requests, each with the one that had these.
 func countedGroups(n counted.Change, changed *changedParts, touched map[string]string) (groups []api.WatchGroup) {
 	for part, after := range n.After {
-		g := api.WatchGroup{Subject: part.Name, Class: api.WatchConnection, After: watchCount(after.Tally())}
+		g := api.WatchGroup{Subject: part.Name, Class: counted.LossConnection, After: watchCount(after.Tally())}
 		if part.By == counted.ByBackend {
 			former, ok := touched[part.Name]
 			if !ok {
 				continue
 			}
-			g.Subject, g.Class, part.Name = fmt.Sprintf("backend %q", part.Name), api.WatchBackend, former
+			g.Subject, g.Class, part.Name = fmt.Sprintf("backend %q", part.Name), counted.LossBackend, former
 		}
 		g.Before = watchCount(n.Before[part].Tally())
 		if after.Cause != "" {
@@ -31,7 +31,7 @@ func countedGroups(n counted.Change, changed *changedParts, touched map[string]s
 		if !changed.backend(name) {
 			continue
 		}
-		g := api.WatchGroup{Subject: fmt.Sprintf("backend %q", name), Class: api.WatchDown, After: api.WatchCount{Requests: 1}}
+		g := api.WatchGroup{Subject: fmt.Sprintf("backend %q", name), Class: counted.LossDown, After: api.WatchCount{Requests: 1}}
 		if down {
 			g.After.Errors = 1
 		}
@@ -40,7 +40,7 @@ func countedGroups(n counted.Change, changed *changedParts, touched map[string]s
 	for _, f := range changed.c.after.config.Frontends {
 		if changed.entrance(f.Name) {
 			groups = append(groups, api.WatchGroup{
-				Subject: fmt.Sprintf("frontend %q", f.Name), Class: api.WatchSilent,
+				Subject: fmt.Sprintf("frontend %q", f.Name), Class: counted.LossSilent,
 				Before: api.WatchCount{Requests: n.Expected[f.Name]}, After: api.WatchCount{Requests: n.Got[f.Name]},
 			})
 		}
