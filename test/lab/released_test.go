@@ -23,7 +23,10 @@ var lastBinary = flag.String("lab.released", "", "the binary of the last release
 const firstRelease = "db3698d"
 
 // lastRelease is the commit of the newest release.
-const lastRelease = "113bd869"
+const lastRelease = "419d0595"
+
+// lowerLevel is the commit of a release whose clusters have a lower level than those of this tree.
+const lowerLevel = "113bd869"
 
 // TestUpgradeFromTheFirstRelease upgrades a cluster of that version, whose log has seen ports come and go, under load: one node there and back, then all of them,
 // one after the other. From then on the log has what the first release does not know, and no node goes back to it.
@@ -89,8 +92,8 @@ func TestUpgradeFromTheLastRelease(t *testing.T) {
 		s.sell(s.fleet.Nodes()[(i+1)%3], w)
 		s.wares(w)
 		top, err := exec.CommandContext(s.ctx, *binary, "top", "--by", "site", "--since", "1h", "-o", "json", "--socket", n.Socket()).Output()
-		if got := bytes.Count(top, []byte("too old")); got != 2-i {
-			t.Errorf("with %d old nodes, top names %d: %v\n%s", 2-i, got, err, top)
+		if err != nil || bytes.Contains(top, []byte("too old")) {
+			t.Errorf("with %d old nodes, top lacks some: %v\n%s", 2-i, err, top)
 		}
 	}
 	if r := s.nobodyNoticed("an upgrade from the last release", since); r.after != holder.Name {
@@ -138,11 +141,7 @@ func released(t *testing.T, commit string) string {
 
 // Two nodes keep the way back open, and --finish is typed on the third.
 func TestOneFinishClosesTheWayBack(t *testing.T) {
-	old := *lastBinary
-	if old == "" {
-		old = released(t, lastRelease)
-	}
-	s := market(t, old)
+	s := market(t, released(t, lowerLevel))
 	nodes := s.fleet.Nodes()
 	for _, n := range nodes[:2] {
 		s.must(os.WriteFile(filepath.Join(filepath.Dir(n.Socket()), "keep-rollback"), nil, 0o600))
