@@ -128,7 +128,7 @@ func TestAnOlderNodeIsNoBetterInWhatItCannotReport(t *testing.T) {
 	for gossip, want := range map[string][2]bool{`{}`: {true, true}, `{"rank":{}}`: {false, true}, string(current): {}} {
 		var s fitness.Standing
 		ReadSummary([]byte(gossip)).Rank.addTo(&s, &state.View{}, false)
-		if got := [2]bool{s.In[fitness.PortClosed].Doubtful, s.In[fitness.RouteMissing].Doubtful}; got != want {
+		if got := [2]bool{s.In[fitness.PortClosed].Doubtful, s.In[fitness.Of(fact.RouteMissing)].Doubtful}; got != want {
 			t.Errorf("%s: ports and routes are doubtful: %v, want %v", gossip, got, want)
 		}
 	}
