@@ -22,6 +22,9 @@ type expansion struct {
 	replaced  []replacement      // They are in the order of the text.
 	writtenAs map[string]string  // See Config.WrittenAs.
 
+	// onlySettings has the full names of the routes that are written with settings and no action.
+	onlySettings map[string]bool
+
 	// owners has the site or route, as it is written, that lists the servers of a backend.
 	owners map[string]*hclsyntax.Block
 }
@@ -39,9 +42,10 @@ const sharedName = "sites"
 func expand(s *source, tree *hclsyntax.Body) *expansion {
 	s.origins = map[*hclsyntax.Block]string{}
 	x := &expansion{
-		syntaxMaker: syntaxMaker{s, map[hclsyntax.Expression]string{}},
-		sites:       map[string]*hclsyntax.Block{},
-		frontends:   map[string]*hclsyntax.Block{}, writtenAs: map[string]string{}, owners: map[string]*hclsyntax.Block{},
+		syntaxMaker:  syntaxMaker{s, map[hclsyntax.Expression]string{}},
+		onlySettings: map[string]bool{},
+		sites:        map[string]*hclsyntax.Block{},
+		frontends:    map[string]*hclsyntax.Block{}, writtenAs: map[string]string{}, owners: map[string]*hclsyntax.Block{},
 	}
 	for _, c := range tree.Blocks {
 		switch {

@@ -81,9 +81,20 @@ func (s *siteRoutes) route(written, rest, timeouts *hclsyntax.Block) {
 	s.backend(r, written, timeouts, asName(s.site.Labels[0]+"."+r.Labels[0]))
 	s.restrict(r, r.Labels[0]+"-denied")
 	if !hasWord(r, actionWords...) {
+		s.onlySettings[s.site.Labels[0]+"."+r.Labels[0]] = hasSettings(r)
 		copyWords(r, rest, append(slices.Clone(restWords), "backend")...)
 	}
 	s.add(r)
+}
+
+// hasSettings reports whether a route has more than its conditions.
+func hasSettings(r *hclsyntax.Block) bool {
+	for word := range r.Body.Attributes {
+		if word != "when" && !slices.Contains(matcherWords, word) {
+			return true
+		}
+	}
+	return len(r.Body.Blocks) > 0
 }
 
 func (s *siteRoutes) add(r *hclsyntax.Block) {

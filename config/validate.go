@@ -115,6 +115,7 @@ func (p *parser) validate() {
 	p.validateUnused()
 	p.validateIdle()
 	p.validateBoundaries()
+	p.sites.validateHiddenRules()
 	for _, f := range p.config.Frontends {
 		p.validateRoutes(f)
 		p.validatePassages(f)

@@ -1,0 +1,126 @@
+package config
+
+import (
+	"fmt"
+	"slices"
+)
+
+// maxRuleComparisons bounds the pairs of a route and a later access rule that are compared in a site.
+const maxRuleComparisons = 2000
+
+// hiddenRules finds the routes of a site that take requests away from a later route's access rule.
+type hiddenRules struct {
+	p        *parser
+	frontend *Frontend
+	siteAuth string
+	routes   []*Route
+}
+
+// validateHiddenRules warns once for each site, because its routes are the same on all frontends.
+func (s *sites) validateHiddenRules() {
+	bySite := map[string]*hiddenRules{}
+	for _, one := range s.all {
+		bySite[one.name] = &hiddenRules{p: s.p, siteAuth: one.rest.Auth}
+	}
+	for _, f := range s.p.config.Frontends {
+		for _, r := range f.Routes {
+			if r.Site == nil || r.Internal {
+				continue
+			}
+			if h := bySite[r.Site.Name]; h.frontend == nil || h.frontend == f {
+				h.frontend = f
+				h.routes = append(h.routes, r)
+			}
+		}
+	}
+	for _, one := range s.all {
+		bySite[one.name].validate()
+	}
+}
+
+func (h *hiddenRules) validate() {
+	compared := 0
+	warned := map[*Route]bool{}
+	for j, later := range h.routes[:min(len(h.routes), maxCompared)] {
+		for i, r := range h.routes[:j] {
+			rule := h.lackedRule(i, later)
+			if rule == "" || warned[r] || h.isException(r, later) {
+				continue
+			}
+			compared++
+			if compared > maxRuleComparisons {
+				return
+			}
+			if path, found := sharedPath(r, later, h.routes[:i]); found {
+				warned[r] = true
+				h.warn(r, later, rule, path)
+			}
+		}
+	}
+}
+
+// lackedRule names the kind of access rule that later has and route i lacks, or returns "".
+func (h *hiddenRules) lackedRule(i int, later *Route) string {
+	r := h.routes[i]
+	refuses := later.Drop != Answered || later.Respond != nil && later.Respond.Status/100 == 4
+	hasOwnLogin := later.Auth != h.siteAuth && later.Auth != noUsers
+	switch {
+	case r.Backend == "" && r.Split == nil && r.Map == "":
+		return ""
+	case refuses && readsClient(later):
+		if !h.hasAddressRule(i) {
+			return byAddress.String()
+		}
+	case refuses:
+		// A refusal of all that is left is the end of a list of what is allowed.
+		if later.When != nil || !covers(later, r) {
+			return "refusal"
+		}
+	case hasOwnLogin && r.Auth == h.siteAuth:
+		return byLogin.String()
+	case later.NeedsCertificate && !r.NeedsCertificate:
+		return byCertificate.String()
+	}
+	return ""
+}
+
+func readsClient(r *Route) bool { return testsClient(r.When, true) || testsClient(r.When, false) }
+
+// hasAddressRule reports whether route i follows the refusal that its own allow or deny expands to.
+func (h *hiddenRules) hasAddressRule(i int) bool {
+	if i == 0 {
+		return false
+	}
+	r, gate := h.routes[i], h.routes[i-1]
+	if gate.Respond == nil || !readsClient(gate) || !covers(gate, r) || !covers(r, gate) {
+		return false
+	}
+	return slices.Equal(requestOperands(r.When), requestOperands(gate.When))
+}
+
+// requestOperands returns what a condition reads besides the client's address.
+func requestOperands(when *Cond) (all []Operand) {
+	for c := range when.Comparisons() {
+		if c.Left.Field != FieldClient {
+			all = append(all, c.Left)
+		}
+	}
+	return all
+}
+
+// isException reports whether r is written to exempt requests from later. A narrower route before a
+// wider one is the usual way to do so, unless it has settings and no action: then they are its purpose.
+func (h *hiddenRules) isException(r, later *Route) bool {
+	opens := r.Auth == noUsers && h.siteAuth != noUsers
+	if opens || testsClient(r.When, false) {
+		return true
+	}
+	return covers(later, r) && !h.p.expansion.onlySettings[r.Name]
+}
+
+func (h *hiddenRules) warn(r, later *Route, rule, path string) {
+	c := h.p.config
+	hint := fmt.Sprintf("only the first matching route applies: move this one below the route in %s, or give it the same rule", c.Where(later.Pos))
+	h.p.warnf(h.p.ranges[r], hint, "%s takes requests such as %q without the %s of %s",
+		c.DescribeRoute(h.frontend.Name, r), path, rule, c.DescribeRoute(h.frontend.Name, later))
+}

@@ -1,0 +1,191 @@
+package config
+
+import (
+	"regexp/syntax"
+	"slices"
+	"strings"
+)
+
+// maxExamples bounds the example paths that are derived from one route or expression.
+const maxExamples = 8
+
+// sharedPath looks for a path for which both a and b can match, and none of the earlier routes must.
+// It tries combinations of examples of both, so it can miss an overlap. It assumes that a client can
+// satisfy any condition on something else than the path, the host and the method.
+func sharedPath(a, b *Route, earlier []*Route) (path string, found bool) {
+	hosts := slices.Concat(examplesOf(a, FieldHost, a.Hosts), examplesOf(b, FieldHost, b.Hosts), []string{"x"})
+	methods := slices.Concat(examplesOf(a, FieldMethod, a.Methods), examplesOf(b, FieldMethod, b.Methods), []string{"GET", "POST"})
+	shared := func(q exampleRequest) bool { return q.matches(a) != never && q.matches(b) != never }
+	host := slices.IndexFunc(hosts, func(host string) bool { return shared(exampleRequest{host: host}) })
+	method := slices.IndexFunc(methods, func(method string) bool { return shared(exampleRequest{method: method}) })
+	if host < 0 || method < 0 {
+		return "", false
+	}
+	pathsA := append(examplesOf(a, FieldPath, a.Paths), "")
+	pathsB := append(examplesOf(b, FieldPath, b.Paths), "")
+	for _, path := range slices.Concat(concatenations(pathsA, pathsB), concatenations(pathsB, pathsA)) {
+		q := exampleRequest{hosts[host], methods[method], "/" + strings.TrimPrefix(path, "/")}
+		takenEarlier := func(r *Route) bool { return !r.passes && q.matches(r) == always }
+		if shared(q) && !slices.ContainsFunc(earlier, takenEarlier) {
+			return q.path, true
+		}
+	}
+	return "", false
+}
+
+// certainty is a truth value for a request of which only a part is known. The order makes min the
+// conjunction and max the disjunction.
+type certainty int
+
+const (
+	never certainty = iota
+	perhaps
+	always
+)
+
+// exampleRequest is the known part of a request. An empty field is unknown.
+type exampleRequest struct{ host, method, path string }
+
+func (q exampleRequest) matches(r *Route) certainty {
+	listed := func(value string, patterns []string, covers func(outer, inner string) bool) bool {
+		return value == "" || within(patterns, []string{value}, covers)
+	}
+	if !listed(q.host, r.Hosts, hostCovers) || !listed(q.path, r.Paths, pathCovers) || !listed(q.method, r.Methods, strings.EqualFold) {
+		return never
+	}
+	if len(r.Headers)+len(r.Queries)+len(r.Cookies) > 0 {
+		return min(perhaps, q.satisfies(r.When))
+	}
+	return q.satisfies(r.When)
+}
+
+func (q exampleRequest) satisfies(c *Cond) certainty {
+	if c == nil {
+		return always
+	}
+	if len(c.Args) == 0 {
+		return q.compare(c)
+	}
+	result := q.satisfies(c.Args[0])
+	if c.Op == Not {
+		return always - result
+	}
+	for _, arg := range c.Args[1:] {
+		if c.Op == And {
+			result = min(result, q.satisfies(arg))
+		} else {
+			result = max(result, q.satisfies(arg))
+		}
+	}
+	return result
+}
+
+func (q exampleRequest) compare(c *Cond) certainty {
+	var value string
+	switch exampleField(c) {
+	case FieldHost:
+		value = q.host
+	case FieldMethod:
+		value = q.method
+	case FieldPath:
+		value = q.path
+	}
+	if value == "" {
+		return perhaps
+	}
+	if c.Left.Lower {
+		value = strings.ToLower(value)
+	}
+	var holds bool
+	switch c.Op {
+	case Equal:
+		holds = value == c.Value
+	case OneOf:
+		holds = slices.Contains(c.Set, value)
+	case StartsWith:
+		holds = strings.HasPrefix(value, c.Value)
+	case Matches:
+		holds = c.Regex.MatchString(value)
+	default:
+		return perhaps
+	}
+	if holds {
+		return always
+	}
+	return never
+}
+
+// exampleField returns the field that a comparison reads. An example has one form of its path.
+func exampleField(c *Cond) Field {
+	if c.Left.Field == FieldRawPath || c.Left.Field == FieldURI {
+		return FieldPath
+	}
+	return c.Left.Field
+}
+
+// examplesOf returns values, or parts of values, that a route's patterns and condition name for a field.
+func examplesOf(r *Route, field Field, patterns []string) (all []string) {
+	for _, pattern := range firstExamples(patterns) {
+		all = append(all, strings.ReplaceAll(pattern, "*", "x"))
+	}
+	prefixes := append(slices.Clone(all), "")
+	for c := range r.When.Comparisons() {
+		if exampleField(c) != field {
+			continue
+		}
+		switch c.Op {
+		case Equal, StartsWith:
+			all = append(all, c.Value)
+		case OneOf:
+			all = append(all, firstExamples(c.Set)...)
+		case Matches:
+			if tree, err := syntax.Parse(c.Regex.String(), syntax.Perl); err == nil {
+				all = append(all, concatenations(prefixes, regexpExamples(tree.Simplify()))...)
+			}
+		}
+	}
+	return firstExamples(all)
+}
+
+// regexpExamples returns short texts that a simplified expression matches.
+func regexpExamples(re *syntax.Regexp) (all []string) {
+	switch re.Op {
+	case syntax.OpLiteral:
+		if re.Flags&syntax.FoldCase != 0 {
+			return []string{strings.ToLower(string(re.Rune))}
+		}
+		return []string{string(re.Rune)}
+	case syntax.OpAnyChar, syntax.OpAnyCharNotNL:
+		return []string{"x"}
+	case syntax.OpCharClass:
+		// The ranges ascend, and the character that is closest to "x" reads well in a message.
+		for bounds := range slices.Chunk(re.Rune, 2) {
+			if all == nil || bounds[0] <= 'x' {
+				all = []string{string(max(bounds[0], min(bounds[1], 'x')))}
+			}
+		}
+	case syntax.OpAlternate, syntax.OpCapture, syntax.OpPlus:
+		for _, sub := range re.Sub {
+			all = append(all, regexpExamples(sub)...)
+		}
+	case syntax.OpConcat:
+		all = []string{""}
+		for _, sub := range re.Sub {
+			all = firstExamples(concatenations(all, regexpExamples(sub)))
+		}
+	default:
+		return []string{""}
+	}
+	return firstExamples(all)
+}
+
+func firstExamples(all []string) []string { return all[:min(len(all), maxExamples)] }
+
+func concatenations(heads, tails []string) (all []string) {
+	for _, head := range heads {
+		for _, tail := range tails {
+			all = append(all, head+tail)
+		}
+	}
+	return all
+}
