@@ -74,31 +74,64 @@ func (b *busy) wait(path string) *bufio.Reader {
 	return r
 }
 
-func TestTheLowestPriorityIsServedFirst(t *testing.T) {
-	for _, loops := range []int{1, 3} { // clients of all loops want the same place
-		b := startBusy(t, loops, "queue {\n timeout = \"10s\"\n}")
-		for _, path := range []string{"/late/1", "/usual/1", "/early/1", "/late/2", "/early/2", "/usual/2"} {
-			b.wait(path)
-		}
-		for i := range 7 {
-			b.next <- struct{}{}
-			waitFor(t, "the next one to be served", func() bool { return len(b.order()) == min(i+2, 7) })
-			for range 2 { // a loop that offers a place looks once more for its own clients: the next place is freed after that
-				b.e.Connections(engine.ConnectionChoice{}, 0)
-			}
-		}
-		var got []string
-		for _, path := range b.order()[1:] {
-			got = append(got, strings.Split(path, "/")[1])
-		}
-		if want := []string{"early", "early", "usual", "usual", "late", "late"}; !slices.Equal(got, want) {
-			t.Errorf("%d loops: served in the order %v", loops, b.order())
-		}
+// forLoops runs a test with few and with many loops. The kernel spreads the clients over them.
+func forLoops(t *testing.T, test func(t *testing.T, loops int)) {
+	for _, loops := range []int{1, 2, 8, 32} {
+		t.Run(fmt.Sprint(loops, " loops"), func(t *testing.T) { test(t, loops) })
 	}
 }
 
-func TestWhoGoesFirstNeedsNoRoomInAFullQueue(t *testing.T) {
-	b := startBusy(t, 1, "queue {\n length = 2\n timeout = \"10s\"\n}")
+func TestRequestsAreServedByPriorityAndArrival(t *testing.T) {
+	forLoops(t, func(t *testing.T, loops int) {
+		b := startBusy(t, loops, `queue { timeout = "1m" }`)
+		sent := map[string][]string{}
+		for i := range 12 {
+			for _, route := range []string{"late", "usual", "early"} {
+				path := fmt.Sprintf("/%s/%d", route, i)
+				b.wait(path)
+				sent[route] = append(sent[route], path)
+			}
+		}
+		want := slices.Concat([]string{"/first"}, sent["early"], sent["usual"], sent["late"])
+		for range want {
+			b.next <- struct{}{}
+		}
+		waitFor(t, "all to be served", func() bool { return len(b.order()) == len(want) })
+		if got := b.order(); !slices.Equal(got, want) {
+			t.Errorf("served in the order %v, want %v", got, want)
+		}
+	})
+}
+
+// Forty clients ask again and again for three places. A lost place or wake-up would leave one waiting.
+func TestABusyQueueServesEveryRequest(t *testing.T) {
+	forLoops(t, func(t *testing.T, loops int) {
+		addr := serveHTTP(t, func(http.ResponseWriter, *http.Request) {})
+		r := start(t, engine.Options{Loops: loops}, func(port int) string {
+			return limited(httpFrontend(port, `queue { timeout = "1m" }`, addr), 3)
+		})
+		var clients sync.WaitGroup
+		for i := range 40 {
+			c, method := r.dial(), []string{"GET", "POST"}[i%2]
+			clients.Go(func() {
+				responses := bufio.NewReader(c)
+				for range 10 {
+					fmt.Fprintf(c, "%s / HTTP/1.1\r\nHost: x\r\nContent-Length: 0\r\n\r\n", method)
+					if resp, err := http.ReadResponse(responses, nil); err != nil || resp.StatusCode != 200 {
+						t.Errorf("got %v, %v; want 200", resp, err)
+						return
+					}
+				}
+			})
+		}
+		clients.Wait()
+	})
+}
+
+func TestWhoGoesFirstNeedsNoRoomInAFullQueue(t *testing.T) { forLoops(t, testDisplacement) }
+
+func testDisplacement(t *testing.T, loops int) {
+	b := startBusy(t, loops, "queue {\n length = 2\n timeout = \"10s\"\n}")
 	late := b.wait("/late/1")
 	b.wait("/usual/1")
 	early := b.send("/early/1")
@@ -108,9 +141,9 @@ func TestWhoGoesFirstNeedsNoRoomInAFullQueue(t *testing.T) {
 	if resp, _ := answer(t, b.send("/usual/2"), "GET"); resp.StatusCode != 503 {
 		t.Errorf("one that goes before nobody: %s", resp.Status)
 	}
-	if n := b.failures(plan.QueueFull); n != 2 || b.backend().Waiting != 2 {
-		t.Errorf("%d were turned away, and %d wait", n, b.backend().Waiting)
-	}
+	waitFor(t, "two to be turned away, and two to wait", func() bool {
+		return b.failures(plan.QueueFull) == 2 && b.backend().Waiting == 2
+	})
 	b.next <- struct{}{}
 	b.next <- struct{}{}
 	if resp, _ := answer(t, early, "GET"); resp.StatusCode != 200 {

@@ -131,7 +131,7 @@ func compileBackend(c *config.Backend, live map[identity]*Live, old *Backend) (*
 		MinHealthy:  c.MinHealthy,
 		firstBackup: c.FirstBackup,
 		Breaker:     compileBreaker(c.CircuitBreaker, old),
-		Room:        new(Room),
+		Room:        newRoom(),
 		Stats:       new(Stats),
 		byID:        make(map[uint64]*Server, len(c.Servers)),
 		hash:        compileHash(c),
@@ -193,6 +193,7 @@ func compileBackend(c *config.Backend, live map[identity]*Live, old *Backend) (*
 		b.StickyTable = compileTable(c.StickyTable, c.Name)
 	}
 	b.roster.Store(b.build(old))
+	b.Room.current.CompareAndSwap(nil, b) // A later version comes into force by Refresh.
 	return b, nil
 }
 

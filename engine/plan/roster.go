@@ -9,6 +9,7 @@ import (
 
 	"github.com/skeinlb/skein/config"
 	"github.com/skeinlb/skein/engine/balance"
+	"github.com/skeinlb/skein/engine/internal/waitq"
 )
 
 // Room is what a backend keeps from plan to plan while its name stays the same. Any loop may use it.
@@ -22,6 +23,9 @@ type Room struct {
 	turns   atomic.Uint64 // of round robin, by all loops
 	_       [56]byte
 
+	Queue   *waitq.Queue[*Server] // It orders the waiting requests of all loops.
+	current atomic.Pointer[Backend]
+
 	foremost [MaxLoops]atomic.Int32 // see Foremost
 
 	mu sync.Mutex
@@ -31,13 +35,22 @@ type Room struct {
 	newest uint64 // age of the backend that was refreshed last
 }
 
+func newRoom() *Room { return &Room{Queue: new(waitq.Queue[*Server])} }
+
+// Backend returns the version of the backend that is in force.
+func (r *Room) Backend() *Backend { return r.current.Load() }
+
 // Foremost returns the lowest priority among the clients that wait on a loop, as it has said by SetForemost. Any loop may ask.
+//
+// Deprecated: Queue orders the requests of all loops.
 func (r *Room) Foremost(loop int) (priority int16, waits bool) {
 	v := r.foremost[loop].Load()
 	return int16(v >> 1), v&1 != 0
 }
 
 // SetForemost is for that loop alone.
+//
+// Deprecated: Queue orders the requests of all loops.
 func (r *Room) SetForemost(loop int, priority int16, waits bool) {
 	v := int32(0)
 	if waits {
@@ -211,6 +224,7 @@ func (b *Backend) Refresh(now int64) (next int64) {
 		return 0
 	}
 	room.newest = b.age
+	defer room.current.Store(b) // Its roster must be ready first.
 	soonest := func(at int64) {
 		if next == 0 || at < next {
 			next = at

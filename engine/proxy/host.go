@@ -51,8 +51,9 @@ func (s *server) side() exchange.Server {
 	return s
 }
 
-func (h host) Unused(s *plan.Server, b *plan.Backend) bool {
-	return b.Files == nil && len(h.w.pool(s, b).idle) > 0
+func (h host) Unused(s *plan.Server) bool {
+	p, _ := s.Local[h.w.id].(*pool)
+	return p != nil && len(p.idle)+len(p.owned) > 0
 }
 
 func (h host) CloseUnused(s *plan.Server) bool {
@@ -60,13 +61,9 @@ func (h host) CloseUnused(s *plan.Server) bool {
 	return p != nil && p.closeIdle(1) > 0
 }
 
-func (h host) Others(f func(*exchange.Group) bool) {
-	for _, o := range h.w.shared.Workers {
-		if o != h.w && !f(&o.group) {
-			return
-		}
-	}
-}
+func (h host) Loops() int { return len(h.w.shared.Workers) }
+
+func (h host) Group(loop int) *exchange.Group { return &h.w.shared.Workers[loop].group }
 
 func (h host) Clients() (open int64, loops int) {
 	for _, o := range h.w.shared.Workers {

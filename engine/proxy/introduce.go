@@ -50,11 +50,6 @@ func (c *client) introduction() (who proxyproto.Client) {
 // versionNames are the names that OpenSSL gives to versions of TLS, and that servers therefore expect.
 var versionNames = map[uint16]string{tls.VersionTLS10: "TLSv1", tls.VersionTLS11: "TLSv1.1", tls.VersionTLS12: "TLSv1.2", tls.VersionTLS13: "TLSv1.3"}
 
-// contended says that somebody on this loop needs the place that s has on its server, and could not use s itself.
-func (s *server) contended() bool {
-	return s.way.proxy != 0 && s.pool.server.Bounded.Load() && s.w.group.Waiting() > 0
-}
-
 // maxIntroduced bounds the unused connections to servers that are about one client: one to each of some servers, or as many as it has requests at once.
 const maxIntroduced = 8
 
@@ -75,6 +70,7 @@ func (s *server) stayWith(c *client) {
 	if s.way.proxy != 0 {
 		s.slot = len(s.pool.owned)
 		s.pool.owned = append(s.pool.owned, s)
+		s.w.group.Freed(s.pool.server)
 	}
 	s.await(s.pool.age)
 }

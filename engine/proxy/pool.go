@@ -103,7 +103,7 @@ func (p *pool) wants(w *Worker) bool {
 	if w.draining || len(p.idle) >= maxIdle || p.gone || !p.server.TakesStuck() {
 		return false
 	}
-	return !p.server.Bounded.Load() || !w.group.WantedElsewhere() && p.server.Surplus() == 0
+	return !p.server.Bounded.Load() || p.server.Surplus() == 0
 }
 
 func (p *pool) put(s *server) {

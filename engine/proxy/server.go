@@ -241,7 +241,7 @@ func (s *server) Expired() {
 func (s *server) rest() {
 	w := s.w
 	holder := s.holder
-	if !s.keep || s.way != s.pool.way || s.failed || s.full || s.ended || s.more || len(s.in) > 0 || !s.pool.wants(w) || s.contended() {
+	if !s.keep || s.way != s.pool.way || s.failed || s.full || s.ended || s.more || len(s.in) > 0 || !s.pool.wants(w) {
 		s.drop()
 		return
 	}

@@ -24,7 +24,6 @@ type attemptUse struct {
 	programs *config.Programs // See Programs.
 	target   *plan.Server     // The exchange counts as active on it; nil: on none.
 	reason   plan.Failure     // The last server could not be reached for this reason.
-	called   bool             // The request has waited, and it is its turn.
 	placed   bool             // It has a place on its server itself, not by a connection.
 	proving  bool             // The server of a session has not answered yet.
 	deadline int64            // It is that of the response; 0: the timer has it.
@@ -35,9 +34,9 @@ type attemptUse struct {
 	hashed bool
 
 	// Of the queue.
-	waiting      bool
-	priority     int16 // The lowest goes first.
-	nextW, prevW *attempt
+	waiting  bool
+	priority int16  // The lowest goes first.
+	awaited  uint64 // It waits for the server with this ID, or for waitq.AnyServer.
 
 	atBackend
 }
@@ -46,6 +45,8 @@ type attemptUse struct {
 type atBackend struct {
 	entered   bool           // The backend counts the request.
 	admission plan.Admission // Its circuit breaker waits for the result.
+
+	ticket ticket
 
 	tried   uint64 // These servers, by index, cannot be reached.
 	retries int
@@ -189,15 +190,15 @@ func (a *attempt) joined() {
 func (a *attempt) freePlace() {
 	if a.placed {
 		a.placed = false
-		a.target.Release()
-		a.x.g.Freed(a.target)
+		a.x.g.releasePlace(a.target)
 	}
 }
 
 // leaveServer ends the request's part at its server, before another request replaces it.
 func (a *attempt) leaveServer() {
 	a.leave()
-	a.x.rec.server, a.called = nil, false
+	a.x.rec.server = nil
+	a.ticket = ticket{}
 }
 
 // HandOn has a server of another backend answer a request of which the present one has answered and

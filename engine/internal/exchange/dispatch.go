@@ -9,7 +9,11 @@ import (
 
 // dispatch sends the request to a server: over an unused connection, or by connecting. text is the request as far as it is there; more says that the
 // rest comes at once.
-func (a *attempt) dispatch(text []byte, more bool) {
+func (a *attempt) dispatch(text []byte, more bool) { a.dispatchWith(&grant{}, text, more) }
+
+// dispatchWith is dispatch for a request that may have waited. It notes in turn whether it has used
+// the reserved place.
+func (a *attempt) dispatchWith(turn *grant, text []byte, more bool) {
 	x := a.x
 	g := x.g
 	if a.backend.ProxyProtocol != 0 && x.filters.cache.renews() { // a renewal has no client that the header could name
@@ -32,7 +36,7 @@ func (a *attempt) dispatch(text []byte, more bool) {
 		}
 		text = x.Body.rest(text)
 	}
-	var only *plan.Server // see tryElsewhere
+	only := turn.server // see tryElsewhere
 	for {
 		s := only
 		if only = nil; s == nil {
@@ -41,9 +45,9 @@ func (a *attempt) dispatch(text []byte, more bool) {
 		if s == nil && a.tried != 0 && a.retries == 0 {
 			// Those tried were merely full, and the one that had a place has gone meanwhile.
 			a.tried = 0
-			if s = a.pick(); s != nil {
+			if a.pick() != nil {
 				x.Body.retain(text)
-				a.enqueue(s)
+				a.enqueue()
 				return
 			}
 		}
@@ -57,22 +61,26 @@ func (a *attempt) dispatch(text []byte, more bool) {
 			x.rec.retries++
 			x.rec.moved = true
 		}
-		if !a.fresh {
+		behindQueue := s != turn.server && hasQueue(s)
+		if !a.fresh && !behindQueue {
 			if to := g.Host.Reuse(x, s, a.backend, x.Body.isIdempotent()); to != nil {
 				if a.sendOver(to, s, text, more) {
 					return
 				}
 				text = x.Body.rest(text)
+				if s == turn.server {
+					only = s
+				}
 				continue
 			}
 		}
-		if !s.Acquire() && !((a.fresh || !x.Body.isIdempotent() || a.backend.ProxyProtocol != 0 || len(a.serverName) > 0) && g.Host.CloseUnused(s) && s.Acquire()) {
+		if !a.acquire(s, turn, behindQueue) {
 			var found bool
 			if only, found = a.tryElsewhere(s); found {
 				continue
 			}
 			x.Body.retain(text)
-			a.enqueue(s)
+			a.enqueue()
 			return
 		}
 		a.join(s)
@@ -86,6 +94,26 @@ func (a *attempt) dispatch(text []byte, more bool) {
 			return
 		}
 	}
+}
+
+// acquire gets a place on s for a new connection, and reports whether there was one.
+func (a *attempt) acquire(s *plan.Server, turn *grant, behindQueue bool) bool {
+	g := a.x.g
+	switch {
+	case s == turn.server && turn.reserved:
+		turn.reserved = false
+		return true
+	case behindQueue:
+		// A failure of Acquire asks the other nodes for a larger share, so it is called here too.
+		if s.Acquire() {
+			g.releasePlace(s)
+		}
+		return false
+	case s.Acquire():
+		return true
+	}
+	// An idle connection that this request could not use makes room for a new one.
+	return g.Host.Unused(s) && g.Host.CloseUnused(s) && s.Acquire()
 }
 
 // noteServerName notes the name for TLS to the server, if that follows the request in text.

@@ -95,33 +95,26 @@ type Group struct {
 	first      []turn // of those who had to wait for that, in the middle of their share; before the others
 	next       []turn // the same of those who have yet to begin with theirs; behind first
 
-	spare       *Exchange
-	queues      map[string]*queue // by backend
-	due         bool              // a queue is
-	ownTurn     bool              // the last place that was freed went to a client of this loop
-	look        func(*Group) bool
-	wanted      bool // what look has found: somebody waits there
-	turns       []turn
-	spareTurns  []turn
-	bulk        bulk
-	fewStreams  Lane
-	manyStreams Lane
-	lines       lines
+	spare          *Exchange
+	waiters        map[*ticket]*attempt // The requests of this loop that are in queues.
+	serversChanged bool                 // The waiters have to be reviewed.
+	turns          []turn
+	spareTurns     []turn
+	bulk           bulk
+	fewStreams     Lane
+	manyStreams    Lane
+	lines          lines
 
 	// Any goroutine may read the following.
 	waiting atomic.Int64 // exchanges in queues
-	roused  atomic.Bool  // another loop has said that a place is free, and we have not looked yet
+	due     dueQueues
 }
 
 // Init makes g ready. ring is the loop's part of the access log.
 func (g *Group) Init(ring *accesslog.Ring) {
 	g.Out = make([]byte, 0, LargeBuffer+message.DefaultHead)
-	g.queues = map[string]*queue{}
+	g.waiters = map[*ticket]*attempt{}
 	g.Buffers.Growth.State = g.Memory
-	g.look = func(o *Group) bool { // made once: whoever has a bounded server asks after each request
-		g.wanted = o.waiting.Load() > 0
-		return !g.wanted
-	}
 	g.texts.init()
 	g.verdict.Loop = g.ID
 	g.lines.ring = ring
@@ -147,8 +140,10 @@ func (g *Group) Again(r Runner, serial uint64) { g.turns = append(g.turns, turn{
 // After runs at the end of an iteration, when no handler is in the middle of something: places that have become free, and those whose turn was
 // over. It reports whether there is more to do.
 func (g *Group) After() bool {
-	if g.due {
-		g.due = false
+	if g.serversChanged {
+		g.reviewWaiters()
+	}
+	if g.due.pending.Load() {
 		g.serveQueues()
 	}
 	more := len(g.woken) > 0 && g.wake()
@@ -170,7 +165,8 @@ func (g *Group) After() bool {
 		g.spareTurns = turns
 	}
 	more = more || len(g.fewStreams.turns.waiting)+len(g.manyStreams.turns.waiting) > 0
-	return more || len(g.bulk.waiting) > 0 || g.due || len(g.turns) > 0 || len(g.first)+len(g.next) > 0
+	more = more || g.serversChanged || g.due.pending.Load()
+	return more || len(g.bulk.waiting) > 0 || len(g.turns) > 0 || len(g.first)+len(g.next) > 0
 }
 
 // Waiting returns how many exchanges wait in queues. Any goroutine may call it.

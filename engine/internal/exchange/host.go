@@ -11,14 +11,15 @@ type Host interface {
 	// nothing to wait for, nor a connection that has the place which was acquired on s. Without a side the place has been given back.
 	Connect(x *Exchange, s *plan.Server, b *plan.Backend) (to Server, ready bool, why plan.Failure)
 
-	// Unused says whether Reuse would find a connection.
-	Unused(s *plan.Server, b *plan.Backend) bool
+	// Unused reports whether an idle connection of this loop has a place on s.
+	Unused(s *plan.Server) bool
 
 	// CloseUnused closes an unused connection to s, and says whether there was one.
 	CloseUnused(s *plan.Server) bool
 
-	// Others calls f for the groups of all other loops until it returns false.
-	Others(f func(*Group) bool)
+	// Loops returns the number of loops, and Group the group of one of them.
+	Loops() int
+	Group(loop int) *Group
 
 	// Clients counts the connections of clients on all loops, and the loops.
 	Clients() (open int64, loops int)

@@ -1,89 +1,185 @@
 package exchange
 
-import "github.com/skeinlb/skein/engine/plan"
+import (
+	"slices"
+	"sync"
+	"sync/atomic"
 
-// Clients of one backend wait on every loop, and any loop may free a place on one of its servers. So loops tell one another.
+	"github.com/skeinlb/skein/engine/internal/waitq"
+	"github.com/skeinlb/skein/engine/plan"
+)
 
-// Freed notes that a place on s, or an idle connection to it, has become free. It is for the loop on which the client waits that goes first. Where none
-// does, loops take turns: the one that frees a place would otherwise always be the first to fill it.
+// Any loop may free a place on a server, and the first request in the queue may be on any other.
+// Two rules keep the order of the queue, whatever the number of loops:
+//
+//   - A new request takes neither a place nor an idle connection that a waiting one could use.
+//   - A loop that has either gives it away at the end of its iteration. A loop learns that it has
+//     from Freed, or from the loop on which the demand for the server has begun.
+
+// placesPerTurn bounds the places of a backend that a loop gives away in one iteration. A round over
+// the servers is always completed.
+const placesPerTurn = 256
+
+// dueQueues lists the backends whose queues a loop has to serve. Any loop may add one.
+type dueQueues struct {
+	pending atomic.Bool  // It equals len(rooms) > 0.
+	taken   []*plan.Room // Owned by the loop.
+
+	mu    sync.Mutex
+	rooms []*plan.Room // Guarded by mu.
+}
+
+// add reports whether the list was empty.
+func (d *dueQueues) add(room *plan.Room) (first bool) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if !slices.Contains(d.rooms, room) {
+		d.rooms = append(d.rooms, room)
+	}
+	return !d.pending.Swap(true)
+}
+
+// take empties the list. The result is valid until the next call.
+func (d *dueQueues) take() []*plan.Room {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	clear(d.taken)
+	d.rooms, d.taken = d.taken[:0], d.rooms
+	d.pending.Store(false)
+	return d.taken
+}
+
+// Freed notes that a place on s, or an idle connection to it, has become free.
 func (g *Group) Freed(s *plan.Server) {
-	if !s.Bounded.Load() {
-		return
+	if s.Bounded.Load() && s.Room().Queue.Len() > 0 {
+		g.due.add(s.Room())
 	}
-	q := g.queues[s.Backend]
-	mine, others := q != nil && q.n > 0, s.Room().Waiting.Load()
-	if mine {
-		others -= int64(q.n)
+}
+
+// releasePlace gives back a place on s that no connection has.
+func (g *Group) releasePlace(s *plan.Server) {
+	s.Release()
+	g.Freed(s)
+}
+
+// notify has a loop serve the queue of room at the end of its iteration.
+func (g *Group) notify(loop int, room *plan.Room) {
+	other := g.Host.Group(loop)
+	if other.due.add(room) && other != g {
+		// The post only wakes the loop. If its mailbox is full, it wakes anyway.
+		other.Loop.Post(func() {})
 	}
-	if others > 0 {
-		to, first := g.foremost(s.Room())
-		if to != nil && (!mine || first < q.first.priority || first == q.first.priority && g.ownTurn) {
-			g.ownTurn = false
-			if g.offer(to) {
+}
+
+// notifyAll asks all loops for their idle connections.
+func (g *Group) notifyAll(room *plan.Room) {
+	for loop := range g.Host.Loops() {
+		g.notify(loop, room)
+	}
+}
+
+// Rouse looks after the queues again: a server may have become usable, or not.
+func (g *Group) Rouse() { g.serversChanged = true }
+
+// reviewWaiters dispatches the requests again whose servers can no longer be waited for.
+func (g *Group) reviewWaiters() {
+	g.serversChanged = false
+	rooms := map[*plan.Room]bool{}
+	for _, a := range g.waiters {
+		room := a.backend.Room
+		rooms[room] = true
+		a.repin(room.Backend())
+		awaited := a.awaitedServer()
+		noServerLeft := awaited == waitq.AnyServer && !a.backend.Takes()
+		if awaited != a.awaited || noServerLeft {
+			a.resume(nil)
+		}
+	}
+	for room := range rooms {
+		g.notifyAll(room)
+	}
+}
+
+// serveQueues runs at the end of an iteration, when no handler is in the middle of its work.
+func (g *Group) serveQueues() {
+	for _, room := range g.due.take() {
+		g.distributePlaces(room)
+		g.collectTickets(room)
+		if room.Queue.NewDemand() {
+			g.notifyAll(room)
+		}
+	}
+}
+
+// distributePlaces offers one place of each server in a round, so that servers which return
+// together share the waiting requests.
+func (g *Group) distributePlaces(room *plan.Room) {
+	b := room.Backend()
+	for given := 0; given < placesPerTurn; {
+		before := given
+		for _, s := range b.Servers {
+			if room.Queue.Len() == 0 {
 				return
 			}
+			if s.TakesStuck() && g.offerPlace(s, b) {
+				given++
+			}
+		}
+		if given == before {
+			return
 		}
 	}
-	if mine {
-		g.ownTurn = true
-		q.due = true
-		g.due = true
-	}
+	g.due.add(room)
 }
 
-// foremost finds the other loop on which the client waits for a place in r that goes first, and its priority. Loops that are about to look anyway do
-// not count.
-func (g *Group) foremost(r *plan.Room) (to *Group, first int16) {
-	g.Host.Others(func(o *Group) bool {
-		if p, waits := r.Foremost(o.ID); waits && !o.roused.Load() && (to == nil || p < first) {
-			to, first = o, p
+// offerPlace gives an idle connection or a place to the first request that waits for s. It reports
+// whether it has made progress.
+func (g *Group) offerPlace(s *plan.Server, b *plan.Backend) bool {
+	queue, offer := b.Room.Queue, offerOf(s)
+	closed := false
+	if g.Host.Unused(s) {
+		if t := queue.TakeFirst(offer, g.ID); t != nil {
+			g.waiters[t].resume(s)
+			return true
 		}
-		return true
-	})
-	return to, first
-}
-
-// tellForemost lets the other loops know who goes first in q.
-func (g *Group) tellForemost(q *queue, r *plan.Room) {
-	if q.first == nil {
-		r.SetForemost(g.ID, 0, false)
-	} else {
-		r.SetForemost(g.ID, q.first.priority, true)
-	}
-}
-
-// offer has another loop look after its queues, and reports whether it will. When it has, it is this loop's turn: the place may be on a server that nobody
-// there waits for.
-func (g *Group) offer(to *Group) bool {
-	if !to.roused.CompareAndSwap(false, true) {
-		return false
-	}
-	look := func() {
-		to.roused.Store(false)
-		to.Rouse()
-		to.serveQueues()
-		if g.waiting.Load() > 0 {
-			g.Loop.Post(g.Rouse)
+		// A connection stays on its loop, so the request of another loop gets only its place.
+		if !hasPlace(s) && queue.Wants(offer) {
+			closed = g.Host.CloseUnused(s)
 		}
 	}
-	if to.Loop.Post(look) {
-		return true
+	if !hasPlace(s) {
+		return closed
 	}
-	to.roused.Store(false) // its mailbox is full; the next place that is freed is offered again
-	return false
+	loop, granted := queue.Grant(offer, s)
+	if granted && loop != g.ID {
+		g.notify(loop, b.Room)
+	}
+	return granted || closed
 }
 
-// WantedElsewhere says whether an exchange of another loop waits for a place on some server.
-func (g *Group) WantedElsewhere() bool {
-	g.wanted = false
-	g.Host.Others(g.look)
-	return g.wanted
+// collectTickets goes on with the requests of this loop that have got a place, or were displaced.
+func (g *Group) collectTickets(room *plan.Room) {
+	for range placesPerTurn {
+		t := room.Queue.Decided(g.ID)
+		if t == nil {
+			return
+		}
+		g.waiters[t].collect()
+	}
+	g.due.add(room)
 }
 
-// ask has the other loops close one unused connection to s each, since an exchange of this loop needs its place.
-func (g *Group) ask(s *plan.Server) {
-	g.Host.Others(func(o *Group) bool {
-		o.Loop.Post(func() { o.Host.CloseUnused(s) })
-		return true
-	})
+func offerOf(s *plan.Server) waitq.Offer {
+	return waitq.Offer{ServerID: s.ID, TakesNew: s.TakesNew()}
+}
+
+// hasQueue reports whether requests wait for s, so that a new one must not pass them.
+func hasQueue(s *plan.Server) bool {
+	return s.Bounded.Load() && s.Room().Queue.Wants(offerOf(s))
+}
+
+// hasPlace reports whether s would take another connection now.
+func hasPlace(s *plan.Server) bool {
+	limit, bounded := s.Places()
+	return !bounded || s.Open.Load() < limit
 }

@@ -2,8 +2,19 @@ package exchange
 
 import (
 	"github.com/skeinlb/skein/engine/internal/message"
+	"github.com/skeinlb/skein/engine/internal/waitq"
 	"github.com/skeinlb/skein/engine/plan"
 )
+
+// ticket is the position of a request in the queue of its backend.
+type ticket = waitq.Ticket[*plan.Server]
+
+// grant is the right of a request that has waited to pass the queue of a server. The zero value
+// grants nothing.
+type grant struct {
+	server   *plan.Server
+	reserved bool // A place on the server has been acquired for the request, and is not used yet.
+}
 
 // tryElsewhere says whether another server has a place, and marks s as tried if so. An exchange that is stuck to s waits for s; and that
 // primaries are busy does not bring backups into play. only is the one that is to be asked: it shares its bit with one that was tried, so
@@ -18,7 +29,7 @@ func (a *attempt) tryElsewhere(s *plan.Server) (only *plan.Server, found bool) {
 	}
 	tried := a.tried | s.Bit()
 	a.backend.Takers(func(o *plan.Server) bool {
-		if o == s || failed&o.Bit() != 0 || !hasPlace(o) {
+		if o == s || failed&o.Bit() != 0 || !hasPlace(o) || hasQueue(o) {
 			return true
 		}
 		found = true
@@ -35,134 +46,124 @@ func (a *attempt) tryElsewhere(s *plan.Server) (only *plan.Server, found bool) {
 	return only, found
 }
 
-// enqueue has x wait for a place on s, or on any other server of its backend if nothing binds it to s.
-func (a *attempt) enqueue(s *plan.Server) {
+// enqueue has the request wait for the server to which it is bound, or else for any.
+func (a *attempt) enqueue() {
 	x := a.x
-	g, b := x.g, a.backend
-	if b.Room.Waiting.Add(1) > int64(b.Queue.Length) && !a.called && !a.outranks() {
-		b.Room.Waiting.Add(-1)
-		if !a.redispatch() {
-			x.Page(503, plan.QueueFull, message.OK)
-		}
+	g, room := x.g, a.backend.Room
+	if current := room.Backend(); current != a.backend {
+		// The servers have changed since the request began.
+		a.repin(current)
+		g.Rouse()
+	}
+	a.awaited = a.awaitedServer()
+	request := waitq.Request{Loop: g.ID, Priority: a.priority, ServerID: a.awaited}
+	joined, ok := room.Queue.Join(&a.ticket, request, a.backend.Queue.Length)
+	if !ok {
+		a.turnAway()
 		return
 	}
-	b.Room.Stats.Queued.Add(1)
-	q := g.queues[b.Name]
-	if q == nil {
-		q = &queue{}
-		g.queues[b.Name] = q
+	if joined.Displaced {
+		g.notify(joined.DisplacedLoop, room)
 	}
 	a.leave()
 	x.stage, a.waiting = noServer, true
 	x.from.Await(Nothing)
-	ahead := q.insert(a, nil)
-	g.tellForemost(q, b.Room)
+	x.enterQueue(joined.Ahead)
+	g.waiters[&a.ticket] = a
 	g.waiting.Add(1)
-	x.enterQueue(ahead)
-	g.Loop.SetTimer(&x.timer, g.Loop.Now()+int64(b.Queue.Timeout)-x.rec.queued) // who lost a place to another loop has waited already
-	// Ask the others for a connection that they do not need. From here on whoever frees one sees that somebody waits; a place
-	// that was freed just before is looked for at the end of this iteration.
-	g.ask(s)
-	q.due = true
-	g.due = true
+	room.Stats.Queued.Add(1)
+	room.Waiting.Add(1)
+	// An earlier wait of the same request counts towards the timeout.
+	g.Loop.SetTimer(&x.timer, g.Loop.Now()+int64(a.backend.Queue.Timeout)-x.rec.queued)
+	// A loop that has freed a place just before has not seen this request.
+	g.due.add(room)
 }
 
-// outranks has the last one that waits on this loop give way to x, which goes before it, where the queue is full.
-func (a *attempt) outranks() bool {
-	q := a.x.g.queues[a.backend.Name]
-	if q == nil || q.last == nil || q.last.priority <= a.priority {
-		return false
+// awaitedServer returns the ID of the only server that the request may use, or waitq.AnyServer.
+func (a *attempt) awaitedServer() uint64 {
+	if a.stuck != nil && a.stuck.TakesStuck() {
+		return a.stuck.ID
 	}
-	last := q.last
-	last.unqueue()
-	a.x.g.Again((*outranked)(last.x), last.x.serial)
-	return true
+	return waitq.AnyServer
 }
 
-// outranked is an exchange that has given way. Its client is told at the end of the iteration, when no handler is in the middle of something.
-type outranked Exchange
-
-// Run implements Runner.
-func (o *outranked) Run(serial uint64) {
-	x := (*Exchange)(o)
-	if x.serial != serial {
-		return
+// turnAway goes on with a request for which the queue has no room.
+func (a *attempt) turnAway() {
+	if !a.redispatch() {
+		a.x.Page(503, plan.QueueFull, message.OK)
 	}
-	from := x.from
-	if !x.Attempt.redispatch() {
-		x.Page(503, plan.QueueFull, message.OK)
-	}
-	from.Settle()
 }
 
-// unqueue takes x out of its queue.
-func (a *attempt) unqueue() {
+// endWait takes the request out of the queue. If it returns a server, the caller has a place on it.
+func (a *attempt) endWait() *plan.Server {
 	x := a.x
-	g := x.g
-	q := g.queues[a.backend.Name]
-	q.remove(a)
-	g.tellForemost(q, a.backend.Room)
+	g, room := x.g, a.backend.Room
+	place := room.Queue.Leave(&a.ticket)
 	a.waiting = false
+	delete(g.waiters, &a.ticket)
 	g.waiting.Add(-1)
-	a.backend.Room.Waiting.Add(-1)
+	room.Waiting.Add(-1)
 	x.leaveQueue()
 	g.Loop.StopTimer(&x.timer)
+	return place
 }
 
-// serveQueues gives free places to those who wait for them. It runs at the end of an iteration, when no handler is in the
-// middle of something.
-func (g *Group) serveQueues() {
-	for _, q := range g.queues {
-		if !q.due {
-			continue
-		}
-		q.due = false
-		n := q.n // who joins while we look has its turn next time
-		for a := q.first; a != nil && n > 0; n-- {
-			next := a.nextW
-			if a.placeFor() {
-				a.call(q, next)
-				if next != nil && !next.waiting { // the last one has given way to a client that has come meanwhile
-					break
-				}
-			}
-			a = next
-		}
+// unqueue takes the request out of the queue. A place that was on its way to it goes to the next.
+func (a *attempt) unqueue() {
+	if place := a.endWait(); place != nil {
+		a.x.g.releasePlace(place)
 	}
 }
 
-// call sends x, whose turn it is, to a server that has a place. If an exchange of another loop was quicker, x stands where it stood, before
-// next: neither behind all who came later, nor turned away because the queue has become full meanwhile.
-func (a *attempt) call(q *queue, next *attempt) {
-	x := a.x
-	from, serial, room := x.from, x.serial, a.backend.Room
-	room.Waiting.Add(1) // nobody else gets its place in the queue until it is known whether x needs it
-	a.unqueue()
-	a.tried, a.called = 0, true
-	a.dispatch(x.Body.kept(), false)
-	room.Waiting.Add(-1)
-	if x.serial == serial {
-		a.called = false
-		if a.waiting && a.backend.Room == room { // else it waits for the backend of a page
-			q.remove(a)
-			q.insert(a, next)
-		}
+// collect goes on with a request that has got a place, or was displaced.
+func (a *attempt) collect() {
+	from := a.x.from
+	if place := a.endWait(); place != nil {
+		a.takeTurn(grant{server: place, reserved: true})
+	} else {
+		a.turnAway()
 	}
 	from.Settle()
 }
 
-// placeFor says whether a server that x may use has a place or an idle connection on this loop.
-func (a *attempt) placeFor() bool {
-	if s := a.stuck; s != nil && s.TakesStuck() {
-		return a.canUse(s)
+// resume dispatches a waiting request without a reserved place. It may pass the queue of s, unless
+// s is nil.
+func (a *attempt) resume(s *plan.Server) {
+	from := a.x.from
+	a.unqueue()
+	a.takeTurn(grant{server: s})
+	from.Settle()
+}
+
+// takeTurn dispatches a request that has waited. If it has to wait again, it keeps its position.
+func (a *attempt) takeTurn(turn grant) {
+	g, offered := a.x.g, turn.server
+	a.repin(a.backend.Room.Backend())
+	a.tried = 0
+	turn.server = a.stillUsable(offered)
+	if turn.server != nil && turn.server != a.stuck {
+		a.learn = true
 	}
-	usable, found := false, false
-	a.backend.Takers(func(s *plan.Server) bool {
-		usable = true
-		found = a.canUse(s)
-		return !found
-	})
-	return found || !usable // nobody is left to wait for: dispatch will say so
+	a.dispatchWith(&turn, a.x.Body.kept(), false)
+	if turn.reserved {
+		g.releasePlace(offered)
+	}
+}
+
+// stillUsable returns the offered server as the request's plan has it. It returns nil if the server
+// has changed or failed while the offer was on its way.
+func (a *attempt) stillUsable(offered *plan.Server) *plan.Server {
+	if offered == nil {
+		return nil
+	}
+	s := a.backend.ByHash(offered.ID)
+	if s == nil || s.Live != offered.Live {
+		return nil
+	}
+	if s != a.stuck && !s.TakesNew() {
+		return nil
+	}
+	return s
 }
 
 // redispatch sends an exchange to another server that has a place, when the one to which it belongs has had none for too long. From then
@@ -186,49 +187,37 @@ func (a *attempt) redispatch() bool {
 	return true
 }
 
-// canUse says whether s has a place, or an unused connection on this loop.
+// canUse reports whether s has a place, or an unused connection on this loop, for a new request.
 func (a *attempt) canUse(s *plan.Server) bool {
-	return hasPlace(s) || a.x.g.Host.Unused(s, a.backend)
+	return (hasPlace(s) || a.x.g.Host.Unused(s)) && !hasQueue(s)
 }
 
-// hasPlace says whether s would take another connection now.
-func hasPlace(s *plan.Server) bool {
-	limit, bounded := s.Places()
-	return !bounded || s.Open.Load() < limit
+// repin gives the request a later version of its backend, because the servers of a former plan are
+// no longer looked after.
+func (a *attempt) repin(b *plan.Backend) {
+	old := a.backend
+	if old == b {
+		return
+	}
+	if a.entered && old.Room != b.Room {
+		old.Exit()
+		b.Room.Entered.Add(1)
+	}
+	a.backend = b
+	// A key from another part of the request than the new table's keys would be a wrong entry.
+	a.keyed = a.keyed && old.StickyTable.SameKeys(b.StickyTable)
+	if a.stuck != nil {
+		a.stuck = b.ByHash(a.stuck.ID)
+	}
 }
 
-// Repin gives the exchanges that wait the backends of the new plan: the old one's servers are not looked after any more.
+// Repin moves the requests that wait for a removed backend to the queue of its namesake in p.
 func (g *Group) Repin(p *plan.Plan) {
-	for name, q := range g.queues {
-		b := p.Backend(name)
-		if b == nil {
-			continue
+	for _, a := range g.waiters {
+		if b := p.Backend(a.backend.Name); b != nil && b.Room != a.backend.Room {
+			a.unqueue()
+			a.repin(b)
+			a.enqueue()
 		}
-		for a := q.first; a != nil; a = a.nextW {
-			old := a.backend
-			if old.Room != b.Room { // it was gone meanwhile: what x counts as goes along
-				old.Room.Waiting.Add(-1)
-				b.Room.Waiting.Add(1)
-				if a.entered {
-					old.Exit()
-					b.Room.Entered.Add(1)
-				}
-			}
-			a.backend = b
-			// A key that was taken from another part of the request than the new table's keys are would be a wrong entry.
-			a.keyed = a.keyed && old.StickyTable.SameKeys(b.StickyTable)
-			if a.stuck != nil {
-				a.stuck = b.ByHash(a.stuck.ID)
-			}
-		}
-		g.tellForemost(q, b.Room)
 	}
-}
-
-// Rouse looks after the queues again: a server may have become usable, or not.
-func (g *Group) Rouse() {
-	for _, q := range g.queues {
-		q.due = q.n > 0
-	}
-	g.due = true
 }

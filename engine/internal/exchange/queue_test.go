@@ -2,9 +2,7 @@ package exchange
 
 import (
 	"fmt"
-	"math/rand/v2"
 	"net/netip"
-	"slices"
 	"testing"
 	"time"
 
@@ -68,10 +66,11 @@ func (cr *crowd) Connect(*Exchange, *plan.Server, *plan.Backend) (Server, bool, 
 	return nil, false, plan.ConnectError
 }
 
-func (cr *crowd) Unused(*plan.Server, *plan.Backend) bool { return cr.dead > 0 }
-func (cr *crowd) CloseUnused(*plan.Server) bool           { return false }
-func (cr *crowd) Others(func(*Group) bool)                {}
-func (cr *crowd) Clients() (int64, int)                   { return 0, 1 }
+func (cr *crowd) Unused(*plan.Server) bool      { return cr.dead > 0 }
+func (cr *crowd) CloseUnused(*plan.Server) bool { return false }
+func (cr *crowd) Loops() int                    { return 1 }
+func (cr *crowd) Group(int) *Group              { return cr.g }
+func (cr *crowd) Clients() (int64, int)         { return 0, 1 }
 
 // compiled returns the plan of a backend with that queue and a server that takes so many connections.
 func (cr *crowd) compiled(queue string, most int) *plan.Plan {
@@ -139,7 +138,7 @@ func TestWhoMustWaitAgainHasWaitedAlready(t *testing.T) {
 		t.Fatal("the server has no place for the other loop's client")
 	}
 	a.x.rec.queued = int64(time.Hour)
-	a.x.Attempt.enqueue(s)
+	a.x.Attempt.enqueue()
 	a.told = cr.g.Loop.Stop
 	cr.g.Loop.Run()
 	if a.status != 503 {
@@ -157,7 +156,7 @@ func TestWhoWasCalledInVainKeepsItsTurn(t *testing.T) {
 	var waiting []*attempt
 	for range 3 {
 		a := cr.asks()
-		a.x.Attempt.enqueue(s)
+		a.x.Attempt.enqueue()
 		waiting = append(waiting, &a.x.Attempt)
 	}
 	cr.dead = 1
@@ -165,13 +164,11 @@ func TestWhoWasCalledInVainKeepsItsTurn(t *testing.T) {
 	g.Repin(cr.plan)
 
 	g.serveQueues()
-	q := g.queues["b"]
-	var got []*attempt
-	for x := q.first; x != nil; x = x.nextW {
-		got = append(got, x)
-	}
-	if !slices.Equal(got, waiting) || q.last != waiting[2] || q.n != 3 {
-		t.Errorf("%d wait, the first at %d, the last at %d", q.n, slices.Index(waiting, q.first), slices.Index(waiting, q.last))
+	q := s.Room().Queue
+	for i, a := range waiting {
+		if q.TakeFirst(offerOf(s), 0) != &a.ticket {
+			t.Errorf("request %d has lost its position", i)
+		}
 	}
 	if n := cr.plan.Backends[0].Room.Waiting.Load(); n != 3 || g.Waiting() != 3 || s.Open.Load() != 1 {
 		t.Errorf("%d wait, says the backend, and %d, says the loop, with %d connections to the server; want 3, 3 and 1", n, g.Waiting(), s.Open.Load())
@@ -179,50 +176,31 @@ func TestWhoWasCalledInVainKeepsItsTurn(t *testing.T) {
 	for _, a := range waiting {
 		a.x.Abandon(Closed)
 	}
-	if n := cr.plan.Backends[0].Room.Waiting.Load(); n != 0 || q.first != nil || q.last != nil || q.n != 0 {
+	if n := cr.plan.Backends[0].Room.Waiting.Load(); n != 0 || q.Len() != 0 {
 		t.Errorf("%d wait when all is over", n)
 	}
 }
 
-func TestAQueueIsInOrderWhateverComesAndGoes(t *testing.T) {
-	// Exchanges of five priorities come, and go from anywhere. Each stands behind all that go before it, and hears how many those are.
-	rnd := rand.New(rand.NewPCG(1, 2))
-	q, stands := &queue{}, []*attempt(nil)
-	for i := range 5000 {
-		if len(stands) > 0 && rnd.IntN(9) < 4 {
-			at := rnd.IntN(len(stands))
-			x := stands[at]
-			var next *attempt
-			if at+1 < len(stands) {
-				next = stands[at+1]
-			}
-			q.remove(x)
-			if i%3 == 0 { // called in vain
-				q.insert(x, next)
-			} else {
-				stands = slices.Delete(stands, at, at+1)
-			}
-		} else {
-			x := &attempt{attemptUse: attemptUse{priority: int16(rnd.IntN(5) - 2)}}
-			at := 0
-			for at < len(stands) && stands[at].priority <= x.priority {
-				at++
-			}
-			if ahead := q.insert(x, nil); ahead != at {
-				t.Fatalf("step %d: %d go before it, want %d", i, ahead, at)
-			}
-			stands = slices.Insert(stands, at, x)
-		}
-		var got, back []*attempt
-		for x := q.first; x != nil; x = x.nextW {
-			got = append(got, x)
-		}
-		for x := q.last; x != nil; x = x.prevW {
-			back = append(back, x)
-		}
-		slices.Reverse(back)
-		if !slices.Equal(got, stands) || !slices.Equal(back, stands) || q.n != len(stands) || len(q.ranks) > 5 {
-			t.Fatalf("step %d: %d stand there, %d from behind, %d are counted in %d ranks, want %d", i, len(got), len(back), q.n, len(q.ranks), len(stands))
-		}
+func TestAPlaceOnItsWayToAClientThatLeavesIsFreeAgain(t *testing.T) {
+	cr := newCrowd(t, "length = 1", 1)
+	a, s := cr.asks(), cr.server()
+	a.x.Attempt.enqueue()
+	if _, granted := s.Room().Queue.Grant(offerOf(s), s); !granted {
+		t.Fatal("the request gets no place")
+	}
+	a.x.Abandon(Closed)
+	cr.g.serveQueues()
+	if n := s.Open.Load(); n != 0 {
+		t.Errorf("%d places are taken, want 0", n)
+	}
+}
+
+func TestANewRequestLeavesAFreePlaceToOneThatWaits(t *testing.T) {
+	cr := newCrowd(t, "length = 2", 1)
+	cr.asks().x.Attempt.enqueue()
+	x := cr.asks().x
+	x.Attempt.dispatch(x.Body.kept(), false)
+	if n := cr.server().Open.Load(); n != 0 || !x.Attempt.queued() {
+		t.Errorf("%d places are taken, and the new request waits: %v", n, x.Attempt.queued())
 	}
 }
