@@ -1,9 +1,6 @@
 package config
 
-import (
-	"fmt"
-	"time"
-)
+import "time"
 
 // Agent is a program on each server of a backend that says how much the server wants to do, in HAProxy's language for it.
 type Agent struct {
@@ -19,25 +16,16 @@ func (p *parser) agent(parent *body) *Agent {
 	if b == nil {
 		return nil
 	}
-	a := &Agent{Interval: 2 * time.Second}
-	if e := b.attr("port"); e != nil {
-		n, _ := p.integer(e, `"port"`, 1, 65535)
-		a.Port = uint16(n)
-	} else {
+	a := agentSettings.defaults()
+	agentSettings.read(b, a)
+	if !b.has("port") {
 		p.errorf(b.header, "write port = 5555, the port of the agent program on each server", "%s has no port", b.what)
 	}
-	if e := b.attr("interval"); e != nil {
-		if d, ok := p.duration(e, `"interval"`, minInterval, maxInterval); ok {
-			a.Interval = d
-		}
+	if !b.has("timeout") {
+		a.Timeout = min(a.Timeout, a.Interval)
 	}
-	a.Timeout = min(a.Interval, time.Second)
-	if e := b.attr("timeout"); e != nil {
-		if d, ok := p.duration(e, `"timeout"`, 10*time.Millisecond, maxInterval); ok {
-			if a.Timeout = d; d > a.Interval {
-				p.errorf(e.Range(), "make the timeout shorter, or the interval longer", "the timeout %s is longer than the interval %s", shortDuration(d), shortDuration(a.Interval))
-			}
-		}
+	if a.Timeout > a.Interval {
+		p.errorf(b.valueRange("timeout"), "make the timeout shorter, or the interval longer", "the timeout %s is longer than the interval %s", shortDuration(a.Timeout), shortDuration(a.Interval))
 	}
 	if e := b.attr("send"); e != nil {
 		if v, ok := p.str(e, `"send"`); ok {
@@ -50,13 +38,9 @@ func (p *parser) agent(parent *body) *Agent {
 	return a
 }
 
-func describeAgent(a *Agent) string {
-	if a == nil {
+func describeAgentText(a *Agent) string {
+	if a.Send == "" {
 		return ""
 	}
-	s := fmt.Sprintf("port=%d interval=%s timeout=%s", a.Port, shortDuration(a.Interval), shortDuration(a.Timeout))
-	if a.Send != "" {
-		s += " send=" + brief(a.Send)
-	}
-	return s
+	return brief(a.Send)
 }

@@ -156,7 +156,7 @@ func objects(c *Config) []object {
 		all = append(all, describeGeoIP(c.GeoIP))
 	}
 	if r := c.Resolver; len(r.Servers) > 0 || r.Hold > 0 {
-		all = append(all, object{"resolver", join(r.Servers), []attribute{{"servers", join(r.Servers)}, {"hold", after(r.Hold)}}})
+		all = append(all, object{"resolver", join(r.Servers), resolverSettings.describe(&r)})
 	}
 	if c.CacheMemory != cacheMemory && c.CacheMemory != 0 {
 		all = append(all, object{"cache", sizeText(c.CacheMemory), []attribute{{"memory", sizeText(c.CacheMemory)}}})
@@ -169,11 +169,7 @@ func objects(c *Config) []object {
 		all = append(all, describeBGP(c.BGP)...)
 	}
 	for _, v := range c.VIPs {
-		all = append(all, object{"vip " + quote(v.Name), join(v.Addresses), []attribute{
-			{"address", join(v.Addresses)}, {"interface", v.Interface}, {"virtual_mac", nonzero(v.RouterID)}, {"prefer", strings.Join(v.Prefer, ", ")},
-			{"failback", after(v.Failback)}, {"group", v.Group}, {"minimum_servers", nonzero(v.MinimumServers)},
-			{"vrrp", describeVRRP(v.VRRP)}, {"ip_route", join(v.Routes)}, {"announce", describeAnnounce(v)}, {"spread", yesOrNothing(v.Spread)},
-		}})
+		all = append(all, object{"vip " + quote(v.Name), join(v.Addresses), vipSettings.describe(v)})
 	}
 	for _, l := range c.Lists {
 		all = append(all, describeList(l))
@@ -220,10 +216,11 @@ func objects(c *Config) []object {
 			if s.CheckAddress.IsValid() {
 				checked = s.CheckAddress.String()
 			}
-			all = append(all, object{name, s.Where(), []attribute{
-				{"address", s.Where()}, {"size", size}, {"weight", strconv.Itoa(s.Weight)}, {"backup", yes(s.Backup)},
-				{"max_connections", nonzero(s.MaxConnections)}, {"check_address", checked}, {"source", describeSource(s.Source)},
-			}})
+			all = append(all, object{name, s.Where(), slices.Concat(
+				[]attribute{{"address", s.Where()}, {"size", size}},
+				serverSettings.describe(s),
+				[]attribute{{"check_address", checked}, {"source", describeSource(s.Source)}},
+			)})
 		}
 	}
 	if c.HAProxy != nil {
@@ -238,7 +235,7 @@ func objects(c *Config) []object {
 	return all
 }
 
-func describeFrontend(f *Frontend) object {
+func describeRouteNames(f *Frontend) string {
 	var routes []string
 	for _, r := range f.Routes {
 		if r.Site == nil {
@@ -248,31 +245,32 @@ func describeFrontend(f *Frontend) object {
 	for _, r := range f.Passages {
 		routes = append(routes, r.Name)
 	}
-	ports := describePorts(f)
-	where := join(append(slices.Clone(f.VIPs), texts(f.Bind)...))
-	forwarding := ""
-	if f.Forwarding != ForwardProxy {
-		forwarding = f.Forwarding.String()
-		where += ", forwarding " + forwarding
+	return join(routes)
+}
+
+func describeForwarding(f *Frontend) string {
+	if f.Forwarding == ForwardProxy {
+		return ""
 	}
-	o := object{"frontend " + quote(f.Name), ports + " on " + where, []attribute{
-		{"vip", join(f.VIPs)}, {"bind", join(f.Bind)}, {"ports", ports}, {"keep_port", yesOrNothing(f.KeepsPort)}, {"forwarding", forwarding}, {"backend", f.Backend},
-		{"routes", strings.Join(routes, ", ")},
-		{"timeouts headers", shortDuration(f.Timeouts.Headers)}, {"timeouts client", shortDuration(f.Timeouts.Client)},
-		{"timeouts idle", shortDuration(f.Timeouts.Idle)}, {"min_rate", describeMinRate(f)},
-		{"allow", strings.Join(f.Allow, ", ")}, {"deny", strings.Join(f.Deny, ", ")}, {"drop", f.Drop.String()}, {"trusted", strings.Join(f.Trusted, ", ")},
-		{"client_header", f.ClientHeader}, {"strict_paths", map[bool]string{true: "true"}[f.StrictPaths]},
-		{"proxy_protocol", strings.Join(f.ProxyProtocol, ", ")},
-		{"log", yes(!f.NoLog)}, {"traces", noOrNothing(f.NoTraces)},
-	}}
-	o.attrs = append(o.attrs, attribute{"auth", f.Auth}, attribute{"pages", describePages(f.Pages)}, attribute{"compression", describeCompression(f.Compression)},
-		attribute{"cache", describeCache(f.Cache)}, attribute{"priority", nonzero(f.Priority)}, attribute{"bandwidth", f.Bandwidth.String()})
-	o.attrs = append(o.attrs, describeTLS(f)...)
-	o.attrs = append(o.attrs, describeCaps(f)...)
-	o.attrs = append(o.attrs, describeEdits(f.RequestHeaders, f.ResponseHeaders)...)
-	o.attrs = append(o.attrs, attribute{"server_cookies", describeServerCookies(f.ServerCookies)})
-	o.attrs = slices.DeleteFunc(o.attrs, func(a attribute) bool { return !a.worksIn(f.Mode) })
-	return o
+	return f.Forwarding.String()
+}
+
+// describeFrontendTimeouts leaves the handshake to describeTLS.
+func describeFrontendTimeouts(f *Frontend) (all []attribute) {
+	for _, a := range frontendTimeoutSettings.in(f.Mode).describe(&f.Timeouts) {
+		if a.name != "handshake" {
+			all = append(all, attribute{"timeouts " + a.name, a.value})
+		}
+	}
+	return all
+}
+
+func describeFrontend(f *Frontend) object {
+	summary := describePorts(f) + " on " + join(append(slices.Clone(f.VIPs), texts(f.Bind)...))
+	if f.Forwarding != ForwardProxy {
+		summary += ", forwarding " + f.Forwarding.String()
+	}
+	return object{"frontend " + quote(f.Name), summary, frontendSettings.in(f.Mode).describe(f)}
 }
 
 func describeRoute(f *Frontend, r *Route) object {
@@ -313,9 +311,9 @@ func describeRoute(f *Frontend, r *Route) object {
 		{"header", describePairs(r.Headers)}, {"query", describePairs(r.Queries)}, {"cookie", describePairs(r.Cookies)},
 		{"when", when}, {"client_certificate", yesOrNothing(r.NeedsCertificate)}, {"limit", strings.Join(r.Limits, ", ")}, {"action", action}, {"rewrite", r.Rewrite.String()}, {"auth", r.Auth}, {"pages", describePages(r.Pages)},
 		{"compression", describeCompression(r.Compression)}, {"cache", describeCache(r.Cache)}, {"priority", nonzero(r.Priority)},
-		{"bandwidth", r.Bandwidth.String()}, {"traces", noOrNothing(r.NoTraces)}, {"internal", yesOrNothing(r.Internal)},
-		{"max_body", describeMaxBody(r.MaxBody)},
+		{"bandwidth", r.Bandwidth.String()},
 	}}
+	o.attrs = append(o.attrs, routeSettings.describe(r)...)
 	if rewrite := r.Rewrite.String(); r.Site != nil && rewrite != "" {
 		o.summary += ", rewrite " + rewrite // It can be the only reason why the site has this route.
 	}
@@ -330,31 +328,9 @@ func describeBackend(b *Backend) object {
 		servers = "1 server"
 	}
 	if b.Files != nil {
-		return object{"backend " + quote(b.Name), "files of " + b.Files.Root, backendAttributes(b)}
+		return object{"backend " + quote(b.Name), "files of " + b.Files.Root, backendSettings.describe(b)}
 	}
-	return object{"backend " + quote(b.Name), servers + ", " + b.Balance.String(), backendAttributes(b)}
-}
-
-func backendAttributes(b *Backend) []attribute {
-	onDown := "keep"
-	if b.CloseOnDown {
-		onDown = "close"
-	}
-	return []attribute{
-		{"files", describeFiles(b.Files)}, {"fastcgi", describeFastCGI(b.FastCGI)}, {"balance", describeBalance(b)}, {"sticky", describeSticky(b)}, {"check", describeCheck(b.Check)}, {"agent", describeAgent(b.Agent)}, {"on_down", onDown}, {"http2", yesOrNothing(b.HTTP2)}, {"buffer_requests", yesOrNothing(b.Buffers)}, {"abort_on_close", yesOrNothing(b.Aborts)}, {"tls", describeBackendTLS(b.TLS)}, {"proxy_protocol", describeProxyProtocol(b.ProxyProtocol)},
-		{"timeouts connect", shortDuration(b.Timeouts.Connect)}, {"timeouts response", shortDuration(b.Timeouts.Response)},
-		{"timeouts server", shortDuration(b.Timeouts.Server)}, {"timeouts idle", shortDuration(b.Timeouts.Idle)},
-		{"timeouts tunnel", after(b.Timeouts.Tunnel)},
-		{"haproxy", describeHAProxyService(b.HAProxy)}, {"reuse_connections", map[bool]string{true: "no"}[b.NoReuse]},
-		{"rewrite_redirects", map[bool]string{true: "no"}[b.KeepsLocation]},
-		{"retries attempts", strconv.Itoa(b.Retries.Attempts)}, {"retries on", strings.Join(b.Retries.On, ", ")},
-		{"retries budget", short(b.Retries.Budget)}, {"retries on_backups", yesOrNothing(b.Retries.OnBackups)},
-		{"queue length", strconv.Itoa(b.Queue.Length)}, {"queue timeout", shortDuration(b.Queue.Timeout)},
-		{"backups", map[bool]string{true: "first"}[b.FirstBackup]},
-		{"max_requests", nonzero(b.MaxRequests)}, {"slow_start", nonzeroDuration(b.SlowStart)}, {"minimum_healthy", nonzeroShare(b.MinHealthy)},
-		{"outlier", describeOutlier(b.Outlier)}, {"circuit_breaker", describeCircuitBreaker(b.CircuitBreaker)},
-		{"reads_paths", describeReadsPaths(b.ReadsPaths)},
-	}
+	return object{"backend " + quote(b.Name), servers + ", " + b.Balance.String(), backendSettings.describe(b)}
 }
 
 func describeBalance(b *Backend) string {
@@ -368,63 +344,16 @@ func describeBalance(b *Backend) string {
 	return s
 }
 
-func describeOutlier(o *Outlier) string {
-	if o == nil {
-		return ""
-	}
-	text := fmt.Sprintf("failures=%d window=%s eject=%s max_ejected=%s", o.Failures, shortDuration(o.Window), shortDuration(o.Eject), short(o.Share))
-	if o.On != 0 {
-		text += " on=" + strings.Join(o.On.Words(), ",")
-	}
-	if o.NoBackoff {
-		text += " backoff=false"
-	}
-	return text
-}
-
-func nonzeroDuration(d time.Duration) string {
-	if d == 0 {
-		return ""
-	}
-	return shortDuration(d)
-}
-
-func nonzeroShare(v float64) string {
-	if v == 0 {
-		return ""
-	}
-	return short(v)
-}
-
 func describeSticky(b *Backend) string {
 	switch {
 	case b.StickyCookie != nil:
-		s := "cookie " + b.StickyCookie.Name
-		if b.StickyCookie.Secure {
-			s += " secure"
-		}
-		if b.StickyCookie.HTTPOnly {
-			s += " http_only"
-		}
-		if b.StickyCookie.SameSite != "" {
-			s += " same_site=" + b.StickyCookie.SameSite
-		}
-		if b.StickyCookie.Domain != "" {
-			s += " domain=" + b.StickyCookie.Domain
-		}
-		if b.StickyCookie.Path != "" {
-			s += " path=" + b.StickyCookie.Path
-		}
-		if b.StickyCookie.MaxAge > 0 {
-			s += " max_age=" + shortDuration(b.StickyCookie.MaxAge)
-		}
-		return s
+		return "cookie " + b.StickyCookie.Name + spaced(stickyCookieSettings.inline(b.StickyCookie))
 	case b.StickyTable != nil:
 		key := b.StickyTable.Key.Source
 		if key != "client" {
 			key += "[" + quote(b.StickyTable.Key.Name) + "]"
 		}
-		return fmt.Sprintf("table %s ttl=%s size=%d", key, shortDuration(b.StickyTable.TTL), b.StickyTable.Size)
+		return "table " + key + spaced(stickyTableSettings.inline(b.StickyTable))
 	}
 	return ""
 }
@@ -433,30 +362,7 @@ func describeCheck(k *Check) string {
 	if k == nil {
 		return ""
 	}
-	s := fmt.Sprintf("%s interval=%s timeout=%s rise=%d fall=%d", k.Kind, shortDuration(k.Interval), shortDuration(k.Timeout), k.Rise, k.Fall)
-	if k.Port != 0 {
-		s += fmt.Sprintf(" port=%d", k.Port)
-	}
-	if k.Service != "" {
-		s += " service=" + k.Service
-	}
-	for _, w := range []struct{ word, value string }{{"name", k.Name}, {"role", k.Role}, {"standby_path", k.StandbyPath}, {"user", k.User}, {"database", k.Database}} {
-		if w.value != "" {
-			s += " " + w.word + "=" + w.value
-		}
-	}
-	if k.Password != "" {
-		s += fmt.Sprintf(" password=(%08x)", crc32.ChecksumIEEE([]byte(k.Password)))
-	}
-	if k.Grace != 0 {
-		s += " grace=" + shortDuration(k.Grace)
-	}
-	if k.IntervalDown != 0 {
-		s += " interval_down=" + shortDuration(k.IntervalDown)
-	}
-	if k.ProxyHeader {
-		s += " proxy_header"
-	}
+	s := k.Kind.String() + spaced(checkSettings.inline(k))
 	if k.TLS != nil {
 		s += fmt.Sprintf(" tls=%t", *k.TLS)
 	}
@@ -467,6 +373,14 @@ func describeCheck(k *Check) string {
 		return s + describeSteps(k)
 	}
 	return s + describeExchange(k) + describeSentinels(k.Sentinels)
+}
+
+// describePassword shows that a password has changed, and not what it is.
+func describePassword(k *Check) string {
+	if k.Password == "" {
+		return ""
+	}
+	return fmt.Sprintf("(%08x)", crc32.ChecksumIEEE([]byte(k.Password)))
 }
 
 // describeExchange shows what a check sends and expects.
@@ -592,7 +506,7 @@ func describeVRRP(r *VRRP) string {
 	if r == nil {
 		return ""
 	}
-	return fmt.Sprintf("router_id=%d version=%d priority=%d interval=%s preempt=%t", r.RouterID, r.Version, r.Priority, shortDuration(r.Interval), r.Preempt) + describeVRRPAuth(r)
+	return vrrpSettings.inline(r) + describeVRRPAuth(r)
 }
 
 // after is a delay, "" for none.

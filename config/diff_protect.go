@@ -7,34 +7,33 @@ import (
 	"time"
 )
 
-func describeMinRate(f *Frontend) string {
-	r := f.MinRate
-	return fmt.Sprintf("request=%d response=%d grace=%s", r.Request, r.Response, shortDuration(r.Grace))
+func describeLimitKey(l *Limit) string {
+	if l.More == nil {
+		return l.Key.String()
+	}
+	return "[" + join(append([]StickyKey{l.Key}, l.More...)) + "]"
 }
 
-func describeCaps(f *Frontend) []attribute {
-	c := f.Caps
-	attrs := []attribute{{"limit", strings.Join(f.Limits, ", ")}, {"max_connections", nonzero(c.Connections)}, {"keepalive_requests", nonzero(c.Requests)},
-		{"max_streams", nonzero(c.Streams)}}
-	return append(attrs, attribute{"http2", yes(!f.NoHTTP2)}, attribute{"http3", yesOrNothing(f.HTTP3)},
-		attribute{"max_head", sizeText(int64(c.Head))}, attribute{"max_headers", strconv.Itoa(c.Headers)},
-		attribute{"max_body", describeMaxBody(c.Body)}, attribute{"responses", nonzero(f.Responses)})
+func describeRate(r Rate) string {
+	if r.Count == 0 {
+		return ""
+	}
+	unit := map[time.Duration]string{time.Second: "s", time.Minute: "m", time.Hour: "h"}[r.Per]
+	return fmt.Sprintf("%d/%s", r.Count, unit)
+}
+
+// describeLimitRates shows the one field that both words set.
+func describeLimitRates(l *Limit) []attribute {
+	if l.Ban > 0 {
+		return []attribute{{"rate", ""}, {"errors", describeRate(l.Rate)}}
+	}
+	return []attribute{{"rate", describeRate(l.Rate)}, {"errors", ""}}
 }
 
 func describeLimit(l *Limit) object {
-	key := l.Key.String()
-	if l.More != nil {
-		key = "[" + join(append([]StickyKey{l.Key}, l.More...)) + "]"
-	}
-	rate, burst, errors := "", "", ""
-	if l.Rate.Count > 0 {
-		unit := map[time.Duration]string{time.Second: "s", time.Minute: "m", time.Hour: "h"}[l.Rate.Per]
-		rate, burst = fmt.Sprintf("%d/%s", l.Rate.Count, unit), strconv.Itoa(l.Burst)
-	}
-	what := rate
+	what := describeRate(l.Rate)
 	if l.Ban > 0 {
-		what = rate + " errors"
-		rate, errors = "", rate
+		what += " errors"
 	}
 	if l.Connections > 0 {
 		what = strings.TrimPrefix(what+", "+strconv.Itoa(l.Connections)+" connections", ", ")
@@ -45,11 +44,7 @@ func describeLimit(l *Limit) object {
 	if l.Bandwidth != (Bandwidth{}) {
 		what = strings.TrimPrefix(what+", "+l.Bandwidth.String(), ", ")
 	}
-	return object{"limit " + quote(l.Name), what + " for each " + key, []attribute{
-		{"key", key}, {"connections", nonzero(l.Connections)}, {"max_requests", nonzero(l.MaxRequests)}, {"rate", rate}, {"errors", errors}, {"ban", after(l.Ban)}, {"burst", burst}, {"status", strconv.Itoa(l.Status)},
-		{"delay", after(l.Delay)}, {"drop", l.Drop.String()}, {"bandwidth", l.Bandwidth.String()},
-		{"ipv6_prefix", strconv.Itoa(l.IPv6Prefix)}, {"size", strconv.Itoa(l.Size)},
-	}}
+	return object{"limit " + quote(l.Name), what + " for each " + describeLimitKey(l), limitSettings.describe(l)}
 }
 
 func describeMaxBody(size int64) string {

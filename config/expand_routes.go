@@ -11,11 +11,7 @@ import (
 
 var (
 	// backendWords are the words of a backend, which a site and its routes can have too.
-	backendWords = []string{
-		"servers", "server", "files", "fastcgi", "balance", "hash", "sticky", "check", "agent", "tls", "http2", "timeouts", "retries", "queue",
-		"max_requests", "slow_start", "backups", "minimum_healthy", "outlier", "circuit_breaker", "on_down", "buffer_requests", "abort_on_close",
-		"reads_paths", "proxy_protocol", "reuse_connections", "rewrite_redirects",
-	}
+	backendWords = backendSettings.without(notInSite).words()
 	matcherWords = []string{"host", "path", "method", "header", "query", "cookie"}
 	actionWords  = []string{"backend", "split", "redirect", "respond", "drop"}
 

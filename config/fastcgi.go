@@ -41,11 +41,10 @@ func (p *parser) fastCGI(parent *body) *FastCGI {
 	if b == nil {
 		return nil
 	}
-	f := &FastCGI{Index: "index.php"}
-	if e := b.attr("scripts"); e != nil {
-		if scripts, ok := p.boolean(e, `"scripts"`); ok && !scripts {
-			f = &FastCGI{NoScripts: true}
-		}
+	f := fastCGISettings.defaults()
+	fastCGISettings.read(b, f)
+	if !f.NoScripts {
+		f.Index = "index.php"
 	}
 	if e := b.attr("root"); e != nil {
 		if v, ok := p.str(e, `"root"`); ok {
@@ -63,17 +62,6 @@ func (p *parser) fastCGI(parent *body) *FastCGI {
 				p.errorf(e.Range(), `write a name with an ending, as in "index.php"`, "%q is not the name of a program", v)
 			}
 		}
-	}
-	if e := b.attr("path_info"); e != nil {
-		v, ok := p.boolean(e, `"path_info"`)
-		f.NoPathInfo = ok && !v
-	}
-	if e := b.attr("fallback"); e != nil {
-		v, ok := p.boolean(e, `"fallback"`)
-		f.NoFallback = ok && !v
-	}
-	if e := b.attr("resolve_root"); e != nil {
-		f.ResolveRoot, _ = p.boolean(e, `"resolve_root"`)
 	}
 	f.Front = "/" + f.Index
 	if e := b.attr("front_controller"); e != nil {
@@ -137,18 +125,7 @@ func describeFastCGI(f *FastCGI) string {
 	if f.Front != "" {
 		s += " front_controller=" + f.Front
 	}
-	if f.NoScripts {
-		s += " scripts=false"
-	}
-	if f.ResolveRoot {
-		s += " resolve_root"
-	}
-	if f.NoPathInfo {
-		s += " path_info=false"
-	}
-	if f.NoFallback {
-		s += " fallback=false"
-	}
+	s += spaced(fastCGISettings.inline(f))
 	if len(f.Given) > 0 {
 		s += " params"
 		for i, g := range f.Given {

@@ -68,15 +68,7 @@ func describeFiles(f *Files) string {
 	if len(f.Try) > 0 {
 		s += " try_files=" + strings.Join(texts(f.Try), ",")
 	}
-	if f.Precompressed {
-		s += " precompressed"
-	}
-	if f.Autoindex {
-		s += " autoindex"
-	}
-	if f.DotFiles {
-		s += " dot_files"
-	}
+	s += spaced(filesSettings.inline(f))
 	if len(f.Links) > 0 {
 		s += " links=" + strings.Join(f.Links, ",")
 	}

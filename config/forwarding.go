@@ -35,15 +35,6 @@ const forwardedIdle = 3 * time.Hour
 // forwardingRules reads the word "forwarding", and refuses what the kernel cannot do.
 type forwardingRules struct {
 	frontends map[*Frontend]*body // only those that the kernel forwards
-	backends  map[*Backend]*body
-}
-
-// noteBackend keeps the body of a backend for validate.
-func (r *forwardingRules) noteBackend(be *Backend, b *body) {
-	if r.backends == nil {
-		r.backends = map[*Backend]*body{}
-	}
-	r.backends[be] = b
 }
 
 // read reads the word in a frontend whose mode is known.
@@ -78,7 +69,7 @@ func (r *forwardingRules) validate(p *parser) {
 		if front == nil {
 			continue
 		}
-		k := kernelFrontend{p, f, front, be, r.backends[be]}
+		k := kernelFrontend{p, f, front, be, p.backendBodies[be]}
 		k.checkFrontend()
 		k.checkRanges()
 		if be != nil && be.Files == nil {
@@ -128,15 +119,13 @@ const (
 
 func (k kernelFrontend) checkFrontend() {
 	f, b := k.f, k.front
+	k.refuse(b, frontendSettings.kernelRefusals(f, f.Mode)...)
 	tcp := f.Mode == TCP // The words that udp never has are reported already.
 	k.refuse(b,
 		refusal{tcp && b.contains("tls"), "tls", whyUnread},
 		refusal{tcp && b.contains("route"), "route", whyUnread},
-		refusal{tcp && b.contains("proxy_protocol"), "proxy_protocol", whyUnread},
-		refusal{tcp && b.contains("limit"), "limit", "the kernel does not count for each client"},
 		refusal{tcp && b.contains("bandwidth"), "bandwidth", "the kernel does not delay packets"},
 		refusal{tcp && b.contains("priority"), "priority", whyNoQueue},
-		refusal{f.Caps.Connections > 0, "max_connections", whyNoQueue},
 		refusal{b.contains("log") && !f.NoLog, "log", "the kernel writes no access log"},
 		refusal{f.Responses > 0 && f.Forwarding == ForwardDirect, "responses", "the responses do not pass skein"},
 	)
@@ -160,15 +149,10 @@ func (k kernelFrontend) checkFrontend() {
 
 func (k kernelFrontend) checkBackend() {
 	be, b := k.be, k.back
-	tcp := k.f.Mode == TCP
+	k.refuse(b, backendSettings.kernelRefusals(be, k.f.Mode)...)
 	k.refuse(b,
-		refusal{tcp && be.TLS != nil, "tls", whyUnread},
-		refusal{tcp && be.ProxyProtocol != 0, "proxy_protocol", whyUnread},
 		refusal{b.contains("retries") && be.Retries.Attempts > 0, "retries", whyNoRetry},
-		refusal{be.Outlier != nil, "outlier", whyNoRetry},
-		refusal{tcp && be.CircuitBreaker != nil, "circuit_breaker", whyNoRetry},
 		refusal{b.contains("queue"), "queue", whyNoQueue},
-		refusal{be.MaxRequests > 0, "max_requests", whyNoQueue},
 	)
 	if t := b.nested("timeouts"); t != nil {
 		k.refuse(t, refusal{t.contains("connect"), "connect", whyNoRetry})

@@ -7,65 +7,27 @@ import (
 	"strings"
 )
 
-// modeSetting is a setting of a frontend that works only in some modes.
-type modeSetting struct {
-	word  string // A word of the timeouts block is written as "timeouts idle".
-	modes []Mode
-	shown string // its name in a difference, if that is not the word
-	hint  string // what to write in another mode, if there is better advice than the mode's own
-}
-
 var (
 	httpOnly   = []Mode{HTTP}
 	httpAndTCP = []Mode{HTTP, TCP}
+	tcpAndUDP  = []Mode{TCP, UDP}
 )
 
-// modeSettings is the one table of which setting works in which mode. The parser refuses by it,
-// Diff leaves out by it, and a test writes it into the manual. Other settings work in every mode.
-var modeSettings = []modeSetting{
-	{word: "auth", modes: httpOnly},
-	{word: "cache", modes: httpOnly},
-	{word: "client_header", modes: httpOnly},
-	{word: "compression", modes: httpOnly},
-	{word: "compression_minimum", modes: httpOnly},
-	{word: "compression_types", modes: httpOnly},
-	{word: "http2", modes: httpOnly},
-	{word: "http3", modes: httpOnly},
-	{word: "keepalive_requests", modes: httpOnly},
-	{word: "max_body", modes: httpOnly},
-	{word: "max_head", modes: httpOnly},
-	{word: "max_headers", modes: httpOnly},
-	{word: "max_streams", modes: httpOnly},
-	{word: "min_rate", modes: httpOnly},
-	{word: "page", modes: httpOnly, shown: "pages"},
-	{word: "redirect", modes: httpOnly},
-	{word: "redirect_port", modes: httpOnly},
-	{word: "redirect_status", modes: httpOnly},
-	{word: "request_headers", modes: httpOnly},
-	{word: "response_headers", modes: httpOnly},
-	{word: "server_cookies", modes: httpOnly},
-	{word: "strict_paths", modes: httpOnly},
-	{word: "traces", modes: httpOnly},
-	{word: "trusted", modes: httpOnly},
+func worksIn(modes []Mode, mode Mode) bool { return modes == nil || slices.Contains(modes, mode) }
 
-	{word: "bandwidth", modes: httpAndTCP},
-	{word: "certificates", modes: httpAndTCP},
-	{word: "client_certificates", modes: httpAndTCP},
-	{word: "drop", modes: httpAndTCP},
-	{word: "limit", modes: httpAndTCP},
-	{word: "priority", modes: httpAndTCP},
-	{word: "proxy_protocol", modes: httpAndTCP},
-	{word: "route", modes: httpAndTCP, shown: "routes"},
-	{word: "tls_options", modes: httpAndTCP, shown: "tls"},
-	{word: "timeouts client", modes: httpAndTCP},
-	{word: "timeouts handshake", modes: httpAndTCP},
-	{word: "timeouts headers", modes: httpAndTCP},
+// wordModes is a word that works only in some modes.
+type wordModes struct {
+	word  string
+	modes []Mode
+}
 
-	{word: "timeouts idle", modes: []Mode{HTTP, UDP}},
-	{word: "forwarding", modes: []Mode{TCP, UDP},
-		hint: "the kernel cannot read requests: write tcp = 80 instead of http = 80, or delete it"},
-	{word: "keep_port", modes: []Mode{TCP, UDP}, hint: "write tcp instead of http, or delete it"},
-	{word: "responses", modes: []Mode{UDP}, hint: "delete it"},
+func (table settings[T]) modes() (all []wordModes) {
+	for _, s := range table {
+		if s.modes != nil {
+			all = append(all, wordModes{s.word, s.modes})
+		}
+	}
+	return all
 }
 
 // What a user is told of a mode when a setting does not work in it.
@@ -82,32 +44,75 @@ var (
 
 // refuseOtherModes reports the settings of a frontend's body that do not work in its mode.
 func refuseOtherModes(b *body, mode Mode) {
-	for _, s := range modeSettings {
-		if slices.Contains(s.modes, mode) || strings.HasPrefix(s.word, "timeouts ") {
-			continue
+	for _, s := range frontendSettings {
+		if !worksIn(s.modes, mode) {
+			summary := fmt.Sprintf("%q needs %s, and %s is for %s", s.word, strings.Join(texts(s.modes), " or "), b.what, mode)
+			b.misplaced(s.word, summary, cmp.Or(s.modeHint, modeHints[mode]))
 		}
-		summary := fmt.Sprintf("%q needs %s, and %s is for %s", s.word, strings.Join(texts(s.modes), " or "), b.what, mode)
-		b.misplaced(s.word, summary, cmp.Or(s.hint, modeHints[mode]))
 	}
 }
 
 // refuseOtherTimeouts does the same for the body of a frontend's timeouts.
 func refuseOtherTimeouts(b *body, mode Mode) {
-	for _, s := range modeSettings {
-		word, isTimeout := strings.CutPrefix(s.word, "timeouts ")
-		if isTimeout && !slices.Contains(s.modes, mode) {
-			b.misplaced(word, fmt.Sprintf("%q has no effect for %s", word, mode), timeoutHints[mode])
+	for _, s := range frontendTimeoutSettings {
+		if !worksIn(s.modes, mode) {
+			b.misplaced(s.word, fmt.Sprintf("%q has no effect for %s", s.word, mode), timeoutHints[mode])
 		}
 	}
 }
 
-// worksIn reports whether an attribute of a frontend has an effect in a mode.
-func (a attribute) worksIn(mode Mode) bool {
-	for _, s := range modeSettings {
-		name := cmp.Or(s.shown, s.word)
-		if a.name == name || strings.HasPrefix(a.name, name+" ") {
-			return slices.Contains(s.modes, mode)
+// backendUse is a mode in which a backend is used. A backend has no mode of its own.
+type backendUse struct {
+	mode Mode
+	by   string // frontend "db" is for tcp
+}
+
+// validateModes refuses the plain settings of a backend that conflict with one of its uses. It warns
+// of the words that have an effect in none; released versions have accepted those.
+func (p *parser) validateModes(be *Backend, uses []backendUse) {
+	if len(uses) == 0 {
+		return
+	}
+	b := p.backendBodies[be]
+	warn := func(b *body, w wordModes) bool {
+		works := slices.ContainsFunc(uses, func(u backendUse) bool { return worksIn(w.modes, u.mode) })
+		if works || b == nil || !b.contains(w.word) || slices.Contains(b.silent, w.word) {
+			return false
+		}
+		p.warnf(b.wordRange(w.word), "delete it", "%q has no effect: %s", w.word, uses[0].by)
+		return true
+	}
+	for _, s := range backendSettings {
+		if s.conflicts && s.isSet(be) {
+			p.refuseConflicts(be, s, uses)
+			continue
+		}
+		warned := warn(b, wordModes{s.word, s.modes})
+		if !warned && s.block != nil {
+			for _, inner := range s.block.modes {
+				warn(b.nested(s.word), inner)
+			}
 		}
 	}
-	return true
+}
+
+// refuseConflicts leaves irregular blocks to validateUses, which has a reason for each.
+func (p *parser) refuseConflicts(be *Backend, s setting[Backend], uses []backendUse) {
+	for _, u := range uses {
+		if s.value != nil && !worksIn(s.modes, u.mode) {
+			p.errorf(p.ranges[be], "delete it, or use a separate backend for the frontend",
+				"backend %q has %s = %s, and %s", be.Name, s.word, s.value.literal(be), u.by)
+		}
+	}
+}
+
+// kernelRefusals returns the settings of v that the kernel cannot forward with. The words of other
+// modes have their own findings, unless that is only a warning.
+func (table settings[T]) kernelRefusals(v *T, mode Mode) (all []refusal) {
+	for _, s := range table {
+		if s.notInKernel != "" && (worksIn(s.modes, mode) || !s.conflicts) {
+			all = append(all, refusal{s.isSet(v), s.word, s.notInKernel})
+		}
+	}
+	return all
 }

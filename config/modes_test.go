@@ -1,6 +1,7 @@
 package config
 
 import (
+	"cmp"
 	"fmt"
 	"path/filepath"
 	"regexp"
@@ -23,6 +24,28 @@ func frontendText(settings string) []byte {
 		"list \"l\" {}\nbackend \"b\" {\nserver \"s\" { address = \"127.0.0.1:1\" }\n}\n", settings)
 }
 
+// frontendModes returns the words of a frontend that work only in some modes, as in "timeouts idle".
+func frontendModes() []wordModes {
+	return append(frontendSettings.modes(), inBlock("timeouts", frontendTimeoutSettings.modes())...)
+}
+
+func backendModes() []wordModes {
+	all := backendSettings.modes()
+	for _, s := range backendSettings {
+		if s.block != nil {
+			all = append(all, inBlock(s.word, s.block.modes)...)
+		}
+	}
+	return all
+}
+
+func inBlock(block string, words []wordModes) (all []wordModes) {
+	for _, w := range words {
+		all = append(all, wordModes{block + " " + w.word, w.modes})
+	}
+	return all
+}
+
 // A new word that the parser reads in only some modes needs a row in the table.
 func TestTheTableOfModesIsWhatTheParserReads(t *testing.T) {
 	read := map[string][]Mode{}
@@ -39,7 +62,7 @@ func TestTheTableOfModesIsWhatTheParserReads(t *testing.T) {
 			read["timeouts "+word] = append(read["timeouts "+word], mode)
 		}
 	}
-	for _, s := range modeSettings {
+	for _, s := range frontendModes() {
 		if !slices.Equal(read[s.word], s.modes) {
 			t.Errorf("%s: the parser reads it for %v, and the table says %v", s.word, read[s.word], s.modes)
 		}
@@ -53,7 +76,7 @@ func TestTheTableOfModesIsWhatTheParserReads(t *testing.T) {
 }
 
 func TestASettingOfAnotherModeIsRefusedWithItsModes(t *testing.T) {
-	for _, s := range modeSettings {
+	for _, s := range frontendModes() {
 		for mode, base := range frontendsOfModes {
 			if slices.Contains(s.modes, mode) {
 				continue
@@ -71,17 +94,25 @@ func TestASettingOfAnotherModeIsRefusedWithItsModes(t *testing.T) {
 }
 
 func TestTheManualHasTheTableOfModes(t *testing.T) {
-	const page, header = "../docs/reference/config-frontend.md", "| modes | settings |\n|---|---|\n"
+	checkTableOfModes(t, "../docs/reference/config-frontend.md", frontendModes())
+	checkTableOfModes(t, "../docs/reference/config-backend.md", backendModes())
+}
+
+func checkTableOfModes(t *testing.T, page string, all []wordModes) {
+	slices.SortFunc(all, func(a, b wordModes) int {
+		return cmp.Or(slices.Compare(a.modes, b.modes), cmp.Compare(a.word, b.word))
+	})
+	const header = "| modes | settings |\n|---|---|\n"
 	var rows []string
 	words := map[string][]string{}
-	for _, s := range modeSettings {
+	for _, s := range all {
 		row := strings.Join(texts(s.modes), ", ")
 		if words[row] == nil {
 			rows = append(rows, row)
 		}
 		word := s.word
-		if inner, is := strings.CutPrefix(word, "timeouts "); is {
-			word = "timeouts { " + inner + " }"
+		if block, inner, is := strings.Cut(word, " "); is {
+			word = block + " { " + inner + " }"
 		}
 		words[row] = append(words[row], "`"+word+"`")
 	}

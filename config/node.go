@@ -89,7 +89,7 @@ func (p *parser) node() *Node {
 	start := tree.SrcRange
 	start.End = start.Start
 	b := &body{source: p.source, kind: "node", what: "node.hcl", body: tree, header: start}
-	n := &Node{Port: DefaultPort, Role: Balancer}
+	n := nodeSettings.defaults()
 	if e := b.attr("name"); e == nil {
 		p.errorf(start, `write name = "lb1"`, "%s has no name", b.what)
 	} else if v, ok := p.str(e, `"name"`); ok {
@@ -112,12 +112,7 @@ func (p *parser) node() *Node {
 	} else if v, ok := p.str(e, `"advertise"`); ok {
 		n.Advertise = p.advertise(text{v, e.Range()})
 	}
-	if e := b.attr("port"); e != nil {
-		// The last one is left to the heartbeats.
-		if v, ok := p.integer(e, `"port"`, 1, 65534); ok {
-			n.Port = uint16(v)
-		}
-	}
+	nodeSettings.read(b, n)
 	if e := b.attr("interface"); e != nil {
 		n.Interface, _ = b.interfaceName(e)
 	}
@@ -127,12 +122,6 @@ func (p *parser) node() *Node {
 		}
 	}
 	p.admin(b, n)
-	n.Record = p.recording(b)
-	if e := b.attr("role"); e != nil {
-		if v, _ := p.oneOf(e, `"role"`, Balancer.String(), Witness.String()); v == Witness.String() {
-			n.Role = Witness
-		}
-	}
 	if e := b.attr("heartbeat"); e != nil {
 		n.Heartbeat = p.heartbeat(e, n.Advertise)
 	}
@@ -140,16 +129,6 @@ func (p *parser) node() *Node {
 		for _, t := range p.strs(e, `"peers"`) {
 			n.Peers = append(n.Peers, p.advertise(t))
 		}
-	}
-	if e := b.attr("max_connections"); e != nil {
-		n.MaxConnections, _ = p.integer(e, `"max_connections"`, 0, maxCap)
-	}
-	if e := b.attr("memory"); e != nil {
-		size, _ := p.size(e, `"memory"`, 64<<20, 1<<40)
-		n.Memory = int64(size)
-	}
-	if e := b.attr("weight"); e != nil {
-		n.Weight, _ = p.integer(e, `"weight"`, 1, 1000)
 	}
 	p.programs(b, n)
 	p.notices(b, n)

@@ -141,6 +141,8 @@ type parser struct {
 	forwarding forwardingRules
 	timeouts   writtenTimeouts
 	managed    []text // names of certificates that are to be ordered
+
+	backendBodies map[*Backend]*body
 }
 
 func newParser(file string, src []byte) *parser {
@@ -151,6 +153,8 @@ func newParser(file string, src []byte) *parser {
 		ranges:   map[any]hcl.Range{},
 		groups:   map[string]ranking{},
 		timeouts: writtenTimeouts{map[*Frontend]bool{}, map[*Backend]bool{}},
+
+		backendBodies: map[*Backend]*body{},
 	}
 	p.textMaps = newTextMaps(p, nil)
 	return p
@@ -160,51 +164,33 @@ func newParser(file string, src []byte) *parser {
 type defaults struct {
 	frontend FrontendTimeouts
 	minRate  MinRate
-	caps     Caps
+	plain    *Frontend // It has the plain settings of frontends.
 	backend  BackendTimeouts
 	balance  Balance
 	retries  Retries
 	check    *Check // nil: backends that say nothing are not checked
-	probe    probeTiming
+	probe    *Check // Every check inherits from it, of whatever kind.
 	pages    []*Page
 	server   Server // what all have in common
 
 	clientSet, serverSet bool // The file has set these timeouts.
+	probeTimeoutSet      bool // Otherwise the timeout of a check is at most its interval.
 }
 
-// probeTiming is the part of a check that is inherited by every check, of whatever kind.
-type probeTiming struct {
-	down              time.Duration // the interval while a server is down; 0: the same
-	grace             time.Duration
-	interval, timeout time.Duration
-	timeoutSet        bool // somebody wrote the timeout; else it is never longer than the interval
-	rise, fall        int
-}
-
-// factory are the defaults of a file that changes none. docs/reference/configuration.md gives the
-// reasons to operators.
+// factory returns the defaults of a file that changes none.
 func factory() defaults {
-	return defaults{
-		frontend: FrontendTimeouts{
-			Headers: 10 * time.Second, // enough for a phone on a bad link; bounds what a slow client can occupy
-			Client:  60 * time.Second, // like nginx; a stream without progress for a minute is dead more often than slow
-			Idle:    75 * time.Second, // longer than balancers in front keep theirs unused (AWS: 60 s), so that they do not meet our end of it; like nginx
-
-			Handshake: 10 * time.Second, // as for a head: two round trips, and a lost packet or two
-		},
-		minRate: MinRate{Request: 500, Response: 500, Grace: 5 * time.Second}, // a tenth of what a bad phone link carries
-		caps:    Caps{Head: 32 << 10, Headers: 128},
-		backend: BackendTimeouts{
-			Connect:  5 * time.Second,  // survives one lost SYN (1 s) and a second one (2 s more)
-			Response: 60 * time.Second, // the longest that a person waits for a page
-			Server:   60 * time.Second, // as for the client
-			Idle:     30 * time.Second, // below what servers use (nginx 75 s, Apache excepted), so that they rarely close first
-		},
-		balance: RoundRobin,
-		retries: Retries{Attempts: retryAttempts, On: []string{"connect"}, Budget: retryBudget},
-		server:  Server{Weight: 1},
-		probe:   probeTiming{interval: 2 * time.Second, timeout: time.Second, rise: 2, fall: 3},
+	d := defaults{
+		frontend: *frontendTimeoutSettings.defaults(),
+		minRate:  *minRateSettings.defaults(),
+		plain:    frontendSettings.defaults(),
+		backend:  *backendTimeoutSettings.defaults(),
+		balance:  RoundRobin,
+		retries:  *retrySettings.defaults(),
+		server:   *serverSettings.defaults(),
+		probe:    checkSettings.defaults(),
 	}
+	d.retries.On = []string{"connect"}
+	return d
 }
 
 func (p *parser) run() *Config {
@@ -310,19 +296,18 @@ func (p *parser) readDefaults(c *hclsyntax.Block) {
 	d := &p.defaults
 	p.balance(b, &d.balance, false)
 	p.minRate(b, &d.minRate)
-	p.caps(b, &d.caps, true)
+	frontendSettings.with(inDefaults).read(b, d.plain)
 	d.pages = p.pages(b, d.pages)
 	if t := b.plain("timeouts"); t != nil {
 		t.kind = "defaults timeouts"
 		d.clientSet, d.serverSet = d.clientSet || t.has("client"), d.serverSet || t.has("server")
-		t.frontendTimeouts(&d.frontend, true, true)
-		t.timeout("handshake", &d.frontend.Handshake)
-		t.backendTimeouts(&d.backend, "server_idle")
+		frontendTimeoutSettings.read(t, &d.frontend)
+		backendTimeoutSettings.renamed("idle", "server_idle").read(t, &d.backend)
 		t.done()
 	}
 	if s := b.plain("server"); s != nil {
 		s.kind = "server of defaults"
-		p.likeAll(s, &d.server)
+		serverSettings.read(s, &d.server)
 		for _, word := range []string{"address", "size"} {
 			s.misplaced(word, fmt.Sprintf("%q is different for each server", word), "write it in each server of the backend")
 		}
@@ -346,25 +331,4 @@ func (b *body) timeout(name string, d *time.Duration) {
 			*d = v
 		}
 	}
-}
-
-// frontendTimeouts reads the timeouts of clients that speak HTTP or not. proxied says that their connections may begin with a PROXY header.
-func (b *body) frontendTimeouts(t *FrontendTimeouts, http, proxied bool) {
-	if http || proxied {
-		b.timeout("headers", &t.Headers)
-	} else {
-		b.misplaced("headers", `"headers" has no effect for tcp`, timeoutHints[TCP])
-	}
-	if http {
-		b.timeout("idle", &t.Idle)
-	}
-	b.timeout("client", &t.Client)
-}
-
-func (b *body) backendTimeouts(t *BackendTimeouts, idle string) {
-	b.timeout("connect", &t.Connect)
-	b.timeout("response", &t.Response)
-	b.timeout("server", &t.Server)
-	b.timeout(idle, &t.Idle)
-	b.timeout("tunnel", &t.Tunnel)
 }

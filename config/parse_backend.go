@@ -6,20 +6,19 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"time"
 
 	"github.com/hashicorp/hcl/v2"
 	"github.com/hashicorp/hcl/v2/hclsyntax"
-
-	"github.com/skeinlb/skein/internal/base/limits"
 )
 
 func (p *parser) backend(c *hclsyntax.Block) {
 	d := &p.defaults
-	be := &Backend{Name: p.name(c, "shop"), Balance: d.balance, Timeouts: d.backend, Retries: d.retries, Pos: p.pos(c.DefRange())}
+	be := backendSettings.defaults()
+	be.Name, be.Pos = p.name(c, "shop"), p.pos(c.DefRange())
+	be.Balance, be.Timeouts, be.Retries = d.balance, d.backend, d.retries
 	b := p.read(c, fmt.Sprintf("backend %q", be.Name))
 	p.ranges[be] = b.header
-	p.forwarding.noteBackend(be, b)
+	p.backendBodies[be] = b
 	p.timeouts.server[be] = d.serverSet || writes(b, "server")
 	if service := b.one("haproxy"); service != nil {
 		haproxyParser{p}.service(b, service, be)
@@ -33,6 +32,7 @@ func (p *parser) backend(c *hclsyntax.Block) {
 		return
 	}
 
+	backendSettings.read(b, be)
 	p.balance(b, &be.Balance, true)
 	p.hash(b, be)
 	p.sticky(b, be)
@@ -44,46 +44,20 @@ func (p *parser) backend(c *hclsyntax.Block) {
 	if be.FastCGI = p.fastCGI(b); be.FastCGI != nil && be.Check != nil && be.Check.Kind == CheckGRPC {
 		p.errorf(b.header, `write check "http", or check "tcp"`, "%s uses FastCGI, which its check does not support", b.what)
 	}
-	if e := b.attr("http2"); e != nil {
-		be.HTTP2, _ = p.boolean(e, `"http2"`)
-	}
-	if e := b.attr("reuse_connections"); e != nil {
-		reuses, ok := p.boolean(e, `"reuse_connections"`)
-		be.NoReuse = ok && !reuses
-		if be.NoReuse && be.HTTP2 {
-			p.errorf(e.Range(), "delete one of them", "with http2 = true, all requests share a few connections")
-		}
-	}
-	if e := b.attr("rewrite_redirects"); e != nil {
-		rewrites, ok := p.boolean(e, `"rewrite_redirects"`)
-		be.KeepsLocation = ok && !rewrites
-	}
-	if e := b.attr("abort_on_close"); e != nil {
-		be.Aborts, _ = p.boolean(e, `"abort_on_close"`)
-	}
-	if e := b.attr("buffer_requests"); e != nil {
-		be.Buffers, _ = p.boolean(e, `"buffer_requests"`)
+	if be.NoReuse && be.HTTP2 {
+		p.errorf(b.valueRange("reuse_connections"), "delete one of them", "with http2 = true, all requests share a few connections")
 	}
 	be.ReadsPaths = p.readsPaths(b, be)
 	be.TLS = p.backendTLS(b)
-	be.ProxyProtocol = p.introduction(b)
-	if e := b.attr("on_down"); e != nil {
-		v, _ := p.oneOf(e, `"on_down"`, "close", "keep")
-		be.CloseOnDown = v == "close"
-	}
 	if t := b.plain("timeouts"); t != nil {
 		t.kind = "backend timeouts"
-		t.backendTimeouts(&be.Timeouts, "idle")
+		backendTimeoutSettings.read(t, &be.Timeouts)
 		t.done()
-		for _, word := range []string{"response", "idle"} {
-			if t.has(word) {
-				p.explicit = append(p.explicit, explicit{be, word, t.nameRange(word)})
-			}
-		}
 	}
 	be.Retries = p.readRetries(b, be)
 	be.Queue = p.queue(b, be.Timeouts)
-	p.resilience(b, be)
+	be.CircuitBreaker = circuitBreaker(b)
+	be.Outlier = p.outlier(b, be)
 	p.single(b, be)
 	names := map[string]hcl.Range{}
 	places := map[string]string{}
@@ -148,7 +122,7 @@ func (p *parser) server(parent *body, c *hclsyntax.Block, names map[string]hcl.R
 		}
 	}
 	p.checkAddress(b, s)
-	p.likeAll(b, s)
+	serverSettings.read(b, s)
 	b.misplaced("proxy_protocol", `"proxy_protocol" is the same for all servers`, "write it in the backend")
 	b.misplaced("slow_start", `"slow_start" is the same for all servers`, "write it in the backend")
 	b.misplaced("tls", `"tls" is the same for all servers`, "write the tls block in the backend")
@@ -193,21 +167,6 @@ func (p *parser) checkAddress(b *body, s *Server) {
 		p.errorf(e.Range(), "delete it", "a server with a unix socket is checked at that socket")
 	default:
 		s.CheckAddress = a.Unmap()
-	}
-}
-
-// likeAll reads what defaults can say of servers, too.
-func (p *parser) likeAll(b *body, s *Server) {
-	if e := b.attr("weight"); e != nil {
-		if n, ok := p.integer(e, `"weight"`, 0, 256); ok {
-			s.Weight = n
-		}
-	}
-	if e := b.attr("backup"); e != nil {
-		s.Backup, _ = p.boolean(e, `"backup"`)
-	}
-	if e := b.attr("max_connections"); e != nil {
-		s.MaxConnections, _ = p.integer(e, `"max_connections"`, 0, 1_000_000)
 	}
 }
 
@@ -267,12 +226,7 @@ func portInside(a netip.Addr, v string) (netip.AddrPort, bool) {
 	return netip.AddrPortFrom(addr, uint16(port)), err == nil && err2 == nil && port > 0
 }
 
-// The defaults of stickiness.
-const (
-	stickyCookieName = "SKEIN"
-	stickyTTL        = 30 * time.Minute // as long as a typical session of a web application
-	stickySize       = 100_000
-)
+const stickyCookieName = "SKEIN"
 
 func (p *parser) sticky(b *body, be *Backend) {
 	c := b.one("sticky")
@@ -303,18 +257,14 @@ func (p *parser) sticky(b *body, be *Backend) {
 type stickyOf struct{ *Backend }
 
 func (p *parser) stickyCookie(b *body) *StickyCookie {
-	s := &StickyCookie{Name: stickyCookieName, HTTPOnly: true}
+	s := stickyCookieSettings.defaults()
+	s.Name = stickyCookieName
 	if e := b.attr("name"); e != nil {
 		if v, ok := p.str(e, `"name"`); ok && p.cookieName(text{v, e.Range()}) {
 			s.Name = v
 		}
 	}
-	if e := b.attr("secure"); e != nil {
-		s.Secure, _ = p.boolean(e, `"secure"`)
-	}
-	if e := b.attr("http_only"); e != nil {
-		s.HTTPOnly, _ = p.boolean(e, `"http_only"`)
-	}
+	stickyCookieSettings.read(b, s)
 	if e := b.attr("domain"); e != nil {
 		if v, ok := p.str(e, `"domain"`); ok {
 			if s.Domain = strings.TrimPrefix(asciiHost(v), "."); !cookieText(s.Domain) || strings.Contains(s.Domain, "*") {
@@ -329,11 +279,6 @@ func (p *parser) stickyCookie(b *body) *StickyCookie {
 			}
 		}
 	}
-	if e := b.attr("max_age"); e != nil {
-		if d, ok := p.duration(e, `"max_age"`, time.Second, 400*24*time.Hour); ok {
-			s.MaxAge = d
-		}
-	}
 	if e := b.attr("same_site"); e != nil {
 		s.SameSite = p.sameSite(e, s.Secure)
 	}
@@ -344,22 +289,13 @@ func (p *parser) stickyCookie(b *body) *StickyCookie {
 func cookieText(v string) bool { return v != "" && visible(v) && !strings.Contains(v, ";") }
 
 func (p *parser) stickyTable(b *body) *StickyTable {
-	s := &StickyTable{TTL: stickyTTL, Size: stickySize}
+	s := stickyTableSettings.defaults()
 	if e := b.attr("key"); e != nil {
 		s.Key = p.stickyKey(e, "a sticky table")
 	} else {
 		p.errorf(b.header, `write key = client, or key = header["x-session"]`, "%s has no key", b.what)
 	}
-	if e := b.attr("ttl"); e != nil {
-		if d, ok := p.duration(e, `"ttl"`, time.Second, 30*24*time.Hour); ok {
-			s.TTL = d
-		}
-	}
-	if e := b.attr("size"); e != nil {
-		if n, ok := p.integer(e, `"size"`, 1, limits.StickyEntries); ok {
-			s.Size = n
-		}
-	}
+	stickyTableSettings.read(b, s)
 	return s
 }
 

@@ -5,7 +5,6 @@ import (
 	"math/big"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/hashicorp/hcl/v2"
 	"github.com/hashicorp/hcl/v2/hclsyntax"
@@ -94,30 +93,13 @@ func (p *parser) hashKey(e hclsyntax.Expression) HashKey {
 	return HashKey{}
 }
 
-// The defaults of what keeps a backend on its feet.
-const (
-	retryAttempts = 2
-	retryBudget   = 0.2 // of all requests: a backend that fails gets at most a fifth more of what it cannot do
-
-	queueLength = 1024
-
-	outlierFailures = 5
-	outlierWindow   = 30 * time.Second
-	outlierEject    = 10 * time.Second
-	outlierShare    = 0.3
-)
-
 func (p *parser) readRetries(b *body, be *Backend) Retries {
 	r := be.Retries
 	c := b.plain("retries")
 	if c == nil {
 		return r
 	}
-	if e := c.attr("attempts"); e != nil {
-		if n, ok := p.integer(e, `"attempts"`, 0, 10); ok {
-			r.Attempts = n
-		}
-	}
+	retrySettings.read(c, &r)
 	if e := c.attr("on"); e != nil {
 		r.On = nil
 		written := p.strs(e, `"on"`)
@@ -134,31 +116,18 @@ func (p *parser) readRetries(b *body, be *Backend) Retries {
 			}
 		}
 	}
-	if e := c.attr("on_backups"); e != nil {
-		r.OnBackups, _ = p.boolean(e, `"on_backups"`)
-	}
-	if e := c.attr("budget"); e != nil {
-		if v, ok := p.decimal(e, `"budget"`, 0.001, 1); ok {
-			r.Budget = v
-		}
-		p.explicit = append(p.explicit, explicit{be, "budget", c.nameRange("budget")})
-	}
 	c.done()
 	return r
 }
 
 func (p *parser) queue(b *body, t BackendTimeouts) Queue {
-	q := Queue{Length: queueLength, Timeout: t.Connect}
+	q := *queueSettings.defaults()
+	q.Timeout = t.Connect
 	c := b.plain("queue")
 	if c == nil {
 		return q
 	}
-	if e := c.attr("length"); e != nil {
-		if n, ok := p.integer(e, `"length"`, 0, 1_000_000); ok {
-			q.Length = n
-		}
-	}
-	c.timeout("timeout", &q.Timeout)
+	queueSettings.read(c, &q)
 	c.done()
 	return q
 }
@@ -179,66 +148,28 @@ func (p *parser) priority(b *body, around int) int {
 	return around
 }
 
-func (p *parser) maxRequests(b *body, be *Backend) {
-	if e := b.attr("max_requests"); e != nil {
-		be.MaxRequests, _ = p.integer(e, `"max_requests"`, 1, 10_000_000)
-	}
-}
-
-// resilience reads what a backend does when its servers come, go, or misbehave.
-func (p *parser) resilience(b *body, be *Backend) {
-	p.maxRequests(b, be)
-	if e := b.attr("slow_start"); e != nil {
-		be.SlowStart, _ = p.duration(e, `"slow_start"`, 100*time.Millisecond, time.Hour)
-	}
-	if e := b.attr("minimum_healthy"); e != nil {
-		be.MinHealthy, _ = p.decimal(e, `"minimum_healthy"`, 0.01, 1)
-	}
-	if e := b.attr("backups"); e != nil {
-		which, _ := p.oneOf(e, `"backups"`, "all", "first")
-		be.FirstBackup = which == "first"
-	}
-	be.CircuitBreaker = circuitBreaker(p, b)
+// outlier reads that block of a backend. It returns nil when there is none.
+func (p *parser) outlier(b *body, be *Backend) *Outlier {
 	c := b.plain("outlier")
 	if c == nil {
-		return
+		return nil
 	}
-	o := &Outlier{Failures: outlierFailures, Window: outlierWindow, Eject: outlierEject, Share: outlierShare}
-	if e := c.attr("failures"); e != nil {
-		if n, ok := p.integer(e, `"failures"`, 1, 1000); ok {
-			o.Failures = n
-		}
-	}
-	if e := c.attr("window"); e != nil {
-		if d, ok := p.duration(e, `"window"`, 100*time.Millisecond, time.Hour); ok {
-			o.Window = d
-		}
-	}
-	if e := c.attr("eject"); e != nil {
-		if d, ok := p.duration(e, `"eject"`, 100*time.Millisecond, time.Hour); ok {
-			o.Eject = d
-		}
-	}
-	if e := c.attr("max_ejected"); e != nil {
-		if v, ok := p.decimal(e, `"max_ejected"`, 0.01, 1); ok {
-			o.Share = v
-		}
-	}
+	o := outlierSettings.defaults()
+	outlierSettings.read(c, o)
 	if e := c.attr("on"); e != nil {
 		for _, t := range p.strs(e, `"on"`) {
 			if i := slices.Index(RetryReasons, t.string); i >= 0 {
 				o.On |= 1 << i
+				if isStatus := t.string[0] == '5'; isStatus {
+					p.explicit = append(p.explicit, explicit{be, t.string, t.rng})
+				}
 			} else {
 				p.errorf(t.rng, didYouMean(t.string, RetryReasons, "one of"), "unknown kind of failure: %q", t.string)
 			}
 		}
 	}
-	if e := c.attr("backoff"); e != nil {
-		grows, ok := p.boolean(e, `"backoff"`)
-		o.NoBackoff = ok && !grows
-	}
 	c.done()
-	be.Outlier = o
+	return o
 }
 
 // decimal reads a number from low to high, which need not be whole, with or without quotes. "20%" is 0.2.

@@ -53,54 +53,23 @@ func (p *parser) check(parent *body, forDefaults bool) *Check {
 		}
 		return nil
 	}
-	k := &Check{Kind: checkKinds[i]}
-	t := p.defaults.probe
-	if e := b.attr("interval"); e != nil {
-		if d, ok := p.duration(e, `"interval"`, minInterval, maxInterval); ok {
-			t.interval = d
-		}
-	}
-	if e := b.attr("timeout"); e != nil {
-		if d, ok := p.duration(e, `"timeout"`, 10*time.Millisecond, maxInterval); ok {
-			t.timeout, t.timeoutSet = d, true
-		}
-	}
-	if !t.timeoutSet {
-		t.timeout = min(t.timeout, t.interval)
-	}
-	if e := b.attr("rise"); e != nil {
-		if n, ok := p.integer(e, `"rise"`, 1, maxRiseFall); ok {
-			t.rise = n
-		}
-	}
-	if e := b.attr("fall"); e != nil {
-		if n, ok := p.integer(e, `"fall"`, 1, maxRiseFall); ok {
-			t.fall = n
-		}
-	}
-	if e := b.attr("interval_down"); e != nil {
-		t.down, _ = p.duration(e, `"interval_down"`, minInterval, maxInterval)
-	}
-	if e := b.attr("grace"); e != nil {
-		t.grace, _ = p.duration(e, `"grace"`, 0, maxInterval)
-	}
-	k.Grace = t.grace
-	k.Interval, k.Timeout, k.Rise, k.Fall, k.IntervalDown = t.interval, t.timeout, t.rise, t.fall, t.down
+	k := checkSettings.defaults()
+	k.Kind = checkKinds[i]
+	checkSettings.with(inDefaults).inherit(k, p.defaults.probe)
 	if k.Kind == CheckICMP {
 		b.misplaced("port", `"port" has no effect for check "icmp"`, `write check "tcp" to check a port`)
-	} else if e := b.attr("port"); e != nil {
-		n, _ := p.integer(e, `"port"`, 1, 65535)
-		k.Port = uint16(n)
+	}
+	checkSettings.read(b, k)
+	timeoutSet := p.defaults.probeTimeoutSet || b.has("timeout")
+	if !timeoutSet {
+		k.Timeout = min(k.Timeout, k.Interval)
 	}
 	p.checkWords(b, k)
 	p.checkTLS(b, k)
-	if e := b.attr("proxy_header"); e != nil {
-		k.ProxyHeader, _ = p.boolean(e, `"proxy_header"`)
-	}
 	b.misplaced("proxy_protocol", `"proxy_protocol" belongs to the backend`, "write it in the backend: its checks then send the header too")
 	b.done()
 	if forDefaults {
-		p.defaults.probe = t
+		p.defaults.probe, p.defaults.probeTimeoutSet = k, timeoutSet
 	}
 	return k
 }

@@ -19,30 +19,29 @@ const maxTried = limits.IndexNames
 func (p *parser) filesBackend(b, f *body, be *Backend) {
 	be.Files = p.files(f)
 	d := p.defaults.probe
-	be.Check = &Check{Kind: CheckFiles, Interval: d.interval, Timeout: min(d.timeout, d.interval), Rise: d.rise, Fall: d.fall}
+	be.Check = &Check{Kind: CheckFiles, Interval: d.Interval, Timeout: min(d.Timeout, d.Interval), Rise: d.Rise, Fall: d.Fall}
 	be.Servers = []*Server{{Name: filesServer, Weight: 1, Root: be.Files.Root, Pos: p.pos(f.header)}}
 	if t := b.plain("timeouts"); t != nil {
 		t.kind = "files timeouts"
-		t.timeout("response", &be.Timeouts.Response)
-		t.timeout("server", &be.Timeouts.Server)
-		for _, word := range []string{"connect", "idle", "tunnel"} {
+		backendTimeoutSettings.with(withFiles).read(t, &be.Timeouts)
+		for _, word := range backendTimeoutSettings.without(withFiles).words() {
 			t.misplaced(word, fmt.Sprintf("%q is for connections to servers, and %s has files", word, b.what), "delete it")
 		}
 		t.done()
 	}
-	p.maxRequests(b, be)
-	for _, word := range []string{"server", "servers"} {
-		b.misplaced(word, fmt.Sprintf("%s has both files and a server", b.what), "write two backends, and routes to both")
-	}
-	for _, word := range []string{
-		"fastcgi", "balance", "hash", "sticky", "check", "http2", "buffer_requests", "abort_on_close", "reuse_connections", "rewrite_redirects", "tls", "proxy_protocol", "on_down", "retries", "queue", "slow_start", "backups", "minimum_healthy", "outlier", "circuit_breaker",
-	} {
-		b.misplaced(word, fmt.Sprintf("%q is for servers, and %s has files", word, b.what), "delete it")
+	backendSettings.with(withFiles).read(b, be)
+	for _, word := range backendSettings.without(withFiles).words() {
+		if word == "server" || word == "servers" {
+			b.misplaced(word, fmt.Sprintf("%s has both files and a server", b.what), "write two backends, and routes to both")
+		} else {
+			b.misplaced(word, fmt.Sprintf("%q is for servers, and %s has files", word, b.what), "delete it")
+		}
 	}
 }
 
 func (p *parser) files(b *body) *Files {
-	f := &Files{Index: []string{"index.html"}}
+	f := filesSettings.defaults()
+	f.Index = []string{"index.html"}
 	b.kind = "files"
 	if e := b.attr("root"); e != nil {
 		if v, ok := p.str(e, `"root"`); ok {
@@ -75,15 +74,7 @@ func (p *parser) files(b *body) *Files {
 	if e := b.attr("try_files"); e != nil {
 		f.Try = p.tryFiles(e)
 	}
-	if e := b.attr("precompressed"); e != nil {
-		f.Precompressed, _ = p.boolean(e, `"precompressed"`)
-	}
-	if e := b.attr("autoindex"); e != nil {
-		f.Autoindex, _ = p.boolean(e, `"autoindex"`)
-	}
-	if e := b.attr("dot_files"); e != nil {
-		f.DotFiles, _ = p.boolean(e, `"dot_files"`)
-	}
+	filesSettings.read(b, f)
 	if e := b.attr("links"); e != nil {
 		for _, t := range p.strs(e, `"links"`) {
 			dir := filepath.Clean(t.string)

@@ -11,7 +11,7 @@ import (
 )
 
 func (p *parser) frontend(c *hclsyntax.Block) {
-	f := &Frontend{Name: p.name(c, "shop"), Timeouts: p.defaults.frontend, MinRate: p.defaults.minRate, Caps: p.defaults.caps, Pos: p.pos(c.DefRange())}
+	f := &Frontend{Name: p.name(c, "shop"), Timeouts: p.defaults.frontend, MinRate: p.defaults.minRate, Pos: p.pos(c.DefRange())}
 	b := p.read(c, fmt.Sprintf("frontend %q", f.Name))
 	p.ranges[f] = b.header
 	p.timeouts.client[f] = p.defaults.clientSet || writes(b, "client")
@@ -41,7 +41,10 @@ func (p *parser) frontend(c *hclsyntax.Block) {
 
 	note.ports = p.ports(b, f)
 	f.Backend = p.backendName(b)
-	refuseOtherModes(b, cmp.Or(f.Mode, HTTP)) // A frontend without a port is read as one for HTTP.
+	mode := cmp.Or(f.Mode, HTTP) // A frontend without a port is read as one for HTTP.
+	refuseOtherModes(b, mode)
+	frontendSettings.in(mode).inherit(f, p.defaults.plain)
+	frontendSettings.read(b, f)
 	p.forwarding.read(p, b, f)
 	if f.Mode == UDP {
 		p.udp(b, f)
@@ -54,18 +57,9 @@ func (p *parser) frontend(c *hclsyntax.Block) {
 		p.redirectHTTPS(b, f)
 	}
 
-	if e := b.attr("log"); e != nil {
-		if v, ok := p.boolean(e, `"log"`); ok {
-			f.NoLog = !v
-		}
-	}
-	p.caps(b, &f.Caps, http)
 	f.Limits = p.limits(b)
 	f.Priority = p.priority(b, 0)
 	f.Bandwidth = p.bandwidth(b, Bandwidth{})
-	if !http {
-		f.Caps = Caps{Connections: f.Caps.Connections}
-	}
 	f.Allow, f.Deny = p.lists(b, "allow"), p.lists(b, "deny")
 	if f.Drop = p.dropped(b); f.Drop != Answered && !b.has("allow") && !b.has("deny") {
 		p.errorf(b.nameRange("drop"), `write deny = "LIST" too. To drop only some requests, write drop in a route; to drop too many of them, in a limit`, `"drop" has an effect only with allow or deny`)
@@ -76,37 +70,29 @@ func (p *parser) frontend(c *hclsyntax.Block) {
 	defer func() { p.inFrontend = nil }()
 	if t := b.plain("timeouts"); t != nil {
 		t.kind = "frontend timeouts"
-		refuseOtherTimeouts(t, cmp.Or(f.Mode, HTTP))
-		t.frontendTimeouts(&f.Timeouts, http, b.has("proxy_protocol"))
-		if f.TLS != nil || !http && len(b.all("route")) > 0 {
-			t.timeout("handshake", &f.Timeouts.Handshake)
-		} else {
+		refuseOtherTimeouts(t, mode)
+		if !http && !b.has("proxy_protocol") {
+			t.misplaced("headers", `"headers" has no effect for tcp`, timeoutHints[TCP])
+		}
+		inspects := !http && b.contains("route")
+		if f.TLS == nil && !inspects {
 			t.misplaced("handshake", `"handshake" is for TLS, which this frontend does not decrypt`, "delete it")
 		}
+		frontendTimeoutSettings.read(t, &f.Timeouts)
 		t.done()
 	}
 	if http {
 		p.minRate(b, &f.MinRate)
 		f.Trusted = p.lists(b, "trusted")
 		f.ClientHeader = p.clientHeader(b)
-		if e := b.attr("strict_paths"); e != nil {
-			f.StrictPaths, _ = p.boolean(e, `"strict_paths"`)
-		}
-		if e := b.attr("http2"); e != nil {
-			v, ok := p.boolean(e, `"http2"`)
-			f.NoHTTP2 = ok && !v
-		}
-		if e := b.attr("http3"); e != nil {
-			if f.HTTP3, _ = p.boolean(e, `"http3"`); f.HTTP3 && f.TLS == nil {
-				p.errorf(b.nameRange("http3"), "write https = 443 too, or delete it", "HTTP/3 is always encrypted, and %s has no https port", b.what)
-			}
+		if f.HTTP3 && f.TLS == nil {
+			p.errorf(b.nameRange("http3"), "write https = 443 too, or delete it", "HTTP/3 is always encrypted, and %s has no https port", b.what)
 		}
 		f.RequestHeaders = p.headerEdits(b, "request_headers")
 		f.ResponseHeaders = p.headerEdits(b, "response_headers")
 		f.ServerCookies = p.serverCookies(b)
 		f.Pages = p.pages(b, p.defaults.pages)
 		f.Auth = p.auth(b)
-		f.NoTraces = p.noTraces(b)
 		f.Compression = p.compression(b, nil)
 		f.Cache = p.cache(b, nil)
 		names := map[string]hcl.Range{}

@@ -153,27 +153,12 @@ func (p *parser) hook(c *hclsyntax.Block) *Hook {
 }
 
 func (p *parser) hostCheck(c *hclsyntax.Block) *HostCheck {
-	h := &HostCheck{Name: p.name(c, "app"), Pos: p.pos(c.DefRange()), Interval: 2 * time.Second, Rise: 2, Fall: 3}
+	h := hostCheckSettings.defaults()
+	h.Name, h.Pos = p.name(c, "app"), p.pos(c.DefRange())
 	b := p.read(c, fmt.Sprintf("check %q", h.Name))
 	b.kind = "check of node.hcl"
-	if e := b.attr("interval"); e != nil {
-		if v, ok := b.duration(e, `"interval"`, 100*time.Millisecond, time.Hour); ok {
-			h.Interval = v
-		}
-	}
-	if e := b.attr("rise"); e != nil {
-		h.Rise, _ = b.integer(e, `"rise"`, 1, 100)
-	}
-	if e := b.attr("fall"); e != nil {
-		h.Fall, _ = b.integer(e, `"fall"`, 1, 100)
-	}
-	if e := b.attr("weight"); e != nil {
-		h.Weight, _ = b.integer(e, `"weight"`, -254, 254)
-		h.Weight = max(h.Weight, -h.Weight) // keepalived has both signs, and a failure lowers the priority with either
-	}
-	if e := b.attr("drain"); e != nil {
-		h.Drain, _ = b.duration(e, `"drain"`, time.Second, 24*time.Hour)
-	}
+	hostCheckSettings.read(b, h)
+	h.Weight = max(h.Weight, -h.Weight) // keepalived has both signs, and a failure lowers the priority with either
 	h.Program = b.program(Program{Timeout: 2 * time.Second}, "/usr/local/bin/app-works")
 	b.done()
 	return h

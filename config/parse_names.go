@@ -4,7 +4,6 @@ import (
 	"net/netip"
 	"strconv"
 	"strings"
-	"time"
 
 	"github.com/hashicorp/hcl/v2/hclsyntax"
 
@@ -64,8 +63,6 @@ func (p *parser) resolver(b *body) {
 			r.Servers = append(r.Servers, a)
 		}
 	}
-	if e := b.attr("hold"); e != nil {
-		r.Hold, _ = p.duration(e, `"hold"`, time.Second, maxTimeout)
-	}
+	resolverSettings.read(b, r)
 	b.done()
 }

@@ -23,29 +23,15 @@ func (p *parser) minRate(b *body, r *MinRate) {
 		return
 	}
 	m.kind = "min_rate"
-	for _, d := range []struct {
-		word string
-		to   *int
-	}{{"request", &r.Request}, {"response", &r.Response}} {
-		if e := m.attr(d.word); e != nil {
-			if n, ok := p.bytesPerSecond(e, quote(d.word)); ok {
-				*d.to = n
-			}
-		}
-	}
-	if e := m.attr("grace"); e != nil {
-		if d, ok := p.duration(e, `"grace"`, 100*time.Millisecond, time.Hour); ok {
-			r.Grace = d
-		}
-	}
+	minRateSettings.read(m, r)
 	m.done()
 }
 
 // bytesPerSecond reads a minimum rate: a number, or a size with or without "/s" behind it.
-func (p *parser) bytesPerSecond(e hclsyntax.Expression, what string) (int, bool) {
-	v, isString, ok := p.literal(e)
+func (s *source) bytesPerSecond(e hclsyntax.Expression, what string) (int, bool) {
+	v, isString, ok := s.literal(e)
 	if !isString {
-		return p.integer(e, what, 0, maxRate)
+		return s.integer(e, what, 0, maxRate)
 	}
 	if !ok {
 		return 0, false
@@ -53,9 +39,9 @@ func (p *parser) bytesPerSecond(e hclsyntax.Expression, what string) (int, bool)
 	n := sizeOf(strings.TrimSuffix(strings.ToLower(tidy(v)), "/s"))
 	switch {
 	case n < 0:
-		p.errorf(e.Range(), "write the number of bytes per second: 500", "%s must be a number, not %q", what, v)
+		s.errorf(e.Range(), "write the number of bytes per second: 500", "%s must be a number, not %q", what, v)
 	case n > maxRate:
-		p.errorf(e.Range(), "", "%s must be from 0 to %d, not %d", what, maxRate, n)
+		s.errorf(e.Range(), "", "%s must be from 0 to %d, not %d", what, maxRate, n)
 	default:
 		return int(n), true
 	}
@@ -111,34 +97,6 @@ const (
 	maxCap     = 100_000_000
 )
 
-// caps reads the attributes of Caps into what is inherited.
-func (p *parser) caps(b *body, c *Caps, http bool) {
-	number := func(word string, to *int, low, high int) {
-		if e := b.attr(word); e != nil {
-			if n, ok := p.integer(e, quote(word), low, high); ok {
-				*to = n
-			}
-		}
-	}
-	number("max_connections", &c.Connections, 0, maxCap)
-	if !http {
-		return
-	}
-	number("keepalive_requests", &c.Requests, 0, maxCap)
-	number("max_headers", &c.Headers, 8, maxHeaders)
-	number("max_streams", &c.Streams, 1, limits.Streams)
-	if e := b.attr("max_head"); e != nil {
-		if n, ok := p.size(e, `"max_head"`, minHead, maxHead); ok {
-			c.Head = int(n)
-		}
-	}
-	if e := b.attr("max_body"); e != nil {
-		if n, ok := p.size(e, `"max_body"`, 0, 1<<50); ok {
-			c.Body = n
-		}
-	}
-}
-
 // units of sizes, as they are written.
 var units = []struct {
 	name  string
@@ -178,30 +136,19 @@ func sizeText(n int64) string {
 
 // Bounds of limits.
 const (
-	defaultClients = 100_000
-	maxClients     = 10_000_000
-	maxCount       = 1_000_000
+	maxClients = 10_000_000
+	maxCount   = 1_000_000
 )
 
 func (p *parser) limit(c *hclsyntax.Block) {
-	l := &Limit{
-		Name: p.name(c, "per_client"), Key: StickyKey{Source: "client"}, Status: 429, IPv6Prefix: 64, Size: defaultClients,
-		Pos: p.pos(c.DefRange()),
-	}
+	l := limitSettings.defaults()
+	l.Name, l.Pos = p.name(c, "per_client"), p.pos(c.DefRange())
+	l.Key = StickyKey{Source: "client"}
 	b := p.read(c, fmt.Sprintf("limit %q", l.Name))
 	p.ranges[l] = b.header
 	if e := b.attr("key"); e != nil {
 		l.Key, l.More = p.limitKey(e)
 	}
-	number := func(word string, to *int, low, high int) {
-		if e := b.attr(word); e != nil {
-			if n, ok := p.integer(e, quote(word), low, high); ok {
-				*to = n
-			}
-		}
-	}
-	number("connections", &l.Connections, 1, maxCount)
-	number("max_requests", &l.MaxRequests, 1, maxCount)
 	if e := b.attr("rate"); e != nil {
 		l.Rate = p.rate(e)
 		l.Burst = max(1, l.Rate.Count)
@@ -210,12 +157,9 @@ func (p *parser) limit(c *hclsyntax.Block) {
 		}
 	}
 	p.limitErrors(b, l)
-	number("burst", &l.Burst, 1, maxCount)
-	number("status", &l.Status, 400, 599)
+	limitSettings.read(b, l)
 	p.surplus(b, l)
 	l.Bandwidth = p.bandwidth(b, Bandwidth{})
-	number("ipv6_prefix", &l.IPv6Prefix, 32, 128)
-	number("size", &l.Size, 100, maxClients)
 	refuses := slices.ContainsFunc([]string{"connections", "max_requests", "rate", "errors"}, b.has)
 	switch {
 	case b.has("max_requests") && b.has("connections"):

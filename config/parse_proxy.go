@@ -1,8 +1,6 @@
 package config
 
 import (
-	"fmt"
-
 	"github.com/hashicorp/hcl/v2/hclsyntax"
 	"github.com/zclconf/go-cty/cty"
 )
@@ -16,26 +14,4 @@ func (p *parser) proxies(b *body) []string {
 		}
 	}
 	return p.lists(b, "proxy_protocol")
-}
-
-// introduction reads with which PROXY header connections to servers begin.
-func (p *parser) introduction(b *body) uint8 {
-	e := b.attr("proxy_protocol")
-	if e == nil {
-		return 0
-	}
-	switch v, _ := p.oneOf(e, `"proxy_protocol"`, "v1", "v2"); v {
-	case "v1":
-		return 1
-	case "v2":
-		return 2
-	}
-	return 0
-}
-
-func describeProxyProtocol(version uint8) string {
-	if version == 0 {
-		return ""
-	}
-	return fmt.Sprintf("v%d", version)
 }

@@ -70,44 +70,27 @@ func (p *parser) route(f *Frontend, c *hclsyntax.Block, names map[string]hcl.Ran
 		r.Cache = p.cache(b, f.Cache)
 	}
 	r.Auth = p.auth(b)
-	r.NoTraces = p.noTraces(b)
+	routeSettings.read(b, r)
 	b.misplaced("list", "a route has no list", `write when = in_list(client, "NAME")`)
 	r.Rewrite = p.rewrite(b)
-	r.Internal = p.internal(b, r)
-	r.MaxBody = p.bodyLimit(b)
+	if r.Internal {
+		p.validateInternalRoute(b, r)
+	}
 	b.misplaced("timeouts", `"timeouts" cannot be set for a route`, "set them in the frontend or in the backend")
 	b.done()
 	f.Routes = append(f.Routes, r)
 }
 
-// bodyLimit reads max_body of a route or a site.
-func (p *parser) bodyLimit(b *body) int64 {
-	if e := b.attr("max_body"); e != nil {
-		if n, ok := p.size(e, `"max_body"`, 0, 1<<50); ok {
-			return cmp.Or(n, AnyBody)
-		}
-	}
-	return 0
-}
-
-// internal reads whether only servers can send requests to a route.
-func (p *parser) internal(b *body, r *Route) bool {
-	e := b.attr("internal")
-	if e == nil {
-		return false
-	}
-	if is, _ := p.boolean(e, `"internal"`); !is {
-		return false
-	}
+// validateInternalRoute checks a route to which only servers can send requests.
+func (p *parser) validateInternalRoute(b *body, r *Route) {
 	if r.Backend == "" {
-		p.errorf(e.Range(), `write backend = "NAME"`, "an internal route needs one backend")
+		p.errorf(b.valueRange("internal"), `write backend = "NAME"`, "an internal route needs one backend")
 	}
 	for _, word := range []string{"auth", "limit", "client_certificate"} {
 		b.each(word, func(rng hcl.Range) {
 			p.errorf(rng, "write it in the route of the server that sends X-Accel-Redirect", "%q has no effect in an internal route", word)
 		})
 	}
-	return true
 }
 
 // matchers reads what a request must have for the route to take it.

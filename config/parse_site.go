@@ -84,17 +84,12 @@ func (s *sites) settings(one *site, f *Frontend) *Route {
 		RequestHeaders: p.headerEdits(b, "request_headers"), ResponseHeaders: p.headerEdits(b, "response_headers"),
 	}
 	p.ranges[r.Site], p.ranges[&r] = b.header, b.header
-	if e := b.attr("https_redirect"); e != nil {
-		v, ok := p.boolean(e, `"https_redirect"`)
-		r.Site.Plain = ok && !v
-	}
-	if e := b.attr("identity_headers"); e != nil {
-		r.Site.IdentityScope, _ = p.oneOf(e, `"identity_headers"`, "site", "frontend")
-	}
+	siteSettings.read(b, r.Site)
+	routeSettings.without(notInSite).read(b, &r)
 	r.Priority, r.Bandwidth = p.priority(b, f.Priority), p.bandwidth(b, f.Bandwidth)
 	r.Compression, r.Cache = p.compression(b, f.Compression), p.cache(b, f.Cache)
 	r.Pages, r.ServerCookies = p.pages(b, nil), p.serverCookies(b)
-	r.MaxBody, r.NoTraces, r.NeedsCertificate = p.bodyLimit(b), p.noTraces(b), p.wantsCertificate(b, f)
+	r.NeedsCertificate = p.wantsCertificate(b, f)
 	return &r
 }
 
@@ -171,7 +166,7 @@ func (s *sites) confine(r, rest *Route) {
 		return
 	}
 	r.Pages, r.ServerCookies = slices.Concat(r.Pages, rest.Pages), slices.Concat(rest.ServerCookies, r.ServerCookies)
-	r.MaxBody, r.NoTraces = cmp.Or(r.MaxBody, rest.MaxBody), r.NoTraces || rest.NoTraces
+	routeSettings.where(func(s setting[Route]) bool { return !s.isSet(r) }).inherit(r, rest)
 	if r.Internal {
 		return
 	}

@@ -6,31 +6,19 @@ import (
 )
 
 // A flow of UDP is what one client address and port says to one server, and hears of it.
-const (
-	flowIdle      = time.Minute
-	mostResponses = 1000
-)
+const flowIdle = time.Minute
 
 // udp reads what only a frontend for UDP has. Nothing of a datagram is looked at, and so most words mean nothing there.
 func (p *parser) udp(b *body, f *Frontend) {
 	if !b.has("backend") {
 		b.lacks([]string{"backend"}, `write backend = "NAME"`, "%s has no backend", b.what)
 	}
-	if e := b.attr("responses"); e != nil {
-		f.Responses, _ = p.integer(e, `"responses"`, 0, mostResponses)
-	}
-	if e := b.attr("log"); e != nil {
-		v, ok := p.boolean(e, `"log"`)
-		f.NoLog = ok && !v
-	}
-	p.caps(b, &f.Caps, false)
-	f.Caps = Caps{Connections: f.Caps.Connections}
 	f.Allow, f.Deny = p.lists(b, "allow"), p.lists(b, "deny")
 	f.MinRate, f.Timeouts = MinRate{}, FrontendTimeouts{Idle: flowIdle}
 	if t := b.plain("timeouts"); t != nil {
 		t.kind = "frontend timeouts"
-		t.timeout("idle", &f.Timeouts.Idle)
 		refuseOtherTimeouts(t, UDP)
+		frontendTimeoutSettings.read(t, &f.Timeouts)
 		t.done()
 	}
 }
@@ -45,7 +33,8 @@ func (p *parser) validateDatagrams(f *Frontend) {
 		said bool
 		word string
 	}{
-		{b.Files != nil, "files"}, {slices.ContainsFunc(b.Servers, func(s *Server) bool { return s.Socket != "" }), "a server on a unix socket"}, {b.HTTP2, "http2 = true"}, {b.NoReuse, "reuse_connections = false"}, {b.Buffers, "buffer_requests = true"}, {b.Aborts, "abort_on_close = true"}, {b.FastCGI != nil, "a fastcgi block"}, {b.TLS != nil, "a tls block"}, {b.ProxyProtocol != 0, "proxy_protocol"},
+		{b.Files != nil, "files"}, {slices.ContainsFunc(b.Servers, func(s *Server) bool { return s.Socket != "" }), "a server on a unix socket"},
+		{b.FastCGI != nil, "a fastcgi block"}, {b.TLS != nil, "a tls block"},
 		{b.CircuitBreaker != nil, "a circuit_breaker block"},
 	} {
 		if w.said {

@@ -12,7 +12,8 @@ import (
 )
 
 func (p *parser) vip(c *hclsyntax.Block) {
-	v := &VIP{Name: p.name(c, "public"), Pos: p.pos(c.DefRange())}
+	v := vipSettings.defaults()
+	v.Name, v.Pos = p.name(c, "public"), p.pos(c.DefRange())
 	b := p.read(c, fmt.Sprintf("vip %q", v.Name))
 	inGroup := slices.ContainsFunc(c.Body.Blocks, func(b *hclsyntax.Block) bool { return b.Type == "vrrp" })
 	bgpParser{p}.announce(v, b)
@@ -54,7 +55,7 @@ func (p *parser) vip(c *hclsyntax.Block) {
 			v.Prefer = append(v.Prefer, t.string)
 		}
 	}
-	b.timeout("failback", &v.Failback)
+	vipSettings.read(b, v)
 	if v.Failback > 0 && len(v.Prefer) == 0 && !b.has("prefer") {
 		p.errorf(b.nameRange("failback"), `add the preferred nodes: prefer = ["lb1", "lb2"]`, "%s has a failback but no prefer", b.what)
 	}
@@ -66,17 +67,8 @@ func (p *parser) vip(c *hclsyntax.Block) {
 			p.noteGroup(v, b.valueRange("group"))
 		}
 	}
-	if e := b.attr("virtual_mac"); e != nil {
-		if id, ok := p.integer(e, `"virtual_mac"`, 1, 255); ok {
-			v.RouterID = id
-			p.noteRouter(v, e.Range())
-		}
-	}
-	if e := b.attr("minimum_servers"); e != nil {
-		v.MinimumServers, _ = p.integer(e, `"minimum_servers"`, 1, 1000)
-	}
-	if e := b.attr("spread"); e != nil {
-		v.Spread, _ = p.boolean(e, `"spread"`)
+	if v.RouterID != 0 {
+		p.noteRouter(v, b.valueRange("virtual_mac"))
 	}
 	b.misplaced("password", `"password" is not needed`, "nodes identify each other by the cluster's certificates. The password of a group with keepalived belongs in the vrrp block")
 	b.misplaced("virtual_router_id", `"virtual_router_id" is not needed`, `to join a VRRP group of keepalived, write vrrp { router_id = 51 }`)
@@ -95,19 +87,12 @@ func (p *parser) vrrp(v *VIP, of *body) {
 	if b == nil {
 		return
 	}
-	r := &VRRP{Version: 3, Priority: 100, Interval: time.Second}
-	small := func(name string, to *uint8, low, high int) {
-		if e := b.attr(name); e != nil {
-			n, _ := p.integer(e, fmt.Sprintf("%q", name), low, high)
-			*to = uint8(n)
-		}
-	}
-	small("router_id", &r.RouterID, 1, 255)
+	r := vrrpSettings.defaults()
+	r.Interval = time.Second
+	vrrpSettings.read(b, r)
 	if !b.has("router_id") {
 		p.errorf(b.header, "write router_id = 51, the virtual_router_id of the other routers", "%s has no router_id", b.what)
 	}
-	small("version", &r.Version, 2, 3)
-	small("priority", &r.Priority, 1, 254)
 	step, longest := 10*time.Millisecond, 40950*time.Millisecond
 	if r.Version == 2 {
 		step, longest = time.Second, 255*time.Second
@@ -119,9 +104,6 @@ func (p *parser) vrrp(v *VIP, of *body) {
 				p.errorf(e.Range(), "", "the interval of VRRP version %d has steps of %v", r.Version, step)
 			}
 		}
-	}
-	if e := b.attr("preempt"); e != nil {
-		r.Preempt, _ = p.boolean(e, `"preempt"`)
 	}
 	p.vrrpAuth(b, r)
 	b.done()

@@ -1,9 +1,6 @@
 package config
 
-import (
-	"slices"
-	"strings"
-)
+import "slices"
 
 // PathStep is one thing that the servers of a backend do to a path before they look it up.
 type PathStep string
@@ -49,12 +46,4 @@ func (p *parser) readsPaths(b *body, be *Backend) (steps []PathStep) {
 		steps = append(steps, step)
 	}
 	return steps
-}
-
-func describeReadsPaths(steps []PathStep) string {
-	var words []string
-	for _, s := range steps {
-		words = append(words, string(s))
-	}
-	return strings.Join(words, ", ")
 }

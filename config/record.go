@@ -10,15 +10,6 @@ const (
 	RecordOff                 // It keeps no addresses, and nothing on disk.
 )
 
-func (p *parser) recording(b *body) Recording {
-	e := b.attr("record")
-	if e == nil {
-		return RecordFull
-	}
-	word, _ := p.oneOf(e, `"record"`, "full", "anonymous", "off")
-	return map[string]Recording{"anonymous": RecordAnonymous, "off": RecordOff}[word]
-}
-
 // FirstHost returns the host under which the traffic of r is counted, or "" if it has none.
 func (r *Route) FirstHost() string {
 	if r.Site != nil && len(r.Site.Hosts) > 0 {

@@ -115,10 +115,9 @@ func describeSites(c *Config) (all []object) {
 	}
 	for _, name := range order {
 		s := sites[name]
-		all = append(all, object{"site " + quote(name), join(s.Hosts), append([]attribute{
+		all = append(all, object{"site " + quote(name), join(s.Hosts), slices.Concat([]attribute{
 			{"host", join(s.Hosts)}, {"certificates", join(s.Certificates)}, {"routes", join(routes[s])},
-			{"https_redirect", noOrNothing(s.Plain)}, {"identity_headers", s.IdentityScope},
-		}, describeEdits(s.RequestHeaders, s.ResponseHeaders)...)})
+		}, siteSettings.describe(s), describeEdits(s.RequestHeaders, s.ResponseHeaders))})
 	}
 	return all
 }

@@ -127,6 +127,10 @@ func describeTLS(f *Frontend) []attribute {
 		if t.OldClients {
 			attrs[4].value = "old"
 		}
+	}
+	// Routes that inspect the first bytes of a connection wait for them so long.
+	inspects := len(f.Passages) > 0 && f.Timeouts.Handshake != frontendTimeoutSettings.defaults().Handshake
+	if f.TLS != nil || inspects {
 		attrs[5].value = shortDuration(f.Timeouts.Handshake)
 	}
 	return attrs

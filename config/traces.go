@@ -76,16 +76,6 @@ func (p *parser) share(t text) float64 {
 	return 0
 }
 
-// noTraces reads the word that keeps requests out of traces.
-func (p *parser) noTraces(b *body) bool {
-	e := b.attr("traces")
-	if e == nil {
-		return false
-	}
-	v, ok := p.boolean(e, `"traces"`)
-	return ok && !v
-}
-
 // describeTraces shows no values of headers: they open doors.
 func describeTraces(t *Traces) object {
 	sample := strconv.FormatFloat(t.Sample*100, 'g', 6, 64) + "%"
@@ -99,12 +89,4 @@ func describeSecrets(headers []Header) string {
 		all = append(all, fmt.Sprintf("%s (%08x)", h.Name, crc32.ChecksumIEEE([]byte(h.Value))))
 	}
 	return strings.Join(all, ", ")
-}
-
-// noOrNothing shows a word that is true unless somebody says otherwise.
-func noOrNothing(off bool) string {
-	if off {
-		return "no"
-	}
-	return ""
 }

@@ -54,7 +54,7 @@ type listener struct {
 	ports       portRanges
 }
 
-// explicit is an attribute that was written and has a meaning only in some uses of its backend.
+// explicit is a value in a list that has a meaning only if its backend gets HTTP requests.
 type explicit struct {
 	backend *Backend
 	word    string
@@ -297,9 +297,11 @@ func (p *parser) impliedBy(a, b *Frontend) (implied *hclsyntax.Block, other *Fro
 func (p *parser) validateUses() {
 	http := map[string]bool{}
 	tcp := map[string]string{} // who sends it bytes unread, and how
+	udp := map[string]string{}
 	for _, f := range p.config.Frontends {
 		if f.Mode == UDP {
 			p.validateDatagrams(f)
+			udp[f.Backend] = fmt.Sprintf("frontend %q is for udp", f.Name)
 		} else if f.Mode == TCP {
 			tcp[f.Backend] = fmt.Sprintf("frontend %q is for tcp", f.Name)
 		} else {
@@ -343,18 +345,6 @@ func (p *parser) validateUses() {
 		if b.FastCGI != nil {
 			p.errorf(p.ranges[b], "use a separate backend for the frontend", "backend %q uses FastCGI, and %s, which is forwarded without changes", b.Name, how)
 		}
-		if b.HTTP2 {
-			p.errorf(p.ranges[b], "delete it, or use a separate backend for the frontend", "backend %q has http2 = true, and %s", b.Name, how)
-		}
-		if b.NoReuse {
-			p.errorf(p.ranges[b], "delete it, or use a separate backend for the frontend", "backend %q has reuse_connections = false, and %s", b.Name, how)
-		}
-		if b.Aborts {
-			p.errorf(p.ranges[b], "delete it, or use a separate backend for the frontend", "backend %q has abort_on_close = true, and %s", b.Name, how)
-		}
-		if b.Buffers {
-			p.errorf(p.ranges[b], "delete it, or use a separate backend for the frontend", "backend %q has buffer_requests = true, and %s", b.Name, how)
-		}
 		at := p.ranges[stickyOf{b}]
 		if b.StickyCookie != nil {
 			p.errorf(at, `write sticky "table" { key = client }, or balance = "source_hash"`,
@@ -363,6 +353,19 @@ func (p *parser) validateUses() {
 		if t := b.StickyTable; t != nil && t.Key.Source != "client" && t.Key.Source != "" {
 			p.errorf(at, "write key = client", "backend %q is sticky by %s, and %s, which has none", b.Name, t.Key.Source, how)
 		}
+	}
+	for _, b := range p.config.Backends {
+		var uses []backendUse
+		if by := tcp[b.Name]; by != "" {
+			uses = append(uses, backendUse{TCP, by})
+		}
+		if by := udp[b.Name]; by != "" {
+			uses = append(uses, backendUse{UDP, by})
+		}
+		if http[b.Name] {
+			uses = append(uses, backendUse{HTTP, "it gets HTTP requests"})
+		}
+		p.validateModes(b, uses)
 	}
 	for _, h := range p.hashed {
 		if how := tcp[h.backend.Name]; how != "" && h.backend.HashKey.Source != "client" && h.backend.HashKey.Source != "" {

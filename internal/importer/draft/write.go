@@ -131,7 +131,9 @@ func (d *Draft) backend(p *Backend) *Block {
 	if p.TCP {
 		words = []string{"connect", "server", "tunnel"}
 	}
-	b.Add(p.Times.chosen(p.Times.block(words, true, d.Defaults), "server", p.TCP))
+	if !p.TCP || !d.servesOnlyUDP(p) {
+		b.Add(p.Times.chosen(p.Times.block(words, true, d.Defaults), "server", p.TCP))
+	}
 	for _, s := range p.Servers {
 		b.Add(s)
 	}
@@ -342,4 +344,21 @@ func (r route) block(tcp bool) *Block {
 		b.Add(p)
 	}
 	return b
+}
+
+// servesOnlyUDP reports whether the timeouts of a backend would have no effect.
+func (d *Draft) servesOnlyUDP(p *Backend) bool {
+	udp := false
+	leadsThere := func(r Rule) bool { return r.Do == To{p.Name} }
+	for _, part := range d.Parts {
+		f, is := part.(*Frontend)
+		if !is || f.Backend != p.Name && !slices.ContainsFunc(f.Rules, leadsThere) {
+			continue
+		}
+		if !f.UDP {
+			return false
+		}
+		udp = true
+	}
+	return udp
 }

@@ -1,0 +1,273 @@
+package config
+
+import (
+	"cmp"
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/skeinlb/skein/internal/testkit/golden"
+)
+
+// declaration is a row of a table, whatever the type of its block.
+type declaration struct {
+	word         string
+	modes        []Mode
+	values       []string // They are literals; nil: the word is irregular.
+	referenceRow string
+}
+
+func declarations[T any](table settings[T]) (all []declaration) {
+	for _, s := range table {
+		d := declaration{word: s.word, modes: s.modes}
+		if s.value != nil {
+			d.values = s.value.extremes()
+		}
+		if s.help != "" {
+			bounds := strings.ReplaceAll(strings.Join(d.values, " to "), `"`, "")
+			initial := cmp.Or(s.unset, inReference(s.value.literal(table.defaults())))
+			d.referenceRow = fmt.Sprintf("| `%s` | %s | %s |\n", s.word, initial, strings.ReplaceAll(s.help, "{range}", bounds))
+		}
+		all = append(all, d)
+	}
+	return all
+}
+
+// inReference writes numbers and durations as text, and other literals as code.
+func inReference(literal string) string {
+	if bare := strings.Trim(literal, `"`); strings.Trim(bare, "0123456789.hms") == "" {
+		return bare
+	}
+	return "`" + literal + "`"
+}
+
+// declaredBlocks has each table with its part of the reference, and the place at which it is tried.
+var declaredBlocks = []struct {
+	rows          []declaration
+	page, section string
+	parent, block string // The block is "" for the words of the parent itself.
+	required      string
+}{
+	{declarations(frontendSettings), "config-frontend", "# frontend", "frontend", "", ""},
+	{declarations(frontendTimeoutSettings), "config-frontend", "## timeouts", "frontend", "timeouts", ""},
+	{declarations(minRateSettings), "config-frontend", "## min_rate", "frontend", "min_rate", ""},
+	{declarations(routeSettings), "config-routes", "## route", "frontend", `route "r"`, `backend = "b"`},
+	{declarations(backendSettings), "config-backend", "# backend", "backend", "", ""},
+	{declarations(backendTimeoutSettings), "config-backend", "## timeouts", "backend", "timeouts", ""},
+	{declarations(queueSettings), "config-backend", "## queue", "backend", "queue", ""},
+	{declarations(retrySettings), "config-backend", "## retries", "backend", "retries", ""},
+	{declarations(outlierSettings), "config-backend", "## outlier", "backend", "outlier", ""},
+	{declarations(breakerSettings), "config-backend", "## circuit_breaker", "backend", "circuit_breaker", ""},
+	{declarations(stickyCookieSettings), "config-backend", "## sticky", "backend", `sticky "cookie"`, ""},
+	{declarations(stickyTableSettings), "config-backend", "`sticky \"table\"`", "backend", `sticky "table"`, "key = client"},
+	{declarations(filesSettings), "config-backend", "## Files of", "backend", "files", `root = "/srv"`},
+	{declarations(fastCGISettings), "config-backend", "## fastcgi to", "backend", "fastcgi", `root = "/srv"`},
+	{declarations(serverSettings), "config-servers", "## server\n", "backend", `server "t"`, `address = "198.51.100.22:53"`},
+	{declarations(checkSettings), "config-servers", "## check\n", "backend", `check "tcp"`, ""},
+	{declarations(agentSettings), "config-servers", "## agent", "backend", "agent", "port = 5555"},
+	{declarations(resolverSettings), "config-servers", "## Servers by name", "file", "resolver", ""},
+	{declarations(siteSettings), "sites", "| setting | default |", "file", `site "a.localhost:8443"`, `servers = "127.0.0.1:1"`},
+	{declarations(limitSettings), "config-lists", "## limit", "file", `limit "m"`, `rate = "5/s"`},
+	{declarations(vipSettings), "config-vip", "# vip", "vip", "", ""},
+	{declarations(vrrpSettings), "config-vip", "## vrrp", "vip", "vrrp", "router_id = 51"},
+	{declarations(changeSettings), "configuration", "# ", "file", "changes", ""},
+	{rows: declarations(nodeSettings), page: "config-node", section: "# node.hcl"},
+	{rows: declarations(hostCheckSettings), page: "config-node", section: "## check of"},
+}
+
+// With -rewrite, a row replaces the next one for its word, or else goes to the end of the first table.
+func TestTheReferenceHasTheRowOfEachSetting(t *testing.T) {
+	for _, block := range declaredBlocks {
+		page := "../docs/reference/" + block.page + ".md"
+		before, text, found := strings.Cut(readCase(t, page), block.section)
+		if !found {
+			t.Fatalf("%s lacks %q", page, block.section)
+		}
+		for _, d := range block.rows {
+			if d.referenceRow == "" || strings.Contains(text, d.referenceRow) {
+				continue
+			}
+			end := strings.Index(text, "|\n\n") + len("|\n")
+			at := regexp.MustCompile("(?m)^\\| `" + d.word + "` \\|.*\n").FindStringIndex(text[:end])
+			if at == nil {
+				at = []int{end, end}
+			}
+			text = text[:at[0]] + d.referenceRow + text[at[1]:]
+		}
+		golden.File(t, page, before+block.section+text)
+	}
+}
+
+// trial is a configuration by its blocks, each with one word in an element.
+type trial map[string][]string
+
+func newTrial(frontend ...string) trial {
+	return trial{
+		"vip":      {`address = "192.0.2.10/24"`, `prefer = "lb1"`},
+		"frontend": append([]string{`bind = "198.51.100.1"`, `backend = "b"`}, frontend...),
+		"backend":  {`server "s" { address = "198.51.100.21:53" }`},
+	}
+}
+
+func firstWord(text string) string { return strings.SplitN(text, " ", 2)[0] }
+
+// alternatives has the word that must go when another one is written.
+var alternatives = map[string]string{"vip": "bind", "files": "server", "haproxy": "server"}
+
+func withWord(words []string, text string) []string {
+	word := firstWord(text)
+	words = slices.DeleteFunc(slices.Clone(words), func(old string) bool {
+		return firstWord(old) == word || firstWord(old) == alternatives[word]
+	})
+	return append(words, text)
+}
+
+// parse reads the configuration with one more word in a block. It drops the warnings of unused blocks.
+func (c trial) parse(parent, text string) (*Config, Diagnostics) {
+	part := func(block string) string {
+		if block == parent {
+			return strings.Join(withWord(c[block], text), "\n")
+		}
+		return strings.Join(c[block], "\n")
+	}
+	parsed, found := Parse("edge.hcl", fmt.Appendf(nil, `defaults {
+  check "icmp" {}
+}
+vip "v" {
+%s
+}
+frontend "f" {
+%s
+}
+backend "b" {
+%s
+}
+%s
+list "l" {}
+limit "n" { connections = 1 }
+forward_auth "sso" { url = "http://127.0.0.1:1/" }
+backend "other" {
+  server "s" { address = "198.51.100.23:53" }
+}
+`, part("vip"), part("frontend"), part("backend"), part("file")))
+	return parsed, slices.DeleteFunc(found, func(d Diagnostic) bool { return strings.HasSuffix(d.Summary, "is not used") })
+}
+
+var trialModes = []struct {
+	name  string
+	mode  Mode
+	trial trial
+}{
+	{"http", HTTP, newTrial("http = 80")},
+	{"https", HTTP, newTrial("http = 80", "https = 443", `certificates = "c"`, `compression = "br"`)},
+	{"tcp", TCP, newTrial("tcp = 53")},
+	{"tcp with a route", TCP, newTrial("tcp = 53", "route \"ssh\" {\nprotocol = \"ssh\"\nbackend = \"b\"\n}")},
+	{"tls", TCP, newTrial("tls = 53", `certificates = "c"`)},
+	{"udp", UDP, newTrial("udp = 53")},
+	{"tcp by nat", TCP, newTrial("tcp = 53", `forwarding = "nat"`)},
+	{"udp by nat", UDP, newTrial("udp = 53", `forwarding = "nat"`)},
+}
+
+// irregularExamples has an example of each word of a frontend or a backend that is not plain.
+var irregularExamples = map[string][]string{
+	"frontend": {
+		`vip = "v"`, `bind = "198.51.100.2"`, "http = 81", "https = 444", "tcp = 54", "tls = 55", "udp = 56", "keep_port = true",
+		`forwarding = "direct"`, `backend = "other"`, `route "r" { backend = "other" }`, `timeouts { client = "7s" }`,
+		"min_rate { request = 7 }", `allow = "l"`, `deny = "l"`, "drop = \"silent\"\ndeny = \"l\"", `trusted = "l"`,
+		"client_header = \"X-Real-IP\"\ntrusted = \"l\"", `proxy_protocol = "l"`, `auth = "sso"`, "page {\nstatus = 503\nbody = \"x\"\n}",
+		`compression = "gzip"`, "compression_minimum = 7", `compression_types = "text/*"`, "cache {}", "priority = 7",
+		"bandwidth { response = 7000 }", `certificates = "d"`, "tls_options { strict_names = true }", `redirect = "https"`,
+		"redirect_port = 7\nredirect = \"https\"", "redirect_status = 301\nredirect = \"https\"", `limit = "n"`,
+		`request_headers { remove = "X-A" }`, `response_headers { remove = "X-A" }`, "server_cookies { secure = true }",
+	},
+	"backend": {
+		`servers "t" { address = "198.51.100.22:53-54" }`, `server "t" { address = "198.51.100.22:53" }`, `files { root = "/srv" }`,
+		`fastcgi { root = "/srv" }`, `balance = "random"`, "hash { key = client }\nbalance = \"hash\"", `sticky "table" { key = client }`,
+		`check "tcp" {}`, "agent { port = 7 }", "tls {}", `timeouts { server = "7s" }`, `haproxy "stats" {}`, "retries { attempts = 7 }",
+		"queue { length = 7 }", "outlier {}", "circuit_breaker {}", `reads_paths = "decode"`,
+	},
+}
+
+// Each word is tried in each mode. It must change what `skein plan` shows, or get a finding. Outside
+// of its modes it must get a finding, and in some mode it must work.
+func TestEveryWordInEveryModeChangesThePlanOrIsReported(t *testing.T) {
+	authority := regexp.MustCompile(`(?s)-----BEGIN CERTIFICATE-----.*?-----END CERTIFICATE-----`).FindString(readCase(t, "testdata/good/client_certificates.hcl"))
+	clientCertificates := fmt.Sprintf("client_certificates { ca = %q }", regexp.MustCompile("\n +").ReplaceAllString(authority, "\n"))
+	for _, block := range declaredBlocks {
+		wrap := func(text string) string {
+			if block.block == "" {
+				return text
+			}
+			return block.block + " {\n" + strings.Join(withWord([]string{block.required}, text), "\n") + "\n}"
+		}
+		for _, d := range block.rows {
+			var examples []string
+			for _, value := range d.values {
+				examples = append(examples, wrap(d.word+" = "+value))
+			}
+			if irregular := irregularExamples[block.parent]; d.values == nil && block.block == "" && irregular != nil {
+				examples = slices.DeleteFunc(append(slices.Clone(irregular), clientCertificates), func(e string) bool { return firstWord(e) != d.word })
+			} else if d.values == nil || block.parent == "" {
+				continue
+			}
+			t.Run(block.parent+" "+firstWord(block.block)+" "+d.word, func(t *testing.T) {
+				tryInEveryMode(t, d, block.parent, wrap("#"), examples)
+			})
+		}
+	}
+}
+
+func tryInEveryMode(t *testing.T, d declaration, parent, without string, examples []string) {
+	worksSomewhere := false
+	for _, m := range trialModes {
+		before, _ := m.trial.parse(parent, without)
+		works, reported := false, 0
+		for _, example := range examples {
+			after, found := m.trial.parse(parent, example)
+			if len(found) > 0 {
+				reported++
+			} else if len(Diff(before, after)) > 0 {
+				works = true
+			}
+		}
+		if !worksIn(d.modes, m.mode) && reported < len(examples) {
+			t.Errorf("%s: it has no effect there, and no finding", m.name)
+		}
+		if !works && reported == 0 {
+			t.Errorf("%s: it changes nothing, and has no finding", m.name)
+		}
+		worksSomewhere = worksSomewhere || works
+		if parent != "frontend" && parent != "backend" {
+			break // No mode reaches the word.
+		}
+	}
+	if !worksSomewhere {
+		t.Errorf("none of the examples %q works in any mode", examples)
+	}
+}
+
+func TestFrontendsAndBackendsReadOnlyDeclaredWords(t *testing.T) {
+	p := newParser("edge.hcl", []byte(readCase(t, "testdata/good/everything.hcl")))
+	p.run()
+	for block, declared := range map[string][]string{"frontend": frontendSettings.words(), "backend": backendSettings.words()} {
+		for _, word := range p.words[block] {
+			if !slices.Contains(declared, word) {
+				t.Errorf("%q of a %s has no row in its table", word, block)
+			}
+		}
+	}
+}
+
+func TestAWordOfABackendWithoutEffectIsOnlyAWarning(t *testing.T) {
+	c := newTrial("tcp = 53")
+	parsed, found := c.parse("backend", "rewrite_redirects = false")
+	if want := `"rewrite_redirects" has no effect: frontend "f" is for tcp`; parsed == nil || len(found) != 1 || found[0].Summary != want {
+		t.Errorf("got %s, want the warning %s", []Diagnostic(found), want)
+	}
+	c["file"] = []string{`site "http://a.test" { backend = "b" }`}
+	if _, found := c.parse("backend", "rewrite_redirects = false"); len(found) > 0 {
+		t.Errorf("with a site that uses it: %s", []Diagnostic(found))
+	}
+}

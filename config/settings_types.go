@@ -1,0 +1,152 @@
+package config
+
+import (
+	"fmt"
+	"slices"
+	"strconv"
+	"time"
+
+	"github.com/hashicorp/hcl/v2/hclsyntax"
+)
+
+// valueType is the type of a plain setting, with its bounds and its default.
+type valueType[V comparable] struct {
+	read     func(s *source, e hclsyntax.Expression, what string) (V, bool)
+	show     func(V) string // It writes a value for a difference.
+	literal  func(V) string // It writes a value as in a file.
+	extremes []V            // They are the lowest and the highest value, or all values.
+	initial  V
+}
+
+// withDefault sets the value of a setting that is not written. Otherwise that is zero.
+func (t valueType[V]) withDefault(v V) valueType[V] {
+	t.initial = v
+	return t
+}
+
+// shownAsWritten has differences show "true" instead of "yes".
+func (t valueType[V]) shownAsWritten() valueType[V] {
+	t.show = t.literal
+	return t
+}
+
+func booleans() valueType[bool] {
+	return valueType[bool]{read: (*source).boolean, show: yes, literal: strconv.FormatBool, extremes: []bool{false, true}}
+}
+
+// negated is for a word that is true by default, and whose field says the opposite, as NoLog does.
+func negated() valueType[bool] {
+	return valueType[bool]{
+		read: func(s *source, e hclsyntax.Expression, what string) (bool, bool) {
+			v, ok := s.boolean(e, what)
+			return !v, ok
+		},
+		show:     func(off bool) string { return yes(!off) },
+		literal:  func(off bool) string { return strconv.FormatBool(!off) },
+		extremes: []bool{false, true},
+	}
+}
+
+func integers[V int | uint8 | uint16](low, high V) valueType[V] {
+	read := func(s *source, e hclsyntax.Expression, what string) (V, bool) {
+		n, ok := s.integer(e, what, int(low), int(high))
+		return V(n), ok
+	}
+	show := func(n V) string { return strconv.Itoa(int(n)) }
+	return valueType[V]{read: read, show: show, literal: show, extremes: []V{low, high}}
+}
+
+func portNumbers() valueType[uint16] { return integers[uint16](1, 65535) }
+
+func decimals(low, high float64) valueType[float64] {
+	read := func(s *source, e hclsyntax.Expression, what string) (float64, bool) {
+		return s.decimal(e, what, low, high)
+	}
+	return valueType[float64]{read: read, show: short, literal: short, extremes: []float64{low, high}}
+}
+
+func durations(low, high time.Duration) valueType[time.Duration] {
+	read := func(s *source, e hclsyntax.Expression, what string) (time.Duration, bool) {
+		return s.duration(e, what, low, high)
+	}
+	return quotedType(read, shortDuration, low, high)
+}
+
+func timeLimits() valueType[time.Duration] { return durations(minTimeout, maxTimeout) }
+
+func sizes[V int | int64](low, high V) valueType[V] {
+	read := func(s *source, e hclsyntax.Expression, what string) (V, bool) {
+		n, ok := s.size(e, what, int64(low), int64(high))
+		return V(n), ok
+	}
+	return quotedType(read, func(n V) string { return sizeText(int64(n)) }, low, high)
+}
+
+// choices is for one of some words. Each stands for the value at its position.
+func choices[V comparable](words []string, values ...V) valueType[V] {
+	read := func(s *source, e hclsyntax.Expression, what string) (v V, ok bool) {
+		word, ok := s.oneOf(e, what, words...)
+		if ok {
+			v = values[slices.Index(words, word)]
+		}
+		return v, ok
+	}
+	show := func(v V) string {
+		if i := slices.Index(values, v); i >= 0 {
+			return words[i]
+		}
+		return fmt.Sprint(v) // Another program has made the configuration.
+	}
+	return quotedType(read, show, values...)
+}
+
+func quotedType[V comparable](read func(*source, hclsyntax.Expression, string) (V, bool), show func(V) string, extremes ...V) valueType[V] {
+	literal := func(v V) string { return quote(show(v)) }
+	return valueType[V]{read: read, show: show, literal: literal, extremes: extremes}
+}
+
+// plainValue is a field of a T with its type. It lets one table have fields of different types.
+type plainValue[T any] interface {
+	// read leaves the field as it is if the expression is wrong.
+	read(s *source, e hclsyntax.Expression, what string, to *T)
+	reset(*T)
+	copy(to, from *T)
+	isZero(*T) bool
+	show(*T) string
+	literal(*T) string
+	// extremes returns the literals of the lowest and the highest value, or of all values.
+	extremes() []string
+}
+
+// plainField declares a field of a T as a plain setting.
+func plainField[T any, V comparable](t valueType[V], field func(*T) *V) plainValue[T] {
+	return typedField[T, V]{t, field}
+}
+
+type typedField[T any, V comparable] struct {
+	valueType valueType[V]
+	of        func(*T) *V
+}
+
+func (f typedField[T, V]) read(s *source, e hclsyntax.Expression, what string, to *T) {
+	if v, ok := f.valueType.read(s, e, what); ok {
+		*f.of(to) = v
+	}
+}
+
+func (f typedField[T, V]) reset(v *T)          { *f.of(v) = f.valueType.initial }
+func (f typedField[T, V]) copy(to, from *T)    { *f.of(to) = *f.of(from) }
+func (f typedField[T, V]) show(v *T) string    { return f.valueType.show(*f.of(v)) }
+func (f typedField[T, V]) literal(v *T) string { return f.valueType.literal(*f.of(v)) }
+
+func (f typedField[T, V]) isZero(v *T) bool {
+	var zero V
+	return *f.of(v) == zero
+}
+
+func (f typedField[T, V]) extremes() (all []string) {
+	for _, v := range f.valueType.extremes {
+		all = append(all, f.valueType.literal(v))
+	}
+	return all
+}
