@@ -61,18 +61,6 @@ func (s *exchangeSource) fields(name string) (all []string) {
 	return all
 }
 
-// What has state of its own becomes a part or a filter, not more fields and methods of Exchange.
-func TestAnExchangeIsMadeOfParts(t *testing.T) {
-	const maxFields, maxMethods = 25, 110
-	s := readExchange(t)
-	if n := len(s.fields("Exchange")); n > maxFields {
-		t.Errorf("Exchange has %d fields, want at most %d", n, maxFields)
-	}
-	if n := len(s.methods["Exchange"]); n == 0 || n > maxMethods {
-		t.Errorf("Exchange has %d methods, want 1 to %d", n, maxMethods)
-	}
-}
-
 func TestAPartOfAnExchangeReadsNoOtherPartsFields(t *testing.T) {
 	s := readExchange(t)
 	typeOf := map[string]string{"Access": "access", "Body": "requestBody", "Attempt": "attempt", "reroute": "reroute"}

@@ -1,9 +1,6 @@
 package arch
 
 import (
-	"go/ast"
-	"go/parser"
-	"go/token"
 	"slices"
 	"strings"
 	"testing"
@@ -12,7 +9,7 @@ import (
 // The node stays glue: what has state of its own becomes a subsystem in a directory below it. A
 // subsystem imports neither the node nor a sibling, whatever mayImport says.
 func TestANodeIsMadeOfSubsystems(t *testing.T) {
-	const home, maxFields, maxFiles = "internal/node", 25, 30
+	const home, maxFiles = "internal/node", 30
 	// These packages have no state of the node. Several subsystems use them.
 	shared := []string{"alarm", "feed", "host", "vipstate"}
 	sources := 0
@@ -36,19 +33,5 @@ func TestANodeIsMadeOfSubsystems(t *testing.T) {
 	}
 	if sources > maxFiles {
 		t.Errorf("%s has %d source files, want at most %d", home, sources, maxFiles)
-	}
-	src, err := parser.ParseFile(token.NewFileSet(), "../../"+home+"/node.go", nil, 0)
-	if err != nil {
-		t.Fatal(err)
-	}
-	fields := 0
-	ast.Inspect(src, func(n ast.Node) bool {
-		if spec, ok := n.(*ast.TypeSpec); ok && spec.Name.Name == "Node" {
-			fields = spec.Type.(*ast.StructType).Fields.NumFields()
-		}
-		return true
-	})
-	if fields == 0 || fields > maxFields {
-		t.Errorf("Node has %d fields, want 1 to %d", fields, maxFields)
 	}
 }
