@@ -12,6 +12,7 @@ import (
 
 // People who reload a slow page leave requests behind that nobody waits for. With abort_on_close they keep neither a server busy nor others waiting.
 func TestRequestsOfClientsThatCloseAreAborted(t *testing.T) {
+	t.Parallel()
 	begun, over := make(chan string, 10), make(chan bool, 10)
 	server := serveHTTP(t, func(w http.ResponseWriter, q *http.Request) {
 		begun <- q.URL.Path

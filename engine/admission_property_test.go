@@ -72,6 +72,7 @@ func predicted(d *decision.Decision, loggedIn bool) outcome {
 
 // skein route test says what the engine does, for random routes and random requests.
 func TestRouteTestAgreesWithTheEngine(t *testing.T) {
+	t.Parallel()
 	named := func(name string) net.Addr {
 		return serveHTTP(t, func(w http.ResponseWriter, q *http.Request) {
 			io.Copy(io.Discard, q.Body)

@@ -52,6 +52,7 @@ func scriptEcho(w http.ResponseWriter, q *http.Request) {
 }
 
 func TestScriptsGetWhatTheyGetFromNginx(t *testing.T) {
+	t.Parallel()
 	root := tree(t, "one/index.php", "one/remote.php", "one/admin/index.php", "one/.git/x.php", "current -> one")
 	probeEveryVersion(t, `
 		route "sites" {
@@ -75,6 +76,7 @@ func TestScriptsGetWhatTheyGetFromNginx(t *testing.T) {
 
 // php-fpm in a container sees the site under another path. skein finds the scripts among the files.
 func TestScriptsOfAServerWithAnotherRootAreFoundAmongTheFiles(t *testing.T) {
+	t.Parallel()
 	root := tree(t, "index.php", "admin/index.php")
 	top := fmt.Sprintf("backend \"site\" {\nfiles {\nroot = %q\notherwise = \"php\"\n}\n}\n", root) + fpm(t, `root = "/in/container"`, scriptEcho)
 	probeEveryVersion(t, `route "all" { backend = "site" }`, top, targetEcho(t), []probe{
@@ -84,6 +86,7 @@ func TestScriptsOfAServerWithAnotherRootAreFoundAmongTheFiles(t *testing.T) {
 }
 
 func TestLinksLeadOnlyIntoTheRootAndThePermittedDirectories(t *testing.T) {
+	t.Parallel()
 	root := tree(t, "public/v2/a.css", "storage/up/a.txt", "storage-private/key", "storage/escape -> $/storage-private",
 		"public/latest -> $/public/v2", "public/storage -> ../storage", "public/private -> $/storage-private")
 	top := fmt.Sprintf("backend \"site\" {\nfiles {\nroot = %q\nlinks = %q\nautoindex = true\n}\n}\n", root+"/public", root+"/storage")
@@ -98,6 +101,7 @@ func TestLinksLeadOnlyIntoTheRootAndThePermittedDirectories(t *testing.T) {
 }
 
 func TestDirectoriesBelowAStrippedPrefixRedirectToTheClientsPath(t *testing.T) {
+	t.Parallel()
 	root := tree(t, "index.html", "static/index.html")
 	r := start(t, engine.Options{}, func(port int) string {
 		return strings.Replace(filesFrontend(port, root, ""), `backend = "b"`, "route \"r\" {\npath = \"/static/*\"\nbackend = \"b\"\nrewrite { strip = \"/static\" }\n}", 1)
@@ -114,6 +118,7 @@ func TestDirectoriesBelowAStrippedPrefixRedirectToTheClientsPath(t *testing.T) {
 }
 
 func TestAServerHandsADownloadToAnInternalRoute(t *testing.T) {
+	t.Parallel()
 	root := tree(t, "a report.txt", "other.txt")
 	server := serveHTTP(t, func(w http.ResponseWriter, q *http.Request) {
 		w.Header().Set("X-Accel-Redirect", q.URL.Query().Get("to"))
@@ -143,6 +148,7 @@ func TestAServerHandsADownloadToAnInternalRoute(t *testing.T) {
 }
 
 func TestAnUploadOfAnySizeReachesAScriptWithItsLength(t *testing.T) {
+	t.Parallel()
 	body := noise(20 << 20)
 	top := fpm(t, `root = "/absent"`, func(w http.ResponseWriter, q *http.Request) {
 		sum := sha256.New()
@@ -173,6 +179,7 @@ func TestAnUploadOfAnySizeReachesAScriptWithItsLength(t *testing.T) {
 // The server has one process. A client that reads nothing of a long response does not occupy it,
 // and gets the whole response later, also through the cache and the compressor.
 func TestASlowClientDoesNotOccupyAScriptsProcess(t *testing.T) {
+	t.Parallel()
 	body := noise(24 << 20)
 	for _, lines := range []string{"", "cache {}\ncompression = \"gzip\""} {
 		top := fpm(t, `root = "/absent"`, func(w http.ResponseWriter, q *http.Request) {
@@ -201,6 +208,7 @@ func TestASlowClientDoesNotOccupyAScriptsProcess(t *testing.T) {
 
 // Whoever answers, a 304 has the ETag and the Vary of the 200, and the ETag works in If-Match.
 func TestValidatorsOfCompressedResponsesWork(t *testing.T) {
+	t.Parallel()
 	text := strings.Repeat("text ", 1000)
 	root := www(t, "")
 	put(t, root, "a.txt", []byte(text))
@@ -234,6 +242,7 @@ func TestValidatorsOfCompressedResponsesWork(t *testing.T) {
 }
 
 func TestTheCacheIsFilledByARangeThatIsTheWholeBody(t *testing.T) {
+	t.Parallel()
 	server, asked := counted(t, func(w http.ResponseWriter, q *http.Request) {
 		w.Header().Set("Cache-Control", "max-age=60")
 		http.ServeContent(w, q, "film.mp4", time.Time{}, strings.NewReader("0123456789"))
@@ -251,6 +260,7 @@ func TestTheCacheIsFilledByARangeThatIsTheWholeBody(t *testing.T) {
 }
 
 func TestA304WithoutADateRefreshesTheCache(t *testing.T) {
+	t.Parallel()
 	var old atomic.Bool
 	server, asked := counted(t, func(w http.ResponseWriter, q *http.Request) {
 		w.Header().Set("Cache-Control", "max-age=600")

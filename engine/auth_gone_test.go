@@ -19,6 +19,7 @@ func behindPortal(port int, more string, portal, origin net.Addr) string {
 }
 
 func TestQuestionEndsWithItsClient(t *testing.T) {
+	t.Parallel()
 	var open atomic.Int64
 	portal := serve(t, func(c net.Conn) {
 		http.ReadRequest(bufio.NewReader(c))
@@ -36,6 +37,7 @@ func TestQuestionEndsWithItsClient(t *testing.T) {
 }
 
 func TestPasswordsOfClientsThatLeftTakeNoPlaces(t *testing.T) {
+	t.Parallel()
 	r := start(t, engine.Options{}, func(port int) string { return passworded(t, port, 9, named(t, "a")) })
 	const head = "GET / HTTP/1.1\r\nHost: x\r\n"
 	for range 400 {

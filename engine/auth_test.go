@@ -61,6 +61,7 @@ func basic(user, password string) string {
 }
 
 func TestWhoHasNoPasswordStaysOutside(t *testing.T) {
+	t.Parallel()
 	asked := make(chan string, 100)
 	origin := serveHTTP(t, func(w http.ResponseWriter, q *http.Request) { asked <- q.URL.Path; echo(w, q) })
 	r := start(t, engine.Options{}, func(port int) string { return passworded(t, port, bcrypt.MinCost, origin) })
@@ -106,6 +107,7 @@ func TestWhoHasNoPasswordStaysOutside(t *testing.T) {
 
 // While a password is checked, which takes a while, its request waits with all that came behind it, and others go on.
 func TestRequestsWaitForTheirPassword(t *testing.T) {
+	t.Parallel()
 	origin := serveHTTP(t, echo)
 	// A check takes about 10 ms. With the race detector, all together must stay below their 10 s.
 	const cost = 7

@@ -12,6 +12,7 @@ import (
 )
 
 func TestParamsTakeValuesOfTheRequest(t *testing.T) {
+	t.Parallel()
 	php := fpm(t, `root = "/srv/none"
 params = {
  SCRIPT_FILENAME = "/srv/${header["x-site"]}/run"
@@ -46,6 +47,7 @@ func triedFiles(root, words string) string {
 }
 
 func TestTryFilesTakeValuesOfTheRequest(t *testing.T) {
+	t.Parallel()
 	root := tree(t, "de/a.txt", "de/dir/index.html", "de/x/a.txt", "a.txt", "a.txt.webp", ".hidden/a.txt", "example.com/b c.txt")
 	top := triedFiles(root, `try_files = ["/${query["lang"]}${path}", "/${host}${path}", "${path}${replace(header["accept"], "^.*/(webp).*$", ".$1")}", "${path}"]`)
 	probeEveryVersion(t, `cache { ignore_query = ["lang"] }
@@ -74,6 +76,7 @@ route "rest" {
 
 // A value must not name a file that its path would not get.
 func TestTriedNamesKeepTheirAccessRules(t *testing.T) {
+	t.Parallel()
 	root := tree(t, "admin/a.txt", "admin/index.html", "open/a.txt", "open/index.html", "s/key.txt", "s/page.html", "s/free.txt", "s/ü.txt", "s/key.txt.gz")
 	top := triedFiles(root, `precompressed = true
 try_files = ["/${query["d"]}${path}", "/s/${query["f"]}", "/s${path}.html"]`)
@@ -132,6 +135,7 @@ route "rest" {
 }
 
 func TestPrecompressedFileNeedsNoOriginal(t *testing.T) {
+	t.Parallel()
 	root := tree(t, "app.js.gz", "app.js.br", "dir/index.html.gz", "index.html", "dump.json.gz", "key.js.gz", "a.php.gz")
 	gzip := []string{"Accept-Encoding", "gzip"}
 	probeEveryVersion(t, `

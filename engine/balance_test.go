@@ -39,6 +39,7 @@ func (f *failing) serve(t *testing.T) net.Addr {
 }
 
 func TestEveryBalanceServesAndFollowsHealth(t *testing.T) {
+	t.Parallel()
 	for b := config.RoundRobin; b <= config.Hash; b++ {
 		more := fmt.Sprintf("balance = %q\n", b)
 		if b == config.Hash {
@@ -84,6 +85,7 @@ func TestEveryBalanceServesAndFollowsHealth(t *testing.T) {
 }
 
 func TestHashKeysFindTheirServer(t *testing.T) {
+	t.Parallel()
 	for _, tc := range []struct {
 		key            string
 		one, same, two string // requests: same has one's key, two another, which belongs to another server
@@ -131,6 +133,7 @@ func TestHashKeysFindTheirServer(t *testing.T) {
 }
 
 func TestABoundedHashSendsWhatIsTooMuchElsewhere(t *testing.T) {
+	t.Parallel()
 	release := make(chan struct{})
 	var busy [2]atomic.Int64
 	hold := func(i int) net.Addr {
@@ -207,6 +210,7 @@ func TestRetriesByReason(t *testing.T) {
 }
 
 func TestARetryThatFindsNobodyPassesOnTheAnswer(t *testing.T) {
+	t.Parallel()
 	a, b := &failing{name: "a"}, &failing{name: "b"}
 	a.status.Store(503)
 	b.status.Store(503)
@@ -243,6 +247,7 @@ func TestTheBudgetBoundsRepetitions(t *testing.T) {
 
 // Once an ejection can be seen, not one request reaches the server, by whatever way: in turn, by a cookie, on a connection of before.
 func TestAnEjectedServerIsAskedNothing(t *testing.T) {
+	t.Parallel()
 	for b := config.RoundRobin; b <= config.Random; b++ {
 		if b == config.SourceHash { // of one client it would be always the same server
 			continue
@@ -310,6 +315,7 @@ func TestAnOutlierComesBack(t *testing.T) {
 
 // A server that accepts and closes is up for every check that only connects.
 func TestAServerThatClosesIsEjectedInTCPModeToo(t *testing.T) {
+	t.Parallel()
 	for _, mode := range []string{"http", "tcp"} {
 		closer := serve(t, func(c net.Conn) {})
 		good := serve(t, func(c net.Conn) {
@@ -346,6 +352,7 @@ func TestAServerThatClosesIsEjectedInTCPModeToo(t *testing.T) {
 }
 
 func TestMaxRequestsTurnsTheRestAway(t *testing.T) {
+	t.Parallel()
 	release := make(chan struct{})
 	addr := serveHTTP(t, func(w http.ResponseWriter, q *http.Request) { <-release })
 	r := start(t, engine.Options{}, func(port int) string { return httpFrontend(port, "max_requests = 3", addr) })
@@ -432,6 +439,7 @@ func cookieOf(t *testing.T, r *rig, server string) string {
 }
 
 func TestPanicIgnoresHealthAndEnds(t *testing.T) {
+	t.Parallel()
 	r := start(t, engine.Options{}, func(port int) string {
 		return httpFrontend(port, "minimum_healthy = 0.5", named(t, "s1"), named(t, "s2"), named(t, "s3"), named(t, "s4"))
 	})
@@ -491,6 +499,7 @@ func TestASlowStartGrows(t *testing.T) {
 
 // A server that wants less than its weight gets so much less, and its clients back when it wants them.
 func TestAServerGetsNoMoreThanItWants(t *testing.T) {
+	t.Parallel()
 	r := start(t, engine.Options{}, func(port int) string { return httpFrontend(port, "", named(t, "s1"), named(t, "s2")) })
 	for _, c := range []struct{ less, want int }{{0, 10}, {75, 4}, {100, 0}, {0, 10}} {
 		r.e.SetHealth([]engine.ServerHealth{{Backend: "b", Server: "s1", Usable: true, Less: c.less}})
@@ -508,6 +517,7 @@ func TestAServerGetsNoMoreThanItWants(t *testing.T) {
 
 // A reload must not leave those behind who wait: the new plan is the one that is kept up to date.
 func TestClientsWhoWaitFollowAReload(t *testing.T) {
+	t.Parallel()
 	var text string
 	release := make(chan struct{})
 	var once sync.Once
@@ -536,6 +546,7 @@ func TestClientsWhoWaitFollowAReload(t *testing.T) {
 
 // What a client that waits through a reload is remembered by is what the new table looks for; else it is not remembered this time.
 func TestAKeyOfAFormerTableIsNotEntered(t *testing.T) {
+	t.Parallel()
 	for _, c := range []struct {
 		next string
 		want int
@@ -577,6 +588,7 @@ func TestAKeyOfAFormerTableIsNotEntered(t *testing.T) {
 
 // The place that a client needs for a new connection, since the unused one that it was given has died, may be taken by another unused one.
 func TestAnUnusedConnectionGivesItsPlaceToWhoNeedsANewOne(t *testing.T) {
+	t.Parallel()
 	var both sync.WaitGroup
 	both.Add(2)
 	addr := serve(t, func(c net.Conn) {
@@ -615,6 +627,7 @@ func TestAnUnusedConnectionGivesItsPlaceToWhoNeedsANewOne(t *testing.T) {
 // A backend that is taken away and brought back while clients wait for it is another one. Those who still wait move to it, and with them
 // what they are counted as.
 func TestClientsWhoWaitAreCountedOnceWhenTheirBackendComesBack(t *testing.T) {
+	t.Parallel()
 	var text string
 	release := make(chan struct{})
 	addr := serveHTTP(t, func(w http.ResponseWriter, q *http.Request) {
@@ -648,6 +661,7 @@ func TestClientsWhoWaitAreCountedOnceWhenTheirBackendComesBack(t *testing.T) {
 
 // Servers 64 apart share a bit in the mask of those that were tried: that the one is full says nothing about the other.
 func TestAFullServerDoesNotHideTheOneThatSharesItsBit(t *testing.T) {
+	t.Parallel()
 	l, err := net.Listen("tcp4", ":0")
 	if err != nil {
 		t.Fatal(err)

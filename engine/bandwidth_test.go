@@ -129,6 +129,7 @@ func TestABodyIsSlowedDownBehindTheEndOfItsServer(t *testing.T) {
 
 // A server that gives a response up says why, in HTTP/2, and the client of a call hears that, slowed down or not.
 func TestAClientThatIsSlowedDownHearsWhyItsServerGivesUp(t *testing.T) {
+	t.Parallel()
 	addr := serve(t, func(c net.Conn) {
 		io.ReadFull(c, make([]byte, len(http2.ClientPreface)))
 		f := http2.NewFramer(c, c)

@@ -15,6 +15,7 @@ import (
 )
 
 func TestAFailedHandshakeCountsOnlyForAConfiguredName(t *testing.T) {
+	t.Parallel()
 	server := serveItsName(t, &tls.Config{Certificates: []tls.Certificate{chain(t, ecKey(t), "one.test")}})
 	for name, want := range map[string]bool{"${host}": false, "two.test": true} {
 		for _, http2 := range []bool{false, true} {
@@ -31,6 +32,7 @@ func TestAFailedHandshakeCountsOnlyForAConfiguredName(t *testing.T) {
 }
 
 func TestARefusedConnectionIsTriedOnABackup(t *testing.T) {
+	t.Parallel()
 	r := start(t, engine.Options{}, func(port int) string {
 		text := httpFrontend(port, "", named(t, "backup"), dead(t), dead(t))
 		return strings.Replace(text, "address", "backup = true\naddress", 1)
@@ -48,6 +50,7 @@ func behindProxy(t *testing.T, backend string, servers ...net.Addr) *rig {
 }
 
 func TestOneClientEjectsNoServerAndOpensNoBreaker(t *testing.T) {
+	t.Parallel()
 	crashes := func(w http.ResponseWriter, q *http.Request) {
 		if q.Header.Get("Crash") == "true" {
 			w.WriteHeader(http.StatusInternalServerError)
@@ -79,6 +82,7 @@ func TestOneClientEjectsNoServerAndOpensNoBreaker(t *testing.T) {
 }
 
 func TestMemoryCountsForTheClientBehindAProxy(t *testing.T) {
+	t.Parallel()
 	for _, http2 := range []bool{false, true} {
 		arrived, release := make(chan bool), make(chan bool)
 		r := behindProxy(t, "", serveHTTP(t, func(http.ResponseWriter, *http.Request) { arrived <- true; <-release }))

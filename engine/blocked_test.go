@@ -16,6 +16,7 @@ import (
 
 // A port that another program has costs its frontend alone: all others take the new configuration, and it opens when the port is free.
 func TestABlockedListenerCostsOnlyItself(t *testing.T) {
+	t.Parallel()
 	server := named(t, "s1")
 	taken, err := lab.ListenLoopback()
 	if err != nil {
@@ -52,6 +53,7 @@ func TestABlockedListenerCostsOnlyItself(t *testing.T) {
 
 // A frontend that moves from all addresses to one, and back, is in its own way until the old listener has closed.
 func TestAPortMovesBetweenAllAddressesAndOne(t *testing.T) {
+	t.Parallel()
 	server := named(t, "s1")
 	port := freePort(t)
 	on := func(bind string) string {
@@ -72,6 +74,7 @@ func TestAPortMovesBetweenAllAddressesAndOne(t *testing.T) {
 // An engine that follows another takes up any of its addresses until it releases them, whatever its configurations have had before: the former
 // one holds the ports meanwhile.
 func TestKeptSocketsComeAndGoWithConfigurations(t *testing.T) {
+	t.Parallel()
 	server := named(t, "s1")
 	second := freePort(t)
 	var one, both string

@@ -14,6 +14,7 @@ import (
 
 // When the memory for requests is used up, a further one waits in a spool and arrives whole.
 func TestARequestIsBufferedWhenTheMemoryIsUsedUp(t *testing.T) {
+	t.Parallel()
 	var held atomic.Int64
 	deaf := serve(t, func(net.Conn) {
 		held.Add(1)

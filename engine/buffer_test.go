@@ -18,6 +18,7 @@ import (
 // A worker of gunicorn serves one connection at a time. A client that sends slowly must not occupy it: the server gets the request when it is there, with its
 // length, whatever its client said of it.
 func TestBufferedRequestsReachTheirServerWhole(t *testing.T) {
+	t.Parallel()
 	var begun atomic.Int32
 	h := func(w http.ResponseWriter, q *http.Request) {
 		begun.Add(1)
@@ -87,6 +88,7 @@ func TestLongRequestsAreNotBufferedToTheEnd(t *testing.T) {
 
 // A server may answer what it does not want before it has read it.
 func TestABufferedRequestMayBeAnsweredEarly(t *testing.T) {
+	t.Parallel()
 	server := serve(t, func(c net.Conn) {
 		br := bufio.NewReader(c)
 		for line := ""; line != "\r\n"; line, _ = br.ReadString('\n') {

@@ -12,6 +12,7 @@ import (
 
 // A file that has not changed for a month would be fresh for a day, if a server had sent it.
 func TestCacheServesAReplacedFileAtOnce(t *testing.T) {
+	t.Parallel()
 	root := tree(t)
 	r := start(t, engine.Options{}, func(port int) string {
 		return fmt.Sprintf("frontend \"f\" {\nbind = \"127.0.0.1\"\nhttp = %d\nbackend = \"b\"\ncache {}\n}\n"+

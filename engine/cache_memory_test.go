@@ -11,6 +11,7 @@ import (
 
 // Clients choose the length of a URL, and of the fields that Vary names. Both are kept with a response, so both count.
 func TestKeysCountAsMemoryOfTheCache(t *testing.T) {
+	t.Parallel()
 	origin := serveHTTP(t, func(w http.ResponseWriter, _ *http.Request) {
 		w.Header().Set("Cache-Control", "max-age=60")
 		w.Header().Set("Vary", "Origin")

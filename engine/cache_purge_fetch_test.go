@@ -12,6 +12,7 @@ import (
 )
 
 func TestAnswerThatIsPurgedOnItsWayIsNotStored(t *testing.T) {
+	t.Parallel()
 	post := func(r *rig, path string) {
 		c := r.dial()
 		ask(t, c, bufio.NewReader(c), "POST", "POST "+path+" HTTP/1.1\r\nHost: x\r\nContent-Length: 0\r\n\r\n")

@@ -15,6 +15,7 @@ import (
 
 // A server pauses behind the size of its first chunk. Meanwhile another client is answered.
 func TestHeadOfAResponseThatIsStoredIsNotAnotherClients(t *testing.T) {
+	t.Parallel()
 	goOn := make(chan bool)
 	origin := serve(t, func(c net.Conn) {
 		if q, err := http.ReadRequest(bufio.NewReader(c)); err != nil || q.URL.Path == "/" {
@@ -38,6 +39,7 @@ func TestHeadOfAResponseThatIsStoredIsNotAnotherClients(t *testing.T) {
 
 // A stream gets no more than its window: neither with the head, nor when the body turns out to be too long for the cache.
 func TestResponseThatIsStoredKeepsToTheWindow(t *testing.T) {
+	t.Parallel()
 	want := pattern(30_000)
 	origin := serve(t, func(c net.Conn) {
 		http.ReadRequest(bufio.NewReader(c))

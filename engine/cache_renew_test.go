@@ -11,6 +11,7 @@ import (
 
 // The new response that is fetched in the background has no end. Nobody takes it once it is too long for the cache.
 func TestRenewalEndsWhenItCannotBeStored(t *testing.T) {
+	t.Parallel()
 	var cut atomic.Bool
 	origin := serveHTTP(t, func(w http.ResponseWriter, q *http.Request) {
 		w.Header().Set("Cache-Control", "max-age=0, stale-while-revalidate=60")
@@ -31,6 +32,7 @@ func TestRenewalEndsWhenItCannotBeStored(t *testing.T) {
 }
 
 func TestHEADRenewsAStaleResponse(t *testing.T) {
+	t.Parallel()
 	origin := serveHTTP(t, func(w http.ResponseWriter, q *http.Request) {
 		w.Header().Set("Cache-Control", "max-age=0, stale-while-revalidate=60")
 		io.WriteString(w, "hello")

@@ -11,6 +11,7 @@ import (
 
 // A route makes the server's URL of a header. The server cannot know that, so it names none in Vary.
 func TestCacheTellsRewrittenRequestsApart(t *testing.T) {
+	t.Parallel()
 	for _, rewrite := range []string{`path = "/${header["tenant"]}${path}"`, `path = "${path}?t=${header["tenant"]}"`, `host = "${header["tenant"]}.test"`} {
 		origin, asked := counted(t, func(w http.ResponseWriter, q *http.Request) {
 			w.Header().Set("Cache-Control", "max-age=60")

@@ -59,6 +59,7 @@ func pattern(size int) string {
 
 // Bodies of any length and framing come from the cache as they came from the server, to clients of any version, compressed or not.
 func TestAnswersComeFromTheCacheWhole(t *testing.T) {
+	t.Parallel()
 	sizes := map[string]int{"/none": 0, "/one": 1, "/small": 1000, "/some": 70000, "/large": 1 << 20}
 	origin, asked := counted(t, func(w http.ResponseWriter, q *http.Request) {
 		w.Header().Set("Cache-Control", "max-age=60")
@@ -96,6 +97,7 @@ func TestAnswersComeFromTheCacheWhole(t *testing.T) {
 
 // From a whole stored answer a client gets what it asks for: the head, a part, or that it has it already.
 func TestTheCacheAnswersConditionsAndRanges(t *testing.T) {
+	t.Parallel()
 	origin, asked := counted(t, func(w http.ResponseWriter, _ *http.Request) {
 		w.Header().Set("Cache-Control", "max-age=60")
 		w.Header().Set("Last-Modified", "Sun, 01 Mar 2026 12:00:00 GMT")
@@ -140,6 +142,7 @@ func TestTheCacheAnswersConditionsAndRanges(t *testing.T) {
 
 // A stale answer is validated, given while a new one is fetched, or in the place of an error: as its server has said.
 func TestStaleAnswers(t *testing.T) {
+	t.Parallel()
 	var fails atomic.Bool
 	origin, asked := counted(t, func(w http.ResponseWriter, q *http.Request) {
 		if fails.Load() {
@@ -188,6 +191,7 @@ func TestStaleAnswers(t *testing.T) {
 
 // A site stays there when its servers are gone, but for what must be validated.
 func TestTheCacheStandsInForServersThatAreGone(t *testing.T) {
+	t.Parallel()
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
@@ -211,6 +215,7 @@ func TestTheCacheStandsInForServersThatAreGone(t *testing.T) {
 
 // However many ask for the same at once, on whichever loop: one asks the server. When its answer is not for all, or must be validated each time, each asks for its own.
 func TestOneAsksForMany(t *testing.T) {
+	t.Parallel()
 	const clients = 40
 	release := make(chan struct{})
 	origin, asked := counted(t, func(w http.ResponseWriter, q *http.Request) {
@@ -253,6 +258,7 @@ func TestOneAsksForMany(t *testing.T) {
 
 // A client that takes nothing keeps neither its server nor those who want the same; and who leaves is followed by the next.
 func TestASlowClientKeepsNobody(t *testing.T) {
+	t.Parallel()
 	body := pattern(3 << 20)
 	begun, release := make(chan struct{}, 10), make(chan struct{})
 	origin, asked := counted(t, func(w http.ResponseWriter, q *http.Request) {
@@ -298,6 +304,7 @@ func TestASlowClientKeepsNobody(t *testing.T) {
 
 // What does not fit goes past the cache, whole.
 func TestWhatIsTooLargeIsNotKept(t *testing.T) {
+	t.Parallel()
 	body := pattern(300_000)
 	origin, _ := counted(t, func(w http.ResponseWriter, q *http.Request) {
 		w.Header().Set("Cache-Control", "max-age=60")
@@ -322,6 +329,7 @@ func TestWhatIsTooLargeIsNotKept(t *testing.T) {
 }
 
 func TestAPasswordComesBeforeTheCache(t *testing.T) {
+	t.Parallel()
 	origin, asked := counted(t, func(w http.ResponseWriter, q *http.Request) {
 		w.Header().Set("Cache-Control", "max-age=60"+strings.ReplaceAll(q.URL.RawQuery, "and", ", "))
 		io.WriteString(w, q.Header.Get("Authorization"))
@@ -350,6 +358,7 @@ func TestAPasswordComesBeforeTheCache(t *testing.T) {
 
 // What a route makes of a header is made for each client: an answer is kept as it came.
 func TestKeptAnswersAreChangedOnce(t *testing.T) {
+	t.Parallel()
 	addr, n := counted(t, func(w http.ResponseWriter, q *http.Request) {
 		w.Header().Set("Cache-Control", "max-age=60")
 		w.Header().Set("X-Path", "/a/a/a")
@@ -370,6 +379,7 @@ func TestKeptAnswersAreChangedOnce(t *testing.T) {
 
 // What is written is not read from the cache any more, by whichever route it was written; and an operator can remove the rest.
 func TestAnswersAreRemoved(t *testing.T) {
+	t.Parallel()
 	origin, _ := counted(t, func(w http.ResponseWriter, q *http.Request) {
 		w.Header().Set("Cache-Control", "max-age=60")
 		if q.Method == "POST" {
@@ -415,6 +425,7 @@ func TestAnswersAreRemoved(t *testing.T) {
 }
 
 func TestParametersThatMakeNoDifference(t *testing.T) {
+	t.Parallel()
 	origin, asked := counted(t, func(w http.ResponseWriter, q *http.Request) {
 		w.Header().Set("Cache-Control", "max-age=60")
 	})
@@ -455,6 +466,7 @@ func TestServingFromTheCacheAllocatesNothing(t *testing.T) {
 
 // A server that says "still good" may say more: that the answer is not for others any more, and a cookie for who has asked.
 func TestWhatComesWithAValidation(t *testing.T) {
+	t.Parallel()
 	origin, _ := counted(t, func(w http.ResponseWriter, q *http.Request) {
 		w.Header().Set("Cache-Control", "max-age=60")
 		w.Header().Set("Age", "60")
@@ -476,6 +488,7 @@ func TestWhatComesWithAValidation(t *testing.T) {
 
 // What is fetched for the cache alone ends with the engine.
 func TestRenewalsEndWithTheEngine(t *testing.T) {
+	t.Parallel()
 	renews := make(chan struct{})
 	origin, _ := counted(t, func(w http.ResponseWriter, q *http.Request) {
 		w.Header().Set("Cache-Control", "max-age=60, stale-while-revalidate=1000")

@@ -12,6 +12,7 @@ import (
 // The server answers with whoever it takes the client for, and with the Cache-Control that the
 // query asks for. Only what it declares public is shared between users.
 func TestOneUsersAnswerNeverReachesAnother(t *testing.T) {
+	t.Parallel()
 	portal := serveHTTP(t, func(w http.ResponseWriter, q *http.Request) { w.Header().Set("Remote-User", q.Header.Get("X-Session")) })
 	server := serveHTTP(t, func(w http.ResponseWriter, q *http.Request) {
 		w.Header().Set("Cache-Control", "max-age=600, "+q.URL.Query().Get("say"))
@@ -50,6 +51,7 @@ func TestOneUsersAnswerNeverReachesAnother(t *testing.T) {
 }
 
 func TestAStoredAnswerBindsANewClientToTheBackendOfASplit(t *testing.T) {
+	t.Parallel()
 	for _, control := range []string{"max-age=600", "no-cache"} {
 		text := `frontend "f" {
 			bind = "127.0.0.1"

@@ -15,6 +15,7 @@ import (
 // An authority gets its answer by HTTP whatever the frontend does with requests: it sends them to https, and allows one in an hour. What
 // nobody has been asked goes the way of all requests.
 func TestAnAuthorityIsAnsweredBeforeRedirectsAndLimits(t *testing.T) {
+	t.Parallel()
 	plain := freePort(t)
 	more := fmt.Sprintf(" http = %d\n redirect = \"https\"\n limit = \"one\"\n certificates = \"main\"\n", plain)
 	r := startTLS(t, engine.Options{}, "https", more+"}\nlimit \"one\" {\n rate = \"1/h\"\n burst = 1\n", serveHTTP(t, func(w http.ResponseWriter, q *http.Request) { io.WriteString(w, "served") }))
@@ -52,6 +53,7 @@ func TestAnAuthorityIsAnsweredBeforeRedirectsAndLimits(t *testing.T) {
 
 // In TLS it is answered by a certificate that nobody else gets, and the connection ends there.
 func TestAnAuthorityIsAnsweredInTLS(t *testing.T) {
+	t.Parallel()
 	r := startTLS(t, engine.Options{}, "https", "", serveHTTP(t, func(http.ResponseWriter, *http.Request) {}))
 	proof := chain(t, ecKey(t), "shop.example.com")
 	if err := r.e.SetChallenges([]engine.Challenge{{Name: "shop.example.com", Certificate: &proof}}); err != nil {
@@ -77,6 +79,7 @@ func TestAnAuthorityIsAnsweredInTLS(t *testing.T) {
 
 // Before the first certificate is there, the frontend serves: without TLS, and for other names. Who asks for the name hears that there is none.
 func TestAFrontendServesWhileACertificateIsOrdered(t *testing.T) {
+	t.Parallel()
 	plain := freePort(t)
 	r := startTLS(t, engine.Options{}, "https", fmt.Sprintf(" http = %d\n certificates = [\"acme:new.example.net,127.0.0.1\", \"main\"]\n}\nacme {\n", plain),
 		serveHTTP(t, func(w http.ResponseWriter, q *http.Request) {}))

@@ -11,6 +11,7 @@ import (
 
 // Parts of headers give way to others in both directions, each field by itself, and cookies of servers get the attributes that they lack.
 func TestPartsOfHeadersAreReplaced(t *testing.T) {
+	t.Parallel()
 	origin := serveHTTP(t, func(w http.ResponseWriter, q *http.Request) {
 		w.Header()["Set-Cookie"] = q.Header["X-Set"]
 		w.Header()["Location"] = q.Header["X-Send-To"]

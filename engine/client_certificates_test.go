@@ -123,6 +123,7 @@ func askFor(t *testing.T, c *http.Client, r *rig, host string, header ...string)
 
 // Where clients must show a certificate, none is served without a good one. Servers are told who it is, and no client can tell them something else.
 func TestClientsProveWhoTheyAre(t *testing.T) {
+	t.Parallel()
 	ours, theirs := newAuthority(t, "Ours"), newAuthority(t, "Theirs")
 	ann := ours.issue("Ann")
 	web := serveHTTP(t, func(w http.ResponseWriter, q *http.Request) {
@@ -174,6 +175,7 @@ func TestClientsProveWhoTheyAre(t *testing.T) {
 
 // Where clients may show one, routes can ask for it.
 func TestRoutesAskForACertificate(t *testing.T) {
+	t.Parallel()
 	ours := newAuthority(t, "Ours")
 	web := serveHTTP(t, func(w http.ResponseWriter, q *http.Request) { fmt.Fprint(w, q.Header["X-Client-Is"]) })
 	r := startTLS(t, engine.Options{}, "https", ours.asks(" required = false")+`
@@ -205,6 +207,7 @@ func TestRoutesAskForACertificate(t *testing.T) {
 
 // Only clients that ask for certain names are asked for a certificate, and a connection that was made for another name does not lead there.
 func TestSomeNamesAskForACertificate(t *testing.T) {
+	t.Parallel()
 	ours := newAuthority(t, "Ours")
 	web := serveHTTP(t, func(w http.ResponseWriter, q *http.Request) { io.WriteString(w, q.Host) })
 	r := startTLS(t, engine.Options{}, "https", ours.asks(` names = ["admin.example.com", "*.internal.example.com"]`), web)
@@ -244,6 +247,7 @@ func TestSomeNamesAskForACertificate(t *testing.T) {
 
 // A certificate that was revoked is refused from the next handshake on, sessions that are resumed included; and all are, while nobody can know.
 func TestRevokedCertificatesAreRefused(t *testing.T) {
+	t.Parallel()
 	ours := newAuthority(t, "Ours")
 	ann, bob := ours.issue("Ann"), ours.issue("Bob")
 	file := filepath.Join(t.TempDir(), "clients.crl")
@@ -299,6 +303,7 @@ func TestRevokedCertificatesAreRefused(t *testing.T) {
 
 // Servers of other protocols hear of it in the PROXY header.
 func TestSessionsSayWhichCertificateWasShown(t *testing.T) {
+	t.Parallel()
 	ours := newAuthority(t, "Ours")
 	addr := serve(t, func(c net.Conn) {
 		in := &introducedConn{Conn: c, in: bufio.NewReader(c)}

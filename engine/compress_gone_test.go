@@ -14,6 +14,7 @@ import (
 
 // The client has reset its connection, and the engine notices that only when it sends the head of a compressed response.
 func TestClientLeavesBeforeTheHeadOfACompressedResponse(t *testing.T) {
+	t.Parallel()
 	asked, gone, over := make(chan bool), make(chan bool), make(chan bool)
 	origin := serve(t, func(c net.Conn) {
 		http.ReadRequest(bufio.NewReader(c))
@@ -35,6 +36,7 @@ func TestClientLeavesBeforeTheHeadOfACompressedResponse(t *testing.T) {
 
 // The same happens to a stream of HTTP/2 that asks for a tunnel and gets a page.
 func TestCompressedPageInsteadOfATunnel(t *testing.T) {
+	t.Parallel()
 	origin := serveHTTP(t, func(w http.ResponseWriter, _ *http.Request) { io.WriteString(w, pattern(5000)) })
 	r := start(t, engine.Options{}, func(port int) string { return inFrontend(httpFrontend(port, "", origin), `compression = ["gzip"]`) })
 	f := r.dialFrames(65535)

@@ -14,6 +14,7 @@ import (
 // A client on its own gets the best coding. While bodies wait for the loop, it gets the cheapest
 // one, but only if it accepts that.
 func TestCompressionGetsCheaperUnderLoad(t *testing.T) {
+	t.Parallel()
 	text := strings.Repeat("to be compressed, again and again; ", 30_000)
 	origin := serveHTTP(t, func(w http.ResponseWriter, q *http.Request) {
 		w.Header().Set("Content-Type", "text/plain")

@@ -43,6 +43,7 @@ func compressing(port int, more, backend string, servers ...net.Addr) string {
 }
 
 func TestAnswersAreCompressedForWhoTakesThat(t *testing.T) {
+	t.Parallel()
 	text := strings.Repeat("to be compressed, again and again; ", 2000)
 	origin := serveHTTP(t, func(w http.ResponseWriter, q *http.Request) {
 		h := w.Header()
@@ -115,6 +116,7 @@ func TestAnswersAreCompressedForWhoTakesThat(t *testing.T) {
 
 // Every version of HTTP to every other, many at once, to readers that fall behind: the bodies arrive whole.
 func TestCompressedBodiesArriveWhole(t *testing.T) {
+	t.Parallel()
 	size := 1 << 20
 	if race.Enabled { // under which brotli takes a second for that
 		size = 100 << 10
@@ -188,6 +190,7 @@ func (h *hesitant) Read(b []byte) (int, error) {
 
 // What a server says before it pauses arrives, though it was compressed: events, and the beginning of a long page.
 func TestACompressedAnswerIsNotHeldBack(t *testing.T) {
+	t.Parallel()
 	next := make(chan string)
 	origin := serveHTTP(t, func(w http.ResponseWriter, q *http.Request) {
 		w.Header().Set("Content-Type", q.URL.Query().Get("type"))

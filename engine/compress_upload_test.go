@@ -13,6 +13,7 @@ import (
 
 // A server answers before it has read the request's body. It gets all of that, whether its response is compressed or not.
 func TestUploadGoesOnAfterACompressedResponse(t *testing.T) {
+	t.Parallel()
 	const size = 4 << 20
 	got := make(chan int64, 1)
 	origin := serve(t, func(c net.Conn) {

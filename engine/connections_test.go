@@ -18,6 +18,7 @@ import (
 // One client waits for an answer, one has had its answer, and one has said nothing: each is described as it is. What clients have written is visible
 // ASCII, and queries are left out.
 func TestConnectionsAreDescribed(t *testing.T) {
+	t.Parallel()
 	origin := serve(t, func(c net.Conn) {
 		br := bufio.NewReader(c)
 		for {
@@ -69,6 +70,7 @@ func TestConnectionsAreDescribed(t *testing.T) {
 
 // Somebody closes a connection by its ID: a client in the middle of something is reset, another one sees a plain end, and the rest go on.
 func TestConnectionsAreClosedByHand(t *testing.T) {
+	t.Parallel()
 	hello := serve(t, func(c net.Conn) { io.Copy(c, c) })
 	r := start(t, engine.Options{}, func(port int) string { return frontend("tcp", port, "", hello) })
 	clients := []net.Conn{r.dial(), r.dial()}
@@ -99,6 +101,7 @@ func TestConnectionsAreClosedByHand(t *testing.T) {
 
 // More connections than one turn looks at, while others come and go: those that were there all the time are all met, once.
 func TestASurveyMeetsEveryConnectionOnce(t *testing.T) {
+	t.Parallel()
 	r := start(t, engine.Options{}, func(port int) string {
 		return httpFrontend(port, "", answers(t, "HTTP/1.1 204 No Content\r\n\r\n", true))
 	})
@@ -154,6 +157,7 @@ func TestASurveyMeetsEveryConnectionOnce(t *testing.T) {
 
 // The requests of an HTTP/2 connection are counted, and the oldest is shown.
 func TestStreamsAreCounted(t *testing.T) {
+	t.Parallel()
 	release := make(chan struct{})
 	var once = make(chan struct{}, 3)
 	origin := serveHTTP(t, func(w http.ResponseWriter, q *http.Request) {

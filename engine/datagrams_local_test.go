@@ -11,6 +11,7 @@ import (
 )
 
 func TestOneClientPortIsAnsweredFromEachAddressThatItUses(t *testing.T) {
+	t.Parallel()
 	r := start(t, engine.Options{}, func(port int) string {
 		return strings.Replace(frontend("udp", port, "", echoUDP(t, "a")), `["127.0.0.1"]`, `["0.0.0.0"]`, 1)
 	})

@@ -9,6 +9,7 @@ import (
 	"net/http"
 	"os"
 	"os/exec"
+	"runtime"
 	"strconv"
 	"strings"
 	"syscall"
@@ -32,6 +33,11 @@ func TestMain(m *testing.M) {
 			os.Exit(1)
 		}
 		return
+	}
+	// A busy loop keeps its processor, and an engine provides only for its own loops. Parallel tests
+	// run several engines.
+	if os.Getenv("GOMAXPROCS") == "" {
+		runtime.GOMAXPROCS(4 * runtime.GOMAXPROCS(0))
 	}
 	os.Exit(m.Run())
 }
@@ -163,6 +169,7 @@ func (s *scarce) dial() net.Conn {
 }
 
 func TestIdleClientsMakeRoomWhenDescriptorsAreScarce(t *testing.T) {
+	t.Parallel()
 	// Three times as many clients as there are descriptors ask once each and keep their connections. Everybody is served; those who
 	// came first find their idle connection closed.
 	s := startScarce(t, serveHTTP(t, echo))

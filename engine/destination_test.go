@@ -10,6 +10,7 @@ import (
 )
 
 func TestARouteMatchesTheAddressThatTheClientConnectedTo(t *testing.T) {
+	t.Parallel()
 	var at int
 	start(t, engine.Options{}, func(port int) string {
 		at = port

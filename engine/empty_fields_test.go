@@ -10,6 +10,7 @@ import (
 
 // Each field that the cache, files or compression read may be empty.
 func TestEmptyFieldsInRequestsForContent(t *testing.T) {
+	t.Parallel()
 	root := www(t, "")
 	put(t, root, "a.txt", []byte(pattern(5000)))
 	for _, more := range []string{"", "cache {}"} {

@@ -28,6 +28,7 @@ func segments(t *testing.T, c net.Conn) int {
 
 // A connection that ends with its answer gets both in one segment: another one would wake the client a second time.
 func TestTheEndOfAConnectionGoesWithItsLastBytes(t *testing.T) {
+	t.Parallel()
 	// Servers that say all they have to say in one segment.
 	says := func(answer string, stay bool) net.Addr {
 		return serve(t, func(c net.Conn) {

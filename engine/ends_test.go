@@ -127,6 +127,7 @@ func TestWhoIsTurnedAwayIsLoggedWithTheReason(t *testing.T) {
 
 // What a line shows of a request is never another one's.
 func TestALineHasNothingOfAnotherRequest(t *testing.T) {
+	t.Parallel()
 	for _, format := range []string{"json", "haproxy"} {
 		path := filepath.Join(t.TempDir(), "access.log")
 		fine := answers(t, "HTTP/1.1 204 No Content\r\n\r\n", true)
@@ -148,6 +149,7 @@ func TestALineHasNothingOfAnotherRequest(t *testing.T) {
 
 // Half a head after a request is nobody's request: neither the line nor the counters may say that it was the one before it.
 func TestHalfAHeadIsNotTakenForTheRequestBeforeIt(t *testing.T) {
+	t.Parallel()
 	path := filepath.Join(t.TempDir(), "access.log")
 	fine := answers(t, "HTTP/1.1 204 No Content\r\n\r\n", true)
 	r := start(t, engine.Options{}, func(port int) string { return withLog(httpFrontend(port, "", fine), "json", path) })

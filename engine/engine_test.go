@@ -173,6 +173,7 @@ func answer(t *testing.T, r *bufio.Reader, method string) (*http.Response, strin
 }
 
 func TestKeepAliveOnBothSidesUsesOneServerConnection(t *testing.T) {
+	t.Parallel()
 	conns := make(chan struct{}, 10)
 	addr := serve(t, func(c net.Conn) {
 		conns <- struct{}{}
@@ -201,6 +202,7 @@ func TestKeepAliveOnBothSidesUsesOneServerConnection(t *testing.T) {
 }
 
 func TestTCPStreamsBothWaysWithHalfClose(t *testing.T) {
+	t.Parallel()
 	addr := serve(t, func(c net.Conn) {
 		b, _ := io.ReadAll(c) // until the client's direction has ended
 		fmt.Fprintf(c, "got %q", b)

@@ -51,6 +51,7 @@ func programs(t *testing.T, more string, o engine.Options, h http.HandlerFunc, n
 }
 
 func TestProgramsAnswerByFastCGI(t *testing.T) {
+	t.Parallel()
 	upload := noise(3 << 20)
 	for _, more := range []string{"", "max_connections = 2"} {
 		r, l := programs(t, more, engine.Options{}, func(w http.ResponseWriter, q *http.Request) {
@@ -113,6 +114,7 @@ func TestProgramsAnswerByFastCGI(t *testing.T) {
 
 // A client that waits to be told to go on is told so by skein: no program can.
 func TestClientsOfProgramsAreToldToGoOn(t *testing.T) {
+	t.Parallel()
 	r, _ := programs(t, "", engine.Options{}, func(w http.ResponseWriter, q *http.Request) { io.Copy(w, q.Body) })
 	for _, framing := range []string{"Content-Length: 5", "Transfer-Encoding: chunked"} {
 		c := r.dial()
@@ -162,6 +164,7 @@ const (
 )
 
 func TestWhatProgramsDoWrong(t *testing.T) {
+	t.Parallel()
 	var log strings.Builder
 	done := make(chan struct{}, 100)
 	o := engine.Options{Log: slog.New(slog.NewTextHandler(writerFunc(func(b []byte) (int, error) {
@@ -220,6 +223,7 @@ func (f writerFunc) Write(b []byte) (int, error) { return f(b) }
 
 // Who has too much to do has not looked at the request: another server gets it, also a POST.
 func TestAnotherProgramTakesWhatOneRefuses(t *testing.T) {
+	t.Parallel()
 	busy := serve(t, func(c net.Conn) {
 		c.Read(make([]byte, 4096))
 		io.WriteString(c, record(3, overloaded))
@@ -270,6 +274,7 @@ func TestAskingProgramsAllocatesNothing(t *testing.T) {
 
 // A process of php-fpm serves one connection at a time. So it gets none before the request is there, however slowly that comes.
 func TestASlowUploadHoldsNoProgram(t *testing.T) {
+	t.Parallel()
 	r, l := programs(t, "", engine.Options{}, func(w http.ResponseWriter, q *http.Request) {
 		n, _ := io.Copy(io.Discard, q.Body)
 		fmt.Fprintf(w, "%d of %d", n, q.ContentLength)
@@ -316,6 +321,7 @@ func TestALongUploadGoesAsItComes(t *testing.T) {
 
 // Where no server is well, a client hears it before it has sent all.
 func TestNothingIsGatheredForNobody(t *testing.T) {
+	t.Parallel()
 	r, _ := programs(t, "weight = 0", engine.Options{}, func(http.ResponseWriter, *http.Request) {})
 	c := r.dial()
 	io.WriteString(c, "POST / HTTP/1.1\r\nHost: x\r\nContent-Length: 1000\r\n\r\nx")

@@ -14,6 +14,7 @@ import (
 
 // Errors of a backend are answered by another one, once. A request that skein has refused, or that a server may have acted on, is not sent there.
 func TestAPageIsFetchedFromABackend(t *testing.T) {
+	t.Parallel()
 	root := www(t, "")
 	put(t, root, "sorry.html", []byte("sorry"))
 	server := func(name string) http.HandlerFunc {

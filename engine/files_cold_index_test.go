@@ -15,6 +15,7 @@ import (
 
 // The kernel does not follow a link that was long unused from memory alone: it has to write the time of access. So the link stands for an index that is only on the disk.
 func TestDirectoryIsFoundWhoseIndexIsNotInMemory(t *testing.T) {
+	t.Parallel()
 	root := www(t, "")
 	put(t, root, "page.html", []byte("page"))
 	if err := os.Mkdir(filepath.Join(root, "dir"), 0o755); err != nil {

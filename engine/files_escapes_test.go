@@ -9,6 +9,7 @@ import (
 
 // "%%361" is "%61" when it is decoded once, and "a" when it is decoded twice. Routes and files must agree on it.
 func TestStrayPercentSignDoesNotPassByARoute(t *testing.T) {
+	t.Parallel()
 	root := www(t, "")
 	put(t, root, "admin", []byte("secret"))
 	put(t, root, "100%", []byte("all"))

@@ -47,6 +47,7 @@ func filesFrontend(port int, root, more string) string {
 // What is in memory goes from file to socket; what is not, through goroutines; and TLS and HTTP/2 get copies. All get the same bytes, whoever is slow. Files
 // of tmpfs are never read without waiting: the kernel does not offer it there.
 func TestFilesArriveWhole(t *testing.T) {
+	t.Parallel()
 	body := make([]byte, 3<<20+17)
 	rand.NewChaCha8([32]byte{1}).Read(body)
 	for _, dir := range []string{"", "/dev/shm"} {
@@ -93,6 +94,7 @@ func TestFilesArriveWhole(t *testing.T) {
 
 // Everything that is there for answers of servers is there for files: headers, pages, limits, the statistics of the backend.
 func TestFilesAreAnsweredLikeABackend(t *testing.T) {
+	t.Parallel()
 	root := www(t, "")
 	put(t, root, "a.txt", []byte("a"))
 	r := start(t, engine.Options{}, func(port int) string {
@@ -146,6 +148,7 @@ func TestFilesAreAnsweredLikeABackend(t *testing.T) {
 
 // The rest of a file that was changed while a client took its beginning is not sent: the client must see that it has not got it all.
 func TestAFileThatShrinksCutsItsAnswerOff(t *testing.T) {
+	t.Parallel()
 	const size = 64 << 20
 	root := www(t, "")
 	path := filepath.Join(root, "big")
@@ -177,6 +180,7 @@ func TestAFileThatShrinksCutsItsAnswerOff(t *testing.T) {
 // A disk that does not answer keeps nobody waiting but those who want something from it. A file whose reading blocks is played by a lease that is not
 // given back: to open the file waits for it.
 func TestADiskThatHangsHoldsUpNobodyElse(t *testing.T) {
+	t.Parallel()
 	root := www(t, "")
 	put(t, root, "quick", []byte("quick"))
 	put(t, root, "stuck", []byte("stuck"))
@@ -232,6 +236,7 @@ func TestServingFilesAllocatesNothing(t *testing.T) {
 
 // Pages stand in the place of what is wrong with files, as with all that skein answers by itself.
 func TestErrorsOfFilesHaveTheOperatorsPages(t *testing.T) {
+	t.Parallel()
 	root := www(t, "")
 	r := start(t, engine.Options{}, func(port int) string {
 		return filesFrontend(port, root, " page {\n status = 404\n body = \"nothing at ${path}\"\n}\n")

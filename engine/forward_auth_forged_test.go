@@ -12,6 +12,7 @@ import (
 )
 
 func TestCopiedHeadersComeNeitherByTrailersNorByTexts(t *testing.T) {
+	t.Parallel()
 	portal := serveHTTP(t, func(http.ResponseWriter, *http.Request) {})
 	origin := serveHTTP(t, func(w http.ResponseWriter, q *http.Request) {
 		io.Copy(io.Discard, q.Body)

@@ -12,6 +12,7 @@ import (
 )
 
 func TestConnectionsToAReplacedServiceAreClosed(t *testing.T) {
+	t.Parallel()
 	var open atomic.Int64
 	allow := func(c net.Conn) {
 		open.Add(1)

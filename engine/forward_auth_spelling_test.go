@@ -10,6 +10,7 @@ import (
 )
 
 func TestHeadersOfAServiceAreRemovedInMixedSpellings(t *testing.T) {
+	t.Parallel()
 	portal := serveHTTP(t, func(http.ResponseWriter, *http.Request) {})
 	origin := serveHTTP(t, func(w http.ResponseWriter, q *http.Request) { q.Header.Write(w) })
 	for _, route := range []string{"", "route \"all\" {\n path = \"/*\"\n backend = \"b\"\n}"} {

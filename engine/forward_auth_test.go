@@ -14,6 +14,7 @@ import (
 
 // A service decides who may pass: it sees what is asked for, its answer goes to whoever may not, and the server hears from it alone who it is.
 func TestAServiceIsAskedWhoMayPass(t *testing.T) {
+	t.Parallel()
 	var asked []string
 	portal := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, q *http.Request) {
 		h := q.Header

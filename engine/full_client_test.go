@@ -13,6 +13,7 @@ import (
 
 // Interim responses have filled a client's socket when its server fails. Another client is answered before it takes its error page.
 func TestHeadOfAPageForAFullClientIsNotAnotherClients(t *testing.T) {
+	t.Parallel()
 	failed := make(chan bool)
 	origin := serve(t, func(c net.Conn) {
 		if q, err := http.ReadRequest(bufio.NewReader(c)); err != nil || q.URL.Path == "/" {

@@ -17,6 +17,7 @@ import (
 // The last bytes of an upload fill the server's socket, which takes about 200 KiB. The request counts as complete all the same: only then does the client
 // keep its connection when the server closes.
 func TestUploadThatFillsTheSocketEnds(t *testing.T) {
+	t.Parallel()
 	l, err := net.Listen("unix", filepath.Join(t.TempDir(), "s"))
 	if err != nil {
 		t.Fatal(err)

@@ -45,6 +45,7 @@ func dialGRPC(t *testing.T, r *rig) *grpc.ClientConn {
 
 // The project of gRPC has fourteen ways to find out whether two programs understand each other. These functions end the process when they fail.
 func TestGRPCIsUnderstood(t *testing.T) {
+	t.Parallel()
 	a, b := serveGRPC(t), serveGRPC(t)
 	r := start(t, engine.Options{}, func(port int) string { return httpFrontend(port, " http2 = true", a, b) })
 	cc := dialGRPC(t, r)
@@ -90,6 +91,7 @@ func TestGRPCIsUnderstood(t *testing.T) {
 
 // What skein answers by itself is understood by clients of gRPC too.
 func TestClientsOfGRPCUnderstandWhyNobodyAnswers(t *testing.T) {
+	t.Parallel()
 	r := start(t, engine.Options{}, func(port int) string { return httpFrontend(port, " http2 = true", dead(t)) })
 	_, err := testgrpc.NewTestServiceClient(dialGRPC(t, r)).EmptyCall(t.Context(), &testgrpc.Empty{})
 	if s := status.Convert(err); s.Code() != codes.Unavailable || s.Message() == "" {

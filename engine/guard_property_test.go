@@ -225,6 +225,7 @@ func (got received) resources() (all []resource) {
 // a server makes of a request that reaches it, the client has passed the guard of that resource.
 // A request with one reading is served as its own route says, and arrives as it was sent.
 func TestNoGuardedResourceIsReachedWithoutItsGuard(t *testing.T) {
+	t.Parallel()
 	server := serveHTTP(t, func(w http.ResponseWriter, q *http.Request) {
 		json.NewEncoder(w).Encode(received{q.RequestURI, q.Header})
 	})

@@ -31,6 +31,7 @@ var statedReaders = []struct {
 // With its server's reading stated, a request is served exactly if that server may have it. Random
 // routes get random spellings of paths.
 func TestAStatedReadingRefusesWhatItMustAndNothingElse(t *testing.T) {
+	t.Parallel()
 	server := targetEcho(t)
 	r := startTLS(t, engine.Options{}, "https", "", server)
 	client, port := everyVersion(t, r)[0], r.port()
@@ -78,6 +79,7 @@ func TestAStatedReadingRefusesWhatItMustAndNothingElse(t *testing.T) {
 }
 
 func TestARuleCoversTheOtherFinalSlashAndHEAD(t *testing.T) {
+	t.Parallel()
 	rules := namedRoute("monitor", `path = "/report"`+"\n"+`method = "HEAD"`+"\n"+`header = { x-monitor = "1" }`+"\n"+`backend = "b"`) +
 		namedRoute("metrics", `path = "/metrics"`+"\n"+denied) +
 		namedRoute("users", `when = matches(path, "^/users/[^/]+$")`+"\n"+password) +
@@ -116,6 +118,7 @@ func TestARuleCoversTheOtherFinalSlashAndHEAD(t *testing.T) {
 }
 
 func TestARefusalByAnotherReadingNamesItsRuleAndTheSetting(t *testing.T) {
+	t.Parallel()
 	server := targetEcho(t)
 	r := startTLS(t, engine.Options{}, "https", namedRoute("metrics", `path = "/metrics"`+"\n"+denied), server)
 	for _, c := range everyVersion(t, r)[:2] {
@@ -129,6 +132,7 @@ func TestARefusalByAnotherReadingNamesItsRuleAndTheSetting(t *testing.T) {
 }
 
 func TestLegitimateRequestsAreNotRefused(t *testing.T) {
+	t.Parallel()
 	server := targetEcho(t)
 	admins := `userlist "admins" {` + "\n" + `users = { ben = "$apr1$x$JzZzpGvcyRmaRIUjVzP42/" }` + "\n}\n"
 	strangers := `userlist "strangers" {` + "\n" + `users = { ann = "{SHA}W6ph5Mm5Pz8GgiULbPgzG37mj9g=" }` + "\n}\n"
@@ -169,6 +173,7 @@ func manyIDs(n int) (query string) {
 }
 
 func TestAMissingRouteIsNoAccessRule(t *testing.T) {
+	t.Parallel()
 	server := targetEcho(t)
 	routes := namedRoute("stats", `when = matches(path, "^/sites/[^/]+/stats$")`+"\nauth = \"none\"\nbackend = \"b\"") +
 		namedRoute("api", `path = "/api/*"`+"\nauth = \"none\"\nbackend = \"b\"")
@@ -188,6 +193,7 @@ func TestAMissingRouteIsNoAccessRule(t *testing.T) {
 
 // What one server reads as another request is not stored as the response to the plain one.
 func TestTheCacheKeepsReadingsApart(t *testing.T) {
+	t.Parallel()
 	server := serveHTTP(t, func(w http.ResponseWriter, q *http.Request) {
 		w.Header().Set("Vary", "X-Lang")
 		fmt.Fprint(w, q.RequestURI, q.Header["X_lang"], " .")

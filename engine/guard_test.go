@@ -63,6 +63,7 @@ func targetEcho(t *testing.T) net.Addr {
 var loggedIn = []string{"Authorization", staffLogin}
 
 func TestAPathIsSentAsItCameUnlessItsReadingsMeetOtherRoutes(t *testing.T) {
+	t.Parallel()
 	probeEveryVersion(t, `
 		route "share" {
 			path    = "/admin/index.php/share/*"
@@ -101,6 +102,7 @@ func TestAPathIsSentAsItCameUnlessItsReadingsMeetOtherRoutes(t *testing.T) {
 }
 
 func TestASecondValueDoesNotPassAGuard(t *testing.T) {
+	t.Parallel()
 	many := "" // With many routes, an index of their literals selects those that are tried.
 	for i := range 20 {
 		many += fmt.Sprintf("route \"h%d\" {\nwhen = header[\"x-team\"] == \"team%[1]d\"\n%s\n}\n", i, denied)
@@ -142,6 +144,7 @@ func TestASecondValueDoesNotPassAGuard(t *testing.T) {
 }
 
 func TestALimitCountsEveryValueOfItsKeyAndEveryReadingOfAPath(t *testing.T) {
+	t.Parallel()
 	r := start(t, engine.Options{}, func(port int) string {
 		return strings.Replace(httpFrontend(port, "", targetEcho(t)), ` backend = "b"`, `backend = "b"
 			limit = "keys"
@@ -164,6 +167,7 @@ func TestALimitCountsEveryValueOfItsKeyAndEveryReadingOfAPath(t *testing.T) {
 // The guard of a file's own name holds when an index, an ending of try_files or a FastCGI server's
 // index completes the path. It holds only if that file answers, and also behind the cache.
 func TestAFileKeepsTheGuardOfItsOwnName(t *testing.T) {
+	t.Parallel()
 	root := www(t, "")
 	for _, name := range []string{"index.php", "home/index.html", "hidden/index.html", "staff/index.html", "staff.html", "portal/index.html",
 		"up/index.php", "up/a.php", "tool/index.php", "office/index.html", "key.js", "key.js.gz"} {
@@ -229,6 +233,7 @@ func TestAFileKeepsTheGuardOfItsOwnName(t *testing.T) {
 }
 
 func TestAGuardSeesTheDecodedQuery(t *testing.T) {
+	t.Parallel()
 	probeEveryVersion(t, `
 		route "debug" {
 			when = starts_with(uri, "/find?debug=")
@@ -246,6 +251,7 @@ func TestAGuardSeesTheDecodedQuery(t *testing.T) {
 }
 
 func TestVouchedHeadersComeFromNoClientOnAnyRoute(t *testing.T) {
+	t.Parallel()
 	portal := serveHTTP(t, func(w http.ResponseWriter, q *http.Request) {
 		w.Header().Set("Remote-User", "ann"+q.Header.Get("X_forwarded_uri"))
 	})
@@ -283,6 +289,7 @@ func TestVouchedHeadersComeFromNoClientOnAnyRoute(t *testing.T) {
 }
 
 func TestANameThatIsPassedThroughIsNotAnsweredOverHTTP3(t *testing.T) {
+	t.Parallel()
 	server := targetEcho(t)
 	r := startTLS(t, engine.Options{}, "https", "", server)
 	text := frontendTLS("https", r.port(), `http3 = true
@@ -324,6 +331,7 @@ func TestANameThatIsPassedThroughIsNotAnsweredOverHTTP3(t *testing.T) {
 
 // On a listener for all addresses, a condition on the destination sees the same in every version.
 func TestTheDestinationIsTheSameInEveryVersion(t *testing.T) {
+	t.Parallel()
 	server := targetEcho(t)
 	r := startTLS(t, engine.Options{}, "https", "", server)
 	port := freePort(t)

@@ -40,6 +40,7 @@ func okay(body string) string {
 
 // With NTLM and Negotiate the connection to the server is who is logged in: it stays with its client, and ends with him.
 func TestAConnectionThatIsLoggedInServesOneClient(t *testing.T) {
+	t.Parallel()
 	for _, scheme := range []string{"NTLM", "Negotiate"} {
 		server := serve(t, func(c net.Conn) {
 			user := "nobody"
@@ -81,6 +82,7 @@ func TestAConnectionThatIsLoggedInServesOneClient(t *testing.T) {
 
 // An answer that is thrown away, because the request is repeated elsewhere, leaves the connection as logged in as any other.
 func TestALoggedInConnectionIsNoLessSoAfterARepeat(t *testing.T) {
+	t.Parallel()
 	server := serve(t, func(c net.Conn) {
 		user := "nobody"
 		requests(func(q *http.Request, _ int, _ net.Conn) string {
@@ -126,6 +128,7 @@ func TestAPostMeetsNoConnectionThatIsJustBeingClosed(t *testing.T) {
 
 // A server may close behind each answer without having said so. What may not be sent twice does not meet that either.
 func TestAPostMeetsNoServerThatClosesBehindItsAnswer(t *testing.T) {
+	t.Parallel()
 	server := serve(t, func(c net.Conn) {
 		if _, err := http.ReadRequest(bufio.NewReader(c)); err == nil {
 			io.WriteString(c, okay("ok"))
@@ -143,6 +146,7 @@ func TestAPostMeetsNoServerThatClosesBehindItsAnswer(t *testing.T) {
 
 // docker exec and kubectl exec switch protocols with a POST that has a length, 0 or not.
 func TestAnUpgradeMayHaveABody(t *testing.T) {
+	t.Parallel()
 	server := serve(t, func(c net.Conn) {
 		r := bufio.NewReader(c)
 		q, err := http.ReadRequest(r)
@@ -173,6 +177,7 @@ func TestAnUpgradeMayHaveABody(t *testing.T) {
 
 // Trailers pass in both directions, and an ugly head comes out clean.
 func TestTrailersPassAndUglyHeadsAreWrittenAnew(t *testing.T) {
+	t.Parallel()
 	trailers := make(chan http.Header, 1)
 	server := serve(t, func(c net.Conn) {
 		q, err := http.ReadRequest(bufio.NewReader(c))
@@ -200,6 +205,7 @@ func TestTrailersPassAndUglyHeadsAreWrittenAnew(t *testing.T) {
 
 // What clients send that is ugly and means one thing is taken, and the server gets it clean.
 func TestUglyRequestsArriveClean(t *testing.T) {
+	t.Parallel()
 	server := serve(t, func(c net.Conn) {
 		for r := bufio.NewReader(c); ; {
 			head := ""
@@ -233,6 +239,7 @@ func TestUglyRequestsArriveClean(t *testing.T) {
 
 // The same for servers.
 func TestUglyResponsesArriveClean(t *testing.T) {
+	t.Parallel()
 	const ok = "HTTP/1.1 200 OK\r\n"
 	const chunked = ok + "Transfer-Encoding: chunked\r\n"
 	for _, a := range []struct{ what, text string }{
@@ -260,6 +267,7 @@ func TestUglyResponsesArriveClean(t *testing.T) {
 
 // Who is answered without a look at his request's body keeps his connection, if the body is there already.
 func TestABodyThatNobodyWantsIsSkipped(t *testing.T) {
+	t.Parallel()
 	r := start(t, engine.Options{}, func(port int) string {
 		return strings.Replace(httpFrontend(port, "", serveHTTP(t, echo)), "http =", "route \"r\" {\n path = \"/r\"\n redirect = \"/s\"\n}\n http =", 1)
 	})
@@ -278,6 +286,7 @@ func TestABodyThatNobodyWantsIsSkipped(t *testing.T) {
 
 // A server that redirects to its own address means the place where it was asked.
 func TestAServersOwnAddressIsNoPlaceForClients(t *testing.T) {
+	t.Parallel()
 	for _, c := range []struct{ location, want string }{
 		{"http://ADDR/login?a=b", "/login?a=b"},
 		{"HTTP://ADDR", "/"},
@@ -306,6 +315,7 @@ func TestAServersOwnAddressIsNoPlaceForClients(t *testing.T) {
 // A server may answer while the request's body is still on its way, and want all of it nevertheless: a handler that stores an upload, and says so before
 // it has read it.
 func TestAnUploadGoesOnBehindItsAnswer(t *testing.T) {
+	t.Parallel()
 	const size = 3 << 20
 	for _, answer := range []string{"HTTP/1.1 200 OK\r\nContent-Length: 2\r\n\r\nok", "HTTP/1.1 204 No Content\r\n\r\n", "HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n2\r\nok\r\n0\r\n\r\n"} {
 		for _, framing := range []string{fmt.Sprint("Content-Length: ", size), "Transfer-Encoding: chunked"} {

@@ -13,6 +13,7 @@ import (
 
 // A server refuses an upload by its head and keeps the connection. The upload goes to another server, so the first one still waits for a body.
 func TestConnectionWithHalfARequestIsNotUsedAgain(t *testing.T) {
+	t.Parallel()
 	var refused atomic.Bool
 	moved, taken := make(chan bool), make(chan string, 1)
 	handle := func(c net.Conn) {

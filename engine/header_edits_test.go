@@ -31,6 +31,7 @@ func askWith(t *testing.T, settings string, header http.Header) *http.Response {
 }
 
 func TestRemovingUpgradeMakesAnOrdinaryRequest(t *testing.T) {
+	t.Parallel()
 	for settings, want := range map[string]int{"": 101, `request_headers { remove = "Upgrade" }`: 200} {
 		resp := askWith(t, settings, http.Header{"Connection": {"Upgrade"}, "Upgrade": {"websocket"}})
 		if resp.StatusCode != want {
@@ -40,6 +41,7 @@ func TestRemovingUpgradeMakesAnOrdinaryRequest(t *testing.T) {
 }
 
 func TestAListAddsSeveralLinesOfAHeader(t *testing.T) {
+	t.Parallel()
 	resp := askWith(t, `response_headers { add = { "Set-Cookie" = ["a=1", "b=${method}"] } }`, http.Header{})
 	if got, want := resp.Header["Set-Cookie"], []string{"a=1", "b=GET"}; !slices.Equal(got, want) {
 		t.Errorf("got %q, want %q", got, want)

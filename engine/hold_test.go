@@ -13,6 +13,7 @@ import (
 )
 
 func TestAHeadArrivesBeforeItsBodyExists(t *testing.T) {
+	t.Parallel()
 	// The server sends a head, and no byte of the body before the client says that it has seen the head.
 	seen := make(chan struct{})
 	addr := serve(t, func(c net.Conn) {
@@ -50,6 +51,7 @@ func TestAHeadArrivesBeforeItsBodyExists(t *testing.T) {
 }
 
 func TestARequestRightBehindABodyThatCameAlone(t *testing.T) {
+	t.Parallel()
 	// The first request's head arrives alone; its body and the next request, a byte of which is read with the body, together.
 	arrived := make(chan struct{}, 1)
 	addr := serve(t, func(c net.Conn) {
@@ -89,6 +91,7 @@ func TestARequestRightBehindABodyThatCameAlone(t *testing.T) {
 }
 
 func TestAServerThatSendsMoreThanItAnnouncedIsNotUsedAgain(t *testing.T) {
+	t.Parallel()
 	// The head alone, then the body with one byte behind it: what is behind must not become part of the next answer.
 	conns := make(chan struct{}, 10)
 	seen := make(chan struct{}, 2)
@@ -123,6 +126,7 @@ func TestAServerThatSendsMoreThanItAnnouncedIsNotUsedAgain(t *testing.T) {
 }
 
 func TestABodyFollowsWhenARetryFindsAnIdleConnection(t *testing.T) {
+	t.Parallel()
 	// The request is for a server that refuses; the next has an unused connection. All of the client's body has arrived by then, so
 	// that no further event tells of it.
 	addr := serveHTTP(t, func(w http.ResponseWriter, q *http.Request) {

@@ -73,6 +73,7 @@ func (u *uploader) until(want http2.FrameType) http2.Frame {
 // Who is answered in the middle of his upload has time to find that out before he is asked to stop. Some forget the answer otherwise. One who sends all the same
 // is done when he has.
 func TestAnEarlyAnswerIsHeardBeforeTheUploadIsStopped(t *testing.T) {
+	t.Parallel()
 	r := start(t, engine.Options{}, func(port int) string {
 		return with(httpFrontend(port, "", serve(t, func(net.Conn) {})), "", "http2 = true\n max_body = \"1KiB\"")
 	})

@@ -13,6 +13,7 @@ import (
 // A client reads nothing of a download. Its next request reaches the server all the same, and so
 // does its reset of the download.
 func TestAClientIsReadWhileItsSocketIsFull(t *testing.T) {
+	t.Parallel()
 	events := make(chan string, 3)
 	origin := serveHTTP(t, func(w http.ResponseWriter, q *http.Request) {
 		if q.URL.Path == "/next" {

@@ -12,6 +12,7 @@ import (
 
 // The server answers a large upload without reading it. So skein has to read while it cannot write.
 func TestAnHTTP2ServerIsReadWhileItsSocketIsFull(t *testing.T) {
+	t.Parallel()
 	l, err := net.Listen("unix", filepath.Join(t.TempDir(), "s"))
 	if err != nil {
 		t.Fatal(err)

@@ -16,6 +16,7 @@ import (
 )
 
 func TestAConnectionThatAnHTTP2ClientHasLoggedInServesNoOther(t *testing.T) {
+	t.Parallel()
 	origin := serve(t, func(c net.Conn) {
 		user := "nobody"
 		requests(func(q *http.Request, _ int, _ net.Conn) string {
@@ -75,6 +76,7 @@ func TestMinRateHoldsForHTTP2Streams(t *testing.T) {
 }
 
 func TestPingsOfClientsReachNoServer(t *testing.T) {
+	t.Parallel()
 	var pings atomic.Int64
 	origin := serveFrames(t, func(s *framer, got http2.Frame) bool {
 		switch got := got.(type) {
@@ -97,6 +99,7 @@ func TestPingsOfClientsReachNoServer(t *testing.T) {
 }
 
 func TestTrailersOfHTTP2ServersAreFilteredForHTTP1Clients(t *testing.T) {
+	t.Parallel()
 	origin := serveFrames(t, func(s *framer, got http2.Frame) bool {
 		if h, ok := got.(*http2.MetaHeadersFrame); ok {
 			s.headers(h.StreamID, false, ":status", "200")
@@ -111,6 +114,7 @@ func TestTrailersOfHTTP2ServersAreFilteredForHTTP1Clients(t *testing.T) {
 }
 
 func TestTheConnectionOfATunnelOnAStreamIsNotUsedAgain(t *testing.T) {
+	t.Parallel()
 	origin := serve(t, requests(func(q *http.Request, n int, _ net.Conn) string {
 		if q.Header.Get("Upgrade") != "" {
 			return "HTTP/1.1 101 Switching Protocols\r\nConnection: Upgrade\r\nUpgrade: tcp\r\n\r\n"

@@ -11,6 +11,7 @@ import (
 )
 
 func TestAnAnswerToHEADGetsNoLengthThatItsHTTP2ServerHasNotSaid(t *testing.T) {
+	t.Parallel()
 	origin := serveFrames(t, func(s *framer, got http2.Frame) bool {
 		if h, ok := got.(*http2.MetaHeadersFrame); ok {
 			s.headers(h.StreamID, true, ":status", "200")

@@ -15,6 +15,7 @@ import (
 
 // No window bounds interim responses. They are left out for a client that does not read, as in HTTP/1.1.
 func TestInterimResponsesDoNotPileUpForAStream(t *testing.T) {
+	t.Parallel()
 	const sent = 1500
 	over := make(chan bool)
 	origin := serve(t, func(c net.Conn) {

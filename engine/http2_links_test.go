@@ -17,6 +17,7 @@ import (
 
 // The request for which the connection was begun is cancelled before the connection is there. The next request would find it unused.
 func TestAConnectionThatNobodyWaitsForIsNotUsedWithoutTLS(t *testing.T) {
+	t.Parallel()
 	first := make(chan string, 1)
 	origin := serve(t, func(c net.Conn) {
 		b := make([]byte, 3)
@@ -36,6 +37,7 @@ func TestAConnectionThatNobodyWaitsForIsNotUsedWithoutTLS(t *testing.T) {
 
 // The second request begins while the first one is told that the connection has failed.
 func TestNoRequestWaitsForAConnectionThatHasFailed(t *testing.T) {
+	t.Parallel()
 	r := start(t, engine.Options{}, func(port int) string {
 		return httpFrontend(port, "http2 = true\ntimeouts { connect = \"1m\" }", dead(t))
 	})

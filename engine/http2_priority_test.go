@@ -28,6 +28,7 @@ func congested(t *testing.T, attrs string) *framer {
 
 // Three responses, a to c, wait for a client that takes half of one at a time.
 func TestPrioritiesOrderHTTP2Responses(t *testing.T) {
+	t.Parallel()
 	for _, c := range []struct {
 		name          string
 		headers       [3]string
@@ -89,6 +90,7 @@ func TestAResponseBehindAnUrgentOneNeitherTimesOutNorStarves(t *testing.T) {
 }
 
 func TestPrioritiesAreAnnouncedAndPassedOn(t *testing.T) {
+	t.Parallel()
 	origin := serveHTTP(t, func(w http.ResponseWriter, q *http.Request) { fmt.Fprint(w, "got ", q.Header.Get("Priority")) })
 	f := start(t, engine.Options{}, func(port int) string { return httpFrontend(port, "", origin) }).dialFrames(1000)
 	if v, _ := nextFrame[*http2.SettingsFrame](f).Value(0x9); v != 1 {
@@ -102,6 +104,7 @@ func TestPrioritiesAreAnnouncedAndPassedOn(t *testing.T) {
 
 // Chromium raises the urgency of an image only by its weight, once it knows that it is visible.
 func TestChromiumsWeightsChangeTheUrgency(t *testing.T) {
+	t.Parallel()
 	for exclusive, want := range map[bool]uint32{true: 5, false: 3} {
 		f := congested(t, "")
 		for range 2 {

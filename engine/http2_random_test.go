@@ -53,6 +53,7 @@ func sendRandomFrames(f *framer, rnd *rand.Rand) {
 }
 
 func TestRandomFramesLeaveNothingBehind(t *testing.T) {
+	t.Parallel()
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)

@@ -15,6 +15,7 @@ import (
 
 // The server hears of each reset and goes on working. The client resets every other stream itself, and has skein reset the rest.
 func TestResetStreamsCountUntilTheirServerIsDone(t *testing.T) {
+	t.Parallel()
 	arrived, done := make(chan bool, 300), make(chan bool)
 	var told atomic.Int64
 	origin := serve(t, requests(func(q *http.Request, _ int, c net.Conn) string {
@@ -52,6 +53,7 @@ func TestResetStreamsCountUntilTheirServerIsDone(t *testing.T) {
 }
 
 func TestFewRequestsOfARapidResetAreBegun(t *testing.T) {
+	t.Parallel()
 	r := start(t, engine.Options{}, func(port int) string { return httpFrontend(port, "", named(t, "s")) })
 	c, burst := r.dial(), bytes.NewBufferString(http2.ClientPreface)
 	f := &framer{http2.NewFramer(burst, c), t, 1}
@@ -91,6 +93,7 @@ func TestAFloodOfStreamErrorsEndsOnlyItsConnection(t *testing.T) {
 
 // The whole response waits in skein, because the client's window is closed, when the server stops the upload or closes its connection.
 func TestAWholeResponseSurvivesTheEndOfItsStreamAtTheServer(t *testing.T) {
+	t.Parallel()
 	for _, how := range []string{"reset", "close"} {
 		t.Run(how, func(t *testing.T) {
 			var handled atomic.Bool
@@ -125,6 +128,7 @@ func TestAWholeResponseSurvivesTheEndOfItsStreamAtTheServer(t *testing.T) {
 
 // The first attempt is refused, and the second one breaks within its response. The client must not be told that it may repeat its POST.
 func TestRefusedStreamIsNotSentForARequestThatAServerHasBegun(t *testing.T) {
+	t.Parallel()
 	var attempts atomic.Int64
 	origin := serveFrames(t, func(s *framer, got http2.Frame) bool {
 		if h, ok := got.(*http2.MetaHeadersFrame); ok {

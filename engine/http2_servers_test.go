@@ -31,6 +31,7 @@ func serveHTTP2(t *testing.T, h http.HandlerFunc) (*http.Server, net.Addr) {
 
 // A request that may have a body and has none is over with its head, for a server of either version.
 func TestAPostWithoutABodyIsOverWithItsHead(t *testing.T) {
+	t.Parallel()
 	h := func(w http.ResponseWriter, q *http.Request) {
 		b, err := io.ReadAll(q.Body)
 		fmt.Fprintf(w, "%s %d %v", q.Method, len(b), err)
@@ -53,6 +54,7 @@ func TestAPostWithoutABodyIsOverWithItsHead(t *testing.T) {
 
 // Clients of either version are served by servers of HTTP/2 over one connection, side by side.
 func TestServersAreAskedInHTTP2(t *testing.T) {
+	t.Parallel()
 	const size = 8 << 20
 	conns := sync.Map{}
 	_, origin := serveHTTP2(t, func(w http.ResponseWriter, q *http.Request) {
@@ -112,6 +114,7 @@ func TestServersAreAskedInHTTP2(t *testing.T) {
 
 // A server that is restarted in an orderly way costs no request, although each is on a connection that is told to go.
 func TestAnHTTP2ServerThatLeavesLosesNoRequest(t *testing.T) {
+	t.Parallel()
 	var stopped atomic.Int32
 	page := func(w http.ResponseWriter, q *http.Request) {
 		io.Copy(io.Discard, q.Body)
@@ -149,6 +152,7 @@ func TestAnHTTP2ServerThatLeavesLosesNoRequest(t *testing.T) {
 
 // One that dies is answered for, or replaced by another.
 func TestAnHTTP2ServerThatDies(t *testing.T) {
+	t.Parallel()
 	begun := make(chan bool, 1)
 	dies, a := serveHTTP2(t, func(_ http.ResponseWriter, q *http.Request) {
 		begun <- true
@@ -170,6 +174,7 @@ func TestAnHTTP2ServerThatDies(t *testing.T) {
 
 // A client that does not read its response holds up nobody else whose response comes over the same connection.
 func TestASlowClientHoldsUpNoOtherOfItsServer(t *testing.T) {
+	t.Parallel()
 	_, origin := serveHTTP2(t, func(w http.ResponseWriter, q *http.Request) {
 		if q.URL.Path == "/large" {
 			io.Copy(w, io.LimitReader(zeros{}, 64<<20))

@@ -47,6 +47,7 @@ func ok() []byte {
 
 // nginx serves keepalive_requests on a connection, and refuses what else is under way there. With more clients than that, a request may be refused many times.
 func TestAServerOfFewRequestsPerConnectionRefusesNone(t *testing.T) {
+	t.Parallel()
 	const each = 4
 	server := serve(t, func(c net.Conn) {
 		io.ReadFull(c, make([]byte, len(http2.ClientPreface)))
@@ -72,6 +73,7 @@ func TestAServerOfFewRequestsPerConnectionRefusesNone(t *testing.T) {
 
 // hypercorn announces the end of a connection after a number of requests, and then forgets those under way. They are sent again if that does no harm.
 func TestRequestsThatAServerForgetsWhenItLeavesAreSentAgain(t *testing.T) {
+	t.Parallel()
 	var connections atomic.Int32
 	server := serve(t, func(c net.Conn) {
 		io.ReadFull(c, make([]byte, len(http2.ClientPreface)))
@@ -106,6 +108,7 @@ func TestRequestsThatAServerForgetsWhenItLeavesAreSentAgain(t *testing.T) {
 
 // A server may allow a few requests at once, and says so when more are on their way already.
 func TestAServerOfFewRequestsAtOnceRefusesNone(t *testing.T) {
+	t.Parallel()
 	s, server := serveHTTP2(t, func(w http.ResponseWriter, _ *http.Request) { fmt.Fprint(w, "a page") })
 	s.HTTP2 = &http.HTTP2Config{MaxConcurrentStreams: 3}
 	r := start(t, engine.Options{}, func(port int) string { return httpFrontend(port, " http2 = true", server) })
@@ -116,6 +119,7 @@ func TestAServerOfFewRequestsAtOnceRefusesNone(t *testing.T) {
 
 // The server takes a whole upload, and only then says that it has not looked at it.
 func TestALongBodyIsSentAgainAfterAGoAway(t *testing.T) {
+	t.Parallel()
 	const size = 60 << 10
 	var connections atomic.Int32
 	server := serve(t, func(c net.Conn) {

@@ -59,6 +59,7 @@ func request(t *testing.T, method, url string, body io.Reader) *http.Request {
 
 // A server shows what arrives of requests that came by HTTP/2, and everything of its answers comes back.
 func TestHTTP2ReachesServersOfHTTP1(t *testing.T) {
+	t.Parallel()
 	origin := serveHTTP(t, func(w http.ResponseWriter, q *http.Request) {
 		b, err := io.ReadAll(q.Body)
 		w.Header().Set("Trailer", "X-After")
@@ -105,6 +106,7 @@ func TestHTTP2ReachesServersOfHTTP1(t *testing.T) {
 
 // Large bodies go both ways at once, on streams of one connection, in clear.
 func TestHTTP2MovesLargeBodiesSideBySide(t *testing.T) {
+	t.Parallel()
 	const size = 20 << 20
 	origin := serveHTTP(t, func(w http.ResponseWriter, q *http.Request) {
 		if n, err := io.Copy(io.Discard, q.Body); n != size || err != nil {
@@ -138,6 +140,7 @@ func TestHTTP2MovesLargeBodiesSideBySide(t *testing.T) {
 
 // A client that does not read one response holds up its server, and nobody else.
 func TestAnHTTP2StreamThatIsNotReadHoldsUpNoOther(t *testing.T) {
+	t.Parallel()
 	var sent atomic.Int64
 	origin := serveHTTP(t, func(w http.ResponseWriter, q *http.Request) {
 		if q.URL.Path != "/endless" {
@@ -199,6 +202,7 @@ func TestAnHTTP2StreamDoesNotWaitForEver(t *testing.T) {
 
 // What cannot be completed does not look complete.
 func TestAnHTTP2ResponseThatIsCutOffLooksLikeIt(t *testing.T) {
+	t.Parallel()
 	origin := serve(t, func(c net.Conn) {
 		c.Read(make([]byte, 4096))
 		fmt.Fprint(c, "HTTP/1.1 200 OK\r\nContent-Length: 10\r\n\r\nhalf")
@@ -216,6 +220,7 @@ func TestAnHTTP2ResponseThatIsCutOffLooksLikeIt(t *testing.T) {
 
 // When the engine stops, the requests that are under way are answered, and the client opens no more.
 func TestHTTP2RequestsUnderWayAreAnsweredBeforeTheEnd(t *testing.T) {
+	t.Parallel()
 	begun, let := make(chan bool, 3), make(chan bool)
 	origin := serveHTTP(t, func(w http.ResponseWriter, _ *http.Request) {
 		begun <- true
@@ -247,6 +252,7 @@ func TestHTTP2RequestsUnderWayAreAnsweredBeforeTheEnd(t *testing.T) {
 }
 
 func TestHTTP2CanBeSwitchedOff(t *testing.T) {
+	t.Parallel()
 	path := filepath.Join(t.TempDir(), "log")
 	r := startTLS(t, engine.Options{}, "https", "", serveHTTP(t, mirror))
 	for _, on := range []bool{true, false} {
@@ -276,6 +282,7 @@ func TestHTTP2CanBeSwitchedOff(t *testing.T) {
 
 // Requests without a server's work allocate nothing per request but for what Go's own client does here.
 func TestHTTP2StreamsAreUsedAgain(t *testing.T) {
+	t.Parallel()
 	r := start(t, engine.Options{}, func(port int) string { return httpFrontend(port, "", serveHTTP(t, mirror)) })
 	c := r.http2Client(false)
 	for i := range 300 { // more than may be open at once

@@ -74,6 +74,7 @@ func (r *rig) connect(ctx context.Context, protocol, path string, body io.Reader
 
 // Browsers open WebSockets on the HTTP/2 connection that they have. The server gets an ordinary Upgrade, and hears nothing before it has agreed.
 func TestAWebSocketComesByHTTP2(t *testing.T) {
+	t.Parallel()
 	r := start(t, engine.Options{}, func(port int) string { return httpFrontend(port, "", socketServer(t)) })
 	in, out := io.Pipe()
 	go io.WriteString(out, "early ")
@@ -121,6 +122,7 @@ func (letters) Read(b []byte) (int, error) {
 
 // Only a server that has agreed makes a tunnel; any other good answer would look like one to the client.
 func TestAStreamIsNoTunnelUnlessTheServerAgrees(t *testing.T) {
+	t.Parallel()
 	r := start(t, engine.Options{}, func(port int) string {
 		return strings.Replace(httpFrontend(port, "", socketServer(t)), "backend = \"b\"\n", `backend = "b"
   route "no" {
@@ -179,6 +181,7 @@ func TestASilentTunnelOnAStreamEnds(t *testing.T) {
 
 // A server that is spoken to in HTTP/2 is asked in HTTP/1.1 for what becomes a tunnel, whatever the client speaks.
 func TestTunnelsToServersOfHTTP2(t *testing.T) {
+	t.Parallel()
 	for _, encrypted := range []bool{false, true} {
 		s := &http.Server{Handler: socketHandler(t), Protocols: new(http.Protocols)}
 		s.Protocols.SetHTTP1(true)

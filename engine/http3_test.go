@@ -60,6 +60,7 @@ func overHTTP3(t *testing.T, r *rig, c *http.Client, method, path string, body i
 }
 
 func TestHTTP3ReachesServersOfHTTP1(t *testing.T) {
+	t.Parallel()
 	server := serveHTTP(t, func(w http.ResponseWriter, q *http.Request) {
 		body, _ := io.ReadAll(q.Body)
 		w.Header().Set("Trailer", "X-Sum")
@@ -106,6 +107,7 @@ func TestHTTP3ReachesServersOfHTTP1(t *testing.T) {
 
 // Clients of TCP learn from a field that there is HTTP/3, as long as there is. That of the operator counts, and that of a server does not.
 func TestHTTP3IsAnnounced(t *testing.T) {
+	t.Parallel()
 	server := serveHTTP(t, func(w http.ResponseWriter, _ *http.Request) { w.Header().Set("Alt-Svc", `h3=":1"`) })
 	r := startTLS(t, engine.Options{}, "https", "http3 = true", server)
 	_, port, _ := net.SplitHostPort(r.addr)
@@ -150,6 +152,7 @@ func TestHTTP3IsAnnounced(t *testing.T) {
 }
 
 func TestHTTP3MovesLargeBodiesBothWaysAtOnce(t *testing.T) {
+	t.Parallel()
 	server := serveHTTP(t, func(w http.ResponseWriter, q *http.Request) { io.Copy(w, q.Body) })
 	r := startTLS(t, engine.Options{Loops: 2}, "https", "http3 = true", server)
 	c := http3Client(t)
@@ -175,6 +178,7 @@ func TestHTTP3MovesLargeBodiesBothWaysAtOnce(t *testing.T) {
 }
 
 func TestHTTP3ClientsHearInterimAnswers(t *testing.T) {
+	t.Parallel()
 	server := serve(t, func(c net.Conn) {
 		c.Read(make([]byte, 4096))
 		fmt.Fprint(c, "HTTP/1.1 103 Early Hints\r\nLink: </a.css>\r\n\r\nHTTP/1.1 200 OK\r\nContent-Length: 2\r\n\r\nok")
@@ -200,6 +204,7 @@ func TestHTTP3ClientsHearInterimAnswers(t *testing.T) {
 }
 
 func TestAnHTTP3ResponseThatIsCutOffLooksLikeIt(t *testing.T) {
+	t.Parallel()
 	server := serve(t, func(c net.Conn) {
 		c.Read(make([]byte, 4096))
 		fmt.Fprint(c, "HTTP/1.1 200 OK\r\nContent-Length: 10\r\n\r\nhalf")
@@ -220,6 +225,7 @@ func TestAnHTTP3ResponseThatIsCutOffLooksLikeIt(t *testing.T) {
 
 // What is under way when a frontend goes away is answered, and the client connects nowhere any more.
 func TestHTTP3RequestsUnderWayAreAnsweredBeforeTheEnd(t *testing.T) {
+	t.Parallel()
 	asked, go_on := make(chan struct{}), make(chan struct{})
 	server := serveHTTP(t, func(w http.ResponseWriter, q *http.Request) {
 		if q.URL.Path == "/slow" {
@@ -254,6 +260,7 @@ func TestHTTP3RequestsUnderWayAreAnsweredBeforeTheEnd(t *testing.T) {
 
 // Who speaks to a node that does not know its connection, because the address has moved there, hears so at once.
 func TestHTTP3ClientsAreToldThatTheirNodeIsGone(t *testing.T) {
+	t.Parallel()
 	server := serveHTTP(t, echo)
 	o := engine.Options{ClusterKey: bytes.Repeat([]byte{7}, 32)}
 	first := startTLS(t, o, "https", "http3 = true", server)
@@ -334,6 +341,7 @@ func TestHTTP3ClientsAreToldThatTheirNodeIsGone(t *testing.T) {
 
 // A WebSocket comes on a stream of its own (RFC 9220).
 func TestAWebSocketComesByHTTP3(t *testing.T) {
+	t.Parallel()
 	r := startTLS(t, engine.Options{}, "https", "http3 = true", socketServer(t))
 	in, out := io.Pipe()
 	q, err := http.NewRequestWithContext(t.Context(), "CONNECT", "https://"+r.addr+"/chat?room=1", in)
@@ -364,6 +372,7 @@ func TestAWebSocketComesByHTTP3(t *testing.T) {
 }
 
 func TestHTTP3IsNotForThoseWhomAListKeepsOut(t *testing.T) {
+	t.Parallel()
 	server := serveHTTP(t, echo)
 	r := startTLS(t, engine.Options{}, "https", "http3 = true", server)
 	if a, _ := overHTTP3(t, r, http3Client(t), "GET", "/", nil); a.StatusCode != 200 {
@@ -383,6 +392,7 @@ func TestHTTP3IsNotForThoseWhomAListKeepsOut(t *testing.T) {
 
 // The former engine keeps the port as long as its clients have something under way there. The next one takes it then, and calls it no fault until then.
 func TestHTTP3GoesOnWithTheEngineThatFollows(t *testing.T) {
+	t.Parallel()
 	server := serveHTTP(t, echo)
 	old := startTLS(t, engine.Options{}, "https", "http3 = true", server)
 	if a, _ := overHTTP3(t, old, http3Client(t), "GET", "/", nil); a.StatusCode != 200 {
@@ -431,6 +441,7 @@ func TestHTTP3GoesOnWithTheEngineThatFollows(t *testing.T) {
 
 // Who has to show a certificate has to over HTTP/3 too, and it has to be good.
 func TestHTTP3ClientsProveWhoTheyAre(t *testing.T) {
+	t.Parallel()
 	ours, theirs := newAuthority(t, "ours"), newAuthority(t, "theirs")
 	server := serveHTTP(t, func(w http.ResponseWriter, q *http.Request) { io.WriteString(w, q.Header.Get("X-Who")) })
 	r := startTLS(t, engine.Options{}, "https", "http3 = true\n request_headers { set = { X-Who = \"${client_certificate.common_name}\" } }\n"+ours.asks(""), server)
@@ -461,6 +472,7 @@ func TestHTTP3ClientsProveWhoTheyAre(t *testing.T) {
 
 // A 304 may say how long the body is that it does not have (RFC 9110, section 8.6).
 func TestNotModifiedWithALengthIsWhole(t *testing.T) {
+	t.Parallel()
 	server := serve(t, func(c net.Conn) {
 		for b := make([]byte, 4096); ; {
 			if _, err := c.Read(b); err != nil {

@@ -22,6 +22,7 @@ func echo(w http.ResponseWriter, q *http.Request) {
 }
 
 func TestPipelinedRequestsAreAnsweredInOrder(t *testing.T) {
+	t.Parallel()
 	addr := serveHTTP(t, echo)
 	r := start(t, engine.Options{}, func(port int) string { return httpFrontend(port, "", addr) })
 	c := r.dial()
@@ -47,6 +48,7 @@ func TestPipelinedRequestsAreAnsweredInOrder(t *testing.T) {
 }
 
 func TestChunkedBodiesGoThroughInBothDirections(t *testing.T) {
+	t.Parallel()
 	addr := serveHTTP(t, func(w http.ResponseWriter, q *http.Request) {
 		if len(q.TransferEncoding) == 0 || q.TransferEncoding[0] != "chunked" {
 			t.Errorf("the server was sent %v, want chunks", q.TransferEncoding)
@@ -74,6 +76,7 @@ func TestChunkedBodiesGoThroughInBothDirections(t *testing.T) {
 }
 
 func TestChunksThatArriveByteByByte(t *testing.T) {
+	t.Parallel()
 	addr := serveHTTP(t, echo)
 	r := start(t, engine.Options{}, func(port int) string { return httpFrontend(port, "", addr) })
 	c := r.dial()
@@ -92,6 +95,7 @@ func TestChunksThatArriveByteByByte(t *testing.T) {
 }
 
 func TestExpectContinueIsPassedOnAndTheBodyAwaited(t *testing.T) {
+	t.Parallel()
 	addr := serveHTTP(t, echo) // sends 100 when the handler reads
 	r := start(t, engine.Options{}, func(port int) string { return httpFrontend(port, "", addr) })
 	c := r.dial()
@@ -108,6 +112,7 @@ func TestExpectContinueIsPassedOnAndTheBodyAwaited(t *testing.T) {
 }
 
 func TestRefusalInsteadOfContinueClosesTheConnection(t *testing.T) {
+	t.Parallel()
 	addr := serve(t, func(c net.Conn) {
 		http.ReadRequest(bufio.NewReader(c))
 		io.WriteString(c, "HTTP/1.1 403 Forbidden\r\nContent-Length: 2\r\n\r\nno")
@@ -124,6 +129,7 @@ func TestRefusalInsteadOfContinueClosesTheConnection(t *testing.T) {
 }
 
 func TestHeadHasALengthAndNoBody(t *testing.T) {
+	t.Parallel()
 	addr := serveHTTP(t, func(w http.ResponseWriter, q *http.Request) { w.Header().Set("Content-Length", "1000") })
 	r := start(t, engine.Options{}, func(port int) string { return httpFrontend(port, "", addr) })
 	c := r.dial()
@@ -137,6 +143,7 @@ func TestHeadHasALengthAndNoBody(t *testing.T) {
 }
 
 func TestHTTP10GetsNoChunksAndIsClosedUnlessItAsks(t *testing.T) {
+	t.Parallel()
 	addr := serveHTTP(t, func(w http.ResponseWriter, q *http.Request) {
 		if q.URL.Path == "/chunked" {
 			io.WriteString(w, "part one, ")
@@ -166,6 +173,7 @@ func TestHTTP10GetsNoChunksAndIsClosedUnlessItAsks(t *testing.T) {
 
 // HTTP/1.0 may leave Host out, and HTTP/1.1 behind the proxy must have one.
 func TestARequestWithoutHostIsForTheAddressThatItCameTo(t *testing.T) {
+	t.Parallel()
 	addr := serveHTTP(t, func(w http.ResponseWriter, q *http.Request) { io.WriteString(w, q.Host) })
 	r := start(t, engine.Options{}, func(port int) string { return httpFrontend(port, "", addr) })
 	c := r.dial()
@@ -182,6 +190,7 @@ func TestARequestWithoutHostIsForTheAddressThatItCameTo(t *testing.T) {
 }
 
 func TestForwardedHeadersAreOurs(t *testing.T) {
+	t.Parallel()
 	addr := serveHTTP(t, func(w http.ResponseWriter, q *http.Request) {
 		fmt.Fprintf(w, "%v %v %v", q.Header["X-Forwarded-For"], q.Header["X-Forwarded-Proto"], q.Header["X-Edit"])
 	})
@@ -199,6 +208,7 @@ func TestForwardedHeadersAreOurs(t *testing.T) {
 }
 
 func TestBigHeadsUpToTheLimit(t *testing.T) {
+	t.Parallel()
 	addr := serveHTTP(t, func(w http.ResponseWriter, q *http.Request) {
 		w.Header().Set("X-Big", strings.Repeat("b", 30_000))
 		fmt.Fprint(w, len(q.Header.Get("X-Big")))
@@ -241,6 +251,7 @@ func (s *recorder) Write(b []byte) (int, error) {
 }
 
 func TestMalformedRequestsNeverReachTheServer(t *testing.T) {
+	t.Parallel()
 	var rec recorder
 	addr := serve(t, rec.serve)
 	r := start(t, engine.Options{}, func(port int) string { return httpFrontend(port, "", addr) })
@@ -284,6 +295,7 @@ func TestMalformedRequestsNeverReachTheServer(t *testing.T) {
 }
 
 func TestAnswersOfServersThatDoNotSpeakHTTP(t *testing.T) {
+	t.Parallel()
 	for _, tc := range []struct {
 		name, raw string
 		status    int
@@ -315,6 +327,7 @@ func TestAnswersOfServersThatDoNotSpeakHTTP(t *testing.T) {
 }
 
 func TestATruncatedBodyIsNotMistakenForAWholeOne(t *testing.T) {
+	t.Parallel()
 	for _, raw := range []string{
 		"HTTP/1.1 200 OK\r\nContent-Length: 100\r\n\r\nonly this",
 		"HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n64\r\nonly this",
@@ -337,6 +350,7 @@ func TestATruncatedBodyIsNotMistakenForAWholeOne(t *testing.T) {
 }
 
 func TestABodyThatEndsWithItsConnection(t *testing.T) {
+	t.Parallel()
 	want := strings.Repeat("to the end ", 20_000)
 	addr := serve(t, func(c net.Conn) {
 		http.ReadRequest(bufio.NewReader(c))
@@ -389,6 +403,7 @@ func TestAClientThatSendsItsWholeUploadFirstGetsTheEarlyAnswer(t *testing.T) {
 
 // Who has had the last answer and stays must not keep others out.
 func TestALingeringClientMakesRoom(t *testing.T) {
+	t.Parallel()
 	r := start(t, engine.Options{}, func(port int) string {
 		text := httpFrontend(port, "", answers(t, "HTTP/1.1 204 No Content\r\n\r\n", true))
 		return strings.Replace(text, "http =", "max_connections = 1\n max_body = 10\n http =", 1)
@@ -407,6 +422,7 @@ func TestALingeringClientMakesRoom(t *testing.T) {
 }
 
 func TestAnEarlyAnswerArrivesWhileTheBodyIsStillBeingSent(t *testing.T) {
+	t.Parallel()
 	addr := serve(t, func(c net.Conn) {
 		http.ReadRequest(bufio.NewReader(c))
 		io.WriteString(c, "HTTP/1.1 413 Content Too Large\r\nContent-Length: 7\r\nConnection: close\r\n\r\ntoo big")
@@ -429,6 +445,7 @@ type zeros struct{}
 func (zeros) Read(b []byte) (int, error) { clear(b); return len(b), nil }
 
 func TestInterimResponsesComeBeforeTheRealOne(t *testing.T) {
+	t.Parallel()
 	addr := serve(t, func(c net.Conn) {
 		br := bufio.NewReader(c)
 		for {
@@ -466,6 +483,7 @@ func TestInterimResponsesComeBeforeTheRealOne(t *testing.T) {
 
 // What a server sends as the body of a 204, which has none, must not be taken for the beginning of the next answer.
 func TestABodyThatMustNotBeIsNobodysAnswer(t *testing.T) {
+	t.Parallel()
 	addr := serve(t, func(c net.Conn) {
 		br := bufio.NewReader(c)
 		for i := 0; ; i++ {
@@ -497,6 +515,7 @@ func TestABodyThatMustNotBeIsNobodysAnswer(t *testing.T) {
 // A server says more than it has announced, in the same segment as an answer without a body. The client has its answer at once, and what was too
 // much is nobody's.
 func TestMoreThanAnEmptyBodyIsNobodysAnswer(t *testing.T) {
+	t.Parallel()
 	for _, answer := range []string{"200 OK\r\nContent-Length: 0", "204 No Content", "304 Not Modified"} {
 		r := start(t, engine.Options{}, func(port int) string {
 			return httpFrontend(port, "", answers(t, "HTTP/1.1 "+answer+"\r\n\r\nHTTP/1.1 200 OK\r\nContent-Length: 5\r\n\r\nwrong", true))
@@ -512,6 +531,7 @@ func TestMoreThanAnEmptyBodyIsNobodysAnswer(t *testing.T) {
 }
 
 func TestUpgradeBecomesATunnel(t *testing.T) {
+	t.Parallel()
 	addr := serve(t, func(c net.Conn) {
 		br := bufio.NewReader(c)
 		q, err := http.ReadRequest(br)
@@ -542,6 +562,7 @@ func TestUpgradeBecomesATunnel(t *testing.T) {
 }
 
 func TestASlowReaderHoldsUpItsServerAndNobodyElse(t *testing.T) {
+	t.Parallel()
 	const size = 30 << 20
 	sent := make(chan int64, 1)
 	addr := serve(t, func(c net.Conn) {
@@ -574,6 +595,7 @@ func TestASlowReaderHoldsUpItsServerAndNobodyElse(t *testing.T) {
 }
 
 func TestRedirectsFixedResponsesAnd404NeedNoServer(t *testing.T) {
+	t.Parallel()
 	r := start(t, engine.Options{}, func(port int) string {
 		return fmt.Sprintf(`frontend "f" {
   bind = ["127.0.0.1"]
@@ -623,6 +645,7 @@ func TestRedirectsFixedResponsesAnd404NeedNoServer(t *testing.T) {
 }
 
 func TestAClientThatHasEndedItsDirectionIsStillAnswered(t *testing.T) {
+	t.Parallel()
 	addr := serveHTTP(t, echo)
 	r := start(t, engine.Options{}, func(port int) string { return httpFrontend(port, "", addr) })
 	for _, raw := range []string{
@@ -643,6 +666,7 @@ func TestAClientThatHasEndedItsDirectionIsStillAnswered(t *testing.T) {
 // Long bodies whose every chunk has an extension, in both directions: a signature, as there are such. Its bytes are thrown away, and the
 // data makes up for them. A body of signatures with hardly any data is a different matter.
 func TestLongBodiesMayHaveAnExtensionPerChunk(t *testing.T) {
+	t.Parallel()
 	signed := func(n, size int) string {
 		return strings.Repeat(fmt.Sprintf("%x;chunk-signature=%064x\r\n%s\r\n", size, 1, strings.Repeat("x", size)), n) + "0\r\n\r\n"
 	}

@@ -12,6 +12,7 @@ import (
 )
 
 func TestAValidCertificateIsServedUntilTheOrderedOneIsThere(t *testing.T) {
+	t.Parallel()
 	now := time.Now()
 	store := map[string]*Certificate{}
 	add := func(name string, days int, usage x509.ExtKeyUsage, hosts ...string) {

@@ -24,6 +24,7 @@ func bearerOf(more string) []string {
 
 // Claims reach the server as headers that no client can send, and keep cached responses apart.
 func TestATokenLogsInAndItsClaimsAreValues(t *testing.T) {
+	t.Parallel()
 	server := serveHTTP(t, func(w http.ResponseWriter, q *http.Request) {
 		w.Header().Set("Cache-Control", "public, max-age=600")
 		fmt.Fprint(w, q.Header["X-Tenant"], q.Header["X_tenant"], q.Header["X-Evil"], len(q.Header["Authorization"]), " .")

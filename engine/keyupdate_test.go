@@ -89,6 +89,7 @@ func (s *sealer) record(dst []byte, kind byte, content string) []byte {
 
 // A client that has keys changed with every byte that it sends, and reads none of the answers, must not fill our memory with them.
 func TestAnswersToChangesOfKeysAreBounded(t *testing.T) {
+	t.Parallel()
 	r := startTLS(t, engine.Options{}, "https", "", silent(t))
 	raw := r.dial()
 	raw.(*net.TCPConn).SetReadBuffer(4096)

@@ -13,6 +13,7 @@ import (
 // The address of a listener goes to another host. A kept connection is served once more and asked to close; one that comes in still is
 // served the same way; an idle one is left alone. When the address comes back, connections are kept again. A stream notices nothing.
 func TestConnectionsOfAnAddressThatLeavesAreAskedToClose(t *testing.T) {
+	t.Parallel()
 	var port int
 	web := named(t, "s1")
 	r := start(t, engine.Options{Loops: 2}, func(p int) string { port = p; return httpFrontend(p, "", web) })

@@ -20,6 +20,7 @@ func plainClient(t *testing.T) *http.Client {
 }
 
 func TestXAccelExpiresOverridesOtherLifetimes(t *testing.T) {
+	t.Parallel()
 	origin, asked := counted(t, func(w http.ResponseWriter, q *http.Request) {
 		own, control, _ := strings.Cut(q.URL.Path[1:], "/")
 		w.Header().Set("X-Accel-Expires", own)
@@ -40,6 +41,7 @@ func TestXAccelExpiresOverridesOtherLifetimes(t *testing.T) {
 }
 
 func TestWithoutReuseEachRequestHasItsConnection(t *testing.T) {
+	t.Parallel()
 	origin := serveHTTP(t, func(w http.ResponseWriter, q *http.Request) { fmt.Fprint(w, q.Close, " ", q.RemoteAddr) })
 	r, c := start(t, engine.Options{}, func(port int) string { return httpFrontend(port, "reuse_connections = false", origin) }), plainClient(t)
 	_, _, first := fetch(t, c, r, "GET", "/")
@@ -50,6 +52,7 @@ func TestWithoutReuseEachRequestHasItsConnection(t *testing.T) {
 }
 
 func TestALimitCountsOpenRequests(t *testing.T) {
+	t.Parallel()
 	release := make(chan struct{})
 	origin := serveHTTP(t, func(w http.ResponseWriter, q *http.Request) {
 		if q.URL.RawQuery == "wait" {
@@ -77,6 +80,7 @@ func TestALimitCountsOpenRequests(t *testing.T) {
 }
 
 func TestFastCGIWithoutScriptsGetsEveryPath(t *testing.T) {
+	t.Parallel()
 	l := listenUnix(t, filepath.Join(t.TempDir(), "app.sock"))
 	go fcgi.Serve(l, http.HandlerFunc(func(w http.ResponseWriter, q *http.Request) { io.WriteString(w, fcgi.ProcessEnv(q)["SCRIPT_FILENAME"]) }))
 	r := start(t, engine.Options{}, func(port int) string { return httpFrontend(port, "fastcgi { scripts = false }", l.Addr()) })
@@ -89,6 +93,7 @@ func TestFastCGIWithoutScriptsGetsEveryPath(t *testing.T) {
 
 // A server dies with far more open requests than a bounded budget would repeat.
 func TestAWholeBudgetRepeatsAllRequestsOfADyingServer(t *testing.T) {
+	t.Parallel()
 	const clients = 120
 	var arrived, done sync.WaitGroup
 	var seen sync.Map

@@ -19,6 +19,7 @@ func with(text, blocks, attrs string) string {
 }
 
 func TestARateBoundsRequestsOfOneClient(t *testing.T) {
+	t.Parallel()
 	addr := serveHTTP(t, echo)
 	blocks := "limit \"all\" {\n rate = \"3/h\"\n burst = 3\n}\nlimit \"login\" {\n rate = \"1/h\"\n key = header[\"x-user\"]\n status = 503\n}\n"
 	route := "limit = \"all\"\n route \"login\" {\n path = \"/login\"\n limit = \"login\"\n backend = \"b\"\n}"
@@ -59,6 +60,7 @@ func TestARateBoundsRequestsOfOneClient(t *testing.T) {
 
 // Errors of servers and of skein itself count for the address that they were for, by whatever connection, and nothing else does.
 func TestErrorsOfOneClientAreBounded(t *testing.T) {
+	t.Parallel()
 	addr := serveHTTP(t, func(w http.ResponseWriter, q *http.Request) {
 		if q.URL.Path != "/" {
 			w.WriteHeader(404)
@@ -101,6 +103,7 @@ func TestErrorsOfOneClientAreBounded(t *testing.T) {
 }
 
 func TestConnectionsOfOneClientAreBounded(t *testing.T) {
+	t.Parallel()
 	addr := serveHTTP(t, echo)
 	blocks := "limit \"few\" {\n connections = 2\n}\nlist \"proxies\" {\n cidrs = \"127.0.0.9\"\n}\n"
 	r := start(t, engine.Options{Loops: 2}, func(port int) string {
@@ -136,6 +139,7 @@ func TestConnectionsOfOneClientAreBounded(t *testing.T) {
 }
 
 func TestLimitsOfATCPFrontendReset(t *testing.T) {
+	t.Parallel()
 	addr := serve(t, func(c net.Conn) { io.Copy(c, c) })
 	blocks := "limit \"few\" {\n connections = 1\n rate = \"2/h\"\n burst = 2\n}\n"
 	r := start(t, engine.Options{}, func(port int) string { return with(frontend("tcp", port, "", addr), blocks, "limit = \"few\"") })
@@ -162,6 +166,7 @@ func TestLimitsOfATCPFrontendReset(t *testing.T) {
 
 // When to come again is said to whom a limit refuses, and not to whoever is refused next for another reason.
 func TestALimitOfTCPSaysNothingInHTTP(t *testing.T) {
+	t.Parallel()
 	addr := serve(t, func(c net.Conn) { io.Copy(c, c) })
 	for _, what := range []string{`rate = "1/h"`, "connections = 1"} {
 		tcp := freePort(t)
@@ -185,6 +190,7 @@ func TestALimitOfTCPSaysNothingInHTTP(t *testing.T) {
 }
 
 func TestCapsOfRequests(t *testing.T) {
+	t.Parallel()
 	addr := serveHTTP(t, echo)
 	r := start(t, engine.Options{}, func(port int) string {
 		return with(httpFrontend(port, "", addr), "", "keepalive_requests = 2\n max_head = 1024\n max_headers = 8\n max_body = \"1KiB\"")
@@ -222,6 +228,7 @@ func TestCapsOfRequests(t *testing.T) {
 }
 
 func TestMaxConnectionsOfAFrontendWaitAndIdleOnesMakeRoom(t *testing.T) {
+	t.Parallel()
 	release := make(chan struct{})
 	addr := serveHTTP(t, func(w http.ResponseWriter, q *http.Request) {
 		if q.URL.Path == "/slow" {

@@ -68,6 +68,7 @@ func entry(in bool, prefix string) config.ListEntry {
 }
 
 func TestListsSayWhoMayConnect(t *testing.T) {
+	t.Parallel()
 	addr := serveHTTP(t, func(w http.ResponseWriter, _ *http.Request) { io.WriteString(w, "ok") })
 	for _, tc := range []struct {
 		attrs            string
@@ -98,6 +99,7 @@ func TestListsSayWhoMayConnect(t *testing.T) {
 }
 
 func TestDenyingAtRunTimeCutsWhatIsEstablished(t *testing.T) {
+	t.Parallel()
 	// A stream and a kept connection of the same address; another address keeps its own.
 	echo := serve(t, func(c net.Conn) { io.Copy(c, c) })
 	var text string
@@ -142,6 +144,7 @@ func TestDenyingAtRunTimeCutsWhatIsEstablished(t *testing.T) {
 }
 
 func TestATrustedProxySaysForWhomItAsks(t *testing.T) {
+	t.Parallel()
 	addr := serveHTTP(t, func(w http.ResponseWriter, q *http.Request) {
 		fmt.Fprintf(w, "%s %s", q.Header["X-Forwarded-For"], q.Header["X-Forwarded-Proto"])
 	})

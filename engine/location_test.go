@@ -26,6 +26,7 @@ func redirecting(t *testing.T) net.Addr {
 }
 
 func TestLocationGetsAnExchangedPrefixBack(t *testing.T) {
+	t.Parallel()
 	server := redirecting(t)
 	r := start(t, engine.Options{}, func(port int) string { return routed(port, "", "", server) })
 	const exchange = `rewrite { replace = ["^/foo/(.*)", "/bar/$1"] }`
@@ -56,6 +57,7 @@ func TestLocationGetsAnExchangedPrefixBack(t *testing.T) {
 }
 
 func TestLocationLosesTheNameOfItsServer(t *testing.T) {
+	t.Parallel()
 	server := redirecting(t)
 	r := start(t, engine.Options{}, func(port int) string { return routed(port, "", "", server) })
 	conf := parseWarned(t, routed(r.port(), `rewrite { strip = "/api" }`, "", server))

@@ -14,6 +14,7 @@ import (
 
 // Fields have the same request id as headers. They are escaped, and cut at their limit.
 func TestLogFieldsHaveTheValuesOfTheRequest(t *testing.T) {
+	t.Parallel()
 	for format, want := range map[string]string{
 		"json":    `,"fields":{"id":"%s","user":"x:\"\u000A%s"}}` + "\n",
 		"haproxy": ` HTTP/1.1" id="%s" none="" user="x:#22#0A%s"` + "\n",

@@ -268,6 +268,7 @@ func TestFailedAttemptsAreInTheTimeToConnect(t *testing.T) {
 }
 
 func TestAFrontendCanBeKeptOutOfTheLog(t *testing.T) {
+	t.Parallel()
 	path := filepath.Join(t.TempDir(), "access.log")
 	r := start(t, engine.Options{}, func(port int) string {
 		text := withLog(httpFrontend(port, "", answers(t, "HTTP/1.1 204 No Content\r\n\r\n", true)), "json", path)
@@ -283,6 +284,7 @@ func TestAFrontendCanBeKeptOutOfTheLog(t *testing.T) {
 
 // An access log that nobody reads: a pipe that blocks its writer for ever.
 func TestALogThatIsStuckDelaysNobody(t *testing.T) {
+	t.Parallel()
 	path := filepath.Join(t.TempDir(), "pipe")
 	if err := fifo(path); err != nil {
 		t.Fatal(err)

@@ -13,6 +13,7 @@ import (
 
 // Requests go where the map leads, and from the next one on where it leads when somebody has changed it. The next configuration keeps that.
 func TestAMapIsChangedWhileItServes(t *testing.T) {
+	t.Parallel()
 	says := func(what string) string {
 		return serveHTTP(t, func(w http.ResponseWriter, _ *http.Request) { io.WriteString(w, what) }).String()
 	}
@@ -71,6 +72,7 @@ backend "two" {
 
 // Connections that are passed on by name go where the map leads the name that a client asks for, also when it has been changed.
 func TestAMapLeadsTLSByName(t *testing.T) {
+	t.Parallel()
 	r := start(t, engine.Options{}, func(port int) string {
 		other := serve(t, func(c net.Conn) { io.WriteString(c, "nobody\n") })
 		text := "map \"names\" {\n key = sni\n entries = { \"*.one.test\" = \"one\" }\n}\n" + frontend("tcp", port, "", other)

@@ -16,6 +16,7 @@ import (
 
 // What is a file is answered as one, and everything else by the application. The text of a program is for nobody.
 func TestAFileOrElseTheApplication(t *testing.T) {
+	t.Parallel()
 	root := www(t, "")
 	for _, dir := range []string{"docs", "admin", "empty"} {
 		if err := os.Mkdir(filepath.Join(root, dir), 0o755); err != nil {

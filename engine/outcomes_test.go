@@ -66,6 +66,7 @@ func (r *rig) findings(good, bad visitor) []outcomes.Finding {
 }
 
 func TestHalfOfTwentyClientsFail(t *testing.T) {
+	t.Parallel()
 	app := serveHTTP(t, func(w http.ResponseWriter, q *http.Request) {
 		switch fault := q.Header.Get("Fault"); fault {
 		case "status_5xx":
@@ -150,6 +151,7 @@ backend "app" {
 }
 
 func TestHalfOfTwentySessionsGetNoData(t *testing.T) {
+	t.Parallel()
 	server := serve(t, func(c net.Conn) {
 		b := make([]byte, 1)
 		if c.Read(b); b[0] == 'y' {
@@ -166,6 +168,7 @@ func TestHalfOfTwentySessionsGetNoData(t *testing.T) {
 }
 
 func TestBansOfOperatorsAndOfLimits(t *testing.T) {
+	t.Parallel()
 	app := serveHTTP(t, http.NotFound)
 	r := start(t, engine.Options{}, func(port int) string {
 		return "list \"cdn\" { cidrs = [\"127.0.1.1\"] }\nlimit \"guess\" {\nerrors = \"5/h\"\nban = \"1h\"\n}\n" +

@@ -12,6 +12,7 @@ import (
 )
 
 func TestHeadersWithAlwaysAreOnSkeinsOwnErrors(t *testing.T) {
+	t.Parallel()
 	server := targetEcho(t)
 	r := startTLS(t, engine.Options{}, "https", "", server)
 	text := frontendTLS("https", r.port(), `http3 = true
@@ -55,6 +56,7 @@ func TestHeadersWithAlwaysAreOnSkeinsOwnErrors(t *testing.T) {
 // A service that only says 202 or 401 sends visitors to its login by a page. The cookies that it
 // renews reach the client, also with a cached response, and are not stored with it.
 func TestAServiceSetsCookiesAndItsRefusalCanRedirect(t *testing.T) {
+	t.Parallel()
 	service := serveHTTP(t, func(w http.ResponseWriter, q *http.Request) {
 		switch session := q.Header.Get("X-Session"); session {
 		case "":

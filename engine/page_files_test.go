@@ -14,6 +14,7 @@ import (
 )
 
 func TestAPageIsTheSameHoweverItIsSaved(t *testing.T) {
+	t.Parallel()
 	const text = "HTTP/1.0 503 Service Unavailable\r\nContent-Type: text/plain\r\n\r\nZurück um 8"
 	wide, err := binary.Append(nil, binary.LittleEndian, utf16.Encode([]rune("\uFEFF"+text)))
 	if err != nil {
@@ -35,6 +36,7 @@ func TestAPageIsTheSameHoweverItIsSaved(t *testing.T) {
 
 // Opening a named pipe would wait for a writer, and every later configuration with it.
 func TestAPipeIsRefusedAsAPage(t *testing.T) {
+	t.Parallel()
 	path := filepath.Join(t.TempDir(), "503.html")
 	if err := unix.Mkfifo(path, 0o644); err != nil {
 		t.Fatal(err)

@@ -15,6 +15,7 @@ import (
 
 // Errors have the operator's pages: those of a route before its frontend's, and before the ones of defaults.
 func TestErrorsHaveTheOperatorsPages(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
 	write := func(name, text string, mode os.FileMode) {
 		if err := os.WriteFile(filepath.Join(dir, name), []byte(text), mode); err != nil {

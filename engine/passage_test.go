@@ -84,6 +84,7 @@ func (c *inPieces) Write(b []byte) (int, error) {
 
 // Names that routes take go to their servers undecrypted; all others find TLS ended, on the same port.
 func TestTLSIsPassedOnByName(t *testing.T) {
+	t.Parallel()
 	mail, calls, deep := serveNamed(t, "mail.test"), serveNamed(t, "calls.test", "h2"), serveNamed(t, "deep.test")
 	plain := serve(t, func(c net.Conn) { io.Copy(c, c) })
 	r := startTLS(t, engine.Options{}, "tls", "", plain)
@@ -182,6 +183,7 @@ func TestTCPIsRoutedByName(t *testing.T) {
 
 // A browser that takes its connection for another host that the certificate is good for, too, is told to make a new one, if TLS of that host is passed on.
 func TestRequestsForNamesThatArePassedOnAreMisdirected(t *testing.T) {
+	t.Parallel()
 	mail := serveNamed(t, "mail.test")
 	web := serveHTTP(t, func(w http.ResponseWriter, q *http.Request) { io.WriteString(w, q.Host) })
 	r := startTLS(t, engine.Options{}, "https", "", web)
@@ -211,6 +213,7 @@ func TestRequestsForNamesThatArePassedOnAreMisdirected(t *testing.T) {
 
 // TLS and another protocol share a port: who begins with TLS goes one way, whether it asks for a name or not, and everybody else the other.
 func TestTLSSharesAPortWithAnotherProtocol(t *testing.T) {
+	t.Parallel()
 	other := serve(t, func(c net.Conn) {
 		line, _ := bufio.NewReader(c).ReadString('\n')
 		fmt.Fprint(c, "other ", line)

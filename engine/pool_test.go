@@ -10,6 +10,7 @@ import (
 )
 
 func TestARemovedServerIsNotKeptConnectedByWhatWasUnderWay(t *testing.T) {
+	t.Parallel()
 	// A request is under way when its backend is removed. Its server answers that it cannot, and it is sent to the other one, to which there
 	// has been no connection yet. That is not kept: nobody will use it again.
 	asked, release := make(chan struct{}), make(chan struct{})

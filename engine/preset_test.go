@@ -13,6 +13,7 @@ import (
 // The clients that wait on a former engine's sockets are served as soon as a configuration is in force: what was disabled, found down, denied
 // or mapped before holds for them, too. It is asked for once, so that it undoes nothing that was set later.
 func TestWhatIsPresetHoldsForTheFirstClient(t *testing.T) {
+	t.Parallel()
 	asked := 0
 	preset := func(*config.Config) engine.Preset {
 		asked++

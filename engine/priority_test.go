@@ -6,6 +6,7 @@ import (
 	"io"
 	"net"
 	"net/http"
+	"runtime"
 	"slices"
 	"strings"
 	"sync"
@@ -76,6 +77,7 @@ func (b *busy) wait(path string) *bufio.Reader {
 
 // forLoops runs a test with few and with many loops. The kernel spreads the clients over them.
 func forLoops(t *testing.T, test func(t *testing.T, loops int)) {
+	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(0)) // An engine raises it for its loops.
 	for _, loops := range []int{1, 2, 8, 32} {
 		t.Run(fmt.Sprint(loops, " loops"), func(t *testing.T) { test(t, loops) })
 	}
@@ -153,6 +155,7 @@ func testDisplacement(t *testing.T, loops int) {
 
 // Two frontends share a server that has one place. What the one sends goes before what the other does.
 func TestSessionsHaveThePriorityOfTheirFrontend(t *testing.T) {
+	t.Parallel()
 	names := make(chan string, 10)
 	next := make(chan struct{}, 10)
 	t.Cleanup(func() { close(next) })

@@ -28,6 +28,7 @@ func serveStale(t *testing.T, before func(*http.Request)) net.Addr {
 
 // A renewal in the background has no client that a PROXY header could name.
 func TestStaleResponseFromBehindFilesWithAPROXYHeader(t *testing.T) {
+	t.Parallel()
 	origin, root := serveStale(t, func(*http.Request) {}), www(t, "")
 	r := start(t, engine.Options{}, func(port int) string {
 		return strings.Replace(httpFrontend(port, `proxy_protocol = "v1"`, origin), " backend = \"b\"\n", " backend = \"site\"\n cache {}\n", 1) +
@@ -41,6 +42,7 @@ func TestStaleResponseFromBehindFilesWithAPROXYHeader(t *testing.T) {
 }
 
 func TestPROXYHeaderIsSwitchedOnWhileARenewalWaits(t *testing.T) {
+	t.Parallel()
 	busy, goOn := make(chan bool), make(chan bool)
 	origin := serveStale(t, func(q *http.Request) {
 		if q.URL.Path == "/slow" {

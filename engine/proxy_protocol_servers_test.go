@@ -140,6 +140,7 @@ func hear(t *testing.T, c *http.Client, url string) string {
 // Servers hear who the client is, by whatever version and protocol. Each client has a connection of its own there, which serves all its requests and ends
 // when it leaves.
 func TestServersAreToldWhoTheClientIs(t *testing.T) {
+	t.Parallel()
 	for i := range 16 {
 		version, http2, encrypted, asked2 := 1+i&1, i&2 != 0, i&4 != 0, i&8 != 0
 		origin := serveIntroduced(t, encrypted)
@@ -186,6 +187,7 @@ func TestServersAreToldWhoTheClientIs(t *testing.T) {
 
 // Each request finds its server by balancing, and a connection there that is about its client.
 func TestRequestsAreBalancedBehindAHeader(t *testing.T) {
+	t.Parallel()
 	for _, http2 := range []bool{false, true} {
 		one, two := serveIntroduced(t, false), serveIntroduced(t, false)
 		r := start(t, engine.Options{}, func(port int) string {
@@ -212,6 +214,7 @@ func TestRequestsAreBalancedBehindAHeader(t *testing.T) {
 
 // A server that speaks first hears the header, too, and in front of what the client says.
 func TestSessionsBeginWithAHeader(t *testing.T) {
+	t.Parallel()
 	addr := serve(t, func(c net.Conn) {
 		in := &introducedConn{Conn: c, in: bufio.NewReader(c)}
 		if err := in.introduce(); err != nil {
@@ -237,6 +240,7 @@ func TestSessionsBeginWithAHeader(t *testing.T) {
 
 // What a client does not need now keeps nobody else from a server that takes few connections.
 func TestUnusedConnectionsOfOneClientMakeRoomForAnother(t *testing.T) {
+	t.Parallel()
 	origin := serveIntroduced(t, false)
 	for _, loops := range []int{1, 2} {
 		r := start(t, engine.Options{Loops: loops}, func(port int) string {
@@ -257,6 +261,7 @@ func TestUnusedConnectionsOfOneClientMakeRoomForAnother(t *testing.T) {
 
 // What a proxy in front of us says of the client, servers are told as well; and what ends TLS there is HTTPS to them.
 func TestWhatAProxyTellsIsPassedOn(t *testing.T) {
+	t.Parallel()
 	origin := serveIntroduced(t, false)
 	r := start(t, engine.Options{}, func(port int) string {
 		text := httpFrontend(port, " proxy_protocol = \"v2\"\n", origin.Addr())

@@ -95,6 +95,7 @@ var modes = []string{"http", "https", "tcp", "tls"}
 
 // The client is who the header names, whatever is spoken after it and however it arrives.
 func TestAProxySaysWhoItsClientIs(t *testing.T) {
+	t.Parallel()
 	const own = "127.0.0.40"
 	for _, mode := range modes {
 		r := behindProxies(t, mode, "")
@@ -130,6 +131,7 @@ func TestAProxySaysWhoItsClientIs(t *testing.T) {
 
 // What is no header, or a second one, or one from somebody else, is not believed.
 func TestWhoIsNoProxyNamesNobody(t *testing.T) {
+	t.Parallel()
 	header := proxyHeader(1, "192.0.2.1:4711")
 	for _, mode := range modes {
 		r := behindProxies(t, mode, "")
@@ -190,6 +192,7 @@ func TestAProxyHeaderHasItsTime(t *testing.T) {
 
 // Limits, and lists that change at run time, are about the client, too.
 func TestLimitsAreAboutWhoAProxyNames(t *testing.T) {
+	t.Parallel()
 	r := behindProxies(t, "tcp", " limit = \"one\"")
 	say := func(c net.Conn) string { return talk(c, "tcp") }
 	by := func(client string) net.Conn {

@@ -9,6 +9,7 @@ import (
 )
 
 func TestRawValuesAndStrictPaths(t *testing.T) {
+	t.Parallel()
 	r := start(t, engine.Options{}, func(port int) string {
 		return strings.Replace(httpFrontend(port, "", targetEcho(t)), ` backend = "b"`, `backend = "b"
 			strict_paths = true
@@ -33,6 +34,7 @@ func TestRawValuesAndStrictPaths(t *testing.T) {
 
 // Each comparison of a guard may find its value in another line of a header, as in HAProxy.
 func TestAGuardSeesTheLinesOfAHeaderAsAList(t *testing.T) {
+	t.Parallel()
 	probeEveryVersion(t, `route "both" {
 		when = header["x-team"] == "red" && header["x-team"] == "green"
 		respond { status = 403 }

@@ -17,6 +17,7 @@ import (
 )
 
 func TestReloadUnderLoadFailsNothing(t *testing.T) {
+	t.Parallel()
 	// Fresh connections, a keep-alive client and a TCP stream run while configurations that add and remove servers, routes and
 	// listeners take turns. The stream must not notice, and no request may fail.
 	s1, s2 := named(t, "s1"), named(t, "s2")
@@ -111,6 +112,7 @@ func TestReloadUnderLoadFailsNothing(t *testing.T) {
 }
 
 func TestAConfigurationThatCannotListenChangesNothing(t *testing.T) {
+	t.Parallel()
 	taken, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
@@ -136,6 +138,7 @@ func TestAConfigurationThatCannotListenChangesNothing(t *testing.T) {
 }
 
 func TestTwoEnginesCannotShareAnAddress(t *testing.T) {
+	t.Parallel()
 	// With SO_REUSEPORT alone the kernel would let them, and split the connections.
 	var port int
 	start(t, engine.Options{Loops: 2}, func(p int) string { port = p; return httpFrontend(p, "", named(t, "s1")) })
@@ -149,6 +152,7 @@ func TestTwoEnginesCannotShareAnAddress(t *testing.T) {
 }
 
 func TestARemovedFrontendFinishesWhatItHasBegun(t *testing.T) {
+	t.Parallel()
 	release := make(chan struct{})
 	slow := serveHTTP(t, func(w http.ResponseWriter, q *http.Request) {
 		<-release
@@ -173,6 +177,7 @@ func TestARemovedFrontendFinishesWhatItHasBegun(t *testing.T) {
 }
 
 func TestWhatWaitsInTheQueueOfARemovedListenerIsServed(t *testing.T) {
+	t.Parallel()
 	// The loops do not run yet, so that connections wait in the listeners' queues when the configuration goes away. To close a
 	// socket would reset them.
 	e, err := engine.New(engine.Options{Loops: 2})
@@ -206,6 +211,7 @@ func TestWhatWaitsInTheQueueOfARemovedListenerIsServed(t *testing.T) {
 }
 
 func TestListenersChangeTheirMode(t *testing.T) {
+	t.Parallel()
 	var port int
 	r := start(t, engine.Options{}, func(p int) string { port = p; return httpFrontend(p, "", named(t, "http")) })
 	kept := r.dial()
@@ -225,6 +231,7 @@ func TestListenersChangeTheirMode(t *testing.T) {
 }
 
 func TestDrainLetsEverythingFinish(t *testing.T) {
+	t.Parallel()
 	release := make(chan struct{})
 	addr := serveHTTP(t, func(w http.ResponseWriter, q *http.Request) {
 		if q.URL.Path == "/slow" {
@@ -262,6 +269,7 @@ func TestDrainLetsEverythingFinish(t *testing.T) {
 }
 
 func TestCheckOpensNothing(t *testing.T) {
+	t.Parallel()
 	e, err := engine.New(engine.Options{Loops: 1})
 	if err != nil {
 		t.Fatal(err)

@@ -76,6 +76,7 @@ func kindOf(was, is outcome) []api.EffectKind {
 
 // What is predicted for a request is what the engine does after the change, or it is "unknown".
 func TestAPredictionIsWhatTheEngineDoes(t *testing.T) {
+	t.Parallel()
 	named := func(name string) net.Addr {
 		return serveHTTP(t, func(w http.ResponseWriter, q *http.Request) { w.Header().Set("X-Backend", name) })
 	}
@@ -143,6 +144,7 @@ func TestAPredictionIsWhatTheEngineDoes(t *testing.T) {
 
 // A small site counts beside a large one, the counts add up, and credentials are not kept.
 func TestTheSampleKeepsSmallSitesAndNoCredentials(t *testing.T) {
+	t.Parallel()
 	server := serveHTTP(t, func(w http.ResponseWriter, q *http.Request) {
 		if q.URL.Path == "/wp-login.php" {
 			w.WriteHeader(http.StatusNotFound)

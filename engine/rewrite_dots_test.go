@@ -11,6 +11,7 @@ import (
 
 // A route confines its clients to a directory. No ".." leads out of it.
 func TestRewrittenPathStaysBelowItsPrefix(t *testing.T) {
+	t.Parallel()
 	origin := serveHTTP(t, func(w http.ResponseWriter, q *http.Request) { io.WriteString(w, q.RequestURI) })
 	for _, c := range []struct{ rewrite, path, want string }{ // want "": 400
 		{`path = "/public${path}"`, "/../secret", ""},

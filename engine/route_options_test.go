@@ -12,6 +12,7 @@ import (
 )
 
 func TestRawPathIsThePathAsItWasSent(t *testing.T) {
+	t.Parallel()
 	probeEveryVersion(t, `
 		route "odd" {
 			when = matches(raw_path, "//|%41") || raw_path == "/a/./b"
@@ -27,6 +28,7 @@ func TestRawPathIsThePathAsItWasSent(t *testing.T) {
 }
 
 func TestATrustedProxyNamesTheClientInTheChosenHeader(t *testing.T) {
+	t.Parallel()
 	lines := `
 		trusted       = "proxies"
 		client_header = "X-Real-IP"
@@ -48,6 +50,7 @@ func TestATrustedProxyNamesTheClientInTheChosenHeader(t *testing.T) {
 }
 
 func TestAResponseShowsItsPageOnlyIfItAsks(t *testing.T) {
+	t.Parallel()
 	probeEveryVersion(t, `
 		page {
 			status = 403
@@ -72,6 +75,7 @@ func TestAResponseShowsItsPageOnlyIfItAsks(t *testing.T) {
 }
 
 func TestARouteHasItsOwnBodyLimitAndHeadersForErrors(t *testing.T) {
+	t.Parallel()
 	server := serveHTTP(t, func(w http.ResponseWriter, q *http.Request) {
 		io.Copy(io.Discard, q.Body)
 		if status, err := strconv.Atoi(q.URL.RawQuery); err == nil {
@@ -119,6 +123,7 @@ func TestARouteHasItsOwnBodyLimitAndHeadersForErrors(t *testing.T) {
 }
 
 func TestAnEmptyValueIsPresent(t *testing.T) {
+	t.Parallel()
 	probeEveryVersion(t, `
 		route "debug" {
 			when = present(header["x-debug"]) || present(cookie["debug"]) || present(query["debug"])

@@ -49,6 +49,7 @@ func (r *rig) get(header string) (*http.Response, string) {
 }
 
 func TestARefusedConnectionIsTriedOnAnotherServer(t *testing.T) {
+	t.Parallel()
 	var mu sync.Mutex
 	told := map[string]int{}
 	o := engine.Options{Failure: func(backend, server string, kind engine.Failure) {
@@ -77,6 +78,7 @@ func TestARefusedConnectionIsTriedOnAnotherServer(t *testing.T) {
 
 // A request that a server answers with garbage, or by closing, is no reason to take the server from everybody else.
 func TestABadAnswerSaysNothingAboutTheServersHealth(t *testing.T) {
+	t.Parallel()
 	told := make(chan engine.Failure, 16)
 	o := engine.Options{Failure: func(_, _ string, kind engine.Failure) { told <- kind }}
 	addr := serve(t, func(c net.Conn) {
@@ -102,6 +104,7 @@ func TestABadAnswerSaysNothingAboutTheServersHealth(t *testing.T) {
 }
 
 func TestErrorPagesSayWhatIsWrong(t *testing.T) {
+	t.Parallel()
 	r := start(t, engine.Options{}, func(port int) string { return httpFrontend(port, "", dead(t)) })
 	resp, body := r.get("")
 	if resp.StatusCode != 503 || body != "503 Service Unavailable: no server of backend \"b\" could be reached\n" || resp.Close {
@@ -117,6 +120,7 @@ func TestErrorPagesSayWhatIsWrong(t *testing.T) {
 }
 
 func TestTCPClientsAreResetWhenNoServerIsThere(t *testing.T) {
+	t.Parallel()
 	r := start(t, engine.Options{}, func(port int) string { return frontend("tcp", port, "", dead(t)) })
 	c, err := net.Dial("tcp", r.addr)
 	if err != nil {
@@ -147,6 +151,7 @@ func dropper(t *testing.T, seen *atomic.Int64) net.Addr {
 }
 
 func TestAnIdleConnectionThatDiesIsReplacedForIdempotentRequests(t *testing.T) {
+	t.Parallel()
 	var seen atomic.Int64
 	r := start(t, engine.Options{}, func(port int) string { return httpFrontend(port, "", dropper(t, &seen)) })
 	c := r.dial()
@@ -159,6 +164,7 @@ func TestAnIdleConnectionThatDiesIsReplacedForIdempotentRequests(t *testing.T) {
 }
 
 func TestARequestThatMayNotBeRepeatedIsNot(t *testing.T) {
+	t.Parallel()
 	var seen atomic.Int64
 	server := serve(t, requests(func(_ *http.Request, n int, c net.Conn) string {
 		if seen.Add(1); n == 3 {
@@ -197,6 +203,7 @@ func limited(text string, n int) string {
 }
 
 func TestMaxConnectionsIsKeptAndTheRestWait(t *testing.T) {
+	t.Parallel()
 	for _, tc := range []struct{ loops, limit int }{{1, 3}, {2, 3}, {2, 1}} {
 		loops := tc.loops
 		var now, most atomic.Int64
@@ -273,6 +280,7 @@ func waitFor(t *testing.T, what string, ok func() bool) {
 }
 
 func TestAStickyCookieIsSetOnceAndHonouredWhileDraining(t *testing.T) {
+	t.Parallel()
 	r := start(t, engine.Options{}, func(port int) string {
 		return httpFrontend(port, "sticky \"cookie\" {\n name = \"SRV\"\n}", named(t, "s1"), named(t, "s2"))
 	})
@@ -332,6 +340,7 @@ func (s *table) Learn(_ uint64, key [16]byte, server uint64, _ time.Duration) {
 
 // The session begins with the answer: a client whose first request had no cookie comes back with the one that its server has given it.
 func TestAStickyTableLearnsTheCookieThatTheServerSets(t *testing.T) {
+	t.Parallel()
 	st := &table{m: map[[16]byte]uint64{}}
 	var sessions atomic.Int64
 	server := func(name string) net.Addr {
@@ -363,6 +372,7 @@ func TestAStickyTableLearnsTheCookieThatTheServerSets(t *testing.T) {
 }
 
 func TestAStickyTableKeepsClientsOnTheirServer(t *testing.T) {
+	t.Parallel()
 	st := &table{m: map[[16]byte]uint64{}}
 	r := start(t, engine.Options{Sticky: st}, func(port int) string {
 		return httpFrontend(port, "sticky \"table\" {\n key = header[\"x-user\"]\n ttl = \"1m\"\n}",
@@ -386,6 +396,7 @@ func TestAStickyTableKeepsClientsOnTheirServer(t *testing.T) {
 
 // A draining server keeps who is in the table for it; once it is disabled they go elsewhere, and stay there when it is back.
 func TestATableFollowsDrainAndDisable(t *testing.T) {
+	t.Parallel()
 	st := &table{m: map[[16]byte]uint64{}}
 	r := start(t, engine.Options{Sticky: st}, func(port int) string {
 		return httpFrontend(port, "sticky \"table\" {\n key = header[\"x-user\"]\n}", named(t, "s1"), named(t, "s2"))
@@ -411,6 +422,7 @@ func TestATableFollowsDrainAndDisable(t *testing.T) {
 }
 
 func TestSourceTableInTCPMode(t *testing.T) {
+	t.Parallel()
 	st := &table{m: map[[16]byte]uint64{}}
 	say := func(name string) net.Addr {
 		return serve(t, func(c net.Conn) { io.WriteString(c, name) })
@@ -430,6 +442,7 @@ func TestSourceTableInTCPMode(t *testing.T) {
 }
 
 func TestWeightsAndRoundRobin(t *testing.T) {
+	t.Parallel()
 	r := start(t, engine.Options{}, func(port int) string { return httpFrontend(port, "", named(t, "s1"), named(t, "s2")) })
 	r.e.SetAdmin("b", "s1", plan.Enabled, 3)
 	n := map[string]int{}
@@ -453,6 +466,7 @@ func TestWeightsAndRoundRobin(t *testing.T) {
 }
 
 func TestOnDownCloseEndsSessions(t *testing.T) {
+	t.Parallel()
 	for _, closing := range []bool{true, false} {
 		addr := serve(t, func(c net.Conn) { io.Copy(c, c) })
 		r := start(t, engine.Options{}, func(port int) string {

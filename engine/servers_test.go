@@ -14,6 +14,7 @@ import (
 
 // A server that joins others which are well gets no client before its first probe. Where nobody else is well it is needed at once.
 func TestAServerThatJoinsWaitsForItsFirstProbe(t *testing.T) {
+	t.Parallel()
 	servers := []net.Addr{named(t, "s1"), named(t, "s2"), named(t, "s3")}
 	text := func(port int, which ...int) string {
 		var b strings.Builder
@@ -88,6 +89,7 @@ func BenchmarkManyServers(b *testing.B) {
 
 // A backend none of whose servers has an address yet says so, whatever way it balances, and serves when they have one.
 func TestServersWithoutAnAddressGetNothing(t *testing.T) {
+	t.Parallel()
 	for _, balance := range []string{"", "balance = \"hash\"\nhash { key = path }", "balance = \"least_conn\"", "balance = \"random\"\nminimum_healthy = 0.5", "sticky \"cookie\" {}"} {
 		var c *config.Config
 		r := start(t, engine.Options{}, func(port int) string {

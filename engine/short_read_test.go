@@ -15,6 +15,7 @@ import (
 
 // After some large responses, less is read with a head. Any other response must still come whole.
 func TestAnyResponseMayFollowLargeOnes(t *testing.T) {
+	t.Parallel()
 	addr := serve(t, func(c net.Conn) {
 		for in := bufio.NewReader(c); ; {
 			q, err := http.ReadRequest(in)

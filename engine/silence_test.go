@@ -37,6 +37,7 @@ func probed(t *testing.T, local, remote int) bool {
 
 // A database connection is silent all night. Without a probe now and then, a firewall on the way forgets it, and nobody notices when the client has lost power.
 func TestTheKernelProbesBothSidesOfASilentTunnel(t *testing.T) {
+	t.Parallel()
 	peers := make(chan int, 1)
 	server := serve(t, func(c net.Conn) {
 		peers <- c.RemoteAddr().(*net.TCPAddr).Port

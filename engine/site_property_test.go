@@ -71,6 +71,7 @@ func wholeResponse(t *testing.T, port int, secure bool, target string) string {
 
 // Whatever other sites are added, changed or removed, the shop's clients get the same.
 func TestNoSiteChangesTheHostOfAnother(t *testing.T) {
+	t.Parallel()
 	shop, other, plain := siteServer(t, "shop"), siteServer(t, "other"), freePort(t)
 	r := startTLS(t, engine.Options{}, "https", "", shop)
 	if err := r.e.SetCertificates([]*engine.Certificate{
@@ -115,6 +116,7 @@ func TestNoSiteChangesTheHostOfAnother(t *testing.T) {
 }
 
 func TestASiteHasItsRulesInEveryVersion(t *testing.T) {
+	t.Parallel()
 	server := siteServer(t, "shop")
 	r := startTLS(t, engine.Options{}, "https", "", server)
 	text := staff + fmt.Sprintf("frontend \"sites\" {\nbind = \"127.0.0.1\"\nhttps = %d\nhttp3 = true\ncertificates = \"main\"\n}\n", r.port()) +

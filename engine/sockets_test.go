@@ -147,6 +147,7 @@ func TestLoopsCountWhateverTheProcessors(t *testing.T) {
 
 // Sockets that the first configuration does not listen on are closed, and those of a configuration that fails wait for the next one.
 func TestInheritedSocketsOutliveAConfigurationThatFails(t *testing.T) {
+	t.Parallel()
 	server := named(t, "s1")
 	var text string
 	old := start(t, engine.Options{Loops: 1}, func(port int) string { text = httpFrontend(port, "", server); return text })

@@ -10,6 +10,7 @@ import (
 // A route divides its requests. Who has come to one of its backends stays there, also when it gets nobody new, and the others take over for one that is
 // down.
 func TestARouteDividesItsRequests(t *testing.T) {
+	t.Parallel()
 	stable, canary := named(t, "stable"), named(t, "canary")
 	r := start(t, engine.Options{}, func(port int) string { return splitBetween(port, 1, 1, stable, canary) })
 	cookies := map[string]string{}

@@ -21,6 +21,7 @@ import (
 // What the authority says of a certificate goes with the handshake. A certificate that was replaced is forgotten: the authority is asked about it
 // again only when it comes back.
 func TestHandshakesShowWhatTheAuthoritySays(t *testing.T) {
+	t.Parallel()
 	key := ecKey(t).(*ecdsa.PrivateKey)
 	ca := &x509.Certificate{
 		SerialNumber: big.NewInt(1), Subject: pkix.Name{CommonName: "CA"}, NotBefore: time.Now().Add(-time.Hour), NotAfter: time.Now().Add(time.Hour), IsCA: true, BasicConstraintsValid: true,

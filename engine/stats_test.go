@@ -8,6 +8,7 @@ import (
 )
 
 func TestOpenConnectionsAreCountedUntilTheyEnd(t *testing.T) {
+	t.Parallel()
 	origin := named(t, "s1")
 	r := start(t, engine.Options{Loops: 2}, func(port int) string { return httpFrontend(port, "", origin) })
 	open := func() int64 { return r.e.Stats().Frontends[0].Open() }

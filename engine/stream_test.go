@@ -31,6 +31,7 @@ func noise(n int) []byte {
 }
 
 func TestTenMegabytesArriveUnchangedInBothDirections(t *testing.T) {
+	t.Parallel()
 	want := noise(10 << 20)
 	sum := sha256.Sum256(want)
 	check := func(t *testing.T, r io.Reader) {
@@ -93,6 +94,7 @@ func TestTenMegabytesArriveUnchangedInBothDirections(t *testing.T) {
 }
 
 func TestAServerThatSpeaksFirst(t *testing.T) {
+	t.Parallel()
 	addr := serve(t, func(c net.Conn) {
 		io.WriteString(c, "220 ready\r\n")
 		io.Copy(io.Discard, c)
@@ -105,6 +107,7 @@ func TestAServerThatSpeaksFirst(t *testing.T) {
 }
 
 func TestServersEndIsPassedOnWhileTheClientStillSends(t *testing.T) {
+	t.Parallel()
 	got := make(chan string, 1)
 	addr := serve(t, func(c net.Conn) {
 		io.WriteString(c, "bye")
@@ -125,6 +128,7 @@ func TestServersEndIsPassedOnWhileTheClientStillSends(t *testing.T) {
 }
 
 func TestAResetIsPassedOnAsAReset(t *testing.T) {
+	t.Parallel()
 	addr := serve(t, func(c net.Conn) {
 		io.ReadFull(c, make([]byte, 1))
 		c.(*net.TCPConn).SetLinger(0)
@@ -151,6 +155,7 @@ func TestAResetIsPassedOnAsAReset(t *testing.T) {
 }
 
 func TestManyStreamsAtOnce(t *testing.T) {
+	t.Parallel()
 	addr := serve(t, func(c net.Conn) { io.Copy(c, c) })
 	r := start(t, engine.Options{Loops: 2}, func(port int) string { return frontend("tcp", port, "", addr) })
 	errs := make(chan error)
@@ -213,6 +218,7 @@ func (r *rig) stuff(c net.Conn, piece int) {
 // A server has answered and closes its connection, without having read everything: it is reset. The proxy hears of both at once. The client
 // has said little, or more than the server ever takes, which waits in a pipe or in a buffer; it gets the answer, and then the reset.
 func TestAnAnswerIsNotLostToTheResetBehindIt(t *testing.T) {
+	t.Parallel()
 	for _, piece := range []int{0, 1 << 20, 8 << 10} {
 		g := &gate{shut: make(chan struct{}), open: make(chan struct{})}
 		answer, answered := make(chan struct{}), make(chan struct{})
@@ -253,6 +259,7 @@ func TestAnAnswerIsNotLostToTheResetBehindIt(t *testing.T) {
 // The same for HTTP: what the server says last is a response that ends with its connection. Whether it was whole nobody can tell; the client
 // gets it, and is told that.
 func TestAResponseIsNotLostToTheResetBehindIt(t *testing.T) {
+	t.Parallel()
 	g := &gate{shut: make(chan struct{}), open: make(chan struct{})}
 	answer, answered := make(chan struct{}), make(chan struct{})
 	var first atomic.Bool

@@ -27,6 +27,7 @@ func followTail(t *testing.T, r *rig, f tail.Filter) func() string {
 }
 
 func TestTailShowsFailuresInEveryVersionWithoutAnAccessLog(t *testing.T) {
+	t.Parallel()
 	handler := func() http.HandlerFunc {
 		return func(_ http.ResponseWriter, r *http.Request) {
 			if r.URL.Path == "/broken" {
@@ -53,6 +54,7 @@ func TestTailShowsFailuresInEveryVersionWithoutAnAccessLog(t *testing.T) {
 }
 
 func TestTailShowsASessionThatBeganEarlier(t *testing.T) {
+	t.Parallel()
 	echo := serve(t, func(c net.Conn) { io.Copy(c, c) })
 	r := start(t, engine.Options{}, func(port int) string { return frontend("tcp", port, "", echo) })
 	c := r.dial()

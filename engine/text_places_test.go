@@ -11,6 +11,7 @@ import (
 
 // Each kind of text in a configuration escapes for its place, also inside replacements.
 func TestValuesAreEscapedForTheirPlaceInEveryKindOfText(t *testing.T) {
+	t.Parallel()
 	server := serveHTTP(t, func(w http.ResponseWriter, q *http.Request) { fmt.Fprint(w, q.RequestURI) })
 	const toServer = "\nbackend = \"b\""
 	for _, c := range []struct{ route, target, header, want string }{

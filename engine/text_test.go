@@ -39,6 +39,7 @@ func routed(port int, more, action string, server net.Addr) string {
 
 // Values of the request stand in what is sent, and stay values there, whatever the client has put into them.
 func TestValuesOfTheRequestStandInTexts(t *testing.T) {
+	t.Parallel()
 	origin := serveHTTP(t, repeats)
 	for _, tc := range []struct {
 		name, action, more string
@@ -95,6 +96,7 @@ func TestValuesOfTheRequestStandInTexts(t *testing.T) {
 
 // Servers are asked for what the route says, by clients and servers of either version.
 func TestServersAreAskedForWhatARouteSays(t *testing.T) {
+	t.Parallel()
 	one := serveHTTP(t, repeats)
 	_, two := serveHTTP2(t, repeats)
 	for _, tc := range []struct{ name, rewrite, path, want, location, to string }{
@@ -145,6 +147,7 @@ func TestServersAreAskedForWhatARouteSays(t *testing.T) {
 
 // What a client has put into a host that is no host reaches no server.
 func TestARewrittenRequestIsChecked(t *testing.T) {
+	t.Parallel()
 	origin := serveHTTP(t, repeats)
 	r := start(t, engine.Options{}, func(port int) string {
 		return routed(port, "rewrite {\n host = \"${query[\"t\"]}.internal\"\n}", "", origin)
@@ -160,6 +163,7 @@ func TestARewrittenRequestIsChecked(t *testing.T) {
 
 // Each request has an identifier of its own, which is the same for the server and for the client.
 func TestRequestsHaveAnIdentifier(t *testing.T) {
+	t.Parallel()
 	origin := serveHTTP(t, repeats)
 	r := start(t, engine.Options{}, func(port int) string {
 		return routed(port, "request_headers { set = { X-Id = \"${request_id}\" } }\nresponse_headers { set = { X-Id = \"${request_id}\" } }", "", origin)
@@ -177,6 +181,7 @@ func TestRequestsHaveAnIdentifier(t *testing.T) {
 
 // Conditions know how the client has come: by the listener, or by what a trusted proxy in front says.
 func TestRoutesSeeSchemeAndPort(t *testing.T) {
+	t.Parallel()
 	const more = "list \"near\" {\n cidrs = [\"127.0.0.1\"]\n}\n"
 	r := start(t, engine.Options{}, func(port int) string {
 		return more + fmt.Sprintf(`frontend "f" {

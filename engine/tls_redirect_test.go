@@ -17,6 +17,7 @@ import (
 )
 
 func TestRedirectToHTTPS(t *testing.T) {
+	t.Parallel()
 	plain := freePort(t)
 	more := fmt.Sprintf(" http = %d\n redirect = \"https\"\n", plain)
 	r := startTLS(t, engine.Options{}, "https", more, serveHTTP(t, func(w http.ResponseWriter, q *http.Request) { io.WriteString(w, "served "+q.URL.Path) }))
@@ -65,6 +66,7 @@ func redirectOf(t *testing.T, port int, raw string) (status int, location string
 }
 
 func TestOperatorChoosesStatusAndPortOfTheRedirectToHTTPS(t *testing.T) {
+	t.Parallel()
 	for _, c := range []struct{ words, location string }{
 		{"redirect_port = 9443", "https://a:9443/x"},
 		{"redirect_port = 443", "https://a/x"},
@@ -83,6 +85,7 @@ func TestOperatorChoosesStatusAndPortOfTheRedirectToHTTPS(t *testing.T) {
 
 // Who is sent to https leaves a line like anybody, and is bounded like anybody.
 func TestRedirectsToHTTPSAreLoggedAndLimited(t *testing.T) {
+	t.Parallel()
 	plain, path := freePort(t), filepath.Join(t.TempDir(), "access.log")
 	more := fmt.Sprintf(" http = %d\n redirect = \"https\"\n", plain)
 	addr := serveHTTP(t, mirror)

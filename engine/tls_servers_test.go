@@ -32,6 +32,7 @@ func serveTLS(t *testing.T, h http.HandlerFunc) (net.Addr, string) {
 
 // Servers are spoken to in TLS, and only those that can prove who they are.
 func TestServersAreSpokenToInTLS(t *testing.T) {
+	t.Parallel()
 	origin, ca := serveTLS(t, func(w http.ResponseWriter, q *http.Request) {
 		n, err := io.Copy(io.Discard, q.Body)
 		fmt.Fprint(w, q.Proto, " ", q.TLS.ServerName, " ", q.TLS.DidResume, " ", n, " ", err)
@@ -75,6 +76,7 @@ func TestServersAreSpokenToInTLS(t *testing.T) {
 
 // Many servers close without TLS's close_notify behind a response that ends with its connection.
 func TestTheEndOfAResponseNeedsNoWordOfTLS(t *testing.T) {
+	t.Parallel()
 	config := &tls.Config{Certificates: []tls.Certificate{cert(t, "app", "app.example").Chains[0]}}
 	server := serve(t, func(c net.Conn) {
 		s := tls.Server(c, config)
@@ -90,6 +92,7 @@ func TestTheEndOfAResponseNeedsNoWordOfTLS(t *testing.T) {
 
 // Many requests share connections, which stay for the next ones, and a new configuration that changes nothing there keeps them.
 func TestConnectionsInTLSAreUsedAgain(t *testing.T) {
+	t.Parallel()
 	var mu sync.Mutex
 	conns := map[string]bool{}
 	origin, _ := serveTLS(t, func(w http.ResponseWriter, q *http.Request) {
@@ -134,6 +137,7 @@ func TestConnectionsInTLSAreUsedAgain(t *testing.T) {
 
 // A server that asks for a certificate is shown the one that the backend names, the newest; who names none, or one that is not there, gets nowhere.
 func TestServersThatAskAreShownACertificate(t *testing.T) {
+	t.Parallel()
 	old, renewed := cert(t, "proxy", "proxy.example"), cert(t, "proxy", "renewed.example")
 	chain := cert(t, "app", "app.example").Chains[0]
 	l, err := net.Listen("tcp", "127.0.0.1:0")

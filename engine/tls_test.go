@@ -140,6 +140,7 @@ func mirror(w http.ResponseWriter, q *http.Request) {
 }
 
 func TestHTTPSServesEveryVersionItSpeaks(t *testing.T) {
+	t.Parallel()
 	r := startTLS(t, engine.Options{}, "https", "", serveHTTP(t, mirror))
 	for _, c := range []struct {
 		name   string
@@ -186,6 +187,7 @@ func TestHTTPSServesEveryVersionItSpeaks(t *testing.T) {
 
 // Profile "old" serves whoever speaks TLS 1.0 or has no better cipher, and all others as before.
 func TestOldClientsAreServedWhereTheOperatorSaysSo(t *testing.T) {
+	t.Parallel()
 	old := startTLS(t, engine.Options{}, "https", "tls_options { profile = \"old\" }\n", serveHTTP(t, mirror))
 	less := startTLS(t, engine.Options{}, "https", "tls_options {\n profile = \"old\"\n min_version = \"1.1\"\n}\n", serveHTTP(t, mirror))
 	for _, c := range []struct {
@@ -216,6 +218,7 @@ func TestOldClientsAreServedWhereTheOperatorSaysSo(t *testing.T) {
 }
 
 func TestHTTPSPassesLargeBodiesBothWays(t *testing.T) {
+	t.Parallel()
 	r := startTLS(t, engine.Options{}, "https", "", serveHTTP(t, mirror))
 	for _, version := range []uint16{tls.VersionTLS12, tls.VersionTLS13} {
 		c := &http.Client{Transport: &http.Transport{TLSClientConfig: &tls.Config{InsecureSkipVerify: true, MaxVersion: version}}}
@@ -244,6 +247,7 @@ func TestHTTPSPassesLargeBodiesBothWays(t *testing.T) {
 }
 
 func TestHTTPSAnswersPipelinedRequestsHoweverTheyAreCut(t *testing.T) {
+	t.Parallel()
 	r := startTLS(t, engine.Options{}, "https", "", serveHTTP(t, func(w http.ResponseWriter, q *http.Request) { io.WriteString(w, q.URL.Path) }))
 	conn := r.dialTLS(&tls.Config{})
 	br := bufio.NewReader(conn)
@@ -270,6 +274,7 @@ func TestHTTPSAnswersPipelinedRequestsHoweverTheyAreCut(t *testing.T) {
 }
 
 func TestHTTPSWaitsForASlowReader(t *testing.T) {
+	t.Parallel()
 	const size = 8 << 20
 	r := startTLS(t, engine.Options{}, "https", "", serveHTTP(t, func(w http.ResponseWriter, _ *http.Request) {
 		b := make([]byte, 1<<20)
@@ -302,6 +307,7 @@ func TestHTTPSWaitsForASlowReader(t *testing.T) {
 }
 
 func TestHTTPSSaysWhereAResponseWithoutLengthEnds(t *testing.T) {
+	t.Parallel()
 	cut := atomic.Bool{}
 	addr := serve(t, func(c net.Conn) {
 		http.ReadRequest(bufio.NewReader(c))
@@ -328,6 +334,7 @@ func TestHTTPSSaysWhereAResponseWithoutLengthEnds(t *testing.T) {
 }
 
 func TestTLSStreamsEndAsTheirClientsMeanIt(t *testing.T) {
+	t.Parallel()
 	ends := make(chan error, 1)
 	addr := serve(t, func(c net.Conn) {
 		b, err := io.ReadAll(c)
@@ -378,6 +385,7 @@ func TestTLSStreamsEndAsTheirClientsMeanIt(t *testing.T) {
 // PostgreSQL 17 with sslnegotiation=direct, gRPC and MQTT name their protocol, and some clients leave if the server does not agree to it. What speaks it stands
 // behind skein, so skein agrees to the only protocol that there can be. Of several it cannot choose for the server.
 func TestTLSStreamsHaveTheProtocolThatTheirClientsAskFor(t *testing.T) {
+	t.Parallel()
 	r := startTLS(t, engine.Options{}, "tls", "", serve(t, func(c net.Conn) { io.Copy(c, c) }))
 	for _, c := range []struct {
 		offers []string
@@ -413,6 +421,7 @@ func (r *rig) port() (port int) {
 }
 
 func TestCertificatesAreChosenByNameAndKey(t *testing.T) {
+	t.Parallel()
 	r := startTLS(t, engine.Options{}, "https", "", serveHTTP(t, mirror))
 	both := &engine.Certificate{Name: "main", Chains: []tls.Certificate{chain(t, rsaKey(), "example.com", "*.example.com"), chain(t, ecKey(t), "example.com", "*.example.com")}}
 	if err := r.e.SetCertificates([]*engine.Certificate{both, cert(t, "other", "example.org", "sub.example.com")}); err != nil {
@@ -453,6 +462,7 @@ func TestCertificatesAreChosenByNameAndKey(t *testing.T) {
 }
 
 func TestStrictNamesRefuseWhatNoCertificateHas(t *testing.T) {
+	t.Parallel()
 	r := startTLS(t, engine.Options{}, "https", "tls_options {\n strict_names = true\n min_version = \"1.3\"\n}\n", serveHTTP(t, mirror))
 	for _, sni := range []string{"unknown.test", ""} {
 		conn := tls.Client(r.dial(), &tls.Config{InsecureSkipVerify: true, ServerName: sni})
@@ -470,6 +480,7 @@ func TestStrictNamesRefuseWhatNoCertificateHas(t *testing.T) {
 }
 
 func TestCertificatesAreSwappedUnderLiveConnections(t *testing.T) {
+	t.Parallel()
 	r := startTLS(t, engine.Options{}, "https", "", serveHTTP(t, mirror))
 	old := r.dialTLS(&tls.Config{})
 	next := []*engine.Certificate{cert(t, "main", "example.com"), cert(t, "other", "example.org")}
@@ -496,6 +507,7 @@ func TestCertificatesAreSwappedUnderLiveConnections(t *testing.T) {
 }
 
 func TestSessionsResumeOnAnyEngineWithTheKeys(t *testing.T) {
+	t.Parallel()
 	server := serveHTTP(t, mirror)
 	a, b := startTLS(t, engine.Options{}, "https", "", server), startTLS(t, engine.Options{}, "https", "", server)
 	for _, version := range []uint16{tls.VersionTLS12, tls.VersionTLS13} {
@@ -543,6 +555,7 @@ func TestSessionsResumeOnAnyEngineWithTheKeys(t *testing.T) {
 }
 
 func TestRoutesSeeTheNameThatTheClientAskedFor(t *testing.T) {
+	t.Parallel()
 	more := " route \"a\" {\n when = sni == \"a.example.com\"\n respond {\n status = 200\n body = \"route a\"\n}\n}\n"
 	r := startTLS(t, engine.Options{}, "https", more, serveHTTP(t, mirror))
 	for sni, want := range map[string]string{"A.example.com": "route a", "b.example.com": ""} {

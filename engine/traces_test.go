@@ -73,6 +73,7 @@ const caller = "00-0af7651916cd43dd8448eb211c80319c-b7ad6b7169203331-"
 // A client's trace goes on: the request as the client sees it is a span below the client's, the attempt at a server one below that, and the server is
 // told of the latter.
 func TestATraceGoesOn(t *testing.T) {
+	t.Parallel()
 	heard := make(chan http.Header, 1)
 	origin := serveHTTP(t, func(w http.ResponseWriter, q *http.Request) { heard <- q.Header })
 	block, all := tracing(t, "100%")
@@ -115,6 +116,7 @@ func TestATraceGoesOn(t *testing.T) {
 
 // Each attempt at a server is a span, and the one that answers is told of its own.
 func TestEachAttemptIsASpan(t *testing.T) {
+	t.Parallel()
 	heard := make(chan string, 1)
 	origin := serveHTTP(t, func(w http.ResponseWriter, q *http.Request) { heard <- q.Header.Get("Traceparent") })
 	block, all := tracing(t, "100%")
@@ -147,6 +149,7 @@ func TestEachAttemptIsASpan(t *testing.T) {
 
 // Whether a trace is sampled is for skein to say, but to a trusted proxy. Servers hear of each trace, sampled or not, and not at all where it is off.
 func TestWhoDecidesOnSamples(t *testing.T) {
+	t.Parallel()
 	for _, tc := range []struct {
 		name, list, more, send, want string
 		spans                        int

@@ -67,6 +67,7 @@ func TestServersOnUnixSocketsAnswerLikeOthers(t *testing.T) {
 
 // A server that closes ends both directions of a unix socket at once. That is an end, and no reset, for the client too.
 func TestTheEndOfAUnixSocketIsNoReset(t *testing.T) {
+	t.Parallel()
 	l := listenUnix(t, filepath.Join(t.TempDir(), "app.sock"))
 	word := strings.Repeat("bye", 100_000)
 	serveOn(t, l, func(c net.Conn) { io.WriteString(c, word) })
@@ -81,6 +82,7 @@ func TestTheEndOfAUnixSocketIsNoReset(t *testing.T) {
 }
 
 func TestASocketWithoutAServerIsAFailureToConnect(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
 	left := listenUnix(t, filepath.Join(dir, "left.sock"))
 	left.(*net.UnixListener).SetUnlinkOnClose(false)
@@ -106,6 +108,7 @@ func TestASocketWithoutAServerIsAFailureToConnect(t *testing.T) {
 
 // Loops look at files as everybody does. That is no reason why a socket should be out of reach that is for skein's own user.
 func TestASocketIsReachedWithOurOwnRightsBesideFiles(t *testing.T) {
+	t.Parallel()
 	if os.Getuid() != 0 {
 		t.Skip("only root's process has other rights for files")
 	}
@@ -131,6 +134,7 @@ func TestASocketIsReachedWithOurOwnRightsBesideFiles(t *testing.T) {
 }
 
 func TestServersOnUnixSocketsSpeakTLSAndHTTP2(t *testing.T) {
+	t.Parallel()
 	answers := http.HandlerFunc(func(w http.ResponseWriter, q *http.Request) {
 		n, _ := io.Copy(io.Discard, q.Body)
 		fmt.Fprintf(w, "%s %d", q.Proto, n)
@@ -164,6 +168,7 @@ func TestServersOnUnixSocketsSpeakTLSAndHTTP2(t *testing.T) {
 
 // A program that is busy lets connections wait, as it would with TCP: that is no failure.
 func TestConnectionsWaitForAFullSocket(t *testing.T) {
+	t.Parallel()
 	at := filepath.Join(t.TempDir(), "app.sock")
 	fd, err := unix.Socket(unix.AF_UNIX, unix.SOCK_STREAM|unix.SOCK_CLOEXEC|unix.SOCK_NONBLOCK, 0)
 	if err != nil {

@@ -79,6 +79,7 @@ func startUnwanted(t *testing.T) *rig {
 }
 
 func TestADelayedAnswerComesInTheEnd(t *testing.T) {
+	t.Parallel()
 	r := startUnwanted(t)
 	c := r.dial()
 	br := bufio.NewReader(c)
@@ -95,6 +96,7 @@ func TestADelayedAnswerComesInTheEnd(t *testing.T) {
 }
 
 func TestWhoWaitsForADelayedAnswerKeepsNobodyElse(t *testing.T) {
+	t.Parallel()
 	r := startUnwanted(t)
 	c := r.dial()
 	io.WriteString(c, "GET /never HTTP/1.1\r\nHost: x\r\nConnection: close\r\n\r\n")
@@ -111,6 +113,7 @@ func TestWhoWaitsForADelayedAnswerKeepsNobodyElse(t *testing.T) {
 
 // A node that is stopped waits for nobody whom it keeps waiting.
 func TestADrainEndsDelays(t *testing.T) {
+	t.Parallel()
 	r := startUnwanted(t)
 	c := r.dial()
 	io.WriteString(c, "GET /never HTTP/1.1\r\nHost: x\r\n\r\n")
@@ -143,6 +146,7 @@ func TestADrainEndsDelays(t *testing.T) {
 }
 
 func TestARouteDropsWithoutAnAnswer(t *testing.T) {
+	t.Parallel()
 	r := startUnwanted(t)
 	c := r.dial()
 	io.WriteString(c, "GET /reset HTTP/1.1\r\nHost: x\r\n\r\n")
@@ -157,6 +161,7 @@ func TestARouteDropsWithoutAnAnswer(t *testing.T) {
 
 // Of several requests on a connection of HTTP/2 one is dropped. The others go on.
 func TestAStreamIsDroppedAlone(t *testing.T) {
+	t.Parallel()
 	r := startUnwanted(t)
 	c := r.http2Client(false)
 	overHTTP2(t, r, c, request(t, "GET", "http://x/first", nil))
@@ -192,6 +197,7 @@ func TestAStreamIsDroppedAlone(t *testing.T) {
 }
 
 func TestLimitsAndListsDropSilently(t *testing.T) {
+	t.Parallel()
 	addr := serve(t, func(c net.Conn) { io.Copy(c, c) })
 	const blocks = "limit \"l\" {\n %s\n drop = \"silent\"\n}\nlist \"banned\" {\n cidrs = \"127.0.0.2\"\n}\n"
 	for _, tc := range []struct {

@@ -13,6 +13,7 @@ import (
 // A signature covers the bytes of a header. So every header that skein reads, but has no reason to
 // change, arrives as it was sent: in both directions, in every version, and with filters at work.
 func TestHeadersPassByteForByte(t *testing.T) {
+	t.Parallel()
 	asked := http.Header{
 		"Expect":           {"100-Continue"},
 		"Accept-Encoding":  {"IDENTITY ,GZip;Q=0"},

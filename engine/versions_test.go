@@ -91,6 +91,7 @@ func TestTimeoutsAndLimitsAnswerAlikeInEveryVersion(t *testing.T) {
 // A drain waits for a request under way, and returns only when the client has the whole response.
 // Meanwhile a new handshake of QUIC is refused, and not left without an answer.
 func TestADrainCompletesARequestInEveryVersion(t *testing.T) {
+	t.Parallel()
 	body := noise(100 << 10)
 	var finish chan struct{}
 	inEveryVersion(t, "", "", func() http.HandlerFunc {
@@ -136,6 +137,7 @@ func TestADrainCompletesARequestInEveryVersion(t *testing.T) {
 // With max_streams, 150 requests are open on one connection. 149 of them are uploads that wait for
 // a full backend, and the last one is not blocked by them.
 func TestStalledUploadsDoNotBlockTheirNeighbours(t *testing.T) {
+	t.Parallel()
 	const stalled = 149
 	full := serve(t, func(net.Conn) { <-t.Context().Done() })
 	server := serveHTTP(t, func(w http.ResponseWriter, q *http.Request) {
@@ -199,6 +201,7 @@ func serveItsName(t *testing.T, c *tls.Config) net.Addr {
 }
 
 func TestTheNameInTLSToAServerFollowsTheHost(t *testing.T) {
+	t.Parallel()
 	server := serveItsName(t, &tls.Config{Certificates: []tls.Certificate{chain(t, ecKey(t), "one.test")}})
 	for _, http2 := range []bool{false, true} {
 		r := start(t, engine.Options{}, func(port int) string {
@@ -229,6 +232,7 @@ func (l logLines) Write(b []byte) (int, error) {
 }
 
 func TestAnOldServerNeedsTheOldProfileAndTheLogSaysSo(t *testing.T) {
+	t.Parallel()
 	server := serveItsName(t, &tls.Config{
 		Certificates: []tls.Certificate{chain(t, ecKey(t), "board")}, MinVersion: tls.VersionTLS10, MaxVersion: tls.VersionTLS10,
 		CipherSuites: []uint16{tls.TLS_ECDHE_ECDSA_WITH_AES_128_CBC_SHA},

@@ -240,6 +240,7 @@ var link = regexp.MustCompile(`(?:\]\(|src="|srcset=")([^)"\s]+)`)
 
 // Every link within the repository leads somewhere, down to the heading.
 func TestLinksLeadSomewhere(t *testing.T) {
+	anchorsOf := map[string][]string{}
 	for _, p := range pages(t) {
 		for _, m := range link.FindAllStringSubmatch(fence.ReplaceAllString(p.text, ""), -1) {
 			if strings.Contains(m[1], "://") {
@@ -257,10 +258,14 @@ func TestLinksLeadSomewhere(t *testing.T) {
 			if anchor == "" {
 				continue
 			}
-			b, err := os.ReadFile(path)
-			if err != nil {
-				t.Errorf("%s: link to %s: %v", p.path, m[1], err)
-			} else if !slices.Contains(anchors(string(b)), anchor) {
+			if anchorsOf[path] == nil {
+				b, err := os.ReadFile(path)
+				if err != nil {
+					t.Errorf("%s: link to %s: %v", p.path, m[1], err)
+				}
+				anchorsOf[path] = anchors(string(b))
+			}
+			if !slices.Contains(anchorsOf[path], anchor) {
 				t.Errorf("%s: link to %s: no such heading", p.path, m[1])
 			}
 		}

@@ -25,6 +25,7 @@ var (
 // A generated configuration refuses in skein whatever it refuses in the original. If its report has
 // nothing to decide, plain requests also get the same answers.
 func TestGeneratedFilesMeanTheSame(t *testing.T) {
+	t.Parallel()
 	w := newStand(t)
 	for name, generate := range map[string]func(generator) node{"nginx.conf": generator.nginx, "haproxy.cfg": generator.haproxy} {
 		for seed := *firstSeed; seed < *firstSeed+*rounds; seed++ {

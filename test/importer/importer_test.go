@@ -131,6 +131,7 @@ func TestImport(t *testing.T) {
 
 // The other program with its own file, and skein with the import, do the same with the same requests.
 func TestBothAnswerAlike(t *testing.T) {
+	t.Parallel()
 	w := newStand(t)
 	var table strings.Builder
 	table.WriteString("| file | requests | alike |\n|---|---|---|\n")

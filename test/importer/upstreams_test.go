@@ -30,6 +30,7 @@ func drillUpstreams(t *testing.T, text, lost string) []verify.PoolFinding {
 }
 
 func TestUpstreamsBearFailingServersAsInNginx(t *testing.T) {
+	t.Parallel()
 	for _, f := range drillUpstreams(t, `
 		upstream plain { server 198.18.1.1; server 198.18.1.2; }
 		upstream spare { server 198.18.1.1 max_fails=3; server 198.18.1.2 backup; }
@@ -48,6 +49,7 @@ func TestUpstreamsBearFailingServersAsInNginx(t *testing.T) {
 }
 
 func TestTheDrillsFindALostFailover(t *testing.T) {
+	t.Parallel()
 	found := drillUpstreams(t, "upstream a { server 198.18.1.1; server 198.18.1.2; }\nserver { location / { proxy_pass http://a; } }\n", `"closed", `)
 	if len(found) != 1 || found[0].Line != 2 || !strings.Contains(found[0].Import, "fail") {
 		t.Errorf("got %+v, want failed requests at line 2", found)
