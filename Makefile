@@ -39,8 +39,8 @@ package-test: ## two bare hosts install the package, become a pair, lose a node,
 kernel-test: ## the tests of nftables rules and eBPF programs under Debian's kernel, in an emulated machine
 	scripts/kernel-test
 
-check: ## the inner loop, in under two minutes: format, vet, lint, unit tests
-	scripts/check
+check: ## the inner loop: lint and unit tests of what has changed on this branch, or since the commit BASE
+	scripts/check $(BASE)
 
 race: ## the unit tests and simulations under the race detector
 	CGO_ENABLED=1 $(GO) test -race -timeout 20m ./...
