@@ -269,10 +269,15 @@ func TestOvertakenVoterWaitsForTheNewLog(t *testing.T) {
 
 		obstacle := filepath.Join(former.dir, "lost-changes")
 		w.succeeds("write", os.WriteFile(obstacle, nil, 0o600))
+		w.Cut(survivor, former, cutStreams) // Otherwise it would not even begin to serve.
 		former.boot()
+		w.Run(500 * time.Millisecond)
+		w.Heal()
 		w.Run(5 * time.Second)
+		clients := newClients(w)
+		clients.force = true
 		// Both histories are at revision 2, but with different texts.
-		if err := newClients(w).Apply(former, serve+edge); !harmless(err) {
+		if err := clients.Apply(former, serve+edge); !harmless(err) {
 			w.Fatalf("a change that is based on the former history: %v", err)
 		}
 		w.Cut(survivor, former, cutStreams)
