@@ -68,7 +68,7 @@ func TestSegment(t *testing.T) {
 	}
 	first, err := h[1].ServeEcho(7)
 	must(t, err)
-	second := netip.AddrPortFrom(s.addr(h[1]), 8)
+	second := netip.AddrPortFrom(s.Addr(h[1]), 8)
 	l, err := h[1].Listen("tcp", second.String())
 	must(t, err)
 	go func() {

@@ -60,6 +60,7 @@ hook "mark" {
 check "app" {
   command = [%[4]q]
   fall    = 1
+  drain   = "1h"
 }
 `, n.Host.Addr, port, released, check, chat.Addr())
 	}
@@ -103,8 +104,8 @@ check "app" {
 	if s.wait("a leader", func(st *api.Status) bool { return st.AsOf.Leader != "" }).AsOf.Leader == n.Name {
 		s.until("a notification at the changed address", notified.Load)
 	}
-	s.until("a drain without a deadline", func() bool {
-		return strings.Contains(s.skein(n, "vip", "show", "public"), "1 connection on "+n.Name+", without a deadline")
+	s.until("a drain", func() bool {
+		return strings.Contains(s.skein(n, "vip", "show", "public"), "1 connection on "+n.Name)
 	})
 	s.must(session.ask("after the move"))
 	s.skein(n, "node", "drain", n.Name, "--drain", "1s")

@@ -37,7 +37,7 @@ const (
 	cutStreams cut = 1 << iota
 	cutDatagrams
 	cutDials // No new connection is opened in this direction.
-	cutAll = cutStreams | cutDatagrams
+	cutAll   = cutStreams | cutDatagrams
 )
 
 type host struct {
