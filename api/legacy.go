@@ -71,7 +71,8 @@ func providerRefusal(r *NodeReport, v *VIPStatus) *Alarm {
 	return nil
 }
 
-// blockedAt are the listeners that a node cannot open and that clients of v would reach: 0.0.0.0 stands for all addresses of its family, and so does ::.
+// blockedAt are the listeners that a node cannot open and that clients of v would reach: 0.0.0.0
+// stands for all addresses of its family, and so does ::.
 func blockedAt(r *NodeReport, v *VIPStatus) (at []string) {
 	for _, b := range r.Blocked {
 		listener, err := netip.ParseAddrPort(b.Address)

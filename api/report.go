@@ -166,7 +166,7 @@ type HeldVIP struct {
 	LeaseLeftMs int64     `json:"lease_left_ms"`
 	VRRP        *VRRP     `json:"vrrp,omitempty"` // nil: it is in no group, and the addresses are on the link
 
-	WithoutMajority bool `json:"without_majority,omitempty"` // it is held because no other host answers for it
+	WithoutMajority bool `json:"without_majority,omitempty"` // it is held because no other node claims it
 }
 
 // VRRP is the standing of a VIP's holder in the VRRP group that the VIP is in. Only an active router has the addresses.

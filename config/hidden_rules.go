@@ -109,7 +109,8 @@ func requestOperands(when *Cond) (all []Operand) {
 }
 
 // isException reports whether r is written to exempt requests from later. A narrower route before a
-// wider one is the usual way to do so, unless it has settings and no action: then they are its purpose.
+// wider one is the usual way to do so, unless it has settings and no action: then they are its
+// purpose.
 func (h *hiddenRules) isException(r, later *Route) bool {
 	opens := r.Auth == noUsers && h.siteAuth != noUsers
 	if opens || testsClient(r.When, false) {

@@ -123,7 +123,8 @@ func exampleField(c *Cond) Field {
 	return c.Left.Field
 }
 
-// examplesOf returns values, or parts of values, that a route's patterns and condition name for a field.
+// examplesOf returns values, or parts of values, that a route's patterns and condition name for a
+// field.
 func examplesOf(r *Route, field Field, patterns []string) (all []string) {
 	for _, pattern := range firstExamples(patterns) {
 		all = append(all, strings.ReplaceAll(pattern, "*", "x"))

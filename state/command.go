@@ -199,8 +199,9 @@ func Decode(b []byte) (Command, error) {
 	return nil, refuse(UnknownCommand, "no command has kind %d", k).Err()
 }
 
-// decodeBody reads one JSON object and nothing after it. A command that is sound but has a field that this version does not know is too
-// new: to ignore the field would be to apply something else than the replicas that know it.
+// decodeBody reads one JSON object and nothing after it. A command that is sound but has a field
+// that this version does not know is too new: to ignore the field would be to apply something else
+// than the replicas that know it.
 func decodeBody[C any](k kind, body []byte, c *C) error {
 	if strict(body, c) {
 		return nil

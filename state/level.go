@@ -13,8 +13,8 @@ import (
 // its state: nothing of a higher one is proposed, so that no member meets what it does not know. The leader raises it once every member
 // can follow, and nothing lowers it.
 //
-// Whoever adds a kind of command, or a field to one, gives it the next level in commands.go, unless no version with the
-// present one was released yet.
+// Whoever adds a kind of command, or a field to one, gives it the next level in commands.go, unless
+// no version with the present one was released yet.
 
 // Level is the newest level that this version applies.
 //

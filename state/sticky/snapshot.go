@@ -148,8 +148,8 @@ func (ts *Tables) Load(r io.Reader) (*Loaded, error) {
 	return &Loaded{set: set}, nil
 }
 
-// Adopt replaces all tables by those of l, at the log time to which they belong. What waits in the rings is lost.
-// l must not be used again.
+// Adopt replaces all tables by those of l, at the log time to which they belong. What waits in the
+// rings is lost. l must not be used again.
 func (ts *Tables) Adopt(l *Loaded, logTime uint64) {
 	old := ts.set.Load()
 	ts.backlog.stalledMs.Store(0)

@@ -121,7 +121,8 @@ func TestBlockedBidsCostOneCollision(t *testing.T) {
 	}
 }
 
-// Another host has the address from the start. The cluster does not take it, with or without a majority.
+// Another host has the address from the start. The cluster does not take it, with or without a
+// majority.
 func TestSurvivorLeavesAnAddressThatWasNeverHeld(t *testing.T) {
 	w := newSite(t, 1, 2, func(s *simSite) { s.responder = proxyARP })
 	for _, n := range w.nodes {
