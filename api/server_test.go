@@ -504,3 +504,17 @@ func FuzzRequests(f *testing.F) {
 		}
 	})
 }
+
+func TestApplyWaitsForANodeThatRespondsThoughItCountsAsDead(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := apitest.New(t, "lb1", "lb2")
+		c.Nodes["lb2"].Set(func(w *apitest.World) { w.Slow, w.Missed = 3*time.Second, true })
+		events, err := apply(t, c.Client(t, "lb1"), 0, shop)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if done := events[len(events)-1].Done; done.Applied != 2 {
+			t.Errorf("it runs on %d of 2 nodes", done.Applied)
+		}
+	})
+}

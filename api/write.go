@@ -322,23 +322,33 @@ func (s *Server) alive(node string) bool {
 	return slices.ContainsFunc(s.opts.Peers.Members(), func(m Member) bool { return m.Name == node && m.Alive })
 }
 
-// askApplied asks another node to wait for a revision. One that is alive is asked again when it does not answer: another process may just be taking
-// over there. One that is not will take the revision from the log when it is back.
+// checkAlive returns an error for a node that neither counts as alive nor responds. One that has
+// just started may respond before gossip and the guards have noticed it.
+func (s *Server) checkAlive(ctx context.Context, node string) error {
+	if s.alive(node) {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, peerTimeout)
+	defer cancel()
+	err := s.ask(ctx, node, "/v1/node", new(NodeReport))
+	if s.alive(node) {
+		return nil
+	}
+	return err
+}
+
+// askApplied asks another node to wait for a revision. A live node is asked again after a failure,
+// because another process may be taking over there. A dead one gets the revision when it is back.
 func (s *Server) askApplied(ctx context.Context, node string, rev uint64) (a NodeApplied, err error) {
-	most := applyTimeout + s.sessionsWait() + peerTimeout
-	ctx, cancel := context.WithTimeout(ctx, most)
+	ctx, cancel := context.WithTimeout(ctx, applyTimeout+s.sessionsWait()+peerTimeout)
 	defer cancel()
 	for {
-		alive := s.alive(node)
-		limit := most
-		if !alive {
-			limit = peerTimeout
-		}
-		ask, enough := context.WithTimeout(ctx, limit)
-		err = s.ask(ask, node, fmt.Sprintf("/v1/node/applied/%d?text=%s", rev, s.textOf(rev)), &a)
-		enough()
-		if err == nil || !alive {
+		if err := s.checkAlive(ctx, node); err != nil {
 			return a, err
+		}
+		err = s.ask(ctx, node, fmt.Sprintf("/v1/node/applied/%d?text=%s", rev, s.textOf(rev)), &a)
+		if err == nil {
+			return a, nil
 		}
 		select {
 		case <-time.After(askAgain):

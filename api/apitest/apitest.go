@@ -65,6 +65,7 @@ type Node struct {
 // World is what a test says of a node.
 type World struct {
 	Dead    bool                  // nobody reaches it
+	Missed  bool                  // It responds, but does not count as alive.
 	Closed  time.Time             // it refuses connections until then, and is alive
 	Refuse  string                // why its engine takes no new configuration
 	Blocked []api.BlockedListener // what it cannot open of a new configuration
@@ -394,7 +395,7 @@ func (n *Node) Members() []api.Member {
 	var out []api.Member
 	for _, name := range n.cluster.names() {
 		other := n.cluster.Nodes[name]
-		out = append(out, api.Member{Name: other.name, Voter: true, Alive: !other.World().Dead})
+		out = append(out, api.Member{Name: other.name, Voter: true, Alive: !other.World().Dead && !other.World().Missed})
 	}
 	return out
 }

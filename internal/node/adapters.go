@@ -62,8 +62,11 @@ func (p peers) Members() []api.Member {
 	seen := p.n.guard.State().Get()
 	for _, m := range p.n.cluster.Members().Get() {
 		alive := m.Alive
-		// Gossip misses a node after seconds, the guards after milliseconds.
-		if peer, heard := seen.Peers[m.Name]; heard && seen.Connected && vipstate.Gone(peer) {
+		// Gossip misses a node after seconds, the guards after milliseconds. But a new node's guard
+		// starts after its agent, so the silence of one that was never heard proves nothing.
+		peer, known := seen.Peers[m.Name]
+		heard := known && peer.Age >= 0
+		if heard && seen.Connected && vipstate.Gone(peer) {
 			alive = false
 		}
 		ms = append(ms, api.Member{Name: m.Name, Voter: m.Voter, Alive: alive || m.Name == p.n.conf.Name})
