@@ -85,6 +85,10 @@ type Options struct {
 
 	// Failure, when set, hears of every connection to a server that did not come about, on a loop: it must not block.
 	Failure func(backend, server string, kind Failure)
+
+	// Awaited, when set, is called on a loop several times a second for a server that is down, while
+	// requests wait for its restart. It should have the server checked, and must not block.
+	Awaited func(backend, server string)
 }
 
 // Sticky is the tables that keep clients on their servers. Loops call it at the same time.
@@ -183,7 +187,7 @@ func New(o Options) (*Engine, error) {
 	e.access = accesslog.New(accesslog.Options{Node: o.Node, Loops: o.Loops, Log: o.Log})
 	e.traces = traces.New(traces.Options{Node: o.Node, Version: o.Version, Loops: o.Loops, Log: o.Log})
 	shared := &proxy.Shared{
-		Traces: e.traces, Sticky: o.Sticky, Failure: o.Failure, Log: e.access, Start: e.base, Descriptors: descriptors(), MaxConnections: o.MaxConnections,
+		Traces: e.traces, Sticky: o.Sticky, Failure: o.Failure, Awaited: o.Awaited, Log: e.access, Start: e.base, Descriptors: descriptors(), MaxConnections: o.MaxConnections,
 	}
 	if o.Budgeted {
 		shared.Memory = budget.NewState()

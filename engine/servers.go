@@ -9,8 +9,9 @@ import (
 type ServerHealth struct {
 	Backend, Server string
 	Usable          bool
-	Less            int // percent of its weight that the server does not want; 100: it takes no new clients; negative: it wants more
-	MaxConnections  int // that its agent has set; 0: as configured; -1: no limit
+	Less            int  // percent of its weight that the server does not want; 100: it takes no new clients; negative: it wants more
+	MaxConnections  int  // that its agent has set; 0: as configured; -1: no limit
+	Refused         bool // It has passed its check before, and refuses it now.
 }
 
 // ServerAdmin is what the operator wants of a server; it outranks health. Weight outranks the file's; -1: the file's holds.
@@ -39,6 +40,13 @@ func (e *Engine) SetHealth(all []ServerHealth) {
 		b, s := e.server(h.Backend, h.Server)
 		if s == nil {
 			continue
+		}
+		// The loops must find the refusal noted when they see the server down.
+		switch usable := s.Usable.Load(); {
+		case h.Usable && !usable:
+			s.Restart.Accepted()
+		case !h.Usable && usable && h.Refused:
+			s.Restart.Refused(e.now())
 		}
 		first, was, less := s.Unproven.Swap(false), s.Usable.Swap(h.Usable), int32(min(max(h.Less, 100-plan.MaxShare), 100))
 		limit := int64(h.MaxConnections)

@@ -102,6 +102,7 @@ type Verdict struct {
 	Why         string        // the last result in words: "HTTP 503, want 200-399"
 	OtherRole   bool          // the last result is a healthy database in another role than the check wants
 	Full        bool          // the last result is a database that has no connection left
+	Refused     bool          // The server has been seen up, and the last result is a refused connection.
 	Passive     bool          // Up was last changed by traffic, not by a probe
 	Probed      bool          // a probe has ended, whatever it said: Up is no mere assumption
 	Pending     bool          // the present check has no result yet
@@ -339,6 +340,17 @@ func (c *Checker) Failed(k Key) {
 	token(m.wake)
 }
 
+// ProbeSoon has a server probed without waiting for its interval. Like Failed, it never blocks.
+func (c *Checker) ProbeSoon(k Key) {
+	index := c.byKey.Load()
+	if index == nil {
+		return
+	}
+	if m := (*index)[k]; m != nil {
+		token(m.again)
+	}
+}
+
 // Run probes until ctx ends, and returns when the last probe has. It is called once.
 func (c *Checker) Run(ctx context.Context) error {
 	c.mu.Lock()
@@ -409,7 +421,7 @@ type result struct {
 	why     string
 	latency time.Duration
 
-	otherRole, full bool // see Verdict
+	otherRole, full, refused bool // see Verdict
 }
 
 // record feeds r to m's machine and returns where m stands afterwards. A member that Set has replaced is left alone.
@@ -440,6 +452,7 @@ func (c *Checker) record(m *member, r result) standing {
 		}
 	}
 	v.Why, v.OtherRole, v.Full = r.why, r.otherRole, r.full
+	v.Refused = r.refused && !m.excuse.passed.IsZero()
 	c.announce(m, before, r.passive)
 	if r.good && v.Up && (!before.Up || before.Pending) {
 		c.replacePrimary(m)

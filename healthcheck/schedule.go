@@ -5,6 +5,7 @@ import (
 	"errors"
 	"hash/fnv"
 	"strings"
+	"syscall"
 	"time"
 )
 
@@ -87,6 +88,7 @@ func (m *member) ask(ctx context.Context) result {
 	if err != nil {
 		res.why, res.void = inWords(err, m.pace.timeout), isLocal(err)
 		res.otherRole = errors.As(err, new(roleError)) || errors.As(err, new(notNamed))
+		res.refused = errors.Is(err, syscall.ECONNREFUSED) || m.Socket != "" && errors.Is(err, syscall.ENOENT)
 		res.full = isFull(err)
 	}
 	if len(res.why) > maxWhy {

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/skeinlb/skein/engine/balance"
+	"github.com/skeinlb/skein/engine/internal/restart"
 )
 
 // Admin is what an operator wants of a server. It outranks health.
@@ -80,8 +81,9 @@ type Live struct {
 	since   atomic.Int64  // when they began
 	_       [24]byte
 
-	Stats Stats
-	share serverShare
+	Restart restart.State
+	Stats   Stats
+	share   serverShare
 
 	// Room.mu guards the following.
 	serving bool  // took new clients when Refresh last looked

@@ -55,5 +55,15 @@ func (s *Split) Draw(random uint64) *Backend {
 	return s.Backends[0] // one has come back just now
 }
 
+// Find returns the first backend that gets new clients and is suitable, or nil.
+func (s *Split) Find(suitable func(*Backend) bool) *Backend {
+	for i, b := range s.Backends {
+		if s.weights[i] > 0 && suitable(b) {
+			return b
+		}
+	}
+	return nil
+}
+
 // Takes says that some server takes new clients.
 func (b *Backend) Takes() bool { return len(b.roster.Load().takers) > 0 }

@@ -129,6 +129,8 @@ func connectFailure(e syscall.Errno) plan.Failure {
 	switch e {
 	case syscall.ECONNREFUSED, syscall.ECONNRESET, syscall.EAGAIN: // the last of a unix socket whose queue is full, for HTTP/2
 		return plan.ConnectRefused
+	case syscall.ENOENT: // A server removes its unix socket when it stops.
+		return plan.ConnectRefused
 	case syscall.ETIMEDOUT:
 		return plan.ConnectTimeout
 	case syscall.EMFILE, syscall.ENFILE, syscall.EADDRNOTAVAIL:

@@ -4,7 +4,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/skeinlb/skein/engine/h1"
 	"github.com/skeinlb/skein/engine/internal/exchange"
 	"github.com/skeinlb/skein/engine/loop"
 	"github.com/skeinlb/skein/engine/plan"
@@ -106,7 +105,7 @@ func (w *Worker) Down(live *plan.Live, sessions bool) {
 		next := s.next
 		if x := s.x; x != nil {
 			from := x.From()
-			x.Page(502, plan.MarkedDown, h1.OK)
+			x.Attempt.MarkedDown()
 			from.Settle()
 		}
 		s = next
@@ -115,7 +114,7 @@ func (w *Worker) Down(live *plan.Live, sessions bool) {
 		for _, s := range slices.Clone(l.calls) {
 			if x := s.x; x != nil {
 				from := x.From()
-				x.Page(502, plan.MarkedDown, h1.OK)
+				x.Attempt.MarkedDown()
 				from.Settle()
 			}
 		}

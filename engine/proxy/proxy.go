@@ -42,6 +42,7 @@ type Shared struct {
 	Log     *accesslog.Log                                  // nil: none
 	Traces  *traces.Sender                                  // nil: none
 	Failure func(backend, server string, kind plan.Failure) // see failure; nil: nobody listens; called on a loop
+	Awaited func(backend, server string)                    // See engine.Options.
 	Suspect func(backend string, live *plan.Live)           // a server has failed too often in a row; called on a loop
 	Said    func(backend, server string, text []byte)       // what a program has to say to a log; nil: nobody listens; called on a loop
 	Workers []*Worker
@@ -142,6 +143,7 @@ func New(id int, shared *Shared, progress *atomic.Uint64) (*Worker, error) {
 	}
 	w.group = exchange.Group{ID: id, Host: host{w}, Challenges: &shared.Challenges, Tail: &shared.Tail, Memory: shared.Memory, Sticky: shared.Sticky, Failure: shared.Failure, Suspect: shared.Suspect}
 	w.group.Passwords, w.group.Ask, w.group.Cache = w.passwords, w.ask, &shared.Cache
+	w.group.Awaited = shared.Awaited
 	w.group.Delayed = &shared.Delayed
 	sender := shared.Traces
 	if sender == nil {

@@ -3,6 +3,7 @@ package exchange
 import (
 	"time"
 
+	"github.com/skeinlb/skein/engine/internal/message"
 	"github.com/skeinlb/skein/engine/plan"
 	"github.com/skeinlb/skein/internal/outcome"
 )
@@ -38,6 +39,9 @@ func (a *attempt) Connected() {
 		x.rec.server.Connections.Inc()
 	}
 	x.dialed()
+	if a.target.Restart.Accepted() {
+		g.due.add(a.backend.Room)
+	}
 	if x.session && a.leastTime() { // of a session no more is known
 		a.target.Answered(g.Loop.Now(), time.Duration(g.Loop.Now()-x.rec.dialing))
 	}
@@ -57,6 +61,16 @@ func (a *attempt) Unreached(why plan.Failure) { a.unreached(why, true) }
 
 // HandshakeFailed is Unreached for TLS. If the client has chosen the name, any client can cause that.
 func (a *attempt) HandshakeFailed() { a.unreached(plan.ConnectError, len(a.serverName) == 0) }
+
+// MarkedDown takes the exchange from a server that has to lose its sessions. One that has not
+// reached the server yet can still be served.
+func (a *attempt) MarkedDown() {
+	if a.x.stage == connecting {
+		a.unreached(plan.MarkedDown, false)
+	} else {
+		a.x.Page(502, plan.MarkedDown, message.OK)
+	}
+}
 
 func (a *attempt) unreached(why plan.Failure, blame bool) {
 	a.couldNot(why, blame)
@@ -81,6 +95,9 @@ func (a *attempt) couldNot(why plan.Failure, blame bool) {
 	switch {
 	case x.Front.KeepsPort: // A scan of ports must not take the servers down.
 	case blame && why.Connecting():
+		if why == plan.ConnectRefused {
+			a.target.Restart.Refused(x.g.now())
+		}
 		a.punish(now)
 		x.g.failure(a.target, why, x.addr)
 	default:

@@ -83,9 +83,7 @@ func (x *Exchange) Expired() {
 		x.filters.cache.stopWaiting()
 	case x.Attempt.queued():
 		x.Attempt.unqueue()
-		if !x.Attempt.redispatch() {
-			x.Page(503, plan.QueueTimeout, message.OK)
-		}
+		x.Attempt.turnAway(plan.QueueTimeout)
 	case x.stage == connecting:
 		x.Attempt.Unreached(plan.ConnectTimeout)
 	case x.Body.isGathering(): // The disk hangs.

@@ -38,6 +38,7 @@ type Group struct {
 	Clock      int64                                           // what to add to the loop's time to have the one that all loops share
 	Sticky     Sticky                                          // nil: none
 	Failure    func(backend, server string, kind plan.Failure) // nil: nobody listens
+	Awaited    func(backend, server string)                    // See engine.Options.
 	Suspect    func(backend string, live *plan.Live)           // nil: nobody listens
 
 	// Passwords has a check of some time made beside the loops, and then done called on this one. It returns what cancels the check, or nil when too many wait.
@@ -98,6 +99,7 @@ type Group struct {
 	spare          *Exchange
 	waiters        map[*ticket]*attempt // The requests of this loop that are in queues.
 	serversChanged bool                 // The waiters have to be reviewed.
+	trialTimer     loop.Timer           // It is set while requests wait for a restart.
 	turns          []turn
 	spareTurns     []turn
 	bulk           bulk
@@ -119,6 +121,7 @@ func (g *Group) Init(ring *accesslog.Ring) {
 	g.verdict.Loop = g.ID
 	g.lines.ring = ring
 	g.lines.timer.Owner = logFlusher{g}
+	g.trialTimer.Owner = trialClock{g}
 	g.traceTimer.Owner = traceFlusher{g}
 }
 

@@ -84,18 +84,20 @@ func (g *Group) Rouse() { g.serversChanged = true }
 // reviewWaiters dispatches the requests again whose servers can no longer be waited for.
 func (g *Group) reviewWaiters() {
 	g.serversChanged = false
-	rooms := map[*plan.Room]bool{}
+	restarting := map[*plan.Room]bool{} // It has all rooms with waiters.
 	for _, a := range g.waiters {
 		room := a.backend.Room
-		rooms[room] = true
+		if _, seen := restarting[room]; !seen {
+			restarting[room] = g.followRestart(room.Backend())
+		}
 		a.repin(room.Backend())
 		awaited := a.awaitedServer()
-		noServerLeft := awaited == waitq.AnyServer && !a.backend.Takes()
+		noServerLeft := awaited == waitq.AnyServer && !a.backend.Takes() && !restarting[room]
 		if awaited != a.awaited || noServerLeft {
 			a.resume(nil)
 		}
 	}
-	for room := range rooms {
+	for room := range restarting {
 		g.notifyAll(room)
 	}
 }
@@ -147,7 +149,7 @@ func (g *Group) offerPlace(s *plan.Server, b *plan.Backend) bool {
 			closed = g.Host.CloseUnused(s)
 		}
 	}
-	if !hasPlace(s) {
+	if !hasPlace(s) || g.holdsBack(s, b) {
 		return closed
 	}
 	loop, granted := queue.Grant(offer, s)

@@ -59,7 +59,7 @@ func (a *attempt) enqueue() {
 	request := waitq.Request{Loop: g.ID, Priority: a.priority, ServerID: a.awaited}
 	joined, ok := room.Queue.Join(&a.ticket, request, a.backend.Queue.Length)
 	if !ok {
-		a.turnAway()
+		a.turnAway(plan.QueueFull)
 		return
 	}
 	if joined.Displaced {
@@ -87,10 +87,12 @@ func (a *attempt) awaitedServer() uint64 {
 	return waitq.AnyServer
 }
 
-// turnAway goes on with a request for which the queue has no room.
-func (a *attempt) turnAway() {
-	if !a.redispatch() {
-		a.x.Page(503, plan.QueueFull, message.OK)
+// turnAway goes on with a request for which the queue has no room or no more time.
+func (a *attempt) turnAway(why plan.Failure) {
+	if !acceptsConnections(a.backend) {
+		a.x.Page(503, plan.NoServer, message.OK) // The servers are away, and not busy.
+	} else if !a.redispatch() {
+		a.x.Page(503, why, message.OK)
 	}
 }
 
@@ -121,7 +123,7 @@ func (a *attempt) collect() {
 	if place := a.endWait(); place != nil {
 		a.takeTurn(grant{server: place, reserved: true})
 	} else {
-		a.turnAway()
+		a.turnAway(plan.QueueFull)
 	}
 	from.Settle()
 }

@@ -137,11 +137,16 @@ func (a *attempt) nobody(text []byte) {
 		a.unreachable()
 		return
 	}
-	x.Page(503, plan.NoServer, message.OK)
+	if !a.bridgeRestart(text) {
+		x.Page(503, plan.NoServer, message.OK)
+	}
 }
 
 // unreachable answers when the last server that could be tried has failed.
 func (a *attempt) unreachable() {
+	if a.bridgeRestart(a.x.Body.kept()) {
+		return
+	}
 	status := 503
 	switch a.reason {
 	case plan.ServerClosed:

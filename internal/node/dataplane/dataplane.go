@@ -122,6 +122,9 @@ func New(o Options) (*Plane, error) {
 	eo.Failure = func(backend, server string, _ engine.Failure) {
 		p.checker.Failed(healthcheck.Key{Backend: backend, Server: server})
 	}
+	eo.Awaited = func(backend, server string) {
+		p.checker.ProbeSoon(healthcheck.Key{Backend: backend, Server: server})
+	}
 	if o.Addresses != nil {
 		p.unaccepted.accepts = new(outcome.Accepts)
 	}

@@ -1,0 +1,109 @@
+package exchange
+
+import (
+	"slices"
+
+	"github.com/skeinlb/skein/engine/internal/restart"
+	"github.com/skeinlb/skein/engine/plan"
+)
+
+// While no server of a backend accepts connections and one may be restarting, requests wait in the
+// queue. A server that is up is tried by one of them at a time. One that is down is only checked.
+
+// bridgeRestart goes on with a request that has found no server, unless it has to fail. The request
+// in text has reached no server, or may be repeated.
+func (a *attempt) bridgeRestart(text []byte) bool {
+	x, b := a.x, a.backend
+	mayRetry := b.Retries.Connect && b.Retries.Attempts > 0 && !x.filters.cache.renews()
+	if !mayRetry || acceptsConnections(b) || !x.g.restarts(b) {
+		return false
+	}
+	x.Body.retain(text)
+	if x.filters.cache.coversFailure() || a.tryOtherSide() {
+		return true
+	}
+	if b.Queue.Length == 0 {
+		return false
+	}
+	x.unask()
+	a.retries, a.tried = 0, 0
+	x.g.scheduleTrial()
+	a.enqueue()
+	return true
+}
+
+// tryOtherSide hands the request to another backend of its route's split, if one can take it.
+func (a *attempt) tryOtherSide() bool {
+	x := a.x
+	if x.session || x.action.Split == nil || x.reroute.happened() {
+		return false
+	}
+	// Files and programs need values that were taken from the request when it was routed.
+	other := x.action.Split.Find(func(b *plan.Backend) bool {
+		return b.Files == nil && b.FastCGI == nil && acceptsConnections(b)
+	})
+	if other == nil {
+		return false
+	}
+	// The key in the cache names the first backend.
+	x.Body.retain(x.filters.cache.withoutValidators(x.Body.kept()))
+	x.filters.cache.bypass()
+	a.reportToBreaker(true)
+	a.leaveServer()
+	a.handOn(other, plan.ConnectRefused)
+	return true
+}
+
+// acceptsConnections reports whether b has a server for new clients that is not known to refuse.
+func acceptsConnections(b *plan.Backend) bool {
+	found := false
+	b.Takers(func(s *plan.Server) bool {
+		found = !s.Restart.Refuses()
+		return !found
+	})
+	return found
+}
+
+// restarts reports whether a server of b is worth waiting for.
+func (g *Group) restarts(b *plan.Backend) bool { return slices.ContainsFunc(b.Servers, g.awaits) }
+
+func (g *Group) awaits(s *plan.Server) bool {
+	return s.Restart.InWindow(g.now()) && plan.Admin(s.Admin.Load()) == plan.Enabled
+}
+
+// holdsBack reports whether the waiting requests have to leave s alone until its next trial.
+func (g *Group) holdsBack(s *plan.Server, b *plan.Backend) bool {
+	if !s.Restart.Refuses() || !g.restarts(b) {
+		return false
+	}
+	g.scheduleTrial()
+	return !s.Restart.TakeTrial(g.now())
+}
+
+// followRestart has the restarting servers of b checked if they are down, and reports whether b has
+// any. Requests wait for b.
+func (g *Group) followRestart(b *plan.Backend) (restarts bool) {
+	for _, s := range b.Servers {
+		if !g.awaits(s) {
+			continue
+		}
+		restarts = true
+		g.scheduleTrial()
+		if !s.Usable.Load() && g.Awaited != nil {
+			g.Awaited(s.Backend, s.Name)
+		}
+	}
+	return restarts
+}
+
+// scheduleTrial has the queues reviewed after a pause.
+func (g *Group) scheduleTrial() {
+	if !g.trialTimer.Set() {
+		g.Loop.SetTimer(&g.trialTimer, g.Loop.Now()+int64(restart.TrialInterval))
+	}
+}
+
+// trialClock owns Group.trialTimer.
+type trialClock struct{ g *Group }
+
+func (c trialClock) Expired() { c.g.Rouse() }

@@ -1,0 +1,178 @@
+package engine_test
+
+import (
+	"bufio"
+	"fmt"
+	"io"
+	"net"
+	"net/http"
+	"path/filepath"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+
+	"github.com/skeinlb/skein/engine"
+	"github.com/skeinlb/skein/engine/plan"
+)
+
+// stoppedServer is an HTTP server that refuses connections until it is started.
+type stoppedServer struct {
+	net.Addr
+	requests atomic.Int64
+}
+
+func newStoppedServer(t *testing.T) *stoppedServer {
+	return &stoppedServer{Addr: &net.TCPAddr{IP: net.IPv4(127, 0, 0, 1), Port: freePort(t)}}
+}
+
+// start has the server echo the bodies of requests.
+func (s *stoppedServer) start(t *testing.T) {
+	l, err := net.Listen(s.Network(), s.String())
+	if err != nil {
+		t.Fatal(err)
+	}
+	server := &http.Server{Protocols: new(http.Protocols)}
+	server.Protocols.SetHTTP1(true)
+	server.Protocols.SetUnencryptedHTTP2(true)
+	server.Handler = http.HandlerFunc(func(w http.ResponseWriter, q *http.Request) {
+		s.requests.Add(1)
+		body, _ := io.ReadAll(q.Body)
+		w.Write(body)
+	})
+	t.Cleanup(func() { server.Close() })
+	go server.Serve(l)
+}
+
+func (r *rig) waiting() (n int64) {
+	for _, l := range r.e.Stats().Loops {
+		n += l.Waiting
+	}
+	return n
+}
+
+// beginGet sends a request over a connection of its own.
+func (r *rig) beginGet() *bufio.Reader {
+	c := r.dial()
+	io.WriteString(c, "GET / HTTP/1.1\r\nHost: x\r\n\r\n")
+	return bufio.NewReader(c)
+}
+
+func TestRequestsOfEveryVersionWaitForARestartAndAreSentOnce(t *testing.T) {
+	for _, backend := range []string{"", "http2 = true", "buffer_requests = true", `sticky "cookie" {}`} {
+		t.Run(backend, func(t *testing.T) {
+			server := newStoppedServer(t)
+			r := startTLS(t, engine.Options{Loops: 2}, "https", "", server)
+			text := frontendTLS("https", r.port(), "http3 = true", server)
+			text = strings.Replace(text, `backend "b" {`, "backend \"b\" {\n"+backend, 1)
+			if err := r.e.Apply(parse(t, text)); err != nil {
+				t.Fatal(err)
+			}
+			var clients sync.WaitGroup
+			for _, c := range everyVersion(t, r) {
+				for _, size := range []int{0, 100, 100_000} {
+					clients.Go(func() {
+						p, err := c.Post("https://"+r.addr, "", strings.NewReader(pattern(size)))
+						if err != nil {
+							t.Error(err)
+							return
+						}
+						if body, _ := io.ReadAll(p.Body); string(body) != pattern(size) {
+							t.Errorf("%s: %s with %d of %d bytes", p.Proto, p.Status, len(body), size)
+						}
+					})
+				}
+			}
+			waitFor(t, "all to wait", func() bool { return r.waiting() == 9 || t.Failed() })
+			server.start(t)
+			clients.Wait()
+			if n := server.requests.Load(); n != 9 {
+				t.Errorf("the server got %d of 9 requests", n)
+			}
+		})
+	}
+}
+
+func TestASessionWaitsForAUnixSocketToReturn(t *testing.T) {
+	forLoops(t, func(t *testing.T, loops int) {
+		server := &stoppedServer{Addr: &net.UnixAddr{Net: "unix", Name: filepath.Join(t.TempDir(), "s")}}
+		r := start(t, engine.Options{Loops: loops}, func(port int) string { return frontend("tcp", port, "", server) })
+		sessions := []*bufio.Reader{r.beginGet(), r.beginGet(), r.beginGet()}
+		waitFor(t, "all to wait", func() bool { return r.waiting() == 3 })
+		server.start(t)
+		for _, session := range sessions {
+			if p, _ := answer(t, session, "GET"); p.StatusCode != 200 {
+				t.Error(p.Status)
+			}
+		}
+	})
+}
+
+func TestAServerThatIsDownReturnsOnlyByItsCheck(t *testing.T) {
+	server := newStoppedServer(t)
+	server.start(t)
+	var checks atomic.Int64
+	o := engine.Options{Awaited: func(_, _ string) { checks.Add(1) }}
+	r := start(t, o, func(port int) string { return httpFrontend(port, "", server) })
+	r.e.SetHealth([]engine.ServerHealth{{Backend: "b", Server: "s1", Refused: true}})
+	response := r.beginGet()
+	waitFor(t, "three checks", func() bool { return checks.Load() >= 3 })
+	if server.requests.Load() != 0 {
+		t.Error("a server that is down got the request")
+	}
+	r.e.SetUsable("b", "s1", true)
+	if p, _ := answer(t, response, "GET"); p.StatusCode != 200 {
+		t.Error(p.Status)
+	}
+}
+
+func TestTheWaitForADeadServerIsBoundedAndHappensOnce(t *testing.T) {
+	t.Parallel()
+	r := start(t, engine.Options{}, func(port int) string {
+		return httpFrontend(port, "queue {\nlength = 20\ntimeout = \"1h\"\n}", dead(t))
+	})
+	var responses []*bufio.Reader
+	for range 30 {
+		responses = append(responses, r.beginGet())
+	}
+	for _, response := range responses {
+		if p, body := answer(t, response, "GET"); p.StatusCode != 503 || strings.Contains(body, "busy") {
+			t.Errorf("got %s", body)
+		}
+	}
+	// Each request tries when it comes and when the wait ends. In between there are 40 trials.
+	if n := r.serverFailures(plan.ConnectRefused); n > 2*30+40 {
+		t.Errorf("the server was tried %d times", n)
+	}
+	queued := r.backend().Balance.Queued
+	if p, _ := r.get(""); p.StatusCode != 503 || queued == 0 || r.backend().Balance.Queued != queued {
+		t.Errorf("later: %s; %d and then %d waits", p.Status, queued, r.backend().Balance.Queued)
+	}
+}
+
+func TestWhatComesBeforeTheWaitForARestart(t *testing.T) {
+	t.Parallel()
+	other := named(t, "other")
+	with := func(lines string) func(int) string {
+		return func(port int) string { return httpFrontend(port, lines, dead(t)) }
+	}
+	for name, c := range map[string]struct {
+		configure func(port int) string
+		status    int
+	}{
+		"no retries": {with("retries { attempts = 0 }"), 503},
+		"no queue":   {with("queue { length = 0 }"), 503},
+		"a backup":   {with(fmt.Sprintf("server \"o\" {\naddress = %q\nbackup = true\n}", other)), 200},
+		"a split":    {func(port int) string { return splitBetween(port, 99, 1, dead(t), other) }, 200},
+	} {
+		r := start(t, engine.Options{}, c.configure)
+		if p, _ := r.get(""); p.StatusCode != c.status {
+			t.Errorf("%s: got %s", name, p.Status)
+		}
+		for _, b := range r.e.Stats().Backends {
+			if b.Balance.Queued != 0 {
+				t.Errorf("%s: the request has waited", name)
+			}
+		}
+	}
+}
