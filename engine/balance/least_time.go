@@ -36,10 +36,17 @@ func (l Latency) Cost(now int64) int64 {
 	return int64(max(1, fade(us, l.age(now))))
 }
 
-// age is the time since l was stored. Loops' clocks differ a little: never below 0.
+// maxClockLag is more than the clock of one loop can be behind that of another.
+const maxClockLag = 10 * time.Second
+
+// age is the time since l was stored. The clock wraps after 49 days, so a server that was unused
+// for just that long has its old cost again, which fades as usual.
 func (l Latency) age(now int64) time.Duration {
-	ms := int32(uint32(now/1e6) - uint32(l>>32))
-	return time.Duration(max(0, ms)) * time.Millisecond
+	ms := uint32(now/1e6) - uint32(l>>32)
+	if ahead := time.Duration(-ms) * time.Millisecond; ahead <= maxClockLag {
+		return 0
+	}
+	return time.Duration(ms) * time.Millisecond
 }
 
 // fade halves v for every latencyHalf of age, in straight lines between.

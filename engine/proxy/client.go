@@ -36,7 +36,7 @@ type client struct {
 	incomplete bool   // in is known to hold no complete head
 	headDue    int64  // when the head that has begun must be complete
 	headAt     int64  // when the first byte of the head in hand was read
-	served     uint32 // requests
+	served     uint64 // requests
 
 	// The exchange under way.
 	x       *exchange.Exchange // nil: none
