@@ -41,8 +41,8 @@ func (s *call) Begin(x *exchange.Exchange, text []byte, _ bool) bool {
 	if l.conn.tls != nil {
 		scheme = "https"
 	}
-	w.text = h2.AppendRequestBlock(w.text[:0], head, scheme)
-	l.Conn.Head(&s.Stream, w.text, x.Body.Whole() && len(rest) == 0)
+	s.inheritNeverIndexed()
+	w.text = l.Request(&s.Stream, w.text, head, scheme, x.Body.Whole() && len(rest) == 0)
 	if len(rest) == 0 {
 		return true
 	}
@@ -120,7 +120,22 @@ func (s *call) send(p exchange.Piece) {
 	if len(p.Data) > 0 {
 		l.Conn.Data(&s.Stream, p.Data, false)
 	}
+	s.inheritNeverIndexed()
 	w.text = l.SendTrailers(&s.Stream, w.text, p.Trailers)
+}
+
+// inheritNeverIndexed marks the fields of the request as its client has.
+func (s *call) inheritNeverIndexed() {
+	if client, ok := s.x.Asker().(*h2stream); ok {
+		s.NeverIndexed = client.requestNeverIndexed
+	}
+}
+
+// passNeverIndexed has the fields of the response marked as they are in b.
+func (s *call) passNeverIndexed(b *h2.Block) {
+	if client, ok := s.x.Asker().(*h2stream); ok {
+		client.NeverIndexed |= b.NeverIndexed
+	}
 }
 
 // head passes on the head of the response.
@@ -135,6 +150,7 @@ func (s *call) head(b *h2.Block, end bool) {
 		x.Malformed(h1.HeadTooLarge)
 		return
 	}
+	s.passNeverIndexed(b)
 	w.text = b.AppendResponseText(w.text[:0], end, s.Bodiless)
 	e := w.p.Parse(w.text, x.Head(), w.limits)
 	if e != h1.OK {

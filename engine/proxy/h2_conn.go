@@ -231,6 +231,7 @@ func (m *h2conn) Data(s *h2.Stream, p []byte, end bool) {
 
 func (m *h2conn) Trailers(s *h2.Stream, b *h2.Block) {
 	st := s.Owner.(*h2stream)
+	st.requestNeverIndexed |= b.NeverIndexed
 	st.body.trailers = h1.FilterTrailers(b.AppendLines(nil))
 	st.take(nil, true)
 }

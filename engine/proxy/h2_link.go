@@ -320,6 +320,7 @@ func (l *link) Trailers(s *h2.Stream, b *h2.Block) {
 	c := s.Owner.(*call)
 	c.body.trailers = b.AppendLines(nil)
 	if c.x != nil {
+		c.passNeverIndexed(b)
 		if _, http1 := c.x.Asker().(*client); http1 {
 			c.body.trailers = h1.FilterTrailers(c.body.trailers)
 		}

@@ -23,6 +23,8 @@ type h2stream struct {
 	body   intakeBuffer // of the request, what the server does not take yet
 	unsent int          // So many bytes have gone on, and their window is not open again.
 
+	requestNeverIndexed h2.NameSet
+
 	// Of a call of gRPC that skein answers by itself.
 	grpc    bool
 	refused int // the status; 0: it is not one of those
@@ -51,7 +53,7 @@ func (s *h2stream) begin(b *h2.Block, end bool) {
 	w.loop.StopTimer(&c.timer)
 	c.served++
 	c.repin()
-	s.front = c.front
+	s.front, s.requestNeverIndexed = c.front, b.NeverIndexed
 	e := h1.HeadTooLarge
 	text, ok := w.text[:0], true
 	if !b.Over {

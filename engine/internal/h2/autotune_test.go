@@ -60,7 +60,7 @@ func (u *upload) next() {
 	}
 	u.out, u.waiting, u.received = new(Stream), 0, 0
 	u.sender.Open(u.out)
-	u.sender.Head(u.out, AppendRequestBlock(nil, []byte("POST / HTTP/1.1\r\nHost: a\r\n\r\n"), "https"), false)
+	u.sender.Request(u.out, nil, []byte("POST / HTTP/1.1\r\nHost: a\r\n\r\n"), "https", false)
 }
 
 // trips lets the sender use its whole window n times.

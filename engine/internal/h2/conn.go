@@ -47,7 +47,8 @@ type Config struct {
 	Meter   Meter
 	Account budget.Account
 
-	// Indexes makes Respond use a dynamic table.
+	// Indexes makes header blocks use a dynamic table. That is unsafe where the messages of
+	// different clients share the connection.
 	Indexes bool
 
 	// The owner may change these at any time. The window of a stream is opened again only up to
@@ -246,7 +247,9 @@ func (c *Conn) End(why Code) {
 }
 
 func (c *Conn) goAway(last uint32, why Code) {
-	if c.leaving && c.left { // the peer may have repeated later requests elsewhere (RFC 9113 6.8)
+	if c.Client { // The number is that of a stream which the peer has opened.
+		last = 0
+	} else if c.leaving && c.left { // the peer may have repeated later requests elsewhere (RFC 9113 6.8)
 		last = c.limit
 	}
 	c.Out = appendFrame(c.Out, 8, frameGoAway, 0, 0)

@@ -36,6 +36,10 @@ func (c *Conn) beginData(p []byte, length int, flags byte, id uint32) (used int)
 			c.Out = appendShort(c.Out, frameReset, id, uint32(StreamClosed))
 		}
 		return used
+	case c.Client && !s.headed:
+		c.returned(length)
+		c.refuse(s, ProtocolError)
+		return used
 	case s.ended:
 		c.returned(length)
 		c.refuse(s, StreamClosed)

@@ -5,6 +5,8 @@ type Block struct {
 	Fields []Field
 	Over   bool // more than the limits allow; what is beyond them was decoded and thrown away
 
+	NeverIndexed NameSet
+
 	asked // of a request
 
 	size, crumbs int    // These count the bytes as a head of HTTP/1.1 has them, and the cookies.
@@ -26,7 +28,7 @@ type Limits struct {
 // then have different tables, and the connection is lost.
 func (b *Block) decode(t *table, in []byte, lim Limits) bool {
 	b.Fields, b.text, b.Over, b.excess = b.Fields[:0], b.text[:0], false, 0
-	b.size, b.crumbs = 0, 0
+	b.size, b.crumbs, b.NeverIndexed = 0, 0, 0
 	for first := true; len(in) > 0; first = false {
 		var name, value []byte
 		var ok bool
@@ -51,6 +53,9 @@ func (b *Block) decode(t *table, in []byte, lim Limits) bool {
 			continue
 		default:
 			name, value, in, ok = b.literal(t, in)
+			if c&0xf0 == neverIndexed {
+				b.NeverIndexed.Add(name)
+			}
 		}
 		if !ok {
 			return false

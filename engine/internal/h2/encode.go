@@ -32,6 +32,14 @@ func AppendField[T string | []byte](dst []byte, name, value T) []byte {
 	return appendString(dst, value)
 }
 
+// AppendNeverIndexed is AppendField for a field that no later hop may index either.
+func AppendNeverIndexed(dst, name, value []byte) []byte {
+	at := len(dst)
+	dst = AppendField(dst, name, value)
+	dst[at] |= neverIndexed
+	return dst
+}
+
 // AppendStatus writes the pseudo-header field of a response.
 func AppendStatus(dst []byte, status int) []byte {
 	switch status {

@@ -12,7 +12,7 @@ const (
 // connection that lasts for days learns the fields of a changed site.
 const refillAfter = 64 << 10
 
-// encoder writes the response fields of one connection with a dynamic table. The peer must get
+// encoder writes the fields of one connection with a dynamic table. The peer must get
 // every block that it writes, in that order.
 type encoder struct {
 	Index
@@ -30,7 +30,7 @@ func (e *encoder) limit(size uint32) {
 
 // begin writes what has to be at the beginning of a block.
 func (e *encoder) begin(dst []byte) []byte {
-	if e == nil || !e.stale {
+	if !e.stale {
 		return dst
 	}
 	*e = encoder{capacity: e.capacity, Index: Index{data: e.data[:0], entries: e.entries[:0]}}
@@ -41,9 +41,9 @@ func (e *encoder) begin(dst []byte) []byte {
 	return dst
 }
 
-// appendField writes a field whose name is in lower case. A nil encoder has no table.
+// appendField writes a field whose name is in lower case.
 func (e *encoder) appendField(dst, name, value []byte) []byte {
-	if e == nil || Volatile(name) {
+	if Volatile(name) {
 		return AppendField(dst, name, value)
 	}
 	if i, ok := e.Find(name, value); ok {
@@ -51,10 +51,7 @@ func (e *encoder) appendField(dst, name, value []byte) []byte {
 	}
 	switch {
 	case Sensitive(name):
-		at := len(dst)
-		dst = AppendField(dst, name, value)
-		dst[at] |= neverIndexed
-		return dst
+		return AppendNeverIndexed(dst, name, value)
 	case !e.Add(name, value, e.capacity):
 		e.missed += len(value)
 		e.stale = e.missed > refillAfter && e.Len() > 0

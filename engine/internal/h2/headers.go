@@ -125,14 +125,14 @@ func (c *Conn) answer(s *Stream) {
 		return
 	}
 	if b.status >= 200 || b.Over {
-		s.headed, s.ended = true, c.headEnd
-		if !s.Bodiless && b.status != 304 { // whose length is that of the body it stands for
+		if !s.Bodiless && b.status != 204 && b.status != 304 { // These have no body, whatever their length is.
 			s.left = b.Length
 		}
 		if c.headEnd && s.left > 0 {
 			c.refuse(s, ProtocolError)
 			return
 		}
+		s.headed, s.ended = true, c.headEnd
 		if s.ended && s.said {
 			c.close(s)
 		}

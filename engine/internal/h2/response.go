@@ -7,34 +7,40 @@ import "bytes"
 func (c *Conn) Respond(s *Stream, scratch, text []byte, end bool) []byte {
 	status := int(text[9]-'0')*100 + int(text[10]-'0')*10 + int(text[11]-'0') // behind "HTTP/1.1 "
 	block := AppendStatus(c.BeginBlock(s, scratch), status)
-	block = c.encoderFor(s).appendLines(block, text[bytes.IndexByte(text, '\n')+1:])
+	block = c.appendLines(s, block, text[bytes.IndexByte(text, '\n')+1:])
 	c.Head(s, block, end)
 	return block
 }
 
 // SendTrailers ends a message with whole lines of fields. It uses scratch as Respond does.
 func (c *Conn) SendTrailers(s *Stream, scratch, lines []byte) []byte {
-	block := c.encoderFor(s).appendLines(c.BeginBlock(s, scratch), lines)
+	block := c.appendLines(s, c.BeginBlock(s, scratch), lines)
 	c.Head(s, block, true)
 	return block
 }
 
-// BeginBlock begins a header block in scratch. With Indexes, each block must begin so, and must be
-// sent on s before the next one begins.
+// BeginBlock begins a header block in scratch. Each block must begin so, and must be sent on s
+// before the next one begins. A smaller table is confirmed even if it is not used (RFC 7541 4.2).
 func (c *Conn) BeginBlock(s *Stream, scratch []byte) []byte {
-	return c.encoderFor(s).begin(scratch[:0])
+	if s.closed {
+		return scratch[:0]
+	}
+	return c.encoder.begin(scratch[:0])
 }
 
-// encoderFor returns nil for a block that will not be sent, because it must not change the table.
-func (c *Conn) encoderFor(s *Stream) *encoder {
-	if !c.Indexes || s.closed {
-		return nil
+// appendField writes a field of a block for s.
+func (c *Conn) appendField(s *Stream, dst, name, value []byte) []byte {
+	switch {
+	case s.NeverIndexed.Has(name):
+		return AppendNeverIndexed(dst, name, value)
+	case c.Indexes && !s.closed: // A block that will not be sent must not change the table.
+		return c.encoder.appendField(dst, name, value)
 	}
-	return &c.encoder
+	return AppendField(dst, name, value)
 }
 
 // appendLines writes whole lines of fields. Their names are put into lower case where they stand.
-func (e *encoder) appendLines(dst, lines []byte) []byte {
+func (c *Conn) appendLines(s *Stream, dst, lines []byte) []byte {
 	for len(lines) > 2 {
 		colon := bytes.IndexByte(lines, ':')
 		end := colon + bytes.IndexByte(lines[colon:], '\r')
@@ -46,7 +52,7 @@ func (e *encoder) appendLines(dst, lines []byte) []byte {
 			}
 		}
 		if !connects(name) {
-			dst = e.appendField(dst, name, value)
+			dst = c.appendField(s, dst, name, value)
 		}
 	}
 	return dst
@@ -100,8 +106,9 @@ func (b *Block) AppendResponseText(dst []byte, end, head bool) []byte {
 	return append(dst, "\r\n"...)
 }
 
-// AppendRequestBlock writes the header block of a request whose head is there as text: in origin form, with Host first.
-func AppendRequestBlock(dst, text []byte, scheme string) []byte {
+// Request is Respond for a request, whose text is in origin form, with Host first.
+func (c *Conn) Request(s *Stream, scratch, text []byte, scheme string, end bool) []byte {
+	dst := c.BeginBlock(s, scratch)
 	method, rest, _ := bytes.Cut(text, []byte{' '})
 	path, rest, _ := bytes.Cut(rest, []byte{' '})
 	_, rest, _ = bytes.Cut(rest, []byte{'\n'})
@@ -119,9 +126,10 @@ func AppendRequestBlock(dst, text []byte, scheme string) []byte {
 	} else {
 		dst = append(dst, 0x80|6)
 	}
-	dst = AppendField(dst, []byte(":authority"), host[len("Host: "):])
-	dst = AppendField(dst, []byte(":path"), path)
+	dst = c.appendField(s, dst, []byte(":authority"), host[len("Host: "):])
+	dst = c.appendField(s, dst, []byte(":path"), path)
 	dst = AppendField(dst, "te", "trailers") // they are passed on, and servers of gRPC want to hear it
-	var noTable *encoder                     // The requests of different clients share a connection.
-	return noTable.appendLines(dst, rest[1:])
+	dst = c.appendLines(s, dst, rest[1:])
+	c.Head(s, dst, end)
+	return dst
 }

@@ -22,6 +22,10 @@ type Stream struct {
 
 	Bodiless bool // of a request whose response has no body, whatever its Content-Length says
 
+	// NeverIndexed has the names that are sent so on this stream. The owner adds those that have
+	// arrived so on the other side.
+	NeverIndexed NameSet
+
 	Urgency     uint8 // 0 is the most urgent (RFC 9218)
 	Incremental bool
 }

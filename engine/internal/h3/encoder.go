@@ -21,19 +21,22 @@ type encoder struct {
 	index        h2.Index
 	capacity     int
 	acknowledged int
-	instructions []byte // These wait for the encoder stream.
-	lines        []byte // Scratch.
+	instructions []byte     // These wait for the encoder stream.
+	neverIndexed h2.NameSet // The caller sets it for each section.
+	lines        []byte     // Scratch.
 }
 
 // appendSection writes the fields of a response, or its trailers.
 func (e *encoder) appendSection(dst []byte, fields []h2.Field) []byte {
 	required, lines := 0, e.lines[:0]
 	for _, f := range fields {
-		if i, ok := e.entry(f); ok {
+		if e.neverIndexed.Has(f.Name) {
+			lines = appendField(lines, f.Name, f.Value, true)
+		} else if i, ok := e.entry(f); ok {
 			required = max(required, i+1)
 			lines = h2.AppendNumber(lines, 0x80, 6, e.acknowledged-1-i)
 		} else {
-			lines = appendField(lines, f.Name, f.Value)
+			lines = appendField(lines, f.Name, f.Value, false)
 		}
 	}
 	e.lines = lines

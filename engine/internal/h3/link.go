@@ -199,6 +199,7 @@ func (l *link) Trailers(s *h2.Stream, b *h2.Block) {
 }
 
 func (l *link) fields(r *request, b *h2.Block) {
+	l.c.encoder.neverIndexed = b.NeverIndexed
 	l.section = l.c.encoder.appendSection(l.section[:0], b.Fields)
 	l.c.decoderCredit++
 	l.c.sendInstructions()

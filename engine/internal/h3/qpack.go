@@ -48,6 +48,7 @@ func (h *head) decode(in []byte, most int) error {
 func (h *head) field(in []byte) (rest []byte, ok bool) {
 	const ofStatic, ofStaticName = 0x40, 0x10
 	var name, value []byte
+	var neverIndexed bool
 	h.decoded = h.decoded[:0]
 	switch c := in[0]; {
 	case c&0x80 != 0: // a whole entry
@@ -64,7 +65,9 @@ func (h *head) field(in []byte) (rest []byte, ok bool) {
 			return nil, false
 		}
 		name, in = static[i].name, rest
+		neverIndexed = c&0x20 != 0
 	case c&0x20 != 0: // a literal name
+		neverIndexed = c&0x10 != 0
 		if name, in, ok = h.text(in, 3); !ok {
 			return nil, false
 		}
@@ -75,7 +78,11 @@ func (h *head) field(in []byte) (rest []byte, ok bool) {
 		return nil, false
 	}
 	h.note(name, value)
-	h.block = h2.AppendField(h.block, name, value)
+	if neverIndexed {
+		h.block = h2.AppendNeverIndexed(h.block, name, value)
+	} else {
+		h.block = h2.AppendField(h.block, name, value)
+	}
 	return in, true
 }
 
@@ -121,14 +128,15 @@ func (h *head) note(name, value []byte) {
 // the CPU time of a small response, and saves some twenty bytes.
 const codedFrom = 30
 
-// appendField writes a field line without the dynamic table.
-func appendField(dst, name, value []byte) []byte {
+// appendField writes a field line without the dynamic table. marked is set if it has arrived as
+// never indexed.
+func appendField(dst, name, value []byte, marked bool) []byte {
 	i, whole := staticEntry(name, value)
-	if whole {
+	if whole && !marked {
 		return h2.AppendNumber(dst, 0xc0, 6, i)
 	}
 	var neverIndexed byte
-	if h2.Sensitive(name) {
+	if marked || h2.Sensitive(name) {
 		neverIndexed = 1
 	}
 	if i >= 0 {
