@@ -21,20 +21,11 @@ func (p *pool) connect(w *Worker, x *exchange.Exchange) (*server, plan.Failure) 
 		w.group.Freed(p.server)
 		return nil, connectFailure(e)
 	}
-	s := w.spareServer()
-	s.conn = conn{fd: fd, owner: s, local: p.server.Socket != ""}
+	s := p.add(w, conn{fd: fd, local: p.server.Socket != ""}, p.way.withTunnels(p.server))
+	s.x, s.state, s.name = x, serverConnecting, string(x.Attempt.ServerName())
 	if t := &x.Backend().Timeouts; max(t.Response, t.Server, t.Tunnel) > loop.ProbeAfter && !s.local {
 		loop.Probe(fd)
 	}
-	w.serial++
-	s.pool, s.x, s.way, s.serial = p, x, p.way.withTunnels(p.server), w.serial
-	s.state, s.name = serverConnecting, string(x.Attempt.ServerName())
-	s.reused, s.spoke, s.failed, s.more, s.keep = false, false, false, false, false
-	s.holder, s.bound, s.idle = nil, false, 0
-	if s.way.fastcgi && s.program == nil {
-		s.program = &program{s: s}
-	}
-	p.link(s)
 	if e == syscall.EAGAIN {
 		s.unused = w.loop.Now()
 		w.loop.SetTimer(&s.timer, s.unused+int64(knockPause))
@@ -45,6 +36,21 @@ func (p *pool) connect(w *Worker, x *exchange.Exchange) (*server, plan.Failure) 
 		return nil, plan.ConnectError
 	}
 	return s, plan.None
+}
+
+// add makes c, which has a place on the server, a connection of the pool.
+func (p *pool) add(w *Worker, c conn, how way) *server {
+	s := w.spareServer()
+	s.conn = c
+	w.serial++
+	s.owner, s.pool, s.way, s.serial = s, p, how, w.serial
+	s.reused, s.spoke, s.failed, s.more, s.keep = false, false, false, false, false
+	s.holder, s.bound, s.idle = nil, false, 0
+	if how.fastcgi && s.program == nil {
+		s.program = &program{s: s}
+	}
+	p.link(s)
+	return s
 }
 
 // reach begins a connection to s. Who may write to a unix socket is a question of this process's own rights, and not of those that its loops take to look at

@@ -283,21 +283,27 @@ func (s *server) close(reset bool) {
 	case s.state == serverCanceled:
 		s.endCanceled()
 	}
+	w.release(&s.conn, reset)
+	p.server.Release()
+	w.group.Freed(p.server)
+	s.recycle()
+}
+
+// recycle takes s, which has no descriptor any more, out of its pool, and keeps it for reuse.
+func (s *server) recycle() {
+	w, p := s.w, s.pool
 	s.holder = nil
 	w.loop.StopTimer(&s.timer)
 	if s.in != nil {
 		w.bufs.Put(s.in)
 		s.in = nil
 	}
-	w.release(&s.conn, reset)
 	s.state, s.serial = serverFree, 0
 	s.x = nil
 	p.unlink(s)
 	if p.gone && p.unused() {
 		delete(w.pools, p.server.Live)
 	}
-	p.server.Release()
-	w.group.Freed(p.server)
 	s.next, w.spareServers = w.spareServers, s
 	w.toServers.Add(-1)
 	w.vacated()

@@ -1,6 +1,9 @@
 package exchange
 
-import "github.com/skeinlb/skein/engine/plan"
+import (
+	"github.com/skeinlb/skein/engine/internal/waitq"
+	"github.com/skeinlb/skein/engine/plan"
+)
 
 // Host is what the exchanges of a loop need of whoever runs it: the ways to servers, and the other loops.
 type Host interface {
@@ -13,6 +16,9 @@ type Host interface {
 
 	// Unused reports whether an idle connection of this loop has a place on s.
 	Unused(s *plan.Server) bool
+
+	// Detach takes an idle connection to s that any client may use off this loop, or returns nil.
+	Detach(s *plan.Server) waitq.Connection
 
 	// CloseUnused closes an unused connection to s, and says whether there was one.
 	CloseUnused(s *plan.Server) bool

@@ -144,7 +144,10 @@ func (g *Group) offerPlace(s *plan.Server, b *plan.Backend) bool {
 			g.waiters[t].resume(s)
 			return true
 		}
-		// A connection stays on its loop, so the request of another loop gets only its place.
+		if queue.Wants(offer) && g.passConnection(s, b) {
+			return true
+		}
+		// A connection that is reserved for one client can only make room.
 		if !hasPlace(s) && queue.Wants(offer) {
 			closed = g.Host.CloseUnused(s)
 		}
@@ -159,6 +162,21 @@ func (g *Group) offerPlace(s *plan.Server, b *plan.Backend) bool {
 	return granted || closed
 }
 
+// passConnection sends an idle connection to the loop of the first request that waits for s. It
+// reports whether there was one.
+func (g *Group) passConnection(s *plan.Server, b *plan.Backend) bool {
+	connection := g.Host.Detach(s)
+	if connection == nil {
+		return false
+	}
+	if loop, passed := b.Room.Queue.Pass(offerOf(s), s, connection); passed {
+		g.notify(loop, b.Room)
+	} else { // Another loop has served the request meanwhile.
+		connection.Attach(g.ID)
+	}
+	return true
+}
+
 // collectTickets goes on with the requests of this loop that have got a place, or were displaced.
 func (g *Group) collectTickets(room *plan.Room) {
 	for range placesPerTurn {
@@ -171,8 +189,17 @@ func (g *Group) collectTickets(room *plan.Room) {
 	g.due.add(room)
 }
 
+// offerOf describes a place on s. A backup takes new clients only while it is in use, and busy
+// primaries do not bring it into use.
 func offerOf(s *plan.Server) waitq.Offer {
-	return waitq.Offer{ServerID: s.ID, TakesNew: s.TakesNew()}
+	inUse := !s.Backup
+	if s.Backup {
+		s.Room().Backend().Takers(func(o *plan.Server) bool {
+			inUse = o.Live == s.Live
+			return !inUse
+		})
+	}
+	return waitq.Offer{ServerID: s.ID, TakesNew: inUse && s.TakesNew()}
 }
 
 // hasQueue reports whether requests wait for s, so that a new one must not pass them.

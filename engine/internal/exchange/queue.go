@@ -96,8 +96,8 @@ func (a *attempt) turnAway(why plan.Failure) {
 	}
 }
 
-// endWait takes the request out of the queue. If it returns a server, the caller has a place on it.
-func (a *attempt) endWait() *plan.Server {
+// endWait takes the request out of the queue. It returns what the request was granted.
+func (a *attempt) endWait() grant {
 	x := a.x
 	g, room := x.g, a.backend.Room
 	place := room.Queue.Leave(&a.ticket)
@@ -107,21 +107,25 @@ func (a *attempt) endWait() *plan.Server {
 	room.Waiting.Add(-1)
 	x.leaveQueue()
 	g.Loop.StopTimer(&x.timer)
-	return place
+	if connection := a.ticket.TakeConnection(); connection != nil {
+		connection.Attach(g.ID)
+		return grant{server: place}
+	}
+	return grant{server: place, reserved: place != nil}
 }
 
 // unqueue takes the request out of the queue. A place that was on its way to it goes to the next.
 func (a *attempt) unqueue() {
-	if place := a.endWait(); place != nil {
-		a.x.g.releasePlace(place)
+	if turn := a.endWait(); turn.reserved {
+		a.x.g.releasePlace(turn.server)
 	}
 }
 
 // collect goes on with a request that has got a place, or was displaced.
 func (a *attempt) collect() {
 	from := a.x.from
-	if place := a.endWait(); place != nil {
-		a.takeTurn(grant{server: place, reserved: true})
+	if turn := a.endWait(); turn.server != nil {
+		a.takeTurn(turn)
 	} else {
 		a.turnAway(plan.QueueFull)
 	}

@@ -15,6 +15,12 @@ type Server interface {
 	Acquire() bool
 }
 
+// Connection is an open connection that belongs to no loop. It has a place on its server.
+type Connection interface {
+	// Attach makes it an idle connection of the calling loop. It must be called exactly once.
+	Attach(loop int)
+}
+
 // AnyServer is the server ID of a request that is bound to none.
 const AnyServer = 0
 
@@ -40,6 +46,14 @@ type Ticket[S Server] struct {
 	index   [2]int      // Its positions in the heaps, by their direction.
 	waiting bool        // It is in a lane, and in Queue.all.
 	place   S           // A place on this server is reserved for it.
+
+	connection Connection // It has that place; nil: the place is empty.
+}
+
+// TakeConnection returns the connection that has the place which Leave has returned, or nil.
+func (t *Ticket[S]) TakeConnection() (c Connection) {
+	c, t.connection = t.connection, nil
+	return c
 }
 
 // Queue is safe for all loops. The zero value is empty. The mutex is held for O(log n) steps and
@@ -139,14 +153,17 @@ func (q *Queue[S]) TakeFirst(o Offer, loop int) *Ticket[S] {
 
 // Grant reserves a place on s for the first ticket for the offer, and returns the loop that must
 // collect it. So a slow loop neither loses its turn nor holds up the tickets behind it.
-func (q *Queue[S]) Grant(o Offer, s S) (loop int, granted bool) {
+func (q *Queue[S]) Grant(o Offer, s S) (loop int, granted bool) { return q.Pass(o, s, nil) }
+
+// Pass is Grant for the place that c has, unless c is nil.
+func (q *Queue[S]) Pass(o Offer, s S, c Connection) (loop int, passed bool) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	t := q.first(o)
-	if t == nil || !s.Acquire() {
+	if t == nil || c == nil && !s.Acquire() {
 		return 0, false
 	}
-	t.place = s
+	t.place, t.connection = s, c
 	q.deliver(t)
 	return t.request.Loop, true
 }
