@@ -299,6 +299,12 @@ func (c *client) Expired() {
 		c.look()
 		return
 	}
+	if c.state == clientLinger {
+		c.paceLastResponse()
+	}
+	if c.postponeTimeout() {
+		return
+	}
 	switch c.state {
 	case clientHead:
 		c.headExpired()
@@ -320,6 +326,6 @@ func (c *client) Expired() {
 		c.fail(plan.ClientTimeout)
 		c.drop(true)
 	case clientLinger:
-		c.seeOff()
+		c.drop(false)
 	}
 }

@@ -5,6 +5,7 @@ import (
 
 	"github.com/skeinlb/skein/engine/internal/duplex"
 	"github.com/skeinlb/skein/engine/internal/exchange"
+	"github.com/skeinlb/skein/engine/internal/sendq"
 	"github.com/skeinlb/skein/engine/loop"
 )
 
@@ -28,6 +29,8 @@ type conn struct {
 
 	pend []byte // accepted for sending, but the socket is full; on loan from the buffer pool
 	off  int    // 0 <= off <= len(pend): sent already
+
+	delivery sendq.Delivery
 }
 
 // note records an event.

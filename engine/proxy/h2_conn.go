@@ -136,9 +136,7 @@ func (m *h2conn) send() {
 // linger. The client sends WINDOW_UPDATE frames for it, and a closed socket would answer them with a
 // reset, and drop the rest.
 func (m *h2conn) delivers() bool {
-	const controlFrames = 256 // These are not worth waiting for.
-	c := m.c
-	return !m.Stopped() && c.carried == nil && len(c.pend)+loop.Unacked(c.fd) > controlFrames
+	return !m.Stopped() && m.c.undelivered()
 }
 
 // watchOver sets the deadline of a connection on which nothing is under way, or whose client takes nothing.

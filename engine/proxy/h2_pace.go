@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/skeinlb/skein/engine/internal/exchange"
+	"github.com/skeinlb/skein/engine/loop"
 	"github.com/skeinlb/skein/engine/plan"
 )
 
@@ -62,15 +63,22 @@ func (s *h2stream) overdue() plan.Failure {
 	if s.stalled && !s.Blocked() { // it waits for its turn, and the client is not late while it takes other responses
 		p.limit = max(p.limit, m.order.turnAt+int64(s.front.Timeouts.Client))
 	}
+	if now >= p.limit && s.stalled {
+		p.limit = s.lastDelivery() + int64(s.front.Timeouts.Client)
+	}
 	if now >= p.limit {
 		return plan.ClientTimeout
 	}
 	if p.of != noPace && now >= p.due {
 		share := m.c.minRate(p.of) * uint64(grace) / uint64(time.Second)
-		if m.moved-p.connMark >= share {
+		moved := m.moved
+		if p.of == takesResponse { // Bytes count when they have arrived.
+			moved -= min(moved, uint64(len(m.c.pend)-m.c.off+loop.Unacked(m.c.fd)))
+		}
+		if moved >= p.connMark+share {
 			share = 0
 		}
-		p.due, p.connMark = now+grace, m.moved
+		p.due, p.connMark = now+grace, moved
 		if !p.keeps(p.moved, share) {
 			if p.of == sendsBody {
 				return plan.SlowRequest

@@ -231,7 +231,12 @@ func (s *h2stream) Expired() {
 	}
 	whose := plan.ClientTimeout
 	if s.tunnel.open {
-		_, whose = patience(s.front, x.Backend())
+		var silence int64
+		silence, whose = patience(s.front, x.Backend())
+		if l, until := s.m.w.loop, max(s.lastDelivery(), x.LastDelivery())+silence; until > l.Now() {
+			l.SetTimer(&s.timer, until)
+			return
+		}
 	} else if whose = s.overdue(); whose == plan.None {
 		return
 	}

@@ -100,16 +100,12 @@ func (c *client) rests(most int64) {
 	c.w.loop.SetTimer(&c.timer, at)
 }
 
-// seeOff ends a client that has been lingered for. What the kernel has not delivered by then it would go on delivering without
-// us, for as long as the client cares to acknowledge a byte now and then.
-func (c *client) seeOff() {
-	if c.pace.of == noPace && c.front.MinRate.Response > 0 && loop.Unacked(c.fd) > 1 { // the end itself counts as one
-		now := c.w.loop.Now()
-		c.pace = pace{of: takesLast, due: now, limit: now + int64(c.front.Timeouts.Client)}
-		c.look()
-		return
+// paceLastResponse applies min_rate to a client that has been lingered for. Otherwise it could hold
+// the kernel's buffer by acknowledging a byte now and then.
+func (c *client) paceLastResponse() {
+	if c.pace.of == noPace && c.front.MinRate.Response > 0 {
+		c.pace = pace{of: takesLast, due: c.w.loop.Now()}
 	}
-	c.drop(false)
 }
 
 // look measures a client whose timer has fired for that.

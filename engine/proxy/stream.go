@@ -176,7 +176,7 @@ func (c *client) left() (*conn, *flow) {
 func (c *client) deliver() {
 	l, p := c.w.loop, &c.pace
 	left, into := c.left()
-	n := uint64(loop.Unacked(left.fd))
+	n := uint64(len(left.pend) - left.off + loop.Unacked(left.fd))
 	if n == 0 || n == 1 && into.closed { // the end counts as one
 		c.drop(true)
 		return

@@ -89,6 +89,8 @@ func (x *Exchange) Expired() {
 	case x.Body.isGathering(): // The disk hangs.
 		x.Page(503, plan.Internal, message.OK)
 	case x.stage == asked && x.awaiting && x.Attempt.countOverdue():
+	case x.postponeTimeout():
+		return
 	case x.stage == asked:
 		kind := plan.ResponseTimeout
 		if x.to.Room() == 0 {
@@ -103,6 +105,35 @@ func (x *Exchange) Expired() {
 		x.cut(Reset)
 	}
 	from.Settle()
+}
+
+// LastDelivery returns when the server last acknowledged a part of the request, or 0.
+func (x *Exchange) LastDelivery() int64 {
+	if to, ok := x.to.(Deliverer); ok {
+		return to.LastDelivery()
+	}
+	return 0
+}
+
+// postponeTimeout sets the server's timer again if the server has taken bytes since it was set, and
+// reports whether it has.
+func (x *Exchange) postponeTimeout() bool {
+	last := x.LastDelivery()
+	if last == 0 {
+		return false
+	}
+	timeout := int64(x.Backend().Timeouts.Server)
+	switch {
+	case x.stage == asked && x.awaiting:
+		timeout = int64(x.Backend().Timeouts.Response)
+	case x.stage == hearing:
+		timeout = min(timeout, maxDeaf)
+	}
+	if last+timeout <= x.g.Loop.Now() {
+		return false
+	}
+	x.g.Loop.SetTimer(&x.timer, last+timeout)
+	return true
 }
 
 // Late handles a client that has let its deadline pass, or is too slow. One that has yet to be answered can be told why.

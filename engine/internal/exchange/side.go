@@ -56,6 +56,12 @@ type Hearer interface {
 	Hears() bool
 }
 
+// Deliverer is a server side whose server gets the request later than the side takes it.
+type Deliverer interface {
+	// LastDelivery returns when the server last acknowledged new bytes, in the loop's time, or 0.
+	LastDelivery() int64
+}
+
 // Taker takes the other side's body, at its own pace.
 type Taker interface {
 	// Room is how many bytes are taken now. Who says 0 has the other side resumed when that changes.

@@ -109,6 +109,16 @@ func (c *Conn) Took(s *Stream, n int) {
 	c.reopen(s)
 }
 
+// TookSlowly is Took for a body that moves so slowly that the peer should learn of each step.
+func (c *Conn) TookSlowly(s *Stream, n int) {
+	due := s.due
+	c.Took(s, n)
+	if n > 0 && s.due == due && !s.closed && !s.ended {
+		c.Out = appendShort(c.Out, frameWindow, s.ID, uint32(n))
+		s.due += n
+	}
+}
+
 // reopen opens the window of a stream again, if enough of it is free.
 func (c *Conn) reopen(s *Stream) {
 	if s.ended {

@@ -241,7 +241,7 @@ func (r *request) drain() {
 		p, body := r.out, r.body
 		r.out, r.body = nil, 0
 		c.mu.Unlock()
-		err := r.write(p)
+		body, err := r.write(p, body)
 		if err == nil { // After an error, quic-go may still refer to p.
 			recycle(p)
 		}
@@ -257,20 +257,35 @@ func (r *request) drain() {
 	r.conclude()
 }
 
-// write waits until QUIC has taken p, and fails if the client takes nothing for too long. The loop's own timeout cannot end this wait, and does not run
-// for a response that the link has taken whole. It is called without the mutex.
-func (r *request) write(p []byte) error {
-	for {
-		_ = r.str.SetWriteDeadline(time.Now().Add(r.c.o.Limits().Client))
+// progressInterval bounds the time until the loop learns that a slow client has taken something.
+const progressInterval = time.Second
+
+// write waits until QUIC has taken p, which has so many bytes of the body. It returns how many of
+// those it has not reported to the loop. It is called without the mutex.
+//
+// It fails if the client takes nothing for too long. The loop's own timeout cannot end this wait,
+// and does not run for a response that the link has taken whole.
+func (r *request) write(p []byte, body int) (unreported int, err error) {
+	timeout := r.c.o.Limits().Client
+	for movedAt := time.Now(); ; {
+		_ = r.str.SetWriteDeadline(time.Now().Add(min(timeout/4, progressInterval)))
 		before := r.c.written.Load()
 		n, err := r.str.Write(p)
-		r.c.written.Add(uint64(n))
-		// QUIC does not say whether a stream waits for its window or behind more urgent ones. So it is given up only if no response has moved.
-		if !errors.Is(err, os.ErrDeadlineExceeded) || r.c.written.Load() == before || n == 0 && r.isCut() {
-			_ = r.str.SetWriteDeadline(time.Time{})
-			return err
+		// QUIC does not show whether a stream waits for its window or behind more urgent ones. So it is
+		// given up only if no response has moved.
+		if r.c.written.Add(uint64(n)) != before {
+			movedAt = time.Now()
 		}
-		p = p[n:]
+		if !errors.Is(err, os.ErrDeadlineExceeded) || time.Since(movedAt) >= timeout || n == 0 && r.isCut() {
+			_ = r.str.SetWriteDeadline(time.Time{})
+			return body, err
+		}
+		taken := min(n, body)
+		p, body = p[n:], body-taken
+		r.c.mu.Lock()
+		r.link.http.TookSlowly(&r.Stream, taken)
+		r.link.flush()
+		r.c.mu.Unlock()
 	}
 }
 

@@ -1,0 +1,28 @@
+package sendq
+
+import (
+	"time"
+
+	"golang.org/x/sys/unix"
+)
+
+// Delivery is the clock of a connection's progress: when its peer last acknowledged new bytes. The
+// kernel wakes a writer only when much of its buffer is free, so writes do not show that.
+//
+// It is read only when a timeout is due, and costs nothing before. The zero value is ready.
+type Delivery struct {
+	acked uint64
+	at    int64
+}
+
+// Last returns that time on the clock of now, in nanoseconds. It is 0 if the socket is not TCP.
+func (d *Delivery) Last(fd int, now int64) int64 {
+	var info unix.TCPInfo
+	if readInfo(fd, &info) && info.Bytes_acked != d.acked {
+		// Probes of a closed window are acknowledged, and data for a dead peer is sent again. So only
+		// the earlier of the two events shows progress.
+		silence := time.Duration(max(info.Last_data_sent, info.Last_ack_recv)) * time.Millisecond
+		d.acked, d.at = info.Bytes_acked, now-int64(silence)
+	}
+	return d.at
+}
