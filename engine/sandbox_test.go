@@ -19,13 +19,7 @@ import (
 
 // A sandbox forbids splice, IPv6 is off, and there is one processor for all: the engine says so, once each, and serves.
 func TestServesWhereSpliceAndIPv6AreForbidden(t *testing.T) {
-	const inside = "SKEIN_TEST_SANDBOX"
-	if os.Getenv(inside) == "" {
-		cmd := exec.Command(os.Args[0], "-test.run=^"+t.Name()+"$", "-test.v")
-		cmd.Env = append(os.Environ(), inside+"=1", "GOMAXPROCS=1")
-		if out, err := cmd.CombinedOutput(); err != nil || !bytes.Contains(out, []byte("--- PASS")) {
-			t.Fatalf("%v\n%s", err, out)
-		}
+	if !inOwnProcess(t) {
 		return
 	}
 	forbid(t)
@@ -66,14 +60,53 @@ func TestServesWhereSpliceAndIPv6AreForbidden(t *testing.T) {
 	}
 }
 
+// inOwnProcess reports whether the test has a process for itself. Otherwise it runs the test in one.
+func inOwnProcess(t *testing.T) bool {
+	const inside = "SKEIN_TEST_SANDBOX"
+	if os.Getenv(inside) != "" {
+		return true
+	}
+	cmd := exec.Command(os.Args[0], "-test.run=^"+t.Name()+"$", "-test.v")
+	cmd.Env = append(os.Environ(), inside+"=1", "GOMAXPROCS=1")
+	if out, err := cmd.CombinedOutput(); err != nil || !bytes.Contains(out, []byte("--- PASS")) {
+		t.Fatalf("%v\n%s", err, out)
+	}
+	return false
+}
+
+// Linux 5.10 returns 0 from a read that would wait, and kernels before 5.6 have no openat2.
+func TestFilesAreWholeOnOldKernels(t *testing.T) {
+	if !inOwnProcess(t) {
+		return
+	}
+	root, content := www(t, ""), noise(1<<20)
+	put(t, root, "index.html", content)
+	install(t, []unix.SockFilter{
+		{Code: load, K: 0},
+		{Code: equal, K: unix.SYS_OPENAT2, Jf: 1},
+		{Code: ret, K: unix.SECCOMP_RET_ERRNO | uint32(unix.ENOSYS)},
+		{Code: equal, K: unix.SYS_PREADV2, Jf: 3},
+		{Code: load, K: 56}, // The sixth argument.
+		{Code: equal, K: unix.RWF_NOWAIT, Jf: 1},
+		{Code: ret, K: unix.SECCOMP_RET_ERRNO},
+		{Code: ret, K: unix.SECCOMP_RET_ALLOW},
+	})
+	r := start(t, engine.Options{}, func(port int) string { return filesFrontend(port, root, "") })
+	if _, got := r.get(""); got != string(content) {
+		t.Errorf("got %d of %d bytes", len(got), len(content))
+	}
+}
+
+// These are instructions of a seccomp filter.
+const (
+	load  = unix.BPF_LD | unix.BPF_W | unix.BPF_ABS
+	equal = unix.BPF_JMP | unix.BPF_JEQ | unix.BPF_K
+	ret   = unix.BPF_RET | unix.BPF_K
+)
+
 // forbid takes splice and sockets of IPv6 away from this process for good.
 func forbid(t *testing.T) {
 	t.Helper()
-	const (
-		load  = unix.BPF_LD | unix.BPF_W | unix.BPF_ABS
-		equal = unix.BPF_JMP | unix.BPF_JEQ | unix.BPF_K
-		ret   = unix.BPF_RET | unix.BPF_K
-	)
 	filter := []unix.SockFilter{
 		{Code: load, K: 0}, // the number of the system call
 		{Code: equal, K: unix.SYS_SPLICE, Jt: 3},
@@ -84,6 +117,11 @@ func forbid(t *testing.T) {
 		{Code: ret, K: unix.SECCOMP_RET_ALLOW},
 		{Code: ret, K: unix.SECCOMP_RET_ERRNO | uint32(unix.EAFNOSUPPORT)},
 	}
+	install(t, filter)
+}
+
+// install applies a seccomp filter to all threads.
+func install(t *testing.T, filter []unix.SockFilter) {
 	prog := unix.SockFprog{Len: uint16(len(filter)), Filter: &filter[0]}
 	runtime.LockOSThread()
 	defer runtime.UnlockOSThread()

@@ -101,7 +101,7 @@ func (m *Memory) holds(f *file, at, n, now int64) bool {
 	into.SetLen(1)
 	from, end := at, at+n
 	for ; at < end; at += page - at%page {
-		if got, e := preadv2(true, f.fd, &into, at, unix.RWF_NOWAIT); e != 0 || got == 0 {
+		if _, e := preadv2(true, f.fd, &into, at, unix.RWF_NOWAIT); e != 0 {
 			return false
 		}
 	}

@@ -48,6 +48,11 @@ func preadv2(quick bool, fd int, into *unix.Iovec, at int64, how uintptr) (int, 
 		} else {
 			n, _, e = syscall.Syscall6(unix.SYS_PREADV2, uintptr(fd), uintptr(unsafe.Pointer(into)), 1, uintptr(at), uintptr(uint64(at)>>32), how)
 		}
+		// Linux 5.9 and 5.10 return 0 for data that is not in memory (readv(2), BUGS). A read that may
+		// wait finds out whether the file really ends here.
+		if n == 0 && e == 0 && how&unix.RWF_NOWAIT != 0 {
+			return 0, syscall.EAGAIN
+		}
 		if e != syscall.EINTR {
 			return int(n), e
 		}
