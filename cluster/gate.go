@@ -22,6 +22,9 @@ const (
 	// because a node may be alone for weeks.
 	pollSoon   = 200 * time.Millisecond
 	pollRarely = time.Second
+	// positionLife is how long the last answer of a node counts while it does not give the next. A
+	// node that was ahead and has failed since must not keep this one from serving.
+	positionLife = time.Second
 	// leaderCalls is the time in which a leader reaches a node that has started.
 	leaderCalls = rpcTimeout + dialTimeout
 )
@@ -133,13 +136,15 @@ func (g *gate) run(ctx context.Context) {
 func (g *gate) poll(ctx context.Context, node string) {
 	for {
 		_, leaderChanged := g.c.leadership.Watch()
-		p := g.c.positionOf(ctx, node, rpcTimeout)
-		g.peers.Update(func(old positions) positions {
-			now := positions{}
-			maps.Copy(now, old)
-			now[node] = p
-			return now
-		})
+		answer := make(chan *position, 1)
+		go func() { answer <- g.c.positionOf(ctx, node, rpcTimeout) }()
+		select {
+		case p := <-answer:
+			g.note(node, p)
+		case <-time.After(positionLife):
+			g.note(node, nil)
+			g.note(node, <-answer)
+		}
 		pause := pollSoon
 		if time.Since(g.c.born) > firstElection {
 			pause = pollRarely
@@ -148,6 +153,16 @@ func (g *gate) poll(ctx context.Context, node string) {
 			return
 		}
 	}
+}
+
+// note stores the position of a node, which is nil if the node does not answer.
+func (g *gate) note(node string, p *position) {
+	g.peers.Update(func(old positions) positions {
+		now := positions{}
+		maps.Copy(now, old)
+		now[node] = p
+		return now
+	})
 }
 
 // caughtUp reports whether this node has applied what a confirmed leader had when it was asked.

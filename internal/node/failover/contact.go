@@ -70,7 +70,9 @@ func (f *Controller) watchContact(ctx context.Context) {
 			ctx, cancel := context.WithCancel(ctx)
 			var done sync.WaitGroup
 			if h.heard == 0 || h.missing > 0 {
-				urgent := h.heard < before[name].heard && !announces(guard)
+				// A peer that starts and is not heard finds the same at the same moment.
+				worse := h.heard < before[name].heard || h.missing > before[name].missing
+				urgent := worse && !announces(guard)
 				done.Go(func() { f.listen(ctx, name, urgent, h.missing > 0) })
 			}
 			running[name] = listening{h, func() {
