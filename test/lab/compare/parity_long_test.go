@@ -83,6 +83,16 @@ func (s situation) next(r *rand.Rand) situation {
 	return n
 }
 
+// entered returns the hosts that are in the condition c, and were not before.
+func (s situation) entered(before situation, c condition) (hosts []int) {
+	for i := range s.hosts {
+		if s.hosts[i] == c && before.hosts[i] != c {
+			hosts = append(hosts, i)
+		}
+	}
+	return hosts
+}
+
 // The same schedules of faults run on skein and on tuned keepalived with HAProxy, side by side.
 func TestServesWheneverKeepalivedDoes(t *testing.T) {
 	if enterErr != nil {
@@ -107,6 +117,13 @@ func TestServesWheneverKeepalivedDoes(t *testing.T) {
 				both.Go(func() error { return theirs.change(t.Context(), before, now) })
 				if err := both.Wait(); err != nil {
 					t.Fatalf("%+v: %v", now, err)
+				}
+				// A host that stops serves on for a while. The situation begins when it has ended.
+				if stopping := now.entered(before, stopped); len(stopping) > 0 {
+					for _, i := range stopping {
+						<-ours.proxy(ours.balancers()[i]).Done()
+					}
+					begin = time.Now()
 				}
 				time.Sleep(time.Until(begin.Add(stepTime)))
 				judgeStep(t, now, ours.observe(begin), theirs.observe(begin))
@@ -213,7 +230,7 @@ func replaceDir(dir, with string) error {
 func (v *site) change(ctx context.Context, from, to situation) error {
 	ctx, cancel := context.WithTimeout(ctx, bootPatience)
 	defer cancel()
-	err := v.rewire(to)
+	err := errors.Join(v.healSplit(from, to), v.rewire(to))
 	var hosts errgroup.Group
 	for i, h := range v.balancers() {
 		switch {
@@ -224,6 +241,21 @@ func (v *site) change(ctx context.Context, from, to situation) error {
 		}
 	}
 	return errors.Join(err, hosts.Wait(), v.rewire(to)) // A host that has booted has a new port.
+}
+
+// healSplit joins the halves for a moment if hosts change sides. Otherwise chance would decide
+// whether they notice each other while the links are changed one by one.
+func (v *site) healSplit(from, to situation) error {
+	returning := from.entered(to, farHalf)
+	if len(returning) == 0 || len(to.entered(from, farHalf)) == 0 {
+		return nil
+	}
+	joined := situation{slices.Clone(from.hosts), from.noGateway}
+	for _, i := range returning {
+		joined.hosts[i] = healthy
+	}
+	defer time.Sleep(500 * time.Millisecond)
+	return v.rewire(joined)
 }
 
 func (v *site) inflict(ctx context.Context, h *lab.Host, c condition) error {
@@ -249,6 +281,7 @@ func (v *site) repair(ctx context.Context, h *lab.Host, c condition) error {
 	}
 	switch c {
 	case off, reverted:
+		<-v.proxy(h).Done() // Until it is reaped, start takes it for running.
 		if err := errors.Join(h.PowerOn(), v.connect(h)); err != nil {
 			return err
 		}
