@@ -8,25 +8,26 @@ import (
 
 // Counters are one loop's share of a Stats. Only that loop adds; any goroutine reads.
 type Counters struct {
-	Connections Counter    // accepted (frontend), opened (server)
-	Ended       Counter    // of those, closed again (frontend)
-	Requests    Counter    // HTTP requests or TCP sessions begun
-	Active      Gauge      // of those, under way (backend); what waits in its queue is
-	Reused      Counter    // requests sent on a connection that had been used before
-	Retries     Counter    // tried again on another server or connection
-	BytesIn     Counter    // from the client
-	BytesOut    Counter    // to the client
-	Idle        Counter    // connections that ended after their idle time; nothing was lost by it
-	Handshakes  Counter    // of TLS, completed
-	Resumed     Counter    // of those, with an earlier session
-	Waiting     Gauge      // in the queue (backend)
-	MostWaiting Gauge      // that Waiting ever was
-	Overdue     Counter    // requests that have waited four seconds for their response (server)
-	Status      [6]Counter // responses by class: Status[2] counts 2xx
-	Failures    [NumFailures]Counter
-	Malformed   [h1.NumErrors]Counter // messages refused, by reason
-	spans       spans
-	_           [64]byte // whatever is allocated next to it belongs to another loop
+	Connections  Counter    // accepted (frontend), opened (server)
+	Ended        Counter    // of those, closed again (frontend)
+	Requests     Counter    // HTTP requests or TCP sessions begun
+	Active       Gauge      // of those, under way (backend); what waits in its queue is
+	Reused       Counter    // requests sent on a connection that had been used before
+	Retries      Counter    // tried again on another server or connection
+	BytesIn      Counter    // from the client
+	BytesOut     Counter    // to the client
+	Idle         Counter    // connections that ended after their idle time; nothing was lost by it
+	Handshakes   Counter    // of TLS, completed
+	Resumed      Counter    // of those, with an earlier session
+	Waiting      Gauge      // in the queue (backend)
+	MostWaiting  Gauge      // that Waiting ever was
+	Overdue      Counter    // requests that have waited four seconds for their response (server)
+	Redispatched Counter    // Requests that went to another server after this one had failed.
+	Status       [6]Counter // responses by class: Status[2] counts 2xx
+	Failures     [NumFailures]Counter
+	Malformed    [h1.NumErrors]Counter // messages refused, by reason
+	spans        spans
+	_            [64]byte // whatever is allocated next to it belongs to another loop
 }
 
 // Took counts the length of a span, in nanoseconds, for c and for others, which may be nil.
@@ -81,11 +82,12 @@ type Totals struct {
 	Connections, Ended, Requests, Reused, Retries, BytesIn, BytesOut, Idle, Handshakes, Resumed uint64
 	Active, Waiting, MostWaiting                                                                int64 // MostWaiting on one loop
 
-	Overdue   uint64
-	Status    [6]uint64
-	Failures  [NumFailures]uint64
-	Malformed [h1.NumErrors]uint64
-	Times     [NumSpans]*Times // nil: there was none
+	Overdue      uint64
+	Redispatched uint64
+	Status       [6]uint64
+	Failures     [NumFailures]uint64
+	Malformed    [h1.NumErrors]uint64
+	Times        [NumSpans]*Times // nil: there was none
 }
 
 // Failed returns how many requests and sessions did not get what they came for.
@@ -120,6 +122,7 @@ func (s *Stats) Totals() Totals {
 		t.Waiting += c.Waiting.Load()
 		t.MostWaiting = max(t.MostWaiting, c.MostWaiting.Load())
 		t.Handshakes += c.Handshakes.Load()
+		t.Redispatched += c.Redispatched.Load()
 		t.Overdue += c.Overdue.Load()
 		t.Resumed += c.Resumed.Load()
 		addAll(t.Status[:], c.Status[:])

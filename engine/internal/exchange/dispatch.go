@@ -60,6 +60,9 @@ func (a *attempt) dispatchWith(turn *grant, text []byte, more bool) {
 			x.rec.backend.Retries.Inc()
 			x.rec.retries++
 			x.rec.moved = true
+			if a.target != nil && a.target != s {
+				x.rec.server.Redispatched.Inc()
+			}
 		}
 		behindQueue := s != turn.server && hasQueue(s)
 		if !a.fresh && !behindQueue {

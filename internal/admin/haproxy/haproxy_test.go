@@ -10,6 +10,7 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -106,10 +107,11 @@ func TestTheSocketAnswersInHAProxysWords(t *testing.T) {
 	path := socketPath(t)
 	running(t, path)
 	for line, want := range map[string]string{
-		"show stat":                       `\nweb,FRONTEND,,,2,,,6,.*\nshop:prod,a,.*,UP,1,1,0,.*\nshop:prod,b,.*,DOWN,.*,HTTP 503; want 200,.*\nshop:prod,BACKEND,.*,UP,1,1,0,.*\n\n$`,
+		"show stat":                       `\nweb,FRONTEND,,,2,,\d+,6,.*\nshop:prod,a,.*,UP,1,1,0,.*\nshop:prod,b,.*,DOWN,.*,HTTP 503; want 200,.*\nshop:prod,BACKEND,.*,UP,1,1,0,.*\n\n$`,
 		"show stat shop:prod 4 2":         `^# pxname,.*\nshop:prod,b,.*\n\n$`,
 		"show servers state shop:prod":    `\n3 shop:prod 1 a 192.0.2.1 2 0 1 1 .*\n3 shop:prod 2 b 192.0.2.2 0 `,
 		"get weight #3/#1; get weight a":  `^1 \(initial 1\)\n\nRequire 'backend/server'.\n\n$`,
+		"show info":                       `^Name: HAProxy\n`,
 		"get weight shop/a":               `^No such backend.`,
 		"get weight":                      `^Usage`,
 		"disable server shop:prod/a":      `^Permission denied\n\n$`,
@@ -122,6 +124,25 @@ func TestTheSocketAnswersInHAProxysWords(t *testing.T) {
 	} {
 		if got := ask(t, path, line+"\n"); !regexp.MustCompile(want).MatchString(got) {
 			t.Errorf("%.40s: got %q, want %s", line, got, want)
+		}
+	}
+}
+
+// Zabbix marks an item as unsupported if its column is empty.
+func TestTheCountersThatZabbixReadsAreFilled(t *testing.T) {
+	path := socketPath(t)
+	running(t, path)
+	stat := ask(t, path, "show stat\n")
+	for row, read := range map[string]string{
+		"web,FRONTEND":      "scur slim ereq dreq bin bout",
+		"shop:prod,BACKEND": "econ dresp eresp qcur wredis wretr stot weight act bck",
+		"shop:prod,a":       "econ dresp eresp qcur wredis wretr stot weight act bck lbtot",
+	} {
+		values := strings.Split(stat[strings.Index(stat, row):], ",")
+		for column := range strings.FieldsSeq(read) {
+			if values[slices.Index(columns, column)] == "" {
+				t.Errorf("%s has no %s", row, column)
+			}
 		}
 	}
 }

@@ -123,11 +123,9 @@ func (a *Adapter) info(t *table) []fact {
 		requests += t.stats.Frontends[i].Requests
 		handshakes += t.stats.Frontends[i].Handshakes
 	}
-	var files syscall.Rlimit
-	_ = syscall.Getrlimit(syscall.RLIMIT_NOFILE, &files) // It fails only for an unknown resource.
 	age := int(time.Since(a.started).Seconds())
 	return []fact{
-		{"Name", "", "skein"},
+		{"Name", "", "HAProxy"}, // Libraries refuse a socket with another name.
 		{"Version", "build_info", "2.6.0-skein-" + a.from.Version}, // Tools choose their commands by the number.
 		{"Release_date", "", "-"},
 		{"Nbthread", "nbthread", fmt.Sprint(len(t.stats.Loops))},
@@ -136,8 +134,8 @@ func (a *Adapter) info(t *table) []fact {
 		{"Pid", "", fmt.Sprint(os.Getpid())},
 		{"Uptime", "", fmt.Sprintf("%dd %dh%02dm%02ds", age/86400, age/3600%24, age/60%60, age%60)},
 		{"Uptime_sec", "uptime_seconds", fmt.Sprint(age)},
-		{"Ulimit-n", "max_fds", fmt.Sprint(files.Cur)},
-		{"Maxconn", "max_connections", fmt.Sprint(files.Cur / 2)}, // HAProxy derives it in the same way.
+		{"Ulimit-n", "max_fds", fmt.Sprint(descriptorLimit())},
+		{"Maxconn", "max_connections", fmt.Sprint(descriptorLimit() / 2)}, // HAProxy derives it in the same way.
 		{"CurrConns", "current_connections", fmt.Sprint(sum["scur"])},
 		{"CumConns", "connections_total", fmt.Sprint(sum["stot"])},
 		{"CumReq", "requests_total", fmt.Sprint(requests)},
@@ -150,6 +148,12 @@ func (a *Adapter) info(t *table) []fact {
 		{"TotalBytesOut", "bytes_out_total", fmt.Sprint(sum["bout"])},
 		{"Start_time_sec", "start_time_seconds", fmt.Sprint(a.started.Unix())},
 	}
+}
+
+func descriptorLimit() uint64 {
+	var files syscall.Rlimit
+	_ = syscall.Getrlimit(syscall.RLIMIT_NOFILE, &files) // It fails only for an unknown resource.
+	return files.Cur
 }
 
 func (s *session) showInfo(_ context.Context, args []string) error {

@@ -157,6 +157,10 @@ func (r *row) traffic(t *plan.Totals, http bool) {
 	r.count("bin", t.BytesIn)
 	r.count("bout", t.BytesOut)
 	r.failures("eint", t, plan.Internal)
+	r.count("dresp", 0) // No rule denies a response.
+	if r.kind != serverRow {
+		r.failures("dreq", t, plan.RateLimit, plan.Unauthorized, plan.ClientUnproven, plan.Dropped, plan.Delayed)
+	}
 	r.values["mode"] = "tcp"
 	if http {
 		r.values["mode"] = "http"
@@ -170,6 +174,9 @@ func (r *row) traffic(t *plan.Totals, http bool) {
 	}
 	r.count("stot", t.Requests)
 	r.count("wretr", t.Retries)
+	r.count("lbtot", t.Requests)
+	r.count("qcur", 0) // All requests wait in the queue of the backend.
+	r.failures("srv_abrt", t, plan.ServerClosed)
 	r.failures("econ", t, plan.ConnectRefused, plan.ConnectTimeout, plan.ConnectError, plan.NoServer, plan.QueueTimeout, plan.QueueFull)
 	r.failures("eresp", t, plan.ServerClosed, plan.ServerMalformed, plan.ResponseTimeout, plan.ServerTimeout)
 	for span, times := range t.Times {
@@ -190,8 +197,10 @@ func (t *table) addFrontend(conf *config.Frontend, f *engine.FrontendStats) {
 	r.count("conn_tot", f.Connections)
 	r.failures("dcon", &f.Totals, plan.Denied)
 	r.failures("ereq", &f.Totals, plan.ClientMalformed, plan.HeadersTimeout)
-	if conf.Caps.Connections > 0 {
-		r.counts["slim"] += int64(conf.Caps.Connections)
+	if own := int64(conf.Caps.Connections); own > 0 {
+		r.counts["slim"] += own
+	} else {
+		r.counts["slim"] = int64(descriptorLimit() / 2) // As Maxconn.
 	}
 }
 
@@ -227,6 +236,7 @@ func (t *table) addBackend(conf *config.Backend, b *engine.BackendStats, http bo
 		for _, r := range []*row{own, r} {
 			r.count("connect", s.Connections)
 			r.count("reuse", s.Reused)
+			r.count("wredis", s.Redispatched)
 		}
 		// The server in the backend of the same name stands for its copies.
 		if own.members != nil && b.Name != proxy {
