@@ -36,7 +36,7 @@ manual: ## dist/manual: the pages of docs/ and the API's reference as a website,
 package-test: ## two bare hosts install the package, become a pair, lose a node, are upgraded and remove it; needs root
 	scripts/package-test
 
-kernel-test: ## the tests of nftables rules and eBPF programs under Debian's kernel, in an emulated machine
+kernel-test: ## nftables rules and eBPF programs under Linux 6.1, and a pair under 5.10, in an emulated machine
 	scripts/kernel-test
 
 check: ## the inner loop: lint and unit tests of what has changed on this branch, or since the commit BASE

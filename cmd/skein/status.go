@@ -255,6 +255,9 @@ func (c *cli) nodeTable(nodes []api.NodeStatus, wide bool) *table {
 		if n.Summary != "" {
 			t.note(tn, clean(n.Summary))
 		}
+		if why, half := strings.CutPrefix(r.Guard.Gate, "incoming: "); half {
+			t.note(tn, clean(why))
+		}
 		for _, why := range r.HostUnfit {
 			t.note(warn, clean(why))
 		}

@@ -9,6 +9,7 @@ import (
 	"github.com/skeinlb/skein/config"
 	"github.com/skeinlb/skein/engine/accesslog"
 	"github.com/skeinlb/skein/engine/internal/message"
+	"github.com/skeinlb/skein/engine/internal/waitq"
 	"github.com/skeinlb/skein/engine/loop"
 	"github.com/skeinlb/skein/engine/plan"
 )
@@ -204,3 +205,5 @@ func TestANewRequestLeavesAFreePlaceToOneThatWaits(t *testing.T) {
 		t.Errorf("%d places are taken, and the new request waits: %v", n, x.Attempt.queued())
 	}
 }
+
+func (*crowd) Detach(*plan.Server) waitq.Connection { return nil }

@@ -6,7 +6,6 @@ package syns
 
 import (
 	"encoding/binary"
-	"errors"
 	"fmt"
 	"net/netip"
 
@@ -37,7 +36,9 @@ func Open() (*Sampler, error) {
 	s := &Sampler{fd: fd}
 	// With a socket for IP alone, the kernel would copy every packet before the filter sees it.
 	all := binary.NativeEndian.Uint16(binary.BigEndian.AppendUint16(nil, unix.ETH_P_ALL))
-	err = errors.Join(s.setFilter(), unix.SetsockoptInt(fd, unix.SOL_PACKET, unix.PACKET_IGNORE_OUTGOING, 1))
+	// This only saves work, and Linux before 4.20 lacks it. The filter drops outgoing packets too.
+	_ = unix.SetsockoptInt(fd, unix.SOL_PACKET, unix.PACKET_IGNORE_OUTGOING, 1)
+	err = s.setFilter()
 	if err == nil {
 		err = unix.Bind(fd, &unix.SockaddrLinklayer{Protocol: all})
 	}

@@ -5,6 +5,7 @@ import (
 	"maps"
 	"net/netip"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/skeinlb/skein/api"
@@ -215,7 +216,7 @@ func (f *Controller) reportPeers(guard vip.State) (all []api.PeerReport) {
 func (f *Controller) guardAlarms(as *fact.Set, view *state.View, guard vip.State) {
 	if !guard.Connected {
 		as.Add(fact.GuardDown, "", "`systemctl status skein-guard` on that host, or guard.log in its data_dir, says why", "the guard does not run, so this node cannot hold an address: %s", guard.Problem)
-	} else if f.Node.Role == config.Balancer && usesARP(view) && guard.Gate != "" && guard.Gate != "nftables" {
+	} else if f.Node.Role == config.Balancer && usesARP(view) && strings.HasPrefix(guard.Gate, "none") {
 		as.Add(fact.ARPGateMissing, "", "`modprobe nf_tables` on this host", "the ARP gate does not work, so this host would answer for an address for up to 3 s after its guard hangs: %s", guard.Gate)
 	}
 	if a := f.missing.Get(); a.IsValid() {

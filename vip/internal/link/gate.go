@@ -89,6 +89,8 @@ type GateState struct {
 	up   bool
 	Left bool   // the table may be there, also while it is not up: then it has to be opened all the same
 	Why  string // that it is not up
+
+	incomingOnly bool // The kernel has no hook for outgoing frames.
 }
 
 // Up reports whether the rules are known to work.
@@ -96,6 +98,9 @@ func (s GateState) Up() bool { return s.up }
 
 // String is what State.Gate says.
 func (s GateState) String() string {
+	if s.up && s.incomingOnly {
+		return "incoming: Linux before 5.16 cannot filter outgoing ARP frames"
+	}
 	if s.up {
 		return "nftables"
 	}

@@ -120,6 +120,7 @@ func (g *GateRules) install(w GateWish, made func()) error {
 		return err
 	}
 	g.made, g.up, g.Why = w, true, ""
+	g.incomingOnly = !g.egress
 	return nil
 }
 

@@ -24,7 +24,7 @@ type State struct {
 	Profile     string
 	ProfileWhy  string        // why it is not the fastest one; empty when it is
 	Lateness    time.Duration // worst wake-up of late
-	Gate        string        // "nftables", or why there is none
+	Gate        string        // "nftables", or "incoming: " or "none: " and the reason
 	VotersIndex uint64        // of the newest Setup
 	Confirmed   uint64        // the lowest VotersIndex among all guards that hold or claim: the set of voters that is in force everywhere
 	Listen      string

@@ -1,0 +1,47 @@
+//go:build e2e && long
+
+package lab
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"golang.org/x/sys/unix"
+
+	"github.com/skeinlb/skein/internal/lab/fleet"
+)
+
+// scripts/kernel-test runs this under an old kernel, in a slow emulated machine.
+func TestADefaultPairOnThisKernel(t *testing.T) {
+	s := newWorld(t)
+	s.world.Every = 200 * time.Millisecond
+	s.addHosts(&fleet.Fleet{Binary: *binary}, 2)
+	s.stageOn(webOf, echoOf)
+	s.powerOnAll()
+
+	first, intact := s.holding(), s.connection(vip)
+	status, _ := first.Skein(s.ctx, "status")
+	if shown := strings.Contains(string(status), "before 5.16"); shown != kernelBefore(5, 16) {
+		t.Errorf("the status is wrong about the gate:\n%s", status)
+	}
+
+	_, err := first.Skein(s.ctx, "vip", "move", "--no-wait", "public")
+	s.must(err)
+	s.until("the move", func() bool { return s.holder() != first.Name })
+	intact()
+
+	second, since := s.holding(), time.Now()
+	s.must(second.Host.PowerOff())
+	s.moves(second, since)
+	s.connection(vip)()
+}
+
+func kernelBefore(major, minor int) bool {
+	var name unix.Utsname
+	unix.Uname(&name)
+	var has [2]int
+	fmt.Sscanf(unix.ByteSliceToString(name.Release[:]), "%d.%d", &has[0], &has[1])
+	return has[0] < major || has[0] == major && has[1] < minor
+}
