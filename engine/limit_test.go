@@ -275,3 +275,20 @@ func TestMaxConnectionsOfAFrontendWaitAndIdleOnesMakeRoom(t *testing.T) {
 		}
 	}
 }
+
+func TestALimitOfOpenRequestsAloneWorksInAFrontend(t *testing.T) {
+	t.Parallel()
+	server, seen := counted(t, func(_ http.ResponseWriter, q *http.Request) {
+		if q.Header.Get("Second") == "" {
+			<-q.Context().Done()
+		}
+	})
+	r := start(t, engine.Options{}, func(port int) string {
+		return "limit \"l\" { max_requests = 1 }\n" + inFrontend(httpFrontend(port, "", server), `limit = "l"`)
+	})
+	r.beginGet()
+	waitFor(t, "the first request", func() bool { return seen.Load() == 1 })
+	if p, _ := r.get("Second: yes\r\n"); p.StatusCode != 429 {
+		t.Errorf("the second request got %s", p.Status)
+	}
+}

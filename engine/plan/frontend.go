@@ -30,7 +30,7 @@ type Frontend struct {
 	Traced    bool        // its requests are parts of traces
 	Caps      config.Caps
 	Head      h1.Limits // of requests
-	Limits    []*Limit  // of rates
+	Limits    []*Limit  // of rates and open requests
 	Places    *Limit    // of connections; nil: none
 	Stats     *Stats
 	Caches    bool // some of what is answered here may be stored
