@@ -508,3 +508,22 @@ func TestRenewalsEndWithTheEngine(t *testing.T) {
 		t.Errorf("%d requests are under way, %d of them at the server, on %d connections", st.Active, st.Servers[0].Active, st.Servers[0].Open)
 	}
 }
+
+// The validators of an error page say nothing about the resource that has replaced it.
+func TestOnlyASuccessIsValidated(t *testing.T) {
+	t.Parallel()
+	server, seen := counted(t, func(w http.ResponseWriter, q *http.Request) {
+		if q.Header.Get("If-None-Match") != "" {
+			t.Error("the server is asked whether its 404 has changed")
+		}
+		w.Header().Set("ETag", `"a"`)
+		w.Header().Set("Cache-Control", "max-age=2")
+		w.WriteHeader(http.StatusNotFound)
+	})
+	r := start(t, engine.Options{}, func(port int) string { return caching(port, "", server) })
+	c := plainClient(t)
+	waitFor(t, "the response to expire", func() bool {
+		fetch(t, c, r, "GET", "/")
+		return seen.Load() == 2
+	})
+}

@@ -82,7 +82,7 @@ func AppendQuestion(dst, text []byte, asked Asked, old *message.Response) []byte
 		}
 	}
 	for _, v := range [...]struct{ says, asks string }{{"etag", "If-None-Match: "}, {"last-modified", "If-Modified-Since: "}} {
-		if value := old.Header(v.says); value != nil {
+		if value := old.Header(v.says); value != nil && validates(old) {
 			dst = append(append(append(dst, v.asks...), value...), "\r\n"...)
 		}
 	}
