@@ -9,6 +9,7 @@ import (
 	"math"
 	"net"
 	"os"
+	"strings"
 	"sync"
 	"time"
 
@@ -140,9 +141,9 @@ func (e *exchange) Write(framed []byte) (int, error) {
 	if !e.session.admit(q, e.server) {
 		return 0, os.ErrDeadlineExceeded
 	}
-	raw, answer, err := roundTrip(e.Conn, framed, query.ID)
+	raw, answer, err := roundTrip(e.Conn, framed, &query)
 	if _, udp := e.Conn.(net.PacketConn); udp && err == nil && !answer.Truncated && len(answer.Answers) >= suspect {
-		if all, whole := e.byTCP(framed, query.ID); whole != nil && len(whole.Answers) > len(answer.Answers) {
+		if all, whole := e.byTCP(framed, &query); whole != nil && len(whole.Answers) > len(answer.Answers) {
 			raw, answer = all, whole
 		}
 	}
@@ -154,7 +155,7 @@ func (e *exchange) Write(framed []byte) (int, error) {
 }
 
 // byTCP repeats a query by TCP. It returns nil if that fails.
-func (e *exchange) byTCP(framed []byte, id uint16) ([]byte, *dnsmessage.Message) {
+func (e *exchange) byTCP(framed []byte, query *dnsmessage.Message) ([]byte, *dnsmessage.Message) {
 	deadline := time.Now().Add(confirmTime)
 	c, err := (&net.Dialer{Deadline: deadline}).DialContext(e.ctx, "tcp", e.server)
 	if err != nil {
@@ -162,12 +163,12 @@ func (e *exchange) byTCP(framed []byte, id uint16) ([]byte, *dnsmessage.Message)
 	}
 	defer c.Close()
 	_ = c.SetDeadline(deadline)
-	raw, answer, _ := roundTrip(c, framed, id)
+	raw, answer, _ := roundTrip(c, framed, query)
 	return raw, answer
 }
 
 // roundTrip sends a query, and returns the header and the answer section of its response.
-func roundTrip(c net.Conn, framed []byte, id uint16) ([]byte, *dnsmessage.Message, error) {
+func roundTrip(c net.Conn, framed []byte, query *dnsmessage.Message) ([]byte, *dnsmessage.Message, error) {
 	_, udp := c.(net.PacketConn)
 	if udp {
 		framed = framed[2:]
@@ -180,12 +181,22 @@ func roundTrip(c net.Conn, framed []byte, id uint16) ([]byte, *dnsmessage.Messag
 		}
 		var p dnsmessage.Parser
 		head, malformed := p.Start(raw)
-		if malformed == nil && head.Response && head.ID == id && p.SkipAllQuestions() == nil {
+		if malformed == nil && head.Response && head.ID == query.ID && repeats(&p, query.Questions[0]) {
 			records, _ := p.AllAnswers() // A truncated message may end in a record.
 			return raw, &dnsmessage.Message{Header: head, Answers: records}, nil
 		}
 	}
 	return nil, nil, err
+}
+
+// repeats reads the questions of a response, and reports whether it is one to q (RFC 5452 9.1). Some
+// servers leave the question out of an error.
+func repeats(p *dnsmessage.Parser, q dnsmessage.Question) bool {
+	all, err := p.AllQuestions()
+	if err != nil || len(all) == 0 {
+		return err == nil
+	}
+	return all[0].Type == q.Type && strings.EqualFold(all[0].Name.String(), q.Name.String())
 }
 
 func receive(c net.Conn, udp bool) ([]byte, error) {
