@@ -1,10 +1,13 @@
 package engine_test
 
 import (
+	"bufio"
 	"fmt"
 	"io"
+	"net"
 	"net/http"
 	"strings"
+	"syscall"
 	"testing"
 
 	"github.com/skeinlb/skein/engine"
@@ -43,4 +46,21 @@ func TestRequestsOfClientsThatCloseAreAborted(t *testing.T) {
 			t.Error("a request that nobody waits for has reached the server")
 		}
 	}
+}
+
+func TestACloseThatArrivesWithTheRequestAbortsIt(t *testing.T) {
+	t.Parallel()
+	server := serveHTTP(t, func(_ http.ResponseWriter, q *http.Request) {
+		if q.URL.Path == "/slow" {
+			<-q.Context().Done()
+		}
+	})
+	r := start(t, engine.Options{}, func(port int) string { return httpFrontend(port, "abort_on_close = true", server) })
+	c := r.dial()
+	ask(t, c, bufio.NewReader(c), "GET", "GET / HTTP/1.1\r\nHost: x\r\n\r\n")
+	raw, _ := c.(*net.TCPConn).SyscallConn()
+	raw.Control(func(fd uintptr) { syscall.SetsockoptInt(int(fd), syscall.IPPROTO_TCP, syscall.TCP_CORK, 1) })
+	io.WriteString(c, "GET /slow HTTP/1.1\r\nHost: x\r\n\r\n")
+	c.Close()
+	waitFor(t, "the abort", func() bool { return r.e.Clients() == 0 })
 }

@@ -1,6 +1,7 @@
 package engine_test
 
 import (
+	"bufio"
 	"context"
 	"crypto/tls"
 	"fmt"
@@ -15,6 +16,8 @@ import (
 	"github.com/quic-go/quic-go/http3"
 
 	"github.com/skeinlb/skein/engine"
+	"github.com/skeinlb/skein/engine/loop"
+	"github.com/skeinlb/skein/engine/plan"
 )
 
 // slowTimeout is every timeout of these tests. A slowReader takes less in that time than any buffer
@@ -136,5 +139,50 @@ func TestNoTimeoutCutsAServerThatReadsSlowly(t *testing.T) {
 				t.Errorf("got %s", body)
 			}
 		})
+	}
+}
+
+func TestStreamsEndWithTheTimeoutOfTheirConnection(t *testing.T) {
+	t.Parallel()
+	server := serveHTTP(t, func(w http.ResponseWriter, q *http.Request) {
+		if q.URL.Path == "/large" {
+			io.Copy(w, zeros{})
+		}
+		<-q.Context().Done()
+	})
+	r := start(t, engine.Options{}, func(port int) string {
+		return withTimeouts(httpFrontend(port, "", server), `client = "200ms"`)
+	})
+	f := r.dialFrames(1 << 30)
+	f.WriteWindowUpdate(0, 1<<30)
+	f.open("GET", "/poll")
+	f.open("GET", "/large")
+	waitFor(t, "both to end", func() bool { return r.e.Stats().Frontends[0].Ended == 1 })
+	if n := r.failures(plan.Internal); n != 0 {
+		t.Errorf("%d requests have ended without a cause", n)
+	}
+}
+
+// A client with Nagle's algorithm sends the body only when the head is acknowledged.
+func TestAHeadWithoutItsBodyIsAcknowledgedAtOnce(t *testing.T) {
+	t.Parallel()
+	arrived := make(chan struct{}, 1)
+	server := serveHTTP(t, func(_ http.ResponseWriter, q *http.Request) {
+		arrived <- struct{}{}
+		io.Copy(io.Discard, q.Body)
+	})
+	r := start(t, engine.Options{}, func(port int) string { return httpFrontend(port, "", server) })
+	c := r.dial()
+	raw, _ := c.(*net.TCPConn).SyscallConn()
+	responses, delayed := bufio.NewReader(c), 0
+	const requests = 40
+	for range requests {
+		io.WriteString(c, "POST / HTTP/1.1\r\nHost: x\r\nContent-Length: 1\r\n\r\n")
+		<-arrived
+		raw.Control(func(fd uintptr) { delayed += min(loop.Unacked(int(fd)), 1) })
+		ask(t, c, responses, "POST", "x")
+	}
+	if delayed > requests/2 { // A busy kernel may not have processed a few of them yet.
+		t.Errorf("%d of %d heads were not acknowledged", delayed, requests)
 	}
 }

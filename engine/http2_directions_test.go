@@ -4,12 +4,14 @@ import (
 	"bytes"
 	"io"
 	"net"
+	"net/http"
 	"testing"
 
 	"golang.org/x/net/http2"
 	"golang.org/x/net/http2/hpack"
 
 	"github.com/skeinlb/skein/engine"
+	"github.com/skeinlb/skein/engine/plan"
 )
 
 // relay is one stream that passes the engine in HTTP/2. The test plays both of its peers.
@@ -159,5 +161,25 @@ func awaitFailure(t *testing.T, client *framer) {
 		if f, ok := frame.(interface{ StreamEnded() bool }); ok && f.StreamEnded() {
 			t.Fatal("the stream has ended without an error")
 		}
+	}
+}
+
+func TestARequestThatTheCodecRefusesIsCounted(t *testing.T) {
+	t.Parallel()
+	r := start(t, engine.Options{}, func(port int) string { return httpFrontend(port, "", named(t, "s")) })
+	f := r.dialFrames(1 << 20)
+	f.headers(1, true, ":method", "GET", ":scheme", "http://x/?", ":authority", "x", ":path", "/")
+	awaitFailure(t, f)
+	if n := r.failures(plan.ClientMalformed); n != 1 {
+		t.Errorf("%d malformed requests are counted", n)
+	}
+}
+
+func TestAResponseOfHTTP2GetsAReasonPhrase(t *testing.T) {
+	t.Parallel()
+	_, server := serveHTTP2(t, http.NotFound)
+	r := start(t, engine.Options{}, func(port int) string { return httpFrontend(port, "http2 = true", server) })
+	if p, _ := r.get(""); p.Status != "404 Not Found" {
+		t.Errorf("got %q", p.Status)
 	}
 }

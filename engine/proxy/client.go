@@ -109,7 +109,7 @@ func (c *client) run() {
 	case clientHello:
 		c.readHello()
 	case clientBusy:
-		if c.broken || c.ended && (c.x.Delayed() || c.x.Aborts()) { // nobody is kept waiting who has left
+		if c.broken || c.givesUp() {
 			c.gone()
 			return
 		}
@@ -150,10 +150,22 @@ func (c *client) Settle() {
 	case clientHead:
 		c.readHead()
 	case clientBusy:
-		if c.x.Arm(); c.state == clientHead { // that has ended an exchange which was answered before its request was complete
+		if c.arm(); c.state == clientHead { // that has ended an exchange which was answered before its request was complete
 			c.readHead()
 		}
 	}
+}
+
+// givesUp reports whether the client has ended its direction, and that ends the exchange.
+func (c *client) givesUp() bool { return c.ended && (c.x.Delayed() || c.x.Aborts()) }
+
+// arm sets the deadlines of the exchange. A close that has arrived together with the end of the
+// request causes no further event, so it needs a turn.
+func (c *client) arm() {
+	if c.givesUp() {
+		c.again()
+	}
+	c.x.Arm()
 }
 
 // End ends c's part in an exchange.
@@ -186,10 +198,14 @@ func (c *client) refuseAs(how config.Drop, why plan.Failure) {
 	c.drop(true)
 }
 
-// fail notes why the exchange, or else the connection, does not get what it came for.
+// fail notes why the exchanges, or else the connection, do not get what they came for.
 func (c *client) fail(kind plan.Failure) {
 	if c.x != nil {
 		c.x.Fail(kind)
+		return
+	}
+	if c.h2 != nil && len(c.h2.streams) > 0 {
+		c.h2.fail(kind)
 		return
 	}
 	c.w.group.FailConnection(c.front, c.peer.Addr(), kind)

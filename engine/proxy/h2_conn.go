@@ -45,6 +45,11 @@ func (c *client) beginH2(have []byte) {
 		Owner: m, Limits: h2.Limits{Size: c.front.Head.Head, Fields: c.front.Head.Fields}, Streams: c.front.Streams,
 		Window: h2Window, Boost: h2Boost, Boosts: h2Boosts, Total: c.front.Streams*h2Window + h2Boosts*h2Boost,
 	}
+	cfg.OnMalformed = func() {
+		if c.h2 == m {
+			w.group.FailConnection(c.front, c.peer.Addr(), plan.ClientMalformed)
+		}
+	}
 	// The requests of HTTP/3 come from this process. Bodies that were held back would only wait in
 	// QUIC's buffers instead, uncounted.
 	if c.carried == nil {

@@ -1,6 +1,9 @@
 package proxy
 
-import "github.com/skeinlb/skein/engine/loop"
+import (
+	"github.com/skeinlb/skein/engine/internal/sendq"
+	"github.com/skeinlb/skein/engine/loop"
+)
 
 // Many servers send the head of a response and its body one after the other, a few microseconds apart, and a loop that is quick
 // sees the head alone. Passed on at once, it costs a segment and a wake-up of the client more than head and body together do
@@ -46,6 +49,9 @@ func (h *holding) Expired() {
 		t.c.onHold = false
 		if t.c.held {
 			t.c.push()
+			if s := t.c.server(); s != nil {
+				sendq.Acknowledge(s.fd)
+			}
 		}
 	}
 	h.list = h.list[:0]

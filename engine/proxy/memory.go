@@ -132,11 +132,7 @@ func (c *client) Shed(serial uint64) {
 	if c.serial != serial {
 		return
 	}
-	if c.h2 != nil && len(c.h2.streams) > 0 {
-		c.h2.fail(plan.OutOfMemory)
-	} else {
-		c.fail(plan.OutOfMemory)
-	}
+	c.fail(plan.OutOfMemory)
 	c.drop(true)
 }
 

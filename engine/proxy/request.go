@@ -7,6 +7,7 @@ import (
 	"github.com/skeinlb/skein/engine/h1"
 	"github.com/skeinlb/skein/engine/internal/exchange"
 	"github.com/skeinlb/skein/engine/internal/h2"
+	"github.com/skeinlb/skein/engine/internal/sendq"
 	"github.com/skeinlb/skein/engine/loop"
 	"github.com/skeinlb/skein/engine/plan"
 )
@@ -117,6 +118,9 @@ func (c *client) awaitHead(n int) {
 		}
 		c.rests(int64(c.front.Timeouts.Idle))
 	case c.headDue == 0: // one deadline for the whole head: a slow one cannot extend it byte by byte
+		if n > 0 {
+			sendq.Acknowledge(c.fd)
+		}
 		c.headDue = now + int64(c.front.Timeouts.Headers)
 		c.pace.of = noPace
 		w.loop.SetTimer(&c.timer, c.headDue)
@@ -180,6 +184,9 @@ func (c *client) begin(rest []byte, n int) {
 	c.served++
 	c.repin()
 	c.address(q)
+	if q.Body == h1.Chunked || q.Length > int64(len(rest)) {
+		sendq.Acknowledge(c.fd)
+	}
 	c.x = c.newExchange(c)
 	c.x.Keeps, c.x.Later = c.own != nil, c.served > 1
 	c.x.Begin(q, c.headAt, n)
@@ -193,7 +200,7 @@ func (c *client) begin(rest []byte, n int) {
 		c.drop(true)
 		return
 	}
-	c.x.Arm()
+	c.arm()
 }
 
 // address says whom a request is for that does not say it, without a Host or with an empty one: only the address does that it came to.

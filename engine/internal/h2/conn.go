@@ -36,6 +36,9 @@ type Config struct {
 	Window  int    // bytes of one body that the peer may send ahead
 	Total   int    // and of all of them together
 
+	// OnMalformed, unless nil, is called for each request that is refused before it has a stream.
+	OnMalformed func()
+
 	// FirstTotal is the part of Total that a connection begins with; 0: all. See Crowd.
 	FirstTotal int
 

@@ -148,6 +148,9 @@ func (c *Conn) begin(id uint32, self bool) {
 		return
 	}
 	if !b.Over && !b.request(c.headEnd) || self {
+		if c.OnMalformed != nil {
+			c.OnMalformed()
+		}
 		c.turnAway(id, ProtocolError)
 		return
 	}

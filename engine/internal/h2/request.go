@@ -79,10 +79,22 @@ func (b *Block) request(end bool) bool {
 	case connects && (len(b.protocol) == 0 || len(b.authority) == 0 || b.Length >= 0), !connects && b.protocol != nil:
 		return false
 	}
-	if b.scheme == nil || len(b.path) == 0 || b.path[0] != '/' && !(string(b.path) == "*" && string(b.method) == "OPTIONS") {
+	if !validScheme(b.scheme) || len(b.path) == 0 || b.path[0] != '/' && !(string(b.path) == "*" && string(b.method) == "OPTIONS") {
 		return false
 	}
 	return !end || b.Length <= 0
+}
+
+// validScheme reports whether s has the syntax of RFC 3986 3.1.
+func validScheme(s []byte) bool {
+	for i, c := range s {
+		letter := 'a' <= c|0x20 && c|0x20 <= 'z'
+		other := '0' <= c && c <= '9' || c == '+' || c == '-' || c == '.'
+		if !letter && (i == 0 || !other) {
+			return false
+		}
+	}
+	return len(s) > 0
 }
 
 // plain finds out whether the fields from one on are such as a message may have beside the pseudo-header fields, and notes what some of them say.

@@ -1,6 +1,9 @@
 package h2
 
-import "bytes"
+import (
+	"bytes"
+	"net/http"
+)
 
 // Respond sends a response whose head is there as the text that all versions share. What belongs to
 // a connection of HTTP/1.1 stays behind. It returns the header block, which it writes into scratch.
@@ -85,7 +88,8 @@ func (b *Block) response() bool {
 
 // AppendResponseText writes the response as the text that all versions share: that of HTTP/1.1. end says that no body follows, and head that the request was HEAD.
 func (b *Block) AppendResponseText(dst []byte, end, head bool) []byte {
-	dst = append(append(append(dst, "HTTP/1.1 "...), b.Fields[0].Value...), " \r\n"...)
+	dst = append(append(append(dst, "HTTP/1.1 "...), b.Fields[0].Value...), ' ')
+	dst = append(append(dst, http.StatusText(b.status)...), "\r\n"...) // Old clients need the phrase.
 	length := false
 	for _, f := range b.Fields[1:] {
 		if string(f.Name) == "content-length" {

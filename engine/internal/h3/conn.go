@@ -278,8 +278,8 @@ func (c *conn) control(s *quic.ReceiveStream) {
 	}
 	read := c.settings
 	switch kind {
-	case streamEncoder: // Our dynamic table has no room, so there is nothing to read.
-		return
+	case streamEncoder:
+		read = readInstructions
 	case streamDecoder:
 		read = c.readAcknowledgements
 	}

@@ -113,6 +113,7 @@ func TestMistakesAreNamed(t *testing.T) {
 		"no settings":                     {"\x00" + frameOf(frameGoAway, "\x00"), "", http3.ErrCodeMissingSettings, 0},
 		"settings twice":                  {settings + frameOf(frameSettings, ""), "", http3.ErrCodeFrameUnexpected, 0},
 		"endless settings":                {"\x00\x04\x80\x01\x00\x00", "", http3.ErrCodeExcessiveLoad, 0},
+		"a table that was not offered":    {"\x02\x3f\xe1\x1f", "", 0x201, 0},
 		"a push of the client":            {"\x01\x00", "", http3.ErrCodeStreamCreationError, 0},
 		"frames that do nothing":          {settings + strings.Repeat(frameOf(0x21, ""), maxNuisance), "", http3.ErrCodeExcessiveLoad, 0},
 		"priorities that are no frames":   {settings + frameOf(framePriorityUpdate, ""), "", http3.ErrCodeFrameError, 0},

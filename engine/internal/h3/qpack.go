@@ -1,6 +1,7 @@
 package h3
 
 import (
+	"bufio"
 	"errors"
 
 	"github.com/skeinlb/skein/engine/internal/h2"
@@ -173,3 +174,22 @@ var named, hpacked = func() (map[string][]uint8, [len(static)][]byte) {
 	}
 	return n, h
 }()
+
+// errEncoderStream is QPACK_ENCODER_STREAM_ERROR.
+const errEncoderStream = 0x201
+
+// readInstructions reads the client's encoder stream until it fails. Without a table, the only valid
+// instruction sets its capacity to zero.
+func readInstructions(in *bufio.Reader) error {
+	const noCapacity = 0x20
+	for range maxNuisance {
+		instruction, err := in.ReadByte()
+		if err != nil {
+			return err
+		}
+		if instruction != noCapacity {
+			break
+		}
+	}
+	return misuse(errEncoderStream)
+}

@@ -26,3 +26,9 @@ func (d *Delivery) Last(fd int, now int64) int64 {
 	}
 	return d.at
 }
+
+// Acknowledge sends the acknowledgement that the kernel would delay for 40 ms. A peer with Nagle's
+// algorithm waits for it before it sends the rest of a message.
+func Acknowledge(fd int) {
+	_ = unix.SetsockoptInt(fd, unix.IPPROTO_TCP, unix.TCP_QUICKACK, 1) // It fails if fd is not TCP.
+}
