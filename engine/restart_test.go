@@ -27,7 +27,7 @@ func newStoppedServer(t *testing.T) *stoppedServer {
 }
 
 // start has the server echo the bodies of requests.
-func (s *stoppedServer) start(t *testing.T) {
+func (s *stoppedServer) start(t *testing.T) *http.Server {
 	l, err := net.Listen(s.Network(), s.String())
 	if err != nil {
 		t.Fatal(err)
@@ -42,6 +42,7 @@ func (s *stoppedServer) start(t *testing.T) {
 	})
 	t.Cleanup(func() { server.Close() })
 	go server.Serve(l)
+	return server
 }
 
 func (r *rig) waiting() (n int64) {
