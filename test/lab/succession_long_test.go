@@ -240,10 +240,6 @@ func (c *imports) boot(ctx context.Context, i int) {
 	n := c.s.fleet.Nodes()[i]
 	c.s.must(n.Start())
 	c.s.must(n.Ready(ctx))
-	if len(c.files) == 2 {
-		c.s.ready()
-		return
-	}
 	_, err := c.s.fleet.WaitWhole(ctx)
 	c.s.must(err)
 }
