@@ -38,7 +38,7 @@ type holder interface {
 // guard gets no setup and the engine no configuration. It opens once, when
 //
 //   - the node has caught up with a leader that the other voters confirm, or
-//   - its log is not blank, and no node that answers is ahead of it.
+//   - it has started with a log, and no node that answers is ahead of it.
 //
 // A blank log passes through every state that the cluster ever had, so its views are held as well.
 type gate struct {
@@ -79,7 +79,8 @@ func (g *gate) run(ctx context.Context) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 
-	if c.store.blank.Load() {
+	newLog := c.store.blank.Load()
+	if newLog {
 		c.log.Info("the log is new: this node votes and serves when it has caught up with a leader")
 	} else if c.opt.Applied > 0 {
 		g.open() // The former process has served this very state until now.
@@ -109,6 +110,8 @@ func (g *gate) run(ctx context.Context) {
 				g.open()
 			}
 			return
+		case own.Blank && !newLog && peers.silent():
+			g.open() // The log is only old, and the node with a newer one has failed. It still does not vote.
 		case own.Blank || !surveyed:
 		case slices.Equal(own.Voters, []string{c.name}) && peers.outrank(own.logEnd, false):
 			// This disk is from the time when the node voted alone, and Raft would ask no other.

@@ -74,6 +74,16 @@ func (ps positions) ahead(own position) bool {
 	return false
 }
 
+// silent reports whether no node answers.
+func (ps positions) silent() bool {
+	for _, p := range ps {
+		if p != nil {
+			return false
+		}
+	}
+	return true
+}
+
 // outrank reports whether a voter that could lead has committed entries beyond the end of a
 // candidate's log. With unconfirmed, entries count too that are not known to be committed.
 func (ps positions) outrank(candidate logEnd, unconfirmed bool) bool {
