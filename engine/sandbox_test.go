@@ -1,6 +1,7 @@
 package engine_test
 
 import (
+	"bufio"
 	"bytes"
 	"io"
 	"log/slog"
@@ -8,6 +9,7 @@ import (
 	"os"
 	"os/exec"
 	"runtime"
+	"strconv"
 	"strings"
 	"testing"
 	"unsafe"
@@ -74,26 +76,41 @@ func inOwnProcess(t *testing.T) bool {
 	return false
 }
 
-// Linux 5.10 returns 0 from a read that would wait, and kernels before 5.6 have no openat2.
+// Each fault has a process of its own, so that the fallback for one cannot hide the other.
 func TestFilesAreWholeOnOldKernels(t *testing.T) {
-	if !inOwnProcess(t) {
-		return
-	}
-	root, content := www(t, ""), noise(1<<20)
-	put(t, root, "index.html", content)
-	install(t, []unix.SockFilter{
-		{Code: load, K: 0},
-		{Code: equal, K: unix.SYS_OPENAT2, Jf: 1},
-		{Code: ret, K: unix.SECCOMP_RET_ERRNO | uint32(unix.ENOSYS)},
-		{Code: equal, K: unix.SYS_PREADV2, Jf: 3},
-		{Code: load, K: 56}, // The sixth argument.
-		{Code: equal, K: unix.RWF_NOWAIT, Jf: 1},
-		{Code: ret, K: unix.SECCOMP_RET_ERRNO},
-		{Code: ret, K: unix.SECCOMP_RET_ALLOW},
-	})
-	r := start(t, engine.Options{}, func(port int) string { return filesFrontend(port, root, "") })
-	if _, got := r.get(""); got != string(content) {
-		t.Errorf("got %d of %d bytes", len(got), len(content))
+	for name, filter := range map[string][]unix.SockFilter{
+		"no openat2": { // Linux before 5.6.
+			{Code: load, K: 0},
+			{Code: equal, K: unix.SYS_OPENAT2, Jf: 1},
+			{Code: ret, K: unix.SECCOMP_RET_ERRNO | uint32(unix.ENOSYS)},
+			{Code: ret, K: unix.SECCOMP_RET_ALLOW},
+		},
+		"a read that would wait returns 0": { // Linux 5.10.
+			{Code: load, K: 0},
+			{Code: equal, K: unix.SYS_PREADV2, Jf: 3},
+			{Code: load, K: 56}, // The sixth argument.
+			{Code: equal, K: unix.RWF_NOWAIT, Jf: 1},
+			{Code: ret, K: unix.SECCOMP_RET_ERRNO},
+			{Code: ret, K: unix.SECCOMP_RET_ALLOW},
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			if !inOwnProcess(t) {
+				return
+			}
+			root := www(t, "")
+			install(t, filter)
+			r := start(t, engine.Options{}, func(port int) string { return filesFrontend(port, root, "") })
+			for _, size := range []int{1000, 20_000, 1 << 20} { // Large files go by sendfile.
+				file, content := strconv.Itoa(size), noise(size)
+				put(t, root, file, content)
+				c := r.dial()
+				_, got := ask(t, c, bufio.NewReader(c), "GET", "GET /"+file+" HTTP/1.1\r\nHost: x\r\n\r\n")
+				if got != string(content) {
+					t.Errorf("got %d of %d bytes", len(got), size)
+				}
+			}
+		})
 	}
 }
 
