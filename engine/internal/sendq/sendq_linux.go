@@ -3,7 +3,10 @@
 // What has been written to a socket leaves in that order. So an urgent response can overtake a
 // download, and a reset can stop it, only as far as the download has not been written yet. The
 // package limits the unsent bytes to what the connection sends in a moment. Bytes that are on their
-// way do not count, so it does not lower the rate. No call blocks.
+// way do not count, so it does not lower the rate.
+//
+// For any TCP connection, Delivery tells when the peer last acknowledged bytes, and Acknowledge
+// sends an acknowledgement that the kernel would delay. No call blocks.
 package sendq
 
 import (
