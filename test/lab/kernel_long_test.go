@@ -10,6 +10,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/skeinlb/skein/api"
 	"github.com/skeinlb/skein/internal/lab/fleet"
 )
 
@@ -18,7 +19,11 @@ func TestADefaultPairOnThisKernel(t *testing.T) {
 	s := newWorld(t)
 	s.world.Every = 200 * time.Millisecond
 	s.addHosts(&fleet.Fleet{Binary: *binary}, 2)
-	s.stageOn(webOf, echoOf)
+	s.bootOn(webOf, echoOf)
+	s.wait("both nodes", func(st *api.Status) bool {
+		return len(st.Nodes) == 2 && st.Nodes[0].Alive && st.Nodes[1].Alive
+	})
+	s.traffic()
 	s.powerOnAll()
 
 	first, intact := s.holding(), s.connection(vip)

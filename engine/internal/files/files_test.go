@@ -11,6 +11,8 @@ import (
 	"testing"
 	"time"
 
+	"golang.org/x/sys/unix"
+
 	"github.com/skeinlb/skein/config"
 	"github.com/skeinlb/skein/engine/h1"
 	"github.com/skeinlb/skein/engine/internal/message"
@@ -214,6 +216,7 @@ func TestNamesAreTriedInOrder(t *testing.T) {
 
 // A directory is the same for all who ask in one moment, and for the next ones whatever its name leads to by then.
 func TestADirectoryIsOpenedOnceInAMoment(t *testing.T) {
+	needCachedLookup(t)
 	top := t.TempDir()
 	for _, v := range []string{"v1", "v2"} {
 		os.Mkdir(filepath.Join(top, v), 0o755)
@@ -323,6 +326,7 @@ func TestWhatWasReadIsInMemory(t *testing.T) {
 
 // Who asks in the same moment gets the file that is open; later it is looked for anew.
 func TestAFileStaysOpenForAMoment(t *testing.T) {
+	needCachedLookup(t)
 	d := &config.Files{Root: site(t)}
 	var a Answer
 	var near Near
@@ -448,5 +452,15 @@ func TestWithoutAnIndexADirectoryIsMissing(t *testing.T) {
 		if got := ask(t, new(Answer), d, "GET "+path+" HTTP/1.1", false); !strings.HasPrefix(got, "404") {
 			t.Errorf("%s: got %q, want 404", path, got)
 		}
+	}
+}
+
+// needCachedLookup skips a test of opening files on the loop if the kernel cannot do that.
+func needCachedLookup(t *testing.T) {
+	switch fd, e := openAt(unix.AT_FDCWD, "/", unix.O_PATH, 0, true); e {
+	case 0:
+		closeFD(fd)
+	case unix.EINVAL, unix.ENOSYS:
+		t.Skip("RESOLVE_CACHED needs Linux 5.12")
 	}
 }
