@@ -30,7 +30,7 @@ func TestNothingThatWasReleasedIsGone(t *testing.T) {
 	}
 	files, err := filepath.Glob("testdata/*-names.txt")
 	if err != nil || len(files) == 0 {
-		t.Fatalf("%v, %v: want a list of each release", files, err)
+		t.Fatalf("%v, %v: want the list of the last release", files, err)
 	}
 	for _, file := range files {
 		text, err := os.ReadFile(file)
