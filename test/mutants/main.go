@@ -1,6 +1,6 @@
 // Command mutants measures whether tests catch bugs. It puts one-line bugs into the lines that have
-// changed since a commit, one at a time, and runs the tests of that package. The bugs reach the
-// compiler through `go test -overlay`, so the working tree never changes.
+// changed since a commit, one at a time, and runs the tests of that package and its parents. The
+// bugs reach the compiler through `go test -overlay`, so the working tree never changes.
 //
 // Gremlins tries every mutant, which takes hours in a module of this size. This command tries a
 // sample, and the same seed gives the same sample.
@@ -62,7 +62,7 @@ func run(ctx context.Context, o options, out io.Writer) error {
 	defer r.close()
 	counts := map[result]int{}
 	for _, m := range all {
-		got, err := r.try(ctx, m)
+		got, by, err := r.try(ctx, m)
 		if err != nil {
 			return err
 		}
@@ -71,6 +71,9 @@ func run(ctx context.Context, o options, out io.Writer) error {
 		}
 		counts[got]++
 		fmt.Fprintf(out, "%-8s  %v\n", got, m)
+		if got == caught {
+			_, _ = fmt.Fprintf(out, "          by %s\n", by)
+		}
 		if counts[caught]+counts[survived] == o.count {
 			break
 		}

@@ -9,6 +9,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"time"
 )
 
@@ -33,30 +34,64 @@ func newRunner() (*runner, error) {
 
 func (r *runner) close() { _ = os.RemoveAll(r.dir) }
 
-func (r *runner) try(ctx context.Context, m mutant) (result, error) {
-	pkg := "./" + filepath.Dir(m.file)
+// try runs the tests of the mutant's package, and then those of the packages above it, which have
+// most tests of the engine and of the importers. If one fails, by names it.
+func (r *runner) try(ctx context.Context, m mutant) (got result, by string, err error) {
+	own := filepath.Dir(m.file)
+	got, by, err = r.test(ctx, m, "./"+own)
+	for dir := own; got == survived && dir != "."; {
+		dir = filepath.Dir(dir)
+		if tests, _ := filepath.Glob(filepath.Join(dir, "*_test.go")); tests != nil {
+			got, by, err = r.test(ctx, m, "./"+dir)
+		}
+	}
+	return got, by, err
+}
+
+func (r *runner) test(ctx context.Context, m mutant, pkg string) (got result, by string, err error) {
 	timeout, err := r.timeout(ctx, pkg)
 	if err != nil {
-		return "", err
+		return "", "", err
 	}
 	source, overlay := filepath.Join(r.dir, "mutant.go"), filepath.Join(r.dir, "overlay.json")
 	mapping, err := json.Marshal(map[string]map[string]string{"Replace": {m.file: source}})
 	err = errors.Join(err, os.WriteFile(source, []byte(m.text()), 0o600), os.WriteFile(overlay, mapping, 0o600))
 	if err != nil {
-		return "", err
+		return "", "", err
 	}
 	out, err := goTest(ctx, "-json", "-overlay", overlay, "-timeout", timeout.String(), pkg)
 	switch {
 	case ctx.Err() != nil:
-		return "", context.Cause(ctx)
+		return "", "", context.Cause(ctx)
 	case err == nil:
-		return survived, nil
+		return survived, "", nil
 	case bytes.Contains(out, []byte(`"Action":"build-fail"`)):
-		return invalid, nil
+		return invalid, "", nil
 	case bytes.Contains(out, []byte(`"Action":"fail"`)):
-		return caught, nil
+		return caught, failedTest(out) + " in " + filepath.Clean(pkg), nil
 	}
-	return "", fmt.Errorf("test %s: %w\n%s", pkg, err, out)
+	return "", "", fmt.Errorf("test %s: %w\n%s", pkg, err, out)
+}
+
+// failedTest returns the first test that failed in the output of `go test -json`. After a timeout
+// or a crash there may be none, and it returns the unfinished test that last ran.
+func failedTest(out []byte) string {
+	running := []string{"the start of the tests"}
+	for line := range bytes.Lines(out) {
+		var event struct{ Action, Test string }
+		if json.Unmarshal(line, &event) != nil || event.Test == "" {
+			continue
+		}
+		switch event.Action {
+		case "fail":
+			return event.Test
+		case "run", "cont":
+			running = append(running, event.Test)
+		case "pass", "skip", "pause":
+			running = slices.DeleteFunc(running, func(test string) bool { return test == event.Test })
+		}
+	}
+	return running[len(running)-1] + " (unfinished)"
 }
 
 // timeout returns the time after which a mutant counts as hanging. The tests must pass without a
