@@ -20,7 +20,10 @@ import (
 func TestTranscripts(t *testing.T) {
 	golden.Each(t, "testdata/*.txt", 5, func(t *testing.T, text string) string {
 		s := &script{t: t, m: New()}
-		return golden.Blocks(text, func(command, rest string) string { return s.run(strings.Fields(command), rest) })
+		return golden.Blocks(text, func(command, rest string) string {
+			// Raising the level changes no transcript.
+			return strings.ReplaceAll(s.run(strings.Fields(command), rest), fmt.Sprint("up to level ", Level), "up to level NEWEST")
+		})
 	})
 }
 

@@ -95,7 +95,7 @@ func runTranscript(t *testing.T, path string) {
 		case "@":
 			w.change(rest)
 		case "$":
-			fmt.Fprintf(&got, "----\n%s----\n", w.run(rest))
+			fmt.Fprintf(&got, "----\n%s----\n", relativeLevels(w.run(rest)))
 		default:
 			t.Fatalf("%s: what is %q?", path, line)
 		}
@@ -264,7 +264,7 @@ func (w *world) change(line string) {
 	case "disk": // NODE VERSION [LEVEL]: of the binary at its agent's path
 		level := 0
 		if len(f) > 3 {
-			level, _ = strconv.Atoi(f[3])
+			level = parseLevel(f[3])
 		}
 		w.cluster.Nodes[f[1]].Set(func(n *apitest.World) { n.OnDisk, n.LevelOnDisk = f[2], level })
 	case "installs": // VERSION NODE...: the package was installed this moment, and the nodes notice it later
