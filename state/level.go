@@ -37,7 +37,8 @@ import (
 //	   NoteJoinSecret; the state keeps the sums of former texts
 //	9  configurations with failover_after or connection_grace
 //	10 configurations with words that 0.7.0 lacks, such as group_readable
-const Level = 10
+//	11 configurations with words that 0.8.0 lacks
+const Level = 11
 
 // localLevel has brought the local authority.
 const localLevel = 7
