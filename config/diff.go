@@ -168,11 +168,8 @@ func objects(c *Config, omitted map[*Server]bool) []object {
 		return nil
 	}
 	var all []object
-	if l := c.Log; l != nil {
-		all = append(all, object{"log", l.Format.String() + " to " + l.To, []attribute{
-			{"format", l.Format.String()}, {"to", l.To}, {"headers", strings.Join(l.Headers, ", ")}, {"fields", join(l.Fields)},
-			{"response_headers", join(l.ResponseHeaders)}, {"facility", l.Facility}, {"tag", l.Tag},
-		}})
+	if c.Log != nil {
+		all = append(all, describeLog(c.Log))
 	}
 	if c.Traces != nil {
 		all = append(all, describeTraces(c.Traces))
@@ -237,19 +234,7 @@ func objects(c *Config, omitted map[*Server]bool) []object {
 			if omitted[s] {
 				continue
 			}
-			name := ServerObject(b.Name, s.Name)
-			checked, size := "", nonzero(s.Size)
-			if s.Source != nil {
-				size = ""
-			}
-			if s.CheckAddress.IsValid() {
-				checked = s.CheckAddress.String()
-			}
-			all = append(all, object{name, s.Where(), slices.Concat(
-				[]attribute{{"address", s.Where()}, {"size", size}},
-				serverSettings.describe(s),
-				[]attribute{{"check_address", checked}, {"cookie", s.Cookie}, {"source", describeSource(s.Source)}},
-			)})
+			all = append(all, object{ServerObject(b.Name, s.Name), s.Where(), serverSettings.describe(s)})
 		}
 	}
 	if c.HAProxy != nil {

@@ -1,6 +1,9 @@
 package config
 
-import "slices"
+import (
+	"cmp"
+	"slices"
+)
 
 // levelledWord is a word or form of the language that only nodes from some level on can read.
 // state.Level lists the levels.
@@ -20,8 +23,8 @@ func (c *Config) NeedsUpgrade(level int) (what string, needed int) {
 	return "", 0
 }
 
-// needsLevel records that the text uses something that older nodes cannot read. Only forms without
-// a row in a table of settings call it directly.
+// needsLevel records that the text uses something that older nodes cannot read. Only new values
+// and forms call it directly; a word has a row, or calls wordNeedsLevel.
 func (s *source) needsLevel(level int, what string) {
 	if w := (levelledWord{what, level}); !slices.Contains(s.levelled, w) {
 		s.levelled = append(s.levelled, w)
@@ -30,11 +33,22 @@ func (s *source) needsLevel(level int, what string) {
 
 // recordLevel records the level of the setting if b uses it.
 func (s setting[T]) recordLevel(b *body) {
-	if s.level > 0 && b.contains(s.word) {
-		b.needsLevel(s.level, s.word)
+	if s.level > 0 {
+		b.wordNeedsLevel(s.level, s.word, cmp.Or(s.fullName, s.word))
 	}
-	if s.levelInDefaults > 0 && b.kind == "defaults" && b.contains(s.word) {
-		b.needsLevel(s.levelInDefaults, s.word+" in defaults")
+	if s.levelInDefaults > 0 && b.kind == "defaults" {
+		b.wordNeedsLevel(s.levelInDefaults, s.word, s.word+" in defaults")
+	}
+}
+
+// wordNeedsLevel declares the level of a word of b, and records it if the word is written. A block
+// without a table calls it for each new word. what names the word to the operator.
+func (b *body) wordNeedsLevel(level int, word, what string) {
+	if b.wordLevels != nil {
+		b.wordLevels[b.kind+": "+word] = level
+	}
+	if b.contains(word) {
+		b.needsLevel(level, what)
 	}
 }
 

@@ -341,7 +341,7 @@ func (p *parser) readDefaults(c *hclsyntax.Block) {
 	}
 	if s := b.plain("server"); s != nil {
 		s.kind = "server of defaults"
-		serverSettings.read(s, &d.server)
+		serverSettings.with(inDefaults).read(s, &d.server)
 		for _, word := range []string{"address", "size"} {
 			s.misplaced(word, fmt.Sprintf("%q is different for each server", word), "write it in each server of the backend")
 		}

@@ -171,7 +171,6 @@ func (p *parser) cookieValue(b *body, several bool) string {
 	if e == nil {
 		return ""
 	}
-	p.needsLevel(10, "cookie of a server")
 	v, ok := p.str(e, `"cookie"`)
 	switch {
 	case !ok:

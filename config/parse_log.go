@@ -21,7 +21,8 @@ const maxLogFields = limits.LogFields
 
 // log reads the block that asks for an access log.
 func (p *parser) log(b *body) *Log {
-	l := &Log{Format: LogJSON, Pos: p.pos(b.header)}
+	l := logSettings.defaults()
+	l.Format, l.Pos = LogJSON, p.pos(b.header)
 	if e := b.attr("format"); e != nil {
 		switch v, _ := p.oneOf(e, `"format"`, LogJSON.String(), LogHAProxy.String(), LogCombined.String()); v {
 		case LogHAProxy.String():
@@ -38,13 +39,11 @@ func (p *parser) log(b *body) *Log {
 	}
 	l.Headers = p.logHeaders(b, "headers", l.Format)
 	l.ResponseHeaders = p.logHeaders(b, "response_headers", l.Format)
-	if l.ResponseHeaders != nil {
-		p.needsLevel(10, "response_headers in log")
-	}
 	p.syslogWords(b, l)
 	if e := b.attr("fields"); e != nil {
 		l.Fields = p.logFields(e)
 	}
+	logSettings.read(b, l)
 	b.done()
 	return l
 }
@@ -76,7 +75,7 @@ func (p *parser) logHeaders(b *body, word string, format LogFormat) (names []str
 	return names
 }
 
-// syslogWords reads the words by which a syslog daemon sorts the lines.
+// syslogWords reads the tag, and refuses the words for syslog in a log that goes elsewhere.
 func (p *parser) syslogWords(b *body, l *Log) {
 	const longestTag = 32 // RFC 3164, 4.1.3
 	if l.To != "" && !strings.HasPrefix(l.To, "syslog") {
@@ -85,12 +84,7 @@ func (p *parser) syslogWords(b *body, l *Log) {
 		}
 		return
 	}
-	if e := b.attr("facility"); e != nil {
-		p.needsLevel(10, "facility")
-		l.Facility, _ = p.oneOf(e, `"facility"`, facilities...)
-	}
 	if e := b.attr("tag"); e != nil {
-		p.needsLevel(10, "tag in log")
 		v, ok := p.str(e, `"tag"`)
 		if ok && (!goodName(v) || len(v) > longestTag) {
 			p.errorf(e.Range(), fmt.Sprintf("use at most %d letters, digits, '-', '_' and '.'", longestTag), "%q cannot be a syslog tag", v)

@@ -9,7 +9,8 @@ import (
 
 // tls reads how a frontend ends TLS: its port words https and tls have been read, all else belongs to them.
 func (p *parser) tls(b *body, f *Frontend, ports []uint16) {
-	t := &FrontendTLS{Ports: ports, MinVersion: TLS12}
+	t := tlsOptionSettings.defaults()
+	t.Ports, t.MinVersion = ports, TLS12
 	word := "https"
 	if f.Mode == TCP {
 		word = "tls"
@@ -21,9 +22,7 @@ func (p *parser) tls(b *body, f *Frontend, ports []uint16) {
 	}
 	if o := b.plain("tls_options"); o != nil {
 		p.tlsVersions(o, t)
-		if e := o.attr("strict_names"); e != nil {
-			t.StrictNames, _ = p.boolean(e, `"strict_names"`)
-		}
+		tlsOptionSettings.read(o, t)
 		o.done()
 	}
 	f.TLS = t
@@ -137,7 +136,7 @@ func (p *parser) backendTLS(parent *body) *BackendTLS {
 	if b == nil {
 		return nil
 	}
-	t := &BackendTLS{}
+	t := backendTLSSettings.defaults()
 	if e := b.attr("name"); e != nil {
 		v, text, _ := p.textOf(e, `"name"`)
 		p.warnPlaceholders(v, text, e.Range(), groupsAreMistakes)
@@ -158,20 +157,12 @@ func (p *parser) backendTLS(parent *body) *BackendTLS {
 	if e := b.attr("ca"); e != nil {
 		t.CA = p.authorities(e)
 	}
-	if e := b.attr("verify"); e != nil {
-		v, ok := p.boolean(e, `"verify"`)
-		t.Unchecked = ok && !v
-		if t.Unchecked && t.CA != "" {
-			p.errorf(e.Range(), "delete one of them", `"ca" has no effect with verify = false`)
-		}
+	backendTLSSettings.read(b, t)
+	if t.Unchecked && t.CA != "" {
+		p.errorf(b.valueRange("verify"), "delete one of them", `"ca" has no effect with verify = false`)
 	}
-	if e := b.attr("verify_name"); e != nil {
-		p.needsLevel(10, "verify_name")
-		v, ok := p.boolean(e, `"verify_name"`)
-		t.AnyName = ok && !v
-		if t.Unchecked {
-			p.errorf(e.Range(), "delete one of them", `"verify_name" has no effect with verify = false`)
-		}
+	if t.Unchecked && b.has("verify_name") {
+		p.errorf(b.valueRange("verify_name"), "delete one of them", `"verify_name" has no effect with verify = false`)
 	}
 	if e := b.attr("certificate"); e != nil {
 		if v, ok := p.str(e, `"certificate"`); ok {

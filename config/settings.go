@@ -6,8 +6,8 @@ import (
 	"strings"
 )
 
-// setting declares one word of a block that is read into a T. It has at most one of value, block,
-// text and attributes.
+// setting declares one word of a block that is read into a T. It has at most one of value, block
+// and attributes. With a value, text replaces only the way in which a difference shows it.
 type setting[T any] struct {
 	word string
 
@@ -15,6 +15,8 @@ type setting[T any] struct {
 	level int
 	// levelInDefaults is the level from which a defaults block takes the word, if that came later.
 	levelInDefaults int
+	// fullName is its name when a cluster refuses it, if other blocks have the same word.
+	fullName string
 
 	// A plain setting is read, shown and documented by its declaration.
 	value  plainValue[T]
@@ -66,6 +68,10 @@ func (table settings[T]) with(scope scope) settings[T] {
 
 func (table settings[T]) without(scope scope) settings[T] {
 	return table.where(func(s setting[T]) bool { return s.scope&scope == 0 })
+}
+
+func (table settings[T]) except(words ...string) settings[T] {
+	return table.where(func(s setting[T]) bool { return !slices.Contains(words, s.word) })
 }
 
 func (table settings[T]) in(mode Mode) settings[T] {
@@ -169,6 +175,14 @@ func spaced(text string) string {
 		return ""
 	}
 	return " " + text
+}
+
+// textIf returns text if the condition holds, and otherwise "".
+func textIf(condition bool, text string) string {
+	if !condition {
+		return ""
+	}
+	return text
 }
 
 // isSet reports whether the setting's field in v is not zero.

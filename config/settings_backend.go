@@ -156,6 +156,9 @@ var queueSettings = settings[Queue]{
 	{
 		word: "timeout", always: true,
 		value: plainField(timeLimits(), func(q *Queue) *time.Duration { return &q.Timeout }),
+		text: func(q *Queue) string {
+			return shortDuration(q.Timeout) + textIf(q.TimeoutSet, " (also for a restarting server)")
+		},
 		unset: "the `connect` timeout",
 		help:  "How long a request may wait before it gets 503.",
 	},

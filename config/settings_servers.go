@@ -6,26 +6,48 @@ import (
 	"github.com/skeinlb/skein/internal/base/limits"
 )
 
-// serverSettings has what a defaults block can set for servers too.
+// serverSettings is the table of server and servers blocks.
 var serverSettings = settings[Server]{
+	{word: "address", text: (*Server).Where},
+	{word: "size", text: describePoolSize},
 	{
-		word: "weight", always: true,
+		word: "weight", always: true, scope: inDefaults,
 		value: plainField(integers(0, 256).withDefault(1), func(s *Server) *int { return &s.Weight }),
 		help:  "the share of requests; {range}. With 0, only sticky clients come. `skein server weight` overrides it",
 	},
 	{
-		word: "backup", always: true,
+		word: "backup", always: true, scope: inDefaults,
 		value: plainField(booleans(), func(s *Server) *bool { return &s.Backup }),
 		help: "use it only while no other server is healthy, or fewer than `minimum_healthy`. A connection that all " +
 			"others refuse is [retried](config-backend.md#retries) on it at once",
 	},
 	{
-		word:  "max_connections",
+		word: "max_connections", scope: inDefaults,
 		value: plainField(integers(0, 1_000_000), func(s *Server) *int { return &s.MaxConnections }),
 		unset: "0: unlimited",
 		help: "open connections from all nodes together, up to 1000000. Further requests " +
 			"[queue](config-backend.md#queue)",
 	},
+	{word: "check_address", text: describeCheckAddress},
+	{word: "cookie", level: 10, fullName: "cookie of a server", text: func(s *Server) string { return s.Cookie }},
+	{word: "consul", shownAs: "source", text: func(s *Server) string { return describeSource(s.Source) }},
+	// The row above also shows the other kinds of sources, and the words for a url.
+	{word: "kubernetes"}, {word: "file"}, {word: "url"}, {word: "interval"},
+	{word: "ca"}, {word: "ca_file"}, {word: "certificate"}, {word: "token"}, {word: "token_file"},
+}
+
+func describePoolSize(s *Server) string {
+	if s.Source != nil {
+		return ""
+	}
+	return nonzero(s.Size)
+}
+
+func describeCheckAddress(s *Server) string {
+	if !s.CheckAddress.IsValid() {
+		return ""
+	}
+	return s.CheckAddress.String()
 }
 
 var checkSettings = settings[Check]{

@@ -53,6 +53,7 @@ var declaredBlocks = []struct {
 	{declarations(frontendSettings), "config-frontend", "# frontend", "frontend", "", ""},
 	{declarations(frontendTimeoutSettings), "config-frontend", "## timeouts", "frontend", "timeouts", ""},
 	{declarations(minRateSettings), "config-frontend", "## min_rate", "frontend", "min_rate", ""},
+	{declarations(tlsOptionSettings), "config-frontend", "## tls_options", "frontend", "tls_options", ""},
 	{declarations(routeSettings), "config-routes", "## route", "frontend", `route "r"`, `backend = "b"`},
 	{declarations(backendSettings), "config-backend", "# backend", "backend", "", ""},
 	{declarations(backendTimeoutSettings), "config-backend", "## timeouts", "backend", "timeouts", ""},
@@ -62,6 +63,7 @@ var declaredBlocks = []struct {
 	{declarations(breakerSettings), "config-backend", "## circuit_breaker", "backend", "circuit_breaker", ""},
 	{declarations(stickyCookieSettings), "config-backend", "## sticky", "backend", `sticky "cookie"`, ""},
 	{declarations(stickyTableSettings), "config-backend", "`sticky \"table\"`", "backend", `sticky "table"`, "key = client"},
+	{declarations(backendTLSSettings), "config-backend", "## tls to servers", "backend", "tls", ""},
 	{declarations(filesSettings), "config-backend", "## Static files", "backend", "files", `root = "/srv"`},
 	{declarations(fastCGISettings), "config-backend", "## fastcgi to", "backend", "fastcgi", `root = "/srv"`},
 	{declarations(serverSettings), "config-servers", "## server\n", "backend", `server "t"`, `address = "198.51.100.22:53"`},
@@ -69,6 +71,7 @@ var declaredBlocks = []struct {
 	{declarations(agentSettings), "config-servers", "## agent", "backend", "agent", "port = 5555"},
 	{declarations(resolverSettings), "config-servers", "## DNS names", "file", "resolver", ""},
 	{declarations(siteSettings), "sites", "| setting | default |", "file", `site "a.localhost:8443"`, `servers = "127.0.0.1:1"`},
+	{declarations(logSettings), "config-log", "## log", "file", "log", `to = "syslog"`},
 	{declarations(limitSettings), "config-lists", "## limit", "file", `limit "m"`, `rate = "5/s"`},
 	{declarations(vipSettings), "config-vip", "# vip", "vip", "", ""},
 	{declarations(vrrpSettings), "config-vip", "## vrrp", "vip", "vrrp", "router_id = 51"},
@@ -254,11 +257,18 @@ func tryInEveryMode(t *testing.T, d declaration, parent, without string, example
 	}
 }
 
-func TestFrontendsAndBackendsReadOnlyDeclaredWords(t *testing.T) {
-	p := newWordsParser("edge.hcl", []byte(readCase(t, "testdata/good/everything.hcl")))
-	p.run()
-	for block, declared := range map[string][]string{"frontend": frontendSettings.words(), "backend": backendSettings.words()} {
-		for _, word := range p.words[block] {
+func TestBlocksWithATableReadOnlyDeclaredWords(t *testing.T) {
+	words := languageOfExamples(t).words
+	for block, declared := range map[string][]string{
+		"frontend": frontendSettings.words(), "tls_options": tlsOptionSettings.words(),
+		"backend": backendSettings.words(), "tls": backendTLSSettings.words(),
+		"server": serverSettings.words(), "servers": serverSettings.words(),
+		"log": logSettings.words(),
+	} {
+		if len(words[block]) == 0 {
+			t.Errorf("no example has a %s block", block)
+		}
+		for _, word := range words[block] {
 			if !slices.Contains(declared, word) {
 				t.Errorf("%q of a %s has no row in its table", word, block)
 			}

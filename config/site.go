@@ -142,11 +142,7 @@ func describeSites(c *Config) (all []object) {
 func describeSiteLog(s *Site) string {
 	switch l := s.Log; {
 	case l != nil:
-		text := l.Format.String() + " to " + l.To + spaced(l.Facility) + spaced(l.Tag) + spaced(join(l.Headers)) + spaced(join(l.Fields))
-		if l.ResponseHeaders != nil {
-			text += " response_headers " + join(l.ResponseHeaders)
-		}
-		return text
+		return describeLog(l).summary + spaced(logSettings.except("format", "to").inline(l))
 	case s.setsLog:
 		return strconv.FormatBool(!s.NoLog)
 	}

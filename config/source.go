@@ -39,6 +39,8 @@ type source struct {
 	// words has every word that a kind of block takes, unless it is nil. The tests of the reference
 	// set it.
 	words map[string][]string
+	// wordLevels has the declared levels by "KIND: WORD", unless it is nil. Only tests set it.
+	wordLevels map[string]int
 
 	origins map[*hclsyntax.Block]string // Findings call the blocks of an expansion so.
 

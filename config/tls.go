@@ -1,7 +1,7 @@
 package config
 
 import (
-	"crypto/sha256"
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -109,64 +109,32 @@ func describePorts(f *Frontend) string {
 	return strings.Join(parts, ", ")
 }
 
-// describeTLS are the attributes of a frontend that concern TLS, for Diff.
+// describeTLS returns the attributes of a frontend that concern TLS, for Diff.
 func describeTLS(f *Frontend) []attribute {
-	attrs := []attribute{{"certificates", ""}, {"redirect", ""}, {"tls min_version", ""}, {"tls strict_names", ""}, {"tls profile", ""}, {"timeouts handshake", ""}, {"client_certificates", describeClients(f.TLS)}}
-	if t := f.TLS; t != nil {
-		attrs[0].value = join(slices.DeleteFunc(slices.Clone(t.Certificates), func(name string) bool { return slices.Contains(t.SiteCertificates, name) }))
-		if t.Redirect {
-			attrs[1].value = "https"
-			if t.RedirectStatus != 0 {
-				attrs[1].value += fmt.Sprintf(" with status %d", t.RedirectStatus)
-			}
-			if t.RedirectPort != 0 {
-				attrs[1].value += fmt.Sprintf(" on port %d", t.RedirectPort)
-			}
-		}
-		attrs[2].value, attrs[3].value = t.MinVersion.String(), yes(t.StrictNames)
-		if t.OldClients {
-			attrs[4].value = "old"
-		}
+	t := cmp.Or(f.TLS, &FrontendTLS{})
+	own := slices.DeleteFunc(slices.Clone(t.Certificates), func(name string) bool { return slices.Contains(t.SiteCertificates, name) })
+	attrs := []attribute{{"certificates", join(own)}, {"redirect", describeHTTPSRedirect(t)}}
+	for _, a := range tlsOptionSettings.describe(t) {
+		attrs = append(attrs, attribute{"tls " + a.name, textIf(f.TLS != nil, a.value)})
 	}
 	// Routes that inspect the first bytes of a connection wait for them so long.
 	inspects := len(f.Passages) > 0 && f.Timeouts.Handshake != frontendTimeoutSettings.defaults().Handshake
-	if f.TLS != nil || inspects {
-		attrs[5].value = shortDuration(f.Timeouts.Handshake)
+	return append(attrs,
+		attribute{"timeouts handshake", textIf(f.TLS != nil || inspects, shortDuration(f.Timeouts.Handshake))},
+		attribute{"client_certificates", describeClients(f.TLS)})
+}
+
+func describeHTTPSRedirect(t *FrontendTLS) string {
+	if !t.Redirect {
+		return ""
 	}
-	return attrs
+	return "https" +
+		textIf(t.RedirectStatus != 0, fmt.Sprintf(" with status %d", t.RedirectStatus)) +
+		textIf(t.RedirectPort != 0, fmt.Sprintf(" on port %d", t.RedirectPort))
 }
 
 // usualWithTLS reports whether an attribute differs only because a frontend has TLS now, or has it no more, with the default that comes with that.
 func usualWithTLS(name, was, is string) bool {
 	usual := map[string]string{"tls min_version": TLS12.String(), "tls strict_names": yes(false), "timeouts handshake": "10s"}[name]
 	return usual != "" && (was == "" && is == usual || was == usual && is == "")
-}
-
-func describeBackendTLS(t *BackendTLS) string {
-	if t == nil {
-		return ""
-	}
-	s := "yes"
-	if t.Name != "" {
-		s = "as " + t.Name
-	}
-	if t.ByHost {
-		s = "as ${host}"
-	}
-	if t.AnyName {
-		s += ", any name"
-	}
-	if t.Old {
-		s += ", profile old"
-	}
-	switch {
-	case t.Unchecked:
-		s += ", unverified"
-	case t.CA != "":
-		s += fmt.Sprintf(", by certificate %x", sha256.Sum256([]byte(t.CA)))[:len(", by certificate ")+8]
-	}
-	if t.Certificate != "" {
-		s += ", with certificate " + t.Certificate
-	}
-	return s
 }

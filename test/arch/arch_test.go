@@ -164,7 +164,7 @@ var leaves = []string{"internal/base/privsep", "internal/base/rights", "internal
 
 // testsMayImport is what tests use besides: a guard is played with its agent.
 var testsMayImport = map[string][]string{
-	"config":                   {"engine/plan", "healthcheck"},
+	"config":                   {"engine/plan", "healthcheck", "state"},
 	"internal/admin/dashboard": {"api"},
 	"api/client":               {"api", "api/apitest"},
 	"internal/node/hostfiles":  {"api/apitest"},

@@ -1,0 +1,93 @@
+package config
+
+import (
+	"maps"
+	"reflect"
+	"slices"
+	"strings"
+	"testing"
+)
+
+// derivedFields need no line in a difference, because they follow from fields that have one, or
+// record how the text was written, or are set only at run time.
+var derivedFields = strings.Fields(`
+	Config.Text Config.WrittenAs Config.NewWords Config.Secrets Frontend.DefaultIdle
+	Frontend.ForwardedIdle Named.Of Pairing.Tiebreak Passage.Site Route.Location
+	Server.Draining Site.Pages Site.Passthrough Site.Withheld StickyKey.Value Text.Cases Text.Map
+	Text.OtherTypes Rule.AllSites Rule.Refusal
+`)
+
+// If Diff ignores a field, `skein plan` reports no change for it. The test changes each field in
+// the examples, until Diff has noticed that in one of them.
+func TestDiffNoticesEveryField(t *testing.T) {
+	noticed := map[string]bool{}
+	paths := glob(t, "testdata/good/*.hcl", 5)
+	// The small examples come first, which leaves few fields to try in the large ones.
+	slices.SortStableFunc(paths, func(a, b string) int { return len(readCase(t, a)) - len(readCase(t, b)) })
+	for _, path := range paths {
+		old, next := mustParse(t, readCase(t, path)), mustParse(t, readCase(t, path))
+		eachField(reflect.ValueOf(next), map[reflect.Value]bool{}, func(name string, field reflect.Value) {
+			if !noticed[name] {
+				noticed[name] = diffNotices(old, next, field)
+			}
+		})
+	}
+	for _, name := range slices.Sorted(maps.Keys(noticed)) {
+		if !noticed[name] {
+			t.Errorf("Diff ignores %s: give it a row, and if it is irregular, an example in testdata/good", name)
+		}
+	}
+}
+
+// eachField visits the exported fields below v that belong to types of this package.
+func eachField(v reflect.Value, seen map[reflect.Value]bool, visit func(name string, field reflect.Value)) {
+	switch v.Kind() {
+	case reflect.Pointer:
+		eachField(v.Elem(), seen, visit)
+	case reflect.Slice:
+		for i := range v.Len() {
+			eachField(v.Index(i), seen, visit)
+		}
+	case reflect.Struct:
+		if seen[v] || v.Type().PkgPath() != reflect.TypeFor[Config]().PkgPath() {
+			return
+		}
+		seen[v] = true
+		for f, field := range v.Fields() {
+			if !f.IsExported() || f.Type == reflect.TypeFor[Pos]() {
+				continue
+			}
+			name := v.Type().Name() + "." + f.Name
+			if !slices.Contains(derivedFields, name) {
+				visit(name, field)
+				eachField(field, seen, visit)
+			}
+		}
+	}
+}
+
+// diffNotices gives a field of next another value for the time of one comparison.
+func diffNotices(old, next *Config, field reflect.Value) (noticed bool) {
+	saved := reflect.New(field.Type()).Elem()
+	saved.Set(field)
+	defer field.Set(saved)
+	switch {
+	case !field.IsZero():
+		field.SetZero()
+	case field.Kind() == reflect.Bool:
+		field.SetBool(true)
+	case field.Kind() == reflect.String:
+		field.SetString("x")
+	case field.CanInt(), field.CanUint(), field.CanFloat():
+		field.Set(reflect.ValueOf(1).Convert(field.Type()))
+	case field.Kind() == reflect.Pointer:
+		field.Set(reflect.New(field.Type().Elem()))
+	case field.Kind() == reflect.Slice:
+		field.Set(reflect.MakeSlice(field.Type(), 1, 1))
+	default:
+		return false
+	}
+	// No parser would make some of these values. A panic shows that Diff reads the field.
+	defer func() { noticed = recover() != nil || noticed }()
+	return len(Diff(old, next)) > 0
+}

@@ -1,0 +1,71 @@
+package config
+
+import (
+	"flag"
+	"fmt"
+	"maps"
+	"os"
+	"slices"
+	"strings"
+	"testing"
+)
+
+// releasedWordsFile has the level of the last release, and then a line "KIND: WORD..." for each
+// kind of block. -rewrite leaves it alone, because that would accept a word without a level.
+const releasedWordsFile = "testdata/released-words.txt"
+
+var release = flag.Bool("release", false, "record the words of this tree as released")
+
+// language has the words that each kind of block takes, and their levels by "KIND: WORD".
+type language struct {
+	words  map[string][]string
+	levels map[string]int
+}
+
+// languageOfExamples collects the words that the parser asks for, whether they are written or not.
+func languageOfExamples(t *testing.T) language {
+	l := language{map[string][]string{"condition": union(condFields, condFunctions)}, map[string]int{}}
+	for _, path := range append(glob(t, "testdata/good/*.hcl", 5), glob(t, "testdata/bad/*.txt", 40)...) {
+		text, _, _ := strings.Cut(readCase(t, path), divider)
+		p := newParser(path, []byte(text))
+		p.words, p.wordLevels = l.words, l.levels
+		p.run()
+		for _, w := range p.levelled { // A word of a condition shows its level only if it is written.
+			l.levels["condition: "+firstWord(w.what)] = w.level
+		}
+	}
+	return l
+}
+
+// CheckLevelsOfNewWords fails for each word that the last release lacks, unless it has the level
+// of this tree. The caller is an external test, because package state imports this one.
+func CheckLevelsOfNewWords(t *testing.T, level int) {
+	now := languageOfExamples(t)
+	if *release {
+		text := fmt.Appendf(nil, "level %d\n", level)
+		for _, kind := range slices.Sorted(maps.Keys(now.words)) {
+			text = fmt.Appendf(text, "%s:%s\n", kind, spaced(strings.Join(now.words[kind], " ")))
+		}
+		if err := os.WriteFile(releasedWordsFile, text, 0o644); err != nil {
+			t.Fatal(err)
+		}
+	}
+	head, lines, _ := strings.Cut(readCase(t, releasedWordsFile), "\n")
+	var released int
+	if _, err := fmt.Sscanf(head, "level %d", &released); err != nil {
+		t.Fatal(err)
+	}
+	// The words inside a new kind of block need no level, because the block has one.
+	for line := range strings.Lines(lines) {
+		kind, known, _ := strings.Cut(line, ":")
+		for _, word := range now.words[kind] {
+			switch got := now.levels[kind+": "+word]; {
+			case slices.Contains(strings.Fields(known), word):
+			case level == released:
+				t.Errorf("%q of %s is new, and level %d is released: raise state.Level", word, kind, level)
+			case got != level:
+				t.Errorf("%q of %s is new: got level %d, want %d; see \"Add a setting\" in CONTRIBUTING.md", word, kind, got, level)
+			}
+		}
+	}
+}
