@@ -29,6 +29,7 @@ import (
 	"github.com/skeinlb/skein/engine/plan"
 	"github.com/skeinlb/skein/engine/proxy"
 	"github.com/skeinlb/skein/engine/tlsterm"
+	"github.com/skeinlb/skein/internal/base/symptom"
 	"github.com/skeinlb/skein/internal/outcome"
 	"github.com/skeinlb/skein/internal/proto/servertls"
 	"github.com/skeinlb/skein/internal/sample"
@@ -92,8 +93,11 @@ type Options struct {
 	// requests wait for its restart. It should have the server checked, and must not block.
 	Awaited func(backend, server string)
 
-	// CheckEarly, when set, is called for each sign in the traffic that a server may have failed. It
+	// Symptom, when set, is called for each sign in the traffic that a server may have failed. It
 	// must not block. The result of the check belongs into ServerHealth.Suspect.
+	Symptom func(backend, server string, kind symptom.Kind)
+
+	// CheckEarly is Symptom without the kind. It is called only if Symptom is nil.
 	CheckEarly func(backend, server string)
 }
 
@@ -194,7 +198,7 @@ func New(o Options) (*Engine, error) {
 	e.access = accesslog.New(accesslog.Options{Node: o.Node, Loops: o.Loops, Log: o.Log})
 	e.traces = traces.New(traces.Options{Node: o.Node, Version: o.Version, Loops: o.Loops, Log: o.Log})
 	shared := &proxy.Shared{
-		Traces: e.traces, Sticky: o.Sticky, Failure: o.Failure, Awaited: o.Awaited, CheckEarly: o.CheckEarly,
+		Traces: e.traces, Sticky: o.Sticky, Failure: o.Failure, Awaited: o.Awaited, Symptom: o.Symptom, CheckEarly: o.CheckEarly,
 		Log: e.access, Start: e.base, Descriptors: descriptors(), MaxConnections: o.MaxConnections,
 	}
 	if o.Budgeted {

@@ -288,17 +288,13 @@ func TestWhatBecomesOfTheRequestsOfAServerThatIsDown(t *testing.T) {
 	}
 }
 
-func TestAGetThatTimesOutIsRepeatedOnlyIfItsServerIsDown(t *testing.T) {
+// The request may be what blocks the server, and would then block the next one.
+func TestAGetThatTimesOutIsNotRepeated(t *testing.T) {
 	t.Parallel()
 	f := startFarm(t, "http", `timeouts { response = "2s" }`)
-	f.want(f.holdAtFirst("GET", "/slow", ""), "504")
-	get, put := f.holdAtFirst("GET", "/get", ""), f.holdAtFirst("PUT", "/put", "")
+	get := f.holdAtFirst("GET", "/get", "")
 	f.report("s1", unreachable)
-	f.want(get, "s2")
-	f.want(put, "504")
-	if n := f.e.Plans().Get().Backend("b").Room.Stats.Repeated.Load(); n != 1 {
-		t.Errorf("%d repetitions are counted, want 1", n)
-	}
+	f.want(get, "504")
 }
 
 // More requests are lost than the budget of retries has room for.

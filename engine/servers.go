@@ -6,6 +6,7 @@ import (
 	"github.com/skeinlb/skein/engine/internal/suspicion"
 	"github.com/skeinlb/skein/engine/plan"
 	"github.com/skeinlb/skein/engine/proxy"
+	"github.com/skeinlb/skein/internal/base/symptom"
 )
 
 // ServerHealth is what health says of a server.
@@ -89,8 +90,8 @@ func (e *Engine) noteCheck(s *plan.Server, h ServerHealth, c *serverChanges) {
 		c.failing = append(c.failing, s.Live)
 	}
 	// With little traffic, no second request comes to notice that the first one waits.
-	if fallsSilent && s.Suspicion.Stalled(e.now()) && e.opts.CheckEarly != nil {
-		e.opts.CheckEarly(h.Backend, h.Server)
+	if fallsSilent && s.Suspicion.Stalled(e.now()) {
+		symptom.Receiver(e.opts.Symptom, e.opts.CheckEarly)(h.Backend, h.Server, symptom.CheckTimeout)
 	}
 }
 

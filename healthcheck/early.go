@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/skeinlb/skein/config"
+	"github.com/skeinlb/skein/internal/base/symptom"
 )
 
 // An early check is an extra probe that traffic asks for. It sets Verdict.Suspect and nothing else.
@@ -19,6 +20,9 @@ const (
 	// overdueSteps is the number of timers in a row that measure this time. A pause of this process
 	// uses up only one of them, so it does not make a check overdue.
 	overdueSteps = 4
+
+	// restIntervals is for how many intervals a symptom is ignored after its early check has passed.
+	restIntervals = 5
 )
 
 // earlyChecks is the state of a member's early checks.
@@ -26,6 +30,10 @@ type earlyChecks struct {
 	// busy is set from a request for a check until the next one may begin. Its owner may use probe.
 	busy  atomic.Bool
 	probe probe // It is made at its first use, because probes are not for concurrent use.
+
+	// Only the owner of busy writes these.
+	restEnds     [symptom.Kinds]atomic.Pointer[time.Time]
+	lastRestEnds time.Time
 
 	// Guarded by Checker.mu.
 	stop  context.CancelFunc // It is nil unless busy is set.
@@ -38,6 +46,20 @@ func (e *earlyChecks) noteLatency(took time.Duration) {
 		e.usual = took
 	}
 	e.usual += (took - e.usual) / 4
+}
+
+// rest has a symptom ignored that has proved wrong. The others still count, so slow pages do not
+// hide a power loss. Rests are served one after another, so a healthy server gets one early check
+// in restIntervals in the long run, however many symptoms it shows.
+func (e *earlyChecks) rest(kind symptom.Kind, interval time.Duration) {
+	end := time.Now().Add(max(time.Until(e.lastRestEnds), 0) + restIntervals*interval)
+	e.lastRestEnds = end
+	e.restEnds[kind].Store(&end)
+}
+
+func (e *earlyChecks) rests(kind symptom.Kind) bool {
+	end := e.restEnds[kind].Load()
+	return end != nil && time.Until(*end) > 0
 }
 
 // allowsEarlyChecks reports whether suspicion is of use to a backend, and its check is cheap enough.
@@ -53,21 +75,28 @@ func allowsEarlyChecks(b *config.Backend, udp bool) bool {
 	return k.Grace == 0 && k.Kind != config.CheckScript && !logsIn
 }
 
-// CheckEarly has a server probed because traffic has seen a sign of its failure. At most one such
-// probe begins in a quarter of the interval. Like Failed, it never blocks.
-func (c *Checker) CheckEarly(k Key) {
+// CheckEarly is Symptom for a caller that does not distinguish them.
+func (c *Checker) CheckEarly(k Key) { c.Symptom(k, symptom.NoResponse) }
+
+// Symptom has a server probed because traffic has seen a sign of its failure, unless that sign has
+// recently proved wrong. Like Failed, it never blocks.
+func (c *Checker) Symptom(k Key, kind symptom.Kind) {
 	index := c.index.Load()
 	if index == nil || !index.suspectable[k.Backend] {
 		return
 	}
-	if m := index.members[k]; m != nil && !m.early.busy.Load() && !m.early.busy.Swap(true) {
-		go c.runEarlyChecks(m)
+	m := index.members[k]
+	if m == nil || m.early.busy.Load() || m.early.rests(kind) {
+		return
+	}
+	if !m.early.busy.Swap(true) {
+		go c.runEarlyChecks(m, kind)
 	}
 }
 
 // runEarlyChecks probes m once, and again while it is suspect, because it gets no traffic that could
 // ask then.
-func (c *Checker) runEarlyChecks(m *member) {
+func (c *Checker) runEarlyChecks(m *member, kind symptom.Kind) {
 	defer m.early.busy.Store(false)
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -79,24 +108,26 @@ func (c *Checker) runEarlyChecks(m *member) {
 	m.early.stop = cancel
 	c.wg.Add(1)
 	defer c.wg.Done()
-	for again := true; again; again = m.verdict.Suspect && m.verdict.Up && ctx.Err() == nil {
+	for first := true; first || m.verdict.Suspect && m.verdict.Up && ctx.Err() == nil; first = false {
 		up, pause := m.verdict.Up, time.After(m.rhythm.fast())
 		overdue := max(minOverdue, overdueFactor*m.early.usual)
 		c.mu.Unlock()
-		if up {
-			c.probeEarly(ctx, m, overdue)
-		}
-		select {
-		case <-pause:
-		case <-ctx.Done():
+		passed := up && c.probeEarly(ctx, m, overdue)
+		if passed && first {
+			m.early.rest(kind, m.pace.interval)
+		} else {
+			select {
+			case <-pause:
+			case <-ctx.Done():
+			}
 		}
 		c.mu.Lock()
 	}
 	m.early.stop = nil
 }
 
-// probeEarly makes one early check.
-func (c *Checker) probeEarly(ctx context.Context, m *member, overdue time.Duration) {
+// probeEarly makes one early check, and reports whether it has passed.
+func (c *Checker) probeEarly(ctx context.Context, m *member, overdue time.Duration) bool {
 	if m.early.probe == nil {
 		m.early.probe = c.newProbe(m.Target)
 	}
@@ -118,7 +149,7 @@ func (c *Checker) probeEarly(ctx context.Context, m *member, overdue time.Durati
 			if ctx.Err() == nil && !isTimeout(err) && !isLocal(err) {
 				c.recordEarly(m, err != nil, time.Time{})
 			}
-			return
+			return err == nil
 		}
 	}
 }

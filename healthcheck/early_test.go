@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/skeinlb/skein/config"
+	"github.com/skeinlb/skein/internal/base/symptom"
 )
 
 // seldom leaves room for early checks between two regular ones.
@@ -69,16 +70,37 @@ func TestOverdueFollowsTheUsualTimeOfTheCheck(t *testing.T) {
 	}
 }
 
-func TestTrafficGetsFourEarlyChecksInAnInterval(t *testing.T) {
-	runEarly(t, check, 0, func(t *testing.T, c *Checker, f *farm) {
-		before := len(f.seen("s1"))
-		for range 1000 {
-			c.CheckEarly(first)
-			time.Sleep(check.Interval / 100)
+func TestAHealthyServerGetsAQuarterMoreChecksAtMost(t *testing.T) {
+	for _, kinds := range []symptom.Kind{1, symptom.Kinds} {
+		runEarly(t, check, 0, func(t *testing.T, c *Checker, f *farm) {
+			before := len(f.seen("s1"))
+			for i := range 1000 {
+				c.Symptom(first, symptom.Kind(i%int(kinds)))
+				time.Sleep(check.Interval / 10)
+			}
+			if n := len(f.seen("s1")) - before; n < 115 || n > 125 {
+				t.Errorf("%d kinds of symptoms: %d probes in 100 intervals, want about 120", kinds, n)
+			}
+		})
+	}
+}
+
+func TestOnlyASymptomThatWasWrongRests(t *testing.T) {
+	runEarly(t, seldom, 0, func(t *testing.T, c *Checker, f *farm) {
+		try := func(kind symptom.Kind, state error, want bool) {
+			t.Helper()
+			f.set("s1", state)
+			c.Symptom(first, kind)
+			if got := verdict(c, "s1").Suspect; got != want {
+				t.Fatalf("suspect = %v, want %v", got, want)
+			}
 		}
-		if n := len(f.seen("s1")) - before; n < 45 || n > 50 {
-			t.Errorf("%d probes in ten intervals, want 10 regular and up to 40 early ones", n)
-		}
+		try(symptom.NoResponse, nil, false)
+		try(symptom.NoResponse, syscall.ECONNREFUSED, false)
+		try(symptom.SlowConnect, syscall.ECONNREFUSED, true)
+		f.set("s1", nil)
+		time.Sleep(seldom.Interval * 2 / 3)
+		try(symptom.SlowConnect, syscall.ECONNREFUSED, true)
 	})
 }
 

@@ -102,6 +102,9 @@ func (b *Backend) Pick(w Want) *Server {
 	if s != nil && s.Suspicion.Suspect() {
 		return b.preferUnsuspected(s, w)
 	}
+	if s != nil && s.Suspicion.Lag.MayLag(w.Now) {
+		return b.passOverLagging(s, w)
+	}
 	return s
 }
 

@@ -224,9 +224,9 @@ func (s *call) gone(why h2.Code) {
 	case why == h2.RefusedStream:
 		x.Attempt.Refused(s.l.open && s.l.Spent())
 	case s.l.left:
-		x.Attempt.Left()
+		x.Attempt.Lost(exchange.AfterGoAway)
 	default:
-		x.Attempt.Lost(false)
+		x.Attempt.Lost(exchange.Dropped)
 	}
 }
 

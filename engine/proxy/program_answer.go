@@ -160,7 +160,7 @@ func (p *program) lost() {
 	x := p.s.x
 	switch {
 	case !p.headed:
-		x.Attempt.Lost(p.s.reused && !p.s.spoke)
+		p.s.lost()
 	case p.reader.Ended && !p.measured:
 		x.Download(exchange.Piece{Last: true})
 	default:

@@ -24,6 +24,7 @@ import (
 	"github.com/skeinlb/skein/engine/loop"
 	"github.com/skeinlb/skein/engine/plan"
 	"github.com/skeinlb/skein/engine/tlsterm"
+	"github.com/skeinlb/skein/internal/base/symptom"
 	"github.com/skeinlb/skein/internal/proto/proxyproto"
 	"github.com/skeinlb/skein/internal/tail"
 )
@@ -47,7 +48,8 @@ type Shared struct {
 	Said    func(backend, server string, text []byte)       // what a program has to say to a log; nil: nobody listens; called on a loop
 	Workers []*Worker
 
-	CheckEarly func(backend, server string) // See engine.Options.
+	Symptom    func(backend, server string, kind symptom.Kind) // See engine.Options.
+	CheckEarly func(backend, server string)                    // See engine.Options.
 
 	Challenges     plan.Challenges    // that requests may ask for
 	Handshakes     tlsterm.Handshakes // of TLS with clients, of all workers
@@ -146,7 +148,7 @@ func New(id int, shared *Shared, progress *atomic.Uint64) (*Worker, error) {
 	}
 	w.group = exchange.Group{ID: id, Host: host{w}, Challenges: &shared.Challenges, Tail: &shared.Tail, Memory: shared.Memory, Sticky: shared.Sticky, Failure: shared.Failure, Suspect: shared.Suspect}
 	w.group.Passwords, w.group.Ask, w.group.Cache = w.passwords, w.ask, &shared.Cache
-	w.group.Awaited, w.group.CheckEarly = shared.Awaited, shared.CheckEarly
+	w.group.Awaited, w.group.Symptom = shared.Awaited, symptom.Receiver(shared.Symptom, shared.CheckEarly)
 	w.group.Delayed = &shared.Delayed
 	sender := shared.Traces
 	if sender == nil {

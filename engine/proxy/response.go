@@ -97,7 +97,16 @@ func (s *server) splices() bool {
 }
 
 // lost handles a connection that ended or broke before the response's head was complete.
-func (s *server) lost() { s.x.Attempt.Lost(s.reused && !s.spoke) }
+func (s *server) lost() {
+	switch {
+	case !s.reused || s.spoke:
+		s.x.Attempt.Lost(exchange.Dropped)
+	case s.broken:
+		s.x.Attempt.Lost(exchange.IdleReset)
+	default:
+		s.x.Attempt.Lost(exchange.IdleClosed)
+	}
+}
 
 // closedByPeer is lost for an orderly end. A FIN acknowledges all that the server's kernel has
 // received. If that is nothing of the request, the server has closed an idle connection while the

@@ -32,6 +32,8 @@ type attemptUse struct {
 	proving  bool             // The server of a session has not answered yet.
 	deadline int64            // It is that of the response; 0: the timer has it.
 
+	lagCounted bool // See suspicion.Lag.Sent.
+
 	binding affinity.Binding
 
 	// Of the queue.
@@ -179,19 +181,16 @@ func (a *attempt) countOverdue() bool {
 func (a *attempt) timedOut(kind plan.Failure) {
 	a.x.g.failure(a.target, kind, a.x.addr)
 	a.punish(a.x.rec.connected)
-	switch {
-	case a.backend.Retries.Timeout && a.mayRepeat():
+	if a.backend.Retries.Timeout && a.mayRepeat() {
 		a.repeat(Closed, kind)
-	case a.Rescuable() && IsDown(a.target) && HasHealthyPeer(a.target):
-		a.rescue(kind)
-	default:
+	} else {
 		a.x.Page(504, kind, message.OK)
 	}
 }
 
 // joined notes that the server has become the end of a tunnel.
 func (a *attempt) joined() {
-	a.x.g.Responded(a.target)
+	a.responded(101)
 	a.reportToBreaker(false)
 	a.binding.Learn(a.target)
 	a.proving = a.x.session && !a.x.Front.KeepsPort

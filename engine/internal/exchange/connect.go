@@ -24,6 +24,9 @@ func (a *attempt) connect(s *plan.Server) bool {
 		a.Connected()
 		return true
 	}
+	if !x.Front.KeepsPort {
+		s.Suspicion.Dialed(g.now())
+	}
 	g.Loop.SetTimer(&x.timer, g.Loop.Now()+int64(a.x.Timeouts().Connect))
 	return true
 }
@@ -37,6 +40,7 @@ func (a *attempt) Connected() {
 		x.rec.server.Reused.Inc()
 	} else {
 		x.rec.server.Connections.Inc()
+		a.target.Suspicion.Connected(g.Loop.Now() - x.rec.dialing)
 	}
 	x.dialed()
 	// Only the check ends the wait for a server that is down, because only it makes the server usable.
@@ -49,7 +53,7 @@ func (a *attempt) Connected() {
 	x.stage = asked
 	if !x.to.Begin(x, x.Body.opening(x.Body.kept()), false) {
 		x.to = nil
-		a.Lost(false)
+		a.Lost(Dropped)
 		return
 	}
 	if x.serial == serial {

@@ -186,6 +186,7 @@ func (a *attempt) join(s *plan.Server) {
 	x.rec.server.Requests.Inc()
 	if !x.Front.KeepsPort { // The client may have chosen a port that drops packets.
 		x.g.Sent(s)
+		a.lagCounted = !x.session && s.Suspicion.Lag.Sent(x.g.now())
 	}
 }
 

@@ -16,6 +16,7 @@ import (
 	"github.com/skeinlb/skein/engine/loop"
 	"github.com/skeinlb/skein/engine/plan"
 	"github.com/skeinlb/skein/internal/admission"
+	"github.com/skeinlb/skein/internal/base/symptom"
 	"github.com/skeinlb/skein/internal/sample"
 	"github.com/skeinlb/skein/internal/tail"
 )
@@ -34,7 +35,7 @@ type Group struct {
 	Sticky     affinity.Tables                                 // nil: none
 	Failure    func(backend, server string, kind plan.Failure) // nil: nobody listens
 	Awaited    func(backend, server string)                    // See engine.Options.
-	CheckEarly func(backend, server string)                    // See engine.Options.
+	Symptom    func(backend, server string, kind symptom.Kind) // See engine.Options.
 	Suspect    func(backend string, live *plan.Live)           // nil: nobody listens
 
 	// Passwords has a check of some time made beside the loops, and then done called on this one. It returns what cancels the check, or nil when too many wait.

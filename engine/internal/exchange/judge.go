@@ -6,15 +6,16 @@ import (
 
 	"github.com/skeinlb/skein/config"
 	"github.com/skeinlb/skein/engine/plan"
+	"github.com/skeinlb/skein/internal/base/symptom"
 )
 
 // judge takes from the status of a response what balancing wants to know of its server.
 func (a *attempt) judge(status int) {
 	x := a.x
 	unable := plan.Unable(status)
-	x.g.Responded(a.target)
+	a.responded(status)
 	if unable && status != 500 {
-		x.g.checkEarly(a.target)
+		x.g.report(a.target, symptom.ErrorStatus)
 	}
 	switch {
 	case a.target.Outlier == nil:
@@ -33,6 +34,14 @@ func (a *attempt) judge(status int) {
 			a.target.Answered(now, took)
 		}
 	}
+}
+
+// responded notes the head of a response, or the start of a tunnel.
+func (a *attempt) responded(status int) {
+	g := a.x.g
+	g.Responded(a.target)
+	a.target.Suspicion.Lag.Responded(status, g.now(), g.Loop.Now()-a.x.rec.connected, a.lagCounted)
+	a.lagCounted = false
 }
 
 // punish tells least_time of a request that got no answer.

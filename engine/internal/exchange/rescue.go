@@ -5,6 +5,7 @@ import (
 
 	"github.com/skeinlb/skein/engine/internal/message"
 	"github.com/skeinlb/skein/engine/plan"
+	"github.com/skeinlb/skein/internal/base/symptom"
 )
 
 // This file takes requests away from a server that has failed. One that has not reached the server
@@ -12,25 +13,30 @@ import (
 // 9.2.1), because it may itself be what has stopped the server.
 
 const (
-	// crashWait is how long a request waits for the news that its server has crashed. It is a little
-	// more than the default time between two early checks.
+	// crashWait is how long a request waits for the news that its server has crashed.
 	crashWait = 600 * time.Millisecond
 	crashPoll = 50 * time.Millisecond
+
+	// A server that closes the connection later than this has worked on the request, and given it up.
+	lateClose = 5 * time.Second
 )
 
 // Sent notes that s gets a request, a session or a flow.
 func (g *Group) Sent(s *plan.Server) {
 	if s.Suspicion.Sent(g.now()) {
-		g.checkEarly(s)
+		g.report(s, symptom.NoResponse)
+	}
+	if s.Suspicion.ConnectsSlowly(g.now()) {
+		g.report(s, symptom.SlowConnect)
 	}
 }
 
 // Responded notes that s has responded to one.
 func (g *Group) Responded(s *plan.Server) { s.Suspicion.Responded(g.now()) }
 
-func (g *Group) checkEarly(s *plan.Server) {
-	if g.CheckEarly != nil {
-		g.CheckEarly(s.Backend, s.Name)
+func (g *Group) report(s *plan.Server, kind symptom.Kind) {
+	if g.Symptom != nil {
+		g.Symptom(s.Backend, s.Name, kind)
 	}
 }
 
@@ -123,7 +129,7 @@ func (a *attempt) rescue(why plan.Failure) {
 func (a *attempt) rescueAfterClose() bool {
 	x, b := a.x, a.backend
 	others := b.Others(a.target, a.tried)
-	if !a.Rescuable() || !others && b.Spare(a.tried|a.target.Bit()) == nil {
+	if !a.Rescuable() || a.closedLate() || !others && b.Spare(a.tried|a.target.Bit()) == nil {
 		return false
 	}
 	if own, _ := a.ownServer(); own == nil && others && b.Spend(x.g.ID, x.g.Loop.Now()) {
@@ -138,6 +144,8 @@ func (a *attempt) rescueAfterClose() bool {
 	return true
 }
 
+func (a *attempt) closedLate() bool { return a.x.g.Loop.Now()-a.x.rec.connected > int64(lateClose) }
+
 // awaitsCrash reports whether the exchange's timer is set for pollCrash.
 func (a *attempt) awaitsCrash() bool { return a.crashWaitEnds != 0 }
 
@@ -145,7 +153,7 @@ func (a *attempt) pollCrash() {
 	x, s, now := a.x, a.target, a.x.g.Loop.Now()
 	crashed := !s.Usable.Load() || s.Restart.Refuses() || s.Suspicion.Suspect()
 	if !crashed && now < a.crashWaitEnds {
-		x.g.checkEarly(s)
+		x.g.report(s, symptom.Closed)
 		x.g.Loop.SetTimer(&x.timer, now+int64(crashPoll))
 		return
 	}

@@ -3,6 +3,7 @@ package exchange
 import (
 	"github.com/skeinlb/skein/engine/internal/message"
 	"github.com/skeinlb/skein/engine/plan"
+	"github.com/skeinlb/skein/internal/base/symptom"
 )
 
 // retryElsewhere says whether another server may be tried, if there is one, after s could not be reached.
@@ -12,42 +13,45 @@ func (a *attempt) retryElsewhere(s *plan.Server) bool {
 	return a.backend.Retries.Connect && a.retries <= a.backend.Retries.Attempts
 }
 
-// Lost goes on after the server has ended or broken its connection before the response's head was complete. unused says that it had been kept for
-// another request, and that the server has not said a word to this one.
-func (a *attempt) Lost(unused bool) {
+// Loss is the way in which a server's connection has ended before the response's head was complete.
+type Loss uint8
+
+const (
+	Dropped     Loss = iota // The connection was new, or the response had begun.
+	AfterGoAway             // The server had announced the end. Some respond to nothing after that.
+	IdleClosed              // The connection was reused, and has ended without a byte of the response.
+	IdleReset               // The same with a reset, which a kernel sends if input was left unread.
+)
+
+// Lost goes on after the end of the server's connection.
+func (a *attempt) Lost(how Loss) {
 	x := a.x
 	x.trace.outcome(0, plan.ServerClosed)
-	// An idle connection may be closed by its server at any time, also just when a request is on its way. The request is sent
-	// again, once and over a new connection, if all of it is still here and to do it twice does no harm (RFC 9112 9.3.1).
-	if unused && x.Body.repeatable() && !a.fresh {
+	// A server may close a connection that it takes for idle while a request is on its way (RFC 9112
+	// 9.3.1). A crash looks the same, so this uses up the request's one repetition.
+	crossed := how != Dropped && !a.closedLate() && !a.rescued
+	if crossed && x.Body.repeatable() && !a.fresh {
+		a.rescued = true
 		a.sendAnew()
 		return
 	}
-	if !unused { // an idle connection's end says nothing about the server's health
+	if how == Dropped || how == AfterGoAway { // The end of an idle connection is no failure.
 		x.g.failure(a.target, plan.ServerClosed, x.addr)
 	}
-	x.g.checkEarly(a.target)
+	x.g.report(a.target, symptom.Closed)
 	a.punish(x.rec.connected)
-	if a.backend.Retries.Closed && a.mayRepeat() {
+	switch {
+	case a.backend.Retries.Closed && a.mayRepeat():
 		a.repeat(Closed, plan.ServerClosed)
-		return
-	}
-	// The client gets a status. If its connection only closed, curl and browsers would send even a
-	// POST again by themselves.
-	if !a.rescueAfterClose() {
+	case crossed && how == IdleReset && x.Reused:
+		// The server has probably not read the request. The client gets what it would get without a
+		// balancer, upon which curl and browsers send even a POST again. In the other cases that
+		// could run it twice, so they get a status.
+		x.Fail(plan.ServerClosed)
+		x.cut(Closed)
+	case !a.rescueAfterClose():
 		x.Page(502, plan.ServerClosed, message.OK)
 	}
-}
-
-// Left goes on after the server has announced the end of its connection, and has ended it without an answer to this request. Some servers answer nothing more
-// after such an announcement. As after the end of an idle connection, the request is sent again once if that does no harm.
-func (a *attempt) Left() {
-	if a.x.Body.repeatable() && !a.fresh {
-		a.x.trace.outcome(0, plan.ServerClosed)
-		a.sendAnew()
-		return
-	}
-	a.Lost(false)
 }
 
 // sendAnew sends the request again, over a new connection.

@@ -24,3 +24,20 @@ func TestOnlyALaterResponseOutweighsAnOverdueCheck(t *testing.T) {
 		t.Errorf("suspect before the response: %v, and after it: %v", before, s.Suspect())
 	}
 }
+
+func TestAConnectionAttemptIsSlowByTheServersOwnMeasure(t *testing.T) {
+	for usual, slow := range map[int64]int64{ms: 100 * ms, 200 * ms: 600 * ms} {
+		var s State
+		s.Dialed(1000 * ms)
+		s.Connected(usual)
+		s.Dialed(2000 * ms)
+		s.Dialed(2050 * ms)
+		if s.ConnectsSlowly(2000*ms+slow-1) || !s.ConnectsSlowly(2000*ms+slow) {
+			t.Errorf("usually %d ms: an attempt does not become slow after %d ms", usual/ms, slow/ms)
+		}
+		s.Responded(3000 * ms)
+		if s.ConnectsSlowly(4000 * ms) {
+			t.Error("an abandoned attempt counts although the server has responded since")
+		}
+	}
+}

@@ -19,6 +19,7 @@ import (
 	"github.com/skeinlb/skein/engine"
 	"github.com/skeinlb/skein/healthcheck"
 	"github.com/skeinlb/skein/internal/admin/haproxy"
+	"github.com/skeinlb/skein/internal/base/symptom"
 	"github.com/skeinlb/skein/internal/fact"
 	"github.com/skeinlb/skein/internal/node/host"
 	"github.com/skeinlb/skein/internal/outcome"
@@ -127,8 +128,8 @@ func New(o Options) (*Plane, error) {
 	eo.Awaited = func(backend, server string) {
 		p.checker.ProbeSoon(healthcheck.Key{Backend: backend, Server: server})
 	}
-	eo.CheckEarly = func(backend, server string) {
-		p.checker.CheckEarly(healthcheck.Key{Backend: backend, Server: server})
+	eo.Symptom = func(backend, server string, kind symptom.Kind) {
+		p.checker.Symptom(healthcheck.Key{Backend: backend, Server: server}, kind)
 	}
 	if o.Addresses != nil {
 		p.unaccepted.accepts = new(outcome.Accepts)

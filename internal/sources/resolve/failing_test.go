@@ -30,3 +30,15 @@ func TestTheNameOfAFailingServerIsLookedUpBeforeItsTTLEnds(t *testing.T) {
 		t.Errorf("the new address is looked up every %v, want %v", got, maxLife)
 	}
 }
+
+func TestAnEarlyLookupDropsNoReplicaThatRestarts(t *testing.T) {
+	dns := dnstest.Start(t)
+	dns.TTL(600)
+	dns.Host("web.example.com", "127.0.0.3", "127.0.0.4")
+	f, c := following(t, dns, "", `servers "s" { address = "web.example.com.:80" }`)
+	both := serversOf(f, c)
+	dns.Host("web.example.com", "127.0.0.4")
+	if _, err := f.look(t.Context(), f.names[c.Names()[0]]); err != nil || serversOf(f, c) != both {
+		t.Errorf("got %q and %v, want %q", serversOf(f, c), err, both)
+	}
+}

@@ -170,9 +170,9 @@ func (f *Follower) look(ctx context.Context, n *name) (time.Duration, error) {
 		return 0, ctx.Err()
 	}
 	n.lookedUp = time.Now()
-	// An early lookup may only bring new addresses. Docker denies the name of a container that
-	// restarts, and the server would be gone for longer than the container.
-	if err != nil && n.lookedUp.Before(n.expires) {
+	// An early lookup may only bring new addresses. Docker leaves out a container that restarts, and
+	// the server would be gone for longer than the container.
+	if n.lookedUp.Before(n.expires) && (err != nil || !n.lacksAny(found)) {
 		return n.expires.Sub(n.lookedUp), nil
 	}
 	first := !n.asked
@@ -214,6 +214,15 @@ func (f *Follower) look(ctx context.Context, n *name) (time.Duration, error) {
 		f.changes.Update(func(v uint64) uint64 { return v + 1 })
 	}
 	return life, err
+}
+
+// lacksAny reports whether found has an address that n does not lead to yet.
+func (n *name) lacksAny(found []Found) bool {
+	known := make(map[netip.AddrPort]bool, len(n.found))
+	for _, f := range n.found {
+		known[f.Address] = true
+	}
+	return slices.ContainsFunc(found, func(f Found) bool { return f.Address.IsValid() && !known[f.Address] })
 }
 
 // complete gives the targets whose lookup has failed the addresses that they had, until hold is over.

@@ -1,0 +1,91 @@
+package engine_test
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/skeinlb/skein/engine"
+	"github.com/skeinlb/skein/engine/plan"
+	"github.com/skeinlb/skein/internal/testkit/need"
+)
+
+// lagBehind gives s1 a history of errors, and the others one of good responses. That history lies
+// in the future, so no trial becomes due during the test.
+func (f *farm) lagBehind(others ...string) {
+	b := f.e.Plans().Get().Backend("b")
+	for i := range int64(8) {
+		at := int64(time.Hour) + i*int64(time.Second)
+		b.Server("s1").Suspicion.Lag.Sent(at)
+		for _, name := range others {
+			lag := &b.Server(name).Suspicion.Lag
+			lag.Responded(200, at, 0, lag.Sent(at))
+		}
+	}
+}
+
+func TestAFailingServerIsPassedOverUntilItRespondsWell(t *testing.T) {
+	t.Parallel()
+	f := startFarm(t, "http", "")
+	f.s1.Failing.Store(true)
+	inARow := 0
+	waitFor(t, "three requests in a row for s2", func() bool {
+		inARow++
+		if f.outcome(f.send("GET", "/", "")) != "s2" {
+			inARow = 0
+		}
+		return inARow == 3
+	})
+	f.s1.Failing.Store(false)
+	waitFor(t, "s1 to get its share again", func() bool { return f.servedByFirst("") == 10 })
+}
+
+func TestLagOverridesNoChoiceOfTheOperator(t *testing.T) {
+	for backend, passedOver := range map[string]bool{"": true, `balance = "least_conn"`: false, "outlier {}": false, "# weights": false} {
+		f := startFarm(t, "http", backend)
+		if strings.Contains(backend, "weights") {
+			f.e.SetAdmin("b", "s1", plan.Enabled, 200)
+		}
+		f.lagBehind("s2")
+		if n := f.servedByFirst(""); (n == 0) != passedOver {
+			t.Errorf("with %q the lagging server got %d of 20 requests", backend, n)
+		}
+	}
+	f := startFarm(t, "http", `sticky "cookie" {}`)
+	cookie := f.cookieOfFirst()
+	f.lagBehind("s2")
+	f.want(f.send("GET", "/", cookie), "s1")
+}
+
+func TestTheOtherServersShareTheRequestsOfOneThatLags(t *testing.T) {
+	f := &farm{rig: start(t, engine.Options{}, func(port int) string {
+		return httpFrontend(port, "", named(t, "s1"), named(t, "s2"), named(t, "s3"))
+	})}
+	f.lagBehind("s2", "s3")
+	got := map[string]int{}
+	for range 150 {
+		got[f.outcome(f.send("GET", "/", ""))]++
+	}
+	if got["s1"] > 0 || got["s2"] <= 53 || got["s3"] <= 53 {
+		t.Errorf("got %v, want about 75 each for s2 and s3", got)
+	}
+}
+
+func TestALightServerReplacesAHeavyOneOnlyIfThatAcceptsNoConnection(t *testing.T) {
+	need.TCPFilters(t)
+	f := startFarm(t, "http", "reuse_connections = false\ntimeouts { connect = \"5m\" }")
+	f.e.SetAdmin("b", "s1", plan.Enabled, 99)
+	f.e.SetAdmin("b", "s2", plan.Enabled, 1)
+	f.report("s1", suspect)
+	if n := f.servedByFirst(""); n < 19 {
+		t.Errorf("the main server got %d of 20 requests", n)
+	}
+	f.s1.Silence(true)
+	waitFor(t, "s2 to get the requests", func() bool {
+		f.send("GET", "/later", "")
+		return f.s2.Received()["/later"] > 20
+	})
+	if n := f.e.Plans().Get().Backend("b").Server("s1").UnderWay(); n > 1000 {
+		t.Errorf("%d requests wait for the silent server", n)
+	}
+}

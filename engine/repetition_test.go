@@ -1,0 +1,74 @@
+package engine_test
+
+import (
+	"bufio"
+	"fmt"
+	"io"
+	"net"
+	"net/http"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/skeinlb/skein/engine"
+)
+
+// startFragile returns a farm of three servers with pooled connections, and a client's used
+// connection. A request for /fatal is counted, and its connection is closed after a call of die.
+func startFragile(t *testing.T, die func(*net.TCPConn)) (*farm, openRequest, *atomic.Int64) {
+	var runs atomic.Int64
+	server := func(c net.Conn) {
+		for reader := bufio.NewReader(c); ; {
+			q, err := http.ReadRequest(reader)
+			if err != nil {
+				return
+			}
+			if q.URL.Path == "/fatal" {
+				runs.Add(1)
+				die(c.(*net.TCPConn))
+				return
+			}
+			fmt.Fprint(c, "HTTP/1.1 200 OK\r\nContent-Length: 2\r\n\r\nok")
+		}
+	}
+	f := &farm{rig: start(t, engine.Options{}, func(port int) string {
+		return httpFrontend(port, "", serve(t, server), serve(t, server), serve(t, server))
+	})}
+	client := f.send("GET", "/", "")
+	f.want(client, "ok")
+	for range 8 {
+		f.want(client.next("GET", "/"), "ok")
+	}
+	return f, client, &runs
+}
+
+func (q openRequest) next(method, path string) openRequest {
+	fmt.Fprintf(q, "%s %s HTTP/1.1\r\nHost: x\r\n\r\n", method, path)
+	return q
+}
+
+func TestAGetIsRepeatedOnceInAllAndNotAfterALateClose(t *testing.T) {
+	t.Parallel()
+	for work, want := range map[time.Duration]int64{0: 2, 5100 * time.Millisecond: 1} {
+		f, client, runs := startFragile(t, func(*net.TCPConn) { time.Sleep(work) })
+		f.want(client.next("GET", "/fatal"), "502")
+		if runs.Load() != want {
+			t.Errorf("closed after %v: the request ran %d times, want %d", work, runs.Load(), want)
+		}
+	}
+}
+
+func TestOnlyAResetLeavesItToTheClientToRepeatAPost(t *testing.T) {
+	f, client, runs := startFragile(t, func(*net.TCPConn) {})
+	f.want(client.next("POST", "/fatal"), "502")
+	if runs.Load() != 1 {
+		t.Errorf("the POST ran %d times", runs.Load())
+	}
+	// A POST gets only a connection that was used a moment ago, which a slow machine can miss.
+	waitFor(t, "the client's connection to end without a status", func() bool {
+		f, client, _ = startFragile(t, func(c *net.TCPConn) { _ = c.SetLinger(0) })
+		f.want(f.send("POST", "/fatal", ""), "502") // No client repeats its first request.
+		_, err := client.next("POST", "/fatal").reader.ReadByte()
+		return err == io.EOF
+	})
+}
