@@ -121,7 +121,11 @@ func TestAnHTTP2ServerThatLeavesLosesNoRequest(t *testing.T) {
 		time.Sleep(time.Millisecond)
 		fmt.Fprint(w, "a page")
 	}
-	first, a := serveHTTP2(t, page)
+	var served atomic.Int32
+	first, a := serveHTTP2(t, func(w http.ResponseWriter, q *http.Request) {
+		served.Add(1)
+		page(w, q)
+	})
 	_, b := serveHTTP2(t, page)
 	r := start(t, engine.Options{}, func(port int) string { return httpFrontend(port, " http2 = true", a, b) })
 	c := r.http2Client(false)
@@ -141,12 +145,12 @@ func TestAnHTTP2ServerThatLeavesLosesNoRequest(t *testing.T) {
 			}
 		})
 	}
-	time.AfterFunc(50*time.Millisecond, func() {
-		if err := first.Shutdown(ctx); err != nil {
-			t.Error(err)
-		}
-		stopped.Store(1)
-	})
+	// A connection that the server has not accepted yet would get no GOAWAY.
+	waitFor(t, "the first server to be busy", func() bool { return served.Load() >= 40 })
+	if err := first.Shutdown(ctx); err != nil {
+		t.Error(err)
+	}
+	stopped.Store(1)
 	all.Wait()
 }
 
