@@ -12,7 +12,9 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/skeinlb/skein/cmd/skein/internal/term"
 	"github.com/skeinlb/skein/config"
+	"github.com/skeinlb/skein/internal/base/advice"
 	"github.com/skeinlb/skein/internal/base/inputfile"
 	"github.com/skeinlb/skein/internal/base/privsep"
 	"github.com/skeinlb/skein/internal/base/rights"
@@ -62,7 +64,7 @@ the running version without a stop, use "skein node upgrade". After a log rotati
 			}()
 			inherited, err := upgrade.Inherit()
 			if err != nil {
-				return failf("", "%v", err)
+				return advice.Errorf("", "%v", err)
 			}
 			var conf *config.Node
 			if inherited != nil {
@@ -80,19 +82,19 @@ the running version without a stop, use "skein node upgrade". After a log rotati
 			if inherited != nil {
 				if err := inherited.CanTake(node.ClusterDir(conf)); err != nil {
 					inherited.Refuse(err)
-					return failed(err)
+					return advice.Explain(err)
 				}
 				if err := inherited.Take(conf.Name, conf.DataDir, version().Version); err != nil {
-					return failf("", "%v", err)
+					return advice.Errorf("", "%v", err)
 				}
 			}
 			calmGC(cmd.Context())
 			var wait time.Duration
-			if c.env("NOTIFY_SOCKET") != "" {
+			if c.Env("NOTIFY_SOCKET") != "" {
 				wait = guardWait
 			}
 			n, err := node.Open(node.Options{
-				HostRoot: os.DirFS("/"), ServesAsRoot: os.Geteuid() == 0 && c.env("NOTIFY_SOCKET")+c.env(rights.UserEnv) != "",
+				HostRoot: os.DirFS("/"), ServesAsRoot: os.Geteuid() == 0 && c.Env("NOTIFY_SOCKET")+c.Env(rights.UserEnv) != "",
 				Config: conf, Version: version().Version, Log: log, LogFare: c.log.State, RecentLog: c.log.Recent, File: file, GuardWait: wait,
 				Program: upgrade.ProgramPath(os.Args[0]), Inherited: inherited, Serving: func() {
 					if err := notifyFollows(); err != nil {
@@ -104,12 +106,12 @@ the running version without a stop, use "skein node upgrade". After a log rotati
 				return c.startOver()
 			}
 			if errors.Is(err, node.ErrNoCluster) {
-				return failf("write members and secret_file into node.hcl, or use `skein cluster init` or `skein cluster join`. If this host was a member, its data is missing: is the file system of "+conf.DataDir+" mounted?",
+				return advice.Errorf("write members and secret_file into node.hcl, or use `skein cluster init` or `skein cluster join`. If this host was a member, its data is missing: is the file system of "+conf.DataDir+" mounted?",
 					"this host does not belong to a cluster yet (%s has no identity)", conf.DataDir)
 			}
 			if err != nil {
 				inherited.Refuse(err)
-				return failed(err)
+				return advice.Explain(err)
 			}
 			if inherited == nil {
 				if err := notifyReady(); err != nil {
@@ -179,13 +181,13 @@ func (c *cli) awaitCluster(ctx context.Context, path string, log *slog.Logger) (
 	defer onSignal(func(os.Signal) {}, syscall.SIGUSR1, syscall.SIGHUP)() // There is no access log yet.
 	waited := false
 	conf, err = node.AwaitCluster(ctx, path, conf, log, func(why string) {
-		waited = notify("READY=1\nSTATUS=waiting to join the cluster: "+clean(why)) == nil
+		waited = notify("READY=1\nSTATUS=waiting to join the cluster: "+term.Clean(why)) == nil
 	})
 	if waited {
 		err = errors.Join(err, notify("STATUS="))
 	}
 	if err != nil && ctx.Err() == nil {
-		return nil, failed(err)
+		return nil, advice.Explain(err)
 	}
 	return conf, err
 }
@@ -197,7 +199,7 @@ func (c *cli) nodeFile(path string) (*config.Node, error) {
 		return nil, err
 	}
 	if err := nodefile.Complete(conf); err != nil {
-		return nil, failed(err)
+		return nil, advice.Explain(err)
 	}
 	return conf, nil
 }
@@ -206,16 +208,16 @@ func (c *cli) nodeFile(path string) (*config.Node, error) {
 func (c *cli) parseNodeFile(path string) (*config.Node, error) {
 	text, err := inputfile.Read(path)
 	if errors.Is(err, os.ErrNotExist) {
-		return nil, failf(fmt.Sprintf("write %s as node.hcl.example beside it shows; --config names another file",
+		return nil, advice.Errorf(fmt.Sprintf("write %s as node.hcl.example beside it shows; --config names another file",
 			defaultNodeFile), "there is no %s", path)
 	}
 	if err != nil {
-		return nil, failed(fmt.Errorf("read the configuration file of this host: %w", err))
+		return nil, advice.Explain(fmt.Errorf("read the configuration file of this host: %w", err))
 	}
 	conf, diags := config.ParseNode(path, text)
-	c.printFound(diags)
+	c.PrintFound(diags)
 	if diags.HasErrors() {
-		return nil, failf("", "%s", firstError(diags))
+		return nil, advice.Errorf("", "%s", firstError(diags))
 	}
 	return conf, nil
 }
@@ -250,23 +252,23 @@ With --start it also starts the service, and prints the command for the next hos
 			}
 			return c.becomeMember(membership{id, conf.Name}, func() error {
 				if written {
-					fmt.Fprintf(c.out, "%s has the name and address of this host: %s, %s.\n", host.file, conf.Name, conf.Advertise)
+					fmt.Fprintf(c.Out, "%s has the name and address of this host: %s, %s.\n", host.file, conf.Name, conf.Advertise)
 				}
-				fmt.Fprintf(c.out, "Cluster %s is created; %s is its first node.\n\n", id, conf.Name)
+				fmt.Fprintf(c.Out, "Cluster %s is created; %s is its first node.\n\n", id, conf.Name)
 				if len(conf.Members) > 0 && !host.start {
-					fmt.Fprintln(c.out, "A waiting agent now continues. If none is running: systemctl enable --now skein")
-					fmt.Fprintln(c.out, "The other listed hosts join automatically.")
+					fmt.Fprintln(c.Out, "A waiting agent now continues. If none is running: systemctl enable --now skein")
+					fmt.Fprintln(c.Out, "The other listed hosts join automatically.")
 					return nil
 				}
 				if !host.start {
-					fmt.Fprintf(c.out, "Next:\n  start it here           systemctl enable --now skein   (or: skein agent --config %s)\n", host.file)
-					fmt.Fprintf(c.out, "  add the next host       skein cluster token            (prints the command for that host)\n")
+					fmt.Fprintf(c.Out, "Next:\n  start it here           systemctl enable --now skein   (or: skein agent --config %s)\n", host.file)
+					fmt.Fprintf(c.Out, "  add the next host       skein cluster token            (prints the command for that host)\n")
 					return nil
 				}
 				if err := startService(cmd.Context()); err != nil {
 					return err
 				}
-				if c.machine() { // A program would not use the token.
+				if c.Machine() { // A program would not use the token.
 					return nil
 				}
 				t, err := firstToken(cmd.Context(), conf)
@@ -274,7 +276,7 @@ With --start it also starts the service, and prints the command for the next hos
 					return err
 				}
 				c.drawToken(t)
-				fmt.Fprintf(c.out, "Then apply a configuration: skein apply FILE%s\n", exampleFile())
+				fmt.Fprintf(c.Out, "Then apply a configuration: skein apply FILE%s\n", exampleFile())
 				return nil
 			})
 		},
@@ -300,11 +302,11 @@ func notMember(err error) error {
 	)
 	switch {
 	case errors.Is(err, node.ErrMember):
-		return failf("start its agent: systemctl start skein. To leave that cluster: `skein node remove NAME` on another node, then stop the agent here and move that directory away", "%v", err)
+		return advice.Errorf("start its agent: systemctl start skein. To leave that cluster: `skein node remove NAME` on another node, then stop the agent here and move that directory away", "%v", err)
 	case errors.Is(err, node.ErrPin):
-		return failf("give the address of a member of the token's cluster, or run `skein cluster token` on a member of this one", "%v", err)
+		return advice.Errorf("give the address of a member of the token's cluster, or run `skein cluster token` on a member of this one", "%v", err)
 	case errors.As(err, &unknown), errors.As(err, &unreached), errors.Is(err, context.DeadlineExceeded):
-		return failf("check that the agent of a member runs there, and that its port (normally 7940/tcp) is open to this host. `skein cluster token` prints its address", "%v", err)
+		return advice.Errorf("check that the agent of a member runs there, and that its port (normally 7940/tcp) is open to this host. `skein cluster token` prints its address", "%v", err)
 	}
-	return failed(err)
+	return advice.Explain(err)
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/skeinlb/skein/api/document"
+	"github.com/skeinlb/skein/cmd/skein/internal/term"
 	"github.com/skeinlb/skein/config"
 )
 
@@ -71,14 +72,14 @@ if somebody else has applied another configuration.`,
 		Args: args("FILE"),
 		RunE: func(cmd *cobra.Command, a []string) error {
 			if judged && watch == 0 {
-				return usagef("add for example --watch 2m", "--must-judge needs --watch")
+				return term.Usagef("add for example --watch 2m", "--must-judge needs --watch")
 			}
 			name, conf, found, err := c.parse(a[0], c.currentText(cmd))
 			if err != nil {
 				return err
 			}
-			if !c.machine() {
-				c.printFound(found)
+			if !c.Machine() {
+				c.PrintFound(found)
 			}
 			ctx, cancel := context.WithTimeout(cmd.Context(), applyTimeout)
 			defer cancel()
@@ -108,14 +109,14 @@ if somebody else has applied another configuration.`,
 			why := worthAnotherTry(st, base, within+watch)
 			if why == "" {
 				doc.Confirmation = st.Confirmation
-				return c.show(view{
-					doc:   doc,
-					draw:  func(bool) { c.drawSameText(&doc) },
-					names: func() []string { return []string{fmt.Sprint(base)} },
+				return c.show(term.View{
+					Doc:   doc,
+					Draw:  func(bool) { c.drawSameText(&doc) },
+					Names: func() []string { return []string{fmt.Sprint(base)} },
 				})
 			}
-			if !c.machine() {
-				fmt.Fprintf(c.out, "revision %d is identical, but %s: reapplying it\n", base, why)
+			if !c.Machine() {
+				fmt.Fprintf(c.Out, "revision %d is identical, but %s: reapplying it\n", base, why)
 			}
 			return c.apply(cmd, &doc, req)
 		},
@@ -150,34 +151,34 @@ func worthAnotherTry(st *document.Status, rev uint64, within time.Duration) stri
 
 func (c *cli) drawSameText(doc *applyDoc) {
 	if t := doc.Confirmation; t != nil && t.Watched {
-		fmt.Fprintf(c.out, "revision %d is identical; it is watched until %s\n", doc.Revision, t.Until.Local().Format(time.TimeOnly))
+		fmt.Fprintf(c.Out, "revision %d is identical; it is watched until %s\n", doc.Revision, t.Until.Local().Format(time.TimeOnly))
 		return
 	}
 	if t := doc.Confirmation; t != nil {
-		fmt.Fprintf(c.out, "revision %d is identical; it is rolled back at %s unless you run: skein confirm\n", doc.Revision, t.Until.Local().Format(time.TimeOnly))
+		fmt.Fprintf(c.Out, "revision %d is identical; it is rolled back at %s unless you run: skein confirm\n", doc.Revision, t.Until.Local().Format(time.TimeOnly))
 		return
 	}
-	fmt.Fprintf(c.out, "nothing to do: revision %d is identical (unchanged)\n", doc.Revision)
+	fmt.Fprintf(c.Out, "nothing to do: revision %d is identical (unchanged)\n", doc.Revision)
 }
 
 // announce lists what a revision does besides changing the text, before it is sent. With an output
 // format for programs, the list goes to standard error.
 func (c *cli) announce(p *document.Plan) {
 	out, effect := *c, p.Effect
-	if c.machine() {
-		out.out, out.outTTY, effect = c.errOut, c.errTTY, withoutHarmlessFindings(effect)
+	if c.Machine() {
+		out.Out, out.OutTTY, effect = c.ErrOut, c.ErrTTY, withoutHarmlessFindings(effect)
 	}
 	out.drawRuntime(p.Runtime)
-	drawEffect(out.out, painter(c.color(out.outTTY)), effect)
+	drawEffect(out.Out, term.Painter(c.Color(out.OutTTY)), effect)
 	for _, note := range slices.Concat(p.Overridden, p.Undo) {
-		fmt.Fprintln(out.out, "note: "+clean(note))
+		fmt.Fprintln(out.Out, "note: "+term.Clean(note))
 	}
 }
 
 // drawRuntime draws what becomes of the things that commands have set.
 func (c *cli) drawRuntime(changes []document.Change) {
 	if len(changes) > 0 {
-		fmt.Fprintln(c.out, "runtime changes, set by commands:")
+		fmt.Fprintln(c.Out, "runtime changes, set by commands:")
 		c.drawChanges(changes)
 	}
 }
@@ -185,7 +186,7 @@ func (c *cli) drawRuntime(changes []document.Change) {
 // tooLate is the refusal before anything was sent.
 func (c *cli) tooLate(base uint64, cur document.Revision) error {
 	what := fmt.Sprintf("revision %d is not the current one: that is %s", base, c.revisionWords(cur))
-	return &refusal{code: exitNoQuorum, what: what, hint: "see `skein show` and `skein plan FILE`, then apply again"}
+	return &term.Error{Code: term.ExitNoQuorum, What: what, Hint: "see `skein show` and `skein plan FILE`, then apply again"}
 }
 
 // difference returns what conf changes in now. The agent's plan p, which may be nil, has that
@@ -204,11 +205,11 @@ func difference(now *document.ConfigDocument, conf *config.Config, p *document.P
 
 func (c *cli) drawApplying(changes []document.Change) {
 	if len(changes) == 0 {
-		fmt.Fprintln(c.out, "only the text differs, not the meaning")
+		fmt.Fprintln(c.Out, "only the text differs, not the meaning")
 		return
 	}
 	c.drawChanges(changes)
-	fmt.Fprintln(c.out, tally(c.bySite(changes)))
+	fmt.Fprintln(c.Out, tally(c.bySite(changes)))
 }
 
 // applyChanged is apply for the text of conf. It first shows what that changes in now, also if the
@@ -216,7 +217,7 @@ func (c *cli) drawApplying(changes []document.Change) {
 func (c *cli) applyChanged(cmd *cobra.Command, doc *applyDoc, req document.ApplyRequest, now *document.ConfigDocument, conf *config.Config) error {
 	p, err := c.planOf(cmd, req)
 	doc.Changes = difference(now, conf, p)
-	if !c.machine() {
+	if !c.Machine() {
 		c.drawApplying(doc.Changes)
 	}
 	if err != nil {
@@ -250,7 +251,7 @@ func (c *cli) applyPlanned(cmd *cobra.Command, doc *applyDoc, req document.Apply
 		return err
 	}
 	if p.Outages == nil && !saidYes(cmd) && closesAll(req.Text, doc.Changes) { // The agent is too old to judge.
-		if err := c.confirm(cmd.Context(), "The configuration has no frontend. Close every listener?"); err != nil {
+		if err := c.Confirm(cmd.Context(), "The configuration has no frontend. Close every listener?"); err != nil {
 			return err
 		}
 	}
@@ -272,18 +273,18 @@ func closesAll(text string, changes []document.Change) bool {
 
 // followApply sends a revision by send, and draws what comes back as it comes.
 func (c *cli) followApply(ctx context.Context, doc *applyDoc, send func(func(document.ApplyEvent)) error, confirmSeconds float64) error {
-	waiting := c.progress("waiting for the cluster to commit")
-	defer func() { waiting.stop() }()
-	quiet := c.machine()
+	waiting := c.Progress("waiting for the cluster to commit")
+	defer func() { waiting.Stop() }()
+	quiet := c.Machine()
 	err := send(func(e document.ApplyEvent) {
-		waiting.stop()
+		waiting.Stop()
 		switch {
 		case e.Committed != nil:
 			doc.Revision, doc.Notes = e.Committed.Number, e.Committed.Notes
 			if !quiet {
-				fmt.Fprintf(c.out, "revision %d is committed\n", doc.Revision)
+				fmt.Fprintf(c.Out, "revision %d is committed\n", doc.Revision)
 				if e.Committed.Notes != "" {
-					fmt.Fprintf(c.out, "  %s\n", clean(e.Committed.Notes))
+					fmt.Fprintf(c.Out, "  %s\n", term.Clean(e.Committed.Notes))
 				}
 			}
 		case e.Node != nil:
@@ -293,7 +294,7 @@ func (c *cli) followApply(ctx context.Context, doc *applyDoc, send func(func(doc
 			}
 		}
 		if e.Done == nil {
-			waiting = c.progress("waiting for the nodes to load it")
+			waiting = c.Progress("waiting for the nodes to load it")
 		}
 	})
 	if err != nil {
@@ -301,16 +302,16 @@ func (c *cli) followApply(ctx context.Context, doc *applyDoc, send func(func(doc
 	}
 	if confirmSeconds > 0 && !quiet {
 		within := seconds(confirmSeconds)
-		fmt.Fprintf(c.out, "revision %d is rolled back in %v unless you run: skein confirm\n", doc.Revision, within)
+		fmt.Fprintf(c.Out, "revision %d is rolled back in %v unless you run: skein confirm\n", doc.Revision, within)
 	}
 	sortByNode(doc.Nodes)
 	behind := slices.DeleteFunc(slices.Clone(doc.Nodes), func(n document.NodeApplied) bool { return n.OK })
 	if quiet {
-		if err := c.show(view{doc: doc, names: func() []string { return []string{fmt.Sprint(doc.Revision)} }}); err != nil {
+		if err := c.show(term.View{Doc: doc, Names: func() []string { return []string{fmt.Sprint(doc.Revision)} }}); err != nil {
 			return err
 		}
 	} else {
-		fmt.Fprintf(c.out, "it runs on %d of %s\n", len(doc.Nodes)-len(behind), count(len(doc.Nodes), "node"))
+		fmt.Fprintf(c.Out, "it runs on %d of %s\n", len(doc.Nodes)-len(behind), term.Count(len(doc.Nodes), "node"))
 	}
 	if len(behind) == 0 {
 		err := c.settle(ctx, doc.Changes)
@@ -321,7 +322,7 @@ func (c *cli) followApply(ctx context.Context, doc *applyDoc, send func(func(doc
 		c.complainBehind(behind, doc.Revision)
 	}
 	c.reportChecks(ctx, doc.Revision, doc.Changes)
-	return silent(exitDifference)
+	return term.Silent(term.ExitDifference)
 }
 
 // complainBehind prints why some nodes do not run all of a revision, and the next step.
@@ -329,22 +330,22 @@ func (c *cli) complainBehind(behind []document.NodeApplied, revision uint64) {
 	withoutScript := slices.DeleteFunc(slices.Clone(behind), func(n document.NodeApplied) bool { return n.ProviderError == "" })
 	switch {
 	case len(withoutScript) > 0:
-		c.complain(fmt.Sprintf("%s not have a usable script for a provider of revision %d", doNot(withoutScript), revision),
+		c.Complain(fmt.Sprintf("%s not have a usable script for a provider of revision %d", doNot(withoutScript), revision),
 			"define or correct the script in node.hcl, and run `skein reload` there; or `skein rollback`")
 	case slices.ContainsFunc(behind, func(n document.NodeApplied) bool { return n.BGPError != "" }):
-		c.complain(fmt.Sprintf("%s not use the BGP settings of revision %d", doNot(behind), revision),
+		c.Complain(fmt.Sprintf("%s not use the BGP settings of revision %d", doNot(behind), revision),
 			"correct the peer block, or `skein rollback`. If you change the router to the new settings, the nodes follow automatically")
 	case !slices.ContainsFunc(behind, func(n document.NodeApplied) bool { return n.Running < revision }):
-		c.complain(fmt.Sprintf("%s not serve all of revision %d", doNot(behind), revision),
+		c.Complain(fmt.Sprintf("%s not serve all of revision %d", doNot(behind), revision),
 			"free the port, or apply a configuration without it. skein retries automatically; see `skein status`")
 	default:
-		c.complain(fmt.Sprintf("%s not run revision %d", doNot(behind), revision),
+		c.Complain(fmt.Sprintf("%s not run revision %d", doNot(behind), revision),
 			"a node that is down applies it when it starts; see `skein status`")
 	}
 }
 
 func doNot(behind []document.NodeApplied) string {
-	who := list(names(behind, func(n document.NodeApplied) string { return n.Node }))
+	who := term.List(names(behind, func(n document.NodeApplied) string { return n.Node }))
 	if len(behind) == 1 {
 		return who + " does"
 	}
@@ -352,9 +353,9 @@ func doNot(behind []document.NodeApplied) string {
 }
 
 func (c *cli) drawApplied(n *document.NodeApplied, rev uint64) {
-	p := painter(c.color(c.outTTY))
+	p := term.Painter(c.Color(c.OutTTY))
 	if n.OK {
-		fmt.Fprintf(c.out, "  %s %s after %dms\n", n.Node, p.paint(good, "runs it"), n.TookMs)
+		fmt.Fprintf(c.Out, "  %s %s after %dms\n", n.Node, p.Paint(term.Good, "runs it"), n.TookMs)
 		return
 	}
 	running := "does not run it"
@@ -367,5 +368,5 @@ func (c *cli) drawApplied(n *document.NodeApplied, rev uint64) {
 	} else if n.Running > 0 {
 		running = fmt.Sprintf("still runs %d", n.Running)
 	}
-	fmt.Fprintf(c.out, "  %s %s: %s\n", n.Node, p.paint(bad, running), clean(n.Error))
+	fmt.Fprintf(c.Out, "  %s %s: %s\n", n.Node, p.Paint(term.Bad, running), term.Clean(n.Error))
 }

@@ -10,6 +10,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/skeinlb/skein/api/document"
+	"github.com/skeinlb/skein/cmd/skein/internal/term"
+	"github.com/skeinlb/skein/internal/base/advice"
 )
 
 const watchUsage = "roll back if it causes errors within this time, e.g. 2m"
@@ -24,9 +26,9 @@ const (
 // followWatch shows how a watched revision does, until the cluster has kept or undone it. The
 // cluster decides, so nothing depends on this command.
 func (c *cli) followWatch(cmd *cobra.Command, doc *applyDoc, within time.Duration) error {
-	out := c.out
-	if c.machine() {
-		out = c.errOut
+	out := c.Out
+	if c.Machine() {
+		out = c.ErrOut
 	}
 	fmt.Fprintf(out, "the cluster watches revision %d for %v, even if this command exits\n", doc.Revision, within)
 	began := time.Now()
@@ -35,7 +37,7 @@ func (c *cli) followWatch(cmd *cobra.Command, doc *applyDoc, within time.Duratio
 	for shown := began; ; {
 		select {
 		case <-ctx.Done():
-			return failf("`skein history` shows whether it was kept", "the watch of revision %d has not ended", doc.Revision)
+			return advice.Errorf("`skein history` shows whether it was kept", "the watch of revision %d has not ended", doc.Revision)
 		case <-time.After(watchLook):
 		}
 		w, err := c.node().Watch(ctx)
@@ -47,7 +49,7 @@ func (c *cli) followWatch(cmd *cobra.Command, doc *applyDoc, within time.Duratio
 		}
 		if time.Since(shown) >= watchProgress {
 			shown = time.Now()
-			fmt.Fprintf(out, "  after %v: %s\n", shown.Sub(began).Round(time.Second), clean(w.Summary))
+			fmt.Fprintf(out, "  after %v: %s\n", shown.Sub(began).Round(time.Second), term.Clean(w.Summary))
 		}
 	}
 	now, err := c.node().Config(ctx)
@@ -55,12 +57,12 @@ func (c *cli) followWatch(cmd *cobra.Command, doc *applyDoc, within time.Duratio
 		return err
 	}
 	if now.Revision.Number != doc.Revision {
-		return failf("`skein history` shows the revisions", "revision %d was not kept: %s", doc.Revision, cmp.Or(clean(now.Revision.Message), c.revisionWords(now.Revision)))
+		return advice.Errorf("`skein history` shows the revisions", "revision %d was not kept: %s", doc.Revision, cmp.Or(term.Clean(now.Revision.Message), c.revisionWords(now.Revision)))
 	}
 	why := ""
 	if h, err := c.node().History(ctx); err == nil {
 		if i := slices.IndexFunc(h.Changes, func(p document.Past) bool { return p.Revision == doc.Revision }); i >= 0 && h.Changes[i].Why != "" {
-			why = ": " + clean(h.Changes[i].Why)
+			why = ": " + term.Clean(h.Changes[i].Why)
 		}
 	}
 	fmt.Fprintf(out, "revision %d is kept%s\n", doc.Revision, why)

@@ -14,10 +14,12 @@ import (
 
 	"filippo.io/age"
 	"github.com/spf13/cobra"
-	"golang.org/x/term"
+	xterm "golang.org/x/term"
 
 	"github.com/skeinlb/skein/api/document"
+	"github.com/skeinlb/skein/cmd/skein/internal/term"
 	"github.com/skeinlb/skein/internal/admin/backup"
+	"github.com/skeinlb/skein/internal/base/advice"
 	"github.com/skeinlb/skein/internal/base/limits"
 )
 
@@ -51,11 +53,11 @@ removes older ones.`,
 		RunE: func(cmd *cobra.Command, a []string) error {
 			switch {
 			case keep < 0 || keep > 0 && !isDirectory(a[0]):
-				return usagef("create the directory first", "--keep needs a directory, and a number above 0")
+				return term.Usagef("create the directory first", "--keep needs a directory, and a number above 0")
 			case strings.HasSuffix(a[0], "/") && !isDirectory(a[0]):
-				return failf("create the directory first", "there is no directory %s", a[0])
-			case a[0] == "-" && c.outTTY:
-				return usagef("redirect it to a file or a program", "a backup is not written to a terminal")
+				return advice.Errorf("create the directory first", "there is no directory %s", a[0])
+			case a[0] == "-" && c.OutTTY:
+				return term.Usagef("redirect it to a file or a program", "a backup is not written to a terminal")
 			}
 			passphrase, err := c.passphrase(cmd.Context(), from, true)
 			if err != nil {
@@ -69,19 +71,19 @@ removes older ones.`,
 			}
 			text, err := sealBackup(b, passphrase, scryptWork)
 			if err != nil {
-				return failed(err)
+				return advice.Explain(err)
 			}
 			file, err := c.storeBackup(a[0], b, text, keep)
 			if err != nil || file == "-" {
 				return err
 			}
 			doc := backupDoc{File: file, Revision: b.Revision.Number, Certificates: len(b.Imported) + len(b.Managed), Bytes: len(text)}
-			return c.show(view{
-				doc: doc,
-				draw: func(bool) {
-					fmt.Fprintf(c.out, "%s has revision %d and %s; store the passphrase in another place\n", doc.File, doc.Revision, count(doc.Certificates, "certificate"))
+			return c.show(term.View{
+				Doc: doc,
+				Draw: func(bool) {
+					fmt.Fprintf(c.Out, "%s has revision %d and %s; store the passphrase in another place\n", doc.File, doc.Revision, term.Count(doc.Certificates, "certificate"))
 				},
-				names: func() []string { return []string{doc.File} },
+				Names: func() []string { return []string{doc.File} },
 			})
 		},
 	}
@@ -137,10 +139,10 @@ func (c *cli) restore(cmd *cobra.Command, b *document.Backup, yes bool) error {
 	if err != nil {
 		return err
 	}
-	if !c.machine() {
-		fmt.Fprintf(c.out, "a backup by %s of %s, with revision %d and %s\n", clean(b.Node), b.At.Format("2006-01-02 15:04:05"), b.Revision.Number, count(len(b.Imported)+len(b.Managed), "certificate"))
+	if !c.Machine() {
+		fmt.Fprintf(c.Out, "a backup by %s of %s, with revision %d and %s\n", term.Clean(b.Node), b.At.Format("2006-01-02 15:04:05"), b.Revision.Number, term.Count(len(b.Imported)+len(b.Managed), "certificate"))
 		if now.Text == b.Text {
-			fmt.Fprintln(c.out, "the configuration is the current one")
+			fmt.Fprintln(c.Out, "the configuration is the current one")
 		} else {
 			c.drawApplying(changesBetween(now.Text, b.Text))
 		}
@@ -148,35 +150,35 @@ func (c *cli) restore(cmd *cobra.Command, b *document.Backup, yes bool) error {
 	req := document.RestoreRequest{Backup: *b, BasedOn: &now.Revision.Number}
 	c.drawReplaced(ctx, req)
 	if now.Revision.Number > 0 && !yes {
-		if err := c.confirm(ctx, fmt.Sprintf("replace revision %d with it?", now.Revision.Number)); err != nil {
+		if err := c.Confirm(ctx, fmt.Sprintf("replace revision %d with it?", now.Revision.Number)); err != nil {
 			return err
 		}
 	}
 	done, err := change(c, cmd, backupTimeout, func(ctx context.Context) (*document.Restored, error) {
-		defer c.progress("waiting for the nodes to store and run it").stop()
+		defer c.Progress("waiting for the nodes to store and run it").Stop()
 		return c.node().Restore(ctx, req)
 	})
 	if err != nil {
 		return err
 	}
 	sortByNode(done.Nodes)
-	err = c.show(view{
-		doc: done,
-		draw: func(bool) {
-			fmt.Fprintf(c.out, "restored as revision %d\n", done.Revision)
+	err = c.show(term.View{
+		Doc: done,
+		Draw: func(bool) {
+			fmt.Fprintf(c.Out, "restored as revision %d\n", done.Revision)
 			if done.Notes != "" {
-				fmt.Fprintf(c.out, "  %s\n", clean(done.Notes))
+				fmt.Fprintf(c.Out, "  %s\n", term.Clean(done.Notes))
 			}
 			if len(done.Users) > 0 {
-				fmt.Fprintf(c.out, "restored users: %s\n", clean(list(done.Users)))
+				fmt.Fprintf(c.Out, "restored users: %s\n", term.Clean(term.List(done.Users)))
 			}
 		},
-		names: func() []string { return []string{fmt.Sprint(done.Revision)} },
+		Names: func() []string { return []string{fmt.Sprint(done.Revision)} },
 	})
 	if err != nil {
 		return err
 	}
-	if !c.machine() {
+	if !c.Machine() {
 		for _, n := range done.Nodes {
 			c.drawApplied(&n, done.Revision)
 		}
@@ -185,10 +187,10 @@ func (c *cli) restore(cmd *cobra.Command, b *document.Backup, yes bool) error {
 	if len(behind) == 0 {
 		return c.settle(ctx, changesBetween(now.Text, b.Text))
 	}
-	if !c.machine() {
+	if !c.Machine() {
 		c.complainBehind(behind, done.Revision)
 	}
-	return silent(exitDifference)
+	return term.Silent(term.ExitDifference)
 }
 
 // drawReplaced says what a restore changes besides the configuration. What cannot be compared does
@@ -196,20 +198,20 @@ func (c *cli) restore(cmd *cobra.Command, b *document.Backup, yes bool) error {
 func (c *cli) drawReplaced(ctx context.Context, req document.RestoreRequest) {
 	ctx, cancel := context.WithTimeout(ctx, backupTimeout)
 	defer cancel()
-	out := c.out
-	if c.machine() {
-		out = c.errOut
+	out := c.Out
+	if c.Machine() {
+		out = c.ErrOut
 	}
 	if now, err := c.node().Backup(ctx); err != nil {
-		fmt.Fprintf(out, "certificates, secrets and users cannot be compared: %s\n", clean(err.Error()))
+		fmt.Fprintf(out, "certificates, secrets and users cannot be compared: %s\n", term.Clean(err.Error()))
 	} else {
 		for _, line := range replaced(now, &req.Backup) {
-			fmt.Fprintf(out, "  %s\n", clean(line))
+			fmt.Fprintf(out, "  %s\n", term.Clean(line))
 		}
 	}
 	p, err := c.node().PlanRestore(ctx, req)
 	if err != nil {
-		fmt.Fprintf(out, "runtime changes since the backup are undone, and cannot be listed: %s\n", clean(err.Error()))
+		fmt.Fprintf(out, "runtime changes since the backup are undone, and cannot be listed: %s\n", term.Clean(err.Error()))
 		return
 	}
 	c.announce(p)
@@ -239,7 +241,7 @@ func replaced(now, b *document.Backup) (lines []string) {
 	}
 	for _, u := range b.Users {
 		if !slices.ContainsFunc(now.Users, func(o document.BackupUser) bool { return o.Name == u.Name }) {
-			lines = append(lines, fmt.Sprintf("+ user %q: %s, with the password and %s of the backup", u.Name, u.Role, count(len(u.Tokens), "token")))
+			lines = append(lines, fmt.Sprintf("+ user %q: %s, with the password and %s of the backup", u.Name, u.Role, term.Count(len(u.Tokens), "token")))
 		}
 	}
 	return lines
@@ -262,7 +264,7 @@ func sealBackup(b *document.Backup, passphrase string, work int) ([]byte, error)
 func (c *cli) keyOf(ctx context.Context, path string, sealed []byte, passphraseFile string) (age.Identity, error) {
 	key, err := backup.KeyBeside(path, sealed)
 	if err != nil {
-		return nil, failf("a backup that a node made automatically needs the file \"key\" of its directory: copy both", "open %s: %v", path, err)
+		return nil, advice.Errorf("a backup that a node made automatically needs the file \"key\" of its directory: copy both", "open %s: %v", path, err)
 	}
 	if key != nil {
 		return key, nil
@@ -273,7 +275,7 @@ func (c *cli) keyOf(ctx context.Context, path string, sealed []byte, passphraseF
 	}
 	with, err := age.NewScryptIdentity(passphrase)
 	if err != nil {
-		return nil, failf("", "open %s: %v", path, err)
+		return nil, advice.Errorf("", "open %s: %v", path, err)
 	}
 	if passphraseFile == "" {
 		return with, nil
@@ -281,7 +283,7 @@ func (c *cli) keyOf(ctx context.Context, path string, sealed []byte, passphraseF
 	// Former versions took the bytes of the file, a byte-order mark included.
 	text, err := readImported(passphraseFile)
 	if err != nil {
-		return nil, failed(fmt.Errorf("read the passphrase: %w", err))
+		return nil, advice.Explain(fmt.Errorf("read the passphrase: %w", err))
 	}
 	raw, _, _ := strings.Cut(string(text), "\n")
 	if raw = strings.TrimRight(raw, "\r"); raw == passphrase {
@@ -289,7 +291,7 @@ func (c *cli) keyOf(ctx context.Context, path string, sealed []byte, passphraseF
 	}
 	former, err := age.NewScryptIdentity(raw)
 	if err != nil {
-		return nil, failf("", "open %s: %v", path, err)
+		return nil, advice.Errorf("", "open %s: %v", path, err)
 	}
 	return anyOf{with, former}, nil
 }
@@ -300,36 +302,36 @@ func openBackup(name string, sealed []byte, with age.Identity) (*document.Backup
 	var wrong *age.NoIdentityMatchError
 	switch {
 	case errors.As(err, &wrong):
-		return nil, failf("", "wrong passphrase or key for %s", name)
+		return nil, advice.Errorf("", "wrong passphrase or key for %s", name)
 	case err != nil:
-		return nil, failf("`skein backup FILE` writes a backup", "%s is not a backup of skein, or is damaged", name)
+		return nil, advice.Errorf("`skein backup FILE` writes a backup", "%s is not a backup of skein, or is damaged", name)
 	}
 	text, err := io.ReadAll(r)
 	if err != nil {
-		return nil, failf("use another copy of it", "%s is damaged or incomplete: %v", name, err)
+		return nil, advice.Errorf("use another copy of it", "%s is damaged or incomplete: %v", name, err)
 	}
 	var head struct {
 		Format  int    `json:"format"`
 		Version string `json:"version"`
 	}
 	if err := json.Unmarshal(text, &head); err != nil || head.Format < 1 {
-		return nil, failf("`skein backup FILE` writes a backup", "%s is not a backup of skein", name)
+		return nil, advice.Errorf("`skein backup FILE` writes a backup", "%s is not a backup of skein", name)
 	}
 	if head.Format > document.BackupFormat {
-		return nil, failf("use that version, or a later one", "%s was made by skein %s, and this version cannot read its format", name, clean(head.Version))
+		return nil, advice.Errorf("use that version, or a later one", "%s was made by skein %s, and this version cannot read its format", name, term.Clean(head.Version))
 	}
 	var b document.Backup
 	d := json.NewDecoder(bytes.NewReader(text))
 	d.DisallowUnknownFields()
 	if err := d.Decode(&b); err != nil {
-		return nil, failf("use the version that made it, skein "+clean(head.Version), "%s: %v", name, err)
+		return nil, advice.Errorf("use the version that made it, skein "+term.Clean(head.Version), "%s: %v", name, err)
 	}
 	return &b, nil
 }
 
 func (c *cli) readBackup(path string) (name string, sealed []byte, err error) {
 	if path == "-" {
-		sealed, err = io.ReadAll(io.LimitReader(c.in, maxBackup+1))
+		sealed, err = io.ReadAll(io.LimitReader(c.In, maxBackup+1))
 		name = "stdin"
 	} else {
 		name = path
@@ -341,7 +343,7 @@ func (c *cli) readBackup(path string) (name string, sealed []byte, err error) {
 		}
 	}
 	if err != nil {
-		return name, nil, failed(fmt.Errorf("read the backup: %w", err))
+		return name, nil, advice.Explain(fmt.Errorf("read the backup: %w", err))
 	}
 	return name, sealed, nil
 }
@@ -352,7 +354,7 @@ func (c *cli) passphrase(ctx context.Context, file string, isNew bool) (string, 
 	if file != "" {
 		text, err := readImported(file)
 		if err != nil {
-			return "", failed(fmt.Errorf("read the passphrase: %w", err))
+			return "", advice.Explain(fmt.Errorf("read the passphrase: %w", err))
 		}
 		p = firstLine(text)
 	} else if p = c.typedPassphrase; p == "" {
@@ -367,33 +369,33 @@ func (c *cli) passphrase(ctx context.Context, file string, isNew bool) (string, 
 				return "", err
 			}
 			if again != p {
-				return "", failf("", "the two passphrases differ; nothing was written")
+				return "", advice.Errorf("", "the two passphrases differ; nothing was written")
 			}
 		}
 	}
 	if isNew && strings.TrimSpace(p) != p {
-		return "", failf("remove it: it is invisible when the passphrase is typed", "the passphrase begins or ends with a space")
+		return "", advice.Errorf("remove it: it is invisible when the passphrase is typed", "the passphrase begins or ends with a space")
 	}
 	if isNew && len([]rune(p)) < minPassphrase {
-		return "", failf("use for example four unrelated words", "a passphrase needs %d characters", minPassphrase)
+		return "", advice.Errorf("use for example four unrelated words", "a passphrase needs %d characters", minPassphrase)
 	}
 	if p == "" {
-		return "", failf("", "the passphrase is empty")
+		return "", advice.Errorf("", "the passphrase is empty")
 	}
 	return p, ctx.Err()
 }
 
 // secret asks for a line that is not shown.
 func (c *cli) secret(question string) (string, error) {
-	f, ok := c.in.(*os.File)
-	if !ok || !c.inTTY {
-		return "", failf("give it with --passphrase-file FILE", "a passphrase is needed, and there is no terminal to ask for it")
+	f, ok := c.In.(*os.File)
+	if !ok || !c.InTTY {
+		return "", advice.Errorf("give it with --passphrase-file FILE", "a passphrase is needed, and there is no terminal to ask for it")
 	}
-	fmt.Fprint(c.errOut, question)
-	b, err := term.ReadPassword(int(f.Fd()))
-	fmt.Fprintln(c.errOut)
+	fmt.Fprint(c.ErrOut, question)
+	b, err := xterm.ReadPassword(int(f.Fd()))
+	fmt.Fprintln(c.ErrOut)
 	if err != nil {
-		return "", failed(fmt.Errorf("read the passphrase: %w", err))
+		return "", advice.Explain(fmt.Errorf("read the passphrase: %w", err))
 	}
 	return string(b), nil
 }

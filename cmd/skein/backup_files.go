@@ -14,7 +14,9 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/skeinlb/skein/api/document"
+	"github.com/skeinlb/skein/cmd/skein/internal/term"
 	"github.com/skeinlb/skein/internal/admin/backup"
+	"github.com/skeinlb/skein/internal/base/advice"
 )
 
 // backupSummary is what a backup has, without keys and values.
@@ -76,16 +78,16 @@ has its key and that everything the configuration names is there. It needs no ag
 				return err
 			}
 			if err := b.Verify(); err != nil {
-				return failf("use another backup", "%s cannot be restored: %s", a[0], clean(err.Error()))
+				return advice.Errorf("use another backup", "%s cannot be restored: %s", a[0], term.Clean(err.Error()))
 			}
 			s := summarizeBackup(a[0], b)
-			return c.show(view{
-				doc: s,
-				draw: func(bool) {
-					fmt.Fprintf(c.out, "%s is complete: revision %d, %s, %s, %s, %s\n", s.File, s.Revision, count(len(s.Certificates), "certificate"),
-						count(len(s.Secrets), "secret"), count(len(s.Users), "user"), count(s.RuntimeChanges, "runtime change"))
+			return c.show(term.View{
+				Doc: s,
+				Draw: func(bool) {
+					fmt.Fprintf(c.Out, "%s is complete: revision %d, %s, %s, %s, %s\n", s.File, s.Revision, term.Count(len(s.Certificates), "certificate"),
+						term.Count(len(s.Secrets), "secret"), term.Count(len(s.Users), "user"), term.Count(s.RuntimeChanges, "runtime change"))
 				},
-				names: func() []string { return []string{s.File} },
+				Names: func() []string { return []string{s.File} },
 			})
 		},
 	}
@@ -116,7 +118,7 @@ The exit code is 2 if one of the files cannot be opened.`,
 				if isDirectory(path) {
 					var err error
 					if files, err = backup.Files(path); err != nil {
-						return failed(err)
+						return advice.Explain(err)
 					}
 				}
 				for _, file := range files {
@@ -135,15 +137,15 @@ The exit code is 2 if one of the files cannot be opened.`,
 			if len(problems) > 0 && len(problems) == len(all) {
 				return problems[slices.Min(slices.Collect(maps.Keys(problems)))]
 			}
-			err := c.show(view{
-				doc: struct {
+			err := c.show(term.View{
+				Doc: struct {
 					Backups []backupSummary `json:"backups"`
 				}{all},
-				draw:  func(wide bool) { c.drawBackups(all, wide) },
-				names: func() []string { return names(all, func(s backupSummary) string { return s.File }) },
+				Draw:  func(wide bool) { c.drawBackups(all, wide) },
+				Names: func() []string { return names(all, func(s backupSummary) string { return s.File }) },
 			})
 			if len(problems) > 0 {
-				return cmp.Or(err, error(silent(exitDifference)))
+				return cmp.Or(err, error(term.Silent(term.ExitDifference)))
 			}
 			return err
 		},
@@ -154,25 +156,25 @@ The exit code is 2 if one of the files cannot be opened.`,
 
 func (c *cli) drawBackups(all []backupSummary, wide bool) {
 	if len(all) == 0 {
-		fmt.Fprintln(c.out, "there are no backups")
+		fmt.Fprintln(c.Out, "there are no backups")
 		return
 	}
 	some := func(names []string) string {
 		if wide {
-			return clean(strings.Join(names, ", "))
+			return term.Clean(strings.Join(names, ", "))
 		}
-		return clean(few(names, 3))
+		return term.Clean(few(names, 3))
 	}
-	t := newTable("FILE", "MADE", "NODE", "REVISION", "RUNTIME", "CERTIFICATES", "SECRETS", "USERS")
+	t := term.NewTable("FILE", "MADE", "NODE", "REVISION", "RUNTIME", "CERTIFICATES", "SECRETS", "USERS")
 	for _, s := range all {
 		if s.Error != "" {
-			t.row(clean(s.File), toned(bad, "unreadable"), "", "", "", "", "", "")
-			fmt.Fprintln(c.errOut, clean(s.Error))
+			t.Row(term.Clean(s.File), term.Toned(term.Bad, "unreadable"), "", "", "", "", "", "")
+			fmt.Fprintln(c.ErrOut, term.Clean(s.Error))
 			continue
 		}
-		t.row(clean(s.File), s.At.Local().Format(time.DateTime), clean(s.Node), s.Revision, s.RuntimeChanges, some(s.Certificates), some(s.Secrets), some(s.Users))
+		t.Row(term.Clean(s.File), s.At.Local().Format(time.DateTime), term.Clean(s.Node), s.Revision, s.RuntimeChanges, some(s.Certificates), some(s.Secrets), some(s.Users))
 	}
-	c.drawTable(t)
+	c.DrawTable(t)
 }
 
 func isDirectory(path string) bool {
@@ -185,12 +187,12 @@ func isDirectory(path string) bool {
 func (c *cli) storeBackup(to string, b *document.Backup, sealed []byte, keep int) (string, error) {
 	switch {
 	case to == "-":
-		_, err := c.out.Write(sealed)
+		_, err := c.Out.Write(sealed)
 		return to, err
 	case isDirectory(to):
 		path, err := backup.Store(to, b, sealed, keep)
 		if err != nil {
-			return "", failed(err)
+			return "", advice.Explain(err)
 		}
 		return path, nil
 	}

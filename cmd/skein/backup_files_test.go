@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/skeinlb/skein/api/document"
+	"github.com/skeinlb/skein/cmd/skein/internal/term"
 	"github.com/skeinlb/skein/internal/admin/backup"
 )
 
@@ -54,7 +55,7 @@ func TestANodeThatWasNeverUpgradedListsNoBackups(t *testing.T) {
 	dir := t.TempDir()
 	for data, want := range map[string]bool{dir: true, filepath.Join(dir, "mistyped"): false} {
 		var out bytes.Buffer
-		c := &cli{out: &out, errOut: &out, env: func(string) string { return "" }}
+		c := &cli{Terminal: term.Terminal{Out: &out, ErrOut: &out, Env: func(string) string { return "" }}}
 		code := c.run(t.Context(), []string{"backup", "list", "--data-dir", data})
 		if (code == 0) != want || strings.Contains(out.String(), "there are no backups") != want {
 			t.Errorf("%s: exit code %d, %q", data, code, &out)
@@ -89,7 +90,7 @@ func TestTheEnvironmentNamesTheAgentUnlessAFlagDoes(t *testing.T) {
 		} {
 			var out bytes.Buffer
 			env := map[string]string{"SKEIN_ADDRESS": "https://127.0.0.1:7943", "SKEIN_TOKEN": "wrong"}
-			c := &cli{out: &out, errOut: &out, env: func(name string) string { return env[name] }}
+			c := &cli{Terminal: term.Terminal{Out: &out, ErrOut: &out, Env: func(name string) string { return env[name] }}}
 			if c.run(t.Context(), strings.Fields(line)); !strings.Contains(out.String(), want) {
 				t.Errorf("%s: got %q, want %q", line, &out, want)
 			}

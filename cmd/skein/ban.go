@@ -9,6 +9,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/skeinlb/skein/api/document"
+	"github.com/skeinlb/skein/cmd/skein/internal/term"
 	"github.com/skeinlb/skein/config"
 )
 
@@ -56,7 +57,7 @@ func (b bans) adding() *cobra.Command {
 		RunE: func(cmd *cobra.Command, a []string) error {
 			req := document.BanRequest{Add: a, ExpiresSeconds: int64(time.Duration(lasts) / time.Second)}
 			if cmd.Flags().Changed("for") && req.ExpiresSeconds < 1 {
-				return usagef("use a time from 1s to 366d", "--for %s is not valid", &lasts)
+				return term.Usagef("use a time from 1s to 366d", "--for %s is not valid", &lasts)
 			}
 			return b.set(cmd, req)
 		},
@@ -81,27 +82,27 @@ func (b bans) set(cmd *cobra.Command, req document.BanRequest) error {
 		return err
 	}
 	v := b.view(doc)
-	v.isState = true
+	v.IsState = true
 	return b.show(v)
 }
 
-func (b bans) view(doc *document.Bans) view {
+func (b bans) view(doc *document.Bans) term.View {
 	draw := func(bool) {
-		t := newTable("CLIENT", "ENDS", "BY")
+		t := term.NewTable("CLIENT", "ENDS", "BY")
 		for _, ban := range doc.Bans {
 			ends, by := "never", "limit "+ban.Limit
 			if !ban.Until.IsZero() {
-				ends = "in " + span(ban.Until.Sub(b.now()))
+				ends = "in " + term.Span(ban.Until.Sub(b.now()))
 			}
 			if ban.Limit == "" {
 				by = ban.By + ", " + since(b.ago(ban.At))
 			}
-			t.row(cmp.Or(ban.Client, "(not known)"), ends, clean(by))
+			t.Row(cmp.Or(ban.Client, "(not known)"), ends, term.Clean(by))
 		}
 		b.drawList(t, doc.AsOf, "no client is banned")
 		drawMissing(b.cli, doc.Missing)
 	}
-	return view{doc: doc, draw: draw, names: func() []string { return names(doc.Bans, func(ban document.Ban) string { return ban.Client }) }}
+	return term.View{Doc: doc, Draw: draw, Names: func() []string { return names(doc.Bans, func(ban document.Ban) string { return ban.Client }) }}
 }
 
 // entries returns the bans of operators. An older agent, which fails the request, has none.

@@ -11,6 +11,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/skeinlb/skein/api/document"
+	"github.com/skeinlb/skein/cmd/skein/internal/term"
 	"github.com/skeinlb/skein/internal/base/rights"
 	"github.com/skeinlb/skein/internal/network/speaker"
 )
@@ -37,20 +38,20 @@ func speakerCommand() *cobra.Command {
 }
 
 // bgpTable draws the BGP sessions of all nodes.
-func bgpTable(nodes []document.NodeStatus, ago func(time.Time) string) *table {
-	t := newTable("ROUTER", "NODE", "STATE", "SINCE", "ADDRESS", "AS", "BFD", "ROUTES")
+func bgpTable(nodes []document.NodeStatus, ago func(time.Time) string) *term.Table {
+	t := term.NewTable("ROUTER", "NODE", "STATE", "SINCE", "ADDRESS", "AS", "BFD", "ROUTES")
 	for _, n := range nodes {
 		if n.Report == nil || n.Report.BGP == nil {
 			continue
 		}
 		for _, p := range n.Report.BGP.Peers {
-			state, note := toned(good, "established"), plain
+			state, note := term.Toned(term.Good, "established"), term.Plain
 			if !p.Established {
-				state, note = toned(bad, "connecting"), bad
+				state, note = term.Toned(term.Bad, "connecting"), term.Bad
 			}
-			t.row(p.Name, n.Name, state, ago(p.Since), p.Address, fmt.Sprint(p.ASN), p.BFD, fmt.Sprint(p.Routes))
+			t.Row(p.Name, n.Name, state, ago(p.Since), p.Address, fmt.Sprint(p.ASN), p.BFD, fmt.Sprint(p.Routes))
 			if p.Error != "" {
-				t.note(note, "last error: "+clean(p.LastError()))
+				t.Note(note, "last error: "+term.Clean(p.LastError()))
 			}
 		}
 	}

@@ -6,6 +6,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/skeinlb/skein/api/document"
+	"github.com/skeinlb/skein/cmd/skein/internal/term"
+	"github.com/skeinlb/skein/internal/base/advice"
 )
 
 func (c *cli) cacheCommand() *cobra.Command {
@@ -31,7 +33,7 @@ You can combine --host with --path or --prefix. A path without a query includes 
 		Args: args(),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if req == (document.PurgeRequest{}) {
-				return usagef("use --host www.example.com, --path /news, --prefix /img/, or --all", "`skein cache purge` needs a flag that selects the responses")
+				return term.Usagef("use --host www.example.com, --path /news, --prefix /img/, or --all", "`skein cache purge` needs a flag that selects the responses")
 			}
 			ctx, cancel := bounded(cmd)
 			defer cancel()
@@ -39,22 +41,22 @@ You can combine --host with --path or --prefix. A path without a query includes 
 			if err != nil {
 				return err
 			}
-			t, missing := newTable("NODE", "REMOVED", "PROBLEM"), 0
+			t, missing := term.NewTable("NODE", "REMOVED", "PROBLEM"), 0
 			for _, n := range done.Nodes {
 				removed := strconv.Itoa(n.Objects)
 				if n.Error != "" {
 					removed = "?"
 					missing++
 				}
-				t.row(n.Node, removed, clean(n.Error))
+				t.Row(n.Node, removed, term.Clean(n.Error))
 			}
-			err = c.show(view{
-				doc:   done,
-				draw:  func(bool) { c.drawTable(t) },
-				names: func() []string { return names(done.Nodes, func(n document.NodePurged) string { return n.Node }) },
+			err = c.show(term.View{
+				Doc:   done,
+				Draw:  func(bool) { c.DrawTable(t) },
+				Names: func() []string { return names(done.Nodes, func(n document.NodePurged) string { return n.Node }) },
 			})
 			if err == nil && missing > 0 {
-				return failf("purge again when they respond; a node that was restarted has an empty cache", "%d of %d nodes may still have the responses", missing, len(done.Nodes))
+				return advice.Errorf("purge again when they respond; a node that was restarted has an empty cache", "%d of %d nodes may still have the responses", missing, len(done.Nodes))
 			}
 			return err
 		},

@@ -11,6 +11,7 @@ import (
 
 	"github.com/skeinlb/skein/api/client"
 	"github.com/skeinlb/skein/api/document"
+	"github.com/skeinlb/skein/cmd/skein/internal/term"
 	"github.com/skeinlb/skein/config"
 )
 
@@ -24,13 +25,13 @@ at once. A replaced certificate is used from the next handshake on, without a re
 
 Certificates that frontends name as "acme:shop.example.com" or "local:wiki.internal" are ordered and renewed automatically.`,
 	}
-	ls := listCommandOf(c, "List the certificates with their names and expiry", (*client.Client).Certificates, func(l *document.CertificateList) view {
-		return view{
-			doc: l,
-			draw: func(wide bool) {
+	ls := listCommandOf(c, "List the certificates with their names and expiry", (*client.Client).Certificates, func(l *document.CertificateList) term.View {
+		return term.View{
+			Doc: l,
+			Draw: func(wide bool) {
 				c.drawList(c.certificateTable(l.Certificates, wide), l.AsOf, "no certificate is stored")
 			},
-			names: func() []string {
+			Names: func() []string {
 				return names(l.Certificates, func(cs document.CertificateStatus) string { return cs.Name })
 			},
 		}
@@ -61,26 +62,26 @@ days and before the present one, or is self-signed and replaces one that is not.
 				return err
 			}
 			done, err := change(c, cmd, changeTimeout, func(ctx context.Context) (*document.CertificateImported, error) {
-				defer c.progress("waiting for the cluster to store it").stop()
+				defer c.Progress("waiting for the cluster to store it").Stop()
 				return c.node().ImportCertificate(ctx, a[0], req)
 			})
 			if err != nil {
 				return err
 			}
-			return c.show(view{
-				isState: true,
-				doc:     done,
-				draw: func(wide bool) {
-					c.drawTable(c.certificateTable([]document.CertificateStatus{done.CertificateStatus}, wide))
-					p := painter(c.color(c.outTTY))
+			return c.show(term.View{
+				IsState: true,
+				Doc:     done,
+				Draw: func(wide bool) {
+					c.DrawTable(c.certificateTable([]document.CertificateStatus{done.CertificateStatus}, wide))
+					p := term.Painter(c.Color(c.OutTTY))
 					for _, w := range done.Warnings {
-						fmt.Fprintf(c.out, "%s %s\n", p.paint(warn, "warning:"), clean(w))
+						fmt.Fprintf(c.Out, "%s %s\n", p.Paint(term.Warn, "warning:"), term.Clean(w))
 					}
 					if done.Replaced && c.outcome.Changed {
-						fmt.Fprintf(c.out, "to restore the previous certificate: skein cert rollback %s\n", done.Name)
+						fmt.Fprintf(c.Out, "to restore the previous certificate: skein cert rollback %s\n", done.Name)
 					}
 				},
-				names: func() []string { return []string{done.Name} },
+				Names: func() []string { return []string{done.Name} },
 			})
 		},
 	}
@@ -109,10 +110,10 @@ func (c *cli) certShowCommand() *cobra.Command {
 			if err != nil {
 				return err
 			}
-			return c.show(view{
-				doc:   d,
-				draw:  func(wide bool) { c.drawCertificate(d, wide) },
-				names: func() []string { return []string{d.Name} },
+			return c.show(term.View{
+				Doc:   d,
+				Draw:  func(wide bool) { c.drawCertificate(d, wide) },
+				Names: func() []string { return []string{d.Name} },
 			})
 		},
 	}
@@ -136,12 +137,12 @@ that kind of key (ecdsa, ed25519 or rsa).`,
 				if err != nil {
 					return err
 				}
-				by := "imported by " + clean(d.By)
+				by := "imported by " + term.Clean(d.By)
 				if d.Renewal != nil {
 					by = "ordered automatically"
 				}
-				fmt.Fprintf(c.errOut, "This permanently deletes %s, %s, and its key.\n", removed(d.Name, algorithm), by)
-				if err := c.confirm(cmd.Context(), "remove it?"); err != nil {
+				fmt.Fprintf(c.ErrOut, "This permanently deletes %s, %s, and its key.\n", removed(d.Name, algorithm), by)
+				if err := c.Confirm(cmd.Context(), "remove it?"); err != nil {
 					return err
 				}
 			}
@@ -151,10 +152,10 @@ that kind of key (ecdsa, ed25519 or rsa).`,
 			if err != nil {
 				return err
 			}
-			return c.show(view{
-				doc:   done,
-				draw:  func(bool) { fmt.Fprintf(c.out, "%s is removed\n", removed(done.Name, algorithm)) },
-				names: func() []string { return []string{done.Name} },
+			return c.show(term.View{
+				Doc:   done,
+				Draw:  func(bool) { fmt.Fprintf(c.Out, "%s is removed\n", removed(done.Name, algorithm)) },
+				Names: func() []string { return []string{done.Name} },
 			})
 		},
 	}
@@ -172,7 +173,7 @@ func removed(name, algorithm string) string {
 }
 
 // certificateTable draws certificates, a row for each chain.
-func (c *cli) certificateTable(certs []document.CertificateStatus, wide bool) *table {
+func (c *cli) certificateTable(certs []document.CertificateStatus, wide bool) *term.Table {
 	head := []string{"CERTIFICATE", "KEY", "ENDS", "LEFT", "NAMES", "USED BY"}
 	if wide {
 		head = append(head, "ISSUER", "CHAIN", "IMPORTED BY", "SHA-256")
@@ -181,8 +182,8 @@ func (c *cli) certificateTable(certs []document.CertificateStatus, wide bool) *t
 	if managed {
 		head = append(head, "RENEWAL")
 	}
-	t := newTable(head...)
-	t.spare = []string{"KEY", "USED BY", "NAMES"}
+	t := term.NewTable(head...)
+	t.Spare = []string{"KEY", "USED BY", "NAMES"}
 	for _, cs := range certs {
 		row := func(cells ...any) {
 			if managed {
@@ -191,10 +192,10 @@ func (c *cli) certificateTable(certs []document.CertificateStatus, wide bool) *t
 				}
 				cells = append(cells, renewalCell(cs.Renewal))
 			}
-			t.row(cells...)
+			t.Row(cells...)
 		}
 		if len(cs.Chains) == 0 && cs.Renewal != nil {
-			row(cs.Name, "", toned(warn, "not issued yet"), "", clean(few(config.ManagedNames(cs.Name), 3)), strings.Join(cs.UsedBy, ", "))
+			row(cs.Name, "", term.Toned(term.Warn, "not issued yet"), "", term.Clean(few(config.ManagedNames(cs.Name), 3)), strings.Join(cs.UsedBy, ", "))
 		}
 		for i, ch := range cs.Chains {
 			name := cs.Name
@@ -202,16 +203,16 @@ func (c *cli) certificateTable(certs []document.CertificateStatus, wide bool) *t
 				name = ""
 			}
 			if ch.Error != "" {
-				row(name, toned(bad, "unreadable"), "", "", clean(ch.Error), strings.Join(cs.UsedBy, ", "))
+				row(name, term.Toned(term.Bad, "unreadable"), "", "", term.Clean(ch.Error), strings.Join(cs.UsedBy, ", "))
 				continue
 			}
-			cells := []any{name, ch.Key, ch.NotAfter.UTC().Format(time.DateOnly), c.leftCell(ch), clean(few(ch.Names, 3)), strings.Join(cs.UsedBy, ", ")}
+			cells := []any{name, ch.Key, ch.NotAfter.UTC().Format(time.DateOnly), c.leftCell(ch), term.Clean(few(ch.Names, 3)), strings.Join(cs.UsedBy, ", ")}
 			if wide {
 				issuer := ch.Issuer
 				if ch.SelfSigned {
 					issuer = "itself"
 				}
-				cells = append(cells, clean(issuer), ch.Length, clean(cs.By), ch.Fingerprint[:min(16, len(ch.Fingerprint))])
+				cells = append(cells, term.Clean(issuer), ch.Length, term.Clean(cs.By), ch.Fingerprint[:min(16, len(ch.Fingerprint))])
 			}
 			row(cells...)
 		}
@@ -229,40 +230,40 @@ func few(list []string, n int) string {
 }
 
 // leftCell is how long a chain will be good.
-func (c *cli) leftCell(ch document.ChainStatus) cell {
+func (c *cli) leftCell(ch document.ChainStatus) term.Cell {
 	left, life := ch.NotAfter.Sub(c.now()), ch.NotAfter.Sub(ch.NotBefore)
 	days := int(left.Hours() / 24)
 	switch {
 	case left <= 0:
-		return toned(bad, "expired")
+		return term.Toned(term.Bad, "expired")
 	case left < 48*time.Hour:
-		return toned(bad, fmt.Sprintf("%dh", int(left.Hours())))
+		return term.Toned(term.Bad, fmt.Sprintf("%dh", int(left.Hours())))
 	case left < life/3 && days < 30:
-		return toned(warn, fmt.Sprintf("%dd", days))
+		return term.Toned(term.Warn, fmt.Sprintf("%dd", days))
 	}
-	return toned(good, fmt.Sprintf("%dd", days))
+	return term.Toned(term.Good, fmt.Sprintf("%dd", days))
 }
 
 // drawCertificate writes one certificate; wide: with its chains.
 func (c *cli) drawCertificate(d *document.CertificateDocument, wide bool) {
-	p := painter(c.color(c.outTTY))
+	p := term.Painter(c.Color(c.OutTTY))
 	used := "no frontend"
 	if len(d.UsedBy) > 0 {
-		used = list(d.UsedBy)
+		used = term.List(d.UsedBy)
 	}
 	if r := d.Renewal; r != nil {
-		fmt.Fprintf(c.out, "certificate %q, used by %s, ordered automatically\n", d.Name, used)
+		fmt.Fprintf(c.Out, "certificate %q, used by %s, ordered automatically\n", d.Name, used)
 		for _, f := range renewalFacts(r) {
-			fmt.Fprintf(c.out, "  %s %s\n", p.paint(dim, fmt.Sprintf("%-8s", f[0])), clean(f[1]))
+			fmt.Fprintf(c.Out, "  %s %s\n", p.Paint(term.Dim, fmt.Sprintf("%-8s", f[0])), term.Clean(f[1]))
 		}
 	} else {
-		fmt.Fprintf(c.out, "certificate %q, used by %s, imported by %s %s\n", d.Name, used, clean(d.By), since(c.ago(d.At)))
+		fmt.Fprintf(c.Out, "certificate %q, used by %s, imported by %s %s\n", d.Name, used, term.Clean(d.By), since(c.ago(d.At)))
 	}
 	for _, ch := range d.Chains {
 		fact := func(name, value string) {
-			fmt.Fprintf(c.out, "  %s %s\n", p.paint(dim, fmt.Sprintf("%-8s", name)), clean(value))
+			fmt.Fprintf(c.Out, "  %s %s\n", p.Paint(term.Dim, fmt.Sprintf("%-8s", name)), term.Clean(value))
 		}
-		fmt.Fprintf(c.out, "\n%s\n", ch.Key)
+		fmt.Fprintf(c.Out, "\n%s\n", ch.Key)
 		fact("names", strings.Join(ch.Names, ", "))
 		issuer := ch.Issuer
 		if ch.SelfSigned {
@@ -270,13 +271,13 @@ func (c *cli) drawCertificate(d *document.CertificateDocument, wide bool) {
 		}
 		fact("issuer", issuer)
 		left := c.leftCell(ch)
-		fmt.Fprintf(c.out, "  %s %s to %s, %s\n", p.paint(dim, "valid   "), ch.NotBefore.UTC().Format(time.DateOnly), ch.NotAfter.UTC().Format(time.DateOnly),
-			p.paint(left.tone, left.text))
+		fmt.Fprintf(c.Out, "  %s %s to %s, %s\n", p.Paint(term.Dim, "valid   "), ch.NotBefore.UTC().Format(time.DateOnly), ch.NotAfter.UTC().Format(time.DateOnly),
+			p.Paint(left.Tone, left.Text))
 		fact("serial", ch.Serial)
 		fact("sha-256", ch.Fingerprint)
-		fact("chain", count(ch.Length, "certificate"))
+		fact("chain", term.Count(ch.Length, "certificate"))
 		if wide {
-			fmt.Fprint(c.out, ch.Chain)
+			fmt.Fprint(c.Out, ch.Chain)
 		}
 	}
 	c.drawStale(d.AsOf)

@@ -4,6 +4,9 @@ import (
 	"fmt"
 
 	"github.com/spf13/cobra"
+
+	"github.com/skeinlb/skein/cmd/skein/internal/term"
+	"github.com/skeinlb/skein/internal/base/advice"
 )
 
 // exportDoc is what `cert export -o json` prints.
@@ -27,8 +30,8 @@ The command works only through the socket of a node, and leaves a line in that n
 		Args:              args("NAME", "FILE"),
 		ValidArgsFunction: c.completeCertImport,
 		RunE: func(cmd *cobra.Command, a []string) error {
-			if a[1] == "-" && c.machine() {
-				return usagef("give a file, or leave -o out", "standard output cannot have both the certificate and -o %s", c.output)
+			if a[1] == "-" && c.Machine() {
+				return term.Usagef("give a file, or leave -o out", "standard output cannot have both the certificate and -o %s", c.Output)
 			}
 			ctx, cancel := bounded(cmd)
 			defer cancel()
@@ -47,21 +50,21 @@ The command works only through the socket of a node, and leaves a line in that n
 				}
 			}
 			if len(text) == 0 {
-				return failf("it has "+list(stored), "certificate %q has no key of the kind %q", doc.Name, algorithm)
+				return advice.Errorf("it has "+term.List(stored), "certificate %q has no key of the kind %q", doc.Name, algorithm)
 			}
 			if doc.File == "-" {
-				_, err := c.out.Write(text)
+				_, err := c.Out.Write(text)
 				return err
 			}
 			if err := createFile(doc.File, text, 0o600); err != nil {
 				return err
 			}
-			return c.show(view{
-				doc: doc,
-				draw: func(bool) {
-					fmt.Fprintf(c.out, "%s has certificate %q with %s (%s), not encrypted\n", doc.File, doc.Name, count(len(doc.Algorithms), "private key"), list(doc.Algorithms))
+			return c.show(term.View{
+				Doc: doc,
+				Draw: func(bool) {
+					fmt.Fprintf(c.Out, "%s has certificate %q with %s (%s), not encrypted\n", doc.File, doc.Name, term.Count(len(doc.Algorithms), "private key"), term.List(doc.Algorithms))
 				},
-				names: func() []string { return []string{doc.File} },
+				Names: func() []string { return []string{doc.File} },
 			})
 		},
 	}

@@ -6,6 +6,9 @@ import (
 	"time"
 
 	"github.com/spf13/cobra"
+
+	"github.com/skeinlb/skein/cmd/skein/internal/term"
+	"github.com/skeinlb/skein/internal/base/advice"
 )
 
 func (c *cli) certRekeyCommand() *cobra.Command {
@@ -22,16 +25,16 @@ compromised, for example through a lost backup. The account and the certificates
 			if err != nil {
 				return err
 			}
-			waiting := c.progress("waiting for the certificate authority")
-			defer waiting.stop()
+			waiting := c.Progress("waiting for the certificate authority")
+			defer waiting.Stop()
 			for !now.KeyChanging.IsZero() {
 				if now.KeyProblem != "" {
-					return failf("skein tries again every minute", "the key is not changed: %s", clean(now.KeyProblem))
+					return advice.Errorf("skein tries again every minute", "the key is not changed: %s", term.Clean(now.KeyProblem))
 				}
 				select {
 				case <-time.After(renewLook):
 				case <-ctx.Done():
-					return failf("skein continues in the background, after an order that is in progress", "the CA has not accepted the new key yet")
+					return advice.Errorf("skein continues in the background, after an order that is in progress", "the CA has not accepted the new key yet")
 				}
 				next, err := c.node().Account(ctx)
 				if err != nil && ctx.Err() == nil {
@@ -40,11 +43,11 @@ compromised, for example through a lost backup. The account and the certificates
 					now = next
 				}
 			}
-			waiting.stop()
-			return c.show(view{
-				doc:   now,
-				draw:  func(bool) { fmt.Fprintf(c.out, "the account at %s has a new key\n", clean(now.Authority)) },
-				names: func() []string { return []string{now.URL} },
+			waiting.Stop()
+			return c.show(term.View{
+				Doc:   now,
+				Draw:  func(bool) { fmt.Fprintf(c.Out, "the account at %s has a new key\n", term.Clean(now.Authority)) },
+				Names: func() []string { return []string{now.URL} },
 			})
 		},
 	}

@@ -9,6 +9,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/skeinlb/skein/api/document"
+	"github.com/skeinlb/skein/cmd/skein/internal/term"
+	"github.com/skeinlb/skein/internal/base/advice"
 )
 
 // renewTime is how long `skein cert renew` waits for the certificate. Authorities take some seconds.
@@ -36,18 +38,18 @@ of the last certificate, because CAs have rate limits.`,
 			if _, err := c.node().RenewCertificate(ctx, a[0]); err != nil {
 				return err
 			}
-			waiting := c.progress("waiting for the certificate authority")
+			waiting := c.Progress("waiting for the certificate authority")
 			now, err := c.renewed(ctx, before)
-			waiting.stop()
+			waiting.Stop()
 			if err != nil {
 				return err
 			}
-			return c.show(view{
-				doc: now,
-				draw: func(wide bool) {
-					c.drawTable(c.certificateTable([]document.CertificateStatus{now.CertificateStatus}, wide))
+			return c.show(term.View{
+				Doc: now,
+				Draw: func(wide bool) {
+					c.DrawTable(c.certificateTable([]document.CertificateStatus{now.CertificateStatus}, wide))
 				},
-				names: func() []string { return []string{now.Name} },
+				Names: func() []string { return []string{now.Name} },
 			})
 		},
 	}
@@ -64,42 +66,42 @@ func (c *cli) renewed(ctx context.Context, before *document.CertificateDocument)
 		case len(now.Chains) > 0 && (len(before.Chains) == 0 || now.Chains[0].Fingerprint != before.Chains[0].Fingerprint):
 			return now, nil
 		case now.Renewal != nil && before.Renewal != nil && now.Renewal.FailedAt.After(before.Renewal.FailedAt):
-			return nil, failf(fmt.Sprintf("fix the error and run the command again; otherwise the next attempt is at %s", now.Renewal.RetryAt.UTC().Format(time.DateTime+" UTC")),
-				"certificate %q was not issued: %s", before.Name, clean(now.Renewal.Error))
+			return nil, advice.Errorf(fmt.Sprintf("fix the error and run the command again; otherwise the next attempt is at %s", now.Renewal.RetryAt.UTC().Format(time.DateTime+" UTC")),
+				"certificate %q was not issued: %s", before.Name, term.Clean(now.Renewal.Error))
 		}
 		select {
 		case <-time.After(renewLook):
 		case <-ctx.Done():
-			return nil, failf("`skein cert show "+before.Name+"` shows its state", "the CA has not issued certificate %q yet; the order continues", before.Name)
+			return nil, advice.Errorf("`skein cert show "+before.Name+"` shows its state", "the CA has not issued certificate %q yet; the order continues", before.Name)
 		}
 	}
 }
 
 // renewalCell is when a certificate is renewed, and by whom.
-func renewalCell(r *document.RenewalStatus) cell {
+func renewalCell(r *document.RenewalStatus) term.Cell {
 	switch {
 	case r == nil:
-		return toned(dim, "by import")
+		return term.Toned(term.Dim, "by import")
 	case r.Ordering && r.Failures > 0:
-		return toned(warn, "failing")
+		return term.Toned(term.Warn, "failing")
 	case r.Ordering:
-		return toned(warn, "ordering")
+		return term.Toned(term.Warn, "ordering")
 	case r.At.IsZero():
-		return toned(dim, "never")
+		return term.Toned(term.Dim, "never")
 	}
-	return toned(plain, r.At.UTC().Format(time.DateOnly))
+	return term.Toned(term.Plain, r.At.UTC().Format(time.DateOnly))
 }
 
 // renewalNotes are what there is to know of a certificate's renewal besides.
-func renewalNotes(t *table, r *document.RenewalStatus) {
+func renewalNotes(t *term.Table, r *document.RenewalStatus) {
 	if r == nil {
 		return
 	}
 	if r.Failures > 0 {
-		t.note(warn, fmt.Sprintf("%s failed, next at %s: %s", count(r.Failures, "attempt"), r.RetryAt.UTC().Format("15:04 on "+time.DateOnly), clean(r.Error)))
+		t.Note(term.Warn, fmt.Sprintf("%s failed, next at %s: %s", term.Count(r.Failures, "attempt"), r.RetryAt.UTC().Format("15:04 on "+time.DateOnly), term.Clean(r.Error)))
 	}
 	if r.Staging {
-		t.note(warn, "from "+clean(r.Authority)+", a staging CA: browsers do not trust it")
+		t.Note(term.Warn, "from "+term.Clean(r.Authority)+", a staging CA: browsers do not trust it")
 	}
 }
 
@@ -109,9 +111,9 @@ func renewalFacts(r *document.RenewalStatus) [][2]string {
 	if r.Staging {
 		facts = append(facts, [2]string{"trust", "from a staging CA: browsers do not trust it"})
 	}
-	facts = append(facts, [2]string{"renewal", strings.TrimSpace(renewalCell(r).text + " " + r.Explanation)})
+	facts = append(facts, [2]string{"renewal", strings.TrimSpace(renewalCell(r).Text + " " + r.Explanation)})
 	if r.Failures > 0 {
-		facts = append(facts, [2]string{"failed", fmt.Sprintf("%s, the last on %s; next on %s", count(r.Failures, "attempt"),
+		facts = append(facts, [2]string{"failed", fmt.Sprintf("%s, the last on %s; next on %s", term.Count(r.Failures, "attempt"),
 			r.FailedAt.UTC().Format(time.DateTime), r.RetryAt.UTC().Format(time.DateTime+" UTC"))}, [2]string{"because", r.Error})
 	}
 	return facts

@@ -6,6 +6,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/skeinlb/skein/api/document"
+	"github.com/skeinlb/skein/cmd/skein/internal/term"
+	"github.com/skeinlb/skein/internal/base/advice"
 	"github.com/skeinlb/skein/internal/node/standalone"
 )
 
@@ -26,7 +28,7 @@ If its key may have leaked, --replace makes a new root and issues all local cert
 			case dataDir != "":
 				stored, err := standalone.LocalRoot(dataDir)
 				if err != nil {
-					return failf("`skein run` makes it for the first site with a local certificate", "%v", err)
+					return advice.Errorf("`skein run` makes it for the first site with a local certificate", "%v", err)
 				}
 				root = &document.LocalRoot{PEM: string(stored.Chain), Created: stored.Issued}
 			case replace:
@@ -39,7 +41,7 @@ If its key may have leaked, --replace makes a new root and issues all local cert
 			if err != nil {
 				return err
 			}
-			return c.show(view{doc: root, draw: func(bool) { fmt.Fprint(c.out, root.PEM) }, names: func() []string { return nil }})
+			return c.show(term.View{Doc: root, Draw: func(bool) { fmt.Fprint(c.Out, root.PEM) }, Names: func() []string { return nil }})
 		},
 	}
 	cmd.Flags().StringVar(&dataDir, "data-dir", "", `read it from this directory of "skein run", not from the cluster`)

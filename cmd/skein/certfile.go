@@ -6,6 +6,8 @@ import (
 	"fmt"
 
 	"github.com/skeinlb/skein/api/document"
+	"github.com/skeinlb/skein/cmd/skein/internal/term"
+	"github.com/skeinlb/skein/internal/base/advice"
 	"github.com/skeinlb/skein/internal/base/inputfile"
 	"github.com/skeinlb/skein/state/cert"
 )
@@ -42,7 +44,7 @@ func (c *cli) certificateRequest(paths []string, client bool) (req document.Cert
 // certificateHint is what to do about a refused certificate, for a hint that goes on; "" for any other error.
 func certificateHint(err error) string {
 	if no := (*cert.Error)(nil); errors.As(err, &no) && no.Hint != "" {
-		return clean(no.Hint) + "; "
+		return term.Clean(no.Hint) + "; "
 	}
 	return ""
 }
@@ -50,22 +52,22 @@ func certificateHint(err error) string {
 // certificateFailed is failed for what may be a refused certificate, which says what to do.
 func certificateFailed(err error, outcome string) error {
 	if no := (*cert.Error)(nil); errors.As(err, &no) {
-		return failf(clean(no.Hint), "%s%s", clean(err.Error()), outcome) // names in certificates are text of others
+		return advice.Errorf(term.Clean(no.Hint), "%s%s", term.Clean(err.Error()), outcome) // names in certificates are text of others
 	}
-	return failed(err)
+	return advice.Explain(err)
 }
 
 // readRoots reads the file of --ca-file, in any form in which certificates are imported.
 func (c *cli) readRoots() (*x509.CertPool, error) {
 	text, err := inputfile.Read(c.caAt)
 	if err != nil {
-		return nil, failed(fmt.Errorf("read the CA: %w", err))
+		return nil, advice.Explain(fmt.Errorf("read the CA: %w", err))
 	}
 	roots := x509.NewCertPool()
 	asItIs := roots.AppendCertsFromPEM(text) // also of a large store with one damaged entry
 	file := cert.File{Name: c.caAt, PEM: text}
 	if !roots.AppendCertsFromPEM(file.Plain()) && !asItIs {
-		return nil, failf("copy cluster/ca.crt from the data_dir of a node", "read the CA: %s holds no certificate", c.caAt)
+		return nil, advice.Errorf("copy cluster/ca.crt from the data_dir of a node", "read the CA: %s holds no certificate", c.caAt)
 	}
 	return roots, nil
 }

@@ -10,8 +10,10 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/skeinlb/skein/api/document"
+	"github.com/skeinlb/skein/cmd/skein/internal/term"
 	"github.com/skeinlb/skein/config"
 	"github.com/skeinlb/skein/internal/admin/decision"
+	"github.com/skeinlb/skein/internal/base/advice"
 	"github.com/skeinlb/skein/internal/base/inputfile"
 	"github.com/skeinlb/skein/internal/node"
 )
@@ -100,7 +102,7 @@ func validLine(name, what string) string { return name + " is valid: " + what + 
 
 func describeNode(n *config.Node) string {
 	if n.Name == "" {
-		return fmt.Sprintf("%s, %s", count(len(n.Members), "member"), n.Role)
+		return fmt.Sprintf("%s, %s", term.Count(len(n.Members), "member"), n.Role)
 	}
 	return fmt.Sprintf("node %q, %s", n.Name, n.Role)
 }
@@ -108,15 +110,15 @@ func describeNode(n *config.Node) string {
 // showCheck prints the findings, and valid if none is an error.
 func (c *cli) showCheck(name string, found config.Diagnostics, valid string) error {
 	doc := checkDoc{File: name, OK: !found.HasErrors(), Diagnostics: document.Diagnostics(found)}
-	if !c.machine() {
-		c.printFound(found)
+	if !c.Machine() {
+		c.PrintFound(found)
 		if !doc.OK {
-			return failf("", "%s", mistakes(name, found))
+			return advice.Errorf("", "%s", mistakes(name, found))
 		}
 	}
-	err := c.show(view{doc: doc, draw: func(bool) { fmt.Fprint(c.out, valid) }, names: func() []string { return []string{name} }})
+	err := c.show(term.View{Doc: doc, Draw: func(bool) { fmt.Fprint(c.Out, valid) }, Names: func() []string { return []string{name} }})
 	if err == nil && !doc.OK {
-		return silent(exitFailed)
+		return term.Silent(term.ExitFailed)
 	}
 	return err
 }

@@ -12,8 +12,10 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/skeinlb/skein/api/document"
+	"github.com/skeinlb/skein/cmd/skein/internal/term"
 	"github.com/skeinlb/skein/config"
 	"github.com/skeinlb/skein/internal/admin/decision"
+	"github.com/skeinlb/skein/internal/base/advice"
 	"github.com/skeinlb/skein/internal/node"
 	"github.com/skeinlb/skein/internal/node/hostfiles"
 	"github.com/skeinlb/skein/internal/node/nodefile"
@@ -34,14 +36,14 @@ type hostCheck struct {
 // readHost checks the host's files without an agent. stored returns the cluster's configuration.
 func (c *cli) readHost(ctx context.Context, stored func() []byte) (*hostCheck, error) {
 	if c.address != "" {
-		return nil, usagef("name a FILE, or run the command on that host", "without FILE, the command reads the files of this host, so it takes no --address")
+		return nil, term.Usagef("name a FILE, or run the command on that host", "without FILE, the command reads the files of this host, so it takes no --address")
 	}
 	h := &hostCheck{file: c.host.file}
 	var err error
 	if h.text, err = os.ReadFile(h.file); errors.Is(err, fs.ErrNotExist) {
-		return nil, usagef("name the FILE, or write "+h.file, "this host has no %s", h.file)
+		return nil, term.Usagef("name the FILE, or write "+h.file, "this host has no %s", h.file)
 	} else if err != nil {
-		return nil, failf("run the command with sudo", "%v", err)
+		return nil, advice.Errorf("run the command with sudo", "%v", err)
 	}
 	if h.node, h.found = config.ParseNode(h.file, h.text); h.node == nil {
 		return h, nil
@@ -179,7 +181,7 @@ func (h *hostCheck) checkWithAgent(ctx context.Context, c *cli, stored func() []
 		refused = p.Effect.Refusal(nil)
 	}
 	if err == nil { // The running process may see less than the next one, for example of a new group.
-		for _, d := range foundOf(p.Warnings) {
+		for _, d := range advice.Findings(p.Warnings) {
 			if !slices.ContainsFunc(h.found, func(o config.Diagnostic) bool { return o.Summary == d.Summary }) {
 				h.found = append(h.found, d)
 			}
@@ -217,7 +219,7 @@ func (c *cli) checkHost(cmd *cobra.Command) error {
 			h.checkOffline()
 		}
 	}
-	if h.found.HasErrors() && !c.machine() {
+	if h.found.HasErrors() && !c.Machine() {
 		return c.showCheck("this host", h.found, "")
 	}
 	return c.showCheck(h.file, h.found, valid)
@@ -232,7 +234,7 @@ func (c *cli) planHost(cmd *cobra.Command) (*document.Plan, error) {
 	case h.found.HasErrors():
 		return nil, c.refuseFile("this host", h.found)
 	case h.conf == nil:
-		return nil, usagef("name the FILE", "%s names no configuration", h.file)
+		return nil, term.Usagef("name the FILE", "%s names no configuration", h.file)
 	}
 	ctx, cancel := bounded(cmd)
 	defer cancel()
@@ -242,13 +244,13 @@ func (c *cli) planHost(cmd *cobra.Command) (*document.Plan, error) {
 // warnOfOwnPaths prints the paths of the configuration that a reload has left unusable.
 func (c *cli) warnOfOwnPaths(ctx context.Context) {
 	n, _ := c.host.read()
-	if c.address != "" || c.namedSocket() != "" || c.machine() || n.Configuration == "" || n.Role != config.Balancer {
+	if c.address != "" || c.namedSocket() != "" || c.Machine() || n.Configuration == "" || n.Role != config.Balancer {
 		return
 	}
 	if conf := configurationOf(n); conf != nil {
 		for _, o := range c.obstacles(ctx, nil, conf) {
 			if !o.MayAppear {
-				c.printFound(config.Diagnostics{pathWarning(n.Configuration, conf.Text, o)})
+				c.PrintFound(config.Diagnostics{pathWarning(n.Configuration, conf.Text, o)})
 			}
 		}
 	}

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/skeinlb/skein/api/document"
+	"github.com/skeinlb/skein/cmd/skein/internal/term"
 )
 
 const (
@@ -21,15 +22,15 @@ const (
 // server to be up. A server that is down is no failure of the apply: it may be started later.
 func (c *cli) reportChecks(ctx context.Context, revision uint64, changes []document.Change) {
 	changed := changedServersOf(changes)
-	if c.machine() || len(changed) == 0 {
+	if c.Machine() || len(changed) == 0 {
 		return
 	}
 	s := c.awaitChecks(ctx, revision, changed)
 	if s == nil {
 		return
 	}
-	p := painter(c.color(c.errTTY))
-	warning := func(what string) { fmt.Fprintf(c.errOut, "%s %s\n", p.paint(warn, "warning:"), clean(what)) }
+	p := term.Painter(c.Color(c.ErrTTY))
+	warning := func(what string) { fmt.Fprintf(c.ErrOut, "%s %s\n", p.Paint(term.Warn, "warning:"), term.Clean(what)) }
 	var backends []string
 	named := 0
 	for _, b := range s.Backends {
@@ -48,14 +49,14 @@ func (c *cli) reportChecks(ctx context.Context, revision uint64, changes []docum
 		}
 	}
 	if named > checkedNamed {
-		warning(fmt.Sprintf("%s more are down", count(named-checkedNamed, "server")))
+		warning(fmt.Sprintf("%s more are down", term.Count(named-checkedNamed, "server")))
 	}
 	if named > 0 {
 		of := ""
 		if len(backends) == 1 {
 			of = " " + backends[0]
 		}
-		fmt.Fprintf(c.errOut, " %s `skein server list%s` shows them; `skein rollback` restores the previous configuration\n", p.paint(dim, "hint:"), of)
+		fmt.Fprintf(c.ErrOut, " %s `skein server list%s` shows them; `skein rollback` restores the previous configuration\n", p.Paint(term.Dim, "hint:"), of)
 	}
 }
 
@@ -63,8 +64,8 @@ func (c *cli) reportChecks(ctx context.Context, revision uint64, changes []docum
 func (c *cli) awaitChecks(ctx context.Context, revision uint64, changed changedServers) (last *document.Status) {
 	ctx, cancel := context.WithTimeout(ctx, checkedWait)
 	defer cancel()
-	waiting := c.progress("waiting for the first health checks")
-	defer waiting.stop()
+	waiting := c.Progress("waiting for the first health checks")
+	defer waiting.Stop()
 	tick := time.NewTicker(settleLook)
 	defer tick.Stop()
 	for {

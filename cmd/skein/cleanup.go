@@ -7,6 +7,8 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/skeinlb/skein/cmd/skein/internal/term"
+	"github.com/skeinlb/skein/internal/base/advice"
 	"github.com/skeinlb/skein/internal/network/leftover"
 )
 
@@ -29,9 +31,9 @@ process uses stays. It needs root, and no agent.`,
 		RunE: func(*cobra.Command, []string) error {
 			items, err := leftover.List()
 			if err != nil {
-				return failed(err)
+				return advice.Explain(err)
 			}
-			docs, t := []leftoverDoc{}, newTable("KIND", "NAME", "STATE")
+			docs, t := []leftoverDoc{}, term.NewTable("KIND", "NAME", "STATE")
 			for _, item := range items {
 				doc := leftoverDoc{Kind: item.Kind, Name: item.Name, State: "left"}
 				if item.InUse {
@@ -42,18 +44,18 @@ process uses stays. It needs root, and no agent.`,
 					}
 				}
 				docs = append(docs, doc)
-				t.row(doc.Kind, doc.Name, doc.State)
+				t.Row(doc.Kind, doc.Name, doc.State)
 			}
-			draw := func(bool) { c.drawTable(t) }
+			draw := func(bool) { c.DrawTable(t) }
 			if len(docs) == 0 {
-				draw = func(bool) { fmt.Fprintln(c.out, "the kernel has no program, table, route or tunnel of skein") }
+				draw = func(bool) { fmt.Fprintln(c.Out, "the kernel has no program, table, route or tunnel of skein") }
 			}
-			shown := c.show(view{doc: docs, draw: draw, names: func() []string { return names(docs, func(d leftoverDoc) string { return d.Name }) }})
+			shown := c.show(term.View{Doc: docs, Draw: draw, Names: func() []string { return names(docs, func(d leftoverDoc) string { return d.Name }) }})
 			if errors.Is(err, os.ErrPermission) {
-				return failf("run it as root", "%v", err)
+				return advice.Errorf("run it as root", "%v", err)
 			}
 			if err != nil {
-				return failed(err)
+				return advice.Explain(err)
 			}
 			return shown
 		},

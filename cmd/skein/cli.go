@@ -1,7 +1,6 @@
 package main
 
 import (
-	"bufio"
 	"bytes"
 	"context"
 	"crypto/tls"
@@ -14,11 +13,13 @@ import (
 	"time"
 
 	"github.com/spf13/cobra"
-	"golang.org/x/term"
+	xterm "golang.org/x/term"
 
 	"github.com/skeinlb/skein/api"
 	"github.com/skeinlb/skein/api/client"
+	"github.com/skeinlb/skein/cmd/skein/internal/term"
 	"github.com/skeinlb/skein/config"
+	"github.com/skeinlb/skein/internal/base/advice"
 	"github.com/skeinlb/skein/internal/base/inputfile"
 	"github.com/skeinlb/skein/internal/base/logline"
 	"github.com/skeinlb/skein/internal/base/redact"
@@ -26,17 +27,10 @@ import (
 
 // cli is one invocation of the command: where it reads and writes, and the flags that every verb has.
 type cli struct {
-	in       io.Reader
-	out      io.Writer
-	errOut   io.Writer
-	env      func(string) string
-	now      func() time.Time
-	inTTY    bool // a human can be asked
-	outTTY   bool
-	errTTY   bool
-	outWidth func() int // of the terminal; 0: unlimited
-	version  string     // of this binary; "": unknown
-	host     thisHost
+	term.Terminal
+	now     func() time.Time
+	version string // of this binary; "": unknown
+	host    thisHost
 
 	ownsProcess bool // The command may change the rights of the process. A test's may not.
 
@@ -47,7 +41,6 @@ type cli struct {
 	tokenAt string // a file
 	caAt    string // another one
 	certAt  string // a third one
-	output  string
 
 	message string // --message of the recorded commands
 
@@ -63,18 +56,20 @@ type cli struct {
 // newCLI is the cli of this process.
 func newCLI() *cli {
 	c := &cli{
-		in: os.Stdin, out: os.Stdout, errOut: os.Stderr,
-		env:    os.Getenv,
-		now:    time.Now,
-		inTTY:  term.IsTerminal(int(os.Stdin.Fd())),
-		outTTY: term.IsTerminal(int(os.Stdout.Fd())),
-		errTTY: term.IsTerminal(int(os.Stderr.Fd())),
+		Terminal: term.Terminal{
+			In: os.Stdin, Out: os.Stdout, ErrOut: os.Stderr,
+			Env:    os.Getenv,
+			InTTY:  xterm.IsTerminal(int(os.Stdin.Fd())),
+			OutTTY: xterm.IsTerminal(int(os.Stdout.Fd())),
+			ErrTTY: xterm.IsTerminal(int(os.Stderr.Fd())),
+		},
+		now: time.Now,
 
 		version: version().Version,
 		host:    thisHost{file: defaultNodeFile, usualDir: client.DefaultDir, sockets: "/proc/net/unix"},
 	}
-	c.outWidth = func() int {
-		if w, _, err := term.GetSize(int(os.Stdout.Fd())); c.outTTY && err == nil {
+	c.OutWidth = func() int {
+		if w, _, err := xterm.GetSize(int(os.Stdout.Fd())); c.OutTTY && err == nil {
 			return w
 		}
 		return 0
@@ -84,21 +79,21 @@ func newCLI() *cli {
 
 // run executes one command line and returns the exit code.
 func (c *cli) run(ctx context.Context, args []string) int {
-	out := &sink{Writer: c.out}
-	c.out = out
+	out := &term.Sink{Writer: c.Out}
+	c.Out = out
 	root := c.rootCommand()
 	root.SetArgs(args)
 	err := root.ExecuteContext(ctx)
 	if isNotFound(err) && c.outcome != nil && !c.outcome.Changed && c.outcome.Unchanged == err.Error() { // What was to be removed is not there.
-		err = c.show(view{doc: map[string]string{"reason": err.Error()}, names: func() []string { return nil }})
+		err = c.show(term.View{Doc: map[string]string{"reason": err.Error()}, Names: func() []string { return nil }})
 	}
 	if c.cl != nil {
 		c.cl.Close()
 	}
-	if err != nil && c.output == "" { // A wrong flag ends the reading of those after it.
-		c.output = outputIn(args)
+	if err != nil && c.Output == "" { // A wrong flag ends the reading of those after it.
+		c.Output = term.OutputIn(args)
 	}
-	code := c.finish(out.judge(err))
+	code := c.finish(out.Result(err))
 	c.endLog()
 	return code
 }
@@ -128,14 +123,14 @@ To try it: "skein demo", or "skein run FILE". Commands for the cluster ask the a
 	root.PersistentFlags().StringVar(&c.tokenAt, "token-file", "", "file with a token from \"skein user token\", for an admin port (default $SKEIN_TOKEN_FILE, or the token in $SKEIN_TOKEN)")
 	root.PersistentFlags().StringVar(&c.certAt, "cert-file", "", "file that \"skein user cert\" has written, for an admin port (default $SKEIN_CERT_FILE)")
 	root.PersistentFlags().StringVar(&c.caAt, "ca-file", "", "file with the CA of the admin port's certificate (default $SKEIN_CA_FILE, or the PEM text in $SKEIN_CA, else those that this host trusts)")
-	root.PersistentFlags().StringVarP(&c.output, "output", "o", "", "table, wide, json, yaml or name (default table)")
+	root.PersistentFlags().StringVarP(&c.Output, "output", "o", "", "table, wide, json, yaml or name (default table)")
 	root.PersistentPreRunE = func(cmd *cobra.Command, _ []string) error {
 		cmd.SetContext(client.WithMessage(cmd.Context(), c.message))
 		if declares(cmd, changesKey) {
 			c.outcome = &client.Outcome{}
 			cmd.SetContext(client.WithOutcome(cmd.Context(), c.outcome))
 		}
-		if err := c.checkOutput(); err != nil {
+		if err := c.CheckOutput(); err != nil {
 			return err
 		}
 		return c.connectByEnvironment()
@@ -144,7 +139,7 @@ To try it: "skein demo", or "skein run FILE". Commands for the cluster ask the a
 		if word := cmd.Flags().Arg(0); meant[cmd.CommandPath()+" "+word] != "" {
 			return unknownCommand(cmd, word)
 		}
-		return usagef(seeHelp(cmd), "%s", flagWords(err))
+		return term.Usagef(seeHelp(cmd), "%s", flagWords(err))
 	})
 	root.SetUsageTemplate(strings.Replace(root.UsageTemplate(), "Global Flags:\n{{.InheritedFlags.FlagUsages | trimTrailingWhitespaces}}",
 		`"skein --help" has the flags of all commands, such as -o json.`, 1))
@@ -152,9 +147,9 @@ To try it: "skein demo", or "skein run FILE". Commands for the cluster ask the a
 	root.SetCompletionCommandGroupID(groupNode)
 	root.AddCommand(c.commands()...)
 	c.addMessageFlags(root)
-	root.SetIn(c.in)
-	root.SetOut(c.out)
-	root.SetErr(c.errOut)
+	root.SetIn(c.In)
+	root.SetOut(c.Out)
+	root.SetErr(c.ErrOut)
 	root.InitDefaultHelpCmd()
 	root.InitDefaultCompletionCmd() // now, so that it refuses a shell that it does not know
 	fitHelp(root, c)
@@ -234,7 +229,7 @@ func unknownCommand(cmd *cobra.Command, word string) error {
 	} else if near := cmd.SuggestionsFor(word); len(near) > 0 {
 		hint = fmt.Sprintf("did you mean `%s %s`?", cmd.CommandPath(), near[0])
 	}
-	return usagef(hint, "unknown command %q for `%s`", word, cmd.CommandPath())
+	return term.Usagef(hint, "unknown command %q for `%s`", word, cmd.CommandPath())
 }
 
 // flagWords is an error in a flag in words for people: what the parsers of numbers and times say is for programmers.
@@ -262,14 +257,14 @@ func args(names ...string) cobra.PositionalArgs {
 	return func(cmd *cobra.Command, given []string) error {
 		usage := "usage: " + cmd.UseLine()
 		if i := slices.Index(given, ""); i >= 0 && len(names) > 0 {
-			return usagef(usage, "`%s` does not take an empty %s", cmd.CommandPath(), strings.Trim(names[min(i, len(names)-1)], "[]."))
+			return term.Usagef(usage, "`%s` does not take an empty %s", cmd.CommandPath(), strings.Trim(names[min(i, len(names)-1)], "[]."))
 		}
 		if len(given) < len(names) && !strings.HasPrefix(names[len(given)], "[") {
-			return usagef(usage, "`%s` needs %s", cmd.CommandPath(), strings.TrimSuffix(names[len(given)], "..."))
+			return term.Usagef(usage, "`%s` needs %s", cmd.CommandPath(), strings.TrimSuffix(names[len(given)], "..."))
 		}
 		more := len(names) > 0 && strings.HasSuffix(names[len(names)-1], "...")
 		if len(given) > len(names) && !more {
-			return usagef(usage, "`%s` does not take %q", cmd.CommandPath(), given[len(names)])
+			return term.Usagef(usage, "`%s` does not take %q", cmd.CommandPath(), given[len(names)])
 		}
 		return nil
 	}
@@ -280,7 +275,7 @@ func args(names ...string) cobra.PositionalArgs {
 func argsBeforeSecret(what string, names ...string) cobra.PositionalArgs {
 	return func(cmd *cobra.Command, given []string) error {
 		if len(given) > len(names) {
-			return usagef("type it when the command asks, or write it to standard input", "`%s` does not take the %s as an argument", cmd.CommandPath(), what)
+			return term.Usagef("type it when the command asks, or write it to standard input", "`%s` does not take the %s as an argument", cmd.CommandPath(), what)
 		}
 		return args(names...)(cmd, given)
 	}
@@ -292,18 +287,18 @@ func (c *cli) connect() error {
 	case c.cl != nil:
 		return nil
 	case redact.Contains(c.address): // It would be looked up in the DNS.
-		return usagef("give the token with --token-file or SKEIN_TOKEN", "the address has a token in it")
+		return term.Usagef("give the token with --token-file or SKEIN_TOKEN", "the address has a token in it")
 	case c.address != "" && c.socket != "":
-		return usagef("use only one of them", "--socket and --address name two different agents")
+		return term.Usagef("use only one of them", "--socket and --address name two different agents")
 	case client.IsAdmin(c.address):
 		return c.connectAdmin()
 	case c.tokenAt != "" || c.certAt != "" || c.caAt != "":
-		return usagef("add --address https://HOST:PORT", "--token-file, --cert-file and --ca-file are for an admin port")
+		return term.Usagef("add --address https://HOST:PORT", "--token-file, --cert-file and --ca-file are for an admin port")
 	case c.address != "":
 		conf, err := client.Identity(c.dataDirectory())
 		if err != nil {
-			return &refusal{code: exitUnreachable, what: err.Error(),
-				hint: "--address needs the certificate of a node: run it on a member as root, or give its --data-dir"}
+			return &term.Error{Code: term.ExitUnreachable, What: err.Error(),
+				Hint: "--address needs the certificate of a node: run it on a member as root, or give its --data-dir"}
 		}
 		c.cl = client.NewTLS(client.WithPort(c.address), conf)
 		return nil
@@ -321,19 +316,19 @@ func (c *cli) connectAdmin() error {
 	)
 	switch {
 	case c.token != "" && c.tokenAt+c.certAt != "":
-		err = usagef("set only one of them", "SKEIN_TOKEN, SKEIN_TOKEN_FILE and SKEIN_CERT_FILE are mutually exclusive")
+		err = term.Usagef("set only one of them", "SKEIN_TOKEN, SKEIN_TOKEN_FILE and SKEIN_CERT_FILE are mutually exclusive")
 	case c.token != "":
 		if token = strings.TrimSpace(c.token); !api.IsToken(token) {
-			err = failf("`skein user token NAME` prints a token", "there is no token in SKEIN_TOKEN")
+			err = advice.Errorf("`skein user token NAME` prints a token", "there is no token in SKEIN_TOKEN")
 		}
 	case c.tokenAt != "" && c.certAt != "":
-		err = usagef("use only one of them", "--token-file and --cert-file are mutually exclusive")
+		err = term.Usagef("use only one of them", "--token-file and --cert-file are mutually exclusive")
 	case c.tokenAt != "":
 		token, err = c.readUserToken()
 	case c.certAt != "":
 		cert, err = c.readUserCertificate()
 	default:
-		err = usagef("create a token with `skein user token NAME` on a node, and give its file with --token-file, or put it into SKEIN_TOKEN", "%s requires authentication", c.address)
+		err = term.Usagef("create a token with `skein user token NAME` on a node, and give its file with --token-file, or put it into SKEIN_TOKEN", "%s requires authentication", c.address)
 	}
 	if err != nil {
 		return err
@@ -345,7 +340,7 @@ func (c *cli) connectAdmin() error {
 		}
 	} else if c.caText != "" {
 		if roots = x509.NewCertPool(); !roots.AppendCertsFromPEM([]byte(c.caText)) {
-			return failf("it takes the text of cluster/ca.crt; SKEIN_CA_FILE takes the name of a file", "there is no certificate in SKEIN_CA")
+			return advice.Errorf("it takes the text of cluster/ca.crt; SKEIN_CA_FILE takes the name of a file", "there is no certificate in SKEIN_CA")
 		}
 	}
 	if c.certAt != "" {
@@ -354,7 +349,7 @@ func (c *cli) connectAdmin() error {
 		c.cl, err = client.NewAdmin(c.address, token, roots)
 	}
 	if err != nil {
-		return usagef("write it as https://lb1:7943", "%v", err)
+		return term.Usagef("write it as https://lb1:7943", "%v", err)
 	}
 	return nil
 }
@@ -363,11 +358,11 @@ func (c *cli) connectAdmin() error {
 func (c *cli) readUserToken() (string, error) {
 	text, err := inputfile.Read(c.tokenAt)
 	if err != nil {
-		return "", failed(fmt.Errorf("read the token: %w", err))
+		return "", advice.Explain(fmt.Errorf("read the token: %w", err))
 	}
 	token := strings.TrimSpace(firstLine(text))
 	if !api.IsToken(token) {
-		return "", failf("`skein user token NAME` prints a token", "there is no token in %s", c.tokenAt)
+		return "", advice.Errorf("`skein user token NAME` prints a token", "there is no token in %s", c.tokenAt)
 	}
 	return token, nil
 }
@@ -380,15 +375,12 @@ func bounded(cmd *cobra.Command) (context.Context, context.CancelFunc) {
 	return context.WithTimeout(cmd.Context(), 15*time.Second)
 }
 
-// color says whether output may be coloured. Colour never says what a word does not say too.
-func (c *cli) color(tty bool) bool { return tty && c.env("NO_COLOR") == "" && c.env("TERM") != "dumb" }
-
 // readFile reads FILE, which may be a directory; "-" is standard input. It returns the name for
 // messages.
 func (c *cli) readFile(path string) (name string, text []byte, err error) {
 	if path != "-" && inputfile.IsDirectory(path) {
 		if text, err = inputfile.ReadDirectory(path); err != nil {
-			return path, nil, failed(fmt.Errorf("read the configuration: %w", err))
+			return path, nil, advice.Explain(fmt.Errorf("read the configuration: %w", err))
 		}
 		return path, text, nil
 	}
@@ -398,53 +390,35 @@ func (c *cli) readFile(path string) (name string, text []byte, err error) {
 // readText is readFile for any text that is what says.
 func (c *cli) readText(path, what string) (name string, text []byte, err error) {
 	if path == "-" {
-		text, err = io.ReadAll(io.LimitReader(c.in, config.MaxSize+1))
+		text, err = io.ReadAll(io.LimitReader(c.In, config.MaxSize+1))
 		name = "stdin"
 		switch {
 		case err != nil:
 		case len(text) > config.MaxSize:
 			err = fmt.Errorf("%s is larger than %d MiB", name, config.MaxSize>>20)
 		case len(bytes.TrimSpace(text)) == 0: // whatever was to write it has failed; `apply -` would take everything away
-			return name, nil, failf("for an empty configuration, give an empty file", "read the %s: standard input is empty", what)
+			return name, nil, advice.Errorf("for an empty configuration, give an empty file", "read the %s: standard input is empty", what)
 		}
 	} else {
 		text, err = inputfile.Read(path)
 		name = path
 	}
 	if err != nil {
-		return name, nil, failed(fmt.Errorf("read the %s: %w", what, err))
+		return name, nil, advice.Explain(fmt.Errorf("read the %s: %w", what, err))
 	}
 	return name, text, nil
 }
 
-// confirm asks whether to go on, after the caller has shown the effect.
-func (c *cli) confirm(ctx context.Context, question string) error {
-	answer, err := c.ask(ctx, question+" [y/N] ")
-	if err != nil {
-		return err
-	}
-	if a := strings.ToLower(answer); a == "y" || a == "yes" {
-		return nil
-	}
-	return failf("", "nothing was changed")
-}
+// show writes v in the form that -o asks for, with what the command has changed.
+func (c *cli) show(v term.View) error { return c.Show(c.withOutcome(v)) }
 
-// ask prints a question and returns the line that is typed. Where nobody can be asked it refuses.
-func (c *cli) ask(ctx context.Context, question string) (string, error) {
-	if !c.inTTY {
-		return "", failf("add --yes to confirm", "this needs a confirmation, and there is no terminal to ask for it")
+// finish prints err, and returns the exit code.
+func (c *cli) finish(err error) int { return c.Finish(err, c.unreachableHint) }
+
+// ago is how long before now t was, in the largest unit that says enough.
+func (c *cli) ago(t time.Time) string {
+	if t.IsZero() {
+		return ""
 	}
-	fmt.Fprint(c.errOut, question)
-	answer := make(chan string, 1)
-	go func() { // ends with the line, or with the process: a read from a terminal cannot be interrupted
-		line, _ := bufio.NewReader(c.in).ReadString('\n')
-		answer <- strings.TrimSpace(line)
-	}()
-	select {
-	case line := <-answer:
-		return line, nil
-	case <-ctx.Done():
-		fmt.Fprintln(c.errOut)
-		return "", failf("", "interrupted; nothing was changed")
-	}
+	return term.Span(c.now().Sub(t))
 }

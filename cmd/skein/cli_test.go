@@ -22,6 +22,7 @@ import (
 	"github.com/skeinlb/skein/api/apitest"
 	"github.com/skeinlb/skein/api/client"
 	"github.com/skeinlb/skein/api/document"
+	"github.com/skeinlb/skein/cmd/skein/internal/term"
 	"github.com/skeinlb/skein/internal/testkit/golden"
 )
 
@@ -462,13 +463,15 @@ func (w *world) run(line string) string {
 
 func (w *world) cli(out, errOut io.Writer) *cli {
 	c := &cli{
-		in: &typist{strings.NewReader(cmp.Or(w.typed, w.answer+"\n")), w.after}, inTTY: w.answer != "",
-		out: out, errOut: errOut, outTTY: w.width > 0, errTTY: w.watched, outWidth: func() int { return w.width },
-		env: func(name string) string {
-			if name == "NO_COLOR" && !w.color {
-				return "1"
-			}
-			return ""
+		Terminal: term.Terminal{
+			In: &typist{strings.NewReader(cmp.Or(w.typed, w.answer+"\n")), w.after}, InTTY: w.answer != "",
+			Out: out, ErrOut: errOut, OutTTY: w.width > 0, ErrTTY: w.watched, OutWidth: func() int { return w.width },
+			Env: func(name string) string {
+				if name == "NO_COLOR" && !w.color {
+					return "1"
+				}
+				return ""
+			},
 		},
 		now: time.Now, version: w.version, host: thisHost{file: w.nodeFile},
 	}

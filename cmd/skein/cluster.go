@@ -7,6 +7,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/skeinlb/skein/api/document"
+	"github.com/skeinlb/skein/cmd/skein/internal/term"
 	"github.com/skeinlb/skein/config"
 )
 
@@ -30,13 +31,13 @@ token like a password.`,
 		Args: args(),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if role != "balancer" && role != "witness" {
-				return usagef("use --role balancer or --role witness", "unknown role %q", role)
+				return term.Usagef("use --role balancer or --role witness", "unknown role %q", role)
 			}
 			if expires < time.Second {
-				return usagef("use for example --expires 2h", "--expires %s is not valid", expires)
+				return term.Usagef("use for example --expires 2h", "--expires %s is not valid", expires)
 			}
 			if uses < 1 {
-				return usagef("--uses is the number of hosts that may join with it", "a token for %s is not valid", count(uses, "host"))
+				return term.Usagef("--uses is the number of hosts that may join with it", "a token for %s is not valid", term.Count(uses, "host"))
 			}
 			ctx, cancel := bounded(cmd)
 			defer cancel()
@@ -44,10 +45,10 @@ token like a password.`,
 			if err != nil {
 				return err
 			}
-			return c.show(view{
-				doc:   t,
-				draw:  func(bool) { c.drawToken(t) },
-				names: func() []string { return []string{t.Token} },
+			return c.show(term.View{
+				Doc:   t,
+				Draw:  func(bool) { c.drawToken(t) },
+				Names: func() []string { return []string{t.Token} },
 			})
 		},
 	}
@@ -63,8 +64,8 @@ func (c *cli) drawToken(t *document.Token) {
 	if t.Role != config.Balancer.String() {
 		role = " --role " + t.Role
 	}
-	fmt.Fprintf(c.out, "On the new host, as root:\n\n")
-	fmt.Fprintf(c.out, "  skein cluster join %s --token %s%s --start\n\n", t.Address, t.Token, role)
-	fmt.Fprintf(c.out, "It is for %s with the role %q until %s. Treat it like a password.\n",
-		count(t.Uses, "host"), t.Role, t.ExpiresAt.Local().Format("2006-01-02 15:04:05"))
+	fmt.Fprintf(c.Out, "On the new host, as root:\n\n")
+	fmt.Fprintf(c.Out, "  skein cluster join %s --token %s%s --start\n\n", t.Address, t.Token, role)
+	fmt.Fprintf(c.Out, "It is for %s with the role %q until %s. Treat it like a password.\n",
+		term.Count(t.Uses, "host"), t.Role, t.ExpiresAt.Local().Format("2006-01-02 15:04:05"))
 }

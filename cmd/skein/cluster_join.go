@@ -15,6 +15,7 @@ import (
 
 	"github.com/skeinlb/skein/api/client"
 	"github.com/skeinlb/skein/api/document"
+	"github.com/skeinlb/skein/cmd/skein/internal/term"
 	"github.com/skeinlb/skein/config"
 	"github.com/skeinlb/skein/internal/base/redact"
 	"github.com/skeinlb/skein/internal/node"
@@ -35,10 +36,10 @@ already stays one, whatever the token.`,
 		Args: args("ADDRESS"),
 		RunE: func(cmd *cobra.Command, a []string) error {
 			if token == "" {
-				return usagef("run `skein cluster token` on a node of the cluster to get one", "`skein cluster join` needs --token")
+				return term.Usagef("run `skein cluster token` on a node of the cluster to get one", "`skein cluster join` needs --token")
 			}
 			if redact.Contains(a[0]) { // It would be looked up in the DNS.
-				return usagef("usage: "+cmd.UseLine(), "ADDRESS is a token")
+				return term.Usagef("usage: "+cmd.UseLine(), "ADDRESS is a token")
 			}
 			host.named = cmd.Flags().Changed("config")
 			at := strings.TrimSpace(a[0])
@@ -53,8 +54,8 @@ already stays one, whatever the token.`,
 					return c.stayMember(cmd.Context(), m, host.start)
 				}
 			}
-			if !c.machine() {
-				fmt.Fprintf(c.errOut, "joining at %s ...\n", at)
+			if !c.Machine() {
+				fmt.Fprintf(c.ErrOut, "joining at %s ...\n", at)
 			}
 			id, err := node.Join(ctx, conf, at, token)
 			if err != nil {
@@ -65,17 +66,17 @@ already stays one, whatever the token.`,
 			}
 			return c.becomeMember(membership{id, conf.Name}, func() error {
 				if written {
-					fmt.Fprintf(c.out, "%s has the name and address of this host: %s, %s.\n", host.file, conf.Name, conf.Advertise)
+					fmt.Fprintf(c.Out, "%s has the name and address of this host: %s, %s.\n", host.file, conf.Name, conf.Advertise)
 				}
-				fmt.Fprintf(c.out, "%s is a node of cluster %s.\n", conf.Name, id)
+				fmt.Fprintf(c.Out, "%s is a node of cluster %s.\n", conf.Name, id)
 				if host.start {
 					if err := startService(cmd.Context()); err != nil {
 						return err
 					}
 				}
 				if !agentComes(cmd.Context(), conf) {
-					fmt.Fprintf(c.out, "\nNext:\n  start it here  systemctl enable --now skein   (or: skein agent --config %s)\n", host.file)
-					fmt.Fprintf(c.out, "From three nodes on, it gets a vote a few seconds after that. `skein status` shows its state.\n")
+					fmt.Fprintf(c.Out, "\nNext:\n  start it here  systemctl enable --now skein   (or: skein agent --config %s)\n", host.file)
+					fmt.Fprintf(c.Out, "From three nodes on, it gets a vote a few seconds after that. `skein status` shows its state.\n")
 					return nil
 				}
 				return c.awaitVote(cmd.Context(), conf)
@@ -115,8 +116,8 @@ func (c *cli) awaitVote(ctx context.Context, conf *config.Node) error {
 	local := client.New(socketOf(conf))
 	defer local.Close()
 	said := ""
-	waiting := c.progress("waiting for it to become a voter")
-	defer func() { waiting.stop() }()
+	waiting := c.Progress("waiting for it to become a voter")
+	defer func() { waiting.Stop() }()
 	tick := time.NewTicker(200 * time.Millisecond)
 	defer tick.Stop()
 	for {
@@ -124,21 +125,21 @@ func (c *cli) awaitVote(ctx context.Context, conf *config.Node) error {
 		if s, err := local.Status(ctx); err == nil {
 			var done string
 			if done, why = votes(s, conf.Name); done != "" {
-				waiting.stop()
-				fmt.Fprintln(c.out, done)
+				waiting.Stop()
+				fmt.Fprintln(c.Out, done)
 				return nil
 			}
 		}
 		if why != said && ctx.Err() == nil {
-			waiting.stop()
-			waiting, said = c.progress("waiting for it to become a voter: "+clean(why)), why
+			waiting.Stop()
+			waiting, said = c.Progress("waiting for it to become a voter: "+term.Clean(why)), why
 		}
 		select {
 		case <-tick.C:
 		case <-ctx.Done():
-			waiting.stop()
+			waiting.Stop()
 			if errors.Is(ctx.Err(), context.DeadlineExceeded) {
-				fmt.Fprintf(c.out, "It is not a voter yet: %s. See `skein status`.\n", clean(said))
+				fmt.Fprintf(c.Out, "It is not a voter yet: %s. See `skein status`.\n", term.Clean(said))
 				return nil
 			}
 			return ctx.Err()

@@ -8,6 +8,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/skeinlb/skein/api/document"
+	"github.com/skeinlb/skein/cmd/skein/internal/term"
+	"github.com/skeinlb/skein/internal/base/advice"
 )
 
 const (
@@ -28,8 +30,8 @@ The rotation continues if the command is interrupted. --follow shows its progres
 		Args: args(),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if !yes && !follow {
-				fmt.Fprintln(c.errOut, "Join tokens and user sessions become invalid, and clients of the admin port need the new ca.crt. Traffic is not affected.")
-				if err := c.confirm(cmd.Context(), "rotate the cluster's keys?"); err != nil {
+				fmt.Fprintln(c.ErrOut, "Join tokens and user sessions become invalid, and clients of the admin port need the new ca.crt. Traffic is not affected.")
+				if err := c.Confirm(cmd.Context(), "rotate the cluster's keys?"); err != nil {
 					return err
 				}
 			}
@@ -41,10 +43,10 @@ The rotation continues if the command is interrupted. --follow shows its progres
 			}
 			r, err := ask(ctx)
 			if err == nil && follow && r.Number == 0 {
-				return failf("to rotate them: skein cluster rotate", "the keys of this cluster were never rotated")
+				return advice.Errorf("to rotate them: skein cluster rotate", "the keys of this cluster were never rotated")
 			}
 			if err == nil && follow {
-				fmt.Fprintln(c.errOut, "the last rotation began at", r.Began.Local().Format(time.DateTime))
+				fmt.Fprintln(c.ErrOut, "the last rotation began at", r.Began.Local().Format(time.DateTime))
 			}
 			if err == nil {
 				r, err = c.awaitRotation(cmd.Context(), r)
@@ -52,10 +54,10 @@ The rotation continues if the command is interrupted. --follow shows its progres
 			if err != nil {
 				return err
 			}
-			return c.show(view{
-				doc:   r,
-				draw:  func(bool) { c.drawRotation(r) },
-				names: func() []string { return r.Pending },
+			return c.show(term.View{
+				Doc:   r,
+				Draw:  func(bool) { c.drawRotation(r) },
+				Names: func() []string { return r.Pending },
 			})
 		},
 	}
@@ -71,21 +73,21 @@ func (c *cli) awaitRotation(ctx context.Context, r *document.Rotation) (*documen
 	for r.Step != "" {
 		if line := rotationStep(r); line != said {
 			said, since = line, time.Now()
-			fmt.Fprintln(c.errOut, line)
+			fmt.Fprintln(c.ErrOut, line)
 		}
 		if time.Since(since) > rotationStall {
-			return nil, failf(hint, "no progress for %s: %s", rotationStall, said)
+			return nil, advice.Errorf(hint, "no progress for %s: %s", rotationStall, said)
 		}
 		select {
 		case <-time.After(rotationLook):
 		case <-ctx.Done():
-			return nil, failf(hint, "interrupted while %s", said)
+			return nil, advice.Errorf(hint, "interrupted while %s", said)
 		}
 		look, cancel := context.WithTimeout(ctx, changeTimeout)
 		now, err := c.node().Rotation(look)
 		cancel()
 		if err != nil {
-			return nil, failf(hint, "the rotation has begun, but cannot be followed: %v", err)
+			return nil, advice.Errorf(hint, "the rotation has begun, but cannot be followed: %v", err)
 		}
 		if now.Number >= r.Number {
 			r = now
@@ -97,7 +99,7 @@ func (c *cli) awaitRotation(ctx context.Context, r *document.Rotation) (*documen
 func rotationStep(r *document.Rotation) string {
 	switch {
 	case r.Step == "node_keys" && len(r.Pending) > 0:
-		return "replacing the key and the certificate of " + list(r.Pending)
+		return "replacing the key and the certificate of " + term.List(r.Pending)
 	case r.Step == "stored_values":
 		return "sealing stored keys and secrets again, and replacing the keys of tickets and sessions"
 	}
@@ -105,15 +107,15 @@ func rotationStep(r *document.Rotation) string {
 }
 
 func (c *cli) drawRotation(r *document.Rotation) {
-	fmt.Fprintln(c.out, "The cluster's keys are rotated. Distribute the new cluster/ca.crt to clients of the admin port.")
+	fmt.Fprintln(c.Out, "The cluster's keys are rotated. Distribute the new cluster/ca.crt to clients of the admin port.")
 	for _, name := range r.Pending {
-		fmt.Fprintf(c.out, "%s is down, and rotates its key when it returns. Until then the key on its disk is valid. If that disk is lost: skein node remove %s\n", name, name)
+		fmt.Fprintf(c.Out, "%s is down, and rotates its key when it returns. Until then the key on its disk is valid. If that disk is lost: skein node remove %s\n", name, name)
 	}
 	if r.Exposed {
-		fmt.Fprintln(c.out, "A node was removed meanwhile, and has some of the new keys. Replace them again: skein cluster rotate")
+		fmt.Fprintln(c.Out, "A node was removed meanwhile, and has some of the new keys. Replace them again: skein cluster rotate")
 	}
 	if lines := exposureLines(&r.Known); len(lines) > 0 {
-		fmt.Fprintln(c.out, "If an old disk may be compromised, also replace:")
+		fmt.Fprintln(c.Out, "If an old disk may be compromised, also replace:")
 		c.drawExposure(lines)
 	}
 }
@@ -123,13 +125,13 @@ func (c *cli) drawRemovedDisk(r *document.Removed) {
 	if r.Known == nil {
 		return
 	}
-	fmt.Fprintln(c.out, "Its disk still has valid keys. If it may be compromised, replace in this order:")
+	fmt.Fprintln(c.Out, "Its disk still has valid keys. If it may be compromised, replace in this order:")
 	c.drawExposure(append([]string{"the cluster's CA and seal key: skein cluster rotate"}, exposureLines(r.Known)...))
 }
 
 func (c *cli) drawExposure(lines []string) {
 	for _, line := range lines {
-		fmt.Fprintln(c.out, "  "+line)
+		fmt.Fprintln(c.Out, "  "+line)
 	}
 }
 
@@ -140,7 +142,7 @@ func exposureLines(e *document.Exposure) (lines []string) {
 			names = append(names[:most:most], fmt.Sprintf("%d more", len(names)-most))
 		}
 		if len(names) > 0 {
-			lines = append(lines, fmt.Sprintf("%s %s: %s", what, clean(list(names)), command))
+			lines = append(lines, fmt.Sprintf("%s %s: %s", what, term.Clean(term.List(names)), command))
 		}
 	}
 	add("the key of certificate", e.Certificates, "skein cert import")

@@ -5,6 +5,8 @@ import (
 	"fmt"
 
 	"github.com/spf13/cobra"
+
+	"github.com/skeinlb/skein/cmd/skein/internal/term"
 )
 
 const takeoverWarning = `Continue only if the unreachable hosts are powered off, and will not serve before they can reach this one.
@@ -22,28 +24,28 @@ stay members, and follow this one when they return.
 		Args: args(),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if !yes {
-				fmt.Fprintln(c.errOut, takeoverWarning)
-				if err := c.confirm(cmd.Context(), "take the cluster over?"); err != nil {
+				fmt.Fprintln(c.ErrOut, takeoverWarning)
+				if err := c.Confirm(cmd.Context(), "take the cluster over?"); err != nil {
 					return err
 				}
 			}
 			ctx, cancel := context.WithTimeout(cmd.Context(), changeTimeout)
 			defer cancel()
-			waiting := c.progress("asking the other nodes")
+			waiting := c.Progress("asking the other nodes")
 			t, err := c.node().TakeOver(ctx)
-			waiting.stop()
+			waiting.Stop()
 			if err != nil {
 				return err
 			}
-			return c.show(view{
-				doc: t,
-				draw: func(bool) {
-					fmt.Fprintf(c.out, "%s has taken the cluster over at revision %d, and accepts changes.\n", t.Node, t.Revision)
+			return c.show(term.View{
+				Doc: t,
+				Draw: func(bool) {
+					fmt.Fprintf(c.Out, "%s has taken the cluster over at revision %d, and accepts changes.\n", t.Node, t.Revision)
 					for _, name := range t.Absent {
-						fmt.Fprintf(c.out, "%s rejoins automatically when it starts. Start it only when it can reach %s.\n", name, t.Node)
+						fmt.Fprintf(c.Out, "%s rejoins automatically when it starts. Start it only when it can reach %s.\n", name, t.Node)
 					}
 				},
-				names: func() []string { return []string{t.Node} },
+				Names: func() []string { return []string{t.Node} },
 			})
 		},
 	}

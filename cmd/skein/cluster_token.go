@@ -8,6 +8,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/skeinlb/skein/api/document"
+	"github.com/skeinlb/skein/cmd/skein/internal/term"
 	"github.com/skeinlb/skein/internal/base/redact"
 )
 
@@ -23,10 +24,10 @@ func (c *cli) tokenListCommand() *cobra.Command {
 			if err != nil {
 				return err
 			}
-			return c.show(view{
-				doc:   l,
-				draw:  func(bool) { c.drawList(joinTokenTable(l.Tokens), l.AsOf, "there are no join tokens") },
-				names: func() []string { return joinTokenIDs(l) },
+			return c.show(term.View{
+				Doc:   l,
+				Draw:  func(bool) { c.drawList(joinTokenTable(l.Tokens), l.AsOf, "there are no join tokens") },
+				Names: func() []string { return joinTokenIDs(l) },
 			})
 		},
 	}
@@ -36,10 +37,10 @@ func joinTokenIDs(l *document.JoinTokenList) []string {
 	return names(l.Tokens, func(t document.JoinToken) string { return t.ID })
 }
 
-func joinTokenTable(tokens []document.JoinToken) *table {
-	t := newTable("TOKEN", "ROLE", "USES LEFT", "ENDS", "JOINED", "BY")
+func joinTokenTable(tokens []document.JoinToken) *term.Table {
+	t := term.NewTable("TOKEN", "ROLE", "USES LEFT", "ENDS", "JOINED", "BY")
 	for _, k := range tokens {
-		t.row(k.ID, k.Role, k.UsesLeft, k.ExpiresAt.Local().Format("2006-01-02 15:04:05"), strings.Join(k.Joined, ", "), clean(k.By))
+		t.Row(k.ID, k.Role, k.UsesLeft, k.ExpiresAt.Local().Format("2006-01-02 15:04:05"), strings.Join(k.Joined, ", "), term.Clean(k.By))
 	}
 	return t
 }
@@ -61,7 +62,7 @@ stay members.`,
 		RunE: func(cmd *cobra.Command, a []string) error {
 			id, whole := redact.JoinToken(a[0]) // The secret is not sent.
 			if !whole && redact.Contains(a[0]) {
-				return usagef("`skein user revoke` revokes the token of a user", "this is not a join token; nothing was revoked")
+				return term.Usagef("`skein user revoke` revokes the token of a user", "this is not a join token; nothing was revoked")
 			}
 			if !whole {
 				id = a[0]
@@ -72,15 +73,15 @@ stay members.`,
 			if err != nil {
 				return err
 			}
-			return c.show(view{
-				doc: t,
-				draw: func(bool) {
-					fmt.Fprintf(c.out, "join token %s is revoked\n", t.ID)
+			return c.show(term.View{
+				Doc: t,
+				Draw: func(bool) {
+					fmt.Fprintf(c.Out, "join token %s is revoked\n", t.ID)
 					if len(t.Joined) > 0 {
-						fmt.Fprintf(c.out, "It was used by %s. Remove a node that is not yours: skein node remove NODE\n", list(t.Joined))
+						fmt.Fprintf(c.Out, "It was used by %s. Remove a node that is not yours: skein node remove NODE\n", term.List(t.Joined))
 					}
 				},
-				names: func() []string { return []string{t.ID} },
+				Names: func() []string { return []string{t.ID} },
 			})
 		},
 	}

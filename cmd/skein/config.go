@@ -9,9 +9,11 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/skeinlb/skein/api/document"
+	"github.com/skeinlb/skein/cmd/skein/internal/term"
 	"github.com/skeinlb/skein/config"
 	"github.com/skeinlb/skein/internal/admin/decision"
 	"github.com/skeinlb/skein/internal/admin/replay"
+	"github.com/skeinlb/skein/internal/base/advice"
 )
 
 // parse reads FILE and refuses it with all its mistakes; warnings are printed and kept.
@@ -30,11 +32,11 @@ func (c *cli) parse(path string, stored func() []byte) (name string, conf *confi
 
 // refuseFile shows the errors in a file, and returns the command's error.
 func (c *cli) refuseFile(name string, found config.Diagnostics) error {
-	refused := &refusal{code: exitFailed, what: mistakes(name, found) + "; nothing was changed"}
-	if c.output == "json" {
-		refused.diagnostics = document.Diagnostics(found)
+	refused := &term.Error{Code: term.ExitFailed, What: mistakes(name, found) + "; nothing was changed"}
+	if c.Output == "json" {
+		refused.Diagnostics = document.Diagnostics(found)
 	} else {
-		c.printFound(found)
+		c.PrintFound(found)
 	}
 	return refused
 }
@@ -64,31 +66,7 @@ func mistakes(name string, found config.Diagnostics) string {
 	if errs > config.MaxFindings {
 		return fmt.Sprintf("%s has more than %d errors", name, config.MaxFindings)
 	}
-	return fmt.Sprintf("%s has %s", name, count(errs, "error"))
-}
-
-// printFound prints diagnostics with their lines and carets.
-func (c *cli) printFound(found config.Diagnostics) {
-	if len(found) > 0 {
-		found.Print(c.errOut, c.color(c.errTTY))
-	}
-}
-
-// printDiagnostics prints those that an agent has found.
-func (c *cli) printDiagnostics(ds []document.Diagnostic) { c.printFound(foundOf(ds)) }
-
-func foundOf(ds []document.Diagnostic) (found config.Diagnostics) {
-	for _, d := range ds {
-		sev := config.Error
-		if d.Severity == config.Warning.String() {
-			sev = config.Warning
-		}
-		found = append(found, config.Diagnostic{
-			Severity: sev, Pos: config.Pos{File: d.File, Line: d.Line, Column: d.Column},
-			Summary: d.Summary, Hint: d.Hint, Line: d.Source, Width: max(d.Width, 1),
-		})
-	}
-	return found
+	return fmt.Sprintf("%s has %s", name, term.Count(errs, "error"))
 }
 
 // contents counts what a configuration holds.
@@ -97,10 +75,10 @@ func contents(conf *config.Config) string {
 	for _, b := range conf.Backends {
 		servers += len(b.Servers)
 	}
-	all := fmt.Sprintf("%s, %s, %s, %s", count(len(conf.VIPs), "vip"), count(len(conf.Frontends), "frontend"),
-		count(len(conf.Backends), "backend"), count(servers, "server"))
+	all := fmt.Sprintf("%s, %s, %s, %s", term.Count(len(conf.VIPs), "vip"), term.Count(len(conf.Frontends), "frontend"),
+		term.Count(len(conf.Backends), "backend"), term.Count(servers, "server"))
 	if len(conf.Tests) > 0 {
-		all += ", " + count(len(conf.Tests), "test")
+		all += ", " + term.Count(len(conf.Tests), "test")
 	}
 	return all
 }
@@ -126,25 +104,25 @@ The exit code is 0 when there is no difference, and 2 when there is one or the c
 			if err != nil {
 				return err
 			}
-			if !c.machine() {
-				c.printDiagnostics(p.Warnings)
+			if !c.Machine() {
+				c.PrintDiagnostics(p.Warnings)
 			}
-			if err := c.show(view{
-				doc:   p,
-				draw:  func(bool) { c.drawPlan(p, file, against) },
-				names: func() []string { return names(p.Changes, func(ch document.Change) string { return ch.Object }) },
+			if err := c.show(term.View{
+				Doc:   p,
+				Draw:  func(bool) { c.drawPlan(p, file, against) },
+				Names: func() []string { return names(p.Changes, func(ch document.Change) string { return ch.Object }) },
 			}); err != nil {
 				return err
 			}
 			if strict, accepted := strictness(cmd); strict {
-				if refused := p.Effect.Refusal(accepted); refused != nil && c.machine() {
-					return silent(exitFailed)
+				if refused := p.Effect.Refusal(accepted); refused != nil && c.Machine() {
+					return term.Silent(term.ExitFailed)
 				} else if refused != nil {
-					return failf(refused.Hint, "%s", refused.Message)
+					return advice.Errorf(refused.Hint, "%s", refused.Message)
 				}
 			}
 			if len(p.Changes) > 0 || p.Confirmation != nil {
-				return silent(exitDifference)
+				return term.Silent(term.ExitDifference)
 			}
 			return nil
 		},
@@ -159,7 +137,7 @@ The exit code is 0 when there is no difference, and 2 when there is one or the c
 func (c *cli) makePlan(cmd *cobra.Command, file, against string) (*document.Plan, error) {
 	switch {
 	case file == "" && against != "":
-		return nil, usagef("usage: skein plan FILE --against OLD", "--against needs FILE")
+		return nil, term.Usagef("usage: skein plan FILE --against OLD", "--against needs FILE")
 	case file == "":
 		return c.planHost(cmd)
 	case against != "":
@@ -194,7 +172,7 @@ func (c *cli) planOffline(file, against string) (*document.Plan, error) {
 	}
 	p := &document.Plan{Changes: document.Changes(old, conf), Warnings: document.Diagnostics(found)}
 	if p.Effect, err = effectOffline(old, conf); err != nil {
-		return nil, failed(err)
+		return nil, advice.Explain(err)
 	}
 	return p, nil
 }
@@ -214,28 +192,28 @@ func effectOffline(old, next *config.Config) (*document.Effect, error) {
 func (c *cli) drawPlan(p *document.Plan, file, against string) {
 	defer func() {
 		for _, note := range slices.Concat(p.Overridden, p.Undo, p.Notes) {
-			fmt.Fprintln(c.out, "note: "+clean(note))
+			fmt.Fprintln(c.Out, "note: "+term.Clean(note))
 		}
 		for _, line := range p.Outages {
-			fmt.Fprintln(c.out, "needs --yes: "+clean(line))
+			fmt.Fprintln(c.Out, "needs --yes: "+term.Clean(line))
 		}
 	}()
 	if len(p.Changes) == 0 && p.Confirmation != nil {
-		fmt.Fprintln(c.out, "no difference until the current revision is rolled back")
+		fmt.Fprintln(c.Out, "no difference until the current revision is rolled back")
 		return
 	}
 	if len(p.Changes) == 0 {
-		fmt.Fprintln(c.out, "no difference")
+		fmt.Fprintln(c.Out, "no difference")
 		return
 	}
 	c.drawChanges(p.Changes)
 	c.drawRuntime(p.Runtime)
-	fmt.Fprintf(c.out, "\n%s\n", tally(c.bySite(p.Changes)))
-	drawEffect(c.out, painter(c.color(c.outTTY)), p.Effect)
+	fmt.Fprintf(c.Out, "\n%s\n", tally(c.bySite(p.Changes)))
+	drawEffect(c.Out, term.Painter(c.Color(c.OutTTY)), p.Effect)
 	if n, _ := c.host.read(); against == "" && (file == "" || samePath(file, n.Configuration)) {
-		fmt.Fprintln(c.out, "to apply it: skein reload")
+		fmt.Fprintln(c.Out, "to apply it: skein reload")
 	} else if against == "" && file != "-" {
-		fmt.Fprintf(c.out, "to apply it: skein apply %s --revision %d\n", file, p.BasedOn)
+		fmt.Fprintf(c.Out, "to apply it: skein apply %s --revision %d\n", file, p.BasedOn)
 	}
 	if against == "" {
 		c.drawStale(p.AsOf)
@@ -244,20 +222,20 @@ func (c *cli) drawPlan(p *document.Plan, file, against string) {
 
 // drawChanges draws a difference: + for what comes, - for what goes, ~ for what changes.
 func (c *cli) drawChanges(changes []document.Change) {
-	p := painter(c.color(c.outTTY))
+	p := term.Painter(c.Color(c.OutTTY))
 	for _, ch := range asWritten(c.bySite(changes)) {
-		sign, tn := "~", warn
+		sign, tn := "~", term.Warn
 		switch ch.Kind {
 		case "add":
-			sign, tn = "+", good
+			sign, tn = "+", term.Good
 		case "remove":
-			sign, tn = "-", bad
+			sign, tn = "-", term.Bad
 		}
 		line := ch.Object
 		if ch.Detail != "" {
 			line += ": " + ch.Detail
 		}
-		fmt.Fprintf(c.out, "  %s %s\n", p.paint(tn, sign), clean(line))
+		fmt.Fprintf(c.Out, "  %s %s\n", p.Paint(tn, sign), term.Clean(line))
 	}
 }
 
@@ -331,8 +309,8 @@ func (c *cli) showCommand() *cobra.Command {
 			if err != nil {
 				return err
 			}
-			if d.Revision.Number == 0 && !c.machine() {
-				return failf("`skein apply FILE` applies the first one", "there is no configuration yet")
+			if d.Revision.Number == 0 && !c.Machine() {
+				return advice.Errorf("`skein apply FILE` applies the first one", "there is no configuration yet")
 			}
 			if expanded {
 				long, found := config.Expand("configuration", []byte(d.Text))
@@ -347,19 +325,19 @@ func (c *cli) showCommand() *cobra.Command {
 					return err
 				}
 			}
-			return c.show(view{
-				doc: d,
-				draw: func(wide bool) {
+			return c.show(term.View{
+				Doc: d,
+				Draw: func(wide bool) {
 					if to != "" {
-						fmt.Fprintln(c.out, strings.Join(names(written, clean), "\n"))
+						fmt.Fprintln(c.Out, strings.Join(names(written, term.Clean), "\n"))
 						return
 					}
 					if wide {
-						fmt.Fprintf(c.out, "# %s\n", c.revisionWords(d.Revision))
+						fmt.Fprintf(c.Out, "# %s\n", c.revisionWords(d.Revision))
 					}
-					fmt.Fprint(c.out, d.Text)
+					fmt.Fprint(c.Out, d.Text)
 				},
-				names: func() []string { return []string{fmt.Sprint(d.Revision.Number)} },
+				Names: func() []string { return []string{fmt.Sprint(d.Revision.Number)} },
 			})
 		},
 	}

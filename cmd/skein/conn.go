@@ -11,6 +11,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/skeinlb/skein/api/document"
+	"github.com/skeinlb/skein/cmd/skein/internal/term"
+	"github.com/skeinlb/skein/internal/base/advice"
 )
 
 func (c *cli) connCommand() *cobra.Command {
@@ -50,7 +52,7 @@ func connChosen(f *document.ConnectionFilter, older time.Duration) error {
 		return nil
 	}
 	if f.Backend != "" && f.Backend != backend {
-		return usagef("leave --backend out", "server %s is not one of backend %q", f.Server, f.Backend)
+		return term.Usagef("leave --backend out", "server %s is not one of backend %q", f.Server, f.Backend)
 	}
 	f.Backend, f.Server = backend, server
 	return nil
@@ -90,7 +92,7 @@ SERVER is the one that has the open request or session. --backend and --server s
 		Args: args(),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if most < 1 || most > 5000 {
-				return usagef("use a number from 1 to 5000", "--limit %d is not valid", most)
+				return term.Usagef("use a number from 1 to 5000", "--limit %d is not valid", most)
 			}
 			if err := connChosen(&f, older); err != nil {
 				return err
@@ -101,10 +103,10 @@ SERVER is the one that has the open request or session. --backend and --server s
 			if err != nil {
 				return err
 			}
-			return c.show(view{
-				doc:   l,
-				draw:  func(wide bool) { c.drawConnections(l, wide) },
-				names: func() []string { return names(l.Connections, func(n document.Connection) string { return n.ID }) },
+			return c.show(term.View{
+				Doc:   l,
+				Draw:  func(wide bool) { c.drawConnections(l, wide) },
+				Names: func() []string { return names(l.Connections, func(n document.Connection) string { return n.ID }) },
 			})
 		},
 	}
@@ -119,13 +121,13 @@ func (c *cli) drawConnections(l *document.ConnectionList, wide bool) {
 		if wide {
 			head = slices.Insert(head, 7, "PROTOCOL", "TLS", "STREAMS", "IN", "OUT", "FOR")
 		}
-		t := newTable(head...)
+		t := term.NewTable(head...)
 		for _, n := range l.Connections {
 			server := n.Backend
 			if n.Server != "" {
 				server += "/" + n.Server
 			}
-			cells := []any{n.ID, n.Client, n.Frontend, n.State, span(seconds(n.AgeSeconds)), span(seconds(n.IdleSeconds)), server}
+			cells := []any{n.ID, n.Client, n.Frontend, n.State, term.Span(seconds(n.AgeSeconds)), term.Span(seconds(n.IdleSeconds)), server}
 			if wide {
 				streams := ""
 				if n.Protocol == "http/2" || n.Protocol == "http/3" {
@@ -133,19 +135,19 @@ func (c *cli) drawConnections(l *document.ConnectionList, wide bool) {
 				}
 				cells = append(cells, n.Protocol, n.TLS, streams, size(float64(n.BytesIn)), size(float64(n.BytesOut)), n.For)
 			}
-			t.row(append(cells, clean(strings.TrimSpace(n.Method+" "+n.Host+n.Path)))...)
+			t.Row(append(cells, term.Clean(strings.TrimSpace(n.Method+" "+n.Host+n.Path)))...)
 		}
-		c.drawTable(t)
+		c.DrawTable(t)
 	}
 	switch more := l.Count - len(l.Connections); {
 	case l.Count == 0:
-		fmt.Fprintln(c.out, "no connection matches")
+		fmt.Fprintln(c.Out, "no connection matches")
 	case more > 0:
-		fmt.Fprintf(c.out, "and %d more\n", more)
+		fmt.Fprintf(c.Out, "and %d more\n", more)
 	}
 	for _, n := range l.Nodes {
 		if n.Error != "" {
-			fmt.Fprintf(c.errOut, "%s: %s\n", n.Node, clean(n.Error))
+			fmt.Fprintf(c.ErrOut, "%s: %s\n", n.Node, term.Clean(n.Error))
 		}
 	}
 }
@@ -165,14 +167,14 @@ connection, the command asks first. Clients can connect again: to prevent that, 
 			f.IDs = a
 			for _, flag := range []string{"node", "client", "frontend", "backend", "server"} {
 				if value := cmd.Flag(flag).Value.String(); cmd.Flags().Changed(flag) && (value == "" || strings.HasSuffix(value, "/")) {
-					return usagef("give it a value, or leave it out", "--%s %q is incomplete; nothing was closed", flag, value)
+					return term.Usagef("give it a value, or leave it out", "--%s %q is incomplete; nothing was closed", flag, value)
 				}
 			}
 			if err := connChosen(&f, older); err != nil {
 				return err
 			}
 			if f.Words() == "" {
-				return usagef("give an ID of `skein conn list`, or select with --client, --frontend, --backend, --server, --node or --older",
+				return term.Usagef("give an ID of `skein conn list`, or select with --client, --frontend, --backend, --server, --node or --older",
 					"`skein conn close` needs an ID or a flag that selects connections")
 			}
 			if len(a) == 0 && !yes {
@@ -202,26 +204,26 @@ func (c *cli) confirmClose(cmd *cobra.Command, f document.ConnectionFilter) erro
 	if err != nil || l.Count < 2 {
 		return err
 	}
-	return c.confirm(cmd.Context(), fmt.Sprintf("Close %s?", count(l.Count, "connection")))
+	return c.Confirm(cmd.Context(), fmt.Sprintf("Close %s?", term.Count(l.Count, "connection")))
 }
 
 func (c *cli) showClosed(done *document.ConnectionsClosed) error {
-	t, missing := newTable("NODE", "CLOSED", "PROBLEM"), 0
+	t, missing := term.NewTable("NODE", "CLOSED", "PROBLEM"), 0
 	for _, n := range done.Nodes {
 		closed := strconv.Itoa(n.Count)
 		if n.Error != "" {
 			closed = "?"
 			missing++
 		}
-		t.row(n.Node, closed, clean(n.Error))
+		t.Row(n.Node, closed, term.Clean(n.Error))
 	}
-	err := c.show(view{
-		doc:   done,
-		draw:  func(bool) { c.drawTable(t) },
-		names: func() []string { return names(done.Nodes, func(n document.NodeConnections) string { return n.Node }) },
+	err := c.show(term.View{
+		Doc:   done,
+		Draw:  func(bool) { c.DrawTable(t) },
+		Names: func() []string { return names(done.Nodes, func(n document.NodeConnections) string { return n.Node }) },
 	})
 	if err == nil && missing > 0 {
-		return failf("try again when they respond; connections of a node that has failed are closed already", "%d of %d nodes may still have the connections", missing, len(done.Nodes))
+		return advice.Errorf("try again when they respond; connections of a node that has failed are closed already", "%d of %d nodes may still have the connections", missing, len(done.Nodes))
 	}
 	return err
 }

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"io/fs"
 
+	"github.com/skeinlb/skein/internal/base/advice"
 	"github.com/skeinlb/skein/internal/base/durable"
 )
 
@@ -12,10 +13,10 @@ import (
 func createFile(path string, text []byte, mode fs.FileMode) error {
 	err := durable.Create(path, text, mode)
 	if errors.Is(err, fs.ErrExist) {
-		return failf("give another name, or move that file away", "%s exists already; it was not changed", path)
+		return advice.Errorf("give another name, or move that file away", "%s exists already; it was not changed", path)
 	}
 	if err != nil {
-		return failed(err)
+		return advice.Explain(err)
 	}
 	return nil
 }

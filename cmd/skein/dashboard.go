@@ -15,7 +15,9 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/skeinlb/skein/api/document"
+	"github.com/skeinlb/skein/cmd/skein/internal/term"
 	"github.com/skeinlb/skein/config"
+	"github.com/skeinlb/skein/internal/base/advice"
 	"github.com/skeinlb/skein/internal/base/durable"
 	"github.com/skeinlb/skein/internal/base/inputfile"
 	"github.com/skeinlb/skein/internal/base/plaintext"
@@ -50,13 +52,13 @@ If the user does not exist, add it with the role admin and a random password.`,
 			if err != nil {
 				return err
 			}
-			return c.show(view{
-				doc: link,
-				draw: func(bool) {
-					fmt.Fprintf(c.out, "%s\n\nThis link logs in as %s, once and within ten minutes.\n", link.URL, link.User)
-					fmt.Fprintln(c.out, "The browser warns of the certificate, unless node.hcl has an admin_certificate that it trusts.")
+			return c.show(term.View{
+				Doc: link,
+				Draw: func(bool) {
+					fmt.Fprintf(c.Out, "%s\n\nThis link logs in as %s, once and within ten minutes.\n", link.URL, link.User)
+					fmt.Fprintln(c.Out, "The browser warns of the certificate, unless node.hcl has an admin_certificate that it trusts.")
 				},
-				names: func() []string { return []string{link.URL} },
+				Names: func() []string { return []string{link.URL} },
 			})
 		},
 	}
@@ -77,7 +79,7 @@ func (d *dashboard) link(ctx context.Context) (*document.LoginLink, error) {
 		err = d.open(ctx, own)
 	default:
 		if err = adminPortClosed(own); err == nil && d.listen != "" && own.Page != "https://"+d.listen+"/" {
-			err = failf(changeAdmin, "the dashboard is already at %s", own.Page)
+			err = advice.Errorf(changeAdmin, "the dashboard is already at %s", own.Page)
 		}
 	}
 	if err != nil {
@@ -101,7 +103,7 @@ func (d *dashboard) ensureUser(ctx context.Context) error {
 		return nil
 	}
 	if err == nil {
-		fmt.Fprintf(d.errOut, "User %s is added, with the role admin. `skein user password %[1]s` sets a password.\n", d.user)
+		fmt.Fprintf(d.ErrOut, "User %s is added, with the role admin. `skein user password %[1]s` sets a password.\n", d.user)
 	}
 	return err
 }
@@ -109,7 +111,7 @@ func (d *dashboard) ensureUser(ctx context.Context) error {
 // adminPortClosed returns an error if a node could not open the admin port of its node.hcl.
 func adminPortClosed(r *document.NodeReport) error {
 	if i := slices.IndexFunc(r.Alarms, func(a document.Alarm) bool { return a.Code == fact.AdminPortClosed.Code }); i >= 0 {
-		return failf(r.Alarms[i].Hint, "%s", r.Alarms[i].What)
+		return advice.Errorf(r.Alarms[i].Hint, "%s", r.Alarms[i].What)
 	}
 	return nil
 }
@@ -119,18 +121,18 @@ func adminPortClosed(r *document.NodeReport) error {
 func (d *dashboard) open(ctx context.Context, own *document.NodeReport) error {
 	text, err := inputfile.Reread(d.file)
 	if err != nil {
-		return failf("run the command as root on the node; --config names its node.hcl", "%v", err)
+		return advice.Errorf("run the command as root on the node; --config names its node.hcl", "%v", err)
 	}
 	conf, found := config.ParseNode(d.file, text)
 	switch {
 	case conf == nil:
-		return failf("correct it, then run the command again", "%s", firstError(found))
+		return advice.Errorf("correct it, then run the command again", "%s", firstError(found))
 	case nodefile.Complete(conf) != nil:
-		return failf("--config names the agent's node.hcl", "%s does not list this host", d.file)
+		return advice.Errorf("--config names the agent's node.hcl", "%s does not list this host", d.file)
 	case conf.Name != own.Name:
-		return failf("--config names the agent's node.hcl", "%s is the file of %s, and the agent is %s", d.file, conf.Name, own.Name)
+		return advice.Errorf("--config names the agent's node.hcl", "%s is the file of %s, and the agent is %s", d.file, conf.Name, own.Name)
 	case conf.Admin.IsValid() && d.listen != "" && d.listen != conf.Admin.String():
-		return failf(changeAdmin, "%s has admin = %q already", d.file, conf.Admin)
+		return advice.Errorf(changeAdmin, "%s has admin = %q already", d.file, conf.Admin)
 	case conf.Admin.IsValid():
 		_, err := d.load(ctx)
 		return err
@@ -139,10 +141,10 @@ func (d *dashboard) open(ctx context.Context, own *document.NodeReport) error {
 	host, shared := *conf, len(conf.Members) > 0
 	longer := fmt.Appendf(nil, "%s\nadmin = %q\n", plaintext.Lines(plaintext.UTF8(text)), at)
 	if conf, found = config.ParseNode(d.file, longer); conf == nil {
-		return usagef("write it as in --listen 198.51.100.1:7943", "%s", found[0].Summary)
+		return term.Usagef("write it as in --listen 198.51.100.1:7943", "%s", found[0].Summary)
 	}
 	if err := canListen(conf.Admin); err != nil {
-		return failf("give an address of this host and a free port with --listen", "nothing was changed: %v", err)
+		return advice.Errorf("give an address of this host and a free port with --listen", "nothing was changed: %v", err)
 	}
 	if a := conf.Admin.Addr(); shared && !a.IsUnspecified() && !a.IsLoopback() {
 		return d.openOnThisHost(ctx, &host, conf.Admin)
@@ -156,11 +158,11 @@ func (d *dashboard) open(ctx context.Context, own *document.NodeReport) error {
 			undo = d.reloadInPlace(ctx)
 		}
 		if undo != nil {
-			d.complain(fmt.Sprintf("admin = %q could not be reverted: %v", at, undo), changeAdmin)
+			d.Complain(fmt.Sprintf("admin = %q could not be reverted: %v", at, undo), changeAdmin)
 		}
 		return err
 	}
-	fmt.Fprintf(d.errOut, "%s has admin = %q now. Permit that TCP port in the firewall.\n", d.file, at)
+	fmt.Fprintf(d.ErrOut, "%s has admin = %q now. Permit that TCP port in the firewall.\n", d.file, at)
 	return nil
 }
 
@@ -168,7 +170,7 @@ func (d *dashboard) open(ctx context.Context, own *document.NodeReport) error {
 func (d *dashboard) openOnThisHost(ctx context.Context, host *config.Node, at netip.AddrPort) error {
 	path, err := rights.AsOwner(host.DataDir, func() (string, error) { return nodefile.SaveAdmin(host, at) })
 	if err != nil {
-		return failf("run the command as root", "%v", err)
+		return advice.Errorf("run the command as root", "%v", err)
 	}
 	if reloaded, err := d.load(ctx); err != nil {
 		undo := os.Remove(path)
@@ -177,7 +179,7 @@ func (d *dashboard) openOnThisHost(ctx context.Context, host *config.Node, at ne
 		}
 		return errors.Join(err, undo)
 	}
-	fmt.Fprintf(d.errOut, "The dashboard is at %v now. Permit that TCP port in the firewall. To close it, delete %s and reload.\n", at, path)
+	fmt.Fprintf(d.ErrOut, "The dashboard is at %v now. Permit that TCP port in the firewall. To close it, delete %s and reload.\n", at, path)
 	return nil
 }
 
@@ -208,14 +210,14 @@ func canListen(at netip.AddrPort) error {
 func (d *dashboard) write(text []byte) error {
 	path, err := filepath.EvalSymlinks(d.file)
 	if err != nil {
-		return failed(err)
+		return advice.Explain(err)
 	}
 	info, err := os.Stat(path)
 	if err == nil {
 		err = durable.WriteFile(path, text, info.Mode().Perm())
 	}
 	if err != nil {
-		return failf("run the command as root", "%v", err)
+		return advice.Errorf("run the command as root", "%v", err)
 	}
 	return nil
 }

@@ -16,7 +16,9 @@ import (
 
 	"github.com/skeinlb/skein/api/client"
 	"github.com/skeinlb/skein/api/document"
+	"github.com/skeinlb/skein/cmd/skein/internal/term"
 	"github.com/skeinlb/skein/internal/admin/evidence"
+	"github.com/skeinlb/skein/internal/base/advice"
 	"github.com/skeinlb/skein/internal/base/redact"
 	"github.com/skeinlb/skein/internal/node"
 )
@@ -67,26 +69,26 @@ skein-debug-DATE.tar.gz in the current directory.`,
 			}
 			text, err := b.pack()
 			if err != nil {
-				return failed(err)
+				return advice.Explain(err)
 			}
 			if err := createFile(file, text, 0o600); err != nil {
 				return err
 			}
 			doc := bundleDoc{File: file, Bytes: len(text), Nodes: b.nodes, Missing: b.missing}
-			if err := c.show(view{
-				doc: doc,
-				draw: func(bool) {
-					fmt.Fprintf(c.out, "%s has the information of %s\n", doc.File, count(len(doc.Nodes), "node"))
+			if err := c.show(term.View{
+				Doc: doc,
+				Draw: func(bool) {
+					fmt.Fprintf(c.Out, "%s has the information of %s\n", doc.File, term.Count(len(doc.Nodes), "node"))
 					for _, m := range doc.Missing {
-						fmt.Fprintf(c.out, "missing: %s\n", clean(m))
+						fmt.Fprintf(c.Out, "missing: %s\n", term.Clean(m))
 					}
 				},
-				names: func() []string { return []string{doc.File} },
+				Names: func() []string { return []string{doc.File} },
 			}); err != nil {
 				return err
 			}
 			if b.partly {
-				return silent(exitDifference)
+				return term.Silent(term.ExitDifference)
 			}
 			return nil
 		},
@@ -120,11 +122,11 @@ func (c *cli) gather(ctx context.Context, dir string) *bundle {
 		return b
 	}
 	for i, n := range nodes.Nodes {
-		wait := c.progress(fmt.Sprintf("node %d of %d: %s", i+1, len(nodes.Nodes), n.Name))
+		wait := c.Progress(fmt.Sprintf("node %d of %d: %s", i+1, len(nodes.Nodes), n.Name))
 		ask, cancel := context.WithTimeout(ctx, bundleTimeout)
 		d, err := c.node().Debug(ask, n.Name)
 		cancel()
-		wait.stop()
+		wait.Stop()
 		if err != nil {
 			b.lack(n.Name, err)
 			continue

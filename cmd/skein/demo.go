@@ -19,6 +19,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/skeinlb/skein/api/document"
+	"github.com/skeinlb/skein/cmd/skein/internal/term"
+	"github.com/skeinlb/skein/internal/base/advice"
 	"github.com/skeinlb/skein/internal/lab"
 	"github.com/skeinlb/skein/internal/lab/fleet"
 )
@@ -134,7 +136,7 @@ func demoParent(tmp string) string {
 func (c *cli) demo(ctx context.Context, keep, shell bool) error {
 	noNamespaces := lab.Enter()
 	if noNamespaces != nil && shell {
-		return failf("`skein demo` without --shell works here", "the shell needs network namespaces: %v", noNamespaces)
+		return advice.Errorf("`skein demo` without --shell works here", "the shell needs network namespaces: %v", noNamespaces)
 	}
 	// A terminal or a pipe that closes must not leave the nodes' files behind. Sockets raise SIGPIPE
 	// too, so the demo only survives that signal, and plays to its end.
@@ -143,16 +145,16 @@ func (c *cli) demo(ctx context.Context, keep, shell bool) error {
 	signal.Notify(make(chan os.Signal, 1), syscall.SIGPIPE)
 	dir, err := os.MkdirTemp(demoParent(os.TempDir()), "skein-demo-")
 	if err != nil {
-		return failf("set TMPDIR to a directory that you can write", "%v", err)
+		return advice.Errorf("set TMPDIR to a directory that you can write", "%v", err)
 	}
 	if keep {
-		defer fmt.Fprintf(c.errOut, "logs and data: %s\n", dir)
+		defer fmt.Fprintf(c.ErrOut, "logs and data: %s\n", dir)
 	} else {
 		defer os.RemoveAll(dir)
 	}
-	d := &demo{c: c, say: c.out}
-	if c.machine() {
-		d.say = c.errOut // the document alone goes to standard output
+	d := &demo{c: c, say: c.Out}
+	if c.Machine() {
+		d.say = c.ErrOut // the document alone goes to standard output
 	}
 	play, log := d.perform, slog.New(slog.DiscardHandler)
 	if noNamespaces != nil {
@@ -162,7 +164,7 @@ func (c *cli) demo(ctx context.Context, keep, shell bool) error {
 		d.world, err = lab.New(log)
 	}
 	if err != nil {
-		return failf("", "%v", err)
+		return advice.Errorf("", "%v", err)
 	}
 	defer d.world.Close()
 	binary, err := os.Executable()
@@ -174,12 +176,12 @@ func (c *cli) demo(ctx context.Context, keep, shell bool) error {
 		play = d.shell
 	}
 	if err := play(ctx); err != nil && ctx.Err() != nil {
-		return failf("", "interrupted")
+		return advice.Errorf("", "interrupted")
 	} else if err != nil {
 		for _, n := range d.fleet.Nodes() {
-			fmt.Fprintf(c.errOut, "--- the last lines of %s's log\n%s\n", n.Name, n.LogTail(8))
+			fmt.Fprintf(c.ErrOut, "--- the last lines of %s's log\n%s\n", n.Name, n.LogTail(8))
 		}
-		return failf("--keep-logs leaves the nodes' logs on disk; `make doctor` says what this machine lacks", "%v", err)
+		return advice.Errorf("--keep-logs leaves the nodes' logs on disk; `make doctor` says what this machine lacks", "%v", err)
 	}
 	return nil
 }
@@ -554,7 +556,7 @@ func (d *demo) leaveOut(scene, reason string) {
 
 // line prints one line of the story above the live one.
 func (d *demo) line(s string) {
-	if d.c.outTTY {
+	if d.c.OutTTY {
 		s = "\r\x1b[K" + s
 	}
 	fmt.Fprintln(d.say, s)
@@ -563,7 +565,7 @@ func (d *demo) line(s string) {
 // live shows who holds the address, the rate and the errors: one line that changes on a terminal, a line every two seconds elsewhere.
 func (d *demo) live(ctx context.Context) {
 	every := 200 * time.Millisecond
-	if !d.c.outTTY {
+	if !d.c.OutTTY {
 		every = 2 * time.Second
 	}
 	tick := time.NewTicker(every)
@@ -571,7 +573,7 @@ func (d *demo) live(ctx context.Context) {
 	for {
 		select {
 		case <-ctx.Done():
-			if d.c.outTTY {
+			if d.c.OutTTY {
 				fmt.Fprint(d.say, "\r\x1b[K")
 			}
 			return
@@ -584,7 +586,7 @@ func (d *demo) live(ctx context.Context) {
 			}
 			text := fmt.Sprintf("%5.1fs  %s holds %v   %3.0f requests/s   p50 %s   %d errors in total", time.Since(d.start).Seconds(), holder, demoVIP,
 				s.PerSec, ms(s.P50), all.Failed)
-			if d.c.outTTY {
+			if d.c.OutTTY {
 				fmt.Fprint(d.say, "\r\x1b[K"+text)
 			} else {
 				fmt.Fprintln(d.say, text)
@@ -603,7 +605,7 @@ func (d *demo) summary() error {
 		doc.TwoHolderSamples, _ = d.watch.TwoHolders(d.start)
 		doc.HolderSamples = len(d.watch.Samples(d.start))
 	}
-	return d.c.show(view{doc: doc, draw: func(bool) { d.draw(doc) }, names: func() []string {
+	return d.c.show(term.View{Doc: doc, Draw: func(bool) { d.draw(doc) }, Names: func() []string {
 		var names []string
 		for _, e := range doc.Events {
 			names = append(names, e.Event)
@@ -618,16 +620,16 @@ func (d *demo) draw(doc demoSummary) {
 		fmt.Fprintf(d.say, "\n%d requests, %d failed.\n", doc.Requests, doc.Failed)
 		return
 	}
-	t := newTable("EVENT", "OUTAGE", "FAILED", "REQUESTS", "ADDRESS")
+	t := term.NewTable("EVENT", "OUTAGE", "FAILED", "REQUESTS", "ADDRESS")
 	for _, e := range d.events {
 		moved := "stayed on " + e.HolderAfter
 		if e.HolderBefore != e.HolderAfter {
 			moved = e.HolderBefore + " -> " + e.HolderAfter
 		}
-		t.row(e.What, ms(time.Duration(e.OutageMs*float64(time.Millisecond))), fmt.Sprint(e.Failed), fmt.Sprint(e.Requests), moved)
+		t.Row(e.What, ms(time.Duration(e.OutageMs*float64(time.Millisecond))), fmt.Sprint(e.Failed), fmt.Sprint(e.Requests), moved)
 	}
 	fmt.Fprintln(d.say, "\nWhat the client saw:")
-	d.c.drawTable(t)
+	d.c.DrawTable(t)
 	fmt.Fprintf(d.say, "\n%d requests, %d failed. In %d of %d samples of the wire two nodes answered for the address.\n", doc.Requests, doc.Failed,
 		doc.TwoHolderSamples, doc.HolderSamples)
 }

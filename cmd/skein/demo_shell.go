@@ -63,15 +63,15 @@ func (d *demo) shell(ctx context.Context) error {
 	}
 	fmt.Fprintln(d.say)
 
-	cmd := lab.Command(cmp.Or(d.c.env("SHELL"), "/bin/sh"))
+	cmd := lab.Command(cmp.Or(d.c.Env("SHELL"), "/bin/sh"))
 	cmd.SysProcAttr.Setpgid = false // it has to stay in the terminal's foreground
-	cmd.Stdin, cmd.Stdout, cmd.Stderr = d.c.in, d.c.stdout(), d.c.errOut
+	cmd.Stdin, cmd.Stdout, cmd.Stderr = d.c.In, d.c.Stdout(), d.c.ErrOut
 	cmd.Env = append(os.Environ(), "SKEIN_SOCKET="+asked.Socket())
 	for _, n := range d.fleet.Nodes() {
 		cmd.Env = append(cmd.Env, fmt.Sprintf("%s=%d", n.Name, n.Agent().Pid))
 	}
 	if bin := filepath.Dir(d.fleet.Binary); bin != "" {
-		cmd.Env = append(cmd.Env, "PATH="+strings.Join([]string{bin, d.c.env("PATH")}, string(os.PathListSeparator)))
+		cmd.Env = append(cmd.Env, "PATH="+strings.Join([]string{bin, d.c.Env("PATH")}, string(os.PathListSeparator)))
 	}
 	p, err := client.Start(cmd)
 	if err != nil {

@@ -7,7 +7,9 @@ import (
 	"os"
 	"path/filepath"
 
+	"github.com/skeinlb/skein/cmd/skein/internal/term"
 	"github.com/skeinlb/skein/config"
+	"github.com/skeinlb/skein/internal/base/advice"
 	"github.com/skeinlb/skein/internal/base/inputfile"
 )
 
@@ -15,7 +17,7 @@ import (
 func (c *cli) formatDirectory(dir string, write, check, diff bool) error {
 	files, err := inputfile.Files(dir)
 	if err != nil {
-		return failed(fmt.Errorf("read the configuration: %w", err))
+		return advice.Explain(fmt.Errorf("read the configuration: %w", err))
 	}
 	var (
 		formatted []config.File
@@ -31,8 +33,8 @@ func (c *cli) formatDirectory(dir string, write, check, diff bool) error {
 		}
 	}
 	if found.HasErrors() {
-		c.printFound(found)
-		return failf("", "%s; nothing was changed", mistakes(dir, found))
+		c.PrintFound(found)
+		return advice.Errorf("", "%s; nothing was changed", mistakes(dir, found))
 	}
 	whole, err := config.JoinFiles(formatted)
 	for _, i := range changed {
@@ -41,23 +43,23 @@ func (c *cli) formatDirectory(dir string, write, check, diff bool) error {
 		}
 	}
 	if err != nil {
-		return failed(err)
+		return advice.Explain(err)
 	}
-	err = c.show(view{
-		doc: fmtDoc{File: dir, Formatted: changed == nil, Text: string(whole)},
-		draw: func(bool) {
+	err = c.show(term.View{
+		Doc: fmtDoc{File: dir, Formatted: changed == nil, Text: string(whole)},
+		Draw: func(bool) {
 			if !write && !check && !diff {
-				c.out.Write(whole)
+				c.Out.Write(whole)
 				return
 			}
 			for _, i := range changed {
 				c.drawFmt(name(i), files[i].Text, formatted[i].Text, write, check, diff)
 			}
 		},
-		names: func() []string { return names(changed, name) },
+		Names: func() []string { return names(changed, name) },
 	})
 	if err == nil && (check || diff) && changed != nil {
-		return silent(exitDifference)
+		return term.Silent(term.ExitDifference)
 	}
 	return err
 }
@@ -65,24 +67,24 @@ func (c *cli) formatDirectory(dir string, write, check, diff bool) error {
 // writeFiles writes the files of a stored text into dir, which must be new or empty.
 func writeFiles(dir string, text []byte) ([]string, error) {
 	if there, _ := os.ReadDir(dir); len(there) > 0 { // Other errors show when the files are written.
-		return nil, failf("name a new directory", "%s is not empty", dir)
+		return nil, advice.Errorf("name a new directory", "%s is not empty", dir)
 	}
 	files := config.SplitFiles(text)
 	if files == nil {
 		files = []config.File{{Name: "skein.hcl", Text: text}}
 	}
 	if err := os.MkdirAll(dir, 0o700); err != nil {
-		return nil, failed(err)
+		return nil, advice.Explain(err)
 	}
 	root, err := os.OpenRoot(dir) // No stored name leads out of it.
 	if err != nil {
-		return nil, failed(err)
+		return nil, advice.Explain(err)
 	}
 	defer root.Close()
 	var written []string
 	for _, f := range files {
 		if err := cmp.Or(root.MkdirAll(filepath.Dir(f.Name), 0o755), root.WriteFile(f.Name, f.Text, 0o644)); err != nil {
-			return nil, failed(err)
+			return nil, advice.Explain(err)
 		}
 		written = append(written, filepath.Join(dir, f.Name))
 	}

@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"github.com/skeinlb/skein/api/document"
+	"github.com/skeinlb/skein/cmd/skein/internal/term"
+	"github.com/skeinlb/skein/internal/base/advice"
 )
 
 // movesWithin is how long addresses may take to leave a node that is drained. It takes milliseconds, or nobody can take them.
@@ -32,11 +34,11 @@ func (r remaining) none() bool { return r == remaining{} }
 func (r remaining) String() string {
 	switch {
 	case !r.uncounted:
-		return many(r.counted, "connection")
+		return term.Many(r.counted, "connection")
 	case r.counted == 0:
 		return "an unknown number of connections"
 	}
-	return "at least " + many(r.counted, "connection")
+	return "at least " + term.Many(r.counted, "connection")
 }
 
 // connections says how many a node has; nil: it cannot count them.
@@ -59,7 +61,7 @@ type leaving struct {
 // drawReset says that not everything that was served has ended by itself.
 func (c *cli) drawReset(resets []document.ConnectionReset) {
 	for _, r := range resets {
-		fmt.Fprintf(c.out, "Reset %s to %s on the previous node: %s.\n", many(r.Connections, "connection"), clean(r.VIP), clean(r.Why))
+		fmt.Fprintf(c.Out, "Reset %s to %s on the previous node: %s.\n", term.Many(r.Connections, "connection"), term.Clean(r.VIP), term.Clean(r.Why))
 	}
 }
 
@@ -133,8 +135,8 @@ func leftOnNode(s *document.Status, node string) leaving {
 func (c *cli) waitDrained(ctx context.Context, begin time.Time, f drainFlags, look func(*document.Status) leaving) (last leaving, err error) {
 	last = leaving{here: true, left: remaining{uncounted: true}} // for all that is known
 	defer func() {
-		if c.errTTY {
-			fmt.Fprint(c.errOut, "\r\x1b[K")
+		if c.ErrTTY {
+			fmt.Fprint(c.ErrOut, "\r\x1b[K")
 		}
 	}()
 	for {
@@ -150,12 +152,12 @@ func (c *cli) waitDrained(ctx context.Context, begin time.Time, f drainFlags, lo
 				return last, nil
 			}
 		case took > f.drain+movesWithin:
-			return last, failf("`skein status` shows the progress", "the switchover was requested, but its result is unknown: %v", err)
+			return last, advice.Errorf("`skein status` shows the progress", "the switchover was requested, but its result is unknown: %v", err)
 		default:
 			silence = "; the agent does not respond"
 		}
-		if c.errTTY {
-			fmt.Fprintf(c.errOut, "\rmoves %s, %v draining, %.0f s%s\x1b[K", many(last.vips, "VIP"), last.left, took.Seconds(), silence)
+		if c.ErrTTY {
+			fmt.Fprintf(c.ErrOut, "\rmoves %s, %v draining, %.0f s%s\x1b[K", term.Many(last.vips, "VIP"), last.left, took.Seconds(), silence)
 		}
 		pause := 500 * time.Millisecond
 		if last.here {
@@ -164,7 +166,7 @@ func (c *cli) waitDrained(ctx context.Context, begin time.Time, f drainFlags, lo
 		select {
 		case <-time.After(pause):
 		case <-ctx.Done():
-			return last, failf("`skein status` shows the progress", "interrupted; the move continues, and established connections are still served (%v)", last.left)
+			return last, advice.Errorf("`skein status` shows the progress", "interrupted; the move continues, and established connections are still served (%v)", last.left)
 		}
 	}
 }

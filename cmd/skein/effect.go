@@ -9,13 +9,14 @@ import (
 	"time"
 
 	"github.com/skeinlb/skein/api/document"
+	"github.com/skeinlb/skein/cmd/skein/internal/term"
 )
 
 // mostEffects bounds the groups that are drawn. JSON has them all.
 const mostEffects = 12
 
 // drawEffect draws what a change would do to requests.
-func drawEffect(w io.Writer, p painter, e *document.Effect) {
+func drawEffect(w io.Writer, p term.Painter, e *document.Effect) {
 	if e != nil {
 		drawSample(w, p, e)
 		drawFindings(w, p, e)
@@ -32,7 +33,7 @@ func withoutHarmlessFindings(e *document.Effect) *document.Effect {
 }
 
 // drawFindings draws the findings that the sample has not shown already.
-func drawFindings(w io.Writer, p painter, e *document.Effect) {
+func drawFindings(w io.Writer, p term.Painter, e *document.Effect) {
 	all := slices.DeleteFunc(slices.Clone(e.Findings), func(f document.EffectFinding) bool {
 		return slices.ContainsFunc(e.Groups, func(g document.EffectGroup) bool {
 			closes := f.Kind == document.EffectClosed && (g.Kind == document.EffectRefused || g.Kind == document.EffectBlocked)
@@ -43,15 +44,15 @@ func drawFindings(w io.Writer, p painter, e *document.Effect) {
 		fmt.Fprintln(w, "Of the requests that clients could send:")
 	}
 	for _, f := range all[:min(len(all), mostEffects)] {
-		tone, name := warn, f.Name
+		tone, name := term.Warn, f.Name
 		if f.Kind.Harmful() {
-			tone, name = bad, name+" (harmful)"
+			tone, name = term.Bad, name+" (harmful)"
 		}
-		fmt.Fprintf(w, "  %s  %s\n", clean(name), p.paint(tone, clean(f.What)))
+		fmt.Fprintf(w, "  %s  %s\n", term.Clean(name), p.Paint(tone, term.Clean(f.What)))
 		if f.Example != nil {
-			fmt.Fprintf(w, "      %s\n", clean(f.Example.String()))
+			fmt.Fprintf(w, "      %s\n", term.Clean(f.Example.String()))
 		}
-		fmt.Fprintf(w, "      %s\n", clean(f.Cause))
+		fmt.Fprintf(w, "      %s\n", term.Clean(f.Cause))
 	}
 	if more := len(all) - mostEffects; more > 0 {
 		fmt.Fprintf(w, "  and %d more findings, which -o json lists\n", more)
@@ -59,7 +60,7 @@ func drawFindings(w io.Writer, p painter, e *document.Effect) {
 }
 
 // drawSample draws what a change would do to recent traffic. It draws nothing if none was seen.
-func drawSample(w io.Writer, p painter, e *document.Effect) {
+func drawSample(w io.Writer, p term.Painter, e *document.Effect) {
 	if e.Sampled == 0 && e.Missing == nil {
 		return
 	}
@@ -77,12 +78,12 @@ func drawSample(w io.Writer, p painter, e *document.Effect) {
 		fmt.Fprintln(w, ":")
 	}
 	for _, g := range e.Groups[:min(len(e.Groups), mostEffects)] {
-		total, tone := e.Requests, warn
+		total, tone := e.Requests, term.Warn
 		if g.Connections {
 			total = e.Connections
 		}
 		if g.Kind.Harmful() {
-			tone = bad
+			tone = term.Bad
 		}
 		if g.Unless != "" {
 			g.What += ", unless " + g.Unless
@@ -94,10 +95,10 @@ func drawSample(w io.Writer, p painter, e *document.Effect) {
 		if percent := 100 * g.Count / max(total, 1); percent > 0 {
 			share = fmt.Sprintf("(%d %%)", percent)
 		}
-		fmt.Fprintf(w, "  %9s %-7s  %s\n", thousands(g.Count), share, p.paint(tone, clean(g.What)))
+		fmt.Fprintf(w, "  %9s %-7s  %s\n", thousands(g.Count), share, p.Paint(tone, term.Clean(g.What)))
 		for _, line := range []string{strings.Join(g.Examples, ", "), g.Cause, g.Name} {
 			if line != "" {
-				fmt.Fprintf(w, "%21s%s\n", "", clean(line))
+				fmt.Fprintf(w, "%21s%s\n", "", term.Clean(line))
 			}
 		}
 	}
@@ -105,7 +106,7 @@ func drawSample(w io.Writer, p painter, e *document.Effect) {
 		fmt.Fprintf(w, "  and %d more groups, which -o json lists\n", more)
 	}
 	if e.Missing != nil {
-		fmt.Fprintf(w, "  unknown: the traffic of %s, which sent no sample\n", list(e.Missing))
+		fmt.Fprintf(w, "  unknown: the traffic of %s, which sent no sample\n", term.List(e.Missing))
 	}
 }
 
@@ -121,7 +122,7 @@ func thousands(n int64) string {
 // roughly returns a time in whole seconds, or from two minutes on in whole minutes.
 func roughly(s float64) string {
 	if d := seconds(s); d >= 2*time.Minute {
-		return count(int(d.Round(time.Minute).Minutes()), "minute")
+		return term.Count(int(d.Round(time.Minute).Minutes()), "minute")
 	}
-	return count(int(s)+1, "second")
+	return term.Count(int(s)+1, "second")
 }

@@ -16,14 +16,14 @@ func (c *cli) connectByEnvironment() error {
 	}
 	byFlags := c.address != "" || c.socket != ""
 	if !byFlags {
-		c.address = c.env("SKEIN_ADDRESS")
+		c.address = c.Env("SKEIN_ADDRESS")
 	}
 	if client.IsAdmin(c.address) {
 		if c.tokenAt == "" && c.certAt == "" {
-			c.token, c.tokenAt, c.certAt = c.env("SKEIN_TOKEN"), c.env("SKEIN_TOKEN_FILE"), c.env("SKEIN_CERT_FILE")
+			c.token, c.tokenAt, c.certAt = c.Env("SKEIN_TOKEN"), c.Env("SKEIN_TOKEN_FILE"), c.Env("SKEIN_CERT_FILE")
 		}
 		if c.caAt == "" {
-			c.caText, c.caAt = c.env("SKEIN_CA"), c.env("SKEIN_CA_FILE")
+			c.caText, c.caAt = c.Env("SKEIN_CA"), c.Env("SKEIN_CA_FILE")
 		}
 	}
 	err := c.connect()

@@ -12,6 +12,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/skeinlb/skein/api/document"
+	"github.com/skeinlb/skein/cmd/skein/internal/term"
 )
 
 func (c *cli) eventsCommand() *cobra.Command {
@@ -30,7 +31,7 @@ With -o json, each event is then one line.`,
 		Args: args(),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if last < 0 {
-				return usagef(seeHelp(cmd), "--last %d is not a number of events", last)
+				return term.Usagef(seeHelp(cmd), "--last %d is not a number of events", last)
 			}
 			if follow {
 				if !cmd.Flags().Changed("last") {
@@ -44,18 +45,18 @@ With -o json, each event is then one line.`,
 			if err != nil {
 				return err
 			}
-			return c.show(view{
-				doc: e,
-				draw: func(bool) {
+			return c.show(term.View{
+				Doc: e,
+				Draw: func(bool) {
 					if len(e.Events) == 0 {
-						fmt.Fprintln(c.out, "there are no events yet")
+						fmt.Fprintln(c.Out, "there are no events yet")
 					}
 					for _, one := range e.Events {
 						c.drawEvent(one)
 					}
 					c.drawStale(e.AsOf)
 				},
-				names: func() []string { return names(e.Events, func(e document.Event) string { return e.ID }) },
+				Names: func() []string { return names(e.Events, func(e document.Event) string { return e.ID }) },
 			})
 		},
 	}
@@ -94,18 +95,18 @@ func (c *cli) follow(ctx context.Context, last int) error {
 
 // writeEvent writes one of many documents: for programs each is told from the next.
 func (c *cli) writeEvent(e document.Event) error {
-	switch c.output {
+	switch c.Output {
 	case "json":
-		enc := json.NewEncoder(c.out)
+		enc := json.NewEncoder(c.Out)
 		enc.SetEscapeHTML(false)
 		return enc.Encode(e)
 	case "yaml":
-		if _, err := io.WriteString(c.out, "---\n"); err != nil {
+		if _, err := io.WriteString(c.Out, "---\n"); err != nil {
 			return err
 		}
-		return c.writeYAML(e)
+		return c.WriteYAML(e)
 	case "name":
-		_, err := fmt.Fprintln(c.out, e.ID)
+		_, err := fmt.Fprintln(c.Out, e.ID)
 		return err
 	}
 	c.drawEvent(e)
@@ -114,30 +115,30 @@ func (c *cli) writeEvent(e document.Event) error {
 
 // drawEvent is one line: when, what, why, and who wanted it.
 func (c *cli) drawEvent(e document.Event) {
-	p := painter(c.color(c.outTTY))
-	t := plain
+	p := term.Painter(c.Color(c.OutTTY))
+	t := term.Plain
 	switch e.Severity {
 	case document.Critical:
-		t = bad
+		t = term.Bad
 	case document.Warning:
-		t = warn
+		t = term.Warn
 	}
-	line := p.paint(t, clean(e.What))
+	line := p.Paint(t, term.Clean(e.What))
 	if e.Why != "" {
-		line += ": " + clean(e.Why)
+		line += ": " + term.Clean(e.Why)
 	}
 	if e.Revision > 0 {
 		line += fmt.Sprintf(" (revision %d)", e.Revision)
 	}
 	if e.By != "" {
-		line += p.paint(dim, ", by "+clean(e.By))
+		line += p.Paint(term.Dim, ", by "+term.Clean(e.By))
 	}
 	if e.Local {
-		line += p.paint(dim, " (only on "+clean(e.SeenBy)+")")
+		line += p.Paint(term.Dim, " (only on "+term.Clean(e.SeenBy)+")")
 	}
 	at := strings.Repeat(" ", len(time.DateTime))
 	if !e.At.IsZero() {
 		at = e.At.Local().Format(time.DateTime)
 	}
-	fmt.Fprintf(c.out, "%s  %s\n", p.paint(dim, at), line)
+	fmt.Fprintf(c.Out, "%s  %s\n", p.Paint(term.Dim, at), line)
 }

@@ -14,6 +14,8 @@ import (
 	"syscall"
 	"testing"
 
+	"github.com/skeinlb/skein/cmd/skein/internal/term"
+	"github.com/skeinlb/skein/internal/base/advice"
 	"github.com/skeinlb/skein/internal/lab"
 	"github.com/skeinlb/skein/internal/node"
 )
@@ -28,8 +30,8 @@ func TestWhatIsForbiddenHasAHint(t *testing.T) {
 		{&fs.PathError{Op: "open", Path: "/var/lib/skein", Err: fs.ErrExist}, "error: join: open /var/lib/skein: file already exists\n"},
 	} {
 		var said bytes.Buffer
-		c := &cli{errOut: &said, env: func(string) string { return "" }}
-		if code := c.finish(failed(fmt.Errorf("join: %w", tc.err))); code != exitFailed || said.String() != tc.want {
+		c := &cli{Terminal: term.Terminal{ErrOut: &said, Env: func(string) string { return "" }}}
+		if code := c.finish(advice.Explain(fmt.Errorf("join: %w", tc.err))); code != term.ExitFailed || said.String() != tc.want {
 			t.Errorf("exit code %d, said %q, want %q", code, &said, tc.want)
 		}
 	}
@@ -45,8 +47,8 @@ func TestWhatKeepsAHostOutHasAHint(t *testing.T) {
 	run := func(args ...string) string {
 		t.Helper()
 		var said bytes.Buffer
-		c := &cli{in: strings.NewReader(""), out: io.Discard, errOut: &said, env: func(string) string { return "" }}
-		if code := c.run(context.Background(), append(args, "--config", hcl)); code != exitFailed && code != exitOK {
+		c := &cli{Terminal: term.Terminal{In: strings.NewReader(""), Out: io.Discard, ErrOut: &said, Env: func(string) string { return "" }}}
+		if code := c.run(context.Background(), append(args, "--config", hcl)); code != term.ExitFailed && code != term.ExitOK {
 			t.Errorf("skein %v: exit code %d", args, code)
 		}
 		return said.String()
@@ -78,7 +80,7 @@ func TestWhatKeepsAHostOutHasAHint(t *testing.T) {
 		{fs.ErrPermission, "run it as root"},
 	} {
 		var said bytes.Buffer
-		c := &cli{errOut: &said, env: func(string) string { return "" }}
+		c := &cli{Terminal: term.Terminal{ErrOut: &said, Env: func(string) string { return "" }}}
 		c.finish(notMember(fmt.Errorf("join at 198.51.100.1:7940: %w", tc.err)))
 		if !strings.Contains(said.String(), "error: join at 198.51.100.1:7940: ") || !strings.Contains(said.String(), " hint: "+tc.hint) {
 			t.Errorf("said %q, want the hint %q", &said, tc.hint)
@@ -96,14 +98,14 @@ func TestOutputThatIsLostIsAFailure(t *testing.T) {
 	for _, line := range []string{"version", "version -o json", "version -o yaml", "version -o name", "check --help", "fmt testdata/files/edge.hcl",
 		"fmt --check testdata/files/ugly.hcl", "fmt --diff testdata/files/ugly.hcl", "completion bash"} {
 		var said bytes.Buffer
-		c := &cli{in: strings.NewReader(""), out: fullDisk{}, errOut: &said, env: func(string) string { return "" }, outWidth: func() int { return 0 }}
-		if code := c.run(context.Background(), strings.Fields(line)); code != exitFailed || !strings.Contains(said.String(), "no space left on device") {
+		c := &cli{Terminal: term.Terminal{In: strings.NewReader(""), Out: fullDisk{}, ErrOut: &said, Env: func(string) string { return "" }, OutWidth: func() int { return 0 }}}
+		if code := c.run(context.Background(), strings.Fields(line)); code != term.ExitFailed || !strings.Contains(said.String(), "no space left on device") {
 			t.Errorf("skein %s: exit code %d, said %q", line, code, &said)
 		}
 	}
 	var said bytes.Buffer
-	c := &cli{in: strings.NewReader(""), out: fullDisk{}, errOut: &said, env: func(string) string { return "" }}
-	if code := c.run(context.Background(), []string{"check", "nowhere.hcl"}); code != exitFailed || strings.Contains(said.String(), "space") {
+	c := &cli{Terminal: term.Terminal{In: strings.NewReader(""), Out: fullDisk{}, ErrOut: &said, Env: func(string) string { return "" }}}
+	if code := c.run(context.Background(), []string{"check", "nowhere.hcl"}); code != term.ExitFailed || strings.Contains(said.String(), "space") {
 		t.Errorf("a command without output: exit code %d, said %q", code, &said)
 	}
 }
@@ -122,19 +124,19 @@ func TestFmtSaysThatItIsWrittenWhenItIs(t *testing.T) {
 		t.Fatal(err)
 	}
 	var out, said bytes.Buffer
-	c := &cli{in: strings.NewReader(""), out: &out, errOut: &said, env: func(string) string { return "" }}
+	c := &cli{Terminal: term.Terminal{In: strings.NewReader(""), Out: &out, ErrOut: &said, Env: func(string) string { return "" }}}
 	code := c.run(context.Background(), []string{"fmt", "-w", fmt.Sprintf("/proc/self/fd/%d", f.Fd())})
-	if code != exitFailed || out.Len() > 0 || !strings.HasPrefix(said.String(), "error: write /proc/self/fd/") {
+	if code != term.ExitFailed || out.Len() > 0 || !strings.HasPrefix(said.String(), "error: write /proc/self/fd/") {
 		t.Errorf("exit code %d, output %q, said %q", code, &out, &said)
 	}
 }
 
 // A process that is given standard output gets the file, not a pipe in front of it: a shell would have no terminal.
 func TestStandardOutputIsHandedOnAsItIs(t *testing.T) {
-	c := &cli{out: os.Stdout, errOut: new(bytes.Buffer), env: func(string) string { return "" }}
+	c := &cli{Terminal: term.Terminal{Out: os.Stdout, ErrOut: new(bytes.Buffer), Env: func(string) string { return "" }}}
 	for range 2 { // before and after a command
-		if c.stdout() != os.Stdout {
-			t.Fatalf("it is a %T", c.stdout())
+		if c.Stdout() != os.Stdout {
+			t.Fatalf("it is a %T", c.Stdout())
 		}
 		c.run(context.Background(), []string{"check"})
 	}
@@ -149,9 +151,9 @@ func TestInitOnAListedHostAsksForNoToken(t *testing.T) {
 		t.Fatal(err)
 	}
 	var out bytes.Buffer
-	c := &cli{in: strings.NewReader(""), out: &out, errOut: &out, env: func(string) string { return "" }}
+	c := &cli{Terminal: term.Terminal{In: strings.NewReader(""), Out: &out, ErrOut: &out, Env: func(string) string { return "" }}}
 	code := c.run(t.Context(), []string{"cluster", "init", "--config", hcl})
-	if code != exitOK || strings.Contains(out.String(), "cluster token") || !strings.Contains(out.String(), "join automatically") {
+	if code != term.ExitOK || strings.Contains(out.String(), "cluster token") || !strings.Contains(out.String(), "join automatically") {
 		t.Errorf("exit code %d:\n%s", code, &out)
 	}
 }

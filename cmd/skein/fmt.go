@@ -7,7 +7,9 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/skeinlb/skein/cmd/skein/internal/term"
 	"github.com/skeinlb/skein/config"
+	"github.com/skeinlb/skein/internal/base/advice"
 	"github.com/skeinlb/skein/internal/base/durable"
 	"github.com/skeinlb/skein/internal/base/inputfile"
 )
@@ -34,10 +36,10 @@ difference is shown. With --check only the exit code says whether anything would
 		Args: args("FILE"),
 		RunE: func(cmd *cobra.Command, a []string) error {
 			if write && check || write && diff || check && diff {
-				return usagef("use one of them", "-w, --check and --diff are mutually exclusive")
+				return term.Usagef("use one of them", "-w, --check and --diff are mutually exclusive")
 			}
 			if write && a[0] == "-" {
-				return usagef("leave out -w to print it", "-w needs a file; standard input has none")
+				return term.Usagef("leave out -w to print it", "-w needs a file; standard input has none")
 			}
 			if !expanded && a[0] != "-" && inputfile.IsDirectory(a[0]) {
 				return c.formatDirectory(a[0], write, check, diff)
@@ -52,20 +54,20 @@ difference is shown. With --check only the exit code says whether anything would
 			}
 			out, found := format(name, text)
 			if found.HasErrors() {
-				c.printFound(found)
-				return failf("", "%s; nothing was changed", mistakes(name, found))
+				c.PrintFound(found)
+				return advice.Errorf("", "%s; nothing was changed", mistakes(name, found))
 			}
 			same := bytes.Equal(text, out)
 			if write && !same {
 				if err := replaceFile(a[0], out); err != nil {
-					return failed(err)
+					return advice.Explain(err)
 				}
 			}
 			if err := c.showFmt(name, text, out, write, check, diff); err != nil {
 				return err
 			}
 			if (check || diff) && !same {
-				return silent(exitDifference)
+				return term.Silent(term.ExitDifference)
 			}
 			return nil
 		},
@@ -81,10 +83,10 @@ difference is shown. With --check only the exit code says whether anything would
 
 func (c *cli) showFmt(name string, text, out []byte, write, check, diff bool) error {
 	same := bytes.Equal(text, out)
-	return c.show(view{
-		doc:  fmtDoc{File: name, Formatted: same, Text: string(out)},
-		draw: func(bool) { c.drawFmt(name, text, out, write, check, diff) },
-		names: func() []string {
+	return c.show(term.View{
+		Doc:  fmtDoc{File: name, Formatted: same, Text: string(out)},
+		Draw: func(bool) { c.drawFmt(name, text, out, write, check, diff) },
+		Names: func() []string {
 			if same {
 				return nil
 			}
@@ -99,12 +101,12 @@ func (c *cli) drawFmt(name string, text, out []byte, write, check, diff bool) {
 	case diff:
 		c.drawDiff(name, text, out)
 	case check && !same:
-		fmt.Fprintf(c.out, "%s is not formatted; `skein fmt -w %s` formats it\n", name, name)
+		fmt.Fprintf(c.Out, "%s is not formatted; `skein fmt -w %s` formats it\n", name, name)
 	case write && !same:
-		fmt.Fprintf(c.out, "%s is written\n", name)
+		fmt.Fprintf(c.Out, "%s is written\n", name)
 	case check || write:
 	default:
-		c.out.Write(out)
+		c.Out.Write(out)
 	}
 }
 
@@ -124,23 +126,23 @@ func (c *cli) drawDiff(name string, from, to []byte) {
 
 // drawHunks draws the difference of two texts, with the lines around it.
 func (c *cli) drawHunks(nameFrom, nameTo string, from, to []byte) {
-	p := painter(c.color(c.outTTY))
+	p := term.Painter(c.Color(c.OutTTY))
 	hunks := diffLines(from, to)
 	if len(hunks) == 0 {
 		return
 	}
-	fmt.Fprintf(c.out, "%s\n%s\n", p.paint(strong, "--- "+nameFrom), p.paint(strong, "+++ "+nameTo))
+	fmt.Fprintf(c.Out, "%s\n%s\n", p.Paint(term.Strong, "--- "+nameFrom), p.Paint(term.Strong, "+++ "+nameTo))
 	for _, h := range hunks {
-		fmt.Fprintln(c.out, p.paint(dim, h.head()))
+		fmt.Fprintln(c.Out, p.Paint(term.Dim, h.head()))
 		for _, l := range h.lines {
-			tn := plain
+			tn := term.Plain
 			switch l[0] {
 			case '+':
-				tn = good
+				tn = term.Good
 			case '-':
-				tn = bad
+				tn = term.Bad
 			}
-			fmt.Fprintln(c.out, p.paint(tn, l))
+			fmt.Fprintln(c.Out, p.Paint(tn, l))
 		}
 	}
 }

@@ -10,7 +10,9 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/skeinlb/skein/api/document"
+	"github.com/skeinlb/skein/cmd/skein/internal/term"
 	"github.com/skeinlb/skein/config"
+	"github.com/skeinlb/skein/internal/base/advice"
 )
 
 func (c *cli) historyCommand() *cobra.Command {
@@ -32,17 +34,17 @@ they have at most ` + strconv.Itoa(config.MaxSize>>20) + ` MiB together. They ar
 			if err != nil {
 				return err
 			}
-			return c.show(view{
-				doc:   h,
-				draw:  func(wide bool) { c.drawList(c.historyTable(h.Changes, wide), h.AsOf, "there are no changes yet") },
-				names: func() []string { return revisionsIn(h.Changes) },
+			return c.show(term.View{
+				Doc:   h,
+				Draw:  func(wide bool) { c.drawList(c.historyTable(h.Changes, wide), h.AsOf, "there are no changes yet") },
+				Names: func() []string { return revisionsIn(h.Changes) },
 			})
 		},
 	}
 }
 
-func (c *cli) historyTable(changes []document.Past, wide bool) *table {
-	t := newTable("REVISION", "WHEN", "WHO", "WHAT")
+func (c *cli) historyTable(changes []document.Past, wide bool) *term.Table {
+	t := term.NewTable("REVISION", "WHEN", "WHO", "WHAT")
 	for _, p := range changes {
 		number, when := "", ""
 		if p.Kept {
@@ -57,7 +59,7 @@ func (c *cli) historyTable(changes []document.Past, wide bool) *table {
 		if p.Why != "" {
 			p.What += ": " + p.Why
 		}
-		t.row(number, when, clean(p.By), clean(p.What))
+		t.Row(number, when, term.Clean(p.By), term.Clean(p.What))
 	}
 	return t
 }
@@ -75,7 +77,7 @@ func revisionsIn(changes []document.Past) (all []string) {
 func revision(s string) (uint64, error) {
 	n, err := strconv.ParseUint(strings.TrimPrefix(s, "r"), 10, 64)
 	if err != nil || n == 0 {
-		return 0, usagef("`skein history` shows them", "%q is not the number of a revision", s)
+		return 0, term.Usagef("`skein history` shows them", "%q is not the number of a revision", s)
 	}
 	return n, nil
 }
@@ -120,15 +122,15 @@ The exit code is 0 when there is no difference and 2 when there is one.`,
 			if err != nil {
 				return err
 			}
-			if err := c.show(view{
-				doc:   textDifference{From: from.Revision, To: to.Revision, Changes: changesBetween(from.Text, to.Text)},
-				draw:  func(bool) { c.drawRevisions(from, to) },
-				names: func() []string { return nil },
+			if err := c.show(term.View{
+				Doc:   textDifference{From: from.Revision, To: to.Revision, Changes: changesBetween(from.Text, to.Text)},
+				Draw:  func(bool) { c.drawRevisions(from, to) },
+				Names: func() []string { return nil },
 			}); err != nil {
 				return err
 			}
 			if from.Text != to.Text {
-				return silent(exitDifference)
+				return term.Silent(term.ExitDifference)
 			}
 			return nil
 		},
@@ -137,7 +139,7 @@ The exit code is 0 when there is no difference and 2 when there is one.`,
 
 func (c *cli) drawRevisions(from, to *document.ConfigDocument) {
 	if from.Text == to.Text {
-		fmt.Fprintln(c.out, "no difference")
+		fmt.Fprintln(c.Out, "no difference")
 		return
 	}
 	name := func(d *document.ConfigDocument) string { return c.revisionWords(d.Revision) }
@@ -188,10 +190,10 @@ The output and the exit codes are those of "skein apply".`,
 				if len(a) == 0 {
 					c.outcome.Unchanged = fmt.Sprintf("revision %d was already rolled back automatically; `skein rollback REVISION` selects another one", back.Revision.Number-1)
 				}
-				return c.show(view{doc: doc, names: func() []string { return []string{fmt.Sprint(base)} }})
+				return c.show(term.View{Doc: doc, Names: func() []string { return []string{fmt.Sprint(base)} }})
 			}
-			if !c.machine() {
-				fmt.Fprintf(c.out, "back to %s\n", c.revisionWords(back.Revision))
+			if !c.Machine() {
+				fmt.Fprintf(c.Out, "back to %s\n", c.revisionWords(back.Revision))
 				if back.Text != now.Text {
 					c.drawApplying(doc.Changes)
 				}
@@ -250,7 +252,7 @@ func (c *cli) before(ctx context.Context, now *document.ConfigDocument, a []stri
 			return back, nil
 		}
 	}
-	return nil, failf("`skein history` lists them", "there is no previous configuration")
+	return nil, advice.Errorf("`skein history` lists them", "there is no previous configuration")
 }
 
 const confirmUsage = `roll back unless you run "skein confirm" within this time, e.g. 5m`
@@ -274,10 +276,10 @@ configuration at the timeout, even if you can no longer reach it.`,
 			if err != nil {
 				return err
 			}
-			return c.show(view{
-				doc:   r,
-				draw:  func(bool) { fmt.Fprintf(c.out, "revision %d is confirmed\n", r.Number) },
-				names: func() []string { return []string{fmt.Sprint(r.Number)} },
+			return c.show(term.View{
+				Doc:   r,
+				Draw:  func(bool) { fmt.Fprintf(c.Out, "revision %d is confirmed\n", r.Number) },
+				Names: func() []string { return []string{fmt.Sprint(r.Number)} },
 			})
 		},
 	}

@@ -12,7 +12,9 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/skeinlb/skein/cmd/skein/internal/term"
 	"github.com/skeinlb/skein/config"
+	"github.com/skeinlb/skein/internal/base/advice"
 	"github.com/skeinlb/skein/internal/importer"
 	"github.com/skeinlb/skein/internal/importer/draft"
 	"github.com/skeinlb/skein/internal/lab"
@@ -73,10 +75,10 @@ The exit code is 2 when something needs a decision, or when --verify has found a
 		Args: args("FILE..."),
 		RunE: func(cmd *cobra.Command, a []string) error {
 			if slices.Contains([]string{"json", "yaml", "name", "table", "wide"}, output) {
-				c.output, output = output, ""
+				c.Output, output = output, ""
 			}
 			if dir != "" && output != "" {
-				return usagef("use one of them", "--to writes a directory, and -o one file")
+				return term.Usagef("use one of them", "--to writes a directory, and -o one file")
 			}
 			addresses, err := parseMembers(members)
 			if err != nil {
@@ -89,7 +91,7 @@ The exit code is 2 when something needs a decision, or when --verify has found a
 			var unverified error
 			if compare {
 				if err := lab.Enter(); err != nil {
-					unverified = failf("", "cannot verify: %v", err)
+					unverified = advice.Errorf("", "cannot verify: %v", err)
 				}
 			}
 			var files []importer.File
@@ -150,10 +152,10 @@ func importUntil(ctx context.Context, files []importer.File, opts importer.Optio
 	}()
 	select {
 	case <-ctx.Done():
-		return nil, failf("", "the import was interrupted, and has written nothing")
+		return nil, advice.Errorf("", "the import was interrupted, and has written nothing")
 	case err := <-done:
 		if err != nil {
-			return nil, failf("`skein import --help` lists the files that it reads", "%v", err)
+			return nil, advice.Errorf("`skein import --help` lists the files that it reads", "%v", err)
 		}
 		return res, nil
 	}
@@ -211,26 +213,26 @@ func (c *cli) showImport(res *importer.Result, written []string, verified []veri
 	if unverified != nil {
 		doc.OK, doc.NotVerified = false, unverified.Error()
 	}
-	if !c.machine() {
+	if !c.Machine() {
 		c.drawImport(&doc, res, all)
 	}
-	err := c.show(view{
-		doc: doc,
-		draw: func(bool) {
+	err := c.show(term.View{
+		Doc: doc,
+		Draw: func(bool) {
 			if printText {
-				c.out.Write(res.Text)
+				c.Out.Write(res.Text)
 			}
 		},
-		names: func() []string { return nil },
+		Names: func() []string { return nil },
 	})
 	switch {
 	case err != nil:
-	case unverified != nil && c.machine():
-		return silent(exitFailed)
+	case unverified != nil && c.Machine():
+		return term.Silent(term.ExitFailed)
 	case unverified != nil:
 		return unverified
 	case !doc.OK:
-		return silent(exitDifference)
+		return term.Silent(term.ExitDifference)
 	}
 	return err
 }
@@ -238,22 +240,22 @@ func (c *cli) showImport(res *importer.Result, written []string, verified []veri
 // drawImport writes the report: the tasks, then the notes. What was dropped is only counted,
 // unless all is set. It then has one line for each reason.
 func (c *cli) drawImport(doc *importDoc, res *importer.Result, all bool) {
-	p := painter(c.color(c.errTTY))
-	tones := map[string]tone{"decide": bad, "changed": warn, "dropped": dim}
+	p := term.Painter(c.Color(c.ErrTTY))
+	tones := map[string]term.Tone{"decide": term.Bad, "changed": term.Warn, "dropped": term.Dim}
 	count := map[string]int{}
 	if doc.Written != nil {
-		_, _ = fmt.Fprintf(c.errOut, "wrote %s\n", clean(strings.Join(doc.Written, ", ")))
+		_, _ = fmt.Fprintf(c.ErrOut, "wrote %s\n", term.Clean(strings.Join(doc.Written, ", ")))
 	}
 	if doc.Tasks != nil {
-		_, _ = fmt.Fprintln(c.errOut, "to do:")
+		_, _ = fmt.Fprintln(c.ErrOut, "to do:")
 		for i, task := range doc.Tasks {
-			_, _ = fmt.Fprintf(c.errOut, "%3d. %s\n", i+1, clean(task))
+			_, _ = fmt.Fprintf(c.ErrOut, "%3d. %s\n", i+1, term.Clean(task))
 		}
-		_, _ = fmt.Fprintln(c.errOut)
+		_, _ = fmt.Fprintln(c.ErrOut)
 	}
 	for i, n := range doc.Notes {
 		count[n.Kind]++
-		where, what := strconv.Itoa(n.Line), clean(shorten(n.What))
+		where, what := strconv.Itoa(n.Line), term.Clean(shorten(n.What))
 		if n.Kind == string(draft.Dropped) {
 			alike := func(o importNote) bool {
 				return o.Kind == n.Kind && o.File == n.File && o.Why == n.Why && o.Way == n.Way
@@ -263,26 +265,26 @@ func (c *cli) drawImport(doc *importDoc, res *importer.Result, all bool) {
 			}
 			for _, o := range doc.Notes[i+1:] {
 				if alike(o) {
-					where, what = where+","+strconv.Itoa(o.Line), what+"; "+clean(shorten(o.What))
+					where, what = where+","+strconv.Itoa(o.Line), what+"; "+term.Clean(shorten(o.What))
 				}
 			}
 		}
-		fmt.Fprintf(c.errOut, "%s %s:%s: %s: %s\n", p.paint(tones[n.Kind], fmt.Sprintf("%-7s", n.Kind)), clean(n.File), where, what, clean(n.Why))
+		fmt.Fprintf(c.ErrOut, "%s %s:%s: %s: %s\n", p.Paint(tones[n.Kind], fmt.Sprintf("%-7s", n.Kind)), term.Clean(n.File), where, what, term.Clean(n.Why))
 		if n.Way != "" && !res.Notes[i].Task {
-			fmt.Fprintf(c.errOut, "        -> %s\n", clean(n.Way))
+			fmt.Fprintf(c.ErrOut, "        -> %s\n", term.Clean(n.Way))
 		}
 	}
 	if res.Found.HasErrors() {
-		c.printFound(res.Found)
+		c.PrintFound(res.Found)
 	}
 	for _, h := range res.Hosts {
 		if res.NodeFiles == nil {
-			fmt.Fprintf(c.errOut, "\nadd this to %s on %s:\n\n%s\n", defaultNodeFile, clean(h.Name), h.Text)
+			fmt.Fprintf(c.ErrOut, "\nadd this to %s on %s:\n\n%s\n", defaultNodeFile, term.Clean(h.Name), h.Text)
 		}
 	}
 	for _, program := range res.Programs {
 		if program != importer.Keepalived {
-			fmt.Fprintln(c.errOut, "malformed requests and some other cases differ after every import: see docs/reference/importing.md")
+			fmt.Fprintln(c.ErrOut, "malformed requests and some other cases differ after every import: see docs/reference/importing.md")
 			break
 		}
 	}
@@ -290,9 +292,9 @@ func (c *cli) drawImport(doc *importDoc, res *importer.Result, all bool) {
 	if !all && count["dropped"] > 0 {
 		hint = " (--all lists them)"
 	}
-	fmt.Fprintf(c.errOut, "%d to decide, %d changed, %d dropped%s\n", count["decide"], count["changed"], count["dropped"], hint)
+	fmt.Fprintf(c.ErrOut, "%d to decide, %d changed, %d dropped%s\n", count["decide"], count["changed"], count["dropped"], hint)
 	for _, v := range doc.Verified {
-		v.draw(c.errOut, p)
+		v.draw(c.ErrOut, p)
 	}
 }
 

@@ -7,7 +7,9 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/skeinlb/skein/cmd/skein/internal/term"
 	"github.com/skeinlb/skein/config"
+	"github.com/skeinlb/skein/internal/base/advice"
 	"github.com/skeinlb/skein/internal/importer"
 )
 
@@ -22,11 +24,11 @@ func parseMembers(members []string) (all []netip.Addr, _ error) {
 	for _, m := range members {
 		switch a, err := netip.ParseAddr(strings.TrimSpace(m)); {
 		case err != nil || a.IsUnspecified() || a.IsMulticast():
-			return nil, usagef(hint, "--members: %q is not the IP address of a host", m)
+			return nil, term.Usagef(hint, "--members: %q is not the IP address of a host", m)
 		case slices.Contains(all, a):
-			return nil, usagef(hint, "--members has %s twice", a)
+			return nil, term.Usagef(hint, "--members has %s twice", a)
 		case all != nil && a.Is4() != all[0].Is4():
-			return nil, usagef(hint, "--members has both IPv4 and IPv6 addresses")
+			return nil, term.Usagef(hint, "--members has both IPv4 and IPv6 addresses")
 		default:
 			all = append(all, a)
 		}
@@ -47,11 +49,11 @@ func writeImport(dir string, res *importer.Result, sites bool) (written []string
 	}
 	for _, f := range files {
 		if _, err := os.Lstat(filepath.Join(dir, f.Name)); err == nil {
-			return nil, failf("name another directory, or move that file away", "%s exists already; nothing was written", filepath.Join(dir, f.Name))
+			return nil, advice.Errorf("name another directory, or move that file away", "%s exists already; nothing was written", filepath.Join(dir, f.Name))
 		}
 	}
 	if err := os.MkdirAll(dir, 0o755); err != nil {
-		return nil, failed(err)
+		return nil, advice.Explain(err)
 	}
 	for _, f := range files {
 		path := filepath.Join(dir, f.Name)

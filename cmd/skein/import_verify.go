@@ -11,6 +11,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/skeinlb/skein/cmd/skein/internal/term"
+	"github.com/skeinlb/skein/internal/base/advice"
 	"github.com/skeinlb/skein/internal/importer"
 	"github.com/skeinlb/skein/internal/importer/draft"
 	"github.com/skeinlb/skein/internal/importer/verify"
@@ -72,17 +74,17 @@ func verifyImport(ctx context.Context, files []importer.File, opts importer.Opti
 			continue
 		}
 		if _, err := verify.Installed(p); err != nil {
-			return all, failf("install it, or run the command on a host that has it", "cannot verify: %v", err)
+			return all, advice.Errorf("install it, or run the command on a host that has it", "cannot verify: %v", err)
 		}
 		r, err := verify.Files(ctx, p, files, opts, self)
 		switch {
 		case err == nil:
 		case errors.Is(ctx.Err(), context.DeadlineExceeded):
-			err = failf("--verify-timeout gives it more time", "cannot verify: the comparison timed out")
+			err = advice.Errorf("--verify-timeout gives it more time", "cannot verify: the comparison timed out")
 		case ctx.Err() != nil:
-			err = failf("", "cannot verify: the comparison was interrupted")
+			err = advice.Errorf("", "cannot verify: the comparison was interrupted")
 		default:
-			err = failf("the files were still converted", "cannot verify: %v", err)
+			err = advice.Errorf("the files were still converted", "cannot verify: %v", err)
 		}
 		if r == nil {
 			return all, err
@@ -119,26 +121,26 @@ func verifyImport(ctx context.Context, files []importer.File, opts importer.Opti
 		}
 	}
 	if all == nil {
-		return nil, failf("leave out --verify", "cannot verify: none of the files is one of haproxy or nginx")
+		return nil, advice.Errorf("leave out --verify", "cannot verify: none of the files is one of haproxy or nginx")
 	}
 	return all, nil
 }
 
 // draw prints the shortest request of each kind.
-func (doc verifiedDoc) draw(w io.Writer, p painter) {
+func (doc verifiedDoc) draw(w io.Writer, p term.Painter) {
 	const maxShown = 20
 	fmt.Fprintln(w)
 	for _, n := range doc.Omitted {
-		fmt.Fprintf(w, "%s %s:%d: %s\n", p.paint(dim, n.Kind), clean(n.File), n.Line, clean(shorten(n.What)))
+		fmt.Fprintf(w, "%s %s:%d: %s\n", p.Paint(term.Dim, n.Kind), term.Clean(n.File), n.Line, term.Clean(shorten(n.What)))
 	}
 	for _, d := range doc.Known {
-		d.draw(w, p.paint(dim, "known  "), doc.Program)
+		d.draw(w, p.Paint(term.Dim, "known  "), doc.Program)
 	}
 	opened, shown := 0, map[string]bool{}
 	for _, d := range doc.Differences {
-		word := p.paint(warn, "differs")
+		word := p.Paint(term.Warn, "differs")
 		if d.Opened {
-			word, opened = p.paint(bad, "opened "), opened+1
+			word, opened = p.Paint(term.Bad, "opened "), opened+1
 		}
 		if !shown[d.kind] && len(shown) < maxShown {
 			shown[d.kind] = true
@@ -153,18 +155,18 @@ func (doc verifiedDoc) draw(w io.Writer, p painter) {
 		if f.After != "" {
 			after = "after " + f.After + ": "
 		}
-		fmt.Fprintf(w, "%s %s:%d: %s: %s\n        %-8s %s\n        skein:   %s\n", p.paint(warn, "differs"),
-			clean(f.File), f.Line, clean(f.Backend), clean(after+f.Subject), doc.Program+":", clean(f.Original), clean(f.Skein))
+		fmt.Fprintf(w, "%s %s:%d: %s: %s\n        %-8s %s\n        skein:   %s\n", p.Paint(term.Warn, "differs"),
+			term.Clean(f.File), f.Line, term.Clean(f.Backend), term.Clean(after+f.Subject), doc.Program+":", term.Clean(f.Original), term.Clean(f.Skein))
 	}
 	fmt.Fprintf(w, "not compared: %s\n", doc.Never)
 	if doc.Drills > 0 {
-		fmt.Fprintf(w, "%s of failing servers: %s\n", count(doc.Drills, "sequence"), count(len(doc.Failures), "difference"))
+		fmt.Fprintf(w, "%s of failing servers: %s\n", term.Count(doc.Drills, "sequence"), term.Count(len(doc.Failures), "difference"))
 	}
 	fmt.Fprintf(w, "%d requests to %s and skein: %d opened, %d with other differences\n",
 		doc.Probes, doc.Program, opened, len(doc.Differences)-opened)
 	if doc.Inconclusive {
 		fmt.Fprintf(w, "%s: %s has refused all of them, so compare requests of your own clients\n",
-			p.paint(warn, "not verified"), doc.Program)
+			p.Paint(term.Warn, "not verified"), doc.Program)
 	}
 }
 
@@ -172,12 +174,12 @@ func (doc verifiedDoc) draw(w io.Writer, p painter) {
 func (d differenceDoc) draw(w io.Writer, label, program string) {
 	own := func(answer, other string) string {
 		others := headersApart(other)
-		return clean(strings.Join(slices.DeleteFunc(headersApart(answer), func(part string) bool {
+		return term.Clean(strings.Join(slices.DeleteFunc(headersApart(answer), func(part string) bool {
 			return headerStart.MatchString(part) && !strings.HasPrefix(part, " X-Server=") && slices.Contains(others, part)
 		}), ""))
 	}
 	fmt.Fprintf(w, "%s %s\n        %-8s %s\n        skein:   %s\n",
-		label, clean(d.Request), program+":", own(d.Original, d.Skein), own(d.Skein, d.Original))
+		label, term.Clean(d.Request), program+":", own(d.Original, d.Skein), own(d.Skein, d.Original))
 }
 
 var headerStart = regexp.MustCompile(` [A-Z][\w-]*=`)

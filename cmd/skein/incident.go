@@ -9,6 +9,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/skeinlb/skein/api/document"
+	"github.com/skeinlb/skein/cmd/skein/internal/term"
 )
 
 // incidents is `skein incident`.
@@ -43,10 +44,10 @@ func (c incidents) listing() *cobra.Command {
 			if err != nil {
 				return err
 			}
-			return c.show(view{
-				doc:   doc,
-				draw:  func(bool) { c.drawAll(doc) },
-				names: func() []string { return names(doc.Incidents, func(in document.Incident) string { return in.ID }) },
+			return c.show(term.View{
+				Doc:   doc,
+				Draw:  func(bool) { c.drawAll(doc) },
+				Names: func() []string { return names(doc.Incidents, func(in document.Incident) string { return in.ID }) },
 			})
 		},
 	}
@@ -62,11 +63,11 @@ func incidentPlace(in *document.Incident) string {
 }
 
 func (c incidents) drawAll(doc *document.Incidents) {
-	t := newTable("ID", "BEGAN", "LASTED", "WHERE", "REQUESTS", "CLIENTS", "WHAT")
+	t := term.NewTable("ID", "BEGAN", "LASTED", "WHERE", "REQUESTS", "CLIENTS", "WHAT")
 	for _, in := range doc.Incidents {
-		lasted := toned(bad, "ongoing")
+		lasted := term.Toned(term.Bad, "ongoing")
 		if !in.Ended.IsZero() {
-			lasted = cell{text: span(in.Ended.Sub(in.Began))}
+			lasted = term.Cell{Text: term.Span(in.Ended.Sub(in.Began))}
 		}
 		requests, clients := fmt.Sprint(in.Affected, " ", in.Kind), fmt.Sprint(in.Clients)
 		switch in.Kind {
@@ -75,7 +76,7 @@ func (c incidents) drawAll(doc *document.Incidents) {
 		case "alarm":
 			requests, clients = "not counted", "-"
 		}
-		t.row(in.ID, in.Began.Local().Format(time.DateTime), lasted, clean(incidentPlace(&in)), requests, clients, clean(in.Explanation))
+		t.Row(in.ID, in.Began.Local().Format(time.DateTime), lasted, term.Clean(incidentPlace(&in)), requests, clients, term.Clean(in.Explanation))
 	}
 	c.drawList(t, doc.AsOf, "no incident is recorded")
 	drawMissing(c.cli, doc.Missing)
@@ -93,21 +94,21 @@ func (c incidents) showing() *cobra.Command {
 			if err != nil {
 				return err
 			}
-			return c.show(view{doc: doc, draw: func(bool) { c.drawOne(doc) }, names: func() []string { return []string{doc.ID} }})
+			return c.show(term.View{Doc: doc, Draw: func(bool) { c.drawOne(doc) }, Names: func() []string { return []string{doc.ID} }})
 		},
 	}
 }
 
 func (c incidents) drawOne(doc *document.IncidentDocument) {
-	fmt.Fprintf(c.out, "%s, %s: %s\n  %s\n\n", spanWords(doc.Began, doc.Ended), clean(incidentPlace(&doc.Incident)), doc.Extent, clean(doc.Explanation))
+	fmt.Fprintf(c.Out, "%s, %s: %s\n  %s\n\n", spanWords(doc.Began, doc.Ended), term.Clean(incidentPlace(&doc.Incident)), doc.Extent, term.Clean(doc.Explanation))
 	shares := func(title string, all []document.IncidentShare) {
 		if len(all) > 0 {
 			parts := names(all, func(s document.IncidentShare) string { return fmt.Sprintf("%s (%d)", s.Name, s.Affected) })
-			fmt.Fprintf(c.out, "  %-8s  %s\n", title, clean(strings.Join(parts, ", ")))
+			fmt.Fprintf(c.Out, "  %-8s  %s\n", title, term.Clean(strings.Join(parts, ", ")))
 		}
 	}
 	if len(doc.Places) > 1 {
-		fmt.Fprintf(c.out, "  %-8s  %s\n", "sites", clean(strings.Join(doc.Places, ", ")))
+		fmt.Fprintf(c.Out, "  %-8s  %s\n", "sites", term.Clean(strings.Join(doc.Places, ", ")))
 	}
 	shares("causes", doc.Causes)
 	shares("errors", doc.Errors)
@@ -115,9 +116,9 @@ func (c incidents) drawOne(doc *document.IncidentDocument) {
 	shares("methods", doc.Methods)
 	shares("paths", doc.Paths)
 	shares("servers", doc.Servers)
-	fmt.Fprintf(c.out, "  %-8s  %s\n\n", "nodes", strings.Join(doc.Nodes, ", "))
+	fmt.Fprintf(c.Out, "  %-8s  %s\n\n", "nodes", strings.Join(doc.Nodes, ", "))
 	for _, e := range doc.Timeline {
-		fmt.Fprintf(c.out, "  %s  %s\n", e.At.Local().Format(time.TimeOnly), clean(e.What))
+		fmt.Fprintf(c.Out, "  %s  %s\n", e.At.Local().Format(time.TimeOnly), term.Clean(e.What))
 	}
 	drawMissing(c.cli, doc.Missing)
 }

@@ -9,6 +9,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/skeinlb/skein/api/document"
+	"github.com/skeinlb/skein/cmd/skein/internal/term"
+	"github.com/skeinlb/skein/internal/base/advice"
 )
 
 func (c *cli) listCommand() *cobra.Command {
@@ -50,15 +52,15 @@ func (c *cli) listShowCommand() *cobra.Command {
 				if len(l.Lists) == 0 {
 					hint := "write it into the configuration first: list \"" + a[0] + "\" {}"
 					if len(all) > 0 {
-						hint = "there are " + list(names(all, listName))
+						hint = "there are " + term.List(names(all, listName))
 					}
-					return failf(hint, "there is no list %q", a[0])
+					return advice.Errorf(hint, "there is no list %q", a[0])
 				}
 			}
-			return c.show(view{
-				doc:   l,
-				draw:  func(bool) { c.drawList(c.listTable(l.Lists), l.AsOf, "no list is configured") },
-				names: func() []string { return names(l.Lists, listName) },
+			return c.show(term.View{
+				Doc:   l,
+				Draw:  func(bool) { c.drawList(c.listTable(l.Lists), l.AsOf, "no list is configured") },
+				Names: func() []string { return names(l.Lists, listName) },
 			})
 		},
 	}
@@ -75,19 +77,19 @@ func (c *cli) listNames(ctx context.Context) []string {
 }
 
 // listTable has a row for each network.
-func (c *cli) listTable(lists []document.AddressList) *table {
-	t := newTable("LIST", "NETWORK", "STATE", "WHY", "USED BY")
+func (c *cli) listTable(lists []document.AddressList) *term.Table {
+	t := term.NewTable("LIST", "NETWORK", "STATE", "WHY", "USED BY")
 	for _, l := range lists {
 		users := strings.Join(l.UsedBy, ", ")
 		if l.Source != "" {
-			t.row(l.Name, "(source)", "in", clean(l.Source), users)
+			t.Row(l.Name, "(source)", "in", term.Clean(l.Source), users)
 		} else if len(l.Networks) == 0 {
-			t.row(l.Name, "", "", "", users)
+			t.Row(l.Name, "", "", "", users)
 		}
 		for _, n := range l.Networks {
-			state := cell{text: "in"}
+			state := term.Cell{Text: "in"}
 			if !n.In {
-				state = toned(warn, "out")
+				state = term.Toned(term.Warn, "out")
 			}
 			why := "file"
 			if n.Set {
@@ -99,13 +101,13 @@ func (c *cli) listTable(lists []document.AddressList) *table {
 					why += ", " + since(c.ago(n.At))
 				}
 				if !n.Until.IsZero() {
-					why += ", expires in " + span(n.Until.Sub(c.now()))
+					why += ", expires in " + term.Span(n.Until.Sub(c.now()))
 				}
 				if n.File && !n.In {
 					why += ", overrides the file"
 				}
 			}
-			t.row(l.Name, n.Network, state, clean(why), users)
+			t.Row(l.Name, n.Network, state, term.Clean(why), users)
 		}
 	}
 	return t
@@ -121,7 +123,7 @@ func (c *cli) listChangeCommand(verb, short string, set func(*document.ListReque
 		RunE: func(cmd *cobra.Command, a []string) error {
 			req := document.ListRequest{ExpiresSeconds: int64(time.Duration(lasts) / time.Second)}
 			if cmd.Flags().Changed("for") && req.ExpiresSeconds < 1 {
-				return usagef("use a time from 1s to 366d", "--for %s is not valid", &lasts)
+				return term.Usagef("use a time from 1s to 366d", "--for %s is not valid", &lasts)
 			}
 			set(&req, a[1:])
 			return c.setList(cmd, a[0], req)
@@ -150,10 +152,10 @@ func (c *cli) setList(cmd *cobra.Command, name string, req document.ListRequest)
 	if err != nil {
 		return err
 	}
-	return c.show(view{
-		isState: true,
-		doc:     l,
-		draw:    func(bool) { c.drawTable(c.listTable([]document.AddressList{*l})) },
-		names:   func() []string { return []string{l.Name} },
+	return c.show(term.View{
+		IsState: true,
+		Doc:     l,
+		Draw:    func(bool) { c.DrawTable(c.listTable([]document.AddressList{*l})) },
+		Names:   func() []string { return []string{l.Name} },
 	})
 }

@@ -21,8 +21,8 @@ func (c *cli) serveLong() {
 	signal.Ignore(syscall.SIGPIPE) // the runtime would end the process that writes to standard error after its reader has gone
 	// Until the command listens for SIGHUP, and after that, it would end the process. Unlike an ignored signal, this is not inherited by hooks.
 	signal.Notify(make(chan os.Signal, 1), syscall.SIGHUP)
-	c.log = logline.New(logline.ToJournal(c.errOut))
-	c.errOut = c.log
+	c.log = logline.New(logline.ToJournal(c.ErrOut))
+	c.ErrOut = c.log
 	log.SetOutput(c.log) // net/http's
 }
 

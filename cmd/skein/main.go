@@ -12,6 +12,7 @@ import (
 	"runtime"
 	"syscall"
 
+	"github.com/skeinlb/skein/cmd/skein/internal/term"
 	"github.com/skeinlb/skein/internal/base/privsep"
 	"github.com/skeinlb/skein/internal/base/sandbox"
 )
@@ -27,7 +28,7 @@ func main() {
 	if len(os.Args) > 1 && os.Args[1] == privsep.Command {
 		if err := runParent(os.Args[2:]); err != nil {
 			fmt.Fprintln(os.Stderr, "error:", err)
-			os.Exit(exitFailed)
+			os.Exit(term.ExitFailed)
 		}
 		return
 	}

@@ -7,6 +7,8 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/cobra/doc"
 	"github.com/spf13/pflag"
+
+	"github.com/skeinlb/skein/internal/base/advice"
 )
 
 // manCommand is `skein man`, for those who package skein.
@@ -19,13 +21,13 @@ func (c *cli) manCommand() *cobra.Command {
 		Args:   args("DIR"),
 		RunE: func(cmd *cobra.Command, a []string) error {
 			if err := os.MkdirAll(a[0], 0o755); err != nil {
-				return failed(err)
+				return advice.Explain(err)
 			}
 			root := cmd.Root()
 			toMarkdown(root)
 			header := &doc.GenManHeader{Source: "skein " + version().Version, Manual: "skein"}
 			if err := doc.GenManTree(root, header, a[0]); err != nil {
-				return failed(err)
+				return advice.Explain(err)
 			}
 			return nil
 		},

@@ -9,6 +9,8 @@ import (
 
 	"github.com/skeinlb/skein/api/client"
 	"github.com/skeinlb/skein/api/document"
+	"github.com/skeinlb/skein/cmd/skein/internal/term"
+	"github.com/skeinlb/skein/internal/base/advice"
 )
 
 func (c *cli) mapCommand() *cobra.Command {
@@ -21,11 +23,11 @@ precedence over the configuration until you clear it. It does not affect open re
 
 In a map of hosts, a key is www.example.com, or *.example.com for every name below example.com. In a map of paths, it is /a, or /a/* for everything below /a.`,
 	}
-	ls := listCommandOf(c, "List the maps", (*client.Client).Maps, func(l *document.MapList) view {
-		return view{
-			doc:   l,
-			draw:  func(bool) { c.drawList(mapTable(l.Maps), l.AsOf, "no map is configured") },
-			names: func() []string { return names(l.Maps, mapName) },
+	ls := listCommandOf(c, "List the maps", (*client.Client).Maps, func(l *document.MapList) term.View {
+		return term.View{
+			Doc:   l,
+			Draw:  func(bool) { c.drawList(mapTable(l.Maps), l.AsOf, "no map is configured") },
+			Names: func() []string { return names(l.Maps, mapName) },
 		}
 	})
 	noun.AddCommand(ls, c.mapShowCommand(), addStrict(c.mapSetCommand()),
@@ -47,10 +49,10 @@ func (c *cli) mapNames(ctx context.Context) []string {
 	return names(l.Maps, mapName)
 }
 
-func mapTable(maps []document.MapStatus) *table {
-	t := newTable("MAP", "KEY", "ENTRIES", "SET", "DEFAULT", "USED BY")
+func mapTable(maps []document.MapStatus) *term.Table {
+	t := term.NewTable("MAP", "KEY", "ENTRIES", "SET", "DEFAULT", "USED BY")
 	for _, m := range maps {
-		t.row(m.Name, m.Key, strconv.Itoa(m.Entries), strconv.Itoa(m.Set), m.Default, strings.Join(m.UsedBy, ", "))
+		t.Row(m.Name, m.Key, strconv.Itoa(m.Entries), strconv.Itoa(m.Set), m.Default, strings.Join(m.UsedBy, ", "))
 	}
 	return t
 }
@@ -79,7 +81,7 @@ func (c *cli) mapShowCommand() *cobra.Command {
 						}
 					}
 					if !found {
-						return failf("`skein map show "+a[0]+"` shows all; `skein route test URL` shows the backend of a request", "map %q has no entry %q", a[0], key)
+						return advice.Errorf("`skein map show "+a[0]+"` shows all; `skein route test URL` shows the backend of a request", "map %q has no entry %q", a[0], key)
 					}
 				}
 			}
@@ -89,21 +91,21 @@ func (c *cli) mapShowCommand() *cobra.Command {
 }
 
 func (c *cli) showMap(m *document.MapDocument, empty string) error {
-	return c.show(view{
-		isState: true,
-		doc:     m,
-		draw:    func(bool) { c.drawList(c.keyTable(m.Keys), m.AsOf, empty) },
-		names:   func() []string { return names(m.Keys, func(k document.MapKey) string { return k.Key }) },
+	return c.show(term.View{
+		IsState: true,
+		Doc:     m,
+		Draw:    func(bool) { c.drawList(c.keyTable(m.Keys), m.AsOf, empty) },
+		Names:   func() []string { return names(m.Keys, func(k document.MapKey) string { return k.Key }) },
 	})
 }
 
 // keyTable has a row for each key.
-func (c *cli) keyTable(keys []document.MapKey) *table {
-	t := newTable("KEY", "BACKEND", "WHY")
+func (c *cli) keyTable(keys []document.MapKey) *term.Table {
+	t := term.NewTable("KEY", "BACKEND", "WHY")
 	for _, k := range keys {
-		backend, why := cell{text: k.Backend}, "file"
+		backend, why := term.Cell{Text: k.Backend}, "file"
 		if k.Backend == "" {
-			backend = toned(warn, "none")
+			backend = term.Toned(term.Warn, "none")
 		}
 		if k.Set {
 			why = "set"
@@ -117,7 +119,7 @@ func (c *cli) keyTable(keys []document.MapKey) *table {
 				why += ", overrides the file's " + k.File
 			}
 		}
-		t.row(clean(k.Key), backend, clean(why))
+		t.Row(term.Clean(k.Key), backend, term.Clean(why))
 	}
 	return t
 }

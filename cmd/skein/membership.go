@@ -13,7 +13,9 @@ import (
 
 	"github.com/skeinlb/skein/api/client"
 	"github.com/skeinlb/skein/api/document"
+	"github.com/skeinlb/skein/cmd/skein/internal/term"
 	"github.com/skeinlb/skein/config"
+	"github.com/skeinlb/skein/internal/base/advice"
 	"github.com/skeinlb/skein/internal/node"
 )
 
@@ -95,7 +97,7 @@ func checkNotRemoved(ctx context.Context, conf *config.Node, m membership) error
 	if !removed {
 		return nil
 	}
-	return failf("stop its agent and move "+node.ClusterDir(conf)+" away. Then `skein cluster init` creates a new cluster, and `skein cluster join` joins one",
+	return advice.Errorf("stop its agent and move "+node.ClusterDir(conf)+" away. Then `skein cluster init` creates a new cluster, and `skein cluster join` joins one",
 		"this host has the data of %s, which cluster %s does not accept as a node any more; nothing was changed", m.Node, m.Cluster)
 }
 
@@ -107,21 +109,21 @@ func (c *cli) stayMember(ctx context.Context, m membership, start bool) error {
 		}
 	}
 	c.outcome.Unchanged = fmt.Sprintf("%s is a node of cluster %s", m.Node, m.Cluster)
-	return c.show(view{doc: m, names: func() []string { return []string{m.Cluster} }})
+	return c.show(term.View{Doc: m, Names: func() []string { return []string{m.Cluster} }})
 }
 
 // becomeMember runs the steps after the host has become a member. With an output format for
 // programs, what they print goes to standard error.
 func (c *cli) becomeMember(m membership, steps func() error) error {
 	c.outcome.Changed = true
-	if !c.machine() {
+	if !c.Machine() {
 		return steps()
 	}
 	var out io.Writer
-	out, c.out = c.out, c.errOut
+	out, c.Out = c.Out, c.ErrOut
 	err := steps()
-	if c.out = out; err != nil {
+	if c.Out = out; err != nil {
 		return err
 	}
-	return c.show(view{doc: m, names: func() []string { return []string{m.Cluster} }})
+	return c.show(term.View{Doc: m, Names: func() []string { return []string{m.Cluster} }})
 }

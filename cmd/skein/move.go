@@ -10,6 +10,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/skeinlb/skein/api/document"
+	"github.com/skeinlb/skein/cmd/skein/internal/term"
+	"github.com/skeinlb/skein/internal/base/advice"
 )
 
 // drainFlags are those of everything that moves addresses.
@@ -25,7 +27,7 @@ func (f *drainFlags) add(cmd *cobra.Command) {
 
 func (f *drainFlags) check() error {
 	if f.drain < time.Second || f.drain > 24*time.Hour {
-		return usagef("use a time from 1s to 24h", "--drain %v is not valid", f.drain)
+		return term.Usagef("use a time from 1s to 24h", "--drain %v is not valid", f.drain)
 	}
 	return nil
 }
@@ -57,9 +59,9 @@ the switchover is reverted and the command fails.`,
 			}
 			ctx, cancel := context.WithTimeout(cmd.Context(), moveWait+document.ProviderWait)
 			defer cancel()
-			waiting, begin := c.progress("waiting for another node to take "+a[0]), c.now()
+			waiting, begin := c.Progress("waiting for another node to take "+a[0]), c.now()
 			m, err := c.node().MoveVIP(ctx, a[0], req)
-			waiting.stop()
+			waiting.Stop()
 			if err != nil {
 				return err
 			}
@@ -73,10 +75,10 @@ the switchover is reverted and the command fails.`,
 					return err
 				}
 			}
-			return c.show(view{
-				doc:   m,
-				draw:  func(bool) { c.drawMoved(m, last) },
-				names: func() []string { return names(m.VIPs, func(v document.MovedVIP) string { return v.Name }) },
+			return c.show(term.View{
+				Doc:   m,
+				Draw:  func(bool) { c.drawMoved(m, last) },
+				Names: func() []string { return names(m.VIPs, func(v document.MovedVIP) string { return v.Name }) },
 			})
 		},
 	}
@@ -87,29 +89,19 @@ the switchover is reverted and the command fails.`,
 // drawMoved says what has moved, and what became of the connections.
 func (c *cli) drawMoved(m *document.Moved, last leaving) {
 	for _, v := range m.VIPs {
-		fmt.Fprintf(c.out, "%s moved from %s to %s in %d ms.\n", v.Name, v.From, v.To, v.TookMs)
+		fmt.Fprintf(c.Out, "%s moved from %s to %s in %d ms.\n", v.Name, v.From, v.To, v.TookMs)
 	}
 	c.drawReset(last.resets)
 	if last.shared {
-		fmt.Fprintln(c.out, "With spread, every node keeps its connections.")
+		fmt.Fprintln(c.Out, "With spread, every node keeps its connections.")
 	} else if last.left.none() {
-		fmt.Fprintln(c.out, "The previous node has no connections left.")
+		fmt.Fprintln(c.Out, "The previous node has no connections left.")
 	} else if len(m.VIPs) > 0 {
-		fmt.Fprintf(c.out, "Established connections stay on the previous node, for %v at most: skein vip show %s\n", seconds(m.VIPs[0].DrainSeconds), m.VIPs[0].Name)
+		fmt.Fprintf(c.Out, "Established connections stay on the previous node, for %v at most: skein vip show %s\n", seconds(m.VIPs[0].DrainSeconds), m.VIPs[0].Name)
 	}
 }
 
 func seconds(s float64) time.Duration { return time.Duration(s * float64(time.Second)) }
-
-// many is count with thousands apart: "1,318 connections".
-func many(n int, noun string) string {
-	words := count(n, noun)
-	digits, rest, _ := strings.Cut(words, " ")
-	for i := len(digits) - 3; i > 0; i -= 3 {
-		digits = digits[:i] + "," + digits[i:]
-	}
-	return digits + " " + rest
-}
 
 func (c *cli) nodeDrainCommand() *cobra.Command {
 	var f drainFlags
@@ -130,9 +122,9 @@ without it.`,
 			}
 			ctx, cancel := bounded(cmd)
 			defer cancel()
-			waiting, begin := c.progress("waiting for other nodes to take over the VIPs of "+a[0]), c.now()
+			waiting, begin := c.Progress("waiting for other nodes to take over the VIPs of "+a[0]), c.now()
 			d, err := c.node().SetNode(ctx, a[0], document.NodeRequest{State: "drain", DrainSeconds: f.drain.Seconds()})
-			waiting.stop()
+			waiting.Stop()
 			if err != nil {
 				return err
 			}
@@ -154,15 +146,15 @@ without it.`,
 					}
 				}
 			}
-			if err := c.show(view{
-				isState: true,
-				doc:     d,
-				draw:    func(bool) { c.drawReset(last.resets); c.drawDrained(&d.Node, obstacle) },
-				names:   func() []string { return []string{d.Node.Name} },
+			if err := c.show(term.View{
+				IsState: true,
+				Doc:     d,
+				Draw:    func(bool) { c.drawReset(last.resets); c.drawDrained(&d.Node, obstacle) },
+				Names:   func() []string { return []string{d.Node.Name} },
 			}); err != nil || !last.here && obstacle == "" {
 				return err
 			}
-			return silent(exitDifference)
+			return term.Silent(term.ExitDifference)
 		},
 	}
 	f.add(cmd)
@@ -172,21 +164,21 @@ without it.`,
 func (c *cli) drawDrained(n *document.NodeStatus, obstacle string) {
 	switch {
 	case len(n.Holds) > 0:
-		fmt.Fprintf(c.out, "%s is drained. It still holds %s, because no other node can take it: `skein vip explain %s` gives the reason.\n", n.Name, list(n.Holds), n.Holds[0])
+		fmt.Fprintf(c.Out, "%s is drained. It still holds %s, because no other node can take it: `skein vip explain %s` gives the reason.\n", n.Name, term.List(n.Holds), n.Holds[0])
 	case obstacle != "":
-		fmt.Fprintf(c.out, "%s is drained, but do not stop it: %s.\n", n.Name, clean(obstacle))
+		fmt.Fprintf(c.Out, "%s is drained, but do not stop it: %s.\n", n.Name, term.Clean(obstacle))
 	case n.Report == nil:
-		fmt.Fprintf(c.out, "%s is drained. It does not respond, so it is not known whether it still has connections.\n", n.Name)
+		fmt.Fprintf(c.Out, "%s is drained. It does not respond, so it is not known whether it still has connections.\n", n.Name)
 	case n.Report != nil && len(n.Report.Parked) > 0:
 		var left remaining
 		for _, p := range n.Report.Parked {
 			left.add(p.Connections)
 		}
-		fmt.Fprintf(c.out, "%s is drained. It holds no VIP, and still serves %s until they close.\n", n.Name, left)
+		fmt.Fprintf(c.Out, "%s is drained. It holds no VIP, and still serves %s until they close.\n", n.Name, left)
 	default:
-		fmt.Fprintf(c.out, "%s is drained. It has no VIPs and no connections: you can stop it.\n", n.Name)
+		fmt.Fprintf(c.Out, "%s is drained. It has no VIPs and no connections: you can stop it.\n", n.Name)
 	}
-	fmt.Fprintf(c.out, "It takes no VIPs until: skein node enable %s\n", n.Name)
+	fmt.Fprintf(c.Out, "It takes no VIPs until: skein node enable %s\n", n.Name)
 }
 
 func (c *cli) nodeEnableCommand() *cobra.Command {
@@ -202,13 +194,13 @@ func (c *cli) nodeEnableCommand() *cobra.Command {
 			if err != nil {
 				return err
 			}
-			return c.show(view{
-				doc: d,
-				draw: func(bool) {
-					fmt.Fprintf(c.out, "%s is in service. It gets VIPs by failback, when another node fails, or by: skein vip move VIP %s\n",
+			return c.show(term.View{
+				Doc: d,
+				Draw: func(bool) {
+					fmt.Fprintf(c.Out, "%s is in service. It gets VIPs by failback, when another node fails, or by: skein vip move VIP %s\n",
 						d.Node.Name, d.Node.Name)
 				},
-				names: func() []string { return []string{d.Node.Name} },
+				Names: func() []string { return []string{d.Node.Name} },
 			})
 		},
 	}
@@ -229,20 +221,20 @@ func (c *cli) vipShowCommand() *cobra.Command {
 			}
 			i := slices.IndexFunc(l.VIPs, func(v document.VIPStatus) bool { return v.Name == a[0] })
 			if i < 0 {
-				return failf("`skein vip list` shows all", "there is no vip %q", a[0])
+				return advice.Errorf("`skein vip list` shows all", "there is no vip %q", a[0])
 			}
 			v := l.VIPs[i]
 			doc := struct {
 				AsOf document.AsOf      `json:"as_of"`
 				VIP  document.VIPStatus `json:"vip"`
 			}{l.AsOf, v}
-			return c.show(view{
-				doc: doc,
-				draw: func(bool) {
+			return c.show(term.View{
+				Doc: doc,
+				Draw: func(bool) {
 					c.drawVIP(&v)
 					c.drawStale(l.AsOf)
 				},
-				names: func() []string { return []string{v.Name} },
+				Names: func() []string { return []string{v.Name} },
 			})
 		},
 	}
@@ -250,9 +242,9 @@ func (c *cli) vipShowCommand() *cobra.Command {
 
 // facts draws one fact a line.
 func (c *cli) facts(width int) func(name, format string, args ...any) {
-	p := painter(c.color(c.outTTY))
+	p := term.Painter(c.Color(c.OutTTY))
 	return func(name, format string, args ...any) {
-		fmt.Fprintf(c.out, "%s %s\n", p.paint(dim, fmt.Sprintf("%-*s", width, name)), clean(fmt.Sprintf(format, args...)))
+		fmt.Fprintf(c.Out, "%s %s\n", p.Paint(term.Dim, fmt.Sprintf("%-*s", width, name)), term.Clean(fmt.Sprintf(format, args...)))
 	}
 }
 
@@ -301,7 +293,7 @@ func (c *cli) drawVIP(v *document.VIPStatus) {
 		fact("group", "%s: its vips move together", v.Group)
 	}
 	if v.MinUsable > 0 {
-		fact("needs", "a node that sees %s, if there is one", count(v.MinUsable, "healthy server"))
+		fact("needs", "a node that sees %s, if there is one", term.Count(v.MinUsable, "healthy server"))
 	}
 	if v.RouterID > 0 {
 		fact("mac", "the one of virtual router %d, on every node", v.RouterID)
@@ -346,16 +338,16 @@ func (c *cli) nodeShowCommand() *cobra.Command {
 			}
 			i := slices.IndexFunc(l.Nodes, func(n document.NodeStatus) bool { return n.Name == a[0] })
 			if i < 0 {
-				return failf("`skein node list` shows all", "there is no node %q", a[0])
+				return advice.Errorf("`skein node list` shows all", "there is no node %q", a[0])
 			}
 			d := document.NodeDocument{AsOf: l.AsOf, Node: l.Nodes[i]}
-			return c.show(view{
-				doc: d,
-				draw: func(bool) {
+			return c.show(term.View{
+				Doc: d,
+				Draw: func(bool) {
 					c.drawNode(&d.Node)
 					c.drawStale(l.AsOf)
 				},
-				names: func() []string { return []string{d.Node.Name} },
+				Names: func() []string { return []string{d.Node.Name} },
 			})
 		},
 	}

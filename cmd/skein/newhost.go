@@ -23,7 +23,9 @@ import (
 
 	"github.com/skeinlb/skein/api/client"
 	"github.com/skeinlb/skein/api/document"
+	"github.com/skeinlb/skein/cmd/skein/internal/term"
 	"github.com/skeinlb/skein/config"
+	"github.com/skeinlb/skein/internal/base/advice"
 	"github.com/skeinlb/skein/internal/base/durable"
 )
 
@@ -49,7 +51,7 @@ func (h *newHost) flags(cmd *cobra.Command) {
 func (h *newHost) conf(c *cli, toward string) (conf *config.Node, written bool, err error) {
 	if h.start {
 		if _, err := exec.LookPath("systemctl"); err != nil {
-			return nil, false, failf("leave --start out, and run `skein agent`", "there is no systemd here that could start the service")
+			return nil, false, advice.Errorf("leave --start out, and run `skein agent`", "there is no systemd here that could start the service")
 		}
 	}
 	if _, err := os.Stat(h.file); h.named || !errors.Is(err, fs.ErrNotExist) {
@@ -64,22 +66,22 @@ func (h *newHost) conf(c *cli, toward string) (conf *config.Node, written bool, 
 		return nil, false, err
 	}
 	conf, diags := config.ParseNode(h.file, []byte(text))
-	c.printFound(diags)
+	c.PrintFound(diags)
 	if diags.HasErrors() {
-		return nil, false, usagef("give --name or --advertise", "these settings of the host are not valid for a node")
+		return nil, false, term.Usagef("give --name or --advertise", "these settings of the host are not valid for a node")
 	}
 	if err := c.host.checkNoOtherData(h.file, conf); err != nil {
 		return nil, false, err
 	}
 	if a, err := netip.ParseAddr(h.advertise); err == nil && !ownsAddress(a) {
-		fmt.Fprintf(c.errOut, "%s this host does not have the address %v: other nodes cannot reach it before it does\n", painter(c.color(c.errTTY)).paint(warn, "warning:"), a)
-		fmt.Fprintf(c.errOut, " %s if it is an error, correct advertise in %s, and restart the agent\n", painter(c.color(c.errTTY)).paint(dim, "hint:"), h.file)
+		fmt.Fprintf(c.ErrOut, "%s this host does not have the address %v: other nodes cannot reach it before it does\n", term.Painter(c.Color(c.ErrTTY)).Paint(term.Warn, "warning:"), a)
+		fmt.Fprintf(c.ErrOut, " %s if it is an error, correct advertise in %s, and restart the agent\n", term.Painter(c.Color(c.ErrTTY)).Paint(term.Dim, "hint:"), h.file)
 	}
 	if err := os.MkdirAll(filepath.Dir(h.file), 0o755); err != nil {
-		return nil, false, failed(err)
+		return nil, false, advice.Explain(err)
 	}
 	if err := durable.Create(h.file, []byte(text), 0o644); err != nil {
-		return nil, false, failed(err)
+		return nil, false, advice.Explain(err)
 	}
 	return conf, true, nil
 }
@@ -90,7 +92,7 @@ func (h *newHost) agrees(conf *config.Node) error {
 		{"name", h.name, conf.Name}, {"advertise", h.advertise, conf.Advertise.String()}, {"role", h.role, conf.Role.String()},
 	} {
 		if f.given != "" && f.given != f.has {
-			return usagef("leave --"+f.flag+" out, or change it in the file", "%s has %s = %q", h.file, f.flag, f.has)
+			return term.Usagef("leave --"+f.flag+" out, or change it in the file", "%s has %s = %q", h.file, f.flag, f.has)
 		}
 	}
 	return nil
@@ -102,10 +104,10 @@ func (h *newHost) text(toward string) (string, error) {
 	if name == "" {
 		host, err := os.Hostname()
 		if err != nil {
-			return "", failed(err)
+			return "", advice.Explain(err)
 		}
 		if name, _, _ = strings.Cut(host, "."); name == "localhost" {
-			return "", usagef("name the node, as in --name lb1", "this host has no hostname other than localhost")
+			return "", term.Usagef("name the node, as in --name lb1", "this host has no hostname other than localhost")
 		}
 	}
 	advertise := h.advertise
@@ -139,7 +141,7 @@ func ownAddress(toward string) (netip.Addr, error) {
 	}
 	links, err := net.Interfaces()
 	if err != nil {
-		return netip.Addr{}, failed(err)
+		return netip.Addr{}, advice.Explain(err)
 	}
 	all := map[string][]netip.Addr{}
 	for _, l := range links {
@@ -148,7 +150,7 @@ func ownAddress(toward string) (netip.Addr, error) {
 		}
 		nets, err := l.Addrs()
 		if err != nil {
-			return netip.Addr{}, failed(err)
+			return netip.Addr{}, advice.Explain(err)
 		}
 		for _, n := range nets {
 			if p, err := netip.ParsePrefix(n.String()); err == nil {
@@ -162,7 +164,7 @@ func ownAddress(toward string) (netip.Addr, error) {
 // noRoute is the error of a host that cannot even send to the cluster at host.
 func noRoute(host string, err error) error {
 	if errors.Is(err, syscall.ENETUNREACH) {
-		return failf("check the address that you typed, and this host's own: ip address; ip route", "this host has no route to %s", host)
+		return advice.Errorf("check the address that you typed, and this host's own: ip address; ip route", "this host has no route to %s", host)
 	}
 	return notMember(err)
 }
@@ -207,9 +209,9 @@ func onlyAddress(all map[string][]netip.Addr) (netip.Addr, error) {
 	case 1:
 		return found[0], nil
 	case 0:
-		return netip.Addr{}, usagef("configure one first, or give it: --advertise ADDRESS", "this host has no address that other hosts can reach")
+		return netip.Addr{}, term.Usagef("configure one first, or give it: --advertise ADDRESS", "this host has no address that other hosts can reach")
 	}
-	return netip.Addr{}, usagef("give the one for the other nodes: --advertise "+found[0].String(),
+	return netip.Addr{}, term.Usagef("give the one for the other nodes: --advertise "+found[0].String(),
 		"this host has more than one address: %s", joined(found))
 }
 
@@ -231,7 +233,7 @@ func startService(ctx context.Context) error {
 		if exec.CommandContext(ctx, "systemctl", "cat", "skein.service").Run() != nil {
 			hint = "this host is a node now, but no running systemd has the unit skein.service: install the package, then `systemctl enable --now skein`. Or run `skein agent`"
 		}
-		return failf(hint, "start the service: %v: %s", err, strings.TrimSpace(string(out)))
+		return advice.Errorf(hint, "start the service: %v: %s", err, strings.TrimSpace(string(out)))
 	}
 	return nil
 }

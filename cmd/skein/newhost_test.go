@@ -9,12 +9,15 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+
+	"github.com/skeinlb/skein/cmd/skein/internal/term"
+	"github.com/skeinlb/skein/internal/base/advice"
 )
 
 // A host without a file of its own gets one, from what it is told and what there is no doubt about.
 func TestANewHostGetsItsOwnFile(t *testing.T) {
 	var said bytes.Buffer
-	c := &cli{out: &said, errOut: &said, env: func(string) string { return "" }}
+	c := &cli{Terminal: term.Terminal{Out: &said, ErrOut: &said, Env: func(string) string { return "" }}}
 	path := filepath.Join(t.TempDir(), "skein", "node.hcl")
 	h := newHost{file: path, name: "lb2", role: "witness"}
 	conf, written, err := h.conf(c, "127.0.0.1:7940") // the address that faces a cluster on loopback is loopback
@@ -98,7 +101,7 @@ func TestWithoutAUnitThereIsNoJournalToRead(t *testing.T) {
 		t.Fatal(err)
 	}
 	t.Setenv("PATH", dir)
-	if r, ok := startService(t.Context()).(*refusal); !ok || !strings.Contains(r.hint, "install the package") {
+	if r, ok := startService(t.Context()).(*advice.Error); !ok || !strings.Contains(r.Hint, "install the package") {
 		t.Errorf("%+v", r)
 	}
 }

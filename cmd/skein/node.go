@@ -9,15 +9,16 @@ import (
 
 	"github.com/skeinlb/skein/api/client"
 	"github.com/skeinlb/skein/api/document"
+	"github.com/skeinlb/skein/cmd/skein/internal/term"
 )
 
 func (c *cli) nodeCommand() *cobra.Command {
 	noun := &cobra.Command{Use: "node", Short: "Members of the cluster", GroupID: groupObjects}
-	ls := listCommandOf(c, "List the members and their state", (*client.Client).Nodes, func(l *document.NodeList) view {
-		return view{
-			doc:   l,
-			draw:  func(wide bool) { c.drawList(c.nodeTable(l.Nodes, wide), l.AsOf, "there is no cluster yet") },
-			names: func() []string { return names(l.Nodes, func(n document.NodeStatus) string { return n.Name }) },
+	ls := listCommandOf(c, "List the members and their state", (*client.Client).Nodes, func(l *document.NodeList) term.View {
+		return term.View{
+			Doc:   l,
+			Draw:  func(wide bool) { c.drawList(c.nodeTable(l.Nodes, wide), l.AsOf, "there is no cluster yet") },
+			Names: func() []string { return names(l.Nodes, func(n document.NodeStatus) string { return n.Name }) },
 		}
 	})
 	noun.AddCommand(ls, c.nodeShowCommand(), c.nodeDrainCommand(), c.nodeEnableCommand(), c.nodeUpgradeCommand(), c.nodeRunAsCommand(), c.nodeRemoveCommand())
@@ -43,28 +44,28 @@ cluster uses new keys for gossip and heartbeats. To come back, the host has to j
 			// An unknown name is refused by the API, which knows the near ones.
 			if i := slices.IndexFunc(s.Nodes, func(n document.NodeStatus) bool { return n.Name == a[0] }); i >= 0 && !yes {
 				for _, l := range removalEffect(s, &s.Nodes[i]) {
-					fmt.Fprintln(c.errOut, l)
+					fmt.Fprintln(c.ErrOut, l)
 				}
-				if err := c.confirm(cmd.Context(), "remove "+a[0]+"?"); err != nil {
+				if err := c.Confirm(cmd.Context(), "remove "+a[0]+"?"); err != nil {
 					return err
 				}
 			}
 			r, err := change(c, cmd, changeTimeout, func(ctx context.Context) (*document.Removed, error) {
-				defer c.progress("waiting for the cluster to remove " + a[0]).stop()
+				defer c.Progress("waiting for the cluster to remove " + a[0]).Stop()
 				return c.node().RemoveNode(ctx, a[0])
 			})
 			if err != nil {
 				return err
 			}
-			return c.show(view{
-				doc: r,
-				draw: func(bool) {
-					fmt.Fprintf(c.out, "%s is removed. Stop its agent, and delete it from members if node.hcl lists it.\n"+
+			return c.show(term.View{
+				Doc: r,
+				Draw: func(bool) {
+					fmt.Fprintf(c.Out, "%s is removed. Stop its agent, and delete it from members if node.hcl lists it.\n"+
 						"To bring the host back, move the cluster directory in its data_dir away there.\n"+
 						"A host in members then joins when it starts; for any other: skein cluster token\n", r.Node)
 					c.drawRemovedDisk(r)
 				},
-				names: func() []string { return []string{r.Node} },
+				Names: func() []string { return []string{r.Node} },
 			})
 		},
 	}
@@ -80,7 +81,7 @@ func removalEffect(s *document.Status, n *document.NodeStatus) []string {
 	}
 	lines := []string{fmt.Sprintf("%s (%s, %s) leaves the cluster permanently; its certificate is rejected from then on.", n.Name, n.Role, what)}
 	if len(n.Holds) > 0 {
-		lines = append(lines, fmt.Sprintf("It holds %s, which will move to another node.", list(n.Holds)))
+		lines = append(lines, fmt.Sprintf("It holds %s, which will move to another node.", term.List(n.Holds)))
 	}
 	return append(lines, votersLeft(s, n)...)
 }
@@ -99,5 +100,5 @@ func votersLeft(s *document.Status, n *document.NodeStatus) []string {
 	if n.Alive {
 		alive--
 	}
-	return []string{fmt.Sprintf("%s are left, and %d of them run; %d are needed.", count(voters, "voter"), alive, voters/2+1)}
+	return []string{fmt.Sprintf("%s are left, and %d of them run; %d are needed.", term.Count(voters, "voter"), alive, voters/2+1)}
 }

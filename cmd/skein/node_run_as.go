@@ -16,7 +16,9 @@ import (
 
 	"github.com/skeinlb/skein/api/client"
 	"github.com/skeinlb/skein/api/document"
+	"github.com/skeinlb/skein/cmd/skein/internal/term"
 	"github.com/skeinlb/skein/config"
+	"github.com/skeinlb/skein/internal/base/advice"
 	"github.com/skeinlb/skein/internal/base/durable"
 	"github.com/skeinlb/skein/internal/base/rights"
 	"github.com/skeinlb/skein/internal/parent"
@@ -57,10 +59,10 @@ healthy as before, and otherwise switches back. Switch one host at a time.`,
 			if err != nil {
 				return err
 			}
-			return c.show(view{
-				doc:   doc,
-				draw:  func(bool) { _, _ = fmt.Fprintf(c.out, "The service %s as %s.\n", verb, doc.User) },
-				names: func() []string { return []string{doc.User} },
+			return c.show(term.View{
+				Doc:   doc,
+				Draw:  func(bool) { _, _ = fmt.Fprintf(c.Out, "The service %s as %s.\n", verb, doc.User) },
+				Names: func() []string { return []string{doc.User} },
 			})
 		},
 	}
@@ -80,17 +82,17 @@ func (c *cli) planUserSwitch(ctx context.Context, user string) (*userSwitch, err
 	s := &userSwitch{service: findService(ctx)}
 	switch {
 	case c.address != "" || os.Geteuid() != 0:
-		return nil, failf("run it as root on that host, without --address", "only root can switch the user of a host")
+		return nil, advice.Errorf("run it as root on that host, without --address", "only root can switch the user of a host")
 	case !s.service.hasSwitch:
-		return nil, failf("install the units of this version. Without systemd, set "+rights.UserEnv+" in the agent's environment",
+		return nil, advice.Errorf("install the units of this version. Without systemd, set "+rights.UserEnv+" in the agent's environment",
 			"this host has no skein.service that reads %s", serviceEnvironment)
 	case s.service.unitUser != "":
-		return nil, failf("remove User=, StateDirectory= and AmbientCapabilities= from both units; `systemctl cat skein skein-guard` shows them",
+		return nil, advice.Errorf("remove User=, StateDirectory= and AmbientCapabilities= from both units; `systemctl cat skein skein-guard` shows them",
 			"skein.service has User=%s", s.service.unitUser)
 	}
 	o, err := s.service.options(c.host.file, user)
 	if err != nil {
-		return nil, failed(err)
+		return nil, advice.Explain(err)
 	}
 	s.to = o.User
 	s.node, err = c.parseNodeFile(c.host.file)
@@ -116,9 +118,9 @@ func (c *cli) planUserSwitch(ctx context.Context, user string) (*userSwitch, err
 	}
 	if err != nil {
 		for line := range strings.SplitSeq(err.Error(), "\n") {
-			_, _ = fmt.Fprintln(c.errOut, clean(line))
+			_, _ = fmt.Fprintln(c.ErrOut, term.Clean(line))
 		}
-		return nil, failf("correct these paths, and try again", "the service cannot run as %s; nothing was changed", user)
+		return nil, advice.Errorf("correct these paths, and try again", "the service cannot run as %s; nothing was changed", user)
 	}
 	return s, nil
 }
@@ -133,14 +135,14 @@ func withUser(text []byte, user string) []byte {
 func (s *userSwitch) apply(ctx context.Context) (changed bool, err error) {
 	text, err := os.ReadFile(serviceEnvironment)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return false, failed(err)
+		return false, advice.Explain(err)
 	}
 	previous := s.service.user
 	if parent.Owner(s.node.DataDir) == 0 {
 		previous = "root"
 	}
 	if err := durable.WriteFile(serviceEnvironment, withUser(text, s.to.Name), 0o644); err != nil {
-		return false, failed(err)
+		return false, advice.Explain(err)
 	}
 	if !s.service.isActive {
 		err = systemctl(ctx, "try-restart", "skein-guard.service")
@@ -165,9 +167,9 @@ func (s *userSwitch) apply(ctx context.Context) (changed bool, err error) {
 	}
 	const hint = "its log has more: journalctl -u skein"
 	if undo != nil {
-		return false, failf(hint, "run the service as %s: %v; switch back to %s: %v", s.to.Name, err, previous, undo)
+		return false, advice.Errorf(hint, "run the service as %s: %v; switch back to %s: %v", s.to.Name, err, previous, undo)
 	}
-	return false, failf(hint, "run the service as %s: %v; it runs as %s again", s.to.Name, err, previous)
+	return false, advice.Errorf(hint, "run the service as %s: %v; it runs as %s again", s.to.Name, err, previous)
 }
 
 // awaitHealthy waits until the agent has the new user, and the next host can be switched.

@@ -10,6 +10,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/skeinlb/skein/api/document"
+	"github.com/skeinlb/skein/cmd/skein/internal/term"
+	"github.com/skeinlb/skein/internal/base/advice"
 )
 
 func (c *cli) notifyCommand() *cobra.Command {
@@ -37,8 +39,8 @@ It fails unless every node has delivered to every receiver, because any node may
 func (c *cli) testReceivers(ctx context.Context, name string) error {
 	ctx, cancel := context.WithTimeout(ctx, 2*time.Minute)
 	defer cancel()
-	if c.errTTY {
-		fmt.Fprintln(c.errOut, "Waiting for the replies...")
+	if c.ErrTTY {
+		fmt.Fprintln(c.ErrOut, "Waiting for the replies...")
 	}
 	result, err := c.node().TestReceivers(ctx, document.NotifyTestRequest{Receiver: name})
 	if err != nil {
@@ -52,34 +54,34 @@ func (c *cli) testReceivers(ctx context.Context, name string) error {
 	if len(receivers) == 0 {
 		const hint = "add it to node.hcl on every node, and run `skein reload` there"
 		if name != "" {
-			return failf(hint, "there is no notify block %q", name)
+			return advice.Errorf(hint, "there is no notify block %q", name)
 		}
-		return failf(hint, "there is no notify block")
+		return advice.Errorf(hint, "there is no notify block")
 	}
 	t, failed := replyTable(result.Nodes, receivers)
-	err = c.show(view{doc: result, draw: func(bool) { c.drawTable(t) }, names: func() []string { return receivers }})
+	err = c.show(term.View{Doc: result, Draw: func(bool) { c.DrawTable(t) }, Names: func() []string { return receivers }})
 	if err == nil && failed > 0 {
-		return failf("every node must run, have the same notify blocks, and reach the receivers",
-			"%d of %s failed", failed, count(len(t.rows), "test message"))
+		return advice.Errorf("every node must run, have the same notify blocks, and reach the receivers",
+			"%d of %s failed", failed, term.Count(t.Len(), "test message"))
 	}
 	return err
 }
 
 // replyTable has a row for each node and receiver, also where a node lacks that receiver.
-func replyTable(nodes []document.NodeNotifyTest, receivers []string) (t *table, failed int) {
-	t = newTable("NODE", "RECEIVER", "RESULT", "REPLY")
+func replyTable(nodes []document.NodeNotifyTest, receivers []string) (t *term.Table, failed int) {
+	t = term.NewTable("NODE", "RECEIVER", "RESULT", "REPLY")
 	for _, n := range nodes {
 		for _, name := range receivers {
 			reply := document.ReceiverReply{Reply: cmp.Or(n.Error, "the node has no such notify block")}
 			if i := slices.IndexFunc(n.Receivers, func(r document.ReceiverReply) bool { return r.Name == name }); i >= 0 {
 				reply = n.Receivers[i]
 			}
-			result := toned(good, "accepted")
+			result := term.Toned(term.Good, "accepted")
 			if !reply.Accepted {
-				result = toned(bad, "failed")
+				result = term.Toned(term.Bad, "failed")
 				failed++
 			}
-			t.row(n.Node, name, result, clean(reply.Reply))
+			t.Row(n.Node, name, result, term.Clean(reply.Reply))
 		}
 	}
 	return t, failed

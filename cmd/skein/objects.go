@@ -9,15 +9,16 @@ import (
 
 	"github.com/skeinlb/skein/api/client"
 	"github.com/skeinlb/skein/api/document"
+	"github.com/skeinlb/skein/cmd/skein/internal/term"
 )
 
 func (c *cli) vipCommand() *cobra.Command {
 	noun := &cobra.Command{Use: "vip", Short: "Virtual addresses", GroupID: groupObjects}
-	ls := listCommandOf(c, "List the VIPs and their active nodes", (*client.Client).VIPs, func(l *document.VIPList) view {
-		return view{
-			doc:   l,
-			draw:  func(wide bool) { c.drawList(c.vipTable(l.VIPs, wide), l.AsOf, "no virtual address is configured") },
-			names: func() []string { return names(l.VIPs, func(v document.VIPStatus) string { return v.Name }) },
+	ls := listCommandOf(c, "List the VIPs and their active nodes", (*client.Client).VIPs, func(l *document.VIPList) term.View {
+		return term.View{
+			Doc:   l,
+			Draw:  func(wide bool) { c.drawList(c.vipTable(l.VIPs, wide), l.AsOf, "no virtual address is configured") },
+			Names: func() []string { return names(l.VIPs, func(v document.VIPStatus) string { return v.Name }) },
 		}
 	})
 	explain := &cobra.Command{
@@ -32,10 +33,10 @@ func (c *cli) vipCommand() *cobra.Command {
 			if err != nil {
 				return err
 			}
-			return c.show(view{
-				doc:   ex,
-				draw:  func(bool) { c.drawExplanation(ex) },
-				names: func() []string { return []string{ex.VIP.Name} },
+			return c.show(term.View{
+				Doc:   ex,
+				Draw:  func(bool) { c.drawExplanation(ex) },
+				Names: func() []string { return []string{ex.VIP.Name} },
 			})
 		},
 	}
@@ -44,13 +45,13 @@ func (c *cli) vipCommand() *cobra.Command {
 }
 
 func (c *cli) drawExplanation(ex *document.Explanation) {
-	p := painter(c.color(c.outTTY))
+	p := term.Painter(c.Color(c.OutTTY))
 	v := ex.VIP
-	holder := p.paint(bad, "not active on any node")
+	holder := p.Paint(term.Bad, "not active on any node")
 	if v.VRRP.Standby() {
 		holder = "not active on any node, " + v.Holder + " is the backup"
 	} else if v.Holder != "" {
-		holder = "active on " + p.paint(good, v.Holder)
+		holder = "active on " + p.Paint(term.Good, v.Holder)
 		if s := c.ago(v.Since); s != "" {
 			holder += " for " + s
 		}
@@ -69,14 +70,14 @@ func (c *cli) drawExplanation(ex *document.Explanation) {
 	if v.Returns != nil {
 		placed += "; fails back to " + returnWords(v.Returns)
 	}
-	fmt.Fprintf(c.out, "%s (%s) is %s; %s\n", p.paint(strong, v.Name), strings.Join(v.Addresses, ", "), holder, placed)
+	fmt.Fprintf(c.Out, "%s (%s) is %s; %s\n", p.Paint(term.Strong, v.Name), strings.Join(v.Addresses, ", "), holder, placed)
 	for _, n := range ex.Nodes {
-		fmt.Fprintf(c.out, "\n%s\n", p.paint(strong, n.Node))
+		fmt.Fprintf(c.Out, "\n%s\n", p.Paint(term.Strong, n.Node))
 		for _, l := range n.Lines {
-			fmt.Fprintf(c.out, "  %s\n", clean(l))
+			fmt.Fprintf(c.Out, "  %s\n", term.Clean(l))
 		}
 		if n.Error != "" {
-			fmt.Fprintf(c.out, "  %s\n", p.paint(bad, "cannot be reached: "+clean(n.Error)))
+			fmt.Fprintf(c.Out, "  %s\n", p.Paint(term.Bad, "cannot be reached: "+term.Clean(n.Error)))
 		}
 	}
 	c.drawStale(ex.AsOf)
@@ -84,18 +85,18 @@ func (c *cli) drawExplanation(ex *document.Explanation) {
 
 func (c *cli) backendCommand() *cobra.Command {
 	noun := &cobra.Command{Use: "backend", Short: "Backends: groups of servers", GroupID: groupObjects}
-	noun.AddCommand(listCommandOf(c, "List the backends, and which of their servers are usable", (*client.Client).Backends, func(l *document.BackendList) view {
-		return view{
-			doc:   l,
-			draw:  func(wide bool) { c.drawList(c.backendTable(l.Backends, wide), l.AsOf, "no backend is configured") },
-			names: func() []string { return names(l.Backends, func(b document.BackendStatus) string { return b.Name }) },
+	noun.AddCommand(listCommandOf(c, "List the backends, and which of their servers are usable", (*client.Client).Backends, func(l *document.BackendList) term.View {
+		return term.View{
+			Doc:   l,
+			Draw:  func(wide bool) { c.drawList(c.backendTable(l.Backends, wide), l.AsOf, "no backend is configured") },
+			Names: func() []string { return names(l.Backends, func(b document.BackendStatus) string { return b.Name }) },
 		}
 	}))
 	return noun
 }
 
 // listCommandOf is "list" of a noun: it asks for all objects, which page shows.
-func listCommandOf[L any](c *cli, short string, ask func(*client.Client, context.Context) (*L, error), page func(*L) view) *cobra.Command {
+func listCommandOf[L any](c *cli, short string, ask func(*client.Client, context.Context) (*L, error), page func(*L) term.View) *cobra.Command {
 	return &cobra.Command{
 		Use:   "list",
 		Short: short,
@@ -113,11 +114,11 @@ func listCommandOf[L any](c *cli, short string, ask func(*client.Client, context
 }
 
 // drawList draws a table, or says that there is nothing to draw, and warns of an answer that may be old.
-func (c *cli) drawList(t *table, asOf document.AsOf, empty string) {
-	if len(t.rows) == 0 {
-		fmt.Fprintln(c.out, empty)
+func (c *cli) drawList(t *term.Table, asOf document.AsOf, empty string) {
+	if t.Len() == 0 {
+		fmt.Fprintln(c.Out, empty)
 	} else {
-		c.drawTable(t)
+		c.DrawTable(t)
 	}
 	c.drawStale(asOf)
 }
@@ -127,8 +128,8 @@ func (c *cli) drawStale(a document.AsOf) {
 	if a.Quorum {
 		return
 	}
-	p := painter(c.color(c.outTTY))
-	fmt.Fprintf(c.out, "\n%s\n", p.paint(warn, "other nodes are down or cut off; this is "+a.Node+"'s view"))
+	p := term.Painter(c.Color(c.OutTTY))
+	fmt.Fprintf(c.Out, "\n%s\n", p.Paint(term.Warn, "other nodes are down or cut off; this is "+a.Node+"'s view"))
 }
 
 func names[T any](list []T, name func(T) string) []string {

@@ -11,6 +11,8 @@ import (
 
 	"github.com/skeinlb/skein/api/client"
 	"github.com/skeinlb/skein/api/document"
+	"github.com/skeinlb/skein/cmd/skein/internal/term"
+	"github.com/skeinlb/skein/internal/base/advice"
 )
 
 // changeTimeout is the time that the agent has for a small change.
@@ -48,7 +50,7 @@ func (c *cli) refuseOldAgent(cmd *cobra.Command) error {
 	ctx, cancel := bounded(cmd)
 	defer cancel()
 	if _, err := c.node().Replay(ctx, document.ReplayRequest{}); isNotFound(err) {
-		return failf("upgrade it first", "the agent is too old for --strict; nothing was changed")
+		return advice.Errorf("upgrade it first", "the agent is too old for --strict; nothing was changed")
 	}
 	return nil
 }
@@ -72,7 +74,7 @@ func change[T any](c *cli, cmd *cobra.Command, timeout time.Duration, send func(
 		defer cancel()
 		if force {
 			ctx = client.WithForce(ctx)
-		} else if strict || c.inTTY {
+		} else if strict || c.InTTY {
 			ctx = client.WithAccepted(ctx, accepted...)
 		}
 		return send(ctx)
@@ -82,18 +84,18 @@ func change[T any](c *cli, cmd *cobra.Command, timeout time.Duration, send func(
 	if !ok || refused.Code != document.CodeOutage {
 		return done, err
 	}
-	if !c.inTTY || strict {
+	if !c.InTTY || strict {
 		return done, err
 	}
 	if refused.Effect != nil {
-		fmt.Fprintln(c.errOut, "This change is harmful:")
+		fmt.Fprintln(c.ErrOut, "This change is harmful:")
 	} else {
-		fmt.Fprintln(c.errOut, "This takes a service down:")
+		fmt.Fprintln(c.ErrOut, "This takes a service down:")
 	}
 	for _, line := range refused.Outages {
-		fmt.Fprintf(c.errOut, "  %s\n", clean(line))
+		fmt.Fprintf(c.ErrOut, "  %s\n", term.Clean(line))
 	}
-	if err := c.confirm(cmd.Context(), "do it anyway?"); err != nil {
+	if err := c.Confirm(cmd.Context(), "do it anyway?"); err != nil {
 		return done, err
 	}
 	return try(true)
@@ -131,8 +133,8 @@ func (c *cli) confirmLastServers(cmd *cobra.Command, servers []string) error {
 			return s.State != document.ServerUp && s.State != document.ServerUnchecked && s.State != document.ServerPartly
 		})
 		if len(usable) > 0 && !slices.ContainsFunc(usable, func(s document.ServerStatus) bool { return !slices.Contains(servers, serverName(s)) }) {
-			fmt.Fprintf(c.errOut, "This leaves backend %q without a usable server.\n", b.Name)
-			return c.confirm(cmd.Context(), "do it anyway?")
+			fmt.Fprintf(c.ErrOut, "This leaves backend %q without a usable server.\n", b.Name)
+			return c.Confirm(cmd.Context(), "do it anyway?")
 		}
 	}
 	return nil

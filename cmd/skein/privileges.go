@@ -11,6 +11,7 @@ import (
 	"syscall"
 
 	"github.com/skeinlb/skein/config"
+	"github.com/skeinlb/skein/internal/base/advice"
 	"github.com/skeinlb/skein/internal/base/inputfile"
 	"github.com/skeinlb/skein/internal/base/privsep"
 	"github.com/skeinlb/skein/internal/base/resident"
@@ -52,15 +53,15 @@ func (c *cli) keepRights(keep rights.Set, log *slog.Logger) {
 }
 
 func (c *cli) wantsUser() bool {
-	return c.ownsProcess && os.Geteuid() == 0 && c.env(rights.UserEnv) != ""
+	return c.ownsProcess && os.Geteuid() == 0 && c.Env(rights.UserEnv) != ""
 }
 
-func (c *cli) mayStayRoot() bool { return c.env(parent.FallbackEnv) == "root" }
+func (c *cli) mayStayRoot() bool { return c.Env(parent.FallbackEnv) == "root" }
 
 // confineGuard gives up what a guard does not need. It may start the process again.
 func (c *cli) confineGuard(log *slog.Logger) error {
 	if c.wantsUser() {
-		user, err := rights.Lookup(c.env(rights.UserEnv))
+		user, err := rights.Lookup(c.Env(rights.UserEnv))
 		if err == nil && user.UID != 0 && !rights.Has(rights.OtherUsers) {
 			err = errors.New("changing the user needs CAP_SETUID and CAP_SETGID: add them to skein-guard.service")
 		}
@@ -92,7 +93,7 @@ func (c *cli) confineAgent(ctx context.Context, file string, log *slog.Logger) e
 	if err := resident.Lock(); err != nil {
 		log.Info("cannot lock the binary in memory", "why", err)
 	}
-	if c.env(privsep.SocketEnv) == "" {
+	if c.Env(privsep.SocketEnv) == "" {
 		if upgrade.IsSuccessor() { // Any other agent first reads node.hcl, which may be another user's.
 			c.keepRights(rights.Root, log)
 		}
@@ -114,7 +115,7 @@ func (c *cli) switchUser(file string, log *slog.Logger) error {
 		}
 		return err
 	}
-	o, err := parentOptions(file, c.env(rights.UserEnv))
+	o, err := parentOptions(file, c.Env(rights.UserEnv))
 	isRoots := parent.Owner(n.DataDir) == 0
 	if err == nil && o.User.UID == 0 {
 		return returnData(n, o.User)
@@ -132,7 +133,7 @@ func (c *cli) switchUser(file string, log *slog.Logger) error {
 		return err
 	}
 	if isRoots && answers(socketOf(n)) {
-		return failf("stop it first", "another agent uses %s", n.DataDir)
+		return advice.Errorf("stop it first", "another agent uses %s", n.DataDir)
 	}
 	return parent.Separate(o, n)
 }
@@ -155,7 +156,7 @@ func returnData(n *config.Node, root rights.Account) error {
 		return nil
 	}
 	if answers(socketOf(n)) {
-		return failf("stop it first", "another agent uses %s", n.DataDir)
+		return advice.Errorf("stop it first", "another agent uses %s", n.DataDir)
 	}
 	if err := parent.CheckNoLinks(n.DataDir); err != nil {
 		return err

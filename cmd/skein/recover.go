@@ -10,6 +10,8 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/skeinlb/skein/cmd/skein/internal/term"
+	"github.com/skeinlb/skein/internal/base/advice"
 	"github.com/skeinlb/skein/internal/node"
 )
 
@@ -35,15 +37,15 @@ agents instead. You can interrupt and repeat it, because it makes all changes in
 			if err != nil {
 				return err
 			}
-			fmt.Fprintln(c.errOut, "asking the other nodes ...")
+			fmt.Fprintln(c.ErrOut, "asking the other nodes ...")
 			r, err := node.OpenRecovery(cmd.Context(), conf)
 			switch {
 			case errors.Is(err, node.ErrNoCluster):
-				return failf("", "%v", err)
+				return advice.Errorf("", "%v", err)
 			case errors.Is(err, node.ErrAgentRuns):
-				return failf("stop it first: systemctl stop skein", "the agent of this host runs, so its data cannot be changed")
+				return advice.Errorf("stop it first: systemctl stop skein", "the agent of this host runs, so its data cannot be changed")
 			case err != nil:
-				return failed(err)
+				return advice.Explain(err)
 			}
 			defer r.Close()
 			if err := checkNames(r, "--keep", keep); err != nil {
@@ -60,7 +62,7 @@ agents instead. You can interrupt and repeat it, because it makes all changes in
 				return recoverRefused(r, err)
 			}
 			for _, l := range recoverEffect(r, keep) {
-				fmt.Fprintln(c.errOut, l)
+				fmt.Fprintln(c.ErrOut, l)
 			}
 			if !yes {
 				if err := c.confirmByName(cmd.Context(), r.Self()); err != nil {
@@ -72,7 +74,7 @@ agents instead. You can interrupt and repeat it, because it makes all changes in
 			}
 			generation, err := r.Recover(keep)
 			if err != nil {
-				return failf("run the command again: it shows whether something has changed", "%v", err)
+				return advice.Errorf("run the command again: it shows whether something has changed", "%v", err)
 			}
 			c.drawRecovered(r, keep, generation, file)
 			return nil
@@ -93,7 +95,7 @@ func checkNames(r *node.Recovery, flag string, names []string) error {
 	}
 	for _, n := range names {
 		if !slices.Contains(known, n) {
-			return usagef("the nodes are "+list(known), "%s: the cluster has no node %q", flag, n)
+			return term.Usagef("the nodes are "+term.List(known), "%s: the cluster has no node %q", flag, n)
 		}
 	}
 	return nil
@@ -115,7 +117,7 @@ func recoverRefused(r *node.Recovery, err error) error {
 	case errors.Is(err, node.ErrNotNewest):
 		hint = "nothing was changed here"
 	}
-	return failf(hint, "%v", err)
+	return advice.Errorf(hint, "%v", err)
 }
 
 // recoverEffect says what a recovery does, and what cannot be known, line by line.
@@ -136,7 +138,7 @@ func recoverEffect(r *node.Recovery, keep []string) []string {
 	} else {
 		say("  configuration  none was applied yet")
 	}
-	say("  other data     %s, %s, and runtime changes", count(k.Certificates, "certificate"), entries(k.StickyEntries))
+	say("  other data     %s, %s, and runtime changes", term.Count(k.Certificates, "certificate"), entries(k.StickyEntries))
 	say("  log            up to entry %d; entries up to %d are known to be committed", k.Index, k.Committed)
 	say("")
 	say("The other nodes:")
@@ -162,7 +164,7 @@ func recoverEffect(r *node.Recovery, keep []string) []string {
 		say("Changes after entry %d may not have been confirmed to the operator or program that made them; they apply from now on.", k.Committed)
 	}
 	if len(lost) > 0 {
-		say("%s must stay off, or start again with an empty data_dir. A node that starts with its present data hears from this", list(lost))
+		say("%s must stay off, or start again with an empty data_dir. A node that starts with its present data hears from this", term.List(lost))
 		say("cluster's nodes that it is excluded, and releases its VIPs. But while it cannot reach them, it may hold VIPs too.")
 	}
 	return out
@@ -177,26 +179,26 @@ func entries(n int) string {
 
 // confirmByName asks for a name to be typed: too much for a reflex.
 func (c *cli) confirmByName(ctx context.Context, name string) error {
-	answer, err := c.ask(ctx, fmt.Sprintf("\nto continue, type the name of this node (%s): ", name))
+	answer, err := c.Ask(ctx, fmt.Sprintf("\nto continue, type the name of this node (%s): ", name))
 	if err != nil || answer == name {
 		return err
 	}
-	return failf("", "nothing was changed")
+	return advice.Errorf("", "nothing was changed")
 }
 
 // drawRecovered says what comes next.
 func (c *cli) drawRecovered(r *node.Recovery, keep []string, generation uint64, file string) {
-	fmt.Fprintf(c.out, "%s is now the cluster's only voter, at generation %d.\n\nNext:\n", r.Self(), generation)
-	fmt.Fprintf(c.out, "  start it here           systemctl start skein   (or: skein agent --config %s)\n", file)
-	fmt.Fprintf(c.out, "  check the state         skein status\n")
-	fmt.Fprintf(c.out, "  add new hosts           skein cluster token     (prints the command for them)\n")
+	fmt.Fprintf(c.Out, "%s is now the cluster's only voter, at generation %d.\n\nNext:\n", r.Self(), generation)
+	fmt.Fprintf(c.Out, "  start it here           systemctl start skein   (or: skein agent --config %s)\n", file)
+	fmt.Fprintf(c.Out, "  check the state         skein status\n")
+	fmt.Fprintf(c.Out, "  add new hosts           skein cluster token     (prints the command for them)\n")
 	for _, p := range r.Peers {
 		if slices.Contains(keep, p.Name) {
 			if !p.Answers {
-				fmt.Fprintf(c.out, "  start %-17s systemctl start skein   (on that host; it then takes over the data)\n", p.Name)
+				fmt.Fprintf(c.Out, "  start %-17s systemctl start skein   (on that host; it then takes over the data)\n", p.Name)
 			}
 			continue
 		}
-		fmt.Fprintf(c.out, "  if %s comes back%s stop its agent, move the cluster directory in its data_dir away, and join it again\n", p.Name, strings.Repeat(" ", max(0, 9-len(p.Name))))
+		fmt.Fprintf(c.Out, "  if %s comes back%s stop its agent, move the cluster directory in its data_dir away, and join it again\n", p.Name, strings.Repeat(" ", max(0, 9-len(p.Name))))
 	}
 }

@@ -10,6 +10,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/skeinlb/skein/api/document"
+	"github.com/skeinlb/skein/cmd/skein/internal/term"
+	"github.com/skeinlb/skein/internal/base/advice"
 	"github.com/skeinlb/skein/internal/fact"
 	"github.com/skeinlb/skein/internal/outcome"
 	"github.com/skeinlb/skein/internal/watch"
@@ -51,20 +53,20 @@ The exit code is 2 unless every standby has served them, or if the network drops
 		ValidArgsFunction: c.complete(1, c.vipNames),
 		RunE: func(cmd *cobra.Command, a []string) error {
 			if r.wait < time.Second || r.wait > time.Hour {
-				return usagef("use a time from 1s to 1h", "--wait %v is not valid", r.wait)
+				return term.Usagef("use a time from 1s to 1h", "--wait %v is not valid", r.wait)
 			}
 			doc, err := r.run(cmd, a[0])
 			if err != nil {
 				return err
 			}
-			err = c.show(view{
-				isState: true,
-				doc:     doc,
-				draw:    func(bool) { r.draw(doc) },
-				names:   func() []string { return names(doc.Standbys, func(n rehearsedNode) string { return n.Node }) },
+			err = c.show(term.View{
+				IsState: true,
+				Doc:     doc,
+				Draw:    func(bool) { r.draw(doc) },
+				Names:   func() []string { return names(doc.Standbys, func(n rehearsedNode) string { return n.Node }) },
 			})
 			if err == nil && slices.ContainsFunc(doc.Standbys, func(n rehearsedNode) bool { return n.Problem != "" }) {
-				return silent(exitDifference)
+				return term.Silent(term.ExitDifference)
 			}
 			return err
 		},
@@ -82,24 +84,24 @@ func (r *rehearsal) run(cmd *cobra.Command, name string) (*rehearsed, error) {
 	}
 	i := slices.IndexFunc(s.VIPs, func(v document.VIPStatus) bool { return v.Name == name })
 	if i < 0 {
-		return nil, failf("`skein vip list` shows all", "there is no vip %q", name)
+		return nil, advice.Errorf("`skein vip list` shows all", "there is no vip %q", name)
 	}
 	r.vip = s.VIPs[i]
 	if r.vip.Holder == "" {
-		return nil, failf("`skein vip explain "+name+"`", "vip %q has no active node", name)
+		return nil, advice.Errorf("`skein vip explain "+name+"`", "vip %q has no active node", name)
 	}
 	if slices.ContainsFunc(s.Nodes, func(n document.NodeStatus) bool { return n.Name == r.vip.Holder && n.Drained != nil }) {
-		return nil, failf("`skein node enable "+r.vip.Holder+"`", "vip %q could not return to %s, which is drained", name, r.vip.Holder)
+		return nil, advice.Errorf("`skein node enable "+r.vip.Holder+"`", "vip %q could not return to %s, which is drained", name, r.vip.Holder)
 	}
 	if why := s.Objection(r.vip, r.vip.Holder); why != "" {
-		return nil, failf("`skein vip explain "+name+"`", "vip %q could not return to %s, which %s", name, r.vip.Holder, why)
+		return nil, advice.Errorf("`skein vip explain "+name+"`", "vip %q could not return to %s, which %s", name, r.vip.Holder, why)
 	}
 	doc := &rehearsed{VIP: name, Holder: r.vip.Holder}
 	for _, n := range s.Nodes {
 		if n.Role != "balancer" || n.Name == r.vip.Holder || n.Drained != nil {
 			continue
 		}
-		waiting := r.progress("waiting for a client of " + name + " at " + n.Name)
+		waiting := r.Progress("waiting for a client of " + name + " at " + n.Name)
 		result := rehearsedNode{Node: n.Name, Problem: r.visit(cmd.Context(), &n)}
 		result.Arrived = result.Problem == ""
 		if result.Arrived {
@@ -110,9 +112,9 @@ func (r *rehearsal) run(cmd *cobra.Command, name string) (*rehearsed, error) {
 				", so a move resets established connections. Turn off port security, or set failover_after"
 		}
 		err := r.goBack(cmd.Context())
-		waiting.stop()
+		waiting.Stop()
 		if err != nil {
-			return nil, failf("`skein vip move "+name+" "+r.vip.Holder+"`", "vip %q has not returned to %s: %v", name, r.vip.Holder, err)
+			return nil, advice.Errorf("`skein vip move "+name+" "+r.vip.Holder+"`", "vip %q has not returned to %s: %v", name, r.vip.Holder, err)
 		}
 		if err := cmd.Context().Err(); err != nil {
 			return nil, err
@@ -120,7 +122,7 @@ func (r *rehearsal) run(cmd *cobra.Command, name string) (*rehearsed, error) {
 		doc.Standbys = append(doc.Standbys, result)
 	}
 	if len(doc.Standbys) == 0 {
-		return nil, failf("`skein node list` shows all", "vip %q has no standby", name)
+		return nil, advice.Errorf("`skein node list` shows all", "vip %q has no standby", name)
 	}
 	return doc, nil
 }
@@ -246,12 +248,12 @@ func (r *rehearsal) draw(doc *rehearsed) {
 	for _, n := range doc.Standbys {
 		switch {
 		case n.Forwarding == document.ForwardingArrives:
-			fmt.Fprintf(r.out, "%s: clients have arrived. Established connections were kept.\n", n.Node)
+			fmt.Fprintf(r.Out, "%s: clients have arrived. Established connections were kept.\n", n.Node)
 		case n.Problem == "":
-			fmt.Fprintf(r.out, "%s: clients have arrived. Forwarding of established connections was not tested: none was seen.\n", n.Node)
+			fmt.Fprintf(r.Out, "%s: clients have arrived. Forwarding of established connections was not tested: none was seen.\n", n.Node)
 		default:
-			fmt.Fprintf(r.out, "%s: %s.\n", n.Node, clean(strings.TrimPrefix(n.Problem, n.Node+" ")))
+			fmt.Fprintf(r.Out, "%s: %s.\n", n.Node, term.Clean(strings.TrimPrefix(n.Problem, n.Node+" ")))
 		}
 	}
-	fmt.Fprintf(r.out, "%s is back on %s.\n", doc.VIP, doc.Holder)
+	fmt.Fprintf(r.Out, "%s is back on %s.\n", doc.VIP, doc.Holder)
 }

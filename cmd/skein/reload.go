@@ -13,6 +13,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/skeinlb/skein/api/document"
+	"github.com/skeinlb/skein/cmd/skein/internal/term"
+	"github.com/skeinlb/skein/internal/base/advice"
 	"github.com/skeinlb/skein/internal/node/upgrade"
 )
 
@@ -35,7 +37,7 @@ It exits with 1 if a file is refused, and with 2 if a port or program of node.hc
 start again.`,
 		Args: func(cmd *cobra.Command, given []string) error {
 			if len(given) > 0 && given[0] != "" {
-				return usagef("`skein apply "+given[0]+"` changes the cluster's configuration; `skein reload` reads only node.hcl and the files that it names",
+				return term.Usagef("`skein apply "+given[0]+"` changes the cluster's configuration; `skein reload` reads only node.hcl and the files that it names",
 					"`skein reload` does not take %q", given[0])
 			}
 			return args()(cmd, given)
@@ -50,7 +52,7 @@ start again.`,
 func (c *cli) reloadHost(ctx context.Context, yes bool) error {
 	next, waiting, err := c.reloadNodeFile(ctx, yes)
 	if e, ok := errors.AsType[*document.Error](err); ok && e.Forming {
-		fmt.Fprintf(c.errOut, "The agent will read its files automatically, because %s\n", clean(e.Message))
+		fmt.Fprintf(c.ErrOut, "The agent will read its files automatically, because %s\n", term.Clean(e.Message))
 		return nil
 	}
 	if err != nil {
@@ -62,15 +64,15 @@ func (c *cli) reloadHost(ctx context.Context, yes bool) error {
 	}
 	replaced, unfinished := c.finishReload(ctx, waiting, yes)
 	next = cmp.Or(replaced, next)
-	err = c.show(view{
-		doc: reloadDoc{next, files},
-		draw: func(bool) {
-			fmt.Fprintf(c.out, "%s reloaded node.hcl, and runs %s (process %d)\n", next.Node, next.To, next.PID)
+	err = c.show(term.View{
+		Doc: reloadDoc{next, files},
+		Draw: func(bool) {
+			fmt.Fprintf(c.Out, "%s reloaded node.hcl, and runs %s (process %d)\n", next.Node, next.To, next.PID)
 			for _, f := range files {
 				c.drawFile(f)
 			}
 		},
-		names: func() []string { return []string{next.Node} },
+		Names: func() []string { return []string{next.Node} },
 	})
 	if err != nil {
 		return err
@@ -83,14 +85,14 @@ func (c *cli) reloadHost(ctx context.Context, yes bool) error {
 // edit by the operator, so it fails no reload, and keeps its alarm.
 func (c *cli) finishReload(ctx context.Context, waiting []string, yes bool) (next *document.Successor, err error) {
 	if len(waiting) > 0 {
-		next, err = c.reloadByProcess(ctx, "The change of "+list(waiting)+" needs a new process", yes)
+		next, err = c.reloadByProcess(ctx, "The change of "+term.List(waiting)+" needs a new process", yes)
 	}
 	if err != nil && slices.Equal(waiting, []string{upgrade.TrustedCAs}) {
-		fmt.Fprintf(c.errOut, "warning: connections to servers use the previous CAs until `skein reload --yes`: %s\n", clean(err.Error()))
+		fmt.Fprintf(c.ErrOut, "warning: connections to servers use the previous CAs until `skein reload --yes`: %s\n", term.Clean(err.Error()))
 		return next, nil
 	}
 	if err != nil {
-		fmt.Fprintf(c.errOut, "The error below concerns only the change of %s.\n", list(waiting))
+		fmt.Fprintf(c.ErrOut, "The error below concerns only the change of %s.\n", term.List(waiting))
 	}
 	return next, err
 }
@@ -111,8 +113,8 @@ func (c *cli) reportUnusableSettings(ctx context.Context) error {
 	}
 	for _, a := range own.Alarms {
 		if slices.Contains(unusableSettings, a.Code) {
-			c.complain(clean(a.What), clean(a.Hint))
-			err = silent(exitDifference)
+			c.Complain(term.Clean(a.What), term.Clean(a.Hint))
+			err = term.Silent(term.ExitDifference)
 		}
 	}
 	return err
@@ -135,9 +137,9 @@ func (c *cli) reloadable(ctx context.Context) (*document.NodeReport, error) {
 		}
 		switch {
 		case installed.Problem != "":
-			return nil, failf("install a working binary, and try again", "not reloaded: the installed version is not known: %s", installed.Problem)
+			return nil, advice.Errorf("install a working binary, and try again", "not reloaded: the installed version is not known: %s", installed.Problem)
 		case installed.Differs && (installed.Version != own.Version || installed.Level != own.Level):
-			return nil, failf("`skein cluster upgrade` changes the version, and reads node.hcl too. Or install "+own.Version+" again",
+			return nil, advice.Errorf("`skein cluster upgrade` changes the version, and reads node.hcl too. Or install "+own.Version+" again",
 				"not reloaded: %s runs %s, and a reload would start the installed %s", own.Name, own.Version, installed.Version)
 		case !other || time.Now().After(end):
 			return own, nil
@@ -179,7 +181,7 @@ func (c *cli) reloadNodeFile(ctx context.Context, yes bool) (_ *document.Success
 func (c *cli) reloadInPlace(ctx context.Context) error {
 	_, waiting, err := c.reloadNodeFile(ctx, false)
 	if len(waiting) > 0 {
-		fmt.Fprintf(c.errOut, "The change of %s waits for `skein reload`.\n", list(waiting))
+		fmt.Fprintf(c.ErrOut, "The change of %s waits for `skein reload`.\n", term.List(waiting))
 	}
 	return err
 }
@@ -189,10 +191,10 @@ func (c *cli) reloadByProcess(ctx context.Context, why string, yes bool) (*docum
 	if err != nil {
 		return nil, err
 	}
-	fmt.Fprintf(c.errOut, "%s, whose counters begin at zero.\n", why)
+	fmt.Fprintf(c.ErrOut, "%s, whose counters begin at zero.\n", why)
 	c.warnOfSessions(own, reloadDrain)
 	if sessionsOf(own).tcp > 0 && !yes {
-		if err := c.confirm(ctx, "replace the process?"); err != nil {
+		if err := c.Confirm(ctx, "replace the process?"); err != nil {
 			return nil, err
 		}
 	}
@@ -204,11 +206,11 @@ func (c *cli) reloadByProcess(ctx context.Context, why string, yes bool) (*docum
 func (c *cli) replaceProcess(ctx context.Context, node string) (*document.Successor, error) {
 	next, err := c.upgradeNode(ctx, node, reloadDrain, false)
 	words := strings.NewReplacer("not upgraded to", "not reloaded with", "not upgraded", "not reloaded", "skein node upgrade "+node, "skein reload")
-	var own *refusal
+	var own *advice.Error
 	var agents *document.Error
 	switch {
 	case errors.As(err, &own):
-		own.what, own.hint = words.Replace(own.what), words.Replace(own.hint)
+		own.What, own.Hint = words.Replace(own.What), words.Replace(own.Hint)
 	case errors.As(err, &agents):
 		agents.Message, agents.Hint = words.Replace(agents.Message), words.Replace(agents.Hint)
 	}

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/skeinlb/skein/api/document"
+	"github.com/skeinlb/skein/cmd/skein/internal/term"
 )
 
 // filesTimeout is below the 90 s that systemd gives a reload.
@@ -35,40 +36,40 @@ func (c *cli) reloadFiles(ctx context.Context) ([]document.FileResult, error) {
 }
 
 func (c *cli) drawFile(f document.FileResult) {
-	path := clean(f.Path)
+	path := term.Clean(f.Path)
 	switch {
 	case f.State == document.FileApplied && f.Committed != nil:
 		c.drawApplying(f.Changes)
-		fmt.Fprintf(c.out, "%s is revision %d\n", path, f.Committed.Number)
+		fmt.Fprintf(c.Out, "%s is revision %d\n", path, f.Committed.Number)
 		if f.Committed.Notes != "" {
-			fmt.Fprintf(c.out, "  %s\n", clean(f.Committed.Notes))
+			fmt.Fprintf(c.Out, "  %s\n", term.Clean(f.Committed.Notes))
 		}
 		sortByNode(f.Nodes)
 		for _, n := range f.Nodes {
 			c.drawApplied(&n, f.Committed.Number)
 		}
 	case f.State == document.FileApplied:
-		fmt.Fprintf(c.out, "%s is now the cluster's %s\n", path, f.Object)
+		fmt.Fprintf(c.Out, "%s is now the cluster's %s\n", path, f.Object)
 	case f.State == document.FileSame:
-		fmt.Fprintf(c.out, "%s is the cluster's %s (unchanged)\n", path, f.Object)
+		fmt.Fprintf(c.Out, "%s is the cluster's %s (unchanged)\n", path, f.Object)
 	case f.State == document.FileOlder:
-		fmt.Fprintf(c.out, "%s is older than the cluster's %s, which stays\n", path, f.Object)
+		fmt.Fprintf(c.Out, "%s is older than the cluster's %s, which stays\n", path, f.Object)
 	case f.State == document.FileAbsent:
-		fmt.Fprintf(c.out, "this host lacks the files of %s, which the cluster keeps\n", f.Object)
+		fmt.Fprintf(c.Out, "this host lacks the files of %s, which the cluster keeps\n", f.Object)
 	case f.State == document.FileDiffers:
-		fmt.Fprintf(c.out, "%s differs from the cluster's %s, which stays, because the file has not changed on this host\n  %s\n",
-			path, f.Object, clean(cmp.Or(f.Hint, "`skein show` prints the active configuration")))
+		fmt.Fprintf(c.Out, "%s differs from the cluster's %s, which stays, because the file has not changed on this host\n  %s\n",
+			path, f.Object, term.Clean(cmp.Or(f.Hint, "`skein show` prints the active configuration")))
 	}
 }
 
 // warnOfFile prints what `skein apply` would have printed in a script.
 func (c *cli) warnOfFile(f document.FileResult) {
-	c.printDiagnostics(f.Warnings)
+	c.PrintDiagnostics(f.Warnings)
 	for _, harm := range f.Harm {
-		fmt.Fprintf(c.errOut, "warning: %s\n", clean(harm))
+		fmt.Fprintf(c.ErrOut, "warning: %s\n", term.Clean(harm))
 	}
 	if len(f.Harm) > 0 {
-		fmt.Fprintln(c.errOut, " hint: the file is applied, and `skein rollback` undoes that. With changes { strict = true }, a reload rejects harmful changes")
+		fmt.Fprintln(c.ErrOut, " hint: the file is applied, and `skein rollback` undoes that. With changes { strict = true }, a reload rejects harmful changes")
 	}
 }
 
@@ -84,12 +85,12 @@ func (c *cli) reportFiles(ctx context.Context, files []document.FileResult) (err
 		behind := slices.DeleteFunc(slices.Clone(f.Nodes), func(n document.NodeApplied) bool { return n.OK || n.Running == 0 })
 		switch {
 		case f.Error != nil:
-			c.printDiagnostics(f.Error.Diagnostics)
-			c.complain(clean(f.Path+" is not applied: "+f.Error.Message), clean(f.Error.Hint))
-			err = silent(exitFailed)
+			c.PrintDiagnostics(f.Error.Diagnostics)
+			c.Complain(term.Clean(f.Path+" is not applied: "+f.Error.Message), term.Clean(f.Error.Hint))
+			err = term.Silent(term.ExitFailed)
 		case len(behind) > 0 && err == nil:
 			c.complainBehind(behind, f.Committed.Number)
-			err = silent(exitDifference)
+			err = term.Silent(term.ExitDifference)
 		}
 	}
 	return err

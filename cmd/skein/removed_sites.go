@@ -9,6 +9,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/skeinlb/skein/api/document"
+	"github.com/skeinlb/skein/cmd/skein/internal/term"
 	"github.com/skeinlb/skein/config"
 )
 
@@ -28,16 +29,16 @@ func confirmRemovedSites(ctx context.Context, c *cli, cmd *cobra.Command, p *doc
 	if removed == nil {
 		return nil
 	}
-	paint := painter(c.color(c.errTTY)).paint
-	fmt.Fprintf(c.errOut, "%s this removes %s: %s\n", paint(warn, "warning:"), count(len(removed), "site"), few(removed, 5))
+	paint := term.Painter(c.Color(c.ErrTTY)).Paint
+	fmt.Fprintf(c.ErrOut, "%s this removes %s: %s\n", paint(term.Warn, "warning:"), term.Count(len(removed), "site"), few(removed, 5))
 	if cmd.Name() == "apply" {
-		fmt.Fprintf(c.errOut, " %s a file replaces all sites; for a file per site, apply their directory\n", paint(dim, "hint:"))
+		fmt.Fprintf(c.ErrOut, " %s a file replaces all sites; for a file per site, apply their directory\n", paint(term.Dim, "hint:"))
 	}
 	agentAsks := len(p.Outages) > 0 || p.Effect.Refusal(nil) != nil
-	if strict, _ := strictness(cmd); strict || !c.inTTY || agentAsks {
+	if strict, _ := strictness(cmd); strict || !c.InTTY || agentAsks {
 		return nil
 	}
-	return c.confirm(cmd.Context(), "do it anyway?")
+	return c.Confirm(cmd.Context(), "do it anyway?")
 }
 
 func removesSite(ch document.Change) bool {
@@ -46,7 +47,7 @@ func removesSite(ch document.Change) bool {
 
 // bySite returns the changes as a terminal shows them: a removed site has no lines for its parts.
 func (c *cli) bySite(changes []document.Change) []document.Change {
-	if !c.outTTY || c.output == "wide" {
+	if !c.OutTTY || c.Output == "wide" {
 		return changes
 	}
 	removed := map[string]bool{}

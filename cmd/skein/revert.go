@@ -7,6 +7,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/skeinlb/skein/api/document"
+	"github.com/skeinlb/skein/cmd/skein/internal/term"
 )
 
 func (c *cli) certRollbackCommand() *cobra.Command {
@@ -24,10 +25,10 @@ the first.`,
 			if err != nil {
 				return err
 			}
-			return c.show(view{
-				doc:   done,
-				draw:  func(wide bool) { c.drawTable(c.certificateTable([]document.CertificateStatus{*done}, wide)) },
-				names: func() []string { return []string{done.Name} },
+			return c.show(term.View{
+				Doc:   done,
+				Draw:  func(wide bool) { c.DrawTable(c.certificateTable([]document.CertificateStatus{*done}, wide)) },
+				Names: func() []string { return []string{done.Name} },
 			})
 		},
 	})
@@ -48,10 +49,10 @@ the first.`,
 			if err != nil {
 				return err
 			}
-			return c.show(view{
-				doc:   s,
-				draw:  func(bool) { fmt.Fprintf(c.out, "secret %s has its previous value\n", s.Name) },
-				names: func() []string { return []string{s.Name} },
+			return c.show(term.View{
+				Doc:   s,
+				Draw:  func(bool) { fmt.Fprintf(c.Out, "secret %s has its previous value\n", s.Name) },
+				Names: func() []string { return []string{s.Name} },
 			})
 		},
 	}

@@ -9,8 +9,10 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/skeinlb/skein/cmd/skein/internal/term"
 	"github.com/skeinlb/skein/config"
 	"github.com/skeinlb/skein/internal/admin/decision"
+	"github.com/skeinlb/skein/internal/base/advice"
 )
 
 func (c *cli) routeCommand() *cobra.Command {
@@ -34,7 +36,7 @@ secrets, and names the routes whose result depends on one. It names the authenti
 		RunE: func(cmd *cobra.Command, a []string) error {
 			r, bad := decision.NewRequest(a[0], method, client, frontend, headers)
 			if bad != nil {
-				return usagef(bad.Hint, "%s", bad.Message)
+				return term.Usagef(bad.Hint, "%s", bad.Message)
 			}
 			conf, err := c.configOf(cmd, file)
 			if err != nil {
@@ -48,14 +50,14 @@ secrets, and names the routes whose result depends on one. It names the authenti
 			}
 			d, err := decision.Of(conf, r)
 			if err != nil {
-				return failf("", "%v", err)
+				return advice.Errorf("", "%v", err)
 			}
 			if asTest != "" {
 				block, _ := config.Format("test", []byte(d.TestBlock(asTest, r)))
-				_, err := c.out.Write(block)
+				_, err := c.Out.Write(block)
 				return err
 			}
-			return c.show(view{doc: d, draw: func(bool) { c.drawDecision(d) }, names: func() []string { return []string{d.Route} }})
+			return c.show(term.View{Doc: d, Draw: func(bool) { c.drawDecision(d) }, Names: func() []string { return []string{d.Route} }})
 		},
 	}
 	f := cmd.Flags()
@@ -91,8 +93,8 @@ func (c *cli) configOf(cmd *cobra.Command, file string) (*config.Config, error) 
 	}
 	conf, found := parse(name, text)
 	if conf == nil {
-		c.printFound(found)
-		return nil, failf("", "%s", mistakes(name, found))
+		c.PrintFound(found)
+		return nil, advice.Errorf("", "%s", mistakes(name, found))
 	}
 	return conf, nil
 }
@@ -142,76 +144,76 @@ func (c *cli) networksSet(cmd *cobra.Command, file string) (map[string][]config.
 }
 
 func (c *cli) drawDecision(d *decision.Decision) {
-	fmt.Fprintf(c.out, "frontend %q\n", d.Frontend)
+	fmt.Fprintf(c.Out, "frontend %q\n", d.Frontend)
 	for _, p := range d.Passed {
-		fmt.Fprintf(c.out, "  route %q, %s does not match: %s\n", p.Route, clean(decision.Place(p.File, p.Line)), clean(strings.Join(p.Lacks, ", ")))
+		fmt.Fprintf(c.Out, "  route %q, %s does not match: %s\n", p.Route, term.Clean(decision.Place(p.File, p.Line)), term.Clean(strings.Join(p.Lacks, ", ")))
 	}
 	switch {
 	case d.Denied:
-		fmt.Fprintln(c.out, "  its allow or deny refuses the client")
+		fmt.Fprintln(c.Out, "  its allow or deny refuses the client")
 	case d.Passthrough:
-		fmt.Fprintf(c.out, "  route %q, %s matches, and forwards the TLS connection unread\n", d.Route, clean(decision.Place(d.File, d.Line)))
+		fmt.Fprintf(c.Out, "  route %q, %s matches, and forwards the TLS connection unread\n", d.Route, term.Clean(decision.Place(d.File, d.Line)))
 	case d.Route != "":
-		fmt.Fprintf(c.out, "  route %q, %s matches\n", d.Route, clean(decision.Place(d.File, d.Line)))
+		fmt.Fprintf(c.Out, "  route %q, %s matches\n", d.Route, term.Clean(decision.Place(d.File, d.Line)))
 	case !slices.ContainsFunc(d.Rules, func(r decision.AppliedRule) bool { return r.Refuses }):
-		fmt.Fprintln(c.out, "  no route matches")
+		fmt.Fprintln(c.Out, "  no route matches")
 	}
 	for _, r := range d.Rules {
-		does := "applies: " + list(r.Words)
+		does := "applies: " + term.List(r.Words)
 		if r.Refuses {
 			does = "refuses the client"
 		} else if r.Partial {
 			does = "matches only some readings, so only what restricts " + does
 		}
-		fmt.Fprintf(c.out, "  %s, %s %s\n", clean(r.Rule), clean(decision.Place(r.File, r.Line)), does)
+		fmt.Fprintf(c.Out, "  %s, %s %s\n", term.Clean(r.Rule), term.Clean(decision.Place(r.File, r.Line)), does)
 	}
 	for _, cause := range d.Causes {
-		fmt.Fprintf(c.out, "  %s\n", strings.Replace(clean(cause), "; ", "\n    ", 1))
+		fmt.Fprintf(c.Out, "  %s\n", strings.Replace(term.Clean(cause), "; ", "\n    ", 1))
 	}
 	for _, route := range d.Unknown {
-		fmt.Fprintf(c.out, "  route %q may decide otherwise: it compares with a secret, which this command does not know\n", route)
+		fmt.Fprintf(c.Out, "  route %q may decide otherwise: it compares with a secret, which this command does not know\n", route)
 	}
 	for _, name := range d.UnknownLists {
-		fmt.Fprintf(c.out, "  list %q may decide otherwise: this command does not know the networks of its source\n", name)
+		fmt.Fprintf(c.Out, "  list %q may decide otherwise: this command does not know the networks of its source\n", name)
 	}
 	if d.UnknownCountry {
-		fmt.Fprintln(c.out, "  the country may decide otherwise: this host cannot read the GeoIP database")
+		fmt.Fprintln(c.Out, "  the country may decide otherwise: this host cannot read the GeoIP database")
 	}
 	if d.NeedsCertificate {
-		fmt.Fprintln(c.out, "  the client needs a certificate")
+		fmt.Fprintln(c.Out, "  the client needs a certificate")
 	}
 	switch {
 	case d.Entry != "":
-		fmt.Fprintf(c.out, "  map %q gives the backend, by its entry %q\n", d.Map, clean(d.Entry))
+		fmt.Fprintf(c.Out, "  map %q gives the backend, by its entry %q\n", d.Map, term.Clean(d.Entry))
 	case d.Map != "":
-		fmt.Fprintf(c.out, "  map %q has no entry for it, so its default backend is used\n", d.Map)
+		fmt.Fprintf(c.Out, "  map %q has no entry for it, so its default backend is used\n", d.Map)
 	}
 	if d.Auth != "" && d.Auth != "none" {
-		fmt.Fprintf(c.out, "  users: %s\n", d.Auth)
+		fmt.Fprintf(c.Out, "  users: %s\n", d.Auth)
 	}
 	if len(d.Limits) > 0 {
-		fmt.Fprintf(c.out, "  limits: %s\n", strings.Join(d.Limits, ", "))
+		fmt.Fprintf(c.Out, "  limits: %s\n", strings.Join(d.Limits, ", "))
 	}
 	for _, f := range d.Files {
-		fmt.Fprintf(c.out, "if the file that is served is %s: %s\n", clean(f.Name), ruleOfFile(f))
+		fmt.Fprintf(c.Out, "if the file that is served is %s: %s\n", term.Clean(f.Name), ruleOfFile(f))
 	}
 	switch {
 	case d.Drop != "":
-		fmt.Fprintf(c.out, "no response: %s\n", map[string]string{"reset": "the connection is reset", "silent": "the client gets no response"}[d.Drop])
+		fmt.Fprintf(c.Out, "no response: %s\n", map[string]string{"reset": "the connection is reset", "silent": "the client gets no response"}[d.Drop])
 	case d.Location != "":
-		fmt.Fprintf(c.out, "response: %d to %s\n", d.Status, clean(d.Location))
+		fmt.Fprintf(c.Out, "response: %d to %s\n", d.Status, term.Clean(d.Location))
 	case d.Status != 0:
-		fmt.Fprintf(c.out, "response: %d %s\n", d.Status, clean(shorten(strings.TrimSpace(d.Body))))
+		fmt.Fprintf(c.Out, "response: %d %s\n", d.Status, term.Clean(shorten(strings.TrimSpace(d.Body))))
 	case len(d.Split) > 0:
-		fmt.Fprintf(c.out, "backend: one of %s\n", strings.Join(d.Split, ", "))
+		fmt.Fprintf(c.Out, "backend: one of %s\n", strings.Join(d.Split, ", "))
 	default:
-		fmt.Fprintf(c.out, "backend %q: %s\n", d.Backend, list(d.Servers))
+		fmt.Fprintf(c.Out, "backend %q: %s\n", d.Backend, term.List(d.Servers))
 	}
 	if d.Delay != "" {
-		fmt.Fprintf(c.out, "after: %s\n", d.Delay)
+		fmt.Fprintf(c.Out, "after: %s\n", d.Delay)
 	}
 	if d.Asks != "" {
-		fmt.Fprintf(c.out, "asked for: %s\n", clean(d.Asks))
+		fmt.Fprintf(c.Out, "asked for: %s\n", term.Clean(d.Asks))
 	}
 }
 

@@ -13,7 +13,9 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/skeinlb/skein/cmd/skein/internal/term"
 	"github.com/skeinlb/skein/config"
+	"github.com/skeinlb/skein/internal/base/advice"
 	"github.com/skeinlb/skein/internal/base/rights"
 	"github.com/skeinlb/skein/internal/node/standalone"
 )
@@ -62,7 +64,7 @@ func certificateFiles(values []string) ([]standalone.CertificateFiles, error) {
 	for _, v := range values {
 		name, files, ok := strings.Cut(v, "=")
 		if !ok || name == "" || files == "" {
-			return nil, usagef("write it as in --certificate shop.example.com=chain.pem,key.pem", "--certificate %q is not valid", v)
+			return nil, term.Usagef("write it as in --certificate shop.example.com=chain.pem,key.pem", "--certificate %q is not valid", v)
 		}
 		c := standalone.CertificateFiles{Name: name}
 		for path := range strings.SplitSeq(files, ",") {
@@ -83,16 +85,16 @@ func (c *cli) runSingle(ctx context.Context, file string, o standalone.Options, 
 	if metrics != "" {
 		var err error
 		if _, _, err = net.SplitHostPort(metrics); err != nil {
-			return usagef("write it as in --metrics 127.0.0.1:7942", "--metrics %q is not valid", metrics)
+			return term.Usagef("write it as in --metrics 127.0.0.1:7942", "--metrics %q is not valid", metrics)
 		}
 		if shown, err = net.Listen("tcp", metrics); err != nil {
-			return failed(fmt.Errorf("show metrics: %w", err))
+			return advice.Explain(fmt.Errorf("show metrics: %w", err))
 		}
 		defer shown.Close()
 	}
 	calmGC(ctx)
 	s, diags, err := standalone.New(file, o, c.logger(verbose))
-	c.printFound(diags)
+	c.PrintFound(diags)
 	if err != nil {
 		return certificateFailed(err, "")
 	}
@@ -102,30 +104,30 @@ func (c *cli) runSingle(ctx context.Context, file string, o standalone.Options, 
 			return
 		}
 		diags, err := s.Reload()
-		c.printFound(diags)
+		c.PrintFound(diags)
 		if err != nil {
-			c.complain(clean(err.Error()), certificateHint(err)+"the previous configuration stays active; fix the file and send SIGHUP again")
+			c.Complain(term.Clean(err.Error()), certificateHint(err)+"the previous configuration stays active; fix the file and send SIGHUP again")
 			return
 		}
 		blocked := s.Blocked()
 		for _, b := range blocked {
-			fmt.Fprintf(c.errOut, "skein: %s is loaded, except for a listener that opens as soon as it can: %v\n", file, b)
+			fmt.Fprintf(c.ErrOut, "skein: %s is loaded, except for a listener that opens as soon as it can: %v\n", file, b)
 		}
 		if len(blocked) == 0 {
-			fmt.Fprintf(c.errOut, "skein: %s is loaded\n", file)
+			fmt.Fprintf(c.ErrOut, "skein: %s is loaded\n", file)
 		}
 	}, syscall.SIGUSR1, syscall.SIGHUP)()
 	for _, l := range s.Listeners() {
-		fmt.Fprintf(c.errOut, "skein: serving %s on %v\n", l.Protocol(), config.Listener{Addr: l.Addr, Last: l.Last}.Where())
+		fmt.Fprintf(c.ErrOut, "skein: serving %s on %v\n", l.Protocol(), config.Listener{Addr: l.Addr, Last: l.Last}.Where())
 	}
 	if shown != nil {
-		fmt.Fprintf(c.errOut, "skein: metrics on http://%v/metrics\n", shown.Addr())
+		fmt.Fprintf(c.ErrOut, "skein: metrics on http://%v/metrics\n", shown.Addr())
 		mctx, cancel := context.WithCancel(context.WithoutCancel(ctx)) // while it drains, too
 		ended := make(chan struct{})
 		go func() {
 			defer close(ended)
 			if err := s.ServeMetrics(mctx, shown, version().Version); err != nil {
-				c.complain(err.Error(), "")
+				c.Complain(err.Error(), "")
 			}
 		}()
 		defer func() { cancel(); <-ended }()
@@ -136,7 +138,7 @@ func (c *cli) runSingle(ctx context.Context, file string, o standalone.Options, 
 // checkDrain checks what --drain says of an agent's end.
 func checkDrain(d time.Duration) error {
 	if d < 0 {
-		return usagef("use a time, as in 30s; 0s closes open requests at once", "--drain %v is not valid", d)
+		return term.Usagef("use a time, as in 30s; 0s closes open requests at once", "--drain %v is not valid", d)
 	}
 	return nil
 }
@@ -170,5 +172,5 @@ func (c *cli) logger(verbose bool) *slog.Logger {
 	if verbose {
 		level = slog.LevelDebug
 	}
-	return slog.New(slog.NewTextHandler(c.errOut, &slog.HandlerOptions{Level: level}))
+	return slog.New(slog.NewTextHandler(c.ErrOut, &slog.HandlerOptions{Level: level}))
 }

@@ -17,6 +17,8 @@ import (
 	"github.com/skeinlb/skein/api/apitest"
 	"github.com/skeinlb/skein/api/client"
 	"github.com/skeinlb/skein/api/document"
+	"github.com/skeinlb/skein/cmd/skein/internal/term"
+	"github.com/skeinlb/skein/internal/base/advice"
 )
 
 // Exit codes are a promise to scripts. Every error has one, wrapped or not.
@@ -26,10 +28,10 @@ func TestExitCodes(t *testing.T) {
 		want int
 	}{
 		{nil, 0},
-		{silent(2), 2},
+		{term.Silent(2), 2},
 		{errors.New("anything"), 1},
-		{failf("", "no"), 1},
-		{usagef("", "no"), 3},
+		{advice.Errorf("", "no"), 1},
+		{term.Usagef("", "no"), 3},
 		{&document.Error{Code: document.CodeInvalidConfig}, 1},
 		{&document.Error{Code: document.CodeNotFound}, 1},
 		{&document.Error{Code: document.CodeConflict}, 1},
@@ -44,7 +46,7 @@ func TestExitCodes(t *testing.T) {
 		{context.DeadlineExceeded, 1},
 	} {
 		var out bytes.Buffer
-		c := &cli{out: &out, errOut: &out, env: func(string) string { return "" }}
+		c := &cli{Terminal: term.Terminal{Out: &out, ErrOut: &out, Env: func(string) string { return "" }}}
 		if got := c.finish(tt.err); got != tt.want {
 			t.Errorf("%v: exit code %d, want %d", tt.err, got, tt.want)
 		}
@@ -78,12 +80,12 @@ func TestSocketIsFound(t *testing.T) {
 		{[]string{"--socket", path + ".not", "node", "list", "-o", "name"}, path, 4},
 	} {
 		var out, errOut bytes.Buffer
-		c := &cli{out: &out, errOut: &errOut, now: time.Now, outWidth: func() int { return 0 }, env: func(name string) string {
+		c := &cli{Terminal: term.Terminal{Out: &out, ErrOut: &errOut, OutWidth: func() int { return 0 }, Env: func(name string) string {
 			if name == "SKEIN_SOCKET" {
 				return tt.env
 			}
 			return ""
-		}}
+		}}, now: time.Now}
 		if got := c.run(t.Context(), tt.args); got != tt.want || got == 0 && out.String() != "lb1\n" {
 			t.Errorf("%v with SKEIN_SOCKET=%s: exit %d, %s%s", tt.args, tt.env, got, &out, &errOut)
 		}
@@ -122,27 +124,6 @@ func TestWatchGoesOnUntilInterrupted(t *testing.T) {
 	})
 }
 
-// What takes longer than a second is said on a terminal, and taken back.
-func TestProgressIsSaidAfterASecond(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		var errOut bytes.Buffer
-		c := &cli{errOut: &errOut, errTTY: true}
-		p := c.progress("waiting for lb2")
-		time.Sleep(900 * time.Millisecond)
-		p.stop()
-		if errOut.Len() > 0 {
-			t.Errorf("after 900ms: %q", &errOut)
-		}
-		p = c.progress("waiting for lb3")
-		time.Sleep(1100 * time.Millisecond)
-		p.stop()
-		p.stop()
-		if got, want := errOut.String(), "waiting for lb3 ...\r\x1b[K"; got != want {
-			t.Errorf("after 1.1s: %q, want %q", got, want)
-		}
-	})
-}
-
 // Ctrl-C at a question ends the command, although nobody has typed a line, and changes nothing.
 func TestInterruptAtAQuestion(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
@@ -152,11 +133,11 @@ func TestInterruptAtAQuestion(t *testing.T) {
 		c := w.cli(&out, &errOut)
 		typed, nobody := io.Pipe()
 		defer nobody.Close()
-		c.in, c.inTTY = typed, true
+		c.In, c.InTTY = typed, true
 		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 		defer cancel()
-		if code := c.run(ctx, []string{"node", "remove", "lb3"}); code != exitFailed {
-			t.Errorf("exit code %d, want %d", code, exitFailed)
+		if code := c.run(ctx, []string{"node", "remove", "lb3"}); code != term.ExitFailed {
+			t.Errorf("exit code %d, want %d", code, term.ExitFailed)
 		}
 		if !strings.Contains(errOut.String(), "interrupted; nothing was changed") {
 			t.Errorf("said %q", &errOut)

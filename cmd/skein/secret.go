@@ -12,6 +12,8 @@ import (
 
 	"github.com/skeinlb/skein/api/client"
 	"github.com/skeinlb/skein/api/document"
+	"github.com/skeinlb/skein/cmd/skein/internal/term"
+	"github.com/skeinlb/skein/internal/base/advice"
 	"github.com/skeinlb/skein/internal/base/plaintext"
 )
 
@@ -23,13 +25,13 @@ func (c *cli) secretCommand() *cobra.Command {
 		Long: `Passwords, tokens and keys that the configuration uses as secret("NAME"). The cluster stores them encrypted, and no command shows them.
 A new value takes effect on every node immediately, without "skein apply".`,
 	}
-	ls := listCommandOf(c, "List the secrets, and where they are used", (*client.Client).Secrets, func(l *document.SecretList) view {
-		return view{
-			doc: l,
-			draw: func(bool) {
+	ls := listCommandOf(c, "List the secrets, and where they are used", (*client.Client).Secrets, func(l *document.SecretList) term.View {
+		return term.View{
+			Doc: l,
+			Draw: func(bool) {
 				c.drawList(c.secretTable(l.Secrets), l.AsOf, "there are no secrets: `skein secret set NAME` sets one")
 			},
-			names: func() []string { return names(l.Secrets, secretName) },
+			Names: func() []string { return names(l.Secrets, secretName) },
 		}
 	})
 	noun.AddCommand(c.secretSetCommand(), c.secretRollbackCommand(), ls, c.secretRemoveCommand())
@@ -46,10 +48,10 @@ func (c *cli) secretNames(ctx context.Context) []string {
 	return names(l.Secrets, secretName)
 }
 
-func (c *cli) secretTable(secrets []document.SecretStatus) *table {
-	t := newTable("SECRET", "SET", "BY", "USED IN")
+func (c *cli) secretTable(secrets []document.SecretStatus) *term.Table {
+	t := term.NewTable("SECRET", "SET", "BY", "USED IN")
 	for _, s := range secrets {
-		t.row(s.Name, since(c.ago(s.At)), clean(s.By), linesOf(s.Lines))
+		t.Row(s.Name, since(c.ago(s.At)), term.Clean(s.By), linesOf(s.Lines))
 	}
 	return t
 }
@@ -85,16 +87,16 @@ without the line end. It refuses a value that is not valid where the configurati
 			if err != nil {
 				return err
 			}
-			return c.show(view{
-				doc: s,
-				draw: func(bool) {
-					fmt.Fprintf(c.out, "secret %s is set", s.Name)
+			return c.show(term.View{
+				Doc: s,
+				Draw: func(bool) {
+					fmt.Fprintf(c.Out, "secret %s is set", s.Name)
 					if len(s.Lines) > 0 {
-						fmt.Fprintf(c.out, ", which the configuration uses in %s", linesOf(s.Lines))
+						fmt.Fprintf(c.Out, ", which the configuration uses in %s", linesOf(s.Lines))
 					}
-					fmt.Fprintln(c.out)
+					fmt.Fprintln(c.Out)
 				},
-				names: func() []string { return []string{s.Name} },
+				Names: func() []string { return []string{s.Name} },
 			})
 		},
 	}
@@ -113,10 +115,10 @@ func (c *cli) secretRemoveCommand() *cobra.Command {
 			if err != nil {
 				return err
 			}
-			return c.show(view{
-				doc:   s,
-				draw:  func(bool) { fmt.Fprintf(c.out, "secret %s is removed\n", s.Name) },
-				names: func() []string { return []string{s.Name} },
+			return c.show(term.View{
+				Doc:   s,
+				Draw:  func(bool) { fmt.Fprintf(c.Out, "secret %s is removed\n", s.Name) },
+				Names: func() []string { return []string{s.Name} },
 			})
 		},
 	}
@@ -124,16 +126,16 @@ func (c *cli) secretRemoveCommand() *cobra.Command {
 
 // newSecret asks for a value, or reads it from standard input where nobody can be asked.
 func (c *cli) newSecret(name string) (string, error) {
-	if _, terminal := c.in.(*os.File); terminal && c.inTTY {
+	if _, terminal := c.In.(*os.File); terminal && c.InTTY {
 		return c.secret("value of " + name + ": ")
 	}
-	b, err := io.ReadAll(io.LimitReader(c.in, 2*(document.MaxSecret+4))) // UTF-16 with its mark and line end, and one character more
+	b, err := io.ReadAll(io.LimitReader(c.In, 2*(document.MaxSecret+4))) // UTF-16 with its mark and line end, and one character more
 	if err != nil {
-		return "", failed(fmt.Errorf("read the value: %w", err))
+		return "", advice.Explain(fmt.Errorf("read the value: %w", err))
 	}
 	value := string(plaintext.Value(b))
 	if value == "" {
-		return "", failf("write it there, as in `skein secret set "+name+" < FILE`", "a value is needed, and standard input is empty")
+		return "", advice.Errorf("write it there, as in `skein secret set "+name+" < FILE`", "a value is needed, and standard input is empty")
 	}
 	return value, nil
 }

@@ -13,7 +13,9 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/skeinlb/skein/api/document"
+	"github.com/skeinlb/skein/cmd/skein/internal/term"
 	"github.com/skeinlb/skein/config"
+	"github.com/skeinlb/skein/internal/base/advice"
 )
 
 func (c *cli) serverCommand() *cobra.Command {
@@ -65,18 +67,18 @@ max_connections of all nodes, and QUEUE the clients that wait for a server of th
 				if len(l.Servers) == 0 {
 					hint := "`skein backend list` shows all"
 					if len(all) > 0 {
-						hint = "there are " + list(slices.Compact(names(all, func(s document.ServerStatus) string { return s.Backend })))
+						hint = "there are " + term.List(slices.Compact(names(all, func(s document.ServerStatus) string { return s.Backend })))
 					}
-					return failf(hint, "there is no backend %q", a[0])
+					return advice.Errorf(hint, "there is no backend %q", a[0])
 				}
 			}
-			return c.show(view{
-				doc: l,
-				draw: func(wide bool) {
+			return c.show(term.View{
+				Doc: l,
+				Draw: func(wide bool) {
 					c.drawList(c.serverTable(l.Servers, wide), l.AsOf, "no server is configured")
 					c.drawLeftOut(l.LeftOut)
 				},
-				names: func() []string { return names(l.Servers, serverName) },
+				Names: func() []string { return names(l.Servers, serverName) },
 			})
 		},
 	}
@@ -85,16 +87,16 @@ max_connections of all nodes, and QUEUE the clients that wait for a server of th
 // drawLeftOut lists the entries of sources that are not used as servers.
 func (c *cli) drawLeftOut(all []document.LeftOut) {
 	if len(all) > 0 {
-		fmt.Fprintln(c.out)
+		fmt.Fprintln(c.Out)
 	}
 	for _, o := range all {
-		fmt.Fprintln(c.out, clean(fmt.Sprintf("%s/%s leaves out entries of %s: %s", o.Backend, o.Servers, o.Source, o.Entries)))
+		fmt.Fprintln(c.Out, term.Clean(fmt.Sprintf("%s/%s leaves out entries of %s: %s", o.Backend, o.Servers, o.Source, o.Entries)))
 	}
 }
 
 func serverName(s document.ServerStatus) string { return s.Backend + "/" + s.Name }
 
-func (c *cli) serverTable(servers []document.ServerStatus, wide bool) *table {
+func (c *cli) serverTable(servers []document.ServerStatus, wide bool) *term.Table {
 	failing := slices.ContainsFunc(servers, func(s document.ServerStatus) bool { return len(s.Errors) > 0 })
 	classes := newClassColumns(wide, slices.ContainsFunc(servers, func(s document.ServerStatus) bool { return s.Responses.Status5xx > 0 }))
 	limits := wide || anyWaiting(servers)
@@ -117,8 +119,8 @@ func (c *cli) serverTable(servers []document.ServerStatus, wide bool) *table {
 		head = append(head, "FROM")
 	}
 	head = append(head, "WHY")
-	t := newTable(head...)
-	t.spare = []string{"CAUSES", "FROM", "ADDRESS", "REQUESTS", "WEIGHT"}
+	t := term.NewTable(head...)
+	t.Spare = []string{"CAUSES", "FROM", "ADDRESS", "REQUESTS", "WEIGHT"}
 	for _, s := range servers {
 		weight := strconv.Itoa(s.Weight)
 		if s.WeightSet && s.Source != "" {
@@ -141,9 +143,9 @@ func (c *cli) serverTable(servers []document.ServerStatus, wide bool) *table {
 			cells = append(cells, map[bool]string{true: "yes", false: "no"}[s.Backup])
 		}
 		if discovered {
-			cells = append(cells, clean(serverOrigin(&s)))
+			cells = append(cells, term.Clean(serverOrigin(&s)))
 		}
-		t.row(append(cells, c.serverWhy(&s))...)
+		t.Row(append(cells, c.serverWhy(&s))...)
 	}
 	return t
 }
@@ -165,16 +167,16 @@ func causes(errors map[string]uint64) string {
 	return strings.Join(names, ", ")
 }
 
-func serverCell(s document.ServerState) cell {
+func serverCell(s document.ServerState) term.Cell {
 	switch s {
 	case document.ServerUp:
-		return toned(good, string(s))
+		return term.Toned(term.Good, string(s))
 	case document.ServerDown:
-		return toned(bad, string(s))
+		return term.Toned(term.Bad, string(s))
 	case document.ServerUnchecked:
-		return cell{text: string(s)}
+		return term.Cell{Text: string(s)}
 	}
-	return toned(warn, string(s))
+	return term.Toned(term.Warn, string(s))
 }
 
 // serverWhy says what is behind a server's state.
@@ -184,14 +186,14 @@ func (c *cli) serverWhy(s *document.ServerStatus) string {
 	case document.ServerDrain, document.ServerDisabled:
 		set := strings.TrimPrefix(strings.TrimSpace(adminWords(c, s)), ", ")
 		if why == "" {
-			return clean(set)
+			return term.Clean(set)
 		}
-		return clean(set + "; down: " + why)
+		return term.Clean(set + "; down: " + why)
 	case document.ServerDown:
-		return clean(strings.TrimSpace(c.sinceSeen(s) + ": " + why))
+		return term.Clean(strings.TrimSpace(c.sinceSeen(s) + ": " + why))
 	}
 	parts := []string{choiceWords(s), why, c.trafficWords(s)}
-	return clean(strings.Join(slices.DeleteFunc(parts, func(p string) bool { return p == "" }), "; "))
+	return term.Clean(strings.Join(slices.DeleteFunc(parts, func(p string) bool { return p == "" }), "; "))
 }
 
 // plainServerName returns BACKEND/SERVER for a site and an address as a configuration spells them.
@@ -211,7 +213,7 @@ func plainServerName(word string) string {
 func splitServer(word string) (backend, server string, err error) {
 	backend, server, ok := strings.Cut(word, "/")
 	if !ok || backend == "" || server == "" {
-		return "", "", usagef("name it BACKEND/SERVER, as `skein server list -o name` does", "%q is not the name of a server", word)
+		return "", "", term.Usagef("name it BACKEND/SERVER, as `skein server list -o name` does", "%q is not the name of a server", word)
 	}
 	return backend, server, nil
 }
@@ -251,7 +253,7 @@ func (c *cli) serverWeightCommand() *cobra.Command {
 			if a[1] != "file" {
 				n, err := strconv.Atoi(a[1])
 				if err != nil || n < 0 || n > 256 {
-					return usagef("a weight is a number from 0 to 256, or the word file", "weight %q is not valid", a[1])
+					return term.Usagef("a weight is a number from 0 to 256, or the word file", "weight %q is not valid", a[1])
 				}
 				weight = n
 			}
@@ -301,12 +303,12 @@ func (c *cli) setServers(cmd *cobra.Command, words []string, req document.Server
 	if err != nil {
 		return err
 	}
-	return c.show(view{
-		isState: true,
-		doc: struct {
+	return c.show(term.View{
+		IsState: true,
+		Doc: struct {
 			Servers []document.ServerStatus `json:"servers"`
 		}{done},
-		draw:  func(wide bool) { c.drawTable(c.serverTable(done, wide)) },
-		names: func() []string { return names(done, serverName) },
+		Draw:  func(wide bool) { c.DrawTable(c.serverTable(done, wide)) },
+		Names: func() []string { return names(done, serverName) },
 	})
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/skeinlb/skein/api/document"
+	"github.com/skeinlb/skein/cmd/skein/internal/term"
 	"github.com/skeinlb/skein/config"
 )
 
@@ -49,7 +50,7 @@ func resolveServers(c *cli, cmd *cobra.Command, words []string) (all []string, e
 			return nil, err
 		}
 		if len(found) == 0 {
-			return nil, usagef("`skein server list` shows all; name one by its address, or as BACKEND/SERVER", "no server has the address %q", word)
+			return nil, term.Usagef("`skein server list` shows all; name one by its address, or as BACKEND/SERVER", "no server has the address %q", word)
 		}
 		all = append(all, slices.DeleteFunc(found, func(name string) bool { return slices.Contains(all, name) })...)
 	}

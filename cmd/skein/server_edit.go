@@ -9,7 +9,9 @@ import (
 
 	"github.com/skeinlb/skein/api/client"
 	"github.com/skeinlb/skein/api/document"
+	"github.com/skeinlb/skein/cmd/skein/internal/term"
 	"github.com/skeinlb/skein/config"
+	"github.com/skeinlb/skein/internal/base/advice"
 )
 
 const editHelp = `The command changes the configuration's text and applies it. Several of these commands can run
@@ -25,7 +27,7 @@ func (c *cli) serverAddCommand() *cobra.Command {
 		Args:  args("BACKEND[/SERVER]", "ADDRESS"),
 		RunE: func(cmd *cobra.Command, a []string) error {
 			if weight < 0 || weight > 256 {
-				return usagef("", "weight %d is not between 1 and 256", weight)
+				return term.Usagef("", "weight %d is not between 1 and 256", weight)
 			}
 			if !strings.Contains(plainServerName(a[0]), "/") {
 				if err := c.requireBackend(cmd, a[0]); err != nil {
@@ -59,7 +61,7 @@ func (c *cli) requireBackend(cmd *cobra.Command, name string) error {
 			return nil
 		}
 	}
-	return usagef("name a backend or a site, or a backend and a server as in shop/web4", "there is no backend or site %q", name)
+	return term.Usagef("name a backend or a site, or a backend and a server as in shop/web4", "there is no backend or site %q", name)
 }
 
 func (c *cli) serverRemoveCommand() *cobra.Command {
@@ -86,12 +88,12 @@ func (c *cli) editServers(cmd *cobra.Command, name, message, verb string, send f
 	name = plainServerName(name)
 	backend, server, both := strings.Cut(name, "/")
 	if !both || backend == "" || server == "" {
-		return usagef("write it as shop/web4", "%q is not the name of a backend and a server", name)
+		return term.Usagef("write it as shop/web4", "%q is not the name of a backend and a server", name)
 	}
 	// The API takes 500 bytes of a reason; pipelines pass on whole commit messages.
 	reason := strings.ToValidUTF8(message[:min(len(message), 500)], "")
 	done, err := change(c, cmd, applyTimeout, func(ctx context.Context) (*document.ServerEdited, error) {
-		defer c.progress("waiting for the nodes to load it").stop()
+		defer c.Progress("waiting for the nodes to load it").Stop()
 		return send(client.WithMessage(ctx, reason), backend, server)
 	})
 	ctx, cancel := context.WithTimeout(cmd.Context(), applyTimeout)
@@ -103,9 +105,9 @@ func (c *cli) editServers(cmd *cobra.Command, name, message, verb string, send f
 	}
 	doc := applyDoc{Revision: done.Revision, BasedOn: done.BasedOn, Changes: done.Changes, Nodes: []document.NodeApplied{}}
 	if !c.outcome.Changed {
-		return c.show(view{doc: doc, names: func() []string { return []string{fmt.Sprint(doc.Revision)} }})
+		return c.show(term.View{Doc: doc, Names: func() []string { return []string{fmt.Sprint(doc.Revision)} }})
 	}
-	if !c.machine() {
+	if !c.Machine() {
 		c.drawApplying(doc.Changes)
 	}
 	return c.followApply(ctx, &doc, func(event func(document.ApplyEvent)) error {
@@ -128,12 +130,12 @@ func (c *cli) editText(cmd *cobra.Command, backend, server, message string, edit
 	}
 	text, err := edit([]byte(now.Text), backend, server)
 	if err != nil {
-		return failf("`skein server list` shows all; `skein show > FILE` and `skein apply FILE` change the rest", "%v", err)
+		return advice.Errorf("`skein server list` shows all; `skein show > FILE` and `skein apply FILE` change the rest", "%v", err)
 	}
 	conf, found := config.ParseNext("configuration", text, func() []byte { return []byte(now.Text) })
 	if conf == nil {
-		c.printFound(found)
-		return failf("", "the configuration would not be valid; nothing was changed")
+		c.PrintFound(found)
+		return advice.Errorf("", "the configuration would not be valid; nothing was changed")
 	}
 	base := now.Revision.Number
 	doc := applyDoc{Revision: base, BasedOn: base, Nodes: []document.NodeApplied{}}

@@ -6,6 +6,7 @@ import (
 	"strconv"
 
 	"github.com/skeinlb/skein/api/document"
+	"github.com/skeinlb/skein/cmd/skein/internal/term"
 )
 
 // classColumns chooses the classes of status that a table shows: all with -o wide, and otherwise 5xx
@@ -29,9 +30,9 @@ func (cc classColumns) heads(suffix string) []string {
 func (cc classColumns) cells(c document.StatusClasses, format func(float64) string) (cells []any) {
 	for _, class := range cc {
 		n := []float64{c.Status2xx, c.Status3xx, c.Status4xx, c.Status5xx}[class-2]
-		one := cell{text: format(n)}
+		one := term.Cell{Text: format(n)}
 		if class == 5 && n > 0 {
-			one.tone = warn
+			one.Tone = term.Warn
 		}
 		cells = append(cells, one)
 	}
@@ -46,9 +47,9 @@ func anyWaiting(servers []document.ServerStatus) bool {
 
 // limitCells are a server's max_connections, and the clients that wait for its backend.
 func limitCells(limit int, waiting int64) []any {
-	queue := cell{text: strconv.FormatInt(waiting, 10)}
+	queue := term.Cell{Text: strconv.FormatInt(waiting, 10)}
 	if waiting > 0 {
-		queue.tone = warn
+		queue.Tone = term.Warn
 	}
 	if limit == 0 {
 		return []any{"", queue}

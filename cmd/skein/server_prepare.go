@@ -8,7 +8,9 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/skeinlb/skein/cmd/skein/internal/term"
 	"github.com/skeinlb/skein/config"
+	"github.com/skeinlb/skein/internal/base/advice"
 )
 
 // preparation is what the servers of a backend need for direct server return.
@@ -37,7 +39,7 @@ shell script for root on that server. This command changes nothing.`,
 			if err != nil {
 				return err
 			}
-			return c.show(view{doc: p, draw: func(bool) { fmt.Fprint(c.out, p.script()) }, names: func() []string { return []string{p.Backend} }})
+			return c.show(term.View{Doc: p, Draw: func(bool) { fmt.Fprint(c.Out, p.script()) }, Names: func() []string { return []string{p.Backend} }})
 		},
 	}
 	cmd.Flags().StringVarP(&file, "file", "f", "", "a configuration file instead of the cluster's")
@@ -48,13 +50,13 @@ func prepareServer(conf *config.Config, name string) (p preparation, err error) 
 	backend, server, one := strings.Cut(name, "/")
 	b := conf.Backend(backend)
 	if b == nil {
-		return p, failf("`skein backend list` shows all", "there is no backend %q", backend)
+		return p, advice.Errorf("`skein backend list` shows all", "there is no backend %q", backend)
 	}
 	// The servers that come from DNS have names that begin with that of their block.
 	if one && !slices.ContainsFunc(b.Servers, func(s *config.Server) bool {
 		return s.Name == server || s.Host != "" && strings.HasPrefix(server, s.Name)
 	}) {
-		return p, failf("`skein server list "+backend+"` shows all", "backend %q has no server %q", backend, server)
+		return p, advice.Errorf("`skein server list "+backend+"` shows all", "backend %q has no server %q", backend, server)
 	}
 	p.Backend = backend
 	var addrs []netip.Addr
@@ -71,7 +73,7 @@ func prepareServer(conf *config.Config, name string) (p preparation, err error) 
 		}
 	}
 	if len(addrs) == 0 {
-		return p, failf(`with "proxy" and "nat", servers need no change`, `no frontend forwards to backend %q with forwarding = "direct"`, backend)
+		return p, advice.Errorf(`with "proxy" and "nat", servers need no change`, `no frontend forwards to backend %q with forwarding = "direct"`, backend)
 	}
 	slices.SortFunc(p.Listeners, netip.AddrPort.Compare)
 	slices.SortFunc(addrs, netip.Addr.Compare)

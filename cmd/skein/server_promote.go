@@ -7,6 +7,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/skeinlb/skein/api/document"
+	"github.com/skeinlb/skein/cmd/skein/internal/term"
 )
 
 func serverPromoteCommand(c *cli) *cobra.Command {
@@ -28,11 +29,11 @@ connections to the previous server. The command returns when the nodes use the n
 			if err != nil {
 				return err
 			}
-			return c.show(view{
-				isState: true,
-				doc:     s,
-				draw:    func(wide bool) { c.drawTable(c.serverTable([]document.ServerStatus{*s}, wide)) },
-				names:   func() []string { return []string{serverName(*s)} },
+			return c.show(term.View{
+				IsState: true,
+				Doc:     s,
+				Draw:    func(wide bool) { c.DrawTable(c.serverTable([]document.ServerStatus{*s}, wide)) },
+				Names:   func() []string { return []string{serverName(*s)} },
 			})
 		},
 	}

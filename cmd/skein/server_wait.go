@@ -10,6 +10,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/skeinlb/skein/api/document"
+	"github.com/skeinlb/skein/cmd/skein/internal/term"
 	"github.com/skeinlb/skein/config"
 )
 
@@ -37,7 +38,7 @@ func (w *serverWait) addFlags(cmd *cobra.Command) {
 
 func (w *serverWait) check(cmd *cobra.Command) error {
 	if cmd.Flags().Changed("timeout") && (!w.on || w.timeout <= 0) {
-		return usagef("use for example --wait --timeout 2m", "--timeout needs --wait, and a time above 0")
+		return term.Usagef("use for example --wait --timeout 2m", "--timeout needs --wait, and a time above 0")
 	}
 	return nil
 }
@@ -47,7 +48,7 @@ func (w *serverWait) run(ctx context.Context, c *cli, servers []document.ServerS
 	w.begin = c.now()
 	ctx, cancel := context.WithTimeout(ctx, w.timeout)
 	defer cancel()
-	defer c.progress("waiting for the servers").stop()
+	defer c.Progress("waiting for the servers").Stop()
 	var index uint64 // of the log, with the change
 	why, calm := "the agent does not respond", 0
 	for {
@@ -75,7 +76,7 @@ func (w *serverWait) run(ctx context.Context, c *cli, servers []document.ServerS
 			if why == "" {
 				return nil
 			}
-			return &refusal{code: exitDifference, what: fmt.Sprintf("after %v, %s", w.timeout, clean(why)), hint: "the change remains in effect; see `skein server list`"}
+			return &term.Error{Code: term.ExitDifference, What: fmt.Sprintf("after %v, %s", w.timeout, term.Clean(why)), Hint: "the change remains in effect; see `skein server list`"}
 		}
 	}
 }

@@ -170,7 +170,7 @@ func (c *cli) service(ctx context.Context) service {
 		return parseService("", "")
 	}
 	s := findService(ctx)
-	if name := c.env(rights.UserEnv); name != "" && !s.isInstalled {
+	if name := c.Env(rights.UserEnv); name != "" && !s.isInstalled {
 		s.user, s.fallsBack = name, c.mayStayRoot()
 	}
 	return s

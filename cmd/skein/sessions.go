@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/skeinlb/skein/api/document"
+	"github.com/skeinlb/skein/cmd/skein/internal/term"
 )
 
 // drainsFor describes how long the connections of a moved address may last.
@@ -41,9 +42,9 @@ func sessionsOf(r *document.NodeReport) (s sessions) {
 func (c *cli) warnOfSessions(r *document.NodeReport, drain time.Duration) {
 	s := sessionsOf(r)
 	if s.tcp > 0 {
-		fmt.Fprintf(c.errOut, "%s has %s. Each is closed after %v, unless it ends before.\n", r.Name, count(s.tcp, "TCP session"), drain)
+		fmt.Fprintf(c.ErrOut, "%s has %s. Each is closed after %v, unless it ends before.\n", r.Name, term.Count(s.tcp, "TCP session"), drain)
 	}
 	if s.http > 0 {
-		fmt.Fprintf(c.errOut, "%s has %s. WebSockets and responses that last longer than %v are closed.\n", r.Name, count(s.http, "HTTP connection"), drain)
+		fmt.Fprintf(c.ErrOut, "%s has %s. WebSockets and responses that last longer than %v are closed.\n", r.Name, term.Count(s.http, "HTTP connection"), drain)
 	}
 }

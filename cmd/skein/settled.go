@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/skeinlb/skein/api/document"
+	"github.com/skeinlb/skein/cmd/skein/internal/term"
 )
 
 const (
@@ -22,14 +23,14 @@ const (
 // settle waits until clients can reach what changes name, and says so when they cannot: every virtual address is held, and some host has each
 // other one. A program that reads along is not kept waiting: the document that it gets is about the nodes.
 func (c *cli) settle(ctx context.Context, changes []document.Change) error {
-	if c.machine() {
+	if c.Machine() {
 		return nil
 	}
 	held, bound := c.awaitHolders(ctx, changedVIPs(changes)), c.allBound(ctx, changedFrontends(changes))
 	if held && bound {
 		return nil
 	}
-	return silent(exitDifference)
+	return term.Silent(term.ExitDifference)
 }
 
 // allBound reports whether some node has each address that the changed frontends listen on, and names those that none has.
@@ -44,7 +45,7 @@ func (c *cli) allBound(ctx context.Context, frontends []string) bool {
 	ok := true
 	for _, a := range s.Absent() {
 		if slices.Contains(frontends, a.Frontend) {
-			c.complain(a.Words())
+			c.Complain(a.Words())
 			ok = false
 		}
 	}
@@ -58,8 +59,8 @@ func (c *cli) awaitHolders(ctx context.Context, vips []string) bool {
 	}
 	ctx, cancel := context.WithTimeout(ctx, settleWait)
 	defer cancel()
-	waiting := c.progress("waiting for a node to hold " + list(vips))
-	defer waiting.stop()
+	waiting := c.Progress("waiting for a node to hold " + term.List(vips))
+	defer waiting.Stop()
 	tick := time.NewTicker(settleLook)
 	defer tick.Stop()
 	var open []document.VIPStatus
@@ -79,7 +80,7 @@ func (c *cli) awaitHolders(ctx context.Context, vips []string) bool {
 		case <-ctx.Done():
 		}
 	}
-	waiting.stop()
+	waiting.Stop()
 	for _, v := range open {
 		what := fmt.Sprintf("vip %q has no active node after %v: it is not assigned yet", v.Name, settleWait)
 		if why := unableEverywhere(last, v.Name); why != "" {
@@ -87,7 +88,7 @@ func (c *cli) awaitHolders(ctx context.Context, vips []string) bool {
 		} else if v.Placed != "" {
 			what = fmt.Sprintf("vip %q has no active node after %v: it is assigned to %s", v.Name, settleWait, v.Placed)
 		}
-		c.complain(what, fmt.Sprintf("`skein vip explain %s` gives the reason", v.Name))
+		c.Complain(what, fmt.Sprintf("`skein vip explain %s` gives the reason", v.Name))
 	}
 	return false
 }

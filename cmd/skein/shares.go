@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"github.com/skeinlb/skein/api/document"
+	"github.com/skeinlb/skein/cmd/skein/internal/term"
 )
 
 // shareWords describes a node's part in a VIP with spread.
@@ -16,7 +17,7 @@ func shareWords(s document.Share) string {
 		words += fmt.Sprintf(", %d open", s.Connections)
 	}
 	if s.Why != "" {
-		words += ": " + clean(s.Why)
+		words += ": " + term.Clean(s.Why)
 	}
 	return words
 }

@@ -10,6 +10,7 @@ import (
 
 	"github.com/skeinlb/skein/api/client"
 	"github.com/skeinlb/skein/api/document"
+	"github.com/skeinlb/skein/cmd/skein/internal/term"
 	"github.com/skeinlb/skein/internal/admin/sitehealth"
 )
 
@@ -28,11 +29,11 @@ type listedSite struct {
 func (c *cli) siteCommand() *cobra.Command {
 	noun := &cobra.Command{Use: "site", Short: "Sites: their health, traffic and certificates", GroupID: groupObjects}
 	const about = "List the sites with their health, their certificates and their traffic of 15 minutes"
-	noun.AddCommand(listCommandOf(c, about, listSites, func(l *siteList) view {
-		return view{
-			doc:   l,
-			draw:  func(bool) { c.drawSites(l) },
-			names: func() []string { return names(l.Sites, func(s listedSite) string { return s.Name }) },
+	noun.AddCommand(listCommandOf(c, about, listSites, func(l *siteList) term.View {
+		return term.View{
+			Doc:   l,
+			Draw:  func(bool) { c.drawSites(l) },
+			Names: func() []string { return names(l.Sites, func(s listedSite) string { return s.Name }) },
 		}
 	}))
 	return noun
@@ -68,41 +69,41 @@ func listSites(node *client.Client, ctx context.Context) (*siteList, error) {
 }
 
 func (c *cli) drawSites(l *siteList) {
-	t := newTable("SITE", "STATE", "SERVERS", "CERTIFICATE", "REQUESTS (15m)", "FAILED")
+	t := term.NewTable("SITE", "STATE", "SERVERS", "CERTIFICATE", "REQUESTS (15m)", "FAILED")
 	for _, site := range l.Sites {
 		requests, failed := "", ""
 		if o := site.Traffic; o != nil {
 			requests, failed = fmt.Sprint(o.Requests), fmt.Sprint(o.Failed)
 		}
 		state, servers, certificate := healthCells(site.Site)
-		t.row(site.Name, state, servers, certificate, requests, failed)
+		t.Row(site.Name, state, servers, certificate, requests, failed)
 	}
 	c.drawList(t, l.AsOf, "no site is configured; `skein backend list` shows the backends of frontends")
 	for _, m := range l.Missing {
-		fmt.Fprintf(c.out, "The traffic of %s is missing: %s.\n", m.Node, clean(m.Why))
+		fmt.Fprintf(c.Out, "The traffic of %s is missing: %s.\n", m.Node, term.Clean(m.Why))
 	}
 }
 
-func healthCells(site sitehealth.Site) (state, servers, certificate cell) {
-	state = toned(bad, string(site.State))
+func healthCells(site sitehealth.Site) (state, servers, certificate term.Cell) {
+	state = term.Toned(term.Bad, string(site.State))
 	switch site.State {
 	case sitehealth.OK:
-		state.tone = good
+		state.Tone = term.Good
 	case sitehealth.Degraded:
-		state.tone = warn
+		state.Tone = term.Warn
 	default:
 	}
 	if site.Servers > 0 {
-		servers = toned(plain, fmt.Sprintf("%d of %d", site.Usable, site.Servers))
+		servers = term.Toned(term.Plain, fmt.Sprintf("%d of %d", site.Usable, site.Servers))
 	}
 	switch first := site.Certificate; {
 	case first == nil:
 	case first.NotAfter.IsZero():
-		certificate = toned(bad, "not issued yet")
+		certificate = term.Toned(term.Bad, "not issued yet")
 	case first.DaysLeft < 0:
-		certificate = toned(bad, "expired")
+		certificate = term.Toned(term.Bad, "expired")
 	default:
-		certificate = toned(plain, count(first.DaysLeft, "day")+" left")
+		certificate = term.Toned(term.Plain, term.Count(first.DaysLeft, "day")+" left")
 	}
 	return state, servers, certificate
 }

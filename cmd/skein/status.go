@@ -11,6 +11,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/skeinlb/skein/api/document"
+	"github.com/skeinlb/skein/cmd/skein/internal/term"
 	"github.com/skeinlb/skein/internal/fact"
 )
 
@@ -30,7 +31,7 @@ The exit code is 0 when everything works, and 2 when something is degraded or do
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			c.warnOfNodeFile()
 			if watch {
-				return c.watch(cmd.Context(), func(s *document.Status) view { return c.statusView(cmd.Context(), s) })
+				return c.watch(cmd.Context(), func(s *document.Status) term.View { return c.statusView(cmd.Context(), s) })
 			}
 			ctx, cancel := bounded(cmd)
 			defer cancel()
@@ -42,7 +43,7 @@ The exit code is 0 when everything works, and 2 when something is degraded or do
 				return err
 			}
 			if s.Verdict != document.OK {
-				return silent(exitDifference)
+				return term.Silent(term.ExitDifference)
 			}
 			return nil
 		},
@@ -51,48 +52,48 @@ The exit code is 0 when everything works, and 2 when something is degraded or do
 	return cmd
 }
 
-func (c *cli) statusView(ctx context.Context, s *document.Status) view {
-	return view{
-		doc:   s,
-		draw:  func(wide bool) { c.drawStatus(s, newSitePage(ctx, c, s), wide) },
-		names: func() []string { return []string{string(s.Verdict)} },
+func (c *cli) statusView(ctx context.Context, s *document.Status) term.View {
+	return term.View{
+		Doc:   s,
+		Draw:  func(wide bool) { c.drawStatus(s, newSitePage(ctx, c, s), wide) },
+		Names: func() []string { return []string{string(s.Verdict)} },
 	}
 }
 
 // drawStatus is the page. It is read at three in the morning: what is wrong comes first, and every table below says who and why.
 // sites may be nil.
 func (c *cli) drawStatus(s *document.Status, sites *sitePage, wide bool) {
-	var first []*table
+	var first []*term.Table
 	if sites != nil {
 		first = append(first, sites.siteTable())
 	}
 	if sites != nil && !wide {
 		s, first = sites.rest(), append(first, sites.serverTable())
 	}
-	p := painter(c.color(c.outTTY))
+	p := term.Painter(c.Color(c.OutTTY))
 	c.drawVerdict(s, p)
-	fmt.Fprintln(c.out)
+	fmt.Fprintln(c.Out)
 	c.drawFacts(s, p)
 	for _, section := range append(first, c.nodeTable(s.Nodes, wide), c.vipTable(s.VIPs, wide), bgpTable(s.Nodes, c.ago), c.backendTable(s.Backends, wide), c.certificateTable(s.Certificates, wide)) {
-		if len(section.rows) > 0 {
-			fmt.Fprintln(c.out)
-			c.drawTable(section)
+		if section.Len() > 0 {
+			fmt.Fprintln(c.Out)
+			c.DrawTable(section)
 		}
 	}
 	if len(s.Alarms) > 0 {
-		fmt.Fprintln(c.out)
-		c.drawTable(alarmTable(s.Alarms))
+		fmt.Fprintln(c.Out)
+		c.DrawTable(alarmTable(s.Alarms))
 	}
 }
 
 // drawVerdict writes the verdict in words, and the reasons below one another.
-func (c *cli) drawVerdict(s *document.Status, p painter) {
-	word, t := "OK", good
+func (c *cli) drawVerdict(s *document.Status, p term.Painter) {
+	word, t := "OK", term.Good
 	switch s.Verdict {
 	case document.Degraded:
-		word, t = "DEGRADED", warn
+		word, t = "DEGRADED", term.Warn
 	case document.Down:
-		word, t = "DOWN", bad
+		word, t = "DOWN", term.Bad
 	}
 	var reasons []string
 	add := func(line string) {
@@ -111,28 +112,28 @@ func (c *cli) drawVerdict(s *document.Status, p painter) {
 	if len(reasons) == 0 && s.NoFileRuns() {
 		reasons = []string{"clients are served, but no host's file has the running configuration"}
 	} else if len(reasons) == 0 && len(s.Alarms) > 0 {
-		reasons = []string{"clients are served; " + count(len(s.Alarms), "warning")}
+		reasons = []string{"clients are served; " + term.Count(len(s.Alarms), "warning")}
 	} else if len(reasons) == 0 {
 		reasons = []string{"everything runs as configured"}
 	}
 	room := 0
-	if w := c.outWidth(); w > 0 {
+	if w := c.OutWidth(); w > 0 {
 		room = max(w-len(word)-2, 20)
 	}
-	lead := p.paint(t, word+":")
+	lead := p.Paint(t, word+":")
 	for _, r := range reasons {
-		for _, line := range wrap(clean(r), room) {
-			fmt.Fprintf(c.out, "%s %s\n", lead, line)
+		for _, line := range term.Wrap(term.Clean(r), room) {
+			fmt.Fprintf(c.Out, "%s %s\n", lead, line)
 			lead = strings.Repeat(" ", len(word)+1)
 		}
 	}
 }
 
 // drawFacts writes what concerns the cluster as a whole, one fact a line.
-func (c *cli) drawFacts(s *document.Status, p painter) {
+func (c *cli) drawFacts(s *document.Status, p term.Painter) {
 	fact := func(name, format string, args ...any) {
-		for _, line := range wrap(fmt.Sprintf(format, args...), c.outWidth()-9) {
-			fmt.Fprintf(c.out, "%s %s\n", p.paint(dim, fmt.Sprintf("%-8s", name)), line)
+		for _, line := range term.Wrap(fmt.Sprintf(format, args...), c.OutWidth()-9) {
+			fmt.Fprintf(c.Out, "%s %s\n", p.Paint(term.Dim, fmt.Sprintf("%-8s", name)), line)
 			name = ""
 		}
 	}
@@ -145,34 +146,34 @@ func (c *cli) drawFacts(s *document.Status, p painter) {
 		leader += ", but " + s.AsOf.Node + " gets no changes from it"
 	}
 	if s.AsOf.Leader == "" {
-		quorum = p.paint(bad, "no quorum")
+		quorum = p.Paint(term.Bad, "no quorum")
 	}
-	voters := fmt.Sprintf(": %d of %s up, %d required", s.Cluster.Alive, count(s.Cluster.Voters, "voter"), s.Cluster.Needed)
+	voters := fmt.Sprintf(": %d of %s up, %d required", s.Cluster.Alive, term.Count(s.Cluster.Voters, "voter"), s.Cluster.Needed)
 	if s.Cluster.Voters == 0 || !slices.ContainsFunc(s.Nodes, func(n document.NodeStatus) bool { return n.Name == s.AsOf.Node }) {
 		voters = "" // The node has just started, or has been removed.
 	}
 	if s.Cluster.TakesOver {
-		fact("cluster", "%s", clean(twoHostsWords(s)))
+		fact("cluster", "%s", term.Clean(twoHostsWords(s)))
 	} else if len(s.Nodes) == 2 {
-		fact("cluster", "%s; %s", clean(twoHostsWords(s)), leader)
+		fact("cluster", "%s; %s", term.Clean(twoHostsWords(s)), leader)
 	} else {
 		fact("cluster", "%s%s; %s", quorum, voters, leader)
 	}
 	if pair := s.Cluster.Pair; pair != nil {
 		fact("pair", "%s", pairWords(pair))
 	} else if words := s.MajorityWords(); words != "" {
-		fact("policy", "%s", clean(words))
+		fact("policy", "%s", term.Clean(words))
 	}
 	if words := s.FailoverWords(); words != "" {
 		if ms := s.Cluster.FailoverAfterMs; ms > 0 {
 			words += fmt.Sprintf(" (failover_after = %v)", time.Duration(ms)*time.Millisecond)
 		}
-		fact("failover", "%s", clean(words))
+		fact("failover", "%s", term.Clean(words))
 	}
 	fact("config", "%s", c.revisionWords(s.Revision))
 	for _, n := range s.Nodes {
 		if n.Name == s.AsOf.Node && n.Report != nil && n.Report.Page != "" && adminPortClosed(n.Report) == nil {
-			fact("admin", "dashboard at %s", clean(n.Report.Page))
+			fact("admin", "dashboard at %s", term.Clean(n.Report.Page))
 		}
 	}
 	fact("as of", "%s, index %d, asked %s", s.AsOf.At.Format("2006-01-02 15:04:05"), s.AsOf.Index, s.AsOf.Node)
@@ -218,7 +219,7 @@ func (c *cli) revisionWords(r document.Revision) string {
 	}
 	s := fmt.Sprintf("revision %d", r.Number)
 	if r.Author != "" {
-		s += " by " + clean(r.Author)
+		s += " by " + term.Clean(r.Author)
 	}
 	if !r.At.IsZero() {
 		s += ", " + since(c.ago(r.At))
@@ -237,23 +238,23 @@ func since(span string) string {
 	return span + " ago"
 }
 
-func alarmTable(alarms []document.Alarm) *table {
-	t := newTable("ALARM", "WHAT")
+func alarmTable(alarms []document.Alarm) *term.Table {
+	t := term.NewTable("ALARM", "WHAT")
 	for _, a := range alarms {
-		tn := warn
+		tn := term.Warn
 		if a.Severity == document.Critical {
-			tn = bad
+			tn = term.Bad
 		}
-		t.row(toned(tn, string(a.Severity)), clean(a.Text()))
+		t.Row(term.Toned(tn, string(a.Severity)), term.Clean(a.Text()))
 		if a.Hint != "" {
-			t.note(plain, "-> "+clean(a.Hint))
+			t.Note(term.Plain, "-> "+term.Clean(a.Hint))
 		}
 	}
 	return t
 }
 
 // nodeTable draws members. A node's trouble stands below it.
-func (c *cli) nodeTable(nodes []document.NodeStatus, wide bool) *table {
+func (c *cli) nodeTable(nodes []document.NodeStatus, wide bool) *term.Table {
 	head := []string{"NODE", "STATE", "ROLE", "RAFT", "CONFIG", "UP", "HOLDS"}
 	mixed := mixedVersions(nodes)
 	switch {
@@ -262,14 +263,14 @@ func (c *cli) nodeTable(nodes []document.NodeStatus, wide bool) *table {
 	case mixed:
 		head = []string{"NODE", "STATE", "ROLE", "RAFT", "CONFIG", "UP", "VERSION", "LEVEL", "HOLDS"}
 	}
-	t := newTable(head...)
+	t := term.NewTable(head...)
 	for _, n := range nodes {
 		tn := nodeTones[n.State()]
 		part := raftWord(&n)
 		if len(nodes) == 2 && !wide && !n.Leader {
 			part = "follower" // Which of two votes is no concern of the operator.
 		}
-		cells := []any{n.Name, toned(tn, n.State()), n.Role, part}
+		cells := []any{n.Name, term.Toned(tn, n.State()), n.Role, part}
 		r := n.Report
 		if r == nil {
 			r = &document.NodeReport{}
@@ -299,18 +300,18 @@ func (c *cli) nodeTable(nodes []document.NodeStatus, wide bool) *table {
 			gate, _, _ := strings.Cut(r.Guard.Gate, ":")
 			cells = append(cells, n.Address, r.Version, level, hb, gate, applied, fsync)
 		}
-		t.row(append(cells, strings.Join(n.Holds, ", "))...)
+		t.Row(append(cells, strings.Join(n.Holds, ", "))...)
 		if n.Summary != "" {
-			t.note(tn, clean(n.Summary))
+			t.Note(tn, term.Clean(n.Summary))
 		}
 		if why, half := strings.CutPrefix(r.Guard.Gate, "incoming: "); half {
-			t.note(tn, clean(why))
+			t.Note(tn, term.Clean(why))
 		}
 		if r.ServesAsRoot {
-			t.note(plain, "serves as root; `skein node run-as skein` there switches the user, or says what prevents that")
+			t.Note(term.Plain, "serves as root; `skein node run-as skein` there switches the user, or says what prevents that")
 		}
 		for _, why := range r.HostUnfit {
-			t.note(warn, clean(why))
+			t.Note(term.Warn, term.Clean(why))
 		}
 	}
 	return t
@@ -331,8 +332,8 @@ func mixedVersions(nodes []document.NodeStatus) bool {
 	return false
 }
 
-var nodeTones = map[string]tone{
-	"ok": good, "unfit": warn, "degraded": warn, "drained": warn, "stopped": warn, "unreachable": bad, "dead": bad,
+var nodeTones = map[string]term.Tone{
+	"ok": term.Good, "unfit": term.Warn, "degraded": term.Warn, "drained": term.Warn, "stopped": term.Warn, "unreachable": term.Bad, "dead": term.Bad,
 }
 
 func raftWord(n *document.NodeStatus) string {
@@ -346,33 +347,33 @@ func raftWord(n *document.NodeStatus) string {
 }
 
 // vipTable draws virtual addresses.
-func (c *cli) vipTable(vips []document.VIPStatus, wide bool) *table {
+func (c *cli) vipTable(vips []document.VIPStatus, wide bool) *term.Table {
 	head := []string{"VIP", "HOLDER", "SINCE", "ADDRESS", "FRONTENDS"}
 	if wide {
 		head = []string{"VIP", "HOLDER", "SINCE", "ADDRESS", "PLACED", "EPOCH", "INTERFACE", "PREFER", "FRONTENDS"}
 	}
-	t := newTable(head...)
+	t := term.NewTable(head...)
 	for _, v := range vips {
-		holder := cell{text: v.Holder, tone: good}
+		holder := term.Cell{Text: v.Holder, Tone: term.Good}
 		switch {
 		case v.Holder == "":
-			holder = toned(bad, "nobody")
+			holder = term.Toned(term.Bad, "nobody")
 		case v.VRRP.Standby():
-			holder.tone = warn
+			holder.Tone = term.Warn
 		}
 		cells := []any{v.Name, holder, c.ago(v.Since), strings.Join(v.Addresses, ", ")}
 		if wide {
 			cells = append(cells, v.Placed, v.Epoch, v.Interface, strings.Join(v.Prefer, ", "))
 		}
-		t.row(append(cells, strings.Join(v.Frontends, ", "))...)
+		t.Row(append(cells, strings.Join(v.Frontends, ", "))...)
 		if v.VRRP != nil {
-			t.note(plain, clean("VRRP "+groupWords(&v)))
+			t.Note(term.Plain, term.Clean("VRRP "+groupWords(&v)))
 		}
 		if v.Returns != nil {
-			t.note(plain, clean("fails back to "+returnWords(v.Returns)))
+			t.Note(term.Plain, term.Clean("fails back to "+returnWords(v.Returns)))
 		}
 		for _, d := range v.Draining {
-			t.note(plain, fmt.Sprintf("%s on %s, %s", connections(d.Connections), d.Node, drainsFor(d.LeftMs)))
+			t.Note(term.Plain, fmt.Sprintf("%s on %s, %s", connections(d.Connections), d.Node, drainsFor(d.LeftMs)))
 		}
 	}
 	return t
@@ -380,25 +381,25 @@ func (c *cli) vipTable(vips []document.VIPStatus, wide bool) *table {
 
 // returnWords is "lb1 in 42s".
 func returnWords(r *document.Return) string {
-	return fmt.Sprintf("%s in %s", r.Node, span(time.Duration(r.InMs)*time.Millisecond))
+	return fmt.Sprintf("%s in %s", r.Node, term.Span(time.Duration(r.InMs)*time.Millisecond))
 }
 
 // backendTable draws backends. Servers that are not simply up stand below theirs, with who sees what and why.
-func (c *cli) backendTable(backends []document.BackendStatus, wide bool) *table {
-	t := newTable("BACKEND", "USABLE", "BALANCE", "STICKY", "CHECK", "USED BY")
+func (c *cli) backendTable(backends []document.BackendStatus, wide bool) *term.Table {
+	t := term.NewTable("BACKEND", "USABLE", "BALANCE", "STICKY", "CHECK", "USED BY")
 	for _, b := range backends {
-		t.row(b.Name, usableCell(&b), b.Balance, b.Sticky, cmp.Or(b.Check, "none"),
+		t.Row(b.Name, usableCell(&b), b.Balance, b.Sticky, cmp.Or(b.Check, "none"),
 			strings.Join(b.UsedBy, ", "))
 		if len(b.CircuitOpen) > 0 {
-			t.note(bad, clean("circuit open: requests are refused on "+list(b.CircuitOpen)+" until the servers respond to its probes"))
+			t.Note(term.Bad, term.Clean("circuit open: requests are refused on "+term.List(b.CircuitOpen)+" until the servers respond to its probes"))
 		}
 		if len(b.Panic) > 0 {
-			t.note(bad, clean("panic: too few servers are healthy, so requests go to all of them on "+list(b.Panic)))
+			t.Note(term.Bad, term.Clean("panic: too few servers are healthy, so requests go to all of them on "+term.List(b.Panic)))
 		}
 		for _, s := range b.Servers {
 			if wide || c.isNotable(&s) {
 				tn, words := c.serverWords(&s)
-				t.note(tn, words)
+				t.Note(tn, words)
 			}
 		}
 	}
@@ -411,7 +412,7 @@ func (c *cli) isNotable(s *document.ServerStatus) bool {
 }
 
 // usableCell is "2 of 3". Servers that only some nodes reach are counted apart.
-func usableCell(b *document.BackendStatus) cell {
+func usableCell(b *document.BackendStatus) term.Cell {
 	partly := 0
 	for _, s := range b.Servers {
 		if s.State == document.ServerPartly {
@@ -424,29 +425,29 @@ func usableCell(b *document.BackendStatus) cell {
 	}
 	switch {
 	case b.Usable == len(b.Servers):
-		return toned(good, text)
+		return term.Toned(term.Good, text)
 	case b.Usable+partly == 0:
-		return toned(bad, text)
+		return term.Toned(term.Bad, text)
 	}
-	return toned(warn, text)
+	return term.Toned(term.Warn, text)
 }
 
 // serverWords is one server in a sentence: "s2 down for 3m: connection refused (seen by lb1 and lb2)".
-func (c *cli) serverWords(s *document.ServerStatus) (tone, string) {
+func (c *cli) serverWords(s *document.ServerStatus) (term.Tone, string) {
 	head := s.Name + " " + string(s.State)
-	tn := plain
+	tn := term.Plain
 	switch s.State {
 	case document.ServerDrain, document.ServerDisabled:
-		tn = warn
+		tn = term.Warn
 		head += adminWords(c, s)
 	case document.ServerDown:
-		tn = bad
+		tn = term.Bad
 		head += c.sinceSeen(s)
 	case document.ServerPartly:
-		tn = warn
+		tn = term.Warn
 		head = s.Name + " down for some nodes"
 	case document.ServerUnknown:
-		tn = warn
+		tn = term.Warn
 		head += ": no node has reported its health"
 	}
 	if s.WeightSet {
@@ -454,12 +455,12 @@ func (c *cli) serverWords(s *document.ServerStatus) (tone, string) {
 	}
 	words := whyDown(s)
 	if t := c.trafficWords(s); t != "" {
-		if tn == plain {
-			tn = warn
+		if tn == term.Plain {
+			tn = term.Warn
 		}
 		words += ": " + t
 	}
-	return tn, clean(head + words)
+	return tn, term.Clean(head + words)
 }
 
 // trafficWords says where traffic found the server failing, and where it is only beginning to take its share.
@@ -471,7 +472,7 @@ func (c *cli) trafficWords(s *document.ServerStatus) string {
 		}
 		switch {
 		case !seen.EjectedUntil.IsZero():
-			ejected = append(ejected, fmt.Sprintf("on %s for %s more", seen.Node, span(seen.EjectedUntil.Sub(c.now()))))
+			ejected = append(ejected, fmt.Sprintf("on %s for %s more", seen.Node, term.Span(seen.EjectedUntil.Sub(c.now()))))
 		case seen.RampPercent > 0:
 			slow = append(slow, fmt.Sprintf("on %s at %d %%", seen.Node, seen.RampPercent))
 		}
@@ -481,13 +482,13 @@ func (c *cli) trafficWords(s *document.ServerStatus) string {
 		parts = append(parts, failing)
 	}
 	if len(ejected) > 0 {
-		parts = append(parts, "ejected after failed requests "+list(ejected))
+		parts = append(parts, "ejected after failed requests "+term.List(ejected))
 	}
 	if len(slow) > 0 {
-		parts = append(parts, "slow start "+list(slow))
+		parts = append(parts, "slow start "+term.List(slow))
 	}
 	if len(agents) > 0 {
-		parts = append(parts, "its agent "+list(agents))
+		parts = append(parts, "its agent "+term.List(agents))
 	}
 	return strings.Join(parts, "; ")
 }
@@ -536,7 +537,7 @@ func whyDown(s *document.ServerStatus) string {
 	}
 	var parts []string
 	for _, why := range reasons {
-		parts = append(parts, fmt.Sprintf("%s (seen by %s)", why, list(nodes[why])))
+		parts = append(parts, fmt.Sprintf("%s (seen by %s)", why, term.List(nodes[why])))
 	}
 	if len(parts) == 0 {
 		return ""

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/skeinlb/skein/api/document"
+	"github.com/skeinlb/skein/cmd/skein/internal/term"
 	"github.com/skeinlb/skein/internal/admin/sitehealth"
 	"github.com/skeinlb/skein/internal/fact"
 )
@@ -26,7 +27,7 @@ type sitePage struct {
 
 // newSitePage returns nil if the output is no terminal, or if the agent reports no sites.
 func newSitePage(ctx context.Context, c *cli, s *document.Status) *sitePage {
-	if !c.outTTY {
+	if !c.OutTTY {
 		return nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, changeTimeout)
@@ -104,17 +105,17 @@ func (p *sitePage) reason(code, subject, what string) string {
 	return what
 }
 
-func (p *sitePage) siteTable() *table {
-	t := newTable("SITE", "STATE", "SERVERS", "CERTIFICATE")
+func (p *sitePage) siteTable() *term.Table {
+	t := term.NewTable("SITE", "STATE", "SERVERS", "CERTIFICATE")
 	for _, site := range sitehealth.Of(p.status, p.sites) {
 		state, servers, certificate := healthCells(site)
-		t.row(site.Name, state, servers, certificate)
+		t.Row(site.Name, state, servers, certificate)
 	}
 	return t
 }
 
 // serverTable lists the servers of sites that are not simply up.
-func (p *sitePage) serverTable() *table {
+func (p *sitePage) serverTable() *term.Table {
 	type trouble struct {
 		address string
 		state   document.ServerState
@@ -134,19 +135,19 @@ func (p *sitePage) serverTable() *table {
 			sites[key] = append(sites[key], p.users[b.Name]...)
 		}
 	}
-	t := newTable("SERVER", "OF")
+	t := term.NewTable("SERVER", "OF")
 	for _, key := range order {
 		slices.Sort(sites[key])
-		t.row(clean(key.address), few(slices.Compact(sites[key]), 3))
+		t.Row(term.Clean(key.address), few(slices.Compact(sites[key]), 3))
 		s := first[key]
 		tn, words := p.c.serverWords(s)
-		t.note(tn, strings.TrimPrefix(words, s.Name+" "))
+		t.Note(tn, strings.TrimPrefix(words, s.Name+" "))
 		if s.State == document.ServerDisabled || s.State == document.ServerDrain && s.Draining == "" {
 			name := serverName(*s)
 			if isServerAddress(s.Address) {
 				name = s.Address
 			}
-			t.note(plain, clean("-> `skein server enable "+name+"` puts it back into service"))
+			t.Note(term.Plain, term.Clean("-> `skein server enable "+name+"` puts it back into service"))
 		}
 	}
 	return t

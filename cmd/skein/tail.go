@@ -15,6 +15,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/skeinlb/skein/api/document"
+	"github.com/skeinlb/skein/cmd/skein/internal/term"
 	"github.com/skeinlb/skein/internal/tail"
 )
 
@@ -35,11 +36,11 @@ At most %d commands and dashboards can follow at once.`, tail.MaxFollowers),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			switch {
 			case most < 0:
-				return usagef(seeHelp(cmd), "--count %d is not a number of requests", most)
+				return term.Usagef(seeHelp(cmd), "--count %d is not a number of requests", most)
 			case filter.Slower < 0:
-				return usagef("write it as 500ms or 2s", "--slower %v is negative", filter.Slower)
-			case c.output == "name":
-				return usagef("use -o json", "requests have no names")
+				return term.Usagef("write it as 500ms or 2s", "--slower %v is negative", filter.Slower)
+			case c.Output == "name":
+				return term.Usagef("use -o json", "requests have no names")
 			}
 			t := &tailer{cli: c, filter: filter, most: most, missing: map[string]bool{}}
 			return t.run(cmd.Context())
@@ -139,7 +140,7 @@ func (t *tailer) read(ctx context.Context) error {
 // print writes what is in the backlog.
 func (t *tailer) print() error {
 	events, lost := t.backlog.Take()
-	out := bufio.NewWriter(t.cli.out)
+	out := bufio.NewWriter(t.cli.Out)
 	for _, e := range events {
 		if t.complete() {
 			break
@@ -158,7 +159,7 @@ func (t *tailer) print() error {
 		return err
 	}
 	if lost > 0 {
-		fmt.Fprintf(t.cli.errOut, "%s lost: they come faster than they are read; use a narrower filter\n", count(int(lost), "line"))
+		fmt.Fprintf(t.cli.ErrOut, "%s lost: they come faster than they are read; use a narrower filter\n", term.Count(int(lost), "line"))
 	}
 	return nil
 }
@@ -167,40 +168,40 @@ func (t *tailer) reportNode(n *document.TailNode) {
 	missing := n.Error != ""
 	switch {
 	case missing && !t.missing[n.Name]:
-		fmt.Fprintf(t.cli.errOut, "%s is missing: %s\n", clean(n.Name), clean(n.Error))
+		fmt.Fprintf(t.cli.ErrOut, "%s is missing: %s\n", term.Clean(n.Name), term.Clean(n.Error))
 	case !missing && t.missing[n.Name]:
-		fmt.Fprintf(t.cli.errOut, "%s is back\n", clean(n.Name))
+		fmt.Fprintf(t.cli.ErrOut, "%s is back\n", term.Clean(n.Name))
 	}
 	t.missing[n.Name] = missing
 }
 
 func (t *tailer) writeRequest(out io.Writer, r *document.TailRequest) error {
-	switch t.cli.output {
+	switch t.cli.Output {
 	case "json":
 		enc := json.NewEncoder(out)
 		enc.SetEscapeHTML(false)
 		return enc.Encode(r)
 	case "yaml": // writeYAML does not use out, so nothing is buffered there.
-		if _, err := io.WriteString(t.cli.out, "---\n"); err != nil {
+		if _, err := io.WriteString(t.cli.Out, "---\n"); err != nil {
 			return err
 		}
-		return t.cli.writeYAML(r)
+		return t.cli.WriteYAML(r)
 	}
-	_, err := fmt.Fprintln(out, requestLine(painter(t.cli.color(t.cli.outTTY)), r, t.cli.output == "wide"))
+	_, err := fmt.Fprintln(out, requestLine(term.Painter(t.cli.Color(t.cli.OutTTY)), r, t.cli.Output == "wide"))
 	return err
 }
 
 // requestLine returns the text for one request.
-func requestLine(p painter, r *document.TailRequest, wide bool) string {
-	status, tone := "  -", plain
+func requestLine(p term.Painter, r *document.TailRequest, wide bool) string {
+	status, tone := "  -", term.Plain
 	if r.Status != 0 {
 		status = strconv.Itoa(r.Status)
 	}
 	switch {
 	case r.Status >= 500:
-		tone = bad
+		tone = term.Bad
 	case r.Status >= 400:
-		tone = warn
+		tone = term.Warn
 	}
 	took := fmt.Sprintf("%.1fms", r.Seconds*1000)
 	if r.Seconds >= 1 {
@@ -208,17 +209,17 @@ func requestLine(p painter, r *document.TailRequest, wide bool) string {
 	}
 	what := strings.TrimSpace(cmp.Or(r.Method, strings.ToUpper(r.Protocol)) + " " + r.Host + r.Path)
 	parts := []string{
-		p.paint(dim, r.At.Local().Format("15:04:05.000")), clean(r.Node), p.paint(tone, status),
-		fmt.Sprintf("%7s", took), clean(r.Client), clean(what), clean(strings.TrimSuffix(r.Frontend+"/"+r.Route, "/")),
+		p.Paint(term.Dim, r.At.Local().Format("15:04:05.000")), term.Clean(r.Node), p.Paint(tone, status),
+		fmt.Sprintf("%7s", took), term.Clean(r.Client), term.Clean(what), term.Clean(strings.TrimSuffix(r.Frontend+"/"+r.Route, "/")),
 	}
 	if r.Backend != "" {
-		parts[len(parts)-1] += " -> " + clean(strings.TrimSuffix(r.Backend+"/"+r.Server, "/"))
+		parts[len(parts)-1] += " -> " + term.Clean(strings.TrimSuffix(r.Backend+"/"+r.Server, "/"))
 	}
 	if wide {
-		parts = append(parts, clean(r.Protocol), "in "+size(float64(r.BytesIn)), "out "+size(float64(r.BytesOut)), fmt.Sprintf("retries %d", r.Retries))
+		parts = append(parts, term.Clean(r.Protocol), "in "+size(float64(r.BytesIn)), "out "+size(float64(r.BytesOut)), fmt.Sprintf("retries %d", r.Retries))
 	}
 	if r.Cause != "" {
-		parts = append(parts, p.paint(bad, clean(r.Cause)))
+		parts = append(parts, p.Paint(term.Bad, term.Clean(r.Cause)))
 	}
 	return strings.Join(parts, "  ")
 }

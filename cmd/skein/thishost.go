@@ -12,7 +12,9 @@ import (
 	"syscall"
 
 	"github.com/skeinlb/skein/api/client"
+	"github.com/skeinlb/skein/cmd/skein/internal/term"
 	"github.com/skeinlb/skein/config"
+	"github.com/skeinlb/skein/internal/base/advice"
 	"github.com/skeinlb/skein/internal/base/inputfile"
 	"github.com/skeinlb/skein/internal/base/rights"
 	"github.com/skeinlb/skein/internal/node"
@@ -91,12 +93,12 @@ func (h thisHost) checkNoOtherData(file string, conf *config.Node) error {
 	if dir == "" || dir == conf.DataDir {
 		return nil
 	}
-	return failf(fmt.Sprintf("write data_dir = %q in %s. To move the data, or to give it up, stop the agent and move that directory", dir, file),
+	return advice.Errorf(fmt.Sprintf("write data_dir = %q in %s. To move the data, or to give it up, stop the agent and move that directory", dir, file),
 		"this host is a node already, with its data in %s and not in %s; nothing was changed", dir, conf.DataDir)
 }
 
 // namedSocket is the socket that a flag or the environment names, or "".
-func (c *cli) namedSocket() string { return cmp.Or(c.socket, c.env("SKEIN_SOCKET")) }
+func (c *cli) namedSocket() string { return cmp.Or(c.socket, c.Env("SKEIN_SOCKET")) }
 
 // socketPath is the socket of this host's agent.
 func (c *cli) socketPath() string {
@@ -118,11 +120,11 @@ func (c *cli) dataDirectory() string {
 
 // warnOfNodeFile names an error in node.hcl, which a running agent does not know of.
 func (c *cli) warnOfNodeFile() {
-	if c.address != "" || c.namedSocket() != "" || c.output == "json" {
+	if c.address != "" || c.namedSocket() != "" || c.Output == "json" {
 		return
 	}
 	if _, problem := c.host.read(); problem != "" {
-		fmt.Fprintf(c.errOut, "%s the agent cannot start or reload: %s\n", painter(c.color(c.errTTY)).paint(warn, "warning:"), problem)
+		fmt.Fprintf(c.ErrOut, "%s the agent cannot start or reload: %s\n", term.Painter(c.Color(c.ErrTTY)).Paint(term.Warn, "warning:"), problem)
 	}
 }
 

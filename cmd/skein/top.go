@@ -10,6 +10,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/skeinlb/skein/api/document"
+	"github.com/skeinlb/skein/cmd/skein/internal/term"
 )
 
 // topCommand is `skein top`: what goes on now, as `skein status` is what is well.
@@ -35,7 +36,7 @@ days. P50 and P99 then end with the response headers, and CLIENTS is an estimate
 			if by.chosen() {
 				return by.run(cmd)
 			}
-			if !c.outTTY || c.machine() {
+			if !c.OutTTY || c.Machine() {
 				ctx, cancel := bounded(cmd)
 				defer cancel()
 				s, err := c.node().Status(ctx)
@@ -117,65 +118,65 @@ func trafficOf(s *document.Status) traffic {
 	return t
 }
 
-func (c *cli) topView(s *document.Status) view {
+func (c *cli) topView(s *document.Status) term.View {
 	t := trafficOf(s)
-	return view{
-		doc:   t,
-		draw:  func(wide bool) { c.drawTop(s, t, wide) },
-		names: func() []string { return names(t.Frontends, func(f frontendTraffic) string { return f.Name }) },
+	return term.View{
+		Doc:   t,
+		Draw:  func(wide bool) { c.drawTop(s, t, wide) },
+		Names: func() []string { return names(t.Frontends, func(f frontendTraffic) string { return f.Name }) },
 	}
 }
 
 func (c *cli) drawTop(s *document.Status, t traffic, wide bool) {
-	c.drawVerdict(s, painter(c.color(c.outTTY)))
-	nodes := newTable("NODE", "CONNS", "REQ/S", "FAIL/S", "IN/S", "OUT/S", "P50", "P99", "HOLDS")
+	c.drawVerdict(s, term.Painter(c.Color(c.OutTTY)))
+	nodes := term.NewTable("NODE", "CONNS", "REQ/S", "FAIL/S", "IN/S", "OUT/S", "P50", "P99", "HOLDS")
 	for _, n := range t.Nodes {
-		nodes.row(append(paceCells(n.Pace, n.Name, n.Connections), holdsCell(n))...)
+		nodes.Row(append(paceCells(n.Pace, n.Name, n.Connections), holdsCell(n))...)
 	}
 	classes := newClassColumns(wide, slices.ContainsFunc(t.Frontends, func(f frontendTraffic) bool { return f.Pace.Responses.Status5xx > 0 }) ||
 		slices.ContainsFunc(t.Servers, func(v serverTraffic) bool { return v.Pace.Responses.Status5xx > 0 }))
 	paces := append([]string{"REQ/S", "FAIL/S", "IN/S", "OUT/S", "P50", "P99"}, classes.heads("/S")...)
-	frontends := newTable(append([]string{"FRONTEND", "CONNS"}, paces...)...)
+	frontends := term.NewTable(append([]string{"FRONTEND", "CONNS"}, paces...)...)
 	for _, f := range t.Frontends {
-		frontends.row(append(paceCells(f.Pace, f.Name, f.Connections), classes.cells(f.Pace.Responses, rate)...)...)
+		frontends.Row(append(paceCells(f.Pace, f.Name, f.Connections), classes.cells(f.Pace.Responses, rate)...)...)
 	}
 	limits := wide || slices.ContainsFunc(t.Servers, func(v serverTraffic) bool { return v.Waiting > 0 })
 	if limits {
 		paces = append(paces, "MAX", "QUEUE")
 	}
-	servers := newTable(slices.Concat([]string{"SERVER", "ACTIVE"}, paces, []string{"STATE"})...)
+	servers := term.NewTable(slices.Concat([]string{"SERVER", "ACTIVE"}, paces, []string{"STATE"})...)
 	for _, v := range t.Servers {
 		cells := append(paceCells(v.Pace, v.Backend+"/"+v.Server, v.Active), classes.cells(v.Pace.Responses, rate)...)
 		if limits {
 			cells = append(cells, limitCells(v.MaxConnections, v.Waiting)...)
 		}
-		servers.row(append(cells, serverCell(v.State))...)
+		servers.Row(append(cells, serverCell(v.State))...)
 	}
-	for _, section := range []*table{nodes, frontends, servers} {
-		if len(section.rows) > 0 {
-			fmt.Fprintln(c.out)
-			c.drawTable(section)
+	for _, section := range []*term.Table{nodes, frontends, servers} {
+		if section.Len() > 0 {
+			fmt.Fprintln(c.Out)
+			c.DrawTable(section)
 		}
 	}
 	c.drawStale(s.AsOf)
 }
 
-func holdsCell(n nodeTraffic) cell {
+func holdsCell(n nodeTraffic) term.Cell {
 	if n.Error != "" {
-		return toned(bad, "cannot be reached: "+clean(n.Error))
+		return term.Toned(term.Bad, "cannot be reached: "+term.Clean(n.Error))
 	}
 	parts := slices.Clone(n.Holds)
 	for _, s := range n.Shares {
 		parts = append(parts, fmt.Sprintf("%.0f %% of %s", s.Percent, s.VIP))
 	}
-	return cell{text: strings.Join(parts, ", ")}
+	return term.Cell{Text: strings.Join(parts, ", ")}
 }
 
 // paceCells are a row's name, what is open, and its pace.
 func paceCells(p document.Pace, name string, open int64) []any {
-	failed := cell{text: rate(p.Failed)}
+	failed := term.Cell{Text: rate(p.Failed)}
 	if p.Failed > 0 {
-		failed.tone = warn
+		failed.Tone = term.Warn
 	}
 	return []any{name, open, rate(p.Requests), failed, size(p.BytesIn), size(p.BytesOut), duration(p.P50Ms), duration(p.P99Ms)}
 }

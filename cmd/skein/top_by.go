@@ -11,6 +11,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/skeinlb/skein/api/document"
+	"github.com/skeinlb/skein/cmd/skein/internal/term"
 	"github.com/skeinlb/skein/internal/base/pasttime"
 )
 
@@ -45,7 +46,7 @@ func (t *topBy) run(cmd *cobra.Command) error {
 		return err
 	}
 	if t.until != "" && t.since == "" {
-		return usagef("add --since", "--until requires a start time")
+		return term.Usagef("add --since", "--until requires a start time")
 	}
 	ctx, cancel := bounded(cmd)
 	defer cancel()
@@ -53,56 +54,56 @@ func (t *topBy) run(cmd *cobra.Command) error {
 	if err != nil {
 		return err
 	}
-	if t.outTTY && !t.machine() && t.since == "" {
+	if t.OutTTY && !t.Machine() && t.since == "" {
 		return t.redraw(cmd.Context(), t.page)
 	}
 	return t.show(v)
 }
 
-func (t *topBy) page(ctx context.Context) (view, error) {
+func (t *topBy) page(ctx context.Context) (term.View, error) {
 	doc, err := t.node().Traffic(ctx, t.query)
-	return view{
-		doc:   doc,
-		draw:  func(bool) { t.draw(doc) },
-		names: func() []string { return names(doc.Rows, func(r document.TrafficRow) string { return r.Name }) },
+	return term.View{
+		Doc:   doc,
+		Draw:  func(bool) { t.draw(doc) },
+		Names: func() []string { return names(doc.Rows, func(r document.TrafficRow) string { return r.Name }) },
 	}, err
 }
 
 const shownGaps = 10
 
 func (t *topBy) draw(doc *document.Traffic) {
-	fmt.Fprintf(t.out, "%s: %s, %d failed\n\n", spanWords(doc.From, doc.To), count(int(doc.Total.Requests), "request"), doc.Total.Failed)
+	fmt.Fprintf(t.Out, "%s: %s, %d failed\n\n", spanWords(doc.From, doc.To), term.Count(int(doc.Total.Requests), "request"), doc.Total.Failed)
 	head := []string{strings.ToUpper(doc.By), "REQUESTS", "REQ/S", "FAILED", "REFUSED", "CLIENT FAULT", "CLIENTS", "P50", "P99"}
 	withSite := doc.By != "site" && slices.ContainsFunc(doc.Rows, func(r document.TrafficRow) bool { return r.Site != "" })
 	if withSite {
 		head = append(head, "SITE")
 	}
-	rows := newTable(head...)
+	rows := term.NewTable(head...)
 	for _, r := range doc.Rows {
-		failed := cell{text: fmt.Sprint(r.Failed)}
+		failed := term.Cell{Text: fmt.Sprint(r.Failed)}
 		if r.Failed > 0 {
-			failed.tone = warn
+			failed.Tone = term.Warn
 		}
 		perSecond := float64(r.Requests) / max(doc.To.Sub(doc.From).Seconds(), 1)
-		cells := []any{clean(r.Name), r.Requests, rate(perSecond), failed, r.Refused, r.ClientFault, r.Clients, duration(r.P50Ms), duration(r.P99Ms)}
+		cells := []any{term.Clean(r.Name), r.Requests, rate(perSecond), failed, r.Refused, r.ClientFault, r.Clients, duration(r.P50Ms), duration(r.P99Ms)}
 		if withSite {
-			cells = append(cells, clean(cmp.Or(r.Site, "(several)")))
+			cells = append(cells, term.Clean(cmp.Or(r.Site, "(several)")))
 		}
-		rows.row(cells...)
+		rows.Row(cells...)
 	}
 	t.drawList(rows, doc.AsOf, "no such traffic is recorded")
 	for _, g := range doc.Gaps[max(0, len(doc.Gaps)-shownGaps):] {
-		fmt.Fprintf(t.out, "gap: %s has no traffic history for %s: %s\n", g.Node, spanWords(g.From, g.To), clean(g.Why))
+		fmt.Fprintf(t.Out, "gap: %s has no traffic history for %s: %s\n", g.Node, spanWords(g.From, g.To), term.Clean(g.Why))
 	}
 	if more := len(doc.Gaps) - shownGaps; more > 0 {
-		fmt.Fprintf(t.out, "and %s, which -o json lists\n", count(more, "further gap"))
+		fmt.Fprintf(t.Out, "and %s, which -o json lists\n", term.Count(more, "further gap"))
 	}
 	drawMissing(t.cli, doc.Missing)
 }
 
 func drawMissing(c *cli, missing []document.MissingPart) {
 	for _, m := range missing {
-		fmt.Fprintf(c.errOut, "warning: no data from %s: %s\n", m.Node, clean(m.Why))
+		fmt.Fprintf(c.ErrOut, "warning: no data from %s: %s\n", m.Node, term.Clean(m.Why))
 	}
 }
 
@@ -123,5 +124,5 @@ func pastTime(flag, text string, now, since time.Time) (time.Time, error) {
 	if t, ok := pasttime.Parse(text, now.Local(), since); ok {
 		return t, nil
 	}
-	return time.Time{}, usagef("write "+timeForms, "--%s %s is not a time", flag, text)
+	return time.Time{}, term.Usagef("write "+timeForms, "--%s %s is not a time", flag, text)
 }

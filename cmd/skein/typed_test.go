@@ -11,6 +11,7 @@ import (
 	"filippo.io/age"
 
 	"github.com/skeinlb/skein/api/document"
+	"github.com/skeinlb/skein/cmd/skein/internal/term"
 )
 
 // saved are the ways in which editors and shells save a line.
@@ -63,10 +64,10 @@ func TestAPassphraseIsWhatPeopleType(t *testing.T) {
 // So are passwords and secrets from standard input.
 func TestPasswordsAndSecretsAreWhatPeopleType(t *testing.T) {
 	for how, text := range saved("correct horse") {
-		if got, err := (&cli{in: strings.NewReader(text)}).newPassword("ann"); err != nil || got != "correct horse" {
+		if got, err := (&cli{Terminal: term.Terminal{In: strings.NewReader(text)}}).newPassword("ann"); err != nil || got != "correct horse" {
 			t.Errorf("a password that was saved %s: %q, %v", how, got, err)
 		}
-		if got, err := (&cli{in: strings.NewReader(text)}).newSecret("token"); err != nil || got != "correct horse" {
+		if got, err := (&cli{Terminal: term.Terminal{In: strings.NewReader(text)}}).newSecret("token"); err != nil || got != "correct horse" {
 			t.Errorf("a secret that was saved %s: %q, %v", how, got, err)
 		}
 	}
@@ -75,12 +76,12 @@ func TestPasswordsAndSecretsAreWhatPeopleType(t *testing.T) {
 // A byte-order mark does not count for the size of a secret, and does not hide that one is too large.
 func TestALargeSecretIsNotCut(t *testing.T) {
 	for how, text := range saved(strings.Repeat("x", document.MaxSecret)) {
-		if got, err := (&cli{in: strings.NewReader(text)}).newSecret("s"); err != nil || len(got) != document.MaxSecret {
+		if got, err := (&cli{Terminal: term.Terminal{In: strings.NewReader(text)}}).newSecret("s"); err != nil || len(got) != document.MaxSecret {
 			t.Errorf("the largest, saved %s: %d bytes, %v", how, len(got), err)
 		}
 	}
 	for how, text := range saved(strings.Repeat("x", 3*document.MaxSecret)) {
-		if got, err := (&cli{in: strings.NewReader(text)}).newSecret("s"); err == nil && len(got) <= document.MaxSecret {
+		if got, err := (&cli{Terminal: term.Terminal{In: strings.NewReader(text)}}).newSecret("s"); err == nil && len(got) <= document.MaxSecret {
 			t.Errorf("too large, saved %s: it is cut to %d bytes, which the cluster takes", how, len(got))
 		}
 	}

@@ -4,6 +4,8 @@ import (
 	"bytes"
 	"encoding/json"
 	"fmt"
+
+	"github.com/skeinlb/skein/cmd/skein/internal/term"
 )
 
 // withChanged is a document with the field "changed" before its own.
@@ -24,15 +26,15 @@ func (w withChanged) MarshalJSON() ([]byte, error) {
 
 // withOutcome returns v with what the command's requests have changed. If they changed nothing, the
 // drawing says so instead of reporting a change.
-func (c *cli) withOutcome(v view) view {
+func (c *cli) withOutcome(v term.View) term.View {
 	if c.outcome == nil {
 		return v
 	}
-	v.doc = withChanged{c.outcome.Changed, v.doc}
-	if draw := v.draw; !c.outcome.Changed && c.outcome.Unchanged != "" {
-		v.draw = func(wide bool) {
-			fmt.Fprintf(c.out, "unchanged: %s\n", clean(c.outcome.Unchanged))
-			if v.isState {
+	v.Doc = withChanged{c.outcome.Changed, v.Doc}
+	if draw := v.Draw; !c.outcome.Changed && c.outcome.Unchanged != "" {
+		v.Draw = func(wide bool) {
+			fmt.Fprintf(c.Out, "unchanged: %s\n", term.Clean(c.outcome.Unchanged))
+			if v.IsState {
 				draw(wide)
 			}
 		}

@@ -12,6 +12,8 @@ import (
 
 	"github.com/skeinlb/skein/api/client"
 	"github.com/skeinlb/skein/api/document"
+	"github.com/skeinlb/skein/cmd/skein/internal/term"
+	"github.com/skeinlb/skein/internal/base/advice"
 	"github.com/skeinlb/skein/internal/node"
 )
 
@@ -42,14 +44,14 @@ the previous version continues, and no connection is lost. Only if that cannot s
 			if err != nil {
 				return err
 			}
-			return c.show(view{
-				doc: next,
-				draw: func(bool) {
-					fmt.Fprintf(c.out, "%s runs %s (process %d); it ran %s. Established connections stay with the previous process for %v at most.\n",
+			return c.show(term.View{
+				Doc: next,
+				Draw: func(bool) {
+					fmt.Fprintf(c.Out, "%s runs %s (process %d); it ran %s. Established connections stay with the previous process for %v at most.\n",
 						next.Node, next.To, next.PID, next.From, drain)
 					c.printBackups(*next)
 				},
-				names: func() []string { return []string{next.Node} },
+				Names: func() []string { return []string{next.Node} },
 			})
 		},
 	}
@@ -60,7 +62,7 @@ the previous version continues, and no connection is lost. Only if that cannot s
 func (c *cli) printBackups(upgraded ...document.Successor) {
 	for _, next := range upgraded {
 		if next.Backup != "" {
-			fmt.Fprintf(c.out, "A backup from before the upgrade is on %s: %s\n", next.Node, next.Backup)
+			fmt.Fprintf(c.Out, "A backup from before the upgrade is on %s: %s\n", next.Node, next.Backup)
 		}
 	}
 }
@@ -68,8 +70,8 @@ func (c *cli) printBackups(upgraded ...document.Successor) {
 // upgradeNode upgrades a node and waits until the new process has taken over and serves all that the former one served.
 // alone reports that it is no step of a cluster's upgrade.
 func (c *cli) upgradeNode(ctx context.Context, name string, drain time.Duration, alone bool) (*document.Successor, error) {
-	waiting := c.progress("waiting for the new process on " + name + " to take over")
-	defer waiting.stop()
+	waiting := c.Progress("waiting for the new process on " + name + " to take over")
+	defer waiting.Stop()
 	ask, cancel := context.WithTimeout(ctx, 30*time.Second)
 	defer cancel()
 	var before *document.NodeReport
@@ -79,7 +81,7 @@ func (c *cli) upgradeNode(ctx context.Context, name string, drain time.Duration,
 			c.warnOfSessions(before, drain)
 		}
 		if lastBelowLevel(s, name) && alone {
-			fmt.Fprintln(c.errOut, "This is the last node on the previous version. Afterwards you cannot downgrade, because the cluster's feature level rises.")
+			fmt.Fprintln(c.ErrOut, "This is the last node on the previous version. Afterwards you cannot downgrade, because the cluster's feature level rises.")
 		}
 	}
 	next, err := c.node().UpgradeNode(ask, name, document.UpgradeRequest{DrainSeconds: drain.Seconds()})
@@ -88,7 +90,7 @@ func (c *cli) upgradeNode(ctx context.Context, name string, drain time.Duration,
 	}
 	looks := 0 // at the new process, alive and complete
 	if next.NoBackup != "" {
-		fmt.Fprintf(c.errOut, "no backup was made on %s before: %s\n", name, clean(next.NoBackup))
+		fmt.Fprintf(c.ErrOut, "no backup was made on %s before: %s\n", name, term.Clean(next.NoBackup))
 	}
 	err = c.untilNode(ctx, name, "has not been replaced by process "+fmt.Sprint(next.PID), func(_ *document.Status, n *document.NodeStatus) (bool, error) {
 		ok, err := followed(n, next.PID)
@@ -96,8 +98,8 @@ func (c *cli) upgradeNode(ctx context.Context, name string, drain time.Duration,
 			return false, err
 		}
 		if lost := unserved(before, n.Report); len(lost) > 0 && looks > 0 {
-			return false, failf("its agent's log has the reason; `skein node upgrade "+name+"` tries again",
-				"process %d of %s has taken over on %s, but does not listen on %s as the previous one did", next.PID, next.To, name, list(lost))
+			return false, advice.Errorf("its agent's log has the reason; `skein node upgrade "+name+"` tries again",
+				"process %d of %s has taken over on %s, but does not listen on %s as the previous one did", next.PID, next.To, name, term.List(lost))
 		}
 		looks++
 		return looks > 1, nil
@@ -117,7 +119,7 @@ func followed(n *document.NodeStatus, pid int) (bool, error) {
 		if f.Restarted {
 			went = "was restarted, which closed all connections"
 		}
-		return false, failf("correct the cause, then `skein node upgrade "+n.Name+"` again",
+		return false, advice.Errorf("correct the cause, then `skein node upgrade "+n.Name+"` again",
 			"%s was not upgraded to %s, and %s %s: %s", n.Name, f.Version, r.Version, went, f.Why)
 	}
 	return r.PID == pid, nil
@@ -184,7 +186,7 @@ func (c *cli) untilNode(ctx context.Context, name, what string, done func(*docum
 		select {
 		case <-time.After(upgradeLook):
 		case <-ctx.Done():
-			return failf("`skein node show "+name+"` and its agent's log show its state", "%s %s for %v; %s", name, what, upgradeWithin, last)
+			return advice.Errorf("`skein node show "+name+"` and its agent's log show its state", "%s %s for %v; %s", name, what, upgradeWithin, last)
 		}
 	}
 }
@@ -208,7 +210,7 @@ feature that it lacks. --keep-rollback refuses such features, and keeps older ve
 			}
 			switch {
 			case back.keep && back.finish:
-				return usagef("use only one of them", "--finish and --keep-rollback are mutually exclusive")
+				return term.Usagef("use only one of them", "--finish and --keep-rollback are mutually exclusive")
 			case back.finish:
 				return back.end(cmd.Context())
 			}
@@ -232,32 +234,32 @@ func (c *cli) upgradeCluster(ctx context.Context, drain time.Duration, yes bool,
 		return err
 	}
 	done := document.ClusterUpgraded{Nodes: []document.Successor{}}
-	result := view{
-		doc: &done,
-		draw: func(bool) {
+	result := term.View{
+		Doc: &done,
+		Draw: func(bool) {
 			if len(done.Nodes) == 0 {
-				fmt.Fprintf(c.out, "Every node runs its installed version (%s): unchanged.\n", versionsOf(s.Nodes))
-				fmt.Fprintln(c.out, "To upgrade, install the new version on every host first.")
+				fmt.Fprintf(c.Out, "Every node runs its installed version (%s): unchanged.\n", versionsOf(s.Nodes))
+				fmt.Fprintln(c.Out, "To upgrade, install the new version on every host first.")
 				return
 			}
-			fmt.Fprintf(c.out, "%s upgraded. Established connections stay with the previous processes for %v at most.\n", count(len(done.Nodes), "node"), drain)
+			fmt.Fprintf(c.Out, "%s upgraded. Established connections stay with the previous processes for %v at most.\n", term.Count(len(done.Nodes), "node"), drain)
 			c.printBackups(done.Nodes...)
 			if others := withoutNewer(s.Nodes, done.Nodes); len(others) > 0 {
-				fmt.Fprintf(c.out, "Not upgraded: %s. Install %s there too, then run this again.\n", list(others), done.Nodes[0].To)
+				fmt.Fprintf(c.Out, "Not upgraded: %s. Install %s there too, then run this again.\n", term.List(others), done.Nodes[0].To)
 			}
 		},
-		names: func() []string { return names(done.Nodes, func(s document.Successor) string { return s.Node }) },
+		Names: func() []string { return names(done.Nodes, func(s document.Successor) string { return s.Node }) },
 	}
 	if len(todo) == 0 {
 		return c.show(result)
 	}
 	for _, n := range todo {
-		fmt.Fprintf(c.errOut, "%s runs %s, and %s is installed.\n", n.Name, n.Report.Version, n.Report.Program.Version)
+		fmt.Fprintf(c.ErrOut, "%s runs %s, and %s is installed.\n", n.Name, n.Report.Version, n.Report.Program.Version)
 		c.warnOfSessions(n.Report, drain)
 	}
 	back.announce(s)
 	if !yes {
-		if err := c.confirm(ctx, fmt.Sprintf("upgrade %s, one after the other?", count(len(todo), "node"))); err != nil {
+		if err := c.Confirm(ctx, fmt.Sprintf("upgrade %s, one after the other?", term.Count(len(todo), "node"))); err != nil {
 			return err
 		}
 	}
@@ -269,18 +271,18 @@ func (c *cli) upgradeCluster(ctx context.Context, drain time.Duration, yes bool,
 		applied := n.Report.Raft.AppliedIndex
 		next, err := c.upgradeNode(ctx, n.Name, drain, false)
 		if err == nil {
-			waiting := c.progress("waiting for " + n.Name + " to become healthy and catch up")
+			waiting := c.Progress("waiting for " + n.Name + " to become healthy and catch up")
 			err = c.untilNode(ctx, n.Name, "has not become healthy", func(s *document.Status, n *document.NodeStatus) (bool, error) { return wellAgain(s, n, applied), nil })
-			waiting.stop()
+			waiting.Stop()
 		}
 		if err != nil {
 			if i > 0 {
-				fmt.Fprintf(c.errOut, "%s of %d upgraded. To continue: skein cluster upgrade\n", count(i, "node"), len(todo))
+				fmt.Fprintf(c.ErrOut, "%s of %d upgraded. To continue: skein cluster upgrade\n", term.Count(i, "node"), len(todo))
 			}
 			return err
 		}
 		done.Nodes = append(done.Nodes, *next)
-		fmt.Fprintf(c.errOut, "%s runs %s and has caught up after %v (%d of %d).\n", n.Name, next.To, c.now().Sub(begin).Round(100*time.Millisecond), i+1, len(todo))
+		fmt.Fprintf(c.ErrOut, "%s runs %s and has caught up after %v (%d of %d).\n", n.Name, next.To, c.now().Sub(begin).Round(100*time.Millisecond), i+1, len(todo))
 	}
 	back.remind(ctx)
 	return c.show(result)
@@ -292,8 +294,8 @@ const noticedWithin = 3 * time.Second
 // statusForUpgrade returns the cluster's status. This command is the installed version of its host: while a node runs another one and reports none to
 // upgrade to, the package may be a moment old there.
 func (c *cli) statusForUpgrade(ctx context.Context) (*document.Status, error) {
-	waiting := c.progress("waiting for the nodes to notice what is installed")
-	defer waiting.stop()
+	waiting := c.Progress("waiting for the nodes to notice what is installed")
+	defer waiting.Stop()
 	for end := time.Now().Add(noticedWithin); ; {
 		ask, cancel := context.WithTimeout(ctx, 10*time.Second)
 		s, err := c.node().Status(ask)
@@ -335,25 +337,25 @@ func versionsOf(nodes []document.NodeStatus) string {
 // upgradeOrder returns the nodes that run another binary than lies on their disk, the leader last, or why it is not the time for it.
 func upgradeOrder(s *document.Status) ([]document.NodeStatus, error) {
 	if !s.AsOf.Quorum || len(s.Nodes) == 0 {
-		return nil, failf("`skein status` says why; try again when there is one", "there is no leader, so the result of an upgrade could not be checked")
+		return nil, advice.Errorf("`skein status` says why; try again when there is one", "there is no leader, so the result of an upgrade could not be checked")
 	}
 	var todo []document.NodeStatus
 	for _, n := range s.Nodes {
 		switch r := n.Report; {
 		case r == nil || !n.Alive:
-			return nil, failf("start it first, or remove it: `skein node remove "+n.Name+"`", "%s does not respond: with one node fewer, an upgrade could cost the quorum", n.Name)
+			return nil, advice.Errorf("start it first, or remove it: `skein node remove "+n.Name+"`", "%s does not respond: with one node fewer, an upgrade could cost the quorum", n.Name)
 		case r.Program.Problem != "":
-			return nil, failf("install a working binary there", "%s: %s", n.Name, r.Program.Problem)
+			return nil, advice.Errorf("install a working binary there", "%s: %s", n.Name, r.Program.Problem)
 		case r.Outdated != "" && !r.Program.Differs:
-			return nil, failf("install a newer version there", "%s: %s", n.Name, r.Outdated)
+			return nil, advice.Errorf("install a newer version there", "%s: %s", n.Name, r.Outdated)
 		case !r.Guard.Fit && n.Role != "witness" && r.Outdated == "":
-			return nil, failf("`skein node show "+n.Name+"`", "%s is unhealthy: %s", n.Name, r.Guard.FitReason)
+			return nil, advice.Errorf("`skein node show "+n.Name+"`", "%s is unhealthy: %s", n.Name, r.Guard.FitReason)
 		case r.Program.Differs && max(1, r.Program.Level) < s.Cluster.Level:
-			return nil, failf("install the version that the cluster runs there, or a newer one",
+			return nil, advice.Errorf("install the version that the cluster runs there, or a newer one",
 				"%s, installed on %s, supports commands up to level %d, and the cluster is at level %d: it could not read the log",
 				r.Program.Version, n.Name, max(1, r.Program.Level), s.Cluster.Level)
 		case r.Program.Differs && r.Program.Level > max(s.Cluster.Level+1, node.Level): // up to this version, all work together
-			return nil, failf("run the command with the newly installed skein",
+			return nil, advice.Errorf("run the command with the newly installed skein",
 				"%s, installed on %s, has level %d, and the cluster is at level %d: this command is older, and cannot tell whether the two work together",
 				r.Program.Version, n.Name, r.Program.Level, s.Cluster.Level)
 		case r.Program.Differs:

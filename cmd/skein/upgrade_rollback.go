@@ -11,6 +11,8 @@ import (
 	"time"
 
 	"github.com/skeinlb/skein/api/document"
+	"github.com/skeinlb/skein/cmd/skein/internal/term"
+	"github.com/skeinlb/skein/internal/base/advice"
 	"github.com/skeinlb/skein/internal/base/durable"
 	"github.com/skeinlb/skein/internal/fact"
 	"github.com/skeinlb/skein/internal/node"
@@ -24,7 +26,7 @@ type rollback struct {
 
 func (r rollback) file() (string, error) {
 	if r.address != "" {
-		return "", usagef("run the command on a node, without --address", "--keep-rollback and --finish change a file of this host's node")
+		return "", term.Usagef("run the command on a node, without --address", "--keep-rollback and --finish change a file of this host's node")
 	}
 	return filepath.Join(filepath.Dir(r.socketPath()), node.KeepRollbackFile), nil
 }
@@ -47,7 +49,7 @@ func (r rollback) remind(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, 5*time.Second)
 	defer cancel()
 	if s, err := r.node().Status(ctx); err == nil && len(keepers(s)) > 0 {
-		fmt.Fprintf(r.errOut, "An earlier --keep-rollback is still active on %s. `skein cluster upgrade --finish` ends it.\n", list(keepers(s)))
+		fmt.Fprintf(r.ErrOut, "An earlier --keep-rollback is still active on %s. `skein cluster upgrade --finish` ends it.\n", term.List(keepers(s)))
 	}
 }
 
@@ -71,11 +73,11 @@ func (r rollback) announce(s *document.Status) {
 	switch {
 	case !raisesLevel(s):
 	case r.keep || len(keepers(s)) > 0 || r.marked():
-		fmt.Fprintln(r.errOut, "You can downgrade until `skein cluster upgrade --finish`. Some new features are disabled until then.")
+		fmt.Fprintln(r.ErrOut, "You can downgrade until `skein cluster upgrade --finish`. Some new features are disabled until then.")
 	case s.Cluster.Level >= node.AutomaticLevel:
-		fmt.Fprintln(r.errOut, "You can downgrade to the previous version until you use a feature that it lacks.")
+		fmt.Fprintln(r.ErrOut, "You can downgrade to the previous version until you use a feature that it lacks.")
 	default:
-		fmt.Fprintln(r.errOut, "After the last node you cannot downgrade, because the cluster's feature level rises. --keep-rollback postpones that.")
+		fmt.Fprintln(r.ErrOut, "After the last node you cannot downgrade, because the cluster's feature level rises. --keep-rollback postpones that.")
 	}
 }
 
@@ -90,7 +92,7 @@ func (r rollback) prepare(ctx context.Context, s *document.Status) error {
 		return err
 	}
 	if err := durable.WriteFile(file, nil, 0o600); err != nil {
-		return failf("run the command as root", "nothing was upgraded: %v", err)
+		return advice.Errorf("run the command as root", "nothing was upgraded: %v", err)
 	}
 	if own := reportOf(s, s.AsOf.Node); own == nil || own.Level <= s.Cluster.Level {
 		return nil
@@ -113,13 +115,13 @@ func (r rollback) end(ctx context.Context) error {
 	}
 	for _, n := range s.Nodes {
 		if n.Report == nil || n.Report.Level < reportOf(s, s.AsOf.Node).Level {
-			return failf("start it, or `skein cluster upgrade --keep-rollback`", "%s does not run the new version; nothing was changed", n.Name)
+			return advice.Errorf("start it, or `skein cluster upgrade --keep-rollback`", "%s does not run the new version; nothing was changed", n.Name)
 		}
 	}
 	if err := os.Remove(file); err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return failf("run the command as root", "nothing was changed: %v", err)
+		return advice.Errorf("run the command as root", "nothing was changed: %v", err)
 	}
-	defer r.progress("waiting for the cluster's level to rise").stop()
+	defer r.Progress("waiting for the cluster's level to rise").Stop()
 	ctx, cancel := context.WithTimeout(ctx, upgradeWithin+time.Second)
 	defer cancel()
 	level := 0
@@ -131,7 +133,7 @@ func (r rollback) end(ctx context.Context) error {
 				continue
 			}
 			if _, err := r.node().FinishUpgrade(ctx, name); err != nil {
-				return false, failf("run this command on "+name+"; after that you cannot downgrade",
+				return false, advice.Errorf("run this command on "+name+"; after that you cannot downgrade",
 					"the upgrade is not finished: --keep-rollback is still active on %s: %v", name, err)
 			}
 			ended[name] = true
@@ -141,10 +143,10 @@ func (r rollback) end(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	return r.show(view{
-		doc:   document.ClusterUpgraded{Nodes: []document.Successor{}},
-		draw:  func(bool) { fmt.Fprintf(r.out, "The upgrade is finished: the cluster is at level %d.\n", level) },
-		names: func() []string { return nil },
+	return r.show(term.View{
+		Doc:   document.ClusterUpgraded{Nodes: []document.Successor{}},
+		Draw:  func(bool) { fmt.Fprintf(r.Out, "The upgrade is finished: the cluster is at level %d.\n", level) },
+		Names: func() []string { return nil },
 	})
 }
 

@@ -11,6 +11,8 @@ import (
 
 	"github.com/skeinlb/skein/api/client"
 	"github.com/skeinlb/skein/api/document"
+	"github.com/skeinlb/skein/cmd/skein/internal/term"
+	"github.com/skeinlb/skein/internal/base/advice"
 )
 
 func (c *cli) userCommand() *cobra.Command {
@@ -26,13 +28,13 @@ func (c *cli) userCommand() *cobra.Command {
 
 Root on a node needs no user: it may do everything through the agent's socket.`,
 	}
-	ls := listCommandOf(c, "List the users and their roles", (*client.Client).Users, func(l *document.UserList) view {
-		return view{
-			doc: l,
-			draw: func(bool) {
+	ls := listCommandOf(c, "List the users and their roles", (*client.Client).Users, func(l *document.UserList) term.View {
+		return term.View{
+			Doc: l,
+			Draw: func(bool) {
 				c.drawList(c.userTable(l.Users), l.AsOf, "there are no users: `skein user add NAME --role admin` adds one")
 			},
-			names: func() []string { return names(l.Users, userName) },
+			Names: func() []string { return names(l.Users, userName) },
 		}
 	})
 	noun.AddCommand(c.userAddCommand(), ls, c.userRoleCommand(), c.userPasswordCommand(), c.userRemoveCommand(), c.userTokenCommand(), c.userCertCommand(), c.userTokensCommand(), c.userRevokeCommand())
@@ -51,10 +53,10 @@ func (c *cli) userNames(ctx context.Context) []string {
 
 func userRoles(context.Context) []string { return []string{"viewer", "operator", "admin"} }
 
-func (c *cli) userTable(users []document.User) *table {
-	t := newTable("USER", "ROLE", "CHANGED", "BY")
+func (c *cli) userTable(users []document.User) *term.Table {
+	t := term.NewTable("USER", "ROLE", "CHANGED", "BY")
 	for _, u := range users {
-		t.row(u.Name, u.Role, since(c.ago(u.At)), clean(u.By))
+		t.Row(u.Name, u.Role, since(c.ago(u.At)), term.Clean(u.By))
 	}
 	return t
 }
@@ -70,7 +72,7 @@ func (c *cli) userAddCommand() *cobra.Command {
 		Args:  argsBeforeSecret("password", "NAME"),
 		RunE: func(cmd *cobra.Command, a []string) error {
 			if role == "" {
-				return usagef("add --role viewer, operator or admin", "`skein user add` needs a role for %s", a[0])
+				return term.Usagef("add --role viewer, operator or admin", "`skein user add` needs a role for %s", a[0])
 			}
 			password, err := c.newPassword(a[0])
 			if err != nil {
@@ -144,35 +146,35 @@ func (c *cli) changeUser(cmd *cobra.Command, done string, change func(context.Co
 	if err != nil {
 		return err
 	}
-	return c.show(view{
-		doc:   u,
-		draw:  func(bool) { fmt.Fprintf(c.out, done+"\n", u.Name, u.Role) },
-		names: func() []string { return []string{u.Name} },
+	return c.show(term.View{
+		Doc:   u,
+		Draw:  func(bool) { fmt.Fprintf(c.Out, done+"\n", u.Name, u.Role) },
+		Names: func() []string { return []string{u.Name} },
 	})
 }
 
 // newPassword asks for the password of a user twice, or reads it from standard input where nobody can be asked.
 func (c *cli) newPassword(user string) (string, error) {
-	if _, terminal := c.in.(*os.File); terminal && c.inTTY {
+	if _, terminal := c.In.(*os.File); terminal && c.InTTY {
 		password, err := c.secret("password of " + user + ": ")
 		if err != nil {
 			return "", err
 		}
 		again, err := c.secret("repeat: ")
 		if err == nil && again != password {
-			err = failf("", "the two passwords differ; nothing was changed")
+			err = advice.Errorf("", "the two passwords differ; nothing was changed")
 		}
 		return password, err
 	}
-	in := bufio.NewReader(io.LimitReader(c.in, 4096))
+	in := bufio.NewReader(io.LimitReader(c.In, 4096))
 	text, err := in.ReadBytes('\n')
 	if err != nil && err != io.EOF {
-		return "", failed(fmt.Errorf("read the password: %w", err))
+		return "", advice.Explain(fmt.Errorf("read the password: %w", err))
 	}
 	rest, _ := in.Peek(in.Buffered()) // half a line end, in UTF-16
 	line := firstLine(append(text, rest...))
 	if line == "" {
-		return "", failf("write it there, as in `skein user password "+user+" < FILE`", "a password is needed, and standard input is empty")
+		return "", advice.Errorf("write it there, as in `skein user password "+user+" < FILE`", "a password is needed, and standard input is empty")
 	}
 	return line, nil
 }

@@ -15,6 +15,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/skeinlb/skein/api/document"
+	"github.com/skeinlb/skein/cmd/skein/internal/term"
+	"github.com/skeinlb/skein/internal/base/advice"
 	"github.com/skeinlb/skein/internal/base/inputfile"
 	"github.com/skeinlb/skein/internal/base/plaintext"
 )
@@ -36,11 +38,11 @@ The certificate expires. "skein user tokens" lists it, and "skein user revoke" r
 		RunE: func(cmd *cobra.Command, a []string) error {
 			file := a[1]
 			if file == "-" {
-				return usagef("give the name of a new file", "this command does not write to standard output")
+				return term.Usagef("give the name of a new file", "this command does not write to standard output")
 			}
 			public, private, err := newKeyPair()
 			if err != nil {
-				return failed(fmt.Errorf("create a key: %w", err))
+				return advice.Explain(fmt.Errorf("create a key: %w", err))
 			}
 			if err := createFile(file, private, 0o600); err != nil { // first, so that a wrong path leaves no certificate in the cluster
 				return err
@@ -53,14 +55,14 @@ The certificate expires. "skein user tokens" lists it, and "skein user revoke" r
 				return err
 			}
 			if err := os.WriteFile(file, append([]byte(made.Certificate), private...), 0o600); err != nil {
-				return failed(err)
+				return advice.Explain(err)
 			}
-			return c.show(view{
-				doc: made,
-				draw: func(bool) {
-					fmt.Fprintf(c.out, "%s has certificate %s of %s, valid until %s, and its private key\n", file, made.ID, made.User, made.Ends.Format(time.DateTime))
+			return c.show(term.View{
+				Doc: made,
+				Draw: func(bool) {
+					fmt.Fprintf(c.Out, "%s has certificate %s of %s, valid until %s, and its private key\n", file, made.ID, made.User, made.Ends.Format(time.DateTime))
 				},
-				names: func() []string { return []string{made.ID} },
+				Names: func() []string { return []string{made.ID} },
 			})
 		},
 	}
@@ -87,15 +89,15 @@ func (c *cli) readUserCertificate() (tls.Certificate, error) {
 	const hint = "`skein user cert NAME FILE` creates one"
 	text, err := inputfile.Read(c.certAt)
 	if err != nil {
-		return tls.Certificate{}, failed(fmt.Errorf("read the client certificate: %w", err))
+		return tls.Certificate{}, advice.Explain(fmt.Errorf("read the client certificate: %w", err))
 	}
 	text = plaintext.UTF8(text)
 	pair, err := tls.X509KeyPair(text, text)
 	switch {
 	case err != nil:
-		return pair, failf(hint, "there is no certificate with its private key in %s", c.certAt)
+		return pair, advice.Errorf(hint, "there is no certificate with its private key in %s", c.certAt)
 	case !pair.Leaf.NotAfter.After(c.now()):
-		return pair, &refusal{code: exitUnreachable, hint: hint, what: fmt.Sprintf("the certificate in %s expired on %s", c.certAt, pair.Leaf.NotAfter.Format(time.DateTime))}
+		return pair, &term.Error{Code: term.ExitUnreachable, Hint: hint, What: fmt.Sprintf("the certificate in %s expired on %s", c.certAt, pair.Leaf.NotAfter.Format(time.DateTime))}
 	}
 	return pair, nil
 }

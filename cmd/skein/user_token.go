@@ -10,6 +10,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/skeinlb/skein/api/document"
+	"github.com/skeinlb/skein/cmd/skein/internal/term"
+	"github.com/skeinlb/skein/internal/base/advice"
 	"github.com/skeinlb/skein/internal/base/redact"
 )
 
@@ -63,12 +65,12 @@ Other programs send it as "Authorization: Bearer TOKEN". It stays valid when the
 			if err != nil {
 				return err
 			}
-			return c.show(view{
-				doc: t,
-				draw: func(bool) {
-					fmt.Fprintf(c.out, "%s\n\nThis is token %s of %s, until %s. Treat it like a password: it is not shown again.\n", t.Token, t.ID, t.User, t.Ends.Format("2006-01-02 15:04:05"))
+			return c.show(term.View{
+				Doc: t,
+				Draw: func(bool) {
+					fmt.Fprintf(c.Out, "%s\n\nThis is token %s of %s, until %s. Treat it like a password: it is not shown again.\n", t.Token, t.ID, t.User, t.Ends.Format("2006-01-02 15:04:05"))
 				},
-				names: func() []string { return []string{t.Token} },
+				Names: func() []string { return []string{t.Token} },
 			})
 		},
 	}
@@ -111,25 +113,25 @@ func (c *cli) userTokensCommand() *cobra.Command {
 				}
 			}
 			if !known {
-				return failf("`skein user list` shows all", "there is no user %q", a[0])
+				return advice.Errorf("`skein user list` shows all", "there is no user %q", a[0])
 			}
-			return c.show(view{
-				doc:   all,
-				draw:  func(bool) { c.drawList(c.tokenTable(all.Tokens), all.AsOf, "there are no tokens") },
-				names: func() []string { return names(all.Tokens, func(t userToken) string { return t.ID }) },
+			return c.show(term.View{
+				Doc:   all,
+				Draw:  func(bool) { c.drawList(c.tokenTable(all.Tokens), all.AsOf, "there are no tokens") },
+				Names: func() []string { return names(all.Tokens, func(t userToken) string { return t.ID }) },
 			})
 		},
 	}
 }
 
-func (c *cli) tokenTable(tokens []userToken) *table {
-	t := newTable("TOKEN", "USER", "ENDS", "MADE", "BY")
+func (c *cli) tokenTable(tokens []userToken) *term.Table {
+	t := term.NewTable("TOKEN", "USER", "ENDS", "MADE", "BY")
 	for _, k := range tokens {
-		ends := cell{text: k.Ends.Format("2006-01-02 15:04:05")}
+		ends := term.Cell{Text: k.Ends.Format("2006-01-02 15:04:05")}
 		if !k.Ends.After(c.now()) {
-			ends = toned(warn, "expired")
+			ends = term.Toned(term.Warn, "expired")
 		}
-		t.row(k.ID, k.User, ends, since(c.ago(k.At)), clean(k.By))
+		t.Row(k.ID, k.User, ends, since(c.ago(k.At)), term.Clean(k.By))
 	}
 	return t
 }
@@ -158,16 +160,16 @@ names its user, so NAME can be left out then.`,
 			if user, id, ok := redact.UserToken(strings.Join(a, " ")); ok { // An older agent would log the token.
 				a = []string{user, id}
 			} else if redact.Contains(strings.Join(a, " ")) {
-				return usagef("`skein cluster token revoke` revokes a join token", "this is not the token of a user; nothing was revoked")
+				return term.Usagef("`skein cluster token revoke` revokes a join token", "this is not the token of a user; nothing was revoked")
 			}
 			t, err := c.node().RevokeUserToken(ctx, a[0], a[1])
 			if err != nil {
 				return err
 			}
-			return c.show(view{
-				doc:   t,
-				draw:  func(bool) { fmt.Fprintf(c.out, "token %s of %s is revoked\n", t.ID, a[0]) },
-				names: func() []string { return []string{t.ID} },
+			return c.show(term.View{
+				Doc:   t,
+				Draw:  func(bool) { fmt.Fprintf(c.Out, "token %s of %s is revoked\n", t.ID, a[0]) },
+				Names: func() []string { return []string{t.ID} },
 			})
 		},
 	}

@@ -58,7 +58,7 @@ func TestAnAdminPortIsAskedWithAToken(t *testing.T) {
 	} {
 		var out bytes.Buffer
 		cmd := newCLI()
-		cmd.out, cmd.errOut, cmd.env = &out, &out, func(string) string { return "" }
+		cmd.Out, cmd.ErrOut, cmd.Env = &out, &out, func(string) string { return "" }
 		ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second)
 		code := cmd.run(ctx, append(strings.Fields(q.line), "--address", port.URL))
 		cancel()

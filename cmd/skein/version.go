@@ -10,6 +10,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/skeinlb/skein/cmd/skein/internal/term"
 	"github.com/skeinlb/skein/internal/node"
 )
 
@@ -69,12 +70,12 @@ func (c *cli) versionCommand() *cobra.Command {
 		Args:    args(),
 		RunE: func(*cobra.Command, []string) error {
 			v := version()
-			return c.show(view{
-				doc: v,
-				draw: func(bool) {
-					fmt.Fprintf(c.out, "skein %s (%s, %s/%s)\n", v.Version, v.Go, v.OS, v.Arch)
+			return c.show(term.View{
+				Doc: v,
+				Draw: func(bool) {
+					fmt.Fprintf(c.Out, "skein %s (%s, %s/%s)\n", v.Version, v.Go, v.OS, v.Arch)
 				},
-				names: func() []string { return []string{v.Version} },
+				Names: func() []string { return []string{v.Version} },
 			})
 		},
 	}

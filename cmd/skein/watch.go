@@ -8,17 +8,18 @@ import (
 	"time"
 
 	"github.com/skeinlb/skein/api/document"
+	"github.com/skeinlb/skein/cmd/skein/internal/term"
 )
 
 // watchEvery is how often a page that goes on is drawn anew.
 const watchEvery = time.Second
 
 // watch draws a page of the cluster's status until it is interrupted.
-func (c *cli) watch(ctx context.Context, page func(*document.Status) view) error {
-	return c.redraw(ctx, func(ctx context.Context) (view, error) {
+func (c *cli) watch(ctx context.Context, page func(*document.Status) term.View) error {
+	return c.redraw(ctx, func(ctx context.Context) (term.View, error) {
 		s, err := c.node().Status(ctx)
 		if err != nil {
-			return view{}, err
+			return term.View{}, err
 		}
 		return page(s), nil
 	})
@@ -26,7 +27,7 @@ func (c *cli) watch(ctx context.Context, page func(*document.Status) view) error
 
 // redraw draws a page until it is interrupted. If the agent goes away, it reports that and
 // waits. In a pipe it reports it only once.
-func (c *cli) redraw(ctx context.Context, page func(context.Context) (view, error)) error {
+func (c *cli) redraw(ctx context.Context, page func(context.Context) (term.View, error)) error {
 	tick := time.NewTicker(watchEvery)
 	defer tick.Stop()
 	said := ""
@@ -41,8 +42,8 @@ func (c *cli) redraw(ctx context.Context, page func(context.Context) (view, erro
 		if login.refused(err) {
 			return err
 		}
-		if c.outTTY {
-			io.WriteString(c.out, "\x1b[H\x1b[2J")
+		if c.OutTTY {
+			io.WriteString(c.Out, "\x1b[H\x1b[2J")
 		}
 		switch {
 		case err == nil:
@@ -50,10 +51,10 @@ func (c *cli) redraw(ctx context.Context, page func(context.Context) (view, erro
 			if err := c.show(v); err != nil {
 				return err
 			}
-			if !c.outTTY && !c.machine() {
-				fmt.Fprintln(c.out)
+			if !c.OutTTY && !c.Machine() {
+				fmt.Fprintln(c.Out)
 			}
-		case c.outTTY || err.Error() != said:
+		case c.OutTTY || err.Error() != said:
 			said = err.Error()
 			c.finish(err)
 		}

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/skeinlb/skein/api/document"
+	"github.com/skeinlb/skein/cmd/skein/internal/term"
 )
 
 // On a terminal `top` draws anew every second, and ends with the interrupt as a success.
@@ -19,7 +20,7 @@ func TestTopGoesOnUntilInterrupted(t *testing.T) {
 		w.change("nodes lb1 lb2 lb3")
 		var out, errOut bytes.Buffer
 		c := w.cli(&out, &errOut)
-		c.outTTY = true
+		c.OutTTY = true
 		ctx, cancel := context.WithTimeout(t.Context(), 2500*time.Millisecond)
 		defer cancel()
 		if code := c.run(ctx, []string{"top"}); code != 0 {
@@ -38,7 +39,7 @@ func TestWatchSaysOnceThatNoAgentAnswers(t *testing.T) {
 		c := (&world{t: t}).cli(&out, &errOut)
 		ctx, cancel := context.WithTimeout(t.Context(), 5*time.Second)
 		defer cancel()
-		if code := c.run(ctx, []string{"status", "-w", "--socket", "/nowhere/skein.sock"}); code != exitOK {
+		if code := c.run(ctx, []string{"status", "-w", "--socket", "/nowhere/skein.sock"}); code != term.ExitOK {
 			t.Errorf("exit code %d", code)
 		}
 		if n := strings.Count(errOut.String(), "error: no agent on /nowhere/skein.sock"); n != 1 || out.Len() > 0 {
@@ -66,7 +67,7 @@ func TestEventsGoOnAfterTheAgentWasAway(t *testing.T) {
 		}
 		ctx, cancel := context.WithTimeout(t.Context(), 14*time.Second)
 		defer cancel()
-		if code := c.run(ctx, []string{"events", "-f", "-n", "1"}); code != exitOK {
+		if code := c.run(ctx, []string{"events", "-f", "-n", "1"}); code != term.ExitOK {
 			t.Errorf("exit code %d", code)
 		}
 		var got []string

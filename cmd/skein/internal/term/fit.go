@@ -1,11 +1,8 @@
-package main
+package term
 
 import (
-	"fmt"
 	"slices"
 	"strings"
-
-	"github.com/spf13/cobra"
 )
 
 // narrowestText is the least room to which text is wrapped.
@@ -13,10 +10,10 @@ const narrowestText = 20
 
 // fitted returns t without the columns for which a terminal has no room, and their heads. The spare
 // columns go first, then the others from the right. The first two and the last one stay.
-func (t *table) fitted(width int) (_ *table, hidden []string) {
+func (t *Table) fitted(width int) (_ *Table, hidden []string) {
 	for width > 0 && len(t.head) > 3 && t.leastWidth() > width {
 		column := len(t.head) - 2
-		for _, head := range slices.Backward(t.spare) {
+		for _, head := range slices.Backward(t.Spare) {
 			if i := slices.Index(t.head, head); i >= 0 {
 				column = i
 			}
@@ -27,14 +24,14 @@ func (t *table) fitted(width int) (_ *table, hidden []string) {
 }
 
 // leastWidth is the width of t with its last column wrapped.
-func (t *table) leastWidth() (sum int) {
+func (t *Table) leastWidth() (sum int) {
 	widths := t.widths()
 	last := len(widths) - 1
 	wrapped := min(widths[last], narrowestText)
 	for _, r := range t.rows {
 		if len(r.cells) > last {
-			for word := range strings.FieldsSeq(r.cells[last].text) {
-				wrapped = max(wrapped, textWidth(word))
+			for word := range strings.FieldsSeq(r.cells[last].Text) {
+				wrapped = max(wrapped, TextWidth(word))
 			}
 		}
 	}
@@ -44,8 +41,8 @@ func (t *table) leastWidth() (sum int) {
 	return sum + wrapped
 }
 
-func (t *table) without(column int) *table {
-	less := &table{head: slices.Delete(slices.Clone(t.head), column, column+1), spare: t.spare}
+func (t *Table) without(column int) *Table {
+	less := &Table{head: slices.Delete(slices.Clone(t.head), column, column+1), Spare: t.Spare}
 	for _, r := range t.rows {
 		if !r.note && column < len(r.cells) {
 			r.cells = slices.Delete(slices.Clone(r.cells), column, column+1)
@@ -55,22 +52,9 @@ func (t *table) without(column int) *table {
 	return less
 }
 
-// fitHelp makes the help of all commands fit a terminal.
-func fitHelp(root *cobra.Command, c *cli) {
-	help := root.HelpFunc()
-	root.SetHelpFunc(func(cmd *cobra.Command, args []string) {
-		var text strings.Builder
-		out := cmd.OutOrStdout()
-		cmd.SetOut(&text)
-		help(cmd, args)
-		cmd.SetOut(out)
-		fmt.Fprint(out, reflow(text.String(), c.outWidth()))
-	})
-}
-
-// reflow wraps help to a width; 0 is unlimited. A line of prose that is too long flows into the
+// Reflow wraps help to a width; 0 is unlimited. A line of prose that is too long flows into the
 // next. An indented line continues below its second column.
-func reflow(text string, width int) string {
+func Reflow(text string, width int) string {
 	if width <= 0 {
 		return text
 	}
@@ -79,7 +63,7 @@ func reflow(text string, width int) string {
 	isProse := func(line string) bool { return line != "" && line[0] != ' ' && line[0] != '\t' }
 	for i := 0; i < len(lines); i++ {
 		line := lines[i]
-		for isProse(line) && textWidth(line) > width && i+1 < len(lines) && isProse(lines[i+1]) {
+		for isProse(line) && TextWidth(line) > width && i+1 < len(lines) && isProse(lines[i+1]) {
 			i++
 			line += " " + lines[i]
 		}
@@ -88,7 +72,7 @@ func reflow(text string, width int) string {
 			rest = strings.TrimLeft(second, " ")
 		}
 		lead := line[:len(line)-len(rest)]
-		for _, part := range wrap(rest, max(width-len(lead), narrowestText)) {
+		for _, part := range Wrap(rest, max(width-len(lead), narrowestText)) {
 			out, lead = append(out, lead+part), strings.Repeat(" ", len(lead))
 		}
 	}

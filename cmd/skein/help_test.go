@@ -5,6 +5,8 @@ import (
 	"testing"
 
 	"github.com/spf13/cobra"
+
+	"github.com/skeinlb/skein/cmd/skein/internal/term"
 )
 
 func TestAllHelpFitsEightyColumnsAndKeepsItsWords(t *testing.T) {
@@ -13,7 +15,7 @@ func TestAllHelpFitsEightyColumnsAndKeepsItsWords(t *testing.T) {
 		line := cmd.CommandPath() + " --help"
 		narrow, piped := (&world{t: t, width: 80}).run(line), (&world{t: t}).run(line)
 		for text := range strings.SplitSeq(narrow, "\n") {
-			if textWidth(text) > 80 {
+			if term.TextWidth(text) > 80 {
 				t.Errorf("%s: %s", line, text)
 			}
 		}

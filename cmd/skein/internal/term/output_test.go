@@ -1,4 +1,4 @@
-package main
+package term
 
 import (
 	"strings"
@@ -7,12 +7,13 @@ import (
 	"go.yaml.in/yaml/v3"
 )
 
-// JSON leaves some characters as they are that YAML forbids or reads as line ends. Users can put them into reasons.
+// JSON leaves some characters as they are that YAML forbids or reads as line ends. Users can put
+// them into reasons.
 func TestYAMLHasAnyText(t *testing.T) {
 	for _, text := range []string{"a\x7fb", "a\u0085b", "a\u009b2J", "a\ufffeb", "a\x1b[2J", "a\nb", "🙂"} {
 		var out strings.Builder
 		var back map[string]string
-		err := (&cli{out: &out}).writeYAML(map[string]string{"why": text})
+		err := (&Terminal{Out: &out}).WriteYAML(map[string]string{"why": text})
 		if err == nil {
 			err = yaml.Unmarshal([]byte(out.String()), &back)
 		}

@@ -1,0 +1,17 @@
+package term
+
+import (
+	"github.com/skeinlb/skein/api/document"
+	"github.com/skeinlb/skein/config"
+	"github.com/skeinlb/skein/internal/base/advice"
+)
+
+// PrintFound prints diagnostics with their lines and carets.
+func (c *Terminal) PrintFound(found config.Diagnostics) {
+	if len(found) > 0 {
+		found.Print(c.ErrOut, c.Color(c.ErrTTY))
+	}
+}
+
+// PrintDiagnostics prints those that an agent has found.
+func (c *Terminal) PrintDiagnostics(ds []document.Diagnostic) { c.PrintFound(advice.Findings(ds)) }
