@@ -345,7 +345,7 @@ func (c *cli) complainBehind(behind []document.NodeApplied, revision uint64) {
 }
 
 func doNot(behind []document.NodeApplied) string {
-	who := term.List(names(behind, func(n document.NodeApplied) string { return n.Node }))
+	who := term.List(term.Names(behind, func(n document.NodeApplied) string { return n.Node }))
 	if len(behind) == 1 {
 		return who + " does"
 	}

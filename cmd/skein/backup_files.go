@@ -37,10 +37,10 @@ func summarizeBackup(file string, b *document.Backup) backupSummary {
 	s := backupSummary{
 		File: file, At: b.At, Node: b.Node, Version: b.Version, Revision: b.Revision.Number, RuntimeChanges: len(b.Servers),
 		Certificates: append([]string{}, slices.Concat(
-			names(b.Imported, func(c document.BackupCertificate) string { return c.Name }),
-			names(b.Managed, func(c document.BackupManaged) string { return c.Name }))...),
-		Secrets: append([]string{}, names(b.Secrets, func(s document.BackupSecret) string { return s.Name })...),
-		Users:   append([]string{}, names(b.Users, func(u document.BackupUser) string { return u.Name })...),
+			term.Names(b.Imported, func(c document.BackupCertificate) string { return c.Name }),
+			term.Names(b.Managed, func(c document.BackupManaged) string { return c.Name }))...),
+		Secrets: append([]string{}, term.Names(b.Secrets, func(s document.BackupSecret) string { return s.Name })...),
+		Users:   append([]string{}, term.Names(b.Users, func(u document.BackupUser) string { return u.Name })...),
 	}
 	for _, l := range b.Lists {
 		s.RuntimeChanges += len(l.Add) + len(l.Remove)
@@ -142,7 +142,7 @@ The exit code is 2 if one of the files cannot be opened.`,
 					Backups []backupSummary `json:"backups"`
 				}{all},
 				Draw:  func(wide bool) { c.drawBackups(all, wide) },
-				Names: func() []string { return names(all, func(s backupSummary) string { return s.File }) },
+				Names: func() []string { return term.Names(all, func(s backupSummary) string { return s.File }) },
 			})
 			if len(problems) > 0 {
 				return cmp.Or(err, error(term.Silent(term.ExitDifference)))

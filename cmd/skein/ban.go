@@ -102,7 +102,7 @@ func (b bans) view(doc *document.Bans) term.View {
 		b.drawList(t, doc.AsOf, "no client is banned")
 		drawMissing(b.cli, doc.Missing)
 	}
-	return term.View{Doc: doc, Draw: draw, Names: func() []string { return names(doc.Bans, func(ban document.Ban) string { return ban.Client }) }}
+	return term.View{Doc: doc, Draw: draw, Names: func() []string { return term.Names(doc.Bans, func(ban document.Ban) string { return ban.Client }) }}
 }
 
 // entries returns the bans of operators. An older agent, which fails the request, has none.

@@ -53,7 +53,7 @@ You can combine --host with --path or --prefix. A path without a query includes 
 			err = c.show(term.View{
 				Doc:   done,
 				Draw:  func(bool) { c.DrawTable(t) },
-				Names: func() []string { return names(done.Nodes, func(n document.NodePurged) string { return n.Node }) },
+				Names: func() []string { return term.Names(done.Nodes, func(n document.NodePurged) string { return n.Node }) },
 			})
 			if err == nil && missing > 0 {
 				return advice.Errorf("purge again when they respond; a node that was restarted has an empty cache", "%d of %d nodes may still have the responses", missing, len(done.Nodes))

@@ -32,7 +32,7 @@ Certificates that frontends name as "acme:shop.example.com" or "local:wiki.inter
 				c.drawList(c.certificateTable(l.Certificates, wide), l.AsOf, "no certificate is stored")
 			},
 			Names: func() []string {
-				return names(l.Certificates, func(cs document.CertificateStatus) string { return cs.Name })
+				return term.Names(l.Certificates, func(cs document.CertificateStatus) string { return cs.Name })
 			},
 		}
 	})

@@ -50,7 +50,7 @@ process uses stays. It needs root, and no agent.`,
 			if len(docs) == 0 {
 				draw = func(bool) { fmt.Fprintln(c.Out, "the kernel has no program, table, route or tunnel of skein") }
 			}
-			shown := c.show(term.View{Doc: docs, Draw: draw, Names: func() []string { return names(docs, func(d leftoverDoc) string { return d.Name }) }})
+			shown := c.show(term.View{Doc: docs, Draw: draw, Names: func() []string { return term.Names(docs, func(d leftoverDoc) string { return d.Name }) }})
 			if errors.Is(err, os.ErrPermission) {
 				return advice.Errorf("run it as root", "%v", err)
 			}

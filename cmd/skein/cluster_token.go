@@ -34,7 +34,7 @@ func (c *cli) tokenListCommand() *cobra.Command {
 }
 
 func joinTokenIDs(l *document.JoinTokenList) []string {
-	return names(l.Tokens, func(t document.JoinToken) string { return t.ID })
+	return term.Names(l.Tokens, func(t document.JoinToken) string { return t.ID })
 }
 
 func joinTokenTable(tokens []document.JoinToken) *term.Table {

@@ -8,6 +8,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/skeinlb/skein/api/document"
+	"github.com/skeinlb/skein/cmd/skein/internal/term"
 )
 
 // completeTimeout is what a shell may wait for after the tab key.
@@ -34,7 +35,7 @@ func (c *cli) vipNames(ctx context.Context) []string {
 	if err != nil {
 		return nil
 	}
-	return names(l.VIPs, func(v document.VIPStatus) string { return v.Name })
+	return term.Names(l.VIPs, func(v document.VIPStatus) string { return v.Name })
 }
 
 func (c *cli) backendNames(ctx context.Context) []string {
@@ -42,7 +43,7 @@ func (c *cli) backendNames(ctx context.Context) []string {
 	if err != nil {
 		return nil
 	}
-	return names(l.Backends, func(b document.BackendStatus) string { return b.Name })
+	return term.Names(l.Backends, func(b document.BackendStatus) string { return b.Name })
 }
 
 func (c *cli) serverNames(ctx context.Context) []string {
@@ -50,7 +51,7 @@ func (c *cli) serverNames(ctx context.Context) []string {
 	if err != nil {
 		return nil
 	}
-	return names(l.Servers, serverName)
+	return term.Names(l.Servers, serverName)
 }
 
 func (c *cli) certificateNames(ctx context.Context) []string {
@@ -58,7 +59,7 @@ func (c *cli) certificateNames(ctx context.Context) []string {
 	if err != nil {
 		return nil
 	}
-	return names(l.Certificates, func(cs document.CertificateStatus) string { return cs.Name })
+	return term.Names(l.Certificates, func(cs document.CertificateStatus) string { return cs.Name })
 }
 
 func (c *cli) nodeNames(ctx context.Context) []string {
@@ -66,7 +67,7 @@ func (c *cli) nodeNames(ctx context.Context) []string {
 	if err != nil {
 		return nil
 	}
-	return names(l.Nodes, func(n document.NodeStatus) string { return n.Name })
+	return term.Names(l.Nodes, func(n document.NodeStatus) string { return n.Name })
 }
 
 // revisionNumbers are those whose text is kept.

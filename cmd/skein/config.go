@@ -110,7 +110,7 @@ The exit code is 0 when there is no difference, and 2 when there is one or the c
 			if err := c.show(term.View{
 				Doc:   p,
 				Draw:  func(bool) { c.drawPlan(p, file, against) },
-				Names: func() []string { return names(p.Changes, func(ch document.Change) string { return ch.Object }) },
+				Names: func() []string { return term.Names(p.Changes, func(ch document.Change) string { return ch.Object }) },
 			}); err != nil {
 				return err
 			}
@@ -329,7 +329,7 @@ func (c *cli) showCommand() *cobra.Command {
 				Doc: d,
 				Draw: func(wide bool) {
 					if to != "" {
-						fmt.Fprintln(c.Out, strings.Join(names(written, term.Clean), "\n"))
+						fmt.Fprintln(c.Out, strings.Join(term.Names(written, term.Clean), "\n"))
 						return
 					}
 					if wide {

@@ -106,7 +106,7 @@ SERVER is the one that has the open request or session. --backend and --server s
 			return c.show(term.View{
 				Doc:   l,
 				Draw:  func(wide bool) { c.drawConnections(l, wide) },
-				Names: func() []string { return names(l.Connections, func(n document.Connection) string { return n.ID }) },
+				Names: func() []string { return term.Names(l.Connections, func(n document.Connection) string { return n.ID }) },
 			})
 		},
 	}
@@ -218,9 +218,11 @@ func (c *cli) showClosed(done *document.ConnectionsClosed) error {
 		t.Row(n.Node, closed, term.Clean(n.Error))
 	}
 	err := c.show(term.View{
-		Doc:   done,
-		Draw:  func(bool) { c.DrawTable(t) },
-		Names: func() []string { return names(done.Nodes, func(n document.NodeConnections) string { return n.Node }) },
+		Doc:  done,
+		Draw: func(bool) { c.DrawTable(t) },
+		Names: func() []string {
+			return term.Names(done.Nodes, func(n document.NodeConnections) string { return n.Node })
+		},
 	})
 	if err == nil && missing > 0 {
 		return advice.Errorf("try again when they respond; connections of a node that has failed are closed already", "%d of %d nodes may still have the connections", missing, len(done.Nodes))
@@ -233,5 +235,5 @@ func (c *cli) connectionIDs(ctx context.Context) []string {
 	if err != nil {
 		return nil
 	}
-	return names(l.Connections, func(n document.Connection) string { return n.ID })
+	return term.Names(l.Connections, func(n document.Connection) string { return n.ID })
 }

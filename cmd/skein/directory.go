@@ -56,7 +56,7 @@ func (c *cli) formatDirectory(dir string, write, check, diff bool) error {
 				c.drawFmt(name(i), files[i].Text, formatted[i].Text, write, check, diff)
 			}
 		},
-		Names: func() []string { return names(changed, name) },
+		Names: func() []string { return term.Names(changed, name) },
 	})
 	if err == nil && (check || diff) && changed != nil {
 		return term.Silent(term.ExitDifference)

@@ -56,7 +56,7 @@ With -o json, each event is then one line.`,
 					}
 					c.drawStale(e.AsOf)
 				},
-				Names: func() []string { return names(e.Events, func(e document.Event) string { return e.ID }) },
+				Names: func() []string { return term.Names(e.Events, func(e document.Event) string { return e.ID }) },
 			})
 		},
 	}

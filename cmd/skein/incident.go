@@ -47,7 +47,7 @@ func (c incidents) listing() *cobra.Command {
 			return c.show(term.View{
 				Doc:   doc,
 				Draw:  func(bool) { c.drawAll(doc) },
-				Names: func() []string { return names(doc.Incidents, func(in document.Incident) string { return in.ID }) },
+				Names: func() []string { return term.Names(doc.Incidents, func(in document.Incident) string { return in.ID }) },
 			})
 		},
 	}
@@ -103,7 +103,7 @@ func (c incidents) drawOne(doc *document.IncidentDocument) {
 	fmt.Fprintf(c.Out, "%s, %s: %s\n  %s\n\n", spanWords(doc.Began, doc.Ended), term.Clean(incidentPlace(&doc.Incident)), doc.Extent, term.Clean(doc.Explanation))
 	shares := func(title string, all []document.IncidentShare) {
 		if len(all) > 0 {
-			parts := names(all, func(s document.IncidentShare) string { return fmt.Sprintf("%s (%d)", s.Name, s.Affected) })
+			parts := term.Names(all, func(s document.IncidentShare) string { return fmt.Sprintf("%s (%d)", s.Name, s.Affected) })
 			fmt.Fprintf(c.Out, "  %-8s  %s\n", title, term.Clean(strings.Join(parts, ", ")))
 		}
 	}

@@ -52,7 +52,7 @@ func (c *cli) listShowCommand() *cobra.Command {
 				if len(l.Lists) == 0 {
 					hint := "write it into the configuration first: list \"" + a[0] + "\" {}"
 					if len(all) > 0 {
-						hint = "there are " + term.List(names(all, listName))
+						hint = "there are " + term.List(term.Names(all, listName))
 					}
 					return advice.Errorf(hint, "there is no list %q", a[0])
 				}
@@ -60,7 +60,7 @@ func (c *cli) listShowCommand() *cobra.Command {
 			return c.show(term.View{
 				Doc:   l,
 				Draw:  func(bool) { c.drawList(c.listTable(l.Lists), l.AsOf, "no list is configured") },
-				Names: func() []string { return names(l.Lists, listName) },
+				Names: func() []string { return term.Names(l.Lists, listName) },
 			})
 		},
 	}
@@ -73,7 +73,7 @@ func (c *cli) listNames(ctx context.Context) []string {
 	if err != nil {
 		return nil
 	}
-	return names(l.Lists, listName)
+	return term.Names(l.Lists, listName)
 }
 
 // listTable has a row for each network.

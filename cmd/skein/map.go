@@ -27,7 +27,7 @@ In a map of hosts, a key is www.example.com, or *.example.com for every name bel
 		return term.View{
 			Doc:   l,
 			Draw:  func(bool) { c.drawList(mapTable(l.Maps), l.AsOf, "no map is configured") },
-			Names: func() []string { return names(l.Maps, mapName) },
+			Names: func() []string { return term.Names(l.Maps, mapName) },
 		}
 	})
 	noun.AddCommand(ls, c.mapShowCommand(), addStrict(c.mapSetCommand()),
@@ -46,7 +46,7 @@ func (c *cli) mapNames(ctx context.Context) []string {
 	if err != nil {
 		return nil
 	}
-	return names(l.Maps, mapName)
+	return term.Names(l.Maps, mapName)
 }
 
 func mapTable(maps []document.MapStatus) *term.Table {
@@ -95,7 +95,7 @@ func (c *cli) showMap(m *document.MapDocument, empty string) error {
 		IsState: true,
 		Doc:     m,
 		Draw:    func(bool) { c.drawList(c.keyTable(m.Keys), m.AsOf, empty) },
-		Names:   func() []string { return names(m.Keys, func(k document.MapKey) string { return k.Key }) },
+		Names:   func() []string { return term.Names(m.Keys, func(k document.MapKey) string { return k.Key }) },
 	})
 }
 

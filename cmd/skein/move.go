@@ -78,7 +78,7 @@ the switchover is reverted and the command fails.`,
 			return c.show(term.View{
 				Doc:   m,
 				Draw:  func(bool) { c.drawMoved(m, last) },
-				Names: func() []string { return names(m.VIPs, func(v document.MovedVIP) string { return v.Name }) },
+				Names: func() []string { return term.Names(m.VIPs, func(v document.MovedVIP) string { return v.Name }) },
 			})
 		},
 	}

@@ -18,7 +18,7 @@ func (c *cli) nodeCommand() *cobra.Command {
 		return term.View{
 			Doc:   l,
 			Draw:  func(wide bool) { c.drawList(c.nodeTable(l.Nodes, wide), l.AsOf, "there is no cluster yet") },
-			Names: func() []string { return names(l.Nodes, func(n document.NodeStatus) string { return n.Name }) },
+			Names: func() []string { return term.Names(l.Nodes, func(n document.NodeStatus) string { return n.Name }) },
 		}
 	})
 	noun.AddCommand(ls, c.nodeShowCommand(), c.nodeDrainCommand(), c.nodeEnableCommand(), c.nodeUpgradeCommand(), c.nodeRunAsCommand(), c.nodeRemoveCommand())

@@ -48,7 +48,7 @@ func (c *cli) testReceivers(ctx context.Context, name string) error {
 	}
 	var receivers []string
 	for _, n := range result.Nodes {
-		receivers = append(receivers, names(n.Receivers, func(r document.ReceiverReply) string { return r.Name })...)
+		receivers = append(receivers, term.Names(n.Receivers, func(r document.ReceiverReply) string { return r.Name })...)
 	}
 	receivers = slices.Compact(slices.Sorted(slices.Values(receivers)))
 	if len(receivers) == 0 {

@@ -18,7 +18,7 @@ func (c *cli) vipCommand() *cobra.Command {
 		return term.View{
 			Doc:   l,
 			Draw:  func(wide bool) { c.drawList(c.vipTable(l.VIPs, wide), l.AsOf, "no virtual address is configured") },
-			Names: func() []string { return names(l.VIPs, func(v document.VIPStatus) string { return v.Name }) },
+			Names: func() []string { return term.Names(l.VIPs, func(v document.VIPStatus) string { return v.Name }) },
 		}
 	})
 	explain := &cobra.Command{
@@ -87,9 +87,11 @@ func (c *cli) backendCommand() *cobra.Command {
 	noun := &cobra.Command{Use: "backend", Short: "Backends: groups of servers", GroupID: groupObjects}
 	noun.AddCommand(listCommandOf(c, "List the backends, and which of their servers are usable", (*client.Client).Backends, func(l *document.BackendList) term.View {
 		return term.View{
-			Doc:   l,
-			Draw:  func(wide bool) { c.drawList(c.backendTable(l.Backends, wide), l.AsOf, "no backend is configured") },
-			Names: func() []string { return names(l.Backends, func(b document.BackendStatus) string { return b.Name }) },
+			Doc:  l,
+			Draw: func(wide bool) { c.drawList(c.backendTable(l.Backends, wide), l.AsOf, "no backend is configured") },
+			Names: func() []string {
+				return term.Names(l.Backends, func(b document.BackendStatus) string { return b.Name })
+			},
 		}
 	}))
 	return noun
@@ -130,12 +132,4 @@ func (c *cli) drawStale(a document.AsOf) {
 	}
 	p := term.Painter(c.Color(c.OutTTY))
 	fmt.Fprintf(c.Out, "\n%s\n", p.Paint(term.Warn, "other nodes are down or cut off; this is "+a.Node+"'s view"))
-}
-
-func names[T any](list []T, name func(T) string) []string {
-	out := make([]string, len(list))
-	for i, v := range list {
-		out[i] = name(v)
-	}
-	return out
 }

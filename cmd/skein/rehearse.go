@@ -63,7 +63,7 @@ The exit code is 2 unless every standby has served them, or if the network drops
 				IsState: true,
 				Doc:     doc,
 				Draw:    func(bool) { r.draw(doc) },
-				Names:   func() []string { return names(doc.Standbys, func(n rehearsedNode) string { return n.Node }) },
+				Names:   func() []string { return term.Names(doc.Standbys, func(n rehearsedNode) string { return n.Node }) },
 			})
 			if err == nil && slices.ContainsFunc(doc.Standbys, func(n rehearsedNode) bool { return n.Problem != "" }) {
 				return term.Silent(term.ExitDifference)

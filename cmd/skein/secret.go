@@ -31,7 +31,7 @@ A new value takes effect on every node immediately, without "skein apply".`,
 			Draw: func(bool) {
 				c.drawList(c.secretTable(l.Secrets), l.AsOf, "there are no secrets: `skein secret set NAME` sets one")
 			},
-			Names: func() []string { return names(l.Secrets, secretName) },
+			Names: func() []string { return term.Names(l.Secrets, secretName) },
 		}
 	})
 	noun.AddCommand(c.secretSetCommand(), c.secretRollbackCommand(), ls, c.secretRemoveCommand())
@@ -45,7 +45,7 @@ func (c *cli) secretNames(ctx context.Context) []string {
 	if err != nil {
 		return nil
 	}
-	return names(l.Secrets, secretName)
+	return term.Names(l.Secrets, secretName)
 }
 
 func (c *cli) secretTable(secrets []document.SecretStatus) *term.Table {

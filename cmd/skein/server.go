@@ -67,7 +67,7 @@ max_connections of all nodes, and QUEUE the clients that wait for a server of th
 				if len(l.Servers) == 0 {
 					hint := "`skein backend list` shows all"
 					if len(all) > 0 {
-						hint = "there are " + term.List(slices.Compact(names(all, func(s document.ServerStatus) string { return s.Backend })))
+						hint = "there are " + term.List(slices.Compact(term.Names(all, func(s document.ServerStatus) string { return s.Backend })))
 					}
 					return advice.Errorf(hint, "there is no backend %q", a[0])
 				}
@@ -78,7 +78,7 @@ max_connections of all nodes, and QUEUE the clients that wait for a server of th
 					c.drawList(c.serverTable(l.Servers, wide), l.AsOf, "no server is configured")
 					c.drawLeftOut(l.LeftOut)
 				},
-				Names: func() []string { return names(l.Servers, serverName) },
+				Names: func() []string { return term.Names(l.Servers, serverName) },
 			})
 		},
 	}
@@ -309,6 +309,6 @@ func (c *cli) setServers(cmd *cobra.Command, words []string, req document.Server
 			Servers []document.ServerStatus `json:"servers"`
 		}{done},
 		Draw:  func(wide bool) { c.DrawTable(c.serverTable(done, wide)) },
-		Names: func() []string { return names(done, serverName) },
+		Names: func() []string { return term.Names(done, serverName) },
 	})
 }

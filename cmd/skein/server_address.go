@@ -45,7 +45,7 @@ func resolveServers(c *cli, cmd *cobra.Command, words []string) (all []string, e
 	for _, word := range words {
 		found := []string{plainServerName(word)}
 		if isServerAddress(word) {
-			found = names(slices.DeleteFunc(slices.Clone(known.Servers), func(s document.ServerStatus) bool { return !hasAddress(s, word) }), serverName)
+			found = term.Names(slices.DeleteFunc(slices.Clone(known.Servers), func(s document.ServerStatus) bool { return !hasAddress(s, word) }), serverName)
 		} else if _, _, err := splitServer(found[0]); err != nil {
 			return nil, err
 		}

@@ -24,7 +24,7 @@ func newClassColumns(wide, any5xx bool) classColumns {
 }
 
 func (cc classColumns) heads(suffix string) []string {
-	return names(cc, func(class int) string { return fmt.Sprintf("%dXX%s", class, suffix) })
+	return term.Names(cc, func(class int) string { return fmt.Sprintf("%dXX%s", class, suffix) })
 }
 
 func (cc classColumns) cells(c document.StatusClasses, format func(float64) string) (cells []any) {

@@ -33,7 +33,7 @@ func (c *cli) siteCommand() *cobra.Command {
 		return term.View{
 			Doc:   l,
 			Draw:  func(bool) { c.drawSites(l) },
-			Names: func() []string { return names(l.Sites, func(s listedSite) string { return s.Name }) },
+			Names: func() []string { return term.Names(l.Sites, func(s listedSite) string { return s.Name }) },
 		}
 	}))
 	return noun

@@ -123,7 +123,7 @@ func (c *cli) topView(s *document.Status) term.View {
 	return term.View{
 		Doc:   t,
 		Draw:  func(wide bool) { c.drawTop(s, t, wide) },
-		Names: func() []string { return names(t.Frontends, func(f frontendTraffic) string { return f.Name }) },
+		Names: func() []string { return term.Names(t.Frontends, func(f frontendTraffic) string { return f.Name }) },
 	}
 }
 

@@ -65,7 +65,7 @@ func (t *topBy) page(ctx context.Context) (term.View, error) {
 	return term.View{
 		Doc:   doc,
 		Draw:  func(bool) { t.draw(doc) },
-		Names: func() []string { return names(doc.Rows, func(r document.TrafficRow) string { return r.Name }) },
+		Names: func() []string { return term.Names(doc.Rows, func(r document.TrafficRow) string { return r.Name }) },
 	}, err
 }
 

@@ -248,7 +248,7 @@ func (c *cli) upgradeCluster(ctx context.Context, drain time.Duration, yes bool,
 				fmt.Fprintf(c.Out, "Not upgraded: %s. Install %s there too, then run this again.\n", term.List(others), done.Nodes[0].To)
 			}
 		},
-		Names: func() []string { return names(done.Nodes, func(s document.Successor) string { return s.Node }) },
+		Names: func() []string { return term.Names(done.Nodes, func(s document.Successor) string { return s.Node }) },
 	}
 	if len(todo) == 0 {
 		return c.show(result)
@@ -331,7 +331,7 @@ func versionsOf(nodes []document.NodeStatus) string {
 	if !slices.ContainsFunc(nodes, func(n document.NodeStatus) bool { return n.Report.Version != first }) {
 		return first
 	}
-	return strings.Join(names(nodes, func(n document.NodeStatus) string { return n.Name + ": " + n.Report.Version }), ", ")
+	return strings.Join(term.Names(nodes, func(n document.NodeStatus) string { return n.Name + ": " + n.Report.Version }), ", ")
 }
 
 // upgradeOrder returns the nodes that run another binary than lies on their disk, the leader last, or why it is not the time for it.

@@ -34,7 +34,7 @@ Root on a node needs no user: it may do everything through the agent's socket.`,
 			Draw: func(bool) {
 				c.drawList(c.userTable(l.Users), l.AsOf, "there are no users: `skein user add NAME --role admin` adds one")
 			},
-			Names: func() []string { return names(l.Users, userName) },
+			Names: func() []string { return term.Names(l.Users, userName) },
 		}
 	})
 	noun.AddCommand(c.userAddCommand(), ls, c.userRoleCommand(), c.userPasswordCommand(), c.userRemoveCommand(), c.userTokenCommand(), c.userCertCommand(), c.userTokensCommand(), c.userRevokeCommand())
@@ -48,7 +48,7 @@ func (c *cli) userNames(ctx context.Context) []string {
 	if err != nil {
 		return nil
 	}
-	return names(l.Users, userName)
+	return term.Names(l.Users, userName)
 }
 
 func userRoles(context.Context) []string { return []string{"viewer", "operator", "admin"} }

@@ -118,7 +118,7 @@ func (c *cli) userTokensCommand() *cobra.Command {
 			return c.show(term.View{
 				Doc:   all,
 				Draw:  func(bool) { c.drawList(c.tokenTable(all.Tokens), all.AsOf, "there are no tokens") },
-				Names: func() []string { return names(all.Tokens, func(t userToken) string { return t.ID }) },
+				Names: func() []string { return term.Names(all.Tokens, func(t userToken) string { return t.ID }) },
 			})
 		},
 	}

@@ -48,3 +48,12 @@ func Many(n int, noun string) string {
 	}
 	return digits + " " + rest
 }
+
+// Names returns the name of each element.
+func Names[T any](list []T, name func(T) string) []string {
+	out := make([]string, len(list))
+	for i, v := range list {
+		out[i] = name(v)
+	}
+	return out
+}

@@ -1,4 +1,4 @@
-package main
+package demo
 
 import (
 	"context"
@@ -15,7 +15,7 @@ func (d *demo) mistypeHost(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	text = strings.Replace(text, demoHost, "shpo.example.com", 1)
+	text = strings.Replace(text, siteHost, "shpo.example.com", 1)
 	file := filepath.Join(n.Dir, "typo.hcl")
 	if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
 		return err

@@ -1,4 +1,4 @@
-package main
+package demo
 
 import (
 	"context"
@@ -14,7 +14,7 @@ import (
 	"github.com/skeinlb/skein/internal/lab"
 )
 
-const demoPause, demoOpenConnections = 1500 * time.Millisecond, 40
+const pauseLength, pausedConnections = 1500 * time.Millisecond, 40
 
 // pauseHolder stops the active host as a snapshot does, and shows what becomes of its connections.
 func (d *demo) pauseHolder(ctx context.Context, client *lab.Host) error {
@@ -32,16 +32,16 @@ func (d *demo) pauseHolder(ctx context.Context, client *lab.Host) error {
 			return nil
 		}
 	}
-	open := make([]*lab.Idler, demoOpenConnections)
+	open := make([]*lab.Idler, pausedConnections)
 	for i := range open {
-		open[i] = &lab.Idler{Target: netip.AddrPortFrom(demoVIP, 80)}
+		open[i] = &lab.Idler{Target: netip.AddrPortFrom(virtualAddress, 80)}
 		if err := open[i].Open(client); err != nil {
 			return err
 		}
 		defer open[i].Close()
 	}
 	resume := func() error {
-		over := time.After(demoPause)
+		over := time.After(pauseLength)
 		err := d.takeover(ctx, n)()
 		<-over
 		return errors.Join(err, n.Host.Resume(), d.whole(ctx))

@@ -1,4 +1,4 @@
-package main
+package demo
 
 import (
 	"context"
@@ -11,10 +11,10 @@ import (
 	"github.com/skeinlb/skein/internal/lab"
 )
 
-const demoConnections = 90
+const spreadConnections = 90
 
-// demoShare is what became of the long connections of one node when the holder lost its power.
-type demoShare struct {
+// nodeShare is what became of the long connections of one node when the holder lost its power.
+type nodeShare struct {
 	Node        string `json:"node"`
 	Connections int    `json:"connections"`
 	Survived    int    `json:"survived"`
@@ -36,12 +36,12 @@ func (d *demo) spread(ctx context.Context, client *lab.Host) error {
 		return err
 	}
 	d.tell("spread = true: every node serves the address")
-	text := strings.Replace(demoConfig(d.webServers(), 1), "\n}\n", "\n  spread  = true\n}\n", 1) + fmt.Sprintf(
+	text := strings.Replace(configText(d.webServers(), 1), "\n}\n", "\n  spread  = true\n}\n", 1) + fmt.Sprintf(
 		"frontend \"db\" {\n  vip     = \"public\"\n  tcp     = 5432\n  backend = \"db\"\n}\nbackend \"db\" {\n  timeouts { tunnel = \"1h\" }\n  server \"db1\" { address = %q }\n}\n", server)
 	if err := d.fleet.Nodes()[0].Apply(ctx, text, "every node serves"); err != nil {
 		return err
 	}
-	ctx, cancel := context.WithTimeout(ctx, 2*demoStep)
+	ctx, cancel := context.WithTimeout(ctx, 2*stepTimeout)
 	defer cancel()
 	status, err := d.fleet.WaitStatus(ctx, "every node to serve", func(s *document.Status) bool {
 		pending := func(s document.Share) bool {
@@ -57,8 +57,8 @@ func (d *demo) spread(ctx context.Context, client *lab.Host) error {
 		return nil
 	}
 	via := map[string][]*lab.Connection{}
-	for range demoConnections {
-		c, err := client.Connect(ctx, netip.AddrPortFrom(demoVIP, 5432))
+	for range spreadConnections {
+		c, err := client.Connect(ctx, netip.AddrPortFrom(virtualAddress, 5432))
 		if err != nil {
 			return err
 		}
@@ -77,7 +77,7 @@ func (d *demo) spread(ctx context.Context, client *lab.Host) error {
 		return err
 	}
 	for _, n := range d.fleet.Nodes() {
-		share := demoShare{Node: n.Name, Connections: len(via[n.Name])}
+		share := nodeShare{Node: n.Name, Connections: len(via[n.Name])}
 		for _, c := range via[n.Name] {
 			if c.Send(1); c.Await(ctx) == nil {
 				share.Survived++

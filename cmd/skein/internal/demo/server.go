@@ -1,4 +1,4 @@
-package main
+package demo
 
 import (
 	"context"
@@ -16,7 +16,7 @@ import (
 func (d *demo) powerOffServer(ctx context.Context, client *lab.Host, holder string) error {
 	hosts := d.world.Hosts()
 	server := hosts[slices.IndexFunc(hosts, func(h *lab.Host) bool { return h.Name == "web3" })]
-	load := &lab.Load{Target: d.load.Target, HostName: demoHost, Every: demoEvery, Deadline: demoStep}
+	load := &lab.Load{Target: d.load.Target, HostName: siteHost, Every: connectEvery, Deadline: stepTimeout}
 	ctx, stop := context.WithCancelCause(ctx)
 	var running sync.WaitGroup
 	defer running.Wait()
@@ -31,11 +31,11 @@ func (d *demo) powerOffServer(ctx context.Context, client *lab.Host, holder stri
 	if err := server.PowerOff(); err != nil {
 		return err
 	}
-	outage, err := load.Record.Settled(ctx, since, demoCalm)
+	outage, err := load.Record.Settled(ctx, since, calmPeriod)
 	if err != nil {
 		return fmt.Errorf("%s: %w", what, err)
 	}
-	e := newDemoEvent("server_lost_power", what, outage)
+	e := newEvent("server_lost_power", what, outage)
 	e.HolderBefore, e.HolderAfter = holder, d.holder()
 	d.events = append(d.events, e)
 	d.line(fmt.Sprintf("  -> %d of %d requests failed%s; the slowest took %s", outage.Failed, outage.Requests, kinds(outage.Errors), ms(outage.Slowest)))

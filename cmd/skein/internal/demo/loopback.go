@@ -1,4 +1,4 @@
-package main
+package demo
 
 import (
 	"context"
@@ -17,8 +17,8 @@ import (
 	"github.com/skeinlb/skein/internal/lab/fleet"
 )
 
-// demoSessions are the cookies of the sticky clients.
-var demoSessions = []string{"ann", "bob", "eve", "joe"}
+// sessionNames are the cookies of the sticky clients.
+var sessionNames = []string{"ann", "bob", "eve", "joe"}
 
 // loopbackDemo is the demo for a machine without network namespaces. It has no VIP, so no client
 // fails over: the load goes to a node that stays up.
@@ -31,7 +31,7 @@ type loopbackDemo struct {
 }
 
 func (d *loopbackDemo) perform(ctx context.Context) error {
-	ctx, cancel := context.WithTimeoutCause(ctx, demoTime, fmt.Errorf("the demo did not end within %v", demoTime))
+	ctx, cancel := context.WithTimeoutCause(ctx, totalTimeout, fmt.Errorf("the demo did not end within %v", totalTimeout))
 	defer cancel()
 	if err := d.build(ctx); err != nil {
 		return err
@@ -41,8 +41,8 @@ func (d *loopbackDemo) perform(ctx context.Context) error {
 		return err
 	}
 	// No packet is lost on loopback, so a short deadline would only count stalls of the machine.
-	d.load = &lab.Load{Target: d.site(d.entry), Every: demoEvery, Deadline: 5 * time.Second}
-	fmt.Fprintf(d.say, "The client opens %d fresh connections a second to %s, each with one request.\n\n", time.Second/demoEvery, d.entry.Name)
+	d.load = &lab.Load{Target: d.site(d.entry), Every: connectEvery, Deadline: 5 * time.Second}
+	fmt.Fprintf(d.say, "The client opens %d fresh connections a second to %s, each with one request.\n\n", time.Second/connectEvery, d.entry.Name)
 	d.start = time.Now()
 	loadEnded := make(chan error, 1)
 	go func() { loadEnded <- d.load.Run(ctx, client) }()
@@ -116,7 +116,7 @@ backend "shop" {
   sticky "table" { key = cookie["session"] }
   check "http" { path = "/healthz" }
 %s}
-`, d.port, n[0].Host.Addr, n[1].Host.Addr, n[2].Host.Addr, demoServers(d.servers, weight))
+`, d.port, n[0].Host.Addr, n[1].Host.Addr, n[2].Host.Addr, serverBlocks(d.servers, weight))
 }
 
 // event records what the client sees of act, and shows which servers respond afterwards.
@@ -131,7 +131,7 @@ func (d *loopbackDemo) event(ctx context.Context, id, name string, act func() er
 		return fmt.Errorf("%s: %w", name, err)
 	}
 	o, after := d.load.Record.Outage(since), d.load.Record.Summary(done)
-	d.events = append(d.events, newDemoEvent(id, name, o))
+	d.events = append(d.events, newEvent(id, name, o))
 	for _, s := range d.servers {
 		const width = 40
 		d.line(fmt.Sprintf("        %s %4d %s", s.Name, after.From[s.Name], strings.Repeat("#", width*after.From[s.Name]/max(1, after.Requests))))
@@ -163,13 +163,13 @@ func (d *loopbackDemo) killLeader(ctx context.Context) error {
 
 func (d *loopbackDemo) openSessions(ctx context.Context) (err error) {
 	d.tell("sticky clients visit " + d.leader.Name)
-	d.sessions, err = d.visit(ctx, d.leader, demoSessions)
+	d.sessions, err = d.visit(ctx, d.leader, sessionNames)
 	if err != nil {
 		return err
 	}
 	_, err = d.fleet.WaitStatus(ctx, "every node to have the sticky entries", func(s *document.Status) bool {
 		return !slices.ContainsFunc(s.Nodes, func(n document.NodeStatus) bool {
-			return n.Report == nil || len(n.Report.Tables) == 0 || int(n.Report.Tables[0].Entries) < len(demoSessions)
+			return n.Report == nil || len(n.Report.Tables) == 0 || int(n.Report.Tables[0].Entries) < len(sessionNames)
 		})
 	})
 	return err
@@ -179,7 +179,7 @@ func (d *loopbackDemo) resumeSessions(ctx context.Context) error {
 	n := d.followers()[1]
 	d.tell("the sticky clients go to " + n.Name + ", which has never seen them")
 	// In this order, round robin alone would give them other servers.
-	byServer := slices.SortedStableFunc(slices.Values(demoSessions), func(a, b string) int {
+	byServer := slices.SortedStableFunc(slices.Values(sessionNames), func(a, b string) int {
 		return strings.Compare(d.sessions[a], d.sessions[b])
 	})
 	now, err := d.visit(ctx, n, byServer)

@@ -1,4 +1,4 @@
-package main
+package demo
 
 import (
 	"cmp"
@@ -14,7 +14,8 @@ import (
 	"github.com/skeinlb/skein/internal/lab"
 )
 
-// shell gives the person a shell on the client of the demo's world and ends with it. Nothing is killed but by that person.
+// shell gives the person a shell on the client of the demo's world and ends with it. Nothing is
+// killed but by that person.
 func (d *demo) shell(ctx context.Context) error {
 	if err := d.build(ctx, d.bootByCommands); err != nil {
 		return err
@@ -23,7 +24,7 @@ func (d *demo) shell(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	wctx, cancel := context.WithTimeoutCause(ctx, demoStep, fmt.Errorf("it took longer than %v", demoStep))
+	wctx, cancel := context.WithTimeoutCause(ctx, stepTimeout, fmt.Errorf("it took longer than %v", stepTimeout))
 	defer cancel()
 	runs := func(s *document.Status) bool {
 		return s.Verdict == document.OK && len(s.VIPs) == 1 && s.VIPs[0].Holder != "" && len(s.VIPs[0].Draining) == 0
@@ -44,7 +45,8 @@ func (d *demo) shell(ctx context.Context) error {
 			return err
 		}
 	}
-	// Ask a node that does not hold the address, so that the holder can be killed and the questions go on.
+	// Ask a node that does not hold the address, so that the holder can be killed and the questions
+	// go on.
 	asked := d.fleet.Nodes()[0]
 	for _, n := range d.fleet.Nodes() {
 		if n.Name != status.VIPs[0].Holder {
@@ -52,9 +54,9 @@ func (d *demo) shell(ctx context.Context) error {
 			break
 		}
 	}
-	fmt.Fprintf(d.say, "\n%s holds %v. This shell is on the client; \"exit\" ends the demo.\n\n", status.VIPs[0].Holder, demoVIP)
+	fmt.Fprintf(d.say, "\n%s holds %v. This shell is on the client; \"exit\" ends the demo.\n\n", status.VIPs[0].Holder, virtualAddress)
 	for _, line := range [][2]string{
-		{fmt.Sprintf("curl http://%v/", demoVIP), "a request to the virtual address"},
+		{fmt.Sprintf("curl http://%v/", virtualAddress), "a request to the virtual address"},
 		{"skein status", fmt.Sprintf("the cluster as %s sees it (skein --help lists all commands)", asked.Name)},
 		{"skein show > edge.hcl", "the configuration; change it, then: skein apply edge.hcl"},
 		{"kill -9 $" + status.VIPs[0].Holder, "$lb1, $lb2 and $lb3 are the processes of the agents"},
@@ -63,15 +65,15 @@ func (d *demo) shell(ctx context.Context) error {
 	}
 	fmt.Fprintln(d.say)
 
-	cmd := lab.Command(cmp.Or(d.c.Env("SHELL"), "/bin/sh"))
+	cmd := lab.Command(cmp.Or(d.terminal.Env("SHELL"), "/bin/sh"))
 	cmd.SysProcAttr.Setpgid = false // it has to stay in the terminal's foreground
-	cmd.Stdin, cmd.Stdout, cmd.Stderr = d.c.In, d.c.Stdout(), d.c.ErrOut
+	cmd.Stdin, cmd.Stdout, cmd.Stderr = d.terminal.In, d.terminal.Stdout(), d.terminal.ErrOut
 	cmd.Env = append(os.Environ(), "SKEIN_SOCKET="+asked.Socket())
 	for _, n := range d.fleet.Nodes() {
 		cmd.Env = append(cmd.Env, fmt.Sprintf("%s=%d", n.Name, n.Agent().Pid))
 	}
 	if bin := filepath.Dir(d.fleet.Binary); bin != "" {
-		cmd.Env = append(cmd.Env, "PATH="+strings.Join([]string{bin, d.c.Env("PATH")}, string(os.PathListSeparator)))
+		cmd.Env = append(cmd.Env, "PATH="+strings.Join([]string{bin, d.terminal.Env("PATH")}, string(os.PathListSeparator)))
 	}
 	p, err := client.Start(cmd)
 	if err != nil {
