@@ -17,6 +17,7 @@ import (
 
 	"github.com/skeinlb/skein/api"
 	"github.com/skeinlb/skein/api/client"
+	"github.com/skeinlb/skein/cmd/skein/internal/rollout"
 	"github.com/skeinlb/skein/cmd/skein/internal/term"
 	"github.com/skeinlb/skein/config"
 	"github.com/skeinlb/skein/internal/base/advice"
@@ -421,4 +422,13 @@ func (c *cli) ago(t time.Time) string {
 		return ""
 	}
 	return term.Span(c.now().Sub(t))
+}
+
+// rollout returns the cluster for a command that takes several steps.
+func (c *cli) rollout() *rollout.Cluster {
+	cluster := &rollout.Cluster{Operator: c, Agent: c.cl, Version: c.version}
+	if c.address == "" {
+		cluster.Socket = c.socketPath()
+	}
+	return cluster
 }

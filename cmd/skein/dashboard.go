@@ -15,6 +15,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/skeinlb/skein/api/document"
+	"github.com/skeinlb/skein/cmd/skein/internal/rollout"
 	"github.com/skeinlb/skein/cmd/skein/internal/term"
 	"github.com/skeinlb/skein/config"
 	"github.com/skeinlb/skein/internal/base/advice"
@@ -69,7 +70,7 @@ If the user does not exist, add it with the role admin and a random password.`,
 }
 
 func (d *dashboard) link(ctx context.Context) (*document.LoginLink, error) {
-	ctx, cancel := context.WithTimeout(ctx, 2*upgradeWithin)
+	ctx, cancel := context.WithTimeout(ctx, 2*rollout.UpgradeTimeout)
 	defer cancel()
 	own, err := d.node().Node(ctx)
 	switch {
@@ -155,7 +156,7 @@ func (d *dashboard) open(ctx context.Context, own *document.NodeReport) error {
 	if reloaded, err := d.load(ctx); err != nil {
 		undo := d.write(text)
 		if undo == nil && reloaded {
-			undo = d.reloadInPlace(ctx)
+			undo = d.rollout().ReloadInPlace(ctx)
 		}
 		if undo != nil {
 			d.Complain(fmt.Sprintf("admin = %q could not be reverted: %v", at, undo), changeAdmin)
@@ -175,7 +176,7 @@ func (d *dashboard) openOnThisHost(ctx context.Context, host *config.Node, at ne
 	if reloaded, err := d.load(ctx); err != nil {
 		undo := os.Remove(path)
 		if undo == nil && reloaded {
-			undo = d.reloadInPlace(ctx)
+			undo = d.rollout().ReloadInPlace(ctx)
 		}
 		return errors.Join(err, undo)
 	}
@@ -185,7 +186,7 @@ func (d *dashboard) openOnThisHost(ctx context.Context, host *config.Node, at ne
 
 // load has the agent read node.hcl, and returns an error unless the admin port is open then.
 func (d *dashboard) load(ctx context.Context) (reloaded bool, err error) {
-	if err := d.reloadInPlace(ctx); err != nil {
+	if err := d.rollout().ReloadInPlace(ctx); err != nil {
 		return false, err
 	}
 	own, err := d.node().Node(ctx)

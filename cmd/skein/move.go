@@ -10,6 +10,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/skeinlb/skein/api/document"
+	"github.com/skeinlb/skein/cmd/skein/internal/rollout"
 	"github.com/skeinlb/skein/cmd/skein/internal/term"
 	"github.com/skeinlb/skein/internal/base/advice"
 )
@@ -57,7 +58,7 @@ the switchover is reverted and the command fails.`,
 			if len(a) == 2 {
 				req.Node = a[1]
 			}
-			ctx, cancel := context.WithTimeout(cmd.Context(), moveWait+document.ProviderWait)
+			ctx, cancel := context.WithTimeout(cmd.Context(), rollout.MoveWait+document.ProviderWait)
 			defer cancel()
 			waiting, begin := c.Progress("waiting for another node to take "+a[0]), c.now()
 			m, err := c.node().MoveVIP(ctx, a[0], req)
@@ -65,11 +66,12 @@ the switchover is reverted and the command fails.`,
 			if err != nil {
 				return err
 			}
-			last := leaving{left: remaining{uncounted: true}}
+			var last rollout.Drain
+			last.Left.Add(nil) // Without a wait, the connections are not counted.
 			if !f.noWait && len(m.VIPs) > 0 {
-				if last, err = c.waitDrained(cmd.Context(), begin, f, func(s *document.Status) leaving {
-					l := leftOfMove(s, m)
-					l.shared = slices.ContainsFunc(s.VIPs, func(v document.VIPStatus) bool { return v.Name == a[0] && len(v.Shares) > 0 })
+				if last, err = c.waitDrained(cmd.Context(), begin, f, func(s *document.Status) rollout.Drain {
+					l := rollout.LeftOfMove(s, m)
+					l.Shared = slices.ContainsFunc(s.VIPs, func(v document.VIPStatus) bool { return v.Name == a[0] && len(v.Shares) > 0 })
 					return l
 				}); err != nil {
 					return err
@@ -87,14 +89,14 @@ the switchover is reverted and the command fails.`,
 }
 
 // drawMoved says what has moved, and what became of the connections.
-func (c *cli) drawMoved(m *document.Moved, last leaving) {
+func (c *cli) drawMoved(m *document.Moved, last rollout.Drain) {
 	for _, v := range m.VIPs {
 		fmt.Fprintf(c.Out, "%s moved from %s to %s in %d ms.\n", v.Name, v.From, v.To, v.TookMs)
 	}
-	c.drawReset(last.resets)
-	if last.shared {
+	c.drawReset(last.Resets)
+	if last.Shared {
 		fmt.Fprintln(c.Out, "With spread, every node keeps its connections.")
-	} else if last.left.none() {
+	} else if last.Left.None() {
 		fmt.Fprintln(c.Out, "The previous node has no connections left.")
 	} else if len(m.VIPs) > 0 {
 		fmt.Fprintf(c.Out, "Established connections stay on the previous node, for %v at most: skein vip show %s\n", seconds(m.VIPs[0].DrainSeconds), m.VIPs[0].Name)
@@ -128,13 +130,13 @@ without it.`,
 			if err != nil {
 				return err
 			}
-			last, err := c.waitDrained(cmd.Context(), begin, f, func(s *document.Status) leaving { return leftOnNode(s, a[0]) })
+			last, err := c.waitDrained(cmd.Context(), begin, f, func(s *document.Status) rollout.Drain { return rollout.LeftOnNode(s, a[0]) })
 			if err != nil {
 				return err
 			}
 			after, done := bounded(cmd)
 			defer done()
-			obstacle, err := c.stopObstacle(after, a[0])
+			obstacle, err := c.rollout().StopObstacle(after, a[0])
 			if err != nil {
 				return err
 			}
@@ -149,9 +151,9 @@ without it.`,
 			if err := c.show(term.View{
 				IsState: true,
 				Doc:     d,
-				Draw:    func(bool) { c.drawReset(last.resets); c.drawDrained(&d.Node, obstacle) },
+				Draw:    func(bool) { c.drawReset(last.Resets); c.drawDrained(&d.Node, obstacle) },
 				Names:   func() []string { return []string{d.Node.Name} },
-			}); err != nil || !last.here && obstacle == "" {
+			}); err != nil || !last.Held && obstacle == "" {
 				return err
 			}
 			return term.Silent(term.ExitDifference)
@@ -170,9 +172,9 @@ func (c *cli) drawDrained(n *document.NodeStatus, obstacle string) {
 	case n.Report == nil:
 		fmt.Fprintf(c.Out, "%s is drained. It does not respond, so it is not known whether it still has connections.\n", n.Name)
 	case n.Report != nil && len(n.Report.Parked) > 0:
-		var left remaining
+		var left rollout.Remaining
 		for _, p := range n.Report.Parked {
-			left.add(p.Connections)
+			left.Add(p.Connections)
 		}
 		fmt.Fprintf(c.Out, "%s is drained. It holds no VIP, and still serves %s until they close.\n", n.Name, left)
 	default:

@@ -1,7 +1,6 @@
 package main
 
 import (
-	"context"
 	"fmt"
 	"slices"
 	"strings"
@@ -10,38 +9,12 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/skeinlb/skein/api/document"
+	"github.com/skeinlb/skein/cmd/skein/internal/rollout"
 	"github.com/skeinlb/skein/cmd/skein/internal/term"
-	"github.com/skeinlb/skein/internal/base/advice"
-	"github.com/skeinlb/skein/internal/fact"
-	"github.com/skeinlb/skein/internal/outcome"
-	"github.com/skeinlb/skein/internal/watch"
 )
 
-// rehearsed is what `skein vip rehearse` has seen.
-type rehearsed struct {
-	VIP      string          `json:"vip"`
-	Holder   string          `json:"holder"` // before and after
-	Standbys []rehearsedNode `json:"standbys"`
-}
-
-type rehearsedNode struct {
-	Node    string `json:"node"`
-	Arrived bool   `json:"arrived"` // A client has come while it held the address.
-	Problem string `json:"problem,omitempty"`
-
-	// Forwarding is empty if no established connection has sent anything meanwhile.
-	Forwarding document.Forwarding `json:"forwarding,omitempty"`
-}
-
-// rehearsal moves one VIP to each standby and back.
-type rehearsal struct {
-	*cli
-	vip  document.VIPStatus // before the first move
-	wait time.Duration
-}
-
 func (c *cli) vipRehearseCommand() *cobra.Command {
-	r := rehearsal{cli: c}
+	var wait time.Duration
 	cmd := &cobra.Command{
 		Use:   "rehearse VIP",
 		Short: "Test a switchover to each standby and back",
@@ -52,208 +25,39 @@ The exit code is 2 unless every standby has served them, or if the network drops
 		Args:              args("VIP"),
 		ValidArgsFunction: c.complete(1, c.vipNames),
 		RunE: func(cmd *cobra.Command, a []string) error {
-			if r.wait < time.Second || r.wait > time.Hour {
-				return term.Usagef("use a time from 1s to 1h", "--wait %v is not valid", r.wait)
+			if wait < time.Second || wait > time.Hour {
+				return term.Usagef("use a time from 1s to 1h", "--wait %v is not valid", wait)
 			}
-			doc, err := r.run(cmd, a[0])
+			doc, err := c.rollout().Rehearse(cmd.Context(), a[0], wait)
 			if err != nil {
 				return err
 			}
 			err = c.show(term.View{
 				IsState: true,
 				Doc:     doc,
-				Draw:    func(bool) { r.draw(doc) },
-				Names:   func() []string { return term.Names(doc.Standbys, func(n rehearsedNode) string { return n.Node }) },
+				Draw:    func(bool) { c.drawRehearsal(doc) },
+				Names:   func() []string { return term.Names(doc.Standbys, func(n rollout.Standby) string { return n.Node }) },
 			})
-			if err == nil && slices.ContainsFunc(doc.Standbys, func(n rehearsedNode) bool { return n.Problem != "" }) {
+			if err == nil && slices.ContainsFunc(doc.Standbys, func(n rollout.Standby) bool { return n.Problem != "" }) {
 				return term.Silent(term.ExitDifference)
 			}
 			return err
 		},
 	}
-	cmd.Flags().DurationVar(&r.wait, "wait", 10*time.Second, "how long each standby waits for a client")
+	cmd.Flags().DurationVar(&wait, "wait", 10*time.Second, "how long each standby waits for a client")
 	return cmd
 }
 
-func (r *rehearsal) run(cmd *cobra.Command, name string) (*rehearsed, error) {
-	ctx, cancel := bounded(cmd)
-	defer cancel()
-	s, err := r.node().Status(ctx)
-	if err != nil {
-		return nil, err
-	}
-	i := slices.IndexFunc(s.VIPs, func(v document.VIPStatus) bool { return v.Name == name })
-	if i < 0 {
-		return nil, advice.Errorf("`skein vip list` shows all", "there is no vip %q", name)
-	}
-	r.vip = s.VIPs[i]
-	if r.vip.Holder == "" {
-		return nil, advice.Errorf("`skein vip explain "+name+"`", "vip %q has no active node", name)
-	}
-	if slices.ContainsFunc(s.Nodes, func(n document.NodeStatus) bool { return n.Name == r.vip.Holder && n.Drained != nil }) {
-		return nil, advice.Errorf("`skein node enable "+r.vip.Holder+"`", "vip %q could not return to %s, which is drained", name, r.vip.Holder)
-	}
-	if why := s.Objection(r.vip, r.vip.Holder); why != "" {
-		return nil, advice.Errorf("`skein vip explain "+name+"`", "vip %q could not return to %s, which %s", name, r.vip.Holder, why)
-	}
-	doc := &rehearsed{VIP: name, Holder: r.vip.Holder}
-	for _, n := range s.Nodes {
-		if n.Role != "balancer" || n.Name == r.vip.Holder || n.Drained != nil {
-			continue
-		}
-		waiting := r.Progress("waiting for a client of " + name + " at " + n.Name)
-		result := rehearsedNode{Node: n.Name, Problem: r.visit(cmd.Context(), &n)}
-		result.Arrived = result.Problem == ""
-		if result.Arrived {
-			result.Forwarding = r.awaitForwarding(cmd.Context())
-		}
-		if result.Forwarding == document.ForwardingLost {
-			result.Problem = "clients have arrived, but the network drops the packets that it forwards to " + r.vip.Holder +
-				", so a move resets established connections. Turn off port security, or set failover_after"
-		}
-		err := r.goBack(cmd.Context())
-		waiting.Stop()
-		if err != nil {
-			return nil, advice.Errorf("`skein vip move "+name+" "+r.vip.Holder+"`", "vip %q has not returned to %s: %v", name, r.vip.Holder, err)
-		}
-		if err := cmd.Context().Err(); err != nil {
-			return nil, err
-		}
-		doc.Standbys = append(doc.Standbys, result)
-	}
-	if len(doc.Standbys) == 0 {
-		return nil, advice.Errorf("`skein node list` shows all", "vip %q has no standby", name)
-	}
-	return doc, nil
-}
-
-// moveWait bounds one move of a rehearsal.
-const moveWait = 20 * time.Second
-
-// countedWithin is how long a rehearsal waits for the outcome of a client that has arrived.
-const countedWithin = 3 * time.Second
-
-// visit moves the VIP to a standby and waits for a client there. It returns why none was served,
-// or "".
-func (r *rehearsal) visit(ctx context.Context, n *document.NodeStatus) (problem string) {
-	if n.Report != nil && !n.Report.CountsArrivals() {
-		return "its version does not count clients"
-	}
-	// The holder takes a move back only after steady traffic, which the last visit has interrupted.
-	steady := func(s document.Served) bool { return s.Steady }
-	if slices.ContainsFunc(r.vip.Served, steady) && !r.await(ctx, moveWait/2, steady) && ctx.Err() != nil {
-		return ctx.Err().Error()
-	}
-	// An interrupt does not cancel the move, or it might take effect after goBack.
-	moving, cancel := context.WithTimeout(context.WithoutCancel(ctx), moveWait+document.ProviderWait)
-	defer cancel()
-	if _, err := r.node().MoveVIP(moving, r.vip.Name, document.MoveRequest{Node: n.Name}); err != nil {
-		return err.Error()
-	}
-	if !r.await(ctx, r.wait, func(s document.Served) bool { return s.Node == n.Name && s.Arrived }) {
-		return fmt.Sprintf("no client has arrived within %v", r.wait)
-	}
-	// Without steady traffic, the move has not judged what these clients got.
-	var got outcome.Tally
-	r.await(ctx, countedWithin, func(s document.Served) bool {
-		if s.Node != n.Name {
-			return false
-		}
-		got = outcome.Exact(s.Recent.Requests, s.Recent.Failed, s.Recent.Clients)
-		return !s.Recent.Counted || got.Attempts > 0 && !got.Fails()
-	})
-	if got.Fails() {
-		return fmt.Sprintf("%d of %d requests have failed", got.Errors, got.Attempts)
-	}
-	return ""
-}
-
-// forwardingWait is how long a rehearsal waits for a packet of an established connection.
-const forwardingWait = 8 * time.Second
-
-// awaitForwarding returns whether the packets of the connections that stayed on the previous node
-// reach it. A loss shows before that node resets them, so the move back can still save them.
-func (r *rehearsal) awaitForwarding(ctx context.Context) document.Forwarding {
-	ctx, cancel := context.WithTimeout(ctx, forwardingWait)
-	defer cancel()
-	for {
-		if s, err := r.node().Status(ctx); err == nil {
-			if result, final := forwardingTo(s, r.vip.Holder, r.vip.Name); final {
-				return result
-			}
-		}
-		if !watch.Next(ctx, time.After(200*time.Millisecond)) {
-			return ""
-		}
-	}
-}
-
-// forwardingTo returns what a node has found for a VIP, and whether waiting can add nothing.
-func forwardingTo(s *document.Status, node, vip string) (result document.Forwarding, final bool) {
-	for _, n := range s.Nodes {
-		if n.Name != node || n.Report == nil {
-			continue
-		}
-		for _, p := range n.Report.Parked {
-			if p.Name == vip {
-				return p.Forwarding, p.Forwarding != ""
-			}
-		}
-		blocked := func(a document.Alarm) bool { return a.Code == fact.HandoverBlocked.Code && a.Subject == vip }
-		if slices.ContainsFunc(n.Report.Alarms, blocked) {
-			return document.ForwardingLost, true
-		}
-	}
-	return "", true
-}
-
-// await reports whether some node has served the VIP in that way within the time.
-func (r *rehearsal) await(ctx context.Context, within time.Duration, served func(document.Served) bool) bool {
-	ctx, cancel := context.WithTimeout(ctx, within)
-	defer cancel()
-	for !slices.ContainsFunc(r.current(ctx).Served, served) {
-		select {
-		case <-time.After(200 * time.Millisecond):
-		case <-ctx.Done():
-			return false
-		}
-	}
-	return true
-}
-
-// current returns the VIP as it is now; it is empty after an error.
-func (r *rehearsal) current(ctx context.Context) document.VIPStatus {
-	if l, err := r.node().VIPs(ctx); err == nil {
-		for _, v := range l.VIPs {
-			if v.Name == r.vip.Name {
-				return v
-			}
-		}
-	}
-	return document.VIPStatus{}
-}
-
-// goBack returns the VIP to its holder, also after an interrupt.
-func (r *rehearsal) goBack(ctx context.Context) error {
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), moveWait+document.ProviderWait)
-	defer cancel()
-	if r.current(ctx).Placed == r.vip.Holder {
-		return nil
-	}
-	_, err := r.node().MoveVIP(ctx, r.vip.Name, document.MoveRequest{Node: r.vip.Holder, KeepFailback: !r.vip.Asked})
-	return err
-}
-
-func (r *rehearsal) draw(doc *rehearsed) {
+func (c *cli) drawRehearsal(doc *rollout.Rehearsal) {
 	for _, n := range doc.Standbys {
 		switch {
 		case n.Forwarding == document.ForwardingArrives:
-			fmt.Fprintf(r.Out, "%s: clients have arrived. Established connections were kept.\n", n.Node)
+			fmt.Fprintf(c.Out, "%s: clients have arrived. Established connections were kept.\n", n.Node)
 		case n.Problem == "":
-			fmt.Fprintf(r.Out, "%s: clients have arrived. Forwarding of established connections was not tested: none was seen.\n", n.Node)
+			fmt.Fprintf(c.Out, "%s: clients have arrived. Forwarding of established connections was not tested: none was seen.\n", n.Node)
 		default:
-			fmt.Fprintf(r.Out, "%s: %s.\n", n.Node, term.Clean(strings.TrimPrefix(n.Problem, n.Node+" ")))
+			fmt.Fprintf(c.Out, "%s: %s.\n", n.Node, term.Clean(strings.TrimPrefix(n.Problem, n.Node+" ")))
 		}
 	}
-	fmt.Fprintf(r.Out, "%s is back on %s.\n", doc.VIP, doc.Holder)
+	fmt.Fprintf(c.Out, "%s is back on %s.\n", doc.VIP, doc.Holder)
 }

@@ -3,36 +3,17 @@ package main
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"slices"
-	"time"
 
 	"github.com/skeinlb/skein/api/document"
 	"github.com/skeinlb/skein/cmd/skein/internal/term"
 )
 
-// filesTimeout is below the 90 s that systemd gives a reload.
-const filesTimeout = 80 * time.Second
-
 // reloadDoc is what `reload -o json` prints.
 type reloadDoc struct {
 	*document.Successor
 	Files []document.FileResult `json:"files,omitempty"`
-}
-
-// reloadFiles has the agent read the files that node.hcl names. An older agent has none.
-func (c *cli) reloadFiles(ctx context.Context) ([]document.FileResult, error) {
-	ctx, cancel := context.WithTimeout(ctx, filesTimeout)
-	defer cancel()
-	done, err := c.node().ReloadFiles(ctx)
-	if e, ok := errors.AsType[*document.Error](err); ok && e.Code == document.CodeNotFound {
-		return nil, nil
-	}
-	if err != nil {
-		return nil, err
-	}
-	return done.Files, nil
 }
 
 func (c *cli) drawFile(f document.FileResult) {

@@ -145,6 +145,7 @@ var mayImport = map[string][]string{
 	"internal/lab/fleet":          {"internal/lab", "api"},
 	"internal/base/advice":        {"api/document", "config"},
 	"cmd/skein/internal/demo":     {"api/document", "cmd/skein/internal/term", "internal/base/advice", "internal/lab"},
+	"cmd/skein/internal/rollout":  {"api/client", "api/document", "cmd/skein/internal/term", "internal/base/advice", "internal/node"},
 	"cmd/skein/internal/term":     {"api/client", "api/document", "config", "internal/base/advice", "internal/base/redact"},
 	"cmd/skein":                   {"internal/base/advice", "internal/admin/sitehealth", "internal/parent", "internal/base/pasttime", "internal/admin/replay", "internal/network/leftover", "internal/admin/backup", "internal/admin/decision", "internal/admin/evidence", "internal/importer", "internal/base/inputfile", "internal/base/logline", "internal/base/resident", "internal/node", "internal/base/plaintext", "internal/base/redact", "internal/base/rights", "internal/network/speaker", "internal/lab", "api", "api/client", "config", "state/cert"},
 	"test":                        {"api", "cluster", "cmd", "config", "engine", "healthcheck", "internal", "state", "vip"},

@@ -1,9 +1,8 @@
-package main
+package rollout
 
 import (
 	"context"
 	"errors"
-	"fmt"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -20,15 +19,15 @@ import (
 
 // rollback keeps the former version usable after an upgrade, by a file of this host's node.
 type rollback struct {
-	*cli
-	keep, finish bool
+	*Cluster
+	keep bool
 }
 
 func (r rollback) file() (string, error) {
-	if r.address != "" {
+	if r.Socket == "" {
 		return "", term.Usagef("run the command on a node, without --address", "--keep-rollback and --finish change a file of this host's node")
 	}
-	return filepath.Join(filepath.Dir(r.socketPath()), node.KeepRollbackFile), nil
+	return filepath.Join(filepath.Dir(r.Socket), node.KeepRollbackFile), nil
 }
 
 // marked reports whether this host's node has the file. It stays after a return to the former
@@ -48,8 +47,8 @@ func (r rollback) remind(ctx context.Context) {
 	}
 	ctx, cancel := context.WithTimeout(ctx, 5*time.Second)
 	defer cancel()
-	if s, err := r.node().Status(ctx); err == nil && len(keepers(s)) > 0 {
-		fmt.Fprintf(r.ErrOut, "An earlier --keep-rollback is still active on %s. `skein cluster upgrade --finish` ends it.\n", term.List(keepers(s)))
+	if s, err := r.Agent.Status(ctx); err == nil && len(keepers(s)) > 0 {
+		r.Notef("An earlier --keep-rollback is still active on %s. `skein cluster upgrade --finish` ends it.", term.List(keepers(s)))
 	}
 }
 
@@ -73,11 +72,11 @@ func (r rollback) announce(s *document.Status) {
 	switch {
 	case !raisesLevel(s):
 	case r.keep || len(keepers(s)) > 0 || r.marked():
-		fmt.Fprintln(r.ErrOut, "You can downgrade until `skein cluster upgrade --finish`. Some new features are disabled until then.")
+		r.Notef("You can downgrade until `skein cluster upgrade --finish`. Some new features are disabled until then.")
 	case s.Cluster.Level >= node.AutomaticLevel:
-		fmt.Fprintln(r.ErrOut, "You can downgrade to the previous version until you use a feature that it lacks.")
+		r.Notef("You can downgrade to the previous version until you use a feature that it lacks.")
 	default:
-		fmt.Fprintln(r.ErrOut, "After the last node you cannot downgrade, because the cluster's feature level rises. --keep-rollback postpones that.")
+		r.Notef("After the last node you cannot downgrade, because the cluster's feature level rises. --keep-rollback postpones that.")
 	}
 }
 
@@ -102,37 +101,37 @@ func (r rollback) prepare(ctx context.Context, s *document.Status) error {
 	})
 }
 
-// end removes the file on every node, and waits until the leader has raised the level. It removes
-// that of this host by itself, because an agent of the former version cannot.
-func (r rollback) end(ctx context.Context) error {
-	file, err := r.file()
+// FinishUpgrade removes the file of --keep-rollback on every node, and waits until the leader has
+// raised the level. It removes that of this host by itself, because an agent of the former version
+// cannot.
+func (c *Cluster) FinishUpgrade(ctx context.Context) (level int, err error) {
+	file, err := rollback{Cluster: c}.file()
 	if err != nil {
-		return err
+		return 0, err
 	}
-	s, err := r.node().Status(ctx)
+	s, err := c.Agent.Status(ctx)
 	if err != nil {
-		return err
+		return 0, err
 	}
 	for _, n := range s.Nodes {
 		if n.Report == nil || n.Report.Level < reportOf(s, s.AsOf.Node).Level {
-			return advice.Errorf("start it, or `skein cluster upgrade --keep-rollback`", "%s does not run the new version; nothing was changed", n.Name)
+			return 0, advice.Errorf("start it, or `skein cluster upgrade --keep-rollback`", "%s does not run the new version; nothing was changed", n.Name)
 		}
 	}
 	if err := os.Remove(file); err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return advice.Errorf("run the command as root", "nothing was changed: %v", err)
+		return 0, advice.Errorf("run the command as root", "nothing was changed: %v", err)
 	}
-	defer r.Progress("waiting for the cluster's level to rise").Stop()
-	ctx, cancel := context.WithTimeout(ctx, upgradeWithin+time.Second)
+	defer c.Progress("waiting for the cluster's level to rise").Stop()
+	ctx, cancel := context.WithTimeout(ctx, UpgradeTimeout+time.Second)
 	defer cancel()
-	level := 0
 	ended := map[string]bool{s.AsOf.Node: true} // A node reports its file for a moment longer.
-	err = r.untilNode(ctx, s.AsOf.Node, "has not seen the new level", func(s *document.Status, n *document.NodeStatus) (bool, error) {
+	err = c.untilNode(ctx, s.AsOf.Node, "has not seen the new level", func(s *document.Status, n *document.NodeStatus) (bool, error) {
 		level = s.Cluster.Level
 		for _, name := range keepers(s) {
 			if ended[name] {
 				continue
 			}
-			if _, err := r.node().FinishUpgrade(ctx, name); err != nil {
+			if _, err := c.Agent.FinishUpgrade(ctx, name); err != nil {
 				return false, advice.Errorf("run this command on "+name+"; after that you cannot downgrade",
 					"the upgrade is not finished: --keep-rollback is still active on %s: %v", name, err)
 			}
@@ -141,13 +140,9 @@ func (r rollback) end(ctx context.Context) error {
 		return n.Report != nil && level >= min(n.Report.Level, node.AutomaticLevel) && len(keepers(s)) == 0, nil
 	})
 	if err != nil {
-		return err
+		return 0, err
 	}
-	return r.show(term.View{
-		Doc:   document.ClusterUpgraded{Nodes: []document.Successor{}},
-		Draw:  func(bool) { fmt.Fprintf(r.Out, "The upgrade is finished: the cluster is at level %d.\n", level) },
-		Names: func() []string { return nil },
-	})
+	return level, nil
 }
 
 // lastBelowLevel reports whether the upgrade of this one node makes the cluster's level rise.

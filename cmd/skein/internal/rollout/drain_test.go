@@ -1,4 +1,4 @@
-package main
+package rollout
 
 import (
 	"testing"
@@ -21,17 +21,18 @@ func TestWhatOneNodeCannotCountMakesTheSumALowerBound(t *testing.T) {
 		{[]*int{&none, nil}, "an unknown number of connections", false},
 		{[]*int{nil, &some}, "at least 1,318 connections", false},
 	} {
-		var r remaining
+		var r Remaining
 		for _, n := range x.nodes {
-			r.add(n)
+			r.Add(n)
 		}
-		if r.String() != x.want || r.none() != x.none {
-			t.Errorf("%q, none: %v; want %q, %v", r, r.none(), x.want, x.none)
+		if r.String() != x.want || r.None() != x.none {
+			t.Errorf("%q, none: %v; want %q, %v", r, r.None(), x.want, x.none)
 		}
 	}
 }
 
-// The new holder answers, and the agent of the former one has not heard from its guard yet. The command said that no connections were left.
+// The new holder answers, and the agent of the former one has not heard from its guard yet. The
+// command said that no connections were left.
 func TestAMoveIsNotOverWhileTheFormerHolderReportsTheAddress(t *testing.T) {
 	moved := &document.Moved{VIPs: []document.MovedVIP{{Name: "public", From: "lb1", To: "lb2"}}}
 	for _, c := range []struct {
@@ -47,7 +48,7 @@ func TestAMoveIsNotOverWhileTheFormerHolderReportsTheAddress(t *testing.T) {
 			Nodes: []document.NodeStatus{{Name: "lb1", Holds: c.holds}, {Name: "lb2", Holds: []string{"public"}}},
 			VIPs:  []document.VIPStatus{{Name: "public", Placed: c.placed}, {Name: "other", Placed: "lb2"}},
 		}
-		if got := leftOfMove(s, moved).here; got != c.here {
+		if got := LeftOfMove(s, moved).Held; got != c.here {
 			t.Errorf("%s: still there: %v, want %v", c.name, got, c.here)
 		}
 	}
@@ -65,7 +66,7 @@ func TestADrainIsOverOnlyWhenItsNodeSaysSoOrIsDead(t *testing.T) {
 	} {
 		c.node.Name = "lb1"
 		s := &document.Status{Nodes: []document.NodeStatus{c.node}, VIPs: []document.VIPStatus{{Name: "public"}}}
-		if got := leftOnNode(s, "lb1").drains; got != c.drains {
+		if got := LeftOnNode(s, "lb1").drains; got != c.drains {
 			t.Errorf("case %d: drains = %v, want %v", i, got, c.drains)
 		}
 	}

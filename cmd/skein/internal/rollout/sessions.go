@@ -1,22 +1,11 @@
-package main
+package rollout
 
 import (
-	"fmt"
 	"time"
 
 	"github.com/skeinlb/skein/api/document"
 	"github.com/skeinlb/skein/cmd/skein/internal/term"
 )
-
-// drainsFor describes how long the connections of a moved address may last.
-func drainsFor(leftMs int64) string {
-	const beyondAnyDeadline = 365 * 24 * time.Hour
-	left := time.Duration(leftMs) * time.Millisecond
-	if left > beyondAnyDeadline {
-		return "draining until clients disconnect"
-	}
-	return fmt.Sprintf("for %v at most", left.Round(time.Second))
-}
 
 // sessions counts what would stay with a node's agent if a new process replaced it. Connections
 // that the kernel forwards depend on no process.
@@ -39,12 +28,12 @@ func sessionsOf(r *document.NodeReport) (s sessions) {
 }
 
 // warnOfSessions prints what the deadline of a former process will end, if there is anything.
-func (c *cli) warnOfSessions(r *document.NodeReport, drain time.Duration) {
+func (c *Cluster) warnOfSessions(r *document.NodeReport, drain time.Duration) {
 	s := sessionsOf(r)
 	if s.tcp > 0 {
-		fmt.Fprintf(c.ErrOut, "%s has %s. Each is closed after %v, unless it ends before.\n", r.Name, term.Count(s.tcp, "TCP session"), drain)
+		c.Notef("%s has %s. Each is closed after %v, unless it ends before.", r.Name, term.Count(s.tcp, "TCP session"), drain)
 	}
 	if s.http > 0 {
-		fmt.Fprintf(c.ErrOut, "%s has %s. WebSockets and responses that last longer than %v are closed.\n", r.Name, term.Count(s.http, "HTTP connection"), drain)
+		c.Notef("%s has %s. WebSockets and responses that last longer than %v are closed.", r.Name, term.Count(s.http, "HTTP connection"), drain)
 	}
 }

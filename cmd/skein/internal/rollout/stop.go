@@ -1,4 +1,4 @@
-package main
+package rollout
 
 import (
 	"context"
@@ -11,10 +11,10 @@ import (
 // One of two nodes passes its vote on when it is drained. The command looks so often for that.
 const voteLooks, voteLook = 50, 100 * time.Millisecond
 
-// stopObstacle returns why a drained node must not be stopped yet, or "".
-func (c *cli) stopObstacle(ctx context.Context, node string) (string, error) {
+// StopObstacle returns why a drained node must not be stopped yet, or "".
+func (c *Cluster) StopObstacle(ctx context.Context, node string) (string, error) {
 	for look := 1; ; look++ {
-		s, err := c.node().Status(ctx)
+		s, err := c.Agent.Status(ctx)
 		if err != nil {
 			return "", err
 		}

@@ -1,4 +1,4 @@
-package main
+package rollout
 
 import (
 	"testing"
@@ -14,12 +14,12 @@ func TestAChangeWarnsOfAReplicaOnlyWithoutAPrimary(t *testing.T) {
 		down("replica", document.Seen{Why: "it is a standby", Cause: document.CauseOtherRole}),
 		down("dead", document.Seen{Why: "refused"}),
 	}}
-	changed := changedServers{`backend "db"`: true}
-	if got := changed.downIn(&b); len(got) != 1 || got[0].Name != "dead" {
+	changed := ChangedServers{`backend "db"`: true}
+	if got := changed.DownIn(&b); len(got) != 1 || got[0].Name != "dead" {
 		t.Errorf("with a primary: %+v, want only the dead server", got)
 	}
 	b.Usable = 0
-	if got := changed.downIn(&b); len(got) != 2 {
+	if got := changed.DownIn(&b); len(got) != 2 {
 		t.Errorf("without a primary: %+v, want both servers", got)
 	}
 }

@@ -1,0 +1,150 @@
+package rollout
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/skeinlb/skein/api/client"
+	"github.com/skeinlb/skein/api/document"
+	"github.com/skeinlb/skein/cmd/skein/internal/term"
+	"github.com/skeinlb/skein/internal/base/advice"
+)
+
+// Times of an upgrade, as it is waited for.
+const (
+	UpgradeTimeout = time.Minute            // for a node to be followed, and for it to be well again
+	upgradePoll    = 200 * time.Millisecond // between looks at it
+	upgradeGone    = 20 * time.Second       // without any agent to ask: a service manager starts one anew sooner
+)
+
+// UpgradeNode replaces the agent of one node by its installed version.
+func (c *Cluster) UpgradeNode(ctx context.Context, name string, drain time.Duration) (*document.Successor, error) {
+	return c.upgradeNode(ctx, name, drain, true)
+}
+
+// upgradeNode upgrades a node and waits until the new process has taken over and serves all that
+// the former one served. alone reports that it is no step of a cluster's upgrade.
+func (c *Cluster) upgradeNode(ctx context.Context, name string, drain time.Duration, alone bool) (*document.Successor, error) {
+	waiting := c.Progress("waiting for the new process on " + name + " to take over")
+	defer waiting.Stop()
+	ask, cancel := context.WithTimeout(ctx, 30*time.Second)
+	defer cancel()
+	var before *document.NodeReport
+	if s, err := c.Agent.Status(ask); err == nil { // where it cannot be asked, the upgrade itself says why
+		before = reportOf(s, name)
+		if before != nil && alone {
+			c.warnOfSessions(before, drain)
+		}
+		if lastBelowLevel(s, name) && alone {
+			c.Notef("This is the last node on the previous version. Afterwards you cannot downgrade, because the cluster's feature level rises.")
+		}
+	}
+	next, err := c.Agent.UpgradeNode(ask, name, document.UpgradeRequest{DrainSeconds: drain.Seconds()})
+	if err != nil {
+		return nil, err
+	}
+	looks := 0 // at the new process, alive and complete
+	if next.NoBackup != "" {
+		c.Notef("no backup was made on %s before: %s", name, term.Clean(next.NoBackup))
+	}
+	err = c.untilNode(ctx, name, "has not been replaced by process "+fmt.Sprint(next.PID), func(_ *document.Status, n *document.NodeStatus) (bool, error) {
+		ok, err := hasTakenOver(n, next.PID)
+		if !ok {
+			return false, err
+		}
+		if lost := unserved(before, n.Report); len(lost) > 0 && looks > 0 {
+			return false, advice.Errorf("its agent's log has the reason; `skein node upgrade "+name+"` tries again",
+				"process %d of %s has taken over on %s, but does not listen on %s as the previous one did", next.PID, next.To, name, term.List(lost))
+		}
+		looks++
+		return looks > 1, nil
+	})
+	return next, err
+}
+
+// hasTakenOver is whether the process pid has taken over on a node, or an error when it never will.
+// The node may still report an attempt before this one that failed.
+func hasTakenOver(n *document.NodeStatus, pid int) (bool, error) {
+	r := n.Report
+	if r == nil {
+		return false, nil
+	}
+	if f := r.Program.Failed; f != nil && f.PID == pid {
+		went := "continued without losing anything"
+		if f.Restarted {
+			went = "was restarted, which closed all connections"
+		}
+		return false, advice.Errorf("correct the cause, then `skein node upgrade "+n.Name+"` again",
+			"%s was not upgraded to %s, and %s %s: %s", n.Name, f.Version, r.Version, went, f.Why)
+	}
+	return r.PID == pid, nil
+}
+
+// unserved are the addresses on which a node listened before and does not now, though its
+// configuration is the same.
+func unserved(before, now *document.NodeReport) []string {
+	if before == nil || before.Revision.Running != now.Revision.Running {
+		return nil
+	}
+	var all, lost []string
+	for _, f := range now.Frontends {
+		all = append(all, f.Listeners...)
+	}
+	for _, f := range before.Frontends {
+		for _, l := range f.Listeners {
+			if !slices.Contains(all, l) {
+				lost = append(lost, l)
+			}
+		}
+	}
+	return lost
+}
+
+func reportOf(s *document.Status, node string) *document.NodeReport {
+	for _, n := range s.Nodes {
+		if n.Name == node {
+			return n.Report
+		}
+	}
+	return nil
+}
+
+// untilNode asks for a node until done says that it is as wanted, or that it never will be. A node
+// that does not answer meanwhile is asked again: it may be the one that is upgraded.
+func (c *Cluster) untilNode(ctx context.Context, name, what string, done func(*document.Status, *document.NodeStatus) (bool, error)) error {
+	ctx, cancel := context.WithTimeout(ctx, UpgradeTimeout)
+	defer cancel()
+	answered := time.Now() // by the agent that is asked
+	for {
+		ask, enough := context.WithTimeout(ctx, 5*time.Second)
+		s, err := c.Agent.Status(ask)
+		enough()
+		var away *client.Unreachable
+		if err != nil && !errors.As(err, &away) {
+			return err
+		}
+		last := "its agent does not respond"
+		if err != nil && time.Since(answered) > upgradeGone {
+			return fmt.Errorf("%s %s: %w", name, what, err)
+		}
+		if err == nil {
+			answered = time.Now()
+			if r := reportOf(s, name); r != nil {
+				last = fmt.Sprintf("process %d of %s runs there", r.PID, r.Version)
+			}
+			if i := slices.IndexFunc(s.Nodes, func(n document.NodeStatus) bool { return n.Name == name }); i >= 0 {
+				if ok, err := done(s, &s.Nodes[i]); ok || err != nil {
+					return err
+				}
+			}
+		}
+		select {
+		case <-time.After(upgradePoll):
+		case <-ctx.Done():
+			return advice.Errorf("`skein node show "+name+"` and its agent's log show its state", "%s %s for %v; %s", name, what, UpgradeTimeout, last)
+		}
+	}
+}
