@@ -4,32 +4,21 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"log/slog"
 	"net"
 	"os"
-	"syscall"
 	"time"
 
 	"github.com/spf13/cobra"
 
-	"github.com/skeinlb/skein/cmd/skein/internal/term"
 	"github.com/skeinlb/skein/config"
 	"github.com/skeinlb/skein/internal/base/advice"
 	"github.com/skeinlb/skein/internal/base/inputfile"
-	"github.com/skeinlb/skein/internal/base/privsep"
-	"github.com/skeinlb/skein/internal/base/rights"
 	"github.com/skeinlb/skein/internal/node"
-	"github.com/skeinlb/skein/internal/node/nodefile"
-	"github.com/skeinlb/skein/internal/node/upgrade"
+	"github.com/skeinlb/skein/internal/service"
 )
 
 // defaultNodeFile is where a host's own file is.
 const defaultNodeFile = "/etc/skein/node.hcl"
-
-// guardWait is how long an agent under a service manager waits for the guard, which is a unit of its own there and is started again
-// when the last agent has ended it. A guard that the agent started instead would live in the agent's unit, without its real time.
-// An overloaded host takes five seconds to start one.
-const guardWait = 10 * time.Second
 
 // agentCommand is `skein agent`: a node of a cluster.
 func (c *cli) agentCommand() *cobra.Command {
@@ -47,103 +36,22 @@ The agent starts the guard, the process that holds the VIPs, unless it is alread
 SIGTERM moves VIPs and leadership to other nodes, waits for open requests to finish, and exits. To replace
 the running version without a stop, use "skein node upgrade". After a log rotation, SIGUSR1 or SIGHUP reopens the access log.`,
 		Args: args(),
-		RunE: func(cmd *cobra.Command, _ []string) (err error) {
+		RunE: func(cmd *cobra.Command, _ []string) error {
 			if err := checkDrain(drain); err != nil {
 				return err
 			}
 			c.serveLong()
-			log := c.logger(verbose)
-			if err := c.confineAgent(cmd.Context(), file, log); err != nil {
-				return err
+			agent := service.Agent{
+				Host: c.host, File: file, Parse: c.parseNodeFile, Version: version().Version, Drain: drain,
+				Log: c.logger(verbose), LogWriter: c.log,
 			}
-			cmd.SetContext(untilParentEnds(cmd.Context(), log))
-			defer func() {
-				if err == nil && errors.Is(context.Cause(cmd.Context()), errParentEnded) {
-					err = errParentEnded
-				}
-			}()
-			inherited, err := upgrade.Inherit()
-			if err != nil {
-				return advice.Errorf("", "%v", err)
-			}
-			var conf *config.Node
-			if inherited != nil {
-				conf, err = c.nodeFile(file)
-			} else {
-				conf, err = c.awaitCluster(cmd.Context(), file, log)
-			}
-			if errors.Is(err, context.Canceled) {
-				return nil
-			}
-			if err != nil {
-				inherited.Refuse(err)
-				return err
-			}
-			if inherited != nil {
-				if err := inherited.CanTake(node.ClusterDir(conf)); err != nil {
-					inherited.Refuse(err)
-					return advice.Explain(err)
-				}
-				if err := inherited.Take(conf.Name, conf.DataDir, version().Version); err != nil {
-					return advice.Errorf("", "%v", err)
-				}
-			}
-			calmGC(cmd.Context())
-			var wait time.Duration
-			if c.Env("NOTIFY_SOCKET") != "" {
-				wait = guardWait
-			}
-			n, err := node.Open(node.Options{
-				HostRoot: os.DirFS("/"), ServesAsRoot: os.Geteuid() == 0 && c.Env("NOTIFY_SOCKET")+c.Env(rights.UserEnv) != "",
-				Config: conf, Version: version().Version, Log: log, LogFare: c.log.State, RecentLog: c.log.Recent, File: file, GuardWait: wait,
-				Program: upgrade.ProgramPath(os.Args[0]), Inherited: inherited, Serving: func() {
-					if err := notifyFollows(); err != nil {
-						log.Error("cannot notify the service manager of the new main PID", "err", err)
-					}
-				},
-			})
-			if errors.Is(err, node.ErrStartOver) {
-				return c.startOver()
-			}
-			if errors.Is(err, node.ErrNoCluster) {
-				return advice.Errorf("write members and secret_file into node.hcl, or use `skein cluster init` or `skein cluster join`. If this host was a member, its data is missing: is the file system of "+conf.DataDir+" mounted?",
-					"this host does not belong to a cluster yet (%s has no identity)", conf.DataDir)
-			}
-			if err != nil {
-				inherited.Refuse(err)
-				return advice.Explain(err)
-			}
-			if inherited == nil {
-				if err := notifyReady(); err != nil {
-					return err
-				}
-			}
-			defer onSignal(func(os.Signal) { n.ReopenLog() }, syscall.SIGUSR1, syscall.SIGHUP)()
-			err = n.Run(cmd.Context(), drain)
-			if errors.Is(err, node.ErrStartOver) && cmd.Context().Err() == nil {
-				return c.startOver()
-			}
-			var anew *upgrade.Restart
-			if errors.As(err, &anew) && cmd.Context().Err() == nil {
-				c.log.Flush(lastLines)
-				return anew.Exec()
-			}
-			return err
+			return agent.Run(cmd.Context())
 		},
 	}
 	nodeFileFlag(cmd, &file)
 	cmd.Flags().DurationVar(&drain, "drain", 30*time.Second, "how long open requests may last after SIGTERM")
 	cmd.Flags().BoolVarP(&verbose, "verbose", "v", false, "enable debug logging")
 	return cmd
-}
-
-// startOver replaces this process by a new agent. It returns only if that fails.
-func (c *cli) startOver() error {
-	c.log.Flush(lastLines)
-	if privsep.Parent() != nil { // The parent stays, and has the running version.
-		return privsep.Exec(rights.OwnImage(), os.Environ())
-	}
-	return syscall.Exec(upgrade.ProgramPath(os.Args[0]), os.Args, os.Environ())
 }
 
 // guardCommand is `skein guard`: started by the agent or by the service manager, hardly ever by hand.
@@ -158,7 +66,7 @@ finds automatically. It needs no configuration. SIGTERM releases everything that
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			c.serveLong()
 			log := c.logger(false)
-			if err := c.confineGuard(log); err != nil {
+			if err := c.host.ConfineGuard(log); err != nil {
 				return err
 			}
 			return node.RunGuard(cmd.Context(), log, version().Version)
@@ -170,38 +78,9 @@ func nodeFileFlag(cmd *cobra.Command, file *string) {
 	cmd.Flags().StringVar(file, "config", defaultNodeFile, "the configuration file of this host")
 }
 
-// awaitCluster returns this host's node.hcl once the host is a member. A waiting service counts as
-// started, because a script may start the hosts one after the other.
-func (c *cli) awaitCluster(ctx context.Context, path string, log *slog.Logger) (*config.Node, error) {
-	conf, err := c.parseNodeFile(path)
-	if err != nil {
-		return nil, err
-	}
-	c.keepRights(rights.Root, log)
-	defer onSignal(func(os.Signal) {}, syscall.SIGUSR1, syscall.SIGHUP)() // There is no access log yet.
-	waited := false
-	conf, err = node.AwaitCluster(ctx, path, conf, log, func(why string) {
-		waited = notify("READY=1\nSTATUS=waiting to join the cluster: "+term.Clean(why)) == nil
-	})
-	if waited {
-		err = errors.Join(err, notify("STATUS="))
-	}
-	if err != nil && ctx.Err() == nil {
-		return nil, advice.Explain(err)
-	}
-	return conf, err
-}
-
 // nodeFile reads this host's node.hcl, with the name and the address that it may leave out.
 func (c *cli) nodeFile(path string) (*config.Node, error) {
-	conf, err := c.parseNodeFile(path)
-	if err != nil {
-		return nil, err
-	}
-	if err := nodefile.Complete(conf); err != nil {
-		return nil, advice.Explain(err)
-	}
-	return conf, nil
+	return service.NodeParser(c.parseNodeFile).Complete(path)
 }
 
 // parseNodeFile reads a node.hcl and prints what is wrong with it.
@@ -217,7 +96,7 @@ func (c *cli) parseNodeFile(path string) (*config.Node, error) {
 	conf, diags := config.ParseNode(path, text)
 	c.PrintFound(diags)
 	if diags.HasErrors() {
-		return nil, advice.Errorf("", "%s", firstError(diags))
+		return nil, advice.Errorf("", "%s", service.FirstError(diags))
 	}
 	return conf, nil
 }
@@ -265,7 +144,7 @@ With --start it also starts the service, and prints the command for the next hos
 					fmt.Fprintf(c.Out, "  add the next host       skein cluster token            (prints the command for that host)\n")
 					return nil
 				}
-				if err := startService(cmd.Context()); err != nil {
+				if err := service.Enable(cmd.Context()); err != nil {
 					return err
 				}
 				if c.Machine() { // A program would not use the token.

@@ -5,17 +5,15 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"slices"
 
 	"github.com/spf13/cobra"
 
 	"github.com/skeinlb/skein/api/document"
 	"github.com/skeinlb/skein/cmd/skein/internal/term"
 	"github.com/skeinlb/skein/config"
-	"github.com/skeinlb/skein/internal/admin/decision"
 	"github.com/skeinlb/skein/internal/base/advice"
 	"github.com/skeinlb/skein/internal/base/inputfile"
-	"github.com/skeinlb/skein/internal/node"
+	"github.com/skeinlb/skein/internal/hostcheck"
 )
 
 // checkDoc is what `check -o json` prints.
@@ -67,35 +65,21 @@ func (c *cli) checkPath(ctx context.Context, path string, isNode bool) error {
 	return c.showCheck(name, found, valid)
 }
 
-// checkText returns the findings of a file, and the line that says that it is valid. A text that is
-// no configuration is a node.hcl if it has that name, or if it is valid as one.
+// checkText returns the findings of a file, and the line that says that it is valid.
 func (c *cli) checkText(ctx context.Context, name string, text []byte, isNode bool) (found config.Diagnostics, valid string) {
-	if !isNode {
-		var conf *config.Config
-		if conf, found = config.ParseFile(name, text); conf != nil {
-			paths := c.unusablePaths(ctx, name, text, nil, conf)
-			return slices.Concat(found, node.Absent(ctx, conf), decision.RunTests(conf, decision.Runtime{}), paths), validLine(name, contents(conf))
-		}
-	}
-	n, asNode := config.ParseNode(name, text)
-	switch {
-	case n != nil:
-	case isNode, filepath.Base(name) == "node.hcl":
-		return asNode, ""
-	default:
-		return found, ""
-	}
-	found = slices.Concat(asNode, node.Unready(n, text), c.unusablePaths(ctx, name, text, n, nil))
-	if samePath(name, c.host.file) {
-		found = append(found, c.startErrors(ctx, n)...)
-	}
-	return found, validLine(name, describeNode(n))
+	r := c.checker().File(ctx, name, text, isNode)
+	return r.Found, validLines(r, name, name)
 }
 
-func samePath(a, b string) bool {
-	first, errA := os.Stat(a)
-	second, errB := os.Stat(b)
-	return errA == nil && errB == nil && os.SameFile(first, second)
+// validLines has a line for each file of a report that could be parsed.
+func validLines(r *hostcheck.Report, nodeFile, configuration string) (lines string) {
+	if r.Node != nil {
+		lines = validLine(nodeFile, describeNode(r.Node))
+	}
+	if r.Config != nil {
+		lines += validLine(configuration, contents(r.Config))
+	}
+	return lines
 }
 
 func validLine(name, what string) string { return name + " is valid: " + what + "\n" }

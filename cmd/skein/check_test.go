@@ -5,9 +5,6 @@ import (
 	"strings"
 	"testing"
 	"testing/synctest"
-
-	"github.com/skeinlb/skein/config"
-	"github.com/skeinlb/skein/internal/parent"
 )
 
 func TestCheckRecognisesANodeFile(t *testing.T) {
@@ -59,13 +56,4 @@ func TestCheckAndPlanReadTheHostsOwnFiles(t *testing.T) {
 		mustWrite(t, "own-edge.hcl", `site "http://a.test:81" { servers = "192.0.2.1:80" }`)
 		w.says("skein check", "would take a service down", "exit 1")
 	})
-}
-
-func TestAHostThatHasServedAsRootStaysRoot(t *testing.T) {
-	n := &config.Node{DataDir: t.TempDir()}
-	mustWrite(t, n.DataDir+"/level", "8\n")
-	err := whyStaysRoot(parent.Options{}, n)
-	if stays := err != nil && strings.Contains(err.Error(), "has served as root"); stays != (os.Geteuid() == 0) {
-		t.Errorf("with the data of user %d: %v", os.Geteuid(), err)
-	}
 }

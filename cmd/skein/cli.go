@@ -24,6 +24,7 @@ import (
 	"github.com/skeinlb/skein/internal/base/inputfile"
 	"github.com/skeinlb/skein/internal/base/logline"
 	"github.com/skeinlb/skein/internal/base/redact"
+	"github.com/skeinlb/skein/internal/service"
 )
 
 // cli is one invocation of the command: where it reads and writes, and the flags that every verb has.
@@ -31,9 +32,7 @@ type cli struct {
 	term.Terminal
 	now     func() time.Time
 	version string // of this binary; "": unknown
-	host    thisHost
-
-	ownsProcess bool // The command may change the rights of the process. A test's may not.
+	host    service.Host
 
 	// Flags of every verb.
 	socket  string
@@ -67,7 +66,7 @@ func newCLI() *cli {
 		now: time.Now,
 
 		version: version().Version,
-		host:    thisHost{file: defaultNodeFile, usualDir: client.DefaultDir, sockets: "/proc/net/unix"},
+		host:    service.Host{File: defaultNodeFile, UsualDir: client.DefaultDir, Sockets: "/proc/net/unix"},
 	}
 	c.OutWidth = func() int {
 		if w, _, err := xterm.GetSize(int(os.Stdout.Fd())); c.OutTTY && err == nil {

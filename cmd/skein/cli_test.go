@@ -23,6 +23,7 @@ import (
 	"github.com/skeinlb/skein/api/client"
 	"github.com/skeinlb/skein/api/document"
 	"github.com/skeinlb/skein/cmd/skein/internal/term"
+	"github.com/skeinlb/skein/internal/service"
 	"github.com/skeinlb/skein/internal/testkit/golden"
 )
 
@@ -473,7 +474,7 @@ func (w *world) cli(out, errOut io.Writer) *cli {
 				return ""
 			},
 		},
-		now: time.Now, version: w.version, host: thisHost{file: w.nodeFile},
+		now: time.Now, version: w.version, host: service.Host{File: w.nodeFile},
 	}
 	if w.cluster != nil {
 		c.cl = client.NewDial("/run/"+w.first+".sock", func(ctx context.Context) (net.Conn, error) {

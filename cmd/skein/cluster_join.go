@@ -5,8 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"os/exec"
-	"path/filepath"
 	"slices"
 	"strings"
 	"time"
@@ -19,6 +17,7 @@ import (
 	"github.com/skeinlb/skein/config"
 	"github.com/skeinlb/skein/internal/base/redact"
 	"github.com/skeinlb/skein/internal/node"
+	"github.com/skeinlb/skein/internal/service"
 )
 
 // clusterJoinCommand is `skein cluster join`.
@@ -70,7 +69,7 @@ already stays one, whatever the token.`,
 				}
 				fmt.Fprintf(c.Out, "%s is a node of cluster %s.\n", conf.Name, id)
 				if host.start {
-					if err := startService(cmd.Context()); err != nil {
+					if err := service.Enable(cmd.Context()); err != nil {
 						return err
 					}
 				}
@@ -94,26 +93,23 @@ const voteWait = time.Minute
 
 // agentComes reports whether the agent of this host runs, or is started again and again by the service manager until the host has joined.
 func agentComes(ctx context.Context, conf *config.Node) bool {
-	local := client.New(socketOf(conf))
+	local := client.New(service.Socket(conf))
 	defer local.Close()
 	ctx, cancel := context.WithTimeout(ctx, 2*time.Second)
 	defer cancel()
-	if _, err := os.Stat(socketOf(conf)); err == nil { // a client would wait for a socket in a directory that has just changed
+	if _, err := os.Stat(service.Socket(conf)); err == nil { // a client would wait for a socket in a directory that has just changed
 		if _, err := local.Nodes(ctx); err == nil {
 			return true
 		}
 	}
-	said, _ := exec.CommandContext(ctx, "systemctl", "is-active", "skein.service").Output() // its exit code is 0 only when it runs
-	return slices.Contains([]string{"active", "activating"}, strings.TrimSpace(string(said)))
+	return service.IsActive(ctx)
 }
-
-func socketOf(conf *config.Node) string { return filepath.Join(conf.DataDir, node.SocketName) }
 
 // awaitVote shows what keeps this host from voting until it does.
 func (c *cli) awaitVote(ctx context.Context, conf *config.Node) error {
 	ctx, cancel := context.WithTimeout(ctx, voteWait)
 	defer cancel()
-	local := client.New(socketOf(conf))
+	local := client.New(service.Socket(conf))
 	defer local.Close()
 	said := ""
 	waiting := c.Progress("waiting for it to become a voter")

@@ -14,6 +14,7 @@ import (
 	"github.com/skeinlb/skein/internal/admin/decision"
 	"github.com/skeinlb/skein/internal/admin/replay"
 	"github.com/skeinlb/skein/internal/base/advice"
+	"github.com/skeinlb/skein/internal/hostcheck"
 )
 
 // parse reads FILE and refuses it with all its mistakes; warnings are printed and kept.
@@ -150,7 +151,7 @@ func (c *cli) makePlan(cmd *cobra.Command, file, against string) (*document.Plan
 	ctx, cancel := bounded(cmd)
 	defer cancel()
 	p, err := c.node().Plan(ctx, document.PlanRequest{File: name, Text: string(conf.Text)})
-	if n, _ := c.host.read(); err != nil && c.address == "" && samePath(file, n.Configuration) {
+	if n, _ := c.host.Read(); err != nil && c.address == "" && hostcheck.SamePath(file, n.Configuration) {
 		return c.planHost(cmd) // A reload brings the certificates and secrets of node.hcl too.
 	}
 	return p, err
@@ -210,7 +211,7 @@ func (c *cli) drawPlan(p *document.Plan, file, against string) {
 	c.drawRuntime(p.Runtime)
 	fmt.Fprintf(c.Out, "\n%s\n", tally(c.bySite(p.Changes)))
 	drawEffect(c.Out, term.Painter(c.Color(c.OutTTY)), p.Effect)
-	if n, _ := c.host.read(); against == "" && (file == "" || samePath(file, n.Configuration)) {
+	if n, _ := c.host.Read(); against == "" && (file == "" || hostcheck.SamePath(file, n.Configuration)) {
 		fmt.Fprintln(c.Out, "to apply it: skein reload")
 	} else if against == "" && file != "-" {
 		fmt.Fprintf(c.Out, "to apply it: skein apply %s --revision %d\n", file, p.BasedOn)

@@ -25,6 +25,7 @@ import (
 	"github.com/skeinlb/skein/internal/base/rights"
 	"github.com/skeinlb/skein/internal/fact"
 	"github.com/skeinlb/skein/internal/node/nodefile"
+	"github.com/skeinlb/skein/internal/service"
 )
 
 // adminPort is the usual port of the dashboard.
@@ -127,7 +128,7 @@ func (d *dashboard) open(ctx context.Context, own *document.NodeReport) error {
 	conf, found := config.ParseNode(d.file, text)
 	switch {
 	case conf == nil:
-		return advice.Errorf("correct it, then run the command again", "%s", firstError(found))
+		return advice.Errorf("correct it, then run the command again", "%s", service.FirstError(found))
 	case nodefile.Complete(conf) != nil:
 		return advice.Errorf("--config names the agent's node.hcl", "%s does not list this host", d.file)
 	case conf.Name != own.Name:

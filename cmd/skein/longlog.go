@@ -5,13 +5,10 @@ import (
 	"os"
 	"os/signal"
 	"syscall"
-	"time"
 
 	"github.com/skeinlb/skein/internal/base/logline"
+	"github.com/skeinlb/skein/internal/service"
 )
-
-// lastLines is how long the end of a process waits for whoever reads its log.
-const lastLines = time.Second
 
 // serveLong makes this process one that serves, and does not wait for whoever reads its standard error, nor ends with him.
 func (c *cli) serveLong() {
@@ -29,6 +26,6 @@ func (c *cli) serveLong() {
 // endLog waits a moment for the last lines to be read.
 func (c *cli) endLog() {
 	if c.log != nil {
-		c.log.Close(lastLines)
+		c.log.Close(service.LastLines)
 	}
 }

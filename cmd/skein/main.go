@@ -15,6 +15,7 @@ import (
 	"github.com/skeinlb/skein/cmd/skein/internal/term"
 	"github.com/skeinlb/skein/internal/base/privsep"
 	"github.com/skeinlb/skein/internal/base/sandbox"
+	"github.com/skeinlb/skein/internal/service"
 )
 
 // Only an init function can keep main on the main thread, which ReapOrphans needs.
@@ -26,7 +27,7 @@ func init() {
 
 func main() {
 	if len(os.Args) > 1 && os.Args[1] == privsep.Command {
-		if err := runParent(os.Args[2:]); err != nil {
+		if err := service.RunParent(os.Args[2:]); err != nil {
 			fmt.Fprintln(os.Stderr, "error:", err)
 			os.Exit(term.ExitFailed)
 		}
@@ -43,7 +44,7 @@ func runAndExit() {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	context.AfterFunc(ctx, stop) // a second signal ends what does not end by the first
 	c := newCLI()
-	c.ownsProcess = true
+	c.host.Own()
 	code := c.run(ctx, os.Args[1:])
 	stop()
 	os.Exit(code)

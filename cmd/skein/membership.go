@@ -8,7 +8,6 @@ import (
 	"net"
 	"path/filepath"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/skeinlb/skein/api/client"
@@ -17,6 +16,7 @@ import (
 	"github.com/skeinlb/skein/config"
 	"github.com/skeinlb/skein/internal/base/advice"
 	"github.com/skeinlb/skein/internal/node"
+	"github.com/skeinlb/skein/internal/service"
 )
 
 // membership is what `cluster init -o json` and `cluster join -o json` print.
@@ -26,17 +26,9 @@ type membership struct {
 }
 
 // membershipOf returns the cluster that this host's certificate is from, if it is for that node.
-func membershipOf(conf *config.Node) (m membership, ok bool) {
-	identity, err := client.Identity(conf.DataDir)
-	if err != nil || identity.Certificates[0].Leaf == nil {
-		return m, false
-	}
-	for _, u := range identity.Certificates[0].Leaf.URIs {
-		if strings.TrimPrefix(u.Path, "/node/") == conf.Name {
-			return membership{Cluster: u.Host, Node: conf.Name}, true
-		}
-	}
-	return m, false
+func membershipOf(conf *config.Node) (membership, bool) {
+	cluster, ok := service.ClusterOf(conf)
+	return membership{Cluster: cluster, Node: conf.Name}, ok
 }
 
 // isMemberAt reports whether the node at addr counts this host as a member. The certificate alone
@@ -104,7 +96,7 @@ func checkNotRemoved(ctx context.Context, conf *config.Node, m membership) error
 // stayMember ends `cluster init` or `cluster join` on a host that is a member already.
 func (c *cli) stayMember(ctx context.Context, m membership, start bool) error {
 	if start {
-		if err := startService(ctx); err != nil {
+		if err := service.Enable(ctx); err != nil {
 			return err
 		}
 	}

@@ -27,6 +27,7 @@ import (
 	"github.com/skeinlb/skein/config"
 	"github.com/skeinlb/skein/internal/base/advice"
 	"github.com/skeinlb/skein/internal/base/durable"
+	"github.com/skeinlb/skein/internal/service"
 )
 
 // newHost is what a host is told that becomes a node: its own file, or what to write into one where there is none, and whether to start its service.
@@ -59,7 +60,7 @@ func (h *newHost) conf(c *cli, toward string) (conf *config.Node, written bool, 
 		if err != nil {
 			return nil, false, err
 		}
-		return conf, false, cmp.Or(h.agrees(conf), c.host.checkNoOtherData(h.file, conf))
+		return conf, false, cmp.Or(h.agrees(conf), c.host.CheckNoOtherData(h.file, conf))
 	}
 	text, err := h.text(toward)
 	if err != nil {
@@ -70,7 +71,7 @@ func (h *newHost) conf(c *cli, toward string) (conf *config.Node, written bool, 
 	if diags.HasErrors() {
 		return nil, false, term.Usagef("give --name or --advertise", "these settings of the host are not valid for a node")
 	}
-	if err := c.host.checkNoOtherData(h.file, conf); err != nil {
+	if err := c.host.CheckNoOtherData(h.file, conf); err != nil {
 		return nil, false, err
 	}
 	if a, err := netip.ParseAddr(h.advertise); err == nil && !ownsAddress(a) {
@@ -226,23 +227,11 @@ func joined(addrs []netip.Addr) string {
 // startWait is how long the agent of a new cluster may take until it leads it.
 const startWait = 30 * time.Second
 
-// startService has systemd start the agent, and waits until that serves.
-func startService(ctx context.Context) error {
-	if out, err := exec.CommandContext(ctx, "systemctl", "enable", "--now", "skein.service").CombinedOutput(); err != nil {
-		hint := "its log has the reason: journalctl -u skein"
-		if exec.CommandContext(ctx, "systemctl", "cat", "skein.service").Run() != nil {
-			hint = "this host is a node now, but no running systemd has the unit skein.service: install the package, then `systemctl enable --now skein`. Or run `skein agent`"
-		}
-		return advice.Errorf(hint, "start the service: %v: %s", err, strings.TrimSpace(string(out)))
-	}
-	return nil
-}
-
 // firstToken is a token of the agent that has just started on this host.
 func firstToken(ctx context.Context, conf *config.Node) (*document.Token, error) {
 	ctx, cancel := context.WithTimeout(ctx, startWait)
 	defer cancel()
-	local := client.New(socketOf(conf))
+	local := client.New(service.Socket(conf))
 	defer local.Close()
 	tick := time.NewTicker(100 * time.Millisecond)
 	defer tick.Stop()

@@ -11,7 +11,6 @@ import (
 	"testing"
 
 	"github.com/skeinlb/skein/cmd/skein/internal/term"
-	"github.com/skeinlb/skein/internal/base/advice"
 )
 
 // A host without a file of its own gets one, from what it is told and what there is no doubt about.
@@ -92,16 +91,5 @@ func TestAHostWithoutARouteSaysSo(t *testing.T) {
 	err := noRoute("198.51.100.1", &net.OpError{Op: "dial", Err: os.NewSyscallError("connect", syscall.ENETUNREACH)})
 	if err == nil || !strings.Contains(err.Error(), "no route to 198.51.100.1") {
 		t.Errorf("%v, want that there is no route", err)
-	}
-}
-
-func TestWithoutAUnitThereIsNoJournalToRead(t *testing.T) {
-	dir := t.TempDir()
-	if err := os.Symlink("/bin/false", filepath.Join(dir, "systemctl")); err != nil {
-		t.Fatal(err)
-	}
-	t.Setenv("PATH", dir)
-	if r, ok := startService(t.Context()).(*advice.Error); !ok || !strings.Contains(r.Hint, "install the package") {
-		t.Errorf("%+v", r)
 	}
 }

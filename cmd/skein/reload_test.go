@@ -11,6 +11,7 @@ import (
 
 	"github.com/skeinlb/skein/api/apitest"
 	"github.com/skeinlb/skein/api/document"
+	"github.com/skeinlb/skein/internal/service"
 )
 
 // says runs a command line, and checks that its output has every one of the texts.
@@ -131,7 +132,7 @@ func TestAWrongNodeFileIsNamedAndMakesNoSecondCluster(t *testing.T) {
 			mustWrite(t, "sockets", line)
 		}
 	}
-	host := thisHost{file: "node.hcl", usualDir: dir + "/usual", sockets: "sockets"}
+	host := service.Host{File: "node.hcl", UsualDir: dir + "/usual", Sockets: "sockets"}
 	good := strings.Replace(ownNodeText, "/srv/skein", dir+"/other", 1)
 	for _, c := range []struct{ text, line, want string }{
 		{good + "prot = 1\n", "status", "no agent on " + dir + "/other/skein.sock"},

@@ -6,7 +6,6 @@ import (
 	"log/slog"
 	"net"
 	"os"
-	"os/signal"
 	"strings"
 	"syscall"
 	"time"
@@ -18,6 +17,7 @@ import (
 	"github.com/skeinlb/skein/internal/base/advice"
 	"github.com/skeinlb/skein/internal/base/rights"
 	"github.com/skeinlb/skein/internal/node/standalone"
+	"github.com/skeinlb/skein/internal/service"
 )
 
 // runCommand is `skein run FILE`: the first thing that a newcomer types.
@@ -80,7 +80,7 @@ func (c *cli) runSingle(ctx context.Context, file string, o standalone.Options, 
 		return err
 	}
 	c.serveLong()
-	c.keepRights(rights.Standalone, c.logger(verbose))
+	c.host.KeepRights(rights.Standalone, c.logger(verbose))
 	var shown net.Listener
 	if metrics != "" {
 		var err error
@@ -92,13 +92,13 @@ func (c *cli) runSingle(ctx context.Context, file string, o standalone.Options, 
 		}
 		defer shown.Close()
 	}
-	calmGC(ctx)
+	service.CalmGC(ctx)
 	s, diags, err := standalone.New(file, o, c.logger(verbose))
 	c.PrintFound(diags)
 	if err != nil {
 		return certificateFailed(err, "")
 	}
-	defer onSignal(func(sig os.Signal) {
+	defer service.OnSignal(func(sig os.Signal) {
 		s.ReopenLog()
 		if sig == syscall.SIGUSR1 {
 			return
@@ -141,29 +141,6 @@ func checkDrain(d time.Duration) error {
 		return term.Usagef("use a time, as in 30s; 0s closes open requests at once", "--drain %v is not valid", d)
 	}
 	return nil
-}
-
-// onSignal calls f for each of these signals, one at a time, until the function that it returns is called.
-func onSignal(f func(os.Signal), signals ...os.Signal) (stop func()) {
-	came := make(chan os.Signal, 8) // none is lost behind several of another kind
-	signal.Notify(came, signals...)
-	done, ended := make(chan struct{}), make(chan struct{})
-	go func() {
-		defer close(ended)
-		for {
-			select {
-			case <-done:
-				return
-			case sig := <-came:
-				f(sig)
-			}
-		}
-	}()
-	return func() {
-		signal.Stop(came)
-		close(done)
-		<-ended
-	}
 }
 
 // logger writes to standard error, for a person or for the journal.

@@ -146,8 +146,10 @@ var mayImport = map[string][]string{
 	"internal/base/advice":        {"api/document", "config"},
 	"cmd/skein/internal/demo":     {"api/document", "cmd/skein/internal/term", "internal/base/advice", "internal/lab"},
 	"cmd/skein/internal/rollout":  {"api/client", "api/document", "cmd/skein/internal/term", "internal/base/advice", "internal/node"},
+	"internal/service":            {"api/client", "api/document", "config", "internal/base/advice", "internal/base/inputfile", "internal/base/logline", "internal/base/resident", "internal/node", "internal/parent"},
+	"internal/hostcheck":          {"api/document", "config", "internal/admin/decision", "internal/base/advice", "internal/base/inputfile", "internal/node", "internal/parent", "internal/service"},
 	"cmd/skein/internal/term":     {"api/client", "api/document", "config", "internal/base/advice", "internal/base/redact"},
-	"cmd/skein":                   {"internal/base/advice", "internal/admin/sitehealth", "internal/parent", "internal/base/pasttime", "internal/admin/replay", "internal/network/leftover", "internal/admin/backup", "internal/admin/decision", "internal/admin/evidence", "internal/importer", "internal/base/inputfile", "internal/base/logline", "internal/base/resident", "internal/node", "internal/base/plaintext", "internal/base/redact", "internal/base/rights", "internal/network/speaker", "internal/lab", "api", "api/client", "config", "state/cert"},
+	"cmd/skein":                   {"internal/base/advice", "internal/admin/sitehealth", "internal/service", "internal/hostcheck", "internal/base/pasttime", "internal/admin/replay", "internal/network/leftover", "internal/admin/backup", "internal/admin/decision", "internal/admin/evidence", "internal/importer", "internal/base/inputfile", "internal/base/logline", "internal/node", "internal/base/plaintext", "internal/base/redact", "internal/base/rights", "internal/network/speaker", "internal/lab", "api", "api/client", "config", "state/cert"},
 	"test":                        {"api", "cluster", "cmd", "config", "engine", "healthcheck", "internal", "state", "vip"},
 
 	// What is done once for all versions of HTTP knows none of them, nor a connection: neither the codec nor the proxy.

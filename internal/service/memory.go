@@ -1,4 +1,4 @@
-package main
+package service
 
 import (
 	"context"
@@ -9,11 +9,12 @@ import (
 	"github.com/skeinlb/skein/internal/watch"
 )
 
-// calmGC lets the heap of a process that serves grow to five times what lives in it, while that is some megabytes, before it is collected: the
-// request path allocates nothing, and what the control plane allocates is little. What does allocate is TLS handshakes: after a
-// crowd of them the process would keep their garbage until the next collection, which may be minutes away. So it is given back
-// as soon as they are over: 5000 connections that wait take 50 MB then, and not 125.
-func calmGC(ctx context.Context) {
+// CalmGC lets the heap of a process that serves grow to five times what lives in it, while that is
+// some megabytes, before it is collected: the request path allocates nothing, and what the control
+// plane allocates is little. What does allocate is TLS handshakes: after a crowd of them the
+// process would keep their garbage until the next collection, which may be minutes away. So it is
+// given back as soon as they are over: 5000 connections that wait take 50 MB then, and not 125.
+func CalmGC(ctx context.Context) {
 	percent := heap{}.gcPercent()
 	debug.SetGCPercent(percent)
 	go func() { // ends with ctx
@@ -87,7 +88,8 @@ func (h heap) calmSince(last heap) bool {
 	return h.allocs-last.allocs < uint64(giveBackCalm*giveBackEvery/time.Second)
 }
 
-// gcPercent is how far the heap may grow beyond what lives in it. Five times a large configuration or a full cache would be gigabytes.
+// gcPercent is how far the heap may grow beyond what lives in it. Five times a large configuration
+// or a full cache would be gigabytes.
 func (h heap) gcPercent() int {
 	switch {
 	case h.live < smallHeap:

@@ -1,4 +1,4 @@
-package main
+package service
 
 import (
 	"fmt"
@@ -6,11 +6,13 @@ import (
 	"os"
 )
 
-// notifyReady tells a service manager of Type=notify that the agent is up (sd_notify(3)). Without one it does nothing.
+// notifyReady tells a service manager of Type=notify that the agent is up (sd_notify(3)). Without
+// one it does nothing.
 func notifyReady() error { return notify("READY=1") }
 
-// notifyFollows tells it that this process is the service from now on: it has followed the one that was started.
-func notifyFollows() error { return notify(fmt.Sprintf("READY=1\nMAINPID=%d", os.Getpid())) }
+// notifyMainPID tells it that this process is the service from now on: it has followed the one that
+// was started.
+func notifyMainPID() error { return notify(fmt.Sprintf("READY=1\nMAINPID=%d", os.Getpid())) }
 
 func notify(words string) error {
 	path := os.Getenv("NOTIFY_SOCKET")

@@ -1,0 +1,33 @@
+package main
+
+import (
+	"bytes"
+	"context"
+	"slices"
+
+	"github.com/skeinlb/skein/config"
+	"github.com/skeinlb/skein/internal/hostcheck"
+	"github.com/skeinlb/skein/internal/importer"
+	"github.com/skeinlb/skein/internal/importer/draft"
+)
+
+// pathNotes names the paths that the service cannot use in the result of an import,
+// with the places in the original files.
+func (c *cli) pathNotes(ctx context.Context, files []importer.File, res *importer.Result) (notes []draft.Note) {
+	conf, _ := config.ParseFile("", res.Text) // The report has its errors.
+	found := c.checker().PresentObstacles(ctx, nil, conf)
+	for _, h := range res.Hosts {
+		const required = "members = [\"192.0.2.1\"]\nsecret_file = \"/etc/skein/cluster.secret\"\n"
+		n, _ := config.ParseNode(h.Name, append([]byte(required), h.Text...))
+		found = append(found, c.checker().PresentObstacles(ctx, n, nil)...)
+	}
+	for _, o := range found {
+		note := draft.Note{Kind: draft.Changed, What: o.Path, Why: "skein.service cannot use this path", Way: o.Err.Error()}
+		in := max(0, slices.IndexFunc(files, func(f importer.File) bool { return bytes.Contains(f.Data, []byte(o.Path)) }))
+		note.File, note.Line = files[in].Name, hostcheck.WarningAt("", files[in].Data, o.Path).Pos.Line
+		if !slices.ContainsFunc(notes, func(n draft.Note) bool { return n.What == o.Path }) {
+			notes = append(notes, note)
+		}
+	}
+	return notes
+}
