@@ -204,7 +204,7 @@ func checkShell(v *verbs, line string) error {
 				if filepath.Ext(unit) == "" {
 					unit += ".service"
 				}
-				if _, err := os.ReadFile(filepath.Join(root, "scripts/systemd", unit)); err != nil {
+				if _, err := os.ReadFile(filepath.Join(root, "packaging/systemd", unit)); err != nil {
 					return err
 				}
 			}
@@ -219,7 +219,7 @@ func checkShell(v *verbs, line string) error {
 // What the units start exists, with the flags that it is given.
 func TestUnitsStartWhatExists(t *testing.T) {
 	v := &verbs{help: map[string]string{}}
-	units, err := filepath.Glob(filepath.Join(root, "scripts/systemd/*.service"))
+	units, err := filepath.Glob(filepath.Join(root, "packaging/systemd/*.service"))
 	if err != nil || len(units) == 0 {
 		t.Fatalf("no units: %v", err)
 	}

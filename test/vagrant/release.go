@@ -66,7 +66,7 @@ func (l *world) bothVersions() (string, error) {
 	}
 	dir := filepath.Join(l.dir, "versions")
 	build := exec.Command("sh", "-ec", `cd "$1"; mkdir -p "$2/released" "$2/current/bin"
-cp -r scripts "$2/current"; cp bin/skein "$2/current/bin"
+cp -r scripts packaging "$2/current"; cp bin/skein "$2/current/bin"
 git archive $3 | tar x -C "$2/released"; cd "$2/released"
 CGO_ENABLED=0 go build -trimpath -ldflags "-s -w -X main.release=$3" -o bin/skein ./cmd/skein`, "sh", strings.TrimSpace(string(top)), dir, released)
 	if out, err := build.CombinedOutput(); err != nil {

@@ -45,7 +45,7 @@ func TestTheGuardOfTheServiceWaitsForAnotherOneToEnd(t *testing.T) {
 	if !space.Enter(t) {
 		return
 	}
-	unit, err := os.ReadFile("../../../scripts/systemd/skein-guard.service")
+	unit, err := os.ReadFile("../../../packaging/systemd/skein-guard.service")
 	if err != nil {
 		t.Fatal(err)
 	}
