@@ -52,6 +52,7 @@ type Backend struct {
 	Check        *Check      // nil: not checked, believed up until traffic fails
 	HTTP2        bool        // its servers are asked in HTTP/2
 	Buffers      bool        // its servers get a request when its body is there
+	Spools       bool        // Its responses wait in skein for slow clients.
 	Aborts       bool        // a client of HTTP/1.1 that ends its direction wants no answer any more
 	TLS          *BackendTLS // nil: its servers are spoken to in clear
 	KeepOnDown   bool        // on_down = "keep" is written: sessions stay even if the server's host is silent

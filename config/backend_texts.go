@@ -20,7 +20,7 @@ type ParamText struct {
 // paramValue reads the value of a FastCGI parameter. The Text is nil if it is the same for all
 // requests.
 func (p *parser) paramValue(e hclsyntax.Expression, what string) (string, *Text, bool) {
-	if variable(e) != "" || !usesRequest(e) {
+	if shellVariable(e) != "" || !usesRequest(e) {
 		v, _, ok := p.confidential(e, what, anySecret)
 		p.warnPlaceholders(v, nil, e.Range(), groupsAreMeant)
 		return v, nil, ok

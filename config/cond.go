@@ -16,7 +16,7 @@ type Cond struct {
 
 	// Of the comparisons: the value of Left is tested against what follows.
 	Left  Operand
-	Value string         // Equal, StartsWith; InList: the list's name
+	Value string         // Equal, StartsWith, and the number of Less to AtLeast; InList: the list's name
 	Set   []string       // OneOf
 	CIDRs []netip.Prefix // InCIDR
 	Regex *regexp.Regexp // Matches
@@ -58,6 +58,10 @@ const (
 	Matches
 	HasServers
 	Present
+	Less
+	AtMost
+	Greater
+	AtLeast
 )
 
 // Operand is a value taken from the request.
@@ -72,7 +76,7 @@ type Operand struct {
 func (o Operand) String() string {
 	s := o.Field.String()
 	switch {
-	case o.Field == FieldHeader && o.Raw:
+	case o.Field == FieldHeader && o.Raw, o.Field == FieldVariable:
 		s = o.Name
 	case o.Field == FieldUser && o.Name != "":
 		s = claimWord + "[" + quote(o.Name) + "]"
@@ -80,7 +84,7 @@ func (o Operand) String() string {
 		s += "(" + quote(o.Name) + ")"
 	case o.Field == FieldCertificate:
 		s += "." + o.Name
-	case o.Field == FieldHeader, o.Field == FieldQuery && o.Name != "", o.Field == FieldCookie:
+	case o.Field == FieldHeader, o.Field == FieldResponseHeader, o.Field == FieldQuery && o.Name != "", o.Field == FieldCookie:
 		s += "[" + quote(o.Name) + "]"
 	}
 	if o.Raw {
@@ -116,6 +120,8 @@ func (c *Cond) String() string {
 		return "!(" + c.Args[0].String() + ")"
 	case Equal:
 		return c.Left.String() + " == " + quote(c.Value)
+	case Less, AtMost, Greater, AtLeast:
+		return c.Left.String() + " " + orderSigns[c.Op] + " " + c.Value
 	case OneOf:
 		return "one_of(" + c.Left.String() + ", " + quoteAll(c.Set) + ")"
 	case InCIDR:

@@ -57,10 +57,13 @@ func (p *parser) cond(e hclsyntax.Expression, terms *int) *Cond {
 			}
 			return c
 		}
-		p.errorf(e.Range(), "conditions have ==, !=, &&, || and !", "a condition cannot calculate or compare sizes")
+		if _, compares := orders[e.Op]; compares {
+			return p.order(e, terms)
+		}
+		p.errorf(e.Range(), "conditions have ==, !=, <, <=, >, >=, &&, || and !", "a condition cannot calculate")
 	case *hclsyntax.UnaryOpExpr:
 		if e.Op != hclsyntax.OpLogicalNot {
-			p.errorf(e.Range(), "conditions have ==, !=, &&, || and !", "a condition cannot calculate")
+			p.errorf(e.Range(), "conditions have ==, !=, <, <=, >, >=, &&, || and !", "a condition cannot calculate")
 			return nil
 		}
 		if c := p.cond(e.Val, terms); c != nil {
@@ -145,6 +148,9 @@ func (p *parser) term(rng hcl.Range, op CondOp, left Operand, terms *int) *Cond 
 		if *terms == maxTerms+1 {
 			p.errorf(rng, "to compare one value with many others, write one_of(...)", "a condition has at most %d comparisons", maxTerms)
 		}
+		return nil
+	}
+	if !p.knownHere(left, rng) {
 		return nil
 	}
 	return &Cond{Op: op, Left: left, Pos: p.pos(rng)}
@@ -390,7 +396,7 @@ func (p *parser) present(e *hclsyntax.FunctionCallExpr, terms *int) *Cond {
 		if !ok {
 			return nil
 		}
-		if !o.Lower && (o.Field == FieldHeader || o.Field == FieldCookie || o.Field == FieldQuery) {
+		if !o.Lower && o.Field.takesName() {
 			return p.term(e.Range(), Present, o, terms)
 		}
 	}

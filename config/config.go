@@ -56,6 +56,9 @@ type Config struct {
 	NewWords []string
 
 	levelled []levelledWord
+
+	NamedLogs  []*Log // They are written besides Log.
+	standalone bool   // ParseStandalone has read it.
 }
 
 // Pos is a place in a source file. Line and Column count from 1; Column counts characters.
@@ -275,12 +278,16 @@ type Limit struct {
 	Size        int           // clients that are remembered; the oldest go first
 	Bandwidth   Bandwidth     // of all that a client has
 	Pos         Pos
+
+	When      *Cond // See Counted.
+	AnyStatus bool  // Rate is not only of errors, although there is a Ban.
+	DryRun    bool  // It counts, and refuses nothing.
 }
 
 // Rate is so many in so much time.
 type Rate struct {
 	Count int
-	Per   time.Duration // a second, minute or hour
+	Per   time.Duration // from a second to a day
 }
 
 // HeaderEdits change a head, in the order remove, replace, set, add. Names keep their written form; they match without regard to case.
@@ -298,6 +305,9 @@ type HeaderEdits struct {
 	Always bool // The edits also apply to skein's own errors, and to the redirect to https.
 
 	NotOnErrors []string // These headers are neither set nor added in answers with a status from 400.
+
+	When *Cond         // Only response_headers have one; nil: always.
+	More []HeaderEdits // These blocks follow in the same place. See Blocks.
 }
 
 // HeaderReplace has another text in the place of what an expression matches in the value of a field.

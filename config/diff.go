@@ -168,8 +168,8 @@ func objects(c *Config, omitted map[*Server]bool) []object {
 		return nil
 	}
 	var all []object
-	if c.Log != nil {
-		all = append(all, describeLog(c.Log))
+	for _, l := range c.LogsOf(nil) {
+		all = append(all, describeLog(l))
 	}
 	if c.Traces != nil {
 		all = append(all, describeTraces(c.Traces))
@@ -455,9 +455,24 @@ func describeEdits(request, response HeaderEdits) []attribute {
 		}
 		attrs = append(attrs, attribute{e.name + " set", list(e.Set, e.SetText)}, attribute{e.name + " add", list(e.Add, e.AddText)},
 			attribute{e.name + " remove", strings.Join(e.Remove, ", ")}, attribute{e.name + " replace", describeReplaces(e.Replace)},
-			attribute{e.name + " not_on_errors", strings.Join(e.NotOnErrors, ", ")}, attribute{e.name + " always", yesOrNothing(e.Always)})
+			attribute{e.name + " not_on_errors", strings.Join(e.NotOnErrors, ", ")}, attribute{e.name + " always", yesOrNothing(e.Always)},
+			attribute{e.name + " when", describeWhen(e.When)}, attribute{"further " + e.name, describeFurtherEdits(e.More)})
 	}
 	return attrs
+}
+
+func describeFurtherEdits(blocks []HeaderEdits) string {
+	var all []string
+	for _, b := range blocks {
+		var words []string
+		for _, a := range describeEdits(HeaderEdits{}, b) {
+			if a.value != "" {
+				words = append(words, strings.TrimPrefix(a.name, "response_headers ")+" "+a.value)
+			}
+		}
+		all = append(all, "{ "+strings.Join(words, "; ")+" }")
+	}
+	return strings.Join(all, " ")
 }
 
 func describeReplaces(rs []HeaderReplace) string {

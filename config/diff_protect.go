@@ -1,6 +1,7 @@
 package config
 
 import (
+	"cmp"
 	"fmt"
 	"strconv"
 	"strings"
@@ -19,12 +20,12 @@ func describeRate(r Rate) string {
 		return ""
 	}
 	unit := map[time.Duration]string{time.Second: "s", time.Minute: "m", time.Hour: "h"}[r.Per]
-	return fmt.Sprintf("%d/%s", r.Count, unit)
+	return fmt.Sprintf("%d/%s", r.Count, cmp.Or(unit, shortDuration(r.Per)))
 }
 
 // describeLimitRates shows the one field that both words set.
 func describeLimitRates(l *Limit) []attribute {
-	if l.Ban > 0 {
+	if l.countsErrors() {
 		return []attribute{{"rate", ""}, {"errors", describeRate(l.Rate)}}
 	}
 	return []attribute{{"rate", describeRate(l.Rate)}, {"errors", ""}}
@@ -32,7 +33,7 @@ func describeLimitRates(l *Limit) []attribute {
 
 func describeLimit(l *Limit) object {
 	what := describeRate(l.Rate)
-	if l.Ban > 0 {
+	if l.countsErrors() {
 		what += " errors"
 	}
 	if l.Connections > 0 {

@@ -222,8 +222,10 @@ func (s *siteRoutes) restrict(c *hclsyntax.Block, name string) {
 	if c != s.site {
 		copyWords(r, c, matcherWords...)
 		copyWords(r, c, "page")
-		if headers := s.read(c, "").nested("response_headers"); headers != nil && s.isTrue(headers.attr("always"), "always") {
-			copyWords(r, c, "response_headers")
+		for _, headers := range s.read(c, "").all("response_headers") {
+			if s.isTrue(valueOf(headers, "always"), "always") {
+				r.Body.Blocks = append(r.Body.Blocks, headers)
+			}
 		}
 		refused = s.joined(valueOf(c, "when"), "&&", refused)
 	}

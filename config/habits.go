@@ -17,6 +17,8 @@ const inSite = "in a site"
 // inRule is a byHabit.near that only rules have.
 const inRule = "expect_errors"
 
+const sourceHint = "skein cannot choose its source address; the route to the server does, as in `ip route add NETWORK dev eth0 src ADDRESS`"
+
 // habits are words of HAProxy, nginx, Keepalived and others, with what to write in skein. A word may stand for several things.
 var habits = map[string][]byHabit{
 	"ssl_preread":           passthroughHabits,
@@ -64,7 +66,7 @@ var habits = map[string][]byHabit{
 	"external_check":        {{"", scriptHint}},
 	"misc_check":            {{"", scriptHint}},
 	"misc_path":             {{"", scriptHint}},
-	"log_format":            {{"", `write fields = { id = "${request_id}" } in the log block`}},
+	"log_format":            {{"", `write format = "${client} ${status} ${total_ms}" in the log block`}},
 	"virtual_routes":        {{"", ipRouteHint}},
 	"routes":                {{"prefer", ipRouteHint}},
 	"route":                 {{"prefer", ipRouteHint}},
@@ -132,7 +134,10 @@ var habits = map[string][]byHabit{
 	"server_name":           {{"http", `write route "shop" { host = "shop.example.com"  backend = "shop" }, on lines of their own`}},
 	"session_affinity":      {{"balance", "write " + stickyExample}},
 	"silent_drop":           {{"", `write drop = "silent" in a route, a limit, or a frontend with deny`}},
-	"source":                {{"source_hash", `write balance = "source_hash"`}, {"table", `write sticky "table" { key = client }`}},
+	"source":                {{"source_hash", `write balance = "source_hash"`}, {"table", `write sticky "table" { key = client }`}, {"weight", sourceHint}, {"balance", sourceHint}, {inSite, sourceHint}, {"http", sourceHint}},
+	"proxy_bind":            {{"", sourceHint}},
+	"mirror":                {{"", "skein cannot copy requests to a second backend; split in a route sends a share of them there"}},
+	"dontlog_normal":        {{"", `write when = status >= 500 || termination != "--" in the log block`}},
 	"set_priority_class":    {{"", priorityHint}},
 	"ssl":                   {{"http", "write https = 443 and certificates = [...]"}, {"balance", "write tls {}: skein then uses TLS to the servers"}},
 	"ssl_certificate":       {{"http", certificateHint}},

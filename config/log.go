@@ -17,6 +17,47 @@ type Log struct {
 	ResponseHeaders []string // in lower case
 	Facility        string   // of syslog; "": local0
 	Tag             string   // the program's name in syslog; "": skein
+
+	Name   string  // It is empty for Config.Log and Site.Log.
+	Line   []*Text // The parts of the format LogOwn. Each is a literal or one value.
+	When   *Cond   // nil: always.
+	Sample float64 // The share of the lines that are written; 0: all.
+}
+
+func logList(unnamed *Log, named []*Log) []*Log {
+	if unnamed == nil {
+		return named
+	}
+	return append([]*Log{unnamed}, named...)
+}
+
+// LogsOf returns the logs for the requests of a site, or with nil for all other traffic. A site's
+// log replaces the one of the same name at the top.
+func (c *Config) LogsOf(site *Site) []*Log {
+	all := slices.Clone(logList(c.Log, c.NamedLogs))
+	if site == nil {
+		return all
+	}
+	for _, own := range logList(site.Log, site.NamedLogs) {
+		all = append(slices.DeleteFunc(all, func(l *Log) bool { return l.Name == own.Name }), own)
+	}
+	return all
+}
+
+// AllLogs yields each log with its site, which is nil at the top. That of a site with several
+// frontends comes several times.
+func (c *Config) AllLogs(yield func(*Site, *Log) bool) {
+	more := true
+	for _, l := range c.LogsOf(nil) {
+		more = more && yield(nil, l)
+	}
+	for _, f := range c.Frontends {
+		for _, site := range f.Sites() {
+			for _, l := range logList(site.Log, site.NamedLogs) {
+				more = more && yield(site, l)
+			}
+		}
+	}
 }
 
 // facilities are the names of syslog's facilities, by their numbers (RFC 5424, 6.2.1).
@@ -41,6 +82,7 @@ const (
 	LogJSON LogFormat = iota + 1
 	LogHAProxy
 	LogCombined
+	LogOwn
 )
 
 func (f LogFormat) String() string {
@@ -51,6 +93,8 @@ func (f LogFormat) String() string {
 		return "haproxy"
 	case LogCombined:
 		return "combined"
+	case LogOwn:
+		return "own format"
 	}
 	return "unknown"
 }

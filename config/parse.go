@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"cmp"
 	"fmt"
+	"os"
 	"slices"
 	"time"
 	"unicode/utf8"
@@ -12,6 +13,7 @@ import (
 	"github.com/hashicorp/hcl/v2/hclsyntax"
 
 	"github.com/skeinlb/skein/internal/base/plaintext"
+	"github.com/skeinlb/skein/internal/base/variable"
 )
 
 // ParseFile reads a file that an operator brings to become a cluster's configuration. It reports all mistakes of the file in one run; the
@@ -45,10 +47,10 @@ func ParseNext(file string, src []byte, stored func() []byte) (*Config, Diagnost
 }
 
 // ParseStandalone is ParseFile for a process without a cluster, which the limits of a cluster's
-// store do not bind.
+// store do not bind. It takes the values of env() from this process.
 func ParseStandalone(file string, src []byte) (*Config, Diagnostics) {
 	p := newParser(file, fromFile(src))
-	p.fresh, p.alone = true, true
+	p.fresh, p.alone, p.environment, p.config.standalone = true, true, os.LookupEnv, true
 	p.returns()
 	return p.finish()
 }
@@ -131,8 +133,9 @@ type parser struct {
 
 	uncertified []uncertified
 
-	withStatus bool      // texts have the word status, too
-	inFrontend *Frontend // that is being read; nil: something else is
+	phase      variable.Phase // See inPhase.
+	withStatus bool           // texts have the word status, too
+	inFrontend *Frontend      // that is being read; nil: something else is
 
 	// What validate needs to know beyond config.
 	ranges     map[any]hcl.Range // an object's header, for what is said about it as a whole
@@ -222,9 +225,7 @@ func (p *parser) run() *Config {
 	if g := top.plain("geoip"); g != nil { // It comes before all that can use country.
 		geoIPParser{p}.block(g)
 	}
-	if l := top.plain("log"); l != nil {
-		p.config.Log = p.log(l)
-	}
+	p.config.Log, p.config.NamedLogs = p.logs(top)
 	if t := top.plain("traces"); t != nil {
 		p.traces(t)
 	}

@@ -71,6 +71,10 @@ func (p *parser) hashKey(e hclsyntax.Expression) HashKey {
 	if name, is := p.textMaps.asKey(e); is {
 		return HashKey{Source: "map", Name: name}
 	}
+	if slices.ContainsFunc(templateParts(e), func(x hclsyntax.Expression) bool { return !p.isConstantPart(x) }) {
+		p.errorf(e.Range(), `make the text the default of a map "NAME" with values or patterns, and write key = map("NAME")`, "a text cannot be the key of a hash")
+		return HashKey{}
+	}
 	if v, isString, _ := p.literal(e); slices.Contains([]string{"client", "host", "path", "uri"}, tidy(v)) {
 		return HashKey{Source: tidy(v)}
 	} else if isString {
@@ -114,7 +118,7 @@ func (p *parser) readRetries(b *body, be *Backend) Retries {
 		}
 		for _, t := range written {
 			if !slices.Contains(RetryReasons, t.string) {
-				p.errorf(t.rng, didYouMean(t.string, RetryReasons, "one of"), "unknown reason for a retry: %q", t.string)
+				p.errorf(t.rng, retryHint(t.string), "unknown reason for a retry: %q", t.string)
 			} else if t.string != "connect" {
 				p.explicit = append(p.explicit, explicit{be, t.string, t.rng})
 			}
@@ -205,3 +209,10 @@ func (s *source) decimal(e hclsyntax.Expression, what string, low, high float64)
 }
 
 func short(v float64) string { return fmt.Sprintf("%g", v) }
+
+func retryHint(reason string) string {
+	if strings.HasPrefix(strings.TrimPrefix(reason, "http_"), "4") {
+		return "a 4xx is not retried on another server; a page with that status, servers = true and a backend sends the request to that backend"
+	}
+	return didYouMean(reason, RetryReasons, "one of")
+}

@@ -7,12 +7,32 @@ import (
 
 	"github.com/hashicorp/hcl/v2"
 	"github.com/hashicorp/hcl/v2/hclsyntax"
+
+	"github.com/skeinlb/skein/internal/base/variable"
 )
 
 // headerEdits reads request_headers or response_headers.
 func (p *parser) headerEdits(b *body, name string) HeaderEdits {
+	if name == "request_headers" {
+		return p.headerBlock(b.plain(name), name)
+	}
+	defer p.inPhase(variable.Response)()
 	var h HeaderEdits
-	hb := b.plain(name)
+	for i, c := range b.all(name) {
+		b.noLabels(c)
+		block := p.headerBlock(b.read(c, name+" of "+b.what), name)
+		if i == 0 {
+			h = block
+			continue
+		}
+		p.needsLevel(variablesLevel, "several blocks of "+name)
+		h.More = append(h.More, block)
+	}
+	return h
+}
+
+// headerBlock reads one such block, which may be nil.
+func (p *parser) headerBlock(hb *body, name string) (h HeaderEdits) {
 	if hb == nil {
 		return h
 	}
@@ -41,10 +61,13 @@ func (p *parser) headerEdits(b *body, name string) HeaderEdits {
 		})
 	}
 	if name == "response_headers" {
+		h.When = p.when(hb, variable.Response, name)
 		h.NotOnErrors = p.notOnErrors(hb, &h)
 		if e := hb.attr("always"); e != nil {
 			h.Always, _ = p.boolean(e, `"always"`)
 		}
+	} else {
+		hb.misplaced("when", "request_headers has no condition of its own", `put the block into a rule: rule "NAME" { when = ... }`)
 	}
 	hb.done()
 	return h

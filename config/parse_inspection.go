@@ -15,7 +15,9 @@ var routeProtocols = []string{"http", "tls", "ssh", "silent", "other"}
 func (r *Passage) inspects() bool { return len(r.Protocols)+len(r.Prefixes) > 0 }
 
 // forTLS reports whether r is written for clients of TLS.
-func (r *Passage) forTLS() bool { return !r.inspects() || slices.Contains(r.Protocols, "tls") }
+func (r *Passage) forTLS() bool {
+	return r.ReadsBytes() && !r.inspects() || slices.Contains(r.Protocols, "tls")
+}
 
 // readInspection reads the words by which a route tells protocols apart.
 func readInspection(p *parser, b *body, f *Frontend, r *Passage) {
@@ -63,7 +65,7 @@ func readInspection(p *parser, b *body, f *Frontend, r *Passage) {
 func (r *Passage) hides(later *Passage) bool {
 	same := func(a, b string) bool { return a == b }
 	switch {
-	case r.passes:
+	case r.passes, r.When != nil, !later.ReadsBytes():
 		return false
 	case len(r.Prefixes) > 0:
 		return within(r.Prefixes, later.Prefixes, func(outer, inner string) bool { return strings.HasPrefix(inner, outer) })

@@ -8,6 +8,7 @@ import (
 	"github.com/hashicorp/hcl/v2/hclsyntax"
 
 	"github.com/skeinlb/skein/internal/base/limits"
+	"github.com/skeinlb/skein/internal/base/variable"
 )
 
 // maxKeyParts bounds the parts of a request that make one client together.
@@ -57,11 +58,11 @@ func (p *parser) limitKeyPart(e hclsyntax.Expression) StickyKey {
 	return p.stickyKey(e, "a limit")
 }
 
-// limitErrors reads how many errors a client may have, and what it costs to have more.
+// limitErrors reads how many errors a client may have.
 func (p *parser) limitErrors(b *body, l *Limit) {
 	e := b.attr("errors")
 	if e != nil {
-		l.Rate = p.rate(e)
+		l.Rate, _ = p.rate(e)
 		l.Burst, l.Ban = max(1, l.Rate.Count), max(l.Rate.Per, time.Second)
 		for _, word := range []string{"rate", "connections", "max_requests"} {
 			if b.has(word) {
@@ -69,27 +70,67 @@ func (p *parser) limitErrors(b *body, l *Limit) {
 			}
 		}
 	}
-	if ban := b.attr("ban"); ban != nil {
-		if d, ok := p.duration(ban, `"ban"`, time.Second, 7*24*time.Hour); ok && e != nil {
-			l.Ban = d
-		}
-		if e == nil {
-			p.errorf(b.nameRange("ban"), `write errors = "20/m"`, `"ban" needs errors: it blocks clients with too many of them`)
+}
+
+// limitCondition reads which requests count.
+func (p *parser) limitCondition(b *body, l *Limit) {
+	l.When = p.when(b, variable.End, "limit")
+	for _, pair := range [][2]string{{"when", "connections"}, {"when", "bandwidth"}, {"dry_run", "bandwidth"}} {
+		if b.has(pair[0]) && b.contains(pair[1]) {
+			p.errorf(b.nameRange(pair[0]), "delete it, or write a separate limit for "+pair[1], "%q does not apply to %s", pair[0], pair[1])
 		}
 	}
+	if l.When.Phase() <= variable.Request {
+		return
+	}
+	if b.has("max_requests") {
+		p.errorf(b.nameRange("max_requests"), `write rate = "5/10m"`, "open requests are counted before the response, which the condition needs")
+	}
+	countsOutages := slices.ContainsFunc([]int{500, 502, 503, 504}, func(status int) bool { return l.When.withStatus(status) > l.When.withStatus(200) })
+	if countsOutages && !b.has("errors") {
+		p.warnf(b.valueRange("when"), "add && status < 500", "%s counts errors of servers, so an outage would ban all clients", b.what)
+	}
+}
+
+// limitBan reads for how long a client above the rate is refused. A limit that looks at responses
+// can only refuse later requests, so it always bans, by default for its period.
+func (p *parser) limitBan(b *body, l *Limit) {
+	e := b.attr("ban")
+	if b.has("rate") && (e != nil || l.When.Phase() > variable.Request) {
+		p.needsLevel(variablesLevel, "ban with rate")
+		l.AnyStatus, l.Burst, l.Ban = true, max(1, l.Rate.Count), l.Rate.Per
+	}
+	if e == nil {
+		return
+	}
+	l.Ban, _ = p.duration(e, `"ban"`, time.Second, 7*24*time.Hour)
+	if !b.has("rate") && !b.has("errors") {
+		p.errorf(b.nameRange("ban"), `write rate = "100/m", or errors = "20/m"`, `"ban" needs a rate: it blocks the clients that exceed it`)
+	}
+}
+
+// countsErrors reports whether l is written with the shorthand errors.
+func (l *Limit) countsErrors() bool { return l.Ban > 0 && !l.AnyStatus }
+
+// Counted returns the condition under which l counts a request, or nil if all count.
+func (l *Limit) Counted() *Cond {
+	if l.countsErrors() {
+		return allOf(statusIs(AtLeast, 400), statusIs(Less, 500), l.When)
+	}
+	return l.When
 }
 
 // readsRequests says that l looks at more than who is connected.
 func (l *Limit) readsRequests() bool {
-	return l.Key.Source != "client" && l.Key.Source != "" || l.More != nil || l.Ban > 0 || l.MaxRequests > 0
+	return l.Key.Source != "client" && l.Key.Source != "" || l.More != nil || l.Counted().Phase() > variable.Connection || l.MaxRequests > 0
 }
 
 // looksAt says what that is.
 func (l *Limit) looksAt() string {
 	switch {
-	case l.Ban > 0:
+	case l.Counted().Phase() > variable.Request:
 		return "answers"
-	case l.MaxRequests > 0:
+	case l.MaxRequests > 0, l.When.Phase() == variable.Request:
 		return "requests"
 	case l.Key.Source == "client" && l.More != nil:
 		return "a " + l.More[0].Source

@@ -11,6 +11,7 @@ import (
 	"github.com/hashicorp/hcl/v2/hclsyntax"
 
 	"github.com/skeinlb/skein/internal/base/limits"
+	"github.com/skeinlb/skein/internal/base/variable"
 )
 
 // maxLogHeaders bounds the request headers that a line of the access log shows. Each takes room in the memory of a request.
@@ -19,17 +20,49 @@ const maxLogHeaders = limits.LogHeaders
 // maxLogFields bounds its fields, for the same reason.
 const maxLogFields = limits.LogFields
 
+// logs reads the log blocks of a file or a site.
+func (p *parser) logs(b *body) (unnamed *Log, named []*Log) {
+	seen := map[string]*hclsyntax.Block{}
+	for i, c := range b.all("log") {
+		name := ""
+		if len(c.Labels) > 0 {
+			name = p.name(c, "errors")
+			p.needsLevel(variablesLevel, "a log with a name")
+		}
+		if first := seen[name]; first != nil {
+			p.errorf(c.DefRange(), `give it a name of its own, as in log "errors"; the first is in `+p.where(first.TypeRange), "%s has this log twice", b.what)
+			continue
+		}
+		if i == limits.Logs {
+			p.errorf(c.DefRange(), "", "%s has more than %d logs", b.what, limits.Logs)
+		}
+		seen[name] = c
+		l := p.log(b.read(c, logTitle(name)+" of "+b.what))
+		l.Name = name
+		if name == "" {
+			unnamed = l
+		} else {
+			named = append(named, l)
+		}
+	}
+	return unnamed, named
+}
+
 // log reads the block that asks for an access log.
 func (p *parser) log(b *body) *Log {
+	defer p.inPhase(variable.End)()
 	l := logSettings.defaults()
 	l.Format, l.Pos = LogJSON, p.pos(b.header)
 	if e := b.attr("format"); e != nil {
-		switch v, _ := p.oneOf(e, `"format"`, LogJSON.String(), LogHAProxy.String(), LogCombined.String()); v {
-		case LogHAProxy.String():
-			l.Format = LogHAProxy
-		case LogCombined.String():
-			p.needsLevel(10, `format = "combined"`)
-			l.Format = LogCombined
+		p.logFormat(e, l)
+	}
+	l.When = p.when(b, variable.End, "log")
+	if e := b.attr("sample"); e != nil {
+		l.Sample = p.logSample(e)
+	}
+	if l.Format == LogOwn {
+		for _, word := range []string{"headers", "response_headers", "fields"} {
+			b.misplaced(word, fmt.Sprintf("a format of your own has no place for %q", word), `write the values into the format, as in ${header["user-agent"]}`)
 		}
 	}
 	if e := b.attr("to"); e == nil {
@@ -46,6 +79,19 @@ func (p *parser) log(b *body) *Log {
 	logSettings.read(b, l)
 	b.done()
 	return l
+}
+
+func (p *parser) logSample(e hclsyntax.Expression) float64 {
+	v, ok := p.str(e, `"sample"`)
+	if !ok {
+		return 0
+	}
+	before := p.errors.total
+	share := p.share(text{v, e.Range()})
+	if share == 0 && p.errors.total == before {
+		p.errorf(e.Range(), "write a larger share, or delete the log", "a sample of 0%% has no lines")
+	}
+	return share
 }
 
 // logHeaders reads a list of the headers that lines show.

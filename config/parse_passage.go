@@ -9,6 +9,8 @@ import (
 
 	"github.com/hashicorp/hcl/v2"
 	"github.com/hashicorp/hcl/v2/hclsyntax"
+
+	"github.com/skeinlb/skein/internal/base/variable"
 )
 
 // Passage is a route of connections that go to their servers undecrypted, by what their clients say first in TLS. What is left empty matches everything.
@@ -21,6 +23,8 @@ type Passage struct {
 	// A route has at most one of these two, and then neither SNI nor ALPN.
 	Protocols []string // The client speaks one of "http", "tls", "ssh", "silent" and "other".
 	Prefixes  []string // The client's first bytes are one of them.
+
+	When *Cond // It may be nil. See ReadsBytes.
 
 	Backend string
 	Map     string   // in the place of Backend: its entry for the name that the client asks for says which
@@ -40,6 +44,44 @@ func (r *Passage) Backends() []string {
 		return r.mapped
 	}
 	return []string{r.Backend}
+}
+
+// ReadsBytes reports whether r looks at what the client sends first. Otherwise it has only a
+// condition, and gets its connections after the frontend has terminated TLS.
+func (r *Passage) ReadsBytes() bool {
+	return r.When == nil || r.inspects() || len(r.SNI)+len(r.ALPN) > 0
+}
+
+// NeedsSession reports whether the condition of r is known only when the session begins, which is
+// after a handshake.
+func (r *Passage) NeedsSession() bool {
+	return r.readsAny(FieldSNI, FieldCertificate, FieldVariable) != nil
+}
+
+func (r *Passage) readsAny(fields ...Field) *Cond {
+	for c := range r.When.Comparisons() {
+		if slices.Contains(fields, c.Left.Field) {
+			return c
+		}
+	}
+	return nil
+}
+
+// passageCondition reads the condition of a route of connections.
+func (p *parser) passageCondition(b *body, f *Frontend, r *Passage) {
+	r.When = p.when(b, variable.Connection, "a route of connections")
+	at := b.valueRange("when")
+	_, byMap := mapCall(b)
+	switch late := r.readsAny(FieldSNI, FieldCertificate, FieldVariable); {
+	case late != nil && r.ReadsBytes():
+		p.errorf(at, "use it in a route that has only when", "%s is not known to a route that forwards connections as they come", late.Left)
+	case r.readsAny(FieldSNI) != nil && f.TLS == nil && f.ProxyProtocol == nil:
+		p.errorf(at, `to pass TLS through by its name, write sni = "db.example.com" in the place of when`, "sni in a condition needs a frontend that terminates TLS")
+	case r.readsAny(FieldCertificate) != nil && (f.TLS == nil || f.TLS.Clients == nil):
+		p.errorf(at, "give the frontend a tls port and client_certificates", "frontend %q asks no client for a certificate", f.Name)
+	case byMap && !r.ReadsBytes():
+		p.errorf(b.valueRange("backend"), "write a route for each backend", "only a route with sni or alpn has a name to look up in a map")
+	}
 }
 
 // passes tells whether a route is one of connections: it says what the client asks for in TLS.
@@ -90,15 +132,16 @@ func (p *parser) passage(f *Frontend, c *hclsyntax.Block, names map[string]hcl.R
 	r.Limits = p.limits(b)
 	r.Priority = p.priority(b, f.Priority)
 	r.Bandwidth = p.bandwidth(b, f.Bandwidth)
-	for _, word := range []string{"host", "path", "method", "header", "query", "cookie", "when", "split", "redirect", "status", "respond", "drop", "rewrite", "request_headers", "response_headers", "page", "auth", "client_certificate"} {
-		if r.inspects() {
-			b.misplaced(word, fmt.Sprintf("%q needs the request, and a route with protocol or prefix forwards whole connections", word), "delete it")
+	for _, word := range []string{"host", "path", "method", "header", "query", "cookie", "split", "redirect", "status", "respond", "drop", "rewrite", "request_headers", "response_headers", "page", "auth", "client_certificate"} {
+		if r.inspects() || !passes(c) {
+			b.misplaced(word, fmt.Sprintf("%q needs the request, and this route forwards whole connections", word), "delete it")
 			continue
 		}
 		b.misplaced(word, fmt.Sprintf("%q needs the request, and a route with sni or alpn forwards TLS without decrypting it", word),
 			`for requests, delete sni and alpn, and write host = "www.example.com"`)
 	}
 	b.kind = "route with sni or alpn"
+	p.passageCondition(b, f, r)
 	b.done()
 	f.Passages = append(f.Passages, r)
 }
@@ -129,17 +172,18 @@ func (p *parser) sni(t text) (string, bool) {
 func (p *parser) tcpRoutes(b *body, f *Frontend) {
 	names := map[string]hcl.Range{}
 	for _, c := range b.all("route") {
-		if passes(c) {
+		if passes(c) || hasWord(c, "when") {
 			p.passage(f, c, names)
 			continue
 		}
 		p.errorf(c.DefRange(), `write sni = "db.example.com", or protocol = "http"; other connections go to the frontend's backend`,
-			"a route of %s needs sni, alpn, protocol or prefix", b.what)
+			"a route of %s needs when, sni, alpn, protocol or prefix", b.what)
 	}
 	if !b.has("backend") && len(b.all("route")) == 0 {
 		b.lacks([]string{"backend", "servers"}, serversHint, "%s has no backend", b.what)
 	}
-	if f.TLS != nil && !b.has("backend") && len(b.all("route")) > 0 {
+	decrypted := slices.ContainsFunc(b.all("route"), func(c *hclsyntax.Block) bool { return !passes(c) })
+	if f.TLS != nil && !b.has("backend") && len(b.all("route")) > 0 && !decrypted {
 		p.errorf(b.header, `write backend = "NAME": it gets connections without a matching route`, "%s decrypts TLS and has no backend", b.what)
 	}
 }
@@ -203,11 +247,12 @@ func describePassage(f *Frontend, r *Passage) object {
 		action = "backend by map " + quote(r.Map)
 	}
 	kind := "TLS route"
-	if r.inspects() {
+	if r.inspects() || !r.ReadsBytes() {
 		kind = "route"
 	}
 	return object{fmt.Sprintf("frontend %s %s %s", quote(f.Name), kind, quote(r.Name)), "pass on to " + action, []attribute{
 		{"sni", join(r.SNI)}, {"alpn", join(r.ALPN)}, {"protocol", join(r.Protocols)}, {"prefix", describePrefixes(r.Prefixes)},
+		{"when", describeWhen(r.When)},
 		{"limit", strings.Join(r.Limits, ", ")}, {"action", action}, {"priority", nonzero(r.Priority)}, {"bandwidth", r.Bandwidth.String()},
 	}}
 }

@@ -154,13 +154,16 @@ func (p *parser) limit(c *hclsyntax.Block) {
 		l.Key, l.More = p.limitKey(e)
 	}
 	if e := b.attr("rate"); e != nil {
-		l.Rate = p.rate(e)
+		var spread bool
+		l.Rate, spread = p.rate(e)
 		l.Burst = max(1, l.Rate.Count)
-		if l.Rate.Per > time.Second { // a minute's worth at once is no limit at all
+		if spread && l.Rate.Per > time.Second { // a minute's worth at once is no limit at all
 			l.Burst = max(1, min(l.Rate.Count, int(int64(l.Rate.Count)*int64(10*time.Second)/int64(l.Rate.Per))))
 		}
 	}
 	p.limitErrors(b, l)
+	p.limitCondition(b, l)
+	p.limitBan(b, l)
 	limitSettings.read(b, l)
 	p.surplus(b, l)
 	l.Bandwidth = p.bandwidth(b, Bandwidth{})
@@ -186,23 +189,28 @@ func (p *parser) limit(c *hclsyntax.Block) {
 	}
 }
 
-// rate reads "100/s".
-func (p *parser) rate(e hclsyntax.Expression) Rate {
+// rate reads "100/s" or "5/10m". plainUnit reports that the period is written as s, m or h.
+func (p *parser) rate(e hclsyntax.Expression) (_ Rate, plainUnit bool) {
 	v, isString, ok := p.literal(e)
 	if isString && !ok {
-		return Rate{}
+		return Rate{}, false
 	}
 	f, per, ok := rateOf(v)
 	if !ok || !f.IsInt() {
-		p.errorf(e.Range(), `write as in "100/s", "600/m" or "1000/h"`, "%s is not a rate", e.Range().SliceBytes(p.src))
-		return Rate{}
+		p.errorf(e.Range(), `write as in "100/s", "600/m" or "5/10m", with a period from a second to a day`, "%s is not a rate", e.Range().SliceBytes(p.src))
+		return Rate{}, false
 	}
 	n, _ := f.Int64()
 	if n < 1 || n > maxCount {
 		p.errorf(e.Range(), "", "a rate must be from 1 to %d", maxCount)
-		return Rate{}
+		return Rate{}, false
 	}
-	return Rate{int(n), per}
+	period := v[strings.LastIndexAny(v, "0123456789")+1:]
+	plainUnit = per <= time.Hour && (strings.Contains(tidy(period), "/") || strings.Contains(strings.ToLower(period), "per"))
+	if !plainUnit {
+		p.needsLevel(variablesLevel, "a rate with another period than s, m or h")
+	}
+	return Rate{int(n), per}, plainUnit
 }
 
 // limits reads an attribute that names limits.

@@ -97,7 +97,7 @@ func (s *sites) settings(one *site, f *Frontend) *Route {
 	r.NeedsCertificate = p.wantsCertificate(b, f)
 	r.Site.Pages, r.sets = r.Pages, singleValuesOf(b)
 	s.log(b, r.Site)
-	if r.Site.Log != nil {
+	if r.Site.Log != nil || r.Site.NamedLogs != nil {
 		r.sets &^= setsLog // The block chooses where lines go, and rules still choose which.
 	}
 	return &r
@@ -105,7 +105,7 @@ func (s *sites) settings(one *site, f *Frontend) *Route {
 
 // log reads the switch, or the block of a log of the site's own.
 func (s *sites) log(b *body, site *Site) {
-	e, own := b.attr("log"), b.plain("log")
+	e, own := b.attr("log"), b.all("log")
 	switch {
 	case e != nil && own != nil:
 		s.p.errorf(b.nameRange("log"), "delete one of them", `%s has "log" twice`, b.what)
@@ -113,7 +113,7 @@ func (s *sites) log(b *body, site *Site) {
 		logs, _ := s.p.boolean(e, `"log"`)
 		site.NoLog = !logs
 	case own != nil:
-		site.Log = s.p.log(own)
+		site.Log, site.NamedLogs = s.p.logs(b)
 	default:
 		return
 	}

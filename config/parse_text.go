@@ -37,14 +37,8 @@ func (p *parser) mappedText(e hclsyntax.Expression, what string) (string, *Text,
 		v, _, ok := p.secret(call, fieldSecret)
 		return v, nil, ok
 	}
-	var parts []hclsyntax.Expression
-	switch u := unwrap(e).(type) {
-	case *hclsyntax.TemplateWrapExpr:
-		parts = []hclsyntax.Expression{u.Wrapped}
-	case *hclsyntax.TemplateExpr:
-		parts = u.Parts
-	}
-	if !slices.ContainsFunc(parts, func(x hclsyntax.Expression) bool { return !isText(x) }) {
+	parts := templateParts(e)
+	if !slices.ContainsFunc(parts, func(x hclsyntax.Expression) bool { return !p.isConstantPart(x) }) {
 		v, ok := p.str(e, what)
 		return v, nil, ok
 	}
@@ -76,6 +70,23 @@ func (p *parser) mappedText(e hclsyntax.Expression, what string) (string, *Text,
 	return written[1 : len(written)-1], t, good
 }
 
+// templateParts returns the literals and values of a string, or nil if e is none.
+func templateParts(e hclsyntax.Expression) []hclsyntax.Expression {
+	switch u := unwrap(e).(type) {
+	case *hclsyntax.TemplateWrapExpr:
+		return []hclsyntax.Expression{u.Wrapped}
+	case *hclsyntax.TemplateExpr:
+		return u.Parts
+	}
+	return nil
+}
+
+// isConstantPart reports whether one of these is neither a value of the request nor a secret.
+func (p *parser) isConstantPart(e hclsyntax.Expression) bool {
+	_, isEnv := envCall(e)
+	return isText(e) || isEnv && !p.secretsHere
+}
+
 // isText tells whether a part of a string stands for itself.
 func isText(e hclsyntax.Expression) bool {
 	l, ok := e.(*hclsyntax.LiteralValueExpr)
@@ -84,8 +95,9 @@ func isText(e hclsyntax.Expression) bool {
 
 // textPart reads a piece of a string, or what stands in ${ }.
 func (p *parser) textPart(e hclsyntax.Expression) (TextPart, bool) {
-	if isText(e) {
-		return TextPart{Literal: e.(*hclsyntax.LiteralValueExpr).Val.AsString()}, true
+	if p.isConstantPart(e) {
+		v, _, ok := p.literal(e)
+		return TextPart{Literal: v}, ok
 	}
 	if call, is := secretCall(e); is {
 		if !p.secretsHere {
@@ -204,7 +216,10 @@ func (p *parser) textValue(e *hclsyntax.ScopeTraversalExpr) (Operand, bool) {
 		words = append(slices.Clone(words), "status")
 	}
 	if !slices.Contains(words, root) {
-		hint := didYouMean(root, words, "there are")
+		if variablesIn(root) != nil || fieldOf(root) == FieldResponseHeader {
+			return p.traversal(e)
+		}
+		hint := valueHint(root, words, "there are")
 		if ours := foreignValues[root]; ours != "" {
 			hint = fmt.Sprintf("write ${%s}", ours)
 		}

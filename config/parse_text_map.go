@@ -9,6 +9,8 @@ import (
 
 	"github.com/hashicorp/hcl/v2"
 	"github.com/hashicorp/hcl/v2/hclsyntax"
+
+	"github.com/skeinlb/skein/internal/base/variable"
 )
 
 // maxVariants bounds the texts that all uses of maps in one configuration can become.
@@ -75,6 +77,7 @@ func (all *textMaps) get(name string) *TextMap {
 		return m
 	}
 	p := all.p
+	defer p.inPhase(variable.Request)() // A map serves every place, wherever it is used first.
 	errors, secrets, status := p.errors.total, p.secretsHere, p.withStatus
 	p.secretsHere, p.withStatus, all.reading = false, false, append(all.reading, name)
 	m := all.parse(name, all.blocks[name])

@@ -10,6 +10,11 @@ import (
 
 // foreignValues are the values of other load balancers, with ours.
 var foreignValues = map[string]string{
+	"request_time":              "total_seconds",
+	"upstream_addr":             "server.address",
+	"ssl_protocol":              "tls.version",
+	"ssl_cipher":                "tls.cipher",
+	"bytes_sent":                "bytes_out",
 	"args":                      "query",
 	"dst_port":                  "port",
 	"hdr(host)":                 "host",

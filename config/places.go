@@ -139,11 +139,20 @@ func contentTypes(before []string, e *HeaderEdits) []string {
 	if slices.ContainsFunc(slices.Concat(e.SetText, e.AddText), func(h HeaderText) bool { return is(h.Name) }) {
 		types = append(types, "")
 	}
+	if e.When != nil {
+		types = union(before, types)
+	}
+	for i := range e.More {
+		types = contentTypes(types, &e.More[i])
+	}
 	return types
 }
 
 func (c *placeCheck) headers(owner any, edits ...*HeaderEdits) {
 	for _, e := range edits {
+		for i := range e.More {
+			c.headers(owner, &e.More[i])
+		}
 		for _, h := range slices.Concat(e.SetText, e.AddText) {
 			c.check(owner, h.Text, escape.OfHeader(h.Name))
 		}

@@ -196,6 +196,9 @@ func rateOf(v string) (n *big.Float, per time.Duration, ok bool) {
 		}
 	}
 	per = times[strings.TrimLeft(unit, " ")]
+	if per == 0 {
+		per, _ = durationOf(strings.TrimLeft(unit, " "))
+	}
 	n, ok = numeral(count)
-	return n, per, ok && (per == time.Second || per == time.Minute || per == time.Hour)
+	return n, per, ok && per >= time.Second && per <= 24*time.Hour
 }

@@ -59,22 +59,25 @@ func (q exampleRequest) matches(r *Route) certainty {
 	return q.satisfies(r.When)
 }
 
-func (q exampleRequest) satisfies(c *Cond) certainty {
+func (q exampleRequest) satisfies(c *Cond) certainty { return c.evaluate(q.compare) }
+
+// evaluate combines what compare returns for each comparison of c.
+func (c *Cond) evaluate(compare func(*Cond) certainty) certainty {
 	if c == nil {
 		return always
 	}
 	if len(c.Args) == 0 {
-		return q.compare(c)
+		return compare(c)
 	}
-	result := q.satisfies(c.Args[0])
+	result := c.Args[0].evaluate(compare)
 	if c.Op == Not {
 		return always - result
 	}
 	for _, arg := range c.Args[1:] {
 		if c.Op == And {
-			result = min(result, q.satisfies(arg))
+			result = min(result, arg.evaluate(compare))
 		} else {
-			result = max(result, q.satisfies(arg))
+			result = max(result, arg.evaluate(compare))
 		}
 	}
 	return result
@@ -93,6 +96,10 @@ func (q exampleRequest) compare(c *Cond) certainty {
 	if value == "" {
 		return perhaps
 	}
+	return c.compareText(value)
+}
+
+func (c *Cond) compareText(value string) certainty {
 	if c.Left.Lower {
 		value = strings.ToLower(value)
 	}

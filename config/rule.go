@@ -101,7 +101,7 @@ func (f *Frontend) Conditional() []*Route {
 	return all
 }
 
-func (h *HeaderEdits) empty() bool { return h.written()+len(h.Remove)+len(h.Replace) == 0 }
+func (h *HeaderEdits) empty() bool { return h.written()+len(h.Remove)+len(h.Replace)+len(h.More) == 0 }
 
 // overwritten returns the headers of which h keeps nothing that the sender has written.
 func (h *HeaderEdits) overwritten() []string {

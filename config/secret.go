@@ -4,6 +4,7 @@ import (
 	"encoding/base64"
 	"errors"
 	"fmt"
+	"os"
 	"slices"
 	"strings"
 
@@ -34,6 +35,9 @@ func (c *Config) Fill(value func(SecretUse) (string, error)) (*Config, error) {
 	}
 	p := newParser(c.Secrets[0].Pos.File, c.Text)
 	p.value = value
+	if c.standalone {
+		p.environment = os.LookupEnv
+	}
 	filled := p.run()
 	switch {
 	case p.unfit != nil:
@@ -94,7 +98,7 @@ func (p *parser) confidential(e hclsyntax.Expression, what string, kind secretKi
 	if call, is := secretCall(e); is {
 		return p.secret(call, kind)
 	}
-	if name := variable(e); name != "" {
+	if name := shellVariable(e); name != "" {
 		p.errorf(e.Range(), fmt.Sprintf("write env(%q) in a file for `skein run`, and secret(\"NAME\") in a cluster's configuration", name), "environment variables cannot be used inside strings")
 		return "", false, false
 	}
@@ -119,8 +123,8 @@ func (p *parser) confidential(e hclsyntax.Expression, what string, kind secretKi
 	return v, known, ok
 }
 
-// variable is the name of the variable that a string consists of by the habit of others, as in "${DB_PASSWORD}"; "": it is something else.
-func variable(e hclsyntax.Expression) string {
+// shellVariable is the name of the variable that a string consists of by the habit of others, as in "${DB_PASSWORD}"; "": it is something else.
+func shellVariable(e hclsyntax.Expression) string {
 	t, is := unwrap(e).(*hclsyntax.TemplateWrapExpr)
 	if !is {
 		return ""
@@ -134,7 +138,8 @@ func variable(e hclsyntax.Expression) string {
 
 // secret reads secret("NAME") or env("NAME").
 func (p *parser) secret(call *hclsyntax.FunctionCallExpr, kind secretKind) (v string, known, ok bool) {
-	if len(call.Args) != 1 || call.ExpandFinal {
+	hasDefault := call.Name == "env" && len(call.Args) == 2
+	if len(call.Args) != 1 && !hasDefault || call.ExpandFinal {
 		p.errorf(call.Range(), fmt.Sprintf(`write as in %s("db-password")`, call.Name), "%s() needs one name", call.Name)
 		return "", false, false
 	}
@@ -154,6 +159,13 @@ func (p *parser) secret(call *hclsyntax.FunctionCallExpr, kind secretKind) (v st
 	if all := p.config.Secrets; len(all) > 0 && all[0].Env != use.Env { // nobody could serve the file
 		p.errorf(call.Range(), "write secret() in a cluster's configuration, and env() in a file for `skein run`", "%s is in %s: a file can have only one of the two", all[0], p.config.Where(all[0].Pos))
 		return "", false, false
+	}
+	if hasDefault {
+		// The default stands in the text, so it is no secret.
+		v, ok := p.env(call)
+		if fallback, _ := p.str(call.Args[1], "the default of env()"); !ok || v == fallback {
+			return v, ok, ok
+		}
 	}
 	p.config.Secrets = append(p.config.Secrets, use)
 	if p.value == nil {

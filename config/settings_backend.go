@@ -33,6 +33,11 @@ var backendSettings = settings[Backend]{
 		help:  "[Receives the whole request](#buffer_requests) before sending it to a server.",
 	},
 	{
+		word: "buffer_responses", modes: httpOnly, level: 11, scope: inDefaults,
+		value: plainField(booleans(), func(b *Backend) *bool { return &b.Spools }),
+		help:  "[Takes a response as fast as the server sends it](#buffer_responses), even for a slow client.",
+	},
+	{
 		word: "abort_on_close", modes: httpOnly, scope: inDefaults, levelInDefaults: 8, conflicts: true,
 		value: plainField(booleans(), func(b *Backend) *bool { return &b.Aborts }),
 		help:  "[Cancels a request](#abort_on_close) when its client disconnects.",

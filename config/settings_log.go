@@ -1,7 +1,9 @@
 package config
 
+import "fmt"
+
 var logSettings = settings[Log]{
-	{word: "format", text: func(l *Log) string { return l.Format.String() }},
+	{word: "format", text: describeLogFormat},
 	{word: "to", text: func(l *Log) string { return l.To }},
 	{word: "headers", text: func(l *Log) string { return join(l.Headers) }},
 	{word: "fields", text: func(l *Log) string { return join(l.Fields) }},
@@ -16,8 +18,15 @@ var logSettings = settings[Log]{
 		help:  "the syslog facility, such as `\"local2\"` or `\"daemon\"`",
 	},
 	{word: "tag", level: 10, fullName: "tag in log", text: func(l *Log) string { return l.Tag }},
+	{word: "when", text: func(l *Log) string { return describeWhen(l.When) }},
+	{
+		word: "sample", level: variablesLevel, fullName: "sample in log",
+		text: func(l *Log) string { return textIf(l.Sample > 0, fmt.Sprintf("%.6g%%", 100*l.Sample)) },
+	},
 }
 
 func describeLog(l *Log) object {
-	return object{"log", l.Format.String() + " to " + l.To, logSettings.describe(l)}
+	return object{logTitle(l.Name), describeLogFormat(l) + " to " + l.To, logSettings.describe(l)}
 }
+
+func logTitle(name string) string { return "log" + textIf(name != "", " "+quote(name)) }

@@ -53,10 +53,16 @@ var limitSettings = settings[Limit]{
 	},
 	{word: "rate", attributes: describeLimitRates},
 	{word: "ban", text: func(l *Limit) string { return after(l.Ban) }},
+	{word: "when", text: func(l *Limit) string { return describeWhen(l.When) }},
+	{
+		word: "dry_run", level: variablesLevel,
+		value: plainField(booleans(), func(l *Limit) *bool { return &l.DryRun }),
+		help:  "refuses nothing, but names the limit in the log's `dry_run`, and counts in its metric",
+	},
 	{
 		word:  "burst",
 		value: plainField(integers(1, maxCount), func(l *Limit) *int { return &l.Burst }),
-		unset: "the rate of 1 s, or of 10 s for `m` and `h`; at least 1",
+		unset: "the whole count. For `/m` and `/h` without a ban, the rate of 10 s, and at least 1",
 		help:  "requests at once, up to 1000000",
 	},
 	{

@@ -26,9 +26,10 @@ type Site struct {
 
 	Pages []*Page // Its routes have them too.
 
-	Log     *Log // Its requests go there, and not to Config.Log; nil: It has none of its own.
-	NoLog   bool
-	setsLog bool
+	Log       *Log   // Its requests go there, and not to Config.Log; nil: It has none of its own.
+	NamedLogs []*Log // See Config.LogsOf.
+	NoLog     bool
+	setsLog   bool
 
 	Pos Pos
 }
@@ -140,9 +141,13 @@ func describeSites(c *Config) (all []object) {
 }
 
 func describeSiteLog(s *Site) string {
-	switch l := s.Log; {
-	case l != nil:
-		return describeLog(l).summary + spaced(logSettings.except("format", "to").inline(l))
+	var all []string
+	for _, l := range logList(s.Log, s.NamedLogs) {
+		all = append(all, textIf(l.Name != "", l.Name+": ")+describeLog(l).summary+spaced(logSettings.except("format", "to").inline(l)))
+	}
+	switch {
+	case all != nil:
+		return strings.Join(all, "; ")
 	case s.setsLog:
 		return strconv.FormatBool(!s.NoLog)
 	}

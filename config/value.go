@@ -73,6 +73,10 @@ const valuesHint = `values of the request work in headers, redirects, responses 
 
 // literal returns the string that e is. It reports templates; for anything that is no string it returns false in silence.
 func (s *source) literal(e hclsyntax.Expression) (v string, isString, ok bool) {
+	if call, is := envCall(e); is {
+		v, ok = s.env(call)
+		return v, true, ok
+	}
 	switch e := unwrap(e).(type) {
 	case *hclsyntax.TemplateExpr:
 		if v, long := s.texts[e.Range().Start.Byte]; long {
@@ -80,6 +84,14 @@ func (s *source) literal(e hclsyntax.Expression) (v string, isString, ok bool) {
 		}
 		var all strings.Builder
 		for _, part := range e.Parts {
+			if call, is := envCall(part); is {
+				v, ok := s.env(call)
+				if !ok {
+					return "", true, false
+				}
+				all.WriteString(v)
+				continue
+			}
 			l, isLiteral := part.(*hclsyntax.LiteralValueExpr)
 			if !isLiteral || l.Val.IsNull() || l.Val.Type() != cty.String {
 				s.errorf(part.Range(), valuesHint, "a value of the request cannot be used here")
@@ -109,7 +121,7 @@ func (s *source) str(e hclsyntax.Expression, what string) (string, bool) {
 		hint := ""
 		switch u := unwrap(e).(type) {
 		case *hclsyntax.FunctionCallExpr:
-			if u.Name == "secret" || u.Name == "env" {
+			if u.Name == "secret" {
 				s.errorf(e.Range(), secretsHint, "%s() cannot be used here", u.Name)
 				return "", false
 			}
@@ -177,7 +189,11 @@ func number(e hclsyntax.Expression) (*big.Float, bool) {
 func (s *source) integer(e hclsyntax.Expression, what string, low, high int) (int, bool) {
 	f, ok := number(e)
 	written := string(e.Range().SliceBytes(s.src))
-	if v, _, isText := s.literal(e); !ok && isText {
+	v, isString, isText := s.literal(e)
+	if isString && !isText { // literal has reported it.
+		return 0, false
+	}
+	if !ok && isText {
 		written = tidy(v)
 		if n := withoutPoints(written); n != "" {
 			s.errorf(e.Range(), fmt.Sprintf("write %s", n), "%q is ambiguous", v)

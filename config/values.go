@@ -8,6 +8,8 @@ import (
 	"github.com/hashicorp/hcl/v2"
 	"github.com/hashicorp/hcl/v2/hclsyntax"
 	"github.com/zclconf/go-cty/cty"
+
+	"github.com/skeinlb/skein/internal/base/variable"
 )
 
 // Field is a part of a request that a condition can look at.
@@ -42,6 +44,9 @@ const (
 	FieldMap // Texts alone have it: Name is that of a TextMap.
 
 	FieldCountry // of the client, or ""; Name is the file of Config.GeoIP
+
+	FieldVariable       // A value that is not in the request's head: Name is its word, such as "tls.version".
+	FieldResponseHeader // Name is in lower case.
 )
 
 // valuePlaces is a set of the places where a value of the request can be written.
@@ -88,6 +93,8 @@ var valueWords = []valueWord{
 	{FieldRawPath, "raw_path", 0},
 	{FieldMap, "map", 0},
 	{FieldGroup, "group", 0},
+	{FieldVariable, "variable", 0},
+	{FieldResponseHeader, "response_header", 0},
 }
 
 // The words that each place takes.
@@ -125,6 +132,10 @@ func (f Field) String() string {
 	return "unknown"
 }
 
+func (f Field) takesName() bool {
+	return f == FieldHeader || f == FieldQuery || f == FieldCookie || f == FieldResponseHeader
+}
+
 // traversal reads the word for a part of a request, with the name that follows it.
 func (p *parser) traversal(e *hclsyntax.ScopeTraversalExpr) (Operand, bool) {
 	var none Operand
@@ -142,8 +153,11 @@ func (p *parser) traversal(e *hclsyntax.ScopeTraversalExpr) (Operand, bool) {
 		p.errorf(e.Range(), `write path, or matches(raw_path, "//") in a condition`, "%s cannot be used like this", root)
 		return none, false
 	}
-	if !slices.Contains(condFields, root) {
-		hint := didYouMean(root, condFields, "the parts of a request are")
+	if words := variablesIn(root); words != nil {
+		return p.variable(e, words)
+	}
+	if !slices.Contains(condFields, root) && fieldOf(root) != FieldResponseHeader {
+		hint := valueHint(root, condFields, "the parts of a request are")
 		p.errorf(e.Traversal[0].SourceRange(), hint, "unknown word %s", root)
 		return none, false
 	}
@@ -151,7 +165,7 @@ func (p *parser) traversal(e *hclsyntax.ScopeTraversalExpr) (Operand, bool) {
 		return p.certificatePart(e)
 	}
 	o := Operand{Field: fieldOf(root)}
-	if o.Field != FieldHeader && o.Field != FieldQuery && o.Field != FieldCookie {
+	if !o.Field.takesName() {
 		if len(rest) > 0 {
 			p.errorf(e.Range(), "write "+root, "%s has no parts", root)
 			return none, false
@@ -180,6 +194,10 @@ func (p *parser) traversal(e *hclsyntax.ScopeTraversalExpr) (Operand, bool) {
 		case FieldHeader:
 			o.Name = strings.ToLower(o.Name)
 			return o, p.headerOperand(name)
+		case FieldResponseHeader:
+			o.Name = strings.ToLower(o.Name)
+			p.needsLevel(variablesLevel, "the value "+root)
+			return o, p.headerName(name) && p.knownHere(o, e.Range())
 		case FieldCookie:
 			return o, p.cookieName(name)
 		}
@@ -191,7 +209,15 @@ func (p *parser) traversal(e *hclsyntax.ScopeTraversalExpr) (Operand, bool) {
 
 // constantOf checks what an operand is compared with and brings it to the operand's form. What could never be equal is reported.
 func (p *parser) constantOf(o Operand, t text, op CondOp) (string, bool) {
+	_, isNumber := variable.Number([]byte(t.string))
+	possible := variable.Choices[o.row().Word]
 	switch {
+	case o.row().Numeric && !isNumber && t.string != "":
+		p.errorf(t.rng, "write a number, or a range as in status >= 500 && status < 600", "%s is a number and can never be %q", o, t.string)
+		return "", false
+	case possible != nil && op != StartsWith && !o.Lower && t.string != "" && !slices.Contains(possible, t.string):
+		p.errorf(t.rng, "it is one of "+join(possible), "%s can never be %q", o, t.string)
+		return "", false
 	case o.Field == FieldClient:
 		a, err := addressOf(t.string)
 		if err != nil {

@@ -110,7 +110,7 @@ func (e *Engine) carry(l *proxy.Listener, c h3.Client) (io.ReadWriteCloser, erro
 	if err != nil {
 		return nil, err
 	}
-	who := &proxy.Carried{Resumed: c.TLS.DidResume, Queues: queues}
+	who := &proxy.Carried{Resumed: c.TLS.DidResume, Cipher: c.TLS.CipherSuite, Queues: queues}
 	who.Client = proxyproto.Client{
 		Endpoints: proxyproto.Endpoints{Source: c.Addr, Destination: c.At},
 		TLS:       true, Version: "TLSv1.3", Protocol: c.TLS.NegotiatedProtocol, Name: strings.ToLower(strings.TrimSuffix(c.TLS.ServerName, ".")),

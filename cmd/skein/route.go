@@ -87,7 +87,7 @@ func (c *cli) configOf(cmd *cobra.Command, file string) (*config.Config, error) 
 			return nil, err
 		}
 	}
-	parse := config.ParseFile
+	parse := config.ParseAny
 	if file == "" {
 		parse = config.Parse
 	}

@@ -57,7 +57,10 @@ type Settings struct {
 	Headers []string // of requests, in lower case
 	labels  []string // Headers, as the keys of a JSON object
 	Fields  []config.LogField
-	ofSite  bool
+	ofSite  bool // It is not the main log, so each line carries its destination.
+
+	Texts []*config.Text // The format has these, whose results belong into Entry.Texts.
+	template template
 
 	ResponseHeaders []string // in lower case
 	responseLabels  []string
@@ -90,14 +93,24 @@ func (l *Log) Configure(c *config.Log) {
 	l.rouse()
 }
 
+// NewSettings returns those of a log. main reports that it is the one which Configure gets.
+func NewSettings(c *config.Log, main bool) *Settings {
+	s := newSettings(c)
+	s.ofSite = !main
+	return s
+}
+
 func newSettings(c *config.Log) *Settings {
 	s := &Settings{
 		Format: c.Format, To: c.To, Fields: c.Fields, sender: senderOf(c),
 		Headers: c.Headers, labels: jsonKeys(c.Headers),
 		ResponseHeaders: c.ResponseHeaders, responseLabels: jsonKeys(c.ResponseHeaders),
 	}
-	if c.Format == config.LogCombined {
-		s.Headers = combinedHeaders
+	switch c.Format {
+	case config.LogCombined:
+		s.useCombined()
+	case config.LogOwn:
+		s.useLine(c.Line)
 	}
 	return s
 }

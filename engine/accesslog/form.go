@@ -30,6 +30,8 @@ type form struct {
 	bsd    [len("Jan _2 15:04:05")]byte
 	zone   [len(" -0700")]byte
 	known  bool
+
+	scratch []byte // for one value of a template
 }
 
 // at makes the form's texts say the second of a time.
@@ -57,8 +59,8 @@ func (f *form) line(b []byte, s *Settings, node string, pid int, e *Entry) []byt
 			b = append(strconv.AppendInt(b, int64(pid), 10), "]: "...)
 		}
 		b = f.haproxy(b, s, e)
-	case config.LogCombined:
-		b = f.combined(b, s, e)
+	case config.LogCombined, config.LogOwn:
+		b = f.fill(b, &s.template, node, e)
 	default:
 		b = f.object(b, s, node, e)
 	}
@@ -125,6 +127,9 @@ func (f *form) object(b []byte, s *Settings, node string, e *Entry) []byte {
 	}
 	if e.Trace != [16]byte{} {
 		b = append(hex.AppendEncode(append(b, `,"trace_id":"`...), e.Trace[:]), '"')
+	}
+	if e.DryRun != "" {
+		b = append(append(append(b, `,"dry_run":"`...), e.DryRun...), '"')
 	}
 	b = append(append(b, `,"cause":"`...), e.Cause...)
 	b = append(append(b, `","termination":"`...), e.Code[0], e.Code[1], '"')

@@ -1,6 +1,7 @@
 package accesslog
 
 import (
+	"strings"
 	"bytes"
 	"cmp"
 	"maps"
@@ -10,17 +11,19 @@ import (
 	"github.com/skeinlb/skein/config"
 )
 
-// ConfigureSites gives the sites of c that have a log of their own that log.
+// ConfigureSites opens the further logs of c: those with a name, and those of sites.
 func (l *Log) ConfigureSites(c *config.Config) {
 	all := map[string]*Settings{}
-	for _, f := range c.Frontends {
-		for _, site := range f.Sites() {
-			if site.Log != nil {
-				all[site.Name] = newSettings(site.Log)
-				all[site.Name].ofSite = true
-				l.used.Set(true)
-			}
+	for site, log := range c.AllLogs {
+		if log == c.Log {
+			continue
 		}
+		key := " " + log.Name
+		if site != nil {
+			key = strings.TrimSpace(site.Name + key)
+		}
+		all[key] = NewSettings(log, false)
+		l.used.Set(true)
 	}
 	l.sites.Store(&all)
 	l.rouse()

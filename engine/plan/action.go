@@ -58,72 +58,22 @@ type Action struct {
 
 	missing bool // It is the 404 of a request without a route, which is no access rule.
 
-	onErrors *errorEdits // It is nil where errors get the same edits as other answers.
-	always   *Action     // It has the edits of the blocks with always; nil: there are none.
-}
-
-// errorEdits take the place of Response and ResponseLines in answers with a status from 400.
-type errorEdits struct {
-	edits *h1.Edits
-	lines *Lines
-}
-
-// editResponses sets what a changes in the heads of answers, in the order of all.
-func (a *Action) editResponses(all ...config.HeaderEdits) {
-	a.setResponseEdits(all)
-	always := slices.DeleteFunc(slices.Clone(all), func(e config.HeaderEdits) bool { return !e.Always })
-	if len(always) > 0 {
-		a.always = &Action{}
-		a.always.setResponseEdits(always)
-	}
-}
-
-func (a *Action) setResponseEdits(all []config.HeaderEdits) {
-	a.Response = h1.CompileEdits(all...)
-	if !slices.ContainsFunc(all, func(e config.HeaderEdits) bool { return e.NotOnErrors != nil }) {
-		return
-	}
-	fewer := make([]config.HeaderEdits, len(all))
-	for i, e := range all {
-		fewer[i] = e.OnErrors()
-	}
-	a.onErrors = &errorEdits{edits: h1.CompileEdits(fewer...)}
-}
-
-// ResponseEdits returns the edits of an answer with that status, and the lines that they add.
-func (a *Action) ResponseEdits(status int) (*h1.Edits, *Lines) {
-	if status >= 400 && a.onErrors != nil {
-		return a.onErrors.edits, a.onErrors.lines
-	}
-	return a.Response, a.ResponseLines
-}
-
-// AlwaysEdits is ResponseEdits for the errors and the redirect to https that skein makes itself.
-func (a *Action) AlwaysEdits(status int) (*h1.Edits, *Lines) {
-	if a.always == nil {
-		return nil, nil
-	}
-	return a.always.ResponseEdits(status)
+	blocks []config.HeaderEdits // See editResponses.
+	steps  []headerStep         // If there are any, Response and ResponseLines are nil.
+	always *Action              // It has the edits of the blocks with always; nil: there are none.
 }
 
 // compileTexts compiles the texts of a, whose edits are there.
-func (a *Action) compileTexts() error {
+func (a *Action) compileTexts(p *Plan) error {
 	v := a.values()
 	var err error
 	if a.RequestLines, err = compileLines(a.Request, v); err != nil {
 		return err
 	}
-	if err = a.compileResponseLines(v); err == nil && a.always != nil {
-		err = a.always.compileResponseLines(v)
+	if err = a.compileResponseEdits(p, v); err == nil && a.always != nil {
+		err = a.always.compileResponseEdits(p, v)
 	}
 	a.keep(v)
-	return err
-}
-
-func (a *Action) compileResponseLines(v *Values) (err error) {
-	if a.ResponseLines, err = compileLines(a.Response, v); err == nil && a.onErrors != nil {
-		a.onErrors.lines, err = compileLines(a.onErrors.edits, v)
-	}
 	return err
 }
 
@@ -131,7 +81,7 @@ func (a *Action) compileResponseLines(v *Values) (err error) {
 func (a *Action) changes(request, response []config.HeaderEdits, cookies []config.ServerCookies) (err error) {
 	v := a.values()
 	if a.RequestChanges, err = compileChanges(v, nil, request...); err == nil {
-		a.ResponseChanges, err = compileChanges(v, cookies, response...)
+		a.ResponseChanges, err = compileChanges(v, cookies, slices.DeleteFunc(headerBlocks(response), config.HeaderEdits.Varies)...)
 	}
 	a.keep(v)
 	return err
@@ -151,20 +101,11 @@ func (a *Action) keep(v *Values) {
 	}
 }
 
-// fixed are the edits of a's replies that can be made once for all requests.
-func (a *Action) fixed(status int) *h1.Edits {
-	edits, lines := a.ResponseEdits(status)
-	if lines != nil {
-		return nil
-	}
-	return edits
-}
-
 // redirect compiles a reply that sends a client elsewhere.
 func (a *Action) redirect(c *config.Route) error {
 	if c.Location == nil {
 		var err error
-		a.Reply, err = newRedirect(c.Redirect, a.fixed(c.Redirect.Status))
+		a.Reply, err = newRedirect(c.Redirect, a.fixed())
 		return err
 	}
 	v := a.values()
@@ -178,7 +119,7 @@ func (a *Action) redirect(c *config.Route) error {
 func (a *Action) respond(c *config.Route) error {
 	if c.Body == nil {
 		var err error
-		if a.Reply, err = newRespond(c.Respond, a.fixed(c.Respond.Status)); err == nil {
+		if a.Reply, err = newRespond(c.Respond, a.fixed()); err == nil {
 			a.Reply.Delay, a.Reply.Error = c.Respond.Delay, c.Respond.Page
 		}
 		return err

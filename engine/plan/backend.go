@@ -53,6 +53,7 @@ type Backend struct {
 	FastCGI *config.FastCGI // how its servers are asked that speak it; nil: they speak HTTP
 	Here    bool            // all servers are on this host
 	Gathers bool            // its servers get requests whole, with their length
+	Spools  bool            // Its responses wait for slow clients in a spool.
 	NoReuse bool            // Each request gets a new connection, unless its client has logged in with one.
 
 	KeepsLocation bool // Only response_headers change the Location of its servers.

@@ -74,8 +74,10 @@ func (c *Changes) Replaces(name string, value []byte) bool {
 }
 
 // Apply changes the fields of a head. room is working space, in which the new values stand afterwards; it comes back as it has grown.
-func (c *Changes) Apply(h *h1.Head, note, room []byte) []byte {
-	room = room[:0]
+func (c *Changes) Apply(h *h1.Head, note, room []byte) []byte { return c.apply(h, note, room[:0]) }
+
+// apply is Apply that keeps what room holds.
+func (c *Changes) apply(h *h1.Head, note, room []byte) []byte {
 	for i := range h.Fields {
 		f := &h.Fields[i]
 		for j := range c.replace {

@@ -74,6 +74,9 @@ func compilePlan(c *config.Config, old *Plan, files map[string]File, assumer Ass
 	if p.maps, err = p.compileMaps(c, old); err != nil {
 		return nil, err
 	}
+	if err := p.compileLimitConditions(); err != nil {
+		return nil, err
+	}
 	listeners := map[config.Listener]*Frontend{}
 	for _, cf := range c.Frontends {
 		f, wrong := p.compileFrontend(cf)
@@ -143,6 +146,7 @@ func compileBackend(c *config.Backend, live map[identity]*Live, old *Backend) (*
 		Files:         c.Files,
 		FastCGI:       c.FastCGI,
 		Gathers:       c.FastCGI != nil || c.Buffers,
+		Spools:        c.FastCGI != nil || c.Spools && c.Files == nil,
 		Aborts:        c.Aborts,
 		NoReuse:       c.NoReuse,
 		KeepsLocation: c.KeepsLocation,
@@ -215,7 +219,7 @@ func (p *Plan) compileFrontend(c *config.Frontend) (f *Frontend, errs []error) {
 		Traced:    p.Config.Traces != nil && !c.NoTraces && c.Mode == config.HTTP,
 		HTTP2:     !c.NoHTTP2,
 		HTTP3:     c.HTTP3,
-		Announces: c.HTTP3 && !speaksOf(altSvc, &c.ResponseHeaders),
+		Announces: c.HTTP3 && !slices.ContainsFunc(c.ResponseHeaders.Blocks(), func(e config.HeaderEdits) bool { return speaksOf(altSvc, &e) }),
 		Caps:      c.Caps,
 		Head:      h1.Limits{Head: c.Caps.Head, Fields: c.Caps.Headers},
 		Stats:     new(Stats),
@@ -245,7 +249,7 @@ func (p *Plan) compileFrontend(c *config.Frontend) (f *Frontend, errs []error) {
 			errs = append(errs, fmt.Errorf("there is no backend %q", c.Backend))
 		}
 	}
-	if err := checkEdits(c.RequestHeaders, c.ResponseHeaders); err != nil {
+	if err := errors.Join(checkEdits(c.RequestHeaders, c.ResponseHeaders), p.compileLogs(f, c)); err != nil {
 		return nil, append(errs, err)
 	}
 	f.clientHeader = strings.ToLower(c.ClientHeader)
@@ -256,7 +260,7 @@ func (p *Plan) compileFrontend(c *config.Frontend) (f *Frontend, errs []error) {
 	f.fallback.Bandwidth = f.Bandwidth
 	f.fallback.Cache, f.fallback.Priority = compileCache(c.Cache, c.Name, ""), f.Priority
 	f.Caches, f.Compresses = c.Cache != nil, c.Compression != nil
-	if err := f.fallback.compileTexts(); err != nil {
+	if err := f.fallback.compileTexts(p); err != nil {
 		return nil, append(errs, err)
 	}
 	if err := f.fallback.changes([]config.HeaderEdits{c.RequestHeaders}, []config.HeaderEdits{c.ResponseHeaders}, c.ServerCookies); err != nil {
@@ -270,9 +274,9 @@ func (p *Plan) compileFrontend(c *config.Frontend) (f *Frontend, errs []error) {
 	fixed := func(name string, status int, fields, body string) *Action {
 		a := &Action{Name: name}
 		a.editResponses(foreign(c), c.ResponseHeaders)
-		err := errors.Join(a.compileTexts(), a.compilePages(p, c.Pages))
+		err := errors.Join(a.compileTexts(p), a.compilePages(p, c.Pages))
 		if err == nil {
-			a.Reply, err = newReply(status, fields, text, body, a.fixed(status))
+			a.Reply, err = newReply(status, fields, text, body, a.fixed())
 		}
 		if err != nil {
 			errs = append(errs, err)
@@ -392,7 +396,7 @@ func (p *Plan) compileRoute(f *config.Frontend, c *config.Route) (route, error) 
 	}
 	a.setLogin(p.logins[cmp.Or(c.Auth, f.Auth)]) // No login has the name "none".
 	a.editResponses(append([]config.HeaderEdits{foreign(f)}, response...)...)
-	if err = errors.Join(a.compileTexts(), a.compilePages(p, slices.Concat(c.Pages, f.Pages))); err != nil {
+	if err = errors.Join(a.compileTexts(p), a.compilePages(p, slices.Concat(c.Pages, f.Pages))); err != nil {
 		return route{}, err
 	}
 	switch {
@@ -430,7 +434,7 @@ func (p *Plan) compileRoute(f *config.Frontend, c *config.Route) (route, error) 
 
 // checkEdits refuses edits of what is not the operator's to edit, and whatever would break a head.
 func checkEdits(edits ...config.HeaderEdits) error {
-	for _, e := range edits {
+	for _, e := range headerBlocks(edits) {
 		names := slices.DeleteFunc(slices.Clone(e.Remove), func(n string) bool { return strings.EqualFold(n, "upgrade") })
 		for _, h := range append(append([]config.Header(nil), e.Set...), e.Add...) {
 			names = append(names[:len(names):len(names)], h.Name)

@@ -12,6 +12,7 @@ import (
 	"github.com/skeinlb/skein/engine/h1"
 	"github.com/skeinlb/skein/engine/internal/reading"
 	"github.com/skeinlb/skein/internal/sources/geoip"
+	"github.com/skeinlb/skein/internal/base/variable"
 )
 
 // test is a compiled condition on the request in a Scratch.
@@ -61,6 +62,15 @@ func compileOperation(c *config.Cond, in *Plan) (test, error) {
 			return r.contain(s.Destination.Unmap().WithZone(""))
 		}, nil
 	}
+	accepts, err := compilePredicate(c)
+	if err != nil {
+		return nil, err
+	}
+	return compare(c.Left, accepts)
+}
+
+// compilePredicate returns the function that tests the value of a comparison.
+func compilePredicate(c *config.Cond) (func([]byte) bool, error) {
 	text := func(s string) string { return s }
 	if f := c.Left.Field; f == config.FieldPath || f == config.FieldURI {
 		text = plainPath
@@ -74,20 +84,25 @@ func compileOperation(c *config.Cond, in *Plan) (test, error) {
 	switch c.Op {
 	case config.Equal:
 		want := text(c.Value)
-		return compare(c.Left, func(v []byte) bool { return string(v) == want })
+		return func(v []byte) bool { return string(v) == want }, nil
 	case config.OneOf:
 		set := slices.Clone(c.Set)
 		for i := range set {
 			set[i] = text(set[i])
 		}
-		return compare(c.Left, oneOf(set))
+		return oneOf(set), nil
 	case config.StartsWith:
 		prefix := text(c.Value)
-		return compare(c.Left, func(v []byte) bool { return len(v) >= len(prefix) && string(v[:len(prefix)]) == prefix })
+		return func(v []byte) bool { return len(v) >= len(prefix) && string(v[:len(prefix)]) == prefix }, nil
 	case config.Present:
-		return compare(c.Left, func(v []byte) bool { return v != nil })
+		return func(v []byte) bool { return v != nil }, nil
 	case config.Matches:
-		return compare(c.Left, c.Regex.Match)
+		return c.Regex.Match, nil
+	case config.Less, config.AtMost, config.Greater, config.AtLeast:
+		return func(v []byte) bool {
+			n, ok := variable.Number(v)
+			return ok && c.AcceptsNumber(n)
+		}, nil
 	case config.InCIDR:
 		return nil, fmt.Errorf("in_cidr works only with client")
 	}
@@ -235,6 +250,15 @@ func compileOperand(o config.Operand) (value, error) {
 			}
 			return s.Certificate.Value(name)
 		}
+	case config.FieldVariable:
+		get := compileVariable(o)
+		v = func(s *Scratch) []byte {
+			if s.Source == nil { // The request is only predicted.
+				s.doubt()
+				return nil
+			}
+			return get(s.Source)
+		}
 	case config.FieldCountry:
 		countries := geoip.At(name)
 		v = func(s *Scratch) []byte { return countries.Country(s.client) }
@@ -278,11 +302,7 @@ func (s *Scratch) uri() []byte {
 // toLower is ASCII's lower case, which is all that the fields of a request know.
 func (s *Scratch) toLower(b []byte) []byte {
 	s.lower = append(s.lower[:0], b...)
-	for i, c := range s.lower {
-		if 'A' <= c && c <= 'Z' {
-			s.lower[i] = c | 0x20
-		}
-	}
+	lowerInPlace(s.lower)
 	return s.lower
 }
 

@@ -9,7 +9,7 @@ import (
 // chooseFilters sets the filters of each action of f. A request may continue on an internal route,
 // so every action has the filters of those too.
 func (f *Frontend) chooseFilters(p *Plan) {
-	hasFastCGI := slices.ContainsFunc(p.Backends, (*Backend).runsScripts)
+	anySpools := slices.ContainsFunc(p.Backends, (*Backend).spools)
 	needs := func(a *Action, k filter.Kind) bool {
 		switch k {
 		case filter.Throttle:
@@ -19,7 +19,7 @@ func (f *Frontend) chooseFilters(p *Plan) {
 		case filter.Cache: // Every route invalidates what a caching one has stored.
 			return f.Caches
 		}
-		return hasFastCGI && (a.Map != nil || slices.ContainsFunc(a.backends(), (*Backend).runsScripts))
+		return anySpools && (a.Map != nil || slices.ContainsFunc(a.backends(), (*Backend).spools))
 	}
 	var internal filter.List
 	if f.Internal != nil {
@@ -50,7 +50,7 @@ func (a *Action) backends() (all []*Backend) {
 	return all
 }
 
-// runsScripts reports whether b, or a backend to which it hands requests on, speaks FastCGI.
-func (b *Backend) runsScripts() bool {
-	return b.FastCGI != nil || b.Otherwise != nil && b.Otherwise.runsScripts()
+// spools reports whether b, or a backend to which it hands requests on, buffers responses.
+func (b *Backend) spools() bool {
+	return b.Spools || b.Otherwise != nil && b.Otherwise.spools()
 }

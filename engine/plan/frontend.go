@@ -7,6 +7,7 @@ import (
 	"github.com/skeinlb/skein/config"
 	"github.com/skeinlb/skein/engine/h1"
 	"github.com/skeinlb/skein/engine/internal/reading"
+	"github.com/skeinlb/skein/internal/base/variable"
 )
 
 // Frontend is a set of listeners and what is done with what arrives there. Immutable but for its Stats.
@@ -66,6 +67,9 @@ type Frontend struct {
 	ambiguous     *Action           // It refuses a request whose readings cannot all be judged.
 	ambiguousDots *Action           // It refuses one whose ".." leads to routes that cannot be reconciled.
 
+	logs     *Logs
+	siteLogs map[*config.Site]*Logs // It has the sites with logs of their own.
+
 	sites *siteViews   // nil: It has no sites, or is the view of one.
 	site  *config.Site // It is the view of this site.
 
@@ -99,6 +103,9 @@ type Scratch struct {
 	Mapped *Backend // where the Map of the route leads that Route has returned
 
 	Certificate *Certificate // the client's; nil: none; set before Route, as the first are
+
+	Source variable.Source // It is nil unless the request is being served.
+	second *Scratch        // See lateCond.prepare.
 
 	Loop int // It is the number of the loop that uses s.
 
@@ -165,10 +172,7 @@ func (f *Frontend) Route(q *h1.Request, client netip.Addr, s *Scratch) *Action {
 	}
 	s.q, s.client = q, client.Unmap()
 	s.setHost(q)
-	s.rawPath = q.Path
-	if s.path = h1.PlainPath(q.Path, s.room); len(s.path) > 0 && len(q.Path) > 0 && &s.path[0] != &q.Path[0] {
-		s.room = s.path
-	}
+	s.notePath(q)
 	s.choices.reset(f.guarded)
 	s.slash = f.guardsSlash
 	s.own = f.find(s)
@@ -224,6 +228,14 @@ func (f *Frontend) route(i int32) *route {
 }
 
 func (f *Frontend) action(i int32) *Action { return f.route(i).action }
+
+// notePath notes the path of a request, as it was sent and as servers read it.
+func (s *Scratch) notePath(q *h1.Request) {
+	s.rawPath, s.path = q.Path, h1.PlainPath(q.Path, s.room)
+	if len(s.path) > 0 && len(q.Path) > 0 && &s.path[0] != &q.Path[0] {
+		s.room = s.path
+	}
+}
 
 // setHost notes whom a request is for.
 func (s *Scratch) setHost(q *h1.Request) { s.host = appendPlainHost(s.names[:0], q.Host) }

@@ -81,6 +81,9 @@ func (ps *Passages) Inspect(b []byte, final bool) Inspected {
 		if r.index >= before {
 			break
 		}
+		if !ps.admits(&ps.list[r.index]) {
+			continue
+		}
 		matches, may := r.protocols&possible == possible, r.protocols&possible != 0
 		for _, p := range r.prefixes {
 			n := min(len(p), len(start))

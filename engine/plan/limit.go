@@ -8,6 +8,7 @@ import (
 	"github.com/skeinlb/skein/config"
 	"github.com/skeinlb/skein/engine/h1"
 	"github.com/skeinlb/skein/engine/internal/reading"
+	"github.com/skeinlb/skein/internal/base/variable"
 )
 
 // Limit bounds what one client may do, however many loops it comes by. Immutable but for its table, which outlives plans.
@@ -16,11 +17,16 @@ type Limit struct {
 	Status int           // of the answer to what is too much
 	Delay  time.Duration // after which that comes
 	Drop   config.Drop   // there is none
+	DryRun bool // It counts, and refuses nothing.
+
+	ReadsHeaders bool // Its condition reads those of the response.
+	when *lateCond // nil: everything counts.
+	phase variable.Phase // The condition is known then.
 
 	key         StickyTable    // for its KeyOf
 	parts       []keyPart      // in its place: what makes a client together; nil: that alone
 	names       []reading.Name // The headers, cookies and parameters in the key.
-	ban         int64          // ns that who had too many errors is turned away; 0: requests are counted
+	ban         int64          // ns for which a client above the rate is refused; 0: only the excess is
 	connections int32          // open at once; 0: any number
 	requests    int32          // open at once; 0: any number. The accounts count either these or connections.
 	interval    int64          // ns a request; 0: any number of requests
@@ -38,14 +44,15 @@ func compileLimits(c *config.Config, old *Plan) map[string]*Limit {
 		l := &Limit{
 			Name: cl.Name, Status: cl.Status, Delay: cl.Delay, Drop: cl.Drop, key: *compileTable(&config.StickyTable{Key: cl.Key, Size: cl.Size}, cl.Name),
 			connections: int32(cl.Connections), requests: int32(cl.MaxRequests), prefix: cl.IPv6Prefix,
+			DryRun: cl.DryRun, phase: cl.Counted().Phase(),
 		}
 		if cl.Rate.Count > 0 {
 			l.interval = max(1, int64(cl.Rate.Per)/int64(cl.Rate.Count))
-			l.burst = l.interval * int64(cl.Burst)
+			l.burst = l.cost(int64(cl.Burst))
 		}
 		l.ban, l.parts, l.names = int64(cl.Ban), compileParts(cl, c), keyNames(cl, c)
 		was := old.limits[cl.Name]
-		if was == nil || was.key.Key != cl.Key || !slices.EqualFunc(was.parts, l.parts, keyPart.equal) || (was.ban > 0) != (l.ban > 0) || (was.requests > 0) != (l.requests > 0) || was.key.Size != cl.Size || was.prefix != cl.IPv6Prefix {
+		if was == nil || was.DryRun != l.DryRun || was.key.Key != cl.Key || !slices.EqualFunc(was.parts, l.parts, keyPart.equal) || (was.ban > 0) != (l.ban > 0) || (was.requests > 0) != (l.requests > 0) || was.key.Size != cl.Size || was.prefix != cl.IPv6Prefix {
 			was = &Limit{}
 		}
 		if l.table = was.table; l.table == nil {
@@ -57,6 +64,9 @@ func compileLimits(c *config.Config, old *Plan) map[string]*Limit {
 	}
 	return limits
 }
+
+// cost returns the time that n requests take at the rate. It stays far enough below 63 bits for sums.
+func (l *Limit) cost(n int64) int64 { return l.interval * min(n, (1<<61)/max(l.interval, 1)) }
 
 // Limit returns the limit of that name, or nil.
 func (p *Plan) Limit(name string) *Limit { return p.limits[name] }
@@ -117,7 +127,7 @@ func (l *Limit) Allow(q *h1.Request, client netip.Addr, now int64) (wait time.Du
 
 // readsRequests says that l knows clients by what stands in their requests, or looks at answers.
 func (l *Limit) readsRequests() bool {
-	return l.key.Key.Source != "client" && l.key.Key.Source != "" || l.parts != nil || l.ban > 0 || l.requests > 0
+	return l.key.Key.Source != "client" && l.key.Key.Source != "" || l.parts != nil || l.phase > variable.Connection || l.requests > 0
 }
 
 // Open takes a place for a connection from peer. The account is for Close; 0: none was needed. ok is false when it has too many.

@@ -36,7 +36,7 @@ func (b *limitBucket) nameBanned(key uint64, client netip.Addr) {
 // Bans calls f for each ban, and lifts those for which it returns true. Addresses are looked up by
 // their keys, so that their bans have a Client. f runs under the lock of a shard.
 func (l *Limit) Bans(now int64, addresses []netip.Addr, f func(Ban) (lift bool)) {
-	if l.ban == 0 {
+	if l.ban == 0 || l.DryRun {
 		return
 	}
 	named := map[uint64]netip.Addr{}

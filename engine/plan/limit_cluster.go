@@ -160,7 +160,7 @@ func (l *Limit) Merge(u Usage, now int64) {
 	a := b.take(u.Key, now)
 	now = a.present(now)
 	a.elsewhere = u.Open
-	cost := int64(min(u.Count, maxMerged)) * l.interval
+	cost := l.cost(int64(u.Count))
 	switch {
 	case l.interval == 0:
 	case l.ban == 0:
@@ -177,6 +177,3 @@ func (l *Limit) Merge(u Usage, now int64) {
 		}
 	}
 }
-
-// maxMerged keeps a count times an interval of up to an hour within 63 bits.
-const maxMerged = 1 << 20

@@ -5,17 +5,21 @@ import (
 	"time"
 
 	"github.com/skeinlb/skein/engine/h1"
+	"github.com/skeinlb/skein/internal/base/variable"
 )
 
-// Watch is the account of a request in a limit on errors.
+// Watch is the account of a request in a limit with a ban.
 type Watch struct {
 	limit   *Limit
 	account uint64
 	client  netip.Addr
 }
 
-// CountsErrors says that l turns away who has had too many errors: Watch knows whom, and Allow lets everybody pass.
-func (l *Limit) CountsErrors() bool { return l.ban > 0 }
+// CountsErrors reports whether l counts a request only at its end, because it looks at the response.
+func (l *Limit) CountsErrors() bool { return l.phase > variable.Request }
+
+// HasBan reports whether l bans clients. Watch then finds those, and Allow lets everybody pass.
+func (l *Limit) HasBan() bool { return l.ban > 0 }
 
 // Watch finds the account of a request. wait is how long its client is still turned away for what it has had before; 0: not at all. now is as for Allow.
 func (l *Limit) Watch(q *h1.Request, client netip.Addr, now int64) (w Watch, wait time.Duration) {
@@ -37,7 +41,7 @@ func (l *Limit) Watch(q *h1.Request, client netip.Addr, now int64) (w Watch, wai
 	return Watch{l, key, client}, 0
 }
 
-// Failed takes an error from what the client may have. Whoever has had too many is turned away from now on.
+// Failed counts the request, and bans a client that is above the rate with it.
 func (w Watch) Failed(now int64) {
 	if w.limit == nil {
 		return

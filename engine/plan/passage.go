@@ -21,11 +21,18 @@ type Passages struct {
 	any   []int32            // those that name none
 
 	inspections []inspection
+
+	byCondition []int32 // those that have only a condition
+	connection *Scratch // See For.
 }
 
 type passage struct {
 	protocols []string // of which the client must offer one; none: any client will do
 	front     *Frontend
+
+	when test // It may be nil.
+	readsBytes bool
+	needsSession bool // See config.Passage.NeedsSession.
 
 	site  *config.Site // It takes only the names that sites gives to this site; nil: it is a route.
 	sites config.SiteIndex
@@ -60,7 +67,19 @@ func (p *Plan) compilePassages(f *Frontend, c *config.Frontend) error {
 				one.fronts[b] = &led
 			}
 		}
+		one.readsBytes, one.needsSession = cp.ReadsBytes(), cp.NeedsSession()
+		if cp.When != nil {
+			var err error
+			if one.when, err = compileCond(cp.When, p); err != nil {
+				return fmt.Errorf("route %q: when: %w", cp.Name, err)
+			}
+			f.UsesDestination = f.UsesDestination || usesDestination(cp.When)
+		}
 		ps.list = append(ps.list, one)
+		if !one.readsBytes {
+			ps.byCondition = append(ps.byCondition, int32(i))
+			continue
+		}
 		if ps.addInspection(i, cp) {
 			continue
 		}
@@ -113,7 +132,7 @@ func (ps *Passages) find(h *hello.Hello) (int, *Frontend) {
 			if i >= first {
 				break
 			}
-			if f := ps.list[i].leads(h); f != nil {
+			if f := ps.list[i].leads(h); f != nil && ps.admits(&ps.list[i]) {
 				first, front = i, f
 				break
 			}

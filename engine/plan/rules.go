@@ -69,7 +69,7 @@ func (p *Plan) compileRules(f *Frontend, c *config.Frontend) error {
 	if f.sites != nil {
 		views = f.sites.views
 	}
-	variants := newVariants(c)
+	variants := newVariants(p, c)
 	for site, view := range views {
 		blocks := []*ruleBlock{bySite[nil]}
 		forbidden := &config.Route{Site: site, Auth: "none", Respond: &config.Respond{Status: 403, Page: true}}
@@ -151,7 +151,7 @@ func (f *Frontend) applyRules(a *Action, q *h1.Request, sent []byte, client neti
 	m, path := &s.matching, s.path
 	s.q, s.client, s.rawPath = q, client.Unmap(), q.Path
 	s.setHost(q)
-	m.findReadings(f, a, sent, s)
+	m.findReadings(f, a, f.rules.byPath, sent, s)
 	undecided := m.incomplete && f.rules.strict
 	// A refused client gets no login, with which it could try passwords.
 	closed := a.Drop != config.Answered || a.Reply != nil && a.Reply.Status == 403

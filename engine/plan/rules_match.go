@@ -39,10 +39,10 @@ func (m *matching) readAs(path []byte, s *Scratch) {
 }
 
 // findReadings lists how the servers of a may read the path that they get. The client has sent it
-// as sent.
-func (m *matching) findReadings(f *Frontend, a *Action, sent []byte, s *Scratch) {
+// as sent. Without byPath no condition reads the path, so one reading is enough.
+func (m *matching) findReadings(f *Frontend, a *Action, byPath bool, sent []byte, s *Scratch) {
 	raw := s.rawPath
-	if !f.rules.byPath {
+	if !byPath {
 		m.readAs(raw, s)
 		return
 	}

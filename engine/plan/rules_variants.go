@@ -26,6 +26,7 @@ const (
 // compiles it. All loops share the table without a lock, because a variant is immutable, and two
 // loops that make the same one get equal results.
 type variants struct {
+	plan *Plan
 	frontend *config.Frontend
 	seed     maphash.Seed
 	slots    []atomic.Pointer[Action] // Their number is a power of two.
@@ -44,9 +45,9 @@ type variation struct {
 	table    *variants
 }
 
-func newVariants(c *config.Frontend) *variants {
+func newVariants(p *Plan, c *config.Frontend) *variants {
 	n := max(minVariants, variantsPerBlock*(len(c.Routes)+len(c.Rules)))
-	return &variants{c, maphash.MakeSeed(), make([]atomic.Pointer[Action], 1<<bits.Len(uint(n-1)))}
+	return &variants{p, c, maphash.MakeSeed(), make([]atomic.Pointer[Action], 1<<bits.Len(uint(n-1)))}
 }
 
 // brokenRules answers a request whose rules cannot be combined.
@@ -114,15 +115,14 @@ func (v *variation) compile() (*Action, error) {
 		a.MaxBody = config.AnyBody
 	}
 	if a.Values != nil { // The texts of the base find their values at the same numbers.
-		a.Values = &Values{slices.Clip(a.Values.of), slices.Clip(a.Values.get)}
+		a.Values = &Values{slices.Clip(a.Values.of), slices.Clip(a.Values.get), slices.Clip(a.Values.late)}
 	}
-	a.onErrors, a.always = nil, nil
 	a.Request = h1.CompileEdits(s.RequestHeaders...)
 	a.editResponses(append([]config.HeaderEdits{foreign(f)}, s.ResponseHeaders...)...)
-	err := a.compileTexts()
+	err := a.compileTexts(v.table.plan)
 	if a.Reply != nil && !a.Reply.Varies() {
 		a.Reply = new(*a.Reply)
-		return a, errors.Join(err, a.Reply.edit(a.fixed(a.Reply.Status)))
+		return a, errors.Join(err, a.Reply.edit(a.fixed()))
 	}
 	if !a.forwards() {
 		return a, err
@@ -143,9 +143,7 @@ func (v *variation) compile() (*Action, error) {
 func (a *Action) refusal(r *config.Rule) (*Action, error) {
 	route := new(*r.Refusal)
 	route.Site = a.Route.Site
-	if a.Route.ResponseHeaders.Always {
-		route.ResponseHeaders = a.Route.ResponseHeaders
-	}
+	route.ResponseHeaders.More = slices.DeleteFunc(a.Route.ResponseHeaders.Blocks(), func(e config.HeaderEdits) bool { return !e.Always })
 	refusal := &Action{Name: r.Name, Rule: r, Route: route, Pages: a.Pages, Values: a.Values}
 	return refusal, refusal.respond(route)
 }

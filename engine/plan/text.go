@@ -10,6 +10,7 @@ import (
 	"github.com/skeinlb/skein/config"
 	"github.com/skeinlb/skein/engine/h1"
 	"github.com/skeinlb/skein/internal/escape"
+	"github.com/skeinlb/skein/internal/base/variable"
 )
 
 // A request's head is gone when its answer is sent. So what the texts of an action want to know of it is noted when it has been routed, and every text
@@ -19,6 +20,7 @@ import (
 type Values struct {
 	of  []config.Operand
 	get []value
+	late []lateValue
 }
 
 // Asked is what texts know of a request beside its head. ID is made when the first text asks for it.
@@ -44,11 +46,7 @@ func (v *Values) Note(dst []byte, q *h1.Request, a *Asked, s *Scratch) []byte {
 		from := len(dst)
 		dst = appendValue(dst, o, v.get[i], q, a, s)
 		if o.Lower {
-			for j, c := range dst[from:] {
-				if 'A' <= c && c <= 'Z' {
-					dst[from+j] = c | 0x20
-				}
-			}
+			lowerInPlace(dst[from:])
 		}
 		binary.LittleEndian.PutUint32(dst[start+4+4*i:], uint32(len(dst)-start))
 	}
@@ -141,6 +139,11 @@ func (v *Values) add(o config.Operand) (int, error) {
 	switch o.Field {
 	case config.FieldClient, config.FieldHost, config.FieldPath, config.FieldURI, config.FieldScheme, config.FieldPort, config.FieldSNI, config.FieldRequestID, config.FieldUser, fieldAuthority, fieldBackendPath, fieldResolvedPath, fieldResolvedURI:
 	default: // It is the same as in a condition.
+		if o.Phase() > variable.Request {
+			v.late = append(v.late, lateValue{len(v.of), compileVariable(o)})
+			get = func(*Scratch) []byte { return nil }
+			break
+		}
 		plain := o
 		plain.Lower = false
 		var err error

@@ -12,6 +12,7 @@ import (
 type Carried struct {
 	proxyproto.Client                   // its own address, ours, and what it said in TLS
 	Certificate       *plan.Certificate // that it has shown; nil: none
+	Cipher uint16
 	Resumed           bool
 	Queues            *duplex.LoopEnd // that carry the requests; nil: the descriptor is a socket that does
 }
@@ -38,7 +39,7 @@ func (w *Worker) Carry(l *Listener, fd int, who *Carried) {
 		c.stats().Resumed.Inc()
 	}
 	c.takePlace()
-	if c.surplus && c.places.Drop != config.Answered {
+	if c.exceeds() && c.places.Drop != config.Answered {
 		c.refuseAs(c.places.Drop, plan.ConnectionLimit)
 		return
 	}

@@ -200,7 +200,7 @@ func (d *datagrams) open(tried uint64) *datagramFlow {
 		if s == nil {
 			front.Stats.Loop(w.id).Failures[why].Inc()
 			w.Outcomes().Add(exchange.Label{Front: front, Backend: b, Cause: exchange.CauseOf(why)}, d.from.Addr.Addr(), nil, 0)
-			w.group.LogFlow(&exchange.Flow{Front: front, Backend: b, Client: d.from.Addr, Begun: w.loop.Now(), Cause: why})
+			w.group.LogFlow(&exchange.Flow{Front: front, Backend: b, Client: d.from.Addr, Port: d.listener.Addr.Port(), Begun: w.loop.Now(), Cause: why})
 			return nil
 		}
 		want.Tried |= s.Bit()
@@ -218,7 +218,7 @@ func (d *datagrams) open(tried uint64) *datagramFlow {
 			}
 			continue
 		}
-		f := &datagramFlow{d: d, fd: fd, to: *d.from, Flow: exchange.Flow{Front: front, Backend: b, Server: s, Client: d.from.Addr, Begun: w.loop.Now()}}
+		f := &datagramFlow{d: d, fd: fd, to: *d.from, Flow: exchange.Flow{Front: front, Backend: b, Server: s, Client: d.from.Addr, Port: d.listener.Addr.Port(), Begun: w.loop.Now()}}
 		if w.loop.WatchLevel(fd, f) != nil {
 			s.Release()
 			loop.Close(fd)

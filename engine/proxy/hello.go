@@ -8,6 +8,19 @@ import (
 	"github.com/skeinlb/skein/engine/plan"
 )
 
+// passages returns the frontend's routes of connections as they apply to c. The result is valid
+// until the next call on this loop.
+func (c *client) passages() *plan.Passages {
+	s := &c.w.connection
+	s.Port = c.listener.Addr.Port()
+	if c.front.UsesDestination || c.front.KeepsPort || c.told != nil {
+		local := c.local()
+		s.Destination, s.Port = local.Addr(), local.Port()
+	}
+	c.w.passages = c.front.Passages.For(c.peer.Addr(), s)
+	return &c.w.passages
+}
+
 // readHello looks at what the client says first in TLS, and leaves it in the kernel for whoever answers it: a server, or we. Who speaks no TLS asks for no
 // name.
 func (c *client) readHello() {
@@ -26,7 +39,7 @@ func (c *client) readHello() {
 	case st == hello.TooLarge:
 		c.fail(plan.HandshakeFailed)
 		c.drop(true)
-	case st == hello.Partial && c.ended && c.tcp() && c.front.Backend != nil:
+	case st == hello.Partial && c.ended && c.tcp() && c.front.TakesSessions():
 		c.passOver()
 	case st == hello.Partial && c.ended:
 		c.fail(plan.HandshakeClosed)
@@ -59,7 +72,7 @@ func (c *client) helloExpired() {
 
 // inspect chooses a route by the first bytes. late says that the time for them has ended.
 func (c *client) inspect(b []byte, late bool) {
-	found := c.front.Passages.Inspect(b, late || c.ended)
+	found := c.passages().Inspect(b, late || c.ended)
 	if found.Wait {
 		c.awaitFirst(int64(c.front.Timeouts.Handshake))
 		return
@@ -76,7 +89,7 @@ func (c *client) inspect(b []byte, late bool) {
 	case late && decrypts:
 		c.fail(plan.HandshakeTimeout)
 		c.drop(true)
-	case found.TLS != hello.Whole && !decrypts && c.front.Backend == nil:
+	case found.TLS != hello.Whole && !decrypts && !c.front.TakesSessions():
 		c.fail(plan.NoRoute)
 		c.drop(true)
 	default:
@@ -86,7 +99,7 @@ func (c *client) inspect(b []byte, late bool) {
 
 // choose passes the connection on by the name that its client asks for, or by the protocols that it offers, or else goes on as without such routes.
 func (c *client) choose(h *hello.Hello) {
-	front := c.front.Passages.Find(h)
+	front := c.passages().Find(h)
 	if front == nil {
 		c.passOver()
 		return
@@ -106,7 +119,7 @@ func (c *client) take(front *plan.Frontend, name []byte) {
 // passOver goes on with a connection that no route takes: TLS ends here, or the frontend has a server for it, or the client is told that there is none.
 func (c *client) passOver() {
 	t := c.listener.tls.Load()
-	if t != nil || c.front.Backend != nil {
+	if t != nil || c.front.TakesSessions() {
 		c.secure(t)
 		return
 	}

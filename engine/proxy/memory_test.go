@@ -77,6 +77,7 @@ func (h memories) Connect(*exchange.Exchange, *plan.Server, *plan.Backend) (exch
 func TestAnAnswerFromMemoryGetsAllThatExchangesHave(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "access.log")
 	c, diags := config.Parse("test.hcl", []byte(`
+log { to = "`+path+`" }
 limit "one" { rate = "1/h" }
 frontend "f" {
   bind = ["127.0.0.1"]
@@ -110,7 +111,7 @@ backend "pages" {
 	back.Refresh(0)
 	front.Log = true
 	log := accesslog.New(accesslog.Options{Loops: 1})
-	log.Configure(&config.Log{To: path, Format: config.LogJSON})
+	log.Configure(c.Log)
 	w, err := New(0, &Shared{Descriptors: &Descriptors{}, Log: log, Start: time.Now()}, nil)
 	if err != nil {
 		t.Fatal(err)

@@ -71,6 +71,10 @@ type Shared struct {
 
 // Worker is the proxy on one loop. Its methods belong to that loop, but for those that say otherwise.
 type Worker struct {
+	// Scratch of client.passages.
+	connection plan.Scratch
+	passages plan.Passages
+
 	// Immutable.
 	id     int
 	shared *Shared

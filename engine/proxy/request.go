@@ -107,7 +107,7 @@ func (c *client) awaitHead(n int) {
 	w := c.w
 	now := w.loop.Now()
 	switch {
-	case c.surplus: // it was given one read, for which nothing is kept
+	case c.exceeds(): // it was given one read, for which nothing is kept
 		c.fail(plan.ConnectionLimit)
 		c.drop(true)
 		return
@@ -174,7 +174,7 @@ func (c *client) malformed(e h1.Error, n int) {
 // begin starts an exchange with the request in w.q, whose head was n bytes long. rest is what followed it.
 func (c *client) begin(rest []byte, n int) {
 	w, q := c.w, &c.w.q
-	c.closing = !q.KeepAlive || w.draining || c.listener.leaving() || c.spent() || c.surplus
+	c.closing = !q.KeepAlive || w.draining || c.listener.leaving() || c.spent() || c.exceeds()
 	c.minor, c.bound = q.Minor, q.Bound
 	c.body.begin(q.Body, q.Length, false)
 	c.rest = rest

@@ -19,6 +19,8 @@ type secure struct {
 	sni     string // that the client asked for, in lower case
 	records recordSizer
 
+	version, cipher uint16 // of a client
+
 	certificate *plan.Certificate // that the client has shown; nil: none
 }
 
@@ -73,6 +75,7 @@ func (c *client) handshaken(serial uint64, conn *tlsterm.Conn, certificate *plan
 	w.secured(&c.conn, conn)
 	c.tls.sni = strings.ToLower(strings.TrimSuffix(conn.ServerName(), "."))
 	c.tls.certificate = certificate
+	c.tls.version, c.tls.cipher = conn.Version(), conn.Cipher()
 	c.stats().Handshakes.Inc()
 	c.countHandshake(outcome.Connected, c.tls.sni)
 	if conn.Resumed() {

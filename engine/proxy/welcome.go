@@ -1,6 +1,7 @@
 package proxy
 
 import (
+	"crypto/tls"
 	"net/netip"
 
 	"github.com/skeinlb/skein/config"
@@ -37,12 +38,12 @@ func (c *client) enter() {
 	}
 	c.takePlace()
 	t := c.listener.tls.Load()
-	if c.surplus && (t != nil || c.places.Drop != config.Answered) { // to be told so would cost a handshake
+	if c.exceeds() && (t != nil || c.places.Drop != config.Answered) { // to be told so would cost a handshake
 		c.state = clientHandshake
 		c.refuseAs(c.places.Drop, plan.ConnectionLimit)
 		return
 	}
-	if c.front.Passages != nil && (t != nil || c.tcp()) {
+	if c.front.Passages != nil && (t != nil || c.tcp()) && c.passages().NeedsBytes() {
 		c.state = clientHello
 		c.readHello()
 		return
@@ -99,11 +100,13 @@ func (c *client) newExchange(from exchange.Client) *exchange.Exchange {
 	switch {
 	case c.tls != nil:
 		x.TLS, x.SNI, x.Certificate = true, c.tls.sni, c.tls.certificate
+		x.TLSVersion, x.TLSCipher = c.tls.version, c.tls.cipher
 	case c.told != nil:
 		x.TLS, x.SNI = c.told.TLS, c.told.Name
 	}
 	if c.carried != nil {
 		x.Certificate = c.carried.Certificate
+		x.TLSVersion, x.TLSCipher = tls.VersionTLS13, c.carried.Cipher
 	}
 	if c.surplus {
 		x.Surplus = c.places
@@ -123,6 +126,9 @@ func (c *client) takePlace() {
 	c.account, ok = l.Open(c.peer.Addr(), c.w.loop.Now()+c.w.group.Clock)
 	c.surplus = !ok
 }
+
+// exceeds reports whether c has to be refused for its limit of connections.
+func (c *client) exceeds() bool { return c.surplus && !c.places.DryRun }
 
 // leavePlace gives the place back.
 func (c *client) leavePlace() {

@@ -70,6 +70,9 @@ func (c *Conn) Protocol() string { return c.tls.ConnectionState().NegotiatedProt
 // Version is that of TLS which both speak, as crypto/tls numbers them.
 func (c *Conn) Version() uint16 { return c.tls.ConnectionState().Version }
 
+// Cipher returns the cipher suite.
+func (c *Conn) Cipher() uint16 { return c.tls.ConnectionState().CipherSuite }
+
 // Ready notes that there may be something to read; ended, that the peer has ended its direction.
 func (c *Conn) Ready(ended bool) { c.raw.more, c.raw.ended = true, c.raw.ended || ended }
 

@@ -15,6 +15,7 @@ import (
 	"github.com/skeinlb/skein/config"
 	"github.com/skeinlb/skein/engine/h1"
 	"github.com/skeinlb/skein/engine/plan"
+	"github.com/skeinlb/skein/internal/base/variable"
 )
 
 // Connection is what is known of a request besides its head.
@@ -27,6 +28,7 @@ type Connection struct {
 	QUIC        bool
 	SNI         string            // It is in lower case.
 	Certificate *plan.Certificate // nil: The client has shown none.
+	Source variable.Source // nil: The request is only predicted.
 
 	Challenges *plan.Challenges // These are the node's ACME challenges; nil: none.
 	Splitter   Splitter         // nil: A route with a split leaves Verdict.Backend nil.
@@ -128,7 +130,7 @@ func (v *Verdict) identify(f *plan.Frontend, c *Connection, q *h1.Request) {
 func (v *Verdict) describe(c *Connection) {
 	s := &v.Scratch
 	s.SNI, s.Scheme, s.Port = c.SNI, v.Scheme, cmp.Or(c.ProxiedPort, c.Port)
-	s.Certificate, s.Destination = c.Certificate, c.Destination
+	s.Certificate, s.Destination, s.Source = c.Certificate, c.Destination, c.Source
 }
 
 // scheme returns the scheme that the client has used, which a trusted proxy may name.

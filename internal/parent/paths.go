@@ -65,8 +65,8 @@ func (l *pathList) add(use Path, names ...string) {
 }
 
 func (l *pathList) addConfiguration(c *config.Config) {
-	if c.Log != nil {
-		l.add(logFile, c.Log.To)
+	for _, log := range c.AllLogs {
+		l.add(logFile, log.To)
 	}
 	if c.GeoIP != nil {
 		l.add(optionalFile, c.GeoIP.File)
@@ -91,9 +91,6 @@ func (l *pathList) addFrontend(f *config.Frontend) {
 	l.addPages(f.Pages)
 	for _, r := range f.Routes {
 		l.addPages(r.Pages)
-		if r.Site != nil && r.Site.Log != nil {
-			l.add(logFile, r.Site.Log.To)
-		}
 	}
 	if f.TLS != nil && f.TLS.Clients != nil {
 		l.add(neededFile, f.TLS.Clients.Revoked)

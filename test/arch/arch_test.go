@@ -23,7 +23,7 @@ var mayImport = map[string][]string{
 	"engine/loop":        {},
 	"engine/h1":          {"config"},
 	"engine/accesslog":   {"config"},
-	"engine/plan":        {"config", "engine/h1", "engine/balance", "engine/internal/auth", "engine/internal/coding", "engine/internal/filter", "engine/internal/hello", "engine/internal/jwt", "engine/internal/reading", "internal/escape", "internal/base/password", "internal/sample", "internal/sources/geoip", "engine/internal/waitq", "engine/internal/restart", "engine/internal/suspicion"},
+	"engine/plan":        {"config", "engine/accesslog", "engine/h1", "engine/balance", "engine/internal/auth", "engine/internal/coding", "engine/internal/filter", "engine/internal/hello", "engine/internal/jwt", "engine/internal/reading", "internal/escape", "internal/base/password", "internal/sample", "internal/sources/geoip", "engine/internal/waitq", "engine/internal/restart", "engine/internal/suspicion"},
 	"engine/proxy":       {"config", "engine/h1", "engine/balance", "engine/plan", "engine/loop", "engine/tlsterm", "engine/accesslog", "engine/internal", "internal/sample", "internal/proto/proxyproto", "internal/proto/fastcgi"},
 	"engine/tlsterm":     {"engine/loop", "internal/base/plaintext"},
 	"vip/vrrp":           {},
@@ -166,7 +166,7 @@ var mayImport = map[string][]string{
 }
 
 // leaves import no other package of this module.
-var leaves = []string{"internal/base/privsep", "internal/base/rights", "internal/base/durable", "internal/fact", "internal/base/sandbox", "internal/base/private", "internal/base/limits", "internal/base/mute", "internal/base/note", "internal/base/panics", "internal/base/rank", "internal/base/symptom", "internal/fitness", "internal/proto/outgoing", "internal/sources/follow", "internal/outcome", "internal/tail", "internal/watch"}
+var leaves = []string{"internal/base/privsep", "internal/base/rights", "internal/base/durable", "internal/fact", "internal/base/sandbox", "internal/base/private", "internal/base/limits", "internal/base/mute", "internal/base/note", "internal/base/panics", "internal/base/rank", "internal/base/symptom", "internal/base/variable", "internal/fitness", "internal/proto/outgoing", "internal/sources/follow", "internal/outcome", "internal/tail", "internal/watch"}
 
 // testsMayImport is what tests use besides: a guard is played with its agent.
 var testsMayImport = map[string][]string{

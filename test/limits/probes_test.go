@@ -269,9 +269,11 @@ func probes() map[string][]probe {
 		"names in index or try_files": {
 			runs(many(backend("files {\nroot = \"/srv\"\nindex = [%s]\n}"), `"i#"`, ",")), runs(many(backend("files {\nroot = \"/srv\"\ntry_files = [%s]\n}"), `"/i#"`, ",")),
 		},
-		"names in ignore_query":     {runs(many(frontend("cache { ignore_query = [%s] }"), `"q#"`, ","))},
-		"headers in the access log": {runs(many("log {\nto = \"stdout\"\nheaders = [%s]\n}\n", `"H#"`, ","))},
-		"fields in the access log":  {runs(many("log {\nto = \"stdout\"\nfields = { %s }\n}\n", `f# = "${host}"`, ","))},
+		"names in ignore_query":          {runs(many(frontend("cache { ignore_query = [%s] }"), `"q#"`, ","))},
+		"headers in the access log":      {runs(many("log {\nto = \"stdout\"\nheaders = [%s]\n}\n", `"H#"`, ","))},
+		"values in the format of a log":  {runs(many("log {\nto = \"stdout\"\nformat = \"%s\"\n}\n", `${header["h#"]}`, " "))},
+		"logs at the top or in one site": {runs(many("%s\n", `log "l#" { to = "stdout" }`, "\n"))},
+		"fields in the access log":       {runs(many("log {\nto = \"stdout\"\nfields = { %s }\n}\n", `f# = "${host}"`, ","))},
 
 		"imported certificates":                  {checked(many(secure("%s"), `"c#"`, ",")), commands(func(i int) state.Command { return certificate(fmt.Sprint("c", i), 1) })},
 		"certificates ordered by ACME":           {checked(many(acme+secure("%s"), `"acme:n#.example.com"`, ","))},

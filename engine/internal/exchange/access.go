@@ -22,7 +22,8 @@ const turnTime = 10 * time.Second
 type access struct {
 	x *Exchange
 
-	watched []plan.Watch // Limits on errors count the response.
+	watched []watched
+	results []byte // See plan.Limit.AppendResults.
 	open    []openRequest
 	bars    []plan.Bar // These files must not answer.
 	user    []byte     // The client has sent this name.
@@ -56,7 +57,7 @@ func (a *access) release() {
 	a.closeRequests()
 	clear(a.logins)
 	a.watched, a.bars, a.logins = a.watched[:0], a.bars[:0], a.logins[:0]
-	a.user, a.cause = a.user[:0], a.cause[:0]
+	a.user, a.cause, a.results = a.user[:0], a.cause[:0], a.results[:0]
 	a.accessUse = accessUse{}
 }
 
@@ -205,7 +206,7 @@ func (a *access) refuseLogin() {
 	switch {
 	case l.Response != nil && (page == nil || !page.Redirects() || l.Challenge != nil):
 		x.Fail(plan.Unauthorized)
-		x.answerHere(l.Response.Head(x.head), x.ownEdits(l.Status), l.Body, true)
+		x.answerHere(l.Response.Head(x.head), x.ownEdits(), l.Body, true)
 	case l.Status == http.StatusServiceUnavailable:
 		x.errorPage(errorPage{status: l.Status, kind: plan.AuthService, text: l.Text})
 	default:

@@ -17,7 +17,7 @@ func (a *access) admitsSession() bool { return a.within(nil, a.x.Front.Limits) }
 // within counts a request, or a session if q is nil, against the limits. It returns false if one
 // of them has refused it.
 func (a *access) within(q *message.Request, all ...[]*plan.Limit) bool {
-	if l := a.x.Surplus; l != nil {
+	if l := a.x.Surplus; l != nil && a.enforces(l) {
 		a.refuse(l, plan.ConnectionLimit, time.Second)
 		return false
 	}
@@ -34,30 +34,59 @@ func (a *access) within(q *message.Request, all ...[]*plan.Limit) bool {
 // count counts a request or session against each of its keys in l. It returns false if it has been
 // refused.
 func (a *access) count(l *plan.Limit, q *message.Request) bool {
+	results := a.testRequest(l, q)
+	counts := !l.CountsErrors() && l.Counts(results, nil)
+	if !counts && !l.HasBan() {
+		return true
+	}
 	if q != nil {
 		others, ok := l.OtherKeys(q, &a.x.g.verdict.Scratch)
-		if !ok {
+		if !ok && a.enforces(l) {
 			text := "the request has too many values for the key of limit " + strconv.Quote(l.Name) + "; send fewer, or give the limit another key"
 			a.x.errorPage(errorPage{status: http.StatusBadRequest, kind: plan.RateLimit, text: text})
 			return false
 		}
 		for _, other := range others {
-			if !a.countKey(l, other) {
+			if !a.countKey(l, other, counts, results) {
 				return false
 			}
 		}
 	}
-	return a.countKey(l, q)
+	return a.countKey(l, q, counts, results)
 }
 
-func (a *access) countKey(l *plan.Limit, q *message.Request) bool {
-	wait, ok := a.allows(l, q)
+// testRequest returns the results of the parts of l's condition that read the request.
+func (a *access) testRequest(l *plan.Limit, q *message.Request) []byte {
+	x, r := a.x, &a.x.g.limited
+	r.Front, r.Action, r.Request, r.Client, r.Scratch = x.Front, x.action, q, x.addr, &x.g.verdict.Scratch
+	if q == nil {
+		r.Request, r.Scratch = &x.g.values.noRequest, x.describeConnection()
+	}
+	start := len(a.results)
+	a.results = l.AppendResults(a.results, r)
+	return a.results[start:]
+}
+
+// enforces reports whether l refuses what exceeds it. Otherwise the request is only marked.
+func (a *access) enforces(l *plan.Limit) bool {
+	if l.DryRun {
+		a.x.rec.dryRun = l
+	}
+	return !l.DryRun
+}
+
+// countKey is count for one key. counts reports that the condition of l is known to hold.
+func (a *access) countKey(l *plan.Limit, q *message.Request, counts bool, results []byte) bool {
+	wait, ok := a.allows(l, q, counts, results)
 	why := plan.RateLimit
 	if ok {
-		if q == nil || a.opens(l, q) {
+		if q == nil || !counts || a.opens(l, q) {
 			return true
 		}
 		why, wait = plan.ConnectionLimit, time.Second
+	}
+	if !a.enforces(l) {
+		return true
 	}
 	if g := &a.x.g.verdict.Guards; q != nil && slices.Contains(g.Limits, l) {
 		a.explain(g, func(rule *plan.Action) bool { return slices.Contains(rule.Limits, l) })
@@ -93,13 +122,29 @@ func (a *access) closeRequests() {
 	a.open = a.open[:0]
 }
 
-func (a *access) allows(l *plan.Limit, q *message.Request) (wait time.Duration, ok bool) {
-	x := a.x
-	if !l.CountsErrors() {
-		return l.Allow(q, x.addr, x.g.now())
+// watched is an account in which the request may count at its end.
+type watched struct {
+	plan.Watch
+	limit   *plan.Limit
+	results []byte
+}
+
+// allows applies the rate of l. A ban holds for all requests of its client, whether or not they count.
+func (a *access) allows(l *plan.Limit, q *message.Request, counts bool, results []byte) (wait time.Duration, ok bool) {
+	x, now := a.x, a.x.g.now()
+	if !l.HasBan() {
+		return l.Allow(q, x.addr, now)
 	}
-	w, wait := l.Watch(q, x.addr, x.g.now())
-	a.watched = append(a.watched, w)
+	w, wait := l.Watch(q, x.addr, now)
+	switch {
+	case wait > 0:
+	case counts:
+		w.Failed(now)
+		_, wait = l.Watch(q, x.addr, now)
+	case l.CountsErrors():
+		a.watched = append(a.watched, watched{w, l, results})
+		x.rec.keepsHeaders = x.rec.keepsHeaders || l.ReadsHeaders
+	}
 	return wait, wait <= 0
 }
 
@@ -133,13 +178,12 @@ func (a *access) sendRefusal(why plan.Failure) {
 	a.x.errorPage(errorPage{status: a.limit.Status, kind: why, name: retryAfter, value: a.digits})
 }
 
-// noteStatus counts a response with a client error in the limits on errors. The refusal of a limit
-// is no such error.
-func (a *access) noteStatus(status int) {
-	if status/100 != 4 || a.limited() {
-		return
-	}
+// countAtEnd counts the request in the limits that look at its response. The refusal of a limit
+// never counts.
+func (a *access) countAtEnd() {
 	for _, w := range a.watched {
-		w.Failed(a.x.g.now())
+		if !a.limited() && w.limit.Counts(w.results, a.x.source()) {
+			w.Failed(a.x.g.now())
+		}
 	}
 }

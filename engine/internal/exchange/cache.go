@@ -228,7 +228,7 @@ func (k *cached) renew(o *cache.Object, text []byte, asked cache.Asked) {
 	n.Body.Skipped()
 	n.stats().Requests.Inc()
 	n.open(g.Loop.Now())
-	n.rec.log = nil // no client has asked
+	n.rec.logs = nil // no client has asked
 	n.Again()
 }
 

@@ -3,7 +3,6 @@ package exchange
 import (
 	"net/netip"
 
-	"github.com/skeinlb/skein/config"
 	"github.com/skeinlb/skein/engine/accesslog"
 	"github.com/skeinlb/skein/engine/plan"
 )
@@ -14,28 +13,29 @@ type Flow struct {
 	Backend *plan.Backend
 	Server  *plan.Server // nil: there was none
 	Client  netip.AddrPort
-	Begun   int64 // of the loop's time
-	In, Out int64 // bytes
+	Port    uint16 // the listener's
+	Begun   int64  // of the loop's time
+	In, Out int64  // bytes
 	Cause   plan.Failure
 }
 
 // LogFlow adds a flow's line to the access log.
 func (g *Group) LogFlow(f *Flow) {
-	settings := g.lines.ring.Settings()
-	if settings == nil || !f.Front.Log {
+	logs := f.Front.LogsOf(nil)
+	if logs == nil || !f.Front.Log {
 		return
 	}
 	now, l := g.Loop.Now(), &g.lines
-	e := &l.entry
-	*e = accesslog.Entry{Headers: e.Headers, SNI: e.SNI[:0]}
-	clear(e.Headers[:])
+	from := g.source(nil)
+	e := &from.entry
+	*e = accesslog.Entry{SNI: e.SNI[:0], Texts: e.Texts}
 	e.Start, e.Client, e.TCP, e.Frontend, e.Backend = g.wall(now)+f.Begun, f.Client, true, f.Front.Name, f.Backend.Name
 	e.In, e.Out, e.Cause, e.Code = f.In, f.Out, f.Cause.String(), plan.Termination(f.Cause, plan.PhaseData, false)
 	e.Request, e.Queue, e.Connect, e.Response, e.Total = -1, 0, 0, -1, now-f.Begun
 	if f.Server != nil {
-		e.Server = f.Server.Name
+		e.Server, e.ServerAddress = f.Server.Name, f.Server.Addr
 	}
-	if settings.Format == config.LogHAProxy {
+	if logs.CountsOthers {
 		clients, loops := g.Host.Clients()
 		e.Connections = clients
 		e.FrontendConnections, _ = f.Front.Stats.Now(loops)
@@ -44,7 +44,14 @@ func (g *Group) LogFlow(f *Flow) {
 			e.ServerActive = f.Server.UnderWay()
 		}
 	}
-	if l.ring.Append(settings, e) {
+	t, s := &g.texts, &from.connection
+	t.note = t.note[:0]
+	if logs.Values != nil {
+		t.asked, t.id = plan.Asked{Client: f.Client.Addr(), Port: f.Port, ID: t.asked.ID}, [16]byte{}
+		s.SNI, s.Port, s.Certificate, s.Source = "", f.Port, nil, from
+		t.note = logs.Values.Note(t.note, &from.noRequest, &t.asked, s)
+	}
+	if l.writer.Write(logs, e, t.note, from) {
 		g.Loop.SetTimer(&l.timer, now+int64(logFlush))
 	}
 }

@@ -52,6 +52,8 @@ type Origin struct {
 	Minor       uint8
 	Surplus     *plan.Limit // of which the connection is one too many; nil: none
 
+	TLSVersion, TLSCipher uint16
+
 	Certificate *plan.Certificate // that the client has shown; nil: none
 }
 

@@ -3,11 +3,11 @@ package exchange
 import (
 	"bytes"
 	"fmt"
-	"math"
 	"net/http"
 	"slices"
 
 	"github.com/skeinlb/skein/engine/internal/message"
+	"github.com/skeinlb/skein/engine/internal/spool"
 	"github.com/skeinlb/skein/engine/plan"
 )
 
@@ -159,7 +159,7 @@ func (r *gathering) Write(p Piece) bool {
 	b, x := r.b, r.b.x
 	if b.spool == nil && len(p.Data) > 0 && (len(b.text)+len(p.Data) > maxGathered || x.g.gathered+len(p.Data) > maxAllGathered ||
 		len(b.text) >= spoolBytes && x.g.tight()) {
-		b.spool = x.newSpool(math.MaxInt64)
+		b.spool = x.newSpool(spool.Uploads)
 	}
 	if b.spool != nil {
 		b.spool.Write(p.Data)

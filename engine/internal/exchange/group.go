@@ -68,6 +68,9 @@ type Group struct {
 	login      auth.Request
 	toServer   message.ToServer
 	texts      texts
+	values values
+	limited plan.Limited
+	editor plan.HeaderEditor
 
 	asking      message.Request  // one that the cache looks at
 	kept        message.Response // one that is stored
@@ -117,7 +120,7 @@ func (g *Group) Init(ring *accesslog.Ring) {
 	g.Buffers.Growth.State = g.Memory
 	g.texts.init()
 	g.verdict.Loop = g.ID
-	g.lines.ring = ring
+	g.lines.writer.Ring = ring
 	g.lines.timer.Owner = logFlusher{g}
 	g.trialTimer.Owner = trialClock{g}
 	g.traceTimer.Owner = traceFlusher{g}
@@ -175,7 +178,7 @@ func (g *Group) Waiting() int64 { return g.waiting.Load() }
 
 // FlushLog hands over the lines and spans that wait for others.
 func (g *Group) FlushLog() {
-	g.lines.ring.Flush()
+	g.lines.writer.Ring.Flush()
 	g.Traces.Flush()
 }
 

@@ -4,7 +4,6 @@ import (
 	"net/netip"
 	"time"
 
-	"github.com/skeinlb/skein/config"
 	"github.com/skeinlb/skein/engine/accesslog"
 	"github.com/skeinlb/skein/engine/internal/message"
 	"github.com/skeinlb/skein/engine/loop"
@@ -17,88 +16,56 @@ const logFlush = 100 * time.Millisecond
 // cacheServer is in the place of a server's name in lines about answers from the cache, as in HAProxy's.
 const cacheServer = "<CACHE>"
 
-// firstField is the first of a record's parts that is a field: after method, target, host and the headers.
-const firstField = 3 + accesslog.MaxHeaders
-
-// firstResponseHeader is the first of a record's parts that is a header of the response.
-const firstResponseHeader = firstField + accesslog.MaxFields
-
-// maxCompiledLogs bounds the logs whose fields a loop keeps compiled, former ones included.
-const maxCompiledLogs = 2048
-
 // lines is a loop's part of the access log.
 type lines struct {
-	ring  *accesslog.Ring
-	entry accesslog.Entry
+	writer plan.LogWriter
 	timer loop.Timer // set while the block that is being filled has lines
 	zero  int64      // the wall clock's time, in ns since 1970, at which the loop's time was 0
 	due   int64      // when to look at the wall clock again
-
-	fields map[*accesslog.Settings]*plan.LogFields // at most maxCompiledLogs
 }
 
 // logFlusher hands over what the timer was set for.
 type logFlusher struct{ g *Group }
 
 // Expired hands the lines to the writer.
-func (f logFlusher) Expired() { f.g.lines.ring.Flush() }
+func (f logFlusher) Expired() { f.g.lines.writer.Ring.Flush() }
 
-// noteRequest keeps what the access log will say of a request, whose head will be gone by then: method, target, host and the headers that
-// lines show, one after the other in a buffer on loan. `skein tail` uses the first three too.
+// noteRequest keeps what the logs and `skein tail` need of a request, whose head will be gone by then.
 func (x *Exchange) noteRequest(q *message.Request) {
-	r := &x.rec
-	if r.log == nil && !x.g.Tail.Followed() {
+	r, t := &x.rec, &x.g.texts
+	if r.logs == nil && !x.g.Tail.Followed() {
 		return
 	}
-	most := min(len(q.Method), accesslog.MaxMethod) + min(len(q.Target), accesslog.MaxTarget) + min(len(q.Host), accesslog.MaxHost)
-	var headers []string
-	if r.log != nil {
-		headers = r.log.Headers
-		most += (len(headers)+len(r.log.ResponseHeaders))*accesslog.MaxHeader + len(r.log.Fields)*accesslog.MaxField
+	r.keepsHeaders, t.note = r.logs != nil && r.logs.ReadsHeaders, t.note[:0]
+	if r.hasFields() {
+		x.beginTexts()
+		t.note = r.logs.Values.Note(t.note, q, &t.asked, &x.g.verdict.Scratch)
 	}
-	r.text = x.g.Buffers.Get(most)
+	x.keepRequest(q, t.note)
+}
+
+// noteConnection is noteRequest for a session, or for a request that could not be read.
+func (x *Exchange) noteConnection() {
+	if t, none := &x.g.texts, &x.g.values.noRequest; x.rec.hasFields() {
+		x.beginTexts()
+		t.asked.Scheme = ""
+		t.note = x.rec.logs.Values.Note(t.note[:0], none, &t.asked, x.describeConnection())
+		x.keepRequest(none, t.note)
+	}
+}
+
+func (x *Exchange) keepRequest(q *message.Request, note []byte) {
+	r := &x.rec
+	most := min(len(q.Method), accesslog.MaxMethod) + min(len(q.Target), accesslog.MaxTarget) + min(len(q.Host), accesslog.MaxHost)
+	r.text = x.g.Buffers.Get(most + len(note))
 	r.keep(0, q.Method, accesslog.MaxMethod)
 	r.keep(1, q.Target, accesslog.MaxTarget)
 	r.keep(2, q.Host, accesslog.MaxHost)
-	for i, name := range headers {
-		r.keep(3+i, q.Header(name), accesslog.MaxHeader)
-	}
-	if r.hasFields() {
-		x.noteFields(q)
-	}
+	r.text = append(r.text, note...)
 }
 
-// noteResponse keeps the headers of the final response that the log shows. noteRequest has left
-// room for them.
-func (r *record) noteResponse(p *message.Response) {
-	if r.log == nil || r.text == nil {
-		return
-	}
-	for i, name := range r.log.ResponseHeaders {
-		r.keep(firstResponseHeader+i, p.Header(name), accesslog.MaxHeader)
-	}
-}
-
-func (r *record) hasFields() bool { return r.log != nil && len(r.log.Fields) > 0 }
-
-// noteFields keeps the texts of the log's fields.
-func (x *Exchange) noteFields(q *message.Request) {
-	r, l, t := &x.rec, &x.g.lines, &x.g.texts
-	fields := l.fields[r.log]
-	if fields == nil {
-		if l.fields == nil || len(l.fields) == maxCompiledLogs {
-			l.fields = map[*accesslog.Settings]*plan.LogFields{}
-		}
-		fields = plan.CompileLogFields(r.log.Fields)
-		l.fields[r.log] = fields
-	}
-	x.beginTexts()
-	t.note = fields.Values.Note(t.note[:0], q, &t.asked, &x.g.verdict.Scratch)
-	for i, text := range fields.Texts {
-		t.lines = text.Append(t.lines[:0], t.note)
-		r.keep(firstField+i, t.lines, accesslog.MaxField)
-	}
-}
+// hasFields reports whether the logs need a note of the request.
+func (r *record) hasFields() bool { return r.logs != nil && r.logs.Values != nil }
 
 // keep adds one part to the text; a nil one is told from an empty one.
 func (r *record) keep(i int, v []byte, most int) {
@@ -131,11 +98,32 @@ func (g *Group) wall(now int64) int64 {
 	return l.zero
 }
 
-// log adds the exchange's line to the access log. Nothing that the entry points to is looked at later.
+// log adds the exchange's lines to the access logs.
 func (x *Exchange) log(now int64) {
-	g, r := x.g, &x.rec
-	l := &g.lines
-	e := &l.entry
+	r, l := &x.rec, &x.g.lines
+	if r.text == nil {
+		x.noteConnection()
+	}
+	from := x.source()
+	e := from.describe()
+	if r.logs.CountsOthers {
+		x.countOthers(e)
+	}
+	note := r.text[len(e.Method)+len(e.Target)+len(e.Host):]
+	if l.writer.Write(r.logs, e, note, from) {
+		x.g.Loop.SetTimer(&l.timer, now+int64(logFlush))
+	}
+	r.logs = nil
+}
+
+// describe fills in e with what is known of the exchange now.
+func (x *Exchange) describe(e *accesslog.Entry) {
+	g, r, now := x.g, &x.rec, x.g.Loop.Now()
+	e.TLSVersion, e.TLSCipher = x.TLSVersion, x.TLSCipher
+	e.ServerAddress, e.ServerSocket, e.DryRun = netip.AddrPort{}, "", ""
+	if r.dryRun != nil {
+		e.DryRun = r.dryRun.Name
+	}
 	e.Start, e.Client, e.TCP, e.TLS = g.wall(now)+r.first, netip.AddrPortFrom(x.addr, x.Peer.Port()), x.session, x.TLS
 	if e.Peer = x.Peer.Addr(); e.Peer == x.addr {
 		e.Peer = netip.Addr{}
@@ -158,8 +146,8 @@ func (x *Exchange) log(now int64) {
 	if x.Backend() != nil {
 		e.Backend, e.Queue = x.Backend().Name, r.queued
 	}
-	if x.Attempt.server() != nil {
-		e.Server = x.Attempt.server().Name
+	if s := x.Attempt.server(); s != nil {
+		e.Server, e.ServerAddress, e.ServerSocket = s.Name, x.Front.AddressOf(s, x.Port), s.Socket
 	} else if x.filters.cache.hasAnswered() {
 		e.Server = cacheServer
 	}
@@ -175,27 +163,10 @@ func (x *Exchange) log(now int64) {
 	if r.text != nil {
 		text := r.text
 		e.Method, e.Target, e.Host = r.part(0, &text), r.part(1, &text), r.part(2, &text)
-		for i := range r.log.Headers {
-			e.Headers[i] = r.part(3+i, &text)
-		}
-		for i := range r.log.Fields {
-			e.Fields[i] = r.part(firstField+i, &text)
-		}
-		for i := range r.log.ResponseHeaders {
-			e.ResponseHeaders[i] = r.part(firstResponseHeader+i, &text)
-		}
-	} else {
+	}
+	if x.action == nil { // There was no request, or it could not be read.
 		e.Request = -1
-		clear(e.Headers[:]) // else they are the last one's
-		clear(e.ResponseHeaders[:])
 	}
-	if r.log.Format == config.LogHAProxy {
-		x.countOthers(e)
-	}
-	if l.ring.Append(r.log, e) {
-		g.Loop.SetTimer(&l.timer, now+int64(logFlush))
-	}
-	r.log = nil
 }
 
 // countOthers adds what HAProxy's lines say of everybody else: connections of the process and of the frontend, exchanges of the

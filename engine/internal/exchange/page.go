@@ -23,7 +23,7 @@ type answer struct {
 
 // answerHere answers the exchange with a whole response of our own. The server's, if there is one under way, is not wanted any more. stays says that
 // the body is not in the scratch.
-func (x *Exchange) answerHere(p *message.Response, edits *message.Edits, body []byte, stays bool) {
+func (x *Exchange) answerHere(p *message.Response, edits *plan.Action, body []byte, stays bool) {
 	x.detach(Closed)
 	x.own.body, x.own.stays = body, stays
 	x.to = &x.own
@@ -36,8 +36,8 @@ func (x *Exchange) answerHere(p *message.Response, edits *message.Edits, body []
 		p, cookie = &own, x.Access.addTo(&own, nil)
 	}
 	bodiless := message.Bodiless(p)
-	x.rec.noteResponse(p)
-	if !x.from.Head(p, edits, cookie, !bodiless) {
+	x.noteResponse(p)
+	if !x.from.Head(p, x.g.editor.Edits(edits, p, false, x.note, x.source()), cookie, !bodiless) {
 		return
 	}
 	if bodiless {
@@ -190,7 +190,7 @@ func (x *Exchange) errorPage(e errorPage) {
 		return
 	}
 	if p := x.pages().PageFor(status, false); p != nil {
-		x.show(p, e, x.ownEdits(status))
+		x.show(p, e, x.ownEdits())
 		return
 	}
 	reason := http.StatusText(status)
@@ -222,7 +222,7 @@ func (x *Exchange) errorPage(e errorPage) {
 		message.Add(p, e.name, e.value)
 	}
 	g.body = b
-	x.answerHere(p, x.ownEdits(status), b, false)
+	x.answerHere(p, x.ownEdits(), b, false)
 }
 
 // pages is what has the pages for x: the route, once there is one.
@@ -233,13 +233,11 @@ func (x *Exchange) pages() *plan.Action {
 	return x.action
 }
 
-// ownEdits returns the response_headers that apply to an error or a redirect of skein itself.
-func (x *Exchange) ownEdits(status int) *message.Edits {
-	return x.edits(x.pages().AlwaysEdits(status))
-}
+// ownEdits returns the action whose response_headers apply to an error or a redirect of skein itself.
+func (x *Exchange) ownEdits() *plan.Action { return x.pages().OwnErrors() }
 
 // show answers with an operator's page in the place of an error page, or of a server's answer.
-func (x *Exchange) show(p *plan.Page, e errorPage, edits *message.Edits) {
+func (x *Exchange) show(p *plan.Page, e errorPage, edits *plan.Action) {
 	g, status := x.g, e.status
 	made, room := p.Make(status, x.note, g.body)
 	g.body = room
@@ -270,13 +268,13 @@ func (x *Exchange) reply(r *plan.Reply) {
 func (x *Exchange) replyNow(r *plan.Reply) {
 	if r.Error {
 		if p := x.action.PageFor(r.Status, false); p != nil {
-			x.show(p, errorPage{status: r.Status}, x.edits(x.action.ResponseEdits(r.Status)))
+			x.show(p, errorPage{status: r.Status}, x.action)
 			return
 		}
 	}
-	var edits *message.Edits // r has them, but where they are others for each request
-	if own, lines := x.action.ResponseEdits(r.Status); lines != nil || r.Varies() {
-		edits = x.edits(own, lines)
+	var edits *plan.Action // r has the edits, unless they differ between requests.
+	if x.action.EditsEachReply() || r.Varies() {
+		edits = x.action
 	}
 	if !r.Varies() {
 		x.answerHere(r.Head(x.head), edits, r.Body, true)

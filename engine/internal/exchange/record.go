@@ -1,7 +1,6 @@
 package exchange
 
 import (
-	"github.com/skeinlb/skein/engine/accesslog"
 	"github.com/skeinlb/skein/engine/plan"
 	"github.com/skeinlb/skein/internal/outcome"
 )
@@ -42,10 +41,15 @@ type record struct {
 	path       [outcome.MaxPath]byte
 
 	// For the access log.
-	log   *accesslog.Settings // in force when it began; nil: not logged
-	text  []byte              // parts of the request; on loan
-	parts [firstResponseHeader + accesslog.MaxHeaders]uint16
+	logs  *plan.Logs // nil: it is not logged.
+	text  []byte     // Method, target and host, followed by the note for the logs; on loan.
+	parts [3]uint16
 	ahead uint32 // clients in the queue when it was entered
+
+	// For conditions and texts at the end.
+	headers []byte // Those of the response, one in a line; on loan.
+	keepsHeaders bool
+	dryRun *plan.Limit // It would have refused the request.
 
 	// Of this loop; nil before the exchange has one.
 	backend, server *plan.Counters
@@ -59,7 +63,7 @@ func (x *Exchange) open(first int64) {
 	r := &x.rec
 	r.open = true
 	if x.Front.Log {
-		r.log = x.g.lines.ring.Settings()
+		r.logs = x.Front.LogsOf(nil)
 	}
 	r.first, r.ready = first, x.g.Loop.Now()
 	if x.Backend() != nil {
@@ -116,7 +120,7 @@ func (x *Exchange) Conclude() {
 		return
 	}
 	r.open = false
-	x.Access.noteStatus(int(r.status))
+	x.Access.countAtEnd()
 	if r.sampled != 0 {
 		x.g.finishSample(r, x.session, x.expectsErrors())
 	}
@@ -140,12 +144,16 @@ func (x *Exchange) Conclude() {
 	if x.g.Tail.Followed() {
 		x.g.publishTail(x, now)
 	}
-	if r.log != nil {
+	if r.logs != nil {
 		x.log(now)
 	}
 	if r.text != nil {
 		x.g.Buffers.Put(r.text)
 		r.text = nil
+	}
+	if r.headers != nil {
+		x.g.Buffers.Put(r.headers)
+		r.headers = nil
 	}
 	if x.trace != nil {
 		x.trace.end()

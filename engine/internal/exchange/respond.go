@@ -28,7 +28,7 @@ func (x *Exchange) Respond(p *message.Response, more bool) bool {
 		if page := x.action.PageFor(p.Status, x.Backend().Files == nil); page != nil { // what files answer is our own
 			x.rec.server.Status[min(p.Status/100, 5)].Inc()
 			x.Body.Forget()
-			x.show(page, errorPage{status: p.Status}, x.edits(x.action.ResponseEdits(p.Status)))
+			x.show(page, errorPage{status: p.Status}, x.action)
 			return false
 		}
 	}
@@ -98,8 +98,8 @@ func (x *Exchange) give(p *message.Response, cookie []byte, more bool) bool {
 		p.Length = -1 // It was there for the compressor.
 	}
 	cookie = x.Access.addTo(p, cookie)
-	x.rec.noteResponse(p)
-	if !x.from.Head(p, x.edits(x.action.ResponseEdits(p.Status)), cookie, more) {
+	x.noteResponse(p)
+	if !x.from.Head(p, x.g.editor.Edits(x.action, p, true, x.note, x.source()), cookie, more) {
 		return false
 	}
 	x.forgetNote()

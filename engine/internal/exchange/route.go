@@ -3,7 +3,6 @@ package exchange
 import (
 	"cmp"
 	"net/http"
-	"net/netip"
 
 	"github.com/skeinlb/skein/engine/internal/message"
 	"github.com/skeinlb/skein/engine/plan"
@@ -27,9 +26,9 @@ func (x *Exchange) Begin(q *message.Request, first int64, n int) {
 	x.Body.begin(q, v.MaxBody)
 	x.Attempt.aim(v.Backend, v.Action.Priority)
 	x.open(first)
-	x.rec.log = nil
+	x.rec.logs, x.g.limited.Sent = nil, path
 	if v.Logged {
-		x.rec.log = x.g.lines.ring.SettingsOf(v.Site)
+		x.rec.logs = x.Front.LogsOf(v.Site)
 	}
 	x.Took(n)
 	x.noteRequest(q)
@@ -43,7 +42,7 @@ func (x *Exchange) Begin(q *message.Request, first int64, n int) {
 	case v.Reason == admission.NeedsTLS:
 		message.Answer(&x.g.page, v.Status, http.StatusText(v.Status), 0, x.head)
 		message.Add(&x.g.page, location, v.Location)
-		x.answerHere(&x.g.page, x.ownEdits(v.Status), nil, true)
+		x.answerHere(&x.g.page, x.ownEdits(), nil, true)
 	case v.Reason == admission.BodyTooLarge:
 		x.Page(v.Status, plan.BodyTooLarge, message.OK)
 	case v.Backend != nil && x.g.lacksMemory(x):
@@ -64,12 +63,10 @@ func (x *Exchange) connection() *admission.Connection {
 	c := &x.g.connection
 	*c = admission.Connection{
 		Peer: x.Peer.Addr(), Port: x.Port, ProxiedPort: x.ProxiedPort, TLS: x.TLS, QUIC: x.Major == 3, SNI: x.SNI,
-		Certificate: x.Certificate, Challenges: x.g.Challenges, Splitter: &x.Attempt,
+		Certificate: x.Certificate, Challenges: x.g.Challenges, Splitter: &x.Attempt, Source: x.source(),
 	}
 	if x.Front.UsesDestination {
-		if side, ok := x.Asker().(interface{ Destination() netip.Addr }); ok {
-			c.Destination = side.Destination()
-		}
+		c.Destination = c.Source.Destination()
 	}
 	return c
 }
@@ -151,13 +148,20 @@ func (x *Exchange) BeginSession() {
 	x.session = true
 	x.rec.sampled = x.g.SampleConnection(x.Front, x.Port, x.Peer.Addr(), x.SNI)
 	x.Body.Skipped()
+	if x.Front.Passages != nil {
+		x.Front = x.Front.ForSession(x.addr, x.describeConnection())
+	}
 	if !x.Access.admitsSession() {
 		return
 	}
 	x.Attempt.aim(x.Front.Backend, x.Front.Priority)
 	x.stats().Requests.Inc()
 	x.open(x.g.Loop.Now())
+	x.noteConnection()
 	if x.Backend() == nil {
+		if x.Front.Passages != nil {
+			x.Fail(plan.NoRoute) // The first reason counts.
+		}
 		x.Fail(plan.NoServer)
 		x.cut(Reset)
 		return

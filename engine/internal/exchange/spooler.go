@@ -1,6 +1,7 @@
 package exchange
 
 import (
+	"bytes"
 	"time"
 
 	"github.com/skeinlb/skein/engine/internal/message"
@@ -8,25 +9,24 @@ import (
 	"github.com/skeinlb/skein/engine/plan"
 )
 
-// maxSpooledResponse bounds the part of one response that waits in a file. It is nginx's default.
-const maxSpooledResponse = 1 << 30
-
 // newSpool returns a spool that gives x a turn whenever its file has done something.
-func (x *Exchange) newSpool(limit int64) *spool.Spool {
+func (x *Exchange) newSpool(kind *spool.Kind) *spool.Spool {
 	l, serial := x.g.Loop, x.serial
-	return spool.New(limit, func(f func()) {
+	return spool.New(kind, func(f func()) {
 		for !l.Post(f) && !l.Ended() {
 			time.Sleep(time.Millisecond) // The mailbox is full.
 		}
 	}, func() { x.Run(serial) })
 }
 
-// spooler stands before a client of a FastCGI server. It takes the response as fast as the server
-// writes it, so that a slow client does not occupy one of the server's few processes.
+// spooler stands before a client. It takes the response as fast as the server writes it, so that a
+// slow client does not occupy one of the server's few workers.
 type spooler struct {
 	Client // It stays when the exchange is over, as a compressor's does.
 
 	x        *Exchange
+	wanted   bool         // The head permits spooling.
+	trailers []byte       // They have come unannounced, and follow the queue.
 	active   bool         // The response is spooled.
 	queue    *spool.Spool // nil: The client has taken everything so far.
 	promised bool         // The client waits for a piece in the same call.
@@ -36,7 +36,7 @@ type spooler struct {
 
 // begin stands before the client, which has the head.
 func (s *spooler) begin(hasBody, more bool) bool {
-	if x := s.x; hasBody && x.Backend().FastCGI != nil && !x.Own() {
+	if x := s.x; hasBody && s.wanted {
 		*s = spooler{Client: x.from, x: x, active: true, promised: more}
 		x.from = s
 	}
@@ -44,7 +44,21 @@ func (s *spooler) begin(hasBody, more bool) bool {
 }
 
 func (s *spooler) request(*message.Request) {}
-func (s *spooler) head(*message.Response)   {}
+
+func (s *spooler) head(p *message.Response) {
+	b := s.x.Backend()
+	s.wanted = b.Spools && !s.x.Own() && (b.FastCGI != nil || !isStream(p))
+}
+
+// isStream reports whether the server of p relies on noticing how fast its client reads.
+func isStream(p *message.Response) bool {
+	begins := func(name, prefix string) bool {
+		v := p.Header(name)
+		return len(v) >= len(prefix) && bytes.EqualFold(v[:len(prefix)], []byte(prefix))
+	}
+	live := begins("content-type", "application/grpc") || begins("content-type", "text/event-stream") || begins("content-type", "multipart/x-mixed-replace")
+	return live || begins("x-accel-buffering", "no") || p.Header("trailer") != nil
+}
 
 func (s *spooler) waits() bool { return s.queue != nil && s.queue.Len() > 0 }
 
@@ -74,9 +88,10 @@ func (s *spooler) Write(p Piece) bool {
 		return s.Client.Write(p)
 	}
 	if s.queue == nil {
-		s.queue = s.x.newSpool(maxSpooledResponse)
+		s.queue = s.x.newSpool(spool.Responses)
 	}
 	s.queue.Write(p.Data)
+	s.trailers = append(s.trailers, p.Trailers...)
 	if promised && !s.Client.Write(Piece{}) {
 		return false
 	}
@@ -99,6 +114,9 @@ func (s *spooler) push() bool {
 		}
 		if p.Last = s.ended && !s.waits(); len(p.Data) == 0 && !p.Last {
 			return true
+		}
+		if p.Last {
+			p.Trailers = s.trailers
 		}
 		if s.over = p.Last; !s.Client.Write(p) {
 			return false

@@ -52,7 +52,7 @@ func (x *Exchange) beginTexts() {
 
 // noteValues notes what the texts of x's action want to know of the request. It returns false, with the request refused, when that is too much.
 func (x *Exchange) noteValues(q *message.Request) bool {
-	if !x.rec.hasFields() { // else noteFields has done it
+	if !x.rec.hasFields() { // else noteRequest has done it
 		x.beginTexts()
 	}
 	return x.takeNote(&x.note, x.action.Values, q)

@@ -7,6 +7,7 @@ package spool
 
 import (
 	"errors"
+	"math"
 	"os"
 	"sync/atomic"
 
@@ -16,16 +17,37 @@ import (
 // chunk is how much is collected in memory before it is written, and how much is read at once.
 const chunk = 128 << 10
 
-// onDisk counts the bytes in the files of all spools. They share one file system.
-var onDisk atomic.Int64
+// Kind bounds the files of all spools with one purpose. A full spool fails an upload but only slows
+// a response down, so responses get less, and cannot take the room of uploads.
+type Kind struct {
+	each     int64 // bytes in one file
+	share    int64 // All files take at most 1/share of the space that the file system has for them.
+	inMemory int64 // They take at most so many bytes of a tmpfs.
+	used     atomic.Int64
+}
+
+var (
+	Uploads   = &Kind{each: math.MaxInt64, share: 2, inMemory: math.MaxInt64}
+	Responses = &Kind{each: 1 << 30, share: 4, inMemory: 64 << 20} // 1 GiB is nginx's default.
+)
+
+// permits reports whether the files may grow by so many bytes.
+func (k *Kind) permits(growth int64, fs *unix.Statfs_t) bool {
+	used := k.used.Load()
+	most := (used + int64(fs.Bavail)*int64(fs.Bsize)) / k.share
+	if fs.Type == unix.TMPFS_MAGIC {
+		most = min(most, k.inMemory)
+	}
+	return used+growth <= most
+}
 
 // Spool is the queue. Its bytes are, in order: out[at:], the file from read to written, the chunk
 // that is being written, and in.
 type Spool struct {
 	// Immutable.
-	limit int64
-	post  func(func())
-	wake  func()
+	kind *Kind
+	post func(func())
+	wake func()
 
 	// Owned by the loop.
 	out, in, spare []byte
@@ -43,10 +65,10 @@ type Spool struct {
 	size int64 // of the file
 }
 
-// New returns an empty spool whose file has at most limit bytes. post runs a function on the loop,
+// New returns an empty spool. post runs a function on the loop,
 // from any goroutine. wake is called on the loop when Room or Next may have more.
-func New(limit int64, post func(func()), wake func()) *Spool {
-	return &Spool{limit: limit, post: post, wake: wake}
+func New(kind *Kind, post func(func()), wake func()) *Spool {
+	return &Spool{kind: kind, post: post, wake: wake}
 }
 
 // Len returns the number of bytes in the queue.
@@ -100,7 +122,7 @@ func (s *Spool) work() {
 		if s.busy = true; s.file != nil {
 			go func() { // Freeing a large file takes time.
 				s.file.Close()
-				onDisk.Add(-s.size)
+				s.kind.used.Add(-s.size)
 			}()
 		}
 	case s.wanted && s.read < s.written && s.err == nil:
@@ -154,8 +176,7 @@ func (s *Spool) away(op func() error, done func(error)) {
 
 var errNoSpace = errors.New("the file may not grow")
 
-// writeAt writes to the file, which it creates first. All spools together take at most half of the
-// space that the file system has for them.
+// writeAt writes to the file, which it creates first.
 func (s *Spool) writeAt(b []byte, at int64) error {
 	if s.file == nil {
 		f, err := os.CreateTemp("", "skein-body-")
@@ -167,11 +188,11 @@ func (s *Spool) writeAt(b []byte, at int64) error {
 	}
 	if growth := at + int64(len(b)) - s.size; growth > 0 {
 		var fs unix.Statfs_t
-		if s.size+growth > s.limit || unix.Fstatfs(int(s.file.Fd()), &fs) != nil || onDisk.Load()+2*growth > int64(fs.Bavail)*int64(fs.Bsize) {
+		if s.size+growth > s.kind.each || unix.Fstatfs(int(s.file.Fd()), &fs) != nil || !s.kind.permits(growth, &fs) {
 			return errNoSpace
 		}
 		s.size += growth
-		onDisk.Add(growth)
+		s.kind.used.Add(growth)
 	}
 	_, err := s.file.WriteAt(b, at)
 	return err

@@ -5,6 +5,8 @@ import (
 	"math/rand/v2"
 	"os"
 	"testing"
+
+	"golang.org/x/sys/unix"
 )
 
 // A writer and a reader take random turns. The reader gets exactly what was written, whether the
@@ -18,7 +20,7 @@ func TestBytesLeaveInTheOrderInWhichTheyCame(t *testing.T) {
 			t.Setenv("TMPDIR", dir+"/missing")
 		}
 		rng, mailbox, limit := rand.New(rand.NewPCG(uint64(seed), 0)), make(chan func(), 1), []int64{1 << 30, 300 << 10}[seed%2]
-		s := New(limit, func(f func()) { mailbox <- f }, func() {})
+		s := New(&Kind{each: limit, share: 2, inMemory: limit}, func(f func()) { mailbox <- f }, func() {})
 		var got []byte
 		longest := int64(0)
 		for left := body; len(got) < len(body); {
@@ -45,6 +47,23 @@ func TestBytesLeaveInTheOrderInWhichTheyCame(t *testing.T) {
 		}
 		if names, _ := os.ReadDir(dir); len(names) > 0 {
 			t.Errorf("seed %d: %s is left", seed, names[0].Name())
+		}
+	}
+}
+
+func TestResponsesLeaveRoomForUploadsAndTakeLittleMemory(t *testing.T) {
+	for _, c := range []struct {
+		kind *Kind
+		fs   unix.Statfs_t
+		most int64
+	}{
+		{Uploads, unix.Statfs_t{Type: unix.TMPFS_MAGIC}, 512 << 20},
+		{Responses, unix.Statfs_t{Type: unix.EXT4_SUPER_MAGIC}, 256 << 20},
+		{Responses, unix.Statfs_t{Type: unix.TMPFS_MAGIC}, 64 << 20},
+	} {
+		c.fs.Bavail, c.fs.Bsize = 1<<20, 1<<10
+		if !c.kind.permits(c.most, &c.fs) || c.kind.permits(c.most+1, &c.fs) {
+			t.Errorf("the bound for 1 GiB of type %#x is not %d MiB", c.fs.Type, c.most>>20)
 		}
 	}
 }

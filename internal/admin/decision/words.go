@@ -19,7 +19,8 @@ func (d *Decision) passThrough(p *plan.Plan, f *config.Frontend, c *admission.Co
 	if !c.TLS || passages == nil {
 		return false
 	}
-	i, front := passages.ByName(c.SNI, "h2", "http/1.1")
+	routes := passages.For(c.Peer, &plan.Scratch{Port: c.Port, Destination: c.Destination})
+	i, front := routes.ByName(c.SNI, "h2", "http/1.1")
 	if front == nil {
 		return false
 	}

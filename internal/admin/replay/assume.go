@@ -123,7 +123,7 @@ func (s *side) assumer(c *config.Cond) func(holds, unsure bool) bool {
 		case isGiven(operand):
 			return holdsFor(c, a.given[operand])
 		default:
-			unsure = c.Op == config.HasServers
+			unsure = c.Op == config.HasServers || c.Left.Field == config.FieldVariable
 		}
 		if unsure {
 			return a.result(text, operand, s.old)

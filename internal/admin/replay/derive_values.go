@@ -36,6 +36,8 @@ func (dim *dimension) add(c *config.Cond) {
 	switch c.Op {
 	case config.StartsWith:
 		values = []string{c.Value, c.Value + other}
+	case config.Less, config.AtMost, config.Greater, config.AtLeast:
+		values = []string{"0", c.Value, "1" + c.Value}
 	case config.Matches:
 		dim.doubt = "a regular expression has more cases than were tried"
 		if re, err := syntax.Parse(c.Regex.String(), syntax.Perl); err == nil {

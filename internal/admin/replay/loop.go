@@ -46,9 +46,10 @@ func (s *side) setsCookie(o *outcome) bool {
 	if !reads(o.route, config.FieldCookie, config.FieldHeader) {
 		return false
 	}
-	e := &o.route.ResponseHeaders
-	return slices.ContainsFunc(slices.Concat(e.Set, e.Add), func(h config.Header) bool { return strings.EqualFold(h.Name, "set-cookie") }) ||
-		slices.ContainsFunc(slices.Concat(e.SetText, e.AddText), func(h config.HeaderText) bool { return strings.EqualFold(h.Name, "set-cookie") })
+	return slices.ContainsFunc(o.route.ResponseHeaders.Blocks(), func(e config.HeaderEdits) bool {
+		return slices.ContainsFunc(slices.Concat(e.Set, e.Add), func(h config.Header) bool { return strings.EqualFold(h.Name, "set-cookie") }) ||
+			slices.ContainsFunc(slices.Concat(e.SetText, e.AddText), func(h config.HeaderText) bool { return strings.EqualFold(h.Name, "set-cookie") })
+	})
 }
 
 // follow returns the request that a client sends after the redirect o, and its listener, or nil.

@@ -247,18 +247,23 @@ func (s *side) decide(l *listener, destination netip.Addr, e *sample.Entry) (o o
 		o.refused, o.denied = true, true
 		return o
 	}
+	terminates := true
 	if f.Passages != nil && (l.TLS || f.Mode == config.TCP) {
-		o.unsure = o.unsure || l.alpn
-		if _, passed := f.Passages.ByName(e.SNI); passed != nil {
-			f = passed
+		connection := &plan.Scratch{Sampled: true, SNI: e.SNI, Port: cmp.Or(e.ProxiedPort, e.Port), Destination: destination, Certificate: anyCertificate}
+		routes := f.Passages.For(e.Peer, connection)
+		_, passed := routes.ByName(e.SNI)
+		terminates = passed == nil
+		if terminates {
+			passed = f.ForSession(e.Peer, connection)
 		}
+		f, o.unsure = passed, o.unsure || l.alpn || connection.Unsure
 	}
 	switch {
 	case f.Mode != config.HTTP && f.Backend == nil:
 		o.refused, o.vacant = true, true
 	case f.Mode != config.HTTP:
 		o.backends = []string{f.Backend.Name}
-		o.certificate = f == l.front && l.TLS && f.TLS != nil && f.TLS.Clients.Asks(e.SNI) && !f.TLS.Clients.Optional
+		o.certificate = terminates && l.TLS && f.TLS != nil && f.TLS.Clients.Asks(e.SNI) && !f.TLS.Clients.Optional
 	case !e.Request:
 		o.backends = []string{"of a route"}
 	case s.parse(e):

@@ -54,6 +54,8 @@ const (
 	IndexNames        = 8
 	IgnoredParameters = 64
 	LogHeaders        = 8
+	LogValues         = 128
+	Logs              = 16
 	LogFields         = 8
 	ForwardedLists    = 8
 	ForwardedSticky   = 250_000
@@ -143,6 +145,8 @@ func Table() []Limit {
 		{traffic, "names in ignore_query", IgnoredParameters},
 		{traffic, "headers in the access log", LogHeaders},
 		{traffic, "fields in the access log", LogFields},
+		{traffic, "values in the format of a log", LogValues},
+		{traffic, "logs at the top or in one site", Logs},
 		{traffic, "lists of a frontend that the kernel forwards", ForwardedLists},
 		{traffic, "entries of a sticky table in the kernel", ForwardedSticky},
 		{store, "imported certificates", Certificates},

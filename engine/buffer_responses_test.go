@@ -1,0 +1,53 @@
+package engine_test
+
+import (
+	"bytes"
+	"io"
+	"math/rand/v2"
+	"net/http"
+	"sync/atomic"
+	"testing"
+)
+
+// The body is larger than all buffers of the kernel and of the protocols on its way.
+func TestABufferedResponseFreesItsServerBeforeTheClientReads(t *testing.T) {
+	body := make([]byte, 16<<20)
+	_, _ = rand.NewChaCha8([32]byte{}).Read(body)
+	var finished atomic.Int32
+	server := serveHTTP(t, func(w http.ResponseWriter, q *http.Request) {
+		obliging(w, q)
+		_, _ = w.Write(body) // The test leaves the stream unread.
+		w.Header().Set(http.TrailerPrefix+"Sum", "7")
+		finished.Add(1)
+	})
+	r, _ := startWithTLS(t, "https", `
+		frontend "f" {
+			bind = "127.0.0.1"
+			https = PORT
+			http3 = true
+			certificates = "main"
+			buffer_responses = true
+			servers = "`+server.String()+`"
+		}`)
+	stream, err := r.http2Client(true).Get("https://" + r.addr + "/?content-type=text/event-stream")
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer stream.Body.Close()
+	for version, c := range r.clientsOfEachVersion() {
+		before := finished.Load()
+		p, err := c.Get("https://" + r.addr)
+		if err != nil {
+			t.Fatal(err)
+		}
+		waitFor(t, "the server to finish", func() bool { return finished.Load() > before })
+		got, err := io.ReadAll(p.Body)
+		if err != nil || !bytes.Equal(got, body) || p.Trailer.Get("Sum") != "7" {
+			t.Errorf("%s: %d bytes, trailers %v, error %v", version, len(got), p.Trailer, err)
+		}
+		p.Body.Close()
+	}
+	if finished.Load() > 3 {
+		t.Error("the event stream was buffered")
+	}
+}
