@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"github.com/skeinlb/skein/config"
+	"github.com/skeinlb/skein/engine/internal/files"
 	"github.com/skeinlb/skein/engine/loop"
 	"github.com/skeinlb/skein/engine/plan"
 	"github.com/skeinlb/skein/engine/proxy"
@@ -115,6 +116,7 @@ func (e *Engine) publish(g *change) {
 		e.refresh(b)
 	}
 	e.stir()
+	examineRoots(g.conf)
 	e.access.Configure(g.conf.Log)
 	e.access.ConfigureSites(g.conf)
 	e.traces.Configure(traceSettings(g.conf.Traces))
@@ -152,4 +154,15 @@ func (e *Engine) tellLoops(g *change) error {
 	late, blocked, err := e.openMissing(g.terms)
 	g.opened, g.blocked = append(g.opened, late...), blocked
 	return err
+}
+
+func examineRoots(c *config.Config) {
+	for _, b := range c.Backends {
+		if b.Files != nil {
+			files.Examine(b.Files.Root)
+		}
+		if b.FastCGI != nil {
+			files.Examine(b.FastCGI.Root)
+		}
+	}
 }

@@ -26,14 +26,15 @@ type fileAnswer struct {
 	state     fileState
 
 	// Owned by the loop, or by the goroutine while state is fileAway.
-	files  *config.Files
-	text   []byte // the request; on loan
-	q      h1.Request
-	answer files.Answer
-	found  bool
-	buf    []byte // for what the goroutine reads; on loan
-	have   []byte // of it, what has not been passed on
-	err    error
+	files   *config.Files
+	text    []byte // the request; on loan
+	q       h1.Request
+	answer  files.Answer
+	found   bool
+	closing bool   // The exchange is over, and only the file has to be closed.
+	buf     []byte // for what the goroutine reads; on loan
+	have    []byte // of it, what has not been passed on
+	err     error
 
 	// Immutable.
 	fetch, fetched func()
@@ -294,17 +295,22 @@ func (f *fileAnswer) leave() {
 
 // away finds the file, if it has not been found yet, and reads the next piece of it. It runs in a goroutine.
 func (f *fileAnswer) away() {
+	leave := files.Enter(f.files.Root)
 	files.AsNobody()
-	if !f.found {
+	if !f.found && !f.closing {
 		f.err = f.answer.Find(f.files, &f.q, nil)
 		f.found = f.err == nil
 	}
-	if f.err == nil && f.answer.Left() > 0 {
+	if f.err == nil && !f.closing && f.answer.Left() > 0 {
 		var n int
 		n, f.err = f.answer.Read(f.buf[:exchange.ScratchSize], nil, 0)
 		f.have = f.buf[:n]
 	}
+	if f.closing || f.err != nil {
+		f.answer.Close()
+	}
 	files.AsSelf()
+	leave()
 	for !f.w.loop.Post(f.fetched) {
 		if f.w.loop.Ended() {
 			f.answer.Close()
@@ -369,6 +375,11 @@ func (d *disk) remove(f *fileAnswer) {
 // free gives back all that f holds, and f itself.
 func (f *fileAnswer) free() {
 	w := f.w
+	f.closing = f.answer.Remote()
+	if f.closing {
+		f.ask()
+		return
+	}
 	w.near.Keep(&f.answer)
 	f.answer.Close()
 	for _, b := range [...][]byte{f.text, f.buf} {

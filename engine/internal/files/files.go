@@ -82,6 +82,9 @@ func (a *Answer) Alone() []byte {
 	return a.alone
 }
 
+// Remote reports whether a has a file that only a goroutine may close.
+func (a *Answer) Remote() bool { return a.file.remote }
+
 // Close gives the file back. The answer can be used again.
 func (a *Answer) Close() {
 	a.file.close()
@@ -500,14 +503,18 @@ func (a *Answer) Read(b []byte, m *Memory, now int64) (int, error) {
 			continue
 		}
 		s := &a.body[0]
-		got, err := a.file.read(b[n:min(int64(len(b)), int64(n)+s.End-s.At)], s.At, m, now)
+		wanted := s.End - s.At
+		if wanted == a.whole && a.moment != 0 {
+			wanted++ // See file.read.
+		}
+		got, err := a.file.read(b[n:min(int64(len(b)), int64(n)+wanted)], s.At, m, now)
 		if err == ErrNeedsDisk && n > 0 {
 			return n, nil
 		}
 		if err != nil {
 			return n, err
 		}
-		if !cached {
+		if !cached && !a.file.remote {
 			a.warm = a.file.warm(s.At)
 		}
 		a.took(int64(got))

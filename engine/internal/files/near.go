@@ -26,11 +26,12 @@ func (n *Near) open(name string, links []string) (*root, error) {
 		return &n.root, nil
 	}
 	n.Close()
-	r, err := openRoot(name, true)
-	if err != nil {
-		return nil, err
+	r := root{where: name, unopened: true, moment: n.moment + 1, name: n.name, path: n.path, links: links}
+	if !placeOf(name).Load().direct {
+		if err := r.openNow(); err != nil {
+			return nil, err
+		}
 	}
-	r.moment, r.name, r.links = n.moment+1, n.name, links
 	n.root, n.is = r, true
 	return &n.root, nil
 }
@@ -40,6 +41,6 @@ func (n *Near) Close() {
 	if n.is {
 		n.last.close()
 		n.root.close()
-		*n = Near{root: root{moment: n.moment, name: n.name}}
+		*n = Near{root: root{moment: n.moment, name: n.name, path: n.path}}
 	}
 }

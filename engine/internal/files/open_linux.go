@@ -1,6 +1,7 @@
 package files
 
 import (
+	"bytes"
 	"os"
 	"strings"
 	"syscall"
@@ -19,13 +20,16 @@ type file struct {
 	modified int64 // ns since 1970
 	device   uint64
 	inode    uint64
+	remote   bool // Every call may wait, so only goroutines touch it.
 }
 
 // root is the directory for the time of one request: what its name leads to may be another one for the next.
 type root struct {
-	fd     int
-	where  string
-	moment uint64 // of a Near: which time this is that it is open; 0: it is none's
+	fd       int
+	where    string
+	unopened bool   // It has no fd until a name cannot be opened directly.
+	path     []byte // scratch for that
+	moment   uint64 // of a Near: which time this is that it is open; 0: it is none's
 
 	links    []string // Links may lead into these directories too.
 	byGroup  bool     // See config.Files.GroupReadable.
@@ -35,7 +39,35 @@ type root struct {
 	name []byte // its name
 }
 
-func (r *root) close() { closeFD(r.fd) }
+func (r *root) close() {
+	if !r.unopened {
+		closeFD(r.fd)
+	}
+}
+
+// openNow opens a root that a loop has left unopened.
+func (r *root) openNow() error {
+	if !r.unopened {
+		return nil
+	}
+	opened, err := openRoot(r.where, true)
+	r.fd, r.unopened = opened.fd, err != nil
+	return err
+}
+
+// readOnly does not wait for what is no regular file.
+const readOnly = unix.O_RDONLY | unix.O_NONBLOCK | unix.O_NOCTTY
+
+// openDirectly opens a name by its whole path, which saves three calls for the root. A path without
+// links and without ".." cannot lead out of it.
+func (r *root) openDirectly(name []byte) (fd int, ok bool) {
+	if !r.unopened || bytes.Contains(name, []byte("..")) {
+		return 0, false
+	}
+	r.path = append(append(r.path[:0], r.where...), name...)
+	fd, e := openAt(unix.AT_FDCWD, unsafe.String(unsafe.SliceData(r.path), len(r.path)), readOnly, directly, true)
+	return fd, e == 0
+}
 
 // resolveCached has openat2 fail where it would have to wait (RESOLVE_CACHED of linux/openat2.h, since Linux 5.12).
 const resolveCached = 0x20
@@ -57,20 +89,6 @@ func openAt(dir int, name string, flags, resolve uint64, cached bool) (int, sysc
 	return openat2(cached, dir, &text[0], &how)
 }
 
-// inMemory are the file systems whose directories, once they are known, are looked at without waiting for anybody. Others ask a server.
-func inMemory(fd int) bool {
-	var s unix.Statfs_t
-	if fstatfs(fd, &s) != 0 {
-		return false
-	}
-	switch uint32(s.Type) {
-	case unix.EXT4_SUPER_MAGIC, unix.XFS_SUPER_MAGIC, unix.BTRFS_SUPER_MAGIC, unix.TMPFS_MAGIC, unix.F2FS_SUPER_MAGIC, unix.OVERLAYFS_SUPER_MAGIC,
-		unix.SQUASHFS_MAGIC, unix.EROFS_SUPER_MAGIC_V1:
-		return true
-	}
-	return false
-}
-
 func openRoot(name string, cached bool) (root, error) {
 	fd, e := openAt(unix.AT_FDCWD, name, unix.O_PATH|unix.O_DIRECTORY, 0, cached)
 	r := root{fd: fd, where: name}
@@ -83,10 +101,12 @@ func openRoot(name string, cached bool) (root, error) {
 		return r, ErrNeedsDisk
 	case e == syscall.ENOSYS, e == syscall.EPERM:
 		r.fd = -1 // an old kernel, or a sandbox that does not know the call
-		return r, nil
 	case e != 0:
 		return r, ErrNoRoot
-	case cached && !inMemory(fd):
+	}
+	if !cached {
+		r.examine()
+	} else if p := placeOf(name).Load(); p.locality != localNames || p.device != deviceOf(true, fd) {
 		r.close()
 		return r, ErrNeedsDisk
 	}
@@ -101,7 +121,12 @@ func (r *root) open(name []byte, cached bool) (file, error) {
 		r.last = file{}
 		return f, nil
 	}
-	const flags = unix.O_RDONLY | unix.O_NONBLOCK | unix.O_NOCTTY // what is no file must not keep us
+	if fd, ok := r.openDirectly(name); ok {
+		return r.accept(fd, cached)
+	}
+	if err := r.openNow(); err != nil {
+		return file{}, err
+	}
 	resolve := uint64(unix.RESOLVE_BENEATH | unix.RESOLVE_NO_MAGICLINKS)
 	if cached {
 		resolve |= unix.RESOLVE_NO_XDEV // what is mounted below may have to ask a server
@@ -111,9 +136,9 @@ func (r *root) open(name []byte, cached bool) (file, error) {
 	if r.fd < 0 {
 		fd, e = r.openSlowly(string(name[1:]))
 	} else {
-		fd, e = openAt(r.fd, unsafe.String(unsafe.SliceData(name[1:]), len(name)-1), flags, resolve, cached)
+		fd, e = openAt(r.fd, unsafe.String(unsafe.SliceData(name[1:]), len(name)-1), readOnly, resolve, cached)
 		for turn := 0; !cached && e == syscall.EAGAIN && turn < 8; turn++ { // something was renamed meanwhile
-			fd, e = openAt(r.fd, unsafe.String(unsafe.SliceData(name[1:]), len(name)-1), flags, resolve, cached)
+			fd, e = openAt(r.fd, unsafe.String(unsafe.SliceData(name[1:]), len(name)-1), readOnly, resolve, cached)
 		}
 		if !cached && e == syscall.EAGAIN {
 			fd, e = r.openLeased(string(name[1:]), resolve)
@@ -133,8 +158,14 @@ func (r *root) open(name []byte, cached bool) (file, error) {
 	if e != 0 {
 		return file{}, e
 	}
+	return r.accept(fd, cached)
+}
+
+// accept returns the open file if it may be served, and otherwise closes it.
+func (r *root) accept(fd int, cached bool) (file, error) {
 	f := file{fd: fd, is: true}
 	mode, e := f.look(cached)
+	f.remote = !cached && (e != 0 || localityOf(fd, f.device) == remote)
 	switch kind := mode & unix.S_IFMT; {
 	case e != 0:
 	case kind == unix.S_IFDIR:
@@ -238,6 +269,9 @@ func (f *file) same(cached bool) bool {
 
 // read reads what is there at a place: with m only what is in memory. What it returns was not changed since the file was opened.
 func (f *file) read(b []byte, at int64, m *Memory, now int64) (int, error) {
+	if m != nil && f.remote {
+		return 0, ErrNeedsDisk
+	}
 	into := unix.Iovec{Base: unsafe.SliceData(b)}
 	into.SetLen(len(b))
 	cached, how := m != nil, uintptr(0)
@@ -253,7 +287,8 @@ func (f *file) read(b []byte, at int64, m *Memory, now int64) (int, error) {
 		return 0, ErrNeedsDisk
 	case e != 0:
 		return 0, e
-	case n == 0 || !f.same(cached):
+	case at == 0 && int64(n) == f.size && n < len(b): // One read has got all of it, and its end.
+	case n == 0 || at+int64(n) > f.size || !f.same(cached):
 		return 0, ErrChanged
 	}
 	return n, nil
@@ -266,10 +301,13 @@ func (f *file) close() {
 	if !f.is {
 		return
 	}
-	if f.size >= keepClosing {
+	switch {
+	case f.remote: // A raw call that waits would hold up the garbage collector, and so every loop.
+		_ = syscall.Close(f.fd)
+	case f.size >= keepClosing:
 		fd := f.fd
 		go syscall.Close(fd)
-	} else {
+	default:
 		closeFD(f.fd)
 	}
 	*f = file{}

@@ -47,8 +47,11 @@ func (s *Script) Find(f *config.FastCGI, roots []string, path []byte, here bool,
 func (s *Script) findIn(f *config.FastCGI, dir string, own, certain bool, near *Near) (bool, error) {
 	r, err := (*root)(nil), error(nil)
 	if near != nil {
-		r, err = near.open(dir, nil)
+		if r, err = near.open(dir, nil); err == nil {
+			err = r.openNow()
+		}
 	} else {
+		defer Enter(dir)()
 		var opened root
 		if opened, err = openRoot(dir, false); err == nil {
 			r = &opened
@@ -221,6 +224,9 @@ const (
 // kindOf says what there is under a name that begins with a slash. Links are followed wherever they lead, and who may read it is not asked: the server opens
 // it, as it may.
 func (r *root) kindOf(name []byte, cached bool) (entry, error) {
+	if err := r.openNow(); err != nil {
+		return nothing, err
+	}
 	below := unsafe.String(unsafe.SliceData(name[1:]), len(name)-1)
 	switch {
 	case below == "":

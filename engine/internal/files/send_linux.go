@@ -13,7 +13,7 @@ const sendMost = 256 << 10
 
 // Sends says that what comes next of the body, which is more than a little, can go from the file to a socket without being looked at.
 func (a *Answer) Sends() bool {
-	return len(a.text) == 0 && len(a.body) == 1 && a.body[0].End-a.body[0].At >= sendLeast
+	return !a.file.remote && len(a.text) == 0 && len(a.body) == 1 && a.body[0].End-a.body[0].At >= sendLeast
 }
 
 // sendLeast is the size from which on that is cheaper than to copy.

@@ -34,9 +34,17 @@ func fstat(quick bool, fd int, s *unix.Stat_t) (e syscall.Errno) {
 	return e
 }
 
-func fstatfs(fd int, s *unix.Statfs_t) syscall.Errno {
-	_, _, e := syscall.RawSyscall(unix.SYS_FSTATFS, uintptr(fd), uintptr(unsafe.Pointer(s)), 0)
-	return e
+// deviceOf returns the device of an open file, or 0. Unlike fstat, it asks no server of NFS or FUSE.
+func deviceOf(quick bool, fd int) uint64 {
+	const flags = unix.AT_EMPTY_PATH | unix.AT_STATX_DONT_SYNC
+	var s unix.Statx_t
+	var noName byte
+	if quick {
+		_, _, _ = syscall.RawSyscall6(unix.SYS_STATX, uintptr(fd), uintptr(unsafe.Pointer(&noName)), flags, 0, uintptr(unsafe.Pointer(&s)), 0)
+	} else {
+		_ = unix.Statx(fd, "", flags, 0, &s)
+	}
+	return unix.Mkdev(s.Dev_major, s.Dev_minor)
 }
 
 func preadv2(quick bool, fd int, into *unix.Iovec, at int64, how uintptr) (int, syscall.Errno) {
