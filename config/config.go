@@ -57,8 +57,8 @@ type Config struct {
 
 	levelled []levelledWord
 
-	NamedLogs  []*Log // They are written besides Log.
-	standalone bool   // ParseStandalone has read it.
+	NamedLogs   []*Log      // They are written besides Log.
+	environment Environment // It is nil unless the text needs one.
 }
 
 // Pos is a place in a source file. Line and Column count from 1; Column counts characters.

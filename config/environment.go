@@ -10,15 +10,30 @@ import (
 // Where a secret may stand, env() is one, and is never shown (secret.go). Everywhere else it is a
 // plain text, which only a process without a cluster has.
 
+// Environment looks up the variables for env(), as os.LookupEnv does.
+type Environment func(name string) (value string, set bool)
+
+// ParseStandalone is the function of that name, with env() in any place.
+func (env Environment) ParseStandalone(file string, src []byte) (*Config, Diagnostics) {
+	p := newParser(file, fromFile(src))
+	p.fresh, p.alone, p.environment = true, true, env
+	p.returns()
+	c, found := p.finish()
+	if c != nil && p.wantsEnvironment {
+		c.environment = env
+	}
+	return c, found
+}
+
 // ParseAny reads a file that may be for a cluster or for a single process. It is ParseFile, or
 // ParseStandalone if the file has env() in the place of a plain value.
-func ParseAny(file string, src []byte) (*Config, Diagnostics) {
+func (env Environment) ParseAny(file string, src []byte) (*Config, Diagnostics) {
 	p := newParser(file, fromFile(src))
 	p.fresh = true
 	p.returns()
 	c, found := p.finish()
 	if p.wantsEnvironment {
-		return ParseStandalone(file, src)
+		return env.ParseStandalone(file, src)
 	}
 	return c, found
 }

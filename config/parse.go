@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"cmp"
 	"fmt"
-	"os"
 	"slices"
 	"time"
 	"unicode/utf8"
@@ -47,12 +46,9 @@ func ParseNext(file string, src []byte, stored func() []byte) (*Config, Diagnost
 }
 
 // ParseStandalone is ParseFile for a process without a cluster, which the limits of a cluster's
-// store do not bind. It takes the values of env() from this process.
+// store do not bind.
 func ParseStandalone(file string, src []byte) (*Config, Diagnostics) {
-	p := newParser(file, fromFile(src))
-	p.fresh, p.alone, p.environment, p.config.standalone = true, true, os.LookupEnv, true
-	p.returns()
-	return p.finish()
+	return Environment(nil).ParseStandalone(file, src)
 }
 
 // Parse reads a text that a cluster has taken. What was taken once is taken for ever, and means the same: mistakes that only later versions

@@ -57,7 +57,7 @@ func TestEnvIsATextOrANumberWithoutACluster(t *testing.T) {
 	if c, _ := ParseFile("edge.hcl", text); c != nil {
 		t.Error("a cluster would take the text")
 	}
-	c, found := ParseAny("edge.hcl", text)
+	c, found := Environment(os.LookupEnv).ParseAny("edge.hcl", text)
 	if c == nil {
 		t.Fatal(found)
 	}
@@ -70,7 +70,7 @@ func TestEnvIsATextOrANumberWithoutACluster(t *testing.T) {
 	if want := `127.0.0.1:8001 192.0.2.1:8001 [{A hidden} {B b}] [{A env("TOKEN")} {B b}]`; got != want {
 		t.Errorf("got %s, want %s", got, want)
 	}
-	if c, _ := ParseStandalone("edge.hcl", fmt.Appendf(nil, inLog, `format = env("UNSET")`)); c != nil {
+	if c, _ := Environment(os.LookupEnv).ParseStandalone("edge.hcl", fmt.Appendf(nil, inLog, `format = env("UNSET")`)); c != nil {
 		t.Error("an unset variable without a default is accepted")
 	}
 }
@@ -81,7 +81,7 @@ func FuzzLog(f *testing.F) {
 	f.Add(`!one_of(status, [401, "403"])`, `"{\"a\": ${replace(target, "a", "b")}}"`)
 	f.Fuzz(func(t *testing.T, when, format string) {
 		read := func(when, format string) *Log {
-			c, _ := ParseStandalone("edge.hcl", fmt.Appendf(nil, inLog, "when = "+when+"\nformat = "+format))
+			c, _ := Environment(os.LookupEnv).ParseStandalone("edge.hcl", fmt.Appendf(nil, inLog, "when = "+when+"\nformat = "+format))
 			if c == nil || c.Log.When == nil || c.Log.Line == nil {
 				return nil
 			}

@@ -4,7 +4,6 @@ import (
 	"encoding/base64"
 	"errors"
 	"fmt"
-	"os"
 	"slices"
 	"strings"
 
@@ -34,10 +33,7 @@ func (c *Config) Fill(value func(SecretUse) (string, error)) (*Config, error) {
 		return c, nil
 	}
 	p := newParser(c.Secrets[0].Pos.File, c.Text)
-	p.value = value
-	if c.standalone {
-		p.environment = os.LookupEnv
-	}
+	p.value, p.environment = value, c.environment
 	filled := p.run()
 	switch {
 	case p.unfit != nil:

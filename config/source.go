@@ -46,8 +46,8 @@ type source struct {
 
 	levelled []levelledWord // The text uses these words, which older nodes cannot read.
 
-	environment      func(name string) (string, bool) // nil: env() works only for secrets.
-	wantsEnvironment bool                             // The text has env() in another place.
+	environment      Environment // nil: env() works only for secrets.
+	wantsEnvironment bool        // The text has env() in another place.
 
 	stored bool // A cluster has accepted the text, so no newer limit applies to it.
 

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"net/http"
 	"net/netip"
+	"os"
 	"slices"
 	"strings"
 
@@ -87,7 +88,7 @@ func (c *cli) configOf(cmd *cobra.Command, file string) (*config.Config, error) 
 			return nil, err
 		}
 	}
-	parse := config.ParseAny
+	parse := config.Environment(os.LookupEnv).ParseAny
 	if file == "" {
 		parse = config.Parse
 	}

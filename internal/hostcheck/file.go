@@ -16,7 +16,7 @@ import (
 func (c Checker) File(ctx context.Context, name string, text []byte, isNode bool) *Report {
 	r := &Report{}
 	if !isNode {
-		r.Config, r.Found = config.ParseAny(name, text)
+		r.Config, r.Found = config.Environment(os.LookupEnv).ParseAny(name, text)
 	}
 	if conf := r.Config; conf != nil {
 		paths := c.unusablePaths(ctx, name, text, nil, conf)

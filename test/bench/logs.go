@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"regexp"
 	"slices"
+	"strings"
 )
 
 // withoutLogs returns the proxies' configurations with the access logs switched off.
@@ -18,6 +19,16 @@ func withoutLogs() map[string]map[string]string {
 	return all
 }
 
+// withOwnFormat gives skein a format with as many values as that of nginx has.
+func withOwnFormat() map[string]map[string]string {
+	const format = `"${client}:${client_port} [${time_local}] ${port} ${server.address} ` +
+		`${total_seconds}/${connect_seconds}/${response_seconds}/${total_seconds} ` +
+		`${status} ${bytes_out} ${bytes_in}/${retries} \"${request_line}\""`
+	all := files()
+	all["skein"]["skein.hcl"] = strings.Replace(all["skein"]["skein.hcl"], `"haproxy"`, format, 1)
+	return all
+}
+
 // runLogs measures small requests with and without access logs. A line costs each proxy another
 // share of its time, so the ratios differ.
 func runLogs(s *stage, o options, m *machine) error {
@@ -25,7 +36,7 @@ func runLogs(s *stage, o options, m *machine) error {
 	var others []float64
 	t.add("| case | access log | CPU us of skein | skein to HAProxy | nginx to HAProxy | skein to nginx |\n")
 	t.add("|---|---|---|---|---|---|\n")
-	for _, to := range []setting{{name: "on", files: files()}, {name: "off", files: withoutLogs()}} {
+	for _, to := range []setting{{name: "on", files: files()}, {name: "own format", files: withOwnFormat()}, {name: "off", files: withoutLogs()}} {
 		to.threads, to.needs = 1, needed
 		if err := s.set(to); err != nil {
 			return err

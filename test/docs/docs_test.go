@@ -90,7 +90,7 @@ func TestConfigurationsAreRight(t *testing.T) {
 			default:
 				continue
 			case "hcl", "hcl bad":
-				_, diags = config.ParseAny(p.path, []byte(b.body))
+				_, diags = config.Environment(os.LookupEnv).ParseAny(p.path, []byte(b.body))
 			case "hcl node":
 				_, diags = config.ParseNode(p.path, []byte(b.body))
 			case "hcl in frontend":

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"io"
 	"net"
+	"net/http"
 	"net/netip"
 	"os"
 	"path/filepath"
@@ -234,4 +235,57 @@ func TestAChangeOfAVIPKeepsItUp(t *testing.T) {
 			s.active()
 		}
 	}
+}
+
+// Only one thread of the agent stands still, so its guard gives the VIP up by itself.
+func TestAStalledLoopCostsNoConnection(t *testing.T) {
+	s := newPauseStage(t, pauseSetup{nodes: 2, top: longGrace})
+	n := s.active()
+	s.connect(20)
+	thaw, err := n.Agent().FreezeLoop()
+	s.must(err)
+	for _, c := range s.conns {
+		c.Send(1)
+	}
+	s.takenOver(n)
+	for _, c := range s.conns {
+		c.Send(1)
+	}
+	s.must(thaw())
+	s.intact("a stalled loop")
+}
+
+func TestABanByWrongPasswordsHoldsAcrossAFailover(t *testing.T) {
+	s := newPauseStage(t, pauseSetup{nodes: 2, top: `
+limit "guesses" {
+  when = status == 401 && present(header["authorization"])
+  rate = "5/10m"
+  ban  = "1h"
+}
+site ":8080" {
+  limit = "guesses"
+  respond { status = 401 }
+}
+`})
+	client := http.Client{Transport: &http.Transport{DialContext: s.client.Dial, DisableKeepAlives: true}, Timeout: patience}
+	status := func(login string) int {
+		p, err := client.Get(fmt.Sprintf("http://%s%v:8080/", login, vip))
+		s.must(err)
+		s.must(p.Body.Close())
+		return p.StatusCode
+	}
+	for i := range 6 {
+		if i == 3 {
+			s.pauseActive()
+			s.active()
+		}
+		if got := status("ann:wrong@"); got != http.StatusUnauthorized {
+			t.Fatalf("guess %d got %d", i+1, got)
+		}
+	}
+	banned := func() bool { return status("") == http.StatusTooManyRequests }
+	s.until("a ban by the counts of both nodes", banned)
+	s.pauseActive()
+	s.active()
+	s.until("the ban on the other node", banned)
 }

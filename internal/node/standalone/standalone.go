@@ -157,7 +157,7 @@ func (s *Server) Reload() (config.Diagnostics, error) {
 	if err != nil {
 		return nil, fmt.Errorf("read the configuration: %w", err)
 	}
-	c, diags := config.ParseStandalone(s.file, text)
+	c, diags := config.Environment(os.LookupEnv).ParseStandalone(s.file, text)
 	if c != nil {
 		diags = append(diags, decision.RunTests(c, decision.Runtime{})...)
 	}
