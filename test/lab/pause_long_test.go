@@ -106,3 +106,24 @@ func TestAPairFailsOverWhileItsGuardsDiffer(t *testing.T) {
 	s.pauseActive()
 	s.intact("a pause with two new guards")
 }
+
+// With the default timers, a loop stalls once, or again and again for longer than the grace period.
+func TestALoopThatReturnsWithinTheGraceKeepsItsConnections(t *testing.T) {
+	alone(t)
+	s := newPauseStage(t, pauseSetup{nodes: 2})
+	for times, length := range map[int]time.Duration{1: 2500 * time.Millisecond, 7: 700 * time.Millisecond} {
+		n := s.active()
+		s.connect(20)
+		for range times {
+			thaw, err := n.Agent().FreezeLoop()
+			s.must(err)
+			for _, c := range s.conns {
+				c.Send(1)
+			}
+			time.Sleep(length)
+			s.must(thaw())
+			time.Sleep(5 * time.Millisecond)
+		}
+		s.intact("stalls of " + length.String())
+	}
+}
