@@ -7,13 +7,33 @@ export CGO_ENABLED = 0
 
 .PHONY: help build generate package release vulnerabilities manual package-test month container-test ansible-test kernel-test test test-full test-long mutants check race lint fuzz sim lab lab-compare chaos soak bench bench-servers bench-scale pgo greedy attack conform testssl cache-tests import-compare sticky demo doctor vagrant-files vagrant-test
 help: ## this list
-	@awk -F ':.*## ' '/^[a-z-]+:.*## /{printf "  make %-13s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
+	@awk -F ':.*## ' '/^##@ /{printf "\n%s:\n", substr($$0, 5)} /^[a-z-]+:.*## /{printf "  make %-15s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
+
+##@ Build and try
 
 build: ## bin/skein, one static binary
 	$(GO) build -trimpath -ldflags '$(LDFLAGS)' -o $(BIN) ./cmd/skein
 
+demo: ## three nodes, one VIP and a holder that dies, on this machine, in under a minute
+	@scripts/build-quick
+	$(BIN) demo
+
+doctor: build ## what this machine has of what skein and its tests need
+	scripts/doctor
+
 generate: ## compile the eBPF programs into the committed objects; needs clang 19
 	scripts/generate
+
+manual: ## dist/manual: the pages of docs/ and the API's reference as a website, for a browser without a network
+	$(GO) run ./internal/manual
+
+##@ Check a change
+
+check: ## the inner loop: lint and unit tests of what has changed on this branch, or since the commit BASE
+	scripts/check $(BASE)
+
+lint: ## gofmt, golangci-lint, apidiff
+	scripts/lint
 
 test: ## unit tests, simulations, and a failover of real nodes; takes minutes, and installs nothing
 	scripts/test quick
@@ -21,47 +41,16 @@ test: ## unit tests, simulations, and a failover of real nodes; takes minutes, a
 test-full: ## also the whole lab, the manual, other programs, the browser, limits and long property runs; as root it installs what it needs
 	scripts/test full
 
-test-long: ## test-full with more seeds, the tests with the build tag long, the race detector, and kernel-test; PART=NAME runs a part
-	scripts/test long $(PART)
-
 mutants: ## which of N (20) one-line bugs the tests catch, in the lines changed since the commit BASE (SEED, PATHS)
 	scripts/mutants $(PATHS)
 
-package: ## dist/*.deb and *.rpm for amd64 and arm64; then: apt install ./dist/skein_*_amd64.deb
-	scripts/package
+##@ Longer tests
 
-release: ## dist/release: archives, packages, checksums and an apt repository, signed with the GnuPG key KEY
-	scripts/release
-
-vulnerabilities: ## govulncheck: known vulnerabilities of the modules and of Go that the binary reaches
-	$(GO) run golang.org/x/vuln/cmd/govulncheck@v1.10.0 ./cmd/skein
-
-manual: ## dist/manual: the pages of docs/ and the API's reference as a website, for a browser without a network
-	$(GO) run ./internal/manual
-
-package-test: ## two bare hosts install the package, become a pair, lose a node, are upgraded and remove it; needs root
-	scripts/package-test
-
-month: ## two hosts with the package live through a month's events in 20 minutes, judged by their clients and messages (SEED); needs root
-	scripts/month
-
-container-test: ## the image and the static pod under podman, through an upload, a reload and failovers; needs root
-	scripts/container-test
-
-ansible-test: ## the Ansible role sets up bare hosts, and rebuilds each under traffic; needs root
-	scripts/ansible-test
-
-kernel-test: ## nftables rules and eBPF programs under Linux 6.1, and a pair under 5.10, in an emulated machine
-	scripts/kernel-test
-
-check: ## the inner loop: lint and unit tests of what has changed on this branch, or since the commit BASE
-	scripts/check $(BASE)
+test-long: ## test-full with more seeds, the tests with the build tag long, the race detector, and kernel-test; PART=NAME runs a part
+	scripts/test long $(PART)
 
 race: ## the unit tests and simulations under the race detector
 	CGO_ENABLED=1 $(GO) test -race -timeout 20m ./...
-
-lint: ## gofmt, golangci-lint, apidiff
-	scripts/lint
 
 fuzz: ## every fuzz target for FUZZTIME (10s)
 	scripts/fuzz
@@ -72,32 +61,14 @@ sim: ## ten thousand schedules of faults in virtual time, and broken rules that 
 lab: build ## clusters with real peers (nginx, PostgreSQL, wrk), 1,000 configuration changes under load; writes test/lab/results/
 	scripts/lab
 
-lab-compare: build ## every fault 20 times, beside keepalived + haproxy; on a quiet machine (CONTENDERS, SCENARIOS, RUNS, COMPARE); hours
-	scripts/lab-compare $(if $(CONTENDERS),-contenders "$(CONTENDERS)") $(if $(SCENARIOS),-scenarios "$(SCENARIOS)") $(if $(RUNS),-runs $(RUNS)) $(COMPARE)
-
 chaos: build ## random faults on a cluster under load for CHAOS_FOR (30m); writes test/chaos/results/
 	scripts/chaos
 
 soak: build ## everything at once through a cluster that changes every second, for SOAK_FOR (1h): nothing fails, nothing grows
 	scripts/soak
 
-bench: build ## against HAProxy and nginx in the same run, on a quiet machine; writes test/bench/results/; see docs/reference/performance.md
-	scripts/bench $(BENCH)
-	$(if $(BENCH),,scripts/bench -udp)
-	$(if $(BENCH),,scripts/bench -pair 10m)
-	$(if $(BENCH),,scripts/bench -daily -rounds 5)
-	$(if $(BENCH),,scripts/bench -lines -rounds 3)
-
-bench-servers: build ## servers that crash, freeze or lose power, behind skein, HAProxy, nginx and Caddy; writes test/bench/results/servers.md
-	scripts/packages nginx-light haproxy caddy
-	$(GO) run ./test/bench/servers $(or $(BENCH),-o test/bench/results/servers.md)
-
-bench-scale: build ## the same over 1 to 8,192 connections, 1 to 10,000 routes, 1 to 1,000 servers, and all cores
-	scripts/bench -scale -rounds 5 $(BENCH)
-	scripts/bench -cores $(BENCH)
-
-pgo: build ## bin/default.pgo from the benchmark's load, and what a build that it guides gains
-	scripts/pgo $(BENCH)
+month: ## two hosts with the package live through a month's events in 20 minutes, judged by their clients and messages (SEED); needs root
+	scripts/month
 
 greedy: build ## thirteen kinds of greedy clients for a minute each, under 256 MiB and 1 GiB (GREEDY=-lab.together: at once); needs root
 	for memory in 256 1024; do $(GO) test -tags e2e,long -count=1 -v -timeout 0 ./test/lab -run '^TestGreedyClients' \
@@ -123,15 +94,54 @@ import-compare: ## other programs beside skein: the same requests with their fil
 	mkdir -p bin/import-compare
 	$(GO) test -tags e2e -count=1 -v ./test/importer -args -import.results $(CURDIR)/bin/import-compare
 
+##@ Benchmarks and comparisons
+
+bench: build ## against HAProxy and nginx in the same run, on a quiet machine; writes test/bench/results/; see docs/reference/performance.md
+	scripts/bench $(BENCH)
+	$(if $(BENCH),,scripts/bench -udp)
+	$(if $(BENCH),,scripts/bench -pair 10m)
+	$(if $(BENCH),,scripts/bench -daily -rounds 5)
+	$(if $(BENCH),,scripts/bench -lines -rounds 3)
+
+bench-servers: build ## servers that crash, freeze or lose power, behind skein, HAProxy, nginx and Caddy; writes test/bench/results/servers.md
+	scripts/packages nginx-light haproxy caddy
+	$(GO) run ./test/bench/servers $(or $(BENCH),-o test/bench/results/servers.md)
+
+bench-scale: build ## the same over 1 to 8,192 connections, 1 to 10,000 routes, 1 to 1,000 servers, and all cores
+	scripts/bench -scale -rounds 5 $(BENCH)
+	scripts/bench -cores $(BENCH)
+
+lab-compare: build ## every fault 20 times, beside keepalived + haproxy; on a quiet machine (CONTENDERS, SCENARIOS, RUNS, COMPARE); hours
+	scripts/lab-compare $(if $(CONTENDERS),-contenders "$(CONTENDERS)") $(if $(SCENARIOS),-scenarios "$(SCENARIOS)") $(if $(RUNS),-runs $(RUNS)) $(COMPARE)
+
 sticky: ## sticky tables of three nodes at scale; writes test/bench/results/sticky/
 	scripts/bench-sticky
 
-demo: ## three nodes, one VIP and a holder that dies, on this machine, in under a minute
-	@scripts/build-quick
-	$(BIN) demo
+pgo: build ## bin/default.pgo from the benchmark's load, and what a build that it guides gains
+	scripts/pgo $(BENCH)
 
-doctor: build ## what this machine has of what skein and its tests need
-	scripts/doctor
+##@ Packages and releases
+
+package: ## dist/*.deb and *.rpm for amd64 and arm64; then: apt install ./dist/skein_*_amd64.deb
+	scripts/package
+
+release: ## dist/release: archives, packages, checksums and an apt repository, signed with the GnuPG key KEY
+	scripts/release
+
+vulnerabilities: ## govulncheck: known vulnerabilities of the modules and of Go that the binary reaches
+	$(GO) run golang.org/x/vuln/cmd/govulncheck@v1.10.0 ./cmd/skein
+
+package-test: ## two bare hosts install the package, become a pair, lose a node, are upgraded and remove it; needs root
+	scripts/package-test
+
+container-test: ## the image and the static pod under podman, through an upload, a reload and failovers; needs root
+	scripts/container-test
+
+ansible-test: ## the Ansible role sets up bare hosts, and rebuilds each under traffic; needs root
+	scripts/ansible-test
+
+kernel-test: ## nftables rules and eBPF programs under Linux 6.1, and a pair under 5.10, in an emulated machine
+	scripts/kernel-test
 
 vagrant-files: build ## what the lab of virtual machines gets: bin/skein and bin/probe; then: cd vagrant && vagrant up
 	$(GO) build -trimpath -o bin/probe ./test/vagrant/probe
