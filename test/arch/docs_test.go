@@ -13,7 +13,7 @@ import (
 // Pages that say where things stand. What they name in backquotes as a file, a folder or a pattern of files must be there: from the root of the
 // tree, beside the page, or, by its name alone, somewhere below that or in internal/node.
 var pages = []string{"docs/ARCHITECTURE.md", "docs/reference/glossary.md", "vip/DESIGN.md", "state/DESIGN.md", "cluster/DESIGN.md", "engine/DESIGN.md",
-	"cluster/internal/raftnet/DESIGN.md", "internal/DESIGN.md", "internal/node/DESIGN.md"}
+	"cluster/internal/raftnet/DESIGN.md", "internal/DESIGN.md", "internal/node/DESIGN.md", "test/README.md"}
 
 var (
 	quoted = regexp.MustCompile("`([^`\n]+)`")

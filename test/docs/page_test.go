@@ -48,7 +48,7 @@ func pages(t *testing.T) []*page {
 		t.Fatal(err)
 	}
 	var ps []*page
-	for _, path := range append(append([]string{filepath.Join(root, "README.md"), filepath.Join(root, "CHANGELOG.md"), filepath.Join(root, "CONTRIBUTING.md")}, paths...), more...) {
+	for _, path := range append(append([]string{filepath.Join(root, "README.md"), filepath.Join(root, "CHANGELOG.md"), filepath.Join(root, "CONTRIBUTING.md"), filepath.Join(root, "test/README.md")}, paths...), more...) {
 		b, err := os.ReadFile(path)
 		if err != nil {
 			t.Fatal(err)
