@@ -3,8 +3,11 @@
 package docs
 
 import (
+	"fmt"
 	"regexp"
+	"strconv"
 	"strings"
+	"testing"
 )
 
 // masks are what differs from run to run. They are applied to the page and to the output alike, so that pages can show real
@@ -21,8 +24,6 @@ var masks = []struct {
 	{regexp.MustCompile(`just now|SPAN ago`), "AGO"},
 	{regexp.MustCompile(`in the last \d+ \w+ \([\d,]+ sampled\)`), "in the last SAMPLE"},
 	{regexp.MustCompile(`has \d+ % 5xx, up from \d+ %`), "has MORE 5xx"},
-	// A slow disk of the machine is a warning.
-	{regexp.MustCompile(`OK: (everything runs as configured|clients are served; \d+ warnings?)`), "OK"},
 	{regexp.MustCompile(`index \d+`), "index N"},
 	{regexp.MustCompile(`epoch \d+\.\d+`), "epoch N"},
 	{regexp.MustCompile(`lb\d runs it`), "NODE runs it"}, // in the order in which they do
@@ -45,8 +46,32 @@ var demoMasks = []struct {
 	{regexp.MustCompile(`N ms`), "N"},
 }
 
+var warningCount = regexp.MustCompile(`clients are served; (\d+) warnings?`)
+
+// withoutSlowDisks subtracts the warnings about this machine's disk from the first line of a status.
+func withoutSlowDisks(text string) string {
+	return warningCount.ReplaceAllStringFunc(text, func(line string) string {
+		count, _ := strconv.Atoi(warningCount.FindStringSubmatch(line)[1])
+		count -= strings.Count(text, "slow disk: ")
+		if count == 0 {
+			return "everything runs as configured"
+		}
+		return fmt.Sprintf("clients are served; %d warnings", count)
+	})
+}
+
+func TestOnlyWarningsOfSlowDisksAreMasked(t *testing.T) {
+	const slow, other = "\nlb1: slow disk: a Raft log write took 1s", "\nlb1: a certificate expires"
+	for warnings, want := range map[string]bool{"1 warning" + slow: true, "1 warning" + other: false, "2 warnings" + slow + other: false} {
+		if got := fits("OK: everything runs as configured\n...", masked("OK: clients are served; "+warnings, false)); got != want {
+			t.Errorf("%q: got %v, want %v", warnings, got, want)
+		}
+	}
+}
+
 // masked is text in the form in which it is compared.
 func masked(text string, demo bool) string {
+	text = withoutSlowDisks(text)
 	for _, m := range masks {
 		text = m.find.ReplaceAllString(text, m.put)
 	}
