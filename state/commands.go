@@ -109,7 +109,7 @@ func declarations() []declared {
 		declaration[RevokeToken]{
 			kind: 14, level: keysLevel, apply: (*View).revokeToken,
 			past: func(_ transition, c RevokeToken) Past {
-				return Past{At: c.At, By: c.By, What: "cluster: join token " + c.ID + " revoked"}
+				return Past{At: c.At, By: c.By, What: "cluster: join token " + c.ID + " revoked", Access: AccessChange{Token: c.ID}}
 			},
 		},
 		declaration[TakeOver]{
@@ -269,14 +269,15 @@ func declarations() []declared {
 			kind: 90, level: 3, apply: (*View).putUser,
 			effects: Effects{Harmless: true},
 			past: func(_ transition, c PutUser) Past {
-				return Past{At: c.At, By: c.By, What: "user " + c.Name + userWords(c)}
+				access := AccessChange{User: c.Name, Added: c.New, Role: c.Role, Password: c.Hash != ""}
+				return Past{At: c.At, By: c.By, What: "user " + c.Name + userWords(c), Access: access}
 			},
 		},
 		declaration[RemoveUser]{
 			kind: 91, level: 3, apply: (*View).removeUser,
 			effects: Effects{Harmless: true},
 			past: func(_ transition, c RemoveUser) Past {
-				return Past{At: c.At, By: c.By, What: "user " + c.Name + " removed"}
+				return Past{At: c.At, By: c.By, What: "user " + c.Name + " removed", Access: AccessChange{User: c.Name, Removed: true}}
 			},
 		},
 		declaration[EndSession]{
@@ -295,7 +296,7 @@ func declarations() []declared {
 			kind: 94, level: 3, apply: (*View).removeUserToken,
 			effects: Effects{Harmless: true},
 			past: func(_ transition, c RemoveUserToken) Past {
-				return Past{At: c.At, By: c.By, What: "user " + c.User + ": token " + c.ID + " revoked"}
+				return Past{At: c.At, By: c.By, What: "user " + c.User + ": token " + c.ID + " revoked", Access: AccessChange{User: c.User, Token: c.ID}}
 			},
 		},
 		declaration[PutSecret]{

@@ -28,7 +28,8 @@ type Past struct {
 	Why      string `json:",omitempty"`
 	Revision uint64 `json:",omitempty"` // of the configuration, if it is about that
 
-	Map MapChange `json:",omitzero"` // from level 7 on
+	Map    MapChange    `json:",omitzero"` // from level 7 on
+	Access AccessChange `json:",omitzero"` // from level 11 on; read it with AccessChange
 }
 
 // Unconfirmed says that a revision is taken back unless somebody confirms it: who has cut himself off with it cannot.
@@ -75,6 +76,9 @@ func (v *View) remember(before *View, cmd Command) {
 	p := a.complete(declarationOf(cmd).pastOf(transition{before: before, after: v, annotated: annotated}, cmd))
 	if p.What == "" {
 		return
+	}
+	if v.Level() < accessChangeLevel {
+		p.Access = AccessChange{}
 	}
 	p.Index, p.At = v.Index, p.At.UTC()
 	v.History = appendMost(v.History, p, mostHistory)

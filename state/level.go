@@ -37,7 +37,7 @@ import (
 //	   NoteJoinSecret; the state keeps the sums of former texts
 //	9  configurations with failover_after or connection_grace
 //	10 configurations with words that 0.7.0 lacks, such as group_readable
-//	11 configurations with words that 0.8.0 lacks
+//	11 configurations with words that 0.8.0 lacks; the history keeps Past.Access
 const Level = 11
 
 // localLevel has brought the local authority.

@@ -167,9 +167,11 @@ func (b *branch) changes() changes {
 		value := b.Inventory.Values[p.Index]
 		same := func(o state.Past) bool { return o.What == p.What && o.Revision == p.Revision }
 		adopted := func(o state.Past) bool { return same(o) && b.automatic(o.By) }
-		repeated := func(o state.Past) bool { return same(o) && b.peer.Inventory.Values[o.Index] == value }
+		repeated := func(o state.Past) bool {
+			return same(o) && sameAccess(o, p) && b.peer.Inventory.Values[o.Index] == value
+		}
 		switch i := slices.IndexFunc(unmatched, repeated); {
-		case slices.ContainsFunc(b.peer.entries, adopted):
+		case slices.ContainsFunc(b.peer.entries, adopted), b.peer.hasAdopted(p.Access):
 		case i < 0:
 			c.others = append(c.others, p)
 		default:
@@ -180,6 +182,24 @@ func (b *branch) changes() changes {
 		}
 	}
 	return c
+}
+
+// sameAccess tells a role from a role with a password, which have the same text. Entries from below
+// level 11 count as the same, because older versions must choose the same winner.
+func sameAccess(p, q state.Past) bool {
+	var unstored state.AccessChange
+	return p.Access == q.Access || p.Access == unstored || q.Access == unstored
+}
+
+// hasAdopted reports whether the branch has taken over a role and a password that its peer has set
+// with one command. It adopts them one by one, so no single entry equals that of the peer.
+func (b *branch) hasAdopted(c state.AccessChange) bool {
+	hasRole := func(u state.User) bool { return u.Name == c.User && u.Role == c.Role }
+	takesPassword := func(p state.Past) bool {
+		own, _ := p.AccessChange()
+		return b.automatic(p.By) && own.User == c.User && own.Password
+	}
+	return c.Password && !c.Added && slices.ContainsFunc(b.Inventory.Users, hasRole) && slices.ContainsFunc(b.entries, takesPassword)
 }
 
 // isRevision distinguishes the entry of a configuration from that of its confirmation.

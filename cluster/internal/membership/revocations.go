@@ -21,7 +21,8 @@ func Revocations(winner, loser *Side) (commands []state.Command) {
 	for _, own := range w.Inventory.Users {
 		i := slices.IndexFunc(l.Inventory.Users, func(u state.User) bool { return u.Name == own.Name })
 		removal := state.RemoveUser{Name: own.Name}
-		created, removed := w.created(own), l.applied(own, removal)
+		created := w.created(own)
+		removed := l.last(func(c state.AccessChange) bool { return c.User == own.Name && c.Removed })
 		if i < 0 {
 			if l.compareTimes(removed, created) > 0 || l.truncated() && created.IsZero() {
 				commands = append(commands, removal)
@@ -33,7 +34,7 @@ func Revocations(winner, loser *Side) (commands []state.Command) {
 		for _, t := range own.Tokens {
 			_, kept := theirs.Token(t.ID)
 			revocation := state.RemoveUserToken{User: own.Name, ID: t.ID}
-			mayBeRevoked := l.truncated() || !removed.IsZero() || !l.applied(own, revocation).IsZero()
+			mayBeRevoked := l.truncated() || !removed.IsZero() || l.revoked(own.Name, t.ID)
 			if !kept && mayBeRevoked && !hasTime(w.entries, t.At) {
 				commands = append(commands, revocation)
 			}
@@ -41,8 +42,7 @@ func Revocations(winner, loser *Side) (commands []state.Command) {
 	}
 	for _, id := range w.Inventory.JoinTokens {
 		revocation := state.RevokeToken{ID: id}
-		revoked := l.lastEntry(state.View{Tokens: []state.Token{{ID: id}}}, revocation)
-		if !slices.Contains(l.Inventory.JoinTokens, id) && (l.truncated() || !revoked.IsZero()) {
+		if !slices.Contains(l.Inventory.JoinTokens, id) && (l.truncated() || l.revoked("", id)) {
 			commands = append(commands, revocation)
 		}
 	}
@@ -56,8 +56,8 @@ func (b *branch) restrictions(own, theirs state.User) (commands []state.Command)
 	}
 	onlyPeer := !b.edited(own, theirs)
 	if !theirs.Role.Covers(own.Role) {
-		lowering := state.PutUser{Name: own.Name, Role: theirs.Role}
-		setByPeer := !b.peer.applied(own, lowering).IsZero() || !b.peer.created(own).IsZero()
+		lowers := func(c state.AccessChange) bool { return c.User == own.Name && c.Role == theirs.Role }
+		setByPeer := !b.peer.last(lowers).IsZero() || !b.peer.created(own).IsZero()
 		if onlyPeer || setByPeer || b.peer.truncated() {
 			commands = append(commands, state.PutUser{Name: own.Name, Role: theirs.Role, At: b.Now})
 		}
@@ -79,9 +79,9 @@ const lockedHash = "$2a$10$.....................................................
 func (b *branch) newerPassword(own, theirs state.User) string {
 	order := cmp.Or(
 		b.compareTimes(b.passwordSet(own), b.peer.passwordSet(theirs)),
-		compareBools(b.truncated(), b.peer.truncated()), // Only such a side can have set it unseen.
+		compareBools(b.mayHidePassword(own), b.peer.mayHidePassword(theirs)),
 	)
-	if order == 0 && own.Role != theirs.Role {
+	if order == 0 && b.passwordSet(own).IsZero() {
 		return lockedHash // The later edit may have changed only the role, and kept a revoked password.
 	}
 	if cmp.Or(order, b.compareTimes(own.At, theirs.At)) < 0 {
@@ -102,39 +102,30 @@ func hasTime(entries []state.Past, at time.Time) bool {
 
 // created returns when the branch has added a user of that name, or the zero time.
 func (b *branch) created(u state.User) time.Time {
-	var additions []state.Command
-	for _, role := range state.UserRoles() {
-		additions = append(additions, state.PutUser{Name: u.Name, New: true, Role: role, Hash: u.Hash})
-	}
-	return b.lastEntry(state.View{}, additions...)
+	return b.last(func(c state.AccessChange) bool { return c.User == u.Name && c.Added })
 }
 
 func (b *branch) passwordSet(u state.User) time.Time {
-	times := []time.Time{b.created(u), b.applied(u, state.PutUser{Name: u.Name, Hash: u.Hash})}
-	return slices.MaxFunc(times, time.Time.Compare)
+	return b.last(func(c state.AccessChange) bool { return c.User == u.Name && c.Password })
 }
 
-// applied returns when the branch has applied such a command to a user, or the zero time.
-func (b *branch) applied(u state.User, cmd state.Command) time.Time {
-	return b.lastEntry(state.View{Users: []state.User{u}}, cmd)
+// mayHidePassword reports whether the branch may have set a password that passwordSet misses.
+func (b *branch) mayHidePassword(u state.User) bool {
+	return b.truncated() || slices.ContainsFunc(b.entries, func(p state.Past) bool {
+		c, complete := p.AccessChange()
+		return c.User == u.Name && !complete
+	})
 }
 
-// lastEntry returns the time of the branch's last entry that equals what one of the commands would
-// record in a state. So only package state knows the form of entries.
-func (b *branch) lastEntry(before state.View, commands ...state.Command) time.Time {
-	before.Cluster.Level = state.Level
-	var records []string
-	for _, cmd := range commands {
-		if put, is := cmd.(state.PutUser); is {
-			put.Key = []byte("required, but not recorded")
-			cmd = put
-		}
-		if after, err := before.Preview(cmd); err == nil {
-			records = append(records, after.History[0].What)
-		}
-	}
+// revoked reports whether the branch has revoked a token. A join token has no user.
+func (b *branch) revoked(user, id string) bool {
+	return !b.last(func(c state.AccessChange) bool { return c.User == user && c.Token == id }).IsZero()
+}
+
+// last returns the time of the branch's last change of access that matches, or the zero time.
+func (b *branch) last(matches func(state.AccessChange) bool) time.Time {
 	for _, p := range slices.Backward(b.entries) {
-		if slices.Contains(records, p.What) {
+		if c, _ := p.AccessChange(); matches(c) {
 			return p.At
 		}
 	}

@@ -35,14 +35,12 @@ func asOf070(s *Side) *Side {
 }
 
 func TestBothSidesAgreeOnTheWinner(t *testing.T) {
+	t.Parallel()
 	counterpart := map[Verdict]Verdict{
 		VerdictKeep: VerdictFollow, VerdictFollow: VerdictKeep, VerdictTakeOver: VerdictYield, VerdictYield: VerdictTakeOver,
 	}
 	starts := []string{"", "auto", "typed", "damage"}
 	for size := 2; size <= len(names); size++ {
-		if testing.Short() && size != 3 {
-			continue
-		}
 		actions := []string{"", "v2", "ban", "expel"}
 		if size == 2 {
 			actions = []string{"", "v1", "v2", "undo", "ban", "remove"}
@@ -79,13 +77,11 @@ func grants(first, v *state.View) [5]bool {
 }
 
 func TestNoRevokedAccessReturns(t *testing.T) {
+	t.Parallel()
 	base := newStory(2)
 	all := func(node int, start string) map[string]*state.View {
-		actions := []string{"", "remove", "revoke", "password", "viewer", "admin", "uninvite", "v2"}
+		actions := []string{"", "remove", "revoke", "password", "reset", "viewer", "admin", "uninvite", "v2"}
 		views := branches(base, node, []string{start}, actions, "")
-		if testing.Short() {
-			actions = []string{"remove", "password", "viewer"}
-		}
 		for _, action := range actions { // The history forgets the action.
 			maps.Copy(views, branches(base, node, []string{start + " " + action}, []string{""}, "flood"))
 		}
@@ -110,6 +106,22 @@ func TestNoRevokedAccessReturns(t *testing.T) {
 				if want := grants(first, viewA)[i] && grants(first, viewB)[i]; got != want {
 					t.Errorf("%q and %q: grant %d is %v on %s", stepsA, stepsB, i, got, names[winner])
 				}
+			}
+		}
+	}
+}
+
+// Both sides demote a user, and only one replaces her password with the same command. Below level
+// 11 their entries look alike, so neither password is safe.
+func TestAPasswordThatWasReplacedWithTheRoleStaysReplaced(t *testing.T) {
+	for level, want := range map[int]string{state.Level: "of " + names[0], 10: lockedHash} {
+		for _, deployment := range []string{"a:v2", "b:v2"} {
+			s := newStory(2)
+			s.views[0].Cluster.Level, s.views[1].Cluster.Level = level, level
+			s.tell("b:auto a:reset b:viewer " + deployment)
+			winner, _, err := s.reunite()
+			if eve, _ := s.views[winner].User("eve"); err != nil || eve.Hash != want {
+				t.Errorf("level %d, %s: got %q, %v, want %q", level, deployment, eve.Hash, err, want)
 			}
 		}
 	}

@@ -87,6 +87,8 @@ func (s *story) do(node int, action string) {
 		run(state.RemoveUser{Name: "eve"})
 	case "password":
 		run(state.PutUser{Name: "eve", Hash: "of " + names[node], At: at})
+	case "reset": // One command demotes the user, and replaces the password.
+		run(state.PutUser{Name: "eve", Role: state.Viewer, Hash: "of " + names[node], At: at})
 	case "viewer", "admin":
 		run(state.PutUser{Name: "eve", Role: state.UserRole(action), At: at})
 	case "token", "token2":
