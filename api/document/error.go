@@ -38,6 +38,7 @@ type Error struct {
 	Outages     []string     `json:"outages,omitempty"` // outage: what would stop working
 	Effect      *Effect      `json:"effect,omitempty"`  // outage: what a strict change would do to recent traffic
 	Forming     bool         `json:"forming,omitempty"` // no_quorum: the host waits to join or create its cluster
+	Cause       string       `json:"cause,omitempty"`   // conflict: why no new process was started
 }
 
 // Errorf returns an Error with a formatted message. hint is the next step, and may be empty.

@@ -1,6 +1,9 @@
 package document
 
-import "time"
+import (
+	"fmt"
+	"time"
+)
 
 // UpgradeRequest asks for another process in the place of a node's agent: of the binary that lies
 // at its path. A zero DrainSeconds is five minutes.
@@ -53,5 +56,7 @@ type FailedUpgrade struct {
 
 // UpgradeRefused returns the error for an upgrade that was not begun, and has changed nothing.
 func UpgradeRefused(hint string, err error) error {
-	return Errorf(CodeConflict, hint, "not upgraded, and nothing has changed: %v", err)
+	refused := Errorf(CodeConflict, hint, "not upgraded, and nothing has changed: %v", err)
+	refused.Cause = fmt.Sprint(err)
+	return refused
 }

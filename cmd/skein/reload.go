@@ -22,8 +22,8 @@ A changed configuration is applied to the whole cluster, with the checks of "ske
 A few settings of node.hcl need a new process, as in "skein node upgrade". That comes last, after all else is applied.
 The command names them, and asks if there are TCP sessions. It never changes the version.
 
-It exits with 1 if a file is refused, and with 2 if a port or program of node.hcl stays unusable, or if the agent would not
-start again.`,
+It exits with 1 if a file is refused, and with 2 if the change has left a serving backend without servers, if a port or program
+of node.hcl stays unusable, or if the agent would not start again.`,
 		Args: func(cmd *cobra.Command, given []string) error {
 			if len(given) > 0 && given[0] != "" {
 				return term.Usagef("`skein apply "+given[0]+"` changes the cluster's configuration; `skein reload` reads only node.hcl and the files that it names",
@@ -57,7 +57,17 @@ func (c *cli) reloadHost(ctx context.Context, yes bool) error {
 		return err
 	}
 	c.warnOfOwnPaths(ctx)
-	return cmp.Or(done.Unfinished, c.reportFiles(ctx, files), c.reportUnusableSettings(ctx))
+	return cmp.Or(done.Unfinished, c.reportFiles(ctx, files), c.reportLostBackends(done.LostBackends), c.reportUnusableSettings(ctx))
+}
+
+// reportLostBackends fails a reload whose change has taken backends down.
+func (c *cli) reportLostBackends(names []string) error {
+	if len(names) == 0 {
+		return nil
+	}
+	c.Complain("the configuration is applied, but has left no usable server in backend "+term.Clean(term.List(names)),
+		"`skein server list` shows why. Correct the file and reload, or run `skein rollback`")
+	return term.Silent(term.ExitDifference)
 }
 
 // reportUnusableSettings prints the settings of node.hcl that the host cannot carry out, and

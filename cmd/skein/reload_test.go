@@ -153,3 +153,14 @@ func TestAWrongNodeFileIsNamedAndMakesNoSecondCluster(t *testing.T) {
 		}
 	}
 }
+
+func TestAReloadQuotesTheAgentsCauseAsItIs(t *testing.T) {
+	for fault, want := range map[string]string{"unready": "not reloaded, and nothing has changed", "breaks": "lb1 was not reloaded with v1.0.0"} {
+		synctest.Test(t, func(t *testing.T) {
+			w := &world{t: t}
+			w.change("nodes lb1")
+			w.change(fault + " lb1 the kernel is not upgraded")
+			w.says("skein reload", want, "the kernel is not upgraded", "exit 1")
+		})
+	}
+}

@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"os"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/skeinlb/skein/api/document"
@@ -27,6 +26,9 @@ type Reloaded struct {
 	Process    *document.Successor // It has read node.hcl.
 	Files      []document.FileResult
 	Unfinished error // why a setting still waits for a new process
+
+	// LostBackends served before, and the new configuration has left them without a server.
+	LostBackends []string
 }
 
 // Reload applies the files first, so that they do not depend on a new process. It returns neither a
@@ -40,12 +42,17 @@ func (c *Cluster) Reload(ctx context.Context, yes bool) (*Reloaded, error) {
 	if err != nil {
 		return nil, err
 	}
+	served := c.servingBackends(ctx)
 	files, err := c.reloadFiles(ctx)
 	if err != nil {
 		return nil, err
 	}
+	var lost []string
+	for _, f := range files {
+		lost = append(lost, c.lostBackends(ctx, served, f)...)
+	}
 	replaced, unfinished := c.finishReload(ctx, waiting, yes)
-	return &Reloaded{Process: cmp.Or(replaced, next), Files: files, Unfinished: unfinished}, nil
+	return &Reloaded{Process: cmp.Or(replaced, next), Files: files, LostBackends: lost, Unfinished: unfinished}, nil
 }
 
 // reloadFiles has the agent read the files that node.hcl names. An older agent has none.
@@ -174,21 +181,9 @@ func (c *Cluster) reloadByProcess(ctx context.Context, why string, yes bool) (*d
 			return nil, err
 		}
 	}
-	return c.replaceProcess(ctx, own.Name)
-}
-
-// replaceProcess replaces the process of a node that is reloadable. To the agent that is an
-// upgrade, so the words of an error are changed here.
-func (c *Cluster) replaceProcess(ctx context.Context, node string) (*document.Successor, error) {
-	next, err := c.upgradeNode(ctx, node, reloadDrain, false)
-	words := strings.NewReplacer("not upgraded to", "not reloaded with", "not upgraded", "not reloaded", "skein node upgrade "+node, "skein reload")
-	var own *advice.Error
-	var agents *document.Error
-	switch {
-	case errors.As(err, &own):
-		own.What, own.Hint = words.Replace(own.What), words.Replace(own.Hint)
-	case errors.As(err, &agents):
-		agents.Message, agents.Hint = words.Replace(agents.Message), words.Replace(agents.Hint)
+	next, err := c.replaceProcess(ctx, own.Name, replacement{drain: reloadDrain, verb: "reloaded with", command: "skein reload"})
+	if refused, ok := errors.AsType[*document.Error](err); ok && refused.Cause != "" {
+		return nil, document.Errorf(refused.Code, refused.Hint, "not reloaded, and nothing has changed: %s", refused.Cause)
 	}
 	return next, err
 }

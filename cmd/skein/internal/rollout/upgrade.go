@@ -22,12 +22,25 @@ const (
 
 // UpgradeNode replaces the agent of one node by its installed version.
 func (c *Cluster) UpgradeNode(ctx context.Context, name string, drain time.Duration) (*document.Successor, error) {
-	return c.upgradeNode(ctx, name, drain, true)
+	how := upgradeOf(name, drain)
+	how.warns = true
+	return c.replaceProcess(ctx, name, how)
 }
 
-// upgradeNode upgrades a node and waits until the new process has taken over and serves all that
-// the former one served. alone reports that it is no step of a cluster's upgrade.
-func (c *Cluster) upgradeNode(ctx context.Context, name string, drain time.Duration, alone bool) (*document.Successor, error) {
+// replacement describes a change of process. An upgrade and a reload take the same steps.
+type replacement struct {
+	drain   time.Duration
+	verb    string // as in "lb1 was not upgraded to v2"
+	command string // It tries again.
+	warns   bool   // The operator has not seen the consequences yet.
+}
+
+func upgradeOf(node string, drain time.Duration) replacement {
+	return replacement{drain: drain, verb: "upgraded to", command: "skein node upgrade " + node}
+}
+
+// replaceProcess starts a new agent on a node, and waits until it has taken over every listener.
+func (c *Cluster) replaceProcess(ctx context.Context, name string, how replacement) (*document.Successor, error) {
 	waiting := c.Progress("waiting for the new process on " + name + " to take over")
 	defer waiting.Stop()
 	ask, cancel := context.WithTimeout(ctx, 30*time.Second)
@@ -35,14 +48,14 @@ func (c *Cluster) upgradeNode(ctx context.Context, name string, drain time.Durat
 	var before *document.NodeReport
 	if s, err := c.Agent.Status(ask); err == nil { // where it cannot be asked, the upgrade itself says why
 		before = reportOf(s, name)
-		if before != nil && alone {
-			c.warnOfSessions(before, drain)
+		if before != nil && how.warns {
+			c.warnOfSessions(before, how.drain)
 		}
-		if lastBelowLevel(s, name) && alone {
+		if lastBelowLevel(s, name) && how.warns {
 			c.Notef("This is the last node on the previous version. Afterwards you cannot downgrade, because the cluster's feature level rises.")
 		}
 	}
-	next, err := c.Agent.UpgradeNode(ask, name, document.UpgradeRequest{DrainSeconds: drain.Seconds()})
+	next, err := c.Agent.UpgradeNode(ask, name, document.UpgradeRequest{DrainSeconds: how.drain.Seconds()})
 	if err != nil {
 		return nil, err
 	}
@@ -51,12 +64,12 @@ func (c *Cluster) upgradeNode(ctx context.Context, name string, drain time.Durat
 		c.Notef("no backup was made on %s before: %s", name, term.Clean(next.NoBackup))
 	}
 	err = c.untilNode(ctx, name, "has not been replaced by process "+fmt.Sprint(next.PID), func(_ *document.Status, n *document.NodeStatus) (bool, error) {
-		ok, err := hasTakenOver(n, next.PID)
+		ok, err := how.hasTakenOver(n, next.PID)
 		if !ok {
 			return false, err
 		}
 		if lost := unserved(before, n.Report); len(lost) > 0 && looks > 0 {
-			return false, advice.Errorf("its agent's log has the reason; `skein node upgrade "+name+"` tries again",
+			return false, advice.Errorf("its agent's log has the reason; `"+how.command+"` tries again",
 				"process %d of %s has taken over on %s, but does not listen on %s as the previous one did", next.PID, next.To, name, term.List(lost))
 		}
 		looks++
@@ -67,7 +80,7 @@ func (c *Cluster) upgradeNode(ctx context.Context, name string, drain time.Durat
 
 // hasTakenOver is whether the process pid has taken over on a node, or an error when it never will.
 // The node may still report an attempt before this one that failed.
-func hasTakenOver(n *document.NodeStatus, pid int) (bool, error) {
+func (how replacement) hasTakenOver(n *document.NodeStatus, pid int) (bool, error) {
 	r := n.Report
 	if r == nil {
 		return false, nil
@@ -77,8 +90,8 @@ func hasTakenOver(n *document.NodeStatus, pid int) (bool, error) {
 		if f.Restarted {
 			went = "was restarted, which closed all connections"
 		}
-		return false, advice.Errorf("correct the cause, then `skein node upgrade "+n.Name+"` again",
-			"%s was not upgraded to %s, and %s %s: %s", n.Name, f.Version, r.Version, went, f.Why)
+		return false, advice.Errorf("correct the cause, then `"+how.command+"` again",
+			"%s was not %s %s, and %s %s: %s", n.Name, how.verb, f.Version, r.Version, went, f.Why)
 	}
 	return r.PID == pid, nil
 }

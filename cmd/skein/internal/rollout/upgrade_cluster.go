@@ -57,7 +57,7 @@ func (c *Cluster) Upgrade(ctx context.Context, o UpgradeOptions) (*Upgraded, err
 	for i, n := range todo {
 		begin := time.Now()
 		applied := n.Report.Raft.AppliedIndex
-		next, err := c.upgradeNode(ctx, n.Name, o.Drain, false)
+		next, err := c.replaceProcess(ctx, n.Name, upgradeOf(n.Name, o.Drain))
 		if err == nil {
 			waiting := c.Progress("waiting for " + n.Name + " to become healthy and catch up")
 			err = c.untilNode(ctx, n.Name, "has not become healthy", func(s *document.Status, n *document.NodeStatus) (bool, error) {

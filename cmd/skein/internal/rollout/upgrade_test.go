@@ -28,17 +28,17 @@ func TestFollowed(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			n := &document.NodeStatus{Name: "lb1", Report: &document.NodeReport{PID: c.runs, Program: document.Program{Failed: c.failed}}}
-			if ok, err := hasTakenOver(n, 20); ok != c.want || (err != nil) != c.refused {
+			if ok, err := upgradeOf("lb1", 0).hasTakenOver(n, 20); ok != c.want || (err != nil) != c.refused {
 				t.Errorf("followed: %v, %v, want %v, an error: %v", ok, err, c.want, c.refused)
 			}
 		})
 	}
 	n := &document.NodeStatus{Name: "lb1", Report: &document.NodeReport{PID: 21, Program: document.Program{Failed: failed(20)}}}
 	n.Report.Program.Failed.Restarted = true
-	if _, err := hasTakenOver(n, 20); err == nil || !strings.Contains(err.Error(), "closed all connections") {
+	if _, err := upgradeOf("lb1", 0).hasTakenOver(n, 20); err == nil || !strings.Contains(err.Error(), "closed all connections") {
 		t.Errorf("an agent that had to begin anew: %v", err)
 	}
-	if ok, err := hasTakenOver(&document.NodeStatus{Name: "lb1"}, 20); ok || err != nil {
+	if ok, err := upgradeOf("lb1", 0).hasTakenOver(&document.NodeStatus{Name: "lb1"}, 20); ok || err != nil {
 		t.Errorf("a node that says nothing: %v, %v", ok, err)
 	}
 }
