@@ -5,6 +5,7 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"maps"
 	"net/http"
 	"net/url"
 	"slices"
@@ -167,6 +168,10 @@ func (s *Server) postPlan(w http.ResponseWriter, r *http.Request) error {
 		if role.Covers(state.Administrator) { // Others could make the node send requests anywhere.
 			health.EmptySources = s.emptySources(r.Context(), v, conf)
 			health.UnreadableSources = s.unreadableSources(r.Context(), v, conf)
+			health.MissingNames = s.missingNames(r.Context(), v, conf)
+		}
+		for _, server := range slices.Sorted(maps.Keys(health.MissingNames)) {
+			p.Warnings = append(p.Warnings, document.Diagnostics(config.Diagnostics{health.MissingNames[server]})...)
 		}
 		step := change.Step{Before: v, After: after, Commands: []state.Command{cmd}}
 		p.Notes = append(p.Notes, step.SourceNotes(health)...)

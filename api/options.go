@@ -59,6 +59,9 @@ type Options struct {
 	CheckProviders func(*config.Config) error
 	// EmptySource queries a source of servers once, and returns the cause if it has none.
 	EmptySource func(context.Context, config.Source) string
+	// MissingNames looks up the new DNS names of next, and warns of those that do not exist. The
+	// keys are those of config.ServerObject.
+	MissingNames func(ctx context.Context, active, next *config.Config) map[string]config.Diagnostic
 	// Unreadable reads the new sources of a configuration once, and returns their errors.
 	Unreadable func(context.Context, *config.Config) []error
 	// Profiles returns the profiles that a certificate authority offers.

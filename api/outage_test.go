@@ -301,3 +301,29 @@ func TestAMapOrdersACertificateForEachHost(t *testing.T) {
 		}
 	})
 }
+
+func TestAMistypedNameIsAnOutageOnlyForTheLastServer(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		cluster, _ := guardedCluster(t)
+		o := cluster.Nodes["lb1"].Options()
+		o.MissingNames = func(context.Context, *config.Config, *config.Config) map[string]config.Diagnostic {
+			warning := config.Diagnostic{Severity: config.Warning, Summary: "cannot resolve apq.test"}
+			return map[string]config.Diagnostic{config.ServerObject("shop", "s1"): warning}
+		}
+		s := api.New(o)
+		cluster.Must(t, setConfig(t, cluster, strings.Replace(guardedSite, "192.0.2.1:80", "app.test:80", 1)))
+		typo := strings.Replace(guardedSite, "192.0.2.1:80", "apq.test:80", 1)
+		apply := jsonOf(document.ApplyRequest{Text: typo, BasedOn: new(uint64(2))})
+		if code, got := call(s, "PUT /v1/config", apply); code != 409 || !strings.Contains(got, "get errors: cannot resolve apq.test") {
+			t.Errorf("the last server: %d %s", code, got)
+		}
+
+		cluster.Must(t, state.SetServer{Backend: "shop", Server: "s2", State: state.Enabled})
+		if _, got := call(s, "POST /v1/plan", jsonOf(document.PlanRequest{Text: typo})); strings.Count(got, "cannot resolve") != 1 {
+			t.Errorf("one of two servers: want only the warning in %s", got)
+		}
+		if code, got := call(s, "PUT /v1/config", apply); code != 200 {
+			t.Errorf("one of two servers: %d %s", code, got)
+		}
+	})
+}

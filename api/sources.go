@@ -71,17 +71,25 @@ func (s *Server) unreadableSources(ctx context.Context, v *state.View, c *config
 	return causes
 }
 
+func (s *Server) missingNames(ctx context.Context, v *state.View, c *config.Config) map[string]config.Diagnostic {
+	if s.opts.MissingNames == nil {
+		return nil
+	}
+	return s.opts.MissingNames(ctx, v.Config, c)
+}
+
 // withEmptySources makes the judgement of a change to c know which of its sources give nothing.
 func (s *Server) withEmptySources(ctx context.Context, v *state.View, c *config.Config) context.Context {
 	if forced(ctx) {
 		return ctx
 	}
 	empty, unreadable := s.emptySources(ctx, v, c), s.unreadableSources(ctx, v, c)
-	if len(empty)+len(unreadable) == 0 {
+	missing := s.missingNames(ctx, v, c)
+	if len(empty)+len(unreadable)+len(missing) == 0 {
 		return ctx
 	}
 	h := s.healthFor(ctx)
-	h.EmptySources, h.UnreadableSources = empty, unreadable
+	h.EmptySources, h.UnreadableSources, h.MissingNames = empty, unreadable, missing
 	return withHealth(ctx, h)
 }
 

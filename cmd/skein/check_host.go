@@ -15,7 +15,7 @@ import (
 )
 
 func (c *cli) checker() hostcheck.Checker {
-	return hostcheck.Checker{NodeFile: c.host.File, IsRoot: os.Geteuid() == 0, Service: c.host, Agent: c.node()}
+	return hostcheck.Checker{NodeFile: c.host.File, IsRoot: os.Geteuid() == 0, UsesDNS: c.usesDNS, Service: c.host, Agent: c.node()}
 }
 
 // readHost runs a check of this host's files, and explains why it could not begin.

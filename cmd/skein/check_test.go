@@ -55,5 +55,10 @@ func TestCheckAndPlanReadTheHostsOwnFiles(t *testing.T) {
 		w.change("config edge.hcl")
 		mustWrite(t, "own-edge.hcl", `site "http://a.test:81" { servers = "192.0.2.1:80" }`)
 		w.says("skein check", "would take a service down", "exit 1")
+
+		node(strings.Replace(certificate, "shop.pem", "weak.pem", 1))
+		if named, own := w.run("skein plan own-edge.hcl"), w.run("skein plan"); named != own {
+			t.Errorf("with the host's file:\n%swithout it:\n%s", named, own)
+		}
 	})
 }

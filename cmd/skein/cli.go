@@ -33,6 +33,7 @@ type cli struct {
 	now     func() time.Time
 	version string // of this binary; "": unknown
 	host    service.Host
+	usesDNS bool // It is false in tests, which must not reach the name servers of their machine.
 
 	// Flags of every verb.
 	socket  string

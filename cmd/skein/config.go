@@ -95,7 +95,7 @@ and the agent checks that it could run it. It lists the runtime changes that wou
 what would happen to recent requests, and what the change opens or breaks for any request. With --against it compares two files
 and needs no agent.
 
-Without FILE it shows what "skein reload" would do with the configuration on this host, after the checks of "skein check".
+Without FILE, or with the one that node.hcl names, it shows what "skein reload" would do on this host, after the checks of "skein check".
 
 The exit code is 0 when there is no difference, and 2 when there is one or the current revision is not confirmed yet.`,
 		Args: args("[FILE]"),
@@ -134,15 +134,15 @@ The exit code is 0 when there is no difference, and 2 when there is one or the c
 	return cmd
 }
 
-// makePlan plans this host's files if file is empty.
+// makePlan plans this host's files if file is empty or one of them.
 func (c *cli) makePlan(cmd *cobra.Command, file, against string) (*document.Plan, error) {
 	switch {
 	case file == "" && against != "":
 		return nil, term.Usagef("usage: skein plan FILE --against OLD", "--against needs FILE")
-	case file == "":
-		return c.planHost(cmd)
 	case against != "":
 		return c.planOffline(file, against)
+	case file == "", c.isOwnConfiguration(file):
+		return c.planHost(cmd)
 	}
 	name, conf, _, err := c.parse(file, c.currentText(cmd))
 	if err != nil {
@@ -150,11 +150,13 @@ func (c *cli) makePlan(cmd *cobra.Command, file, against string) (*document.Plan
 	}
 	ctx, cancel := bounded(cmd)
 	defer cancel()
-	p, err := c.node().Plan(ctx, document.PlanRequest{File: name, Text: string(conf.Text)})
-	if n, _ := c.host.Read(); err != nil && c.address == "" && hostcheck.SamePath(file, n.Configuration) {
-		return c.planHost(cmd) // A reload brings the certificates and secrets of node.hcl too.
-	}
-	return p, err
+	return c.node().Plan(ctx, document.PlanRequest{File: name, Text: string(conf.Text)})
+}
+
+// isOwnConfiguration reports whether file is the one that a reload of this host reads.
+func (c *cli) isOwnConfiguration(file string) bool {
+	n, _ := c.host.Read()
+	return c.address == "" && hostcheck.SamePath(file, n.Configuration)
 }
 
 func (c *cli) planOffline(file, against string) (*document.Plan, error) {
@@ -211,7 +213,7 @@ func (c *cli) drawPlan(p *document.Plan, file, against string) {
 	c.drawRuntime(p.Runtime)
 	fmt.Fprintf(c.Out, "\n%s\n", tally(c.bySite(p.Changes)))
 	drawEffect(c.Out, term.Painter(c.Color(c.OutTTY)), p.Effect)
-	if n, _ := c.host.Read(); against == "" && (file == "" || hostcheck.SamePath(file, n.Configuration)) {
+	if against == "" && (file == "" || c.isOwnConfiguration(file)) {
 		fmt.Fprintln(c.Out, "to apply it: skein reload")
 	} else if against == "" && file != "-" {
 		fmt.Fprintf(c.Out, "to apply it: skein apply %s --revision %d\n", file, p.BasedOn)

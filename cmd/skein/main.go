@@ -45,6 +45,7 @@ func runAndExit() {
 	context.AfterFunc(ctx, stop) // a second signal ends what does not end by the first
 	c := newCLI()
 	c.host.Own()
+	c.usesDNS = true
 	code := c.run(ctx, os.Args[1:])
 	stop()
 	os.Exit(code)

@@ -20,7 +20,7 @@ func (c Checker) File(ctx context.Context, name string, text []byte, isNode bool
 	}
 	if conf := r.Config; conf != nil {
 		paths := c.unusablePaths(ctx, name, text, nil, conf)
-		r.Found = slices.Concat(r.Found, node.Absent(ctx, conf), decision.RunTests(conf, decision.Runtime{}), paths)
+		r.Found = slices.Concat(r.Found, node.Absent(ctx, conf), c.missingNames(ctx, conf), decision.RunTests(conf, decision.Runtime{}), paths)
 		return r
 	}
 	n, asNode := config.ParseNode(name, text)
@@ -30,7 +30,7 @@ func (c Checker) File(ctx context.Context, name string, text []byte, isNode bool
 		}
 		return r
 	}
-	r.Node, r.Found = n, slices.Concat(asNode, node.Unready(n, text), c.unusablePaths(ctx, name, text, n, nil))
+	r.Node, r.Found = n, slices.Concat(asNode, node.Unready(n, text), missingInterfaces(name, text, n), c.unusablePaths(ctx, name, text, n, nil))
 	if SamePath(name, c.NodeFile) {
 		r.Found = append(r.Found, c.startErrors(ctx, n)...)
 	}

@@ -40,6 +40,7 @@ type Agent interface {
 type Checker struct {
 	NodeFile string
 	IsRoot   bool // Only root can try the rights of the service.
+	UsesDNS  bool // The names of servers are looked up.
 	Service  Service
 	Agent    Agent
 }
@@ -63,6 +64,7 @@ func (c Checker) Check(ctx context.Context) (*Report, error) {
 	}
 	if h.Found.HasErrors() || !h.checkWithAgent(ctx, c) {
 		h.checkOffline()
+		h.checkNetwork(ctx, c)
 	}
 	return h, nil
 }
@@ -103,7 +105,7 @@ func (h *Report) checkNode(ctx context.Context, c Checker) {
 		d.Summary, d.Hint = "the rights of the service were not checked", "run the command with sudo"
 		h.Found = append(h.Found, d)
 	}
-	h.Found = append(h.Found, c.startErrors(ctx, h.Node)...)
+	h.Found = slices.Concat(h.Found, c.startErrors(ctx, h.Node), missingInterfaces(h.file, h.text, h.Node))
 	h.add("members", nodefile.Complete(h.Node))
 	for _, d := range node.Unready(h.Node, h.text) {
 		d.Severity = config.Error

@@ -3,6 +3,7 @@ package node
 import (
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/skeinlb/skein/config"
@@ -47,14 +48,14 @@ func Unready(c *config.Node, text []byte) (found config.Diagnostics) {
 
 // Absent warns of what this host lacks for a configuration, and what that costs.
 func Absent(ctx context.Context, c *config.Config) config.Diagnostics {
-	return append(healthcheck.Absent(ctx, c), bgp.SubnetWarnings(c)...)
+	return slices.Concat(healthcheck.Absent(ctx, c), bgp.SubnetWarnings(c), host.MissingInterfaces(c))
 }
 
 // absent is Absent for a running node.
 func (n *Node) absent(ctx context.Context, c *config.Config) config.Diagnostics {
 	found := n.plane.Absent(ctx, c)
 	if n.addresses() != nil && !n.witness() {
-		found = append(found, bgp.SubnetWarnings(c)...)
+		found = slices.Concat(found, bgp.SubnetWarnings(c), host.MissingInterfaces(c))
 	}
 	return found
 }

@@ -42,6 +42,7 @@ func (n *Node) serveAPI(ctx context.Context) error {
 		Self: n.conf.Name, Views: n.machine.Views(), Running: n.plane.Running(), Report: n.report, Check: n.plane.Engine().Check, GuardsHold: n.guardsHold, Absent: n.absent, Explain: n.failover.Explain,
 		Raft:          func() document.RaftReport { return n.reportRaft(n.cluster.Stats()) },
 		CheckWith:     n.checkWith,
+		MissingNames:  n.plane.MissingNames,
 		AwaitSessions: n.awaitSessions,
 		Test:          decision.RunTestsOf,
 		Derive:        replay.DeriveOf,

@@ -205,3 +205,17 @@ func TestAnAgentOfRootMakesSocketsButReadsNoFilesOfOtherUsers(t *testing.T) {
 		t.Errorf("got %+v, want only the secret", found)
 	}
 }
+
+func TestARefusedFileInADirectoryOfConfigurationIsAnObstacle(t *testing.T) {
+	need.OtherUser(t)
+	r := newRig(t)
+	dir := r.at("sites.d")
+	link := dir + "/team/shop.hcl"
+	r.must(os.MkdirAll(dir+"/team", 0o750), os.WriteFile(dir+"/main.hcl", nil, 0o600))
+	r.must(os.Symlink(r.at("other"), link), os.Lchown(link, otherUID, otherUID), os.Chown(dir+"/team", otherUID, otherUID))
+	n := &config.Node{DataDir: r.at("data"), Configuration: dir}
+	_, err := r.use(n, privsep.OpRead, link)
+	if found := Obstacles(r.Options, n, nil); err == nil || len(found) != 1 || found[0].Path != link {
+		t.Errorf("the agent gets %v, and the check finds %+v", err, found)
+	}
+}

@@ -6,6 +6,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/skeinlb/skein/config"
+	"github.com/skeinlb/skein/internal/base/inputfile"
 	"github.com/skeinlb/skein/internal/base/privsep"
 )
 
@@ -37,6 +38,7 @@ func Paths(n *config.Node, c *config.Config) []Path {
 	l := pathList{seen: map[Path]bool{}}
 	if n != nil {
 		l.add(neededFile, n.SecretFile, n.Configuration)
+		l.addDirectory(n.Configuration)
 		l.add(optionalFile, keysOf(n)...) // Another host may have them.
 		for _, p := range programsOf(n) {
 			l.add(programFile, p.Command[0])
@@ -60,6 +62,20 @@ func (l *pathList) add(use Path, names ...string) {
 		if _, isStream := privsep.Stream(name); filepath.IsAbs(name) && !isStream && !l.seen[use] {
 			l.seen[use] = true
 			l.all = append(l.all, use)
+		}
+	}
+}
+
+// addDirectory adds the files in a directory of configuration, and the directories between. Each
+// has its own owner and mode, and may be a link to anywhere.
+func (l *pathList) addDirectory(dir string) {
+	if !inputfile.IsDirectory(dir) {
+		return
+	}
+	files, _ := inputfile.Files(dir) // The reader of the configuration reports that error.
+	for _, f := range files {
+		for name := f.Name; name != "."; name = filepath.Dir(name) {
+			l.add(neededFile, filepath.Join(dir, name))
 		}
 	}
 }

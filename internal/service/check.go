@@ -2,6 +2,7 @@ package service
 
 import (
 	"context"
+	"fmt"
 
 	"github.com/skeinlb/skein/config"
 	"github.com/skeinlb/skein/internal/base/rights"
@@ -10,7 +11,14 @@ import (
 
 // CheckStart returns what keeps the service from starting with this host's node.hcl, which is n.
 func (h Host) CheckStart(ctx context.Context, n *config.Node) error {
-	o, known := h.nextAgent(h.unit(ctx), n)
+	u := h.unit(ctx)
+	// Looking a user up needs no rights. With User= in the unit, the agent ignores the variable.
+	if h.system != nil && u.unitUser == "" {
+		if _, err := h.system.chooseUser(u, h.File, n); err != nil {
+			return fmt.Errorf("%w, or correct %s in %s", err, rights.UserEnv, EnvironmentFile)
+		}
+	}
+	o, known := h.nextAgent(u, n)
 	if !known || o.User.UID == 0 {
 		return nil
 	}

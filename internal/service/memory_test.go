@@ -1,6 +1,11 @@
 package service
 
-import "testing"
+import (
+	"runtime/debug"
+	"testing"
+	"testing/synctest"
+	"time"
+)
 
 func TestMemoryIsGivenBackWhenACrowdIsOver(t *testing.T) {
 	const mb = 1 << 20
@@ -30,4 +35,18 @@ func TestALargeHeapAtMostDoubles(t *testing.T) {
 			t.Errorf("a heap of %d MiB may grow by %d MiB", live>>20, growth>>20)
 		}
 	}
+}
+
+func TestAnIdleProcessLetsItsHeapGrowLess(t *testing.T) {
+	defer debug.SetGCPercent(debug.SetGCPercent(100))
+	synctest.Test(t, func(t *testing.T) {
+		CalmGC(t.Context())
+		if got := debug.SetGCPercent(400); got != 400 {
+			t.Errorf("at the start: got %d %%, want 400", got)
+		}
+		time.Sleep(3 * idleAfter * giveBackEvery)
+		if got := debug.SetGCPercent(100); got != idlePercent {
+			t.Errorf("when idle: got %d %%, want %d", got, idlePercent)
+		}
+	})
 }

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/skeinlb/skein/api/document"
+	"github.com/skeinlb/skein/api/internal/phrase"
 	"github.com/skeinlb/skein/config"
 	"github.com/skeinlb/skein/state"
 )
@@ -13,8 +14,9 @@ import (
 // servers and nodes are healthy.
 type Health struct {
 	// The caller fills these in, after it has queried the sources that a configuration adds.
-	EmptySources      map[config.Source]string // those that list no server, with the cause
-	UnreadableSources []string                 // the errors of those that cannot be read
+	EmptySources      map[config.Source]string     // those that list no server, with the cause
+	UnreadableSources []string                     // the errors of those that cannot be read
+	MissingNames      map[string]config.Diagnostic // new DNS names that do not exist, by config.ServerObject
 
 	down    map[state.ServerKey]string   // the address of each server that no node reaches
 	members map[state.ServerKey][]string // the servers that were found for each `servers` block
@@ -52,13 +54,27 @@ func (h Health) emptySourceNotes(b *config.Backend) (words []string) {
 	return words
 }
 
+// missingNameNotes describes the servers of b whose new names do not exist.
+func (h Health) missingNameNotes(b *config.Backend) (words []string) {
+	for _, s := range b.Servers {
+		if h.hasMissingName(b, s) && len(words) < phrase.MaxOutages {
+			words = append(words, h.MissingNames[config.ServerObject(b.Name, s.Name)].Summary)
+		}
+	}
+	return words
+}
+
+func (h Health) hasMissingName(b *config.Backend, s *config.Server) bool {
+	return s.Host != "" && h.MissingNames[config.ServerObject(b.Name, s.Name)].Summary != ""
+}
+
 // serving returns the backends of v that have a server for new clients. A server that has not been
 // checked at its address yet counts as healthy.
 func (h Health) serving(v *state.View) map[string]bool {
 	serving := map[string]bool{}
 	for _, b := range v.Config.Backends {
 		for _, s := range b.Servers {
-			if s.Source != nil && h.EmptySources[*s.Source] != "" {
+			if s.Source != nil && h.EmptySources[*s.Source] != "" || h.hasMissingName(b, s) {
 				continue
 			}
 			members := h.members[state.ServerKey{Backend: b.Name, Server: s.Name}]

@@ -60,7 +60,9 @@ func entrances(v *state.View) map[entrance][]string {
 // emptyBackends finds the backends that would get requests without having a usable server: one that
 // loses its last server, and one to which requests are sent that another backend has served.
 func emptyBackends(before, after *state.View, h Health) (found []string) {
-	served, serving, was := h.serving(before), h.serving(after), entrances(before)
+	earlier := h
+	earlier.MissingNames = nil // These servers had other addresses before.
+	served, serving, was := earlier.serving(before), h.serving(after), entrances(before)
 	var empty []string
 	for e, backends := range entrances(after) {
 		for _, b := range backends {
@@ -77,8 +79,9 @@ func emptyBackends(before, after *state.View, h Health) (found []string) {
 	users, sites := status.BackendUsers(after), after.Config.SiteSummaries()
 	for _, b := range slices.Compact(empty) {
 		what := fmt.Sprintf("backend %q is left without a usable server, so clients of %s get errors", b, phrase.List(sitesOrFrontends(sites, b, users[b])))
-		if len(h.EmptySources) > 0 {
-			what = strings.Join(append([]string{what}, h.emptySourceNotes(after.Config.Backend(b))...), ": ")
+		if len(h.EmptySources)+len(h.MissingNames) > 0 {
+			conf := after.Config.Backend(b)
+			what = strings.Join(slices.Concat([]string{what}, h.emptySourceNotes(conf), h.missingNameNotes(conf)), ": ")
 		}
 		found = append(found, what)
 	}

@@ -222,6 +222,14 @@ func (p *Plane) Absent(ctx context.Context, c *config.Config) config.Diagnostics
 	return healthcheck.Absent(ctx, c)
 }
 
+// MissingNames is resolve.Missing for a node that serves. A witness may have other name servers.
+func (p *Plane) MissingNames(ctx context.Context, active, next *config.Config) map[string]config.Diagnostic {
+	if p.idle {
+		return nil
+	}
+	return resolve.Missing(ctx, active, next)
+}
+
 // ReopenLog opens the file of the access log again, after it was moved away.
 func (p *Plane) ReopenLog() {
 	if e, ok := p.engine.(interface{ ReopenLog() }); ok {

@@ -67,7 +67,7 @@
   changed_when: "'applied' in ((skein_reload.stdout or '{}') | from_json).get('files', []) | map(attribute='state')"
 
 - name: Wait until this host is a member, and the cluster has its configuration
-  ansible.builtin.command: skein plan /etc/skein/edge.hcl
+  ansible.builtin.shell: skein plan - </etc/skein/edge.hcl
   register: skein_plan
   until: skein_plan.rc == 0
   retries: 45
