@@ -4,31 +4,83 @@ import (
 	"go/ast"
 	"go/parser"
 	"go/token"
+	"go/types"
 	"slices"
+	"strings"
 	"testing"
 )
 
-// readsText has the functions that search the text of a message without deciding anything by it.
+// readsText has the functions that may search or compare the text of a message, with the reason.
 var readsText = map[string]string{
-	"api/document LastError":       "the same",
-	"internal/node/bgp peerReport": "the same",
+	"api/document LastError":              "it only shortens a text for display",
+	"internal/node/bgp peerReport":        "it only shortens a text for display",
+	"state AccessChange":                  "it decodes a released format",
+	"state ChangesLostTo":                 "it finds two copies of one stored entry",
+	"cluster/internal/membership changes": "it pairs the entries of one command on two sides",
+	"api withhold":                        "it removes secrets from a text",
+	"api/internal/events eventOf":         "the history stores an event's kind and name only as its first words",
+	"api/internal/events servers":         "it prints a text only once",
+	"cmd/skein drawFindings":              "it prints a text only once",
+	"cmd/skein pathNotes":                 "it prints a text only once",
+	"internal/admin/incident describe":    "it prints a text only once",
+	"internal/admin/incident ending":      "it only shortens a text for display",
+}
+
+// readsMessage reports whether n searches, rewrites or compares the text of a message. A comparison
+// counts if it has a literal text, or the What of a history entry or an alarm. Others find
+// repetitions for the log, or compare codes.
+func readsMessage(n ast.Node) bool {
+	searches := []string{
+		"Contains", "HasPrefix", "HasSuffix", "Index", "Cut", "CutPrefix", "CutSuffix", "EqualFold",
+		"MatchString", "FindStringSubmatch", "Replace",
+	}
+	isEmpty := func(e ast.Expr) bool { return types.ExprString(e) == `""` }
+	isWording := func(e ast.Expr) bool {
+		code := types.ExprString(e)
+		return strings.Contains(code, `"`) || strings.HasSuffix(code, ".What")
+	}
+	switch n := n.(type) {
+	case *ast.CallExpr:
+		search, ok := n.Fun.(*ast.SelectorExpr)
+		return ok && slices.Contains(searches, search.Sel.Name) && slices.ContainsFunc(n.Args, isMessage)
+	case *ast.BinaryExpr:
+		sides := []ast.Expr{n.X, n.Y}
+		compares := (n.Op == token.EQL || n.Op == token.NEQ) && !slices.ContainsFunc(sides, isEmpty)
+		return compares && slices.ContainsFunc(sides, isMessage) && slices.ContainsFunc(sides, isWording)
+	case *ast.SwitchStmt:
+		return isMessage(n.Tag) && slices.ContainsFunc(n.Body.List, func(c ast.Stmt) bool {
+			return slices.ContainsFunc(c.(*ast.CaseClause).List, isWording)
+		})
+	}
+	return false
+}
+
+func isMessage(e ast.Expr) bool {
+	messages := []string{"What", "Why", "Message", "Summary", "Error", "Hint", "Problem", "Detail", "Reason", "FitReason"}
+	if call, ok := e.(*ast.CallExpr); ok {
+		e = call.Fun
+	}
+	field, ok := e.(*ast.SelectorExpr)
+	return ok && slices.Contains(messages, field.Sel.Name)
+}
+
+func TestComparisonsOfMessagesAreFound(t *testing.T) {
+	for code, want := range map[string]bool{
+		`slices.Contains(records, p.What)`: true, `p.What == record`: true, `"gone" != err.Error()`: true,
+		`words.Replace(e.Hint)`: true, `p.What == ""`: false, `p.Code == code`: false,
+	} {
+		if e, err := parser.ParseExpr(code); err != nil || readsMessage(e) != want {
+			t.Errorf("%s: want %v (%v)", code, want, err)
+		}
+	}
 }
 
 // Messages are for people and may change. A decision reads a code or a structure.
 func TestNoDecisionReadsTheTextOfAMessage(t *testing.T) {
-	searches := []string{"Contains", "HasPrefix", "HasSuffix", "Index", "CutPrefix", "MatchString", "FindStringSubmatch"}
-	messages := []string{"What", "Why", "Message", "Summary", "Error", "Hint", "Problem", "Detail", "Reason", "FitReason"}
-	isMessage := func(e ast.Expr) bool {
-		if call, ok := e.(*ast.CallExpr); ok {
-			e = call.Fun
-		}
-		field, ok := e.(*ast.SelectorExpr)
-		return ok && slices.Contains(messages, field.Sel.Name)
-	}
 	found := map[string]bool{}
 	for _, f := range files(t) {
 		judges := func(dir string) bool { return below(f.dir, dir) }
-		if f.test || !slices.ContainsFunc([]string{"api", "cluster", "cmd", "internal/admin", "internal/node", "state"}, judges) {
+		if f.test || !slices.ContainsFunc([]string{"api", "cluster", "cmd", "internal/admin", "internal/hostcheck", "internal/node", "internal/service", "state"}, judges) {
 			continue
 		}
 		src, err := parser.ParseFile(token.NewFileSet(), "../../"+f.path, nil, parser.SkipObjectResolution)
@@ -41,10 +93,8 @@ func TestNoDecisionReadsTheTextOfAMessage(t *testing.T) {
 				continue
 			}
 			ast.Inspect(fn, func(n ast.Node) bool {
-				if call, ok := n.(*ast.CallExpr); ok && len(call.Args) > 0 && isMessage(call.Args[0]) {
-					if search, ok := call.Fun.(*ast.SelectorExpr); ok && slices.Contains(searches, search.Sel.Name) {
-						found[f.dir+" "+fn.Name.Name] = true
-					}
+				if readsMessage(n) {
+					found[f.dir+" "+fn.Name.Name] = true
 				}
 				return true
 			})
