@@ -31,9 +31,7 @@ type earlyChecks struct {
 	busy  atomic.Bool
 	probe probe // It is made at its first use, because probes are not for concurrent use.
 
-	// Only the owner of busy writes these.
-	restEnds     [symptom.Kinds]atomic.Pointer[time.Time]
-	lastRestEnds time.Time
+	resting atomic.Pointer[rest] // Only the owner of busy replaces it.
 
 	// Guarded by Checker.mu.
 	stop  context.CancelFunc // It is nil unless busy is set.
@@ -48,18 +46,26 @@ func (e *earlyChecks) noteLatency(took time.Duration) {
 	e.usual += (took - e.usual) / 4
 }
 
-// rest has a symptom ignored that has proved wrong. The others still count, so slow pages do not
-// hide a power loss. Rests are served one after another, so a healthy server gets one early check
-// in restIntervals in the long run, however many symptoms it shows.
+// rest is the symptoms that have proved wrong, and are ignored for now.
+type rest struct {
+	kinds [symptom.Kinds]bool
+	ends  time.Time
+}
+
+// rest adds a symptom to those. The others still count, so slow pages do not hide a power loss.
+// Each further one prolongs the rest by twice its share, which soon makes up for its check.
 func (e *earlyChecks) rest(kind symptom.Kind, interval time.Duration) {
-	end := time.Now().Add(max(time.Until(e.lastRestEnds), 0) + restIntervals*interval)
-	e.lastRestEnds = end
-	e.restEnds[kind].Store(&end)
+	next := rest{ends: time.Now().Add(restIntervals * interval)}
+	if r := e.resting.Load(); r != nil && time.Until(r.ends) > 0 {
+		next = rest{r.kinds, r.ends.Add(2 * restIntervals * interval)}
+	}
+	next.kinds[kind] = true
+	e.resting.Store(&next)
 }
 
 func (e *earlyChecks) rests(kind symptom.Kind) bool {
-	end := e.restEnds[kind].Load()
-	return end != nil && time.Until(*end) > 0
+	r := e.resting.Load()
+	return r != nil && r.kinds[kind] && time.Until(r.ends) > 0
 }
 
 // allowsEarlyChecks reports whether suspicion is of use to a backend, and its check is cheap enough.

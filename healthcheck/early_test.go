@@ -78,8 +78,8 @@ func TestAHealthyServerGetsAQuarterMoreChecksAtMost(t *testing.T) {
 				c.Symptom(first, symptom.Kind(i%int(kinds)))
 				time.Sleep(check.Interval / 10)
 			}
-			if n := len(f.seen("s1")) - before; n < 115 || n > 125 {
-				t.Errorf("%d kinds of symptoms: %d probes in 100 intervals, want about 120", kinds, n)
+			if n := len(f.seen("s1")) - before; n < 110 || n > 120 {
+				t.Errorf("%d kinds of symptoms: %d probes in 100 intervals, want 110 to 120", kinds, n)
 			}
 		})
 	}
