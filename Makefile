@@ -5,7 +5,7 @@ VERSION   ?= $(shell scripts/version)
 LDFLAGS   := -s -w -X main.release=$(VERSION)
 export CGO_ENABLED = 0
 
-.PHONY: help build generate package release vulnerabilities manual package-test month container-test ansible-test kernel-test test test-full test-long mutants check race lint fuzz sim lab lab-compare chaos soak bench bench-servers bench-scale pgo greedy attack conform testssl cache-tests import-compare sticky demo doctor vagrant-files vagrant-test
+.PHONY: help build generate package release vulnerabilities manual package-test month apps container-test ansible-test kernel-test test test-full test-long mutants check race lint fuzz sim lab lab-compare chaos soak bench bench-servers bench-scale pgo greedy attack conform testssl cache-tests import-compare sticky demo doctor vagrant-files vagrant-test
 help: ## this list
 	@awk -F ':.*## ' '/^##@ /{printf "\n%s:\n", substr($$0, 5)} /^[a-z-]+:.*## /{printf "  make %-15s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
 
@@ -69,6 +69,9 @@ soak: build ## everything at once through a cluster that changes every second, f
 
 month: ## two hosts with the package live through a month's events in 20 minutes, judged by their clients and messages (SEED); needs root
 	scripts/month
+
+apps: build ## real applications behind this build, the previous release, HAProxy and nginx, for 15 minutes at most; needs root
+	scripts/apps $(BENCH)
 
 greedy: build ## thirteen kinds of greedy clients for a minute each, under 256 MiB and 1 GiB (GREEDY=-lab.together: at once); needs root
 	for memory in 256 1024; do $(GO) test -tags e2e,long -count=1 -v -timeout 0 ./test/lab -run '^TestGreedyClients' \

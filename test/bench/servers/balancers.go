@@ -2,6 +2,7 @@ package main
 
 import (
 	"bytes"
+	"cmp"
 	"embed"
 	"fmt"
 	"os"
@@ -34,21 +35,24 @@ type balancer struct {
 	lacks func(scenario) bool // It may be nil.
 }
 
-func (p programs) balancers() ([]balancer, error) {
+func (p programs) balancers(apps bool) ([]balancer, error) {
 	all := []balancer{
-		{name: "skein", program: p.skein, args: "run", file: "skein.hcl", versionArg: "version"},
+		{name: "skein", program: p.skein, args: "run --data-dir data", file: "skein.hcl", versionArg: "version"},
 		{name: "HAProxy", program: p.haproxy, args: "-db -f", file: "haproxy.cfg", versionArg: "-v"},
 		{name: "tuned HAProxy", program: p.haproxy, args: "-db -f", file: "haproxy.cfg", versionArg: "-v", tuned: true},
 		{name: "nginx", program: p.nginx, args: "-e stderr -p . -c", file: "nginx.conf", versionArg: "-v"},
 		{name: "Caddy", program: p.caddy, args: "run --config", file: "Caddyfile", versionArg: "version"},
 	}
-	if p.before != "" {
-		all = []balancer{all[0], all[0]}
-		all[1].name, all[1].program = "before", p.before
+	previous := all[0]
+	previous.name, previous.program = "previous", p.before
+	if apps {
+		all = []balancer{all[0], previous, all[1], all[3]}
+	} else if p.before != "" {
+		all = []balancer{all[0], previous}
 	}
 	for i := range all {
 		if err := all[i].find(); err != nil {
-			return nil, fmt.Errorf("%s: %w (`make bench-servers` builds and installs what is needed)", all[i].name, err)
+			return nil, fmt.Errorf("%s: %w (`make apps` and `make bench-servers` build and install what is needed)", all[i].name, err)
 		}
 	}
 	return all, nil
@@ -69,7 +73,7 @@ func (b *balancer) find() error {
 			return fmt.Errorf("read the version in %q: %w", out, err)
 		}
 		old := slices.Compare(v, []int{1, 29, 4}) < 0
-		b.lacks = func(s scenario) bool { return s.sticky || old && (s.http2 || s.named) }
+		b.lacks = func(s scenario) bool { return s.sticky || s.sharedName || old && (s.http2 || s.named) }
 	}
 	b.program, err = filepath.Abs(cmd.Path)
 	return err
@@ -77,10 +81,23 @@ func (b *balancer) find() error {
 
 // command writes the configuration for a scenario into dir.
 func (b balancer) command(s scenario, servers []string, dir string) (*exec.Cmd, error) {
+	app := cmp.Or(s.app, &application{})
 	values := struct {
 		Servers                                 []string
+		Check                                   string
 		Tuned, HTTP2, WebSockets, Named, Sticky bool
-	}{servers, b.tuned, s.http2, s.webSockets, s.named, s.sticky}
+		Canary, SharedName, TLS, FastCGI, TCP   bool
+	}{servers, "/healthz", b.tuned, s.http2, s.webSockets, s.named, s.sticky, s.canary, s.sharedName, s.tls, app.fastCGI, app.tcp}
+	if s.costlyCheck {
+		values.Check += fmt.Sprint("?work=", s.work)
+	}
+	if s.tls {
+		pem := filepath.Join(dir, "site.pem")
+		args := strings.Fields("req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=localhost")
+		if out, err := exec.Command("openssl", append(args, "-keyout", pem+".key", "-out", pem)...).CombinedOutput(); err != nil {
+			return nil, fmt.Errorf("make a certificate: %w: %s", err, out)
+		}
+	}
 	var text bytes.Buffer
 	if err := template.Must(template.ParseFS(configs, "configs/"+b.file)).Execute(&text, values); err != nil {
 		return nil, err

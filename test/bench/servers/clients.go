@@ -18,6 +18,13 @@ import (
 // patience is longer than the balancers' timeout for a response.
 const patience = 70 * time.Second
 
+const (
+	badPath   = "/bad" // of the one request that harms a server
+	phpScript = "/index.php"
+
+	uploadTime = 1500 * time.Millisecond
+)
+
 // result is what the clients and servers of one round have seen.
 type result struct {
 	failed, failedGets int
@@ -26,6 +33,9 @@ type result struct {
 	moved              int           // Responses from another server than the browser's last one.
 	doubled            int           // POSTs that were executed more than once.
 	atServers          int           // Requests and checks.
+
+	served, repeated, badRuns       int // See the constants of count.
+	checksPercent, lastSharePercent int
 }
 
 // clients are twenty browsers, each with its cookies.
@@ -33,6 +43,7 @@ type clients struct {
 	transport *http.Transport
 	browsers  [20]*http.Client
 	running   sync.WaitGroup
+	scenario  scenario
 
 	mu sync.Mutex
 	// mu guards the following.
@@ -57,15 +68,16 @@ func (c *clients) run(sc scenario, random *rand.Rand, end time.Time) {
 		}
 		return
 	}
+	workMs := cmp.Or(int(sc.work.Milliseconds()), 50)
 	meanGap := float64(time.Second) / float64(cmp.Or(sc.rate, 100))
 	for i, at := 0, time.Now(); at.Before(end); i++ {
 		time.Sleep(time.Until(at))
 		at = at.Add(time.Duration(random.ExpFloat64() * meanGap))
-		method, query := "GET", fmt.Sprintf("work=%dms", 25+random.IntN(50))
-		if random.IntN(5) == 0 {
+		method, query := "GET", fmt.Sprintf("work=%dms", workMs/2+random.IntN(workMs))
+		if random.IntN(5) < max(sc.postFifths, 1) {
 			method = "POST"
 		}
-		if random.IntN(10) == 0 && sc.odd != "" {
+		if random.IntN(10) < max(sc.oddTenths, 1) && sc.odd != "" {
 			query = sc.odd
 		}
 		if sc.sticky && i < len(c.browsers) { // A browser has its cookie before it sends more.
@@ -78,20 +90,17 @@ func (c *clients) run(sc scenario, random *rand.Rand, end time.Time) {
 
 // request sends one request. It has succeeded if it gets the page of a server.
 func (c *clients) request(browser *http.Client, method, path, query string) {
-	began, url := time.Now(), "http://"+frontAddress+path+"?"+query
-	var response *http.Response
-	var err error
-	if method == "POST" {
-		response, err = browser.Post(url, "text/plain", strings.NewReader("order"))
-	} else {
-		response, err = browser.Get(url)
-	}
+	began := time.Now()
+	response, err := browser.Do(c.newRequest(browser, method, path+"?"+query))
 	var server []byte
 	if err == nil {
 		server, err = io.ReadAll(response.Body)
 		response.Body.Close()
 	}
 	work, _ := time.ParseDuration(strings.TrimPrefix(query, "work=")) // Other queries have none.
+	if method == "POST" && c.scenario.uploads {
+		work += uploadTime
+	}
 	failed := err != nil || !strings.HasPrefix(string(server), "web")
 	c.count(failed, time.Since(began)-work)
 
@@ -106,6 +115,35 @@ func (c *clients) request(browser *http.Client, method, path, query string) {
 			c.result.moved++
 		}
 	}
+}
+
+func (c *clients) newRequest(browser *http.Client, method, target string) *http.Request {
+	app := c.scenario.app
+	if app != nil && app.fastCGI {
+		target = phpScript + target
+	}
+	var body io.Reader
+	if method == "POST" {
+		body = strings.NewReader("order")
+	}
+	q, _ := http.NewRequest(method, "http://"+frontAddress+target, body) // The URL is valid.
+	if body != nil && c.scenario.uploads {
+		q.Body = io.NopCloser(io.MultiReader(delay(uploadTime), body))
+	}
+	if app != nil {
+		q.Header.Set("Visitor", fmt.Sprintf("%p", browser))
+		// This is not sent. It makes Go repeat a POST after the end of a used connection, as browsers do.
+		q.Header["Idempotency-Key"] = nil
+	}
+	return q
+}
+
+// delay is an empty reader that takes this long.
+type delay time.Duration
+
+func (d delay) Read([]byte) (int, error) {
+	time.Sleep(time.Duration(d))
+	return 0, io.EOF
 }
 
 // session exchanges five messages a second until end, or until one gets no echo.
@@ -137,6 +175,8 @@ func (c *clients) count(failed bool, delay time.Duration) {
 	defer c.mu.Unlock()
 	if failed {
 		c.result.failed++
+	} else {
+		c.result.served++
 	}
 	if delay > time.Second {
 		c.result.delayed++

@@ -1,5 +1,7 @@
 // Command servers measures what clients notice when a backend server fails, behind skein, HAProxy,
 // nginx and Caddy. It also plays harmless days, on which an impatient balancer would do damage.
+// With -apps, the servers are real applications, and it fails if skein treats them worse than its
+// previous release and the peers do.
 //
 // The balancers of a row run at once, each in a network of its own, and get the same requests at
 // the same times. test/bench/results/servers.md has the results.
@@ -40,32 +42,57 @@ func run() error {
 	rows := new(regexp.Regexp)
 	flag.TextVar(rows, "rows", regexp.MustCompile(""), "play only the rows whose name matches this regular expression")
 	rounds := flag.Int("rounds", 3, "rounds of each row, which run at once")
+	apps := flag.Bool("apps", false, "play the ordinary days of real applications, once each; -before is the previous release")
+	seed := flag.Uint64("seed", 0, "decides on the requests")
 	out := flag.String("o", "", "also write the table to this file")
 	flag.Parse()
 	if *rounds < 1 || flag.NArg() > 0 {
 		return errors.New("-rounds must be at least 1, and there are no arguments; see -help")
 	}
-	all, err := p.balancers()
+	all, err := p.balancers(*apps)
 	if err != nil {
 		return err
 	}
 	var page strings.Builder
 	w := io.MultiWriter(os.Stdout, &page)
-	writeHead(w, all, *rounds)
-	for _, s := range scenarios() {
-		if !rows.MatchString(s.name) {
-			continue
-		}
-		cells, err := playRow(s, all, *rounds)
+	unwanted := func(s scenario) bool { return !rows.MatchString(s.name) }
+	if *apps {
+		err = playDays(w, slices.DeleteFunc(ordinaryDays(), unwanted), all, *seed)
+	} else {
+		err = playFaults(w, slices.DeleteFunc(scenarios(), unwanted), all, *rounds, *seed)
+	}
+	if err != nil || *out == "" {
+		return err
+	}
+	return os.WriteFile(*out, []byte(page.String()), 0o644)
+}
+
+func playFaults(w io.Writer, rows []scenario, all []balancer, rounds int, seed uint64) error {
+	writeHead(w, all, rounds)
+	for _, s := range rows {
+		cells, err := playRow(s, all, rounds, seed)
 		if err != nil {
 			return fmt.Errorf("%s: %w", s.name, err)
 		}
 		fmt.Fprintf(w, "| %s | %s |\n", s.name, strings.Join(cells, " | "))
 	}
-	if *out == "" {
-		return nil
+	return nil
+}
+
+// playAll plays the rounds of all balancers at once. Their traffic begins when all have started.
+func playAll(s scenario, all []balancer, rounds int, seed uint64) ([]result, []error) {
+	results, errs := make([]result, len(all)*rounds), make([]error, len(all)*rounds)
+	var running, starting sync.WaitGroup
+	starting.Add(len(results))
+	for i := range results {
+		ready := sync.OnceFunc(func() {
+			starting.Done()
+			starting.Wait()
+		})
+		running.Go(func() { results[i], errs[i] = play(s, all[i/rounds], seed+uint64(i%rounds), ready) })
 	}
-	return os.WriteFile(*out, []byte(page.String()), 0o644)
+	running.Wait()
+	return results, errs
 }
 
 func writeHead(w io.Writer, all []balancer, rounds int) {
@@ -79,13 +106,8 @@ func writeHead(w io.Writer, all []balancer, rounds int) {
 }
 
 // playRow returns a cell for each balancer. It is empty for one that lacks a feature of the row.
-func playRow(s scenario, all []balancer, rounds int) (cells []string, err error) {
-	results, errs := make([]result, len(all)*rounds), make([]error, len(all)*rounds)
-	var wg sync.WaitGroup
-	for i := range results {
-		wg.Go(func() { results[i], errs[i] = play(s, all[i/rounds], uint64(i%rounds)) })
-	}
-	wg.Wait()
+func playRow(s scenario, all []balancer, rounds int, seed uint64) (cells []string, err error) {
+	results, errs := playAll(s, all, rounds, seed)
 	for i, b := range all {
 		switch err := cmp.Or(errs[i*rounds : (i+1)*rounds]...); {
 		case errors.Is(err, errors.ErrUnsupported):

@@ -24,6 +24,22 @@ type scenario struct {
 	rate    int    // Requests a second; 0 means 100.
 	workers int    // Of each server; 0 means unlimited.
 	odd     string // This query replaces that of every tenth request.
+
+	// The following are for ordinary days.
+	app     *application  // nil: the servers are those of servertest.
+	servers int           // 0 means two.
+	program clientProgram // It replaces the built-in clients.
+	bounds  counts
+	alone   bool // The row needs so much CPU time that no other runs beside it.
+
+	work        time.Duration // The mean work of a request; 0 means 50 ms.
+	postFifths  int           // So many of five requests are POSTs; 0 means one.
+	oddTenths   int           // So many of ten requests are odd; 0 means one.
+	uploads     bool          // The body of a POST takes 1.5 s.
+	costlyCheck bool          // The check works as long as a page.
+	canary      bool          // The weights are 99 and 1.
+	sharedName  bool          // One DNS name has the addresses of all servers.
+	tls         bool
 }
 
 func scenarios() []scenario {
