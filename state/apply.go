@@ -143,9 +143,15 @@ func (v *View) placement(c Place) (Placement, Result) {
 		return Placement{}, r
 	}
 	p := Placement{VIP: c.VIP, Node: c.Node, Epoch: v.nextEpoch(c.Expect), First: c.Expect == Epoch{}}
+	if was := v.Placements[c.VIP]; was.Node != c.Node { // A placement on the same node records a claim.
+		p.First = p.First || v.staysUnclaimed(was)
+	}
 	p.Ring, p.Successors = join(v.Placements[c.VIP].Ring, c.Node), v.Placements[c.VIP].Successors
 	return p, Result{Epoch: p.Epoch}
 }
+
+// staysUnclaimed reports whether the next node of p must still leave the address to another user.
+func (v *View) staysUnclaimed(p Placement) bool { return p.First && v.Level() >= unclaimedLevel }
 
 func (v *View) unplace(c Unplace) Result {
 	if r := v.expect(c.VIP, c.Expect); r.Code != OK {

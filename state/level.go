@@ -38,7 +38,11 @@ import (
 //	9  configurations with failover_after or connection_grace
 //	10 configurations with words that 0.7.0 lacks, such as group_readable
 //	11 configurations with words that 0.8.0 lacks; the history keeps Past.Access
+//	   Placement.First lasts through failovers and moves
 const Level = 11
+
+// unclaimedLevel keeps Placement.First until a claim is recorded.
+const unclaimedLevel = 11
 
 // localLevel has brought the local authority.
 const localLevel = 7

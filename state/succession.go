@@ -34,7 +34,7 @@ func (v *View) setSuccessors(c SetSuccessors) Result {
 	for _, s := range c.VIPs {
 		r := v.checkSuccession(s)
 		if r.Code == OK {
-			p := v.Placements[s.VIP].after(s.Node, s.Epoch, v.Index)
+			p := v.afterStep(v.Placements[s.VIP], s.Node, s.Epoch, v.Index)
 			p.Successors = s.Successors
 			v.Placements[s.VIP] = p
 			if s.Epoch.Generation > v.Cluster.Generation {
@@ -63,13 +63,16 @@ func (v *View) checkSuccession(s Succession) Result {
 	return v.expect(s.VIP, s.Expect)
 }
 
-// after returns the placement that follows p when node takes over at that epoch, and the log
+// afterStep returns the placement that follows p when node takes over at that epoch, and the log
 // records it at that index.
-func (p Placement) after(node string, e Epoch, index uint64) Placement {
+func (v *View) afterStep(p Placement, node string, e Epoch, index uint64) Placement {
 	if node == p.Node && e == p.Epoch {
 		return p
 	}
-	return Placement{VIP: p.VIP, Node: node, Epoch: e, Ring: join(p.Ring, node), Successors: p.Successors, Recorded: index}
+	return Placement{
+		VIP: p.VIP, Node: node, Epoch: e, First: v.staysUnclaimed(p),
+		Ring: join(p.Ring, node), Successors: p.Successors, Recorded: index,
+	}
 }
 
 // later reports whether p was made after o, which is of another VIP. Steps raise the generation of
@@ -114,7 +117,7 @@ func (v *View) WithSteps(steps []Placement) *View {
 			copied.Placements = maps.Clone(v.Placements)
 			with = &copied
 		}
-		with.Placements[s.VIP] = p.after(s.Node, s.Epoch, v.Index+1)
+		with.Placements[s.VIP] = v.afterStep(p, s.Node, s.Epoch, v.Index+1)
 	}
 	return with
 }

@@ -46,7 +46,7 @@ func (v *View) takeOver(c TakeOver) Result {
 		if !slices.Contains(c.Present, node) {
 			node = p.Node
 		}
-		v.Placements[name] = p.after(node, epoch, v.Index)
+		v.Placements[name] = v.afterStep(p, node, epoch, v.Index)
 	}
 	for backend, choice := range c.Choices {
 		v.Choices = with(v.Choices, backend, choice)
