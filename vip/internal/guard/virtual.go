@@ -316,7 +316,7 @@ func (v *Virtual) turn(in *virtualInput) {
 		f()
 	}
 	for i := range v.m.VIPs() {
-		v.m.Link(v.now(), i, !v.linkDown.Load(), "")
+		v.link(v.now(), i)
 	}
 	v.serve(in)
 	v.passNotes(in)
@@ -452,7 +452,7 @@ func (v *Virtual) configure(now int64, s *model.Setup) {
 		if v.opts.Pair != nil && v.opts.Broadcast != nil && !v.m.VIPs()[i].Routed {
 			v.m.SetSegment(now, i, virtualInterface, "virtual")
 		}
-		v.m.Link(now, i, !v.linkDown.Load(), "")
+		v.link(now, i)
 	}
 }
 
@@ -516,6 +516,11 @@ func (v *Virtual) report(now int64, stopped bool) {
 	}
 	w := v.m.Status(now)
 	w.Connected, w.Gate = true, "nftables"
+	for _, c := range v.m.VIPs() {
+		if len(w.Segments) > 0 && !c.Routed {
+			lease.Again(&w.Interfaces)[c.Name] = model.Interface{Name: w.Segments[0].Interface}
+		}
+	}
 	if !v.reports.Passes(now, &w.State) {
 		return
 	}

@@ -52,6 +52,12 @@ func (v *Virtual) SetLink(up bool) {
 	v.poke()
 }
 
+// link reports to the machine whether it can hold VIP i, as guard.link does.
+func (v *Virtual) link(now int64, i int) {
+	why := v.m.VIPs()[i].Unrouted
+	v.m.Link(now, i, !v.linkDown.Load() && why == "", why)
+}
+
 // tellRun has Run call f, as soon as it runs.
 func (v *Virtual) tellRun(f func()) {
 	v.mu.Lock()

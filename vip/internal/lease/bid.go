@@ -253,6 +253,9 @@ func (m *Machine) noteRival(now int64, i int, r rival) {
 	if r.role >= roleLone {
 		v.claimed, v.defenderAt = true, 0
 	}
+	if r.role == roleNone && r.from == v.seen.node {
+		v.withdrawn = v.seen
+	}
 	// A holder that hears nobody, not even this node, can send but not receive. It serves no client.
 	deaf := r.role == roleLone && r.ranked && r.reach == reachNobody
 	if r.role == roleNone || deaf && !v.held && v.segment.heardFor(now, replyPatience) {

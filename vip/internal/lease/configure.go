@@ -35,6 +35,9 @@ func (m *Machine) Configure(now int64, s *model.Setup) {
 	for i, v := range vips {
 		m.vipIndex[v.id] = i
 	}
+	if s.Host.Health != m.host.Health {
+		m.helloAt = 0
+	}
 	m.host, m.failoverAfter = s.Host, int64(s.FailoverAfter)
 	m.pruneSegments()
 	m.configureLone(s)
@@ -45,6 +48,7 @@ func (m *Machine) Configure(now int64, s *model.Setup) {
 		}
 		v := m.vips[i]
 		v.placed, v.committed, v.committedNode = pl, pl.Epoch, m.idOf(pl.Node)
+		v.noteFirst(pl)
 		for _, name := range pl.Successors {
 			v.successors = append(v.successors, m.idOf(name))
 		}

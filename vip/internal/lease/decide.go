@@ -212,6 +212,7 @@ func (m *Machine) probe(now int64, i int) bool {
 		return false
 	}
 	if v.probeN < probeNum {
+		v.probed = false
 		m.sendProbe(now, i)
 		v.probeN++
 		v.probeAt = now + probeInterval

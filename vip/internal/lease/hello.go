@@ -176,7 +176,7 @@ func (m *Machine) Hellos(buf []byte, send func(index int, hello []byte)) []byte 
 	c := m.former.own
 	buf = append(buf[:0], helloFormat, c.keys[0].id, bit(m.agentAlive && !m.host.CannotWrite), 0)
 	buf = binary.BigEndian.AppendUint64(buf, uint64(m.self))
-	buf = append(buf, c.tag(c.keys[0], buf)...)
+	buf = m.appendHealth(append(buf, c.tag(c.keys[0], buf)...))
 	for _, s := range m.segments {
 		send(s.index, buf)
 	}
@@ -198,6 +198,7 @@ func (m *Machine) HearHello(now int64, index int, packet []byte) {
 		p := m.peers[k]
 		s.hellos[p.id] = now
 		p.helloAt, p.canWrite = now, packet[2] == 1
+		m.hearHealth(now, p, packet)
 	}
 }
 

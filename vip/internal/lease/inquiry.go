@@ -1,6 +1,10 @@
 package lease
 
-import "time"
+import (
+	"time"
+
+	"github.com/skeinlb/skein/vip/internal/model"
+)
 
 // This file is the wait for a holder's objection, before a node answers without a majority.
 //
@@ -105,4 +109,14 @@ func (m *Machine) heldUp(now int64, i int, window int64) bool {
 
 // unclaimed reports whether no node of the cluster has ever held v. A host that answers for it then
 // has the older right.
-func (v *VIP) unclaimed() bool { return v.placed.First && !v.claimed }
+func (v *VIP) unclaimed() bool { return v.first && !v.claimed }
+
+// noteFirst takes Placement.First from a placement of the agent. The leader records a claim without
+// changing the node. A log below the level of 0.9.0 also drops the flag in a failover, which shows
+// nothing about the address.
+func (v *VIP) noteFirst(p model.Placement) {
+	if p.First || p.Node == v.logged.Node && v.logged.First {
+		v.first = p.First
+	}
+	v.logged = p
+}

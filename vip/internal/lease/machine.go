@@ -69,8 +69,9 @@ type Machine struct {
 	lone       lone       // see lone.go
 	succession succession // see succession.go
 
-	segments []*segment // see hello.go
-	helloAt  int64
+	segments   []*segment // see hello.go
+	helloAt    int64
+	helloCount uint64
 
 	together bool // facts are being collected, and one step follows them
 
@@ -174,14 +175,17 @@ type VIP struct {
 	successors    []model.NodeID
 	committed     model.Epoch // of the agent's placement, which taken may have replaced in placed
 	committedNode model.NodeID
+	logged        model.Placement // the agent's last one
 	candidacy     candidacy
 	taken         model.Placement // by this node itself; newer than the agent's, or zero
 
-	seen sighting // see vacancy.go
+	seen      sighting // see vacancy.go
+	withdrawn sighting // It equals seen if a bid of that holder has since given the VIP up.
 
 	// Without a majority, see lone.go.
 	tenure   tenure
 	provided bool     // A provider moves it.
+	first    bool     // No node had held it when it was placed, see noteFirst.
 	claimed  bool     // This guard has seen a node hold it.
 	segment  *segment // nil: it is routed, or its interface is unknown.
 

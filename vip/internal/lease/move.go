@@ -69,6 +69,8 @@ func (m *Machine) parkFor(now int64, i int, why refusal) {
 		p.told(now, v.placed)
 	case why == passedOn:
 		p.planned, p.until = true, now+parkGuess
+	case why == linkDown && v.Yielded:
+		p.planned, p.afterFailover, p.until = true, true, now+parkOpen
 	case v.Grace > 0 && m.mayBePause(v, why):
 		v.retained = true
 		m.settleConnections(now, i)

@@ -63,6 +63,7 @@ type peer struct {
 	presentSince int64 // Since then its heartbeats have arrived and promised hellos.
 	helloAt      int64 // Its last hello arrived then, on any segment.
 	canWrite     bool
+	health       peerHealth
 
 	// What we sent.
 	seqOut    uint64

@@ -93,7 +93,7 @@ func (m *Machine) FillReport(now int64, r *Report) {
 		Peers:     Again(&w.Peers), // by nodes, which a setup names: each is overwritten
 		Conflicts: w.Conflicts[:0], Links: w.Links[:0], Routers: w.Routers, Interfaces: w.Interfaces,
 		Grace: true, Retained: w.Retained[:0],
-		Hellos: true, Senders: true, Segments: m.reportSegments(w.Segments),
+		Hellos: true, Health: true, Senders: true, Segments: m.reportSegments(w.Segments),
 	}
 	if now < m.removal.until {
 		w.Confirmed = min(w.Confirmed, m.removal.votersIndex)
@@ -190,6 +190,7 @@ func (m *Machine) reportPeer(now int64, p *peer, r *Report) {
 	s.LastPause = p.pauses.last(now)
 	s.OnSegment = p.helloAt != 0 && now-p.helloAt < helloLife
 	s.CanWrite = s.OnSegment && p.canWrite
+	s.Health = p.health.text
 	if p.ever {
 		s.Age = time.Duration(now - p.heard)
 		s.MAC = r.MAC(p.mac)

@@ -266,3 +266,26 @@ func TestVacancyDoesNotOverrideTheFirstProbe(t *testing.T) {
 	w.run(5000 * ms)
 	w.heldBy()
 }
+
+// The placed node dies. Neither the step of its successor nor a placement without First, as an
+// older log makes it, takes the address from the other host.
+func TestFailoverDoesNotOverrideTheFirstProbe(t *testing.T) {
+	w := newWorld(t, 1, 3)
+	w.log = newSimLog(w)
+	w.bootSite(func(s *simSite) { s.responder = proxyARP })
+	for v := range w.placements {
+		w.placements[v].First = true
+	}
+	w.placeOnFirst()
+	w.run(3000 * ms)
+	w.off(0)
+	w.run(3000 * ms)
+	w.heldBy()
+	for v := range w.placements {
+		w.placements[v].First = false
+		w.placements[v].Epoch.Generation += 10
+		w.log.place(v, 2, 0)
+	}
+	w.run(3000 * ms)
+	w.heldBy()
+}

@@ -28,6 +28,7 @@ func (m *Machine) step(now int64) {
 	m.watchHolders(now)
 	m.followJudges(now)
 	m.followSegments(now)
+	m.expireHealth(now)
 	if now >= m.gateTo {
 		m.gateTo = 0
 	}

@@ -54,7 +54,7 @@ func (m *Machine) failed(now int64, p *peer) bool {
 // that is this node, or one that has reported its failure.
 func (m *Machine) toleratedUntil(i int) int64 {
 	seen := m.vips[i].seen
-	if m.failoverAfter == 0 || seen.node == m.self || seen.at == 0 {
+	if m.failoverAfter == 0 || seen.node == m.self || seen.at == 0 || seen == m.vips[i].withdrawn {
 		return 0
 	}
 	if k := m.peerIndex(seen.node); k >= 0 {

@@ -28,7 +28,7 @@ type sighting struct {
 // probes before the first claim counts too, because it may have found a host with an older right.
 func (m *Machine) serves(p *peer, i int) bool {
 	flags := p.claims[i].flags
-	probes := m.vips[i].placed.First && flags&entryWant != 0 && !p.reportsNoMajority()
+	probes := (m.vips[i].placed.First || m.vips[i].unclaimed()) && flags&entryWant != 0 && !p.reportsNoMajority()
 	return flags&entryHeld != 0 || probes
 }
 

@@ -56,7 +56,14 @@ type Setup struct {
 type Host struct {
 	CannotWrite bool     `json:",omitempty"` // Its log cannot be written.
 	Isolated    []string `json:",omitempty"` // No frame for this host arrives at these interfaces.
+
+	// Health is a text for the peers' agents, which the hellos carry. Only a guard that reports
+	// State.Health knows it.
+	Health string `json:",omitempty"`
 }
+
+// MaxHealth bounds Host.Health in bytes, so that a hello has at most 1,200.
+const MaxHealth = 1130
 
 // Peer is another node.
 type Peer struct {
@@ -80,6 +87,10 @@ type VIP struct {
 	// on its loopback interface. Interface is "lo", which a guard without this field cannot use.
 	Routed   bool   `json:",omitempty"`
 	Unrouted string `json:",omitempty"` // why the agent finds the node unable, as without a router
+
+	// Yielded means that Unrouted only makes way for a healthier node, so the connections drain.
+	// Only a guard that reports State.Health knows it.
+	Yielded bool `json:",omitempty"`
 
 	// Grace is how long after a failover the previous holder's connections are kept for its return.
 	// Only a guard that reports State.Grace knows it.

@@ -43,6 +43,7 @@ type State struct {
 	WithoutMajority *Standing `json:",omitempty"`
 
 	Hellos   bool      `json:",omitempty"` // This guard knows Setup.Host, and reports Segments.
+	Health   bool      `json:",omitempty"` // This guard knows Host.Health and VIP.Yielded.
 	Senders  bool      `json:",omitempty"` // This guard knows Setup.KnownSenders.
 	Segments []Segment `json:",omitempty"`
 
@@ -125,6 +126,9 @@ type PeerState struct {
 	Alone      bool `json:",omitempty"` // It holds a VIP without a majority.
 	OnSegment  bool `json:",omitempty"` // Its signed hellos arrive on the segment of a VIP.
 	CanWrite   bool `json:",omitempty"` // They report that its agent runs and can write its log.
+
+	// Health is its Host.Health. It is empty unless its hellos arrive and its agent is fit.
+	Health string `json:",omitempty"`
 
 	Stalled   bool `json:",omitempty"` // Its agent exists, and makes no progress.
 	LastPause Pause
