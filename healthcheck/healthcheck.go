@@ -122,6 +122,9 @@ type Verdict struct {
 	// OverdueSince is the start of an overdue one, and otherwise zero.
 	Suspect      bool
 	OverdueSince time.Time
+
+	// Failing means that the last probe has failed or got no socket, even if the server is still Up.
+	Failing bool
 }
 
 // Targets returns a target for every server of c that has an address.
@@ -437,12 +440,13 @@ func (c *Checker) publish() {
 
 // result is what one probe, or some failed connections, said.
 type result struct {
-	good    bool
-	void    bool // the probe could not be made: says nothing about the server
-	passive bool // seen by traffic
-	count   uint64
-	why     string
-	latency time.Duration
+	good     bool
+	void     bool // the probe could not be made: says nothing about the server
+	noSocket bool // It is void for lack of a descriptor, a port, memory or permission.
+	passive  bool // seen by traffic
+	count    uint64
+	why      string
+	latency  time.Duration
 
 	otherRole, full, refused, unreachable bool // see Verdict
 }
@@ -454,6 +458,7 @@ func (c *Checker) record(m *member, r result) {
 	v.Pending = v.Pending && r.passive
 	switch {
 	case r.void:
+		v.Failing = r.noSocket
 	case r.passive && !m.standing.up:
 		// These attempts began before the server went down, and must not undo a check that has passed.
 		v.Failures += r.count
@@ -464,6 +469,7 @@ func (c *Checker) record(m *member, r result) {
 		c.judgeTraffic(m, r.count)
 	default:
 		v.Checks++
+		v.Failing = !r.good
 		c.judge(m, r, time.Now())
 		if r.good {
 			v.LastLatency, v.Suspect, v.OverdueSince = r.latency, false, time.Time{}

@@ -134,6 +134,7 @@ func (m *member) ask(ctx context.Context) result {
 	res := result{good: err == nil, why: said, latency: time.Since(start)}
 	if err != nil {
 		res.why, res.void = inWords(err, m.pace.timeout), isLocal(err)
+		res.noSocket = res.void && !errors.Is(err, errNotPermitted) && !errors.Is(err, errScriptNotRun)
 		res.otherRole = errors.As(err, new(roleError)) || errors.As(err, new(notNamed))
 		res.refused = errors.Is(err, syscall.ECONNREFUSED) || m.Socket != "" && errors.Is(err, syscall.ENOENT)
 		res.unreachable = ctx.Err() != nil || isUnreachable(err)

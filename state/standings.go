@@ -30,6 +30,7 @@ func (v *View) Assess(evidence map[string]fitness.Evidence) fitness.Standings {
 		facts.Note(fact.NodeDown, !known) // An unheard witness must not count as a voter.
 		all[n.Name] = fitness.StandingOf(facts, a.refine)
 		a.addBackends(all[n.Name], e)
+		a.addServerReach(all[n.Name], e)
 	}
 	for _, name := range v.Scope.VIPs {
 		if !v.vip(name).Routed() {
@@ -77,6 +78,8 @@ type assessment struct {
 
 	// rounds has for each VIP how much later than one node another sees a server behind it fail.
 	rounds map[string]time.Duration
+	// verdicts has for each VIP the longest verdictTime of its backends.
+	verdicts map[string]time.Duration
 }
 
 func (a *assessment) index() {
@@ -84,11 +87,13 @@ func (a *assessment) index() {
 		return
 	}
 	a.vips, a.rounds = map[*config.Backend][]string{}, map[string]time.Duration{}
+	a.verdicts = map[string]time.Duration{}
 	for _, name := range a.view.Scope.VIPs {
 		for _, b := range a.view.Config.BackendsBehind(name) {
 			a.vips[b] = append(a.vips[b], name)
 			if b.Check != nil {
 				a.rounds[name] = max(a.rounds[name], b.Check.Interval+b.Check.Timeout)
+				a.verdicts[name] = max(a.verdicts[name], verdictTime(b.Check))
 			}
 		}
 	}
@@ -136,6 +141,21 @@ func (a *assessment) addBackends(s *fitness.Standing, e fitness.Evidence) {
 		}
 		if checked {
 			found.Patience = verdictTime(b.Check)
+		}
+		s.Add(found)
+	}
+}
+
+// addServerReach adds a finding for the VIPs of which the node reaches no server at all.
+func (a *assessment) addServerReach(s *fitness.Standing, e fitness.Evidence) {
+	// Checks that pass under an older revision may be those of other servers.
+	s.In[fitness.ServersUnreachable].Doubtful = !e.Servers.Known || e.Runs < a.view.Revision.Number
+	for _, name := range e.Servers.Failing {
+		found := fitness.Finding{Condition: fitness.ServersUnreachable, VIPs: []string{name}, Cause: e.Servers.Cause}
+		found.OfHost = slices.Contains(e.Servers.NoRoute, name)
+		if !found.OfHost {
+			a.index()
+			found.Patience = a.verdicts[name]
 		}
 		s.Add(found)
 	}

@@ -62,6 +62,9 @@ type NodeReport struct {
 	// its own. A node that it has never heard is absent. Versions up to 0.5.0 send none.
 	Standings map[string][]Defect `json:"standings,omitempty"`
 
+	// SickHosts may include peers that this node knows only from their broadcasts.
+	SickHosts []SickHost `json:"sick_hosts,omitempty"`
+
 	Files []FileReport `json:"files,omitempty"` // that its node.hcl names
 
 	// Forwarded is the number of connections in the kernel's table, with the copies from other

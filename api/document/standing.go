@@ -14,6 +14,29 @@ type Defect struct {
 	Weak    bool     `json:"weak,omitempty"`    // it moves no address
 }
 
+// SickHost is a node whose health checks reach no server of some VIPs, while those of another do.
+type SickHost struct {
+	Node    string   `json:"node"`
+	VIPs    []string `json:"vips"`
+	Cause   string   `json:"cause,omitempty"` // the error of one of its checks
+	Healthy string   `json:"healthy"`         // a node that reaches the servers
+
+	// Suspected means that the checks of Healthy may be about to fail too.
+	Suspected bool `json:"suspected,omitempty"`
+}
+
+// SickHost returns what the reports show of a node that reaches no server, or nil.
+func (s *Status) SickHost(node string) (found *SickHost) {
+	for _, n := range s.Nodes {
+		for i := 0; n.Report != nil && i < len(n.Report.SickHosts); i++ {
+			if h := &n.Report.SickHosts[i]; h.Node == node && (found == nil || found.Suspected) {
+				found = h
+			}
+		}
+	}
+	return found
+}
+
 // finding reports false for a condition of a newer version.
 func (d Defect) finding() (f fitness.Finding, known bool) {
 	c, known := fitness.Named(d.Code)

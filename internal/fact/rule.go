@@ -46,8 +46,8 @@ type Rule struct {
 	// it has lasted for Lasts. A node that has just lost it is better only after Recovers.
 	Lasts, Recovers time.Duration
 
-	// Yields is how long an outranked holder waits for the leader's planned move, which keeps its
-	// connections. It then releases the address by itself. Zero means that it never does.
+	// Yields is how long an outranked holder waits for the leader's planned move. It then
+	// releases the address by itself. Zero means that it never does.
 	Yields time.Duration
 
 	// Patient means that its findings add the time that health checks need to both.

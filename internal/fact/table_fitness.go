@@ -176,6 +176,18 @@ var (
 		},
 	})
 
+	ServersUnreachable = declare(Host, Kind{
+		Code: "servers_unreachable", Severity: Critical, Impact: ClientsSuffer, WhileServing: true,
+		Meaning: "this host [reaches no server](../concepts/failover.md#a-half-broken-host) of a VIP, but another node does",
+		Remedy:  "check its addresses, routes, firewall and limits",
+		// Each node looks at its routes once a second.
+		Fitness: &Rule{
+			Rank: 175, Code: "servers_unreachable", Text: "reaches no server of the VIP",
+			Lasts: 1500 * time.Millisecond, Recovers: 1500 * time.Millisecond, Yields: time.Second / 2,
+			Patient: true, Transient: true, Urgent: true, Follows: 2,
+		},
+	})
+
 	BackendDownOnNode = declare(Traffic, Kind{
 		Code: "backend_down_on_node", Severity: Critical, Impact: ClientsSuffer,
 		About: Backend, WhileServing: true,

@@ -185,6 +185,11 @@ var (
 		Meaning: "heartbeats of NODE do not arrive over link N. Another link works",
 		Remedy:  "fix the network of that link",
 	})
+	HeavyPacketLoss = declare(Guards, Kind{
+		Code: "heavy_packet_loss", Severity: Critical, Impact: NoReserve,
+		Meaning: "a pair loses 10 % or more of its heartbeats on the network of a VIP. Either host may be the cause",
+		Remedy:  "check both links; if clients fail, try `skein vip move`",
+	})
 	HeartbeatLoss = declare(Guards, Kind{
 		Code: "heartbeat_loss", Severity: Warning, Impact: Advice,
 		HiddenBy: []*Kind{PacketLoss}, Mutual: true,

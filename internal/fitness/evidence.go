@@ -19,6 +19,18 @@ type Evidence struct {
 	// unless UnservedKnown is set.
 	Unserved      []string
 	UnservedKnown bool
+
+	Servers ServerReach
+}
+
+// ServerReach is whether a node reaches any server behind each VIP. The zero value means unknown.
+type ServerReach struct {
+	Failing []string // The sorted VIPs for which all checks fail.
+	NoRoute []string // Those of Failing that need not wait for the checks: no server has a route.
+	Cause   string   // One of the errors.
+
+	// Known means that a check passes for each other VIP that has checked servers.
+	Known bool
 }
 
 // StandingOf returns the standing of a node with these facts. Kinds without a rule do not count.

@@ -2,6 +2,7 @@ package fitness
 
 import (
 	"cmp"
+	"maps"
 	"slices"
 	"time"
 
@@ -72,6 +73,11 @@ const (
 // The candidate is never worse in an earlier condition. So it precedes the holder in Order, and
 // with constant findings no address returns to a node that it has left.
 func outranks(candidate, holder *Standing, vips []string, when horizon) *Finding {
+	return outranksFrom(0, candidate, holder, vips, when)
+}
+
+// outranksFrom is outranks, but returns no finding of a condition before first.
+func outranksFrom(first Condition, candidate, holder *Standing, vips []string, when horizon) *Finding {
 	worseIn := func(c Condition) bool {
 		return rules[c].Effect == fact.Ranks && candidate.In[c].worseThan(&holder.In[c], vips)
 	}
@@ -81,7 +87,7 @@ func outranks(candidate, holder *Standing, vips []string, when horizon) *Finding
 		}
 		rule, has, other := rules[c], &holder.In[c], &candidate.In[c]
 		switch {
-		case rule.Effect != fact.Ranks, has.level(vips, false) <= other.level(vips, true):
+		case c < first, rule.Effect != fact.Ranks, has.level(vips, false) <= other.level(vips, true):
 		case !rule.Urgent && candidate.hasEffect(fact.Defers, vips):
 		case rule.Partial && candidate.first(vips, worseIn) != nil:
 		default:
@@ -192,8 +198,45 @@ func (all Standings) Shortfall(u Unit, node string) *Finding {
 // Outranked reports whether the leader would now move a unit from a node for that condition. It is
 // for a node that has to give way without a leader, and may have made itself unable for that.
 func (all Standings) Outranked(u Unit, node string, by Condition) bool {
-	_, because := all.taker(all.Order(u, Load{}), node, u, present)
-	return because != nil && because.Condition == by
+	return all.outranked(u, node, by, present)
+}
+
+// StaysOutranked is Outranked without the waiting times, for a node that has given way. A revision
+// that the other node has missed since then does not bring the unit back.
+func (all Standings) StaysOutranked(u Unit, node string, by Condition) bool {
+	current := make(Standings, len(all))
+	for name, s := range all {
+		current[name] = s.Without(Outdated)
+	}
+	return current.outranked(u, node, by, eventually)
+}
+
+// outranked ignores the node's worse conditions, which often have the same cause.
+func (all Standings) outranked(u Unit, node string, by Condition, when horizon) bool {
+	return slices.ContainsFunc(all.Order(u, Load{}), func(name string) bool {
+		because := outranksFrom(by, all[name], all.Of(node), u.VIPs, when)
+		return because != nil && because.Condition == by
+	})
+}
+
+// Spared returns a node that is known to lack a condition that node has for some VIP, or "". settled
+// reports that the difference has lasted too long for a fault that both share.
+func (all Standings) Spared(node string, c Condition) (other string, settled bool) {
+	has := &all.Of(node).In[c]
+	for _, f := range has.Findings {
+		for _, name := range slices.Sorted(maps.Keys(all)) {
+			s := all[name]
+			lacks := func(vip string) bool { return !s.Has(c, vip) }
+			if s.In[c].Doubtful || !slices.ContainsFunc(f.VIPs, lacks) {
+				continue
+			}
+			if counts(&f, has, &s.In[c], present) {
+				return name, true
+			}
+			other = name
+		}
+	}
+	return other, false
 }
 
 // Severed reports whether clients of a VIP have not reached a node for the time d, while they reach

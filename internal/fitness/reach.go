@@ -53,15 +53,26 @@ func (r Reach) Less(o Reach) bool {
 
 // AddReach adds the findings about the network of a VIP. A network need not have a gateway or other
 // nodes, so only what another working node reaches is missed.
+//
+// A node that reaches no server is no witness against one that does. A host without an address, for
+// example, still receives the announcements of the others, while they miss its own.
 func (all Standings) AddReach(vip string, evidence map[string]Evidence) {
-	var working []Reach
+	var working, credible []Reach
 	for name, s := range all {
-		if !s.Lost(vip) {
-			working = append(working, evidence[name].Reach[vip])
+		if s.Lost(vip) {
+			continue
+		}
+		working = append(working, evidence[name].Reach[vip])
+		if !s.Has(ServersUnreachable, vip) {
+			credible = append(credible, evidence[name].Reach[vip])
 		}
 	}
 	for name, s := range all {
-		evidence[name].Reach[vip].addTo(s, vip, working)
+		others := working
+		if evidence[name].Servers.Known && !s.Has(ServersUnreachable, vip) {
+			others = credible
+		}
+		evidence[name].Reach[vip].addTo(s, vip, others)
 	}
 }
 

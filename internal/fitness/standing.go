@@ -23,6 +23,9 @@ type Finding struct {
 	// Weak evidence orders the nodes, but moves no address.
 	Weak bool
 
+	// OfHost means that no traffic can have caused it, so it never counts as following an address.
+	OfHost bool
+
 	Patience time.Duration // see Rule.Patient
 	Text     string        // It replaces Rule.Text, if more is known.
 	Cause    string        // It is only shown.

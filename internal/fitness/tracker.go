@@ -52,7 +52,8 @@ func (t *Tracker) Observe(now time.Time, all Standings, holders map[string]strin
 	}
 	for name, s := range all {
 		for c := range Conditions {
-			t.nodes[name].own[c] = rules[c].Partial && all.spareAnother(&s.In[c])
+			oftenShared := rules[c].Partial || c == ServersUnreachable
+			t.nodes[name].own[c] = oftenShared && all.spareAnother(&s.In[c])
 		}
 	}
 	due = t.due(now, all)
@@ -118,6 +119,9 @@ func (t *Tracker) due(now time.Time, all Standings) (first time.Time) {
 		for c := range Conditions {
 			for _, f := range s.In[c].Findings {
 				consider(t.nodes[name].since[c].Add(rules[c].Lasts + f.Patience))
+				if rules[c].Transient {
+					consider(t.nodes[name].since[c].Add(rules[c].Lasts))
+				}
 				consider(t.nodes[name].steadySince.Add(rules[c].Expires))
 				for other := range all {
 					consider(t.nodes[other].since[c].Add(rules[c].Recovers + f.Patience))
@@ -153,7 +157,7 @@ func (s *Standing) DropPassing() {
 type history struct {
 	last        [maxConditions]State // with the firm findings only
 	since       [maxConditions]time.Time
-	own         [maxConditions]bool // A partial condition was not shared by all nodes.
+	own         [maxConditions]bool // The condition was not shared by all nodes.
 	steadySince time.Time
 
 	works   bool
@@ -174,7 +178,7 @@ func (h *history) observe(now time.Time, s *Standing) {
 			h.since[c] = now
 		}
 		// A backend that comes and goes for all nodes must not hold a failback back.
-		unsettles := rules[c].Effect == fact.Ranks && !rules[c].Transient && (!rules[c].Partial || h.own[c])
+		unsettles := h.own[c] || rules[c].Effect == fact.Ranks && !rules[c].Transient && !rules[c].Partial
 		if returned || changed && unsettles {
 			h.steadySince = now
 		}
@@ -267,7 +271,7 @@ func (t *trail) observe(now time.Time, vip, holder string, all Standings) {
 		}
 		m.nodes, m.present = nodes, present
 		for i := range s.In[c].Findings {
-			if f := &s.In[c].Findings[i]; m.followed >= rules[c].Follows && f.affects([]string{vip}) {
+			if f := &s.In[c].Findings[i]; m.followed >= rules[c].Follows && !f.OfHost && f.affects([]string{vip}) {
 				f.Weak, f.Cause = true, "the fault followed the VIP, so it is not moved again"
 			}
 		}

@@ -159,6 +159,7 @@ func (n *Node) openSubsystems(loops int) {
 	n.evidence.probes = probe.New(probe.Options{
 		Node: n.conf, Log: n.log.With("part", "probe"), Views: views, Addresses: n.addresses(), Clients: n.plane.Clients,
 		Holds:       func(name string) bool { return vipstate.Answers(n.guard.State().Get(), name) },
+		Unreliable:  func(node string) bool { return n.failover.MayBeSick(node) },
 		TimeWrite:   n.cluster.ProbeDisk,
 		NetworkLost: func(vip string) (bool, bool) { return n.failover.NetworkLost(vip) },
 		Listener:    subscribers, Dial: subscribe,
@@ -174,7 +175,7 @@ func (n *Node) openSubsystems(loops int) {
 		BlockedVIPs: n.blockedVIPs, Routers: n.bgp.Routers(),
 		Gateways: o.Gateways, Undone: n.survivor.overlay.Undone,
 		Facts: append(n.evidence.probes.Facts(), n.plane.Facts()), HostFacts: n.hostFacts,
-		Served: n.plane.Serves,
+		Served: n.plane.Serves, ServerReach: n.plane.ServerReach(),
 	})
 	subscribers, subscribe = n.cluster.Feed("spread")
 	n.spread = spread.New(spread.Options{
@@ -217,11 +218,15 @@ func (n *Node) openSubsystems(loops int) {
 // without one the first live node by name.
 func (n *Node) speaks() (bool, <-chan struct{}) {
 	lead, changed := n.cluster.Leadership().Watch()
-	if lead.Leader != "" {
+	// A sick host may reach neither the receivers nor its peers, and a healthy one knows its fault.
+	if n.failover.Sick(n.conf.Name) {
+		return false, changed
+	}
+	if lead.Leader != "" && !n.failover.Sick(lead.Leader) {
 		return lead.Self, changed
 	}
 	for name, p := range n.guard.State().Get().Peers {
-		if p.Alive && p.AgentAlive && name < n.conf.Name {
+		if p.Alive && p.AgentAlive && name < n.conf.Name && !n.failover.Sick(name) {
 			return false, changed
 		}
 	}

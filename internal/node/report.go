@@ -37,7 +37,7 @@ func (n *Node) reportWith(plane func(*config.Config) dataplane.Status) document.
 		Raft:     n.reportRaft(log), State: n.reportState(),
 		Disk:  document.DiskReport{FsyncMs: millis(log.Write.Max)},
 		Guard: f.Guard, VIPs: f.VIPs, Peers: f.Peers, Defects: f.Defects, Flapping: f.Flapping, Returns: f.Returns,
-		Standings: f.Standings,
+		Standings: f.Standings, SickHosts: f.SickHosts,
 		Penalty:   n.checks.Penalty(),
 		Log:       n.reportLog(),
 		Tables:    dataplane.TableReports(n.machine.Tables()),

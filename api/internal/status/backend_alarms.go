@@ -19,7 +19,9 @@ func (s *summary) judgeBackends() {
 			case document.ServerUp, document.ServerUnchecked, document.ServerPartly:
 				alive, known = alive+1, known+1
 			case document.ServerDown:
-				known++
+				if !s.downOnlyForSick(b.Name, &srv) {
+					known++
+				}
 			case document.ServerDrain, document.ServerDisabled:
 				if known++; srv.Draining == "" {
 					admin = cmp.Or(admin, srv.Name)
@@ -77,7 +79,11 @@ func (s *summary) judgeBackendOnNodes(backend string, lacking []lack) {
 		if s.hides(a) {
 			continue
 		}
-		s.explain(a, fmt.Sprintf("backend %q has no usable server on %s", backend, l.node))
+		if s.unreached[l.node][backend] { // The host's own alarm is the reason.
+			a.Hint = sickHostHint(l.node)
+		} else {
+			s.explain(a, fmt.Sprintf("backend %q has no usable server on %s", backend, l.node))
+		}
 		s.Alarms = append(s.Alarms, a)
 	}
 }
@@ -114,7 +120,7 @@ func (s *summary) judgeServers() {
 				s.because(fact.ServerFailing, name, "server %s: %s", name, srv.Failing())
 			}
 			d := down[downKey(&b, &srv)]
-			if d == nil {
+			if d == nil || s.downOnlyForSick(b.Name, &srv) {
 				continue
 			}
 			if d.findings++; d.findings == 1 {

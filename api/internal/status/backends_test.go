@@ -51,7 +51,7 @@ func TestStatusOfManySitesIsLinear(t *testing.T) {
 }
 
 func TestStatusNamesSomeServersAndCountsTheRest(t *testing.T) {
-	s := summary{document.Status{Verdict: document.OK, Backends: backendsOf(manySites(t, 50))}}
+	s := summary{Status: document.Status{Verdict: document.OK, Backends: backendsOf(manySites(t, 50))}}
 	s.judgeServers()
 	if got := slices.Compact(s.Reasons); !slices.Equal(got, []string{"server 198.51.100.21:80 is down (50 backends)"}) {
 		t.Errorf("one server of all sites gives %q", got)
@@ -74,7 +74,7 @@ func TestADatabaseInTheOtherRoleIsNoFault(t *testing.T) {
 		want   document.Verdict
 	}{{1, standby, document.OK}, {0, standby, document.Degraded}, {1, "connection refused", document.Degraded}} {
 		down := document.ServerStatus{Name: "pg2", State: document.ServerDown, Seen: []document.Seen{{Why: standby, Cause: document.CauseOtherRole}, {Why: c.why}}}
-		s := summary{document.Status{Verdict: document.OK, Backends: []document.BackendStatus{{Name: "primary", Usable: c.usable, Servers: []document.ServerStatus{down}}}}}
+		s := summary{Status: document.Status{Verdict: document.OK, Backends: []document.BackendStatus{{Name: "primary", Usable: c.usable, Servers: []document.ServerStatus{down}}}}}
 		if s.judgeServers(); s.Verdict != c.want {
 			t.Errorf("%+v: %s, %q", c, s.Verdict, s.Reasons)
 		}

@@ -21,7 +21,7 @@ func TestStatusKnowsWhichNamesAnInterimCertificateServes(t *testing.T) {
 		{"www.example.com", time.Hour, "clients of shop.example.com are refused"},
 		{"*.example.com", -time.Hour, "clients that need it are refused"},
 	} {
-		s := &summary{document.Status{AsOf: document.AsOf{At: now}, Certificates: []document.CertificateStatus{
+		s := &summary{Status: document.Status{AsOf: document.AsOf{At: now}, Certificates: []document.CertificateStatus{
 			{Name: "acme:shop.example.com,www.example.com", UsedBy: []string{"web"}, Renewal: &document.RenewalStatus{}},
 			{Name: "former", Chains: []document.ChainStatus{{Names: []string{c.name}, NotAfter: now.Add(c.left)}}},
 		}}}

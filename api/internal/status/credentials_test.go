@@ -43,7 +43,7 @@ func TestCredentialsRaiseAnAlarmBeforeTheyEnd(t *testing.T) {
 		{ca(400 * day), ""},
 		{ca(10 * day), "the cluster's CA expires in 10 days, on 2026-06-11"},
 	} {
-		s := summary{document.Status{AsOf: document.AsOf{At: now}}}
+		s := summary{Status: document.Status{AsOf: document.AsOf{At: now}}}
 		s.judgeCredentials(c.view)
 		var got []string
 		for _, a := range s.Alarms {

@@ -27,7 +27,7 @@ func TestAbsentIsWhatNoNodeHas(t *testing.T) {
 		{"a node that cannot be asked", []document.NodeStatus{node(shop), unreachable}, nil},
 		{"none lacks it", []document.NodeStatus{node(), node(shop)}, nil},
 	} {
-		s := summary{document.Status{Verdict: document.OK, Nodes: c.nodes}}
+		s := summary{Status: document.Status{Verdict: document.OK, Nodes: c.nodes}}
 		if got := s.Absent(); !slices.Equal(got, c.want) {
 			t.Errorf("%s: %v, want %v", c.name, got, c.want)
 		}

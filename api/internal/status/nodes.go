@@ -214,6 +214,8 @@ func (s *summary) judgeNodes(f Input) {
 		switch {
 		case n.Report != nil:
 			s.because(fact.NodeDegraded, n.Name, "%s: %s", n.Name, n.Summary)
+		case n.Alive && s.sickAmong(n.Name, f.Self) != "": // That host's alarm is the reason.
+			s.alarm(fact.NodeAPIUnreachable, n.Name, sickHostHint(s.sickAmong(n.Name, f.Self)), "%s: %s", n.Name, n.Summary)
 		case n.Alive:
 			s.because(fact.NodeAPIUnreachable, n.Name, "%s: %s", n.Name, n.Summary)
 			hint := "check `journalctl -u skein` on that host"

@@ -65,16 +65,20 @@ func (s *summary) judgeQuorum() {
 	case s.Cluster.TakesOver: // The other host has its own alarm.
 	case s.absentVoter() != "":
 		kind, what := fact.NoQuorum, "the configuration is read-only and VIPs cannot fail over"
-		if s.Cluster.Pair != nil || s.servesAlone() {
+		if s.Cluster.Pair != nil || s.servesAlone() || s.servesBesideSickHost() {
 			kind, what = fact.PairVoterDown, "traffic is served, but the configuration is read-only"
 		}
 		away := s.absentVoter()
-		s.because(kind, "", "%s is down: the configuration is read-only", away)
+		absence := away + " is down"
+		if s.sickAmong(away, s.AsOf.Node) != "" {
+			absence = s.AsOf.Node + " cannot reach " + away
+		}
+		s.because(kind, "", "%s: the configuration is read-only", absence)
 		hint := "start " + away + " again. " + TakeoverHint(s.Cluster.Level)
 		if s.broadcastsOnly(away) {
 			hint = reconnectHint(away)
 		}
-		s.alarm(kind, "", hint, "%s is down: %s", away, what)
+		s.alarm(kind, "", hint, "%s: %s", absence, what)
 	case len(s.Nodes) != 2 && s.Cluster.Voters > 0 && s.Cluster.Alive < s.Cluster.Needed:
 		s.because(fact.NoQuorum, "", "no quorum: %d of %d voters up, %d required", s.Cluster.Alive, s.Cluster.Voters, s.Cluster.Needed)
 		what := "no quorum: the configuration is read-only and VIPs cannot fail over"

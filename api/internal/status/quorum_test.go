@@ -10,7 +10,7 @@ import (
 // A firewall on the standby lets an idle connection of the API pass, and none of Raft.
 func TestTheLeaderReportsAStandbyThatGetsNoChanges(t *testing.T) {
 	for _, receives := range []bool{true, false} {
-		s := summary{document.Status{AsOf: document.AsOf{Node: "lb1", Leader: "lb1", Quorum: true}}}
+		s := summary{Status: document.Status{AsOf: document.AsOf{Node: "lb1", Leader: "lb1", Quorum: true}}}
 		report := &document.NodeReport{Raft: document.RaftReport{Quorum: receives}, Disk: document.DiskReport{OK: true}}
 		s.Nodes = []document.NodeStatus{{Name: "lb1", Leader: true}, {Name: "lb2", Report: report}}
 		s.judgeQuorum()

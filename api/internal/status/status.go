@@ -37,11 +37,14 @@ type Member struct {
 }
 
 // summary is a status under construction. Its judge methods add reasons and alarms.
-type summary struct{ document.Status }
+type summary struct {
+	document.Status
+	unreached map[string]map[string]bool // see unreachedBackends
+}
 
 // Summarize describes the nodes, VIPs, backends and certificates, and then judges their health.
 func Summarize(f Input) document.Status {
-	s := summary{document.Status{Verdict: document.OK, Reasons: []string{}, Findings: []document.Finding{}, Alarms: []document.Alarm{}}}
+	s := summary{Status: document.Status{Verdict: document.OK, Reasons: []string{}, Findings: []document.Finding{}, Alarms: []document.Alarm{}}}
 	own := f.Answers[f.Self].Report
 	s.AsOf = document.AsOf{Node: f.Self, Index: f.View.Index, At: f.At}
 	if own != nil {
@@ -75,6 +78,8 @@ func (s *summary) judge(f Input) {
 	if !s.judgeMembership(f) || !s.judgeOwnLog(f) {
 		return // All else is old, and its next steps would be wrong here.
 	}
+	s.unreached = s.unreachedBackends(f)
+	s.judgeSickHosts()
 	s.judgeQuorum()
 	s.judgePair()
 	s.judgePrefer(f)
@@ -97,6 +102,7 @@ func (s *summary) judge(f Input) {
 	s.judgeConfirmation(f)
 	s.judgeSize(f)
 	s.collectAlarms()
+	s.pointAtSickHosts()
 	s.protectLoadedFiles()
 	s.judgeFailover(f)
 }

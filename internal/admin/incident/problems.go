@@ -37,6 +37,8 @@ func nodeRoots(name string) []outcome.Root {
 // stateOf returns the state of a node that a finding of the given kind stands for.
 func stateOf(n *document.NodeStatus, kind *fact.Kind) int {
 	switch r := n.Report; {
+	case kind == fact.ServersUnreachable: // Its hellos show that it runs.
+		return faulty
 	case r == nil:
 		return gone
 	case kind == fact.NodeDegraded && !r.Guard.Fit && !r.Guard.Unneeded && n.Role != "witness":
@@ -71,6 +73,13 @@ func failingSites(s *document.Status) (all []Problem) {
 			p := Problem{Key: "clients " + f.Where, Outage: true, Delay: clientsDelay, What: f.Explanation, Site: f.Where, Record: f.Incident}
 			for _, r := range f.Roots {
 				p.Roots = append(p.Roots, outcome.Root(r))
+			}
+			switch sick := s.SickHost(n.Name); {
+			case sick == nil:
+			case sick.Suspected: // Some more seconds show whether the host or its servers are at fault.
+				p.Delay = outageDelay
+			default:
+				p.Roots = append(p.Roots, nodeRoots(n.Name)[faulty])
 			}
 			all = append(all, p)
 		}
@@ -174,6 +183,9 @@ func findings(s *document.Status) (all []Problem) {
 		}
 		if kind == fact.NodeDown {
 			p.Hint = cmp.Or(p.Hint, "check the host "+name+" and its network, and run `systemctl status skein` there")
+			p.What += holders(s)
+		}
+		if kind == fact.ServersUnreachable {
 			p.What += holders(s)
 		}
 		nodeTroubled = nodeTroubled || node.Name != "" && !p.Outage

@@ -31,6 +31,7 @@ type Host struct {
 	hops       *[2][]hop
 	interfaces []net.Interface
 	addresses  map[int][]netip.Addr // by interface; 0 has those of all
+	routed     map[netip.Addr]bool  // destinations that have a route
 	// announced has the addresses that were announced since the last other change. A guard renews
 	// its addresses every second, which repeats their announcements.
 	announced map[announcement]bool
@@ -74,6 +75,24 @@ func readAddresses(index int) []netip.Addr {
 		}
 	}
 	return all
+}
+
+// HasRoute reports false if the kernel has no route to an address. It sends no packet.
+func (h *Host) HasRoute(to netip.Addr) bool {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	h.dropOutdated()
+	if h.routed[to] {
+		return true
+	}
+	const discardPort = 9
+	conn, err := net.DialUDP("udp", nil, net.UDPAddrFromAddrPort(netip.AddrPortFrom(to, discardPort)))
+	if err != nil {
+		return !errors.Is(err, unix.ENETUNREACH) && !errors.Is(err, unix.EHOSTUNREACH)
+	}
+	_ = conn.Close()
+	h.routed[to] = true
+	return true
 }
 
 func (h *Host) defaultHops() [2][]hop {
@@ -121,6 +140,7 @@ func (h *Host) dropOutdated() {
 	if !h.subscribed && !h.closed {
 		h.subscribe()
 	}
+	h.routed = map[netip.Addr]bool{}
 	h.hops, h.interfaces, h.addresses, h.readAt = nil, nil, map[int][]netip.Addr{}, time.Now()
 }
 

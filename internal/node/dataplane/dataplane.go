@@ -21,6 +21,7 @@ import (
 	"github.com/skeinlb/skein/internal/admin/haproxy"
 	"github.com/skeinlb/skein/internal/base/symptom"
 	"github.com/skeinlb/skein/internal/fact"
+	"github.com/skeinlb/skein/internal/fitness"
 	"github.com/skeinlb/skein/internal/node/host"
 	"github.com/skeinlb/skein/internal/outcome"
 	"github.com/skeinlb/skein/internal/outcome/monitor"
@@ -87,19 +88,20 @@ type Plane struct {
 	names    *resolve.Follower
 	sources  *discovery.Follower
 
-	running    watch.Value[document.Running]
-	served     watch.Value[*config.Config]
-	replaying  sync.Mutex // It bounds the memory of copies of the sample to one.
-	facts      watch.Value[fact.Set]
-	blocked    watch.Value[[]engine.Blocked]
-	challenges watch.Value[uint64]
-	unusable   watch.Value[map[string]error] // certificates that cannot be opened, by name
-	mute       watch.Value[map[healthcheck.Key]time.Time]
-	downBefore watch.Value[map[string]bool] // It is backendsDown before the last change.
-	unaccepted unaccepted
-	members    watch.Value[[]netip.Addr] // These are the addresses of all nodes.
-	rates      rateMeter
-	logDrops   dropMeter
+	running     watch.Value[document.Running]
+	served      watch.Value[*config.Config]
+	replaying   sync.Mutex // It bounds the memory of copies of the sample to one.
+	facts       watch.Value[fact.Set]
+	serverReach watch.Value[fitness.ServerReach]
+	blocked     watch.Value[[]engine.Blocked]
+	challenges  watch.Value[uint64]
+	unusable    watch.Value[map[string]error] // certificates that cannot be opened, by name
+	mute        watch.Value[map[healthcheck.Key]time.Time]
+	downBefore  watch.Value[map[string]bool] // It is backendsDown before the last change.
+	unaccepted  unaccepted
+	members     watch.Value[[]netip.Addr] // These are the addresses of all nodes.
+	rates       rateMeter
+	logDrops    dropMeter
 
 	healthMu sync.Mutex // It keeps older verdicts from overtaking newer ones.
 

@@ -73,6 +73,12 @@ func (p *Plane) countedChange() outcome.Change {
 	return c
 }
 
+// timeouts are the causes that lost packets on this host would explain as well as a slow peer.
+var timeouts = []outcome.Cause{
+	outcome.NotAccepted, outcome.NotAcknowledged, outcome.Waiting, outcome.GaveUp,
+	"connect_timeout", "response_timeout", "server_timeout", "handshake_timeout",
+}
+
 func (p *Plane) outcomeAlarms() (as fact.Set) {
 	for _, f := range p.outcomes.Findings().Get() {
 		subject := f.Frontend
@@ -85,7 +91,11 @@ func (p *Plane) outcomeAlarms() (as fact.Set) {
 		case f.FirstCause == outcome.NotAccepted:
 			as.Add(fact.ClientsUnanswered, subject, "check this host's firewall, NAT rules and routes to the clients; for a VIP, try another node with `skein vip move`", "%s", what)
 		default:
-			as.Add(fact.ClientsFail, subject, "`skein incident show "+f.ID()+"` shows details and preceding events", "%s", what)
+			hint := "`skein incident show " + f.ID() + "` shows details and preceding events"
+			if slices.Contains(timeouts, f.Cause()) && len(p.members.Get()) > 1 {
+				hint += ". If this host's network or MTU may be the cause, try another node with `skein vip move`"
+			}
+			as.Add(fact.ClientsFail, subject, hint, "%s", what)
 		}
 	}
 	if err := p.outcomes.RecordError(); err != nil {

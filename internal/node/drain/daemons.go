@@ -6,6 +6,7 @@ import (
 
 	"github.com/skeinlb/skein/config"
 	"github.com/skeinlb/skein/engine"
+	"github.com/skeinlb/skein/internal/node/vipstate"
 	"github.com/skeinlb/skein/vip"
 )
 
@@ -36,6 +37,19 @@ func (d *Drainer) ofOtherDaemons() func(vip.Flow) bool {
 			return isTCP && hasAddress && l.Addr.Port() <= port && port <= max(l.Addr.Port(), l.Last)
 		})
 	}
+}
+
+// UsedByOtherDaemons reports whether a program other than skein has a connection to a VIP here. If
+// the kernel cannot list them, there may be one.
+func (d *Drainer) UsedByOtherDaemons(name string) bool {
+	sockets, err := vip.OpenFlows() // The goroutine that counts has d.sockets to itself.
+	if err != nil {
+		return true
+	}
+	defer sockets.Close()
+	used, isForeign := false, d.ofOtherDaemons()
+	err = sockets.Each(vipstate.Addresses(d.Views.Get(), name), func(f vip.Flow) { used = used || isForeign(f) })
+	return used || err != nil
 }
 
 // resetOtherDaemons ends the connections of other programs to the addresses of a VIP.

@@ -1,10 +1,7 @@
 package failover
 
 import (
-	"slices"
-
 	"github.com/skeinlb/skein/internal/fact"
-	"github.com/skeinlb/skein/internal/fitness"
 	"github.com/skeinlb/skein/internal/node/host"
 	"github.com/skeinlb/skein/internal/node/vipstate"
 	"github.com/skeinlb/skein/state"
@@ -74,35 +71,6 @@ func (f *Controller) checkAlarms(as *fact.Set, v *state.View, guard vip.State) {
 				as.Add(fact.CheckWithoutVIP, c.Name+" "+name, "correct vip in node.hcl, then `skein reload` there",
 					"check %q is for vip %q, which the configuration does not have", c.Name, name)
 			}
-		}
-	}
-}
-
-// yieldedByChecks returns the VIPs that the node self gives up because their checks fail, and no
-// leader has moved them. That ends when no node is fitter any more. was is the last result.
-func (o observation) yieldedByChecks(self string, was []string) (vips []string) {
-	if len(was)+len(o.overdue) == 0 || !hasSuccessors(o.View, o.guard) {
-		return nil
-	}
-	for name, u := range o.Units() {
-		for _, c := range []fitness.Condition{fitness.Standby, fitness.HostUnfit} {
-			_, held := o.guard.Held[name]
-			due := slices.Contains(was, name) || held && slices.Contains(o.overdue, fitness.Outranking{VIP: name, Condition: c})
-			wholeHost := o.Standings.Of(self).Has(c) // See givesWay.
-			if due && !wholeHost && len(o.View.Successors(name)) > 0 && o.Standings.Outranked(u, self, c) {
-				vips = append(vips, u.VIPs...)
-			}
-		}
-	}
-	slices.Sort(vips)
-	return slices.Compact(vips)
-}
-
-// markUnfit makes the guard unable to hold the VIPs of yieldedByChecks.
-func markUnfit(vips []vip.VIP, unfit []string) {
-	for i, v := range vips {
-		if slices.Contains(unfit, v.Name) {
-			vips[i].Unrouted = "a host check is failing, and no leader has moved the VIP"
 		}
 	}
 }

@@ -17,6 +17,7 @@ import (
 	"github.com/skeinlb/skein/cluster"
 	"github.com/skeinlb/skein/config"
 	"github.com/skeinlb/skein/internal/fact"
+	"github.com/skeinlb/skein/internal/fitness"
 	"github.com/skeinlb/skein/internal/network/segment"
 	"github.com/skeinlb/skein/internal/node/host"
 	"github.com/skeinlb/skein/internal/node/vipstate"
@@ -47,6 +48,8 @@ type Options struct {
 	Running     *watch.Value[document.Running] // the revision in force
 	BlockedVIPs func(*config.Config) []string  // with a listener or an address that clients cannot reach
 	Routers     *watch.Value[vipstate.Routers] // that this node announces to by BGP
+
+	ServerReach *watch.Value[fitness.ServerReach]
 
 	// Facts are published by other parts. Those with a fact.Rule that is Reported are gossiped.
 	Facts []*watch.Value[fact.Set]
@@ -85,8 +88,8 @@ type Controller struct {
 	linkLoss  watch.Value[map[linkID]float64] // in percent of the heartbeats that this node receives
 	yielded   watch.Value[[]string]           // see yieldedVIPs
 
-	givingWay watch.Value[bool]     // see givesWay
-	unfitFor  watch.Value[[]string] // see yieldedByChecks
+	handedOver watch.Value[map[string]string] // the reason by VIP, see handovers
+	health     watch.Value[string]            // see healthReport
 
 	released atomic.Bool // Release was called.
 	stranded atomic.Bool // The log does not work, and the addresses cannot move.

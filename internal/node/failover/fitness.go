@@ -19,7 +19,6 @@ func (f *Controller) judgeFitness(ctx context.Context) {
 		running, runningChanged := f.Running.Watch()
 		disk, diskChanged := f.Cluster.Disk().Watch()
 		behind, outdated := f.Cluster.Outdated().Watch()
-		_, gaveWay := f.givingWay.Watch()
 		_, removed := f.Cluster.Removal().Watch()
 		var judged <-chan struct{} // Peers matter only if the log does not work.
 		if disk != nil || behind != nil {
@@ -41,7 +40,6 @@ func (f *Controller) judgeFitness(ctx context.Context) {
 		case <-diskChanged:
 		case <-outdated:
 		case <-removed:
-		case <-gaveWay:
 		case <-judged:
 			changed = false
 		case <-ctx.Done():
@@ -94,8 +92,6 @@ func (f *Controller) fit(running document.Running, disk error) (ok bool, why str
 		return false, disk.Error()
 	case f.Cluster.Outdated().Get() != nil && !f.stranded.Load():
 		return false, f.Cluster.Outdated().Get().Error()
-	case f.givingWay.Get():
-		return false, "a host check is failing, and no leader has moved its VIPs"
 	case running.Revision == 0 && running.Error != "":
 		return false, running.Error
 	case running.Revision == 0:

@@ -2,6 +2,7 @@ package failover
 
 import (
 	"context"
+	"maps"
 	"net/netip"
 	"reflect"
 	"slices"
@@ -19,7 +20,9 @@ import (
 func (f *Controller) updateGuard(ctx context.Context) {
 	var sent, sentLogged *state.View
 	var sentVoters cluster.VoterSet
-	var sentUnrouted, sentUnfit []string
+	var sentUnrouted []string
+	var sentHandedOver map[string]string
+	var sentHealth string
 	var sentSuccessors, sentBids, sentHellos, sentSenders, sentGrace bool
 	var sentAround *surroundings
 	var secrets vrrpSecrets
@@ -34,13 +37,14 @@ func (f *Controller) updateGuard(ctx context.Context) {
 		guard, guardChanged := f.Guard.State().Watch()
 		routers, routersChanged := f.Routers.Watch()
 		yielded, yieldedChanged := f.yielded.Watch()
-		unfit, unfitChanged := f.unfitFor.Watch()
+		handedOver, handoverChanged := f.handedOver.Watch()
+		health, healthChanged := f.health.Watch()
 		around, aroundChanged := f.around.Watch()
 		unrouted := unroutedVIPs(f.Node.Name, view, guard, routers, yielded)
 		f.BeforeSetup(f.withSteps(view, guard), guard)
 		changed := view != sent || !slices.Equal(unrouted, sentUnrouted) || guard.Succession != sentSuccessors || !reflect.DeepEqual(voters, sentVoters)
-		changed = changed || around != sentAround || guard.Bids != sentBids || guard.Hellos != sentHellos || !slices.Equal(unfit, sentUnfit)
-		changed = changed || guard.Senders != sentSenders || guard.Grace != sentGrace
+		changed = changed || around != sentAround || guard.Bids != sentBids || guard.Hellos != sentHellos || !maps.Equal(handedOver, sentHandedOver)
+		changed = changed || guard.Senders != sentSenders || guard.Grace != sentGrace || health != sentHealth
 		if view.Founded() && len(voters.Names) > 0 && changed {
 			sent, sentVoters, sentUnrouted, sentSuccessors = view, voters, unrouted, guard.Succession
 			sentLogged, sentAround, sentBids, sentHellos = logged, around, guard.Bids, guard.Hellos
@@ -52,8 +56,9 @@ func (f *Controller) updateGuard(ctx context.Context) {
 			secrets.addTo(s.VIPs)
 			addWithoutMajority(&s, view, around, guard)
 			markUnrouted(s.VIPs, unrouted)
-			markUnfit(s.VIPs, unfit)
-			sentUnfit, sentGrace = unfit, guard.Grace
+			markHandedOver(s.VIPs, handedOver, guard)
+			s.Host.Health = health
+			sentHandedOver, sentHealth, sentGrace = handedOver, health, guard.Grace
 			if guard.Grace && f.CanForward {
 				addGrace(s.VIPs, view)
 			}
@@ -67,7 +72,7 @@ func (f *Controller) updateGuard(ctx context.Context) {
 		if view == sent || !view.Founded() { // Otherwise the voters are not known yet.
 			f.briefed.Update(func(b briefing) briefing { b.index = view.Index; return b })
 		}
-		if !watch.Next(ctx, nil, viewChanged, votersChanged, guardChanged, routersChanged, yieldedChanged, unfitChanged, aroundChanged, undone) {
+		if !watch.Next(ctx, nil, viewChanged, votersChanged, guardChanged, routersChanged, yieldedChanged, handoverChanged, healthChanged, aroundChanged, undone) {
 			return
 		}
 	}

@@ -3,6 +3,7 @@ package failover
 import (
 	"context"
 	"errors"
+	"maps"
 	"slices"
 	"sync"
 	"time"
@@ -19,6 +20,7 @@ func (f *Controller) placeAddresses(ctx context.Context) {
 	newest, awaited := newRevision{}, awaitedSteps{}
 	var reorders reorderPace
 	var step lastStep
+	sent := sentMoves{}
 	for {
 		lead, leaderChanged := f.Cluster.Leadership().Watch()
 		o, judged := f.judged.Watch()
@@ -31,7 +33,7 @@ func (f *Controller) placeAddresses(ctx context.Context) {
 		if o.guard.Connected && !o.guard.Silent {
 			o.Coming, wake = newest.coming(now, o.Placer)
 			if lead.Self && lead.Barrier {
-				later, again := f.lead(ctx, now, o, &awaited, &reorders, &step)
+				later, again := f.lead(ctx, now, o, &awaited, &reorders, &step, sent)
 				wake = earlier(wake, again)
 				for _, r := range later {
 					returns = append(returns, failback{r.VIP, r.Node, now.Add(r.In)})
@@ -48,7 +50,7 @@ func (f *Controller) placeAddresses(ctx context.Context) {
 
 // lead commits the first of these that is due: steps that the log lacks, new placements, a new order
 // of successors. It returns the failbacks to come, and when a withheld placement is due.
-func (f *Controller) lead(ctx context.Context, now time.Time, o observation, awaited *awaitedSteps, reorders *reorderPace, step *lastStep) (later []state.Return, wake time.Time) {
+func (f *Controller) lead(ctx context.Context, now time.Time, o observation, awaited *awaitedSteps, reorders *reorderPace, step *lastStep, sent sentMoves) (later []state.Return, wake time.Time) {
 	logged := o.View
 	o.View = f.withSteps(logged, o.guard)
 	if o.View != logged {
@@ -60,7 +62,9 @@ func (f *Controller) lead(ctx context.Context, now time.Time, o observation, awa
 	decisions, wake = awaited.withhold(now, logged, o.Standings, decisions, o.guard.Succession)
 	decisions, settled := step.withhold(now, decisions)
 	wake = earlier(wake, settled)
+	decisions = sent.withhold(decisions, o)
 	f.placeAll(ctx, logged.Batches(decisions))
+	sent.record(decisions, f.Views.Get())
 	if len(decisions) > 0 || !wake.IsZero() {
 		return later, wake
 	}
@@ -90,6 +94,30 @@ func (s lastStep) withhold(now time.Time, all []state.Decision) (due []state.Dec
 		}
 	}
 	return due, wake
+}
+
+// sentMoves has the last placement that this leader has made for each VIP. If the log does not
+// reach its target, the guards return the VIP, and each repetition would interrupt the clients.
+type sentMoves map[string]state.Placement
+
+// withhold drops the moves from a working holder to a peer that has not applied the previous one.
+func (s sentMoves) withhold(all []state.Decision, o observation) []state.Decision {
+	maps.DeleteFunc(s, func(_ string, p state.Placement) bool {
+		peer, known := o.guard.Peers[p.Node]
+		return !known || peer.Applied >= p.Epoch.Index
+	})
+	return slices.DeleteFunc(all, func(d state.Decision) bool {
+		return s[d.VIP].Node == d.Node && !o.Standings.Of(o.View.Placements[d.VIP].Node).Lost(d.VIP)
+	})
+}
+
+// record notes the decisions that v has.
+func (s sentMoves) record(made []state.Decision, v *state.View) {
+	for _, d := range made {
+		if p := v.Placements[d.VIP]; p.Node == d.Node {
+			s[d.VIP] = p
+		}
+	}
 }
 
 // reorderPace limits new orders of successors to four a second. A commit can change the order

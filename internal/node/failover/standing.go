@@ -1,12 +1,14 @@
 package failover
 
 import (
+	"cmp"
 	"context"
 	"maps"
 	"slices"
 	"sync"
 	"time"
 
+	"github.com/skeinlb/skein/api/document"
 	"github.com/skeinlb/skein/cluster"
 	"github.com/skeinlb/skein/internal/fact"
 	"github.com/skeinlb/skein/internal/fitness"
@@ -23,6 +25,8 @@ type observer struct {
 	summaries summaryCache
 	tracker   fitness.Tracker
 	lossy     map[string]bool
+	handovers handovers
+	sick      []document.SickHost
 }
 
 // observation is the input of every decision about nodes. It is never changed.
@@ -33,6 +37,10 @@ type observation struct {
 	lossy    map[string]int       // the percentage of lost heartbeats, by lossy node
 	overdue  []fitness.Outranking // the moves away from this node that the leader has not made
 	flapping map[string]time.Time // until when, by node
+
+	own        Summary
+	handedOver map[string]string // the reason by VIP, see handovers
+	sick       []document.SickHost
 }
 
 // observe returns how all nodes stand now.
@@ -43,6 +51,8 @@ func (f *Controller) observe() observation {
 	summaries := f.observer.summaries.get(v, f.Cluster.Members().Get())
 	own := summaries[f.Node.Name]
 	f.Describe(&own, v)
+	own.servers = f.ServerReach.Get()
+	addHellos(summaries, v, guard)
 	summaries[f.Node.Name] = own // Gossip has these a moment later.
 	return f.observer.observe(time.Now(), f.Node.Name, v, guard, summaries)
 }
@@ -69,12 +79,25 @@ func (f *Controller) judgeNodes(ctx context.Context) {
 		_, runningChanged := f.Running.Watch()
 		_, hostChanged := f.Checks.Watch()
 		_, reportChanged := f.ownReport.Watch()
+		_, reachChanged := f.ServerReach.Watch()
 		o := f.observe()
 		f.judged.Set(o)
 		f.yield(o)
-		if !watch.Next(ctx, watch.At(o.due), viewChanged, guardChanged, membersChanged, runningChanged, hostChanged, reportChanged) {
+		f.broadcastHealth(o)
+		if !watch.Next(ctx, watch.At(o.due), viewChanged, guardChanged, membersChanged, runningChanged, hostChanged, reportChanged, reachChanged) {
 			return
 		}
+	}
+}
+
+// broadcastHealth updates the report in the hellos. An older guard would complain about one.
+func (f *Controller) broadcastHealth(o observation) {
+	report := ""
+	if o.guard.Health && len(o.guard.Segments) > 0 && len(o.guard.Peers) > 0 {
+		report = encodeHealth(f.Node.Name, o.own, o.View, o.guard)
+	}
+	if report != f.health.Get() {
+		f.health.Set(report)
 	}
 }
 
@@ -101,17 +124,39 @@ func (o *observer) observe(now time.Time, self string, v *state.View, guard vip.
 		}
 		s.In[fitness.Outdated].Progress = summary.Runs
 	}
-	holders := make(map[string]string, len(v.Placements))
+	due := o.tracker.Observe(now, all, holders(self, v, guard))
+	dropIncomparable(all.Of(self), summaries)
+	o.sick = findSick(all, summaries, o.sick)
+	seen := observation{
+		Placer: state.Placer{View: v, Standings: all, Leader: self}, guard: guard,
+		lossy: lossy, flapping: o.tracker.Flapping(now), own: summaries[self], sick: o.sick,
+	}
+	served, rivals := servedUnits(self, seen.Placer, guard), all
+	if served != nil {
+		rivals = contenders(self, seen.Placer, guard, summaries)
+	}
+	var overdueAt, handoverAt time.Time
+	seen.overdue, overdueAt = o.tracker.Overdue(now, rivals, self, served)
+	seen.handedOver, handoverAt = o.handovers.update(now, self, seen, rivals)
+	seen.due = earlier(due, earlier(overdueAt, handoverAt))
+	return seen
+}
+
+// holders returns the node of each VIP. The log may lack the moves that were made without a leader.
+func holders(self string, v *state.View, guard vip.State) map[string]string {
+	all := make(map[string]string, len(v.Placements))
 	for name, p := range v.Placements {
-		holders[name] = p.Node
+		all[name] = p.Node
+		if step, taken := guard.Newest[name]; taken && state.Epoch(step.Epoch).Compare(p.Epoch) > 0 {
+			all[name] = step.Node
+		}
+		if guard.Held[name].Alone {
+			all[name] = self
+		} else if guard.WithoutMajority != nil && guard.WithoutMajority.Apart {
+			all[name] = cmp.Or(activePeer(guard, name), all[name])
+		}
 	}
-	due := o.tracker.Observe(now, all, holders)
-	placer := state.Placer{View: v, Standings: all, Leader: self}
-	overdue, next := o.tracker.Overdue(now, all, self, servedUnits(self, placer, guard))
-	return observation{
-		Placer: placer, guard: guard, due: earlier(due, next), overdue: overdue,
-		lossy: lossy, flapping: o.tracker.Flapping(now),
-	}
+	return all
 }
 
 // gatherEvidence combines heartbeats and gossip for every node that is known to be up or down.
@@ -127,12 +172,15 @@ func gatherEvidence(self string, v *state.View, guard vip.State, summaries map[s
 			facts.NoteFor(fact.CannotHoldAddress, 1, unableHere(v, guard))
 		case known && (p.Age >= 0 || p.ConfirmedDead):
 			facts = peerFacts(v, p, s)
+		case s.fromHello:
+			facts = s.facts(v.Scope.VIPs)
+			facts.Note(fact.HeartbeatsBlocked, true)
 		default:
 			continue
 		}
 		all[n.Name] = fitness.Evidence{
 			Facts: facts, Runs: s.Runs, Failed: s.Failed, Reach: unpackReach(s.Reach, v),
-			Down: s.Down, Unserved: s.Unserved, UnservedKnown: s.UnservedKnown,
+			Down: s.Down, Unserved: s.Unserved, UnservedKnown: s.UnservedKnown, Servers: s.servers,
 		}
 	}
 	return all

@@ -3,12 +3,14 @@ package failover
 import (
 	"maps"
 	"math"
+	"net/netip"
 	"slices"
 
 	"github.com/skeinlb/skein/api/document"
 	"github.com/skeinlb/skein/config"
 	"github.com/skeinlb/skein/internal/fact"
 	"github.com/skeinlb/skein/internal/fitness"
+	"github.com/skeinlb/skein/internal/node/vipstate"
 	"github.com/skeinlb/skein/vip"
 )
 
@@ -37,7 +39,8 @@ func (o observation) published() map[string][]document.Defect {
 func (f *Controller) addStanding(s *Status, guard vip.State) {
 	judged := f.judged.Get()
 	if judged.View != nil {
-		s.Standings = f.observe().published()
+		o := f.observe()
+		s.Standings, s.SickHosts = o.published(), o.sick
 	}
 	for _, d := range s.Standings[f.Node.Name] {
 		c, _ := fitness.Named(d.Code)
@@ -57,6 +60,36 @@ func (f *Controller) addStanding(s *Status, guard vip.State) {
 		}
 	}
 	s.Alarms = append(s.Alarms, lossAlarms(f.Node.Name, guard, loss)...)
+	if judged.View != nil && len(judged.lossy) == 0 && !f.OwnRank().Full {
+		s.Alarms = append(s.Alarms, heavyLossAlarms(judged.View.Config, guard, loss.links)...)
+	}
+}
+
+// heavyLossPercent is a loss at which many TCP handshakes and responses take seconds.
+const heavyLossPercent = 10
+
+// heavyLossAlarms is for the active node of a pair. Neither host can tell whose link is bad, so
+// nothing moves. But if the loss is heavy on the network of a VIP, the operator has to find out.
+func heavyLossAlarms(c *config.Config, guard vip.State, links map[linkID]float64) (as fact.Set) {
+	if c == nil || len(guard.Peers) != 1 {
+		return nil
+	}
+	for name, p := range guard.Peers {
+		for k, l := range p.Links {
+			percent := links[linkID{name, k}]
+			at, _ := netip.ParseAddrPort(l.Addr) // The zero address is in no network.
+			carriesClients := func(v *config.VIP) bool {
+				onLink := func(network netip.Prefix) bool { return network.Contains(at.Addr()) }
+				return vipstate.Answers(guard, v.Name) && slices.ContainsFunc(v.Addresses, onLink)
+			}
+			if percent >= heavyLossPercent && slices.ContainsFunc(c.VIPs, carriesClients) {
+				as.Add(fact.HeavyPacketLoss, "", "check the cables, network cards and switch ports of both hosts; if clients fail, try the other node with `skein vip move`",
+					"packet loss: %.0f %% of the heartbeats from %s are lost on the clients' network", percent, name)
+				return as
+			}
+		}
+	}
+	return nil
 }
 
 // lossAlarms reports whether this node is lossy, and the links that lose heartbeats.

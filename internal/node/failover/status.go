@@ -25,6 +25,7 @@ type Status struct {
 	Peers     []document.PeerReport
 	Defects   []document.Defect
 	Standings map[string][]document.Defect
+	SickHosts []document.SickHost
 	Flapping  []string
 	Returns   []document.Return
 	Alarms    fact.Set
@@ -177,6 +178,9 @@ func (f *Controller) linkAlarms(guard vip.State) fact.Set {
 	if f.Node.Role == config.Balancer {
 		for _, name := range slices.Sorted(maps.Keys(guard.Unable)) {
 			if guard.Unable[name] == vip.LeftOut { // guard_refused_settings is about all of these.
+				continue
+			}
+			if f.handedOver.Get()[name] != "" { // Its reason has an alarm of its own.
 				continue
 			}
 			as.Add(fact.CannotHoldAddress, name, "`skein vip explain "+name+"` gives the reason", "this node failed to bring up vip %s: %s", name, guard.Unable[name])

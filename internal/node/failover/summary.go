@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/skeinlb/skein/api/document"
+	"github.com/skeinlb/skein/internal/fitness"
 	"github.com/skeinlb/skein/internal/node/vipstate"
 	"github.com/skeinlb/skein/state"
 )
@@ -53,6 +54,11 @@ type Summary struct {
 	// Set by the reader.
 	incomplete bool // Sets is about other VIPs than those of the reader.
 	departed   bool // Gossip has lost the node, so this is its last summary.
+
+	// Only hellos carry these, see healthReport.
+	fromHello  bool
+	servers    fitness.ServerReach
+	takesAlone []string
 }
 
 // vipSets has Blocked and Short with one bit for each VIP.

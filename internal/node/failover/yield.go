@@ -14,41 +14,17 @@ import (
 // yield gives up the addresses that the leader should have moved, and has not. Successors then
 // take them. Only judgeNodes calls it.
 func (f *Controller) yield(o observation) {
-	if giving := o.givesWay(f.Node.Name, f.givingWay.Get()); giving != f.givingWay.Get() {
-		f.givingWay.Set(giving)
-	}
-	if vips := o.yieldedByChecks(f.Node.Name, f.unfitFor.Get()); !slices.Equal(vips, f.unfitFor.Get()) {
-		f.unfitFor.Set(vips)
+	if was := f.handedOver.Get(); !maps.Equal(o.handedOver, was) {
+		for name, why := range o.handedOver {
+			if was[name] == "" {
+				f.Log.Warn("releasing the VIP to a healthier node", "vip", name, "why", why)
+			}
+		}
+		f.handedOver.Set(o.handedOver)
 	}
 	if vips := o.yieldedVIPs(f.Node.Name, f.yielded.Get()); !slices.Equal(vips, f.yielded.Get()) {
 		f.yielded.Set(vips)
 	}
-}
-
-// givesWay reports whether the node self must be unfit because its host fails a check. That ends
-// when no node is fitter any more. was is the last result.
-func (o observation) givesWay(self string, was bool) bool {
-	overdue := slices.ContainsFunc(o.overdue, func(move fitness.Outranking) bool {
-		_, held := o.guard.Held[move.VIP]
-		return held && move.Condition == fitness.HostUnfit
-	})
-	return (was || overdue) && o.hasFitterHosts(self)
-}
-
-// hasFitterHosts reports whether the leader would move each VIP that the node self could be left
-// with, because of its host's checks, and successors can do that instead.
-func (o observation) hasFitterHosts(self string) bool {
-	own := o.Standings.Of(self)
-	if !own.Has(fitness.HostUnfit) || !hasSuccessors(o.View, o.guard) {
-		return false
-	}
-	for name, u := range o.Units() {
-		moves := len(o.View.Successors(name)) > 0 && o.Standings.Outranked(u, self, fitness.HostUnfit)
-		if !moves && !own.Has(fitness.Unable, name) {
-			return false
-		}
-	}
-	return true
 }
 
 // yieldedVIPs returns the VIPs that the node self leaves to others until it has a router again:

@@ -193,6 +193,16 @@ func (e *entry) fail(now time.Time, admitted bool, clients func() map[string]vip
 	e.failures, e.failed, e.due = e.failures+1, now, now
 }
 
+// discount forgets the failures that only unreliable peers have seen.
+func (l *ledger) discount(now time.Time, unreliable func(node string) bool) {
+	reliable := func(node string) bool { return !unreliable(node) }
+	for _, e := range l.entries {
+		if e.failing && !slices.ContainsFunc(e.probers, reliable) {
+			*e = entry{target: e.target, passed: e.passed, due: now.Add(openEvery)}
+		}
+	}
+}
+
 // excuse discounts the failures that have another cause. A port may be closed at every address. Or
 // the network of its VIP is lost, and then the move must not wait for established connections.
 // While that is only suspected, no further port counts as closed.

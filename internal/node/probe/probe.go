@@ -37,6 +37,9 @@ type Options struct {
 	Holds func(vip string) bool
 	// NetworkLost reports whether this host has lost the network of a VIP, or may have.
 	NetworkLost func(vip string) (lost, suspected bool)
+	// Unreliable reports whether a peer reaches no server while another node does. Its failed
+	// probes and its routes then prove nothing about this host.
+	Unreliable func(node string) bool
 	// TimeWrite runs a write to the disk, and notices if it hangs.
 	TimeWrite func(write func() error) error
 
@@ -181,6 +184,7 @@ func (p *Prober) round(ctx context.Context, links *peerLinks, peers []string) (p
 	}
 	p.locked(func(l *ledger) {
 		l.record(time.Now(), q, answers, sync.OnceValue(p.Clients))
+		l.discount(time.Now(), p.Unreliable)
 		l.excuse(p.NetworkLost)
 	})
 	return passed

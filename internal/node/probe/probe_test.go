@@ -312,3 +312,14 @@ func TestANodeDoesNotProbeItsOwnAddress(t *testing.T) {
 		t.Errorf("got %+v, want no result", got)
 	}
 }
+
+func TestAPeerThatReachesNoServerClosesNoPort(t *testing.T) {
+	for probers, want := range map[string]bool{"sick": false, "healthy sick": true} {
+		e := &entry{failing: true, failures: closedAfter, probers: strings.Fields(probers)}
+		l := ledger{entries: []*entry{e}}
+		l.discount(time.Now(), func(node string) bool { return node == "sick" })
+		if e.closed() != want {
+			t.Errorf("probed by %s: closed is %v", probers, e.closed())
+		}
+	}
+}

@@ -92,6 +92,7 @@ func (p *Prober) compareRoutes(ctx context.Context) {
 				nodes = append(nodes, node)
 			}
 		}
+		nodes = slices.DeleteFunc(nodes, p.Unreliable)
 		slices.Sort(nodes)
 		links.keep(nodes)
 		var found fact.Set

@@ -48,15 +48,40 @@ func knockVia(p probe) error {
 	from := conn.LocalAddr().(*net.UDPAddr).AddrPort()
 	var raw rawip.Sockets
 	defer raw.Close()
+	send := raw.SendVia
+	if p.Failed {
+		send = sendOnLink
+	}
 	for range knocks {
 		for i, to := range []netip.Addr{p.At.Addr(), controlAddress} {
 			syn := rawip.Segment(from, netip.AddrPortFrom(to, p.At.Port()), rawip.SYN, p.Sequence+uint32(i))
 			packet := rawip.Packet(unix.IPPROTO_TCP, from.Addr(), to, syn)
 			packet[1] = probeTOS
-			err = errors.Join(err, raw.SendVia(packet, p.Via))
+			err = errors.Join(err, send(packet, p.Via))
 		}
 	}
 	return err
+}
+
+// sendOnLink sends an IPv4 packet to a neighbour, past this host's own firewall and NAT rules. Those
+// may have caught the first probe, which must not count against the standby. Closing its socket
+// takes the kernel milliseconds, so it only confirms a failure.
+func sendOnLink(packet []byte, via netip.Addr) error {
+	neighbours, err := netlink.NeighList(0, netlink.FAMILY_V4)
+	i := slices.IndexFunc(neighbours, func(n netlink.Neigh) bool { return n.IP.Equal(via.AsSlice()) && len(n.HardwareAddr) == 6 })
+	if i < 0 {
+		return errors.Join(err, unix.EHOSTUNREACH)
+	}
+	fd, err := unix.Socket(unix.AF_PACKET, unix.SOCK_DGRAM|unix.SOCK_CLOEXEC|unix.SOCK_NONBLOCK, 0)
+	if err != nil {
+		return err
+	}
+	const headerSize, checksumAt = 20, 10
+	binary.BigEndian.PutUint16(packet[checksumAt:], rawip.Checksum(packet[:headerSize]))
+	ipv4 := binary.NativeEndian.Uint16(binary.BigEndian.AppendUint16(nil, unix.ETH_P_IP))
+	to := unix.SockaddrLinklayer{Protocol: ipv4, Ifindex: neighbours[i].LinkIndex, Halen: 6}
+	copy(to.Addr[:], neighbours[i].HardwareAddr)
+	return errors.Join(unix.Sendto(fd, packet, 0, &to), unix.Close(fd))
 }
 
 // standby receives the probes of one round that are for VIPs of other nodes.
