@@ -16,7 +16,7 @@ func (c *cli) demoCommand() *cobra.Command {
 		Short:   "Show a cluster and a failover on this machine, in under a minute",
 		Long: `Build a small network on this machine, in network namespaces: three balancers with a virtual address, three web servers, and a
 client that opens 250 connections a second. Then cut a web server's power, kill the balancer that holds the address, cut another one off,
-pause one, change the configuration under load, try a mistyped host, and show what the client saw.
+pause one, leave one without source ports, change the configuration under load, try a mistyped host, and show what the client saw.
 Ordinary users can run it if the kernel permits user namespaces.
 As root it then lets every node serve the address, and shows which connections survive when the active node loses power.
 At the end only one balancer is left, which serves alone.

@@ -86,6 +86,8 @@ func (m *month) plan() (first, second []step) {
 		step{"a mistyped host", m.mistypeHost}, step{"a dead host", m.killHost},
 		step{"a reboot of the active host", m.rebootActive}, step{"a reboot of the standby", m.rebootStandby})
 	first = append([]step{{"an upgrade", m.upgrade}}, rest[:2]...)
+	// This comes before the dead host, whose message would cover a lesser fault of the same host.
+	first = slices.Insert(first, 1, step{"a lost DHCP lease", m.loseLease})
 	first = append(append(first, step{"a dead server", m.killServer}), rest[2:]...)
 	return first, append(shuffled(), shuffled()...)
 }

@@ -183,6 +183,30 @@ func (m *month) killHost() error {
 	})
 }
 
+// restartGuard completes the upgrade of a host, as the manual describes.
+func (m *month) restartGuard(h *host) func() error {
+	return func() error {
+		enable := func() error { return m.await(time.Minute, h.types("skein node enable "+h.name)) }
+		return inTurn(h.types("skein node drain "+h.name), h.types("systemctl restart skein-guard skein"), enable, m.awaitChecks)
+	}
+}
+
+// loseLease takes the active host's own address for a minute. Both guards must be new for that.
+func (m *month) loseLease() error {
+	if err := inTurn(m.restartGuard(m.hosts[0]), m.restartGuard(m.hosts[1]), m.settle); err != nil {
+		return err
+	}
+	return m.withRoles(func(active, standby *host) error {
+		h := m.begin("a lost DHCP lease", active.name+" reaches no server")
+		h.failsUntil, h.isOutage = h.from.Add(5*time.Second), true
+		own := active.address + "/24 dev eth0"
+		err := inTurn(active.types("ip route del default && ip address del "+own),
+			sleep(time.Minute), m.askStatus(active), m.askStatus(standby))
+		h.to = time.Now()
+		return errors.Join(err, active.types("ip address add "+own+" && ip route add default via "+address(254))())
+	})
+}
+
 // killServer cuts the power of a web server. It stays dead during the following steps.
 func (m *month) killServer() error {
 	m.deadServer = m.begin("a dead server", m.web[2].address+" is down")

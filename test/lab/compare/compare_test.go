@@ -88,6 +88,9 @@ func TestEveryFaultIsSurvived(t *testing.T) {
 				}
 			}()
 			for _, s := range o.due(m) {
+				if s.sick { // TestEverySicknessMovesTheVIP in test/lab gives each a cluster of its own.
+					continue
+				}
 				for i := range *runs {
 					if s.once && i > 0 {
 						break

@@ -69,6 +69,9 @@ var makers = []maker{
 	{"keepalived-tuned", "keepalived + haproxy, " + tuned.interval + " s", func(_ options, s *stage.Stage, dir string) (contender, error) {
 		return newPair(s, dir, tuned, 2)
 	}, versionOfPair},
+	{"keepalived-tracking", "keepalived + haproxy, tracking", func(_ options, s *stage.Stage, dir string) (contender, error) {
+		return newPair(s, dir, tracking, 2)
+	}, versionOfPair},
 }
 
 func makerOf(name string) (maker, error) {

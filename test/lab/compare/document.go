@@ -187,7 +187,7 @@ func (d *resultFile) table() string {
 	fmt.Fprintf(&b, `The same faults in the same lab: kernel %s, %d CPUs, hosts are network namespaces on one bridge.
 
 A client opens a fresh connection every %v ms, 250 ms for each request. Outage: the time in which it was not served, from a failed request
-to the first whole response of 20 good ones in a row, in milliseconds. "never": not served again within 8 s, or not before the fault ended; such
+to the first whole response of 20 good ones in a row, in milliseconds. "never": not served again within 8 s (15 s for a half-broken host), or not before the fault ended; such
 a run counts as long as it was watched. Lost: of 25 connections in use and 25 idle ones, and the share of runs whose download broke off
 or stood still. Two, none: for how long more than one host answered a client's ARP, or none did. Open: the median of the longest
 wait of a connection in use, for a response or a reset; its client gives up after 5 s. Every run is in compare.json, with

@@ -25,6 +25,7 @@ type profile struct {
 	interval string // of adverts, in seconds
 	every    int    // seconds between two checks of haproxy
 	http     bool   // it must answer; else its process must exist
+	request  bool   // The check is a request through haproxy to a server.
 	tuned    bool   // It has tunedKeepalived.
 }
 
@@ -32,6 +33,8 @@ var (
 	// usual is what the tutorials have: a check whether haproxy's process is there, every two seconds.
 	usual = profile{version: 2, interval: "1", every: 2}
 	tuned = profile{interval: "0.03", http: true, tuned: true}
+	// tracking is usual with a check that also finds a host that reaches no server.
+	tracking = profile{version: 2, interval: "1", every: 2, http: true, request: true}
 )
 
 // Priorities. The check that succeeds adds its weight: 103 and 102, or 101 with a dead haproxy.
@@ -101,6 +104,10 @@ backend shop
 `, stage.VIP, stage.FrontPort)
 	for _, w := range c.s.Servers {
 		haproxy += fmt.Sprintf("  server %s %v\n", w.Name, w.Addr)
+	}
+	if c.profile.request {
+		haproxy = strings.Replace(haproxy, "monitor-uri /up", "default_backend shop", 1)
+		check = strings.Replace(check, "GET /up", "GET /healthz", 1)
 	}
 	state := "BACKUP"
 	if h == c.hosts[0] {

@@ -44,7 +44,7 @@ func main() {
 	}
 	var o options
 	var contenders, played string
-	flag.StringVar(&contenders, "contenders", "skein,skein-witness,skein-two,skein-tiebreak,keepalived,keepalived-tuned", "who plays, by turns in this order")
+	flag.StringVar(&contenders, "contenders", "skein,skein-witness,skein-two,skein-tiebreak,keepalived,keepalived-tuned,keepalived-tracking", "who plays, by turns in this order")
 	flag.StringVar(&played, "scenarios", "", "what is played, by key; empty: all that are compared (-list names them)")
 	flag.IntVar(&o.runs, "runs", 20, "how often each scenario is played by each contender, those counted that are kept already")
 	flag.StringVar(&o.binary, "binary", "bin/skein", "the skein to test")
@@ -141,6 +141,7 @@ func (o options) due(m maker) (list []*scenario) {
 			if slices.Contains(o.scenarios, s.key) {
 				list = append(list, s)
 			}
+		case m.name == "keepalived-tracking" && !s.sick:
 		case s.more && m.name != "skein", (m.name == "skein-witness" || m.name == "skein-tiebreak") && !s.pair:
 		default:
 			list = append(list, s)
@@ -209,6 +210,12 @@ func playAll(ctx context.Context, o options, m maker, doc *resultFile) error {
 		fmt.Printf("%-17s %-12s %s; %d to go, %v\n", m.name, next.key, first.run, left-1, eta.Round(time.Second))
 		if first.Never {
 			fmt.Printf("%s\n%s\n", first.timeline, v.logs())
+		}
+		if next.sick {
+			err, v = v.Close(), nil
+			if err != nil {
+				return err
+			}
 		}
 		doc.add(m.name, next.key, first.run)
 		if back != nil {

@@ -107,7 +107,7 @@ func TestServesWheneverKeepalivedDoes(t *testing.T) {
 				hosts, on = 3+seed/6%2, networks[seed/6%3]
 			}
 			t.Logf("%d hosts, %s", hosts, on)
-			ours, theirs := openBoth(t, o, hosts, on)
+			ours, theirs := openBoth(t, o, hosts, on, false)
 			now := situation{hosts: slices.Repeat([]condition{healthy}, hosts)}
 			for range steps {
 				before, begin := now, time.Now()
@@ -127,6 +127,45 @@ func TestServesWheneverKeepalivedDoes(t *testing.T) {
 				}
 				time.Sleep(time.Until(begin.Add(stepTime)))
 				judgeStep(t, now, ours.observe(begin), theirs.observe(begin))
+			}
+		})
+	}
+}
+
+// Random hosts fall sick and are repaired, beside a keepalived that tracks a request. skein must serve
+// whenever one host is healthy. With more steps, a fault could count as following the VIP.
+func TestServesWheneverKeepalivedDoesOnSickHosts(t *testing.T) {
+	if enterErr != nil {
+		t.Skipf("no lab on this machine: %v", enterErr)
+	}
+	o := options{binary: build(t), keep: *keep, every: 50 * time.Millisecond, scenarios: []string{"killed"}}
+	for seed := range *schedules / 10 {
+		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
+			t.Parallel()
+			hosts, r := 2+seed%3/2, rand.New(rand.NewPCG(uint64(seed), 2))
+			ours, theirs := openBoth(t, o, hosts, networks[seed%3], true)
+			now, repairs := slices.Repeat([]condition{healthy}, hosts), make([][2]func() error, hosts)
+			for range 4 {
+				i, sickness, begin := r.IntN(hosts), lab.Sicknesses[r.IntN(len(lab.Sicknesses))], time.Now()
+				repaired := now[i] != healthy
+				for k, v := range []*site{ours, theirs} {
+					var err error
+					if h := v.balancers()[i]; repaired {
+						now[i], err = healthy, repairs[i][k]()
+					} else {
+						now[i] = condition(sickness.Key)
+						repairs[i][k], err = sickness.Inflict(h, v.proxy(h).Pid)
+					}
+					if err != nil {
+						t.Fatal(err)
+					}
+				}
+				time.Sleep(watchedSick)
+				seen := ours.observe(begin)
+				t.Logf("%q: skein %v; keepalived %v", now, seen, theirs.observe(begin))
+				if slices.Contains(now, healthy) && seen.servedFrom == seen.length {
+					t.Error("skein does not serve, although a host is healthy")
+				}
 			}
 		})
 	}
@@ -169,7 +208,7 @@ func judgeStep(t *testing.T, s situation, ours, theirs observation) {
 }
 
 // openBoth starts both contenders on that many hosts. It saves skein's disks and then outdates them.
-func openBoth(t *testing.T, o options, hosts int, on network) (ours, theirs *site) {
+func openBoth(t *testing.T, o options, hosts int, on network, tracksRequest bool) (ours, theirs *site) {
 	t.Helper()
 	ours, theirs = &site{network: on}, &site{network: on}
 	start := func(at *site, m maker) {
@@ -208,7 +247,7 @@ func openBoth(t *testing.T, o options, hosts int, on network) (ours, theirs *sit
 		}
 	})
 	start(theirs, maker{name: "keepalived", version: versionOfPair, make: func(_ options, s *stage.Stage, dir string) (contender, error) {
-		return newPair(s, dir, profile{version: 3, interval: "0.1", every: 1, http: true}, hosts)
+		return newPair(s, dir, profile{version: 3, interval: "0.1", every: 1, http: true, request: tracksRequest}, hosts)
 	}})
 	for _, n := range c.Nodes() {
 		if err := replaceDir(n.Data+".old", filepath.Join(n.Data, "cluster")); err != nil {

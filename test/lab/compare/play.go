@@ -74,7 +74,7 @@ func (v *venue) play(ctx context.Context, s *scenario) (first result, back *resu
 	if err := s.do(ctx, v, victim); err != nil {
 		return first, nil, fmt.Errorf("%s of %s: %w", s.key, victim, err)
 	}
-	never := v.await(ctx, since, func() bool { return !s.moves || s.lasts > 0 || v.claimed(victim) })
+	never := v.await(ctx, s, since, func() bool { return !s.moves || s.lasts > 0 || v.claimed(victim) })
 	if s.lasts > 0 {
 		if err := sleep(ctx, time.Until(since.Add(s.lasts))); err != nil {
 			return first, nil, err
@@ -84,7 +84,7 @@ func (v *venue) play(ctx context.Context, s *scenario) (first result, back *resu
 		if err := s.undo(ctx, v, victim); err != nil {
 			return first, nil, fmt.Errorf("the end of %s of %s: %w", s.key, victim, err)
 		}
-		v.await(ctx, resumed, func() bool { return true })
+		v.await(ctx, s, resumed, func() bool { return true })
 	}
 	first = v.result(ctx, since, victim.Name, cargo)
 	first.Never = never
@@ -110,7 +110,7 @@ func (v *venue) play(ctx context.Context, s *scenario) (first result, back *resu
 	if err := v.whole(ready); err != nil {
 		return first, nil, fmt.Errorf("after %s: %w", s.back, err)
 	}
-	never = v.await(ctx, since, func() bool { return true })
+	never = v.await(ctx, s, since, func() bool { return true })
 	b := v.result(ctx, since, holder, cargo)
 	b.Never = never
 	return first, &b, v.Err()
@@ -130,8 +130,8 @@ func (v *venue) claimed(victim *lab.Host) bool {
 
 // await waits until the address has moved, if it should, and the client is served well again. It gives up when the client has been
 // watched for long enough, and returns true then.
-func (v *venue) await(ctx context.Context, since time.Time, moved func() bool) (never bool) {
-	ctx, cancel := context.WithDeadline(ctx, since.Add(watched))
+func (v *venue) await(ctx context.Context, s *scenario, since time.Time, moved func() bool) (never bool) {
+	ctx, cancel := context.WithDeadline(ctx, since.Add(s.watchedFor()))
 	defer cancel()
 	if stage.Until(ctx, moved) != nil {
 		return v.down(since)

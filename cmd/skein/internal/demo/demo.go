@@ -169,7 +169,7 @@ func (d *demo) perform(ctx context.Context) error {
 
 	spread := func(ctx context.Context) error { return d.spread(ctx, client) }
 	pause := func(ctx context.Context) error { return d.pauseHolder(ctx, client) }
-	for _, scene := range []func(context.Context) error{d.calm, d.killHolder, d.cutHolder, d.heal, pause, d.reload, d.mistypeHost, spread, d.lastHost} {
+	for _, scene := range []func(context.Context) error{d.calm, d.killHolder, d.cutHolder, d.heal, pause, d.exhaustPorts, d.reload, d.mistypeHost, spread, d.lastHost} {
 		if err := scene(ctx); err != nil {
 			return err
 		}
@@ -402,6 +402,27 @@ func (d *demo) cutHolder(ctx context.Context) error {
 
 func (d *demo) heal(ctx context.Context) error {
 	return d.event(ctx, "healed", "network healed", d.world.Heal, func() error { return d.whole(ctx) })
+}
+
+// exhaustPorts leaves the holder running, but unable to open a connection to a server.
+func (d *demo) exhaustPorts(ctx context.Context) error {
+	n, err := d.holding(ctx)
+	if err != nil {
+		return err
+	}
+	var repair func() error
+	exhaust := func() (err error) {
+		repair, err = lab.NoPorts.Inflict(n.Host, n.Agent().Pid)
+		return err
+	}
+	if err := d.event(ctx, "holder_out_of_ports", n.Name+" runs out of source ports", exhaust, d.takeover(ctx, n)); err != nil {
+		return err
+	}
+	d.tell(n.Name + " is repaired")
+	if err := repair(); err != nil {
+		return err
+	}
+	return d.whole(ctx)
 }
 
 // lastHost powers the holder off, and all other nodes but one.
