@@ -211,12 +211,6 @@ func playAll(ctx context.Context, o options, m maker, doc *resultFile) error {
 		if first.Never {
 			fmt.Printf("%s\n%s\n", first.timeline, v.logs())
 		}
-		if next.sick {
-			err, v = v.Close(), nil
-			if err != nil {
-				return err
-			}
-		}
 		doc.add(m.name, next.key, first.run)
 		if back != nil {
 			fmt.Printf("%-17s %-12s %s\n", m.name, next.back, back.run)
@@ -227,8 +221,11 @@ func playAll(ctx context.Context, o options, m maker, doc *resultFile) error {
 		}
 		// keepalived gets a new lab for each run. In a series, the client would reuse ports that the
 		// other host has in TIME_WAIT, and those connections would get no reset.
-		if p, is := v.contender.(*pair); is {
-			err := errors.Join(p.publish(filepath.Join(o.results, m.name)), v.Close())
+		if p, isKeepalived := v.contender.(*pair); isKeepalived || next.sick {
+			if isKeepalived {
+				err = p.publish(filepath.Join(o.results, m.name))
+			}
+			err = errors.Join(err, v.Close())
 			v = nil
 			if err != nil {
 				return err

@@ -30,6 +30,7 @@ const style = `  <style>
     .c-skein-tiebreak   { fill: #8250df; stroke: #8250df }
     .c-keepalived       { fill: #bc4c00; stroke: #bc4c00 }
     .c-keepalived-tuned { fill: #9a6700; stroke: #9a6700 }
+    .c-keepalived-tracking { fill: #cf222e; stroke: #cf222e }
     .dot    { fill-opacity: .35; stroke: none }
     .middle { stroke-width: 2.5 }
     @media (prefers-color-scheme: dark) {
@@ -43,6 +44,7 @@ const style = `  <style>
       .c-skein-tiebreak   { fill: #ab7df8; stroke: #ab7df8 }
       .c-keepalived       { fill: #f0883e; stroke: #f0883e }
       .c-keepalived-tuned { fill: #d29922; stroke: #d29922 }
+      .c-keepalived-tracking { fill: #f85149; stroke: #f85149 }
     }
   </style>
 `
