@@ -143,7 +143,8 @@ func TestSicknessSchedules(t *testing.T) {
 				w.Run(15 * time.Second)
 				for name, holder := range w.placed() {
 					if holder == nil || slices.Contains(sick, holder) {
-						w.Fatalf("seed %d: no healthy host holds %s", seed, name)
+						r := sick[0].report()
+						w.Fatalf("seed %d: no healthy host holds %s; %s has %+v and %+v", seed, name, r.Name, r.Standings, r.SickHosts)
 					}
 				}
 				w.Heal()

@@ -24,7 +24,6 @@ const (
 // the leader's in who can take a VIP, because no placement will be made.
 func contenders(self string, p state.Placer, guard vip.State, summaries map[string]Summary) fitness.Standings {
 	all := fitness.Standings{self: p.Standings.Of(self)}
-	apart := guard.WithoutMajority != nil && guard.WithoutMajority.Apart
 	for name, s := range p.Standings {
 		if name == self {
 			continue
@@ -34,10 +33,11 @@ func contenders(self string, p state.Placer, guard vip.State, summaries map[stri
 			s = s.Without(fitness.Down, fitness.Silent, fitness.Unfit, fitness.Unable)
 		}
 		steps := guard.Succession && peer.Alive && !peer.SuspectsUs
-		bids := apart && summary.Runs >= summaries[self].Runs
+		// A peer that gets no heartbeats from here takes a VIP by bids, or at the guards' deadline.
+		current := summary.Runs >= summaries[self].Runs
 		all[name] = s.Without(fitness.Unable)
 		for _, v := range p.View.Scope.VIPs {
-			hasPath := steps || bids && slices.Contains(summary.takesAlone, v)
+			hasPath := steps || current && slices.Contains(summary.takesAlone, v)
 			takes := hasPath && slices.Contains(p.View.Successors(v), name) && !s.Has(fitness.Unable, v)
 			if !takes && !holds(peer, v) {
 				all[name].Add(fitness.Finding{Condition: fitness.Unable, VIPs: []string{v}})
@@ -67,19 +67,22 @@ func activePeer(guard vip.State, name string) string {
 // back, while the loss of the better node ends it at once.
 type handovers struct {
 	active map[fitness.Outranking]time.Time // since when no peer holds the VIP, or zero
-	retry  map[string]time.Time             // by VIP
+	retry  map[fitness.Outranking]time.Time // the end of the pause after a failed one
 }
 
 // update begins and ends handovers. It returns the reason for each VIP that this node must not
 // hold, and when time alone may change that.
 func (h *handovers) update(now time.Time, self string, o observation, all fitness.Standings) (reasons map[string]string, due time.Time) {
 	if h.active == nil {
-		h.active, h.retry = map[fitness.Outranking]time.Time{}, map[string]time.Time{}
+		h.active, h.retry = map[fitness.Outranking]time.Time{}, map[fitness.Outranking]time.Time{}
 	}
-	maps.DeleteFunc(h.retry, func(_ string, at time.Time) bool { return !now.Before(at) })
+	maps.DeleteFunc(h.retry, func(move fitness.Outranking, at time.Time) bool {
+		// The pause belongs to one fault, and must not delay the handover for the next.
+		return !now.Before(at) || !all.Of(self).Has(move.Condition, move.VIP)
+	})
 	for _, move := range o.overdue {
 		_, begun := h.active[move]
-		switch retry, waits := h.retry[move.VIP]; {
+		switch retry, waits := h.retry[move]; {
 		case begun, move.Condition == fitness.NoRouter: // See yieldedVIPs.
 		case activePeer(o.guard, move.VIP) != "": // The leader's move has arrived.
 		case waits:
@@ -106,8 +109,8 @@ func (h *handovers) update(now time.Time, self string, o observation, all fitnes
 		if !vacant.IsZero() {
 			deadline := vacant.Add(handoverWait + failoverAfter(o.View))
 			if !now.Before(deadline) {
-				h.retry[move.VIP] = now.Add(handoverRetry)
-				due = earlier(due, h.retry[move.VIP])
+				h.retry[move] = now.Add(handoverRetry)
+				due = earlier(due, h.retry[move])
 				continue
 			}
 			due = earlier(due, deadline)

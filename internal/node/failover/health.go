@@ -46,7 +46,8 @@ func encodeHealth(self string, own Summary, v *state.View, guard vip.State) stri
 // takesAlone returns the VIPs that the node self would take if no heartbeat reached it.
 func takesAlone(self string, v *state.View, guard vip.State) []string {
 	_, drained := v.Drained[self]
-	if drained || guard.WithoutMajority == nil || !guard.WithoutMajority.Reaches {
+	// Without a written tie-break, the hellos of a member count as much as the gateway.
+	if alone := guard.WithoutMajority; drained || alone == nil || alone.Pings && !alone.Reaches {
 		return nil
 	}
 	return slices.DeleteFunc(slices.Clone(v.Scope.VIPs), func(name string) bool {
