@@ -417,7 +417,7 @@ func TestTroubleOfThisNodeCountsAgainstNobody(t *testing.T) {
 		for _, err := range []error{syscall.EMFILE, errNotPermitted, fmt.Errorf("wrapped: %w", syscall.EADDRNOTAVAIL)} {
 			f.set("s1", err)
 			time.Sleep(10 * check.Interval)
-			if v := verdict(c, "s1"); !v.Up || !v.Failing || v.Failures != 0 || !strings.HasPrefix(v.Why, "cannot check: ") {
+			if v := verdict(c, "s1"); !v.Up || v.Failing == strings.Contains(v.Why, "ICMP") || v.Failures != 0 || !strings.HasPrefix(v.Why, "cannot check: ") {
 				t.Errorf("%v: %+v, want up and said so", err, v)
 			}
 		}
