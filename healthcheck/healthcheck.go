@@ -125,6 +125,15 @@ type Verdict struct {
 
 	// Failing means that the last probe has failed or got no socket, even if the server is still Up.
 	Failing bool
+	wasDown time.Duration // The length of the outages that have ended.
+}
+
+// Downtime returns for how long the server has been down in all.
+func (v Verdict) Downtime(now time.Time) time.Duration {
+	if v.Up || v.Since.IsZero() {
+		return v.wasDown
+	}
+	return v.wasDown + now.Sub(v.Since)
 }
 
 // Targets returns a target for every server of c that has an address.
@@ -341,6 +350,7 @@ func (c *Checker) newMember(t Target) *member {
 func (m *member) settle() {
 	up := m.standing.up && !m.verdict.Wish.Refuses()
 	if up != m.verdict.Up {
+		m.verdict.wasDown = m.verdict.Downtime(time.Now())
 		m.verdict.Up, m.verdict.Since = up, time.Now()
 		if !up {
 			m.verdict.Downs++

@@ -54,7 +54,7 @@ var mayImport = map[string][]string{
 	"internal/base/logline":        {"internal/base/redact"},
 	"internal/base/quarantine":     {},
 	"internal/base/redact":         {},
-	"internal/admin/haproxy":       {"api/client", "api/document", "config", "engine", "healthcheck", "internal/admin/pipes"},
+	"internal/admin/haproxy":       {"api/client", "api/document", "config", "engine", "healthcheck", "internal/admin/pipes", "internal/admin/web"},
 	"internal/admin/pipes":         {"api"},
 	"internal/admin/evidence":      {},
 	"internal/parent":              {"config", "internal/admin/haproxy", "internal/base/inputfile", "internal/network/director", "internal/node/host", "internal/node/nodefile"},

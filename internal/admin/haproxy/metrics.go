@@ -28,7 +28,7 @@ var metrics = []metric{
 	{"connect", "connection_attempts_total", "bs", 1}, {"reuse", "connection_reuses_total", "bs", 1},
 	{"weight", "weight", "bs", 1}, {"uweight", "uweight", "bs", 1}, {"throttle", "current_throttle", "s", 1},
 	{"act", "active_servers", "b", 1}, {"bck", "backup_servers", "b", 1},
-	{"chkfail", "check_failures_total", "s", 1}, {"chkdown", "check_up_down_total", "s", 1},
+	{"chkfail", "check_failures_total", "s", 1}, {"chkdown", "check_up_down_total", "s", 1}, {"downtime", "downtime_seconds_total", "s", 1},
 	{"lastchg", "check_last_change_seconds", "s", 1}, {"check_duration", "check_duration_seconds", "s", 1000},
 	{"qtime", "queue_time_average_seconds", "bs", 1000}, {"ctime", "connect_time_average_seconds", "bs", 1000},
 	{"rtime", "response_time_average_seconds", "bs", 1000}, {"ttime", "total_time_average_seconds", "bs", 1000},

@@ -148,7 +148,11 @@ func (a *Adapter) serveHTTP(w http.ResponseWriter, r *http.Request) {
 	case slices.Contains(options, "json"), slices.Contains(options, "typed"):
 		http.Error(w, "skein has these statistics only with ;csv. `skein status -o json` has its own", http.StatusNotImplemented)
 	default:
-		a.leadToDashboard(w, r)
+		p := a.newPage(r, options)
+		p.setHeaders(w.Header())
+		a.send(w, r, func(body io.Writer, t *table) {
+			p.write(body, selected(t.within(service.Scope), options, service.Legends))
+		})
 	}
 }
 
@@ -165,18 +169,4 @@ func selected(rows []*row, options []string, legends bool) []*row {
 			return r.kind == serverRow && (option == "up" && !r.running() || option == "no-maint" && r.status == maint)
 		})
 	})
-}
-
-// leadToDashboard redirects a browser. Other clients get 200, because health checks ask for this page.
-func (a *Adapter) leadToDashboard(w http.ResponseWriter, r *http.Request) {
-	where := "The dashboard needs a cluster, and `admin` in node.hcl."
-	if a.from.Dashboard != nil {
-		if to := a.from.Dashboard(); to != "" && strings.Contains(r.Header.Get("Accept"), "text/html") {
-			http.Redirect(w, r, to, http.StatusFound)
-			return
-		} else if to != "" {
-			where = "The dashboard is at " + to
-		}
-	}
-	fmt.Fprintf(w, "This is skein. Add ;csv to this URL for the statistics in HAProxy's format.\n%s\n", where)
 }

@@ -278,6 +278,7 @@ func (r *row) describeServer(s *engine.ServerStats, v healthcheck.Verdict, now t
 	}
 	r.counts["check_rise"], r.counts["check_fall"] = int64(check.Rise), int64(check.Fall)
 	r.counts["chkfail"], r.counts["chkdown"], r.values["last_chk"] = int64(v.FailuresUp), int64(v.Downs), v.Why
+	r.counts["downtime"] = int64(v.Downtime(now).Seconds())
 	if v.Up && v.Probed && r.running() {
 		r.counts["check_duration"], r.values["check_status"] = v.LastLatency.Milliseconds(), "L7OK"
 		if check.Kind == config.CheckTCP && check.Send == "" && check.Steps == nil {

@@ -17,6 +17,12 @@ import (
 //go:embed assets
 var assets embed.FS
 
+//go:embed assets/style.css
+var styleSheet string
+
+// StyleSheet returns the dashboard's style, for pages that are served elsewhere.
+func StyleSheet() string { return styleSheet }
+
 // policy lets the page load its own files and ask its own server. Text cannot become markup: there is no way from a string to it.
 const policy = "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self'; connect-src 'self'; form-action 'self'; base-uri 'none'; " +
 	"frame-ancestors 'none'; require-trusted-types-for 'script'; trusted-types 'none'"

@@ -60,6 +60,16 @@ func command(t testing.TB, dir, name string, args []string) *exec.Cmd {
 	return cmd
 }
 
+// Install copies a file into dir, where the programs can read and run it, and returns its path.
+func Install(t testing.TB, dir, file string) string {
+	t.Helper()
+	// Another process writes it, because a parallel fork would keep our descriptor open (ETXTBSY).
+	if out, err := exec.CommandContext(t.Context(), "install", file, dir).CombinedOutput(); err != nil {
+		t.Fatalf("%v: %s", err, out)
+	}
+	return filepath.Join(dir, filepath.Base(file))
+}
+
 // Run runs a program in dir to its end, and returns its output.
 func Run(t testing.TB, dir, name string, args ...string) string {
 	t.Helper()
