@@ -22,7 +22,20 @@ type Log struct {
 	Line   []*Text // The parts of the format LogOwn. Each is a literal or one value.
 	When   *Cond   // nil: always.
 	Sample float64 // The share of the lines that are written; 0: all.
+
+	SyslogHeader SyslogHeader // 0: SyslogLocal for "syslog", and otherwise SyslogRFC5424.
+	NoSyslogPID  bool
 }
+
+// SyslogHeader is the form of what precedes a line in a syslog message.
+type SyslogHeader uint8
+
+// SyslogLocal is RFC 3164 without a host name, as the C library writes it.
+const (
+	SyslogLocal SyslogHeader = iota + 1
+	SyslogRFC3164
+	SyslogRFC5424
+)
 
 func logList(unnamed *Log, named []*Log) []*Log {
 	if unnamed == nil {

@@ -125,7 +125,7 @@ func (p *parser) logHeaders(b *body, word string, format LogFormat) (names []str
 func (p *parser) syslogWords(b *body, l *Log) {
 	const longestTag = 32 // RFC 3164, 4.1.3
 	if l.To != "" && !strings.HasPrefix(l.To, "syslog") {
-		for _, word := range []string{"facility", "tag"} {
+		for _, word := range []string{"facility", "tag", "syslog_header", "syslog_pid"} {
 			b.misplaced(word, fmt.Sprintf("%q is for syslog, and this log goes to %s", word, l.To), `delete it, or write to = "syslog"`)
 		}
 		return

@@ -18,6 +18,18 @@ var logSettings = settings[Log]{
 		help:  "the syslog facility, such as `\"local2\"` or `\"daemon\"`",
 	},
 	{word: "tag", level: 10, fullName: "tag in log", text: func(l *Log) string { return l.Tag }},
+	{
+		word: "syslog_header", level: variablesLevel,
+		value: plainField(choices([]string{"local", "rfc3164", "rfc5424"}, SyslogLocal, SyslogRFC3164, SyslogRFC5424),
+			func(l *Log) *SyslogHeader { return &l.SyslogHeader }),
+		unset: "`\"local\"`, or `\"rfc5424\"` over UDP",
+		help:  "`\"rfc5424\"` has UTC and the node's name, `\"rfc3164\"` local time and that name, and `\"local\"` only local time",
+	},
+	{
+		word: "syslog_pid", level: variablesLevel,
+		value: plainField(negated(), func(l *Log) *bool { return &l.NoSyslogPID }),
+		help:  "whether that header has the process ID",
+	},
 	{word: "when", text: func(l *Log) string { return describeWhen(l.When) }},
 	{
 		word: "sample", level: variablesLevel, fullName: "sample in log",

@@ -202,7 +202,7 @@ func TestTheHostsSyslogGetsLinesAsFromTheCLibrary(t *testing.T) {
 		t.Fatal(err)
 	}
 	o := output{log: &Log{pid: 4711}, to: "syslog", conn: conn}
-	if n, err := o.write([]byte("one\ntwo\n"), senderOf(&config.Log{})); n != 2 || err != nil {
+	if n, err := o.write([]byte("one\ntwo\n"), senderOf(&config.Log{To: "syslog"})); n != 2 || err != nil {
 		t.Fatalf("write = %d, %v", n, err)
 	}
 	for _, text := range []string{"one", "two"} {

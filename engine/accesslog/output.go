@@ -2,17 +2,14 @@ package accesslog
 
 import (
 	"bytes"
-	"cmp"
 	"errors"
 	"fmt"
 	"net"
 	"os"
-	"strconv"
 	"strings"
 	"syscall"
 	"time"
 
-	"github.com/skeinlb/skein/config"
 	"github.com/skeinlb/skein/internal/base/privsep"
 )
 
@@ -90,30 +87,10 @@ func (o *output) write(b []byte, from sender) (lines int, err error) {
 	return lines, nil
 }
 
-// sender is what a syslog daemon sorts messages by.
-type sender struct{ priority, tag string }
-
-func senderOf(c *config.Log) sender {
-	const informational = 6
-	return sender{fmt.Sprintf("<%d>", 8*c.FacilityCode()+informational), cmp.Or(c.Tag, "skein")}
-}
-
-// send sends each line as a message of its own: to this host's daemon as the C library does (RFC 3164 without a host), to another
-// host as RFC 5424 has it.
+// send sends each line as a syslog message of its own.
 func (o *output) send(b []byte, from sender) (lines int, err error) {
 	now := time.Now()
-	head := append(o.buf[:0], from.priority...)
-	if o.to == "syslog" {
-		head = now.AppendFormat(head, time.Stamp)
-		head = append(append(append(head, ' '), from.tag...), '[')
-		head = append(strconv.AppendInt(head, int64(o.log.pid), 10), "]: "...)
-	} else {
-		head = append(head, "1 "...)
-		head = now.UTC().AppendFormat(head, "2006-01-02T15:04:05.000000Z")
-		head = append(append(append(head, ' '), o.log.node...), ' ')
-		head = append(append(head, from.tag...), ' ')
-		head = append(strconv.AppendInt(head, int64(o.log.pid), 10), " - - "...)
-	}
+	head := from.appendHeader(o.buf[:0], now, o.log.node, o.log.pid)
 	if err := o.conn.SetWriteDeadline(now.Add(patience)); err != nil {
 		return 0, fmt.Errorf("write the access log: %w", err)
 	}

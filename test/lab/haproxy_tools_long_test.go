@@ -172,12 +172,12 @@ func TestTheFilterForFail2banFindsFailedLogins(t *testing.T) {
 	n := s.fleet.Nodes()[0]
 	filter, err := filepath.Abs("../../packaging/fail2ban-skein-auth.conf")
 	s.must(err)
-	for _, format := range []string{"json", "haproxy"} {
+	for _, format := range []string{"json", "haproxy", "combined"} {
 		log := filepath.Join(s.run, format+".log")
 		s.must(n.Apply(s.ctx, fmt.Sprintf(`log {
   to      = %q
   format  = %q
-  headers = "User-Agent"
+  fields  = { agent = "${header["User-Agent"]}" }
 }
 userlist "staff" {
   users = { ben = "{SHA}W6ph5Mm5Pz8GgiULbPgzG37mj9g=" }
