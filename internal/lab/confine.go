@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"net/netip"
 	"os"
 
 	"github.com/vishvananda/netlink"
@@ -31,9 +32,13 @@ func (h *Host) Confine(dir string) error {
 	if err != nil {
 		return fmt.Errorf("make the files of %s read-only: %w", h.Name, err)
 	}
-	const loopback = 1 // It is the first interface of every namespace.
-	for _, size := range []int{net.IPv4len, net.IPv6len} {
-		all := &net.IPNet{IP: make(net.IP, size), Mask: make(net.IPMask, size)}
+	const loopback = 1        // It is the first interface of every namespace.
+	subnets, err := h.Addrs() // Their own routes are more specific than one for all addresses.
+	if err != nil {
+		return err
+	}
+	for _, p := range append(subnets, netip.MustParsePrefix("0.0.0.0/0"), netip.MustParsePrefix("::/0")) {
+		all := &net.IPNet{IP: p.Masked().Addr().AsSlice(), Mask: net.CIDRMask(p.Bits(), p.Addr().BitLen())}
 		err := h.ns().links.RouteAdd(&netlink.Route{Dst: all, LinkIndex: loopback,
 			Type: unix.RTN_LOCAL, Table: unix.RT_TABLE_LOCAL, Scope: netlink.SCOPE_HOST})
 		if err != nil {

@@ -80,6 +80,30 @@ func HasServers(backend string, n int) Cond {
 	return compare(Quote(backend), "has_servers", []string{strconv.Itoa(n)})
 }
 
+// AtLeast is true when left is a number of at least n.
+func AtLeast(left string, n int) Cond { return compare(left, ">=", []string{strconv.Itoa(n)}) }
+
+// TerminatedSNI is the name in a TLS handshake that a tcp frontend completes itself. It stays in
+// `when`, because the word `sni` of a route would pass TLS through.
+const TerminatedSNI = "terminated sni"
+
+// FitsTCP reports whether a route of a tcp frontend can have c.
+func (c Cond) FitsTCP() bool {
+	for _, word := range []string{"sni", "alpn", "protocol"} {
+		_, c = c.pick(word)
+	}
+	return !c.hasTest(func(t Cond) bool {
+		return t.test.how != "in_cidr" && t.test.how != "has_servers" && t.test.left != TerminatedSNI
+	})
+}
+
+// IsWritable reports whether the language has all comparisons of c.
+func (c Cond) IsWritable() bool { return !c.hasTest(Cond.lacking) }
+
+func (c Cond) hasTest(is func(Cond) bool) bool {
+	return c.op == testing && is(c) || slices.ContainsFunc(c.args, func(a Cond) bool { return a.hasTest(is) })
+}
+
 func compare(left, how string, values []string) Cond {
 	if len(values) == 0 {
 		return Never
@@ -239,9 +263,9 @@ func (c Cond) write(around condOp) string {
 	case testing:
 		return c.test.String()
 	case not:
-		t := c.args[0].test
-		if t.readsHostHeader() {
-			t = t.onRawHost()
+		t := c.args[0].test.inLanguage()
+		if t.how == ">=" {
+			return t.left + " < " + t.values[0]
 		}
 		if c.args[0].op == testing && t.how == "==" && len(t.values) == 1 && !t.wild() {
 			return t.left + " != " + Quote(t.values[0])
@@ -287,11 +311,20 @@ func (t test) readsHostHeader() bool {
 	return strings.EqualFold(t.left, `header["host"]`) || strings.EqualFold(t.left, `lower(header["host"])`)
 }
 
-func (t test) String() string {
-	if t.readsHostHeader() {
-		t = t.onRawHost()
+// inLanguage replaces an operand that the language writes in another way.
+func (t test) inLanguage() test {
+	if t.left == TerminatedSNI {
+		t.left = "sni"
+	} else if t.readsHostHeader() {
+		return t.onRawHost()
 	}
-	switch {
+	return t
+}
+
+func (t test) String() string {
+	switch t = t.inLanguage(); {
+	case t.how == ">=":
+		return t.left + " >= " + t.values[0]
 	case t.wild():
 		return t.below()
 	case t.how == "present":

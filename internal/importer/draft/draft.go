@@ -13,7 +13,7 @@ import (
 type Draft struct {
 	Intro    []string // comments at the beginning
 	Defaults *Defaults
-	Log      *Block
+	Logs     []*Block
 	Adapter  *Block // the haproxy block; nil: the original has nothing for its tools
 	Parts    []Part // in the order of the files
 	Outro    []string
@@ -22,10 +22,21 @@ type Draft struct {
 	Secrets  []Secret
 	Node     Node
 
-	written []*Block // by Write
+	written  []*Block // by Write
+	resolver *Block
 
 	hasRules, withoutRules bool
 	writtenMaps            map[*Map]bool
+}
+
+// SetResolver names the DNS servers. It reports false if others have been named.
+func (d *Draft) SetResolver(servers []string) bool {
+	b := &Block{Kind: "resolver"}
+	b.Set("servers", OneOrList(servers))
+	if d.resolver == nil {
+		d.resolver, d.Parts = b, append(d.Parts, b)
+	}
+	return d.resolver.Text() == b.Text()
 }
 
 // Host is what one host adds to its node.hcl.
@@ -178,6 +189,7 @@ type Change struct {
 	Priority          *int     // in the queue of a backend; nil: nothing is said
 	MaxBody           string   // It is a size as the language writes it, or empty for any size.
 	Internal          bool     // Only X-Accel-Redirect leads to the route.
+	Unlogged          bool
 }
 
 func (To) action()       {}

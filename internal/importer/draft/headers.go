@@ -13,6 +13,24 @@ type Headers struct {
 	Add     []Field
 	Replace []Replacement // of what the other side says
 	Unknown []string      // of Remove: those that the other program sets to a value that skein does not have
+	Then    []Stage       // They follow in order, and each sees the result of what precedes it.
+}
+
+// Stage is changes of a response that depend on it. They have no further stages.
+type Stage struct {
+	When Cond
+	Headers
+}
+
+// addToResponses writes the blocks `response_headers`.
+func (h Headers) addToResponses(b *Block) {
+	for _, s := range append([]Stage{{Headers: h}}, h.Then...) {
+		inner := s.block("response_headers")
+		if !s.When.IsAlways() {
+			inner.Items = slices.Insert(inner.Items, 0, Item{Word: "when", Value: s.When.String()})
+		}
+		b.Add(inner)
+	}
 }
 
 // Field is a header field.
@@ -30,10 +48,23 @@ type Replacement struct {
 	Implied    bool // The original does it without a line in its file.
 }
 
-func (h Headers) empty() bool { return len(h.Remove)+len(h.Set)+len(h.Add)+len(h.Replace) == 0 }
+func (h Headers) empty() bool {
+	return len(h.Remove)+len(h.Set)+len(h.Add)+len(h.Replace)+len(h.Then) == 0
+}
 
 // and is h with more behind it: what more removes or sets is gone of what h has written, and what it replaces gives way there, too.
 func (h Headers) and(more Headers) Headers {
+	if n := len(h.Then); n > 0 {
+		later := more.Then
+		h.Then, more.Then = slices.Clone(h.Then), nil
+		if last := &h.Then[n-1]; last.When.IsAlways() {
+			last.Headers = last.and(more)
+		} else if !more.empty() {
+			h.Then = append(h.Then, Stage{Headers: more})
+		}
+		h.Then = append(h.Then, later...)
+		return h
+	}
 	gone := func(f Field) bool {
 		return has(more.Set, f.Name) || slices.ContainsFunc(more.Remove, func(name string) bool { return strings.EqualFold(name, f.Name) })
 	}
@@ -50,7 +81,7 @@ func (h Headers) and(more Headers) Headers {
 	}
 	return Headers{
 		Remove: concat(h.Remove, more.Remove), Replace: concat(h.Replace, more.Replace), Unknown: concat(h.Unknown, more.Unknown),
-		Set: concat(written(h.Set), more.Set), Add: concat(written(h.Add), more.Add),
+		Set: concat(written(h.Set), more.Set), Add: concat(written(h.Add), more.Add), Then: more.Then,
 	}
 }
 
@@ -203,7 +234,11 @@ func fieldName(s string) string { return strings.TrimRight(s, ": ") }
 
 // String tells headers apart.
 func (h Headers) String() string {
-	return strings.Join(h.Remove, ",") + " " + fields(h.Set) + " " + fields(h.Add) + " " + (Headers{Replace: h.Replace}).replaced() +
+	var stages strings.Builder
+	for _, s := range h.Then {
+		stages.WriteString(s.When.String() + s.String() + "\n")
+	}
+	return stages.String() + strings.Join(h.Remove, ",") + " " + fields(h.Set) + " " + fields(h.Add) + " " + (Headers{Replace: h.Replace}).replaced() +
 		strings.Join(h.notOnErrors(), ",")
 }
 

@@ -120,8 +120,8 @@ func takeHeaders(b, shared *Block, routes []*Block, kind string, indifferent fun
 	for _, r := range routes {
 		for _, i := range r.itemsOf(kind) {
 			own[r] = i.Block.edits
-			if own[r].block(kind).Text() != i.Block.Text() {
-				return // It was repaired.
+			if own[r].block(kind).Text() != i.Block.Text() || r.route.change.Response.Then != nil {
+				return // It was repaired, or its order matters.
 			}
 			if len(own[r].names()) > len(fullest.names()) {
 				fullest = own[r]
@@ -156,7 +156,7 @@ func endWithBackend(b *Block) {
 
 // switches are the settings of HTTP backends in which other programs have another default.
 var switches = []struct{ word, original, usual string }{
-	{"reuse_connections", "false", "true"}, {"buffer_requests", "true", "false"},
+	{"reuse_connections", "false", "true"}, {"buffer_requests", "true", "false"}, {"buffer_responses", "true", "false"},
 	{"abort_on_close", "true", "false"}, {"rewrite_redirects", "false", "true"},
 }
 

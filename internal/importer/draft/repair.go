@@ -32,13 +32,13 @@ var optional = map[string][]string{
 	"frontend": strings.Fields("cache compression compression_types compression_minimum page server_cookies bandwidth priority response_headers " +
 		"timeouts max_connections keepalive_requests max_streams http2 http3 log responses forwarding"),
 	"backend": strings.Fields("server servers balance hash sticky check agent timeouts retries queue outlier slow_start on_down backups " +
-		"reuse_connections rewrite_redirects buffer_requests abort_on_close"),
+		"reuse_connections rewrite_redirects buffer_requests buffer_responses abort_on_close"),
 	"server":           {"weight", "max_connections", "check_address", "cookie"},
 	"servers":          {"weight", "max_connections", "check_address", "size"},
 	"response_headers": {"remove", "replace", "set", "add", "not_on_errors"},
 	"timeouts":         strings.Fields("headers client idle handshake connect response server tunnel server_idle"),
 	"defaults":         {"timeouts", "page"},
-	"log":              {"headers", "response_headers", "fields", "facility", "tag"},
+	"log":              {"headers", "response_headers", "fields", "facility", "tag", "format", "when"},
 	"haproxy":          {"socket", "map", "list", "frontends", "backends", "servers", "disabled"},
 }
 

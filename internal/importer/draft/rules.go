@@ -87,10 +87,11 @@ type usage struct {
 	compared          map[string]bool
 	logins, limits    map[string]int
 	scheme            string
+	stages            bool // Some changes depend on the response, and so on their order.
 }
 
 func usageOf(f *Frontend, backends map[string]*Backend) usage {
-	u := usage{map[string]int{}, map[string]int{}, map[string]bool{}, map[string]int{}, map[string]int{}, f.scheme()}
+	u := usage{map[string]int{}, map[string]int{}, map[string]bool{}, map[string]int{}, map[string]int{}, f.scheme(), false}
 	all := slices.Clone(f.Rules)
 	for _, b := range backends {
 		if all = append(all, b.Choices...); b.Place != f.Place {
@@ -107,6 +108,7 @@ func usageOf(f *Frontend, backends map[string]*Backend) usage {
 		c = c.and(r.With)
 		count(u.request, c.Request.names()...)
 		count(u.response, c.Response.names()...)
+		u.stages = u.stages || c.Response.Then != nil
 		count(u.limits, c.Limits...)
 		count(u.logins, c.Auth)
 		for _, name := range r.When.headers() {
@@ -123,7 +125,7 @@ func (u usage) isIndependent(r Rule, c Change) bool {
 	others := c
 	others.Request, others.Response, others.Auth, others.Limits = Headers{}, Headers{}, "", nil
 	switch {
-	case c.empty(), !others.empty(), r.When.IsAlways(), r.When.IsNever():
+	case c.empty(), !others.empty(), r.When.IsAlways(), r.When.IsNever(), u.stages && !c.Response.empty():
 		return false
 	case u.scheme != "" && r.When.AsksFor("scheme"), c.Auth != "" && len(u.logins) > 1:
 		return false

@@ -31,7 +31,7 @@ func (d *Draft) WriteSites(directory bool, same func([]File) bool) []File {
 	for _, b := range all {
 		listServers(b)
 	}
-	s := &splitter{hoister: newHoister(all), directory: directory, blocks: map[string][]*Block{}, names: map[string]bool{}}
+	s := &splitter{hoister: newHoister(all), notes: &d.Notes, directory: directory, blocks: map[string][]*Block{}, names: map[string]bool{}}
 	frontends := except(all, func(b *Block) bool { return b.Kind != "frontend" || !b.http || b.closed })
 	// A site with TLS gets the plain name, because the other one is mostly its redirect.
 	slices.SortStableFunc(frontends, func(a, b *Block) int { return min(len(b.certificates), 1) - min(len(a.certificates), 1) })
@@ -66,6 +66,7 @@ func isBackend(b *Block) bool { return b.Kind == "backend" }
 // splitter collects the files of the sites.
 type splitter struct {
 	hoister
+	notes     *Notes
 	directory bool
 	files     []string
 	blocks    map[string][]*Block // by file
@@ -96,12 +97,14 @@ func (s *splitter) arrange(f *Block, repeats bool) {
 
 // simplify shortens b, which is the frontend f or one of its sites.
 func (s *splitter) simplify(b, f *Block) {
+	quiet := unlogged(b, s.notes)
 	writeAddressRules(b, f)
 	s.hoist(b, f)
 	writeAddressRules(b, f) // More refusals are plain without what all routes had.
 	for _, r := range routeBlocks(b.Items) {
 		dropImplied(r)
 	}
+	b.Items = slices.Insert(b.Items, max(0, slices.IndexFunc(b.Items, func(i Item) bool { return i.key() == "route" })), quiet...)
 	endWithBackend(b)
 }
 

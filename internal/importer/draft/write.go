@@ -23,11 +23,8 @@ func (d *Draft) Write(check Check) string {
 }
 
 func (d *Draft) blocks() []*Block {
-	parts := []*Block{}
+	parts := slices.Clone(d.Logs)
 	d.writtenMaps = map[*Map]bool{}
-	if d.Log != nil {
-		parts = append(parts, d.Log)
-	}
 	if b := d.Defaults.block(); b != nil {
 		parts = append(parts, b)
 	}
@@ -216,7 +213,7 @@ func (d *Draft) frontend(f *Frontend, backends map[string]*Backend) (all []*Bloc
 		}
 		b.Add(f.Times.chosen(f.Times.block(words, false, d.Defaults), "client", f.TCP && !f.UDP))
 		b.Add(request.block("request_headers"))
-		b.Add(response.block("response_headers"))
+		response.addToResponses(b)
 		for _, c := range cookies {
 			b.Add(c)
 		}
@@ -273,7 +270,7 @@ func writeRoutes(b *Block, routes []route, tcp bool) {
 
 func (c Change) empty() bool {
 	return c.Request.empty() && c.Response.empty() && len(c.Rewrite) == 0 && len(c.Limits) == 0 && len(c.Compression) == 0 && len(c.Cookies) == 0 && c.Cache == nil && c.Auth == "" && c.Priority == nil && len(c.Bandwidth) == 0 && len(c.Pages) == 0 &&
-		c.MaxBody == "" && !c.Internal
+		c.MaxBody == "" && !c.Internal && !c.Unlogged
 }
 
 func (r route) block(tcp bool) *Block {
@@ -356,7 +353,7 @@ func (r route) block(tcp bool) *Block {
 		b.Add(r.change.Cache)
 	}
 	b.Add(r.change.Request.block("request_headers"))
-	b.Add(r.change.Response.block("response_headers"))
+	r.change.Response.addToResponses(b)
 	if r.leads() {
 		for _, c := range r.change.Cookies {
 			b.Add(c)

@@ -170,8 +170,8 @@ func (t *site) test(words []string) (draft.Cond, error) {
 		return draft.Never, &impossible{"the protocol is converted only after `tcp-request inspect-delay` and `content`, and without other conditions than TLS names",
 			"write routes with `protocol`"}
 	}
-	if t.tcp && words[0] == "dst" {
-		return draft.Never, &impossible{"a route for tcp cannot compare the address that the client connected to", "write a frontend for each address"}
+	if t.tcp && words[0] == "dst" && !t.counting {
+		return draft.Never, &impossible{"this rule for tcp cannot compare the address that the client connected to", "write a frontend for each address"}
 	}
 	p := pattern{asSent: t.decodes && !decodes(words[0]), admits: t.admits, refuses: t.refuses}
 	rest, listed := words[1:], draft.Never
@@ -220,6 +220,13 @@ func (t *site) test(words []string) (draft.Cond, error) {
 	} else if !listed.IsNever() {
 		c, err := fetch(words[0], p)
 		return draft.Or(listed, c), err
+	}
+	if c, is, err := responseTest(words[0], p); is && t.responding {
+		return c, err
+	}
+	if how, is := strings.CutPrefix(words[0], "ssl_fc_sni"); is && t.tcp && t.counting && t.decrypts() {
+		p.how = orElse(p.how, strings.TrimPrefix(how, "_"))
+		return compare(draft.TerminatedSNI, p)
 	}
 	if name, is := strings.CutPrefix(words[0], "nbsrv("); is && (t.monitoring || t.counting) {
 		return t.serverCount(strings.TrimSuffix(name, ")"), p.values)

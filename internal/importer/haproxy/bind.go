@@ -171,11 +171,15 @@ func (t *site) bindOptions(l line, b *bound) (secure bool, certificates []string
 		if i+1 < len(words) {
 			next = words[i+1]
 		}
+		t.r.differs(l, "bind", words[i], next)
 		switch w := words[i]; w {
 		case "ssl":
 			secure = true
 		case "crt":
 			certificates = append(certificates, t.certificate(l, next)...)
+			i++
+		case "default-crt":
+			certificates = append(t.certificate(l, next), certificates...)
 			i++
 		case "crt-list":
 			certificates = append(certificates, t.certificateList(l, next)...)
@@ -251,6 +255,8 @@ func (t *site) certificate(l line, file string) []string {
 		file = path.Join(t.r.certBase, file)
 	}
 	if names := t.r.directory(file); names != nil {
+		t.r.note(l, draft.Decide, "the present files of "+file+" became a fixed list, so skein ignores a certificate that is added there later",
+			"add each new one to node.hcl and to `certificates`, or let skein order them with `acme`")
 		var all []string
 		for _, n := range names {
 			if !strings.HasPrefix(n, ".") && !slices.Contains([]string{".key", ".issuer", ".ocsp", ".sctl"}, path.Ext(n)) {

@@ -1,6 +1,7 @@
 package haproxy
 
 import (
+	"regexp"
 	"slices"
 
 	"github.com/skeinlb/skein/internal/importer/draft"
@@ -31,7 +32,27 @@ var (
 	oneFormat  = changed("the access log has the format of haproxy's `option httplog`", "")
 	numbered   = difference{kind: draft.Dropped, why: "the statistics number proxies and servers in their order"}
 	marks      = changed("skein does not mark packets", "mark them with nftables")
+
+	badCertificate = changed("an invalid client certificate ends the handshake", "")
+	reused         = changed("skein reuses connections to this server", "write `reuse_connections = false` in the backend")
 )
+
+// exceptions are the harmless keywords that matter in a line which matches an expression.
+var exceptions = []struct {
+	keyword string
+	line    func() *regexp.Regexp
+	difference
+}{
+	{"ssl-default-bind-options", draft.Pattern(`ssl-min-ver (SSLv3|TLSv1\.[01])|force-tlsv1[01]`),
+		changed("skein refuses clients without TLS 1.2", "`tls_options { profile = \"old\" }` permits them")},
+	{"ssl-default-bind-options", draft.Pattern(` strict-sni`),
+		changed("clients that ask for another name get the first certificate", "write `tls_options { strict_names = true }`")},
+	{"init-addr", draft.Pattern(`init-addr \S*\d`), changed("the server has no address until its name resolves", "")},
+	{"init-state", draft.Pattern(`init-state \S*down`), changed("one passed check brings the server up", "")},
+	{"max-reuse", draft.Pattern(`max-reuse 0\b`), reused},
+	{"pool-max-conn", draft.Pattern(`pool-max-conn 0\b`), reused},
+	{"pool-purge-delay", draft.Pattern(`pool-purge-delay 0`), reused},
+}
 
 // differences are by the place of a word, and the word.
 var differences = map[string]difference{
@@ -58,7 +79,6 @@ var differences = map[string]difference{
 	"option http-tunnel":         changed("the rules apply to every request of a connection, and not only to the first", ""),
 	"option socket-stats":        changed("the statistics have no rows for single ports", ""),
 	"server ws":                  changed("WebSockets to servers use HTTP/1.1", "", "h1"),
-	"option dontlog-normal":      changed("the access log has all requests, also those without an error", "`log = false` in a frontend logs none of its requests"),
 	"option logasap":             changed("skein logs a request when it has ended", ""),
 	"option log-separate-errors": changed("errors are in the same log as other requests, with the same level", ""),
 	"option nolinger":            changed("skein closes connections in order, without a reset", ""),
@@ -86,9 +106,17 @@ var differences = map[string]difference{
 	"server non-stick":    changed("clients stick to this server as to the others", ""),
 	"server check-alpn":   checkTLS, "server check-proto": checkTLS,
 	"server proxy-v2-options": proxyTLVs, "server set-proxy-v2-tlv-fmt": proxyTLVs,
-	"server agent-addr": {draft.Decide, "an agent is asked at the server's own address", "let the agent listen there", nil},
-	"server socks4":     {draft.Decide, "skein connects to servers directly, without a SOCKS proxy", "", nil},
-	"server namespace":  {draft.Decide, "skein connects to servers from its own network namespace", "", nil},
+	"server tcp-ut":                     changed("skein finds dead servers by its own rules", "write `timeouts` in the backend"),
+	"server no-ssl-reuse":               changed("skein resumes TLS sessions with servers", ""),
+	"proxy load-server-state-from-file": changed("states and weights that were set at run time are not imported", "set them again after the switch, with `skein server`", "none"),
+	"bind maxconn":                      changed("a single port has no limit", "write `max_connections` in the frontend"),
+	"bind mss":                          changed("skein does not lower the size of segments", "clamp it with nftables"),
+	"bind ca-ignore-err":                badCertificate, "bind crt-ignore-err": badCertificate,
+	"bind generate-certificates": {draft.Decide, "skein does not sign certificates for the names that clients ask for", "", nil},
+	"bind accept-netscaler-cip":  {draft.Decide, "skein does not read this header", "let the proxy send the PROXY protocol", nil},
+	"server agent-addr":          {draft.Decide, "an agent is asked at the server's own address", "let the agent listen there", nil},
+	"server socks4":              {draft.Decide, "skein connects to servers directly, without a SOCKS proxy", "", nil},
+	"server namespace":           {draft.Decide, "skein connects to servers from its own network namespace", "", nil},
 }
 
 // differs notes what is lost with a word of l, and reports whether that is known.
@@ -101,10 +129,10 @@ func (r *reader) differs(l line, at, word, value string) bool {
 }
 
 var (
-	noStatsPage  = draft.Caveat{Why: "there is no HTML page: `;csv` has the statistics, without a BACKEND row for a proxy that has no servers; a browser is led to the dashboard"}
+	otherPage    = draft.Caveat{Why: "the page has another layout, and neither it nor `;csv` has a BACKEND row for a proxy without servers"}
 	noOtherPath  = draft.Caveat{Why: "on a port that has only statistics, other paths get 404 instead of 503"}
 	fewerMetrics = draft.Caveat{
-		Why: "metrics of figures that skein does not have are absent, such as maximums, denied requests and downtime",
+		Why: "metrics of figures that skein does not have are absent, such as maximums and denied requests",
 		Way: "compare your alerts with the list in docs/reference/haproxy-tools.md",
 	}
 	noResponse = draft.Caveat{Why: "`shutdown sessions server` closes the connections of waiting HTTP clients; haproxy sends them 502"}

@@ -39,7 +39,7 @@ func answered(action string, args []string, when draft.Cond) ([]draft.Rule, erro
 	}
 	cookie := strings.EqualFold(r.Name, "Set-Cookie")
 	if !when.AsksOnlyFor(draft.Answered, strings.ToLower(r.Name)) {
-		return nil, &impossible{"a condition cannot use the response", "`replace` in `response_headers` changes only headers that match"}
+		return nil, &impossible{"this condition on the response was not converted", "write `when` in `response_headers`"}
 	}
 	if m := addsAttributes().FindStringSubmatch(args[2]); m != nil && cookie {
 		var names []string

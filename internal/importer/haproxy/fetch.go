@@ -268,7 +268,7 @@ var lists = []string{"accept", "accept-encoding", "accept-language", "cache-cont
 
 // listed reports whether left is a header with several values.
 func listed(left string) bool {
-	name, is := strings.CutPrefix(strings.ToLower(left), `header["`)
+	name, is := strings.CutPrefix(strings.TrimPrefix(strings.ToLower(left), "response_"), `header["`)
 	return is && slices.Contains(lists, strings.TrimSuffix(name, `"]`))
 }
 
@@ -374,7 +374,7 @@ func compare(left string, p pattern) (draft.Cond, error) {
 	case "reg":
 		return expressions(left, values, p.fold)
 	case "", "str", "beg":
-		if p.fold && left != "method" && left != "host" && left != "sni" {
+		if p.fold && left != "method" && left != "host" && left != "sni" && left != draft.TerminatedSNI {
 			left = "lower(" + left + ")"
 		}
 		if p.how == "beg" {

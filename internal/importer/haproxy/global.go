@@ -23,6 +23,12 @@ func (r *reader) global(l line) {
 		r.logs = append(r.logs, l)
 	case word == "log-tag":
 		r.logTag = l.word(1)
+	case word == "log-send-hostname":
+		r.logsHostname = true
+		r.unconverted(l, "global", word, "")
+	case word == "chroot":
+		r.chroot = strings.TrimSuffix(l.word(1), "/")
+		r.unconverted(l, "global", word, "")
 	case word == "no":
 		r.unconverted(l, "global", l.word(1), "")
 	case word == "user":

@@ -37,7 +37,9 @@ type reader struct {
 	logTag       string
 	commonLog    line                // option httplog clf
 	captured     map[string][]string // headers that the log shows, by "request" and "response"
-	logFields    draft.LogFields
+	logged       []*site             // These frontends have a log.
+	logsHostname bool
+	chroot       string
 	user         string // as which haproxy runs its scripts
 	lists        map[string]bool
 	addressLists map[string]*addressList // by name

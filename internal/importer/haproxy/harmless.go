@@ -31,11 +31,11 @@ var harmless = byKeyword(map[string]string{
 	"global localpeer":                               whyShared,
 	"section peers":                                  whyShared,
 	"stats timeout maxconn bind-process":             "a socket serves 32 clients at once, each until it has been idle for 2 minutes",
-	"stats refresh hide-version show-version show-node show-desc show-modules": "it is for HAProxy's own page, and a browser is led to the dashboard",
+	"stats refresh hide-version show-version show-node show-desc show-modules": "the page always names its node, has no version, and refreshes every 10 s",
 
 	"proxy description guid enabled declare": "it has no effect on traffic",
 	"proxy grace":                            "`skein node drain` and a stop have their own time limit",
-	"proxy load-server-state-from-file server-state-file-name": whyStored,
+	"proxy server-state-file-name":           whyStored,
 	"proxy bind-process":                     whyThreads,
 	"proxy max-keep-alive-queue backlog":     whyTuned,
 	"proxy redispatch redisp":                "if a server cannot be reached, the request goes to another one",
@@ -52,9 +52,9 @@ var harmless = byKeyword(map[string]string{
 	"server fastinter": "while a server's state is in doubt, skein checks it at a quarter of the interval",
 	"server init-addr resolvers resolve-opts": "each node resolves the name, and follows its changes",
 	"server init-state":                       "the first check decides whether a server is up",
-	"server max-reuse pool-conn-name pool-low-conn pool-max-conn pool-purge-delay check-reuse-pool no-check-reuse-pool check-pool-conn-name idle-ping":        whyKeep,
-	"server ciphers ciphersuites curves sigalgs client-sigalgs npn allow-0rtt no-sslv3 no-tlsv10 no-tlsv11 no-tls-tickets tls-tickets ssl-reuse no-ssl-reuse": whyTLS,
-	"server tfo no-tfo tcp-ut stick strict-maxconn shard": whyItself,
+	"server max-reuse pool-conn-name pool-low-conn pool-max-conn pool-purge-delay check-reuse-pool no-check-reuse-pool check-pool-conn-name idle-ping": whyKeep,
+	"server ciphers ciphersuites curves sigalgs client-sigalgs npn allow-0rtt no-sslv3 no-tlsv10 no-tlsv11 no-tls-tickets tls-tickets ssl-reuse":       whyTLS,
+	"server tfo no-tfo stick strict-maxconn shard": whyItself,
 })
 
 // These reasons apply to keywords of several places.
@@ -82,6 +82,12 @@ func byKeyword(lists map[string]string) map[string]string {
 
 // unconverted notes a keyword that has no counterpart. at is its place, as in harmless.
 func (r *reader) unconverted(l line, at, word, value string) {
+	for _, e := range exceptions {
+		if e.keyword == word && e.line().MatchString(strings.Join(l.words, " ")) {
+			r.note(l, e.kind, e.why, e.way)
+			return
+		}
+	}
 	why := harmless[at+" "+word]
 	if d := differences[at+" "+word]; slices.Contains(d.same, value) {
 		why = whyItself

@@ -34,28 +34,50 @@ func (r *reader) logging() {
 	r.noteLogWords(from, to)
 	b := &draft.Block{Place: place(from), Kind: "log", Above: from.above}
 	b.Set("to", draft.Quote(to))
-	b.Set("format", `"haproxy"`)
+	if !r.ownLogFormat(b) {
+		r.builtInLogFormat(b)
+	}
+	r.logOnlyErrors(b)
 	if strings.HasPrefix(to, "syslog") {
 		facility, _ := facilityOf(from)
 		if facility != "" && facility != "local0" {
 			b.Set("facility", draft.Quote(strings.Replace(facility, "auth2", "authpriv", 1)))
 		}
 		b.Set("tag", draft.Quote(orElse(r.logTag, "haproxy")))
-	}
-	for _, side := range [][2]string{{"request", "headers"}, {"response", "response_headers"}} {
-		if names := r.captured[side[0]]; names != nil {
-			b.Set(side[1], draft.OneOrList(names))
+		if header := r.syslogHeader(from); header != "local" || to != "syslog" {
+			b.Set("syslog_header", draft.Quote(header))
 		}
 	}
-	r.logFields.Write(b)
-	if r.commonLog.no > 0 {
-		r.note(r.commonLog, draft.Changed, "lines have the combined format, with Referer and User-Agent, and without haproxy's further columns", "")
-		b.Items[1].Value = `"combined"`
-		b.Items = slices.DeleteFunc(b.Items, func(i draft.Item) bool { return strings.HasSuffix(i.Word, "headers") })
-	}
-	r.draft.Log = b
+	r.draft.Logs = append(r.draft.Logs, b)
 	for _, f := range r.silent {
 		f.Rest.Set("log", "false")
+	}
+}
+
+// syslogHeaders are the values of `format` in a `log` line that skein has too.
+var syslogHeaders = []string{"local", "rfc3164", "rfc5424"}
+
+func (r *reader) syslogHeader(l line) string {
+	if format := l.word(slices.Index(l.words, "format") + 1); slices.Contains(syslogHeaders, format) {
+		return format
+	}
+	if r.logsHostname {
+		return "rfc3164"
+	}
+	return "local"
+}
+
+// logOnlyErrors converts `option dontlog-normal` if all frontends have it.
+func (r *reader) logOnlyErrors(b *draft.Block) {
+	const option = "dontlog-normal"
+	if !slices.ContainsFunc(r.logged, func(t *site) bool { return t.options[option].no == 0 }) {
+		b.Set("when", `status >= 500 || cause != "none" || retries > 0 || status >= 400 && server.name == ""`)
+		return
+	}
+	for _, t := range r.logged {
+		if l := t.options[option]; l.no > 0 {
+			r.note(l, draft.Changed, "other frontends do not have it, so the access log has all requests", "write `when` in the `log` block, with `frontend` and `status`")
+		}
 	}
 }
 
@@ -72,6 +94,7 @@ func (t *site) useLogs() {
 	if t.logs == nil {
 		return
 	}
+	r.logged = append(r.logged, t)
 	if l := t.options["httplog"]; l.word(2) == "clf" {
 		r.commonLog = l
 	}
@@ -136,7 +159,8 @@ func (r *reader) capture(l line, side, name string) {
 // noteLogWords reports the words of a `log` line that were not used.
 func (r *reader) noteLogWords(l line, to string) {
 	for i := 2; slices.Contains(logOptions, l.word(i)); i += 2 {
-		if option := l.word(i) + " " + l.word(i+1); option != "format raw" || to != "stdout" {
+		used := to == "stdout" && l.word(i+1) == "raw" || to != "stdout" && slices.Contains(syslogHeaders, l.word(i+1))
+		if option := l.word(i) + " " + l.word(i+1); !used {
 			r.note(l, draft.Changed, "`"+option+"` was not used", "")
 		}
 	}

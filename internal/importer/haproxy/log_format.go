@@ -8,25 +8,147 @@ import (
 )
 
 // logItem is a value in a log format, after its optional name and flags.
-var logItem = draft.Pattern(`%(?:\([^)]*\))?(?:\{[^}]*\})?(\[[^\]]*\]|[A-Za-z]+)`)
+var logItem = draft.Pattern(`%(?:\([^)]*\))?(?:\{([^}]*)\})?(\[[^\]]*\]|si:%sp|[A-Za-z]+|%)`)
 
 // standardItems are those of which every line has the same.
-var standardItems = strings.Fields("o ci cp t tr T Tl trg trl Ts ms f ft b s TR Tq Tw Tc Tr Ta Tt ST B ts tsc ac fc bc sc rc sq bq hr hrl hs hsl r HV HQ")
+var standardItems = strings.Fields("% o ci cp t tr T Tl trg trl Ts ms f ft b s TR Tq Tw Tc Tr Ta Tt ST B ts tsc ac fc bc sc rc sq bq hr hrl hs hsl r HV HQ")
 
-// logFormat makes fields of the values of a `log-format`.
-func (r *reader) logFormat(l line) {
-	var missing []string
-	for _, m := range logItem().FindAllStringSubmatch(strings.Join(l.from(1), " "), -1) {
-		if slices.Contains(standardItems, m[1]) || strings.HasPrefix(m[1], "[capture.req.hdr(") || strings.HasPrefix(m[1], "[capture.res.hdr(") {
-			continue
+// responseItems are known from the response on, and endItems only in the log.
+var (
+	responseItems = map[string]string{
+		"ST": "status", "[status]": "status", "b": "backend", "[be_name]": "backend", "s": "server.name", "[srv_name]": "server.name",
+		"si:%sp": "server.address", "rc": "retries", "TR": "request_ms", "Tq": "request_ms", "Tw": "queue_ms", "Tc": "connect_ms", "Tr": "response_ms",
+	}
+	endItems = map[string]draft.LogValue{
+		"B": {Value: "bytes_out"}, "U": {Value: "bytes_in"}, "Ta": {Value: "total_ms"}, "Tt": {Value: "total_ms"},
+		"r": {Value: "request_line"}, "HU": {Value: "target"}, "ts": {Value: "termination"}, "Tl": {Value: "time_local"}, "trl": {Value: "time_local"},
+		"t":    {Value: "time_local", Differs: "has the time zone and no milliseconds"},
+		"tr":   {Value: "time_local", Differs: "has the time zone and no milliseconds"},
+		"T":    {Value: "time_local", Differs: "is local time"},
+		"trg":  {Value: "time_local", Differs: "is local time"},
+		"tsc":  {Value: "termination", Differs: "has two letters"},
+		"ft":   {Value: "frontend", Differs: "has no ~"},
+		"si":   {Value: "server.address", Differs: "has the port"},
+		"HQ":   {Value: "query", Differs: "has no ?"},
+		"sslc": {Value: "tls.cipher", Differs: "has the IANA name"},
+	}
+	responseHeaderItem = draft.Pattern(`^\[(?:res\.f?hdr|shdr)\(([\w-]+)\)\]$`)
+	captureItem        = draft.Pattern(`^\[capture\.(req|res)\.hdr\((\d+)\)[],]`)
+)
+
+// responseValue returns the counterpart of an item for a header of the response, or "".
+func responseValue(item string) string {
+	if m := responseHeaderItem().FindStringSubmatch(item); m != nil {
+		return "response_header[" + draft.Quote(m[1]) + "]"
+	}
+	if t, err := text("%" + item); err == nil {
+		return t[0].Value
+	}
+	return responseItems[item]
+}
+
+func (r *reader) logValue(item string) draft.LogValue {
+	if m := captureItem().FindStringSubmatch(item); m != nil {
+		names, of := r.captured["request"], "header"
+		if m[1] == "res" {
+			names, of = r.captured["response"], "response_header"
 		}
-		if t, err := text("%" + m[1]); err != nil || !r.logFields.Add(t[0].Value) {
-			missing = append(missing, "%"+m[1])
+		if n, _ := number(m[2]); n < len(names) {
+			return draft.LogValue{Value: of + "[" + draft.Quote(names[n]) + "]", Differs: "is " + names[n]}
 		}
 	}
+	if v, has := endItems[item]; has {
+		return v
+	}
+	return draft.LogValue{Value: responseValue(item)}
+}
+
+// eachItem calls literal and item for the parts of a format, in order.
+func eachItem(format string, literal func(string), item func(flags, name string)) {
+	values := logItem().FindAllStringSubmatch(format, -1)
+	for i, plain := range logItem().Split(format, -1) {
+		literal(plain)
+		switch {
+		case i == len(values):
+		case values[i][2] == "%":
+			literal("%")
+		default:
+			item(values[i][1], values[i][2])
+		}
+	}
+}
+
+func formatOf(l line) string { return strings.Join(l.from(1), " ") }
+
+// needsBuiltIn matches a format that extends a built-in one, or has an encoding. Only skein's own
+// format "haproxy" has the counts of connections.
+var needsBuiltIn = draft.Pattern(`^$|%ac/%fc/%bc/%sc|HAPROXY_\w+_LOG_FMT|\+json|\+cbor`)
+
+// ownLogFormat sets the format if all frontends share one of their own, and reports that.
+func (r *reader) ownLogFormat(b *draft.Block) bool {
+	l := r.logged[0].logFormat
+	if needsBuiltIn().MatchString(l.raw) || slices.ContainsFunc(r.logged, func(t *site) bool { return formatOf(t.logFormat) != formatOf(l) }) {
+		return false
+	}
+	var out draft.LogLine
+	quoteAll := false
+	eachItem(formatOf(l), out.Literal, func(flags, item string) {
+		quotes := strings.Contains(flags, "+Q") || quoteAll && !strings.Contains(flags, "-Q")
+		if item == "o" {
+			quoteAll = quotes
+			return
+		}
+		if quotes && !slices.Contains(unquotedItems, item) {
+			out.Literal(`"`)
+			defer out.Literal(`"`)
+		}
+		out.Add("%"+item, r.logValue(item))
+	})
+	b.Set("format", out.Format())
+	why := "times have decimals, and a missing value is -; " + out.Differences()
+	r.note(l, draft.Changed, strings.TrimSuffix(why, "; "), "check the programs that read the log")
+	return true
+}
+
+// unquotedItems are the numbers and dates, which the flag Q leaves alone.
+var unquotedItems = strings.Fields("cp fp sp ST B U TR Tq Tw Tc Tr Ta Tt rc ac fc bc sc sq bq ms t tr T Tl trg trl Ts ts tsc")
+
+// addLogFields makes fields of the values of a `log-format` that the built-in format lacks.
+func (r *reader) addLogFields(fields *draft.LogFields, l line) {
+	var missing []string
+	eachItem(formatOf(l), func(string) {}, func(_, item string) {
+		if slices.Contains(standardItems, item) || captureItem().MatchString(item) {
+			return
+		}
+		if v := r.logValue(item).Value; v == "" || !fields.Add(v) {
+			missing = append(missing, "%"+item)
+		}
+	})
 	why := "lines have the format of `option httplog` or `option tcplog`; further values of an HTTP request follow as `fields`"
 	if len(missing) > 0 {
 		why += ". They do not have " + strings.Join(missing, ", ")
 	}
 	r.note(l, draft.Changed, why, "")
+}
+
+// builtInLogFormat sets the format of `option httplog`, with what the frontends add to it.
+func (r *reader) builtInLogFormat(b *draft.Block) {
+	if r.commonLog.no > 0 {
+		r.note(r.commonLog, draft.Changed, "lines have the combined format, with Referer and User-Agent, and without haproxy's further columns", "")
+		b.Set("format", `"combined"`)
+	} else {
+		b.Set("format", `"haproxy"`)
+		for _, side := range [][2]string{{"request", "headers"}, {"response", "response_headers"}} {
+			if names := r.captured[side[0]]; names != nil {
+				b.Set(side[1], draft.OneOrList(names))
+			}
+		}
+	}
+	var fields draft.LogFields
+	for _, t := range r.logged {
+		if t.logFormat.no > 0 {
+			r.addLogFields(&fields, t.logFormat)
+		}
+	}
+	fields.Write(b)
 }

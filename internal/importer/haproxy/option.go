@@ -39,7 +39,9 @@ func (t *site) option(l line) {
 		t.r.note(l, draft.Decide, "servers do not get the address that the client connected to", "")
 	case "http_proxy", "transparent":
 		t.r.note(l, draft.Decide, "skein is not a forward proxy", "")
-	case "allbackups", "redispatch", "http-buffer-request", "abortonclose", "httplog", "tcplog", "httpslog", "dontlognull",
+	case "httplog", "tcplog", "httpslog":
+		t.logFormat = line{} // The last of these lines counts.
+	case "allbackups", "redispatch", "http-buffer-request", "abortonclose", "dontlog-normal", "dontlognull",
 		"httpclose", "forceclose", "http-server-close": // They are read from t.options, or say what skein does.
 	case "http-restrict-req-hdr-names":
 		t.rules = slices.DeleteFunc(t.rules, func(r rule) bool { return r.word(1) == name })

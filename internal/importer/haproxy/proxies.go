@@ -49,9 +49,7 @@ func (r *reader) proxies(all []*section) {
 		t.followFrontends()
 	}
 	if len(r.resolvers) > 0 {
-		b := &draft.Block{Kind: "resolver"}
-		b.Set("servers", draft.OneOrList(r.resolvers))
-		r.draft.Parts = append(r.draft.Parts, b)
+		r.draft.SetResolver(r.resolvers) // HAProxy's files are read first.
 	}
 	r.defaults(all)
 	for _, t := range sites {
@@ -278,11 +276,11 @@ func (t *site) frontendOptions(f *draft.Frontend) {
 	t.useLogs()
 }
 
-// tcpRules keeps the rules that a tcp frontend can have: by the name that a TLS client asks for.
+// tcpRules keeps the rules that a tcp frontend can have.
 func (t *site) tcpRules(f *draft.Frontend) {
 	f.Rules = slices.DeleteFunc(f.Rules, func(ru draft.Rule) bool {
 		if t.leadsNowhere(ru) {
-			t.dropTCPRule(f, ru, "a tcp frontend cannot refuse clients by the name in the TLS handshake")
+			t.dropTCPRule(f, ru, "a tcp frontend cannot refuse clients by a backend without servers")
 			return true
 		}
 		if _, mapped := ru.Do.(draft.Mapped); t.decrypts() && (mapped || ru.When.AsksFor("sni") || ru.When.AsksFor("alpn")) {
@@ -294,10 +292,10 @@ func (t *site) tcpRules(f *draft.Frontend) {
 			return false
 		}
 		change, changes := ru.Do.(draft.Change)
-		if changes && ru.When.IsAlways() || (to || changes && change.Priority != nil) && (ru.When.IsAlways() || ru.When.About("sni", "alpn", "protocol")) {
+		if changes && ru.When.IsAlways() || (to || changes && change.Priority != nil) && (ru.When.FitsTCP() || ru.When.About("sni", "alpn", "protocol")) {
 			return false
 		}
-		t.dropTCPRule(f, ru, "a tcp frontend can choose a backend only by the name in the TLS handshake")
+		t.dropTCPRule(f, ru, "a tcp frontend can choose a backend only by addresses, healthy servers, and whole names in the TLS handshake")
 		return true
 	})
 	if f.Backend == "" && len(f.Rules) > 0 {
@@ -351,7 +349,7 @@ func (t *site) backendOf() *draft.Backend {
 	} else {
 		b.Rules = t.asBackend()
 	}
-	servers := t.serversOf()
+	servers := t.redirecting(b, t.serversOf())
 	b.Rest.Items = []draft.Item{{Above: t.loose}}
 	b.Rest.Add(t.programs())
 	single := t.oneWriter(b, servers)

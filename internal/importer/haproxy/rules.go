@@ -33,7 +33,7 @@ func (t *site) drafted() (rules []draft.Rule) {
 			t.loose = append(t.loose, l.above...)
 			continue
 		}
-		t.now, t.counting = l, !t.tcp
+		t.now, t.counting = l, !t.tcp || ru.phase == phaseBackend
 		when, err := t.when(l.words)
 		kind, passes := t.passes(l)
 		if past, some := passed[kind]; some && err == nil && !passes {
@@ -60,7 +60,12 @@ func (t *site) drafted() (rules []draft.Rule) {
 			} else if m.When.AsksFor(draft.Surplus) {
 				err = whyCounted
 			} else if m.When.AsksFor(draft.Answered) {
-				err = &impossible{"a condition cannot use the response", "`replace` in `response_headers` changes only headers that match"}
+				err = &impossible{"this condition on the response was not converted", "write `when` in `response_headers`"}
+			}
+		}
+		if _, some := passed[kind]; err != nil && !some {
+			if made = t.byResponse(l); made != nil {
+				err = nil
 			}
 		}
 		if err != nil {

@@ -45,6 +45,7 @@ type server struct {
 	closes      bool // its sessions end when it goes down
 	verifyHost  string
 	cookie      string
+	redir       string
 }
 
 // agent is what a server says of agent-check.
@@ -181,7 +182,9 @@ func (t *site) serverOptions(s *server, words []string) {
 			i++
 		case "addr":
 			value(&s.checkAt)
-		case "redir", "crl-file", "source", "usesrc", "interface":
+		case "redir":
+			value(&s.redir)
+		case "crl-file", "source", "usesrc", "interface":
 			t.r.note(s.line, draft.Decide, "skein has no `"+w+"` of a server", "")
 			i++
 		default:
@@ -199,7 +202,7 @@ func (t *site) at(s *server) (address string, template bool) {
 		a = strings.TrimPrefix(a, family)
 	}
 	if s, is := socket(a); is {
-		return s, false
+		return strings.Replace(s, "unix:/", "unix:"+t.r.chroot+"/", 1), false // haproxy connects from inside its chroot.
 	}
 	host, port, err := net.SplitHostPort(a)
 	if i := strings.LastIndexByte(a, ':'); err != nil && i > 0 && net.ParseIP(a[:i]) != nil { // IPv6 without brackets: the last colon begins the port

@@ -52,7 +52,8 @@ type site struct {
 	stats                                           []line
 	ownStats                                        bool
 	logs                                            []line
-	logTag                                          line
+	logTag, logFormat                               line
+	responding                                      bool // Conditions may read the response.
 	compression                                     []line
 	refused                                         []refusal
 	filters                                         map[string]line // of bandwidths, by name
@@ -298,7 +299,7 @@ func (t *site) other(word string, l line) {
 	case "unique-id-header":
 		t.id = l
 	case "log-format":
-		t.r.logFormat(l)
+		t.logFormat = l
 	case "external-check":
 		if l.word(1) == "command" {
 			t.script = l

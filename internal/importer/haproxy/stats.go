@@ -67,7 +67,7 @@ func (t *site) statsRules() []draft.Rule {
 			t.r.unconverted(l, "stats", l.word(1), "")
 		}
 	}
-	t.r.draft.Notes.AddCaveat(place(t.stats[0]), "stats uri "+uri, noStatsPage) // The line may have a password.
+	t.r.draft.Notes.AddCaveat(place(t.stats[0]), "stats uri "+uri, otherPage) // The line may have a password.
 	if scope != nil {
 		service.Set("scope", draft.OneOrList(scope))
 	}

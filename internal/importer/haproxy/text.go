@@ -9,14 +9,14 @@ import (
 
 // shorthands are the letters that log formats have for values.
 var shorthands = map[string]string{
-	"ci": "client", "cp": "", "fi": "", "fp": "port", "HM": "method", "HP": "path", "HPO": "path", "HU": "uri", "HQ": "", "ID": "request_id", "sslv": "", "sslc": "",
+	"ci": "client", "cp": "client_port", "fi": "destination", "f": "frontend", "H": "node", "HV": "protocol", "fp": "port", "HM": "method", "HP": "path", "HPO": "path", "HU": "uri", "HQ": "", "ID": "request_id", "sslv": "tls.version", "sslc": "",
 }
 
 // values are the fetches of which texts have the same.
 var values = map[string]string{
 	"src": "client", "dst_port": "port", "path": "path", "url": "uri", "pathq": "uri", "capture.req.uri": "uri", "query": "query", "method": "method", "capture.req.method": "method",
 	"unique-id": "request_id", "uuid": "request_id", "uuid()": "request_id", "ssl_fc_sni": "sni", "ssl_c_s_dn(cn)": "client_certificate.common_name", "ssl_c_s_dn(CN)": "client_certificate.common_name", "ssl_c_s_dn": "client_certificate.subject",
-	"ssl_c_i_dn": "client_certificate.issuer",
+	"ssl_c_i_dn": "client_certificate.issuer", "src_port": "client_port", "dst": "destination", "fe_name": "frontend", "hostname": "node", "ssl_fc_protocol": "tls.version",
 }
 
 // text reads a log format: characters, and values between %[ and ] or behind a %.

@@ -33,7 +33,7 @@ func (r *reader) forwarding(service node, port string) string {
 	}
 	switch {
 	case obstacle != "":
-		r.note(line, draft.Changed, obstacle+", so skein is a proxy here: servers must listen on their own addresses, and see the node's address instead of the client's",
+		r.note(line, draft.Decide, obstacle+", so skein is a proxy here: servers must listen on their own addresses, and see the node's address instead of the client's",
 			"for TCP, `proxy_protocol` in the backend sends the client's address")
 		return ""
 	case method == "": // It has no server, which the caller reports.
@@ -44,7 +44,7 @@ func (r *reader) forwarding(service node, port string) string {
 	if method == "DR" {
 		return "direct"
 	}
-	r.note(line, draft.Changed, "servers see the service's address instead of the client's, and need no route through the nodes",
+	r.note(line, draft.Decide, "servers see the service's address instead of the client's, so their logs and access rules no longer tell clients apart",
 		"with `forwarding = \"direct\"` they see the client's address")
 	return "nat"
 }

@@ -160,7 +160,7 @@ func (w *hostWriter) track(use node) {
 	if weight != 0 {
 		why += ", and otherwise to the node whose failed checks weigh least"
 	}
-	w.note(script, draft.Changed, why+"; "+w.where(), ifReplaced(what))
+	w.noteCheck(script, what, why)
 }
 
 // checkDefaults are those of a check in node.hcl.
@@ -186,7 +186,7 @@ func (w *hostWriter) mail() {
 		return
 	}
 	b := &draft.Block{Kind: "notify", Name: "mail"}
-	b.Set("on", draft.List([]string{"vip", "server", "alarm"}))
+	b.Set("on", `"incident"`)
 	b.Set("mail", draft.OneOrList(people))
 	if from, ok := w.host.global.find("notification_email_from"); ok {
 		b.Set("from", draft.Quote(w.mailbox(from, from.word(len(from.words)-1))))
@@ -195,7 +195,7 @@ func (w *hostWriter) mail() {
 		b.Set("smtp", draft.Quote(net.JoinHostPort(server.word(1), orPort(server.word(2), "25"))))
 	}
 	w.parts = append(w.parts, b)
-	w.note(to, draft.Changed, "the leader sends mail for all nodes; "+w.where(), "add the same block to node.hcl of every node")
+	w.note(to, draft.Changed, "the cluster sends mail when an incident begins and ends; "+w.where(), "add the same block to node.hcl of every node, and run `skein notify test`")
 }
 
 // mailbox returns a mail address without a display name, and with a domain.
@@ -305,10 +305,12 @@ func (r *reader) checksReplaced(script node) bool {
 	return r.replaced(what)
 }
 
-// ifReplaced returns the advice for a check of a balancer whose files are not part of the import.
-func ifReplaced(what node) string {
-	if line := strings.ToLower(strings.Join(what.words, " ")); strings.Contains(line, "haproxy") || strings.Contains(line, "nginx") {
-		return "it checks a balancer that stays. If skein replaces that one too, import its file in the same command, or delete the check"
+// noteCheck reports a converted check. One of a balancer whose files are not part of the import
+// needs a decision, because it fails on every node once that balancer has stopped.
+func (w *hostWriter) noteCheck(n, what node, why string) {
+	w.note(n, draft.Changed, why+"; "+w.where(), "")
+	if line := strings.ToLower(strings.Join(slices.Concat(n.words, what.words), " ")); strings.Contains(line, "haproxy") || strings.Contains(line, "nginx") {
+		w.note(n, draft.Decide, "it seems to check the previous balancer, and fails on every node when that has stopped",
+			"keep the check only if that balancer stays")
 	}
-	return ""
 }

@@ -24,8 +24,9 @@ type reader struct {
 	naming naming
 	names  map[string]string // of vips, by instance
 
-	services      []node // virtual_server, each as the first host has it
-	serviceGroups []node // virtual_server_group
+	routerIDs     []string // These are in virtual MACs.
+	services      []node   // virtual_server, each as the first host has it
+	serviceGroups []node   // virtual_server_group
 }
 
 // instance is a vrrp_instance, as each host has it.
@@ -115,7 +116,7 @@ func (r *reader) top(n node, h *host) {
 		for _, g := range n.inner {
 			if w := strings.ToLower(g.words[0]); w == "script_user" && g.word(1) != "root" {
 				h.user = g.word(1)
-			} else if mails := strings.HasPrefix(w, "notification_email") || w == "smtp_server"; w != "router_id" && !mails && !r.inVRRPBlock(g) {
+			} else if mails := strings.HasPrefix(w, "notification_email") || w == "smtp_server"; w != "router_id" && !mails && !r.inVRRPBlock(g) && !r.differs(g) {
 				r.note(g, draft.Dropped, globalWhy(w), "")
 			}
 		}
@@ -130,7 +131,9 @@ func (r *reader) top(n node, h *host) {
 			r.note(n, draft.Decide, "skein sets only virtual addresses", "write it into the network configuration of the host")
 		}
 	default:
-		r.note(n, draft.Dropped, "skein has no such option", "")
+		if !r.differs(n) {
+			r.note(n, draft.Dropped, "skein has no such option", "")
+		}
 	}
 }
 
@@ -226,13 +229,32 @@ func (r *reader) instance(name string, in *instance) {
 		}
 		if i == 0 {
 			r.ipRoutes(v, in)
+			r.virtualMAC(v, in)
 			if r.opts.VRRP {
-				v.Rest.Add(r.vrrp(v, in, len(links)))
+				v.Rest.Add(r.vrrp(v, in, links))
 			}
 		}
 		r.draft.Parts = append(r.draft.Parts, v)
 	}
 	r.others(in)
+}
+
+// virtualMAC converts `use_vmac`.
+func (r *reader) virtualMAC(v *draft.VIP, in *instance) {
+	const announced = "the address gets the MAC of its active node, which announces it"
+	n, uses := in.find("use_vmac")
+	id, _ := in.find("virtual_router_id")
+	switch {
+	case !uses:
+	case r.opts.VRRP:
+		r.note(n, draft.Changed, "in keepalived's group, "+announced, "write `virtual_mac = "+id.word(1)+"` when you remove the `vrrp` block")
+	case slices.Contains(r.routerIDs, id.word(1)):
+		r.note(n, draft.Changed, "another vip has this router ID, so "+announced, "write `virtual_mac` with a free one")
+	default:
+		r.routerIDs = append(r.routerIDs, id.word(1))
+		v.Rest.Number("virtual_mac", id.word(1))
+		r.note(n, draft.Changed, "the interface with the virtual MAC has another name", "check firewall rules that name it")
+	}
 }
 
 // address reads a line such as `192.0.2.10/24 dev eth0 label eth0:1`. One without a length is a host's own, for which the interface is needed.
@@ -289,7 +311,7 @@ func (r *reader) prefer(v *draft.VIP, in *instance) {
 // others notes what an instance says besides.
 func (r *reader) others(in *instance) {
 	for _, n := range in.inner {
-		if r.inVRRPBlock(n) {
+		if r.inVRRPBlock(n) || r.differs(n) {
 			continue
 		}
 		switch w := strings.ToLower(n.words[0]); w {
@@ -297,18 +319,13 @@ func (r *reader) others(in *instance) {
 		case "advert_int":
 			r.advertInterval(n)
 		case "state", "virtual_router_id", "unicast_src_ip", "unicast_peer", "mcast_src_ip", "garp_master_delay", "garp_master_refresh", "garp_master_repeat", "garp_lower_prio_delay",
-			"garp_lower_prio_repeat", "garp_master_refresh_repeat", "lvs_sync_daemon_interface", "lvs_sync_daemon_inteface", "dont_track_primary", "preempt", "debug", "version", "native_ipv6", "accept", "no_accept", "strict_mode", "vrrp_version", "check_unicast_src":
+			"garp_lower_prio_repeat", "garp_master_refresh_repeat", "lvs_sync_daemon_interface", "lvs_sync_daemon_inteface", "preempt", "debug", "version", "native_ipv6", "accept", "strict_mode", "vrrp_version", "check_unicast_src":
 			r.note(n, draft.Dropped, "the nodes of a cluster find each other by heartbeats", "")
 		case "authentication", "auth_hmac":
 			r.note(n, draft.Dropped, "messages between nodes are signed", authenticationWay(n))
 		case "use_vmac", "vmac_xmit_base", "use_vmac_addr":
-			if w == "use_vmac" {
-				r.note(n, draft.Changed, "the address gets the MAC of its new active node, which announces it", "`virtual_mac = 51` in the vip keeps the same MAC, for hosts that ignore the announcement")
-			}
 		case "track_script", "track_interface", "track_process", "track_file", "track_bfd", "virtual_routes", "virtual_rules", "notify", "notify_master", "notify_backup", "notify_fault", "notify_stop":
 			// See host.go.
-		case "notify_deleted", "notify_master_rx_lower_pri":
-			r.note(n, draft.Dropped, "skein has no such event", "")
 		case "smtp_alert":
 			r.note(n, draft.Dropped, globalWhy("smtp"), "")
 		default:

@@ -48,7 +48,7 @@ func (w *hostWriter) trackOther(kind string, use node) {
 		setWeight(c, weightOf(what, use))
 	}
 	w.parts, w.made[kind+" "+name] = append(w.parts, c), c
-	w.note(what, draft.Changed, "checked every second. If it fails, its VIPs fail over to a healthy node, if there is one; "+w.where(), ifReplaced(process))
+	w.noteCheck(what, process, "checked every second. If it fails, its VIPs fail over to a healthy node, if there is one")
 }
 
 // processRuns is a command that succeeds while enough processes of that name run.

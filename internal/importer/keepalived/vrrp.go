@@ -20,9 +20,9 @@ func (r *reader) inVRRPBlock(n node) bool {
 	return r.opts.VRRP && slices.Contains(vrrpWords, strings.ToLower(n.words[0]))
 }
 
-// vrrp returns the block with which a VIP joins the group of its instance. links is the number of
+// vrrp returns the block with which a VIP joins the group of its instance. links are the
 // interfaces that the instance has addresses on.
-func (r *reader) vrrp(v *draft.VIP, in *instance, links int) *draft.Block {
+func (r *reader) vrrp(v *draft.VIP, in *instance, links []string) *draft.Block {
 	value := func(of node, word string) string {
 		n, _ := of.find(word)
 		return n.word(1)
@@ -53,9 +53,13 @@ func (r *reader) vrrp(v *draft.VIP, in *instance, links int) *draft.Block {
 	} else if version == "2" && hasPassword {
 		b.Set("password", r.draft.Secret(draft.Place{File: password.file, Line: password.no}, "auth_pass ...", "vrrp", password.word(1)))
 	}
-	if excluded, _ := in.find("virtual_ipaddress_excluded"); links > 1 || len(excluded.inner) > 0 {
+	if excluded, _ := in.find("virtual_ipaddress_excluded"); len(links) > 1 || len(excluded.inner) > 0 {
 		r.note(in.node, draft.Decide, "a `vrrp` block covers only the advertised addresses of one interface, so both hosts would hold the others",
 			"give them an instance of their own in keepalived first, or switch without --vrrp")
+	}
+	if advertising, _, _ := strings.Cut(value(in.node, "interface"), ":"); advertising != "" && advertising != links[0] {
+		r.note(in.node, draft.Decide, "keepalived advertises on "+advertising+", and skein on "+links[0]+" where the address is, so both hosts would hold it",
+			"write `interface "+links[0]+"` in keepalived first, or switch without --vrrp")
 	}
 	for _, word := range []string{"vrrp_mcast_group4", "vrrp_mcast_group6", "mcast_dst_ip"} {
 		group := cmp.Or(value(in.node, word), value(global, word))

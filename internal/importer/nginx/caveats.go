@@ -12,6 +12,7 @@ var (
 	finalSlash    = draft.Caveat{Why: "what a location refuses, skein also refuses with or without its path's final slash"}
 	onlyLocation  = draft.Caveat{Why: "skein edits Location but not Refresh, and adds no scheme and host to a path"}
 	halfClosed    = draft.Caveat{Why: "a connection counts until both sides have ended it; in nginx, until one has"}
+	noErrorLog    = draft.Caveat{Why: "refusals are only in the access log, so fail2ban's filters for the error log find none", Way: "use the filter skein-auth, or `ban` in a `limit`"}
 	commonName    = draft.Caveat{Why: "a server's certificate needs an alternative name; if it is refused, HTTP clients get 503 for 502"}
 )
 
@@ -35,6 +36,8 @@ func (r *reader) noteCaveats(d directive) {
 		r.caveat(d, onlyLocation)
 	case is("proxy_ssl_verify", "grpc_ssl_verify") && d.arg(1) == "on":
 		r.caveat(d, commonName)
+	case is("auth_basic_user_file", "limit_req"):
+		r.caveat(d, noErrorLog)
 	case is("location") && refusesBySlash(d):
 		r.caveat(d, finalSlash)
 	}

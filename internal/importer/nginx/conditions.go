@@ -79,6 +79,7 @@ func (r *reader) condition(words []string) (draft.Cond, error) {
 type conditions struct {
 	r            *reader
 	depth, folds int
+	more         func(name string) (string, error) // It is as in textWith.
 }
 
 // A condition of skein has at most 256 comparisons. maxFolds bounds the work for combined maps.
@@ -103,7 +104,7 @@ func (x *conditions) of(source string, t test) (draft.Cond, error) {
 	if name, _ := variable(source[1:]); fixed == "" && slices.Contains(onlyWithTLS, name) {
 		return t.ofTLS()
 	}
-	left, err := text(source)
+	left, err := textWith(x.more, source)
 	if err != nil {
 		return draft.Never, err
 	}
@@ -225,7 +226,7 @@ func (t test) ofRequest(operand string) (draft.Cond, error) {
 		return draft.Matches("uri", `\?`+regexp.QuoteMeta(t.value)+"$"), nil
 	case t.how == isSet && named:
 		return draft.Not(draft.Equal(operand, "", "0")), nil
-	case t.how == isSet && operand == "sni":
+	case t.how == isSet && slices.Contains([]string{"sni", "user", "server.address", "trace_id"}, operand):
 		return draft.Not(draft.Equal(operand, "")), nil
 	case t.how == isSet:
 		return draft.Always, nil
@@ -233,7 +234,7 @@ func (t test) ofRequest(operand string) (draft.Cond, error) {
 		return draft.Equal(operand, t.value), nil
 	case operand == "method":
 		return draft.Equal(operand, strings.ToUpper(t.value)), nil
-	case operand == "host" || operand == "scheme" || operand == "port":
+	case operand == "host" || operand == "scheme" || operand == "port" || operand == "status":
 		return draft.Equal(operand, strings.ToLower(t.value)), nil
 	}
 	return draft.Equal("lower("+operand+")", strings.ToLower(t.value)), nil

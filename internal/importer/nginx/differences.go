@@ -42,7 +42,7 @@ var differences = byName(map[string]difference{
 	"preread_timeout ssl_handshake_timeout proxy_protocol_timeout": changed("skein waits 10 s for the beginning of a connection", "write `timeouts` in the frontend", "10s"),
 	"keepalive_time": changed("skein does not close a connection because of its age", ""),
 
-	"limit_req_dry_run limit_conn_dry_run": undecided("nginx only logs the surplus, and skein refuses it", "delete the `limit`, or keep it"),
+	"limit_req_dry_run limit_conn_dry_run": undecided("nginx only logs the surplus, and skein refuses it", "write `dry_run = true` in a `limit` with `rate`, or delete it"),
 	"auth_delay":                           changed("skein refuses a wrong password at once", "write a `limit` with `errors`", "0", "0s"),
 
 	"*_ssl_crl":                                      undecided("skein does not check whether the certificates of servers are revoked", ""),
@@ -76,10 +76,14 @@ var differences = byName(map[string]difference{
 	"absolute_redirect server_name_in_redirect": changed("a redirect to a path has no host and no port", "", "off"),
 
 	"userid userid_name userid_domain userid_path userid_expires userid_flags userid_p3p userid_mark userid_service": changed("skein sets no cookie that identifies clients", "", "off"),
-	"merge_slashes":          changed("routes compare the path with its slashes merged", "", "on"),
-	"underscores_in_headers": changed("servers also get headers with an underscore in their name", "write them into `remove` of `request_headers`", "on"),
-	"ignore_invalid_headers": changed("skein passes on each header whose name HTTP permits, and refuses requests with others", ""),
-	"resolver":               changed("skein uses the DNS servers of its host", "write a `resolver` block for others"),
+	"merge_slashes":            changed("routes compare the path with its slashes merged", "", "on"),
+	"underscores_in_headers":   changed("servers also get headers with an underscore in their name", "write them into `remove` of `request_headers`", "on"),
+	"ignore_invalid_headers":   changed("skein passes on each header whose name HTTP permits, and refuses requests with others", ""),
+	"client_body_in_file_only": changed("skein leaves no bodies in files", "", "off"),
+	"proxy_http_version":       changed("skein speaks HTTP/1.1 to servers", "", "1.1"),
+	"http2 http3":              changed("clients choose their version of HTTP", "write `http2 = false` or `http3 = false` in the frontend", "on"),
+	"otel_service_name otel_span_name otel_span_attr otel_resource_attr": changed("spans have skein's names and attributes", "check the queries that select them"),
+	"otel_trace_context": changed("skein continues the traces of clients, and passes them on", "", "propagate"),
 	"geoip_country geoip_city geoip_org geoip_proxy geoip_proxy_recursive geoip2":        changed("its variables are not converted", "a `geoip` block gives the value `country`"),
 	"vhost_traffic_status vhost_traffic_status_zone vhost_traffic_status_filter_by_host": changed("skein has its own metrics", "`metrics` in node.hcl is for Prometheus", "off"),
 })

@@ -63,12 +63,11 @@ func (s *site) service(uri string) (to location, url, why string) {
 	to = found[0].location
 	scheme, rest, _ := strings.Cut(to.last("proxy_pass").arg(1), "://")
 	host, _, _ := strings.Cut(rest, "/")
-	_, upstream := s.r.upstreamsOf[host]
-	switch {
-	case strings.ContainsAny(uri, "$?") || !strings.HasPrefix(uri, "/") || scheme != "http" || host == "" || strings.Contains(rest, "$") || strings.HasPrefix(host, "unix:"):
+	if upstream, is := s.r.upstreamsOf[host]; is {
+		host = s.r.oneServer(upstream, to.last("proxy_pass"))
+	}
+	if strings.ContainsAny(uri, "$?") || !strings.HasPrefix(uri, "/") || scheme != "http" || host == "" || strings.Contains(rest, "$") || strings.HasPrefix(host, "unix:") {
 		return to, "", "a `forward_auth` asks a fixed URL, and " + uri + " has no `proxy_pass` to one with http"
-	case upstream:
-		return to, "", "a `forward_auth` asks one URL, not the servers of an upstream"
 	}
 	for _, i := range to.inner {
 		if !slices.Contains(withinService, i.name()) && !(slices.Contains(logins, i.name()) && i.arg(1) == "off") {
@@ -81,6 +80,22 @@ func (s *site) service(uri string) (to location, url, why string) {
 		}
 	}
 	return to, "http://" + host + to.passedPath(uri), ""
+}
+
+// oneServer returns the address of the server that stands for an upstream in a URL, or "".
+func (r *reader) oneServer(upstream, pass directive) string {
+	servers := slices.DeleteFunc(slices.Clone(upstream.all("server")), func(d directive) bool { return slices.Contains(d.words, "down") })
+	i := slices.IndexFunc(servers, func(d directive) bool { return !slices.Contains(d.words, "backup") })
+	if i < 0 {
+		return ""
+	}
+	address := servers[i].arg(1)
+	if len(servers) > 1 {
+		r.note(pass, draft.Decide, "a `forward_auth` asks one URL, so no other server takes over from "+address,
+			"give the backend a frontend on 127.0.0.1, and write that into `url`")
+	}
+	r.note(pass, draft.Changed, "the service gets "+address+" as Host, and not the name of the upstream", "")
+	return address
 }
 
 // copies finds the `auth_request_set` by which a `proxy_set_header` passes on the service's header of the same name.

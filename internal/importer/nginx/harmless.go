@@ -22,16 +22,14 @@ var harmless = byName(map[string]string{
 		"variables_hash_bucket_size variables_hash_max_size proxy_headers_hash_bucket_size proxy_headers_hash_max_size " +
 		"referer_hash_bucket_size referer_hash_max_size connection_pool_size request_pool_size": "skein sizes its tables itself",
 
-	"client_body_buffer_size client_body_in_file_only client_body_in_single_buffer client_body_temp_path client_header_buffer_size output_buffers " +
-		"*_buffering *_buffer_size *_buffers *_busy_buffers_size *_max_temp_file_size *_temp_file_write_size *_temp_path uwsgi_temp_path scgi_temp_path " +
+	"client_body_buffer_size client_body_in_single_buffer client_body_temp_path client_header_buffer_size output_buffers " +
+		"*_buffer_size *_buffers *_busy_buffers_size *_max_temp_file_size *_temp_file_write_size *_temp_path uwsgi_temp_path scgi_temp_path " +
 		"ssl_buffer_size preread_buffer_size subrequest_output_buffer_size gzip_buffers gunzip_buffers brotli_buffers zstd_buffers " +
-		"http2_body_preread_size http2_chunk_size http2_recv_buffer_size http3_stream_buffer_size": "skein sizes its buffers itself, and passes responses on as they arrive",
+		"http2_body_preread_size http2_chunk_size http2_recv_buffer_size http3_stream_buffer_size": "skein sizes its buffers itself",
 
 	"lingering_close lingering_time lingering_timeout reset_timedout_connection *_socket_keepalive fastcgi_keep_conn": "skein keeps and closes idle connections by its own rules",
 
-	"proxy_http_version": "skein speaks HTTP/1.1 to servers",
-
-	"http2 http3 http3_hq": "clients choose their version of HTTP",
+	"http3_hq": "clients choose their version of HTTP",
 
 	"http2_idle_timeout http2_max_field_size http2_max_header_size http2_max_requests http2_recv_timeout http2_max_concurrent_pushes": "nginx ignores it since version 1.25",
 
@@ -57,8 +55,6 @@ var harmless = byName(map[string]string{
 	"zone": "all event loops share the state of servers",
 
 	"status_zone": "skein has metrics for each frontend and backend",
-
-	"otel_service_name otel_span_name otel_span_attr otel_resource_attr otel_trace_context": "spans have OpenTelemetry's attributes for HTTP, and continue the clients' traces",
 })
 
 // byName turns a table whose keys are lists of directives into one with a key for each.

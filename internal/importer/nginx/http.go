@@ -50,6 +50,7 @@ func (r *reader) http(block directive) {
 	r.upstreams(block, false)
 	r.limits(block)
 	r.log(block)
+	r.resolver(block)
 	r.traces(block)
 	listeners := map[string]draft.Listener{}
 	servers := map[string][]*site{}
@@ -367,27 +368,4 @@ func duration(s string) (time.Duration, bool) {
 		s = rest
 	}
 	return all, true
-}
-
-// log makes the access log of the first file that is named.
-func (r *reader) log(block directive) {
-	for _, l := range every(block, "access_log") {
-		target := logTarget(l.arg(1))
-		switch {
-		case l.arg(1) == "off":
-		case target == nil:
-			r.note(l, draft.Changed, "skein does not write this log, because it is no fixed absolute path or address", "write `to` of the `log` block")
-		case r.draft.Log != nil:
-			if r.draft.Log.Items[0].Value != target[0].Value {
-				r.note(l, draft.Changed, "all requests go to the first access log", "a site can have a `log` block of its own")
-			}
-		default:
-			r.draft.Log = &draft.Block{Place: place(l), Kind: "log", Above: l.above, Items: target}
-			if r.combinedLog(block, l) {
-				continue
-			}
-			r.logFormat(block, l.arg(2))
-			r.note(l, draft.Changed, "the log has JSON lines with named values", "write `format = \"combined\"` for log analysers")
-		}
-	}
 }

@@ -20,7 +20,7 @@ var converted = spelledOut(`server upstream location if include listen server_na
 	add_header more_set_headers more_clear_headers more_clear_input_headers *_set_header *_hide_header *_pass_header
 	proxy_redirect proxy_cookie_path proxy_cookie_flags proxy_cookie_domain
 	*_pass *_connect_timeout *_read_timeout *_send_timeout *_next_upstream *_next_upstream_tries *_intercept_errors
-	proxy_request_buffering proxy_ignore_client_abort proxy_timeout proxy_responses proxy_protocol
+	resolver *_buffering proxy_request_buffering proxy_ignore_client_abort proxy_timeout proxy_responses proxy_protocol
 	proxy_ssl *_ssl_verify *_ssl_trusted_certificate *_ssl_certificate *_ssl_certificate_key *_ssl_name *_ssl_server_name *_ssl_protocols
 	*_cache *_cache_valid *_cache_bypass *_no_cache fastcgi_param fastcgi_index fastcgi_split_path_info uwsgi_pass scgi_pass`)
 

@@ -10,56 +10,69 @@ import (
 	"github.com/skeinlb/skein/internal/importer/draft"
 )
 
-// standardVariables are those for which every line of the log has a counterpart.
-var standardVariables = strings.Fields("time_local time_iso8601 msec request status body_bytes_sent bytes_sent request_length request_time host remote_port " +
-	"server_protocol upstream_addr upstream_connect_time upstream_header_time upstream_response_time")
+// logValues are the variables that only a log can have.
+var logValues = map[string]draft.LogValue{
+	"time_local": {Value: "time_local"}, "request": {Value: "request_line"}, "status": {Value: "status"}, "remote_user": {Value: "user"},
+	"bytes_sent": {Value: "bytes_out"}, "request_length": {Value: "bytes_in"}, "request_time": {Value: "total_seconds"},
+	"request_uri": {Value: "target"}, "remote_port": {Value: "client_port"}, "realip_remote_addr": {Value: "peer"},
+	"server_protocol": {Value: "protocol"}, "server_addr": {Value: "destination"}, "hostname": {Value: "node"},
+	"ssl_protocol": {Value: "tls.version"}, "otel_trace_id": {Value: "trace_id"},
+	"upstream_connect_time": {Value: "connect_seconds"}, "upstream_header_time": {Value: "response_seconds"},
 
-// logFormat makes fields of the variables in the `log_format` of that name.
-func (r *reader) logFormat(block directive, name string) {
-	formats := every(block, "log_format")
-	i := slices.IndexFunc(formats, func(f directive) bool { return f.arg(1) == name })
-	if i < 0 {
-		return
-	}
-	var fields draft.LogFields
-	var missing []string
-	for _, rest := range strings.Split(formats[i].args(), "$")[1:] {
-		v, _ := variable(rest)
-		if slices.Contains(standardVariables, v) {
-			continue
-		}
-		if t, err := text("$" + v); err != nil || !fields.Add(decoded(t[0].Value)) {
-			missing = append(missing, "$"+v)
-		}
-	}
-	fields.Write(r.draft.Log)
-	if len(missing) > 0 {
-		r.note(formats[i], draft.Changed, "the log does not have "+strings.Join(missing, ", "), "")
-	}
+	"body_bytes_sent":        {Value: "bytes_out", Differs: "includes the headers"},
+	"time_iso8601":           {Value: "time", Differs: "is UTC with microseconds"},
+	"server_name":            {Value: "host", Differs: "is the host of the request"},
+	"ssl_cipher":             {Value: "tls.cipher", Differs: "has the IANA name"},
+	"upstream_addr":          {Value: "server.address", Differs: "has only the last server"},
+	"upstream_status":        {Value: "status", Differs: "is that of the client's response"},
+	"upstream_response_time": {Value: "response_seconds", Differs: "ends with the headers"},
 }
+
+func logValue(name string) draft.LogValue {
+	for _, prefix := range []string{"sent_http_", "upstream_http_"} {
+		if header, is := strings.CutPrefix(name, prefix); is {
+			return draft.LogValue{Value: "response_header[" + draft.Quote(strings.ReplaceAll(header, "_", "-")) + "]"}
+		}
+	}
+	return logValues[name]
+}
+
+func logOperand(name string) (string, error) { return logValue(name).Value, nil }
 
 // combinedFormat is nginx's default format.
 const combinedFormat = `$remote_addr - $remote_user [$time_local] "$request" $status $body_bytes_sent "$http_referer" "$http_user_agent"`
 
-// combinedLog converts the format of an `access_log` if that begins with the combined one, and
-// reports whether it does.
-func (r *reader) combinedLog(block, l directive) bool {
-	name, further := cmp.Or(l.arg(2), "combined"), ""
-	combined := name == "combined" || strings.Contains(name, "=")
-	for _, f := range every(block, "log_format") {
-		if f.arg(1) == name && len(f.words) > 2 {
-			further, combined = strings.CutPrefix(strings.Join(f.words[2:], ""), combinedFormat)
+// logFormat gives b the format of the `access_log` l.
+func (r *reader) logFormat(b *draft.Block, block, l directive) {
+	formats, format := every(block, "log_format"), combinedFormat
+	if i := slices.IndexFunc(formats, func(f directive) bool { return f.arg(1) == l.arg(2) && len(f.words) > 2 }); i >= 0 {
+		l = formats[i]
+		format = strings.Join(slices.DeleteFunc(slices.Clone(l.words[2:]), func(w string) bool { return strings.HasPrefix(w, "escape=") }), "")
+	} else if name := cmp.Or(l.arg(2), "combined"); name != "combined" && !strings.Contains(name, "=") {
+		r.note(l, draft.Changed, "its format is not in these files, so the log has the combined one", "give the file that has it too")
+	}
+	if format == combinedFormat {
+		b.Set("format", `"combined"`)
+		r.note(l, draft.Changed, "the lines have no user name, and the size of a response includes its headers", "")
+		return
+	}
+	var line draft.LogLine
+	parts := strings.Split(format, "$")
+	line.Literal(parts[0])
+	for _, part := range parts[1:] {
+		name, rest := variable(part)
+		v := logValue(name)
+		if t, err := textWith(r.inTexts, "${"+name+"}"); v.Value == "" && err == nil {
+			v.Value = decoded(t[0].Value)
 		}
+		line.Add("$"+name, v)
+		line.Literal(rest)
 	}
-	if !combined || further != "" && further != ` "$http_x_forwarded_for"` {
-		return false
+	b.Set("format", line.Format())
+	if why := line.Differences(); why != "" {
+		l.written = "log_format " + l.arg(1)
+		r.note(l, draft.Changed, why, "")
 	}
-	r.draft.Log.Set("format", `"combined"`)
-	if further != "" {
-		draft.LogFields{`header["X-Forwarded-For"]`}.Write(r.draft.Log)
-	}
-	r.note(l, draft.Changed, "the lines have no user name, and the size of a response includes its headers", "")
-	return true
 }
 
 // logTarget returns the settings for the target of an `access_log`, `to` first. It returns nil if
@@ -92,5 +105,11 @@ func logTarget(target string) []draft.Item {
 	b.Set("to", draft.Quote(to))
 	b.Set("facility", draft.Quote(values["facility"]))
 	b.Set("tag", draft.Quote(values["tag"]))
+	header := "rfc3164"
+	if _, without := values["nohostname"]; without {
+		header = "local"
+	}
+	b.Set("syslog_header", draft.Quote(header))
+	b.Set("syslog_pid", "false")
 	return b.Items
 }

@@ -35,7 +35,7 @@ func (s *site) located(l location, rules []draft.Rule) []draft.Rule {
 		if r.Located {
 			continue
 		}
-		r.Located = true
+		r.Located, r.With.Unlogged = true, s.unlogged(l)
 		answer, answers := r.Do.(draft.Respond)
 		_, redirects := r.Do.(draft.Redirect)
 		for _, p := range pages {

@@ -14,6 +14,7 @@ import (
 // stream reads services that pass bytes on.
 func (r *reader) stream(block directive) {
 	r.upstreams(block, true)
+	r.resolver(block)
 	r.log(block)
 	for _, d := range block.all("server") {
 		for _, udp := range []bool{false, true} { // a server may listen for both

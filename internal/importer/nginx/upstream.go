@@ -78,6 +78,9 @@ func (p passage) settings(secure bool) (b backendSettings) {
 			b.Set("abort_on_close", "true")
 		}
 	}
+	if !p.stream && p.module() != "grpc" && p.setting("buffering").arg(1) != "off" && p.setting("max_temp_file_size").arg(1) != "0" {
+		b.Set("buffer_responses", "true")
+	}
 	if !p.stream {
 		b.Set("rewrite_redirects", "false")
 	}

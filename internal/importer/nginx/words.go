@@ -14,7 +14,7 @@ var options = map[string]struct {
 	used, tuning string
 }{
 	"listen":     {2, "default default_server ssl http2 quic udp proxy_protocol ipv6only", "backlog rcvbuf sndbuf deferred bind reuseport fastopen accept_filter spdy"},
-	"access_log": {3, "", "buffer flush"},
+	"access_log": {3, "if", "buffer flush"},
 }
 
 // noteUnusedWords reports the words of a converted directive that have no effect on the result.
@@ -29,10 +29,7 @@ func (r *reader) noteUnusedWords(d directive) {
 			}
 		}
 	}
-	switch {
-	case d.name() == "access_log" && d.arg(1) == "off" && r.draft.Log != nil:
-		r.caveat(d, draft.Caveat{Why: "`off` was not used, so skein logs these requests", Way: "write `log = false` in a `rule` or a `site`"})
-	case d.name() == "ssl_protocols" && !slices.Contains(d.words, "TLSv1.3"):
+	if d.name() == "ssl_protocols" && !slices.Contains(d.words, "TLSv1.3") {
 		r.caveat(d, draft.Caveat{Why: "skein also admits TLS 1.3"})
 	}
 }
