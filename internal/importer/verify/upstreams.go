@@ -204,7 +204,8 @@ func (u upstreamDrill) play(ctx context.Context, b *Bench, slot int, unit time.D
 		return seen[0]
 	}
 	send(3 * len(u.Backup))
-	time.Sleep(unit) // skein ejects a server in the background.
+	// skein ejects a server in the background. One that only lags gets a request after a second.
+	time.Sleep(unit + time.Second)
 	before := asked.Load()
 	send(len(u.Backup))
 	text := strings.Join(slices.Sorted(slices.Values(seen)), ", or ")
