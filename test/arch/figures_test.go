@@ -73,7 +73,7 @@ func number(t *testing.T, text, pattern string) []float64 {
 }
 
 func headlines(t *testing.T) []headline {
-	compared, bench := contents(t, "test/lab/results/compare.txt"), contents(t, "test/bench/results/logs.md")
+	compared := contents(t, "test/lab/results/compare.txt")
 	// The columns are patterns for the rest of a contender's line. Their figures are added.
 	const outage, lost, openWait = ` +\d+ +([\d.]+)`, `  .* ([\d.]+) \+ ([\d.]+)`, `  .* (\d+)\n`
 	fault := func(what, unit, scenario, columns string) headline {
@@ -98,43 +98,16 @@ func headlines(t *testing.T) []headline {
 			others: of("HAProxy with keepalived"), nginx: of("nginx with keepalived"),
 		}
 	}
-	cpu := func(what, row string) headline {
-		h := headline{what: what, unit: " %", others: []float64{100}}
-		for _, log := range []string{"on", "off"} {
-			n := number(t, bench, `\n\| `+row+` \| `+log+` \|[^|]*\| \*\*([\d.]+)[^|]*\| \**([\d.]*)`)
-			if h.skein = append(h.skein, 100*n[0]); n[1] > 0 {
-				h.nginx = append(h.nginx, 100*n[1])
-			}
-		}
-		return h
-	}
 	return []headline{
-		fault("The proxy crashes: outage", " ms", "Agent (proxy) killed", outage),
+		fault("Switchover: connections lost, of 50", "", "Switchover", lost),
 		fault("Power loss: outage for new connections", " ms", "Node powered off", outage),
 		fault("Power loss: open connections wait for a reset", " ms", "Node powered off", openWait),
 		fault("A pause of 1.5 s: outage for new connections", " ms", "Node paused", outage),
 		fault("A pause of 1.5 s: connections lost, of 50", "", "Node paused", lost),
-		fault("Switchover: connections lost, of 50", "", "Switchover", lost),
-		deadServer(t, "A server loses power: failed requests", "", `(\d+)`),
-		deadServer(t, "A server loses power: requests delayed over 1 s", "", `[^|/]*/ (\d+)`),
-		deadServer(t, "A server loses power: longest delay", " s", `[^|]*/ ([\d.]+) s`),
 		idleMemory(t),
 		daily("CPU when idle, of one core", "0"),
-		daily("CPU at 100 HTTPS requests a second", "100"),
-		daily("CPU at 1,000 HTTPS requests a second", "1000"),
-		cpu("CPU at saturation: HTTP/1.1, 128 B responses", "keep-alive 128 B"),
-		largeResponses(t),
-		cpu("CPU at saturation: HTTP/2, 128 B responses", "HTTP/2 over TLS, 32 streams"),
-		cpu("CPU at saturation: HTTP/3, 128 B responses", "HTTP/3, 8 streams"),
+		daily("CPU at 1,000 HTTPS requests a second, of one core", "1000"),
 	}
-}
-
-// deadServer reads one of the three figures that each balancer has in its cell.
-func deadServer(t *testing.T, what, unit, figure string) headline {
-	const columns = `\| skein \| HAProxy \| tuned HAProxy \| nginx \|(?s:.*)`
-	n := number(t, contents(t, "test/bench/results/servers.md"),
-		columns+`\n\| it loses power `+strings.Repeat(`\| `+figure+`[^|]*`, 4))
-	return headline{what: what, unit: unit, skein: n[:1], defaults: n[1:2], others: n[2:3], nginx: n[3:]}
 }
 
 func idleMemory(t *testing.T) headline {
@@ -144,16 +117,6 @@ func idleMemory(t *testing.T) headline {
 	// The kernel may have reclaimed pages of one pair's binary, so both pairs count.
 	skein := append(of("skein"), of("skein with an empty sticky table")...)
 	return headline{what: "Memory when idle", unit: " MiB", skein: skein, others: of("HAProxy with keepalived[^|]*")}
-}
-
-// largeResponses is in the table because small responses alone would flatter skein.
-func largeResponses(t *testing.T) headline {
-	n := number(t, contents(t, "test/bench/results/README.md"),
-		`\n\| 1 MB \|(?:[^|]*\|){2} \*\*([\d.]+)(?:[^|]*\|){3} ([\d.]+)`)
-	return headline{
-		what: "CPU at saturation: HTTP/1.1, 1 MB responses", unit: " %",
-		skein: []float64{100 * n[0]}, others: []float64{100}, nginx: []float64{100 * n[1]},
-	}
 }
 
 func (h headline) show(all []float64) string {

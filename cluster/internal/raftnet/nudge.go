@@ -13,7 +13,7 @@ import (
 )
 
 // Nudger tells followers of a commit at once. On a quiet log, Raft would wait for CommitTimeout
-// (docs/decisions/0007-commit-nudge.md).
+// (cluster/DESIGN.md).
 //
 // A nudge is an AppendEntries without entries that follows the committed entry. A follower that has
 // this entry has all before it, and commits them. Any other refuses the nudge.
