@@ -59,7 +59,7 @@ type Settings struct {
 	Fields  []config.LogField
 	ofSite  bool // It is not the main log, so each line carries its destination.
 
-	Texts []*config.Text // The format has these, whose results belong into Entry.Texts.
+	Texts    []*config.Text // The format has these, whose results belong into Entry.Texts.
 	template template
 
 	ResponseHeaders []string // in lower case

@@ -38,12 +38,12 @@ type Entry struct {
 	Fields  [MaxFields][]byte  // as many as the settings name
 
 	ResponseHeaders [MaxHeaders][]byte // like Headers
-	Texts [][]byte // one for each of Settings.Texts
+	Texts           [][]byte           // one for each of Settings.Texts
 
-	ServerAddress netip.AddrPort
-	ServerSocket string
+	ServerAddress         netip.AddrPort
+	ServerSocket          string
 	TLSVersion, TLSCipher uint16
-	DryRun string // This limit would have refused the request.
+	DryRun                string // This limit would have refused the request.
 
 	Status  int // 0: nothing was answered
 	In, Out int64

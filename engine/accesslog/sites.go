@@ -1,11 +1,11 @@
 package accesslog
 
 import (
-	"strings"
 	"bytes"
 	"cmp"
 	"maps"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/skeinlb/skein/config"

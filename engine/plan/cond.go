@@ -11,8 +11,8 @@ import (
 	"github.com/skeinlb/skein/config"
 	"github.com/skeinlb/skein/engine/h1"
 	"github.com/skeinlb/skein/engine/internal/reading"
-	"github.com/skeinlb/skein/internal/sources/geoip"
 	"github.com/skeinlb/skein/internal/base/variable"
+	"github.com/skeinlb/skein/internal/sources/geoip"
 )
 
 // test is a compiled condition on the request in a Scratch.

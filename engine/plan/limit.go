@@ -17,11 +17,11 @@ type Limit struct {
 	Status int           // of the answer to what is too much
 	Delay  time.Duration // after which that comes
 	Drop   config.Drop   // there is none
-	DryRun bool // It counts, and refuses nothing.
+	DryRun bool          // It counts, and refuses nothing.
 
-	ReadsHeaders bool // Its condition reads those of the response.
-	when *lateCond // nil: everything counts.
-	phase variable.Phase // The condition is known then.
+	ReadsHeaders bool           // Its condition reads those of the response.
+	when         *lateCond      // nil: everything counts.
+	phase        variable.Phase // The condition is known then.
 
 	key         StickyTable    // for its KeyOf
 	parts       []keyPart      // in its place: what makes a client together; nil: that alone

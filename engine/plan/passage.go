@@ -22,16 +22,16 @@ type Passages struct {
 
 	inspections []inspection
 
-	byCondition []int32 // those that have only a condition
-	connection *Scratch // See For.
+	byCondition []int32  // those that have only a condition
+	connection  *Scratch // See For.
 }
 
 type passage struct {
 	protocols []string // of which the client must offer one; none: any client will do
 	front     *Frontend
 
-	when test // It may be nil.
-	readsBytes bool
+	when         test // It may be nil.
+	readsBytes   bool
 	needsSession bool // See config.Passage.NeedsSession.
 
 	site  *config.Site // It takes only the names that sites gives to this site; nil: it is a route.

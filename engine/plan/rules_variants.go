@@ -26,7 +26,7 @@ const (
 // compiles it. All loops share the table without a lock, because a variant is immutable, and two
 // loops that make the same one get equal results.
 type variants struct {
-	plan *Plan
+	plan     *Plan
 	frontend *config.Frontend
 	seed     maphash.Seed
 	slots    []atomic.Pointer[Action] // Their number is a power of two.

@@ -9,8 +9,8 @@ import (
 
 	"github.com/skeinlb/skein/config"
 	"github.com/skeinlb/skein/engine/h1"
-	"github.com/skeinlb/skein/internal/escape"
 	"github.com/skeinlb/skein/internal/base/variable"
+	"github.com/skeinlb/skein/internal/escape"
 )
 
 // A request's head is gone when its answer is sent. So what the texts of an action want to know of it is noted when it has been routed, and every text
@@ -18,8 +18,8 @@ import (
 
 // Values are what the texts of one action want to know of a request. Immutable once compiled.
 type Values struct {
-	of  []config.Operand
-	get []value
+	of   []config.Operand
+	get  []value
 	late []lateValue
 }
 

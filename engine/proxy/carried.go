@@ -12,7 +12,7 @@ import (
 type Carried struct {
 	proxyproto.Client                   // its own address, ours, and what it said in TLS
 	Certificate       *plan.Certificate // that it has shown; nil: none
-	Cipher uint16
+	Cipher            uint16
 	Resumed           bool
 	Queues            *duplex.LoopEnd // that carry the requests; nil: the descriptor is a socket that does
 }

@@ -73,7 +73,7 @@ type Shared struct {
 type Worker struct {
 	// Scratch of client.passages.
 	connection plan.Scratch
-	passages plan.Passages
+	passages   plan.Passages
 
 	// Immutable.
 	id     int

@@ -28,7 +28,7 @@ type Connection struct {
 	QUIC        bool
 	SNI         string            // It is in lower case.
 	Certificate *plan.Certificate // nil: The client has shown none.
-	Source variable.Source // nil: The request is only predicted.
+	Source      variable.Source   // nil: The request is only predicted.
 
 	Challenges *plan.Challenges // These are the node's ACME challenges; nil: none.
 	Splitter   Splitter         // nil: A route with a split leaves Verdict.Backend nil.

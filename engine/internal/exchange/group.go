@@ -68,9 +68,9 @@ type Group struct {
 	login      auth.Request
 	toServer   message.ToServer
 	texts      texts
-	values values
-	limited plan.Limited
-	editor plan.HeaderEditor
+	values     values
+	limited    plan.Limited
+	editor     plan.HeaderEditor
 
 	asking      message.Request  // one that the cache looks at
 	kept        message.Response // one that is stored

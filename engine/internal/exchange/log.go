@@ -19,9 +19,9 @@ const cacheServer = "<CACHE>"
 // lines is a loop's part of the access log.
 type lines struct {
 	writer plan.LogWriter
-	timer loop.Timer // set while the block that is being filled has lines
-	zero  int64      // the wall clock's time, in ns since 1970, at which the loop's time was 0
-	due   int64      // when to look at the wall clock again
+	timer  loop.Timer // set while the block that is being filled has lines
+	zero   int64      // the wall clock's time, in ns since 1970, at which the loop's time was 0
+	due    int64      // when to look at the wall clock again
 }
 
 // logFlusher hands over what the timer was set for.

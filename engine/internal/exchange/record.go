@@ -47,9 +47,9 @@ type record struct {
 	ahead uint32 // clients in the queue when it was entered
 
 	// For conditions and texts at the end.
-	headers []byte // Those of the response, one in a line; on loan.
+	headers      []byte // Those of the response, one in a line; on loan.
 	keepsHeaders bool
-	dryRun *plan.Limit // It would have refused the request.
+	dryRun       *plan.Limit // It would have refused the request.
 
 	// Of this loop; nil before the exchange has one.
 	backend, server *plan.Counters

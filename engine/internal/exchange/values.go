@@ -15,8 +15,8 @@ import (
 // values gives conditions and texts what an exchange knows besides its request's head. They read
 // the same entry as the access log, so a word means the same everywhere. A loop has one.
 type values struct {
-	g *Group
-	x *Exchange // It is nil for a flow of UDP, whose entry LogFlow fills in.
+	g         *Group
+	x         *Exchange // It is nil for a flow of UDP, whose entry LogFlow fills in.
 	entry     accesslog.Entry
 	described bool // The entry is that of x.
 	scratch   []byte
