@@ -24,6 +24,8 @@ type Notify struct {
 	From    string            // the sender's
 	SMTP    string            // host:port of the mail server
 	Repeat  time.Duration     // how often the start of an open incident is sent again; 0: never
+
+	SkipVerify bool // smtp_verify = false: STARTTLS accepts any certificate
 }
 
 // EventKinds are the kinds of events that can be told elsewhere, as the API names them.
@@ -121,6 +123,13 @@ func (p *parser) notify(c *hclsyntax.Block, node *Node) *Notify {
 			if !found || host == "" || port == "" || strings.ContainsFunc(port, func(r rune) bool { return r < '0' || r > '9' }) {
 				p.errorf(e.Range(), `write the port, too: "mail.example.com:25"`, "%q is not a mail server with its port", v)
 			}
+		}
+	}
+	if e := b.attr("smtp_verify"); e != nil {
+		verify, ok := p.boolean(e, `"smtp_verify"`)
+		n.SkipVerify = ok && !verify
+		if mail == nil {
+			p.errorf(b.nameRange("smtp_verify"), "delete it", `"smtp_verify" is for mail`)
 		}
 	}
 	b.done()

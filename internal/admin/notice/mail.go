@@ -22,10 +22,16 @@ import (
 	"github.com/skeinlb/skein/internal/proto/outgoing"
 )
 
-// Mail sends the Text of messages to people by the mail server at host:port. A server that offers
+// Relay is a mail server.
+type Relay struct {
+	Address    string // host:port
+	SkipVerify bool   // STARTTLS accepts any certificate (RFC 7435).
+}
+
+// Mail sends the Text of messages to people by a mail server. A server that offers
 // encryption gets it, unless it is this host's own. A refused recipient does not keep the mail from
 // the others, and a further attempt is only for those who were deferred.
-func Mail(server, from string, to []string) Way {
+func Mail(server Relay, from string, to []string) Way {
 	return func(ctx context.Context, m Message) error {
 		d := cmp.Or(m.delivery, newDelivery())
 		err := d.attempt(ctx, server, from, to, m.Text)
@@ -36,7 +42,7 @@ func Mail(server, from string, to []string) Way {
 		if err != nil {
 			reasons = append(reasons, err.Error())
 		}
-		all := fmt.Errorf("mail server %s: %s", server, strings.Join(reasons, "; "))
+		all := fmt.Errorf("mail server %s: %s", server.Address, strings.Join(reasons, "; "))
 		if err == nil || permanent(err) {
 			return Final{all}
 		}
@@ -88,9 +94,9 @@ func (c *timedConn) Write(b []byte) (int, error) {
 	return c.Conn.Write(b)
 }
 
-func (d *delivery) attempt(ctx context.Context, server, from string, to []string, text string) error {
+func (d *delivery) attempt(ctx context.Context, server Relay, from string, to []string, text string) error {
 	domain := hostDomainName(ctx)
-	conn, err := (&net.Dialer{Timeout: connectTimeout}).DialContext(ctx, "tcp", server)
+	conn, err := (&net.Dialer{Timeout: connectTimeout}).DialContext(ctx, "tcp", server.Address)
 	if err != nil {
 		return err
 	}
@@ -164,8 +170,8 @@ func (d *delivery) sendData(c *textproto.Conn, conn *timedConn, letter []byte) e
 
 // greet begins a session. Servers refuse a client that calls itself "localhost", so a host without
 // a domain name gives its address (RFC 5321, 4.1.4).
-func greet(conn net.Conn, server, name string) (*smtp.Client, error) {
-	host, _, err := net.SplitHostPort(server)
+func greet(conn net.Conn, server Relay, name string) (*smtp.Client, error) {
+	host, _, err := net.SplitHostPort(server.Address)
 	if err != nil {
 		return nil, err
 	}
@@ -182,7 +188,10 @@ func greet(conn net.Conn, server, name string) (*smtp.Client, error) {
 		return nil, err
 	}
 	if offered, _ := c.Extension("STARTTLS"); offered && !conn.RemoteAddr().(*net.TCPAddr).IP.IsLoopback() {
-		err = c.StartTLS(&tls.Config{ServerName: host, RootCAs: outgoing.HostRoots()})
+		err = c.StartTLS(&tls.Config{ServerName: host, RootCAs: outgoing.HostRoots(), InsecureSkipVerify: server.SkipVerify})
+	}
+	if _, untrusted := errors.AsType[*tls.CertificateVerificationError](err); untrusted {
+		err = fmt.Errorf("%w; to encrypt without verifying, set smtp_verify = false in the notify block", err)
 	}
 	return c, err
 }

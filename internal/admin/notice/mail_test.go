@@ -2,10 +2,12 @@ package notice
 
 import (
 	"context"
+	"crypto/tls"
 	"errors"
 	"io"
 	"mime/quotedprintable"
 	"net"
+	"net/http/httptest"
 	"net/mail"
 	"net/textproto"
 	"slices"
@@ -52,7 +54,7 @@ func TestEachRecipientGetsTheMailOnceWhateverHappensToTheOthers(t *testing.T) {
 			}
 		}
 	}()
-	way := Mail(l.Addr().String(), "skein@example.com", []string{"gone@example.com", "grey@example.com", "ops@example.com"})
+	way := Mail(Relay{Address: l.Addr().String()}, "skein@example.com", []string{"gone@example.com", "grey@example.com", "ops@example.com"})
 	m := Message{Text: strings.Repeat("überall ", 300), delivery: newDelivery()}
 	for attempt, final := range []bool{false, true} {
 		if err := way(t.Context(), m); err == nil || errors.As(err, &Final{}) != final || !strings.Contains(err.Error(), "gone@example.com: 550") {
@@ -111,5 +113,48 @@ func TestAMailServerHasTenMinutesToConfirm(t *testing.T) {
 				t.Errorf("after %v: got %+v, want %+v", scan, got, want)
 			}
 		})
+	}
+}
+
+// remoteConn seems to lead to another host.
+type remoteConn struct{ net.Conn }
+
+func (remoteConn) RemoteAddr() net.Addr { return &net.TCPAddr{IP: net.IPv4(192, 0, 2, 1)} }
+
+func TestARelayWithItsOwnCertificateNeedsTheSetting(t *testing.T) {
+	selfSigned := httptest.NewTLSServer(nil)
+	defer selfSigned.Close()
+	l, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer l.Close()
+	go func() {
+		for conn, err := l.Accept(); err == nil; conn, err = l.Accept() {
+			c := textproto.NewConn(conn)
+			for _, reply := range []string{"220 relay", "250-relay\r\n250 STARTTLS"} {
+				c.PrintfLine("%s", reply)
+				c.ReadLine()
+			}
+			c.PrintfLine("220 go on")
+			c = textproto.NewConn(tls.Server(conn, selfSigned.TLS))
+			c.ReadLine()
+			c.PrintfLine("250 relay")
+			c.Close()
+		}
+	}()
+	for _, skip := range []bool{false, true} {
+		conn, err := net.Dial("tcp", l.Addr().String())
+		if err != nil {
+			t.Fatal(err)
+		}
+		c, err := greet(remoteConn{conn}, Relay{"relay.test:25", skip}, "")
+		conn.Close()
+		if (err == nil) != skip || !skip && !strings.Contains(err.Error(), "smtp_verify = false") {
+			t.Fatalf("with SkipVerify %v: %v", skip, err)
+		}
+		if session, _ := c.TLSConnectionState(); session.HandshakeComplete != skip {
+			t.Errorf("with SkipVerify %v: encrypted is %v", skip, session.HandshakeComplete)
+		}
 	}
 }

@@ -127,7 +127,7 @@ func TestAMail(t *testing.T) {
 		}
 		heard <- all
 	}()
-	way := Mail(l.Addr().String(), "skein@lb1", []string{"a@example.com", "b@example.com"})
+	way := Mail(Relay{Address: l.Addr().String()}, "skein@lb1", []string{"a@example.com", "b@example.com"})
 	if err := way(t.Context(), Message{Text: "vip public moved\nBcc: c@example.com"}); err != nil && !strings.Contains(err.Error(), "250") {
 		t.Error(err)
 	}

@@ -28,7 +28,7 @@ var (
 	proxyTLVs  = changed("the PROXY header has skein's own fields about TLS, and no others", "")
 	lenient    = changed("skein accepts what has only one meaning, and refuses what is ambiguous", "")
 	trailers   = changed("skein passes trailers on", "")
-	mail       = changed("no mail is sent", "write a `notify` block in node.hcl")
+	mail       = changed("no mail is sent", "write a `notify` block in node.hcl, with `smtp_verify = false` if the relay has its own certificate")
 	oneFormat  = changed("the access log has the format of haproxy's `option httplog`", "")
 	numbered   = difference{kind: draft.Dropped, why: "the statistics number proxies and servers in their order"}
 	marks      = changed("skein does not mark packets", "mark them with nftables")

@@ -193,6 +193,7 @@ func (w *hostWriter) mail() {
 	}
 	if server, ok := w.host.global.find("smtp_server"); ok {
 		b.Set("smtp", draft.Quote(net.JoinHostPort(server.word(1), orPort(server.word(2), "25"))))
+		b.Set("smtp_verify", "false") // keepalived verifies nothing.
 	}
 	w.parts = append(w.parts, b)
 	w.note(to, draft.Changed, "the cluster sends mail when an incident begins and ends; "+w.where(), "add the same block to node.hcl of every node, and run `skein notify test`")

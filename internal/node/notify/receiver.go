@@ -50,7 +50,7 @@ func (r *receiver) timed(way notice.Way) notice.Way {
 
 func wayOf(node string, c *config.Notify) notice.Way {
 	if len(c.Mail) > 0 {
-		return notice.Mail(c.SMTP, cmp.Or(c.From, "skein@"+node), c.Mail)
+		return notice.Mail(notice.Relay{Address: c.SMTP, SkipVerify: c.SkipVerify}, cmp.Or(c.From, "skein@"+node), c.Mail)
 	}
 	return notice.Web(c.URL, c.Headers)
 }
@@ -103,6 +103,6 @@ func (n *Notifier) followBlocks(ctx context.Context, running *sync.WaitGroup, wa
 
 func sameDestination(a, b *config.Notify) bool {
 	web := a.URL == b.URL && maps.Equal(a.Headers, b.Headers)
-	mail := a.SMTP == b.SMTP && a.From == b.From && slices.Equal(a.Mail, b.Mail)
+	mail := a.SMTP == b.SMTP && a.SkipVerify == b.SkipVerify && a.From == b.From && slices.Equal(a.Mail, b.Mail)
 	return a.Name == b.Name && web && mail
 }
