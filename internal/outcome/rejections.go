@@ -72,6 +72,9 @@ func (r *rejections) aftermathOf(now time.Time, frontend string) *aftermath {
 // mark returns the cells with the cause NewlyRejected where it applies. The originals stay as they
 // are, because a watch and the record count such requests as refused.
 func (r *rejections) mark(now time.Time, cells []Cell, m *memory, others inheritance) []Cell {
+	if now.Equal(r.changed) { // These cells have requests of both revisions.
+		return cells
+	}
 	var suspects []int
 	for i := range cells {
 		if c := &cells[i]; (c.Cause == None || isRejection(c)) && r.count(now, c, m, others) {
@@ -97,7 +100,8 @@ func (r *rejections) mark(now time.Time, cells []Cell, m *memory, others inherit
 // count reports whether a cell has rejections of what was usually served before the revision.
 func (r *rejections) count(now time.Time, c *Cell, m *memory, others inheritance) (suspect bool) {
 	after, frontend := r.aftermathOf(now, c.Frontend), mix(maphash.String(m.seed, c.Frontend))
-	if after != nil && c.Cause == None {
+	beganAfter := func(a Attempt) bool { return now.Add(-a.Took).After(r.changed) }
+	if after != nil && c.Cause == None && slices.ContainsFunc(c.Samples, beganAfter) {
 		after.served.Merge(&c.Clients)
 	}
 	for i := range c.Samples {

@@ -56,3 +56,22 @@ func TestARevisionThatRejectsMostClientsIsAnIncident(t *testing.T) {
 		}
 	}
 }
+
+func TestSuccessesOfThePreviousRevisionDoNotExcuseTheNext(t *testing.T) {
+	j := NewJudge()
+	for second := range 40 {
+		now := start.Add(time.Duration(second) * time.Second)
+		place := Place{Frontend: "web", Site: "shop", Status: 200}
+		attempt := Attempt{Client: client(1), Path: "/", Weight: 10}
+		if second == 22 {
+			attempt.Took = 5 * time.Second
+		} else if second > 20 {
+			place.Site, place.Status = "web", 404
+		}
+		j.SetRevision(now, uint64(1+second/20))
+		j.Step(now, []Cell{One(place, OfStatus(place.Status, true), attempt)})
+	}
+	if found := j.Findings(); len(found) != 1 || found[0].Cause() != NewlyRejected {
+		t.Errorf("got %+v", found)
+	}
+}
