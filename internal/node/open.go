@@ -208,9 +208,9 @@ func (n *Node) openSubsystems(loops int) {
 	n.local.filesAPI = pipes.New()
 	n.local.files = hostfiles.New(hostfiles.Options{
 		Node: &n.local.file, Log: n.log.With("part", "files"), Views: views, API: n.local.filesAPI.Client(hostfiles.AuthorPrefix + n.conf.Name),
-		Keys:     &hostfiles.Keys{Sum: lastingKey(n.cluster.SealKey()), Open: sealer{n.cluster}.Open},
-		TakeOver: n.survivor.takeOverPair,
-		Dir:      ClusterDir(n.conf), Boot: cmp.Or(o.Boot, hostfiles.BootID()), Successor: o.Inherited != nil,
+		Keys:     &hostfiles.Keys{Sum: lastingKey(n.cluster.SealKey()), Seal: sealer{n.cluster}.Seal, Open: sealer{n.cluster}.Open},
+		TakeOver: n.survivor.takeOverPair, Overlay: n.survivor.overlay,
+		Dir: ClusterDir(n.conf), Boot: cmp.Or(o.Boot, hostfiles.BootID()), Successor: o.Inherited != nil,
 	})
 }
 

@@ -30,6 +30,7 @@ type host struct {
 	dir, boot string
 	successor bool
 	takeovers atomic.Int32
+	overlay   fakeOverlay
 	follower  *Follower
 	crash     func()
 }
@@ -92,7 +93,8 @@ func (h *host) start() {
 	node.Set(&settings)
 	f := New(Options{
 		Node: node, Log: slog.New(slog.DiscardHandler), Views: replica.Options().Views, API: h.cluster.Client(h.T, h.node.Name),
-		Keys:     &Keys{Sum: []byte("key"), Open: cert.SealKey(make([]byte, 32)).Open},
+		Keys:     &Keys{Sum: []byte("key"), Open: cert.SealKey(make([]byte, 32)).Open, Seal: sealNothing},
+		Overlay:  &h.overlay,
 		TakeOver: func(context.Context) { h.takeovers.Add(1) },
 		Dir:      h.dir, Boot: h.boot, Successor: h.successor,
 	})

@@ -39,6 +39,7 @@ const (
 // Keys are what the follower needs of the cluster's seal.
 type Keys struct {
 	Sum  []byte // It is the same on all nodes, for ever.
+	Seal func(purpose string, plain []byte) ([]byte, error)
 	Open func(purpose string, sealed []byte) ([]byte, error)
 }
 
@@ -49,6 +50,7 @@ type Options struct {
 	Views     *watch.Value[*state.View]
 	API       *client.Client
 	Keys      *Keys
+	Overlay   Overlay
 	TakeOver  func(context.Context) // It lets the survivor of a pair accept changes, if it can.
 	Dir       string                // for what this host has loaded last
 	Boot      string                // see BootID
@@ -88,6 +90,7 @@ type file struct {
 	conflicts bool     // The refusal rests on the report of another host.
 	refusal   *document.Error
 	logged    string
+	local     localVersion
 
 	stored   stored
 	compared *state.View // stored is of this view.
@@ -192,13 +195,14 @@ func (f *Follower) pass(ctx context.Context, on occasion) (results []document.Fi
 		for on == onReload && one.mayPass(r, time.Since(begun)) && watch.Next(ctx, time.After(250*time.Millisecond)) {
 			r = f.settle(ctx, one, on, &peers{opts: &f.opts}, nil)
 		}
-		if r.Error != nil && r.Error.Code == document.CodeNoQuorum {
+		if r.Error != nil && r.Error.Code == document.CodeNoQuorum && (on == onReload || !f.opts.Overlay.Alone().Get()) {
 			unavailable = r.Error
 		}
 		f.report(&status, one, r)
 		results = append(results, r)
 	}
 	f.files = files
+	f.publishLocal()
 	f.status.Set(status)
 	f.memory.save()
 	return results
@@ -270,6 +274,10 @@ func (f *Follower) report(status *Status, one *file, r document.FileResult) {
 	}
 	if own.Sum != "" || one.needsReload() {
 		status.Files = append(status.Files, own)
+	}
+	if one.servedLocally() {
+		status.Alarms.Add(fact.FileDiffers, r.Object, "the cluster gets it automatically once it has a leader", "%s is in use on this node only", r.Path)
+		return
 	}
 	switch r.State {
 	case document.FileDiffers:

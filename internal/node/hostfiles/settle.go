@@ -51,6 +51,7 @@ func (a *attempt) settle(ctx context.Context, on occasion) {
 	case verdict == load:
 		a.load(a.view, a.stored)
 	case verdict != apply:
+	case a.servedLocally() && a.opts.Overlay.Alone().Get() && !a.asked:
 	case a.refusal == nil || passing(a.refusal) || news || a.asked:
 		a.apply(ctx)
 	}
@@ -119,6 +120,7 @@ func (a *attempt) apply(ctx context.Context) {
 	if a.refusal == nil {
 		if err := a.submit(ctx); err != nil {
 			a.refusal = asAPIError(err, a.result.Path)
+			a.keepLocally()
 		}
 	}
 	if a.refusal == nil {

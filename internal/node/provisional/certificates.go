@@ -68,11 +68,11 @@ func (c certificates) over(v *state.View) *state.View {
 	return &next
 }
 
-// Renewed returns v with the certificates that were ordered without a leader, and the local ones.
+// Renewed returns v with the certificates that were renewed without a leader, and the local ones.
 func (o *Overlay) Renewed(v *state.View) *state.View {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	return o.signer.Over(o.certificates.over(v))
+	return o.signer.Over(o.certificates.over(o.files.over(v)))
 }
 
 // Store takes the place of the log for ACME. It refuses a new key for the cluster's account, because

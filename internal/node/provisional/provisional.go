@@ -1,5 +1,6 @@
 // Package provisional does on one node what cannot wait for a leader: it ends timed bans, undoes an
-// unconfirmed revision, rotates the keys of session tickets, and keeps renewed certificates.
+// unconfirmed revision, rotates the keys of session tickets, and serves renewed certificates and
+// changed secrets.
 //
 // It publishes the log's views with these changes laid over them, for the data plane. The one rule:
 // the log decides. A change is proposed when there is a leader again, and dropped if the majority
@@ -61,6 +62,7 @@ type Overlay struct {
 	mu sync.Mutex
 	// mu guards the following, and keeps the published views in order.
 	certificates certificates
+	files        files
 	tickets      tickets
 	expiredTo    time.Time // Entries of lists have ended up to this time.
 
@@ -98,7 +100,7 @@ func (o *Overlay) publish(change func()) {
 		change()
 	}
 	v := o.certificates.over(o.undone.Get().over(o.opts.Views.Get()))
-	v = o.signer.Over(o.tickets.over(v))
+	v = o.signer.Over(o.tickets.over(o.files.over(v)))
 	if !o.expiredTo.IsZero() && hasExpired(v, o.expiredTo) {
 		v, _ = v.Preview(state.ExpireListEntries{Now: o.expiredTo}) // It is never refused.
 	}

@@ -103,3 +103,27 @@ func TestTicketKeysRotateWithoutALeader(t *testing.T) {
 		}
 	})
 }
+
+func TestFilesAreServedUntilTheLogHasAnotherVersion(t *testing.T) {
+	v := &state.View{
+		Scope:        state.Scope{Secrets: []string{"db", "users"}},
+		Secrets:      []state.Secret{{Name: "db", Index: 3}, {Name: "users", Index: 4}},
+		Certificates: []state.Certificate{{Name: "shop", Index: 5}},
+	}
+	f := files{
+		certificates: []state.Certificate{{Name: "shop", Index: 5, By: "file"}},
+		secrets:      []state.Secret{{Name: "users", Index: 4, By: "file"}},
+	}
+	got := f.over(v)
+	if got.Secrets[1].By != "file" || got.Certificates[0].By != "file" || got.Certificates[0].Index == 5 {
+		t.Fatalf("got %+v and %+v", got.Secrets, got.Certificates)
+	}
+	v.Secrets[0].Index = 6
+	if f.over(v).SecretsIndex() == got.SecretsIndex() {
+		t.Error("the change of another secret is hidden")
+	}
+	v.Secrets[1].Index, v.Certificates[0].Index = 7, 8
+	if got := f.over(v); got.Secrets[1].By != "" || got.Certificates[0].By != "" {
+		t.Errorf("the files have overruled the log: %+v and %+v", got.Secrets, got.Certificates)
+	}
+}
