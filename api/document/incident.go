@@ -1,6 +1,11 @@
 package document
 
-import "time"
+import (
+	"strings"
+	"time"
+
+	"github.com/skeinlb/skein/internal/fact"
+)
 
 // Incidents is the document at /v1/incidents.
 type Incidents struct {
@@ -52,6 +57,27 @@ type FailingSite struct {
 
 	// Signature says what fails, in a form that only nodes read.
 	Signature string `json:"signature,omitempty"`
+
+	Frontend string    `json:"frontend,omitempty"` // Nodes before 0.9.0 send neither this nor the following.
+	Began    time.Time `json:"began,omitzero"`
+	Percent  int       `json:"percent,omitempty"`  // of the latest requests that have failed
+	Cause    string    `json:"cause,omitempty"`    // the code of the leading one
+	Symptom  string    `json:"symptom,omitempty"`  // the same in words, as in "got 5xx from their server (500)"
+	Path     string    `json:"path,omitempty"`     // that most failures share
+	Backends []string  `json:"backends,omitempty"` // that the failed requests were meant for
+	Servers  []string  `json:"servers,omitempty"`  // the addresses of their servers
+}
+
+// Raises reports whether the alarm of the same node with that code and subject stands for f.
+func (f *FailingSite) Raises(code, subject string) bool {
+	if code != fact.ClientsFail.Code && code != fact.ClientsUnanswered.Code {
+		return false
+	}
+	frontend, where, ofSite := strings.Cut(subject, " ")
+	if !ofSite {
+		where = "frontend " + frontend
+	}
+	return f.Where == where && (f.Frontend == "" || f.Frontend == frontend)
 }
 
 // IncidentShare is a part of the affected requests.

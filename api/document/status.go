@@ -8,7 +8,7 @@ type Verdict string
 const (
 	OK       Verdict = "ok"
 	Degraded Verdict = "degraded" // traffic flows, something is missing
-	Down     Verdict = "down"     // some traffic does not flow, or nothing can be changed
+	Down     Verdict = "down"     // a service is not delivered
 )
 
 // Status is the document at /v1/status: the whole cluster on one page.
@@ -17,6 +17,7 @@ type Status struct {
 	Verdict  Verdict         `json:"verdict"`
 	Reasons  []string        `json:"reasons"`  // why it is not ok, most important first
 	Findings []Finding       `json:"findings"` // the same reasons, with their codes
+	Problems []Problem       `json:"problems"` // findings and alarms by site or host, the worst first
 	Cluster  ClusterStatus   `json:"cluster"`
 	Revision Revision        `json:"revision"`
 	Nodes    []NodeStatus    `json:"nodes"`

@@ -24,7 +24,7 @@ func (c *cli) statusCommand() *cobra.Command {
 		Long: `Show the state of the whole cluster on one page. For each problem it gives the reason and the next step. The command works on any
 node, also without a quorum; "as of" has the time of the information.
 
-In a terminal, each site has one line in the place of its backends and certificates. -o wide shows those too.
+In a terminal, each site has one line in the place of its backends and certificates. -o wide shows those too, and all alarms.
 
 The exit code is 0 when everything works, and 2 when something is degraded or down.`,
 		Args: args(),
@@ -63,6 +63,8 @@ func (c *cli) statusView(ctx context.Context, s *document.Status) term.View {
 // drawStatus is the page. It is read at three in the morning: what is wrong comes first, and every table below says who and why.
 // sites may be nil.
 func (c *cli) drawStatus(s *document.Status, sites *sitePage, wide bool) {
+	p := term.Painter(c.Color(c.OutTTY))
+	c.drawProblems(s, p, wide)
 	var first []*term.Table
 	if sites != nil {
 		first = append(first, sites.siteTable())
@@ -70,8 +72,6 @@ func (c *cli) drawStatus(s *document.Status, sites *sitePage, wide bool) {
 	if sites != nil && !wide {
 		s, first = sites.rest(), append(first, sites.serverTable())
 	}
-	p := term.Painter(c.Color(c.OutTTY))
-	c.drawVerdict(s, p)
 	fmt.Fprintln(c.Out)
 	c.drawFacts(s, p)
 	for _, section := range append(first, c.nodeTable(s.Nodes, wide), c.vipTable(s.VIPs, wide), bgpTable(s.Nodes, c.ago), c.backendTable(s.Backends, wide), c.certificateTable(s.Certificates, wide)) {
@@ -80,52 +80,9 @@ func (c *cli) drawStatus(s *document.Status, sites *sitePage, wide bool) {
 			c.DrawTable(section)
 		}
 	}
-	if len(s.Alarms) > 0 {
+	if wide && len(s.Alarms) > 0 {
 		fmt.Fprintln(c.Out)
 		c.DrawTable(alarmTable(s.Alarms))
-	}
-}
-
-// drawVerdict writes the verdict in words, and the reasons below one another.
-func (c *cli) drawVerdict(s *document.Status, p term.Painter) {
-	word, t := "OK", term.Good
-	switch s.Verdict {
-	case document.Degraded:
-		word, t = "DEGRADED", term.Warn
-	case document.Down:
-		word, t = "DOWN", term.Bad
-	}
-	var reasons []string
-	add := func(line string) {
-		if !slices.Contains(reasons, line) {
-			reasons = append(reasons, line)
-		}
-	}
-	for _, reason := range s.Reasons {
-		add(reason)
-	}
-	for _, f := range s.Findings {
-		if f.Hint != "" {
-			add("-> " + f.Hint)
-		}
-	}
-	if len(reasons) == 0 && s.NoFileRuns() {
-		reasons = []string{"clients are served, but no host's file has the running configuration"}
-	} else if len(reasons) == 0 && len(s.Alarms) > 0 {
-		reasons = []string{"clients are served; " + term.Count(len(s.Alarms), "warning")}
-	} else if len(reasons) == 0 {
-		reasons = []string{"everything runs as configured"}
-	}
-	room := 0
-	if w := c.OutWidth(); w > 0 {
-		room = max(w-len(word)-2, 20)
-	}
-	lead := p.Paint(t, word+":")
-	for _, r := range reasons {
-		for _, line := range term.Wrap(term.Clean(r), room) {
-			fmt.Fprintf(c.Out, "%s %s\n", lead, line)
-			lead = strings.Repeat(" ", len(word)+1)
-		}
 	}
 }
 

@@ -1,7 +1,6 @@
 package main
 
 import (
-	"cmp"
 	"context"
 	"slices"
 	"strings"
@@ -9,7 +8,6 @@ import (
 	"github.com/skeinlb/skein/api/document"
 	"github.com/skeinlb/skein/cmd/skein/internal/term"
 	"github.com/skeinlb/skein/internal/admin/sitehealth"
-	"github.com/skeinlb/skein/internal/fact"
 )
 
 // sitePage is the status of a cluster with sites, as a terminal shows it. A site stands for its
@@ -19,10 +17,8 @@ type sitePage struct {
 	status *document.Status
 	sites  []document.Site
 
-	backends  map[string]*document.BackendStatus
 	users     map[string][]string // These are the sites of each backend.
 	certified map[string]bool     // Sites have these certificates.
-	empty     map[string]bool     // These backends of sites have no usable server.
 }
 
 // newSitePage returns nil if the output is no terminal, or if the agent reports no sites.
@@ -37,11 +33,8 @@ func newSitePage(ctx context.Context, c *cli, s *document.Status) *sitePage {
 		return nil
 	}
 	p := &sitePage{
-		c: c, status: s, sites: l.Sites, backends: map[string]*document.BackendStatus{},
-		users: map[string][]string{}, certified: map[string]bool{}, empty: map[string]bool{},
-	}
-	for i, b := range s.Backends {
-		p.backends[b.Name] = &s.Backends[i]
+		c: c, status: s, sites: l.Sites,
+		users: map[string][]string{}, certified: map[string]bool{},
 	}
 	for _, site := range l.Sites {
 		for _, name := range site.Backends {
@@ -51,58 +44,17 @@ func newSitePage(ctx context.Context, c *cli, s *document.Status) *sitePage {
 			p.certified[name] = true
 		}
 	}
-	for _, f := range s.Findings {
-		if f.Code == fact.BackendDown.Code && p.users[f.Subject] != nil {
-			p.empty[f.Subject] = true
-		}
-	}
 	return p
 }
 
 // rest returns the status without what the tables of p show.
 func (p *sitePage) rest() *document.Status {
 	s := *p.status
-	var without []string
-	explained := map[string]bool{} // The failures of these hosts have their cause in the tables.
-	for _, site := range p.sites {
-		if slices.ContainsFunc(site.Backends, func(b string) bool { return p.empty[b] }) {
-			without, explained[site.Host] = append(without, site.Name), site.Host != ""
-		}
-	}
-	shown := func(code, subject string) bool {
-		return code == fact.BackendDown.Code && p.empty[subject] || explained[sitehealth.FailingHost(code, subject)]
-	}
-	s.Reasons = nil
-	for _, f := range s.Findings {
-		if !shown(f.Code, f.Subject) {
-			if reason := p.reason(f.Code, f.Subject, f.What); reason != "" && !slices.Contains(s.Reasons, reason) {
-				s.Reasons = append(s.Reasons, reason)
-			}
-		} else if without != nil {
-			s.Reasons, without = append(s.Reasons, "requests for "+few(without, 3)+" find no usable server"), nil
-		}
-	}
-	s.Alarms = slices.DeleteFunc(slices.Clone(s.Alarms), func(a document.Alarm) bool { return shown(a.Code, a.Subject) })
 	s.Certificates = slices.DeleteFunc(slices.Clone(s.Certificates), func(cs document.CertificateStatus) bool { return p.certified[cs.Name] })
 	s.Backends = slices.DeleteFunc(slices.Clone(s.Backends), func(b document.BackendStatus) bool {
 		return p.users[b.Name] != nil && len(b.CircuitOpen)+len(b.Panic) == 0
 	})
 	return &s
-}
-
-// reason returns the words of a finding. They name a site's server by its address, so they are the
-// same in all its backends.
-func (p *sitePage) reason(code, subject, what string) string {
-	if code == fact.ServerDown.Code && subject == "" {
-		return "" // It counts further servers once for each backend, and the tables have them all.
-	}
-	backend, server, _ := strings.Cut(subject, "/")
-	if b := p.backends[backend]; b != nil && p.users[backend] != nil {
-		if i := slices.IndexFunc(b.Servers, func(s document.ServerStatus) bool { return s.Name == server }); i >= 0 {
-			return strings.Replace(what, subject, cmp.Or(b.Servers[i].Address, server), 1)
-		}
-	}
-	return what
 }
 
 func (p *sitePage) siteTable() *term.Table {

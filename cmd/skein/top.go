@@ -128,7 +128,7 @@ func (c *cli) topView(s *document.Status) term.View {
 }
 
 func (c *cli) drawTop(s *document.Status, t traffic, wide bool) {
-	c.drawVerdict(s, term.Painter(c.Color(c.OutTTY)))
+	c.drawProblems(s, term.Painter(c.Color(c.OutTTY)), false)
 	nodes := term.NewTable("NODE", "CONNS", "REQ/S", "FAIL/S", "IN/S", "OUT/S", "P50", "P99", "HOLDS")
 	for _, n := range t.Nodes {
 		nodes.Row(append(paceCells(n.Pace, n.Name, n.Connections), holdsCell(n))...)

@@ -25,8 +25,6 @@ type Kind struct {
 	// WhileServing means that Impact holds only for a node that serves clients now. On a standby
 	// the impact is NoReserve.
 	WhileServing bool
-	// UnlessAlone means that the impact is NoReserve while a node serves without a majority.
-	UnlessAlone bool
 
 	// Intended means that it follows from what an operator does or has chosen. It is no incident.
 	Intended bool

@@ -11,7 +11,7 @@ const (
 	Advice        Impact = iota // Both promises hold.
 	NoReserve                   // Clients are served, but a further failure may not be survived.
 	ClientsSuffer               // Some clients are not served as configured.
-	Outage                      // A whole service is gone, or nothing can be changed.
+	Outage                      // A service is not delivered.
 )
 
 var impactNames = [...]string{"advice", "no_reserve", "clients_suffer", "outage"}

@@ -5,16 +5,14 @@ import "time"
 // The facts about the members and their majority.
 var (
 	NoQuorum = declare(Cluster, Kind{
-		Code: "no_quorum", Severity: Critical, Impact: Outage,
-		UnlessAlone: true,
-		Meaning:     "no quorum: the configuration is read-only. While a node [serves alone](../concepts/two-hosts.md), the impact of this and of `no_leader` is only lost redundancy",
-		Remedy:      "start the missing nodes, or [take over](operating.md#loss-of-quorum)",
+		Code: "no_quorum", Severity: Critical, Impact: NoReserve,
+		Meaning: "no quorum: the configuration is read-only",
+		Remedy:  "start the missing nodes, or [take over](operating.md#loss-of-quorum)",
 	})
 	NoLeader = declare(Cluster, Kind{
-		Code: "no_leader", Severity: Critical, Impact: Outage,
-		UnlessAlone: true,
-		Meaning:     "no leader: an election is under way, or fails",
-		Remedy:      "wait a second; then check the logs and 7940/tcp",
+		Code: "no_leader", Severity: Critical, Impact: NoReserve,
+		Meaning: "no leader: an election is under way, or fails",
+		Remedy:  "wait a second; then check the logs and 7940/tcp",
 	})
 	LeaderNotReachable = declare(Cluster, Kind{
 		Code: "leader_not_reachable", Severity: Critical, Impact: NoReserve, About: Node,

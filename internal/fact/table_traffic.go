@@ -61,7 +61,7 @@ var (
 	})
 	ClientsFail = declare(Traffic, Kind{
 		Code: "clients_fail", Severity: Critical, Impact: ClientsSuffer, About: Frontend,
-		Meaning: "so many [clients of a site or frontend fail](traffic.md#when-clients-fail) that one client or a blip does not explain it. The text has the leading cause",
+		Meaning: "so many [clients of a site or frontend fail](traffic.md#when-clients-fail) that one client or a blip does not explain it. If nearly all fail, the impact is *outage*",
 		Remedy:  "`skein incident show`",
 	})
 	ClientsUnanswered = declare(Traffic, Kind{

@@ -149,18 +149,33 @@ func (in *Incident) Server() string {
 	return ""
 }
 
-// Explanation names the leading cause, and the server and path that most of the affected share.
-func (in *Incident) Explanation() string {
-	if in.Unserved != "" {
-		return in.Unserved
-	}
+// Symptom describes the leading cause with its detail, as the predicate of a sentence.
+func (in *Incident) Symptom() string {
 	cause := in.Cause()
-	text := fmt.Sprintf("%d %% %s", 100*in.Causes[string(cause)]/max(in.Affected, 1), cause.Text())
+	text := cause.Text()
 	if detail := cmp.Or(in.Errors.Ranked()...); 3*in.Errors[detail] > in.Affected {
 		text += " (" + detail + ")"
 	} else if status := in.Statuses.Most(in.Affected); status != "" && (cause == Status4xx || cause == Status5xx) {
 		text += " (" + status + ")"
 	}
+	return text
+}
+
+// Path returns the path that most of the affected share, or "". It has their method if that writes.
+func (in *Incident) Path() string {
+	path := in.Paths.Most(in.Affected)
+	if p := (Place{Method: in.Methods.Most(in.Affected)}); path != "" && p.writing() {
+		return p.Method + " " + path
+	}
+	return path
+}
+
+// Explanation names the leading cause, and the server and path that most of the affected share.
+func (in *Incident) Explanation() string {
+	if in.Unserved != "" {
+		return in.Unserved
+	}
+	text := fmt.Sprintf("%d %% %s", 100*in.Causes[string(in.Cause())]/max(in.Affected, 1), in.Symptom())
 	if server := in.Server(); server != "" {
 		text += ", at server " + server
 	} else if backend := in.Backends.Most(in.Affected); backend != "" {
@@ -170,10 +185,7 @@ func (in *Incident) Explanation() string {
 	} else if listener := in.Listeners.Most(in.Affected); listener != "" {
 		text += ", at " + listener
 	}
-	if path := in.Paths.Most(in.Affected); path != "" {
-		if p := (Place{Method: in.Methods.Most(in.Affected)}); p.writing() {
-			path = p.Method + " " + path
-		}
+	if path := in.Path(); path != "" {
 		text += "; most were " + path
 	}
 	return text

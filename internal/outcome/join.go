@@ -3,21 +3,21 @@ package outcome
 import (
 	"net"
 	"slices"
-	"strings"
 	"time"
 )
 
 // Relapse is the time within which a failure that returns belongs to the same incident.
 const Relapse = 5 * time.Minute
 
+// Together is how far apart the beginnings of failures may be that are taken for one incident. On
+// other sites and nodes, one fault is noticed some seconds later.
+const Together = 15 * time.Second
+
 // Root names something whose fault can explain failures. Those that share one are one incident.
 type Root string
 
 // TLSRoot stands for the certificates and the settings of TLS.
 const TLSRoot Root = "tls"
-
-// IsServer reports whether r stands for one server.
-func (r Root) IsServer() bool { return strings.HasPrefix(string(r), "server ") }
 
 // ServerRoots returns those of a server. One that cannot be reached may have died with its host.
 func ServerRoots(address string, unreachable bool) []Root {
@@ -43,13 +43,16 @@ func (in *Incident) Roots() []Root {
 	case "out_of_memory", "out_of_descriptors", "handshake_refused", "internal", NotAccepted, NotAcknowledged:
 		roots = append(roots, Root(cause))
 	default: // Sites with different servers may share a database.
-		roots = append(roots, Root(string(cause)+" "+in.Frontend))
+		roots = append(roots, in.symptomRoot())
 	}
 	for _, address := range in.Addresses {
 		roots = append(roots, ServerRoots(address, unreachable)...)
 	}
 	return roots
 }
+
+// symptomRoot is only a guess, so it joins only what begins together.
+func (in *Incident) symptomRoot() Root { return Root(string(in.Cause()) + " " + in.Frontend) }
 
 // Joined is the parts of one incident, from all sites and nodes. It has the ID of the first.
 type Joined struct {
@@ -91,7 +94,8 @@ func (j *Joined) isNoteOf(o *Joined) bool {
 
 func (j *Joined) continues(first *Joined) bool {
 	near := first.Ongoing || j.Began.Sub(first.Last) <= Relapse
-	shared := func(r Root) bool { return slices.Contains(first.roots, r) }
+	together := j.Began.Sub(first.Began) <= Together
+	shared := func(r Root) bool { return slices.Contains(first.roots, r) && (together || r != j.symptomRoot()) }
 	return near && j.Slow == first.Slow && slices.ContainsFunc(j.roots, shared)
 }
 

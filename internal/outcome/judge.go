@@ -417,12 +417,14 @@ type Finding struct {
 	Incident
 	// FailingServers are those whose own clients fail now, as "backend/server".
 	FailingServers []string
+	// Percent is the share of the latest attempts that were affected.
+	Percent int
 }
 
 // Findings returns copies of the incidents that go on. Clients are served if all of them are Slow.
 func (j *Judge) Findings() (all []Finding) {
 	for _, t := range j.open {
-		f := Finding{Incident: t.Clone()}
+		f := Finding{Incident: t.Clone(), Percent: t.percent()}
 		for s := range t.convicted {
 			if s.by == ByServer && t.Servers[s.name] > 0 {
 				f.FailingServers = append(f.FailingServers, s.name)

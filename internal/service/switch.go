@@ -164,7 +164,8 @@ func (s *Switch) checkHealthy(ctx context.Context) error {
 		return err
 	}
 	isWorse := now.Verdict != s.before.Verdict && now.Verdict != document.OK && s.before.Verdict != document.Down
-	if isWorse || healthyNodes(now) < healthyNodes(s.before) {
+	lostQuorum := s.before.AsOf.Quorum && !now.AsOf.Quorum
+	if isWorse || lostQuorum || healthyNodes(now) < healthyNodes(s.before) {
 		return fmt.Errorf("the cluster is less healthy than before: %s", strings.Join(now.Reasons, "; "))
 	}
 	return nil

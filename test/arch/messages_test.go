@@ -22,7 +22,6 @@ var readsText = map[string]string{
 	"api/internal/events servers":         "it prints a text only once",
 	"cmd/skein drawFindings":              "it prints a text only once",
 	"cmd/skein pathNotes":                 "it prints a text only once",
-	"internal/admin/incident describe":    "it prints a text only once",
 	"internal/admin/incident ending":      "it only shortens a text for display",
 }
 

@@ -96,7 +96,7 @@ frontend "web" {
 		t.Fatal("all clients were banned without a question")
 	}
 	night.Store(true)
-	s.wait("two alarms", func(st *document.Status) bool { return len(st.Alarms) == 2 && st.Verdict == document.Degraded })
+	s.wait("two alarms", func(st *document.Status) bool { return len(st.Alarms) == 2 && st.Verdict != document.OK })
 	s.until("three incidents", func() bool { return len(ids()) == 3 })
 	skein("ban", "add", hammer)
 	night.Store(false)

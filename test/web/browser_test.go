@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"os"
 	"os/exec"
+	goruntime "runtime"
 	"slices"
 	"strings"
 	"sync"
@@ -44,6 +45,9 @@ func newBrowser(t *testing.T) *browser {
 	if os.Getuid() == 0 {
 		options = append(options, chromedp.NoSandbox)
 	}
+	// The browser is killed when the thread that has started it ends, and the lab ends threads.
+	goruntime.LockOSThread()
+	t.Cleanup(goruntime.UnlockOSThread)
 	alloc, end := chromedp.NewExecAllocator(context.Background(), options...)
 	ctx, cancel := chromedp.NewContext(alloc, chromedp.WithErrorf(func(string, ...any) {})) // it knows fewer events than the browser has
 	if err := chromedp.Run(ctx); err != nil {                                               // a browser lives as long as the context of its first run

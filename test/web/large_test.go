@@ -37,7 +37,7 @@ func TestOneFailingServerAmongTenThousand(t *testing.T) {
 	b := newBrowser(t)
 	b.do("open the page", chromedp.Navigate(s.where), chromedp.WaitVisible("#login-user"))
 	b.login("operator", password)
-	b.read("server app31/s177 is down")
+	b.read("server 198.18.31.178:8080 is down")
 	b.read("50 frontends")
 	b.read("10,000 servers 1 problem")
 

@@ -49,7 +49,9 @@ func TestThePageShowsARealPair(t *testing.T) {
 	if golden.Rewriting() {
 		minute = time.Minute
 	}
-	s, f := bootPair(t)
+	s, f := bootPair(t, func(s *stage.Stage) string {
+		return fmt.Sprintf(pairEdge, stage.VIP, s.Servers[0].Addr, s.Servers[1].Addr, s.Servers[2].Addr)
+	})
 	dashboardLink(t, f.Nodes()[0], s.Client) // The event of the new user is not to be the latest.
 	var visitors sync.WaitGroup
 	t.Cleanup(visitors.Wait)
@@ -77,7 +79,7 @@ func TestThePageShowsARealPair(t *testing.T) {
 	b.visit("#/events", "Events")
 	b.read("vip public moved from " + first.Name)
 	b.visit("#/?range=15m", "Overview")
-	b.read("holds public")
+	b.read("active for public")
 	b.read(s.Servers[2].Addr.String())
 	b.see("the traffic", `parseFloat(document.querySelector(".graph strong")?.textContent) > 0`)
 	time.Sleep(minute / 10) // The page computes present rates from successive samples.
@@ -111,7 +113,7 @@ func succeed(t *testing.T, err error) {
 	}
 }
 
-func bootPair(t *testing.T) (*stage.Stage, *fleet.Fleet) {
+func bootPair(t *testing.T, edge func(*stage.Stage) string) (*stage.Stage, *fleet.Fleet) {
 	if enterErr != nil {
 		t.Skipf("no lab on this machine: %v", enterErr)
 	}
@@ -128,8 +130,7 @@ func bootPair(t *testing.T) (*stage.Stage, *fleet.Fleet) {
 		_, err := f.Add(name, `admin = "0.0.0.0:7943"`)
 		succeed(t, err)
 	}
-	text := fmt.Sprintf(pairEdge, stage.VIP, s.Servers[0].Addr, s.Servers[1].Addr, s.Servers[2].Addr)
-	succeed(t, f.BootFromFiles(t.Context(), text))
+	succeed(t, f.BootFromFiles(t.Context(), edge(s)))
 	return s, f
 }
 

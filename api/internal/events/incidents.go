@@ -66,7 +66,7 @@ func alarmIncident(e document.Event, now time.Time) (_ outcome.Incident, ok bool
 		return in, false
 	}
 	in.Site, in.Alarm = cmp.Or(e.Subject, e.Name, "the cluster"), e.Code
-	return in, e.Severity == document.Critical && kind.Impact > fact.NoReserve && !kind.WhileServing && !kind.UnlessAlone && !kind.Intended
+	return in, e.Severity == document.Critical && kind.Impact > fact.NoReserve && !kind.WhileServing && !kind.Intended
 }
 
 // IncidentNotes returns the events of a span that may bear on an incident.

@@ -224,7 +224,11 @@ func (s *summary) judgeNodes(f Input) {
 			} else if f.Answers[n.Name].Silent { // nor a refusal: its agent hangs, or nothing comes through
 				hint = fmt.Sprintf("make sure that %s is open there for all nodes, then %s", firewallPort(&n, 0, "tcp"), hint)
 			}
-			s.alarm(fact.NodeAPIUnreachable, n.Name, hint, "%s: %s", n.Name, n.Summary)
+			what := n.Name
+			if s.holdsSilently(n.Name) {
+				what += " holds a VIP, but does not respond"
+			}
+			s.alarm(fact.NodeAPIUnreachable, n.Name, hint, "%s: %s", what, n.Summary)
 		default:
 			s.because(fact.NodeDown, n.Name, "%s: %s", n.Name, n.Summary)
 			s.alarm(fact.NodeDown, n.Name, s.absentNodeHint(&n), "%s: %s", n.Name, n.Summary)

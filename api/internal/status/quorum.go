@@ -66,12 +66,14 @@ func (s *summary) judgeQuorum() {
 	case s.absentVoter() != "":
 		kind, what := fact.NoQuorum, "the configuration is read-only and VIPs cannot fail over"
 		if s.Cluster.Pair != nil || s.servesAlone() || s.servesBesideSickHost() {
-			kind, what = fact.PairVoterDown, "traffic is served, but the configuration is read-only"
+			kind, what = fact.PairVoterDown, "the configuration is read-only"
 		}
 		away := s.absentVoter()
 		absence := away + " is down"
 		if s.sickAmong(away, s.AsOf.Node) != "" {
 			absence = s.AsOf.Node + " cannot reach " + away
+		} else if s.holdsSilently(away) {
+			absence = away + " holds a VIP, but does not respond"
 		}
 		s.because(kind, "", "%s: the configuration is read-only", absence)
 		hint := "start " + away + " again. " + TakeoverHint(s.Cluster.Level)
@@ -83,13 +85,19 @@ func (s *summary) judgeQuorum() {
 		s.because(fact.NoQuorum, "", "no quorum: %d of %d voters up, %d required", s.Cluster.Alive, s.Cluster.Voters, s.Cluster.Needed)
 		what := "no quorum: the configuration is read-only and VIPs cannot fail over"
 		if s.servesAlone() {
-			what = "no quorum: traffic is served, but the configuration is read-only"
+			what = "no quorum: the configuration is read-only"
 		}
 		s.alarm(fact.NoQuorum, "", "start the nodes that are down; `skein node list` shows them. "+TakeoverHint(s.Cluster.Level), "%s", what)
 	default:
 		s.because(fact.NoLeader, "", "no leader")
 		s.alarm(fact.NoLeader, "", s.electionHint(), "no leader: the configuration is read-only")
 	}
+}
+
+// holdsSilently reports whether only its guard is heard of a node with a VIP. Nobody knows then
+// whether it serves.
+func (s *summary) holdsSilently(node string) bool {
+	return s.ReportOf(node) == nil && slices.ContainsFunc(s.VIPs, func(v document.VIPStatus) bool { return v.Holder == node })
 }
 
 // judgeFollowers names the other nodes that respond, but report that no leader reaches them.

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/skeinlb/skein/api/document"
+	"github.com/skeinlb/skein/internal/admin/problems"
 	"github.com/skeinlb/skein/state"
 )
 
@@ -69,6 +70,7 @@ func Summarize(f Input) document.Status {
 	s.Backends = backendsOf(f)
 	s.Certificates = Certificates(f.View, f.At)
 	s.judge(f)
+	s.Problems = problems.List(&s.Status, f.View.Config)
 	return s.Status
 }
 

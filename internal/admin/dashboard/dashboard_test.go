@@ -102,8 +102,8 @@ func TestNoViewGrowsWithTheCluster(t *testing.T) {
 		if t.Logf("%s: %d bytes", q, len(text)); len(text) > 50_000 || doc.Missing {
 			t.Errorf("%s has %d bytes; missing: %v", q, len(text), doc.Missing)
 		}
-		if doc.Banner.Problems != 5000 {
-			t.Errorf("%s counts %d problems, want 5000", q, doc.Banner.Problems)
+		if doc.Banner.Problems != 50 {
+			t.Errorf("%s counts %d problems, want one for each of 50 sites", q, doc.Banner.Problems)
 		}
 	}
 }
@@ -122,10 +122,8 @@ func TestProblemsLinkToWhatIsWrong(t *testing.T) {
 		got = append(got, fmt.Sprintf("%s %s %s: %s", p.Tone, p.Link, p.What, p.Hint))
 	}
 	want := []string{
-		"bad #/backends/app1 backend \"app1\" has no usable server: requests are failing: check the servers; `skein server list app1` shows the health checks of each node",
-		"bad #/servers/app1/s0 server app1/s0 is down: type 'rm -r'; check the service and the network to it",
-		"bad #/servers/app1/s1 server app1/s1 is down: type 'rm -r'; check the service and the network to it",
-		"warn #/servers/app0/s1 server app0/s1 has errors: 100 % of its responses are 5xx; check the service and the network to it",
+		"bad #/backends/app1 all requests fail: no usable server: server 198.18.1.1:80 is down: type * *; server 198.18.1.2:80 is down: type * *: check the service at 198.18.1.1:80, 198.18.1.2:80",
+		"warn #/servers/app0/s1 still served: server 198.18.0.2:80 has errors: 100 % of its responses are 5xx: check the service at 198.18.0.2:80",
 	}
 	if !slices.Equal(got, want) || doc.Banner.Link != "#/backends/app1" {
 		t.Errorf("the banner links to %s, and the problems are\n%s", doc.Banner.Link, strings.Join(got, "\n"))

@@ -2,7 +2,7 @@
 //
 // It detects nothing: its input is the status. It has no clock and does no I/O.
 // The one rule: problems that share a root, or begin together, get one message at their beginning
-// and one at their end.
+// and one at their end. But a failing site that no open message has named is news.
 package incident
 
 import (
@@ -30,11 +30,12 @@ type Problem struct {
 	What    string
 	Hint    string // The next step, if one is known.
 
-	// Backend is set if that has lost all its servers.
-	Backend string
-
-	// Only the failures of a site's clients have the following.
-	Site, Record string // Record is the ID for `skein incident show`.
+	// Only a failing site has the following.
+	Site string
+	// Aliases are the other keys under which a message may have reported it.
+	Aliases []outcome.Root
+	// Worsens is the key of the lesser problem that it may have begun as.
+	Worsens outcome.Root
 }
 
 // Message is the beginning or the end of an incident.
@@ -66,6 +67,8 @@ func setOf(roots []outcome.Root) rootSet {
 	return set
 }
 
+func (p *Problem) isServer() bool { return p.Subject != "" }
+
 func (p *Problem) related(o Problem) bool { return rootsOf(p).meets(rootsOf(&o)) }
 
 func (s rootSet) meets(o rootSet) bool {
@@ -83,14 +86,18 @@ func (s rootSet) add(o rootSet) {
 	}
 }
 
-// together is how far apart the beginnings of problems may be that are taken for one incident. On
-// other sites and nodes, one fault is noticed some seconds later.
-const together = 15 * time.Second
+const (
+	together = outcome.Together
+	// unfolding is the time in which an outage shows its extent, and checks find its servers. It
+	// counts from when a node learns of the message, because that does not store what came later.
+	unfolding = time.Minute
+)
 
 // incident is one whose beginning some node has sent.
 type incident struct {
 	Message
-	last time.Time // When it last had a problem.
+	last    time.Time // When it last had a problem.
+	learned time.Time
 }
 
 // Tracker has the incidents that go on. Every node has one, so that any can send their ends. The
@@ -128,12 +135,17 @@ func (t *Tracker) Step(now time.Time, problems []Problem, sends bool) (due []Mes
 // absorbs reports whether an incident covers p. An outage covers a lost reserve, but does not last
 // by it. So a reserve that stays lost gets its own message afterwards.
 func (t *Tracker) absorbs(now time.Time, p *Problem) (covered bool) {
+	if p.Site != "" {
+		return t.absorbsSite(now, p)
+	}
 	roots, worse := rootsOf(p), setOf(p.Follows)
 	for _, in := range t.open {
 		covered = covered || !p.Outage && in.roots.meets(worse)
 		// Only an outage is reported so early that its other symptoms may come after the message.
-		simultaneous := p.Site == "" && in.Outage && p.Outage && t.since[p.Key].Sub(in.At).Abs() <= together
-		if !simultaneous && (!in.roots.meets(roots) || in.Outage && in.lacksServerOf(p)) {
+		simultaneous := in.Outage && p.Outage && t.since[p.Key].Sub(in.At).Abs() <= together
+		// A page that stays broken must not hide the later loss of one of its servers.
+		later := in.Outage && p.isServer() && !in.has(outcome.Root(p.Key)) && t.since[p.Key].Sub(in.learned) > unfolding
+		if !simultaneous && (!in.roots.meets(roots) || later) {
 			continue
 		}
 		if in.Outage == p.Outage {
@@ -149,12 +161,31 @@ func (t *Tracker) absorbs(now time.Time, p *Problem) (covered bool) {
 	return covered
 }
 
-// lacksServerOf reports whether p is a further backend that is down because a further server is.
-func (in *incident) lacksServerOf(p *Problem) bool {
-	has := func(r outcome.Root) bool { return in.roots.meets(setOf([]outcome.Root{r})) }
-	isNew := func(r outcome.Root) bool { return r.IsServer() && !has(r) }
-	return p.Backend != "" && !has(outcome.Root(p.Key)) && slices.ContainsFunc(p.Roots, isNew)
+// absorbsSite reports whether an incident covers a failing site. A shared root is enough only for
+// sites that fail together: one that fails later is news.
+func (t *Tracker) absorbsSite(now time.Time, p *Problem) (covered bool) {
+	for _, in := range t.open {
+		if in.Outage && (in.has(outcome.Root(p.Key)) || in.has(p.Aliases...)) {
+			in.last, covered = now, true
+		}
+	}
+	if covered {
+		return true
+	}
+	since := t.since[p.Key]
+	for _, in := range t.open {
+		joins := since.Sub(in.At).Abs() <= together && in.has(p.Roots...)
+		unfolds := since.Sub(in.learned) <= unfolding && in.has(p.Worsens)
+		if in.Outage && (joins || unfolds) {
+			in.last = now
+			in.roots.add(rootsOf(p))
+			return true
+		}
+	}
+	return false
 }
+
+func (in *incident) has(roots ...outcome.Root) bool { return in.roots.meets(setOf(roots)) }
 
 // begin opens an incident for first, and for those of all that belong to it.
 func (t *Tracker) begin(now time.Time, first Problem, all []Problem) Message {
@@ -170,6 +201,9 @@ func (t *Tracker) begin(now time.Time, first Problem, all []Problem) Message {
 		}
 	}
 	m.describe(&first, parts)
+	if first.Worsens != "" && slices.ContainsFunc(t.open, func(in *incident) bool { return in.has(first.Worsens) }) {
+		m.Sites = "" // The end of this incident does not mean that they are healthy.
+	}
 	t.Learn(now, m)
 	return m
 }
@@ -182,6 +216,6 @@ func (t *Tracker) Learn(now time.Time, m Message) {
 	} else if i := slices.IndexFunc(t.open, same); i >= 0 {
 		t.open[i].Sites = cmp.Or(t.open[i].Sites, m.Sites) // The cluster's events lack them.
 	} else {
-		t.open = append(t.open, &incident{Message: m, last: now})
+		t.open = append(t.open, &incident{Message: m, last: now, learned: now})
 	}
 }

@@ -26,7 +26,16 @@ func siteDown(s *document.Status, site, address string) {
 	serverDown(s, site, address)
 	find(s, fact.BackendDown, site, "backend "+site+" has no usable server")
 	r := s.Nodes[0].Report
-	r.Failing = append(r.Failing, document.FailingSite{Incident: "1a", Where: site, Explanation: "100 % found no usable server", Roots: []string{"server " + address}})
+	r.Failing = append(r.Failing, document.FailingSite{Incident: site, Where: "backend " + site, Explanation: "100 % found no usable server", Roots: []string{"server " + address}})
+}
+
+// pagesFail gives a site an incident with 5xx. All such sites share their frontend.
+func pagesFail(s *document.Status, site, address string, impact fact.Impact) {
+	r := s.Nodes[0].Report
+	r.Failing = append(r.Failing, document.FailingSite{
+		Incident: site, Where: site, Symptom: "got 5xx", Servers: []string{address}, Roots: []string{"status_5xx web", "server " + address},
+	})
+	s.Findings = append(s.Findings, document.Finding{Code: fact.ClientsFail.Code, Subject: "web " + site, Node: "lb1", Impact: impact.String()})
 }
 
 func nodeDown(s *document.Status) {
@@ -137,6 +146,26 @@ func TestStories(t *testing.T) {
 		{"The remedy for a node is in another alarm", func(_ int, s *document.Status) {
 			find(s, fact.NodeDegraded, "lb1", "lb1: no heartbeats to or from lb2")
 			s.Alarms = []document.Alarm{{Code: fact.HeartbeatsBlocked.Code, Subject: "lb1", Hint: "open 7941/udp"}}
+		}},
+		{"A broken page hides neither another site, nor the loss of its own, nor a dead server", func(at int, s *document.Status) {
+			impact := fact.ClientsSuffer
+			if at >= 600 && at < 700 {
+				impact = fact.Outage
+			}
+			pagesFail(s, "blog", "192.0.2.1:80", impact)
+			if at >= 30 && at < 150 {
+				pagesFail(s, "shop", "192.0.2.1:80", fact.Outage)
+			}
+			if at >= 1200 && at < 1600 {
+				serverDown(s, "wiki", "192.0.2.1:80")
+			}
+		}},
+		{"200 sites lose one server, and find that one after the other", func(at int, s *document.Status) {
+			for i := 0; i < min(5*at, 200) && (at < 45 || at == 300); i++ {
+				siteDown(s, fmt.Sprint("site", i), "192.0.2.1:80")
+				r := s.Nodes[0].Report
+				r.Failing = r.Failing[:min(len(r.Failing), 8)]
+			}
 		}},
 		{"A change is undone", func(at int, s *document.Status) {
 			if at >= 50 {

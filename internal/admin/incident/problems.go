@@ -67,26 +67,6 @@ func Problems(s *document.Status) []Problem {
 	return slices.Concat(failingSites(s), absences(s), backends(s), findings(s), hidden(s))
 }
 
-func failingSites(s *document.Status) (all []Problem) {
-	for _, n := range s.Nodes {
-		for _, f := range cmp.Or(n.Report, &document.NodeReport{}).Failing {
-			p := Problem{Key: "clients " + f.Where, Outage: true, Delay: clientsDelay, What: f.Explanation, Site: f.Where, Record: f.Incident}
-			for _, r := range f.Roots {
-				p.Roots = append(p.Roots, outcome.Root(r))
-			}
-			switch sick := s.SickHost(n.Name); {
-			case sick == nil:
-			case sick.Suspected: // Some more seconds show whether the host or its servers are at fault.
-				p.Delay = outageDelay
-			default:
-				p.Roots = append(p.Roots, nodeRoots(n.Name)[faulty])
-			}
-			all = append(all, p)
-		}
-	}
-	return all
-}
-
 // absences returns the crashes that have just ended, and a time in which no host has run.
 func absences(s *document.Status) (all []Problem) {
 	var gaps [][]outcome.Gap
@@ -145,7 +125,7 @@ func backends(s *document.Status) (all []Problem) {
 			}
 			what = strings.TrimSuffix(what+": "+outcome.CleanDetail([]byte(srv.Seen[i].Why)), ": ")
 			all = append(all, Problem{
-				Key: "server " + srv.Address, Roots: outcome.ServerRoots(srv.Address, true), What: what, Hint: hint,
+				Key: "dead " + srv.Address, Roots: outcome.ServerRoots(srv.Address, true), What: what, Hint: hint,
 				Delay: serverDelay, Subject: "server " + b.Name + "/" + srv.Name,
 			})
 		}
@@ -178,9 +158,6 @@ func findings(s *document.Status) (all []Problem) {
 		} else if i := slices.IndexFunc(s.Alarms, func(a document.Alarm) bool { return explainsNode(a, node.Name) }); i >= 0 {
 			p.Hint = s.Alarms[i].Hint
 		}
-		if kind == fact.BackendDown {
-			p.Backend = f.Subject
-		}
 		if kind == fact.NodeDown {
 			p.Hint = cmp.Or(p.Hint, "check the host "+name+" and its network, and run `systemctl status skein` there")
 			p.What += holders(s)
@@ -193,7 +170,7 @@ func findings(s *document.Status) (all []Problem) {
 		ofClients := (kind == fact.ClientsFail || kind == fact.ClientsUnanswered) && node.Report != nil && len(node.Report.Failing) > 0
 		maintenance := node.Drained != nil && !p.Outage
 		switch {
-		case kind.Intended, maintenance, ofClients, kind == fact.ServerDown, kind == fact.ServerFailing:
+		case kind.Intended, maintenance, ofClients, kind == fact.BackendDown, kind == fact.ServerDown, kind == fact.ServerFailing:
 			continue
 		case kind.About == fact.Backend, kind.About == fact.Server:
 			p.Roots = serverRoots(s, name)

@@ -26,19 +26,14 @@ func (m *Message) describe(due *Problem, parts []Problem) {
 	// The cause of the due problem leads. Causes come first, and a problem is related to itself.
 	cause := parts[slices.IndexFunc(parts, due.related)]
 	all := []string{cause.What}
-	var down []string
 	for _, p := range parts {
-		if p.Backend != "" && p.What != cause.What && cause.related(p) {
-			down = appendNew(down, p.Backend)
-		} else {
-			all = appendNew(all, p.What)
-		}
+		all = appendNew(all, p.What)
 	}
 	label := "warning: "
 	if due.Outage {
 		label = "outage: "
 	}
-	m.What = label + cause.What + withoutServers(down) + hintWords + cause.nextStep() + meanwhile(all[1:])
+	m.What = label + cause.What + hintWords + cause.nextStep() + meanwhile(all[1:])
 }
 
 func (p *Problem) nextStep() string { return cmp.Or(p.Hint, "run `skein status`") }
@@ -46,46 +41,27 @@ func (p *Problem) nextStep() string { return cmp.Or(p.Hint, "run `skein status`"
 // describeSites is describe for an incident in which clients fail. first is the leading site.
 func (m *Message) describeSites(first *Problem, parts []Problem) {
 	var sites, others []string
-	var causes []Problem
-	why := first.What
+	var texts []string
+	sitesOf := map[string][]string{}
 	for _, p := range parts {
-		related := first.related(p)
+		explains := func(o Problem) bool { return o.Site != "" && o.related(p) }
 		if p.Site != "" {
-			sites = outcome.Union(sites, []string{p.Site})
-		}
-		switch {
-		case related && p.Site == "":
-			causes = append(causes, p)
-		case p.Site == "":
+			sites, texts = appendNew(sites, p.Site), appendNew(texts, p.What)
+			sitesOf[p.What] = appendNew(sitesOf[p.What], p.Site)
+		} else if !p.isServer() || !slices.ContainsFunc(parts, explains) { // A site's text has its servers.
 			others = appendNew(others, p.What)
-		case !related:
-			why = "at " + first.Site + ", " + first.What
-			others = appendNew(others, "at "+p.Site+", "+p.What)
 		}
 	}
-	if len(causes) > 0 {
-		var down []string
-		for _, p := range causes[1:] {
-			if p.Backend != "" && !slices.Contains(sites, p.Backend) {
-				down = appendNew(down, p.Backend)
-			}
-		}
-		why += "; " + causes[0].What + withoutServers(down) + hintWords + causes[0].nextStep()
+	for i := 0; i < len(texts) && len(texts) > 1; i++ {
+		texts[i] = "at " + list(sitesOf[texts[i]], ", ", maxSites) + ", " + texts[i]
 	}
-	m.Why = why + ". See `skein incident show " + first.Record + "`" + meanwhile(others)
+	m.Why = texts[0] + hintWords + first.nextStep() + meanwhile(append(texts[1:], others...))
+	slices.Sort(sites)
 	names := list(sites, ", ", maxSites)
 	m.What, m.Sites = "outage: "+names+" is failing", names+" has"
 	if len(sites) > 1 {
 		m.What, m.Sites = "outage: "+names+" are failing", names+" have"
 	}
-}
-
-// withoutServers names the backends that are down, whether or not they have had a client since.
-func withoutServers(backends []string) string {
-	if len(backends) == 0 {
-		return ""
-	}
-	return "; no server is left for " + list(backends, ", ", maxSites)
 }
 
 func meanwhile(others []string) string {

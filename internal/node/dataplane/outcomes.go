@@ -2,6 +2,7 @@ package dataplane
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/json"
 	"maps"
 	"slices"
@@ -73,12 +74,6 @@ func (p *Plane) countedChange() outcome.Change {
 	return c
 }
 
-// timeouts are the causes that lost packets on this host would explain as well as a slow peer.
-var timeouts = []outcome.Cause{
-	outcome.NotAccepted, outcome.NotAcknowledged, outcome.Waiting, outcome.GaveUp,
-	"connect_timeout", "response_timeout", "server_timeout", "handshake_timeout",
-}
-
 func (p *Plane) outcomeAlarms() (as fact.Set) {
 	for _, f := range p.outcomes.Findings().Get() {
 		subject := f.Frontend
@@ -92,7 +87,7 @@ func (p *Plane) outcomeAlarms() (as fact.Set) {
 			as.Add(fact.ClientsUnanswered, subject, "check this host's firewall, NAT rules and routes to the clients; for a VIP, try another node with `skein vip move`", "%s", what)
 		default:
 			hint := "`skein incident show " + f.ID() + "` shows details and preceding events"
-			if slices.Contains(timeouts, f.Cause()) && len(p.members.Get()) > 1 {
+			if f.Cause().IsTimeout() && len(p.members.Get()) > 1 {
 				hint += ". If this host's network or MTU may be the cause, try another node with `skein vip move`"
 			}
 			as.Add(fact.ClientsFail, subject, hint, "%s", what)
@@ -121,12 +116,18 @@ func markFailing(r *document.ServerReport, findings []outcome.Finding) {
 // maxAddresses bounds the servers by which an incident is joined with others.
 const maxAddresses = 32
 
+// mainBackends returns the backends of an incident, without those that have only stray failures.
+func mainBackends(in *outcome.Incident) []string {
+	names := in.Backends.Ranked()
+	most := in.Backends[cmp.Or(names...)]
+	return slices.DeleteFunc(names, func(name string) bool { return 4*in.Backends[name] < most })
+}
+
 // serversOf returns the addresses of the servers that the failures of an incident were meant for.
-// It leaves out backends with stray failures.
 func (p *Plane) serversOf(in *outcome.Incident) (addresses []string) {
-	c, one, names := p.served.Get(), in.Server(), in.Backends.Ranked()
-	for _, name := range names {
-		if c == nil || c.Backend(name) == nil || 4*in.Backends[name] < in.Backends[names[0]] {
+	c, one := p.served.Get(), in.Server()
+	for _, name := range mainBackends(in) {
+		if c == nil || c.Backend(name) == nil {
 			continue
 		}
 		for _, s := range c.Backend(name).Servers {
@@ -145,7 +146,11 @@ func (p *Plane) ReportOutcomes(r *document.NodeReport) {
 			continue
 		}
 		f.Addresses = p.serversOf(&f.Incident)
-		site := document.FailingSite{Incident: f.ID(), Where: f.Where(), Explanation: f.Extent() + "; " + f.Explanation()}
+		site := document.FailingSite{
+			Incident: f.ID(), Where: f.Where(), Explanation: f.Extent() + "; " + f.Explanation(),
+			Frontend: f.Frontend, Began: f.Began, Percent: f.Percent, Cause: string(f.Cause()), Symptom: f.Symptom(),
+			Path: f.Path(), Backends: mainBackends(&f.Incident), Servers: f.Addresses,
+		}
 		for _, root := range f.Roots() {
 			site.Roots = append(site.Roots, string(root))
 		}

@@ -221,7 +221,7 @@ export function nodeSummary() {
       update(n) {
         const names = latest.vips.filter((v) => v.holder === n.name).map((v) => v.name);
         if (n.holds > names.length) names.push(n.holds - names.length + " more");
-        text(about, [...roleOf(n).filter((r) => r !== "votes"), names.length && "holds " + list(names)].filter(Boolean).join(" · "));
+        text(about, [...roleOf(n).filter((r) => r !== "votes"), names.length && "active for " + list(names)].filter(Boolean).join(" · "));
         state.update(n.tone, n.state);
       },
     };

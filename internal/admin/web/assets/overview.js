@@ -1,10 +1,11 @@
-// The overview fits one screen at any size of the cluster. What is wrong comes first.
+// The overview does not grow with the cluster. What is wrong comes first.
 import { badge, card, el, keep, optional, text } from "./dom.js";
 import { plural, rate, whole } from "./format.js";
 import { eventList } from "./events.js";
 import { nodeSummary } from "./nodes.js";
 import { link } from "./place.js";
 import { problemList } from "./problems.js";
+import { loader, trafficPath } from "./record.js";
 import { trafficPanel } from "./traffic.js";
 
 function tile(kind) {
@@ -33,6 +34,26 @@ function busy(first) {
   };
 }
 
+// siteSummary lists the first sites, with their health and their present traffic.
+function siteSummary() {
+  const list = el("ul", { class: "lines" });
+  function line(first) {
+    const [requests, state] = [el("span", { class: "soft" }), badge()];
+    const traffic = loader(({ total, from, to }) => {
+      const seconds = Math.max(1, (Date.parse(to) - Date.parse(from)) / 1000);
+      text(requests, `${rate(total.requests / seconds)}/s` + (total.failed ? `, ${rate(total.failed / seconds)} failed` : ""));
+    });
+    return {
+      el: el("li", {}, el("a", { href: first.host ? link("sites", first.host) : link("sites") }, first.name), requests, state.el),
+      update(site) {
+        state.update(site.tone, site.state);
+        if (site.host) traffic.load(trafficPath({ by: "site", name: site.host, most: 1 }), 5000);
+      },
+    };
+  }
+  return { el: list, update: (rows) => keep(list, rows, (s) => s.name, line) };
+}
+
 export function overview() {
   const [problems, nodes, traffic, events] = [problemList(), nodeSummary(), trafficPanel("node"), eventList(3)];
   const tiles = ["frontends", "backends", "servers", "nodes"].map(tile);
@@ -42,13 +63,16 @@ export function overview() {
   const wrong = card("Problems", more, problems.el);
   const holders = el("a", { class: "holders", href: link("nodes") }); // A phone has no room for the nodes.
   const all = (kind) => el("a", { href: link(kind) }, "All " + kind);
-  const parts = { wrong, members: card("Nodes", all("nodes"), nodes.el), busiest: card("Busiest frontends", all("frontends"), frontends, none), latest: card("Latest events", all("events"), events.el) };
+  const sites = siteSummary();
+  const parts = { wrong, sites: card("Sites", all("sites"), sites.el), members: card("Nodes", all("nodes"), nodes.el), busiest: card("Busiest frontends", all("frontends"), frontends, none), latest: card("Latest events", all("events"), events.el) };
   for (const [name, part] of Object.entries(parts)) part.classList.add(name);
   return {
-    el: el("div", { class: "overview" }, el("h1", { class: "unseen", tabindex: -1 }, "Overview"), wrong, parts.members, holders, el("div", { class: "tiles" }, ...tiles.map((t) => t.el)), traffic.el, parts.latest, parts.busiest),
+    el: el("div", { class: "overview" }, el("h1", { class: "unseen", tabindex: -1 }, "Overview"), wrong, el("div", { class: "side" }, parts.sites, parts.members), holders, el("div", { class: "tiles" }, ...tiles.map((t) => t.el)), traffic.el, parts.latest, parts.busiest),
     update(doc, now) {
       problems.update(doc.problems.rows);
       optional(more, doc.problems.total > 1 ? `All ${whole(doc.problems.total)} problems` : doc.problems.total ? "Details" : "");
+      sites.update(doc.sites.rows);
+      parts.sites.hidden = !doc.sites.total;
       nodes.update(doc, now);
       optional(holders, nodes.holders());
       for (const t of tiles) t.update(doc.counts);

@@ -10,7 +10,7 @@ function problem() {
     update(p) {
       mark.update(p.tone);
       text(rank, p.tone === "bad" ? "critical: " : "warning: ");
-      withCommands(what, p.what);
+      withCommands(what, `${p.subject}: ${p.what}`);
       set(what, "href", p.link);
       withCommands(hint, p.hint ?? "");
       hint.hidden = !p.hint;
@@ -24,7 +24,7 @@ export function problemList() {
   return {
     el: el("div", {}, list, none),
     update(rows) {
-      keep(list, rows, (p) => p.what, problem);
+      keep(list, rows, (p) => p.subject + p.what, problem);
       none.hidden = rows.length > 0;
     },
   };

@@ -27,10 +27,20 @@ function course(doc, { seconds, step, until }, value) {
   return { values, from, step, gaps };
 }
 
+// fitted drops the steps before the first request, but keeps enough for three different clock times.
+function fitted({ values, from, step, gaps }, doc) {
+  const first = doc.points?.find((p) => p.requests > 0);
+  const unused = first ? Math.floor((Date.parse(first.at) - from) / 1000 / step) : 0;
+  const cut = Math.max(0, Math.min(unused, values.length - Math.max(6, Math.ceil(120 / step))));
+  const later = gaps.filter((g) => g.to > cut).map((g) => ({ ...g, from: Math.max(0, g.from - cut), to: g.to - cut }));
+  return { values: values.slice(cut), from: from + cut * step * 1000, step, gaps: later };
+}
+
 // trafficPanel shows the traffic of a node, frontend, backend or site, now and in the chosen range.
 // With fixed, that function gives the range.
 export function trafficPanel(by, name = "", fixed = null) {
   const shown = fixed ?? range;
+  const fit = fixed ? (whole) => whole : fitted;
   const perSecond = (key) => (counts, seconds) => counts[key] / seconds;
   const pointed = el("span", { class: "pointed" });
   const onMarks = (words) => text(pointed, words);
@@ -41,7 +51,7 @@ export function trafficPanel(by, name = "", fixed = null) {
     [graph("p99 in ms", (ms) => (ms ? rate(ms) : "–"), onMarks), (counts) => counts.p99_ms],
   ];
   const present = loader((doc) => graphs.forEach(([g, value]) => g.update({ now: value(doc.total, Math.max(1, (Date.parse(doc.to) - Date.parse(doc.from)) / 1000)) })));
-  const past = loader((doc) => graphs.forEach(([g, value]) => g.update({ ...course(doc, shown(), value), words: shown().words, ended: shown().until > 0 })));
+  const past = loader((doc) => graphs.forEach(([g, value]) => g.update({ ...fit(course(doc, shown(), value), doc), words: shown().words, ended: shown().until > 0 })));
   const more = el("span", { class: "more" });
   const legend = el("span", { class: "legend" }, el("span", { class: "configuration" }, "change"), el("span", { class: "vip" }, "move"), el("span", { class: "unrecorded" }, "no data"));
   return {

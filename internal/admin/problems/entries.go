@@ -1,0 +1,124 @@
+package problems
+
+import (
+	"cmp"
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/skeinlb/skein/api/document"
+	"github.com/skeinlb/skein/internal/fact"
+	"github.com/skeinlb/skein/internal/outcome"
+)
+
+// Failures follow a revision if they begin within afterRevision, in which checks find a wrong
+// server. They may seem to precede it by clockSlack, because nodes count by whole seconds.
+const afterRevision, clockSlack = 20 * time.Second, time.Second
+
+// entry is a problem whose sites are still being collected.
+type entry struct {
+	document.Problem
+	first  *service
+	layer4 bool // All of its services are.
+}
+
+// siteProblems returns one problem for each set of services with the same effect and cause.
+func (l *lister) siteProblems(services []*service) (all []document.Problem) {
+	type key struct {
+		impact, cause string
+		total         bool
+	}
+	var entries []*entry
+	byKey := map[key]*entry{}
+	for _, s := range services {
+		causes := l.causesOf(s)
+		if len(causes) == 0 {
+			continue
+		}
+		p := problemOf(causes)
+		k := key{p.Impact, p.Cause, p.Total}
+		e := byKey[k]
+		if e == nil {
+			e = &entry{Problem: p, first: s, layer4: true}
+			byKey[k], entries = e, append(entries, e)
+		}
+		e.Sites, e.Since, e.layer4 = append(e.Sites, s.name), earlier(e.Since, p.Since), e.layer4 && s.layer4
+		for _, f := range s.failures {
+			e.Incidents = outcome.Union(e.Incidents, []string{f.Incident})
+		}
+	}
+	for _, e := range entries {
+		l.complete(e)
+		all = append(all, e.Problem)
+	}
+	return all
+}
+
+// problemOf joins the causes of one service.
+func problemOf(causes []cause) document.Problem {
+	lead := causes[0]
+	p := document.Problem{
+		Summary: lead.summary, Impact: lead.impact.String(), Since: lead.since,
+		Code: lead.code, Object: lead.subject, Node: lead.node,
+	}
+	var texts []string
+	for _, c := range causes {
+		if c.impact == fact.Advice && lead.impact > fact.NoReserve {
+			break
+		}
+		texts, p.Servers = appendNew(texts, c.text), append(p.Servers, c.servers...)
+		p.Hint, p.Total = cmp.Or(p.Hint, c.hint), p.Total || c.total
+	}
+	p.Cause, p.Servers = few(texts, "; ", maxCauses), outcome.Union(p.Servers, nil)
+	return p
+}
+
+// complete adds the words that depend on all sites of an entry.
+func (l *lister) complete(e *entry) {
+	e.Subject, e.Effect = few(e.Sites, ", ", maxSites), l.effect(e)
+	e.Summary = cmp.Or(e.Summary, failing(e.Sites))
+	hints := appendNew(nil, e.Hint)
+	if isFailingSite(&e.Problem) && !e.Since.IsZero() {
+		layout := "15:04"
+		if l.AsOf.At.Sub(e.Since) > 12*time.Hour {
+			layout = "Jan 2 15:04"
+		}
+		e.Effect += " since " + e.Since.In(l.AsOf.At.Location()).Format(layout)
+		rev := l.Revision
+		if after := e.Since.Sub(rev.At); rev.Number > 1 && !rev.Undo && after >= -clockSlack && after <= afterRevision {
+			e.Revision = rev.Number
+			e.Effect += fmt.Sprintf(", just after revision %d by %s", rev.Number, cmp.Or(rev.Author, "an operator"))
+			hints = append(hints, fmt.Sprintf("`skein rollback %d` undoes that change", rev.Number-1))
+		}
+	}
+	if len(e.Incidents) > 0 {
+		hints = append(hints, "see `skein incident show "+e.Incidents[0]+"`")
+	}
+	e.Hint = strings.Join(hints, "; ")
+}
+
+func (l *lister) effect(e *entry) string {
+	attempts := "requests"
+	if e.layer4 {
+		attempts = "connections"
+	}
+	switch s := e.first; {
+	case e.Total:
+		return "all " + attempts + " fail"
+	case len(e.Sites) == 1 && len(s.failures) == 1 && s.failures[0].Percent > 0:
+		f := s.failures[0]
+		if f.Path != "" && f.Path != "/" {
+			attempts += ", mostly " + foreign(f.Path) + ","
+		}
+		return fmt.Sprintf("%d %% of %s fail", f.Percent, attempts)
+	case e.Incidents != nil, e.Code == fact.BackendDown.Code:
+		return "some " + attempts + " fail"
+	case isFailingSite(&e.Problem):
+		return attempts + " may fail"
+	case len(e.Sites) == 1 && len(s.backends) == 1 && e.Code == fact.ServerDown.Code:
+		if b := l.backends[s.backends[0]]; b.Usable > 0 {
+			return fmt.Sprintf("served by %d of %d servers", b.Usable, len(b.Servers))
+		}
+	}
+	return "still served"
+}

@@ -1,0 +1,207 @@
+// Package problems makes the one list of what is wrong, for commands, dashboard and messages.
+//
+// It detects nothing, has no clock and does no I/O: it arranges the findings and alarms of a status.
+// The one rule: a site is in at most one entry, which has only that site's own causes.
+package problems
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/skeinlb/skein/api/document"
+	"github.com/skeinlb/skein/config"
+	"github.com/skeinlb/skein/internal/fact"
+)
+
+// These bound the names in one text.
+const maxSites, maxCauses = 4, 3
+
+// List returns the problems of a status, the worst first. If c is nil, backends stand for sites.
+func List(s *document.Status, c *config.Config) []document.Problem {
+	l := newLister(s)
+	var ofSites []document.Problem
+	if l.troubled() {
+		ofSites = l.siteProblems(l.services(c))
+	}
+	all := append(l.hostProblems(), ofSites...)
+	// A failing site is what an operator asks for first. A lost host outweighs a lost server.
+	rank := func(p *document.Problem) int {
+		rank := 2 * int(Impact(p))
+		if isFailingSite(p) {
+			rank++
+		}
+		if p.Total {
+			rank++
+		}
+		return rank
+	}
+	slices.SortStableFunc(all, func(a, b document.Problem) int { return rank(&b) - rank(&a) })
+	return all
+}
+
+// Of returns the list that a status carries. That of an agent before 0.9.0 has none.
+func Of(s *document.Status) []document.Problem {
+	if s.Problems == nil {
+		return List(s, nil)
+	}
+	return s.Problems
+}
+
+// Impact returns the impact of a problem.
+func Impact(p *document.Problem) fact.Impact { return impactNamed(p.Impact) }
+
+func impactNamed(name string) fact.Impact {
+	impact, _ := fact.ImpactNamed(name)
+	return impact
+}
+
+func isFailingSite(p *document.Problem) bool { return p.Sites != nil && Impact(p) > fact.NoReserve }
+
+// Headline sums up a list in one clause, or returns "" if it is empty.
+func Headline(all []document.Problem) string {
+	if len(all) == 0 {
+		return ""
+	}
+	var sites []string
+	for _, p := range all {
+		if p.Total || p.Incidents != nil || p.Code == fact.BackendDown.Code {
+			sites = append(sites, p.Sites...)
+		}
+	}
+	if !isFailingSite(&all[0]) || len(sites) <= len(all[0].Sites) {
+		return all[0].Summary
+	}
+	return failing(sites)
+}
+
+func failing(sites []string) string {
+	if len(sites) == 1 {
+		return sites[0] + " is failing"
+	}
+	return few(sites, ", ", maxSites) + " are failing"
+}
+
+func few(all []string, separator string, most int) string {
+	if len(all) <= most {
+		return strings.Join(all, separator)
+	}
+	return fmt.Sprintf("%s and %d more", strings.Join(all[:most], separator), len(all)-most)
+}
+
+func appendNew(all []string, more ...string) []string {
+	for _, text := range more {
+		if text != "" && !slices.Contains(all, text) {
+			all = append(all, text)
+		}
+	}
+	return all
+}
+
+// source identifies a finding and its alarm.
+type source struct{ code, subject, node string }
+
+func sourceOf(f document.Finding) source { return source{f.Code, f.Subject, f.Node} }
+
+// object is something that a finding is about.
+type object struct {
+	kind fact.Object
+	name string
+}
+
+func (s source) object() object {
+	kind, _ := fact.Named(s.code)
+	name, _, _ := strings.Cut(s.subject, " ")
+	return object{kind.About, name}
+}
+
+// lister is a status with its indexes.
+type lister struct {
+	*document.Status
+	backends map[string]*document.BackendStatus
+	alarms   map[source]document.Alarm
+	findings map[object][]document.Finding
+	listed   map[source]bool // An entry stands for these.
+}
+
+func newLister(s *document.Status) *lister {
+	l := &lister{
+		Status: s, backends: map[string]*document.BackendStatus{}, alarms: map[source]document.Alarm{},
+		findings: map[object][]document.Finding{}, listed: map[source]bool{},
+	}
+	for i, b := range s.Backends {
+		l.backends[b.Name] = &s.Backends[i]
+	}
+	for _, a := range s.Alarms {
+		if a.Code != "" {
+			l.alarms[source{a.Code, a.Subject, a.Node}] = a
+		}
+	}
+	for _, f := range s.Findings {
+		about := sourceOf(f).object()
+		l.findings[about] = append(l.findings[about], f)
+	}
+	return l
+}
+
+// troubled spares a healthy cluster the walk through its configuration.
+func (l *lister) troubled() bool {
+	fails := func(s document.ServerStatus) bool { return s.Failing() != "" }
+	return l.Verdict != document.OK || slices.ContainsFunc(l.Backends, func(b document.BackendStatus) bool {
+		return slices.ContainsFunc(b.Servers, fails)
+	})
+}
+
+// hostProblems returns the findings and alarms that no site has taken.
+func (l *lister) hostProblems() []document.Problem {
+	all := []document.Problem{}
+	rest := slices.DeleteFunc(slices.Clone(l.Alarms), func(a document.Alarm) bool {
+		return l.listed[source{a.Code, a.Subject, a.Node}]
+	})
+	for _, f := range l.Findings {
+		if l.listed[sourceOf(f)] || isOfServer(f.Code) {
+			continue
+		}
+		p := hostProblem(document.Alarm{Code: f.Code, Subject: f.Subject, Node: f.Node, What: f.What, Hint: f.Hint})
+		i := slices.IndexFunc(rest, func(a document.Alarm) bool { return f.Explains(a) || l.sumsUp(f, a) })
+		if i >= 0 {
+			p = hostProblem(rest[i])
+			rest = slices.Delete(rest, i, i+1)
+		}
+		p.Summary, p.Impact = f.What, f.Impact
+		all = append(all, p)
+	}
+	for _, a := range rest {
+		all = append(all, hostProblem(a))
+	}
+	return all
+}
+
+// sumsUp reports whether a finding repeats an alarm of another code, which has the next step too.
+func (l *lister) sumsUp(f document.Finding, a document.Alarm) bool {
+	switch f.Code {
+	case fact.CertificateAwaited.Code:
+		return a.Subject == f.Subject && a.Code == fact.CertificateNotIssued.Code
+	case fact.CertificateEndsSoon.Code:
+		return a.Subject == f.Subject && (a.Code == fact.CertificateExpiring.Code || a.Code == fact.CertificateNotRenewed.Code)
+	case fact.NodeDegraded.Code:
+		explains := func(other document.Finding) bool { return other.Explains(a) }
+		return hostProblem(a).Subject == f.Subject && impactNamed(a.Impact) > fact.Advice && !slices.ContainsFunc(l.Findings, explains)
+	}
+	return false
+}
+
+func hostProblem(a document.Alarm) document.Problem {
+	subject := cmp.Or(a.Node, "cluster")
+	if about := (source{code: a.Code, subject: a.Subject}).object(); about.kind == fact.Node && a.Node == "" {
+		subject = cmp.Or(about.name, subject)
+	}
+	return document.Problem{
+		Subject: subject, Summary: a.Text(), Impact: a.Impact, Cause: withoutLabel(a.What, subject), Hint: a.Hint,
+		Code: a.Code, Object: a.Subject, Node: a.Node,
+	}
+}
+
+// withoutLabel avoids "lb1: lb1: ..." where the subject is shown beside a text.
+func withoutLabel(text, subject string) string { return strings.TrimPrefix(text, subject+": ") }

@@ -1,0 +1,128 @@
+package problems
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/skeinlb/skein/api/document"
+	"github.com/skeinlb/skein/config"
+	"github.com/skeinlb/skein/internal/fact"
+	"github.com/skeinlb/skein/internal/testkit/golden"
+)
+
+const edge = `vip "public" { address = "192.0.2.10/24" }
+site "http://shop.test" { servers = ["192.0.2.1:80", "192.0.2.2:80"] }
+site "http://blog.test" { servers = "192.0.2.1:80" }
+site "http://news.test" { servers = "192.0.2.1:80" }
+site "http://wiki.test" {
+  servers = "192.0.2.3:80"
+  route "/api/*" { servers = "192.0.2.4:80" }
+}
+frontend "db" {
+  vip     = "public"
+  tcp     = 5432
+  servers = "192.0.2.5:5432"
+}`
+
+var began = time.Date(2026, 3, 1, 20, 9, 0, 0, time.UTC)
+
+// scene is a status that a story spoils.
+type scene struct{ document.Status }
+
+func newScene(c *config.Config) *scene {
+	s := &scene{}
+	s.AsOf.At = began.Add(time.Minute)
+	s.Nodes = []document.NodeStatus{{Name: "lb1", Report: &document.NodeReport{}}, {Name: "lb2"}}
+	s.VIPs = []document.VIPStatus{{Name: "public", Frontends: []string{"sites", "db"}}}
+	for _, b := range c.Backends {
+		status := document.BackendStatus{Name: b.Name, Usable: len(b.Servers)}
+		for _, srv := range b.Servers {
+			status.Servers = append(status.Servers, document.ServerStatus{Name: srv.Name, Address: srv.Where(), State: document.ServerUp})
+		}
+		s.Backends = append(s.Backends, status)
+	}
+	return s
+}
+
+func (s *scene) raise(k *fact.Kind, impact fact.Impact, node, subject string) {
+	s.Findings = append(s.Findings, document.Finding{Code: k.Code, Subject: subject, Node: node, Impact: impact.String(), What: k.Code})
+	s.Alarms = append(s.Alarms, document.Alarm{Code: k.Code, Subject: subject, Node: node, Impact: impact.String(), What: "alarm " + k.Code, Hint: "its hint"})
+}
+
+func (s *scene) stop(address string) {
+	for i := range s.Backends {
+		b := &s.Backends[i]
+		for k := range b.Servers {
+			if srv := &b.Servers[k]; srv.Address == address {
+				srv.State, srv.Seen = document.ServerDown, []document.Seen{{Node: "lb1", Why: "refused", Since: began}}
+				if b.Usable--; b.Usable == 0 {
+					s.raise(fact.BackendDown, fact.Outage, "", b.Name)
+				}
+			}
+		}
+	}
+}
+
+func (s *scene) fail(impact fact.Impact, site string, f document.FailingSite) {
+	f.Incident, f.Frontend, f.Where, f.Began, f.Symptom = "1a", "sites", site, began, "got "+f.Cause
+	if site == "" {
+		f.Where = "frontend sites"
+	}
+	s.Nodes[0].Report.Failing = append(s.Nodes[0].Report.Failing, f)
+	s.raise(fact.ClientsFail, impact, "lb1", strings.TrimSpace("sites "+site))
+}
+
+func TestLists(t *testing.T) {
+	c, found := config.Parse("edge.hcl", []byte(edge))
+	if c == nil {
+		t.Fatal(found)
+	}
+	feed := document.FailingSite{Cause: "status_5xx", Percent: 40, Path: "/`feed`", Backends: []string{"blog.test"}, Servers: []string{"192.0.2.1:80"}}
+	afterReload := func(d time.Duration) func(*scene) {
+		return func(s *scene) {
+			s.Revision = document.Revision{Number: 7, Author: "files@lb1", At: began.Add(-d)}
+			s.stop("192.0.2.5:5432")
+		}
+	}
+	var out strings.Builder
+	for _, story := range []struct {
+		name  string
+		spoil func(*scene)
+	}{
+		{"A shared server and the standby die", func(s *scene) {
+			s.stop("192.0.2.1:80")
+			s.fail(fact.Outage, "blog.test", feed)
+			s.raise(fact.NodeDown, fact.NoReserve, "", "lb2")
+		}},
+		{"A page fails, and another site loses a backend", func(s *scene) {
+			s.fail(fact.ClientsSuffer, "blog.test", feed)
+			s.stop("192.0.2.4:80")
+		}},
+		{"The incident of a frontend has the backends of two sites", func(s *scene) {
+			s.fail(fact.ClientsSuffer, "", document.FailingSite{
+				Cause: "response_timeout", Backends: []string{"news.test", "wiki.test"}, Servers: []string{"192.0.2.1:80", "192.0.2.3:80"},
+			})
+		}},
+		{"No handshake completes", func(s *scene) { s.fail(fact.Outage, "", document.FailingSite{Cause: "not_accepted"}) }},
+		{"Requests have lost their site", func(s *scene) { s.fail(fact.Outage, "", document.FailingSite{Cause: "newly_rejected"}) }},
+		{"The active host is at fault", func(s *scene) {
+			s.raise(fact.ServersUnreachable, fact.ClientsSuffer, "lb1", "")
+			s.fail(fact.Outage, "blog.test", feed)
+		}},
+		{"The VIP has no active node", func(s *scene) { s.raise(fact.AddressNotHeld, fact.Outage, "", "public") }},
+		{"Just after a reload", afterReload(5 * time.Second)},
+		{"Long after a reload", afterReload(time.Minute)},
+		{"Before a reload", afterReload(-5 * time.Second)},
+	} {
+		s := newScene(c)
+		story.spoil(s)
+		all := List(&s.Status, c)
+		fmt.Fprintf(&out, "# %s.\n%s\n", story.name, Headline(all))
+		for _, p := range all {
+			fmt.Fprintf(&out, "  %s | %s | %s | %s\n", p.Impact, p.Subject, p.Text(), p.Hint)
+		}
+	}
+	golden.File(t, "testdata/lists.txt", out.String())
+}

@@ -1,0 +1,139 @@
+package problems
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/skeinlb/skein/api/document"
+	"github.com/skeinlb/skein/config"
+	"github.com/skeinlb/skein/internal/fact"
+	"github.com/skeinlb/skein/internal/outcome"
+)
+
+// service is what clients ask for: a site, a host of a frontend's routes, or the rest of a frontend.
+type service struct {
+	name                              string
+	host                              string // Its traffic is counted under this name; "": under its frontend.
+	frontends, backends, certificates []string
+	layer4                            bool
+	failures                          []failure
+}
+
+// failure is an incident on one node.
+type failure struct {
+	document.FailingSite
+	finding document.Finding
+}
+
+// catalog has the services in the order of the configuration.
+type catalog struct {
+	all    []*service
+	byName map[string]*service
+}
+
+func (c *catalog) named(name string) *service {
+	if c.byName[name] == nil {
+		c.byName[name] = &service{name: name}
+		c.all = append(c.all, c.byName[name])
+	}
+	return c.byName[name]
+}
+
+func (c *catalog) addFrontend(f *config.Frontend) {
+	add := func(name string, backends ...string) *service {
+		s := c.named(cmp.Or(name, "frontend "+f.Name))
+		s.frontends, s.backends = appendNew(s.frontends, f.Name), appendNew(s.backends, backends...)
+		s.layer4 = f.Mode != config.HTTP
+		return s
+	}
+	ofSites := map[string]bool{}
+	for _, r := range f.Routes {
+		site := cmp.Or(r.Site, &config.Site{})
+		s := add(cmp.Or(site.Name, r.FirstHost()), r.Backends()...)
+		s.host, s.certificates = cmp.Or(s.host, r.FirstHost()), appendNew(s.certificates, site.Certificates...)
+		ofSites[site.Passthrough] = true
+	}
+	for _, p := range f.Passages {
+		if backends := p.Backends(); len(backends) > 0 && !ofSites[backends[0]] {
+			add("", backends...)
+		}
+	}
+	if f.Backend != "" {
+		add("", f.Backend)
+	}
+}
+
+// services returns all services with their incidents. A backend that none has stands for itself.
+func (l *lister) services(conf *config.Config) []*service {
+	c := catalog{byName: map[string]*service{}}
+	for _, site := range conf.SiteSummaries() {
+		c.named(site.Name).backends = site.Backends
+	}
+	for _, f := range cmp.Or(conf, &config.Config{}).Frontends {
+		c.addFrontend(f)
+	}
+	used := map[string]bool{}
+	for _, s := range c.all {
+		for _, name := range s.backends {
+			used[name] = true
+		}
+	}
+	for _, b := range l.Backends {
+		if !used[b.Name] {
+			c.named("backend " + b.Name).backends = []string{b.Name}
+		}
+	}
+	for _, n := range l.Nodes {
+		for _, site := range cmp.Or(n.Report, &document.NodeReport{}).Failing {
+			f := failure{site, l.findingOf(n.Name, &site)}
+			for _, s := range l.hitBy(&c, &f) {
+				s.failures = append(s.failures, f)
+			}
+		}
+	}
+	return c.all
+}
+
+// findingOf returns the finding that a node's incident has caused.
+func (l *lister) findingOf(node string, site *document.FailingSite) document.Finding {
+	for _, f := range l.Findings {
+		if f.Node == node && site.Raises(f.Code, f.Subject) {
+			l.listed[sourceOf(f)] = true
+			return f
+		}
+	}
+	return document.Finding{Code: fact.ClientsFail.Code, Node: node, Impact: fact.ClientsFail.Impact.String()}
+}
+
+// hitBy returns the services of an incident. That of a frontend also has the sites for which the
+// node had no room, or too few requests. Their backends identify them.
+func (l *lister) hitBy(c *catalog, f *failure) (hit []*service) {
+	matching := func(is func(*service) bool) []*service {
+		return slices.DeleteFunc(slices.Clone(c.all), func(s *service) bool {
+			return f.Frontend != "" && !slices.Contains(s.frontends, f.Frontend) || !is(s)
+		})
+	}
+	if hit = matching(func(s *service) bool { return s.host == f.Where }); len(hit) > 0 {
+		return hit[:1]
+	}
+	if f.Cause == string(outcome.NotAccepted) { // No site is known before the handshake.
+		hit = matching(func(*service) bool { return true })
+	}
+	for _, name := range f.Backends {
+		users := matching(func(s *service) bool { return slices.Contains(s.backends, name) })
+		if len(users) == 1 || l.isEmpty(name) {
+			hit = append(hit, users...)
+		}
+	}
+	if len(hit) == 0 {
+		return []*service{c.named(f.Where)}
+	}
+	return hit
+}
+
+// isEmpty reports whether a backend has no usable server.
+func (l *lister) isEmpty(backend string) bool {
+	return slices.ContainsFunc(l.findings[object{fact.Backend, backend}], func(f document.Finding) bool {
+		return f.Code == fact.BackendDown.Code
+	})
+}
