@@ -167,7 +167,7 @@ var (
 	})
 	GuardOutdated = declare(Guards, Kind{
 		Code: "guard_outdated", Severity: Warning, Impact: Advice,
-		Meaning: "the guard is older than its agent, and may not understand the next version's guards",
+		Meaning: "the guard is older than its agent, and may not understand the next version's guards. With a guard of 0.7.0, a saved firewall does not load",
 		Remedy:  "[restart the guard](upgrading.md#restart-the-agent-or-guard) before the next upgrade",
 	})
 	HeartbeatsNotSent = declare(Guards, Kind{
@@ -201,6 +201,11 @@ var (
 		HiddenBy: OutOfLog, Mutual: true,
 		Meaning: "heartbeats of NODE arrive, but TCP connections to it have failed. The cluster works until a third node fails",
 		Remedy:  "open 7940/tcp both ways",
+	})
+	ClusterPortClosed = declare(Guards, Kind{
+		Code: "cluster_port_closed", Severity: Warning, Impact: NoReserve,
+		Meaning: "the other nodes cannot open new connections to this one. Established ones may work until a restart",
+		Remedy:  "open 7940/tcp, 7940/udp and 7941/udp for them",
 	})
 	AdvertiseAddressMissing = declare(Guards, Kind{
 		Code: "advertise_address_missing", Severity: Warning, Impact: NoReserve,

@@ -39,6 +39,8 @@ func TestLinkAlarms(t *testing.T) {
 			[]string{"cannot decode the heartbeats of lb2, so it is considered down: that one is too old"}},
 		{"the guard was never restarted", vip.State{Connected: true, Reads: vip.Formats{Oldest: 1, Newest: 1}},
 			[]string{fmt.Sprintf("the guard of this node is older than its agent: it reads heartbeats in format 1, a new guard reads %v", vip.OwnFormats())}},
+		{"a guard whose rules cannot be saved", vip.State{Connected: true, Version: "0.7.0+1"},
+			[]string{"the guard of this node still runs 0.7.0: a firewall saved with `nft list ruleset` has its rules, and does not load at the next boot"}},
 		{"an older guard", vip.State{Connected: true, Unknown: "colour"},
 			[]string{`the guard of this node is older than its agent and does not know "colour", which has no effect`}},
 		{"a guard that does not take it", vip.State{Connected: true, Problem: "the node has no name"}, []string{"the guard rejected new settings and keeps the previous ones: the node has no name"}},

@@ -15,6 +15,9 @@ const (
 	unprovenEvery = 15 * time.Second // of a port whose probes prove nothing
 	standbyEvery  = 8 * time.Second  // of an open port at a VIP that another node holds
 
+	// The cluster's port moves nothing, so it is probed seldom, except to confirm a failure.
+	clusterEvery, clusterRetry = 12 * time.Second, 4 * time.Second
+
 	// closedAfter is the number of failed rounds in a row. They outlast the 3 s in which a node
 	// comes to suspect that its whole network is gone.
 	closedAfter = 4
@@ -163,6 +166,11 @@ func (l *ledger) record(now time.Time, q request, answers []answer, clients func
 			e.probers, e.openOn = probers, openOn
 			e.fail(now, admitted, clients)
 		}
+		if e.cluster && e.failures > 0 && !e.closed() {
+			e.due = now.Add(clusterRetry)
+		} else if e.cluster {
+			e.due = now.Add(clusterEvery)
+		}
 		if p.Via.IsValid() && (passed || len(probers) == 0) {
 			e.rests = now.Add(standbyEvery)
 		}
@@ -252,6 +260,13 @@ func (l *ledger) facts() (facts fact.Set) {
 	index := map[string]int{} // A routed VIP shares its port with one on the link.
 	suspected := false
 	for _, e := range l.entries {
+		if e.cluster {
+			if e.closed() {
+				facts.Add(fact.ClusterPortClosed, "", "open the cluster's ports, "+e.port.String()+" among them, for the other nodes in this host's firewall",
+					"port %v accepts no new connections from %s, so the nodes cannot reconnect after a restart", e.port, strings.Join(e.probers, " and "))
+			}
+			continue
+		}
 		if !e.closed() {
 			suspected = suspected || e.failures > 0 || e.due.IsZero() && !l.gentle
 			continue

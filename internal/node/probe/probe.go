@@ -118,6 +118,9 @@ func (p *Prober) rounds(ctx context.Context) {
 		if view.Config != conf || began.Sub(listed) >= addressesEvery {
 			conf, listed = view.Config, began
 			targets := targetsOf(conf, p.Addresses(), p.Node.Advertise)
+			if p.Node.Advertise.IsGlobalUnicast() {
+				targets = append(targets, clusterTarget(p.Node))
+			}
 			p.locked(func(l *ledger) { l.follow(targets) })
 		}
 		peers := vipstate.OtherBalancers(view, p.Node.Name)

@@ -16,6 +16,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/skeinlb/skein/config"
+	"github.com/skeinlb/skein/internal/fact"
 	"github.com/skeinlb/skein/internal/node/vipstate"
 	"github.com/skeinlb/skein/internal/testkit/need"
 )
@@ -320,6 +321,28 @@ func TestAPeerThatReachesNoServerClosesNoPort(t *testing.T) {
 		l.discount(time.Now(), func(node string) bool { return node == "sick" })
 		if e.closed() != want {
 			t.Errorf("probed by %s: closed is %v", probers, e.closed())
+		}
+	}
+}
+
+func TestAClosedClusterPortIsAnAlarmThatMovesNothing(t *testing.T) {
+	var l ledger
+	l.follow([]*target{clusterTarget(&config.Node{Port: 7940, Advertise: netip.MustParseAddr("192.0.2.1")})})
+	now := time.Unix(1, 0)
+	for _, phase := range []struct {
+		open                    bool
+		seconds, probes, alarms int
+	}{{true, 60, 5, 0}, {false, 10, 3, 0}, {false, 30, 3, 1}, {true, 12, 1, 0}} {
+		probes := 0
+		for range phase.seconds {
+			q := l.request(now, nil, nil)
+			probes += len(q.Probes)
+			l.record(now, q, []answer{{node: "lb2", Results: []result{{Passed: phase.open}}}}, nil)
+			now = now.Add(time.Second)
+		}
+		facts := l.facts()
+		if probes != phase.probes || len(facts) != phase.alarms || len(facts.Without(fact.ClusterPortClosed)) > 0 {
+			t.Errorf("%+v: %d probes, %+v", phase, probes, facts)
 		}
 	}
 }

@@ -35,6 +35,14 @@ type target struct {
 	// own address.
 	virtual bool
 	sibling port
+
+	cluster bool // The other nodes connect to it, and no client does.
+}
+
+// clusterTarget returns the TCP port of the cluster. A stateful firewall that closes it lets the
+// established connections live, so nothing else would fail before the next restart.
+func clusterTarget(n *config.Node) *target {
+	return &target{port: port{Number: n.Port}, at: n.Advertise, cluster: true}
 }
 
 // maxVirtual bounds the targets at VIPs, so that they leave room in each round.
