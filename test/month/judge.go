@@ -15,14 +15,15 @@ type harm struct {
 	from, to time.Time // to is zero while it lasts.
 
 	failsUntil time.Time // Requests that are under way between from and this time may fail.
-	onlyPosts  bool
-	isOutage   bool // Only such a harm justifies a message about an outage.
+	onlyKind   string    // of the requests that may fail; "": all
+	permanent  bool      // It is never repaired, and the verdicts leave it out.
+	isOutage   bool      // Only such a harm justifies a message about an outage.
 }
 
 func (h *harm) lastsAt(t time.Time) bool { return t.After(h.from) && (h.to.IsZero() || t.Before(h.to)) }
 
 func (h *harm) excuses(f failure) bool {
-	return f.ended.After(h.from) && f.began.Before(h.failsUntil) && (!h.onlyPosts || f.kind == post)
+	return f.ended.After(h.from) && f.began.Before(h.failsUntil) && (h.onlyKind == "" || f.kind == h.onlyKind)
 }
 
 // reports returns the messages that have told of h while it lasted.
@@ -40,7 +41,7 @@ func (h *harm) reports(all []message) (found []message) {
 func judge(r *record, harms []*harm) (faults []string) {
 	faults = append(judgeClients(r, harms), judgeMessages(r, harms)...)
 	for _, v := range r.verdicts {
-		if harmed := slices.ContainsFunc(harms, func(h *harm) bool { return h.lastsAt(v.at) }); harmed == v.ok {
+		if harmed := slices.ContainsFunc(harms, func(h *harm) bool { return !h.permanent && h.lastsAt(v.at) }); harmed == v.ok {
 			faults = append(faults, fmt.Sprintf("%s: wrong exit code of status on %s (OK: %v)", v.step, v.host, v.ok))
 		}
 	}
@@ -75,11 +76,14 @@ func judgeMessages(r *record, harms []*harm) (faults []string) {
 		if len(reports) == 0 {
 			faults = append(faults, h.name+" was not reported")
 		}
+		if h.permanent && len(reports) > 1 {
+			faults = append(faults, h.name+" was reported again")
+		}
 		for _, m := range reports {
 			explained[m.incident] = explained[m.incident] || h.isOutage
-			if end := r.endOf(m); end == nil {
+			if end := r.endOf(m); end == nil && !h.permanent {
 				faults = append(faults, h.name+" was never resolved")
-			} else if h.lastsAt(end.at) {
+			} else if end != nil && h.lastsAt(end.at) {
 				faults = append(faults, h.name+" was resolved while it lasted")
 			}
 		}

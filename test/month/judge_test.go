@@ -28,7 +28,7 @@ func TestTheJudgeFindsEachKindOfFault(t *testing.T) {
 			verdicts: []verdict{{at: at(50), host: "lb1"}},
 		}
 		spoil(r)
-		faults := judge(r, []*harm{{words: "web3", from: at(10), to: at(100), failsUntil: at(15), onlyPosts: true}})
+		faults := judge(r, []*harm{{words: "web3", from: at(10), to: at(100), failsUntil: at(15), onlyKind: post}})
 		if len(faults) != min(len(want), 1) || !strings.Contains(strings.Join(faults, ""), want) {
 			t.Errorf("got %q, want %q", faults, want)
 		}

@@ -23,6 +23,7 @@ type month struct {
 	rand    *rand.Rand
 	hosts   [2]*host
 	web     [3]*webServer
+	sides   sideSites
 	ca      *authority
 	seen    *observations
 	harms   []*harm
@@ -87,16 +88,18 @@ func (m *month) plan() (first, second []step) {
 		step{"a reboot of the active host", m.rebootActive}, step{"a reboot of the standby", m.rebootStandby})
 	first = append([]step{{"an upgrade", m.upgrade}}, rest[:2]...)
 	// This comes before the dead host, whose message would cover a lesser fault of the same host.
-	first = slices.Insert(first, 1, step{"a lost DHCP lease", m.loseLease})
+	first = slices.Insert(first, 1, step{"a broken page", m.breakBlog}, step{"a second failing site", m.breakWiki},
+		step{"a lost DHCP lease", m.loseLease})
 	first = append(append(first, step{"a dead server", m.killServer}), rest[2:]...)
 	return first, append(shuffled(), shuffled()...)
 }
 
 func (m *month) play() error {
-	if err := inTurn(m.startWorld, m.install, m.settle); err != nil {
+	if err := inTurn(m.startWorld, m.sides.start, m.install, m.settle); err != nil {
 		return err
 	}
 	m.startClients()
+	m.startSideClients()
 	time.Sleep(15 * time.Second)
 	first, second := m.plan()
 	for i, s := range append(first, second...) {

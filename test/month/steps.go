@@ -210,7 +210,7 @@ func (m *month) loseLease() error {
 // killServer cuts the power of a web server. It stays dead during the following steps.
 func (m *month) killServer() error {
 	m.deadServer = m.begin("a dead server", m.web[2].address+" is down")
-	m.deadServer.failsUntil, m.deadServer.onlyPosts = time.Now().Add(5*time.Second), true
+	m.deadServer.failsUntil, m.deadServer.onlyKind = time.Now().Add(5*time.Second), post
 	return inTurn(action(m.ctx, "ip", "address", "del", address(firstServer+2)+"/32", "dev", "br0"), sleep(20*time.Second))
 }
 
@@ -229,7 +229,7 @@ func (m *month) repairServer() error {
 func (m *month) allResolved() error {
 	r := m.seen.snapshot()
 	for _, msg := range r.messages {
-		if r.endOf(msg) == nil || time.Since(msg.at) < 3*scanTime {
+		if r.endOf(msg) == nil && !strings.Contains(msg.text, blogName) || time.Since(msg.at) < 3*scanTime {
 			return fmt.Errorf("this is still open: %s", msg.text)
 		}
 	}
