@@ -312,6 +312,10 @@ func (j *Judge) decideEach(now time.Time, due []scope) {
 		for g := range unfamiliar {
 			without := g.leftOut(usual.regulars.count())
 			e := j.suspicions[s].evidence(g, now.Add(-windowAge), without)
+			// A server that is passed over gets so few requests that one client may send them all.
+			if failing && s.by == ByServer && e.served == 0 && usual.last.After(e.first) {
+				e = j.suspicions[s].evidence(g, now.Add(-windowAge), 0)
+			}
 			fails := e.convicts(s, g, failing)
 			if !fails && g <= unproven && s.by == Total && j.memory.sites[s] != nil {
 				e = j.suspicions[s].evidence(g, usual.last, min(without, 1))

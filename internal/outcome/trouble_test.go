@@ -18,3 +18,24 @@ func TestThePercentOfAnIncidentFollowsItsLatestAttempts(t *testing.T) {
 		}
 	}
 }
+
+// The server fails several clients, and from the 40th second on only one client gets to it.
+func TestTheIncidentOfAServerThatIsPassedOverGoesOn(t *testing.T) {
+	j := NewJudge()
+	for second := range 120 {
+		var cells []Cell
+		for n := range 10 {
+			place := Place{Frontend: "web", Site: "shop", Backend: "b", Server: "b/good", Status: 200}
+			if second >= 20 && n == min(second, 40)%10 {
+				bad := place
+				bad.Server, bad.Status = "b/bad", 500
+				cells = append(cells, One(bad, Status5xx, Attempt{Client: client(n), Path: "/", Weight: 1}))
+			}
+			cells = append(cells, One(place, None, Attempt{Client: client(n), Path: "/", Weight: 10}))
+		}
+		j.Step(start.Add(time.Duration(second)*time.Second), cells)
+		if second >= 40 && len(j.Findings()) != 1 {
+			t.Fatalf("no incident after %d s", second)
+		}
+	}
+}
