@@ -289,7 +289,7 @@ func TestAProblemIsNotCutBeforeItsCause(t *testing.T) {
 func TestTheSitesShowTheirHealthAndShareAServersProblem(t *testing.T) {
 	const server = "198.51.100.177:8080"
 	text := edge
-	for _, name := range []string{"checkout.shop.example.com", "http://wiki.example.com"} {
+	for _, name := range []string{"checkout.shop.example.com", "http://wiki.example.com", "http://blog.example.com"} {
 		text += fmt.Sprintf("\nsite %q {\nvip = \"mail\"\nservers = [%q, \"198.51.100.178:8080\"]\n}", name, server)
 	}
 	s := newScene(t, text+"\nacme { contact = \"ops@example.com\" }\n")
@@ -313,7 +313,8 @@ func TestTheSitesShowTheirHealthAndShareAServersProblem(t *testing.T) {
 	b.read("not issued yet")
 	b.forAll("the health of sites")
 	b.visit("#/problems", "Problems")
-	b.see("one problem", `document.getElementById("view").textContent.split("`+server+` is down").length === 2`)
+	b.read("blog.example.com, wiki.example.com: still served")
+	b.see("one more entry, for the site without a certificate", `document.getElementById("view").textContent.split("`+server+` is down").length === 3`)
 	b.visit("#/servers", "Servers")
 	b.forAll("the servers of sites")
 }

@@ -129,17 +129,17 @@ func TestARelayWithItsOwnCertificateNeedsTheSetting(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer l.Close()
-	go func() {
+	go func() { // The client reports what goes wrong.
 		for conn, err := l.Accept(); err == nil; conn, err = l.Accept() {
 			c := textproto.NewConn(conn)
 			for _, reply := range []string{"220 relay", "250-relay\r\n250 STARTTLS"} {
-				c.PrintfLine("%s", reply)
-				c.ReadLine()
+				_ = c.PrintfLine("%s", reply)
+				_, _ = c.ReadLine()
 			}
-			c.PrintfLine("220 go on")
+			_ = c.PrintfLine("220 go on")
 			c = textproto.NewConn(tls.Server(conn, selfSigned.TLS))
-			c.ReadLine()
-			c.PrintfLine("250 relay")
+			_, _ = c.ReadLine()
+			_ = c.PrintfLine("250 relay")
 			c.Close()
 		}
 	}()

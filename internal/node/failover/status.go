@@ -141,7 +141,7 @@ func (f *Controller) linkAlarms(guard vip.State) fact.Set {
 		as.Add(fact.GuardIgnoresSetting, "", restart, "the guard of this node is older than its agent and does not know %q, which has no effect", guard.Unknown)
 	}
 	if strings.HasPrefix(guard.Version, "0.7.") {
-		as.Add(fact.GuardOutdated, "", "restart it: "+restart+". Then save the firewall again, if you save it that way",
+		as.Add(fact.GuardOutdated, "", "restart it: "+restart+". Then save the ruleset again, if you have saved it",
 			"the guard of this node still runs 0.7.0: a firewall saved with `nft list ruleset` has its rules, and does not load at the next boot")
 	} else if r := guard.Reads; r != (vip.Formats{}) && r.Newest < vip.OwnFormats().Newest {
 		as.Add(fact.GuardOutdated, "", "restart it before the next upgrade: "+restart,
