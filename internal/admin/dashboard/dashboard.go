@@ -149,7 +149,7 @@ func (d *Dashboard) View(st *document.Status, v *state.View, role state.UserRole
 	switch one := q.name != ""; {
 	case q.view == "overview":
 		showTraffic(object{})
-		doc.Problems, doc.Counts = pageOf(problems, 1, preview+1), c.counts()
+		doc.Problems, doc.Counts = pageOf(problems, 1, preview), c.counts()
 		doc.Sites = pageOf(c.siteRows(), 1, preview+1)
 		doc.Frontends = pageOf(c.frontendRows(query{order: "requests"}), 1, preview)
 		doc.Nodes, doc.VIPs = c.nodeCards("", false), c.vipsByHolder(preview)
