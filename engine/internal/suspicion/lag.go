@@ -14,6 +14,10 @@ const (
 	lagAfter   = 5
 	trialEvery = int64(time.Second)
 
+	// A late response is better than an error. So for this long after an error, a server takes no
+	// requests from one that is merely slow.
+	spareFor = int64(time.Minute)
+
 	// At most one request in countEvery is counted, which bounds the writes of busy loops.
 	countEvery = int64(time.Millisecond)
 
@@ -38,6 +42,9 @@ type Lag struct {
 	// goodAt is a ring with the times of the last good responses. The oldest is at goods % lagAfter.
 	goodAt [lagAfter]atomic.Int64
 	goods  atomic.Uint64
+
+	merelySlow  atomic.Bool // The last response was late, but no error.
+	sparedUntil atomic.Int64
 }
 
 // Sent notes a request, and reports whether it is counted.
@@ -56,6 +63,14 @@ func (l *Lag) Sent(now int64) (counted bool) {
 
 // Responded notes the response to a request, for which Sent has returned counted.
 func (l *Lag) Responded(status int, now, took int64, counted bool) {
+	const tooManyRequests = 429
+	failed := status >= 500 || status == tooManyRequests
+	if slow := !failed && took >= goodWithin; slow != l.merelySlow.Load() {
+		l.merelySlow.Store(slow)
+	}
+	if failed && counted {
+		l.sparedUntil.Store(now + spareFor)
+	}
 	switch {
 	case status < 400 && took < goodWithin:
 		if l.owed.Load() != 0 {
@@ -85,6 +100,9 @@ func (l *Lag) MayLag(now int64) bool {
 // without a good response raises the threshold by one, and a server with mostly such requests is
 // no better choice. That also ends the extra load on a server that cannot carry it.
 func (l *Lag) Behind(other *Lag) bool {
+	if l.merelySlow.Load() && other.lastCounted.Load() < other.sparedUntil.Load() {
+		return false
+	}
 	missing := max(other.missing.Load()/oneRequest, 0)
 	overtaken := other.goodAt[other.goods.Load()%lagAfter].Load() > l.owedSince.Load()
 	return overtaken && missing < window/2 && l.owed.Load() >= lagAfter+missing

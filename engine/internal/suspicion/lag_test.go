@@ -77,3 +77,29 @@ func TestWhichServerIsPassedOver(t *testing.T) {
 		}
 	}
 }
+
+func TestASlowServerKeepsItsShareWhileTheOtherRefuses(t *testing.T) {
+	for _, c := range []struct {
+		own, other int
+		behind     bool
+	}{{200, 200, true}, {200, 404, true}, {200, 429, false}, {200, 500, false}, {500, 429, true}} {
+		var slow, fast Lag
+		var now int64
+		serve := func(seconds, status int) {
+			for range seconds {
+				now += goodWithin
+				slow.Responded(c.own, now, goodWithin, slow.Sent(now))
+				fast.Responded(status, now, 0, fast.Sent(now))
+			}
+		}
+		serve(1, c.other)
+		serve(59, 200)
+		if got := slow.Behind(&fast); got != c.behind {
+			t.Errorf("%+v: got %v", c, got)
+		}
+		serve(1, 200)
+		if !slow.Behind(&fast) {
+			t.Errorf("%+v: it is not passed over after a minute", c)
+		}
+	}
+}
