@@ -38,7 +38,7 @@ func TestOnlyRealDifferencesAreReported(t *testing.T) {
 		{listen + "mode http\nhttp-response set-header A b if { status x }", "status", draft.Decide, true},
 		{listen + "mode http\nhttp-response set-header A %B if { status 200 }", "status", draft.Decide, true},
 		{listen + "mode http\nhttp-response set-status 200 reason if { status 404 }", "status", draft.Decide, true},
-		{listen + "log stdout local0\noption dontlog-normal\nlisten m\nbind :81\nlog stdout local0\nserver a 192.0.2.1:80", "dontlog", draft.Changed, true},
+		{listen + "log stdout local0\noption dontlog-normal\nlisten m\nbind :81\nlog stdout local0\nserver a 192.0.2.1:80", "dontlog", draft.Changed, false},
 		{vrrp + "no_accept\n}", "no_accept", draft.Decide, true},
 		{vrrp + "}\nglobal_defs {\nenable_traps\n}", "enable_traps", draft.Changed, true},
 		{vrrp + "track_script {\nc\n}\n}\nvrrp_script c {\nscript \"killall -0 haproxy\"\n}", "vrrp_script", draft.Decide, true},

@@ -22,6 +22,8 @@ type Block struct {
 	Disabled int    // It is the weight of a server that has 0 because it is disabled.
 	mapped   *Map
 
+	Only []string // A log is only for the frontends with these names in HAProxy; nil: for all.
+
 	lists  []string // A list also has the networks of these.
 	closed bool     // repair has made it respond with 503.
 

@@ -85,6 +85,28 @@ func (l *LogLine) Differences() string {
 	return strings.Join(all, "; ")
 }
 
+// forItsFrontends returns a log with the condition for Only. One frontend of the original may have
+// become several.
+func forItsFrontends(log *Block, all []*Block) *Block {
+	if log.Only == nil {
+		return log
+	}
+	var names []string
+	for _, b := range all {
+		if b.Kind == "frontend" && slices.Contains(log.Only, b.Original) {
+			names = append(names, b.Name)
+		}
+	}
+	when := Equal("frontend", names...).String()
+	if log.Has("when") {
+		when += " && (" + log.value("when") + ")"
+	}
+	log = log.clone()
+	log.remove("when")
+	log.Set("when", when)
+	return log
+}
+
 // maxUnloggedTests keeps a condition well below the language's limit.
 const maxUnloggedTests = 100
 

@@ -51,6 +51,9 @@ func (d *Draft) blocks() []*Block {
 	if b := d.adapter(parts, backends); b != nil {
 		parts = append(parts, b)
 	}
+	for i, log := range d.Logs {
+		parts[i] = forItsFrontends(log, parts)
+	}
 	return nameIncludedLists(parts)
 }
 

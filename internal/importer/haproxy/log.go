@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/skeinlb/skein/internal/base/limits"
 	"github.com/skeinlb/skein/internal/importer/draft"
 )
 
@@ -32,12 +33,49 @@ func (r *reader) logging() {
 		return
 	}
 	r.noteLogWords(from, to)
+	groups := r.logGroups()
+	for i, group := range groups {
+		b := r.logBlock(from, to, group)
+		if i > 0 {
+			b.Name, b.Above = draft.Name(group[0].name), nil
+		}
+		for _, t := range group {
+			if len(groups) > 1 {
+				b.Only = append(b.Only, t.name)
+			}
+		}
+		r.draft.Logs = append(r.draft.Logs, b)
+	}
+	for _, f := range r.silent {
+		f.Rest.Set("log", "false")
+	}
+}
+
+const onlyErrors = "dontlog-normal"
+
+// logGroups returns the frontends that log alike. Beyond the limit of logs, the last group is mixed.
+func (r *reader) logGroups() (groups [][]*site) {
+	style := func(t *site) string { return fmt.Sprint(formatOf(t.logFormat), t.options[onlyErrors].no > 0) }
+	for _, t := range r.logged {
+		i := slices.IndexFunc(groups, func(g []*site) bool { return style(g[0]) == style(t) })
+		if i < 0 {
+			if len(groups) < limits.Logs {
+				groups = append(groups, nil)
+			}
+			i = len(groups) - 1
+		}
+		groups[i] = append(groups[i], t)
+	}
+	return groups
+}
+
+func (r *reader) logBlock(from line, to string, group []*site) *draft.Block {
 	b := &draft.Block{Place: place(from), Kind: "log", Above: from.above}
 	b.Set("to", draft.Quote(to))
-	if !r.ownLogFormat(b) {
-		r.builtInLogFormat(b)
+	if !r.ownLogFormat(b, group) {
+		r.builtInLogFormat(b, group)
 	}
-	r.logOnlyErrors(b)
+	r.logOnlyErrors(b, group)
 	if strings.HasPrefix(to, "syslog") {
 		facility, _ := facilityOf(from)
 		if facility != "" && facility != "local0" {
@@ -48,10 +86,7 @@ func (r *reader) logging() {
 			b.Set("syslog_header", draft.Quote(header))
 		}
 	}
-	r.draft.Logs = append(r.draft.Logs, b)
-	for _, f := range r.silent {
-		f.Rest.Set("log", "false")
-	}
+	return b
 }
 
 // syslogHeaders are the values of `format` in a `log` line that skein has too.
@@ -67,16 +102,15 @@ func (r *reader) syslogHeader(l line) string {
 	return "local"
 }
 
-// logOnlyErrors converts `option dontlog-normal` if all frontends have it.
-func (r *reader) logOnlyErrors(b *draft.Block) {
-	const option = "dontlog-normal"
-	if !slices.ContainsFunc(r.logged, func(t *site) bool { return t.options[option].no == 0 }) {
+// logOnlyErrors converts `option dontlog-normal` if all frontends of a log have it.
+func (r *reader) logOnlyErrors(b *draft.Block, group []*site) {
+	if !slices.ContainsFunc(group, func(t *site) bool { return t.options[onlyErrors].no == 0 }) {
 		b.Set("when", `status >= 500 || cause != "none" || retries > 0 || status >= 400 && server.name == ""`)
 		return
 	}
-	for _, t := range r.logged {
-		if l := t.options[option]; l.no > 0 {
-			r.note(l, draft.Changed, "other frontends do not have it, so the access log has all requests", "write `when` in the `log` block, with `frontend` and `status`")
+	for _, t := range group {
+		if l := t.options[onlyErrors]; l.no > 0 {
+			r.note(l, draft.Changed, "there are too many kinds of logs, so the access log has all requests", "write `when` in the `log` block, with `frontend` and `status`")
 		}
 	}
 }

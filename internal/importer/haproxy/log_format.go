@@ -84,10 +84,10 @@ func formatOf(l line) string { return strings.Join(l.from(1), " ") }
 // format "haproxy" has the counts of connections.
 var needsBuiltIn = draft.Pattern(`^$|%ac/%fc/%bc/%sc|HAPROXY_\w+_LOG_FMT|\+json|\+cbor`)
 
-// ownLogFormat sets the format if all frontends share one of their own, and reports that.
-func (r *reader) ownLogFormat(b *draft.Block) bool {
-	l := r.logged[0].logFormat
-	if needsBuiltIn().MatchString(l.raw) || slices.ContainsFunc(r.logged, func(t *site) bool { return formatOf(t.logFormat) != formatOf(l) }) {
+// ownLogFormat sets the format if the frontends of a log share one of their own, and reports that.
+func (r *reader) ownLogFormat(b *draft.Block, group []*site) bool {
+	l := group[0].logFormat
+	if needsBuiltIn().MatchString(l.raw) || slices.ContainsFunc(group, func(t *site) bool { return formatOf(t.logFormat) != formatOf(l) }) {
 		return false
 	}
 	var out draft.LogLine
@@ -132,7 +132,7 @@ func (r *reader) addLogFields(fields *draft.LogFields, l line) {
 }
 
 // builtInLogFormat sets the format of `option httplog`, with what the frontends add to it.
-func (r *reader) builtInLogFormat(b *draft.Block) {
+func (r *reader) builtInLogFormat(b *draft.Block, group []*site) {
 	if r.commonLog.no > 0 {
 		r.note(r.commonLog, draft.Changed, "lines have the combined format, with Referer and User-Agent, and without haproxy's further columns", "")
 		b.Set("format", `"combined"`)
@@ -145,7 +145,7 @@ func (r *reader) builtInLogFormat(b *draft.Block) {
 		}
 	}
 	var fields draft.LogFields
-	for _, t := range r.logged {
+	for _, t := range group {
 		if t.logFormat.no > 0 {
 			r.addLogFields(&fields, t.logFormat)
 		}
