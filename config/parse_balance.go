@@ -72,7 +72,7 @@ func (p *parser) hashKey(e hclsyntax.Expression) HashKey {
 		return HashKey{Source: "map", Name: name}
 	}
 	if slices.ContainsFunc(templateParts(e), func(x hclsyntax.Expression) bool { return !p.isConstantPart(x) }) {
-		p.errorf(e.Range(), `make the text the default of a map "NAME" with values or patterns, and write key = map("NAME")`, "a text cannot be the key of a hash")
+		p.errorf(e.Range(), `write key = map("NAME"), and a map "NAME" with key = path and patterns = { "^/" = "TEXT" }`, "a text cannot be the key of a hash")
 		return HashKey{}
 	}
 	if v, isString, _ := p.literal(e); slices.Contains([]string{"client", "host", "path", "uri"}, tidy(v)) {
@@ -212,7 +212,7 @@ func short(v float64) string { return fmt.Sprintf("%g", v) }
 
 func retryHint(reason string) string {
 	if strings.HasPrefix(strings.TrimPrefix(reason, "http_"), "4") {
-		return "a 4xx is not retried on another server; a page with that status, servers = true and a backend sends the request to that backend"
+		return "a 4xx is not retried on another server; a page with that status, servers = true, keep_status = false and a backend sends the request to that backend"
 	}
 	return didYouMean(reason, RetryReasons, "one of")
 }
