@@ -121,11 +121,18 @@ func (w *world) rest() string {
 // person would.
 var question = regexp.MustCompile(`^(skein (status|plan|events|vip (list|explain)|node list|backend list|server (list|drain|enable|disable|weight)|show)|curl) `)
 
+// forTheDemo adapts the commands of guides to the demo, whose VIP has another address and `prefer`.
+var forTheDemo = strings.NewReplacer(
+	"curl -s http://198.51.100.10/", "curl -s http://198.18.0.100/",
+	"skein node remove lb3 --yes", `skein node remove lb3 --yes && skein show | sed 's/, "lb3"//' | skein apply - --yes >/dev/null`,
+)
+
 // step runs a step of a page.
 func (w *world) step(s *step) error {
 	want := masked(s.want, false)
 	command, again := s.command, question.MatchString(s.command+" ") && !strings.Contains(s.command, ">")
 	asks := again
+	command = forTheDemo.Replace(command)
 	look := func() (string, error) { return w.run(command, stepTime) }
 	if job, ok := strings.CutSuffix(s.command, " &"); ok {
 		// What it prints later is its own; wait until it has printed what is shown.
