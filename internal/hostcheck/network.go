@@ -38,7 +38,7 @@ func missingInterfaces(file string, text []byte, n *config.Node) (found config.D
 		if host.LacksInterface(name) {
 			d := WarningAt(file, text, strconv.Quote(name))
 			d.Summary = fmt.Sprintf("this host has no interface %q", name)
-			d.Hint = "correct the name; `ip link` lists the interfaces"
+			d.Hint = "correct the name, or a reload will refuse this change; `ip link` lists the interfaces"
 			found = append(found, d)
 		}
 	}
