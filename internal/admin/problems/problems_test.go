@@ -2,6 +2,7 @@ package problems
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -112,6 +113,13 @@ func TestLists(t *testing.T) {
 			s.fail(fact.Outage, "blog.test", feed)
 		}},
 		{"The VIP has no active node", func(s *scene) { s.raise(fact.AddressNotHeld, fact.Outage, "", "public") }},
+		{"Only the standby misses a server, and a disabled one is off", func(s *scene) {
+			i := slices.IndexFunc(s.Backends, func(b document.BackendStatus) bool { return b.Name == "shop.test" })
+			servers := s.Backends[i].Servers
+			servers[0].State, servers[0].Seen = document.ServerPartly, []document.Seen{{Node: "lb1", Up: true}, {Node: "lb2"}}
+			servers[1].State, servers[1].Seen = document.ServerDisabled, []document.Seen{{Node: "lb1"}}
+			s.Backends[i].Usable = 0
+		}},
 		{"Just after a reload", afterReload(5 * time.Second)},
 		{"Long after a reload", afterReload(time.Minute)},
 		{"Before a reload", afterReload(-5 * time.Second)},
