@@ -9,8 +9,9 @@ import (
 	"sync"
 )
 
-// rowsAtOnce is how many rows share the machine, unless one needs it alone.
-const rowsAtOnce = 3
+// rowsAtOnce is how many rows share the machine, unless one needs it alone. Three would saturate
+// two cores, and delay the requests of all balancers.
+const rowsAtOnce = 2
 
 // playDays plays the rows behind this build, the previous release and the peers, in that order of
 // all. It writes the table, and returns an error with the findings of the judge.
