@@ -72,6 +72,15 @@ func permanent(err error) bool {
 	return errors.As(err, &reply) && reply.Code/100 == 5
 }
 
+// withLoginAdvice adds the next step to the reply of a server that demands a login (RFC 4954, 6).
+func withLoginAdvice(err error) error {
+	const loginRequired = 530
+	if reply, is := errors.AsType[*textproto.Error](err); is && reply.Code == loginRequired {
+		return fmt.Errorf("%w; skein does not log in, so relay through a local mail server", err)
+	}
+	return err
+}
+
 // The waits for replies are those of RFC 5321, 4.5.3.2. A server may scan a mail before it confirms
 // it, and a sender that gives up then makes a copy with each attempt.
 const (
@@ -119,7 +128,7 @@ func (d *delivery) attempt(ctx context.Context, server Relay, from string, to []
 // transact sends the mail to the recipients who still lack it.
 func (d *delivery) transact(c *smtp.Client, conn *timedConn, from string, to []string, text string) error {
 	if err := c.Mail(from); err != nil {
-		return err
+		return withLoginAdvice(err)
 	}
 	var accepted []string
 	var deferred error
@@ -127,7 +136,7 @@ func (d *delivery) transact(c *smtp.Client, conn *timedConn, from string, to []s
 		if d.settled[a] {
 			continue
 		}
-		switch err := c.Rcpt(a); {
+		switch err := withLoginAdvice(c.Rcpt(a)); {
 		case err == nil:
 			accepted = append(accepted, a)
 		case permanent(err):
@@ -223,11 +232,23 @@ func qualified(address, hostName string) string {
 // subjectMost is how much of a text stands in the subject, in characters.
 const subjectMost = 120
 
+// subjectOf returns a text as one line. A long one ends after a whole word, and shows that it is cut.
+func subjectOf(text string) string {
+	line := []rune(strings.Join(strings.Fields(text), " "))
+	if len(line) <= subjectMost {
+		return string(line)
+	}
+	subject := string(line[:subjectMost])
+	if end := strings.LastIndexByte(subject, ' '); end > 0 {
+		subject = subject[:end]
+	}
+	return subject + " ..."
+}
+
 // letter returns a mail of short lines in ASCII, with the fields that RFC 5322 and large providers
 // require. The text cannot add lines to its head.
 func (d *delivery) letter(from string, to []string, text string) []byte {
-	subject := []rune(strings.Join(strings.Fields(text), " "))
-	encoded := mime.QEncoding.Encode("utf-8", "skein: "+string(subject[:min(len(subject), subjectMost)]))
+	encoded := mime.QEncoding.Encode("utf-8", "skein: "+subjectOf(text))
 	_, domain, _ := strings.Cut(from, "@")
 	var b bytes.Buffer
 	for _, field := range []string{

@@ -158,3 +158,20 @@ func TestARelayWithItsOwnCertificateNeedsTheSetting(t *testing.T) {
 		}
 	}
 }
+
+func TestALongSubjectEndsAfterAWord(t *testing.T) {
+	fits := strings.Repeat("ä", subjectMost)
+	for text, want := range map[string]string{fits: fits, fits + "b": fits + " ...", "is down: " + fits: "is down: ..."} {
+		if got := subjectOf(text); got != want {
+			t.Errorf("got %q, want %q", got, want)
+		}
+	}
+}
+
+func TestADemandForALoginHasANextStep(t *testing.T) {
+	for code, want := range map[int]bool{530: true, 550: false} {
+		if err := withLoginAdvice(&textproto.Error{Code: code}); !permanent(err) || strings.Contains(err.Error(), "relay") != want {
+			t.Errorf("%d: got %v", code, err)
+		}
+	}
+}
