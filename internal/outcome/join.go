@@ -3,6 +3,7 @@ package outcome
 import (
 	"net"
 	"slices"
+	"strings"
 	"time"
 )
 
@@ -18,6 +19,9 @@ type Root string
 
 // TLSRoot stands for the certificates and the settings of TLS.
 const TLSRoot Root = "tls"
+
+// IsServer reports whether r stands for one server. Importers can reach it through exported types.
+func (r Root) IsServer() bool { return strings.HasPrefix(string(r), "server ") }
 
 // ServerRoots returns those of a server. One that cannot be reached may have died with its host.
 func ServerRoots(address string, unreachable bool) []Root {
