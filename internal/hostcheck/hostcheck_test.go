@@ -45,7 +45,7 @@ func (h fakeHost) Node(context.Context) (*document.NodeReport, error) {
 }
 
 func (h fakeHost) Config(context.Context) (*document.ConfigDocument, error) {
-	return &document.ConfigDocument{Text: site}, nil
+	return &document.ConfigDocument{Text: cmp.Or(h.conf, site)}, nil
 }
 
 func (h fakeHost) Plan(context.Context, document.PlanRequest) (*document.Plan, error) {
@@ -115,4 +115,12 @@ func TestAnEmptyConfigurationIsAnErrorAtItsPath(t *testing.T) {
 func TestAReloadWarnsOnlyOfPathsThatAreNeeded(t *testing.T) {
 	c, r := fakeHost{obstacles: []parent.Obstacle{{Path: "/log", Err: fs.ErrNotExist}, {Path: "/socket", Err: fs.ErrNotExist, MayAppear: true}}}.check(t)
 	wantFinding(t, c.AfterReload(t.Context(), r.Node), "warning: skein.service cannot use /log")
+}
+
+func TestHarmIsAnErrorOnlyInAStrictCluster(t *testing.T) {
+	harmful := &document.Plan{Effect: &document.Effect{Groups: []document.EffectGroup{{Kind: document.EffectRefused}}}}
+	for more, want := range map[string]string{"": "", "changes { strict = true }\n": "error: a reload would be refused"} {
+		_, r := fakeHost{conf: site + more, plan: harmful}.check(t)
+		wantFinding(t, r.Found, want)
+	}
 }

@@ -17,6 +17,9 @@ func TestThePageShowsFiguresAndKeepsTextAsText(t *testing.T) {
 		},
 		{rowKey: rowKey{"shop", "BACKEND", backendRow}, status: up, counts: map[string]int64{"bck": 1, "lastchg": 3660, "downtime": 59}},
 	})
+	if !strings.Contains(b.String(), "<h2>shop</h2>") {
+		t.Error("the table of shop has no heading")
+	}
 	if strings.Contains(b.String(), "<img") || strings.Count(b.String(), "<table>") != 2 {
 		t.Errorf("want two tables and no picture:\n%s", &b)
 	}
