@@ -1,6 +1,9 @@
 package h1
 
-import "encoding/binary"
+import (
+	"encoding/binary"
+	"math/bits"
+)
 
 // Classes of bytes. One table, one load per byte.
 const (
@@ -51,17 +54,33 @@ func all(b []byte, is uint8) bool {
 	return true
 }
 
-// equalFold compares b to lower, which has b's length and no capitals, without regard to ASCII case.
-func equalFold(b []byte, lower string) bool {
-	if len(b) != len(lower) {
-		return false
+// equalFold compares b to lower, which has no capitals, without regard to ASCII case.
+func equalFold(b []byte, lower string) bool { return len(b) == len(lower) && lowersTo(b, lower) }
+
+// lowersTo is equalFold for equal lengths. It compares words, of which the last two may overlap.
+func lowersTo(b []byte, lower string) bool {
+	last := len(lower) - 8
+	if last < 0 {
+		for i, c := range b {
+			if lowerByte(c) != lower[i] {
+				return false
+			}
+		}
+		return true
 	}
-	for i := 0; i < len(lower); i++ {
-		if c := b[i]; c != lower[i] && (c|0x20 != lower[i] || c < 'A' || c > 'Z') {
-			return false
+	for i := 0; ; i = min(i+8, last) {
+		same := lowerWord(binary.LittleEndian.Uint64(b[i:i+8])) == binary.LittleEndian.Uint64([]byte(lower[i:i+8]))
+		if !same || i == last {
+			return same
 		}
 	}
-	return true
+}
+
+// lowerWord is lowerByte for each byte of x. Each sum sets a byte's high bit from its bound on.
+func lowerWord(x uint64) uint64 {
+	low := x &^ highs
+	capitals := (low + (0x80-'A')*ones) &^ (low + (0x80-'Z'-1)*ones) &^ x & highs
+	return x | capitals>>2
 }
 
 // equalFoldBytes compares two names without regard to ASCII case.
@@ -84,31 +103,37 @@ func lowerByte(c byte) byte {
 	return c
 }
 
-// controls reports whether b holds a control character other than HT, or DEL. Eight bytes a step: a byte below 0x20 or equal
-// to 0x7f sets its high bit in one of the two differences (false alarms only, which the slow path clears).
-func controls(b []byte) bool {
-	const (
-		ones  = 0x0101010101010101
-		highs = 0x8080808080808080
-	)
-	for len(b) >= 8 {
-		x := binary.LittleEndian.Uint64(b)
-		del := x ^ 0x7f*ones
-		if ((x-0x20*ones)&^x|(del-ones)&^del)&highs != 0 && controlsSlow(b[:8]) {
-			return true
-		}
-		b = b[8:]
-	}
-	return controlsSlow(b)
-}
+// These have the lowest and the highest bit of each byte of a word.
+const (
+	ones  = 0x0101010101010101
+	highs = 0x8080808080808080
+)
 
-func controlsSlow(b []byte) bool {
-	for _, c := range b {
-		if c < 0x20 && c != '\t' || c == 0x7f {
-			return true
+// controls reports whether b holds a control character other than HT, or DEL.
+func controls(b []byte) bool { return nextControl(b, 0) < len(b) }
+
+// nextControl returns the index of the first such character from i on, or len(b).
+func nextControl(b []byte, i int) int {
+	for i+8 <= len(b) {
+		// A byte below 0x20 or equal to 0x7f sets its high bit in one of the two differences. Its borrow
+		// may mark later bytes too, so only the first mark counts.
+		x := binary.LittleEndian.Uint64(b[i : i+8])
+		del := x ^ 0x7f*ones
+		marks := ((x-0x20*ones)&^x | (del-ones)&^del) & highs
+		if marks == 0 {
+			i += 8
+			continue
 		}
+		i += bits.TrailingZeros64(marks) / 8
+		if b[i] != '\t' {
+			return i
+		}
+		i++
 	}
-	return false
+	for i < len(b) && (b[i] >= 0x20 && b[i] != 0x7f || b[i] == '\t') {
+		i++
+	}
+	return i
 }
 
 // trim cuts optional white space (RFC 9110 5.6.3).

@@ -44,24 +44,13 @@ func (h *Head) parseFields(i int, lim Limits, q *Request) Error {
 				return h.incomplete(lim)
 			}
 		}
-		n := bytes.IndexByte(b[colon:], '\n')
-		if n < 0 {
-			return h.incomplete(lim)
+		// The first control character must be the line's end, so one pass finds it and checks the value.
+		cr := nextControl(b, colon)
+		lf := cr + 1
+		if lf >= len(b) || b[cr] != '\r' || b[lf] != '\n' || len(h.Fields) >= lim.Fields {
+			return h.badLine(b[colon:], lim)
 		}
-		lf := colon + n
-		if b[lf-1] != '\r' {
-			return BareLF
-		}
-		if len(h.Fields) >= lim.Fields {
-			return TooManyFields
-		}
-		value := b[colon+1 : lf-1]
-		if controls(value) {
-			if bytes.IndexByte(value, '\r') >= 0 {
-				return BareCR
-			}
-			return BadFieldValue
-		}
+		value := b[colon+1 : cr]
 		f := h.field() // filled in where it stays
 		f.Name, f.Value, f.Hop, f.Claim = b[i:j], trim(value), false, false
 		f.start, f.end = 0, 0
@@ -73,6 +62,21 @@ func (h *Head) parseFields(i int, lim Limits, q *Request) Error {
 		}
 		i = lf + 1
 	}
+}
+
+// badLine is the verdict on a field line that parseFields cannot take. rest begins with its colon.
+func (h *Head) badLine(rest []byte, lim Limits) Error {
+	switch lf := bytes.IndexByte(rest, '\n'); {
+	case lf < 0:
+		return h.incomplete(lim)
+	case rest[lf-1] != '\r':
+		return BareLF
+	case len(h.Fields) >= lim.Fields:
+		return TooManyFields
+	case bytes.IndexByte(rest[:lf-1], '\r') >= 0:
+		return BareCR
+	}
+	return BadFieldValue
 }
 
 // field returns a place at the end of Fields, with whatever was there before.

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"net/http"
 	"net/netip"
+	"slices"
 	"strings"
 	"testing"
 
@@ -197,7 +198,7 @@ func FuzzControls(f *testing.F) {
 	f.Add([]byte("0123456789abcdef\x7f"))
 	f.Add([]byte("\xff\x80\xa0\x9f\x20\t\x21\x7e\x1f"))
 	f.Fuzz(func(t *testing.T, b []byte) {
-		if controls(b) != controlsSlow(b) {
+		if controls(b) != slices.ContainsFunc(b, isControl) {
 			t.Errorf("controls(%q) = %v", b, controls(b))
 		}
 	})
