@@ -54,6 +54,24 @@ func all(b []byte, is uint8) bool {
 	return true
 }
 
+// tokenEnd returns the index of the first byte from i on that no token has, or len(b). It takes
+// eight bytes without a branch, because the processor seldom predicts the length of a name.
+func tokenEnd(b []byte, i int) int {
+	for i+8 <= len(b) {
+		w := b[i : i+8]
+		classes := uint64(class[w[0]]) | uint64(class[w[1]])<<8 | uint64(class[w[2]])<<16 | uint64(class[w[3]])<<24 |
+			uint64(class[w[4]])<<32 | uint64(class[w[5]])<<40 | uint64(class[w[6]])<<48 | uint64(class[w[7]])<<56
+		if others := isToken * ones &^ classes; others != 0 {
+			return i + bits.TrailingZeros64(others)/8
+		}
+		i += 8
+	}
+	for i < len(b) && class[b[i]]&isToken != 0 {
+		i++
+	}
+	return i
+}
+
 // equalFold compares b to lower, which has no capitals, without regard to ASCII case.
 func equalFold(b []byte, lower string) bool { return len(b) == len(lower) && lowersTo(b, lower) }
 

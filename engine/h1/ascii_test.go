@@ -40,3 +40,12 @@ func TestOnlyTheCaseOfLettersIsIgnored(t *testing.T) {
 		t.Error("capitals must match, and a prefix must not")
 	}
 }
+
+func TestATokenEndsAtEveryPlace(t *testing.T) {
+	eachChange("X-Amz_Content.Sha256~: abcdefgh", func(_ string, b []byte) {
+		want := slices.IndexFunc(append(b, 0), func(c byte) bool { return class[c]&isToken == 0 })
+		if got := tokenEnd(b, 0); got != want {
+			t.Fatalf("%q: %d, want %d", b, got, want)
+		}
+	})
+}

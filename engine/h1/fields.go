@@ -27,10 +27,7 @@ func (h *Head) parseFields(i int, lim Limits, q *Request) Error {
 			h.N = i + 2
 			return OK
 		}
-		j := i
-		for j < len(b) && class[b[j]]&isToken != 0 {
-			j++
-		}
+		j := tokenEnd(b, i)
 		if j >= len(b) {
 			return h.incomplete(lim)
 		}
