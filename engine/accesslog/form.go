@@ -3,7 +3,6 @@ package accesslog
 import (
 	"encoding/hex"
 	"net/netip"
-	"strconv"
 	"time"
 	"unicode/utf8"
 
@@ -56,7 +55,7 @@ func (f *form) line(b []byte, s *Settings, node string, pid int, e *Entry) []byt
 		if s.header() {
 			b = append(append(b, f.bsd[:]...), ' ')
 			b = append(append(b, node...), " skein["...)
-			b = append(strconv.AppendInt(b, int64(pid), 10), "]: "...)
+			b = append(appendNumber(b, int64(pid)), "]: "...)
 		}
 		b = f.haproxy(b, s, e)
 	case config.LogCombined, config.LogOwn:
@@ -113,17 +112,17 @@ func (f *form) object(b []byte, s *Settings, node string, e *Entry) []byte {
 		b = append(e.appendVersion(append(b, `,"protocol":"`...)), '"')
 	}
 	if e.Status != 0 {
-		b = strconv.AppendInt(append(b, `,"status":`...), int64(e.Status), 10)
+		b = appendNumber(append(b, `,"status":`...), int64(e.Status))
 	}
-	b = strconv.AppendInt(append(b, `,"bytes_in":`...), e.In, 10)
-	b = strconv.AppendInt(append(b, `,"bytes_out":`...), e.Out, 10)
+	b = appendNumber(append(b, `,"bytes_in":`...), e.In)
+	b = appendNumber(append(b, `,"bytes_out":`...), e.Out)
 	b = appendMillis(b, `,"request_ms":`, e.Request)
 	b = appendMillis(b, `,"queue_ms":`, e.Queue)
 	b = appendMillis(b, `,"connect_ms":`, e.Connect)
 	b = appendMillis(b, `,"response_ms":`, e.Response)
 	b = appendMillis(b, `,"total_ms":`, e.Total)
 	if e.Retries > 0 {
-		b = strconv.AppendInt(append(b, `,"retries":`...), int64(e.Retries), 10)
+		b = appendNumber(append(b, `,"retries":`...), int64(e.Retries))
 	}
 	if e.Trace != [16]byte{} {
 		b = append(hex.AppendEncode(append(b, `,"trace_id":"`...), e.Trace[:]), '"')
@@ -185,7 +184,7 @@ func appendFields(b []byte, s *Settings, e *Entry) []byte {
 // haproxy appends a line as HAProxy does with `option httplog` or `option tcplog` (configuration manual, 8.2.2 and 8.2.3).
 func (f *form) haproxy(b []byte, s *Settings, e *Entry) []byte {
 	b = e.Client.Addr().AppendTo(b)
-	b = strconv.AppendUint(append(b, ':'), uint64(e.Client.Port()), 10)
+	b = appendNumber(append(b, ':'), int64(e.Client.Port()))
 	b = append(append(b, " ["...), f.clf[:]...)
 	b = appendDigits(append(b, '.'), e.Start%1e9/1e6, 3)
 	b = append(append(b, "] "...), e.Frontend...)
@@ -219,9 +218,9 @@ func (f *form) haproxy(b []byte, s *Settings, e *Entry) []byte {
 		if status == 0 {
 			status = -1
 		}
-		b = append(strconv.AppendInt(b, status, 10), ' ')
+		b = append(appendNumber(b, status), ' ')
 	}
-	b = strconv.AppendInt(b, e.Out, 10)
+	b = appendNumber(b, e.Out)
 	if !e.TCP {
 		b = append(b, " - -"...)
 	}
@@ -231,15 +230,15 @@ func (f *form) haproxy(b []byte, s *Settings, e *Entry) []byte {
 	}
 	for i, n := range [...]int64{e.Connections, e.FrontendConnections, e.BackendActive, e.ServerActive} {
 		b = append(b, " /"[min(i, 1)])
-		b = strconv.AppendInt(b, n, 10)
+		b = appendNumber(b, n)
 	}
 	b = append(b, '/')
 	if e.Moved {
 		b = append(b, '+')
 	}
-	b = strconv.AppendInt(b, int64(e.Retries), 10)
+	b = appendNumber(b, int64(e.Retries))
 	b = append(b, " 0/"...)
-	b = strconv.AppendInt(b, e.Ahead, 10)
+	b = appendNumber(b, e.Ahead)
 	if e.TCP {
 		return b
 	}
@@ -268,7 +267,7 @@ func appendMillis(b []byte, key string, ns int64) []byte {
 		return b
 	}
 	us := ns / 1e3
-	b = strconv.AppendInt(append(b, key...), us/1e3, 10)
+	b = appendNumber(append(b, key...), us/1e3)
 	if us %= 1e3; us == 0 {
 		return b
 	}
@@ -280,7 +279,7 @@ func appendWhole(b []byte, ns int64) []byte {
 	if ns < 0 {
 		return append(b, "-1"...)
 	}
-	return strconv.AppendInt(b, ns/1e6, 10)
+	return appendNumber(b, ns/1e6)
 }
 
 // appendDigits appends v with leading zeros.
