@@ -67,6 +67,9 @@ func (b *balancer) find() error {
 	}
 	number := regexp.MustCompile(`\d+\.\d+\.\d+`).FindString(string(out))
 	b.version = strings.TrimPrefix(b.name, "tuned ") + " " + number
+	if commit := regexp.MustCompile(`^skein \S+\.([0-9a-f]{12}\S*)`).FindSubmatch(out); commit != nil {
+		b.version += " at commit " + string(commit[1])
+	}
 	if b.name == "nginx" {
 		v := make([]int, 3)
 		if _, err := fmt.Sscanf(number, "%d.%d.%d", &v[0], &v[1], &v[2]); err != nil {
