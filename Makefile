@@ -3,6 +3,7 @@ GO        ?= go
 BIN       := bin/skein
 VERSION   ?= $(shell scripts/version)
 LDFLAGS   := -s -w -X main.release=$(VERSION)
+PGO       ?= packaging/cpu.pgo
 export CGO_ENABLED = 0
 
 .PHONY: help build generate package release vulnerabilities manual package-test month apps container-test ansible-test kernel-test test test-full test-long mutants check race lint fuzz sim lab lab-compare chaos soak bench bench-servers bench-scale pgo greedy attack conform testssl cache-tests import-compare sticky demo doctor vagrant-files vagrant-test
@@ -12,7 +13,7 @@ help: ## this list
 ##@ Build and try
 
 build: ## bin/skein, one static binary
-	$(GO) build -trimpath -ldflags '$(LDFLAGS)' -o $(BIN) ./cmd/skein
+	$(GO) build -trimpath -pgo $(PGO) -ldflags '$(LDFLAGS)' -o $(BIN) ./cmd/skein
 
 demo: ## three nodes, one VIP and a holder that dies, on this machine, in under a minute
 	@scripts/build-quick
@@ -120,7 +121,7 @@ lab-compare: build ## every fault 20 times, beside keepalived + haproxy; on a qu
 sticky: ## sticky tables of three nodes at scale; writes test/bench/results/sticky/
 	scripts/bench-sticky
 
-pgo: build ## bin/default.pgo from the benchmark's load, and what a build that it guides gains
+pgo: ## renew packaging/cpu.pgo, the profile that guides the compiler, and measure what it gains
 	scripts/pgo $(BENCH)
 
 ##@ Packages and releases
