@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/skeinlb/skein/internal/testkit/need"
 	"github.com/skeinlb/skein/state"
 )
 
@@ -35,6 +36,7 @@ func asOf070(s *Side) *Side {
 }
 
 func TestBothSidesAgreeOnTheWinner(t *testing.T) {
+	need.FullRun(t)
 	t.Parallel()
 	counterpart := map[Verdict]Verdict{
 		VerdictKeep: VerdictFollow, VerdictFollow: VerdictKeep, VerdictTakeOver: VerdictYield, VerdictYield: VerdictTakeOver,
@@ -77,6 +79,7 @@ func grants(first, v *state.View) [5]bool {
 }
 
 func TestNoRevokedAccessReturns(t *testing.T) {
+	need.FullRun(t)
 	t.Parallel()
 	base := newStory(2)
 	all := func(node int, start string) map[string]*state.View {
