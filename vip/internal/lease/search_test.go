@@ -265,6 +265,11 @@ func TestVacancyDoesNotOverrideTheFirstProbe(t *testing.T) {
 	w.placeOnFirst()
 	w.run(5000 * ms)
 	w.heldBy()
+	for _, n := range w.nodes {
+		if got, want := n.m.vips[0].known, w.placements[0].Epoch; got != want {
+			t.Errorf("n%d knows the epoch %v, want %v: a successor has taken a step", n.i, got, want)
+		}
+	}
 }
 
 // The placed node dies. Neither the step of its successor nor a placement without First, as an

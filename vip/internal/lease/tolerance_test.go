@@ -118,6 +118,21 @@ func TestFailoverAfterDoesNotDelayAReportedFailureWithoutQuorum(t *testing.T) {
 	w.heldBy(1)
 }
 
+// The bid with which the holder gives up is lost, so only its later heartbeats report the failure.
+func TestFailoverAfterDoesNotDelayAFailureWhoseBidIsLost(t *testing.T) {
+	w := newSite(t, 1, 4, func(s *simSite) { s.failoverAfter = 30 * time.Second })
+	w.off(2, 3)
+	w.run(3000 * ms)
+	w.heldBy(0)
+	w.site.dropsBids = true
+	w.cutBetween(0, 1)
+	w.nodes[0].report(false, false)
+	w.run(500 * ms)
+	w.heldBy()
+	clear(w.cut)
+	w.within(promiseService, "n1 takes over", func() bool { return w.nodes[1].answers(0) })
+}
+
 // A node that runs but cannot apply its placement is not pausing.
 func TestFailoverAfterDoesNotDelayASuccessorOfALaggingNode(t *testing.T) {
 	w := newSite(t, 1, 3, func(s *simSite) { s.failoverAfter = 30 * time.Second })
