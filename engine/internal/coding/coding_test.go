@@ -31,22 +31,23 @@ func TestGains(t *testing.T) {
 
 // What is lent is bounded, and what comes back is good for another body.
 func TestAPoolLendsSoMany(t *testing.T) {
+	const most = 128
 	var p Pool
 	var lent []*Encoder
-	for range MaxBodies {
-		if !p.Admit() {
+	for range most {
+		if !p.Admit(most) {
 			t.Fatal("there are too few")
 		}
 		lent = append(lent, p.Get(Gzip))
 	}
-	if p.Admit() {
+	if p.Admit(most) {
 		t.Error("there is one too many")
 	}
 	lent[0].Encode([]byte("half a body"))
 	for _, e := range lent {
 		p.Done(e)
 	}
-	if !p.Admit() {
+	if !p.Admit(most) {
 		t.Error("there is none although all are back")
 	}
 	first, second := p.Get(Gzip), p.Get(Gzip)

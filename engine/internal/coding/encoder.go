@@ -48,9 +48,6 @@ func (e *Encoder) Flush() { _ = e.to.Flush() }
 // Finish ends the body.
 func (e *Encoder) Finish() { _ = e.to.Close() }
 
-// MaxBodies bounds the bodies that one loop compresses at once: an encoder takes about a megabyte. Who comes later gets plain bodies.
-const MaxBodies = 128
-
 // Pool has the encoders of a loop. The zero value is ready.
 type Pool struct {
 	bodies int
@@ -58,8 +55,8 @@ type Pool struct {
 }
 
 // Admit says whether another body may be compressed. Who gets true calls Done once.
-func (p *Pool) Admit() bool {
-	if p.bodies == MaxBodies {
+func (p *Pool) Admit(most int) bool {
+	if p.bodies >= most {
 		return false
 	}
 	p.bodies++

@@ -161,7 +161,7 @@ const keptForStreams = 2 << 20
 // keepsLong reports whether a request that has outgrown keptBody is kept with n more bytes, which
 // it then counts.
 func (b *requestBody) keepsLong(n int) bool {
-	if !b.x.Backend().HTTP2 || len(b.text)+n > keptForStreams || b.x.g.gathered+n > maxAllGathered || b.x.g.tight() {
+	if !b.x.Backend().HTTP2 || len(b.text)+n > keptForStreams || b.x.g.gathered+n > b.x.g.Bounds.AllGathered || b.x.g.tight() {
 		return false
 	}
 	b.count(n)

@@ -71,7 +71,7 @@ func (c *compressor) head(p *message.Response) {
 	if c.accepted == coding.Identity || x.head || message.Bodiless(p) {
 		return
 	}
-	if x.g.tight() || !x.g.encoders.Admit() {
+	if x.g.tight() || !x.g.encoders.Admit(x.g.Bounds.Encoders) {
 		return
 	}
 	if x.g.haste.Lasts(x.g.Loop.Now(), len(x.g.first)+len(x.g.next)) && c.takesGzip {

@@ -7,15 +7,7 @@ import (
 	"slices"
 
 	"github.com/skeinlb/skein/engine/internal/message"
-	"github.com/skeinlb/skein/engine/internal/spool"
 	"github.com/skeinlb/skein/engine/plan"
-)
-
-// Bounds of the bodies that are gathered in memory: of each, and of all on a loop. The rest
-// of a body waits in a temporary file.
-const (
-	maxGathered    = 16 << 20
-	maxAllGathered = 64 << 20
 )
 
 // gathering is the server side that stands in for one that wants requests whole (plan.Backend.Gathers): a program that serves one connection at a time
@@ -157,9 +149,9 @@ func (r *gathering) Room() int {
 // Write takes a piece of the body. The server gets it at the end of the iteration, when no handler is in the middle of something.
 func (r *gathering) Write(p Piece) bool {
 	b, x := r.b, r.b.x
-	if b.spool == nil && len(p.Data) > 0 && (len(b.text)+len(p.Data) > maxGathered || x.g.gathered+len(p.Data) > maxAllGathered ||
+	if b.spool == nil && len(p.Data) > 0 && (len(b.text)+len(p.Data) > x.g.Bounds.Gathered || x.g.gathered+len(p.Data) > x.g.Bounds.AllGathered ||
 		len(b.text) >= spoolBytes && x.g.tight()) {
-		b.spool = x.newSpool(spool.Uploads)
+		b.spool = x.newSpool(x.g.Bounds.Uploads)
 	}
 	if b.spool != nil {
 		b.spool.Write(p.Data)

@@ -28,6 +28,7 @@ type Group struct {
 	ID         int // of the loop
 	Loop       *loop.Loop
 	Host       Host
+	Bounds     Bounds
 	Challenges *plan.Challenges
 	Tail       *tail.Hub
 	Memory     *budget.State                                   // nil: there is no budget
@@ -116,6 +117,7 @@ type Group struct {
 // Init makes g ready. ring is the loop's part of the access log.
 func (g *Group) Init(ring *accesslog.Ring) {
 	g.Out = make([]byte, 0, LargeBuffer+message.DefaultHead)
+	g.Bounds = defaultBounds()
 	g.waiters = map[*ticket]*attempt{}
 	g.Buffers.Growth.State = g.Memory
 	g.texts.init()

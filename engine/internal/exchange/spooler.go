@@ -79,16 +79,17 @@ func (s *spooler) Room() int {
 	return ScratchSize
 }
 
-// Write passes a piece on, or queues it.
+// Write passes a piece on, or queues it. A client that was promised another piece sends nothing
+// until it comes, so it gets an empty one in the place of a piece that is queued.
 func (s *spooler) Write(p Piece) bool {
 	promised := s.promised
 	s.promised, s.ended = false, p.Last
 	if !s.waits() && len(p.Data) <= s.Client.Room() {
-		s.over = p.Last
+		s.over, s.promised = p.Last, p.More
 		return s.Client.Write(p)
 	}
 	if s.queue == nil {
-		s.queue = s.x.newSpool(spool.Responses)
+		s.queue = s.x.newSpool(s.x.g.Bounds.Responses)
 	}
 	s.queue.Write(p.Data)
 	s.trailers = append(s.trailers, p.Trailers...)
