@@ -67,3 +67,47 @@ func TestResponsesLeaveRoomForUploadsAndTakeLittleMemory(t *testing.T) {
 		}
 	}
 }
+
+// A server gives up on a connection that takes nothing for a minute, and a slow client needs longer
+// than that for a whole file.
+func TestAFullSpoolTakesMoreAtThePaceOfItsReader(t *testing.T) {
+	mailbox, kind := make(chan func(), 1), NewKind(8*chunk, 2, 8*chunk)
+	s := New(kind, func(f func()) { mailbox <- f }, func() {})
+	defer s.Close()
+	settle := func() {
+		for s.busy {
+			(<-mailbox)()
+		}
+	}
+	for round := range 20 {
+		for !s.Full() {
+			s.Write(make([]byte, s.Room()))
+			settle()
+		}
+		for len(s.Next(chunk)) == 0 {
+			settle()
+		}
+		if s.Room() == 0 || kind.used.Load() != 8*chunk {
+			t.Fatalf("after chunk %d: room for %d bytes, and a file of %d", round, s.Room(), kind.used.Load())
+		}
+	}
+}
+
+func TestFilesGoToADiskUnlessTheOperatorHasChosen(t *testing.T) {
+	const memory, disk = "/dev/shm", "."
+	if !isTmpfs(memory) || isTmpfs(disk) || unix.Access(disk, unix.W_OK) != nil {
+		t.Skip("needs a tmpfs, and a writable checkout on a disk")
+	}
+	for _, c := range []struct{ chosen, usual, other, want string }{
+		{"", memory, disk, disk},
+		{"", "..", disk, ".."},
+		{"", memory, "missing", memory},
+		{"", memory, memory + "/.", memory},
+		{"/own", memory, disk, "/own"},
+	} {
+		t.Setenv("TMPDIR", c.chosen)
+		if got := directory(c.usual, c.other); got != c.want {
+			t.Errorf("%+v: got %q", c, got)
+		}
+	}
+}
