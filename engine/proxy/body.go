@@ -16,10 +16,7 @@ type intake struct {
 
 // begin is ready for a body with that framing, and that length if it is known. lax says that chunks may be ugly: a server sends them.
 func (i *intake) begin(body h1.Body, length int64, lax bool) {
-	i.body, i.left, i.end, i.streak = body, length, ioOK, 0
-	if body == h1.Chunked {
-		i.chunks = h1.Chunks{Lax: lax}
-	}
+	*i = intake{body: body, left: length, chunks: h1.Chunks{Lax: lax}}
 }
 
 // most is how much to read when there is room for so many bytes. Of a body of known length it is one byte more than is wanted: to get less than was
