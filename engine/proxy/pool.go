@@ -24,7 +24,7 @@ type pool struct {
 
 	watch *failureWatch // It is nil until the server fails.
 
-	looking int // requests for whose program a disk is waited for, at most maxAway
+	looking int // requests for whose program a disk is waited for
 }
 
 // pool returns the loop's pool of s.

@@ -28,6 +28,8 @@ type program struct {
 	barred  bool   // The script's guard refuses the request.
 	moved   []byte
 
+	overloaded bool // Too many requests wait for the disk.
+
 	// The response under way. What the client does not take yet of its body is in server.in.
 	reader   fastcgi.Reader
 	headed   bool
@@ -47,19 +49,16 @@ func (p *program) Begin(x *exchange.Exchange, text []byte, _ bool) bool {
 	s, w := p.s, p.s.w
 	s.x, s.state, s.spoke, s.keep = x, serverProgram, false, false
 	p.turn++
-	p.headed, p.own = false, false
+	p.headed, p.own, p.overloaded = false, false, false
 	p.reader.Reset()
 	p.script.Only = x.Attempt.Programs()
 	if p.allows = x.Body.Expects() && !x.Body.Whole(); p.allows {
 		x.Again()
 	}
 	w.cgi.q.Parse(text, h1.Limits{Head: len(text) + 1, Fields: len(text)})
-	if err := p.find(&w.near); err != nil && s.pool.looking < maxAway {
-		p.text = w.bufs.Save(p.text, text)
-		p.look()
+	if err := p.find(&w.near); err != nil {
+		p.look(text)
 		return true
-	} else if err != nil { // the disk hangs: nobody waits for it whose program can be told without
-		p.script.FindByPath(x.Backend().FastCGI, w.cgi.q.Path)
 	}
 	if p.ask(text) == ioOK {
 		return true
@@ -83,10 +82,16 @@ func (p *program) find(near *files.Near) error {
 	return p.script.Find(b.FastCGI, b.ScriptRoots, w.cgi.q.Path, b.Here, near)
 }
 
-// look has a goroutine look for the script, since a disk would have to be waited for.
-func (p *program) look() {
-	p.looking = true
+// look has a goroutine look for the script, since a disk would have to be waited for. The path
+// alone could name another script, so the request is refused if too many wait.
+func (p *program) look(text []byte) {
 	w, turn, b, pool := p.s.w, p.turn, p.s.x.Backend(), p.s.pool
+	if pool.looking >= w.group.Bounds.ScriptLookups {
+		p.own, p.overloaded = true, true
+		p.s.x.Again()
+		return
+	}
+	p.looking, p.text = true, w.bufs.Save(p.text, text)
 	pool.looking++
 	path := append([]byte(nil), w.cgi.q.Path...)
 	only := p.script.Only
@@ -252,6 +257,10 @@ func (p *program) Resume() {
 	case p.s.state != serverProgram: // It still connects, and its fields are of an earlier request.
 		return
 	case p.looking:
+		return
+	case p.overloaded:
+		x.Explain("too many requests wait for the disk with the scripts")
+		x.Page(503, plan.QueueFull, h1.OK)
 		return
 	case p.own && p.barred:
 		x.Access.RefuseFile()

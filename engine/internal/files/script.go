@@ -80,13 +80,6 @@ func (s *Script) IsFront(f *config.FastCGI) bool {
 	return string(s.Name) == f.Front && !bytes.HasPrefix(s.plain.path, s.Name)
 }
 
-// FindByPath decides by the path alone.
-func (s *Script) FindByPath(f *config.FastCGI, path []byte) {
-	if s.begin(f, path) {
-		s.read(f)
-	}
-}
-
 // begin takes in a path, and returns false if there is nothing to look for. No program is looked for
 // in or below a name that begins with a dot. Such a name may follow the program, as PATH_INFO.
 func (s *Script) begin(f *config.FastCGI, path []byte) bool {
