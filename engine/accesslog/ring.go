@@ -88,6 +88,10 @@ func (r *Ring) Flush() {
 	r.log.rouse()
 }
 
+// Backlogged reports whether the writer has yet to finish a block. A Flush would then get no line
+// written sooner, and would waste the rest of its block.
+func (r *Ring) Backlogged() bool { return r.read.Load() < r.filled.Load() }
+
 // next returns the oldest block that the loop has handed over, or nil. It belongs to the writer until free.
 func (r *Ring) next() *block {
 	n := r.read.Load()

@@ -27,8 +27,15 @@ type lines struct {
 // logFlusher hands over what the timer was set for.
 type logFlusher struct{ g *Group }
 
-// Expired hands the lines to the writer.
-func (f logFlusher) Expired() { f.g.lines.writer.Ring.Flush() }
+// Expired hands the lines to the writer, once that can take them.
+func (f logFlusher) Expired() {
+	l := &f.g.lines
+	if l.writer.Ring.Backlogged() {
+		f.g.Loop.SetTimer(&l.timer, f.g.Loop.Now()+int64(logFlush))
+		return
+	}
+	l.writer.Ring.Flush()
+}
 
 // noteRequest keeps what the logs and `skein tail` need of a request, whose head will be gone by then.
 func (x *Exchange) noteRequest(q *message.Request) {

@@ -315,4 +315,10 @@ func howEnded(r *traces.Ring, status uint16, why plan.Failure, bad uint16) bool 
 type traceFlusher struct{ g *Group }
 
 // Expired hands the spans to the sender.
-func (f traceFlusher) Expired() { f.g.Traces.Flush() }
+func (f traceFlusher) Expired() {
+	if f.g.Traces.Backlogged() {
+		f.g.Loop.SetTimer(&f.g.traceTimer, f.g.Loop.Now()+traceFlush)
+		return
+	}
+	f.g.Traces.Flush()
+}

@@ -103,6 +103,10 @@ func (r *Ring) Flush() {
 	r.spans = 0
 }
 
+// Backlogged reports whether the sender has enough for its next request. The rest of the queue is
+// for full blocks.
+func (r *Ring) Backlogged() bool { return len(r.to.queue) >= maxBatch }
+
 // appendBytes appends a field of that number which has a length.
 func appendBytes[T string | []byte](b []byte, field int, v T) []byte {
 	return append(binary.AppendUvarint(append(b, byte(field<<3|2)), uint64(len(v))), v...)
