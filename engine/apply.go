@@ -110,6 +110,7 @@ func (e *Engine) prepare(c *config.Config) (*change, error) {
 
 // publish has new requests go by the new plan.
 func (e *Engine) publish(g *change) {
+	g.next.ActivateLimits(e.now())
 	e.storePlan(g.next)
 	g.old.Retire(g.next)
 	for _, b := range g.next.Backends { // again: whoever changed a server meanwhile has told the old plan alone

@@ -71,7 +71,7 @@ func compileBandwidth(c config.Bandwidth, limits []*Limit) *Bandwidth {
 
 // flowLimit is what all bodies of a client may have together, one way.
 type flowLimit struct {
-	speed
+	rate  limitRate
 	table *limitTable // nil: any speed
 }
 
@@ -80,10 +80,12 @@ func compileFlowLimit(c *config.Limit, perSecond int64, was *limitTable) flowLim
 	if perSecond == 0 {
 		return flowLimit{}
 	}
+	s := newSpeed(perSecond, c.Bandwidth.Burst)
+	rate := limitRate{burst: s.depth, speed: s}
 	if was == nil {
-		was = newLimitTable(c.Size)
+		was = newLimitTable(c.Size, rate)
 	}
-	return flowLimit{newSpeed(perSecond, c.Bandwidth.Burst), was}
+	return flowLimit{rate, was}
 }
 
 // Allowance is what one exchange may move in one direction: at its own speed, and within what its client has in all. It belongs to a loop.
@@ -129,7 +131,7 @@ func (a *Allowance) Room(now int64) (n int, wait int64) {
 	for _, s := range a.from {
 		b := s.table.shard(s.key)
 		b.mu.Lock()
-		m, w := s.room(b.take(s.key, now).due, now)
+		m, w := b.rate.speed.room(b.take(s.key, now).due, now)
 		b.mu.Unlock()
 		n, wait = min(n, m), max(wait, w)
 	}
@@ -145,7 +147,7 @@ func (a *Allowance) Spend(n int, now int64) {
 		b := s.table.shard(s.key)
 		b.mu.Lock()
 		acct := b.take(s.key, now)
-		acct.due = s.spent(acct.due, now, n)
+		acct.due = b.rate.speed.spent(acct.due, now, n)
 		b.mu.Unlock()
 	}
 }

@@ -29,10 +29,9 @@ type Limit struct {
 	ban         int64          // ns for which a client above the rate is refused; 0: only the excess is
 	connections int32          // open at once; 0: any number
 	requests    int32          // open at once; 0: any number. The accounts count either these or connections.
-	interval    int64          // ns a request; 0: any number of requests
-	burst       int64          // ns that a client may be ahead
 	prefix      int            // of IPv6 addresses
 	table       *limitTable
+	limitRate   // The table has it from ActivateLimits on.
 
 	response, request flowLimit // of all that a client has
 }
@@ -56,7 +55,7 @@ func compileLimits(c *config.Config, old *Plan) map[string]*Limit {
 			was = &Limit{}
 		}
 		if l.table = was.table; l.table == nil {
-			l.table = newLimitTable(cl.Size)
+			l.table = newLimitTable(cl.Size, l.limitRate)
 		}
 		l.response = compileFlowLimit(cl, cl.Bandwidth.Response, was.response.table)
 		l.request = compileFlowLimit(cl, cl.Bandwidth.Request, was.request.table)
@@ -64,9 +63,6 @@ func compileLimits(c *config.Config, old *Plan) map[string]*Limit {
 	}
 	return limits
 }
-
-// cost returns the time that n requests take at the rate. It stays far enough below 63 bits for sums.
-func (l *Limit) cost(n int64) int64 { return l.interval * min(n, (1<<61)/max(l.interval, 1)) }
 
 // Limit returns the limit of that name, or nil.
 func (p *Plan) Limit(name string) *Limit { return p.limits[name] }
@@ -116,11 +112,11 @@ func (l *Limit) Allow(q *h1.Request, client netip.Addr, now int64) (wait time.Du
 	a := b.take(key, now)
 	now = a.present(now)
 	a.catchUp(now)
-	if early := a.due + l.interval - now - l.burst; early > 0 {
+	if early := a.due + b.rate.interval - now - b.rate.burst; early > 0 {
 		b.refused.Add(1)
 		return time.Duration(early), false
 	}
-	a.due += l.interval
+	a.due += b.rate.interval
 	l.table.changed(a, 1)
 	return 0, true
 }

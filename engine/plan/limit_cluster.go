@@ -19,6 +19,9 @@ type Usage struct {
 	Open  int32         // These are the connections now.
 	Ahead time.Duration // The client is so far ahead of its rate. Only Snapshot sets it.
 	Ban   time.Duration // So much of a ban is left.
+
+	// Interval is the time of one request at the rate of the reporting node; 0 means unknown.
+	Interval time.Duration
 }
 
 // changes lists the buckets of a table that have accounts to report.
@@ -104,6 +107,7 @@ func (l *Limit) Collect(all []Usage, most int, now int64) []Usage {
 			for i := range b.accounts {
 				if a := &b.accounts[i]; a.unreported != 0 {
 					found[n] = a.usage(now)
+					found[n].Interval = time.Duration(s.rate.interval)
 					found[n].Count, a.unreported = a.unreported>>1, 0
 					n++
 				}
@@ -126,12 +130,14 @@ func (l *Limit) Snapshot(now func() int64, f func(Usage)) {
 		for k := range s.buckets {
 			accounts = append(accounts, s.buckets[k].accounts[:]...)
 		}
+		interval := time.Duration(s.rate.interval)
 		s.mu.Unlock()
 		at := now()
 		for k := range accounts {
 			u := accounts[k].usage(at)
 			u.Ahead = time.Duration(max(0, accounts[k].due-at))
 			if u != (Usage{Key: u.Key}) {
+				u.Interval = interval
 				f(u)
 			}
 		}
@@ -154,24 +160,27 @@ func (l *Limit) Merge(u Usage, now int64) {
 	b := l.table.shard(u.Key)
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	if u.Key == 0 || u == (Usage{Key: u.Key}) && b.find(u.Key) == nil {
+	if u.Key == 0 || u == (Usage{Key: u.Key, Interval: u.Interval}) && b.find(u.Key) == nil {
 		return
 	}
 	a := b.take(u.Key, now)
 	now = a.present(now)
 	a.elsewhere = u.Open
-	cost := l.cost(int64(u.Count))
+	cost, ahead := b.rate.cost(int64(u.Count)), min(int64(u.Ahead), b.rate.burst)
+	if u.Interval != 0 && int64(u.Interval) != b.rate.interval {
+		cost, ahead = 0, 0 // The nodes apply a new rate one after the other.
+	}
 	switch {
-	case l.interval == 0:
+	case b.rate.interval == 0:
 	case l.ban == 0:
 		a.catchUp(now)
 		free := min(cost, int64(a.slack))
 		a.slack -= int32(free)
-		a.due = max(a.due+cost-free, now+int64(u.Ahead))
+		a.due = max(a.due+cost-free, now+ahead)
 	case u.Ban > 0:
 		a.due = min(a.due, -(now + min(int64(u.Ban), l.ban)))
 	case -a.due <= now:
-		if a.due = max(max(a.due, now)+cost, now+int64(u.Ahead)); a.due-now > l.burst {
+		if a.due = max(max(a.due, now)+cost, now+ahead); a.due-now > b.rate.burst {
 			a.due = -(now + l.ban)
 			l.table.changed(a, 0)
 		}

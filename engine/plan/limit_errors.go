@@ -55,7 +55,8 @@ func (w Watch) Failed(now int64) {
 		return
 	}
 	now = a.present(now)
-	if a.due = max(a.due, now) + l.interval; a.due-now > l.burst {
+	a.due = max(a.due, now) + b.rate.interval
+	if a.due-now > b.rate.burst {
 		a.due = -(now + l.ban)
 		b.bucket(w.account).nameBanned(w.account, w.client)
 	}

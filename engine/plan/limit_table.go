@@ -33,8 +33,9 @@ type limitShard struct {
 	mu sync.Mutex
 	// mu guards the following.
 	buckets []limitBucket // None, or a power of two. The low bits of a key choose one.
+	rate    *limitRate
 
-	_ [16]byte
+	_ [8]byte
 }
 
 type limitBucket struct {
@@ -65,12 +66,12 @@ func (a *account) vacant(now int64) bool {
 	return settled && !a.connected() && a.unreported == 0
 }
 
-func newLimitTable(size int) *limitTable {
+func newLimitTable(size int, rate limitRate) *limitTable {
 	n := 1 << bits.Len(uint((size-1)/limitWays))
 	t := &limitTable{seed: hashSeed{rand.Uint64(), rand.Uint64()}, mask: uint64(n - 1)}
 	t.shards = make([]limitShard, max(1, n/shardBuckets))
 	for i := range t.shards {
-		t.shards[i].most = min(n, shardBuckets)
+		t.shards[i].most, t.shards[i].rate = min(n, shardBuckets), &rate
 	}
 	return t
 }

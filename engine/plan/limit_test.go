@@ -51,7 +51,8 @@ func TestARateIsABurstAndThenSteady(t *testing.T) {
 		t.Errorf("refused %d", l.Refused())
 	}
 	// Another plan with another rate goes on with the same accounts.
-	l, _ = compileLimit(t, "rate = \"1/s\"\nburst = 1", p)
+	l, p = compileLimit(t, "rate = \"1/s\"\nburst = 1", p)
+	p.ActivateLimits(ms(9000))
 	if _, ok := l.Allow(nil, a, ms(9000)); ok {
 		t.Error("a new plan has forgotten what was taken")
 	}

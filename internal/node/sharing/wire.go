@@ -59,9 +59,18 @@ func (r *reader) number() int64 {
 func (r *reader) key() uint64  { return binary.BigEndian.Uint64(r.bytes(8)) }
 func (r *reader) name() string { return string(r.bytes(uint64(r.number()))) }
 
+// No account has the key 0, so a record with it can carry the Interval of the following ones in the
+// place of ahead. Nodes before 0.10.0 send none, and skip it.
+const intervalKey = 0
+
 func encodeUsage(limit string, all []plan.Usage) []byte {
 	b := appendName([]byte{frameUsage}, limit)
+	var interval time.Duration
 	for _, u := range all {
+		if u.Interval != interval {
+			interval = u.Interval
+			b = appendRecord(b, intervalKey, 0, 0, int64(interval), 0)
+		}
 		b = appendRecord(b, u.Key, int64(u.Count), int64(u.Open), int64(u.Ahead), int64(u.Ban))
 	}
 	return b
@@ -69,10 +78,17 @@ func encodeUsage(limit string, all []plan.Usage) []byte {
 
 func decodeUsage(body []byte) (limit string, all []plan.Usage, err error) {
 	r := reader{rest: body}
+	var interval time.Duration
 	for limit = r.name(); len(r.rest) > 0; {
-		all = append(all, plan.Usage{
+		u := plan.Usage{
 			Key: r.key(), Count: uint32(r.number()), Open: int32(r.number()), Ahead: time.Duration(r.number()), Ban: time.Duration(r.number()),
-		})
+			Interval: interval,
+		}
+		if u.Key == intervalKey {
+			interval = u.Ahead
+		} else {
+			all = append(all, u)
+		}
 	}
 	return limit, all, r.err
 }
