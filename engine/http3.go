@@ -34,8 +34,7 @@ var errHTTP3 = errors.New("HTTP/3")
 // farListener is where clients speak HTTP/3: beside a listener for TCP, on the same port.
 type farListener struct {
 	*h3.Listener
-	beside  *listener
-	service []byte // how clients are told of it (RFC 7838)
+	beside *listener
 }
 
 // openHTTP3 opens what next has of HTTP/3 and e has not, beside the listeners of e and those that were just opened. The caller holds e.mu.
@@ -61,8 +60,7 @@ func (e *Engine) openHTTP3(next *plan.Plan, opened []*listener) (far []farListen
 				blocked = append(blocked, Blocked{Frontend: f.Name, Addr: want.Addr, Err: fmt.Errorf("%w: %w", errHTTP3, err)})
 				continue
 			}
-			service := fmt.Appendf(nil, `h3=":%d"; ma=3600`, cmp.Or(f.TLS.RedirectPort, want.Addr.Port()))
-			far = append(far, farListener{o, l, service})
+			far = append(far, farListener{o, l})
 		}
 	}
 	return far, blocked
@@ -132,12 +130,14 @@ func (e *Engine) carry(l *proxy.Listener, c h3.Client) (io.ReadWriteCloser, erro
 func (e *Engine) setHTTP3(next *plan.Plan, opened []farListener) {
 	for _, o := range opened {
 		e.far[o.beside.addr.AddrPort] = o
-		o.beside.shared.Announce(o.service)
 	}
 	serves := map[netip.AddrPort]bool{}
 	for _, f := range next.Frontends {
 		for _, l := range f.Listeners {
-			serves[l.Addr] = serves[l.Addr] || f.HTTP3 && l.TLS
+			if o, open := e.far[l.Addr]; open && f.HTTP3 && l.TLS {
+				serves[l.Addr] = true
+				o.beside.shared.Announce(fmt.Appendf(nil, `h3=":%d"; ma=3600`, cmp.Or(f.TLS.RedirectPort, l.Addr.Port())))
+			}
 		}
 	}
 	for at, o := range e.far {
