@@ -11,6 +11,7 @@ import (
 
 	"github.com/hashicorp/hcl/v2"
 	"github.com/hashicorp/hcl/v2/hclsyntax"
+	"github.com/zclconf/go-cty/cty"
 )
 
 // Withheld stands in the place of what strangers must not read.
@@ -28,6 +29,11 @@ var (
 		return regexp.MustCompile(`(?i)^(accept.*|access-control-.*|age|allow|alt-svc|cache-control|content-.*|date|etag|expires|forwarded|from|host|` +
 			`last-modified|location|origin|permissions-policy|pragma|referrer-policy|retry-after|server|strict-transport-security|user-agent|vary|via|x-content-type-options|` +
 			`x-forwarded-.*|x-frame-options|x-powered-by|x-real-ip|x-request-id|x-xss-protection)$`)
+	})
+
+	// openParams are the FastCGI parameters that describe the script or the request.
+	openParams = sync.OnceValue(func() *regexp.Regexp {
+		return regexp.MustCompile(`^(SCRIPT_(FILE)?NAME|DOCUMENT_(ROOT|URI)|PATH_(INFO|TRANSLATED)|REQUEST_(URI|SCHEME)|SERVER_(NAME|PORT)|HTTPS|REDIRECT_STATUS)$`)
 	})
 
 	inURL   = regexp.MustCompile(`://([^/?#\s"@]+)@`)
@@ -51,6 +57,7 @@ func Withhold(text []byte) (fit []byte, secrets []string, err error) {
 	}
 	w := &withholder{}
 	w.body(f.Body.(*hclsyntax.Body), "")
+	w.mapResults(f.Body.(*hclsyntax.Body))
 	for i, r := range w.ranges {
 		w.ranges[i].End.Byte = max(r.End.Byte, s.textEnds[r.End.Byte])
 	}
@@ -81,6 +88,7 @@ func Withhold(text []byte) (fit []byte, secrets []string, err error) {
 type withholder struct {
 	ranges  []hcl.Range // of values, in written order but for nested blocks
 	secrets []string
+	maps    []string // The results of these maps become a part of a secret.
 }
 
 // body notes the secrets of a block's attributes, and of the blocks in it.
@@ -96,9 +104,11 @@ func (w *withholder) body(b *hclsyntax.Body, kind string) {
 					w.values(e, nil)
 				}
 			}
-		case slices.Contains([]string{"header", "headers", "set", "add", "query", "cookie"}, name):
+		case slices.Contains([]string{"header", "headers", "set", "add", "replace", "query", "cookie"}, name):
 			w.values(a.Expr, openHeaders())
-		case kind == "map" && name == "entries":
+		case name == "params":
+			w.values(a.Expr, openParams())
+		case kind == "map" && slices.Contains([]string{"entries", "values", "patterns"}, name):
 			if key := b.Attributes["key"]; key != nil && tells(key.Expr.Variables()) { // what clients send stands before each backend
 				w.ranges = append(w.ranges, a.Expr.Range())
 			}
@@ -116,7 +126,7 @@ func (w *withholder) values(e hclsyntax.Expression, open *regexp.Regexp) {
 	m, ok := unwrap(e).(*hclsyntax.ObjectConsExpr)
 	if !ok {
 		if open == nil {
-			w.ranges = append(w.ranges, e.Range())
+			w.value(e)
 		}
 		return
 	}
@@ -125,7 +135,37 @@ func (w *withholder) values(e hclsyntax.Expression, open *regexp.Regexp) {
 		if open != nil && key.IsKnown() && !key.IsNull() && key.Type().FriendlyName() == "string" && open.MatchString(key.AsString()) {
 			continue
 		}
-		w.ranges = append(w.ranges, item.ValueExpr.Range())
+		w.value(item.ValueExpr)
+	}
+}
+
+// value notes one value, and the maps that it uses.
+func (w *withholder) value(e hclsyntax.Expression) {
+	w.ranges = append(w.ranges, e.Range())
+	_ = hclsyntax.VisitAll(e, func(n hclsyntax.Node) hcl.Diagnostics {
+		if call, is := n.(*hclsyntax.FunctionCallExpr); is && call.Name == "map" && len(call.Args) == 1 {
+			name, _ := call.Args[0].Value(nil)
+			if name.Type() == cty.String && name.IsKnown() && !name.IsNull() && !slices.Contains(w.maps, name.AsString()) {
+				w.maps = append(w.maps, name.AsString())
+			}
+		}
+		return nil
+	})
+}
+
+// mapResults notes the results of w.maps, which grows by the maps that those use.
+func (w *withholder) mapResults(file *hclsyntax.Body) {
+	for i := 0; i < len(w.maps); i++ {
+		for _, b := range file.Blocks {
+			if b.Type != "map" || !slices.Contains(b.Labels, w.maps[i]) {
+				continue
+			}
+			for _, name := range []string{"values", "patterns", "default"} {
+				if a := b.Body.Attributes[name]; a != nil {
+					w.values(a.Expr, nil)
+				}
+			}
+		}
 	}
 }
 
@@ -152,7 +192,7 @@ func tells(values []hcl.Traversal) bool {
 		switch v.RootName() {
 		case "cookie", "query":
 			return true
-		case "header":
+		case "header", "response_header":
 			if len(v) > 1 {
 				i, ok := v[1].(hcl.TraverseIndex)
 				return !ok || i.Key.Type().FriendlyName() != "string" || !openHeaders().MatchString(i.Key.AsString())
@@ -178,7 +218,7 @@ func (w *withholder) shown(tokens hclsyntax.Tokens, i int) (text []byte, secret 
 	case hclsyntax.TokenQuotedLit, hclsyntax.TokenStringLit, hclsyntax.TokenNumberLit:
 		at := t.Range.Start.Byte
 		name := i > 2 && tokens[i-1].Type == hclsyntax.TokenOQuote && tokens[i-3].Type == hclsyntax.TokenIdent && // header["name"], or secret("name")
-			(tokens[i-2].Type == hclsyntax.TokenOBrack || tokens[i-2].Type == hclsyntax.TokenOParen && slices.Contains([]string{"secret", "env"}, string(tokens[i-3].Bytes)))
+			(tokens[i-2].Type == hclsyntax.TokenOBrack || tokens[i-2].Type == hclsyntax.TokenOParen && slices.Contains([]string{"secret", "env", "map"}, string(tokens[i-3].Bytes)))
 		secret = !name && slices.ContainsFunc(w.ranges, func(r hcl.Range) bool { return r.Start.Byte <= at && at < r.End.Byte })
 	}
 	return t.Bytes, secret

@@ -58,6 +58,21 @@ map "tenants" {
   entries = { "SECRET-16" = "b" }
 }
 map "sites" { entries = { "shop.example.com" = "b" } }
+map "keys" {
+  key      = cookie["key"]
+  values   = { "SECRET-17" = "a" }
+  patterns = { "^SECRET-18" = "a" }
+}
+map "outer" {
+  values  = { "a.example.com" = "SECRET-19" }
+  default = "${map("inner")}"
+}
+map "inner" { patterns = { "^a" = "SECRET-20" } }
+map "moved" { values = { "/old" = "/new" } }
+site "php" {
+  fastcgi { params = { DB = "SECRET-21", DSN = "${map("outer")}", SCRIPT_NAME = "/app.php" } }
+  request_headers { replace = { Authorization = [".*", "SECRET-22"] } }
+}
 /* SECRET-15 */
 `, `name = "lb1"
 hook "h" { command = ["/usr/local/bin/moved", "--password=SECRET-1"] }
@@ -79,7 +94,7 @@ EOT
 			t.Errorf("a secret is left:\n%s", fit)
 		}
 		for _, keep := range []string{"the shop", "ann", "X-Api-Key", `X-Forwarded-Proto = "https"`, "${client}", `"/a/*"`, `header["x-key"]`, `"curl"`, "www.example.com/", "page=2",
-			"ns.example.com", `key_name = "skein"`, "198.51.100.21:8080", "shop.example.com", "/usr/local/bin/moved", `secret("db-check")`} {
+			"/new", "/app.php", `map("outer")`, "ns.example.com", `key_name = "skein"`, "198.51.100.21:8080", "shop.example.com", "/usr/local/bin/moved", `secret("db-check")`} {
 			if strings.Contains(text, keep) && !strings.Contains(string(fit), keep) {
 				t.Errorf("%s is gone:\n%s", keep, fit)
 			}
