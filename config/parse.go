@@ -130,6 +130,7 @@ type parser struct {
 	uncertified []uncertified
 
 	phase      variable.Phase // See inPhase.
+	reports    bool           // See reporting.
 	withStatus bool           // texts have the word status, too
 	inFrontend *Frontend      // that is being read; nil: something else is
 

@@ -16,7 +16,7 @@ func (p *parser) headerEdits(b *body, name string) HeaderEdits {
 	if name == "request_headers" {
 		return p.headerBlock(b.plain(name), name)
 	}
-	defer p.inPhase(variable.Response)()
+	defer p.reporting(variable.Response)()
 	var h HeaderEdits
 	for i, c := range b.all(name) {
 		b.noLabels(c)

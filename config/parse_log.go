@@ -50,7 +50,7 @@ func (p *parser) logs(b *body) (unnamed *Log, named []*Log) {
 
 // log reads the block that asks for an access log.
 func (p *parser) log(b *body) *Log {
-	defer p.inPhase(variable.End)()
+	defer p.reporting(variable.End)()
 	l := logSettings.defaults()
 	l.Format, l.Pos = LogJSON, p.pos(b.header)
 	if e := b.attr("format"); e != nil {

@@ -215,6 +215,14 @@ func (p *parser) textValue(e *hclsyntax.ScopeTraversalExpr) (Operand, bool) {
 	if p.withStatus {
 		words = append(slices.Clone(words), "status")
 	}
+	switch f := fieldOf(root); {
+	case f == FieldDestination, f == FieldRawPath && p.takesEveryValue():
+		p.needsLevel(allValuesLevel, "${"+root+"}")
+		words = []string{root}
+	case f == FieldRawPath:
+		p.errorf(e.Range(), "write ${path}", "only logs and response_headers have ${%s}", root)
+		return Operand{}, false
+	}
 	if !slices.Contains(words, root) {
 		if variablesIn(root) != nil || fieldOf(root) == FieldResponseHeader {
 			return p.traversal(e)
@@ -272,7 +280,7 @@ func literals(v string, t *Text) []string {
 
 // sample is t with a value such as a request could have in the place of each.
 func (t *Text) sample() string {
-	words := map[Field]string{FieldClient: "192.0.2.1", FieldHost: "www.example.com", FieldURI: "/", FieldPath: "/", FieldScheme: "https", FieldPort: "443"}
+	words := map[Field]string{FieldClient: "192.0.2.1", FieldDestination: "192.0.2.10", FieldHost: "www.example.com", FieldURI: "/", FieldPath: "/", FieldScheme: "https", FieldPort: "443"}
 	var b strings.Builder
 	for _, part := range t.Parts {
 		b.WriteString(part.Literal)

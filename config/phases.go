@@ -14,6 +14,24 @@ import (
 // variablesLevel has brought the values of package variable, and the places that take late ones.
 const variablesLevel = 11
 
+// allValuesLevel has brought destination and raw_path to texts, and user, claim and request_id to
+// conditions.
+const allValuesLevel = 12
+
+// reporting makes the following conditions and texts those of a log or of response_headers, until
+// leave. They decide nothing about the request, so they take every value of their phase.
+func (p *parser) reporting(phase variable.Phase) (leave func()) {
+	leavePhase := p.inPhase(phase)
+	p.reports = true
+	return func() {
+		p.reports = false
+		leavePhase()
+	}
+}
+
+// takesEveryValue is false within a map, even if a log uses it first.
+func (p *parser) takesEveryValue() bool { return p.reports && p.phase > variable.Request }
+
 // Phase returns when o becomes known. It is not meant for other programs.
 func (o Operand) Phase() variable.Phase {
 	switch o.Field {

@@ -44,11 +44,11 @@ func (o Operand) kind() escape.Kind {
 		return escape.Literal
 	case f == FieldGroup:
 		return escape.Group
-	case f == FieldClient, f == FieldScheme, f == FieldPort, f == FieldRequestID, f == FieldStatus:
+	case f == FieldClient, f == FieldDestination, f == FieldScheme, f == FieldPort, f == FieldRequestID, f == FieldStatus:
 		return escape.Safe
 	case f == FieldHost, f == FieldSNI, f == FieldHeader && o.Name == "host":
 		return escape.Host
-	case f == FieldPath:
+	case f == FieldPath, f == FieldRawPath:
 		return escape.Path
 	case f == FieldURI:
 		return escape.URI

@@ -30,16 +30,16 @@ const (
 	FieldPort        // that the client connected to
 	FieldURI         // path and query, as received
 
-	// Of texts alone.
+	// Mainly of texts.
 	FieldRequestID // made for each request
 	FieldStatus    // of the answer; pages alone
 	FieldGroup     // of the expression of a Replace: Name is its number
 
-	FieldDestination // the address that the client connected to; only InCIDR looks at it
+	FieldDestination // the address that the client connected to; in conditions, only InCIDR looks at it
 
-	FieldUser // Texts alone have it: the name with which the client logs in, or with a Name that claim.
+	FieldUser // the name with which the client logs in, or with a Name that claim.
 
-	FieldRawPath // Conditions alone have it: the path byte for byte as the client has sent it.
+	FieldRawPath // the path byte for byte as the client has sent it.
 
 	FieldMap // Texts alone have it: Name is that of a TextMap.
 
@@ -145,9 +145,8 @@ func (p *parser) traversal(e *hclsyntax.ScopeTraversalExpr) (Operand, bool) {
 		p.errorf(e.Range(), `write in_cidr(destination, ["192.0.2.10"]) in a condition`, "%s cannot be used like this", root)
 		return none, false
 	}
-	if root == claimWord {
-		p.errorf(e.Range(), `write require = { role = "admin" } in a jwt block`, "the route is chosen before authentication, so a condition has no claims")
-		return none, false
+	if f := fieldOf(root); f == FieldUser || f == FieldRequestID {
+		return p.assignedValue(e)
 	}
 	if root == FieldRawPath.String() {
 		p.errorf(e.Range(), `write path, or matches(raw_path, "//") in a condition`, "%s cannot be used like this", root)
@@ -205,6 +204,20 @@ func (p *parser) traversal(e *hclsyntax.ScopeTraversalExpr) (Operand, bool) {
 	}
 	p.errorf(e.Range(), fmt.Sprintf("write as in %s[%q]", root, "x-name"), "%s needs one name", root)
 	return none, false
+}
+
+// assignedValue reads a value in a condition that a request gets only after it has been admitted.
+func (p *parser) assignedValue(e *hclsyntax.ScopeTraversalExpr) (Operand, bool) {
+	switch root := e.Traversal.RootName(); {
+	case p.takesEveryValue():
+		p.needsLevel(allValuesLevel, root+" in a condition")
+		return p.textValue(e)
+	case root == claimWord:
+		p.errorf(e.Range(), `write require = { role = "admin" } in a jwt block`, "routes, rules and limits apply before authentication, so they have no claims")
+	default:
+		p.errorf(e.Range(), "use it in a text, or in the condition of a log or of response_headers", "%s is not known yet when routes, rules and limits apply", root)
+	}
+	return Operand{}, false
 }
 
 // constantOf checks what an operand is compared with and brings it to the operand's form. What could never be equal is reported.

@@ -39,7 +39,8 @@ import (
 //	10 configurations with words that 0.7.0 lacks, such as group_readable
 //	11 configurations with words that 0.8.0 lacks; the history keeps Past.Access
 //	   Placement.First lasts through failovers and moves
-const Level = 11
+//	12 configurations with values that 0.9.0 lacks in some places, such as ${destination}
+const Level = 12
 
 // unclaimedLevel keeps Placement.First until a claim is recorded.
 const unclaimedLevel = 11

@@ -259,6 +259,25 @@ func compileOperand(o config.Operand) (value, error) {
 			}
 			return get(s.Source)
 		}
+	case config.FieldDestination:
+		v = func(s *Scratch) []byte {
+			to := s.Destination // It is set in advance only for routes, because it costs a system call.
+			if s.Source != nil {
+				to = s.Source.Destination()
+			}
+			s.lower = to.Unmap().WithZone("").AppendTo(s.lower[:0])
+			return s.lower
+		}
+	case config.FieldUser: // Only a notedCond has this and the next.
+		v = func(s *Scratch) []byte {
+			s.lower = s.first.Guards.AppendClaim(s.lower[:0], s.first.Loop, s.q, name)
+			return s.lower
+		}
+	case config.FieldRequestID:
+		v = func(s *Scratch) []byte {
+			s.lower = s.first.requestID(s.lower[:0])
+			return s.lower
+		}
 	case config.FieldCountry:
 		countries := geoip.At(name)
 		v = func(s *Scratch) []byte { return countries.Country(s.client) }

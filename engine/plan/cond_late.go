@@ -133,6 +133,7 @@ func appendResult(results []byte, holds bool) []byte {
 func (l *lateCond) plainResults(s *Scratch) []byte {
 	t := l.prepare(s, s.q, s.client)
 	t.notePath(s.q)
+	t.first, t.rawPath = s, sentPath(s.q)
 	t.name = t.name[:0]
 	for _, r := range l.early {
 		t.name = appendResult(t.name, r.matches(t))

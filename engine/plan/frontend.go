@@ -106,6 +106,9 @@ type Scratch struct {
 
 	Source variable.Source // It is nil unless the request is being served.
 	second *Scratch        // See lateCond.prepare.
+	first  *Scratch        // This one is its second.
+
+	requestID func(dst []byte) []byte // It is Asked.ID while values are noted.
 
 	Loop int // It is the number of the loop that uses s.
 

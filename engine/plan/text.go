@@ -1,6 +1,7 @@
 package plan
 
 import (
+	"bytes"
 	"encoding/binary"
 	"net/netip"
 	"regexp"
@@ -66,6 +67,8 @@ func appendValue(dst []byte, o config.Operand, get value, q *h1.Request, a *Aske
 	switch o.Field {
 	case config.FieldClient:
 		return a.Client.Unmap().AppendTo(dst)
+	case config.FieldRawPath:
+		return append(dst, sentPath(q)...)
 	case config.FieldScheme:
 		return append(dst, a.Scheme...)
 	case config.FieldPort:
@@ -103,8 +106,20 @@ func appendValue(dst []byte, o config.Operand, get value, q *h1.Request, a *Aske
 			return append(dst, q.Query...)
 		}
 	}
-	s.q, s.client = q, a.Client.Unmap()
+	s.q, s.client, s.requestID = q, a.Client.Unmap(), a.ID
 	return append(dst, get(s)...)
+}
+
+// sentPath returns the path in the target of q. An access rule may have normalized q.Path.
+func sentPath(q *h1.Request) []byte {
+	path, _, _ := bytes.Cut(q.Target, []byte{'?'})
+	if _, rest, found := bytes.Cut(path, []byte("://")); found && path[0] != '/' {
+		if i := bytes.IndexByte(rest, '/'); i >= 0 {
+			return rest[i:]
+		}
+		return q.Path
+	}
+	return path
 }
 
 // appendHost appends the host that a request is for, in lower case and without its port. One of HTTP/1.0 may name none: then it is the address that

@@ -42,6 +42,11 @@ func (d *datagrams) keyOf(s *loop.Sender) flowKey { return flowKey{s.Addr, s.Loc
 // portOf returns the port that a client has sent to.
 func (d *datagrams) portOf(s *loop.Sender) uint16 { return cmp.Or(s.To.Port(), d.listener.Addr.Port()) }
 
+// destinationOf returns the address and the port that a client has sent to.
+func (d *datagrams) destinationOf(s *loop.Sender) netip.AddrPort {
+	return netip.AddrPortFrom(cmp.Or(s.Local(), d.listener.Addr.Addr()), d.portOf(s))
+}
+
 // reply sends a datagram to a client, from the port that the client has sent to.
 func (d *datagrams) reply(b []byte, to *loop.Sender) {
 	if d.portOf(to) == d.listener.Addr.Port() {
@@ -200,7 +205,7 @@ func (d *datagrams) open(tried uint64) *datagramFlow {
 		if s == nil {
 			front.Stats.Loop(w.id).Failures[why].Inc()
 			w.Outcomes().Add(exchange.Label{Front: front, Backend: b, Cause: exchange.CauseOf(why)}, d.from.Addr.Addr(), nil, 0)
-			w.group.LogFlow(&exchange.Flow{Front: front, Backend: b, Client: d.from.Addr, Port: d.listener.Addr.Port(), Begun: w.loop.Now(), Cause: why})
+			w.group.LogFlow(&exchange.Flow{Front: front, Backend: b, Client: d.from.Addr, To: d.destinationOf(d.from), Begun: w.loop.Now(), Cause: why})
 			return nil
 		}
 		want.Tried |= s.Bit()
@@ -218,7 +223,7 @@ func (d *datagrams) open(tried uint64) *datagramFlow {
 			}
 			continue
 		}
-		f := &datagramFlow{d: d, fd: fd, to: *d.from, Flow: exchange.Flow{Front: front, Backend: b, Server: s, Client: d.from.Addr, Port: d.listener.Addr.Port(), Begun: w.loop.Now()}}
+		f := &datagramFlow{d: d, fd: fd, to: *d.from, Flow: exchange.Flow{Front: front, Backend: b, Server: s, Client: d.from.Addr, To: d.destinationOf(d.from), Begun: w.loop.Now()}}
 		if w.loop.WatchLevel(fd, f) != nil {
 			s.Release()
 			loop.Close(fd)

@@ -13,9 +13,9 @@ type Flow struct {
 	Backend *plan.Backend
 	Server  *plan.Server // nil: there was none
 	Client  netip.AddrPort
-	Port    uint16 // the listener's
-	Begun   int64  // of the loop's time
-	In, Out int64  // bytes
+	To      netip.AddrPort // The client has sent to it.
+	Begun   int64          // of the loop's time
+	In, Out int64          // bytes
 	Cause   plan.Failure
 }
 
@@ -27,6 +27,7 @@ func (g *Group) LogFlow(f *Flow) {
 	}
 	now, l := g.Loop.Now(), &g.lines
 	from := g.source(nil)
+	from.flowTo = f.To.Addr()
 	e := &from.entry
 	*e = accesslog.Entry{SNI: e.SNI[:0], Texts: e.Texts}
 	e.Start, e.Client, e.TCP, e.Frontend, e.Backend = g.wall(now)+f.Begun, f.Client, true, f.Front.Name, f.Backend.Name
@@ -47,8 +48,8 @@ func (g *Group) LogFlow(f *Flow) {
 	t, s := &g.texts, &from.connection
 	t.note = t.note[:0]
 	if logs.Values != nil {
-		t.asked, t.id = plan.Asked{Client: f.Client.Addr(), Port: f.Port, ID: t.asked.ID}, [16]byte{}
-		s.SNI, s.Port, s.Certificate, s.Source = "", f.Port, nil, from
+		t.asked, t.id = plan.Asked{Client: f.Client.Addr(), Port: f.To.Port(), ID: t.asked.ID}, [16]byte{}
+		s.SNI, s.Port, s.Certificate, s.Source = "", f.To.Port(), nil, from
 		t.note = logs.Values.Note(t.note, &from.noRequest, &t.asked, s)
 	}
 	if l.writer.Write(logs, e, t.note, from) {

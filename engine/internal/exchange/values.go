@@ -16,7 +16,8 @@ import (
 // the same entry as the access log, so a word means the same everywhere. A loop has one.
 type values struct {
 	g         *Group
-	x         *Exchange // It is nil for a flow of UDP, whose entry LogFlow fills in.
+	x         *Exchange  // It is nil for a flow of UDP, whose entry LogFlow fills in.
+	flowTo    netip.Addr // It is the destination of that flow.
 	entry     accesslog.Entry
 	described bool // The entry is that of x.
 	scratch   []byte
@@ -64,7 +65,7 @@ func (v *values) ResponseHeader(name string) []byte {
 
 func (v *values) Destination() netip.Addr {
 	if v.x == nil {
-		return netip.Addr{}
+		return v.flowTo
 	}
 	if side, ok := v.x.Asker().(interface{ Destination() netip.Addr }); ok {
 		return side.Destination()
