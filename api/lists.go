@@ -73,7 +73,7 @@ func describeList(v *state.View, c *config.List, only map[netip.Prefix]bool) doc
 	return l
 }
 
-// usersOf says who names a list: frontends, and what for.
+// usersOf returns the places that name a list.
 func usersOf(c *config.Config, name string) []string {
 	users := []string{}
 	for _, f := range c.Frontends {
@@ -85,18 +85,14 @@ func usersOf(c *config.Config, name string) []string {
 				users = append(users, f.Name+" ("+use.word+")")
 			}
 		}
-		for _, r := range f.Conditional() {
-			if asks(r.When, name) {
-				users = append(users, f.Name+"/"+r.Name)
-			}
+	}
+	seen := map[string]bool{}
+	for _, when := range c.Conditions() {
+		if slices.Contains(when.Lists(), name) && !seen[when.Owner] {
+			seen[when.Owner], users = true, append(users, when.Owner)
 		}
 	}
 	return users
-}
-
-func asks(c *config.Cond, name string) bool {
-	return c != nil && (c.Op == config.InList && c.Value == name ||
-		slices.ContainsFunc(c.Args, func(a *config.Cond) bool { return asks(a, name) }))
 }
 
 func (s *Server) postList(w http.ResponseWriter, r *http.Request) error {

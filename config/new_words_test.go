@@ -8,6 +8,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/skeinlb/skein/internal/testkit/golden"
 )
 
 // releasedWordsFile has the level of the last release, and then a line "KIND: WORD..." for each
@@ -41,11 +43,13 @@ func languageOfExamples(t *testing.T) language {
 // of this tree. The caller is an external test, because package state imports this one.
 func CheckLevelsOfNewWords(t *testing.T, level int) {
 	now := languageOfExamples(t)
+	var words string
+	for _, kind := range slices.Sorted(maps.Keys(now.words)) {
+		words += fmt.Sprintf("%s:%s\n", kind, spaced(strings.Join(now.words[kind], " ")))
+	}
+	golden.File(t, "testdata/words.txt", words) // The generated tests of other packages read it.
 	if *release {
-		text := fmt.Appendf(nil, "level %d\n", level)
-		for _, kind := range slices.Sorted(maps.Keys(now.words)) {
-			text = fmt.Appendf(text, "%s:%s\n", kind, spaced(strings.Join(now.words[kind], " ")))
-		}
+		text := fmt.Appendf(nil, "level %d\n%s", level, words)
 		if err := os.WriteFile(releasedWordsFile, text, 0o644); err != nil {
 			t.Fatal(err)
 		}

@@ -22,20 +22,8 @@ func (d *Decision) addUnknownSources(c *config.Config, f *config.Frontend) {
 // ListsOf returns the names of the lists that decide on the requests of f.
 func ListsOf(f *config.Frontend) []string {
 	used := slices.Concat(f.Allow, f.Deny, f.Trusted)
-	var add func(*config.Cond)
-	add = func(when *config.Cond) {
-		if when == nil {
-			return
-		}
-		if when.Op == config.InList {
-			used = append(used, when.Value)
-		}
-		for _, arg := range when.Args {
-			add(arg)
-		}
-	}
-	for _, r := range f.Conditional() {
-		add(r.When)
+	for _, c := range f.Conditions() {
+		used = append(used, c.Lists()...)
 	}
 	return used
 }

@@ -56,10 +56,13 @@ func useOf(c *config.Config, name string) (use listUse) {
 		proxies := slices.Concat(f.Trusted, f.ProxyProtocol)
 		use.admits = use.admits || slices.Contains(f.Allow, name) || slices.Contains(proxies, name)
 		bans := slices.Contains(f.Deny, name)
-		for _, r := range f.Conditional() {
-			if r.Drop != config.Answered || r.Respond != nil && r.Respond.Status >= 400 {
-				bans = bans || tests(r.When, name, true)
-				use.admits = use.admits || tests(r.When, name, false)
+		for _, c := range f.Conditions() {
+			r := c.Route
+			refuses := r != nil && (r.Drop != config.Answered || r.Respond != nil && r.Respond.Status >= 400)
+			refusesOthers := c.Passage != nil && f.Mode == config.TCP && f.Backend == ""
+			if refuses || refusesOthers {
+				bans = bans || tests(c.When, name, refuses)
+				use.admits = use.admits || tests(c.When, name, refusesOthers)
 			}
 		}
 		if bans {
@@ -72,15 +75,12 @@ func useOf(c *config.Config, name string) (use listUse) {
 
 // tests reports whether c asks that the client is in a list, or with in false, that it is not.
 func tests(c *config.Cond, list string, in bool) bool {
-	switch {
-	case c == nil:
-		return false
-	case c.Op == config.InList:
-		return in && c.Value == list
-	case c.Op == config.Not:
-		in = !in
+	for leaf, negated := range c.Comparisons() {
+		if leaf.Op == config.InList && leaf.Value == list && negated != in {
+			return true
+		}
 	}
-	return slices.ContainsFunc(c.Args, func(arg *config.Cond) bool { return tests(arg, list, in) })
+	return false
 }
 
 func listKeys(c *config.Config) map[listKey]bool {
