@@ -94,7 +94,7 @@ func (d *derivation) moves() (all []*move) {
 	add := func(m *move) {
 		l := m.listener()
 		key := fmt.Sprint(m.before.name(), " ", m.after.name(), l.TLS, l.Addr.Addr().Is4())
-		if l.Mode == config.HTTP {
+		if l.Mode == config.HTTP || d.before.passages[m.before.name()] != nil {
 			key += fmt.Sprint(l.Addr.Port())
 		}
 		if l.front.UsesDestination || m.after != nil && m.after.front.UsesDestination {
@@ -162,6 +162,7 @@ func (d *derivation) tryHost(m *move, host string, exact bool) {
 	// be lost.
 	f := old.front
 	guarded := f.Auth != "" || !sameFrontend && (f.Allow != nil || f.Deny != nil || f.TLS != nil && f.TLS.Clients != nil)
+	guarded = guarded || !sameFrontend && slices.ContainsFunc(d.before.passages[f.Name], isGate)
 	if doubt != "" && m.after != nil && (guarded || slices.ContainsFunc(old.routes[same:], isRule) || slices.ContainsFunc(old.routes, isGate)) {
 		subject := cmp.Or(old.pattern, f.Name)
 		d.report(document.EffectFinding{Name: document.EffectUnknown.Of(subject), Kind: document.EffectUnknown, What: "it is unknown whether more is opened", Cause: doubt})
@@ -287,7 +288,10 @@ func (d *derivation) signatureOfFrontend(s *side, h hostRules) string {
 		}
 	}
 	for _, p := range f.Passages {
-		text += fmt.Sprint(p.SNI, d.version(s, "map", p.Map))
+		text += fmt.Sprint(p.SNI, p.ALPN, p.Protocols, p.Prefixes, p.Backend, p.When != nil, d.version(s, "map", p.Map))
+	}
+	for _, r := range s.passages[f.Name] {
+		text += d.signature(s, r)
 	}
 	return text
 }

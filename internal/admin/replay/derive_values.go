@@ -183,7 +183,7 @@ func (d *derivation) hosts(m *move, names [2]certificateNames) (_ []string, exac
 		if f.TLS != nil && f.TLS.Clients != nil {
 			dim.values = append(dim.values, f.TLS.Clients.Names...)
 		}
-		d.collect(&dim, s, f.Conditional())
+		d.collect(&dim, s, slices.Concat(f.Conditional(), s.passages[f.Name]))
 		dim.values = append(dim.values, slices.Sorted(maps.Keys(names[i].byHost))...)
 	}
 	dim.values = append(dim.values, other+".example")
@@ -242,6 +242,7 @@ func (d *derivation) dimensions(m *move, old, next hostRules, path string) (all 
 		h := []hostRules{old, next}[i]
 		f := h.front
 		routes[i] = slices.DeleteFunc(slices.Clone(h.routes), func(r *config.Route) bool { return !mayMatch(r, path) })
+		routes[i] = append(routes[i], s.passages[f.Name]...)
 		rule := s.ruleOfRoutes(routes[i]...)
 		sets = slices.Concat(sets, rule.allow, rule.deny, s.listSets(slices.Concat(f.Allow, f.Deny, f.Trusted)...))
 		if f.Trusted != nil {
@@ -265,6 +266,9 @@ func (d *derivation) dimensions(m *move, old, next hostRules, path string) (all 
 		peers.values = slices.DeleteFunc(slices.Clone(peers.values), func(a string) bool { return strings.Contains(a, ":") != m.listener().Addr.Addr().Is6() })
 	}
 	all = append(all, peers)
+	if d.before.passages[old.front.Name] != nil {
+		all = append(all, greetings(slices.Concat(old.front.Passages, next.front.Passages))...)
+	}
 	for _, name := range slices.Compact(clientHeaders) {
 		all = append(all, dimension{operand: config.Operand{Field: config.FieldHeader, Name: name}, values: append([]string{absent}, clients.values...)})
 	}
@@ -282,6 +286,11 @@ func (d *derivation) dimensions(m *move, old, next hostRules, path string) (all 
 		case config.FieldDestination:
 			if !m.listener().only.IsValid() {
 				all[0].doubt = "a condition depends on the addresses of the nodes"
+			}
+			continue
+		case config.FieldPort:
+			if m.listener().Last != 0 || old.front.ProxyProtocol != nil {
+				all[0].doubt = "a condition on the port has more cases than were tried"
 			}
 			continue
 		default:

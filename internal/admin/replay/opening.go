@@ -16,6 +16,15 @@ import (
 // opening judges a request that is kept from a server today, and would not be refused. That is harm
 // only if an access rule has kept it away, and the change does not name its client.
 func (c *Change) opening(was, is *outcome, e *sample.Entry) document.EffectKind {
+	if forwarded := is.method == ""; forwarded && was.vacant && was.front != nil {
+		switch gates := c.gatesBefore(was, is); {
+		case len(gates) == 0:
+		case c.names(gates, c.after.passages[is.front.Name], is, e):
+			return document.EffectAdmitted
+		default:
+			return document.EffectOpened
+		}
+	}
 	switch {
 	case was.front == nil, was.vacant && was.route == nil && was.status == 0:
 		return document.EffectNew
@@ -97,6 +106,11 @@ func (c *Change) admits(rules []*config.Route, was, is *outcome, e *sample.Entry
 		old := c.before.routes[[2]string{was.front.Name, r.Name}]
 		return old != nil && !slices.Contains(rules, old) || serves(r) && r != is.route || !mayMatch(r, is.path)
 	})
+	return c.names(rules, next, is, e)
+}
+
+// names reports whether next has the client's network or one of its values, and the old rules not.
+func (c *Change) names(rules, next []*config.Route, is *outcome, e *sample.Entry) bool {
 	if admitsByAddress(c.before.ruleOfRoutes(rules...), c.after.ruleOfRoutes(next...), is.client) {
 		return true
 	}
@@ -115,9 +129,9 @@ func (c *Change) admits(rules []*config.Route, was, is *outcome, e *sample.Entry
 // admitsByAddress reports whether a change puts a client's network on an allow list, or takes it off
 // a deny list. Removing all of deny does that only for single addresses that stand in the rule.
 func admitsByAddress(old, next addressRule, client netip.Addr) bool {
-	if banned := networkOf(client, old.deny...); banned.IsValid() {
+	if banned := networkOf(client, old.deny...); banned.IsValid() && !networkOf(client, next.deny...).IsValid() {
 		inRule := !slices.ContainsFunc(old.deny, func(s *addressSet) bool { return s.list != "" })
-		return isNarrow(banned) && !networkOf(client, next.deny...).IsValid() && (next.deny != nil || inRule && isOneClient(banned))
+		return isNarrow(banned) && (next.deny != nil || inRule && isOneClient(banned))
 	}
 	return !networkOf(client, old.allow...).IsValid() && isNarrow(networkOf(client, next.allow...))
 }

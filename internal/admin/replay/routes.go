@@ -117,7 +117,8 @@ func reads(r *config.Route, fields ...config.Field) bool {
 // isGate reports whether r serves only certain clients. It is an access rule if the others get an
 // error.
 func isGate(r *config.Route) bool {
-	return serves(r) && reads(r, config.FieldClient, config.FieldCountry, config.FieldCertificate, config.FieldHeader, config.FieldCookie, config.FieldQuery)
+	return serves(r) && reads(r, config.FieldClient, config.FieldCountry, config.FieldCertificate, config.FieldHeader, config.FieldCookie, config.FieldQuery,
+		config.FieldDestination, config.FieldVariable)
 }
 
 // mayMatch reports whether the paths of r have path, with or without a final slash.

@@ -38,6 +38,7 @@ type side struct {
 	backends  map[string]*config.Backend
 	sites     map[string]bool
 	rules     map[string]*frontendRules
+	passages  map[string][]*config.Route // by frontend; see conditionalPassages
 
 	// These are filled when they are needed. Both sides may have the same Config, with other lists.
 	signatures map[*config.Route]string
@@ -78,7 +79,7 @@ func newSide(r Revision, current, served *config.Config, assumed *assumptions) (
 		listeners: map[uint16][]*listener{}, routes: map[[2]string]*config.Route{}, order: map[*config.Route]int{},
 		byHost: map[[2]string][]*config.Route{}, fronts: map[string]*config.Frontend{}, backends: map[string]*config.Backend{},
 		sites: map[string]bool{}, lists: map[string]*addressSet{}, sets: map[*config.Cond]*addressSet{},
-		rules:      map[string]*frontendRules{},
+		rules: map[string]*frontendRules{}, passages: map[string][]*config.Route{},
 		signatures: map[*config.Route]string{}, bans: newAddressSet(config.Bans, nil, r.Lists[config.Bans]),
 	}
 	p, err := r.CompileAssuming(c, s.assumer)
@@ -95,6 +96,7 @@ func newSide(r Revision, current, served *config.Config, assumed *assumptions) (
 		like.unsure = slices.ContainsFunc(slices.Concat(f.Allow, f.Deny, f.Trusted), func(name string) bool { return slices.Contains(unread, name) })
 		like.alpn = slices.ContainsFunc(f.Passages, func(p *config.Passage) bool { return len(p.ALPN)+len(p.Protocols)+len(p.Prefixes) > 0 })
 		s.indexRules(f)
+		s.passages[f.Name] = conditionalPassages(f)
 		for _, route := range f.Routes {
 			s.routes[[2]string{f.Name, route.Name}] = route
 			s.order[route] = len(s.order)
@@ -249,14 +251,9 @@ func (s *side) decide(l *listener, destination netip.Addr, e *sample.Entry) (o o
 	}
 	terminates := true
 	if f.Passages != nil && (l.TLS || f.Mode == config.TCP) {
-		connection := &plan.Scratch{Sampled: true, SNI: e.SNI, Port: cmp.Or(e.ProxiedPort, e.Port), Destination: destination, Certificate: anyCertificate}
-		routes := f.Passages.For(e.Peer, connection)
-		_, passed := routes.ByName(e.SNI)
-		terminates = passed == nil
-		if terminates {
-			passed = f.ForSession(e.Peer, connection)
-		}
-		f, o.unsure = passed, o.unsure || l.alpn || connection.Unsure
+		var unsure bool
+		f, terminates, unsure = s.pass(l, destination, e)
+		o.unsure = o.unsure || unsure
 	}
 	switch {
 	case f.Mode != config.HTTP && f.Backend == nil:
