@@ -51,3 +51,37 @@ func TestABufferedResponseFreesItsServerBeforeTheClientReads(t *testing.T) {
 		t.Error("the event stream was buffered")
 	}
 }
+
+// The body fills max_object, and ends later with an empty piece. The client has read nothing yet.
+func TestABufferedResponseOfExactlyMaxObjectRespectsTheClientsWindow(t *testing.T) {
+	body, end := noise(1<<20), make(chan struct{})
+	server := serveHTTP(t, func(w http.ResponseWriter, _ *http.Request) {
+		w.Header().Set("Cache-Control", "max-age=60")
+		_, _ = w.Write(body)
+		w.(http.Flusher).Flush()
+		<-end
+	})
+	r, _ := startWithTLS(t, "https", `
+		frontend "f" {
+			bind = "127.0.0.1"
+			https = PORT
+			certificates = "main"
+			buffer_responses = true
+			reuse_connections = false
+			cache { max_object = "1MiB" }
+			servers = "`+server.String()+`"
+		}`)
+	c := r.http2Client(true)
+	c.Transport.(*http.Transport).HTTP2 = &http.HTTP2Config{MaxReceiveBufferPerStream: 20_000}
+	p, err := c.Get("https://" + r.addr)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer p.Body.Close()
+	waitFor(t, "the body to be stored", func() bool { return r.e.Stats().Cache.Used >= 1<<20 })
+	close(end)
+	waitFor(t, "the server to be free", func() bool { return r.e.Stats().Loops[0].Servers == 0 })
+	if got, err := io.ReadAll(p.Body); err != nil || !bytes.Equal(got, body) {
+		t.Errorf("got %d bytes: %v", len(got), err)
+	}
+}

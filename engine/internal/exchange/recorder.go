@@ -90,7 +90,8 @@ func (r *recorder) Write(p Piece) bool {
 		k.x.cut(Reset)
 		return false
 	}
-	if r.spills {
+	// An empty piece needs no room, so it can come while the client still takes the stored part.
+	if r.spills && (len(data) > 0 || !r.waits()) {
 		// Whoever gave the piece was told that there is room for it, by the client or when it could still be stored.
 		if !r.push(true) {
 			return false
@@ -102,7 +103,9 @@ func (r *recorder) Write(p Piece) bool {
 		if r.ended = true; len(p.Trailers) > 0 {
 			r.trailers = k.x.g.Buffers.Save(r.trailers, p.Trailers)
 		}
-		k.keep()
+		if !r.spills {
+			k.keep()
+		}
 	}
 	if p.More {
 		return true
