@@ -6,6 +6,9 @@ import (
 	"reflect"
 
 	"github.com/skeinlb/skein/engine/internal/budget"
+	"github.com/skeinlb/skein/engine/internal/exchange"
+	"github.com/skeinlb/skein/engine/internal/spool"
+	"github.com/skeinlb/skein/engine/proxy"
 )
 
 // Governed returns the engine as its budget of memory sees it.
@@ -30,4 +33,18 @@ func (e *Engine) CheckBuffers() error {
 		}
 	}
 	return nil
+}
+
+// ShrinkBounds gives the loops bounds that ordinary requests reach.
+func (e *Engine) ShrinkBounds() {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	files := spool.NewKind(128<<10, 2, 1<<30)
+	_ = e.each(func(w *proxy.Worker) error { // It fails only if the engine has ended.
+		field := reflect.ValueOf(w).Elem().FieldByName("group").FieldByName("Bounds")
+		*(*exchange.Bounds)(field.Addr().UnsafePointer()) = exchange.Bounds{
+			Gathered: 30_000, AllGathered: 50_000, Uploads: files, Responses: files, Encoders: 2, ScriptLookups: 1,
+		}
+		return nil
+	})
 }

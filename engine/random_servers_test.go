@@ -4,8 +4,10 @@ import (
 	"bytes"
 	"fmt"
 	"io"
+	"math/rand/v2"
 	"net"
 	"net/http"
+	"net/http/fcgi"
 	"strings"
 	"sync"
 	"testing"
@@ -15,7 +17,7 @@ import (
 	"golang.org/x/net/http2/hpack"
 )
 
-// order is one exchange of TestRandomTraffic. It travels in the path, so the server knows how to
+// order is one exchange of TestRandomTraffic. It travels in the query, so the server knows how to
 // behave and both sides know every byte.
 type order struct {
 	backend, behaviour   string
@@ -23,68 +25,158 @@ type order struct {
 }
 
 func (o order) path() string {
-	return fmt.Sprintf("/%s/%s/%d/%d/%d", o.backend, o.behaviour, o.id, o.upload, o.download)
+	if o.backend == "files" {
+		return fmt.Sprintf("/files/%d.txt", o.id)
+	}
+	return "/" + o.backend + "/"
 }
 
-func orderOf(path string) (o order) {
-	fmt.Sscan(strings.ReplaceAll(path, "/", " "), &o.backend, &o.behaviour, &o.id, &o.upload, &o.download)
+func (o order) target() string {
+	return fmt.Sprintf("%s?%s/%s/%d/%d/%d", o.path(), o.backend, o.behaviour, o.id, o.upload, o.download)
+}
+
+func orderOf(target string) (o order) {
+	_, query, _ := strings.Cut(target, "?")
+	fmt.Sscan(strings.ReplaceAll(query, "/", " "), &o.backend, &o.behaviour, &o.id, &o.upload, &o.download)
 	return o
 }
 
-var randomBytes = sync.OnceValue(func() []byte { return noise(2 << 20) })
+// The orders with the lowest IDs are sent again and again, so that caches have hits.
+const popularOrders = 5
+
+func popularOrder(backend string, id int) order {
+	return order{backend: backend, behaviour: "popular", id: id, download: [popularOrders]int{0, 2000, 70_000, 20_000, 350_000}[id]}
+}
+
+func (o order) byFastCGI() bool { return o.backend == "fastcgi" || o.backend == "php" }
+
+// trailer returns the value of the response's trailer Order, if it has one.
+func (o order) trailer() string {
+	if strings.HasSuffix(o.behaviour, "trailer") {
+		return fmt.Sprint(o.id)
+	}
+	return ""
+}
+
+const maxContent = 2 << 20
+
+// randomBytes has stretches that can be compressed, and others that cannot.
+var randomBytes = sync.OnceValue(func() []byte {
+	b := noise(2 * maxContent)
+	for i := range b {
+		if i&(64<<10) != 0 {
+			b[i] &= 7
+		}
+	}
+	return b
+})
 
 // content returns n bytes that no other order has.
-func (o order) content(n int) []byte { return randomBytes()[o.id:][:n] }
+func (o order) content(n int) []byte { return randomBytes()[o.id*7919%maxContent:][:n] }
 
 // behaviours lists what the server of each backend can do. A response that begins with "bad" must
 // not look complete, and one that begins with "odd" may end in any way.
-var behaviours = map[string][]string{
-	"plain":   {"length", "chunks", "pause", "bad-abort"},
-	"tls":     {"length", "chunks", "pause", "bad-abort"},
-	"h2":      {"length", "chunks", "pause", "bad-abort", "odd-early"},
-	"fastcgi": {"length", "chunks", "pause"},
-	"rude":    {"odd-early", "odd-close", "odd-idle-close", "bad-reset", "bad-garbage"},
-	"frames":  {"length", "length", "bad-no-body", "bad-data-first", "bad-reset"},
-}
+var behaviours = func() map[string][]string {
+	const always = "length paced-length chunks events popular "
+	const inHTTP = always + "trailer trailer announced-trailer hints redirect bad-abort bad-short "
+	return map[string][]string{
+		"plain":   strings.Fields(inHTTP + "until-close until-close"),
+		"tls":     strings.Fields(inHTTP + "until-close until-close"),
+		"h2":      strings.Fields(inHTTP + "odd-early"),
+		"tlsh2":   strings.Fields(inHTTP + "odd-early"),
+		"fastcgi": strings.Fields(always + "bad-short"),
+		"php":     strings.Fields(always + "redirect"),
+		"files":   {"popular"},
+		"rude":    {"odd-early", "odd-close", "odd-idle-close", "bad-reset", "bad-garbage"},
+		"frames":  {"length", "length", "bad-no-body", "bad-data-first", "bad-reset"},
+	}
+}()
 
 // obey is the handler of all servers that net/http runs.
 func obey(t *testing.T) http.HandlerFunc {
 	var posted sync.Map
 	return func(w http.ResponseWriter, q *http.Request) {
-		o := orderOf(q.URL.Path)
+		o := orderOf(q.URL.String())
 		if _, again := posted.LoadOrStore(o.id, true); again && q.Method == "POST" {
-			t.Errorf("%s was sent twice", o.path())
+			t.Errorf("%s was sent twice", o.target())
+		}
+		if script := fcgi.ProcessEnv(q)["SCRIPT_FILENAME"]; o.backend == "php" && !strings.HasSuffix(script, "/php/index.php") {
+			t.Errorf("%s runs %s", o.target(), script)
 		}
 		if o.behaviour != "odd-early" {
 			got, err := io.ReadAll(q.Body)
 			// The FastCGI server of net/http reports no error for a request that is cut off.
-			short := err == nil && len(got) < o.upload && o.backend != "fastcgi"
+			short := err == nil && len(got) < o.upload && !o.byFastCGI()
 			if short || !bytes.HasPrefix(o.content(o.upload), got) {
-				t.Errorf("%s: the server got %d wrong bytes", o.path(), len(got))
+				t.Errorf("%s: the server got %d wrong bytes", o.target(), len(got))
+			}
+			if err == nil && q.Trailer.Get("Order") != "" && q.Trailer.Get("Order") != fmt.Sprint(o.id) {
+				t.Errorf("%s: the server got the trailers %v", o.target(), q.Trailer)
 			}
 		}
-		body := o.content(o.download)
-		switch o.behaviour {
-		case "length", "odd-early":
-			w.Header().Set("Content-Length", fmt.Sprint(len(body)))
-			w.Write(body)
-		case "chunks", "pause", "bad-abort":
-			w.Write(body[:len(body)/2])
-			w.(http.Flusher).Flush()
-			if o.behaviour == "bad-abort" {
-				panic(http.ErrAbortHandler)
-			} else if o.behaviour == "pause" {
-				time.Sleep(5 * time.Millisecond)
-			}
-			w.Write(body[len(body)/2:])
-		default:
-			c, _, _ := w.(http.Hijacker).Hijack()
-			obeyRaw(c.(*net.TCPConn), o.behaviour, body)
+		o.respond(w)
+	}
+}
+
+func (o order) respond(w http.ResponseWriter) {
+	body, h := o.content(o.download), w.Header()
+	h.Set("Content-Type", "text/plain")
+	h.Set("Cache-Control", "public") // All requests have a password.
+	switch o.behaviour {
+	case "length", "odd-early":
+		h.Set("Content-Length", fmt.Sprint(len(body)))
+		w.Write(body)
+		return
+	case "redirect":
+		h.Set("X-Accel-Redirect", order{"inside", "chunks", o.id, 0, o.download}.target())
+		return
+	case "paced-length":
+		h.Set("Content-Length", fmt.Sprint(len(body)))
+	case "bad-short":
+		h.Set("Content-Length", fmt.Sprint(len(body)+1))
+	case "events":
+		h.Set("Content-Type", "text/event-stream")
+	case "announced-trailer":
+		h.Set("Trailer", "Order")
+	case "until-close":
+		h.Set("Transfer-Encoding", "identity")
+	case "hints":
+		w.WriteHeader(http.StatusEarlyHints)
+	case "bad-abort":
+		o.stream(w, body[:len(body)/2])
+		panic(http.ErrAbortHandler)
+	case "chunks", "trailer", "popular":
+	default:
+		c, _, _ := w.(http.Hijacker).Hijack()
+		obeyRaw(c, o.behaviour, body)
+		return
+	}
+	o.stream(w, body)
+	if o.trailer() != "" {
+		h.Set(http.TrailerPrefix+"Order", o.trailer())
+	}
+}
+
+// stream writes a body in chunks of random sizes, with a few pauses.
+func (o order) stream(w http.ResponseWriter, body []byte) {
+	random := rand.New(rand.NewPCG(uint64(o.id), uint64(o.download)))
+	most := 2 + len(body)/oneOf(random, 1, 10, 100)
+	pauseOneIn := 2 + len(body)/most/oneOf(random, 1, 5)
+	for last := false; !last; {
+		n := min(len(body), random.IntN(most))
+		if o.id%3 == 0 { // Such chunks end exactly at bounds.
+			n = min(len(body), 16<<10)
+		}
+		w.Write(body[:n])
+		w.(http.Flusher).Flush()
+		body, last = body[n:], n == len(body)
+		if random.IntN(pauseOneIn) == 0 {
+			time.Sleep(oneOf[time.Duration](random, 1, 1, 15) * time.Millisecond)
 		}
 	}
 }
 
-func obeyRaw(c *net.TCPConn, behaviour string, body []byte) {
+func obeyRaw(c net.Conn, behaviour string, body []byte) {
 	defer c.Close()
 	switch behaviour {
 	case "odd-close":
@@ -92,7 +184,7 @@ func obeyRaw(c *net.TCPConn, behaviour string, body []byte) {
 	case "odd-idle-close":
 		io.WriteString(c, okay(string(body)))
 	case "bad-reset":
-		c.SetLinger(0)
+		c.(*net.TCPConn).SetLinger(0)
 	case "bad-garbage":
 		c.Write(body)
 	case "tunnel":

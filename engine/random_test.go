@@ -1,10 +1,8 @@
 package engine_test
 
 import (
-	"bufio"
-	"bytes"
-	"context"
-	"crypto/tls"
+	"cmp"
+	"errors"
 	"flag"
 	"fmt"
 	"io"
@@ -14,6 +12,8 @@ import (
 	"net/http"
 	"net/http/fcgi"
 	"os"
+	"path/filepath"
+	"regexp"
 	"runtime"
 	"slices"
 	"strings"
@@ -22,279 +22,262 @@ import (
 	"testing"
 	"time"
 
-	"github.com/quic-go/quic-go"
-	"github.com/quic-go/quic-go/http3"
-
 	"github.com/skeinlb/skein/engine"
 	"github.com/skeinlb/skein/engine/plan"
 )
 
 var (
-	randomSeed   = flag.Uint64("random.seed", 1, "the seed of TestRandomTraffic")
-	randomVisits = flag.Int("random.visits", 60, "how many exchanges each of its clients makes")
+	randomSeed   = flag.Uint64("random.seed", 1, "the first seed of the generated tests")
+	randomFor    = flag.Duration("random.for", 0, "how long each of them goes on with further seeds")
+	randomServer = flag.String("random.server", "", "the only kind of server that TestRandomTraffic asks, such as h2")
+	randomVisits = flag.Int("random.visits", 50, "how many exchanges each client of TestRandomTraffic makes")
 )
+
+// eachSeed runs a subtest for so many seeds, or for more with -random.for, until one fails.
+func eachSeed(t *testing.T, seeds uint64, run func(t *testing.T, seed uint64)) {
+	end := time.Now().Add(*randomFor)
+	for seed := *randomSeed; seed < *randomSeed+seeds || time.Now().Before(end); seed++ {
+		if !t.Run(fmt.Sprint(seed), func(t *testing.T) { run(t, seed) }) {
+			t.Fatalf("to repeat it: go test ./engine -run '%s/^%d$' -random.seed %[2]d", t.Name(), seed)
+		}
+	}
+}
+
+const randomClients = 16
 
 // randomTraffic is an engine between clients and servers of all protocols.
 type randomTraffic struct {
 	*rig
-	ports    map[string]int // By mode.
-	backends string
-	lastID   atomic.Int64
+	ports          map[string]int // By mode.
+	dir            string
+	names          *strings.Replacer
+	configurations []trafficConfiguration
+	tiny           bool // The engine's bounds are.
+	visits         atomic.Int64
+
+	reloading sync.Mutex
+	// The configuration in force has an index from applied to applying.
+	applied, applying atomic.Int64
 
 	restarting sync.Mutex // It is held from the stop of restarted until its next stop.
 	restarted  *stoppedServer
 }
 
-// Clients and servers pause, reset, half-close and misbehave, while the configuration changes. Every
-// byte must reach the right peer, every exchange must end, and nothing may be left afterwards.
+// Clients and servers pause, reset, half-close and misbehave, while random configurations follow
+// each other. Every byte and trailer must reach the right peer, every exchange must end, and
+// nothing may be left afterwards. A request may fail only through its own peers, or at a bound.
 func TestRandomTraffic(t *testing.T) {
 	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(0))
-	w := startRandomTraffic(t)
-	before := openSockets()
-	defer w.logWhatIsLeft()
-	t.Run("clients", func(t *testing.T) {
-		r := &rig{t: t, e: w.e, addr: w.addr} // Its clients are closed with the subtest.
-		clients := append(everyVersion(t, r)[:2], r.http2Client(true), r.dialHTTP3(), r.dialHTTP3())
-		var all sync.WaitGroup
-		for i := range uint64(16) {
-			all.Go(func() {
-				// Go passes an HTTP/1.1 connection on before it has delivered an empty response, which
-				// is lost if the next client leaves. So the clients share only the other versions.
-				own := clients[0].Transport.(*http.Transport).Clone()
-				defer own.CloseIdleConnections()
-				clients := append([]*http.Client{{Transport: own}}, clients[1:]...)
-				random := rand.New(rand.NewPCG(*randomSeed, i))
-				for n := 0; n < *randomVisits && !w.t.Failed(); n++ {
-					w.visit(random, clients)
-				}
-			})
+	eachSeed(t, 3, func(t *testing.T, seed uint64) {
+		// The client for HTTP/3 cannot reconnect, so it takes turns with keepalive_requests.
+		withHTTP3, except := seed%3 != 0, "nothing"
+		if withHTTP3 {
+			except = "keepalive_requests"
 		}
-		all.Wait()
-		wantNoExchanges(r)
+		w := startRandomTraffic(t, seed, except)
+		before := openSockets()
+		defer w.logWhatIsLeft()
+		t.Run("clients", func(t *testing.T) { w.runClients(t, seed, withHTTP3) })
+		if t.Failed() {
+			return
+		}
+		w.wantNoConnections(before)
+		w.end()
+		if err := w.e.CheckBuffers(); err != nil {
+			t.Error(err)
+		}
 	})
-	w.wantNoConnections(before)
-	w.end()
-	if err := w.e.CheckBuffers(); err != nil {
-		t.Error(err)
+}
+
+func (w *randomTraffic) runClients(t *testing.T, seed uint64, withHTTP3 bool) {
+	r := &rig{t: t, e: w.e, addr: w.addr} // Its clients are closed with the subtest.
+	narrow := r.http2Client(true)
+	narrow.Transport.(*http.Transport).HTTP2 = &http.HTTP2Config{MaxReceiveBufferPerStream: 20_000}
+	clients := append(everyVersion(t, r)[:2], narrow)
+	if withHTTP3 {
+		clients = append(clients, r.dialHTTP3(), r.dialHTTP3())
+	}
+	var all sync.WaitGroup
+	for i := range uint64(randomClients) {
+		all.Go(func() {
+			// Go passes an HTTP/1.1 connection on before it has delivered an empty response, which
+			// is lost if the next client leaves. So the clients share only the other versions.
+			own := clients[0].Transport.(*http.Transport).Clone()
+			defer own.CloseIdleConnections()
+			clients := append([]*http.Client{{Transport: own}}, clients[1:]...)
+			random := rand.New(rand.NewPCG(seed, i+1))
+			for n := 0; n < *randomVisits && !w.t.Failed(); n++ {
+				w.visit(random, clients)
+			}
+		})
+	}
+	all.Wait()
+	if !w.t.Failed() {
+		wantNoExchanges(r)
 	}
 }
 
-// dialHTTP3 returns a client with one connection. A transport of quic-go would leave its connection
-// open after a failed request, and make another.
-func (r *rig) dialHTTP3() *http.Client {
-	secure := &tls.Config{InsecureSkipVerify: true, NextProtos: []string{"h3"}}
-	c, err := quic.DialAddr(r.t.Context(), r.addr, secure, &quic.Config{HandshakeIdleTimeout: patience})
-	if err != nil {
-		r.t.Fatal(err)
-	}
-	r.t.Cleanup(func() { c.CloseWithError(0, "") })
-	return &http.Client{Transport: new(http3.Transport).NewClientConn(c)}
-}
-
-func startRandomTraffic(t *testing.T) *randomTraffic {
-	handler := obey(t)
-	w := &randomTraffic{restarted: newStoppedServer(t)}
+func startRandomTraffic(t *testing.T, seed uint64, except string) *randomTraffic {
+	handler, random, dir := obey(t), rand.New(rand.NewPCG(seed, 0)), publicDirectory(t)
+	w := &randomTraffic{dir: dir, restarted: newStoppedServer(t), tiny: seed%2 == 0, configurations: drawConfigurations(random, except)}
 	w.ports = map[string]int{"http": freePort(t), "tcp": freePort(t), "udp": freePort(t)}
-	secure, _ := serveTLS(t, handler)
-	_, streams := serveHTTP2(t, handler)
-	programs := listenUnix(t, t.TempDir()+"/s")
-	go fcgi.Serve(programs, handler)
-	backup := serve(t, func(net.Conn) { t.Error("a backup was used while its primary is up") })
-	add := func(name, address, lines string) {
-		w.backends += fmt.Sprintf("backend %q {\n%s\nserver \"s\" {\naddress = %q\nPLACES\n}\n", name, lines, address)
-		w.backends += "timeouts {\nconnect = \"1h\"\nresponse = \"1h\"\n}\n}\n"
+	w.rig = startTLS(t, engine.Options{Loops: []int{2, 8, 1, 1, 3}[seed%5], Sticky: &stickTables{}}, "https", "", dead(t))
+	if w.tiny {
+		w.e.ShrinkBounds()
 	}
-	add("plain", serveHTTP(t, handler).String(), fmt.Sprintf("server \"b\" {\naddress = %q\nbackup = true\n}", backup))
-	add("tls", secure.String(), "tls { verify = false }\nbuffer_requests = BUFFER")
-	add("h2", streams.String(), "http2 = true")
-	add("fastcgi", "unix:"+programs.Addr().String(), "fastcgi { scripts = false }")
-	add("rude", serveHTTP(t, handler).String(), "")
-	add("frames", serve(t, func(c net.Conn) { obeyFrames(t, c) }).String(), "http2 = true")
-	add("restarted", w.restarted.String(), "reuse_connections = false")
-	add("tcp", serve(t, echoStream).String(), "")
-	w.backends += fmt.Sprintf("backend \"udp\" {\nserver \"s\" { address = %q }\n}\n", echoUDP(t, "echo"))
-	w.rig = startTLS(t, engine.Options{Loops: 8}, "https", "", dead(t))
-	w.reconfigure(rand.New(rand.NewPCG(*randomSeed, 0)))
+	writeBelow(t, dir, "index.php", nil)
+	slowScript(t, dir+"/php")
+	for id := range popularOrders {
+		o := popularOrder("files", id)
+		writeBelow(t, dir, o.path(), o.content(o.download))
+	}
+	programs := listenUnix(t, dir+"/s")
+	go func() { _ = fcgi.Serve(programs, handler) }()
+	service := serveHTTP(t, func(w http.ResponseWriter, q *http.Request) {
+		_, _ = io.Copy(io.Discard, q.Body)
+		w.Header().Set("Connection", "close") // An idle connection would look like a leak.
+	})
+	names := []string{
+		";", "\n", "DIR", dir, "SERVICE", service.String(), "PORT_secure", fmt.Sprint(w.port()),
+		"PORT_plain", fmt.Sprint(w.ports["http"]), "PORT_tcp", fmt.Sprint(w.ports["tcp"]), "PORT_udp", fmt.Sprint(w.ports["udp"]),
+		"UNUSED", serve(t, func(net.Conn) { t.Error("a backup was used while its primary is up") }).String(),
+		"<fastcgi>", "unix:" + dir + "/s", "<php>", "unix:" + dir + "/s", "<rude>", serveHTTP(t, handler).String(),
+		"<frames>", serve(t, func(c net.Conn) { obeyFrames(t, c) }).String(), "<restarted>", w.restarted.String(),
+		"<tcp>", serve(t, echoStream).String(), "<udp>", fmt.Sprint(echoUDP(t, "echo")),
+	}
+	first, other := serveAnyHTTP(t, handler), serveAnyHTTP(t, handler)
+	for _, kind := range strings.Fields(wellBehaved) {
+		names = append(names, "<"+kind+">", first, "<other "+kind+">", other)
+	}
+	w.names = strings.NewReplacer(names...)
+	w.applied.Store(-1)
+	w.reconfigure(0)
 	return w
 }
 
-func (w *randomTraffic) reconfigure(random *rand.Rand) {
-	places := fmt.Sprint("max_connections = ", oneOf(random, 0, 1, 2, 5))
-	text := strings.NewReplacer("PLACES", places, "BUFFER", oneOf(random, "true", "false")).Replace(w.backends)
-	add := func(mode, lines string) {
-		text += fmt.Sprintf("frontend %q {\nbind = \"127.0.0.1\"\n%[1]s = %d\n%s\n}\n", mode, w.ports[mode], lines)
+// publicDirectory returns a directory that the user nobody can read.
+func publicDirectory(t *testing.T) string {
+	dir := t.TempDir()
+	if err := errors.Join(os.Chmod(dir, 0o755), os.Chmod(filepath.Dir(dir), 0o755)); err != nil {
+		t.Fatal(err)
 	}
-	lines := fmt.Sprintf("https = %d\nhttp3 = true\ncertificates = \"main\"\nbackend = \"restarted\"\n", w.port())
-	for name := range behaviours {
-		lines += fmt.Sprintf("route %q {\npath = \"/%[1]s/*\"\nbackend = %[1]q\n}\n", name)
+	return dir
+}
+
+func writeBelow(t *testing.T, dir, name string, content []byte) {
+	path := filepath.Join(dir, name)
+	if err := errors.Join(os.MkdirAll(filepath.Dir(path), 0o755), os.WriteFile(path, content, 0o644)); err != nil {
+		t.Fatal(err)
 	}
-	add("http", lines+oneOf(random, "", `cache { valid = { 200 = "1s" } }`, `bandwidth { response = "100MiB/s" }`))
-	add("tcp", `backend = "tcp"`)
-	add("udp", "backend = \"udp\"\nresponses = 1")
-	if err := w.e.Apply(parse(w.t, text)); err != nil {
+}
+
+// slowScript gives dir an index.php on another file system, which a loop never looks up by itself.
+func slowScript(t *testing.T, dir string) {
+	if err := errors.Join(os.MkdirAll(dir, 0o755), os.Symlink("/proc/version", dir+"/index.php")); err != nil {
+		t.Fatal(err)
+	}
+}
+
+// reconfigure applies the configuration with that index, unless a later one is in force.
+func (w *randomTraffic) reconfigure(i int64) {
+	w.reloading.Lock()
+	defer w.reloading.Unlock()
+	if i <= w.applied.Load() {
+		return
+	}
+	w.applying.Store(i)
+	if err := w.e.Apply(parse(w.t, w.names.Replace(w.configurations[i].text()))); err != nil {
 		w.t.Error(err)
 	}
+	w.applied.Store(i)
 }
 
-func oneOf[T any](random *rand.Rand, choices ...T) T { return choices[random.IntN(len(choices))] }
+func drawOrder(random *rand.Rand, id int) order {
+	size := func() int { return random.IntN(oneOf(random, 1, 100, 20_000, 70_000, 200_000, 400_000)) }
+	o := order{backend: oneOf(random, slices.Sorted(maps.Keys(behaviours))...), id: id, download: size()}
+	if random.IntN(3) == 0 { // Most users have such servers, and they have the most framings.
+		o.backend = "plain"
+	}
+	o.backend = cmp.Or(*randomServer, o.backend)
+	o.behaviour = oneOf(random, behaviours[o.backend]...)
+	switch n := random.IntN(20); {
+	case o.backend == "frames":
+		o.download %= 1000
+	case o.behaviour == "popular":
+		return popularOrder(o.backend, random.IntN(popularOrders))
+	case n == 0: // This is more than the kernel buffers for a client.
+		o.download = random.IntN(maxContent)
+	case n < 3:
+		o.download = 16 << 10 << random.IntN(5)
+	case n < 12:
+		o.upload = size()
+	}
+	return o
+}
 
 func (w *randomTraffic) visit(random *rand.Rand, clients []*http.Client) {
-	size := func() int { return random.IntN(oneOf(random, 1, 100, 20_000, 70_000, 400_000)) }
-	o := order{backend: oneOf(random, slices.Sorted(maps.Keys(behaviours))...), upload: size(), download: size()}
-	o.id, o.behaviour = int(w.lastID.Add(1)), oneOf(random, behaviours[o.backend]...)
-	if o.backend == "frames" {
-		o.upload, o.download = 0, o.download%1000
+	visit := int(w.visits.Add(1)) - 1
+	index := func(visit int) int { return visit * len(w.configurations) / (randomClients * *randomVisits) }
+	if index(visit) > index(visit-1) {
+		w.reconfigure(int64(index(visit)))
 	}
-	habit := oneOf(random, "polite", "polite", "pause", "half-close", "leave in the request", "leave in the response")
+	o, since := drawOrder(random, popularOrders+visit), w.applied.Load()
+	habit := oneOf(random, "polite", "polite", "pause", "pause", "expect", "half-close", "leave in the request", "leave in the response")
 	var err error
-	switch n := random.IntN(100); {
-	case n < 3:
-		w.reconfigure(random)
-	case n < 4:
-		err = w.askDuringRestart()
-	case n < 8:
+	client := "without TLS"
+	switch n := random.IntN(200); {
+	case n < 1:
+		o, err = order{backend: "restarted"}, w.askDuringRestart()
+	case n < 6:
+		o.backend = "udp"
 		err = w.sendDatagram(o)
-	case n < 20:
-		err = w.useTunnel(o, habit, n%2 == 0)
-	case n < 50:
+	case n < 24:
+		o.backend, o.behaviour, o.upload = oneOf(random, "tcp", "plain"), "tunnel", 0
+		err = w.useTunnel(o, habit)
+	case n < 90:
 		err = w.askRaw(o, habit)
 	default:
-		err = w.askWith(oneOf(random, clients...), o, habit)
+		i := random.IntN(len(clients))
+		client = []string{"HTTP/1.1", "HTTP/2", "HTTP/2 with a small window", "HTTP/3", "HTTP/3"}[i]
+		habit = strings.Replace(habit, "half-close", "polite", 1)
+		err = w.askWith(clients[i], o, habit)
 	}
-	if err != nil {
-		w.t.Errorf("seed %d, %s, client %q: %v", *randomSeed, o.path(), habit, err)
-	}
-}
-
-func (w *randomTraffic) open(network, mode string) net.Conn {
-	c, err := net.Dial(network, fmt.Sprint("127.0.0.1:", w.ports[mode]))
-	if err != nil {
-		w.t.Fatal(err)
-	}
-	c.SetDeadline(time.Now().Add(patience))
-	return c
-}
-
-// request returns the request of o. In the middle of its body, the client follows its habit.
-func (o order) request(url, habit string) *http.Request {
-	q, _ := http.NewRequest("GET", url+o.path(), nil)
-	if body := o.content(o.upload); len(body) > 0 {
-		middle := readerFunc(func([]byte) (int, error) {
-			if habit == "leave in the request" {
-				return 0, context.Canceled
-			} else if habit == "pause" {
-				time.Sleep(3 * time.Millisecond)
-			}
-			return 0, io.EOF
-		})
-		halves := io.MultiReader(bytes.NewReader(body[:len(body)/2]), middle, bytes.NewReader(body[len(body)/2:]))
-		q.Method, q.Body = "POST", io.NopCloser(halves)
-		q.ContentLength = int64(len(body) * (o.id % 2)) // Every other one has no length.
-	}
-	return q
-}
-
-func (w *randomTraffic) askWith(c *http.Client, o order, habit string) error {
-	ctx, cancel := context.WithTimeout(context.Background(), patience)
-	defer cancel()
-	p, err := c.Transport.RoundTrip(o.request("https://"+w.addr, habit).WithContext(ctx))
 	if err == nil {
-		defer p.Body.Close()
+		return
 	}
-	return o.judge(p, err, habit)
-}
-
-func (w *randomTraffic) askRaw(o order, habit string) error {
-	c := w.open("tcp", "http").(*net.TCPConn)
-	defer c.Close()
-	c.SetLinger(o.id%3 - 1) // A third of them end with a reset.
-	go func() {
-		if o.request("http://x", habit).Write(c) != nil || habit == "half-close" {
-			c.CloseWrite()
+	var settings []string
+	for _, c := range w.configurations[since : w.applying.Load()+1] {
+		lines := slices.DeleteFunc(slices.Clone(c[o.backend]), func(s string) bool { return s == "" })
+		if o.behaviour == "redirect" {
+			lines = append(lines, c["h2"].of(trafficSettings, "backend"))
 		}
-	}()
-	p, err := http.ReadResponse(bufio.NewReader(c), nil)
-	return o.judge(p, err, habit)
+		settings = append(settings, strings.Join(lines, "; "))
+	}
+	if !w.mayFail(o, habit, strings.Join(settings, ";"), err) {
+		w.t.Errorf("%s, client %s, %q, tiny bounds %v: %v\nunder %s\n%s", o.target(), client, habit, w.tiny, err, settings[0], w.logLine(o))
+	}
 }
 
-// judge reads a response as the client's habit has it, and returns what is wrong with it.
-func (o order) judge(p *http.Response, err error, habit string) error {
-	var got []byte
-	if err == nil && p.StatusCode != 200 {
-		text, _ := io.ReadAll(p.Body)
-		err = fmt.Errorf("%s: %.100q", p.Proto, text)
-	} else if err == nil {
-		got, err = readByHabit(p.Body, o.download, habit)
-	}
-	kind, _, _ := strings.Cut(o.behaviour, "-")
+// logLine returns what the access log has on a failed order, if it comes within a second.
+func (w *randomTraffic) logLine(o order) []byte {
+	time.Sleep(time.Second)
+	text, _ := os.ReadFile(w.dir + "/log")
+	return regexp.MustCompile(regexp.QuoteMeta(o.target()) + ".*").Find(text)
+}
+
+// mayFail reports whether the manual states that failure for those settings.
+func (w *randomTraffic) mayFail(o order, habit, settings string, err error) bool {
+	has := func(text string) bool { return strings.Contains(settings, text) }
+	status, _ := errors.AsType[statusError](err)
 	switch {
-	case os.IsTimeout(err):
-		return fmt.Errorf("it has not ended: %w", err)
-	case !bytes.HasPrefix(o.content(o.download), got):
-		return fmt.Errorf("got other bytes: %.50q", got)
-	case strings.HasPrefix(habit, "leave"), err != nil && (kind == "bad" || kind == "odd"):
-		return nil
-	case err == nil && (kind == "bad" || len(got) < o.download):
-		return fmt.Errorf("%d bytes look like a whole response", len(got))
+	case errors.Is(err, errNeverRight):
+		return false
+	case status.code == http.StatusServiceUnavailable:
+		return has("max_requests = 2") || has("length = 1") || w.tiny && o.backend == "php"
+	case status.code == http.StatusLengthRequired:
+		return w.tiny && o.byFastCGI()
 	}
-	return err
-}
-
-func readByHabit(r io.Reader, size int, habit string) ([]byte, error) {
-	if habit == "leave in the response" {
-		r = io.LimitReader(r, int64(size/2))
-	} else if habit == "pause" {
-		time.Sleep(10 * time.Millisecond)
-	}
-	return io.ReadAll(r)
-}
-
-// useTunnel has bytes echoed through a TCP session or an upgraded connection.
-func (w *randomTraffic) useTunnel(o order, habit string, upgrade bool) error {
-	c := w.open("tcp", map[bool]string{false: "tcp", true: "http"}[upgrade]).(*net.TCPConn)
-	defer c.Close()
-	o.backend, o.behaviour, o.upload = "plain", "tunnel", 0
-	echoed := bufio.NewReader(c)
-	if upgrade {
-		fmt.Fprintf(c, "GET %s HTTP/1.1\r\nHost: x\r\nConnection: upgrade\r\nUpgrade: echo\r\n\r\n", o.path())
-		if _, err := http.ReadResponse(echoed, nil); err != nil {
-			return err
-		}
-	}
-	go func() {
-		c.Write(o.content(o.download))
-		c.CloseWrite()
-	}()
-	return o.judge(&http.Response{StatusCode: 200, Body: io.NopCloser(echoed)}, nil, habit)
-}
-
-func (w *randomTraffic) sendDatagram(o order) error {
-	c := w.open("udp", "udp")
-	defer c.Close()
-	io.WriteString(c, o.path())
-	b := make([]byte, 200)
-	if n, err := c.Read(b); string(b[:n]) != "echo "+o.path() {
-		return fmt.Errorf("the reply is %q, %v", b[:n], err)
-	}
-	return nil
-}
-
-// askDuringRestart starts a server only after it has refused the request.
-func (w *randomTraffic) askDuringRestart() error {
-	w.restarting.Lock()
-	defer w.restarting.Unlock()
-	refusals := func() uint64 {
-		all := w.e.Stats().Backends
-		i := slices.IndexFunc(all, func(b engine.BackendStats) bool { return b.Name == "restarted" })
-		return all[i].Servers[0].Failures[plan.ConnectRefused]
-	}
-	before, c := refusals(), w.open("tcp", "http")
-	defer c.Close()
-	io.WriteString(c, "DELETE / HTTP/1.1\r\nHost: x\r\n\r\n")
-	waitFor(w.t, "a refusal", func() bool { return refusals() > before })
-	defer w.restarted.start(w.t).Close()
-	p, err := http.ReadResponse(bufio.NewReader(c), nil)
-	return order{}.judge(p, err, "polite")
+	return habit == "half-close" && has("abort_on_close")
 }
 
 func wantNoExchanges(w *rig) {
@@ -314,7 +297,9 @@ func wantNoExchanges(w *rig) {
 
 func (w *randomTraffic) wantNoConnections(sockets int) {
 	for _, b := range w.e.Stats().Backends {
-		w.e.SetUsable(b.Name, "s", false) // That closes its idle connections.
+		for _, s := range b.Servers {
+			w.e.SetUsable(b.Name, s.Name, false) // That closes its idle connections.
+		}
 	}
 	waitFor(w.t, "all places to be free", func() bool {
 		return !slices.ContainsFunc(w.e.Stats().Backends, func(b engine.BackendStats) bool {

@@ -1,0 +1,254 @@
+package engine_test
+
+import (
+	"bufio"
+	"crypto/tls"
+	"fmt"
+	"io"
+	"maps"
+	"math/rand/v2"
+	"net"
+	"net/http"
+	"os"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/skeinlb/skein/config"
+	"github.com/skeinlb/skein/engine"
+	"github.com/skeinlb/skein/engine/internal/coding/codingtest"
+)
+
+// reloadSettings have an effect that the probes can see. Those of the block "file" are never left
+// out, because others refer to them.
+var reloadSettings = []drawnSetting{
+	drawn("file", "", staff, strings.Replace(staff, "ben", "ann", 1), strings.Replace(staff, "W6ph", "AAAA", 1)),
+	drawn("file", "", `list "known" { cidrs = ["127.0.0.1"] }`, `list "known" { cidrs = ["192.0.2.0/24"] }`),
+	drawn("file", "", `forward_auth "service" { url = "http://<a>/" }`, `forward_auth "service" { url = "http://<a>/?status=403" }`,
+		`forward_auth "service" {;url = "http://<b>/";copy_headers = ["X-Server"];}`),
+	drawn("file", "", `backend "files" {;files { root = "DIR/a" };}`, `backend "files" {;files { root = "DIR/b" };}`,
+		`backend "files" {;server "a" { address = "<a>" };}`),
+	drawn("file", "", `limit "l" { rate = "2/d" }`, `limit "l" { rate = "1000/d" }`, `limit "l" { rate = "1000/m" }`,
+		`limit "l" {;rate = "1/d";burst = 3;status = 430;}`, `limit "l" {;rate = "2/d";dry_run = true;}`,
+		`limit "l" {;rate = "1/d";when = method == "POST";}`, `limit "l" {;rate = "2/d";key = method;size = 100;}`,
+		`limit "l" {;rate = "1000/d";ban = "1h";}`, `limit "l" {;rate = "1000/s";ban = "1h";}`,
+		`limit "l" { errors = "1000/d" }`, `limit "l" { max_requests = 1 }`),
+	drawn("file", "", `limit "f" { connections = 100 }`, `limit "f" { rate = "500/d" }`, `limit "f" { rate = "9000/m" }`,
+		`limit "f" { rate = "5000/d" }`, `limit "f" { rate = "5000/s" }`,
+		`limit "f" {;bandwidth {;response = "1KiB/s";burst = "100MiB";};}`, `limit "f" {;bandwidth { response = "1GiB/s" };}`),
+	drawn("frontend", "", `max_head = "1KiB"`, `max_headers = 8`),
+	drawn("frontend", "", `strict_paths = true`),
+	drawn("frontend", "", `http2 = false`, `http3 = true`),
+	drawn("frontend", "", `tls_options { min_version = "1.3" }`),
+	drawn("frontend", "", `keepalive_requests = 1`),
+	drawn("frontend", "", `trusted = "known"`, `trusted = "known";client_header = "X-Real-IP"`),
+	drawn("frontend", "", `rule "r" {;path = "/guarded";allow = "known";}`, `rule "r" {;path = "/guarded";deny = "known";}`,
+		`rule "r" {;path = "/guarded";auth = "staff";}`, `rule "r" {;path = "/guarded";auth = "service";}`),
+	drawn("frontend", "", `route "own" {;path = "/own";redirect = "/there";}`, `route "own" {;path = "/own";drop = "reset";}`,
+		`route "own" {;path = "/own";respond { status = 204 };}`),
+	drawn("frontend", "", `redirect = "https";redirect_status = 301;redirect_port = 444`),
+	drawn("frontend", "", `page {;status = "4xx";body = "first";}`, `page {;status = "4xx";body = "second";servers = true;}`),
+	drawn("route", "", `compression = ["gzip"]`, `compression = ["br"]`),
+	drawn("route", "", `cache { valid = { 200 = "1h" } }`, `cache {;valid = { 200 = "1h" };ignore_query = ["n"];}`),
+	drawn("route", "", `max_body = "1KiB"`),
+	drawn("route", "", `request_headers { set = { X-Added = "1" } }`, `request_headers { remove = ["X-Real-IP"] }`),
+	drawn("route", "", `response_headers { set = { X-Added = "1" } }`, `server_cookies { secure = true }`),
+	drawn("route", "", `rewrite { path = "/below${path}" }`, `rewrite { host = "inner" }`),
+	drawn("backend", "", `http2 = true`, `reuse_connections = false`),
+	drawn("backend", "", `tls { verify = false }`, `tls {;verify = false;name = "inner";}`, `tls { name = "untrusted" }`),
+	drawn("backend", "", `proxy_protocol = "v1"`, `proxy_protocol = "v2"`),
+	drawn("backend", "", `buffer_requests = true`),
+	drawn("backend", "", `rewrite_redirects = false`),
+	drawn("backend", "", `max_requests = 1`),
+	drawn("backend", "", `sticky "cookie" {}`, `sticky "cookie" { name = "other" }`),
+	drawn("backend", "", `outlier {;failures = 1;eject = "1h";on = ["500"];}`, `circuit_breaker {;min_requests = 1;error_rate = 0.01;cooldown = "1h";}`),
+	drawn("server", "", `weight = 0`, `backup = true`, `max_connections = 50`),
+}
+
+func reloadText(d draw) string {
+	of := func(block string) string { return d.of(reloadSettings, block) }
+	return of("file") + `frontend "f" {;bind = "127.0.0.1";http = PLAIN;https = SECURE;certificates = "main";limit = "f";` + of("frontend") +
+		`route "limited" {;path = "/limited";limit = "l";respond { status = 404 };};route "files" {;path = "/file";backend = "files";}
+		route "all" {;backend = "b";` + of("route") + `};}
+		backend "b" {;balance = "first";` + of("backend") + `server "a" {;address = "<a>";` + of("server") + `};server "b" { address = "<b>" };};`
+}
+
+// redraw returns d with new choices for about one in so many settings.
+func (d draw) redraw(random *rand.Rand, oneIn int) draw {
+	d = slices.Clone(d)
+	for i, s := range reloadSettings {
+		if random.IntN(oneIn) > 0 {
+			continue
+		}
+		d[i] = ""
+		if s.block == "file" || random.IntN(2) == 0 {
+			d[i] = oneOf(random, s.choices...)
+		}
+	}
+	return d
+}
+
+// An engine serves under one random configuration, and gets another. Clients and servers must then
+// see what they see with an engine that began with the second one. Only cached pages, the usage of
+// limits and the verdicts on failing servers may be kept, and only while their settings are.
+func TestAReloadEqualsAFreshStart(t *testing.T) {
+	dir := publicDirectory(t)
+	for _, name := range []string{"a", "b"} {
+		writeBelow(t, dir, name+"/file", []byte(name))
+	}
+	names := strings.NewReplacer(";", "\n", "DIR", dir, "<a>", serveAnyHTTP(t, describeRequest("a")), "<b>", serveAnyHTTP(t, describeRequest("b")))
+	eachSeed(t, 25, func(t *testing.T, seed uint64) {
+		random := rand.New(rand.NewPCG(seed, 0))
+		before := make(draw, len(reloadSettings)).redraw(random, 1)
+		after := before.redraw(random, 3)
+		reloaded, fresh := newProbedEngine(t, names), newProbedEngine(t, names)
+		old := reloaded.apply(before).Backend("b")
+		c := fresh.apply(after)
+		b := c.Backend("b")
+		keepsVerdicts := old.Outlier != nil && b.Outlier != nil || old.CircuitBreaker != nil && b.CircuitBreaker != nil
+		if !keepsVerdicts || !strings.Contains(reloadText(before), "untrusted") {
+			reloaded.probe("before")
+		}
+		if !keepsVerdicts {
+			reloaded.fail()
+		}
+		reloaded.apply(after)
+		mark := "before"
+		if strings.Contains(reloadText(after), "cache {") {
+			mark = "after"
+		}
+		got, want := reloaded.probe(mark), fresh.probe(mark)
+		for i := range want {
+			if got[i] != want[i] && !isKeptUsage(got[i], c) {
+				t.Errorf("after the reload:\n%s\nafter a fresh start:\n%s", got[i].text, want[i].text)
+				break
+			}
+		}
+		for i := range after {
+			if t.Failed() && before[i] != after[i] {
+				t.Logf("the reload changed %#q to %#q", before[i], after[i])
+			}
+		}
+	})
+}
+
+// isKeptUsage reports whether a limit has refused the probe for what the client did before the
+// reload. That needs a burst which the probes can use up, and it ends within the limit's period.
+func isKeptUsage(r probeResult, c *config.Config) bool {
+	return slices.ContainsFunc(c.Limits, func(l *config.Limit) bool {
+		return !l.DryRun && l.Burst < 100 && r.status == l.Status && 0 < r.retryAfter && r.retryAfter <= l.Rate.Per
+	})
+}
+
+// describeRequest responds with all that the server has seen of a request.
+func describeRequest(name string) http.HandlerFunc {
+	return func(w http.ResponseWriter, q *http.Request) {
+		n, _ := io.Copy(io.Discard, q.Body)
+		maps.Copy(w.Header(), http.Header{"X-Server": {name}, "Content-Type": {"text/plain"}})
+		if status, err := strconv.Atoi(q.FormValue("status")); err == nil {
+			maps.Copy(w.Header(), http.Header{"Set-Cookie": {"a=b"}, "Location": {"http://" + q.Host + "/next"}})
+			w.WriteHeader(status)
+		}
+		fmt.Fprintln(w, q.Context().Value(http.LocalAddrContextKey), q.Proto, q.Host, q.URL, q.Header, q.ContentLength, n)
+		fmt.Fprint(w, strings.Repeat(" ", 8<<10))
+	}
+}
+
+type probedEngine struct {
+	*rig
+	plainPort string
+	names     *strings.Replacer
+}
+
+type probeResult struct {
+	text       string
+	status     int
+	retryAfter time.Duration
+}
+
+func newProbedEngine(t *testing.T, names *strings.Replacer) probedEngine {
+	return probedEngine{startTLS(t, engine.Options{}, "https", "", dead(t)), fmt.Sprint(freePort(t)), names}
+}
+
+func (e probedEngine) apply(d draw) *config.Config {
+	ports := strings.NewReplacer("PLAIN", e.plainPort, "SECURE", fmt.Sprint(e.port()))
+	c := parse(e.t, e.names.Replace(ports.Replace(reloadText(d))))
+	if err := e.e.Apply(c); err != nil {
+		e.t.Fatal(err)
+	}
+	return c
+}
+
+// fail gives the backend reasons to eject its server or to open its breaker.
+func (e probedEngine) fail() {
+	for range 3 {
+		e.send(&tls.Config{}, "GET /?status=500", "")
+	}
+}
+
+// probe sends the same requests each time. mark is a part of those that a cache may store.
+func (e probedEngine) probe(mark string) (all []probeResult) {
+	const upload = "Transfer-Encoding: chunked\r\n\r\n800\r\n%2048s\r\n0\r\n"
+	for _, p := range [][2]string{
+		{"GET /?n=1&"}, {"GET /?n=2&", "Accept-Encoding: gzip, br\r\n"}, {"GET /?status=302&"}, {"GET /?status=404&"},
+		{"POST /upload?", fmt.Sprintf(upload, "")}, {"GET /../a?"}, {"GET /own?"}, {"GET /file?"},
+		{"GET /long?", strings.Repeat("X-Long: "+strings.Repeat("a", 120)+"\r\n", 10)},
+		{"GET /guarded?", "Authorization: " + staffLogin + "\r\n"},
+		{"GET /proxied?", "X-Forwarded-For: 192.0.2.1\r\nX-Real-IP: 192.0.2.2\r\n"},
+		{"GET /limited?"}, {"POST /limited?"}, {"GET /limited?"}, {"POST /limited?"}, {"GET /limited?"},
+	} {
+		all = append(all, e.send(&tls.Config{}, p[0]+mark, p[1]))
+	}
+	for _, secure := range []*tls.Config{nil, {MaxVersion: tls.VersionTLS12}, {NextProtos: []string{"h2", "http/1.1"}}} {
+		all = append(all, e.send(secure, "GET /?"+mark, ""))
+	}
+	return all
+}
+
+// remainingLifetime is in the Cache-Status of a hit.
+var remainingLifetime = regexp.MustCompile(`ttl=\d+`)
+
+func (e probedEngine) send(secure *tls.Config, line, rest string) probeResult {
+	address := "127.0.0.1:" + e.plainPort
+	if secure != nil {
+		address = e.addr
+	}
+	c, err := net.Dial("tcp", address)
+	if err != nil {
+		e.t.Fatal(err)
+	}
+	defer c.Close()
+	_ = c.SetDeadline(time.Now().Add(patience))
+	if secure != nil {
+		secure.InsecureSkipVerify, secure.CurvePreferences = true, []tls.CurveID{tls.X25519}
+		secure.DynamicRecordSizingDisabled = true // An upload arrives with its head.
+		encrypted := tls.Client(c, secure)
+		if err := encrypted.Handshake(); err != nil || secure.NextProtos != nil {
+			return probeResult{text: fmt.Sprint("handshake: ", err == nil, encrypted.ConnectionState().NegotiatedProtocol)}
+		}
+		c = encrypted
+	}
+	fmt.Fprintf(c, "%s HTTP/1.1\r\nHost: example.com\r\n%s\r\n", line, rest)
+	var body []byte
+	p, err := http.ReadResponse(bufio.NewReader(c), nil)
+	if err == nil {
+		var plain io.Reader
+		if plain, err = codingtest.NewReader(p.Header.Get("Content-Encoding"), p.Body); err == nil {
+			body, err = io.ReadAll(plain)
+		}
+	}
+	if os.IsTimeout(err) {
+		e.t.Fatalf("%s has not ended", line)
+	} else if err != nil {
+		return probeResult{text: line + ": broken off"}
+	}
+	wait, _ := strconv.Atoi(p.Header.Get("Retry-After"))
+	p.Header.Del("Date")
+	p.Header.Del("Age")
+	text := fmt.Sprintln(line, p.Status, p.Close, p.Header, strings.TrimSpace(string(body)))
+	text = regexp.MustCompile(fmt.Sprintf(`\b(%s|%d)\b`, e.plainPort, e.port())).ReplaceAllString(text, "PORT")
+	return probeResult{remainingLifetime.ReplaceAllString(text, ""), p.StatusCode, time.Duration(wait) * time.Second}
+}
