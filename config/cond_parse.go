@@ -304,7 +304,7 @@ func (p *parser) call(e *hclsyntax.FunctionCallExpr, terms *int) *Cond {
 		c = p.term(e.Range(), Matches, o, terms)
 		v, good := p.str(arg, "matches()")
 		if ok = good && c != nil; ok {
-			c.Regex, ok = p.regex(text{v, arg.Range()})
+			c.Regex, ok = p.pattern(text{v, arg.Range()})
 		}
 	}
 	if !ok {
@@ -330,9 +330,23 @@ func (p *parser) hasServers(e *hclsyntax.FunctionCallExpr, terms *int) *Cond {
 	return c
 }
 
-func (p *parser) regex(t text) (*regexp.Regexp, bool) {
+// pattern reads an expression of matches() or of a map. The engine tests those in one pass, so they
+// may be as long as a public list of crawlers.
+func (p *parser) pattern(t text) (*regexp.Regexp, bool) {
 	if len(t.string) > maxRegexp {
-		p.errorf(t.rng, "", "a regular expression has at most %d bytes", maxRegexp)
+		p.needsLevel(12, "a regular expression above 1 KiB")
+	}
+	return p.regexUpTo(limits.PatternBytes, t, "divide it into several, which costs no time")
+}
+
+// regex reads any other expression. Package regexp runs it, whose time grows with its size.
+func (p *parser) regex(t text) (*regexp.Regexp, bool) {
+	return p.regexUpTo(maxRegexp, t, "only those of matches() and of a map's patterns may be longer")
+}
+
+func (p *parser) regexUpTo(most int, t text, ifLonger string) (*regexp.Regexp, bool) {
+	if len(t.string) > most {
+		p.errorf(t.rng, ifLonger, "this regular expression has %d bytes, more than %d", len(t.string), most)
 		return nil, false
 	}
 	r, err := regexp.Compile(t.string)

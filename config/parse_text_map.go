@@ -109,7 +109,7 @@ func (all *textMaps) parse(name string, c *hclsyntax.Block) *TextMap {
 	m.patterns = len(m.Entries)
 	if e := b.attr("patterns"); e != nil {
 		p.eachOf(e, `"patterns"`, func(key text, value hclsyntax.Expression, what string) {
-			regex, _ := p.regex(key)
+			regex, _ := p.pattern(key)
 			m.Entries = append(m.Entries, TextMapEntry{key.string, regex, all.value(value, what)})
 		})
 	}

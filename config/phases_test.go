@@ -131,3 +131,23 @@ func TestTheManualListsEachValueWithItsPhase(t *testing.T) {
 	}
 	golden.File(t, page, regexp.MustCompile(`\| value \| phase .*\n(\|.*\n)*`).ReplaceAllLiteralString(string(text), table))
 }
+
+func TestWhatTheLastReleaseRefusesNeedsLevel12(t *testing.T) {
+	matching := func(bytes int) string { return `when = matches(path, "` + strings.Repeat("a", bytes) + `")` }
+	for line, want := range map[string]int{
+		matching(1024): 0, matching(1025): 12, matching(16 << 10): 12,
+		`when = user != ""`: 12, `format = "${destination}"`: 12, `format = "${raw_path}"`: 12, `format = "${user}"`: 0,
+	} {
+		c, found := ParseFile("edge.hcl", fmt.Appendf(nil, inLog, line))
+		if c == nil {
+			t.Errorf("%.40s: %v", line, found)
+		} else if _, level := c.NeedsUpgrade(11); level != want {
+			t.Errorf("%.40s needs level %d, want %d", line, level, want)
+		}
+	}
+	for _, line := range []string{matching(16<<10 + 1), `format = "${replace(path, "` + strings.Repeat("a", 1025) + `", "")}"`} {
+		if c, _ := ParseFile("edge.hcl", fmt.Appendf(nil, inLog, line)); c != nil {
+			t.Errorf("%.40s is accepted", line)
+		}
+	}
+}

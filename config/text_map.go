@@ -41,6 +41,15 @@ func (c *Config) TextMap(name string) *TextMap {
 
 // Find returns the number of the entry for a key. It may write to the spare capacity of key.
 func (m *TextMap) Find(key []byte) int {
+	i, found := m.FindValue(key)
+	for !found && i < len(m.Entries)-1 && !m.Entries[i].Regex.Match(key) {
+		i++
+	}
+	return i
+}
+
+// FindValue is Find for the entries without a Regex. If none has the key, it returns their number.
+func (m *TextMap) FindValue(key []byte) (int, bool) {
 	folded := key
 	if m.IgnoreCase {
 		folded = append(key, key...)[len(key):]
@@ -51,7 +60,7 @@ func (m *TextMap) Find(key []byte) int {
 		}
 	}
 	if i, found := m.exact[string(folded)]; found {
-		return i
+		return i, true
 	}
 	if len(m.lengths) > 0 {
 		// An address keeps no reference to the text, and a copy would be allocated.
@@ -59,15 +68,11 @@ func (m *TextMap) Find(key []byte) int {
 		for _, bits := range m.lengths {
 			network, _ := a.Prefix(bits)
 			if i, found := m.networks[network]; found {
-				return i
+				return i, true
 			}
 		}
 	}
-	i := m.patterns
-	for i < len(m.Entries)-1 && !m.Entries[i].Regex.Match(key) {
-		i++
-	}
-	return i
+	return m.patterns, false
 }
 
 // Text returns the text that is only the value of m.

@@ -10,6 +10,7 @@ import (
 
 	"github.com/skeinlb/skein/config"
 	"github.com/skeinlb/skein/engine/h1"
+	"github.com/skeinlb/skein/engine/internal/matcher"
 	"github.com/skeinlb/skein/engine/internal/reading"
 	"github.com/skeinlb/skein/internal/base/variable"
 	"github.com/skeinlb/skein/internal/sources/geoip"
@@ -97,7 +98,7 @@ func compilePredicate(c *config.Cond) (func([]byte) bool, error) {
 	case config.Present:
 		return func(v []byte) bool { return v != nil }, nil
 	case config.Matches:
-		return c.Regex.Match, nil
+		return matcher.Any(c.Regex).Match, nil
 	case config.Less, config.AtMost, config.Greater, config.AtLeast:
 		return func(v []byte) bool {
 			n, ok := variable.Number(v)
@@ -111,15 +112,24 @@ func compilePredicate(c *config.Cond) (func([]byte) bool, error) {
 
 // compare makes the test that an operand's value is accepted by is.
 func compare(o config.Operand, is func([]byte) bool) (test, error) {
+	t, err := compareWithOwnSlash(o, is)
+	if hasPath(o) {
+		t = orOtherSlash(t)
+	}
+	return t, err
+}
+
+func hasPath(o config.Operand) bool { return o.Field == config.FieldPath || o.Field == config.FieldURI }
+
+// compareWithOwnSlash is compare without the reading that ignores the final slash of a path.
+func compareWithOwnSlash(o config.Operand, is func([]byte) bool) (test, error) {
 	v, err := compileOperand(o)
 	n := nameOf(o)
 	switch o.Field {
 	case config.FieldMethod:
 		return orAsGet(is, v), err
-	case config.FieldPath:
-		return orOtherSlash(func(s *Scratch) bool { return is(v(s)) }), err
 	case config.FieldURI:
-		return orOtherSlash(func(s *Scratch) bool {
+		return func(s *Scratch) bool {
 			if is(v(s)) {
 				return true
 			}
@@ -131,7 +141,7 @@ func compare(o config.Operand, is func([]byte) bool) (test, error) {
 				uri = s.toLower(uri)
 			}
 			return uri != nil && is(uri) && s.choices.either(lenientParser)
-		}), err
+		}, err
 	}
 	if n.Source == 0 {
 		return func(s *Scratch) bool { return is(v(s)) }, err
@@ -175,13 +185,9 @@ func compileList(c *config.Cond, in *Plan) (test, error) {
 	if len(c.Args) == 0 {
 		return nil, fmt.Errorf("&& or || of nothing")
 	}
-	var ts []test
-	for _, arg := range c.Args {
-		t, err := compileCond(arg, in)
-		if err != nil {
-			return nil, err
-		}
-		ts = append(ts, t)
+	ts, err := compileArguments(c, in)
+	if err != nil {
+		return nil, err
 	}
 	and := c.Op == config.And
 	switch {

@@ -2,19 +2,22 @@ package plan
 
 import (
 	"net/netip"
+	"regexp"
 	"slices"
 	"sync"
 
 	"github.com/skeinlb/skein/config"
 	"github.com/skeinlb/skein/engine/h1"
+	"github.com/skeinlb/skein/engine/internal/matcher"
 	"github.com/skeinlb/skein/internal/escape"
 )
 
 // textChoice is the part of a Text that chooses one of its cases by a map. Immutable.
 type textChoice struct {
-	by    *config.TextMap
-	key   *Text
-	cases []*Text
+	by       *config.TextMap
+	key      *Text
+	cases    []*Text
+	patterns *matcher.Matcher // It is nil if the map has none.
 }
 
 // The key of a map has the resolved path, as conditions do. These are no words of the
@@ -43,6 +46,15 @@ func withResolvedPath(t *config.Text) *config.Text {
 
 func compileChoice(t *config.Text, v *Values, s escape.Syntax) (*Text, error) {
 	c := &textChoice{by: t.Map, cases: make([]*Text, len(t.Cases))}
+	var patterns []*regexp.Regexp
+	for _, e := range t.Map.Entries {
+		if e.Regex != nil {
+			patterns = append(patterns, e.Regex)
+		}
+	}
+	if patterns != nil {
+		c.patterns = matcher.Ordered(patterns...)
+	}
 	var err error
 	c.key, err = compileText(withResolvedPath(t.Map.Key), v, escape.Plain)
 	for i := 0; err == nil && i < len(t.Cases); i++ {
@@ -57,7 +69,19 @@ func (c *textChoice) find(room, note []byte) (int, []byte) {
 	end := len(room)
 	room = c.key.Append(room, note)
 	room = slices.Grow(room, len(room)-end)
-	return c.by.Find(room[end:]), room[:end]
+	return c.entryFor(room[end:]), room[:end]
+}
+
+// entryFor has the result of config.TextMap.Find.
+func (c *textChoice) entryFor(key []byte) int {
+	i, found := c.by.FindValue(key)
+	if found || c.patterns == nil {
+		return i
+	}
+	if first := c.patterns.First(key); first >= 0 {
+		return i + first
+	}
+	return len(c.cases) - 1
 }
 
 // mapKey is a map, or another text, as the key of a limit or of a hash. Immutable.

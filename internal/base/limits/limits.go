@@ -41,6 +41,7 @@ const (
 	Streams           = 1000
 	Comparisons       = 256
 	RegexpBytes       = 1024
+	PatternBytes      = 16 << 10
 	SplitBackends     = 16
 	BodyBytes         = 64 << 10
 	Pages             = 32
@@ -130,7 +131,8 @@ func Table() []Limit {
 		{traffic, "headers of max_headers", Headers},
 		{traffic, "streams of max_streams", Streams},
 		{traffic, "comparisons in a condition", Comparisons},
-		{traffic, "bytes of a regular expression", RegexpBytes},
+		{traffic, "bytes of a regular expression in `matches` or `patterns`", PatternBytes},
+		{traffic, "bytes of any other regular expression", RegexpBytes},
 		{traffic, "backends of a split", SplitBackends},
 		{traffic, "bytes of the body of respond or of a page", BodyBytes},
 		{traffic, "page blocks of a frontend or route", Pages},
