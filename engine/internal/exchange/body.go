@@ -16,6 +16,7 @@ type requestBody struct {
 
 	framing    message.Body
 	limit      int64 // It is max_body. Below 1 there is no limit.
+	announced  int64 // It is the Content-Length, if the framing is Known.
 	uploaded   int64 // So many bytes of the body have come.
 	whole      bool  // The request has been read to its end.
 	expects    bool  // The client sends no body before it has got 100 (Continue).
@@ -34,7 +35,7 @@ type requestBody struct {
 
 func (b *requestBody) begin(q *message.Request, limit int64) {
 	b.framing, b.whole, b.expects = q.Body, q.Body == message.NoBody, q.Expect100
-	b.limit, b.idempotent = limit, message.Idempotent(q.Method)
+	b.announced, b.limit, b.idempotent = q.Length, limit, message.Idempotent(q.Method)
 }
 
 func (b *requestBody) release() {

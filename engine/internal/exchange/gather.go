@@ -48,6 +48,31 @@ func (b *requestBody) gather(text []byte) []byte {
 	return nil
 }
 
+// reserve makes room for a text of so many bytes. append grows by a quarter, and so would copy a
+// body four times. That is left to it only when memory is short.
+func (b *requestBody) reserve(need int) {
+	g := b.x.g
+	if need <= cap(b.text) || g.tight() {
+		return
+	}
+	final := int64(2 * need)
+	if b.framing == message.Known {
+		final = int64(need) + b.announced - b.uploaded
+	}
+	most := min(g.Bounds.Gathered, len(b.text)+g.Bounds.AllGathered-g.gathered)
+	b.text = g.Buffers.grow(b.text, capacityFor(need, int(min(final, int64(most))))-len(b.text))
+}
+
+// capacityFor returns the next size of a buffer on its way to the final one. It is less than four
+// times the need, because a client may announce a length that it never sends. The earlier sizes
+// add up to a third of the final one.
+func capacityFor(need, final int) int {
+	for final/4 >= need {
+		final /= 4
+	}
+	return max(need, final)
+}
+
 func (b *requestBody) count(n int) {
 	b.counted += n
 	b.x.g.gathered += n
@@ -156,6 +181,7 @@ func (r *gathering) Write(p Piece) bool {
 	if b.spool != nil {
 		b.spool.Write(p.Data)
 	} else {
+		b.reserve(len(b.text) + len(p.Data))
 		b.text = append(b.text, p.Data...)
 		b.count(len(p.Data))
 	}
