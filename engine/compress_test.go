@@ -202,7 +202,7 @@ func TestACompressedAnswerIsNotHeldBack(t *testing.T) {
 			}
 		}
 	})
-	r := start(t, engine.Options{}, func(port int) string { return compressing(port, "", "", origin) })
+	r := start(t, engine.Options{}, func(port int) string { return compressing(port, `compression_types = ["text/*"]`+"\n", "", origin) })
 	client := &http.Client{Transport: &http.Transport{DisableCompression: true}}
 	defer client.CloseIdleConnections()
 	for _, kind := range []string{"text/event-stream", "text/html"} {

@@ -30,25 +30,15 @@ func TestGains(t *testing.T) {
 }
 
 // What is lent is bounded, and what comes back is good for another body.
-func TestAPoolLendsSoMany(t *testing.T) {
-	const most = 128
+func TestAPoolKeepsAFewCleanEncoders(t *testing.T) {
 	var p Pool
 	var lent []*Encoder
-	for range most {
-		if !p.Admit(most) {
-			t.Fatal("there are too few")
-		}
+	for range 2 * keepEncoders {
 		lent = append(lent, p.Get(Gzip))
-	}
-	if p.Admit(most) {
-		t.Error("there is one too many")
 	}
 	lent[0].Encode([]byte("half a body"))
 	for _, e := range lent {
-		p.Done(e)
-	}
-	if !p.Admit(most) {
-		t.Error("there is none although all are back")
+		p.Put(e)
 	}
 	first, second := p.Get(Gzip), p.Get(Gzip)
 	for _, e := range []*Encoder{first, second} {

@@ -19,23 +19,23 @@ const (
 
 // Encoder compresses one body after the other. What it makes gathers in Out, which its user empties.
 type Encoder struct {
-	Out    []byte
-	coding Coding
-	to     writer
+	Out             []byte
+	coding          Coding
+	to              writer
+	begun, finished bool // It has written the first, or the last bytes of a body.
 }
 
 // writer is what the encoders have in common.
 type writer interface {
 	io.WriteCloser
 	Flush() error
-	Reset(io.Writer)
 }
 
 // out gathers what an encoder writes: that never fails.
 type out struct{ *Encoder }
 
 func (o out) Write(p []byte) (int, error) {
-	o.Out = append(o.Out, p...)
+	o.Out, o.begun = append(o.Out, p...), o.begun || len(p) > 0
 	return len(p), nil
 }
 
@@ -46,32 +46,17 @@ func (e *Encoder) Encode(p []byte) { _, _ = e.to.Write(p) }
 func (e *Encoder) Flush() { _ = e.to.Flush() }
 
 // Finish ends the body.
-func (e *Encoder) Finish() { _ = e.to.Close() }
+func (e *Encoder) Finish() {
+	_ = e.to.Close()
+	e.finished = true
+}
 
 // Pool has the encoders of a loop. The zero value is ready.
 type Pool struct {
-	bodies int
-	free   [Gzip + 1][]*Encoder
+	free [Gzip + 1][]*Encoder
 }
 
-// Admit says whether another body may be compressed. Who gets true calls Done once.
-func (p *Pool) Admit(most int) bool {
-	if p.bodies >= most {
-		return false
-	}
-	p.bodies++
-	return true
-}
-
-// Done is for a body that was admitted, with the encoder that it has got; nil: none.
-func (p *Pool) Done(e *Encoder) {
-	p.bodies--
-	if e != nil {
-		p.put(e)
-	}
-}
-
-// Get lends an encoder for a body that was admitted.
+// Get lends an encoder.
 func (p *Pool) Get(c Coding) *Encoder {
 	if n := len(p.free[c]); n > 0 {
 		e := p.free[c][n-1]
@@ -95,14 +80,16 @@ func (p *Pool) Get(c Coding) *Encoder {
 // keepEncoders bounds the unused encoders of a coding.
 const keepEncoders = 8
 
-func (p *Pool) put(e *Encoder) {
+// Put takes back an encoder that Get has lent.
+func (p *Pool) Put(e *Encoder) {
 	if len(p.free[e.coding]) == keepEncoders {
 		return
 	}
 	if e.Out = e.Out[:0]; cap(e.Out) > 2*window {
 		e.Out = nil
 	}
-	e.to.Reset(out{e})
+	e.begun, e.finished = false, false
+	e.to.(interface{ Reset(io.Writer) }).Reset(out{e})
 	p.free[e.coding] = append(p.free[e.coding], e)
 }
 

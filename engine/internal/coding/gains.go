@@ -7,7 +7,7 @@ type Text interface{ ~string | ~[]byte }
 func Gains[T Text](contentType T) bool {
 	kind := Kind(contentType)
 	if Within(kind, "text/*") {
-		return true
+		return !equalFold(kind, "text/event-stream") // Flushing each small event saves little.
 	}
 	for _, suffix := range [...]string{"+json", "+xml"} {
 		if len(kind) > len(suffix) && equalFold(kind[len(kind)-len(suffix):], suffix) {

@@ -10,8 +10,7 @@ type Bounds struct {
 
 	Uploads, Responses *spool.Kind
 
-	// Encoders bounds the bodies that are compressed at once, at about a megabyte each. Further
-	// ones are sent as they are.
+	// Encoders bounds the bodies that are compressed at once, at about a megabyte each.
 	Encoders int
 
 	// ScriptLookups bounds the requests of one FastCGI server that wait for a disk. Further ones

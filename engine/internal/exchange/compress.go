@@ -32,6 +32,8 @@ type compressor struct {
 
 	coding   coding.Coding   // Identity: nothing is compressed
 	encoder  *coding.Encoder // nil: it has not been this body's turn yet
+	admitted bool            // It is in Group.compressors.
+	used     int64           // when it last got a piece, in the loop's time
 	keeps    bool            // what came before that: kept
 	kept     []byte          // on loan; nil: nothing
 	whole    bool            // kept is all of the body
@@ -71,7 +73,7 @@ func (c *compressor) head(p *message.Response) {
 	if c.accepted == coding.Identity || x.head || message.Bodiless(p) {
 		return
 	}
-	if x.g.tight() || !x.g.encoders.Admit(x.g.Bounds.Encoders) {
+	if x.g.tight() || !c.admit() {
 		return
 	}
 	if x.g.haste.Lasts(x.g.Loop.Now(), len(x.g.first)+len(x.g.next)) && c.takesGzip {
@@ -201,6 +203,7 @@ func (c *compressor) keep(p Piece) bool {
 // encode compresses a piece of the body.
 func (c *compressor) encode(p Piece) bool {
 	g, e := c.x.g, c.encoder
+	c.used = g.Loop.Now()
 	if len(p.Data) > 0 {
 		e.Encode(p.Data)
 		g.compressed += len(p.Data)
@@ -299,8 +302,11 @@ func (c *compressor) Expired() {
 func (c *compressor) release() {
 	g := c.x.g
 	g.Loop.StopTimer(&c.timer)
-	if c.coding != coding.Identity {
-		g.encoders.Done(c.encoder)
+	if c.admitted {
+		c.vacate()
+		if c.encoder != nil {
+			g.encoders.Put(c.encoder)
+		}
 	}
 	for _, b := range [...][]byte{c.kept, c.trailers} {
 		if b != nil {

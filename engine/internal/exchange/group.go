@@ -91,12 +91,13 @@ type Group struct {
 	absent      []*absent
 	woken       []turn // those whose answer has come to the cache
 
-	gathered   int // bytes of requests that servers want whole
-	encoders   coding.Pool
-	haste      coding.Haste
-	compressed int    // bytes in this iteration
-	first      []turn // of those who had to wait for that, in the middle of their share; before the others
-	next       []turn // the same of those who have yet to begin with theirs; behind first
+	gathered    int // bytes of requests that servers want whole
+	encoders    coding.Pool
+	compressors []*compressor // These have a place for an encoder.
+	haste       coding.Haste
+	compressed  int    // bytes in this iteration
+	first       []turn // of those who had to wait for that, in the middle of their share; before the others
+	next        []turn // the same of those who have yet to begin with theirs; behind first
 
 	spare          *Exchange
 	waiters        map[*ticket]*attempt // The requests of this loop that are in queues.

@@ -17,8 +17,10 @@ const (
 func (g *Group) Holds(x *Exchange) int {
 	f := &x.filters
 	n := exchangeBytes + x.Body.holds() + cap(x.rec.text) + cap(f.compressor.kept)
-	if f.compressor.encoder != nil {
+	if e := f.compressor.encoder; e != nil && f.compressor.admitted {
 		n += encoderBytes
+	} else if e != nil {
+		n += cap(e.Out)
 	}
 	if f.spooler.queue != nil {
 		n += spoolBytes
