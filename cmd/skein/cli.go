@@ -142,8 +142,7 @@ To try it: "skein demo", or "skein run FILE". Commands for the cluster ask the a
 		}
 		return term.Usagef(seeHelp(cmd), "%s", flagWords(err))
 	})
-	root.SetUsageTemplate(strings.Replace(root.UsageTemplate(), "Global Flags:\n{{.InheritedFlags.FlagUsages | trimTrailingWhitespaces}}",
-		`"skein --help" has the flags of all commands, such as -o json.`, 1))
+	root.SetUsageFunc(withoutGlobalFlags(root.UsageFunc()))
 	root.SetHelpCommandGroupID(groupNode)
 	root.SetCompletionCommandGroupID(groupNode)
 	root.AddCommand(c.commands()...)
@@ -431,4 +430,19 @@ func (c *cli) rollout() *rollout.Cluster {
 		cluster.Socket = c.socketPath()
 	}
 	return cluster
+}
+
+// withoutGlobalFlags replaces those flags in a command's usage by a pointer to them. A template for
+// that would call methods by reflection, and the linker would then keep all unused ones.
+func withoutGlobalFlags(usage func(*cobra.Command) error) func(*cobra.Command) error {
+	return func(cmd *cobra.Command) error {
+		var text strings.Builder
+		out := cmd.OutOrStderr()
+		cmd.SetOut(&text)
+		err := usage(cmd)
+		cmd.SetOut(out)
+		flags := "Global Flags:\n" + strings.TrimRight(cmd.InheritedFlags().FlagUsages(), " \n")
+		cmd.Print(strings.Replace(text.String(), flags, `"skein --help" has the flags of all commands, such as -o json.`, 1))
+		return err
+	}
 }
