@@ -7,15 +7,18 @@ import (
 	"testing"
 	"time"
 
-	"github.com/skeinlb/skein/internal/testkit/need"
 	"github.com/skeinlb/skein/state"
 )
 
-// branches returns the states that a node reaches by up to two actions, with their steps.
+// branches returns the states that a node reaches by up to two actions, with their steps. With
+// -short, the second node takes only one.
 func branches(base story, node int, starts, actions []string, end string) map[string]*state.View {
 	all := map[string]*state.View{}
 	for _, start := range starts {
 		for pair := range tuples(2, len(actions)) {
+			if testing.Short() && node == 1 && pair[0] > 0 {
+				continue
+			}
 			s := base
 			steps := strings.Fields(start + " " + actions[pair[0]] + " " + actions[pair[1]] + " " + end)
 			s.now = s.now.Add(time.Duration(node) * time.Second)
@@ -36,7 +39,6 @@ func asOf070(s *Side) *Side {
 }
 
 func TestBothSidesAgreeOnTheWinner(t *testing.T) {
-	need.FullRun(t)
 	t.Parallel()
 	counterpart := map[Verdict]Verdict{
 		VerdictKeep: VerdictFollow, VerdictFollow: VerdictKeep, VerdictTakeOver: VerdictYield, VerdictYield: VerdictTakeOver,
@@ -79,7 +81,6 @@ func grants(first, v *state.View) [5]bool {
 }
 
 func TestNoRevokedAccessReturns(t *testing.T) {
-	need.FullRun(t)
 	t.Parallel()
 	base := newStory(2)
 	all := func(node int, start string) map[string]*state.View {
@@ -97,7 +98,11 @@ func TestNoRevokedAccessReturns(t *testing.T) {
 	first, others := base.views[0], all(1, "auto")
 	for stepsA, viewA := range all(0, "") {
 		for stepsB, viewB := range others {
-			if !long && len(viewA.History)+len(viewB.History) > 500 && (twoActions(stepsA) || twoActions(stepsB)) {
+			flooded, againstDeployment := len(viewA.History)+len(viewB.History) > 500, stepsA == "v2" || stepsB == "auto v2"
+			if flooded && testing.Short() && !againstDeployment {
+				continue
+			}
+			if flooded && !long && (twoActions(stepsA) || twoActions(stepsB)) {
 				continue
 			}
 			s := story{views: [2]*state.View{viewA, viewB}, now: base.now.Add(24 * time.Hour)}
