@@ -2,9 +2,6 @@ module github.com/skeinlb/skein
 
 go 1.26.8
 
-// Appliances have certificates with negative serial numbers, which crypto/x509 would not parse.
-godebug x509negativeserial=1
-
 require (
 	filippo.io/age v1.3.2
 	github.com/GehirnInc/crypt v0.0.0-20230320061759-8cc1b52080c5

@@ -1,3 +1,7 @@
+// Appliances have certificates with negative serial numbers, which crypto/x509 would not parse.
+// `go install` with a version would ignore this setting in go.mod.
+//go:debug x509negativeserial=1
+
 // Command skein is the one binary: `skein agent` runs a node, every other verb operates one.
 //
 // A file per verb. It holds no knowledge of the cluster: verbs ask a node's API and draw the answer. The one rule: nothing is
