@@ -102,6 +102,7 @@ import-compare: ## other programs beside skein: the same requests with their fil
 
 bench: build ## against HAProxy and nginx in the same run, on a quiet machine; writes test/bench/results/; see docs/reference/performance.md
 	scripts/bench $(BENCH)
+	$(if $(BENCH),,scripts/bench -real)
 	$(if $(BENCH),,scripts/bench -udp)
 	$(if $(BENCH),,scripts/bench -pair 10m)
 	$(if $(BENCH),,scripts/bench -daily -rounds 5)

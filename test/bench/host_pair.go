@@ -28,6 +28,7 @@ type hostPair struct {
 	// One of these binaries is set. HAProxy and nginx run beside keepalived.
 	skein, haproxy, nginx string
 	head, site            string // more lines for skein's configuration, and for its site
+	newVisitors           int    // a second, each with a new sticky key
 
 	// boot sets the following.
 	world          *lab.World

@@ -65,6 +65,7 @@ func main() {
 	forwarding := flag.Bool("forwarding", false, "measure forwarding in the kernel instead, as the CPU time of the whole machine; needs root")
 	spread := flag.Bool("spread", false, "measure what the director of spread costs instead; needs root")
 	mixed := flag.Bool("mixed", false, "measure small requests beside heavy ones, and overload, instead")
+	realistic := flag.Bool("real", false, "measure realistic sites at everyday rates instead; needs php-fpm")
 	floor := flag.Bool("floor", false, "measure plain HTTP beside a relay that only reads and writes instead")
 	udp := flag.Bool("udp", false, "measure UDP beside nginx and a bare relay instead")
 	cores := flag.Bool("cores", false, "measure skein with more and more event loops instead")
@@ -108,6 +109,8 @@ func main() {
 		o.what = "scale"
 	case *mixed:
 		o.what = "mixed"
+	case *realistic:
+		o.what = "real"
 	case *logs:
 		o.what = "logs"
 	case *floor:
@@ -164,6 +167,8 @@ func run(o options) error {
 		return runCores(s, o, made)
 	case "mixed":
 		return runMixed(s, o, made)
+	case "real":
+		return runReal(s, o, made)
 	case "logs":
 		return runLogs(s, o, made)
 	case "floor":

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -33,10 +34,26 @@ func rowNamed(name string, conns int) row {
 	return r
 }
 
+// mixedFiles adds a port with a server of its own for the small requests. At the origin they would
+// wait behind the heavy ones, which says nothing about the proxy.
+func mixedFiles() map[string]map[string]string {
+	all := files()
+	all["skein"]["skein.hcl"] += "frontend \"small\" {\nbind = \"127.0.0.1\"\nhttp = 8220\nservers = \"127.0.0.1:8003\"\n}\n"
+	all["haproxy"]["haproxy.cfg"] += "listen small\nmode http\noption httplog\nbind 127.0.0.1:8120\noption forwardfor\nserver s1 127.0.0.1:8003\n"
+	all["nginx"]["nginx.conf"] = strings.Replace(all["nginx"]["nginx.conf"], "upstream web {", `
+		upstream small { server 127.0.0.1:8003; keepalive 256; keepalive_requests 1000000000; }
+		server { listen 127.0.0.1:8320; location / { proxy_pass http://small; } }
+		upstream web {`, 1)
+	return all
+}
+
 // runMixed measures how small requests fare beside heavy ones, and what a proxy delivers at twice
 // the load that it can carry.
 func runMixed(s *stage, o options, m *machine) error {
-	if err := s.set(setting{name: "rows", threads: 1, files: files(), needs: needed}); err != nil {
+	if err := s.startServer(exec.Command("/proc/self/exe", "http-origin", "8003")); err != nil {
+		return err
+	}
+	if err := s.set(setting{name: "mixed", threads: 1, files: mixedFiles(), needs: needed}); err != nil {
 		return err
 	}
 	table := "| case |"
@@ -94,7 +111,7 @@ func runMixed(s *stage, o options, m *machine) error {
 		return got.perSecond() / 1000, err
 	})
 	m.end(others)
-	end := fmt.Sprintf("\nMedians of %d rounds of %v, with their middle half. The small requests have 128 B, and come %d a second.\n\n%v\n", o.rounds, o.length, smallRate, m)
+	end := fmt.Sprintf("\nMedians of %d rounds of %v, with their middle half. The small requests have 128 B, come %d a second, and have a server of their own.\n\n%v\n", o.rounds, o.length, smallRate, m)
 	fmt.Print(end)
 	if err != nil || o.out == "" || o.rows.String() != "" {
 		return err
@@ -105,6 +122,7 @@ func runMixed(s *stage, o options, m *machine) error {
 // beside returns the p99 of small requests in milliseconds, while the load of heavy runs.
 func (s *stage) beside(p *peer, heavy row, o options) (float64, error) {
 	back, small := heavy.job(p, ""), rowNamed("keep-alive 128 B", 16).job(p, "")
+	small.Addr = loopback(p.base + 20).String()
 	back.Warm, back.For = warmUp, o.length+2*warmUp
 	small.Warm, small.For, small.Rate = 2*warmUp, o.length, smallRate
 	var wg sync.WaitGroup

@@ -2,12 +2,19 @@ package main
 
 import (
 	"cmp"
+	"context"
+	"crypto/rand"
+	"crypto/tls"
+	"errors"
 	"fmt"
+	"net"
+	"net/http"
 	"net/netip"
 	"os"
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/skeinlb/skein/test/bench/load"
@@ -19,16 +26,20 @@ const pairSettles = 30 * time.Second
 // footprint is what the processes of a host have used so far, and hold now.
 type footprint struct{ cpuSeconds, wakeUps, writtenBytes, memoryKiB, anonymousKiB float64 }
 
-// runPair measures the holders of several pairs at the same time, while no client comes.
+// runPair measures the holders of several pairs at the same time. Only those that fill a sticky
+// table have clients.
 func runPair(o options) error {
 	made, err := newMachine(o)
 	if err != nil {
 		return err
 	}
 	made.Rounds, made.Length = 1, o.pair.String()
+	const byVisitor = `sticky "table" { key = query["visitor"] }`
 	pairs, stop, err := bootPairs(o, []*hostPair{
 		{name: "skein", skein: o.skein},
 		{name: "skein with an empty sticky table", skein: o.skein, site: `sticky "table" { key = client }`},
+		{name: "skein with one new sticky entry a second", skein: o.skein, site: byVisitor, newVisitors: 1},
+		{name: "skein with 100 of them", skein: o.skein, site: byVisitor, newVisitors: 100},
 		{name: "HAProxy with keepalived at 0.1 s", haproxy: o.haproxy},
 	})
 	defer stop()
@@ -38,7 +49,18 @@ func runPair(o options) error {
 	var marks [2][]footprint
 	var machine seconds
 	for i, pause := range []time.Duration{pairSettles, o.pair} {
-		machine, _ = machineTime(func() error { time.Sleep(pause); return nil })
+		machine, err = machineTime(func() error {
+			var all sync.WaitGroup
+			failures := make([]error, len(pairs))
+			for k, p := range pairs {
+				all.Go(func() { failures[k] = p.sendNewVisitors(pause) })
+			}
+			all.Wait()
+			return errors.Join(failures...)
+		})
+		if err != nil {
+			return err
+		}
 		for _, p := range pairs {
 			f, err := footprintOf(p)
 			if err != nil {
@@ -58,6 +80,31 @@ func runPair(o options) error {
 	}
 	made.end([]float64{max(0, machine.busy) / machine.wall})
 	return o.keep("pair.md", "An idle pair", &t, made)
+}
+
+// sendNewVisitors sends requests with new keys at the pair's rate, and returns after d.
+func (p *hostPair) sendNewVisitors(d time.Duration) error {
+	t := &http.Transport{
+		TLSClientConfig: &tls.Config{InsecureSkipVerify: true},
+		DialContext: func(ctx context.Context, network, _ string) (net.Conn, error) {
+			return p.client.Dial(ctx, network, netip.AddrPortFrom(spreadVIP, 443).String())
+		},
+	}
+	defer t.CloseIdleConnections()
+	begun := time.Now()
+	for i := range p.newVisitors * int(d.Seconds()) {
+		time.Sleep(time.Duration(i)*time.Second/time.Duration(p.newVisitors) - time.Since(begun))
+		r, err := (&http.Client{Transport: t, Timeout: time.Minute}).Get("https://bench.example/b0?visitor=" + rand.Text())
+		if err != nil {
+			return err
+		}
+		r.Body.Close()
+		if r.StatusCode != http.StatusOK {
+			return fmt.Errorf("%s: a visitor gets %s", p.name, r.Status)
+		}
+	}
+	time.Sleep(d - time.Since(begun))
+	return nil
 }
 
 // footprintOf measures a host that must hold the address. Of the pages of files it counts those of

@@ -45,6 +45,7 @@ var roles = map[string]func(args []string) error{
 		}
 		return load.Serve(port, func() {})
 	},
+	"messages": func([]string) error { return load.ServeMessages(loopback(messagesPort).String()) },
 	"visitors": playVisitors,
 	"load": func([]string) error {
 		var j load.Job

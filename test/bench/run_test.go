@@ -31,7 +31,7 @@ func TestTheBenchmarkRuns(t *testing.T) {
 	if text, err := floor.CombinedOutput(); err != nil {
 		t.Errorf("-floor: %v\n%s", err, text)
 	}
-	for _, table := range []string{"-udp", "-cores"} {
+	for _, table := range []string{"-udp", "-cores", "-real"} {
 		cmd := exec.CommandContext(t.Context(), bench, table, "-rows", ".", "-skein", skein, "-rounds", "1", "-length", "100ms", "-busy", "-out", out)
 		if text, err := cmd.CombinedOutput(); err != nil {
 			t.Errorf("%s: %v\n%s", table, err, text)

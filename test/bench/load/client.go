@@ -278,8 +278,12 @@ func (c *client) start(i int, due int64) {
 
 // push sends what can be sent.
 func (c *client) push(k *conn, i int) {
-	if k.tls != nil { // small, and the adapter waits for room
-		if _, err := k.tls.Write(k.out); err != nil {
+	if k.tls != nil { // The adapter waits for room.
+		_, err := k.tls.Write(k.out)
+		for ; err == nil && k.up > 0; k.up -= min(k.up, len(c.body)) {
+			_, err = k.tls.Write(c.body[:min(k.up, len(c.body))])
+		}
+		if err != nil {
 			c.broken(k, i)
 			return
 		}

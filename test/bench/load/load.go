@@ -34,6 +34,9 @@ type Job struct {
 	// Datagrams of Want bytes are under way on each flow of UDP. With Close, a flow has one.
 	Datagrams int `json:"datagrams,omitempty"`
 
+	// The server pushes messages of this kind on each connection, at Rate over all of them.
+	Messages MessageKind `json:"messages,omitempty"`
+
 	Warm time.Duration `json:"warm"` // not counted
 	For  time.Duration `json:"for"`  // counted
 
@@ -63,6 +66,9 @@ const (
 
 // Run does a job. It is meant to have a process for itself.
 func Run(j Job) (Result, error) {
+	if j.Messages != "" {
+		return runMessages(j)
+	}
 	if j.Datagrams > 0 {
 		return runDatagrams(j)
 	}

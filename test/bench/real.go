@@ -1,0 +1,125 @@
+package main
+
+import (
+	"bufio"
+	"cmp"
+	"crypto/tls"
+	"errors"
+	"fmt"
+	"net/http"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strings"
+)
+
+const (
+	messagesPort = 8002
+	phpBytes     = 30_000
+)
+
+// runReal measures realistic sites over TLS at everyday rates.
+func runReal(s *stage, o options, m *machine) error {
+	dir := filepath.Join(s.dir, "php")
+	if err := errors.Join(s.startServer(exec.Command("/proc/self/exe", "messages")), s.startPHP(dir)); err != nil {
+		return err
+	}
+	all := s.peers
+	if o.before != "" {
+		old, err := filepath.Abs(o.before)
+		if err != nil {
+			return err
+		}
+		before := peers(programs{skein: old})[1]
+		before.name, before.base = "before", 8400
+		all = append(all, before)
+	}
+	var t table
+	var others []float64
+	t.add("| case | a second | CPU us: skein | HAProxy | nginx | skein to the better one | the build of `-before` to it |\n|---|--:|--:|--:|--:|---|---|\n")
+	for _, r := range realRows(dir) {
+		if !o.rows.MatchString(r.name) {
+			continue
+		}
+		files := r.files()
+		s.peers = slices.DeleteFunc(slices.Clone(all), func(p *peer) bool { return files[p.name] == nil })
+		if err := s.set(setting{name: r.name, threads: 1, files: files, needs: []service{tlsECDSA}}); err != nil {
+			return err
+		}
+		us := map[string][]float64{}
+		for round := range o.rounds * len(s.peers) {
+			p := s.peers[(round+round/len(s.peers))%len(s.peers)]
+			got, err := r.measure(s, p, o)
+			if err != nil {
+				return fmt.Errorf("%s, %s: %w", r.name, p.name, err)
+			}
+			us[p.name], others = append(us[p.name], got.us()), append(others, got.Others)
+		}
+		better, haproxy := us["nginx"], ""
+		if h := us["haproxy"]; h != nil {
+			haproxy = fmt.Sprintf("%.0f", median(h))
+			if median(h) < median(better) {
+				better = h
+			}
+		}
+		t.add("| %s | %.0f | %.0f | %s | %.0f | %s | %s |\n", r.name, r.job.Rate, median(us["skein"]), haproxy, median(us["nginx"]),
+			ratioCell(us["skein"], better), ratioCell(us["before"], better))
+	}
+	m.end(others)
+	t.add("\nMedians of %d rounds of %v, for each request or message, with their middle half.\n", o.rounds, o.length)
+	return o.keep("real.md", "Real configurations", &t, m)
+}
+
+func (r realRow) files() map[string]map[string]string {
+	all := map[string]map[string]string{}
+	for name, own := range r.sites {
+		file := name + map[string]string{"skein": ".hcl", "haproxy": ".cfg", "nginx": ".conf"}[name]
+		fill := strings.NewReplacer("%site%", own.site, "%top%", own.top, "%server%", cmp.Or(r.server, loopback(originPort).String()))
+		all[name] = map[string]string{file: fill.Replace(peerFile("real/" + file)), "crawlers.map": each(crawlerNames(600), "%s yes\n", "")}
+	}
+	all["before"] = map[string]string{"skein.hcl": strings.Replace(all["skein"]["skein.hcl"], ":8205", ":8405", 1)}
+	return all
+}
+
+func (r realRow) measure(s *stage, p *peer, o options) (sample, error) {
+	j := r.job
+	j.Addr, j.TLS, j.Warm, j.For = p.addr(tlsECDSA), true, warmUp, o.length
+	if r.refused != "" {
+		if err := isRefused(j.Addr, r.refused); err != nil {
+			return sample{}, err
+		}
+	}
+	got, err := s.run(p.name, j)
+	if got.Errors > 0 {
+		err = fmt.Errorf("%d requests have failed", got.Errors)
+	}
+	return got, err
+}
+
+func isRefused(addr, request string) error {
+	c, err := tls.Dial("tcp", addr, &tls.Config{InsecureSkipVerify: true, ServerName: "bench.example"})
+	if err != nil {
+		return err
+	}
+	defer c.Close()
+	fmt.Fprint(c, request)
+	p, err := http.ReadResponse(bufio.NewReader(c), nil)
+	if err == nil && p.StatusCode != http.StatusForbidden {
+		err = fmt.Errorf("a request that the site refuses gets %s", p.Status)
+	}
+	return err
+}
+
+func (s *stage) startPHP(dir string) error {
+	programs, _ := filepath.Glob("/usr/sbin/php-fpm*")
+	if programs == nil {
+		return errors.New("php-fpm is not installed; `make bench BENCH=-real` installs it")
+	}
+	script := fmt.Appendf(nil, `<?php header("Content-Length: %d"); echo str_repeat("x", %[1]d);`, phpBytes)
+	pool := fmt.Appendf(nil, "error_log = %s/log\n[bench]\nlisten = %[1]s/fpm\nlisten.mode = 0666\npm = static\npm.max_children = 4\n", dir)
+	if err := errors.Join(os.Mkdir(dir, 0o755), os.WriteFile(dir+"/index.php", script, 0o644), os.WriteFile(dir+"/fpm.conf", pool, 0o644)); err != nil {
+		return err
+	}
+	return s.startServer(exec.Command(programs[0], "-n", "--nodaemonize", "--allow-to-run-as-root", "-y", dir+"/fpm.conf"))
+}
