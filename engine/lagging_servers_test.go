@@ -89,3 +89,13 @@ func TestALightServerReplacesAHeavyOneOnlyIfThatAcceptsNoConnection(t *testing.T
 		t.Errorf("%d requests wait for the silent server", n)
 	}
 }
+
+func TestRequestsForAnUpgradeIgnoreTheLag(t *testing.T) {
+	f := &farm{rig: start(t, engine.Options{}, func(port int) string {
+		return httpFrontend(port, "", named(t, "s1"), named(t, "s2"))
+	})}
+	f.lagBehind("s2")
+	if n := f.servedByFirst("Connection: upgrade\r\nUpgrade: websocket\r\n"); n != 10 {
+		t.Errorf("the lagging server got %d of 20", n)
+	}
+}

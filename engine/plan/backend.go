@@ -94,6 +94,8 @@ type Want struct {
 	Hash   uint64 // of its key; see HashKey
 	Hashed bool   // it has one
 	Tried  uint64 // the Bit of every server to pass over
+
+	Upgrade bool // Its tunnel outlasts any lag, so it passes no lagging server over.
 }
 
 // Pick returns the server for a client that belongs to nobody, or nil when none may take it. Backups are for when no primary may
@@ -103,7 +105,7 @@ func (b *Backend) Pick(w Want) *Server {
 	if s != nil && s.Suspicion.Suspect() {
 		return b.preferUnsuspected(s, w)
 	}
-	if s != nil && s.Suspicion.Lag.MayLag(w.Now) {
+	if s != nil && !w.Upgrade && s.Suspicion.Lag.MayLag(w.Now) {
 		return b.passOverLagging(s, w)
 	}
 	return s

@@ -23,7 +23,7 @@ func (a *attempt) ownServer() (s *plan.Server, restarting bool) {
 
 // pick chooses a server, by affinity if there is any, or else by balancing.
 func (a *attempt) pick() *plan.Server {
-	s := a.binding.Pick(plan.Want{Loop: a.x.g.ID, Now: a.x.g.now(), Tried: a.tried})
+	s := a.binding.Pick(plan.Want{Loop: a.x.g.ID, Now: a.x.g.now(), Tried: a.tried, Upgrade: a.x.Upgrades()})
 	if s == nil && a.failed && (a.reason == plan.ConnectRefused || a.backend.Retries.OnBackups) {
 		return a.backend.Spare(a.tried)
 	}

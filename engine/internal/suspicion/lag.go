@@ -18,6 +18,10 @@ const (
 	// requests from one that is merely slow.
 	spareFor = int64(time.Minute)
 
+	// Where all pages are slow, the one quick server is often the broken one. So late responses count
+	// only against a server that has given more quick ones, of which at most so many are remembered.
+	maxQuickLead = 300
+
 	// At most one request in countEvery is counted, which bounds the writes of busy loops.
 	countEvery = int64(time.Millisecond)
 
@@ -45,6 +49,7 @@ type Lag struct {
 
 	merelySlow  atomic.Bool // The last response was late, but no error.
 	sparedUntil atomic.Int64
+	quickLead   atomic.Int64 // Quick responses minus late ones, from 0 to maxQuickLead.
 }
 
 // Sent notes a request, and reports whether it is counted.
@@ -79,7 +84,10 @@ func (l *Lag) Responded(status int, now, took int64, counted bool) {
 		if counted {
 			l.missing.Add(-oneRequest)
 			l.goodAt[(l.goods.Add(1)-1)%lagAfter].Store(now)
+			l.quickLead.Store(min(l.quickLead.Load()+1, maxQuickLead))
 		}
+	case status < 400 && counted:
+		l.quickLead.Store(max(l.quickLead.Load()-1, 0))
 	case status/100 == 4 && counted:
 		// A client's error is no evidence either way, so this undoes Sent.
 		l.nextTrial.Store(0)
@@ -100,7 +108,9 @@ func (l *Lag) MayLag(now int64) bool {
 // without a good response raises the threshold by one, and a server with mostly such requests is
 // no better choice. That also ends the extra load on a server that cannot carry it.
 func (l *Lag) Behind(other *Lag) bool {
-	if l.merelySlow.Load() && other.lastCounted.Load() < other.sparedUntil.Load() {
+	usuallySlow := l.quickLead.Load() == 0
+	otherHasFailed := other.lastCounted.Load() < other.sparedUntil.Load()
+	if l.merelySlow.Load() && (usuallySlow || otherHasFailed) {
 		return false
 	}
 	missing := max(other.missing.Load()/oneRequest, 0)

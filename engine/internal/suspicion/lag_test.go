@@ -23,6 +23,15 @@ func mixed(percent int, some, rest behaviour) behaviour {
 	}
 }
 
+func until(endMs int64, before, after behaviour) behaviour {
+	return func(r *rand.Rand, now int64) (int, int64) {
+		if now < endMs {
+			return before(r, now)
+		}
+		return after(r, now)
+	}
+}
+
 // passedOver plays a minute of round robin with 3,000 requests, and counts those that leave each
 // server.
 func passedOver(servers ...behaviour) (n [2]int) {
@@ -49,22 +58,17 @@ func passedOver(servers ...behaviour) (n [2]int) {
 
 func TestWhichServerIsPassedOver(t *testing.T) {
 	quick, slow, failing, notFound := always(200, 30), always(200, 1500), always(500, 1), always(404, 1)
-	warmsUp := func(r *rand.Rand, now int64) (int, int64) {
-		if now < 10_000 {
-			return slow(r, now)
-		}
-		return quick(r, now)
-	}
 	for name, c := range map[string]struct {
 		first, second behaviour
 		least, most   int // of the first one's 1,500 requests
 	}{
 		"errors":                   {failing, quick, 1430, 1440},
-		"slow":                     {slow, quick, 1430, 1440},
+		"turns slow":               {until(10_000, quick, slow), quick, 1190, 1200},
+		"always slow":              {slow, quick, 0, 35},
 		"frozen":                   {always(200, 1e6), quick, 1430, 1440},
 		"errors beside slow pages": {failing, mixed(20, slow, quick), 1400, 1440},
 		"errors beside a scanner":  {mixed(80, notFound, failing), mixed(80, notFound, quick), 1100, 1300},
-		"a cold cache":             {warmsUp, quick, 230, 260},
+		"a cold cache":             {until(10_000, quick, until(20_000, slow, quick)), quick, 230, 260},
 		"far away":                 {always(200, 600), quick, 0, 15},
 		"only 404":                 {notFound, quick, 0, 0},
 		"both fail":                {failing, failing, 0, 0},
@@ -85,6 +89,7 @@ func TestASlowServerKeepsItsShareWhileTheOtherRefuses(t *testing.T) {
 		behind     bool
 	}{{200, 200, true}, {200, 404, true}, {200, 429, false}, {200, 500, false}, {500, 429, true}} {
 		var slow, fast Lag
+		slow.quickLead.Store(maxQuickLead)
 		var now int64
 		serve := func(seconds, status int) {
 			for range seconds {
@@ -115,5 +120,27 @@ func TestTheErrorsOfClientsAreNotOwed(t *testing.T) {
 	now += countEvery
 	if l.Sent(now); l.MayLag(now) {
 		t.Error("one open request after 404s counts as a lag")
+	}
+}
+
+func TestLastingSlownessBecomesUsual(t *testing.T) {
+	var l, other Lag
+	var now int64
+	serve := func(n int, took int64) {
+		for range n {
+			now += goodWithin
+			l.Responded(200, now, took, l.Sent(now))
+			other.Responded(200, now, 0, other.Sent(now))
+		}
+	}
+	serve(10, goodWithin)
+	serve(1000, 0)
+	serve(299, goodWithin)
+	if !l.Behind(&other) {
+		t.Error("it does not lag after 299 late responses")
+	}
+	serve(1, goodWithin)
+	if l.Behind(&other) {
+		t.Error("it still lags after 300")
 	}
 }
