@@ -47,6 +47,9 @@ func TestLagOverridesNoChoiceOfTheOperator(t *testing.T) {
 			f.e.SetAdmin("b", "s1", plan.Enabled, 200)
 		}
 		f.lagBehind("s2")
+		if s := f.e.Stats().Backends[0].Servers; s[0].Lagging != passedOver || s[1].Lagging {
+			t.Errorf("with %q the servers are reported as lagging: %v, %v", backend, s[0].Lagging, s[1].Lagging)
+		}
 		if n := f.servedByFirst(""); (n == 0) != passedOver {
 			t.Errorf("with %q the lagging server got %d of 20 requests", backend, n)
 		}

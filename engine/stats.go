@@ -61,6 +61,7 @@ type ServerStats struct {
 	Ramp         int       // percent of Weight that it has got to: 100, but for a slow start
 	EjectedUntil time.Time // zero: it is not ejected
 	Ejections    uint64
+	Lagging      bool  // Requests pass it over.
 	Active       int64 // requests and sessions under way
 	Open         int64 // connections, unused ones included
 	plan.Totals
@@ -124,6 +125,7 @@ func (e *Engine) Stats() Stats {
 				Weight:       int(s.EffectiveWeight()),
 				Ramp:         int(s.Ramp.Load()),
 				Ejections:    s.Ejections.Load(),
+				Lagging:      b.Lags(s, e.now()),
 				Active:       s.UnderWay(),
 				Open:         s.Open.Load(),
 				Totals:       s.Stats.Totals(),

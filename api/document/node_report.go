@@ -325,6 +325,7 @@ type ServerReport struct {
 	Draining string `json:"draining,omitempty"` // why its source gives it no new clients
 
 	EjectedUntil time.Time `json:"ejected_until,omitzero"` // by traffic
+	Lagging      bool      `json:"lagging,omitempty"`      // it gets fewer requests after errors or late responses
 	Ejections    uint64    `json:"ejections"`              // since this node started
 	RampPercent  int       `json:"ramp_percent,omitempty"` // of its weight, in a slow start; 0: there is none
 	Agent        string    `json:"agent,omitempty"`        // what the server's agent says, and what is wrong with that

@@ -71,6 +71,7 @@ type Seen struct {
 	Address string `json:"address,omitempty"` // that the server's name leads to there
 
 	EjectedUntil time.Time `json:"ejected_until,omitzero"` // traffic found it failing
+	Lagging      bool      `json:"lagging,omitempty"`      // it gets fewer requests after errors or late responses
 	RampPercent  int       `json:"ramp_percent,omitempty"` // of its weight, in a slow start; 0: there is none
 	Agent        string    `json:"agent,omitempty"`        // what the server's agent says, and what is wrong with that
 }

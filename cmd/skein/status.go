@@ -422,7 +422,7 @@ func (c *cli) serverWords(s *document.ServerStatus) (term.Tone, string) {
 
 // trafficWords says where traffic found the server failing, and where it is only beginning to take its share.
 func (c *cli) trafficWords(s *document.ServerStatus) string {
-	var ejected, slow, agents []string
+	var ejected, lagging, slow, agents []string
 	for _, seen := range s.Seen {
 		if seen.Agent != "" {
 			agents = append(agents, fmt.Sprintf("on %s: %s", seen.Node, seen.Agent))
@@ -430,6 +430,8 @@ func (c *cli) trafficWords(s *document.ServerStatus) string {
 		switch {
 		case !seen.EjectedUntil.IsZero():
 			ejected = append(ejected, fmt.Sprintf("on %s for %s more", seen.Node, term.Span(seen.EjectedUntil.Sub(c.now()))))
+		case seen.Lagging:
+			lagging = append(lagging, seen.Node)
 		case seen.RampPercent > 0:
 			slow = append(slow, fmt.Sprintf("on %s at %d %%", seen.Node, seen.RampPercent))
 		}
@@ -440,6 +442,9 @@ func (c *cli) trafficWords(s *document.ServerStatus) string {
 	}
 	if len(ejected) > 0 {
 		parts = append(parts, "ejected after failed requests "+term.List(ejected))
+	}
+	if len(lagging) > 0 {
+		parts = append(parts, "lagging: gets fewer requests from "+term.List(lagging))
 	}
 	if len(slow) > 0 {
 		parts = append(parts, "slow start "+term.List(slow))

@@ -182,6 +182,7 @@ func serverOf(f Input, b *config.Backend, srv *config.Server, reports []nodeServ
 	for _, sr := range reports {
 		ss.Seen = append(ss.Seen, document.Seen{
 			Node: sr.node, Up: sr.Up, Why: sr.Why, Cause: sr.Cause, Since: sr.Since, Pending: sr.Pending, Address: sr.Address, EjectedUntil: sr.EjectedUntil, RampPercent: sr.RampPercent, Agent: sr.Agent,
+			Lagging: sr.Lagging,
 		})
 		ss.Active += sr.Active
 		ss.Requests += sr.Requests

@@ -137,7 +137,8 @@ func (p *Plane) addTraffic(r *Status, c *config.Config) {
 			}
 			sr := document.ServerReport{
 				Backend: b.Name, Server: s.Name, Checked: checked[b.Name], Up: v.Up, Since: v.Since, Why: v.Why, Pending: v.Pending, LatencyMs: millis(v.LastLatency),
-				Active: s.Active, Requests: s.Requests, EjectedUntil: s.EjectedUntil, Ejections: s.Ejections, Pace: pace.servers[[2]string{b.Name, s.Name}],
+				Lagging: s.Lagging,
+				Active:  s.Active, Requests: s.Requests, EjectedUntil: s.EjectedUntil, Ejections: s.Ejections, Pace: pace.servers[[2]string{b.Name, s.Name}],
 			}
 			if at := named[healthcheck.Key{Backend: b.Name, Server: s.Name}]; at != nil {
 				sr.Address, sr.Of = at.Address.String(), at.Of
