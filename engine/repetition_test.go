@@ -11,6 +11,8 @@ import (
 	"time"
 
 	"github.com/skeinlb/skein/engine"
+	"github.com/skeinlb/skein/engine/plan"
+	"github.com/skeinlb/skein/internal/testkit/servertest"
 )
 
 // startFragile returns a farm of three servers with pooled connections, and a client's used
@@ -71,4 +73,48 @@ func TestOnlyAResetLeavesItToTheClientToRepeatAPost(t *testing.T) {
 		_, err := client.next("POST", "/fatal").reader.ReadByte()
 		return err == io.EOF
 	})
+}
+
+// s1 closes a reused connection. It has nearly all the weight, so balancing would choose it again.
+func TestWhereTheRepetitionGoes(t *testing.T) {
+	for name, c := range map[string]struct {
+		backend string
+		prepare func(*farm)
+		want    string
+	}{
+		"round robin":           {want: "s2"},
+		"random":                {backend: `balance = "random"`, want: "s2"},
+		"first":                 {backend: `balance = "first"`, want: "s1"},
+		"sticky":                {backend: `sticky "cookie" {}`, want: "s1"},
+		"the other is suspect":  {prepare: func(f *farm) { f.report("s2", suspect) }, want: "s1"},
+		"the other has crashed": {prepare: func(f *farm) { f.s2.Crash() }, want: "s1"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			closing := make(chan struct{})
+			first := serve(t, func(c net.Conn) {
+				reader := bufio.NewReader(c)
+				if _, err := http.ReadRequest(reader); err == nil {
+					fmt.Fprint(c, "HTTP/1.1 200 OK\r\nContent-Length: 2\r\n\r\ns1")
+					<-closing
+				}
+			})
+			second, err := servertest.Listen(fmt.Sprint("127.0.0.1:", freePort(t)))
+			if err != nil {
+				t.Fatal(err)
+			}
+			f := &farm{s2: &servertest.Server{Name: "s2"}}
+			f.s2.Serve(second)
+			t.Cleanup(f.s2.Crash)
+			f.rig = start(t, engine.Options{Loops: 1}, func(port int) string { return httpFrontend(port, c.backend, first, second.Addr()) })
+			f.e.SetAdmin("b", "s1", plan.Enabled, 256)
+			f.e.SetAdmin("b", "s2", plan.Enabled, 1)
+			login, _ := answer(t, f.sendToFirst("GET", "/", "").reader, "GET")
+			q := f.sendToFirst("GET", "/", "Cookie: "+login.Header.Get("Set-Cookie")+"\r\n")
+			if c.prepare != nil {
+				c.prepare(f)
+			}
+			close(closing)
+			f.want(q, c.want)
+		})
+	}
 }

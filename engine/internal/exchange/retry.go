@@ -1,6 +1,7 @@
 package exchange
 
 import (
+	"github.com/skeinlb/skein/config"
 	"github.com/skeinlb/skein/engine/internal/message"
 	"github.com/skeinlb/skein/engine/plan"
 	"github.com/skeinlb/skein/internal/base/symptom"
@@ -31,8 +32,8 @@ func (a *attempt) Lost(how Loss) {
 	// 9.3.1). A crash looks the same, so this uses up the request's one repetition.
 	crossed := how != Dropped && !a.closedLate() && !a.rescued
 	if crossed && x.Body.repeatable() && !a.fresh {
-		a.rescued = true
-		a.sendAnew()
+		a.rescued, a.fresh = true, true
+		a.sendAgain(a.alternative())
 		return
 	}
 	if how == Dropped || how == AfterGoAway { // The end of an idle connection is no failure.
@@ -57,15 +58,35 @@ func (a *attempt) Lost(how Loss) {
 // sendAnew sends the request again, over a new connection.
 func (a *attempt) sendAnew() {
 	a.fresh = true
-	a.sendAgain()
+	a.sendAgain(nil)
 }
 
-func (a *attempt) sendAgain() {
+// alternative returns a healthy server other than the present one, or nil if there is none or the
+// client is bound. A port forwarder accepts connections for a server that has stopped, and would use
+// up the repetition. The present server does not count as tried, because it is usually healthy.
+func (a *attempt) alternative() *plan.Server {
+	own, _ := a.ownServer()
+	if bound := own != nil || a.x.Keeps || a.backend.Balance == config.First; bound {
+		return nil
+	}
+	now := a.x.g.now()
+	s := a.binding.Pick(plan.Want{Loop: a.x.g.ID, Now: now, Tried: a.tried | a.target.Bit()})
+	if s == nil || !a.canUse(s) {
+		return nil
+	}
+	if s.Suspicion.Suspect() || a.backend.Lags(s, now) {
+		return nil
+	}
+	return s
+}
+
+// sendAgain sends the request to s. If that is nil, a server is chosen as usual.
+func (a *attempt) sendAgain(s *plan.Server) {
 	x := a.x
 	x.detach(Closed)
 	x.rec.server.Retries.Inc()
 	x.rec.retries++
-	a.dispatch(x.Body.kept(), false)
+	a.dispatchWith(&grant{server: s}, x.Body.kept(), false)
 }
 
 // maxMoves bounds how often a request is sent again because its connection had served enough others. A server that serves 50 on each, and gets 100 at once,
@@ -81,7 +102,7 @@ func (a *attempt) Refused(spent bool) {
 		x.Page(502, plan.ServerClosed, message.OK)
 	case spent && a.moves < maxMoves:
 		a.moves++
-		a.sendAgain()
+		a.sendAgain(nil)
 	case !a.fresh:
 		a.sendAnew()
 	default:
