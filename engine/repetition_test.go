@@ -6,6 +6,7 @@ import (
 	"io"
 	"net"
 	"net/http"
+	"strings"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -117,4 +118,38 @@ func TestWhereTheRepetitionGoes(t *testing.T) {
 			f.want(q, c.want)
 		})
 	}
+}
+
+func TestOnlyAResetRefusesTheStreamOfAPost(t *testing.T) {
+	// Go's client cannot rewind this body, so it reports a refusal instead of repeating the request.
+	post := func(f *farm, c *http.Client) string {
+		p, err := c.Post("http://"+f.addr+"/fatal", "text/plain", io.MultiReader())
+		if err != nil {
+			return err.Error()
+		}
+		p.Body.Close()
+		return fmt.Sprint(p.StatusCode)
+	}
+	afterGets := func(f *farm) string {
+		c := f.http2Client(false)
+		if got := post(f, c); got != "502" {
+			t.Errorf("the first request of a connection got %s, want 502", got)
+		}
+		for range 6 {
+			overHTTP2(t, f.rig, c, request(t, "GET", "http://x/", nil))
+		}
+		return post(f, c)
+	}
+	f, _, runs := startFragile(t, func(c *net.TCPConn) {
+		_ = c.CloseWrite()
+		_, _ = io.Copy(io.Discard, c)
+	})
+	if got := afterGets(f); got != "502" || runs.Load() != 2 {
+		t.Errorf("after a close: got %s and %d runs of two POSTs", got, runs.Load())
+	}
+	// A POST gets only a connection that was used a moment ago, which a slow machine can miss.
+	waitFor(t, "a refused stream", func() bool {
+		f, _, _ := startFragile(t, func(c *net.TCPConn) { _ = c.SetLinger(0) })
+		return strings.Contains(afterGets(f), "REFUSED_STREAM")
+	})
 }

@@ -74,6 +74,7 @@ func (s *h2stream) begin(b *h2.Block, end bool) {
 	}
 	x := c.newExchange(s)
 	x.Major, x.Minor = c.version(), 0
+	x.Reused = x.Major == 2 && c.served > 1
 	s.x, s.code, s.grpc = x, h2.InternalError, e == h1.OK && isGRPC(w.q.Header("content-type"))
 	if e != h1.OK {
 		x.BeginRefused(plan.ClientMalformed, now, len(text))
@@ -269,6 +270,10 @@ func (s *h2stream) End(how exchange.End, why plan.Failure) {
 			s.interrupt(why)
 		} else {
 			m.Reset(&s.Stream, s.code)
+		}
+	case exchange.Closed:
+		if why == plan.ServerClosed && !s.begun { // The client may send it again (RFC 9113 8.7).
+			m.Reset(&s.Stream, h2.RefusedStream)
 		}
 	case exchange.Silent: // the other streams go on: a proxy in front has the requests of many clients on one connection
 		m.Ignore(&s.Stream)
