@@ -222,7 +222,7 @@ func (t *site) rhythm(b *draft.Block, servers []*server, connections int) {
 	if d := t.times["check"]; d > 0 {
 		timeout = min(d*time.Duration(connections), time.Hour)
 	}
-	if timeout != time.Second {
+	if timeout != time.Second || interval != time.Second {
 		b.Set("timeout", draft.Quote(draft.Duration(max(timeout, 10*time.Millisecond))))
 	}
 	if n, ok := number(t.agree(servers, "`rise`", func(s *server) string { return s.rise })); ok && n != 2 {

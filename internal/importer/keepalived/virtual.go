@@ -265,7 +265,7 @@ func (r *reader) check(service, s node, b *draft.Backend, udp bool) bool {
 			timeout, _ = n.find("misc_timeout")
 			usual = strconv.Itoa(interval) + "s"
 		}
-		if t := seconds(timeout.word(1), usual); t != "1s" {
+		if t := seconds(timeout.word(1), usual); t != "1s" || interval != 1 {
 			c.Set("timeout", draft.Quote(t))
 		}
 		for _, in := range []node{n, s, service} {

@@ -194,7 +194,7 @@ func (d directive) check(upstream directive) *draft.Block {
 	}
 	interval := milliseconds("interval", 100*time.Millisecond, time.Hour)
 	b.Set("interval", draft.Quote(draft.Duration(interval)))
-	if timeout := milliseconds("timeout", 10*time.Millisecond, time.Hour); timeout != time.Second {
+	if timeout := milliseconds("timeout", 10*time.Millisecond, time.Hour); timeout != time.Second || interval != time.Second {
 		b.Set("timeout", draft.Quote(draft.Duration(timeout)))
 	}
 	for _, w := range []struct{ word, usual string }{{"rise", "2"}, {"fall", "3"}} {
