@@ -225,6 +225,8 @@ type Check struct {
 	Send     string // HTTP: the body of the request. TCP: what is said first; "": nothing, and without an Expect.Body a connection is enough. UDP: the datagram
 	Answers  bool   // UDP: the server must answer; otherwise it is enough that its host does not refuse the datagram
 
+	ConnectTimeout time.Duration // The part of Timeout that a TCP handshake may take; 0: all of it.
+
 	IntervalDown time.Duration // while a server is down; 0: Interval
 	Grace        time.Duration // Failed probes count only after they have lasted so long.
 	TLS          *bool         // whether the probe speaks TLS; nil: as traffic does

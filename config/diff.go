@@ -376,7 +376,14 @@ func describeCheck(k *Check) string {
 	if k == nil {
 		return ""
 	}
-	s := k.Kind.String() + spaced(checkSettings.inline(k))
+	written := *k
+	written.setDefaultTimeouts()
+	if written.Timeout == k.Timeout && written.ConnectTimeout == k.ConnectTimeout {
+		written.Timeout = 0
+	} else {
+		written = *k
+	}
+	s := k.Kind.String() + spaced(checkSettings.inline(&written))
 	if k.TLS != nil {
 		s += fmt.Sprintf(" tls=%t", *k.TLS)
 	}

@@ -78,7 +78,7 @@ func TestDiff(t *testing.T) {
 			[]string{
 				`change frontend "shop": request_headers remove none -> x-debug`,
 				`change backend "shop": sticky none -> cookie SKEIN http_only`,
-				`change backend "shop": check none -> tcp interval=2s timeout=1s rise=2 fall=3`,
+				`change backend "shop": check none -> tcp interval=2s rise=2 fall=3`,
 			}},
 	} {
 		t.Run(x.name, func(t *testing.T) {

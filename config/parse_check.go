@@ -62,7 +62,7 @@ func (p *parser) check(parent *body, forDefaults bool) *Check {
 	checkSettings.read(b, k)
 	timeoutSet := p.defaults.probeTimeoutSet || b.has("timeout")
 	if !timeoutSet {
-		k.Timeout = min(k.Timeout, k.Interval)
+		k.setDefaultTimeouts()
 	}
 	p.checkWords(b, k)
 	p.checkTLS(b, k)
@@ -72,6 +72,17 @@ func (p *parser) check(parent *body, forDefaults bool) *Check {
 		p.defaults.probe, p.defaults.probeTimeoutSet = k, timeoutSet
 	}
 	return k
+}
+
+// setDefaultTimeouts gives a response the interval, as HAProxy does, so that a slow site stays up.
+// Only a connection tells a slow program from a dead host, so checks without one get no more time.
+func (k *Check) setDefaultTimeouts() {
+	const forConnection, forResponse = time.Second, 5 * time.Second
+	k.Timeout = min(forConnection, k.Interval)
+	connects := !slices.Contains([]CheckKind{CheckICMP, CheckUDP, CheckDNS, CheckFiles}, k.Kind)
+	if connects && k.Interval > forConnection {
+		k.ConnectTimeout, k.Timeout = forConnection, min(forResponse, k.Interval)
+	}
 }
 
 // checkTLS reads whether the probe speaks TLS where traffic does not, or the other way round. How, is said of the servers.

@@ -20,6 +20,9 @@ func (p *parser) filesBackend(b, f *body, be *Backend) {
 	be.Files = p.files(f)
 	d := p.defaults.probe
 	be.Check = &Check{Kind: CheckFiles, Interval: d.Interval, Timeout: min(d.Timeout, d.Interval), Rise: d.Rise, Fall: d.Fall}
+	if !p.defaults.probeTimeoutSet {
+		be.Check.setDefaultTimeouts()
+	}
 	be.Servers = []*Server{{Name: filesServer, Weight: 1, Root: be.Files.Root, Pos: p.pos(f.header)}}
 	if t := b.plain("timeouts"); t != nil {
 		t.kind = "files timeouts"

@@ -58,8 +58,9 @@ var checkSettings = settings[Check]{
 	},
 	{
 		word: "timeout", scope: inDefaults,
-		value: plainField(durations(10*time.Millisecond, maxInterval).withDefault(time.Second), func(k *Check) *time.Duration { return &k.Timeout }),
-		help:  "from 10ms; by default at most the interval. The next probe waits for this one",
+		value: plainField(durations(10*time.Millisecond, maxInterval), func(k *Check) *time.Duration { return &k.Timeout }),
+		unset: "the interval, at most 5s",
+		help:  "from 10ms. Unless it is set, connecting gets at most 1s, and so do `icmp`, `udp` and `dns`. The next probe waits for this one",
 	},
 	{
 		word: "rise", scope: inDefaults,

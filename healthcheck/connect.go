@@ -88,11 +88,26 @@ func (c connecting) local() netip.AddrPort {
 	return netip.AddrPort{}
 }
 
+// connectLimit is the key of the time.Duration that a handshake may take. It is in the context
+// because the drivers of databases pass nothing else on to their dial function.
+type connectLimit struct{}
+
+// connectTimeoutError reports that this limit has passed.
+type connectTimeoutError time.Duration
+
+func (e connectTimeoutError) Error() string { return "no response within " + time.Duration(e).String() }
+func (connectTimeoutError) Unwrap() error   { return context.DeadlineExceeded }
+
 // wait returns the connection, or closes the socket.
 func (c connecting) wait(ctx context.Context) (net.Conn, error) {
 	f := os.NewFile(uintptr(c.fd), "the connection")
 	over, failure := c.result()
 	if !over {
+		if limit, _ := ctx.Value(connectLimit{}).(time.Duration); limit > 0 {
+			var cancel context.CancelFunc
+			ctx, cancel = context.WithTimeoutCause(ctx, limit, connectTimeoutError(limit))
+			defer cancel()
+		}
 		stop := context.AfterFunc(ctx, func() { f.SetDeadline(time.Unix(1, 0)) })
 		raw, err := f.SyscallConn()
 		if err == nil {
@@ -102,7 +117,7 @@ func (c connecting) wait(ctx context.Context) (net.Conn, error) {
 			})
 		}
 		if !stop() {
-			err = ctx.Err()
+			err = context.Cause(ctx)
 		}
 		failure = cmp.Or(failure, err)
 	}

@@ -139,6 +139,9 @@ func (c *Checker) probeEarly(ctx context.Context, m *member, overdue time.Durati
 	}
 	ctx, cancel := context.WithTimeout(ctx, max(m.pace.timeout, 2*overdue))
 	defer cancel()
+	if m.pace.connect > 0 {
+		ctx = context.WithValue(ctx, connectLimit{}, max(m.pace.connect, 2*overdue))
+	}
 	began, done := time.Now(), make(chan error, 1)
 	go func() {
 		_, err := m.early.probe(ctx)

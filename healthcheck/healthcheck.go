@@ -535,6 +535,7 @@ func token(c chan struct{}) {
 // pace is how often and how strictly a target is looked at.
 type pace struct {
 	interval, timeout time.Duration
+	connect           time.Duration // see config.Check.ConnectTimeout
 	down              time.Duration // the interval while it is down; 0: the same
 	rise, fall        int
 	lazy              bool // probed only while in doubt or down
@@ -550,6 +551,7 @@ func paceOf(t Target) pace {
 	return pace{
 		interval: cmp.Or(max(t.Check.Interval, 0), 2*time.Second),
 		timeout:  cmp.Or(max(t.Check.Timeout, 0), time.Second),
+		connect:  t.Check.ConnectTimeout,
 		rise:     max(t.Check.Rise, 1),
 		fall:     max(t.Check.Fall, 1),
 		down:     t.Check.IntervalDown,

@@ -217,6 +217,9 @@ func inRanges(rs []config.StatusRange) string {
 func inWords(err error, timeout time.Duration) string {
 	var ne net.Error
 	var step stepError
+	if limit, ok := errors.AsType[connectTimeoutError](err); ok {
+		timeout = time.Duration(limit)
+	}
 	switch {
 	case errors.As(err, &step):
 		return fmt.Sprintf("step %d: %s", step.number, inWords(step.err, timeout))

@@ -130,7 +130,7 @@ func (c *Checker) attend(m *member) {
 // ask makes one probe. ctx has its timeout.
 func (m *member) ask(ctx context.Context) result {
 	start := time.Now()
-	said, err := m.probe(ctx)
+	said, err := m.probe(context.WithValue(ctx, connectLimit{}, m.pace.connect))
 	res := result{good: err == nil, why: said, latency: time.Since(start)}
 	if err != nil {
 		res.why, res.void = inWords(err, m.pace.timeout), isLocal(err)

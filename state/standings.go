@@ -1,6 +1,7 @@
 package state
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"time"
@@ -92,7 +93,7 @@ func (a *assessment) index() {
 		for _, b := range a.view.Config.BackendsBehind(name) {
 			a.vips[b] = append(a.vips[b], name)
 			if b.Check != nil {
-				a.rounds[name] = max(a.rounds[name], b.Check.Interval+b.Check.Timeout)
+				a.rounds[name] = max(a.rounds[name], b.Check.Interval+connectTimeout(b.Check))
 				a.verdicts[name] = max(a.verdicts[name], verdictTime(b.Check))
 			}
 		}
@@ -165,5 +166,9 @@ func (a *assessment) addServerReach(s *fitness.Standing, e fitness.Evidence) {
 // the first result against its verdict, it probes four times as often.
 func verdictTime(c *config.Check) time.Duration {
 	probes := time.Duration(max(c.Rise, c.Fall))
-	return max(c.Interval, c.IntervalDown) + c.Grace + probes*max(c.Timeout, c.Interval/4)
+	return max(c.Interval, c.IntervalDown) + c.Grace + probes*max(connectTimeout(c), c.Interval/4)
 }
+
+// connectTimeout is the timeout that sets nodes apart. Only failed connections let the node with
+// traffic notice a failure sooner; a missing response takes all nodes equally long.
+func connectTimeout(c *config.Check) time.Duration { return cmp.Or(c.ConnectTimeout, c.Timeout) }
