@@ -44,3 +44,20 @@ func TestTheConnectTimeoutBoundsOnlyTheHandshake(t *testing.T) {
 		}
 	}
 }
+
+func TestOnlyAServerThatWasReachedRejectsAProbe(t *testing.T) {
+	s, probe := startServer(t)
+	want := func(what string, timeout time.Duration, rejected bool) {
+		if r := probe(config.Check{Kind: config.CheckHTTP, Timeout: timeout}); r.rejected != rejected {
+			t.Errorf("%s: got %+v", what, r)
+		}
+	}
+	want("200", time.Minute, false)
+	s.Failing.Store(true)
+	want("503", time.Minute, true)
+	s.Failing.Store(false)
+	s.Freeze(true)
+	want("silence", 20*time.Millisecond, false)
+	s.Crash()
+	want("a refusal", time.Minute, true)
+}

@@ -125,7 +125,9 @@ type Verdict struct {
 
 	// Failing means that the last probe has failed or got no socket, even if the server is still Up.
 	Failing bool
-	wasDown time.Duration // The length of the outages that have ended.
+	// Rejected means that the last probe has reached the server, whose response or refusal failed it.
+	Rejected bool
+	wasDown  time.Duration // The length of the outages that have ended.
 }
 
 // Downtime returns for how long the server has been down in all.
@@ -458,7 +460,7 @@ type result struct {
 	why      string
 	latency  time.Duration
 
-	otherRole, full, refused, unreachable bool // see Verdict
+	otherRole, full, refused, unreachable, rejected bool // see Verdict
 }
 
 // record feeds r to m's machine. c.mu is held.
@@ -468,7 +470,7 @@ func (c *Checker) record(m *member, r result) {
 	v.Pending = v.Pending && r.passive
 	switch {
 	case r.void:
-		v.Failing = r.noSocket
+		v.Failing, v.Rejected = r.noSocket, false
 	case r.passive && !m.standing.up:
 		// These attempts began before the server went down, and must not undo a check that has passed.
 		v.Failures += r.count
@@ -479,7 +481,7 @@ func (c *Checker) record(m *member, r result) {
 		c.judgeTraffic(m, r.count)
 	default:
 		v.Checks++
-		v.Failing = !r.good
+		v.Failing, v.Rejected = !r.good, r.rejected
 		c.judge(m, r, time.Now())
 		if r.good {
 			v.LastLatency, v.Suspect, v.OverdueSince = r.latency, false, time.Time{}

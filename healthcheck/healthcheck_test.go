@@ -509,3 +509,15 @@ func TestOnlyAServerThatHasFallenSilentIsUnreachable(t *testing.T) {
 		}
 	})
 }
+
+func TestTheVerdictTellsARejectionFromSilence(t *testing.T) {
+	run(t, []Target{target("s1", check)}, func(t *testing.T, c *Checker, f *farm, _ *bytes.Buffer) {
+		for _, err := range []error{syscall.ECONNREFUSED, syscall.EMFILE, nil, syscall.EHOSTUNREACH, syscall.EINVAL} {
+			f.set("s1", err)
+			time.Sleep(time.Minute)
+			if v := verdict(c, "s1"); v.Failing != (err != nil) || v.Rejected != (err == syscall.ECONNREFUSED) {
+				t.Errorf("%v: got %+v", err, v)
+			}
+		}
+	})
+}

@@ -5,10 +5,12 @@ import (
 	"errors"
 	"hash/fnv"
 	"os"
+	"slices"
 	"strings"
 	"syscall"
 	"time"
 
+	"github.com/skeinlb/skein/config"
 	"github.com/skeinlb/skein/internal/watch"
 )
 
@@ -139,6 +141,7 @@ func (m *member) ask(ctx context.Context) result {
 		res.refused = errors.Is(err, syscall.ECONNREFUSED) || m.Socket != "" && errors.Is(err, syscall.ENOENT)
 		res.unreachable = ctx.Err() != nil || isUnreachable(err)
 		res.full = isFull(err)
+		res.rejected = !res.void && !res.unreachable && m.failsByResponse()
 	}
 	if len(res.why) > maxWhy {
 		res.why = strings.ToValidUTF8(res.why[:maxWhy], "") + "..."
@@ -146,12 +149,21 @@ func (m *member) ask(ctx context.Context) result {
 	return res
 }
 
+// failsByResponse reports whether each failure other than silence comes from the server. Scripts
+// and Sentinels fail in their own words, and a ping has no negative response.
+func (t Target) failsByResponse() bool {
+	k := t.Check
+	return k != nil && k.Sentinels == nil && !slices.Contains([]config.CheckKind{config.CheckScript, config.CheckICMP}, k.Kind)
+}
+
 func isTimeout(err error) bool {
 	return errors.Is(err, context.DeadlineExceeded) || errors.Is(err, os.ErrDeadlineExceeded)
 }
 
 func isUnreachable(err error) bool {
-	return isTimeout(err) || errors.Is(err, syscall.EHOSTUNREACH) || errors.Is(err, syscall.ENETUNREACH)
+	// A blackhole route makes connect fail with EINVAL.
+	causes := []error{syscall.EHOSTUNREACH, syscall.ENETUNREACH, syscall.ETIMEDOUT, syscall.EINVAL}
+	return isTimeout(err) || slices.ContainsFunc(causes, func(cause error) bool { return errors.Is(err, cause) })
 }
 
 // rhythm is when a server is probed: on a grid of its own, whose phase is a hash of its name, so that the servers of a large

@@ -55,6 +55,7 @@ func (p *Plane) WatchServerReach(ctx context.Context, hasRoute func(netip.Addr) 
 type vipServers struct {
 	vip     string
 	servers []checkedServer
+	nearby  []checkedServer // The others, which run on the balancers.
 }
 
 type checkedServer struct {
@@ -64,16 +65,18 @@ type checkedServer struct {
 
 // remoteServers lists the checked servers behind each VIP that is not routed, sorted by VIP.
 //
-// A server on this host passes its check whatever the network does, so it is left out. All nodes
-// must judge by the same servers, or the death of one would look like the fault of a host. So those
-// on the other members are left out too, unless the VIP has no others.
+// A server on this host needs no route, so it is listed apart. All nodes must judge by the same
+// servers, so those on the other members are too, unless the VIP has no others. Static files do not
+// count, or one page would switch the rule off.
 func remoteServers(c *config.Config, members []netip.Addr) (all []vipServers) {
 	for _, v := range c.VIPs {
-		var remote, onMembers []checkedServer
+		var remote, onMembers, local []checkedServer
 		for _, b := range c.BackendsBehind(v.Name) {
 			for _, s := range b.Servers {
 				switch at := s.Address.Addr(); {
-				case b.Check == nil, s.Socket != "", s.Root != "", at.IsLoopback():
+				case b.Check == nil, s.Root != "":
+				case s.Socket != "", at.IsLoopback():
+					local = append(local, checkedServer{b.Name, s})
 				case slices.Contains(members, at):
 					onMembers = append(onMembers, checkedServer{b.Name, s})
 				default:
@@ -82,10 +85,10 @@ func remoteServers(c *config.Config, members []netip.Addr) (all []vipServers) {
 			}
 		}
 		if remote == nil {
-			remote = onMembers
+			remote, onMembers = onMembers, nil
 		}
 		if remote != nil && !v.Routed() {
-			all = append(all, vipServers{v.Name, remote})
+			all = append(all, vipServers{v.Name, remote, append(local, onMembers...)})
 		}
 	}
 	slices.SortFunc(all, func(a, b vipServers) int { return cmp.Compare(a.vip, b.vip) })
@@ -96,11 +99,11 @@ func judgeReach(vips []vipServers, verdicts Verdicts, hasRoute func(netip.Addr) 
 	reach := fitness.ServerReach{Known: true}
 	routed := func(s checkedServer) bool { return hasRoute == nil || s.Lost() || hasRoute(s.Address.Addr()) }
 	for _, v := range vips {
-		switch passes, pending, cause := v.checks(verdicts); {
+		switch reached, pending, cause := v.checks(verdicts); {
 		case !slices.ContainsFunc(v.servers, routed):
 			reach.Failing, reach.NoRoute = append(reach.Failing, v.vip), append(reach.NoRoute, v.vip)
 			reach.Cause = "network unreachable"
-		case passes:
+		case reached:
 		case pending:
 			reach.Known = false
 		default:
@@ -110,14 +113,16 @@ func judgeReach(vips []vipServers, verdicts Verdicts, hasRoute func(netip.Addr) 
 	return reach
 }
 
-// checks reports whether the last check of a server has passed, or else whether one has no result
-// yet. The first failure counts, because the ranking waits as long as the verdicts need.
-func (v vipServers) checks(verdicts Verdicts) (passes, pending bool, cause string) {
-	for _, s := range v.servers {
+// checks reports whether a server has responded to its last check, or else whether one has no
+// result yet. The first failure counts, because the ranking waits as long as the verdicts need.
+func (v vipServers) checks(verdicts Verdicts) (reached, pending bool, cause string) {
+	for _, s := range slices.Concat(v.servers, v.nearby) {
 		switch last, seen := verdicts[healthcheck.Key{Backend: s.backend, Server: s.Name}]; {
 		case s.Lost():
 			cause = cmp.Or(cause, "the server has no address")
-		case seen && !last.Up, last.Failing && !last.Full:
+		case last.Rejected:
+			return true, false, ""
+		case seen && !last.Up, last.Failing:
 			cause = cmp.Or(cause, last.Why)
 		case last.Checks == 0:
 			pending = true

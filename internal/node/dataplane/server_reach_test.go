@@ -22,11 +22,13 @@ func TestWhichChecksShowThatAHostReachesNoServer(t *testing.T) {
 		"one passes":             {servers{remote: down, other: passes}, false, healthy},
 		"one is not checked yet": {servers{remote: down, other: {Up: true}}, false, "{[] []  false}"},
 		"no socket":              {servers{remote: {Up: true, Failing: true, Why: "no port"}}, false, "{[v] [] no port true}"},
-		"a full database":        {servers{remote: {Up: true, Checks: 1, Failing: true, Full: true}}, false, healthy},
-		"only local ones pass":   {servers{remote: down, member: passes, local: passes}, false, sick},
+		"an error response":      {servers{remote: {Checks: 1, Failing: true, Rejected: true}}, false, healthy},
+		"a local one passes":     {servers{remote: down, local: passes}, false, healthy},
+		"one on a member passes": {servers{remote: down, member: passes}, false, healthy},
+		"local ones are silent":  {servers{remote: down, member: down, local: down}, false, sick},
 		"all are on loopback":    {servers{local: down}, true, healthy},
 		"all are on members":     {servers{member: down}, false, sick},
-		"no route":               {servers{remote: passes}, true, "{[v] [v] network unreachable true}"},
+		"no route":               {servers{remote: passes, local: passes}, true, "{[v] [v] network unreachable true}"},
 	} {
 		text := "vip \"v\" { address = \"192.0.2.10/24\" }\nfrontend \"f\" {\nvip = \"v\"\nhttp = 81\nbackend = \"b\"\n}\nbackend \"b\" {\ncheck \"tcp\" {}\n"
 		verdicts := Verdicts{}
