@@ -143,7 +143,8 @@ func (n *Node) openSubsystems(loops int) {
 		Node: n.conf, Log: n.log.With("part", "provider"), Config: n.plane.Served(), Guard: n.guard.State(),
 	})
 	n.drain = drain.New(drain.Options{
-		Receives: n.outside.provider.Receives, CheckLimit: n.checks.DrainLimit,
+		Receives:    n.outside.provider.Receives,
+		CheckLimit:  func(vip string) time.Duration { return n.failover.DrainLimit(vip) },
 		NetworkLost: func(vip string) (bool, bool) { return n.failover.NetworkLost(vip) },
 		Severed:     func(vip string) bool { return n.failover.Severed(vip) },
 		Hooks:       func() []*config.Hook { return n.local.file.Get().Hooks },

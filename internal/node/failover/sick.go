@@ -1,8 +1,10 @@
 package failover
 
 import (
+	"cmp"
 	"maps"
 	"slices"
+	"time"
 
 	"github.com/skeinlb/skein/api/document"
 	"github.com/skeinlb/skein/internal/fitness"
@@ -54,4 +56,23 @@ func (f *Controller) Sick(node string) bool {
 // MayBeSick is Sick from the first sign on, when the servers may still turn out to be dead.
 func (f *Controller) MayBeSick(node string) bool {
 	return slices.ContainsFunc(f.judged.Get().sick, func(h document.SickHost) bool { return h.Node == node })
+}
+
+// sickDrain is the default drain after a failed host check.
+const sickDrain = 5 * time.Second
+
+// DrainLimit returns how long this host may drain a VIP because of a fault of its own, or 0 for no
+// limit. Sessions usually hang on a host that reaches no server, and clients reconnect only after a
+// reset.
+func (f *Controller) DrainLimit(vip string) time.Duration {
+	return drainLimit(f.judged.Get().sick, f.Node.Name, vip, f.Checks.DrainLimit(vip))
+}
+
+func drainLimit(sick []document.SickHost, node, vip string, ofChecks time.Duration) time.Duration {
+	for _, h := range sick {
+		if h.Node == node && !h.Suspected && slices.Contains(h.VIPs, vip) {
+			return cmp.Or(ofChecks, sickDrain)
+		}
+	}
+	return ofChecks
 }
