@@ -83,6 +83,7 @@ feature that it lacks. --keep-rollback refuses such features, and keeps older ve
 			if err != nil {
 				return err
 			}
+			defer c.rollout().RemindOfGuards(cmd.Context())
 			return c.showUpgraded(done, drain)
 		},
 	}

@@ -167,8 +167,8 @@ var (
 	})
 	GuardOutdated = declare(Guards, Kind{
 		Code: "guard_outdated", Severity: Warning, Impact: Advice,
-		Meaning: "the guard is older than its agent, and may not understand the next version's guards. With a guard of 0.7.0, a saved firewall does not load",
-		Remedy:  "[restart the guard](upgrading.md#restart-the-agent-or-guard) before the next upgrade",
+		Meaning: "the guard runs an older release than its agent, so failovers lack the newer fixes. With a guard of 0.7.0, a saved firewall does not load",
+		Remedy:  "[restart the guard](upgrading.md#restart-the-agent-or-guard)",
 	})
 	HeartbeatsNotSent = declare(Guards, Kind{
 		Code: "heartbeats_not_sent", Severity: Warning, Impact: Advice,

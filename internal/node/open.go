@@ -172,7 +172,7 @@ func (n *Node) openSubsystems(loops int) {
 	n.failover = failover.New(failover.Options{
 		Node: n.conf, Log: n.log, Views: views, Cluster: n.cluster, Propose: n.Propose, Guard: n.guard,
 		Checks: n.checks, Addresses: n.addresses(), Running: n.plane.Running(), BeforeSetup: n.drain.SetForwarding,
-		CanForward:  n.drain.CanForward(),
+		CanForward: n.drain.CanForward(), Version: o.Version,
 		BlockedVIPs: n.blockedVIPs, Routers: n.bgp.Routers(),
 		Gateways: o.Gateways, Undone: n.survivor.overlay.Undone,
 		Facts: append(n.evidence.probes.Facts(), n.plane.Facts()), HostFacts: n.hostFacts,

@@ -36,6 +36,7 @@ type Guard interface {
 // Options are the inputs of a Controller.
 type Options struct {
 	Node      *config.Node
+	Version   string // of this agent
 	Log       *slog.Logger
 	Views     *watch.Value[*state.View]
 	Cluster   *cluster.Cluster

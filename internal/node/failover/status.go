@@ -143,6 +143,9 @@ func (f *Controller) linkAlarms(guard vip.State) fact.Set {
 	if strings.HasPrefix(guard.Version, "0.7.") {
 		as.Add(fact.GuardOutdated, "", "restart it: "+restart+". Then save the ruleset again, if you have saved it",
 			"the guard of this node still runs 0.7.0: a firewall saved with `nft list ruleset` has its rules, and does not load at the next boot")
+	} else if olderRelease(guard.Version, f.Version) {
+		as.Add(fact.GuardOutdated, "", "restart it: "+restart,
+			"the guard of this node still runs %s, so failovers lack the fixes of newer releases", guard.Version)
 	} else if r := guard.Reads; r != (vip.Formats{}) && r.Newest < vip.OwnFormats().Newest {
 		as.Add(fact.GuardOutdated, "", "restart it before the next upgrade: "+restart,
 			"the guard of this node is older than its agent: it reads heartbeats in %v, a new guard reads %v", r, vip.OwnFormats())

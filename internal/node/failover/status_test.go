@@ -41,6 +41,10 @@ func TestLinkAlarms(t *testing.T) {
 			[]string{fmt.Sprintf("the guard of this node is older than its agent: it reads heartbeats in format 1, a new guard reads %v", vip.OwnFormats())}},
 		{"a guard whose rules cannot be saved", vip.State{Connected: true, Version: "0.7.0+1"},
 			[]string{"the guard of this node still runs 0.7.0: a firewall saved with `nft list ruleset` has its rules, and does not load at the next boot"}},
+		{"a guard of the previous release", vip.State{Connected: true, Version: "0.9.0"},
+			[]string{"the guard of this node still runs 0.9.0, so failovers lack the fixes of newer releases"}},
+		{"another build of this release", vip.State{Connected: true, Version: "0.10.0"}, nil},
+		{"a newer guard after a downgrade", vip.State{Connected: true, Version: "0.10.1"}, nil},
 		{"an older guard", vip.State{Connected: true, Unknown: "colour"},
 			[]string{`the guard of this node is older than its agent and does not know "colour", which has no effect`}},
 		{"a guard that does not take it", vip.State{Connected: true, Problem: "the node has no name"}, []string{"the guard rejected new settings and keeps the previous ones: the node has no name"}},
@@ -50,7 +54,7 @@ func TestLinkAlarms(t *testing.T) {
 		{"our own firewall", vip.State{Connected: true, Links: []vip.Link{{Addr: "10.0.2.1:7941", Problem: "heartbeats cannot be sent from 10.0.2.1: operation not permitted"}}},
 			[]string{"heartbeats cannot be sent from 10.0.2.1:7941: heartbeats cannot be sent from 10.0.2.1: operation not permitted"}},
 	} {
-		n := New(Options{Node: &config.Node{Name: "lb1", Role: config.Balancer}, Cluster: &cluster.Cluster{}})
+		n := New(Options{Node: &config.Node{Name: "lb1", Role: config.Balancer}, Cluster: &cluster.Cluster{}, Version: "0.10.0+2"})
 		n.Addresses = func() []netip.Addr { return []netip.Addr{netip.MustParseAddr("10.0.2.1")} }
 		var got []string
 		for _, a := range n.linkAlarms(c.state) {
