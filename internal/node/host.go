@@ -55,7 +55,7 @@ func Absent(ctx context.Context, c *config.Config) config.Diagnostics {
 func (n *Node) absent(ctx context.Context, c *config.Config) config.Diagnostics {
 	found := n.plane.Absent(ctx, c)
 	if n.addresses() != nil && !n.witness() {
-		found = slices.Concat(found, bgp.SubnetWarnings(c), host.MissingInterfaces(c))
+		found = slices.Concat(found, bgp.SubnetWarnings(c), host.MissingInterfaces(c), host.MissingSubnets(c, n.conf))
 	}
 	return found
 }
