@@ -49,6 +49,10 @@ func (g *guard) execute(a lease.Action) {
 		g.gatherGate(a.VIP)
 	case lease.ActProbe:
 		g.enqueue(taskProbe, a.VIP)
+	case lease.ActProbeAdded:
+		g.enqueue(taskProbeAdded, a.VIP)
+	case lease.ActAdmit:
+		g.enqueue(taskPut, a.VIP)
 	case lease.ActAnnounce:
 		g.enqueue(taskAnnounce, a.VIP)
 	case lease.ActReply:

@@ -27,7 +27,7 @@ func (g *guard) hearClaims(next func() (c model.Claim, more bool)) {
 				continue
 			}
 			// A virtual MAC is the other one's, too.
-			if ours := slices.Equal(c.MAC[:], v.dev.MAC); ours && !v.Probing() {
+			if ours := slices.Equal(c.MAC[:], v.dev.MAC); ours && !v.Probing() && !v.Withholds(c.Addr) {
 				continue
 			}
 			for _, p := range v.Addresses {

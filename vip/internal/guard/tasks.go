@@ -16,10 +16,11 @@ const (
 	sliceTime  = 2 * ms // after which it handles no more than those
 )
 
-type taskKind uint8
+type taskKind uint16
 
 const (
 	taskProbe taskKind = 1 << iota
+	taskProbeAdded
 	taskPut
 	taskRenew // taskPut, but for the IPv6 addresses only when they are due
 	taskAnnounce
@@ -103,8 +104,8 @@ func (g *guard) advance(t *task) (more bool) {
 		return false // dropGone has removed it
 	}
 	switch t.kind {
-	case taskProbe:
-		if k < len(v.frames) {
+	case taskProbe, taskProbeAdded:
+		if k < len(v.frames) && (t.kind == taskProbe || v.Probes(a)) {
 			v.announcing.note(g.say(v.dev.Bottom(), v.frames[k], v.frames[k].Probe))
 		}
 	case taskPut, taskRenew:
@@ -119,6 +120,9 @@ func (g *guard) advance(t *task) (more bool) {
 	case taskAnnounce, taskReply:
 		if k >= len(v.frames) || !g.answers(v) {
 			return false
+		}
+		if v.Withholds(a) {
+			break
 		}
 		if f := v.frames[k]; t.kind == taskAnnounce {
 			v.announcing.note(g.say(v.dev, f, f.Request))
@@ -136,7 +140,7 @@ func (g *guard) advance(t *task) (more bool) {
 		if v.Parked() != (t.kind == taskPark) || v.Routed && v.Held() {
 			return false
 		}
-		if err := g.park(a, v.Parked()); t.err == nil {
+		if err := g.park(a, v.Parked() && !v.Withholds(a)); t.err == nil {
 			t.err = err
 		}
 		if last {
@@ -180,7 +184,7 @@ func (g *guard) put(v *vip, a netip.Addr, life uint32, first bool) bool {
 	if first && g.answers(v) {
 		err = g.links.Raise(v.dev)
 	}
-	if err == nil {
+	if err == nil && !v.Withholds(a) {
 		if !g.answers(v) {
 			return false
 		}

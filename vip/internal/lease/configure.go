@@ -61,6 +61,9 @@ func (m *Machine) Configure(now int64, s *model.Setup) {
 	for _, v := range vips {
 		v.keepTaken()
 	}
+	if i := m.VIPIndex(model.VIPKey(s.Claim)); s.Claim != "" && i >= 0 {
+		m.overrule(now, i)
+	}
 	m.chatty = true
 	m.step(now)
 }
@@ -88,7 +91,7 @@ func (m *Machine) noteRemovals(now int64, s *model.Setup) {
 
 // renewVIPs makes the VIPs of s. One that goes on as it was stays as it is; index is where each was before, below zero for one that is new.
 func (m *Machine) renewVIPs(s *model.Setup) (vips []*VIP, index []int) {
-	oldVIPs := m.vips
+	oldVIPs, added := m.vips, m.additions(s)
 	index = make([]int, len(s.VIPs))
 	vips = make([]*VIP, len(s.VIPs))
 	for i, c := range s.VIPs {
@@ -109,6 +112,7 @@ func (m *Machine) renewVIPs(s *model.Setup) (vips []*VIP, index []int) {
 		}
 		vips[i].VIP, vips[i].placed = c, model.Placement{}
 		vips[i].successors, vips[i].committed, vips[i].committedNode = vips[i].successors[:0], model.Epoch{}, 0
+		vips[i].added = added[i]
 		vips[i].setGroup(c.VRRP)
 		vips[i].provided = slices.Contains(s.WithoutMajority.Provided, c.Name)
 	}

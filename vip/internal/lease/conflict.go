@@ -23,6 +23,13 @@ const (
 // conflict.
 func (m *Machine) Foreign(now int64, i int, c model.Claim) (more bool) {
 	v := m.vips[i]
+	if v.Withholds(c.Addr) {
+		return m.answered(now, i, c)
+	}
+	if v.unclaimed() && v.Probing() { // Without a majority, the inquiry does the waiting.
+		m.contested(now, i, c)
+		return m.noteConflict(now, v, c.Addr, c.MAC)
+	}
 	probing := v.probeN > 0 && !v.probed
 	if m.contested(now, i, c) || v.suspended() || !v.held && !probing {
 		return false
@@ -59,7 +66,7 @@ func (m *Machine) noteConflict(now int64, v *VIP, addr netip.Addr, mac [6]byte) 
 		if len(v.conflicts) == maxConflicts {
 			v.conflicts = slices.Delete(v.conflicts, 0, 1)
 		}
-		v.conflicts = append(v.conflicts, foreign{addr: addr, mac: mac})
+		v.conflicts = append(v.conflicts, foreign{addr: addr, mac: mac, yielded: v.yieldsTo(addr)})
 		j = len(v.conflicts) - 1
 		m.report()
 	}

@@ -181,7 +181,7 @@ func (m *Machine) claim(now int64, i int) {
 	if v.unclaimed() && !(v.probed && v.probeEpoch == v.placed.Epoch) && !m.probe(now, i) {
 		return
 	}
-	if !v.unclaimed() {
+	if !v.unclaimed() && v.recheckAt == 0 {
 		m.sendProbe(now, i) // one, without waiting; an answer is a conflict to defend against
 	}
 	m.setRole(now, v, roleNone)

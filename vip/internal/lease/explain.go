@@ -68,6 +68,9 @@ func (m *Machine) explainTo(l *text.Prose, now int64, i int) {
 			l.Say("%s reports that it holds the vip (epoch %v)", p.name, p.claims[i].epoch)
 		}
 	}
+	for _, a := range v.added {
+		l.Say("%v is new, and is not used until no other host answers for it", a.addr)
+	}
 	for _, f := range v.conflicts {
 		l.Say("%v was used by MAC %v, %d times, last %v ago", f.addr, net.HardwareAddr(f.mac[:]), f.count, span(now-f.at))
 	}

@@ -91,25 +91,27 @@ type Action struct {
 type actionKind uint8
 
 const (
-	ActSend     actionKind = iota + 1 // fill a message for the peer and send it
-	ActGreet                          // the same, in answer to a life that has not proved itself
-	ActAdd                            // put the addresses on the link
-	ActDel                            // take them off; then call removed
-	ActRefresh                        // prolong the addresses' life in the kernel
-	ActGate                           // let the kernel answer ARP for one gate more
-	ActProbe                          // ask who has the addresses
-	ActAnnounce                       // tell everybody that we have them
-	ActReport                         // the state changed in a way that the agent should hear of at once
-	ActPark                           // put the addresses on the loopback, silent, or prolong their life there
-	ActUnpark                         // take them off the loopback
-	ActPing                           // ask the judges; then call reached for each answer
-	ActBid                            // send the Bids
-	ActHello                          // send the Hellos
-	ActReply                          // repeat the announcement as an ARP reply
+	ActSend       actionKind = iota + 1 // fill a message for the peer and send it
+	ActGreet                            // the same, in answer to a life that has not proved itself
+	ActAdd                              // put the addresses on the link
+	ActDel                              // take them off; then call removed
+	ActRefresh                          // prolong the addresses' life in the kernel
+	ActGate                             // let the kernel answer ARP for one gate more
+	ActProbe                            // ask who has the addresses
+	ActAnnounce                         // tell everybody that we have them
+	ActReport                           // the state changed in a way that the agent should hear of at once
+	ActPark                             // put the addresses on the loopback, silent, or prolong their life there
+	ActUnpark                           // take them off the loopback
+	ActPing                             // ask the judges; then call reached for each answer
+	ActBid                              // send the Bids
+	ActHello                            // send the Hellos
+	ActReply                            // repeat the announcement as an ARP reply
+	ActProbeAdded                       // ask who has the addresses for which VIP.Probes is true
+	ActAdmit                            // put the addresses on the link that are no longer withheld
 )
 
 func (k actionKind) String() string {
-	return [...]string{"", "send", "greet", "add", "del", "refresh", "gate", "probe", "announce", "report", "park", "unpark", "ping", "bid", "hello", "reply"}[k]
+	return [...]string{"", "send", "greet", "add", "del", "refresh", "gate", "probe", "announce", "report", "park", "unpark", "ping", "bid", "hello", "reply", "probe added", "admit"}[k]
 }
 
 // claim is what a peer said of a VIP.
@@ -207,6 +209,10 @@ type VIP struct {
 	probed     bool // for the epoch in probeEpoch
 	probeEpoch model.Epoch
 	conflicts  []foreign
+
+	// See withhold.go.
+	added     []addition
+	recheckAt int64 // A dispute has ended, and a holder probes once at this time; 0: never.
 }
 
 // foreign is somebody else who claims a VIP.
@@ -215,6 +221,8 @@ type foreign struct {
 	mac   [6]byte
 	at    int64
 	count int
+
+	yielded bool // The address is left to that host.
 }
 
 const maxConflicts = 8 // per VIP; the oldest goes

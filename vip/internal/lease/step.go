@@ -36,6 +36,8 @@ func (m *Machine) step(now int64) {
 		if v.brokenTo > 0 && now >= v.brokenTo {
 			v.brokenTo, m.chatty = 0, true
 		}
+		m.probeAdded(now, i)
+		m.endDisputes(now, i)
 		m.decide(now, i)
 	}
 	m.speak(now)

@@ -37,6 +37,10 @@ import (
 //	links                            how the peers are heard
 //	broken WHY                       the kernel does not take the address
 //	foreign MAC [reply]              a host announces the address, or replies; n2 of a pair has MAC 2
+//	addresses N..                    the VIP gets the addresses 192.0.2.N
+//	answer N MAC                     a host replies for 192.0.2.N
+//	claim                            an operator claims the addresses
+//	disputes                         what is withheld, and what is reported of that
 //	lost                             the address was taken off the link by somebody else
 //	drained EPOCH                    the agent says that nothing is left of what was established at that epoch
 //	router active|backup             what our router in the VRRP group has become
@@ -234,6 +238,26 @@ func (s *script) command(f []string) {
 		m.Broken(s.now, 0, strings.Join(f[1:], " "))
 	case "foreign":
 		m.Foreign(s.now, 0, model.Claim{Addr: netip.MustParseAddr("192.0.2.10"), MAC: nodeMAC(f[1][0]), Announced: len(f) == 2})
+	case "addresses":
+		vip := &s.setup.VIPs[0]
+		vip.Addresses = nil
+		for _, n := range f[1:] {
+			vip.Addresses = append(vip.Addresses, netip.MustParsePrefix("192.0.2."+n+"/24"))
+		}
+		m.Configure(s.now, &s.setup)
+	case "answer":
+		addr := netip.MustParseAddr("192.0.2." + f[1])
+		probed := m.vips[0].Probes(addr)
+		conflict := m.Foreign(s.now, 0, model.Claim{Addr: addr, MAC: nodeMAC(f[2][0])})
+		s.say("answer for %v: being probed %v, new conflict %v", addr, probed, conflict)
+	case "claim":
+		claiming := s.setup
+		claiming.Claim = "public"
+		m.Configure(s.now, &claiming)
+	case "disputes":
+		v, st := m.vips[0], m.Status(s.now)
+		withheld := slices.DeleteFunc(slices.Clone(v.Addresses), func(p netip.Prefix) bool { return !v.Withholds(p.Addr()) })
+		s.say("withheld %v, disputed %v, conflicts %v", withheld, st.Disputed, st.Conflicts)
 	case "lost":
 		m.Lost(s.now, 0)
 	case "drained":

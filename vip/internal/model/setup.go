@@ -33,6 +33,9 @@ type Setup struct {
 	Placements []Placement
 	Applied    uint64 // newest log index that the agent has applied
 
+	// Claim is a VIP of State.Disputed whose addresses an operator has told this guard to use.
+	Claim string `json:",omitempty"`
+
 	// Steps are what the guard before this one has reported as State.Newest. Only Agent sets them.
 	Steps map[string]Newest `json:",omitempty"`
 

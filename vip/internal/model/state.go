@@ -51,6 +51,9 @@ type State struct {
 	// Retained has the VIPs that this node has lost, and whose connections it may yet serve again.
 	Retained []string `json:",omitempty"`
 
+	// Disputed has the VIPs with a new address that is not used, because another host answers for it.
+	Disputed []string `json:",omitempty"`
+
 	// NotApplied says, by VIP, why it does not have the form that the setup asks for. Failures has the
 	// lasting errors of the kernel, by what the guard has tried, such as "announce VIP public".
 	NotApplied map[string]string `json:",omitempty"`
