@@ -53,6 +53,14 @@ func (s *Server) postMove(w http.ResponseWriter, r *http.Request) error {
 		return err
 	}
 	move.To = to
+	switch claimed, err := s.claimDisputed(r.Context(), move); {
+	case err != nil:
+		return err
+	case claimed != nil && to == from.Node:
+		return answer(w, document.Moved{AsOf: s.asOf(), VIPs: claimed})
+	case claimed != nil:
+		v = s.opts.Views.Get()
+	}
 	there := func(v *state.View) string { return when(move.Reached(v), "vip %q is on %s", name, to) }
 	if reached, err := s.reached(r.Context(), there); err != nil {
 		return err

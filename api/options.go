@@ -96,6 +96,8 @@ type Options struct {
 	TakeOver func(context.Context) (absent []string, err error)
 	// TakeOverPair lets the survivor of two nodes accept changes, if it can.
 	TakeOverPair func(context.Context)
+	// Claim makes this node use the addresses of a VIP although another host answers for them.
+	Claim func(ctx context.Context, vip string) error
 	// Levels lets a change raise the cluster's level.
 	Levels Levels
 	// Reload applies node.hcl in place, and returns Reloaded.NeedsProcess.

@@ -165,6 +165,9 @@ type GuardReport struct {
 
 	WithoutMajority *PairReport `json:"without_majority,omitempty"` // absent: the node stops without a majority
 
+	// Disputed names the VIPs with a new address that is not used, because another host answers for it.
+	Disputed []string `json:"disputed,omitempty"`
+
 	// NoBroadcasts names the running nodes whose broadcasts do not arrive on the network of a VIP.
 	NoBroadcasts []string `json:"no_broadcasts,omitempty"`
 

@@ -42,7 +42,9 @@ func (c *cli) vipMoveCommand() *cobra.Command {
 
 New connections go to the new node immediately. Established connections stay on the previous node until they close, or until the
 --drain timeout. HTTP clients are asked to close their connections with the next response. If steady traffic does not follow,
-the switchover is reverted and the command fails.`,
+the switchover is reverted and the command fails.
+
+If another machine answers for a new address of the VIP, --yes takes the address from it.`,
 		Args: args("VIP", "[NODE]"),
 		ValidArgsFunction: func(cmd *cobra.Command, given []string, word string) ([]string, cobra.ShellCompDirective) {
 			if len(given) == 1 {
@@ -58,17 +60,17 @@ the switchover is reverted and the command fails.`,
 			if len(a) == 2 {
 				req.Node = a[1]
 			}
-			ctx, cancel := context.WithTimeout(cmd.Context(), rollout.MoveWait+document.ProviderWait)
-			defer cancel()
-			waiting, begin := c.Progress("waiting for another node to take "+a[0]), c.now()
-			m, err := c.node().MoveVIP(ctx, a[0], req)
-			waiting.Stop()
+			begin := c.now()
+			m, err := change(c, cmd, rollout.MoveWait+document.ProviderWait, func(ctx context.Context) (*document.Moved, error) {
+				defer c.Progress("waiting for another node to take " + a[0]).Stop()
+				return c.node().MoveVIP(ctx, a[0], req)
+			})
 			if err != nil {
 				return err
 			}
 			var last rollout.Drain
 			last.Left.Add(nil) // Without a wait, the connections are not counted.
-			if !f.noWait && len(m.VIPs) > 0 {
+			if !f.noWait && len(m.VIPs) > 0 && !onlyClaimed(m) {
 				if last, err = c.waitDrained(cmd.Context(), begin, f, func(s *document.Status) rollout.Drain {
 					l := rollout.LeftOfMove(s, m)
 					l.Shared = slices.ContainsFunc(s.VIPs, func(v document.VIPStatus) bool { return v.Name == a[0] && len(v.Shares) > 0 })
@@ -85,11 +87,20 @@ the switchover is reverted and the command fails.`,
 		},
 	}
 	f.add(cmd)
-	return cmd
+	return addYes(cmd)
 }
+
+// onlyClaimed reports whether the VIPs have stayed on their node, and got their disputed addresses.
+func onlyClaimed(m *document.Moved) bool { return len(m.VIPs) > 0 && m.VIPs[0].From == m.VIPs[0].To }
 
 // drawMoved says what has moved, and what became of the connections.
 func (c *cli) drawMoved(m *document.Moved, last rollout.Drain) {
+	if onlyClaimed(m) {
+		for _, v := range m.VIPs {
+			fmt.Fprintf(c.Out, "%s is active on %s with all its addresses.\n", v.Name, v.To)
+		}
+		return
+	}
 	for _, v := range m.VIPs {
 		fmt.Fprintf(c.Out, "%s moved from %s to %s in %d ms.\n", v.Name, v.From, v.To, v.TookMs)
 	}

@@ -2,6 +2,7 @@ package change
 
 import (
 	"cmp"
+	"fmt"
 	"maps"
 	"slices"
 	"strings"
@@ -135,4 +136,30 @@ func checkVRRP(s *document.Status, unit []string) error {
 		}
 	}
 	return nil
+}
+
+// Claims returns the VIPs of the group whose addresses the move takes from another host, or an error
+// if that needs a confirmation. Without one, a VIP that serves its other addresses merely moves.
+func (m Move) Claims(confirmed bool) (vips []string, _ error) {
+	for _, name := range state.Unit(m.View, m.VIP) {
+		node := m.View.Placements[name].Node
+		r := m.Status.ReportOf(node)
+		if r == nil || !slices.Contains(r.Guard.Disputed, name) {
+			continue
+		}
+		if node != m.To {
+			if err := m.Check(); err != nil {
+				return nil, err
+			}
+		}
+		held := slices.ContainsFunc(r.VIPs, func(h document.HeldVIP) bool { return h.Name == name })
+		switch {
+		case confirmed:
+			vips = append(vips, name)
+		case !held, node == m.To:
+			line := fmt.Sprintf("another machine answers for an address of vip %q, and would lose its traffic", name)
+			return nil, &document.Error{Code: document.CodeOutage, Outages: []string{line}, Message: line + "; nothing was changed", Hint: phrase.ForceHint}
+		}
+	}
+	return vips, nil
 }

@@ -48,3 +48,15 @@ func firstClaims(v *state.View, guard vip.State) (commands []state.Command) {
 	}
 	return commands
 }
+
+// Claim makes the guard use the addresses of a VIP although another host answers for them. It
+// returns when the guard holds them.
+func (f *Controller) Claim(ctx context.Context, name string) error {
+	f.claiming.Set(name)
+	defer f.claiming.Set("") // A later dispute needs a confirmation of its own.
+	_, err := f.Guard.State().Wait(ctx, func(s vip.State) bool {
+		_, held := s.Held[name]
+		return held && !slices.Contains(s.Disputed, name)
+	})
+	return err
+}

@@ -90,6 +90,7 @@ type Controller struct {
 	yielded   watch.Value[[]string]           // see yieldedVIPs
 
 	handedOver watch.Value[map[string]string] // the reason by VIP, see handovers
+	claiming   watch.Value[string]            // the VIP of a call of Claim
 	health     watch.Value[string]            // see healthReport
 
 	released atomic.Bool // Release was called.

@@ -42,7 +42,7 @@ func (f *Controller) Status(view *state.View, guard vip.State) Status {
 			Running: guard.Connected, Version: guard.Version, Profile: guard.Profile, ProfileWhy: guard.ProfileWhy, Dropped: guard.Dropped, RealTime: guard.RealTime, Gate: guard.Gate,
 			LatenessMs: float64(guard.Lateness.Microseconds()) / 1000, Fit: fit, FitReason: why,
 			Pair: reportPair(guard.Pair), WithoutMajority: reportPair(guard.WithoutMajority),
-			NoBroadcasts: missingHellos(guard), Unneeded: guardUnneeded(view, guard),
+			NoBroadcasts: missingHellos(guard), Unneeded: guardUnneeded(view, guard), Disputed: guard.Disputed,
 		},
 		Flapping: slices.Sorted(maps.Keys(f.judged.Get().flapping)),
 	}
@@ -298,7 +298,11 @@ func (f *Controller) vipAlarms(as *fact.Set, view *state.View, guard vip.State) 
 	}
 	for _, c := range guard.Conflicts {
 		if c.Stranger {
-			as.Add(fact.AddressConflict, c.Address.String(), "find the machine with that MAC and remove the address there; if it is a router or a firewall, turn its proxy ARP off", "address conflict: a host outside the cluster uses a VIP: %v", c)
+			hint := "find the machine with that MAC and remove the address there; if it is a router or a firewall, turn its proxy ARP off"
+			if slices.Contains(guard.Disputed, c.VIP) {
+				hint += fmt.Sprintf(". skein does not use the address until then; to take it anyway: `skein vip move %s %s --yes`", c.VIP, view.Placements[c.VIP].Node)
+			}
+			as.Add(fact.AddressConflict, c.Address.String(), hint, "address conflict: a host outside the cluster uses a VIP: %v", c)
 		}
 	}
 	if f.Cluster.Leadership().Get().Self {
