@@ -35,6 +35,8 @@ func nodeJS(limit string) *application {
 }
 
 var (
+	forwardedNodeJS = &application{command: "sh forwarded.sh", stop: unix.SIGTERM}
+
 	apache   = &application{command: `/usr/sbin/apache2 -d "$PWD" -f httpd.conf -DFOREGROUND`, reload: unix.SIGUSR1, stop: unix.SIGTERM}
 	phpFPM   = &application{command: `/usr/sbin/php-fpm* -n -F -p "$PWD" -y "$PWD/fpm.conf"`, reload: unix.SIGUSR2, stop: unix.SIGQUIT, fastCGI: true}
 	tomcat   = &application{command: "sh -e tomcat.sh", stop: unix.SIGTERM}

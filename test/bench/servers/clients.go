@@ -146,9 +146,9 @@ func (d delay) Read([]byte) (int, error) {
 	return 0, io.EOF
 }
 
-// session exchanges five messages a second until end, or until one gets no echo.
-func (c *clients) session(end time.Time) {
-	q, _ := http.NewRequest("GET", "http://"+frontAddress+"/chat", nil) // The URL is valid.
+// openWebSocket returns nil after a failure, which it counts.
+func (c *clients) openWebSocket() io.ReadWriteCloser {
+	q, _ := http.NewRequest("GET", "http://"+frontAddress+"/chat/room", nil) // The URL is valid.
 	q.Header = http.Header{
 		"Connection": {"Upgrade"}, "Upgrade": {"websocket"},
 		"Sec-Websocket-Version": {"13"}, "Sec-Websocket-Key": {servertest.WebSocketKey},
@@ -156,10 +156,19 @@ func (c *clients) session(end time.Time) {
 	response, err := c.transport.RoundTrip(q)
 	if err != nil || response.StatusCode != http.StatusSwitchingProtocols {
 		c.count(true, 0)
+		return nil
+	}
+	return response.Body.(io.ReadWriteCloser)
+}
+
+// session exchanges five messages a second until end, or until one gets no echo.
+func (c *clients) session(end time.Time) {
+	conn := c.openWebSocket()
+	if conn == nil {
 		return
 	}
-	conn := response.Body.(io.ReadWriteCloser)
 	defer conn.Close()
+	var err error
 	for message := make([]byte, 1); err == nil && time.Now().Before(end); time.Sleep(200 * time.Millisecond) {
 		began, giveUp := time.Now(), time.AfterFunc(patience, func() { conn.Close() })
 		if _, err = conn.Write(message); err == nil {

@@ -27,6 +27,10 @@ func ordinaryDays() []scenario {
 		{name: "Node.js: hiccups beside a canary", app: node, canary: true, lasts: 20 * second, rate: 40, event: hiccups, bounds: counts{lastShare: 2}},
 		{name: "Node.js: one fails, but passes its check", app: node, lasts: 15 * second, rate: 50, event: trouble("errors"), bounds: counts{failed: 30}},
 		{name: "Node.js: one is slow, but passes its check", app: node, lasts: 15 * second, rate: 50, event: trouble("pages=9999"), bounds: counts{delayed: 30}},
+		{name: "Node.js: pages and checks turn slow", app: node, lasts: 20 * second, rate: 10, event: slowDatabase, bounds: counts{failed: 0}},
+		{name: "Node.js: slow pages, one fails quickly with 200", app: node, lasts: 15 * second, program: slowPages, bounds: counts{failed: 175}},
+		{name: "Node.js: WebSockets reconnect, one is cold", app: node, lasts: 5 * second, program: reconnects, webSockets: true, bounds: counts{failed: 0, lastShare: 55}},
+		{name: "Node.js: stops behind a port forwarder", app: forwardedNodeJS, lasts: 40 * second, program: stopsWithOpenGets, bounds: counts{failed: 0}},
 		{name: "Node.js: a cold cache", app: node, lasts: 20 * second, rate: 30, event: trouble("pages=12"), bounds: counts{lastShare: 75}},
 		{name: "Node.js: a far server", app: node, lasts: 15 * second, rate: 30, far: true, bounds: counts{lastShare: 55}},
 		{name: "Node.js: long polls", app: node, lasts: 15 * second, rate: 30, odd: "work=8000ms", oddTenths: 6, bounds: counts{lastShare: 55}},
@@ -37,7 +41,7 @@ func ordinaryDays() []scenario {
 
 		{name: "gunicorn: recycled workers", app: recycling, lasts: 40 * second, rate: 25, postFifths: 4, alone: true, bounds: counts{failed: 3}},
 		{name: "gunicorn: the same for curl, HTTP/1.1", app: recycling, lasts: 12 * second, program: curl("1.1"), tls: true, alone: true},
-		{name: "gunicorn: the same for curl, HTTP/2", app: recycling, lasts: 12 * second, program: curl("2"), tls: true, alone: true},
+		{name: "gunicorn: the same for curl, HTTP/2", app: recycling, lasts: 12 * second, program: curl("2"), tls: true, alone: true, bounds: counts{failed: 1, doubled: 0}},
 		{name: "gunicorn: the same for Chromium, HTTP/1.1", app: recycling, lasts: 12 * second, program: chromium("http/1.1"), tls: true, alone: true},
 		{name: "gunicorn: the same for Chromium, HTTP/2", app: recycling, lasts: 12 * second, program: chromium("h2"), tls: true, alone: true},
 		{name: "Tomcat: rolling deploy", app: tomcat, lasts: 30 * second, rate: 20, event: deployInTurn, alone: true},
@@ -59,6 +63,10 @@ func badRequest(query string) func(*site) error {
 
 func trouble(query string) func(*site) error {
 	return func(s *site) error { return s.instances[0].get("/trouble?" + query) }
+}
+
+func slowDatabase(s *site) error {
+	return errors.Join(s.instances[0].get("/trouble?delay=1300"), s.instances[1].get("/trouble?delay=1300"))
 }
 
 func reloads(n int, every time.Duration) func(*site) error {

@@ -8,7 +8,7 @@ let trouble = new URLSearchParams();
 const server = http.createServer((request, response) => {
   const {pathname: path, searchParams: query} = new URL(request.url, "http://app");
   fs.appendFileSync("requests.log", path + "\n");
-  let work = parseInt(query.get("work") ?? 0);
+  let work = parseInt(query.get("work") ?? 0) + Number(trouble.get("delay"));
   const visitor = request.headers.visitor ?? request.socket.remoteAddress;
   used.set(visitor, (used.get(visitor) ?? 0) + 1);
   if (used.get(visitor) > limit) return response.writeHead(429).end();
@@ -18,6 +18,7 @@ const server = http.createServer((request, response) => {
     trouble = query;
   } else if (path != "/healthz") {
     if (trouble.has("errors")) return response.writeHead(500).end();
+    if (trouble.has("apology")) return response.end("sorry");
     const cold = Number(trouble.get("pages"));
     if (cold > 0) {
       trouble.set("pages", cold - 1);
@@ -26,7 +27,18 @@ const server = http.createServer((request, response) => {
   }
   response.statusCode = Number(query.get("status") ?? 200);
   request.resume().on("end", () => setTimeout(() => response.end(process.env.NAME), work));
-}).listen(80);
+}).listen(process.env.PORT ?? 80);
+
+server.on("upgrade", (request, socket) => {
+  fs.appendFileSync("requests.log", request.url + "\n");
+  const key = request.headers["sec-websocket-key"] + "258EAFA5-E914-47DA-95CA-C5AB0DC85B11"; // RFC 6455, 1.3
+  const accept = require("crypto").createHash("sha1").update(key).digest("base64");
+  socket.on("error", () => {});
+  setTimeout(() => {
+    socket.write(`HTTP/1.1 101 OK\r\nConnection: upgrade\r\nUpgrade: websocket\r\nSec-WebSocket-Accept: ${accept}\r\n\r\n`);
+    socket.pipe(socket);
+  }, Number(trouble.get("login")));
+});
 
 process.on("SIGTERM", () => {
   server.close();
