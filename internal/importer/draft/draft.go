@@ -102,6 +102,8 @@ type Frontend struct {
 	Sites        []Site // of an HTTP frontend, if the original has such
 	RefusesTrace bool   // The method TRACE gets 405 before any rule.
 	Alone        bool   // its backend is one that the same section of the file has made
+
+	AppendsClient bool // The client's address is added to X-Forwarded-For after all rules.
 }
 
 // AnnouncesHTTP3 says that a field of an answer tells clients of HTTP/3, which skein does by itself where there is some.
@@ -132,6 +134,8 @@ type Backend struct {
 	Original   string  // its name in HAProxy
 	Serverless bool    // Rest says that a directory or the adapter answers.
 	Closed     Respond // without servers: what is answered in their place
+
+	AppendsClient bool // as in Frontend
 }
 
 // Rule is one thing that is done with requests for which When is true.
@@ -197,15 +201,5 @@ func (Redirect) action() {}
 func (Respond) action()  {}
 func (Drop) action()     {}
 func (Change) action()   {}
-
-// Says reports whether a rule does nothing but set one header of requests to that value.
-func (r Rule) Says(name, value string) bool {
-	c, is := r.Do.(Change)
-	if !is || len(c.Request.Set) != 1 || !strings.EqualFold(c.Request.Set[0].Name, name) {
-		return false
-	}
-	v, ok := c.Request.Set[0].Value.Constant()
-	return ok && strings.EqualFold(v, value)
-}
 
 func concat[T any](a, b []T) []T { return append(append([]T(nil), a...), b...) }

@@ -127,6 +127,8 @@ func (u usage) isIndependent(r Rule, c Change) bool {
 	switch {
 	case c.empty(), !others.empty(), r.When.IsAlways(), r.When.IsNever(), u.stages && !c.Response.empty():
 		return false
+	case r.changes(forwardedFor), has(c.Request.Add, forwardedProto): // See settleForwarding.
+		return false
 	case u.scheme != "" && r.When.AsksFor("scheme"), c.Auth != "" && len(u.logins) > 1:
 		return false
 	}

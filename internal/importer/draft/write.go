@@ -161,6 +161,9 @@ func (d *Draft) frontend(f *Frontend, backends map[string]*Backend) (all []*Bloc
 		d.Notes.Add(Note{Place: f.Place, Kind: Decide, What: fmt.Sprintf("frontend %q", f.Name), Why: fmt.Sprintf("its rules would need more than %d routes", f.mostRoutes()),
 			Way: "write the missing routes yourself; until then their requests get 503"})
 	}
+	for i := range routes {
+		f.settleForwarding(&routes[i], backends)
+	}
 	if !f.TCP && f.Sites == nil {
 		routes = joinRoutes(routes)
 	}

@@ -85,6 +85,7 @@ func Import(d *draft.Draft, files []draft.File, opts draft.Options) {
 		r.shared(s)
 	}
 	r.proxies(all)
+	d.DropOwnForwarding()
 	r.backups()
 	r.logging()
 	r.resolvePorts()

@@ -20,9 +20,6 @@ func (t *site) old(word string, l line, when draft.Cond) ([]draft.Rule, error) {
 		if word == "rspadd" {
 			return one("", when, draft.Change{Response: draft.Headers{Add: []draft.Field{f}}}), nil
 		}
-		if strings.EqualFold(name, "X-Forwarded-Proto") {
-			return one("", when, draft.Change{Request: draft.Headers{Set: []draft.Field{f}}}), nil
-		}
 		return one("", when, draft.Change{Request: draft.Headers{Add: []draft.Field{f}}}), nil
 	case "reqdel", "reqidel", "rspdel", "rspidel":
 		name, ok := headerOf(expr)

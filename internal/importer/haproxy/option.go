@@ -67,3 +67,9 @@ func (t *site) closesServers() bool {
 }
 
 func (t *site) closesClients() bool { return t.options["httpclose"].no+t.options["forceclose"].no > 0 }
+
+// appendsClient reports whether `option forwardfor` adds to what the rules leave of X-Forwarded-For.
+func (t *site) appendsClient() bool {
+	l := t.options["forwardfor"]
+	return l.no > 0 && l.no != t.client.no && !slices.Contains(l.words, "if-none")
+}

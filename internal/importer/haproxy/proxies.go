@@ -125,6 +125,7 @@ func (r *reader) backend(name string) (string, error) {
 // frontend makes the part of a section that faces clients.
 func (r *reader) frontend(t *site) {
 	f := &draft.Frontend{Original: t.name, Place: place(t.section.line), Above: t.section.above, Name: draft.Unique(draft.Name(t.name), r.frontends), TCP: t.tcp, Times: draft.Times{}}
+	f.AppendsClient = t.appendsClient()
 	bounds := t.bindings()
 	sniffs := t.byProtocol(f)
 	f.Rules = append(t.drafted(), f.Rules...)
@@ -332,16 +333,12 @@ func (t *site) secureRedirect(f *draft.Frontend) {
 		}
 		f.Rules[i].When = ru.When.Known(`scheme == "https"`, secure) // there is one kind of listener alone
 	}
-	if plain != secure {
-		f.Rules = slices.DeleteFunc(f.Rules, func(ru draft.Rule) bool {
-			return ru.Says("X-Forwarded-Proto", map[bool]string{true: "https", false: "http"}[secure])
-		})
-	}
 }
 
 // backendOf makes the part of a section that faces servers.
 func (t *site) backendOf() *draft.Backend {
 	b := &draft.Backend{Original: t.name, Place: place(t.section.line), Name: t.r.names[t.name], TCP: t.tcp, Times: draft.Times{}, Closed: draft.Respond{Status: 503}}
+	b.AppendsClient = t.appendsClient()
 	if t.kind == "backend" {
 		b.Above = t.section.above
 		b.Rules = t.drafted()

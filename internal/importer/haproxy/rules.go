@@ -424,7 +424,7 @@ func status(args []string, word string, other int) int {
 	return other
 }
 
-// requestHeader changes a header of a request. The host is one of its own, and what skein writes by itself is left to it.
+// requestHeader changes a header of a request. The host is one of its own.
 func (t *site) requestHeader(l line, action string, args []string, when draft.Cond) ([]draft.Rule, error) {
 	if len(args) == 0 || action != "del-header" && len(args) < 2 {
 		return nil, &impossible{"it has no header or no value", ""}
@@ -457,15 +457,10 @@ func (t *site) requestHeader(l line, action string, args []string, when draft.Co
 	if err != nil {
 		return nil, err
 	}
-	if fixed, ok := value.Constant(); ok && strings.EqualFold(name, "X-Forwarded-Proto") && itself(fixed, when) {
-		return nil, nil
-	}
 	value = t.r.draft.Credential(place(l), "http-request "+action, t.name, draft.Field{Name: name, Value: value})
 	switch lower := strings.ToLower(name); {
 	case lower == "host":
 		return one("", when, change("host", value.String())), nil
-	case lower == "x-forwarded-for" && value.String() == `"${client}"` && (len(t.proxies) == 0 || action == "add-header"):
-		return nil, nil
 	case action == "add-header":
 		return one("", when, draft.Change{Request: draft.Headers{Add: []draft.Field{{Name: name, Value: value}}}}), nil
 	}
@@ -476,12 +471,6 @@ var whyPattern = &impossible{"skein can remove headers only by their names", "wr
 
 // byPattern reports whether `del-header` has a part of names: `X-Internal- -m beg`.
 func byPattern(args []string) bool { return len(args) > 2 && args[1] == "-m" && args[2] != "str" }
-
-// itself reports whether a rule about X-Forwarded-Proto says what skein tells servers anyway.
-func itself(value string, when draft.Cond) bool {
-	secure := draft.Equal("scheme", "https").String()
-	return strings.EqualFold(value, "https") && when.String() == secure || strings.EqualFold(value, "http") && when.String() == draft.Not(draft.Equal("scheme", "https")).String()
-}
 
 // response changes headers of an answer, for what the request was like.
 func response(l line, when draft.Cond) ([]draft.Rule, error) {

@@ -24,6 +24,7 @@ func (t *site) useServers(b *draft.Backend) {
 				return i.Word == "weight" && server.Disabled == 0 || i.Word == "backup"
 			})
 			one := &draft.Backend{Original: b.Original, Place: place(l), Name: draft.Name(b.Name + "." + server.Name), TCP: b.TCP, Times: b.Times, Servers: []*draft.Block{&server}}
+			one.AppendsClient = b.AppendsClient
 			one.Rest.Items = slices.DeleteFunc(slices.Clone(b.Rest.Items), func(i draft.Item) bool {
 				return i.Block == nil && i.Word == "" || i.Block != nil && i.Block.Kind == "sticky"
 			})
