@@ -85,26 +85,22 @@ func SHA(plain string) string {
 	return "{SHA}" + base64.StdEncoding.EncodeToString(sum[:])
 }
 
-// LoggedOut takes the condition that nobody has logged in out of c: the userlist, and what is left of c.
-func (c Cond) LoggedOut() (list string, rest Cond) {
-	is := func(a Cond) (string, bool) {
-		if a.op != not || a.args[0].op != testing || a.args[0].test.left != Authenticated {
-			return "", false
-		}
-		return a.args[0].test.values[0], true
+// LoggedOut takes the condition that nobody has logged in out of c. It returns the userlists, of
+// which a login with any one is enough, and what is left of c.
+func (c Cond) LoggedOut() (lists []string, rest Cond) {
+	parts := []Cond{c.spread()}
+	if parts[0].op == and {
+		parts = parts[0].args
 	}
-	c = c.spread()
-	if l, ok := is(c); ok {
-		return l, Always
-	}
-	if c.op == and {
-		for i, a := range c.args {
-			if l, ok := is(a); ok {
-				return l, And(append(append([]Cond(nil), c.args[:i]...), c.args[i+1:]...)...)
-			}
+	for _, a := range parts {
+		if named, is := Not(a).only(Authenticated); is {
+			lists = append(lists, named...)
+		} else {
+			rest = And(rest, a)
 		}
 	}
-	return "", c
+	slices.Sort(lists)
+	return slices.Compact(lists), rest
 }
 
 // spread writes "neither logged in nor b" as two conditions.

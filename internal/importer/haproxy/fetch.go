@@ -39,10 +39,14 @@ func fetch(name string, p pattern) (draft.Cond, error) {
 	case "http_auth":
 		return draft.Equal(draft.Authenticated, arg), nil
 	case "http_auth_group":
-		if len(p.values) != 1 || p.how != "" {
-			return draft.Never, &impossible{"a condition cannot compare several groups of users at once", "write a `userlist` for each group"}
+		if len(p.values) == 0 || p.how != "" {
+			return draft.Never, &impossible{"a group of users needs its whole name", "write a `userlist` for each group"}
 		}
-		return draft.Equal(draft.Authenticated, arg+"/"+p.values[0]), nil
+		var groups []string
+		for _, group := range p.values {
+			groups = append(groups, arg+"/"+group)
+		}
+		return draft.Equal(draft.Authenticated, groups...), nil
 	case "src":
 		if converters != "" {
 			return draft.Never, &impossible{"skein has no converter `" + converters + "`", "write the networks into a `list`, and `when = in_list(client, \"NAME\")`"}

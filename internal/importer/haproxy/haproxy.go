@@ -44,7 +44,8 @@ type reader struct {
 	user         string // as which haproxy runs its scripts
 	lists        map[string]bool
 	addressLists map[string]*addressList // by name
-	listed       map[string]bool         // userlists that were written; false: nobody is in them
+	listed       map[string]bool         // userlists that were written
+	userlists    map[string]string       // their names, by the lists and groups that they unite
 	onePage      bool                    // the pages of `defaults` are those of all
 	silent       []*draft.Frontend       // those without a log
 	takeovers    []takeover
@@ -63,6 +64,7 @@ func newReader(d *draft.Draft, opts draft.Options) *reader {
 		opts: opts, lex: lexer{env: environment{lookup: opts.Env}}, draft: d, tools: tools{services: map[string]string{}, logins: map[string]string{}},
 		users: map[string][]line{}, errorFiles: map[string][]line{}, taken: map[string]bool{}, frontends: map[string]bool{}, maps: map[string]bool{}, tables: map[string]*draft.Map{},
 		listens: map[string]*section{}, sites: map[string]*site{}, names: map[string]string{}, lists: map[string]bool{}, listed: map[string]bool{}, caches: map[string]*section{}, apps: map[string]*section{}, limited: map[string]bool{},
+		userlists:    map[string]string{},
 		addressLists: map[string]*addressList{}, counts: map[string]line{}, vars: map[string]string{}, captured: map[string][]string{},
 	}
 }

@@ -9,19 +9,37 @@ import (
 
 // auth reads `http-request auth [realm X] unless { http_auth(LIST) }`.
 func (t *site) auth(l line, args []string, when draft.Cond) ([]draft.Rule, error) {
-	list, rest := when.LoggedOut()
-	if list == "" {
+	lists, rest := when.LoggedOut()
+	if lists == nil {
 		return nil, &impossible{"it does not name a userlist", "write a `userlist`, and `auth` in the frontend or a route"}
 	}
 	realm := ""
 	if len(args) > 1 && args[0] == "realm" {
 		realm = args[1]
 	}
-	if !t.r.userlist(l, list, realm) {
+	name := t.r.userlist(l, lists, realm)
+	if name == "" {
 		return one("closed", rest, draft.Respond{Status: 403}), nil
 	}
-	all, _, _ := strings.Cut(list, "/")
-	return one("", rest, draft.Change{Auth: draft.Name(list), AuthWithin: draft.Name(all)}), nil
+	do := draft.Change{Auth: name}
+	all, _, _ := strings.Cut(lists[0], "/")
+	if !slices.ContainsFunc(lists, func(list string) bool { return !strings.HasPrefix(list+"/", all+"/") }) {
+		do.AuthWithin = t.r.userlistName(all)
+	}
+	return one("", rest, do), nil
+}
+
+// userlistName returns skein's name for the union of some lists and groups.
+func (r *reader) userlistName(lists ...string) string {
+	key := strings.Join(lists, " ")
+	if r.userlists[key] == "" {
+		taken := map[string]bool{}
+		for _, name := range r.userlists {
+			taken[name] = true
+		}
+		r.userlists[key] = draft.Unique(draft.Name(key), taken)
+	}
+	return r.userlists[key]
 }
 
 // member reports whether a user is in a group: by a line of its own, or by that of the group.
@@ -33,12 +51,8 @@ func (r *reader) member(list, group string, u line) bool {
 	return has(u, "groups", group) || slices.ContainsFunc(r.users[list], func(l line) bool { return l.words[0] == "group" && l.word(1) == group && has(l, "users", u.word(1)) })
 }
 
-// userlist writes a list of users once. It reports whether anybody is in it.
-func (r *reader) userlist(l line, name, realm string) bool {
-	if known, done := r.listed[name]; done {
-		return known
-	}
-	var users []string
+// usersOf returns the users of "LIST" or "LIST/GROUP", as htpasswd writes them.
+func (r *reader) usersOf(name string) (users []string) {
 	all, group, grouped := strings.Cut(name, "/")
 	for _, u := range r.users[all] {
 		if u.words[0] != "user" || len(u.words) < 4 || grouped && !r.member(all, group, u) {
@@ -51,13 +65,36 @@ func (r *reader) userlist(l line, name, realm string) bool {
 		}
 		users = append(users, u.words[1]+":"+hash)
 	}
-	b, unusable := draft.Userlist(draft.Name(name), realm, users)
+	return users
+}
+
+// userlist writes the union of some lists and groups once. It returns its name, or "" if it has no
+// user.
+func (r *reader) userlist(l line, lists []string, realm string) string {
+	name := r.userlistName(lists...)
+	if r.listed[name] {
+		return name
+	}
+	var users []string
+	hashes := map[string]string{}
+	for _, list := range lists {
+		for _, u := range r.usersOf(list) {
+			user, hash, _ := strings.Cut(u, ":")
+			if hashes[user] == "" {
+				hashes[user], users = hash, append(users, u)
+			} else if hashes[user] != hash {
+				r.note(l, draft.Decide, "the user "+user+" has several passwords; until you decide, only one is valid", "choose it in the userlist "+name)
+			}
+		}
+	}
+	b, unusable := draft.Userlist(name, realm, users)
 	if len(unusable) > 0 {
 		r.note(l, draft.Decide, "skein does not support the hashes of the passwords of "+strings.Join(unusable, ", "), "`htpasswd -nB NAME` makes one for the userlist; until then they cannot log in")
 	}
-	if b != nil {
-		r.draft.Parts = append(r.draft.Parts, b)
+	if b == nil {
+		return ""
 	}
-	r.listed[name] = b != nil
-	return b != nil
+	r.draft.Parts = append(r.draft.Parts, b)
+	r.listed[name] = true
+	return name
 }
