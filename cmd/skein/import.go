@@ -119,7 +119,7 @@ The exit code is 2 when something needs a decision, or when --verify has found a
 			if err != nil {
 				return err
 			}
-			res.Notes = append(res.Notes, c.pathNotes(cmd.Context(), files, res)...)
+			res.AddNotes(c.pathNotes(cmd.Context(), files, res))
 			var verified []verifiedDoc
 			if compare && unverified == nil {
 				ctx, cancel := context.WithTimeout(cmd.Context(), limit)
@@ -237,8 +237,8 @@ func (c *cli) showImport(res *importer.Result, written []string, verified []veri
 	return err
 }
 
-// drawImport writes the report: the tasks, then the notes. What was dropped is only counted,
-// unless all is set. It then has one line for each reason.
+// drawImport writes the report: the tasks, then the notes. Changes with the same reason share a
+// line. So does what was dropped, which is only counted unless all is set.
 func (c *cli) drawImport(doc *importDoc, res *importer.Result, all bool) {
 	p := term.Painter(c.Color(c.ErrTTY))
 	tones := map[string]term.Tone{"decide": term.Bad, "changed": term.Warn, "dropped": term.Dim}
@@ -256,20 +256,26 @@ func (c *cli) drawImport(doc *importDoc, res *importer.Result, all bool) {
 	for i, n := range doc.Notes {
 		count[n.Kind]++
 		where, what := strconv.Itoa(n.Line), term.Clean(shorten(n.What))
-		if n.Kind == string(draft.Dropped) {
-			alike := func(o importNote) bool {
-				return o.Kind == n.Kind && o.File == n.File && o.Why == n.Why && o.Way == n.Way
+		alike := func(o importNote) bool { return o.Kind == n.Kind && o.Why == n.Why && o.Way == n.Way }
+		others := ""
+		switch draft.Kind(n.Kind) {
+		case draft.Changed:
+			if slices.ContainsFunc(doc.Notes[:i], alike) {
+				continue
 			}
-			if !all || slices.ContainsFunc(doc.Notes[:i], alike) {
+			others = otherPlaces(n, doc.Notes[i+1:], alike)
+		case draft.Dropped:
+			inFile := func(o importNote) bool { return alike(o) && o.File == n.File }
+			if !all || slices.ContainsFunc(doc.Notes[:i], inFile) {
 				continue
 			}
 			for _, o := range doc.Notes[i+1:] {
-				if alike(o) {
+				if inFile(o) {
 					where, what = where+","+strconv.Itoa(o.Line), what+"; "+term.Clean(shorten(o.What))
 				}
 			}
 		}
-		fmt.Fprintf(c.ErrOut, "%s %s:%s: %s: %s\n", p.Paint(tones[n.Kind], fmt.Sprintf("%-7s", n.Kind)), term.Clean(n.File), where, what, term.Clean(n.Why))
+		fmt.Fprintf(c.ErrOut, "%s %s:%s: %s: %s\n", p.Paint(tones[n.Kind], fmt.Sprintf("%-7s", n.Kind)), term.Clean(n.File), where, what, term.Clean(n.Why+others))
 		if n.Way != "" && !res.Notes[i].Task {
 			fmt.Fprintf(c.ErrOut, "        -> %s\n", term.Clean(n.Way))
 		}
@@ -296,6 +302,26 @@ func (c *cli) drawImport(doc *importDoc, res *importer.Result, all bool) {
 	for _, v := range doc.Verified {
 		v.draw(c.ErrOut, p)
 	}
+}
+
+// otherPlaces names the places of the later notes that are like the first.
+func otherPlaces(first importNote, later []importNote, alike func(importNote) bool) string {
+	const most = 8
+	var places []string
+	for _, n := range later {
+		if alike(n) && n.File == first.File {
+			places = append(places, fmt.Sprint("line ", n.Line))
+		} else if alike(n) {
+			places = append(places, fmt.Sprint(n.File, ":", n.Line))
+		}
+	}
+	if places == nil {
+		return ""
+	}
+	if len(places) > most {
+		places = append(places[:most], fmt.Sprint("and ", len(places)-most, " more in -o json"))
+	}
+	return " (also " + strings.Join(places, ", ") + ")"
 }
 
 // shorten keeps a line of a report readable.

@@ -26,6 +26,17 @@ func tasksOf(notes []draft.Note) (tasks []string) {
 	return tasks
 }
 
+// AddNotes sorts further notes into the report, and adds their tasks.
+func (res *Result) AddNotes(more []draft.Note) {
+	var all draft.Notes
+	for _, n := range slices.Concat(res.Notes, more) {
+		all.Add(n)
+	}
+	ofNodes := res.Tasks[len(tasksOf(res.Notes)):]
+	res.Notes = all.Sorted()
+	res.Tasks = append(tasksOf(res.Notes), ofNodes...)
+}
+
 // writeNodes adds node.hcl of each host, and the tasks that complete it.
 func (res *Result) writeNodes(d *draft.Draft, read func(path string) ([]byte, error)) {
 	task := func(format string, values ...any) { res.Tasks = append(res.Tasks, fmt.Sprintf(format, values...)) }

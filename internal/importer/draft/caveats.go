@@ -19,11 +19,21 @@ var (
 	}
 	OwnHash = Caveat{Why: "skein has its own hash, so a client or key may move to another server once"}
 
+	ServedFiles = Caveat{
+		Why: "every node needs the directory, readable by every user. skein sends no PHP source, " +
+			"no file whose name begins with a dot, and nothing that a link leads to outside the root",
+		Way: "`dot_files` and `links` in the `files` block permit the last two",
+	}
+	CombinedLog = Caveat{Why: "the lines have no user name, and the size of a response includes its headers"}
+
 	SmallBodies = Caveat{
 		Why: "skein compresses only bodies of 1 KiB or more, and by its own rules",
 		Way: "`compression_minimum` sets the size",
 	}
 )
+
+// routine are the caveats that most imports have, and that seldom matter.
+var routine = []Caveat{HostCase, FileStatuses, OwnHash, ServedFiles, CombinedLog, SmallBodies}
 
 // AddCaveat notes c at a line, unless the file of that line has it already.
 func (n *Notes) AddCaveat(at Place, what string, c Caveat) {

@@ -56,13 +56,16 @@ func (n *Notes) Has(k Kind) bool {
 }
 
 // outage matches the words by which notes say that clients fail until the operator acts.
-var outage = regexp.MustCompile(`until (you decide|then)|no client gets|skein refuses|responds with 404|skein (cert import|secret) `)
+var outage = regexp.MustCompile(`until (you decide|then)|no client gets|skein refuses|service cannot use|responds with 404|skein (cert import|secret) `)
 
-// rank orders notes by their kind, and then by whether something breaks.
+// rank orders notes by their kind. Within one, what breaks comes first, and routine remarks last.
 func (n Note) rank() int {
-	rank := 2 * slices.Index([]Kind{Decide, Changed, Dropped}, n.Kind)
-	if n.Kind == Dropped || !outage.MatchString(n.Why+" "+n.Way) {
-		rank++
+	rank := 3 * slices.Index([]Kind{Decide, Changed, Dropped}, n.Kind)
+	switch {
+	case slices.Contains(routine, Caveat{n.Why, n.Way}):
+		return rank + 2
+	case n.Kind == Dropped || !outage.MatchString(n.Why+" "+n.Way):
+		return rank + 1
 	}
 	return rank
 }

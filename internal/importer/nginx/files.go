@@ -177,8 +177,7 @@ func (r *reader) filesBackend(d directive, name string, f *draft.Block) *draft.B
 	b.Rest.Add(f)
 	r.backends[key] = b
 	r.draft.Parts = append(r.draft.Parts, b)
-	r.note(d, draft.Changed, "the directory must exist on every node, and be readable by every user", "")
-	r.note(d, draft.Changed, "skein sends neither the source of a PHP program, nor files whose names begin with a dot", "write `dot_files = true` in the `files` block if clients need them")
+	r.caveat(d, draft.ServedFiles)
 	r.caveat(d, draft.FileStatuses)
 	return b
 }

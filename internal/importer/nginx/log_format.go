@@ -53,7 +53,7 @@ func (r *reader) logFormat(b *draft.Block, block, l directive) {
 	}
 	if format == combinedFormat {
 		b.Set("format", `"combined"`)
-		r.note(l, draft.Changed, "the lines have no user name, and the size of a response includes its headers", "")
+		r.caveat(l, draft.CombinedLog)
 		return
 	}
 	var line draft.LogLine
