@@ -38,7 +38,7 @@ func importWith(t *testing.T, file, words string) string {
 	}
 	text := string(res.Text)
 	for _, n := range res.Notes {
-		if n.Kind != draft.Dropped {
+		if n.Kind != draft.Dropped && !strings.Contains(n.Why, "min_rate") { // Every HTTP frontend has that.
 			text += fmt.Sprintf(" %s: %s", n.Kind, n.Why)
 		}
 	}

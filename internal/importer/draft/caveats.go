@@ -24,6 +24,10 @@ var (
 			"no file whose name begins with a dot, and nothing that a link leads to outside the root",
 		Way: "`dot_files` and `links` in the `files` block permit the last two",
 	}
+	anyRate = Caveat{
+		Why: "`min_rate` is off, because the original has no such limit",
+		Way: "delete it to protect against slow POSTs and slow reads, unless clients keep uploads open with few bytes",
+	}
 	CombinedLog = Caveat{Why: "the lines have no user name, and the size of a response includes its headers"}
 
 	SmallBodies = Caveat{
@@ -33,7 +37,7 @@ var (
 )
 
 // routine are the caveats that most imports have, and that seldom matter.
-var routine = []Caveat{HostCase, FileStatuses, OwnHash, ServedFiles, CombinedLog, SmallBodies}
+var routine = []Caveat{HostCase, FileStatuses, OwnHash, ServedFiles, CombinedLog, SmallBodies, anyRate}
 
 // AddCaveat notes c at a line, unless the file of that line has it already.
 func (n *Notes) AddCaveat(at Place, what string, c Caveat) {

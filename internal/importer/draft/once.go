@@ -179,7 +179,7 @@ func withDefaults(all []*Block) []*Block {
 		}
 	}
 	take(majority(frontends, "max_connections"), "max_connections")
-	take(except(frontends, noHTTP), "strict_paths", "max_body", "max_head", "keepalive_requests")
+	take(except(frontends, noHTTP), "strict_paths", "max_body", "max_head", "keepalive_requests", "min_rate")
 	for _, s := range switches {
 		// FastCGI servers get whole requests anyway, and HTTP/2 does not inherit the other word.
 		affected := except(backends, func(b *Block) bool {

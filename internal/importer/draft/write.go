@@ -218,6 +218,10 @@ func (d *Draft) frontend(f *Frontend, backends map[string]*Backend) (all []*Bloc
 			words = []string{"idle"}
 		}
 		b.Add(f.Times.chosen(f.Times.block(words, false, d.Defaults), "client", f.TCP && !f.UDP))
+		if !f.TCP {
+			b.Add(&Block{Kind: "min_rate", Items: []Item{{Word: "request", Value: "0"}, {Word: "response", Value: "0"}}})
+			d.Notes.AddCaveat(f.Place, fmt.Sprintf("frontend %q", f.Name), anyRate)
+		}
 		b.Add(request.block("request_headers"))
 		response.addToResponses(b)
 		for _, c := range cookies {
