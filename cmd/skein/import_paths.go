@@ -11,7 +11,7 @@ import (
 	"github.com/skeinlb/skein/internal/importer/draft"
 )
 
-// pathNotes names the paths that the service cannot use in the result of an import,
+// pathNotes names the paths and links that the service cannot use in the result of an import,
 // with the places in the original files.
 func (c *cli) pathNotes(ctx context.Context, files []importer.File, res *importer.Result) (notes []draft.Note) {
 	conf, _ := config.ParseFile("", res.Text) // The report has its errors.
@@ -21,13 +21,17 @@ func (c *cli) pathNotes(ctx context.Context, files []importer.File, res *importe
 		n, _ := config.ParseNode(h.Name, append([]byte(required), h.Text...))
 		found = append(found, c.checker().PresentObstacles(ctx, n, nil)...)
 	}
+	placeOf := func(path string) draft.Place {
+		in := max(0, slices.IndexFunc(files, func(f importer.File) bool { return bytes.Contains(f.Data, []byte(path)) }))
+		return draft.Place{File: files[in].Name, Line: hostcheck.WarningAt("", files[in].Data, path).Pos.Line}
+	}
 	for _, o := range found {
-		note := draft.Note{Kind: draft.Changed, What: o.Path, Why: "skein.service cannot use this path", Way: o.Err.Error()}
-		in := max(0, slices.IndexFunc(files, func(f importer.File) bool { return bytes.Contains(f.Data, []byte(o.Path)) }))
-		note.File, note.Line = files[in].Name, hostcheck.WarningAt("", files[in].Data, o.Path).Pos.Line
 		if !slices.ContainsFunc(notes, func(n draft.Note) bool { return n.What == o.Path }) {
-			notes = append(notes, note)
+			notes = append(notes, draft.Note{Place: placeOf(o.Path), Kind: draft.Changed, What: o.Path, Why: "skein.service cannot use this path", Way: o.Err.Error()})
 		}
+	}
+	for _, l := range hostcheck.FindOutsideLinks(conf) {
+		notes = append(notes, draft.Note{Place: placeOf(l.Root), Kind: draft.Decide, What: "root", Why: l.Summary, Way: l.Hint})
 	}
 	return notes
 }

@@ -19,7 +19,7 @@ func (c Checker) File(ctx context.Context, name string, text []byte, isNode bool
 		r.Config, r.Found = config.Environment(os.LookupEnv).ParseAny(name, text)
 	}
 	if conf := r.Config; conf != nil {
-		paths := c.unusablePaths(ctx, name, text, nil, conf)
+		paths := append(c.unusablePaths(ctx, name, text, nil, conf), linkWarnings(name, text, conf)...)
 		r.Found = slices.Concat(r.Found, node.Absent(ctx, conf), c.missingNames(ctx, conf), decision.RunTests(conf, decision.Runtime{}), paths)
 		return r
 	}

@@ -140,6 +140,7 @@ func (h *Report) checkConfiguration(ctx context.Context, c Checker) {
 	h.Request.File, h.Request.Text = name, string(conf.Text)
 	if h.Node.Role == config.Balancer { // A witness opens none of these paths.
 		h.Found = append(h.Found, ownPathFindings(name, text, c.Service.Obstacles(ctx, nil, conf))...)
+		h.Found = append(h.Found, linkWarnings(name, text, conf)...)
 	}
 }
 
