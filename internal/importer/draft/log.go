@@ -24,7 +24,7 @@ func (f *LogFields) Add(value string) bool {
 	return true
 }
 
-var notInFieldName = regexp.MustCompile(`^header\[|[^a-z0-9]+`)
+var notInFieldName = regexp.MustCompile(`^(replace\()?header\[|, ".*|[^a-z0-9]+`)
 
 // Write sets them in a log block.
 func (f LogFields) Write(log *Block) {

@@ -101,7 +101,7 @@ var differences = map[string]difference{
 	"proxy persist":              changed("skein does not read the cookies of RDP", "`sticky \"table\"` keeps the clients of one address on a server"),
 	"capture cookie":             changed("the access log does not have this cookie", "write it into `fields` of the `log` block"),
 
-	"http-request capture":          changed("the access log does not have this value", "write it into `headers` or `fields` of the `log` block"),
+	"http-request capture":          changedBy(notCaptured),
 	"http-request set-log-level":    changed("the access log has these requests like all others", ""),
 	"http-request normalize-uri":    changed("routes compare the resolved path, but servers get it as the client has sent it", ""),
 	"http-request early-hint":       changed("skein sends no early hints of its own", ""),

@@ -34,11 +34,8 @@ type reader struct {
 	sites        map[string]*site      // backends by their names in the file
 	names        map[string]string     // backends by their names in the file -> ours
 	resolvers    []string
-	usedLogs     []line // the targets of frontends
 	logTag       string
-	commonLog    line                // option httplog clf
-	captured     map[string][]string // headers that the log shows, by "request" and "response"
-	logged       []*site             // These frontends have a log.
+	logged       []*site // These frontends may have a log.
 	logsHostname bool
 	chroot       string
 	user         string // as which haproxy runs its scripts
@@ -47,7 +44,6 @@ type reader struct {
 	listed       map[string]bool         // userlists that were written
 	userlists    map[string]string       // their names, by the lists and groups that they unite
 	onePage      bool                    // the pages of `defaults` are those of all
-	silent       []*draft.Frontend       // those without a log
 	takeovers    []takeover
 	replaced     []string            // Other backends do the work of these, by their names in the file.
 	caches       map[string]*section // by name
@@ -65,7 +61,7 @@ func newReader(d *draft.Draft, opts draft.Options) *reader {
 		users: map[string][]line{}, errorFiles: map[string][]line{}, taken: map[string]bool{}, frontends: map[string]bool{}, maps: map[string]bool{}, tables: map[string]*draft.Map{},
 		listens: map[string]*section{}, sites: map[string]*site{}, names: map[string]string{}, lists: map[string]bool{}, listed: map[string]bool{}, caches: map[string]*section{}, apps: map[string]*section{}, limited: map[string]bool{},
 		userlists:    map[string]string{},
-		addressLists: map[string]*addressList{}, counts: map[string]line{}, vars: map[string]string{}, captured: map[string][]string{},
+		addressLists: map[string]*addressList{}, counts: map[string]line{}, vars: map[string]string{},
 	}
 }
 

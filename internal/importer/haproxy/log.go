@@ -1,6 +1,7 @@
 package haproxy
 
 import (
+	"cmp"
 	"fmt"
 	"net"
 	"net/netip"
@@ -10,79 +11,89 @@ import (
 
 	"github.com/skeinlb/skein/internal/base/limits"
 	"github.com/skeinlb/skein/internal/importer/draft"
+	"github.com/skeinlb/skein/internal/importer/standin"
 )
 
-// logging makes the `log` block, from the first target that gets the lines of requests.
+// logging makes a `log` block for each target and format. Frontends that log alike share it.
 func (r *reader) logging() {
-	var to string
-	var from line
-	for _, l := range r.usedLogs {
-		switch _, level := facilityOf(l); {
-		case level != "" && level != "info" && level != "debug":
-			r.note(l, draft.Dropped, "this level has no requests; skein's own messages go to the journal", "")
-		case to == "":
-			to, from = logTarget(l.word(1)), l
-			if to == "" {
-				r.note(l, draft.Decide, "skein cannot write its log there", "write `to` of the `log` block: a file, \"syslog\", or \"syslog://ADDRESS:PORT\"")
-			}
-		case !slices.Equal(l.words, from.words):
-			r.note(l, draft.Changed, "skein writes one access log, so these lines go to "+to, "let the syslog daemon copy them")
-		}
-	}
-	if to == "" {
-		return
-	}
-	r.noteLogWords(from, to)
-	groups := r.logGroups()
-	for i, group := range groups {
-		b := r.logBlock(from, to, group)
-		if i > 0 {
-			b.Name, b.Above = draft.Name(group[0].name), nil
-		}
-		for _, t := range group {
-			if len(groups) > 1 {
-				b.Only = append(b.Only, t.name)
-			}
-		}
-		r.draft.Logs = append(r.draft.Logs, b)
-	}
-	for _, f := range r.silent {
-		f.Rest.Set("log", "false")
-	}
-}
-
-const onlyErrors = "dontlog-normal"
-
-// logGroups returns the frontends that log alike. Beyond the limit of logs, the last group is mixed.
-func (r *reader) logGroups() (groups [][]*site) {
-	style := func(t *site) string { return fmt.Sprint(formatOf(t.logFormat), t.options[onlyErrors].no > 0) }
+	names, logged := map[string]bool{}, map[string]bool{}
+	blocks := map[string]*draft.Block{} // by their texts
 	for _, t := range r.logged {
-		i := slices.IndexFunc(groups, func(g []*site) bool { return style(g[0]) == style(t) })
-		if i < 0 {
-			if len(groups) < limits.Logs {
-				groups = append(groups, nil)
+		for _, l := range t.logTargets() {
+			b := t.logBlock(l)
+			if b == nil {
+				continue
 			}
-			i = len(groups) - 1
+			text := b.Text()
+			if blocks[text] == nil {
+				if len(blocks) == limits.Logs {
+					r.note(t.line, draft.Decide, fmt.Sprintf("skein has at most %d logs, so one of this frontend is left out", limits.Logs), "give more frontends the same format and captures")
+					continue
+				}
+				if len(blocks) == 0 {
+					b.Above = l.above
+				} else {
+					b.Name = draft.Unique(draft.Name(t.name), names)
+				}
+				blocks[text], r.draft.Logs = b, append(r.draft.Logs, b)
+			}
+			standin.Add(&blocks[text].Only, t.name)
+			logged[t.name] = true
 		}
-		groups[i] = append(groups[i], t)
 	}
-	return groups
+	for _, b := range blocks {
+		if len(b.Only) == len(logged) {
+			b.Only = nil
+		}
+	}
+	for _, p := range r.draft.Parts {
+		if f, is := p.(*draft.Frontend); is && len(blocks) > 0 && f.Original != "" && !logged[f.Original] {
+			f.Rest.Set("log", "false")
+		}
+	}
 }
 
-func (r *reader) logBlock(from line, to string, group []*site) *draft.Block {
-	b := &draft.Block{Place: place(from), Kind: "log", Above: from.above}
-	b.Set("to", draft.Quote(to))
-	if !r.ownLogFormat(b, group) {
-		r.builtInLogFormat(b, group)
+// logTargets returns the `log` lines of a frontend, with those of `global` in their place.
+func (t *site) logTargets() (all []line) {
+	for _, l := range t.logs {
+		if l.word(1) == "global" {
+			all = append(all, t.r.logs...)
+		} else {
+			all = append(all, l)
+		}
 	}
-	r.logOnlyErrors(b, group)
+	return all
+}
+
+// logBlock returns the log of a frontend for one target, or nil if it gets no requests.
+func (t *site) logBlock(l line) *draft.Block {
+	r, to := t.r, logTarget(l.word(1))
+	facility, level := facilityOf(l)
+	switch {
+	case level != "" && level != "info" && level != "debug":
+		r.note(l, draft.Dropped, "this level has no requests; skein's own messages go to the journal", "")
+		return nil
+	case to == "":
+		r.note(l, draft.Decide, "skein cannot write its log there", "write `to` of the `log` block: a file, \"syslog\", or \"syslog://ADDRESS:PORT\"")
+		return nil
+	}
+	r.noteLogWords(l, to)
+	b := &draft.Block{Place: place(l), Kind: "log"}
+	b.Set("to", draft.Quote(to))
+	if needsBuiltIn().MatchString(t.logFormat.raw) {
+		t.builtInLogFormat(b)
+	} else {
+		t.ownLogFormat(b)
+	}
+	if t.options["dontlog-normal"].no > 0 {
+		b.Set("when", `status >= 500 || cause != "none" || retries > 0 || status >= 400 && server.name == ""`)
+	}
 	if strings.HasPrefix(to, "syslog") {
-		facility, _ := facilityOf(from)
 		if facility != "" && facility != "local0" {
 			b.Set("facility", draft.Quote(strings.Replace(facility, "auth2", "authpriv", 1)))
 		}
-		b.Set("tag", draft.Quote(orElse(r.logTag, "haproxy")))
-		if header := r.syslogHeader(from); header != "local" || to != "syslog" {
+		b.Set("tag", draft.Quote(cmp.Or(t.logTag.word(1), r.logTag, "haproxy")))
+		if header := r.syslogHeader(l); header != "local" || to != "syslog" {
 			b.Set("syslog_header", draft.Quote(header))
 		}
 	}
@@ -100,43 +111,6 @@ func (r *reader) syslogHeader(l line) string {
 		return "rfc3164"
 	}
 	return "local"
-}
-
-// logOnlyErrors converts `option dontlog-normal` if all frontends of a log have it.
-func (r *reader) logOnlyErrors(b *draft.Block, group []*site) {
-	if !slices.ContainsFunc(group, func(t *site) bool { return t.options[onlyErrors].no == 0 }) {
-		b.Set("when", `status >= 500 || cause != "none" || retries > 0 || status >= 400 && server.name == ""`)
-		return
-	}
-	for _, t := range group {
-		if l := t.options[onlyErrors]; l.no > 0 {
-			r.note(l, draft.Changed, "there are too many kinds of logs, so the access log has all requests", "write `when` in the `log` block, with `frontend` and `status`")
-		}
-	}
-}
-
-// useLogs records where the requests of a frontend are logged, and how.
-func (t *site) useLogs() {
-	r := t.r
-	for _, l := range t.logs {
-		if l.word(1) == "global" {
-			r.usedLogs = append(r.usedLogs, r.logs...)
-		} else {
-			r.usedLogs = append(r.usedLogs, l)
-		}
-	}
-	if t.logs == nil {
-		return
-	}
-	r.logged = append(r.logged, t)
-	if l := t.options["httplog"]; l.word(2) == "clf" {
-		r.commonLog = l
-	}
-	if tag := t.logTag.word(1); r.logTag == "" {
-		r.logTag = tag
-	} else if tag != "" && tag != r.logTag {
-		r.note(t.logTag, draft.Changed, "the access log has one tag, which is "+r.logTag, "")
-	}
 }
 
 // logOptions stand between the target of a `log` line and its facility, each with a value.
@@ -170,24 +144,6 @@ func logTarget(s string) string {
 		return ""
 	}
 	return "syslog://" + net.JoinHostPort(a.String(), port)
-}
-
-// mostCaptured is how many headers a line of the log can show.
-const mostCaptured = 8
-
-// capture has the log show a header. side is "request" or "response".
-func (r *reader) capture(l line, side, name string) {
-	r.caveat(l, draft.Caveat{
-		Why: "all frontends log the captured headers of all, and `len` does not shorten them",
-		Way: "check programs that read captures by their position",
-	})
-	switch have := r.captured[side]; {
-	case name == "" || slices.ContainsFunc(have, func(c string) bool { return strings.EqualFold(c, name) }):
-	case len(have) == mostCaptured:
-		r.note(l, draft.Changed, fmt.Sprintf("the access log shows at most %d headers of a %s", mostCaptured, side), "")
-	default:
-		r.captured[side] = append(have, name)
-	}
 }
 
 // noteLogWords reports the words of a `log` line that were not used.

@@ -33,7 +33,7 @@ var (
 		"sslc": {Value: "tls.cipher", Differs: "has the IANA name"},
 	}
 	responseHeaderItem = draft.Pattern(`^\[(?:res\.f?hdr|shdr)\(([\w-]+)\)\]$`)
-	captureItem        = draft.Pattern(`^\[capture\.(req|res)\.hdr\((\d+)\)[],]`)
+	captureItem        = draft.Pattern(`^\[capture\.(req|res)\.hdr\((\d+)\),?(.*)\]$`)
 )
 
 // responseValue returns the counterpart of an item for a header of the response, or "".
@@ -47,14 +47,11 @@ func responseValue(item string) string {
 	return responseItems[item]
 }
 
-func (r *reader) logValue(item string) draft.LogValue {
+func (t *site) logValue(item string) draft.LogValue {
 	if m := captureItem().FindStringSubmatch(item); m != nil {
-		names, of := r.captured["request"], "header"
-		if m[1] == "res" {
-			names, of = r.captured["response"], "response_header"
-		}
-		if n, _ := number(m[2]); n < len(names) {
-			return draft.LogValue{Value: of + "[" + draft.Quote(names[n]) + "]", Differs: "is " + names[n]}
+		slots := t.captures(map[string]string{"req": "request", "res": "response"}[m[1]])
+		if n, ok := number(m[2]); ok && n < len(slots) {
+			return slots[n].logValue(m[3])
 		}
 	}
 	if v, has := endItems[item]; has {
@@ -84,15 +81,15 @@ func formatOf(l line) string { return strings.Join(l.from(1), " ") }
 // format "haproxy" has the counts of connections.
 var needsBuiltIn = draft.Pattern(`^$|%ac/%fc/%bc/%sc|HAPROXY_\w+_LOG_FMT|\+json|\+cbor`)
 
-// ownLogFormat sets the format if the frontends of a log share one of their own, and reports that.
-func (r *reader) ownLogFormat(b *draft.Block, group []*site) bool {
-	l := group[0].logFormat
-	if needsBuiltIn().MatchString(l.raw) || slices.ContainsFunc(group, func(t *site) bool { return formatOf(t.logFormat) != formatOf(l) }) {
-		return false
-	}
+// blanks matches the separators of a format. haproxy writes several in a row as one.
+var blanks = draft.Pattern(` +`)
+
+// ownLogFormat converts the `log-format` of a frontend.
+func (t *site) ownLogFormat(b *draft.Block) {
+	l := t.logFormat
 	var out draft.LogLine
 	quoteAll := false
-	eachItem(formatOf(l), out.Literal, func(flags, item string) {
+	eachItem(blanks().ReplaceAllString(formatOf(l), " "), out.Literal, func(flags, item string) {
 		quotes := strings.Contains(flags, "+Q") || quoteAll && !strings.Contains(flags, "-Q")
 		if item == "o" {
 			quoteAll = quotes
@@ -102,25 +99,30 @@ func (r *reader) ownLogFormat(b *draft.Block, group []*site) bool {
 			out.Literal(`"`)
 			defer out.Literal(`"`)
 		}
-		out.Add("%"+item, r.logValue(item))
+		v := t.logValue(item)
+		if strings.Contains(flags, "+X") {
+			v.Differs = "is not hexadecimal"
+		}
+		out.Add("%"+item, v)
 	})
 	b.Set("format", out.Format())
 	why := "times have decimals, and a missing value is -; " + out.Differences()
-	r.note(l, draft.Changed, strings.TrimSuffix(why, "; "), "check the programs that read the log")
-	return true
+	t.r.note(l, draft.Changed, strings.TrimSuffix(why, "; "), "check the programs that read the log")
 }
 
 // unquotedItems are the numbers and dates, which the flag Q leaves alone.
 var unquotedItems = strings.Fields("cp fp sp ST B U TR Tq Tw Tc Tr Ta Tt rc ac fc bc sc sq bq ms t tr T Tl trg trl Ts ts tsc")
 
 // addLogFields makes fields of the values of a `log-format` that the built-in format lacks.
-func (r *reader) addLogFields(fields *draft.LogFields, l line) {
+func (t *site) addLogFields(b *draft.Block) {
+	l := t.logFormat
+	var fields draft.LogFields
 	var missing []string
 	eachItem(formatOf(l), func(string) {}, func(_, item string) {
-		if slices.Contains(standardItems, item) || captureItem().MatchString(item) {
+		if slices.Contains(standardItems, item) {
 			return
 		}
-		if v := r.logValue(item).Value; v == "" || !fields.Add(v) {
+		if v := t.logValue(item).Value; v == "" || !fields.Add(v) {
 			missing = append(missing, "%"+item)
 		}
 	})
@@ -128,27 +130,30 @@ func (r *reader) addLogFields(fields *draft.LogFields, l line) {
 	if len(missing) > 0 {
 		why += ". They do not have " + strings.Join(missing, ", ")
 	}
-	r.note(l, draft.Changed, why, "")
+	t.r.note(l, draft.Changed, why, "")
+	fields.Write(b)
 }
 
-// builtInLogFormat sets the format of `option httplog`, with what the frontends add to it.
-func (r *reader) builtInLogFormat(b *draft.Block, group []*site) {
-	if r.commonLog.no > 0 {
-		r.note(r.commonLog, draft.Changed, "lines have the combined format, with Referer and User-Agent, and without haproxy's further columns", "")
+// builtInLogFormat sets the format of `option httplog`, with what the frontend adds to it.
+func (t *site) builtInLogFormat(b *draft.Block) {
+	if l := t.options["httplog"]; l.word(2) == "clf" {
+		t.r.note(l, draft.Changed, "lines have the combined format, with Referer and User-Agent, and without haproxy's further columns", "")
 		b.Set("format", `"combined"`)
 	} else {
 		b.Set("format", `"haproxy"`)
-		for _, side := range [][2]string{{"request", "headers"}, {"response", "response_headers"}} {
-			if names := r.captured[side[0]]; names != nil {
-				b.Set(side[1], draft.OneOrList(names))
-			}
+		t.addCaptures(b, "request", "headers", "%hr")
+		t.addCaptures(b, "response", "response_headers", "%hs")
+	}
+	if t.logFormat.no > 0 {
+		t.addLogFields(b)
+	}
+}
+
+// addCaptures sets the captured headers of one side, if the original's lines show all of them.
+func (t *site) addCaptures(b *draft.Block, side, word, item string) {
+	if format := t.logFormat.raw; format == "" || strings.Contains(format, item) || strings.Contains(format, "_LOG_FMT") {
+		if names := t.capturedHeaders(side); names != nil {
+			b.Set(word, draft.OneOrList(names))
 		}
 	}
-	var fields draft.LogFields
-	for _, t := range group {
-		if t.logFormat.no > 0 {
-			r.addLogFields(&fields, t.logFormat)
-		}
-	}
-	fields.Write(b)
 }

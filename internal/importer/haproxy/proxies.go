@@ -193,9 +193,6 @@ func (r *reader) frontend(t *site) {
 		t.secureRedirect(&part)
 		part.Rest.Items = append(part.Rest.Items, shared...)
 		r.draft.Parts = append(r.draft.Parts, &part)
-		if t.logs == nil {
-			r.silent = append(r.silent, &part)
-		}
 	}
 }
 
@@ -274,7 +271,7 @@ func (t *site) frontendOptions(f *draft.Frontend) {
 	if len(t.everybody) > 0 {
 		f.Rest.Set("limit", draft.OneOrList(t.everybody))
 	}
-	t.useLogs()
+	t.r.logged = append(t.r.logged, t)
 }
 
 // tcpRules keeps the rules that a tcp frontend can have.

@@ -178,9 +178,6 @@ func (t *site) setting(word string, l line) bool {
 	case "option":
 		t.option(l)
 	case "capture":
-		if l.word(2) == "header" {
-			t.r.capture(l, l.word(1), l.word(3))
-		}
 		t.r.differs(l, "capture", l.word(1), "")
 	case "errorfile", "errorloc", "errorloc302", "errorloc303", "errorfiles", "http-error":
 		t.pages = append(t.pages, l)
