@@ -102,7 +102,7 @@ func Import(files []File, opts Options) (*Result, error) {
 	if !res.Found.HasErrors() {
 		if err := res.writeSites(d, opts.Sites); err != nil {
 			d.Notes.Add(draft.Note{Place: draft.Place{File: files[0].Name, Line: 1}, Kind: draft.Changed, What: files[0].Name,
-				Why: "it became one file without sites, because " + err.Error()})
+				Why: "it became one file without sites and their logs, because " + err.Error()})
 		}
 	}
 	for _, h := range d.Hosts {

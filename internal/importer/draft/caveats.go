@@ -28,7 +28,8 @@ var (
 		Why: "`min_rate` is off, because the original has no such limit",
 		Way: "delete it to protect against slow POSTs and slow reads, unless clients keep uploads open with few bytes",
 	}
-	CombinedLog = Caveat{Why: "the lines have no user name, and the size of a response includes its headers"}
+	FirstLocationLogs = Caveat{Why: "a request keeps the logs of its first location when `try_files`, `index` or `error_page` hands it on"}
+	CombinedLog       = Caveat{Why: "the lines have no user name, and the size of a response includes its headers"}
 
 	SmallBodies = Caveat{
 		Why: "skein compresses only bodies of 1 KiB or more, and by its own rules",
@@ -37,7 +38,7 @@ var (
 )
 
 // routine are the caveats that most imports have, and that seldom matter.
-var routine = []Caveat{HostCase, FileStatuses, OwnHash, ServedFiles, CombinedLog, SmallBodies, anyRate}
+var routine = []Caveat{HostCase, FileStatuses, OwnHash, ServedFiles, CombinedLog, FirstLocationLogs, SmallBodies, anyRate}
 
 // AddCaveat notes c at a line, unless the file of that line has it already.
 func (n *Notes) AddCaveat(at Place, what string, c Caveat) {

@@ -193,7 +193,7 @@ type Change struct {
 	Priority          *int     // in the queue of a backend; nil: nothing is said
 	MaxBody           string   // It is a size as the language writes it, or empty for any size.
 	Internal          bool     // Only X-Accel-Redirect leads to the route.
-	Unlogged          bool
+	Logging           *Logging // nil: the route has the logs of the draft
 }
 
 func (To) action()       {}

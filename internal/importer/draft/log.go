@@ -97,47 +97,39 @@ func forItsFrontends(log *Block, all []*Block) *Block {
 			names = append(names, b.Name)
 		}
 	}
-	when := Equal("frontend", names...).String()
-	if log.Has("when") {
-		when += " && (" + log.value("when") + ")"
-	}
+	return onlyFor(log, Equal("frontend", names...))
+}
+
+// onlyFor returns a copy of a log with a further condition.
+func onlyFor(log *Block, c Cond) *Block {
 	log = log.clone()
+	if c.IsAlways() {
+		return log
+	}
+	when := c.String()
+	if log.Has("when") {
+		when = c.write(and) + " && (" + log.value("when") + ")"
+	}
 	log.remove("when")
 	log.Set("when", when)
 	return log
 }
 
-// maxUnloggedTests keeps a condition well below the language's limit.
-const maxUnloggedTests = 100
+// AddLogs adds logs for all requests. The first of a draft needs no name.
+func (d *Draft) AddLogs(logs []*Block) {
+	for _, log := range logs {
+		log.Name = Unique(log.Name, namesOf(d.Logs))
+		if d.Logs == nil {
+			log.Name = ""
+		}
+		d.Logs = append(d.Logs, log)
+	}
+}
 
-// unlogged returns what keeps the requests of some routes of b out of the log. A rule applies to
-// every route, so its condition excludes the requests that earlier routes take.
-func unlogged(b *Block, notes *Notes) []Item {
-	when, at := Never, b.Place
-	for _, r := range slices.Backward(routeBlocks(b.Items)) {
-		if r.route == nil || r.Name == refuseTrace || r.Has("internal") {
-			continue
-		}
-		own := r.route.when
-		if !r.Has("host") {
-			_, own = own.pick("host")
-		}
-		if r.route.change.Unlogged {
-			when, at = Or(own, when), r.Place
-		} else if slices.ContainsFunc(when.alternatives(), func(c Cond) bool { return !own.isApartFrom(c) }) {
-			when = And(Not(own), when)
-		}
-		if text := when.String(); strings.Count(text, " && ")+strings.Count(text, " || ") > maxUnloggedTests {
-			notes.Add(Note{Place: at, Kind: Changed, What: "access_log off", Why: "its site has too many routes, so skein logs these requests", Way: "write `log = false` in a `rule`"})
-			return nil
-		}
+func namesOf(blocks []*Block) map[string]bool {
+	names := map[string]bool{}
+	for _, b := range blocks {
+		names[b.Name] = true
 	}
-	off := Item{Word: "log", Value: "false"}
-	switch {
-	case when.IsNever():
-		return nil
-	case when.IsAlways():
-		return []Item{off}
-	}
-	return []Item{{Block: &Block{Kind: "rule", Name: "unlogged", Items: []Item{{Word: "when", Value: when.String()}, off}}}}
+	return names
 }

@@ -171,11 +171,11 @@ func (w *walker) end(r Rule, when Cond, done Change) {
 	defer func() { w.taken[when.String()] = true }()
 	to, isTo := r.Do.(To)
 	if _, drops := r.Do.(Drop); drops {
-		w.routes = append(w.routes, r.route(when, Change{Unlogged: done.Unlogged}))
+		w.routes = append(w.routes, r.route(when, Change{Logging: done.Logging}))
 		return
 	}
 	if !isTo {
-		w.routes = append(w.routes, r.route(when, Change{Response: done.Response, Limits: done.Limits, Auth: done.Auth, Pages: done.Pages, MaxBody: done.MaxBody, Unlogged: done.Unlogged}))
+		w.routes = append(w.routes, r.route(when, Change{Response: done.Response, Limits: done.Limits, Auth: done.Auth, Pages: done.Pages, MaxBody: done.MaxBody, Logging: done.Logging}))
 		return
 	}
 	b := w.backends[to.Backend]
@@ -219,7 +219,7 @@ func (w *walker) hasEnded(r Rule, when Cond) bool {
 
 func (c Change) and(more Change) Change {
 	out := Change{Request: c.Request.and(more.Request), Response: c.Response.and(more.Response), Limits: concat(c.Limits, more.Limits), Cookies: concat(c.Cookies, more.Cookies), Auth: c.Auth, Compression: c.Compression, Cache: c.Cache, Priority: c.Priority}
-	out.Pages, out.Unlogged = concat(c.Pages, more.Pages), c.Unlogged || more.Unlogged
+	out.Pages, out.Logging = concat(c.Pages, more.Pages), cmp.Or(more.Logging, c.Logging)
 	out.MaxBody, out.Internal = cmp.Or(more.MaxBody, c.MaxBody), c.Internal || more.Internal
 	if more.Priority != nil {
 		out.Priority = more.Priority

@@ -31,7 +31,7 @@ func (d *Draft) WriteSites(directory bool, same func([]File) bool) []File {
 	for _, b := range all {
 		listServers(b)
 	}
-	s := &splitter{hoister: newHoister(all), notes: &d.Notes, directory: directory, blocks: map[string][]*Block{}, names: map[string]bool{}}
+	s := &splitter{hoister: newHoister(all), notes: &d.Notes, logs: d.Logs, directory: directory, blocks: map[string][]*Block{}, names: map[string]bool{}}
 	frontends := except(all, func(b *Block) bool { return b.Kind != "frontend" || !b.http || b.closed })
 	// A site with TLS gets the plain name, because the other one is mostly its redirect.
 	slices.SortStableFunc(frontends, func(a, b *Block) int { return min(len(b.certificates), 1) - min(len(a.certificates), 1) })
@@ -67,6 +67,7 @@ func isBackend(b *Block) bool { return b.Kind == "backend" }
 type splitter struct {
 	hoister
 	notes     *Notes
+	logs      []*Block // of the draft
 	directory bool
 	files     []string
 	blocks    map[string][]*Block // by file
@@ -85,7 +86,7 @@ func (s *splitter) arrange(f *Block, repeats bool) {
 		if f.sites == nil && repeats {
 			f.sites = []Site{{Name: Name(f.Original), Default: true}}
 		}
-	case !s.directory && (onlyRedirects || len(f.sites) == 1 && f.sites[0].host() == ""):
+	case !s.directory && ownLogs(f) == nil && (onlyRedirects || len(f.sites) == 1 && f.sites[0].host() == ""):
 		f.sites = nil
 	}
 	if f.sites != nil {
@@ -97,14 +98,14 @@ func (s *splitter) arrange(f *Block, repeats bool) {
 
 // simplify shortens b, which is the frontend f or one of its sites.
 func (s *splitter) simplify(b, f *Block) {
-	quiet := unlogged(b, s.notes)
+	logs := s.logItems(b)
 	writeAddressRules(b, f)
 	s.hoist(b, f)
 	writeAddressRules(b, f) // More refusals are plain without what all routes had.
 	for _, r := range routeBlocks(b.Items) {
 		dropImplied(r)
 	}
-	b.Items = slices.Insert(b.Items, max(0, slices.IndexFunc(b.Items, func(i Item) bool { return i.key() == "route" })), quiet...)
+	b.Items = slices.Insert(b.Items, max(0, slices.IndexFunc(b.Items, func(i Item) bool { return i.key() == "route" })), logs...)
 	endWithBackend(b)
 }
 

@@ -19,6 +19,7 @@ func (d *Draft) Write(check Check) string {
 		d.written = d.blocks()
 	}
 	d.repair(check)
+	d.checkSiteLogs(check)
 	return d.framed(textOf(d.written), "")
 }
 
@@ -280,7 +281,7 @@ func writeRoutes(b *Block, routes []route, tcp bool) {
 
 func (c Change) empty() bool {
 	return c.Request.empty() && c.Response.empty() && len(c.Rewrite) == 0 && len(c.Limits) == 0 && len(c.Compression) == 0 && len(c.Cookies) == 0 && c.Cache == nil && c.Auth == "" && c.Priority == nil && len(c.Bandwidth) == 0 && len(c.Pages) == 0 &&
-		c.MaxBody == "" && !c.Internal && !c.Unlogged
+		c.MaxBody == "" && !c.Internal && c.Logging == nil
 }
 
 func (r route) block(tcp bool) *Block {

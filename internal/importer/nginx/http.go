@@ -236,7 +236,8 @@ func (r *reader) frontend(sites []*site, first int, listeners []draft.Listener, 
 		host := s.host()
 		f.Rules = append(f.Rules, rules(s, host)...)
 		if !host.IsNever() && !ended(f.Rules, host) { // or the server for unknown names would have the rest
-			f.Rules = append(f.Rules, draft.Rule{Place: place(s.directive), Name: "nothing", When: host, Do: draft.Respond{Status: 404}})
+			f.Rules = append(f.Rules, draft.Rule{Place: place(s.directive), Name: "nothing", When: host, Do: draft.Respond{Status: 404},
+				With: draft.Change{Logging: s.logging(location{})}})
 		}
 	}
 	if s := sites[first]; s.proving && !s.closed { // or those who ask for another name would get in without a certificate

@@ -6,36 +6,57 @@ import (
 	"strings"
 
 	"github.com/skeinlb/skein/internal/importer/draft"
+	"github.com/skeinlb/skein/internal/importer/standin"
 )
 
-// log converts the access logs of the outermost block that has some. They get all requests.
+// log converts the access logs of `http`, or else those that all its servers share.
 func (r *reader) log(block directive) {
-	main := outermostLogs(block)
-	names := map[string]bool{}
-	for _, l := range main {
-		b := &draft.Block{Place: place(l), Kind: "log", Above: l.above, Items: logTarget(l.arg(1))}
-		if r.draft.Logs != nil {
-			b.Name = draft.Unique(draft.Name(strings.TrimSuffix(path.Base(l.arg(1)), ".log")), names)
-		}
-		r.logFormat(b, block, l)
-		r.logCondition(b, l)
-		r.draft.Logs = append(r.draft.Logs, b)
-	}
+	r.logs = map[string]*draft.Block{}
 	for _, l := range every(block, "access_log") {
 		switch {
-		case l.arg(1) == "off":
+		case l.arg(1) == "off", r.logs[l.args()] != nil:
 		case logTarget(l.arg(1)) == nil:
 			r.note(l, draft.Changed, "skein does not write this log, because it is no fixed absolute path or address", "write `to` of the `log` block")
-		case !slices.ContainsFunc(main, func(m directive) bool { return m.args() == l.args() }):
-			r.note(l, draft.Changed, "all requests go to the first access log", "a site can have a `log` block of its own")
+		default:
+			b := &draft.Block{Place: place(l), Kind: "log", Above: l.above, Items: logTarget(l.arg(1))}
+			b.Name = draft.Name(strings.TrimSuffix(path.Base(strings.Split(l.arg(1), ":")[0]), ".log"))
+			r.logFormat(b, block, l)
+			r.logCondition(b, l)
+			r.logs[l.args()] = b
+		}
+	}
+	r.mainLogs = r.logsOf(block.all("access_log"))
+	if servers := block.all("server"); r.mainLogs == nil && len(servers) > 0 {
+		first := r.logsOf(servers[0].all("access_log"))
+		if !slices.ContainsFunc(servers, func(s directive) bool { return !slices.Equal(r.logsOf(s.all("access_log")), first) }) {
+			r.mainLogs = first
+		}
+	}
+	r.draft.AddLogs(r.mainLogs)
+	for _, s := range block.all("server") {
+		if logsAfterRedirect(s, block) {
+			r.caveat(every(s, "access_log")[0], draft.FirstLocationLogs)
 		}
 	}
 }
 
-func outermostLogs(block directive) []directive {
-	all := slices.DeleteFunc(slices.Clone(block.all("access_log")), func(l directive) bool { return logTarget(l.arg(1)) == nil })
-	for i := 0; len(all) == 0 && i < len(block.inner); i++ {
-		all = outermostLogs(block.inner[i])
+// logsAfterRedirect reports whether the locations of a server have logs of their own, and may hand
+// a request to each other after skein has chosen its route.
+func logsAfterRedirect(server, http directive) bool {
+	uses := func(name string) bool { return len(every(server, name))+len(http.all(name)) > 0 }
+	return len(every(server, "access_log")) > len(server.all("access_log")) &&
+		slices.ContainsFunc([]string{"root", "alias", "try_files", "error_page"}, uses)
+}
+
+// logsOf returns the logs for the `access_log` lines of one block.
+func (r *reader) logsOf(lines []directive) (all []*draft.Block) {
+	for _, l := range lines {
+		if l.arg(1) == "off" {
+			return nil
+		}
+		if b := r.logs[l.args()]; b != nil {
+			standin.Add(&all, b)
+		}
 	}
 	return all
 }
@@ -54,7 +75,10 @@ func (r *reader) logCondition(b *draft.Block, l directive) {
 	}
 }
 
-// unlogged reports whether a location has `access_log off`, and that makes a difference.
-func (s *site) unlogged(l location) bool {
-	return s.r.draft.Logs != nil && slices.ContainsFunc(s.nearest(l, "access_log"), func(d directive) bool { return d.arg(1) == "off" })
+// logging returns how the logs of a location differ from the main ones.
+func (s *site) logging(l location) *draft.Logging {
+	if own := s.r.logsOf(s.nearest(l, "access_log")); !slices.Equal(own, s.r.mainLogs) {
+		return &draft.Logging{Logs: own}
+	}
+	return nil
 }

@@ -41,6 +41,9 @@ type reader struct {
 
 	connZones map[string]map[string]string // the names of each zone's limits, by their texts
 
+	logs     map[string]*draft.Block // by the arguments of `access_log`
+	mainLogs []*draft.Block          // These stand outside the sites.
+
 	done map[directiveID]bool // directives that some places have, and others cannot
 }
 

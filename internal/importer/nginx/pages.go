@@ -1,6 +1,7 @@
 package nginx
 
 import (
+	"cmp"
 	"path"
 	"slices"
 	"strconv"
@@ -35,7 +36,7 @@ func (s *site) located(l location, rules []draft.Rule) []draft.Rule {
 		if r.Located {
 			continue
 		}
-		r.Located, r.With.Unlogged = true, s.unlogged(l)
+		r.Located, r.With.Logging = true, cmp.Or(r.With.Logging, s.logging(l))
 		answer, answers := r.Do.(draft.Respond)
 		_, redirects := r.Do.(draft.Redirect)
 		for _, p := range pages {

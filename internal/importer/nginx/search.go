@@ -305,6 +305,9 @@ func (s *site) slashes(all []location, host draft.Cond) (rules []draft.Rule) {
 		if l.last("internal").name() != "" {
 			rule.Do, rule.With, key = draft.Respond{Status: 404}, draft.Change{}, "internal"
 		}
+		if logs := l.all("access_log"); len(logs) > 0 {
+			rule.With.Logging, key = &draft.Logging{Logs: s.r.logsOf(logs)}, key+" "+l.path
+		}
 		if _, known := alike[key]; !known {
 			alike[key], rules, paths = len(rules), append(rules, rule), append(paths, nil)
 		}
