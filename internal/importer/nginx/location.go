@@ -187,10 +187,15 @@ func (s *site) requestHeaders(l location, secure bool) (h draft.Headers) {
 	}
 	for _, d := range s.nearest(l, word) {
 		name, value := strings.ToLower(d.arg(1)), d.arg(2)
+		same := func(f draft.Field) bool { return strings.EqualFold(f.Name, name) }
 		switch {
 		case slices.Contains([]string{"host", "upgrade", "connection", "keep-alive", "te", "content-length", "transfer-encoding", "expect", "proxy-connection"}, name), name == "accept-encoding" && value == "$http_accept_encoding", name == "early-data":
 			continue
-		case name == "x-forwarded-for" && (value == "$proxy_add_x_forwarded_for" || value == "$remote_addr" && s.said("set_real_ip_from").name() == ""):
+		case name == "x-forwarded-for" && (value == "$proxy_add_x_forwarded_for" || value == "$remote_addr") && !s.findsClientInHeader():
+			continue
+		case name == "x-forwarded-for" && value == "$proxy_add_x_forwarded_for" && !slices.ContainsFunc(h.Set, same):
+			// skein itself would append the address of the proxy in front, and nginx appends the client's.
+			h.Set = append(h.Set, draft.Field{Name: d.arg(1), Value: draft.Text{{Value: `replace(header["x-forwarded-for"], "(.)$", "$1, ")`}, {Value: "client"}}})
 			continue
 		case name == "x-forwarded-proto" && (value == "$scheme" || value == "https" && secure):
 			continue
@@ -217,9 +222,12 @@ func (s *site) requestHeaders(l location, secure bool) (h draft.Headers) {
 			h.Remove = append(h.Remove, d.arg(1))
 			continue
 		}
-		h.Set = slices.DeleteFunc(h.Set, func(f draft.Field) bool { return strings.EqualFold(f.Name, d.arg(1)) })
 		t = s.r.draft.Credential(place(d), word, "server", draft.Field{Name: d.arg(1), Value: t})
-		h.Set = append(h.Set, draft.Field{Name: d.arg(1), Value: t})
+		if i := slices.IndexFunc(h.Set, same); i < 0 {
+			h.Set = append(h.Set, draft.Field{Name: d.arg(1), Value: t})
+		} else if !slices.Equal(h.Set[i].Value, t) { // nginx sends a line for each.
+			h.Add = append(h.Add, draft.Field{Name: d.arg(1), Value: t})
+		}
 	}
 	return h
 }

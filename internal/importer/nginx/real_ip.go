@@ -36,6 +36,10 @@ func (s *site) realIP() realIP {
 	return realIP{strings.Join(nets, " "), header}
 }
 
+func (s *site) findsClientInHeader() bool {
+	return s.realIP().proxies != "" && s.realIP().header != proxyProtocol
+}
+
 // judgesAddresses reports whether the address of a client may decide what it gets from s.
 func (s *site) judgesAddresses() bool {
 	return guards(s.around) || len(every(s.directive, "deny")) > 0 ||
