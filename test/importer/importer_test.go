@@ -19,6 +19,7 @@ import (
 
 	"github.com/skeinlb/skein/internal/importer"
 	"github.com/skeinlb/skein/internal/importer/draft"
+	"github.com/skeinlb/skein/internal/importer/verify"
 	"github.com/skeinlb/skein/internal/lab"
 	"github.com/skeinlb/skein/internal/testkit/golden"
 )
@@ -155,10 +156,10 @@ func TestBothAnswerAlike(t *testing.T) {
 			theirs, ours := w.play(t, i.files[0].Name, w.imported(t, i), i.probes)
 			alike := 0
 			for n, p := range i.probes {
-				if theirs[n] == ours[n] {
+				if a, b := verify.Align(p, theirs[n], ours[n]); a == b {
 					alike++
 				} else {
-					t.Errorf("%s\n-- it: %s\n-- skein: %s", p, theirs[n], ours[n])
+					t.Errorf("%s\n-- it: %s\n-- skein: %s", p, a, b)
 				}
 			}
 			fmt.Fprintf(&table, "| %s | %d | %d |\n", name, len(i.probes), alike)

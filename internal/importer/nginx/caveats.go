@@ -13,6 +13,7 @@ var (
 	onlyLocation  = draft.Caveat{Why: "skein edits Location but not Refresh, and adds no scheme and host to a path"}
 	halfClosed    = draft.Caveat{Why: "a connection counts until both sides have ended it; in nginx, until one has"}
 	noErrorLog    = draft.Caveat{Why: "refusals are only in the access log, so fail2ban's filters for the error log find none", Way: "use the filter skein-auth, or `ban` in a `limit`"}
+	foundScript   = draft.Caveat{Why: "SCRIPT_NAME is the path of the script that runs, and PATH_INFO what follows it", Way: "`params` in the `fastcgi` block sets other values"}
 	commonName    = draft.Caveat{Why: "a server's certificate needs an alternative name; if it is refused, HTTP clients get 503 for 502"}
 )
 

@@ -83,6 +83,7 @@ func (s *site) toPrograms(l location, when draft.Cond) (draft.Rule, bool) {
 	}
 	do := draft.Change{Response: s.responseHeaders(l), Compression: s.compression(l), Limits: s.limits(l), Bandwidth: s.bandwidth(l)}
 	if do.Rewrite = s.rewritten(l, "", ""); always != "" { // The path must not choose another program.
+		s.r.caveat(l.directive, foundScript)
 		do.Rewrite = []draft.Item{{Word: "replace",
 			Value: draft.List([]string{"^(?:" + regexp.QuoteMeta(always) + "(/.*)|.*)$", always + "$1"})}}
 	}
@@ -264,6 +265,9 @@ func (s *site) params(l location, scripts bool) (all []string) {
 	}
 	for _, d := range s.nearest(l, "fastcgi_param") {
 		name, value := d.arg(1), d.arg(2)
+		if scripts && (name == "SCRIPT_NAME" || name == "PATH_INFO") && !slices.Contains(toldAnyway[name], value) {
+			s.r.caveat(d, foundScript)
+		}
 		switch {
 		case slices.Contains(toldAnyway[name], value), name == "HTTPS" && value == "on" && s.secure, scripts && slices.Contains(ofScript, name):
 			delete(said, name)
@@ -292,7 +296,7 @@ func (s *site) params(l location, scripts bool) (all []string) {
 }
 
 // usualQueries are what `try_files` says behind a program, so that it gets the client's query. Programs find the path in REQUEST_URI.
-var usualQueries = []string{"", "?$query_string", "?$args", "$is_args$args", "$is_args$query_string", "?$is_args$args", "$request_uri"}
+var usualQueries = []string{"", "?$query_string", "?$args", "$is_args$args", "$is_args$query_string", "?$is_args$args"}
 
 // otherwise finds who answers what is no file, by the last word of `try_files`. with is what is done to the request on its way there.
 func (s *site) otherwise(from location, d directive, last string, when draft.Cond, secure bool) (backend string, with draft.Change, ok bool) {

@@ -72,7 +72,7 @@ func NewBench() (_ *Bench, err error) {
 			return nil, err
 		}
 	}
-	return b, b.makeCertificate()
+	return b, b.makeCertificate("www.example.com")
 }
 
 // Close ends all that runs on the bench, and removes its directory.
@@ -98,12 +98,12 @@ func (b *Bench) write(name, text string, mode os.FileMode) error {
 }
 
 // makeCertificate writes site.pem with a certificate and its key, and site.crt and site.key.
-func (b *Bench) makeCertificate() error {
+func (b *Bench) makeCertificate(names ...string) error {
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	if err != nil {
 		return err
 	}
-	t := &x509.Certificate{DNSNames: []string{"www.example.com"},
+	t := &x509.Certificate{DNSNames: names,
 		NotBefore: time.Now().Add(-time.Hour), NotAfter: time.Now().AddDate(1, 0, 0)}
 	der, err := x509.CreateCertificate(rand.Reader, t, t, key.Public(), key)
 	if err != nil {

@@ -41,24 +41,33 @@ func Lines(probes []Probe) (lines []string) {
 // Compare returns the differences between the answers to Lines(probes), without those that
 // docs/reference/importing.md lists for every import. The import may refuse any odd request.
 func Compare(probes []Probe, theirs, ours []string) (all []Difference) {
+	closed := map[string]bool{} // The original has refused a request for each of these paths.
+	for i, line := range Lines(probes) {
+		if refuses(theirs[i]) {
+			closed[pathOf().FindStringSubmatch(line)[1]] = true
+		}
+	}
 	for _, p := range probes {
-		a, b := normalize(p, theirs[0]), normalize(p, ours[0])
+		a, b := Align(p.Line, normalize(p, theirs[0]), normalize(p, ours[0]))
 		opened := refuses(a) && !refuses(b) && b[0] != '3' // A redirect reaches no server.
 		n := 1
 		if p.Resolved != "" {
 			// A server gets a path above the root as it was sent, and resolves it itself.
 			asResolved := p.Resolved != p.Line && !refuses(theirs[1]) &&
-				(b == normalize(p, ours[1]) || a[:3] == "400" && outcome(b) == outcome(ours[1]))
+				(normalize(p, ours[0]) == normalize(p, ours[1]) || a[:3] == "400" && outcome(b) == outcome(ours[1]))
 			fixed := !fromServer(b) && !strings.Contains(b, fileText)
 			opened, n = opened && !asResolved && !fixed, 2
 		}
-		if opened || p.question.shows(a, b) || p.Resolved == "" && !alike(p.Line, a, b) {
+		if opened || p.question.shows(a, b) || p.Resolved == "" && !alike(p.Line, a, b, closed) {
 			all = append(all, Difference{p, a, b, opened})
 		}
 		theirs, ours = theirs[n:], ours[n:]
 	}
 	return all
 }
+
+// mappedIPv4 is what the originals write before the address of an IPv4 client on an IPv6 socket.
+const mappedIPv4 = "::ffff:"
 
 // fileText is how the text of every served file begins.
 const fileText = Marker + " file "
@@ -71,17 +80,12 @@ var (
 	// ownPort matches the host and the port of a probe, also an address or a name in capitals.
 	ownPort = draft.Pattern(`^\S+ \w+://([^/]+)(:[0-9]+)/`)
 
-	// forwarding matches the headers that only trusted proxies may send.
-	forwarding = draft.Pattern(`(?i)\b(X-Real-IP|Forwarded|X-Forwarded-[a-z]+)(:|=\S*)`)
-
 	hiddenFile = draft.Pattern(`^\S+ \S+://[^/]+\S*(\.php|/\.)`)
 	pathOf     = draft.Pattern(`^\S+ \S+://[^/]+([^?\s]*)`)
 )
 
 func normalize(p Probe, answer string) string {
-	if forwarding().MatchString(p.Line) {
-		answer = strings.Join(strings.Fields(forwarding().ReplaceAllString(answer, "")), " ")
-	}
+	answer = strings.ReplaceAll(answer, mappedIPv4, "")
 	if m := ownPort().FindStringSubmatch(p.Line); m != nil {
 		answer = strings.ReplaceAll(answer, m[1]+m[2], m[1])
 	}
@@ -89,15 +93,15 @@ func normalize(p Probe, answer string) string {
 }
 
 // alike reports whether two answers to a plain request differ only as the manual lists it.
-func alike(line, theirs, ours string) bool {
+func alike(line, theirs, ours string, closed map[string]bool) bool {
 	if theirs == ours {
 		return true
 	}
-	directory := regexp.MustCompile(`^301 .*Location=\S*` +
-		regexp.QuoteMeta(pathOf().FindStringSubmatch(line)[1]) + `/(\?\S*)?( |$)`)
+	path := pathOf().FindStringSubmatch(line)[1]
+	directory := regexp.MustCompile(`^301 .*Location=\S*` + regexp.QuoteMeta(path) + `/(\?\S*)?( |$)`)
 	switch {
 	case directory.MatchString(theirs):
-		return strings.HasPrefix(ours, "405") || directory.MatchString(ours)
+		return strings.HasPrefix(ours, "405") || directory.MatchString(ours) || refuses(ours) && closed[path+"/"]
 	case theirs[0] == '2' && strings.Contains(theirs, fileText) &&
 		(hiddenFile().MatchString(line) || strings.HasSuffix(theirs, ".php")):
 		return true // skein treats such a file as missing.

@@ -4,41 +4,41 @@ import (
 	"bufio"
 	"cmp"
 	"crypto/tls"
-	"errors"
 	"fmt"
 	"io"
 	"log"
 	"net"
 	"net/http"
-	"net/http/fcgi"
-	"os"
 	"path"
 	"slices"
 	"strconv"
 	"strings"
-	"syscall"
 )
 
-// uncompared are the request headers that every proxy writes in its own way.
-var uncompared = []string{
-	"X-Forwarded-For", "X-Forwarded-Proto", "Connection", "Accept-Encoding", "User-Agent", "Cookie",
+// received returns the headers of a request and the size of its body. Only Connection is left out,
+// which belongs to one connection.
+func received(h http.Header, body int64) string {
+	var fields []string
+	for name, values := range h {
+		if name != "Connection" {
+			value := strings.ReplaceAll(strings.Join(values, ","), ", ", ",")
+			fields = append(fields, " "+name+"="+strings.ReplaceAll(value, " ", "+"))
+		}
+	}
+	slices.Sort(fields)
+	if body > 0 {
+		fields = append(fields, fmt.Sprint(" Body=", body))
+	}
+	return strings.Join(fields, "")
 }
 
 // echo answers with its name and the request that it got. The parameters status, location and
 // cookie of the query ask for that status and these headers.
 func echo(name string) http.HandlerFunc {
 	return func(w http.ResponseWriter, q *http.Request) {
-		io.Copy(io.Discard, q.Body)
+		size, _ := io.Copy(io.Discard, q.Body) // A cut body shows in its size.
 		query := q.URL.Query()
-		env := fcgi.ProcessEnv(q)
-		if env != nil && !hasScript(env["SCRIPT_FILENAME"]) {
-			w.WriteHeader(http.StatusNotFound) // So does php-fpm, and no program runs.
-			return
-		}
-		if w.Header().Set("X-Server", name); env != nil {
-			fmt.Fprintf(w, "%s %s by %s", q.Method, q.URL.RequestURI(), env["SCRIPT_FILENAME"])
-			return
-		}
+		w.Header().Set("X-Server", name)
 		w.Header().Set("X-Secret", "inside")
 		w.Header()["Set-Cookie"] = query["cookie"]
 		if to := cmp.Or(query.Get("location"), redirectOf(q)); to != "" {
@@ -47,14 +47,7 @@ func echo(name string) http.HandlerFunc {
 		} else if status, _ := strconv.Atoi(query.Get("status")); status >= 200 && status <= 599 {
 			w.WriteHeader(status)
 		}
-		var fields []string
-		for k, v := range q.Header {
-			if !slices.Contains(uncompared, k) {
-				fields = append(fields, fmt.Sprintf(" %s=%s", k, strings.Join(v, ",")))
-			}
-		}
-		slices.Sort(fields)
-		fmt.Fprintf(w, "%s %s %s%s", q.Method, q.Host, q.RequestURI, strings.Join(fields, ""))
+		fmt.Fprintf(w, "%s %s %s%s", q.Method, q.Host, q.RequestURI, received(q.Header, size))
 	}
 }
 
@@ -71,13 +64,6 @@ func redirectOf(q *http.Request) string {
 		return fmt.Sprint("http://", q.Context().Value(http.LocalAddrContextKey), next)
 	}
 	return ""
-}
-
-// hasScript reports whether PHP finds a script: the file of that name, or one above it, for which
-// the rest is PATH_INFO.
-func hasScript(name string) bool {
-	info, err := os.Stat(name)
-	return err == nil && !info.IsDir() || errors.Is(err, syscall.ENOTDIR)
 }
 
 // record serves HTTP, FastCGI and raw probes, with and without TLS, on l until it is closed.
@@ -101,7 +87,7 @@ func serveRecorded(l net.Listener, c net.Conn, name string, secure *tls.Config) 
 	case err != nil:
 		c.Close()
 	case first[0] == fastCGIVersion:
-		fcgi.Serve(&oneConn{l, peeked}, server.Handler)
+		recordFastCGI(peeked, name)
 	case first[0] == tlsHandshake:
 		serveRecorded(l, tls.Server(peeked, secure), name, secure)
 	case peeked.begins(rawGreeting):

@@ -64,7 +64,7 @@ func Files(ctx context.Context, p importer.Program, files []importer.File, opts 
 	}
 	values := valuesOf(c)
 	name := string(p) + ".conf"
-	err = b.Write(name, c.Text)
+	err = errors.Join(b.Write(name, c.Text), b.makeCertificate(append(c.Hosts, "www.example.com")...)) // `strict_names` reads them.
 	for path, text := range c.Files {
 		write := b.Write
 		if slices.Contains(c.Pages, path) {
