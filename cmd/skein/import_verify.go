@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -46,8 +47,8 @@ type failureDoc struct {
 
 // neverCompared is what no comparison with a program covers.
 var neverCompared = map[importer.Program]string{
-	importer.HAProxy: "timeouts, the times and counts of checks, the commands of database checks, statistics, metrics, the socket, weights, logs, certificates, the addresses and DNS names of servers, the destination in a PROXY header, HTTP/2, and clients that wait for a greeting",
-	importer.Nginx:   "weights and balancing methods, the exact times and counts of failures, certificates, the addresses and DNS names of servers, logs and HTTP/2",
+	importer.HAProxy: "timeouts, the times and counts of checks, the commands of database checks, statistics, metrics, the socket, weights, TCP logs, times and sizes in logs, certificates, the addresses and DNS names of servers, the destination in a PROXY header, HTTP/2, and clients that wait for a greeting",
+	importer.Nginx:   "weights and balancing methods, the exact times and counts of failures, certificates, the addresses and DNS names of servers, times and sizes in logs, and HTTP/2",
 }
 
 func (doc verifiedDoc) passed() bool {
@@ -107,6 +108,12 @@ func verifyImport(ctx context.Context, files []importer.File, opts importer.Opti
 		for _, d := range r.Differences {
 			doc.Differences = append(doc.Differences,
 				differenceDoc{d.Probe.Line, d.Original, d.Import, d.Opened, d.Kind()})
+		}
+		for _, d := range r.Logs {
+			const none = "no such line"
+			request := "a line of the log " + d.Log
+			doc.Differences = append(doc.Differences,
+				differenceDoc{Request: request, Original: cmp.Or(d.Original, none), Skein: cmp.Or(d.Import, none), kind: request})
 		}
 		for _, d := range r.Known {
 			doc.Known = append(doc.Known, differenceDoc{Request: d.Probe.Line, Original: d.Original, Skein: d.Import})

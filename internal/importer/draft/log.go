@@ -50,6 +50,16 @@ type LogValue struct {
 	Differs string // It says how; "": it is the same.
 }
 
+// varying matches the values that are not the same for two runs of one request.
+var varying = Pattern(`^(replace\()?time|_ms$|_seconds$|^bytes_|^(client_port|request_id|trace_id|node|termination|server\.\w+)$|` +
+	`(?i:response_header\["(date|server|etag|content-(length|type))")`)
+
+// Comparable reports whether both programs must log the same for v. The report names the values
+// that are missing or differ.
+func (v LogValue) Comparable() bool {
+	return v.Value != "" && v.Differs == "" && !varying().MatchString(v.Value)
+}
+
 // Literal adds characters.
 func (l *LogLine) Literal(s string) { l.text = append(l.text, Plain(s)...) }
 

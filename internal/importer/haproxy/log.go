@@ -68,9 +68,9 @@ func (t *site) logTargets() (all []line) {
 // logBlock returns the log of a frontend for one target, or nil if it gets no requests.
 func (t *site) logBlock(l line) *draft.Block {
 	r, to := t.r, logTarget(l.word(1))
-	facility, level := facilityOf(l)
+	facility, _ := facilityOf(l)
 	switch {
-	case level != "" && level != "info" && level != "debug":
+	case !logsRequests(l):
 		r.note(l, draft.Dropped, "this level has no requests; skein's own messages go to the journal", "")
 		return nil
 	case to == "":
@@ -86,7 +86,7 @@ func (t *site) logBlock(l line) *draft.Block {
 		t.ownLogFormat(b)
 	}
 	if t.options["dontlog-normal"].no > 0 {
-		b.Set("when", `status >= 500 || cause != "none" || retries > 0 || status >= 400 && server.name == ""`)
+		b.Set("when", `status >= 500 || retries > 0 || status != 401 && (cause != "none" || status >= 400 && server.name == "")`)
 	}
 	if strings.HasPrefix(to, "syslog") {
 		if facility != "" && facility != "local0" {
@@ -122,6 +122,11 @@ func facilityOf(l line) (facility, level string) {
 		i += 2
 	}
 	return l.word(i), l.word(i + 1)
+}
+
+func logsRequests(l line) bool {
+	_, level := facilityOf(l)
+	return level == "" || level == "info" || level == "debug"
 }
 
 func logTarget(s string) string {

@@ -28,6 +28,7 @@ var (
 		"trg":  {Value: "time_local", Differs: "is local time"},
 		"tsc":  {Value: "termination", Differs: "has two letters"},
 		"ft":   {Value: "frontend", Differs: "has no ~"},
+		"b":    {Value: "backend", Differs: "is never the name of the frontend"},
 		"si":   {Value: "server.address", Differs: "has the port"},
 		"HQ":   {Value: "query", Differs: "has no ?"},
 		"sslc": {Value: "tls.cipher", Differs: "has the IANA name"},

@@ -22,6 +22,11 @@ func StandIn(c *standin.Copy, files []draft.File, opts draft.Options) {
 	all := w.r.sections(lines)
 	w.pools(all)
 	for _, s := range all {
+		if s.kind == "global" {
+			w.r.logs = append(w.r.logs, slices.DeleteFunc(slices.Clone(s.lines), func(l line) bool { return l.word(0) != "log" })...)
+		}
+	}
+	for _, s := range all {
 		if !slices.Contains(proxies, s.kind) &&
 			!slices.Contains([]string{"defaults", "userlist", "http-errors"}, s.kind) {
 			for _, l := range s.lines {
@@ -46,6 +51,9 @@ func StandIn(c *standin.Copy, files []draft.File, opts draft.Options) {
 		}
 		if t := w.sites[s]; s.kind == "backend" && t.ownStats && len(t.servers) == 0 { // It stands in for the page.
 			w.write([]string{"server", "stats", w.Server(s.name)})
+		}
+		if t := w.sites[s]; t != nil && t.binds != nil && !t.tcp {
+			w.logs(t)
 		}
 		if s.kind == "userlist" {
 			w.write([]string{"user", standin.User, "insecure-password", standin.Password})
@@ -112,6 +120,7 @@ var (
 		return regexp.MustCompile(`^(mode|acl|use_backend|default_backend|use-server|redirect|` +
 			`http-request|http-response|http-after-response|tcp-request|monitor-uri|monitor|http-error|` +
 			`errorfiles?|errorloc(30[23])?|unique-id-(format|header)|timeout|group|disabled|` +
+			`capture (request|response) header|declare capture|` +
 			`(no )?option (forwardfor|originalto))( |$)`)
 	})
 
@@ -243,6 +252,8 @@ func (w *copier) withFiles(l line) []string {
 			w.mention(fetch, how, "1")
 		case before == "-m":
 			how = word
+		case l.words[0] == "capture" && l.word(1) == "request" && i == 3 && !strings.EqualFold(word, "host"):
+			w.Value("header", word, word+"-value")
 		case before == "set-header" || before == "del-header":
 			w.Value("header", word, "1")
 		case fetch != "" && !strings.HasPrefix(word, "-"):

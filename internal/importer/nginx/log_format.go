@@ -12,29 +12,41 @@ import (
 
 // logValues are the variables that only a log can have.
 var logValues = map[string]draft.LogValue{
-	"time_local": {Value: "time_local"}, "request": {Value: "request_line"}, "status": {Value: "status"}, "remote_user": {Value: "user"},
+	"time_local": {Value: "time_local"}, "request": {Value: "request_line"}, "status": {Value: "status"},
 	"bytes_sent": {Value: "bytes_out"}, "request_length": {Value: "bytes_in"}, "request_time": {Value: "total_seconds"},
 	"request_uri": {Value: "target"}, "remote_port": {Value: "client_port"}, "realip_remote_addr": {Value: "peer"},
 	"server_protocol": {Value: "protocol"}, "server_addr": {Value: "destination"}, "hostname": {Value: "node"},
 	"ssl_protocol": {Value: "tls.version"}, "otel_trace_id": {Value: "trace_id"},
 	"upstream_connect_time": {Value: "connect_seconds"}, "upstream_header_time": {Value: "response_seconds"},
 
-	"body_bytes_sent":        {Value: "bytes_out", Differs: "includes the headers"},
-	"time_iso8601":           {Value: "time", Differs: "is UTC with microseconds"},
-	"server_name":            {Value: "host", Differs: "is the host of the request"},
-	"ssl_cipher":             {Value: "tls.cipher", Differs: "has the IANA name"},
-	"upstream_addr":          {Value: "server.address", Differs: "has only the last server"},
-	"upstream_status":        {Value: "status", Differs: "is that of the client's response"},
-	"upstream_response_time": {Value: "response_seconds", Differs: "ends with the headers"},
+	"body_bytes_sent":           {Value: "bytes_out", Differs: "includes the headers"},
+	"uri":                       {Value: "path", Differs: "is the path that the client has sent"},
+	"proxy_add_x_forwarded_for": {Value: "client", Differs: "has only the client"},
+	"remote_user":               {Value: "user", Differs: "is empty unless skein asks for the password"},
+	"time_iso8601":              {Value: "time", Differs: "is UTC with microseconds"},
+	"server_name":               {Value: "host", Differs: "is the host of the request"},
+	"ssl_cipher":                {Value: "tls.cipher", Differs: "has the IANA name"},
+	"upstream_addr":             {Value: "server.address", Differs: "has only the last server"},
+	"upstream_status":           {Value: "status", Differs: "is that of the client's response"},
+	"upstream_response_time":    {Value: "response_seconds", Differs: "ends with the headers"},
 }
 
 func logValue(name string) draft.LogValue {
-	for _, prefix := range []string{"sent_http_", "upstream_http_"} {
+	for prefix, differs := range map[string]string{"sent_http_": "lacks what `add_header` adds", "upstream_http_": ""} {
 		if header, is := strings.CutPrefix(name, prefix); is {
-			return draft.LogValue{Value: "response_header[" + draft.Quote(strings.ReplaceAll(header, "_", "-")) + "]"}
+			return draft.LogValue{Value: "response_header[" + draft.Quote(strings.ReplaceAll(header, "_", "-")) + "]", Differs: differs}
 		}
 	}
 	return logValues[name]
+}
+
+// logged returns the counterpart of any variable in a format.
+func (r *reader) logged(name string) draft.LogValue {
+	v := logValue(name)
+	if t, err := textWith(r.inTexts, "${"+name+"}"); v.Value == "" && err == nil {
+		v.Value = decoded(t[0].Value)
+	}
+	return v
 }
 
 func logOperand(name string) (string, error) { return logValue(name).Value, nil }
@@ -61,11 +73,7 @@ func (r *reader) logFormat(b *draft.Block, block, l directive) {
 	line.Literal(parts[0])
 	for _, part := range parts[1:] {
 		name, rest := variable(part)
-		v := logValue(name)
-		if t, err := textWith(r.inTexts, "${"+name+"}"); v.Value == "" && err == nil {
-			v.Value = decoded(t[0].Value)
-		}
-		line.Add("$"+name, v)
+		line.Add("$"+name, r.logged(name))
 		line.Literal(rest)
 	}
 	b.Set("format", line.Format())

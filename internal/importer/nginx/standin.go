@@ -14,7 +14,7 @@ import (
 // StandIn makes c a harmless copy of the `http` block of the files.
 func StandIn(c *standin.Copy, files []draft.File, opts draft.Options) {
 	w := &copier{Copy: c, r: newReader(&draft.Draft{}, opts)}
-	w.out.WriteString("events {}\nhttp {\naccess_log off;\n")
+	w.out.WriteString("events {}\nhttp {\nssl_protocols TLSv1.2 TLSv1.3;\n")
 	for _, kind := range []string{"client_body", "proxy", "fastcgi", "uwsgi", "scgi"} {
 		fmt.Fprintf(&w.out, "%s_temp_path %q;\n", kind, c.Dir+"/"+kind)
 	}
@@ -22,6 +22,9 @@ func StandIn(c *standin.Copy, files []draft.File, opts draft.Options) {
 		switch top.name() {
 		case "http":
 			w.http = indexed(top)
+			if len(top.all("access_log")) == 0 {
+				w.out.WriteString("access_log off;\n")
+			}
 			w.block(top)
 			w.upstreams()
 		case "stream", "mail":
@@ -37,6 +40,8 @@ type copier struct {
 	r    *reader
 	http directive
 	out  strings.Builder
+
+	movesLogs bool // The current server has the caveat FirstLocationLogs.
 }
 
 var (
@@ -76,6 +81,12 @@ func (w *copier) block(parent directive) {
 				continue
 			}
 			w.entry(parent, d)
+		case d.name() == "log_format" && len(d.words) > 2:
+			w.logFormat(d)
+		case d.name() == "access_log":
+			if !w.accessLog(parent, &d) {
+				continue
+			}
 		case !verbatim().MatchString(d.name()):
 			if !irrelevant().MatchString(d.name()) {
 				w.Omit(place(d), strings.Join(d.words, " "))
@@ -137,6 +148,7 @@ func (w *copier) replace(parent directive, d *directive) bool {
 			d.words = []string{"server", w.Server(parent.arg(1))}
 			break
 		}
+		w.movesLogs = logsAfterRedirect(*d, w.http)
 		s := &site{directive: *d, r: w.r, around: w.http,
 			isFirst: map[string]bool{}, proxied: map[string]bool{}}
 		for _, l := range s.listeners() {

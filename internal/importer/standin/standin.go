@@ -1,6 +1,6 @@
 // Package standin describes a harmless copy of another program's configuration. The copy has the
 // rules of the original, with stand-ins for its servers, directories, certificates and passwords.
-// It has no scripts and no logs. Each program's reader fills in a Copy, and package verify runs it.
+// It has no scripts. Each program's reader fills in a Copy, and package verify runs it.
 package standin
 
 import (
@@ -32,6 +32,7 @@ type Copy struct {
 	Files   map[string]string // These are the files that Text names, by their paths.
 	Pages   []string          // These of the files are sent to clients.
 	Servers []string          // They are the names of the stand-ins. See Address.
+	Logs    []string          // They are the targets of the original's logs. See LogAddress.
 	Roots   []string          // Files are served from these directories.
 	Pools   []Pool            // These are the backends, with their checks.
 	Omitted []draft.Note      // These lines affect requests, and are not in the copy.
@@ -56,6 +57,15 @@ func Address(n int) string { return fmt.Sprintf("198.19.255.1:%d", 61001+n) }
 func (c *Copy) Server(name string) string {
 	Add(&c.Servers, name)
 	return Address(slices.Index(c.Servers, name))
+}
+
+// LogAddress returns where the syslog server with that number listens.
+func LogAddress(n int) string { return fmt.Sprintf("198.19.255.2:%d", 61001+n) }
+
+// Log returns the address of the syslog server that stands in for the target of a log.
+func (c *Copy) Log(target string) string {
+	Add(&c.Logs, target)
+	return LogAddress(slices.Index(c.Logs, target))
 }
 
 // Certificate returns the path of the file that stands in for all certificates and keys.

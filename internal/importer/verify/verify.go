@@ -26,6 +26,8 @@ type Report struct {
 	Known       []Difference // They are examples of what the import's report has named.
 	Omitted     []draft.Note // These lines were left out of the comparison.
 
+	Logs []LogDifference
+
 	// Closed are the ports that the copy serves, and the import of the files themselves does not.
 	Closed []uint16
 
@@ -50,7 +52,7 @@ const minPairs, maxPairs = 200, 5000
 const maxFiles = 20_000
 
 // Files compares a harmless copy of the files of one program with its import, which the binary
-// skein serves. The program must have called lab.Enter. If only the drills fail, it returns the
+// skein serves. The program must have called lab.Enter. If logs or drills fail, it returns the
 // report on the probes with the error.
 func Files(ctx context.Context, p importer.Program, files []importer.File, opts importer.Options, skein string) (_ *Report, err error) {
 	b, err := NewBench()
@@ -109,6 +111,9 @@ func Files(ctx context.Context, p importer.Program, files []importer.File, opts 
 	r := &Report{Program: p, Probes: len(probes), Omitted: c.Omitted, Inconclusive: !passed}
 	r.compareWithCopy(whole, res)
 	r.sort(b.readable(c, Compare(probes, theirs, ours)), res.Notes)
+	if r.Logs, err = b.CompareLogs(ctx, p, name, skein, res, c.Logs, Agreed(probes, theirs, ours)); err != nil {
+		return r, err
+	}
 	d := Drills{skein, func(file []byte) (*importer.Result, error) {
 		res, err := importer.Import([]importer.File{{Name: name, Data: file}}, opts)
 		if err == nil {
