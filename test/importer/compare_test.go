@@ -20,27 +20,39 @@ import (
 var (
 	rounds    = flag.Uint64("import.rounds", usualRounds, "generated configurations for each program")
 	firstSeed = flag.Uint64("import.seed", 1, "the seed of the first one")
+	shrink    = flag.Bool("import.shrink", true, "shrink a configuration that has a difference")
 )
 
 // A generated configuration refuses in skein whatever it refuses in the original. If its report has
 // nothing to decide, plain requests also get the same answers.
 func TestGeneratedFilesMeanTheSame(t *testing.T) {
+	testGenerated(t, generator.nginx, generator.haproxy, generator.probes, (*stand).difference)
+}
+
+// Clients, servers and logs observe the same with a generated file and with its import.
+func TestGeneratedFilesForwardAndLogTheSame(t *testing.T) {
+	testGenerated(t, generator.observedNginx, generator.observedHAProxy, generator.observedProbes, (*stand).observedDifference)
+}
+
+// testGenerated judges the files of each seed, and shrinks one that has a difference.
+func testGenerated(t *testing.T, nginx, haproxy func(generator) node, probesOf func(generator) []verify.Probe,
+	judge func(*stand, *testing.T, string, node, []verify.Probe) string) {
 	t.Parallel()
 	w := newStand(t)
-	for name, generate := range map[string]func(generator) node{"nginx.conf": generator.nginx, "haproxy.cfg": generator.haproxy} {
+	for name, generate := range map[string]func(generator) node{"nginx.conf": nginx, "haproxy.cfg": haproxy} {
 		for seed := *firstSeed; seed < *firstSeed+*rounds; seed++ {
 			t.Run(fmt.Sprint(name, "/", seed), func(t *testing.T) {
 				g := generator{rand.New(rand.NewPCG(seed, 0))}
 				file := generate(g)
-				probes := g.probes()
-				difference := w.difference(t, name, file, probes)
+				probes := probesOf(g)
+				difference := judge(w, t, name, file, probes)
 				if difference == "" {
 					return
 				}
-				t.Log("found a difference; shrinking the file")
+				t.Log("found a difference")
 				// Each try starts two programs, so a line that has to stay is not tried again.
-				for i, less := 0, file.smaller(); i < len(less); {
-					if d := w.difference(t, name, less[i], probes); d != "" {
+				for i, less := 0, file.smaller(); *shrink && i < len(less); {
+					if d := judge(w, t, name, less[i], probes); d != "" {
 						file, difference, less = less[i], d, less[i].smaller()
 					} else {
 						i++
@@ -50,6 +62,26 @@ func TestGeneratedFilesMeanTheSame(t *testing.T) {
 			})
 		}
 	}
+}
+
+// observedDifference describes the first difference in an answer or a log.
+func (s *stand) observedDifference(t *testing.T, name string, file node, probes []verify.Probe) string {
+	res := s.imported(t, idea{sites: len(file.String())%2 == 1, files: []importer.File{{Name: name, Data: []byte(file.String())}}})
+	if res.Found.HasErrors() {
+		return fmt.Sprintf("the import is not valid: %v\n%s", res.Found, res.Text)
+	}
+	theirs, ours := s.play(t, name, res, verify.Lines(probes))
+	for _, d := range verify.Compare(probes, theirs, ours) {
+		if d.Opened || !bySlash(d, file, res.Notes) {
+			return fmt.Sprintf("%s\n-- it: %s\n-- skein: %s\n%s", d.Probe.Line, d.Original, d.Import, res.Text)
+		}
+	}
+	found, err := s.CompareLogs(t.Context(), res.Programs[name], name, s.binary, res, generatedLogs, verify.Agreed(probes, theirs, ours))
+	must(t, err)
+	if found != nil {
+		return fmt.Sprintf("the %s log\n-- it: %s\n-- skein: %s\n%s", found[0].Log, found[0].Original, found[0].Import, res.Text)
+	}
+	return ""
 }
 
 // namesDifference matches the notes about plain requests that get other responses. None of them
