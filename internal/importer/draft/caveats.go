@@ -9,8 +9,9 @@ var (
 		Why: "wherever nginx changes a path, it decodes escapes such as %2F and %40; skein keeps them",
 		Way: "check servers that need / in the place of %2F",
 	}
-	SentPath = Caveat{Why: "$uri is the path as the client has sent it; nginx decodes and resolves it"}
-	HostCase = Caveat{
+	SentPath    = Caveat{Why: "$uri is the path as the client has sent it; nginx decodes and resolves it"}
+	SingleSlash = Caveat{Why: "the server gets the path with one leading slash; nginx sends two"}
+	HostCase    = Caveat{
 		Why: "servers get Host in the client's spelling; nginx writes $host in lower case",
 		Way: "`rewrite { host = \"${host}\" }` in a route does that too",
 	}

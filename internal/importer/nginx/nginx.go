@@ -57,7 +57,7 @@ func Import(d *draft.Draft, files []draft.File, opts draft.Options) {
 	r := newReader(d, opts)
 	for _, top := range r.together(files, func(all []directive) []directive {
 		r.noteSkippedTries(all)
-		return tried(r.resolveSets(all))
+		return r.plainIdioms(tried(r.resolveSets(all)))
 	}) {
 		switch top.name() {
 		case "http":

@@ -25,7 +25,7 @@ var (
 
 func swapOf(w directive) (swap, bool) {
 	target, _, _ := strings.Cut(w.arg(2), "?")
-	from, to := swappedFrom().FindStringSubmatch(w.arg(1)), swappedTo().FindStringSubmatch(target)
+	from, to := swappedFrom().FindStringSubmatch(strings.ReplaceAll(w.arg(1), `\/`, "/")), swappedTo().FindStringSubmatch(target)
 	re, err := regexp.Compile(w.arg(1))
 	if from == nil || to == nil || err != nil || to[3] != strconv.Itoa(re.NumSubexp()) {
 		return swap{}, false

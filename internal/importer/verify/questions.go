@@ -75,20 +75,29 @@ func (q *question) shows(theirs, ours string) bool {
 	return q != nil && q.explains != nil && theirs != ours && q.explains(theirs, ours)
 }
 
-// named reports whether the import's report has told of d.
-func (d Difference) named(notes []draft.Note) bool {
-	q := d.Probe.question
-	return !d.Opened && q.shows(d.Original, d.Import) && slices.ContainsFunc(notes, func(n draft.Note) bool {
-		return slices.Contains(q.caveats, draft.Caveat{Why: n.Why, Way: n.Way})
-	})
+// anyPath stands for the probes that a doubled slash makes differ. nginx has decoded their paths too.
+var anyPath = &question{caveats: []draft.Caveat{draft.SingleSlash}, explains: func(theirs, ours string) bool {
+	return strings.Contains(theirs, " //") && strings.Replace(theirs, " //", " /", 1) == strings.ReplaceAll(ours, "%40", "@")
+}}
+
+// named returns the question whose caveat in the import's report has told of d, or nil.
+func (d Difference) named(notes []draft.Note) *question {
+	for _, q := range []*question{d.Probe.question, anyPath} {
+		if !d.Opened && q.shows(d.Original, d.Import) && slices.ContainsFunc(notes, func(n draft.Note) bool {
+			return slices.Contains(q.caveats, draft.Caveat{Why: n.Why, Way: n.Way})
+		}) {
+			return q
+		}
+	}
+	return nil
 }
 
 // sort adds the differences to the report. Of those that the notes name, it keeps one a question.
 func (r *Report) sort(all []Difference, notes []draft.Note) {
 	for _, d := range all {
-		if !d.named(notes) {
+		if q := d.named(notes); q == nil {
 			r.Differences = append(r.Differences, d)
-		} else if !slices.ContainsFunc(r.Known, func(o Difference) bool { return o.Probe.question == d.Probe.question }) {
+		} else if !slices.ContainsFunc(r.Known, func(o Difference) bool { return o.named(notes) == q }) {
 			r.Known = append(r.Known, d)
 		}
 	}
