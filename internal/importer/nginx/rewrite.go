@@ -53,6 +53,7 @@ func (s *site) direct(d directive, when draft.Cond, l location) (rules []draft.R
 				continue
 			}
 			if !outside(i) {
+				rules = append(rules, l.withoutSlash(i, when)...)
 				if _, err := s.made(i); err != nil || !l.alone(i) {
 					rules = append(rules, s.again(i, when, l)...)
 				}
@@ -74,6 +75,20 @@ func (s *site) direct(d directive, when draft.Cond, l location) (rules []draft.R
 		}
 	}
 	return rules
+}
+
+var stripsName = draft.Pattern(`^(\^/[\w/-]*\w)\(\.\*\)\$? \$1 break$`)
+
+// withoutSlash refuses the requests of which `rewrite ^/app(.*) $1 break` leaves no valid path.
+// skein would add the slash, and /appadmin would then bypass the location for /app/admin.
+func (l location) withoutSlash(w directive, when draft.Cond) []draft.Rule {
+	m := stripsName().FindStringSubmatch(w.args())
+	if pass := l.last("proxy_pass").arg(1); m == nil || pass == "" || strings.Contains(pass, "$") || strings.HasPrefix(l.path, m[1][1:]+"/") {
+		return nil
+	}
+	// A refusal also covers its path with a final slash, which is valid here.
+	empty := draft.And(draft.Equal("path", m[1][1:]), draft.Not(draft.Matches("raw_path", "/$")))
+	return []draft.Rule{{Place: place(w), Name: "no-path", When: draft.And(when, draft.Or(empty, draft.Matches("path", m[1]+"[^/]"))), Do: draft.Respond{Status: 500}}}
 }
 
 // endsRequests reports whether d is a `return`, or an `if` that keeps requests from their servers.
