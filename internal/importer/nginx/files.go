@@ -231,6 +231,8 @@ func (s *site) tries(l location, f *draft.Block, when draft.Cond, secure bool) (
 				s.r.note(d, draft.Changed, "skein responds with 404 when there is no such file", "a `page` can change the text")
 			}
 			continue
+		case n == "_" && !last: // It is the customary name of a file that does not exist.
+			n = "/_"
 		case strings.HasPrefix(n, "@"), strings.Contains(n, ".php"), strings.Contains(n, "?"):
 			var backend string
 			if backend, with, ok = s.otherwise(l, d, n, when, secure); !ok || !last {

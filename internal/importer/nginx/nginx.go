@@ -256,7 +256,7 @@ func (r *reader) server(s directive, taken map[string]bool) *draft.Block {
 	}
 	b := &draft.Block{Place: place(s), Kind: kind, Name: draft.Unique(draft.Name(name), taken), Above: s.above}
 	if isSocket {
-		b.Set("address", draft.Quote("unix:"+socket))
+		b.Set("address", draft.Quote("unix:"+path.Clean(socket)))
 	} else {
 		b.Set("address", draft.Quote(net.JoinHostPort(strings.ToLower(host), port)))
 	}

@@ -41,8 +41,8 @@ func textWith(more func(name string) (string, error), s string) (draft.Text, err
 		}
 		name, rest := variable(tail)
 		v := variables[name]
-		if after, is := strings.CutPrefix(rest, "$args"); is && name == "is_args" {
-			v, rest = queryAfter("").Value, after
+		if query := queryUse().FindString(rest); name == "is_args" && query != "" && strings.HasPrefix(rest, query) {
+			v, rest = queryAfter("").Value, rest[len(query):]
 		}
 		for prefix, kind := range map[string]string{"http_": "header", "cookie_": "cookie", "arg_": "query"} {
 			if key, is := strings.CutPrefix(name, prefix); is && v == "" {
