@@ -124,6 +124,9 @@ func (p *parser) variable(e *hclsyntax.ScopeTraversalExpr, words []string) (Oper
 		return Operand{}, false
 	}
 	p.needsLevel(variablesLevel, "the value "+word)
+	if word == variable.Table[variable.TimeUnix].Word {
+		p.needsLevel(allValuesLevel, "the value "+word)
+	}
 	o := Operand{Field: FieldVariable, Name: word}
 	return o, p.knownHere(o, e.Range())
 }

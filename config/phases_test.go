@@ -44,6 +44,16 @@ func TestEachPlaceTakesTheValuesOfItsPhaseAndNeedsTheNewLevel(t *testing.T) {
 	}
 }
 
+func TestUnixTimeNeedsALaterLevelThanTheOtherValues(t *testing.T) {
+	c, found := ParseFile("edge.hcl", fmt.Appendf(nil, inLog, `format = "${time_unix}"`))
+	if c == nil {
+		t.Fatal(found)
+	}
+	if _, level := c.NeedsUpgrade(variablesLevel); level != allValuesLevel {
+		t.Errorf("got level %d, want %d", level, allValuesLevel)
+	}
+}
+
 func TestAComparisonKeepsItsNumber(t *testing.T) {
 	c, found := ParseFile("edge.hcl", fmt.Appendf(nil, inLog, "when = 500 <= status"))
 	if c == nil || c.Log.When.AcceptsNumber(499) || !c.Log.When.AcceptsNumber(500) {

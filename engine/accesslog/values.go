@@ -87,6 +87,8 @@ func (f *form) value(b []byte, k variable.Key, node string, e *Entry) []byte {
 	case variable.TimeLocal:
 		f.at(e.Start)
 		return append(append(b, f.clf[:]...), f.zone[:]...)
+	case variable.TimeUnix:
+		return appendSeconds(b, e.Start)
 	case variable.Target:
 		return append(b, e.Target...)
 	case variable.RequestLine:

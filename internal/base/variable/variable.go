@@ -49,6 +49,7 @@ const (
 	DryRun
 	Time
 	TimeLocal
+	TimeUnix
 	Target
 	RequestLine
 	BytesIn
@@ -93,6 +94,7 @@ var Table = [...]Row{
 	DryRun:          {"dry_run", Response, false, "the limit with `dry_run` that would have refused the request"},
 	Time:            {"time", Response, false, "the start of the request, as `2026-01-02T15:04:05.000000Z`"},
 	TimeLocal:       {"time_local", Response, false, "the same as `02/Jan/2026:16:04:05 +0100`"},
+	TimeUnix:        {"time_unix", Response, true, "the same in seconds since 1970, as `1767366245.000`"},
 	Target:          {"target", End, false, "path and query as the client has sent them"},
 	RequestLine:     {"request_line", End, false, "method, target and protocol"},
 	BytesIn:         {"bytes_in", End, true, "bytes from the client, with headers"},

@@ -22,6 +22,7 @@ var (
 	endItems = map[string]draft.LogValue{
 		"B": {Value: "bytes_out"}, "U": {Value: "bytes_in"}, "Ta": {Value: "total_ms"}, "Tt": {Value: "total_ms"},
 		"r": {Value: "request_line"}, "HU": {Value: "target"}, "ts": {Value: "termination"}, "Tl": {Value: "time_local"}, "trl": {Value: "time_local"},
+		"Ts": {Value: `replace(time_unix, "[.].*", "")`}, "ms": {Value: `replace(time_unix, ".*[.]", "")`},
 		"t":    {Value: "time_local", Differs: "has the time zone and no milliseconds"},
 		"tr":   {Value: "time_local", Differs: "has the time zone and no milliseconds"},
 		"T":    {Value: "time_local", Differs: "is local time"},

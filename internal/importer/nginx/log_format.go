@@ -23,6 +23,7 @@ var logValues = map[string]draft.LogValue{
 	"uri":                       {Value: "path", Differs: "is the path that the client has sent"},
 	"proxy_add_x_forwarded_for": {Value: "client", Differs: "has only the client"},
 	"remote_user":               {Value: "user", Differs: "is empty unless skein asks for the password"},
+	"msec":                      {Value: "time_unix", Differs: "is the start of the request"},
 	"time_iso8601":              {Value: "time", Differs: "is UTC with microseconds"},
 	"server_name":               {Value: "host", Differs: "is the host of the request"},
 	"ssl_cipher":                {Value: "tls.cipher", Differs: "has the IANA name"},
