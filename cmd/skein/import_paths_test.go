@@ -1,6 +1,9 @@
 package main
 
 import (
+	"errors"
+	"fmt"
+	"os"
 	"strings"
 	"testing"
 
@@ -17,5 +20,33 @@ func TestCheckAndImportNameAHiddenPath(t *testing.T) {
 	res := &importer.Result{Text: text, Hosts: []importer.Host{{Text: []byte(`check "a" { command = ["/root/check.sh"] }`)}}}
 	if notes := new(cli).pathNotes(t.Context(), files, res); len(notes) != 2 || notes[1].Line != 3 {
 		t.Errorf("import: got %+v, want the log, and the script in line 3", notes)
+	}
+}
+
+func TestImportNamesLinksFirstAndEachRemarkOnce(t *testing.T) {
+	dir := t.TempDir()
+	if err := errors.Join(os.Mkdir(dir+"/public", 0o755), os.Symlink("..", dir+"/public/storage")); err != nil {
+		t.Fatal(err)
+	}
+	var files []importer.File
+	for i := range 6 {
+		text := fmt.Sprintf("server {\nlisten 8%d;\nroot %s/public;\netag off;\nlocation /a { etag off; }\n}", i, dir)
+		files = append(files, importer.File{Name: fmt.Sprint(i, ".conf"), Data: []byte(text)})
+	}
+	res, err := importer.Import(files, importer.Options{Read: os.ReadFile})
+	if err != nil {
+		t.Fatal(err)
+	}
+	var report strings.Builder
+	c := new(cli)
+	c.ErrOut = &report
+	res.AddNotes(c.pathNotes(t.Context(), files, res))
+	if c.showImport(res, nil, nil, nil, false, false) == nil {
+		t.Error("the import has succeeded")
+	}
+	for _, want := range []string{"\n\ndecide  0.conf:3", `links = ["` + dir + `"]`, "always have an ETag", "(also line 5, 1.conf:4,", "4.conf:4, and 3 more"} {
+		if strings.Count(report.String(), want) != 1 {
+			t.Errorf("want %q once in\n%s", want, &report)
+		}
 	}
 }

@@ -194,3 +194,44 @@ func TestVerifyWritesTheResultEvenIfItCannotCompare(t *testing.T) {
 		}
 	}
 }
+
+// The idioms of applications' manuals need no decision, and the comparison invents no difference.
+// It does find a forwarding header and a log that differ.
+func TestVerifyJudgesIdiomsHeadersAndLogs(t *testing.T) {
+	if enterErr != nil {
+		t.Skipf("no lab on this machine: %v", enterErr)
+	}
+	t.Parallel()
+	const listen = "listen web\nmode http\nbind :80\nserver a 127.0.0.1:9001\nlog /dev/log local0\n"
+	for _, c := range []struct{ text, differs string }{
+		{`log_format own '$msec $status $http_x_team "$request"';
+		server { listen 443 ssl default_server; ssl_reject_handshake on; }
+		server {
+			listen 443 ssl;
+			server_name tools.test;
+			ssl_certificate /nowhere/tools.pem;
+			ssl_certificate_key /nowhere/tools.pem;
+			access_log /var/log/tools.log own;
+			location /git/ { rewrite ^ $request_uri; rewrite ^/git(/.*) $1 break; proxy_pass http://127.0.0.1:9001$uri; }
+			location /sync { rewrite ^/sync(.*)$ $1 break; proxy_pass http://127.0.0.1:9001; }
+			location / { return 404; }
+		}
+		server {
+			listen 80;
+			root /srv/ci;
+			location ~ "^/v/[0-9]{4}\/(.*)$" { rewrite "^/v/[0-9]{4}\/(.*)" /$1 last; }
+			location /uploads { if (!-f $request_filename) { rewrite (.*) /$1 last; break; } }
+			location / { proxy_pass http://127.0.0.1:9002; }
+		}`, ""},
+		{listen + "option httplog\ncapture request header Referer len 4\nhttp-request add-header X-Forwarded-Proto https\n", ""},
+		{listen + "http-request set-header X-Forwarded-Proto %[req.ver]\n", "X-Forwarded-Proto=1.1"},
+		{listen + "option httplog\nhttp-request set-log-level silent if { path /quiet }\n", "a line of the log /dev/log"},
+	} {
+		cmd := exec.Command(testbinary.Path(t), "import", "--verify", "original")
+		cmd.Dir = t.TempDir()
+		must(t, os.WriteFile(filepath.Join(cmd.Dir, "original"), []byte(c.text), 0o644))
+		if out, err := cmd.CombinedOutput(); (err == nil) != (c.differs == "") || !strings.Contains(string(out), c.differs) {
+			t.Errorf("%v, want the difference %q:\n%s", err, c.differs, out)
+		}
+	}
+}
