@@ -20,7 +20,6 @@ var logValues = map[string]draft.LogValue{
 	"upstream_connect_time": {Value: "connect_seconds"}, "upstream_header_time": {Value: "response_seconds"},
 
 	"body_bytes_sent":           {Value: "bytes_out", Differs: "includes the headers"},
-	"uri":                       {Value: "path", Differs: "is the path that the client has sent"},
 	"proxy_add_x_forwarded_for": {Value: "client", Differs: "has only the client"},
 	"remote_user":               {Value: "user", Differs: "is empty unless skein asks for the password"},
 	"msec":                      {Value: "time_unix", Differs: "is the start of the request"},
@@ -46,6 +45,9 @@ func (r *reader) logged(name string) draft.LogValue {
 	v := logValue(name)
 	if t, err := textWith(r.inTexts, "${"+name+"}"); v.Value == "" && err == nil {
 		v.Value = decoded(t[0].Value)
+	}
+	if v.Value == "path" || v.Value == "query" {
+		v.Differs = "is what the client has sent"
 	}
 	return v
 }
