@@ -68,6 +68,8 @@ func TestEachFrontendLogsItsOwnValues(t *testing.T) {
 		{file, "log-format %ac/%fc/%bc/%sc%hr", "log-format %ac/%fc/%bc/%sc", `headers = "Agent"`},
 		{file, "capture request header agent len 1", "", "does not have this value"},
 		{file, "log-format %fi/%Ts", "", `"${destination}/${replace(time_unix, "[.].*", "")}"`},
+		{file, "log-format %ac/%fc/%bc/%sc", "option httplog", "lines have the format"},
+		{inProxy, other, "", "log = false"},
 		{file, "log-format %{+X}ci", "log-format %ci", "hexadecimal"},
 		{file, "log 192.0.2.8 local0", "log 192.0.2.8 local0 notice", "syslog://192.0.2.8"},
 		{other + inProxy, "log stdout local0", "", `when = frontend == "o"`},
@@ -77,7 +79,12 @@ func TestEachFrontendLogsItsOwnValues(t *testing.T) {
 	for i := range 16 {
 		targets += fmt.Sprintf("log 192.0.2.%d local0\n", i+1)
 	}
-	testContrasts(t, []contrast{{inProxy, targets + "log stdout local0", targets, "decide: skein has at most 16"}})
+	testContrasts(t, []contrast{
+		{inProxy, targets + "log stdout local0", targets, "decide: skein has at most 16"},
+	})
+	if got := importWith(t, inProxy, targets+"log stdout local0"); strings.Count(got, "decide:") != 1 {
+		t.Errorf("want one decision in\n%s", got)
+	}
 }
 
 func TestEachServerKeepsItsLogs(t *testing.T) {
@@ -109,6 +116,7 @@ func TestIdiomsAreConvertedOnlyWhereTheyMeanTheSame(t *testing.T) {
 	testContrasts(t, []contrast{
 		{raw, "^/a(/.*) $1/b break", strip, "decide:"},
 		{raw, "^/a(/[a-z]*) $1 break", strip, "decide:"},
+		{raw, strip, "^/b(/.*) $1 break", `(?:^/a(/.*))`},
 		{raw, "^/a(/.*) $1 last", strip, "decide:"},
 		{raw, strip + "; rewrite a b break", strip, "decide:"},
 		{again, ";", "/v2/;", "otherwise ="},
@@ -145,6 +153,7 @@ func TestTheCopyLogsOnlyComparableValuesToStandIns(t *testing.T) {
 		{"log_format f $http_a$http_host;\n" + inNginx, "access_log /a f buffer=1k if=$a", "access_log syslog:server=198.19.255.2:61001 f if=$a;"},
 		{inNginx, "access_log /a missing; access_log off", ":61001 combined; access_log off;"},
 		{inNginx, "location /b { access_log /b; } gzip off", "location /b { }"},
+		{inNginx, "location /b { access_log /b; } gzip off", "access_log /b false}]"},
 	} {
 		text := fmt.Sprintf(c.file, c.words)
 		copied := StandIn(detect("", text), []File{{Name: "original", Data: []byte(text)}}, Options{}, "/")
