@@ -295,3 +295,21 @@ func TestALimitOfOpenRequestsAloneWorksInAFrontend(t *testing.T) {
 		t.Errorf("the second request got %s", p.Status)
 	}
 }
+
+func TestAReloadPutsALowerRateIntoForce(t *testing.T) {
+	t.Parallel()
+	server := named(t, "a")
+	text := func(port int, rate string) string {
+		return fmt.Sprintf("limit \"l\" { rate = %q }\n", rate) + strings.Replace(httpFrontend(port, "", server), "bind", "limit = \"l\"\nbind", 1)
+	}
+	r := start(t, engine.Options{}, func(port int) string { return text(port, "1000/s") })
+	if err := r.e.Apply(parse(t, text(r.port(), "1/d"))); err != nil {
+		t.Fatal(err)
+	}
+	for _, want := range []int{200, 429} {
+		c := r.dial()
+		if p, _ := ask(t, c, bufio.NewReader(c), "GET", "GET / HTTP/1.1\r\nHost: x\r\n\r\n"); p.StatusCode != want {
+			t.Errorf("got %d, want %d", p.StatusCode, want)
+		}
+	}
+}

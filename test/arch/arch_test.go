@@ -23,7 +23,7 @@ var mayImport = map[string][]string{
 	"engine/loop":        {},
 	"engine/h1":          {"config"},
 	"engine/accesslog":   {"config"},
-	"engine/plan":        {"config", "engine/accesslog", "engine/h1", "engine/balance", "engine/internal/auth", "engine/internal/coding", "engine/internal/filter", "engine/internal/hello", "engine/internal/jwt", "engine/internal/reading", "internal/escape", "internal/base/password", "internal/sample", "internal/sources/geoip", "engine/internal/waitq", "engine/internal/restart", "engine/internal/suspicion"},
+	"engine/plan":        {"config", "engine/accesslog", "engine/h1", "engine/balance", "engine/internal/auth", "engine/internal/coding", "engine/internal/filter", "engine/internal/hello", "engine/internal/jwt", "engine/internal/matcher", "engine/internal/reading", "internal/escape", "internal/base/password", "internal/sample", "internal/sources/geoip", "engine/internal/waitq", "engine/internal/restart", "engine/internal/suspicion"},
 	"engine/proxy":       {"config", "engine/h1", "engine/balance", "engine/plan", "engine/loop", "engine/tlsterm", "engine/accesslog", "engine/internal", "internal/sample", "internal/proto/proxyproto", "internal/proto/fastcgi"},
 	"engine/tlsterm":     {"engine/loop", "internal/base/plaintext"},
 	"vip/vrrp":           {},

@@ -238,16 +238,17 @@ func probes() map[string][]probe {
 		"lists of a frontend that the kernel forwards": {runs(func(n int) string {
 			return times(n, "list \"l#\" {}\n", "") + forwarded("deny = ["+times(n, `"l#"`, ",")+"]", "")
 		})},
-		"entries of a sticky table in the kernel": {runs(number(forwarded("", "sticky \"table\" {\nkey = client\nsize = %d\n}")))},
-		"bytes that a health check sends":         {runs(long(backend(server + "check \"tcp\" {\nsend = \"%s\"\nexpect { body = \"a\" }\n}")))},
-		"steps of a health check":                 {runs(many(backend(server+"check \"tcp\" {\n%s}"), "step { send = \"#\" }\n", ""))},
-		"Sentinels of a health check":             {runs(many(backend(server+"check \"redis\" {\nsentinels {\nname = \"a\"\naddresses = [%s]\n}\n}"), `"127.0.0.1:1#"`, ","))},
-		"bytes of the prefix of a route":          {runs(long("frontend \"f\" {\nbind = \"127.0.0.1\"\ntcp = 8080\nroute \"r\" {\nprefix = \"%s\"\nbackend = \"b\"\n}\n}\nbackend \"b\" {\n" + server + "}\n"))},
-		"bytes of max_head":                       {runs(number(frontend("max_head = %d")))},
-		"headers of max_headers":                  {runs(number(frontend("max_headers = %d")))},
-		"streams of max_streams":                  {runs(number(frontend("max_streams = %d")))},
-		"comparisons in a condition":              {runs(many(route("backend = \"b\"\nwhen = %s"), `path == "/#"`, " || "))},
-		"bytes of a regular expression":           {runs(long(route("backend = \"b\"\nwhen = matches(path, \"%s\")")))},
+		"entries of a sticky table in the kernel":                  {runs(number(forwarded("", "sticky \"table\" {\nkey = client\nsize = %d\n}")))},
+		"bytes that a health check sends":                          {runs(long(backend(server + "check \"tcp\" {\nsend = \"%s\"\nexpect { body = \"a\" }\n}")))},
+		"steps of a health check":                                  {runs(many(backend(server+"check \"tcp\" {\n%s}"), "step { send = \"#\" }\n", ""))},
+		"Sentinels of a health check":                              {runs(many(backend(server+"check \"redis\" {\nsentinels {\nname = \"a\"\naddresses = [%s]\n}\n}"), `"127.0.0.1:1#"`, ","))},
+		"bytes of the prefix of a route":                           {runs(long("frontend \"f\" {\nbind = \"127.0.0.1\"\ntcp = 8080\nroute \"r\" {\nprefix = \"%s\"\nbackend = \"b\"\n}\n}\nbackend \"b\" {\n" + server + "}\n"))},
+		"bytes of max_head":                                        {runs(number(frontend("max_head = %d")))},
+		"headers of max_headers":                                   {runs(number(frontend("max_headers = %d")))},
+		"streams of max_streams":                                   {runs(number(frontend("max_streams = %d")))},
+		"comparisons in a condition":                               {runs(many(route("backend = \"b\"\nwhen = %s"), `path == "/#"`, " || "))},
+		"bytes of any other regular expression":                    {runs(long(route("backend = \"b\"\nrewrite { replace = [\"%s\", \"/\"] }")))},
+		"bytes of a regular expression in `matches` or `patterns`": {runs(long(route("backend = \"b\"\nwhen = matches(path, \"%s\")")))},
 		"backends of a split": {runs(func(n int) string {
 			return many(route("split = { %s }"), "b# = 1", ",")(n) + times(n, "backend \"b#\" {\n"+server+"}\n", "")
 		})},
