@@ -11,7 +11,7 @@ import (
 
 	"github.com/skeinlb/skein/api/client"
 	"github.com/skeinlb/skein/api/document"
-	"github.com/skeinlb/skein/internal/admin/incident"
+	"github.com/skeinlb/skein/internal/node/notify/incident"
 	"github.com/skeinlb/skein/internal/testkit/need"
 )
 

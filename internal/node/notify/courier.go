@@ -6,8 +6,8 @@ import (
 	"math/rand/v2"
 	"time"
 
-	"github.com/skeinlb/skein/internal/admin/incident"
-	"github.com/skeinlb/skein/internal/admin/notice"
+	"github.com/skeinlb/skein/internal/node/notify/incident"
+	"github.com/skeinlb/skein/internal/node/notify/notice"
 	"github.com/skeinlb/skein/internal/watch"
 )
 

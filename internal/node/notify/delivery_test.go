@@ -17,7 +17,7 @@ import (
 
 	"github.com/skeinlb/skein/api/document"
 	"github.com/skeinlb/skein/config"
-	"github.com/skeinlb/skein/internal/admin/notice"
+	"github.com/skeinlb/skein/internal/node/notify/notice"
 )
 
 var errDown = errors.New("503 in maintenance")

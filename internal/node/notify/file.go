@@ -9,8 +9,8 @@ import (
 	"reflect"
 	"time"
 
-	"github.com/skeinlb/skein/internal/admin/incident"
 	"github.com/skeinlb/skein/internal/base/durable"
+	"github.com/skeinlb/skein/internal/node/notify/incident"
 	"github.com/skeinlb/skein/internal/watch"
 )
 

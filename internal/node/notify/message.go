@@ -9,8 +9,8 @@ import (
 
 	"github.com/skeinlb/skein/api/document"
 	"github.com/skeinlb/skein/config"
-	"github.com/skeinlb/skein/internal/admin/incident"
-	"github.com/skeinlb/skein/internal/admin/notice"
+	"github.com/skeinlb/skein/internal/node/notify/incident"
+	"github.com/skeinlb/skein/internal/node/notify/notice"
 )
 
 const (

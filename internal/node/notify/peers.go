@@ -10,7 +10,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/skeinlb/skein/internal/admin/incident"
+	"github.com/skeinlb/skein/internal/node/notify/incident"
 	"github.com/skeinlb/skein/internal/watch"
 	"github.com/skeinlb/skein/state"
 )

@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"github.com/skeinlb/skein/config"
-	"github.com/skeinlb/skein/internal/admin/notice"
+	"github.com/skeinlb/skein/internal/node/notify/notice"
 )
 
 // The README's node.hcl has no name, because the node takes that of its host.

@@ -9,7 +9,7 @@ import (
 
 	"github.com/skeinlb/skein/api/document"
 	"github.com/skeinlb/skein/config"
-	"github.com/skeinlb/skein/internal/admin/notice"
+	"github.com/skeinlb/skein/internal/node/notify/notice"
 )
 
 // Test sends one message to the named receiver, or to all if name is empty. It takes the way and

@@ -15,8 +15,8 @@ import (
 
 	"github.com/skeinlb/skein/api/document"
 	"github.com/skeinlb/skein/config"
-	"github.com/skeinlb/skein/internal/admin/notice"
 	"github.com/skeinlb/skein/internal/node/feed/feedtest"
+	"github.com/skeinlb/skein/internal/node/notify/notice"
 	"github.com/skeinlb/skein/internal/watch"
 	"github.com/skeinlb/skein/state"
 )

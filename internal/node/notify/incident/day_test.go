@@ -303,7 +303,7 @@ func TestAHarmfulChangeOfADayIsUndone(t *testing.T) {
 // The causes are the rows of the manual that can count as failed.
 func TestAnOutageHasTwoMessages(t *testing.T) {
 	need.FullRun(t)
-	page, err := os.ReadFile("../../../docs/reference/traffic.md")
+	page, err := os.ReadFile("../../../../docs/reference/traffic.md")
 	rows := regexp.MustCompile("(?m)^\\| `(\\w+)` \\| (failed \\||[a-z' ]+ \\| \\w.*\\|.*\\|)").FindAllStringSubmatch(string(page), -1)
 	if err != nil || len(rows) < 40 {
 		t.Fatalf("%d causes, %v", len(rows), err)
