@@ -11,7 +11,7 @@ import (
 	"github.com/skeinlb/skein/api/client"
 	"github.com/skeinlb/skein/api/document"
 	"github.com/skeinlb/skein/cmd/skein/internal/term"
-	"github.com/skeinlb/skein/internal/admin/sitehealth"
+	"github.com/skeinlb/skein/internal/admin/problems"
 )
 
 // siteList is the output of `skein site list`.
@@ -22,7 +22,7 @@ type siteList struct {
 }
 
 type listedSite struct {
-	sitehealth.Site
+	problems.Site
 	Traffic *document.Outcomes `json:"traffic,omitempty"` // A site without a host has no count of its own.
 }
 
@@ -58,7 +58,7 @@ func listSites(node *client.Client, ctx context.Context) (*siteList, error) {
 		byHost[row.Name] = row.Outcomes
 	}
 	l := &siteList{AsOf: status.AsOf, Sites: []listedSite{}, Missing: traffic.Missing}
-	for _, site := range sitehealth.Of(status, sites.Sites) {
+	for _, site := range problems.Sites(status, sites.Sites) {
 		one := listedSite{Site: site}
 		if site.Host != "" {
 			one.Traffic = new(byHost[site.Host])
@@ -84,12 +84,12 @@ func (c *cli) drawSites(l *siteList) {
 	}
 }
 
-func healthCells(site sitehealth.Site) (state, servers, certificate term.Cell) {
+func healthCells(site problems.Site) (state, servers, certificate term.Cell) {
 	state = term.Toned(term.Bad, string(site.State))
 	switch site.State {
-	case sitehealth.OK:
+	case problems.OK:
 		state.Tone = term.Good
-	case sitehealth.Degraded:
+	case problems.Degraded:
 		state.Tone = term.Warn
 	default:
 	}

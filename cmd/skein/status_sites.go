@@ -7,7 +7,7 @@ import (
 
 	"github.com/skeinlb/skein/api/document"
 	"github.com/skeinlb/skein/cmd/skein/internal/term"
-	"github.com/skeinlb/skein/internal/admin/sitehealth"
+	"github.com/skeinlb/skein/internal/admin/problems"
 )
 
 // sitePage is the status of a cluster with sites, as a terminal shows it. A site stands for its
@@ -59,7 +59,7 @@ func (p *sitePage) rest() *document.Status {
 
 func (p *sitePage) siteTable() *term.Table {
 	t := term.NewTable("SITE", "STATE", "SERVERS", "CERTIFICATE")
-	for _, site := range sitehealth.Of(p.status, p.sites) {
+	for _, site := range problems.Sites(p.status, p.sites) {
 		state, servers, certificate := healthCells(site)
 		t.Row(site.Name, state, servers, certificate)
 	}

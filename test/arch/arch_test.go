@@ -48,7 +48,7 @@ var mayImport = map[string][]string{
 	"cluster/internal/raftnet":     {},
 	"cluster/internal/membership":  {"state", "config"},
 	"cluster/internal/store":       {},
-	"api":                          {"internal/admin/sitehealth", "state", "config", "internal/base/redact"},
+	"api":                          {"internal/admin/problems", "state", "config", "internal/base/redact"},
 	"internal/admin/metrics":       {"api/document", "engine", "config"},
 	"internal/base/resident":       {},
 	"internal/base/logline":        {"internal/base/redact"},
@@ -59,8 +59,7 @@ var mayImport = map[string][]string{
 	"internal/admin/evidence":      {},
 	"internal/parent":              {"config", "internal/admin/haproxy", "internal/base/inputfile", "internal/network/director", "internal/node/host", "internal/node/nodefile"},
 	"internal/admin/problems":      {"api/document", "config"},
-	"internal/admin/sitehealth":    {"api/document", "config"},
-	"internal/admin/dashboard":     {"internal/admin/problems", "internal/admin/sitehealth", "api/document", "config", "state", "internal/admin/decision"},
+	"internal/admin/dashboard":     {"internal/admin/problems", "api/document", "config", "state", "internal/admin/decision"},
 	"internal/admin/web":           {},
 	"internal/acme":                {"config", "state"},
 	"internal/node/host":           {"config"},
@@ -148,7 +147,7 @@ var mayImport = map[string][]string{
 	"internal/service":            {"api/client", "api/document", "config", "internal/base/advice", "internal/base/inputfile", "internal/base/logline", "internal/base/resident", "internal/node", "internal/parent"},
 	"internal/hostcheck":          {"api/document", "config", "internal/admin/decision", "internal/base/advice", "internal/base/inputfile", "internal/node", "internal/parent", "internal/service", "internal/sources/resolve"},
 	"cmd/skein/internal/term":     {"api/client", "api/document", "config", "internal/base/advice", "internal/base/redact"},
-	"cmd/skein":                   {"internal/base/advice", "internal/admin/problems", "internal/admin/sitehealth", "internal/service", "internal/hostcheck", "internal/base/pasttime", "internal/admin/replay", "internal/network/leftover", "internal/admin/backup", "internal/admin/decision", "internal/admin/evidence", "internal/importer", "internal/base/inputfile", "internal/base/logline", "internal/node", "internal/base/plaintext", "internal/base/redact", "internal/base/rights", "internal/network/speaker", "internal/lab", "api", "api/client", "config", "state/cert"},
+	"cmd/skein":                   {"internal/base/advice", "internal/admin/problems", "internal/service", "internal/hostcheck", "internal/base/pasttime", "internal/admin/replay", "internal/network/leftover", "internal/admin/backup", "internal/admin/decision", "internal/admin/evidence", "internal/importer", "internal/base/inputfile", "internal/base/logline", "internal/node", "internal/base/plaintext", "internal/base/redact", "internal/base/rights", "internal/network/speaker", "internal/lab", "api", "api/client", "config", "state/cert"},
 	"test":                        {"api", "cluster", "cmd", "config", "engine", "healthcheck", "internal", "state", "vip"},
 
 	// What is done once for all versions of HTTP knows none of them, nor a connection: neither the codec nor the proxy.

@@ -3,22 +3,22 @@ package dashboard
 import (
 	"slices"
 
-	"github.com/skeinlb/skein/internal/admin/sitehealth"
+	"github.com/skeinlb/skein/internal/admin/problems"
 )
 
 type siteRow struct {
-	sitehealth.Site
+	problems.Site
 	Tone tone `json:"tone"`
 }
 
 // siteRows lists the sites with problems first. The page adds their traffic from the history.
 func (c *cluster) siteRows() (rows []siteRow) {
-	for _, site := range sitehealth.Of(c.Status, sitehealth.Configured(c.config)) {
+	for _, site := range problems.Sites(c.Status, problems.Configured(c.config)) {
 		row := siteRow{site, bad}
 		switch site.State {
-		case sitehealth.OK:
+		case problems.OK:
 			row.Tone = good
-		case sitehealth.Degraded:
+		case problems.Degraded:
 			row.Tone = warn
 		default:
 		}

@@ -1,6 +1,4 @@
-// Package sitehealth sums up a status by site, so that the commands and the dashboard agree. It
-// detects nothing, and does no I/O.
-package sitehealth
+package problems
 
 import (
 	"cmp"
@@ -54,15 +52,6 @@ func Configured(c *config.Config) []document.Site {
 	return all
 }
 
-// FailingHost returns the host whose clients fail according to an alarm, or "".
-func FailingHost(code, subject string) string {
-	if code != fact.ClientsFail.Code {
-		return ""
-	}
-	_, host, _ := strings.Cut(subject, " ") // It follows the frontend.
-	return host
-}
-
 // index has the parts of a status by name.
 type index struct {
 	servers      map[string][]document.ServerStatus
@@ -72,8 +61,8 @@ type index struct {
 	unserved     bool            // No node has a VIP.
 }
 
-// Of returns the health of the sites, in their order.
-func Of(s *document.Status, sites []document.Site) []Site {
+// Sites returns the health of the sites, in their order.
+func Sites(s *document.Status, sites []document.Site) []Site {
 	x := index{
 		servers: map[string][]document.ServerStatus{}, certificates: map[string]*Certificate{},
 		empty: map[string]bool{}, failing: map[string]bool{},
@@ -89,7 +78,7 @@ func Of(s *document.Status, sites []document.Site) []Site {
 	for _, f := range s.Findings {
 		if f.Code == fact.BackendDown.Code {
 			x.empty[f.Subject] = true
-		} else if host := FailingHost(f.Code, f.Subject); host != "" {
+		} else if _, host, ok := strings.Cut(f.Subject, " "); ok && f.Code == fact.ClientsFail.Code {
 			x.failing[host] = true
 		}
 	}

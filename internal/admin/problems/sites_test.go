@@ -1,4 +1,4 @@
-package sitehealth
+package problems
 
 import (
 	"testing"
@@ -38,7 +38,7 @@ func TestEachFaultGivesItsState(t *testing.T) {
 			s.Backends = append(s.Backends, document.BackendStatus{Name: name, Servers: servers})
 		}
 		c.fault(s)
-		if got := Of(s, []document.Site{site})[0]; got.State != c.want || got.Servers != 1 || got.Certificate.Name != "early" {
+		if got := Sites(s, []document.Site{site})[0]; got.State != c.want || got.Servers != 1 || got.Certificate.Name != "early" {
 			t.Errorf("case %d: got %+v, want %s", i, got, c.want)
 		}
 	}
