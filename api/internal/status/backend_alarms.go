@@ -34,12 +34,12 @@ func (s *summary) judgeBackends() {
 		if alive > 0 || known < len(b.Servers) {
 			continue
 		}
-		s.because(fact.BackendDown, b.Name, "backend %q has no usable server", b.Name)
 		hint := fmt.Sprintf("check the servers; `skein server list %s` shows the health checks of each node", b.Name)
 		if admin != "" {
 			hint = fmt.Sprintf("`skein server enable %s/%s` puts one back into service", b.Name, admin)
 		}
-		s.alarm(fact.BackendDown, b.Name, hint, "backend %q has no usable server: requests are failing", b.Name)
+		s.raise(fact.BackendDown, b.Name, hint, "backend %q has no usable server: requests are failing", b.Name).
+			briefly("backend %q has no usable server", b.Name)
 	}
 }
 

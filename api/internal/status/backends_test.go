@@ -75,8 +75,8 @@ func TestADatabaseInTheOtherRoleIsNoFault(t *testing.T) {
 	}{{1, standby, document.OK}, {0, standby, document.Degraded}, {1, "connection refused", document.Degraded}} {
 		down := document.ServerStatus{Name: "pg2", State: document.ServerDown, Seen: []document.Seen{{Why: standby, Cause: document.CauseOtherRole}, {Why: c.why}}}
 		s := summary{Status: document.Status{Verdict: document.OK, Backends: []document.BackendStatus{{Name: "primary", Usable: c.usable, Servers: []document.ServerStatus{down}}}}}
-		if s.judgeServers(); s.Verdict != c.want {
-			t.Errorf("%+v: %s, %q", c, s.Verdict, s.Reasons)
+		if s.judgeServers(); s.verdict() != c.want {
+			t.Errorf("%+v: %s, %q", c, s.verdict(), s.Reasons)
 		}
 	}
 }

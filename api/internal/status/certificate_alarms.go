@@ -44,11 +44,11 @@ func (s *summary) judgeCertificates() {
 			ends := fmt.Sprintf("expires in %s, on %s", days(left), ch.NotAfter.UTC().Format(time.DateOnly))
 			switch {
 			case ch.Error != "":
-				s.because(fact.CertificateUnreadable, c.Name+" "+ch.Key, "%s cannot be read", what)
-				s.alarm(fact.CertificateUnreadable, c.Name+" "+ch.Key, hint, "%s cannot be read: %s", what, ch.Error)
+				s.raise(fact.CertificateUnreadable, c.Name+" "+ch.Key, hint, "%s cannot be read: %s", what, ch.Error).
+					briefly("%s cannot be read", what)
 			case left <= 0:
-				s.because(fact.CertificateExpired, c.Name+" "+ch.Key, "%s expired", what)
-				s.alarm(fact.CertificateExpired, c.Name+" "+ch.Key, hint, "%s expired on %s: clients reject it", what, ch.NotAfter.UTC().Format(time.DateOnly))
+				s.raise(fact.CertificateExpired, c.Name+" "+ch.Key, hint, "%s expired on %s: clients reject it", what, ch.NotAfter.UTC().Format(time.DateOnly)).
+					briefly("%s expired", what)
 			case left < min(CriticalExpiry, life/30):
 				s.because(fact.CertificateEndsSoon, c.Name+" "+ch.Key, "%s %s", what, ends)
 				s.alarm(fact.CertificateExpiring, c.Name+" "+ch.Key, hint, "%s %s", what, ends)
@@ -151,8 +151,8 @@ func (s *summary) judgeRenewal(c *document.CertificateStatus) {
 	}
 	switch {
 	case left <= 0:
-		s.because(fact.CertificateExpired, c.Name, "%s expired", what)
-		s.alarm(fact.CertificateExpired, c.Name, hint, "%s expired on %s, so clients reject it; renewal is failing: %s", what, c.NotAfter.UTC().Format(time.DateOnly), why)
+		s.raise(fact.CertificateExpired, c.Name, hint, "%s expired on %s, so clients reject it; renewal is failing: %s", what, c.NotAfter.UTC().Format(time.DateOnly), why).
+			briefly("%s expired", what)
 	case left < life/renewalAlarms:
 		s.because(fact.CertificateEndsSoon, c.Name, "%s expires in %s", what, days(left))
 		s.alarm(fact.CertificateNotRenewed, c.Name, hint, "%s expires in %s and has not been renewed: %s", what, days(left), why)
@@ -187,8 +187,8 @@ func (s *summary) judgeLocalRoot(v *state.View) {
 	day := info.NotAfter.UTC().Format(time.DateOnly)
 	switch left := info.NotAfter.Sub(s.AsOf.At); {
 	case left <= 0:
-		s.because(fact.CertificateExpired, root.Name, "the internal CA's root certificate expired")
-		s.alarm(fact.CertificateExpired, root.Name, hint, "the internal CA's root certificate expired on %s: clients reject all its certificates", day)
+		s.raise(fact.CertificateExpired, root.Name, hint, "the internal CA's root certificate expired on %s: clients reject all its certificates", day).
+			briefly("the internal CA's root certificate expired")
 	case left < expiryDegrades:
 		s.because(fact.CertificateEndsSoon, root.Name, "the internal CA's root certificate expires on %s", day)
 		s.alarm(fact.CertificateExpiring, root.Name, hint, "the internal CA's root certificate expires on %s", day)

@@ -29,7 +29,7 @@ func (s *summary) judgeFailover(f Input) {
 		unit.Holder = v.Holder
 		v.Failover = s.predictFailover(placer.Standings, unit, v, next(v.Name, v.Holder))
 	}
-	if s.Verdict != document.OK || len(s.Nodes) == 1 {
+	if s.verdict() != document.OK || len(s.Nodes) == 1 {
 		return
 	}
 	if i := slices.IndexFunc(s.VIPs, func(v document.VIPStatus) bool { return v.Failover != nil && !v.Failover.Survives }); i >= 0 {

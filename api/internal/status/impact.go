@@ -19,11 +19,17 @@ var verdicts = [...]document.Verdict{
 	fact.Outage:        document.Down,
 }
 
-// lower makes the verdict at least as bad as an impact requires. Nothing else changes the verdict.
-func (s *summary) lower(i fact.Impact) {
-	if s.Verdict != document.Down && verdicts[i] != document.OK {
-		s.Verdict = verdicts[i]
+// verdict follows from the worst impact of all findings and alarms, and from nothing else.
+func (s *summary) verdict() document.Verdict {
+	worst := fact.Advice
+	for _, f := range s.Findings {
+		impact, _ := fact.ImpactNamed(f.Impact)
+		worst = max(worst, impact)
 	}
+	for _, a := range s.Alarms {
+		worst = max(worst, s.impactOf(a))
+	}
+	return verdicts[worst]
 }
 
 // impactOf returns the impact of an alarm by the table. For a code of another version, the node
@@ -79,7 +85,23 @@ func (s *summary) serves(node, vip string) bool {
 	})
 }
 
-// because adds a reason about the cluster. Its kind decides the verdict.
+// raise records a fact about the cluster. Its alarm, its finding and its reason are views of it.
+func (s *summary) raise(k *fact.Kind, subject, hint, format string, args ...any) newestFact {
+	s.alarm(k, subject, hint, format, args...)
+	s.because(k, subject, format, args...)
+	return newestFact{s}
+}
+
+// newestFact is valid until the next fact is recorded.
+type newestFact struct{ of *summary }
+
+// briefly gives the finding a text of its own, which serves as a headline.
+func (n newestFact) briefly(format string, args ...any) {
+	last, text := len(n.of.Findings)-1, fmt.Sprintf(format, args...)
+	n.of.Findings[last].What, n.of.Reasons[last] = text, text
+}
+
+// because records a fact that has no alarm.
 func (s *summary) because(k *fact.Kind, subject, format string, args ...any) {
 	s.explain(document.Alarm{Code: k.Code, Subject: subject}, fmt.Sprintf(format, args...))
 }
@@ -87,12 +109,11 @@ func (s *summary) because(k *fact.Kind, subject, format string, args ...any) {
 // explain adds the reason for an alarm.
 func (s *summary) explain(a document.Alarm, what string) {
 	i := s.impactOf(a)
-	s.lower(i)
 	s.Reasons = append(s.Reasons, what)
 	s.Findings = append(s.Findings, document.Finding{Code: a.Code, Subject: a.Subject, Node: a.Node, Impact: i.String(), What: what})
 }
 
-// alarm raises an alarm about the cluster.
+// alarm records a fact that has no finding, such as advice.
 func (s *summary) alarm(k *fact.Kind, subject, hint, format string, args ...any) {
 	s.Alarms = append(s.Alarms, document.Alarm{
 		Code: k.Code, Subject: subject, Severity: document.Severity(k.Severity), What: fmt.Sprintf(format, args...), Hint: hint,
@@ -105,8 +126,7 @@ func (s *summary) mildAlarm(k *fact.Kind, subject, hint, format string, args ...
 	s.Alarms[len(s.Alarms)-1].Severity = document.Warning
 }
 
-// collectAlarms adds the alarms of the nodes, and lets every alarm decide the verdict. Critical
-// ones come first.
+// collectAlarms adds the alarms of the nodes. Critical ones come first.
 func (s *summary) collectAlarms() {
 	for _, n := range s.Nodes {
 		if n.Report == nil {
@@ -126,11 +146,6 @@ func (s *summary) collectAlarms() {
 				s.explain(a, a.Node+": "+a.What)
 			}
 		}
-	}
-	for k := range s.Alarms {
-		i := s.impactOf(s.Alarms[k])
-		s.Alarms[k].Impact = i.String()
-		s.lower(i)
 	}
 	slices.SortStableFunc(s.Alarms, func(a, b document.Alarm) int { return rank(a.Severity) - rank(b.Severity) })
 }

@@ -33,7 +33,6 @@ func (s *summary) judgeBlocked() {
 func (s *summary) judgeAbsent() {
 	for _, a := range s.Absent() {
 		what, hint := a.Words()
-		s.because(fact.BindAddressMissing, a.Frontend+" "+a.Address, "%s", what)
-		s.alarm(fact.BindAddressMissing, a.Frontend+" "+a.Address, hint, "%s", what)
+		s.raise(fact.BindAddressMissing, a.Frontend+" "+a.Address, hint, "%s", what)
 	}
 }

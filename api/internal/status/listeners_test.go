@@ -32,8 +32,8 @@ func TestAbsentIsWhatNoNodeHas(t *testing.T) {
 			t.Errorf("%s: %v, want %v", c.name, got, c.want)
 		}
 		s.judgeAbsent()
-		if degraded := s.Verdict == document.Degraded; degraded != (len(c.want) > 0) || len(s.Alarms) != len(c.want) {
-			t.Errorf("%s: %v, %+v", c.name, s.Verdict, s.Alarms)
+		if degraded := s.verdict() == document.Degraded; degraded != (len(c.want) > 0) || len(s.Alarms) != len(c.want) {
+			t.Errorf("%s: %v, %+v", c.name, s.verdict(), s.Alarms)
 		}
 	}
 }

@@ -167,13 +167,12 @@ func (s *summary) judgeMembership(f Input) (member bool) {
 	} else if _, listed := f.View.Node(f.Self); listed || f.Self == "" || !f.View.Founded() {
 		return true
 	}
-	s.because(fact.NotAMember, f.Self, "%s is not a member of this cluster; showing its last known state", f.Self)
 	join := "Then run `skein node remove " + f.Self + "` and `skein cluster token` on a member, and the printed `skein cluster join` here"
 	if own := f.Answers[f.Self].Report; own != nil && own.MembersListed {
 		join = "Then start it, with its address in members on all hosts"
 	}
-	s.alarm(fact.NotAMember, f.Self, "run the command on another node. To join this one again, stop its agent and move the cluster directory in its data_dir away. "+join, "%s", what)
-	s.Alarms[0].Impact = s.impactOf(s.Alarms[0]).String()
+	s.raise(fact.NotAMember, f.Self, "run the command on another node. To join this one again, stop its agent and move the cluster directory in its data_dir away. "+join, "%s", what).
+		briefly("%s is not a member of this cluster; showing its last known state", f.Self)
 	return false
 }
 
@@ -189,7 +188,7 @@ func (s *summary) judgeOwnLog(f Input) (known bool) {
 		return true
 	}
 	a := own.Alarms[i]
-	a.Node, a.Impact = f.Self, s.impactOf(a).String()
+	a.Node = f.Self
 	s.because(fact.NoLeader, "", "%s has no cluster state yet; run this command on another node", f.Self)
 	s.Alarms = append(s.Alarms, a)
 	return false
@@ -203,8 +202,8 @@ func (s *summary) judgeNodes(f Input) {
 		if n.Drained != nil && n.Report == nil && len(n.Holds) == 0 {
 			// That is maintenance. If it costs the majority or an address, those are alarms of
 			// their own.
-			s.because(fact.NodeDrained, n.Name, "%s is drained%s and stopped", n.Name, by(n.Drained.By))
-			s.alarm(fact.NodeDrained, n.Name, fmt.Sprintf("start it again, then `skein node enable %s`", n.Name), "%s is drained and stopped", n.Name)
+			s.raise(fact.NodeDrained, n.Name, fmt.Sprintf("start it again, then `skein node enable %s`", n.Name), "%s is drained and stopped", n.Name).
+				briefly("%s is drained%s and stopped", n.Name, by(n.Drained.By))
 			continue
 		}
 		// What a node can tell of itself is an alarm of its own.
@@ -217,7 +216,6 @@ func (s *summary) judgeNodes(f Input) {
 		case n.Alive && s.sickAmong(n.Name, f.Self) != "": // That host's alarm is the reason.
 			s.alarm(fact.NodeAPIUnreachable, n.Name, sickHostHint(s.sickAmong(n.Name, f.Self)), "%s: %s", n.Name, n.Summary)
 		case n.Alive:
-			s.because(fact.NodeAPIUnreachable, n.Name, "%s: %s", n.Name, n.Summary)
 			hint := "check `journalctl -u skein` on that host"
 			if s.broadcastsOnly(n.Name) {
 				hint = reconnectHint(n.Name)
@@ -229,10 +227,10 @@ func (s *summary) judgeNodes(f Input) {
 				what += " holds a VIP, but does not respond"
 				hint += "; if clients fail, try `skein vip move`"
 			}
-			s.alarm(fact.NodeAPIUnreachable, n.Name, hint, "%s: %s", what, n.Summary)
+			s.raise(fact.NodeAPIUnreachable, n.Name, hint, "%s: %s", what, n.Summary).
+				briefly("%s: %s", n.Name, n.Summary)
 		default:
-			s.because(fact.NodeDown, n.Name, "%s: %s", n.Name, n.Summary)
-			s.alarm(fact.NodeDown, n.Name, s.absentNodeHint(&n), "%s: %s", n.Name, n.Summary)
+			s.raise(fact.NodeDown, n.Name, s.absentNodeHint(&n), "%s: %s", n.Name, n.Summary)
 		}
 	}
 }

@@ -32,12 +32,12 @@ func (s *summary) judgePair() {
 			continue
 		}
 		if g := r.Guard.Pair; g.Problem != "" {
-			s.because(fact.PairCannotTakeOver, n.Name, "%s cannot take over VIPs from its peer", n.Name)
-			s.alarm(fact.PairCannotTakeOver, n.Name, "repair the disk or the file that the alarm names", "%s cannot take over VIPs from its peer: %s", n.Name, g.Problem)
+			s.raise(fact.PairCannotTakeOver, n.Name, "repair the disk or the file that the alarm names", "%s cannot take over VIPs from its peer: %s", n.Name, g.Problem).
+				briefly("%s cannot take over VIPs from its peer", n.Name)
 		} else if p.Mode == config.PairTiebreak.String() && !g.Reaches {
-			s.because(fact.TiebreakUnreachable, n.Name, "%s cannot reach the tie-breaker, so it cannot take over if its peer fails", n.Name)
-			s.alarm(fact.TiebreakUnreachable, n.Name, "fix its network, or configure addresses that answer ping: cluster { tiebreak = [...] }",
-				"%s cannot reach the tie-breaker (%s)", n.Name, tieWords(g))
+			s.raise(fact.TiebreakUnreachable, n.Name, "fix its network, or configure addresses that answer ping: cluster { tiebreak = [...] }",
+				"%s cannot reach the tie-breaker (%s)", n.Name, tieWords(g)).
+				briefly("%s cannot reach the tie-breaker, so it cannot take over if its peer fails", n.Name)
 		}
 	}
 }
@@ -99,8 +99,7 @@ func (s *summary) judgeGateways(view *state.View) {
 		g := n.Report.Guard.WithoutMajority
 		if g == nil {
 			if n.Report.Revision.Running == view.Revision.Number {
-				s.because(fact.TwoNodes, "", "two nodes have no failover while a guard is older than 0.5.0")
-				s.alarm(fact.TwoNodes, "", restartGuards,
+				s.raise(fact.TwoNodes, "", restartGuards,
 					"two nodes have no failover while a guard is older than 0.5.0")
 			}
 			return

@@ -55,13 +55,12 @@ func (s *summary) judgeQuorum() {
 	case s.AsOf.Quorum:
 		s.judgeFollowers()
 	case s.AsOf.Leader != "":
-		s.because(fact.LeaderNotReachable, s.AsOf.Node, "%s does not receive changes from the leader, %s", s.AsOf.Node, s.AsOf.Leader)
-		s.alarm(fact.LeaderNotReachable, s.AsOf.Node, fmt.Sprintf("%s; until then, run commands on %s", s.replicationHint(), s.AsOf.Leader),
-			"%s does not receive changes from the leader, %s: its configuration may be out of date", s.AsOf.Node, s.AsOf.Leader)
+		s.raise(fact.LeaderNotReachable, s.AsOf.Node, fmt.Sprintf("%s; until then, run commands on %s", s.replicationHint(), s.AsOf.Leader),
+			"%s does not receive changes from the leader, %s: its configuration may be out of date", s.AsOf.Node, s.AsOf.Leader).
+			briefly("%s does not receive changes from the leader, %s", s.AsOf.Node, s.AsOf.Leader)
 	case s.onlyLog() != "":
 		const what = "a node has lost its Raft log: the configuration is read-only"
-		s.because(fact.PairVoterDown, "", what)
-		s.alarm(fact.PairVoterDown, "", "run `skein cluster takeover` on "+s.onlyLog(), what)
+		s.raise(fact.PairVoterDown, "", "run `skein cluster takeover` on "+s.onlyLog(), what)
 	case s.Cluster.TakesOver: // The other host has its own alarm.
 	case s.absentVoter() != "":
 		kind, what := fact.NoQuorum, "the configuration is read-only and VIPs cannot fail over"
@@ -74,21 +73,21 @@ func (s *summary) judgeQuorum() {
 		if s.isDown(away) {
 			absence, hint = away+" is down", "start "+away+" again. "+TakeoverHint(s.Cluster.Level)
 		}
-		s.because(kind, "", "%s: the configuration is read-only", absence)
 		if s.broadcastsOnly(away) {
 			hint = reconnectHint(away)
 		}
-		s.alarm(kind, "", hint, "%s: %s", absence, what)
+		s.raise(kind, "", hint, "%s: %s", absence, what).
+			briefly("%s: the configuration is read-only", absence)
 	case len(s.Nodes) != 2 && s.Cluster.Voters > 0 && s.Cluster.Alive < s.Cluster.Needed:
-		s.because(fact.NoQuorum, "", "no quorum: %d of %d voters up, %d required", s.Cluster.Alive, s.Cluster.Voters, s.Cluster.Needed)
 		what := "no quorum: the configuration is read-only and VIPs cannot fail over"
 		if s.servesAlone() {
 			what = "no quorum: the configuration is read-only"
 		}
-		s.alarm(fact.NoQuorum, "", "start the nodes that are down; `skein node list` shows them. "+TakeoverHint(s.Cluster.Level), "%s", what)
+		s.raise(fact.NoQuorum, "", "start the nodes that are down; `skein node list` shows them. "+TakeoverHint(s.Cluster.Level), "%s", what).
+			briefly("no quorum: %d of %d voters up, %d required", s.Cluster.Alive, s.Cluster.Voters, s.Cluster.Needed)
 	default:
-		s.because(fact.NoLeader, "", "no leader")
-		s.alarm(fact.NoLeader, "", s.electionHint(), "no leader: the configuration is read-only")
+		s.raise(fact.NoLeader, "", s.electionHint(), "no leader: the configuration is read-only").
+			briefly("no leader")
 	}
 }
 
@@ -111,8 +110,8 @@ func (s *summary) judgeFollowers() {
 		}
 		what := fmt.Sprintf("%s does not receive changes from the leader, %s", n.Name, s.AsOf.Leader)
 		hint := fmt.Sprintf("open %s on %s for the other nodes", firewallPort(&n, 0, "tcp"), n.Name)
-		s.because(fact.LeaderNotReachable, n.Name, "%s", what)
-		s.alarm(fact.LeaderNotReachable, n.Name, hint, "%s: its configuration may be out of date", what)
+		s.raise(fact.LeaderNotReachable, n.Name, hint, "%s: its configuration may be out of date", what).
+			briefly("%s", what)
 	}
 }
 
@@ -167,8 +166,8 @@ func (s *summary) judgeSize(f Input) {
 	switch {
 	case len(f.View.Nodes) == 1 && f.View.Config != nil && len(f.View.Config.VIPs) == 0: // It is meant to stay alone.
 	case len(f.View.Nodes) == 1:
-		s.because(fact.SingleNode, "", "no redundancy: the cluster has only one node")
-		s.alarm(fact.SingleNode, "", hint, "no redundancy: add a second node for failover")
+		s.raise(fact.SingleNode, "", hint, "no redundancy: add a second node for failover").
+			briefly("no redundancy: the cluster has only one node")
 	case s.Cluster.Pair != nil:
 	case len(f.View.Nodes) >= 3 && s.AsOf.Quorum && s.Cluster.Voters < 3:
 		loss := "VIPs cannot fail over"
@@ -179,10 +178,10 @@ func (s *summary) judgeSize(f Input) {
 	case f.View.Pair() && f.View.ServesWithoutMajority():
 		s.judgeGateways(f.View)
 	case len(f.View.Nodes) == 2:
-		s.because(fact.TwoNodes, "", "two nodes have no failover")
-		s.alarm(fact.TwoNodes, "", hint+" (role = \"witness\" is enough)", "two nodes that stop without quorum have no failover: add a third, or apply %s", phrase.ServeSetting)
+		s.raise(fact.TwoNodes, "", hint+" (role = \"witness\" is enough)", "two nodes that stop without quorum have no failover: add a third, or apply %s", phrase.ServeSetting).
+			briefly("two nodes have no failover")
 	case balancers == 1:
-		s.because(fact.SingleBalancer, "", "no redundancy: the cluster has only one balancer")
-		s.alarm(fact.SingleBalancer, "", hint, "the other nodes are witnesses and cannot hold VIPs: add a second balancer")
+		s.raise(fact.SingleBalancer, "", hint, "the other nodes are witnesses and cannot hold VIPs: add a second balancer").
+			briefly("no redundancy: the cluster has only one balancer")
 	}
 }

@@ -17,14 +17,13 @@ func (s *summary) judgeCopies() {
 	}
 	if !sure {
 		names := strings.Join(odd, " and ")
-		s.because(fact.StateCopiesDiffer, "", "the cluster state on %s has diverged", names)
-		s.alarm(fact.StateCopiesDiffer, "", "a node that joins gets the leader's copy. If that copy is right, remove the other nodes with `skein node remove NODE` on the leader, and join them again",
-			"the cluster state on %s has diverged, and no copy has a majority", names)
+		s.raise(fact.StateCopiesDiffer, "", "a node that joins gets the leader's copy. If that copy is right, remove the other nodes with `skein node remove NODE` on the leader, and join them again",
+			"the cluster state on %s has diverged, and no copy has a majority", names).
+			briefly("the cluster state on %s has diverged", names)
 		return
 	}
 	for _, name := range odd {
-		s.because(fact.StateDiffers, name, "%s: its cluster state has diverged from the other nodes", name)
-		s.alarm(fact.StateDiffers, name, fmt.Sprintf("`skein node remove %s` on another node and join again", name),
+		s.raise(fact.StateDiffers, name, fmt.Sprintf("`skein node remove %s` on another node and join again", name),
 			"%s: its cluster state has diverged from the other nodes", name)
 	}
 }

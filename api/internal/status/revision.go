@@ -47,12 +47,12 @@ func Confirmation(v *state.View) *document.Confirmation {
 func (s *summary) judgeConfig(f Input) {
 	switch {
 	case f.View.ConfigError != nil:
-		s.because(fact.RevisionUnreadable, "", "%s cannot read revision %d", f.Self, s.Revision.Number)
-		s.alarm(fact.RevisionUnreadable, "", "upgrade all nodes to the same version: `skein cluster upgrade`; `skein version` shows this node's",
-			"revision %d was written for another version: %v", s.Revision.Number, f.View.ConfigError)
+		s.raise(fact.RevisionUnreadable, "", "upgrade all nodes to the same version: `skein cluster upgrade`; `skein version` shows this node's",
+			"revision %d was written for another version: %v", s.Revision.Number, f.View.ConfigError).
+			briefly("%s cannot read revision %d", f.Self, s.Revision.Number)
 	case s.Revision.Number == 0:
-		s.because(fact.NoConfiguration, "", "no configuration yet")
-		s.alarm(fact.NoConfiguration, "", s.firstConfigurationHint(), "no configuration was applied yet, so no port is open")
+		s.raise(fact.NoConfiguration, "", s.firstConfigurationHint(), "no configuration was applied yet, so no port is open").
+			briefly("no configuration yet")
 	}
 }
 

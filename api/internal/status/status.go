@@ -70,11 +70,15 @@ func Summarize(f Input) document.Status {
 	s.Backends = backendsOf(f)
 	s.Certificates = Certificates(f.View, f.At)
 	s.judge(f)
+	s.Verdict = s.verdict()
+	for i, a := range s.Alarms {
+		s.Alarms[i].Impact = s.impactOf(a).String()
+	}
 	s.Problems = problems.List(&s.Status, f.View.Config)
 	return s.Status
 }
 
-// judge fills in the verdict, its reasons and the alarms. The order of the checks is the order in
+// judge fills in the findings and the alarms. The order of the checks is the order in
 // which an operator wants to read them: what costs traffic first.
 func (s *summary) judge(f Input) {
 	if !s.judgeMembership(f) || !s.judgeOwnLog(f) {

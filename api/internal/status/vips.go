@@ -166,21 +166,21 @@ func (s *summary) judgeVIPs(f Input) {
 		placed := f.Answers[v.Placed]
 		switch {
 		case len(holders) > 1:
-			s.because(fact.AddressHeldTwice, v.Name, "vip %q is active on %s", v.Name, strings.Join(holders, " and "))
-			s.alarm(fact.AddressHeldTwice, v.Name, explain, "split brain: vip %q is active on more than one node", v.Name)
+			s.raise(fact.AddressHeldTwice, v.Name, explain, "split brain: vip %q is active on more than one node", v.Name).
+				briefly("vip %q is active on %s", v.Name, strings.Join(holders, " and "))
 		case len(holders) == 1:
 		case len(leaving) > 0:
 			s.because(fact.AddressMoving, v.Name, "vip %q is moving from %s to %s", v.Name, strings.Join(leaving, " and "), v.Placed)
 		case v.Placed == "":
-			s.because(fact.AddressNotPlaced, v.Name, "vip %q has no active node: it is not assigned yet", v.Name)
-			s.alarm(fact.AddressNotPlaced, v.Name, explain, "no node is eligible for vip %q", v.Name)
+			s.raise(fact.AddressNotPlaced, v.Name, explain, "no node is eligible for vip %q", v.Name).
+				briefly("vip %q has no active node: it is not assigned yet", v.Name)
 		case v.Holder != "" && s.ReportOf(v.Holder) == nil: // its guard says so; that its API can't be asked is said below
 		case placed.Report == nil:
-			s.because(fact.AddressHolderUnknown, v.Name, "vip %q is assigned to %s, which is not responding", v.Name, v.Placed)
-			s.alarm(fact.AddressHolderUnknown, v.Name, explain, "%s is not responding, so the state of vip %q is unknown", v.Placed, v.Name)
+			s.raise(fact.AddressHolderUnknown, v.Name, explain, "%s is not responding, so the state of vip %q is unknown", v.Placed, v.Name).
+				briefly("vip %q is assigned to %s, which is not responding", v.Name, v.Placed)
 		default:
-			s.because(fact.AddressNotHeld, v.Name, "vip %q has no active node: it is assigned to %s", v.Name, v.Placed)
-			s.alarm(fact.AddressNotHeld, v.Name, explain, "%s has not brought up vip %q", v.Placed, v.Name)
+			s.raise(fact.AddressNotHeld, v.Name, explain, "%s has not brought up vip %q", v.Placed, v.Name).
+				briefly("vip %q has no active node: it is assigned to %s", v.Name, v.Placed)
 		}
 	}
 }
@@ -229,7 +229,6 @@ func (s *summary) judgeMinimumServers() {
 			see = "see"
 		}
 		what := fmt.Sprintf("vip %q: %s %s fewer healthy servers than its minimum_servers", v.Name, strings.Join(who, " and "), see)
-		s.because(fact.TooFewServers, v.Name, "%s", what)
-		s.alarm(fact.TooFewServers, v.Name, "`skein server list` shows what each node sees. The vip moves to a node that sees enough, if there is one", "%s", what)
+		s.raise(fact.TooFewServers, v.Name, "`skein server list` shows what each node sees. The vip moves to a node that sees enough, if there is one", "%s", what)
 	}
 }
