@@ -15,7 +15,7 @@ help: ## this list
 build: ## bin/skein, one static binary
 	$(GO) build -trimpath -pgo $(PGO) -ldflags '$(LDFLAGS)' -o $(BIN) ./cmd/skein
 
-demo: ## three nodes, one VIP and a holder that dies, on this machine, in under a minute
+demo: ## three nodes, one VIP and a holder that dies, on this machine; a minute after the build
 	@scripts/build-quick
 	$(BIN) demo
 
@@ -127,8 +127,8 @@ pgo: ## renew packaging/cpu.pgo, the profile that guides the compiler, and measu
 
 ##@ Packages and releases
 
-package: ## dist/*.deb and *.rpm for amd64 and arm64; then: apt install ./dist/skein_*_amd64.deb
-	scripts/package
+package: ## dist/*.deb and *.rpm for this host, or for ARCH; then: apt install ./dist/skein_*.deb
+	scripts/package $(ARCH)
 
 release: ## dist/release: archives, packages, checksums and an apt repository, signed with the GnuPG key KEY
 	scripts/release

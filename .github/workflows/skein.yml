@@ -65,7 +65,9 @@ jobs:
           fetch-depth: 0
       - uses: actions/setup-go@v5
         with:
-          go-version-file: go.mod
+          go-version: 1.26.x # The newest patch has the fixes that the version in go.mod may lack.
+          check-latest: true
+      - run: make vulnerabilities
       - env:
           SIGNING_KEY: ${{ secrets.SIGNING_KEY }}
         run: |
@@ -94,5 +96,5 @@ jobs:
           image=ghcr.io/${GITHUB_REPOSITORY,,} version=${GITHUB_REF_NAME#v}
           docker login ghcr.io --username "$GITHUB_ACTOR" --password-stdin <<<"$TOKEN"
           docker buildx create --use
-          docker buildx build --file packaging/Containerfile --platform linux/amd64,linux/arm64 \
+          docker buildx build --pull --file packaging/Containerfile --platform linux/amd64,linux/arm64 \
             --build-arg VERSION="$version" --tag "$image:$version" --tag "$image:latest" --push .

@@ -23,7 +23,7 @@ var lastBinary = flag.String("lab.released", "", "the binary of the last release
 const firstRelease = "db3698d"
 
 // lastRelease is the commit of the newest release.
-const lastRelease = "e21ad801"
+const lastRelease = "23456e64"
 
 // olderGuards is the commit of a release whose guards know neither the grace nor failover_after.
 const olderGuards = "66ec3891"
