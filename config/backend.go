@@ -85,6 +85,10 @@ type Backend struct {
 	FastCGI *FastCGI // nil: its servers speak something else
 
 	ReadsPaths []PathStep // Its servers do this to a path, in this order; nil: it is not known.
+
+	// DefaultServerTimeout reports that Timeouts.Server is not written. Quiet event streams then
+	// last until Timeouts.Tunnel.
+	DefaultServerTimeout bool
 }
 
 // BackendTLS is how the servers of a backend are spoken to in TLS.

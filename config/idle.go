@@ -8,7 +8,6 @@ import (
 // writtenTimeouts says which of the timeouts that end an idle TCP connection a file has set.
 type writtenTimeouts struct {
 	client map[*Frontend]bool
-	server map[*Backend]bool
 }
 
 // writes reports whether the timeouts block of b has a word.
@@ -31,7 +30,7 @@ func (p *parser) validateIdle() {
 			if b == nil || b.Timeouts.Tunnel > 0 || slices.Contains(f.DefaultIdle, name) {
 				continue
 			}
-			chosen := p.timeouts.client[f] && f.Timeouts.Client <= usual || p.timeouts.server[b] && b.Timeouts.Server <= usual
+			chosen := p.timeouts.client[f] && f.Timeouts.Client <= usual || !b.DefaultServerTimeout && b.Timeouts.Server <= usual
 			if !chosen && min(f.Timeouts.Client, b.Timeouts.Server) == usual {
 				f.DefaultIdle = append(f.DefaultIdle, name)
 			}

@@ -156,7 +156,7 @@ func newParser(file string, src []byte) *parser {
 		defaults: factory(),
 		ranges:   map[any]hcl.Range{},
 		groups:   map[string]ranking{},
-		timeouts: writtenTimeouts{map[*Frontend]bool{}, map[*Backend]bool{}},
+		timeouts: writtenTimeouts{map[*Frontend]bool{}},
 
 		backendBodies: map[*Backend]*body{},
 	}

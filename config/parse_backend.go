@@ -23,7 +23,7 @@ func (p *parser) backend(c *hclsyntax.Block) {
 	b := p.read(c, fmt.Sprintf("backend %q", be.Name))
 	p.ranges[be] = b.header
 	p.backendBodies[be] = b
-	p.timeouts.server[be] = d.serverSet || writes(b, "server")
+	be.DefaultServerTimeout = !d.serverSet && !writes(b, "server")
 	if service := b.one("haproxy"); service != nil {
 		haproxyParser{p}.service(b, service, be)
 	} else if f := b.plain("files"); f != nil {

@@ -133,7 +133,7 @@ var backendTimeoutSettings = settings[BackendTimeouts]{
 	{
 		word: "server", always: true, scope: withFiles,
 		value: plainField(timeLimits().withDefault(60*time.Second), func(t *BackendTimeouts) *time.Duration { return &t.Server }),
-		help:  "How long a server may pause within a body or a stream, such as server-sent events.",
+		help:  "How long a server may pause within a body. Unless you set it, server-sent events may pause until `tunnel`.",
 	},
 	{
 		// The default is below that of most servers (nginx: 75 s), so they rarely close first.

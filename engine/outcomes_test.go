@@ -281,7 +281,7 @@ func TestHalfOfTwentySessionsGetNoData(t *testing.T) {
 func TestBansOfOperatorsAndOfLimits(t *testing.T) {
 	t.Parallel()
 	app := serveHTTP(t, http.NotFound)
-	r := start(t, engine.Options{}, func(port int) string {
+	r := start(t, engine.Options{Counts: true}, func(port int) string {
 		return "list \"cdn\" { cidrs = [\"127.0.1.1\"] }\nlimit \"guess\" {\nerrors = \"5/h\"\nban = \"1h\"\n}\n" +
 			strings.Replace(httpFrontend(port, "", app), "{\n", "{\ntrusted = \"cdn\"\nlimit = \"guess\"\n", 1)
 	})
@@ -292,6 +292,11 @@ func TestBansOfOperatorsAndOfLimits(t *testing.T) {
 	r.e.SetList(config.Bans, []config.ListEntry{{Prefix: netip.MustParsePrefix("127.0.1.2/32"), In: true}})
 	if got := [...]int{status(1, ""), status(0, "X-Forwarded-For: 127.0.1.2\r\n"), status(0, "")}; got != [...]int{0, 403, 404} {
 		t.Errorf("the banned client, the same behind the proxy, and the proxy get %v", got)
+	}
+	for _, c := range r.e.Outcomes() { // A revision would be blamed for any other refusal.
+		if c.Cause != outcomes.Banned && c.Cause != outcomes.NotFound {
+			t.Errorf("a ban counts as %s", c.Cause)
+		}
 	}
 	waitFor(t, "the limit's ban", func() bool { return status(2, "") == 429 })
 	var banned []string

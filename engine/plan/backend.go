@@ -25,15 +25,19 @@ type Backend struct {
 	HTTP2        bool               // its servers speak it
 	TLS          *config.BackendTLS // nil: they are spoken to in clear
 	Timeouts     config.BackendTimeouts
-	Retries      Retries
-	Queue        config.Queue
-	MaxRequests  int64 // 0: no limit
-	SlowStart    time.Duration
-	MinHealthy   float64
-	firstBackup  bool     // Only the first healthy backup serves.
-	Breaker      *Breaker // nil: there is none
-	Room         *Room
-	Stats        *Stats
+
+	// DefaultServerTimeout is that of config.Backend.
+	DefaultServerTimeout bool
+
+	Retries     Retries
+	Queue       config.Queue
+	MaxRequests int64 // 0: no limit
+	SlowStart   time.Duration
+	MinHealthy  float64
+	firstBackup bool     // Only the first healthy backup serves.
+	Breaker     *Breaker // nil: there is none
+	Room        *Room
+	Stats       *Stats
 
 	ProxyProtocol uint8 // the version of the PROXY header that its servers are sent; 0: none
 

@@ -128,7 +128,7 @@ func compileBackend(c *config.Backend, live map[identity]*Live, old *Backend) (*
 		KeepOnDown:  c.KeepOnDown,
 		HTTP2:       c.HTTP2,
 		TLS:         c.TLS,
-		Timeouts:    c.Timeouts,
+		Timeouts:    c.Timeouts, DefaultServerTimeout: c.DefaultServerTimeout,
 		Retries:     compileRetries(c.Retries),
 		Queue:       c.Queue,
 		MaxRequests: int64(c.MaxRequests),

@@ -158,7 +158,7 @@ func (r *route) matchesPath(s *Scratch, path []byte) bool {
 // The request has to pass s.Guards first. If servers could read its path as that of another route,
 // Route may replace q.Path by the resolved path.
 func (f *Frontend) Route(q *h1.Request, client netip.Addr, s *Scratch) *Action {
-	if f.Trusted != nil && f.isBanned(client) {
+	if f.Trusted != nil && f.IsBanned(client) {
 		return s.Take(f.banned)
 	}
 	if f.invalidPath != nil && reading.Invalid(q.Path) {

@@ -116,11 +116,12 @@ func (f *Frontend) Guarded() bool { return f.allow != nil || f.deny != nil || f.
 
 func (f *Frontend) hasBans() bool { return f.bans != nil && len(f.bans.Entries()) > 0 }
 
-func (f *Frontend) isBanned(a netip.Addr) bool { return f.hasBans() && f.bans.Contains(a) }
+// IsBanned reports whether an operator has banned an address.
+func (f *Frontend) IsBanned(a netip.Addr) bool { return f.hasBans() && f.bans.Contains(a) }
 
 // Denies says whether a peer must not connect.
 func (f *Frontend) Denies(peer netip.Addr) bool {
-	return f.isBanned(peer) || contains(f.deny, peer) || f.allow != nil && !contains(f.allow, peer)
+	return f.IsBanned(peer) || contains(f.deny, peer) || f.allow != nil && !contains(f.allow, peer)
 }
 
 // Trusts says whether peer is a proxy that may say for whom it asks.

@@ -16,6 +16,7 @@ const (
 	CallRefused     Cause = "grpc_refused" // It may be about one client's login or quota, or about all.
 	Connected       Cause = "connected"    // A handshake of TCP or TLS has succeeded.
 	AsConfigured    Cause = "as_configured"
+	Banned          Cause = "banned" // Unlike "denied", it cannot come from a revision.
 	Expected        Cause = "expected_error"
 	Waiting         Cause = "waiting"
 	GaveUp          Cause = "gave_up"
@@ -58,10 +59,10 @@ var rules = map[Cause]rule{
 	Connected: {Pending, noPrecedent, "have completed a handshake"},
 
 	"connect_refused":    {Failed, noPrecedent, "were refused by their server"},
-	"connect_timeout":    {Failed, noPrecedent, "timed out connecting to their server"},
+	"connect_timeout":    {Failed, noPrecedent, "timed out connecting to their server (timeouts.connect)"},
 	"connect_error":      {Failed, noPrecedent, "hit a connection or TLS error at their server"},
 	"no_server":          {Failed, noPrecedent, "found no usable server"},
-	"queue_timeout":      {Failed, noPrecedent, "timed out in the queue"},
+	"queue_timeout":      {Failed, noPrecedent, "timed out in the queue (queue.timeout)"},
 	"queue_full":         {Failed, noPrecedent, "found the queue full"},
 	"over_limit":         {Failed, noPrecedent, "found the backend at max_requests"},
 	"circuit_open":       {Failed, noPrecedent, "were stopped by the circuit breaker"},
@@ -78,8 +79,8 @@ var rules = map[Cause]rule{
 	CallFailed:           {Failed, samePath, "got a gRPC error from their server"},
 	"server_closed":      {Failed, samePath, "were aborted by their server"},
 	"server_malformed":   {Failed, samePath, "got a malformed response"},
-	"response_timeout":   {Failed, samePath, "timed out waiting for a response"},
-	"server_timeout":     {Failed, samePath, "stalled at their server"},
+	"response_timeout":   {Failed, samePath, "timed out waiting for a response (timeouts.response)"},
+	"server_timeout":     {Failed, samePath, "were ended by skein after their server fell silent (timeouts.server)"},
 	ReplyMissing:         {Failed, samePath, "got no reply to their datagram"},
 
 	Waiting:                {Pending, lostPath, "had no response after 4 s"},
@@ -95,7 +96,7 @@ var rules = map[Cause]rule{
 	NotAccepted:            {ClientFault, displacing, "did not complete the TCP handshake"},
 	NotAcknowledged:        {ClientFault, samePath, "did not acknowledge their response"},
 	"handshake_failed":     {ClientFault, displacing, "had no TLS version or cipher in common"},
-	"handshake_timeout":    {ClientFault, displacing, "did not complete their TLS handshake in time"},
+	"handshake_timeout":    {ClientFault, displacing, "did not complete their TLS handshake in time (timeouts.handshake)"},
 	"handshake_closed":     {ClientFault, displacing, "disconnected during the TLS handshake"},
 	"client_alert":         {ClientFault, displacing, "rejected the TLS handshake or the certificate"},
 	"no_certificate":       {ClientFault, displacing, "asked for a name without a certificate"},
@@ -106,8 +107,8 @@ var rules = map[Cause]rule{
 	Empty:             {ClientFault, noPrecedent, "connected and sent nothing"},
 	CallRejected:      {ClientFault, noPrecedent, "got a gRPC client error"},
 	"client_closed":   {ClientFault, noPrecedent, "were cancelled by the client"},
-	"headers_timeout": {ClientFault, noPrecedent, "sent no complete request in time"},
-	"client_timeout":  {ClientFault, noPrecedent, "stopped sending or reading"},
+	"headers_timeout": {ClientFault, noPrecedent, "sent no complete request in time (timeouts.headers)"},
+	"client_timeout":  {ClientFault, noPrecedent, "stopped sending or reading (timeouts.client)"},
 	"slow_request":    {ClientFault, noPrecedent, "sent more slowly than min_rate"},
 	"slow_response":   {ClientFault, noPrecedent, "read more slowly than min_rate"},
 	"misdirected":     {ClientFault, noPrecedent, "used the connection of another host"},
@@ -115,7 +116,8 @@ var rules = map[Cause]rule{
 
 	AsConfigured:        {Refused, noPrecedent, "got the error of a route, or had no route"},
 	Expected:            {Refused, noPrecedent, "got an error that a rule expects"},
-	"denied":            {Refused, noPrecedent, "came from a denied or banned address"},
+	"denied":            {Refused, noPrecedent, "came from a denied address"},
+	Banned:              {Refused, noPrecedent, "came from a banned address"},
 	"rate_limit":        {Refused, noPrecedent, "exceeded a limit"},
 	"connection_limit":  {Refused, noPrecedent, "had too many connections"},
 	"body_too_large":    {Refused, noPrecedent, "exceeded max_body"},
@@ -194,7 +196,7 @@ func OfCall(status int) (_ Cause, name string) {
 	return callStatuses[status].cause, callStatuses[status].name
 }
 
-// IsTimeout reports whether lost packets on this host would explain c as well as a slow peer.
+// IsTimeout reports whether lost packets or a dead machine would explain c as well as a slow peer.
 func (c Cause) IsTimeout() bool {
 	switch c {
 	case NotAccepted, NotAcknowledged, Waiting, GaveUp, "connect_timeout", "response_timeout", "server_timeout", "handshake_timeout":

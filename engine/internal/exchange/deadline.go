@@ -121,6 +121,9 @@ func (x *Exchange) Expired() {
 		x.Attempt.timedOut(kind)
 	case x.stage == hearing:
 		x.finish()
+	case x.stage == answering && x.rec.events:
+		x.expireEventStream()
+		return
 	case x.stage == answering:
 		x.g.failure(x.Attempt.server(), plan.ServerTimeout, x.addr)
 		x.Fail(plan.ServerTimeout)

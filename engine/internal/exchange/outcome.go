@@ -102,6 +102,9 @@ func (o *Outcomes) Add(l Label, client netip.Addr, text []byte, took int64) {
 	if !o.used.Load() {
 		o.used.Store(true)
 	}
+	if refused := l.Cause == outcome.AsConfigured || l.Cause == "denied"; refused && l.Front.IsBanned(client) {
+		l.Cause = outcome.Banned
+	}
 	o.counter.Add(l, client, text, time.Duration(took))
 }
 
@@ -168,9 +171,14 @@ func (x *Exchange) Explain(detail string) { x.rec.detail = detail }
 // countIfLeft counts a request that is late, if its client has closed the connection. In HTTP/1.1
 // that ends no exchange, because the client may have closed only its own direction.
 func (x *Exchange) countIfLeft() {
-	if side, ok := x.Asker().(interface{ HasLeft() bool }); ok && side.HasLeft() {
+	if x.clientHasLeft() {
 		x.countOutcome(outcome.GaveUp)
 	}
+}
+
+func (x *Exchange) clientHasLeft() bool {
+	side, ok := x.Asker().(interface{ HasLeft() bool })
+	return ok && side.HasLeft()
 }
 
 // bodyStalls reports whether the server has long owed the next part of a successful response. One

@@ -30,6 +30,7 @@ type record struct {
 	sampled uint64 // It is the number of its record in the sample; 0: it has none.
 
 	// For the count of outcomes.
+	events     bool  // The response is a stream of server-sent events.
 	lastSent   int64 // When the client has last got a part of the response.
 	sized      bool  // The server has announced the length of the response.
 	counted    bool

@@ -77,6 +77,7 @@ func (x *Exchange) answer(p *message.Response, more bool) bool {
 	if x.rec.method >= firstWriting {
 		x.countCall(p.Header)
 	}
+	x.noteEventStream(p)
 	x.filters.cache.record(p)
 	return x.give(p, x.Attempt.cookie(), more)
 }

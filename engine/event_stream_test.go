@@ -1,0 +1,68 @@
+package engine_test
+
+import (
+	"bufio"
+	"fmt"
+	"io"
+	"net/http"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/skeinlb/skein/engine"
+	outcomes "github.com/skeinlb/skein/internal/outcome"
+)
+
+// Each stream is quiet until a plain response, which began later, has met the server's timeout.
+func TestAQuietEventStreamLastsUntilTheTunnelTimeout(t *testing.T) {
+	for _, c := range []struct {
+		name, timeouts string
+		leaves, lasts  bool
+	}{
+		{name: "default", timeouts: `tunnel = "1h"`, lasts: true},
+		{name: "the client leaves", timeouts: `tunnel = "1h"`, leaves: true},
+		{name: "short tunnel", timeouts: `tunnel = "30ms"`},
+		{name: "server is written", timeouts: "tunnel = \"1h\"\nserver = \"1m\""},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			resume, ended := make(chan struct{}), make(chan string, 2)
+			app := serveHTTP(t, func(w http.ResponseWriter, q *http.Request) {
+				w.Header().Set("Content-Type", q.URL.Path[1:]+"; charset=utf-8")
+				http.NewResponseController(w).Flush()
+				select {
+				case <-resume:
+					io.WriteString(w, "data: late\n\n")
+				case <-q.Context().Done():
+					ended <- q.URL.Path
+				}
+			})
+			text := func(port int) string { return httpFrontend(port, "timeouts {\n"+c.timeouts+"\n}", app) }
+			r := start(t, engine.Options{Counts: true}, text)
+			conf := parse(t, text(r.port()))
+			conf.Backends[0].Timeouts.Server = 20 * time.Millisecond // It stands for the minute.
+			if err := r.e.Apply(conf); err != nil {
+				t.Fatal(err)
+			}
+			conn := r.dial()
+			fmt.Fprint(conn, "GET /text/event-stream HTTP/1.1\r\nHost: a\r\n\r\n")
+			stream, err := http.ReadResponse(bufio.NewReader(conn), nil)
+			if err != nil {
+				t.Fatal(err)
+			}
+			if cells := r.e.Outcomes(); len(cells) != 1 || cells[0].Cause != outcomes.None {
+				t.Errorf("the stream has begun, and counts as %+v", cells)
+			}
+			if c.leaves {
+				conn.Close()
+			}
+			if c.lasts {
+				fmt.Fprint(r.dial(), "GET /text/plain HTTP/1.1\r\nHost: a\r\n\r\n")
+			}
+			waitFor(t, "the end of a response", func() bool { return len(ended) > 0 })
+			close(resume)
+			if body, _ := io.ReadAll(stream.Body); strings.Contains(string(body), "late") != c.lasts {
+				t.Errorf("got %q", body)
+			}
+		})
+	}
+}
