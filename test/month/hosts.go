@@ -8,7 +8,6 @@ import (
 	"log"
 	"os"
 	"os/exec"
-	"slices"
 	"strings"
 	"time"
 )
@@ -117,15 +116,12 @@ type status struct {
 
 type finding struct{ Code, Subject, What string }
 
-// status leaves out the findings about the blog. If it has no others, it counts as an exit with 0.
 func (h *host) status() (s status, exitsWithZero bool, err error) {
 	out, failed := shell(h.ctx, "on", h.name, "skein status -o json")
 	if json.Unmarshal(out, &s) != nil || len(s.VIPs) == 0 {
 		return s, false, fmt.Errorf("%s has no status: %w", h.name, failed)
 	}
-	all := len(s.Findings)
-	s.Findings = slices.DeleteFunc(s.Findings, func(f finding) bool { return strings.Contains(f.Subject, blogName) })
-	return s, failed == nil || all > 0 && len(s.Findings) == 0, nil
+	return s, failed == nil, nil
 }
 
 // withRoles calls do with the host that has the VIP, and with the other one.
@@ -168,7 +164,9 @@ func (m *month) settle() error {
 			s, zero, err := h.status()
 			ok = zero
 			for _, f := range s.Findings {
-				if m.deadServer == nil || !strings.HasPrefix(f.Code, "server_") {
+				ofServer := m.deadServer != nil && strings.HasPrefix(f.Code, "server_")
+				ofPage := m.brokenPage != nil && strings.Contains(f.Subject, blogName)
+				if !ofServer && !ofPage {
 					return fmt.Errorf("%s reports: %s", h.name, f.What)
 				}
 			}

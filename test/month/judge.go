@@ -16,7 +16,7 @@ type harm struct {
 
 	failsUntil time.Time // Requests that are under way between from and this time may fail.
 	onlyKind   string    // of the requests that may fail; "": all
-	permanent  bool      // It is never repaired, and the verdicts leave it out.
+	once       bool      // It must get only one message.
 	isOutage   bool      // Only such a harm justifies a message about an outage.
 }
 
@@ -41,7 +41,7 @@ func (h *harm) reports(all []message) (found []message) {
 func judge(r *record, harms []*harm) (faults []string) {
 	faults = append(judgeClients(r, harms), judgeMessages(r, harms)...)
 	for _, v := range r.verdicts {
-		if harmed := slices.ContainsFunc(harms, func(h *harm) bool { return !h.permanent && h.lastsAt(v.at) }); harmed == v.ok {
+		if harmed := slices.ContainsFunc(harms, func(h *harm) bool { return h.lastsAt(v.at) }); harmed == v.ok {
 			faults = append(faults, fmt.Sprintf("%s: wrong exit code of status on %s (OK: %v)", v.step, v.host, v.ok))
 		}
 	}
@@ -76,14 +76,14 @@ func judgeMessages(r *record, harms []*harm) (faults []string) {
 		if len(reports) == 0 {
 			faults = append(faults, h.name+" was not reported")
 		}
-		if h.permanent && len(reports) > 1 {
+		if h.once && len(reports) > 1 {
 			faults = append(faults, h.name+" was reported again")
 		}
 		for _, m := range reports {
 			explained[m.incident] = explained[m.incident] || h.isOutage
-			if end := r.endOf(m); end == nil && !h.permanent {
+			if end := r.endOf(m); end == nil {
 				faults = append(faults, h.name+" was never resolved")
-			} else if end != nil && h.lastsAt(end.at) {
+			} else if h.lastsAt(end.at) {
 				faults = append(faults, h.name+" was resolved while it lasted")
 			}
 		}

@@ -30,7 +30,8 @@ type month struct {
 	samples []usage
 	failed  []string // the steps in which a command has failed
 
-	release    int   // It is in a response header, so that clients show each reload.
+	release    int // It is in a response header, so that clients show each reload.
+	brokenPage *harm
 	deadServer *harm // It is nil while all servers run.
 }
 
@@ -91,7 +92,7 @@ func (m *month) plan() (first, second []step) {
 	first = slices.Insert(first, 1, step{"a broken page", m.breakBlog}, step{"a second failing site", m.breakWiki},
 		step{"a lost DHCP lease", m.loseLease})
 	first = append(append(first, step{"a dead server", m.killServer}), rest[2:]...)
-	return first, append(shuffled(), shuffled()...)
+	return slices.Insert(first, len(first)/2, step{"the repair of the page", m.repairBlog}), append(shuffled(), shuffled()...)
 }
 
 func (m *month) play() error {

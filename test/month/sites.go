@@ -39,13 +39,21 @@ func (m *month) startSideClients() {
 	}
 }
 
-// breakBlog breaks a page that nobody repairs.
+// breakBlog breaks a page that stays broken during the following steps.
 func (m *month) breakBlog() error {
 	time.Sleep(10 * time.Second) // The new agent sees the page work.
 	h := m.begin("a broken page", "^outage: .*"+blogName)
-	h.failsUntil, h.onlyKind, h.isOutage, h.permanent = h.from.Add(time.Hour), blogName, true, true
+	h.failsUntil, h.onlyKind, h.isOutage, h.once = h.from.Add(time.Hour), blogName, true, true
+	m.brokenPage = h
 	m.sides.blog.Store(true)
 	return sleep(25 * time.Second)()
+}
+
+func (m *month) repairBlog() error {
+	m.sides.blog.Store(false)
+	m.brokenPage.to, m.brokenPage.failsUntil = time.Now(), time.Now()
+	m.brokenPage = nil
+	return nil
 }
 
 // breakWiki lets a second site fail in the same way as the blog.

@@ -229,7 +229,7 @@ func (m *month) repairServer() error {
 func (m *month) allResolved() error {
 	r := m.seen.snapshot()
 	for _, msg := range r.messages {
-		if r.endOf(msg) == nil && !strings.Contains(msg.text, blogName) || time.Since(msg.at) < 3*scanTime {
+		if r.endOf(msg) == nil || time.Since(msg.at) < 3*scanTime {
 			return fmt.Errorf("this is still open: %s", msg.text)
 		}
 	}
