@@ -122,6 +122,11 @@ func (s recordRoutes) getIncidents(w http.ResponseWriter, r *http.Request) error
 func (s recordRoutes) getIncident(w http.ResponseWriter, r *http.Request) error {
 	id := r.PathValue("incident")
 	all, missing := s.incidents(r.Context())
+	if s.opts.Reported != nil {
+		if in, known := s.opts.Reported(id); known { // It comes last, because the traffic history has more.
+			all, id = append(all, outcome.PartOf(s.opts.Self, in)), in.ID()
+		}
+	}
 	i := slices.IndexFunc(all, func(in *outcome.Joined) bool { return id == "last" || slices.Contains(in.IDs, id) })
 	if i < 0 {
 		hint := "`skein incident list` shows all"

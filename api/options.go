@@ -8,6 +8,7 @@ import (
 
 	"github.com/skeinlb/skein/api/document"
 	"github.com/skeinlb/skein/config"
+	"github.com/skeinlb/skein/internal/outcome"
 	"github.com/skeinlb/skein/internal/tail"
 	"github.com/skeinlb/skein/internal/watch"
 	"github.com/skeinlb/skein/state"
@@ -104,6 +105,8 @@ type Options struct {
 	Reload func(ctx context.Context, partly bool) ([]string, error)
 	// ReloadFiles reads the files that node.hcl names, and applies those that have changed.
 	ReloadFiles func(ctx context.Context) ([]document.FileResult, error)
+	// Reported returns the incident that a notification has named.
+	Reported func(id string) (outcome.Incident, bool)
 	// TestReceivers sends a test message to the named notify block, or to all.
 	TestReceivers func(ctx context.Context, name string) []document.ReceiverReply
 	// Keep stores a backup on this node before it is upgraded.

@@ -67,6 +67,9 @@ type FailingSite struct {
 	Backends []string  `json:"backends,omitempty"` // that the failed requests were meant for
 	Servers  []string  `json:"servers,omitempty"`  // the addresses of their servers
 	Removed  []string  `json:"removed,omitempty"`  // the sites whose removal explains the failures
+
+	Page       string `json:"page,omitempty"`        // the only one that fails
+	OfFrontend bool   `json:"of_frontend,omitempty"` // The incident is that of the site's frontend.
 }
 
 // Raises reports whether the alarm of the same node with that code and subject stands for f.
@@ -75,6 +78,9 @@ func (f *FailingSite) Raises(code, subject string) bool {
 		return false
 	}
 	frontend, where, ofSite := strings.Cut(subject, " ")
+	if f.OfFrontend {
+		return subject == f.Frontend
+	}
 	if !ofSite {
 		where = "frontend " + frontend
 	}

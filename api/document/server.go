@@ -85,8 +85,9 @@ type Chosen struct {
 
 // The values of Cause in ServerReport and Seen.
 const (
-	CauseNoAddress = "no_address" // The server's name or source gives no address.
-	CauseOtherRole = "other_role" // It is a healthy database in another role than its backend needs.
+	CauseNoAddress    = "no_address"    // The server's name or source gives no address.
+	CauseOtherRole    = "other_role"    // It is a healthy database in another role than its backend needs.
+	CauseNoConnection = "no_connection" // It has worked, and now accepts no connection.
 )
 
 // failingShare is the share of errors from which Failing mentions them. It decides no verdict.

@@ -47,7 +47,13 @@ func (c *cli) waitDrained(ctx context.Context, begin time.Time, f drainFlags, lo
 		if !agentResponds {
 			silence = "; the agent does not respond"
 		}
-		fmt.Fprintf(line, "\rmoves %s, %v draining, %.0f s%s\x1b[K", term.Many(last.VIPs, "VIP"), last.Left, took.Seconds(), silence)
+		progress := fmt.Sprintf("moved; waiting for %v to end", last.Left)
+		if last.Held {
+			progress = "moving " + term.Many(last.VIPs, "VIP")
+		} else if f.drain > took {
+			progress = fmt.Sprintf("moved; %v will be reset in %v", last.Left, (f.drain - took).Round(time.Second))
+		}
+		fmt.Fprintf(line, "\r%s%s\x1b[K", progress, silence)
 	}
 	return c.rollout().WaitDrained(ctx, begin, rollout.DrainOptions{Timeout: f.drain, NoWait: f.noWait, Report: report}, look)
 }

@@ -188,7 +188,7 @@ var (
 	HeavyPacketLoss = declare(Guards, Kind{
 		Code: "heavy_packet_loss", Severity: Critical, Impact: NoReserve,
 		Meaning: "a pair loses 10 % or more of its heartbeats on the network of a VIP. Either host may be the cause",
-		Remedy:  "check both links; if clients fail, try `skein vip move`",
+		Remedy:  "check both links",
 	})
 	HeartbeatLoss = declare(Guards, Kind{
 		Code: "heartbeat_loss", Severity: Warning, Impact: Advice,

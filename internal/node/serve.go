@@ -51,7 +51,7 @@ func (n *Node) serveAPI(ctx context.Context) error {
 		Purge:         n.plane.Purge, Connections: n.plane.Connections, Debug: n.debug, Fingerprint: n.fingerprint,
 		Tail: n.plane.Tail(), EmptySource: n.plane.EmptySource, Unreadable: n.plane.Unreadable, Candidate: n.single.Candidate,
 		Record: n.plane.Outcomes(), LimitBans: n.plane.LimitBans,
-		TestReceivers: n.local.notifier.Test, EventsFile: filepath.Join(ClusterDir(n.conf), "events.json"),
+		Reported: n.local.notifier.Reported, TestReceivers: n.local.notifier.Test, EventsFile: filepath.Join(ClusterDir(n.conf), "events.json"),
 		Reload: n.reload, ReloadFiles: n.local.files.Reload, Claim: n.failover.Claim,
 		EndRollback: n.upgrade.EndRollback, CheckProviders: n.outside.provider.Check,
 		Seal: sealer{n.cluster}.Seal, Open: sealer{n.cluster}.Open, Rotate: operations{n}.rotate,

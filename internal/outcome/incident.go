@@ -132,7 +132,7 @@ func (in *Incident) AffectedClients() int { return min(in.Clients.Count(), int(i
 // Extent says how many were affected.
 func (in *Incident) Extent() string {
 	if in.Alarm != "" {
-		return "an unknown number of clients were affected"
+		return "the effect on clients is unknown"
 	}
 	if in.Unserved != "" {
 		return "all nodes were down"

@@ -47,7 +47,7 @@ func (in *Incident) Roots() []Root {
 	case "out_of_memory", "out_of_descriptors", "handshake_refused", "internal", NotAccepted, NotAcknowledged:
 		roots = append(roots, Root(cause))
 	default: // Sites with different servers may share a database.
-		roots = append(roots, in.symptomRoot())
+		roots, unreachable = append(roots, in.symptomRoot()), cause.IsTimeout() || cause == "connect_error" || cause == "marked_down"
 	}
 	for _, address := range in.Addresses {
 		roots = append(roots, ServerRoots(address, unreachable)...)

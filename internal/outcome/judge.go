@@ -35,6 +35,7 @@ type Judge struct {
 	inherited  inheritance
 	suspicions map[scope]*suspicion
 	paths      int // The number of suspicions of paths.
+	gauges     map[scope]*gauge
 	open       map[scope]*trouble
 	ended      map[scope]time.Time
 	tidied     time.Time
@@ -43,9 +44,9 @@ type Judge struct {
 // NewJudge returns a Judge that has seen nothing.
 func NewJudge() *Judge {
 	return &Judge{
-		memory:     memory{seed: maphash.MakeSeed(), sites: map[scope]*siteHabit{}},
-		trends:     trends{all: map[scope]*trend{}, active: map[scope]*trend{}},
-		inherited:  inheritance{},
+		memory:    memory{seed: maphash.MakeSeed(), sites: map[scope]*siteHabit{}},
+		trends:    trends{all: map[scope]*trend{}, active: map[scope]*trend{}},
+		inherited: inheritance{}, gauges: map[scope]*gauge{},
 		suspicions: map[scope]*suspicion{}, open: map[scope]*trouble{}, ended: map[scope]time.Time{},
 	}
 }
@@ -110,6 +111,7 @@ func (j *Judge) forgetSites(now time.Time) {
 		return now.Sub(last) > forgetAfter && j.troubleAt(&Place{Frontend: s.frontend, Site: s.site}, false) == nil
 	}
 	maps.DeleteFunc(j.memory.sites, func(s scope, h *siteHabit) bool { return unused(s, h.last) })
+	maps.DeleteFunc(j.gauges, func(s scope, g *gauge) bool { return unused(s, g.lastFine) })
 	maps.DeleteFunc(j.trends.all, func(s scope, t *trend) bool { return unused(s, t.population.turned) })
 }
 
@@ -157,9 +159,13 @@ func (j *Judge) troubled(now time.Time, c *Cell) bool {
 func (j *Judge) examine(now time.Time, c *Cell) {
 	r := c.Cause.rule()
 	if r.class != Failed && !r.ambiguous() {
+		if r.class != Pending {
+			j.measure(now, c, tick{fine: c.Count()})
+		}
 		return
 	}
 	place, t := new(c.Place), j.troubleAt(&c.Place, false)
+	var sum tick
 	for i := range c.Samples {
 		a := &c.Samples[i]
 		if !a.Client.IsValid() { // The kernel also counts forged packets, so probes judge its servers.
@@ -175,6 +181,16 @@ func (j *Judge) examine(now time.Time, c *Cell) {
 		a.proven = w.grade == certain || a.Familiar && c.Cause == RedirectLoop
 		doubtful := plausible && w.grade > unproven
 		displaces := doubtful && j.trends.addFailure(now, w)
+		switch {
+		case r.class == Pending && (w.grade == stalled || doubtful):
+			sum.waiting += a.Weight
+		case w.grade != unfamiliar:
+			sum.failed += a.Weight
+		case doubtful:
+			sum.doubtful += a.Weight
+		case r.class != Failed && r.class != Pending: // The errors that a scanner provokes are in no share.
+			sum.fine += a.Weight
+		}
 		if w.grade != unfamiliar {
 			j.suspect(now, w)
 		}
@@ -187,6 +203,7 @@ func (j *Judge) examine(now time.Time, c *Cell) {
 			a.Familiar, a.proven = true, true // What an incident counts as failed, the record counts so too.
 		}
 	}
+	j.measure(now, c, sum)
 }
 
 // scopesOf returns the scopes of a place: the frontend, the site, its parts, and the server.
@@ -358,6 +375,7 @@ func (j *Judge) decideTrends(now time.Time) {
 			t.Attempts, t.FirstCause = t.Affected+found.outage.served, t.Cause()
 			t.waiting = t.FirstCause == Waiting
 		}
+		t.displacing = true
 		t.waiting = t.waiting && t.pending.Causes[string(GaveUp)] == 0
 		t.prolong(now, s)
 	}
@@ -433,14 +451,16 @@ type Finding struct {
 	Incident
 	// FailingServers are those whose own clients fail now, as "backend/server".
 	FailingServers []string
-	// Percent is the share of the latest attempts that were affected.
-	Percent int
+	// Shares has at least one. Its site is empty if it is that of the whole frontend.
+	Shares []Share
+	// Page is the only one that fails, or "".
+	Page string
 }
 
 // Findings returns copies of the incidents that go on. Clients are served if all of them are Slow.
 func (j *Judge) Findings() (all []Finding) {
 	for _, t := range j.open {
-		f := Finding{Incident: t.Clone(), Percent: t.percent()}
+		f := Finding{Incident: t.Clone(), Shares: j.sharesOf(t), Page: j.onlyPage(t)}
 		if !f.Cause().lacksSite() {
 			f.Removed = nil
 		}

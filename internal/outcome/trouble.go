@@ -1,30 +1,18 @@
 package outcome
 
 import (
-	"math"
 	"time"
 )
 
 // trouble is an incident that goes on.
 type trouble struct {
 	Incident
-	calm      time.Duration
-	silence   time.Duration       // It replaces calm for as long as the site has no success.
-	waiting   bool                // Attempts that still wait count as its failures.
-	convicted map[scope]time.Time // When each scope has last failed.
-	pending   Incident            // What has happened since Last.
-
-	// These count the latest attempts, because an old incident may have become worse or better.
-	lateAttempts, lateAffected float64
-}
-
-// Older attempts fade by this factor with each step, but enough stay to rule out chance.
-const fading, minLateAttempts = 0.7, 20
-
-// percent returns the share of the latest attempts that were affected.
-func (t *trouble) percent() int {
-	affected := t.lateAffected + float64(t.pending.Affected)
-	return int(math.Round(100 * affected / max(t.lateAttempts+float64(t.pending.Attempts), affected, 1)))
+	calm       time.Duration
+	silence    time.Duration       // It replaces calm for as long as the site has no success.
+	waiting    bool                // Attempts that still wait count as its failures.
+	convicted  map[scope]time.Time // When each scope has last failed.
+	pending    Incident            // What has happened since Last.
+	displacing bool                // A trend has found it, so doubtful attempts count as its failures.
 }
 
 // note counts a failure for the time at which the incident is next prolonged.
@@ -40,13 +28,6 @@ func (t *trouble) note(w witness) {
 
 // prolong notes that the scope s fails now.
 func (t *trouble) prolong(now time.Time, s scope) {
-	if t.Last.IsZero() {
-		t.lateAttempts, t.lateAffected = float64(t.Attempts), float64(t.Affected)
-	} else if now.After(t.Last) && t.lateAttempts > minLateAttempts {
-		t.lateAttempts, t.lateAffected = fading*t.lateAttempts, fading*t.lateAffected
-	}
-	t.lateAttempts += float64(t.pending.Attempts)
-	t.lateAffected += float64(t.pending.Affected)
 	t.addCounts(&t.pending)
 	t.pending, t.Last, t.convicted[s] = Incident{}, now, now
 }

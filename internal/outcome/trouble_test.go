@@ -5,16 +5,23 @@ import (
 	"time"
 )
 
-func TestThePercentOfAnIncidentFollowsItsLatestAttempts(t *testing.T) {
-	in, now := trouble{convicted: map[scope]time.Time{}}, start
-	for _, failed := range []int{10, 100, 50} {
-		for range 20 {
+func TestTheShareOfAnIncidentFollowsItsLatestAttempts(t *testing.T) {
+	j, now, place := NewJudge(), start, Place{Frontend: "web", Site: "shop"}
+	for _, step := range []struct{ failing, seconds int }{{1, 20}, {10, totalSeconds}, {5, window}} {
+		for second := range step.seconds {
+			var cells []Cell
+			for n := range 10 {
+				cause := None
+				if n < step.failing {
+					cause = "queue_full"
+				}
+				cells = append(cells, One(place, cause, Attempt{Client: client(n + second), Path: "/", Weight: 1}))
+			}
 			now = now.Add(time.Second)
-			in.pending = Incident{Attempts: 100, Affected: uint64(failed)}
-			in.prolong(now, scope{})
+			j.Step(now, cells)
 		}
-		if got := in.percent(); got != failed {
-			t.Errorf("got %d %%, want %d %%", got, failed)
+		if got := j.Findings()[0].Shares[0].Percent; got != 10*step.failing {
+			t.Errorf("got %d %%, want %d %%", got, 10*step.failing)
 		}
 	}
 }

@@ -126,6 +126,7 @@ var mayImport = map[string][]string{
 	"internal/importer/nginx":      {"internal/importer/draft", "internal/importer/standin"},
 
 	"internal/manual":             {"api"},
+	"internal/testkit/outages":    {"api/document", "internal/admin/problems"},
 	"internal/testkit/golden":     {},
 	"internal/testkit/testbinary": {},
 	"internal/network/segment":    {},
@@ -172,7 +173,7 @@ var testsMayImport = map[string][]string{
 	"internal/admin/dashboard": {"api"},
 	"api/client":               {"api", "api/apitest"},
 	"internal/node/hostfiles":  {"api", "api/apitest"},
-	"api/internal/status":      {"api/internal/events"},
+	"api/internal/status":      {"api/internal/events", "internal/node/dataplane", "internal/node/notify"},
 	"engine":                   {"api/document", "internal/admin/decision", "internal/admin/replay"},
 	"internal/node/notify":     {"engine/h1", "internal/admin/replay", "internal/outcome/monitor", "internal/sample"},
 	"vip/internal/guard":       {"vip/internal/agent", "vip/internal/space"},

@@ -30,7 +30,7 @@ func TestAWebhookGetsOneMessageForAnOutageOfSeveralSites(t *testing.T) {
 
 	var open atomic.Bool
 	var mu sync.Mutex
-	var texts []string
+	var texts, ids []string
 	received := func() string {
 		mu.Lock()
 		defer mu.Unlock()
@@ -44,11 +44,14 @@ func TestAWebhookGetsOneMessageForAnOutageOfSeveralSites(t *testing.T) {
 			http.Error(w, "address_not_allowed", http.StatusForbidden)
 			return
 		}
-		var m struct{ Text string }
+		var m struct {
+			Text  string
+			Event document.Event
+		}
 		_ = json.NewDecoder(r.Body).Decode(&m) // An empty text fails the test.
 		mu.Lock()
 		defer mu.Unlock()
-		texts = append(texts, m.Text)
+		texts, ids = append(texts, m.Text), append(ids, m.Event.ID, m.Event.Name)
 	})}
 	go chat.Serve(l)
 	defer chat.Close()
@@ -77,6 +80,15 @@ func TestAWebhookGetsOneMessageForAnOutageOfSeveralSites(t *testing.T) {
 	got, reason := received(), fmt.Sprintf("server %v:8080 is down: connection refused", ops.Addr)
 	if !strings.HasPrefix(got, "outage: ") || strings.Contains(got, "\n") || !strings.Contains(got, reason) {
 		t.Errorf("got the messages %q, want one about an outage, with %q", got, reason)
+	}
+
+	mu.Lock()
+	named := ids
+	mu.Unlock()
+	for _, id := range named {
+		if out, err := node.Skein(s.ctx, "incident", "show", id); err != nil || !strings.Contains(out, reason) {
+			t.Errorf("incident show %s: %v\n%s", id, err, out)
+		}
 	}
 
 	// The survivor's log has a failover as a warning, and the dead node with its remedy.

@@ -25,7 +25,8 @@ const (
 )
 
 // judgeCertificates warns of what ends soon. One that nobody uses is nobody's trouble.
-func (s *summary) judgeCertificates() {
+func (s *summary) judgeCertificates(conf *config.Config) {
+	var sites map[string][]string // by certificate; a healthy cluster does not need them
 	for _, c := range s.Certificates {
 		if len(c.UsedBy) == 0 {
 			continue
@@ -37,7 +38,10 @@ func (s *summary) judgeCertificates() {
 		for _, ch := range c.Chains {
 			left, life := ch.NotAfter.Sub(s.AsOf.At), ch.NotAfter.Sub(ch.NotBefore)
 			what := fmt.Sprintf("certificate %q (%s)", c.Name, ch.Key)
-			hint := s.renewHint(c.Name)
+			if sites == nil && left < expiryWarns {
+				sites = sitesByCertificate(conf)
+			}
+			hint := s.renewHint(c.Name, sites[c.Name])
 			if ch.EndsWith != "" { // An early end does not make it a short-lived certificate.
 				what, life = fmt.Sprintf("the intermediate %q of %s", ch.EndsWith, what), math.MaxInt64
 			}
@@ -47,7 +51,7 @@ func (s *summary) judgeCertificates() {
 				s.raise(fact.CertificateUnreadable, c.Name+" "+ch.Key, hint, "%s cannot be read: %s", what, ch.Error).
 					briefly("%s cannot be read", what)
 			case left <= 0:
-				s.raise(fact.CertificateExpired, c.Name+" "+ch.Key, hint, "%s expired on %s: clients reject it", what, ch.NotAfter.UTC().Format(time.DateOnly)).
+				s.raise(fact.CertificateExpired, c.Name+" "+ch.Key, hint, "%s expired on %s", what, ch.NotAfter.UTC().Format("2006-01-02 at 15:04 MST")).
 					briefly("%s expired", what)
 			case left < min(CriticalExpiry, life/30):
 				s.because(fact.CertificateEndsSoon, c.Name+" "+ch.Key, "%s %s", what, ends)
@@ -62,6 +66,16 @@ func (s *summary) judgeCertificates() {
 	}
 }
 
+func sitesByCertificate(conf *config.Config) map[string][]string {
+	sites := map[string][]string{}
+	for _, site := range conf.SiteSummaries() {
+		for _, name := range site.Certificates {
+			sites[name] = append(sites[name], site.Name)
+		}
+	}
+	return sites
+}
+
 // days writes a time as people count it.
 func days(d time.Duration) string {
 	n := int(d.Hours() / 24)
@@ -70,6 +84,8 @@ func days(d time.Duration) string {
 		return fmt.Sprintf("%d days", n)
 	case d >= 2*time.Hour:
 		return fmt.Sprintf("%d hours", int(d.Hours()))
+	case d < 2*time.Minute:
+		return "less than 2 minutes"
 	}
 	return fmt.Sprintf("%d minutes", int(d.Minutes()))
 }

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/skeinlb/skein/api/document"
+	"github.com/skeinlb/skein/internal/admin/problems"
 	"github.com/skeinlb/skein/internal/fact"
 )
 
@@ -49,13 +50,17 @@ func (s *summary) firstConfigurationHint() string {
 	return "`skein apply FILE`"
 }
 
-func (s *summary) renewHint(certificate string) string {
-	if file := s.fileOf("certificate " + certificate); file != "" {
-		return "get a new one from its issuer, and replace " + file
-	} else if s.hasMembersList() {
-		return fmt.Sprintf("get a new one from its issuer, name its files in a block certificate %q in node.hcl, then `skein reload`", certificate)
+func (s *summary) renewHint(certificate string, sites []string) string {
+	users := ""
+	if len(sites) > 0 {
+		users = " for " + problems.SiteNames(sites)
 	}
-	return fmt.Sprintf("get a new one from its issuer, then `skein cert import %s FILE...`", certificate)
+	if file := s.fileOf("certificate " + certificate); file != "" {
+		return "renew " + file + users
+	} else if s.hasMembersList() {
+		return fmt.Sprintf("renew it%s, name its files in a block certificate %q in node.hcl, then `skein reload`", users, certificate)
+	}
+	return fmt.Sprintf("renew it%s, then `skein cert import %s FILE...`", users, certificate)
 }
 
 func (s *summary) addHostHint() string {

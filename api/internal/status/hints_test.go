@@ -25,8 +25,8 @@ func pairFromFiles() *summary {
 func TestAClusterFromFilesGetsHintsAboutFiles(t *testing.T) {
 	s := pairFromFiles()
 	for want, got := range map[string]string{
-		"replace /shop.pem on lb2": s.renewHint("shop"),
-		`certificate "blog"`:       s.renewHint("blog"),
+		"renew /shop.pem on lb2 for shop.test": s.renewHint("shop", []string{"shop.test"}),
+		`certificate "blog"`:       s.renewHint("blog", []string{"shop.test"}),
 		"/edge.hcl on lb1":         s.firstConfigurationHint(),
 		"skein reload":             s.applyCommand(),
 		"to members":               s.addHostHint(),

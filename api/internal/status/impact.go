@@ -4,11 +4,10 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
-	"strings"
 
 	"github.com/skeinlb/skein/api/document"
+	"github.com/skeinlb/skein/internal/admin/problems"
 	"github.com/skeinlb/skein/internal/fact"
-	"github.com/skeinlb/skein/state"
 )
 
 // verdicts has the verdict for the worst impact.
@@ -36,14 +35,14 @@ func (s *summary) verdict() document.Verdict {
 // that has raised it decides. An impact that this version does not know is not OK.
 func (s *summary) impactOf(a document.Alarm) fact.Impact {
 	if rule, ok := fact.Named(a.Code); ok {
-		if s.nearlyAllFail(a) {
-			return fact.Outage
+		if rule == fact.ClientsFail || rule == fact.ClientsUnanswered {
+			return problems.FailureImpact(&s.Status, a)
 		}
 		vip := ""
 		if rule.About == fact.VIP {
 			vip = a.Subject
 		}
-		return rule.ImpactOn(rule.WhileServing && s.serves(a.Node, vip))
+		return rule.ImpactOn(rule.WhileServing && problems.Serves(&s.Status, a.Node, vip))
 	}
 	if sent, ok := fact.ImpactNamed(a.Impact); ok {
 		return sent
@@ -52,37 +51,6 @@ func (s *summary) impactOf(a document.Alarm) fact.Impact {
 		return fact.Advice
 	}
 	return fact.NoReserve
-}
-
-// outagePercent is the share of failed requests from which a service is not delivered.
-const outagePercent = 90
-
-// nearlyAllFail reports whether an alarm is about an incident that leaves nearly no request to
-// succeed, on every node that takes the clients of its frontend.
-func (s *summary) nearlyAllFail(a document.Alarm) bool {
-	failsOn := func(r *document.NodeReport) bool {
-		return r != nil && slices.ContainsFunc(r.Failing, func(f document.FailingSite) bool {
-			return f.Percent >= outagePercent && f.Raises(a.Code, a.Subject)
-		})
-	}
-	if !failsOn(s.ReportOf(a.Node)) {
-		return false
-	}
-	frontend, _, _ := strings.Cut(a.Subject, " ")
-	vips := slices.DeleteFunc(slices.Clone(s.VIPs), func(v document.VIPStatus) bool { return !slices.Contains(v.Frontends, frontend) })
-	return !slices.ContainsFunc(s.Nodes, func(n document.NodeStatus) bool {
-		active := len(vips) == 0 || slices.ContainsFunc(vips, func(v document.VIPStatus) bool { return s.serves(n.Name, v.Name) })
-		return active && n.Alive && n.Role != string(state.Witness) && !failsOn(n.Report)
-	})
-}
-
-// serves reports whether a node takes clients of a VIP now, or of any if vip is empty. Without
-// VIPs, every node does.
-func (s *summary) serves(node, vip string) bool {
-	sharing := func(sh document.Share) bool { return sh.Node == node && sh.State == document.ShareServing }
-	return len(s.VIPs) == 0 || slices.ContainsFunc(s.VIPs, func(v document.VIPStatus) bool {
-		return (vip == "" || v.Name == vip) && (v.Holder == node || slices.ContainsFunc(v.Shares, sharing))
-	})
 }
 
 // raise records a fact about the cluster. Its alarm, its finding and its reason are views of it.

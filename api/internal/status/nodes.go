@@ -225,7 +225,6 @@ func (s *summary) judgeNodes(f Input) {
 			what := n.Name
 			if s.holdsSilently(n.Name) {
 				what += " holds a VIP, but does not respond"
-				hint += "; if clients fail, try `skein vip move`"
 			}
 			s.raise(fact.NodeAPIUnreachable, n.Name, hint, "%s: %s", what, n.Summary).
 				briefly("%s: %s", n.Name, n.Summary)

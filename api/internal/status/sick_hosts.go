@@ -99,8 +99,13 @@ func (s *summary) servesBesideSickHost() bool {
 	return s.sickAmong(s.absentVoter(), s.AsOf.Node) != "" && !slices.ContainsFunc(s.VIPs, vacant)
 }
 
-// pointAtSickHosts gives the alarms about a path with a sick end the next step for that host.
+// pointAtSickHosts marks sick hosts, and gives the alarms about their paths the same next step.
 func (s *summary) pointAtSickHosts() {
+	for i, n := range s.Nodes {
+		if n.Summary == "" && s.sickHost(n.Name) != nil {
+			s.Nodes[i].Summary = "reaches no server"
+		}
+	}
 	for i, a := range s.Alarms {
 		if sick := problems.SickEnd(&s.Status, a); sick != "" {
 			s.Alarms[i].Hint = sickHostHint(sick)

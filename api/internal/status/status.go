@@ -98,7 +98,7 @@ func (s *summary) judge(f Input) {
 	s.judgePartitions()
 	s.judgeNodes(f)
 	s.judgeServers()
-	s.judgeCertificates()
+	s.judgeCertificates(f.View.Config)
 	s.judgeClientCertificates(f.View)
 	s.judgeLocalRoot(f.View)
 	s.judgeCredentials(f.View)

@@ -14,6 +14,8 @@ type problem struct {
 	Tone    tone   `json:"tone"`
 	Subject string `json:"subject"`
 	What    string `json:"what"`
+	Title   string `json:"title"`           // one short line
+	Cause   string `json:"cause,omitempty"` // the rest of What
 	Hint    string `json:"hint,omitempty"`
 	Link    string `json:"link,omitempty"` // to the view of what it is about
 
@@ -61,6 +63,7 @@ func (c *cluster) banner(rows []problem) banner {
 func (c *cluster) problems() (rows []problem) {
 	for _, p := range c.Problems {
 		row := problem{Tone: warn, Subject: p.Subject, What: p.Text(), Hint: p.Hint, Link: linkTo(p.Code, p.Object, p.Node), node: p.Node}
+		row.Title, row.Cause = strings.TrimSuffix(p.Subject+": "+p.Effect, ": "), p.Cause
 		if problems.Impact(&p) > fact.NoReserve {
 			row.Tone = bad
 		}

@@ -2,6 +2,8 @@ package problems
 
 import (
 	"cmp"
+	"fmt"
+	"net"
 	"slices"
 	"strings"
 	"time"
@@ -19,6 +21,7 @@ type cause struct {
 	text, hint string
 	summary    string // It is empty if clients are known to fail.
 	servers    []string
+	machine    string // It is the address of a machine that has taken the server with it.
 	since      time.Time
 }
 
@@ -117,13 +120,16 @@ func (l *lister) emptyBackend(s *service, b *document.BackendStatus, f document.
 	c.total = !slices.ContainsFunc(s.backends, func(name string) bool { return !l.isEmpty(name) })
 	var texts []string
 	for _, one := range servers {
-		texts, c.servers = append(texts, one.text), append(c.servers, one.servers...)
+		texts, c.servers = appendNew(texts, one.text), append(c.servers, one.servers...)
 		if one.since.After(c.since) {
 			c.since = one.since
 		}
 	}
 	if len(servers) > 0 && len(servers) == len(b.Servers) {
 		c.hint = checkHint(c.servers...)
+	}
+	if len(texts) == 1 && servers[0].machine != "" {
+		c.machine, c.hint = servers[0].machine, servers[0].hint
 	}
 	for _, srv := range b.Servers {
 		if srv.State == document.ServerDrain || srv.State == document.ServerDisabled {
@@ -134,7 +140,7 @@ func (l *lister) emptyBackend(s *service, b *document.BackendStatus, f document.
 	switch {
 	case !c.total:
 		c.text = "one backend has no usable server: " + c.text
-	case len(b.Servers) == 1 && len(texts) == 1:
+	case len(b.Servers) == 1 && len(texts) == 1 && c.machine == "":
 		c.text = "the only " + c.text
 	default:
 		c.text = "no usable server: " + c.text
@@ -178,19 +184,68 @@ func (l *lister) serverCause(b *document.BackendStatus, srv *document.ServerStat
 	name := b.Name + "/" + srv.Name
 	address := cmp.Or(srv.Address, name)
 	summary := "server " + address + " " + what
+	machine := machineOf(srv)
+	if dead := l.deadMachines[machine]; len(dead.addresses) > 1 {
+		summary, why = fmt.Sprintf("%s responds on none of its %d ports", machine, len(dead.addresses)), dead.why
+		hint = "check the machine " + machine + " and its services"
+	} else {
+		machine = ""
+	}
 	return cause{
-		source: source{code: kind.Code, subject: name}, impact: impact, servers: []string{address}, since: since,
+		source: source{code: kind.Code, subject: name}, machine: machine, impact: impact, servers: []string{address}, since: since,
 		summary: summary, text: strings.TrimSuffix(summary+": "+why, ": "), hint: cmp.Or(hint, checkHint(address)),
 	}
+}
+
+// machineOf returns "" for a Unix socket.
+func machineOf(srv *document.ServerStatus) string {
+	host, port, _ := net.SplitHostPort(srv.Address)
+	if strings.ContainsAny(port, "/@") {
+		return ""
+	}
+	return host
+}
+
+// deadMachine is one to which no node gets any connection.
+type deadMachine struct {
+	addresses map[string]bool
+	why       string
+}
+
+func deadMachines(s *document.Status) map[string]deadMachine {
+	dead, alive := map[string]deadMachine{}, map[string]bool{"": true}
+	for _, b := range s.Backends {
+		for _, srv := range b.Servers {
+			name := machineOf(&srv)
+			i := slices.IndexFunc(srv.Seen, func(v document.Seen) bool { return v.Cause == document.CauseNoConnection })
+			if i < 0 || alive[name] || slices.ContainsFunc(srv.Seen, func(v document.Seen) bool { return v.Up }) {
+				alive[name] = true
+				delete(dead, name)
+				continue
+			}
+			if dead[name].addresses == nil {
+				dead[name] = deadMachine{map[string]bool{}, outcome.CleanDetail([]byte(srv.Seen[i].Why))}
+			}
+			dead[name].addresses[srv.Address] = true
+		}
+	}
+	return dead
 }
 
 // foreign prepares a text of a server or a client. Readers take backquotes for a command to type.
 func foreign(text string) string { return strings.ReplaceAll(text, "`", "'") }
 
-// failureCause describes an incident. It has no text if empty backends explain it.
+// failureCause describes an incident. It has no text if a certificate or empty backends explain it.
 func (l *lister) failureCause(s *service, f *failure) cause {
 	c := cause{source: sourceOf(f.finding), impact: impactNamed(f.finding.Impact), since: f.Began}
+	if f.OfFrontend && !nearlyAllFail(l.Status, f.active, &f.FailingSite) { // Its alarm has the worst site's impact.
+		c.impact = fact.ClientsSuffer
+	}
 	c.total = c.impact == fact.Outage
+	expired := func(name string) bool { return l.has(fact.CertificateExpired, name) }
+	if slices.Contains(f.Roots, string(outcome.TLSRoot)) && slices.ContainsFunc(s.certificates, expired) {
+		return c
+	}
 	backends := slices.DeleteFunc(slices.Clone(s.backends), func(name string) bool {
 		return f.Backends != nil && !slices.Contains(f.Backends, name)
 	})
@@ -220,8 +275,6 @@ func (l *lister) failureCause(s *service, f *failure) cause {
 	}
 	if c.code == fact.ClientsUnanswered.Code {
 		c.hint = l.alarms[c.source].Hint
-	} else if outcome.Cause(f.Cause).IsTimeout() && len(l.Nodes) > 1 {
-		c.hint = strings.TrimPrefix(c.hint+"; if the network or MTU of "+c.node+" may be the cause, try `skein vip move`", "; ")
 	}
 	return c
 }

@@ -88,7 +88,6 @@ func (l *lister) complete(e *entry) {
 		if after := e.Since.Sub(rev.At); rev.Number > 1 && !rev.Undo && after >= -clockSlack && after <= afterRevision {
 			e.Revision = rev.Number
 			e.Effect += fmt.Sprintf(", just after revision %d by %s", rev.Number, cmp.Or(rev.Author, "an operator"))
-			hints = append(hints, fmt.Sprintf("`skein rollback %d` undoes that change", rev.Number-1))
 		}
 	}
 	if len(e.Incidents) > 0 {
@@ -105,12 +104,8 @@ func (l *lister) effect(e *entry) string {
 	switch s := e.first; {
 	case e.Total:
 		return "all " + attempts + " fail"
-	case len(e.Sites) == 1 && len(s.failures) == 1 && s.failures[0].Percent > 0:
-		f := s.failures[0]
-		if f.Path != "" && f.Path != "/" {
-			attempts += ", mostly " + foreign(f.Path) + ","
-		}
-		return fmt.Sprintf("%d %% of %s fail", f.Percent, attempts)
+	case len(e.Sites) == 1 && len(s.failures) == 1 && e.Code == s.failures[0].finding.Code:
+		return s.failures[0].effect(attempts)
 	case e.Incidents != nil, e.Code == fact.BackendDown.Code:
 		return "some " + attempts + " fail"
 	case isFailingSite(&e.Problem):
@@ -121,4 +116,17 @@ func (l *lister) effect(e *entry) string {
 		}
 	}
 	return "still served"
+}
+
+// effect names a share only if it is that of the whole site.
+func (f failure) effect(attempts string) string {
+	switch {
+	case f.isPast():
+		return attempts + " have failed on the previous node"
+	case f.Page != "" && f.Percent < outagePercent:
+		return "only requests for " + foreign(f.Page) + " fail"
+	case f.Percent > 0 && len(f.active) == 1:
+		return fmt.Sprintf("%d %% of %s fail", f.Percent, attempts)
+	}
+	return "some " + attempts + " fail"
 }

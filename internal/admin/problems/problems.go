@@ -26,6 +26,7 @@ func List(s *document.Status, c *config.Config) []document.Problem {
 	l := newLister(s)
 	var ofSites []document.Problem
 	if l.troubled() {
+		l.deadMachines = deadMachines(s)
 		ofSites = l.siteProblems(l.services(c))
 	}
 	all := append(l.joinSickHosts(l.hostProblems()), ofSites...)
@@ -50,6 +51,33 @@ func Of(s *document.Status) []document.Problem {
 		return List(s, nil)
 	}
 	return s.Problems
+}
+
+// Parts returns what the list is made of, before sites and hosts share entries: the servers that
+// are down, and then the other findings. Messages follow each part for as long as it lasts.
+func Parts(s *document.Status) (all []document.Problem) {
+	if len(s.Findings) == 0 {
+		return nil
+	}
+	l := newLister(s)
+	l.deadMachines = deadMachines(s)
+	for _, b := range s.Backends {
+		for _, srv := range b.Servers {
+			if c := l.serverCause(&b, &srv); c.code == fact.ServerDown.Code {
+				c.summary = c.text
+				all = append(all, problemOf([]cause{c}))
+			}
+		}
+	}
+	for _, f := range s.Findings {
+		if i := slices.IndexFunc(s.Alarms, func(a document.Alarm) bool { return l.isViewOf(f, a) }); i >= 0 {
+			f.Hint = s.Alarms[i].Hint
+		}
+		if f.Code != fact.ServerDown.Code {
+			all = append(all, document.Problem{Summary: f.What, Impact: f.Impact, Hint: f.Hint, Code: f.Code, Object: f.Subject, Node: f.Node})
+		}
+	}
+	return all
 }
 
 // Impact returns the impact of a problem.
@@ -85,6 +113,9 @@ func failing(sites []string) string {
 	}
 	return few(sites, ", ", maxSites) + " are failing"
 }
+
+// SiteNames names the first sites, and counts the others.
+func SiteNames(sites []string) string { return few(sites, ", ", maxSites) }
 
 func few(all []string, separator string, most int) string {
 	if len(all) <= most {
@@ -126,6 +157,8 @@ type lister struct {
 	alarms   map[source]document.Alarm
 	findings map[object][]document.Finding
 	listed   map[source]bool // An entry stands for these.
+
+	deadMachines map[string]deadMachine
 }
 
 func newLister(s *document.Status) *lister {
@@ -167,7 +200,7 @@ func (l *lister) hostProblems() []document.Problem {
 			continue
 		}
 		p := hostProblem(document.Alarm{Code: f.Code, Subject: f.Subject, Node: f.Node, What: f.What, Hint: f.Hint})
-		i := slices.IndexFunc(rest, func(a document.Alarm) bool { return f.Explains(a) || l.sumsUp(f, a) })
+		i := slices.IndexFunc(rest, func(a document.Alarm) bool { return l.isViewOf(f, a) })
 		if i >= 0 {
 			p = hostProblem(rest[i])
 			rest = slices.Delete(rest, i, i+1)
@@ -181,8 +214,8 @@ func (l *lister) hostProblems() []document.Problem {
 	return all
 }
 
-// sumsUp reports whether a finding repeats an alarm of another code, which has the next step too.
-func (l *lister) sumsUp(f document.Finding, a document.Alarm) bool {
+// isViewOf reports whether a finding is about the same fact as an alarm, which has the next step.
+func (l *lister) isViewOf(f document.Finding, a document.Alarm) bool {
 	switch f.Code {
 	case fact.CertificateAwaited.Code:
 		return a.Subject == f.Subject && a.Code == fact.CertificateNotIssued.Code
@@ -190,9 +223,9 @@ func (l *lister) sumsUp(f document.Finding, a document.Alarm) bool {
 		return a.Subject == f.Subject && (a.Code == fact.CertificateExpiring.Code || a.Code == fact.CertificateNotRenewed.Code)
 	case fact.NodeDegraded.Code:
 		explains := func(other document.Finding) bool { return other.Explains(a) }
-		return hostProblem(a).Subject == f.Subject && impactNamed(a.Impact) > fact.Advice && !slices.ContainsFunc(l.Findings, explains)
+		return f.Explains(a) || hostProblem(a).Subject == f.Subject && impactNamed(a.Impact) > fact.Advice && !slices.ContainsFunc(l.Findings, explains)
 	}
-	return false
+	return f.Explains(a)
 }
 
 func hostProblem(a document.Alarm) document.Problem {

@@ -36,7 +36,7 @@ func newScene(c *config.Config) *scene {
 	s := &scene{}
 	s.AsOf.At = began.Add(time.Minute)
 	s.Nodes = []document.NodeStatus{{Name: "lb1", Report: &document.NodeReport{}}, {Name: "lb2"}}
-	s.VIPs = []document.VIPStatus{{Name: "public", Frontends: []string{"sites", "db"}}}
+	s.VIPs = []document.VIPStatus{{Name: "public", Holder: "lb1", Frontends: []string{"sites", "db"}}}
 	for _, b := range c.Backends {
 		status := document.BackendStatus{Name: b.Name, Usable: len(b.Servers)}
 		for _, srv := range b.Servers {
@@ -80,7 +80,7 @@ func TestLists(t *testing.T) {
 	if c == nil {
 		t.Fatal(found)
 	}
-	feed := document.FailingSite{Cause: "status_5xx", Percent: 40, Path: "/`feed`", Backends: []string{"blog.test"}, Servers: []string{"192.0.2.1:80"}}
+	feed := document.FailingSite{Cause: "status_5xx", Percent: 40, Page: "/`feed`", Backends: []string{"blog.test"}, Servers: []string{"192.0.2.1:80"}}
 	afterReload := func(d time.Duration) func(*scene) {
 		return func(s *scene) {
 			s.Revision = document.Revision{Number: 7, Author: "files@lb1", At: began.Add(-d)}
@@ -140,6 +140,11 @@ func TestLists(t *testing.T) {
 			servers[1].State, servers[1].Seen = document.ServerDisabled, []document.Seen{{Node: "lb1"}}
 			s.Backends[i].Usable = 0
 		}},
+		{"The VIP has moved during an outage", func(s *scene) {
+			s.fail(fact.ClientsSuffer, "blog.test", feed)
+			s.VIPs[0].Holder = "lb2"
+		}},
+		{"The port is taken", func(s *scene) { s.raise(fact.ListenerBlocked, fact.ClientsSuffer, "lb1", "sites 192.0.2.10:80") }},
 		{"Just after a reload", afterReload(5 * time.Second)},
 		{"Long after a reload", afterReload(time.Minute)},
 		{"Before a reload", afterReload(-5 * time.Second)},
@@ -151,6 +156,11 @@ func TestLists(t *testing.T) {
 		for _, p := range all {
 			fmt.Fprintf(&out, "  %s | %s | %s | %s\n", p.Impact, p.Subject, p.Text(), p.Hint)
 		}
+		s.Problems = all
+		for _, site := range Sites(&s.Status, Configured(c)) {
+			fmt.Fprintf(&out, "  %s: %s %d/%d", site.Name, site.State, site.Usable, site.Servers)
+		}
+		fmt.Fprintln(&out)
 	}
 	golden.File(t, "testdata/lists.txt", out.String())
 }

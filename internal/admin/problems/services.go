@@ -24,7 +24,11 @@ type service struct {
 type failure struct {
 	document.FailingSite
 	finding document.Finding
+	active  []string // the nodes that take its clients now
 }
+
+// isPast reports whether the clients have gone to another node since.
+func (f failure) isPast() bool { return !slices.Contains(f.active, f.finding.Node) }
 
 // catalog has the services in the order of the configuration.
 type catalog struct {
@@ -86,10 +90,18 @@ func (l *lister) services(conf *config.Config) []*service {
 	}
 	for _, n := range l.Nodes {
 		for _, site := range cmp.Or(n.Report, &document.NodeReport{}).Failing {
-			f := failure{site, l.findingOf(n.Name, &site)}
+			f := failure{site, l.findingOf(n.Name, &site), activeNodes(l.Status, site.Frontend)}
+			if impactNamed(f.finding.Impact) == fact.NoReserve { // The entry of its sick host stands for it.
+				continue
+			}
 			for _, s := range l.hitBy(&c, &f) {
 				s.failures = append(s.failures, f)
 			}
+		}
+	}
+	for _, s := range c.all { // A move ends no outage, but the new node knows it better.
+		if present := slices.DeleteFunc(slices.Clone(s.failures), failure.isPast); len(present) > 0 {
+			s.failures = present
 		}
 	}
 	return c.all
@@ -126,8 +138,8 @@ func (c *catalog) removedSites(names []string) []*service {
 	return missing
 }
 
-// hitBy returns the services of an incident. That of a frontend also has the sites for which the
-// node had no room, or too few requests. Their backends identify them.
+// hitBy returns the services of an incident. In that of a frontend, backends identify the sites
+// without a host, and all sites on a node of 0.9.0.
 func (l *lister) hitBy(c *catalog, f *failure) (hit []*service) {
 	if len(f.Removed) > 0 {
 		return c.removedSites(f.Removed)
@@ -156,8 +168,8 @@ func (l *lister) hitBy(c *catalog, f *failure) (hit []*service) {
 }
 
 // isEmpty reports whether a backend has no usable server.
-func (l *lister) isEmpty(backend string) bool {
-	return slices.ContainsFunc(l.findings[object{fact.Backend, backend}], func(f document.Finding) bool {
-		return f.Code == fact.BackendDown.Code
-	})
+func (l *lister) isEmpty(backend string) bool { return l.has(fact.BackendDown, backend) }
+
+func (l *lister) has(k *fact.Kind, name string) bool {
+	return slices.ContainsFunc(l.findings[object{k.About, name}], func(f document.Finding) bool { return f.Code == k.Code })
 }

@@ -3,7 +3,6 @@ package problems
 import (
 	"cmp"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/skeinlb/skein/api/document"
@@ -17,10 +16,10 @@ type State string
 // The states, from the best to the worst.
 const (
 	OK         State = "ok"
-	Degraded   State = "degraded"    // A server or the certificate is not usable.
+	Degraded   State = "degraded"    // It is served, but lacks a server or has a lesser problem.
 	Failing    State = "failing"     // Its clients fail.
 	PartlyDown State = "partly down" // One of its backends has no usable server.
-	Down       State = "down"        // None of its backends has one, or the cluster serves nothing.
+	Down       State = "down"        // None of its backends has one, or its VIP has no active node.
 )
 
 // Site is the health of one site. Its JSON is the output of `skein site list`.
@@ -52,72 +51,63 @@ func Configured(c *config.Config) []document.Site {
 	return all
 }
 
-// index has the parts of a status by name.
-type index struct {
-	servers      map[string][]document.ServerStatus
-	certificates map[string]*Certificate
-	empty        map[string]bool // backends
-	failing      map[string]bool // hosts
-	unserved     bool            // No node has a VIP.
-}
-
-// Sites returns the health of the sites, in their order.
+// Sites returns the health of the sites, in their order. Their states follow from the list.
 func Sites(s *document.Status, sites []document.Site) []Site {
-	x := index{
-		servers: map[string][]document.ServerStatus{}, certificates: map[string]*Certificate{},
-		empty: map[string]bool{}, failing: map[string]bool{},
-	}
-	x.unserved = len(s.VIPs) > 0 && s.Verdict == document.Down &&
-		!slices.ContainsFunc(s.VIPs, func(v document.VIPStatus) bool { return v.Holder != "" })
-	for _, b := range s.Backends {
-		x.servers[b.Name] = b.Servers
-	}
+	l, certificates, entries := newLister(s), map[string]*Certificate{}, map[string]document.Problem{}
 	for _, c := range s.Certificates {
-		x.certificates[c.Name] = &Certificate{c.Name, c.NotAfter, c.DaysLeft}
+		certificates[c.Name] = &Certificate{c.Name, c.NotAfter, c.DaysLeft}
 	}
-	for _, f := range s.Findings {
-		if f.Code == fact.BackendDown.Code {
-			x.empty[f.Subject] = true
-		} else if _, host, ok := strings.Cut(f.Subject, " "); ok && f.Code == fact.ClientsFail.Code {
-			x.failing[host] = true
+	for _, p := range Of(s) {
+		for _, name := range p.Sites {
+			entries[name] = p
 		}
 	}
 	all := make([]Site, len(sites))
 	for i, site := range sites {
-		all[i] = x.health(site)
+		h := &all[i]
+		h.Name, h.Host = site.Name, site.Host
+		h.Usable, h.Servers = l.countServers(site)
+		for _, name := range site.Certificates {
+			if c := certificates[name]; c != nil && (h.Certificate == nil || c.NotAfter.Before(h.Certificate.NotAfter)) {
+				h.Certificate = c
+			}
+		}
+		p, listed := entries[site.Name]
+		if !listed && s.Problems == nil { // The list for an agent before 0.9.0 has hosts and backends.
+			p = entries[site.Host]
+			if k := slices.IndexFunc(site.Backends, l.isEmpty); k >= 0 {
+				p = entries["backend "+site.Backends[k]]
+			}
+		}
+		h.State = stateOf(&p, h.Usable < h.Servers)
 	}
 	return all
 }
 
-func (x *index) health(site document.Site) Site {
-	h := Site{Name: site.Name, Host: site.Host, State: OK}
-	h.Usable, h.Servers = x.countServers(site)
-	for _, name := range site.Certificates {
-		if c := x.certificates[name]; c != nil && (h.Certificate == nil || c.NotAfter.Before(h.Certificate.NotAfter)) {
-			h.Certificate = c
-		}
+// stateOf returns the state of a site with the problem p, which may be zero.
+func stateOf(p *document.Problem, lacksServer bool) State {
+	kind, _ := fact.Named(p.Code)
+	switch {
+	case p.Total && (kind == fact.BackendDown || kind.About == fact.VIP):
+		return Down
+	case kind == fact.BackendDown:
+		return PartlyDown
+	case isFailingSite(p) && (p.Incidents != nil || kind.Severity == fact.Critical):
+		return Failing
+	case Impact(p) > fact.Advice, lacksServer:
+		return Degraded
 	}
-	empty := len(slices.DeleteFunc(slices.Clone(site.Backends), func(b string) bool { return !x.empty[b] }))
-	switch c := h.Certificate; {
-	case x.unserved, empty > 0 && empty == len(site.Backends):
-		h.State = Down
-	case empty > 0:
-		h.State = PartlyDown
-	case x.failing[site.Host]:
-		h.State = Failing
-	case h.Usable < h.Servers, c != nil && (c.NotAfter.IsZero() || c.DaysLeft < 0):
-		h.State = Degraded
-	}
-	return h
+	return OK
 }
 
 // countServers counts each address once. It is usable if it is so in all backends of the site.
-func (x *index) countServers(site document.Site) (usable, all int) {
+func (l *lister) countServers(site document.Site) (usable, all int) {
 	seen, unusable := map[string]bool{}, map[string]bool{}
 	for _, name := range site.Backends {
-		for _, s := range x.servers[name] {
+		for _, s := range cmp.Or(l.backends[name], &document.BackendStatus{}).Servers {
 			seen[s.Address] = true
-			if s.State != document.ServerUp && s.State != document.ServerUnchecked {
+			onlyForSick := s.State == document.ServerPartly && l.serverCause(l.backends[name], &s).text == ""
+			if s.State != document.ServerUp && s.State != document.ServerUnchecked && !onlyForSick {
 				unusable[s.Address] = true
 			}
 		}

@@ -7,7 +7,7 @@ import (
 	"github.com/skeinlb/skein/api/document"
 )
 
-func TestEachFaultGivesItsState(t *testing.T) {
+func TestSitesHaveAStateWithAnAgentThatSendsNoList(t *testing.T) {
 	site := document.Site{Name: "shop", Host: "shop.test", Backends: []string{"app", "api"}, Certificates: []string{"late", "early"}}
 	finding := func(code string, subjects ...string) func(*document.Status) {
 		return func(s *document.Status) {
@@ -20,15 +20,9 @@ func TestEachFaultGivesItsState(t *testing.T) {
 		want  State
 		fault func(*document.Status)
 	}{
-		{OK, finding("clients_fail", "sites blog.test")},
-		{OK, func(s *document.Status) { s.Verdict = document.Down }},
-		{Failing, finding("clients_fail", "sites shop.test")},
-		{PartlyDown, finding("backend_down", "api")},
+		{OK, finding("backend_down", "other")},
 		{Down, finding("backend_down", "api", "app")},
-		{Down, func(s *document.Status) { s.Verdict, s.VIPs = document.Down, []document.VIPStatus{{}} }},
-		{OK, func(s *document.Status) { s.Verdict, s.VIPs = document.Down, []document.VIPStatus{{}, {Holder: "lb1"}} }},
 		{Degraded, func(s *document.Status) { s.Backends[1].Servers[0].State = document.ServerDown }},
-		{Degraded, func(s *document.Status) { s.Certificates[1].DaysLeft = -1 }},
 	} {
 		s := &document.Status{Certificates: []document.CertificateStatus{
 			{Name: "late", NotAfter: time.Unix(2, 0)}, {Name: "early", NotAfter: time.Unix(1, 0)},

@@ -13,7 +13,7 @@ import (
 )
 
 // FailureAlarms returns the alarms for the findings of a node's judge.
-func FailureAlarms(findings []outcome.Finding, clustered bool) (as fact.Set) {
+func FailureAlarms(findings []outcome.Finding) (as fact.Set) {
 	for _, f := range findings {
 		subject := f.Frontend
 		if f.Site != f.Frontend {
@@ -23,12 +23,9 @@ func FailureAlarms(findings []outcome.Finding, clustered bool) (as fact.Set) {
 		switch {
 		case f.Slow:
 		case f.FirstCause == outcome.NotAccepted:
-			as.Add(fact.ClientsUnanswered, subject, "check this host's firewall, NAT rules and routes to the clients; for a VIP, try another node with `skein vip move`", "%s", what)
+			as.Add(fact.ClientsUnanswered, subject, "check this host's firewall, NAT rules and routes to the clients", "%s", what)
 		default:
 			hint := "`skein incident show " + f.ID() + "` shows details and preceding events"
-			if f.Cause().IsTimeout() && clustered {
-				hint += ". If this host's network or MTU may be the cause, try another node with `skein vip move`"
-			}
 			as.Add(fact.ClientsFail, subject, hint, "%s", what)
 		}
 	}
@@ -44,7 +41,7 @@ func FailingSites(findings []outcome.Finding, c *config.Config) (all []document.
 		f.Addresses = addressesOf(&f.Incident, c)
 		site := document.FailingSite{
 			Incident: f.ID(), Where: f.Where(), Explanation: f.Extent() + "; " + f.Explanation(),
-			Frontend: f.Frontend, Began: f.Began, Percent: f.Percent, Cause: string(f.Cause()), Symptom: f.Symptom(),
+			Frontend: f.Frontend, Page: f.Page, Cause: string(f.Cause()), Symptom: f.Symptom(),
 			Path: f.Path(), Backends: mainBackends(&f.Incident), Servers: f.Addresses, Removed: f.Removed,
 		}
 		for _, root := range f.Roots() {
@@ -53,7 +50,18 @@ func FailingSites(findings []outcome.Finding, c *config.Config) (all []document.
 		if signature, err := json.Marshal(f.Signature()); err == nil {
 			site.Signature = string(signature)
 		}
-		all = append(all, site)
+		for _, share := range f.Shares {
+			part := site
+			part.Percent, part.Began = share.Percent, share.Since
+			if share.Site != f.Site && share.Site != "" {
+				part.Where, part.OfFrontend, part.Page, part.Removed, part.Backends = share.Site, true, "", nil, nil
+			}
+			if share.Cause != f.Cause() { // The details are those of the earlier cause.
+				part.Cause, part.Symptom, part.Servers = string(share.Cause), share.Cause.Text(), nil
+			}
+			all = append(all, part)
+			site.Signature = "" // It is large, and the same for all.
+		}
 	}
 	return all
 }

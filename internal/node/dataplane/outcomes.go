@@ -73,7 +73,7 @@ func (p *Plane) countedChange() outcome.Change {
 }
 
 func (p *Plane) outcomeAlarms() fact.Set {
-	as := FailureAlarms(p.outcomes.Findings().Get(), len(p.members.Get()) > 1)
+	as := FailureAlarms(p.outcomes.Findings().Get())
 	if err := p.outcomes.RecordError(); err != nil {
 		as.Add(fact.RecordFailed, "", "free space in data_dir, or repair its disk. Traffic and health status are not affected", "cannot write the traffic history: %v", err)
 	}

@@ -149,6 +149,8 @@ func (p *Plane) addTraffic(r *Status, c *config.Config) {
 			markFailing(&sr, findings)
 			if v.OtherRole {
 				sr.Cause = document.CauseOtherRole
+			} else if !v.Up && (v.Refused || v.Unreachable) {
+				sr.Cause = document.CauseNoConnection
 			}
 			if s.Ramp < 100 {
 				sr.RampPercent = s.Ramp

@@ -83,7 +83,7 @@ func heavyLossAlarms(c *config.Config, guard vip.State, links map[linkID]float64
 				return vipstate.Answers(guard, v.Name) && slices.ContainsFunc(v.Addresses, onLink)
 			}
 			if percent >= heavyLossPercent && slices.ContainsFunc(c.VIPs, carriesClients) {
-				as.Add(fact.HeavyPacketLoss, "", "check the cables, network cards and switch ports of both hosts; if clients fail, try the other node with `skein vip move`",
+				as.Add(fact.HeavyPacketLoss, "", "check the cables, network cards and switch ports of both hosts",
 					"packet loss: %.0f %% of the heartbeats from %s are lost on the clients' network", percent, name)
 				return as
 			}

@@ -19,6 +19,7 @@ import (
 	"github.com/skeinlb/skein/internal/fact"
 	"github.com/skeinlb/skein/internal/node/notify/incident"
 	"github.com/skeinlb/skein/internal/node/notify/notice"
+	"github.com/skeinlb/skein/internal/outcome"
 	"github.com/skeinlb/skein/internal/watch"
 	"github.com/skeinlb/skein/state"
 )
@@ -88,6 +89,11 @@ func (n *Notifier) Status() (alarms fact.Set) {
 		}
 	}
 	return alarms
+}
+
+// Reported returns the incident that a message has named; see incident.Outbox.
+func (n *Notifier) Reported(id string) (outcome.Incident, bool) {
+	return n.outbox.Get().Merge(incident.FromEvents(n.opts.Views.Get().Events)).Reported(id, time.Now())
 }
 
 // merge adds news to the outbox. It wakes nobody if there is nothing new, which ends the exchanges

@@ -4,13 +4,14 @@ import { heading, pager } from "./table.js";
 
 function problem() {
   const mark = sign("warn");
-  const [rank, what, hint] = [el("span", { class: "unseen" }), el("a"), el("p", { class: "soft" })];
+  const [rank, what, cause, hint] = [el("span", { class: "unseen" }), el("a"), el("p"), el("p", { class: "soft" })];
   return {
-    el: el("li", {}, mark.el, el("div", {}, rank, what, hint)),
+    el: el("li", {}, mark.el, el("div", {}, rank, what, cause, hint)),
     update(p) {
       mark.update(p.tone);
       text(rank, p.tone === "bad" ? "critical: " : "warning: ");
-      withCommands(what, `${p.subject}: ${p.what}`);
+      text(what, p.title);
+      withCommands(cause, p.cause ?? "");
       set(what, "href", p.link);
       withCommands(hint, p.hint ?? "");
       hint.hidden = !p.hint;

@@ -1,12 +1,15 @@
 package incident
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/skeinlb/skein/api/document"
+	"github.com/skeinlb/skein/internal/outcome"
 )
 
 // Delivery is one message on its way to one receiver.
@@ -91,4 +94,26 @@ func (d Delivery) Receipt(node string) Outbox {
 		}
 	}
 	return Outbox{d.Event.Name: d.entry.merge(news)}
+}
+
+// Reported returns the incident that a message or its event has named, as the messages describe
+// it. Its Continues is the ID of the same incident in the traffic history, or else the message's.
+func (o Outbox) Reported(id string, now time.Time) (_ outcome.Incident, known bool) {
+	for name, e := range o {
+		if id != name && !strings.HasPrefix(id, name+"-") {
+			continue
+		}
+		start := e.Start.Event
+		if !e.Start.exists() {
+			start = e.End.Event
+		}
+		if e.closed() {
+			now = e.latest()
+		}
+		return outcome.Incident{
+			Continues: cmp.Or(e.Record, name), Site: "the cluster", Alarm: "notification",
+			Began: start.At, Last: now, Ongoing: !e.closed(), Unserved: strings.TrimSuffix(start.What+": "+start.Why, ": "),
+		}, true
+	}
+	return outcome.Incident{}, false
 }

@@ -31,7 +31,8 @@ type Problem struct {
 	Hint    string // The next step, if one is known.
 
 	// Only a failing site has the following.
-	Site string
+	Site   string
+	Record string // the ID of its incident in the traffic history, if it has one
 	// Aliases are the other keys under which a message may have reported it.
 	Aliases []outcome.Root
 	// Worsens is the key of the lesser problem that it may have begun as.
@@ -46,7 +47,8 @@ type Message struct {
 	What, Why    string
 
 	// Sites names those whose clients fail, with the verb for the end: "a, b have".
-	Sites string
+	Sites  string
+	Record string // that of the leading problem
 
 	roots   rootSet
 	oneShot bool

@@ -42,6 +42,7 @@ func nodeDown(s *document.Status) {
 	s.Nodes[1].Report, s.VIPs = nil, []document.VIPStatus{{Holder: "lb1"}}
 	find(s, fact.PairVoterDown, "", "lb2 is away")
 	find(s, fact.NodeDown, "lb2", "lb2 does not respond")
+	s.Alarms = append(s.Alarms, document.Alarm{Code: fact.NodeDown.Code, Subject: "lb2", Hint: "check that host"})
 }
 
 func returned(s *document.Status, node, from, to int, code string) {
@@ -141,11 +142,12 @@ func TestStories(t *testing.T) {
 		}},
 		{"One node does not reach a server", func(_ int, s *document.Status) {
 			serverDown(s, "shop", "192.0.2.1:80")
+			s.Backends[0].Servers[0].State = document.ServerPartly
 			s.Backends[0].Servers[0].Seen = []document.Seen{{Node: "lb1", Up: true}, {Node: "lb2", Why: "no route to host"}}
 		}},
 		{"The remedy for a node is in another alarm", func(_ int, s *document.Status) {
 			find(s, fact.NodeDegraded, "lb1", "lb1: no heartbeats to or from lb2")
-			s.Alarms = []document.Alarm{{Code: fact.HeartbeatsBlocked.Code, Subject: "lb1", Hint: "open 7941/udp"}}
+			s.Alarms = []document.Alarm{{Code: fact.HeartbeatsBlocked.Code, Subject: "lb1", Impact: "no_reserve", Hint: "open 7941/udp"}}
 		}},
 		{"A broken page hides neither another site, nor the loss of its own, nor a dead server", func(at int, s *document.Status) {
 			impact := fact.ClientsSuffer

@@ -30,6 +30,7 @@ type Entry struct {
 
 	OneShot  bool               `json:",omitempty"` // It has no end, and becomes no event.
 	Sites    string             `json:",omitempty"` // See Message.
+	Record   string             `json:",omitempty"` // See Message.
 	Receipts map[string]Receipt `json:",omitempty"` // by receiver
 }
 
@@ -80,7 +81,7 @@ func (o Outbox) Merge(other Outbox) Outbox {
 func (e Entry) merge(o Entry) Entry {
 	return Entry{
 		Start: e.Start.merge(o.Start), End: e.End.merge(o.End),
-		OneShot: e.OneShot || o.OneShot, Sites: max(e.Sites, o.Sites),
+		OneShot: e.OneShot || o.OneShot, Sites: max(e.Sites, o.Sites), Record: max(e.Record, o.Record),
 		Receipts: mergeMaps(e.Receipts, o.Receipts, Receipt.merge),
 	}
 }
@@ -147,7 +148,7 @@ func FromEvents(stored []state.Event) Outbox {
 
 // add is only for an Outbox that is still being built.
 func (o Outbox) add(m Message, e Envelope) {
-	entry := Entry{Start: e, Sites: m.Sites, OneShot: m.oneShot}
+	entry := Entry{Start: e, Sites: m.Sites, Record: m.Record, OneShot: m.oneShot}
 	if m.Over {
 		entry = Entry{End: e}
 	}

@@ -1,13 +1,13 @@
 package incident
 
 import (
-	"cmp"
 	"fmt"
 	"slices"
 	"strings"
 	"time"
 
 	"github.com/skeinlb/skein/api/document"
+	"github.com/skeinlb/skein/internal/admin/problems"
 	"github.com/skeinlb/skein/internal/fact"
 	"github.com/skeinlb/skein/internal/outcome"
 )
@@ -64,7 +64,7 @@ func hidden(s *document.Status) (all []Problem) {
 // Problems returns all that keeps a status from being OK, unless an operator has chosen it. Causes
 // come before their consequences.
 func Problems(s *document.Status) []Problem {
-	return slices.Concat(failingSites(s), absences(s), backends(s), findings(s), hidden(s))
+	return slices.Concat(failingSites(s), absences(s), parts(s), hidden(s))
 }
 
 // absences returns the crashes that have just ended, and a time in which no host has run.
@@ -95,51 +95,14 @@ func absences(s *document.Status) (all []Problem) {
 	return all
 }
 
-// backends returns the servers that are down, with the words of their checks. The findings name
-// only some of them, and have no reasons.
-func backends(s *document.Status) (all []Problem) {
-	counts := func(k *fact.Kind, subject string) bool {
-		return slices.ContainsFunc(s.Findings, func(f document.Finding) bool { return f.Code == k.Code && f.Subject == subject })
-	}
-	uses := map[string]int{}
-	for _, b := range s.Backends {
-		for _, srv := range b.Servers {
-			if srv.State != document.ServerUp {
-				uses[srv.Address]++
-			}
-		}
-	}
-	for _, b := range s.Backends {
-		for _, srv := range b.Servers {
-			i := slices.IndexFunc(srv.Seen, func(v document.Seen) bool { return !v.Up })
-			if i < 0 || !counts(fact.BackendDown, b.Name) && !counts(fact.ServerDown, b.Name+"/"+srv.Name) {
-				continue
-			}
-			what, hint := "server "+srv.Address+" is down", "check the service at "+srv.Address
-			if uses[srv.Address] == 1 {
-				hint += " (backend " + b.Name + ")"
-			}
-			if slices.ContainsFunc(srv.Seen, func(v document.Seen) bool { return v.Up }) {
-				what += " for " + srv.Seen[i].Node
-				hint = "check connectivity from " + srv.Seen[i].Node + " to it, since other nodes reach it"
-			}
-			what = strings.TrimSuffix(what+": "+outcome.CleanDetail([]byte(srv.Seen[i].Why)), ": ")
-			all = append(all, Problem{
-				Key: "dead " + srv.Address, Roots: outcome.ServerRoots(srv.Address, true), What: what, Hint: hint,
-				Delay: serverDelay, Subject: "server " + b.Name + "/" + srv.Name,
-			})
-		}
-	}
-	return all
-}
-
-func findings(s *document.Status) (all []Problem) {
+// parts gives each part of the list its key, its roots and its delay. Stored messages have
+// checksums of keys and roots, so those must never change.
+func parts(s *document.Status) (all []Problem) {
 	var ofCluster []Problem
 	nodeTroubled := false
-	for _, f := range s.Findings {
+	for _, f := range problems.Parts(s) {
 		kind, _ := fact.Named(f.Code)
-		impact, _ := fact.ImpactNamed(f.Impact)
-		name, _, _ := strings.Cut(f.Subject, " ")
+		name, _, _ := strings.Cut(f.Object, " ")
 		node := document.NodeStatus{Name: f.Node}
 		if kind.About == fact.Node || kind.Mutual {
 			node.Name = name
@@ -147,22 +110,13 @@ func findings(s *document.Status) (all []Problem) {
 		if i := slices.IndexFunc(s.Nodes, func(n document.NodeStatus) bool { return n.Name == node.Name }); i >= 0 {
 			node = s.Nodes[i]
 		}
-		p := Problem{Key: f.Code + " " + f.Node + " " + f.Subject, Outage: impact > fact.NoReserve, Delay: reserveDelay, What: f.What}
+		p := Problem{Key: f.Code + " " + f.Node + " " + f.Object, Outage: problems.Impact(&f) > fact.NoReserve, Delay: reserveDelay, What: f.Summary, Hint: f.Hint}
 		if p.Outage {
 			p.Delay = max(outageDelay, kind.Delay)
 		} else if kind.About == fact.Server {
 			p.Delay = serverDelay
 		}
-		if i := slices.IndexFunc(s.Alarms, f.Explains); i >= 0 {
-			p.Hint = s.Alarms[i].Hint
-		} else if i := slices.IndexFunc(s.Alarms, func(a document.Alarm) bool { return explainsNode(a, node.Name) }); i >= 0 {
-			p.Hint = s.Alarms[i].Hint
-		}
-		if kind == fact.NodeDown {
-			p.Hint = cmp.Or(p.Hint, "check the host "+name+" and its network, and run `systemctl status skein` there")
-			p.What += holders(s)
-		}
-		if kind == fact.ServersUnreachable {
+		if kind == fact.NodeDown || kind == fact.ServersUnreachable {
 			p.What += holders(s)
 		}
 		nodeTroubled = nodeTroubled || node.Name != "" && !p.Outage
@@ -170,8 +124,10 @@ func findings(s *document.Status) (all []Problem) {
 		ofClients := (kind == fact.ClientsFail || kind == fact.ClientsUnanswered) && node.Report != nil && len(node.Report.Failing) > 0
 		maintenance := node.Drained != nil && !p.Outage
 		switch {
-		case kind.Intended, maintenance, ofClients, kind == fact.BackendDown, kind == fact.ServerDown, kind == fact.ServerFailing:
+		case kind.Intended, maintenance, ofClients, kind == fact.BackendDown, kind == fact.ServerFailing:
 			continue
+		case kind == fact.ServerDown:
+			p.Key, p.Roots, p.Subject = "dead "+f.Servers[0], outcome.ServerRoots(f.Servers[0], true), "server "+f.Object
 		case kind.About == fact.Backend, kind.About == fact.Server:
 			p.Roots = serverRoots(s, name)
 		case kind.About == fact.Certificate, kind.Section == fact.Certificates:
@@ -192,13 +148,6 @@ func findings(s *document.Status) (all []Problem) {
 		return all
 	}
 	return append(all, ofCluster...)
-}
-
-// explainsNode reports whether an alarm is a reason why the named node is unhealthy.
-func explainsNode(a document.Alarm, node string) bool {
-	kind, _ := fact.Named(a.Code)
-	about := a.Node == node || kind.About == fact.Node && a.Subject == node
-	return node != "" && about && a.Impact != fact.Advice.String()
 }
 
 // holders names the nodes that serve the VIPs, as a further clause.

@@ -56,6 +56,7 @@ func (m *Message) describeSites(first *Problem, parts []Problem) {
 		texts[i] = "at " + list(sitesOf[texts[i]], ", ", maxSites) + ", " + texts[i]
 	}
 	m.Why = texts[0] + hintWords + first.nextStep() + meanwhile(append(texts[1:], others...))
+	m.Record = first.Record
 	slices.Sort(sites)
 	names := list(sites, ", ", maxSites)
 	m.What, m.Sites = "outage: "+names+" is failing", names+" has"
