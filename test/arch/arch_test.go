@@ -329,7 +329,7 @@ func TestPackagesImportOnlyWhatTheTreeAllows(t *testing.T) {
 			}
 			home, allowed, ok := rule(f.dir)
 			if !ok {
-				t.Errorf("%s: %s is not in the tree; add it to mayImport and give its reason in docs/ARCHITECTURE.md or internal/DESIGN.md", f.path, f.dir)
+				t.Errorf("%s: %s is not in the tree; add it to mayImport and state its task in its package comment", f.path, f.dir)
 				continue
 			}
 			if below(target, home) || slices.ContainsFunc(allowed, func(a string) bool { return below(target, a) }) {

@@ -8,7 +8,6 @@ import (
 	"errors"
 	"flag"
 	"fmt"
-	"maps"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -229,34 +228,15 @@ func classes(all []judged) []string {
 	return names
 }
 
-// failures lists what the proxies get wrong, in short; raw.json has all of it. A failure that
-// several proxies share is listed once.
+// failures lists what skein gets wrong. raw.json also has the deviations of the other proxies.
 func failures(all []judged) string {
-	var lines []string
-	proxies := map[string][]string{}
+	var b strings.Builder
 	for _, j := range all {
 		for _, r := range j.Results {
-			if r.Passed() {
-				continue
+			if strings.HasPrefix(j.Proxy, "skein") && !r.Passed() {
+				fmt.Fprintf(&b, "\n- %s fails %s, %s, %s: %s (%.120s)\n", j.Proxy, r.Level, r.Class, r.Section, r.Name, r.Wrong[0])
 			}
-			what := []rune(strings.ReplaceAll(r.Wrong[0], "|", `\|`))
-			if len(what) > 120 {
-				what = append(what[:120], '.', '.', '.')
-			}
-			line := fmt.Sprintf("- %s, %s, %s: %s (%s)\n", r.Level, r.Class, r.Section, r.Name, string(what))
-			if proxies[line] == nil {
-				lines = append(lines, line)
-			}
-			proxies[line] = append(proxies[line], j.Proxy)
 		}
-	}
-	sections := map[string]string{}
-	for _, line := range lines {
-		sections[strings.Join(slices.Compact(proxies[line]), " and ")] += line
-	}
-	var b strings.Builder
-	for _, names := range slices.Sorted(maps.Keys(sections)) {
-		fmt.Fprintf(&b, "\n## Deviations of %s\n\n%s", names, sections[names])
 	}
 	return b.String()
 }
@@ -275,7 +255,7 @@ func intro(all []judged) string {
 behind it, and to skein once more through TLS. A case passes when the client gets what the case wants, only canonical HTTP/1.1 reaches the origin, the origin sees no request
 that was not sent, and two canaries afterwards get their own answers. Made by `+"`go run ./test/conform/score`"+` from commit %s with
 %s.
-Every proxy has one thread and the configuration in test/conform/proxy.go. raw.json has every case and what came of it.
+Every proxy has one thread and the configuration in test/conform/proxy.go. The command also writes raw.json, with the result of every case.
 
 A case under MUST that reads "refused or 200" leaves a choice that the RFC leaves; it fails by one of the invariants. Some of what HAProxy
 and nginx lack here can be configured (Via, for one) or is deliberate leniency. The scores say what they do as they come.

@@ -1,0 +1,3 @@
+members       = ["198.51.100.1", "198.51.100.2"]
+secret_file   = "/etc/skein/cluster.secret"
+configuration = "/etc/skein/edge.hcl"
