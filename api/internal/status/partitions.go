@@ -69,10 +69,9 @@ func missesHeartbeats(n, other *document.NodeStatus) bool {
 	if p == nil || p.Alive || !n.Report.Guard.Running || !other.Report.Guard.Running {
 		return false
 	}
-	if p.AgeMs < 0 { // never heard
-		return min(uptime(n.Report), uptime(other.Report)) >= minPartition
-	}
-	return p.AgeMs >= minPartition.Milliseconds()
+	// The time in which either node did not run is no partition.
+	silent := p.AgeMs < 0 || p.AgeMs >= minPartition.Milliseconds()
+	return silent && min(uptime(n.Report), uptime(other.Report)) >= minPartition
 }
 
 // unreached reports whether n can make no connection to the other node.
