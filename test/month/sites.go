@@ -41,7 +41,6 @@ func (m *month) startSideClients() {
 
 // breakBlog breaks a page that stays broken during the following steps.
 func (m *month) breakBlog() error {
-	time.Sleep(10 * time.Second) // The new agent sees the page work.
 	h := m.begin("a broken page", "^outage: .*"+blogName)
 	h.failsUntil, h.onlyKind, h.isOutage, h.once = h.from.Add(time.Hour), blogName, true, true
 	m.brokenPage = h
