@@ -183,3 +183,14 @@ func BenchmarkALongValueAgainst1500Names(b *testing.B) {
 		})
 	}
 }
+
+// Texts that end in the same position share a state, so the states do not grow with the traffic.
+func TestManyTextsReachFewStates(t *testing.T) {
+	random, m := rand.New(rand.NewPCG(5, 5)), compile([]*regexp.Regexp{regexp.MustCompile(`[xy].?[xy]+[ab]`)}, false)
+	for range 200 {
+		m.Match(letters(random, "xyz", 50))
+	}
+	if c := m.cache.Load(); len(c.states) == 0 || len(c.states) > 16 || c.refusals > 0 {
+		t.Errorf("%d states, %d refusals", len(c.states), c.refusals)
+	}
+}

@@ -111,3 +111,15 @@ func TestFilesGoToADiskUnlessTheOperatorHasChosen(t *testing.T) {
 		}
 	}
 }
+
+func TestAFailedWriteTakesNoneOfTheSharedSpace(t *testing.T) {
+	readOnly, err := os.Open(t.TempDir())
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer readOnly.Close()
+	f := file{kind: NewKind(1<<20, 1, 1<<20), os: readOnly}
+	if err := f.writeAt([]byte("body"), 0); err == nil || f.kind.used.Load() != 0 {
+		t.Errorf("got %v, and %d bytes in use", err, f.kind.used.Load())
+	}
+}

@@ -159,6 +159,14 @@ func TestStrictModeSeesAnOpeningInEveryPlace(t *testing.T) {
 	}
 }
 
+func TestStrictModeSeesThatATCPRouteHasLostItsCondition(t *testing.T) {
+	p := valuePlace{text: inFrontend(`tcp = 443;route "r" {;backend = "app";sni = "a.org";@;}`)}
+	got := findingsOf(t, p.must(t, "when = "+inOffice, officeNetwork), p.must(t, "", officeNetwork))
+	if !slices.Contains(got, document.EffectOpened) {
+		t.Errorf("got %v", got)
+	}
+}
+
 func TestWhatStrictModeCannotTryIsUnknown(t *testing.T) {
 	p := valuePlace{text: inFrontend(`tcp = "1000-30000";keep_port = true;route "r" {;backend = "app";when = port == 1500 && @;}`)}
 	got := findingsOf(t, p.must(t, inOffice, officeNetwork), p.must(t, inOffice, "0.0.0.0/0"))
