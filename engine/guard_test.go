@@ -346,3 +346,34 @@ func TestTheDestinationIsTheSameInEveryVersion(t *testing.T) {
 		}
 	}
 }
+
+func TestAPrefixThatEndsInADotIsNoDotSegment(t *testing.T) {
+	t.Parallel()
+	for _, value := range []string{"path", "uri", "lower(path)"} {
+		route := fmt.Sprintf(`when = starts_with(%s, "/.") || starts_with(%[1]s, "/a/.."); respond { status = 403 }`, value)
+		probeEveryVersion(t, namedRoute("dot", inLines(route)), "", targetEcho(t), []probe{
+			{"/a/b", nil, "200"}, {"/.env", nil, "403"}, {"/%2eenv", nil, "403"}, {"/a/..data", nil, "403"},
+		})
+	}
+}
+
+func TestARedirectToAnotherPortOrQueryCoversPathsWithEscapes(t *testing.T) {
+	t.Parallel()
+	for _, c := range []struct {
+		host, to  string
+		redirects bool
+	}{
+		{"x", "http://${host}:9090${uri}", true},
+		{"x:8080", "http://${host}${uri}", true},
+		{"x", "${path}", true},
+		{"x", "http://${host}:80${uri}", false},
+		{"x:8080", "http://${host}:8080${uri}", false},
+	} {
+		r := start(t, engine.Options{}, func(port int) string {
+			return routed(port, `when = present(query["sid"])`, fmt.Sprintf("redirect = %q", c.to), targetEcho(t))
+		})
+		if status, to := redirectOf(t, r.port(), "GET /a%20b?sid=1 HTTP/1.1\r\nHost: "+c.host+"\r\n\r\n"); (to != "") != c.redirects {
+			t.Errorf("%+v: got %d", c, status)
+		}
+	}
+}

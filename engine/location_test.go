@@ -45,6 +45,9 @@ func TestLocationGetsAnExchangedPrefixBack(t *testing.T) {
 		{`rewrite { replace = ["^/api/(.*)", "/$1"] }`, "/api/x", "/login", "/api/login"},
 		{`rewrite { replace = ["^/api/(.*)", "/$1"] }`, "/api/x", "/api/login", "/api/login"},
 		{`rewrite { replace = ["^/(.*)", "/v2/$1"] }`, "/x", "/v2//other.test", "/v2//other.test"},
+		{`rewrite { path = "/v2${path}" }`, "/x", "/v2//other.test", "/v2//other.test"},
+		{`rewrite { path = "/v2${path}" }`, "/x", `/v2/\other.test`, `/v2/\other.test`},
+		{`rewrite { path = "/v2${path}" }`, "/x", "http://site/v2//a", "http://site//a"},
 		{`rewrite { replace = ["^/.*", "/index.php"] }`, "/x", "/index.php", "/index.php"},
 	} {
 		if err := r.e.Apply(parseWarned(t, routed(r.port(), c.route, "", server))); err != nil {

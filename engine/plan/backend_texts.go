@@ -58,9 +58,9 @@ func (p *Plan) compileBackendTexts(b *Backend) (err error) {
 func hidesFromServer(t *config.Text) bool {
 	for o := range t.Operands() {
 		switch o.Field {
-		case config.FieldHeader, config.FieldCookie, config.FieldSNI, config.FieldCountry, config.FieldPort:
+		case config.FieldHeader, config.FieldCookie, config.FieldSNI, config.FieldCountry, config.FieldPort, config.FieldDestination, config.FieldVariable:
 			return true
-		case config.FieldQuery:
+		case config.FieldQuery, config.FieldUser:
 			if o.Name != "" {
 				return true
 			}

@@ -1,6 +1,7 @@
 package plan
 
 import (
+	"cmp"
 	"crypto/sha256"
 	"crypto/x509"
 	"encoding/hex"
@@ -30,7 +31,7 @@ func NewCertificate(c *x509.Certificate) *Certificate {
 		"subject":     distinguishedName(c.RawSubject),
 		"common_name": c.Subject.CommonName,
 		"issuer":      distinguishedName(c.RawIssuer),
-		"serial":      strings.ToUpper(hex.EncodeToString(c.SerialNumber.Bytes())),
+		"serial":      cmp.Or(strings.ToUpper(hex.EncodeToString(c.SerialNumber.Bytes())), "00"),
 		"fingerprint": hex.EncodeToString(sum[:]),
 		"not_before":  c.NotBefore.UTC().Format(time.RFC3339),
 		"not_after":   c.NotAfter.UTC().Format(time.RFC3339),

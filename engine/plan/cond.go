@@ -93,7 +93,7 @@ func compilePredicate(c *config.Cond) (func([]byte) bool, error) {
 		}
 		return oneOf(set), nil
 	case config.StartsWith:
-		prefix := text(c.Value)
+		prefix := plainValue(c, text)
 		return func(v []byte) bool { return len(v) >= len(prefix) && string(v[:len(prefix)]) == prefix }, nil
 	case config.Present:
 		return func(v []byte) bool { return v != nil }, nil
@@ -457,7 +457,16 @@ func plainPath(s string) string {
 	return string(h1.PlainPath([]byte(s), nil))
 }
 
-// plainURI does the same where a query may follow, which stays as it is.
+// plainValue returns the constant of c as plain normalizes it. The last segment of a prefix may go
+// on, so "/." is no dot segment there.
+func plainValue(c *config.Cond, plain func(string) string) string {
+	if c.Op == config.StartsWith {
+		return strings.TrimSuffix(plain(c.Value+"x"), "x")
+	}
+	return plain(c.Value)
+}
+
+// plainURI is plainPath where a query may follow, which stays as it is.
 func plainURI(s string) string {
 	path, query, asks := strings.Cut(s, "?")
 	if !asks {

@@ -33,3 +33,9 @@ func TestACertificatesNamesKeepTheirPartsAndOrder(t *testing.T) {
 		}
 	}
 }
+
+func TestTheSerialNumberZeroIsNotEmpty(t *testing.T) {
+	if got := NewCertificate(&x509.Certificate{SerialNumber: new(big.Int)}).Value("serial"); string(got) != "00" {
+		t.Errorf("got %q", got)
+	}
+}

@@ -234,7 +234,7 @@ func (s *conditions) add(c *config.Cond) {
 	case config.FieldPath, config.FieldURI:
 		s.readsPath, s.exact = true, true
 		isSpelled := func(text string) bool { return plainURI(text) != text }
-		s.spelled = s.spelled || isSpelled(c.Value) || slices.ContainsFunc(c.Set, isSpelled)
+		s.spelled = s.spelled || plainValue(c, plainURI) != c.Value || slices.ContainsFunc(c.Set, isSpelled)
 	default:
 		s.personal = true
 	}

@@ -37,7 +37,7 @@ func (a *Action) loops(s *Scratch) bool {
 		return false
 	}
 	path, query, _ := bytes.Cut(a.targetFor(s, s.q.Path), []byte{'?'})
-	return bytes.Equal(path, s.q.Path) && (len(query) == 0 || bytes.Equal(query, s.q.Query))
+	return bytes.Equal(path, s.q.Path) && bytes.Equal(query, s.q.Query)
 }
 
 // targetFor returns the path and query to which a redirects a request for path. It returns nil if
@@ -52,7 +52,19 @@ func (a *Action) targetFor(s *Scratch, path []byte) []byte {
 	if end < 0 || string(scheme) != s.Scheme || !bytes.EqualFold(withoutPort(rest[:end]), s.q.Host) {
 		return nil
 	}
+	if !bytes.Equal(otherPort(rest[:end], s.Scheme), otherPort(s.q.Authority, s.Scheme)) {
+		return nil
+	}
 	return rest[end:]
+}
+
+// otherPort returns the port of an authority with its colon, unless it is the default of the scheme.
+func otherPort(authority []byte, scheme string) []byte {
+	port := authority[len(withoutPort(authority)):]
+	if scheme == "http" && string(port) == ":80" || scheme == "https" && string(port) == ":443" {
+		return nil
+	}
+	return port
 }
 
 // locationFor returns the Location of the reply of a to a request for path, or nil.

@@ -62,8 +62,8 @@ func needsOf(c *config.Cond) (needs []need) {
 	case config.Equal, config.StartsWith:
 		text := c.Value
 		if in.field == config.FieldPath || in.field == config.FieldURI {
-			if text = plainPath(text); in.field == config.FieldURI {
-				text = plainURI(c.Value)
+			if text = plainValue(c, plainPath); in.field == config.FieldURI {
+				text = plainValue(c, plainURI)
 			}
 		}
 		return in.needsOfText([]rune(text), false)

@@ -32,6 +32,7 @@ func (l *Limit) Watch(q *h1.Request, client netip.Addr, now int64) (w Watch, wai
 	defer b.mu.Unlock()
 	if a := b.find(key); a != nil && a.due < 0 { // until then
 		if wait = time.Duration(-a.due - a.present(now)); wait > 0 {
+			a.used = a.present(now)
 			b.refused.Add(1)
 			b.bucket(key).nameBanned(key, client)
 			return Watch{}, wait

@@ -72,3 +72,21 @@ func TestAClientOfSeveralParts(t *testing.T) {
 		t.Error("a request without any part has an account")
 	}
 }
+
+func TestAFullTableKeepsTheBanOfAClientThatGoesOn(t *testing.T) {
+	l, _ := compileLimit(t, "errors = \"1/h\"\nban = \"1h\"\nsize = 100", nil)
+	now := int64(time.Hour)
+	fail := func(client int) time.Duration {
+		now++
+		w, wait := l.Watch(nil, netip.AddrFrom4([4]byte{198, 18, byte(client >> 8), byte(client)}), now)
+		w.Failed(now)
+		return wait
+	}
+	fail(0)
+	fail(0)
+	for other := 1; other < 1000; other++ {
+		if fail(other); fail(0) == 0 {
+			t.Fatalf("the ban is gone after %d other clients", other)
+		}
+	}
+}

@@ -63,12 +63,14 @@ func (e *prefixExchange) reverse(note, path []byte) []byte {
 	if len(result) == 0 {
 		result = []byte{'/'}
 	}
-	namesHost := len(result) > 1 && (result[1] == '/' || result[1] == '\\')
-	if namesHost || !bytes.Equal(e.apply(note, result), path) {
+	if namesHost(result) || !bytes.Equal(e.apply(note, result), path) {
 		return nil
 	}
 	return result
 }
+
+// namesHost reports whether browsers read the first segment of path as a host.
+func namesHost(path []byte) bool { return len(path) > 1 && (path[1] == '/' || path[1] == '\\') }
 
 // cutCommonSegments returns two paths without the segments in which both end.
 func cutCommonSegments(a, b []byte) ([]byte, []byte) {

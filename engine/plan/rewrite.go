@@ -215,7 +215,7 @@ func (r *Rewrite) location(dst, note, location []byte, exchange *prefixExchange)
 		dst, rest = append(dst, public...), rest[end:]
 	case r.missing != "" && !below(path, r.missing):
 		dst = append(dst, r.missing...)
-	case r.surplus != "" && below(path, r.surplus):
+	case r.surplus != "" && below(path, r.surplus) && (len(dst) > start || !namesHost(path[len(r.surplus):])):
 		rest = rest[len(r.surplus):]
 		if len(path) == len(r.surplus) {
 			dst = append(dst, '/')
