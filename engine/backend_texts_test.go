@@ -168,3 +168,32 @@ func TestBackendTextsAllocateNothing(t *testing.T) {
 		t.Errorf("%d requests made %d allocations", times, n)
 	}
 }
+
+func paramEcho(t *testing.T, text string) string {
+	return fpm(t, inLines(`root = "/srv/none"; params = { V = "`+text+`" }`), func(w http.ResponseWriter, q *http.Request) {
+		w.Header().Set("Cache-Control", "s-maxage=60")
+		fmt.Fprintf(w, "[%s]", fcgi.ProcessEnv(q)["V"])
+	})
+}
+
+func TestTheCacheKeepsValuesOfParamsApart(t *testing.T) {
+	t.Parallel()
+	r := start(t, engine.Options{}, func(port int) string {
+		return inFrontend(routed(port, "", `backend = "php"`, dead(t)), "cache {}") + paramEcho(t, "${peer}")
+	})
+	for _, from := range []string{"127.0.0.2", "127.0.0.3"} {
+		if got := r.asked(from, ""); !strings.Contains(got, from) {
+			t.Errorf("%s got %q", from, got)
+		}
+	}
+}
+
+func TestParamsDoNotSeeAHeaderThatASecondLoginReplaces(t *testing.T) {
+	t.Parallel()
+	top := staff + strings.ReplaceAll(ssoServices(t), "Remote-User", "Authorization") + paramEcho(t, `${header["authorization"]}`)
+	probeEveryVersion(t, inLines(`
+		route "admin" {; path = "/admin/*"; auth = "sso"; backend = "php"; }
+		route "rest" {; auth = "staff"; backend = "php"; }`), top, targetEcho(t), []probe{
+		{"/admin;v/a.php", loggedIn, "200 []"},
+	})
+}

@@ -2,8 +2,10 @@ package engine_test
 
 import (
 	"fmt"
+	"io"
 	"net/http"
 	"strings"
+	"sync/atomic"
 	"testing"
 
 	"github.com/skeinlb/skein/engine"
@@ -77,5 +79,47 @@ func TestAStoredAnswerBindsANewClientToTheBackendOfASplit(t *testing.T) {
 				t.Fatalf("%s: a visitor with the cookie %q got the page of %s and the script of %s", control, cookie, page, script)
 			}
 		}
+	}
+}
+
+func TestA304ThatMakesAResponsePrivateTellsTheClient(t *testing.T) {
+	t.Parallel()
+	origin := serveHTTP(t, func(w http.ResponseWriter, q *http.Request) {
+		w.Header().Set("ETag", `"1"`)
+		w.Header().Set("Cache-Control", "public, max-age=600")
+		if q.Header.Get("If-None-Match") != "" {
+			w.Header().Set("Cache-Control", "private")
+			w.Header().Set("Set-Cookie", "session=1")
+			w.WriteHeader(304)
+		}
+		io.WriteString(w, "page")
+	})
+	r := start(t, engine.Options{}, func(port int) string { return caching(port, "", origin) })
+	r.get("")
+	if p, body := r.get("Cache-Control: no-cache\r\n"); body != "page" || p.Header.Get("Cache-Control") != "private" || len(p.Cookies()) != 1 {
+		t.Errorf("got %q with %v", body, p.Header)
+	}
+}
+
+func TestNobodyWaitsForAnErrorThatAPageReplaces(t *testing.T) {
+	t.Parallel()
+	var hangs atomic.Bool
+	release := make(chan struct{})
+	defer close(release)
+	origin, asked := counted(t, func(w http.ResponseWriter, _ *http.Request) {
+		if hangs.Swap(true) {
+			<-release
+		}
+		w.WriteHeader(404)
+	})
+	r := start(t, engine.Options{}, func(port int) string {
+		return caching(port, inLines(`page {; status = 404; servers = true; body = "x"; }; `), origin)
+	})
+	r.get("")
+	r.beginGet()
+	r.beginGet()
+	waitFor(t, "both requests", func() bool { return asked.Load() == 3 })
+	if n := r.e.Stats().Cache.Waited; n != 0 {
+		t.Errorf("%d requests have waited", n)
 	}
 }

@@ -259,3 +259,15 @@ func TestCompressingAllocatesNothing(t *testing.T) {
 		}
 	}
 }
+
+func TestCompressionDropsTheDigestOfThePlainBody(t *testing.T) {
+	t.Parallel()
+	origin := serveHTTP(t, func(w http.ResponseWriter, _ *http.Request) {
+		w.Header().Set("Repr-Digest", "sha-256=:AA==:")
+		io.WriteString(w, pattern(5000))
+	})
+	r := start(t, engine.Options{}, func(port int) string { return compressing(port, "", "", origin) })
+	if p, _ := r.get("Accept-Encoding: gzip\r\n"); p.Header.Get("Repr-Digest") != "" {
+		t.Errorf("got %v", p.Header)
+	}
+}

@@ -120,3 +120,35 @@ backend "files" {
 		return true
 	})
 }
+
+func TestAPageIsFetchedForUsersWhileTheCircuitIsOpen(t *testing.T) {
+	t.Parallel()
+	failing := serveHTTP(t, func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(502) })
+	portal := serveHTTP(t, func(w http.ResponseWriter, q *http.Request) {
+		if q.Header.Get("Cookie") != "" {
+			w.WriteHeader(401)
+		}
+	})
+	for _, auth := range []string{"", `auth = "portal"`} {
+		r := start(t, engine.Options{}, func(port int) string {
+			text := httpFrontend(port, `circuit_breaker {; min_requests = 1; cooldown = "1h"; }`, failing)
+			top := fmt.Sprintf(`forward_auth "portal" { url = "http://%s/" }; backend "spare" {; server "s" { address = %q }; }; `, portal, named(t, "sorry"))
+			return inLines(with(text, top, auth+`; page {; status = 503; backend = "spare"; }`))
+		})
+		waitFor(t, "the page", func() bool {
+			_, body := r.get("")
+			return body == "sorry"
+		})
+		if p, _ := r.get("Cookie: expired=1\r\n"); auth != "" && p.StatusCode != 401 {
+			t.Errorf("without a login: %s", p.Status)
+		}
+	}
+}
+
+func TestAPostThatOnlyFilesHaveSeenGoesToThePagesBackend(t *testing.T) {
+	t.Parallel()
+	top := triedFiles(www(t, ""), `otherwise = "empty"`) + fmt.Sprintf(`backend "empty" {; server "s" {; address = %q; weight = 0; }; }`, dead(t))
+	probeEveryVersion(t, inLines(`route "r" {; backend = "site"; page {; status = 503; backend = "b"; }; }`), inLines(top), targetEcho(t), []probe{
+		{"POST /a", nil, "503 /a ."},
+	})
+}

@@ -126,3 +126,14 @@ backend "b" {
 		t.Errorf("%d unauthorized, %d without the service", f[plan.Unauthorized], f[plan.AuthService])
 	}
 }
+
+func TestARequestWithCopiedHeadersIsListedWithItsHost(t *testing.T) {
+	t.Parallel()
+	origin, asked := counted(t, func(_ http.ResponseWriter, q *http.Request) { <-q.Context().Done() })
+	r := start(t, engine.Options{}, func(port int) string { return routed(port, `auth = "sso"`, "", origin) + ssoServices(t) })
+	r.beginGet()
+	waitFor(t, "the request", func() bool { return asked.Load() == 1 })
+	if all, _ := r.e.Connections(engine.ConnectionChoice{}, 1); len(all) != 1 || all[0].Host != "x" {
+		t.Errorf("got %+v", all)
+	}
+}

@@ -313,3 +313,28 @@ func TestAReloadPutsALowerRateIntoForce(t *testing.T) {
 		}
 	}
 }
+
+func TestADelayedRefusalOfATooLargeBodyIsOneResponse(t *testing.T) {
+	t.Parallel()
+	r := start(t, engine.Options{}, func(port int) string {
+		return inLines(with(httpFrontend(port, "", named(t, "s")), `limit "l" {; rate = "1/h"; delay = "1s"; }; `, `limit = "l"; max_body = "1KiB"`))
+	})
+	r.get("")
+	c := r.dial()
+	io.WriteString(c, "POST / HTTP/1.1\r\nHost: x\r\nContent-Length: 2000\r\n\r\n"+pattern(2000))
+	if got, _ := io.ReadAll(c); strings.Count(string(got), "HTTP/1.1 4") != 1 {
+		t.Errorf("got %q", got)
+	}
+}
+
+func TestALimitOfBothFrontendAndRouteCountsOnce(t *testing.T) {
+	t.Parallel()
+	r := start(t, engine.Options{}, func(port int) string {
+		return inFrontend(routed(port, `limit = "l"`, "", named(t, "s")), `limit = "l"`) + `limit "l" { rate = "1/h" }`
+	})
+	for _, want := range []int{200, 429} {
+		if p, _ := r.get(""); p.StatusCode != want {
+			t.Errorf("got %s, want %d", p.Status, want)
+		}
+	}
+}

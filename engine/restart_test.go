@@ -312,3 +312,70 @@ func TestARequestWaitsForItsAuthenticationServiceToRestart(t *testing.T) {
 		t.Error(p.Status)
 	}
 }
+
+// startTagged has the server send a response that a cache has to validate each time.
+func (s *stoppedServer) startTagged(t *testing.T) net.Listener {
+	l, err := net.Listen(s.Network(), s.String())
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { l.Close() })
+	go http.Serve(l, http.HandlerFunc(func(w http.ResponseWriter, q *http.Request) {
+		w.Header().Set("Cache-Control", "max-age=0, must-revalidate")
+		w.Header().Set("Connection", "close")
+		w.Header().Set("ETag", `"v2"`)
+		http.ServeContent(w, q, "", time.Time{}, strings.NewReader("v2"))
+	}))
+	return l
+}
+
+func TestARevalidationWaitsForARestart(t *testing.T) {
+	server := newStoppedServer(t)
+	l := server.startTagged(t)
+	r := start(t, engine.Options{}, func(port int) string { return caching(port, "", server) })
+	r.get("")
+	l.Close()
+	response := r.beginGet()
+	waitFor(t, "the request to wait", func() bool { return r.waiting() == 1 })
+	server.startTagged(t)
+	if p, body := answer(t, response, "GET"); body != "v2" {
+		t.Error(p.Status)
+	}
+}
+
+func TestTheOtherSideOfASplitGetsTheClientsValidator(t *testing.T) {
+	servers := []*stoppedServer{newStoppedServer(t), newStoppedServer(t)}
+	l := servers[0].startTagged(t)
+	servers[1].startTagged(t)
+	split := func(port, canary int) string {
+		return inFrontend(splitBetween(port, 100-canary, canary, servers[0], servers[1]), "cache {}")
+	}
+	r := start(t, engine.Options{}, func(port int) string { return split(port, 0) })
+	r.get("")
+	l.Close()
+	if err := r.e.Apply(parse(t, split(r.port(), 1))); err != nil {
+		t.Fatal(err)
+	}
+	if p, body := r.get("If-None-Match: \"v1\"\r\n"); body != "v2" {
+		t.Error(p.Status)
+	}
+}
+
+func TestAStickyClientOfASplitWaitsForItsOwnServer(t *testing.T) {
+	own, other := newStoppedServer(t), newStoppedServer(t)
+	r := start(t, engine.Options{}, func(port int) string {
+		canary := fmt.Sprintf(`backend "canary" {; server "s" { address = %q }; }; `, dead(t))
+		return inLines(with(httpFrontend(port, `sticky "cookie" {}`, own, other), canary, `route "r" { split = { b = 100, canary = 0 } }`))
+	})
+	first := r.beginGet()
+	waitFor(t, "the first request to wait", func() bool { return r.waiting() == 1 })
+	other.start(t)
+	answer(t, first, "GET")
+	c := r.dial()
+	fmt.Fprintf(c, "GET / HTTP/1.1\r\nHost: x\r\nCookie: SKEIN=%s\r\n\r\n", cookieOf(t, r, "s1"))
+	waitFor(t, "the bound request to wait", func() bool { return r.waiting() == 1 })
+	own.start(t)
+	if p, _ := answer(t, bufio.NewReader(c), "GET"); own.requests.Load() != 1 {
+		t.Errorf("got %s, but not from its own server", p.Status)
+	}
+}

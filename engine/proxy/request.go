@@ -266,7 +266,9 @@ func (c *client) Start(text []byte) (out []byte, more, ok bool) {
 		text = append(text, p.Data...)
 		rest = rest[n:]
 		x.Took(n)
-		x.Body.Uploaded(int64(n), p.Last)
+		if !x.Body.Uploaded(int64(n), p.Last) {
+			return nil, false, false
+		}
 	case h1.Chunked: // in one go: as chunks they go on
 		var n int
 		var e h1.Error

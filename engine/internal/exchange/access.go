@@ -64,6 +64,7 @@ func (a *access) release() {
 // inherit gives a request that no client has sent the rules that the request of o has passed.
 func (a *access) inherit(o *access) {
 	a.bars, a.needsLogin = append(a.bars, o.bars...), o.needsLogin
+	a.user = append(a.user, o.user...)
 }
 
 // explain notes the cause of a refusal, if it is the rule of another reading for which is is true.
@@ -272,6 +273,10 @@ func (a *access) BarsTried(t *plan.BackendText, name []byte, fallback bool) bool
 // RefuseFile answers a request for which Bars has returned true.
 func (a *access) RefuseFile() {
 	switch route := a.barredBy; {
+	case a.x.filters.cache.renews(): // The next client gets the refusal.
+		a.x.filters.cache.supersede()
+		a.x.Fail(plan.Unauthorized)
+		a.x.cut(Reset)
 	case route == nil:
 		a.refuseLogin()
 	case route.Drop != config.Answered:

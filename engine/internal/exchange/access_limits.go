@@ -15,15 +15,16 @@ import (
 func (a *access) admitsSession() bool { return a.within(nil, a.x.Front.Limits) }
 
 // within counts a request, or a session if q is nil, against the limits. It returns false if one
-// of them has refused it.
+// of them has refused it. A limit counts once, however often it is named.
 func (a *access) within(q *message.Request, all ...[]*plan.Limit) bool {
 	if l := a.x.Surplus; l != nil && a.enforces(l) {
 		a.refuse(l, plan.ConnectionLimit, time.Second)
 		return false
 	}
-	for _, limits := range all {
-		for _, l := range limits {
-			if !a.count(l, q) {
+	for i, limits := range all {
+		for k, l := range limits {
+			has := func(earlier []*plan.Limit) bool { return slices.Contains(earlier, l) }
+			if !has(limits[:k]) && !slices.ContainsFunc(all[:i], has) && !a.count(l, q) {
 				return false
 			}
 		}

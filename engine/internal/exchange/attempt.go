@@ -105,7 +105,7 @@ func (a *attempt) queued() bool { return a.waiting }
 
 // enter counts the request with its backend. It returns false, with the request refused, if the
 // backend has as many as it may, or its circuit is open. Waiting would only add to the overload.
-func (a *attempt) enter() bool {
+func (a *attempt) enter(text []byte) bool {
 	x := a.x
 	ok, counted := a.backend.Enter()
 	a.entered = counted
@@ -115,6 +115,7 @@ func (a *attempt) enter() bool {
 	}
 	a.admission, ok = a.backend.Breaker.AdmitClient(x.addr, x.g.Loop.Now())
 	if !ok {
+		x.retainForPage(text)
 		x.Page(503, plan.CircuitOpen, message.OK)
 	}
 	return ok
@@ -213,7 +214,12 @@ func (a *attempt) leaveServer() {
 
 // HandOn has a server of another backend answer a request of which the present one has answered and
 // taken nothing. Stickiness, balancing, the queue and the bounds of a backend begin anew there.
-func (a *attempt) HandOn(b *plan.Backend) { a.handOn(b, plan.None) }
+func (a *attempt) HandOn(b *plan.Backend) {
+	a.x.detach(Closed) // It frees the place, for which it needs the server.
+	a.leaveServer()
+	a.x.rec.connected = 0
+	a.handOn(b, plan.None)
+}
 
 // Programs returns the only ones that may answer a request which files have handed on, or nil.
 func (a *attempt) Programs() *config.Programs { return a.programs }
@@ -243,7 +249,7 @@ func (a *attempt) handOn(b *plan.Backend, why plan.Failure) {
 	text := x.Body.kept()
 	g.asking.Parse(text, message.Any(text))
 	a.classify(&g.asking)
-	if a.enter() {
+	if a.enter(text) {
 		a.dispatch(text, false)
 	}
 }

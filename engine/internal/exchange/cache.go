@@ -105,7 +105,7 @@ func (k *cached) lookUp(text []byte) (question []byte, ok bool) {
 			if use == cache.GiveOnce {
 				k.renew(o, text, asked)
 			}
-			k.give(o, asked, now, nil)
+			k.give(o, k.headOf(o), asked, now, nil)
 			return nil, false
 		}
 		k.had = o
@@ -247,7 +247,7 @@ func (a *absent) NeverIndex(uint64)           {}
 // Resume begins the request, when its turn comes.
 func (a *absent) Resume() {
 	if x := a.x; x != nil && !a.begun {
-		if a.begun = true; x.Attempt.enter() {
+		if a.begun = true; x.Attempt.enter(x.Body.kept()) {
 			x.Attempt.dispatch(x.Body.kept(), false)
 		}
 	}
@@ -320,16 +320,23 @@ func (k *cached) validated(p *message.Response) bool {
 		x.finish()
 		return true
 	}
-	k.give(o, asked, now, statusValidated)
+	k.give(o, &g.kept, asked, now, statusValidated) // The new head holds even if it was not stored.
 	return true
 }
 
 // settles deals with a response that is not for the client, as it is or at all. It returns true when the client has another one.
 func (k *cached) settles(p *message.Response) bool {
-	if k.unsafe && p.Status >= 200 && p.Status < 400 {
-		k.invalidate(p)
+	if k.changed(p) {
+		k.store.Invalidate(k.url)
 	}
-	return k.validated(p) || p.Status >= 500 && k.had != nil && k.covers(Whole, false)
+	if k.validated(p) {
+		return true
+	}
+	if p.Status < 500 {
+		k.x.filters.cache.supersede()
+		return false
+	}
+	return k.had != nil && k.covers(Whole, false)
 }
 
 // covers gives the client what is stored in the place of an error. It returns false when there is nothing that may be given: then nobody waits for a better
@@ -349,7 +356,7 @@ func (k *cached) covers(how End, unreached bool) bool {
 		x.finish()
 		return true
 	}
-	k.give(o, k.asked(k.text), x.g.day(), statusInstead)
+	k.give(o, k.headOf(o), k.asked(k.text), x.g.day(), statusInstead)
 	return true
 }
 
@@ -368,12 +375,6 @@ func (k *cached) records(p *message.Response) {
 	g, now := k.x.g, k.x.g.day()
 	asked, whole := k.asked(k.text), asWhole(p)
 	l, ok := cache.Stores(asked, whole, k.circumstances(whole.Status, now))
-	if k.had != nil {
-		if p.Status < 500 { // there is a newer one
-			k.store.Remove(k.had)
-		}
-		k.drop()
-	}
 	if ok && p.Length <= k.rules.MaxObject && !(k.behind && p.Status >= 500) {
 		g.question = cache.AppendHead(g.question[:0], whole, now)
 		k.recorder.o = k.store.Begin(k.key, asked, whole, l, g.question)
@@ -392,17 +393,35 @@ func (k *cached) records(p *message.Response) {
 	k.recorder.expected = max(p.Length, 0)
 }
 
-// invalidate removes what a request has changed that was answered by p: what stands under its address, and under those that p names on the same host
-// (RFC 9111 4.4).
-func (k *cached) invalidate(p *message.Response) {
+// changed reports whether p answers a request that may have changed something (RFC 9111 4.4).
+func (k *cached) changed(p *message.Response) bool {
+	return k.unsafe && p.Status >= 200 && p.Status < 400
+}
+
+// invalidate removes what is stored for a location, if that is on the host of the request.
+func (k *cached) invalidate(to []byte) {
+	to, _, _ = bytes.Cut(to, []byte{'#'})
+	k.url = k.url[:k.host]
+	if u, ok := parseLocation(to); ok {
+		_, own, _ := bytes.Cut(k.url, []byte("://"))
+		_, named, _ := bytes.Cut(to[:len(to)-len(u.rest)], []byte("://"))
+		if !bytes.EqualFold(named, own) {
+			return
+		}
+		to = u.rest
+	} else if len(to) == 0 || to[0] != '/' || bytes.HasPrefix(to, []byte("//")) {
+		return
+	}
+	path, query, hasQuery := bytes.Cut(to, []byte{'?'})
+	if len(path) == 0 {
+		k.url = append(k.url, '/')
+	}
+	end := len(k.url) + len(path)
+	k.url = append(k.url, to...)
 	k.store.Invalidate(k.url)
-	for _, name := range [...]string{"location", "content-location"} {
-		to := p.Header(name)
-		if len(to) > 1 && to[0] == '/' && to[1] != '/' {
-			k.url = append(k.url[:k.host], to...)
+	if rules := k.x.action.Cache; hasQuery && rules != nil {
+		if k.url = rules.AppendQuery(k.url[:end], query); len(k.url) <= end+len(query) {
 			k.store.Invalidate(k.url)
-		} else if bytes.HasPrefix(to, k.url[:k.host]) {
-			k.store.Invalidate(to)
 		}
 	}
 }

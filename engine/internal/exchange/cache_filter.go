@@ -82,6 +82,20 @@ func (f *cacheFilter) intercepts(p *message.Response) bool { return f.k != nil &
 // coversFailure reports whether the client gets a stored response because no server has answered.
 func (f *cacheFilter) coversFailure() bool { return f.k != nil && f.k.covers(Closed, true) }
 
+// canCoverFailure reports whether coversFailure would succeed. Unlike that, it gives up nothing.
+func (f *cacheFilter) canCoverFailure() bool {
+	k := f.k
+	return k != nil && k.had != nil && k.had.Life.CoversError(&k.control, f.x.g.day(), true)
+}
+
+// supersede removes the stale response, because its URL has another one now.
+func (f *cacheFilter) supersede() {
+	if k := f.k; f.looksUp() && k.had != nil {
+		k.store.Remove(k.had)
+		k.drop()
+	}
+}
+
 // withoutValidators returns the request in text as it was before the cache added its conditions.
 func (f *cacheFilter) withoutValidators(text []byte) []byte {
 	if f.k != nil && f.k.asks {
@@ -107,14 +121,20 @@ func (f *cacheFilter) neverIndex(names uint64) {
 }
 
 // record begins to store a server's response if it may be stored. It sees p before the route's
-// changes, so head has nothing left to do.
+// changes.
 func (f *cacheFilter) record(p *message.Response) {
 	if f.looksUp() {
 		f.k.records(p)
 	}
 }
 
-func (f *cacheFilter) head(*message.Response) {}
+// head purges the locations of p, which by now are those that clients ask for.
+func (f *cacheFilter) head(p *message.Response) {
+	if k := f.k; k != nil && k.changed(p) {
+		k.invalidate(p.Header("location"))
+		k.invalidate(p.Header("content-location"))
+	}
+}
 
 func (f *cacheFilter) begin(hasBody, more bool) bool {
 	switch k := f.k; {

@@ -84,7 +84,7 @@ func (c *compressor) head(p *message.Response) {
 	p.Body, p.Length = message.Unknown, -1
 	message.Add(p, encodingField, c.accepted.Name())
 	c.codeTag(p, c.accepted)
-	for _, name := range [...]string{"accept-ranges", "content-md5", "digest", "content-digest"} { // of the plain body
+	for _, name := range [...]string{"accept-ranges", "content-md5", "digest", "content-digest", "repr-digest"} { // of the plain body
 		message.Drop(p, name)
 	}
 }

@@ -48,7 +48,8 @@ func (g *Group) LogFlow(f *Flow) {
 	t, s := &g.texts, &from.connection
 	t.note = t.note[:0]
 	if logs.Values != nil {
-		t.asked, t.id = plan.Asked{Client: f.Client.Addr(), Port: f.To.Port(), ID: t.asked.ID}, [16]byte{}
+		t.asked = plan.Asked{Client: f.Client.Addr(), Port: f.To.Port(), ID: t.asked.ID}
+		t.id, t.flowID = &t.flowID, [16]byte{}
 		s.SNI, s.Port, s.Certificate, s.Source = "", f.To.Port(), nil, from
 		t.note = logs.Values.Note(t.note, &from.noRequest, &t.asked, s)
 	}

@@ -15,13 +15,9 @@ func (r *reroute) expand(b *plan.Backend, q *message.Request) bool {
 	}
 	x := r.x
 	v := &x.g.verdict
-	if x.action.Values == nil && !x.rec.hasFields() { // Otherwise the texts have begun already.
-		x.beginTexts()
-	}
+	x.beginTexts()
 	fields := q.Fields
-	if f := v.Guards.Login.Asks; f != nil {
-		q.Fields = f.Blanked(fields)
-	}
+	q.Fields = blanked(fields, &v.Guards)
 	ok := x.action.ExpandParams(b, q, x.note, &x.g.texts.asked, &v.Scratch)
 	q.Fields = fields
 	switch {

@@ -17,6 +17,13 @@ func ofBackend(kind plan.Failure) bool {
 	return kind.Connecting()
 }
 
+// retainForPage keeps the request in text, if a page may be fetched with it.
+func (x *Exchange) retainForPage(text []byte) {
+	if !x.session && len(x.pages().Pages) > 0 {
+		x.Body.retain(text)
+	}
+}
+
 // fetchPage hands the exchange on to the backend of the page for that status; why is None for a server's answer. It returns false, with nothing
 // changed, if there is no such page or the request cannot be sent there.
 func (r *reroute) fetchPage(status int, why plan.Failure) bool {

@@ -30,8 +30,11 @@ func (x *Exchange) Glance() Glance {
 		line, rest, _ := bytes.Cut(x.Body.kept(), []byte("\r\n"))
 		method, line, _ = bytes.Cut(line, []byte{' '})
 		target, _, _ = bytes.Cut(line, []byte{' '})
-		if field, _, _ := bytes.Cut(rest, []byte("\r\n")); len(field) > 6 && bytes.EqualFold(field[:6], []byte("host: ")) { // it is always the first
-			host = field[6:]
+		for field := range bytes.Lines(rest) {
+			if begins(field, "host:") {
+				host = bytes.TrimSpace(field[len("host:"):])
+				break
+			}
 		}
 	}
 	target, _, _ = bytes.Cut(target, []byte{'?'})

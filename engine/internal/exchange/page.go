@@ -89,9 +89,9 @@ func meaning(kind plan.Failure) (before, after string) {
 	case plan.ConnectRefused, plan.ConnectTimeout, plan.ConnectError:
 		return "no server of backend ", " could be reached"
 	case plan.OutOfMemory:
-		return "the load balancer has too little memory for more of your requests to backend ", ""
+		return "the load balancer has too little memory for more of your requests to backend ", " at the moment"
 	case plan.OutOfDescriptors:
-		return "the load balancer has no file descriptor or port left for a connection to backend ", ""
+		return "the load balancer has no file descriptor or port left for a connection to backend ", " at the moment"
 	case plan.QueueTimeout:
 		return "every server of backend ", " is busy, and none became free in time"
 	case plan.QueueFull:

@@ -50,7 +50,7 @@ func (r *reroute) keepOriginal(q *message.Request) {
 	b := x.Backend()
 	r.host = append(r.host[:0], q.Host...)
 	if r.hasInternalRoutes() || x.action.Rewrite != nil && (b.Files != nil || b.FastCGI != nil) {
-		r.original = q.AppendHead(x.g.Buffers.Get(q.N+64), &message.ToServer{Proto: x.g.verdict.Scheme})
+		r.original = q.AppendHead(x.g.Buffers.Get(q.N+64), &message.ToServer{Proto: x.g.verdict.Scheme, Via: x.viaProxy()})
 	}
 }
 
@@ -113,7 +113,12 @@ func (r *reroute) redirectInside(p *message.Response) bool {
 	x.filters.again(q)
 	x.change(a.RequestChanges, &q.Head)
 	g.addr = x.addr.AppendTo(g.addr[:0])
-	text := q.AppendHead(g.Buffers.Get(q.N), &message.ToServer{Edits: x.edits(a.Request, a.RequestLines), For: g.addr, Proto: q.ForwardedProto()})
+	to := message.ToServer{Edits: x.edits(a.Request, a.RequestLines), For: g.addr, Proto: q.ForwardedProto(), Via: x.viaProxy()}
+	if x.trace != nil { // The attempt puts its own span in.
+		g.traceLine = x.trace.own.AppendLine(g.traceLine[:0])
+		to.Trace = g.traceLine
+	}
+	text := q.AppendHead(g.Buffers.Get(q.N), &to)
 	x.detach(Whole)
 	r.restart(p.Status, text, true)
 	x.Attempt.handOn(a.Backend, plan.None)

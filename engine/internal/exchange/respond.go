@@ -28,6 +28,7 @@ func (x *Exchange) Respond(p *message.Response, more bool) bool {
 		if page := x.action.PageFor(p.Status, x.Backend().Files == nil); page != nil { // what files answer is our own
 			x.rec.server.Status[min(p.Status/100, 5)].Inc()
 			x.Body.Forget()
+			x.filters.cache.bypass()
 			x.show(page, errorPage{status: p.Status}, x.action)
 			return false
 		}

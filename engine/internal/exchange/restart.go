@@ -56,7 +56,7 @@ func (a *attempt) mayAwaitRestart() bool {
 func (a *attempt) awaitRestart(text []byte) bool {
 	x, b := a.x, a.backend
 	x.Body.retain(text)
-	if x.filters.cache.coversFailure() || a.tryOtherSide() {
+	if cache := &x.filters.cache; cache.canCoverFailure() && cache.coversFailure() || a.tryOtherSide() {
 		return true
 	}
 	if b.Queue.Length == 0 {
@@ -106,6 +106,9 @@ func (a *attempt) tryOtherSide() bool {
 	if x.session || x.action.Split == nil || x.reroute.happened() {
 		return false
 	}
+	if _, restarting := a.ownServer(); restarting && acceptsConnections(a.backend) {
+		return false // This side serves, and the client only waits for its own server.
+	}
 	// Files and programs need values that were taken from the request when it was routed.
 	other := x.action.Split.Find(func(b *plan.Backend) bool {
 		return b.Files == nil && b.FastCGI == nil && acceptsConnections(b)
@@ -114,7 +117,7 @@ func (a *attempt) tryOtherSide() bool {
 		return false
 	}
 	// The key in the cache names the first backend.
-	x.Body.retain(x.filters.cache.withoutValidators(x.Body.kept()))
+	x.Body.replace(x.filters.cache.withoutValidators(x.Body.kept()))
 	x.filters.cache.bypass()
 	a.reportToBreaker(true)
 	a.leaveServer()

@@ -159,9 +159,7 @@ func (a *attempt) repeat(how End, reason plan.Failure) {
 // nobody answers when there is no server to turn to: none may be used, or those that may could not be reached.
 func (a *attempt) nobody(text []byte) {
 	x := a.x
-	if !x.session && len(x.pages().Pages) > 0 { // one of them may be fetched with the request
-		x.Body.retain(text)
-	}
+	x.retainForPage(text)
 	if a.retries > 0 {
 		a.unreachable()
 		return

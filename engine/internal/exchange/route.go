@@ -109,12 +109,12 @@ func (x *Exchange) toBackend(q *message.Request) {
 	g.toServer.Trace = x.trace.line(q)
 	// The server closes first, so that TIME_WAIT does not use up the ports of this node.
 	g.toServer.Close = cmp.Or(x.Backend().Otherwise, x.Backend()).NoReuse && !q.Bound && !x.Keeps
-	g.toServer.Via = x.Front.Trusted != nil && x.Front.Trusts(x.Peer.Addr())
+	g.toServer.Via = x.viaProxy()
 	text, more, ok := x.from.Start(q.AppendHead(g.Out[:0], &g.toServer))
 	if ok && x.Front.Vouched != nil {
 		text = x.Body.stripTrailers(text)
 	}
-	if ok && (x.filters.cache.looksUp() || x.Attempt.enter()) {
+	if ok {
 		x.Access.await(text, more)
 	}
 }
@@ -128,12 +128,17 @@ func (x *Exchange) proceed(text []byte, more bool) {
 	}
 	if cache := &x.filters.cache; cache.looksUp() {
 		var ok bool
-		if text, ok = cache.lookUp(text); !ok || !x.Attempt.enter() {
+		if text, ok = cache.lookUp(text); !ok {
 			return
 		}
 	}
-	x.Attempt.dispatch(text, more)
+	if x.Attempt.enter(text) {
+		x.Attempt.dispatch(text, more)
+	}
 }
+
+// viaProxy reports whether the peer is a trusted proxy.
+func (x *Exchange) viaProxy() bool { return x.Front.Trusted != nil && x.Front.Trusts(x.Peer.Addr()) }
 
 // scheme is what the client asked by.
 func (x *Exchange) scheme() string {
@@ -170,7 +175,7 @@ func (x *Exchange) BeginSession() {
 		x.filters.request(sessionFilters, nil)
 	}
 	x.Attempt.classify(nil)
-	if x.Attempt.enter() {
+	if x.Attempt.enter(nil) {
 		x.Attempt.dispatch(nil, false)
 	}
 }

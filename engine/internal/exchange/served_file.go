@@ -28,9 +28,6 @@ func (f *servedFile) prepare(q *message.Request, files []plan.FileVariant) bool 
 		return true
 	}
 	x := f.x
-	if x.action.Values == nil && !x.rec.hasFields() {
-		x.beginTexts()
-	}
 	for _, v := range files {
 		c := fileCandidate{FileVariant: v}
 		if v.Action != nil && v.Action.Values != nil && !x.takeNote(&c.note, v.Action.Values, q) {

@@ -17,7 +17,8 @@ const maxNote = message.MaxHead
 type texts struct {
 	asked    plan.Asked
 	random   *rand.ChaCha8
-	id       [16]byte // of the request that is being routed; zero: no text has needed it yet
+	id       *[16]byte // It is that of the request that is being routed.
+	flowID   [16]byte  // A UDP flow has no exchange that could hold its ID.
 	note     []byte
 	lines    []byte
 	edits    message.Edits
@@ -37,41 +38,31 @@ func (t *texts) init() {
 
 // appendID appends 32 hexadecimal digits that no other request has.
 func (t *texts) appendID(dst []byte) []byte {
-	if t.id == [16]byte{} {
+	if *t.id == [16]byte{} {
 		t.random.Read(t.id[:])
 	}
 	return hex.AppendEncode(dst, t.id[:])
 }
 
-// beginTexts sets what texts know of a request beside its head. It is called once for a request.
+// beginTexts sets what texts know of a request beside its head. It holds until the loop turns to
+// another request.
 func (x *Exchange) beginTexts() {
 	t := &x.g.texts
 	t.asked.Client, t.asked.Scheme, t.asked.Port, t.asked.SNI = x.addr, x.g.verdict.Scheme, cmp.Or(x.ProxiedPort, x.Port), x.SNI
-	t.id = [16]byte{}
+	t.id = &x.id
 }
 
 // noteValues notes what the texts of x's action want to know of the request. It returns false, with the request refused, when that is too much.
 func (x *Exchange) noteValues(q *message.Request) bool {
-	if !x.rec.hasFields() { // else noteRequest has done it
-		x.beginTexts()
-	}
 	return x.takeNote(&x.note, x.action.Values, q)
 }
 
 // takeNote stores the values of q in a buffer on loan. It returns false as noteValues does.
 func (x *Exchange) takeNote(note *[]byte, values *plan.Values, q *message.Request) bool {
 	g, t := x.g, &x.g.texts
-	// Texts must not see what a service replaces. The service itself may need it, as with
-	// Authorization.
-	fields, guards := q.Fields, &g.verdict.Guards
-	if f := guards.Login.Asks; f != nil {
-		q.Fields = f.Blanked(q.Fields)
-	}
-	for i := range guards.Others {
-		if f := guards.Others[i].Rule.Asks; f != nil {
-			q.Fields = f.Blanked(q.Fields)
-		}
-	}
+	x.beginTexts()
+	fields := q.Fields
+	q.Fields = blanked(fields, &g.verdict.Guards)
 	t.note = values.Note(t.note[:0], q, &t.asked, &g.verdict.Scratch)
 	q.Fields = fields
 	if len(t.note) > maxNote {
@@ -80,6 +71,20 @@ func (x *Exchange) takeNote(note *[]byte, values *plan.Values, q *message.Reques
 	}
 	*note = g.Buffers.Save(nil, t.note)
 	return true
+}
+
+// blanked returns the fields as texts see them: without what a service replaces. The service itself
+// may need that, as with Authorization.
+func blanked(fields []message.Field, guards *plan.Guards) []message.Field {
+	if f := guards.Login.Asks; f != nil {
+		fields = f.Blanked(fields)
+	}
+	for i := range guards.Others {
+		if f := guards.Others[i].Rule.Asks; f != nil {
+			fields = f.Blanked(fields)
+		}
+	}
+	return fields
 }
 
 func (x *Exchange) forgetNote() {

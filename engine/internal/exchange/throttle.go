@@ -64,7 +64,7 @@ func (t *throttle) request(q *message.Request) {
 	if q != nil {
 		b = x.action.Bandwidth
 	}
-	if b != nil && !t.applies() {
+	if b != nil && !t.download.slows { // On an internal route, the upload is over.
 		t.download.slows, t.upload.slows = b.Allow(q, x.addr, &t.download.Allowance, &t.upload.Allowance)
 	}
 }

@@ -1,0 +1,82 @@
+package engine_test
+
+import (
+	"fmt"
+	"io"
+	"net"
+	"net/http"
+	"path/filepath"
+	"testing"
+	"time"
+
+	"github.com/skeinlb/skein/engine"
+)
+
+// handingInside is a server that hands every request to /inside, where h responds.
+func handingInside(t *testing.T, h http.HandlerFunc) net.Addr {
+	return serveHTTP(t, func(w http.ResponseWriter, q *http.Request) {
+		if q.URL.Path == "/inside" {
+			h(w, q)
+		} else {
+			w.Header().Set("X-Accel-Redirect", "/inside")
+		}
+	})
+}
+
+func insideRoute(lines string) string {
+	return namedRoute("inside", inLines(`path = "/inside"; internal = true; backend = "b"; `+lines))
+}
+
+func TestAnInternalRouteHasTheValuesOfItsOwnRequest(t *testing.T) {
+	t.Parallel()
+	log := fmt.Sprintf(`log {; to = %q; fields = { id = "${request_id}" }; }; `, filepath.Join(t.TempDir(), "log"))
+	for _, top := range []string{"", inLines(log)} {
+		heard, release := make(chan string, 1), make(chan struct{})
+		origin := serveHTTP(t, func(w http.ResponseWriter, q *http.Request) {
+			if q.URL.Path == "/" && q.Header.Get("X-Other") == "" {
+				heard <- q.Header.Get("X-Who")
+				<-release
+				w.Header().Set("X-Accel-Redirect", "/inside")
+			}
+			io.WriteString(w, q.Header.Get("X-Who"))
+		})
+		r := start(t, engine.Options{}, func(port int) string {
+			return with(httpFrontend(port, "", origin), top, insideRoute("")+`request_headers { set = { X-Who = "${client} ${request_id}" } }`)
+		})
+		response := r.beginGet()
+		want := <-heard
+		r.asked("127.0.0.3", "X-Other: 1\r\n")
+		close(release)
+		if _, got := answer(t, response, "GET"); got != want {
+			t.Errorf("got %q, want %q", got, want)
+		}
+	}
+}
+
+func TestAnInternalRouteKeepsTheTraceAndTheClaimsOfATrustedProxy(t *testing.T) {
+	t.Parallel()
+	origin := handingInside(t, func(w http.ResponseWriter, q *http.Request) {
+		fmt.Fprintf(w, "%.35s %s", q.Header.Get("Traceparent"), q.Header.Get("X-Forwarded-Host"))
+	})
+	traces, _ := tracing(t, "0%")
+	r := start(t, engine.Options{}, func(port int) string {
+		return with(httpFrontend(port, "", origin), traces, insideRoute("")+`trusted = "cdn"`) + `list "cdn" { cidrs = "127.0.0.1" }`
+	})
+	for from, host := range map[string]string{"127.0.0.1": "shop", "127.0.0.2": ""} {
+		if got := r.asked(from, "Traceparent: "+caller+"00\r\nX-Forwarded-Host: shop\r\n"); got != caller[:35]+" "+host {
+			t.Errorf("from %s: got %q", from, got)
+		}
+	}
+}
+
+func TestALimitOnUploadsLeavesAnInternalRouteItsBandwidth(t *testing.T) {
+	t.Parallel()
+	origin := handingInside(t, func(w http.ResponseWriter, _ *http.Request) { io.WriteString(w, pattern(slowSize)) })
+	r := start(t, engine.Options{}, func(port int) string {
+		return inFrontend(routed(port, `bandwidth { request = "1MB/s" }`, "", origin), insideRoute(slow))
+	})
+	began := time.Now()
+	if _, body := r.get(""); len(body) != slowSize || time.Since(began) < slowTime {
+		t.Errorf("got %d bytes in %v", len(body), time.Since(began))
+	}
+}
