@@ -182,9 +182,9 @@ func (r *Response) AppendHead(dst []byte, o *ToClient) []byte {
 		dst = r.appendFields(dst, nil, true)
 		return append(dst, "\r\n"...)
 	}
-	e := o.Edits
+	e, private := o.Edits, false
 	if o.Cookie != nil {
-		dst = r.appendPrivate(dst)
+		dst, private = r.appendPrivate(dst, e)
 	}
 	dst = r.appendFields(dst, e, true)
 	if !r.hasDate && o.Date != nil && (e == nil || !e.noDate) {
@@ -220,40 +220,64 @@ func (r *Response) AppendHead(dst []byte, o *ToClient) []byte {
 		dst = append(dst, o.Cookie...)
 		dst = append(dst, "\r\n"...)
 	}
-	if e != nil {
+	if e != nil && private {
+		for line := range bytes.Lines(e.add) {
+			if _, is := cutCacheControl(line); !is {
+				dst = append(dst, line...)
+			}
+		}
+	} else if e != nil {
 		dst = append(dst, e.add...)
 	}
 	return append(dst, "\r\n"...)
 }
 
 // appendPrivate appends a Cache-Control that keeps shared caches from storing a response which binds one client to a server, unless the response has
-// one already. What browsers may do with it stays.
-func (r *Response) appendPrivate(dst []byte) []byte {
-	start := len(dst)
+// one already after the edits. What browsers may do with it stays. It reports whether it has appended
+// the field, which then replaces all others of that name.
+func (r *Response) appendPrivate(dst []byte, e *Edits) ([]byte, bool) {
+	start, needed := len(dst), true
 	dst = append(dst, "Cache-Control: private"...)
-	for i := range r.Fields {
-		f := &r.Fields[i]
-		if len(f.Name) != len("cache-control") || !equalFold(f.Name, "cache-control") {
-			continue
-		}
-		for list := f.Value; list != nil; {
+	merge := func(list []byte) {
+		for list != nil {
 			var t []byte
 			t, list = next(list)
 			name, _, _ := bytes.Cut(t, []byte{'='})
 			switch {
-			case equalFold(name, "private"), equalFold(name, "no-store"), equalFold(name, "no-cache"):
-				return dst[:start]
+			case equalFold(t, "private"), equalFold(t, "no-store"), equalFold(t, "no-cache"):
+				needed = false // With an argument, they would cover only the fields that it names.
 			case len(t) > 0 && !equalFold(name, "public") && !equalFold(name, "s-maxage"):
 				dst = append(append(dst, ", "...), t...)
 			}
 		}
 	}
 	for i := range r.Fields {
-		if f := &r.Fields[i]; len(f.Name) == len("cache-control") && equalFold(f.Name, "cache-control") {
+		if f := &r.Fields[i]; f.Is("cache-control") && !f.Hop && !e.drops(f.Name) {
+			merge(f.Value)
+		}
+	}
+	if e != nil {
+		for line := range bytes.Lines(e.add) {
+			if value, is := cutCacheControl(line); is {
+				merge(value)
+			}
+		}
+	}
+	if !needed {
+		return dst[:start], false
+	}
+	for i := range r.Fields {
+		if f := &r.Fields[i]; f.Is("cache-control") {
 			f.Hop = true // said anew
 		}
 	}
-	return append(dst, "\r\n"...)
+	return append(dst, "\r\n"...), true
+}
+
+// cutCacheControl returns the value of a whole line, and whether that is a Cache-Control.
+func cutCacheControl(line []byte) ([]byte, bool) {
+	name, value, _ := bytes.Cut(line, []byte{':'})
+	return bytes.TrimSpace(value), equalFold(name, "cache-control")
 }
 
 // appendFields copies what is end-to-end and not dropped, and claims only if they are believed. Neighbours in canonical form go in one copy.

@@ -121,10 +121,10 @@ func (c *Chunks) Next(src []byte) (data []byte, n int, err Error) {
 
 // Trailers returns the trailers of a body that Next has brought to its end, as whole lines; nil: none that may pass.
 func (c *Chunks) Trailers() []byte {
-	if c.trailers == nil {
+	if c.trailers == nil || c.trailers.at == 0 {
 		return nil
 	}
-	return c.trailers.lines
+	return c.trailers.lines[:c.trailers.at] // The sender may have closed within a further line.
 }
 
 // AppendChunk appends data as a chunk in canonical form. No data is no chunk: an empty one would end the body.

@@ -253,3 +253,14 @@ func BenchmarkChunks(b *testing.B) {
 		k.Copy(dst, in)
 	}
 }
+
+func TestAnUnfinishedTrailerIsLeftOut(t *testing.T) {
+	in := lines("A: 1|X-Sum: ab|")
+	for n := range len(in) + 1 {
+		var k Chunks
+		k.Next([]byte("0\r\n" + in[:n]))
+		if got, want := string(k.Trailers()), in[:strings.LastIndexByte(in[:n], '\n')+1]; got != want {
+			t.Errorf("%q: got %q, want %q", in[:n], got, want)
+		}
+	}
+}

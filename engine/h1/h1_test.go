@@ -341,3 +341,26 @@ func BenchmarkResponse(b *testing.B) {
 		dst = r.AppendHead(dst[:0], to)
 	}
 }
+
+func TestACookieMakesTheEditedResponsePrivate(t *testing.T) {
+	set := func(value string) *Edits {
+		return CompileEdits(config.HeaderEdits{Set: []config.Header{{Name: "Cache-Control", Value: value}}})
+	}
+	for _, c := range []struct {
+		server string
+		edits  *Edits
+		want   string
+	}{
+		{"no-cache", set("public, max-age=60"), "private, max-age=60"},
+		{"max-age=9999, immutable", set("no-store"), "no-store"},
+		{"no-cache", without("Cache-Control"), "private"},
+		{`public, no-cache="A, B"`, nil, `private, no-cache="A, B"`},
+	} {
+		var p Response
+		p.Parse([]byte(lines("HTTP/1.1 204 No Content|Cache-Control: "+c.server+"||")), false, Limits{})
+		got := string(p.AppendHead(nil, &ToClient{Minor: 1, Edits: c.edits, Cookie: []byte("a=b")}))
+		if strings.Count(got, "Cache-Control") != 1 || !strings.Contains(got, "Cache-Control: "+c.want+"\r\n") {
+			t.Errorf("%s: got %q, want %s", c.server, got, c.want)
+		}
+	}
+}
