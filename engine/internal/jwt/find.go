@@ -35,17 +35,31 @@ func (v *Verifier) isRepeated(q *h1.Request) bool {
 	headers, cookies := 0, 0
 	for i := range q.Fields {
 		switch f := &q.Fields[i]; {
-		case v.config.Header != "" && f.Is(v.config.Header) && !f.Is("authorization"):
+		case v.config.Header != "" && f.LooksLike(v.config.Header) && !f.Is("authorization"):
 			headers++
 		case v.config.Cookie != "" && f.Is("cookie"):
 			for pair := range bytes.SplitSeq(f.Value, []byte{';'}) {
-				if name, _, _ := bytes.Cut(pair, []byte{'='}); string(bytes.TrimSpace(name)) == v.config.Cookie {
+				if name, _, _ := bytes.Cut(pair, []byte{'='}); isSameCookie(bytes.TrimSpace(name), v.config.Cookie) {
 					cookies++
 				}
 			}
 		}
 	}
 	return headers > 1 || cookies > 1
+}
+
+// isSameCookie reports whether two names are one to PHP, which writes "_" for some characters.
+func isSameCookie(a []byte, b string) bool {
+	if len(a) != len(b) {
+		return false
+	}
+	folds := func(c byte) bool { return c == '_' || c == '.' || c == ' ' || c == '[' }
+	for i, c := range a {
+		if c != b[i] && !(folds(c) && folds(b[i])) {
+			return false
+		}
+	}
+	return true
 }
 
 // Choice admits the tokens of several issuers. It implements auth.Method.
