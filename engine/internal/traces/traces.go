@@ -133,7 +133,7 @@ func (s *Sender) Stats() Stats {
 	for _, r := range s.rings {
 		st.Dropped += r.Dropped.Load()
 	}
-	if p := s.problem.Load(); p != nil {
+	if p := s.problem.Load(); p != nil && s.settings.Load() != nil {
 		st.Problem = *p
 	}
 	return st
@@ -259,7 +259,7 @@ func (s *Sender) post(ctx context.Context, to *Settings, body []byte) (refused i
 	defer resp.Body.Close()
 	said, _ := io.ReadAll(io.LimitReader(resp.Body, maxAnswer)) // what is missing of it can't change anything
 	switch resp.StatusCode {
-	case http.StatusOK:
+	case http.StatusOK, http.StatusAccepted, http.StatusNoContent:
 		return rejected(said), 0, nil
 	case http.StatusTooManyRequests, http.StatusBadGateway, http.StatusServiceUnavailable, http.StatusGatewayTimeout:
 		seconds, _ := strconv.Atoi(resp.Header.Get("Retry-After"))

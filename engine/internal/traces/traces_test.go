@@ -56,6 +56,7 @@ func TestSpansAreSentAgainWhereThatHelps(t *testing.T) {
 		sent, bad uint64
 	}{
 		{"it is busy for a moment", []int{503, 429, 200}, "", 3, 0},
+		{"it is a gateway", []int{202}, "", 3, 0},
 		{"it does not want them", []int{400}, "", 0, 3},
 		{"it is busy for good", []int{503, 503, 503, 503}, "", 0, 3},
 		{"it refuses one", []int{200}, "\x0a\x02\x08\x01", 2, 1},
@@ -80,6 +81,9 @@ func TestSpansAreSentAgainWhereThatHelps(t *testing.T) {
 		collector.Close()
 		if st := s.Stats(); st.Sent != tc.sent || st.Dropped != tc.bad || asked != len(tc.answers) || (st.Problem == "") != (tc.sent > 0) {
 			t.Errorf("%s: %+v after %d requests", tc.name, st, asked)
+		}
+		if s.Configure(nil); s.Stats().Problem != "" {
+			t.Errorf("%s: the problem outlasts the collector", tc.name)
 		}
 	}
 }
