@@ -84,3 +84,15 @@ func TestAFileOrElseTheApplication(t *testing.T) {
 		}
 	}
 }
+
+func TestScriptsOfAnotherLanguageAreRunAndNotSent(t *testing.T) {
+	t.Parallel()
+	root := tree(t, "index.cgi", "login.cgi")
+	r := start(t, engine.Options{}, func(port int) string {
+		return fpm(t, fmt.Sprintf("root = %q\nindex = \"index.cgi\"", root), scriptEcho) +
+			httpFrontend(port, fmt.Sprintf("files {\nroot = %q\notherwise = \"php\"\n}", root))
+	})
+	if _, _, got := fetch(t, plainClient(t), r, "GET", "/login.cgi"); !strings.HasPrefix(got, root+"/login.cgi ") {
+		t.Errorf("got %q", got)
+	}
+}

@@ -77,8 +77,20 @@ func (w *Worker) filesOf(s *plan.Server, b *plan.Backend) exchange.Server {
 		s.Local[w.id] = d
 	}
 	f.disk, f.files, f.otherwise = d, b.Files, b.Otherwise
+	f.answer.Ending = scriptEnding(b)
 	w.toServers.Add(1)
 	return f
+}
+
+// scriptEnding returns the ending of the scripts that run behind the files of b, or "".
+func scriptEnding(b *plan.Backend) string {
+	for b.Otherwise != nil {
+		b = b.Otherwise
+	}
+	if b.FastCGI == nil || b.FastCGI.NoScripts {
+		return ""
+	}
+	return b.FastCGI.Ending()
 }
 
 // Begin takes the request. It is looked at when its turn comes.

@@ -40,6 +40,9 @@ type Answer struct {
 	Original []byte
 	Stripped bool // The rewrite has removed a prefix.
 
+	// Ending is that of the scripts which Files.Otherwise runs, with its dot, or empty.
+	Ending string
+
 	// Names has the results of the entries of try_files with values. An empty one is passed over.
 	Names [limits.IndexNames][]byte
 
@@ -324,11 +327,17 @@ var precompressed = [...]struct {
 
 // open opens a file and makes the head of its answer.
 func (a *Answer) open(r *root, d *config.Files, q *message.Request, name []byte, cached bool) error {
-	if isProgram(name) {
+	if isProgram(name, a.Ending) {
 		switch is, err := r.kindOf(name, cached); {
 		case err != nil:
 			return err
-		case is != regular:
+		case is == other: // A directory may have such a name.
+			f, err := r.open(name, cached)
+			if f.close(); err == syscall.EISDIR || err == ErrNeedsDisk {
+				return err
+			}
+			return syscall.ENOENT
+		case is == nothing:
 			return syscall.ENOENT
 		case d.Otherwise != "":
 			return ErrElsewhere
@@ -361,9 +370,17 @@ func (a *Answer) open(r *root, d *config.Files, q *message.Request, name []byte,
 	return nil
 }
 
-// isProgram says that a name is one of PHP's: its text has passwords in it as often as not. Such files are for a server that runs them.
-func isProgram(name []byte) bool {
-	ending := name[bytes.LastIndexByte(name, '.')+1:]
+// isProgram says that a name is one of PHP's, or has the ending also: its text has passwords in it as often as not.
+// Such files are for a server that runs them.
+func isProgram(name []byte, also string) bool {
+	dot := bytes.LastIndexByte(name, '.')
+	if dot < 0 {
+		return false
+	}
+	if string(name[dot:]) == also {
+		return true
+	}
+	ending := name[dot+1:]
 	if len(ending) > 3 && bytes.EqualFold(ending[:3], []byte("php")) {
 		return len(ending) == 4 && '0' <= ending[3] && ending[3] <= '9'
 	}

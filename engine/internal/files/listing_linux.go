@@ -10,7 +10,6 @@ import (
 	"strconv"
 	"syscall"
 	"time"
-	"unsafe" // unsafe: names as the kernel wants them, without a copy
 
 	"golang.org/x/sys/unix"
 
@@ -30,31 +29,21 @@ type listed struct {
 }
 
 // entries are the files and directories behind a name, which begins and ends with a slash: those that everybody may see, in order.
-func (r *root) entries(name []byte, dots bool) (all []listed, more bool, err error) {
-	where := "."
-	if len(name) > 1 {
-		where = unsafe.String(unsafe.SliceData(name[1:]), len(name)-2)
-	}
-	const flags, resolve = unix.O_RDONLY | unix.O_DIRECTORY, unix.RESOLVE_BENEATH | unix.RESOLVE_NO_MAGICLINKS
+func (r *root) entries(name []byte, dots bool, ending string) (all []listed, more bool, err error) {
 	if r.fd < 0 {
 		return nil, false, syscall.ENOENT // the kernel cannot be asked to keep to the directory
 	}
-	fd, e := openAt(r.fd, where, flags, resolve, false)
-	if e == syscall.EXDEV && !r.resolved {
-		inner, below, e := r.beyondLink(name)
-		if e != 0 {
-			return nil, false, e
-		}
-		defer inner.close()
-		return inner.entries(append(below, '/'), dots)
-	}
+	fd, e := r.openListed(string(name), unix.O_RDONLY|unix.O_DIRECTORY)
 	if e != 0 {
 		return nil, false, e
 	}
-	dir := os.NewFile(uintptr(fd), where)
+	dir := os.NewFile(uintptr(fd), string(name))
 	defer dir.Close()
 	var s unix.Stat_t
-	if err := unix.Fstat(fd, &s); err != nil || s.Mode&0o005 != 0o005 {
+	if err := unix.Fstat(fd, &s); err != nil || !r.permits(s.Mode, 0o004) || !r.permits(s.Mode, 0o001) {
+		if s.Mode&0o050 == 0o050 {
+			return nil, false, errGroupOnly
+		}
 		return nil, false, syscall.EACCES
 	}
 	names, err := dir.Readdirnames(mostListed + 1)
@@ -65,19 +54,11 @@ func (r *root) entries(name []byte, dots bool) (all []listed, more bool, err err
 		names = names[:mostListed]
 	}
 	for _, n := range names {
-		if n[0] == '.' && !dots || isProgram([]byte(n)) || unix.Fstatat(fd, n, &s, unix.AT_SYMLINK_NOFOLLOW) != nil {
+		if n[0] == '.' && !dots || unix.Fstatat(fd, n, &s, unix.AT_SYMLINK_NOFOLLOW) != nil {
 			continue
 		}
 		if s.Mode&unix.S_IFMT == unix.S_IFLNK { // what leads out of the root is not here
-			to, e := openAt(r.fd, where+"/"+n, unix.O_PATH, resolve, false)
-			if e == syscall.EXDEV && !r.resolved {
-				var inner root
-				var below []byte
-				if inner, below, e = r.beyondLink([]byte(string(name) + n)); e == 0 {
-					to, e = openAt(inner.fd, string(below[1:]), unix.O_PATH, resolve, false)
-					inner.close()
-				}
-			}
+			to, e := r.openListed(string(name)+n, unix.O_PATH)
 			if e != 0 {
 				continue
 			}
@@ -90,7 +71,7 @@ func (r *root) entries(name []byte, dots bool) (all []listed, more bool, err err
 		switch kind := s.Mode & unix.S_IFMT; {
 		case kind == unix.S_IFDIR && r.permits(s.Mode, 0o001):
 			all = append(all, listed{name: n, dir: true, at: time.Unix(s.Mtim.Unix())})
-		case kind == unix.S_IFREG && r.permits(s.Mode, 0o004):
+		case kind == unix.S_IFREG && r.permits(s.Mode, 0o004) && !isProgram([]byte(n), ending):
 			all = append(all, listed{n, false, s.Size, time.Unix(s.Mtim.Unix())})
 		}
 	}
@@ -103,9 +84,24 @@ func (r *root) entries(name []byte, dots bool) (all []listed, more bool, err err
 	return all, more, nil
 }
 
+// openListed opens a name that begins with a slash, also behind a permitted link.
+func (r *root) openListed(name string, flags uint64) (int, syscall.Errno) {
+	const resolve = unix.RESOLVE_BENEATH | unix.RESOLVE_NO_MAGICLINKS
+	fd, e := openAt(r.fd, "."+name, flags, resolve, false)
+	if e != syscall.EXDEV {
+		return fd, e
+	}
+	inner, below, e := r.beyondLink([]byte(name))
+	if e != 0 {
+		return -1, e
+	}
+	defer inner.close()
+	return openAt(inner.fd, string(below[1:]), flags, resolve, false)
+}
+
 // list answers with what is in a directory, whose name ends with a slash.
 func (a *Answer) list(r *root, d *config.Files, q *message.Request, name []byte) error {
-	all, more, err := r.entries(name, d.DotFiles)
+	all, more, err := r.entries(name, d.DotFiles, a.Ending)
 	if err != nil {
 		return err
 	}

@@ -61,3 +61,26 @@ func TestDirectoriesAreListedIfTheyShallBe(t *testing.T) {
 		t.Errorf("a directory is listed that shall not be: %q", got)
 	}
 }
+
+func TestAListingShowsWhatIsServed(t *testing.T) {
+	root, data := t.TempDir(), t.TempDir()
+	for _, err := range []error{
+		os.Chmod(root, 0o755), os.Mkdir(root+"/lib.php", 0o755), os.WriteFile(root+"/php8", nil, 0o644), os.Mkdir(root+"/group", 0o750),
+		os.MkdirAll(data+"/pub/v2", 0o755), os.Symlink(data+"/pub", root+"/pub"), os.Symlink(data+"/pub/v2", data+"/pub/latest"),
+	} {
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	d := &config.Files{Root: root, Autoindex: true, GroupReadable: true, Links: []string{data}}
+	var a Answer
+	for _, c := range [][2]string{{"/", ">php8<"}, {"/", ">lib.php/<"}, {"/lib.php", "301 /lib.php/"}, {"/group/", "200 "}, {"/pub/", ">latest/<"}} {
+		if got := ask(t, &a, d, "GET "+c[0]+" HTTP/1.1", false); !strings.Contains(got, c[1]) {
+			t.Errorf("%s lacks %q: %q", c[0], c[1], got)
+		}
+	}
+	d.GroupReadable = false
+	if got := ask(t, &a, d, "GET /group/ HTTP/1.1", false); got != ErrGroupOnly.Error() {
+		t.Errorf("without group_readable: %q", got)
+	}
+}

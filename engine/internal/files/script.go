@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"os"
 	"path/filepath"
+	"strings"
 	"syscall"
 	"unsafe" // unsafe: names as the kernel wants them, without a copy
 
@@ -77,7 +78,9 @@ func (s *Script) findIn(f *config.FastCGI, dir string, own, certain bool, near *
 
 // IsFront reports whether the script is the front controller, and the path does not name it.
 func (s *Script) IsFront(f *config.FastCGI) bool {
-	return string(s.Name) == f.Front && !bytes.HasPrefix(s.plain.path, s.Name)
+	rest, begins := bytes.CutPrefix(s.plain.path, s.Name)
+	named := begins && (len(rest) == 0 || rest[0] == '/' && strings.HasSuffix(f.Front, f.Ending()))
+	return string(s.Name) == f.Front && !named
 }
 
 // begin takes in a path, and returns false if there is nothing to look for. No program is looked for

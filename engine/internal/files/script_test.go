@@ -118,3 +118,22 @@ func TestAScriptWithoutPathInfoAndFallback(t *testing.T) {
 		}
 	}
 }
+
+func TestAPathThatOnlyBeginsLikeTheFrontControllerIsAFallback(t *testing.T) {
+	for _, c := range []struct {
+		front, path string
+		want        bool
+	}{
+		{"/index.php", "/index.php", false},
+		{"/index.php", "/index.php/a", false},
+		{"/index.php", "/index.phpx", true},
+		{"/index.php", "/index.php-/a", true},
+		{"/app", "/app/a", true},
+	} {
+		var s Script
+		f := &config.FastCGI{Index: "index.php", Front: c.front}
+		if err := s.Find(f, nil, []byte(c.path), false, nil); err != nil || s.IsFront(f) != c.want {
+			t.Errorf("%s: IsFront is %v, %v", c.path, s.IsFront(f), err)
+		}
+	}
+}
