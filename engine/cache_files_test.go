@@ -2,6 +2,7 @@ package engine_test
 
 import (
 	"fmt"
+	"net/http"
 	"os"
 	"path/filepath"
 	"testing"
@@ -32,5 +33,17 @@ func TestCacheServesAReplacedFileAtOnce(t *testing.T) {
 				t.Errorf("got %q, want %q", got, text)
 			}
 		}
+	}
+}
+
+// After a rollback, a client has a newer date than the file.
+func TestCacheWantsTheExactDateOfAFile(t *testing.T) {
+	t.Parallel()
+	files := fmt.Sprintf("files { root = %q }", tree(t, "index.html"))
+	r := start(t, engine.Options{}, func(port int) string { return inFrontend(httpFrontend(port, files), "cache {}") })
+	r.get("")
+	later := time.Now().Add(time.Hour).UTC().Format(http.TimeFormat)
+	if p, _ := r.get("If-Modified-Since: " + later + "\r\n"); p.StatusCode != 200 {
+		t.Error(p.Status)
 	}
 }

@@ -95,6 +95,30 @@ func TestAnswersComeFromTheCacheWhole(t *testing.T) {
 	}
 }
 
+func TestAnExpiredResponseIsNoHit(t *testing.T) {
+	t.Parallel()
+	origin := serveHTTP(t, func(w http.ResponseWriter, q *http.Request) {
+		if q.URL.Path == "/ancient" {
+			w.Header().Set("Expires", "Mon, 01 Jan 1601 00:00:00 GMT")
+			return
+		}
+		w.Header().Set("Cache-Control", "max-age=600")
+		w.Header().Set("Age", "700")
+		w.Header().Set("ETag", `"1"`)
+		if q.Header.Get("If-None-Match") != "" {
+			w.WriteHeader(http.StatusNotModified)
+		}
+	})
+	r := start(t, engine.Options{}, func(port int) string { return caching(port, "", origin) })
+	for _, path := range []string{"/ancient", "/aged"} {
+		for i := range 3 {
+			if _, said, _ := fetch(t, plainClient(t), r, "GET", path); said == "hit" {
+				t.Errorf("request %d for %s is a hit", i, path)
+			}
+		}
+	}
+}
+
 // From a whole stored answer a client gets what it asks for: the head, a part, or that it has it already.
 func TestTheCacheAnswersConditionsAndRanges(t *testing.T) {
 	t.Parallel()

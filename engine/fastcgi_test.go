@@ -335,3 +335,22 @@ func TestNothingIsGatheredForNobody(t *testing.T) {
 		t.Errorf("%s, want 503", p.Status)
 	}
 }
+
+func TestProgramsLearnTheProtocolAndTheAddressAlsoInARenewal(t *testing.T) {
+	t.Parallel()
+	seen := make(chan string, 2)
+	php := fpm(t, fmt.Sprintf("root = %q", tree(t, "index.php")), func(w http.ResponseWriter, q *http.Request) {
+		w.Header().Set("Cache-Control", "max-age=0, stale-while-revalidate=600")
+		seen <- q.Proto + " " + fcgi.ProcessEnv(q)["SERVER_ADDR"]
+	})
+	r := start(t, engine.Options{}, func(port int) string {
+		return php + inLines(fmt.Sprintf(`frontend "f" {; bind = "127.0.0.1"; http = %d; backend = "php"; cache {}; }; `, port))
+	})
+	for i := range 2 {
+		c := r.dial()
+		ask(t, c, bufio.NewReader(c), "GET", "GET / HTTP/1.0\r\nHost: x\r\n\r\n")
+		if got := <-seen; got != "HTTP/1.0 127.0.0.1" {
+			t.Errorf("request %d: got %q", i, got)
+		}
+	}
+}

@@ -1,6 +1,7 @@
 package proxy
 
 import (
+	"cmp"
 	"net/netip"
 	"time"
 
@@ -194,6 +195,8 @@ func (p *program) send(length int64, body []byte, whole bool) ioState {
 	a.Protocol = "HTTP/1.1"
 	if x.Major > 1 {
 		a.Protocol = [...]string{2: "HTTP/2.0", 3: "HTTP/3.0"}[x.Major]
+	} else if x.Minor == 0 {
+		a.Protocol = "HTTP/1.0"
 	}
 	a.Client, a.Server = netip.AddrPortFrom(x.Address(), x.Peer.Port()), netip.AddrPort{}
 	switch c := x.Asker().(type) {
@@ -201,6 +204,8 @@ func (p *program) send(length int64, body []byte, whole bool) ioState {
 		a.Server = c.local()
 	case *h2stream:
 		a.Server = c.m.c.local()
+	case exchange.Addressed:
+		a.Server = netip.AddrPortFrom(c.Destination(), cmp.Or(x.ProxiedPort, x.Port))
 	}
 	w.cgi.pairs = fastcgi.AppendRequest(w.cgi.pairs[:0], q, a)
 	w.text = fastcgi.AppendParams(fastcgi.AppendBegin(w.text[:0], p.keeps()), w.cgi.pairs)

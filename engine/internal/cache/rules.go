@@ -223,6 +223,12 @@ func ageOf(p *message.Response) int64 {
 	return age
 }
 
+// AgedBy adds the Age of a 304, which the renewed head does not keep (RFC 9111 4.2.3).
+func (w Circumstances) AgedBy(p *message.Response) Circumstances {
+	w.Delay += ageOf(p) * int64(time.Second)
+	return w
+}
+
 // dateOf reads a date.
 func dateOf(b []byte) (int64, bool) {
 	if b == nil {
@@ -235,5 +241,5 @@ func dateOf(b []byte) (int64, bool) {
 	if t.Year() > 2200 { // beyond what nanoseconds can count
 		return math.MaxInt64 / 2, true
 	}
-	return t.UnixNano(), true
+	return max(t.Unix(), 0) * int64(time.Second), true // Much earlier dates would overflow too.
 }

@@ -2,6 +2,7 @@ package exchange
 
 import (
 	"bytes"
+	"net/netip"
 	"slices"
 	"time"
 
@@ -202,7 +203,7 @@ func (k *cached) renew(o *cache.Object, text []byte, asked cache.Asked) {
 		text = append([]byte("GET"), text[len("HEAD"):]...)
 	}
 	o.Acquire() // it is lent already
-	a := &absent{g: g, neverIndexed: x.RequestNeverIndexed()}
+	a := &absent{g: g, to: x.destination(), neverIndexed: x.RequestNeverIndexed()}
 	g.absent = append(g.absent, a)
 	n := g.New(a, x.Front, x.Peer)
 	a.x = n
@@ -237,10 +238,12 @@ type absent struct {
 	g     *Group
 	x     *Exchange // nil: it is over
 	begun bool
+	to    netip.Addr
 
 	neverIndexed uint64 // The request that has caused the renewal has marked these names.
 }
 
+func (a *absent) Destination() netip.Addr     { return a.to }
 func (a *absent) RequestNeverIndexed() uint64 { return a.neverIndexed }
 func (a *absent) NeverIndex(uint64)           {}
 
@@ -295,7 +298,7 @@ func (k *cached) validated(p *message.Response) bool {
 	k.had = nil
 	g.question = cache.AppendRenewed(g.question[:0], k.headOf(o), p, now)
 	g.kept.Parse(g.question, false, message.Any(g.question))
-	if l, ok := cache.Stores(asked, &g.kept, k.circumstances(o.Status, now)); !ok { // not for others any more
+	if l, ok := cache.Stores(asked, &g.kept, k.circumstances(o.Status, now).AgedBy(p)); !ok { // not for others any more
 		k.store.Remove(o)
 		k.private()
 	} else if n := k.store.Renewed(o, k.key, asked, &g.kept, l, g.question); n != nil {

@@ -35,7 +35,7 @@ func (k *cached) give(o *cache.Object, asked cache.Asked, now int64, said []byte
 		}
 	}
 	if p.Status == http.StatusOK {
-		s.choose(asked, p)
+		s.choose(asked, p, x.Backend() != nil && x.Backend().Files != nil)
 	}
 	age := o.Life.Age(now)
 	g.age = strconv.AppendInt(g.age[:0], age, 10)
@@ -86,9 +86,9 @@ var (
 )
 
 // choose makes the answer in p what the conditions and the range of a request come to (RFC 9110 13.2.2).
-func (s *stored) choose(asked cache.Asked, p *message.Response) {
+func (s *stored) choose(asked cache.Asked, p *message.Response, ownFile bool) {
 	g, size := s.k.x.g, s.left
-	if unchanged(asked, p) {
+	if unchanged(asked, p, ownFile) {
 		p.Status, p.Reason, p.Body, p.Length, s.left = http.StatusNotModified, notModified, message.NoBody, size, 0
 		for _, name := range ofTheWhole {
 			message.Drop(p, name)
@@ -116,8 +116,9 @@ func (s *stored) choose(asked cache.Asked, p *message.Response) {
 	}
 }
 
-// unchanged says that the client has what is stored.
-func unchanged(asked cache.Asked, p *message.Response) bool {
+// unchanged says that the client has what is stored. The date of an own file must match exactly,
+// because a rollback restores an older one.
+func unchanged(asked cache.Asked, p *message.Response, ownFile bool) bool {
 	if none := asked.Header("if-none-match"); none != nil {
 		return message.Names(none, bytes.TrimPrefix(p.Header("etag"), []byte("W/")), true)
 	}
@@ -133,7 +134,7 @@ func unchanged(asked cache.Asked, p *message.Response) bool {
 	}
 	had, err := http.ParseTime(string(since))
 	is, err2 := http.ParseTime(string(changed))
-	return err == nil && err2 == nil && !is.After(had)
+	return err == nil && err2 == nil && (is.Equal(had) || is.Before(had) && !ownFile)
 }
 
 // still says that what is stored is that of which the client has a part already (If-Range).

@@ -67,7 +67,14 @@ func (v *values) Destination() netip.Addr {
 	if v.x == nil {
 		return v.flowTo
 	}
-	if side, ok := v.x.Asker().(interface{ Destination() netip.Addr }); ok {
+	return v.x.destination()
+}
+
+// Addressed is a Client that knows the address at which its request has arrived.
+type Addressed interface{ Destination() netip.Addr }
+
+func (x *Exchange) destination() netip.Addr {
+	if side, ok := x.Asker().(Addressed); ok {
 		return side.Destination()
 	}
 	return netip.Addr{}
