@@ -232,3 +232,17 @@ func TestFlowsAreDescribedAndClosed(t *testing.T) {
 		t.Errorf("%d are left", n)
 	}
 }
+
+func TestAConnectionIsFoundByTheServerOfAnyStream(t *testing.T) {
+	t.Parallel()
+	r := start(t, engine.Options{}, func(port int) string { return httpFrontend(port, "", silent(t), silent(t)) })
+	f := r.dialFrames(1 << 16)
+	f.open("GET", "/")
+	f.open("GET", "/")
+	f.sync()
+	for _, server := range []string{"s1", "s2"} {
+		if found, n := r.e.Connections(engine.ConnectionChoice{Server: server}, 1); n != 1 || found[0].Server != server {
+			t.Errorf("%s has %+v", server, found)
+		}
+	}
+}

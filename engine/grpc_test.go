@@ -2,7 +2,9 @@ package engine_test
 
 import (
 	"context"
+	"fmt"
 	"net"
+	"strings"
 	"testing"
 
 	"google.golang.org/grpc"
@@ -123,5 +125,17 @@ func TestStreamsOfGRPCThatBreakMayBeginAnew(t *testing.T) {
 		if _, err := stream.Recv(); status.Code(err) != codes.Unavailable {
 			t.Errorf("%s: %v", c.name, err)
 		}
+	}
+}
+
+func TestALongPageIsCutForClientsOfGRPC(t *testing.T) {
+	t.Parallel()
+	r := start(t, engine.Options{}, func(port int) string {
+		page := fmt.Sprintf("page {\nstatus = 413\nbody = %q\n}\nmax_body = 1", strings.Repeat("x", 4000))
+		return inFrontend(httpFrontend(port, "http2 = true", serveGRPC(t)), page)
+	})
+	_, err := testgrpc.NewTestServiceClient(dialGRPC(t, r)).EmptyCall(t.Context(), &testgrpc.Empty{})
+	if got := status.Convert(err).Message(); got != strings.Repeat("x", 1024) {
+		t.Errorf("the message has %d bytes: %.80s", len(got), got)
 	}
 }

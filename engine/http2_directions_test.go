@@ -183,3 +183,22 @@ func TestAResponseOfHTTP2GetsAReasonPhrase(t *testing.T) {
 		t.Errorf("got %q", p.Status)
 	}
 }
+
+func TestTrailersNeedNoWindowOfTheClient(t *testing.T) {
+	t.Parallel()
+	server := serveFrames(t, func(f *framer, got http2.Frame) bool {
+		if h, ok := got.(*http2.MetaHeadersFrame); ok {
+			f.headers(h.StreamID, false, ":status", "200")
+			f.WriteData(h.StreamID, false, []byte("abc"))
+			f.headers(h.StreamID, true, "x-sum", "5")
+		}
+		return true
+	})
+	r := start(t, engine.Options{}, func(port int) string { return httpFrontend(port, "http2 = true", server) })
+	f := r.dialFrames(3)
+	f.open("GET", "/")
+	nextFrame[*http2.DataFrame](f)
+	if !nextFrame[*http2.MetaHeadersFrame](f).StreamEnded() {
+		t.Error("the stream goes on")
+	}
+}

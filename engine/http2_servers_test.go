@@ -197,3 +197,22 @@ func TestASlowClientHoldsUpNoOtherOfItsServer(t *testing.T) {
 		}
 	}
 }
+
+func TestTrailersPassDespiteAContentLength(t *testing.T) {
+	t.Parallel()
+	_, server := serveHTTP2(t, func(w http.ResponseWriter, q *http.Request) {
+		if q.URL.Path == "/announced" {
+			w.Header().Set("Trailer", "X-Sum")
+			io.WriteString(w, "abc")
+		}
+		w.Header().Set(http.TrailerPrefix+"X-Sum", "5")
+	})
+	r := start(t, engine.Options{}, func(port int) string { return httpFrontend(port, "http2 = true", server) })
+	for _, c := range []*http.Client{plainClient(t), r.http2Client(false)} {
+		for _, path := range []string{"/empty", "/announced"} {
+			if p, _, _ := fetch(t, c, r, "GET", path); p.Trailer.Get("X-Sum") != "5" {
+				t.Errorf("%s in %s: the trailers are %v", path, p.Proto, p.Trailer)
+			}
+		}
+	}
+}

@@ -173,7 +173,9 @@ func (s *call) take(p []byte, end bool) {
 		s.body.add(l.w, p, end)
 		return
 	}
-	if from.Room() < max(1, len(p)) {
+	_, stream := from.(*h2stream)
+	onlyEnds := stream && end && len(p) == 0 // That needs no window (RFC 9113 6.9.1).
+	if !onlyEnds && from.Room() < max(1, len(p)) {
 		s.body.add(l.w, p, end)
 		s.Resume()
 		from.Settle()

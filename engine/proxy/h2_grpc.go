@@ -37,9 +37,12 @@ func grpcStatus(status int) int {
 	return 2 // UNKNOWN
 }
 
+// maxGRPCMessage bounds the text of a page, because many clients refuse headers above 8 KiB.
+const maxGRPCMessage = 1 << 10
+
 // explain ends a call of gRPC with the page that skein answers, or its last piece.
 func (s *h2stream) explain(p exchange.Piece) bool {
-	s.page = append(s.page, p.Data...)
+	s.page = append(s.page, p.Data[:min(len(p.Data), maxGRPCMessage-len(s.page))]...)
 	if !p.Last {
 		return true
 	}

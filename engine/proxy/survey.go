@@ -133,7 +133,7 @@ func (s *Survey) Run(uint64) {
 
 // look takes c into account.
 func (s *Survey) look(c *client) {
-	w, x := s.w, c.current()
+	w, x := s.w, c.current(&s.Choice)
 	backend, server := "", ""
 	if x != nil {
 		backend, server = x.On()
@@ -165,16 +165,19 @@ func (o *Choice) takes(id uint64, client netip.AddrPort, frontend, backend, serv
 	}
 	return (!o.Client.IsValid() || o.Client.Contains(client.Addr().WithZone(""))) &&
 		(o.Frontend == "" || o.Frontend == frontend) &&
-		(o.Backend == "" || o.Backend == backend) &&
-		(o.Server == "" || o.Server == server) &&
+		o.takesServer(backend, server) &&
 		age >= int64(o.Older)
 }
 
-// current is c's exchange, or the oldest of those that it carries; nil: there is none.
-func (c *client) current() *exchange.Exchange {
+func (o *Choice) takesServer(backend, server string) bool {
+	return (o.Backend == "" || o.Backend == backend) && (o.Server == "" || o.Server == server)
+}
+
+// current is c's exchange, or the oldest that it carries to a chosen server; nil: there is none.
+func (c *client) current(o *Choice) *exchange.Exchange {
 	if c.h2 != nil {
 		for _, s := range c.h2.streams {
-			if s.x != nil {
+			if s.x != nil && o.takesServer(s.x.On()) {
 				return s.x
 			}
 		}

@@ -3,6 +3,7 @@ package h2
 import (
 	"bytes"
 	"net/http"
+	"slices"
 )
 
 // Respond sends a response whose head is there as the text that all versions share. What belongs to
@@ -90,24 +91,32 @@ func (b *Block) response() bool {
 func (b *Block) AppendResponseText(dst []byte, end, head bool) []byte {
 	dst = append(append(append(dst, "HTTP/1.1 "...), b.Fields[0].Value...), ' ')
 	dst = append(append(dst, http.StatusText(b.status)...), "\r\n"...) // Old clients need the phrase.
+	chunked := !end && !head && b.status >= 200 && (b.Length < 0 || b.expectsTrailers())
 	length := false
 	for _, f := range b.Fields[1:] {
 		if string(f.Name) == "content-length" {
-			if length {
+			if length || chunked {
 				continue
 			}
 			length = true
 		}
 		dst = appendNamed(dst, f.Name, f.Value)
 	}
-	if b.status >= 200 && b.Length < 0 && !head {
-		if end && b.status != 204 && b.status != 304 {
-			dst = append(dst, "Content-Length: 0\r\n"...)
-		} else if !end {
-			dst = append(dst, "Transfer-Encoding: chunked\r\n"...)
-		}
+	if chunked {
+		dst = append(dst, "Transfer-Encoding: chunked\r\n"...)
+	} else if b.Length < 0 && !head && b.allowsBody() {
+		dst = append(dst, "Content-Length: 0\r\n"...)
 	}
 	return append(dst, "\r\n"...)
+}
+
+func (b *Block) allowsBody() bool { return b.status >= 200 && b.status != 204 && b.status != 304 }
+
+// expectsTrailers reports whether a response that goes on after its head has announced trailers, or
+// has nothing else left to send. In HTTP/1.1 they need chunks in place of a length.
+func (b *Block) expectsTrailers() bool {
+	announces := func(f Field) bool { return string(f.Name) == "trailer" }
+	return b.allowsBody() && (b.Length == 0 || slices.ContainsFunc(b.Fields, announces))
 }
 
 // Request is Respond for a request, whose text is in origin form, with Host first.
