@@ -267,3 +267,32 @@ func TestBurstsOfDatagramsKeepTheirFlows(t *testing.T) {
 		t.Errorf("%d bytes were counted, want %d", got, sent)
 	}
 }
+
+func TestANewFlowDisplacesThatOfAnotherPort(t *testing.T) {
+	t.Parallel()
+	second := freePort(t)
+	r := start(t, engine.Options{Loops: 2}, func(port int) string {
+		ports := fmt.Sprintf("udp = [%d, %d]\nmax_connections = 1", port, second)
+		return strings.Replace(frontend("udp", port, "", echoUDP(t, "a")), fmt.Sprint("udp = ", port), ports, 1)
+	})
+	ports := []*rig{r, {addr: fmt.Sprint("127.0.0.1:", second)}}
+	for i := range 10 {
+		if got := talkUDP(t, ports[i%2])("1"); got != "a 1" {
+			t.Fatalf("client %d got %q", i, got)
+		}
+	}
+}
+
+func TestAReloadShortensTheIdleTimeOfFlows(t *testing.T) {
+	t.Parallel()
+	server := echoUDP(t, "a")
+	text := func(port int, idle string) string {
+		return inFrontend(frontend("udp", port, "", server), "timeouts { idle = "+idle+" }")
+	}
+	r := start(t, engine.Options{}, func(port int) string { return text(port, `"1h"`) })
+	talkUDP(t, r)("1")
+	if err := r.e.Apply(parse(t, text(r.port(), brief))); err != nil {
+		t.Fatal(err)
+	}
+	waitFor(t, "the end of the flow", func() bool { return r.e.Stats().Frontends[0].Open() == 0 })
+}

@@ -1,6 +1,7 @@
 package engine_test
 
 import (
+	"io"
 	"net/http"
 	"testing"
 	"time"
@@ -46,4 +47,21 @@ func TestAClientIsReadWhileItsSocketIsFull(t *testing.T) {
 	await("next request")
 	f.WriteRSTStream(download, http2.ErrCodeCancel)
 	await("end of the download")
+}
+
+func TestAClientIsNotEvictedWhileItsResponseIsInTheKernel(t *testing.T) {
+	t.Parallel()
+	const size = 12_000
+	server := answers(t, okay(pattern(size)), true)
+	r := start(t, engine.Options{}, func(port int) string { return inFrontend(httpFrontend(port, "", server), "max_connections = 2") })
+	c := r.dialNarrow()
+	io.WriteString(c, http2.ClientPreface)
+	f := newFramer(t, c)
+	f.open("GET", "/")
+	waitFor(t, "the end of the stream", func() bool { return r.e.Stats().Frontends[0].BytesOut >= size })
+	r.get("")
+	f.WriteWindowUpdate(0, 1000)
+	if got := len(f.body()); got != size {
+		t.Errorf("got %d bytes", got)
+	}
 }

@@ -28,3 +28,13 @@ func TestAnAnswerToHEADGetsNoLengthThatItsHTTP2ServerHasNotSaid(t *testing.T) {
 		}
 	}
 }
+
+func TestTrailersAreAskedForInAnyLetterCase(t *testing.T) {
+	t.Parallel()
+	r := start(t, engine.Options{}, func(port int) string { return httpFrontend(port, "", named(t, "a")) })
+	f := r.dialFrames(1 << 16)
+	f.open("GET", "/", "te", "Trailers")
+	if got := nextFrame[*http2.MetaHeadersFrame](f).PseudoValue("status"); got != "200" {
+		t.Errorf("got %s", got)
+	}
+}

@@ -486,3 +486,16 @@ func TestNotModifiedWithALengthIsWhole(t *testing.T) {
 		t.Errorf("%s %v", a.Status, a.Header)
 	}
 }
+
+func TestARouteOverridesAltSvc(t *testing.T) {
+	t.Parallel()
+	for edit, want := range map[string][]string{`remove = ["Alt-Svc"]`: nil, `set = { alt-svc = "clear" }`: {"clear"}} {
+		route := namedRoute("r", "path = \"/r\"\nbackend = \"b\"\nresponse_headers { "+edit+" }")
+		r := startTLS(t, engine.Options{}, "https", "http3 = true\n"+route, named(t, "a"))
+		for _, c := range everyVersion(t, r) {
+			if p, _ := sendAsIs(t, r, c, "GET", "/r"); !slices.Equal(p.Header["Alt-Svc"], want) {
+				t.Errorf("%s in %s: got %q", edit, p.Proto, p.Header["Alt-Svc"])
+			}
+		}
+	}
+}

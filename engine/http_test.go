@@ -710,3 +710,30 @@ func TestLongBodiesMayHaveAnExtensionPerChunk(t *testing.T) {
 		t.Errorf("a response of extensions: %+v, %d bytes; want it cut off", resp, n)
 	}
 }
+
+func TestAnOwnResponseToAnEmptyBodyKeepsTheConnection(t *testing.T) {
+	t.Parallel()
+	r := start(t, engine.Options{}, func(port int) string {
+		return inFrontend(httpFrontend(port, "", silent(t)), namedRoute("r", "path = \"/thing\"\nrespond { status = 200 }"))
+	})
+	c := r.dial()
+	br := bufio.NewReader(c)
+	for range 2 {
+		if p, _ := ask(t, c, br, "POST", post("Content-Length: 0")); p.Close {
+			t.Fatal("the connection is closed")
+		}
+	}
+}
+
+func TestAReloadOfMaxHeadReachesAKeptConnection(t *testing.T) {
+	t.Parallel()
+	server, c := named(t, "a"), plainClient(t)
+	r := start(t, engine.Options{}, func(port int) string { return inFrontend(httpFrontend(port, "", server), `max_head = "1KiB"`) })
+	fetch(t, c, r, "GET", "/")
+	if err := r.e.Apply(parse(t, httpFrontend(r.port(), "", server))); err != nil {
+		t.Fatal(err)
+	}
+	if p, _, _ := fetch(t, c, r, "GET", "/", "Cookie", strings.Repeat("x", 2000)); p.StatusCode != 200 {
+		t.Error(p.Status)
+	}
+}

@@ -313,3 +313,55 @@ func TestAReloadPutsALowerRateIntoForce(t *testing.T) {
 		}
 	}
 }
+
+// secondFrontend returns a frontend "g" with a backend of its own, and a rig that dials it.
+func secondFrontend(t *testing.T, mode string, server net.Addr) (string, *rig) {
+	port := freePort(t)
+	text := strings.NewReplacer(`"f"`, `"g"`, `"b"`, `"c"`).Replace(frontend(mode, port, "", server))
+	return text, &rig{t: t, addr: fmt.Sprint("127.0.0.1:", port)}
+}
+
+func TestAFullFrontendEndsNoFlowsOfAnother(t *testing.T) {
+	t.Parallel()
+	text, udp := secondFrontend(t, "udp", echoUDP(t, "a"))
+	r := start(t, engine.Options{Loops: 2}, func(port int) string {
+		return inFrontend(frontend("tcp", port, "", silent(t)), "max_connections = 1") + text
+	})
+	for range 40 {
+		talkUDP(t, udp)("1")
+	}
+	for range 3 {
+		r.dial()
+	}
+	waitFor(t, "two pauses", func() bool {
+		return slices.ContainsFunc(r.e.Stats().Loops, func(l engine.LoopStats) bool { return l.Pauses > 1 })
+	})
+	if _, n := r.e.Connections(engine.ConnectionChoice{Frontend: "g"}, 0); n != 40 {
+		t.Errorf("%d of 40 flows are left", n)
+	}
+}
+
+func TestOtherFrontendsMakeRoomAtTheLimitOfTheNode(t *testing.T) {
+	t.Parallel()
+	for mode, server := range map[string]net.Addr{"http": named(t, "a"), "udp": echoUDP(t, "a")} {
+		t.Run(mode, func(t *testing.T) {
+			t.Parallel()
+			text, other := secondFrontend(t, mode, server)
+			r := start(t, engine.Options{MaxConnections: 2}, func(port int) string {
+				return inFrontend(httpFrontend(port, "", named(t, "b")), "max_connections = 100") + text
+			})
+			if mode == "udp" {
+				talkUDP(t, other)("1")
+				talkUDP(t, other)("1")
+			} else {
+				c := other.dial()
+				other.dial()
+				waitFor(t, "a pause", func() bool { return r.e.Stats().Loops[0].Pauses > 0 })
+				ask(t, c, bufio.NewReader(c), "GET", "GET / HTTP/1.1\r\nHost: x\r\n\r\n")
+			}
+			if p, _ := r.get(""); p.StatusCode != 200 {
+				t.Error(p.Status)
+			}
+		})
+	}
+}

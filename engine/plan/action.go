@@ -61,6 +61,8 @@ type Action struct {
 	blocks []config.HeaderEdits // See editResponses.
 	steps  []headerStep         // If there are any, Response and ResponseLines are nil.
 	always *Action              // It has the edits of the blocks with always; nil: there are none.
+
+	OverridesAltSvc bool // Its response_headers always set or remove that field.
 }
 
 // compileTexts compiles the texts of a, whose edits are there.

@@ -23,6 +23,11 @@ type headerStep struct {
 // editResponses sets what a changes in the heads of responses, in the order of all.
 func (a *Action) editResponses(all ...config.HeaderEdits) {
 	a.blocks, a.always = headerBlocks(all), nil
+	// The first edits are those of foreign, and not the operator's.
+	a.OverridesAltSvc = slices.ContainsFunc(headerBlocks(all[1:]), func(e config.HeaderEdits) bool {
+		e.Add, e.AddText = nil, nil
+		return e.When == nil && speaksOf(altSvc, &e)
+	})
 	always := slices.DeleteFunc(slices.Clone(a.blocks), func(e config.HeaderEdits) bool { return !e.Always })
 	if len(always) > 0 {
 		a.always = &Action{blocks: always}

@@ -162,7 +162,16 @@ func (w *Worker) Evict() {
 func (w *Worker) Rouse() { w.group.Rouse() }
 
 // Repin gives the exchanges that wait the backends of the new plan: the old one's servers are not looked after any more.
-func (w *Worker) Repin(p *plan.Plan) { w.group.Repin(p) }
+// Flows get its idle timeout.
+func (w *Worker) Repin(p *plan.Plan) {
+	w.group.Repin(p)
+	for l, d := range w.datagrams {
+		if front := l.Frontend(); front != nil {
+			d.front = front
+			d.wait()
+		}
+	}
+}
 
 // ID is the worker's number.
 func (w *Worker) ID() int { return w.id }

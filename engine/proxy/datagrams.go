@@ -105,7 +105,7 @@ func (d *datagrams) pass(b []byte, tried uint64) {
 	}
 	for {
 		if f == nil {
-			if d.first == nil && d.w.capped(d.front) && d.displaceElsewhere(b, tried) {
+			if d.first == nil && d.w.capped(d.front) && d.w.longestSilent(d.front) == nil && d.displaceElsewhere(b, tried) {
 				return
 			}
 			if f = d.open(tried); f == nil {
@@ -153,15 +153,14 @@ func (d *datagrams) displaceElsewhere(b []byte, tried uint64) bool {
 	var visit func(w *Worker)
 	visit = func(w *Worker) {
 		posted := w.loop.Post(func() {
-			switch other := w.datagrams[d.listener]; {
+			switch {
 			case w == d.w:
-				if other == d && !d.gone {
+				if w.datagrams[d.listener] == d && !d.gone {
 					d.from = &from
 					d.pass(kept, tried)
 				}
 				d.displacing.Store(false)
-			case other != nil && other.first != nil:
-				other.first.end(plan.None)
+			case w.displaceFlow(front):
 				visit(d.w)
 			default:
 				visit(all[(w.id+1)%len(all)])
@@ -189,8 +188,10 @@ func (d *datagrams) open(tried uint64) *datagramFlow {
 		w.group.FailConnection(front, d.from.Addr.Addr(), plan.OutOfMemory)
 		return nil
 	}
-	for w.capped(front) && d.first != nil { // the one that was silent for the longest time makes room
-		d.first.end(plan.None)
+	for w.capped(front) {
+		if !w.displaceFlow(front) {
+			break
+		}
 	}
 	if w.capped(front) && !w.admits(front) || w.full() && !w.freeDescriptor() {
 		w.group.FailConnection(front, d.from.Addr.Addr(), plan.OutOfDescriptors)
@@ -240,7 +241,7 @@ func (d *datagrams) open(tried uint64) *datagramFlow {
 // freeDescriptor makes room for one new flow, and reports whether it could. A flow that is busy
 // ends only if this loop has nothing idle, or mostly flows.
 func (w *Worker) freeDescriptor() bool {
-	f := w.longestSilent()
+	f := w.longestSilent(nil)
 	if f == nil || f.busy() && !w.flooded() {
 		if w.makeRoom() {
 			return true
@@ -253,10 +254,19 @@ func (w *Worker) freeDescriptor() bool {
 	return f != nil
 }
 
-// longestSilent returns that flow among those of all listeners of the loop, or nil.
-func (w *Worker) longestSilent() (f *datagramFlow) {
+// displaceFlow ends the longest silent flow of front, and reports whether the loop had one.
+func (w *Worker) displaceFlow(front *plan.Frontend) bool {
+	f := w.longestSilent(front)
+	if f != nil {
+		f.end(plan.None)
+	}
+	return f != nil
+}
+
+// longestSilent returns that flow among the loop's flows of a frontend, or of all (nil), if any.
+func (w *Worker) longestSilent(front *plan.Frontend) (f *datagramFlow) {
 	for _, d := range w.datagrams {
-		if d.first != nil && (f == nil || d.first.heard < f.heard) {
+		if d.first != nil && (front == nil || d.front.Stats == front.Stats) && (f == nil || d.first.heard < f.heard) {
 			f = d.first
 		}
 	}

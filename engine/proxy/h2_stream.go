@@ -182,7 +182,7 @@ func (s *h2stream) Head(p *message.Response, edits *message.Edits, cookie []byte
 	o := &w.toClient
 	*o = h1.ToClient{Edits: edits, Minor: 1, Cookie: cookie}
 	if p.Status >= 200 {
-		o.Date, o.AltSvc = w.date(), m.c.altSvc()
+		o.Date, o.AltSvc = w.date(), m.c.altSvc(s.x)
 	}
 	w.group.Out = p.AppendHead(w.group.Out[:0], o)
 	if switched {

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/skeinlb/skein/config"
+	"github.com/skeinlb/skein/engine/internal/exchange"
 	"github.com/skeinlb/skein/engine/loop"
 	"github.com/skeinlb/skein/engine/plan"
 	"github.com/skeinlb/skein/engine/tlsterm"
@@ -38,8 +39,8 @@ func (l *Listener) Announce(service []byte) {
 }
 
 // altSvc is what c is told of HTTP/3; nil: nothing.
-func (c *client) altSvc() []byte {
-	if s := c.listener.service.Load(); s != nil && c.front.Announces {
+func (c *client) altSvc(x *exchange.Exchange) []byte {
+	if s := c.listener.service.Load(); s != nil && c.front.Announces && !x.OverridesAltSvc() {
 		return *s
 	}
 	return nil
@@ -79,6 +80,8 @@ type socket struct {
 
 	// Clients have waited in its queue at each pause between these times.
 	waitFrom, waitTo int64
+
+	asked []atomic.Bool // These loops have yet to make room for it.
 }
 
 // Bounds of accepting.
@@ -139,7 +142,7 @@ func (s *socket) accept() bool {
 		s.front = f
 	}
 	if !w.admits(s.front) {
-		s.pause()
+		s.pause(w.evictionScope(s.front))
 		return false
 	}
 	fd, addr, e := loop.Accept(s.fd)
@@ -164,7 +167,7 @@ func (s *socket) accept() bool {
 		// The connection stays in the queue. To be told of it again and again would help nobody.
 		s.front.Stats.Loop(w.id).Failures[plan.OutOfDescriptors].Inc()
 		w.makeRoom()
-		s.pause()
+		s.pause(nil)
 	}
 	return false
 }

@@ -64,10 +64,14 @@ func (w *Worker) full() bool {
 }
 
 // capped says whether front, or this node, has as many connections as it may have.
-func (w *Worker) capped(front *plan.Frontend) bool {
-	if most := front.Caps.Connections; most > 0 && front.Stats.Open(len(w.shared.Workers)) >= int64(most) {
-		return true
-	}
+func (w *Worker) capped(front *plan.Frontend) bool { return w.frontCapped(front) || w.nodeCapped() }
+
+func (w *Worker) frontCapped(front *plan.Frontend) bool {
+	most := front.Caps.Connections
+	return most > 0 && front.Stats.Open(len(w.shared.Workers)) >= int64(most)
+}
+
+func (w *Worker) nodeCapped() bool {
 	most := w.shared.MaxConnections
 	if most == 0 {
 		return false
@@ -82,13 +86,26 @@ func (w *Worker) capped(front *plan.Frontend) bool {
 // admits says whether another connection of front may be accepted. It makes room if it can.
 func (w *Worker) admits(front *plan.Frontend) bool {
 	if w.capped(front) {
-		only := front
-		if w.shared.MaxConnections > 0 && !(front.Caps.Connections > 0) {
-			only = nil
-		}
-		return w.evict(only) > 0 && !w.capped(front)
+		return w.makeRoomIn(w.evictionScope(front)) && !w.capped(front)
 	}
 	return !w.full() || w.makeRoom() && !w.full()
+}
+
+// evictionScope returns front if only its own clients can make room for a new one, and nil if the
+// whole node lacks room.
+func (w *Worker) evictionScope(front *plan.Frontend) *plan.Frontend {
+	if !w.frontCapped(front) && (w.nodeCapped() || w.full()) {
+		return nil
+	}
+	return front
+}
+
+// makeRoomIn makes room in a frontend, or in the node (nil), and reports whether it could.
+func (w *Worker) makeRoomIn(scope *plan.Frontend) bool {
+	if scope == nil {
+		return w.makeRoom()
+	}
+	return w.evict(scope) > 0
 }
 
 // flooded reports whether flows hold most of the loop's descriptors. Anybody can forge the datagrams
@@ -110,7 +127,7 @@ func (w *Worker) makeRoom() bool {
 		}
 	}
 	for ; n < evictBatch; n++ {
-		f := w.longestSilent()
+		f := w.longestSilent(nil)
 		if f == nil || f.busy() && !flooded {
 			break
 		}
@@ -138,7 +155,7 @@ func (w *Worker) evict(front *plan.Frontend) int {
 			for i > 0 && found[i-1].spared() > c.spared() {
 				i--
 			}
-			if i < evictBatch {
+			if i < evictBatch && (c.state != clientMany || !c.h2.delivers()) {
 				n = min(n+1, evictBatch)
 				copy(found[i+1:n], found[i:n-1])
 				found[i] = c
@@ -177,7 +194,7 @@ func (c *client) idle() bool {
 
 // pause stops accepting on s until something has been freed. The other loops are asked to make room; the timer is for what is freed
 // where nobody looks.
-func (s *socket) pause() {
+func (s *socket) pause(scope *plan.Frontend) {
 	w := s.w
 	if s.paused {
 		return
@@ -190,7 +207,12 @@ func (s *socket) pause() {
 	}
 	w.loop.Pause(s.fd)
 	w.loop.SetTimer(&s.timer, w.loop.Now()+int64(acceptPause))
-	w.askForRoom()
+	if s.asked == nil {
+		s.asked = make([]atomic.Bool, len(w.shared.Workers))
+	}
+	for _, o := range w.shared.Workers {
+		w.askLoopForRoom(o, scope, &s.asked[o.id])
+	}
 }
 
 // lastingWait is how long clients must have waited to be accepted before that is reported, in ns.
@@ -223,14 +245,20 @@ type Backlog struct {
 // askForRoom has the other loops make room.
 func (w *Worker) askForRoom() {
 	for _, o := range w.shared.Workers {
-		if o != w && o.asked.CompareAndSwap(false, true) {
-			if !o.loop.Post(func() {
-				o.asked.Store(false)
-				o.makeRoom()
-			}) {
-				o.asked.Store(false)
-			}
-		}
+		w.askLoopForRoom(o, nil, &o.asked)
+	}
+}
+
+// askLoopForRoom has another loop make room. pending keeps such requests from piling up.
+func (w *Worker) askLoopForRoom(o *Worker, scope *plan.Frontend, pending *atomic.Bool) {
+	if o == w || pending.Swap(true) {
+		return
+	}
+	if !o.loop.Post(func() {
+		pending.Store(false)
+		o.makeRoomIn(scope)
+	}) {
+		pending.Store(false)
 	}
 }
 

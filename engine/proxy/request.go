@@ -59,6 +59,7 @@ func (c *client) readHead() {
 		}
 		if !c.incomplete {
 			c.headAt = w.loop.Now()
+			c.followListener()
 		}
 		e := w.q.Parse(b[:n], c.front.Head)
 		end := w.q.N
@@ -213,6 +214,13 @@ func (c *client) address(q *h1.Request) {
 
 // repin has a new configuration come into force from one request to the next.
 func (c *client) repin() {
+	if !c.followListener() {
+		c.closing = true
+	}
+}
+
+// followListener gives c the present frontend of its listener. It fails if that has another mode.
+func (c *client) followListener() bool {
 	switch front := c.listener.front.Load(); {
 	case front == c.front || front == nil:
 	case front.Mode == c.front.Mode:
@@ -222,8 +230,9 @@ func (c *client) repin() {
 		}
 		c.front = front
 	default:
-		c.closing = true
+		return false
 	}
+	return true
 }
 
 // spent says that c has had the last request that its connection is good for.

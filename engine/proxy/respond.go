@@ -35,7 +35,7 @@ func (c *client) Head(p *h1.Response, edits *h1.Edits, cookie []byte, more bool)
 		if !c.x.Lasts(p) || c.framing == h1.UntilClose || w.draining || c.listener.leaving() {
 			c.closing = true
 		}
-		o.Close, o.Date, o.AltSvc = c.closing, w.date(), c.altSvc()
+		o.Close, o.Date, o.AltSvc = c.closing, w.date(), c.altSvc(c.x)
 		last = message.Bodiless(p)
 	}
 	w.group.Out = p.AppendHead(w.group.Out[:0], o)
@@ -48,7 +48,8 @@ func (c *client) Head(p *h1.Response, edits *h1.Edits, cookie []byte, more bool)
 // skip reads over the body of a request that is answered without it, if all of it is there, and returns what follows.
 func (c *client) skip(rest []byte) []byte {
 	body := c.body
-	for b := rest; len(b) > 0 && !c.x.Body.Whole(); {
+	empty := body.body == h1.Length && body.left == 0
+	for b := rest; (len(b) > 0 || empty) && !c.x.Body.Whole(); {
 		p, n, e := body.next(b)
 		if e != h1.OK {
 			break

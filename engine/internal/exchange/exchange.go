@@ -221,6 +221,9 @@ func (x *Exchange) ResumeRequest() {
 // From is the side that has asked.
 func (x *Exchange) From() Client { return x.from }
 
+// OverridesAltSvc reports whether the route replaces or removes the announcement of HTTP/3.
+func (x *Exchange) OverridesAltSvc() bool { return x.action != nil && x.action.OverridesAltSvc }
+
 // Asker is the client itself, whatever stands before it.
 func (x *Exchange) Asker() Client { return x.filters.client }
 

@@ -107,7 +107,7 @@ func (b *Block) plain(from int) bool {
 		case "connection", "keep-alive", "proxy-connection", "transfer-encoding", "upgrade":
 			return false
 		case "te":
-			if string(f.Value) != "trailers" {
+			if !bytes.EqualFold(f.Value, []byte("trailers")) {
 				return false
 			}
 		case "content-length":
