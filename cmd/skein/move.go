@@ -37,7 +37,7 @@ func (c *cli) vipMoveCommand() *cobra.Command {
 	var f drainFlags
 	cmd := &cobra.Command{
 		Use: "move VIP [NODE]", Annotations: recorded,
-		Short: "Switch a VIP over to another node without losing a connection",
+		Short: "Switch a VIP over to another node, and drain its connections",
 		Long: `Switch a VIP over to NODE, or to the node that the cluster chooses. VIPs of a group move together.
 
 New connections go to the new node immediately. Established connections stay on the previous node until they close, or until the
@@ -120,7 +120,7 @@ func (c *cli) nodeDrainCommand() *cobra.Command {
 	var f drainFlags
 	cmd := &cobra.Command{
 		Use: "drain NODE", Annotations: recorded,
-		Short: "Take a node out of service without losing a connection",
+		Short: "Take a node out of service, and drain its connections",
 		Long: `Take a node out of service for maintenance. Its VIPs and leadership move to other nodes, and it is assigned no new VIPs.
 Established connections are served until they close, or until the --drain timeout. The node stays drained, even across
 restarts, until "skein node enable NODE".

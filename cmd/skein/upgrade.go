@@ -18,7 +18,7 @@ func (c *cli) nodeUpgradeCommand() *cobra.Command {
 	var drain time.Duration
 	cmd := &cobra.Command{
 		Use: "upgrade NODE", Annotations: changing,
-		Short: "Upgrade a node to the installed version without losing a connection",
+		Short: "Upgrade a node to the installed version while it serves",
 		Long: `Start the installed binary on a node, and replace the running agent with it. The new process takes over the listening sockets, and the
 guard keeps the VIPs. The new process reads node.hcl again, so this command also reloads a changed node.hcl.
 

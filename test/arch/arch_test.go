@@ -173,7 +173,7 @@ var testsMayImport = map[string][]string{
 	"internal/admin/dashboard": {"api"},
 	"api/client":               {"api", "api/apitest"},
 	"internal/node/hostfiles":  {"api", "api/apitest"},
-	"api/internal/status":      {"api/internal/events", "internal/node/dataplane", "internal/node/notify", "internal/testkit/outages"},
+	"api/internal/status":      {"api/internal/events", "internal/node/dataplane", "internal/node/notify/incident", "internal/testkit/outages"},
 	"engine":                   {"api/document", "internal/admin/decision", "internal/admin/replay"},
 	"internal/node/notify":     {"engine/h1", "internal/admin/replay", "internal/outcome/monitor", "internal/sample"},
 	"vip/internal/guard":       {"vip/internal/agent", "vip/internal/space"},

@@ -273,7 +273,7 @@ func TestAProblemIsNotCutBeforeItsCause(t *testing.T) {
 	b := newBrowser(t)
 	b.do("open the page", chromedp.Navigate(s.where), chromedp.WaitVisible("#login-user"))
 	b.login("admin", password)
-	line := fmt.Sprintf(`[...document.querySelectorAll(".overview .problems a")].find((a) => a.textContent.includes(%q))`, cause)
+	line := fmt.Sprintf(`[...document.querySelectorAll(".overview .problems p")].find((a) => a.textContent.includes(%q))`, cause)
 	b.see("the problem", line+" !== undefined")
 	for _, width := range []int64{390, 1280} {
 		b.as(width, "light")
@@ -282,9 +282,8 @@ func TestAProblemIsNotCutBeforeItsCause(t *testing.T) {
 		if !whole {
 			t.Errorf("%d wide, the line is cut", width)
 		}
+		b.see("the whole remedy", `((p) => p.clientWidth > 0 && p.scrollWidth <= p.clientWidth)(`+line+`.nextElementSibling)`)
 	}
-	b.as(390, "light")
-	b.see("the whole remedy on a phone", `((p) => p.clientWidth > 0 && p.scrollWidth <= p.clientWidth)(`+line+`.nextElementSibling)`)
 }
 
 func TestTheSitesShowTheirHealthAndShareAServersProblem(t *testing.T) {
