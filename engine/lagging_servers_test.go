@@ -1,7 +1,9 @@
 package engine_test
 
 import (
+	"net/http"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -100,5 +102,23 @@ func TestRequestsForAnUpgradeIgnoreTheLag(t *testing.T) {
 	f.lagBehind("s2")
 	if n := f.servedByFirst("Connection: upgrade\r\nUpgrade: websocket\r\n"); n != 10 {
 		t.Errorf("the lagging server got %d of 20", n)
+	}
+}
+
+// The first server fails with 500 here, which stands for late responses.
+func TestQuickGRPCErrorsAttractNoCalls(t *testing.T) {
+	var calls atomic.Int64
+	_, first := serveHTTP2(t, func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusInternalServerError) })
+	_, second := serveHTTP2(t, func(w http.ResponseWriter, _ *http.Request) {
+		calls.Add(1)
+		w.Header().Set("Grpc-Status", "14")
+	})
+	r := start(t, engine.Options{}, func(port int) string { return httpFrontend(port, "http2 = true", first, second) })
+	for range 40 {
+		r.get("")
+		time.Sleep(time.Millisecond) // Requests that come together count as one.
+	}
+	if n := calls.Load(); n != 20 {
+		t.Errorf("it got %d of 40 calls", n)
 	}
 }

@@ -131,8 +131,9 @@ func (a *attempt) reportToBreaker(failed bool) {
 
 // accepts judges the status of a server's response. It returns false if the request has been sent
 // to another server instead.
-func (a *attempt) accepts(status int) bool {
-	a.judge(status)
+func (a *attempt) accepts(p *message.Response) bool {
+	status := p.Status
+	a.judge(p)
 	a.x.trace.outcome(status, plan.None)
 	if status >= 500 && a.backend.Retries.Status(status) && a.mayRepeat() {
 		a.repeat(Whole, plan.NoServer)

@@ -5,15 +5,20 @@ import (
 	"time"
 
 	"github.com/skeinlb/skein/config"
+	"github.com/skeinlb/skein/engine/internal/message"
 	"github.com/skeinlb/skein/engine/plan"
 	"github.com/skeinlb/skein/internal/base/symptom"
 )
 
 // judge takes from the status of a response what balancing wants to know of its server.
-func (a *attempt) judge(status int) {
-	x := a.x
+func (a *attempt) judge(p *message.Response) {
+	x, status := a.x, p.Status
 	unable := plan.Unable(status)
-	a.responded(status)
+	if status == 200 && a.backend.HTTP2 && p.Header("grpc-status") != nil {
+		a.responded(400) // A call that ends with its head has no result, so its speed is no evidence.
+	} else {
+		a.responded(status)
+	}
 	if unable && status != 500 {
 		x.g.report(a.target, symptom.ErrorStatus)
 	}

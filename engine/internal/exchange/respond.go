@@ -18,7 +18,7 @@ func (x *Exchange) Interim(p *message.Response) bool {
 func (x *Exchange) Respond(p *message.Response, more bool) bool {
 	x.g.Loop.StopTimer(&x.timer)
 	x.awaiting = false
-	if !x.Attempt.accepts(p.Status) || x.filters.cache.intercepts(p) || x.reroute.redirectInside(p) {
+	if !x.Attempt.accepts(p) || x.filters.cache.intercepts(p) || x.reroute.redirectInside(p) {
 		return false
 	}
 	if p.Status >= 400 {
