@@ -115,6 +115,20 @@ func TestVerifySaysWhatItHasNotCompared(t *testing.T) {
 		text      string
 		want, not []string
 	}{
+		"groups.cfg": {`userlist staff
+			group admins users ann
+			user ann insecure-password secret
+		listen web
+			mode http
+			bind :8080
+			http-request auth unless { http_auth_group(staff) admins }
+			server a 127.0.0.1:9001`, []string{"0 opened"}, []string{"does not start"}},
+		"json.conf": {`events {}
+		http {
+			log_format tagged escape=json '@cee: {"agent":"$http_user_agent"}';
+			access_log /var/log/skein/access.log tagged;
+			server { listen 8080; return 204; }
+		}`, []string{"not escaped for JSON"}, nil},
 		"nginx.conf": {`events {}
 		http {
 			perl_set $p 'sub { return 1; }';

@@ -76,12 +76,15 @@ func (l *LogLine) Add(name string, v LogValue) {
 		return
 	}
 	l.missing = append(l.missing, name)
-	if len(l.text) > 0 && opensJSON().MatchString(l.text[0].Plain) {
+	if l.IsJSON() {
 		l.Literal("null")
 	} else {
 		l.Literal("-")
 	}
 }
+
+// IsJSON reports whether skein escapes the values for JSON.
+func (l *LogLine) IsJSON() bool { return len(l.text) > 0 && opensJSON().MatchString(l.text[0].Plain) }
 
 // Format returns the value of the setting.
 func (l *LogLine) Format() string { return l.text.String() }

@@ -44,8 +44,12 @@ func StandIn(c *standin.Copy, files []draft.File, opts draft.Options) {
 			continue
 		}
 		w.write(s.words)
+		member := []string{"users", standin.User}
 		for _, l := range s.lines {
-			if words := w.copied(s, l); words != nil {
+			if s.kind == "userlist" && l.word(0) == "group" { // The copy's only user is in the first group.
+				w.write(append([]string{"group", l.word(1)}, member...))
+				member = nil
+			} else if words := w.copied(s, l); words != nil {
 				w.write(words)
 			}
 		}

@@ -80,6 +80,9 @@ func (r *reader) logFormat(b *draft.Block, block, l directive) {
 		line.Literal(rest)
 	}
 	b.Set("format", line.Format())
+	if slices.Contains(l.words, "escape=json") && !line.IsJSON() {
+		r.note(l, draft.Changed, "values are not escaped for JSON, and empty ones are `-`", "let the format begin with the JSON object")
+	}
 	if why := line.Differences(); why != "" {
 		l.written = "log_format " + l.arg(1)
 		r.note(l, draft.Changed, why, "")

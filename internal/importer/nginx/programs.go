@@ -215,7 +215,7 @@ func (s *site) programsIn(l location) (root, always string) {
 		}
 		v := d.arg(2)
 		if always = ""; strings.HasPrefix(v, "$realpath_root") {
-			s.r.note(d, draft.Changed, "programs get the path of the directory as it is written, which may be a symbolic link", "reload php-fpm when the link changes")
+			s.r.note(d, draft.Changed, "programs get the path of the directory as it is written, which may be a symbolic link", "if php-fpm runs on this host, set `resolve_root = true` in `fastcgi`; otherwise reload it when the link changes")
 		}
 		for _, variable := range []string{"$fastcgi_script_name", "$uri", "$request_filename"} {
 			v = strings.TrimSuffix(v, variable)
