@@ -39,7 +39,10 @@ func appendField(dst []byte, f *message.Field) []byte {
 }
 
 // stays says that a field is stored. Cookies are for the client that has got them, and ages grow.
-func stays(f *message.Field) bool { return !f.Hop && !is(f.Name, "set-cookie") && !is(f.Name, "age") }
+// Trailers are not stored, so they are not announced.
+func stays(f *message.Field) bool {
+	return !f.Hop && !is(f.Name, "set-cookie") && !is(f.Name, "age") && !is(f.Name, "trailer")
+}
 
 // AppendRenewed appends the stored head old with what the server says in p, a 304 (RFC 9111 3.2). What names the body or its form stays.
 func AppendRenewed(dst []byte, old, p *message.Response, now int64) []byte {

@@ -229,7 +229,7 @@ func TestWhatStandsInForAnError(t *testing.T) {
 
 // A head is stored without what belongs to one connection or one client, and takes over what the server says when it is asked again.
 func TestHeadsThatAreStored(t *testing.T) {
-	first := answering(t, "200", "Connection: x-hop\nX-Hop: 1\nSet-Cookie: a=b\nAge: 3\nETag: \"1\"\nX-A: old\nContent-Type: text/plain\nContent-Encoding: gzip\nContent-Length: 4")
+	first := answering(t, "200", "Connection: x-hop\nX-Hop: 1\nSet-Cookie: a=b\nTrailer: X-Sum\nAge: 3\nETag: \"1\"\nX-A: old\nContent-Type: text/plain\nContent-Encoding: gzip\nContent-Length: 4")
 	text := AppendHead(nil, first, noon.UnixNano())
 	const want = "HTTP/1.1 200 \r\nETag: \"1\"\r\nX-A: old\r\nContent-Type: text/plain\r\nContent-Encoding: gzip\r\nDate: Sun, 01 Mar 2026 12:00:00 GMT\r\n\r\n"
 	if string(text) != want {

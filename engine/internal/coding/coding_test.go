@@ -1,6 +1,10 @@
 package coding
 
-import "testing"
+import (
+	"encoding/hex"
+	"math/rand/v2"
+	"testing"
+)
 
 func TestChoose(t *testing.T) {
 	all := []Coding{Zstd, Brotli, Gzip}
@@ -50,5 +54,16 @@ func TestAPoolKeepsAFewCleanEncoders(t *testing.T) {
 	}
 	if n := len(p.free[Gzip]); n != keepEncoders-2 {
 		t.Errorf("%d are kept", n)
+	}
+}
+
+func TestZstdShortensTextWithoutRepetitions(t *testing.T) {
+	ids := make([]byte, 2500)
+	rand.NewChaCha8([32]byte{}).Read(ids)
+	e := new(Pool).Get(Zstd)
+	e.Encode(hex.AppendEncode(nil, ids))
+	e.Finish()
+	if len(e.Out) > 3000 {
+		t.Errorf("5,000 digits take %d bytes", len(e.Out))
 	}
 }

@@ -70,6 +70,7 @@ func (p *Pool) Get(c Coding) *Encoder {
 	case Zstd:
 		// The options are right, and there is no other error.
 		e.to, _ = zstd.NewWriter(out{e}, zstd.WithEncoderConcurrency(1), zstd.WithEncoderLevel(zstdLevel), zstd.WithWindowSize(window),
+			zstd.WithAllLitEntropyCompression(true), // Lists of IDs have no repetitions.
 			zstd.WithLowerEncoderMem(true), zstd.WithEncoderCRC(false), zstd.WithZeroFrames(true))
 	default:
 		e.to, _ = gzip.NewWriterLevel(out{e}, gzipLevel)
