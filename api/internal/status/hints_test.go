@@ -26,12 +26,12 @@ func TestAClusterFromFilesGetsHintsAboutFiles(t *testing.T) {
 	s := pairFromFiles()
 	for want, got := range map[string]string{
 		"renew /shop.pem on lb2 for shop.test": s.renewHint("shop", []string{"shop.test"}),
-		`certificate "blog"`:       s.renewHint("blog", []string{"shop.test"}),
-		"/edge.hcl on lb1":         s.firstConfigurationHint(),
-		"skein reload":             s.applyCommand(),
-		"to members":               s.addHostHint(),
-		"from members":             s.absentNodeHint(&s.Nodes[1]),
-		"start it again":           s.absentNodeHint(&document.NodeStatus{Stopped: true}),
+		`certificate "blog"`:                   s.renewHint("blog", []string{"shop.test"}),
+		"/edge.hcl on lb1":                     s.firstConfigurationHint(),
+		"skein reload":                         s.applyCommand(),
+		"to members":                           s.addHostHint(),
+		"from members":                         s.absentNodeHint(&s.Nodes[1]),
+		"start it again":                       s.absentNodeHint(&document.NodeStatus{Stopped: true}),
 	} {
 		if !strings.Contains(got, want) {
 			t.Errorf("%q lacks %q", got, want)
