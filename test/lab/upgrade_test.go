@@ -90,6 +90,7 @@ func TestUpgradeInPlaceLosesNothing(t *testing.T) {
 		s.must(err)
 	}
 	s.bootOn(webOf, echoOf)
+	s.must(built()) // Later, a slow build could outlast the drain of the first upgrade.
 	s.traffic()
 	s.whole()
 	report := newReport("upgrade")
@@ -140,7 +141,6 @@ func TestUpgradeInPlaceLosesNothing(t *testing.T) {
 			t.Errorf("process %d serves, it was %d; failed: %+v", after.PID, before.PID, after.Program.Failed)
 		}
 	})
-	s.must(built())
 	played("one node after the other", func(*fleet.Node) {
 		s.place(copyOf(next))
 		s.wait("the nodes to see the new binary", func(st *document.Status) bool {
