@@ -447,7 +447,7 @@ func TestTheSearchStopsAtWhatExists(t *testing.T) {
 	elsewhere := ErrElsewhere.Error()
 	for request, want := range map[string]string{
 		"GET /app.js": "200", "POST /app.js": "405", "DELETE /docs": "405", "POST /docs/": "405", "DELETE /": "405", "POST /.env": "405",
-		"GET /empty/": "403", "GET /empty": "301", "POST /index.php": elsewhere,
+		"GET /empty/": "403", "GET /empty": "301",
 		"POST /": elsewhere, "GET /orders/": elsewhere, "GET /app.js/": elsewhere, "DELETE /orders/17": elsewhere, "GET /.env": elsewhere,
 	} {
 		if got := ask(t, &a, d, request+" HTTP/1.1", false); !strings.HasPrefix(got, want) {

@@ -41,9 +41,6 @@ func (a *Answer) tryOtherMethod(r *root, d *config.Files, q *message.Request, na
 	if !(is == regular && d.StopAtFiles || is == other && d.StopAtDirectories) {
 		return syscall.ENOENT
 	}
-	if is == regular && d.Programs == nil && isProgram(name, a.Ending) {
-		return ErrElsewhere
-	}
 	if string(q.Method) == "POST" && name[len(name)-1] == '/' {
 		for _, index := range d.Index {
 			a.value = append(append(a.value[:0], name...), index...)
