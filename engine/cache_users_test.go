@@ -92,7 +92,7 @@ func TestA304ThatMakesAResponsePrivateTellsTheClient(t *testing.T) {
 			w.Header().Set("Set-Cookie", "session=1")
 			w.WriteHeader(304)
 		}
-		io.WriteString(w, "page")
+		_, _ = io.WriteString(w, "page")
 	})
 	r := start(t, engine.Options{}, func(port int) string { return caching(port, "", origin) })
 	r.get("")

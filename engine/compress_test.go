@@ -264,7 +264,7 @@ func TestCompressionDropsTheDigestOfThePlainBody(t *testing.T) {
 	t.Parallel()
 	origin := serveHTTP(t, func(w http.ResponseWriter, _ *http.Request) {
 		w.Header().Set("Repr-Digest", "sha-256=:AA==:")
-		io.WriteString(w, pattern(5000))
+		_, _ = io.WriteString(w, pattern(5000))
 	})
 	r := start(t, engine.Options{}, func(port int) string { return compressing(port, "", "", origin) })
 	if p, _ := r.get("Accept-Encoding: gzip\r\n"); p.Header.Get("Repr-Digest") != "" {

@@ -31,7 +31,7 @@ func TestAQuietEventStreamLastsUntilTheTunnelTimeout(t *testing.T) {
 				http.NewResponseController(w).Flush()
 				select {
 				case <-resume:
-					io.WriteString(w, "data: late\n\n")
+					_, _ = io.WriteString(w, "data: late\n\n")
 				case <-q.Context().Done():
 					ended <- q.URL.Path
 				}

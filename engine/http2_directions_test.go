@@ -189,7 +189,7 @@ func TestTrailersNeedNoWindowOfTheClient(t *testing.T) {
 	server := serveFrames(t, func(f *framer, got http2.Frame) bool {
 		if h, ok := got.(*http2.MetaHeadersFrame); ok {
 			f.headers(h.StreamID, false, ":status", "200")
-			f.WriteData(h.StreamID, false, []byte("abc"))
+			_ = f.WriteData(h.StreamID, false, []byte("abc"))
 			f.headers(h.StreamID, true, "x-sum", "5")
 		}
 		return true

@@ -55,12 +55,12 @@ func TestAClientIsNotEvictedWhileItsResponseIsInTheKernel(t *testing.T) {
 	server := answers(t, okay(pattern(size)), true)
 	r := start(t, engine.Options{}, func(port int) string { return inFrontend(httpFrontend(port, "", server), "max_connections = 2") })
 	c := r.dialNarrow()
-	io.WriteString(c, http2.ClientPreface)
+	_, _ = io.WriteString(c, http2.ClientPreface)
 	f := newFramer(t, c)
 	f.open("GET", "/")
 	waitFor(t, "the end of the stream", func() bool { return r.e.Stats().Frontends[0].BytesOut >= size })
 	r.get("")
-	f.WriteWindowUpdate(0, 1000)
+	_ = f.WriteWindowUpdate(0, 1000)
 	if got := len(f.body()); got != size {
 		t.Errorf("got %d bytes", got)
 	}

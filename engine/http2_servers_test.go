@@ -203,7 +203,7 @@ func TestTrailersPassDespiteAContentLength(t *testing.T) {
 	_, server := serveHTTP2(t, func(w http.ResponseWriter, q *http.Request) {
 		if q.URL.Path == "/announced" {
 			w.Header().Set("Trailer", "X-Sum")
-			io.WriteString(w, "abc")
+			_, _ = io.WriteString(w, "abc")
 		}
 		w.Header().Set(http.TrailerPrefix+"X-Sum", "5")
 	})

@@ -38,7 +38,7 @@ func TestAnInternalRouteHasTheValuesOfItsOwnRequest(t *testing.T) {
 				<-release
 				w.Header().Set("X-Accel-Redirect", "/inside")
 			}
-			io.WriteString(w, q.Header.Get("X-Who"))
+			_, _ = io.WriteString(w, q.Header.Get("X-Who"))
 		})
 		r := start(t, engine.Options{}, func(port int) string {
 			return with(httpFrontend(port, "", origin), top, insideRoute("")+`request_headers { set = { X-Who = "${client} ${request_id}" } }`)
@@ -71,7 +71,7 @@ func TestAnInternalRouteKeepsTheTraceAndTheClaimsOfATrustedProxy(t *testing.T) {
 
 func TestALimitOnUploadsLeavesAnInternalRouteItsBandwidth(t *testing.T) {
 	t.Parallel()
-	origin := handingInside(t, func(w http.ResponseWriter, _ *http.Request) { io.WriteString(w, pattern(slowSize)) })
+	origin := handingInside(t, func(w http.ResponseWriter, _ *http.Request) { _, _ = io.WriteString(w, pattern(slowSize)) })
 	r := start(t, engine.Options{}, func(port int) string {
 		return inFrontend(routed(port, `bandwidth { request = "1MB/s" }`, "", origin), insideRoute(slow))
 	})

@@ -321,7 +321,7 @@ func TestADelayedRefusalOfATooLargeBodyIsOneResponse(t *testing.T) {
 	})
 	r.get("")
 	c := r.dial()
-	io.WriteString(c, "POST / HTTP/1.1\r\nHost: x\r\nContent-Length: 2000\r\n\r\n"+pattern(2000))
+	_, _ = io.WriteString(c, "POST / HTTP/1.1\r\nHost: x\r\nContent-Length: 2000\r\n\r\n"+pattern(2000))
 	if got, _ := io.ReadAll(c); strings.Count(string(got), "HTTP/1.1 4") != 1 {
 		t.Errorf("got %q", got)
 	}

@@ -320,12 +320,14 @@ func (s *stoppedServer) startTagged(t *testing.T) net.Listener {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { l.Close() })
-	go http.Serve(l, http.HandlerFunc(func(w http.ResponseWriter, q *http.Request) {
-		w.Header().Set("Cache-Control", "max-age=0, must-revalidate")
-		w.Header().Set("Connection", "close")
-		w.Header().Set("ETag", `"v2"`)
-		http.ServeContent(w, q, "", time.Time{}, strings.NewReader("v2"))
-	}))
+	go func() {
+		_ = http.Serve(l, http.HandlerFunc(func(w http.ResponseWriter, q *http.Request) {
+			w.Header().Set("Cache-Control", "max-age=0, must-revalidate")
+			w.Header().Set("Connection", "close")
+			w.Header().Set("ETag", `"v2"`)
+			http.ServeContent(w, q, "", time.Time{}, strings.NewReader("v2"))
+		}))
+	}()
 	return l
 }
 

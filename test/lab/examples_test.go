@@ -27,7 +27,9 @@ func TestTheExampleWithSeveralHTTPSSites(t *testing.T) {
 		l, err := web.Listen("tcp", web.Addr.String()+port)
 		s.must(err)
 		defer l.Close()
-		go http.Serve(l, http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { io.WriteString(w, name) }))
+		go func() {
+			_ = http.Serve(l, http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { _, _ = io.WriteString(w, name) }))
+		}()
 	}
 	text, err := os.ReadFile("../../docs/examples/https/edge.hcl")
 	s.must(err)

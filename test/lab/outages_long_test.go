@@ -102,7 +102,7 @@ func (o *outage) serve(h *lab.Host, port int) {
 			w.WriteHeader(http.StatusInternalServerError)
 		}
 	})}
-	go server.Serve(l)
+	go func() { _ = server.Serve(l) }()
 	o.t.Cleanup(func() { server.Close() })
 }
 

@@ -59,7 +59,7 @@ func TestAPoolKeepsAFewCleanEncoders(t *testing.T) {
 
 func TestZstdShortensTextWithoutRepetitions(t *testing.T) {
 	ids := make([]byte, 2500)
-	rand.NewChaCha8([32]byte{}).Read(ids)
+	_, _ = rand.NewChaCha8([32]byte{}).Read(ids)
 	e := new(Pool).Get(Zstd)
 	e.Encode(hex.AppendEncode(nil, ids))
 	e.Finish()

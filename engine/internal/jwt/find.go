@@ -55,7 +55,7 @@ func isSameCookie(a []byte, b string) bool {
 	}
 	folds := func(c byte) bool { return c == '_' || c == '.' || c == ' ' || c == '[' }
 	for i, c := range a {
-		if c != b[i] && !(folds(c) && folds(b[i])) {
+		if c != b[i] && (!folds(c) || !folds(b[i])) {
 			return false
 		}
 	}
