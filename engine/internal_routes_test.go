@@ -9,6 +9,8 @@ import (
 	"testing"
 	"time"
 
+	"golang.org/x/net/http2"
+
 	"github.com/skeinlb/skein/engine"
 )
 
@@ -78,5 +80,29 @@ func TestALimitOnUploadsLeavesAnInternalRouteItsBandwidth(t *testing.T) {
 	began := time.Now()
 	if _, body := r.get(""); len(body) != slowSize || time.Since(began) < slowTime {
 		t.Errorf("got %d bytes in %v", len(body), time.Since(began))
+	}
+}
+
+// Over HTTP/2 and HTTP/3, the end of the stream can come after the server has responded.
+func TestAnInternalRouteNeedsOnlyTheAnnouncedBytesOfABody(t *testing.T) {
+	t.Parallel()
+	ended := make(chan struct{})
+	origin := handingInside(t, func(w http.ResponseWriter, _ *http.Request) {
+		http.NewResponseController(w).Flush()
+		<-ended
+		fmt.Fprint(w, "file")
+	})
+	r := start(t, engine.Options{}, func(port int) string { return with(httpFrontend(port, "", origin), "", insideRoute("")) })
+	f := r.dialFrames(1 << 16)
+	id := f.open("POST", "/", "content-length", "2")
+	_ = f.WriteData(id, false, []byte("ab"))
+	if status := nextFrame[*http2.MetaHeadersFrame](f).PseudoValue("status"); status != "200" {
+		t.Fatalf("got %s", status)
+	}
+	_ = f.WriteData(id, true, nil)
+	f.sync()
+	close(ended)
+	if got := f.body(); got != "file" {
+		t.Errorf("got %q", got)
 	}
 }

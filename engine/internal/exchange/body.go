@@ -52,6 +52,12 @@ func (b *requestBody) Framing() message.Body { return b.framing }
 // Whole reports whether the request has been read to its end.
 func (b *requestBody) Whole() bool { return b.whole }
 
+// hasAllData reports whether no byte of the body is still to come. The end of an HTTP/2 stream may
+// follow the last announced byte later than the server's response.
+func (b *requestBody) hasAllData() bool {
+	return b.whole || b.framing == message.Known && !b.gathered && b.uploaded == b.announced
+}
+
 // Expects reports whether the client sends no body before it has got 100 (Continue).
 func (b *requestBody) Expects() bool { return b.expects }
 
@@ -103,7 +109,7 @@ func (b *requestBody) restart(text []byte, bodiless bool) {
 	b.Forget()
 	b.text = text
 	if bodiless {
-		b.framing, b.gathered, b.idempotent = message.NoBody, false, true
+		b.framing, b.gathered, b.idempotent, b.whole = message.NoBody, false, true, true
 	} else if b.gathered {
 		b.count(len(text))
 	}

@@ -75,7 +75,7 @@ func (r *reroute) mayFetch(page *plan.Page, status int) bool {
 	unsent := x.rec.connected == 0
 	switch {
 	case page.HasPath(): // the rest of a body would follow a GET that announces none
-		return x.Body.Whole() && !x.relay.upgrade
+		return x.Body.hasAllData() && !x.relay.upgrade
 	case !x.Body.Whole():
 		return unsent && !x.Body.wasGathered()
 	}

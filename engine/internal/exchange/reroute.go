@@ -84,7 +84,7 @@ func (r *reroute) redirectInside(p *message.Response) bool {
 	g, q := x.g, &x.g.asking
 	x.rec.server.Status[min(p.Status/100, 5)].Inc()
 	var a *plan.Action
-	if x.Body.Whole() && !r.fetched && r.original != nil && q.Parse(r.original, message.Any(r.original)) == message.OK {
+	if x.Body.hasAllData() && !r.fetched && r.original != nil && q.Parse(r.original, message.Any(r.original)) == message.OK {
 		a = r.routeInside(q, p.Header("x-accel-redirect"))
 	}
 	if a == nil || a.Backend == nil {
