@@ -22,8 +22,8 @@ type stored struct {
 	left int64
 }
 
-// give answers the request with the head p and the body of o, which was lent and is given back in the end. The client gets what it asks for: the whole,
-// a part, or that it has it already. said is for Cache-Status; nil: no server was asked.
+// give responds with the head p and the body of o, and releases o afterwards. The client gets the
+// whole body, a range or 304. said is for Cache-Status, and is nil if no server was asked.
 func (k *cached) give(o *cache.Object, p *message.Response, asked cache.Asked, now int64, said []byte) {
 	x, g, s := k.x, k.x.g, &k.stored
 	s.o, s.at, s.left = o, cache.Reader{}, o.Size()

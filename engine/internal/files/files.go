@@ -370,8 +370,8 @@ func (a *Answer) open(r *root, d *config.Files, q *message.Request, name []byte,
 	return nil
 }
 
-// isProgram says that a name is one of PHP's, or has the ending also: its text has passwords in it as often as not.
-// Such files are for a server that runs them.
+// isProgram reports whether a name has an extension of PHP, or the extension also. Such files often
+// contain passwords, so they are only for a server that runs them.
 func isProgram(name []byte, also string) bool {
 	dot := bytes.LastIndexByte(name, '.')
 	if dot < 0 {
