@@ -13,6 +13,7 @@ import (
 	"github.com/skeinlb/skein/api/document"
 	"github.com/skeinlb/skein/cmd/skein/internal/term"
 	"github.com/skeinlb/skein/config"
+	"github.com/skeinlb/skein/internal/base/textlist"
 )
 
 func (c *cli) certCommand() *cobra.Command {
@@ -223,10 +224,7 @@ func (c *cli) certificateTable(certs []document.CertificateStatus, wide bool) *t
 
 // few is the first n of a list, and how many more there are.
 func few(list []string, n int) string {
-	if len(list) <= n {
-		return strings.Join(list, ", ")
-	}
-	return fmt.Sprintf("%s and %d more", strings.Join(list[:n], ", "), len(list)-n)
+	return textlist.Join(list, ", ", n)
 }
 
 // leftCell is how long a chain will be good.

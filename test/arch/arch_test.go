@@ -65,6 +65,7 @@ var mayImport = map[string][]string{
 	"internal/node/host":           {"config"},
 	"internal/node/feed":           {},
 	"internal/base/pasttime":       {},
+	"internal/base/textlist":       {},
 	"internal/node":                {"internal/outcome/monitor", "internal/admin/replay", "internal/network/segment", "internal/acme", "internal/admin/backup", "internal/admin/dashboard", "internal/admin/decision", "internal/admin/evidence", "internal/node/host", "internal/base/inputfile", "internal/base/logline", "internal/admin/metrics", "internal/node/vipstate", "internal/admin/web", "internal/admin/pipes", "api", "cluster", "config", "engine", "healthcheck", "state", "vip"},
 	"internal/admin/backup":        {"api/document"},
 	"internal/node/vipstate":       {"state", "vip"},
@@ -165,7 +166,7 @@ var mayImport = map[string][]string{
 }
 
 // leaves import no other package of this module.
-var leaves = []string{"internal/base/privsep", "internal/base/rights", "internal/base/durable", "internal/fact", "internal/base/sandbox", "internal/base/private", "internal/base/limits", "internal/base/mute", "internal/base/note", "internal/base/panics", "internal/base/rank", "internal/base/symptom", "internal/base/variable", "internal/fitness", "internal/proto/outgoing", "internal/sources/follow", "internal/outcome", "internal/tail", "internal/watch"}
+var leaves = []string{"internal/base/textlist", "internal/base/privsep", "internal/base/rights", "internal/base/durable", "internal/fact", "internal/base/sandbox", "internal/base/private", "internal/base/limits", "internal/base/mute", "internal/base/note", "internal/base/panics", "internal/base/rank", "internal/base/symptom", "internal/base/variable", "internal/fitness", "internal/proto/outgoing", "internal/sources/follow", "internal/outcome", "internal/tail", "internal/watch"}
 
 // testsMayImport is what tests use besides: a guard is played with its agent.
 var testsMayImport = map[string][]string{

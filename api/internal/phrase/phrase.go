@@ -1,19 +1,10 @@
 // Package phrase has the parts of messages that several packages of the API share.
 package phrase
 
-import (
-	"fmt"
-	"strings"
-)
+import "github.com/skeinlb/skein/internal/base/textlist"
 
 // List joins the first few names.
-func List(names []string) string {
-	const most = 5
-	if len(names) > most {
-		return fmt.Sprintf("%s and %d more", strings.Join(names[:most], ", "), len(names)-most)
-	}
-	return strings.Join(names, ", ")
-}
+func List(names []string) string { return textlist.Join(names, ", ", 5) }
 
 // MaxOutages bounds what is listed for one change.
 const MaxOutages = 10

@@ -49,10 +49,7 @@ type lack struct{ node, why string }
 // nodesWithoutServers returns, by backend, the nodes that find all its servers down or have none.
 func (s *summary) nodesWithoutServers() map[string][]lack {
 	all := map[string][]lack{}
-	for _, n := range s.Nodes {
-		if n.Report == nil {
-			continue
-		}
+	for _, n := range reporting(s.Nodes) {
 		why, served := map[string]string{}, map[string]bool{}
 		for _, r := range n.Report.Servers {
 			recent := n.Report.At.Sub(r.Since) < 5*time.Second // The other nodes may be about to notice it.
@@ -71,11 +68,9 @@ func (s *summary) nodesWithoutServers() map[string][]lack {
 // judgeBackendOnNodes reports the nodes that have no server of a backend which others can use.
 func (s *summary) judgeBackendOnNodes(backend string, lacking []lack) {
 	for _, l := range lacking {
-		a := document.Alarm{
-			Code: fact.BackendDownOnNode.Code, Subject: backend, Node: l.node, Severity: document.Severity(fact.BackendDownOnNode.Severity),
-			What: strings.TrimSuffix(fmt.Sprintf("backend %q has no usable server on this node: %s", backend, l.why), ": "),
-			Hint: fmt.Sprintf("check connectivity from %s to the servers, and service discovery; `skein node drain %[1]s` moves its VIPs away", l.node),
-		}
+		hint := fmt.Sprintf("check connectivity from %s to the servers, and service discovery; `skein node drain %[1]s` moves its VIPs away", l.node)
+		what := strings.TrimSuffix(fmt.Sprintf("backend %q has no usable server on this node: %s", backend, l.why), ": ")
+		a := newAlarm(fact.BackendDownOnNode, l.node, backend, hint, what)
 		if s.hides(a) {
 			continue
 		}

@@ -12,24 +12,23 @@ import (
 
 // backendsOf sums up what the nodes report of the backends. There may be thousands, so whatever
 // needs a search is indexed once, before the loop.
-func backendsOf(f Input) []document.BackendStatus {
+func backendsOf(f Input, nodes []document.NodeStatus) []document.BackendStatus {
 	out := []document.BackendStatus{}
 	if f.View.Config == nil {
 		return out
 	}
-	reports, waiting := reportsOf(f), queuesOf(f)
-	users, panics, pooled := BackendUsers(f.View), nodesWhere(f, func(b document.BackendReport) bool { return b.Panic }), pooledOf(reports)
-	open := nodesWhere(f, func(b document.BackendReport) bool { return b.CircuitOpen })
-	left := leftOutOf(f)
+	reports, sums := reportsOf(reporting(nodes)), sumBackends(reporting(nodes))
+	users, pooled := BackendUsers(f.View), pooledOf(reports)
 	for _, b := range f.View.Config.Backends {
+		sum := sums[b.Name]
 		bs := document.BackendStatus{
 			Name: b.Name, Balance: b.Balance.String(), Sticky: stickyWords(b), Check: checkWords(b.Check),
-			Servers: make([]document.ServerStatus, 0, len(b.Servers)), UsedBy: append([]string{}, users[b.Name]...), Panic: panics[b.Name],
-			CircuitOpen: open[b.Name], LeftOut: left[b.Name],
+			Servers: make([]document.ServerStatus, 0, len(b.Servers)), UsedBy: append([]string{}, users[b.Name]...), Panic: sum.panics,
+			CircuitOpen: sum.circuitOpen, LeftOut: sum.leftOut,
 		}
 		for _, srv := range membersOf(b, pooled) {
 			ss := serverOf(f, b, srv, reports[state.ServerKey{Backend: b.Name, Server: srv.Name}])
-			if ss.Waiting = waiting[b.Name]; srv.MaxConnections > 0 {
+			if ss.Waiting = sum.waiting; srv.MaxConnections > 0 {
 				ss.QueueLength = b.Queue.Length
 			}
 			if b.Balance == config.Single {
@@ -45,34 +44,36 @@ func backendsOf(f Input) []document.BackendStatus {
 	return out
 }
 
-// queuesOf has, by backend, the clients in its queues on all nodes.
-func queuesOf(f Input) map[string]int64 {
-	waiting := map[string]int64{}
-	for _, a := range f.Answers {
-		if a.Report != nil {
-			for _, b := range a.Report.Backends {
-				waiting[b.Backend] += b.Waiting
-			}
-		}
-	}
-	return waiting
+// backendSum is what all nodes report of one backend.
+type backendSum struct {
+	waiting             int64
+	panics, circuitOpen []string           // the nodes
+	leftOut             []document.LeftOut // For each block, the first node speaks for all.
 }
 
-// nodesWhere returns, by backend, the nodes whose report of it passes is.
-func nodesWhere(f Input, is func(document.BackendReport) bool) map[string][]string {
-	nodes := map[string][]string{}
-	for _, n := range f.View.Nodes {
-		r := f.Answers[n.Name].Report
-		if r == nil {
-			continue
+func sumBackends(nodes []document.NodeStatus) map[string]backendSum {
+	sums := map[string]backendSum{}
+	for _, n := range nodes {
+		for _, b := range n.Report.Backends {
+			sum := sums[b.Backend]
+			sum.waiting += b.Waiting
+			if b.Panic {
+				sum.panics = append(sum.panics, n.Name)
+			}
+			if b.CircuitOpen {
+				sum.circuitOpen = append(sum.circuitOpen, n.Name)
+			}
+			sums[b.Backend] = sum
 		}
-		for _, b := range r.Backends {
-			if is(b) {
-				nodes[b.Backend] = append(nodes[b.Backend], n.Name)
+		for _, s := range n.Report.Sources {
+			sum := sums[s.Backend]
+			if s.LeftOut != "" && !slices.ContainsFunc(sum.leftOut, func(l document.LeftOut) bool { return l.Servers == s.Servers }) {
+				sum.leftOut = append(sum.leftOut, document.LeftOut{Backend: s.Backend, Servers: s.Servers, Source: s.Source, Entries: s.LeftOut})
+				sums[s.Backend] = sum
 			}
 		}
 	}
-	return nodes
+	return sums
 }
 
 func stickyWords(b *config.Backend) string {
@@ -111,11 +112,11 @@ type nodeServer struct {
 
 // reportsOf is what the nodes say of every server, in the order of the nodes, so that documents are
 // stable.
-func reportsOf(f Input) map[state.ServerKey][]nodeServer {
+func reportsOf(nodes []document.NodeStatus) map[state.ServerKey][]nodeServer {
 	all := map[state.ServerKey][]nodeServer{}
-	for _, n := range f.View.Nodes {
-		r := f.Answers[n.Name].Report
-		if r == nil || n.Role == state.Witness {
+	for _, n := range nodes {
+		r := n.Report
+		if n.Role == string(state.Witness) {
 			continue
 		}
 		for i := range r.Servers {
@@ -260,24 +261,6 @@ func ledTo(v *state.View) map[string][]string {
 		}
 	}
 	return led
-}
-
-// leftOutOf returns, by backend, what its sources leave out. For each block, the first node that
-// reports something speaks for all.
-func leftOutOf(f Input) map[string][]document.LeftOut {
-	all := map[string][]document.LeftOut{}
-	for _, n := range f.View.Nodes {
-		r := f.Answers[n.Name].Report
-		if r == nil {
-			continue
-		}
-		for _, s := range r.Sources {
-			if s.LeftOut != "" && !slices.ContainsFunc(all[s.Backend], func(l document.LeftOut) bool { return l.Servers == s.Servers }) {
-				all[s.Backend] = append(all[s.Backend], document.LeftOut{Backend: s.Backend, Servers: s.Servers, Source: s.Source, Entries: s.LeftOut})
-			}
-		}
-	}
-	return all
 }
 
 // markChosen adds the choice of a backend with balance = "single" to one of its servers.

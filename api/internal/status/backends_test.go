@@ -38,7 +38,7 @@ func TestStatusOfManySitesIsLinear(t *testing.T) {
 		f := manySites(t, n)
 		var before, after runtime.MemStats
 		runtime.ReadMemStats(&before)
-		all := backendsOf(f)
+		all := backendsOf(f, nodesOf(f, ""))
 		runtime.ReadMemStats(&after)
 		if b := all[n-1]; !slices.Equal(b.UsedBy, []string{"all"}) || len(b.Servers) != 1 || b.Servers[0].Name != "web-1" {
 			t.Errorf("the last of %d backends: %+v", n, b)
@@ -51,18 +51,19 @@ func TestStatusOfManySitesIsLinear(t *testing.T) {
 }
 
 func TestStatusNamesSomeServersAndCountsTheRest(t *testing.T) {
-	s := summary{Status: document.Status{Verdict: document.OK, Backends: backendsOf(manySites(t, 50))}}
+	f := manySites(t, 50)
+	s := summary{Status: document.Status{Verdict: document.OK, Backends: backendsOf(f, nodesOf(f, ""))}}
 	s.judgeServers()
-	if got := slices.Compact(s.Reasons); !slices.Equal(got, []string{"server 198.51.100.21:80 is down (50 backends)"}) {
+	if got := slices.Compact(s.reasons()); !slices.Equal(got, []string{"server 198.51.100.21:80 is down (50 backends)"}) {
 		t.Errorf("one server of all sites gives %q", got)
 	}
 	for _, b := range s.Backends {
 		b.Servers[0].Address = b.Name + ":80"
 	}
-	s.Reasons = nil
+	s.Findings = nil
 	s.judgeServers()
-	if len(s.Reasons) != 21 || !strings.HasPrefix(s.Reasons[20], "and 30 more") {
-		t.Errorf("%d reasons, the last: %s", len(s.Reasons), s.Reasons[len(s.Reasons)-1])
+	if len(s.reasons()) != 21 || !strings.HasPrefix(s.reasons()[20], "and 30 more") {
+		t.Errorf("%d reasons, the last: %s", len(s.reasons()), s.reasons()[len(s.reasons())-1])
 	}
 }
 
@@ -76,7 +77,7 @@ func TestADatabaseInTheOtherRoleIsNoFault(t *testing.T) {
 		down := document.ServerStatus{Name: "pg2", State: document.ServerDown, Seen: []document.Seen{{Why: standby, Cause: document.CauseOtherRole}, {Why: c.why}}}
 		s := summary{Status: document.Status{Verdict: document.OK, Backends: []document.BackendStatus{{Name: "primary", Usable: c.usable, Servers: []document.ServerStatus{down}}}}}
 		if s.judgeServers(); s.verdict() != c.want {
-			t.Errorf("%+v: %s, %q", c, s.verdict(), s.Reasons)
+			t.Errorf("%+v: %s, %q", c, s.verdict(), s.reasons())
 		}
 	}
 }

@@ -25,8 +25,8 @@ func TestStatusKnowsWhichNamesAnInterimCertificateServes(t *testing.T) {
 			{Name: "acme:shop.example.com,www.example.com", UsedBy: []string{"web"}, Renewal: &document.RenewalStatus{}},
 			{Name: "former", Chains: []document.ChainStatus{{Names: []string{c.name}, NotAfter: now.Add(c.left)}}},
 		}}}
-		if s.judgeCertificates(nil); !strings.Contains(fmt.Sprint(s.Reasons), c.want) {
-			t.Errorf("beside %s: got %v, want %q", c.name, s.Reasons, c.want)
+		if s.judgeCertificates(nil); !strings.Contains(fmt.Sprint(s.reasons()), c.want) {
+			t.Errorf("beside %s: got %v, want %q", c.name, s.reasons(), c.want)
 		}
 	}
 }

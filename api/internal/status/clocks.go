@@ -3,7 +3,6 @@ package status
 import (
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/skeinlb/skein/internal/fact"
@@ -18,10 +17,9 @@ const maxClockSkew = 5 * time.Second
 // and changes no verdict.
 func (s *summary) judgeClocks(f Input) {
 	var all []time.Duration
-	for _, n := range s.Nodes {
-		if n.Report != nil {
-			all = append(all, f.Answers[n.Name].Ahead)
-		}
+	nodes := reporting(s.Nodes)
+	for _, n := range nodes {
+		all = append(all, f.Answers[n.Name].Ahead)
 	}
 	if len(all) < 2 {
 		return
@@ -29,20 +27,11 @@ func (s *summary) judgeClocks(f Input) {
 	slices.Sort(all)
 	const hint = "enable NTP, and check it with `timedatectl` on that host"
 	if apart := all[len(all)-1] - all[0]; len(all) == 2 && apart > maxClockSkew {
-		var names []string
-		for _, n := range s.Nodes {
-			if n.Report != nil {
-				names = append(names, n.Name)
-			}
-		}
-		s.alarm(fact.ClocksApart, "", hint, "the clocks of %s are %v apart", strings.Join(names, " and "), apart.Round(time.Second))
+		s.alarm(fact.ClocksApart, "", hint, "the clocks of %s and %s are %v apart", nodes[0].Name, nodes[1].Name, apart.Round(time.Second))
 		return
 	}
 	most := all[len(all)/2]
-	for _, n := range s.Nodes {
-		if n.Report == nil {
-			continue
-		}
+	for _, n := range nodes {
 		off, word := f.Answers[n.Name].Ahead-most, "ahead"
 		if off < 0 {
 			off, word = -off, "behind"

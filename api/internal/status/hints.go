@@ -86,11 +86,7 @@ func (s *summary) absentNodeHint(n *document.NodeStatus) string {
 // protectLoadedFiles replaces the advice to overwrite a file that has run, for as long as clients
 // suffer under the configuration that has replaced it.
 func (s *summary) protectLoadedFiles() {
-	suffers := func(f document.Finding) bool {
-		impact, _ := fact.ImpactNamed(f.Impact)
-		return impact > fact.NoReserve
-	}
-	if !slices.ContainsFunc(s.Findings, suffers) {
+	if s.worstFinding() <= fact.NoReserve {
 		return
 	}
 	loaded := func(f document.FileReport) bool { return f.Object == "configuration" && f.Sum != "" && !f.Pending }

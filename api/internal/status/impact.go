@@ -20,15 +20,27 @@ var verdicts = [...]document.Verdict{
 
 // verdict follows from the worst impact of all findings and alarms, and from nothing else.
 func (s *summary) verdict() document.Verdict {
-	worst := fact.Advice
-	for _, f := range s.Findings {
-		impact, _ := fact.ImpactNamed(f.Impact)
-		worst = max(worst, impact)
-	}
+	worst := s.worstFinding()
 	for _, a := range s.Alarms {
 		worst = max(worst, s.impactOf(a))
 	}
 	return verdicts[worst]
+}
+
+func (s *summary) reasons() []string {
+	all := make([]string, len(s.Findings))
+	for i, f := range s.Findings {
+		all[i] = f.What
+	}
+	return all
+}
+
+func (s *summary) worstFinding() (worst fact.Impact) {
+	for _, f := range s.Findings {
+		impact, _ := fact.ImpactNamed(f.Impact)
+		worst = max(worst, impact)
+	}
+	return worst
 }
 
 // impactOf returns the impact of an alarm by the table. For a code of another version, the node
@@ -53,11 +65,21 @@ func (s *summary) impactOf(a document.Alarm) fact.Impact {
 	return fact.NoReserve
 }
 
-// raise records a fact about the cluster. Its alarm, its finding and its reason are views of it.
-func (s *summary) raise(k *fact.Kind, subject, hint, format string, args ...any) newestFact {
-	s.alarm(k, subject, hint, format, args...)
-	s.because(k, subject, format, args...)
+func newAlarm(k *fact.Kind, node, subject, hint, what string) document.Alarm {
+	return document.Alarm{Code: k.Code, Node: node, Subject: subject, Severity: document.Severity(k.Severity), What: what, Hint: hint}
+}
+
+// record adds a fact. Its alarm, its finding and its reason are views of it.
+func (s *summary) record(a document.Alarm, reason string) newestFact {
+	s.Alarms = append(s.Alarms, a)
+	s.explain(a, reason)
 	return newestFact{s}
+}
+
+// raise records a fact about the cluster.
+func (s *summary) raise(k *fact.Kind, subject, hint, format string, args ...any) newestFact {
+	what := fmt.Sprintf(format, args...)
+	return s.record(newAlarm(k, "", subject, hint, what), what)
 }
 
 // newestFact is valid until the next fact is recorded.
@@ -65,8 +87,7 @@ type newestFact struct{ of *summary }
 
 // briefly gives the finding a text of its own, which serves as a headline.
 func (n newestFact) briefly(format string, args ...any) {
-	last, text := len(n.of.Findings)-1, fmt.Sprintf(format, args...)
-	n.of.Findings[last].What, n.of.Reasons[last] = text, text
+	n.of.Findings[len(n.of.Findings)-1].What = fmt.Sprintf(format, args...)
 }
 
 // because records a fact that has no alarm.
@@ -74,18 +95,14 @@ func (s *summary) because(k *fact.Kind, subject, format string, args ...any) {
 	s.explain(document.Alarm{Code: k.Code, Subject: subject}, fmt.Sprintf(format, args...))
 }
 
-// explain adds the reason for an alarm.
+// explain adds the finding for an alarm.
 func (s *summary) explain(a document.Alarm, what string) {
-	i := s.impactOf(a)
-	s.Reasons = append(s.Reasons, what)
-	s.Findings = append(s.Findings, document.Finding{Code: a.Code, Subject: a.Subject, Node: a.Node, Impact: i.String(), What: what})
+	s.Findings = append(s.Findings, document.Finding{Code: a.Code, Subject: a.Subject, Node: a.Node, Impact: s.impactOf(a).String(), What: what})
 }
 
 // alarm records a fact that has no finding, such as advice.
 func (s *summary) alarm(k *fact.Kind, subject, hint, format string, args ...any) {
-	s.Alarms = append(s.Alarms, document.Alarm{
-		Code: k.Code, Subject: subject, Severity: document.Severity(k.Severity), What: fmt.Sprintf(format, args...), Hint: hint,
-	})
+	s.Alarms = append(s.Alarms, newAlarm(k, "", subject, hint, fmt.Sprintf(format, args...)))
 }
 
 // mildAlarm raises one that does no harm yet, so it is only a warning.
@@ -96,10 +113,7 @@ func (s *summary) mildAlarm(k *fact.Kind, subject, hint, format string, args ...
 
 // collectAlarms adds the alarms of the nodes. Critical ones come first.
 func (s *summary) collectAlarms() {
-	for _, n := range s.Nodes {
-		if n.Report == nil {
-			continue
-		}
+	for _, n := range reporting(s.Nodes) {
 		for _, a := range n.Report.Alarms {
 			a.Node = cmp.Or(a.Node, n.Name)
 			if slices.Contains(s.Alarms, a) || s.hides(a) {

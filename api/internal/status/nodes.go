@@ -25,24 +25,25 @@ func nodesOf(f Input, leader string) []document.NodeStatus {
 	}
 	out := []document.NodeStatus{}
 	for _, n := range f.View.Nodes {
-		m, a := members[n.Name], f.Answers[n.Name]
+		m, a, heard := members[n.Name], f.Answers[n.Name], heardOf(f, n.Name)
+		serving := slices.IndexFunc(heard, canServe)
 		ns := document.NodeStatus{
 			Name: n.Name, Address: n.Advertise.String(), Role: string(n.Role),
-			Voter: m.Voter, Alive: m.Alive || a.Report != nil || heard(f, n.Name), Leader: n.Name == leader,
+			Voter: m.Voter, Alive: m.Alive || a.Report != nil || serving >= 0, Leader: n.Name == leader,
 			Reachable: a.Report != nil, Report: a.Report, Error: a.Error, Holds: []string{},
 		}
 		if a.Report != nil {
 			for _, v := range a.Report.VIPs {
 				ns.Holds = append(ns.Holds, v.Name)
 			}
-			slices.Sort(ns.Holds)
-		} else if held := heardHolding(f, n.Name); held != nil {
-			ns.Holds = held
+		} else if serving >= 0 { // Its guard has told the others.
+			ns.Holds = append(ns.Holds, heard[serving].Holds...)
 		}
+		slices.Sort(ns.Holds)
 		if d, ok := f.View.Drained[n.Name]; ok {
 			ns.Drained = &document.Drained{By: d.By, At: d.At, DrainSeconds: d.Drain.Seconds()}
 		}
-		ns.Stopped = !ns.Alive && announcedStop(f, n.Name)
+		ns.Stopped = !ns.Alive && slices.ContainsFunc(heard, func(p *document.PeerReport) bool { return p.Stopped })
 		ns.Waiting = waitingOf(f, leader, &ns)
 		out = append(out, ns)
 	}
@@ -51,17 +52,6 @@ func nodesOf(f Input, leader string) []document.NodeStatus {
 		out[i].Summary = nodeTrouble(&out[i], f.View.Revision.Number, newest)
 	}
 	return out
-}
-
-// announcedStop reports whether a node has told another one that it stops.
-func announcedStop(f Input, node string) bool {
-	stopped := func(p document.PeerReport) bool { return p.Name == node && p.Stopped }
-	for _, a := range f.Answers {
-		if a.Report != nil && slices.ContainsFunc(a.Report.Peers, stopped) {
-			return true
-		}
-	}
-	return false
 }
 
 // waitingOf says what a node waits for that does not vote although it is to, as the leader says if

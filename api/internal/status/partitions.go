@@ -84,17 +84,14 @@ func unreached(n, other *document.NodeStatus) bool {
 	return both.First(fact.PeerUnreachable.HiddenBy...) == nil
 }
 
-// heard reports whether the guard of a node is heard by another one, and says that its agent runs.
-func heard(f Input, name string) bool {
-	for _, a := range f.Answers {
-		if a.Report == nil {
-			continue
-		}
-		if p := peerOf(a.Report, name); canServe(p) {
-			return true
+// heardOf returns what the guards of the other nodes report of a node.
+func heardOf(f Input, name string) (all []*document.PeerReport) {
+	for _, n := range f.View.Nodes {
+		if r := f.Answers[n.Name].Report; r != nil && peerOf(r, name) != nil {
+			all = append(all, peerOf(r, name))
 		}
 	}
-	return false
+	return all
 }
 
 // broadcastsOnly reports whether a node runs, and the network of the cluster does not reach it.
@@ -106,20 +103,6 @@ func (s *summary) broadcastsOnly(name string) bool {
 // reconnectHint is what to do about such a node.
 func reconnectHint(name string) string {
 	return name + " is up and its broadcasts arrive: check the network and firewall between the nodes' own addresses"
-}
-
-// heardHolding is what a node that can't be asked holds, as its guard says to others.
-func heardHolding(f Input, name string) []string {
-	for _, n := range f.View.Nodes {
-		r := f.Answers[n.Name].Report
-		if r == nil {
-			continue
-		}
-		if p := peerOf(r, name); canServe(p) {
-			return slices.Sorted(slices.Values(p.Holds))
-		}
-	}
-	return nil
 }
 
 // judgePartitions says what to do about heartbeats that do not pass. Of connections the nodes say
@@ -145,8 +128,8 @@ func peerOf(r *document.NodeReport, name string) *document.PeerReport {
 	return nil
 }
 
-// canServe reports whether the peer is known to be able to serve. p may be nil.
-func canServe(p *document.PeerReport) bool { return p != nil && (p.Alive && p.Fit || p.BroadcastsOnly) }
+// canServe reports whether the peer is known to be able to serve.
+func canServe(p *document.PeerReport) bool { return p.Alive && p.Fit || p.BroadcastsOnly }
 
 // firewallPort is the node's port, or one of the next, as a firewall has it.
 func firewallPort(n *document.NodeStatus, next uint16, proto string) string {

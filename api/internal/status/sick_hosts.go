@@ -8,30 +8,26 @@ import (
 	"github.com/skeinlb/skein/api/document"
 	"github.com/skeinlb/skein/internal/admin/problems"
 	"github.com/skeinlb/skein/internal/fact"
+	"github.com/skeinlb/skein/state"
 )
 
 // A host that reaches no server often reaches no peer either. What it then finds of them is a
 // symptom of its own fault, and must not send the operator to a healthy machine.
 
-// sickHost returns the finding about a node that is known to reach no server, or nil.
-func (s *summary) sickHost(node string) *document.SickHost {
-	if h := s.SickHost(node); h != nil && !h.Suspected {
-		return h
-	}
-	return nil
-}
-
 func sickHostHint(node string) string {
 	return fmt.Sprintf("check the addresses, routes and firewall of %s, and whether it has run out of ports or file descriptors", node)
 }
 
-// judgeSickHosts raises the alarm of each such node. Its peers know of it without its report.
-func (s *summary) judgeSickHosts() {
+// judgeSickHosts raises the alarm of each such node, and notes the backends that it cannot judge.
+// Its peers know of it without its report.
+func (s *summary) judgeSickHosts(v *state.View) {
+	s.unreached = map[string]map[string]bool{}
 	for _, n := range s.Nodes {
-		h := s.sickHost(n.Name)
-		if h == nil {
+		if !problems.IsSick(&s.Status, n.Name) {
 			continue
 		}
+		h := s.SickHost(n.Name)
+		s.unreached[n.Name] = backendsBehind(v, h.VIPs)
 		what := "reaches no server"
 		if len(h.VIPs) < len(s.VIPs) {
 			what += " of vip " + strings.Join(h.VIPs, ", ")
@@ -40,31 +36,16 @@ func (s *summary) judgeSickHosts() {
 			what += " (" + h.Cause + ")"
 		}
 		what += ", but " + h.Healthy + " does"
-		kind := fact.ServersUnreachable
-		a := document.Alarm{
-			Code: kind.Code, Node: n.Name, Severity: document.Severity(kind.Severity),
-			What: "this host " + what, Hint: sickHostHint(n.Name),
-		}
-		s.explain(a, n.Name+" "+what)
-		s.Alarms = append(s.Alarms, a)
+		s.record(newAlarm(fact.ServersUnreachable, n.Name, "", sickHostHint(n.Name), "this host "+what), n.Name+" "+what)
 	}
 }
 
-// unreachedBackends returns, by sick node, the backends that it cannot judge.
-func (s *summary) unreachedBackends(f Input) map[string]map[string]bool {
-	all := map[string]map[string]bool{}
-	for _, n := range s.Nodes {
-		h := s.sickHost(n.Name)
-		if h == nil || f.View.Config == nil {
-			continue
-		}
-		all[n.Name] = map[string]bool{}
-		for _, vip := range h.VIPs {
-			if !f.View.Scope.HasVIP(vip) { // The report may be about another revision.
-				continue
-			}
-			for _, b := range f.View.Config.BackendsBehind(vip) {
-				all[n.Name][b.Name] = true
+func backendsBehind(v *state.View, vips []string) map[string]bool {
+	all := map[string]bool{}
+	for _, vip := range vips {
+		if v.Config != nil && v.Scope.HasVIP(vip) { // The report may be about another revision.
+			for _, b := range v.Config.BackendsBehind(vip) {
+				all[b.Name] = true
 			}
 		}
 	}
@@ -85,7 +66,7 @@ func (s *summary) downOnlyForSick(backend string, srv *document.ServerStatus) (d
 // sickAmong returns the first of the nodes that is sick, or "".
 func (s *summary) sickAmong(nodes ...string) string {
 	for _, name := range nodes {
-		if s.sickHost(name) != nil {
+		if problems.IsSick(&s.Status, name) {
 			return name
 		}
 	}
@@ -102,7 +83,7 @@ func (s *summary) servesBesideSickHost() bool {
 // pointAtSickHosts marks sick hosts, and gives the alarms about their paths the same next step.
 func (s *summary) pointAtSickHosts() {
 	for i, n := range s.Nodes {
-		if n.Summary == "" && s.sickHost(n.Name) != nil {
+		if n.Summary == "" && problems.IsSick(&s.Status, n.Name) {
 			s.Nodes[i].Summary = "reaches no server"
 		}
 	}

@@ -6,6 +6,7 @@
 package status
 
 import (
+	"slices"
 	"time"
 
 	"github.com/skeinlb/skein/api/document"
@@ -40,12 +41,17 @@ type Member struct {
 // summary is a status under construction. Its judge methods add reasons and alarms.
 type summary struct {
 	document.Status
-	unreached map[string]map[string]bool // see unreachedBackends
+	unreached map[string]map[string]bool // by sick node, the backends that it cannot judge
+}
+
+// reporting returns the nodes whose reports have arrived.
+func reporting(nodes []document.NodeStatus) []document.NodeStatus {
+	return slices.DeleteFunc(slices.Clone(nodes), func(n document.NodeStatus) bool { return n.Report == nil })
 }
 
 // Summarize describes the nodes, VIPs, backends and certificates, and then judges their health.
 func Summarize(f Input) document.Status {
-	s := summary{Status: document.Status{Verdict: document.OK, Reasons: []string{}, Findings: []document.Finding{}, Alarms: []document.Alarm{}}}
+	s := summary{Status: document.Status{Verdict: document.OK, Findings: []document.Finding{}, Alarms: []document.Alarm{}}}
 	own := f.Answers[f.Self].Report
 	s.AsOf = document.AsOf{Node: f.Self, Index: f.View.Index, At: f.At}
 	if own != nil {
@@ -67,10 +73,10 @@ func Summarize(f Input) document.Status {
 		s.Cluster.Pair.ReadOnly = false
 	}
 	s.VIPs = vipsOf(f, s.Nodes)
-	s.Backends = backendsOf(f)
+	s.Backends = backendsOf(f, s.Nodes)
 	s.Certificates = Certificates(f.View, f.At)
 	s.judge(f)
-	s.Verdict = s.verdict()
+	s.Verdict, s.Reasons = s.verdict(), s.reasons()
 	for i, a := range s.Alarms {
 		s.Alarms[i].Impact = s.impactOf(a).String()
 	}
@@ -84,8 +90,7 @@ func (s *summary) judge(f Input) {
 	if !s.judgeMembership(f) || !s.judgeOwnLog(f) {
 		return // All else is old, and its next steps would be wrong here.
 	}
-	s.unreached = s.unreachedBackends(f)
-	s.judgeSickHosts()
+	s.judgeSickHosts(f.View)
 	s.judgeQuorum()
 	s.judgePair()
 	s.judgePrefer(f)

@@ -31,7 +31,7 @@ func vipsOf(f Input, nodes []document.NodeStatus) []document.VIPStatus {
 		for _, a := range v.Addresses {
 			vs.Addresses = append(vs.Addresses, a.String())
 		}
-		vs.Placed, vs.Epoch = placementOf(f, v.Name)
+		vs.Placed, vs.Epoch = placementOf(f.View, nodes, v.Name)
 		vs.FailedOver = isStep(f.View.Placements[v.Name], vs.Epoch)
 		vs.Asked = f.View.Placements[v.Name].Asked || v.Group != "" && askedGroups[v.Group]
 		for _, n := range nodes {
@@ -67,17 +67,13 @@ func vipsOf(f Input, nodes []document.NodeStatus) []document.VIPStatus {
 
 // placementOf is the newest placement that is known. Who holds an address by a newer one than this
 // node's copy of the state has is what that copy lacks.
-func placementOf(f Input, vip string) (node, epoch string) {
+func placementOf(v *state.View, nodes []document.NodeStatus, vip string) (node, epoch string) {
 	newest := state.Epoch{}
-	if p, ok := f.View.Placements[vip]; ok {
+	if p, ok := v.Placements[vip]; ok {
 		node, epoch, newest = p.Node, p.Epoch.String(), p.Epoch
 	}
-	for _, n := range f.View.Nodes {
-		r := f.Answers[n.Name].Report
-		if r == nil {
-			continue
-		}
-		for _, h := range r.VIPs {
+	for _, n := range reporting(nodes) {
+		for _, h := range n.Report.VIPs {
 			if h.Name != vip {
 				continue
 			}
@@ -131,10 +127,7 @@ func servedOf(nodes []document.NodeStatus) map[string][]document.Served {
 // connections, the holder gets all of them.
 func sharesOf(vip *document.VIPStatus, routed bool, nodes []document.NodeStatus) (shares []document.Share) {
 	directs := routed
-	for _, n := range nodes {
-		if n.Report == nil {
-			continue
-		}
+	for _, n := range reporting(nodes) {
 		for _, s := range n.Report.Shares {
 			if s.VIP == vip.Name {
 				shares = append(shares, s)
@@ -190,10 +183,7 @@ func (s *summary) judgeVIPs(f Input) {
 // latter, and is no second holder.
 func (s *summary) holdersOf(v *document.VIPStatus) (holders, leaving []string) {
 	var fallbacks []string // They announce the worst MED, so they count only if no other node holds v.
-	for _, n := range s.Nodes {
-		if n.Report == nil {
-			continue
-		}
+	for _, n := range reporting(s.Nodes) {
 		for _, h := range n.Report.VIPs {
 			switch {
 			case h.Name != v.Name:

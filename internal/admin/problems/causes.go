@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/skeinlb/skein/api/document"
+	"github.com/skeinlb/skein/internal/base/textlist"
 	"github.com/skeinlb/skein/internal/fact"
 	"github.com/skeinlb/skein/internal/outcome"
 )
@@ -86,7 +87,7 @@ func isOfServer(code string) bool {
 
 func (l *lister) backendCauses(s *service, b *document.BackendStatus) (all []cause) {
 	for _, n := range l.Nodes {
-		if isSick(l.Status, n.Name) { // The host's own entry stands for all of its backends.
+		if IsSick(l.Status, n.Name) { // The host's own entry stands for all of its backends.
 			l.listed[source{fact.BackendDownOnNode.Code, b.Name, n.Name}] = true
 		}
 	}
@@ -120,7 +121,7 @@ func (l *lister) emptyBackend(s *service, b *document.BackendStatus, f document.
 	c.total = !slices.ContainsFunc(s.backends, func(name string) bool { return !l.isEmpty(name) })
 	var texts []string
 	for _, one := range servers {
-		texts, c.servers = appendNew(texts, one.text), append(c.servers, one.servers...)
+		texts, c.servers = textlist.Add(texts, one.text), append(c.servers, one.servers...)
 		if one.since.After(c.since) {
 			c.since = one.since
 		}
@@ -136,7 +137,7 @@ func (l *lister) emptyBackend(s *service, b *document.BackendStatus, f document.
 			texts = append(texts, "server "+srv.Address+" is set to "+string(srv.State))
 		}
 	}
-	c.text = few(texts, "; ", maxCauses)
+	c.text = textlist.Join(texts, "; ", maxCauses)
 	switch {
 	case !c.total:
 		c.text = "one backend has no usable server: " + c.text
@@ -150,7 +151,7 @@ func (l *lister) emptyBackend(s *service, b *document.BackendStatus, f document.
 }
 
 func checkHint(servers ...string) string {
-	return "check the service at " + few(servers, ", ", maxCauses)
+	return "check the service at " + textlist.Join(servers, ", ", maxCauses)
 }
 
 // serverCause returns a cause without a text if nothing is wrong with the server.
@@ -159,7 +160,7 @@ func (l *lister) serverCause(b *document.BackendStatus, srv *document.ServerStat
 	var why, what string
 	var since time.Time
 	for _, seen := range srv.Seen {
-		if !seen.Up && !isSick(l.Status, seen.Node) {
+		if !seen.Up && !IsSick(l.Status, seen.Node) {
 			down, since = append(down, seen.Node), earlier(since, seen.Since)
 			why = cmp.Or(why, outcome.CleanDetail([]byte(seen.Why))) // Messages leave the cluster.
 		}
@@ -268,7 +269,7 @@ func (l *lister) failureCause(s *service, f *failure) cause {
 	case f.Symptom == "":
 		c.text = foreign(f.Explanation)
 	case len(c.servers) > 0:
-		c.text += ", at " + few(c.servers, ", ", maxCauses)
+		c.text += ", at " + textlist.Join(c.servers, ", ", maxCauses)
 		c.hint = checkHint(c.servers...)
 	case f.Cause != string(outcome.NewlyRejected):
 		c.text += ", on " + c.node

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/skeinlb/skein/api/document"
+	"github.com/skeinlb/skein/internal/base/textlist"
 	"github.com/skeinlb/skein/internal/fact"
 	"github.com/skeinlb/skein/internal/outcome"
 )
@@ -66,18 +67,18 @@ func problemOf(causes []cause) document.Problem {
 		if c.impact == fact.Advice && lead.impact > fact.NoReserve {
 			break
 		}
-		texts, p.Servers = appendNew(texts, c.text), append(p.Servers, c.servers...)
+		texts, p.Servers = textlist.Add(texts, c.text), append(p.Servers, c.servers...)
 		p.Hint, p.Total = cmp.Or(p.Hint, c.hint), p.Total || c.total
 	}
-	p.Cause, p.Servers = few(texts, "; ", maxCauses), outcome.Union(p.Servers, nil)
+	p.Cause, p.Servers = textlist.Join(texts, "; ", maxCauses), outcome.Union(p.Servers, nil)
 	return p
 }
 
 // complete adds the words that depend on all sites of an entry.
 func (l *lister) complete(e *entry) {
-	e.Subject, e.Effect = few(e.Sites, ", ", maxSites), l.effect(e)
+	e.Subject, e.Effect = textlist.Join(e.Sites, ", ", maxSites), l.effect(e)
 	e.Summary = cmp.Or(e.Summary, failing(e.Sites))
-	hints := appendNew(nil, e.Hint)
+	hints := textlist.Add(nil, e.Hint)
 	if isFailingSite(&e.Problem) && !e.Since.IsZero() {
 		layout := "15:04"
 		if l.AsOf.At.Sub(e.Since) > 12*time.Hour {

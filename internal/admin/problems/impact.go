@@ -15,7 +15,7 @@ const outagePercent = 90
 func FailureImpact(s *document.Status, a document.Alarm) fact.Impact {
 	frontend, _, _ := strings.Cut(a.Subject, " ")
 	active := activeNodes(s, frontend)
-	if isSick(s, a.Node) && !slices.Contains(active, a.Node) { // Its clients have left with the VIP.
+	if IsSick(s, a.Node) && !slices.Contains(active, a.Node) { // Its clients have left with the VIP.
 		return fact.NoReserve
 	}
 	total := func(f document.FailingSite) bool { return f.Raises(a.Code, a.Subject) && nearlyAllFail(s, active, &f) }

@@ -6,12 +6,12 @@ package problems
 
 import (
 	"cmp"
-	"fmt"
 	"slices"
 	"strings"
 
 	"github.com/skeinlb/skein/api/document"
 	"github.com/skeinlb/skein/config"
+	"github.com/skeinlb/skein/internal/base/textlist"
 	"github.com/skeinlb/skein/internal/fact"
 )
 
@@ -111,27 +111,11 @@ func failing(sites []string) string {
 	if len(sites) == 1 {
 		return sites[0] + " is failing"
 	}
-	return few(sites, ", ", maxSites) + " are failing"
+	return textlist.Join(sites, ", ", maxSites) + " are failing"
 }
 
 // SiteNames names the first sites, and counts the others.
-func SiteNames(sites []string) string { return few(sites, ", ", maxSites) }
-
-func few(all []string, separator string, most int) string {
-	if len(all) <= most {
-		return strings.Join(all, separator)
-	}
-	return fmt.Sprintf("%s and %d more", strings.Join(all[:most], separator), len(all)-most)
-}
-
-func appendNew(all []string, more ...string) []string {
-	for _, text := range more {
-		if text != "" && !slices.Contains(all, text) {
-			all = append(all, text)
-		}
-	}
-	return all
-}
+func SiteNames(sites []string) string { return textlist.Join(sites, ", ", maxSites) }
 
 // source identifies a finding and its alarm.
 type source struct{ code, subject, node string }

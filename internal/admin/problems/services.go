@@ -6,6 +6,7 @@ import (
 
 	"github.com/skeinlb/skein/api/document"
 	"github.com/skeinlb/skein/config"
+	"github.com/skeinlb/skein/internal/base/textlist"
 	"github.com/skeinlb/skein/internal/fact"
 	"github.com/skeinlb/skein/internal/outcome"
 )
@@ -47,7 +48,7 @@ func (c *catalog) named(name string) *service {
 func (c *catalog) addFrontend(f *config.Frontend) {
 	add := func(name string, backends ...string) *service {
 		s := c.named(cmp.Or(name, "frontend "+f.Name))
-		s.frontends, s.backends = appendNew(s.frontends, f.Name), appendNew(s.backends, backends...)
+		s.frontends, s.backends = textlist.Add(s.frontends, f.Name), textlist.Add(s.backends, backends...)
 		s.layer4 = f.Mode != config.HTTP
 		return s
 	}
@@ -55,7 +56,7 @@ func (c *catalog) addFrontend(f *config.Frontend) {
 	for _, r := range f.Routes {
 		site := cmp.Or(r.Site, &config.Site{})
 		s := add(cmp.Or(site.Name, r.FirstHost()), r.Backends()...)
-		s.host, s.certificates = cmp.Or(s.host, r.FirstHost()), appendNew(s.certificates, site.Certificates...)
+		s.host, s.certificates = cmp.Or(s.host, r.FirstHost()), textlist.Add(s.certificates, site.Certificates...)
 		ofSites[site.Passthrough] = true
 	}
 	for _, p := range f.Passages {

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/skeinlb/skein/api/document"
+	"github.com/skeinlb/skein/internal/base/textlist"
 	"github.com/skeinlb/skein/internal/fact"
 )
 
@@ -13,7 +14,8 @@ var pathAlarms = []*fact.Kind{
 	fact.PairVoterDown, fact.NoQuorum, fact.NoLeader,
 }
 
-func isSick(s *document.Status, node string) bool {
+// IsSick reports whether a node is known to reach no server.
+func IsSick(s *document.Status, node string) bool {
 	h := s.SickHost(node)
 	return h != nil && !h.Suspected
 }
@@ -29,7 +31,7 @@ func SickEnd(s *document.Status, a document.Alarm) string {
 		ends = []string{s.Nodes[0].Name, s.Nodes[1].Name}
 	}
 	for _, node := range ends {
-		if isSick(s, node) {
+		if IsSick(s, node) {
 			return node
 		}
 	}
@@ -57,10 +59,10 @@ func (l *lister) joinHost(lead document.Problem, all []document.Problem) (rest [
 			continue
 		}
 		if !ofPath || p.Subject == clusterSubject {
-			causes = appendNew(causes, p.Cause)
+			causes = textlist.Add(causes, p.Cause)
 		}
 		lead.Impact = max(Impact(&lead), Impact(&p)).String()
 	}
-	lead.Cause = few(causes, "; ", maxCauses)
+	lead.Cause = textlist.Join(causes, "; ", maxCauses)
 	return slices.Insert(rest, 0, lead)
 }

@@ -9,6 +9,7 @@ import (
 	"cmp"
 	"fmt"
 	"hash/crc32"
+	"maps"
 	"slices"
 	"time"
 
@@ -82,11 +83,7 @@ func (s rootSet) meets(o rootSet) bool {
 	return false
 }
 
-func (s rootSet) add(o rootSet) {
-	for r := range o {
-		s[r] = true
-	}
-}
+func (s rootSet) add(o rootSet) { maps.Copy(s, o) }
 
 const (
 	together = outcome.Together

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/skeinlb/skein/internal/base/textlist"
 	"github.com/skeinlb/skein/internal/outcome"
 )
 
@@ -27,7 +28,7 @@ func (m *Message) describe(due *Problem, parts []Problem) {
 	cause := parts[slices.IndexFunc(parts, due.related)]
 	all := []string{cause.What}
 	for _, p := range parts {
-		all = appendNew(all, p.What)
+		all = textlist.Add(all, p.What)
 	}
 	label := "warning: "
 	if due.Outage {
@@ -46,19 +47,19 @@ func (m *Message) describeSites(first *Problem, parts []Problem) {
 	for _, p := range parts {
 		explains := func(o Problem) bool { return o.Site != "" && o.related(p) }
 		if p.Site != "" {
-			sites, texts = appendNew(sites, p.Site), appendNew(texts, p.What)
-			sitesOf[p.What] = appendNew(sitesOf[p.What], p.Site)
+			sites, texts = textlist.Add(sites, p.Site), textlist.Add(texts, p.What)
+			sitesOf[p.What] = textlist.Add(sitesOf[p.What], p.Site)
 		} else if !p.isServer() || !slices.ContainsFunc(parts, explains) { // A site's text has its servers.
-			others = appendNew(others, p.What)
+			others = textlist.Add(others, p.What)
 		}
 	}
 	for i := 0; i < len(texts) && len(texts) > 1; i++ {
-		texts[i] = "at " + list(sitesOf[texts[i]], ", ", maxSites) + ", " + texts[i]
+		texts[i] = "at " + textlist.Join(sitesOf[texts[i]], ", ", maxSites) + ", " + texts[i]
 	}
 	m.Why = texts[0] + hintWords + first.nextStep() + meanwhile(append(texts[1:], others...))
 	m.Record = first.Record
 	slices.Sort(sites)
-	names := list(sites, ", ", maxSites)
+	names := textlist.Join(sites, ", ", maxSites)
 	m.What, m.Sites = "outage: "+names+" is failing", names+" has"
 	if len(sites) > 1 {
 		m.What, m.Sites = "outage: "+names+" are failing", names+" have"
@@ -69,21 +70,7 @@ func meanwhile(others []string) string {
 	if len(others) == 0 {
 		return ""
 	}
-	return meanwhileWords + list(others, "; ", maxOthers)
-}
-
-func appendNew(all []string, text string) []string {
-	if slices.Contains(all, text) {
-		return all
-	}
-	return append(all, text)
-}
-
-func list(all []string, separator string, most int) string {
-	if len(all) <= most {
-		return strings.Join(all, separator)
-	}
-	return fmt.Sprintf("%s and %d more", strings.Join(all[:most], separator), len(all)-most)
+	return meanwhileWords + textlist.Join(others, "; ", maxOthers)
 }
 
 func (in *incident) ending(now time.Time) Message {
