@@ -106,3 +106,20 @@ func TestAnInternalRouteNeedsOnlyTheAnnouncedBytesOfABody(t *testing.T) {
 		t.Errorf("got %q", got)
 	}
 }
+
+func TestAnInternalRouteHasOnlyTheUserWhoHasLoggedIn(t *testing.T) {
+	t.Parallel()
+	origin := handingInside(t, func(w http.ResponseWriter, q *http.Request) { _, _ = io.WriteString(w, "user "+q.Header.Get("X-Who")) })
+	for _, c := range []struct{ frontend, route, login, want string }{
+		{`auth = "staff"`, `auth = "none"`, "Basic YmVuOndyb25n", "user "},
+		{"", `auth = "staff"`, staffLogin, "user ben"},
+	} {
+		r := start(t, engine.Options{}, func(port int) string {
+			routes := insideRoute("") + namedRoute("first", inLines(`path = "/"; backend = "b"; `+c.route))
+			return with(httpFrontend(port, "", origin), staff, routes+c.frontend+"\n"+`request_headers { set = { X-Who = "${user}" } }`)
+		})
+		if got := r.asked("127.0.0.1", "Authorization: "+c.login+"\r\n"); got != c.want {
+			t.Errorf("%+v: got %q", c, got)
+		}
+	}
+}

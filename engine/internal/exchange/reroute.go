@@ -17,6 +17,7 @@ type reroute struct {
 
 	original   []byte          // It is the head before the route's changes, if that is kept; on loan.
 	host       []byte          // The client has asked for this host.
+	logins     *plan.Guards    // The request has passed these. An internal route checks none of its own.
 	expansions plan.Expansions // These are the texts of the backend; on loan.
 	fetched    bool            // The request has been replaced, which happens only once.
 	fields     []message.Field // They are kept from a response with X-Accel-Redirect.
@@ -28,7 +29,11 @@ func (r *reroute) release() {
 		r.x.g.Buffers.Put(r.original)
 	}
 	r.keepExpansions(nil)
-	*r = reroute{x: r.x, host: r.host[:0]}
+	if r.logins != nil {
+		clear(r.logins.Others)
+		copyLogins(r.logins, &plan.Guards{})
+	}
+	*r = reroute{x: r.x, host: r.host[:0], logins: r.logins}
 }
 
 // inherit gives a request that no client has sent the original head of the request of o.
@@ -36,6 +41,7 @@ func (r *reroute) inherit(o *reroute) {
 	r.host = append(r.host, o.host...)
 	r.keepExpansions(o.expansions)
 	if o.original != nil {
+		r.keepLogins(o.logins)
 		r.original = r.x.g.Buffers.Save(nil, o.original)
 	}
 }
@@ -50,8 +56,20 @@ func (r *reroute) keepOriginal(q *message.Request) {
 	b := x.Backend()
 	r.host = append(r.host[:0], q.Host...)
 	if r.hasInternalRoutes() || x.action.Rewrite != nil && (b.Files != nil || b.FastCGI != nil) {
+		r.keepLogins(&x.g.verdict.Guards)
 		r.original = q.AppendHead(x.g.Buffers.Get(q.N+64), &message.ToServer{Proto: x.g.verdict.Scheme, Via: x.viaProxy()})
 	}
+}
+
+func (r *reroute) keepLogins(passed *plan.Guards) {
+	if r.logins == nil {
+		r.logins = new(plan.Guards)
+	}
+	copyLogins(r.logins, passed)
+}
+
+func copyLogins(to, from *plan.Guards) {
+	to.Login, to.ForBars, to.Others = from.Login, from.ForBars, append(to.Others[:0], from.Others...)
 }
 
 // hasInternalRoutes reports whether the frontend or the site of the request has an internal route.
@@ -146,6 +164,7 @@ func (r *reroute) routeInside(q *message.Request, target []byte) *plan.Action {
 	q.Body, q.Expect100, q.Upgrade, q.MaxForwards = message.NoBody, false, nil, -1
 	x.relay.upgrade = false
 	admission.DecideInternal(x.Front.ForHost(r.host), x.connection(), q, x.addr, &x.g.verdict)
+	copyLogins(&x.g.verdict.Guards, r.logins)
 	return x.g.verdict.Action.WithRulesOf(x.action)
 }
 
