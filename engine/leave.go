@@ -17,7 +17,7 @@ func (e *Engine) Leave(addrs []netip.Addr) {
 	defer e.mu.Unlock()
 	e.leaving = slices.Clone(addrs)
 	for _, l := range e.listeners {
-		l.shared.Leave(slices.Contains(addrs, l.addr.Addr()))
+		l.shared.LeaveAt(e.leaving)
 	}
 }
 

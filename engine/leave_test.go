@@ -5,6 +5,7 @@ import (
 	"io"
 	"net"
 	"net/netip"
+	"strings"
 	"testing"
 
 	"github.com/skeinlb/skein/engine"
@@ -63,5 +64,20 @@ func TestConnectionsOfAnAddressThatLeavesAreAskedToClose(t *testing.T) {
 	again := r.dial()
 	if resp, _ := ask(t, again, bufio.NewReader(again), "GET", get); resp.Close {
 		t.Error("the address is back, and connections are not kept")
+	}
+}
+
+func TestAWildcardListenerAsksOnlyTheClientsOfTheLeavingAddressToClose(t *testing.T) {
+	t.Parallel()
+	web := named(t, "s1")
+	r := start(t, engine.Options{}, func(port int) string {
+		return strings.Replace(httpFrontend(port, "", web), `"127.0.0.1"`, `"0.0.0.0"`, 1)
+	})
+	for gone, closes := range map[string]bool{"127.0.0.1": true, "127.0.0.2": false} {
+		c := r.dial()
+		r.e.Leave([]netip.Addr{netip.MustParseAddr(gone)})
+		if resp, _ := ask(t, c, bufio.NewReader(c), "GET", "GET / HTTP/1.1\r\nHost: a\r\n\r\n"); resp.Close != closes {
+			t.Errorf("%s has left, and close is %v", gone, resp.Close)
+		}
 	}
 }

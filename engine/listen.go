@@ -108,7 +108,7 @@ func (e *Engine) open(next *plan.Plan) (opened []*listener, blocked []Blocked) {
 			}
 			l.setAcknowledgements()
 			l.shared.SetFrontend(f)
-			l.shared.Leave(slices.Contains(e.leaving, want.Addr.Addr()))
+			l.shared.LeaveAt(e.leaving)
 			opened = append(opened, l)
 		}
 	}

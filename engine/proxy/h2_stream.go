@@ -87,7 +87,7 @@ func (s *h2stream) begin(b *h2.Block, end bool) {
 	s.Settle()
 	if c.spent() {
 		m.leave()
-	} else if w.draining || c.listener.leaving() {
+	} else if w.draining || c.leaving() {
 		m.leaveSoon()
 	}
 }

@@ -1,7 +1,9 @@
 package proxy
 
 import (
+	"cmp"
 	"net/netip"
+	"slices"
 	"sync/atomic"
 	"syscall"
 	"time"
@@ -18,7 +20,8 @@ type Listener struct {
 	Addr  netip.AddrPort
 	front atomic.Pointer[plan.Frontend] // nil: removed; what is established goes on with what it has
 	tls   atomic.Pointer[tlsterm.Terminator]
-	moved atomic.Bool // clients are asked to connect anew
+	moved atomic.Bool                  // clients are asked to connect anew
+	gone  atomic.Pointer[[]netip.Addr] // See LeaveAt. It is nil if there are none.
 
 	service atomic.Pointer[[]byte] // where clients may speak HTTP/3, as they are told; nil: nowhere
 
@@ -66,8 +69,26 @@ func (l *Listener) removed() bool { return l.front.Load() == nil }
 // end. Any goroutine may call it.
 func (l *Listener) Leave(on bool) { l.moved.Store(on) }
 
-// leaving says that connections end with the exchange that is under way.
-func (l *Listener) leaving() bool { return l.removed() || l.moved.Load() }
+// LeaveAt is Leave for the connections to some addresses. A wildcard listener has others too.
+func (l *Listener) LeaveAt(addrs []netip.Addr) {
+	l.Leave(slices.Contains(addrs, l.Addr.Addr()))
+	if len(addrs) > 0 && l.Addr.Addr().IsUnspecified() {
+		l.gone.Store(&addrs)
+	} else {
+		l.gone.Store(nil)
+	}
+}
+
+// leaving reports whether the connection ends with the exchange that is under way.
+func (c *client) leaving() bool {
+	l := c.listener
+	if l.removed() || l.moved.Load() {
+		return true
+	}
+	gone := l.gone.Load()
+	// A PROXY header names another destination than the socket's, and HTTP/3 has no socket.
+	return gone != nil && slices.Contains(*gone, cmp.Or(loop.LocalAddr(c.fd), c.local()).Addr().Unmap())
+}
 
 // socket is one loop's part of a listener.
 type socket struct {

@@ -175,7 +175,7 @@ func (c *client) malformed(e h1.Error, n int) {
 // begin starts an exchange with the request in w.q, whose head was n bytes long. rest is what followed it.
 func (c *client) begin(rest []byte, n int) {
 	w, q := c.w, &c.w.q
-	c.closing = !q.KeepAlive || w.draining || c.listener.leaving() || c.spent() || c.exceeds()
+	c.closing = !q.KeepAlive || w.draining || c.leaving() || c.spent() || c.exceeds()
 	c.minor, c.bound = q.Minor, q.Bound
 	c.body.begin(q.Body, q.Length, false)
 	c.rest = rest

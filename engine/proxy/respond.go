@@ -32,7 +32,7 @@ func (c *client) Head(p *h1.Response, edits *h1.Edits, cookie []byte, more bool)
 		}
 		c.rest = nil
 		c.framing = p.ClientBody(c.minor)
-		if !c.x.Lasts(p) || c.framing == h1.UntilClose || w.draining || c.listener.leaving() {
+		if !c.x.Lasts(p) || c.framing == h1.UntilClose || w.draining || c.leaving() {
 			c.closing = true
 		}
 		o.Close, o.Date, o.AltSvc = c.closing, w.date(), c.altSvc(c.x)
