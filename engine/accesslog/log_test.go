@@ -2,6 +2,7 @@ package accesslog
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"net"
@@ -228,6 +229,10 @@ func TestALineAfterATornOneIsWhole(t *testing.T) {
 	if n, err := o.write([]byte("one\ntwo\nthr"), senderOf(&config.Log{})); n != 2 || err != nil {
 		t.Errorf("write = %d, %v", n, err)
 	}
+	o.close() // Every error closes the file.
+	if err := o.open(path); err != nil {
+		t.Fatal(err)
+	}
 	if n, err := o.write([]byte("four\n"), senderOf(&config.Log{})); n != 1 || err != nil {
 		t.Errorf("write = %d, %v", n, err)
 	}
@@ -282,5 +287,24 @@ func TestALogThatHangsIsAProblem(t *testing.T) {
 	eventually(t, "the problem to end", func() bool { return !hangs() })
 	if st := l.Stats(); st.Dropped != 0 {
 		t.Errorf("%d lines were dropped", st.Dropped)
+	}
+}
+
+func TestNoLineIsLostAfterARestartOfTheHostsSyslog(t *testing.T) {
+	path := filepath.Join(t.TempDir(), "log")
+	o := output{log: &Log{}, to: "syslog"}
+	defer o.close()
+	for range 2 {
+		daemon, err := net.ListenPacket("unixgram", path)
+		if err == nil && o.conn == nil {
+			o.conn, err = net.Dial("unixgram", path)
+		}
+		if err != nil {
+			t.Fatal(err)
+		}
+		n, err := o.write([]byte("one\ntwo\n"), senderOf(&config.Log{To: "syslog"}))
+		if err = errors.Join(err, daemon.Close(), os.Remove(path)); n != 2 || err != nil {
+			t.Errorf("write = %d, %v", n, err)
+		}
 	}
 }

@@ -19,7 +19,7 @@ type output struct {
 	to   string // what is open; "": nothing
 	file *os.File
 	conn net.Conn
-	torn bool // the last write ended within a line
+	torn bool // The last write ended within a line. That outlasts the close that follows each error.
 	buf  []byte
 }
 
@@ -62,7 +62,7 @@ func (o *output) close() {
 	if o.conn != nil {
 		_ = o.conn.Close()
 	}
-	o.file, o.conn, o.to, o.torn = nil, nil, "", false
+	o.file, o.conn, o.to = nil, nil, ""
 }
 
 // write writes whole lines and returns how many of them have arrived.
@@ -70,7 +70,7 @@ func (o *output) write(b []byte, from sender) (lines int, err error) {
 	if o.conn != nil {
 		return o.send(b, from)
 	}
-	if o.torn {
+	if o.torn = o.torn && !isEmpty(o.file); o.torn {
 		b = append([]byte{'\n'}, b...)
 	}
 	n, err := o.file.Write(b)
@@ -87,6 +87,29 @@ func (o *output) write(b []byte, from sender) (lines int, err error) {
 	return lines, nil
 }
 
+func isEmpty(f *os.File) bool {
+	info, err := f.Stat()
+	return err == nil && info.Mode().IsRegular() && info.Size() == 0
+}
+
+// sendOne connects again if the local daemon has made its socket anew, as syslog(3) does.
+func (o *output) sendOne(message []byte) error {
+	_, err := o.conn.Write(message)
+	if o.to != "syslog" || !errors.Is(err, syscall.ECONNREFUSED) {
+		return err
+	}
+	conn, again := net.Dial("unixgram", o.conn.RemoteAddr().String())
+	if again != nil {
+		return err
+	}
+	_ = o.conn.Close() // It has no unsent data.
+	o.conn = conn
+	if err = conn.SetWriteDeadline(time.Now().Add(patience)); err == nil {
+		_, err = conn.Write(message)
+	}
+	return err
+}
+
 // send sends each line as a syslog message of its own.
 func (o *output) send(b []byte, from sender) (lines int, err error) {
 	now := time.Now()
@@ -100,7 +123,7 @@ func (o *output) send(b []byte, from sender) (lines int, err error) {
 		b = b[i+1:]
 		o.buf = message[:0]
 		head = message[:len(head)]
-		if _, err := o.conn.Write(message); err != nil {
+		if err := o.sendOne(message); err != nil {
 			if errors.Is(err, syscall.EMSGSIZE) || errors.Is(err, syscall.ECONNREFUSED) {
 				continue // this one is lost; the next may be shorter, or somebody may listen again
 			}
