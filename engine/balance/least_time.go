@@ -23,6 +23,9 @@ func (l Latency) Observe(now int64, took time.Duration) Latency {
 		age := l.age(now)
 		// was fades towards us, not to 0: with 2^-age/half of the difference left.
 		us += fade(was-us, age)
+		if was-us < 8 && age < time.Second { // Rounding would swallow so small a step, so its age adds up.
+			return l
+		}
 	}
 	return Latency(uint64(uint32(now/1e6))<<32 | us)
 }

@@ -61,3 +61,13 @@ func TestLeastTime(t *testing.T) {
 		}
 	}
 }
+
+func TestABusyServerForgetsASlowResponse(t *testing.T) {
+	l := Latency(0).Observe(0, 9*time.Millisecond)
+	for ms := range int64(60000) {
+		l = l.Observe(ms*1e6, 200*time.Microsecond)
+	}
+	if got := l.Cost(60e9); got < 170 || got > 230 {
+		t.Errorf("it costs %d microseconds, want about 200", got)
+	}
+}
