@@ -196,9 +196,14 @@ type toServer struct {
 // secure finds how the servers of p are spoken to in TLS. What is the same as before keeps its sessions, and its unused connections.
 func (e *Engine) secure(p *plan.Plan) error {
 	used := map[toServer]*tlsterm.Initiator{}
+	ofSessions := sessionBackends(p.Config)
 	for _, b := range p.Backends {
 		if b.TLS == nil {
 			continue
+		}
+		offered := "http/1.1"
+		if ofSessions[b.Name] || b.FastCGI != nil { // A server with its own ALPN name would refuse that.
+			offered = ""
 		}
 		in := func(s *plan.Server, protocol string) (any, error) {
 			key := toServer{*b.TLS, s.Addr.Addr(), protocol}
@@ -217,7 +222,7 @@ func (e *Engine) secure(p *plan.Plan) error {
 		}
 		for _, s := range b.Servers {
 			var err error
-			if s.TLS, err = in(s, "http/1.1"); err == nil && b.HTTP2 {
+			if s.TLS, err = in(s, offered); err == nil && b.HTTP2 {
 				s.TunnelTLS = s.TLS
 				s.TLS, err = in(s, "h2")
 			}
@@ -228,6 +233,20 @@ func (e *Engine) secure(p *plan.Plan) error {
 	}
 	e.toServers = used
 	return nil
+}
+
+// sessionBackends returns the backends that get whole connections, in an unknown protocol.
+func sessionBackends(c *config.Config) map[string]bool {
+	all := map[string]bool{}
+	for _, f := range c.Frontends {
+		all[f.Backend] = all[f.Backend] || f.Mode != config.HTTP
+		for _, p := range f.Passages {
+			for _, name := range p.Backends() {
+				all[name] = true
+			}
+		}
+	}
+	return all
 }
 
 // logHandshakes returns a function that logs the failed handshakes with a server, once a minute.

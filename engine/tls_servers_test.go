@@ -191,3 +191,13 @@ func TestServersThatAskAreShownACertificate(t *testing.T) {
 		}
 	}
 }
+
+func TestASessionOffersNoHTTPToItsTLSServer(t *testing.T) {
+	t.Parallel()
+	server := serveNamed(t, "broker", "mqtt")
+	c := start(t, engine.Options{}, func(port int) string { return frontend("tcp", port, "tls { verify = false }", server) }).dial()
+	_, _ = io.WriteString(c, "hello\n")
+	if got, err := bufio.NewReader(c).ReadString('\n'); got != "broker hello\n" {
+		t.Errorf("got %q, %v", got, err)
+	}
+}

@@ -87,11 +87,7 @@ func (t Target) talkTLS(addr netip.AddrPort) (*tls.Config, error) {
 	if t.TLS == nil {
 		return nil, nil
 	}
-	secure, err := servertls.Config(t.TLS, addr.Addr(), "", t.certs)
-	if err == nil {
-		secure.NextProtos = nil
-	}
-	return secure, err
+	return servertls.Config(t.TLS, addr.Addr(), "", t.certs)
 }
 
 // redisConn is a connection in the protocol of Redis, RESP2.

@@ -78,7 +78,7 @@ func (o *ownSessions) Put(key string, s *tls.ClientSessionState) { o.present().P
 // own are the certificates that t may name.
 func Config(t *config.BackendTLS, server netip.Addr, protocol string, own *Store) (*tls.Config, error) {
 	c := &tls.Config{
-		ServerName: cmp.Or(t.Name, server.WithZone("").String()), InsecureSkipVerify: t.Unchecked, NextProtos: []string{protocol},
+		ServerName: cmp.Or(t.Name, server.WithZone("").String()), InsecureSkipVerify: t.Unchecked, NextProtos: strings.Fields(protocol),
 		MinVersion: tls.VersionTLS12, ClientSessionCache: tls.NewLRUClientSessionCache(sessions),
 	}
 	if t.Name == "" && !server.IsValid() { // a unix socket: nothing is asked of its certificate
