@@ -1,6 +1,7 @@
 package engine
 
 import (
+	"net/url"
 	"strings"
 
 	"github.com/skeinlb/skein/config"
@@ -85,12 +86,22 @@ func (p Purge) chooses(url string) bool {
 	if at < 0 {
 		return false
 	}
-	host, path := rest[:at], rest[at:]
-	if p.Host != "" && !strings.EqualFold(host, p.Host) {
+	host, path := strings.TrimSuffix(strings.Replace(rest[:at], ".:", ":", 1), "."), rest[at:]
+	if p.Host != "" && !strings.EqualFold(host, p.Host) && !strings.EqualFold(rest[:at], p.Host) {
 		if colon := strings.LastIndexByte(host, ':'); colon < 0 || strings.HasSuffix(host, "]") || !strings.EqualFold(host[:colon], p.Host) {
 			return false
 		}
 	}
 	bare, _, _ := strings.Cut(path, "?")
-	return (p.Path == "" || path == p.Path || bare == p.Path) && strings.HasPrefix(path, p.Prefix)
+	want := unescaped(p.Path)
+	below := strings.HasPrefix(path, p.Prefix) || strings.HasPrefix(unescaped(path), unescaped(p.Prefix))
+	return below && (want == "" || unescaped(path) == want || unescaped(bare) == want)
+}
+
+// unescaped returns a path without percent-encoding. The cache stores each client's own spelling.
+func unescaped(path string) string {
+	if plain, err := url.PathUnescape(path); err == nil {
+		return plain
+	}
+	return path
 }

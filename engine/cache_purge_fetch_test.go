@@ -46,3 +46,21 @@ func TestAnswerThatIsPurgedOnItsWayIsNotStored(t *testing.T) {
 		}
 	}
 }
+
+func TestAPurgeFindsEverySpellingOfAPath(t *testing.T) {
+	t.Parallel()
+	server := serveHTTP(t, func(w http.ResponseWriter, _ *http.Request) { w.Header().Set("Cache-Control", "max-age=60") })
+	r := start(t, engine.Options{}, func(port int) string { return caching(port, "", server) })
+	for _, p := range []engine.Purge{{Path: "/café/a@2"}, {Prefix: "/caf%C3%A9/"}, {Host: "example.com"}} {
+		for _, path := range []string{"/caf%C3%A9/a@2", "/caf%c3%a9/a%402?v=1"} {
+			c := r.dial()
+			in := bufio.NewReader(c)
+			for range 2 { // The first response has been stored when the second arrives.
+				ask(t, c, in, "GET", "GET "+path+" HTTP/1.1\r\nHost: example.com.:80\r\n\r\n")
+			}
+		}
+		if n := r.e.PurgeCache(p); n != 2 {
+			t.Errorf("%+v removes %d responses, want 2", p, n)
+		}
+	}
+}

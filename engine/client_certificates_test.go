@@ -323,3 +323,16 @@ func TestSessionsSayWhichCertificateWasShown(t *testing.T) {
 		}
 	}
 }
+
+func TestACheckReadsARevocationListThatHasJustBeenInstalled(t *testing.T) {
+	t.Parallel()
+	ours, file, web := newAuthority(t, "Ours"), filepath.Join(t.TempDir(), "clients.crl"), named(t, "s1")
+	clients := ours.asks(fmt.Sprintf(" revoked = %q", file))
+	r := startTLS(t, engine.Options{}, "https", clients, web)
+	if err := os.WriteFile(file, []byte(ours.revoke(time.Now().Add(time.Hour), ours.issue("Bob"))), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	if err := r.e.Check(parse(t, frontendTLS("https", r.port(), clients, web))); err != nil {
+		t.Error(err)
+	}
+}

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"net"
+	"path/filepath"
 	"strings"
 	"testing"
 	"time"
@@ -295,4 +296,18 @@ func TestAReloadShortensTheIdleTimeOfFlows(t *testing.T) {
 		t.Fatal(err)
 	}
 	waitFor(t, "the end of the flow", func() bool { return r.e.Stats().Frontends[0].Open() == 0 })
+}
+
+func TestAFlowLogsThePortThatItKeeps(t *testing.T) {
+	t.Parallel()
+	server, path := echoUDP(t, "s1").(*net.UDPAddr), filepath.Join(t.TempDir(), "log")
+	r := start(t, engine.Options{}, func(int) string {
+		text := strings.Replace(frontend("udp", server.Port, "", &net.UDPAddr{IP: server.IP, Port: 9}), `"127.0.0.1"`, `"127.0.0.2"`, 1)
+		return with(text, inLines(fmt.Sprintf(`log {; to = %q; format = "${server.address}"; }; `, path)), "keep_port = true")
+	})
+	r.addr = fmt.Sprint("127.0.0.2:", server.Port)
+	talkUDP(t, r)("hello")
+	if got := r.loggedLines(path); got[0] != server.String() {
+		t.Errorf("got %q, want %s", got, server)
+	}
 }

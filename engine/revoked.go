@@ -120,7 +120,11 @@ func (r *revocations) check(e *Engine, c *config.Config) error {
 		if f.TLS == nil || f.TLS.Clients == nil {
 			continue
 		}
-		if why := r.wrong[revocationKey{f.TLS.Clients.Revoked, f.TLS.Clients.CA}]; why != "" {
+		key := revocationKey{f.TLS.Clients.Revoked, f.TLS.Clients.CA}
+		if r.known[key] != nil {
+			r.reload(e, key)
+		}
+		if why := r.wrong[key]; why != "" {
 			errs = append(errs, fmt.Errorf("frontend %q: %s", f.Name, why))
 		}
 	}

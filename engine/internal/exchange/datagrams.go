@@ -34,7 +34,7 @@ func (g *Group) LogFlow(f *Flow) {
 	e.In, e.Out, e.Cause, e.Code = f.In, f.Out, f.Cause.String(), plan.Termination(f.Cause, plan.PhaseData, false)
 	e.Request, e.Queue, e.Connect, e.Response, e.Total = -1, 0, 0, -1, now-f.Begun
 	if f.Server != nil {
-		e.Server, e.ServerAddress = f.Server.Name, f.Server.Addr
+		e.Server, e.ServerAddress = f.Server.Name, f.Front.AddressOf(f.Server, f.To.Port())
 	}
 	if logs.CountsOthers {
 		clients, loops := g.Host.Clients()
