@@ -71,11 +71,20 @@ func (c connecting) result() (over bool, err error) {
 		return false, nil
 	case got != unix.POLLOUT:
 		code, _ := unix.GetsockoptInt(c.fd, unix.SOL_SOCKET, unix.SO_ERROR)
-		err = cmp.Or(unix.Errno(code), unix.ECONNRESET)
+		err = fromNetwork(cmp.Or(unix.Errno(code), unix.ECONNRESET))
 	case c.local() == netip.AddrPortFrom(c.to.Addr().Unmap(), c.to.Port()):
 		err = unix.ECONNREFUSED // The port was free, and the socket has connected to itself.
 	}
 	return true, os.NewSyscallError("connect", err)
+}
+
+// fromNetwork translates an error that has arrived by ICMP. Linux reports a firewall's rejection
+// as EHOSTUNREACH in IPv4, but as EACCES in IPv6, which would count as this node's own trouble.
+func fromNetwork(err error) error {
+	if errors.Is(err, unix.EACCES) {
+		return unix.EHOSTUNREACH
+	}
+	return err
 }
 
 func (c connecting) local() netip.AddrPort {

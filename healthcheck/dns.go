@@ -51,6 +51,7 @@ func lookUp(conn net.Conn, question dnsmessage.Question) (string, error) {
 	answer := make([]byte, 64<<10)
 	for {
 		n, err := conn.Read(answer)
+		err = fromNetwork(err)
 		if err != nil {
 			return "", err
 		}

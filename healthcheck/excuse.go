@@ -33,6 +33,13 @@ func (t Target) seeksPrimary() bool {
 	return k != nil && (k.Role == "primary" || k.StandbyPath != "" || k.Sentinels != nil)
 }
 
+// probesLike reports whether two checks of a server take the same way. Silence on a new way may be
+// a mistyped port, which must not end the server's sessions.
+func (t Target) probesLike(o Target) bool {
+	a, b := t.Check, o.Check
+	return a != nil && b != nil && a.Kind == b.Kind && a.Port == b.Port && t.CheckAddress == o.CheckAddress
+}
+
 func (t Target) grace() time.Duration {
 	if t.Check == nil {
 		return 0
@@ -118,7 +125,7 @@ func (c *Checker) replacePrimary(m *member) {
 	for _, o := range c.rivals(m) {
 		switch {
 		case !o.standing.up:
-		case o.excuse.active:
+		case o.excuse.active && c.hasSuccessor(o):
 			before := o.verdict
 			o.standing, o.excuse.active = standing{decided: true}, false
 			c.announce(o, before, false)

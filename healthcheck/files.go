@@ -41,6 +41,8 @@ func look(root string) error {
 	info, err := os.Stat(root)
 	var why *fs.PathError
 	switch {
+	case errors.Is(err, fs.ErrPermission): // As an errno it would count as trouble of the probe.
+		return fmt.Errorf("%s: %w", root, fs.ErrPermission)
 	case errors.As(err, &why):
 		return fmt.Errorf("%s: %w", root, why.Err)
 	case err != nil:

@@ -1,11 +1,16 @@
 package healthcheck
 
 import (
+	"errors"
 	"fmt"
+	"io/fs"
 	"os"
 	"path/filepath"
+	"runtime"
 	"strings"
 	"testing"
+
+	"golang.org/x/sys/unix"
 
 	"github.com/skeinlb/skein/config"
 	"github.com/skeinlb/skein/internal/testkit/need"
@@ -57,5 +62,18 @@ func TestADirectoryIsProbedAndMissed(t *testing.T) {
 		if d.Pos.Line != 3*i+5 || !strings.Contains(d.Summary, wants[i+1]) || !strings.Contains(d.Line, "files {") || d.Severity != config.Warning {
 			t.Errorf("%+v", d)
 		}
+	}
+}
+
+func TestAClosedDirectoryIsNoTroubleOfTheCheck(t *testing.T) {
+	need.OtherUser(t)
+	root, result := t.TempDir(), make(chan error)
+	go func() {
+		runtime.LockOSThread() // The thread ends with the goroutine, and its user with it.
+		_ = unix.Setfsuid(65534)
+		result <- look(root)
+	}()
+	if err := <-result; !errors.Is(err, fs.ErrPermission) || isLocal(err) {
+		t.Errorf("got %v", err)
 	}
 }

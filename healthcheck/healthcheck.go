@@ -201,7 +201,7 @@ func byName(s *config.Server, check *config.Check, secure *config.BackendTLS) (*
 	}
 	if secure != nil && secure.Name == "" {
 		named := *secure
-		named.Name = s.Host
+		named.Name, named.AnyName = s.Host, named.AnyName || named.ByHost
 		secure = &named
 	}
 	return check, secure
@@ -257,6 +257,7 @@ type member struct {
 	standing standing
 	verdict  Verdict
 	excuse   excuse
+	blamed   bool // Traffic has failed here, and no probe has cleared that yet.
 	schedule
 }
 
@@ -297,7 +298,9 @@ func (c *Checker) Set(targets []Target) {
 			shared.add(old)
 		}
 	}
-	for _, t := range targets {
+	// Known targets come first, so that a new site joins the state of a shared server.
+	known := slices.DeleteFunc(slices.Clone(targets), func(t Target) bool { return c.members[t.Key] == nil })
+	for _, t := range append(known, targets...) {
 		if next[t.Key] == nil {
 			next[t.Key] = shared.find(t)
 		}
@@ -308,6 +311,9 @@ func (c *Checker) Set(targets []Target) {
 		shared.add(m)
 		if old != nil && old.Address == t.Address && old.Root == t.Root && old.Socket == t.Socket {
 			m.standing.up, m.verdict = old.standing.up, old.verdict
+			if t.probesLike(old.Target) {
+				m.excuse.passed = old.excuse.passed
+			}
 			m.verdict.Pending = t.Check != nil
 			m.verdict.Suspect, m.verdict.OverdueSince = false, time.Time{}
 			if t.Agent == nil {
@@ -478,11 +484,13 @@ func (c *Checker) record(m *member, r result) {
 		return
 	case r.passive:
 		v.Failures += r.count
+		m.blamed = true
 		c.judgeTraffic(m, r.count)
 	default:
 		v.Checks++
 		v.Failing, v.Rejected = !r.good, r.rejected
 		c.judge(m, r, time.Now())
+		m.blamed = m.blamed && (!m.standing.up || m.standing.inDoubt())
 		if r.good {
 			v.LastLatency, v.Suspect, v.OverdueSince = r.latency, false, time.Time{}
 			m.early.noteLatency(r.latency)

@@ -3,9 +3,13 @@ package healthcheck
 import (
 	"bytes"
 	"context"
+	"crypto/tls"
+	"encoding/pem"
 	"errors"
 	"fmt"
 	"log/slog"
+	"net/http"
+	"net/http/httptest"
 	"net/netip"
 	"slices"
 	"strings"
@@ -520,4 +524,47 @@ func TestTheVerdictTellsARejectionFromSilence(t *testing.T) {
 			}
 		}
 	})
+}
+
+func TestAServerWhoseCheckCannotRunReturnsWhenItAccepts(t *testing.T) {
+	run(t, nil, func(t *testing.T, c *Checker, f *farm, _ *bytes.Buffer) {
+		c.newProbe = func(g Target) probe {
+			if g.Check == nil {
+				return f.probe(g)
+			}
+			return func(context.Context) (string, error) { return "", errNotPermitted }
+		}
+		c.Set([]Target{target("s1", check), target("s2", check)})
+		for range check.Fall {
+			c.Failed(Key{"shop", "s1"})
+		}
+		for _, err := range []error{syscall.ECONNREFUSED, nil} {
+			f.set("s1", err)
+			time.Sleep(time.Minute)
+			if v := verdict(c, "s1"); v.Up != (err == nil) {
+				t.Errorf("with %v: %+v", err, v)
+			}
+		}
+		if v := verdict(c, "s1"); !strings.Contains(v.Why, "cannot check") || len(f.seen("s2")) > 0 {
+			t.Errorf("a connection stands in for the check of a healthy server: %+v", v)
+		}
+	})
+}
+
+func TestAServerByDNSNameNeedsOnlyCertificatesForItsWebsites(t *testing.T) {
+	server := httptest.NewTLSServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {}))
+	defer server.Close()
+	s := &config.Server{Address: netip.MustParseAddrPort(server.Listener.Addr().String())}
+	s.Host = "app1.internal"
+	ca := pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: server.Certificate().Raw})
+	_, secure := byName(s, check, &config.BackendTLS{ByHost: true, CA: string(ca)})
+	conf, err := Target{TLS: secure}.talkTLS(s.Address)
+	if err != nil {
+		t.Fatal(err)
+	}
+	conn, err := tls.Dial("tcp", s.Address.String(), conf)
+	if err != nil {
+		t.Fatal(err)
+	}
+	_ = conn.Close()
 }

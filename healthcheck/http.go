@@ -146,12 +146,17 @@ func bodyOf(p *h1.Response, all io.Reader) io.Reader {
 	case h1.NoBody:
 		return bytes.NewReader(nil)
 	case h1.Length:
-		return io.LimitReader(all, p.Length)
+		return io.LimitReader(io.MultiReader(all, cutShort{}), p.Length)
 	case h1.Chunked:
 		return &chunked{from: all, chunks: h1.Chunks{Raw: true, Lax: true}}
 	}
 	return all
 }
+
+// cutShort follows the end of a connection whose body has a length.
+type cutShort struct{}
+
+func (cutShort) Read([]byte) (int, error) { return 0, io.ErrUnexpectedEOF }
 
 // chunked reads the data of a chunked body.
 type chunked struct {

@@ -21,6 +21,7 @@ import (
 	healthpb "google.golang.org/grpc/health/grpc_health_v1"
 
 	"github.com/skeinlb/skein/config"
+	"github.com/skeinlb/skein/engine/h1"
 	"github.com/skeinlb/skein/internal/lab"
 
 	"golang.org/x/sys/unix"
@@ -438,4 +439,14 @@ func TestAConnectionUnderWayEndsWithItsContext(t *testing.T) {
 		t.Fatalf("after the repeated SYN: %v", err)
 	}
 	conn.Close()
+}
+
+func TestABodyThatEndsBeforeItsLengthIsAnError(t *testing.T) {
+	var p h1.Response
+	p.Body, p.Length = h1.Length, 4
+	for body, want := range map[string]error{"abc": io.ErrUnexpectedEOF, "abcd": nil} {
+		if _, err := io.ReadAll(bodyOf(&p, strings.NewReader(body))); !errors.Is(err, want) {
+			t.Errorf("%q: got %v, want %v", body, err, want)
+		}
+	}
 }

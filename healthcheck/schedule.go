@@ -43,7 +43,7 @@ func (c *Checker) start(m *member) {
 	}
 	m.rhythm = newRhythm(m.Key, m.pace, time.Now())
 	m.timer = time.AfterFunc(m.rhythm.first, func() { c.probeNow(m) })
-	if m.pace.lazy && m.standing.up { // One that its former check has left down is probed.
+	if m.pace.lazy && m.standing.up && !m.verdict.Failing { // One that has failed its former check is probed.
 		m.timer.Stop()
 	}
 	if m.Agent != nil {
@@ -86,8 +86,15 @@ func (c *Checker) probeNow(m *member) {
 	c.wg.Add(1)
 	defer c.wg.Done()
 
+	blamed := m.blamed
 	c.mu.Unlock()
 	res := m.ask(ctx)
+	if blamed && res.void && !res.noSocket { // This check never runs, so it could not bring the server back.
+		plain := member{Target: m.Target, pace: m.pace}
+		plain.Check = nil
+		plain.probe = c.newProbe(plain.Target)
+		res = plain.ask(ctx)
+	}
 	c.mu.Lock()
 
 	m.stopProbe = nil
@@ -138,7 +145,7 @@ func (m *member) ask(ctx context.Context) result {
 		res.why, res.void = inWords(err, m.pace.timeout), isLocal(err)
 		res.noSocket = res.void && !errors.Is(err, errNotPermitted) && !errors.Is(err, errScriptNotRun)
 		res.otherRole = errors.As(err, new(roleError)) || errors.As(err, new(notNamed))
-		res.refused = errors.Is(err, syscall.ECONNREFUSED) || m.Socket != "" && errors.Is(err, syscall.ENOENT)
+		res.refused = errors.Is(err, syscall.ECONNREFUSED) || errors.Is(err, errSocketMissing)
 		res.unreachable = ctx.Err() != nil || isUnreachable(err)
 		res.full = isFull(err)
 		res.rejected = !res.void && !res.unreachable && m.failsByResponse()

@@ -11,7 +11,6 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"sync/atomic"
 	"time"
 
 	"github.com/skeinlb/skein/config"
@@ -143,23 +142,9 @@ func newSentinel(address string, t Target) sentinel {
 		if t.backendTLS != nil {
 			named.Name = cmp.Or(t.backendTLS.Name, named.Name)
 		}
-		if s.secure, s.broken = servertls.Config(&named, netip.Addr{}, "", t.certs); s.broken == nil {
-			s.secure.NextProtos = nil
-		}
+		s.secure, s.broken = servertls.Config(&named, netip.Addr{}, "", t.certs)
 	}
 	return s
-}
-
-// resolverOf returns a resolver that asks the name servers of r in turn, or else those of the host.
-func resolverOf(r *config.Resolver) *net.Resolver {
-	if r == nil || len(r.Servers) == 0 {
-		return net.DefaultResolver
-	}
-	var turn atomic.Uint32
-	return &net.Resolver{PreferGo: true, Dial: func(ctx context.Context, network, _ string) (net.Conn, error) {
-		server := r.Servers[turn.Add(1)%uint32(len(r.Servers))]
-		return new(net.Dialer).DialContext(ctx, network, server.String())
-	}}
 }
 
 func (s sentinel) vote(ctx context.Context, server netip.AddrPort) vote {

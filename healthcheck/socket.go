@@ -26,6 +26,8 @@ func socketProbe(at string) probe {
 	}
 }
 
+var errSocketMissing = errors.New("the socket does not exist")
+
 // dialSocket connects to a unix socket: a path, or "@name". What is wrong with the path is said as an operator can mend it.
 func dialSocket(ctx context.Context, at string) (net.Conn, error) {
 	conn, err := new(net.Dialer).DialContext(ctx, "unix", at)
@@ -42,7 +44,7 @@ func dialSocket(ctx context.Context, at string) (net.Conn, error) {
 		return conn, nil
 	case strings.HasPrefix(at, "@"):
 	case errors.Is(err, syscall.ENOENT), errors.Is(err, syscall.ENOTDIR):
-		return nil, errors.New("the socket does not exist")
+		return nil, errSocketMissing
 	case errors.Is(err, syscall.EACCES), errors.Is(err, syscall.EPERM):
 		// Not wrapped: to traffic it is the server that cannot be reached, and no trouble of the probe's own.
 		return nil, errors.New("permission denied: " + whose(at))

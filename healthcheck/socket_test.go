@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"log/slog"
 	"net"
 	"net/http"
 	"os"
@@ -81,5 +82,12 @@ func TestASocketWithoutPermissionIsDown(t *testing.T) {
 	}()
 	if r := <-asked; r.good || r.void || !strings.HasPrefix(r.why, "permission denied: the socket belongs to ") || !strings.HasSuffix(r.why, ", mode 0000") {
 		t.Errorf("%+v", r)
+	}
+}
+
+func TestAMissingSocketCountsAsARefusal(t *testing.T) {
+	m := New(slog.Default()).newMember(Target{Socket: filepath.Join(t.TempDir(), "s"), Check: check})
+	if r := m.ask(t.Context()); !r.refused {
+		t.Errorf("got %+v", r)
 	}
 }

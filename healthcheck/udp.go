@@ -38,6 +38,7 @@ func udpProbe(addr netip.AddrPort, check *config.Check) probe {
 		}
 		answer := make([]byte, 64<<10)
 		n, err := conn.Read(answer)
+		err = fromNetwork(err)
 		switch {
 		case !check.Answers && (err == nil || errors.Is(err, os.ErrDeadlineExceeded)):
 			return "takes datagrams", nil
