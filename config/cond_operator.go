@@ -13,6 +13,7 @@ var operators = map[string]struct{ wrong, right string }{
 	"and": {`"and" is not an operator`, "write && instead"},
 	"or":  {`"or" is not an operator`, "write || instead"},
 	"not": {`"not" is not an operator`, `write method != "GET", or ! in front of parentheses or a function: !starts_with(path, "/v1/")`},
+	"map": {"a condition cannot use a map", `write matches(header["user-agent"], "a|b") or one_of(host, ["a", "b"])`},
 	"in":  {`"in" is not an operator`, `write one_of(method, ["GET", "HEAD"]), or in_cidr(client, ["198.51.100.0/24"])`},
 }
 

@@ -454,6 +454,8 @@ func (p *parser) lower(e *hclsyntax.FunctionCallExpr) (Operand, bool) {
 	if e.Name != "lower" {
 		if slices.Contains(condFunctions, e.Name) {
 			p.errorf(e.Range(), "write it without a comparison, or with ! in front", "%s() is true or false, not a part of a request", e.Name)
+		} else if o, foreign := operators[e.Name]; foreign {
+			p.errorf(e.NameRange, o.right, "%s", o.wrong)
 		} else {
 			p.errorf(e.NameRange, didYouMean(e.Name, condFunctions, "there are"), "unknown function %s()", e.Name)
 		}

@@ -263,6 +263,11 @@ func (p *parser) constantOf(o Operand, t text, op CondOp) (string, bool) {
 		p.errorf(t.rng, fmt.Sprintf("write starts_with(path, %q)", strings.TrimSuffix(t.string, "*")), `"*" is not a wildcard in a condition`)
 		return "", false
 	}
+	path, _, _ := strings.Cut(t.string, "?")
+	resolved := slices.ContainsFunc([]string{"//", "/./", "/../"}, func(part string) bool { return strings.Contains(path, part) })
+	if resolved && (o.Field == FieldPath || o.Field == FieldURI) {
+		p.warnf(t.rng, "use raw_path for the path as the client has sent it", "%q is normalized before the comparison, so it matches other paths too", t.string)
+	}
 	switch sent := asciiPath(t.string); {
 	case o.Field != FieldPath && o.Field != FieldURI:
 		p.seen(t)
