@@ -6,15 +6,14 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"github.com/miekg/dns"
-
 	"github.com/skeinlb/skein/config"
 )
 
 func TestSentinelsStayWithTheNameServerThatResponds(t *testing.T) {
+	const serverFailure, noSuchName = 2, 3
 	var failures atomic.Int32
 	var conf config.Resolver
-	for _, code := range []int{dns.RcodeServerFailure, dns.RcodeNameError} {
+	for _, code := range []byte{serverFailure, noSuchName} {
 		conn, err := net.ListenPacket("udp", "127.0.0.1:0")
 		if err != nil {
 			t.Fatal(err)
@@ -22,12 +21,17 @@ func TestSentinelsStayWithTheNameServerThatResponds(t *testing.T) {
 		t.Cleanup(func() { _ = conn.Close() })
 		conf.Servers = append(conf.Servers, netip.MustParseAddrPort(conn.LocalAddr().String()))
 		go func() {
-			_ = dns.ActivateAndServe(nil, conn, dns.HandlerFunc(func(w dns.ResponseWriter, q *dns.Msg) {
-				if code == dns.RcodeServerFailure {
+			for b := make([]byte, 1500); ; {
+				n, from, err := conn.ReadFrom(b)
+				if err != nil {
+					return
+				}
+				if code == serverFailure {
 					failures.Add(1)
 				}
-				_ = w.WriteMsg(new(dns.Msg).SetRcode(q, code))
-			}))
+				b[2], b[3] = b[2]|0x80, code // The query becomes its response.
+				_, _ = conn.WriteTo(b[:n], from)
+			}
 		}()
 	}
 	r := resolverOf(&conf)
