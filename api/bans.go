@@ -163,7 +163,7 @@ func (s banRoutes) lift(ctx context.Context, cmd state.SetList, networks []netip
 	for _, e := range v.Lists[config.Bans] {
 		if slices.ContainsFunc(networks, func(p netip.Prefix) bool { return p.Bits() <= e.Prefix.Bits() && p.Overlaps(e.Prefix) }) {
 			cmd.Clear = append(cmd.Clear, e.Prefix)
-		} else if i := slices.IndexFunc(networks, e.Prefix.Overlaps); i >= 0 {
+		} else if i := slices.IndexFunc(networks, e.Prefix.Overlaps); i >= 0 && (e.Until.IsZero() || e.Until.After(time.Now())) {
 			return document.Errorf(document.CodeConflict, "`skein ban remove "+e.Prefix.String()+"`", "%v is banned as a part of %v; nothing was changed", networks[i], e.Prefix)
 		}
 	}

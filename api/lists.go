@@ -169,23 +169,18 @@ func tidy(v *state.View, cmd *state.SetList) {
 			return
 		}
 	}
-	set := map[netip.Prefix]bool{}
-	var expiring []netip.Prefix // What is so because of them does not last.
-	for _, e := range v.Lists[cmd.List] {
-		set[e.Prefix] = true
-		if !e.Until.IsZero() && !slices.Contains(cmd.Add, e.Prefix) && !slices.Contains(cmd.Remove, e.Prefix) {
-			expiring = append(expiring, e.Prefix)
-		}
-	}
 	keep := func(ps []netip.Prefix, in bool) []netip.Prefix {
 		return slices.DeleteFunc(ps, func(p netip.Prefix) bool {
-			if v.InList(cmd.List, p, p) != in || slices.ContainsFunc(expiring, p.Overlaps) {
-				return false
+			// What is so only by another runtime entry ends when that expires or is taken back.
+			stays, set := v.InList(cmd.List, p, p) != in, false
+			for _, e := range v.Lists[cmd.List] {
+				set = set || e.Prefix == p
+				stays = stays || e.Prefix.Bits() < p.Bits() && e.Prefix.Overlaps(p)
 			}
-			if set[p] {
+			if set && !stays {
 				cmd.Clear = append(cmd.Clear, p)
 			}
-			return true
+			return !stays
 		})
 	}
 	cmd.Add, cmd.Remove = keep(cmd.Add, true), keep(cmd.Remove, false)

@@ -3,9 +3,11 @@ package api_test
 import (
 	"net/netip"
 	"testing"
+	"time"
 
 	"github.com/skeinlb/skein/api/apitest"
 	"github.com/skeinlb/skein/api/document"
+	"github.com/skeinlb/skein/config"
 	"github.com/skeinlb/skein/state"
 )
 
@@ -36,5 +38,34 @@ func TestAnAddressOfASourceCanBeRemoved(t *testing.T) {
 	}
 	if len(l.Networks) != 1 || l.Networks[0].In || l.Source != "url https://bans.example.com/all.txt" {
 		t.Errorf("got %+v, want the source and one network that is out", l)
+	}
+}
+
+func TestAnAddressOutlastsAWiderNetworkInEveryOrder(t *testing.T) {
+	const network, address = "203.0.113.0/24", "203.0.113.7/32"
+	for _, order := range [][]string{{network, address}, {address, network}, {address, network, address}} {
+		c := apitest.New(t, "lb1")
+		c.Must(t, setConfig(t, c, smallSite))
+		var requests []document.ListRequest
+		for _, p := range order {
+			requests = append(requests, document.ListRequest{Add: []string{p}})
+		}
+		for _, req := range append(requests, document.ListRequest{Remove: []string{network}}) {
+			if _, err := c.Client(t, "lb1").SetList(t.Context(), "banned", req); err != nil {
+				t.Fatal(err)
+			}
+		}
+		if v := c.Nodes["lb1"].View(); !v.InList("banned", netip.MustParsePrefix(address), netip.Prefix{}) {
+			t.Errorf("%v: the list has %v", order, v.Lists["banned"])
+		}
+	}
+}
+
+func TestAnExpiredBanDoesNotKeepAnotherFromBeingLifted(t *testing.T) {
+	c := apitest.New(t, "lb1")
+	c.Must(t, setConfig(t, c, smallSite))
+	c.Must(t, state.SetList{List: config.Bans, Add: []netip.Prefix{netip.MustParsePrefix("203.0.113.0/24")}, Until: time.Now().Add(-time.Minute)})
+	if _, err := c.Client(t, "lb1").SetBans(t.Context(), document.BanRequest{Remove: []string{"203.0.113.9"}}); err != nil {
+		t.Error(err)
 	}
 }

@@ -129,7 +129,7 @@ func (c *cli) listChangeCommand(verb, short string, set func(*document.ListReque
 			return c.setList(cmd, a[0], req)
 		},
 	}
-	cmd.Flags().Var(&lasts, "for", "undo the change after this time, as in 1h or 7d (default: never)")
+	cmd.Flags().Var(&lasts, "for", "return to the file after this time, as in 1h or 7d (default: never)")
 	cmd.Flag("for").DefValue = ""
 	return cmd
 }
