@@ -1,6 +1,7 @@
 package api
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"fmt"
@@ -154,6 +155,9 @@ func (s *Server) postRestore(w http.ResponseWriter, r *http.Request) error {
 	revision.BasedOn = *req.BasedOn
 	if !v.KeepsReplaced() && slices.ContainsFunc(b.Lists, func(l document.BackupList) bool { return len(l.Until) > 0 }) {
 		return Outdated(&state.TooEarly{Need: state.Level, Have: v.Level()})
+	}
+	if err := cmp.Or(s.levelAllows(v, "the backup", conf), s.refuseSecondWriter(revision)); err != nil {
+		return err
 	}
 	if after, _, err := b.Preview(v, conf); err == nil && !forced(r.Context()) {
 		outages := change.Step{Before: v, After: after}.Outages(change.HealthOf(s.status(r.Context())), at)

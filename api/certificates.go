@@ -120,12 +120,15 @@ func (s *Server) putCertificate(w http.ResponseWriter, r *http.Request) error {
 
 func (s *Server) deleteCertificate(w http.ResponseWriter, r *http.Request) error {
 	name := r.PathValue("certificate")
+	algorithm := r.URL.Query().Get("algorithm")
+	if algorithm != "" && !slices.Contains(algorithms, algorithm) {
+		return document.Errorf(document.CodeBadRequest, "use one of "+phrase.List(algorithms), "unknown algorithm %q", algorithm)
+	}
 	if reached, err := s.reached(r.Context(), func(v *state.View) string {
 		c, ok := status.FindCertificate(v, name)
 		if !ok {
 			return absent("certificate", name, status.CertificateNames(v))
 		}
-		algorithm := r.URL.Query().Get("algorithm")
 		has := slices.ContainsFunc(c.Pairs, func(p state.CertificatePair) bool { return p.Algorithm == algorithm })
 		return when(!has && slices.Contains(algorithms, algorithm), "certificate %q has no %s chain", name, algorithm)
 	}); err != nil {

@@ -33,6 +33,15 @@ func (s *Server) validate(ctx context.Context, file, text string) (*config.Confi
 	return s.validateFor(ctx, s.opts.Views, state.Administrator, file, text)
 }
 
+// levelAllows refuses a configuration that needs a level which the cluster cannot reach now.
+func (s *Server) levelAllows(v *state.View, file string, conf *config.Config) error {
+	if what, needed := levelOf(conf, v.Level()); what != "" && v.Founded() && s.levelObstacle(needed) != "" {
+		return document.Errorf(document.CodeConflict, s.levelObstacle(needed), "%s has %s: %v; nothing was changed",
+			file, what, &state.TooEarly{Need: needed, Have: v.Level()})
+	}
+	return nil
+}
+
 // validateFor is validate for a user with that role. Only the text of an admin makes the node read
 // files, ask a certificate authority or use the values of secrets.
 func (s *Server) validateFor(ctx context.Context, views *watch.Value[*state.View], role state.UserRole, file, text string) (*config.Config, []document.Diagnostic, error) {
@@ -63,9 +72,8 @@ func (s *Server) validateFor(ctx context.Context, views *watch.Value[*state.View
 			Message: fmt.Sprintf("%s is too large for an older guard: %v; nothing was changed", file, err),
 		}
 	}
-	if what, needed := levelOf(conf, v.Level()); what != "" && v.Founded() && s.levelObstacle(needed) != "" {
-		return nil, nil, document.Errorf(document.CodeConflict, s.levelObstacle(needed), "%s has %s: %v; nothing was changed",
-			file, what, &state.TooEarly{Need: needed, Have: v.Level()})
+	if err := s.levelAllows(v, file, conf); err != nil {
+		return nil, nil, err
 	}
 	if err := certificatesThere(ctx, views, file, conf); err != nil {
 		return nil, nil, err

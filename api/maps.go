@@ -159,6 +159,7 @@ func certifiable(v *state.View, m *config.Map, set []config.MapEntry) error {
 // suits refuses a backend whose servers would not understand what the map leads to them, as the configuration would: requests in clear, or TLS that
 // is passed on as it comes.
 func suits(c *config.Config, m *config.Map, backend string) error {
+	b := c.Backend(backend)
 	var passes, reads bool // what the map does
 	clear, other := "", "" // which frontends send the backend requests, and something else
 	for _, f := range c.Frontends {
@@ -170,6 +171,9 @@ func suits(c *config.Config, m *config.Map, backend string) error {
 		}
 		for _, r := range f.Routes {
 			reads = reads || r.Map == m.Name
+			if r.Map == m.Name && c.HidesFiles(r, backend) != nil {
+				return document.Errorf(document.CodeBadRequest, "use a separate route for the backend", "route %q rewrites the path, and try_files of backend %q has values of the request", r.Name, backend)
+			}
 			if r.Map != m.Name && slices.Contains(r.Backends(), backend) {
 				clear = f.Name
 			}
@@ -184,7 +188,7 @@ func suits(c *config.Config, m *config.Map, backend string) error {
 	switch {
 	case reads && other != "":
 		return document.Errorf(document.CodeBadRequest, "use a separate backend for HTTP requests", "backend %q also gets connections from frontend %q that are not unencrypted HTTP requests", backend, other)
-	case passes && (clear != "" || c.Backend(backend).TLS != nil):
+	case passes && (clear != "" || b.TLS != nil || b.Files != nil || b.FastCGI != nil):
 		return document.Errorf(document.CodeBadRequest, "use a separate backend for the map, without tls", "map %q forwards encrypted TLS connections, and backend %q gets unencrypted HTTP requests", m.Name, backend)
 	}
 	return nil

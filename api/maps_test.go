@@ -18,7 +18,10 @@ map "names" { key = sni }
 frontend "web" {
   bind = "127.0.0.1"
   http = 80
-  route "sites" { backend = map("sites") }
+  route "sites" {
+    backend = map("sites")
+    rewrite { path = "/x${path}" }
+  }
   route "shop" { backend = "shop" }
 }
 frontend "tls" {
@@ -43,6 +46,16 @@ backend "mail" {
 backend "other" {
   server "s" { address = "192.0.2.3:22" }
 }
+backend "php" {
+  fastcgi { root = "/srv" }
+  server "s" { address = "192.0.2.5:9000" }
+}
+backend "static" {
+  files {
+    root      = "/srv"
+    try_files = ["/${host}${path}"]
+  }
+}
 backend "new" {
   server "s" { address = "192.0.2.4:80" }
 }
@@ -56,6 +69,8 @@ backend "new" {
 	for _, tc := range []struct{ name, backend, refused string }{
 		{"sites", "shop", ""}, {"sites", "new", ""}, {"sites", "mail", "not unencrypted HTTP requests"},
 		{"names", "mail", ""}, {"names", "other", ""}, {"names", "shop", "gets unencrypted HTTP requests"},
+		{"names", "php", "gets unencrypted HTTP requests"}, {"names", "static", "gets unencrypted HTTP requests"},
+		{"sites", "static", "try_files"},
 	} {
 		_, err := c.SetMap(t.Context(), tc.name, document.MapRequest{Set: map[string]string{"a.example.com": tc.backend}})
 		if (err == nil) != (tc.refused == "") || err != nil && !strings.Contains(err.Error(), tc.refused) {

@@ -9,6 +9,7 @@ import (
 	"encoding/json"
 	"encoding/pem"
 	"errors"
+	"fmt"
 	"log/slog"
 	"math/big"
 	"net/http/httptest"
@@ -324,6 +325,28 @@ func TestAMistypedNameIsAnOutageOnlyForTheLastServer(t *testing.T) {
 		}
 		if code, got := call(s, "PUT /v1/config", apply); code != 200 {
 			t.Errorf("one of two servers: %d %s", code, got)
+		}
+	})
+}
+
+func TestARefusalCountsAllHarmAndQuotesNoValue(t *testing.T) {
+	var e document.Effect
+	for i := range 12 {
+		example := &document.EffectExample{URL: "/", If: []string{`sni == "s3cret"`}}
+		e.Findings = append(e.Findings, document.EffectFinding{Name: fmt.Sprint("closed:site", i), Kind: document.EffectRefused, Example: example})
+	}
+	r := e.Refusal(nil)
+	if !strings.Contains(r.Message, "and 2 more") || !strings.Contains(r.Hint, "site11") || strings.Contains(r.Message, "s3cret") {
+		t.Errorf("got %s; %s", r.Message, r.Hint)
+	}
+}
+
+func TestANewKeyTakesItsClientsFromTheDefaultOfItsMap(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c, s := guardedCluster(t)
+		c.Must(t, setConfig(t, c, strings.Replace(guardedSite, `entries = { "a.example.com" = "shop" }`, `default = "shop"`, 1)))
+		if code, body := call(s, "POST /v1/maps/sites", `{"set":{"new.example.com":"spare"}}`); code != 409 {
+			t.Errorf("got %d %s", code, body)
 		}
 	})
 }

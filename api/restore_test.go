@@ -159,3 +159,17 @@ func TestARestoreSaysThatItEndsATrial(t *testing.T) {
 		t.Errorf("got %+v, %v", done, err)
 	}
 }
+
+func TestARestoreThatTheLevelForbidsReplacesNoSecret(t *testing.T) {
+	from, to := apitest.New(t, "lb1"), apitest.Young(t, "lb1")
+	key := make([]byte, 32)
+	to.Must(t, state.Found{ClusterID: "c1", Gossip: key, Heartbeat: key, Level: 11, Node: from.Nodes["lb1"].View().Nodes[0]})
+	from.Must(t, setConfig(t, from, smallSite+"log {\nto = \"stdout\"\nformat = \"${time_unix}\"\n}\n"))
+	setKeys(t, from, "old")
+	to.Must(t, setConfig(t, to, smallSite))
+	before := to.Nodes["lb1"].View()
+	_, err := to.Client(t, "lb1").Restore(t.Context(), document.RestoreRequest{Backup: *backupOf(t, from), BasedOn: &before.Revision.Number})
+	if err == nil || to.Nodes["lb1"].View().Index != before.Index {
+		t.Errorf("the state has changed: %v", err)
+	}
+}

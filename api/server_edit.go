@@ -50,7 +50,7 @@ func (s *Server) putServer(w http.ResponseWriter, r *http.Request) error {
 		key: k, verb: "added",
 		done: func(b *config.Backend) string {
 			is := b.Server(k.Server)
-			if is == nil || !strings.EqualFold(config.ServerName(is.Where()), config.ServerName(address)) || req.Weight != 0 && req.Weight != is.Weight {
+			if is == nil || is.Socket != "" && is.Where() != address || !strings.EqualFold(config.ServerName(is.Where()), config.ServerName(address)) || req.Weight != 0 && req.Weight != is.Weight {
 				return ""
 			}
 			return fmt.Sprintf("server %s has the address %s", k, address)

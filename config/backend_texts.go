@@ -83,16 +83,30 @@ func (p *parser) tryText(at hcl.Range, t *Text) bool {
 // name with values could not be found then.
 func (p *parser) validateTriedTexts(f *Frontend) {
 	for _, r := range f.Routes {
-		if r.Rewrite == nil || r.Rewrite.Path == nil && r.Rewrite.Replace == nil {
-			continue
-		}
 		for _, name := range r.Backends() {
-			for b := p.config.Backend(name); b != nil && b.Files != nil; b = p.config.Backend(b.Files.Otherwise) {
-				if slices.ContainsFunc(b.Files.Try, func(t TryFile) bool { return t.Text != nil }) {
-					p.errorf(p.ranges[r], "rewrite with strip, or move the new path into try_files",
-						"route %q rewrites the path, and try_files of backend %q has values of the request", r.Name, b.Name)
-				}
+			if b := p.config.HidesFiles(r, name); b != nil {
+				p.errorf(p.ranges[r], "rewrite with strip, or move the new path into try_files",
+					"route %q rewrites the path, and try_files of backend %q has values of the request", r.Name, b.Name)
 			}
 		}
 	}
+}
+
+// HidesFiles returns the named backend, or one behind it, if no path names its files after the
+// rewrite of r. Otherwise it returns nil.
+func (c *Config) HidesFiles(r *Route, backend string) *Backend {
+	if r.Rewrite == nil || r.Rewrite.Path == nil && r.Rewrite.Replace == nil {
+		return nil
+	}
+	b := c.Backend(backend)
+	for range c.Backends { // An invalid configuration may have a cycle.
+		if b == nil || b.Files == nil {
+			break
+		}
+		if slices.ContainsFunc(b.Files.Try, func(t TryFile) bool { return t.Text != nil }) {
+			return b
+		}
+		b = c.Backend(b.Files.Otherwise)
+	}
+	return nil
 }

@@ -25,6 +25,7 @@ import (
 	"strings"
 	"syscall"
 	"time"
+	"unicode/utf8"
 
 	"github.com/skeinlb/skein/api/document"
 )
@@ -187,7 +188,7 @@ func (c *Client) Restore(ctx context.Context, req document.RestoreRequest) (*doc
 
 // PlanRestore asks what a restore would change.
 func (c *Client) PlanRestore(ctx context.Context, req document.RestoreRequest) (*document.Plan, error) {
-	return send[document.Plan](ctx, c, http.MethodPost, "/v1/restore/plan", req)
+	return send[document.Plan](WithOutcome(ctx, nil), c, http.MethodPost, "/v1/restore/plan", req)
 }
 
 // History returns what was changed, the newest first.
@@ -349,6 +350,9 @@ func (c *Client) Secrets(ctx context.Context) (*document.SecretList, error) {
 
 // SetSecret stores a secret, or gives it another value.
 func (c *Client) SetSecret(ctx context.Context, name string, req document.SecretRequest) (*document.SecretStatus, error) {
+	if !utf8.ValidString(req.Value) { // JSON would replace the invalid bytes.
+		return nil, document.Errorf(document.CodeBadRequest, "use a value that is text", "the value of secret %q is not UTF-8", name)
+	}
 	return send[document.SecretStatus](ctx, c, http.MethodPut, "/v1/secrets/"+url.PathEscape(name), req)
 }
 
@@ -394,7 +398,7 @@ func (c *Client) SetNode(ctx context.Context, node string, req document.NodeRequ
 
 // ExportCertificate returns a certificate with its private keys. It works only through the socket of a node.
 func (c *Client) ExportCertificate(ctx context.Context, name string) (*document.BackupCertificate, error) {
-	return send[document.BackupCertificate](ctx, c, http.MethodPost, "/v1/certificates/"+url.PathEscape(name)+"/export", nil)
+	return send[document.BackupCertificate](WithOutcome(ctx, nil), c, http.MethodPost, "/v1/certificates/"+url.PathEscape(name)+"/export", nil)
 }
 
 // Nodes lists the members.
@@ -459,13 +463,13 @@ func (c *Client) Rotation(ctx context.Context) (*document.Rotation, error) {
 
 // Plan asks what a text would change.
 func (c *Client) Plan(ctx context.Context, req document.PlanRequest) (*document.Plan, error) {
-	return send[document.Plan](ctx, c, http.MethodPost, "/v1/plan", req)
+	return send[document.Plan](WithOutcome(ctx, nil), c, http.MethodPost, "/v1/plan", req)
 }
 
 // Replay returns what a configuration would do to the recent traffic of the node that is asked.
 // The Effect of a Plan has that of all nodes.
 func (c *Client) Replay(ctx context.Context, req document.ReplayRequest) (*document.Effect, error) {
-	return send[document.Effect](ctx, c, http.MethodPost, "/v1/node/replay", req)
+	return send[document.Effect](WithOutcome(ctx, nil), c, http.MethodPost, "/v1/node/replay", req)
 }
 
 // Watch returns how the watched revision has done so far.

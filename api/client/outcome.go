@@ -4,7 +4,6 @@ import (
 	"context"
 	"net/http"
 	"net/url"
-	"strings"
 
 	"github.com/skeinlb/skein/api/document"
 )
@@ -24,7 +23,7 @@ func WithOutcome(ctx context.Context, o *Outcome) context.Context {
 
 func noteOutcome(req *http.Request, resp *http.Response) {
 	o, _ := req.Context().Value(outcomeKey{}).(*Outcome)
-	if o == nil || req.Method == http.MethodGet || strings.HasSuffix(req.URL.Path, "/plan") || strings.HasSuffix(req.URL.Path, "/export") {
+	if o == nil || req.Method == http.MethodGet {
 		return
 	}
 	if why, _ := url.PathUnescape(resp.Header.Get(document.UnchangedHeader)); why != "" {

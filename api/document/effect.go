@@ -139,7 +139,7 @@ func (e *Effect) Refusal(accepted []string) *Error {
 		// What is closed offline is refused once it has traffic, so either name accepts it.
 		closed := strings.Replace(name, EffectRefused.Of(""), EffectClosed.Of(""), 1)
 		known := name != "" && (slices.Contains(accepted, name) || slices.Contains(accepted, closed) || slices.Contains(names, name))
-		if kind.Harmful() && !known && len(lines) < phrase.MaxOutages {
+		if kind.Harmful() && !known {
 			lines, names = append(lines, line), append(names, name)
 		}
 	}
@@ -162,6 +162,9 @@ func (e *Effect) Refusal(accepted []string) *Error {
 	}
 	if lines == nil {
 		return nil
+	}
+	if more := len(lines) - phrase.MaxOutages; more > 0 {
+		lines = append(lines[:phrase.MaxOutages], fmt.Sprintf("and %d more, see `skein plan`", more))
 	}
 	hint := phrase.ForceHint
 	if !slices.Contains(names, "") { // Older nodes name nothing.

@@ -42,7 +42,7 @@ func (x EffectExample) String() string {
 // withoutValues returns x for a message that is logged. Rules may compare values with keys.
 func (x EffectExample) withoutValues() EffectExample {
 	x.URL, _, _ = strings.Cut(x.URL, "?")
-	x.Headers = slices.Clone(x.Headers)
+	x.Headers, x.If = slices.Clone(x.Headers), nil
 	for i, h := range x.Headers {
 		x.Headers[i], _, _ = strings.Cut(h, ":")
 	}

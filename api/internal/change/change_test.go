@@ -108,3 +108,15 @@ func TestAMoveNeedsATargetThatTheLeaderAccepts(t *testing.T) {
 		}
 	}
 }
+
+func TestAServerThatItsSourceDrainsServesNobody(t *testing.T) {
+	pool := &config.Server{Name: "p", Weight: 1}
+	pool.Size = 8
+	v := &state.View{Config: &config.Config{Backends: []*config.Backend{{Name: "b", Servers: []*config.Server{pool}}}}}
+	for draining, serves := range map[string]bool{"": true, "terminating": false} {
+		st := document.Status{Backends: []document.BackendStatus{{Name: "b", Servers: []document.ServerStatus{{Name: "p-1", Of: "p", Draining: draining}}}}}
+		if got := HealthOf(st).serving(v)["b"]; got != serves {
+			t.Errorf("with %q: got %v", draining, got)
+		}
+	}
+}

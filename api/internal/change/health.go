@@ -18,7 +18,7 @@ type Health struct {
 	UnreadableSources []string                     // the errors of those that cannot be read
 	MissingNames      map[string]config.Diagnostic // new DNS names that do not exist, by config.ServerObject
 
-	down    map[state.ServerKey]string   // the address of each server that no node reaches
+	down    map[state.ServerKey]string   // the address of each server that no node reaches, or its source drains
 	members map[state.ServerKey][]string // the servers that were found for each `servers` block
 	dead    map[string]bool              // by node
 }
@@ -29,7 +29,7 @@ func HealthOf(st document.Status) Health {
 	for _, b := range st.Backends {
 		for _, s := range b.Servers {
 			// In panic mode, servers get requests whatever their health.
-			if len(b.Panic) == 0 && len(s.Seen) > 0 && !slices.ContainsFunc(s.Seen, func(n document.Seen) bool { return n.Up }) {
+			if s.Draining != "" || len(b.Panic) == 0 && len(s.Seen) > 0 && !slices.ContainsFunc(s.Seen, func(n document.Seen) bool { return n.Up }) {
 				h.down[state.ServerKey{Backend: b.Name, Server: s.Name}] = s.Address
 			}
 			if s.Of != "" {

@@ -65,6 +65,9 @@ func emptyBackends(before, after *state.View, h Health) (found []string) {
 	served, serving, was := earlier.serving(before), h.serving(after), entrances(before)
 	var empty []string
 	for e, backends := range entrances(after) {
+		if e.frontend == "" && was[e] == nil { // The clients of a new key have had the default of its map.
+			e.key = ""
+		}
 		for _, b := range backends {
 			redirected := !slices.Contains(was[e], b) && slices.ContainsFunc(was[e], func(o string) bool { return served[o] })
 			if !serving[b] && (served[b] || redirected) {

@@ -11,6 +11,7 @@ import (
 	"path/filepath"
 	"strings"
 	"time"
+	"unicode/utf8"
 
 	"github.com/skeinlb/skein/api/client"
 	"github.com/skeinlb/skein/api/document"
@@ -252,6 +253,9 @@ func (s secret) read() (c content, err error) {
 	c.text = plaintext.Value(text)
 	if len(c.text) == 0 {
 		return c, errors.New("it is empty")
+	}
+	if !utf8.Valid(c.text) {
+		return c, errors.New("it is not text in UTF-8")
 	}
 	c.sum = s.sum(c.text)
 	return c, private.Check(s.File)
