@@ -190,7 +190,7 @@ func (c *cli) drawDecision(d *decision.Decision) {
 		fmt.Fprintf(c.Out, "  map %q has no entry for it, so its default backend is used\n", d.Map)
 	}
 	if d.Auth != "" && d.Auth != "none" {
-		fmt.Fprintf(c.Out, "  users: %s\n", d.Auth)
+		fmt.Fprintf(c.Out, "  users: %s\n", strings.Join(append([]string{d.Auth}, d.AlsoAuth...), " and "))
 	}
 	if len(d.Limits) > 0 {
 		fmt.Fprintf(c.Out, "  limits: %s\n", strings.Join(d.Limits, ", "))

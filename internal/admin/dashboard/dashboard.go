@@ -109,7 +109,8 @@ type cluster struct {
 	traffic   map[object]traffic
 	backends  map[string]*backendRow
 	vips      map[string]*document.VIPStatus
-	notOpen   map[string]bool // frontends with a listener that some node cannot open
+	behind    map[string][]string // the backends of each frontend
+	notOpen   map[string]bool     // frontends with a listener that some node cannot open
 }
 
 func newCluster(st *document.Status, conf *config.Config, role state.UserRole) *cluster {
@@ -119,10 +120,14 @@ func newCluster(st *document.Status, conf *config.Config, role state.UserRole) *
 	c := &cluster{
 		Status: st, config: conf, showRules: role.Covers(state.Operator), traffic: trafficOf(st),
 		backends: map[string]*backendRow{}, vips: map[string]*document.VIPStatus{}, notOpen: map[string]bool{},
+		behind: map[string][]string{},
 	}
 	for i := range st.Backends {
 		b := &st.Backends[i]
 		c.backends[b.Name] = newBackendRow(b, c.traffic[object{backendKind, b.Name}])
+		for _, frontend := range b.UsedBy {
+			c.behind[frontend] = append(c.behind[frontend], b.Name)
+		}
 	}
 	for i, v := range st.VIPs {
 		c.vips[v.Name] = &st.VIPs[i]

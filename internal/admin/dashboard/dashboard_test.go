@@ -198,3 +198,11 @@ func TestRouteTestUsesRuntimeEntriesOfMaps(t *testing.T) {
 		}
 	}
 }
+
+func TestAFrontendFailsWithABackendThatOnlyAMapEntryNames(t *testing.T) {
+	st, v := sites(t, 2, 1, func(s *document.ServerReport) { s.Up = s.Backend != "app1" })
+	st.Backends[1].UsedBy = append(st.Backends[1].UsedBy, "site0")
+	if _, got := newCluster(st, v.Config, state.Operator).frontendState(v.Config.Frontends[0]); got != "a backend fails" {
+		t.Errorf("got %q", got)
+	}
+}

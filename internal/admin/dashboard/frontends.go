@@ -38,7 +38,7 @@ func (c *cluster) frontendState(f *config.Frontend) (tone, string) {
 		return bad, "VIP has no active node"
 	}
 	t, words := good, "ok"
-	for _, name := range f.Backends() {
+	for _, name := range c.behind[f.Name] {
 		switch b := c.backends[name]; {
 		case b == nil:
 		case b.Tone == bad:
@@ -131,9 +131,9 @@ func (c *cluster) addresses(f *config.Frontend) *page[address] {
 		}
 		for _, l := range c.config.Listeners(&part) {
 			if l.TLS {
-				a.Listeners = append(a.Listeners, l.Addr.String()+" TLS")
+				a.Listeners = append(a.Listeners, l.Where()+" TLS")
 			} else {
-				a.Listeners = append(a.Listeners, l.Addr.String())
+				a.Listeners = append(a.Listeners, l.Where())
 			}
 		}
 		a.Listeners = shorten(a.Listeners)

@@ -51,8 +51,9 @@ type Decision struct {
 
 	NeedsCertificate bool `json:"needs_certificate,omitempty"` // of the client
 
-	Auth   string   `json:"auth,omitempty"`
-	Limits []string `json:"limits,omitempty"`
+	Auth     string   `json:"auth,omitempty"`
+	AlsoAuth []string `json:"also_auth,omitempty"` // The request has to pass these logins too.
+	Limits   []string `json:"limits,omitempty"`
 
 	Files []BarredFile `json:"files,omitempty"` // If one of these answers, its own rule applies.
 
@@ -260,7 +261,7 @@ func lacks(c *config.Config, f *config.Frontend, o *config.Route, r *Request, co
 		front := *f
 		front.Rules = nil
 		front.Routes, front.Passages, front.Backend, front.Auth, front.Limits, front.Pages = []*config.Route{&route}, nil, "", "", nil, nil
-		p, err := r.Compile(&config.Config{Frontends: []*config.Frontend{&front}, Backends: counted(c, route.When), Lists: c.Lists, VIPs: c.VIPs})
+		p, err := r.Compile(&config.Config{Frontends: []*config.Frontend{&front}, Backends: counted(c, route.When), Lists: c.Lists, VIPs: c.VIPs, TextMaps: c.TextMaps})
 		if err != nil {
 			return
 		}
@@ -268,6 +269,7 @@ func lacks(c *config.Config, f *config.Frontend, o *config.Route, r *Request, co
 		if err != nil {
 			return
 		}
+		p.Frontends[0].ToHTTPS = 0 // The request has got past the redirect.
 		var v admission.Verdict
 		if admission.Decide(p.Frontends[0], conn, q, &v); v.Action.Name != "one" {
 			words = append(words, word)

@@ -27,3 +27,16 @@ func ListsOf(f *config.Frontend) []string {
 	}
 	return used
 }
+
+// routesByCountry reports whether the country of a client may decide on its way through a frontend.
+func routesByCountry(c *config.Config, frontend string) bool {
+	f := c.Frontends[slices.IndexFunc(c.Frontends, func(f *config.Frontend) bool { return f.Name == frontend })]
+	for _, cond := range f.Conditions() {
+		for one := range cond.When.Comparisons() {
+			if one.Left.Field == config.FieldCountry {
+				return true
+			}
+		}
+	}
+	return slices.ContainsFunc(c.Maps, func(m *config.Map) bool { return m.Key.Field == config.FieldCountry })
+}

@@ -48,7 +48,7 @@ func RunTests(c *config.Config, set Runtime) (found config.Diagnostics) {
 		case len(d.Unknown) > 0:
 			summary := fmt.Sprintf("test %q is skipped: route %q compares with a secret", t.Name, d.Unknown[0])
 			found = append(found, t.Finding(config.Warning, summary, ""))
-		case wrong != "" && d.UnknownCountry:
+		case wrong != "" && d.UnknownCountry && (t.Expect.Location != "" || routesByCountry(c, d.Frontend)):
 			summary := fmt.Sprintf("test %q is skipped: this host lacks the GeoIP database", t.Name)
 			found = append(found, t.Finding(config.Warning, summary, ""))
 		case wrong != "":
@@ -92,7 +92,9 @@ func (d *Decision) unmet(x *config.Expectation, r *Request) string {
 	if d.Backend != "" {
 		backends = []string{d.Backend}
 	}
-	isExpected := func(b string) bool { return b == x.Backend || strings.HasPrefix(b, x.Backend+" ") }
+	isExpected := func(b string) bool {
+		return b == x.Backend || strings.HasPrefix(b, x.Backend+" ") && b != x.Backend+" 0"
+	}
 	switch {
 	case x.Status != 0 && x.Status != status && (refused || barred < 0):
 		return fmt.Sprintf("the request %s, not %d", gets, x.Status)
@@ -100,7 +102,7 @@ func (d *Decision) unmet(x *config.Expectation, r *Request) string {
 		return fmt.Sprintf("the request %s, and is not refused", gets)
 	case x.Refused != nil && !*x.Refused && refused:
 		return fmt.Sprintf("the request %s, and is not served", gets)
-	case x.Auth != "" && x.Auth != d.login():
+	case x.Auth != "" && x.Auth != d.login() && !slices.Contains(d.AlsoAuth, x.Auth):
 		return fmt.Sprintf("the request has auth = %q, not %q", d.login(), x.Auth)
 	case x.Route != "" && x.Route != d.Route:
 		return fmt.Sprintf("the request does not take route %q", x.Route)

@@ -79,6 +79,11 @@ func (d *Decision) addRules(f *config.Frontend, q *h1.Request, v *admission.Verd
 	}
 	if m := g.Login.Method; m != nil && !g.ForBars {
 		d.Auth = m.Name()
+		for other := range v.Logins {
+			if other != m {
+				d.AlsoAuth = append(d.AlsoAuth, other.Name())
+			}
+		}
 	}
 	for _, l := range g.Limits {
 		d.Limits = append(slices.Clip(d.Limits), l.Name)

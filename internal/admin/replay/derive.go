@@ -133,7 +133,7 @@ func (d *derivation) tryHost(m *move, host string, exact bool) {
 	for sameFrontend && same < min(len(old.routes), len(next.routes)) && d.signature(d.before, old.routes[same]) == d.signature(d.after, next.routes[same]) {
 		same++
 	}
-	sameReadings := d.readings(d.before, old) == d.readings(d.after, next)
+	sameReadings := d.readings(d.before, old) == d.readings(d.after, next) && !slices.ContainsFunc(old.backends(), d.readsOtherwise)
 	if !sameReadings {
 		same = 0
 	} else if sameFrontend && same == len(old.routes) && same == len(next.routes) {
@@ -307,6 +307,9 @@ func (d *derivation) version(s *side, kind string, names ...string) (text string
 			d.edited[key] = !maps.Equal(d.before.networksOf(name), d.after.networksOf(name))
 		}
 		text += fmt.Sprint(name, " ", d.edited[key] && s.old)
+		if m := s.config.Map(name); kind == "map" && m != nil {
+			text += m.Key.String()
+		}
 	}
 	return text
 }
@@ -324,4 +327,20 @@ func (d *derivation) readings(s *side, h hostRules) string {
 	}
 	slices.Sort(all)
 	return strings.Join(slices.Compact(all), " ")
+}
+
+// readsOtherwise reports whether a backend of both revisions, or the one behind it, has changed
+// how it reads paths or finds files.
+func (d *derivation) readsOtherwise(name string) bool {
+	settings := func(b *config.Backend) string {
+		switch {
+		case b.Files != nil:
+			return fmt.Sprint(b.Files.Index, b.Files.Try)
+		case b.FastCGI != nil:
+			return fmt.Sprint(b.ReadsPaths, b.FastCGI.Index, b.FastCGI.Front)
+		}
+		return fmt.Sprint(b.ReadsPaths)
+	}
+	was, is := d.before.backends[name], d.after.backends[name]
+	return was != nil && is != nil && (settings(was) != settings(is) || d.readsOtherwise(was.Otherwise()))
 }

@@ -127,3 +127,16 @@ func BenchmarkAPlanOfAThousandChangedSites(b *testing.B) {
 		}
 	}
 }
+
+func TestAChangeOutsideTheRoutesIsExaminedToo(t *testing.T) {
+	const server = `server "s" { address = "192.0.2.1:80" }`
+	for _, c := range []struct{ text, before, after string }{
+		{`map "m" {; key = header["%s"]; entries = { a = "app" }; };` + web(`route "m" { backend = map("m") }; route "r" {; auth = "staff"; backend = "app"; }`), "x-token", "x-user"},
+		{`backend "php" {; fastcgi {; root = "/srv"; index = "%s"; }; ` + server + `; };` + web(`backend = "php";`+refusing("r", `path = "/a/index.php"`)), "index.php", "main.php"},
+	} {
+		found, err := Derive(revision(t, fmt.Sprintf(c.text, c.before)), revision(t, fmt.Sprintf(c.text, c.after)))
+		if len(found) == 0 {
+			t.Errorf("from %s to %s: no finding, %v", c.before, c.after, err)
+		}
+	}
+}

@@ -243,6 +243,10 @@ func (p *changedParts) rules(was, is *outcome) bool {
 	if !slices.EqualFunc(was.rules, is.rules, func(a, b config.RuleMatch) bool { return a.Name == b.Name }) {
 		return true
 	}
+	// A string map may be part of any text or key.
+	if p.differs([3]string{"maps"}, func(s *side) *config.Config { return &config.Config{TextMaps: s.config.TextMaps} }) {
+		return true
+	}
 	var rules []string
 	for _, r := range was.rules {
 		rules = append(rules, r.Name)

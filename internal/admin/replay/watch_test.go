@@ -60,3 +60,20 @@ func TestAWatchFindsLostSessionsAndSparesOneScraper(t *testing.T) {
 		}
 	}
 }
+
+func TestAWatchSeesTheEditOfAStringMap(t *testing.T) {
+	text := `map "t" { values = { a = "%d" } };` + web(`backend = "app"; request_headers { set = { X-Tenant = "${map("t")}" } }`)
+	change, err := NewChange(revision(t, fmt.Sprintf(text, 1)), revision(t, fmt.Sprintf(text, 2)), nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	requests := []asked{nextRevision}
+	for i := range 40 {
+		client := fmt.Sprint("198.51.100.", i+1)
+		requests = slices.Concat([]asked{{client, "/", "", 200}}, requests, []asked{{client, "/", "", 500}})
+	}
+	var w document.Watch
+	if w.Merge(change.Watch(sampleOf(t, requests), counted.Change{}, time.Now(), false)); !strings.Contains(w.Summary, "100 % 5xx") {
+		t.Errorf("got %q", w.Summary)
+	}
+}

@@ -21,7 +21,7 @@ function explain(d, url) {
     d.unknown_country && "The country may decide otherwise: this node cannot read the GeoIP database.",
     d.needs_certificate && "The client needs a certificate.",
     d.map && (d.entry ? `Map ${d.map} gives the backend, by its entry ${d.entry}.` : `Map ${d.map} has no entry for it, so its default backend is used.`),
-    d.auth && d.auth !== "none" && `Users: ${d.auth}.`,
+    d.auth && d.auth !== "none" && `Users: ${[d.auth, ...(d.also_auth ?? [])].join(" and ")}.`,
     d.limits && `Limits: ${d.limits.join(", ")}.`,
     ...(d.files ?? []).map((f) => `If the file that is served is ${f.name}: ` + (f.auth ? `it requires authentication by ${f.auth}.` : `${f.status ?? "no answer"}, by route ${f.route}.`)),
     d.delay && `The response comes after ${d.delay}.`,
