@@ -3,44 +3,51 @@ package status
 import (
 	"cmp"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
 	"github.com/skeinlb/skein/api/document"
+	"github.com/skeinlb/skein/config"
 	"github.com/skeinlb/skein/internal/fact"
+	"github.com/skeinlb/skein/state"
 )
 
-func (s *summary) judgeBackends() {
-	lacking := s.nodesWithoutServers()
+func (s *summary) judgeBackends(v *state.View) {
+	empty, lacking := map[string]bool{}, s.nodesWithoutServers()
 	for _, b := range s.Backends {
-		alive, known, admin := 0, 0, ""
-		for _, srv := range b.Servers {
-			switch srv.State {
-			case document.ServerUp, document.ServerUnchecked, document.ServerPartly:
-				alive, known = alive+1, known+1
-			case document.ServerDown:
-				if !s.downOnlyForSick(b.Name, &srv) {
-					known++
-				}
-			case document.ServerDrain, document.ServerDisabled:
-				if known++; srv.Draining == "" {
-					admin = cmp.Or(admin, srv.Name)
-				}
+		empty[b.Name] = !slices.ContainsFunc(b.Servers, func(srv document.ServerStatus) bool { return s.mayServe(&b, &srv) })
+	}
+	needed := usersOf(v, func(r *config.Route) bool { // The other backends of a split take the share.
+		return !slices.ContainsFunc(r.Split, func(sh config.Share) bool { return sh.Weight > 0 && !empty[sh.Backend] })
+	})
+	for _, b := range s.Backends {
+		hint := fmt.Sprintf("check the servers; `skein server list %s` shows the health checks of each node", b.Name)
+		reached := false
+		for _, srv := range slices.Backward(b.Servers) {
+			if srv.Draining == "" && (srv.State == document.ServerDrain || srv.State == document.ServerDisabled) {
+				hint = fmt.Sprintf("`skein server enable %s/%s` puts one back into service", b.Name, srv.Name)
 			}
+			reached = reached || srv.State == document.ServerUp || srv.State == document.ServerUnchecked || srv.State == document.ServerPartly
 		}
-		if alive > 0 {
+		if empty[b.Name] && needed[b.Name] != nil {
+			s.raise(fact.BackendDown, b.Name, hint, "backend %q has no usable server: requests are failing", b.Name).
+				briefly("backend %q has no usable server", b.Name)
+		} else if reached && len(b.UsedBy) > 0 {
 			s.judgeBackendOnNodes(b.Name, lacking[b.Name])
 		}
-		if alive > 0 || known < len(b.Servers) {
-			continue
-		}
-		hint := fmt.Sprintf("check the servers; `skein server list %s` shows the health checks of each node", b.Name)
-		if admin != "" {
-			hint = fmt.Sprintf("`skein server enable %s/%s` puts one back into service", b.Name, admin)
-		}
-		s.raise(fact.BackendDown, b.Name, hint, "backend %q has no usable server: requests are failing", b.Name).
-			briefly("backend %q has no usable server", b.Name)
 	}
+}
+
+// mayServe reports whether new clients may be served by a server, as far as the nodes can tell.
+func (s *summary) mayServe(b *document.BackendStatus, srv *document.ServerStatus) bool {
+	if srv.Weight == 0 || srv.State == document.ServerDrain || srv.State == document.ServerDisabled {
+		return false
+	}
+	ignored := func(v document.Seen) bool {
+		return slices.Contains(b.Panic, v.Node) && v.Cause != document.CauseNoConnection
+	}
+	return srv.State != document.ServerDown || s.downOnlyForSick(b.Name, srv) || slices.ContainsFunc(srv.Seen, ignored)
 }
 
 // lack is a node that has no server of a backend, with what it says of the first.

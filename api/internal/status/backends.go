@@ -7,6 +7,7 @@ import (
 
 	"github.com/skeinlb/skein/api/document"
 	"github.com/skeinlb/skein/config"
+	"github.com/skeinlb/skein/internal/base/textlist"
 	"github.com/skeinlb/skein/state"
 )
 
@@ -225,9 +226,30 @@ func serverOf(f Input, b *config.Backend, srv *config.Server, reports []nodeServ
 
 // BackendUsers has, by backend, the sorted names of the frontends that send to it.
 func BackendUsers(v *state.View) map[string][]string {
-	users := ledTo(v)
+	return usersOf(v, func(*config.Route) bool { return true })
+}
+
+func usersOf(v *state.View, counts func(*config.Route) bool) map[string][]string {
+	if v.Config == nil {
+		return nil
+	}
+	users := map[string][]string{}
 	for _, f := range v.Config.Frontends {
-		for _, name := range f.Backends() {
+		names, maps := textlist.Add(nil, f.Backend), []string{}
+		for _, r := range f.Routes {
+			if counts(r) {
+				names, maps = append(names, r.Backends()...), textlist.Add(maps, r.Map)
+			}
+		}
+		for _, p := range f.Passages {
+			names, maps = append(names, p.Backends()...), textlist.Add(maps, p.Map)
+		}
+		for _, name := range maps {
+			for _, e := range v.Maps[name] {
+				names = append(names, e.Backend)
+			}
+		}
+		for _, name := range names {
 			users[name] = append(users[name], f.Name)
 		}
 	}
@@ -241,26 +263,6 @@ func BackendUsers(v *state.View) map[string][]string {
 		users[name] = slices.Compact(frontends)
 	}
 	return users
-}
-
-// ledTo says which frontends lead to which backends by what was set on maps.
-func ledTo(v *state.View) map[string][]string {
-	led := map[string][]string{}
-	for name, entries := range v.Maps {
-		to := map[string]bool{}
-		for _, e := range entries {
-			to[e.Backend] = true
-		}
-		for _, f := range v.Config.Frontends {
-			if slices.ContainsFunc(f.Routes, func(r *config.Route) bool { return r.Map == name }) ||
-				slices.ContainsFunc(f.Passages, func(r *config.Passage) bool { return r.Map == name }) {
-				for b := range to {
-					led[b] = append(led[b], f.Name)
-				}
-			}
-		}
-	}
-	return led
 }
 
 // markChosen adds the choice of a backend with balance = "single" to one of its servers.

@@ -10,6 +10,7 @@ import (
 
 	"github.com/skeinlb/skein/api/document"
 	"github.com/skeinlb/skein/config"
+	"github.com/skeinlb/skein/internal/fact"
 	"github.com/skeinlb/skein/state"
 )
 
@@ -94,5 +95,39 @@ func TestStatusHasNoQueryOfACheck(t *testing.T) {
 	got := checkWords(&config.Check{Kind: config.CheckHTTP, Path: "/healthz?token=abc", Interval: time.Second})
 	if want := "http /healthz?... every 1s"; got != want {
 		t.Errorf("got %q, want %q", got, want)
+	}
+}
+
+func TestABackendIsDownOnlyIfItsClientsGetErrors(t *testing.T) {
+	for _, c := range []struct {
+		route, more string
+		panics      bool
+		cause       string
+		want        bool
+	}{
+		{route: `backend = "dead"`, want: true},
+		{route: `backend = "live"`},
+		{route: `backend = "static"`, want: true},
+		{route: `split = { dead = 5, live = 95 }`},
+		{route: `split = { dead = 100, live = 0 }`, want: true},
+		{route: `backend = "dead"`, more: `server "spare" {; address = "192.0.2.3:80"; weight = 0; }`, want: true},
+		{route: `backend = "dead"`, panics: true},
+		{route: `backend = "dead"`, panics: true, cause: document.CauseNoConnection, want: true},
+	} {
+		conf, found := config.Parse("edge.hcl", []byte(strings.ReplaceAll(`
+frontend "f" {; bind = "127.0.0.1"; http = 80; route "r" { `+c.route+` }; }
+backend "static" {; files {; root = "/srv"; otherwise = "dead"; }; }
+backend "live" {; server "s" { address = "192.0.2.1:80" }; }
+backend "dead" {; server "s" { address = "192.0.2.2:80" }; `+c.more+`; }`, ";", "\n")))
+		if conf == nil {
+			t.Fatal(found)
+		}
+		report := &document.NodeReport{At: time.Now(), Backends: []document.BackendReport{{Backend: "dead", Panic: c.panics}}, Servers: []document.ServerReport{
+			{Backend: "live", Server: "s", Up: true}, {Backend: "dead", Server: "s", Cause: c.cause}, {Backend: "dead", Server: "spare", Up: c.more != ""},
+		}}
+		s := Summarize(Input{View: &state.View{Config: conf, Nodes: []state.Node{{Name: "lb1"}}}, Answers: map[string]Answer{"lb1": {Report: report}}})
+		if got := slices.ContainsFunc(s.Alarms, func(a document.Alarm) bool { return strings.HasPrefix(a.Code, fact.BackendDown.Code) }); got != c.want {
+			t.Errorf("%+v: got %v", c, s.Reasons)
+		}
 	}
 }

@@ -61,9 +61,9 @@ func (s *summary) judgeConfirmation(f Input) {
 	if c := Confirmation(f.View); c != nil {
 		s.Confirmation = c
 		if c.Watched {
-			s.alarm(fact.RevisionWatched, "", "`skein confirm` keeps it without waiting", "revision %d is being watched until %s; on errors it is rolled back to revision %d", c.Revision, c.Until.UTC().Format("15:04:05"), c.Back)
+			s.alarm(fact.RevisionWatched, "", "`skein confirm` keeps it without waiting", "revision %d is being watched until %s; on errors it is rolled back to revision %d", c.Revision, c.Until.UTC().Format("15:04:05 MST"), c.Back)
 			return
 		}
-		s.alarm(fact.RevisionUnconfirmed, "", "`skein confirm` keeps it", "revision %d is not confirmed; at %s it is rolled back to revision %d", c.Revision, c.Until.UTC().Format("15:04:05"), c.Back)
+		s.alarm(fact.RevisionUnconfirmed, "", "`skein confirm` keeps it", "revision %d is not confirmed; at %s it is rolled back to revision %d", c.Revision, c.Until.UTC().Format("15:04:05 MST"), c.Back)
 	}
 }

@@ -95,7 +95,7 @@ func (s *summary) judge(f Input) {
 	s.judgePair()
 	s.judgePrefer(f)
 	s.judgeVIPs(f)
-	s.judgeBackends()
+	s.judgeBackends(f.View)
 	s.judgeBlocked()
 	s.judgeAbsent()
 	s.judgeMinimumServers()

@@ -28,6 +28,9 @@ type cause struct {
 
 // causesOf returns the causes of a service, the worst first.
 func (l *lister) causesOf(s *service) []cause {
+	if s.certificates == nil && s.encrypted {
+		s.certificates = l.frontendCertificate(s)
+	}
 	all := l.findingCauses(s)
 	for _, name := range s.backends {
 		if b := l.backends[name]; b != nil {
@@ -135,6 +138,8 @@ func (l *lister) emptyBackend(s *service, b *document.BackendStatus, f document.
 	for _, srv := range b.Servers {
 		if srv.State == document.ServerDrain || srv.State == document.ServerDisabled {
 			texts = append(texts, "server "+srv.Address+" is set to "+string(srv.State))
+		} else if srv.Weight == 0 && srv.State != document.ServerDown {
+			texts = append(texts, "server "+srv.Address+" has weight 0")
 		}
 	}
 	c.text = textlist.Join(texts, "; ", maxCauses)

@@ -164,3 +164,19 @@ func TestLists(t *testing.T) {
 	}
 	golden.File(t, "testdata/lists.txt", out.String())
 }
+
+func TestASiteFailsWithTheCertificateOfItsFrontend(t *testing.T) {
+	c, found := config.Parse("edge.hcl", []byte(strings.ReplaceAll(`frontend "web" {; bind = "127.0.0.1"; https = 443; certificates = "wild"; }
+site "a" {; frontend = "web"; host = "a.shop.test"; servers = "192.0.2.1:80"; }
+site "b" {; frontend = "web"; host = "b.test"; servers = "192.0.2.1:80"; }`, ";", "\n")))
+	if c == nil {
+		t.Fatal(found)
+	}
+	s := newScene(c)
+	s.Certificates = []document.CertificateStatus{{Name: "wild", NotAfter: began, UsedBy: []string{"web"}, Chains: []document.ChainStatus{{Names: []string{"*.shop.test"}}}}}
+	s.raise(fact.CertificateExpired, fact.Outage, "", "wild ecdsa")
+	s.Problems = List(&s.Status, c)
+	if got := Sites(&s.Status, Configured(c)); got[0].State != Failing || got[1].State != OK {
+		t.Errorf("got %+v", got)
+	}
+}

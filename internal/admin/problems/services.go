@@ -3,6 +3,8 @@ package problems
 import (
 	"cmp"
 	"slices"
+	"strings"
+	"time"
 
 	"github.com/skeinlb/skein/api/document"
 	"github.com/skeinlb/skein/config"
@@ -16,7 +18,7 @@ type service struct {
 	name                              string
 	host                              string // Its traffic is counted under this name; "": under its frontend.
 	frontends, backends, certificates []string
-	layer4                            bool
+	layer4, encrypted                 bool
 	removed                           bool // Clients still ask for it.
 	failures                          []failure
 }
@@ -57,6 +59,7 @@ func (c *catalog) addFrontend(f *config.Frontend) {
 		site := cmp.Or(r.Site, &config.Site{})
 		s := add(cmp.Or(site.Name, r.FirstHost()), r.Backends()...)
 		s.host, s.certificates = cmp.Or(s.host, r.FirstHost()), textlist.Add(s.certificates, site.Certificates...)
+		s.encrypted = f.TLS != nil && !site.Plain && site.Passthrough == ""
 		ofSites[site.Passthrough] = true
 	}
 	for _, p := range f.Passages {
@@ -106,6 +109,21 @@ func (l *lister) services(conf *config.Config) []*service {
 		}
 	}
 	return c.all
+}
+
+// frontendCertificate returns the one that lasts longest of those that could serve the host of s.
+func (l *lister) frontendCertificate(s *service) (name []string) {
+	var until time.Time
+	_, parent, _ := strings.Cut(s.host, ".")
+	covers := func(ch document.ChainStatus) bool {
+		return slices.Contains(ch.Names, s.host) || slices.Contains(ch.Names, "*."+parent)
+	}
+	for _, c := range l.Certificates {
+		if c.NotAfter.After(until) && slices.ContainsFunc(c.Chains, covers) && slices.Contains(c.UsedBy, s.frontends[0]) {
+			name, until = []string{c.Name}, c.NotAfter
+		}
+	}
+	return name
 }
 
 // findingOf returns the finding that a node's incident has caused.
