@@ -196,7 +196,7 @@ func OfCall(status int) (_ Cause, name string) {
 	return callStatuses[status].cause, callStatuses[status].name
 }
 
-// IsTimeout reports whether lost packets or a dead machine would explain c as well as a slow peer.
+// IsTimeout reports whether lost packets on this host would explain c as well as a slow peer.
 func (c Cause) IsTimeout() bool {
 	switch c {
 	case NotAccepted, NotAcknowledged, Waiting, GaveUp, "connect_timeout", "response_timeout", "server_timeout", "handshake_timeout":

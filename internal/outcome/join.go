@@ -47,7 +47,9 @@ func (in *Incident) Roots() []Root {
 	case "out_of_memory", "out_of_descriptors", "handshake_refused", "internal", NotAccepted, NotAcknowledged:
 		roots = append(roots, Root(cause))
 	default: // Sites with different servers may share a database.
-		roots, unreachable = append(roots, in.symptomRoot()), cause.IsTimeout() || cause == "connect_error" || cause == "marked_down"
+		roots = append(roots, in.symptomRoot())
+		// Most requests to a dead machine only wait. Unlike a service that hangs, it also fails connects.
+		unreachable = in.Causes["connect_timeout"]+in.Causes["connect_error"]+in.Causes["marked_down"]+in.Causes["no_server"] > 0
 	}
 	for _, address := range in.Addresses {
 		roots = append(roots, ServerRoots(address, unreachable)...)

@@ -118,3 +118,16 @@ func TestACrashSoonAfterTheOtherHostsReturnIsNoBlackout(t *testing.T) {
 		}
 	}
 }
+
+func TestOnlyFailedConnectionsJoinTheServicesOfAMachine(t *testing.T) {
+	for cause, want := range map[string]int{"response_timeout": 2, "connect_timeout": 1, "connect_error": 1, "marked_down": 1, "no_server": 1} {
+		var parts []*Joined
+		for _, port := range []string{"25", "80"} {
+			in := Incident{Frontend: port, Site: port, Causes: Shares{string(GaveUp): 9, cause: 1}, Affected: 10, Addresses: []string{"192.0.2.1:" + port}}
+			parts = append(parts, PartOf("lb1", in))
+		}
+		if got := len(Join(parts)); got != want {
+			t.Errorf("with %s: %d incidents, want %d", cause, got, want)
+		}
+	}
+}
