@@ -24,6 +24,7 @@ func TestPathsLoseIdentifiersAndTokens(t *testing.T) {
 		"/orders/1234/items":       "/orders/*/items",
 		"/u/ann@example.com":       "/u/*",
 		"/webhook/opensesame/run":  "/webhook/*",
+		"/Account/Reset/hunter":    "/Account/Reset/*",
 		"/bot123:AAHdqTcv/getMe":   "/*/getMe",
 		"/a/b/c/d/e/f":             "/a/b/c/d/*",
 		"/\x1b[2J/caf\xc3\xa9/%41": "/*/*/*",

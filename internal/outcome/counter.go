@@ -1,6 +1,7 @@
 package outcome
 
 import (
+	"hash/crc32"
 	"math/rand/v2"
 	"net/netip"
 	"time"
@@ -129,6 +130,7 @@ func (c *Counter[L]) Drain(cells []Cell) []Cell {
 		cell := &cells[first+int(s.cell)]
 		cell.Samples = append(cell.Samples, Attempt{
 			Client: s.client.Unmap(), Path: texts[s.cell](s.path[:s.length]), Took: s.took, Weight: uint64(s.weight),
+			pathSum: crc32.ChecksumIEEE(s.path[:s.length]),
 		})
 	}
 	clear(c.index)

@@ -44,7 +44,7 @@ func (j *Judge) Inherit(seen time.Time, s Signature) {
 		return
 	}
 	j.inherited[key] = &inherited{s, seen}
-	if r := &j.rejections; s.Cause == NewlyRejected && r.frontends == nil {
+	if r := &j.rejections; s.Cause == NewlyRejected && (r.frontends == nil || s.Began.Sub(r.changed) >= blameFor) {
 		r.frontends, r.changed = map[string]*aftermath{}, s.Began // The revision is older than this agent.
 	}
 }

@@ -32,6 +32,8 @@ func TestAnIncidentGoesOnWithAnotherAgent(t *testing.T) {
 		}
 		next := func() *Judge {
 			j := NewJudge()
+			lastWeek := now.AddDate(0, 0, -7)
+			j.Inherit(lastWeek, Signature{Frontend: "old", Cause: NewlyRejected, Began: lastWeek})
 			j.Inherit(now, found[0].Signature())
 			return j
 		}

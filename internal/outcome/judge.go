@@ -120,12 +120,13 @@ func markLoops(cells []Cell) {
 	type visit struct {
 		client     netip.Addr
 		site, path string
+		pathSum    uint32
 	}
 	visits := map[visit]uint64{}
 	for i := range cells {
 		if c := &cells[i]; c.Cause == Redirect {
 			for _, a := range c.Samples {
-				visits[visit{a.Client, c.Site, a.Path}] += min(a.Weight, 2) // A weight shows no repetition.
+				visits[visit{a.Client, c.Site, a.Path, a.pathSum}] += min(a.Weight, 2) // A weight shows no repetition.
 			}
 		}
 	}
@@ -135,7 +136,7 @@ func markLoops(cells []Cell) {
 			continue
 		}
 		for _, a := range c.Samples {
-			if visits[visit{a.Client, c.Site, a.Path}] >= loopFrom {
+			if visits[visit{a.Client, c.Site, a.Path, a.pathSum}] >= loopFrom {
 				looping++
 			}
 		}

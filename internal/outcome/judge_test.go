@@ -203,3 +203,30 @@ func TestAServerThatIsPassedOverMakesOneIncidentAmongManySites(t *testing.T) {
 		}
 	}
 }
+
+func TestASlowSiteOutlastsTheFailuresOfItsPage(t *testing.T) {
+	var streams []*stream
+	for _, line := range []string{
+		"0-60s 90/s clients 1-20 shop/search@s1 none", "0-60s 10/s clients 1-20 shop/other@s1 none",
+		"60-100s 20/s clients 1-20 shop/search@s1 none 3s", "95-130s 4/s clients 1-20 shop/other@s1 none 3s",
+		"100-108s 20/s clients 1-20 shop/search@s1 queue_timeout",
+	} {
+		streams = append(streams, parseStream(t, line))
+	}
+	if found := play(streams); len(found) != 4 {
+		t.Errorf("got %q, want two incidents", found)
+	}
+}
+
+func TestRedirectsOfDifferentImagesAreNoLoop(t *testing.T) {
+	for images, want := range map[int]Cause{1: RedirectLoop, 6: Redirect} {
+		c := NewCounter[label](1)
+		for i := range 6 {
+			c.Add(label{site: "shop", cause: Redirect}, client(1), fmt.Append(nil, "/img/", 100+i%images), 0)
+		}
+		cells := c.Drain(nil)
+		if markLoops(cells); cells[0].Cause != want {
+			t.Errorf("%d images: got %s", images, cells[0].Cause)
+		}
+	}
+}

@@ -77,7 +77,8 @@ type Attempt struct {
 
 	// Familiar reports that the attempt stands where successes were before. Judge.Step sets it.
 	Familiar bool
-	proven   bool // It has failed, and no scanner explains that.
+	proven   bool   // It has failed, and no scanner explains that.
+	pathSum  uint32 // It tells paths apart that differ only in what CleanPath removes.
 }
 
 // One returns a cell with a single sample.

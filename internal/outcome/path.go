@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"regexp"
 	"slices"
+	"strings"
 )
 
 const (
@@ -45,7 +46,7 @@ func CleanPath(path []byte) string {
 		} else {
 			clean = append(clean, "/*"...)
 		}
-		secret = more && slices.Contains(secretParents, string(segment))
+		secret = more && slices.Contains(secretParents, strings.ToLower(string(segment)))
 	}
 	return string(clean)
 }

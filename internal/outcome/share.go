@@ -118,7 +118,7 @@ func (j *Judge) sharesOf(t *trouble) (all []Share) {
 func (j *Judge) onlyPage(t *trouble) string {
 	path := t.Paths.Most(t.Affected)
 	page := j.suspicions[scope{frontend: t.Frontend, site: t.Site, by: ByPath, name: path}]
-	if page == nil {
+	if page == nil || len(page.seconds) == 0 { // The end of another incident may have emptied it.
 		return ""
 	}
 	var attempts, failed, all, elsewhere uint64

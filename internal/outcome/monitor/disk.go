@@ -1,6 +1,7 @@
 package monitor
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"os"
@@ -167,8 +168,17 @@ func (d *disk) saveEntry(e *record.Entry) {
 	}
 }
 
-func (d *disk) saveIncident(in outcome.Incident) {
-	d.offer(func(s *record.Store) error { return d.withSpace(func() error { return s.SaveIncident(in) }) })
+// saveIncidents makes one job of all, because one fault can open more than the queue holds.
+func (d *disk) saveIncidents(all []outcome.Incident) {
+	if len(all) == 0 {
+		return
+	}
+	d.offer(func(s *record.Store) (err error) {
+		for _, in := range all {
+			err = cmp.Or(err, d.withSpace(func() error { return s.SaveIncident(in) }))
+		}
+		return err
+	})
 }
 
 // endPeriod does the regular work. Without traffic, signs of life are rarer, to spare the disk.

@@ -112,9 +112,11 @@ func (m *Monitor) Step() {
 	if m.opts.Revision != nil {
 		m.judge.SetRevision(now, m.opts.Revision())
 	}
-	for _, in := range m.judge.Step(now, cells) {
-		m.disk.saveIncident(m.withContext(in))
+	ended := m.judge.Step(now, cells)
+	for i := range ended {
+		ended[i] = m.withContext(ended[i])
 	}
+	m.disk.saveIncidents(ended)
 	cells = slices.DeleteFunc(cells, func(c outcome.Cell) bool { return c.Cause == outcome.Connected })
 	m.surges.Step(now, cells)
 	if all := m.judge.Findings(); len(all)+len(m.findings.Get()) > 0 {
@@ -158,9 +160,11 @@ func (m *Monitor) save() {
 }
 
 func (m *Monitor) saveFindings() {
+	var all []outcome.Incident
 	for _, f := range m.findings.Get() {
-		m.disk.saveIncident(m.withContext(f.Incident))
+		all = append(all, m.withContext(f.Incident))
 	}
+	m.disk.saveIncidents(all)
 }
 
 // withContext adds what else has happened around an incident. The caller holds m.mu.

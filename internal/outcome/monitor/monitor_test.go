@@ -2,6 +2,7 @@ package monitor
 
 import (
 	"context"
+	"fmt"
 	"net/netip"
 	"testing"
 	"testing/synctest"
@@ -100,4 +101,25 @@ func TestWhatAChangeHasLost(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestManyIncidentsAtOnceAreAllStored(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		m, stop := run(t, Options{Dir: t.TempDir()}, always(""))
+		defer stop()
+		busy := make(chan error)
+		m.disk.offer(func(*record.Store) error { return <-busy })
+		findings := make([]outcome.Finding, 40)
+		for i := range findings {
+			findings[i].Incident = outcome.Incident{Frontend: fmt.Sprint(i), Began: time.Now(), Last: time.Now()}
+		}
+		m.findings.Set(findings)
+		m.saveFindings()
+		m.findings.Set(nil)
+		close(busy)
+		synctest.Wait()
+		if all, err := m.Incidents(t.Context()); len(all) != len(findings) {
+			t.Errorf("got %d incidents, %v", len(all), err)
+		}
+	})
 }
