@@ -66,3 +66,37 @@ func TestAQuietEventStreamLastsUntilTheTunnelTimeout(t *testing.T) {
 		})
 	}
 }
+
+func TestAQuietEventStreamLastsInEveryVersion(t *testing.T) {
+	t.Parallel()
+	resume := make(chan struct{}, 1)
+	app := serveHTTP(t, func(w http.ResponseWriter, q *http.Request) {
+		w.Header().Set("Content-Type", q.URL.Path[1:])
+		_ = http.NewResponseController(w).Flush()
+		if q.URL.Path == "/text/plain" {
+			<-q.Context().Done()
+			resume <- struct{}{}
+			return
+		}
+		<-resume
+		_, _ = io.WriteString(w, "data: late\n\n")
+	})
+	r := startTLS(t, engine.Options{}, "https", "", app)
+	conf := parseWarned(t, frontendTLS("https", r.port(), "http3 = true", app))
+	conf.Backends[0].Timeouts.Server, conf.Backends[0].Timeouts.Tunnel = 20*time.Millisecond, time.Hour
+	if err := r.e.Apply(conf); err != nil {
+		t.Fatal(err)
+	}
+	for _, c := range everyVersion(t, r) {
+		stream, err := c.Get("https://" + r.addr + "/text/event-stream")
+		if err != nil {
+			t.Fatal(err)
+		}
+		if plain, err := c.Get("https://" + r.addr + "/text/plain"); err == nil {
+			_, _ = io.ReadAll(plain.Body)
+		}
+		if body, err := io.ReadAll(stream.Body); err != nil || len(body) == 0 {
+			t.Errorf("%s: got %q, %v", stream.Proto, body, err)
+		}
+	}
+}
