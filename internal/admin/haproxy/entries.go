@@ -71,10 +71,11 @@ func (s *session) patternFiles(kind string) (all []patternFile) {
 		}
 		all[i].stores = append(all[i].stores, one)
 	}
-	settings := settingsOf(s.from.Served.Get())
+	c := s.from.Served.Get()
+	settings := settingsOf(c)
 	if kind == "map" {
 		for _, f := range settings.Maps {
-			add(f.File, mapStore{s.cluster, f, settings.Backends})
+			add(f.File, mapStore{s.cluster, f, settings.Backends, c.Map(f.Name)})
 		}
 		return all
 	}
@@ -264,6 +265,7 @@ type mapStore struct {
 	cluster *client.Client
 	config.HAProxyFile
 	backends map[string]string // HAProxy's names, by skein's
+	conf     *config.Map
 }
 
 func (m mapStore) entries(ctx context.Context, _ string) (all []entry, err error) {
@@ -271,15 +273,26 @@ func (m mapStore) entries(ctx context.Context, _ string) (all []entry, err error
 	if err != nil {
 		return nil, err
 	}
+	implied := map[string]bool{}
 	for _, k := range doc.Keys {
-		if m.Match == "beg" || m.Match == "end" {
-			k.Key = strings.Trim(k.Key, "*")
+		if m.Match == "dom" && k.Backend != "" {
+			implied["*."+k.Key] = true
 		}
-		if k.Backend != "" && (m.Match != "dom" || !strings.HasPrefix(k.Key, "*.")) {
-			all = append(all, entry{k.Key, cmp.Or(m.backends[k.Backend], k.Backend)})
+	}
+	for _, k := range doc.Keys {
+		if k.Backend != "" && !implied[k.Key] {
+			all = append(all, entry{m.shown(k.Key), cmp.Or(m.backends[k.Backend], k.Backend)})
 		}
 	}
 	return all, nil
+}
+
+// shown returns a key of skein as HAProxy's file has it.
+func (m mapStore) shown(key string) string {
+	if m.Match == "beg" || m.Match == "end" {
+		return strings.Trim(key, "*")
+	}
+	return key
 }
 
 // keys returns those by which skein finds what HAProxy finds by one.
@@ -305,18 +318,21 @@ func (m mapStore) change(ctx context.Context, set, remove []entry) error {
 			req.Set[key] = backend
 		}
 	}
-	written := map[string]bool{}
-	for _, k := range doc.Keys {
-		written[k.Key] = k.File != ""
-	}
+	gone := map[string]bool{}
 	for _, e := range remove {
-		for _, key := range m.keys(e.key) {
-			if written[key] {
-				req.Remove = append(req.Remove, key)
-			} else {
-				req.Clear = append(req.Clear, key)
-			}
+		for _, key := range append(m.keys(e.key), e.key) { // `skein map` may have set it in that form.
+			gone[key] = true
 		}
+	}
+	for _, k := range doc.Keys {
+		if gone[k.Key] && k.File != "" {
+			req.Remove = append(req.Remove, k.Key)
+		} else if gone[k.Key] {
+			req.Clear = append(req.Clear, k.Key)
+		}
+	}
+	if len(req.Set)+len(req.Remove)+len(req.Clear) == 0 {
+		return nil
 	}
 	_, err = m.cluster.SetMap(ctx, m.Name, req)
 	return err
@@ -332,10 +348,18 @@ func (m mapStore) ownName(name string) string {
 	return name
 }
 
-func (mapStore) normal(key string) string { return key }
+func (m mapStore) normal(key string) string {
+	for _, form := range []string{m.keys(key)[0], key} {
+		if stored, wrong, _ := m.conf.KeyOf(form); wrong == "" {
+			return m.shown(stored)
+		}
+	}
+	return key
+}
 
 func (m mapStore) describe(all []entry, sample string) string {
 	var best entry
+	sample = m.normal(sample)
 	for _, e := range all {
 		matches := sample == e.key || m.Match == "beg" && strings.HasPrefix(sample, e.key) ||
 			m.Match == "end" && strings.HasSuffix(sample, e.key) || m.Match == "dom" && strings.HasSuffix(sample, "."+e.key)

@@ -32,6 +32,7 @@ type Sources struct {
 
 	Served   *watch.Value[*config.Config] // It is the configuration in force, with all servers.
 	Stats    func() engine.Stats
+	Admins   func() []engine.ServerAdmin // It may be nil.
 	Verdicts func() map[healthcheck.Key]healthcheck.Verdict
 
 	// These are nil without a cluster.

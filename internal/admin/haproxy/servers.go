@@ -92,7 +92,7 @@ func (s *session) setWeight(ctx context.Context, args []string) error {
 		return refusal("Absolute weight can only be between 0 and 256 inclusive.")
 	}
 	req := document.ServerRequest{Weight: &weight}
-	if weight == m.Weight { // A later change of the file then takes effect.
+	if weight == m.Weight && weight == m.initial { // A later change of the file then takes effect.
 		req.Weight = new(ofFile)
 	}
 	if m.parked() { // A weight does not end maintenance.

@@ -166,7 +166,7 @@ func selected(rows []*row, options []string, legends bool) []*row {
 			if part, is := strings.CutPrefix(option, "scope="); is {
 				return !strings.Contains(strings.ToLower(r.proxy), strings.ToLower(part))
 			}
-			return r.kind == serverRow && (option == "up" && !r.running() || option == "no-maint" && r.status == maint)
+			return r.kind == serverRow && (option == "up" && !r.running() || option == "no-maint" && r.state() == maint)
 		})
 	})
 }

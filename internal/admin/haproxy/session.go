@@ -106,7 +106,11 @@ func (a *Adapter) serve(ctx context.Context, c net.Conn, l level) {
 		if err != nil || strings.Contains(line, " HTTP/1.") {
 			break
 		}
-		for _, words := range split(line) {
+		commands, payload := split(line), s.payload
+		for i, words := range commands {
+			if s.payload = nil; i == len(commands)-1 {
+				s.payload = payload
+			}
 			if ctx.Err() != nil {
 				break
 			}

@@ -79,7 +79,7 @@ func (s *session) countElsewhere(ctx context.Context, rows []*row) {
 	leaving := map[string]*row{}
 	for _, r := range rows {
 		for _, m := range r.members {
-			if m.admin != plan.Enabled || m.weight == 0 && m.Weight > 0 {
+			if m.admin != plan.Enabled || m.weight == 0 && m.initial > 0 && !m.parked() {
 				leaving[m.key()] = r
 			}
 		}

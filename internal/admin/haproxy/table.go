@@ -52,13 +52,14 @@ type rowKey struct {
 type member struct {
 	backend *config.Backend
 	*config.Server
-	admin   plan.Admin
-	weight  int // in force
-	initial int // in HAProxy's file
+	admin     plan.Admin
+	weight    int  // in force
+	weightSet bool // It was set at run time.
+	initial   int  // in HAProxy's file
 }
 
 // parked reports whether the server has weight 0 in the place of HAProxy's `disabled`.
-func (m member) parked() bool { return m.weight == 0 && m.Weight == 0 && m.initial > 0 }
+func (m member) parked() bool { return !m.weightSet && m.Weight == 0 && m.initial > 0 }
 
 func (m member) key() string { return m.backend.Name + "/" + m.Name }
 
@@ -77,6 +78,7 @@ func (r *row) running() bool { return r.state() == up || r.state() == drain }
 type table struct {
 	settings *config.HAProxy
 	stats    engine.Stats
+	weighted map[[2]string]bool // These servers have got a weight at run time.
 	rows     []*row
 
 	byKey   map[rowKey]*row
@@ -87,20 +89,30 @@ type table struct {
 func (a *Adapter) table() *table {
 	a.reading.Lock()
 	defer a.reading.Unlock()
-	t := newTable(cmp.Or(a.from.Served.Get(), &config.Config{}), a.from.Stats(), a.from.Verdicts(), time.Now())
+	weighted := map[[2]string]bool{}
+	if a.from.Admins != nil {
+		for _, s := range a.from.Admins() {
+			if s.Weight >= 0 {
+				weighted[[2]string{s.Backend, s.Server}] = true
+			}
+		}
+	}
+	t := newTable(cmp.Or(a.from.Served.Get(), &config.Config{}), a.from.Stats(), weighted, a.from.Verdicts(), time.Now())
 	a.recent.add(t.rows, time.Now(), a.started)
 	return t
 }
 
 // newTable leaves out what c and stats do not both have. They differ while a change is applied.
-func newTable(c *config.Config, stats engine.Stats, verdicts map[healthcheck.Key]healthcheck.Verdict, now time.Time) *table {
-	t := &table{settings: settingsOf(c), stats: stats, byKey: map[rowKey]*row{}, proxies: map[string]int{}, servers: map[string]int{}}
+func newTable(c *config.Config, stats engine.Stats, weighted map[[2]string]bool, verdicts map[healthcheck.Key]healthcheck.Verdict, now time.Time) *table {
+	t := &table{settings: settingsOf(c), stats: stats, weighted: weighted, byKey: map[rowKey]*row{}, proxies: map[string]int{}, servers: map[string]int{}}
 	frontends, backends, streams := map[string]*config.Frontend{}, map[string]*config.Backend{}, map[string]bool{}
 	for _, f := range c.Frontends {
 		frontends[f.Name] = f
 		streams[f.Backend] = f.Mode != config.HTTP
 		for _, p := range f.Passages {
-			streams[p.Backend] = true
+			for _, name := range p.Backends() {
+				streams[name] = true
+			}
 		}
 	}
 	for _, b := range c.Backends {
@@ -224,7 +236,7 @@ func (t *table) addBackend(conf *config.Backend, b *engine.BackendStats, http bo
 		} else if s == nil {
 			s = &engine.ServerStats{Weight: server.Weight}
 		}
-		m := member{backend: conf, Server: server, admin: s.Admin, weight: s.Weight}
+		m := member{backend: conf, Server: server, admin: s.Admin, weight: s.Weight, weightSet: t.weighted[[2]string{b.Name, server.Name}]}
 		m.initial = cmp.Or(server.Weight, t.settings.Disabled[m.key()])
 		proxy, name, elsewhere := strings.Cut(cmp.Or(t.settings.Servers[m.key()], server.Name), "/")
 		if !elsewhere {

@@ -90,6 +90,7 @@ type Plane struct {
 
 	running     watch.Value[document.Running]
 	served      watch.Value[*config.Config]
+	admins      watch.Value[[]engine.ServerAdmin]
 	replaying   sync.Mutex // It bounds the memory of copies of the sample to one.
 	facts       watch.Value[fact.Set]
 	serverReach watch.Value[fitness.ServerReach]

@@ -15,7 +15,7 @@ import (
 func (p *Plane) ServeHAProxyTools(ctx context.Context, version string, dashboard func() string, serveAPI func(context.Context, net.Listener) error) {
 	p.adapter.Run(ctx, haproxy.Sources{
 		Node: p.opts.Node, Version: version, Log: p.log, Served: &p.served, Stats: p.Stats, Verdicts: p.reportedVerdicts,
-		Dashboard: dashboard, ServeAPI: serveAPI,
+		Dashboard: dashboard, ServeAPI: serveAPI, Admins: p.admins.Get,
 	})
 }
 

@@ -107,7 +107,8 @@ func (p *Plane) reconcile(d Desired) (err error) {
 	if served == nil {
 		return err
 	}
-	p.engine.SetAdmins(admins(served, d.Admin))
+	p.admins.Set(admins(served, d.Admin))
+	p.engine.SetAdmins(p.admins.Get())
 	for name, entries := range d.Lists {
 		p.engine.SetList(name, entries)
 	}
