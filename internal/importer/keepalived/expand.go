@@ -38,6 +38,22 @@ func (x *expander) expand(nodes []node) (all []node) {
 			all = append(all, n)
 		}
 	}
+	return merged(all)
+}
+
+// cumulative are the blocks that keepalived adds up if they are repeated.
+var cumulative = strings.Fields("global_defs notification_email unicast_peer virtual_ipaddress virtual_ipaddress_excluded virtual_routes")
+
+func merged(nodes []node) (all []node) {
+	first := map[string]int{}
+	for _, n := range nodes {
+		if i, again := first[n.word(0)]; again && slices.Contains(cumulative, n.word(0)) {
+			all[i].inner = merged(slices.Concat(all[i].inner, n.inner))
+			continue
+		}
+		first[n.word(0)] = len(all)
+		all = append(all, n)
+	}
 	return all
 }
 

@@ -68,7 +68,7 @@ type hostWriter struct {
 	*host
 	taken   map[string]bool         // names of hooks
 	checks  map[string]bool         // their names
-	tracked map[string]bool         // scripts, and what watched has
+	tracked map[string]bool         // scripts
 	made    map[string]*draft.Block // their checks
 	users   map[string][]string     // the vips that track them
 	watch   []string
@@ -95,14 +95,11 @@ func (w *hostWriter) tracks(of, in node) {
 			}
 		case "track_script":
 			for _, s := range n.inner {
-				w.users[s.words[0]] = append(w.users[s.words[0]], w.vipOf(in))
-				w.track(s)
+				w.track(s, in)
 			}
 		case "track_process", "track_file":
 			for _, s := range n.inner {
-				key := strings.ToLower(n.words[0]) + " " + s.words[0]
-				w.users[key] = append(w.users[key], w.vipOf(in))
-				w.trackOther(strings.ToLower(n.words[0]), s)
+				w.trackOther(strings.ToLower(n.words[0]), s, in)
 			}
 		case "track_bfd":
 			w.note(n, draft.Decide, "skein does not support BFD", "a check in node.hcl can ping the gateway: check \"gateway\" { command = [\"/bin/ping\", \"-c1\", \"-W1\", \"198.51.100.254\"] }")
@@ -121,13 +118,13 @@ func (w *hostWriter) bindChecks() {
 }
 
 // track makes a check of a script that is tracked.
-func (w *hostWriter) track(use node) {
+func (w *hostWriter) track(use, in node) {
 	script, known := w.scripts[use.words[0]]
 	if !known {
 		w.note(use, draft.Decide, "there is no vrrp_script with that name", "")
 		return
 	}
-	if w.tracked[use.words[0]] || w.checksReplaced(script) {
+	if w.checksReplaced(script) {
 		return
 	}
 	w.tracked[use.words[0]] = true
@@ -136,8 +133,7 @@ func (w *hostWriter) track(use node) {
 		w.note(script, draft.Decide, "with `reverse`, the priority is lower while the script succeeds", "write a `check` in node.hcl whose command fails in that case")
 		return
 	}
-	if why := w.keeps(weight); why != "" {
-		w.note(script, draft.Changed, "skein does not run it, because alone it does not move an address: "+why, "with a `check` in node.hcl, addresses leave a host on which it fails")
+	if !w.moves(in, script, weight) || !w.firstUse(use.words[0], in) {
 		return
 	}
 	what, _ := script.find("script")
@@ -255,8 +251,12 @@ func (w *hostWriter) hooks(of node, kind, name string, in node) {
 	if p, ok := in.find("priority"); ok && kind == "INSTANCE" {
 		priority = p.word(1)
 	}
+	program := command(n.word(1))
+	if slices.Equal(program, []string{"/bin/sh", "-c", n.word(1)}) {
+		program = []string{"/bin/sh", "-c", strings.TrimRight(n.word(1), "&; ") + ` "$@"`, "sh"}
+	}
 	for _, s := range states[:3] {
-		add(s.event, "notify-"+strings.ToLower(s.state), n.word(2), append(command(n.word(1)), kind, name, s.state, priority))
+		add(s.event, "notify-"+strings.ToLower(s.state), n.word(2), append(slices.Clip(program), kind, name, s.state, priority))
 	}
 	w.note(n, draft.Changed, "three hooks, which pass the same arguments as keepalived; "+w.where(), hookAdvice)
 }

@@ -121,8 +121,10 @@ func (r *reader) top(n node, h *host) {
 			}
 		}
 	case "virtual_server":
-		if !slices.ContainsFunc(r.services, func(o node) bool { return slices.Equal(o.words, n.words) && protocolOf(o) == protocolOf(n) }) {
+		if i := slices.IndexFunc(r.services, func(o node) bool { return slices.Equal(o.words, n.words) && protocolOf(o) == protocolOf(n) }); i < 0 {
 			r.services = append(r.services, n)
+		} else if !n.same(r.services[i]) {
+			r.note(n, draft.Decide, "it differs from the same service in "+r.services[i].file+", and only that one is converted", "compare them, and edit the backend")
 		}
 	case "virtual_server_group":
 		r.serviceGroups = append(r.serviceGroups, n)
@@ -319,7 +321,11 @@ func (r *reader) others(in *instance) {
 	if n, strict := r.strictMode(in); strict {
 		r.note(n, draft.Changed, "in strict mode, keepalived may drop packets to the address; with skein, the services of the host are reachable there", "close their ports in the firewall")
 	}
-	for _, n := range in.inner {
+	lines := slices.Clone(in.inner)
+	for _, other := range in.onHosts {
+		lines = append(lines, slices.DeleteFunc(slices.Clone(other.inner), func(n node) bool { _, has := in.find(n.word(0)); return has })...)
+	}
+	for _, n := range lines {
 		if r.inVRRPBlock(n) {
 			continue
 		}

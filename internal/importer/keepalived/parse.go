@@ -1,6 +1,7 @@
 package keepalived
 
 import (
+	"slices"
 	"strings"
 )
 
@@ -31,6 +32,12 @@ func (n node) find(name string) (node, bool) {
 	return node{}, false
 }
 
+// same reports whether two blocks have the same lines, in any order.
+func (n node) same(o node) bool {
+	return slices.Equal(n.words, o.words) && len(n.inner) == len(o.inner) &&
+		!slices.ContainsFunc(n.inner, func(line node) bool { return !slices.ContainsFunc(o.inner, line.same) })
+}
+
 // token is a word, a brace or the end of a line, or a comment.
 type token struct {
 	text    string
@@ -54,6 +61,9 @@ func tokens(text string) (all []token) {
 		for j := 0; j < len(l); j++ {
 			c := l[j]
 			switch {
+			case quote != 0 && c == '\\' && j+1 < len(l) && (l[j+1] == quote || l[j+1] == c):
+				j++
+				w.WriteByte(l[j])
 			case quote != 0:
 				if c == quote {
 					quote = 0

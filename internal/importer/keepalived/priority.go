@@ -59,33 +59,35 @@ func weightOf(script, use node) int {
 	return n
 }
 
-// keeps says why a host keeps its addresses while a script fails there; "": some other host takes one.
-func (w *hostWriter) keeps(weight int) string {
-	if weight == 0 {
-		return ""
+// moves reports whether another host takes an instance while a script or process fails here.
+// Otherwise it notes why not.
+func (w *hostWriter) moves(in, tracked node, weight int) bool {
+	ps := w.vips[w.called[in.word(1)]].priorities
+	i := slices.IndexFunc(ps, func(p priority) bool { return p.host == w.host.name })
+	if weight == 0 || i < 0 || len(ps) < 2 {
+		return true
 	}
-	why := ""
-	for _, name := range w.order {
-		ps := w.vips[name].priorities
-		i := slices.IndexFunc(ps, func(p priority) bool { return p.host == w.host.name })
-		if i < 0 || len(ps) < 2 {
-			continue
-		}
-		own := ps[i].value + min(weight, 0)
-		for _, p := range ps {
-			above := p.value + max(weight, 0) // the others run the same script, and it succeeds there
-			switch {
-			case p.host == w.host.name:
-			case above <= own:
-				why = "the priority stays above that of the other hosts even when it fails"
-			case p.stays:
-				why = "the other hosts have nopreempt, and do not take an address from a host whose priority falls"
-			default:
-				return ""
-			}
+	why, own := "", ps[i].value+min(weight, 0)
+	for _, p := range ps {
+		above := p.value + max(weight, 0) // the others run the same script, and it succeeds there
+		switch {
+		case p.host == w.host.name:
+		case above <= own:
+			why = "the priority stays above that of the other hosts even when it fails"
+		case p.stays:
+			why = "the other hosts have nopreempt, and do not take an address from a host whose priority falls"
+		default:
+			return true
 		}
 	}
-	return why
+	w.note(tracked, draft.Changed, "skein does not run it for "+in.word(1)+", because alone it does not move an address: "+why, "with a `check` in node.hcl, addresses leave a host on which it fails")
+	return false
+}
+
+// firstUse records that an instance depends on a check, and reports whether it is yet to be made.
+func (w *hostWriter) firstUse(key string, in node) bool {
+	w.users[key] = append(w.users[key], w.vipOf(in))
+	return w.made[key] == nil
 }
 
 // setWeight gives a check the weight that keepalived has for it.

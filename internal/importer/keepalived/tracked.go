@@ -14,20 +14,19 @@ import (
 // This file makes programs of node.hcl of what keepalived does by itself: it looks for processes, reads numbers from files, and sets routes and rules.
 
 // trackOther makes a check of a process or a file that is tracked.
-func (w *hostWriter) trackOther(kind string, use node) {
+func (w *hostWriter) trackOther(kind string, use, in node) {
 	name := use.words[0]
 	what, known := w.watched[kind+" "+name]
 	if !known {
 		w.note(use, draft.Decide, "there is no vrrp_"+kind+" of that name", "")
 		return
 	}
-	if w.tracked[kind+" "+name] {
-		return
-	}
-	w.tracked[kind+" "+name] = true
 	process, _ := what.find("process")
 	if w.replaced(process) {
 		w.note(what, draft.Dropped, "if the agent of a node does not work, its addresses always move", "")
+		return
+	}
+	if kind == "track_process" && !reversed(what, use) && !w.moves(in, what, weightOf(what, use)) || !w.firstUse(kind+" "+name, in) {
 		return
 	}
 	var command []string
@@ -121,11 +120,16 @@ func (w *hostWriter) routes(in node) {
 			if object == "route" && w.vips[w.called[in.word(1)]].ipRoute(r) != nil {
 				continue
 			}
+			ip, words := []string{"/sbin/ip"}, ipWords(r)
+			if object == "rule" && slices.ContainsFunc(words, func(w string) bool { return w == "inet6" || strings.Count(w, ":") > 1 }) {
+				ip = append(ip, "-6") // `ip rule` does not tell the family by the addresses.
+			}
+			words = slices.DeleteFunc(words, func(w string) bool { return object == "rule" && (w == "inet" || w == "inet6") })
 			for _, on := range []struct{ event, action string }{{"held", set}, {"released", "del"}} {
 				b := &draft.Block{Kind: "hook", Name: draft.Unique(draft.Name(in.word(1)+"-"+object), w.taken)}
 				b.Set("on", draft.Quote(on.event))
 				b.Set("vip", draft.Quote(w.vipOf(in)))
-				b.Set("command", draft.List(append([]string{"/sbin/ip", object, on.action}, ipWords(r)...)))
+				b.Set("command", draft.List(slices.Concat(ip, []string{object, on.action}, words)))
 				w.parts = append(w.parts, b)
 			}
 			w.note(r, draft.Changed, "two hooks, which add it together with the address, and remove it; "+w.where(), "")

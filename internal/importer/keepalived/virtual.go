@@ -159,18 +159,19 @@ func orPort(s, other string) string {
 func (r *reader) algorithm(n node, b *draft.Backend, udp bool) {
 	a, ok := n.find("lb_algo")
 	if !ok {
-		a, ok = n.find("lvs_sched")
+		a, _ = n.find("lvs_sched")
 	}
-	if word := strings.ToLower(a.word(1)); ok {
-		switch word {
-		case "rr", "wrr":
-		case "lc", "wlc", "sed", "nq", "lblc", "lblcr":
-			b.Rest.Set("balance", `"least_conn"`)
-		case "sh", "mh", "dh":
-			b.Rest.Set("balance", `"source_hash"`)
-		default:
-			r.note(a, draft.Changed, "the requests are distributed by round robin", "")
-		}
+	switch strings.ToLower(a.word(1)) {
+	case "rr", "wrr":
+	case "", "lc", "wlc", "sed", "nq", "lblc", "lblcr":
+		b.Rest.Set("balance", `"least_conn"`)
+	case "dh":
+		r.note(a, draft.Changed, "clients are distributed over all servers, and keepalived sends them to one", "`balance = \"single\"` uses one server")
+		fallthrough
+	case "sh", "mh":
+		b.Rest.Set("balance", `"source_hash"`)
+	default:
+		r.note(a, draft.Changed, "the requests are distributed by round robin", "")
 	}
 	p, stays := n.find("persistence_timeout")
 	if stays = stays && p.word(1) != "0"; stays && udp {
@@ -279,6 +280,9 @@ func (r *reader) check(service, s node, b *draft.Backend, udp bool) bool {
 				}
 				break
 			}
+		}
+		if sorry, has := service.find("sorry_server"); has && c.Name != "icmp" && (c.Name != "tcp" || c.Has("port")) {
+			r.note(sorry, draft.Changed, "keepalived does not check it; in skein no client gets there unless it passes the check of the real servers", "let it answer that check")
 		}
 		b.Rest.Add(c)
 		return true
