@@ -75,6 +75,10 @@ func (c Change) valueOf(part string) (value string, changed, known bool) {
 	if isHeader && !strings.EqualFold(name, "host") {
 		return c.Request.valueOf(name)
 	}
+	if strings.HasPrefix(part, "cookie[") {
+		value, changed, known = c.Request.valueOf("Cookie")
+		return "", changed, known && value == ""
+	}
 	for _, i := range c.Rewrite {
 		v, err := strconv.Unquote(i.Value)
 		constant := err == nil && !strings.Contains(v, "${")
@@ -84,6 +88,8 @@ func (c Change) valueOf(part string) (value string, changed, known bool) {
 		case i.Word == "host" && part == "host":
 			v, _, _ = strings.Cut(strings.ToLower(v), ":")
 			return v, true, constant
+		case i.Word == "path" && strings.Contains(v, "?") && strings.HasPrefix(strings.TrimPrefix(part, "raw("), "query["):
+			return "", true, strings.HasSuffix(v, "?")
 		case i.Word != "host" && (part == "path" || part == "uri" || part == "raw_path"):
 			v, _, _ = strings.Cut(v, "?")
 			return v, true, constant && part == "path"
@@ -120,7 +126,7 @@ func (t test) holds(text string) bool {
 			found, _ := regexp.MatchString(v, text) // `skein check` reports what is no expression
 			return found
 		}
-		return text == v
+		return text == v || t.left == "host" && strings.HasPrefix(v, "*.") && strings.HasSuffix(text, v[1:])
 	})
 }
 
@@ -182,6 +188,8 @@ func (w *walker) follows(r Rule, done Change, stale string) bool {
 		return false
 	case change.MovesPath() && done.MovesPath():
 		w.note(r, Decide, "skein changes a path once: for requests that an earlier rule has changed too, only this one applies", "write one `rewrite` in the route that does both")
+	case slices.ContainsFunc(change.Request.Replace, done.Request.varies), slices.ContainsFunc(change.Response.Replace, done.Response.varies):
+		w.note(r, Decide, "an earlier rule writes this header with a value of the request, and skein does not replace in that", "write `replace(...)` into that value")
 	case stale != "":
 		w.noteStale(r, stale, !isChange || r.refuses())
 	case redirects && done.repeats(to) != "":

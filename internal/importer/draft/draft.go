@@ -101,7 +101,6 @@ type Frontend struct {
 	AboveLast    []string
 	Sites        []Site // of an HTTP frontend, if the original has such
 	RefusesTrace bool   // The method TRACE gets 405 before any rule.
-	Alone        bool   // its backend is one that the same section of the file has made
 
 	AppendsClient bool // The client's address is added to X-Forwarded-For after all rules.
 }
@@ -149,6 +148,8 @@ type Rule struct {
 	With  Change // to what Do ends
 
 	Located bool // A reader of nginx has given it the pages and limits of its location.
+
+	from Place // It is the frontend that had the rule before JoinWildcards.
 }
 
 // Action is a To, Mapped, Redirect, Respond or Drop, which end the way of a request through the rules, or a Change, after which the next rule counts.

@@ -106,6 +106,14 @@ func (r Replacement) in(t Text) Text {
 	return append(out, Plain(v[at[1]:])...)
 }
 
+// varies reports whether h writes the header of r with a value that r leaves alone.
+func (h Headers) varies(r Replacement) bool {
+	return slices.ContainsFunc(concat(h.Set, h.Add), func(f Field) bool {
+		_, constant := f.Value.Constant()
+		return !constant && strings.EqualFold(f.Name, r.Name)
+	})
+}
+
 var group = regexp.MustCompile(`\$([0-9])`)
 
 // headerKey is the same for all spellings of a header's name.

@@ -32,17 +32,10 @@ func (r route) forwardsPaths() bool {
 	_, forwards := r.do.(To)
 	r.change.Request, r.change.Response = Headers{}, Headers{}
 	asksMore := func(c Cond) bool { return c.test.left != "path" }
-	return forwards && r.change.empty() && !slices.ContainsFunc(r.when.alternatives(), asksMore)
+	return forwards && r.change.empty() && !slices.ContainsFunc(r.when.Alternatives(), asksMore)
 }
 
 func (r route) effect() string { return route{do: r.do, change: r.change}.block(false).Text() }
-
-func (c Cond) alternatives() []Cond {
-	if c.op == or {
-		return c.args
-	}
-	return []Cond{c}
-}
 
 // dropImplied deletes the condition of a route if an expression in it matches the route's only
 // host anyway. pfSense adds such a condition to each rule, with the names of the certificates.
@@ -55,7 +48,7 @@ func dropImplied(b *Block) {
 		return ok
 	}
 	_, rest := b.route.when.pick("host")
-	for _, c := range rest.alternatives() {
+	for _, c := range rest.Alternatives() {
 		if c.test.left == "host" && c.test.how == "matches" && slices.ContainsFunc(c.test.values, matches) {
 			b.remove("when")
 		}

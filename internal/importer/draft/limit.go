@@ -9,13 +9,10 @@ import (
 func LimitKey(values []string) (key string, ok bool) {
 	var parts []string
 	for _, v := range values {
-		switch v {
-		case "uri":
-			v = "path"
-		case `header["host"]`, `header["Host"]`:
+		if strings.EqualFold(v, `header["host"]`) {
 			v = "host"
 		}
-		if v != "client" && v != "host" && v != "path" && !strings.HasPrefix(v, "header[") && !strings.HasPrefix(v, "cookie[") && !strings.HasPrefix(v, "query[") && !strings.HasPrefix(v, "map(") && !strings.HasPrefix(v, "raw(") {
+		if !slices.Contains([]string{"client", "host", "path", "uri", "method"}, v) && !strings.HasPrefix(v, "header[") && !strings.HasPrefix(v, "cookie[") && !strings.HasPrefix(v, "query[") && !strings.HasPrefix(v, "map(") && !strings.HasPrefix(v, "raw(") {
 			return "", false
 		}
 		if !slices.Contains(parts, v) {

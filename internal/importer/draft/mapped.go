@@ -72,9 +72,11 @@ func (m *Map) backends() (all []string) {
 // Leads reports whether some requests are passed to a backend.
 func (m *Map) Leads(backend string) bool { return slices.Contains(m.backends(), backend) }
 
-// plain reports whether requests need nothing but a server when m has led them to a backend.
-func (w *walker) plain(m *Map) bool {
-	return !slices.ContainsFunc(m.backends(), func(name string) bool {
+// plain reports whether requests need nothing but a server when m has led them to a backend,
+// and still have the key that the client has sent.
+func (w *walker) plain(m *Map, done Change) bool {
+	_, changed, _ := done.valueOf(m.Key)
+	return !changed && !slices.ContainsFunc(m.backends(), func(name string) bool {
 		b := w.backends[name]
 		return b != nil && (len(b.Rules)+len(b.Choices) > 0 || len(b.Servers) == 0 && !b.Serverless)
 	})
@@ -90,30 +92,54 @@ func (m *Map) apart(r Rule) (rules []Rule) {
 		}
 		rules = append(rules, one)
 	}
-	for _, b := range m.backends() {
-		var exact []string
-		any := Never
-		for _, e := range m.Entries {
-			tree, below := strings.CutSuffix(e.Key, "/*")
-			switch {
-			case e.Backend != b:
-			case below && m.Key == "path":
-				any = Or(any, StartsWith(m.operand(), tree+"/"))
-				if tree != "" {
-					exact = append(exact, tree)
-				}
-			default:
-				exact = append(exact, e.Key)
-			}
+	var layers []map[string][]string // These have the keys of each backend, by their depth.
+	for _, e := range m.Entries {
+		n := m.depth(e.Key)
+		for len(layers) <= n {
+			layers = append(layers, map[string][]string{})
 		}
-		if when := Or(Equal(m.operand(), exact...), any); !when.IsNever() {
-			add(b, b, when)
+		layers[n][e.Backend] = append(layers[n][e.Backend], e.Key)
+	}
+	for _, keys := range slices.Backward(layers) { // The longest key wins.
+		for _, b := range m.backends() {
+			if keys[b] != nil {
+				add(b, b, m.matches(keys[b]))
+			}
 		}
 	}
 	if m.Default != "" {
 		add(m.Default, m.Default, Always)
 	}
 	return rules
+}
+
+// depth counts the other keys that match all that key does.
+func (m *Map) depth(key string) (n int) {
+	for i := range key {
+		wider := "*" + key[i:]
+		if m.Key == "path" {
+			wider = key[:i] + "*"
+		}
+		if wider != key && m.has[wider] {
+			n++
+		}
+	}
+	return n
+}
+
+// matches is true of the requests that one of the keys matches.
+func (m *Map) matches(keys []string) Cond {
+	var exact []string
+	trees := Never
+	for _, key := range keys {
+		if tree, below := strings.CutSuffix(key, "/*"); below && m.Key == "path" {
+			key, trees = tree, Or(trees, StartsWith(m.operand(), tree+"/"))
+		}
+		if key != "" {
+			exact = append(exact, key)
+		}
+	}
+	return Or(Equal(m.operand(), exact...), trees)
 }
 
 // block is m as it is written.

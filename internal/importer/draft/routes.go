@@ -103,9 +103,9 @@ func (w *walker) walk(rules []Rule, when Cond, done Change) bool {
 		if w.scheme != "" && r.When.AsksFor("scheme") {
 			r.When = r.When.Known(`scheme == "https"`, w.scheme == "https").Known(`scheme == "http"`, w.scheme == "http")
 		}
-		if m, is := r.Do.(Mapped); is && !w.plain(m.Map) {
+		if m, is := r.Do.(Mapped); is && !w.plain(m.Map, done) {
 			if m.File != "" {
-				w.note(r, Changed, "its backends have rules, so it became routes, and the socket cannot change its entries", "")
+				w.note(r, Changed, "its backends have rules, or a rule changes its key, so it became routes, and the socket cannot change its entries", "")
 			}
 			return w.walk(append(m.apart(r), rules[i+1:]...), when, done)
 		}
@@ -189,7 +189,7 @@ func (w *walker) end(r Rule, when Cond, done Change) {
 	}
 	inner := &walker{scheme: w.scheme, routes: w.routes, most: w.most, taken: w.taken, notes: w.notes}
 	rules := slices.Clone(b.Rules)
-	if b.Place == w.from { // one section has made both, and the frontend has the rules already
+	if b.Place == cmp.Or(r.from, w.from) { // one section has made both, and the frontend has the rules already
 		rules = nil
 	}
 	from := len(w.routes)

@@ -120,7 +120,7 @@ func (s *splitter) requests(b *Block, otherwise Cond, chosen func(route *Block) 
 		}
 		if chosen(r) {
 			when = Or(own, when)
-		} else if slices.ContainsFunc(when.alternatives(), func(c Cond) bool { return !own.isApartFrom(c) }) {
+		} else if slices.ContainsFunc(when.Alternatives(), func(c Cond) bool { return !own.isApartFrom(c) }) {
 			when = And(Not(own), when)
 		}
 		if text := when.String(); strings.Count(text, " && ")+strings.Count(text, " || ") > maxLogTests {

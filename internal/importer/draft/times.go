@@ -57,8 +57,9 @@ func (t Times) chosen(b *Block, word string, tcp bool) *Block {
 	return b
 }
 
-// dropHTTPTimes deletes the default timeouts that have no effect in a configuration for TCP.
-func (d *Draft) dropHTTPTimes() {
+// dropDefaultTimes deletes the default timeouts that have no effect in a configuration for TCP, and
+// `tunnel` if a backend must not inherit it.
+func (d *Draft) dropDefaultTimes() {
 	if d.Defaults == nil {
 		return
 	}
@@ -67,6 +68,9 @@ func (d *Draft) dropHTTPTimes() {
 	}
 	if !slices.ContainsFunc(d.Parts, func(p Part) bool { b, is := p.(*Backend); return is && !b.TCP && b.Servers != nil }) {
 		delete(d.Defaults.Times, "response")
+	}
+	if slices.ContainsFunc(d.Parts, func(p Part) bool { b, is := p.(*Backend); return is && b.Servers != nil && b.Times["tunnel"] == 0 }) {
+		delete(d.Defaults.Times, "tunnel")
 	}
 }
 

@@ -52,7 +52,7 @@ func (r Rule) guards() bool {
 		return c.Auth != ""
 	}
 	do, answers := r.Do.(Respond)
-	return r.refuses() && (!answers || do.Status <= 404 || do.Delay > 0)
+	return r.refuses() && (!answers || do.Status != 413 && do.Status != 429 || do.Delay > 0)
 }
 
 // closes ends the changed requests, for which when is true, that a guard may refuse by what they have become. It reports whether there are any.

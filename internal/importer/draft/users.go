@@ -19,22 +19,22 @@ const Surplus = "surplus of"
 // header need not ask whether it is there.
 const Answered = "answered with"
 
-// Anyway is c where a header of the answer is there, and missing too, if that is said.
-func (c Cond) Anyway(missing bool) Cond {
+// Anyway is c without what it asks of the headers of the answer.
+func (c Cond) Anyway() Cond {
 	switch c.op {
 	case testing:
 		if c.test.left == Answered {
 			return Always
 		}
 	case not:
-		if inner := c.args[0]; missing && inner.op == testing && inner.test.left == Answered {
+		if inner := c.args[0]; inner.op == testing && inner.test.left == Answered {
 			return Always
 		}
-		return Not(c.args[0].Anyway(missing))
+		return Not(c.args[0].Anyway())
 	case and, or:
 		args := make([]Cond, len(c.args))
 		for i, a := range c.args {
-			args[i] = a.Anyway(missing)
+			args[i] = a.Anyway()
 		}
 		if c.op == and {
 			return And(args...)

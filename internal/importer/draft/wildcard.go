@@ -1,6 +1,7 @@
 package draft
 
 import (
+	"cmp"
 	"fmt"
 	"net/netip"
 	"slices"
@@ -44,7 +45,7 @@ func (d *Draft) join(wide, f *Frontend, l Listener) bool {
 		return false
 	}
 	w := &wide.Listeners[i]
-	if w.TLS != l.TLS || wide != f && (f.TCP || wide.TCP || f.Alone || f.Rest.Text() != wide.Rest.Text()) {
+	if w.TLS != l.TLS || wide != f && (f.TCP || wide.TCP || f.settings() != wide.settings()) {
 		d.Notes.Add(Note{Place: l.Place, Kind: Decide, What: fmt.Sprintf("frontend %q", f.Name),
 			Why: fmt.Sprintf("frontend %q listens on all addresses of port %d, with other settings", wide.Name, l.Port),
 			Way: "write the addresses of that frontend into its `bind`"})
@@ -53,6 +54,10 @@ func (d *Draft) join(wide, f *Frontend, l Listener) bool {
 	w.Certificates = concat(w.Certificates, l.Certificates)
 	if wide == f {
 		return true
+	}
+	if f.Original != wide.Original {
+		d.Notes.Add(Note{Place: l.Place, Kind: Changed, What: fmt.Sprintf("frontend %q", f.Name),
+			Why: fmt.Sprintf("this address became a part of frontend %q, and has its name, timeouts, logs and X-Forwarded-For", wide.Name)})
 	}
 	here := At(l.Address)
 	if slices.ContainsFunc(wide.Listeners, func(o Listener) bool { return o.Port != l.Port }) {
@@ -65,7 +70,13 @@ func (d *Draft) join(wide, f *Frontend, l Listener) bool {
 	rules := concat(f.Rules, []Rule{last})
 	for i := range rules {
 		rules[i].When = And(here, rules[i].When)
+		rules[i].from = cmp.Or(rules[i].from, f.Place)
 	}
 	wide.Rules = append(rules, wide.Rules...)
 	return true
+}
+
+// settings returns the text of Rest without its loose comments.
+func (f *Frontend) settings() string {
+	return (&Block{Items: slices.DeleteFunc(slices.Clone(f.Rest.Items), func(i Item) bool { return i.key() == "" })}).Text()
 }

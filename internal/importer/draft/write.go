@@ -12,7 +12,7 @@ import (
 // What check refuses becomes a decision.
 func (d *Draft) Write(check Check) string {
 	notes := Notes{slices.Clone(d.Notes.all), maps.Clone(d.Notes.seen)}
-	d.dropHTTPTimes()
+	d.dropDefaultTimes()
 	d.written = d.blocks()
 	if d.hasRules && check.Refusals(textOf(d.written)) != nil { // A repair can close a route, but no rule.
 		d.Notes, d.withoutRules = notes, true
@@ -29,10 +29,12 @@ func (d *Draft) blocks() []*Block {
 	if b := d.Defaults.block(); b != nil {
 		parts = append(parts, b)
 	}
-	backends := map[string]*Backend{}
+	backends, frontends := map[string]*Backend{}, map[string]bool{}
 	for _, p := range d.Parts {
 		if b, is := p.(*Backend); is {
 			backends[b.Name] = b
+		} else if f, is := p.(*Frontend); is {
+			frontends[f.Name] = true
 		}
 	}
 	for _, p := range d.Parts {
@@ -42,7 +44,7 @@ func (d *Draft) blocks() []*Block {
 		case *VIP:
 			parts = append(parts, p.block())
 		case *Frontend:
-			parts = append(parts, d.frontend(p, backends)...)
+			parts = append(parts, d.frontend(p, backends, frontends)...)
 		case *Backend:
 			if len(p.Servers) > 0 || p.Serverless {
 				parts = append(parts, d.backend(p))
@@ -155,7 +157,7 @@ func (d *Draft) backend(p *Backend) *Block {
 }
 
 // frontend writes one block for each set of addresses that have the same ports: a frontend listens on every port of every address.
-func (d *Draft) frontend(f *Frontend, backends map[string]*Backend) (all []*Block) {
+func (d *Draft) frontend(f *Frontend, backends map[string]*Backend, taken map[string]bool) (all []*Block) {
 	rules, f := d.liftRules(f, backends)
 	routes, full := routesOf(f, backends, &d.Notes)
 	if full {
@@ -191,7 +193,7 @@ func (d *Draft) frontend(f *Frontend, backends map[string]*Backend) (all []*Bloc
 		if i == 0 {
 			b.Above = f.Above
 		} else {
-			b.Name = f.Name + "-" + strconv.Itoa(i+1)
+			b.Name = Unique(f.Name, taken)
 			d.Notes.Add(Note{Place: f.Place, Kind: Changed, What: fmt.Sprintf("frontend %q", f.Name), Why: "its addresses have different ports, so it became several frontends"})
 		}
 		set.write(b, f.TCP, f.UDP)

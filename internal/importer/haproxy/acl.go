@@ -1,6 +1,7 @@
 package haproxy
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -180,6 +181,9 @@ func (t *site) test(words []string) (draft.Cond, error) {
 		rest = rest[1:]
 		switch flag {
 		case "-i":
+			if p.values != nil && !p.fold {
+				return t.partlyFolded(words[:len(words)-len(rest)-1], p.how, rest)
+			}
 			p.fold = true
 		case "-M":
 			return draft.Never, &impossible{"a file of patterns cannot have values beside them", "write the patterns alone into a file, and import again without -M"}
@@ -252,6 +256,16 @@ func (t *site) test(words []string) (draft.Cond, error) {
 		}
 	}
 	return fetch(words[0], p)
+}
+
+// partlyFolded converts a test with -i behind a file. The flag applies only to the rest.
+func (t *site) partlyFolded(before []string, how string, rest []string) (draft.Cond, error) {
+	exact, err := t.test(before)
+	if len(rest) == 0 {
+		return exact, err
+	}
+	folded, failed := t.test(append([]string{before[0], "-i", "-m", how}, rest...))
+	return draft.Or(exact, folded), cmp.Or(err, failed)
 }
 
 // patterns reads a file with a value in each line.

@@ -59,6 +59,9 @@ func (t *site) balanced(b *draft.Backend) {
 			t.r.note(t.balance, draft.Changed, "the whole path is hashed, so paths with the same beginning may get different servers", "")
 		}
 	case "url_param":
+		if slices.Contains(t.balance.words, "check_post") {
+			t.r.note(t.balance, draft.Changed, "skein does not look for the parameter in the body, so such requests may get any server", "")
+		}
 		key = "query[" + draft.Quote(t.balance.word(2)) + "]"
 	case "hdr":
 		key = "header[" + draft.Quote(args) + "]"
@@ -142,6 +145,8 @@ func (t *site) stickyCookie(servers []*server) *draft.Block {
 			t.r.note(l, draft.Changed, "skein sets its own cookie, and does not change the application's", "if the application has a cookie with this name, write another name")
 		case "preserve":
 			t.r.note(l, draft.Changed, "skein sets its cookie even if the server's response has one with this name", "")
+		case "postonly":
+			t.r.note(l, draft.Changed, "skein sets its cookie for all methods", "")
 		case "maxidle":
 			t.r.note(l, draft.Changed, "the cookie does not expire when a client is idle", "write `max_age` in the `sticky` block")
 		case "secure":
@@ -159,6 +164,8 @@ func (t *site) stickyCookie(servers []*server) *draft.Block {
 		case "attr":
 			if v, is := strings.CutPrefix(strings.ToLower(l.word(i+1)), "samesite="); is {
 				b.Set("same_site", draft.Quote(v))
+			} else if v != "httponly" {
+				t.r.note(l, draft.Changed, "the attribute "+l.word(i+1)+" is not converted", "")
 			}
 		}
 	}
@@ -172,9 +179,7 @@ func (t *site) stickyCookie(servers []*server) *draft.Block {
 func (t *site) stickyTable(b *draft.Backend) {
 	l := t.stick
 	what := l.word(2)
-	if l.word(1) == "store-request" || l.word(1) == "match" {
-		what = l.word(2)
-	} else if l.word(1) != "on" {
+	if !slices.Contains([]string{"on", "match", "store-request"}, l.word(1)) {
 		t.r.note(l, draft.Decide, "a sticky table learns from requests, and from the server's cookies", "`sticky \"table\" { key = cookie[\"NAME\"] }`")
 		return
 	}
@@ -185,17 +190,27 @@ func (t *site) stickyTable(b *draft.Backend) {
 	}
 	s := &draft.Block{Kind: "sticky", Name: "table"}
 	s.Set("key", key)
-	for i, w := range t.table.words {
-		if slices.Contains(t.table.from(i+1), w) { // The last one counts.
+	name := valueOf(l.words, "table")
+	table := t.r.tableOf(name, t)
+	if name != "" && table.no == 0 {
+		t.r.note(l, draft.Changed, "the backend has its own sticky table, with the default `ttl` and `size`", "write those of "+name)
+	} else if name != "" && name != t.name {
+		t.r.note(l, draft.Changed, "the backend has its own sticky table, and does not share "+name, "")
+	}
+	if table.no > 0 && !slices.Contains(table.words, "expire") {
+		s.Set("ttl", `"720h"`) // HAProxy keeps the entries for ever.
+	}
+	for i, w := range table.words {
+		if slices.Contains(table.from(i+1), w) { // The last one counts.
 			continue
 		}
 		switch w {
 		case "expire":
-			if d, ok := duration(t.table.word(i + 1)); ok && d != 30*time.Minute {
+			if d, ok := duration(table.word(i + 1)); ok && d != 30*time.Minute {
 				s.Set("ttl", draft.Quote(draft.Duration(min(max(d, time.Second), 720*time.Hour))))
 			}
 		case "size":
-			if n := entries(t.table.word(i + 1)); n > 0 && n != 100000 {
+			if n := entries(table.word(i + 1)); n > 0 && n != 100000 {
 				s.Set("size", strconv.Itoa(min(n, 10000000)))
 			}
 		}

@@ -55,10 +55,11 @@ func (t *site) bandwidth(args []string, when draft.Cond) ([]draft.Rule, error) {
 	case "":
 		return one("", when, draft.Change{Bandwidth: []draft.Item{{Word: word, Value: speed}}}), nil
 	case "src":
-		b := &draft.Block{Kind: "limit", Name: draft.Name(name)}
+		b := &draft.Block{Kind: "limit", Name: t.r.bandwidths[place(f)]}
 		b.Add(&draft.Block{Kind: "bandwidth", Items: []draft.Item{{Word: word, Value: speed}}})
-		if !t.r.limited[b.Name] {
-			t.r.limited[b.Name] = true
+		if b.Name == "" {
+			b.Name = draft.Unique(draft.Name(name), t.r.limited)
+			t.r.bandwidths[place(f)] = b.Name
 			t.r.draft.Parts = append(t.r.draft.Parts, b)
 		}
 		return one("", when, draft.Change{Limits: []string{b.Name}}), nil
@@ -70,13 +71,18 @@ var rated = draft.Pattern(`bytes_(?:in|out)_rate\(([^)]+)\)`)
 
 // counted is the period for which a table counts bytes: that of t, or of the section that has its name.
 func (r *reader) counted(table string, t *site) string {
-	if of := r.sites[table]; of != nil {
-		t = of
-	}
-	if m := rated().FindStringSubmatch(strings.Join(t.table.words, " ")); m != nil {
+	if m := rated().FindStringSubmatch(strings.Join(r.tableOf(table, t).words, " ")); m != nil {
 		return m[1]
 	}
 	return "1s"
+}
+
+// tableOf returns the `stick-table` of the section with that name, or without a name that of t.
+func (r *reader) tableOf(name string, t *site) line {
+	if name == "" {
+		return t.table
+	}
+	return r.counts[name]
 }
 
 // countsBytes says that a table is there for bandwidths alone.

@@ -42,9 +42,12 @@ func (t *site) bindings() (all []*bound) {
 				b.listeners = append(b.listeners, draft.Listener{Place: place(l), Address: a.address, Port: a.port, TLS: secure, Certificates: certificates})
 			}
 		}
+		if b.listeners == nil {
+			continue
+		}
 		if i := slices.IndexFunc(all, b.fits); i >= 0 {
 			all[i].listeners = append(all[i].listeners, b.listeners...)
-			if len(b.options) > 0 {
+			if secure {
 				all[i].options = b.options
 			}
 		} else {
@@ -201,6 +204,8 @@ func (t *site) bindOptions(l line, b *bound) (secure bool, certificates []string
 		case "alpn", "npn":
 			if !t.tcp && !strings.Contains(next, "h2") {
 				b.option("", "http2", "false")
+			} else if t.tcp && strings.Contains(next, ",") && slices.Contains(words, "ssl") {
+				t.r.note(l, draft.Changed, "on a tcp frontend, a client that offers several protocols by ALPN gets none, so browsers use HTTP/1.1", "")
 			}
 			i++
 		case "ca-file", "verify", "ca-verify-file", "crl-file", "ca-ignore-err", "crt-ignore-err":
@@ -310,6 +315,8 @@ func (t *site) certificateList(l line, file string) (all []string) {
 			}
 			if strings.Contains(options, "verify required") || strings.Contains(options, "verify optional") {
 				t.r.note(l, draft.Decide, why, "write `client_certificates` with `names` in the frontend")
+			} else if len(f) > 1 {
+				t.r.note(l, draft.Changed, "the options and name filters in "+file+" are left out: each certificate serves its own names, with the options of the frontend", "")
 			}
 		}
 	}
@@ -336,21 +343,24 @@ func (r *reader) directory(path string) []string {
 
 // clientCertificates has a frontend ask for certificates as a `bind` does: ca-file, verify and crl-file.
 func (t *site) clientCertificates(l line, b *bound) {
-	value := func(word string) string {
-		if i := slices.Index(l.words, word); i > 0 {
-			return l.word(i + 1)
+	fileOf := func(word string) string {
+		file := valueOf(l.words, word)
+		if file != "" && !path.IsAbs(file) && t.r.caBase != "" {
+			return path.Join(t.r.caBase, file)
 		}
-		return ""
+		return file
 	}
-	verify := value("verify")
+	verify := valueOf(l.words, "verify")
 	if verify == "" || verify == "none" {
 		return
 	}
-	file := value("ca-file")
-	if !path.IsAbs(file) && t.r.caBase != "" {
-		file = path.Join(t.r.caBase, file)
-	}
+	file := orElse(fileOf("ca-file"), fileOf("ca-verify-file"))
 	pem, err := t.r.file(l, file)
+	if other := fileOf("ca-verify-file"); err == nil && other != "" && other != file {
+		var more string
+		more, err = t.r.file(l, other)
+		file, pem = other, strings.TrimSpace(pem)+"\n"+more
+	}
 	if err != nil {
 		why := ": clients are not asked for a certificate"
 		if verify == "required" {
@@ -364,7 +374,7 @@ func (t *site) clientCertificates(l line, b *bound) {
 	if !b.mutual {
 		b.option("client_certificates", "required", "false")
 	}
-	if crl := value("crl-file"); crl != "" {
+	if crl := fileOf("crl-file"); crl != "" {
 		b.option("client_certificates", "revoked", draft.Quote(crl))
 		t.r.note(l, draft.Changed, crl+" must exist on every node", "")
 	}

@@ -33,6 +33,9 @@ func (r *reader) branches(lines []line) (kept []line) {
 			}
 			if n == 0 || !skipped && !excepts(l) || !foreign && guards(l) {
 				kept = append(kept, l)
+			} else if !foreign && l.words[0] == "acl" { // Other lines of this name are not the whole of it.
+				l.words = []string{"acl", l.word(1), ".if"}
+				kept = append(kept, l)
 			}
 		}
 	}

@@ -43,7 +43,13 @@ func (t *site) dynamic(name string, when draft.Cond) ([]draft.Rule, error) {
 		if err != nil {
 			return nil, err
 		}
-		rules = append(rules, draft.Rule{Name: b, When: draft.And(draft.Equal(operand, strings.ToLower(b)), when), Do: draft.To{Backend: to}})
+		value := b
+		if operand == "host" || operand == "sni" {
+			value = strings.ToLower(b)
+		} else if folds && b != strings.ToLower(b) {
+			continue
+		}
+		rules = append(rules, draft.Rule{Name: b, When: draft.And(draft.Equal(operand, value), when), Do: draft.To{Backend: to}})
 	}
 	if len(rules) == 0 {
 		return nil, &impossible{"the name of the backend is chosen at run time", "write a route for each backend"}
@@ -62,14 +68,15 @@ func (t *site) mapped(operand string, folds bool, call string, when draft.Cond) 
 	if err != nil {
 		return nil, &impossible{draft.Unreadable(file, err), "import on the host that has it, or put it into the directory of the configuration"}
 	}
-	keys := map[string][]string{}
+	keys, seen := map[string][]string{}, map[string]bool{}
 	var order []string
 	var entries []draft.Entry
 	for l := range strings.SplitSeq(text, "\n") {
 		f := strings.Fields(l)
-		if len(f) < 2 || strings.HasPrefix(f[0], "#") {
+		if len(f) < 2 || strings.HasPrefix(f[0], "#") || seen[f[0]] {
 			continue
 		}
+		seen[f[0]] = true
 		entries = append(entries, draft.Entry{Key: f[0], Backend: f[1]})
 		if keys[f[1]] == nil {
 			order = append(order, f[1])
@@ -193,9 +200,12 @@ func tableKeys(operand, how, key string) []string {
 	return nil
 }
 
+// ruleSet names the rules that an `accept` ends, as "tcp-request content".
+func ruleSet(l line) string { return l.word(0) + " " + l.word(1) }
+
 // tcpRequest reads rules for connections. Who may connect is a list in skein.
 func (t *site) tcpRequest(l line, when draft.Cond) ([]draft.Rule, error) {
-	args := untilCondition(l.words)
+	args, accepted := untilCondition(l.words), t.accepted[ruleSet(l)]
 	silent := len(args) >= 3 && args[2] == "silent-drop"
 	refuses := silent || len(args) >= 3 && args[2] == "reject"
 	if when.AsksFor(draft.Surplus) {
@@ -212,24 +222,24 @@ func (t *site) tcpRequest(l line, when draft.Cond) ([]draft.Rule, error) {
 		if l.word(1) == "content" {
 			t.passing = append(t.passing, when.Alternatives()...)
 		}
-		if nets, inside, ok := when.Networks(); ok && inside && (l.word(1) == "connection" || t.tcp) {
-			t.accepted = append(t.accepted, nets...)
+		if nets, inside, ok := when.Networks(); ok && inside && (l.word(1) != "content" || t.tcp) {
+			t.accepted[ruleSet(l)] = append(accepted, nets...)
 		} else if !when.IsAlways() && l.word(1) == "connection" {
 			return nil, &impossible{"rules that refuse connections cannot have exceptions in skein", "write `allow` and `deny` lists in the frontend"}
 		} else {
 			t.r.note(l, draft.Dropped, "skein accepts every connection that no rule refuses", "")
 		}
 		return nil, nil
-	case refuses && when.IsAlways() && l.word(1) == "content" && t.tcp && len(t.accepted) == 0 && t.leadsOnlyAccepted():
+	case refuses && when.IsAlways() && l.word(1) == "content" && t.tcp && len(accepted) == 0 && t.leadsOnlyAccepted():
 		return nil, nil // whom no rule leads anywhere is refused all the same
 	case refuses && (l.word(1) != "content" || t.tcp):
 		nets, inside, ok := when.Networks()
 		switch {
-		case when.IsAlways() && len(t.accepted) > 0: // and nobody else
-			nets, inside, ok = t.accepted, false, true
+		case when.IsAlways() && len(accepted) > 0: // and nobody else
+			nets, inside, ok = accepted, false, true
 		case ok && !inside:
-			nets = append(slices.Clone(nets), t.accepted...)
-		case ok && len(t.accepted) > 0:
+			nets = append(slices.Clone(nets), accepted...)
+		case ok && len(accepted) > 0:
 			return nil, &impossible{"rules that refuse connections cannot have exceptions in skein", "write `allow` and `deny` lists in the frontend"}
 		}
 		if !ok {

@@ -46,11 +46,14 @@ func answered(action string, args []string, when draft.Cond) ([]draft.Rule, erro
 		if found := regexp.MustCompile(`^\^?\(([A-Za-z0-9_-]+)=`).FindStringSubmatch(args[1]); found != nil {
 			names = []string{found[1]}
 		}
-		if b, rest := draft.Cookies(names, strings.Split(m[1], ";")); b != nil && len(rest) == 0 {
-			return one("", when.Anyway(true), draft.Change{Cookies: []*draft.Block{b}}), nil
+		all, _ := regexp.MatchString(r.Expr, "a=b; Path=/; path=/") // replacement has checked it.
+		if b, rest := draft.Cookies(names, strings.Split(m[1], ";")); b != nil && len(rest) == 0 && (all || names != nil) {
+			return one("", when.Anyway(), draft.Change{Cookies: []*draft.Block{b}}), nil
 		}
 	}
-	return one("", when.Anyway(false), draft.Change{Response: draft.Headers{Replace: []draft.Replacement{r}}}), nil
+	// A replacement needs its header anyway. Other conditions on it are left to byResponse.
+	when = when.Known(draft.Equal(draft.Answered, strings.ToLower(r.Name)).String(), true)
+	return one("", when, draft.Change{Response: draft.Headers{Replace: []draft.Replacement{r}}}), nil
 }
 
 // replacedHost has servers asked for another host where the client's has something in it.
@@ -64,7 +67,11 @@ func replacedHost(args []string, when draft.Cond) ([]draft.Rule, error) {
 	}
 	if !strings.Contains(args[2], `\`) {
 		to, err := text(args[2])
-		return one("", draft.And(when, draft.Matches("host", expr)), change("host", to.String())), err
+		host := "host"
+		if strings.Contains(strings.ReplaceAll(expr, "(?:", ""), ":") { // It is about the port too.
+			host = `header["host"]`
+		}
+		return one("", draft.And(when, draft.Matches(host, expr)), change("host", to.String())), err
 	}
 	if strings.Contains(args[2], "%[") {
 		return nil, &impossible{"a host cannot be composed like this", "write `rewrite { host = ... }` in the route"}
@@ -79,7 +86,7 @@ func headerLine(l line, fold bool) (args []string, ok bool) {
 	begin := regexp.MustCompile(`^\^?(\()?([A-Za-z0-9-]+):[ ]?`)
 	search, with := strings.ReplaceAll(l.word(1), `\ `, " "), strings.ReplaceAll(l.word(2), `\ `, " ")
 	m := begin.FindStringSubmatch(search)
-	if m == nil || strings.EqualFold(m[2], "host") && !strings.Contains(with, `\`) {
+	if m == nil || strings.EqualFold(m[2], "host") && !strings.Contains(with, `\`) && strings.Trim(search[len(m[0]):], "(.*+)$") == "" {
 		return nil, false
 	}
 	rest := search[len(m[0]):]

@@ -31,6 +31,9 @@ func fetch(name string, p pattern) (draft.Cond, error) {
 	name, converters, _ := strings.Cut(name, ",")
 	base, arg, _ := strings.Cut(strings.TrimSuffix(name, ")"), "(")
 	base = strings.ToLower(base)
+	if converters != "" && (base == "ssl_fc" && converters != "not" || base == "dst_port") {
+		return draft.Never, &impossible{"skein has no converter `" + converters + "`", ""}
+	}
 	switch base {
 	case "always_true":
 		return draft.Always, nil
@@ -57,6 +60,9 @@ func fetch(name string, p pattern) (draft.Cond, error) {
 			return addresses(p, draft.At)
 		}
 	case "ssl_fc":
+		if converters == "not" {
+			return boolean(draft.Not(draft.Equal("scheme", "https")), p), nil
+		}
 		return boolean(draft.Equal("scheme", "https"), p), nil
 	case "dst_port":
 		if len(p.values) > 0 && p.values[0] == "eq" {
@@ -71,6 +77,9 @@ func fetch(name string, p pattern) (draft.Cond, error) {
 	case "req_ssl_hello_type", "req.ssl_hello_type":
 		return boolean(draft.Equal("sni", "*"), p), nil
 	case "res.hdr", "res.fhdr", "shdr", "res.hdr_cnt", "res.hdr_sub", "shdr_sub":
+		if p.how != "found" && base != "res.hdr_cnt" { // Equal stands only for the presence.
+			return draft.StartsWith(draft.Answered, strings.ToLower(orElse(arg, "*"))), nil
+		}
 		return draft.Equal(draft.Answered, strings.ToLower(arg)), nil
 	case "nbsrv":
 		return draft.Never, &impossible{"`nbsrv` is not converted in this rule", "write a route with `when = has_servers(\"NAME\", 2)`, or servers with `backup = true`"}
@@ -387,14 +396,15 @@ func compare(left string, p pattern) (draft.Cond, error) {
 		return draft.Equal(left, values...), nil
 	}
 	around := map[string][2]string{"end": {"", "$"}, "sub": {"", ""}, "dir": {"(^|/)", "(/|$)"}, "dom": {`(^|[./?:])`, `([./?:]|$)`}}
+	if left == "uri" {
+		around["dir"] = [2]string{"(^|[/?])", "([/?]|$)"}
+	}
 	edges, known := around[p.how]
 	if !known {
 		return draft.Never, &impossible{"skein does not support `-m " + p.how + "`", ""}
 	}
 	for i, v := range values {
-		if p.how == "dir" {
-			v = strings.Trim(v, "/")
-		}
+		v = strings.Trim(v, map[string]string{"dir": "/?", "dom": "./?:"}[p.how])
 		values[i] = edges[0] + regexp.QuoteMeta(v) + edges[1]
 	}
 	return expressions(left, values, p.fold)

@@ -74,8 +74,8 @@ func (t *site) closing(l line, when draft.Cond) (rules []draft.Rule, until strin
 	switch {
 	case when.IsNever():
 		return nil, open
-	case connection && when.IsAlways() && len(t.accepted) > 0:
-		t.refused = append(t.refused, refusal{line: l, networks: t.accepted})
+	case connection && when.IsAlways() && len(t.accepted[ruleSet(l)]) > 0:
+		t.refused = append(t.refused, refusal{line: l, networks: t.accepted[ruleSet(l)]})
 		return nil, refused
 	case connection && byAddress:
 		t.refused = append(t.refused, refusal{line: l, networks: nets, inside: inside})

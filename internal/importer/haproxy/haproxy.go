@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 
 	"github.com/skeinlb/skein/internal/importer/draft"
@@ -44,15 +45,15 @@ type reader struct {
 	listed       map[string]bool         // userlists that were written
 	userlists    map[string]string       // their names, by the lists and groups that they unite
 	onePage      bool                    // the pages of `defaults` are those of all
-	takeovers    []takeover
-	replaced     []string            // Other backends do the work of these, by their names in the file.
-	caches       map[string]*section // by name
-	apps         map[string]*section // of fcgi-app
-	sized        *section            // the one of them whose size was written
-	limited      map[string]bool     // blocks `limit` that were written
-	counts       map[string]line     // tables, by their sections
-	surpluses    []surplus           // that conditions ask for
-	vars         map[string]string   // variables that are the same for all requests; "": those that are not
+	replaced     []string                // Other backends do the work of these, by their names in the file.
+	caches       map[string]*section     // by name
+	apps         map[string]*section     // of fcgi-app
+	sized        *section                // the one of them whose size was written
+	limited      map[string]bool         // blocks `limit` that were written
+	bandwidths   map[draft.Place]string  // These name the limit of each filter.
+	counts       map[string]line         // tables, by their sections
+	surpluses    []surplus               // that conditions ask for
+	vars         map[string]string       // variables that are the same for all requests; "": those that are not
 }
 
 func newReader(d *draft.Draft, opts draft.Options) *reader {
@@ -60,7 +61,7 @@ func newReader(d *draft.Draft, opts draft.Options) *reader {
 		opts: opts, lex: lexer{env: environment{lookup: opts.Env}}, draft: d, tools: tools{services: map[string]string{}, logins: map[string]string{}},
 		users: map[string][]line{}, errorFiles: map[string][]line{}, taken: map[string]bool{}, frontends: map[string]bool{}, maps: map[string]bool{}, tables: map[string]*draft.Map{},
 		listens: map[string]*section{}, sites: map[string]*site{}, names: map[string]string{}, lists: map[string]bool{}, listed: map[string]bool{}, caches: map[string]*section{}, apps: map[string]*section{}, limited: map[string]bool{},
-		userlists:    map[string]string{},
+		userlists: map[string]string{}, bandwidths: map[draft.Place]string{},
 		addressLists: map[string]*addressList{}, counts: map[string]line{}, vars: map[string]string{},
 	}
 }
@@ -84,7 +85,7 @@ func Import(d *draft.Draft, files []draft.File, opts draft.Options) {
 	}
 	r.proxies(all)
 	d.DropOwnForwarding()
-	r.backups()
+	r.unused()
 	r.logging()
 	r.resolvePorts()
 	r.adapter()
@@ -150,4 +151,21 @@ func since(version string, major, minor int) bool {
 		return false
 	}
 	return a > major || a == major && b >= minor
+}
+
+// unused takes away the replaced backends to which no frontend leads.
+func (r *reader) unused() {
+	for _, old := range r.replaced {
+		name := r.names[old]
+		used := slices.ContainsFunc(r.draft.Parts, func(p draft.Part) bool {
+			f, is := p.(*draft.Frontend)
+			return is && leadsTo(f, name)
+		})
+		if !used {
+			r.draft.Parts = slices.DeleteFunc(r.draft.Parts, func(p draft.Part) bool {
+				b, is := p.(*draft.Backend)
+				return is && b.Name == name
+			})
+		}
+	}
 }

@@ -114,7 +114,7 @@ func (x *lexer) split(raw string) (words []string, comment string, commented boo
 			i += n + 1
 		case '"':
 			begun = true
-			i += x.quoted(&w, raw[i+1:])
+			i += x.quoted(&w, raw[i+1:], func() { end(); begun = true })
 		default:
 			begun = true
 			w.WriteByte(c)
@@ -149,7 +149,7 @@ func escaped(s string) (string, int) {
 }
 
 // quoted reads what stands between double quotes, and returns how many bytes that are with the second quote.
-func (x *lexer) quoted(w *strings.Builder, s string) int {
+func (x *lexer) quoted(w *strings.Builder, s string, nextWord func()) int {
 	for i := 0; i < len(s); i++ {
 		switch s[i] {
 		case '"':
@@ -165,6 +165,13 @@ func (x *lexer) quoted(w *strings.Builder, s string) int {
 			i += n
 		case '$':
 			value, n := x.variable(s[i:])
+			if words := strings.Fields(value); len(words) > 0 && strings.Contains(s[i:i+n], "[*]") {
+				for _, word := range words[:len(words)-1] {
+					w.WriteString(word)
+					nextWord()
+				}
+				value = words[len(words)-1]
+			}
 			w.WriteString(value)
 			i += n - 1
 		default:

@@ -23,8 +23,11 @@ func (t *site) old(word string, l line, when draft.Cond) ([]draft.Rule, error) {
 		return one("", when, draft.Change{Request: draft.Headers{Add: []draft.Field{f}}}), nil
 	case "reqdel", "reqidel", "rspdel", "rspidel":
 		name, ok := headerOf(expr)
-		if !ok {
-			return nil, &impossible{"skein can remove headers only by their names", ""}
+		if !ok || strings.HasSuffix(name, "-") {
+			return nil, whyPattern
+		}
+		if !strings.Contains(expr, ":") {
+			t.r.note(l, draft.Changed, "skein removes only "+name+", and no header whose name begins with that", whyPattern.way)
 		}
 		h := draft.Headers{Remove: []string{name}}
 		if strings.HasPrefix(word, "rsp") {
@@ -35,6 +38,7 @@ func (t *site) old(word string, l line, when draft.Cond) ([]draft.Rule, error) {
 		if args, ok := headerLine(l, word == "reqirep"); ok {
 			return t.requestHeader(l, "replace-header", args, when)
 		}
+		t.noteQuery(l, expr, false)
 		return replaced(l, when)
 	case "rsprep", "rspirep":
 		if args, ok := headerLine(l, word == "rspirep"); ok {
@@ -42,14 +46,30 @@ func (t *site) old(word string, l line, when draft.Cond) ([]draft.Rule, error) {
 		}
 	case "reqtarpit", "reqitarpit":
 		if rest, ok := requestLine(expr); ok {
-			return one("tarpit", draft.And(when, draft.Matches("path", rest)), draft.Respond{Status: 500, Delay: t.tarpit()}), nil
+			return one("tarpit", draft.And(when, matchesTarget(l, rest)), draft.Respond{Status: 500, Delay: t.tarpit()}), nil
 		}
 	case "reqdeny", "reqideny":
 		if rest, ok := requestLine(expr); ok {
-			return one("deny", draft.And(when, draft.Matches("path", rest)), draft.Respond{Status: 403}), nil
+			return one("deny", draft.And(when, matchesTarget(l, rest)), draft.Respond{Status: 403}), nil
 		}
 	}
 	return nil, &impossible{"skein cannot change the whole head by an expression", "write it as `request_headers`, `response_headers`, or a route"}
+}
+
+// folding returns the flag for the expression of a rule that ignores the letter case.
+func folding(l line) string {
+	if strings.HasPrefix(strings.ToLower(l.words[0]), "reqi") {
+		return "(?i)"
+	}
+	return ""
+}
+
+// matchesTarget compares the path, and with it the query if the expression can reach that.
+func matchesTarget(l line, expr string) draft.Cond {
+	if strings.ContainsAny(expr, "?*+") {
+		return draft.Matches("uri", folding(l)+expr)
+	}
+	return draft.Matches("path", folding(l)+expr)
 }
 
 // headerOf is the header that an expression such as ^Server:.* is about.
@@ -78,7 +98,8 @@ func requestLine(expr string) (string, bool) {
 	if strings.HasPrefix(rest, "/") || strings.HasPrefix(rest, `\/`) {
 		rest = "^" + rest
 	}
-	return rest, true
+	// What follows a blank is about the version of HTTP.
+	return rest, !strings.Contains(characterClass().ReplaceAllString(rest, ""), " ")
 }
 
 // replaced reads `reqrep SEARCH REPLACE` for the host and the path, which is what it is used for.
@@ -91,7 +112,7 @@ func replaced(l line, when draft.Cond) ([]draft.Rule, error) {
 		}
 	}
 	if m := intoPath().FindStringSubmatch(strings.ReplaceAll(search, `\ `, " ")); m != nil && strings.HasPrefix(with, `\1`) {
-		return one("", when, replacing("^("+m[1]+")"+m[2], with)), nil
+		return one("", when, replacing(folding(l)+"^("+m[1]+")"+m[2], with)), nil
 	}
 	path, ok := requestLine(search)
 	with, grouped := strings.CutPrefix(strings.ReplaceAll(with, `\ `, " "), `\1 `)
@@ -103,5 +124,5 @@ func replaced(l line, when draft.Cond) ([]draft.Rule, error) {
 			with = strings.ReplaceAll(with, `\`+string(rune('0'+from)), to)
 		}
 	}
-	return one("", when, replacing(path, with)), nil
+	return one("", when, replacing(folding(l)+path, with)), nil
 }

@@ -16,7 +16,11 @@ func (r *reader) pagesOf(b *draft.Block, lines []line) {
 		p := &draft.Block{Kind: "page", Above: l.above}
 		switch l.words[0] {
 		case "errorfiles":
-			r.pagesOf(b, r.errorFiles[l.word(1)])
+			all, known := r.errorFiles[l.word(1)]
+			if !known {
+				r.note(l, draft.Decide, "there is no `http-errors "+l.word(1)+"`", "give the file that has it too")
+			}
+			r.pagesOf(b, slices.DeleteFunc(slices.Clone(all), func(o line) bool { return len(l.words) > 2 && !slices.Contains(l.from(2), o.word(1)) }))
 			continue
 		case "errorfile":
 			if r.stock(l, lines) {
@@ -79,7 +83,7 @@ func (r *reader) stock(l line, all []line) bool {
 		}
 		return n >= packaged
 	}
-	_, body := page(text)
+	_, _, body := page(text)
 	return len(body) < 400 && strings.HasPrefix(strings.TrimSpace(body), "<html><body><h1>"+l.word(1)+" ")
 }
 
@@ -153,7 +157,7 @@ func (t *site) backendPages(b *draft.Backend) {
 		text, err := t.r.file(lines[i], lines[i].word(2))
 		if head := strings.Fields(text[:min(len(text), 20)]); err == nil && len(head) > 1 && strings.HasPrefix(head[0], "HTTP/") && len(text) <= mostBody {
 			if n, _ := number(head[1]); n == 200 || n >= 400 && n <= 599 {
-				kind, body := page(text)
+				kind, _, body := page(text)
 				b.Closed = draft.Respond{Status: n, ContentType: kind, Body: draft.Plain(body)}
 				t.r.note(lines[i], draft.Changed, "the status, type and text of the file are in the route", "")
 				lines = slices.Delete(lines, i, i+1)

@@ -33,6 +33,9 @@ func (t *site) exceeded(fetch string, p pattern) (c draft.Cond, is bool, err err
 	if m == nil {
 		return draft.Never, false, nil
 	}
+	if t.tracking {
+		return draft.Never, true, whyCounted
+	}
 	number, table := m[2], m[4]
 	s := surplus{what: m[3], key: "client"}
 	rest := draft.Always
@@ -40,17 +43,27 @@ func (t *site) exceeded(fetch string, p pattern) (c draft.Cond, is bool, err err
 		if number == "" {
 			number, table, _ = strings.Cut(table, ",")
 		}
-		of, known := t.tracked(strings.TrimSpace(number))
-		if !known {
+		all := t.followers(func(f follower) bool { return f.number == strings.TrimSpace(number) })
+		if all == nil {
 			return draft.Never, true, whyCounted
 		}
+		if own := slices.DeleteFunc(slices.Clone(all), func(f follower) bool { return f.table != strings.TrimSpace(table) }); len(own) > 0 {
+			all = own
+		}
+		of, known := all[0], false
 		if s.key, known = countedBy(of.key); !known {
 			return draft.Never, true, whyCounted
 		}
-		if rest, err = t.when(of.words); err != nil {
+		if rest, err = t.tracked(all); err != nil {
 			return draft.Never, true, err
 		}
 		table = cmp.Or(strings.TrimSpace(table), of.table)
+	} else if s.what != "conn_cur" && !t.tcp {
+		all := t.followers(func(f follower) bool { return f.key == "src" && f.table == cmp.Or(table, t.name) })
+		if counted, err := t.tracked(all); err == nil && all != nil && !counted.IsAlways() {
+			rest = counted
+			t.r.note(all[0].line, draft.Changed, "a limit refuses only the requests that it counts, and not the client's others", "")
+		}
 	}
 	if len(p.values) != 2 || p.values[0] != "gt" && p.values[0] != "ge" {
 		return draft.Never, true, whyCounted
@@ -75,7 +88,7 @@ func (t *site) exceeded(fetch string, p pattern) (c draft.Cond, is bool, err err
 // countedBy is what a table knows clients by, as a `limit` has it.
 func countedBy(key string) (string, bool) {
 	base, and, _ := strings.Cut(key, "+")
-	all := map[string][]string{"base": {"host", "path"}, "base32": {"host", "path"}, "url32": {"host", "path"}, "path": {"path"}, "url": {"path"}, "src": {"client"}}[base]
+	all := map[string][]string{"base": {"host", "path"}, "base32": {"host", "path"}, "url32": {"host", "uri"}, "path": {"path"}, "url": {"uri"}, "src": {"client"}}[base]
 	if all == nil {
 		v, err := fetched(base)
 		if err != nil {
@@ -94,23 +107,43 @@ func countedBy(key string) (string, bool) {
 // follower is a rule that has a table count clients.
 type follower struct {
 	line
-	key, table string
+	number, key, table string
 }
 
-// tracked finds the rule that has a counter of that number.
-func (t *site) tracked(number string) (f follower, ok bool) {
+// followers returns the `track-sc` rules that are wanted.
+func (t *site) followers(wanted func(follower) bool) (all []follower) {
 	for _, ru := range t.rules {
 		for i, w := range ru.words[:min(3, len(ru.words))] {
-			if m := tracks().FindStringSubmatch(w); m != nil && m[1] == number {
-				f = follower{line: ru.line, key: ru.word(i + 1)}
-				if ru.word(i+2) == "table" {
-					f.table = ru.word(i + 3)
+			if m := tracks().FindStringSubmatch(w); m != nil {
+				if f := (follower{ru.line, m[1], ru.word(i + 1), cmp.Or(valueOf(untilCondition(ru.words), "table"), t.name)}); wanted(f) {
+					all = append(all, f)
 				}
-				return f, true
 			}
 		}
 	}
-	return f, false
+	return all
+}
+
+// tracked is true of the requests that the rules count with the key and table of the first.
+func (t *site) tracked(all []follower) (draft.Cond, error) {
+	t.tracking = true
+	defer func() { t.tracking = false }()
+	counted := draft.Never
+	for _, f := range all {
+		if counted.IsAlways() {
+			break
+		}
+		if f.key != all[0].key || f.table != all[0].table {
+			t.r.note(f.line, draft.Decide, "an earlier rule gives this counter another key or table, so these requests have no limit", whyCounted.way)
+			continue
+		}
+		when, err := t.when(f.words)
+		if err != nil {
+			return draft.Never, err
+		}
+		counted = draft.Or(counted, when)
+	}
+	return counted, nil
 }
 
 // limited makes limits of a rule that refuses clients who do too much. refuse says how it does that.

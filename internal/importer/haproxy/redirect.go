@@ -35,8 +35,10 @@ func (t *site) redirect(words []string, when draft.Cond) ([]draft.Rule, error) {
 	case "scheme":
 		to = append(to, draft.Piece{Plain: "://"}, draft.Piece{Value: "host"}, draft.Piece{Value: map[bool]string{true: "path", false: "uri"}[slices.Contains(args, "drop-query")]})
 	}
-	if slices.Contains(args, "append-slash") && kind != "location" {
-		to, when = append(to, draft.Piece{Plain: "/"}), draft.And(when, draft.Not(draft.Matches("path", "/$")))
+	for _, option := range []string{"keep-query", "set-cookie-fmt", "ignore-empty"} {
+		if slices.Contains(args, option) {
+			t.r.note(t.now, draft.Decide, "the redirect is converted without `"+option+"`", "edit its route")
+		}
 	}
 	rules := one("redirect", when, draft.Redirect{To: to, Status: status(args, "code", 302)})
 	for word, rest := range map[string]string{"set-cookie": "; path=/;", "clear-cookie": "; path=/; Max-Age=0;"} {
@@ -47,13 +49,22 @@ func (t *site) redirect(words []string, when draft.Cond) ([]draft.Rule, error) {
 	if len(rules[0].With.Response.Add) > 1 {
 		return nil, &impossible{"a redirect can set or clear only one cookie", "set the cookie with `response_headers` of the route"}
 	}
+	if slices.Contains(args, "append-slash") && kind != "location" {
+		slashed := rules[0]
+		slashed.When = draft.And(when, draft.Not(draft.Matches("path", "/$")))
+		slashed.Do = draft.Redirect{To: slices.Concat(to, draft.Plain("/")), Status: status(args, "code", 302)}
+		if len(to) == 1 { // A path that has its slash would be redirected to itself.
+			rules = nil
+		}
+		rules = slices.Insert(rules, 0, slashed)
+	}
 	return rules, nil
 }
 
 // toHTTPS reports whether a rule is what `redirect = "https"` of a frontend does.
 func toHTTPS(r draft.Rule) (status int, is bool) {
 	do, ok := r.Do.(draft.Redirect)
-	return do.Status, ok && do.To.String() == `"https://${host}${uri}"` && r.When.String() == draft.Not(draft.Equal("scheme", "https")).String()
+	return do.Status, ok && r.With.Response.Add == nil && do.To.String() == `"https://${host}${uri}"` && r.When.String() == draft.Not(draft.Equal("scheme", "https")).String()
 }
 
 // answer reads `http-request return`.
@@ -84,7 +95,7 @@ func (t *site) answer(l line, args []string, when draft.Cond) ([]draft.Rule, err
 				return nil, &impossible{draft.Unreadable(next, err), "import on the host that has it, or put it into the directory of the configuration"}
 			}
 			if args[i] == "errorfile" {
-				do.ContentType, body = page(body)
+				do.ContentType, with.Response.Add, body = page(body)
 			}
 			do.Body = draft.Plain(body)
 			if args[i] == "lf-file" {
@@ -109,13 +120,15 @@ func (t *site) answer(l line, args []string, when draft.Cond) ([]draft.Rule, err
 	return []draft.Rule{{Name: "answer", When: when, Do: do, With: with}}, nil
 }
 
-// page parts one of haproxy's error files, which are whole answers, into the type of its body and the body.
-func page(file string) (contentType, body string) {
+// page parts one of haproxy's error files, which are whole answers, into the type of its body, other headers and the body.
+func page(file string) (contentType string, others []draft.Field, body string) {
 	head, body, _ := strings.Cut(strings.ReplaceAll(file, "\r\n", "\n"), "\n\n")
 	for l := range strings.SplitSeq(head, "\n") {
 		if name, value, ok := strings.Cut(l, ":"); ok && strings.EqualFold(name, "Content-Type") {
 			contentType = strings.TrimSpace(value)
+		} else if ok && !strings.Contains(name, " ") && !draft.Controlled(name) {
+			others = append(others, draft.Field{Name: name, Value: draft.Plain(strings.TrimSpace(value))})
 		}
 	}
-	return contentType, body
+	return contentType, others, body
 }

@@ -29,13 +29,12 @@ func (t *site) drafted() (rules []draft.Rule) {
 			t.ignoredInTCP(l)
 			continue
 		}
-		if t.takesOver(l) {
-			t.loose = append(t.loose, l.above...)
-			continue
-		}
 		t.now, t.counting = l, !t.tcp || ru.phase == phaseBackend
 		when, err := t.when(l.words)
 		kind, passes := t.passes(l)
+		if ru.phase == phaseOption {
+			kind = ""
+		}
 		if past, some := passed[kind]; some && err == nil && !passes {
 			when = draft.And(when, draft.Not(past))
 		}
@@ -244,11 +243,16 @@ func (t *site) httpRequest(l line, when draft.Cond) ([]draft.Rule, error) {
 		return one("metrics", when, draft.To{Backend: t.r.service(l, &draft.Block{Kind: "haproxy", Name: "metrics"})}), nil
 	case "set-path", "set-pathq", "set-uri":
 		if search, with, ok := substituted(arg(0)); ok {
+			t.noteQuery(l, search, false)
 			return one("", when, replacing(search, with)), nil
 		}
 		to, err := text(arg(0))
+		if action != "set-path" && !slices.ContainsFunc(to, func(p draft.Piece) bool { return strings.Contains(p.Plain, "?") || strings.Contains(p.Value, "uri") }) {
+			to = append(to, draft.Plain("?")...) // This removes the query.
+		}
 		return one("", when, change("path", to.String())), err
 	case "replace-path", "replace-pathq", "replace-uri":
+		t.noteQuery(l, arg(0), true)
 		return one("", when, replacing(draft.Whole(arg(0)), arg(1))), nil
 	case "set-query":
 		q, err := text(arg(0))
@@ -279,6 +283,25 @@ func (t *site) httpRequest(l line, when draft.Cond) ([]draft.Rule, error) {
 			return nil, nil // its value stands where the variable stood
 		}
 		return nil, &impossible{"skein has no `http-request " + action + "`", ""}
+	}
+}
+
+var (
+	characterClass = draft.Pattern(`\[[^]]*\]`)
+	aboutQuery     = draft.Pattern(`\\\?|[=&]`)
+	capturesRest   = draft.Pattern(`\.[*+]\)[)?$]*$`)
+)
+
+// noteQuery notes a replacement for which it matters that HAProxy's expression sees the query too.
+// whole says that the parts which it does not match are lost.
+func (t *site) noteQuery(l line, expr string, whole bool) {
+	const why = "skein applies the expression to the path alone, and keeps the query"
+	switch {
+	case strings.HasSuffix(l.word(1), "-path"):
+	case aboutQuery().MatchString(characterClass().ReplaceAllString(expr, "")):
+		t.r.note(l, draft.Decide, why, "write a route with a condition on `query`, and `rewrite { path = ... }`")
+	case whole && !capturesRest().MatchString(expr):
+		t.r.note(l, draft.Changed, why, "")
 	}
 }
 

@@ -46,7 +46,7 @@ func (r *reader) sections(lines []line) (all []*section) {
 			now.base = named[l.words[from+1]]
 		}
 		if kind == "defaults" {
-			if now.base == last {
+			if !slices.Contains(l.words, "from") {
 				now.base = nil // each begins anew, unless it says from where
 			}
 			last, named[now.name] = now, now

@@ -17,6 +17,7 @@ type site struct {
 	admits     bool // The test that is being read lets clients in.
 	refuses    bool // It keeps clients out.
 	sniffs     bool // Comparisons may ask for the protocol of a connection.
+	tracking   bool // The condition of a `track-sc` is being read.
 	tolerant   bool // comparisons that cannot be converted are no errors
 	now        line // the rule that is being read
 
@@ -56,14 +57,14 @@ type site struct {
 	responding                                      bool // Conditions may read the response.
 	compression                                     []line
 	refused                                         []refusal
-	filters                                         map[string]line // of bandwidths, by name
-	everybody                                       []string        // limits that count for all clients
-	proxies                                         []string        // who says in X-Forwarded-For who the client is
-	accepted                                        []string        // networks whose connections no later rule refuses
-	passing                                         []draft.Cond    // No later rule of `tcp-request content` refuses these connections.
-	client                                          line            // the option that names another header for the client's address
-	id                                              line            // unique-id-header
-	closed                                          bool            // to clients by TLS, who cannot be asked who they are
+	filters                                         map[string]line     // of bandwidths, by name
+	everybody                                       []string            // limits that count for all clients
+	proxies                                         []string            // who says in X-Forwarded-For who the client is
+	accepted                                        map[string][]string // networks that no later rule refuses, by ruleSet
+	passing                                         []draft.Cond        // No later rule of `tcp-request content` refuses these connections.
+	client                                          line                // the option that names another header for the client's address
+	id                                              line                // unique-id-header
+	closed                                          bool                // to clients by TLS, who cannot be asked who they are
 }
 
 // rule is a line that counts in its turn. haproxy has phases: all of one count before those of the next, whatever their order in the file.
@@ -77,6 +78,7 @@ const (
 	phaseMonitor
 	phaseBlock
 	phaseRequest
+	phaseOption // Options add their headers, also after `http-request allow`.
 	phaseOldRequest
 	phaseStats
 	phaseRedirect
@@ -85,7 +87,7 @@ const (
 
 // read takes in all lines that count for the section.
 func (r *reader) read(s *section) *site {
-	t := &site{section: s, r: r, tcp: true, times: map[string]time.Duration{}, options: map[string]line{}, acls: map[string][]line{}, filters: map[string]line{}, before: map[draft.Place][]string{}}
+	t := &site{section: s, r: r, tcp: true, times: map[string]time.Duration{}, options: map[string]line{}, acls: map[string][]line{}, filters: map[string]line{}, accepted: map[string][]string{}, before: map[draft.Place][]string{}}
 	lines := s.effective()
 	for i, l := range lines {
 		if t.own = i >= len(lines)-len(s.lines); !t.own {
@@ -95,10 +97,10 @@ func (r *reader) read(s *section) *site {
 	}
 	if t.client.no > 0 && !t.tcp {
 		i := slices.Index(t.client.words, "header")
-		t.rules = append(t.rules, rule{phaseRequest, line{no: t.client.no, file: t.client.file, raw: t.client.raw, words: []string{"http-request", "set-header", t.client.word(i + 1), "%[src]"}}})
+		t.rules = append(t.rules, rule{phaseOption, line{no: t.client.no, file: t.client.file, raw: t.client.raw, words: []string{"http-request", "set-header", t.client.word(i + 1), "%[src]"}}})
 	}
 	if t.id.no > 0 && !t.tcp {
-		t.rules = append(t.rules, rule{phaseRequest, line{no: t.id.no, file: t.id.file, raw: t.id.raw, words: []string{"http-request", "set-header", t.id.word(1), "%[unique-id]"}}})
+		t.rules = append(t.rules, rule{phaseOption, line{no: t.id.no, file: t.id.file, raw: t.id.raw, words: []string{"http-request", "set-header", t.id.word(1), "%[unique-id]"}}})
 	}
 	if t.stats != nil && !t.tcp {
 		l := t.stats[0]

@@ -51,6 +51,9 @@ func text(s string) (draft.Text, error) {
 				return nil, &impossible{"a value is not closed: " + s, ""}
 			}
 			v, err := fetched(inner[:end])
+			if err == nil {
+				v, err = occurrence(inner[:end], v)
+			}
 			if err != nil {
 				return nil, err
 			}
@@ -74,6 +77,22 @@ func text(s string) (draft.Text, error) {
 	}
 	flush()
 	return t, nil
+}
+
+var numberedHeader = draft.Pattern(`^(?:req\.)?hdr(?:_ip)?\(([^,)]+), *(-?[0-9]+)\)`)
+
+// occurrence narrows the header in value to the element of its list that the fetch names.
+func occurrence(fetch, value string) (string, error) {
+	m := numberedHeader().FindStringSubmatch(fetch)
+	if m == nil {
+		return value, nil
+	}
+	others := map[string]string{"1": " *,.*", "-1": "^.*, *"}[m[2]]
+	if others == "" {
+		return "", &impossible{"only the first and the last value of a header are converted", "write it with `replace(...)`"}
+	}
+	header := "header[" + draft.Quote(m[1]) + "]"
+	return strings.Replace(value, header, "replace("+header+", "+draft.Quote(others)+`, "")`, 1), nil
 }
 
 // fetched is a fetch with its converters as a value of a text.

@@ -58,9 +58,9 @@ func (r *reader) usersOf(name string) (users []string) {
 		if u.words[0] != "user" || len(u.words) < 4 || grouped && !r.member(all, group, u) {
 			continue
 		}
-		hash := u.words[3]
-		if u.words[2] == "insecure-password" {
-			hash = draft.SHA(hash)
+		hash := valueOf(u.from(2), "password")
+		if slices.Contains(u.from(2), "insecure-password") {
+			hash = draft.SHA(valueOf(u.from(2), "insecure-password"))
 			r.draft.Notes.Add(draft.Note{Place: place(u), Kind: draft.Changed, What: "user " + u.words[1], Why: "the password was plain text; it is hashed now", Way: "`htpasswd -nB " + u.words[1] + "` makes a better hash"})
 		}
 		users = append(users, u.words[1]+":"+hash)
