@@ -37,16 +37,19 @@ func EscapedExpression(expr string) string {
 		case err != nil, strings.HasPrefix(a, "[^"), re.MatchString("\U0010FFFF"):
 			return a
 		}
-		var all []string
+		var all, high []string
 		for c := range rune(0x80) {
 			if c > 0 && staysEscaped(byte(c)) && re.MatchString(string(c)) {
 				all = append(all, EscapedPath(string(c)))
 			}
+			if re.MatchString(string(c + 0x80)) {
+				high = append(high, fmt.Sprintf("%%%02X", c+0x80))
+			}
 		}
-		if re.MatchString("\u0080") || re.MatchString("\u00ff") || strings.ContainsFunc(a, func(r rune) bool { return r > '~' }) {
-			all = append(all, "%[89A-F].")
+		if len(high) == 0x80 || strings.ContainsFunc(a, func(r rune) bool { return r > '~' }) {
+			high = []string{"%[89A-F]."}
 		}
-		if all == nil {
+		if all = append(all, high...); all == nil {
 			return a
 		}
 		if a[0] == '[' {

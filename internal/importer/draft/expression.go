@@ -2,6 +2,7 @@ package draft
 
 import (
 	"regexp"
+	"regexp/syntax"
 	"slices"
 	"strings"
 )
@@ -17,7 +18,7 @@ func Expression(expr string) (string, bool) {
 		return expr, true
 	}
 	m := ahead.FindStringSubmatch(expr)
-	if m == nil {
+	if m == nil || m[3] == "" && m[4] != "" {
 		return expr, false
 	}
 	var words []string
@@ -28,6 +29,9 @@ func Expression(expr string) (string, bool) {
 		words = append(words, strings.ReplaceAll(w, `\`, ""))
 	}
 	out := m[1] + noneOf(words) + m[3] + m[4]
+	if rest, captures := strings.CutPrefix(m[3], "("); captures {
+		out = m[1] + "(" + noneOf(words) + rest + m[4]
+	}
 	_, err := regexp.Compile(out)
 	return out, err == nil
 }
@@ -60,7 +64,7 @@ func noneOf(words []string) string {
 
 // Whole makes an expression match all of a text in which it matches something, for programs that have the new one in the place of all of it.
 func Whole(expr string) string {
-	if (strings.HasPrefix(expr, "^") || strings.HasPrefix(expr, "(.*)")) && (strings.HasSuffix(expr, "$") || strings.HasSuffix(expr, ".*") || strings.HasSuffix(expr, "(.*)")) {
+	if (strings.HasPrefix(expr, "^") || strings.HasPrefix(expr, "(.*)")) && toTheEnd.MatchString(expr) && !alternates(expr) {
 		return expr
 	}
 	if rest, folds := strings.CutPrefix(expr, "(?i)"); folds {
@@ -69,12 +73,50 @@ func Whole(expr string) string {
 	return "^.*?(?:" + expr + ").*$"
 }
 
+var toTheEnd = regexp.MustCompile(`(?:^|[^\\])(?:\$|\.\*|\(\.\*\))$`)
+
+// alternates reports whether an expression has a "|" outside of its groups.
+func alternates(expr string) bool {
+	depth := 0
+	for _, c := range atom.ReplaceAllString(expr, "") {
+		if depth += map[rune]int{'(': 1, ')': -1}[c]; c == '|' && depth == 0 {
+			return true
+		}
+	}
+	return false
+}
+
 // InQuery makes an expression about the query one about the whole address, which is what conditions know.
 func InQuery(expr string) string {
-	if rest, begins := strings.CutPrefix(expr, "^"); begins {
+	rest, begins := strings.CutPrefix(expr, "^")
+	tree, err := syntax.Parse(expr, syntax.Perl)
+	switch {
+	case err == nil && (begins && alternates(expr) || strings.Contains(atom.ReplaceAllString(rest, ""), "^")):
+		return `^[^?]*\?(?:` + unanchored(*tree).String() + `|.*(?:` + expr + "))"
+	case begins:
 		return `\?(?:` + rest + ")"
 	}
 	return `\?.*(?:` + expr + ")"
+}
+
+// unanchored returns re without each "^" with which a match may begin.
+func unanchored(re syntax.Regexp) *syntax.Regexp {
+	if re.Op == syntax.OpBeginText {
+		re.Op = syntax.OpEmptyMatch
+	}
+	re.Sub = slices.Clone(re.Sub)
+	for i, sub := range re.Sub {
+		if i == 0 || re.Op == syntax.OpAlternate {
+			re.Sub[i] = unanchored(*sub)
+		}
+	}
+	if re.Op == syntax.OpConcat && len(re.Sub) > 1 && regexp.MustCompile(re.Sub[0].String()).MatchString("") {
+		rest := unanchored(syntax.Regexp{Op: syntax.OpConcat, Sub: re.Sub[1:]})
+		if strings.Contains(re.String(), `\A`) {
+			return &syntax.Regexp{Op: syntax.OpAlternate, Sub: []*syntax.Regexp{&re, rest}}
+		}
+	}
+	return &re
 }
 
 var lookAround = regexp.MustCompile(`\(\?<?[=!](?:\\.|[^()\\]|\((?:\\.|[^()\\])*\))*\)`)
