@@ -278,3 +278,11 @@ func TestDrillsFindFaults(t *testing.T) {
 		}
 	}
 }
+
+func TestTheDrillsFindAnotherVersionOfPROXY(t *testing.T) {
+	t.Parallel()
+	pool := poolOf("listen l\nbind :80\nserver a 198.18.1.1:80 send-proxy-v2 check\n")
+	if out := drill(t, verify.DrillsOf(pool, 1), strings.NewReplacer(`"v2"`, `"v1"`).Replace); len(out.Findings) == 0 {
+		t.Error("got no finding")
+	}
+}

@@ -94,7 +94,12 @@ func (b *Bench) write(name, text string, mode os.FileMode) error {
 	if err := os.MkdirAll(filepath.Dir(name), 0o755); err != nil {
 		return err
 	}
-	return os.WriteFile(name, []byte(text), mode)
+	// skein serves only what everybody may read, so the umask must not count.
+	err := os.WriteFile(name, []byte(text), mode)
+	for name = filepath.Clean(name); err == nil && name != b.Dir; name, mode = filepath.Dir(name), 0o755 {
+		err = os.Chmod(name, mode)
+	}
+	return err
 }
 
 // makeCertificate writes site.pem with a certificate and its key, and site.crt and site.key.

@@ -86,10 +86,15 @@ var (
 
 func normalize(p Probe, answer string) string {
 	answer = strings.ReplaceAll(answer, mappedIPv4, "")
+	own := ":80"
+	if strings.Contains(p.Line, " https://") {
+		own = ":443"
+	}
 	if m := ownPort().FindStringSubmatch(p.Line); m != nil {
 		answer = strings.ReplaceAll(answer, m[1]+m[2], m[1])
+		own = m[2]
 	}
-	return port().ReplaceAllString(listed().ReplaceAllString(answer, ""), "$1")
+	return port().ReplaceAllStringFunc(listed().ReplaceAllString(answer, ""), func(s string) string { return strings.TrimSuffix(s, own) })
 }
 
 // alike reports whether two answers to a plain request differ only as the manual lists it.

@@ -112,6 +112,7 @@ type exchange struct {
 	port    uint16
 	state   State
 	layers  string // It names the PROXY header and TLS, if the connection has them.
+	version string // It is that of the PROXY header, which is compared for clients alone.
 	delay   sync.Once
 	greeted sync.WaitGroup // A client does not wait for a slow greeting, but other replies do.
 }
@@ -154,7 +155,7 @@ func (x *exchange) skipProxyHeader() {
 		if head, err := x.in.Peek(16); err == nil {
 			x.in.Discard(16 + int(binary.BigEndian.Uint16(head[14:])))
 		}
-		x.layers += "PROXY "
+		x.layers, x.version = x.layers+"PROXY ", "v2 "
 	}
 }
 
@@ -184,7 +185,7 @@ func (x *exchange) serveClient() {
 	s.mu.Lock()
 	s.clients = append(s.clients, x.Conn)
 	s.mu.Unlock()
-	fmt.Fprintf(x, "HTTP/1.1 200 OK\r\nConnection: close\r\n\r\n\n%s%d %s\n", servedBy, s.index, x.layers)
+	fmt.Fprintf(x, "HTTP/1.1 200 OK\r\nConnection: close\r\n\r\n\n%s%d %s\n", servedBy, s.index, strings.Replace(x.layers, "PROXY ", "PROXY "+x.version, 1))
 }
 
 // note records a part of what a check has sent.

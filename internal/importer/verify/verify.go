@@ -157,10 +157,17 @@ func (r *Report) drill(ctx context.Context, pools []standin.Pool, d Drills) erro
 
 // Fill makes a file for each path in each directory. A path that others lie below is a directory.
 func (b *Bench) Fill(roots, paths []string) {
-	paths = append(slices.Clone(paths), "/a.txt", "/a.php")
+	paths = append([]string{"/a.txt", "/a.php"}, paths...)
+	most := maxFiles / max(len(roots), 1)
+	for i := 0; i < len(paths) && len(paths) < most; i++ { // An alias has a path without its beginning.
+		if _, rest, below := strings.Cut(strings.TrimPrefix(paths[i], "/"), "/"); below {
+			standin.Add(&paths, "/"+rest)
+		}
+	}
+	paths = paths[:min(len(paths), most)]
 	slices.SortStableFunc(paths, func(a, b string) int { return len(b) - len(a) })
 	for _, root := range roots {
-		for _, p := range paths[:min(len(paths), maxFiles/len(roots))] {
+		for _, p := range paths {
 			if strings.HasSuffix(p, "/") {
 				p += "index.html"
 			}
