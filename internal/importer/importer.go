@@ -185,6 +185,11 @@ func reading(files []File, opts Options) Options {
 		b, err := read(path)
 		return clean(b), err
 	}
+	glob := opts.Glob
+	opts.Glob = func(pattern string) []string { // As in glob(3), no wildcard matches a leading dot.
+		hidden := func(name string) bool { return strings.HasPrefix(filepath.Base(name), ".") }
+		return slices.DeleteFunc(glob(pattern), func(name string) bool { return hidden(name) && !hidden(pattern) })
+	}
 	return opts
 }
 

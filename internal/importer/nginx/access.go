@@ -89,7 +89,8 @@ func (s *site) methods(l location, when draft.Cond) (rules []draft.Rule) {
 		if s.apart || guards(d) {
 			rules = append(rules, s.access(one, others)...)
 		}
-		if ended(rules, others) || !slices.ContainsFunc(d.inner, func(i directive) bool { return i.name() != "allow" && i.name() != "deny" }) {
+		replaces := guards(d) && guards(s.guardOf(l))
+		if ended(rules, others) || !replaces && !slices.ContainsFunc(d.inner, func(i directive) bool { return i.name() != "allow" && i.name() != "deny" }) {
 			continue
 		}
 		if r, ok := s.pass(one, others, s.secure); ok {

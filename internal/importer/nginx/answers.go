@@ -2,8 +2,10 @@ package nginx
 
 import (
 	"regexp"
+	"regexp/syntax"
 	"slices"
 	"strings"
+	"unicode"
 
 	"github.com/skeinlb/skein/internal/importer/draft"
 )
@@ -11,7 +13,13 @@ import (
 // replaced is what becomes of addresses and of cookies in the answers of servers: `proxy_redirect`, `proxy_cookie_path` and `proxy_cookie_domain`.
 func (s *site) replaced(l location) (all []draft.Replacement) {
 	all = s.writtenRedirects(l)
-	for _, d := range s.nearest(l, "proxy_cookie_path") {
+	paths := s.nearest(l, "proxy_cookie_path")
+	for i, d := range paths {
+		if slices.ContainsFunc(paths[:i], func(o directive) bool { return strings.HasPrefix(o.arg(2), d.arg(1)) }) {
+			s.r.note(d, draft.Changed, "it also applies to the result of an earlier `proxy_cookie_path`", "")
+		}
+	}
+	for _, d := range paths {
 		to, attributes, _ := strings.Cut(d.arg(2), ";")
 		if b, rest := draft.Cookies(nil, strings.Split(attributes, ";")); d.arg(1) != "off" && (to != d.arg(1) || b == nil || len(rest) > 0) {
 			if d.words = slices.Clone(d.words); b != nil && len(rest) == 0 {
@@ -36,20 +44,14 @@ func (s *site) replacement(all []draft.Replacement, d directive, header, before,
 		search = regexp.QuoteMeta(search)
 	}
 	shift := strings.Count(before, "(") // groups of the expression come behind that
-	rest, anchored := strings.CutPrefix(search, "^")
 	switch {
-	case shift > 0 && is && !anchored: // all of the value gives way
-		search = "[^;]*?" + search
-	case shift > 0:
-		search = rest
+	case shift > 0 && is:
+		search, after = inAttribute(search), "(;|$)"
 	case is:
 		before, search = "", draft.Whole(search) // nginx replaces all of the value.
 		if strings.HasPrefix(d.arg(1), "~*") {
 			before = "(?i)"
 		}
-	}
-	if whole, ends := strings.CutSuffix(search, "$"); shift > 0 && is && ends {
-		search, after = whole, "(;|$)"
 	}
 	expr, ok := draft.Expression(before + search + after)
 	to, err := s.template(d.arg(2))
@@ -69,6 +71,54 @@ func (s *site) replacement(all []draft.Replacement, d directive, header, before,
 		to = append(to, draft.Piece{Plain: "$" + string(rune('0'+n))})
 	}
 	return append(all, draft.Replacement{Name: header, Expr: expr, With: to})
+}
+
+// inAttribute returns an expression that matches the whole value of a cookie's attribute in which
+// expr finds something, and never what follows the value.
+func inAttribute(expr string) string {
+	converted, _ := draft.Expression(expr)
+	tree, err := syntax.Parse(converted, syntax.Perl)
+	if err != nil {
+		return expr
+	}
+	var confine func(*syntax.Regexp)
+	confine = func(re *syntax.Regexp) {
+		if re.Op == syntax.OpAnyChar || re.Op == syntax.OpAnyCharNotNL {
+			re.Op, re.Rune = syntax.OpCharClass, []rune{0, unicode.MaxRune}
+		}
+		if re.Op == syntax.OpCharClass {
+			var kept []rune
+			for r := range slices.Chunk(re.Rune, 2) {
+				if r[0] < ';' {
+					kept = append(kept, r[0], min(r[1], ';'-1))
+				}
+				if r[1] > ';' {
+					kept = append(kept, max(r[0], ';'+1), r[1])
+				}
+			}
+			re.Rune = kept
+		}
+		for _, sub := range re.Sub {
+			confine(sub)
+		}
+	}
+	confine(tree)
+	all := []*syntax.Regexp{tree}
+	if tree.Op == syntax.OpAlternate {
+		all = tree.Sub
+	}
+	var texts []string
+	for _, re := range all {
+		before, after := "[^;]*?", "[^;]*"
+		if re.Op == syntax.OpConcat && re.Sub[0].Op == syntax.OpBeginText {
+			before, re.Sub = "", re.Sub[1:]
+		}
+		if n := len(re.Sub) - 1; re.Op == syntax.OpConcat && re.Sub[n].Op == syntax.OpEndText {
+			after, re.Sub = "", re.Sub[:n]
+		}
+		texts = append(texts, before+re.String()+after)
+	}
+	return "(?:" + strings.Join(texts, "|") + ")"
 }
 
 // cookies are the attributes that servers' cookies get: by `proxy_cookie_flags`, and by a path that has them behind it, as was done before there was that.

@@ -91,6 +91,13 @@ func (r *reader) clientCertificates(sites []*site) *draft.Block {
 	}
 	for _, s := range sites {
 		s.proving = s.proving && !all
+		if _, wanted := s.proof(); !wanted && asked.mode == "on" {
+			for _, own := range s.names {
+				if slices.ContainsFunc(names, func(n string) bool { return n != "*."+own && covers(n, own) }) {
+					r.note(asking, draft.Decide, "its wildcard also has "+own+", where skein refuses clients without a certificate too", "write the exact `names` in `client_certificates`")
+				}
+			}
+		}
 		if s.proving && (len(names) == 0 || slices.ContainsFunc(s.names, func(n string) bool { return kindOf(n) > starInFront })) {
 			s.closed = true
 			r.note(s.said("ssl_verify_client"), draft.Decide, "clients are asked for certificates only by names: no client gets access here", "write the names instead of an expression")

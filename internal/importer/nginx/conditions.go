@@ -62,13 +62,13 @@ func comparison(words []string) (source string, t test, negated, ok bool) {
 	return words[0], t, negated, ok
 }
 
-// condition converts the words of an `if`.
-func (r *reader) condition(words []string) (draft.Cond, error) {
+// condition converts the words of an `if` in l.
+func (r *reader) condition(l location, words []string) (draft.Cond, error) {
 	source, t, negated, ok := comparison(words)
 	if !ok {
 		return draft.Never, errNoCondition
 	}
-	c, err := (&conditions{r: r}).of(source, t)
+	c, err := (&conditions{r: r, rewrite: l.cameBy}).of(source, t)
 	if negated && err == nil {
 		c = draft.Not(c)
 	}
@@ -79,6 +79,7 @@ func (r *reader) condition(words []string) (draft.Cond, error) {
 type conditions struct {
 	r            *reader
 	depth, folds int
+	rewrite      *directive                        // It has made the path. Without one, the path is the client's.
 	more         func(name string) (string, error) // It is as in textWith.
 }
 
@@ -111,7 +112,32 @@ func (x *conditions) of(source string, t test) (draft.Cond, error) {
 	if len(left) != 1 {
 		return draft.Never, errors.New("a condition can compare only one part of the request")
 	}
+	if left[0].Value == "path" && x.rewrite != nil {
+		return t.after(*x.rewrite)
+	}
 	return t.ofRequest(left[0].Value)
+}
+
+// after returns when the path that the `rewrite` w makes passes t.
+func (t test) after(w directive) (draft.Cond, error) {
+	to, _, _ := strings.Cut(w.arg(2), "?")
+	begin, _, varies := strings.Cut(to, "$")
+	if !varies {
+		return t.ofText(to)
+	}
+	if t.how == equalsFolded {
+		t = test{matches, "(?i)^" + regexp.QuoteMeta(t.value) + "$"}
+	}
+	if rest, anchored := strings.CutPrefix(t.value, "^"); t.how == matches && anchored && !strings.Contains(rest, "|") && !alike(rest, begin) {
+		return draft.Never, nil
+	}
+	c, err := t.ofRequest("path")
+	if swap, swaps := swapOf(w); swaps {
+		if c, exact := swap.before(c); exact {
+			return c, err
+		}
+	}
+	return draft.Never, errNoCondition
 }
 
 // fold returns when a map has a result of which passes is true. The first entry that matches counts.
@@ -215,7 +241,10 @@ func (t test) ofRequest(operand string) (draft.Cond, error) {
 			return draft.Never, unsupported(t.value)
 		}
 		if rest, folds := strings.CutPrefix(expr, "(?i)"); operand == "query" {
-			return draft.Matches("uri", map[bool]string{true: "(?i)"}[folds]+draft.InQuery(rest)), nil
+			if rest = draft.InQuery(rest); regexp.MustCompile(expr).MatchString("") {
+				rest += `|^[^?]*$`
+			}
+			return draft.Matches("uri", map[bool]string{true: "(?i)"}[folds]+rest), nil
 		}
 		return draft.Matches(operand, expr), nil
 	case operand == "query" && t.how == isSet:

@@ -69,7 +69,7 @@ func (s *site) fallbacks(l location) (all []location) {
 		}
 	}
 	if path := programOf(last); strings.HasPrefix(path, "/") {
-		if found, _ := s.landings("", path); len(found) > 0 && place(found[0].directive) != place(l.directive) {
+		if found, _ := s.landings("", path); place(found[0].directive) != place(l.directive) {
 			all = append(all, found[0].location)
 		}
 	}
@@ -134,7 +134,7 @@ func (s *site) handOn(l location, do *draft.Change, indexes []location) {
 		if !dropsQuery || !refusing(d) {
 			continue
 		}
-		if c, _ := s.r.condition(d.words[1:]); strings.Contains(c.String(), "query[") || queryUse().MatchString(d.args()) {
+		if c, _ := s.r.condition(location{}, d.words[1:]); strings.Contains(c.String(), "query[") || queryUse().MatchString(d.args()) {
 			s.r.note(d, draft.Changed, "nginx may test this again without the query when it goes on to "+last+"; skein tests it once", "")
 		}
 	}

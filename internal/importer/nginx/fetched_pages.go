@@ -19,7 +19,7 @@ func (s *site) withPages(l location, rule draft.Rule) draft.Rule {
 		if !found || !s.fetches(to, uri) {
 			continue
 		}
-		e, ok := s.fetchedFor(d)
+		e, ok := s.fetchedFor(l, d)
 		if !files && !servers { // nginx's own errors alone
 			e.statuses = slices.DeleteFunc(e.statuses, func(n string) bool { return n < "502" || n > "504" })
 		}
@@ -57,8 +57,8 @@ func (s *site) fetches(to location, uri string) bool {
 
 // fetchedFor reads an `error_page` that a server sends. skein fetches none for its own refusals. So
 // it is not ok if nginx uses the page to serve such requests after all.
-func (s *site) fetchedFor(d directive) (e errorPage, ok bool) {
-	e, ok = s.r.errorPage(d)
+func (s *site) fetchedFor(l location, d directive) (e errorPage, ok bool) {
+	e, ok = s.errorPage(l, d)
 	if ok && s.refusesWith(d.words) {
 		if e.answer != "" {
 			return e, false

@@ -11,7 +11,7 @@ import (
 )
 
 // handlers are the programs that nginx asks by protocols of their own.
-var handlers = []string{"fastcgi_pass", "uwsgi_pass", "scgi_pass", "memcached_pass", "js_content", "content_by_lua_block", "perl", "dav_methods", "proxy_pass"}
+var handlers = []string{"fastcgi_pass", "uwsgi_pass", "scgi_pass", "memcached_pass", "js_content", "content_by_lua_block", "perl", "dav_methods", "proxy_pass", "grpc_pass"}
 
 // serves says that a location answers with files, and from where. An alias has another beginning in the place of the location's.
 func (s *site) serves(l location) (root directive, alias, ok bool) {
@@ -98,6 +98,13 @@ func (s *site) filesOf(l location, root directive, alias bool, when draft.Cond, 
 		do.Request, do.Cookies, do.Cache, do.CacheWhen = with.Request, with.Cookies, with.Cache, with.CacheWhen
 		do.Rewrite = append(do.Rewrite, with.Rewrite...)
 		do.Response.Replace = with.Response.Replace
+	}
+	for _, at := range slices.Concat([]location{l}, s.fallbacks(l), indexed) {
+		for _, name := range s.cleared(at, "more_clear_input_headers") {
+			if (other || runs != nil) && !draft.Controlled(name) && !slices.Contains(do.Request.Remove, name) {
+				do.Request.Remove = append(do.Request.Remove, name)
+			}
+		}
 	}
 	s.handOn(l, &do, indexed)
 	precompressed := false
@@ -352,6 +359,9 @@ func tried(all []directive) []directive {
 			if d.name() == "if" && (test == "!-e $request_filename" || test == "!-f $request_filename") && len(d.inner) == 1+len(d.all("break")) &&
 				slices.Contains(everyPath, w.arg(1)) && !outside(w) && path.IsAbs(w.arg(2)) && !strings.ContainsAny(w.arg(2), "$?") {
 				l.inner[i].words, l.inner[i].inner = []string{"try_files", "$uri", "$uri/", w.arg(2)}, nil
+				if strings.HasPrefix(test, "!-f") {
+					l.inner[i].words = slices.Delete(l.inner[i].words, 2, 3)
+				}
 			}
 		}
 	}

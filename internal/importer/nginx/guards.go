@@ -87,9 +87,7 @@ func (s *site) unknownIf(d directive, when draft.Cond) []draft.Rule {
 // unknownPaths notes a location whose expression cannot be converted. If it guards its paths, it closes those that match without the look-around.
 func (s *site) unknownPaths(l location, host draft.Cond) []draft.Rule {
 	why, way := "skein's regular expressions (RE2) do not support "+l.path, "write it without look-around and back references"
-	if !refusing(l.directive) && !slices.ContainsFunc(l.inner, func(d directive) bool {
-		return d.name() == "deny" || d.name() == "internal" || slices.Contains(logins, d.name()) && d.arg(1) != "off"
-	}) {
+	if !refusing(l.directive) && !l.guarded() && l.last("internal").name() == "" {
 		s.r.note(l.directive, draft.Decide, why, way)
 		return nil
 	}

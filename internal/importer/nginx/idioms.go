@@ -44,7 +44,7 @@ func keepEscapes(l *directive) {
 	}
 	expr, to := lines[1].arg(1), lines[1].arg(2)
 	re, err := regexp.Compile(expr)
-	if err != nil || lines[1].arg(3) != "break" || !takesRest().MatchString(expr) || !strings.HasSuffix(to, fmt.Sprint("$", re.NumSubexp())) {
+	if err != nil || draft.EscapedExpression(expr) != expr || lines[1].arg(3) != "break" || !takesRest().MatchString(expr) || !strings.HasSuffix(to, fmt.Sprint("$", re.NumSubexp())) {
 		return
 	}
 	l.inner = slices.DeleteFunc(slices.Clone(l.inner), func(d directive) bool { return d.id() == lines[0].id() })

@@ -101,6 +101,9 @@ func (s *site) userlist(l location) (list string, closed bool) {
 	}
 	file := files[0].arg(1)
 	if name, done := s.r.listed[file]; done {
+		if name != "" && s.r.listed[file+"\n"+realms[0].arg(1)] == "" {
+			s.r.note(realms[0], draft.Changed, "all logins with this file of passwords have the realm of the first", "")
+		}
 		return name, name == ""
 	}
 	name := draft.Unique(draft.Name(strings.TrimPrefix(filepath.Base(file), ".")), s.r.lists)
@@ -123,6 +126,6 @@ func (s *site) userlist(l location) (list string, closed bool) {
 	} else {
 		name = ""
 	}
-	s.r.listed[file] = name
+	s.r.listed[file], s.r.listed[file+"\n"+realms[0].arg(1)] = name, name
 	return name, b == nil
 }

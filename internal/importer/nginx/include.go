@@ -20,7 +20,10 @@ func (r *reader) together(files []draft.File, prepare func([]directive) []direct
 	for i, all := range parsed {
 		switch {
 		case len(files) > 1 && r.read[filepath.Clean(files[i].Name)]: // another one includes it
-		case slices.ContainsFunc(all, func(d directive) bool { return d.name() == "server" || d.name() == "upstream" }):
+		case slices.ContainsFunc(all, func(d directive) bool { return d.name() == "server" || d.name() == "upstream" }),
+			filepath.Base(filepath.Dir(files[i].Name)) == "conf.d" && !slices.ContainsFunc(all, func(d directive) bool {
+				return slices.Contains([]string{"http", "stream", "events", "mail", "location", "if"}, d.name())
+			}):
 			sites = append(sites, all...)
 		default:
 			tops = append(tops, slices.DeleteFunc(all, directive.missing)...)
@@ -75,7 +78,7 @@ func closeMissing(block directive) []directive {
 
 // readFile reads a file that the directive d names.
 func (r *reader) readFile(name string, d directive) ([]byte, error) {
-	if found := r.find(name, d.file); len(found) == 1 {
+	if found := r.find(name, d); len(found) == 1 {
 		name = found[0]
 	}
 	return r.opts.Read(name)
@@ -93,7 +96,7 @@ const (
 var programParams = []string{"fastcgi_params", "fastcgi.conf", "fastcgi-php.conf", "uwsgi_params", "scgi_params"}
 
 func (r *reader) include(d directive, within string) (out []directive) {
-	files := r.find(d.arg(1), d.file)
+	files := r.find(d.arg(1), d)
 	name := filepath.Base(d.arg(1))
 	if len(files) == 0 {
 		switch {
@@ -150,7 +153,7 @@ func (r *reader) matchesNothing(d directive, within string) bool {
 
 // find looks for files where nginx does: a name that is not whole begins at the directory of nginx.conf. A configuration may have been copied from another
 // host with all that lies beside it, and a file of one site lies in a directory of its own.
-func (r *reader) find(pattern, from string) []string {
+func (r *reader) find(pattern string, from directive) []string {
 	if filepath.IsAbs(pattern) {
 		if files := r.opts.Glob(pattern); len(files) > 0 {
 			return files
@@ -161,9 +164,12 @@ func (r *reader) find(pattern, from string) []string {
 	if strings.ContainsAny(parts[len(parts)-1], "*?[") && filepath.IsAbs(pattern) {
 		least = 2 // or it would be all that lies there
 	}
-	for _, dir := range []string{filepath.Dir(r.top), filepath.Dir(from), filepath.Join(filepath.Dir(r.top), "..")} {
+	for _, dir := range []string{filepath.Dir(r.top), filepath.Dir(from.file), filepath.Join(filepath.Dir(r.top), "..")} {
 		for rest := parts; len(rest) >= least; rest = rest[1:] {
 			if files := r.opts.Glob(filepath.Join(append([]string{dir}, rest...)...)); len(files) > 0 {
+				if len(rest) < len(parts) {
+					r.note(from, draft.Changed, pattern+" is missing, so "+filepath.Join(dir, filepath.Join(rest...))+" was read", "check that it is the same")
+				}
 				return files
 			}
 			if !filepath.IsAbs(pattern) {

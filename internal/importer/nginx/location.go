@@ -71,7 +71,8 @@ func (s *site) pass(l location, when draft.Cond, secure bool) (draft.Rule, bool)
 	}
 	asked := host
 	if strings.HasPrefix(host, "unix:") { // unix:/run/app.sock:/uri
-		host, uri, hasURI = strings.Cut(strings.TrimPrefix(rest, "unix:"), ":")
+		host, uri, _ = strings.Cut(strings.TrimPrefix(rest, "unix:"), ":")
+		hasURI = uri != ""
 		host, uri, asked = "unix:"+host, strings.TrimPrefix(uri, "/"), "localhost"
 	}
 	if !ok || strings.Contains(host, "$") {
@@ -236,19 +237,24 @@ func (s *site) requestHeaders(l location, secure bool) (h draft.Headers) {
 func (s *site) responseHeaders(l location) (h draft.Headers) {
 	for _, module := range []string{"proxy", "fastcgi", "grpc"} {
 		for _, d := range s.nearest(l, module+"_hide_header") {
-			if !slices.ContainsFunc(s.nearest(l, module+"_pass_header"), func(p directive) bool { return strings.EqualFold(p.arg(1), d.arg(1)) }) {
+			if s.mayUse(l, module) && !slices.ContainsFunc(s.nearest(l, module+"_pass_header"), func(p directive) bool { return strings.EqualFold(p.arg(1), d.arg(1)) }) {
 				standin.Add(&h.Remove, d.arg(1))
 			}
 		}
 	}
 	h.Remove = append(h.Remove, s.cleared(l, "more_clear_headers")...)
-	for _, d := range s.nearest(l, "more_set_headers") {
+	const more = "more_set_headers"
+	for _, d := range slices.Concat(s.around.all(more), s.all(more), l.all(more)) {
 		for _, field := range d.words[1:] {
 			name, value, _ := strings.Cut(field, ":")
 			if t, err := s.text(strings.TrimSpace(value)); err == nil && name != "" && name[0] != '-' {
+				h.Set = slices.DeleteFunc(h.Set, func(f draft.Field) bool { return strings.EqualFold(f.Name, strings.TrimSpace(name)) })
 				h.Set = append(h.Set, draft.Field{Name: strings.TrimSpace(name), Value: t})
 			} else {
 				s.r.note(d, draft.Decide, "skein cannot set "+field, "write `response_headers`")
+				if strings.HasPrefix(field, "-") { // The rest is for some statuses or types.
+					break
+				}
 			}
 		}
 	}
@@ -264,6 +270,17 @@ func (s *site) responseHeaders(l location) (h draft.Headers) {
 		h.Replace = s.replaced(l)
 	}
 	return h
+}
+
+// mayUse reports whether a response of l may come from a server of that module.
+func (s *site) mayUse(l location, module string) bool {
+	all := append(s.fallbacks(l), l)
+	for _, d := range s.nearest(l, "error_page") {
+		to, _, _ := s.pageLocation(d.arg(len(d.words) - 1))
+		all = append(all, to)
+	}
+	_, _, files := s.serves(l) // An index may be a program.
+	return files && module == "fastcgi" || slices.ContainsFunc(all, func(l location) bool { return l.last(module+"_pass").name() != "" })
 }
 
 // cleared are the headers that `more_clear_headers` or `more_clear_input_headers` remove. Those of all blocks around a location add up.

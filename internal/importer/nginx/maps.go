@@ -44,6 +44,9 @@ func (s *site) table(l location, pass directive) *draft.Map {
 			return nil
 		}
 		if e.arg(1) == "" {
+			if d.last("default").arg(1) != "" {
+				return nil
+			}
 			continue // nowhere, as without an entry
 		}
 		b := s.valued(l, pass, scheme, e.arg(1))

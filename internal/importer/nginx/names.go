@@ -65,7 +65,7 @@ func byNames(sites []*site, rest int) (all []*site) {
 			return o != s && slices.ContainsFunc(o.names, func(other string) bool {
 				return slices.ContainsFunc(s.names, func(name string) bool {
 					if turned {
-						return covers(other, name)
+						return covers(other, name) || name != "_" && name != "" && strings.EqualFold(other, name)
 					}
 					return covers(name, other)
 				})

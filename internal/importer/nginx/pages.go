@@ -73,16 +73,16 @@ type errorPage struct {
 }
 
 // errorPage reads d. It is not ok if skein has no pages for one of its statuses.
-func (r *reader) errorPage(d directive) (e errorPage, ok bool) {
+func (s *site) errorPage(l location, d directive) (e errorPage, ok bool) {
 	e = errorPage{directive: d, target: d.arg(len(d.words) - 1)}
 	for _, w := range d.words[1:max(1, len(d.words)-1)] {
 		switch n, _ := strconv.Atoi(w); {
 		case strings.HasPrefix(w, "="):
 			e.answer = w
 		case n == 497:
-			r.note(d, draft.Changed, "a client that sends plain HTTP to a port with TLS gets 400, not this page", "")
+			s.r.note(d, draft.Changed, "a client that sends plain HTTP to a port with TLS gets 400, not this page", "")
 		case n >= 494 && n <= 499:
-			r.note(d, draft.Changed, "skein has no page for nginx's own code "+w, "")
+			s.r.note(d, draft.Changed, "skein has no page for nginx's own code "+w, "")
 		case n < 400 || n > 599:
 			return e, false
 		default:
@@ -92,7 +92,10 @@ func (r *reader) errorPage(d directive) (e errorPage, ok bool) {
 	if len(e.statuses) == 1 && e.answer == "="+e.statuses[0] {
 		e.answer = ""
 	}
-	if slices.Contains(e.statuses, "502") { // skein responds with 503 if no server can be reached.
+	has503 := slices.ContainsFunc(s.nearest(l, "error_page"), func(d directive) bool { return slices.Contains(d.words, "503") })
+	if slices.Contains(e.statuses, "502") && has503 && !slices.Contains(e.statuses, "503") {
+		s.r.note(d, draft.Changed, "while no server can be reached, clients get the page for 503", "")
+	} else if slices.Contains(e.statuses, "502") { // skein responds with 503 if no server can be reached.
 		standin.Add(&e.statuses, "503")
 	}
 	return e, true
@@ -110,7 +113,7 @@ func (e errorPage) block() *draft.Block {
 
 // page converts one line, or returns nil. A line that is never marked as done needs a decision.
 func (s *site) page(l location, d directive) *draft.Block {
-	e, ok := s.r.errorPage(d)
+	e, ok := s.errorPage(l, d)
 	if !ok {
 		return nil
 	}
@@ -119,7 +122,7 @@ func (s *site) page(l location, d directive) *draft.Block {
 	switch {
 	case e.statuses == nil:
 	case found && s.fetches(to, uri):
-		_, ok = s.fetchedFor(d)
+		_, ok = s.fetchedFor(l, d)
 	case found && to.last("fastcgi_pass").name() != "" && e.answer == "":
 		s.r.note(d, draft.Changed, "errors get skein's page, and do not go to the application", "write `otherwise` in a `files` block whose missing files it should get")
 	case found && to.last("return").name() != "":

@@ -167,33 +167,27 @@ func (p *parser) next() (string, kind) {
 		case p.text[n] == '{':
 			w := p.text[:n]
 			p.text = p.text[n:]
-			return w, plain
+			return escapes.Replace(w), plain
 		}
 		n++
 	}
 	w := p.text[:n]
 	p.text = p.text[n:]
-	return w, plain
+	return escapes.Replace(w), plain
 }
 
+// escapes are those that nginx reads in every word, with or without quotes.
+var escapes = strings.NewReplacer(`\\`, `\`, `\"`, `"`, `\'`, `'`, `\n`, "\n", `\t`, "\t", `\r`, "\r")
+
 func (p *parser) quoted(quote byte) string {
-	var w strings.Builder
 	i := 1
 	for ; i < len(p.text) && p.text[i] != quote; i++ {
 		if p.text[i] == '\\' && i+1 < len(p.text) {
-			if strings.IndexByte(`"'\`, p.text[i+1]) >= 0 {
-				i++
-			} else if c, is := map[byte]byte{'n': '\n', 't': '\t', 'r': '\r'}[p.text[i+1]]; is {
-				w.WriteByte(c)
-				i++
-				continue
-			}
+			i++
 		}
-		if p.text[i] == '\n' {
-			p.line++
-		}
-		w.WriteByte(p.text[i])
 	}
+	w := p.text[1:i]
+	p.line += strings.Count(w, "\n")
 	p.text = p.text[min(i+1, len(p.text)):]
-	return w.String()
+	return escapes.Replace(w)
 }

@@ -16,6 +16,13 @@ func (r *reader) portSettings(f *draft.Frontend, sites []*site) {
 	for word, to := range map[string]string{"client_header_timeout": "headers", "client_body_timeout": "client", "send_timeout": "client", "keepalive_timeout": "idle"} {
 		f.Times[to] = max(f.Times[to], timeOf(r.largest(sites, word, 60_000, millis), 0))
 	}
+	if body, send := r.largest(sites, "client_body_timeout", 60_000, millis), r.largest(sites, "send_timeout", 60_000, millis); timeOf(body, time.Minute) != timeOf(send, time.Minute) {
+		f.Times["client"] = max(timeOf(body, time.Minute), timeOf(send, time.Minute))
+		if body.name() == "" {
+			body = send
+		}
+		r.note(body, draft.Changed, "skein has one value for `client_body_timeout` and `send_timeout`, which is the larger", "")
+	}
 	number := func(d directive) int {
 		n, _ := strconv.Atoi(d.arg(1))
 		return n

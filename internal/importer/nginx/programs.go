@@ -217,8 +217,27 @@ func (s *site) programsIn(l location) (root, always string) {
 		if always = ""; strings.HasPrefix(v, "$realpath_root") {
 			s.r.note(d, draft.Changed, "programs get the path of the directory as it is written, which may be a symbolic link", "if php-fpm runs on this host, set `resolve_root = true` in `fastcgi`; otherwise reload it when the link changes")
 		}
+		top := root
+		if alias := l.last("alias"); alias.name() != "" {
+			top = s.r.directory(alias)
+			if v == "$request_filename" {
+				// skein appends the whole path, so the alias has to end as the location does.
+				var fits bool
+				if v, fits = strings.CutSuffix(top, strings.TrimSuffix(orElse(l.alias, l.path), "/")); !fits && !strings.HasSuffix(v, programEnding) {
+					v, root = "", ""
+				}
+			}
+		}
+		written := v
 		for _, variable := range []string{"$fastcgi_script_name", "$uri", "$request_filename"} {
 			v = strings.TrimSuffix(v, variable)
+		}
+		if m := belowRoot().FindStringSubmatch(v); m != nil && strings.HasSuffix(m[1], programEnding) {
+			v, always = top, path.Clean("/"+m[1])
+		} else if m != nil && top != "" && !strings.HasSuffix(v, programEnding) {
+			v = top + m[1]
+		} else if m == nil && v != written && strings.HasPrefix(v, "$") {
+			root = ""
 		}
 		if before, name := path.Split(v); path.Ext(name) != "" && strings.HasSuffix(v, programEnding) { // always the same one
 			v, always = strings.TrimSuffix(before, "/"), "/"+name
@@ -229,6 +248,8 @@ func (s *site) programsIn(l location) (root, always string) {
 	}
 	return root, always
 }
+
+var belowRoot = draft.Pattern(`^\$\{?(?:document|realpath)_root\}?([^$]*)`)
 
 // programEnding is what the names of programs end in.
 const programEnding = ".php"
@@ -285,6 +306,10 @@ func (s *site) params(l location, scripts bool) (all []string) {
 			s.r.note(d, draft.Changed, err.Error()+", so programs get the usual "+name, "")
 		default:
 			s.r.note(d, draft.Decide, err.Error(), "write it into `params` of the `fastcgi` block")
+			if strings.HasPrefix(name, "HTTP_") { // Programs trust it, and would get the client's header.
+				said[name] = `""`
+				standin.Add(&order, name)
+			}
 		}
 	}
 	for _, name := range order {
@@ -313,8 +338,9 @@ func (s *site) otherwise(from location, d directive, last string, when draft.Con
 			last = to
 		} else if named.last("fastcgi_pass").name() != "" {
 			p := s.program(named)
+			_, always := s.programsIn(named)
 			s.cache(named, named.last("fastcgi_pass"), &with)
-			return nameOf(p), with, p != nil && (p.block.Has("scripts") || p.answersFor("/"+orElse(s.indexOf(named), "index.php")))
+			return nameOf(p), with, p != nil && (p.block.Has("scripts") || p.answersFor(orElse(always, "/"+orElse(s.indexOf(named), "index.php"))))
 		} else if _, _, files := s.serves(named); files {
 			return "", with, false // another directory
 		} else {
@@ -328,11 +354,11 @@ func (s *site) otherwise(from location, d directive, last string, when draft.Con
 	}
 	program := programOf(last)
 	found, _ := s.landings("", program)
-	if !strings.HasPrefix(program, "/") || len(found) == 0 || found[0].last("fastcgi_pass").name() == "" || s.refusesMore(found[0].location, from) {
+	if !strings.HasPrefix(program, "/") || found[0].last("fastcgi_pass").name() == "" || s.refusesMore(found[0].location, from) {
 		return "", with, false
 	}
 	p := s.program(found[0].location)
-	if p == nil || !p.answersFor(program) {
+	if _, always := s.programsIn(found[0].location); p == nil || !p.answersFor(orElse(always, program)) {
 		return "", with, false
 	}
 	if rest := last[len(program):]; !slices.Contains(usualQueries, rest) {

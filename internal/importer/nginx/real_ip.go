@@ -44,7 +44,7 @@ func (s *site) findsClientInHeader() bool {
 func (s *site) judgesAddresses() bool {
 	return guards(s.around) || len(every(s.directive, "deny")) > 0 ||
 		slices.ContainsFunc(every(s.directive, "if"), func(d directive) bool {
-			c, err := s.r.condition(d.words[1:])
+			c, err := s.r.condition(location{}, d.words[1:])
 			return err == nil && c.AsksFor("client")
 		})
 }

@@ -20,7 +20,7 @@ func (s *site) direct(d directive, when draft.Cond, l location) (rules []draft.R
 				s.r.note(i, draft.Changed, "the FastCGI server looks for the program, and responds with 404 if there is none", "")
 				continue
 			}
-			c, err := s.r.condition(i.words[1:])
+			c, err := s.r.condition(l, i.words[1:])
 			if err == nil {
 				at := l
 				at.directive = l.with(i)
@@ -53,7 +53,7 @@ func (s *site) direct(d directive, when draft.Cond, l location) (rules []draft.R
 				continue
 			}
 			if !outside(i) {
-				rules = append(rules, l.withoutSlash(i, when)...)
+				rules = slices.Concat(rules, l.withoutSlash(i, when), s.chained(i, d.inner[n+1:], when))
 				if _, err := s.made(i); err != nil || !l.alone(i) {
 					rules = append(rules, s.again(i, when, l)...)
 				}
@@ -62,7 +62,7 @@ func (s *site) direct(d directive, when draft.Cond, l location) (rules []draft.R
 			if do, whole, ok := s.moved(i); ok {
 				c := when
 				if !whole {
-					expr, _ := draft.Expression(i.arg(1))
+					expr, _ := draft.Expression(draft.EscapedExpression(i.arg(1)))
 					c = draft.And(when, draft.Matches("path", expr))
 				}
 				rules = append(rules, draft.Rule{Place: place(i), Above: i.above, Name: "redirect", When: c, Do: do, With: s.headed(l, do)})
@@ -72,6 +72,28 @@ func (s *site) direct(d directive, when draft.Cond, l location) (rules []draft.R
 			} else {
 				rules = append(rules, draft.Closed(place(i), draft.And(when, matchingAtMost(i.arg(1)))))
 			}
+		}
+	}
+	return rules
+}
+
+// chained closes the requests whose new path a later line changes again, because w has no flag.
+func (s *site) chained(w directive, later []directive, when draft.Cond) (rules []draft.Rule) {
+	const why, way = "skein changes a path only once, and a later `rewrite` may match the new path", "write one `rewrite` that does both"
+	for _, next := range later {
+		if w.arg(3) != "" || next.name() != "rewrite" {
+			continue
+		}
+		c, err := test{matches, next.arg(1)}.after(w)
+		if err == nil && c.IsAlways() {
+			s.r.note(w, draft.Decide, why+untilDecided, way)
+		} else if err != nil {
+			s.r.note(w, draft.Changed, why, way)
+		} else if !c.IsNever() {
+			s.r.note(w, draft.Changed, why+": such a request gets 503", way)
+		}
+		if !c.IsNever() {
+			rules = append(rules, draft.Closed(place(w), draft.And(when, matchingAtMost(w.arg(1)), c)))
 		}
 	}
 	return rules
@@ -98,7 +120,7 @@ func endsRequests(d directive) bool {
 
 // matchingAtMost is true for every path that an expression may match.
 func matchingAtMost(expr string) draft.Cond {
-	if wider, ok := draft.Wider(expr); ok {
+	if wider, ok := draft.Wider(draft.EscapedExpression(expr)); ok {
 		return draft.Matches("path", wider)
 	}
 	return draft.Always
@@ -206,10 +228,16 @@ func (s *site) moved(d directive) (do draft.Action, whole, ok bool) {
 	whole = slices.Contains([]string{"^", "^/", "^/(.*)", "^/(.*)$", "^(.*)$", "^(.*)", "^.*", "^.*$", "/(.*)", "(.*)"}, d.arg(1))
 	query := !strings.HasSuffix(to, "?")
 	to = strings.TrimSuffix(to, "?")
-	if whole && strings.HasSuffix(to, "/$1") {
-		to, query = strings.TrimSuffix(to, "/$1")+"$request_uri", false
-	} else if whole && strings.HasSuffix(to, "$1") {
-		to, query = strings.TrimSuffix(to, "$1")+"$request_uri", false
+	var last draft.Text
+	if before, ends := strings.CutSuffix(to, "$1"); whole && ends && !group().MatchString(before) {
+		switch {
+		case strings.Contains(d.arg(1), "/(") && !strings.HasSuffix(before, "/") && !onlyHost().MatchString(before):
+			to, last = before, draft.Value(`replace(path, "^/", "")`)
+		case query && !strings.Contains(to, "?"):
+			to, query = strings.TrimSuffix(before, "/")+"$request_uri", false
+		default:
+			to = strings.TrimSuffix(before, "/") + "$uri"
+		}
 	}
 	if regexp.MustCompile(`\$[0-9]`).MatchString(to) {
 		return s.movedPart(d, to, status, query)
@@ -219,11 +247,18 @@ func (s *site) moved(d directive) (do draft.Action, whole, ok bool) {
 		s.r.note(d, draft.Decide, err.Error(), "")
 		return nil, false, false
 	}
-	if query && !strings.Contains(to, "$request_uri") {
+	if t = append(t, last...); query && !strings.Contains(to, "$request_uri") {
 		t = append(t, queryAfter(to))
 	}
 	return draft.Redirect{To: t, Status: status}, whole, true
 }
+
+var (
+	onlyHost = draft.Pattern(`^(?:[^/]*//[^/?]*)?$`)
+
+	// restOfPath matches an expression of which only the last group can reach into a query.
+	restOfPath = draft.Pattern(`^\^?(?:[\w/()|?:+-]|\\[./dw-])*\(\.\*\)\$?$`)
+)
 
 // queryAfter is the client's query as nginx appends it to an address, which may have one of its own.
 func queryAfter(to string) draft.Piece {
@@ -235,7 +270,7 @@ func queryAfter(to string) draft.Piece {
 
 // movedPart is a redirect with parts of the path in it.
 func (s *site) movedPart(d directive, to string, status int, query bool) (do draft.Action, whole, ok bool) {
-	expr, fits := draft.Expression(d.arg(1))
+	expr, fits := draft.Expression(draft.EscapedExpression(d.arg(1)))
 	scheme, rest, named := strings.Cut(to, "://")
 	host := ""
 	if named {
@@ -248,7 +283,7 @@ func (s *site) movedPart(d directive, to string, status int, query bool) (do dra
 		return nil, false, false
 	}
 	of := "path"
-	if query && !strings.Contains(to, "?") && strings.HasSuffix(strings.TrimSuffix(expr, "$"), "(.*)") && strings.HasSuffix(to, "$"+strconv.Itoa(strings.Count(expr, "(")-strings.Count(expr, "(?"))) {
+	if query && !strings.Contains(to, "?") && restOfPath().MatchString(expr) && strings.HasSuffix(to, "$"+strconv.Itoa(strings.Count(expr, "(")-strings.Count(expr, "(?"))) {
 		of, query = "uri", false // the last part has the query with it
 	}
 	t = append(t, draft.Piece{Value: "replace(" + of + ", " + draft.Quote(draft.Whole(expr)) + ", " + draft.Quote(to) + ")"})
@@ -321,6 +356,7 @@ func (s *site) again(w directive, when draft.Cond, l location) (rules []draft.Ru
 		g.onward = to
 		if l.path != "" && w.arg(3) == "break" {
 			g.stays = true
+			g.inner = slices.DeleteFunc(slices.Clone(g.inner), func(d directive) bool { return l.skips(w, d) })
 		} else if cut := g.replacedPrefix(); cut != "" && (len(to.to) == 0 || !strings.HasPrefix(to.to[0].Plain, cut)) {
 			if !swaps || strings.Contains(w.arg(2), "?") {
 				s.r.note(w, draft.Decide, "skein changes a path only once, and "+g.path+" replaces the beginning of the new path"+untilDecided, "write a route with one `rewrite` that does both")
@@ -328,6 +364,9 @@ func (s *site) again(w directive, when draft.Cond, l location) (rules []draft.Ru
 				continue
 			}
 			g.onward = swap.below(cut)
+		}
+		if !g.stays {
+			g.cameBy = &w
 		}
 		g.inner = slices.DeleteFunc(slices.Clone(g.inner), func(d directive) bool { return rewrites(d) || d.name() == "internal" })
 		made, passed := s.serve(g.location, there), []location{g.location}
@@ -364,7 +403,7 @@ func rewrites(d directive) bool {
 
 // made reads what a `rewrite` makes of a path: a new one in the place of all of it, with the query behind what it has of its own.
 func (s *site) made(w directive) (*onward, error) {
-	expr, ok := draft.Expression(w.arg(1))
+	expr, ok := draft.Expression(draft.EscapedExpression(w.arg(1)))
 	if !ok {
 		return nil, fmt.Errorf("skein's regular expressions (RE2) do not support %s", w.arg(1))
 	}
@@ -415,6 +454,20 @@ func (s *site) template(v string) (t draft.Text, err error) {
 	}
 }
 
+// skips reports whether the `break` of the rewrite w keeps nginx from running the line d of l.
+func (l location) skips(w, d directive) bool {
+	at := func(d directive) int {
+		return slices.IndexFunc(l.inner, func(i directive) bool { return i.id() == d.id() })
+	}
+	return d.name() == "return" || (d.name() == "if" || d.name() == "rewrite") && at(d) > at(w)
+}
+
+// takesAll reports whether the rewrite w surely matches each path of a location with a prefix.
+func (l location) takesAll(w directive) bool {
+	matches, _ := regexp.MatchString(w.arg(1), l.path) // What does not compile is not sure.
+	return matches && (l.how == "=" || !strings.Contains(strings.TrimSuffix(w.arg(1), ".*)$"), "$"))
+}
+
 // alone reports whether w is all that changes the path of l, and leaves the request there: then the route says it with all else.
 func (l location) alone(w directive) bool {
 	n := 0
@@ -423,7 +476,10 @@ func (l location) alone(w directive) bool {
 			n++
 		}
 	}
-	return n == 1 && w.arg(3) == "break" && l.path != "" && l.onward == nil && slices.ContainsFunc(l.inner, func(d directive) bool { return d.name() == "rewrite" && d.no == w.no && d.file == w.file })
+	if n != 1 || l.replacedPrefix() != "" && !l.takesAll(w) || slices.ContainsFunc(l.inner, func(d directive) bool { return l.skips(w, d) }) {
+		return false
+	}
+	return w.arg(3) == "break" && l.path != "" && l.onward == nil && slices.ContainsFunc(l.inner, func(d directive) bool { return d.name() == "rewrite" && d.no == w.no && d.file == w.file })
 }
 
 // rewritten is what servers are asked for: what a `rewrite` has made of the path, and put in the place of its beginning cut.

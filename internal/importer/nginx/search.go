@@ -19,6 +19,7 @@ type location struct {
 	rank     int        // those of a lower one are tried before
 	within   draft.Cond // what the location around it takes, where that is not passed by its path
 	onward   *onward    // what a `rewrite` has made of the path; nil: it is the client's
+	cameBy   *directive // It is that `rewrite`, if it has led here.
 	stays    bool       // That `rewrite` is the location's own, and has `break`.
 	alias    string     // the path of the location around it whose `alias` counts; "": its own
 	admitted bool       // by `satisfy any`, its clients need no login
@@ -43,7 +44,9 @@ func (s *site) rules(host draft.Cond, secure bool) (rules []draft.Rule) {
 	all := s.locations()
 	s.apart = slices.ContainsFunc(append(every(s.directive, "satisfy"), s.around.all("satisfy")...), func(d directive) bool { return d.arg(1) == "any" }) ||
 		slices.ContainsFunc(all, func(l location) bool { return guards(l.directive) }) ||
-		guards(s.guardOf(location{})) && slices.ContainsFunc(all, func(l location) bool { return len(every(l.directive, "return")) > 0 })
+		guards(s.guardOf(location{})) && slices.ContainsFunc(all, func(l location) bool {
+			return len(every(l.directive, "return"))+len(every(l.directive, "allow")) > 0 || slices.ContainsFunc(every(l.directive, "rewrite"), outside)
+		})
 	if s.said("root").name() == "" && s.last("try_files").name() != "" {
 		all = append(all, location{directive: directive{no: s.last("try_files").no, file: s.file, words: []string{"root", "html"}, inner: []directive{{no: s.last("try_files").no, file: s.file, words: []string{"root", "html"}}}}, path: "/", rank: prefixed})
 	}
@@ -133,8 +136,17 @@ func (s *site) locationRules(l location, when draft.Cond) (rules []draft.Rule) {
 	if rules = append(rules, s.fallbackRefusals(l, when)...); ended(rules, when) {
 		return rules
 	}
+	// The last `if` that holds counts, unless the `break` of an earlier one has ended the search.
+	var breaking, others []directive
 	for _, d := range l.all("if") {
-		if c, err := s.r.condition(d.words[1:]); err == nil && changes(d) {
+		if rewrites(d) {
+			breaking = append(breaking, d)
+		} else {
+			others = slices.Insert(others, 0, d)
+		}
+	}
+	for _, d := range append(breaking, others...) {
+		if c, err := s.r.condition(l, d.words[1:]); err == nil && changes(d) {
 			one := l
 			one.directive = l.with(d)
 			if r, ok := s.pass(one, draft.And(when, c), s.secure); ok {
@@ -144,6 +156,9 @@ func (s *site) locationRules(l location, when draft.Cond) (rules []draft.Rule) {
 	}
 	if r, ok := s.passGuarded(l, when); ok {
 		rules = append(rules, s.withPages(l, r))
+		if m, is := r.Do.(draft.Mapped); is && m.Default == "" {
+			rules = append(rules, draft.Rule{Place: r.Place, Name: "no-entry", When: when, Do: draft.Respond{Status: 500}})
+		}
 	}
 	return rules
 }
@@ -156,11 +171,17 @@ func changes(d directive) bool {
 	})
 }
 
+// overrides reports whether a block has lines that replace those of that name around it. The lines
+// of the module headers-more add up.
+func (d directive) overrides(name string) bool {
+	return d.last(name).name() != "" && !strings.HasPrefix(name, "more_")
+}
+
 // with is a location's directive with those of a block within it, which count in the place of its own.
 func (l location) with(d directive) directive {
 	out := l.directive
 	out.inner = slices.DeleteFunc(slices.Clone(l.inner), func(i directive) bool {
-		return i.name() == "if" || i.name() == "limit_except" || d.last(i.name()).name() != "" || guards(d) && (i.name() == "allow" || i.name() == "deny")
+		return i.name() == "if" || i.name() == "limit_except" || d.overrides(i.name()) || guards(d) && (i.name() == "allow" || i.name() == "deny")
 	})
 	out.inner = append(out.inner, d.inner...)
 	out.no, out.above = d.no, d.above
@@ -205,6 +226,8 @@ func within(d directive, around *location) (all []location) {
 		}
 	}
 	sorted := slices.SortedStableFunc(slices.Values(own), func(a, b location) int { return strings.Compare(a.path, b.path) })
+	sorted = slices.DeleteFunc(sorted, func(l location) bool { return l.how == "=" || l.byExpression() })
+	var expressions []location // nginx tries those within a prefix first.
 	for _, l := range own {
 		l.rank = map[string]int{"=": exactly, "^~": prefixAlone, "~": expression, "~*": expression}[l.how]
 		if l.how == "" {
@@ -212,14 +235,23 @@ func within(d directive, around *location) (all []location) {
 		}
 		if around != nil {
 			l.nested(*around)
+			for _, o := range sorted {
+				if l.byExpression() && o.how == "^~" {
+					l.within = draft.And(l.within, draft.Not(draft.And(draft.StartsWith("path", o.path), notBelow(o.path, sorted))))
+				}
+			}
 		}
 		chosen := l
 		if l.rank != expression && len(l.all("location")) > 0 {
 			chosen.within = draft.And(chosen.within, notBelow(l.path, sorted))
 		}
-		all = append(append(all, within(l.directive, &chosen)...), l)
+		if found := append(within(l.directive, &chosen), l); l.byExpression() {
+			expressions = append(expressions, found...)
+		} else {
+			all = append(all, found...)
+		}
 	}
-	return all
+	return append(all, expressions...)
 }
 
 // numberGroups writes the named groups of l's expression by their numbers where l uses them.
@@ -252,7 +284,7 @@ func (l *location) nested(around location) {
 	l.inner = slices.Concat(slices.DeleteFunc(slices.Clone(around.inner), func(i directive) bool {
 		name := i.name()
 		return slices.Contains([]string{"location", "if", "return", "rewrite", "break", "limit_except", "try_files", "stub_status"}, name) || slices.Contains(handlers, name) ||
-			l.last(name).name() != "" || guards(l.directive) && (name == "allow" || name == "deny") || (name == "root" || name == "alias") && l.last("root").name()+l.last("alias").name() != ""
+			l.overrides(name) || guards(l.directive) && (name == "allow" || name == "deny") || (name == "root" || name == "alias") && l.last("root").name()+l.last("alias").name() != ""
 	}), l.inner)
 	switch {
 	case around.rank == expression:
@@ -261,6 +293,8 @@ func (l *location) nested(around location) {
 		l.rank, l.within = expressionWithin, taken
 	case l.rank == prefixed && around.rank == prefixAlone:
 		l.how, l.rank = "^~", prefixAlone
+	case l.rank == prefixAlone && around.rank == prefixed: // It stops only the expressions beside it.
+		l.how, l.rank = "", prefixed
 	}
 }
 
@@ -349,31 +383,38 @@ func (s *site) findLandings(expr, to string) (all []landing, sure bool) {
 			sure = false
 		}
 	}
-	if best.rank != prefixAlone {
-		same := varies && strings.HasSuffix(strings.TrimSuffix(expr, "$"), "(.*)") && regexp.MustCompile(`\$[0-9]$`).MatchString(to) // it ends as it did
-		for _, l := range s.found {
-			if l.how != "~" && l.how != "~*" || !strings.HasPrefix(begin, l.around) {
-				continue
-			}
-			when, ok := location{how: l.how, path: l.path}.when()
-			source, fits := draft.Expression(l.path)
-			if !ok || !fits {
-				continue
-			}
-			re := regexp.MustCompile(map[bool]string{true: "(?i)"}[l.how == "~*"] + source)
-			switch anchored := strings.HasPrefix(source, "^"); {
-			case !varies && re.MatchString(to):
-				return append(all, landing{l, draft.Always}), sure
-			case !varies:
-			case anchored && !alike(source[1:], begin):
-			case !anchored && l.guarded() && mayBecome(expr, to, re):
-				sure = false
-			case !anchored && same:
-				all = append(all, landing{l, when})
-			case !anchored && !re.MatchString(regexp.MustCompile(`\$[0-9]`).ReplaceAllString(to, "x")):
-			default:
-				sure = false
-			}
+	holds := func(how, v string) draft.Cond {
+		is := strings.HasPrefix(begin, v)
+		if how == "matches" && !varies {
+			is, _ = regexp.MatchString(v, to) // The location with a faulty one has a note.
+		}
+		return map[bool]draft.Cond{true: draft.Always, false: draft.Never}[is]
+	}
+	same := varies && strings.HasSuffix(strings.TrimSuffix(expr, "$"), "(.*)") && regexp.MustCompile(`\$[0-9]$`).MatchString(to) // it ends as it did
+	for _, l := range s.found {
+		if !l.byExpression() || best.rank == prefixAlone && l.rank != expressionWithin || l.within.MapPaths(holds).IsNever() {
+			continue
+		}
+		when, ok := location{how: l.how, path: l.path}.when()
+		source, fits := draft.Expression(l.path)
+		if !ok || !fits {
+			wider, known := draft.Wider("(?i)" + l.path)
+			sure = sure && (!l.guarded() || !varies && known && holds("matches", wider).IsNever())
+			continue
+		}
+		re := regexp.MustCompile(map[bool]string{true: "(?i)"}[l.how == "~*"] + source)
+		switch anchored := strings.HasPrefix(source, "^"); {
+		case !varies && re.MatchString(to):
+			return append(all, landing{l, draft.Always}), sure
+		case !varies:
+		case anchored && !alike(source[1:], begin):
+		case !anchored && l.guarded() && mayBecome(expr, to, re):
+			sure = false
+		case !anchored && same:
+			all = append(all, landing{l, when})
+		case !anchored && !re.MatchString(regexp.MustCompile(`\$[0-9]`).ReplaceAllString(to, "x")):
+		default:
+			sure = false
 		}
 	}
 	return append(all, landing{best, draft.Always}), sure

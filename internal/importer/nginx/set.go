@@ -51,6 +51,18 @@ func unfollowable(server directive) map[string]bool {
 		}
 	}
 	walk(server, false)
+	// A `rewrite` takes the values of its location to one that only reads them.
+	all := server.all("location")
+	for _, from := range all {
+		if !slices.ContainsFunc(every(from, "rewrite"), func(w directive) bool { return !outside(w) && w.arg(3) != "break" }) {
+			continue
+		}
+		for _, d := range every(from, "set") {
+			kept[d.arg(1)] = kept[d.arg(1)] || slices.ContainsFunc(all, func(to directive) bool {
+				return to.mentions(d.arg(1)) && !slices.ContainsFunc(every(to, "set"), func(o directive) bool { return o.arg(1) == d.arg(1) })
+			})
+		}
+	}
 	return kept
 }
 
@@ -186,3 +198,8 @@ func (a assignments) expand(word string) string {
 }
 
 var lastVariable = draft.Pattern(`\$([A-Za-z_]\w*)$`)
+
+// mentions reports whether a directive or its block has the variable.
+func (d directive) mentions(name string) bool {
+	return assignments{name: ""}.expand(d.args()) != d.args() || slices.ContainsFunc(d.inner, func(i directive) bool { return i.mentions(name) })
+}

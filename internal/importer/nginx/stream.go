@@ -143,6 +143,13 @@ func (s *site) named(f *draft.Frontend, p directive, variable string) {
 	entries := slices.Clone(m.inner)
 	slices.SortStableFunc(entries, func(a, b directive) int { return cmp.Compare(rank(a), rank(b)) })
 	for _, e := range entries {
+		if len(e.words) == 2 && e.arg(1) == "" && slices.ContainsFunc(entries, func(o directive) bool {
+			return o.arg(1) != "" && (o.name() == "default" || e.name() != "default" && covers(o.name(), e.name()))
+		}) {
+			s.closed = true
+			r.note(e, draft.Decide, "skein cannot refuse single TLS names here: no client gets access", "write routes for only the names that may connect, and delete the frontend's `deny`")
+			continue
+		}
 		if e.arg(1) == "" { // `hostnames`, or nowhere
 			continue
 		}

@@ -167,7 +167,7 @@ func (s *site) swapped(w swap) (all []landing, sure bool) {
 // guarded reports whether a location has lines of its own that may refuse a request.
 func (l location) guarded() bool {
 	return slices.ContainsFunc(l.inner, func(d directive) bool {
-		return slices.Contains(logins, d.name()) || refusing(d) ||
+		return slices.Contains(logins, d.name()) && d.arg(1) != "off" || refusing(d) ||
 			slices.Contains([]string{"deny", "return", "limit_except", "limit_req", "include"}, d.name())
 	})
 }

@@ -50,6 +50,12 @@ func (r *reader) valueMap(name string) (*valueMap, error) {
 			if rest, folds := strings.CutPrefix(expr, "*"); folds {
 				expr = "(?i)" + rest
 			}
+			// nginx tries no expression for an empty value. The entries made of an `if` have no line.
+			if e.no > 0 && !neverEmpty().MatchString(m.source) && len(d.all("")) == 0 {
+				if c, _ := (test{matches, expr}).ofText(""); c.IsAlways() {
+					m.entries = append(m.entries, mapEntry{test{equalsFolded, ""}, m.otherwise})
+				}
+			}
 			patterns = append(patterns, mapEntry{test{matches, expr}, e.arg(1)})
 		case m.source == "$remote_addr" && notNetwork == nil:
 			m.entries = append(m.entries, mapEntry{test{inNetwork, key}, e.arg(1)})
@@ -72,6 +78,8 @@ func (r *reader) valueMap(name string) (*valueMap, error) {
 	m.entries = append(m.entries, patterns...)
 	return m, nil
 }
+
+var neverEmpty = draft.Pattern(`[^\w${}]|\$(?:uri|request_uri|request_method|remote_addr|host|scheme|status)\b`)
 
 func network(s string) (netip.Prefix, error) {
 	if a, err := netip.ParseAddr(s); err == nil {
