@@ -29,6 +29,7 @@ func TestLinesOfNginxReachTheirRoutes(t *testing.T) {
 		{inner, "grpc_pass 192.0.2.1:1; location /docs/ { }", "grpc_pass 192.0.2.1:1", `root = "/srv"`},
 		{inNginx, "client_body_timeout 5s; send_timeout 5s", "client_body_timeout 5s", `client = "5s"`},
 		{inNginx, "proxy_cookie_path /a /b; proxy_cookie_path / /c/", "proxy_cookie_path /a /b; proxy_cookie_path /c /d", "result of an earlier"},
+		{php, "server_name ~SHOP", "server_name ~shop", `SERVER_NAME = "~SHOP"`},
 		{byName, "default", "b.test", "no client gets access"},
 	})
 }

@@ -270,10 +270,11 @@ func (s *site) indexOf(l location) string {
 
 // serverName returns nginx's $server_name, which is the first name as it is written.
 func (s *site) serverName() string {
-	if len(s.names) == 0 {
-		return ""
+	name := append(slices.Clip(s.all("server_name")), directive{})[0].arg(1)
+	if kindOf(name) == byExpression {
+		return name
 	}
-	return strings.TrimPrefix(strings.ToLower(s.names[0]), ".")
+	return strings.TrimPrefix(strings.ToLower(name), ".")
 }
 
 // params are what programs are told besides what skein tells them.
