@@ -2,6 +2,7 @@ package failover
 
 import (
 	"context"
+	"encoding/base64"
 	"fmt"
 	"maps"
 	"net/netip"
@@ -127,19 +128,17 @@ func (f *Controller) combineReach(ctx context.Context) {
 	}
 }
 
-// reachMost bounds the VIPs in gossip that differ from the most common value.
+// reachMost bounds the entries in gossip beside the most common value.
 const reachMost = 6
 
 // packReach shortens the findings for gossip: the most common value is sent once, without a name.
-func packReach(reach map[string]state.Reach) map[string]state.Reach {
+// Many exceptions are sent by value, under a key with one bit for each of vips. Released versions
+// ignore such keys.
+func packReach(reach map[string]state.Reach, vips []string) map[string]state.Reach {
 	if len(reach) == 0 {
 		return nil
 	}
-	names := make([]string, 0, 8)
-	for name := range reach {
-		names = append(names, name)
-	}
-	slices.Sort(names)
+	names := slices.Sorted(maps.Keys(reach))
 	count := map[state.Reach]int{}
 	var most state.Reach
 	for _, name := range names {
@@ -149,22 +148,43 @@ func packReach(reach map[string]state.Reach) map[string]state.Reach {
 		}
 	}
 	packed := map[string]state.Reach{"": most}
-	for _, name := range names {
-		if r := reach[name]; r != most && len(packed) <= reachMost {
-			packed[name] = r
+	names = slices.DeleteFunc(names, func(name string) bool { return reach[name] == most })
+	byName := len(names) <= reachMost && len(strings.Join(names, "")) <= SummaryMax/6
+	for _, key := range names {
+		r := reach[key]
+		if !byName {
+			same := slices.DeleteFunc(slices.Clone(names), func(name string) bool { return reach[name] != r })
+			key = bitsPrefix(vips) + base64.StdEncoding.EncodeToString(toBits(same, vips))
+		}
+		if len(packed) <= reachMost {
+			packed[key] = r
 		}
 	}
 	return packed
 }
+
+func bitsPrefix(vips []string) string { return fmt.Sprintf("#%08x", checksum(vips)) }
 
 // unpackReach reverses packReach for the VIPs of v. One that was not probed gets the common value.
 func unpackReach(packed map[string]state.Reach, v *state.View) map[string]state.Reach {
 	if len(packed) == 0 {
 		return nil
 	}
-	reach := map[string]state.Reach{}
+	reach, named := map[string]state.Reach{}, maps.Clone(packed)
+	for key, r := range packed {
+		if !strings.HasPrefix(key, "#") {
+			continue
+		}
+		bits, err := base64.StdEncoding.DecodeString(strings.TrimPrefix(key, bitsPrefix(v.Scope.VIPs)))
+		if err != nil { // The sender has other VIPs, so the prefix is still there.
+			return nil
+		}
+		for _, name := range fromBits(bits, v.Scope.VIPs) {
+			named[name] = r
+		}
+	}
 	for _, name := range v.Scope.VIPs {
-		r, ok := packed[name]
+		r, ok := named[name]
 		if !ok {
 			r = packed[""]
 		}
@@ -201,10 +221,9 @@ func joinAddresses(addrs []netip.Addr) string {
 	return strings.Join(s, ", ")
 }
 
-// WatchReach returns Summary.Reach, and a channel that is closed when it has changed.
+// WatchReach returns the findings by VIP, and a channel that is closed when they have changed.
 func (f *Controller) WatchReach() (map[string]state.Reach, <-chan struct{}) {
-	found, changed := f.gossipedReach.Watch()
-	return packReach(found), changed
+	return f.gossipedReach.Watch()
 }
 
 // NetworkLost reports whether this host receives no frames of other nodes on the network of a VIP.

@@ -20,7 +20,7 @@ func TestReachPassesThroughGossip(t *testing.T) {
 		said[name] = state.Reach{Known: true, Gateways: 1, Nodes: 2}
 	}
 	said[v.Scope.VIPs[5]] = state.Reach{Known: true, Hosts: 3}
-	b := Summary{Reach: packReach(said)}.Encode()
+	b := Summary{Reach: packReach(said, v.Scope.VIPs)}.Encode()
 	var s Summary
 	if err := json.Unmarshal(b, &s); err != nil {
 		t.Fatal(err)
@@ -30,5 +30,20 @@ func TestReachPassesThroughGossip(t *testing.T) {
 	}
 	if got := unpackReach(ReadSummary([]byte(`{"level":2}`)).Reach, v); got != nil {
 		t.Errorf("a node that says nothing is read as %v", got)
+	}
+}
+
+func TestEveryVIPOfALostNetworkPassesThroughGossip(t *testing.T) {
+	v, said := &state.View{}, map[string]state.Reach{}
+	for i := range 256 {
+		name := fmt.Sprintf("v%03d", i)
+		v.Scope.VIPs, said[name] = append(v.Scope.VIPs, name), state.Reach{Known: true, Nodes: i % 3}
+	}
+	packed := ReadSummary(Summary{Reach: packReach(said, v.Scope.VIPs)}.Encode()).Reach
+	if got := unpackReach(packed, v); !maps.Equal(got, said) {
+		t.Errorf("%v is read wrongly", packed)
+	}
+	if v.Scope.VIPs = v.Scope.VIPs[1:]; unpackReach(packed, v) != nil {
+		t.Error("a node with other VIPs trusts the bits")
 	}
 }

@@ -182,7 +182,7 @@ func (r released) gossip(h state.NodeHealth) []byte {
 	rank.Loss = slices.Repeat(lossReport{byte(1 + 10*level(packetLoss))}, len(r.view.Nodes))
 	s := Summary{
 		Runs: h.Runs, Failed: h.Failed, Stopping: h.Stopping, Penalty: h.Penalty,
-		Blocked: h.Blocked, Short: h.Short, Reach: packReach(h.Reach), Rank: rank,
+		Blocked: h.Blocked, Short: h.Short, Reach: packReach(h.Reach, nil), Rank: rank,
 	}
 	s.SetFacts(facts)
 	return s.Encode()

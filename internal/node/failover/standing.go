@@ -66,7 +66,7 @@ func (f *Controller) Describe(own *Summary, v *state.View) {
 	own.Penalty = f.Checks.Penalty()
 	own.Checks = reportChecks(f.Checks.FailuresByVIP(v.Scope.VIPs), own.Penalty, v.Scope.VIPs)
 	own.Blocked = f.BlockedVIPs(v.Config)
-	own.Reach = packReach(f.gossipedReach.Get())
+	own.Reach = packReach(f.gossipedReach.Get(), v.Scope.VIPs)
 	own.Rank = f.OwnRank()
 }
 
