@@ -9,7 +9,6 @@ import (
 	"net"
 	"net/netip"
 	"os"
-	"path/filepath"
 	"slices"
 
 	"github.com/spf13/cobra"
@@ -19,7 +18,6 @@ import (
 	"github.com/skeinlb/skein/cmd/skein/internal/term"
 	"github.com/skeinlb/skein/config"
 	"github.com/skeinlb/skein/internal/base/advice"
-	"github.com/skeinlb/skein/internal/base/durable"
 	"github.com/skeinlb/skein/internal/base/inputfile"
 	"github.com/skeinlb/skein/internal/base/plaintext"
 	"github.com/skeinlb/skein/internal/base/rights"
@@ -210,15 +208,7 @@ func canListen(at netip.AddrPort) error {
 }
 
 func (d *dashboard) write(text []byte) error {
-	path, err := filepath.EvalSymlinks(d.file)
-	if err != nil {
-		return advice.Explain(err)
-	}
-	info, err := os.Stat(path)
-	if err == nil {
-		err = durable.WriteFile(path, text, info.Mode().Perm())
-	}
-	if err != nil {
+	if err := replaceFile(d.file, text); err != nil {
 		return advice.Errorf("run the command as root", "%v", err)
 	}
 	return nil

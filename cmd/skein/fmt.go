@@ -3,7 +3,9 @@ package main
 import (
 	"bytes"
 	"fmt"
+	"io"
 	"os"
+	"syscall"
 
 	"github.com/spf13/cobra"
 
@@ -110,13 +112,20 @@ func (c *cli) drawFmt(name string, text, out []byte, write, check, diff bool) {
 	}
 }
 
-// replaceFile replaces the text of the file at path, and keeps its mode.
+// replaceFile replaces the text of the file at path, and keeps its mode and owner.
 func replaceFile(path string, text []byte) error {
 	info, err := os.Stat(path)
 	if err != nil {
 		return fmt.Errorf("write %s: %w", path, err)
 	}
-	return durable.WriteFile(path, text, info.Mode().Perm())
+	return durable.Replace(path, info.Mode().Perm(), func(w io.Writer) error {
+		f, isFile := w.(*os.File)
+		if owner, known := info.Sys().(*syscall.Stat_t); isFile && known {
+			_ = f.Chown(int(owner.Uid), int(owner.Gid)) // Only root may give a file away.
+		}
+		_, err := w.Write(text)
+		return err
+	})
 }
 
 // drawDiff draws the difference of a file and its canonical form.
