@@ -293,6 +293,18 @@ func (p *parser) validateListeners() {
 			}
 		}
 	}
+	for _, f := range p.config.Frontends {
+		if !f.HTTP3 {
+			continue
+		}
+		for _, l := range p.config.Listeners(f) {
+			for _, o := range byPort[port{l.Addr.Port(), true}] {
+				if l.TLS && (o == l.Addr || covers(o.Addr(), l.Addr.Addr()) || covers(l.Addr.Addr(), o.Addr())) {
+					p.warnf(taken[key{o, true}].rng, "use another port or address, or delete http3", "frontend %q needs %s for HTTP/3, so only one of the two can listen", f.Name, o)
+				}
+			}
+		}
+	}
 }
 
 // impliedBy returns the block of the one of two frontends that a site implies, and the other one.

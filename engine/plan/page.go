@@ -85,7 +85,12 @@ func (a *Action) compilePages(plan *Plan, pages []*config.Page) error {
 			text = &config.Text{Parts: []config.TextPart{{Literal: plain}}}
 		}
 		var err error
-		if p.text, err = compileLocated(text, v, plan.locatePage(c, text)); err != nil {
+		if text.Map != nil { // Only a redirect can have one.
+			p.text, err = compileText(text, v, escape.URL)
+		} else {
+			p.text, err = compileLocated(text, v, plan.locatePage(c, text))
+		}
+		if err != nil {
 			return err
 		}
 		a.Pages = append(a.Pages, p)
