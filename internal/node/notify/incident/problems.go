@@ -132,6 +132,9 @@ func parts(s *document.Status) (all []Problem) {
 			p.Roots = serverRoots(s, name)
 		case kind.About == fact.Certificate, kind.Section == fact.Certificates:
 			p.Roots = []outcome.Root{outcome.TLSRoot}
+			if kind == fact.CertificateExpired { // That does not resolve the warning of its end.
+				all = append(all, Problem{Key: strings.Replace(p.Key, f.Code, fact.CertificateEndsSoon.Code, 1), Unknown: true})
+			}
 		case node.Name != "":
 			roots, state := nodeRoots(node.Name), stateOf(&node, kind)
 			p.Roots, p.Follows = roots[state:state+1], roots[state+1:]

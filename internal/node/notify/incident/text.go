@@ -45,11 +45,13 @@ func (m *Message) describeSites(first *Problem, parts []Problem) {
 	var texts []string
 	sitesOf := map[string][]string{}
 	for _, p := range parts {
-		explains := func(o Problem) bool { return o.Site != "" && o.related(p) }
+		explains := func(o Problem) bool {
+			return o.Site != "" && (p.isServer() && o.related(p) || strings.Contains(o.What, p.What))
+		}
 		if p.Site != "" {
 			sites, texts = textlist.Add(sites, p.Site), textlist.Add(texts, p.What)
 			sitesOf[p.What] = textlist.Add(sitesOf[p.What], p.Site)
-		} else if !p.isServer() || !slices.ContainsFunc(parts, explains) { // A site's text has its servers.
+		} else if !slices.ContainsFunc(parts, explains) { // A site's text has its servers and certificates.
 			others = textlist.Add(others, p.What)
 		}
 	}
