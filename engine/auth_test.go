@@ -7,9 +7,11 @@ import (
 	"io"
 	"net"
 	"net/http"
+	"os"
 	"strconv"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 
 	"golang.org/x/crypto/bcrypt"
@@ -171,4 +173,18 @@ func TestAKnownPasswordAllocatesNothing(t *testing.T) {
 	if n := allocations(t, r.dial(), times, []byte("GET /a HTTP/1.1\r\nHost: x\r\n"+basic("ann", "a:b c")+"\r\n")); n > times/20 {
 		t.Errorf("%d requests made %d allocations", times, n)
 	}
+}
+
+func TestAFrozenAuthServiceKeepsNoConnection(t *testing.T) {
+	t.Parallel()
+	var ended atomic.Bool
+	frozen := serve(t, func(c net.Conn) {
+		_, err := io.Copy(io.Discard, c)
+		ended.Store(!os.IsTimeout(err))
+	})
+	r := start(t, engine.Options{}, func(port int) string {
+		top := inLines(fmt.Sprintf(`forward_auth "p" {; url = "https://%s/"; timeout = "100ms"; }; `, frozen))
+		return with(httpFrontend(port, "", frozen), top, `auth = "p"`)
+	})
+	waitFor(t, "the end of a handshake", func() bool { r.get(""); return ended.Load() })
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"net"
 	"net/http"
 	"net/netip"
 	"slices"
@@ -70,6 +71,8 @@ func compileForwardAuth(c *config.Config, old *Plan) map[string]*ForwardAuth {
 		} else {
 			f.client = &authClient{created: time.Now(), Transport: http.Transport{
 				MaxIdleConnsPerHost: authSessions, ResponseHeaderTimeout: a.Timeout, MaxResponseHeaderBytes: maxAuthHead, DisableCompression: true, ForceAttemptHTTP2: true,
+				// A dial outlasts the context of its request.
+				DialContext: (&net.Dialer{Timeout: a.Timeout}).DialContext, TLSHandshakeTimeout: a.Timeout,
 			}}
 		}
 		all[a.Name] = f

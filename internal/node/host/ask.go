@@ -8,6 +8,7 @@ import (
 	"net"
 	"net/http"
 	"net/url"
+	"time"
 
 	"github.com/skeinlb/skein/config"
 )
@@ -50,7 +51,7 @@ func get(ctx context.Context, page string) error {
 	req.Header.Set("User-Agent", "skein-check")
 	client := http.Client{
 		// A daemon's certificate rarely names the loopback address.
-		Transport:     &http.Transport{DisableKeepAlives: true, TLSClientConfig: &tls.Config{InsecureSkipVerify: true}},
+		Transport:     &http.Transport{DisableKeepAlives: true, TLSHandshakeTimeout: time.Minute, TLSClientConfig: &tls.Config{InsecureSkipVerify: true}},
 		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
 	}
 	resp, err := client.Do(req)
