@@ -377,3 +377,11 @@ func TestARedirectToAnotherPortOrQueryCoversPathsWithEscapes(t *testing.T) {
 		}
 	}
 }
+
+func TestAGuardOnNumberedNamesCoversThemWithoutTheirSlash(t *testing.T) {
+	t.Parallel()
+	route := namedRoute("r", inLines(`when = matches(path, "^/(users/[0-9]+|docs/[a-z/]+|files/[^/]+)/$"); respond { status = 403 }`))
+	probeEveryVersion(t, route, "", targetEcho(t), []probe{
+		{request: "/users/5", want: "403"}, {request: "/docs/a", want: "200"}, {request: "/files/a", want: "200"},
+	})
+}

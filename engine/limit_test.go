@@ -390,3 +390,17 @@ func TestOtherFrontendsMakeRoomAtTheLimitOfTheNode(t *testing.T) {
 		})
 	}
 }
+
+func TestFinalDotsMakeNoOtherHostForALimit(t *testing.T) {
+	t.Parallel()
+	web := named(t, "s1")
+	r := start(t, engine.Options{}, func(port int) string {
+		return with(httpFrontend(port, "", web), inLines(`limit "l" {; key = host; rate = "1/h"; burst = 1; }; `), `limit = "l"`)
+	})
+	for i, want := range []int{200, 429, 429} {
+		c := r.dial()
+		if p, _ := ask(t, c, bufio.NewReader(c), "GET", "GET / HTTP/1.1\r\nHost: a"+strings.Repeat(".", i)+"\r\n\r\n"); p.StatusCode != want {
+			t.Errorf("with %d dots: got %s", i, p.Status)
+		}
+	}
+}

@@ -51,9 +51,13 @@ func (s *Scratch) matchesOtherSlash(t test) bool {
 	matches := s.path != nil && t(s)
 	if matches && len(s.path) > len(path) {
 		// A test that is true of any name with a slash is about directories, not about this name.
-		s.slashed = append(s.slashed[:len(path)], path[len(path)-1], '/')
-		s.path = s.slashed
-		matches = !t(s)
+		takes := func(more ...byte) bool {
+			s.slashed = append(append(s.slashed[:len(path)], more...), '/')
+			s.path = s.slashed
+			return t(s)
+		}
+		last := path[len(path)-1]
+		matches = !takes(last) || !takes('.') && !takes('/', last)
 	}
 	s.path = path
 	return matches

@@ -1,7 +1,6 @@
 package plan
 
 import (
-	"bytes"
 	"net/netip"
 	"net/url"
 	"slices"
@@ -96,13 +95,7 @@ func (k *keyPart) of(q *h1.Request, client netip.Addr, scratch []byte) []byte {
 		a := client.As16()
 		return append(scratch[:0], a[:]...)
 	case "host":
-		v := append(scratch[:0], bytes.TrimSuffix(q.Host, []byte{'.'})...)
-		for i, c := range v {
-			if 'A' <= c && c <= 'Z' {
-				v[i] = c | 0x20
-			}
-		}
-		return v
+		return appendPlainHost(scratch[:0], q.Host)
 	case "site":
 		if site := siteOf(k.sites, q.Host); site != nil {
 			return append(scratch[:0], site.Name...)
