@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"net/netip"
 	"net/url"
+	"slices"
 	"strings"
 	"unicode"
 
@@ -354,6 +355,7 @@ func (p *parser) redirect(e, status hclsyntax.Expression) (*Redirect, *Text) {
 			for i := range variant.Parts {
 				variant.Parts[i].Literal = asciiURL(variant.Parts[i].Literal)
 			}
+			variant.addScheme()
 		}
 		v = strings.Trim(t.String(), `"`)
 		to = t.sample()
@@ -373,6 +375,19 @@ func (p *parser) redirect(e, status hclsyntax.Expression) (*Redirect, *Text) {
 		p.errorf(e.Range(), `write a path as in "/new", or a URL as in "https://www.example.com/"`, "%q is not a target for a redirect", v)
 	}
 	return r, t
+}
+
+// addScheme completes a target such as "//example.com${uri}". The engine takes leading slashes for
+// a path, since a client may have sent them.
+func (t *Text) addScheme() {
+	if len(t.Parts) < 2 {
+		return
+	}
+	host, found := strings.CutPrefix(t.Parts[0].Literal, "//")
+	if found && (strings.Trim(host, "/") != "" || t.Parts[1].Value.Field == FieldHost) {
+		t.Parts[0].Literal = "://" + host
+		t.Parts = slices.Insert(t.Parts, 0, TextPart{Value: Operand{Field: FieldScheme}})
+	}
 }
 
 // redirectStatus reads the status of a redirect; 0: it is none.

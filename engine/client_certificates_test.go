@@ -336,3 +336,11 @@ func TestACheckReadsARevocationListThatHasJustBeenInstalled(t *testing.T) {
 		t.Error(err)
 	}
 }
+
+func TestThePageForAMissingCertificateHasValuesButNoUser(t *testing.T) {
+	t.Parallel()
+	route := namedRoute("r", inLines(`path = "/a"; client_certificate = true; auth = "staff"; backend = "b"; page {; status = 403; body = "${path} ${user}."; }`))
+	probeEveryVersion(t, newAuthority(t, "Ours").asks("required = false")+route, staff, dead(t), []probe{
+		{request: "/a", fields: []string{"Authorization", "Basic YmVuOndyb25n"}, want: "403 /a ."},
+	})
+}

@@ -123,3 +123,14 @@ func TestAnInternalRouteHasOnlyTheUserWhoHasLoggedIn(t *testing.T) {
 		}
 	}
 }
+
+func TestTheHeadersOfAnInternalRouteAreNotForItsRefusal(t *testing.T) {
+	t.Parallel()
+	r := start(t, engine.Options{}, func(port int) string {
+		rule := inLines(`rule "/*" {; response_headers { set = { X-All = "1" } }; }`)
+		return with(httpFrontend(port, "", dead(t)), "", insideRoute(`response_headers { set = { X-Key = "1" } }`)+rule)
+	})
+	if p, _, _ := fetch(t, http.DefaultClient, r, "GET", "/inside"); p.Header.Get("X-Key") != "" || p.Header.Get("X-All") == "" {
+		t.Errorf("got %s with %v", p.Status, p.Header)
+	}
+}

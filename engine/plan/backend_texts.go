@@ -5,6 +5,7 @@ import (
 	"encoding/binary"
 	"encoding/hex"
 	"errors"
+	"hash/crc32"
 	"slices"
 
 	"github.com/skeinlb/skein/config"
@@ -16,7 +17,7 @@ import (
 // expanded once, when the request is routed, so that access rules, the cache and the server side
 // all see the same result. Immutable.
 type BackendText struct {
-	id     uint32 // It is unique in the plan.
+	id     uint32 // It is the same in the next plan, which a waiting request may follow.
 	values Values
 	text   *Text
 	keyed  bool // Cached responses are shared only where it is the same.
@@ -28,9 +29,8 @@ const fieldBackendPath = config.Field(252)
 
 // compileBackendTexts sets b.Texts.
 func (p *Plan) compileBackendTexts(b *Backend) (err error) {
-	compile := func(t *config.Text, keyed bool) *BackendText {
-		p.backendTexts++
-		c := &BackendText{id: p.backendTexts, keyed: keyed}
+	compile := func(name string, t *config.Text, keyed bool) *BackendText {
+		c := &BackendText{id: crc32.ChecksumIEEE([]byte(b.Name + " " + name)), keyed: keyed}
 		var wrong error
 		c.text, wrong = compileText(withBackendPath(t), &c.values, escape.Plain)
 		err = errors.Join(err, wrong)
@@ -38,14 +38,14 @@ func (p *Plan) compileBackendTexts(b *Backend) (err error) {
 	}
 	if b.FastCGI != nil {
 		for _, param := range b.FastCGI.GivenText {
-			b.Texts = append(b.Texts, compile(param.Text, hidesFromServer(param.Text)))
+			b.Texts = append(b.Texts, compile(param.Name, param.Text, hidesFromServer(param.Text)))
 		}
 	}
 	if b.Files != nil && slices.ContainsFunc(b.Files.Try, func(t config.TryFile) bool { return t.Text != nil }) {
 		b.Texts = make([]*BackendText, len(b.Files.Try))
 		for i, t := range b.Files.Try {
 			if t.Text != nil {
-				b.Texts[i] = compile(t.Text, true)
+				b.Texts[i] = compile(t.String(), t.Text, true)
 			}
 		}
 		b.pathForms, b.triedNames = pathForms(b.Files.Try), triedNames(b.Files)

@@ -40,7 +40,6 @@ type Plan struct {
 
 	assumer Assumer // It is nil in a plan that serves.
 
-	backendTexts uint32 // So many have been compiled.
 }
 
 // Frontend returns the frontend of that name, or nil.

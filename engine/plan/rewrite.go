@@ -36,6 +36,9 @@ func compileRewrite(c *config.Rewrite, v *Values) (*Rewrite, error) {
 		return nil, nil
 	}
 	r := &Rewrite{strip: c.Strip, missing: c.Strip, of: v}
+	if strings.Contains(c.Strip, "%") {
+		r.strip = plainPath(c.Strip)
+	}
 	var err error
 	if c.Path != nil {
 		r.path, err = compileText(c.Path, v, escape.Target)

@@ -106,7 +106,11 @@ func (v *variation) compile() (*Action, error) {
 		scope += "\x00" + r.of.Name + strconv.FormatBool(r.partial)
 		a.throttleBy(r.action.Limits)
 	}
-	s := f.Settings(a.Route, matches)
+	own := a.Route
+	if own != nil && own.Internal && !a.forwards() { // Its settings are not for the 404 of outsiders.
+		own = nil
+	}
+	s := f.Settings(own, matches)
 	a.MaxBody, a.logs, a.ExpectErrors = s.MaxBody, s.Logs, s.ExpectErrors
 	if s.Timeouts != (config.BackendTimeouts{}) {
 		a.Timeouts = new(s.Timeouts)

@@ -139,7 +139,7 @@ func appendHost(dst []byte, q *h1.Request) []byte {
 			dst[from+i] = c | 0x20
 		}
 	}
-	if dst[len(dst)-1] == '.' { // of the root
+	for len(dst) > from && dst[len(dst)-1] == '.' { // Routes ignore all of them too.
 		dst = dst[:len(dst)-1]
 	}
 	return dst
@@ -236,17 +236,15 @@ func compileLocated(t *config.Text, v *Values, located []escape.Part) (*Text, er
 }
 
 // Append appends t, made from the note of a request.
-func (t *Text) Append(dst, note []byte) []byte {
+func (t *Text) Append(dst, note []byte) []byte { return t.appendMatch(dst, note, nil, nil) }
+
+// appendMatch appends t with what groups have matched in src.
+func (t *Text) appendMatch(dst, note, src []byte, match []int) []byte {
 	for t.choice != nil {
 		var i int
 		i, dst = t.choice.find(dst, note)
 		t = t.choice.cases[i]
 	}
-	return t.appendMatch(dst, note, nil, nil)
-}
-
-// appendMatch appends t with what groups have matched in src.
-func (t *Text) appendMatch(dst, note, src []byte, match []int) []byte {
 	for i := range t.parts {
 		p := &t.parts[i]
 		if p.Kind == escape.Literal {

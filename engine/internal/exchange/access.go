@@ -37,7 +37,7 @@ type access struct {
 // accessUse is the state of an access that is forgotten after each request.
 type accessUse struct {
 	cancelCheck context.CancelFunc // It ends the check of the first login; nil: none has begun.
-	cookies     [][]byte           // The logins have set these for the client.
+	cookies     [][]byte           // They are from logins, or bind the client to an earlier server.
 
 	needsLogin bool
 	forBars    bool         // Only the bars without a Refusal need the login.
@@ -99,7 +99,7 @@ func (a *access) admits(q *message.Request, v *admission.Verdict) bool {
 		return true
 	}
 	a.needsLogin = true
-	if b := v.Backend; b != nil && (b.FastCGI != nil || b.Otherwise != nil) {
+	if b := v.Backend; b != nil && (b.FastCGI != nil || b.Otherwise != nil || x.Front.Internal != nil || v.Action.Pages != nil) {
 		a.user = g.AppendClaim(a.user, x.g.ID, q, "")
 	}
 	r := &x.g.login

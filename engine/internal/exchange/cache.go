@@ -316,6 +316,9 @@ func (k *cached) validated(p *message.Response) bool {
 			k.cookies = append(k.cookies, bytes.Clone(f.Value))
 		}
 	}
+	if !k.behind {
+		x.Attempt.rememberGiven(p)
+	}
 	k.endFetch()
 	x.detach(Whole)
 	if k.behind {

@@ -166,6 +166,7 @@ func (a *attempt) sendOver(to Server, s *plan.Server, text []byte, more bool) bo
 	}
 	if !to.Begin(x, x.Body.opening(text), more) {
 		x.to, x.stage, a.fresh = nil, noServer, true
+		x.Body.rewind()
 		x.trace.unmade()
 		return false
 	}

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"fmt"
 	"net/http"
+	"reflect"
 	"slices"
 
 	"github.com/skeinlb/skein/engine/internal/message"
@@ -210,8 +211,16 @@ func (r *gathering) Resume() {
 	if r.done {
 		b.measure()
 		x.unask()
+		if sameWay(x.Backend(), x.Backend().Room.Backend()) { // Servers may have changed during the upload.
+			x.Attempt.followPlan()
+		}
 		x.Attempt.dispatch(b.text, false)
 	}
+}
+
+// sameWay reports whether a request that was prepared for one version of a backend suits another.
+func sameWay(a, b *plan.Backend) bool {
+	return a == b || a.Files == nil && b.Files == nil && reflect.DeepEqual(a.FastCGI, b.FastCGI)
 }
 
 // Begin and End have nothing to do: what is gathered is the exchange's.

@@ -4,6 +4,8 @@ import (
 	"testing"
 
 	"github.com/skeinlb/skein/engine/internal/message"
+	"github.com/skeinlb/skein/engine/loop"
+	"github.com/skeinlb/skein/engine/plan"
 )
 
 func TestAnUploadIsCopiedLittleAndReservesOnlyByWhatHasCome(t *testing.T) {
@@ -25,5 +27,19 @@ func TestAnUploadIsCopiedLittleAndReservesOnlyByWhatHasCome(t *testing.T) {
 		if allocated > most {
 			t.Errorf("framing %v: %d bytes were allocated, want at most %d", framing, allocated, most)
 		}
+	}
+}
+
+// deadConnection is an idle one that its server has closed.
+type deadConnection struct{ Server }
+
+func (deadConnection) Begin(*Exchange, []byte, bool) bool { return false }
+
+func TestAnUploadIsNotHandedOnAfterItsConnectionTurnsOutDead(t *testing.T) {
+	x := &Exchange{g: &Group{Loop: new(loop.Loop)}}
+	x.Attempt.x, x.Attempt.backend, x.rec.server = x, &plan.Backend{}, new(plan.Stats).Loop(0)
+	x.Body = requestBody{x: x, gathered: true, complete: true, framing: message.Unknown}
+	if x.Attempt.sendOver(deadConnection{}, nil, []byte("POST / HTTP/1.1\r\n\r\nx"), true) || x.Body.handing() {
+		t.Error("the next wake-up would write to no server")
 	}
 }

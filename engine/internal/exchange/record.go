@@ -222,7 +222,7 @@ func (x *Exchange) Took(n int) {
 	r.in += int64(n)
 	if r.backend != nil {
 		r.backend.BytesIn.Add(uint64(n))
-		if r.server != nil {
+		if r.server != nil && x.stage != connecting { // Otherwise reached counts them.
 			r.server.BytesIn.Add(uint64(n))
 		}
 	}

@@ -21,6 +21,7 @@ type reroute struct {
 	expansions plan.Expansions // These are the texts of the backend; on loan.
 	fetched    bool            // The request has been replaced, which happens only once.
 	fields     []message.Field // They are kept from a response with X-Accel-Redirect.
+	cookies    [][]byte        // So are these, as the first route has changed them.
 	keptStatus uint16          // A page is sent with this status of the error; 0: with its own.
 }
 
@@ -89,8 +90,8 @@ func (x *Exchange) OriginalTarget() (target []byte, stripped bool) {
 }
 
 // keptFields are the fields of a response with X-Accel-Redirect that the client gets with the file.
-// nginx keeps the same.
-var keptFields = []string{"set-cookie", "content-type", "content-disposition", "cache-control", "expires"}
+// nginx keeps the same, and cookies.
+var keptFields = []string{"content-type", "content-disposition", "cache-control", "expires"}
 
 // redirectInside answers with the internal route that a server names in X-Accel-Redirect. It
 // returns false if p is a response for the client.
@@ -116,7 +117,13 @@ func (r *reroute) redirectInside(p *message.Response) bool {
 	}
 	x.Attempt.rememberGiven(p)
 	if cookie := x.Attempt.cookie(); cookie != nil {
-		r.fields = append(r.fields, message.Field{Name: []byte("set-cookie"), Value: bytes.Clone(cookie)})
+		x.Access.cookies = append(x.Access.cookies, bytes.Clone(cookie))
+	}
+	x.change(x.action.ResponseChanges, &p.Head)
+	for i := range p.Fields {
+		if p.Fields[i].Is("set-cookie") {
+			r.cookies = append(r.cookies, bytes.Clone(p.Fields[i].Value))
+		}
 	}
 	if x.filters.cache.renews() { // No client waits for it.
 		x.cut(Reset)
@@ -176,10 +183,10 @@ func (r *reroute) addKept(p *message.Response) {
 	file := p.Status < 300 || p.Status == http.StatusNotModified
 	parts := bytes.HasPrefix(p.Header("content-type"), []byte("multipart/byteranges"))
 	r.fields = slices.DeleteFunc(r.fields, func(f message.Field) bool {
-		return !file && !f.Is("set-cookie") || parts && f.Is("content-type")
+		return !file || parts && f.Is("content-type")
 	})
 	p.Fields = slices.DeleteFunc(p.Fields, func(own message.Field) bool {
-		return !own.Is("set-cookie") && slices.ContainsFunc(r.fields, func(f message.Field) bool { return own.Is(string(f.Name)) })
+		return slices.ContainsFunc(r.fields, func(f message.Field) bool { return own.Is(string(f.Name)) })
 	})
 	p.Fields = append(p.Fields, r.fields...)
 }

@@ -25,7 +25,7 @@ func (x *Exchange) Respond(p *message.Response, more bool) bool {
 		if x.reroute.fetchPage(p.Status, plan.None) {
 			return false
 		}
-		if page := x.action.PageFor(p.Status, x.Backend().Files == nil); page != nil { // what files answer is our own
+		if page := x.action.PageFor(p.Status, x.Backend().Files == nil); page != nil && x.reroute.keptStatus == 0 { // what files answer is our own
 			x.rec.server.Status[min(p.Status/100, 5)].Inc()
 			x.Body.Forget()
 			x.filters.cache.bypass()
@@ -91,6 +91,9 @@ func (x *Exchange) give(p *message.Response, cookie []byte, more bool) bool {
 	rewritten := x.action.Rewrite != nil && x.Backend().Files == nil && !x.Backend().KeepsLocation
 	replaced := rewritten && x.action.ResponseChanges.Replaces("location", p.Header("location"))
 	x.change(x.action.ResponseChanges, &p.Head)
+	for _, kept := range x.reroute.cookies {
+		message.Add(p, cookieField, kept)
+	}
 	if rewritten {
 		x.relocate(p, replaced)
 	}

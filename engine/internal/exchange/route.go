@@ -76,10 +76,15 @@ func (x *Exchange) admit(q *message.Request, v *admission.Verdict) bool {
 	switch v.Reason {
 	case admission.Dropped:
 		x.drop(v.Action.Drop, plan.Dropped)
-	case admission.Misdirected:
-		x.Page(v.Status, plan.Misdirected, message.OK)
-	case admission.NeedsCertificate:
-		x.Access.refuseCertificate(v)
+	case admission.Misdirected, admission.NeedsCertificate:
+		v.Guards.Login.Method = nil // No login is checked, so texts get no user.
+		switch {
+		case x.action.Values != nil && !x.noteValues(q):
+		case v.Reason == admission.Misdirected:
+			x.Page(v.Status, plan.Misdirected, message.OK)
+		default:
+			x.Access.refuseCertificate(v)
+		}
 	case admission.Challenge:
 		return true
 	default:
