@@ -110,13 +110,10 @@ func (s *site) either(l location, when draft.Cond) (rules []draft.Rule) {
 	for _, name := range logins {
 		open.inner = append(open.inner, directive{no: l.no, file: l.file, words: []string{name, "off"}})
 	}
-	if r, ok := s.pass(open, draft.And(when, allowed), s.secure); ok && !allowed.IsNever() {
-		rules = append(rules, r)
+	if !allowed.IsNever() {
+		rules = s.branches(open, draft.And(when, allowed))
 	}
-	if r, ok := s.passGuarded(l, when); ok {
-		rules = append(rules, r)
-	}
-	return rules
+	return append(rules, s.branches(l, when)...)
 }
 
 // refusesMore reports whether a location, to which nginx passes requests of another one, has a guard that they have not passed yet.

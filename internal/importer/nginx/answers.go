@@ -29,7 +29,8 @@ func (s *site) replaced(l location) (all []draft.Replacement) {
 		}
 	}
 	for _, d := range s.nearest(l, "proxy_cookie_domain") {
-		if d.arg(1) != "off" {
+		if len(d.words) > 2 {
+			d.words = []string{d.name(), strings.TrimPrefix(d.arg(1), "."), d.arg(2)} // nginx ignores that dot.
 			all = s.replacement(all, d, "Set-Cookie", `(; *domain=)\.?`, "(;|$)")
 		}
 	}

@@ -11,14 +11,16 @@ import (
 const maxCases = 32
 
 // valued are the directives whose values are no texts in skein, but parts of a backend or a route.
-var valued = []string{"proxy_pass", "expires", "root", "alias", "try_files", "rewrite", "limit_rate"}
+var valued = []string{"proxy_pass", "expires", "root", "alias", "try_files", "rewrite", "limit_rate", "auth_basic"}
 
 var variableUse = draft.Pattern(`\$(?:\w+|\{\w+\})`)
 
 // byCases serves a location once for each value of a map that one of these directives uses.
 func (s *site) byCases(l location, when draft.Cond) (rules []draft.Rule, is bool) {
-	if l.inner = slices.Clone(l.inner); len(l.all("expires")) == 0 {
-		l.inner = append(l.inner, s.nearest(l, "expires")...)
+	for _, inherited := range []string{"expires", "auth_basic"} {
+		if len(l.all(inherited)) == 0 {
+			l.inner = slices.Concat(l.inner, s.nearest(l, inherited))
+		}
 	}
 	name, m := s.mapUsed(l)
 	if m == nil {

@@ -102,7 +102,7 @@ func (x *conditions) of(source string, t test) (draft.Cond, error) {
 	if fixed == source || t.how == isSet && fixed != "" && fixed != "0" {
 		return t.ofText(fixed)
 	}
-	if name, _ := variable(source[1:]); fixed == "" && slices.Contains(onlyWithTLS, name) {
+	if name, rest := variable(source[1:]); fixed+rest == "" && slices.Contains(onlyWithTLS, name) {
 		return t.ofTLS()
 	}
 	left, err := textWith(x.more, source)
@@ -116,6 +116,14 @@ func (x *conditions) of(source string, t test) (draft.Cond, error) {
 		return t.after(*x.rewrite)
 	}
 	return t.ofRequest(left[0].Value)
+}
+
+// escaped is t for skein's path, which keeps the escapes that nginx decodes.
+func (t test) escaped() test {
+	if t.how == matches {
+		return test{t.how, draft.EscapedExpression(t.value)}
+	}
+	return test{t.how, draft.EscapedPath(t.value)}
 }
 
 // after returns when the path that the `rewrite` w makes passes t.
@@ -219,10 +227,8 @@ func (t test) ofTLS() (draft.Cond, error) {
 // ofRequest returns when a part of the request passes t.
 func (t test) ofRequest(operand string) (draft.Cond, error) {
 	named := strings.HasSuffix(decoded(operand), "]")
-	if operand == "path" && t.how == matches {
-		t.value = draft.EscapedExpression(t.value)
-	} else if operand == "path" {
-		t.value = draft.EscapedPath(t.value)
+	if operand == "path" {
+		t = t.escaped()
 	}
 	if strings.HasPrefix(operand, "raw(") && t.how == equalsFolded && t.value != "" {
 		return draft.Matches(operand, "(?i)^"+regexp.QuoteMeta(t.value)+"$"), nil

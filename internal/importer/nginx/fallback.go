@@ -69,6 +69,9 @@ func (s *site) fallbacks(l location) (all []location) {
 		}
 	}
 	if path := programOf(last); strings.HasPrefix(path, "/") {
+		if strings.HasPrefix(last, path+"$uri") && !strings.Contains(path, programEnding) {
+			path += "/"
+		}
 		if found, _ := s.landings("", path); place(found[0].directive) != place(l.directive) {
 			all = append(all, found[0].location)
 		}
@@ -138,7 +141,7 @@ func (s *site) handOn(l location, do *draft.Change, indexes []location) {
 			s.r.note(d, draft.Changed, "nginx may test this again without the query when it goes on to "+last+"; skein tests it once", "")
 		}
 	}
-	if dropsQuery && !strings.Contains(last, programEnding) && len(fallbacks) > 0 {
+	if strings.HasPrefix(last, "/") && !strings.Contains(last, programEnding) && len(fallbacks) > 0 {
 		own, _, _ := s.serves(l)
 		if root, _, files := s.serves(fallbacks[0]); !files || root.args() != own.args() {
 			s.r.note(try, draft.Decide, "skein looks for "+last+" in this location's directory, and nginx in another location",

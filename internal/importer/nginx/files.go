@@ -252,6 +252,9 @@ func (s *site) tries(l location, f *draft.Block, when draft.Cond, secure bool) (
 		if !last && isFixedPath(n) && strings.HasSuffix(n, "/") {
 			s.r.note(d, draft.Changed, n+" also matches a file, and a directory only by its `index`", "")
 		}
+		if rest, below := strings.CutPrefix(n, strings.TrimSuffix(orElse(l.alias, l.path), "/")+"/"); below && last && l.last("alias").name() != "" {
+			n = "/" + rest // The last name is a path, of which the alias replaces the beginning.
+		}
 		name := strings.TrimSuffix(strings.Replace(n, "$uri", "${path}", 1), "/")
 		if strings.Contains(strings.Replace(name, "${path}", "", 1), "$") || !strings.HasPrefix(name, "/") && !strings.HasPrefix(name, "${path}") {
 			s.r.note(d, draft.Decide, n+" is not a name that skein can try", "a name can contain only the value ${path}")
@@ -334,6 +337,8 @@ func (s *site) compression(l location) []draft.Item {
 			}
 		}
 		items = append(items, draft.Item{Word: "compression_types", Value: draft.List(types)})
+	} else if len(all) > 0 {
+		s.r.note(all[0], draft.Changed, "skein compresses the usual types of text", "write others into `compression_types`")
 	}
 	if all := s.nearest(l, "gzip_min_length"); len(all) > 0 {
 		if size, ok := bytes(all[len(all)-1].arg(1)); ok {

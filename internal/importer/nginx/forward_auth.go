@@ -36,7 +36,7 @@ func (s *site) forwardAuth(l location, d directive) (name, why string) {
 	b := &draft.Block{Kind: "forward_auth"}
 	b.Set("url", draft.Quote(url))
 	var copied []string
-	for _, h := range s.nearest(l, "proxy_set_header") {
+	for _, h := range s.nearest(l, l.setHeader()) {
 		if set, is := s.copies(l, h); is {
 			copied, s.r.done[set.id()] = append(copied, h.arg(1)), true
 		}
@@ -63,7 +63,7 @@ func (s *site) service(uri string) (to location, url, why string) {
 	to = found[0].location
 	scheme, rest, _ := strings.Cut(to.last("proxy_pass").arg(1), "://")
 	host, _, _ := strings.Cut(rest, "/")
-	if upstream, is := s.r.upstreamsOf[host]; is {
+	if upstream, is := s.r.upstreamsOf[s.r.upstreamName(host)]; is {
 		host = s.r.oneServer(upstream, to.last("proxy_pass"))
 	}
 	if strings.ContainsAny(uri, "$?") || !strings.HasPrefix(uri, "/") || scheme != "http" || host == "" || strings.Contains(rest, "$") || strings.HasPrefix(host, "unix:") {

@@ -240,7 +240,7 @@ func (r *reader) frontend(sites []*site, first int, listeners []draft.Listener, 
 				With: draft.Change{Logging: s.logging(location{})}})
 		}
 	}
-	if s := sites[first]; s.proving && !s.closed { // or those who ask for another name would get in without a certificate
+	if s := sites[first]; l.TLS && s.proving && !s.closed { // or those who ask for another name would get in without a certificate
 		f.Rules = append(append(f.Rules, rules(s, s.host())...), draft.Rule{Place: place(s.directive), Name: "unproven", When: draft.Always, Do: draft.Respond{Status: 403}})
 	} else {
 		f.Rules = append(f.Rules, rules(s, draft.Always)...)

@@ -14,7 +14,9 @@ func (s *site) pass(l location, when draft.Cond, secure bool) (draft.Rule, bool)
 	if l.last("internal").name() != "" {
 		shown := slices.ContainsFunc(append(every(s.directive, "error_page"), s.around.all("error_page")...), func(d directive) bool { return strings.HasPrefix(d.arg(len(d.words)-1), l.path) })
 		asked := slices.ContainsFunc(append(every(s.directive, "auth_request"), s.around.all("auth_request")...), func(d directive) bool { return strings.HasPrefix(d.arg(1), l.path) })
-		if !shown && !asked && l.last("alias").name()+l.last("root").name()+l.last("proxy_pass").name() != "" {
+		_, _, files := s.serves(l)
+		files = files && !l.byExpression() && !slices.ContainsFunc(l.inner, func(d directive) bool { return endsRequests(d) || rewrites(d) })
+		if !shown && !asked && (files || l.last("alias").name()+l.last("root").name()+l.last("proxy_pass").name() != "") {
 			inside := l
 			inside.inner = slices.DeleteFunc(slices.Clone(l.inner), func(d directive) bool { return d.name() == "internal" })
 			rule, ok := s.pass(inside, when, secure)
@@ -115,13 +117,17 @@ func (s *site) target(p directive, l location, uri string) (items []draft.Item, 
 		return nil, true
 	}
 	uri = strings.Replace(uri, "/$uri", "$uri", 1)
+	changed := s.rewritten(l, "", "")
+	if changed != nil && uri == "$uri$is_args$args" {
+		return changed, true
+	}
 	if !strings.Contains(uri, "?") && !strings.Contains(uri, "$request_uri") && !strings.Contains(uri, "$is_args") {
 		uri += "?"
 	}
 	to, err := s.template(uri)
 	expr, fits := draft.Expression(l.path)
 	switch {
-	case err != nil || !fits || l.onward != nil || group().MatchString(uri) && l.how != "~" && l.how != "~*":
+	case err != nil || !fits || l.onward != nil || changed != nil && strings.Contains(uri, "$uri") || group().MatchString(uri) && l.how != "~" && l.how != "~*":
 		s.r.note(p, draft.Decide, "skein cannot make this path for servers: "+uri, "write `rewrite` in the route; until then it responds with 503")
 		return nil, false
 	case !group().MatchString(uri):
@@ -243,21 +249,7 @@ func (s *site) responseHeaders(l location) (h draft.Headers) {
 		}
 	}
 	h.Remove = append(h.Remove, s.cleared(l, "more_clear_headers")...)
-	const more = "more_set_headers"
-	for _, d := range slices.Concat(s.around.all(more), s.all(more), l.all(more)) {
-		for _, field := range d.words[1:] {
-			name, value, _ := strings.Cut(field, ":")
-			if t, err := s.text(strings.TrimSpace(value)); err == nil && name != "" && name[0] != '-' {
-				h.Set = slices.DeleteFunc(h.Set, func(f draft.Field) bool { return strings.EqualFold(f.Name, strings.TrimSpace(name)) })
-				h.Set = append(h.Set, draft.Field{Name: strings.TrimSpace(name), Value: t})
-			} else {
-				s.r.note(d, draft.Decide, "skein cannot set "+field, "write `response_headers`")
-				if strings.HasPrefix(field, "-") { // The rest is for some statuses or types.
-					break
-				}
-			}
-		}
-	}
+	h.Set = s.moreHeaders(l)
 	h.Add = s.added(s.nearest(l, "add_header"))
 	for _, d := range s.nearest(l, "add_header") {
 		if strings.EqualFold(d.arg(1), "ETag") || strings.EqualFold(d.arg(1), "Last-Modified") { // nginx replaces these.
@@ -270,6 +262,26 @@ func (s *site) responseHeaders(l location) (h draft.Headers) {
 		h.Replace = s.replaced(l)
 	}
 	return h
+}
+
+// moreHeaders reads `more_set_headers`, which also applies to the responses of nginx itself.
+func (s *site) moreHeaders(l location) (set []draft.Field) {
+	const more = "more_set_headers"
+	for _, d := range slices.Concat(s.around.all(more), s.all(more), l.all(more)) {
+		for _, field := range d.words[1:] {
+			name, value, _ := strings.Cut(field, ":")
+			if t, err := s.text(strings.TrimSpace(value)); err == nil && name != "" && name[0] != '-' {
+				set = slices.DeleteFunc(set, func(f draft.Field) bool { return strings.EqualFold(f.Name, strings.TrimSpace(name)) })
+				set = append(set, draft.Field{Name: strings.TrimSpace(name), Value: t})
+			} else {
+				s.r.note(d, draft.Decide, "skein cannot set "+field, "write `response_headers`")
+				if strings.HasPrefix(field, "-") { // The rest is for some statuses or types.
+					break
+				}
+			}
+		}
+	}
+	return set
 }
 
 // mayUse reports whether a response of l may come from a server of that module.

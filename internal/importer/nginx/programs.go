@@ -84,8 +84,10 @@ func (s *site) toPrograms(l location, when draft.Cond) (draft.Rule, bool) {
 	do := draft.Change{Response: s.responseHeaders(l), Compression: s.compression(l), Limits: s.limits(l), Bandwidth: s.bandwidth(l)}
 	if do.Rewrite = s.rewritten(l, "", ""); always != "" { // The path must not choose another program.
 		s.r.caveat(l.directive, foundScript)
-		do.Rewrite = []draft.Item{{Word: "replace",
-			Value: draft.List([]string{"^(?:" + regexp.QuoteMeta(always) + "(/.*)|.*)$", always + "$1"})}}
+		if l.cameBy == nil || !strings.HasPrefix(l.cameBy.arg(2), always+"?") {
+			do.Rewrite = []draft.Item{{Word: "replace",
+				Value: draft.List([]string{"^(?:" + regexp.QuoteMeta(always) + "(/.*)|.*)$", always + "$1"})}}
+		}
 	}
 	s.cache(l, l.last("fastcgi_pass"), &do)
 	do.Request.Remove = slices.DeleteFunc(s.cleared(l, "more_clear_input_headers"), draft.Controlled)
@@ -245,9 +247,17 @@ func (s *site) programsIn(l location) (root, always string) {
 		if path.IsAbs(v) {
 			root = path.Clean(v)
 		}
+		split := s.written(l, "fastcgi_split_path_info").arg(1)
+		if strings.Contains(always, "$") || group().MatchString(written) && skipsPrefix().MatchString(l.path) ||
+			strings.HasSuffix(written, "$fastcgi_script_name") && skipsPrefix().MatchString(split) {
+			root, always = "", ""
+		}
 	}
 	return root, always
 }
+
+// skipsPrefix matches an expression whose first group lacks the beginning of the path.
+var skipsPrefix = draft.Pattern(`^\^?/\w`)
 
 var belowRoot = draft.Pattern(`^\$\{?(?:document|realpath)_root\}?([^$]*)`)
 
@@ -335,8 +345,15 @@ func (s *site) otherwise(from location, d directive, last string, when draft.Con
 		if s.refusesMore(named, from) {
 			return "", with, false
 		}
-		if to := named.last("rewrite").arg(2); strings.Contains(to, programEnding) {
-			last = to
+		final := named.last("rewrite").arg(2)
+		runs := strings.Contains(final, programEnding)
+		for _, w := range named.all("rewrite") {
+			if outside(w) || programOf(w.arg(2)) != programOf(final) || !runs && !named.alone(w) {
+				s.r.note(w, draft.Decide, "skein passes on all requests without a file in one way, without this `rewrite`", "write a route for its paths")
+			}
+		}
+		if runs {
+			last = final
 		} else if named.last("fastcgi_pass").name() != "" {
 			p := s.program(named)
 			_, always := s.programsIn(named)

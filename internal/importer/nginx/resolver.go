@@ -40,7 +40,7 @@ func (r *reader) lookups(block directive) (late, early bool) {
 			if slices.Contains(d.words, "resolve") || variableHost().MatchString(orElse(d.written, strings.Join(d.words, " "))) {
 				late = true
 			} else if m := namedHost().FindStringSubmatch(d.arg(1)); m != nil && m[1] != "unix" && m[1] != "localhost" {
-				early = early || r.upstreamsOf[m[1]].name() == ""
+				early = early || r.upstreamsOf[r.upstreamName(m[1])].name() == ""
 			}
 		}
 	}

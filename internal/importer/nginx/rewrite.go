@@ -159,7 +159,7 @@ func (s *site) headed(l location, do draft.Action) draft.Change {
 	for i := range added {
 		added[i].NotOnErrors = false
 	}
-	return draft.Change{Response: draft.Headers{Add: added}}
+	return draft.Change{Response: draft.Headers{Set: s.moreHeaders(l), Add: added}}
 }
 
 func routeName(path string, do draft.Action) string {

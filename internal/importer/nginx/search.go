@@ -58,7 +58,11 @@ func (s *site) rules(host draft.Cond, secure bool) (rules []draft.Rule) {
 	s.claimUpstream()
 
 	rules = s.withMaxBody(location{}, s.direct(s.directive, host, location{}))
-	for _, r := range rules {
+	for i, r := range rules {
+		// nginx checks the size only in a location. With these statuses, clients send the body again.
+		if to, _ := r.Do.(draft.Redirect); to.Status >= 307 {
+			rules[i].With.MaxBody = "0B"
+		}
 		if r.When.String() == host.String() {
 			return rules // every request has found its end
 		}
@@ -136,6 +140,11 @@ func (s *site) locationRules(l location, when draft.Cond) (rules []draft.Rule) {
 	if rules = append(rules, s.fallbackRefusals(l, when)...); ended(rules, when) {
 		return rules
 	}
+	return append(rules, s.branches(l, when)...)
+}
+
+// branches passes on the requests that l has admitted, as its `if` blocks and then its own lines say.
+func (s *site) branches(l location, when draft.Cond) (rules []draft.Rule) {
 	// The last `if` that holds counts, unless the `break` of an earlier one has ended the search.
 	var breaking, others []directive
 	for _, d := range l.all("if") {
@@ -234,6 +243,9 @@ func within(d directive, around *location) (all []location) {
 			l.rank = prefixed
 		}
 		if around != nil {
+			if !l.byExpression() && around.rank != expression && around.within.Given("path", l.path).IsNever() {
+				continue // A longer location beside the one around it has all its paths.
+			}
 			l.nested(*around)
 			for _, o := range sorted {
 				if l.byExpression() && o.how == "^~" {
@@ -334,7 +346,7 @@ func (s *site) slashes(all []location, host draft.Cond) (rules []draft.Rule) {
 		}
 		rule := s.withMaxBody(l, []draft.Rule{{Place: place(s.directive), Name: "slash",
 			Do:   draft.Redirect{To: draft.Value(`replace(uri, "^([^?]*)", "$1/")`), Status: 301},
-			With: draft.Change{Response: draft.Headers{Add: s.added(s.nearest(l, "add_header"))}}}})[0]
+			With: draft.Change{Response: draft.Headers{Set: s.moreHeaders(l), Add: s.added(s.nearest(l, "add_header"))}}}})[0]
 		key := rule.With.MaxBody + rule.With.Response.String()
 		if l.last("internal").name() != "" {
 			rule.Do, rule.With, key = draft.Respond{Status: 404}, draft.Change{}, "internal"
@@ -407,17 +419,40 @@ func (s *site) findLandings(expr, to string) (all []landing, sure bool) {
 		case !varies && re.MatchString(to):
 			return append(all, landing{l, draft.Always}), sure
 		case !varies:
-		case anchored && !alike(source[1:], begin):
+		case anchored && !l.mayBegin(source, begin):
 		case !anchored && l.guarded() && mayBecome(expr, to, re):
 			sure = false
 		case !anchored && same:
 			all = append(all, landing{l, when})
 		case !anchored && !re.MatchString(regexp.MustCompile(`\$[0-9]`).ReplaceAllString(to, "x")):
+			if l.last("fastcgi_pass").name() != "" && endsInScript().MatchString(expr+" "+to) {
+				all = append(all, landing{l, when})
+			}
 		default:
 			sure = false
 		}
 	}
 	return append(all, landing{best, draft.Always}), sure
+}
+
+var (
+	// endsInScript matches an expression and a target whose last group has the ending of programs.
+	endsInScript = draft.Pattern(`\.php\)\$? .*\$[0-9]$`)
+	innerGroup   = draft.Pattern(`\\.|\[[^]]*\]|\([^()]*\)`)
+)
+
+// mayBegin reports whether a path that begins so may match an alternative of l's expression.
+func (l location) mayBegin(expr, begin string) bool {
+	if l.how == "~*" {
+		expr, begin = strings.ToLower(expr), strings.ToLower(begin)
+	}
+	for innerGroup().MatchString(expr) {
+		expr = innerGroup().ReplaceAllString(expr, ".")
+	}
+	return slices.ContainsFunc(strings.Split(expr, "|"), func(one string) bool {
+		rest, anchored := strings.CutPrefix(one, "^")
+		return !anchored || alike(rest, begin)
+	})
 }
 
 // alike reports whether a path that begins so may match an expression that is bound to its beginning.

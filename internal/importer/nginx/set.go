@@ -17,12 +17,18 @@ type assignments map[string]string
 // resolveSets puts the value of each `set` in the place of its variable. A variable that cannot be
 // followed keeps its `set` lines, which are then reported.
 func (r *reader) resolveSets(all []directive) []directive {
+	mapped := map[string]bool{}
+	for _, d := range all {
+		if d.name() == "map" || d.name() == "geo" {
+			mapped[d.arg(len(d.words)-1)] = true
+		}
+	}
 	for i, d := range all {
 		switch {
 		case d.name() != "server":
 			all[i].inner = r.resolveSets(d.inner)
 		case len(every(d, "set")) > 0:
-			all[i].inner = (&setResolver{r: r, kept: unfollowable(d)}).server(d)
+			all[i].inner = (&setResolver{r: r, kept: unfollowable(d), mapped: mapped}).server(d)
 		}
 	}
 	return all
@@ -30,8 +36,9 @@ func (r *reader) resolveSets(all []directive) []directive {
 
 // setResolver follows the variables of one server.
 type setResolver struct {
-	r    *reader
-	kept map[string]bool // These variables are left as they are.
+	r      *reader
+	kept   map[string]bool // These variables are left as they are.
+	mapped map[string]bool // These have the value of a `map` or `geo` until they are set.
 }
 
 // unfollowable returns the variables that are nginx's own, that get a group of an expression, or
@@ -45,7 +52,10 @@ func unfollowable(server directive) map[string]bool {
 				_, foreign := text(d.arg(1))
 				kept[d.arg(1)] = kept[d.arg(1)] || unsure || foreign == nil || group().MatchString(d.arg(2))
 			}
-			_, _, _, compares := comparison(d.words[1:])
+			_, t, _, compares := comparison(d.words[1:])
+			if d.name() == "if" && t.how == equals && strings.Contains(t.value, "$") { // A map has constant keys.
+				compares = slices.ContainsFunc(every(server, "set"), func(o directive) bool { return o.arg(1) == t.value && !strings.Contains(o.arg(2), "$") })
+			}
 			walk(d, d.name() == "if" && (unsure || !compares))
 			unsure = unsure || d.name() == "break" || d.name() == "if" && len(d.all("break")) > 0
 		}
@@ -101,6 +111,9 @@ func (x *setResolver) run(all []directive, values assignments) (out []directive)
 			d.inner = x.run(d.inner, within)
 			for _, name := range slices.Sorted(maps.Keys(within)) {
 				if before, was := values[name]; !was || before != within[name] {
+					if !was && x.mapped[name] {
+						before = name
+					}
 					values[name] = x.conditional(d, name, within[name], before)
 				}
 			}

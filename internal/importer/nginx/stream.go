@@ -69,6 +69,9 @@ func (r *reader) streamServer(d, block directive, udp bool) {
 		}
 	}
 	f.Name = draft.Unique(draft.Name(strings.TrimPrefix(name, "$")), r.frontends)
+	if s.logging(location{}) != nil {
+		r.note(s.said("access_log"), draft.Changed, "only the logs that all servers of `stream` share are converted", "write a `log` with a condition on `frontend`")
+	}
 	s.streamClients(f)
 	r.draft.Parts = append(r.draft.Parts, f)
 }

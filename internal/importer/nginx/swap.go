@@ -108,7 +108,11 @@ func (w swap) matching(expr string) (_ draft.Cond, exact bool) {
 				return draft.Always, false
 			}
 		}
-		return draft.Matches("path", "^"+w.from+".*"+open+body+")"), true
+		between := ".*"
+		if regexp.QuoteMeta(w.from) != w.from && !begins("/") { // It must not match in the old segments.
+			between = "/.*"
+		}
+		return draft.Matches("path", "^"+w.from+between+open+body+")"), true
 	}
 	if !begins(to + "/") {
 		return draft.Never, true

@@ -26,12 +26,24 @@ type passage struct {
 }
 
 func (s *site) passage(l location, pass directive, host string) passage {
-	u, named := s.r.upstreamsOf[host]
+	u, named := s.r.upstreamsOf[s.r.upstreamName(host)]
 	if !named {
 		server := directive{no: pass.no, file: pass.file, words: []string{"server", host}}
 		u = directive{no: pass.no, file: pass.file, words: []string{"upstream"}, inner: []directive{server}}
 	}
 	return passage{s, l, pass, u}
+}
+
+// upstreamName returns a host in the letter case of its `upstream`, if it has one.
+func (r *reader) upstreamName(host string) string {
+	if _, exact := r.upstreamsOf[host]; !exact {
+		for name := range r.upstreamsOf {
+			if strings.EqualFold(name, host) {
+				return name
+			}
+		}
+	}
+	return host
 }
 
 func (p passage) module() string { return strings.TrimSuffix(p.pass.name(), "_pass") }
@@ -114,7 +126,8 @@ func (p passage) times() draft.Times {
 	read := timeOf(p.setting("read_timeout"), time.Minute)
 	t["response"], t["server"] = read, max(read, timeOf(p.setting("send_timeout"), 0))
 	t["idle"] = timeOf(p.upstream.last("keepalive_timeout"), 0)
-	if read != time.Minute && p.module() == "proxy" { // Otherwise the client's timeout would end a WebSocket.
+	client := timeOf(p.written(location{}, "send_timeout"), time.Minute)
+	if (read != time.Minute || client < read) && p.module() == "proxy" { // Otherwise the client's timeout would end a WebSocket.
 		t["tunnel"] = read
 	}
 	return t
@@ -230,6 +243,7 @@ func (p passage) outlier(reasons []string) *draft.Block {
 // backend returns the backend for the host of a pass in l, which is an upstream or an address.
 func (s *site) backend(l location, pass directive, secure bool, host string) *draft.Backend {
 	r := s.r
+	host = r.upstreamName(host)
 	_, named := r.upstreamsOf[host]
 	if _, _, err := net.SplitHostPort(host); err != nil && secure && !named {
 		host = net.JoinHostPort(strings.Trim(host, "[]"), "443")

@@ -38,6 +38,7 @@ func (r *reader) valueMap(name string) (*valueMap, error) {
 	}
 	hostnames := len(d.all("hostnames")) > 0
 	var wildcards, patterns []mapEntry
+	networks := map[string]int{}
 	for _, e := range d.inner {
 		key := e.name()
 		expr, isPattern := strings.CutPrefix(key, "~")
@@ -57,7 +58,14 @@ func (r *reader) valueMap(name string) (*valueMap, error) {
 				}
 			}
 			patterns = append(patterns, mapEntry{test{matches, expr}, e.arg(1)})
+		case d.name() == "map" && m.source == "$remote_addr" && strings.Contains(key, "/"):
+			r.note(d, draft.Changed, "nginx compares the address as a text, so networks never match and are left out", "write them into a `geo`, and import again")
 		case m.source == "$remote_addr" && notNetwork == nil:
+			if i, again := networks[key]; again { // The last one counts.
+				m.entries[i].result = e.arg(1)
+				continue
+			}
+			networks[key] = len(m.entries)
 			m.entries = append(m.entries, mapEntry{test{inNetwork, key}, e.arg(1)})
 		case hostnames && (strings.HasPrefix(key, ".") || strings.Contains(key, "*")):
 			wildcards = append(wildcards, mapEntry{test{matches, key}, e.arg(1)})
@@ -152,6 +160,9 @@ func (r *reader) textMapBlock(m *valueMap) (*draft.Block, error) {
 	var values, patterns string
 	folds, seen := false, map[string]bool{}
 	for _, e := range m.entries {
+		if len(key) == 1 && key[0].Value == "path" {
+			e.test = e.escaped()
+		}
 		expr, fits := draft.Expression(e.value)
 		if e.how == matches && !fits {
 			return nil, unsupported(e.value)

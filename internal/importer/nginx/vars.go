@@ -19,11 +19,13 @@ func (s *site) text(v string) (draft.Text, error) {
 	name := "$host"
 	if len(s.names) > 0 && s.names[0] != "_" && !strings.ContainsAny(s.names[0], "*~^") && !strings.HasPrefix(s.names[0], ".") {
 		name = s.names[0]
-	} else if serverNameUse.Replace(v) != v {
+	} else if (assignments{"$server_name": ""}).expand(v) != v {
 		s.r.note(s.directive, draft.Changed, "its first name is no host, so $server_name becomes the host of the request", "")
 	}
-	return textWith(s.r.inTexts, strings.NewReplacer("${server_name}", name, "$server_name", name, "$uri$is_args$args", "$request_uri", "$request_uri$is_args$args", "$request_uri").Replace(v))
+	return textWith(s.r.inTexts, wholeTarget().ReplaceAllLiteralString(assignments{"$server_name": name}.expand(v), "$request_uri"))
 }
+
+var wholeTarget = draft.Pattern(`\$(?:request_)?uri\$is_args\$args\b`)
 
 // text turns a value with variables into ours.
 func text(s string) (draft.Text, error) { return textWith(nil, s) }
