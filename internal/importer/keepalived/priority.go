@@ -1,6 +1,7 @@
 package keepalived
 
 import (
+	"math"
 	"slices"
 	"strconv"
 	"strings"
@@ -19,7 +20,8 @@ func (r *reader) priority(in node, h *host) priority {
 	link, _ := in.find("interface")
 	p.link = link.word(1)
 	delay, _ := in.find("preempt_delay")
-	p.delay, _ = strconv.Atoi(delay.word(1))
+	sec, _ := strconv.ParseFloat(delay.word(1), 64)
+	p.delay = int(math.Ceil(sec))
 	if n, ok := in.find("nopreempt"); ok {
 		if state, _ := in.find("state"); strings.EqualFold(state.word(1), "MASTER") {
 			r.note(n, draft.Changed, "keepalived ignores it with `state MASTER`, so the address moves back", "delete `failback` to leave the address where it is")

@@ -34,7 +34,9 @@ func (w *hostWriter) trackOther(kind string, use, in node) {
 		command = processRuns(what)
 		w.processDetails(what, use)
 	} else {
-		command = fileAgrees(what, use)
+		if command = fileAgrees(what, use); command != nil && !strings.Contains(strings.Join(command, " "), " -eq ") {
+			w.note(use, draft.Changed, "every number that lowers the priority fails the check, and one that raises it has no effect", "edit the `check` in node.hcl")
+		}
 	}
 	if command == nil {
 		w.note(what, draft.Decide, "it does not say what it checks", "")

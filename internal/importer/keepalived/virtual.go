@@ -57,7 +57,7 @@ func (r *reader) virtualServer(n node) {
 		}
 		sb := &draft.Block{Kind: "server", Name: draft.Unique("s"+strconv.Itoa(len(b.Servers)+1), taken), Above: s.above}
 		sb.Set("address", draft.Quote(net.JoinHostPort(s.word(1), orPort(s.word(2), port))))
-		if w, ok := s.find("weight"); ok && w.word(1) != "1" {
+		if w, ok := nearest("weight", s, n); ok && w.word(1) != "1" {
 			sb.Number("weight", scaledWeight(n, w.word(1)))
 		}
 		if most, ok := s.find("uthreshold"); ok && most.word(1) != "0" {
@@ -134,7 +134,7 @@ func scaledWeight(service node, weight string) string {
 	const highest = 256
 	most := highest
 	for _, s := range service.inner {
-		w, _ := s.find("weight")
+		w, _ := nearest("weight", s, service)
 		n, _ := strconv.Atoi(w.word(1))
 		most = max(most, n)
 	}
@@ -201,11 +201,8 @@ func (r *reader) check(service, s node, b *draft.Backend, udp bool) bool {
 				c.Set("tls", "true")
 			}
 			u, asks := r.question(n)
-			for _, in := range []node{u, n, s, service} {
-				if host, ok := in.find("virtualhost"); ok {
-					c.Set("host", draft.Quote(host.word(1)))
-					break
-				}
+			if host, ok := nearest("virtualhost", u, n, s, service); ok {
+				c.Set("host", draft.Quote(host.word(1)))
 			}
 			if asks {
 				if p, ok := u.find("path"); ok {
@@ -250,21 +247,21 @@ func (r *reader) check(service, s node, b *draft.Backend, udp bool) bool {
 		if p, ok := n.find("connect_port"); ok && c.Name != "icmp" && p.word(1) != orPort(s.word(2), service.word(2)) {
 			c.Number("port", p.word(1))
 		}
-		interval := 2
-		if d, ok := service.find("delay_loop"); ok {
+		interval, loop := 2, 60 // These are the defaults of skein and of keepalived.
+		if d, ok := nearest("delay_loop", n, s, service); ok {
 			if sec, err := strconv.ParseFloat(d.word(1), 64); err == nil && sec >= 1 {
-				interval = int(sec)
+				interval, loop = int(sec), int(sec)
 			}
 		}
 		if interval != 2 {
 			c.Set("interval", draft.Quote(strconv.Itoa(interval)+"s"))
 		}
 		// keepalived waits 5 s for a connection, and for a script until the next run is due.
-		timeout, _ := n.find("connect_timeout")
+		timeout, _ := nearest("connect_timeout", n, s, service)
 		usual := "5s"
 		if c.Name == "script" {
 			timeout, _ = n.find("misc_timeout")
-			usual = strconv.Itoa(interval) + "s"
+			usual = strconv.Itoa(loop) + "s"
 		}
 		if t := seconds(timeout.word(1), usual); t != "1s" || interval != 1 {
 			c.Set("timeout", draft.Quote(t))
@@ -288,6 +285,16 @@ func (r *reader) check(service, s node, b *draft.Backend, udp bool) bool {
 		return true
 	}
 	return false
+}
+
+// nearest finds a word in the first of the blocks that has it.
+func nearest(word string, blocks ...node) (node, bool) {
+	for _, in := range blocks {
+		if n, ok := in.find(word); ok {
+			return n, true
+		}
+	}
+	return node{}, false
 }
 
 // otherChecks notes the checks that differ from the one that all servers get.
