@@ -17,11 +17,15 @@ type outcome struct{ name, files, want string }
 func testOutcomes(t *testing.T, before string, all []outcome) {
 	beside := map[string]string{
 		"paths": "/api/ a\n/api/admin/ guarded", "hosts": ".x.test a\n.y.test b", "twice": "x a\ny b\ny a", "keys": "Key", "crts": "a.pem [ssl-min-ver TLSv1.3]",
+		"ports": "a.test a\na.test:8443 b", "domains": "x.test a\napi.x.test b", "labels": "api a", "slashes": "// a",
 		"page": "HTTP/1.0 503 Busy\r\nRetry-After: 5\r\nContent-Length: 1\r\nConnection: close\r\n\r\nx",
 	}
 	ca, _ := selfSigned(t, time.Hour, "ca.test")
 	beside["ca"] = string(ca)
 	opts := Options{Env: func(string) (string, bool) { return "", false }, Glob: nothing, List: nothing, Read: func(name string) ([]byte, error) {
+		if path.Dir(name) == "/private" {
+			return nil, os.ErrPermission
+		}
 		if text, ok := beside[path.Base(name)]; ok {
 			return []byte(text), nil
 		}
@@ -156,5 +160,78 @@ func TestAllOfKeepalivedsFilesCounts(t *testing.T) {
 		{"shell", instanceWith(`notify "/x >/log"`), `\$@\\"", "sh", "INSTANCE"`},
 		{"no scheduler", service(""), `least_conn`},
 		{"dh", service("lb_algo dh"), `sends them to one`},
+	})
+}
+
+func TestPatternsAndMapsMatchAsInHAProxy(t *testing.T) {
+	const byHost = " ; use_backend %[req.hdr(host),lower,"
+	testOutcomes(t, withBackends, []outcome{
+		{"expression with port", onRequest + "deny if { hdr_reg(host) ^a:[0-9]+$ }", `matches\(raw\(host\), "\^a:`},
+		{"beginning with port", " ; use_backend a if { hdr_beg(host) a: }", `raw\(host\)`},
+		{"optional port", " ; use_backend a if { hdr_reg(host) ^a(:[0-9]+)?$ }", `!raw\(host\)`},
+		{"key with port", byHost + "map(ports)]", `raw\(host\)[^}]*8443[^}]*backend = "b".*backend = "a"`},
+		{"covered key", byHost + "map_dom(domains)]", `!"api.x.test"`},
+		{"label", byHost + "map_dom(labels)]", `matches\(host`},
+		{"port taken off", byHost + "regsub(:.*,),map(domains)]", `!decide`},
+		{"first element", onRequest + "deny unless { req.hdr(via,1) -m str a }", `"\^\[ `},
+		{"whole header", onRequest + "deny unless { req.fhdr(via) -m str a }", `header\["via"\] != "a"`},
+		{"spelling in base", onRequest + "deny if { base_beg a.test/api// }", `raw_path|raw\(path`},
+		{"spelling in map", " ; use_backend %[path,map_sub(slashes)]", `raw_path|raw\(path`},
+		{"namesake", " ; use_backend %[req.hdr(x),map(/private/twice)]", `twice is used`},
+	})
+}
+
+func TestClientsChooseNoMoreThanInHAProxy(t *testing.T) {
+	const forwarded = onRequest + "set-src hdr(x-forwarded-for)"
+	const inside, connection = " { src 10.0.0.0/8 }", " ; tcp-request connection "
+	const table = " ; stick-table type ip size 1k store conn_cur,http_req_rate(1s)"
+	testOutcomes(t, withBackends, []outcome{
+		{"unknown value and condition", onRequest + "set-header X-User %[lua.u] if { lua.k -m bool }", `remove = \[?"X-User"`},
+		{"last address", forwarded, `client_header = "X-Forwarded-For"`},
+		{"other address", onRequest + "set-src hdr(x-forwarded-for,-2)", `decide`},
+		{"source before", onRequest + "deny unless" + inside + forwarded, `decide: before`},
+		{"source in value", onRequest + "set-header X %[src]" + forwarded, `\$\{peer\}`},
+		{"source after", forwarded + onRequest + "deny unless" + inside, `!decide`},
+		{"unset password", onRequest + `auth unless { http_auth(u) } ; userlist u ; user bob insecure-password "${PW}"`, `!\{SHA\}`},
+		{"changed header in value", onRequest + "set-header A %[src] if METH_PUT" + onRequest + "set-header B %[req.hdr(a)]", `decide: an earlier rule`},
+		{"saved cookie", onRequest + "set-var(txn.v) req.cook(k)" + onRequest + "del-header Cookie" + onRequest + "deny if { var(txn.v) -m str a }", `undecided`},
+		{"saved parameter", onRequest + "set-var(txn.v) urlp(k)" + onRequest + "set-uri /a" + onRequest + "deny if { var(txn.v) -m str a }", `undecided`},
+		{"limit by a list", table + onRequest + "track-sc0 hdr(x-forwarded-for,-1)" + onRequest + "deny if { sc_http_req_rate(0) gt 9 }", `whole X-Forwarded-For`},
+		{"accepted before a limit", table + connection + "accept if" + inside + connection + "reject if { src_conn_cur ge 9 }" + connection + "track-sc1 src", `10.0.0.0/8`},
+	})
+}
+
+func TestResponsesAndServersAreThoseOfHAProxy(t *testing.T) {
+	const after = " ; http-after-response set-header X late"
+	const byName = " ; use-server s if { ssl_fc_sni b.test }" + toServer + " ; server o 192.0.2.2:80"
+	testOutcomes(t, withBackends, []outcome{
+		{"after a redirect", onRequest + "redirect location /b if { path /a }" + after, `"late".*route "redirect"|route "redirect" \{[^}]*"late"`},
+		{"after the response", after + " ; http-response set-header X early", `"late"`},
+		{"redirect without scheme", onRequest + "redirect prefix //b.test", `"\$\{scheme\}://b.test`},
+		{"value in a path", onRequest + `replace-path ^/(.*) /%[req.hdr(x)]/\1`, `/\$\{header\["x"\]\}/\$1`},
+		{"text after regsub", onRequest + "set-path %[path,regsub(^/a,/b)]/%[req.hdr(x)]", `!"/b\)\]`},
+		{"later page", " ; errorfile 503 /a.http ; errorfile 503 /b.http", `!file = "/a.http"`},
+		{"status of a file", onRequest + "return errorfile page", `status = 503`},
+		{"host of a check", " check ; option httpchk GET / HTTP/1.1 a.test", `host = "a.test"`},
+		{"name server", " ; resolvers r ; nameserver a 2001:db8::1:53", `\[2001:db8::1\]:53`},
+		{"log server", " ; option httplog ; log ::1:515 local0", `\[::1\]:515`},
+		{"range of servers", " ; server-template t 5-7 a.test:80", `= 3\b`},
+		{"chosen without port", " ; listen m ; bind :81 ; use-server s if { path /a } ; server s 192.0.2.7", `!192.0.2.7:80`},
+		{"chosen after TLS", " ; listen m ; mode tcp ; bind :443 ssl crt a.pem" + byName, `when = sni == "b.test"`},
+		{"chosen in a backend", " ; frontend m ; mode tcp ; bind :443 ssl crt a.pem ; default_backend c ; backend c ; mode tcp" + byName, `when = sni == "b.test"`},
+	})
+}
+
+func TestTimesAndWeightsAreThoseOfKeepalived(t *testing.T) {
+	service := func(outer, check string) string {
+		return "virtual_server 192.0.2.9 80 { ; " + outer + " ; real_server 192.0.2.1 80 { ; " + check + " ; } ; } ; }"
+	}
+	testOutcomes(t, "", []outcome{
+		{"fraction", instanceWith("priority 150 ; preempt_delay 6.5 ; unicast_peer { ; 192.0.2.2 ; }") + " --- " + instanceWith("unicast_peer { ; 192.0.2.1 ; }"), `failback = "7s"`},
+		{"script", service("", "MISC_CHECK { ; misc_path /x.sh"), `timeout = "(60s|1m)"`},
+		{"outer timeout", service("connect_timeout 20", "TCP_CHECK {"), `timeout = "20s"`},
+		{"inner interval", service("delay_loop 3", "TCP_CHECK { ; delay_loop 9"), `interval = "9s"`},
+		{"outer weight", service("weight 4", "TCP_CHECK {"), `weight = 4`},
+		{"weight of a file", "track_file f { ; file /run/f ; weight 50 ; } ; " + instanceWith("track_file { ; f ; }"), `raises`},
 	})
 }

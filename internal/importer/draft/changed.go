@@ -146,6 +146,18 @@ func (done Change) repeats(to Redirect) string {
 	return ""
 }
 
+var changeablePart = Pattern(`(?:header|cookie|query)\["[^"]*"\]|^(?:path|uri|host)$`)
+
+// reads returns the parts of the request that are in the values of h.
+func (h Headers) reads() (parts []string) {
+	for _, f := range concat(h.Set, h.Add) {
+		for _, p := range f.Value {
+			parts = append(parts, changeablePart().FindAllString(p.Value, -1)...)
+		}
+	}
+	return parts
+}
+
 // contradicts reports whether c wants one part of a request to be two things at once, as two hosts.
 func (c Cond) contradicts() bool {
 	if c.op != and {
@@ -182,6 +194,11 @@ func (w *walker) note(r Rule, kind Kind, why, way string) {
 func (w *walker) follows(r Rule, done Change, stale string) bool {
 	change, isChange := r.Do.(Change)
 	to, redirects := r.Do.(Redirect)
+	for _, part := range change.Request.reads() {
+		if _, changed, _ := done.valueOf(part); changed {
+			w.note(r, Decide, "an earlier rule has changed "+part+", and this header gets what the client has sent", "write the new value in `request_headers`")
+		}
+	}
 	switch {
 	case change.MovesPath() && done.MovesPath() && stale != "":
 		w.note(r, Changed, "skein changes a path once: this rule does not apply to a path that an earlier rule has changed", "")

@@ -111,7 +111,7 @@ func usageOf(f *Frontend, backends map[string]*Backend) usage {
 		u.stages = u.stages || c.Response.Then != nil
 		count(u.limits, c.Limits...)
 		count(u.logins, c.Auth)
-		for _, name := range r.When.headers() {
+		for _, name := range r.headersRead(c) {
 			u.compared[name] = true
 		}
 	}
@@ -135,7 +135,16 @@ func (u usage) isIndependent(r Rule, c Change) bool {
 	return !slices.ContainsFunc(c.Request.names(), func(n string) bool { return u.request[n] > 1 || u.compared[n] }) &&
 		!slices.ContainsFunc(c.Response.names(), func(n string) bool { return u.response[n] > 1 }) &&
 		!slices.ContainsFunc(c.Limits, func(n string) bool { return u.limits[n] > 1 }) &&
-		!slices.ContainsFunc(r.When.headers(), func(n string) bool { return u.request[n] > 0 })
+		!slices.ContainsFunc(r.headersRead(c), func(n string) bool { return u.request[n] > 0 })
+}
+
+// headersRead returns the keys of the headers that r compares, or that its change c copies.
+func (r Rule) headersRead(c Change) []string {
+	names := r.When.headers()
+	for _, part := range c.Request.reads() {
+		names = append(names, Present(part).headers()...)
+	}
+	return names
 }
 
 // headers returns the keys of the headers that c compares.

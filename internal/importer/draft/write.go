@@ -330,6 +330,9 @@ func (r route) block(tcp bool) *Block {
 		}
 		b.Set("backend", "map("+Quote(do.Name)+")")
 	case Redirect:
+		if len(do.To) > 0 && strings.HasPrefix(do.To[0].Plain, "//") { // skein would take it for a path.
+			do.To = slices.Concat(Value("scheme"), Plain(":"), do.To)
+		}
 		b.Set("redirect", do.To.String())
 		if do.Status != 302 {
 			b.Set("status", strconv.Itoa(do.Status))

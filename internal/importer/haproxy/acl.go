@@ -156,6 +156,9 @@ type pattern struct {
 
 	// The test keeps clients out. A parameter then also matches with needless escapes.
 	refuses bool
+
+	// Of a header with a list, only the first element counts, or the list as one text.
+	first, whole bool
 }
 
 // test reads a fetch, its flags, and the values of which one has to match.
@@ -228,7 +231,7 @@ func (t *site) test(words []string) (draft.Cond, error) {
 	if c, is, err := responseTest(words[0], p); is && t.responding {
 		return c, err
 	}
-	if how, is := strings.CutPrefix(words[0], "ssl_fc_sni"); is && t.tcp && t.counting && t.decrypts() {
+	if how, is := strings.CutPrefix(words[0], "ssl_fc_sni"); is && t.tcp && t.counting && t.getsDecrypted() {
 		p.how = orElse(p.how, strings.TrimPrefix(how, "_"))
 		return compare(draft.TerminatedSNI, p)
 	}

@@ -66,6 +66,9 @@ func (t *site) checkRequest(s step) checkRequest {
 	case len(a) == 1:
 		q.path = a[0]
 	case len(a) > 1:
+		if len(a) == 4 && !strings.Contains(a[2], "\n") {
+			a = []string{a[0], a[1], a[2] + "\r\nHost: " + a[3]}
+		}
 		rest, body, _ := strings.Cut(strings.Join(a[2:], " "), "\r\n\r\n")
 		q.method, q.path, q.body, q.headers = a[0], a[1], body, headLines(rest)
 		version, _, _ := strings.Cut(rest, "\r\n")

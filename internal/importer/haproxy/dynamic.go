@@ -16,6 +16,7 @@ func (t *site) dynamic(name string, when draft.Cond) ([]draft.Rule, error) {
 		return nil, &impossible{"the name of the backend is composed at run time", "write a route for each backend"}
 	}
 	source, mapped, isMap := strings.Cut(inner, ",map")
+	source = cutsPort().ReplaceAllString(source, "$1,field(1,:)")
 	operand, err := fetched(strings.TrimSuffix(source, ","))
 	if name, _, _ := strings.Cut(source, ","); name == "req.ssl_sni" || name == "req_ssl_sni" { // of a connection, where texts have no values
 		operand, err = "sni", nil
@@ -24,12 +25,15 @@ func (t *site) dynamic(name string, when draft.Cond) ([]draft.Rule, error) {
 		return nil, err
 	}
 	operand, folds := strings.CutPrefix(operand, "lower(")
-	operand = strings.TrimSuffix(operand, ")")
-	if operand == `header["host"]` || operand == `header["Host"]` || operand == `header["HOST"]` {
+	if operand = strings.TrimSuffix(operand, ")"); strings.Contains(operand, "(") {
+		return nil, &impossible{"skein cannot choose a backend by " + source, "write a route for each backend"}
+	}
+	hasPort := strings.EqualFold(operand, `header["host"]`)
+	if hasPort {
 		operand = "host"
 	}
 	if isMap {
-		return t.mapped(operand, folds, mapped, when)
+		return t.mapped(operand, folds, hasPort, mapped, when)
 	}
 	if folds && operand != "host" {
 		operand = "lower(" + operand + ")"
@@ -57,8 +61,22 @@ func (t *site) dynamic(name string, when draft.Cond) ([]draft.Rule, error) {
 	return rules, nil
 }
 
+// cutsPort matches the usual `regsub` that takes the port off a host.
+var cutsPort = draft.Pattern(`(?i)(\(host\)(?:,lower)?),regsub\(:(?:\\d|\.)[+*]\$?,\)`)
+
+// covered reports whether an earlier key of map_dom or map_end takes all that key matches. In
+// haproxy the first of them counts, and in skein the longest.
+func covered(key, how string, earlier map[string]bool) bool {
+	for i := 1; i < len(key); i++ {
+		if (how == "_end" || how == "_dom" && key[i-1] == '.') && earlier[key[i:]] {
+			return true
+		}
+	}
+	return false
+}
+
 // mapped reads a map file, in which each line has a key and the name of a backend.
-func (t *site) mapped(operand string, folds bool, call string, when draft.Cond) ([]draft.Rule, error) {
+func (t *site) mapped(operand string, folds, hasPort bool, call string, when draft.Cond) ([]draft.Rule, error) {
 	how, args, ok := strings.Cut(call, "(")
 	file, other, _ := strings.Cut(strings.TrimSuffix(args, ")"), ",")
 	if !ok {
@@ -74,6 +92,10 @@ func (t *site) mapped(operand string, folds bool, call string, when draft.Cond) 
 	for l := range strings.SplitSeq(text, "\n") {
 		f := strings.Fields(l)
 		if len(f) < 2 || strings.HasPrefix(f[0], "#") || seen[f[0]] {
+			continue
+		}
+		if covered(f[0], how, seen) {
+			t.r.note(t.now, draft.Changed, "keys of "+file+" that an earlier line covers are left out, because haproxy never reaches them", "")
 			continue
 		}
 		seen[f[0]] = true
@@ -106,8 +128,17 @@ func (t *site) mapped(operand string, folds bool, call string, when draft.Cond) 
 			p.values = append(p.values, e.Key)
 		}
 		c, err := compare(operand, p)
+		if operand == "path" {
+			c, err = comparePath(operand, p)
+		}
 		if err != nil {
 			return nil, err
+		}
+		if ported := withPort(p); hasPort && p.how != "" && p.how != "str" {
+			c = draft.Or(c, ported)
+		} else if hasPort && !ported.IsNever() { // A name without a port takes every port.
+			rules = slices.Insert(rules, 0, draft.Rule{Name: b, When: draft.And(ported, when), Do: draft.To{Backend: to}})
+			c = draft.Equal("host", slices.DeleteFunc(p.values, func(v string) bool { return anyPort([]string{v}) })...)
 		}
 		rules = append(rules, draft.Rule{Name: b, When: draft.And(c, when), Do: draft.To{Backend: to}})
 	}
@@ -190,6 +221,8 @@ func tableKeys(operand, how, key string) []string {
 	switch {
 	case how == "" || how == "str":
 		return []string{key}
+	case operand == "host" && how == "dom" && !strings.Contains(key, ".") && key != "localhost":
+		return nil // It is a label anywhere in the name.
 	case names && how == "dom":
 		return []string{key, "*." + key}
 	case names && how == "end" && strings.HasPrefix(key, "."):
@@ -211,6 +244,10 @@ func (t *site) tcpRequest(l line, when draft.Cond) ([]draft.Rule, error) {
 	if when.AsksFor(draft.Surplus) {
 		if !refuses {
 			return nil, whyCounted
+		}
+		if len(accepted) > 0 {
+			t.r.note(l, draft.Decide, "the limit also counts the clients that an earlier rule accepts: "+strings.Join(accepted[:min(len(accepted), 3)], ", "),
+				"raise the `limit`, or give these clients a frontend without it")
 		}
 		return t.limited(l, when, dropped(silent))
 	}

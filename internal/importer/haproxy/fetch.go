@@ -108,6 +108,13 @@ func fetch(name string, p pattern) (draft.Cond, error) {
 	if strings.EqualFold(operand, `header["host"]`) && anyPort(p.values) && !p.admits && (p.how == "" || p.how == "str") {
 		return hostsAndPorts(p), nil
 	}
+	if operand == "host" && !strings.Contains(converters, "(1,") {
+		c, err := compare(operand, p)
+		p.fold = p.fold || p.how != "reg" || converters == "lower"
+		return draft.Or(c, withPort(p)), err
+	}
+	p.first = strings.HasPrefix(converters, "1)") && base != "req.fhdr"
+	p.whole = base == "req.fhdr" && !p.refuses // A guard sees several lines as a list.
 	if operand == "path" {
 		p.values = slices.Clone(p.values)
 		for i, v := range p.values {
@@ -128,6 +135,21 @@ func fetch(name string, p pattern) (draft.Cond, error) {
 		return compareParameter(operand, p)
 	}
 	return compare(operand, p)
+}
+
+// needsNoPort matches the parts of an expression whose colon a host need not have.
+var needsNoPort = draft.Pattern(`\((\?:)?:[^()]*\)\?|\(\?\w*:|\[\^:|\[:\w+:\]`)
+
+// withPort compares the header Host with those values that are about a port, which `host` lacks.
+func withPort(p pattern) draft.Cond {
+	p.values = slices.DeleteFunc(slices.Clone(p.values), func(v string) bool {
+		return !strings.Contains(needsNoPort().ReplaceAllString(v, ""), ":")
+	})
+	if len(p.values) == 0 {
+		return draft.Never
+	}
+	c, _ := compare(`header["host"]`, p) // The comparison of `host` has the same error.
+	return c
 }
 
 // compareParameter compares a parameter, which HAProxy does not decode. raw() alone would also find
@@ -225,7 +247,7 @@ func hostAndPath(p pattern) (draft.Cond, error) {
 		if !found || host == "" || anyPort([]string{host}) {
 			return all, &impossible{"a condition compares host and path separately", "write `host` and `path` in a route"}
 		}
-		path, err := compare("path", pattern{how: p.how, fold: p.fold, values: []string{"/" + rest}})
+		path, err := comparePath("path", pattern{how: p.how, fold: p.fold, values: []string{"/" + rest}})
 		if err != nil {
 			return all, err
 		}
@@ -376,10 +398,10 @@ func compare(left string, p pattern) (draft.Cond, error) {
 			}
 		}
 		return expressions(left, values, p.fold)
-	case listed(left) && (p.how == "" || p.how == "str" || p.how == "beg"):
+	case listed(left) && !p.whole && (p.how == "" || p.how == "str" || p.how == "beg"):
 		end := map[bool]string{true: "", false: `[ \t]*(,|$)`}[p.how == "beg"]
 		for i, v := range values {
-			values[i] = `(^|,)[ \t]*` + regexp.QuoteMeta(v) + end
+			values[i] = map[bool]string{true: "^", false: "(^|,)"}[p.first] + `[ \t]*` + regexp.QuoteMeta(v) + end
 		}
 		return expressions(left, values, p.fold)
 	}

@@ -94,8 +94,10 @@ func (t *site) removal(l line, past draft.Cond) (rules []draft.Rule, is bool) {
 	if !strings.EqualFold(l.words[0], "http-request") || !strings.EqualFold(l.word(1), "set-header") || l.word(2) == "" || draft.Controlled(l.word(2)) {
 		return nil, false
 	}
-	when, err := t.when(l.words)
-	if when = draft.And(when, draft.Not(past)).Widest(); err != nil || when.IsNever() {
+	_, unknownCondition := t.when(l.words)
+	_, unknownValue := text(l.word(3))
+	when := t.guarded(l, past)
+	if unknownCondition != nil && unknownValue == nil || when.IsNever() {
 		return nil, false
 	}
 	return []draft.Rule{{Place: place(l), Said: l.raw, When: when, Do: draft.Change{Request: draft.Headers{Remove: []string{l.word(2)}, Unknown: []string{l.word(2)}}}}}, true

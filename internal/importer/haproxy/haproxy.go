@@ -130,7 +130,11 @@ func place(l line) draft.Place { return draft.Place{File: l.file, Line: l.no} }
 func (r *reader) file(l line, path string) (string, error) {
 	text, err := r.opts.Read(path)
 	if os.IsNotExist(err) || os.IsPermission(err) {
-		if near, nearErr := r.opts.Read(filepath.Join(filepath.Dir(l.file), filepath.Base(path))); nearErr == nil {
+		beside := filepath.Join(filepath.Dir(l.file), filepath.Base(path))
+		if near, nearErr := r.opts.Read(beside); nearErr == nil {
+			if os.IsPermission(err) {
+				r.note(l, draft.Decide, draft.Unreadable(path, err)+", so "+beside+" is used", draft.WayToRead(err))
+			}
 			return string(near), nil
 		}
 	}

@@ -137,7 +137,7 @@ func logTarget(s string) string {
 		return "syslog"
 	}
 	s = strings.TrimPrefix(strings.TrimPrefix(strings.TrimPrefix(s, "udp@"), "ipv4@"), "ipv6@")
-	host, port, err := net.SplitHostPort(s)
+	host, port, err := net.SplitHostPort(bracketed(s))
 	if err != nil {
 		host, port = strings.Trim(s, "[]"), "514"
 	}
@@ -148,7 +148,7 @@ func logTarget(s string) string {
 	if err != nil {
 		return ""
 	}
-	return "syslog://" + net.JoinHostPort(a.String(), port)
+	return "syslog://" + net.JoinHostPort(a.String(), orElse(port, "514"))
 }
 
 // noteLogWords reports the words of a `log` line that were not used.

@@ -112,7 +112,7 @@ func replaced(l line, when draft.Cond) ([]draft.Rule, error) {
 		}
 	}
 	if m := intoPath().FindStringSubmatch(strings.ReplaceAll(search, `\ `, " ")); m != nil && strings.HasPrefix(with, `\1`) {
-		return one("", when, replacing(folding(l)+"^("+m[1]+")"+m[2], with)), nil
+		return one("", when, replacing(folding(l)+"^("+m[1]+")"+m[2], draft.Plain(with))), nil
 	}
 	path, ok := requestLine(search)
 	with, grouped := strings.CutPrefix(strings.ReplaceAll(with, `\ `, " "), `\1 `)
@@ -124,5 +124,5 @@ func replaced(l line, when draft.Cond) ([]draft.Rule, error) {
 			with = strings.ReplaceAll(with, `\`+string(rune('0'+from)), to)
 		}
 	}
-	return one("", when, replacing(folding(l)+path, with)), nil
+	return one("", when, replacing(folding(l)+path, draft.Plain(with))), nil
 }

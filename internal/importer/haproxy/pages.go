@@ -48,9 +48,17 @@ func (r *reader) pagesOf(b *draft.Block, lines []line) {
 			continue
 		}
 		if p != nil {
+			b.Items = slices.DeleteFunc(b.Items, func(i draft.Item) bool { return i.Block != nil && replacesPage(p, i.Block) })
 			b.Add(&draft.Block{Kind: p.Kind, Above: p.Above, Items: p.Items, Bare: true})
 		}
 	}
+}
+
+// replacesPage reports whether two pages are for the same error. haproxy uses the later one.
+func replacesPage(p, earlier *draft.Block) bool {
+	return earlier.Kind == "page" && !p.Has("servers") && !earlier.Has("servers") && slices.ContainsFunc(p.Items, func(a draft.Item) bool {
+		return a.Word == "status" && slices.ContainsFunc(earlier.Items, func(b draft.Item) bool { return b.Word == a.Word && b.Value == a.Value })
+	})
 }
 
 // absolute returns the whole path of a file that l names.

@@ -23,8 +23,9 @@ func (r *reader) resolvePorts() {
 			continue
 		}
 		var frontends []*draft.Frontend
+		whole := orElse(r.names[b.Original], b.Name)
 		for _, p := range r.draft.Parts {
-			if f, is := p.(*draft.Frontend); is && leadsTo(f, b.Name) {
+			if f, is := p.(*draft.Frontend); is && leadsTo(f, whole) {
 				frontends = append(frontends, f)
 			}
 		}
@@ -38,7 +39,7 @@ func (r *reader) resolvePorts() {
 			b.Servers = serversOn(b, 80)
 		case len(ports) == 1:
 			b.Servers = serversOn(b, ports[0])
-		case keeping[b]:
+		case keeping[b] && whole == b.Name:
 			r.note(at, draft.Changed, "a server has no port, so clients reach it at their own port. If it refuses that port, skein tries no other server", "")
 			b.Servers = serversOn(b, ports[0])
 			for _, f := range frontends {
@@ -46,7 +47,7 @@ func (r *reader) resolvePorts() {
 					f.Rest.Set("keep_port", "true")
 				}
 			}
-		case slices.ContainsFunc(frontends, indivisible), len(ports) > mostPorts:
+		case slices.ContainsFunc(frontends, indivisible), len(ports) > mostPorts, whole != b.Name:
 			r.note(at, draft.Decide, "a server has no port, and the frontend has several", "write a backend for each port")
 			b.Servers = serversOn(b, ports[0])
 		default:

@@ -130,3 +130,8 @@ func (t *site) destination(protocol string, rules []rule, conds []draft.Cond) (b
 func (t *site) decrypts() bool {
 	return slices.ContainsFunc(t.binds, func(l line) bool { return slices.Contains(l.words, "ssl") })
 }
+
+// getsDecrypted reports whether t, or a frontend that leads to it, terminates TLS.
+func (t *site) getsDecrypted() bool {
+	return t.decrypts() || t.kind == "backend" && slices.ContainsFunc(t.users(), (*site).decrypts)
+}

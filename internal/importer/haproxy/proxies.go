@@ -267,6 +267,9 @@ func (t *site) frontendOptions(f *draft.Frontend) {
 		b.SetNetworks(t.proxies)
 		t.r.draft.Parts = append(t.r.draft.Parts, b)
 		f.Rest.Set("trusted", draft.Quote(b.Name))
+		if t.lastForwarded {
+			f.Rest.Set("client_header", `"X-Forwarded-For"`)
+		}
 	}
 	if len(t.everybody) > 0 {
 		f.Rest.Set("limit", draft.OneOrList(t.everybody))

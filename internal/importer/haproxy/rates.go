@@ -162,6 +162,10 @@ func (t *site) limited(l line, when draft.Cond, refuse func(*draft.Block)) (rule
 		if s.key != "client" {
 			b.Set("key", s.key)
 		}
+		if strings.Contains(strings.ToLower(s.key), "x-forwarded-for") {
+			t.r.note(l, draft.Changed, "skein counts by the whole X-Forwarded-For, so a client that varies its beginning has no limit",
+				"write the proxies in front of skein into `trusted`, and delete `key`")
+		}
 		if s.what == "conn_cur" {
 			b.Set("connections", strconv.Itoa(s.most))
 		} else if s.what == "http_err_rate" {

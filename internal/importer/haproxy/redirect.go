@@ -95,6 +95,9 @@ func (t *site) answer(l line, args []string, when draft.Cond) ([]draft.Rule, err
 				return nil, &impossible{draft.Unreadable(next, err), "import on the host that has it, or put it into the directory of the configuration"}
 			}
 			if args[i] == "errorfile" {
+				if head := strings.Fields(body); len(head) > 1 {
+					do.Status = status(head, head[0], do.Status)
+				}
 				do.ContentType, with.Response.Add, body = page(body)
 			}
 			do.Body = draft.Plain(body)

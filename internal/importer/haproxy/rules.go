@@ -50,8 +50,12 @@ func (t *site) drafted() (rules []draft.Rule) {
 			continue
 		}
 		var made []draft.Rule
+		direct := len(t.proxies) == 0
 		if err == nil {
 			made, err = t.rule(l, when)
+		}
+		if direct && len(t.proxies) > 0 {
+			t.beforeSetSrc(rules)
 		}
 		for _, m := range made {
 			if m.When.AsksFor(draft.Authenticated) {
@@ -125,8 +129,11 @@ func eachForItsPaths(rules []draft.Rule) []draft.Rule {
 }
 
 // replacing changes the paths that an expression matches.
-func replacing(expr, with string) draft.Change {
-	c := change("replace", draft.List([]string{expr, groups(with)}))
+func replacing(expr string, with draft.Text) draft.Change {
+	for i := range with {
+		with[i].Plain = groups(with[i].Plain)
+	}
+	c := change("replace", "["+draft.Quote(expr)+", "+with.String()+"]")
 	c.Matching = expr
 	return c
 }
@@ -244,7 +251,7 @@ func (t *site) httpRequest(l line, when draft.Cond) ([]draft.Rule, error) {
 	case "set-path", "set-pathq", "set-uri":
 		if search, with, ok := substituted(arg(0)); ok {
 			t.noteQuery(l, search, false)
-			return one("", when, replacing(search, with)), nil
+			return one("", when, replacing(search, draft.Plain(with))), nil
 		}
 		to, err := text(arg(0))
 		if action != "set-path" && !slices.ContainsFunc(to, func(p draft.Piece) bool { return strings.Contains(p.Plain, "?") || strings.Contains(p.Value, "uri") }) {
@@ -253,7 +260,8 @@ func (t *site) httpRequest(l line, when draft.Cond) ([]draft.Rule, error) {
 		return one("", when, change("path", to.String())), err
 	case "replace-path", "replace-pathq", "replace-uri":
 		t.noteQuery(l, arg(0), true)
-		return one("", when, replacing(draft.Whole(arg(0)), arg(1))), nil
+		with, err := text(arg(1))
+		return one("", when, replacing(draft.Whole(arg(0)), with)), err
 	case "set-query":
 		q, err := text(arg(0))
 		return one("", when, change("path", append(append(draft.Value("path"), draft.Plain("?")...), q...).String())), err
@@ -326,16 +334,41 @@ func (t *site) denial(l line, action string, args []string, when draft.Cond) []d
 
 // believed has the frontend find its clients in X-Forwarded-For, where the proxies in front write them.
 func (t *site) believed(l line, from string, when draft.Cond) error {
+	const way = "write the proxies in front of skein into `trusted`, and another header into `client_header`"
 	nets, inside, ok := when.Networks()
 	if when.IsAlways() {
 		nets, inside, ok = []string{"0.0.0.0/0", "::/0"}, true, true
 		t.r.note(l, draft.Changed, "as in haproxy, every client of this port can claim another address", "write the addresses of the proxies in front into the list")
 	}
 	if !strings.Contains(strings.ToLower(from), "(x-forwarded-for") || !ok || !inside || t.kind == "backend" {
-		return &impossible{"skein finds the client in X-Forwarded-For", "let the proxy in front of skein set it, and write that proxy into `trusted`"}
+		return &impossible{"only a frontend's rule for X-Forwarded-For is converted", way}
+	}
+	switch m := numberedHeader().FindStringSubmatch(from); {
+	case m == nil || m[2] == "-1":
+		t.lastForwarded = true
+	case m[2] != "1":
+		return &impossible{"skein does not count the addresses in X-Forwarded-For", way}
+	case !when.IsAlways():
+		t.r.note(l, draft.Changed, "the client is the last address in X-Forwarded-For that is not trusted", "")
 	}
 	t.proxies = append(t.proxies, nets...)
 	return nil
+}
+
+// beforeSetSrc adapts the rules above `set-src`, whose `src` is the address that has connected.
+func (t *site) beforeSetSrc(rules []draft.Rule) {
+	for _, r := range rules {
+		if r.When.AsksFor("client") && !strings.Contains(r.Said, "-response ") {
+			t.r.note(line{no: r.Line, file: r.File, raw: r.Said}, draft.Decide, "before `set-src`, haproxy compares the proxy in front, and skein the client in X-Forwarded-For",
+				"compare `peer` in its condition, or restrict the proxies in a firewall")
+		}
+		c, _ := r.Do.(draft.Change)
+		for _, f := range slices.Concat(c.Request.Set, c.Request.Add) {
+			if i := slices.Index(f.Value, draft.Piece{Value: "client"}); i >= 0 && !strings.EqualFold(f.Name, "X-Forwarded-For") {
+				f.Value[i].Value = "peer"
+			}
+		}
+	}
 }
 
 // denyMore is a rule that refuses clients who do too much.
@@ -375,7 +408,7 @@ var regsub = draft.Pattern(`^%\[(?:path|pathq|url),regsub\((.*)\)\]$`)
 // substituted reads %[path,regsub(SEARCH,REPLACE)], which changes a part of the path.
 func substituted(s string) (search, with string, ok bool) {
 	m := regsub().FindStringSubmatch(s)
-	if m == nil {
+	if m == nil || strings.Contains(m[1], "%[") {
 		return "", "", false
 	}
 	args := strings.Split(strings.ReplaceAll(m[1], `\,`, "\x00"), ",")

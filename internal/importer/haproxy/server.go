@@ -84,11 +84,11 @@ func (t *site) serversOf() (all []*server) {
 	for _, l := range t.servers {
 		s := &server{line: l, name: l.word(1), address: l.word(2), times: map[string]time.Duration{}}
 		if l.words[0] == "server-template" {
-			count := l.word(2)
-			if _, high, ranged := strings.Cut(count, "-"); ranged {
-				count = high
+			low, high, _ := strings.Cut(l.word(2), "-")
+			s.size, _ = strconv.Atoi(low)
+			if last, ranged := number(high); ranged {
+				s.size = last - s.size + 1
 			}
-			s.size, _ = strconv.Atoi(count)
 			s.address = l.word(3)
 		}
 		t.serverOptions(s, t.wordsOf(l))
@@ -195,6 +195,14 @@ func (t *site) serverOptions(s *server, words []string) {
 	}
 }
 
+// bracketed gives an IPv6 address its brackets. In haproxy the last colon begins the port.
+func bracketed(a string) string {
+	if i := strings.LastIndexByte(a, ':'); i > 0 && net.ParseIP(a[:i]) != nil {
+		return net.JoinHostPort(a[:i], a[i+1:])
+	}
+	return a
+}
+
 // at is the address with its port. A server without one gets it in resolvePorts.
 func (t *site) at(s *server) (address string, template bool) {
 	a := s.address
@@ -204,10 +212,8 @@ func (t *site) at(s *server) (address string, template bool) {
 	if s, is := socket(a); is {
 		return strings.Replace(s, "unix:/", "unix:"+t.r.chroot+"/", 1), false // haproxy connects from inside its chroot.
 	}
-	host, port, err := net.SplitHostPort(a)
-	if i := strings.LastIndexByte(a, ':'); err != nil && i > 0 && net.ParseIP(a[:i]) != nil { // IPv6 without brackets: the last colon begins the port
-		host, port = a[:i], a[i+1:]
-	} else if err != nil {
+	host, port, err := net.SplitHostPort(bracketed(a))
+	if err != nil {
 		host, port = strings.Trim(strings.TrimSuffix(a, ":"), "[]"), ""
 	}
 	if strings.HasPrefix(a, "/") || strings.Contains(a, "@") {

@@ -60,6 +60,7 @@ type site struct {
 	filters                                         map[string]line     // of bandwidths, by name
 	everybody                                       []string            // limits that count for all clients
 	proxies                                         []string            // who says in X-Forwarded-For who the client is
+	lastForwarded                                   bool                // The client is the last address there, even if that is a proxy.
 	accepted                                        map[string][]string // networks that no later rule refuses, by ruleSet
 	passing                                         []draft.Cond        // No later rule of `tcp-request content` refuses these connections.
 	client                                          line                // the option that names another header for the client's address
@@ -74,7 +75,8 @@ type rule struct {
 }
 
 const (
-	phaseConnection = iota
+	phaseConnection    = iota
+	phaseAfterResponse // These rules also apply to the responses that later rules make.
 	phaseMonitor
 	phaseBlock
 	phaseRequest
@@ -109,8 +111,29 @@ func (r *reader) read(s *section) *site {
 	if t.table.no > 0 {
 		r.counts[s.name] = t.table
 	}
+	t.orderAfterResponse()
 	slices.SortStableFunc(t.rules, func(a, b rule) int { return a.phase - b.phase })
 	return t
+}
+
+// orderAfterResponse puts the `http-after-response` rules before those that respond, unless they
+// have to follow an `http-response` for the same header.
+func (t *site) orderAfterResponse() {
+	const after = "http-after-response"
+	phase := phaseAfterResponse
+	for _, a := range t.rules {
+		if !t.tcp && a.word(0) == after && slices.ContainsFunc(t.rules, func(b rule) bool {
+			return b.word(0) == "http-response" && strings.Contains(strings.ToLower(strings.Join(a.from(2), " ")), strings.ToLower(b.word(2)))
+		}) {
+			phase = phaseOption
+			t.r.note(a.line, draft.Changed, "an `http-response` has the same header, so the responses of `http-request` rules get no `"+after+"`", "write `response_headers` in their routes")
+		}
+	}
+	for i, a := range t.rules {
+		if a.word(0) == after {
+			t.rules[i].phase = phase
+		}
+	}
 }
 
 // take takes in one line.

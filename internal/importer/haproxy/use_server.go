@@ -12,8 +12,10 @@ func (t *site) useServers(b *draft.Backend) {
 	made := map[string]string{}
 	for _, l := range t.chosen {
 		i := slices.IndexFunc(b.Servers, func(s *draft.Block) bool { return s.Name == draft.Name(l.word(1)) })
+		t.now, t.counting = l, true
 		when, err := t.when(l.words)
-		if i < 0 || err != nil || t.tcp && !when.About("sni", "alpn") {
+		byName := when.About("sni", "alpn") && !t.getsDecrypted() || when.About(draft.TerminatedSNI)
+		if i < 0 || err != nil || t.tcp && !byName {
 			t.r.note(l, draft.Decide, "skein cannot choose a server by this rule", "write a backend with only that server, and a route to it")
 			continue
 		}

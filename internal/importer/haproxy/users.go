@@ -63,6 +63,9 @@ func (r *reader) usersOf(name string) (users []string) {
 			hash = draft.SHA(valueOf(u.from(2), "insecure-password"))
 			r.draft.Notes.Add(draft.Note{Place: place(u), Kind: draft.Changed, What: "user " + u.words[1], Why: "the password was plain text; it is hashed now", Way: "`htpasswd -nB " + u.words[1] + "` makes a better hash"})
 		}
+		if len(u.unset) > 0 { // The name of the variable must not become the password.
+			hash = ""
+		}
 		users = append(users, u.words[1]+":"+hash)
 	}
 	return users

@@ -79,7 +79,7 @@ func (r *reader) followVariables(s *section, current map[string]bool) map[string
 				r.vars[name] = ""
 			case stale && l.word(0) == "use_backend":
 				r.note(l, draft.Decide, "the route compares "+source+" in the place of "+name+", and they may differ here", "check which route gets these requests")
-			case alters(l, name, source):
+			case alters(l, name, r.valued(source)):
 				current[name] = false
 			}
 		}
@@ -97,9 +97,12 @@ func alters(l line, name, source string) bool {
 	}
 	switch _, part, _ := strings.Cut(l.word(1), "-"); part {
 	case "header", "value":
-		return strings.Contains(strings.ToLower(source), "hdr("+strings.ToLower(l.word(2))+")")
-	case "path", "pathq", "uri":
-		return strings.HasPrefix(source, "path") || strings.HasPrefix(source, "base") || source == "url"
+		return strings.Contains(strings.ToLower(source), "hdr("+strings.ToLower(l.word(2))+")") ||
+			strings.EqualFold(l.word(2), "Cookie") && strings.Contains(source, "cook(")
+	case "path", "pathq", "uri", "query":
+		ofPath := strings.HasPrefix(source, "path") || strings.HasPrefix(source, "base") || source == "url"
+		ofQuery := strings.HasPrefix(source, "url") || strings.HasPrefix(source, "query") || strings.HasPrefix(source, "pathq")
+		return ofPath && part != "query" || ofQuery && part != "path"
 	default:
 		return part == "var("+name+")" || part == "var-fmt("+name+")"
 	}
