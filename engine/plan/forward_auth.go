@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"io"
-	"net"
 	"net/http"
 	"net/netip"
 	"slices"
@@ -72,7 +71,7 @@ func compileForwardAuth(c *config.Config, old *Plan) map[string]*ForwardAuth {
 			f.client = &authClient{created: time.Now(), Transport: http.Transport{
 				MaxIdleConnsPerHost: authSessions, ResponseHeaderTimeout: a.Timeout, MaxResponseHeaderBytes: maxAuthHead, DisableCompression: true, ForceAttemptHTTP2: true,
 				// A dial outlasts the context of its request.
-				DialContext: (&net.Dialer{Timeout: a.Timeout}).DialContext, TLSHandshakeTimeout: a.Timeout,
+				DialContext: auth.Dialer(a.Timeout).DialContext, TLSHandshakeTimeout: a.Timeout,
 			}}
 		}
 		all[a.Name] = f

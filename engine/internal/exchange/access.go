@@ -222,6 +222,9 @@ func (a *access) explanation() []byte { return a.cause }
 // changesResponse reports whether addTo has something to add.
 func (a *access) changesResponse() bool { return len(a.cause) > 0 || a.cookies != nil }
 
+// addCookie keeps a cookie that makes the response private.
+func (a *access) addCookie(c []byte) { a.cookies = append(a.cookies, slices.Clone(c)) }
+
 // addTo adds the explanation of a refusal and the cookies of logins to a response. cookie is that of
 // stickiness, or nil. It returns the cookie for Client.Head, which keeps shared caches from storing p.
 func (a *access) addTo(p *message.Response, cookie []byte) []byte {

@@ -117,7 +117,7 @@ func (r *reroute) redirectInside(p *message.Response) bool {
 	}
 	x.Attempt.rememberGiven(p)
 	if cookie := x.Attempt.cookie(); cookie != nil {
-		x.Access.cookies = append(x.Access.cookies, bytes.Clone(cookie))
+		x.Access.addCookie(cookie)
 	}
 	x.change(x.action.ResponseChanges, &p.Head)
 	for i := range p.Fields {

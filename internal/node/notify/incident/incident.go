@@ -33,6 +33,7 @@ type Problem struct {
 
 	// Only a failing site has the following.
 	Site   string
+	Lead   string // the key of the problem with which its text begins
 	Record string // the ID of its incident in the traffic history, if it has one
 	// Aliases are the other keys under which a message may have reported it.
 	Aliases []outcome.Root

@@ -110,7 +110,7 @@ func parts(s *document.Status) (all []Problem) {
 		if i := slices.IndexFunc(s.Nodes, func(n document.NodeStatus) bool { return n.Name == node.Name }); i >= 0 {
 			node = s.Nodes[i]
 		}
-		p := Problem{Key: f.Code + " " + f.Node + " " + f.Object, Outage: problems.Impact(&f) > fact.NoReserve, Delay: reserveDelay, What: f.Summary, Hint: f.Hint}
+		p := Problem{Key: keyOf(&f), Outage: problems.Impact(&f) > fact.NoReserve, Delay: reserveDelay, What: f.Summary, Hint: f.Hint}
 		if p.Outage {
 			p.Delay = max(outageDelay, kind.Delay)
 		} else if kind.About == fact.Server {
@@ -152,6 +152,8 @@ func parts(s *document.Status) (all []Problem) {
 	}
 	return append(all, ofCluster...)
 }
+
+func keyOf(p *document.Problem) string { return p.Code + " " + p.Node + " " + p.Object }
 
 // holders names the nodes that serve the VIPs, as a further clause.
 func holders(s *document.Status) string {

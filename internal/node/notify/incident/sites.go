@@ -48,7 +48,7 @@ func failingSites(s *document.Status) (all []Problem) {
 
 // sharedProblem returns what the problems of the sites of an entry have in common.
 func sharedProblem(s *document.Status, entry *document.Problem) Problem {
-	p := Problem{Outage: true, Delay: clientsDelay, What: entry.Text(), Hint: entry.Hint, Record: cmp.Or(entry.Incidents...)}
+	p := Problem{Outage: true, Delay: clientsDelay, What: entry.Text(), Hint: entry.Hint, Lead: keyOf(entry), Record: cmp.Or(entry.Incidents...)}
 	if entry.Incidents == nil {
 		p.Delay = outageDelay
 	}

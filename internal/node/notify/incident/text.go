@@ -46,7 +46,7 @@ func (m *Message) describeSites(first *Problem, parts []Problem) {
 	sitesOf := map[string][]string{}
 	for _, p := range parts {
 		explains := func(o Problem) bool {
-			return o.Site != "" && (p.isServer() && o.related(p) || strings.Contains(o.What, p.What))
+			return o.Site != "" && (p.isServer() && o.related(p) || o.Lead == p.Key)
 		}
 		if p.Site != "" {
 			sites, texts = textlist.Add(sites, p.Site), textlist.Add(texts, p.What)
