@@ -14,7 +14,7 @@ func TestAnExpiryNeitherResolvesItsWarningNorRepeatsItself(t *testing.T) {
 		return &document.Status{Problems: []document.Problem{}, Findings: []document.Finding{{Code: k.Code, Subject: "shop ecdsa", Impact: k.Impact.String(), What: what}}}
 	}
 	expired := status(fact.CertificateExpired, "shop expired")
-	expired.Problems = []document.Problem{{Sites: []string{"shop"}, Incidents: []string{"1a"}, Code: fact.CertificateExpired.Code, Object: "shop ecdsa"}}
+	expired.Problems = []document.Problem{{Sites: []string{"shop"}, Incidents: []string{"1a"}, Cause: "shop expired on Monday", Code: fact.CertificateExpired.Code, Object: "shop ecdsa"}}
 	var tracker Tracker
 	var sent []Message
 	now := time.Now()
