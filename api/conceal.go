@@ -20,19 +20,23 @@ type configSecrets struct {
 	values []string
 }
 
-// of returns nothing for a large text, whose tokens would take too much memory at each change.
 func (c *configSecrets) of(r state.ConfigRevision) []string {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.index != r.Index {
-		c.index, c.values = r.Index, nil
-		if len(r.Text) <= maxFormer {
-			fit, values, _ := config.Withhold(r.Text)
-			// A value that is also shown, such as the name of a backend in a map, is no secret.
-			c.values = slices.DeleteFunc(values, func(value string) bool { return bytes.Contains(fit, []byte(value)) })
-		}
+		c.index, c.values = r.Index, secretsIn(r.Text)
 	}
 	return c.values
+}
+
+// secretsIn returns nothing for a large text, whose tokens would take too much memory.
+func secretsIn(text []byte) []string {
+	if len(text) > maxFormer {
+		return nil
+	}
+	fit, values, _ := config.Withhold(text)
+	// A value that is also shown, such as the name of a backend in a map, is no secret.
+	return slices.DeleteFunc(values, func(value string) bool { return bytes.Contains(fit, []byte(value)) })
 }
 
 // withheld returns the values that a support bundle withholds, and that no text has by chance.

@@ -236,16 +236,19 @@ func (s *Server) putConfig(w http.ResponseWriter, r *http.Request) error {
 		return errNoText
 	}
 	req := body.ApplyRequest
-	req.Text, req.Message = *body.Text, s.conceal(req.Message)
+	req.Text = *body.Text
 	if req.BasedOn == nil {
 		return document.Errorf(document.CodeBadRequest, "GET /v1/config says the current one", "based_on is missing: it is the number of the revision on which the text is based")
-	}
-	if len(req.Message) > maxRevisionMessage {
-		req.Message = strings.ToValidUTF8(req.Message[:maxRevisionMessage], "") + "..."
 	}
 	conf, _, err := s.validate(r.Context(), req.File, req.Text)
 	if err != nil {
 		return err
+	}
+	if req.Message != "" {
+		req.Message = s.conceal(req.Message, secretsIn(conf.Text)...)
+	}
+	if len(req.Message) > maxRevisionMessage {
+		req.Message = strings.ToValidUTF8(req.Message[:maxRevisionMessage], "") + "..."
 	}
 	author, at := s.author(r), time.Now()
 	before := s.viewAt(r.Context(), *req.BasedOn)
