@@ -350,3 +350,36 @@ func TestANewKeyTakesItsClientsFromTheDefaultOfItsMap(t *testing.T) {
 		}
 	})
 }
+
+func TestASurvivorTakesOverOnlyForAChangeThatItMakes(t *testing.T) {
+	for _, quorum := range []bool{false, true} { // The loss of the leader may not be noticed yet.
+		synctest.Test(t, func(t *testing.T) {
+			c, _ := guardedCluster(t)
+			c.Fail(api.ErrNoLeader)
+			c.Nodes["lb1"].Set(func(w *apitest.World) { w.Edit = func(r *document.NodeReport) { r.Raft.Quorum = quorum } })
+			o, took := c.Nodes["lb1"].Options(), false
+			o.TakeOverPair = func(context.Context) { took = true; c.Fail(nil) }
+			s := api.New(o)
+			if code, got := call(s, "POST /v1/servers/shop/s1", `{"state":"drain"}`); code != 409 || took {
+				t.Errorf("without force: %d %s, took over: %v", code, got, took)
+			}
+			if code, got := call(s, "POST /v1/servers/shop/s1?force=true", `{"state":"drain"}`); code != 200 {
+				t.Errorf("with force: %d %s", code, got)
+			}
+		})
+	}
+}
+
+func TestTheReasonOfARevisionLacksTheKeysThatItAdds(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c, s := guardedCluster(t)
+		text := guardedSite + `map "tenants" {
+  key     = header["x-api-key"]
+  entries = { "Key0123456789ab" = "shop" }
+}`
+		_, body := call(s, "PUT /v1/config", jsonOf(document.ApplyRequest{Text: text, BasedOn: new(uint64(1)), Message: "add Key0123456789ab"}))
+		if got := c.Nodes["lb1"].View().Revision.Message; !strings.HasPrefix(got, "add ") || strings.Contains(got, "Key0") {
+			t.Errorf("the reason is %q after %s", got, body)
+		}
+	})
+}

@@ -97,7 +97,10 @@ func (s *Server) propose(ctx context.Context, cmd state.Command) (state.Result, 
 			return state.Result{}, document.Errorf(document.CodeStaleRevision, "", "it was replaced in the meantime; nothing was changed")
 		}
 		if refused := s.refuseOutage(v, health, cmd); refused != nil && !forced(ctx) {
-			if now, err := s.current(ctx); err != nil || now.LastChange() == v.LastChange() {
+			if !s.asOf().Quorum { // No leader could tell of a newer view.
+				return state.Result{}, refused
+			}
+			if now, err := s.current(withoutTakeover(ctx)); err != nil || now.LastChange() == v.LastChange() {
 				return state.Result{}, refused
 			}
 			continue

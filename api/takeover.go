@@ -44,6 +44,11 @@ func onSurvivorUnlessWatched(h handler) handler {
 	}
 }
 
+// withoutTakeover undoes onSurvivor, for a proposal that only reads.
+func withoutTakeover(ctx context.Context) context.Context {
+	return context.WithValue(ctx, survivorKey{}, nil)
+}
+
 // takeOverIfAsked comes just before a proposal, so a request that is invalid takes nothing over.
 func (s *Server) takeOverIfAsked(ctx context.Context) {
 	if ctx.Value(survivorKey{}) != nil && s.opts.TakeOverPair != nil {
