@@ -56,7 +56,7 @@ func (a *attempts) begin(t try, now time.Time) (wait time.Duration) {
 	return 0
 }
 
-// forgive takes back an attempt with the right password.
+// forgive takes back an attempt whose password was right, or was not checked.
 func (a *attempts) forgive(t try, now time.Time) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -70,4 +70,7 @@ func (a *attempts) add(key string, d time.Duration, now time.Time) {
 		until = now
 	}
 	a.spent[key] = until.Add(d)
+	if !a.spent[key].After(now) {
+		delete(a.spent, key)
+	}
 }

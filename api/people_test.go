@@ -400,3 +400,20 @@ func TestWhoRemovesANodeIsInTheHistory(t *testing.T) {
 		}
 	})
 }
+
+func TestRemovingTheGuestEndsItsSession(t *testing.T) {
+	n := apitest.New(t, "lb1").Nodes["lb1"]
+	n.Set(func(w *apitest.World) {
+		w.Edit = func(r *document.NodeReport) { r.Raft.Quorum, r.Page = false, "https://lb1:7943/" }
+	})
+	s := api.New(n.Options())
+	_, body := call(s, "POST /v1/users/bob/link", "")
+	_, code, _ := strings.Cut(body, "#login=")
+	code, _, _ = strings.Cut(code, `"`)
+	b := &browser{t: t, at: s.PeopleHandler(), from: "192.0.2.7"}
+	_, _, _ = b.ask("POST", "/v1/session", jsonOf(document.Login{Link: code}), nil)
+	n.Set(func(w *apitest.World) { w.Edit = nil })
+	b.wants("as the guest", 200)
+	call(s, "DELETE /v1/users/bob", "")
+	b.wants("after the removal", 401)
+}

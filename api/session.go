@@ -141,6 +141,7 @@ func (s *Server) checkPassword(w http.ResponseWriter, r *http.Request, user, pas
 	}
 	u, right, err := s.rightPassword(r, user, password)
 	if err != nil {
+		s.attempts.forgive(attempt, now)
 		return state.User{}, err
 	}
 	if !right {

@@ -109,6 +109,7 @@ func hashPassword(password string) (string, error) {
 
 func (s *Server) deleteUser(w http.ResponseWriter, r *http.Request) error {
 	name := r.PathValue("user")
+	s.links.dropGuest(name)
 	if reached, err := s.reached(r.Context(), func(v *state.View) string {
 		var names []string
 		for _, u := range v.Users {
