@@ -49,7 +49,7 @@ func (s *Server) postMap(w http.ResponseWriter, r *http.Request) error {
 		return err
 	}
 	cmd := state.SetMap{Map: name, ClearAll: req.ClearAll, By: s.author(r), At: time.Now()}
-	named, err := readMapRequest(v.Config, m, &req, &cmd)
+	named, err := readMapRequest(v, m, &req, &cmd)
 	if err != nil {
 		return err
 	}
@@ -77,7 +77,13 @@ func (s *Server) postMap(w http.ResponseWriter, r *http.Request) error {
 }
 
 // readMapRequest checks what is asked for and puts it into cmd. What is so by the configuration is cleared, in the place of being set.
-func readMapRequest(c *config.Config, m *config.Map, req *document.MapRequest, cmd *state.SetMap) (named map[string]bool, err error) {
+func readMapRequest(v *state.View, m *config.Map, req *document.MapRequest, cmd *state.SetMap) (named map[string]bool, err error) {
+	c, stored := v.Config, map[string]bool{}
+	if len(req.Clear) > 0 {
+		for _, e := range v.Maps[m.Name] {
+			stored[e.Key] = true
+		}
+	}
 	written := make(map[string]string, len(m.Entries))
 	for _, e := range m.Entries {
 		written[e.Key] = e.Backend
@@ -85,7 +91,7 @@ func readMapRequest(c *config.Config, m *config.Map, req *document.MapRequest, c
 	named = map[string]bool{}
 	change := func(text, backend string, set bool) error {
 		key, wrong, hint := m.KeyOf(text)
-		if wrong != "" && !set { // it may have been set when the map had another key
+		if !set && (wrong != "" || stored[text]) { // it may have been set when the map had another key
 			key, wrong = text, ""
 		}
 		switch {

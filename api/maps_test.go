@@ -78,3 +78,15 @@ backend "new" {
 		}
 	}
 }
+
+func TestAnEntryIsClearedAsListedAfterTheKeyOfItsMapHasChanged(t *testing.T) {
+	c := clusterRunning(t, `map "m" { key = lower(header["x-tenant"]) }
+backend "shop" {
+  server "s" { address = "192.0.2.1:80" }
+}`)
+	c.Must(t, state.SetMap{Map: "m", Set: []config.MapEntry{{Key: "Acme", Backend: "shop"}, {Key: "acme", Backend: "shop"}}})
+	_, err := c.Client(t, "lb1").SetMap(t.Context(), "m", document.MapRequest{Clear: []string{"Acme"}})
+	if left := c.Nodes["lb1"].View().Maps["m"]; err != nil || len(left) != 1 || left[0].Key != "acme" {
+		t.Errorf("left: %v, error: %v", left, err)
+	}
+}
