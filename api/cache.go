@@ -59,7 +59,6 @@ func (s *Server) postPurge(w http.ResponseWriter, r *http.Request) error {
 	var wg sync.WaitGroup
 	for i, n := range nodes {
 		if n.Name == s.opts.Self {
-			all.Nodes[i] = s.purgeSelf(req)
 			continue
 		}
 		wg.Go(func() {
@@ -68,6 +67,11 @@ func (s *Server) postPurge(w http.ResponseWriter, r *http.Request) error {
 				all.Nodes[i].Error = unreachable(err)
 			}
 		})
+	}
+	for i, n := range nodes { // This comes last, since it could use up the time of the others.
+		if n.Name == s.opts.Self {
+			all.Nodes[i] = s.purgeSelf(req)
+		}
 	}
 	wg.Wait()
 	return answer(w, all)

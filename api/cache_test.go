@@ -1,0 +1,22 @@
+package api_test
+
+import (
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/skeinlb/skein/api"
+	"github.com/skeinlb/skein/api/apitest"
+	"github.com/skeinlb/skein/api/document"
+)
+
+func TestASlowPurgeStillReachesTheOtherNodes(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		o := apitest.New(t, "lb1", "lb2").Nodes["lb1"].Options()
+		o.Purge = func(document.PurgeRequest) int { time.Sleep(time.Second); return 1 }
+		if code, got := call(api.New(o), "POST /v1/cache/purge", `{"all":true}`); code != 200 || strings.Contains(got, "error") {
+			t.Errorf("got %d %s", code, got)
+		}
+	})
+}
