@@ -194,7 +194,7 @@ func (o *observer) overdue(node string) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	if o.asking[node] && time.Since(o.slow[node]) > slowFor {
-		o.answers[node] = status.Answer{Error: unreachable(context.DeadlineExceeded)}
+		o.answers[node] = status.Answer{Error: unreachable(context.DeadlineExceeded), Silent: true}
 	}
 }
 

@@ -15,3 +15,12 @@ func TestFollowedRoundsAreRarerInLargeClusters(t *testing.T) {
 		}
 	}
 }
+
+func TestANodeWhoseReportIsOverdueIsSilent(t *testing.T) {
+	s := describing(t)
+	s.seen.begin("lb2")
+	s.seen.overdue("lb2")
+	if a := s.seen.answers["lb2"]; !a.Silent {
+		t.Errorf("got %+v", a)
+	}
+}

@@ -132,8 +132,9 @@ func (s *Server) deleteSecret(w http.ResponseWriter, r *http.Request) error {
 		return document.Errorf(document.CodeNotFound, phrase.Suggest(name, secretNames(v), "`skein secret list` shows all"), "there is no secret %q", name)
 	}
 	if lines := secretOf(v, one).Lines; len(lines) > 0 {
+		i := slices.IndexFunc(v.Config.Secrets, func(u config.SecretUse) bool { return u.Name == name && u.Pos.Line == lines[0] })
 		return document.Errorf(document.CodeConflict, "first delete it there and `skein apply`; to give it another value, `skein secret set "+name+"`",
-			"secret %q is used in line %d of the configuration", name, lines[0])
+			"secret %q is used in %s of the configuration", name, v.Config.Where(v.Config.Secrets[i].Pos))
 	}
 	if _, err := s.propose(r.Context(), state.RemoveSecret{Name: name, By: s.author(r), At: time.Now()}); err != nil {
 		return err
