@@ -77,6 +77,9 @@ func LeftOfMove(s *document.Status, m *document.Moved) Drain {
 			l.Held = l.Held || from(n.Name) && n.Name != v.Placed && slices.Contains(n.Holds, v.Name)
 			if from(n.Name) {
 				l.addResets(n, v.Name)
+				if n.Name != v.Placed && n.Alive && n.Report == nil { // Its report is late.
+					l.drains, l.Left.uncounted = true, true
+				}
 			}
 		}
 		for _, d := range v.Draining {

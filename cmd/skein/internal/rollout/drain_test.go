@@ -71,3 +71,16 @@ func TestADrainIsOverOnlyWhenItsNodeSaysSoOrIsDead(t *testing.T) {
 		}
 	}
 }
+
+func TestAMoveWaitsForTheReportOfAFormerHolderThatIsAlive(t *testing.T) {
+	moved := &document.Moved{VIPs: []document.MovedVIP{{Name: "public", From: "lb1", To: "lb2"}}}
+	for _, alive := range []bool{true, false} {
+		s := &document.Status{
+			Nodes: []document.NodeStatus{{Name: "lb1", Alive: alive}},
+			VIPs:  []document.VIPStatus{{Name: "public", Placed: "lb2"}},
+		}
+		if got := LeftOfMove(s, moved); got.drains != alive || got.Left.None() == alive {
+			t.Errorf("alive: %v, got %+v", alive, got)
+		}
+	}
+}
