@@ -67,13 +67,17 @@ With -o json, each event is then one line.`,
 
 // follow writes events as they happen until it is interrupted. An agent that goes away is said once, and waited for.
 func (c *cli) follow(ctx context.Context, last int) error {
+	ctx, stop := context.WithCancel(ctx)
+	defer stop()
 	id, said := "", ""
 	var login login
 	for {
 		var wrote error
 		err := c.node().Follow(ctx, id, last, func(e document.Event) {
 			id, said = e.ID, ""
-			wrote = cmp.Or(wrote, c.writeEvent(e))
+			if wrote = cmp.Or(wrote, c.writeEvent(e)); wrote != nil {
+				stop()
+			}
 		})
 		if ctx.Err() != nil || wrote != nil {
 			return wrote

@@ -85,3 +85,17 @@ func TestEventsGoOnAfterTheAgentWasAway(t *testing.T) {
 		}
 	})
 }
+
+func TestFollowingEventsEndsWhenTheOutputFails(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := &world{t: t}
+		w.change("nodes lb1 lb2")
+		w.change("observed")
+		var said bytes.Buffer
+		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+		defer cancel()
+		if code := w.cli(fullDisk{}, &said).run(ctx, []string{"events", "-f", "-o", "json"}); code != term.ExitFailed || ctx.Err() != nil {
+			t.Errorf("exit code %d, context: %v, said %q", code, ctx.Err(), &said)
+		}
+	})
+}
