@@ -78,7 +78,7 @@ func (d *dashboard) link(ctx context.Context) (*document.LoginLink, error) {
 	case own.Page == "":
 		err = d.open(ctx, own)
 	default:
-		if err = adminPortClosed(own); err == nil && d.listen != "" && own.Page != "https://"+d.listen+"/" {
+		if err = adminPortClosed(own); err == nil && d.listen != "" && own.Page != "https://"+d.listen+"/" && !d.fileHasListen() {
 			err = advice.Errorf(changeAdmin, "the dashboard is already at %s", own.Page)
 		}
 	}
@@ -89,6 +89,17 @@ func (d *dashboard) link(ctx context.Context) (*document.LoginLink, error) {
 		return nil, err
 	}
 	return d.node().LoginLink(ctx, d.user)
+}
+
+// fileHasListen reports whether --listen repeats an unspecified address of node.hcl, which the URL
+// of the dashboard does not show.
+func (d *dashboard) fileHasListen() bool {
+	text, err := inputfile.Reread(d.file)
+	if err != nil {
+		return false
+	}
+	conf, _ := config.ParseNode(d.file, text)
+	return conf != nil && conf.Admin.Addr().IsUnspecified() && conf.Admin.String() == d.listen
 }
 
 // ensureUser adds the user if it is missing. Without quorum none can be stored, and the agent makes
