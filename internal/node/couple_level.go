@@ -122,7 +122,7 @@ func (n *Node) slowest(view *state.View, members []cluster.Member) follower {
 		if f.keeps {
 			f.level = min(f.level, view.Level())
 		}
-		if f.level < least.level || f.level == least.level && least.away && !f.away {
+		if f.level < least.level || f.level == least.level && !f.away && (least.away || least.keeps && !f.keeps) {
 			least = f
 		}
 	}

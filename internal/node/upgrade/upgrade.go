@@ -154,7 +154,9 @@ func (u *Upgrader) Status() Status {
 			went = "was restarted"
 		}
 		s.Alarms.Add(fact.UpgradeFailed, "", "correct the cause, then `skein node upgrade "+u.Node.Name+"`", "the upgrade to %s failed, and %s %s: %s", f.Version, u.Version, went, f.Why)
-	} else if p := s.Program; p.Differs && p.Version != "" && p.Version != u.Version {
+	} else if p := s.Program; p.Differs && p.Level > 0 && p.Level < u.Machine.Views().Get().Level() {
+		s.Alarms.Add(fact.StartBlocked, "version", "reinstall "+u.Version+" before anything restarts", "%s is installed on this host, and is too old for the cluster's data", p.Version)
+	} else if p.Differs && p.Version != "" && p.Version != u.Version {
 		s.Alarms.Add(fact.UpgradePending, "", "`skein cluster upgrade`, once all hosts have it; otherwise the next restart starts it",
 			"%s is installed on this host, but %s is still running", p.Version, u.Version)
 	}
