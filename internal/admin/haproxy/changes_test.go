@@ -101,7 +101,7 @@ func TestCommandsChangeWhatTheyName(t *testing.T) {
 				return http.Serve(l, api)
 			}})
 	})
-	a.closed.Wait(t.Context(), func(m map[string]error) bool { return m != nil })
+	_, _ = a.closed.Wait(t.Context(), func(m map[string]error) bool { return m != nil })
 	for line, want := range map[string]string{
 		"enable server b/s; set weight b/s 0; set weight b/s 100%": `\],"weight":10}$`,
 		"del map str A.test":                               `"clear":\["a.test"\]`,
