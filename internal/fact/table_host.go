@@ -75,7 +75,7 @@ var (
 	})
 	StartBlocked = declare(Storage, Kind{
 		Code: "start_blocked", Severity: Warning, Impact: Advice,
-		Meaning: "the agent runs, but would not start again: node.hcl has an error, or a path has the wrong owner",
+		Meaning: "the agent runs, but would not start again: node.hcl has an error, a path has the wrong owner, or the installed version is too old",
 		Remedy:  "`skein check` on that host",
 	})
 	SysctlsMissing = declare(Host, Kind{

@@ -35,7 +35,7 @@ var (
 	})
 	BackendDown = declare(Traffic, Kind{
 		Code: "backend_down", Severity: Critical, Impact: Outage, About: Backend,
-		Meaning: "a backend has no usable server. Clients get 503",
+		Meaning: "a backend that clients need has no usable server. They get 503",
 		Remedy:  "`skein server list BACKEND`",
 	})
 	IdleConnectionsCut = declare(Traffic, Kind{
@@ -100,7 +100,7 @@ var (
 var (
 	CertificateExpiring = declare(Certificates, Kind{
 		Code: "certificate_expiring", Severity: Critical, Impact: Advice, About: Certificate,
-		Meaning: "an imported certificate expires in N days",
+		Meaning: "an imported certificate expires in N days. From 14 days on, `certificate_ends_soon` sends a message",
 		Remedy:  "import a new one",
 	})
 	CertificateExpired = declare(Certificates, Kind{
