@@ -46,3 +46,11 @@ func TestTheIncidentOfAServerThatIsPassedOverGoesOn(t *testing.T) {
 		}
 	}
 }
+
+func TestOneBadSecondIsNoTotalOutage(t *testing.T) {
+	j := NewJudge()
+	j.gauges[scope{}] = &gauge{ticks: []tick{{at: 1, fine: 20}, {at: 2, failed: 20}}}
+	if got := j.shareOf(&trouble{}, "").Percent; got != 50 {
+		t.Errorf("got %d %%", got)
+	}
+}

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/skeinlb/skein/api/document"
+	"github.com/skeinlb/skein/config"
 )
 
 // While a certificate is being ordered, the status names only the clients that are refused.
@@ -43,5 +44,14 @@ func TestEveryFailedOrderSaysWhatToDo(t *testing.T) {
 		if got := orderRemedy(failure); got != want {
 			t.Errorf("%s: %s", failure, got)
 		}
+	}
+}
+
+func TestTheHintOfACertificateNamesItsSites(t *testing.T) {
+	conf, _ := config.Parse("edge.hcl", []byte("site \"shop.example.com\" {\ncertificates = \"c\"\nservers = \"192.0.2.1:80\"\n}\n"))
+	var s summary
+	s.Certificates = []document.CertificateStatus{{Name: "c", UsedBy: []string{"sites"}, Chains: []document.ChainStatus{{}}}}
+	if s.judgeCertificates(conf); !strings.Contains(s.Alarms[0].Hint, "for shop.example.com") {
+		t.Errorf("got %+v", s.Alarms)
 	}
 }

@@ -180,3 +180,33 @@ site "b" {; frontend = "web"; host = "b.test"; servers = "192.0.2.1:80"; }`, ";"
 		t.Errorf("got %+v", got)
 	}
 }
+
+func TestADeadMachineIsOneProblem(t *testing.T) {
+	c, _ := config.Parse("edge.hcl", []byte(strings.Replace(edge, "192.0.2.5:5432", "192.0.2.1:5432", 1)))
+	s := newScene(c)
+	s.stop("192.0.2.1:80")
+	s.stop("192.0.2.1:5432")
+	for _, b := range s.Backends {
+		if seen := b.Servers[0].Seen; seen != nil {
+			seen[0].Cause = document.CauseNoConnection
+		}
+	}
+	if p := List(&s.Status, c)[0]; len(p.Sites) != 3 || !strings.Contains(p.Cause, "192.0.2.1 responds on none of its 2 ports") {
+		t.Errorf("got %+v", p)
+	}
+}
+
+func TestFailuresLeaveASickHostWithItsVIP(t *testing.T) {
+	c, _ := config.Parse("edge.hcl", []byte(edge))
+	for holder, suffer := range map[string]bool{"lb1": true, "lb2": false} {
+		s := newScene(c)
+		s.VIPs[0].Holder, s.VIPs[0].Shares = "", []document.Share{{Node: holder, State: document.ShareServing}}
+		s.Nodes[0].Report.SickHosts = []document.SickHost{{Node: "lb1", Healthy: "lb2"}}
+		impact := FailureImpact(&s.Status, document.Alarm{Code: fact.ClientsFail.Code, Node: "lb1", Subject: "sites blog.test"})
+		s.fail(impact, "blog.test", document.FailingSite{Cause: "connect_timeout"})
+		listed := slices.ContainsFunc(List(&s.Status, c), func(p document.Problem) bool { return p.Sites != nil })
+		if listed != suffer || (impact > fact.NoReserve) != suffer {
+			t.Errorf("while %s serves: the impact is %v, and the site is listed: %v", holder, impact, listed)
+		}
+	}
+}
