@@ -1,6 +1,7 @@
 package accesslog
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -303,6 +304,13 @@ func TestNoLineIsLostAfterARestartOfTheHostsSyslog(t *testing.T) {
 			t.Fatal(err)
 		}
 		n, err := o.write([]byte("one\ntwo\n"), senderOf(&config.Log{To: "syslog"}))
+		first := make([]byte, 100)
+		if n == 2 {
+			_, _, _ = daemon.ReadFrom(first)
+		}
+		if !bytes.Contains(first, []byte(": one")) {
+			t.Errorf("the first message is %q", first)
+		}
 		if err = errors.Join(err, daemon.Close(), os.Remove(path)); n != 2 || err != nil {
 			t.Errorf("write = %d, %v", n, err)
 		}
