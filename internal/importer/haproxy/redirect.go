@@ -123,7 +123,7 @@ func (t *site) answer(l line, args []string, when draft.Cond) ([]draft.Rule, err
 	return []draft.Rule{{Name: "answer", When: when, Do: do, With: with}}, nil
 }
 
-// page parts one of haproxy's error files, which are whole answers, into the type of its body, other headers and the body.
+// page splits one of HAProxy's error files, which is a whole HTTP response.
 func page(file string) (contentType string, others []draft.Field, body string) {
 	head, body, _ := strings.Cut(strings.ReplaceAll(file, "\r\n", "\n"), "\n\n")
 	for l := range strings.SplitSeq(head, "\n") {
