@@ -10,6 +10,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/skeinlb/skein/internal/lab"
 	"github.com/skeinlb/skein/test/bench/load"
 )
 
@@ -46,7 +47,7 @@ func newMachine(o options) (*machine, error) {
 	}
 	m := &machine{
 		Time: time.Now().UTC().Format(time.RFC3339), Commit: output("git", "describe", "--always", "--dirty", "--abbrev=12"), Kernel: "Linux " + text("/proc/sys/kernel/osrelease"),
-		CPU: model(), CPUs: runtime.NumCPU(), Control: congestion, Rounds: o.rounds, Length: o.length.String(), Load: []string{text("/proc/loadavg")}, begun: time.Now(),
+		CPU: lab.Processor(), CPUs: runtime.NumCPU(), Control: congestion, Rounds: o.rounds, Length: o.length.String(), Load: []string{text("/proc/loadavg")}, begun: time.Now(),
 		Versions: []string{output(o.skein, "version"), output(o.haproxy, "-v"), output(o.nginx, "-v"), runtime.Version()},
 	}
 	var w watch
@@ -155,13 +156,4 @@ func output(name string, args ...string) string {
 	}
 	line, _, _ := strings.Cut(string(b), "\n")
 	return strings.TrimSpace(line)
-}
-
-func model() string {
-	for line := range strings.Lines(text("/proc/cpuinfo")) {
-		if name, value, ok := strings.Cut(line, ":"); ok && strings.TrimSpace(name) == "model name" {
-			return strings.TrimSpace(value)
-		}
-	}
-	return runtime.GOARCH
 }

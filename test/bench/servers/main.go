@@ -15,6 +15,7 @@ import (
 	"io"
 	"os"
 	"regexp"
+	"runtime"
 	"slices"
 	"strings"
 	"sync"
@@ -100,7 +101,8 @@ func writeHead(w io.Writer, all []balancer, rounds int) {
 	for _, b := range all {
 		names, versions = append(names, b.name), append(versions, b.version)
 	}
-	fmt.Fprintf(w, "# When a server fails\n\nMedians of %d rounds, with %s.\n", rounds, strings.Join(slices.Compact(versions), ", "))
+	fmt.Fprintf(w, "# When a server fails\n\nMedians of %d rounds on %d CPUs (%s), with %s.\n",
+		rounds, runtime.NumCPU(), lab.Processor(), strings.Join(slices.Compact(versions), ", "))
 	fmt.Fprintf(w, "A cell is: failed requests (GETs among them) / requests delayed by over 1 s / longest delay. A client gives up after %v.\n\n", patience)
 	fmt.Fprintf(w, "| | %s |\n|---|%s\n", strings.Join(names, " | "), strings.Repeat("--:|", len(all)))
 }

@@ -124,7 +124,7 @@ func TestEveryFaultIsSurvived(t *testing.T) {
 
 // example is a document with everything that a document can have.
 func example() *resultFile {
-	d := &resultFile{Kernel: "6.1.0", CPUs: 2, EveryMs: 5, Versions: map[string]string{"skein": "skein 1.0", "keepalived": "Keepalived v2, HAProxy 2"}}
+	d := &resultFile{Kernel: "6.1.0", CPU: "AMD EPYC", CPUs: 2, EveryMs: 5, Versions: map[string]string{"skein": "skein 1.0", "keepalived": "Keepalived v2, HAProxy 2"}}
 	at := time.Date(2026, 1, 2, 3, 4, 5, 0, time.UTC)
 	for i, outage := range []float64{14, 20, 92, 18} {
 		d.add("skein", "killed", run{At: at.Add(time.Duration(i) * time.Minute), Commit: "0123456789ab", Load: "0.50 0.40 0.30", Before: "lb1", After: "lb2",

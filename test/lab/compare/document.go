@@ -15,11 +15,14 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/skeinlb/skein/internal/lab"
 )
 
 // resultFile is what is kept: every run of every contender, raw. Medians can be worked out again, runs cannot.
 type resultFile struct {
 	Kernel   string            `json:"kernel"`
+	CPU      string            `json:"cpu"`
 	CPUs     int               `json:"cpus"`
 	Versions map[string]string `json:"versions"` // by contender
 	EveryMs  float64           `json:"every_ms"` // between the client's connections
@@ -101,7 +104,7 @@ func (d *resultFile) add(contender, key string, r run) {
 
 // write writes the runs, the table and the picture, each whole or not at all.
 func (d *resultFile) write(dir string) error {
-	d.Kernel, d.CPUs = kernel(), runtime.NumCPU()
+	d.Kernel, d.CPU, d.CPUs = kernel(), lab.Processor(), runtime.NumCPU()
 	slices.SortStableFunc(d.Cells, func(a, b *cell) int {
 		return cmp.Or(cmp.Compare(orderOf(a.Scenario), orderOf(b.Scenario)), cmp.Compare(rankOf(a.Contender), rankOf(b.Contender)))
 	})
@@ -184,7 +187,7 @@ func quantile(values []float64, share float64) float64 {
 // table is the document as a page of text.
 func (d *resultFile) table() string {
 	var b strings.Builder
-	fmt.Fprintf(&b, `The same faults in the same lab: kernel %s, %d CPUs, hosts are network namespaces on one bridge.
+	fmt.Fprintf(&b, `The same faults in the same lab: kernel %s, %d CPUs (%s), hosts are network namespaces on one bridge.
 
 A client opens a fresh connection every %v ms, 250 ms for each request. Outage: the time in which it was not served, from a failed request
 to the first whole response of 20 good ones in a row, in milliseconds. "never": not served again within 8 s (15 s for a half-broken host), or not before the fault ended; such
@@ -193,7 +196,7 @@ or stood still. Two, none: for how long more than one host answered a client's A
 wait of a connection in use, for a response or a reset; its client gives up after 5 s. Every run is in compare.json, with
 the load of the machine and for how long it stood still itself.
 
-`, d.Kernel, d.CPUs, d.EveryMs)
+`, d.Kernel, d.CPUs, d.CPU, d.EveryMs)
 	for _, m := range makers {
 		if v := d.Versions[m.name]; v != "" {
 			fmt.Fprintf(&b, "%-34s %s, %s\n", m.title, v, d.span(m.name))

@@ -10,7 +10,7 @@ import (
 
 // The picture has a strip per contender and scenario, with a dot for each run, over a logarithmic axis of the client's outage.
 const (
-	left, top     = 292.0, 92.0
+	left, top     = 292.0, 110.0
 	width         = 560.0
 	strip, gap    = 15.0, 15.0
 	zero, never   = 64.0, 76.0 // room for runs without a failure, and for those that were never served again
@@ -91,14 +91,18 @@ func (d *resultFile) picture() string {
 	add("  <title>For how long clients were not served, by fault and contender</title>")
 	b.WriteString(style)
 	text(16, 26, "name", "start", "For how long clients were not served")
-	x := 16.0
+	x, legendY := 16.0, 46.0
 	for _, m := range makers {
 		if d.Versions[m.name] == "" {
 			continue
 		}
-		add(`  <circle cx="%.1f" cy="46" r="5" class="c-%s"/>`, x+5, m.name)
-		text(x+15, 50, "soft", "start", m.title)
-		x += 40 + 6.3*float64(len(m.title))
+		room := 40 + 6.3*float64(len(m.title))
+		if x+room > total {
+			x, legendY = 16, legendY+18
+		}
+		add(`  <circle cx="%.1f" cy="%g" r="5" class="c-%s"/>`, x+5, legendY, m.name)
+		text(x+15, legendY+4, "soft", "start", m.title)
+		x += room
 	}
 	for _, tick := range []struct {
 		ms   float64
@@ -147,7 +151,8 @@ func (d *resultFile) picture() string {
 		}
 		y += tall + gap
 	}
-	text(16, height+36, "soft", "start", "A dot is a run, the stroke the median. Outage: from a failed request to the first of 20 good answers in a row; a fresh connection every 5 ms.")
+	text(16, height+36, "soft", "start", fmt.Sprintf("A dot is a run, the stroke the median. "+
+		"Outage: from a failed request to the first of 20 good answers in a row; a fresh connection every %g ms.", d.EveryMs))
 	return b.String() + "</svg>\n"
 }
 
