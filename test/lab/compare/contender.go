@@ -44,6 +44,9 @@ type maker struct {
 // version names what is under test, and the state of the source that it was built from, "" if it is none of ours.
 type version struct{ Name, Commit string }
 
+// noGrace names the pair that resets its connections at every failover.
+const noGrace = "skein-no-grace"
+
 var makers = []maker{
 	{"skein", "skein, three nodes", func(o options, s *stage.Stage, dir string) (contender, error) {
 		return newSkein(o.binary, s, dir, "balancer", "balancer", "balancer")
@@ -63,7 +66,7 @@ var makers = []maker{
 	{"skein-tiebreak", "skein, two nodes, tie-break", func(o options, s *stage.Stage, dir string) (contender, error) {
 		return newPairWith(o.binary, s, dir, fmt.Sprintf("pair = \"tiebreak\"\ntiebreak = %q", s.Host(gateway).Addr))
 	}, versionOfSkein},
-	{"skein-no-grace", "skein, two nodes, no grace", func(o options, s *stage.Stage, dir string) (contender, error) {
+	{noGrace, "skein, two nodes, no grace", func(o options, s *stage.Stage, dir string) (contender, error) {
 		return newPairWith(o.binary, s, dir, `connection_grace = "0s"`)
 	}, versionOfSkein},
 	{"keepalived", "keepalived + haproxy, defaults", func(_ options, s *stage.Stage, dir string) (contender, error) {

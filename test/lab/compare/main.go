@@ -142,7 +142,7 @@ func (o options) due(m maker) (list []*scenario) {
 				list = append(list, s)
 			}
 		case m.name == "keepalived-tracking" && !s.sick:
-		case s.more && m.name != "skein", slices.Contains([]string{"skein-witness", "skein-tiebreak", "skein-no-grace"}, m.name) && !s.pair:
+		case s.more && m.name != "skein", slices.Contains([]string{"skein-witness", "skein-tiebreak", noGrace}, m.name) && !s.pair:
 		default:
 			list = append(list, s)
 		}
@@ -220,8 +220,9 @@ func playAll(ctx context.Context, o options, m maker, doc *resultFile) error {
 			return err
 		}
 		// keepalived gets a new lab for each run. In a series, the client would reuse ports that the
-		// other host has in TIME_WAIT, and those connections would get no reset.
-		if p, isKeepalived := v.contender.(*pair); isKeepalived || next.sick {
+		// other host has in TIME_WAIT, and those connections would get no reset. The same holds
+		// for skein without a grace period, which does not know connections as young as these.
+		if p, isKeepalived := v.contender.(*pair); isKeepalived || m.name == noGrace || next.sick {
 			if isKeepalived {
 				err = p.publish(filepath.Join(o.results, m.name))
 			}
