@@ -76,7 +76,7 @@ func headlines(t *testing.T) []headline {
 	compared := contents(t, "test/lab/results/compare.txt")
 	// The columns are patterns for the rest of a contender's line. Their figures are added.
 	const outage, lost, openWait = ` +\d+ +([\d.]+)`, `  .* ([\d.]+) \+ ([\d.]+)`, `  .* (\d+)\n`
-	fault := func(what, unit, scenario, columns string) headline {
+	faultOf := func(skein, what, unit, scenario, columns string) headline {
 		of := func(contender string) []float64 {
 			line := `\n` + regexp.QuoteMeta(scenario) + `.*\n(?:  .*\n)*?  ` + contender
 			sum := 0.0
@@ -86,9 +86,12 @@ func headlines(t *testing.T) []headline {
 			return []float64{sum}
 		}
 		return headline{
-			what: what, unit: unit, skein: of("skein, two nodes"),
+			what: what, unit: unit, skein: of(skein),
 			others: of(`keepalived \+ haproxy, [\d.]+ s`), defaults: of(`keepalived \+ haproxy, defaults`),
 		}
+	}
+	fault := func(what, unit, scenario, columns string) headline {
+		return faultOf("skein, two nodes", what, unit, scenario, columns)
 	}
 	day := contents(t, "test/bench/results/daily.md")
 	daily := func(what, rate string) headline {
@@ -102,6 +105,7 @@ func headlines(t *testing.T) []headline {
 		fault("Switchover: connections lost, of 50", "", "Switchover", lost),
 		fault("Power loss: outage for new connections", " ms", "Node powered off", outage),
 		fault("Power loss: open connections wait for a reset", " ms", "Node powered off", openWait),
+		faultOf("skein, two nodes, no grace", `The same with connection_grace = "0s"`, " ms", "Node powered off", openWait),
 		fault("A pause of 1.5 s: outage for new connections", " ms", "Node paused", outage),
 		fault("A pause of 1.5 s: connections lost, of 50", "", "Node paused", lost),
 		idleMemory(t),
