@@ -14,8 +14,6 @@ import (
 	"strconv"
 	"strings"
 	"time"
-
-	"github.com/skeinlb/skein/test/bench/load"
 )
 
 // dailyRound is the length of a round. It contains each periodic task of an idle node.
@@ -60,7 +58,7 @@ func runDaily(o options) error {
 	if err != nil {
 		return err
 	}
-	others, err := othersDuring(pairSettles, pairs)
+	settling, err := machineTime(func() error { time.Sleep(pairSettles); return nil })
 	if err != nil {
 		return err
 	}
@@ -87,27 +85,8 @@ func runDaily(o options) error {
 				r.syscalls/per, median(r.wakeUps)/per, unlessZero(r.allocations/per))
 		}
 	}
-	made.end([]float64{others})
+	made.end([]float64{settling.others})
 	return o.keep("daily.md", "An ordinary day", &t, made)
-}
-
-// othersDuring waits, and returns the share of a core that programs outside the pairs have used.
-func othersDuring(wait time.Duration, pairs []*hostPair) (float64, error) {
-	own := func() (sum float64) {
-		for _, p := range pairs {
-			for _, h := range p.world.Hosts() {
-				pids, _ := h.Processes() // What is missed counts as another program.
-				for _, pid := range pids {
-					cpu, _ := load.CPUTime(pid)
-					sum += cpu
-				}
-			}
-		}
-		return sum
-	}
-	before := own()
-	all, err := machineTime(func() error { time.Sleep(wait); return nil })
-	return max(0, all.busy-(own()-before)) / all.wall, err
 }
 
 func unlessZero(figure float64) string {

@@ -74,11 +74,10 @@ func runPair(o options) error {
 	for i, p := range pairs {
 		from, to := marks[0][i], marks[1][i]
 		cpu := to.cpuSeconds - from.cpuSeconds
-		machine.busy -= 2 * cpu // The standby takes about as much.
 		t.add("| %s | %.2f | %.0f | %.0f | %.0f |\n", p.name, 100*cpu/o.pair.Seconds(), to.memoryKiB/1024, to.anonymousKiB/1024,
 			(to.writtenBytes-from.writtenBytes)*24/o.pair.Hours()/1e6)
 	}
-	made.end([]float64{max(0, machine.busy) / machine.wall})
+	made.end([]float64{machine.others})
 	return o.keep("pair.md", "An idle pair", &t, made)
 }
 
