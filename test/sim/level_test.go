@@ -90,7 +90,7 @@ func TestANodeTooOldForItsLogHoldsNothingAndComesBackWithANewerVersion(t *testin
 		old.upgrade(1)
 		w.Until("it says so", 5*time.Second, func() bool { return old.report().Outdated != "" })
 		r := old.report()
-		if r.Guard.Fit || len(r.VIPs) > 0 || len(r.Alarms) == 0 || !strings.Contains(r.Alarms[0].What, "of level 2") && !strings.Contains(r.Alarms[0].What, fmt.Sprintf("level %d; ", before+1)) {
+		if r.Guard.Fit || len(r.VIPs) > 0 || !strings.Contains(old.alarmText("version_too_old"), fmt.Sprintf("level %d; ", before+1)) {
 			w.Fatalf("it reports fit %v, %v, alarms %+v", r.Guard.Fit, r.VIPs, r.Alarms)
 		}
 		w.Until("another one holds it", 5*time.Second, func() bool { h := w.Holder("public"); return h != nil && h != old })
