@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -69,8 +70,8 @@ func TestAClusterOfTwoVersionsWorksTogetherAtTheOldersLevel(t *testing.T) {
 		refused(lb1, fmt.Sprint("lb3 runs sim, which supports only level ", before))
 
 		lb3.upgrade(0)
-		w.Until("the level is raised", 20*time.Second, func() bool {
-			return lb1.view().Level() == node.AutomaticLevel && lb3.view().Level() == node.AutomaticLevel
+		w.Until("every node has the raised level", 20*time.Second, func() bool {
+			return !slices.ContainsFunc(w.Nodes, func(n *Node) bool { return n.view().Level() != node.AutomaticLevel })
 		})
 		if err := lb2.newer(); err != nil {
 			w.Fatalf("a newer command with all upgraded: %v", err)
