@@ -1,10 +1,12 @@
 package handover
 
 import (
+	"errors"
 	"io"
 	"net"
 	"net/netip"
 	"os"
+	"syscall"
 	"testing"
 	"time"
 
@@ -104,10 +106,12 @@ func TestOnlyFrontendsAreForwardedIfThatIsAskedFor(t *testing.T) {
 	b.hand.ServeRanges(nil, nil)
 	r.handsTo(b, a, Hand{OnlyFrontends: true})
 	for _, c := range ofA {
-		_, err := io.WriteString(c, "x")
-		r.must(err)
+		// A delayed acknowledgement may have brought the reset already. Only one call reports it.
+		if _, err := io.WriteString(c, "x"); !errors.Is(err, syscall.ECONNRESET) {
+			r.must(err)
+			r.reset("at other ports", []*ringConn{c})
+		}
 	}
-	r.reset("at other ports", ofA)
 }
 
 func TestConnectionsThatEndedUnseenArePruned(t *testing.T) {
