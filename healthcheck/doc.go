@@ -5,7 +5,7 @@
 // The one rule: a verdict changes only in standing.step; probers, clocks and goroutines are edges around it. Verdicts are
 // local to a node: each acts on what its own path reaches.
 //
-// It is not meant for other programs. Its exported names stay, but it gets no new ones.
+// It is not meant for other programs.
 //
 // # Early checks
 //

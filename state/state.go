@@ -5,7 +5,7 @@
 // the pure decisions that a leader makes about it (Placements, Voters). The one rule: the same commands at the same indexes
 // make the same state, to the byte, on every node and in every version.
 //
-// It is not meant for other programs. Its exported names stay, but it gets no new ones.
+// It is not meant for other programs.
 package state
 
 import (

@@ -7,7 +7,7 @@
 //
 // This file is all that others may use. What is behind it, and the arithmetic, is in DESIGN.md.
 //
-// It is not meant for other programs. Its exported names stay, but it gets no new ones.
+// It is not meant for other programs.
 package vip
 
 import (

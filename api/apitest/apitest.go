@@ -3,7 +3,7 @@
 // The API servers and the replicas of the state are real; the log is a lock, the network is memory, and what a node would observe
 // is made up. It runs in virtual time. The one rule: it holds no opinion of its own that a test could then prove.
 //
-// It is not meant for other programs. Its exported names stay, but it gets no new ones.
+// It is not meant for other programs.
 package apitest
 
 import (

@@ -4,7 +4,7 @@
 // It knows no connection and no plan: a loop fills in an Entry, and its Ring formats it at once. The one rule: whoever serves never
 // waits for whoever reads the log. A ring is bounded, its loop is its only writer, and when it is full lines are dropped and counted.
 //
-// It is not meant for other programs. Its exported names stay, but it gets no new ones.
+// It is not meant for other programs.
 package accesslog
 
 import (

@@ -5,7 +5,7 @@
 // be picked, and gets an index back. Values are owned by one loop each and never locked; nothing here allocates after the first
 // pick. The one rule: a pick depends on its arguments and on the picks before it, never on a clock or on chance.
 //
-// It is not meant for other programs. Its exported names stay, but it gets no new ones.
+// It is not meant for other programs.
 package balance
 
 import "slices"

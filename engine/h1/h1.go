@@ -4,7 +4,7 @@
 // grown. The one rule: what it emits has one meaning only. A message that two readers could frame differently is refused here
 // and reaches nobody (RFC 9112 section 11).
 //
-// It is not meant for other programs. Its exported names stay, but it gets no new ones.
+// It is not meant for other programs.
 package h1
 
 // Limits bound a head. The zero Limits is the default.

@@ -5,7 +5,7 @@
 // by Compile, so that serving it takes no lock and allocates nothing. Only a new combination of
 // a route and rules is compiled by its first request: see variants.
 //
-// It is not meant for other programs. Its exported names stay, but it gets no new ones.
+// It is not meant for other programs.
 //
 // # Lagging servers
 //

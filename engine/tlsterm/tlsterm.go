@@ -4,7 +4,7 @@
 // speaks is crypto/tls, with which it shares no state after a handshake but the connection itself. The one rule: nothing in it may
 // block a loop, so a handshake is a goroutine's, and a connection is a loop's only when the handshake is over.
 //
-// It is not meant for other programs. Its exported names stay, but it gets no new ones.
+// It is not meant for other programs.
 package tlsterm
 
 import (

@@ -3,7 +3,7 @@
 // It is no store and shows nothing to clients: the state machine keeps what this package made, the engine shows it. It has no clock and
 // opens no file. The one rule: what could only fail later, in front of a client, is refused here, with what to do about it.
 //
-// It is not meant for other programs. Its exported names stay, but it gets no new ones.
+// It is not meant for other programs.
 package cert
 
 import (

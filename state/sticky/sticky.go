@@ -5,7 +5,7 @@
 // no clock. The one rule: what is committed is a function of the log alone; which shard, slot or ring a thing sits in never
 // shows.
 //
-// It is not meant for other programs. Its exported names stay, but it gets no new ones.
+// It is not meant for other programs.
 package sticky
 
 import (

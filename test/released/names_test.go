@@ -13,8 +13,8 @@ import (
 	"github.com/skeinlb/skein/test/released/names"
 )
 
-// Whatever somebody has written against a released version works with this one: every exported Go name with its type, verb, flag, route, field of a
-// document and metric is still there. What is to go moves first, and stays as a deprecated alias.
+// Whatever somebody has written against the last release works with this one: each word, verb, flag,
+// route, JSON field, alarm and metric is still there. scripts/apidiff checks the Go packages.
 //
 // SKEIN_NAMES=FILE writes the names of this tree to a file, for the next release.
 func TestNothingThatWasReleasedIsGone(t *testing.T) {

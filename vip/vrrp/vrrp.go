@@ -5,7 +5,7 @@
 // that exists, so that a pair of hosts can be taken over one by one; a cluster of skein's own needs none of it. The one rule: an
 // advertisement that does not belong to the group changes nothing.
 //
-// It is not meant for other programs. Its exported names stay, but it gets no new ones.
+// It is not meant for other programs.
 package vrrp
 
 import (

@@ -1,7 +1,7 @@
 // Command apidiff prints the incompatible changes between two files that `apidiff -m -w` of
 // golang.org/x/exp has written. Unlike that command, it follows a type that has moved to another
 // package and left an alias behind, and compares the internal types that importers can reach.
-// With the verb trim, it reduces such a file to the public packages.
+// With the verb trim, it reduces such a file to the promised packages.
 package main
 
 import (
@@ -13,6 +13,7 @@ import (
 	"io/fs"
 	"log"
 	"os"
+	"slices"
 	"strings"
 
 	"golang.org/x/exp/apidiff"
@@ -42,8 +43,13 @@ func main() {
 	}
 }
 
-// readModule returns the public packages in a file. They share their imports, so a type is the same
-// object in all packages that mention it.
+const modulePath = "github.com/skeinlb/skein"
+
+// promised are the packages that are meant for other programs.
+var promised = []string{"api/client", "api/document", "config"}
+
+// readModule returns the promised packages in a file. They share their imports, so a type is the
+// same object in all packages that mention it.
 func readModule(file string) (*apidiff.Module, error) {
 	content, err := os.ReadFile(file)
 	if err != nil {
@@ -62,7 +68,7 @@ func readModule(file string) (*apidiff.Module, error) {
 		switch path := strings.TrimSuffix(entry.Name, ".x"); {
 		case entry.Name == "module":
 			module.Path = string(data)
-		case !isInternal(path):
+		case slices.Contains(promised, strings.TrimPrefix(path, modulePath+"/")):
 			pkg, err := gcexportdata.Read(bytes.NewReader(data), token.NewFileSet(), imports, path)
 			if err != nil {
 				return nil, fmt.Errorf("read %s of %s: %w", path, file, err)

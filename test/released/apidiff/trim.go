@@ -7,14 +7,13 @@ import (
 	"go/token"
 	"go/types"
 	"os"
-	"strings"
 
 	"golang.org/x/exp/apidiff"
 	"golang.org/x/tools/go/gcexportdata"
 )
 
-// trim copies a file of `apidiff -m -w` without what nothing is promised for: internal packages,
-// source positions, and the types of unexported fields and methods. The entry of a public package
+// trim copies a file of `apidiff -m -w` without what nothing is promised for: other packages,
+// source positions, and the types of unexported fields and methods. The entry of a promised package
 // also describes all internal types that it still refers to.
 func trim(from, to string) error {
 	module, err := readModule(from)
@@ -32,9 +31,6 @@ func trim(from, to string) error {
 		return err
 	}
 	for _, pkg := range module.Packages {
-		if strings.Contains(pkg.Path(), "/test/") {
-			continue
-		}
 		entry, err := archive.Create(pkg.Path() + ".x")
 		if err != nil {
 			return err
