@@ -118,24 +118,30 @@ func TestRulesOfStoring(t *testing.T) {
 		{"in either way", "", "Cache-Control: s-maxage=1, max-age=60", "", 30 * time.Second, "validate"},
 		{"max-age outranks Expires", "", "Cache-Control: max-age=60\nExpires: Thu, 01 Jan 1970 00:00:00 GMT", "", time.Second, "hit"},
 		{"Expires counts from Date", "", "Expires: Sun, 01 Mar 2026 12:01:00 GMT", "", 59 * time.Second, "hit"},
-		{"Expires that is no date is past", "", "Expires: 0" + tag, "", 0, "validate"},
+		{"Expires that is no date is past", "", "Cache-Control: public\nExpires: 0" + tag, "", 0, "validate"},
 		{"Expires may be beyond all reckoning", "", "Expires: Fri, 31 Dec 9999 23:59:59 GMT", "", time.Hour, "hit"},
 		{"Age counts", "", "Cache-Control: max-age=60\nAge: 50", "", 11 * time.Second, "validate"},
 		{"an Age that cannot be read is old", "", "Cache-Control: max-age=60\nAge: 0, 0", "", 0, "validate"},
 		{"an old Date counts as age", "", "Cache-Control: max-age=60\nDate: Sun, 01 Mar 2026 11:59:00 GMT", "", 2 * time.Second, "validate"},
-		{"a time that cannot be read is none", "", "Cache-Control: max-age=6o" + tag, "", 0, "validate"},
+		{"a time that cannot be read is none", "", "Cache-Control: public, max-age=6o" + tag, "", 0, "validate"},
 		{"a time may be quoted", "", `Cache-Control: max-age="60"`, "", time.Second, "hit"},
 		{"what is quoted is no directive", "", `Cache-Control: ext="a, max-age=60"`, "", time.Second, "miss"},
 		{"who says nothing is not stored", "", "Content-Type: text/html", "", 0, "miss"},
-		{"but for a tenth of its age when it was changed", "", "Last-Modified: Sun, 01 Mar 2026 11:50:00 GMT", "", 59 * time.Second, "hit"},
-		{"at most", "", "Last-Modified: Sun, 01 Mar 2026 11:50:00 GMT", "", 61 * time.Second, "validate"},
+		{"a validator is no permission", "X-Api-Key: 1", "Content-Type: text/html" + tag, "Cache-Control: max-stale", 0, "miss"},
+		{"nor is a date", "X-Api-Key: 1", "Last-Modified: Sun, 01 Mar 2026 11:50:00 GMT", "", 0, "miss"},
+		{"nor a lifetime of nothing", "X-Api-Key: 1", "Cache-Control: max-age=0" + tag, "Cache-Control: max-stale", 0, "miss"},
+		{"nor a grace without a lifetime", "X-Api-Key: 1", "Cache-Control: stale-if-error=60", "", 0, "miss"},
+		{"a grace after a stated lifetime is one", "", "Cache-Control: max-age=0, stale-while-revalidate=60", "", 0, "hit and renew"},
+		{"what is public is fresh for a tenth of its age", "", "Cache-Control: public\nLast-Modified: Sun, 01 Mar 2026 11:50:00 GMT", "", 59 * time.Second, "hit"},
+		{"at most", "", "Cache-Control: public\nLast-Modified: Sun, 01 Mar 2026 11:50:00 GMT", "", 61 * time.Second, "validate"},
 		{"no-store", "", "Cache-Control: no-store, max-age=60", "", 0, "miss"},
 		{"no-store of a request", "Cache-Control: no-store", "Cache-Control: max-age=60", "", 0, "miss"},
 		{"private", "", "Cache-Control: private, max-age=60", "", 0, "miss"},
 		{"private of one field counts for all", "", `Cache-Control: private="x-a", max-age=60`, "", 0, "miss"},
-		{"no-cache is stored, and validated each time", "", "Cache-Control: no-cache, max-age=60" + tag, "", 0, "validate"},
-		{"Pragma speaks where Cache-Control does not", "", "Pragma: no-cache\nExpires: Sun, 01 Mar 2026 12:01:00 GMT" + tag, "", 0, "validate"},
+		{"no-cache is stored, and validated each time", "", "Cache-Control: public, no-cache, max-age=60" + tag, "", 0, "validate"},
+		{"Pragma speaks where Cache-Control does not", "", "Pragma: no-cache\nExpires: Sun, 01 Mar 2026 12:01:00 GMT" + tag, "", 0, "miss"},
 		{"credentials make a response one client's", "Authorization: Basic YTpi", "Cache-Control: max-age=60", "", 0, "miss"},
+		{"also with must-revalidate", "Authorization: Bearer a", "Cache-Control: max-age=60, must-revalidate", "", 0, "miss"},
 		{"unless it is said to be public", "Authorization: Basic YTpi", "Cache-Control: public, max-age=60", "", 0, "hit"},
 		{"or for shared caches", "Authorization: Basic YTpi", "Cache-Control: s-maxage=60", "", 0, "hit"},
 		{"a cookie that is set is one client's", "", "Cache-Control: max-age=60\nSet-Cookie: a=b", "", 0, "miss"},
@@ -168,7 +174,7 @@ func TestRulesOfStoring(t *testing.T) {
 	} {
 		r := newRig(t, 1<<20)
 		first := asking(t, tc.first)
-		r.store(r.key, first, answering(t, "200", tc.answer), Circumstances{Identified: first.Header("authorization") != nil}, "body")
+		r.store(r.key, first, answering(t, "200", tc.answer), Circumstances{}, "body")
 		if got := r.use(asking(t, tc.second), tc.later); got != tc.want {
 			t.Errorf("%s: %q, then %q: %s, want %s", tc.rule, tc.answer, tc.second, got, tc.want)
 		}

@@ -369,7 +369,8 @@ func (k *cached) covers(how End, unreached bool) bool {
 func (k *cached) circumstances(status int, now int64) cache.Circumstances {
 	x := k.x
 	w := cache.Circumstances{Now: now, Valid: k.rules.Valid(status), Identified: k.identified}
-	w.OwnFile = x.Backend() != nil && x.Backend().Files != nil
+	// A file that a server has named in X-Accel-Redirect may be meant for this client alone.
+	w.OwnFile = x.Backend() != nil && x.Backend().Files != nil && !x.reroute.happened()
 	if x.rec.connected != 0 {
 		w.Delay = x.g.Loop.Now() - x.rec.connected
 	}

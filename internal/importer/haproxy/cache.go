@@ -20,7 +20,8 @@ func (t *site) cache(name string, when draft.Cond) ([]draft.Rule, error) {
 		case "total-max-size":
 			t.r.cacheMemory(s, l)
 		case "max-age":
-			t.r.note(l, draft.Changed, "the server sets how long a response is cached", "")
+			t.r.note(l, draft.Changed, "the server sets how long a response is cached, and one with only a validator is not cached",
+				"`valid` in the `cache` block gives such public files a lifetime")
 		case "process-vary", "max-secondary-entries":
 			t.r.note(l, draft.Dropped, "skein always obeys Vary", "")
 		default:
