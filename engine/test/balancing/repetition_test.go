@@ -63,19 +63,19 @@ func TestAGetIsRepeatedOnceInAllAndNotAfterALateClose(t *testing.T) {
 	}
 }
 
-func TestOnlyAResetLeavesItToTheClientToRepeatAPost(t *testing.T) {
-	f, client, runs := startFragile(t, func(*net.TCPConn) {})
-	f.want(client.next("POST", "/fatal"), "502")
-	if runs.Load() != 1 {
-		t.Errorf("the POST ran %d times", runs.Load())
+// Without a status, curl and browsers would send the POST again.
+func TestAPostGets502AfterACloseAndAfterAReset(t *testing.T) {
+	t.Parallel()
+	for name, die := range map[string]func(*net.TCPConn){
+		"close": func(*net.TCPConn) {},
+		"reset": func(c *net.TCPConn) { _ = c.SetLinger(0) },
+	} {
+		f, client, runs := startFragile(t, die)
+		f.want(client.next("POST", "/fatal"), "502")
+		if runs.Load() != 1 {
+			t.Errorf("%s: the POST ran %d times", name, runs.Load())
+		}
 	}
-	// A POST gets only a connection that was used a moment ago, which a slow machine can miss.
-	kit.WaitFor(t, "the client's connection to end without a status", func() bool {
-		f, client, _ = startFragile(t, func(c *net.TCPConn) { _ = c.SetLinger(0) })
-		f.want(f.send("POST", "/fatal", ""), "502") // No client repeats its first request.
-		_, err := client.next("POST", "/fatal").reader.ReadByte()
-		return err == io.EOF
-	})
 }
 
 // s1 closes a reused connection. It has nearly all the weight, so balancing would choose it again.
@@ -122,41 +122,7 @@ func TestWhereTheRepetitionGoes(t *testing.T) {
 	}
 }
 
-func TestOnlyAResetRefusesTheStreamOfAPost(t *testing.T) {
-	// Go's client cannot rewind this body, so it reports a refusal instead of repeating the request.
-	post := func(f *farm, c *http.Client) string {
-		p, err := c.Post("http://"+f.Addr+"/fatal", "text/plain", io.MultiReader())
-		if err != nil {
-			return err.Error()
-		}
-		p.Body.Close()
-		return fmt.Sprint(p.StatusCode)
-	}
-	afterGets := func(f *farm) string {
-		c := f.HTTP2Client(false)
-		if got := post(f, c); got != "502" {
-			t.Errorf("the first request of a connection got %s, want 502", got)
-		}
-		for range 6 {
-			kit.OverHTTP2(t, f.Rig, c, kit.Request(t, "GET", "http://x/", nil))
-		}
-		return post(f, c)
-	}
-	f, _, runs := startFragile(t, func(c *net.TCPConn) {
-		_ = c.CloseWrite()
-		_, _ = io.Copy(io.Discard, c)
-	})
-	if got := afterGets(f); got != "502" || runs.Load() != 2 {
-		t.Errorf("after a close: got %s and %d runs of two POSTs", got, runs.Load())
-	}
-	// A POST gets only a connection that was used a moment ago, which a slow machine can miss.
-	kit.WaitFor(t, "a refused stream", func() bool {
-		f, _, _ := startFragile(t, func(c *net.TCPConn) { _ = c.SetLinger(0) })
-		return strings.Contains(afterGets(f), "REFUSED_STREAM")
-	})
-}
-
-func TestAPostThatResetsItsServersRunsAtMostTwice(t *testing.T) {
+func TestAPostThatResetsItsServersRunsOnce(t *testing.T) {
 	t.Parallel()
 	var runs atomic.Int64
 	const atOnce = 8
@@ -173,42 +139,37 @@ func TestAPostThatResetsItsServersRunsAtMostTwice(t *testing.T) {
 		kit.ObeyRaw(c, "bad-reset", nil)
 	})
 	r := kit.StartTLS(t, engine.Options{Loops: 1}, "https", "http3 = true", server)
-	// A POST gets only a connection that was used a moment ago, which a slow machine can miss.
-	kit.WaitFor(t, "a repetition in HTTP/2", func() (repeated bool) {
-		for name, c := range map[string]*http.Client{"HTTP/2": r.HTTP2Client(true), "HTTP/3": r.DialHTTP3()} {
-			ask := func(method string, body io.Reader) int {
-				p, err := c.Do(kit.Request(t, method, "https://"+r.Addr+"/", body))
-				if err != nil {
-					t.Errorf("%s: %v", name, err)
-					return 0
-				}
-				p.Body.Close()
-				return p.StatusCode
+	for name, c := range map[string]*http.Client{"HTTP/2": r.HTTP2Client(true), "HTTP/3": r.DialHTTP3()} {
+		ask := func(method string, body io.Reader) int {
+			p, err := c.Do(kit.Request(t, method, "https://"+r.Addr+"/", body))
+			if err != nil {
+				t.Errorf("%s: %v", name, err)
+				return 0
 			}
-			for range 2 { // This fills the pool with connections that have carried two requests.
-				var gets, together sync.WaitGroup
-				together.Add(atOnce)
-				round.Store(&together)
-				for range atOnce {
-					gets.Go(func() { ask("GET", nil) })
-				}
-				gets.Wait()
-			}
-			runs.Store(0)
-			if status := ask("POST", strings.NewReader("pay")); status != 502 || runs.Load() > 2 {
-				t.Fatalf("%s: got %d after %d runs", name, status, runs.Load())
-			}
-			repeated = repeated || runs.Load() == 2
+			p.Body.Close()
+			return p.StatusCode
 		}
-		return repeated
-	})
+		for range 2 { // This fills the pool with connections that have carried two requests.
+			var gets, together sync.WaitGroup
+			together.Add(atOnce)
+			round.Store(&together)
+			for range atOnce {
+				gets.Go(func() { ask("GET", nil) })
+			}
+			gets.Wait()
+		}
+		runs.Store(0)
+		if status := ask("POST", strings.NewReader("pay")); status != 502 || runs.Load() != 1 {
+			t.Fatalf("%s: got %d after %d runs", name, status, runs.Load())
+		}
+	}
 }
 
 // A server that recycles its workers resets a used connection now and then, without having read the
-// request. The client is a CDN, whose one connection lasts.
-func TestEveryResetOfAUsedConnectionIsRepeatedOverOneHTTP2Connection(t *testing.T) {
+// request. That fails one POST, and the later ones get new connections.
+func TestOnlyOnePostMeetsTheResetOfAUsedConnection(t *testing.T) {
 	t.Parallel()
-	const streams, perConnection = 4, 3
+	const perConnection = 3
 	var runs, resets atomic.Int64
 	server := kit.Serve(t, func(c net.Conn) {
 		reader := bufio.NewReader(c)
@@ -226,25 +187,29 @@ func TestEveryResetOfAUsedConnectionIsRepeatedOverOneHTTP2Connection(t *testing.
 			_ = c.(*net.TCPConn).SetLinger(0)
 		}
 	})
-	r := kit.StartTLS(t, engine.Options{Loops: 1}, "https", fmt.Sprint("max_streams = ", streams), server)
-	c, sent := r.HTTP2Client(true), int64(0)
-	// A POST gets only a connection that was used a moment ago, which a slow machine can miss.
-	kit.WaitFor(t, "three resets", func() bool {
+	r := kit.StartTLS(t, engine.Options{Loops: 1}, "https", "", server)
+	c, served := r.HTTP2Client(true), int64(0)
+	post := func() int {
 		p, _ := kit.OverHTTP2(t, r, c, kit.Request(t, "POST", "https://x/", strings.NewReader("pay")))
-		sent++
-		if p.StatusCode != 200 {
-			t.Fatalf("POST %d got %s after %d resets", sent, p.Status, resets.Load())
+		if p.StatusCode == http.StatusOK {
+			served++
 		}
-		return resets.Load() >= 3
-	})
-	if runs.Load() != sent {
-		t.Errorf("%d POSTs have run %d times", sent, runs.Load())
+		return p.StatusCode
+	}
+	// A POST gets only a connection that was used a moment ago, which a slow machine can miss.
+	kit.WaitFor(t, "a reset", func() bool { return post() == http.StatusBadGateway })
+	for i := range 10 * perConnection {
+		if status := post(); status != http.StatusOK {
+			t.Fatalf("POST %d after the reset got %d", i+1, status)
+		}
+	}
+	if runs.Load() != served || resets.Load() != 1 {
+		t.Errorf("%d POSTs have run %d times, with %d resets", served, runs.Load(), resets.Load())
 	}
 }
 
-// After a refused stream, each POST gets a new connection. Without a bound, the server would have
-// max_streams idle ones.
-func TestPostsAfterARefusedStreamReplaceIdleConnections(t *testing.T) {
+// After a reset, each POST gets a new connection. Without a bound, each would leave an idle one.
+func TestPostsAfterAResetReplaceIdleConnections(t *testing.T) {
 	t.Parallel()
 	const posts = 80
 	var open atomic.Int64
