@@ -11,6 +11,9 @@ type Response struct {
 	Status int
 	Reason []byte // may be empty
 
+	// Blanked reports that Mend has replaced a control character in a value by a blank.
+	Blanked bool
+
 	mended []byte // see Mend
 }
 
@@ -22,7 +25,7 @@ var webSocket = []byte("websocket")
 func (r *Response) Parse(b []byte, head bool, lim Limits) Error {
 	lim = lim.withDefaults()
 	r.reset(b)
-	r.Status, r.Reason = 0, nil
+	r.Status, r.Reason, r.Blanked = 0, nil, false
 	lf := bytes.IndexByte(b, '\n')
 	if lf < 0 {
 		if len(b) >= lim.Head {

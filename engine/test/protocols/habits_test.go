@@ -230,7 +230,7 @@ func TestUglyRequestsArriveClean(t *testing.T) {
 		{"empty lines before it", "\r\n\r\n\nGET /a HTTP/1.1\r\nHost: x\r\n\r\n", "GET /a HTTP/1.1\r\nHost: x\r\n"},
 		{"a path in UTF-8", "GET /caf\xc3\xa9 HTTP/1.1\r\nHost: x\r\n\r\n", "GET /caf%C3%A9 HTTP/1.1\r\nHost: x\r\n"},
 		{"a folded field", "GET /a HTTP/1.1\r\nHost: x\r\nA: b;\r\n\tc=d\r\n\r\n", "GET /a HTTP/1.1\r\nHost: x\r\nA: b; c=d\r\n"},
-		{"a control character in a cookie", "GET /a HTTP/1.1\r\nHost: x\r\nCookie: a=\x02b\r\n\r\n", "GET /a HTTP/1.1\r\nHost: x\r\nCookie: a= b\r\n"},
+		{"a control character in a cookie", "GET /a HTTP/1.1\r\nHost: x\r\nCookie: a=\x02b\r\n\r\n", "GET /a HTTP/1.1\r\nHost: x\r\nCookie: a=%02b\r\n"},
 		{"an empty Host", "GET /a HTTP/1.1\r\nHost:\r\n\r\n", "GET /a HTTP/1.1\r\nHost: " + r.Addr + "\r\n"},
 		{"options of Connection that are none", "GET /a HTTP/1.1\r\nHost: x\r\nConnection: keep-alive; timeout=5\r\n\r\n", "GET /a HTTP/1.1\r\nHost: x\r\n"},
 	} {
