@@ -108,3 +108,16 @@ func TestWritingTheDefaultServerTimeoutIsADifferenceOnlyForEventStreams(t *testi
 		}
 	}
 }
+
+func TestWritingTheDefaultClientTimeoutShortensTCPSessions(t *testing.T) {
+	frontend := func(more string) *Config {
+		return mustParse(t, "frontend \"f\" {\nbind = \"192.0.2.1\"\ntcp = 5432\nbackend = \"b\"\n"+more+"}\nbackend \"b\" { servers = \"192.0.2.2:5432\" }\n")
+	}
+	plain, written, got := frontend(""), frontend("timeouts { client = \"1m\" }\n"), ""
+	for _, c := range append(Diff(plain, written), Diff(written, plain)...) {
+		got += c.Detail + "; "
+	}
+	if want := "idle timeout of sessions to b 1h -> 1m; idle timeout of sessions to b 1m -> 1h; "; got != want {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}

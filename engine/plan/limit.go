@@ -27,19 +27,16 @@ type Limit struct {
 	key         StickyTable    // for its KeyOf
 	parts       []keyPart      // in its place: what makes a client together; nil: that alone
 	names       []reading.Name // The headers, cookies and parameters in the key.
+	readsPath   bool           // The key has the path.
 	ban         int64          // ns for which a client above the rate is refused; 0: only the excess is
 	connections int32          // open at once; 0: any number
 	requests    int32          // open at once; 0: any number. The accounts count either these or connections.
 	prefix      int            // of IPv6 addresses
 	table       *accounts.Table
-	limitRate   // The table has it from ActivateLimits on.
+	rate        accounts.Rate // The table has it from ActivateLimits on.
 
 	response, request flowLimit // of all that a client has
 }
-
-// limitRate is the rate of a Limit. The list of released names has it as an embedded type. To embed
-// accounts.Rate itself would make its fields public.
-type limitRate struct{ rate accounts.Rate }
 
 // compileLimits makes c's limits; those that old has with the same key and size go on with their accounts.
 func compileLimits(c *config.Config, old *Plan) map[string]*Limit {
@@ -55,6 +52,7 @@ func compileLimits(c *config.Config, old *Plan) map[string]*Limit {
 			l.rate.Burst = l.rate.Cost(int64(cl.Burst))
 		}
 		l.ban, l.parts, l.names = int64(cl.Ban), compileParts(cl, c), keyNames(cl, c)
+		l.readsPath = keyReadsPath(cl, c)
 		was := old.limits[cl.Name]
 		if was == nil || was.DryRun != l.DryRun || was.key.Key != cl.Key || !slices.EqualFunc(was.parts, l.parts, keyPart.equal) || (was.ban > 0) != (l.ban > 0) || (was.requests > 0) != (l.requests > 0) || was.key.Size != cl.Size || was.prefix != cl.IPv6Prefix {
 			was = &Limit{}

@@ -135,10 +135,42 @@ func keyNames(c *config.Limit, in *config.Config) (names []reading.Name) {
 	return names
 }
 
+// keyReadsPath reports whether the key of a limit depends on the path.
+func keyReadsPath(c *config.Limit, in *config.Config) bool {
+	return slices.ContainsFunc(append([]config.StickyKey{c.Key}, c.More...), func(k config.StickyKey) bool {
+		if k.Source == "map" {
+			return slices.ContainsFunc(slices.Collect(in.TextMap(k.Name).Text().Operands()), hasPath)
+		}
+		return k.Source == "path" || hasPath(k.Value)
+	})
+}
+
+// inLowerCase returns q with its path in lower case, or nil unless that has another account in l.
+// The result is valid until the next call.
+func (l *Limit) inLowerCase(q *h1.Request, client netip.Addr, s *Scratch) *h1.Request {
+	if _, capitals := reading.Scan(q.Path); !capitals {
+		return nil
+	}
+	other := &s.lowerRequest
+	*other = *q
+	s.lowered, _ = appendLowerPath(s.lowered[:0], h1.PlainPath(q.Path, s.name[:0]))
+	other.Path = s.lowered
+	if l.account(other, client) == l.account(q, client) {
+		return nil
+	}
+	return other
+}
+
 // OtherKeys returns a copy of q for each further key that a server could find in it, because it
-// repeats a header, cookie or parameter of l's key with another value. The request counts against
-// all of them. ok is false if there are too many.
-func (l *Limit) OtherKeys(q *h1.Request, s *Scratch) (others []*h1.Request, ok bool) {
+// ignores the case of the path, or because q repeats a header, cookie or parameter of l's key with
+// another value. The request counts against all of them. ok is false if there are too many.
+func (l *Limit) OtherKeys(q *h1.Request, client netip.Addr, s *Scratch) (others []*h1.Request, ok bool) {
+	if l.readsPath {
+		if other := l.inLowerCase(q, client, s); other != nil {
+			s.otherRequests[0] = other
+			others = s.otherRequests[:]
+		}
+	}
 	maxKeys := readingsOf(q)
 	for _, n := range l.names {
 		first, more := s.values.Nth(q, n, 0)

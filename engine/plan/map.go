@@ -1,6 +1,7 @@
 package plan
 
 import (
+	"cmp"
 	"fmt"
 	"strings"
 	"sync/atomic"
@@ -27,6 +28,7 @@ type mapTable struct {
 	below   map[string]*Backend // by "example.com" for "*.example.com", and by "/a" for "/a/*"
 	longest int                 // of the keys of below; -1: there are none
 	entries []config.MapEntry   // of what was set, for the next plan
+	lowered *mapTable           // It has the paths with capitals in lower case; nil: there are none.
 }
 
 func (p *Plan) compileMaps(c *config.Config, old *Plan) (map[string]*Map, error) {
@@ -54,6 +56,24 @@ func (p *Plan) compileMaps(c *config.Config, old *Plan) (map[string]*Map, error)
 // table compiles entries. One whose backend this plan does not have is left out: the plan that has it comes in a moment.
 // So is a dangerous one, which stored state or a backup may have.
 func (m *Map) table(entries []config.MapEntry) *mapTable {
+	t := m.exactTable(entries)
+	if m.key.Field != config.FieldPath || m.key.Lower {
+		return t
+	}
+	var lowered []config.MapEntry
+	for _, e := range entries {
+		if key := lowerPath(e.Key); key != e.Key {
+			e.Key = key
+			lowered = append(lowered, e)
+		}
+	}
+	if lowered != nil {
+		t.lowered = m.exactTable(lowered)
+	}
+	return t
+}
+
+func (m *Map) exactTable(entries []config.MapEntry) *mapTable {
 	t := &mapTable{exact: make(map[string]*Backend, len(entries)), below: map[string]*Backend{}, longest: -1, entries: entries}
 	for _, e := range entries {
 		b := m.backends[e.Backend]
@@ -97,10 +117,26 @@ func (m *Map) Entries() []config.MapEntry { return m.set.Load().entries }
 
 // test returns the test of a route that goes where the map says.
 func (m *Map) test() test {
-	if m.key.Field == config.FieldPath {
-		return orOtherSlash(m.leads)
+	if m.key.Field != config.FieldPath {
+		return m.leads
 	}
-	return m.leads
+	t := orOtherSlash(m.leads)
+	if m.key.Lower {
+		return t
+	}
+	// An entry with capitals can be set at any time, so that test is always there.
+	withCapitals := orOtherSlash(m.hasWithCapitals)
+	return orOtherCase(t, caseless{func(s *Scratch) bool { return t(s) || withCapitals(s) }, withCapitals})
+}
+
+// noEntries is the table that has none.
+var noEntries = &mapTable{longest: -1}
+
+// hasWithCapitals reports whether an entry with capitals has the path, if that is in lower case.
+func (m *Map) hasWithCapitals(s *Scratch) bool {
+	set, file := cmp.Or(m.set.Load().lowered, noEntries), cmp.Or(m.file.lowered, noEntries)
+	b, _ := m.lookIn(set, file, s.path)
+	return b != nil
 }
 
 // leads is the test of a route that goes where the map says.
@@ -118,8 +154,9 @@ func (m *Map) find(v []byte) *Backend {
 }
 
 // look returns the backend of the entry for v, and the part of v by which it was found; nil: there is no entry.
-func (m *Map) look(v []byte) (*Backend, []byte) {
-	set, file := m.set.Load(), m.file
+func (m *Map) look(v []byte) (*Backend, []byte) { return m.lookIn(m.set.Load(), m.file, v) }
+
+func (m *Map) lookIn(set, file *mapTable, v []byte) (*Backend, []byte) {
 	if b := entryOf(set.exact, file.exact, v); b != nil {
 		return b, v
 	}

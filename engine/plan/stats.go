@@ -55,8 +55,6 @@ func (c *Counters) Waits(n int64) {
 type Stats struct {
 	used  atomic.Uint64 // It has a bit for each loop with counters, so that a sum skips the others.
 	loops [MaxLoops]atomic.Pointer[Counters]
-
-	CutByDefault atomic.Uint64 // The default idle time has ended so many TCP connections of a frontend.
 }
 
 // Loop returns the counters of that loop, which alone may call it.

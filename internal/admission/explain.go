@@ -31,7 +31,12 @@ func AppendExplanation(dst []byte, r *plan.Reading) []byte {
 	case r.Values:
 		return append(dst, "use another value of a header, cookie or parameter, or the method in upper case; send each value once and plainly"...)
 	}
-	dst = append(append(dst, "read the path as "...), r.Path[:min(len(r.Path), maxShown)]...)
+	if r.Case {
+		dst = append(dst, "ignore the letter case of "...)
+	} else {
+		dst = append(dst, "read the path as "...)
+	}
+	dst = append(dst, r.Path[:min(len(r.Path), maxShown)]...)
 	dst = append(dst, "; reads_paths in a backend states how its HTTP servers read paths"...)
 	if r.Rule.Rule != nil {
 		return dst

@@ -165,8 +165,7 @@ type Frontend struct {
 	Caps            Caps
 	Limits          []string // names; all of them bound each client
 
-	// Idle TCP connections to these backends end after the default time, because the file sets
-	// none.
+	// The default timeouts would end idle TCP sessions to these backends, so IdleSession applies.
 	DefaultIdle []string
 
 	// Names of lists.

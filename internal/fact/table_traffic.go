@@ -38,11 +38,6 @@ var (
 		Meaning: "a backend that clients need has no usable server. They get 503",
 		Remedy:  "`skein server list BACKEND`",
 	})
-	IdleConnectionsCut = declare(Traffic, Kind{
-		Code: "idle_connections_cut", Severity: Warning, Impact: Advice,
-		Meaning: "a TCP frontend has closed idle connections after the default of 60 s",
-		Remedy:  "set `tunnel` in the backend's `timeouts`",
-	})
 	ErrorPageMissing = declare(Traffic, Kind{
 		Code: "error_page_missing", Severity: Warning, Impact: Advice,
 		Meaning: "the file of an error page is missing on this host, so skein uses its standard page",

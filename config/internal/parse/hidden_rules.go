@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/skeinlb/skein/config/internal/expand"
+	"github.com/skeinlb/skein/internal/base/finalslash"
 	"github.com/skeinlb/skein/internal/config"
 )
 
@@ -146,4 +147,12 @@ func (h *hiddenRules) warn(r, later *config.Route, rule, path string) {
 	}
 	h.p.Warnf(h.p.ranges[r], hint, "%s takes requests such as %q without the %s of %s",
 		c.DescribeRoute(h.frontend.Name, r), path, rule, c.DescribeRoute(h.frontend.Name, later))
+}
+
+// opensGuarded reports whether earlier, which takes all requests of r, sends them to a server
+// without the login, the certificate or the refusal by which r was meant to protect it.
+func opensGuarded(earlier, r *config.Route) bool {
+	refuses := r.Drop != config.Answered || r.Respond != nil && finalslash.Protects(r.Respond.Status)
+	lacksRules := rulesOf(r)&^rulesOf(earlier)&^byAddress != 0
+	return len(earlier.Backends()) > 0 && (refuses || lacksRules)
 }

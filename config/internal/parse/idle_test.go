@@ -2,27 +2,28 @@ package parse_test
 
 import (
 	"fmt"
-	"strings"
 	"testing"
+	"time"
 
 	"github.com/skeinlb/skein/config"
 )
 
-func TestATCPFrontendIsWarnedOfTheDefaultIdleTime(t *testing.T) {
+func TestATCPSessionMayBeIdleForAnHourUnlessTheFileHasATimeout(t *testing.T) {
+	const asWritten = 0
 	for _, c := range []struct {
 		defaults, frontend, backend string
-		warned                      bool
+		want                        time.Duration
 	}{
-		{"", "", "", true},
-		{"", `timeouts { client = "1h" }`, "", true}, // The shorter one counts.
-		{`server = "1h"`, "", "", true},
-		{"", `timeouts { client = "1h" }`, `timeouts { server = "1h" }`, false},
-		{"", "", `timeouts { tunnel = "1m" }`, false},
-		{"", `timeouts { client = "60s" }`, "", false},
-		{"", "", `timeouts { server = "30s" }`, false},
-		{`client = "1m"`, "", "", false},
-		{`server = "1m"`, "", "", false},
-		{"", `forwarding = "nat"`, "", false},
+		{"", "", "", time.Hour},
+		{"", `timeouts { client = "10m" }`, "", 10 * time.Minute},
+		{`server = "24h"`, "", "", 24 * time.Hour},
+		{"", `timeouts { client = "1h" }`, `timeouts { server = "2h" }`, asWritten},
+		{"", "", `timeouts { tunnel = "1m" }`, asWritten},
+		{"", `timeouts { client = "60s" }`, "", asWritten},
+		{"", "", `timeouts { server = "30s" }`, asWritten},
+		{`client = "1m"`, "", "", asWritten},
+		{`server = "1m"`, "", "", asWritten},
+		{"", `forwarding = "nat"`, "", asWritten},
 	} {
 		text := fmt.Appendf(nil, `defaults {
 			timeouts { %s }
@@ -38,11 +39,15 @@ func TestATCPFrontendIsWarnedOfTheDefaultIdleTime(t *testing.T) {
 			%s
 		}`, c.defaults, c.frontend, c.backend)
 		conf, found := config.ParseFile("edge.hcl", text)
-		if conf == nil || (len(found) == 1 && strings.Contains(found[0].Summary, "idle for 1m")) != c.warned {
-			t.Errorf("%+v: got %v", c, found)
+		if len(found) > 0 {
+			t.Fatalf("%+v: got %v", c, found)
 		}
-		if stored, found := config.Parse("edge.hcl", text); len(found) > 0 || (len(stored.Frontends[0].DefaultIdle) > 0) != c.warned {
-			t.Errorf("%+v, stored: got %v and %q", c, found, stored.Frontends[0].DefaultIdle)
+		var got time.Duration
+		if f := conf.Frontends[0]; f.DefaultIdle != nil {
+			got = f.IdleSession(conf.Backends[0].Timeouts)
+		}
+		if got != c.want {
+			t.Errorf("%+v: got %v", c, got)
 		}
 	}
 }

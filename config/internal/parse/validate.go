@@ -119,7 +119,8 @@ func (p *Parser) validate() {
 	p.validateUnused()
 	p.warnCoalescing()
 	p.validateAllowed()
-	p.validateIdle()
+	p.noteDefaultIdle()
+	p.validateLocalhost()
 	p.validateBoundaries()
 	p.sites.validateHiddenRules()
 	p.validateRules()
@@ -442,7 +443,11 @@ func (p *Parser) validateRoutes(f *config.Frontend) {
 			if when[i] == when[j] && covers(r, earlier) {
 				hint = "both match the same requests; delete one of them"
 			}
-			p.Warnf(p.ranges[r], hint, "%s can never match: %s in %s already matches all of its requests",
+			report := p.Warnf
+			if opensGuarded(earlier, r) {
+				report = p.never
+			}
+			report(p.ranges[r], hint, "%s can never match: %s in %s already matches all of its requests",
 				p.Config.DescribeRoute(f.Name, r), p.Config.DescribeRoute(f.Name, earlier), p.Config.Where(earlier.Pos))
 			break
 		}

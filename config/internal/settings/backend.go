@@ -148,10 +148,9 @@ var BackendTimeoutSettings = Table[config.BackendTimeouts]{
 	{
 		Word:  "tunnel",
 		Value: plainField(timeLimits(), func(t *config.BackendTimeouts) *time.Duration { return &t.Tunnel }),
-		Unset: "the shorter of `server` and the frontend's `client`; [1h in a site](sites.md#routes-of-a-site)",
+		Unset: "the shorter of `server` and the frontend's `client`; 1h for TCP, and [in a site](sites.md#routes-of-a-site)",
 		Help: "The idle timeout of WebSockets and TCP connections. Chats, databases, MQTT and " +
-			"IMAP need hours. `skein check` warns if a TCP frontend is left with the short " +
-			"default.",
+			"IMAP need hours. For TCP and passed TLS, `server` and `client` count only if you write them.",
 	},
 }
 

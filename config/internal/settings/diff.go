@@ -18,7 +18,7 @@ import (
 func Diff(old, new *config.Config) []config.Change {
 	same := sameServers(old, new)
 	before, after := Objects(old, same), Objects(new, same)
-	reordered := reorderedServers(old, new)
+	reordered, idle := reorderedServers(old, new), changedIdleTimes(old, new)
 	entriesBefore, entriesAfter := mapEntries(old), mapEntries(new)
 	index := make(map[string]object, len(before))
 	for _, o := range before {
@@ -34,6 +34,7 @@ func Diff(old, new *config.Config) []config.Change {
 		delete(index, n.Name)
 		changes = append(changes, diffAttributes(o, n)...)
 		changes = append(changes, reordered[n.Name]...)
+		changes = append(changes, idle[n.Name]...)
 		changes = append(changes, diffEntries(n.Name, entriesBefore[n.Name], entriesAfter[n.Name])...)
 	}
 	for _, o := range before {

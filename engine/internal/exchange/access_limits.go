@@ -41,7 +41,7 @@ func (a *access) count(l *plan.Limit, q *message.Request) bool {
 		return true
 	}
 	if q != nil {
-		others, ok := l.OtherKeys(q, &a.x.g.verdict.Scratch)
+		others, ok := l.OtherKeys(q, a.x.addr, &a.x.g.verdict.Scratch)
 		if !ok && a.enforces(l) {
 			text := "the request has too many values for the key of limit " + strconv.Quote(l.Name) + "; send fewer, or give the limit another key"
 			a.x.errorPage(errorPage{status: http.StatusBadRequest, kind: plan.RateLimit, text: text})

@@ -20,10 +20,42 @@ const (
 )
 
 // TraitsOf returns the traits of a path as it was sent.
-func TraitsOf(path []byte) (t Traits) {
-	if !suspect(path) {
-		return 0
+func TraitsOf(path []byte) Traits {
+	t, _ := Scan(path)
+	return t
+}
+
+// These classes of bytes are all that Scan looks for in most paths. The order of slash and
+// afterSlash lets a shift find a slash that one of the latter follows.
+const (
+	slash = 1 << iota
+	afterSlash
+	escapeOrParameter
+	capital
+)
+
+var classes = func() (c [256]uint8) {
+	c['/'], c['.'], c['%'], c[';'] = slash|afterSlash, afterSlash, escapeOrParameter|capital, escapeOrParameter
+	for letter := 'A'; letter <= 'Z'; letter++ {
+		c[letter] = capital
 	}
+	return c
+}()
+
+// Scan returns the traits of a path as it was sent, and whether a reading of it may have capitals.
+func Scan(path []byte) (t Traits, capitals bool) {
+	var seen, pairs, previous uint8
+	for _, c := range path {
+		class := classes[c]
+		seen, pairs, previous = seen|class, pairs|previous<<1&class, class
+	}
+	if seen&escapeOrParameter != 0 || pairs&afterSlash != 0 {
+		t = traitsOf(path)
+	}
+	return t, seen&capital != 0
+}
+
+func traitsOf(path []byte) (t Traits) {
 	length, dots, parameter := 0, 0, false // These describe the current segment.
 	for i := 0; i <= len(path); i++ {
 		c, escaped := byte('/'), false
@@ -54,16 +86,6 @@ func TraitsOf(path []byte) (t Traits) {
 		length, dots, parameter = 0, 0, c == ';'
 	}
 	return t
-}
-
-// suspect reports whether a path can have traits. Most have none, and this is all that they cost.
-func suspect(path []byte) bool {
-	for i, c := range path {
-		if c == '%' || c == ';' || c == '/' && i+1 < len(path) && (path[i+1] == '/' || path[i+1] == '.') {
-			return true
-		}
-	}
-	return false
 }
 
 // ScriptEnd returns where the first script name after from ends that is followed by more of the

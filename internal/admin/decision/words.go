@@ -64,6 +64,9 @@ func (d *Decision) addRules(f *config.Frontend, q *h1.Request, v *admission.Verd
 	if g.Reading.Values {
 		d.Reading += ", with another value of a header, cookie or parameter"
 	}
+	if g.Reading.Case {
+		d.Reading += ", in another letter case"
+	}
 	for _, r := range append([]plan.Reading{g.Reading}, g.Others...) {
 		if r.Rule != nil && r.Path != nil {
 			d.Causes = append(d.Causes, string(admission.AppendExplanation(nil, &r)))

@@ -1,0 +1,28 @@
+package matcher
+
+import (
+	"regexp"
+	"testing"
+)
+
+func TestIgnoringCase(t *testing.T) {
+	for _, c := range []struct{ expression, matches, misses string }{
+		{`^/Admin/[a-z]+$`, "/aDMIN/Users", "/admin/5"},
+		{`^/v(A|B)$`, "/Vb", "/vc"},
+		{`^/id/[0-9A-F]{2}$`, "/ID/0a", "/id/0g"},
+		{`^/v1/.*[A-Z]`, "/V1/X", "/v1/x"},
+		{`^/X[^/]$`, "/xY", "/x/"},
+		{`^/X[^a-z]$`, "/xY", "/xy"},
+		{`^/X[^A]$`, "/xA", "/x"},
+	} {
+		re := IgnoringCase(regexp.MustCompile(c.expression))
+		if re == nil || !re.MatchString(c.matches) || re.MatchString(c.misses) {
+			t.Errorf("%s became %v, which has to match %s and not %s", c.expression, re, c.matches, c.misses)
+		}
+	}
+	for _, plain := range []string{`^/admin/[a-z]+$`, `(?i)^/Admin`, `^/\w+/[A-Za-z].`, `[^A-Z]`} {
+		if re := IgnoringCase(regexp.MustCompile(plain)); re != nil {
+			t.Errorf("%s names no capital, but became %v", plain, re)
+		}
+	}
+}

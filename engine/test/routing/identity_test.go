@@ -1,0 +1,34 @@
+package routing_test
+
+import (
+	"fmt"
+	"net/http"
+	"testing"
+
+	"github.com/skeinlb/skein/engine/internal/kit"
+)
+
+func TestAFrontendsDenyRefusesClientsBehindATrustedProxy(t *testing.T) {
+	t.Parallel()
+	const lines = `trusted = "cdn"; allow = "cdn"; deny = "blocked"; `
+	const lists = `list "cdn" { cidrs = ["127.0.0.1"] }; list "blocked" { cidrs = ["203.0.113.9"] }; `
+	kit.ProbeEveryVersion(t, kit.InLines(lines), kit.InLines(lists), kit.TargetEcho(t), []kit.Probe{
+		{Request: "/", Fields: []string{"X-Forwarded-For", "203.0.113.9"}, Want: "403"},
+		{Request: "/", Fields: []string{"X-Forwarded-For", "::ffff:203.0.113.9"}, Want: "403"},
+		{Request: "/", Fields: []string{"X-Forwarded-For", "203.0.113.9, 203.0.113.10"}, Want: "200"},
+		{Request: "/", Want: "200"},
+	})
+}
+
+// A server trims the blanks around a header's value, so "admin " would be admin there.
+func TestAnInsertedValueKeepsItsOuterBlanks(t *testing.T) {
+	t.Parallel()
+	server := kit.ServeHTTP(t, func(w http.ResponseWriter, q *http.Request) {
+		_, _ = fmt.Fprintf(w, "%s|%s|%s", q.Header.Get("X-User"), q.Header.Get("X-Mail"), q.Header.Get("X-Quoted"))
+	})
+	const users = `userlist "odd" { users = { " a b " = "{SHA}W6ph5Mm5Pz8GgiULbPgzG37mj9g=" } }` + "\n"
+	const lines = `auth = "odd"; request_headers { set = { X-User = "${user}", X-Mail = "${user}@corp", X-Quoted = "\"${user}\"" } }; `
+	kit.ProbeEveryVersion(t, kit.InLines(lines), users, server, []kit.Probe{
+		{Request: "/", Fields: []string{"Authorization", "Basic IGEgYiA6cGFzc3dvcmQ="}, Want: `200 %20a b%20|%20a b%20@corp|" a b "`},
+	})
+}
