@@ -54,7 +54,7 @@ func (c *ruleCheck) finalSlash(r *config.Route, restricts func(path string) bool
 	}
 }
 
-// openWithoutSlash warns of a route that turns some clients away without being an access rule, as a
+// openWithoutSlash refuses a route that turns some clients away without being an access rule, as a
 // redirect to a login does. Such a route does not cover a class of names without their slash.
 func (c *ruleCheck) openWithoutSlash(r *config.Route) {
 	hides := r.Respond != nil && r.Respond.Status >= 300 && !finalslash.Protects(r.Respond.Status)
@@ -64,7 +64,7 @@ func (c *ruleCheck) openWithoutSlash(r *config.Route) {
 	}
 	for path := range namesWithoutSlash(r) {
 		if own := c.firstRoute(r, path, always); own.Respond == nil && own.Redirect == nil && own.Drop == config.Answered {
-			c.p.Warnf(c.p.ranges[r], fmt.Sprintf(finalSlashHint, "it protects these pages"),
+			c.p.never(c.p.ranges[r], fmt.Sprintf(finalSlashHint, "it protects these pages"),
 				"%s does not apply to paths such as %q, although many servers ignore a final slash", c.p.Config.DescribeRoute(c.frontend.Name, r), path)
 			return
 		}

@@ -49,7 +49,7 @@ site "http://a.test" {; servers = "127.0.0.1:1"; ` + block + `; }`
 	}
 }
 
-func TestARedirectToALoginThatMissesNamesWithoutASlashGetsAWarning(t *testing.T) {
+func TestARedirectToALoginThatMissesNamesWithoutASlashIsRefused(t *testing.T) {
 	const users, guest = `when = matches(path, "^/users/[a-z0-9]+/$")`, ` && cookie["session"] == ""`
 	const login = `route "r" {;` + users + guest + `; redirect = "/login"; }`
 	for block, want := range map[string]int{
@@ -68,8 +68,11 @@ func TestARedirectToALoginThatMissesNamesWithoutASlashGetsAWarning(t *testing.T)
 		login + `; route "s" {; when = matches(path, "^/users/[a-z0-9]+$"); redirect = "${path}/"; }`: 0,
 	} {
 		text := `site "http://a.test" {; servers = "127.0.0.1:1"; ` + block + `; }`
-		if got := warningsOf(t, text, `does not apply to paths such as "/users/x"`); len(got) != want {
-			t.Errorf("%s: got %v, want %d warnings", block, got, want)
+		src := []byte(strings.ReplaceAll(text, ";", "\n"))
+		conf, found := config.ParseFile("edge.hcl", src)
+		refused := conf == nil && strings.Contains(found.Error(), `does not apply to paths such as "/users/x"`)
+		if stored, _ := config.Parse("edge.hcl", src); refused != (want == 1) || conf == nil && !refused || stored == nil {
+			t.Errorf("%s: got %v, want %d errors, and none for a stored text", block, found, want)
 		}
 	}
 }

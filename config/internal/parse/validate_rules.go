@@ -50,11 +50,12 @@ func (p *Parser) validateRules() {
 	}
 }
 
-// exactDirectory warns of an access rule on a path like "/admin/", which is a prefix in nginx.
+// exactDirectory refuses an access rule on a path like "/admin/". That is a prefix in nginx, so its
+// author probably believes that it protects more.
 func (c *ruleCheck) exactDirectory(r *config.Route, guards bool) {
 	for _, path := range r.Paths {
 		if guards && strings.HasSuffix(path, "/") && !slices.Contains(r.Paths, path+"*") {
-			c.p.Warnf(c.p.ranges[r], fmt.Sprintf("write %q; for this path alone, use a name and when = path == %q", path+"*", path),
+			c.p.never(c.p.ranges[r], fmt.Sprintf("write %q; for this path alone, use a name and when = path == %q", path+"*", path),
 				"%s protects only %s itself, and nothing below it", c.p.Config.DescribeRoute(c.frontend.Name, r), path)
 		}
 	}
