@@ -33,6 +33,8 @@ func TestBothWaysOfAskingAServiceAgree(t *testing.T) {
 		"bad chunk":   {ok + user + "Transfer-Encoding: chunked\r\n\r\nzz\r\n", "503 "},
 		"too long":    {ok + user + "Content-Length: 1048577\r\n\r\n" + strings.Repeat("x", 1048577), "503 "},
 		"malformed":   {"200 OK\r\n\r\n", "503 "},
+		"padded":      {"HTTP/1.1  200 OK\r\n" + user + "Content-Length: 0\r\n\r\n", "200 [ann]"},
+		"odd name":    {ok + "X-User: ann\x01\r\nContent-Length: 0\r\n\r\n", "503 "},
 		"none":        {"", "503 "},
 	}
 	var asked atomic.Pointer[http.Header]
@@ -148,4 +150,33 @@ func TestAnAdmittedQuestionAllocatesNothing(t *testing.T) {
 		}
 	})
 	kit.ServesWithoutAllocating(t, "", `auth = "portal"`, fmt.Sprintf("forward_auth \"portal\" {\nurl = \"http://%v/\"\ncopy_headers = \"X-User\"\n}\n", service))
+}
+
+// The service has one connection, and its listen queue stays full. A second question has to give up
+// its own attempt when the first one has been answered.
+func TestAQuestionDoesNotWaitForAFullListenQueue(t *testing.T) {
+	t.Parallel()
+	l, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { _ = l.Close() })
+	r := kit.Start(t, engine.Options{Loops: 1}, func(port int) string {
+		return behindPortal(port, "route \"own\" {\nrespond { status = 200 }\n}", l.Addr(), kit.Dead(t))
+	})
+	first := r.BeginGet()
+	only, err := l.Accept()
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { _ = only.Close() })
+	kit.Fill(t, l)
+	second := r.BeginGet()
+	kit.WaitFor(t, "the second request", func() bool { return r.Engine.Stats().Frontends[0].Requests == 2 })
+	go kit.Requests(func(*http.Request, int, net.Conn) string { return kit.Okay("") })(only)
+	for _, response := range []*bufio.Reader{first, second} {
+		if p, _ := kit.Answer(t, response, "GET"); p.StatusCode != http.StatusOK {
+			t.Errorf("got %s", p.Status)
+		}
+	}
 }
