@@ -10,6 +10,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/skeinlb/skein/engine/internal/files"
 	"github.com/skeinlb/skein/engine/plan"
 	"github.com/skeinlb/skein/internal/base/plaintext"
 	"github.com/skeinlb/skein/internal/base/privsep"
@@ -86,7 +87,8 @@ func pageFile(path string) (f plan.File, err error) {
 	if len(b) > maxPage {
 		return f, fmt.Errorf("%s has more than %d bytes", path, maxPage)
 	}
-	f = plan.File{Body: string(plaintext.UTF8(b)), ContentType: "text/html; charset=utf-8"}
+	b = plaintext.UTF8(b)
+	f = plan.File{Body: string(b), ContentType: files.TypeOfPage(b)}
 	switch strings.ToLower(filepath.Ext(path)) {
 	case ".txt":
 		f.ContentType = "text/plain; charset=utf-8"
