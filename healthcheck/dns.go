@@ -24,7 +24,7 @@ func dnsProbe(addr netip.AddrPort, name string) probe {
 		if err != nil {
 			return "", fmt.Errorf("ask for %q: %w", name, err)
 		}
-		conn, err := new(net.Dialer).DialContext(ctx, "udp", addr.String())
+		conn, err := dialUDP(ctx, addr)
 		if err != nil {
 			return "", err
 		}

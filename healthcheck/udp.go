@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net"
 	"net/netip"
 	"os"
 	"time"
@@ -20,7 +19,7 @@ const refusalTime = 500 * time.Millisecond
 // failure of a server either, and many answer nothing.
 func udpProbe(addr netip.AddrPort, check *config.Check) probe {
 	return func(ctx context.Context) (string, error) {
-		conn, err := new(net.Dialer).DialContext(ctx, "udp", addr.String())
+		conn, err := dialUDP(ctx, addr)
 		if err != nil {
 			return "", err
 		}

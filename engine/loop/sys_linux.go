@@ -248,11 +248,24 @@ func connect(to netip.AddrPort, kind uintptr) (int, syscall.Errno) {
 		sa := syscall.RawSockaddrInet6{Family: syscall.AF_INET6, Port: ntohs(to.Port()), Addr: to.Addr().As16()}
 		_, _, e = syscall.RawSyscall(syscall.SYS_CONNECT, uintptr(fd), uintptr(unsafe.Pointer(&sa)), unsafe.Sizeof(sa))
 	}
-	if e != 0 && e != syscall.EINPROGRESS {
-		Close(fd)
-		return -1, e
+	if e == 0 || e == syscall.EINPROGRESS {
+		return fd, e
 	}
-	return fd, e
+	Close(fd)
+	if e == syscall.EADDRNOTAVAIL && family == syscall.AF_INET6 && (kind == syscall.SOCK_DGRAM || lacksSource(to)) {
+		e = syscall.ENETUNREACH
+	}
+	return -1, e
+}
+
+// lacksSource reports whether this host has no IPv6 address from which to reach to. TCP has one
+// error for that and for a lack of ports, but UDP has two. It sends no packet.
+func lacksSource(to netip.AddrPort) bool {
+	fd, e := connect(to, syscall.SOCK_DGRAM)
+	if fd >= 0 {
+		Close(fd)
+	}
+	return e == syscall.ENETUNREACH
 }
 
 // ListenOptions of a listener.
