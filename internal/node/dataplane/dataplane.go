@@ -199,6 +199,7 @@ func (p *Plane) Run(ctx context.Context) error {
 	}
 	wg.Go(func() { p.rates.run(ctx, p.Stats) })
 	wg.Go(func() { p.checker.Verdicts().Each(ctx, func(Verdicts) { p.applyHealth() }) })
+	wg.Go(func() { p.names.Unconfirmed().Each(ctx, func(map[resolve.Lease]time.Time) { p.applyHealth() }) })
 	return p.checker.Run(ctx)
 }
 

@@ -78,7 +78,7 @@ func (p *Plane) setMute(down map[healthcheck.Key]time.Time) {
 		return
 	}
 	p.mute.Set(down)
-	p.engine.SetHealth(serverHealth(p.withMute(p.checker.Verdicts().Get())))
+	p.engine.SetHealth(serverHealth(p.judgedVerdicts()))
 }
 
 // withMute returns the verdicts with the mute servers down.

@@ -18,7 +18,9 @@
 // that warn of one give up if DNS is silent for 3 s.
 //
 //   - When a server fails, its name is looked up at once, then every second for a minute, and then
-//     every 5 s. Until the TTL expires, only an answer with a new address counts.
+//     every 5 s while it fails. Until the TTL expires, only an answer with a new address counts.
+//   - A name for which Docker's resolver answers itself is looked up every 5 s. Its address is
+//     [Follower.Unconfirmed] while an answer lacks it, or while none comes after its server failed.
 //   - A silent name server is followed by the next after the timeout of resolv.conf, 5 s by
 //     default, or after 2 s for those of a resolver block.
 //   - While all name servers fail, the last addresses stay. The time of hold counts anew after a

@@ -8,6 +8,7 @@ import (
 	"io"
 	"math"
 	"net"
+	"net/netip"
 	"os"
 	"strings"
 	"sync"
@@ -60,6 +61,14 @@ func (s *session) life() time.Duration {
 		return fileLife
 	}
 	return time.Duration(s.ttl) * time.Second
+}
+
+// answeredBy reports whether the last answer has come from that address.
+func (s *session) answeredBy(server netip.Addr) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	at, err := netip.ParseAddrPort(s.answerer)
+	return err == nil && at.Addr() == server
 }
 
 // conclude ends the search for one name, whose outcome is err. "No such host" is an answer only if

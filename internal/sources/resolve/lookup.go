@@ -55,7 +55,11 @@ func lookupBy(ctx context.Context, of config.Named, by netip.AddrPort, hasNext b
 	if e, ok := errors.AsType[*net.DNSError](err); ok && by.IsValid() {
 		e.Server = by.String() // The library names the resolver of the host, which Dial has replaced.
 	}
-	return found, s.life(), err
+	life := s.life()
+	for i := range found {
+		found[i].container = life == dockerTTL && s.answeredBy(dockerResolver)
+	}
+	return found, life, err
 }
 
 func ask(ctx context.Context, r *net.Resolver, s *session, of config.Named) ([]Found, error) {

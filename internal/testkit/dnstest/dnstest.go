@@ -42,12 +42,18 @@ const perPacket = 10
 // Start runs a resolver until the test ends.
 func Start(t testing.TB) *Server {
 	t.Helper()
-	u, l, err := listen()
+	return StartAt(t, "127.0.0.1")
+}
+
+// StartAt is Start at another address of the loopback network.
+func StartAt(t testing.TB, address string) *Server {
+	t.Helper()
+	u, l, err := listen(address)
 	for range 20 { // the port that is free for UDP may be taken for TCP
 		if err == nil {
 			break
 		}
-		u, l, err = listen()
+		u, l, err = listen(address)
 	}
 	if err != nil {
 		t.Fatal(err)
@@ -70,8 +76,8 @@ func Start(t testing.TB) *Server {
 }
 
 // listen opens one port for both protocols.
-func listen() (net.PacketConn, net.Listener, error) {
-	u, err := net.ListenPacket("udp", "127.0.0.1:0")
+func listen(address string) (net.PacketConn, net.Listener, error) {
+	u, err := net.ListenPacket("udp", address+":0")
 	if err != nil {
 		return nil, nil, err
 	}
