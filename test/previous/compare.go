@@ -95,14 +95,29 @@ func unlisted(all []difference, listed func(difference) bool) (rest []difference
 // numbered matches the subjects of requests, which begin with their place in the sequence.
 var numbered = regexp.MustCompile(`^\d{3} `)
 
-// differencesOf lists those of two runs. A request with another status has no further ones.
+// errorAspect has the first error of a file that check refuses. Its wording is not compared, but it
+// is a part of the status if only one program refuses, so that an entry can name the cause.
+const errorAspect = "error"
+
+// configuration is the subject of the file that a scenario serves.
+const configuration = "the configuration"
+
+// differencesOf lists those of two runs. A request with another status has no further ones, and
+// neither has a scenario whose file only one program accepts.
 func differencesOf(a, b observations) (all []difference) {
 	both := maps.Clone(a)
 	maps.Copy(both, b)
+	accepted := point{configuration, statusAspect}
 	for p := range both {
-		status := point{p.subject, statusAspect}
+		if p.aspect == errorAspect || a[accepted] != b[accepted] && p != accepted {
+			continue
+		}
+		status, cause := point{p.subject, statusAspect}, point{p.subject, errorAspect}
 		d := difference{p, cmp.Or(a[p], none), cmp.Or(b[p], none)}
 		if differs(p.aspect, d.previous, d.now) && (p == status || a[status] == b[status]) {
+			if p == status {
+				d.previous, d.now = d.previous+a[cause], d.now+b[cause]
+			}
 			all = append(all, d)
 		}
 	}

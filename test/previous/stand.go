@@ -117,8 +117,13 @@ func (s *stand) check(r release, env []string, seen observations, subject string
 			seen[point{subject, "warning " + strings.ReplaceAll(m[1], s.dir, "DIR")}] = "printed"
 		}
 	}
+	if m := firstError.FindString(output); code != 0 && m != "" {
+		seen[point{subject, errorAspect}] = m
+	}
 	return code == 0, err
 }
+
+var firstError = regexp.MustCompile(`: error: .*`)
 
 // serve starts skein, and waits until it listens at one of the ports. It notes whether that has
 // happened before the program's end, or before refused has returned true.

@@ -42,7 +42,7 @@ func (t traffic) observe(s *stand, r release) (observations, error) {
 	if err := s.write(t.Files); err != nil {
 		return nil, err
 	}
-	accepted, err := s.check(r, t.Env, seen, "the configuration", "edge.hcl")
+	accepted, err := s.check(r, t.Env, seen, configuration, "edge.hcl")
 	if !accepted || err != nil {
 		return seen, err
 	}
@@ -54,7 +54,7 @@ func (t traffic) observe(s *stand, r release) (observations, error) {
 		if _, err := s.check(r, t.Env, only, subject, "variant.hcl"); err != nil {
 			return nil, err
 		}
-		maps.DeleteFunc(only, func(p point, _ string) bool { return seen[point{"the configuration", p.aspect}] == "printed" })
+		maps.DeleteFunc(only, func(p point, _ string) bool { return seen[point{configuration, p.aspect}] == "printed" })
 		maps.Copy(seen, only)
 	}
 	args := []string{"run", "edge.hcl"}
