@@ -153,8 +153,8 @@ func (l *Limit) inLowerCase(q *h1.Request, client netip.Addr, s *Scratch) *h1.Re
 	}
 	other := &s.lowerRequest
 	*other = *q
-	s.lowered, _ = appendLowerPath(s.lowered[:0], h1.PlainPath(q.Path, s.name[:0]))
-	other.Path = s.lowered
+	s.lowerPath, _ = appendLowerPath(s.lowerPath[:0], h1.PlainPath(q.Path, s.name[:0]))
+	other.Path = s.lowerPath
 	if l.account(other, client) == l.account(q, client) {
 		return nil
 	}

@@ -44,10 +44,10 @@ var classes = func() (c [256]uint8) {
 
 // Scan returns the traits of a path as it was sent, and whether a reading of it may have capitals.
 func Scan(path []byte) (t Traits, capitals bool) {
-	var seen, pairs, previous uint8
+	var seen, pairs, previous uint32
 	for _, c := range path {
-		class := classes[c]
-		seen, pairs, previous = seen|class, pairs|previous<<1&class, class
+		class := uint32(classes[c])
+		seen, pairs, previous = seen|class, pairs|previous&class, class<<1
 	}
 	if seen&escapeOrParameter != 0 || pairs&afterSlash != 0 {
 		t = traitsOf(path)
