@@ -12,6 +12,7 @@ package config
 
 import (
 	"github.com/skeinlb/skein/config/internal/expand"
+	"github.com/skeinlb/skein/config/internal/nodehcl"
 	"github.com/skeinlb/skein/config/internal/parse"
 	"github.com/skeinlb/skein/config/internal/settings"
 	"github.com/skeinlb/skein/config/internal/syntax"
@@ -40,7 +41,7 @@ func ParseNext(file string, src []byte, stored func() []byte) (*Config, Diagnost
 // ParseNode reads a node.hcl. It reports all mistakes of the file in one run; the *Node is nil
 // exactly when one is an error.
 func ParseNode(file string, src []byte) (*Node, Diagnostics) {
-	return parse.ParseNode(file, src)
+	return nodehcl.Parse(file, src)
 }
 
 // Expand returns a configuration with each short form replaced by the blocks that it stands for.

@@ -245,7 +245,7 @@ func (p *Parser) serverAddress(t syntax.Text) netip.AddrPort {
 		p.Errorf(t.Range, "a port is from 1 to 65535", "%q is not the address of a server", t.Value)
 	case addr.Zone() != "", addr.Is6() && addr.IsLinkLocalUnicast():
 		p.Errorf(t.Range, "use a global address of the server, or one of fd00::/8", "%s is a link-local address, which works only on one link", addr)
-	case !ofHost(addr):
+	case !syntax.IsHostAddress(addr):
 		p.Errorf(t.Range, "", "%s is not the address of a host", addr)
 	}
 	return a

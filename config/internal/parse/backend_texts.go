@@ -33,7 +33,7 @@ func (p *Parser) paramValue(e hclsyntax.Expression, what string) (string, *confi
 func usesRequest(e hclsyntax.Expression) bool {
 	isValue := func(x hclsyntax.Expression) bool {
 		_, isSecret := syntax.SecretCall(x)
-		return !isSecret && !isText(x)
+		return !isSecret && !syntax.IsText(x)
 	}
 	switch u := syntax.Unwrap(e).(type) {
 	case *hclsyntax.TemplateWrapExpr:

@@ -204,7 +204,7 @@ func (p bgpParser) address(b *syntax.Body, word string) netip.Addr {
 	a, err := syntax.AddressOf(s)
 	switch {
 	case !ok:
-	case err != nil || !ofHost(a):
+	case err != nil || !syntax.IsHostAddress(a):
 		p.Errorf(e.Range(), `write an IP address without port or prefix length, as in "198.51.100.254"`, "%q is not the address of a host", s)
 	case a.Is4In6():
 		p.Mapped(syntax.Text{Value: s, Range: e.Range()}, a)

@@ -343,18 +343,6 @@ func (p *Parser) checkPath(b *syntax.Body, word string) string {
 	return config.AsciiPath(v)
 }
 
-// script reads a script block of node.hcl.
-func (p *Parser) script(c *hclsyntax.Block) *config.Script {
-	s := &config.Script{Name: p.Name(c, "replica"), Pos: p.Pos(c.DefRange())}
-	b := p.Read(c, fmt.Sprintf("script %q", s.Name))
-	for _, word := range []string{"interval", "timeout", "rise", "fall"} {
-		b.Misplaced(word, fmt.Sprintf("%q belongs to the check", word), `write it in check "script" of the backend`)
-	}
-	s.Program = b.Program(config.Program{Timeout: settings.MaxInterval}, "/usr/local/bin/check-replica")
-	b.Done()
-	return s
-}
-
 // checkScript reads which script a check of a backend runs.
 func (p *Parser) checkScript(b *syntax.Body, k *config.Check) {
 	const hint = `write name = "replica" here, and script "replica" { command = ["/usr/local/bin/check-replica"] } in node.hcl of every balancer`

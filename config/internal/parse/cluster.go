@@ -45,7 +45,7 @@ func (p *Parser) cluster(b *syntax.Body) {
 				p.Mapped(t, a)
 			case a.Zone() != "", a.Is6() && a.IsLinkLocalUnicast():
 				p.Errorf(t.Range, "use a global address, or one of fd00::/8", "%s is a link-local address, which works only on one link", a)
-			case !ofHost(a), a.IsLoopback():
+			case !syntax.IsHostAddress(a), a.IsLoopback():
 				p.Errorf(t.Range, "write the address of a router or another host that both nodes reach", "%s is an address of this host, which does not test the network", a)
 			case slices.Contains(pair.Tiebreak, a):
 				p.Errorf(t.Range, "", `"tiebreak" has %s twice`, a)

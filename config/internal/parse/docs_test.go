@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/skeinlb/skein/config/internal/nodehcl"
 	"github.com/skeinlb/skein/config/internal/parse"
 )
 
@@ -34,7 +35,7 @@ func TestReferenceHasEveryWord(t *testing.T) {
 		}
 	}
 	p := newWordsParser("node.hcl", []byte("hook \"h\" {}\ncheck \"c\" {}\nnotify \"n\" {}\n"))
-	p.Node()
+	nodehcl.Read(p.Source)
 	for _, kind := range p.Words {
 		words = append(words, kind...)
 	}

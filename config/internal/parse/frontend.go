@@ -266,7 +266,7 @@ func (p *Parser) bindAddress(t syntax.Text) (netip.Addr, bool) {
 		p.Mapped(t, a)
 	case a.Zone() != "":
 		p.Errorf(t.Range, "write the address without the zone, from the % on", "%q has a zone", t.Value)
-	case !a.IsUnspecified() && !ofHost(a), a.Is6() && a.IsLinkLocalUnicast():
+	case !a.IsUnspecified() && !syntax.IsHostAddress(a), a.Is6() && a.IsLinkLocalUnicast():
 		p.Errorf(t.Range, "", "%s is not the address of a host", a)
 	default:
 		return a, true

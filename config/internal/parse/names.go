@@ -59,7 +59,7 @@ func (p *Parser) resolver(b *syntax.Body) {
 			if plain, err2 := syntax.AddressOf(t.Value); err2 == nil {
 				a, err = netip.AddrPortFrom(plain, 53), nil
 			}
-			if err != nil || a.Port() == 0 || !ofHost(a.Addr()) {
+			if err != nil || a.Port() == 0 || !syntax.IsHostAddress(a.Addr()) {
 				p.Errorf(t.Range, `write an address as in "192.0.2.53", or "192.0.2.53:5353"`, "%q is not the address of a resolver", t.Value)
 				continue
 			}

@@ -66,7 +66,7 @@ func (p *Parser) confidential(e hclsyntax.Expression, what string, kind secretKi
 		partKnown, good := true, true
 		if call, is := syntax.SecretCall(x); is {
 			part, partKnown, good = p.secret(call, kind)
-		} else if good = isText(x); good {
+		} else if good = syntax.IsText(x); good {
 			part = x.(*hclsyntax.LiteralValueExpr).Val.AsString()
 		} else {
 			p.Errorf(x.Range(), syntax.ValuesHint, "a value of the request cannot be used here")

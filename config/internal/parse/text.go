@@ -87,15 +87,10 @@ func templateParts(e hclsyntax.Expression) []hclsyntax.Expression {
 // isConstantPart reports whether one of these is neither a value of the request nor a secret.
 func (p *Parser) isConstantPart(e hclsyntax.Expression) bool {
 	_, isEnv := syntax.EnvCall(e)
-	return isText(e) || isEnv && !p.secretsHere
+	return syntax.IsText(e) || isEnv && !p.secretsHere
 }
 
 // IsText tells whether a part of a string stands for itself.
-func isText(e hclsyntax.Expression) bool {
-	l, ok := e.(*hclsyntax.LiteralValueExpr)
-	return ok && !l.Val.IsNull() && l.Val.Type() == cty.String
-}
-
 // textPart reads a piece of a string, or what stands in ${ }.
 func (p *Parser) textPart(e hclsyntax.Expression) (config.TextPart, bool) {
 	if p.isConstantPart(e) {

@@ -237,7 +237,7 @@ func (p *Parser) vipAddress(t syntax.Text, hasInterface, inGroup bool) (netip.Pr
 		p.Mapped(t, addr)
 	case addr.IsLoopback():
 		p.Errorf(t.Range, fmt.Sprintf("to listen only on this host, write bind = [%q] in the frontend", addr), "%s cannot move: it is a loopback address", addr)
-	case !ofHost(addr):
+	case !syntax.IsHostAddress(addr):
 		p.Errorf(t.Range, "", "%s is not the address of a host", addr)
 	case config.LinkLocal(addr) && !inGroup:
 		p.Errorf(t.Range, "use a global address, or one of fd00::/8", "%s is a link-local address, to which a frontend cannot bind", addr)
@@ -272,15 +272,6 @@ func last(n netip.Prefix) netip.Addr {
 		b[i/8] |= 1 << (7 - i%8)
 	}
 	return netip.AddrFrom4(b)
-}
-
-// ofHost is whether an address can be that of one host, of either family.
-func ofHost(a netip.Addr) bool {
-	if a.Is4() {
-		b := a.As4()
-		return b[0] != 0 && b[0] < 224
-	}
-	return !a.IsUnspecified() && !a.IsMulticast()
 }
 
 // usualBits is the length that subnets of the address's family mostly have, for hints.

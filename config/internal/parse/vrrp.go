@@ -125,7 +125,7 @@ func (p *Parser) vrrpPeers(b *syntax.Body, v *config.VIP) *config.VRRPUnicast {
 	u := &config.VRRPUnicast{}
 	for _, t := range p.Strs(e, `"peers"`) {
 		switch a, err := syntax.AddressOf(t.Value); {
-		case err != nil || !ofHost(a) || a.IsLoopback() || a.Is4In6() || a.Zone() != "":
+		case err != nil || !syntax.IsHostAddress(a) || a.IsLoopback() || a.Is4In6() || a.Zone() != "":
 			p.Errorf(t.Range, hint, "%q is not the IP address of a router", t.Value)
 		case slices.ContainsFunc(v.Addresses, func(own netip.Prefix) bool { return own.Addr() == a }):
 			p.Errorf(t.Range, hint, "%s is the virtual address", a)

@@ -145,3 +145,12 @@ func AsciiURL(v string) string {
 	}
 	return config.AsciiPath(v)
 }
+
+// IsHostAddress reports whether a host can have a as its own address.
+func IsHostAddress(a netip.Addr) bool {
+	if a.Is4() {
+		b := a.As4()
+		return b[0] != 0 && b[0] < 224
+	}
+	return !a.IsUnspecified() && !a.IsMulticast()
+}

@@ -426,3 +426,9 @@ func (s *Source) Size(e hclsyntax.Expression, what string, low, high int64) (int
 	}
 	return n, true
 }
+
+// IsText reports whether e is a literal string.
+func IsText(e hclsyntax.Expression) bool {
+	l, ok := e.(*hclsyntax.LiteralValueExpr)
+	return ok && !l.Val.IsNull() && l.Val.Type() == cty.String
+}

@@ -1,4 +1,4 @@
-package parse
+package nodehcl
 
 import (
 	"fmt"
@@ -17,7 +17,7 @@ import (
 const defaultDataDir = "/var/lib/skein"
 
 // readMembers reads the words with which a cluster forms by itself.
-func readMembers(p *Parser, b *syntax.Body, n *config.Node) {
+func readMembers(p *parser, b *syntax.Body, n *config.Node) {
 	n.SecretFile = hostPath(b, "secret_file", "/etc/skein/cluster.secret")
 	e := b.Attr("members")
 	if e == nil {
@@ -83,7 +83,7 @@ func hostPaths(b *syntax.Body, word string) (paths []string) {
 }
 
 // readSources reads which files of the host the cluster follows.
-func readSources(p *Parser, top *syntax.Body, n *config.Node) {
+func readSources(p *parser, top *syntax.Body, n *config.Node) {
 	n.Configuration = hostPath(top, "configuration", "/etc/skein/edge.hcl")
 	required := func(b *syntax.Body, word, example string) string {
 		path := hostPath(b, word, example)

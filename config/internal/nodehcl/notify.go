@@ -1,4 +1,4 @@
-package parse
+package nodehcl
 
 import (
 	"fmt"
@@ -17,7 +17,7 @@ import (
 const maxNotify = limits.Notifications
 
 // notices reads the notify blocks of a node.hcl.
-func (p *Parser) notices(b *syntax.Body, n *config.Node) {
+func (p *parser) notices(b *syntax.Body, n *config.Node) {
 	all := b.All("notify")
 	for _, c := range all {
 		if one := p.notify(c, n); one.Name != "" && p.firstOf(all, c) {
@@ -29,7 +29,7 @@ func (p *Parser) notices(b *syntax.Body, n *config.Node) {
 	}
 }
 
-func (p *Parser) notify(c *hclsyntax.Block, node *config.Node) *config.Notify {
+func (p *parser) notify(c *hclsyntax.Block, node *config.Node) *config.Notify {
 	n := &config.Notify{Name: p.Name(c, "ops"), Pos: p.Pos(c.DefRange())}
 	b := p.Read(c, fmt.Sprintf("notify %q", n.Name))
 	if e := b.Attr("on"); e != nil {
@@ -120,7 +120,7 @@ func (p *Parser) notify(c *hclsyntax.Block, node *config.Node) *config.Notify {
 }
 
 // mailbox reports what cannot be the address of a mail.
-func (p *Parser) mailbox(t syntax.Text) {
+func (p *parser) mailbox(t syntax.Text) {
 	name, host, _ := strings.Cut(t.Value, "@")
 	if name == "" || host == "" || len(t.Value) > 254 || strings.ContainsFunc(t.Value, func(r rune) bool { return r <= ' ' || r > '~' || strings.ContainsRune("<>(),;:\"\\[]", r) }) {
 		p.Errorf(t.Range, `write it as in "ops@example.com"`, "%q is not a mail address", t.Value)

@@ -1,4 +1,4 @@
-package parse_test
+package nodehcl_test
 
 import (
 	"fmt"

@@ -1,4 +1,6 @@
-package parse
+// Package nodehcl reads and validates node.hcl, the file of one host. The configuration of the
+// cluster is read by package parse, with which it shares only the syntax and the tables of words.
+package nodehcl
 
 import (
 	"fmt"
@@ -13,17 +15,24 @@ import (
 	"github.com/skeinlb/skein/internal/config"
 )
 
-// ParseNode reads a node.hcl. It reports all mistakes of the file in one run; the *Node is nil exactly when one is an error.
-func ParseNode(file string, src []byte) (*config.Node, config.Diagnostics) {
-	p := NewParser(file, syntax.FromFile(src))
-	n := p.Node()
-	if p.Errors.Total > 0 {
-		return nil, p.Found()
+// parser reads one node.hcl, and collects its findings in the Source.
+type parser struct{ *syntax.Source }
+
+// Parse reads a node.hcl. It reports all mistakes of the file in one run; the *Node is nil exactly
+// when one is an error.
+func Parse(file string, src []byte) (*config.Node, config.Diagnostics) {
+	source := syntax.NewSource(file, syntax.FromFile(src))
+	n := Read(source)
+	if source.Errors.Total > 0 {
+		return nil, source.Found()
 	}
-	return n, p.Found()
+	return n, source.Found()
 }
 
-func (p *Parser) Node() *config.Node {
+// Read returns what it can read of a node.hcl, and leaves its findings in source.
+func Read(source *syntax.Source) *config.Node {
+	source.FrontendWords = settings.FrontendSettings.Words()
+	p := &parser{source}
 	tree := p.Parse()
 	if tree == nil {
 		return nil
@@ -91,7 +100,7 @@ func (p *Parser) Node() *config.Node {
 // maxHeartbeat is how many addresses heartbeat may have, beside advertise.
 const maxHeartbeat = limits.HeartbeatAddresses
 
-func (p *Parser) heartbeat(e hclsyntax.Expression, advertise netip.Addr) []netip.Addr {
+func (p *parser) heartbeat(e hclsyntax.Expression, advertise netip.Addr) []netip.Addr {
 	var out []netip.Addr
 	for _, t := range p.Strs(e, `"heartbeat"`) {
 		before := p.Errors.Total
@@ -113,7 +122,7 @@ func (p *Parser) heartbeat(e hclsyntax.Expression, advertise netip.Addr) []netip
 }
 
 // admin reads where people reach the node.
-func (p *Parser) admin(b *syntax.Body, n *config.Node) {
+func (p *parser) admin(b *syntax.Body, n *config.Node) {
 	at := b.Attr("admin")
 	if at != nil {
 		if v, ok := p.Str(at, `"admin"`); ok {
@@ -137,7 +146,7 @@ func (p *Parser) admin(b *syntax.Body, n *config.Node) {
 }
 
 // addressPort reads an address with a port, where the usual one is for the hint.
-func (p *Parser) addressPort(t syntax.Text, usual uint16) netip.AddrPort {
+func (p *parser) addressPort(t syntax.Text, usual uint16) netip.AddrPort {
 	a, err := syntax.AddressPortOf(t.Value)
 	if err == nil && a.Port() != 0 {
 		return a
@@ -150,7 +159,7 @@ func (p *Parser) addressPort(t syntax.Text, usual uint16) netip.AddrPort {
 	return netip.AddrPort{}
 }
 
-func (p *Parser) advertise(t syntax.Text) netip.Addr {
+func (p *parser) advertise(t syntax.Text) netip.Addr {
 	a, err := syntax.AddressOf(t.Value)
 	switch {
 	case err != nil:
@@ -165,7 +174,7 @@ func (p *Parser) advertise(t syntax.Text) netip.Addr {
 		p.Mapped(t, a)
 	case a.Zone() != "", a.Is6() && a.IsLinkLocalUnicast():
 		p.Errorf(t.Range, "use a global address of this host, or one of fd00::/8", "%s is a link-local address, which works only on one link", a)
-	case !ofHost(a):
+	case !syntax.IsHostAddress(a):
 		p.Errorf(t.Range, "write the address at which the other nodes reach this host", "%s is not the address of a host", a)
 	}
 	return a

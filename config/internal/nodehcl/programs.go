@@ -1,4 +1,4 @@
-package parse
+package nodehcl
 
 import (
 	"fmt"
@@ -16,7 +16,7 @@ import (
 )
 
 // readHostProbe reads what a check of node.hcl asks: a program, a URL or a port.
-func readHostProbe(p *Parser, b *syntax.Body, h *config.HostCheck) {
+func readHostProbe(p *parser, b *syntax.Body, h *config.HostCheck) {
 	h.Timeout = 2 * time.Second
 	page, port := b.Attr("http"), b.Attr("tcp")
 	if page == nil && port == nil {
@@ -45,7 +45,7 @@ func readHostProbe(p *Parser, b *syntax.Body, h *config.HostCheck) {
 var vrrpStates = map[string]config.HookEvent{"master": config.HookHeld, "active": config.HookHeld, "backup": config.HookReleased, "stop": config.HookReleased, "fault": config.HookUnfit}
 
 // programs reads the hooks, checks and links of a node.hcl.
-func (p *Parser) programs(b *syntax.Body, n *config.Node) {
+func (p *parser) programs(b *syntax.Body, n *config.Node) {
 	hooks, checks, scripts := b.All("hook"), b.All("check"), b.All("script")
 	for _, c := range hooks {
 		if h := p.hook(c); h.Name != "" && p.firstOf(hooks, c) {
@@ -81,7 +81,7 @@ func (p *Parser) programs(b *syntax.Body, n *config.Node) {
 }
 
 // firstOf reports whether no block before c has its name.
-func (p *Parser) firstOf(all []*hclsyntax.Block, c *hclsyntax.Block) bool {
+func (p *parser) firstOf(all []*hclsyntax.Block, c *hclsyntax.Block) bool {
 	first := all[slices.IndexFunc(all, func(o *hclsyntax.Block) bool { return slices.Equal(o.Labels, c.Labels) })]
 	if first != c {
 		p.Errorf(c.LabelRanges[0], fmt.Sprintf("the first is in line %d", first.TypeRange.Start.Line), "%s %q is written twice", c.Type, c.Labels[0])
@@ -89,7 +89,7 @@ func (p *Parser) firstOf(all []*hclsyntax.Block, c *hclsyntax.Block) bool {
 	return first == c
 }
 
-func (p *Parser) hook(c *hclsyntax.Block) *config.Hook {
+func (p *parser) hook(c *hclsyntax.Block) *config.Hook {
 	h := &config.Hook{Name: p.Name(c, "notify"), Pos: p.Pos(c.DefRange())}
 	b := p.Read(c, fmt.Sprintf("hook %q", h.Name))
 	b.Kind = "hook"
@@ -134,7 +134,7 @@ func vipNames(b *syntax.Body, e hclsyntax.Expression) (names []string) {
 	return names
 }
 
-func (p *Parser) hostCheck(c *hclsyntax.Block) *config.HostCheck {
+func (p *parser) hostCheck(c *hclsyntax.Block) *config.HostCheck {
 	h := settings.HostCheckSettings.Defaults()
 	h.Name, h.Pos = p.Name(c, "app"), p.Pos(c.DefRange())
 	b := p.Read(c, fmt.Sprintf("check %q", h.Name))
@@ -152,8 +152,20 @@ func (p *Parser) hostCheck(c *hclsyntax.Block) *config.HostCheck {
 	return h
 }
 
+// script reads a script block of node.hcl.
+func (p *parser) script(c *hclsyntax.Block) *config.Script {
+	s := &config.Script{Name: p.Name(c, "replica"), Pos: p.Pos(c.DefRange())}
+	b := p.Read(c, fmt.Sprintf("script %q", s.Name))
+	for _, word := range []string{"interval", "timeout", "rise", "fall"} {
+		b.Misplaced(word, fmt.Sprintf("%q belongs to the check", word), `write it in check "script" of the backend`)
+	}
+	s.Program = b.Program(config.Program{Timeout: settings.MaxInterval}, "/usr/local/bin/check-replica")
+	b.Done()
+	return s
+}
+
 // watched reads the links that this host needs.
-func (p *Parser) watched(e hclsyntax.Expression) (links []string) {
+func (p *parser) watched(e hclsyntax.Expression) (links []string) {
 	for _, t := range p.Strs(e, `"watch"`) {
 		if p.Link(t) {
 			links = append(links, t.Value)

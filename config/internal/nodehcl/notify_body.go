@@ -1,4 +1,4 @@
-package parse
+package nodehcl
 
 import (
 	"encoding/json"
@@ -24,7 +24,7 @@ func escapeJSON(v string) string {
 var escapeXML = strings.NewReplacer("&", "&amp;", "<", "&lt;", ">", "&gt;", `"`, "&#34;", "'", "&#39;").Replace
 
 // notifyBody reads the body of a notify block that has these headers.
-func notifyBody(p *Parser, e hclsyntax.Expression, headers map[string]string) *config.NotifyBody {
+func notifyBody(p *parser, e hclsyntax.Expression, headers map[string]string) *config.NotifyBody {
 	pieces := []hclsyntax.Expression{e}
 	switch t := syntax.Unwrap(e).(type) {
 	case *hclsyntax.TemplateWrapExpr:
@@ -45,8 +45,9 @@ func notifyBody(p *Parser, e hclsyntax.Expression, headers map[string]string) *c
 			parts = append(parts, name, "")
 			continue
 		}
-		text, ok := "", true
-		if isText(piece) {
+		var text string
+		var ok bool
+		if syntax.IsText(piece) {
 			text = piece.(*hclsyntax.LiteralValueExpr).Val.AsString()
 		} else if text, ok = p.Str(piece, `"body"`); !ok {
 			return nil
