@@ -26,13 +26,32 @@ type Program struct {
 	Timeout time.Duration
 }
 
-// Hook is a program that runs when something happens to this node.
+// Hook runs programs when something happens to this node. It has either On and a Command, or
+// programs for the states of its VIPs.
 type Hook struct {
 	Name string
 	Pos  Pos
 	On   []HookEvent
 	VIPs []string // that held and released are about; none: all
 	Program
+
+	// These commands stand in place of On and Command. They share the User and the Timeout.
+	Active, Standby, Fault []string
+
+	NoRetry bool // A program that has run and failed is not repeated.
+}
+
+// FollowsState reports whether the hook has programs for states, instead of one for events.
+func (h *Hook) FollowsState() bool { return len(h.Active)+len(h.Standby)+len(h.Fault) > 0 }
+
+// Programs returns all that the hook may run.
+func (h *Hook) Programs() (all []Program) {
+	for _, command := range [][]string{h.Command, h.Active, h.Standby, h.Fault} {
+		if len(command) > 0 {
+			all = append(all, Program{Command: command, User: h.User, Timeout: h.Timeout})
+		}
+	}
+	return all
 }
 
 // HostCheck is a program, a URL or a port that shows whether this host is fit for addresses.

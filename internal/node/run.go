@@ -212,7 +212,7 @@ func (n *Node) untilFollowed(ctx context.Context, l *life, h *upgrade.Successor,
 		l.end()
 		l.rest.Wait()
 		s.Findings, s.Wishes = n.plane.Outcomes().Findings().Get(), dataplane.Wishes(n.plane.Verdicts().Get())
-		s.Hooks = (*upgrade.HookState)(n.outside.hooks.State())
+		s.Hooks = (*upgrade.HookState)(n.outside.hooks.HandOver())
 		s.Single, serves = n.single.HandOver()
 		n.kernel.Release()
 		if h.KeepsForwarding {

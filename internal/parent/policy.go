@@ -111,7 +111,9 @@ func keysOf(n *config.Node) (paths []string) {
 
 func programsOf(n *config.Node) (all []program) {
 	for _, h := range n.Hooks {
-		all = append(all, program{Program: h.Program})
+		for _, p := range h.Programs() {
+			all = append(all, program{Program: p})
+		}
 	}
 	for _, c := range n.Checks {
 		if len(c.Command) > 0 {

@@ -41,9 +41,6 @@ func readHostProbe(p *parser, b *syntax.Body, h *config.HostCheck) {
 	}
 }
 
-// vrrpStates are the states of VRRP as people know them, and what comes closest.
-var vrrpStates = map[string]config.HookEvent{"master": config.HookHeld, "active": config.HookHeld, "backup": config.HookReleased, "stop": config.HookReleased, "fault": config.HookUnfit}
-
 // programs reads the hooks, checks and links of a node.hcl.
 func (p *parser) programs(b *syntax.Body, n *config.Node) {
 	hooks, checks, scripts := b.All("hook"), b.All("check"), b.All("script")
@@ -87,40 +84,6 @@ func (p *parser) firstOf(all []*hclsyntax.Block, c *hclsyntax.Block) bool {
 		p.Errorf(c.LabelRanges[0], fmt.Sprintf("the first is in line %d", first.TypeRange.Start.Line), "%s %q is written twice", c.Type, c.Labels[0])
 	}
 	return first == c
-}
-
-func (p *parser) hook(c *hclsyntax.Block) *config.Hook {
-	h := &config.Hook{Name: p.Name(c, "notify"), Pos: p.Pos(c.DefRange())}
-	b := p.Read(c, fmt.Sprintf("hook %q", h.Name))
-	b.Kind = "hook"
-	var words []string
-	for _, e := range config.HookEvents {
-		words = append(words, string(e))
-	}
-	if e := b.Attr("on"); e == nil {
-		p.Errorf(b.Header, `write on = ["held", "released"]`, `%s has no "on"`, b.What)
-	} else {
-		for _, t := range p.Strs(e, `"on"`) {
-			if !slices.Contains(words, t.Value) {
-				hint := syntax.DidYouMean(t.Value, words, `"on" takes`)
-				if same, known := vrrpStates[strings.ToLower(t.Value)]; known {
-					hint = fmt.Sprintf("write %q", same)
-				}
-				p.Errorf(t.Range, hint, "%q is not an event for hooks", t.Value)
-				continue
-			}
-			h.On = append(h.On, config.HookEvent(t.Value))
-		}
-	}
-	if e := b.Attr("vip"); e != nil {
-		h.VIPs = vipNames(b, e)
-		if len(h.On) > 0 && !slices.Contains(h.On, config.HookHeld) && !slices.Contains(h.On, config.HookReleased) {
-			p.Errorf(b.NameRange("vip"), `delete it, or write on = ["held", "released"]`, `"fit" and "unfit" are events of the node, not of a vip`)
-		}
-	}
-	h.Program = b.Program(config.Program{Timeout: 30 * time.Second}, "/usr/local/bin/moved")
-	b.Done()
-	return h
 }
 
 func vipNames(b *syntax.Body, e hclsyntax.Expression) (names []string) {

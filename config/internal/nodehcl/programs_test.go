@@ -9,6 +9,31 @@ import (
 	"github.com/skeinlb/skein/config"
 )
 
+func TestAHookWithProgramsForStates(t *testing.T) {
+	n, diags := config.ParseNode("node.hcl", []byte(`hook "db" {
+  active  = ["/bin/promote", "now"]
+  standby = ["/bin/follow"]
+  fault   = ["/bin/stop"]
+  user    = "redis"
+  retry   = false
+}
+name = "lb1"
+data_dir = "/var/lib/skein"
+advertise = "198.51.100.1"
+`))
+	if n == nil || len(diags) > 0 {
+		t.Fatal(diags)
+	}
+	want := []*config.Hook{{
+		Name: "db", Pos: config.Pos{File: "node.hcl", Line: 1, Column: 1}, NoRetry: true,
+		Program: config.Program{User: "redis", Timeout: 30 * time.Second},
+		Active:  []string{"/bin/promote", "now"}, Standby: []string{"/bin/follow"}, Fault: []string{"/bin/stop"},
+	}}
+	if d := cmp.Diff(want, n.Hooks); d != "" {
+		t.Errorf("(-want +got):\n%s", d)
+	}
+}
+
 func TestProgramsOfAHost(t *testing.T) {
 	n, diags := config.ParseNode("node.hcl", []byte(`name = "lb1"
 data_dir = "/var/lib/skein"

@@ -16,8 +16,13 @@ func (b *Body) Program(like config.Program, example string) config.Program {
 	if e := b.Attr("command"); e == nil {
 		b.Errorf(b.Header, fmt.Sprintf("write command = [%q]", example), "%s has no command", b.What)
 	} else {
-		like.Command = b.command(e, example)
+		like.Command = b.Command(e, "command", example)
 	}
+	return b.ProgramSettings(like)
+}
+
+// ProgramSettings reads the timeout and the user of a block's programs.
+func (b *Body) ProgramSettings(like config.Program) config.Program {
 	b.ProgramTimeout(&like)
 	if e := b.Attr("user"); e != nil {
 		if v, ok := b.Str(e, `"user"`); ok {
@@ -37,31 +42,31 @@ func (b *Body) ProgramTimeout(p *config.Program) {
 	}
 }
 
-// command reads a program with its arguments, of which two may well be the same.
-func (b *Body) command(e hclsyntax.Expression, example string) (words []string) {
+// Command reads a program with its arguments, of which two may well be the same.
+func (b *Body) Command(e hclsyntax.Expression, word, example string) (words []string) {
 	list, ok := Unwrap(e).(*hclsyntax.TupleConsExpr)
 	if !ok {
-		hint := fmt.Sprintf("write command = [%q, \"argument\"]", example)
+		hint := fmt.Sprintf("write %s = [%q, \"argument\"]", word, example)
 		if v, isString, ok := b.Literal(e); isString && ok && len(strings.Fields(v)) > 0 {
 			var said []string
 			for _, w := range strings.Fields(v) {
 				said = append(said, fmt.Sprintf("%q", w))
 			}
-			hint = "skein starts it without a shell: write command = [" + strings.Join(said, ", ") + "]"
+			hint = "skein starts it without a shell: write " + word + " = [" + strings.Join(said, ", ") + "]"
 		}
-		b.Errorf(e.Range(), hint, `"command" must be a list of strings, not %s`, Describe(e))
+		b.Errorf(e.Range(), hint, "%q must be a list of strings, not %s", word, Describe(e))
 		return nil
 	}
 	if len(list.Exprs) == 0 {
-		b.Errorf(e.Range(), fmt.Sprintf("write command = [%q]", example), `"command" is an empty list`)
+		b.Errorf(e.Range(), fmt.Sprintf("write %s = [%q]", word, example), "%q is an empty list", word)
 		return nil
 	}
 	if len(list.Exprs) > config.MaxArguments {
-		b.Errorf(list.Exprs[config.MaxArguments].Range(), "write them into a script", `"command" has more than %d words`, config.MaxArguments)
+		b.Errorf(list.Exprs[config.MaxArguments].Range(), "write them into a script", "%q has more than %d words", word, config.MaxArguments)
 		return nil
 	}
 	for i, x := range list.Exprs {
-		v, ok := b.Str(x, `"command"`)
+		v, ok := b.Str(x, fmt.Sprintf("%q", word))
 		switch {
 		case !ok:
 		case strings.Contains(v, "\x00") || len(v) > config.MaxArgument:

@@ -6,6 +6,7 @@
 package announce
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"sync"
@@ -52,6 +53,7 @@ type VIP struct {
 	Epoch     vip.Epoch // of the placement, if it is held; a later holder has a higher one
 	Alone     bool      // It is held without a majority.
 	Draining  bool      // It has moved away, and this node still serves established connections.
+	Fault     string    // why this node cannot serve it or its group; it too lasts while the node stops
 }
 
 // Options are the inputs of a Group.
@@ -128,10 +130,31 @@ func (g *Group) next(last State, c *config.Config, guard vip.State) State {
 			one.Held, one.Epoch, one.Alone = true, holding.Epoch, holding.Alone
 		}
 		_, one.Draining = guard.Parked[v.Name]
+		one.Fault = g.fault(last, c, v, guard)
 		s.VIPs = append(s.VIPs, one)
 	}
 	s.Released, s.Acquired = heldOnlyIn(last.VIPs, s.VIPs), heldOnlyIn(s.VIPs, last.VIPs)
 	return s
+}
+
+// fault returns VIP.Fault for v.
+func (g *Group) fault(last State, c *config.Config, v *config.VIP, guard vip.State) string {
+	switch {
+	case g.opts.Stopping():
+		if i := slices.IndexFunc(last.VIPs, func(o VIP) bool { return o.Config.Name == v.Name }); i >= 0 {
+			return last.VIPs[i].Fault
+		}
+		return ""
+	case !guard.Fit:
+		return cmp.Or(guard.Unfit, "the node cannot take VIPs")
+	}
+	var group []string
+	for _, o := range c.VIPs {
+		if o == v || v.Group != "" && o.Group == v.Group {
+			group = append(group, o.Name)
+		}
+	}
+	return g.opts.Checks.Fault(group)
 }
 
 // heldOnlyIn returns the VIPs that are held in a, and not with the same epoch and addresses in b.

@@ -18,7 +18,8 @@ func (d *Drainer) endsOtherDaemons(c *config.Config, name string) bool {
 		return false
 	}
 	return slices.ContainsFunc(d.Hooks(), func(h *config.Hook) bool {
-		onFailover := slices.Contains(h.On, config.HookHeld) || slices.Contains(h.On, config.HookReleased)
+		onEvent := slices.Contains(h.On, config.HookHeld) || slices.Contains(h.On, config.HookReleased)
+		onFailover := onEvent || len(h.Active) > 0 || len(h.Standby) > 0
 		return onFailover && (len(h.VIPs) == 0 || slices.Contains(h.VIPs, name))
 	})
 }

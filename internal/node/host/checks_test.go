@@ -56,6 +56,24 @@ func TestAHostIsFitByItsChecks(t *testing.T) {
 	})
 }
 
+func TestOnlyAPlainCheckOfTheVIPIsItsFault(t *testing.T) {
+	for _, c := range []struct {
+		check config.HostCheck
+		fault bool
+	}{
+		{config.HostCheck{}, true},
+		{config.HostCheck{VIPs: []string{"db"}}, true},
+		{config.HostCheck{VIPs: []string{"dns"}}, false},
+		{config.HostCheck{Weight: 10}, false},
+		{config.HostCheck{Exclusive: true}, false},
+	} {
+		checks := NewChecks(nil, []*config.HostCheck{&c.check}, nil, nil, false, slog.New(slog.DiscardHandler))
+		if why := checks.Fault([]string{"db"}); (why != "") != c.fault {
+			t.Errorf("%+v fails: the fault of db is %q, want one: %v", c.check, why, c.fault)
+		}
+	}
+}
+
 // A program that nothing can end, as on a file system that hangs, keeps neither checks nor hooks from ending: addresses may wait for that.
 func TestNothingWaitsForAProgramThatCannotEnd(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
@@ -66,7 +84,7 @@ func TestNothingWaitsForAProgramThatCannotEnd(t *testing.T) {
 		time.AfterFunc(time.Second, cancel)
 		h := NewHooks(stuck, ready, []*config.Hook{{Name: "x", On: []config.HookEvent{config.HookHeld}, Program: config.Program{Command: []string{"/x"}}}}, "lb1", t.TempDir(), slog.New(slog.DiscardHandler))
 		h.Start()
-		h.Tell([]Event{{Kind: config.HookHeld, Name: "a"}})
+		tell(h, []Event{{Kind: config.HookHeld, Name: "a"}})
 		begin := time.Now()
 		c.Run(ctx)
 		if took := time.Since(begin); took != time.Second {

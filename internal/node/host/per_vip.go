@@ -36,6 +36,20 @@ func (c *Checks) FailuresByVIP(vips []string) map[string][]FailedCheck {
 	return all
 }
 
+// Fault returns why a link or a check rules this host out for one of the VIPs, or "". A check with
+// a weight only ranks the host, as in keepalived, and an exclusive one is meant to fail.
+func (c *Checks) Fault(vips []string) string {
+	verdicts := c.verdicts.Get()
+	for _, name := range failed(verdicts) {
+		check := c.named(name)
+		counts := func(vip string) bool { return countsFor(check, vip) }
+		if check == nil || check.Weight == 0 && !check.Exclusive && slices.ContainsFunc(vips, counts) {
+			return name + ": " + verdicts[name].Why
+		}
+	}
+	return ""
+}
+
 // All returns the checks of node.hcl.
 func (c *Checks) All() []*config.HostCheck { return c.wanted.Get().checks }
 

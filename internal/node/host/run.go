@@ -39,6 +39,9 @@ var errTimeout = errors.New("timed out")
 // process group, of which nothing is left when Run returns, and has none of the agent's environment.
 func Run(ctx context.Context, p config.Program, env []string) (string, error) {
 	r, err := Job{Program: p, Env: env}.Run(ctx)
+	if err != nil && !r.Started {
+		err = startError{err}
+	}
 	return r.Output, err
 }
 

@@ -67,11 +67,11 @@ func TestANodeThatStaysUnfitSaysSo(t *testing.T) {
 func TestASuccessorTellsWhatIsNew(t *testing.T) {
 	s := &Standing{}
 	play(t, s, []moment{{0, "a b/c", true, "held a, held b"}, {5, "a b/c", true, "released c first"}})
-	vips, held, fit := s.Said()
+	vips, held, faulty, fit := s.Said()
 	if !slices.Equal(vips, []string{"a", "b", "c"}) || !slices.Equal(held, []string{"a", "b"}) || !fit {
 		t.Fatalf("was told of %v, held %v, fit %v", vips, held, fit)
 	}
-	play(t, Follow(vips, held, fit), []moment{{7, "a/b c", true, "released b"}, {20, "a/b c", true, ""}})
+	play(t, Follow(vips, held, faulty, fit), []moment{{7, "a/b c", true, "released b"}, {20, "a/b c", true, ""}})
 	play(t, Begin(Now{VIPs: map[string]VIP{"a": {Held: true}, "b": {}}, Fit: true}), []moment{{7, "a/b", true, ""}, {20, "/a b", true, "released a"}})
 }
 

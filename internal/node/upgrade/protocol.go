@@ -221,7 +221,9 @@ type HookState struct {
 	Fit   bool     `json:"fit"`
 
 	Failed  []host.Failure          `json:"failed,omitempty"`
-	Repeats map[string][]host.Event `json:"repeats,omitempty"` // by hook
+	Repeats map[string][]host.Pending `json:"repeats,omitempty"` // by hook
+
+	Faulty []string `json:"faulty,omitempty"` // VIPs for which the host has a fault
 }
 
 // bound shortens what can be too long for a packet.
@@ -236,6 +238,16 @@ func (s *State) bound() {
 			f.Why = strings.ToValidUTF8(f.Why[:min(len(f.Why), hookWhyMax)], "")
 			b, _ := json.Marshal(f) // Strings and a time of today cannot fail.
 			room -= len(b) + len(",")
+		}
+		if len(s.Hooks.Faulty) > 0 {
+			room -= jsonSize(s.Hooks.Faulty)
+		}
+		if jsonSize(s.Hooks.Repeats) > room/2 { // The successor finds the addresses in its configuration.
+			for _, all := range s.Hooks.Repeats {
+				for i := range all {
+					all[i].VIP.Addresses = nil
+				}
+			}
 		}
 		if b, _ := json.Marshal(s.Hooks.Repeats); len(b) > room/2 { // Its types cannot fail.
 			s.Hooks.Repeats = nil
