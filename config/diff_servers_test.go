@@ -68,3 +68,14 @@ func TestDiffShowsTheHostOfACheckUnlessItIsTheDefault(t *testing.T) {
 		}
 	}
 }
+
+func TestAnotherServerDoesNotChangeTheCheck(t *testing.T) {
+	const check = "\ncheck \"http\" { host = \"192.0.2.1:81\" }"
+	one := backendOf(t, `servers = ["192.0.2.1:81"]`+check, "")
+	two := backendOf(t, `servers = ["192.0.2.1:81", "192.0.2.2:81"]`+check, "")
+	for _, got := range []string{changed(one, two), changed(two, one)} {
+		if strings.Contains(got, "check") {
+			t.Errorf("got %q", got)
+		}
+	}
+}

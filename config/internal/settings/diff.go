@@ -19,6 +19,7 @@ func Diff(old, new *config.Config) []config.Change {
 	same := sameServers(old, new)
 	before, after := Objects(old, same), Objects(new, same)
 	reordered, idle := reorderedServers(old, new), changedIdleTimes(old, new)
+	showKeptCheckHosts(old, new, before, after)
 	entriesBefore, entriesAfter := mapEntries(old), mapEntries(new)
 	index := make(map[string]object, len(before))
 	for _, o := range before {

@@ -69,6 +69,39 @@ func describeCheckOf(b *config.Backend) string {
 	return DescribeCheck(&without)
 }
 
+// showKeptCheckHosts describes a check with its host on both sides if that host has not changed.
+// Whether describeCheckOf omits it depends on the servers, which would then seem to change the
+// check. before and after are the objects of old and new.
+func showKeptCheckHosts(old, new *config.Config, before, after []object) {
+	if old == nil || new == nil {
+		return
+	}
+	olds, news, backends := map[string]*config.Check{}, map[string]*config.Check{}, config.BackendsByName(old)
+	for _, b := range new.Backends {
+		was := backends[b.Name]
+		if was == nil || was.Check == nil || b.Check == nil {
+			continue
+		}
+		if b.Check.Host != "" && b.Check.Host == was.Check.Host {
+			name := "backend " + config.Quote(b.Name)
+			olds[name], news[name] = was.Check, b.Check
+		}
+	}
+	show := func(objects []object, checks map[string]*config.Check) {
+		for _, o := range objects {
+			k := checks[o.Name]
+			if k == nil {
+				continue
+			}
+			if i := slices.IndexFunc(o.Attrs, func(a attribute) bool { return a.Name == "check" }); i >= 0 {
+				o.Attrs[i].Value = DescribeCheck(k)
+			}
+		}
+	}
+	show(before, olds)
+	show(after, news)
+}
+
 func describeAgentText(a *config.Agent) string {
 	if a.Send == "" {
 		return ""
