@@ -61,11 +61,20 @@ func diffLines(from, to []byte) []hunk {
 	return hunks
 }
 
+// noNewline follows a last line without a line break, as in diff(1).
+const noNewline = "\n\\ No newline at end of file"
+
+// splitLines returns the lines as a difference shows them, so different texts have different lines.
 func splitLines(s string) []string {
 	if s == "" {
 		return nil
 	}
-	return strings.Split(strings.TrimSuffix(s, "\n"), "\n")
+	s, complete := strings.CutSuffix(s, "\n")
+	lines := strings.Split(s, "\n")
+	if !complete {
+		lines[len(lines)-1] += noNewline
+	}
+	return lines
 }
 
 // maxEdits bounds the search of Myers's algorithm, whose memory grows with its square. Texts that differ in more are shown as

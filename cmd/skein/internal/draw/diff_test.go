@@ -80,3 +80,11 @@ func TestHugeDifferencesAreBounded(t *testing.T) {
 		t.Errorf("%d hunks", len(h))
 	}
 }
+
+func TestAMissingLastLineBreakIsADifference(t *testing.T) {
+	hunks := diffLines([]byte("a\nb"), []byte("a\nb\n"))
+	const want = " a\n-b\n\\ No newline at end of file\n+b"
+	if len(hunks) != 1 || strings.Join(hunks[0].lines, "\n") != want {
+		t.Errorf("got %+v, want %q", hunks, want)
+	}
+}
