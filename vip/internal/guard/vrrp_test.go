@@ -6,7 +6,10 @@ import (
 	"testing"
 	"time"
 
+	"github.com/vishvananda/netlink"
+
 	"github.com/skeinlb/skein/vip/internal/model"
+	"github.com/skeinlb/skein/vip/internal/space"
 	"github.com/skeinlb/skein/vip/vrrp"
 )
 
@@ -99,4 +102,35 @@ func TestARoutersTurnWakesTheGuard(t *testing.T) {
 	if got, want := g.nextRouter(), g.vips[4].router.Next(); got != want || want == 0 {
 		t.Errorf("the next turn is at %v, want %v", got, want)
 	}
+}
+
+// The host lacks the addresses from which two routers would send. Then it gets that of the second.
+func TestAGroupThatCannotBeJoinedBlocksNoOther(t *testing.T) {
+	if !space.Enter(t) {
+		return
+	}
+	l := newLab(t, 1)
+	l.vips = nil
+	var placements []model.Placement
+	for i, name := range []string{"a", "b"} {
+		group := &model.VRRP{ID: uint8(51 + i), Version: 3, Priority: 100, Interval: time.Second}
+		group.Peers[0], group.Peers[1] = netip.AddrFrom4([4]byte{198, 18, 0, byte(71 + i)}), netip.MustParseAddr("198.18.0.100")
+		l.vips = append(l.vips, model.VIP{
+			Name: name, Interface: l.nodes[0].eth.Attrs().Name, VRRP: group,
+			Addresses: []netip.Prefix{netip.PrefixFrom(netip.AddrFrom4([4]byte{198, 18, 0, byte(51 + i)}), 24)},
+		})
+		placements = append(placements, model.Placement{VIP: name, Node: labName(0), Epoch: model.Epoch{Generation: 1, Index: 1}})
+	}
+	setup := l.setup(0)
+	setup.Placements = placements
+	l.nodes[0].tell(order{Setup: setup})
+	l.untilState("neither group is joined", func(s model.State) bool { return s.Routers["a"].Why != "" && s.Routers["b"].Why != "" })
+	source, err := netlink.ParseAddr("198.18.0.72/24")
+	if err == nil {
+		err = l.nodes[0].link.AddrAdd(l.nodes[0].eth, source)
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	l.untilState("the second group is joined", func(s model.State) bool { return s.Routers["b"].Why == "" && s.Routers["b"].State != "initialize" })
 }
