@@ -88,3 +88,24 @@ func TestARPFilterIsNotReportedForAVIPOutsideTheHostsSubnet(t *testing.T) {
 		return len(s.Held) == 1
 	})
 }
+
+// On RHEL 9, udev makes the filter of each new interface strict.
+func TestTheReversePathFilterOfAVirtualMACIsRestored(t *testing.T) {
+	need.Sysctls(t)
+	if !space.Enter(t) {
+		return
+	}
+	const file = "/proc/sys/net/ipv4/conf/skein-v51/rp_filter"
+	l := newLab(t, 1)
+	l.vips[0].RouterID = 51
+	l.place(0)
+	l.untilState("the VIP is held", func(s model.State) bool { return len(s.Held) == 1 })
+	if err := space.In(l.nodes[0].ns, func() error { return os.WriteFile(file, []byte("1"), 0) }); err != nil {
+		t.Fatal(err)
+	}
+	l.until("the filter is loose again", func() bool {
+		var is []byte
+		err := space.In(l.nodes[0].ns, func() (err error) { is, err = os.ReadFile(file); return err })
+		return err == nil && string(is) == "2\n"
+	})
+}

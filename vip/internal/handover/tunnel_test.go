@@ -1,14 +1,17 @@
 package handover
 
 import (
+	"errors"
 	"net"
 	"net/netip"
+	"os"
 	"slices"
 	"testing"
 
 	"github.com/google/nftables"
 	"golang.org/x/sys/unix"
 
+	"github.com/skeinlb/skein/internal/testkit/need"
 	"github.com/skeinlb/skein/vip/internal/link"
 	"github.com/skeinlb/skein/vip/internal/space"
 )
@@ -98,4 +101,26 @@ func TestTheTunnelReachesOnlyFrontendsAndIsClosedWithoutItsRules(t *testing.T) {
 	wrapped(frontend, 'w')
 	plain(frontend)
 	wantFirst("without the rules", frontend, 'p')
+}
+
+// On RHEL 9, udev makes the filter of each new interface strict.
+func TestTheReversePathFilterOfTheTunnelIsRestored(t *testing.T) {
+	need.Sysctls(t)
+	if !space.Enter(t) {
+		return
+	}
+	const file = "/proc/sys/net/ipv4/conf/" + link.TunnelName + "/rp_filter"
+	r := newRing(t, 1)
+	h, own, others := r.hosts[0], netip.MustParseAddr("198.18.0.1"), []netip.Addr{netip.MustParseAddr("198.18.0.2")}
+	var is []byte
+	r.must(space.In(h.ns, func() (err error) {
+		err = errors.Join(h.hand.SetTunnel(own, others, r.vips), os.WriteFile(file, []byte("1"), 0), h.hand.SetTunnel(own, others, r.vips))
+		if err == nil {
+			is, err = os.ReadFile(file)
+		}
+		return err
+	}))
+	if string(is) != "2\n" {
+		t.Errorf("rp_filter is %q, want 2", is)
+	}
 }
