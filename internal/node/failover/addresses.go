@@ -57,13 +57,17 @@ func strays(c *config.Config, guard vip.State, have []netip.Addr) (all []string)
 	if c == nil || !guard.Connected {
 		return nil
 	}
+	has := make(map[netip.Addr]bool, len(have))
+	for _, a := range have {
+		has[a] = true
+	}
 	for _, v := range c.VIPs {
 		_, held := guard.Held[v.Name]
 		if _, parked := guard.Parked[v.Name]; held || parked {
 			continue
 		}
 		for _, p := range v.Addresses {
-			if slices.Contains(have, p.Addr()) {
+			if has[p.Addr()] {
 				all = append(all, fmt.Sprintf("%v of vip %s", p.Addr(), v.Name))
 			}
 		}
