@@ -5,8 +5,10 @@ import (
 	"time"
 
 	"github.com/skeinlb/skein/api/document"
+	"github.com/skeinlb/skein/config"
 	"github.com/skeinlb/skein/internal/fitness"
 	"github.com/skeinlb/skein/internal/node/vipstate"
+	"github.com/skeinlb/skein/state"
 )
 
 func TestOnlyASickHostHasAFault(t *testing.T) {
@@ -63,5 +65,32 @@ func TestOnlyASickHostHasAFault(t *testing.T) {
 	}
 	if got := (observation{}).fault("lb1", "first"); got != vipstate.NoFault {
 		t.Errorf("got %v before the first observation", got)
+	}
+}
+
+// The remote server refuses lb1, as after a ban. The VIP has a second site.
+func TestABannedHostHasAFaultUnlessOtherServersMayWork(t *testing.T) {
+	for second, want := range map[string]vipstate.Fault{
+		`files { root = "/srv" }`:                           vipstate.ServesWorse,
+		"servers = \"127.0.0.1:80\"\ncheck \"tcp\" {}":      vipstate.NoFault,
+		"servers = \"198.51.100.22:80\"\ncheck \"none\" {}": vipstate.NoFault,
+	} {
+		c, found := config.Parse("edge.hcl", []byte(`vip "v" { address = "198.51.100.100/24" }
+site "http://a.test" {
+  servers = "198.51.100.21:80"
+  check "tcp" {}
+}
+site "http://b.test" {
+`+second+"\n}\n"))
+		if c == nil {
+			t.Fatal(found)
+		}
+		o := observation{units: func() map[string]fitness.Unit { return map[string]fitness.Unit{"v": {VIPs: []string{"v"}}} }}
+		o.View, o.Standings = &state.View{Config: c}, fitness.Standings{"lb1": {}, "lb2": {}}
+		o.Standings["lb1"].Add(fitness.Finding{Condition: fitness.RemoteUnreachable, Level: fitness.LevelRefused, VIPs: []string{"v"}})
+		o.sick = []document.SickHost{{Node: "lb1", VIPs: []string{"v"}, RemoteOnly: true}}
+		if got := o.fault("lb1", "v"); got != want {
+			t.Errorf("beside %q: got %v, want %v", second, got, want)
+		}
 	}
 }

@@ -31,6 +31,7 @@ type vipServers struct {
 	local  []checkedServer // They run on the balancers.
 
 	unchecked   bool // The VIP also has static files, or servers without a check.
+	unknown     bool // It has such servers.
 	needsRemote bool // A backend has no primary server but remote ones.
 }
 
@@ -147,6 +148,19 @@ func (j *Judge) list(c *config.Config, members []netip.Addr) {
 	}
 }
 
+// HasOtherServers reports whether sessions of a VIP's group may lead to a server of which the
+// remote checks say nothing: one on a balancer, or one without a check. Static files have no server.
+func HasOtherServers(c *config.Config, vip string, group []string, members []netip.Addr) bool {
+	var backends []*config.Backend
+	for _, name := range group {
+		backends = append(backends, c.BackendsBehind(name)...)
+	}
+	v := serversOf(vip, backends, longestInterval(c.BackendsBehind(vip)), members)
+	// The configuration lacks the servers that DNS or a source has listed.
+	unchecked := func(b *config.Backend) bool { return b.Check == nil && b.Files == nil }
+	return v.local != nil || v.unknown || slices.ContainsFunc(backends, unchecked)
+}
+
 func longestInterval(backends []*config.Backend) (longest time.Duration) {
 	for _, b := range backends {
 		if b.Check != nil {
@@ -170,7 +184,7 @@ func serversOf(vip string, backends []*config.Backend, interval time.Duration, m
 		for _, s := range b.Servers {
 			switch at := s.Address.Addr(); {
 			case b.Check == nil, b.Check.Interval > interval, s.Root != "":
-				v.unchecked = true
+				v.unchecked, v.unknown = true, v.unknown || s.Root == ""
 			case s.Socket != "", at.IsLoopback():
 				v.local = append(v.local, checkedServer{b.Name, s})
 			case slices.Contains(members, at):
