@@ -160,3 +160,33 @@ func TestWhatBecomesOfADrainWhoseClientsAreSilent(t *testing.T) {
 		}
 	}
 }
+
+// nearHost also has a client that is not known to be silent.
+type nearHost struct{ silentHost }
+
+func (h *nearHost) EachPulse(addrs []netip.Addr, f func(vip.Flow, vip.Pulse)) error {
+	f(vip.Flow{Client: netip.MustParseAddrPort("192.0.2.77:1"), VIP: netip.AddrPortFrom(addrs[0], 80)}, vip.Pulse{})
+	return h.silentHost.EachPulse(addrs, f)
+}
+
+func TestANearClientKeepsTheDrainOfASeveredHostOnlyIfNoneIsSilent(t *testing.T) {
+	view := &state.View{Config: oneVIP(t)}
+	for _, c := range []struct {
+		silent        string
+		severed, ends bool
+	}{{"198.51.100.7", true, true}, {"198.51.100.7", false, false}, {"", true, false}} {
+		host := &nearHost{silentHost: silentHost{tcp: c.silent, kernelAsks: true}}
+		d := New(Options{
+			Log:     slog.New(slog.DiscardHandler),
+			Fault:   func(string) vipstate.Fault { return vipstate.ServesWorse },
+			Severed: func(string) bool { return c.severed },
+		})
+		x := examiner{Drainer: d, engine: host, table: host}
+		for range 10 {
+			x.look(t.Context(), view, vip.State{Parked: map[string]vip.Parking{"v": {}}})
+		}
+		if got := isMute(d.mute.Get(), "v", vip.Parking{}); got != c.ends {
+			t.Errorf("%+v: the drain ends: %v", c, got)
+		}
+	}
+}

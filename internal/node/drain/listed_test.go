@@ -33,3 +33,13 @@ func TestAFaultyHostKeepsItsClosedConnectionsListed(t *testing.T) {
 		}
 	}
 }
+
+func TestASeveredHostKeepsItsClosedConnectionsListed(t *testing.T) {
+	view := &state.View{Config: oneVIP(t), Scope: state.Scope{VIPs: []string{"v"}}}
+	closed := []flow{flowOf(vip.Flow{VIP: netip.AddrPortFrom(vipstate.Addresses(view, "v")[0], 80), Client: netip.MustParseAddrPort("198.51.100.7:1")})}
+	d := New(Options{Severed: func(string) bool { return true }})
+	d.longLived.Set(closed)
+	if got := d.keepListed(nil, view, vip.State{}); !slices.Equal(got, closed) {
+		t.Errorf("got %v, want %v", got, closed)
+	}
+}
