@@ -111,3 +111,50 @@ func TestAFailedHookIsKnownAfterAnUpgrade(t *testing.T) {
 	s.must(os.WriteFile(mended, nil, 0o600))
 	s.wait("the hook to have run again", func(st *document.Status) bool { return !failed(st) })
 }
+
+// The check of another VIP is no fault. That of the hook's own stops the daemon, and the holder
+// starts it again afterwards. A start that keeps failing is reported.
+func TestAHookFollowsTheStateOfItsVIP(t *testing.T) {
+	s := newWorld(t)
+	s.fleet = &fleet.Fleet{World: s.world, Binary: *binary, Dir: s.dir}
+	s.logsOnFailure()
+	file := func(name string) string { return filepath.Join(s.dir, name) }
+	program := func(state string) string {
+		return fmt.Sprintf(`["/bin/sh", "-c", %q]`, fmt.Sprintf("test ! -e %s && echo %s >>%s", file("broken"), state, file("ran")))
+	}
+	check := func(name string) string {
+		return fmt.Sprintf("check %q {\nvip = %[1]q\ninterval = \"200ms\"\ncommand = [\"/bin/sh\", \"-c\", %q]\n}\n", name, "test ! -e "+file(name))
+	}
+	n, err := s.fleet.Add("lb1", check("db")+check("dns")+
+		fmt.Sprintf("hook \"db\" {\nvip = \"db\"\nactive = %s\nfault = %s\n}\n", program("active"), program("fault")))
+	s.must(err)
+	ctx, cancel := context.WithTimeout(s.ctx, patience)
+	defer cancel()
+	s.must(s.fleet.Boot(ctx, func(string, string) {}))
+	s.must(n.Apply(ctx, "vip \"db\" { address = \"198.18.0.100/24\" }\nvip \"dns\" { address = \"198.18.0.101/24\" }", "first"))
+	ranLast := func(state string) {
+		t.Helper()
+		s.until(state+" has run last", func() bool {
+			ran, _ := os.ReadFile(file("ran"))
+			return strings.HasSuffix(string(ran), state+"\n")
+		})
+	}
+	alarm := func(code string) func(*document.Status) bool {
+		return func(st *document.Status) bool {
+			return slices.ContainsFunc(st.Alarms, func(a document.Alarm) bool { return a.Code == code })
+		}
+	}
+	ranLast("active")
+	s.must(os.WriteFile(file("dns"), nil, 0o600))
+	s.wait("the check of the other VIP to fail", alarm("vip_check_fails"))
+	s.must(os.WriteFile(file("db"), nil, 0o600))
+	ranLast("fault")
+	s.skein(n, "node", "upgrade", "lb1")
+
+	s.must(os.WriteFile(file("broken"), nil, 0o600))
+	s.must(os.Remove(file("db")))
+	s.wait("the alarm about the start", alarm("held_hook_failing"))
+	s.must(os.Remove(file("broken")))
+	ranLast("active")
+	s.wait("its end", func(st *document.Status) bool { return !alarm("held_hook_failing")(st) })
+}

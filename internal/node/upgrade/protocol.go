@@ -220,7 +220,7 @@ type HookState struct {
 	Other []string `json:"other,omitempty"` // VIPs that are not held
 	Fit   bool     `json:"fit"`
 
-	Failed  []host.Failure          `json:"failed,omitempty"`
+	Failed  []host.Failure            `json:"failed,omitempty"`
 	Repeats map[string][]host.Pending `json:"repeats,omitempty"` // by hook
 
 	Faulty []string `json:"faulty,omitempty"` // VIPs for which the host has a fault
