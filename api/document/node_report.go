@@ -219,6 +219,9 @@ type ParkedVIP struct {
 	LeftMs      int64  `json:"left_ms"` // at most; then what is left is reset
 
 	Forwarding Forwarding `json:"forwarding,omitempty"` // It is empty until a client has sent something.
+
+	Unexamined bool `json:"unexamined,omitempty"` // The node has not looked at its connections since the move.
+	Gateway    bool `json:"gateway,omitempty"`    // It has left connections of a NAT gateway to the active node.
 }
 
 // Forwarding says whether the packets that the active node forwards reach a node that drains.

@@ -147,7 +147,12 @@ func (n *Node) openSubsystems(loops int) {
 	n.outside.provider = provider.New(provider.Options{
 		Node: n.conf, Log: n.log.With("part", "provider"), Config: n.plane.Served(), Guard: n.guard.State(),
 	})
+	var hostNetwork drain.Network
+	if o.Network == nil {
+		hostNetwork = &n.local.network
+	}
 	n.drain = drain.New(drain.Options{
+		Network:     hostNetwork,
 		Receives:    n.outside.provider.Receives,
 		CheckLimit:  func(vip string) time.Duration { return n.failover.Checks.DrainLimit(vip) },
 		Fault:       func(vip string) vipstate.Fault { return n.failover.Fault(vip) },

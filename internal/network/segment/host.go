@@ -33,6 +33,7 @@ type Host struct {
 	addresses  []netip.Addr           // of all interfaces
 	subnets    map[int][]netip.Prefix // the addresses with their lengths, by interface
 	routed     map[netip.Addr]bool    // destinations that have a route
+	lookups    map[lookup]*Route
 	// announced has the addresses that were announced since the last other change. A guard renews
 	// its addresses every second, which repeats their announcements.
 	announced map[announcement]bool
@@ -128,13 +129,17 @@ func (h *Host) defaultHops() [2][]hop {
 
 // interfaceAt returns the zero value if there is no such interface.
 func (h *Host) interfaceAt(index int) net.Interface {
+	return h.findInterface(func(i net.Interface) bool { return i.Index == index })
+}
+
+func (h *Host) findInterface(match func(net.Interface) bool) net.Interface {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	h.dropOutdated()
 	if h.interfaces == nil {
 		h.interfaces, _ = net.Interfaces() // The next call tries again.
 	}
-	if i := slices.IndexFunc(h.interfaces, func(i net.Interface) bool { return i.Index == index }); i >= 0 {
+	if i := slices.IndexFunc(h.interfaces, match); i >= 0 {
 		return h.interfaces[i]
 	}
 	return net.Interface{}
@@ -157,7 +162,7 @@ func (h *Host) dropOutdated() {
 	if !h.subscribed && !h.closed {
 		h.subscribe()
 	}
-	h.routed, h.subnets = map[netip.Addr]bool{}, map[int][]netip.Prefix{}
+	h.routed, h.subnets, h.lookups = map[netip.Addr]bool{}, map[int][]netip.Prefix{}, map[lookup]*Route{}
 	h.hops, h.interfaces, h.addresses, h.readAt = nil, nil, nil, time.Now()
 }
 
@@ -176,9 +181,9 @@ func (h *Host) subscribe() {
 }
 
 // changed reads the waiting announcements, each of which is a datagram. Lost ones count as a
-// change. A route that is no default route of the main table changes only routed, which is cheap to
-// fill again. Reading the default routes costs as much as the whole table, which may have a
-// million.
+// change. A route that is no default route of the main table changes only routed and lookups, which
+// are cheap to fill again. Reading the default routes costs as much as the whole table, which may
+// have a million.
 func (h *Host) changed() (changed bool) {
 	const most = 1024 // A routing daemon can cause them faster than they are read.
 	for range most {
@@ -192,6 +197,7 @@ func (h *Host) changed() (changed bool) {
 			h.announced[a] = true
 		} else if aboutOtherRoute(message) {
 			clear(h.routed)
+			clear(h.lookups)
 		} else {
 			changed = true
 			clear(h.announced)

@@ -3,6 +3,7 @@ package segment
 import (
 	"net/netip"
 	"os"
+	"reflect"
 	"slices"
 	"testing"
 
@@ -161,5 +162,29 @@ func TestANodeInAnotherVLANIsNoNeighbour(t *testing.T) {
 		if got := p.after(2)[0]; got.Nodes != want {
 			t.Errorf("got %+v, want %d nodes", got, want)
 		}
+	}
+}
+
+func TestTheRouteToAClientFollowsTheTables(t *testing.T) {
+	p := newPlace(t, "198.18.0.100")
+	var host Host
+	defer host.Close()
+	router := netip.MustParseAddr("198.18.0.3")
+	for _, step := range []struct {
+		command string
+		want    *Route
+	}{
+		{"route add 198.19.0.0/16 via 198.18.0.3 metric 7", &Route{Bits: 16, Via: router, Metric: 7, Main: true}},
+		{"route add 198.19.7.0/24 dev eth0 proto 194", &Route{Bits: 24, Main: true, OfVIP: true}},
+		{"route add unreachable 198.19.7.0/25", nil},
+	} {
+		p.ip(p.nodes[0], step.command)
+		p.must(p.nodes[0].Run(func() error {
+			// The host does not have this source.
+			if got := host.RouteTo(netip.MustParseAddr("198.19.7.1"), p.vips[0].Addresses[0]); !reflect.DeepEqual(got, step.want) {
+				t.Errorf("after %q: got %+v, want %+v", step.command, got, step.want)
+			}
+			return nil
+		}))
 	}
 }

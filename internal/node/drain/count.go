@@ -57,8 +57,12 @@ func (d *Drainer) drainParked(ctx context.Context) {
 		begin := time.Now()
 		if len(before) > 0 || len(guard.Parked) > 0 || !sameParked(counted, guard) || begin.Sub(last) >= idleCountEvery || d.Engine.Clients() > 0 {
 			now := d.count(view, guard)
+			if d.resetStranded(view, guard, now) {
+				d.count(view, guard) // now keeps them for the peers' list.
+			}
 			d.longLived.Set(d.keepListed(longLived(before, now), view, guard))
 			d.resetReplaced(view, withoutShares(actual, shares), reported, now)
+			d.examined.Set(guard.Parked)
 			before, counted, last = now, guard, begin
 		}
 		var firstReset time.Time

@@ -77,7 +77,7 @@ func TestReportsOfForwardingAreNoConnections(t *testing.T) {
 	want := []netip.Addr{netip.MustParseAddr("192.0.2.10"), netip.MustParseAddr("2001:db8::10")}
 	var got []netip.Addr
 	known := map[flow]struct{}{}
-	err := readChanges(appendForwarded(nil, want), known, func(a netip.Addr) { got = append(got, a) })
+	err := readChanges(appendForwarded(nil, want), known, func(_ byte, k flow) { got = append(got, k.vip()) })
 	if err != nil || len(known) > 0 || !slices.Equal(got, want) {
 		t.Errorf("got %v, %d connections and %v", got, len(known), err)
 	}

@@ -24,6 +24,33 @@ type peerFlows struct {
 
 	unanswered map[string]map[flow]struct{} // by node; see noteUnanswered
 	forwards   map[netip.Addr]forwardReport
+	stranded   []flow // Peers have given these up, and their clients are not woken yet.
+
+	hasStranded watch.Value[struct{}] // It is set when stranded has grown.
+}
+
+// note takes in an entry of a node's stream that is no change of its list. The caller holds p.mu.
+func (p *peerFlows) note(node string, sign byte, k flow) {
+	switch {
+	case sign == '>':
+		p.forwards[k.vip()] = forwardReport{node, time.Now()}
+	case sign == '!' && len(p.stranded) < maxFlows:
+		p.stranded = append(p.stranded, k)
+		p.hasStranded.Set(struct{}{})
+	}
+}
+
+// takeStranded returns the stranded connections to addrs, and forgets all.
+func (p *peerFlows) takeStranded(addrs []netip.Addr) (flows []vip.Flow) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	for _, k := range p.stranded {
+		if slices.Contains(addrs, k.vip()) {
+			flows = append(flows, k.connection())
+		}
+	}
+	p.stranded = nil
+	return flows
 }
 
 // lastForward returns the newest report for one of addrs.
@@ -94,8 +121,9 @@ func (d *Drainer) sendTo(ctx context.Context, name string) {
 	for ctx.Err() == nil {
 		own, changed := d.longLived.Watch()
 		reports, reported := d.forwardedTo.Watch()
-		if len(own) == 0 && len(reports[name]) == 0 {
-			watch.Next(ctx, nil, changed, reported)
+		stranded, disowned := d.stranded.disowned.Watch()
+		if len(own)+len(reports[name])+len(stranded) == 0 {
+			watch.Next(ctx, nil, changed, reported, disowned)
 			continue
 		}
 		d.dialAndSend(ctx, name)
@@ -126,16 +154,20 @@ func (d *Drainer) sendOver(ctx context.Context, conn net.Conn, peer string) {
 	var sent []flow
 	var reports map[string][]netip.Addr
 	_, reported := d.forwardedTo.Watch() // An earlier report would be out of date.
+	stranded, disowned := d.stranded.disowned.Watch()
 	for {
 		own, changed := d.longLived.Watch()
 		if err := conn.SetWriteDeadline(time.Now().Add(writeTimeout)); err != nil {
 			return
 		}
-		if writeChanges(conn, appendForwarded(appendChanges(nil, sent, own), reports[peer])) != nil {
+		entries := appendForwarded(appendChanges(nil, sent, own), reports[peer])
+		if writeChanges(conn, appendStranded(entries, stranded)) != nil {
 			return
 		}
-		sent, reports = own, nil
+		sent, reports, stranded = own, nil, nil
 		select {
+		case <-disowned:
+			stranded, disowned = d.stranded.disowned.Watch()
 		case <-reported:
 			reports, reported = d.forwardedTo.Watch()
 		case <-changed:
@@ -220,7 +252,7 @@ func (d *Drainer) receive(c net.Conn) {
 			}
 			d.peerFlows.known[from.Node] = known
 		}
-		err = readChanges(frame, known, func(a netip.Addr) { d.peerFlows.forwards[a] = forwardReport{from.Node, time.Now()} })
+		err = readChanges(frame, known, func(sign byte, k flow) { d.peerFlows.note(from.Node, sign, k) })
 		d.peerFlows.updated[from.Node] = time.Now()
 		d.peerFlows.mu.Unlock()
 		if err != nil {

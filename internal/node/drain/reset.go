@@ -30,15 +30,25 @@ func (d *Drainer) reset(name string, addrs []netip.Addr, why string) {
 	if d.sockets != nil {
 		tcp, err = d.sockets.Reset(addrs)
 	}
-	if tcp+quic > 0 || err != nil {
-		d.Log.Info("connections reset", "vip", name, "connections", tcp+quic, "why", why, "err", err)
+	d.noteReset(name, tcp+quic, why, err)
+}
+
+// noteReset logs a reset, and keeps it for the node's report.
+func (d *Drainer) noteReset(name string, connections int, why string, err error) {
+	if connections > 0 || err != nil {
+		d.Log.Info("connections reset", "vip", name, "connections", connections, "why", why, "err", err)
 	}
-	if tcp+quic > 0 {
-		all := map[string]lastReset{}
-		maps.Copy(all, d.lastResets.Get())
-		all[name] = lastReset{time.Now(), tcp + quic, why}
-		d.lastResets.Set(all)
+	if connections == 0 {
+		return
 	}
+	all := map[string]lastReset{}
+	maps.Copy(all, d.lastResets.Get())
+	// Clients that have not learned of a move yet add further connections in its first seconds.
+	if last := all[name]; last.why == why && time.Since(last.at) < minParked {
+		connections += last.connections
+	}
+	all[name] = lastReset{time.Now(), connections, why}
+	d.lastResets.Set(all)
 }
 
 // resetsSince returns the last reset of each VIP, if that was after a time.

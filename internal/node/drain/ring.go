@@ -26,7 +26,7 @@ func (d *Drainer) forwardings(v *state.View, guard vip.State) (hands []vip.Hand)
 	if v.Config == nil {
 		return nil
 	}
-	ring := predecessors(d.Node, guard)
+	ring, returnsUnknown := predecessors(d.Node, guard), d.returnsUnknown(v.Config)
 	for _, p := range v.SortedPlacements() {
 		c := v.Config.VIP(p.VIP)
 		link, linked := guard.Interfaces[p.VIP]
@@ -51,6 +51,9 @@ func (d *Drainer) forwardings(v *state.View, guard vip.State) (hands []vip.Hand)
 		}
 		if hand.Hops == 0 {
 			continue
+		}
+		if returnsUnknown(c, link.Name) {
+			hand.Hops++
 		}
 		for _, a := range c.Addresses {
 			hand.Address = a.Addr()

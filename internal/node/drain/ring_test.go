@@ -78,6 +78,8 @@ func TestHooksEndTheConnectionsOfOtherDaemonsInAFailover(t *testing.T) {
 		want    bool
 	}{
 		"a hook":             {hook: config.Hook{On: held}, want: true},
+		"for states":         {hook: config.Hook{Active: []string{"/promote"}}, want: true},
+		"only for a fault":   {hook: config.Hook{Fault: []string{"/mail"}}},
 		"of another VIP":     {hook: config.Hook{On: held, VIPs: []string{"w"}}},
 		"for other events":   {hook: config.Hook{On: []config.HookEvent{config.HookUnfit}}},
 		"with written grace": {hook: config.Hook{On: held}, written: new(3 * time.Second)},

@@ -2,6 +2,7 @@ package drain
 
 import (
 	"context"
+	"maps"
 	"slices"
 	"time"
 
@@ -95,7 +96,15 @@ func (d *Drainer) wakeClients(ctx context.Context) {
 			}
 		}
 		woken = losses
+		_, peerGaveUp := d.peerFlows.hasStranded.Watch()
+		held := addressesOf(view, slices.Collect(maps.Keys(d.Guard.State().Get().Held)))
+		if stranded := d.peerFlows.takeStranded(held); len(stranded) > 0 {
+			sent, err := flows.Tickle(ctx, stranded)
+			d.Log.Info("reset the connections whose route has left the previous node", "clients", sent, "err", err)
+			again, due = append(again, stranded...), time.After(wakeAgain)
+		}
 		select {
+		case <-peerGaveUp:
 		case <-guardChanged:
 		case <-sharesChanged:
 		case <-due:

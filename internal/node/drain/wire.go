@@ -19,6 +19,7 @@ import (
 //	entry:  '+' or '-', the length of an address (4 or 16), VIP, port (2), client, port (2)
 //
 // The sign '>' reports that the sender has just forwarded packets for that VIP to the receiver.
+// The sign '!' asks the holder to wake the client of a connection that the sender has given up.
 // Numbers are big-endian. Entries with another sign, from a newer version, are skipped.
 const (
 	maxFlows     = 100_000 // of one node; the clients of further ones are not woken
@@ -103,6 +104,14 @@ func appendForwarded(b []byte, addrs []netip.Addr) []byte {
 	return b
 }
 
+// appendStranded appends a request to wake each client.
+func appendStranded(b []byte, flows []flow) []byte {
+	for _, k := range flows {
+		b = k.append(b, '!')
+	}
+	return b
+}
+
 // writeChanges writes entries as frames.
 func writeChanges(w io.Writer, entries []byte) error {
 	for len(entries) > 0 {
@@ -140,8 +149,8 @@ func readFrame(r io.Reader) ([]byte, error) {
 	return b, err
 }
 
-// readChanges applies entries to known, and calls forwarded for each report.
-func readChanges(b []byte, known map[flow]struct{}, forwarded func(vip netip.Addr)) error {
+// readChanges applies entries to known, and calls report for those with another sign.
+func readChanges(b []byte, known map[flow]struct{}, report func(sign byte, k flow)) error {
 	for len(b) > 0 {
 		if len(b) < 2 || b[1] != 4 && b[1] != 16 || len(b) < 2+2*(int(b[1])+2) {
 			return errFlows
@@ -154,11 +163,11 @@ func readChanges(b []byte, known map[flow]struct{}, forwarded func(vip netip.Add
 			Client: netip.AddrPortFrom(c, binary.BigEndian.Uint16(b[4+2*size:])),
 		})
 		switch {
-		case op == '>':
-			forwarded(k.vip())
+		case op != '+' && op != '-':
+			report(op, k)
 		case op == '-':
 			delete(known, k)
-		case op == '+' && len(known) < maxFlows:
+		case len(known) < maxFlows:
 			known[k] = struct{}{}
 		}
 		b = b[2+2*(size+2):]

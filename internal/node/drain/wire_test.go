@@ -48,7 +48,7 @@ func TestANodeKnowsAnothersConnectionsFromWhatChanges(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			if err := readChanges(frame, known, func(netip.Addr) {}); err != nil {
+			if err := readChanges(frame, known, func(byte, flow) {}); err != nil {
 				t.Fatal(err)
 			}
 		}
@@ -113,7 +113,7 @@ func TestALongListOfConnectionsGoesInFrames(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if err := readChanges(frame, known, func(netip.Addr) {}); err != nil {
+		if err := readChanges(frame, known, func(byte, flow) {}); err != nil {
 			t.Fatal(err)
 		}
 		frames++
@@ -133,7 +133,7 @@ func TestConnectionsOfANewerVersion(t *testing.T) {
 	b := all[0].append(nil, '+')
 	b = all[1].append(b, '~')
 	b = all[2].append(b, '+')
-	if err := readChanges(b, known, func(netip.Addr) {}); err != nil || len(known) != 2 {
+	if err := readChanges(b, known, func(byte, flow) {}); err != nil || len(known) != 2 {
 		t.Errorf("%d known, %v; want 2", len(known), err)
 	}
 }
@@ -175,7 +175,7 @@ func FuzzConnections(f *testing.F) {
 				}
 				return
 			}
-			if readChanges(frame, known, func(netip.Addr) {}) != nil {
+			if readChanges(frame, known, func(byte, flow) {}) != nil {
 				return
 			}
 		}

@@ -77,6 +77,7 @@ type Handover struct {
 
 	filled  bool // The newest set of own connections is complete.
 	renewAt time.Time
+	forget  bool // See ForgetClosed.
 
 	frontends       map[netip.AddrPort]bool // as the kernel has them
 	frontendsListed bool                    // They have not changed since.
@@ -225,7 +226,7 @@ func (h *Handover) Set(hands []Hand) (changed bool, err error) {
 		}
 		want[hand.Address] = hand
 	}
-	changed = !maps.EqualFunc(want, h.hands, Hand.equal)
+	changed = !maps.EqualFunc(want, h.hands, Hand.equal) || h.forget && len(want) > 0
 	renews := h.filled && h.renewalDue()
 	if (changed || renews) && !h.Intact() { // A change must not hide what another program has done.
 		err = h.replaceTable()
@@ -251,7 +252,8 @@ func (h *Handover) Set(hands []Hand) (changed bool, err error) {
 }
 
 func (h *Handover) set(want map[netip.Addr]Hand) error {
-	watched, known, moved := slices.Collect(maps.Keys(want)), map[netip.Addr]Hand{}, false
+	watched, known, moved := slices.Collect(maps.Keys(want)), map[netip.Addr]Hand{}, h.forget
+	h.forget = false
 	for a, hand := range want {
 		if old, ok := h.hands[a]; ok {
 			known[a] = hand

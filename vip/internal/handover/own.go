@@ -44,6 +44,10 @@ func (h *Handover) retireGenerations() (unused []*nftables.Set) {
 	return unused
 }
 
+// ForgetClosed makes the next Set disown the connections that the kernel no longer has. Their
+// packets then go on to the next node.
+func (h *Handover) ForgetClosed() { h.forget = true }
+
 // renewalDue reports whether a generation is old, and may have got connections.
 func (h *Handover) renewalDue() bool {
 	serves := func(hand Hand) bool { return !hand.Standby }

@@ -72,8 +72,11 @@ If another machine answers for a new address of the VIP, --yes takes the address
 				return err
 			}
 			var last rollout.Drain
-			last.Left.Add(nil) // Without a wait, the connections are not counted.
-			if !f.noWait && len(m.VIPs) > 0 && !onlyClaimed(m) {
+			last.Left.Add(nil) // They are not counted yet.
+			drains := len(m.VIPs) > 0 && !onlyClaimed(m)
+			if drains && f.noWait {
+				last = c.Rollout().FirstLook(cmd.Context(), begin, m)
+			} else if drains {
 				if last, err = c.waitDrained(cmd.Context(), begin, f, func(s *document.Status) rollout.Drain {
 					l := rollout.LeftOfMove(s, m)
 					l.Shared = slices.ContainsFunc(s.VIPs, func(v document.VIPStatus) bool { return v.Name == a[0] && len(v.Shares) > 0 })
@@ -114,6 +117,9 @@ func (c *Commands) drawMoved(m *document.Moved, last rollout.Drain) {
 		fmt.Fprintln(c.Out, "The previous node has no connections left.")
 	} else if len(m.VIPs) > 0 {
 		fmt.Fprintf(c.Out, "Established connections stay on the previous node, for %v at most: skein vip show %s\n", draw.Seconds(m.VIPs[0].DrainSeconds), m.VIPs[0].Name)
+	}
+	if last.Gateway {
+		fmt.Fprintf(c.Out, "Connections through the NAT gateway continue on %s. Those that were sending during the move may have been reset.\n", m.VIPs[0].To)
 	}
 }
 

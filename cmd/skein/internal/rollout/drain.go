@@ -51,16 +51,24 @@ type Drain struct {
 	Left   Remaining                  // connections there
 	Resets []document.ConnectionReset // of the previous nodes
 	Shared bool                       // The VIP has spread, so the move does not affect connections.
+
+	Gateway    bool // Connections through the VIPs as a NAT gateway have passed to the new node.
+	unexamined bool // A previous node may still reset connections because of the move itself.
 }
 
-// addResets adds those that a node reports for a VIP.
-func (l *Drain) addResets(n document.NodeStatus, vip string) {
+// addReport adds what a previous node reports for a VIP.
+func (l *Drain) addReport(n document.NodeStatus, vip string) {
 	if n.Report == nil {
 		return
 	}
 	for _, r := range n.Report.Resets {
 		if r.VIP == vip {
 			l.Resets = append(l.Resets, r)
+		}
+	}
+	for _, p := range n.Report.Parked {
+		if p.Name == vip {
+			l.Gateway, l.unexamined = l.Gateway || p.Gateway, l.unexamined || p.Unexamined
 		}
 	}
 }
@@ -76,7 +84,7 @@ func LeftOfMove(s *document.Status, m *document.Moved) Drain {
 		for _, n := range s.Nodes {
 			l.Held = l.Held || from(n.Name) && n.Name != v.Placed && slices.Contains(n.Holds, v.Name)
 			if from(n.Name) {
-				l.addResets(n, v.Name)
+				l.addReport(n, v.Name)
 				if n.Name != v.Placed && n.Alive && n.Report == nil { // Its report is late.
 					l.drains, l.Left.uncounted = true, true
 				}
@@ -120,6 +128,41 @@ func LeftOnNode(s *document.Status, node string) Drain {
 	return l
 }
 
+// since returns l without the resets that are older than the command, which has run for took.
+func (l Drain) since(took time.Duration) Drain {
+	l.Resets = slices.DeleteFunc(l.Resets, func(r document.ConnectionReset) bool { return r.AgoMs > took.Milliseconds() })
+	return l
+}
+
+// firstLookWithin bounds how long FirstLook delays a command that is not to wait.
+const firstLookWithin = time.Second
+
+// FirstLook returns what the move itself has done to the connections. The move has succeeded, so
+// without a response they only count as unknown. So they do if nothing has happened to them.
+func (c *Cluster) FirstLook(ctx context.Context, begin time.Time, m *document.Moved) Drain {
+	ctx, cancel := context.WithTimeout(ctx, firstLookWithin)
+	defer cancel()
+	unknown := Drain{Left: Remaining{uncounted: true}}
+	for {
+		s, err := c.Agent.Status(ctx)
+		if err != nil {
+			return unknown
+		}
+		switch l := LeftOfMove(s, m).since(time.Since(begin)); {
+		case l.Held || l.unexamined:
+		case l.Gateway || len(l.Resets) > 0:
+			return l
+		default:
+			return unknown
+		}
+		select {
+		case <-time.After(20 * time.Millisecond):
+		case <-ctx.Done():
+			return unknown
+		}
+	}
+}
+
 // DrainOptions control the wait for a drain.
 type DrainOptions struct {
 	Timeout time.Duration // Established connections may last so long.
@@ -142,8 +185,9 @@ func (c *Cluster) WaitDrained(ctx context.Context, begin time.Time, o DrainOptio
 		took := time.Since(begin)
 		switch {
 		case err == nil:
-			last = look(s)
-			last.Resets = slices.DeleteFunc(last.Resets, func(r document.ConnectionReset) bool { return r.AgoMs > took.Milliseconds() })
+			gateway := last.Gateway // A report has it only while the drain lasts.
+			last = look(s).since(took)
+			last.Gateway = last.Gateway || gateway
 			if !last.Held && (!last.drains || o.NoWait) || took > o.Timeout+movesWithin || last.Held && took > movesWithin {
 				return last, nil
 			}
