@@ -1,8 +1,13 @@
 package rollout
 
 import (
+	"encoding/json"
+	"net/http"
 	"testing"
+	"testing/synctest"
+	"time"
 
+	"github.com/skeinlb/skein/api/client"
 	"github.com/skeinlb/skein/api/document"
 )
 
@@ -82,5 +87,36 @@ func TestAMoveWaitsForTheReportOfAFormerHolderThatIsAlive(t *testing.T) {
 		if got := LeftOfMove(s, moved); got.drains != alive || got.Left.None() == alive {
 			t.Errorf("alive: %v, got %+v", alive, got)
 		}
+	}
+}
+
+// The previous node needs 100 ms to look at its connections.
+func TestAMoveWithoutAWaitReportsWhatItHasDoneToConnections(t *testing.T) {
+	moved := &document.Moved{VIPs: []document.MovedVIP{{Name: "public", From: "lb1", To: "lb2"}}}
+	for name, later := range map[string]document.NodeReport{
+		"nothing":   {Parked: []document.ParkedVIP{{Name: "public"}}},
+		"a reset":   {Resets: []document.ConnectionReset{{VIP: "public", Connections: 2}}},
+		"a gateway": {Parked: []document.ParkedVIP{{Name: "public", Gateway: true}}},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			begin, listener := time.Now(), make(pipeListener)
+			server := &http.Server{Handler: http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+				report := &later
+				if time.Since(begin) < 100*time.Millisecond {
+					report = &document.NodeReport{Parked: []document.ParkedVIP{{Name: "public", Unexamined: true}}}
+				}
+				w.Header().Set("Content-Type", "application/json")
+				_ = json.NewEncoder(w).Encode(document.Status{
+					Nodes: []document.NodeStatus{{Name: "lb1", Report: report}},
+					VIPs:  []document.VIPStatus{{Name: "public", Placed: "lb2"}},
+				})
+			})}
+			go func() { _ = server.Serve(listener) }()
+			defer server.Close()
+			got := (&Cluster{Agent: client.NewDial("lb1", listener.dial)}).FirstLook(t.Context(), begin, moved)
+			if len(got.Resets) != len(later.Resets) || got.Gateway != (name == "a gateway") || got.Left.None() == (name == "nothing") {
+				t.Errorf("%s: got %+v", name, got)
+			}
+		})
 	}
 }
