@@ -98,7 +98,8 @@ type Plane struct {
 	challenges  watch.Value[uint64]
 	unusable    watch.Value[map[string]error] // certificates that cannot be opened, by name
 	mute        watch.Value[map[healthcheck.Key]time.Time]
-	downBefore  watch.Value[map[string]bool] // It is backendsDown before the last change.
+	excluded    watch.Value[map[healthcheck.Key]string] // See Exclude.
+	downBefore  watch.Value[map[string]bool]            // It is backendsDown before the last change.
 	unaccepted  unaccepted
 	members     watch.Value[[]netip.Addr] // These are the addresses of all nodes.
 	rates       rateMeter

@@ -78,7 +78,7 @@ func (p *Plane) setMute(down map[healthcheck.Key]time.Time) {
 		return
 	}
 	p.mute.Set(down)
-	p.engine.SetHealth(serverHealth(p.judgedVerdicts()))
+	p.engine.SetHealth(serverHealth(p.servedVerdicts()))
 }
 
 // withMute returns the verdicts with the mute servers down.

@@ -1,9 +1,11 @@
 package dataplane
 
 import (
+	"maps"
 	"slices"
 	"time"
 
+	"github.com/skeinlb/skein/healthcheck"
 	"github.com/skeinlb/skein/internal/config"
 )
 
@@ -38,6 +40,37 @@ func (p *Plane) FenceAt(at time.Time) {
 	if e, ok := p.engine.(interface{ FenceAt(time.Time) }); ok {
 		e.FenceAt(at)
 	}
+}
+
+// Exclude replaces the primaries that count as down although they pass their check, each with the
+// reason. The caller must not change the map afterwards.
+func (p *Plane) Exclude(why map[healthcheck.Key]string) {
+	if !maps.Equal(why, p.excluded.Get()) {
+		p.excluded.Set(why)
+		p.applyHealth()
+	}
+}
+
+// withExcluded returns the verdicts with the excluded servers down. They lose their sessions as a
+// demoted primary does.
+func (p *Plane) withExcluded(verdicts Verdicts) Verdicts {
+	excluded := p.excluded.Get()
+	if len(excluded) == 0 {
+		return verdicts
+	}
+	verdicts = maps.Clone(verdicts)
+	for key, why := range excluded {
+		v := verdicts[key]
+		if !v.Up {
+			continue
+		}
+		if v.Probed && !v.Failing { // Otherwise the check has the better reason.
+			v.Why = why
+		}
+		v.Up, v.Demoted = false, true
+		verdicts[key] = v
+	}
+	return verdicts
 }
 
 // VIPsBefore returns the names of the VIPs whose frontends use one of the backends.

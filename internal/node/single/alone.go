@@ -8,8 +8,10 @@ import (
 	"io/fs"
 	"log/slog"
 	"os"
+	"path/filepath"
 	"sync"
 
+	"github.com/skeinlb/skein/healthcheck"
 	"github.com/skeinlb/skein/internal/base/durable"
 	"github.com/skeinlb/skein/internal/config"
 	"github.com/skeinlb/skein/internal/watch"
@@ -48,7 +50,39 @@ func NewAlone(log *slog.Logger, plane Plane, file string) (*Alone, error) {
 		Leads:  func() (bool, <-chan struct{}) { return true, nil },
 		Voters: func() ([]string, <-chan struct{}) { return []string{name}, nil },
 	})
-	return a, nil
+	return a, a.loadRoles()
+}
+
+func (a *Alone) rolesFile() string { return filepath.Join(filepath.Dir(a.file), "roles.json") }
+
+// loadRoles reads the roles of the last process. A process without a cluster takes no commands, so
+// its operator releases a replaced primary by deleting them.
+func (a *Alone) loadRoles() error {
+	if a.file == "" {
+		a.primaries.hint = func(healthcheck.Key) string { return "give those up by restarting skein" }
+		return nil
+	}
+	a.primaries.hint = func(healthcheck.Key) string { return "give those up: stop skein, and delete " + a.rolesFile() }
+	var stored map[string]roles
+	b, err := os.ReadFile(a.rolesFile())
+	if err == nil {
+		err = json.Unmarshal(b, &stored)
+	}
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return fmt.Errorf("read the roles of the databases: %w; delete %s to use any primary", err, a.rolesFile())
+	}
+	a.primaries.restore(stored)
+	return nil
+}
+
+func (a *Alone) storeRoles(all map[string]roles) {
+	if a.file == "" || all == nil {
+		return
+	}
+	b, _ := json.Marshal(all) // Its types cannot fail.
+	if err := durable.WriteFile(a.rolesFile(), b, 0o600); err != nil {
+		a.opts.Log.Error("the roles of the databases will not survive a restart", "why", err)
+	}
 }
 
 // Run is Switch.Run for the configurations that the plane serves.
@@ -57,6 +91,7 @@ func (a *Alone) Run(ctx context.Context) error {
 	defer wg.Wait()
 	a.configure(a.opts.Plane.Served().Get())
 	wg.Go(func() { a.opts.Plane.Served().Each(ctx, a.configure) })
+	wg.Go(func() { a.primaries.roles.Each(ctx, a.storeRoles) })
 	return a.Switch.Run(ctx)
 }
 

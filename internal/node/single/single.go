@@ -6,6 +6,9 @@
 // node that cannot be asked has closed by itself, because it needs a lease from the voters.
 // DESIGN.md has the reasons. The one rule: no node is open to one server while another is open to
 // a server that was chosen before it.
+//
+// The package also follows the roles of replicated databases, with any balancing method, and keeps
+// clients from a primary that has other data than the one in use.
 package single
 
 import (
@@ -41,6 +44,7 @@ type Plane interface {
 	Choose(backend, server, address string)
 	Fence(backend string) error
 	FenceAt(time.Time)
+	Exclude(why map[healthcheck.Key]string)
 	Served() *watch.Value[*config.Config]
 	Verdicts() *watch.Value[map[healthcheck.Key]healthcheck.Verdict]
 }
@@ -89,6 +93,7 @@ type Switch struct {
 	synced     bool             // This process knows every choice from before its start.
 	keeper     keeper
 	removals   removals
+	primaries  primaries
 	electorate uint64          // It is the fingerprint of the last step.
 	changed    time.Time       // The electorate has changed then.
 	listening  time.Time       // This process began to listen to the other nodes then.
@@ -105,6 +110,7 @@ type Switch struct {
 func New(o Options) *Switch {
 	s := &Switch{opts: o, started: time.Now(), gates: map[string]*gate{}, peers: map[string]*peer{}}
 	s.own.Set(&report{})
+	s.primaries.hint = func(k healthcheck.Key) string { return "give those up with `skein server promote " + k.String() + "`" }
 	s.store = openStore(o)
 	s.inherit(o.Inherited)
 	return s
@@ -143,11 +149,14 @@ func (s *Switch) Run(ctx context.Context) error {
 		}
 		var others []string
 		var again <-chan time.Time
-		if len(s.gates)+len(commands) > 0 {
+		gated := len(s.gates)+len(commands) > 0
+		if gated || len(s.primaries.reports) > 0 {
 			others, again = otherMembers(view, s.opts.Node), watch.Again(tick)
-			s.sendNotes(others)
 		} else {
 			judged = nil
+		}
+		if gated {
+			s.sendNotes(others)
 		}
 		if !slices.Equal(others, subscribed.Get()) {
 			subscribed.Set(others)
@@ -174,6 +183,9 @@ func (s *Switch) step(ctx context.Context, v *state.View, served *config.Config,
 			g.learn(r.Backends[name].Known, r.Backends[name].Choice)
 		}
 	}
+	// This precedes the gates, so that a server that an operator has promoted is usable when they open.
+	s.primaries.step(v, served, s.opts.Plane.Verdicts().Get(), s.gates, s.heardReports(v))
+	s.opts.Plane.Exclude(s.primaries.held)
 	c.summary = summarize(seatOf(c.self, c.electorate, c.fingerprint), s.gates)
 	for _, name := range slices.Sorted(maps.Keys(s.gates)) {
 		s.operate(ctx, s.gates[name], c)
