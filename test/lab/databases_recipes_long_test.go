@@ -14,7 +14,10 @@ import (
 	"github.com/skeinlb/skein/internal/testkit/peertest"
 )
 
-func TestTheRecipeForPatroniHasOneWriter(t *testing.T) {
+func TestTheRecipeForPatroniHasOneWriter(t *testing.T) { newPatroni(t).exercise("patroni.hcl") }
+
+// newPatroni starts PostgreSQL under Patroni, with db1 as the primary.
+func newPatroni(t *testing.T) *database {
 	path := find(t, "patroni", "patronictl", "etcd", "pg_controldata")
 	d := newDatabase(t)
 	etcd := d.host("etcd")
@@ -79,7 +82,7 @@ postgresql:
 	sql(0, "create table writes (id bigint)")
 	d.start(1)
 	d.start(2)
-	d.exercise("patroni.hcl")
+	return d
 }
 
 func TestTheRecipeForGaleraHasOneWriter(t *testing.T) {
