@@ -2,29 +2,45 @@ package cluster
 
 import (
 	"fmt"
+	"net"
 
 	"github.com/skeinlb/skein/cluster/internal/membership"
 	"github.com/skeinlb/skein/state"
 )
 
-// exchangeCertificates passes the loser's newer certificates to the winner. Both know which ones
+// exchangeParcel passes the loser's newer certificates and secrets to the winner. Both know which ones
 // from the summaries. Each has its own frame, because all of them may exceed maxFrame.
-func (h *handshake) exchangeCertificates(wins bool) error {
-	if wins {
-		h.certificates = make([]membership.Certificate, len(membership.NewerCertificates(h.own, h.other)))
-		for i := range h.certificates {
-			if err := receiveJSON(h.conn, &h.certificates[i]); err != nil {
-				return err
-			}
+func (h *handshake) exchangeParcel(wins bool) (err error) {
+	if !wins {
+		if err := sendEach(h.conn, membership.Certificates(h.view, membership.NewerCertificates(h.other, h.own))); err != nil {
+			return err
 		}
-		return nil
+		return sendEach(h.conn, membership.Secrets(h.view, membership.ReplacedSecrets(h.other, h.own)))
 	}
-	for _, certificate := range membership.Certificates(h.view, membership.NewerCertificates(h.other, h.own)) {
-		if err := sendJSON(h.conn, certificate); err != nil {
+	h.parcel.Certificates, err = receiveEach[membership.Certificate](h.conn, len(membership.NewerCertificates(h.own, h.other)))
+	if err == nil {
+		h.parcel.Secrets, err = receiveEach[membership.Secret](h.conn, len(membership.ReplacedSecrets(h.own, h.other)))
+	}
+	return err
+}
+
+func sendEach[T any](conn net.Conn, messages []T) error {
+	for _, m := range messages {
+		if err := sendJSON(conn, m); err != nil {
 			return err
 		}
 	}
 	return nil
+}
+
+func receiveEach[T any](conn net.Conn, n int) ([]T, error) {
+	messages := make([]T, n)
+	for i := range messages {
+		if err := receiveJSON(conn, &messages[i]); err != nil {
+			return nil, err
+		}
+	}
+	return messages, nil
 }
 
 // adoptionCommands completes the commands of an adoption. Each has existed for longer than

@@ -16,7 +16,7 @@ import (
 // they compare their histories over alpnRoster, where the secret is the proof:
 //
 //	both     introduction, then StateSummary; the visitor first
-//	visitor  if it yields, the certificates that the other adopts, and true
+//	visitor  if it yields, the certificates and secrets that the other adopts, and true
 //	other    its StateSummary again, once it has committed what it adopts
 //
 // The visitor then starts over. Both hold takingOver for these last two steps, and the visitor keeps
@@ -98,7 +98,7 @@ func (r *reunion) yield(h *handshake) error {
 	if r.c.view().LastChange() != h.view.LastChange() {
 		return errCompareAgain
 	}
-	if err := h.exchangeCertificates(false); err != nil {
+	if err := h.exchangeParcel(false); err != nil {
 		return err
 	}
 	if err := swapJSON(h.conn, true, &h.other.StateSummary); err != nil {
@@ -117,7 +117,7 @@ func (r *reunion) receiveEstranged(conn *tls.Conn, roster Roster, host netip.Add
 	if err != nil || !membership.YieldsTo(h.other, h.own) {
 		return err
 	}
-	if err := h.exchangeCertificates(true); err != nil {
+	if err := h.exchangeParcel(true); err != nil {
 		return err
 	}
 	var yields bool
@@ -125,7 +125,7 @@ func (r *reunion) receiveEstranged(conn *tls.Conn, roster Roster, host netip.Add
 		return err
 	}
 	defer c.takingOver.Unlock()
-	adoption := membership.Adoption{Winner: h.own, Loser: h.other, Certificates: h.certificates}
+	adoption := membership.Adoption{Winner: h.own, Loser: h.other, Parcel: h.parcel}
 	commands, err := c.adoptionCommands(adoption, c.view())
 	if err != nil {
 		return err

@@ -50,7 +50,7 @@ func TestRequestsFromTheWinnersFormerTermAreRefused(t *testing.T) {
 		winner := &membership.Side{Name: "b"}
 		const first = 100_000_000_000
 		winner.Lineage, winner.Voters, winner.Leader = membership.Lineage(first), []string{"b"}, "b"
-		if v := a.reunion.conclude(a.ownSide(), winner); v != membership.VerdictFollow {
+		if v := a.reunion.conclude(a.ownSide(), winner, membership.Parcel{}); v != membership.VerdictFollow {
 			t.Fatalf("the verdict is %q", v)
 		}
 		from, term := raft.RPCHeader{ID: []byte("b")}, a.raft.CurrentTerm()
@@ -83,7 +83,7 @@ func TestALoserPausesItsChangesOnce(t *testing.T) {
 		a := w.found("a")
 		winner := &membership.Side{Name: "b", LogSummary: membership.LogSummary{Lineage: 100}}
 		for _, want := range []error{ErrNoLeader, nil} { // The winner never sends its log.
-			a.reunion.conclude(a.ownSide(), winner)
+			a.reunion.conclude(a.ownSide(), winner, membership.Parcel{})
 			if err := a.command(soon(t), state.Tick{}); !errors.Is(err, want) {
 				t.Errorf("got %v, want %v", err, want)
 			}

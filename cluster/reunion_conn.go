@@ -23,7 +23,7 @@ import (
 //	acceptor  LogSummary, with PeerMark
 //	dialer    MarkStatus
 //	both      StateSummary, the dialer first, and only if the logs have diverged
-//	loser     one Certificate for each that the winner adopts
+//	loser     one Certificate, then one Secret, for each that the winner adopts
 //
 // So nodes that agree spend one round trip. A reverted disk means new connections, and comparedConn
 // closes one whose comparison is out of date.
@@ -131,8 +131,8 @@ type handshake struct {
 	own, other *membership.Side
 
 	// These are set if the logs have diverged.
-	view         *state.View
-	certificates []membership.Certificate // from a loser
+	view   *state.View
+	parcel membership.Parcel // from a loser
 }
 
 func (h *handshake) run() (membership.Verdict, error) {
@@ -153,16 +153,16 @@ func (h *handshake) run() (membership.Verdict, error) {
 		if err := h.exchangeStates(); err != nil {
 			return "", err
 		}
-		if err := h.exchangeCertificates(membership.Wins(h.own, h.other)); err != nil {
+		if err := h.exchangeParcel(membership.Wins(h.own, h.other)); err != nil {
 			return "", err
 		}
 	}
 	if !h.stranger {
-		return h.r.conclude(h.own, h.other, h.certificates...), nil
+		return h.r.conclude(h.own, h.other, h.parcel), nil
 	}
 	// Only a rotation that this node has missed explains the key. The stranger never gets this log.
 	if h.other.Rotation > h.own.Rotation && membership.Joinable(h.own, h.other) {
-		h.r.conclude(h.own, h.other, h.certificates...)
+		h.r.conclude(h.own, h.other, h.parcel)
 	}
 	return membership.VerdictIgnore, nil
 }

@@ -32,7 +32,7 @@ func (r *reunion) compareWithReleased(node string) membership.Verdict {
 			verdicts <- membership.VerdictAgree
 			return
 		}
-		v := r.conclude(own, other)
+		v := r.conclude(own, other, membership.Parcel{})
 		verdicts <- v
 		mayTakeOver := other.Leads() || len(other.Voters) == 1
 		if v == membership.VerdictYield && mayTakeOver && r.yielding.CompareAndSwap(false, true) {

@@ -30,6 +30,8 @@ type Machine struct {
 	views publisher
 	view  *View // the newest; written by the applying goroutine alone
 
+	ticks tickLog
+
 	replaying bool // see Replay
 	unread    bool // a configuration has come meanwhile
 }
@@ -60,7 +62,7 @@ func newMachine(parse func([]byte) (*config.Config, error)) *Machine {
 // there are tokens, whose age is seen in it.
 func (m *Machine) Views() *watch.Value[*View] { return &m.views.current }
 
-// Tables returns the sticky tables. Their Configure, Apply, Advance, Freeze and Adopt are the machine's to call.
+// Tables returns the sticky tables. Their Configure, Apply, Advance, Freeze, Rescue and Adopt are the machine's to call.
 func (m *Machine) Tables() *sticky.Tables { return m.tables }
 
 // LogTime returns the present log time in milliseconds.
@@ -158,6 +160,7 @@ func (m *Machine) tick(index uint64, c Tick) Result {
 		return refuse(Invalid, "a tick of %d ms is longer than a day", c.ElapsedMs)
 	}
 	m.tables.Advance(m.LogTime() + c.ElapsedMs)
+	m.ticks.add(index, m.LogTime())
 	if len(m.view.Tokens) > 0 {
 		next := *m.view
 		next.Index = index
@@ -233,6 +236,7 @@ func (m *Machine) Restore(r io.Reader) error {
 	if err != nil {
 		return fmt.Errorf("restore snapshot: %w", err)
 	}
+	m.rescueSticky(v, tables, logTime)
 	m.tables.Adopt(tables, logTime)
 	if v.Revision.Number > 0 {
 		v.Config = m.view.Config

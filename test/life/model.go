@@ -25,6 +25,7 @@ type unshared struct {
 	texts                   []Text
 	configuredAt, commandAt int
 	replaceable             bool // One of its commands is lost if the other host wins.
+	secret                  bool // It has set the secret.
 }
 
 func (h *host) edited() bool { return h.file != h.runs && (h.file != h.loaded || h.lost) }
@@ -50,7 +51,8 @@ func (h *host) set(o Object, value, now int) {
 	if o != Ordered {
 		h.apart.commandAt = now
 	}
-	h.apart.replaceable = h.apart.replaceable || !slices.Contains(merged, o)
+	h.apart.secret = h.apart.secret || o == Secret
+	h.apart.replaceable = h.apart.replaceable || o != Secret && !slices.Contains(merged, o)
 }
 
 // ownTextAt returns when h has last changed the text, or 0 if other has had the same deployments.
@@ -103,6 +105,9 @@ func meet(a, b *host) {
 	}
 	for _, o := range merged {
 		a.values[o] = max(a.values[o], b.values[o])
+	}
+	if b.apart.secret && !a.apart.secret {
+		a.values[Secret] = b.values[Secret]
 	}
 	b.values = maps.Clone(a.values)
 	a.apart, b.apart = unshared{}, unshared{}

@@ -9,9 +9,11 @@ import (
 // Object is a stored thing besides the configuration. Its value is a number, which starts at 0.
 type Object string
 
+// Secret keeps the winner's value in a reunion, unless only the loser has set it.
+const Secret Object = "secret"
+
 // A reunion keeps the winner's value of these.
 const (
-	Secret      Object = "secret"
 	Certificate Object = "imported certificate"
 	Weight      Object = "weight of a server"
 	NewToken    Object = "newest token of a user"

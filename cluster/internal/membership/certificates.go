@@ -47,7 +47,13 @@ func Certificates(v *state.View, ids map[string]bool) (all []Certificate) {
 // Adoption is what a winner takes from a loser.
 type Adoption struct {
 	Winner, Loser *Side
-	Certificates  []Certificate
+	Parcel
+}
+
+// Parcel is what a loser sends to the winner.
+type Parcel struct {
+	Certificates []Certificate
+	Secrets      []Secret
 }
 
 // Commands returns what to apply to v, which is the winner's state.
@@ -68,6 +74,12 @@ func (a Adoption) Commands(v *state.View) []state.Command {
 		own, _ := v.Managed(c.Managed.Name, directory)
 		c.Managed.Order = nil // It may belong to another account.
 		commands = append(commands, state.PutManaged{Managed: c.Managed, Expect: own.Index})
+	}
+	for _, s := range a.Secrets {
+		// An operator may have changed or removed it since the comparison.
+		if own, has := v.Secret(s.Name); has && own.At.Equal(a.Winner.Inventory.Secrets[s.Name].At) {
+			commands = append(commands, state.PutSecret{Name: s.Name, Value: s.Value, By: NodeAuthor(a.Winner.Name), At: a.Winner.Now})
+		}
 	}
 	return commands
 }

@@ -25,7 +25,9 @@ type Inventory struct {
 	JoinTokens []string
 
 	Ordered map[string]OrderedCertificate // by certificateID
-	SealID  []byte                        // Sealed values are of use only to a node with the same one.
+	// Secrets is by name. Versions up to 0.10.2 send none, and so none is adopted to or from them.
+	Secrets map[string]StoredSecret `json:",omitempty"`
+	SealID  []byte                  // Sealed values are of use only to a node with the same one.
 }
 
 // Revision is a configuration without its text.
@@ -70,6 +72,10 @@ func Summarize(v *state.View, secrets map[string]string) StateSummary {
 			local := m.Directory == config.LocalAuthority
 			inv.Ordered[certificateID(m.Name, m.Directory)] = OrderedCertificate{m.Index, m.Issued, local}
 		}
+	}
+	inv.Secrets = map[string]StoredSecret{}
+	for _, s := range v.Secrets {
+		inv.Secrets[s.Name] = StoredSecret{s.At, secrets[s.Name]}
 	}
 	inv.Values, inv.Settings = digestValues(v, secrets)
 	return StateSummary{

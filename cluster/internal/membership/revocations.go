@@ -92,8 +92,7 @@ func (b *branch) newerPassword(own, theirs state.User) string {
 
 // edited reports whether the branch may have written its version of a user.
 func (b *branch) edited(own, theirs state.User) bool {
-	shared := own.At.Equal(theirs.At) || hasTime(b.peer.History, own.At)
-	return hasTime(b.entries, own.At) || b.truncated() && !shared
+	return b.wrote(own.At, theirs.At)
 }
 
 func hasTime(entries []state.Past, at time.Time) bool {

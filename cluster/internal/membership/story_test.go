@@ -77,8 +77,10 @@ func (s *story) do(node int, action string) {
 		for range 505 {
 			s.do(node, "ban")
 		}
-	case "secret1", "secret2":
+	case "secret1", "secret2", "secret3":
 		run(state.PutSecret{Name: "db", Value: []byte(action), At: at})
+	case "unsecret":
+		run(state.RemoveSecret{Name: "db", At: at})
 	case "add":
 		run(state.PutUser{Name: "eve", New: true, Role: state.Operator, Hash: at.String(), At: at})
 	case "hire":
@@ -132,8 +134,9 @@ func (s *story) reunite() (winner int, lost []state.Past, err error) {
 		winner = 1
 	}
 	w, l := sides[winner], sides[1-winner]
-	if ids := NewerCertificates(w, l); Compare(w, l) == VerdictTakeOver || len(ids) > 0 {
-		commands := Adoption{w, l, Certificates(s.views[1-winner], ids)}.Commands(s.views[winner])
+	if ids := NewerCertificates(w, l); Compare(w, l) == VerdictTakeOver || len(ids)+len(ReplacedSecrets(w, l)) > 0 {
+		parcel := Parcel{Certificates(s.views[1-winner], ids), Secrets(s.views[1-winner], ReplacedSecrets(w, l))}
+		commands := Adoption{w, l, parcel}.Commands(s.views[winner])
 		s.takeOver(winner, Automatic, NodeAuthor(w.Name), l.Mark.Index)
 		for _, cmd := range commands {
 			s.apply(winner, NodeAuthor(w.Name), cmd)
