@@ -43,7 +43,11 @@ func (s *Handlers) Identified(least state.UserRole, h http.Handler) http.Handler
 			s.Refuse(w, r, p.String(), e)
 		default:
 			p.Again = func() (handler.Person, bool) { return s.identify(r, time.Now()) }
-			h.ServeHTTP(w, handler.WithPerson(r, p))
+			r := handler.WithPerson(r, p)
+			if handler.IsViewer(r) {
+				w = s.concealer.Writer(w)
+			}
+			h.ServeHTTP(w, r)
 		}
 	})
 }

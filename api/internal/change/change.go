@@ -19,6 +19,9 @@ type Step struct {
 
 	// Commands lead from Before to After. They show whether the step is a rollback or a trial.
 	Commands []state.Command
+
+	// ForViewer withholds the keys of maps with which clients may log in.
+	ForViewer bool
 }
 
 // Preview returns the step that commands would make from v. parse reads the text of a
@@ -48,7 +51,7 @@ func (s Step) Drift() []string {
 func (s Step) UndoNotes() (notes []string) {
 	for _, cmd := range s.Commands {
 		if c, ok := cmd.(state.SetConfig); ok {
-			notes = append(notes, undoNotes(s.Before, s.After, c)...)
+			notes = append(notes, s.undoNotes(c)...)
 		}
 	}
 	return notes

@@ -11,7 +11,7 @@ import (
 
 // CheckMaps refuses a configuration without a backend to which a map leads at run time, or
 // with which such an entry would become dangerous.
-func CheckMaps(v *state.View, file string, c *config.Config) error {
+func CheckMaps(v *state.View, file string, c *config.Config, forViewer bool) error {
 	if len(v.Maps) == 0 || v.Config == nil || RevisionCommand(v, file, c).DropEntries { // A rollback keeps such entries for its own undo.
 		return nil
 	}
@@ -22,6 +22,9 @@ func CheckMaps(v *state.View, file string, c *config.Config) error {
 	for _, m := range c.Maps {
 		danger, dangerBefore := c.MapDanger(m.Name), v.Config.MapDanger(m.Name)
 		for _, e := range v.Maps[m.Name] {
+			if forViewer && v.HasSecretKeys(m.Name) {
+				e.Key = config.Withheld
+			}
 			if err := danger(e.Backend); err != nil && dangerBefore(e.Backend) == nil {
 				return document.Errorf(document.CodeInvalidConfig, fmt.Sprintf("use a separate backend, or first undo the entry with `skein map clear %s %s`", m.Name, e.Key),
 					"%s, line %d: with the runtime entry %q, %v; nothing was changed", m.Pos.File, m.Pos.Line, e.Key, err)

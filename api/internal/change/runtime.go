@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/skeinlb/skein/api/document"
+	"github.com/skeinlb/skein/config"
 	"github.com/skeinlb/skein/state"
 )
 
@@ -37,17 +38,25 @@ func (step Step) RuntimeChanges() []document.Change {
 		delete(old, s.ID())
 		switch {
 		case !replaces:
-			add("add", s, settingWords(s)+settingAuthor(s))
+			add("add", s, settingWords(step.shown(s))+settingAuthor(s))
 		case !was.SameEffect(s):
-			add("change", s, settingWords(was)+settingAuthor(was)+" -> "+settingWords(s))
+			add("change", s, settingWords(step.shown(was))+settingAuthor(was)+" -> "+settingWords(step.shown(s)))
 		}
 	}
 	for _, s := range removed {
 		if _, gone := old[s.ID()]; gone {
-			add("remove", s, settingWords(s)+settingAuthor(s))
+			add("remove", s, settingWords(step.shown(s))+settingAuthor(s))
 		}
 	}
 	return changes
+}
+
+// shown returns a setting as the reader of the step may see it.
+func (step Step) shown(s state.Setting) state.Setting {
+	if step.ForViewer && s.Kind == state.MapSetting && step.Before.HasSecretKeys(s.Object) {
+		s.Key = config.Withheld
+	}
+	return s
 }
 
 func settingObject(s state.Setting) string {

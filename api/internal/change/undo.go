@@ -14,7 +14,8 @@ import (
 
 // undoNotes says whether the settings that a revision removes can be got back, and whether a
 // rollback would restore more than the revision does.
-func undoNotes(before, after *state.View, cmd state.SetConfig) (notes []string) {
+func (s Step) undoNotes(cmd state.SetConfig) (notes []string) {
+	before, after := s.Before, s.After
 	if removed, _ := state.DiffSettings(before, after); len(removed) > 0 {
 		if before.KeepsReplaced() {
 			notes = append(notes, fmt.Sprintf("`skein rollback %d` restores the runtime changes that this removes", before.Revision.Number))
@@ -34,7 +35,7 @@ func undoNotes(before, after *state.View, cmd state.SetConfig) (notes []string) 
 		if back, err := before.Preview(cmd); err == nil {
 			if _, more := state.DiffSettings(after, back); len(more) > 0 {
 				notes = append(notes, fmt.Sprintf("this is the text of revision %d, without its runtime changes, such as %s: %s; `skein rollback %d` restores them too",
-					r.Number, settingObject(more[0]), settingWords(more[0]), r.Number))
+					r.Number, settingObject(more[0]), settingWords(s.shown(more[0])), r.Number))
 			}
 		}
 		break

@@ -24,7 +24,8 @@ type Options struct {
 type Concealer struct {
 	opts Options
 
-	inConfig configSecrets
+	inConfig  configSecrets
+	ofViewers viewerSecrets
 }
 
 // New returns the Concealer for o.
@@ -54,6 +55,10 @@ func SecretsIn(text []byte) []string {
 	if len(text) > MaxFormer {
 		return nil
 	}
+	return hiddenIn(text)
+}
+
+func hiddenIn(text []byte) []string {
 	fit, values, _ := config.Withhold(text)
 	// A value that is also shown, such as the name of a backend in a map, is no secret.
 	return slices.DeleteFunc(values, func(value string) bool { return bytes.Contains(fit, []byte(value)) })

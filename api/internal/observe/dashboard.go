@@ -35,10 +35,17 @@ func (s *Observer) GetView(w http.ResponseWriter, r *http.Request) error {
 	if !strings.Contains(r.Header.Get("Accept-Encoding"), "gzip") {
 		return handler.Answer(w, doc)
 	}
+	body, err := json.Marshal(doc)
+	if err != nil {
+		return err
+	}
+	if handler.IsViewer(r) { // The viewer's writer cannot read what is compressed.
+		body = s.concealer.JSON(body)
+	}
 	w.Header().Set("Content-Type", "application/json")
 	w.Header().Set("Content-Encoding", "gzip")
 	zip, _ := gzip.NewWriterLevel(w, gzip.BestSpeed) // The level is valid.
-	json.NewEncoder(zip).Encode(doc)                 // An error means that the client has gone.
+	_, _ = zip.Write(body)                           // An error means that the client has gone.
 	zip.Close()
 	return nil
 }
