@@ -3,6 +3,7 @@ package config
 import (
 	"net/netip"
 
+	"github.com/skeinlb/skein/config/internal/syntax"
 	model "github.com/skeinlb/skein/internal/config"
 )
 
@@ -92,4 +93,9 @@ func Staging(directory string) bool {
 // exception inside is split. Without exceptions it returns networks itself.
 func Without(networks, except []netip.Prefix) []netip.Prefix {
 	return model.Without(networks, except)
+}
+
+// Blocks returns the blocks at the top level of a valid text, in written order.
+func Blocks(text []byte) []WrittenBlock {
+	return syntax.Blocks(text)
 }

@@ -91,7 +91,8 @@ type (
 	Diagnostic  = model.Diagnostic
 	Diagnostics = model.Diagnostics
 
-	File = model.File
+	File         = model.File
+	WrittenBlock = model.WrittenBlock
 
 	SourceKind   = model.SourceKind
 	Source       = model.Source

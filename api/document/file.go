@@ -8,6 +8,11 @@ type FileReport struct {
 	Path    string `json:"path,omitempty"`
 	Differs bool   `json:"differs,omitempty"` // The cluster has another version.
 	Pending bool   `json:"pending,omitempty"` // It is applied once every balancer has it pending.
+
+	// Keeps reports that a reload would keep servers of commands, or rolled-back blocks.
+	Keeps bool `json:"keeps,omitempty"`
+	// SourceOf is set if the file with those changes is the running configuration. It is equal on hosts that agree on that.
+	SourceOf uint64 `json:"source_of,omitempty"`
 }
 
 // FileState is how a file of a host stands to the cluster.
@@ -32,6 +37,9 @@ type FileResult struct {
 	Command string    `json:"command"`         // that applies it even if it has not changed
 	Error   *Error    `json:"error,omitempty"` // why it is refused
 	Hint    string    `json:"hint,omitempty"`  // the next step if it differs
+
+	// Kept names the changes of commands and rollbacks that the file lacks. It is set only if the rest of the file is in force.
+	Kept []string `json:"kept,omitempty"`
 
 	// Of a configuration that was sent.
 	Changes   []Change      `json:"changes,omitempty"`

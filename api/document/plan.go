@@ -8,6 +8,9 @@ type PlanRequest struct {
 	Text string `json:"text"` // the whole configuration
 
 	With *PlanObjects `json:"with,omitempty"` // It needs the role admin.
+
+	// AsReload plans the text as a reload of this node would apply it: with the servers of commands and the rolled-back blocks that it lacks. It needs the role admin.
+	AsReload bool `json:"as_reload,omitempty"`
 }
 
 // PlanObjects are what a plan assumes where the cluster lacks them. The plan stores none.

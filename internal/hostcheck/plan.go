@@ -32,6 +32,7 @@ func (c Checker) Plan(ctx context.Context, h *Report) (*document.Plan, error) {
 		return &document.Plan{Changes: []document.Change{}, Notes: []string{note}}, nil
 	}
 	req := h.Request
+	req.AsReload = slices.ContainsFunc(own.Files, func(f document.FileReport) bool { return f.Keeps })
 	if own.Level < firstLevelWithPreview {
 		req.With = nil
 	}

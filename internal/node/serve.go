@@ -52,7 +52,7 @@ func (n *Node) serveAPI(ctx context.Context) error {
 		Tail: n.plane.Tail(), EmptySource: n.plane.EmptySource, Unreadable: n.plane.Unreadable, Candidate: n.single.Candidate,
 		Record: n.plane.Outcomes(), LimitBans: n.plane.LimitBans,
 		Reported: n.local.notifier.Reported, TestReceivers: n.local.notifier.Test, EventsFile: filepath.Join(ClusterDir(n.conf), "events.json"),
-		Reload: n.reload, ReloadFiles: n.local.files.Reload, Reread: n.plane.Reread, Claim: n.failover.Claim,
+		Reload: n.reload, ReloadFiles: n.local.files.Reload, MergeFile: n.local.files.Merge, Reread: n.plane.Reread, Claim: n.failover.Claim,
 		EndRollback: n.upgrade.EndRollback, CheckProviders: n.outside.provider.Check,
 		Seal: sealer{n.cluster}.Seal, Open: sealer{n.cluster}.Open, Rotate: operations{n}.rotate,
 		TakeOver: n.survivor.takeOver, TakeOverPair: n.survivor.takeOverPair, Levels: levels{n}, Renewed: n.survivor.overlay.Renewed,

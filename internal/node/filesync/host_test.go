@@ -7,14 +7,17 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
 
+	"github.com/skeinlb/skein/api"
 	"github.com/skeinlb/skein/api/apitest"
 	"github.com/skeinlb/skein/api/document"
 	"github.com/skeinlb/skein/config"
+	"github.com/skeinlb/skein/internal/admin/pipes"
 	"github.com/skeinlb/skein/internal/watch"
 	"github.com/skeinlb/skein/state"
 	"github.com/skeinlb/skein/state/cert"
@@ -91,8 +94,9 @@ func (h *host) start() {
 	h.crash()
 	replica, node, settings := h.cluster.Nodes[h.node.Name], new(watch.Value[*config.Node]), h.node
 	node.Set(&settings)
+	inside := pipes.New()
 	f := New(Options{
-		Node: node, Log: slog.New(slog.DiscardHandler), Views: replica.Options().Views, API: h.cluster.Client(h.T, h.node.Name),
+		Node: node, Log: slog.New(slog.DiscardHandler), Views: replica.Options().Views, API: inside.Client(AuthorPrefix + h.node.Name),
 		Keys:     &Keys{Sum: []byte("key"), Open: cert.SealKey(make([]byte, 32)).Open, Seal: sealNothing},
 		Overlay:  &h.overlay,
 		TakeOver: func(context.Context) { h.takeovers.Add(1) },
@@ -106,6 +110,9 @@ func (h *host) start() {
 	ended := make(chan struct{})
 	go func() {
 		defer close(ended)
+		var serving sync.WaitGroup
+		defer serving.Wait()
+		serving.Go(func() { _ = api.New(replica.Options()).Serve(ctx, inside) })
 		f.Run(ctx)
 	}()
 	h.follower, h.crash = f, func() { cancel(); <-ended }

@@ -11,7 +11,7 @@ import (
 
 func TestTheMemoryIsWrittenAfterAFailureAndOnlyIfItHasChanged(t *testing.T) {
 	h := &host{T: t, dir: filepath.Join(t.TempDir(), "missing")}
-	m, want := openMemory(h.dir), loaded{Sum: "a", Text: "b", Change: change{1, 2}, Pending: pending{"c", 3}, Origin: origin{"d", "e", "f"}}
+	m, want := openMemory(h.dir), loaded{Sum: "a", Text: "b", Change: change{1, 2}, Pending: pending{"c", 3}, Origin: origin{Sum: "d", Node: "e", Path: "f"}}
 	m.objects["configuration"] = want
 	m.save()
 	h.must(os.Mkdir(h.dir, 0o700))
