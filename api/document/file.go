@@ -40,6 +40,8 @@ type FileResult struct {
 
 	// Kept names the changes of commands and rollbacks that the file lacks. It is set only if the rest of the file is in force.
 	Kept []string `json:"kept,omitempty"`
+	// Exposed is the warning about the file of a secret that is used although all users can read it.
+	Exposed string `json:"exposed,omitempty"`
 
 	// Of a configuration that was sent.
 	Changes   []Change      `json:"changes,omitempty"`

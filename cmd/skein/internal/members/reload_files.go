@@ -67,6 +67,9 @@ func (c *Commands) reportFiles(ctx context.Context, files []document.FileResult)
 		if f.State == document.FileApplied {
 			c.warnOfFile(f)
 		}
+		if f.Exposed != "" {
+			c.draw.PrintWarnings([]string{f.Exposed})
+		}
 		if f.Committed != nil {
 			c.proposer.ReportChecks(ctx, f.Committed.Number, f.Changes)
 		}
