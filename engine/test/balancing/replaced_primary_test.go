@@ -1,8 +1,10 @@
 package balancing_test
 
 import (
+	"errors"
 	"io"
 	"net"
+	"os"
 	"testing"
 
 	"github.com/skeinlb/skein/engine"
@@ -18,6 +20,9 @@ func TestAReplacedPrimaryLosesItsSessions(t *testing.T) {
 		echoes := func() bool {
 			_, _ = io.WriteString(c, "hi") // The read reports a closed connection.
 			_, err := io.ReadFull(c, make([]byte, 2))
+			if errors.Is(err, os.ErrDeadlineExceeded) {
+				t.Fatalf("%q: the session has lasted until the test's deadline", setting)
+			}
 			return err == nil
 		}
 		for _, replaced := range []bool{false, true} {

@@ -12,6 +12,10 @@ type claim struct {
 	Writer  string `json:"writer"`
 	SinceNs int64  `json:"since_ns"` // Unix time, and after that of the claim that it has replaced
 
+	// Succeeds is SinceNs of the claim that it has replaced, if other nodes were heard then, and the
+	// writer passed on none of them. A node that was cut off may have replaced a healthy writer.
+	Succeeds int64 `json:"succeeds,omitempty"`
+
 	// Lapsed reports that the writer has been away, or that this node has not watched it. A promotion
 	// may have happened meanwhile, so the claim's age no longer counts.
 	Lapsed bool `json:"lapsed,omitempty"`
@@ -25,6 +29,8 @@ func (c claim) outranks(o claim) bool {
 	switch {
 	case c.holds() != o.holds():
 		return c.holds()
+	case c.holds() && (c.Succeeds == o.SinceNs || o.Succeeds == c.SinceNs):
+		return c.Succeeds == o.SinceNs // The previous writer may be back before every node has found it down.
 	case c.holds():
 		return order < 0
 	}
@@ -40,11 +46,13 @@ type rolesReport struct {
 // follow returns the roles of a backend without balance = "single", after the checks of this node
 // and the reports of the nodes that it hears.
 func (r roles) follow(d database, others []rolesReport) roles {
+	passesElsewhere := func(id string) bool {
+		return slices.ContainsFunc(others, func(o rolesReport) bool { return slices.Contains(o.Passing, id) })
+	}
 	// A writer that only this node cannot reach keeps its place, or the nodes would use two.
 	lapse := func(c claim) claim {
 		s := d.server(c.Writer)
-		passesElsewhere := slices.ContainsFunc(others, func(o rolesReport) bool { return slices.Contains(o.Passing, c.Writer) })
-		serves := s.id != "" && !s.disabled && !s.standby && (s.up || passesElsewhere)
+		serves := s.id != "" && !s.disabled && !s.standby && (s.up || passesElsewhere(c.Writer))
 		c.Lapsed = c.Writer != "" && (c.Lapsed || !serves)
 		return c
 	}
@@ -65,7 +73,11 @@ func (r roles) follow(d database, others []rolesReport) roles {
 	// A node that has seen no standby has no reason to prefer a server, and must not outrank one that has.
 	if len(r.Marks) > 0 && !r.Claim.holds() {
 		if next, found := r.nextWriter(d); found {
-			r.Claim = claim{Writer: next, SinceNs: max(d.now.UnixNano(), r.Claim.SinceNs+1)}
+			before := r.Claim
+			r.Claim = claim{Writer: next, SinceNs: max(d.now.UnixNano(), before.SinceNs+1)}
+			if len(others) > 0 && !passesElsewhere(before.Writer) {
+				r.Claim.Succeeds = before.SinceNs
+			}
 		}
 	}
 	if r.Claim.holds() {
