@@ -22,8 +22,8 @@ import (
 	"github.com/skeinlb/skein/state"
 )
 
-// Each § becomes a secret of its own. The keys of maps are also tried as words that are too short to
-// be recognized in another text.
+// Each § becomes a secret of its own. The keys of maps are also tried as words that are too short
+// to be recognized in another text.
 const plantedConfiguration = `
 # §
 vip "public" { address = "192.0.2.10/24" }

@@ -8,8 +8,8 @@ import (
 	"github.com/skeinlb/skein/state"
 )
 
-// exchangeParcel passes the loser's newer certificates and secrets to the winner. Both know which ones
-// from the summaries. Each has its own frame, because all of them may exceed maxFrame.
+// exchangeParcel passes the loser's newer certificates and secrets to the winner. Both know which
+// ones from the summaries. Each has its own frame, because all of them may exceed maxFrame.
 func (h *handshake) exchangeParcel(wins bool) (err error) {
 	if !wins {
 		if err := sendEach(h.conn, membership.Certificates(h.view, membership.NewerCertificates(h.other, h.own))); err != nil {

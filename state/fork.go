@@ -49,8 +49,8 @@ func (v *View) forkWith(other *View) (index uint64, parted bool) {
 	return index, parted
 }
 
-// rescueSticky keeps the sticky entries that this node's history has got since it parted from the one
-// that replaces it. A node that was merely off or behind has none.
+// rescueSticky keeps the sticky entries that this node's history has got since it parted from the
+// one that replaces it. A node that was merely off or behind has none.
 func (m *Machine) rescueSticky(next *View, tables *sticky.Loaded, logTime uint64) {
 	if fork, parted := m.view.forkWith(next); parted {
 		if since, wentOn := m.ticks.cut(fork); wentOn {

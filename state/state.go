@@ -62,7 +62,8 @@ func newMachine(parse func([]byte) (*config.Config, error)) *Machine {
 // there are tokens, whose age is seen in it.
 func (m *Machine) Views() *watch.Value[*View] { return &m.views.current }
 
-// Tables returns the sticky tables. Their Configure, Apply, Advance, Freeze, Rescue and Adopt are the machine's to call.
+// Tables returns the sticky tables. Their Configure, Apply, Advance, Freeze, Rescue and Adopt are
+// the machine's to call.
 func (m *Machine) Tables() *sticky.Tables { return m.tables }
 
 // LogTime returns the present log time in milliseconds.

@@ -11,7 +11,8 @@ type FileReport struct {
 
 	// Keeps reports that a reload would keep servers of commands, or rolled-back blocks.
 	Keeps bool `json:"keeps,omitempty"`
-	// SourceOf is set if the file with those changes is the running configuration. It is equal on hosts that agree on that.
+	// SourceOf is set if the file with those changes is the running configuration. It is equal on
+	// hosts that agree on that.
 	SourceOf uint64 `json:"source_of,omitempty"`
 }
 
@@ -38,7 +39,8 @@ type FileResult struct {
 	Error   *Error    `json:"error,omitempty"` // why it is refused
 	Hint    string    `json:"hint,omitempty"`  // the next step if it differs
 
-	// Kept names the changes of commands and rollbacks that the file lacks. It is set only if the rest of the file is in force.
+	// Kept names the changes of commands and rollbacks that the file lacks. It is set only if the
+	// rest of the file is in force.
 	Kept []string `json:"kept,omitempty"`
 	// Exposed is the warning about the file of a secret that is used although all users can read it.
 	Exposed string `json:"exposed,omitempty"`

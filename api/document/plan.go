@@ -9,7 +9,8 @@ type PlanRequest struct {
 
 	With *PlanObjects `json:"with,omitempty"` // It needs the role admin.
 
-	// AsReload plans the text as a reload of this node would apply it: with the servers of commands and the rolled-back blocks that it lacks. It needs the role admin.
+	// AsReload plans the text as a reload of this node would apply it: with the servers of commands
+	// and the rolled-back blocks that it lacks. It needs the role admin.
 	AsReload bool `json:"as_reload,omitempty"`
 }
 

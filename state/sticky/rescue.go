@@ -5,9 +5,9 @@ import (
 	"slices"
 )
 
-// Rescue puts the entries that were learned or refreshed from the log time since on into the backlog,
-// from where they reach the log again. It precedes an Adopt of l, whose history parted from that of
-// these tables at that time. logTime is that of l.
+// Rescue puts the entries that were learned or refreshed from the log time since on into the
+// backlog, from where they reach the log again. It precedes an Adopt of l, whose history parted
+// from that of these tables at that time. logTime is that of l.
 //
 // An entry that l has learned since then stays, and no live entry of l has to make room. If not all
 // entries fit, the newest are rescued.

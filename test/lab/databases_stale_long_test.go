@@ -53,8 +53,8 @@ func (r *replicaSet) awaitStandby(i int) {
 	r.seen(i, "a standby", func(s document.Seen) bool { return !s.Up && s.Cause == document.CauseOtherRole })
 }
 
-// writesDirectly waits until a server takes a write that bypasses skein, and then until skein's checks
-// have had the time to find it healthy.
+// writesDirectly waits until a server takes a write that bypasses skein, and then until skein's
+// checks have had the time to find it healthy.
 func (r *replicaSet) writesDirectly(i int) {
 	begin := time.Now()
 	defer r.keepWriting(-1, r.hosts[i].Addr)()
@@ -151,8 +151,8 @@ func (r *replicaSet) step(dice *rand.Rand, event string) bool {
 	return true
 }
 
-// judge demands that the writes have gone to the intended primaries, each in its turn. The writes of one
-// client are in order, and an acknowledgement that another client reads late proves nothing.
+// judge demands that the writes have gone to the intended primaries, each in its turn. The writes
+// of one client are in order, and an acknowledgement that another client reads late proves nothing.
 func (r *replicaSet) judge() {
 	r.t.Helper()
 	got := make([][]string, writers)

@@ -55,7 +55,8 @@ func (s *Concealer) forViewers() *strings.Replacer {
 	return c.replacer
 }
 
-// publicNames returns the names by which a viewer asks for objects. A value that equals one is no secret.
+// publicNames returns the names by which a viewer asks for objects. A value that equals one is no
+// secret.
 func publicNames(v *state.View) map[string]bool {
 	names := map[string]bool{}
 	for _, n := range v.Nodes {
@@ -70,7 +71,8 @@ func publicNames(v *state.View) map[string]bool {
 	return names
 }
 
-// secretsInParts is SecretsIn for a text of any size. It reads a large one in parts that end with a block.
+// secretsInParts is SecretsIn for a text of any size. It reads a large one in parts that end with a
+// block.
 func secretsInParts(text []byte) (values []string) {
 	for len(text) > MaxFormer {
 		end := bytes.LastIndex(text[:MaxFormer], []byte("\n}\n"))
@@ -86,8 +88,8 @@ func secretsInParts(text []byte) (values []string) {
 }
 
 // JSON returns a document for a viewer: its texts are without the secrets that this node knows.
-// Handlers leave out what they know to be secret. This covers what an error, a server or an operator
-// has repeated, in any field.
+// Handlers leave out what they know to be secret. This covers what an error, a server or an
+// operator has repeated, in any field.
 func (s *Concealer) JSON(doc []byte) []byte {
 	replacer, out := s.forViewers(), make([]byte, 0, len(doc))
 	for {

@@ -54,7 +54,8 @@ func blocksOf(text []byte) blocks {
 	return bs
 }
 
-// differing returns the sorted names of the blocks that bs and other do not have in the same version.
+// differing returns the sorted names of the blocks that bs and other do not have in the same
+// version.
 func (bs blocks) differing(other blocks) (names []string) {
 	for _, b := range slices.Concat(bs.all, other.all) {
 		if bs.byName[b.name].sum != other.byName[b.name].sum {

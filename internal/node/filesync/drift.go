@@ -62,7 +62,8 @@ func addresses(c *config.Config) map[string]string {
 	return all
 }
 
-// movedServers returns the servers that after has added, removed or moved, with their addresses in before.
+// movedServers returns the servers that after has added, removed or moved, with their addresses in
+// before.
 func movedServers(before, after *config.Config) map[string]string {
 	was, is := addresses(before), addresses(after)
 	for key := range is {
@@ -74,8 +75,8 @@ func movedServers(before, after *config.Config) map[string]string {
 	return was
 }
 
-// follow returns d after the revisions of v. d may be nil. last is the revision d.Seen, or nil if this
-// process has not seen it. loaded is the text that this host has loaded last.
+// follow returns d after the revisions of v. d may be nil. last is the revision d.Seen, or nil if
+// this process has not seen it. loaded is the text that this host has loaded last.
 func (d *drift) follow(v *state.View, last *revision, loaded string) *drift {
 	var all []*revision
 	for _, r := range v.Revisions {
@@ -106,8 +107,8 @@ func currentRevision(v *state.View) *revision {
 	return &revision{v.Revision, v.Config}
 }
 
-// bridge returns the drift at the oldest stored revision, for a host that has missed those before it.
-// If only servers have changed meanwhile, and not by a file, commands count as the cause.
+// bridge returns the drift at the oldest stored revision, for a host that has missed those before
+// it. If only servers have changed meanwhile, and not by a file, commands count as the cause.
 func (d *drift) bridge(last, oldest *revision, loaded string) *drift {
 	fresh := (&drift{Since: oldest.Index}).clone()
 	if oldest.Number == 1 || strings.HasPrefix(oldest.Author, AuthorPrefix) || oldest.config() == nil {
@@ -159,8 +160,9 @@ func (d *drift) step(v *state.View, all []*revision) {
 	}
 }
 
-// isServerEdit reports whether r has the very text that `server add` or `server remove` makes of the
-// revision before it. A revision does not record its command, so an apply of that text counts too.
+// isServerEdit reports whether r has the very text that `server add` or `server remove` makes of
+// the revision before it. A revision does not record its command, so an apply of that text counts
+// too.
 func isServerEdit(before, r *revision, moved map[string]string) bool {
 	if len(moved) != 1 || before.config() == nil || r.config() == nil {
 		return false
@@ -229,8 +231,8 @@ func (d *drift) dropChanged(before, r *revision) {
 	}
 }
 
-// caughtUp returns d without what a newly loaded file has as it runs. If the file later returns to its
-// previous version of such a server or block, that is an edit like any other.
+// caughtUp returns d without what a newly loaded file has as it runs. If the file later returns to
+// its previous version of such a server or block, that is an edit like any other.
 func (d *drift) caughtUp(file []byte, running *revision) *drift {
 	d = d.clone()
 	if len(d.Servers) > 0 {

@@ -54,7 +54,8 @@ func (p *peers) allPending(ctx context.Context, object, sum string) bool {
 }
 
 // originOf returns a host whose file has the version last.Sum. The last report of a host that is
-// down still counts. Unless since is 0, so does a file that has it with the drift since that revision.
+// down still counts. Unless since is 0, so does a file that has it with the drift since that
+// revision.
 func (p *peers) originOf(ctx context.Context, object string, last origin, since uint64) origin {
 	if p.others(ctx) == nil {
 		return last

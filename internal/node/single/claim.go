@@ -70,7 +70,8 @@ func (r roles) follow(d database, others []rolesReport) roles {
 		}
 	}
 	r = r.observe(d, r.Claim.Writer)
-	// A node that has seen no standby has no reason to prefer a server, and must not outrank one that has.
+	// A node that has seen no standby has no reason to prefer a server, and must not outrank one that
+	// has.
 	if len(r.Marks) > 0 && !r.Claim.holds() {
 		if next, found := r.nextWriter(d); found {
 			before := r.Claim
@@ -103,8 +104,8 @@ func (r roles) nextWriter(d database) (id string, found bool) {
 	return "", false
 }
 
-// yields reports whether a server gets no clients beside the writer of the claim. A MySQL server that
-// was read-only for a while may be a further writer of the same data.
+// yields reports whether a server gets no clients beside the writer of the claim. A MySQL server
+// that was read-only for a while may be a further writer of the same data.
 func (r roles) yields(d database, id string) bool {
 	is := r.Marks[id].Role
 	return r.Claim.Writer != "" && id != r.Claim.Writer && (is == roleReplaced || is == roleStandby && !d.mayShareWrites)

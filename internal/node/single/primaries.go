@@ -35,7 +35,8 @@ func hasRoles(b *config.Backend) bool {
 	return b.Check != nil && b.Check.Role == "primary" && b.Check.Sentinels == nil
 }
 
-// serverID identifies a server across renames, and across changes of the address behind its DNS name.
+// serverID identifies a server across renames, and across changes of the address behind its DNS
+// name.
 func serverID(s *config.Server) string {
 	if s.Host != "" && s.Of == "" {
 		return s.Written()
@@ -121,7 +122,8 @@ func inheritRoles(all map[string]roles, d database) roles {
 	return roles{}
 }
 
-// followChoice returns the roles of a backend with balance = "single", whose writer the cluster chooses.
+// followChoice returns the roles of a backend with balance = "single", whose writer the cluster
+// chooses.
 func followChoice(r roles, d database, b *config.Backend, g *gate, heard []*report) roles {
 	r.Claim, d.epoch = claim{}, g.Known
 	for _, o := range heard {
@@ -175,8 +177,8 @@ func (p *primaries) conclude(b *config.Backend, d database, r roles) {
 	p.reports[b.Name] = own
 }
 
-// heardReports returns the reports of the members that send frames. It needs no echo, so a node that
-// has just started learns the roles with the first frame.
+// heardReports returns the reports of the members that send frames. It needs no echo, so a node
+// that has just started learns the roles with the first frame.
 func (s *Switch) heardReports(v *state.View) (all []*report) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
