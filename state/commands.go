@@ -301,7 +301,8 @@ func declarations() []declared {
 		},
 		declaration[PutSecret]{
 			kind: 100, level: 3, apply: (*View).putSecret,
-			effects: Effects{Harmless: true}, // The engine checks the value.
+			fieldLevel: func(c PutSecret) int { return levelIf(largeSecretLevel, len(c.Value) > smallSecret) },
+			effects:    Effects{Harmless: true}, // The engine checks the value.
 			past: func(_ transition, c PutSecret) Past {
 				return Past{At: c.At, By: c.By, What: "secret " + c.Name + " set"}
 			},

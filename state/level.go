@@ -40,7 +40,8 @@ import (
 //	11 configurations with words that 0.8.0 lacks; the history keeps Past.Access
 //	   Placement.First lasts through failovers and moves
 //	12 configurations with values that 0.9.0 lacks in some places, such as ${destination}
-const Level = 12
+//	13 PutSecret with a value above 64 KiB
+const Level = 13
 
 // unclaimedLevel keeps Placement.First until a claim is recorded.
 const unclaimedLevel = 11

@@ -43,8 +43,14 @@ func (RemoveSecret) isCommand() {}
 const (
 	maxSecrets = limits.Secrets
 
-	// MaxSecret is the longest value, in bytes: the htpasswd file of some 800 users.
+	// MaxSecret is the longest value, in bytes: the htpasswd file of a full userlist.
 	MaxSecret = limits.SecretBytes
+
+	sealOverhead = 1 << 10 // A sealed value is at most this much longer.
+
+	// A sealed value above smallSecret needs largeSecretLevel, because older versions refuse it.
+	smallSecret      = 64<<10 + sealOverhead
+	largeSecretLevel = 13
 )
 
 // SecretPurpose is what a secret is sealed for, so that none can be put under another name.
@@ -102,13 +108,29 @@ func (v *View) missingSecret(s *Scope) Result {
 	return Result{}
 }
 
+// secretBytesBeside returns the size of the values of all secrets but one.
+func (v *View) secretBytesBeside(name string) (n int) {
+	for _, s := range v.Secrets {
+		if s.Name != name {
+			n += len(s.Value)
+		}
+	}
+	return n
+}
+
 func (v *View) putSecret(c PutSecret) Result {
 	i, known := v.secret(c.Name)
+	longest := MaxSecret + sealOverhead
+	if v.Level() < largeSecretLevel { // An old log must give the same results again.
+		longest = smallSecret
+	}
 	switch {
 	case c.Name == "" || len(c.Name) > 63:
 		return refuse(Invalid, "a secret's name has 1 to 63 characters")
-	case len(c.Value) == 0 || len(c.Value) > MaxSecret+1<<10:
-		return refuse(Invalid, "secret %q is empty, or longer than %d bytes", c.Name, MaxSecret)
+	case len(c.Value) == 0 || len(c.Value) > longest:
+		return refuse(Invalid, "secret %q is empty, or longer than %d bytes", c.Name, longest-sealOverhead)
+	case len(c.Value) > smallSecret && v.secretBytesBeside(c.Name)+len(c.Value) > limits.SecretsBytes:
+		return refuse(Invalid, "with secret %q, all secrets would have more than %d bytes; remove one that is not in use", c.Name, limits.SecretsBytes)
 	case !known && len(v.Secrets) >= maxSecrets:
 		return refuse(Invalid, "there are already %d secrets, which is the maximum", maxSecrets)
 	}

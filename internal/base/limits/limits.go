@@ -26,6 +26,12 @@ const (
 	StoredBytes = 6 << 20
 	NameBytes   = 63
 
+	Nesting      = 64
+	Operators    = 512
+	RegexpGrowth = 250_000
+	MapVariants  = 200_000
+	MapBytes     = 32 << 20
+
 	Listeners         = 4096
 	HashServers       = 65535
 	PoolServers       = 1000
@@ -66,12 +72,13 @@ const (
 	OrderedNames        = 100
 	ChainBytes          = 64 << 10
 	Secrets             = 1000
+	SecretsBytes        = 32 << 20
 	ListEntries         = 10_000
 	MapEntries          = 10_000
 	Users               = 1000
 	UserTokens          = 100
 
-	SecretBytes  = 64 << 10
+	SecretBytes  = 2 << 20
 	RequestBytes = 9 << 20
 	BackupBytes  = 64 << 20
 
@@ -118,6 +125,11 @@ func Table() []Limit {
 		{configuration, "bytes of a configuration file", FileBytes},
 		{configuration, "bytes of a configuration as the cluster stores it", StoredBytes},
 		{configuration, "bytes of a block's name", NameBytes},
+		{configuration, "nested brackets and quotes", Nesting},
+		{configuration, "operators `!` and `-` in one expression", Operators},
+		{configuration, "steps that repetitions such as `{64}` add to all regular expressions", RegexpGrowth},
+		{configuration, "texts that all uses of string maps become", MapVariants},
+		{configuration, "bytes of those texts", MapBytes},
 		{traffic, "listeners (addresses times ports)", Listeners},
 		{traffic, "servers of a backend that balances by a hash", HashServers},
 		{traffic, "servers of one servers block", PoolServers},
@@ -156,6 +168,7 @@ func Table() []Limit {
 		{store, "names in a certificate ordered by ACME", OrderedNames},
 		{store, "bytes of a certificate chain", ChainBytes},
 		{store, "secrets", Secrets},
+		{store, "bytes of all secrets, if one has more than 64 KiB", SecretsBytes},
 		{store, "entries of a list that commands have set", ListEntries},
 		{store, "entries of a map that commands have set", MapEntries},
 		{store, "users of the API", Users},
