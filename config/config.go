@@ -38,6 +38,12 @@ func ParseNext(file string, src []byte, stored func() []byte) (*Config, Diagnost
 	return parse.ParseNext(file, src, stored)
 }
 
+// CheckMemory returns an error if parsing src would take more than budget bytes, and nothing
+// otherwise. A text that is no larger than the stored one passes, because that one has fitted.
+func CheckMemory(file string, src, stored []byte, budget int64) Diagnostics {
+	return parse.CheckMemory(file, src, stored, budget)
+}
+
 // ParseNode reads a node.hcl. It reports all mistakes of the file in one run; the *Node is nil
 // exactly when one is an error.
 func ParseNode(file string, src []byte) (*Node, Diagnostics) {

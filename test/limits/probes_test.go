@@ -207,6 +207,44 @@ func storedAs(n int) string {
 	return text + "# " + strings.Repeat("c", comment-3*(groups-(n-limits.StoredBytes))) + "\n"
 }
 
+// repetitions returns routes whose regular expressions grow by n steps together.
+func repetitions(n int) string {
+	const ownText = len("{100}") - 1 // The steps of the repetition replace it.
+	var routes strings.Builder
+	for i := 0; n > 0; i++ {
+		growth := min(n, 900)
+		if n > growth && n-growth < 100 { // Each count has three digits.
+			growth -= 100
+		}
+		fmt.Fprintf(&routes, "route \"r%d\" {\nbackend = \"b\"\nwhen = matches(path, \"/%d/a{%d}\")\n}\n", i, i, growth+ownText+2)
+		n -= growth
+	}
+	return frontend(routes.String())
+}
+
+// mapUses returns a map with these entries, and routes that use it once each.
+func mapUses(name, entries string, uses int) (block, routes string) {
+	return fmt.Sprintf("map %q {\nkey = \"${host}\"\nvalues = {\n%s\n}\n}\n", name, entries),
+		times(uses, `route "`+name+`#" {`+"\npath = \"/"+name+"#\"\nrespond {\nstatus = 200\nbody = \"${map(\""+name+"\")}\"\n}\n}\n", "")
+}
+
+// mapVariants returns maps whose uses become n texts. A map's default is one of them.
+func mapVariants(n int) string {
+	const entries = 1000
+	large, many := mapUses("a", times(entries-1, `"h#" = "v"`, "\n"), n/entries-1)
+	rest, one := mapUses("z", times(entries+n%entries-1, `"h#" = "v"`, "\n"), 1)
+	return large + rest + frontend(many+one)
+}
+
+// mapBytes returns maps whose uses become n bytes.
+func mapBytes(n int) string {
+	const size, beside = 16 << 10, 64 // beside is what the parts and the key of a use count.
+	value := func(n int) string { return `"h" = "` + strings.Repeat("v", n-beside) + `"` }
+	large, many := mapUses("a", value(size), n/size-1)
+	rest, one := mapUses("z", value(size+n%size), 1)
+	return large + rest + frontend(many+one)
+}
+
 func probes() map[string][]probe {
 	const hook = "hook \"h\" {\non = [\"held\"]\ncommand = [%s]\n}"
 	const acme = "acme { contact = \"ops@example.com\" }\n"
@@ -229,6 +267,16 @@ func probes() map[string][]probe {
 		"bytes of a configuration file":                     {runs(func(n int) string { return "# " + strings.Repeat("a", n-3) + "\n" })},
 		"bytes of a configuration as the cluster stores it": {runs(storedAs)},
 		"bytes of a block's name":                           {runs(long("backend \"%s\" {\n" + server + "}\n"))},
+
+		"nested brackets and quotes": {runs(func(n int) string { // The blocks and the quotes are three.
+			return route("backend = \"b\"\nwhen = " + strings.Repeat("(", n-3) + `path == "/"` + strings.Repeat(")", n-3))
+		})},
+		"operators `!` and `-` in one expression": {runs(func(n int) string {
+			return route("backend = \"b\"\nwhen = " + strings.Repeat("!", n) + `starts_with(path, "/a")`)
+		})},
+		"steps that repetitions such as `{64}` add to all regular expressions": {runs(repetitions)},
+		"texts that all uses of string maps become":                            {runs(mapVariants)},
+		"bytes of those texts":                                                 {runs(mapBytes)},
 
 		"listeners (addresses times ports)":            {runs(many(strings.Replace(frontend(""), "http = 80", "http = [%s]", 1), "#", ","))},
 		"servers of a backend that balances by a hash": {runs(func(n int) string { return ports(n, "b", `balance = "source_hash"`) })},
@@ -284,6 +332,12 @@ func probes() map[string][]probe {
 			checked(many("userlist \"l\" {\nusers = {\n%s\n}\n}\n", `u# = secret("s#")`, "\n")),
 			commands(func(i int) state.Command { return state.PutSecret{Name: fmt.Sprint("s", i), Value: []byte("v")} }),
 		},
+		"bytes of all secrets, if one has more than 64 KiB": {stored(func(n int) []state.Command {
+			const secrets = 20
+			return each(secrets, func(i int) state.Command {
+				return state.PutSecret{Name: fmt.Sprint("s", i), Value: make([]byte, (n+i)/secrets)}
+			})
+		})},
 		"entries of a list that commands have set": {command(func(n int) state.Command {
 			return state.SetList{List: "l", Add: each(n, func(i int) netip.Prefix { return netip.PrefixFrom(address(i), 32) })}
 		})},

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/skeinlb/skein/config"
+	"github.com/skeinlb/skein/internal/base/memory"
 	"github.com/skeinlb/skein/state"
 )
 
@@ -24,6 +25,10 @@ type parses struct {
 // use the same result.
 func (s *Proposer) ParseNext(v *state.View, file, text string) (*config.Config, config.Diagnostics) {
 	return s.parses.validated.get(parseKey{file, text, string(v.Revision.Text)}, func() (*config.Config, config.Diagnostics) {
+		budget := memory.ReadLimit().Budget()
+		if found := config.CheckMemory(file, []byte(text), v.Revision.Text, budget); found != nil {
+			return nil, found
+		}
 		return config.ParseNext(file, []byte(text), func() []byte { return v.Revision.Text })
 	})
 }

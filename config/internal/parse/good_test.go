@@ -139,7 +139,7 @@ func TestDeepFilesAreRefused(t *testing.T) {
 		"strings":     "a = " + strings.Repeat(`"${`, 1<<13),
 		"brackets":    "a = b" + strings.Repeat("[c", 1<<13),
 	} {
-		if c, diags := config.Parse("edge.hcl", []byte(src)); c != nil || len(diags) != 1 || diags[0].Summary != "this is nested too deeply" {
+		if c, diags := config.Parse("edge.hcl", []byte(src)); c != nil || len(diags) != 1 || !strings.HasPrefix(diags[0].Summary, "this is nested too deeply") {
 			t.Errorf("%s: %v", name, diags[:min(len(diags), 3)])
 		}
 	}

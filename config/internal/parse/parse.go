@@ -9,6 +9,7 @@ import (
 	"bytes"
 	"cmp"
 	"fmt"
+	"regexp"
 	"slices"
 
 	"github.com/hashicorp/hcl/v2"
@@ -79,6 +80,9 @@ func (p *Parser) never(rng hcl.Range, hint, format string, args ...any) {
 type Parser struct {
 	logins        []loginBlock
 	issuerChoices [][]syntax.Text // of each auth with several names
+
+	regexes     map[string]*regexp.Regexp // These are compiled already.
+	regexGrowth int                       // See fitsRegexBudget.
 
 	*syntax.Source
 	Config   *config.Config

@@ -12,12 +12,16 @@ import (
 
 	"github.com/skeinlb/skein/config/internal/settings"
 	"github.com/skeinlb/skein/config/internal/syntax"
+	"github.com/skeinlb/skein/internal/base/limits"
 	"github.com/skeinlb/skein/internal/base/variable"
 	"github.com/skeinlb/skein/internal/config"
 )
 
 // maxVariants bounds the texts that all uses of maps in one configuration can become.
-const maxVariants = 200_000
+const maxVariants = limits.MapVariants
+
+// bytesPerPart is what a value or a literal in a text counts against limits.MapBytes.
+const bytesPerPart = 16
 
 // textMaps reads the maps whose values are texts. Each is read when it is first used, so that it
 // may stand anywhere in the file.
@@ -27,6 +31,10 @@ type textMaps struct {
 	read     map[string]*config.TextMap // A map that is being read or has a mistake is nil.
 	reading  []string
 	variants int
+
+	bytes     int                     // The uses of maps have become so many. See charge.
+	keyBytes  map[*config.TextMap]int // Each use of a map compiles its key again.
+	exhausted bool                    // A limit has been reported, so nothing more is expanded.
 }
 
 // hasTexts reports whether a block is a map whose values are texts.
@@ -36,7 +44,7 @@ func hasTexts(c *hclsyntax.Block) bool {
 }
 
 func newTextMaps(p *Parser, blocks hclsyntax.Blocks) *textMaps {
-	all := &textMaps{p: p, blocks: map[string]*hclsyntax.Block{}, read: map[string]*config.TextMap{}}
+	all := &textMaps{p: p, blocks: map[string]*hclsyntax.Block{}, read: map[string]*config.TextMap{}, keyBytes: map[*config.TextMap]int{}}
 	for _, c := range blocks {
 		if hasTexts(c) && len(c.Labels) > 0 && all.blocks[c.Labels[0]] == nil {
 			all.blocks[c.Labels[0]] = c
@@ -69,6 +77,8 @@ func (all *textMaps) use(call *hclsyntax.FunctionCallExpr) *config.TextMap {
 			"there is no map %q with values or patterns", name)
 	case slices.Contains(all.reading, name):
 		p.Errorf(call.Range(), "", "map %q uses itself", name)
+	case p.fresh && len(all.reading) >= limits.Nesting:
+		p.Errorf(call.Range(), "", "maps use each other too deeply: the limit is %d", limits.Nesting)
 	default:
 		return all.get(name)
 	}
@@ -85,10 +95,13 @@ func (all *textMaps) get(name string) *config.TextMap {
 	p.secretsHere, p.withStatus, all.reading = false, false, append(all.reading, name)
 	m := all.parse(name, all.blocks[name])
 	p.secretsHere, p.withStatus, all.reading = secrets, status, all.reading[:len(all.reading)-1]
-	if p.Errors.Total > errors || m.Key == nil {
+	if p.Errors.Total > errors || m.Key == nil || all.exhausted {
 		m = nil
 	}
 	all.read[name] = m
+	if m != nil {
+		all.keyBytes[m] = all.sizeOf(m.Key)
+	}
 	return m
 }
 
@@ -190,10 +203,17 @@ func (all *textMaps) expand(t *config.Text, at hcl.Range) *config.Text {
 		return t
 	}
 	t.Map = all.read[use.Value.Name]
+	if !all.charge(0, all.keyBytes[t.Map], at) {
+		return t
+	}
+	own, uses := sizeOfParts(t.Parts), 0
+	for _, part := range t.Parts {
+		if part == use {
+			uses++
+		}
+	}
 	for _, e := range t.Map.Entries {
-		if all.variants++; all.variants > maxVariants {
-			all.p.Errorf(at, "use a large map in fewer places, and only one in a text",
-				"the uses of maps have more than %d different texts together", maxVariants)
+		if !all.charge(1, own+uses*sizeOfParts(e.Text.Parts), at) {
 			return t
 		}
 		c := &config.Text{Pos: t.Pos}
@@ -213,6 +233,40 @@ func (all *textMaps) expand(t *config.Text, at hcl.Range) *config.Text {
 		t.Cases = append(t.Cases, all.expand(c, at))
 	}
 	return t
+}
+
+// charge counts texts that are about to be made, and reports whether they fit the limits. Forty maps
+// of which each uses the one before twice would otherwise make a terabyte.
+func (all *textMaps) charge(variants, bytes int, at hcl.Range) bool {
+	const hint = "use a large map in fewer places, and only one in a text"
+	all.variants, all.bytes = all.variants+variants, all.bytes+bytes
+	switch {
+	case all.exhausted:
+	case all.variants > maxVariants:
+		all.p.Errorf(at, hint, "the uses of maps have more than %d different texts together", maxVariants)
+	case all.p.fresh && all.bytes > limits.MapBytes:
+		all.p.Errorf(at, hint, "the uses of maps have texts of more than %d bytes together", limits.MapBytes)
+	default:
+		return true
+	}
+	all.exhausted = true
+	return false
+}
+
+// sizeOf returns what all texts count that t can become, with the keys that choose between them.
+func (all *textMaps) sizeOf(t *config.Text) int {
+	size := sizeOfParts(t.Parts) + all.keyBytes[t.Map]
+	for _, c := range t.Cases {
+		size += all.sizeOf(c)
+	}
+	return min(size, limits.MapBytes+1) // A stored text has no limit, and the sum must not overflow.
+}
+
+func sizeOfParts(parts []config.TextPart) (size int) {
+	for _, part := range parts {
+		size += bytesPerPart + len(part.Literal)
+	}
+	return size
 }
 
 // asKey reads map("NAME") as the key of a limit or of a hash. is reports whether e is such a call.

@@ -65,7 +65,7 @@ func (s *Source) punctuation(d *hcl.Diagnostic, rng hcl.Range) (summary, hint st
 // conditions are those of HAProxy, with what is written here for one value.
 var conditions = map[string]string{
 	"path": "path == %s", "path_beg": "starts_with(path, %s)", "path_end": "matches(path, %s)", "path_reg": "matches(path, %s)", "path_sub": "matches(path, %s)", "url_beg": "starts_with(path, %s)", "method": "method == %s",
-	"hdr(host)": "host == %s", "req.hdr(host)": "host == %s", "hdr_beg(host)": "starts_with(host, %s)", "hdr_reg(host)": "matches(host, %s)", "hdr_dom(host)": "host == %s", "src": "in_cidr(client, [%s])", "dst_port": "port == %s", "ssl_fc_sni": "sni == %s",
+	"hdr(host)": "host == %s", "req.hdr(host)": "host == %s", "hdr_beg(host)": "starts_with(host, %s)", "hdr_reg(host)": "matches(host, %s)", "hdr_dom(host)": "matches(host, %s)", "src": "in_cidr(client, [%s])", "dst_port": "port == %s", "ssl_fc_sni": "sni == %s",
 }
 
 // Translated is a condition of HAProxy in our words; "": it is none.
@@ -84,6 +84,8 @@ func Translated(v string) string {
 		value = regexp.QuoteMeta(value) + "$"
 	case "path_sub":
 		value = regexp.QuoteMeta(value)
+	case "hdr_dom(host)": // It also matches the names below.
+		value = `(^|[.])` + strings.ReplaceAll(strings.ToLower(value), ".", "[.]") + "$"
 	}
 	format := conditions[f[0]]
 	switch {
