@@ -15,6 +15,7 @@ import (
 const (
 	bytesPerNetwork    = 512
 	bytesPerAnswerByte = 8
+	bytesPerYAMLMark   = 300
 )
 
 // maxItem bounds a line, a JSON string and a decision of CrowdSec.

@@ -32,7 +32,7 @@ type source interface {
 // open returns the source that c describes.
 func (f *Follower) open(c config.Source) (source, error) {
 	if c.Kind == config.FromFile {
-		return file{c.Address}, nil
+		return file{c.Address, f}, nil
 	}
 	client, err := f.newClient(c)
 	client.silence = f.silence

@@ -202,7 +202,7 @@ func TestBadTargetsAreRefusedAsAWhole(t *testing.T) {
 	} {
 		path := filepath.Join(t.TempDir(), "s.json")
 		write(t, path, text)
-		if err := (file{path}).watch(t.Context(), func(listing) { t.Fatalf("%s is accepted", text) }); !strings.Contains(err.Error(), want) {
+		if err := (file{path, &Follower{}}).watch(t.Context(), func(listing) { t.Fatalf("%s is accepted", text) }); !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: got %q, want %q", text, err, want)
 		}
 	}

@@ -78,14 +78,22 @@ func (d *feed) watch(ctx context.Context, answered func()) error {
 		for _, list := range l.lists {
 			n += len(list)
 		}
-		if n > limits.DiscoveredServers {
-			fail(fmt.Errorf("it lists %d servers; the limit is %d", n, limits.DiscoveredServers))
+		if err := withinLimit(n); err != nil {
+			fail(err)
 			return
 		}
 		d.listed.Set(&l)
 		answered()
 	})
 	return cmp.Or(context.Cause(ctx), err)
+}
+
+// withinLimit returns an error if a source lists too many servers.
+func withinLimit(servers int) error {
+	if servers > limits.DiscoveredServers {
+		return fmt.Errorf("it lists %d servers; the limit is %d", servers, limits.DiscoveredServers)
+	}
+	return nil
 }
 
 // publish makes members of the answers: it resolves their names, sorts them, and drops duplicates.

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
+	"math"
 	"net"
 	"net/http"
 	"os"
@@ -54,6 +55,13 @@ func parseTargets(text []byte, isYAML bool) (members []member, err error) {
 		}
 		return nil, errors.New(`it is not a list such as [{"targets": ["198.51.100.21:8080"], "labels": {"weight": "2"}}]`)
 	}
+	listed := 0
+	for _, g := range *groups {
+		listed += len(g.Targets)
+	}
+	if err := withinLimit(listed); err != nil { // The members would take several times the memory.
+		return nil, err
+	}
 	var keys []map[string]any // It is read only if a group has no targets.
 	for i, g := range *groups {
 		if g.Targets == nil {
@@ -97,7 +105,28 @@ func parseTargets(text []byte, isYAML bool) (members []member, err error) {
 }
 
 // file is a list of targets on this host, in JSON, or in YAML if its name says so.
-type file struct{ path string }
+type file struct {
+	path     string
+	follower *Follower
+}
+
+// fitsMemory returns an error if parsing text would take too much of the node's budget. The YAML
+// library builds a tree of the whole text first, with a node for about each of these marks.
+func (f file) fitsMemory(text []byte, isYAML bool) error {
+	if !isYAML {
+		return nil
+	}
+	marks := 0
+	for _, c := range text {
+		if strings.IndexByte("\n,:-[{", c) >= 0 {
+			marks++
+		}
+	}
+	if marks > f.follower.within(math.MaxInt32, bytesPerYAMLMark) {
+		return errors.New("it is too large for this node's memory; write it as JSON, which needs a tenth")
+	}
+	return nil
+}
 
 func (f file) watch(ctx context.Context, update func(listing)) error {
 	ext := filepath.Ext(f.path)
@@ -113,13 +142,16 @@ func (f file) watch(ctx context.Context, update func(listing)) error {
 		if read == nil || !os.SameFile(now, read) || now.Size() != read.Size() || !now.ModTime().Equal(read.ModTime()) ||
 			time.Since(now.ModTime()).Abs() < 2*time.Second {
 			before := seen
-			if seen, read, err = readFile(f.path, maxFileSize); err != nil {
+			if seen, read, err = readFile(f.path, int64(f.follower.within(maxFileSize, bytesPerAnswerByte))); err != nil {
 				return err
 			}
 			// Half of a YAML file may be valid, so that counts only when it has stopped changing.
 			if isYAML && (before == nil || !bytes.Equal(seen, before)) {
 				read = nil
 			} else if parsed == nil || !bytes.Equal(seen, parsed) {
+				if err := f.fitsMemory(seen, isYAML); err != nil {
+					return err
+				}
 				members, err := parseTargets(seen, isYAML)
 				if err != nil {
 					return err
