@@ -3,8 +3,10 @@ package routing_test
 import (
 	"fmt"
 	"net/http"
+	"strings"
 	"testing"
 
+	"github.com/skeinlb/skein/engine"
 	"github.com/skeinlb/skein/engine/internal/kit"
 )
 
@@ -31,4 +33,23 @@ func TestAnInsertedValueKeepsItsOuterBlanks(t *testing.T) {
 	kit.ProbeEveryVersion(t, kit.InLines(lines), users, server, []kit.Probe{
 		{Request: "/", Fields: []string{"Authorization", "Basic IGEgYiA6cGFzc3dvcmQ="}, Want: `200 %20a b%20|%20a b%20@corp|" a b "`},
 	})
+}
+
+// curl sends such a value for -H "Authorization: Bearer $EMPTY". A proxy in front may pass on many
+// of them, on one connection that its other clients share.
+func TestAValueWithAnOuterBlankGets400AndItsConnectionGoesOn(t *testing.T) {
+	t.Parallel()
+	server := kit.TargetEcho(t)
+	r := kit.StartTLS(t, engine.Options{}, "https", "http3 = true", server)
+	for _, c := range []*http.Client{r.HTTP2Client(true), kit.HTTP3Client(t)} {
+		for _, value := range []string{"admin ", "\tadmin"} {
+			p, body := kit.SendAsIs(t, r, c, "GET", "/", "X-User", value)
+			if p.StatusCode != http.StatusBadRequest || !strings.Contains(body, "begins or ends with a blank") {
+				t.Errorf("%s %q: got %d %q, want 400 and the reason", p.Proto, value, p.StatusCode, body)
+			}
+		}
+		if p, _ := kit.SendAsIs(t, r, c, "GET", "/", "Cookie", "a=1 "); p.StatusCode != http.StatusOK {
+			t.Errorf("%s with a cookie: got %d, want 200", p.Proto, p.StatusCode)
+		}
+	}
 }
