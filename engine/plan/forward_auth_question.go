@@ -77,12 +77,28 @@ func (f *ForwardAuth) permission(answer *auth.Answer) (p Permission, err error) 
 	for _, copied := range f.CopyHeaders {
 		for name, value := range answer.Fields() {
 			if len(name) == len(copied) && strings.EqualFold(string(name), copied) {
-				lines = append(append(append(append(lines, copied...), ": "...), value...), "\r\n"...)
+				lines = append(appendCopied(append(append(lines, copied...), ": "...), value), "\r\n"...)
 			}
 		}
 	}
 	p.Lines, answer.Scratch = lines, lines
 	return p, nil
+}
+
+// appendCopied appends a value of the service with a blank at either end escaped. HTTP/2 delivers
+// such a blank, and a server that trims it would take the user "admin " for admin.
+func appendCopied(dst, value []byte) []byte {
+	for i, c := range value {
+		switch atEdge := i == 0 || i == len(value)-1; {
+		case atEdge && c == ' ':
+			dst = append(dst, "%20"...)
+		case atEdge && c == '\t':
+			dst = append(dst, "%09"...)
+		default:
+			dst = append(dst, c)
+		}
+	}
+	return dst
 }
 
 // result returns the decision of the login. p is nil if the service was not asked.
