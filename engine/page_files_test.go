@@ -2,6 +2,7 @@ package engine
 
 import (
 	"encoding/binary"
+	"errors"
 	"os"
 	"path/filepath"
 	"strings"
@@ -30,6 +31,27 @@ func TestAPageIsTheSameHoweverItIsSaved(t *testing.T) {
 		}
 		if got, err := pageFile(path); err != nil || got != (plan.File{Body: "Zurück um 8", ContentType: "text/plain"}) {
 			t.Errorf("%s: %q, %v", name, got, err)
+		}
+	}
+}
+
+// An editor that saves a page as Unicode leaves its meta tag as it was. Browsers obey the byte-order
+// mark, but skein removes that.
+func TestAPagesByteOrderMarkOutranksItsMetaTag(t *testing.T) {
+	t.Parallel()
+	const text = `<meta charset="iso-8859-1">Zurück um 8`
+	wide, err := binary.Append(nil, binary.LittleEndian, utf16.Encode([]rune("\uFEFF"+text)))
+	if err != nil {
+		t.Fatal(err)
+	}
+	for name, saved := range map[string][]byte{"UTF-8": []byte("\uFEFF" + text), "UTF-16": wide} {
+		path := filepath.Join(t.TempDir(), "503.html")
+		if err := errors.Join(os.WriteFile(path, saved, 0o644), os.Chmod(path, 0o644)); err != nil {
+			t.Fatal(err)
+		}
+		want := plan.File{Body: text, ContentType: "text/html; charset=utf-8"}
+		if got, err := pageFile(path); err != nil || got != want {
+			t.Errorf("%s: got %q, %v, want %q", name, got, err, want)
 		}
 	}
 }

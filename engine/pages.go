@@ -87,8 +87,10 @@ func pageFile(path string) (f plan.File, err error) {
 	if len(b) > maxPage {
 		return f, fmt.Errorf("%s has more than %d bytes", path, maxPage)
 	}
-	b = plaintext.UTF8(b)
-	f = plan.File{Body: string(b), ContentType: files.TypeOfPage(b)}
+	f = plan.File{Body: string(plaintext.UTF8(b)), ContentType: "text/html; charset=utf-8"}
+	if f.Body == string(b) { // Otherwise it was saved as Unicode, whatever its meta tag names.
+		f.ContentType = files.TypeOfPage(b)
+	}
 	switch strings.ToLower(filepath.Ext(path)) {
 	case ".txt":
 		f.ContentType = "text/plain; charset=utf-8"
