@@ -33,6 +33,24 @@ func (s *Proposer) ParseNext(v *state.View, file, text string) (*config.Config, 
 	})
 }
 
+// ParseEdited is ParseNext for the text of v in which a command has changed a server. An older
+// version may have stored lines that a new file must not have. They do not block the command.
+func (s *Proposer) ParseEdited(v *state.View, file, text string) (*config.Config, config.Diagnostics) {
+	conf, found := s.ParseNext(v, file, text)
+	if conf != nil {
+		return conf, found
+	}
+	_, stored := config.ParseNext(file, v.Revision.Text, func() []byte { return v.Revision.Text })
+	isNewError := func(d config.Diagnostic) bool {
+		sameError := func(o config.Diagnostic) bool { return o.Severity == config.Error && o.Line == d.Line }
+		return d.Severity == config.Error && !slices.ContainsFunc(stored, sameError)
+	}
+	if slices.ContainsFunc(found, isNewError) {
+		return nil, found
+	}
+	return config.Parse(file, []byte(text))
+}
+
 // asStored returns the configuration of a text that has no file, or nil if it has errors.
 func (p *parses) asStored(text []byte) *config.Config {
 	conf, _ := p.stored.get(parseKey{text: string(text)}, func() (*config.Config, config.Diagnostics) {

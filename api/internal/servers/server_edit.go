@@ -130,7 +130,7 @@ func (s *Handlers) tryEdit(r *http.Request, e serverEdit) (document.ServerEdited
 	if u := v.Unconfirmed; u != nil {
 		return done, document.Errorf(document.CodeConflict, "try again when it is confirmed or rolled back", "revision %d is not confirmed, and a new one would prevent its rollback", u.Revision)
 	}
-	conf, _, err := s.opts.Revisions.Validate(ctx, "configuration", string(text))
+	conf, _, err := s.opts.Revisions.ValidateEdited(ctx, "configuration", string(text))
 	if err != nil {
 		return done, err
 	}

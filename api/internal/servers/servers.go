@@ -44,7 +44,7 @@ func New(o Options, peers *peers.Client, proposer *propose.Proposer) *Handlers {
 
 // Revisions is what an edit of the configuration's text needs from the package of that name.
 type Revisions interface {
-	Validate(ctx context.Context, file, text string) (*config.Config, []document.Diagnostic, error)
+	ValidateEdited(ctx context.Context, file, text string) (*config.Config, []document.Diagnostic, error)
 	CommitNotes(ctx context.Context, before *state.View, conf *config.Config, res state.Result, onTrial bool) string
 	EveryoneApplied(ctx context.Context, revision uint64) <-chan document.NodeApplied
 }

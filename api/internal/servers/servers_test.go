@@ -75,3 +75,34 @@ func TestServerIsReadBackAsItWasSet(t *testing.T) {
 		}
 	})
 }
+
+// An older version has stored a rule that a new file may not have. A deploy script still adds and
+// removes servers after the upgrade, while the same text is refused as a file.
+func TestServersAreEditedBesideAStoredRuleThatIsNowRefused(t *testing.T) {
+	const text = `backend "b" {
+  server "s1" { address = "192.0.2.1:80" }
+}
+site "http://wiki.internal" {
+  backend = "b"
+  rule "/metrics/" { allow = "198.51.100.0/24" }
+}
+`
+	c := apitest.New(t, "lb1")
+	c.Must(t, kit.SetConfig(t, c, text))
+	s := api.New(c.Nodes["lb1"].Options())
+	for _, step := range []struct {
+		request, body string
+		works         bool
+	}{
+		{"PUT /v1/servers/b/s2", `{"address":"192.0.2.2:80"}`, true},
+		{"PUT /v1/servers/b/s3", `{"address":"192.0.2.3:0"}`, false},
+		{"DELETE /v1/servers/b/s1?force=true", "", true},
+	} {
+		if code, got := kit.Call(s, step.request, step.body); (code == 200) != step.works {
+			t.Errorf("%s: %d %s", step.request, code, got)
+		}
+	}
+	if _, err := kit.Apply(t, c.Client(t, "lb1"), c.Nodes["lb1"].View().Revision.Number, text+"\n"); err == nil {
+		t.Error("a new file with that rule was accepted")
+	}
+}
