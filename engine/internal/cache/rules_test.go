@@ -130,6 +130,7 @@ func TestRulesOfStoring(t *testing.T) {
 		{"a validator is no permission", "X-Api-Key: 1", "Content-Type: text/html" + tag, "Cache-Control: max-stale", 0, "miss"},
 		{"nor is a date", "X-Api-Key: 1", "Last-Modified: Sun, 01 Mar 2026 11:50:00 GMT", "", 0, "miss"},
 		{"nor a lifetime of nothing", "X-Api-Key: 1", "Cache-Control: max-age=0" + tag, "Cache-Control: max-stale", 0, "miss"},
+		{"Express calls every download public", "Cookie: a=1", "Cache-Control: public, max-age=0" + tag, "Cache-Control: max-stale", time.Second, "validate"},
 		{"nor a grace without a lifetime", "X-Api-Key: 1", "Cache-Control: stale-if-error=60", "", 0, "miss"},
 		{"a grace after a stated lifetime is one", "", "Cache-Control: max-age=0, stale-while-revalidate=60", "", 0, "hit and renew"},
 		{"what is public is fresh for a tenth of its age", "", "Cache-Control: public\nLast-Modified: Sun, 01 Mar 2026 11:50:00 GMT", "", 59 * time.Second, "hit"},
