@@ -38,11 +38,16 @@ func importWith(t *testing.T, file, words string) string {
 	}
 	text := string(res.Text)
 	for _, n := range res.Notes {
-		if n.Kind != draft.Dropped && !strings.Contains(n.Why, "min_rate") { // Every HTTP frontend has that.
+		if n.Kind != draft.Dropped && !isOnEveryProxy(n) {
 			text += fmt.Sprintf(" %s: %s", n.Kind, n.Why)
 		}
 	}
 	return strings.Join(strings.Fields(text), " ")
+}
+
+// isOnEveryProxy reports whether n is one of the notes that every HTTP frontend with servers has.
+func isOnEveryProxy(n draft.Note) bool {
+	return strings.Contains(n.Why, "min_rate") || n.Why == draft.ProxyInFront.Why
 }
 
 // contrast has words whose import contains want, and similar ones whose import does not.

@@ -138,9 +138,10 @@ func TestAppendingToForwardedForIsOneRemark(t *testing.T) {
 		haproxy + "http-request set-header X-Forwarded-For %[src]\n":                                         0,
 		haproxy + "option forwardfor\nhttp-request del-header X-Forwarded-For\n":                             0,
 		haproxy + "option forwardfor\nhttp-request set-src hdr(x-forwarded-for) if { src 192.0.2.9 }\n":      0,
-		haproxy + "option forwardfor except 127.0.0.1\n":                                                     1,
+		haproxy + "option forwardfor except 127.0.0.1\n":                                                     2,
 		haproxy + "mode tcp\noption forwardfor\n":                                                            0,
-		haproxy: 0,
+		haproxy: 1, // It passes the header of a proxy in front on.
+		"listen a\nmode http\nbind :80\nhttp-request deny\n": 0,
 	} {
 		if got := notesAbout(importBeside(t, nil, text), draft.Changed, "`trusted`"); len(got) != want {
 			t.Errorf("%q: got %v, want %d remarks", text, got, want)

@@ -94,6 +94,9 @@ func Import(files []File, opts Options) (*Result, error) {
 		if len(texts[r.program]) > 0 {
 			r.read(d, texts[r.program], opts)
 		}
+		if err := d.Budget.Err(); err != nil {
+			return nil, err
+		}
 	}
 	noteUnusableCertificates(d, opts.Read)
 	d.JoinWildcards()

@@ -88,7 +88,7 @@ func TestLongListsAreConverted(t *testing.T) {
 			t.Errorf("%s: %s", name, res.Found[0].Summary)
 		}
 		for _, n := range res.Notes {
-			if !strings.Contains(n.Why, "final slash") && !strings.Contains(n.Why, "min_rate") || len(res.Notes) > 2 { // A caveat is named once.
+			if !strings.Contains(n.Why, "final slash") && !isOnEveryProxy(n) || len(res.Notes) > 3 { // A caveat is named once.
 				t.Errorf("%s: %s: %s", name, n.Kind, n.Why)
 			}
 		}
@@ -135,8 +135,8 @@ func TestTooManyCombinationsOfRulesEndInAClosedRoute(t *testing.T) {
 		if res.Found.HasErrors() {
 			t.Errorf("%d rules: %s", n, res.Found[0].Summary)
 		}
-		if len(res.Notes) != 2 || !strings.Contains(string(res.Text), "route \"undecided\" {\n    respond { status = 503 }") {
-			t.Errorf("%d rules: got %d notes, want one besides that on min_rate, and a last route that responds with 503", n, len(res.Notes))
+		if len(res.Notes) != 3 || !strings.Contains(string(res.Text), "route \"undecided\" {\n    respond { status = 503 }") {
+			t.Errorf("%d rules: got %d notes, want one besides those of every proxy, and a last route that responds with 503", n, len(res.Notes))
 		}
 	}
 }

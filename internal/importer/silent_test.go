@@ -45,7 +45,7 @@ func TestFilesStayCompressedUnderSkeinsNamesOfTheirTypes(t *testing.T) {
 		{"files", "root /srv; " + script + " image/x-icon; }", `"application/javascript", "image/x-icon", "text/javascript", "image/vnd.microsoft.icon",? ?\]`},
 		{"both names", "root /srv; " + script + " text/javascript; }", `!"text/javascript", "text/javascript"`},
 		{"files beside servers", script + "; location /a/ { root /srv; } location /b/ { proxy_pass http://192.0.2.1; } location / { proxy_pass http://192.0.2.2; } }",
-			`frontend "http" \{[^{]*"application/javascript"\].*route "a" \{[^{]*"text/javascript"\] \} route "b" \{[^{]*backend = "192.0.2.1" response_headers`},
+			`frontend "http" \{[^{]*"application/javascript", "text/javascript"\].*route "a" \{[^{]*backend = "srv" \} route "b" \{[^{]*backend = "192.0.2.1" response_headers`},
 		{"no scripts", "root /srv; gzip_types text/css; }", `!javascript`},
 		{"a server", script + "; location / { proxy_pass http://192.0.2.1; } }", `!text/javascript`},
 	})

@@ -44,9 +44,14 @@ var (
 // routine are the caveats that most imports have, and that seldom matter.
 var routine = []Caveat{HostCase, FileStatuses, OwnHash, ServedFiles, CombinedLog, FirstLocationLogs, SmallBodies, ProxyInFront, anyRate}
 
-// AddCaveat notes c at a line, unless the file of that line has it already.
+// AddCaveat notes c at a line, unless the file of that line has it already. ProxyInFront concerns
+// nearly every file, so a report has it once.
 func (n *Notes) AddCaveat(at Place, what string, c Caveat) {
-	if inFile := (Note{Place: Place{File: at.File}, Why: c.Why}); !n.seen[inFile] {
+	inFile := Note{Place: Place{File: at.File}, Why: c.Why}
+	if c == ProxyInFront {
+		inFile.Place = Place{}
+	}
+	if !n.seen[inFile] {
 		n.Add(Note{Place: at, Kind: Changed, What: what, Why: c.Why, Way: c.Way})
 		n.seen[inFile] = true
 	}

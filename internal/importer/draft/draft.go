@@ -11,6 +11,8 @@ import (
 
 // Draft is what is written in the end.
 type Draft struct {
+	Budget Budget
+
 	Intro    []string // comments at the beginning
 	Defaults *Defaults
 	Logs     []*Block

@@ -2,7 +2,6 @@ package draft
 
 import (
 	"cmp"
-	"fmt"
 	"net"
 	"net/netip"
 	"path/filepath"
@@ -108,7 +107,7 @@ func (d *Draft) WriteNode(host, configuration string) string {
 	if members == nil {
 		text += ` # each host's own address, as in ["198.51.100.1", "198.51.100.2"]`
 	}
-	text += fmt.Sprintf("\nsecret_file = %q\nconfiguration = %q\n", SecretFile, configuration)
+	text += "\nsecret_file = " + Quote(SecretFile) + "\nconfiguration = " + Quote(configuration) + "\n"
 	if slices.Contains(members, d.Node.Statistics) && slices.Contains(members, host) {
 		text += "admin = " + Quote(net.JoinHostPort(host, adminPort)) + "\n"
 	} else if admin := d.Admin(); admin != "" {

@@ -131,9 +131,14 @@ func (d *Draft) repair(check Check) {
 				continue
 			}
 			where := check.origin(s, r.Value)
+			what := strings.TrimSuffix(l.lines[at(r)], " {")
+			if b, outcome := keepAsOriginal(s, r); b != nil {
+				changed[b] = true
+				d.Notes.Add(Note{Place: where, Kind: Changed, What: shortened(what), Why: r.Why + "; " + outcome})
+				continue
+			}
 			b, outcome := d.withdraw(s, r.Value)
 			changed[b] = true
-			what := strings.TrimSuffix(l.lines[at(r)], " {")
 			d.Notes.Add(Note{Place: where, Kind: Decide, What: shortened(what), Why: r.Why + "; until you decide, " + outcome, Way: r.Way})
 		}
 	}
@@ -183,6 +188,31 @@ func (c Check) origin(s spot, value string) Place {
 		}
 	}
 	return at
+}
+
+// keepAsOriginal settles the refusal of a route that is a likely mistake, but does what the original
+// does. It returns the block that it has changed and what that means, or nil for any other refusal.
+func keepAsOriginal(at spot, r Refusal) (*Block, string) {
+	const withSlash = `matches(raw_path, "/$")`
+	if len(at.path) != 2 || at.path[1].Kind != "route" {
+		return nil, ""
+	}
+	top, route := at.path[0], at.path[1]
+	when := slices.IndexFunc(route.Items, func(i Item) bool { return i.Word == "when" })
+	switch {
+	case strings.Contains(r.Why, " can never match: "):
+		top.leaveOut()
+		return top.Block, "the original does not reach it either, so it is left out"
+	case strings.HasSuffix(r.Way, withSlash) && when >= 0 && !strings.HasSuffix(route.Items[when].Value, withSlash):
+		route.Items = slices.Clone(route.Items) // Other blocks may share them.
+		condition := route.Items[when].Value
+		if strings.Contains(condition, "||") {
+			condition = "(" + condition + ")"
+		}
+		route.Items[when].Value = condition + " && " + withSlash
+		return route.Block, "the original leaves them open too"
+	}
+	return nil, ""
 }
 
 // withdraw takes the least that is safe out of the text. It returns the block that it has changed,

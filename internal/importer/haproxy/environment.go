@@ -5,8 +5,9 @@ import "slices"
 // environment has the variables that a line sees: those of the import, as earlier lines have
 // changed them. Only the first branch of an `.if` changes any, because only that one is converted.
 type environment struct {
-	lookup func(name string) (string, bool)
-	later  []bool // Each open .if has an entry, which is true behind its first branch.
+	outer func(name string) (string, bool) // It has those of the import; nil after `resetenv`.
+	own   map[string]*string               // Lines have set these, or removed them.
+	later []bool                           // Each open .if has an entry, which is true behind its first branch.
 }
 
 // environmentWords are the keywords of `global` that change variables.
@@ -26,18 +27,37 @@ func (e *environment) follow(l line) {
 	}
 }
 
+func (e *environment) lookup(name string) (string, bool) {
+	value, changed := e.own[name]
+	switch {
+	case value != nil:
+		return *value, true
+	case changed || e.outer == nil:
+		return "", false
+	}
+	return e.outer(name)
+}
+
 func (e *environment) change(l line) {
-	previous := e.lookup
-	e.lookup = func(name string) (string, bool) {
-		value, set := previous(name)
-		assigns := l.word(0) == "setenv" || l.word(0) == "presetenv" && !set
-		listed := slices.Contains(l.from(1), name)
-		switch {
-		case assigns && name == l.word(1):
-			return l.word(2), true
-		case l.word(0) == "unsetenv" && listed, l.word(0) == "resetenv" && !listed:
-			return "", false
+	if e.own == nil {
+		e.own = map[string]*string{}
+	}
+	switch l.word(0) {
+	case "setenv", "presetenv":
+		if _, set := e.lookup(l.word(1)); !set || l.word(0) == "setenv" {
+			e.own[l.word(1)] = new(l.word(2))
 		}
-		return value, set
+	case "unsetenv":
+		for _, name := range l.from(1) {
+			e.own[name] = nil
+		}
+	case "resetenv":
+		kept := map[string]*string{}
+		for _, name := range l.from(1) {
+			if value, set := e.lookup(name); set {
+				kept[name] = &value
+			}
+		}
+		e.own, e.outer = kept, nil
 	}
 }

@@ -58,7 +58,7 @@ type reader struct {
 
 func newReader(d *draft.Draft, opts draft.Options) *reader {
 	return &reader{
-		opts: opts, lex: lexer{env: environment{lookup: opts.Env}}, draft: d, tools: tools{services: map[string]string{}, logins: map[string]string{}},
+		opts: opts, lex: lexer{env: environment{outer: opts.Env}, budget: &d.Budget}, draft: d, tools: tools{services: map[string]string{}, logins: map[string]string{}},
 		users: map[string][]line{}, errorFiles: map[string][]line{}, taken: map[string]bool{}, frontends: map[string]bool{}, maps: map[string]bool{}, tables: map[string]*draft.Map{},
 		listens: map[string]*section{}, sites: map[string]*site{}, names: map[string]string{}, lists: map[string]bool{}, listed: map[string]bool{}, caches: map[string]*section{}, apps: map[string]*section{}, limited: map[string]bool{},
 		userlists: map[string]string{}, bandwidths: map[draft.Place]string{},
@@ -74,6 +74,9 @@ func Import(d *draft.Draft, files []draft.File, opts draft.Options) {
 		more, rest := r.lex.lines(f.Name, f.Text)
 		lines = append(lines, r.branches(more)...)
 		d.Outro = append(d.Outro, rest...)
+	}
+	if d.Budget.Err() != nil {
+		return
 	}
 	for _, l := range lines {
 		r.unset(l, l.unset)

@@ -3,6 +3,8 @@ package haproxy
 import (
 	"strconv"
 	"strings"
+
+	"github.com/skeinlb/skein/internal/importer/draft"
 )
 
 // line is a line of the file that says something.
@@ -39,13 +41,16 @@ func (l line) from(i int) []string { return l.words[min(i, len(l.words)):] }
 type lexer struct {
 	env   environment
 	unset []string
+
+	budget *draft.Budget
+	at     draft.Place // It is that of the line that is being split.
 }
 
 // lines returns what a file says, with the comments around it, and those that stand behind the last line.
 func (x *lexer) lines(file, text string) (all []line, rest []string) {
 	var above []string
 	for i, raw := range strings.Split(text, "\n") {
-		x.unset = nil
+		x.unset, x.at = nil, draft.Place{File: file, Line: i + 1}
 		words, comment, commented := x.split(raw)
 		if commented && comment != "" {
 			above = append(above, comment)
@@ -205,6 +210,9 @@ func (x *lexer) variable(s string) (string, int) {
 		return "$", 1
 	}
 	if v, ok := x.env.lookup(name); ok {
+		if !x.budget.Expand(x.at, len(v)) {
+			return "", size
+		}
 		return v, size
 	}
 	if has {

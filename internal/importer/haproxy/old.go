@@ -26,14 +26,17 @@ func (t *site) old(word string, l line, when draft.Cond) ([]draft.Rule, error) {
 		if !ok || strings.HasSuffix(name, "-") {
 			return nil, whyPattern
 		}
-		if !strings.Contains(expr, ":") {
-			t.r.note(l, draft.Changed, "skein removes only "+name+", and no header whose name begins with that", whyPattern.way)
-		}
 		h := draft.Headers{Remove: []string{name}}
+		removal := one("", when, draft.Change{Request: h})
 		if strings.HasPrefix(word, "rsp") {
-			return one("", when, draft.Change{Response: h}), nil
+			removal = one("", when, draft.Change{Response: h})
 		}
-		return one("", when, draft.Change{Request: h}), nil
+		if strings.Contains(expr, ":") {
+			return removal, nil
+		}
+		t.r.note(l, draft.Decide, "skein removes only "+name+", and no header whose name begins with that; until you decide, these requests get 503",
+			"write a colon after the name if no other header is meant, and import again")
+		return append(removal, draft.Closed(place(l), when)), nil
 	case "reqrep", "reqirep":
 		if args, ok := headerLine(l, word == "reqirep"); ok {
 			return t.requestHeader(l, "replace-header", args, when)

@@ -79,8 +79,8 @@ func hasExceptions(l line) bool {
 	return slices.Contains(l.words, "except") || slices.Contains(l.words, "if-none")
 }
 
-// noteAppendedClient notes the line by which the servers behind the frontend t get the
-// X-Forwarded-For of a proxy in front, with one more address. skein needs `trusted` for that.
+// noteAppendedClient notes that the servers behind the frontend t get the X-Forwarded-For of a
+// proxy in front, with or without one more address. skein needs `trusted` for that.
 func (t *site) noteAppendedClient() {
 	if t.tcp || len(t.proxies) > 0 {
 		return
@@ -107,7 +107,7 @@ func (t *site) noteAppendedClient() {
 			}
 		}
 	}
-	if appending != nil {
-		t.r.caveat(appending[0], draft.ProxyInFront)
+	if len(sections) > 1 || len(t.servers) > 0 {
+		t.r.caveat(append(appending, t.section.line)[0], draft.ProxyInFront)
 	}
 }

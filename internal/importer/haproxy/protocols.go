@@ -125,6 +125,32 @@ func (t *site) destination(protocol string, rules []rule, conds []draft.Cond) (b
 	return byName, t.last(), true
 }
 
+// forSilentClients adds the route for a client that waits for its server's greeting, on a port that
+// chooses by the TLS name. haproxy gives up waiting for that name after `inspect-delay`, and skein
+// would close the connection.
+func (t *site) forSilentClients(f *draft.Frontend) {
+	i := slices.IndexFunc(t.rules, func(r rule) bool { return r.word(1) == "inspect-delay" })
+	refuses := func(r rule) bool { return choosesByContent(r) && r.word(2) == "reject" }
+	if !t.tcp || t.decrypts() || i < 0 || f.Backend == "" || slices.ContainsFunc(t.rules, refuses) {
+		return
+	}
+	readsHello := false
+	for _, r := range f.Rules {
+		_, mapped := r.Do.(draft.Mapped)
+		if !mapped && !r.When.AsksFor("sni") && !r.When.AsksFor("alpn") {
+			continue
+		}
+		readsHello = true
+		if !mapped && !r.When.Known(`sni == "*"`, false).Given("sni", "").Given("alpn", "").IsNever() {
+			return // Such a rule would take the client, and the report says if it cannot.
+		}
+	}
+	if delay, _ := duration(t.rules[i].word(2)); readsHello && delay > 0 {
+		f.Rules = append(f.Rules, draft.Rule{Place: place(t.rules[i].line), Name: "silent", When: draft.Equal("protocol", "silent"), Do: draft.To{Backend: f.Backend}})
+		f.Times["handshake"] = min(delay, draft.MostTime)
+	}
+}
+
 // decrypts reports whether a port of the section ends TLS. The routes of a TCP frontend see only
 // the bytes before that, and pass them on as they are.
 func (t *site) decrypts() bool {

@@ -13,6 +13,8 @@ import (
 
 // surplus is that a client does more than a table may count of it, which a `limit` refuses.
 type surplus struct {
+	refusesOthers bool // Above the rate, requests that it does not count are refused too.
+
 	what string // as tables call it
 	most int
 	per  time.Duration
@@ -62,7 +64,7 @@ func (t *site) exceeded(fetch string, p pattern) (c draft.Cond, is bool, err err
 		all := t.followers(func(f follower) bool { return f.key == "src" && f.table == cmp.Or(table, t.name) })
 		if counted, err := t.tracked(all); err == nil && all != nil && !counted.IsAlways() {
 			rest = counted
-			t.r.note(all[0].line, draft.Changed, "a limit refuses only the requests that it counts, and not the client's others", "")
+			s.refusesOthers = true
 		}
 	}
 	if len(p.values) != 2 || p.values[0] != "gt" && p.values[0] != "ge" {
@@ -159,12 +161,11 @@ func (t *site) limited(l line, when draft.Cond, refuse func(*draft.Block)) (rule
 			return nil, whyCounted
 		}
 		b := &draft.Block{Kind: "limit", Name: draft.Unique(draft.Name(t.name)+map[bool]string{true: "-connections", false: "-rate"}[s.what == "conn_cur"], t.r.limited)}
-		if s.key != "client" {
+		if strings.Contains(strings.ToLower(s.key), "x-forwarded-for") { // As a key, a client could vary its beginning.
+			t.r.note(l, draft.Decide, "skein counts by the client's address; until you decide, all clients behind one proxy share the limit",
+				"write the proxies in front of skein into `trusted`")
+		} else if s.key != "client" {
 			b.Set("key", s.key)
-		}
-		if strings.Contains(strings.ToLower(s.key), "x-forwarded-for") {
-			t.r.note(l, draft.Changed, "skein counts by the whole X-Forwarded-For, so a client that varies its beginning has no limit",
-				"write the proxies in front of skein into `trusted`, and delete `key`")
 		}
 		if s.what == "conn_cur" {
 			b.Set("connections", strconv.Itoa(s.most))
@@ -175,6 +176,10 @@ func (t *site) limited(l line, when draft.Cond, refuse func(*draft.Block)) (rule
 		} else {
 			b.Set("rate", draft.Quote(rateOf(s.most, s.per)))
 			b.Set("burst", strconv.Itoa(s.most))
+			if s.refusesOthers {
+				b.Set("ban", draft.Quote(draft.Duration(min(max(s.per, time.Second), draft.MostTime))))
+				t.r.note(l, draft.Decide, "a limit refuses only the requests that it counts; until you decide, a `ban` refuses the client's others", "delete `ban` if those may pass")
+			}
 		}
 		if refuse(b); t.tcp { // where the surplus is reset
 			b.Items = slices.DeleteFunc(b.Items, func(i draft.Item) bool { return i.Word == "status" || i.Word == "delay" })

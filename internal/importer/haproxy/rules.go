@@ -79,6 +79,10 @@ func (t *site) drafted() (rules []draft.Rule) {
 			rules = append(rules, t.unconverted(l, err, past)...)
 			continue
 		}
+		if kind == "use_backend" && strings.Contains(l.word(1), "%[") {
+			// haproxy tries no further line if the name is that of no backend.
+			passed[kind] = draft.Or(t.skipsLaterBackends(l, passed), when)
+		}
 		if len(made) == 0 {
 			t.loose = append(t.loose, l.above...)
 			continue
@@ -142,6 +146,8 @@ func replacing(expr string, with draft.Text) draft.Change {
 // passes reports whether a rule lets requests past the other rules of its kind. Connections, about which nothing but their addresses is known, have lists.
 func (t *site) passes(l line) (kind string, passes bool) {
 	switch word := strings.ToLower(l.words[0]); {
+	case word == "use_backend":
+		return word, false
 	case word == "http-request":
 		return word, strings.EqualFold(l.word(1), "allow")
 	case word == "tcp-request" && l.word(1) == "content" && !t.tcp:

@@ -80,7 +80,7 @@ func (r *reader) changeable(l line, file string, c draft.Cond) draft.Cond {
 		name := draft.Unique(draft.Name(strings.TrimSuffix(path.Base(file), path.Ext(file))+"-file"), r.lists)
 		b := &draft.Block{Place: place(l), Kind: "list", Name: name}
 		if networks != nil {
-			b.Set("cidrs", "<<EOT\n"+strings.Join(networks, "\n")+"\nEOT")
+			b.Set("cidrs", draft.Heredoc(strings.Join(networks, "\n")))
 		}
 		r.draft.Parts = append(r.draft.Parts, b)
 		i, r.tools.lists = len(r.tools.lists), append(r.tools.lists, fileList{name, file, networks})

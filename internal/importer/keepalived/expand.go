@@ -14,6 +14,11 @@ type expander struct {
 	*reader
 	parameters map[string][]string
 	open       []string // files that are being included
+
+	// Files that all include each other could be read in every order. So after one circle, no file
+	// is read again.
+	read     map[string]bool
+	circular bool
 }
 
 var (
@@ -23,11 +28,14 @@ var (
 
 func (x *expander) expand(nodes []node) (all []node) {
 	for _, n := range nodes {
+		if x.draft.Budget.Err() != nil {
+			return nil
+		}
 		if m := definition.FindStringSubmatch(n.words[0]); m != nil {
-			x.parameters[m[1]] = x.substitute(append([]string{m[2]}, n.words[1:]...))
+			x.parameters[m[1]] = x.substitute(n, append([]string{m[2]}, n.words[1:]...))
 			continue
 		}
-		n.words = x.substitute(n.words)
+		n.words = x.substitute(n, n.words)
 		switch word := strings.ToLower(n.words[0]); {
 		case strings.HasPrefix(word, "@"), strings.HasPrefix(word, "~"):
 			x.note(n, draft.Decide, "skein does not read lines that keepalived selects by host or repeats", "write a file for each host without @ and ~, and give all of them")
@@ -58,14 +66,15 @@ func merged(nodes []node) (all []node) {
 }
 
 // substitute replaces the parameters that are defined.
-func (x *expander) substitute(words []string) (all []string) {
+func (x *expander) substitute(n node, words []string) (all []string) {
+	fits := func(value []string) bool { return x.draft.Budget.Expand(n.place(), len(strings.Join(value, " "))) }
 	for _, w := range words {
-		if value, ok := x.parameters[strings.Trim(w, "${}")]; ok && strings.HasPrefix(w, "$") {
+		if value, ok := x.parameters[strings.Trim(w, "${}")]; ok && strings.HasPrefix(w, "$") && fits(value) {
 			all = append(all, value...)
 			continue
 		}
 		all = append(all, parameter.ReplaceAllStringFunc(w, func(use string) string {
-			if value, ok := x.parameters[strings.Trim(use, "${}")]; ok {
+			if value, ok := x.parameters[strings.Trim(use, "${}")]; ok && fits(value) {
 				return strings.Join(value, " ")
 			}
 			return use
@@ -87,10 +96,12 @@ func (x *expander) include(n node) (all []node) {
 		switch text, err := x.opts.Read(f); {
 		case err != nil:
 			x.note(n, draft.Decide, err.Error(), "")
-		case slices.Contains(x.open, f):
+		case slices.Contains(x.open, f), x.circular && x.read[f]:
 			x.note(n, draft.Changed, f+" includes itself, and is read once", "")
-		default:
-			p := &parser{file: f, tokens: tokens(string(text))}
+			x.circular = true
+		case x.draft.Budget.Nest(n.place(), len(x.open)) && x.draft.Budget.Include(n.place(), len(text)):
+			p := &parser{file: f, tokens: tokens(string(text)), budget: &x.draft.Budget}
+			x.read[f] = true
 			x.open = append(x.open, f)
 			all = append(all, x.expand(p.nodes())...)
 			x.open = x.open[:len(x.open)-1]
@@ -98,3 +109,5 @@ func (x *expander) include(n node) (all []node) {
 	}
 	return all
 }
+
+func (n node) place() draft.Place { return draft.Place{File: n.file, Line: n.no} }

@@ -73,8 +73,8 @@ func (r *reader) note(n node, kind draft.Kind, why, way string) {
 }
 
 func (r *reader) file(f draft.File, index int) {
-	p := &parser{file: f.Name, tokens: tokens(f.Text)}
-	x := expander{reader: r, parameters: map[string][]string{}, open: []string{filepath.Clean(f.Name)}}
+	p := &parser{file: f.Name, tokens: tokens(f.Text), budget: &r.draft.Budget}
+	x := expander{reader: r, parameters: map[string][]string{}, read: map[string]bool{}, open: []string{filepath.Clean(f.Name)}}
 	nodes := x.expand(p.nodes())
 	if index == 0 {
 		r.draft.Outro = append(r.draft.Outro, p.above...)

@@ -3,6 +3,8 @@ package keepalived
 import (
 	"slices"
 	"strings"
+
+	"github.com/skeinlb/skein/internal/importer/draft"
 )
 
 // node is a line of the file, with the block behind it where there is one.
@@ -97,6 +99,9 @@ func tokens(text string) (all []token) {
 
 // parser makes nodes of tokens.
 type parser struct {
+	budget *draft.Budget
+	depth  int // So many blocks are open.
+
 	file   string
 	tokens []token
 	above  []string
@@ -128,8 +133,12 @@ func (p *parser) nodes() (all []node) {
 			}
 			flush()
 		case t.text == "{":
-			if now != nil {
+			if now != nil && !p.budget.Nest(now.place(), p.depth) {
+				p.tokens = nil
+			} else if now != nil {
+				p.depth++
 				now.inner = p.nodes()
+				p.depth--
 				now.end, p.above = p.above, nil
 			}
 			flush()

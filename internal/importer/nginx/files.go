@@ -53,7 +53,7 @@ func (s *site) filesOf(l location, root directive, alias bool, when draft.Cond, 
 		s.r.note(root, draft.Decide, "the directory has to be the same for all requests, and an absolute path", "write a route for each, to a backend with `files`")
 		return draft.Rule{}, false
 	}
-	do := draft.Change{Response: s.responseHeaders(l), Compression: s.compressionWith(l, ownTypes), Rewrite: s.rewritten(l, "", ""), Limits: s.limits(l), Bandwidth: s.bandwidth(l)}
+	do := draft.Change{Response: s.responseHeaders(l), Compression: s.compression(l), Rewrite: s.rewritten(l, "", ""), Limits: s.limits(l), Bandwidth: s.bandwidth(l)}
 	if alias {
 		base := orElse(l.alias, l.path)
 		switch {
@@ -272,7 +272,7 @@ func (s *site) tries(l location, f *draft.Block, when draft.Cond, secure bool) (
 			s.r.note(d, draft.Decide, n+" is not a name that skein can try", "a name can contain only the value ${path}")
 			return with, false
 		}
-		if name = `"` + name + `"`; !slices.Contains(names, name) {
+		if name = strings.Replace(draft.Quote(name), "$${path}", "${path}", 1); !slices.Contains(names, name) {
 			names = append(names, name)
 		}
 	}
@@ -334,12 +334,9 @@ var ownTypes = map[string]string{
 	"image/x-ms-bmp":         "image/bmp",
 }
 
-// compression is what counts of `gzip` and its kin for a location without files, as attributes of a
-// route. Its servers name the types, and do that as before.
-func (s *site) compression(l location) []draft.Item { return s.compressionWith(l, nil) }
-
-// compressionWith also lists the synonym of each type that has one.
-func (s *site) compressionWith(l location, synonyms map[string]string) []draft.Item {
+// compression is what counts of `gzip` and its kin for a location, as attributes of a route. If any
+// location serves files, all list the synonyms of ownTypes too, so that routes share one list.
+func (s *site) compression(l location) []draft.Item {
 	var codings []string
 	for _, c := range [][2]string{{"zstd", "zstd"}, {"brotli", "br"}, {"gzip", "gzip"}} {
 		if all := s.nearest(l, c[0]); len(all) > 0 && all[len(all)-1].arg(1) == "on" {
@@ -361,7 +358,7 @@ func (s *site) compressionWith(l location, synonyms map[string]string) []draft.I
 			}
 		}
 		for _, t := range types {
-			if other := synonyms[t]; other != "" && !slices.Contains(types, other) {
+			if other := ownTypes[t]; s.r.servesFiles && other != "" && !slices.Contains(types, other) {
 				types = append(types, other)
 			}
 		}

@@ -17,6 +17,26 @@ var modules = []string{
 	"modsecurity",
 }
 
+// narrowings are the directives with which nginx refuses more than skein can.
+var narrowings = []struct {
+	name, why, way string
+	applies        func(*site, location, directive) bool
+}{
+	{
+		"disable_symlinks", "skein follows the symbolic links that stay below the directory, whoever owns them",
+		"check the links there, and delete the line",
+		func(s *site, l location, _ directive) bool { _, _, files := s.serves(l); return files },
+	},
+	{
+		"ssl_verify_depth", "skein accepts a client's chain of any length that its authorities permit",
+		"check which intermediate authorities exist, and delete the line",
+		func(s *site, l location, d directive) bool { // A larger depth is written to admit more.
+			_, verifies := s.active(l, "ssl_verify_client")
+			return verifies && (d.arg(1) == "0" || d.arg(1) == "1")
+		},
+	},
+}
+
 // logins are all directives that ask who a client is.
 var logins = append([]string{"auth_basic", "auth_request"}, modules...)
 
@@ -46,6 +66,13 @@ func (s *site) auth(l location) (name string, refusal int) {
 			s.r.done[d.id()] = true
 			s.r.note(d, draft.Decide, "skein has no `"+m+"`"+untilDecided,
 				orElse(matters[m], "let the servers check it, or write a `forward_auth`, and use it with `auth`"))
+			refusal = 503
+		}
+	}
+	for _, g := range narrowings {
+		if d, on := s.active(l, g.name); on && g.applies(s, l, d) {
+			s.r.done[d.id()] = true
+			s.r.note(d, draft.Decide, g.why+untilDecided, g.way)
 			refusal = 503
 		}
 	}

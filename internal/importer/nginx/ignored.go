@@ -50,7 +50,7 @@ func (r *reader) ignored(block directive) {
 		switch name := d.name(); {
 		case slices.Contains([]string{"server", "location", "if", "limit_except"}, name):
 			r.ignored(d)
-		case slices.Contains(converted, name), r.done[d.id()]:
+		case slices.Contains(converted, name), r.done[d.id()], d.addsTypes && len(d.inner) == 0:
 		case name == "error_page":
 			r.note(d, draft.Decide, "a page of skein cannot have this status, or cannot do what its location does", "write a `page` with `status`, and `body`, `file`, `redirect` or `backend`")
 		case name == "break":

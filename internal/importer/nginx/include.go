@@ -41,14 +41,20 @@ func (r *reader) together(files []draft.File, prepare func([]directive) []direct
 func (r *reader) included(all []directive, within string) (out []directive) {
 	for _, d := range all {
 		if d.inner != nil {
+			outer := r.hasUsualTypes
+			r.hasUsualTypes = false
 			d.inner = r.included(d.inner, d.name())
-			d.inner = closeMissing(d)
+			if r.hasUsualTypes {
+				d.inner = withUsualTypes(d)
+			}
+			d.inner, r.hasUsualTypes = closeMissing(d), outer
 		}
 		if d.name() != "include" {
 			out = append(out, d)
 			continue
 		}
 		if filepath.Base(d.arg(1)) == "mime.types" {
+			r.hasUsualTypes = true
 			continue
 		}
 		out = append(out, r.include(d, within)...)
@@ -84,18 +90,16 @@ func (r *reader) readFile(name string, d directive) ([]byte, error) {
 	return r.opts.Read(name)
 }
 
-const (
-	// mostFiles bounds files that include one another.
-	mostFiles = 1000
-
-	// usualParams is what packages put into the file proxy_params.
-	usualParams = "proxy_set_header Host $http_host;\nproxy_set_header X-Real-IP $remote_addr;\n"
-)
+// usualParams is what packages put into the file proxy_params.
+const usualParams = "proxy_set_header Host $http_host;\nproxy_set_header X-Real-IP $remote_addr;\n"
 
 // programParams are files that packages bring along, with what FastCGI and its kin tell programs.
 var programParams = []string{"fastcgi_params", "fastcgi.conf", "fastcgi-php.conf", "uwsgi_params", "scgi_params"}
 
 func (r *reader) include(d directive, within string) (out []directive) {
+	if r.draft.Budget.Err() != nil {
+		return nil
+	}
 	files := r.find(d.arg(1), d)
 	name := filepath.Base(d.arg(1))
 	if len(files) == 0 {
@@ -115,9 +119,12 @@ func (r *reader) include(d directive, within string) (out []directive) {
 		}
 	}
 	for _, f := range files {
-		if r.files++; r.files > mostFiles {
-			r.note(d, draft.Decide, "more than 1000 files are included", "check whether a file includes itself")
-			return append(out, d)
+		budget := &r.draft.Budget
+		if slices.Contains(r.open, filepath.Clean(f)) {
+			budget.Refuse(place(d), f+" includes itself; give the line a narrower pattern, or delete it")
+		}
+		if !budget.Nest(place(d), len(r.open)) {
+			return nil
 		}
 		r.read[filepath.Clean(f)] = true
 		text, err := r.opts.Read(f)
@@ -126,7 +133,11 @@ func (r *reader) include(d directive, within string) (out []directive) {
 			out = append(out, d)
 			continue
 		}
-		out = append(out, r.parse(f, string(text), within)...)
+		if budget.Include(place(d), len(text)) {
+			r.open = append(r.open, filepath.Clean(f))
+			out = append(out, r.parse(f, string(text), within)...)
+			r.open = r.open[:len(r.open)-1]
+		}
 	}
 	return out
 }

@@ -16,7 +16,7 @@ import (
 type reader struct {
 	opts      draft.Options
 	draft     *draft.Draft
-	files     int
+	open      []string                  // These files are being included.
 	backends  map[string]*draft.Backend // by their servers and settings
 	unused    map[string]*draft.Backend // These upstreams have no passage yet.
 	taken     map[string]bool
@@ -44,6 +44,9 @@ type reader struct {
 	logs     map[string]*draft.Block // by the arguments of `access_log`
 	mainLogs []*draft.Block          // These stand outside the sites.
 
+	hasUsualTypes bool // The block that is being read includes mime.types.
+	servesFiles   bool // A line names a directory of files.
+
 	done map[directiveID]bool // directives that some places have, and others cannot
 }
 
@@ -55,10 +58,16 @@ func newReader(d *draft.Draft, opts draft.Options) *reader {
 // Import adds what the files say to d.
 func Import(d *draft.Draft, files []draft.File, opts draft.Options) {
 	r := newReader(d, opts)
-	for _, top := range r.together(files, func(all []directive) []directive {
+	tops := r.together(files, func(all []directive) []directive {
 		r.noteSkippedTries(all)
 		return r.plainIdioms(tried(r.resolveSets(all)))
-	}) {
+	})
+	if d.Budget.Err() != nil {
+		return
+	}
+	whole := directive{inner: tops}
+	r.servesFiles = len(every(whole, "root"))+len(every(whole, "alias")) > 0
+	for _, top := range tops {
 		switch top.name() {
 		case "http":
 			r.http(top)

@@ -95,18 +95,18 @@ func (x *setResolver) run(all []directive, values assignments) (out []directive)
 		switch name := d.arg(1); d.name() {
 		case "set":
 			if !x.kept[name] {
-				values[name] = values.in(d).arg(2)
+				values[name] = x.in(values, d).arg(2)
 				continue
 			}
 		case "return", "rewrite":
-			d = values.in(d)
+			d = x.in(values, d)
 		case "if":
 			if source, _, _, ok := comparison(d.words[1:]); ok && values.expand(source) != source {
 				d.written = strings.Join(d.words, " ")
 				// A value may be empty, so the brackets become words of their own.
 				d.words = slices.Concat([]string{"if", "("}, bare(d.words[1:]), []string{")"})
 			}
-			d = values.in(d)
+			d = x.in(values, d)
 			within, had := maps.Clone(values), len(d.inner)
 			d.inner = x.run(d.inner, within)
 			for _, name := range slices.Sorted(maps.Keys(within)) {
@@ -168,11 +168,24 @@ func (x *setResolver) finish(all []directive, values, server assignments) []dire
 		case "if":
 			all[i].inner = x.finish(d.inner, values, server)
 		default:
-			all[i] = values.in(d)
+			all[i] = x.in(values, d)
 			all[i].inner = x.finish(slices.Clone(d.inner), values, server)
 		}
 	}
 	return all
+}
+
+// in is values.in within the budget of the import. Beyond that, d stays as it is.
+func (x *setResolver) in(values assignments, d directive) directive {
+	for _, word := range d.words[1:] {
+		for _, use := range variableUse().FindAllString(word, -1) {
+			name, _ := variable(use[1:])
+			if !x.r.draft.Budget.Expand(place(d), len(values["$"+name])) {
+				return d
+			}
+		}
+	}
+	return values.in(d)
 }
 
 // in returns d with the values in the place of their variables, but for one that d sets.

@@ -79,6 +79,8 @@ func (w *copier) block(parent directive) {
 	for _, d := range parent.inner {
 		d.words = slices.Clone(d.words)
 		switch {
+		case d.addsTypes && len(d.inner) == 0: // It only stands for an include.
+			continue
 		case parent.name() == "map" || parent.name() == "geo":
 			if d.missing() {
 				w.Omit(place(d), "include "+d.args())
