@@ -204,7 +204,11 @@ func (d *drift) noteRollback(before, r *revision) {
 	if len(ofCommands) > 0 && before.config() != nil && r.config() != nil {
 		// To undo a command is no change of a block that the files have.
 		undone, _ = repeatServerEdits(undone, before.config(), before.config(), r.config(), ofCommands)
-		d.noteServers(ofCommands, r.config())
+		is := addresses(r.config())
+		maps.DeleteFunc(d.Servers, func(key, written string) bool {
+			_, moves := ofCommands[key]
+			return moves && is[key] == written
+		})
 		if sameConfiguration(undone, r.config()) {
 			return
 		}
