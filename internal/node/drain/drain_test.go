@@ -87,11 +87,12 @@ func (b blindFlows) Each(addrs []netip.Addr, f func(vip.Flow)) error {
 	return b.err
 }
 
-func (blindFlows) Reset([]netip.Addr) (int, error)                        { return 0, nil }
-func (blindFlows) ResetIf([]netip.Addr, func(vip.Flow) bool) (int, error) { return 0, nil }
-func (blindFlows) Tickle(context.Context, []vip.Flow) (int, error)        { return 0, nil }
-func (blindFlows) EachTranslated([]netip.Addr, func(vip.Flow)) error      { return nil }
-func (blindFlows) Close()                                                 {}
+func (blindFlows) Reset([]netip.Addr) (int, error)                         { return 0, nil }
+func (blindFlows) ResetIf([]netip.Addr, func(vip.Flow) bool) (int, error)  { return 0, nil }
+func (blindFlows) Tickle(context.Context, []vip.Flow) (int, error)         { return 0, nil }
+func (blindFlows) EachTranslated([]netip.Addr, func(vip.Flow)) error       { return nil }
+func (blindFlows) EachPulse([]netip.Addr, func(vip.Flow, vip.Pulse)) error { return nil }
+func (blindFlows) Close()                                                  {}
 
 // A host that cannot list its connections, or stops halfway, does not say that it has none: what has moved away is served for all of its
 // time, and the report has no number.

@@ -9,6 +9,7 @@ import (
 	"github.com/skeinlb/skein/engine"
 	"github.com/skeinlb/skein/internal/config"
 	"github.com/skeinlb/skein/internal/network/segment"
+	"github.com/skeinlb/skein/internal/node/liveness"
 	"github.com/skeinlb/skein/internal/node/vipstate"
 	"github.com/skeinlb/skein/internal/watch"
 	"github.com/skeinlb/skein/state"
@@ -20,6 +21,9 @@ import (
 // whose route has left with the VIP is stranded. No reset of this host reaches its client, so the
 // host disowns it, and asks the holder to wake the client. The holder gets the client's packets
 // back, see returnsUnknown, and resets them.
+//
+// If a route of the host takes the place of the one that has left, its router may well reach the
+// client. Such a connection is stranded only once the client has stopped acknowledging.
 
 // whyStranded is shown by the command that waits for a drain.
 const whyStranded = "the route to the client has left with the VIP"
@@ -108,8 +112,17 @@ func anyLeaves(routes []vipRoute) bool {
 	return slices.ContainsFunc(routes, func(r vipRoute) bool { return r.leaves })
 }
 
-// isStranded reports whether the route of a connection is one of routes that has left.
-func isStranded(network Network, routes []vipRoute, f vip.Flow) bool {
+// routeFate is what a move has done to the route of a connection.
+type routeFate uint8
+
+const (
+	routeKept     routeFate = iota
+	routeReplaced           // A route of the host has taken its place.
+	routeLost
+)
+
+// fateOfRoute returns what has become of the route of a connection, if it was one of routes.
+func fateOfRoute(network Network, routes []vipRoute, f vip.Flow) routeFate {
 	client := f.Client.Addr()
 	var best *vipRoute
 	for i, r := range routes {
@@ -119,20 +132,17 @@ func isStranded(network Network, routes []vipRoute, f vip.Flow) bool {
 		}
 	}
 	if best == nil || !best.leaves {
-		return false
+		return routeKept
 	}
 	switch now := network.RouteTo(client, f.VIP.Addr()); {
-	case now == nil:
-		return true
-	case now.OfVIP:
-		return client.Is4() // IPv6 finds its neighbours from a link-local address.
-	case now.Local || !now.Main: // A rule of the host has chosen it before the move too.
-		return false
-	case now.Bits == best.to.Bits():
-		return !best.main || best.metric < now.Metric
-	default:
-		return now.Bits < best.to.Bits()
+	case now == nil, now.OfVIP && client.Is4(): // IPv6 finds its neighbours from a link-local address.
+		return routeLost
+	case now.OfVIP, now.Local, !now.Main: // A rule of the host has chosen it before the move too.
+		return routeKept
+	case now.Bits < best.to.Bits(), now.Bits == best.to.Bits() && (!best.main || best.metric < now.Metric):
+		return routeReplaced
 	}
+	return routeKept
 }
 
 // strandedFlows passes the connections that were given up from drainParked to SetForwarding.
@@ -185,13 +195,28 @@ func (d *Drainer) resetStranded(view *state.View, guard vip.State, own []flow) (
 	if !anyLeaves(routes) {
 		return false
 	}
-	stranded := func(f vip.Flow) bool { return isStranded(d.Network, routes, f) }
+	silent := d.silentClients(addressesOf(view, left))
+	stranded := func(f vip.Flow) bool {
+		fate := fateOfRoute(d.Network, routes, f)
+		return fate == routeLost || fate == routeReplaced && silent[f]
+	}
 	for _, name := range left {
 		if d.resetStrandedOf(name, vipstate.Addresses(view, name), own, stranded) {
 			found = true
 		}
 	}
 	return found
+}
+
+// silentClients returns the connections to addrs whose retransmissions get no acknowledgement.
+func (d *Drainer) silentClients(addrs []netip.Addr) map[vip.Flow]bool {
+	silent := map[vip.Flow]bool{}
+	_ = d.sockets.EachPulse(addrs, func(f vip.Flow, p vip.Pulse) { // The next count tries again.
+		if p.Unanswered >= liveness.Misses {
+			silent[f] = true
+		}
+	})
+	return silent
 }
 
 func (d *Drainer) resetStrandedOf(name string, addrs []netip.Addr, own []flow, stranded func(vip.Flow) bool) bool {

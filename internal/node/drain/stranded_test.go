@@ -42,23 +42,23 @@ func TestAConnectionIsStrandedOnlyIfItsRouteLeavesWithTheVIP(t *testing.T) {
 	for name, c := range map[string]struct {
 		vip, own, client string
 		route            *segment.Route
-		want             bool
+		want             routeFate
 	}{
-		"behind the VIP's gateway":        {block + gateway, private, far, ofVIP, true},
-		"whose route is gone":             {block + gateway, private, far, ownDefault, true},
-		"with no route left":              {block + gateway, private, far, nil, true},
-		"a neighbour in the VIP's subnet": {block, private, near, ownDefault, true},
-		"a link without an address":       {single + onLink + gateway, "", far, ofVIP, true},
-		"IPv6 whose route is gone":        {six + gateway6, "", far6, nil, true},
+		"behind the VIP's gateway":        {block + gateway, private, far, ofVIP, routeLost},
+		"whose route is gone":             {block + gateway, private, far, ownDefault, routeReplaced},
+		"with no route left":              {block + gateway, private, far, nil, routeLost},
+		"a neighbour in the VIP's subnet": {block, private, near, ownDefault, routeReplaced},
+		"a link without an address":       {single + onLink + gateway, "", far, ofVIP, routeLost},
+		"IPv6 whose route is gone":        {six + gateway6, "", far6, nil, routeLost},
 
-		"a host with an address there":    {block + gateway, public, far, ofVIP, false},
-		"and a route that has a source":   {block + gateway, public, far, ownDefault, false},
-		"a host with its own gateway":     {block, private, far, ownDefault, false},
-		"a longer route of the host":      {block + gateway, private, far, &segment.Route{Main: true, Bits: 24}, false},
-		"the host's route to the subnet":  {block, private, near, &segment.Route{Main: true, Bits: 29, Metric: 100}, false},
-		"a rule of the host":              {block + gateway, private, far, &segment.Route{}, false},
-		"a link with another address":     {single + onLink + gateway, private, far, ofVIP, false},
-		"IPv6 whose route is still there": {six + gateway6, "", far6, ofVIP, false},
+		"a host with an address there":    {block + gateway, public, far, ofVIP, routeKept},
+		"and a route that has a source":   {block + gateway, public, far, ownDefault, routeKept},
+		"a host with its own gateway":     {block, private, far, ownDefault, routeKept},
+		"a longer route of the host":      {block + gateway, private, far, &segment.Route{Main: true, Bits: 24}, routeKept},
+		"the host's route to the subnet":  {block, private, near, &segment.Route{Main: true, Bits: 29, Metric: 100}, routeKept},
+		"a rule of the host":              {block + gateway, private, far, &segment.Route{}, routeKept},
+		"a link with another address":     {single + onLink + gateway, private, far, ofVIP, routeKept},
+		"IPv6 whose route is still there": {six + gateway6, "", far6, ofVIP, routeKept},
 	} {
 		all := parsed(t, "vip \"v\" {\n"+c.vip+"\n}\n")
 		at := all.VIPs[0].Addresses[0].Addr()
@@ -68,8 +68,8 @@ func TestAConnectionIsStrandedOnlyIfItsRouteLeavesWithTheVIP(t *testing.T) {
 		}
 		routes := New(Options{Network: network}).ownSubnets(all, nil).routesOf(all.VIPs[0], "eth0")
 		f := vip.Flow{VIP: netip.AddrPortFrom(at, 80), Client: netip.AddrPortFrom(netip.MustParseAddr(c.client), 1)}
-		if got := isStranded(network, routes, f); got != c.want {
-			t.Errorf("%s: stranded %v, want %v", name, got, c.want)
+		if got := fateOfRoute(network, routes, f); got != c.want {
+			t.Errorf("%s: fate %v, want %v", name, got, c.want)
 		}
 	}
 }
