@@ -213,10 +213,14 @@ func (d *drift) noteRollback(before, r *revision) {
 			return
 		}
 	}
-	was := blocksOf(undone)
-	for _, name := range was.differing(blocksOf(r.Text)) {
-		if sum := was.byName[name].sum; !slices.Contains(d.RolledBack[name], sum) {
-			d.RolledBack[name] = append(slices.Clip(d.RolledBack[name]), sum)
+	was, is := blocksOf(undone), blocksOf(r.Text)
+	for _, name := range was.differing(is) {
+		sums, sum := d.RolledBack[name], was.byName[name].sum
+		switch {
+		case len(sums) > 0 && sums[0] == is.byName[name].sum: // The block is as before its first rollback.
+			delete(d.RolledBack, name)
+		case !slices.Contains(sums, sum):
+			d.RolledBack[name] = append(slices.Clip(sums), sum)
 		}
 	}
 }
