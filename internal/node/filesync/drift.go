@@ -217,7 +217,7 @@ func (d *drift) noteRollback(before, r *revision) {
 	for _, name := range was.differing(is) {
 		sums, sum := d.RolledBack[name], was.byName[name].sum
 		switch {
-		case len(sums) > 0 && sums[0] == is.byName[name].sum: // The block is as before its first rollback.
+		case len(sums) > 0 && sums[0] == is.byName[name].sum: // It is as before its first rollback.
 			delete(d.RolledBack, name)
 		case !slices.Contains(sums, sum):
 			d.RolledBack[name] = append(slices.Clip(sums), sum)
