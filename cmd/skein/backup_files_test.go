@@ -44,6 +44,9 @@ func TestBackupsAreVerifiedAndListedWithoutACluster(t *testing.T) {
 			t.Errorf("got %s, want %s", got, c.want)
 		}
 	}
+	if got := w.run("skein backup verify /dev/zero"); !strings.Contains(got, "larger than 64 MiB") {
+		t.Errorf("an endless file: %s", got)
+	}
 	if err := os.WriteFile("backups/cut.age", []byte("age-encryption.org/v1\n-> X25519 "), 0o600); err != nil {
 		t.Fatal(err)
 	}

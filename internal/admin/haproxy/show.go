@@ -6,11 +6,13 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
 	"syscall"
 	"time"
+	"unicode"
 
 	"github.com/skeinlb/skein/api/document"
 	"github.com/skeinlb/skein/engine/plan"
@@ -28,8 +30,28 @@ var columns = strings.Fields(`pxname svname qcur qmax scur smax slim stot bin bo
 	idle_conn_cur safe_conn_cur used_conn_cur need_conn_est uweight agg_server_status
 	agg_server_check_status agg_check_status`)
 
-// unquoted keeps a text within its column, also for the many tools that only split at commas.
-var unquoted = strings.NewReplacer(",", ";", `"`, "'", "\n", " ", "\r", " ")
+// formula matches where a spreadsheet would begin to calculate, also one that splits at semicolons.
+var formula = regexp.MustCompile(`(^|;) *([=+@-])`)
+
+// cell keeps a text within its column, also for the many tools that only split at commas. A part
+// of it may come from a server, so it must neither control a terminal nor become a formula.
+func cell(text string) string {
+	text = strings.Map(func(r rune) rune {
+		switch {
+		case r == ',':
+			return ';'
+		case r == '"':
+			return '\''
+		case unicode.IsControl(r):
+			return ' '
+		}
+		return r
+	}, text)
+	if !strings.ContainsAny(text, "=+@-") {
+		return text
+	}
+	return formula.ReplaceAllString(text, "$1'$2")
+}
 
 func writeCSV(w io.Writer, rows []*row) {
 	fmt.Fprintf(w, "# %s,\n", strings.Join(columns, ","))
@@ -42,7 +64,7 @@ func writeCSV(w io.Writer, rows []*row) {
 			if n, has := r.counts[column]; has {
 				line = strconv.AppendInt(line, n, 10)
 			}
-			line = append(append(line, unquoted.Replace(r.values[column])...), ',')
+			line = append(append(line, cell(r.values[column])...), ',')
 		}
 		line = append(line, '\n')
 		w.Write(line) // The connection is closed after an error.

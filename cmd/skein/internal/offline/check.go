@@ -3,7 +3,6 @@ package offline
 import (
 	"context"
 	"fmt"
-	"os"
 	"path/filepath"
 
 	"github.com/spf13/cobra"
@@ -60,7 +59,7 @@ func (c *Commands) checkPath(ctx context.Context, path string, isNode bool) erro
 		return err
 	}
 	found, valid := c.checkText(ctx, name, text, isNode)
-	if text, err := os.ReadFile(inside); err == nil && !isNode {
+	if text, err := inputfile.Read(inside); err == nil && !isNode {
 		more, line := c.checkText(ctx, inside, text, true)
 		found, valid = append(found, more...), valid+line
 	}

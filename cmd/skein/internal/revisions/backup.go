@@ -332,17 +332,18 @@ func openBackup(name string, sealed []byte, with age.Identity) (*document.Backup
 }
 
 func (c *Commands) readBackup(path string) (name string, sealed []byte, err error) {
-	if path == "-" {
-		sealed, err = io.ReadAll(io.LimitReader(c.In, maxBackup+1))
-		name = "stdin"
-	} else {
-		name = path
-		var info os.FileInfo
-		if info, err = os.Stat(path); err == nil && info.Size() <= maxBackup {
-			sealed, err = os.ReadFile(path)
-		} else if err == nil {
-			err = fmt.Errorf("%s is larger than %d MiB", path, maxBackup>>20)
+	name, in := "stdin", c.In
+	if path != "-" {
+		f, err := os.Open(path)
+		if err != nil {
+			return path, nil, advice.Explain(fmt.Errorf("read the backup: %w", err))
 		}
+		defer f.Close()
+		name, in = path, f
+	}
+	// A device or a pipe has no size that could be checked first.
+	if sealed, err = io.ReadAll(io.LimitReader(in, maxBackup+1)); err == nil && len(sealed) > maxBackup {
+		err = fmt.Errorf("%s is larger than %d MiB", name, maxBackup>>20)
 	}
 	if err != nil {
 		return name, nil, advice.Explain(fmt.Errorf("read the backup: %w", err))

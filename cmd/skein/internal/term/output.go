@@ -91,7 +91,7 @@ func (c *Terminal) Show(v View) error {
 		return c.WriteYAML(v.Doc)
 	case "name":
 		for _, n := range v.Names() {
-			fmt.Fprintln(c.Out, n)
+			fmt.Fprintln(c.Out, Clean(n))
 		}
 		return nil
 	}

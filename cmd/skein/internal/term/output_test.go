@@ -7,6 +7,14 @@ import (
 	"go.yaml.in/yaml/v3"
 )
 
+func TestNamesCannotControlATerminal(t *testing.T) {
+	var out strings.Builder
+	err := (&Terminal{Out: &out, Output: "name"}).Show(View{Names: func() []string { return []string{"a\x1b[2J\nb"} }})
+	if err != nil || out.String() != "a [2J b\n" {
+		t.Errorf("got %q, %v", out.String(), err)
+	}
+}
+
 // JSON leaves some characters as they are that YAML forbids or reads as line ends. Users can put
 // them into reasons.
 func TestYAMLHasAnyText(t *testing.T) {
