@@ -1,6 +1,7 @@
 package files
 
 import (
+	"errors"
 	"os"
 	"path/filepath"
 	"strings"
@@ -59,6 +60,24 @@ func TestDirectoriesAreListedIfTheyShallBe(t *testing.T) {
 	d.Autoindex = false
 	if got := ask(t, &a, d, "GET /empty/ HTTP/1.1", false); !strings.HasPrefix(got, "404") {
 		t.Errorf("a directory is listed that shall not be: %q", got)
+	}
+}
+
+func TestAListedNameMayHaveABackslash(t *testing.T) {
+	root := t.TempDir()
+	err := errors.Join(os.Chmod(root, 0o755), os.Mkdir(root+"/d", 0o755), os.WriteFile(root+"/open", []byte("open"), 0o644),
+		os.WriteFile(root+`/a\b`, []byte("one"), 0o644), os.WriteFile(root+`/d/x\..\..\open`, []byte("inside"), 0o644))
+	if err != nil {
+		t.Fatal(err)
+	}
+	var a Answer
+	for path, want := range map[string]string{
+		"/": `href="./a%5Cb"`, "/a%5Cb": " one", "/a%5cb": " one",
+		"/d/x%5C..%5C..%5Copen": " open", // Its route is that of /open.
+	} {
+		if got := ask(t, &a, &config.Files{Root: root, Autoindex: true}, "GET "+path+" HTTP/1.1", false); !strings.Contains(got, want) {
+			t.Errorf("%s lacks %q: %q", path, want, got)
+		}
 	}
 }
 

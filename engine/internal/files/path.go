@@ -1,6 +1,10 @@
 package files
 
 import (
+	"bytes"
+	"net/url"
+	"strings"
+
 	"github.com/skeinlb/skein/engine/h1"
 )
 
@@ -30,6 +34,24 @@ func (a *Answer) locate(path []byte, dots bool) bool {
 		out = append(out, c)
 	}
 	a.path = out
+	return true
+}
+
+// locateFile is locate for a file that is sent. An escaped backslash is then a part of its name, as
+// in the links of a listing. Beside "..", it stays the slash that routes take it for, so that the
+// path cannot lead into another directory than the one whose route it has got.
+func (a *Answer) locateFile(path []byte, dots bool) bool {
+	escaped := bytes.IndexByte(path, '%') >= 0 && (bytes.Contains(path, []byte("%5C")) || bytes.Contains(path, []byte("%5c")))
+	if !a.locate(path, dots) {
+		return false
+	}
+	if !escaped {
+		return true
+	}
+	name, err := url.PathUnescape(string(a.plain))
+	if err == nil && strings.ReplaceAll(name, `\`, "/") == string(a.path) {
+		a.path = append(a.path[:0], name...)
+	}
 	return true
 }
 
