@@ -216,23 +216,37 @@ func (all *textMaps) expand(t *config.Text, at hcl.Range) *config.Text {
 		if !all.charge(1, own+uses*sizeOfParts(e.Text.Parts), at) {
 			return t
 		}
-		c := &config.Text{Pos: t.Pos}
-		for _, part := range t.Parts {
-			parts := []config.TextPart{part}
-			if part == use {
-				parts = e.Text.Parts
-			}
-			for _, part := range parts {
-				if last := len(c.Parts) - 1; last >= 0 && part.Value.Field == 0 && c.Parts[last].Value.Field == 0 {
-					c.Parts[last].Literal += part.Literal
-				} else if part != (config.TextPart{}) {
-					c.Parts = append(c.Parts, part)
-				}
-			}
-		}
+		c := &config.Text{Pos: t.Pos, Parts: replaced(t.Parts, use, e.Text.Parts)}
 		t.Cases = append(t.Cases, all.expand(c, at))
 	}
 	return t
+}
+
+// replaced returns the parts with others in each place of use. Adjacent literals become one.
+func replaced(parts []config.TextPart, use config.TextPart, others []config.TextPart) (all []config.TextPart) {
+	var literal strings.Builder
+	endLiteral := func() {
+		if literal.Len() > 0 {
+			all = append(all, config.TextPart{Literal: literal.String()})
+			literal.Reset()
+		}
+	}
+	for i, part := range parts {
+		inPlace := parts[i : i+1]
+		if part == use {
+			inPlace = others
+		}
+		for _, part := range inPlace {
+			if part.Value.Field == 0 {
+				literal.WriteString(part.Literal)
+			} else {
+				endLiteral()
+				all = append(all, part)
+			}
+		}
+	}
+	endLiteral()
+	return all
 }
 
 // charge counts texts that are about to be made, and reports whether they fit the limits. Forty maps
