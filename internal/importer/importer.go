@@ -107,6 +107,9 @@ func Import(files []File, opts Options) (*Result, error) {
 	}
 	check := draft.Check{Refusals: refusals, Source: files[0].Name, Lines: linesOf(files, opts)}
 	res.Text = []byte(d.Write(check))
+	if err := d.Budget.Err(); err != nil {
+		return nil, err
+	}
 	if out, _ := config.Format("edge.hcl", res.Text); out != nil {
 		res.Text = out
 	}

@@ -100,14 +100,22 @@ func (b *Block) title() string {
 	return b.Kind + " " + Quote(b.Name)
 }
 
+// Each round of a repair parses the whole text, and some errors show only one at a time. A repair
+// gives up once it has exceeded both of these.
+const (
+	mostRounds      = 100
+	mostBytesParsed = 8 << 20
+)
+
 // repair changes the written blocks until check refuses nothing.
 func (d *Draft) repair(check Check) {
-	for len(d.written) > 0 {
+	for round, parsed := 0, 0; len(d.written) > 0; round++ {
 		var l layout
 		for _, b := range d.written {
 			l.add(b, nil)
 		}
-		found := check.Refusals(strings.Join(l.lines, "\n") + "\n")
+		text := strings.Join(l.lines, "\n") + "\n"
+		found := check.Refusals(text)
 		if len(found) == 0 {
 			return
 		}
@@ -117,6 +125,11 @@ func (d *Draft) repair(check Check) {
 			}
 			return min(r.Line, len(l.lines)) - 1
 		}
+		if parsed += len(text); round >= mostRounds && parsed > mostBytesParsed {
+			r := found[0]
+			d.Budget.Refuse(check.origin(l.spots[at(r)], r.Value), r.Why+"; there are too many such errors to list them, so correct or delete these lines first")
+			return
+		}
 		// An error about a whole block may only follow from one within it, so the deepest come first.
 		// A block that was changed is judged again before anything else is done to it.
 		depth := func(r Refusal) int {
@@ -124,7 +137,7 @@ func (d *Draft) repair(check Check) {
 			return 2*len(path) + min(path[len(path)-1].item, 0)
 		}
 		slices.SortStableFunc(found, func(a, b Refusal) int { return depth(b) - depth(a) })
-		changed := map[*Block]bool{}
+		changed, names := map[*Block]bool{}, refusedNames{}
 		for _, r := range found {
 			s := l.spots[at(r)]
 			if depth(r) < depth(found[0]) || slices.ContainsFunc(s.path, func(s step) bool { return changed[s.Block] }) {
@@ -132,6 +145,16 @@ func (d *Draft) repair(check Check) {
 			}
 			where := check.origin(s, r.Value)
 			what := strings.TrimSuffix(l.lines[at(r)], " {")
+			if refusals, isName := names.add(s, r); isName {
+				for _, r := range refusals {
+					d.Notes.Add(Note{Place: check.origin(s, r.Value), Kind: Decide, What: shortened(what),
+						Why: r.Why + "; until you decide, this name is left out", Way: r.Way})
+				}
+				continue
+			}
+			if names[s.path[len(s.path)-1].Block] != nil {
+				continue
+			}
 			if b, outcome := keepAsOriginal(s, r); b != nil {
 				changed[b] = true
 				d.Notes.Add(Note{Place: where, Kind: Changed, What: shortened(what), Why: r.Why + "; " + outcome})
@@ -141,6 +164,7 @@ func (d *Draft) repair(check Check) {
 			changed[b] = true
 			d.Notes.Add(Note{Place: where, Kind: Decide, What: shortened(what), Why: r.Why + "; until you decide, " + outcome, Way: r.Way})
 		}
+		names.leaveOut()
 	}
 }
 
@@ -202,7 +226,7 @@ func keepAsOriginal(at spot, r Refusal) (*Block, string) {
 	switch {
 	case strings.Contains(r.Why, " can never match: "):
 		top.leaveOut()
-		return top.Block, "the original does not reach it either, so it is left out"
+		return route.Block, "the original does not reach it either, so it is left out"
 	case strings.HasSuffix(r.Way, withSlash) && when >= 0 && !strings.HasSuffix(route.Items[when].Value, withSlash):
 		route.Items = slices.Clone(route.Items) // Other blocks may share them.
 		condition := route.Items[when].Value
@@ -218,7 +242,7 @@ func keepAsOriginal(at spot, r Refusal) (*Block, string) {
 // withdraw takes the least that is safe out of the text. It returns the block that it has changed,
 // and what that means.
 func (d *Draft) withdraw(at spot, value string) (*Block, string) {
-	top, host := at.path[0], strings.NewReplacer(`"`, "", "$${", "${").Replace(value)
+	top := at.path[0]
 	http := top.Kind == "frontend" && (top.Has("http") || top.Has("https"))
 	for _, s := range slices.Backward(at.path) {
 		switch word := s.word(); {
@@ -231,14 +255,6 @@ func (d *Draft) withdraw(at spot, value string) (*Block, string) {
 		case s.ofFiles: // It only changes headers.
 			top.leaveOut()
 			return top.Block, s.title() + " is left out"
-		case s.Kind == "route" && word == "host" && slices.Contains(s.hosts, host):
-			// A client can name any host, so it gains nothing if another route gets this one.
-			s.hosts = slices.DeleteFunc(slices.Clone(s.hosts), func(h string) bool { return h == host })
-			if len(s.hosts) == 0 {
-				top.leaveOut()
-			}
-			s.Items[s.item].Value = hostList(s.hosts)
-			return s.Block, "this name is left out"
 		case s.Kind == "route" && http && s.close():
 			return s.Block, "the requests of " + s.title() + " get 503"
 		case s.Kind == "frontend" && http && word == "backend":

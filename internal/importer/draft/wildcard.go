@@ -17,10 +17,18 @@ func (d *Draft) JoinWildcards() {
 			all = append(all, f)
 		}
 	}
+	wideOn := map[int][]*Frontend{} // by port
+	for _, f := range all {
+		for _, l := range f.Listeners {
+			if a, err := netip.ParseAddr(l.Address); err == nil && a.IsUnspecified() && !slices.Contains(wideOn[l.Port], f) {
+				wideOn[l.Port] = append(wideOn[l.Port], f)
+			}
+		}
+	}
 	for _, f := range all {
 		had := len(f.Listeners)
 		f.Listeners = slices.DeleteFunc(slices.Clone(f.Listeners), func(l Listener) bool {
-			return slices.ContainsFunc(all, func(wide *Frontend) bool { return d.join(wide, f, l) })
+			return slices.ContainsFunc(wideOn[l.Port], func(wide *Frontend) bool { return d.join(wide, f, l) })
 		})
 		if had > 0 && len(f.Listeners) == 0 {
 			d.Parts = slices.DeleteFunc(d.Parts, func(p Part) bool { return p == Part(f) })

@@ -93,12 +93,16 @@ func (x *expander) include(n node) (all []node) {
 		x.note(n, draft.Decide, pattern+" is missing", "import on the host that has it")
 	}
 	for _, f := range files {
+		if slices.Contains(x.open, f) || x.circular && x.read[f] {
+			if !x.circular {
+				x.note(n, draft.Changed, f+" includes itself, and is read once", "")
+			}
+			x.circular = true
+			continue
+		}
 		switch text, err := x.opts.Read(f); {
 		case err != nil:
 			x.note(n, draft.Decide, err.Error(), "")
-		case slices.Contains(x.open, f), x.circular && x.read[f]:
-			x.note(n, draft.Changed, f+" includes itself, and is read once", "")
-			x.circular = true
 		case x.draft.Budget.Nest(n.place(), len(x.open)) && x.draft.Budget.Include(n.place(), len(text)):
 			p := &parser{file: f, tokens: tokens(string(text)), budget: &x.draft.Budget}
 			x.read[f] = true

@@ -45,19 +45,35 @@ func verdicts(d directive) (all []verdict) {
 	return all
 }
 
-// decided are the clients for whom each verdict of that name is the first that matches.
+// decided are the clients for whom each verdict of that name is the first that matches. Those to
+// which no earlier line makes an exception come as one, at the first of them.
 func decided(d directive, name string, each func(verdict, draft.Cond)) {
-	var others []string
-	for _, v := range verdicts(d) {
+	type excepted struct {
+		verdict
+		exceptions []string
+	}
+	var found []excepted
+	all, plain := verdicts(d), -1
+	others := overlapsOf(all, name)
+	for i, v := range all {
+		if v.name() != name {
+			continue
+		}
+		exceptions := others.before(all, i)
+		if isPlain := exceptions == nil && v.networks != nil; isPlain && plain >= 0 {
+			found[plain].networks = append(found[plain].networks, v.networks...)
+			continue
+		} else if isPlain {
+			plain = len(found)
+		}
+		found = append(found, excepted{v, exceptions})
+	}
+	for _, v := range found {
 		c := draft.Always
 		if v.networks != nil {
 			c = draft.In(v.networks...)
 		}
-		if v.name() == name {
-			each(v, draft.And(c, draft.Not(draft.In(others...))))
-		} else {
-			others = append(others, v.networks...)
-		}
+		each(v.verdict, draft.And(c, draft.Not(draft.In(v.exceptions...))))
 	}
 }
 
@@ -102,8 +118,9 @@ func (s *site) methods(l location, when draft.Cond) (rules []draft.Rule) {
 
 // either reads `satisfy any`: who is allowed by address needs no login.
 func (s *site) either(l location, when draft.Cond) (rules []draft.Rule) {
-	allowed := draft.Never
-	decided(s.guardOf(l), "allow", func(_ verdict, c draft.Cond) { allowed = draft.Or(allowed, c) })
+	var admitted []draft.Cond
+	decided(s.guardOf(l), "allow", func(_ verdict, c draft.Cond) { admitted = append(admitted, c) })
+	allowed := draft.Or(admitted...)
 	open := l
 	open.admitted = true
 	open.inner = slices.DeleteFunc(slices.Clone(l.inner), func(d directive) bool { return slices.Contains(logins, d.name()) })

@@ -1,0 +1,56 @@
+package draft
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/skeinlb/skein/internal/config"
+)
+
+// refusedNames has the hosts of each route that one round of a repair has refused. They are left
+// out together, because each round parses the whole text. A client can name any host, so it gains
+// nothing if another route gets one of them.
+type refusedNames map[*Block]*routeNames
+
+type routeNames struct {
+	top, route step
+	refused    map[string]bool
+}
+
+var unquoteHost = strings.NewReplacer(`"`, "", "$${", "${")
+
+// add reports whether r refuses a host of a route. It returns the refusals that are new: r, and
+// those of the route's other malformed hosts, since a parse reports only its first errors.
+func (all refusedNames) add(at spot, r Refusal) (refusals []Refusal, isName bool) {
+	route, host := at.path[len(at.path)-1], unquoteHost.Replace(r.Value)
+	if route.Kind != "route" || route.word() != "host" || route.ofFiles || !slices.Contains(route.hosts, host) {
+		return nil, false
+	}
+	names, seen := all[route.Block]
+	if !seen {
+		names = &routeNames{at.path[0], route, map[string]bool{}}
+		all[route.Block] = names
+	}
+	if !names.refused[host] {
+		names.refused[host], refusals = true, []Refusal{r}
+	}
+	if seen {
+		return refusals, true
+	}
+	for _, h := range route.hosts {
+		if _, wrong, hint := config.ReadHost(h); wrong != "" && !names.refused[h] {
+			names.refused[h], refusals = true, append(refusals, Refusal{Value: Quote(h), Why: wrong, Way: hint})
+		}
+	}
+	return refusals, true
+}
+
+func (all refusedNames) leaveOut() {
+	for _, n := range all {
+		n.route.hosts = slices.DeleteFunc(slices.Clone(n.route.hosts), func(h string) bool { return n.refused[h] })
+		if len(n.route.hosts) == 0 {
+			n.top.leaveOut()
+		}
+		n.route.Items[n.route.item].Value = hostList(n.route.hosts)
+	}
+}
