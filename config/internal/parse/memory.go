@@ -7,16 +7,19 @@ import (
 	"github.com/skeinlb/skein/internal/config"
 )
 
-// bytesPerSign is the memory that the HCL parser needs at its peak for each line end and
-// punctuation mark. It was measured with a list of networks, and is lower for blocks.
-const bytesPerSign = 350
+// bytesPerToken is the memory that a reload needs at its peak for each token. With 256 MiB, an
+// agent reloads a list of 70,000 networks, each of five tokens, and ends at 80,000.
+const bytesPerToken = 400
 
-// CheckMemory returns an error if parsing src would take more than budget bytes. A text that is no
-// larger than the stored one passes, because that one has fitted.
+// CheckMemory returns an error if parsing src would take more than budget bytes. A text of about
+// the size of the stored one passes, because that one has fitted and must remain editable.
 func CheckMemory(file string, src, stored []byte, budget int64) config.Diagnostics {
-	signs := syntax.Signs(src)
-	need := int64(signs) * bytesPerSign
-	if need <= budget || signs <= syntax.Signs(stored) {
+	tokens := syntax.CountTokens(syntax.FromFile(src))
+	need := int64(tokens) * bytesPerToken
+	if need <= budget {
+		return nil
+	}
+	if fitted := syntax.CountTokens(stored); tokens <= fitted+fitted/100 {
 		return nil
 	}
 	p := NewParser(file, nil)

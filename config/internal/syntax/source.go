@@ -76,7 +76,7 @@ func (s *Source) Parse() *hclsyntax.Body {
 	if !s.IsText() {
 		return nil
 	}
-	if Signs(s.Src) > config.MaxSigns {
+	if signs(s.Src) > config.MaxSigns {
 		s.Errorf(start, "delete empty lines", "the file has more than %d line ends and punctuation marks", config.MaxSigns)
 		return nil
 	}
@@ -113,8 +113,8 @@ func (s *Source) Parse() *hclsyntax.Body {
 	return f.Body.(*hclsyntax.Body)
 }
 
-// Signs counts the line ends and punctuation marks of a text, each of which can be a token.
-func Signs(src []byte) int {
+// signs counts the line ends and punctuation marks of a text, each of which can be a token.
+func signs(src []byte) int {
 	n := 0
 	for _, c := range src {
 		if c == '\n' || c > ' ' && c < 0x7f && !WordByte(c) && c != '.' && c != ':' {
