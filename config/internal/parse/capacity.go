@@ -67,6 +67,8 @@ func (p *Parser) validateStore() {
 	p.atMost(start, len(secrets), limits.Secrets, "secrets", secondCluster)
 	p.atMost(start, storedSize(c, imported, ordered, secrets), limits.StoredBytes, "bytes as a cluster stores it, with the names of its servers",
 		"use shorter names for backends and servers, or delete comments")
+	p.warnOfGrowth(start, p.regexGrowth, limits.RegexpGrowth, regexSteps, smallerCounts)
+	p.warnOfGrowth(start, p.textMaps.bytes, limits.MapBytes, mapTextBytes, fewerUses)
 }
 
 // atMost reports a number that exceeds its limit.
@@ -74,15 +76,42 @@ func (p *Parser) atMost(at hcl.Range, n, limit int, what, hint string) {
 	if n <= limit {
 		return
 	}
-	if p.excess == nil {
-		p.excess = excess{}
-	}
-	p.excess[what] = max(p.excess[what], n)
+	p.noteExcess(what, n)
 	report := p.never
 	if n <= p.tolerated[what] {
 		report = p.Warnf
 	}
 	report(at, hint, "the configuration has %d %s; the limit is %d", n, what, limit)
+}
+
+func (p *Parser) noteExcess(what string, n int) {
+	if p.excess == nil {
+		p.excess = excess{}
+	}
+	p.excess[what] = max(p.excess[what], n)
+}
+
+// These numbers are checked while they grow, because the parser itself needs the memory.
+const (
+	regexSteps   = "steps that repetitions and Unicode classes add to its regular expressions"
+	mapTextBytes = "bytes in the texts that its uses of maps become"
+)
+
+// outgrows reports whether a new text exceeds both a limit and the number of the stored text. The
+// caller reports the error and stops.
+func (p *Parser) outgrows(n, limit int, what string) bool {
+	if !p.fresh || n <= max(limit, p.tolerated[what]) {
+		return false
+	}
+	p.noteExcess(what, n)
+	return true
+}
+
+// warnOfGrowth reports an excess that outgrows has let pass.
+func (p *Parser) warnOfGrowth(at hcl.Range, n, limit int, what, hint string) {
+	if !p.outgrows(n, limit, what) {
+		p.atMost(at, n, limit, what, hint)
+	}
 }
 
 // excess has the highest number of a text for each limit that it exceeds.

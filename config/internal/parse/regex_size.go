@@ -7,23 +7,25 @@ import (
 	"github.com/skeinlb/skein/internal/base/limits"
 )
 
+const smallerCounts = "write + or * instead of large counts such as {1000}"
+
 // fitsRegexBudget counts by how much an expression grows when it is compiled, and reports whether a
 // new text still has room for that. A kilobyte of repetitions can become a gigabyte. Each expression
 // is compiled once, however often it is written, so it is counted once too.
 func (p *Parser) fitsRegexBudget(t syntax.Text) bool {
-	if !p.fresh {
-		return true
+	exhausted := func() bool { return p.outgrows(p.regexGrowth, limits.RegexpGrowth, regexSteps) }
+	if exhausted() { // After the error, parsing the others would only take time.
+		return false
 	}
-	if p.regexGrowth <= limits.RegexpGrowth { // After the error, parsing the others would only take time.
-		if tree, err := resyntax.Parse(t.Value, resyntax.Perl); err == nil {
-			p.regexGrowth += max(0, compiledSize(tree)-len(t.Value))
-		}
-		if p.regexGrowth > limits.RegexpGrowth {
-			p.Errorf(t.Range, "write + or * instead of large counts such as {1000}",
-				"repetitions and Unicode classes add more than %d steps to the regular expressions of the configuration", limits.RegexpGrowth)
-		}
+	if tree, err := resyntax.Parse(t.Value, resyntax.Perl); err == nil {
+		p.regexGrowth += max(0, compiledSize(tree)-len(t.Value))
 	}
-	return p.regexGrowth <= limits.RegexpGrowth
+	if exhausted() {
+		p.Errorf(t.Range, smallerCounts,
+			"repetitions and Unicode classes add more than %d steps to the regular expressions of the configuration", limits.RegexpGrowth)
+		return false
+	}
+	return true
 }
 
 // compiledSize estimates the steps of re's program. A step takes as much memory as eight ranges of

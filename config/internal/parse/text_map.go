@@ -249,17 +249,18 @@ func replaced(parts []config.TextPart, use config.TextPart, others []config.Text
 	return all
 }
 
+const fewerUses = "use a large map in fewer places, and only one in a text"
+
 // charge counts texts that are about to be made, and reports whether they fit the limits. Forty maps
 // of which each uses the one before twice would otherwise make a terabyte.
 func (all *textMaps) charge(variants, bytes int, at hcl.Range) bool {
-	const hint = "use a large map in fewer places, and only one in a text"
 	all.variants, all.bytes = all.variants+variants, all.bytes+bytes
 	switch {
 	case all.exhausted:
 	case all.variants > maxVariants:
-		all.p.Errorf(at, hint, "the uses of maps have more than %d different texts together", maxVariants)
-	case all.p.fresh && all.bytes > limits.MapBytes:
-		all.p.Errorf(at, hint, "the uses of maps have texts of more than %d bytes together", limits.MapBytes)
+		all.p.Errorf(at, fewerUses, "the uses of maps have more than %d different texts together", maxVariants)
+	case all.p.outgrows(all.bytes, limits.MapBytes, mapTextBytes):
+		all.p.Errorf(at, fewerUses, "the uses of maps have texts of more than %d bytes together", limits.MapBytes)
 	default:
 		return true
 	}
