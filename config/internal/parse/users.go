@@ -38,7 +38,11 @@ func (p *Parser) userlist(c *hclsyntax.Block) {
 			seen[u.Key.Value] = true
 		}
 		if len(l.Users) > maxUsers {
-			p.Errorf(e.Range(), "", "%s has %d users, more than %d", b.What, len(l.Users), maxUsers)
+			err := fmt.Errorf("%s has %d users, more than %d", b.What, len(l.Users), maxUsers)
+			p.Errorf(e.Range(), "", "%v", err)
+			if p.value != nil && p.unfit == nil { // This finding shows nothing of a secret's value.
+				p.unfit = err
+			}
 		}
 	} else {
 		p.Errorf(b.Header, `write users = { ann = "HASH" }; htpasswd -nB ann makes a hash`, "%s has no users", b.What)
