@@ -4,6 +4,7 @@ import (
 	"context"
 	"crypto/tls"
 	"encoding/pem"
+	"errors"
 	"fmt"
 	"io"
 	"log"
@@ -188,6 +189,30 @@ func TestBrokenFileChangesNothing(t *testing.T) {
 	f.await("", "")
 	if why, _ := f.Why(f.block()); !strings.HasSuffix(why, "its list has no target") {
 		t.Errorf("the reason is %q", why)
+	}
+}
+
+// YAML needs several times the memory of JSON, so a small node refuses the same list only in YAML.
+func TestYAMLThatIsTooLargeForTheBudgetIsRefused(t *testing.T) {
+	const small, large = 100_000, 1 << 20
+	text := "[" + strings.Repeat(`{"targets": ["198.18.0.1:80"]},`, 200) + `{"targets": []}]`
+	for _, c := range []struct {
+		name   string
+		budget int64
+		want   string
+	}{
+		{"s.yml", small, "too large for this node's memory"},
+		{"s.yml", large, "accepted"},
+		{"s.json", small, "accepted"},
+	} {
+		path := filepath.Join(t.TempDir(), c.name)
+		write(t, path, text)
+		ctx, stop := context.WithCancelCause(t.Context())
+		source := file{path, &Follower{Budget: func() int64 { return c.budget }}}
+		stop(source.watch(ctx, func(listing) { stop(errors.New("accepted")) }))
+		if got := context.Cause(ctx); !strings.Contains(got.Error(), c.want) {
+			t.Errorf("%s with %d bytes: got %q, want %q", c.name, c.budget, got, c.want)
+		}
 	}
 }
 
