@@ -9,5 +9,5 @@
 // The cache passes 149 of the 157 required cases of https://cache-tests.fyi/. Two of the others
 // would require storing cookies. In four, the suite takes skein's error page for a cached response.
 // One sends an unknown transfer coding, and one concerns the parsing of Age. Of the 86 optimal
-// cases, 75 pass.
+// cases, 64 pass.
 package cache
