@@ -163,12 +163,19 @@ func refusalsIn(found config.Diagnostics) (all []draft.Refusal) {
 
 // linesOf returns a function that reads the lines of one of the files, or of one that they include.
 func linesOf(files []File, opts Options) func(name string) []string {
+	read := map[string][]string{}
 	return func(name string) []string {
-		if i := slices.IndexFunc(files, func(f File) bool { return f.Name == name }); i >= 0 {
-			return strings.Split(string(clean(files[i].Data)), "\n")
+		if read[name] != nil {
+			return read[name]
 		}
-		text, _ := opts.Read(name) // Without it, a note has the line of its block.
-		return strings.Split(string(text), "\n")
+		var text []byte
+		if i := slices.IndexFunc(files, func(f File) bool { return f.Name == name }); i >= 0 {
+			text = clean(files[i].Data)
+		} else {
+			text, _ = opts.Read(name) // Without it, a note has the line of its block.
+		}
+		read[name] = strings.Split(string(text), "\n")
+		return read[name]
 	}
 }
 

@@ -24,8 +24,9 @@ func (t *site) checkRules() []line {
 
 // unusedRules notes the steps that belong to another kind of check than the section has.
 func (t *site) unusedRules() {
+	used := t.checkRules()
 	for _, l := range t.section.own(slices.Concat(t.talk, t.httpRules)) {
-		if !slices.ContainsFunc(t.checkRules(), func(o line) bool { return place(o) == place(l) }) {
+		if !slices.ContainsFunc(used, func(o line) bool { return place(o) == place(l) }) {
 			t.r.note(hidden(l), draft.Dropped, "haproxy does not use it, because another kind of check or none is selected", "")
 		}
 	}

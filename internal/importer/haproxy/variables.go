@@ -109,6 +109,9 @@ func alters(l line, name, source string) bool {
 }
 
 func (r *reader) valued(w string) string {
+	if !strings.Contains(w, "var(") {
+		return w
+	}
 	for name, value := range r.vars {
 		if value != "" {
 			w = strings.ReplaceAll(w, "var("+name+")", value)

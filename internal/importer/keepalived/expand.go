@@ -53,14 +53,17 @@ func (x *expander) expand(nodes []node) (all []node) {
 var cumulative = strings.Fields("global_defs notification_email unicast_peer virtual_ipaddress virtual_ipaddress_excluded virtual_routes")
 
 func merged(nodes []node) (all []node) {
-	first := map[string]int{}
+	first, added := map[string]int{}, map[int][]node{}
 	for _, n := range nodes {
 		if i, again := first[n.word(0)]; again && slices.Contains(cumulative, n.word(0)) {
-			all[i].inner = merged(slices.Concat(all[i].inner, n.inner))
+			added[i] = append(added[i], n.inner...)
 			continue
 		}
 		first[n.word(0)] = len(all)
 		all = append(all, n)
+	}
+	for i, more := range added {
+		all[i].inner = merged(slices.Concat(all[i].inner, more))
 	}
 	return all
 }

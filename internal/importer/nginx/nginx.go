@@ -84,7 +84,12 @@ func Import(d *draft.Draft, files []draft.File, opts draft.Options) {
 }
 
 func (r *reader) note(d directive, kind draft.Kind, why, way string) {
-	r.draft.Notes.Add(draft.Note{Place: place(d), Kind: kind, What: orElse(d.written, strings.Join(d.words, " ")), Why: why, Way: way})
+	const mostWords = 100 // A line can have a note for each of its words.
+	what := d.written
+	if what == "" {
+		what = strings.Join(d.words[:min(len(d.words), mostWords)], " ")
+	}
+	r.draft.Notes.Add(draft.Note{Place: place(d), Kind: kind, What: what, Why: why, Way: way})
 }
 
 func place(d directive) draft.Place { return draft.Place{File: d.file, Line: d.no} }
