@@ -48,6 +48,10 @@ func TestNoBackendIsTriedBehindAMapThatFindsNothing(t *testing.T) {
 		{"a later line", mapped + later, `!backend = "guarded"`},
 		{"its remark", mapped + later, `changed: as in haproxy, a request for which this finds no backend`},
 		{"an earlier line", later + mapped, `backend = "guarded"`},
+		{"a map for its own keys", mapped + " if { " + key + " -m found }" + later, `backend = map.*backend = "guarded"`},
+		{"no remark on those", mapped + " if { " + key + " -m found }" + later, `!skips the later`},
+		{"a saved name", onRequest + "set-var(txn.b) " + key + " ; use_backend %[var(txn.b)] if { var(txn.b) -m found }" + later, `backend = "guarded"`},
+		{"its keys or others", mapped + " if { " + key + " -m found } || METH_POST" + later, `method != "POST"[^}]*backend = "guarded"`},
 		{"a map for some requests", mapped + " if METH_POST" + later, `method != "POST"[^}]*backend = "guarded"`},
 	})
 }

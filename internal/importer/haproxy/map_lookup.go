@@ -36,6 +36,9 @@ func (t *site) hasKey(words []string) (c draft.Cond, is bool, err error) {
 	spelled := func(fetch string) string { return strings.ReplaceAll(strings.ToLower(fetch), "req.hdr(", "hdr(") }
 	own := lookup().FindStringSubmatch(strings.TrimSuffix(strings.TrimPrefix(t.now.word(1), "%["), "]"))
 	if t.now.word(0) == "use_backend" && own != nil && spelled(own[1]) == spelled(m[1]) && slices.Equal(own[2:], m[2:]) && !t.tolerant {
+		if t.missesKey {
+			return draft.Never, true, nil
+		}
 		return draft.Always, true, nil
 	}
 	lines, err := t.mapLines(m[3])

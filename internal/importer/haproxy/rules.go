@@ -80,8 +80,7 @@ func (t *site) drafted() (rules []draft.Rule) {
 			continue
 		}
 		if kind == "use_backend" && strings.Contains(l.word(1), "%[") {
-			// haproxy tries no further line if the name is that of no backend.
-			passed[kind] = draft.Or(t.skipsLaterBackends(l, passed), when)
+			t.skipLaterBackends(l, passed)
 		}
 		if len(made) == 0 {
 			t.loose = append(t.loose, l.above...)

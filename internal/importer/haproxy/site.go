@@ -19,6 +19,7 @@ type site struct {
 	sniffs     bool // Comparisons may ask for the protocol of a connection.
 	tracking   bool // The condition of a `track-sc` is being read.
 	tolerant   bool // comparisons that cannot be converted are no errors
+	missesKey  bool // The condition that is being read is for requests that the line's map lacks.
 	now        line // the rule that is being read
 
 	*section
