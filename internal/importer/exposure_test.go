@@ -108,6 +108,8 @@ func TestALoginRedirectKeepsItsFinalSlash(t *testing.T) {
 	testOutcomes(t, withBackends, []outcome{
 		{"it stays", login + "$ }", `raw_path[^}]*redirect = "/login".*changed: .*the original leaves them open too`},
 		{"no decision", login + "$ }", `!decide`},
+		{"other paths keep it", login + "$ ^/admin }", `raw_path[^}]* \|\| !matches\(path, "/\$"\)\) redirect`},
+		{"another spelling of the slash", login + "$ }", `raw_path, "\(\?i\)\(\[/\.\]\|%2\[ef\]\)\$"`},
 		{"an optional slash", login + "?$ }", `!raw_path`},
 	})
 }

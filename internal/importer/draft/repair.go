@@ -218,6 +218,9 @@ func (c Check) origin(s spot, value string) Place {
 // does. It returns the block that it has changed and what that means, or nil for any other refusal.
 func keepAsOriginal(at spot, r Refusal) (*Block, string) {
 	const withSlash = `matches(raw_path, "/$")`
+	// The check accepts a route that asks for the slash in raw_path. This form holds for every
+	// request, so the route keeps its other paths, and spellings such as "/a/." of its own.
+	const slashAsSent = `(matches(raw_path, "(?i)([/.]|%2[ef])$") || !matches(path, "/$"))`
 	if len(at.path) != 2 || at.path[1].Kind != "route" {
 		return nil, ""
 	}
@@ -227,13 +230,13 @@ func keepAsOriginal(at spot, r Refusal) (*Block, string) {
 	case strings.Contains(r.Why, " can never match: "):
 		top.leaveOut()
 		return route.Block, "the original does not reach it either, so it is left out"
-	case strings.HasSuffix(r.Way, withSlash) && when >= 0 && !strings.HasSuffix(route.Items[when].Value, withSlash):
+	case strings.HasSuffix(r.Way, withSlash) && when >= 0 && !strings.HasSuffix(route.Items[when].Value, slashAsSent):
 		route.Items = slices.Clone(route.Items) // Other blocks may share them.
 		condition := route.Items[when].Value
 		if strings.Contains(condition, "||") {
 			condition = "(" + condition + ")"
 		}
-		route.Items[when].Value = condition + " && " + withSlash
+		route.Items[when].Value = condition + " && " + slashAsSent
 		return route.Block, "the original leaves them open too"
 	}
 	return nil, ""
