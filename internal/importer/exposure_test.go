@@ -60,6 +60,7 @@ func TestAHostNamesAnyBackend(t *testing.T) {
 	const named = " ; use_backend %[req.hdr(host),lower]"
 	testOutcomes(t, withBackends, []outcome{
 		{"without a dot", named, `host = "b" backend = "b"`},
+		{"not one for tcp", named + " ; backend db ; mode tcp" + toServer, `!host = "db"`},
 		{"with capitals", named + " ; backend Admin" + toServer, `!host = "admin"`},
 	})
 }
