@@ -32,6 +32,10 @@ func TestRulesForResponsesDoNotSeeTheRequest(t *testing.T) {
 	testOutcomes(t, withBackends, []outcome{
 		{"a path", public + "if { path /a }", `!"public"`},
 		{"its remark", public + "if { path /a }", `changed: haproxy no longer knows .path.`},
+		{"a parameter", public + "if { url_param(a) b }", `!"public"`},
+		{"quotes", public + `if { hdr("host") a.test }`, `!"public"`},
+		{"an old word", ` ; rspadd Cache-Control:\ public if { path /a }`, `!"public"`},
+		{"a cache", onRequest + "cache-use c ; http-response cache-store c if { path /a } ; cache c ; total-max-size 1", `decide: skein caches`},
 		{"an acl", " ; acl own hdr(host) a.test" + public + "if own", `!"public"`},
 		{"after the response", " ; http-after-response set-header Cache-Control public if { path_end .css }", `!"public"`},
 		{"negated", public + "unless { path /a }", `response_headers \{ set = \{ "Cache-Control" = "public"`},
