@@ -179,6 +179,17 @@ func TestACircleOfIncludesIsRefused(t *testing.T) {
 	}
 }
 
+// A site and its snippet often have the same name, and a missing file is looked for by its name.
+func TestAMissingFileIsNotTheOneThatIncludesIt(t *testing.T) {
+	res, err := importTree("/copy/a.conf", map[string]string{"/copy/a.conf": nginxSite + "include /etc/nginx/snippets/a.conf; }"})
+	if err != nil {
+		t.Fatal(err)
+	}
+	if got := notesAbout(res, draft.Decide, "is missing"); len(got) != 1 {
+		t.Errorf("got %v, want a decision about the missing file", res.Notes)
+	}
+}
+
 func TestManySitesMayIncludeTheSameFiles(t *testing.T) {
 	const sites = 260
 	files := map[string]string{"/n/nginx.conf": "http { include sites/*; }", "/n/a": "gzip on;", "/n/b": "include a;", "/n/c": "root /srv;"}

@@ -177,7 +177,9 @@ func (r *reader) find(pattern string, from directive) []string {
 	}
 	for _, dir := range []string{filepath.Dir(r.top), filepath.Dir(from.file), filepath.Join(filepath.Dir(r.top), "..")} {
 		for rest := parts; len(rest) >= least; rest = rest[1:] {
-			if files := r.opts.Glob(filepath.Join(append([]string{dir}, rest...)...)); len(files) > 0 {
+			files := r.opts.Glob(filepath.Join(append([]string{dir}, rest...)...))
+			isOwnNamesake := len(rest) < len(parts) && len(files) == 1 && files[0] == filepath.Clean(from.file)
+			if len(files) > 0 && !isOwnNamesake {
 				if len(rest) < len(parts) {
 					r.note(from, draft.Changed, pattern+" is missing, so "+filepath.Join(dir, filepath.Join(rest...))+" was read", "check that it is the same")
 				}
