@@ -130,6 +130,7 @@ func TestUploadedPagesDoNotRun(t *testing.T) {
 		{"pages as text", "location /up/ { include mime.types; types { text/plain html; } } }", typed + `"application/octet-stream".*decide: skein has one table`},
 		{"one more type", "include mime.types; types { application/wasm wasm; } }", `!Content-Type|decide`},
 		{"the usual table again", "types { } location / { include mime.types; } }", `!Content-Type`},
+		{"one more type for all sites", "}\ntypes { application/wasm wasm; }", `!Content-Type|decide`},
 		{"a server", "location / { types { } proxy_pass http://192.0.2.1; } }", `!Content-Type`},
 	})
 }

@@ -24,6 +24,9 @@ func (r *reader) together(files []draft.File, prepare func([]directive) []direct
 			filepath.Base(filepath.Dir(files[i].Name)) == "conf.d" && !slices.ContainsFunc(all, func(d directive) bool {
 				return slices.Contains([]string{"http", "stream", "events", "mail", "location", "if"}, d.name())
 			}):
+			for n, d := range all { // The `http` around them has the usual table, or one of its own.
+				all[n].addsTypes = d.name() == "types"
+			}
 			sites = append(sites, all...)
 		default:
 			tops = append(tops, slices.DeleteFunc(all, directive.missing)...)
