@@ -1,7 +1,10 @@
 package nginx
 
 import (
+	"maps"
+	"regexp"
 	"slices"
+	"strings"
 
 	"github.com/skeinlb/skein/internal/importer/draft"
 )
@@ -26,12 +29,15 @@ func withUsualTypes(block directive) []directive {
 	return block.inner
 }
 
-// onlyType returns the Content-Type for all files of a location whose `types` keep pages from
-// running, or nil. That is exact for an empty table, and the closed choice for any other.
-func (s *site) onlyType(l location) []draft.Field {
+// maxOwnTypes bounds the extensions of a table that is converted. Each type costs a block.
+const maxOwnTypes = 16
+
+// setTypes adds the Content-Type to h if the `types` of a location keep pages from running. All
+// files get a harmless type first, so that it stays where a later stage does not apply.
+func (s *site) setTypes(l location, h *draft.Headers) {
 	tables := s.nearest(l, "types")
 	if _, _, files := s.serves(l); !files || len(tables) == 0 {
-		return nil
+		return
 	}
 	own := map[string]string{}
 	for _, table := range tables {
@@ -46,7 +52,7 @@ func (s *site) onlyType(l location) []draft.Field {
 		defuses = defuses || own[extension] != "" && own[extension] != usual && !slices.Contains(xmlTypes, own[extension])
 	}
 	if !defuses {
-		return nil
+		return
 	}
 	kind := "text/plain"
 	if all := s.nearest(l, "default_type"); len(all) > 0 {
@@ -55,12 +61,49 @@ func (s *site) onlyType(l location) []draft.Field {
 	for _, table := range tables {
 		s.r.done[table.id()] = true
 	}
-	if len(own) > 0 {
+	hasPages := tables[0].addsTypes
+	for extension := range activeTypes {
+		hasPages = hasPages || own[extension] != ""
+	}
+	if len(own) == 0 || !hasPages && len(own) <= maxOwnTypes && s.pathNamesFile(l) {
+		h.Then = append(h.Then, typesByExtension(own)...)
+	} else {
 		kind = "application/octet-stream"
 		s.r.note(tables[0], draft.Decide, "skein has one table of types, by which browsers would run the pages of this location; until you decide, all its files are "+kind,
 			"set Content-Type in the `response_headers` of a `rule` for each harmless extension")
 	}
-	return []draft.Field{{Name: "Content-Type", Value: draft.Plain(kind), NotOnErrors: true}}
+	h.Set = append(h.Set, contentType(kind).Set...)
+
+	// The list of a directory is a page. It lacks the ETag that an uploaded index has.
+	hidesTags := slices.ContainsFunc(h.Remove, func(name string) bool { return strings.EqualFold(name, "ETag") })
+	if d, lists := s.active(l, "autoindex"); lists && d.arg(1) == "on" && !hidesTags {
+		isList := draft.And(draft.Matches("path", "/$"), draft.Not(draft.Present(`response_header["etag"]`)))
+		h.Then = append(h.Then, draft.Stage{When: isList, Headers: contentType("text/html; charset=utf-8")})
+	}
+}
+
+func contentType(kind string) draft.Headers {
+	return draft.Headers{Set: []draft.Field{{Name: "Content-Type", Value: draft.Plain(kind), NotOnErrors: true}}}
+}
+
+// pathNamesFile reports whether the files of l have the extensions of the paths that clients send.
+func (s *site) pathNamesFile(l location) bool {
+	_, alias, _ := s.serves(l)
+	renames := alias && (l.how == "=" || l.byExpression())
+	return !renames && s.tryFiles(l).name() == "" && s.nearest(l, "rewrite") == nil
+}
+
+// typesByExtension returns a stage for each type of a table, which has the types by extension.
+func typesByExtension(table map[string]string) (stages []draft.Stage) {
+	extensions := map[string][]string{}
+	for _, extension := range slices.Sorted(maps.Keys(table)) {
+		extensions[table[extension]] = append(extensions[table[extension]], regexp.QuoteMeta(extension))
+	}
+	for _, kind := range slices.Sorted(maps.Keys(extensions)) {
+		ending := `(?i)\.(` + strings.Join(extensions[kind], "|") + `)$`
+		stages = append(stages, draft.Stage{When: draft.Matches("path", ending), Headers: contentType(kind)})
+	}
+	return stages
 }
 
 // xmlTypes run scripts as well, so a table that names one of them protects nothing.
