@@ -77,6 +77,7 @@ func TestASilentClientReachesTheDefaultBackend(t *testing.T) {
 		{"a name", waits + named + last, `handshake = "3s".*` + silent},
 		{"a map", waits + " ; use_backend %[req.ssl_sni,map(domains)]" + last, silent},
 		{"no default backend", waits + named, `!silent`},
+		{"a map with a default", waits + " ; use_backend %[req.ssl_sni,map(domains,a)]" + last, silent + ` \} backend = "b"`},
 		{"a refusal", waits + " ; tcp-request content reject" + named + last, `!` + silent},
 		{"no choice by name", waits + " ; use_backend a if { src 192.0.2.9 }" + last, `!silent`},
 	})

@@ -50,6 +50,7 @@ func (r *route) leads() bool {
 type walker struct {
 	backends map[string]*Backend
 	scheme   string // "http" or "https" where all clients come by that; "": by both, or a proxy in front says it
+	tcp      bool
 	routes   []route
 	most     int
 	full     bool
@@ -65,7 +66,7 @@ func routesOf(f *Frontend, backends map[string]*Backend, notes *Notes) (routes [
 	if f.Backend != "" {
 		rules = append(rules, Rule{Place: f.Place, Above: f.AboveLast, Name: "default", Do: To{f.Backend}})
 	}
-	w := &walker{backends: backends, scheme: f.scheme(), taken: map[string]bool{}, most: f.mostRoutes(), from: f.Place, notes: notes}
+	w := &walker{backends: backends, scheme: f.scheme(), tcp: f.TCP, taken: map[string]bool{}, most: f.mostRoutes(), from: f.Place, notes: notes}
 	w.walk(rules, Always, Change{})
 	if w.full && !f.TCP {
 		w.routes = append(w.routes, route{name: "undecided", do: Respond{Status: 503}})
@@ -152,7 +153,8 @@ func (w *walker) walk(rules []Rule, when Cond, done Change) bool {
 			w.end(uncached, bypass, done.and(uncached.With))
 		}
 		w.end(r, both, done.and(r.With))
-		if m, is := r.Do.(Mapped); r.When.IsAlways() && (!is || m.Default != "") {
+		// The default of a map takes no connection without a TLS name.
+		if m, is := r.Do.(Mapped); r.When.IsAlways() && (!is || m.Default != "" && !w.tcp) {
 			return true
 		}
 	}
