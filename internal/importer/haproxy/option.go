@@ -108,6 +108,6 @@ func (t *site) noteAppendedClient() {
 		}
 	}
 	if len(sections) > 1 || len(t.servers) > 0 {
-		t.r.caveat(append(appending, t.section.line)[0], draft.ProxyInFront)
+		t.r.caveat(append(appending, t.line)[0], draft.ProxyInFront)
 	}
 }
