@@ -93,6 +93,7 @@ func (s *Server) Host(name string, addrs ...string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.hosts[name] = nil
+	delete(s.failing, name)
 	for _, a := range addrs {
 		s.hosts[name] = append(s.hosts[name], netip.MustParseAddr(a))
 	}
@@ -140,7 +141,7 @@ func (s *Server) TTL(seconds uint32) {
 	s.ttl = seconds
 }
 
-// Fail has the server answer SERVFAIL for a name.
+// Fail has the server answer SERVFAIL for a name, until Host sets it again.
 func (s *Server) Fail(name string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
