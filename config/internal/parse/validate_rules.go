@@ -51,10 +51,11 @@ func (p *Parser) validateRules() {
 }
 
 // exactDirectory refuses an access rule on a path like "/admin/". That is a prefix in nginx, so its
-// author probably believes that it protects more.
+// author probably believes that it protects more, unless the rule also names a path below it.
 func (c *ruleCheck) exactDirectory(r *config.Route, guards bool) {
 	for _, path := range r.Paths {
-		if guards && strings.HasSuffix(path, "/") && !slices.Contains(r.Paths, path+"*") {
+		below := func(other string) bool { return other != path && strings.HasPrefix(other, path) }
+		if guards && strings.HasSuffix(path, "/") && !slices.ContainsFunc(r.Paths, below) {
 			c.p.never(c.p.ranges[r], fmt.Sprintf("write %q; for this path alone, use a name and when = path == %q", path+"*", path),
 				"%s protects only %s itself, and nothing below it", c.p.Config.DescribeRoute(c.frontend.Name, r), path)
 		}
