@@ -81,6 +81,23 @@ func TestAListedNameMayHaveABackslash(t *testing.T) {
 	}
 }
 
+// Routes take /public%5Cx for /public/x. So it must get that file, as links made on Windows expect,
+// and never a file beside the directory, which the route for /public/* does not cover.
+func TestABackslashBehindADirectoryIsASlash(t *testing.T) {
+	root := t.TempDir()
+	err := errors.Join(os.Chmod(root, 0o755), os.Mkdir(root+"/public", 0o755), os.WriteFile(root+"/public/logo", []byte("logo"), 0o644),
+		os.WriteFile(root+`/public\secret`, []byte("beside"), 0o644), os.WriteFile(root+`/public/a\b`, []byte("inside"), 0o644))
+	if err != nil {
+		t.Fatal(err)
+	}
+	var a Answer
+	for path, want := range map[string]string{"/public%5Clogo": " logo", "/public%5Csecret": noFile, "/public/a%5Cb": " inside"} {
+		if got := ask(t, &a, &config.Files{Root: root}, "GET "+path+" HTTP/1.1", false); !strings.Contains(got, want) {
+			t.Errorf("%s lacks %q: %q", path, want, got)
+		}
+	}
+}
+
 func TestAListingShowsWhatIsServed(t *testing.T) {
 	root, data := t.TempDir(), t.TempDir()
 	for _, err := range []error{

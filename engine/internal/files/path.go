@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"net/url"
 	"strings"
+	"syscall"
 
 	"github.com/skeinlb/skein/engine/h1"
 )
@@ -37,22 +38,31 @@ func (a *Answer) locate(path []byte, dots bool) bool {
 	return true
 }
 
-// locateFile is locate for a file that is sent. An escaped backslash is then a part of its name, as
-// in the links of a listing. Beside "..", it stays the slash that routes take it for, so that the
-// path cannot lead into another directory than the one whose route it has got.
-func (a *Answer) locateFile(path []byte, dots bool) bool {
+// keepBackslashes makes the escaped backslashes of a located path a part of the file's name, as in
+// the links of a listing. Routes take them for slashes, so they stay slashes beside "..", and if
+// the first follows the name of a directory. The path would otherwise lead into another directory
+// than the one whose route it has got.
+func (a *Answer) keepBackslashes(r *root, cached bool) error {
+	path := a.plain // locate has left the path there as it was sent.
 	escaped := bytes.IndexByte(path, '%') >= 0 && (bytes.Contains(path, []byte("%5C")) || bytes.Contains(path, []byte("%5c")))
-	if !a.locate(path, dots) {
-		return false
-	}
 	if !escaped {
-		return true
+		return nil
 	}
-	name, err := url.PathUnescape(string(a.plain))
-	if err == nil && strings.ReplaceAll(name, `\`, "/") == string(a.path) {
+	name, err := url.PathUnescape(string(path))
+	if err != nil || strings.ReplaceAll(name, `\`, "/") != string(a.path) {
+		return nil
+	}
+	before, _, _ := strings.Cut(name, `\`)
+	f, err := r.open([]byte(before), cached)
+	f.close()
+	if err == nil || err == syscall.ENOENT {
 		a.path = append(a.path[:0], name...)
+		return nil
 	}
-	return true
+	if _, kernels := err.(syscall.Errno); kernels { // It is a directory, or may be one.
+		return nil
+	}
+	return err
 }
 
 // wellKnown says that a path goes on with the one name with a dot that is for everybody (RFC 8615).
