@@ -39,7 +39,7 @@ func ParseNext(file string, src []byte, stored func() []byte) (*Config, Diagnost
 }
 
 // CheckMemory returns an error if parsing src would take more than budget bytes, and nothing
-// otherwise. A text of about the size of the stored one passes, because that one has fitted.
+// otherwise. If the stored text exceeds that too, one of about its size passes: it has fitted.
 func CheckMemory(file string, src, stored []byte, budget int64) Diagnostics {
 	return parse.CheckMemory(file, src, stored, budget)
 }

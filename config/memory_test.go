@@ -28,6 +28,7 @@ func TestCheckMemoryRefusesOnlyWhatDoesNotFit(t *testing.T) {
 		{"words without punctuation", strings.Repeat("a ", 1_000_000), "", false},
 		{"the stored list", list(150_000), list(150_000), true},
 		{"a server beside the stored list", list(150_000) + server, list(150_000), true},
+		{"a list that grows beyond the budget in small steps", list(71_500), list(71_000), false},
 		{"much more than the stored list", list(150_000), list(120_000), false},
 	} {
 		found := config.CheckMemory("edge.hcl", []byte(c.text), []byte(c.stored), budget)

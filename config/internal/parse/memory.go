@@ -11,15 +11,17 @@ import (
 // agent reloads a list of 70,000 networks, each of five tokens, and ends at 80,000.
 const bytesPerToken = 400
 
-// CheckMemory returns an error if parsing src would take more than budget bytes. A text of about
-// the size of the stored one passes, because that one has fitted and must remain editable.
+// CheckMemory returns an error if parsing src would take more than budget bytes. If the stored text
+// exceeds that too, one of about its size passes, because it has fitted and must remain editable.
 func CheckMemory(file string, src, stored []byte, budget int64) config.Diagnostics {
 	tokens := syntax.CountTokens(syntax.FromFile(src))
 	need := int64(tokens) * bytesPerToken
 	if need <= budget {
 		return nil
 	}
-	if fitted := syntax.CountTokens(stored); tokens <= fitted+fitted/100 {
+	// A stored text within the budget gives no leeway, or a list could outgrow it in small steps.
+	fitted := syntax.CountTokens(stored)
+	if int64(fitted)*bytesPerToken > budget && tokens <= fitted+fitted/100 {
 		return nil
 	}
 	p := NewParser(file, nil)
