@@ -20,7 +20,7 @@ backend "app" {; server "s" { address = "198.51.100.21:80" }; }
 // revision reads a text in which a semicolon ends a line.
 func revision(t testing.TB, text string) Revision {
 	t.Helper()
-	c, found := config.ParseFile("x.hcl", []byte(strings.ReplaceAll(text+shared, ";", "\n")))
+	c, found := config.Parse("x.hcl", []byte(strings.ReplaceAll(text+shared, ";", "\n")))
 	if c == nil {
 		t.Fatalf("%v\n%s", found, text)
 	}

@@ -222,8 +222,28 @@ func (d *derivation) paths(old, next hostRules) dimension {
 			}
 		}
 	}
+	// An access rule applies in every letter case, and its exceptions only in their own.
+	if slices.ContainsFunc(slices.Concat(old.routes, next.routes), comparesPath) {
+		for _, p := range all {
+			path, query, hasQuery := strings.Cut(p, "?")
+			if path = strings.ToUpper(path); hasQuery {
+				path += "?" + query
+			}
+			all = append(all, path)
+		}
+	}
 	dim.values = all
 	return dim.distinct()
+}
+
+// comparesPath reports whether the condition of r looks at the path.
+func comparesPath(r *config.Route) bool {
+	for c := range comparisons(r) {
+		if field := plainOperand(c.Left).Field; field == config.FieldPath || field == config.FieldURI {
+			return true
+		}
+	}
+	return false
 }
 
 // dimensions returns the further values on which the requests for a path depend.

@@ -121,11 +121,11 @@ func isGate(r *config.Route) bool {
 		config.FieldDestination, config.FieldVariable)
 }
 
-// mayMatch reports whether the paths of r have path, with or without a final slash.
+// mayMatch reports whether the paths of r have path, in any case and with or without a final slash.
 func mayMatch(r *config.Route, path string) bool {
-	path = strings.TrimSuffix(path, "/")
+	path = strings.TrimSuffix(strings.ToLower(path), "/")
 	return r.Paths == nil || slices.ContainsFunc(r.Paths, func(p string) bool {
-		p, tree := strings.CutSuffix(p, "/*")
+		p, tree := strings.CutSuffix(strings.ToLower(p), "/*")
 		rest, begins := strings.CutPrefix(path, strings.TrimSuffix(p, "/"))
 		return begins && (rest == "" || tree && rest[0] == '/')
 	})
