@@ -57,6 +57,28 @@ func TestTheWinnerAdoptsRevocationsAndOrderedCertificates(t *testing.T) {
 	}
 }
 
+func TestTheWinnerAdoptsASecretThatTheLoserHasReplaced(t *testing.T) {
+	for loser := range 2 {
+		inStoringPair(t, func(p *storingPair, a, b *listedHost) {
+			p.setAll(0, life.Secret)
+			p.bothHave(life.Secret)
+			p.pair.split()
+			p.run(3 * time.Second)
+			if !p.Set(loser, life.Secret, 2) {
+				p.Fatalf("host %d refuses the secret", loser)
+			}
+			p.write(2, a, b)
+			a.reload()
+			b.reload()
+			p.write(3, p.hosts[1-loser])
+			p.hosts[1-loser].reload()
+			p.pair.heal()
+			p.whole(3)
+			p.await("both hosts have the new value", func() bool { return p.Get(0, life.Secret) == 2 && p.Get(1, life.Secret) == 2 })
+		})
+	}
+}
+
 func TestASurvivorAcceptsSecretsAndCertificates(t *testing.T) {
 	for _, o := range []life.Object{life.Secret, life.Certificate} {
 		inStoringPair(t, func(p *storingPair, voter, _ *listedHost) {

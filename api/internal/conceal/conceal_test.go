@@ -51,3 +51,17 @@ backend "shop" {
 		}
 	}
 }
+
+func TestAViewerDoesNotSeeAKeyThatALaterRevisionAdds(t *testing.T) {
+	var views watch.Value[*state.View]
+	s := New(Options{Views: &views})
+	for i, key := range []string{"first-key-of-a-tenant", "second-key-of-a-tenant"} {
+		text := []byte("map \"tenants\" {\nkey = header[\"x-api-key\"]\nentries = { \"" + key + "\" = \"shop\" }\n}\n" +
+			"backend \"shop\" {\nserver \"s1\" { address = \"198.51.100.1:80\" }\n}\n")
+		conf, _ := config.Parse("edge.hcl", text)
+		views.Set(&state.View{Config: conf, Revision: state.ConfigRevision{Index: uint64(i + 1), Text: text}})
+		if got := string(s.JSON([]byte(`{"what":"` + key + `"}`))); strings.Contains(got, key) {
+			t.Errorf("a viewer gets %s", got)
+		}
+	}
+}
