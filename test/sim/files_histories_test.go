@@ -67,6 +67,8 @@ func TestTheWinnerAdoptsASecretThatTheLoserHasReplaced(t *testing.T) {
 			if !p.Set(loser, life.Secret, 2) {
 				p.Fatalf("host %d refuses the secret", loser)
 			}
+			sealed := func(h *listedHost) string { s, _ := h.view().Secret("db"); return string(s.Value) }
+			replaced := sealed(p.hosts[loser])
 			p.write(2, a, b)
 			a.reload()
 			b.reload()
@@ -74,7 +76,7 @@ func TestTheWinnerAdoptsASecretThatTheLoserHasReplaced(t *testing.T) {
 			p.hosts[1-loser].reload()
 			p.pair.heal()
 			p.whole(3)
-			p.await("both hosts have the new value", func() bool { return p.Get(0, life.Secret) == 2 && p.Get(1, life.Secret) == 2 })
+			p.await("both hosts have the new value", func() bool { return sealed(a) == replaced && sealed(b) == replaced })
 		})
 	}
 }
