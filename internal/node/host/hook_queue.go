@@ -10,7 +10,8 @@ import (
 	"github.com/skeinlb/skein/internal/config"
 )
 
-// queueMost is how many events wait for a hook. It is more than there are addresses, so that what has to go always has a later one about the same.
+// queueMost is how many events wait for a hook. It exceeds the number of addresses, so an event
+// that is dropped always has a later one about the same address.
 const queueMost = 128
 
 // The pause before a failed hook runs again doubles from the first value to the second.
