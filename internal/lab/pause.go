@@ -7,16 +7,21 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// Pause does what a hypervisor does for a snapshot: the wire goes silent, and all processes stop.
+// Pause does what a hypervisor does for a snapshot: all processes stop, and the wire goes silent.
 // Unlike there, the kernel's timers go on.
-func (h *Host) Pause() error { return h.setPaused(true, unix.SIGSTOP) }
+//
+// The processes never run while the wire is silent, because they would notice a cut.
+func (h *Host) Pause() error {
+	if err := errors.Join(h.Signal(unix.SIGSTOP), h.world.wire.silence(h, true)); err != nil {
+		return fmt.Errorf("pause %s: %w", h.Name, err)
+	}
+	return nil
+}
 
 // Resume ends a Pause.
-func (h *Host) Resume() error { return h.setPaused(false, unix.SIGCONT) }
-
-func (h *Host) setPaused(silent bool, sig unix.Signal) error {
-	if err := errors.Join(h.world.wire.silence(h, silent), h.Signal(sig)); err != nil {
-		return fmt.Errorf("pause or resume %s: %w", h.Name, err)
+func (h *Host) Resume() error {
+	if err := errors.Join(h.world.wire.silence(h, false), h.Signal(unix.SIGCONT)); err != nil {
+		return fmt.Errorf("resume %s: %w", h.Name, err)
 	}
 	return nil
 }
