@@ -192,6 +192,35 @@ func TestAPauseIsMeasuredByTheOtherNode(t *testing.T) {
 	}
 }
 
+// A busy or distant cluster has long detection times. A node that wakes near the end of its own
+// has missed the heartbeats of its peer, which is no pause of that peer.
+func TestAPauseAsLongAsTheDetectionTimeIsNotMutual(t *testing.T) {
+	for length := 900 * ms; length <= 1200*ms; length += 20 * ms {
+		w := newSite(t, 1, 2, nil)
+		for _, n := range w.nodes {
+			n.m.UseLongLeases()
+		}
+		w.run(2000 * ms)
+		pauses["machine"](w.nodes[0], length)
+		w.run(3000 * ms)
+		own, seen := w.nodes[0].m.peers[0].pauses, w.nodes[1].m.peers[0].pauses
+		if own.count != 0 || length > maxPromise && seen.count != 1 {
+			t.Errorf("%d ms: the paused node has %+v, the other %+v", length/ms, own, seen)
+		}
+	}
+}
+
+// The observer stands still for a moment, just when the paused node's detection time ends.
+func TestABriefStallOfTheObserverHidesNoPause(t *testing.T) {
+	w := newSite(t, 1, 2, nil)
+	pauses["machine"](w.nodes[0], 1500*ms)
+	w.nodes[1].stop(300 * ms)
+	w.run(3000 * ms)
+	if seen := w.nodes[1].m.peers[0].pauses; seen.count != 1 {
+		t.Errorf("the observer has %+v", seen)
+	}
+}
+
 func TestTheTailCarriesRetainedAndAbandonedVIPs(t *testing.T) {
 	var sent, got Message
 	sent.note[0] = 1
