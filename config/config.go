@@ -31,6 +31,12 @@ func ParseFile(file string, src []byte) (*Config, Diagnostics) {
 	return parse.ParseFile(file, src)
 }
 
+// AllErrors returns the errors of ParseFile, however many there are. ParseFile lists only the first
+// MaxFindings.
+func AllErrors(file string, src []byte) Diagnostics {
+	return parse.AllErrors(file, src)
+}
+
 // ParseNext is ParseFile for a file that is to follow the text that stored returns. A limit that
 // this text exceeds is only a warning, as long as the file does not exceed it further. So a cluster
 // that an older version has filled can be changed. stored is called only if a limit is exceeded.

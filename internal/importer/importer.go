@@ -143,11 +143,21 @@ func Import(files []File, opts Options) (*Result, error) {
 
 // refusals returns the errors that `skein check` finds in a text.
 func refusals(text string) []draft.Refusal {
-	if out, _ := config.Format("edge.hcl", []byte(text)); max(len(out), len(text)) > config.MaxSize {
-		return []draft.Refusal{{Why: fmt.Sprintf("the configuration would be larger than %d MiB", config.MaxSize>>20), Way: "a `list` can follow a `file`"}}
+	tooLarge := []draft.Refusal{{
+		Why: fmt.Sprintf("the configuration would be larger than %d MiB", config.MaxSize>>20),
+		Way: "a `list` can follow a `file`",
+	}}
+	if len(text) > config.MaxSize {
+		return tooLarge
 	}
-	_, found := config.ParseFile("edge.hcl", []byte(text))
-	return refusalsIn(found)
+	if found := config.AllErrors("edge.hcl", []byte(text)); len(found) > 0 {
+		return refusalsIn(found)
+	}
+	// Formatting costs five times as much as parsing, so it waits until nothing else is refused.
+	if out, _ := config.Format("edge.hcl", []byte(text)); len(out) > config.MaxSize {
+		return tooLarge
+	}
+	return nil
 }
 
 func refusalsIn(found config.Diagnostics) (all []draft.Refusal) {

@@ -103,17 +103,7 @@ func (in input) cost(t *testing.T) (bytes uint64, refusal error) {
 	}
 }
 
-// superlinear has the constructs whose copies cost more than mostRatio. They may at most be
-// quadratic, and must stay below the caps.
-var superlinear = strings.Fields(
-	// skein refuses these copies, and an import parses its result again for each few errors.
-	"nginx/access_log nginx/check nginx/http nginx/stream haproxy/stats_socket haproxy/use_backend " +
-		"haproxy/tcp-request_connection keepalived/real_server keepalived/virtual_server keepalived/vrrp_instance " +
-		// Each change of a header copies the earlier ones of its block.
-		"nginx/more_set_headers nginx/more_clear_input_headers nginx/proxy_hide_header nginx/fastcgi_hide_header " +
-		"nginx/limit_except haproxy/rspadd haproxy/rsprep haproxy/rspidel skein/Location")
-
-func testLinear(t *testing.T, n int, mostRatio uint64, of func(n int) input) {
+func testLinear(t *testing.T, n int, of func(n int) input) {
 	t.Helper()
 	few, _ := of(n).cost(t)
 	if many, _ := of(10 * n).cost(t); many > mostRatio*few {
@@ -126,8 +116,7 @@ func testLinear(t *testing.T, n int, mostRatio uint64, of func(n int) input) {
 func drawnConstructs(t testing.TB) []construct {
 	all := constructs(t)
 	rand.New(rand.NewPCG(*seed, 0)).Shuffle(len(all), func(i, j int) { all[i], all[j] = all[j], all[i] })
-	if *drawn > 0 { // The superlinear ones take up to half a minute each.
-		all = slices.DeleteFunc(all, func(c construct) bool { return slices.Contains(superlinear, c.name) })
+	if *drawn > 0 {
 		return all[:min(*drawn, len(all))]
 	}
 	return all
@@ -135,22 +124,18 @@ func drawnConstructs(t testing.TB) []construct {
 
 func TestTenTimesOfAConstructAllocateAtMostFifteenTimesAsMuch(t *testing.T) {
 	for _, c := range drawnConstructs(t) {
-		most := uint64(mostRatio)
-		if slices.Contains(superlinear, c.name) {
-			most = 10 * 10
-		}
 		t.Run(c.name+"/repeated", func(t *testing.T) {
-			testLinear(t, small, most, func(n int) input { return input{c.language, c.repeated(*seed, n), c.beside} })
+			testLinear(t, small, func(n int) input { return input{c.language, c.repeated(*seed, n), c.beside} })
 		})
 		t.Run(c.name+"/listed", func(t *testing.T) {
-			testLinear(t, small, most, func(n int) input { return input{c.language, c.listed(*seed, n), c.beside} })
+			testLinear(t, small, func(n int) input { return input{c.language, c.listed(*seed, n), c.beside} })
 		})
 	}
 }
 
 func TestShapesFromPracticeGrowLinearly(t *testing.T) {
 	for _, s := range linearShapes {
-		t.Run(s.name, func(t *testing.T) { testLinear(t, s.n, mostRatio, s.of) })
+		t.Run(s.name, func(t *testing.T) { testLinear(t, s.n, s.of) })
 	}
 }
 

@@ -76,6 +76,20 @@ var linearShapes = []shape{
 		return keepalived("include d/*.conf\n", beside)
 	}},
 	{name: "sites with snippets", n: 30, of: sitesWithSnippets},
+	{name: "sites with a refused header", n: 30, of: func(n int) input {
+		in := sitesWithSnippets(n)
+		in.beside["snippets/headers"] += "add_header \"X Bad\" 1;\n"
+		return in
+	}},
+	{name: "refused servers", n: 100, of: func(n int) input {
+		return haproxy("listen l\nmode tcp\nbind :80\nserver ok 192.0.2.2:80\n" + times(n, "server s# 192.0.2.2:70000#\n"))
+	}},
+	{name: "refused headers", n: 100, of: func(n int) input {
+		return nginx(times(n, "add_header \"X #\" 1;\nadd_header X-# 1;\n"))
+	}},
+	{name: "headers of responses", n: 100, of: func(n int) input {
+		return haproxy("listen l\nmode http\nbind :80\nserver s 192.0.2.2:80\n" + times(n, "http-response set-header X-# 1\n"))
+	}},
 	{name: "sites", n: 100, of: func(n int) input {
 		return input{language: "skein", text: times(n, "site \"http://s#.example.com\" { servers = \"@:80\" }\n")}
 	}},

@@ -36,7 +36,7 @@ func (p *Parser) logs(b *syntax.Body) (unnamed *config.Log, named []*config.Log)
 			p.Errorf(c.DefRange(), `give it a name of its own, as in log "errors"; the first is in `+p.Where(first.TypeRange), "%s has this log twice", b.What)
 			continue
 		}
-		if i == limits.Logs {
+		if i >= limits.Logs {
 			p.Errorf(c.DefRange(), "", "%s has more than %d logs", b.What, limits.Logs)
 		}
 		seen[name] = c

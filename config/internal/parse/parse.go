@@ -31,6 +31,15 @@ func ParseFile(file string, src []byte) (*config.Config, config.Diagnostics) {
 	return p.finish()
 }
 
+// AllErrors returns the errors of ParseFile, however many there are.
+func AllErrors(file string, src []byte) config.Diagnostics {
+	p := NewParser(file, syntax.FromFile(src))
+	p.fresh, p.Errors.All = true, true
+	p.Returns()
+	_, found := p.finish()
+	return slices.DeleteFunc(found, func(d config.Diagnostic) bool { return d.Severity != config.Error })
+}
+
 // ParseNext is ParseFile for a file that is to follow the text that stored returns. A limit that
 // this text exceeds is only a warning, as long as the file does not exceed it further. So a cluster
 // that an older version has filled can be changed. stored is called only if a limit is exceeded.

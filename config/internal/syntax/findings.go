@@ -15,7 +15,8 @@ const MaxLine = 16 << 10
 
 // findings are those of one severity. They come in any order, and the first in the order of the file are kept.
 type findings struct {
-	Kept  config.Diagnostics // fewer than 2*MaxFindings
+	Kept  config.Diagnostics // fewer than 2*MaxFindings, unless All is set
+	All   bool               // All findings are kept, for a program that acts on each.
 	Total int
 	full  bool
 	last  config.Pos        // once full: what lies behind is not kept
@@ -41,7 +42,7 @@ func (f *findings) lastAt(p config.Pos) bool {
 
 func (f *findings) Add(d config.Diagnostic) {
 	f.Kept = append(f.Kept, d)
-	if len(f.Kept) < 2*config.MaxFindings {
+	if f.All || len(f.Kept) < 2*config.MaxFindings {
 		return
 	}
 	sortDiagnostics(f.Kept)
@@ -61,7 +62,7 @@ func (s *Source) Found() config.Diagnostics {
 	var all config.Diagnostics
 	for _, f := range []*findings{&s.Errors, &s.warnings} {
 		sortDiagnostics(f.Kept)
-		if left := f.Total - config.MaxFindings; left > 0 {
+		if left := f.Total - config.MaxFindings; left > 0 && !f.All {
 			if !f.full || len(f.Kept) > config.MaxFindings && posBefore(f.Kept[config.MaxFindings].Pos, f.next.Pos) {
 				f.next = f.Kept[config.MaxFindings]
 			}
@@ -87,6 +88,9 @@ func (s *Source) line(n int) string {
 
 // Told tells whether a mistake at rng would be among those that are told one by one. Who makes hints with much work asks first.
 func (s *Source) Told(rng hcl.Range) bool {
+	if s.Errors.All { // Such a hint for each of many mistakes would take quadratic time.
+		return s.Errors.Total < config.MaxFindings
+	}
 	return !s.Errors.full || posBefore(s.Pos(rng), s.Errors.last)
 }
 

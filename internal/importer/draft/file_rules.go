@@ -33,12 +33,12 @@ func (h Headers) Instead(others []Headers) (out Headers) {
 // ways, apart from `replace`.
 func (h Headers) Differences(others ...Headers) (keys []string) {
 	h.Replace = nil
+	own := h.byKey()
 	for _, o := range others {
 		o.Replace = nil
+		theirs := o.byKey()
 		for _, key := range h.and(o).names() {
-			own, _ := h.split(key)
-			theirs, _ := o.split(key)
-			if own.String() != theirs.String() {
+			if own.of(key).String() != theirs.of(key).String() {
 				keys = append(keys, key)
 			}
 		}

@@ -94,6 +94,16 @@ func (h Headers) and(more Headers) Headers {
 	}
 }
 
+// joinHeaders returns the changes of one or more parts, one after the other. It joins halves,
+// because each join copies both of its sides.
+func joinHeaders(parts []Headers) Headers {
+	if len(parts) == 1 {
+		return parts[0]
+	}
+	half := len(parts) / 2
+	return joinHeaders(parts[:half]).and(joinHeaders(parts[half:]))
+}
+
 // in is what becomes of a value that is written here. One that varies stays.
 func (r Replacement) in(t Text) Text {
 	v, known := t.Constant()
@@ -147,25 +157,58 @@ func (h Headers) names() (keys []string) {
 
 // split separates the changes of the headers with these keys from the rest.
 func (h Headers) split(keys ...string) (named, rest Headers) {
-	side := func(name string) *Headers {
-		if slices.Contains(keys, headerKey(name)) {
+	isNamed := map[string]bool{}
+	for _, key := range keys {
+		isNamed[key] = true
+	}
+	h.distribute(func(key string) *Headers {
+		if isNamed[key] {
 			return &named
 		}
 		return &rest
+	})
+	return named, rest
+}
+
+// keyedHeaders has the changes of each header by its key.
+type keyedHeaders map[string]*Headers
+
+func (h Headers) byKey() keyedHeaders {
+	all := keyedHeaders{}
+	h.distribute(func(key string) *Headers {
+		if all[key] == nil {
+			all[key] = &Headers{}
+		}
+		return all[key]
+	})
+	return all
+}
+
+func (k keyedHeaders) of(key string) Headers {
+	if h := k[key]; h != nil {
+		return *h
 	}
+	return Headers{}
+}
+
+// distribute appends each unconditional change to the Headers for the key of its header.
+func (h Headers) distribute(to func(key string) *Headers) {
 	for _, name := range h.Remove {
-		side(name).Remove = append(side(name).Remove, name)
+		part := to(headerKey(name))
+		part.Remove = append(part.Remove, name)
 	}
 	for _, f := range h.Set {
-		side(f.Name).Set = append(side(f.Name).Set, f)
+		part := to(headerKey(f.Name))
+		part.Set = append(part.Set, f)
 	}
 	for _, f := range h.Add {
-		side(f.Name).Add = append(side(f.Name).Add, f)
+		part := to(headerKey(f.Name))
+		part.Add = append(part.Add, f)
 	}
 	for _, r := range h.Replace {
-		side(r.Name).Replace = append(side(r.Name).Replace, r)
+		part := to(headerKey(r.Name))
+		part.Replace = append(part.Replace, r)
 	}
-	return named, rest
 }
 
 func (h Headers) block(kind string) *Block {

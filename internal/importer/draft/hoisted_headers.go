@@ -21,36 +21,48 @@ func takeHeaders(b, shared *Block, routes []*Block, kind string, consents func(r
 	if !plain || len(b.itemsOf(kind)) > 0 {
 		return
 	}
+	keyed := make([]keyedHeaders, len(routes))
+	for i := range routes {
+		keyed[i] = own[i].byKey()
+	}
 	var taken Headers
+	judged := map[string]bool{} // These keys are taken, or stay where they are.
+	for _, name := range conditional {
+		judged[name] = true
+	}
+	lifted, removed := make([][]string, len(routes)), make([][]string, len(routes)) // by route
 	for from := range routes {
 		var names []string
 		for _, name := range own[from].names() {
-			edits, _ := own[from].split(name)
-			if slices.Contains(conditional, name) || slices.Contains(taken.names(), name) {
+			if judged[name] {
 				continue
 			}
-			if _, agreed := undoing(routes, own, name, edits, consents); agreed {
-				names = append(names, name)
+			edits := keyed[from].of(name)
+			same, undo, agreed := undoing(routes, keyed, name, edits, consents)
+			if !agreed {
+				continue
+			}
+			judged[name], names = true, append(names, name)
+			for _, i := range same {
+				lifted[i] = append(lifted[i], name)
+			}
+			for _, i := range undo {
+				removed[i] = append(removed[i], concat(edits.Set, edits.Add)[0].Name)
 			}
 		}
-		moved, _ := own[from].split(names...)
-		for _, name := range names {
-			edits, _ := moved.split(name)
-			undo, _ := undoing(routes, own, name, edits, consents)
-			for i := range routes {
-				if its, rest := own[i].split(name); its.String() == edits.String() {
-					own[i] = rest
-				} else if undo[i] {
-					own[i].Remove = concat(own[i].Remove, []string{concat(edits.Set, edits.Add)[0].Name})
-				}
-			}
+		if names != nil {
+			moved, _ := own[from].split(names...)
+			taken = taken.and(moved)
 		}
-		taken = taken.and(moved)
 	}
 	if taken.empty() {
 		return
 	}
 	for i, r := range routes {
+		if lifted[i] != nil {
+			_, own[i] = own[i].split(lifted[i]...)
+		}
+		own[i].Remove = concat(own[i].Remove, removed[i])
 		r.setHeaders(kind, own[i])
 	}
 	shared.Add(taken.block(kind))
@@ -78,28 +90,29 @@ func plainHeaders(routes []*Block, kind string) (own []Headers, conditional []st
 	return own, conditional, true
 }
 
-// undoing returns the routes that have to remove a header if all get these edits of it. It reports
-// false if one objects, or if more would be written than before.
-func undoing(routes []*Block, own []Headers, name string, edits Headers, consents func(*Block, string, Headers) consent) (undo map[int]bool, agreed bool) {
-	undo = map[int]bool{}
-	same, text := 0, edits.String()
+// undoing returns the routes that have these edits of a header, and those that have to remove it if
+// all get them. It reports false if one objects, or if more would be written than before.
+func undoing(routes []*Block, own []keyedHeaders, name string, edits Headers,
+	consents func(*Block, string, Headers) consent,
+) (same, undo []int, agreed bool) {
+	text := edits.String()
 	for i, r := range routes {
-		its, _ := own[i].split(name)
+		its := own[i].of(name)
 		if its.String() == text {
-			same++
+			same = append(same, i)
 			continue
 		}
 		switch c := consents(r, name, edits); {
 		case c == undoes:
-			undo[i] = true
+			undo = append(undo, i)
 		case c == objects || !its.empty():
-			return nil, false
+			return nil, nil, false
 		}
 	}
-	if edits.Replace != nil && same == 1 && len(routes) > 1 {
-		return nil, false // It is about the server of that route.
+	if edits.Replace != nil && len(same) == 1 && len(routes) > 1 {
+		return nil, nil, false // It is about the server of that route.
 	}
-	return undo, len(undo) == 0 || same > len(undo)+1
+	return same, undo, len(undo) == 0 || len(same) > len(undo)+1
 }
 
 // setHeaders replaces the block of that kind that has no condition.

@@ -54,6 +54,9 @@ type step struct {
 	item int
 }
 
+// whole returns the step that stands for all of the block.
+func (s step) whole() step { return step{s.Block, -1} }
+
 func (s step) word() string {
 	if s.item < 0 {
 		return ""
@@ -125,6 +128,9 @@ func (d *Draft) repair(check Check) {
 			}
 			return min(r.Line, len(l.lines)) - 1
 		}
+		if round == 0 {
+			unshareItems(d.written)
+		}
 		if parsed += len(text); round >= mostRounds && parsed > mostBytesParsed {
 			r := found[0]
 			d.Budget.Refuse(check.origin(l.spots[at(r)], r.Value), r.Why+"; there are too many such errors to list them, so correct or delete these lines first")
@@ -137,34 +143,52 @@ func (d *Draft) repair(check Check) {
 			return 2*len(path) + min(path[len(path)-1].item, 0)
 		}
 		slices.SortStableFunc(found, func(a, b Refusal) int { return depth(b) - depth(a) })
-		changed, names := map[*Block]bool{}, refusedNames{}
+		changed, names, entries := map[step]bool{}, refusedNames{}, refusedEntries{}
+		isChanged := func(s step) bool { return changed[s] || changed[s.whole()] }
 		for _, r := range found {
 			s := l.spots[at(r)]
-			if depth(r) < depth(found[0]) || slices.ContainsFunc(s.path, func(s step) bool { return changed[s.Block] }) {
+			if depth(r) < depth(found[0]) || slices.ContainsFunc(s.path, isChanged) {
 				continue
 			}
 			where := check.origin(s, r.Value)
 			what := strings.TrimSuffix(l.lines[at(r)], " {")
-			if refusals, isName := names.add(s, r); isName {
-				for _, r := range refusals {
-					d.Notes.Add(Note{Place: check.origin(s, r.Value), Kind: Decide, What: shortened(what),
-						Why: r.Why + "; until you decide, this name is left out", Way: r.Way})
-				}
+			decide := func(outcome string) {
+				d.Notes.Add(Note{Place: where, Kind: Decide, What: shortened(what), Why: r.Why + "; until you decide, " + outcome, Way: r.Way})
+			}
+			if names.add(s, r) {
+				decide("this name is left out")
 				continue
 			}
 			if names[s.path[len(s.path)-1].Block] != nil {
 				continue
 			}
 			if b, outcome := keepAsOriginal(s, r); b != nil {
-				changed[b] = true
+				changed[step{b, -1}] = true
 				d.Notes.Add(Note{Place: where, Kind: Changed, What: shortened(what), Why: r.Why + "; " + outcome})
 				continue
 			}
-			b, outcome := d.withdraw(s, r.Value)
-			changed[b] = true
-			d.Notes.Add(Note{Place: where, Kind: Decide, What: shortened(what), Why: r.Why + "; until you decide, " + outcome, Way: r.Way})
+			if outcome, isEntry := entries.add(s, r.Value); isEntry {
+				decide(outcome)
+				continue
+			}
+			part, outcome := d.withdraw(s)
+			changed[part] = true
+			decide(outcome)
 		}
 		names.leaveOut()
+		entries.leaveOut()
+	}
+}
+
+// unshareItems gives each block its own items, so that a repair can change them in place.
+func unshareItems(blocks []*Block) {
+	for _, b := range blocks {
+		b.Items = slices.Clone(b.Items)
+		for _, i := range b.Items {
+			if i.Block != nil {
+				unshareItems([]*Block{i.Block})
+			}
+		}
 	}
 }
 
@@ -231,7 +255,6 @@ func keepAsOriginal(at spot, r Refusal) (*Block, string) {
 		top.leaveOut()
 		return route.Block, "the original does not reach it either, so it is left out"
 	case strings.HasSuffix(r.Way, withSlash) && when >= 0 && !strings.HasSuffix(route.Items[when].Value, slashAsSent):
-		route.Items = slices.Clone(route.Items) // Other blocks may share them.
 		condition := route.Items[when].Value
 		if strings.Contains(condition, "||") {
 			condition = "(" + condition + ")"
@@ -242,37 +265,39 @@ func keepAsOriginal(at spot, r Refusal) (*Block, string) {
 	return nil, ""
 }
 
-// withdraw takes the least that is safe out of the text. It returns the block that it has changed,
-// and what that means.
-func (d *Draft) withdraw(at spot, value string) (*Block, string) {
+// withdraw takes the least that is safe out of the text. It returns the block or the item that it
+// has changed, and what that means.
+func (d *Draft) withdraw(at spot) (step, string) {
 	top := at.path[0]
 	http := top.Kind == "frontend" && (top.Has("http") || top.Has("https"))
 	for _, s := range slices.Backward(at.path) {
 		switch word := s.word(); {
 		case slices.Contains(optional[s.Kind], word):
-			if s.leaveOutPart(at.line, value) {
-				return s.Block, "this entry of `" + word + "` is left out"
+			// The blocks beside an optional one, such as other servers, do not depend on it.
+			changed := s.whole()
+			if s.Items[s.item].Block != nil {
+				changed = s
 			}
 			s.leaveOut()
-			return s.Block, "`" + word + "` is left out"
+			return changed, "`" + word + "` is left out"
 		case s.ofFiles: // It only changes headers.
 			top.leaveOut()
-			return top.Block, s.title() + " is left out"
+			return top.whole(), s.title() + " is left out"
 		case s.Kind == "route" && http && s.close():
-			return s.Block, "the requests of " + s.title() + " get 503"
+			return s.whole(), "the requests of " + s.title() + " get 503"
 		case s.Kind == "frontend" && http && word == "backend":
 			s.Items[s.item] = Item{Block: closedRoute("undecided-rest")}
-			return s.Block, "the requests that no route takes get 503"
+			return s.whole(), "the requests that no route takes get 503"
 		case s.Kind == "frontend" && http && !slices.Contains(listenerWords, word) && s.close():
-			return s.Block, "all requests of " + s.title() + " get 503"
+			return s.whole(), "all requests of " + s.title() + " get 503"
 		case s.Kind == "route" && !http && !top.Has("backend"): // Its clients reach no other backend then.
 			top.leaveOut()
-			return top.Block, s.title() + " is left out"
+			return top.whole(), s.title() + " is left out"
 		}
 	}
 	d.written = slices.DeleteFunc(d.written, func(b *Block) bool { return b == top.Block })
 	d.Outro = append(d.Outro, asComment(Item{Block: top.Block}).Above...)
-	return top.Block, top.title() + " is left out"
+	return top.whole(), top.title() + " is left out"
 }
 
 // asComment returns what stays of an item in the text, so that it can be corrected there.
@@ -293,27 +318,7 @@ func asComment(i Item) Item {
 
 // leaveOut turns the item into a comment.
 func (s step) leaveOut() {
-	s.Items = slices.Clone(s.Items) // Other blocks may share them.
 	s.Items[s.item] = asComment(s.Items[s.item])
-}
-
-// leaveOutPart takes one line out of a map, or one value out of a list, if others remain.
-func (s step) leaveOutPart(line int, value string) bool {
-	s.Items = slices.Clone(s.Items)
-	i := &s.Items[s.item]
-	lines := strings.Split(i.Value, "\n")
-	values := strings.Split(strings.Trim(i.Value, "[]"), ", ")
-	switch at := slices.Index(values, value); {
-	case lines[0] == "{" && line > 0 && line < len(lines)-1 && len(lines) > 3:
-		value = lines[line]
-		i.Value = strings.Join(slices.Delete(lines, line, line+1), "\n")
-	case strings.HasPrefix(i.Value, "[") && at >= 0 && len(values) > 1:
-		i.Value = "[" + strings.Join(slices.Delete(values, at, at+1), ", ") + "]"
-	default:
-		return false
-	}
-	i.Above = append(slices.Clone(i.Above), shortened(value))
-	return true
 }
 
 func closedRoute(name string) *Block {
@@ -330,7 +335,7 @@ func (s step) close() bool {
 	if s.closed && !slices.Contains(kept, s.word()) {
 		return false
 	}
-	s.Items, s.sites = slices.Clone(s.Items), nil
+	s.sites = nil
 	for n, i := range s.Items {
 		if n == s.item || !s.closed && !slices.Contains(kept, i.Word) {
 			s.Items[n] = asComment(i)

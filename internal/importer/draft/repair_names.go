@@ -3,8 +3,6 @@ package draft
 import (
 	"slices"
 	"strings"
-
-	"github.com/skeinlb/skein/internal/config"
 )
 
 // refusedNames has the hosts of each route that one round of a repair has refused. They are left
@@ -19,30 +17,17 @@ type routeNames struct {
 
 var unquoteHost = strings.NewReplacer(`"`, "", "$${", "${")
 
-// add reports whether r refuses a host of a route. It returns the refusals that are new: r, and
-// those of the route's other malformed hosts, since a parse reports only its first errors.
-func (all refusedNames) add(at spot, r Refusal) (refusals []Refusal, isName bool) {
+// add reports whether r refuses a host of a route.
+func (all refusedNames) add(at spot, r Refusal) bool {
 	route, host := at.path[len(at.path)-1], unquoteHost.Replace(r.Value)
 	if route.Kind != "route" || route.word() != "host" || route.ofFiles || !slices.Contains(route.hosts, host) {
-		return nil, false
+		return false
 	}
-	names, seen := all[route.Block]
-	if !seen {
-		names = &routeNames{at.path[0], route, map[string]bool{}}
-		all[route.Block] = names
+	if all[route.Block] == nil {
+		all[route.Block] = &routeNames{at.path[0], route, map[string]bool{}}
 	}
-	if !names.refused[host] {
-		names.refused[host], refusals = true, []Refusal{r}
-	}
-	if seen {
-		return refusals, true
-	}
-	for _, h := range route.hosts {
-		if _, wrong, hint := config.ReadHost(h); wrong != "" && !names.refused[h] {
-			names.refused[h], refusals = true, append(refusals, Refusal{Value: Quote(h), Why: wrong, Way: hint})
-		}
-	}
-	return refusals, true
+	all[route.Block].refused[host] = true
+	return true
 }
 
 func (all refusedNames) leaveOut() {

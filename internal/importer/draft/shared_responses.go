@@ -195,6 +195,7 @@ func intersects(a, b []string) bool {
 // stagesOf returns the changes as the stages of a frontend. responds says that it also has
 // responses without a backend.
 func stagesOf(moved []responseChange, scheme string, responds bool) (h Headers) {
+	var groups []*stageGroup
 	for _, c := range moved {
 		when := c.When
 		if scheme != "" {
@@ -208,25 +209,49 @@ func stagesOf(moved []responseChange, scheme string, responds bool) (h Headers) 
 		for _, s := range c.Do.(Change).Response.stages() {
 			s.When, s.Above = And(when, s.When), c.Above
 			if !s.empty() && !s.When.IsNever() {
-				h.Then = withStage(h.Then, s)
+				groups = withStage(groups, s)
 			}
 		}
+	}
+	for _, g := range groups {
+		g.stage.Headers = joinHeaders(g.parts)
+		h.Then = append(h.Then, g.stage)
 	}
 	return h
 }
 
-// withStage adds s to an earlier stage with the same condition, if neither that condition nor a
-// stage between them depends on its place. Otherwise s comes last.
-func withStage(stages []Stage, s Stage) []Stage {
-	touched := func(s Stage) []string { return Change{Response: Headers{Then: []Stage{s}}}.touched() }
-	for i, earlier := range slices.Backward(stages) {
-		if earlier.When.String() == s.When.String() && !responseHeader().MatchString(s.When.String()+s.String()+earlier.String()) {
-			stages[i].Headers, stages[i].Above = earlier.and(s.Headers), concat(earlier.Above, s.Above)
-			return stages
+// stageGroup has the changes that become one stage.
+type stageGroup struct {
+	stage   Stage  // Its Headers are still in parts.
+	when    string // The condition of all parts.
+	parts   []Headers
+	touched map[string]bool // The keys of the headers that it writes or reads.
+	reads   bool            // It reads a header, so it depends on its place.
+}
+
+// withStage adds s to an earlier group with the same condition, if neither of them nor a group
+// between them depends on its place. Otherwise s comes last.
+func withStage(groups []*stageGroup, s Stage) []*stageGroup {
+	when := s.When.String()
+	touched := Change{Response: Headers{Then: []Stage{s}}}.touched()
+	reads := responseHeader().MatchString(when + s.String())
+	var group *stageGroup
+	for _, earlier := range slices.Backward(groups) {
+		if earlier.when == when && !reads && !earlier.reads {
+			group = earlier
+			break
 		}
-		if intersects(touched(earlier), touched(s)) {
+		if slices.ContainsFunc(touched, func(key string) bool { return earlier.touched[key] }) {
 			break
 		}
 	}
-	return append(stages, s)
+	if group == nil {
+		group = &stageGroup{stage: Stage{When: s.When}, when: when, touched: map[string]bool{}, reads: reads}
+		groups = append(groups, group)
+	}
+	group.parts, group.stage.Above = append(group.parts, s.Headers), append(group.stage.Above, s.Above...)
+	for _, key := range touched {
+		group.touched[key] = true
+	}
+	return groups
 }

@@ -87,6 +87,7 @@ func Import(d *draft.Draft, files []draft.File, opts draft.Options) {
 		r.shared(s)
 	}
 	r.proxies(all)
+	r.fillAddressLists()
 	d.DropOwnForwarding()
 	r.unused()
 	r.logging()

@@ -66,7 +66,13 @@ func (r *reader) refuse(f *draft.Frontend, re refusal) {
 		list.networks = both
 	}
 	list.block.Above = append(list.block.Above, re.above...)
-	list.block.SetNetworks(list.networks)
+}
+
+// fillAddressLists writes the networks into the blocks, once all refusals are known.
+func (r *reader) fillAddressLists() {
+	for _, list := range r.addressLists {
+		list.block.SetNetworks(list.networks)
+	}
 }
 
 // nameList has f use a list. If f has one of that kind from the section that it is a part of, the new one takes its place and its networks.

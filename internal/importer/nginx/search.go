@@ -189,9 +189,16 @@ func (d directive) overrides(name string) bool {
 // with is a location's directive with those of a block within it, which count in the place of its own.
 func (l location) with(d directive) directive {
 	out := l.directive
-	out.inner = slices.DeleteFunc(slices.Clone(l.inner), func(i directive) bool {
-		return i.name() == "if" || i.name() == "limit_except" || d.overrides(i.name()) || guards(d) && (i.name() == "allow" || i.name() == "deny")
-	})
+	out.inner = nil
+	for _, i := range l.inner {
+		name := i.name()
+		if name == "if" || name == "limit_except" {
+			continue
+		}
+		if replaced := d.overrides(name) || guards(d) && (name == "allow" || name == "deny"); !replaced {
+			out.inner = append(out.inner, i)
+		}
+	}
 	out.inner = append(out.inner, d.inner...)
 	out.no, out.above = d.no, d.above
 	return out
