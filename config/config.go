@@ -44,10 +44,11 @@ func ParseNext(file string, src []byte, stored func() []byte) (*Config, Diagnost
 	return parse.ParseNext(file, src, stored)
 }
 
-// CheckMemory returns an error if parsing src would take more than budget bytes, and nothing
-// otherwise. If the stored text exceeds that too, one of about its size passes: it has fitted.
-func CheckMemory(file string, src, stored []byte, budget int64) Diagnostics {
-	return parse.CheckMemory(file, src, stored, budget)
+// ParseWithin is ParseNext for an agent that can spare budget bytes. It refuses a text that takes
+// more to read or to serve, unless the stored text takes about as much: that one has fitted. fits
+// is false for that refusal, which is then the only finding.
+func ParseWithin(file string, src, stored []byte, budget int64) (c *Config, found Diagnostics, fits bool) {
+	return parse.ParseWithin(file, src, stored, budget)
 }
 
 // ParseNode reads a node.hcl. It reports all mistakes of the file in one run; the *Node is nil

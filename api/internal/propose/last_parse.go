@@ -25,11 +25,8 @@ type parses struct {
 // use the same result.
 func (s *Proposer) ParseNext(v *state.View, file, text string) (*config.Config, config.Diagnostics) {
 	return s.parses.validated.get(parseKey{file, text, string(v.Revision.Text)}, func() (*config.Config, config.Diagnostics) {
-		budget := memory.ReadLimit().Budget()
-		if found := config.CheckMemory(file, []byte(text), v.Revision.Text, budget); found != nil {
-			return nil, found
-		}
-		return config.ParseNext(file, []byte(text), func() []byte { return v.Revision.Text })
+		conf, found, _ := config.ParseWithin(file, []byte(text), v.Revision.Text, memory.ReadLimit().Budget())
+		return conf, found
 	})
 }
 
