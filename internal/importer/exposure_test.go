@@ -220,3 +220,19 @@ func TestTheLinesOfAnAuthorityStayText(t *testing.T) {
 		t.Errorf("want the lines within quotes in\n%s", text)
 	}
 }
+
+func TestNoCacheSharesACookieThatHAProxyWouldBlock(t *testing.T) {
+	const private = `present\(response_header\["set-cookie"\]\) add = \{ "Cache-Control" = "private"`
+	testOutcomes(t, withBackends, []outcome{
+		{"the option", " ; option checkcache", private + `.*changed: .*gets .Cache-Control: private.`},
+		{"turned off", " ; option checkcache ; no option checkcache", `!"private"`},
+	})
+}
+
+func TestNoCookieLeadsToADisabledServer(t *testing.T) {
+	const servers = " ; backend c ; cookie S insert ; server on 192.0.2.1:80 cookie on ; server off 192.0.2.2:80 cookie off disabled"
+	testOutcomes(t, withBackends, []outcome{
+		{"an enabled server", " ; use_backend c" + servers, `cookie = "on"`},
+		{"a disabled server", " ; use_backend c" + servers, `!cookie = "off"`},
+	})
+}

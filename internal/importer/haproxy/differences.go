@@ -95,7 +95,7 @@ var differences = map[string]difference{
 	"option log-separate-errors": changed("errors are in the same log as other requests, with the same level", ""),
 	"option nolinger":            changed("skein closes connections in order, without a reset", ""),
 	"option persist":             changed("a sticky client whose server is down goes to another one", ""),
-	"option checkcache":          changed("skein does not block cacheable responses that set a cookie", ""),
+	"option checkcache":          changed("a response that sets a cookie is not blocked, but gets `Cache-Control: private`", ""),
 	"option disable-h2-upgrade":  changed("skein decides itself which clients may use HTTP/2", "`http2 = false` in the frontend offers HTTP/1.1 alone"),
 	"no-option redispatch":       changed("if a server cannot be reached, the request goes to another one", "`retries { attempts = 0 }` prevents that"),
 	"proxy persist":              changed("skein does not read the cookies of RDP", "`sticky \"table\"` keeps the clients of one address on a server"),

@@ -105,6 +105,10 @@ func (r *reader) read(s *section) *site {
 	if t.id.no > 0 && !t.tcp {
 		t.rules = append(t.rules, rule{phaseOption, line{no: t.id.no, file: t.id.file, raw: t.id.raw, words: []string{"http-request", "set-header", t.id.word(1), "%[unique-id]"}}})
 	}
+	if l := t.options["checkcache"]; l.no > 0 && !t.tcp {
+		const private = "http-response add-header Cache-Control private if { res.hdr(set-cookie) -m found }"
+		t.rules = append(t.rules, rule{phaseOption, line{no: l.no, file: l.file, raw: l.raw, words: strings.Fields(private)}})
+	}
 	if t.stats != nil && !t.tcp {
 		l := t.stats[0]
 		t.rules = append(t.rules, rule{phaseStats, line{no: l.no, file: l.file, raw: "stats", words: []string{"stats"}}})
