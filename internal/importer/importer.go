@@ -161,9 +161,13 @@ func refusals(text string) []draft.Refusal {
 }
 
 func refusalsIn(found config.Diagnostics) (all []draft.Refusal) {
+	var text string
+	var line []rune // It is text, which may have an error in each of many values.
 	for _, d := range found {
 		if d.Severity == config.Error {
-			line := []rune(d.Line)
+			if d.Line != text {
+				text, line = d.Line, []rune(d.Line)
+			}
 			from := min(max(d.Pos.Column-1, 0), len(line))
 			all = append(all, draft.Refusal{Line: d.Pos.Line, Value: string(line[from:min(from+d.Width, len(line))]), Why: d.Summary, Way: d.Hint})
 		}

@@ -1,6 +1,7 @@
 package parse
 
 import (
+	"slices"
 	"strings"
 
 	"github.com/hashicorp/hcl/v2"
@@ -80,10 +81,15 @@ func (p *Parser) notOnErrors(b *syntax.Body, h *config.HeaderEdits) (names []str
 	if e == nil {
 		return nil
 	}
+	written := map[string]bool{}
+	for _, f := range slices.Concat(h.Set, h.Add) {
+		written[strings.ToLower(f.Name)] = true
+	}
+	for _, f := range slices.Concat(h.SetText, h.AddText) {
+		written[strings.ToLower(f.Name)] = true
+	}
 	for _, t := range p.Strs(e, `"not_on_errors"`) {
-		one := *h
-		one.NotOnErrors = []string{t.Value}
-		if left := one.OnErrors(); config.WrittenHeaders(&left) == config.WrittenHeaders(h) {
+		if !written[strings.ToLower(t.Value)] {
 			p.Errorf(t.Range, `name a header of "set" or "add"`, "this block does not write %q", t.Value)
 		}
 		names = append(names, t.Value)

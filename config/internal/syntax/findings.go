@@ -78,12 +78,21 @@ func (s *Source) Found() config.Diagnostics {
 	return all
 }
 
+// shownLine is the line of the latest finding. Those of one long list share its text.
+type shownLine struct {
+	number int
+	text   string
+}
+
 // line is a source line as findings show it, from 1; "" when it is too long for that.
 func (s *Source) line(n int) string {
-	if l := s.lines[n-1]; len(l) <= MaxLine {
-		return string(l)
+	if len(s.lines[n-1]) > MaxLine {
+		return ""
 	}
-	return ""
+	if s.shown.number != n {
+		s.shown = shownLine{n, string(s.lines[n-1])}
+	}
+	return s.shown.text
 }
 
 // Told tells whether a mistake at rng would be among those that are told one by one. Who makes hints with much work asks first.

@@ -32,6 +32,7 @@ type Source struct {
 	Parts []config.Part // The text has these files of a directory; nil: it is one file.
 
 	Errors, warnings findings
+	shown            shownLine
 
 	// Words has every word that a kind of block takes, unless it is nil. The tests of the reference
 	// set it.
