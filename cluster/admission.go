@@ -26,7 +26,7 @@ func (c *Cluster) admits(p peer, alpn string, dialed bool) bool {
 	if alpn == alpnComparedRaft && dialed && len(c.voters()) == 1 {
 		return true // The only voter leads even if it has missed a rotation; see handshake.stranger.
 	}
-	return (carriesRaft(alpn) || alpn == ALPNForward && dialed) && !c.knowsLeaderKey()
+	return (alpn == alpnComparedRaft || alpn == ALPNForward && dialed) && !c.knowsLeaderKey()
 }
 
 func (c *Cluster) member(p peer) bool {

@@ -1,7 +1,6 @@
 package cluster
 
 import (
-	"encoding/binary"
 	"errors"
 	"sync"
 	"testing"
@@ -112,16 +111,13 @@ func TestQuestionsEndWhenALeaderLeavesTheLog(t *testing.T) {
 	virtual(t, func(t *testing.T, w *world) {
 		a, b, c := w.three()
 		lead := leaderOf(t, a, b, c)
-		question := binary.BigEndian.AppendUint64(nil, lead.tick(1))
+		lead.tick(1)
 
 		var all sync.WaitGroup
 		for range 8 {
 			all.Go(func() {
 				for range 2000 {
-					if _, err := lead.entry(question); err != nil {
-						t.Error(err)
-						return
-					}
+					lead.verifyLeader()
 					if !lead.Leadership().Get().Self {
 						return
 					}

@@ -21,6 +21,7 @@ type frame struct {
 
 // The kinds of a frame. Numbers are on the wire; new ones are added at the end. A question of a kind that is not known is refused with
 // ErrUnknownQuestion, and the conversation goes on: a newer node may ask an older one.
+// Released versions have used 11, 20 and 21, so these numbers must not be used again.
 const (
 	framePropose byte = 1 // body: a command
 	frameJoin    byte = 2 // body: joinRequest as JSON
@@ -32,12 +33,9 @@ const (
 	frameLog     byte = 8 // no body; the answer is a position as JSON. Any node answers
 
 	frameRelease byte = 9  // body: a node's name; the answer is empty when it may be removed
-	frameEntry   byte = 11 // body: an index; the answer is an entryAnswer as JSON. Any node answers
 	frameTwin    byte = 10 // body: which life asks, 8 bytes, and its address; the answer is which life answers, and where the state has who asks
 
 	frameClock   byte = 12 // no body; the answer is the time by the node's clock, as time.Time marshals it
-	frameYield   byte = 20 // no body; from or to 0.5.0: the histories differ, and the sender has lost
-	frameChanges byte = 21 // no body; the answer is its changes as JSON. Any node answers
 	frameWrite   byte = 22 // no body; the answer is empty after a synced write. Any node answers
 	frameGreet   byte = 23 // body: a proof of the secret; the answer is a greeting as JSON. Only on alpnRoster
 	frameEnrol   byte = 24 // body: enrolRequest as JSON; the answer is that of frameJoin

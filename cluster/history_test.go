@@ -11,38 +11,6 @@ import (
 	"github.com/skeinlb/skein/state"
 )
 
-// The questions of version 0.5.0 are enough to find a takeover, and to refuse one without changes.
-func TestComparisonByTheQuestionsOfOlderVersions(t *testing.T) {
-	virtual(t, func(t *testing.T, w *world) {
-		a := w.found("a")
-		b := w.join("b", a)
-		b.applied(a.configure("# one\n"))
-		own, other, err := b.reunion.askReleased(soon(t), "a")
-		if err != nil || !other.Leads() || membership.Compare(own, other) != membership.VerdictAgree {
-			t.Fatalf("got %+v, %v", other, err)
-		}
-		time.Sleep(time.Second)
-		b.kill()
-		a.configure("# two\n")
-		a.kill()
-		b.start()
-		<-b.Started()
-		if _, err := b.TakeOver(soon(t), state.Annotation{}); err != nil {
-			t.Fatal(err)
-		}
-		b.kill()
-		a.start()
-		a.takingOver.Lock() // This keeps the histories apart.
-		defer a.takingOver.Unlock()
-		b.start()
-		time.Sleep(time.Second)
-		own, other, err = b.reunion.askReleased(soon(t), "a")
-		if err != nil || membership.Compare(own, other) != membership.VerdictYield {
-			t.Fatalf("got %+v, %v", other, err)
-		}
-	})
-}
-
 // The loser may lead in that very term. Raft would then replace its log without deposing it.
 func TestRequestsFromTheWinnersFormerTermAreRefused(t *testing.T) {
 	virtual(t, func(t *testing.T, w *world) {

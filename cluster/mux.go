@@ -8,7 +8,6 @@ import (
 	"log/slog"
 	"net"
 	"net/netip"
-	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -18,15 +17,13 @@ import (
 
 // The protocols that share the one port. TLS picks one (ALPN) before a byte of it is spoken.
 const (
-	ALPNRaft    = "skein-raft"
 	ALPNForward = "skein-forward"
 	ALPNGossip  = "skein-gossip"
 	ALPNAPI     = "skein-api"
 	ALPNFlows   = "skein-flows"
 	ALPNJoin    = "skein-join" // Only this and alpnRoster need no client certificate.
 
-	// alpnComparedRaft is ALPNRaft after a comparison of the histories. A node that dials it offers
-	// ALPNRaft too, for versions up to 0.5.0.
+	// alpnComparedRaft carries Raft's messages after a comparison of the histories.
 	alpnComparedRaft = "skein-raft-2"
 	alpnSingle       = "skein-single"
 )
@@ -79,7 +76,6 @@ func newMux(log *slog.Logger, network Network, id *atomic.Pointer[identity], key
 func (m *mux) handle(c *Cluster, raftQueue *queue, gossip *gossipTransport) {
 	acceptRaft := func(conn *tls.Conn, p peer) { c.reunion.accept(conn, p, raftQueue) }
 	m.handlers = map[string]func(*tls.Conn, peer){
-		ALPNRaft:         acceptRaft,
 		alpnComparedRaft: acceptRaft,
 		ALPNGossip:       func(conn *tls.Conn, _ peer) { gossip.put(conn) },
 		ALPNAPI:          func(conn *tls.Conn, _ peer) { c.api.put(conn) },
@@ -137,8 +133,6 @@ func (m *mux) peerOf(c *tls.Conn) peer {
 }
 
 func forNewcomers(alpn string) bool { return alpn == ALPNJoin || alpn == alpnRoster }
-
-func carriesRaft(alpn string) bool { return alpn == ALPNRaft || alpn == alpnComparedRaft }
 
 func (m *mux) admits(p peer, alpn string, dialed bool) bool {
 	return m.keys.admits == nil || m.keys.admits(p, alpn, dialed)
@@ -240,7 +234,7 @@ func (m *mux) serverConfig(id *identity, p *peer) *tls.Config {
 			c.NextProtos = asked
 			return c, nil
 		}
-		c.NextProtos = append([]string{alpnComparedRaft, ALPNRaft, ALPNForward, ALPNGossip, ALPNAPI, ALPNFlows}, feeds...)
+		c.NextProtos = append([]string{alpnComparedRaft, ALPNForward, ALPNGossip, ALPNAPI, ALPNFlows}, feeds...)
 		c.ClientAuth = tls.RequireAnyClientCert
 		c.VerifyConnection = func(cs tls.ConnectionState) error {
 			if cs.NegotiatedProtocol == "" {
@@ -262,7 +256,7 @@ func (m *mux) dial(ctx context.Context, addr netip.AddrPort, name, alpn string) 
 	if err != nil {
 		return nil, err
 	}
-	if carriesRaft(alpn) {
+	if alpn == alpnComparedRaft {
 		raw = raftnet.WithProgressDeadlines(raw)
 	}
 	t, ok := m.track(raw)
@@ -291,14 +285,10 @@ func (m *mux) dial(ctx context.Context, addr netip.AddrPort, name, alpn string) 
 
 // clientConfig is for a connection to a member; name "" takes any.
 func clientConfig(id *identity, name, alpn string, clock func() time.Time, keys keyring, p *peer) *tls.Config {
-	offered := []string{alpn}
-	if alpn == alpnComparedRaft {
-		offered = append(offered, ALPNRaft)
-	}
 	return &tls.Config{
 		MinVersion:             tls.VersionTLS13,
 		Certificates:           []tls.Certificate{id.cert},
-		NextProtos:             offered,
+		NextProtos:             []string{alpn},
 		SessionTicketsDisabled: true,
 		InsecureSkipVerify:     true, // VerifyConnection does it: by node name and cluster, not by host name
 		VerifyConnection: func(cs tls.ConnectionState) error {
@@ -309,7 +299,7 @@ func clientConfig(id *identity, name, alpn string, clock func() time.Time, keys 
 			if name != "" && got.name != name {
 				return fmt.Errorf("%w: node %s answers where %s was expected", ErrForeign, got.name, name)
 			}
-			if !slices.Contains(offered, cs.NegotiatedProtocol) {
+			if cs.NegotiatedProtocol != alpn {
 				return fmt.Errorf("the other node does not support the protocol %s", alpn)
 			}
 			*p = got

@@ -17,7 +17,7 @@ func (c *Cluster) position() (membership.Position, error) {
 	p := membership.Position{
 		LogEnd: end, CurrentTerm: c.raft.CurrentTerm(), Applied: c.fsm.applied.Load(), Revision: c.view().Revision.Number,
 		Blank: c.store.Blank(), Withdrawn: c.withdrawn() != nil || c.superseded.Load() != nil,
-		Changed: membership.LastChanged(c.view().History), Voters: c.voterNames(),
+		Voters: c.voterNames(),
 	}
 	return p, nil
 }

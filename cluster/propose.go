@@ -227,16 +227,8 @@ func (c *Cluster) serve(ctx context.Context, from peer, kind byte, body []byte) 
 		return binary.BigEndian.AppendUint64(nil, c.AppliedIndex()), nil
 	case frameClock:
 		return c.opt.Now().UTC().MarshalBinary()
-	case frameEntry:
-		return c.entry(body)
 	case frameTwin:
 		return c.meetTwin(from, body)
-	case frameChanges:
-		v := c.view()
-		return json.Marshal(membership.StateSummary{History: v.History, Takeovers: v.Takeovers})
-	case frameYield:
-		c.reunion.compareWithReleased(from.name)
-		return nil, nil
 	case frameMembers:
 		return json.Marshal(c.opt.Roster.Get().Members)
 	case frameWrite:

@@ -48,11 +48,6 @@ func (c *Cluster) release(ctx context.Context, name string) error {
 	for begin := time.Now(); ; {
 		_, err := c.ask(ctx, frameRelease, []byte(name))
 		switch {
-		case errors.Is(err, ErrUnknownQuestion):
-			if v := c.voterSet.Get(); len(v.Names) == 1 && v.Has(name) {
-				return fmt.Errorf("%w: %s is the only voter, and its version cannot transfer its vote: upgrade it, then remove it", ErrNeeded, name)
-			}
-			return nil // as that version does it
 		case errors.Is(err, ErrNoLeader) || errors.Is(err, ErrNoQuorum):
 			if v := c.voterSet.Get(); len(v.Names) == 1 && v.Has(name) && name != c.name {
 				return fmt.Errorf("%w; %s is the only voter", err, name)

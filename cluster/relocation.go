@@ -23,7 +23,7 @@ import (
 // ignore it. The source address would not do, because routing and NAT choose it.
 const claimPrefix = "skein-at "
 
-// claim is what a caller states about its node.hcl. Versions up to 0.6.0 send none.
+// claim is what a caller states about its node.hcl.
 type claim struct {
 	addr  netip.Addr
 	proof string // empty without a secret

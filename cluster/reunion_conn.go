@@ -103,8 +103,9 @@ func (r *reunion) accept(conn *tls.Conn, p peer, raftQueue *queue) {
 func (r *reunion) handshake(ctx context.Context, conn *tls.Conn, p peer, dialed bool) (net.Conn, membership.Verdict, error) {
 	defer context.AfterFunc(ctx, func() { conn.Close() })()
 	compared := &comparedConn{Conn: conn, r: r, round: r.round.Load()}
+	// The exception that admits makes for a dialing voter leaves the peer a stranger.
 	h := handshake{
-		r: r, conn: conn, dialed: dialed, stranger: !r.c.admits(p, ALPNRaft, dialed),
+		r: r, conn: conn, dialed: dialed, stranger: !r.c.admits(p, alpnComparedRaft, false),
 		own: r.c.ownSide(), other: &membership.Side{Name: p.name},
 	}
 	v, err := h.run()
@@ -137,14 +138,8 @@ type handshake struct {
 
 func (h *handshake) run() (membership.Verdict, error) {
 	c := h.r.c
-	switch {
-	case c.raft.LastIndex() < c.lineageStart():
+	if c.raft.LastIndex() < c.lineageStart() {
 		return "", errCompareAgain // Raft has restored a snapshot, and still has the former log.
-	case h.conn.ConnectionState().NegotiatedProtocol == alpnComparedRaft:
-	case h.stranger:
-		return "", errStranger
-	default:
-		return h.r.compareWithReleased(h.other.Name), nil
 	}
 	if err := h.exchangeLogs(); err != nil {
 		return "", err

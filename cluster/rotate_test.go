@@ -66,7 +66,7 @@ func TestACertificateOfTheCAIsAdmittedOnlyForAMember(t *testing.T) {
 		a, b, c := w.three()
 		for _, name := range []string{"stranger", "c"} {
 			m := forged(t, w, a.view().CA, a.ID(), name)
-			for _, alpn := range []string{ALPNRaft, ALPNForward, ALPNAPI} {
+			for _, alpn := range []string{alpnComparedRaft, ALPNForward, ALPNAPI} {
 				if staysOpen(t, m, a, alpn) || staysOpen(t, m, b, alpn) {
 					t.Errorf("a key that is no member's speaks %s as %s", alpn, name)
 				}
@@ -83,7 +83,7 @@ func TestACertificateOfTheCAIsAdmittedOnlyForAMember(t *testing.T) {
 		b.kill()
 		c.kill()
 		wait(t, "no node leads", a.Leadership(), func(l Leadership) bool { return l.Leader == "" })
-		if !staysOpen(t, present, a, ALPNRaft) || staysOpen(t, present, a, ALPNAPI) || staysOpen(t, former, a, ALPNRaft) {
+		if !staysOpen(t, present, a, alpnComparedRaft) || staysOpen(t, present, a, ALPNAPI) || staysOpen(t, former, a, alpnComparedRaft) {
 			t.Error("a node without a leader must take Raft from its present CA, and nothing else")
 		}
 	})

@@ -2,7 +2,6 @@ package cluster
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"time"
 )
@@ -36,14 +35,10 @@ func (c *Cluster) proveWrite(ctx context.Context) error {
 }
 
 // askToWrite returns nil if a node has just written to its disk, and an ErrDisk if it could not.
-// Versions up to 0.5.0 can only report an earlier failure.
 func (c *Cluster) askToWrite(ctx context.Context, node string) error {
 	ctx, cancel := context.WithTimeout(ctx, rpcTimeout+2*c.pace.Get().Write)
 	defer cancel()
 	_, err := c.askOnce(ctx, node, frameWrite, nil)
-	if errors.Is(err, ErrUnknownQuestion) && c.catchesUp(ctx, node) {
-		return nil
-	}
 	if err != nil {
 		return fmt.Errorf("it has not shown that it can write: %w", err)
 	}

@@ -59,7 +59,7 @@ type NodeReport struct {
 	Alarms    []Alarm           `json:"alarms"` // disk, refused revision and guard among them: the node knows best what to do
 
 	// Standings has, by node, all that this node holds against it. The leader places addresses by
-	// its own. A node that it has never heard is absent. Versions up to 0.5.0 send none.
+	// its own. A node that it has never heard is absent.
 	Standings map[string][]Defect `json:"standings,omitempty"`
 
 	// SickHosts may include peers that this node knows only from their broadcasts.
@@ -406,7 +406,7 @@ func (r *NodeReport) Facts() fact.Set {
 	if r == nil {
 		return nil
 	}
-	facts := r.legacyFacts()
+	var facts fact.Set
 	for _, a := range r.Alarms {
 		facts = append(facts, a.Fact())
 	}

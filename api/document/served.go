@@ -25,17 +25,11 @@ type Served struct {
 
 // ServedRecently counts the served and the failed requests at a VIP.
 type ServedRecently struct {
-	Counted  bool  `json:"counted"` // Older versions count nothing.
+	Counted  bool  `json:"counted"` // always true
 	Requests int64 `json:"requests"`
 	Failed   int64 `json:"failed"`
 	Clients  int   `json:"clients"` // that were served
 }
-
-// arrivalsLevel is the first level whose versions report Served.
-const arrivalsLevel = 6
-
-// CountsArrivals reports whether the node's version fills in Served.
-func (r *NodeReport) CountsArrivals() bool { return r.Level >= arrivalsLevel }
 
 // ServedAt returns what the node reports of the clients of a VIP, which may be nothing.
 func (r *NodeReport) ServedAt(vip string) Served {

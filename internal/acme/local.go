@@ -1,7 +1,6 @@
 package acme
 
 import (
-	"bytes"
 	"context"
 	"crypto/rand"
 	"crypto/x509"
@@ -20,9 +19,6 @@ const (
 	rootBackdated = rootLife / 2
 
 	localRetry = 10 * time.Second
-
-	// signingLevel is the level from which every node signs local certificates by itself.
-	signingLevel = 8
 )
 
 // localAuthority makes the root of the certificates named "local:...". It is stored as a managed
@@ -47,20 +43,10 @@ func (l localAuthority) run(ctx context.Context) {
 	}
 }
 
-// store stores the root if it is missing, and the certificates if an older node may need them.
+// store stores the root if it is missing.
 func (l localAuthority) store(ctx context.Context, v *state.View) error {
 	if root, _ := v.LocalRoot(); !root.Has() && slices.ContainsFunc(v.Ordered(), config.IsLocal) {
 		return l.makeRoot(ctx, v, root.Index)
-	}
-	if v.Level() >= signingLevel || len(v.Nodes) < 2 {
-		return nil
-	}
-	for _, m := range l.signer.Over(v).ManagedCertificates {
-		if stored, _ := v.Managed(m.Name, m.Directory); ctx.Err() == nil && !bytes.Equal(stored.Chain, m.Chain) {
-			if err := l.put(ctx, m, stored.Index); err != nil {
-				return err
-			}
-		}
 	}
 	return nil
 }

@@ -110,7 +110,7 @@ func (n *Node) bgpMembers() (map[string]bgp.Member, <-chan struct{}) {
 	all := make(map[string]bgp.Member, len(members))
 	for _, m := range members {
 		s := failover.ReadSummary(m.Meta)
-		all[m.Name] = bgp.Member{BGPReport: s.BGP, Alive: m.Alive, Older: s.Rank == nil && s.Runs > 0}
+		all[m.Name] = bgp.Member{BGPReport: s.BGP, Alive: m.Alive}
 	}
 	return all, changed
 }

@@ -213,7 +213,7 @@ func (n *Node) openSubsystems(loops int) {
 		Version: n.opts.Version, Level: n.level, Loops: loops, Inherited: o.Inherited, Serving: o.Serving,
 		Machine: n.machine, Cluster: n.cluster, Guard: n.guard, Engine: n.plane.Engine(),
 		Running: n.plane.Running(), Blocked: n.plane.Blocked(), Addresses: n.addresses(),
-		Busy: n.drain.Busy, AwaitBriefed: n.failover.AwaitBriefed, StoreSticky: n.stickyPump().Store,
+		AwaitBriefed: n.failover.AwaitBriefed, StoreSticky: n.stickyPump().Store,
 	})
 	n.single = n.newSwitch()
 	subscribers, subscribe = n.cluster.Feed("notify")
@@ -276,10 +276,6 @@ func (n *Node) blockedVIPs(c *config.Config) []string {
 	blocked := dataplane.BlockedVIPs(c, n.plane.Blocked().Get())
 	refused, _ := n.outside.provider.Unusable()
 	blocked = append(blocked, refused...)
-	// An older leader learns of a missing family only in this way.
-	if partly := n.bgp.PartlyRouted(c); len(partly) > 0 && !failover.AllRank(n.cluster.Members().Get()) {
-		blocked = append(blocked, partly...)
-	}
 	return blocked
 }
 

@@ -215,11 +215,7 @@ func (n *Node) untilFollowed(ctx context.Context, l *life, h *upgrade.Successor,
 		s.Hooks = (*upgrade.HookState)(n.outside.hooks.HandOver())
 		s.Single, serves = n.single.HandOver()
 		n.kernel.Release()
-		if h.KeepsForwarding {
-			n.drain.Detach()
-		} else {
-			n.drain.Close()
-		}
+		n.drain.Detach()
 		return s
 	})
 	over()

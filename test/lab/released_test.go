@@ -19,58 +19,11 @@ import (
 
 var lastBinary = flag.String("lab.released", "", "the binary of the last release; by default it is built from the history")
 
-// firstRelease is the commit of the oldest version that can be upgraded in place.
-const firstRelease = "db3698d"
-
 // olderGuards is the commit of a release whose guards know neither the grace nor failover_after.
 const olderGuards = "66ec3891"
 
 // lowerLevel is the commit of a release whose clusters have a lower level than those of this tree.
 const lowerLevel = "113bd869"
-
-// TestUpgradeFromTheFirstRelease upgrades a cluster of that version, whose log has seen ports come and go, under load: one node there and back, then all of them,
-// one after the other. From then on the log has what the first release does not know, and no node goes back to it.
-func TestUpgradeFromTheFirstRelease(t *testing.T) {
-	old := released(t, firstRelease)
-	s := market(t, old)
-	var w wares
-	for _, ports := range [][]int{{8101}, {8101, 8102}, {8102, 8103}, {8101, 8103}} {
-		w = wares{ports: ports, secure: wareCerts[len(ports)-1]}
-		s.sell(s.fleet.Nodes()[0], w)
-	}
-	s.wares(w)
-	c := s.cargo()
-	s.whole()
-	since := time.Now()
-	first := s.fleet.Nodes()[0]
-	// That release may take over before it has found itself fit, and then loses its addresses.
-	standby := s.fleet.Node(s.others(s.holding())[0].Name)
-	for _, program := range []string{*binary, old} {
-		s.place(copyOf(program))
-		s.skein(standby, "node", "upgrade", standby.Name)
-		s.whole()
-		s.wares(w)
-	}
-	s.place(copyOf(*binary))
-	s.wait("the nodes to see the new binary", func(st *document.Status) bool {
-		return !slices.ContainsFunc(st.Nodes, func(n document.NodeStatus) bool { return n.Report == nil || !n.Report.Program.Differs })
-	})
-	t.Log(strings.TrimSpace(s.skein(first, "cluster", "upgrade", "--yes")))
-	s.wares(w)
-	s.nobodyNoticed("an upgrade from the first release", since)
-	c.arrived("after the upgrade")
-	s.whole()
-	w.ports = warePorts
-	s.sell(s.fleet.Nodes()[1], w)
-	s.wares(w)
-	s.wait("the log to have what only the new version knows", func(st *document.Status) bool { return st.Cluster.Level > 2 })
-	s.place(copyOf(old))
-	if out, err := first.Skein(s.ctx, "node", "upgrade", first.Name); err == nil || !strings.Contains(err.Error(), "it is too old for this cluster") {
-		t.Errorf("back to the first release: %v\n%s\nwant a refusal", err, out)
-	}
-	s.whole()
-	s.wares(w)
-}
 
 // A cluster of the last release is upgraded under load. It also works while its versions are mixed.
 func TestUpgradeFromTheLastRelease(t *testing.T) {

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"maps"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 
@@ -14,11 +13,8 @@ import (
 )
 
 // alarmKey identifies an alarm for as long as it lasts. It is the subject of the alarm's stored
-// events. Older nodes send no code, so their alarms are identified by their text.
+// events.
 func alarmKey(a document.Alarm) string {
-	if a.Code == "" {
-		return "alarm " + a.Node + " " + unnumbered(a.What)
-	}
 	return "alarm:" + a.Code + " " + a.Node + " " + a.Subject
 }
 
@@ -35,9 +31,6 @@ func parseAlarmKey(key string) (code, subject string) {
 
 // alarmState is the state of a raised alarm in its events. A change of severity is an event too.
 func alarmState(a document.Alarm) string {
-	if a.Code == "" {
-		return "raised"
-	}
 	return string(a.Severity)
 }
 
@@ -123,18 +116,4 @@ func (o *detector) recall(stored []state.Event, start time.Time) {
 		}
 		newer[e.Subject] = true
 	}
-}
-
-// unnumbered is a text without its numbers and times, which change while an alarm lasts.
-func unnumbered(s string) string {
-	words := strings.Fields(s)
-	for i, w := range words {
-		w = strings.Trim(w, ",;:()")
-		_, notNumber := strconv.ParseFloat(w, 64)
-		_, notTime := time.ParseDuration(w)
-		if notNumber == nil || notTime == nil {
-			words[i] = "#"
-		}
-	}
-	return strings.Join(words, " ")
 }

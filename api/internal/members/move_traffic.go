@@ -34,7 +34,7 @@ func (s *Handlers) followed(ctx context.Context, before *document.Status, moved 
 				return document.Errorf(document.CodeConflict, "check the firewall of "+m.To+", and whether switches and routers accept its announcements",
 					"%s, so vip %q was moved back to %s", cmp.Or(former.Lost, "no traffic has reached "+m.To), m.Name, m.From)
 			}
-			if r := s.peers.ReportOf(ctx, m.To); r == nil || !r.CountsArrivals() || r.ServedAt(m.Name).Arrived && !former.Judging {
+			if r := s.peers.ReportOf(ctx, m.To); r == nil || r.ServedAt(m.Name).Arrived && !former.Judging {
 				break
 			}
 			select {

@@ -59,9 +59,6 @@ func (s *summary) impactOf(a document.Alarm) fact.Impact {
 	if sent, ok := fact.ImpactNamed(a.Impact); ok {
 		return sent
 	}
-	if a.Code == "" && a.Severity == document.Warning { // Versions without codes give only the severity.
-		return fact.Advice
-	}
 	return fact.NoReserve
 }
 

@@ -2,7 +2,6 @@ package membership
 
 import (
 	"slices"
-	"time"
 )
 
 // LogEnd is where a node's log ends. It is on the wire.
@@ -16,7 +15,6 @@ type LogEnd struct {
 func (e LogEnd) Newer(o LogEnd) bool { return e.Term > o.Term || e.Term == o.Term && e.Index > o.Index }
 
 // Position is how far a node has come in the log. It is on the wire.
-// Versions up to 0.4.0 send only the LogEnd.
 type Position struct {
 	LogEnd
 	CurrentTerm uint64   `json:",omitempty"`
@@ -25,8 +23,6 @@ type Position struct {
 	Voters      []string `json:",omitempty"` // sorted
 	Blank       bool     `json:",omitempty"`
 	Withdrawn   bool     `json:",omitempty"` // It cannot lead before its next start.
-
-	Changed time.Time `json:",omitzero"` // the time of its latest change; only 0.5.0 reads it
 }
 
 // Positions are the last answers of the other nodes, by name. A node that did not answer has nil.

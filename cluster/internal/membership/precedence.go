@@ -18,7 +18,7 @@ func haveInventories(a, b *Side) bool { return a.Inventory != nil && b.Inventory
 // raises the winner's lineage, and may cancel changes of the loser.
 func precedence(a, b *Side) int {
 	if !haveInventories(a, b) {
-		return legacyPrecedence(a, b)
+		return summaryPrecedence(a, b)
 	}
 	x, y := branchesOf(a, b)
 	ofX, ofY := x.changes(), y.changes()
@@ -49,7 +49,7 @@ func (b *branch) outlasts() bool {
 // Lost returns the changes that the loser has to save.
 func Lost(loser, winner *Side) []state.Past {
 	if !haveInventories(loser, winner) {
-		return legacyLost(loser, winner)
+		return summaryLost(loser, winner)
 	}
 	b, _ := branchesOf(loser, winner)
 	own := b.changes()

@@ -34,7 +34,7 @@ type LogSummary struct {
 }
 
 // StateSummary is what a node would lose with its history. It is on the wire, but only between
-// nodes whose logs have diverged. Version 0.5.0 sends the first two fields.
+// nodes whose logs have diverged.
 type StateSummary struct {
 	History   []state.Past
 	Takeovers []state.Takeover
@@ -45,9 +45,9 @@ type StateSummary struct {
 	Choices    map[string]state.Choice `json:",omitempty"`
 	Serves     bool                    `json:",omitempty"` // It holds a VIP.
 
-	// Text is the sum of its configuration. Versions up to 0.6.0 send none.
+	// Text is the sum of its configuration.
 	Text string `json:",omitempty"`
-	// Inventory is nil up to version 0.7.0. Both nodes then decide as those versions do.
+	// Inventory is withheld from a node with an unknown key. Both then use summaryPrecedence.
 	Inventory *Inventory `json:",omitempty"`
 }
 

@@ -45,14 +45,6 @@ func List(s *document.Status, c *config.Config) []document.Problem {
 	return all
 }
 
-// Of returns the list that a status carries. That of an agent before 0.9.0 has none.
-func Of(s *document.Status) []document.Problem {
-	if s.Problems == nil {
-		return List(s, nil)
-	}
-	return s.Problems
-}
-
 // Parts returns what the list is made of, before sites and hosts share entries: the servers that
 // are down, and then the other findings. Messages follow each part for as long as it lasts.
 func Parts(s *document.Status) (all []document.Problem) {

@@ -160,7 +160,7 @@ func (c *catalog) removedSites(names []string) []*service {
 }
 
 // hitBy returns the services of an incident. In that of a frontend, backends identify the sites
-// without a host, and all sites on a node of 0.9.0.
+// without a host.
 func (l *lister) hitBy(c *catalog, f *failure) (hit []*service) {
 	if len(f.Removed) > 0 {
 		return c.removedSites(f.Removed)

@@ -2,7 +2,6 @@ package problems
 
 import (
 	"cmp"
-	"slices"
 	"time"
 
 	"github.com/skeinlb/skein/api/document"
@@ -61,7 +60,7 @@ func Sites(s *document.Status, sites []document.Site) []Site {
 	for _, c := range s.Certificates {
 		certificates[c.Name] = &Certificate{c.Name, c.NotAfter, c.DaysLeft}
 	}
-	for _, p := range Of(s) {
+	for _, p := range s.Problems {
 		for _, name := range p.Sites {
 			entries[name] = p
 		}
@@ -76,13 +75,7 @@ func Sites(s *document.Status, sites []document.Site) []Site {
 				h.Certificate = c
 			}
 		}
-		p, listed := entries[site.Name]
-		if !listed && s.Problems == nil { // The list for an agent before 0.9.0 has hosts and backends.
-			p = entries[site.Host]
-			if k := slices.IndexFunc(site.Backends, l.isEmpty); k >= 0 {
-				p = entries["backend "+site.Backends[k]]
-			}
-		}
+		p := entries[site.Name]
 		h.State = stateOf(&p, h.Usable < h.Servers)
 	}
 	return all

@@ -155,7 +155,7 @@ func (w *Watcher) ask(ctx context.Context, m move) (served document.Served, hold
 	ctx, cancel := context.WithTimeout(ctx, askTimeout)
 	defer cancel()
 	r := w.Report(ctx, m.to)
-	if r == nil || !r.CountsArrivals() {
+	if r == nil {
 		return served, false
 	}
 	return r.ServedAt(m.vip), slices.ContainsFunc(r.VIPs, func(h document.HeldVIP) bool { return h.Name == m.vip && !h.VRRP.Standby() })

@@ -157,7 +157,7 @@ func (a *Announcer) step(revision uint64, c *config.Config, view *state.View, gu
 	now, self, status := time.Now(), a.Node.Name, a.speaker.Get()
 	cut := slices.ContainsFunc(status.Peers, func(p speaker.PeerStatus) bool { return p.Cut })
 	lost := a.lost.note(now, self, cut, view, guard)
-	routes := a.planner.routes(now, self, c, view, guard, spread, equalMED(lost, guard, members))
+	routes := a.planner.routes(now, self, c, view, guard, spread, equalMED(lost, members))
 	peers := a.choosePeers(now, revision, c, view, neighbours(self, c, view, guard, members))
 	a.publishReport(lost, c)
 	setIfChanged(&a.routers, routersOf(status, a.rollout.handsOver()))

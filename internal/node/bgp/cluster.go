@@ -16,7 +16,6 @@ import (
 type Member struct {
 	vipstate.BGPReport
 	Alive bool
-	Older bool // Its version sends no BGPReport.
 }
 
 // outcome is how far this node is with the BGP settings of a revision.
@@ -92,7 +91,7 @@ func neighbours(self string, c *config.Config, view *state.View, guard vip.State
 	for _, n := range view.Nodes {
 		name := n.Name
 		m, heard := members[name] // After an upgrade, the gossip of live nodes takes a moment.
-		if name == self || n.Role != state.Balancer || heard && !m.Alive || m.Older || vipstate.Gone(guard.Peers[name]) {
+		if name == self || n.Role != state.Balancer || heard && !m.Alive || vipstate.Gone(guard.Peers[name]) {
 			continue
 		}
 		earlier := holds[name] == holds[self] && name < self || holds[self] && !holds[name]

@@ -21,7 +21,7 @@ func threeNodes() *state.View {
 	return v
 }
 
-func TestHolderHasTheLastTurnAndOlderNodesHaveNone(t *testing.T) {
+func TestHolderHasTheLastTurn(t *testing.T) {
 	c, view := &config.Config{VIPs: []*config.VIP{{Name: "public", BGP: true}}}, threeNodes()
 	view.Placements = map[string]state.Placement{"public": {Node: "lb1"}}
 	members := map[string]Member{"lb1": {Alive: true}, "lb2": {Alive: true}, "lb3": {Alive: true}}
@@ -44,10 +44,6 @@ func TestHolderHasTheLastTurnAndOlderNodesHaveNone(t *testing.T) {
 	if got := before("lb3"); len(got) != 1 {
 		t.Errorf("without its gossip, lb3 waits for %v, want lb2", got)
 	}
-	members["lb2"] = Member{Alive: true, Older: true}
-	if got := before("lb3"); got != nil {
-		t.Errorf("lb3 waits for %v", got)
-	}
 }
 
 func TestFlappingNodeChangesTheMEDOfTheOthersOnce(t *testing.T) {
@@ -55,7 +51,7 @@ func TestFlappingNodeChangesTheMEDOfTheOthersOnce(t *testing.T) {
 	med := func(after time.Duration, dead bool, members map[string]Member) uint32 {
 		now = now.Add(after)
 		guard := vip.State{Peers: map[string]vip.PeerState{"lb3": {Alive: !dead, ConfirmedDead: dead, AgentAlive: true}}}
-		return equalMED(lost.note(now, "lb1", false, threeNodes(), guard), guard, members)
+		return equalMED(lost.note(now, "lb1", false, threeNodes(), guard), members)
 	}
 	report := vipstate.BGPReport{Lost: 1 << 1}
 	for i, step := range []struct {
@@ -69,7 +65,7 @@ func TestFlappingNodeChangesTheMEDOfTheOthersOnce(t *testing.T) {
 		{after: time.Minute, want: 99},
 		{after: time.Minute, dead: true, want: 99},
 		{after: lostFor - time.Second, want: 99},
-		{lb2: Member{Alive: true, Older: true}, want: 100},
+		{lb2: Member{Alive: true}, want: 99},
 		{after: time.Second, want: 100},
 		{lb2: Member{Alive: true, BGPReport: report}, want: 99},
 		{lb2: Member{BGPReport: report}, want: 100},

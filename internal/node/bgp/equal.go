@@ -36,25 +36,11 @@ func (l lostNodes) note(now time.Time, self string, cut bool, view *state.View, 
 // equalMED is the MED of spread VIPs. It falls when a node is lost, so that routers leave that node
 // out before its session times out. It does not rise when the node returns, so a node that flaps
 // changes the routes of the others only once. lost is this node's own BGPReport.Lost.
-func equalMED(lost uint64, guard vip.State, members map[string]Member) uint32 {
+func equalMED(lost uint64, members map[string]Member) uint32 {
 	for _, m := range members {
-		if m.Older && m.Alive {
-			return olderEqualMED(guard)
-		}
 		if m.Alive { // A node that has started later never learns the report of a dead one.
 			lost |= m.Lost
 		}
 	}
 	return spreadMED - uint32(bits.OnesCount64(lost))
-}
-
-// olderEqualMED is the MED of 0.3.0, which all nodes must use while one of that version runs.
-func olderEqualMED(guard vip.State) uint32 {
-	med := uint32(spreadMED)
-	for _, p := range guard.Peers {
-		if p.ConfirmedDead {
-			med--
-		}
-	}
-	return med
 }

@@ -15,6 +15,7 @@ type step struct {
 	at     time.Duration
 	guard  vip.State
 	spread bool
+	lost   uint64
 	placed state.Placement
 	want   string
 }
@@ -30,7 +31,7 @@ func play(t *testing.T, steps ...step) {
 			spread = []string{"public", "arp"}
 		}
 		view := &state.View{Placements: map[string]state.Placement{"public": s.placed}}
-		if got := fmt.Sprint(p.routes(begin.Add(s.at), "lb1", c, view, s.guard, spread, olderEqualMED(s.guard))); got != s.want {
+		if got := fmt.Sprint(p.routes(begin.Add(s.at), "lb1", c, view, s.guard, spread, equalMED(s.lost, nil))); got != s.want {
 			t.Errorf("step %d: got %s, want %s", i, got, s.want)
 		}
 	}
@@ -71,10 +72,9 @@ func TestPlannedMoveMarksAfterTheSuccessorHoldsAndThenWithdraws(t *testing.T) {
 }
 
 func TestSpreadAddressIsAnEqualPathAndLeavesGracefully(t *testing.T) {
-	oneDead := vip.State{Connected: true, Peers: map[string]vip.PeerState{"lb2": {ConfirmedDead: true}, "lb3": {Alive: true}}}
 	play(t,
 		step{guard: holds, spread: true, want: "[{public 100 false}]"},
-		step{guard: oneDead, spread: true, want: "[{public 99 false}]"},
+		step{guard: idle, lost: 1, spread: true, want: "[{public 99 false}]"},
 		step{guard: idle, spread: true, want: "[{public 100 false}]"},
 		step{at: time.Second, guard: idle, want: "[{public 200 true}]"},
 		step{at: markedFor, guard: idle, want: "[]"},

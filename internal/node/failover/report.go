@@ -3,10 +3,8 @@ package failover
 import (
 	"context"
 	"reflect"
-	"slices"
 	"time"
 
-	"github.com/skeinlb/skein/cluster"
 	"github.com/skeinlb/skein/internal/config"
 	"github.com/skeinlb/skein/internal/fact"
 	"github.com/skeinlb/skein/internal/fitness"
@@ -167,11 +165,4 @@ func (r *RankReport) addRouters(s *fitness.Standing, conf *config.Config) {
 	s.In[fitness.NoRouter].Doubtful = r != nil && r.Routers.Silent
 	s.In[fitness.FamilyMissing].Doubtful = r == nil || r.Routers.Silent
 	s.In[fitness.RouterMissing].Doubtful = r == nil || r.Routers.Silent
-}
-
-// AllRank reports whether no live node is of a version that compares no ranks.
-func AllRank(members []cluster.Member) bool {
-	return !slices.ContainsFunc(members, func(m cluster.Member) bool {
-		return m.Alive && len(m.Meta) > 0 && ReadSummary(m.Meta).Rank == nil
-	})
 }

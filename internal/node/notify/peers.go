@@ -145,7 +145,7 @@ func (n *Notifier) replicate(ctx context.Context) {
 	}
 }
 
-// storeEvents adds messages to `skein events`. Nodes of 0.6.0 learn of open incidents only there.
+// storeEvents adds messages to `skein events`.
 func (n *Notifier) storeEvents(ctx context.Context, outbox incident.Outbox) (done bool) {
 	view := n.opts.Views.Get()
 	events := outbox.Merge(incident.FromEvents(view.Events)).Unstored()

@@ -52,7 +52,6 @@ func (s *Switch) inherit(state []byte) {
 	for _, g := range i.Gates {
 		g.learned, g.wellAt = s.started, s.started
 		g.Until = s.started.Add(min(g.Until.Sub(s.started), lease)) // The wall clock may have jumped.
-		g.learn(g.Open.Epoch, g.Open)                               // A predecessor of 0.4.0 has no Choice.
 		s.gates[g.Backend] = g
 		s.opts.Plane.Choose(g.Backend, g.Open.Server, g.Open.Address)
 	}

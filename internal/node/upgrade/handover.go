@@ -19,8 +19,8 @@ import (
 
 // Successor is a process that is to take over from this one.
 type Successor struct {
-	name       string // of the node in node.hcl; the first release does not send it
-	dir        string // its data_dir, if it sends one
+	name       string // of the node in node.hcl
+	dir        string // its data_dir
 	version    string
 	level      int
 	heartbeats vip.Formats   // that a guard of its version reads
@@ -30,9 +30,6 @@ type Successor struct {
 	proc       *os.Process
 	ended      chan struct{} // closed when the process has ended
 	status     error         // It is valid once ended is closed.
-
-	// KeepsForwarding means that the forwarding rules must be left in place for it.
-	KeepsForwarding bool
 }
 
 // ownImage starts the running binary, whatever is at its path by now.
@@ -78,8 +75,7 @@ func startSuccessor(ctx context.Context, binary string, argv []string) (*Success
 		s.kill()
 		return nil, fmt.Errorf("%w: %s: %w", errSuccessor, binary, err)
 	}
-	s.name, s.dir, s.version, s.level, s.heartbeats = m.Ready.Name, m.Ready.DataDir, m.Ready.Version, max(1, m.Ready.Level), m.Ready.Heartbeats
-	s.KeepsForwarding = m.Ready.KeepsForwarding
+	s.name, s.dir, s.version, s.level, s.heartbeats = m.Ready.Name, m.Ready.DataDir, m.Ready.Version, m.Ready.Level, m.Ready.Heartbeats
 	return s, nil
 }
 
@@ -171,13 +167,6 @@ func (u *Upgrader) HandOver(ctx context.Context, s *Successor, end func() State)
 	if u.Cluster.Leadership().Get().Self {
 		if err := u.Cluster.Transfer(""); err != nil {
 			u.Log.Info("leadership not handed over", "why", err)
-		}
-	}
-	if s.name == "" {
-		// The first release applies every configuration in its log, and loses sockets on the way.
-		// A snapshot leaves it only the newest.
-		if err := u.Cluster.Snapshot(); err != nil {
-			u.Log.Warn("the snapshot that an older version needs could not be made", "why", err)
 		}
 	}
 	u.Cluster.Return()

@@ -9,22 +9,18 @@ import (
 	"net/netip"
 	"os"
 	"slices"
-	"time"
 
 	"github.com/skeinlb/skein/api/document"
 	"github.com/skeinlb/skein/cluster"
 	"github.com/skeinlb/skein/config"
-	"github.com/skeinlb/skein/internal/base/privsep"
 	"github.com/skeinlb/skein/internal/base/sandbox"
 	"github.com/skeinlb/skein/internal/node/nodefile"
-	"github.com/skeinlb/skein/internal/watch"
 	"github.com/skeinlb/skein/vip"
 )
 
 // These errors refuse an upgrade while nothing has changed yet.
 var (
 	errEnding    = errors.New("this node is stopping")
-	errMoving    = errors.New("this node still serves or forwards established connections of an address that has moved, and the installed version would reset them")
 	errBehind    = errors.New("this node failed to load the latest configuration, and a new process cannot load the older, active one")
 	errSuccessor = errors.New("the new agent does not take over")
 	errGuard     = errors.New("the guard has to be restarted too")
@@ -94,32 +90,20 @@ func (i *Inheritance) CanTake(clusterDir string) error {
 	return nil
 }
 
-// firstLevelWithParent is the level of the first release whose agent can give up root.
-const firstLevelWithParent = 9
-
 // readySuccessor starts a successor, and refuses one with which something would be lost.
 func (u *Upgrader) readySuccessor(ctx context.Context, binary string) (*Successor, error) {
 	if err := u.checkNode(); err != nil {
 		return nil, err
 	}
-	if privsep.Parent() != nil {
-		// A binary that does not respond fails below, with a better reason.
-		if version, level, err := versionOf(ctx, binary); err == nil && level < firstLevelWithParent {
-			return nil, refusal(version + " runs only as root: run `skein node run-as root` with the running version first")
-		}
-	}
 	s, err := startSuccessor(ctx, binary, append([]string{u.Program}, os.Args[1:]...))
 	if err != nil {
 		return nil, err
 	}
-	err = u.awaitDrained(ctx, s)
-	if err == nil {
-		err = u.checkNode()
-	}
-	if err == nil && s.name != "" && s.name != u.Node.Name {
+	err = u.checkNode()
+	if err == nil && s.name != u.Node.Name {
 		err = fmt.Errorf("%w: %q, and this node is %q", errName, s.name, u.Node.Name)
 	}
-	if err == nil && s.dir != "" && !sameDir(s.dir, u.Node.DataDir) {
+	if err == nil && !sameDir(s.dir, u.Node.DataDir) {
 		err = fmt.Errorf("%w: %s, and this node's data is in %s", errDataDir, s.dir, u.Node.DataDir)
 	}
 	if level := u.Machine.Views().Get().Level(); err == nil && s.level < level {
@@ -139,21 +123,6 @@ func (u *Upgrader) readySuccessor(ctx context.Context, binary string) (*Successo
 		return nil, err
 	}
 	return s, nil
-}
-
-// drainedWithin is how long an upgrade waits for the end of a move. A moved address is served for
-// some seconds even if it has no connections.
-const drainedWithin = 10 * time.Second
-
-// awaitDrained waits until no move depends on this process, if s is too old to continue one.
-func (u *Upgrader) awaitDrained(ctx context.Context, s *Successor) error {
-	end := time.Now().Add(drainedWithin)
-	for !s.KeepsForwarding && u.Busy() {
-		if !time.Now().Before(end) || !watch.Next(ctx, time.After(100*time.Millisecond)) {
-			return errMoving
-		}
-	}
-	return nil
 }
 
 // checkNode reports why no process could take over now. A successor gets only the newest
@@ -219,8 +188,6 @@ func upgradeError(err error, node string) error {
 		hint = "restart or replace the container; its VIPs fail over to other nodes meanwhile"
 	case errors.Is(err, errEnding):
 		hint = "wait until its agent has exited, then start it: it runs the installed version"
-	case errors.Is(err, errMoving):
-		hint = "retry when they have closed; `skein vip list` shows them. `skein node drain NODE` sets a timeout for them"
 	case errors.Is(err, errBehind):
 		hint = "correct the cause, or apply a configuration that works on this node; `skein status` shows when it is loaded"
 	case errors.Is(err, errGuard):

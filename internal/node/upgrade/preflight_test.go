@@ -11,8 +11,6 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
-	"testing/synctest"
-	"time"
 
 	"github.com/skeinlb/skein/api/document"
 	"github.com/skeinlb/skein/cluster"
@@ -204,7 +202,7 @@ func TestAWitnessDoesNotFollowABalancer(t *testing.T) {
 func testUpgrader(o Options) *Upgrader {
 	o.Node = cmp.Or(o.Node, &config.Node{})
 	o.Log, o.Machine, o.Running = slog.New(slog.DiscardHandler), state.New(), new(watch.Value[document.Running])
-	o.ClusterDir, o.Busy = clusterDir(o.Node), func() bool { return false }
+	o.ClusterDir = clusterDir(o.Node)
 	return New(o)
 }
 
@@ -213,20 +211,4 @@ func clusterDir(c *config.Node) string { return filepath.Join(c.DataDir, "cluste
 func found(c *config.Node) (string, error) {
 	at := netip.AddrPortFrom(c.Advertise, c.Port)
 	return cluster.Found(cluster.Newcomer{Dir: clusterDir(c), Name: c.Name, Advertise: at, Role: state.Balancer})
-}
-
-func TestOnlyAnOldSuccessorWaitsForADrain(t *testing.T) {
-	for _, c := range []struct {
-		drain time.Duration
-		keeps bool
-		want  error
-	}{{7 * time.Second, false, nil}, {time.Minute, false, errMoving}, {time.Hour, true, nil}} {
-		synctest.Test(t, func(t *testing.T) {
-			u, begin := testUpgrader(Options{}), time.Now()
-			u.Busy = func() bool { return time.Since(begin) < c.drain }
-			if err := u.awaitDrained(t.Context(), &Successor{KeepsForwarding: c.keeps}); !errors.Is(err, c.want) {
-				t.Errorf("%+v: got %v", c, err)
-			}
-		})
-	}
 }

@@ -122,6 +122,7 @@ type ready struct {
 	Heartbeats vip.Formats `json:"heartbeats,omitzero"` // that a guard of its version reads
 
 	// KeepsForwarding means that it replaces the forwarding rules of moved addresses without a gap.
+	// It is always set, because a predecessor of 0.10.2 removes its rules otherwise.
 	KeepsForwarding bool `json:"keeps_forwarding,omitempty"`
 }
 

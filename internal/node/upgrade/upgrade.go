@@ -66,7 +66,6 @@ type Options struct {
 	Blocked   *watch.Value[[]engine.Blocked]
 	Addresses func() []netip.Addr // of this host; nil in a simulation
 
-	Busy         func() bool                 // Connections of a moved address depend on this process.
 	AwaitBriefed func(context.Context) error // It returns when the guard's setup is up to date.
 	StoreSticky  func(ctx context.Context, batch []byte)
 }

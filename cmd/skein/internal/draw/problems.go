@@ -19,7 +19,7 @@ const (
 
 // DrawProblems writes the health status with its headline, and the list of problems.
 func (c *Drawer) DrawProblems(s *document.Status, p term.Painter, wide bool) {
-	all := problems.Of(s)
+	all := s.Problems
 	word, tone, headline := "OK:", term.Good, problems.Headline(all)
 	switch {
 	case s.Verdict == document.Degraded:

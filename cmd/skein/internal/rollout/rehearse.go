@@ -100,9 +100,6 @@ const countedWithin = 3 * time.Second
 // visit moves the VIP to a standby and waits for a client there. It returns why none was served,
 // or "".
 func (r *rehearsal) visit(ctx context.Context, n *document.NodeStatus) (problem string) {
-	if n.Report != nil && !n.Report.CountsArrivals() {
-		return "its version does not count clients"
-	}
 	// The holder takes a move back only after steady traffic, which the last visit has interrupted.
 	steady := func(s document.Served) bool { return s.Steady }
 	if slices.ContainsFunc(r.vip.Served, steady) && !r.await(ctx, MoveWait/2, steady) && ctx.Err() != nil {

@@ -3,8 +3,6 @@ package tc
 import (
 	"errors"
 	"fmt"
-	"os"
-	"slices"
 	"strconv"
 	"strings"
 
@@ -22,7 +20,7 @@ type Attachment struct {
 	Orphan    bool // Its process has ended.
 
 	index int
-	owner string // It is the token of its process's socket, or empty if it has no mark.
+	owner string // It is the token of its process's socket.
 }
 
 // mark returns the alternative name that an interface has while the program is attached. The kernel
@@ -47,11 +45,10 @@ func device(index int) netlink.Link {
 }
 
 // Find asks the kernel for the programs in this network namespace.
-func Find() ([]Attachment, error) { return find("", true) }
+func Find() ([]Attachment, error) { return find("") }
 
-// find is Find for the process with the token own. It looks for programs without a mark only if
-// unmarked is set.
-func find(own string, unmarked bool) (found []Attachment, err error) {
+// find is Find for the process with the token own.
+func find(own string) (found []Attachment, err error) {
 	links, err := netdump.Links(nil)
 	if err != nil {
 		return nil, fmt.Errorf("list the interfaces: %w", err)
@@ -70,86 +67,7 @@ func find(own string, unmarked bool) (found []Attachment, err error) {
 			found = append(found, a)
 		}
 	}
-	if !unmarked {
-		return found, nil
-	}
-	marked := len(found)
-	for _, l := range links {
-		for _, a := range recognize(l.Attrs()) {
-			if !slices.ContainsFunc(found, func(b Attachment) bool { return a.Program == b.Program && a.index == b.index }) {
-				found = append(found, a)
-			}
-		}
-	}
-	if len(found) > marked && !hasOtherOwner(alive) {
-		for i := range found[marked:] {
-			found[marked+i].Orphan = true
-		}
-	}
 	return found, nil
-}
-
-// unmarkedPrograms are those of the versions up to 0.3.0, which set no marks. Each has its object,
-// and a map that tells it from another program of the same name.
-var unmarkedPrograms = map[string]struct{ object, hasMap string }{
-	"forward": {"forward", "nat_endpoints"},
-	"direct":  {"director", "recent_syns"},
-	"unwrap":  {"director", "tunnel_peers"},
-}
-
-// recognize returns the programs of an interface that are skein's by their names. With tcx, only a
-// process with CAP_SYS_ADMIN finds any.
-func recognize(l *netlink.LinkAttrs) (found []Attachment) {
-	for _, object := range []string{"forward", "director"} {
-		if id := findFilter(filterOf(l.Index, Options{Name: object})); id != 0 {
-			found = append(found, Attachment{Object: object, Interface: l.Name, Program: id, index: l.Index})
-		}
-	}
-	list, err := queryTCX(l.Index)
-	if err != nil {
-		return found
-	}
-	for _, p := range list.Programs {
-		name, maps := namesOf(p.ID)
-		if known, ok := unmarkedPrograms[name]; ok && slices.Contains(maps, known.hasMap) {
-			found = append(found, Attachment{Object: known.object, Interface: l.Name, Program: p.ID, index: l.Index})
-		}
-	}
-	return found
-}
-
-// namesOf returns the names of a program and of its maps, as far as this process may read them.
-func namesOf(id ebpf.ProgramID) (name string, maps []string) {
-	p, err := ebpf.NewProgramFromID(id)
-	if err != nil {
-		return "", nil
-	}
-	defer p.Close()
-	info, err := p.Info()
-	if err != nil {
-		return "", nil
-	}
-	ids, _ := info.MapIDs()
-	for _, id := range ids {
-		if m, err := ebpf.NewMapFromID(id); err == nil {
-			if info, err := m.Info(); err == nil {
-				maps = append(maps, info.Name)
-			}
-			m.Close()
-		}
-	}
-	return info.Name, maps
-}
-
-// hasOtherOwner reports whether a process runs that has loaded programs, and is not among known.
-func hasOtherOwner(known map[string]bool) bool {
-	sockets, err := os.ReadFile("/proc/thread-self/net/unix")
-	for word := range strings.FieldsSeq(string(sockets)) {
-		if token, ok := strings.CutPrefix(word, socketPrefix); ok && !known[token] && isRunning(token) {
-			return true
-		}
-	}
-	return err != nil
 }
 
 // Detach takes the program off its interface.
@@ -158,7 +76,7 @@ func (a Attachment) Detach() error {
 	if o := (Options{Name: a.Object}); findFilter(filterOf(a.index, o)) == a.Program {
 		err = errors.Join(err, detachFilter(a.index, o))
 	}
-	if err == nil && a.owner != "" {
+	if err == nil {
 		_ = netlink.LinkDelAltName(device(a.index), a.mark()) // Another process may have been first.
 	}
 	return err

@@ -145,7 +145,7 @@ func (o *Object) Attach(want map[int]string) error {
 // detachOthers removes the programs of ended processes. If the record's are replaced, it also
 // removes their marks.
 func (o *Object) detachOthers(want map[int]string, replaced bool) error {
-	found, err := find(o.token, o.searched.IsZero())
+	found, err := find(o.token)
 	o.searched, o.marked = time.Now(), maps.Clone(want)
 	return errors.Join(err, detachAll(found, o.opts.Name, func(a Attachment) bool {
 		return replaced && a.Program != o.ids[want[a.index]] && slices.Contains(o.record.Programs, a.Program)

@@ -9,7 +9,6 @@ import (
 	"testing"
 
 	"github.com/cilium/ebpf"
-	"github.com/vishvananda/netlink"
 	"golang.org/x/sys/unix"
 
 	"github.com/skeinlb/skein/internal/testkit/need"
@@ -126,21 +125,6 @@ func TestTheProgramOfAnEndedProcessIsFoundWithoutItsRecord(t *testing.T) {
 				t.Errorf("still found: %+v, %v", found, err)
 			}
 		})
-	}
-}
-
-func TestAProgramOfAVersionWithoutMarksIsFoundByItsName(t *testing.T) {
-	isolate(t)
-	old := load(t, Options{Dir: t.TempDir(), Name: "director"})
-	mark := Attachment{Object: "director", Program: old.ids["direct"], index: loopback, owner: old.token}.mark()
-	if err := netlink.LinkDelAltName(device(loopback), mark); err != nil {
-		t.Fatal(err)
-	}
-	for _, orphan := range []bool{false, true} {
-		if found, err := Find(); len(found) != 1 || found[0].Orphan != orphan || found[0].Object != "director" {
-			t.Errorf("got %+v and %v, want one with Orphan %v", found, err, orphan)
-		}
-		old.Close()
 	}
 }
 

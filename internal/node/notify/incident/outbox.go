@@ -38,7 +38,7 @@ type Entry struct {
 type Envelope struct {
 	Event state.Event
 	// To has the names of notify blocks. It is empty in a message that is known only from the
-	// cluster's events: a node of 0.6.0 delivers its messages itself.
+	// cluster's events.
 	To     []string `json:",omitempty"`
 	Stored bool     `json:",omitempty"` // The cluster's events have it.
 }

@@ -120,7 +120,7 @@ func parts(s *document.Status) (all []Problem) {
 			p.What += holders(s)
 		}
 		nodeTroubled = nodeTroubled || node.Name != "" && !p.Outage
-		// A node of 0.5.0 reports failing clients only by the alarm.
+		// Kernel forwarding reports unanswered clients only by the alarm.
 		ofClients := (kind == fact.ClientsFail || kind == fact.ClientsUnanswered) && node.Report != nil && len(node.Report.Failing) > 0
 		maintenance := node.Drained != nil && !p.Outage
 		switch {

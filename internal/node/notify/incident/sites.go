@@ -14,7 +14,7 @@ import (
 // failingSites returns a problem for each site that the list of the status shows to fail. One that
 // has lost a backend or all requests gets a second, so that a broken page does not hide that.
 func failingSites(s *document.Status) (all []Problem) {
-	for _, entry := range problems.Of(s) {
+	for _, entry := range s.Problems {
 		if entry.Incidents == nil && entry.Code != fact.BackendDown.Code {
 			continue
 		}

@@ -7,11 +7,11 @@ import (
 	"github.com/skeinlb/skein/state"
 )
 
-// This file is the rule of versions up to 0.7.0. It applies if either node runs one of them, because
-// both must reach the same result. It must never change.
+// This file is the rule for two sides of which one has sent no inventory, as after a missed rotation
+// of the keys. Nodes of different versions must reach the same result, so it must never change.
 
-// legacyPrecedence is positive if the history of a goes on, and negative if that of b does.
-func legacyPrecedence(a, b *Side) int {
+// summaryPrecedence is positive if the history of a goes on, and negative if that of b does.
+func summaryPrecedence(a, b *Side) int {
 	onlyA, onlyB := a.operatorChanges(b), b.operatorChanges(a)
 	return cmp.Or(
 		// Keys and nodes that were shut out must not come back.
@@ -54,8 +54,8 @@ func (s *Side) operatorChanges(other *Side) []state.Past {
 	})
 }
 
-// legacyLost returns the changes that the loser has to save.
-func legacyLost(loser, winner *Side) []state.Past {
+// summaryLost returns the changes that the loser has to save.
+func summaryLost(loser, winner *Side) []state.Past {
 	// One deployment may have reached both hosts while they were apart.
 	return slices.DeleteFunc(loser.changesLostTo(winner), func(p state.Past) bool {
 		return p.Revision != 0 && loser.Text == winner.Text

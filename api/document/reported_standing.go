@@ -11,22 +11,9 @@ import (
 	"github.com/skeinlb/skein/state"
 )
 
-// legacyFacts returns the facts for which versions up to 0.5.0 may set a field without raising an
-// alarm. Those versions publish no standings.
-func (r *NodeReport) legacyFacts() (facts fact.Set) {
-	if r.Standings == nil {
-		facts.Note(fact.DiskFailed, r.Disk.Error != "")
-		facts.Note(fact.DiskHangs, r.Disk.Hangs)
-		facts.Note(fact.VersionTooOld, r.Outdated != "")
-		facts.Note(fact.HostUnfit, len(r.HostUnfit) > 0)
-	}
-	return facts
-}
-
 // ReportedStanding reads a node's conditions from the released fields of its own report. These have
 // the causes, for which gossip has no room, so they supply the words. They also show when the
-// leader lags. They decide only if no report has Standings, as when a program calls Summarize with
-// reports of 0.5.0.
+// leader lags. They decide only if no report has Standings, as before the first ones are published.
 func (s *Status) ReportedStanding(n *NodeStatus) *fitness.Standing {
 	standing, r := &fitness.Standing{}, n.Report
 	add := func(holds bool, c fitness.Condition, cause string, vips ...string) {
