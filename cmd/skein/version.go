@@ -19,7 +19,7 @@ import (
 // versionDoc is what the binary knows of its making.
 type versionDoc struct {
 	Version  string `json:"version"`
-	Level    int    `json:"level"`     // MaxLevel, but at most legacyLevel
+	Level    int    `json:"level"`     // the same as MaxLevel
 	MaxLevel int    `json:"max_level"` // the newest level of commands that it applies
 	Commit   string `json:"commit,omitempty"`
 	Changed  bool   `json:"changed,omitempty"` // built from a tree with uncommitted changes
@@ -35,7 +35,7 @@ const number = "0.11.0"
 var release string
 
 func version() versionDoc {
-	v := versionDoc{Version: cmp.Or(release, number), Level: min(node.Level, legacyLevel), MaxLevel: node.Level, Go: runtime.Version(), OS: runtime.GOOS, Arch: runtime.GOARCH}
+	v := versionDoc{Version: cmp.Or(release, number), Level: node.Level, MaxLevel: node.Level, Go: runtime.Version(), OS: runtime.GOOS, Arch: runtime.GOARCH}
 	info, ok := debug.ReadBuildInfo()
 	if !ok {
 		return v
@@ -95,6 +95,3 @@ func addVersionFlag(c *session.Session, root *cobra.Command) {
 		return otherwise(cmd, given)
 	}
 }
-
-// legacyLevel is the highest "level" to which `skein cluster upgrade` of the first release goes. Later levels work with that release as well.
-const legacyLevel = 3

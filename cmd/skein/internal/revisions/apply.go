@@ -116,14 +116,13 @@ if somebody else has applied another configuration.`,
 // worthAnotherTry says why the text of the current revision has to be applied again; "": it does
 // not. within is the time of --confirm.
 func worthAnotherTry(st *document.Status, rev uint64, within time.Duration) string {
-	// Below level 5, the undo of a second unconfirmed revision would restore the same text.
 	if st.Confirmation != nil && st.Confirmation.Watched && within == 0 {
 		return "" // A repeated command must not end the watch.
 	}
-	if st.Confirmation != nil && (within == 0 || st.Cluster.Level >= propose.UndoLevel) {
+	if st.Confirmation != nil {
 		return "it is not confirmed"
 	}
-	if st.Confirmation == nil && slices.ContainsFunc(st.Nodes, func(n document.NodeStatus) bool {
+	if slices.ContainsFunc(st.Nodes, func(n document.NodeStatus) bool {
 		return n.Report != nil && (n.Report.Revision.Error != "" && n.Report.Revision.Running < rev || n.Report.Revision.Lacks != "" ||
 			n.Report.Revision.ProviderError != "" || n.Report.BGP != nil && n.Report.BGP.SettingsError != "")
 	}) {

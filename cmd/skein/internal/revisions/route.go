@@ -202,7 +202,7 @@ func ruleOfFile(f decision.BarredFile) string {
 	return fmt.Sprintf("%d, by route %q", f.Status, f.Route)
 }
 
-// bannedNetworks returns the bans of operators. An older agent, which fails the request, has none.
+// bannedNetworks returns the bans of operators. A failed request gives none.
 func (c *Commands) bannedNetworks(ctx context.Context) (all []config.ListEntry) {
 	doc, err := c.Agent().Bans(ctx)
 	if err != nil {

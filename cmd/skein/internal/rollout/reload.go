@@ -34,7 +34,7 @@ type Reloaded struct {
 // Reload applies the files first, so that they do not depend on a new process. It returns neither a
 // result nor an error while the agent waits for its cluster.
 func (c *Cluster) Reload(ctx context.Context, yes bool) (*Reloaded, error) {
-	next, waiting, err := c.reloadNodeFile(ctx, yes)
+	next, waiting, err := c.reloadNodeFile(ctx)
 	if e, ok := errors.AsType[*document.Error](err); ok && e.Forming {
 		c.Notef("The agent will read its files automatically, because %s", term.Clean(e.Message))
 		return nil, nil
@@ -55,14 +55,11 @@ func (c *Cluster) Reload(ctx context.Context, yes bool) (*Reloaded, error) {
 	return &Reloaded{Process: cmp.Or(replaced, next), Files: files, LostBackends: lost, Unfinished: unfinished}, nil
 }
 
-// reloadFiles has the agent read the files that node.hcl names. An older agent has none.
+// reloadFiles has the agent read the files that node.hcl names.
 func (c *Cluster) reloadFiles(ctx context.Context) ([]document.FileResult, error) {
 	ctx, cancel := context.WithTimeout(ctx, filesTimeout)
 	defer cancel()
 	done, err := c.Agent.ReloadFiles(ctx)
-	if e, ok := errors.AsType[*document.Error](err); ok && e.Code == document.CodeNotFound {
-		return nil, nil
-	}
 	if err != nil {
 		return nil, err
 	}
@@ -144,7 +141,7 @@ func isThisProgram(path string) bool {
 
 // reloadNodeFile has the agent apply what it can of node.hcl. It returns the process that has read
 // the file, and the settings that wait for a new one.
-func (c *Cluster) reloadNodeFile(ctx context.Context, yes bool) (_ *document.Successor, waiting []string, _ error) {
+func (c *Cluster) reloadNodeFile(ctx context.Context) (_ *document.Successor, waiting []string, _ error) {
 	ask, cancel := context.WithTimeout(ctx, 30*time.Second)
 	defer cancel()
 	own, err := c.Agent.Node(ask)
@@ -152,10 +149,6 @@ func (c *Cluster) reloadNodeFile(ctx context.Context, yes bool) (_ *document.Suc
 		return nil, nil, fmt.Errorf("not reloaded: %w", err)
 	}
 	done, err := c.Agent.Reload(ask, document.ReloadRequest{Partly: true})
-	if e, ok := errors.AsType[*document.Error](err); ok && e.Code == document.CodeNotFound {
-		next, err := c.reloadByProcess(ctx, "The agent of "+own.Version+" reads node.hcl only in a new process", yes)
-		return next, nil, err
-	}
 	if err != nil {
 		return nil, nil, err
 	}
@@ -165,7 +158,7 @@ func (c *Cluster) reloadNodeFile(ctx context.Context, yes bool) (_ *document.Suc
 // ReloadInPlace is reloadNodeFile for a command that has changed one setting, and leaves the
 // others.
 func (c *Cluster) ReloadInPlace(ctx context.Context) error {
-	_, waiting, err := c.reloadNodeFile(ctx, false)
+	_, waiting, err := c.reloadNodeFile(ctx)
 	if len(waiting) > 0 {
 		c.Notef("The change of %s waits for `skein reload`.", term.List(waiting))
 	}

@@ -73,10 +73,8 @@ func (r rollback) announce(s *document.Status) {
 	case !raisesLevel(s):
 	case r.keep || len(keepers(s)) > 0 || r.marked():
 		r.Notef("You can downgrade until `skein cluster upgrade --finish`. Some new features are disabled until then.")
-	case s.Cluster.Level >= node.AutomaticLevel:
-		r.Notef("You can downgrade to the previous version until you use a feature that it lacks.")
 	default:
-		r.Notef("After the last node you cannot downgrade, because the cluster's feature level rises. --keep-rollback postpones that.")
+		r.Notef("You can downgrade to the previous version until you use a feature that it lacks.")
 	}
 }
 
@@ -143,15 +141,4 @@ func (c *Cluster) FinishUpgrade(ctx context.Context) (level int, err error) {
 		return 0, err
 	}
 	return level, nil
-}
-
-// lastBelowLevel reports whether the upgrade of this one node makes the cluster's level rise.
-func lastBelowLevel(s *document.Status, name string) bool {
-	for _, n := range s.Nodes {
-		r := n.Report
-		if r == nil || n.Name == name && r.Program.Level <= s.Cluster.Level || (r.Level <= s.Cluster.Level) != (n.Name == name) {
-			return false
-		}
-	}
-	return len(keepers(s)) == 0 && s.Cluster.Level < node.AutomaticLevel
 }

@@ -54,9 +54,6 @@ func (c *Cluster) replaceProcess(ctx context.Context, name string, how replaceme
 		if before != nil && how.warns {
 			c.warnOfSessions(before, how.drain)
 		}
-		if lastBelowLevel(s, name) && how.warns {
-			c.Notef("This is the last node on the previous version. Afterwards you cannot downgrade, because the cluster's feature level rises.")
-		}
 	}
 	next, err := c.Agent.UpgradeNode(ask, name, document.UpgradeRequest{DrainSeconds: how.drain.Seconds()})
 	if err != nil {

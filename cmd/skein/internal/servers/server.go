@@ -237,25 +237,21 @@ func (c *Commands) serverWeightCommand() *cobra.Command {
 	})
 }
 
-// sendServers changes servers in one request, or one by one if there is only one or the agent is old.
-func (c *Commands) sendServers(ctx context.Context, words []string, req document.ServerRequest) (done []document.ServerStatus, err error) {
-	if len(words) > 1 {
-		l, err := c.Agent().SetServers(ctx, document.ServersRequest{Servers: words, ServerRequest: req})
-		if err == nil {
-			return l.Servers, nil
-		} else if !c.proposer.LacksServerRoutes(ctx, err) {
-			return nil, err
-		}
-	}
-	for _, word := range words {
-		backend, server, _ := strings.Cut(word, "/")
+// sendServers changes servers in one request.
+func (c *Commands) sendServers(ctx context.Context, words []string, req document.ServerRequest) ([]document.ServerStatus, error) {
+	if len(words) == 1 {
+		backend, server, _ := strings.Cut(words[0], "/")
 		s, err := c.Agent().SetServer(ctx, backend, server, req)
 		if err != nil {
 			return nil, err
 		}
-		done = append(done, *s)
+		return []document.ServerStatus{*s}, nil
 	}
-	return done, nil
+	l, err := c.Agent().SetServers(ctx, document.ServersRequest{Servers: words, ServerRequest: req})
+	if err != nil {
+		return nil, err
+	}
+	return l.Servers, nil
 }
 
 // setServers changes servers and shows them as they are then.
@@ -263,11 +259,6 @@ func (c *Commands) setServers(cmd *cobra.Command, words []string, req document.S
 	words, err := resolveServers(c, cmd, words)
 	if err != nil {
 		return err
-	}
-	if req.State != nil && *req.State != "enabled" && !propose.SaidYes(cmd) {
-		if err := c.proposer.ConfirmLastServers(cmd, words); err != nil {
-			return err
-		}
 	}
 	done, err := propose.Change(c.proposer, cmd, session.ChangeTimeout+time.Duration(len(words))*time.Second, func(ctx context.Context) ([]document.ServerStatus, error) {
 		return c.sendServers(ctx, words, req)

@@ -12,8 +12,6 @@ import (
 	"github.com/skeinlb/skein/cmd/skein/internal/propose"
 	"github.com/skeinlb/skein/cmd/skein/internal/session"
 	"github.com/skeinlb/skein/cmd/skein/internal/term"
-	"github.com/skeinlb/skein/config"
-	"github.com/skeinlb/skein/internal/admin/advice"
 )
 
 const editHelp = `The command changes the configuration's text and applies it. Several of these commands can run
@@ -37,10 +35,8 @@ func (c *Commands) serverAddCommand() *cobra.Command {
 				}
 				a[0] += "/" + a[1]
 			}
-			return c.editServers(cmd, a[0], message, "added", func(ctx context.Context, backend, server string) (*document.ServerEdited, error) {
+			return c.editServers(cmd, a[0], message, func(ctx context.Context, backend, server string) (*document.ServerEdited, error) {
 				return c.Agent().AddServer(ctx, backend, server, document.NewServer{Address: a[1], Weight: weight})
-			}, func(text []byte, backend, server string) ([]byte, error) {
-				return config.AddServer(text, backend, server, a[1], weight)
 			})
 		},
 	}
@@ -75,18 +71,15 @@ func (c *Commands) serverRemoveCommand() *cobra.Command {
 		Args:              session.Args("BACKEND/SERVER"),
 		ValidArgsFunction: c.Complete(1, c.ServerNames),
 		RunE: func(cmd *cobra.Command, a []string) error {
-			return c.editServers(cmd, a[0], message, "removed", c.Agent().RemoveServer, config.RemoveServer)
+			return c.editServers(cmd, a[0], message, c.Agent().RemoveServer)
 		},
 	}
 	cmd.Flags().StringVarP(&message, "message", "m", "", "a comment for the history")
 	return propose.AddYes(cmd)
 }
 
-// textEdit returns the text of a configuration with a server added or removed.
-type textEdit func(text []byte, backend, server string) ([]byte, error)
-
-// editServers has the agent add or remove a server by send. An older agent gets the text that edit makes.
-func (c *Commands) editServers(cmd *cobra.Command, name, message, verb string, send func(ctx context.Context, backend, server string) (*document.ServerEdited, error), edit textEdit) error {
+// editServers has the agent add or remove a server by send.
+func (c *Commands) editServers(cmd *cobra.Command, name, message string, send func(ctx context.Context, backend, server string) (*document.ServerEdited, error)) error {
 	name = session.PlainServerName(name)
 	backend, server, both := strings.Cut(name, "/")
 	if !both || backend == "" || server == "" {
@@ -100,9 +93,7 @@ func (c *Commands) editServers(cmd *cobra.Command, name, message, verb string, s
 	})
 	ctx, cancel := context.WithTimeout(cmd.Context(), propose.ApplyTimeout)
 	defer cancel()
-	if c.proposer.LacksServerRoutes(ctx, err) {
-		return c.editText(cmd, backend, server, strings.TrimSuffix("server "+name+" "+verb+": "+message, ": "), edit)
-	} else if err != nil {
+	if err != nil {
 		return err
 	}
 	doc := propose.ApplyDoc{Revision: done.Revision, BasedOn: done.BasedOn, Changes: done.Changes, Nodes: []document.NodeApplied{}}
@@ -120,27 +111,4 @@ func (c *Commands) editServers(cmd *cobra.Command, name, message, verb string, s
 		event(document.ApplyEvent{Done: &document.ApplyDone{}})
 		return nil
 	}, 0)
-}
-
-// editText changes the configuration's text here and applies it.
-func (c *Commands) editText(cmd *cobra.Command, backend, server, message string, edit textEdit) error {
-	ctx, cancel := context.WithTimeout(cmd.Context(), propose.ApplyTimeout)
-	defer cancel()
-	now, err := c.Agent().Config(ctx)
-	if err != nil {
-		return err
-	}
-	text, err := edit([]byte(now.Text), backend, server)
-	if err != nil {
-		return advice.Errorf("`skein server list` shows all; `skein show > FILE` and `skein apply FILE` change the rest", "%v", err)
-	}
-	conf, found := config.ParseNext("configuration", text, func() []byte { return []byte(now.Text) })
-	if conf == nil {
-		c.PrintFound(found)
-		return advice.Errorf("", "the configuration would not be valid; nothing was changed")
-	}
-	base := now.Revision.Number
-	doc := propose.ApplyDoc{Revision: base, BasedOn: base, Nodes: []document.NodeApplied{}}
-	req := document.ApplyRequest{File: "configuration", Text: string(conf.Text), BasedOn: &base, Message: message}
-	return c.proposer.ApplyChanged(cmd, &doc, req, now, conf)
 }

@@ -155,7 +155,7 @@ func (b *bundle) add(from string, f document.DebugFile) {
 	if f.Error != "" {
 		b.missing = append(b.missing, f.Name+": "+f.Error)
 	}
-	if !strings.HasSuffix(f.Name, ".gz") { // An older agent does not do this itself.
+	if !strings.HasSuffix(f.Name, ".gz") { // The files of this host have not been redacted yet.
 		f.Text = []byte(redact.Text(string(f.Text)))
 	}
 	if len(f.Text) > 0 {
