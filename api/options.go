@@ -54,8 +54,6 @@ type Options struct {
 	Replay func(before, after *state.View) (*document.Effect, error)
 	// Watch counts the errors of this node's traffic before the step to after, and since.
 	Watch func(before, after *state.View) (*document.Watch, error)
-	// GuardsHold returns an error if a guard is too old for so many VIPs and addresses.
-	GuardsHold func(vips, addresses int) error
 	// CheckProviders returns an error if this node lacks the script of a provider.
 	CheckProviders func(*config.Config) error
 	// EmptySource queries a source of servers once, and returns the cause if it has none.

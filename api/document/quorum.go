@@ -21,7 +21,7 @@ type PairReport struct {
 	Pings      bool        `json:"pings,omitempty"`   // it asks a tie-break, not the gateway
 	Limited    bool        `json:"limited,omitempty"` // the tie-break answers too few of twenty pings a second
 	Tiebreak   []TieReport `json:"tiebreak,omitempty"`
-	Problem    string      `json:"problem,omitempty"` // why this node can take nothing from the other
+	Problem    string      `json:"problem,omitempty"` // always empty
 	Generation uint64      `json:"generation"`        // the highest that a guard before 0.5.0 has taken an address at
 }
 
@@ -68,8 +68,6 @@ func (s *Status) LeaseObstacle(next, holder string) string {
 		switch g := s.ReportOf(next).Guard.Pair; {
 		case g == nil:
 			return "the guard of " + next + " does not know of the pair yet"
-		case g.Problem != "":
-			return next + " cannot take over: " + g.Problem
 		case pair.Mode == config.PairTiebreak.String() && !g.Reaches:
 			return next + " cannot reach the tie-breaker"
 		}
@@ -119,7 +117,7 @@ func (s *Status) MajorityWords() string {
 	if s.Cluster.WithoutMajority == string(config.Stop) {
 		return "a node without quorum stops serving; to keep it serving, apply " + phrase.ServeSetting
 	}
-	var holders, older, unable []string
+	var holders, unready, unable []string
 	for _, n := range s.Nodes {
 		lacks := func(v VIPStatus) bool { return v.Provider == "" && !s.TakesWithoutQuorum(n.Name, &v) }
 		switch r := n.Report; {
@@ -127,7 +125,7 @@ func (s *Status) MajorityWords() string {
 		case slices.ContainsFunc(r.VIPs, func(h HeldVIP) bool { return h.WithoutMajority }):
 			holders = append(holders, n.Name)
 		case r.Guard.WithoutMajority == nil:
-			older = append(older, n.Name)
+			unready = append(unready, n.Name)
 		case slices.ContainsFunc(s.VIPs, lacks):
 			unable = append(unable, n.Name)
 		}
@@ -135,8 +133,8 @@ func (s *Status) MajorityWords() string {
 	switch {
 	case len(holders) > 0:
 		return "no redundancy: running without quorum on " + strings.Join(holders, " and ")
-	case len(older) > 0:
-		return "a node without quorum stops serving until every guard runs 0.5.0 or later"
+	case len(unready) > 0:
+		return "a node without quorum stops serving until every guard is ready for that"
 	case len(unable) > 0:
 		return fmt.Sprintf("%s cannot reach a gateway; to serve there without quorum, apply %s", strings.Join(unable, ", "), phrase.TiebreakSetting)
 	}

@@ -33,7 +33,7 @@ var (
 	})
 	TwoNodes = declare(Cluster, Kind{
 		Code: "two_nodes", Severity: Warning, Impact: NoReserve, Intended: true,
-		Meaning: "two nodes have no failover, because they stop without quorum, or a guard is [outdated](support.md#different-versions-in-one-cluster)",
+		Meaning: "two nodes have no failover, because they stop without quorum",
 		Remedy:  "join a third, or [let them serve](../handbook/quorum.md)",
 	})
 	SingleBalancer = declare(Cluster, Kind{
@@ -46,14 +46,9 @@ var (
 		Meaning: "of two hosts, the leader is down or has lost its log, and the other does not take over automatically. Nothing can be changed",
 		Remedy:  "start it, or [take over](../handbook/quorum.md#changes-while-a-host-is-down)",
 	})
-	PairCannotTakeOver = declare(Cluster, Kind{
-		Code: "pair_cannot_take_over", Severity: Critical, Impact: NoReserve, About: Node,
-		Meaning: "NODE cannot take over VIPs from its peer. Its guard cannot send pings, or is [outdated](support.md#different-versions-in-one-cluster)",
-		Remedy:  "as the alarm says",
-	})
 	TiebreakUnreachable = declare(Cluster, Kind{
 		Code: "tiebreak_unreachable", Severity: Critical, Impact: NoReserve, About: Node,
-		Meaning: "NODE, one of two, cannot reach the tie-breaker, or has an [outdated guard](support.md#different-versions-in-one-cluster) and reaches no gateway. It takes no address if the other node fails",
+		Meaning: "NODE, one of two, cannot reach the tie-breaker. It takes no address if the other node fails",
 		Remedy:  "fix its network, or [name other hosts](configuration.md#tiebreak)",
 	})
 	ChangesLost = declare(Cluster, Kind{

@@ -177,7 +177,7 @@ var (
 	})
 	GuardOutdated = declare(Guards, Kind{
 		Code: "guard_outdated", Severity: Warning, Impact: Advice,
-		Meaning: "the guard runs an older release than its agent, so failovers lack the newer fixes. With a guard of 0.7.0, a saved firewall does not load",
+		Meaning: "the guard runs an older release than its agent, so failovers lack the newer fixes",
 		Remedy:  "[restart the guard](../handbook/upgrade.md#3-restart-the-guards)",
 	})
 	HeartbeatsNotSent = declare(Guards, Kind{

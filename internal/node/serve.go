@@ -39,7 +39,7 @@ func (n *Node) serveAPI(ctx context.Context) error {
 		}
 	}
 	server := api.New(api.Options{
-		Self: n.conf.Name, Views: n.machine.Views(), Running: n.plane.Running(), Report: n.report, Check: n.plane.Engine().Check, GuardsHold: n.guardsHold, Absent: n.absent, Explain: n.failover.Explain,
+		Self: n.conf.Name, Views: n.machine.Views(), Running: n.plane.Running(), Report: n.report, Check: n.plane.Engine().Check, Absent: n.absent, Explain: n.failover.Explain,
 		Raft:          func() document.RaftReport { return n.reportRaft(n.cluster.Stats()) },
 		CheckWith:     n.checkWith,
 		MissingNames:  n.plane.MissingNames,
@@ -111,12 +111,6 @@ func (n *Node) checkWith(c *config.Config, v *state.View) error {
 		further = append(further, opened)
 	}
 	return e.CheckWith(c, further)
-}
-
-// guardsHold returns an error if a guard of the cluster is too old for so many VIPs and addresses.
-func (n *Node) guardsHold(vips, addresses int) error {
-	guards := n.guard.State().Get()
-	return guards.Fits(vips, addresses)
 }
 
 // awaitSessions implements api.Options.AwaitSessions. A witness has no sessions.

@@ -72,10 +72,7 @@ func (s *pauseStage) reported(n *fleet.Node, count int) {
 // A pair of the last release is upgraded in place, which leaves its guards old. They are restarted
 // one after the other, and the pair fails over in both directions in between.
 func TestAPairFailsOverWhileItsGuardsDiffer(t *testing.T) {
-	old := *lastBinary
-	if old == "" {
-		old = released(t, olderGuards)
-	}
+	old := lastRelease(t)
 	alone(t)
 	s := newPauseStage(t, pauseSetup{nodes: 2, agent: old})
 	s.connect(20)
@@ -93,12 +90,12 @@ func TestAPairFailsOverWhileItsGuardsDiffer(t *testing.T) {
 		s.restart(n)
 	}
 	reboot(s.active())
-	for range 2 { // An old guard on either side ends the sessions, and leaves none hanging.
+	for range 2 { // The old guard is the paused one, and then the other.
 		n := s.active()
 		s.connect(20)
 		s.reported(n, 20)
 		s.pauseActive()
-		s.allEnd(s.conns...)
+		s.intact("a pause with one new guard")
 	}
 	reboot(s.active())
 	s.active()

@@ -19,22 +19,25 @@ import (
 
 var lastBinary = flag.String("lab.released", "", "the binary of the last release; by default it is built from the history")
 
-// olderGuards is the commit of a release whose guards know neither the grace nor failover_after.
-const olderGuards = "66ec3891"
+// lowerLevel is the commit of a release whose clusters have a lower level than this tree supports.
+const lowerLevel = "8f13ffd2"
 
-// lowerLevel is the commit of a release whose clusters have a lower level than those of this tree.
-const lowerLevel = "113bd869"
+// lastRelease returns the binary of the last release.
+func lastRelease(t *testing.T) string {
+	t.Helper()
+	if *lastBinary != "" {
+		return *lastBinary
+	}
+	commit, err := os.ReadFile("../../scripts/previous-release")
+	if err != nil {
+		t.Fatal(err)
+	}
+	return released(t, strings.TrimSpace(string(commit)))
+}
 
 // A cluster of the last release is upgraded under load. It also works while its versions are mixed.
 func TestUpgradeFromTheLastRelease(t *testing.T) {
-	old := *lastBinary
-	if old == "" {
-		commit, err := os.ReadFile("../../scripts/previous-release")
-		if err != nil {
-			t.Fatal(err)
-		}
-		old = released(t, strings.TrimSpace(string(commit)))
-	}
+	old := lastRelease(t)
 	s := market(t, old)
 	w := wares{ports: warePorts[:1], secure: wareCerts[0]}
 	s.sell(s.fleet.Nodes()[0], w)

@@ -97,10 +97,7 @@ func TestAHolderWithoutItsClientsIsReplaced(t *testing.T) {
 // Two hosts of the last release are upgraded under traffic. An upgrade keeps the guard, and a reboot
 // replaces it. So the old guard takes over from a new one, and a new one from the old.
 func TestTwoHostsFailOverWhileTheirGuardsDiffer(t *testing.T) {
-	old := *lastBinary
-	if old == "" {
-		old = released(t, olderGuards)
-	}
+	old := lastRelease(t)
 	s := newWorld(t)
 	s.addHosts(&fleet.Fleet{Binary: old, Agent: filepath.Join(s.dir, "skein")}, 2)
 	s.place(copyOf(old))

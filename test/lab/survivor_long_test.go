@@ -6,7 +6,6 @@ import (
 	"context"
 	"fmt"
 	"net/netip"
-	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -124,31 +123,4 @@ func TestLastHostKeepsAProvidersAddress(t *testing.T) {
 	}
 	r.stage.skein(standby, "cluster", "takeover", "--yes")
 	r.takenFrom(holder)
-}
-
-// beforeBids is the last release whose pair raised the epoch to take an address.
-const beforeBids = "113bd869"
-
-func TestPairWithAnOlderGuard(t *testing.T) {
-	old := *lastBinary
-	if old == "" {
-		old = released(t, beforeBids)
-	}
-	s := newWorld(t)
-	s.addHosts(&fleet.Fleet{Binary: old, Agent: filepath.Join(s.dir, "skein")}, 2)
-	s.place(copyOf(old))
-	s.head = "cluster { pair = \"tiebreak\" }\n"
-	s.stageOn(webOf, echoOf)
-	s.ready()
-	for _, program := range []string{*binary, old, old, *binary, *binary} {
-		n, since := s.holding(), time.Now()
-		s.must(n.Host.PowerOff())
-		s.moves(n, since)
-		s.place(copyOf(program))
-		s.must(n.Host.PowerOn())
-		s.restart(n)
-		s.ready()
-		s.settled(time.Now())
-		s.stays(since)
-	}
 }

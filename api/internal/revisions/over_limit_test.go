@@ -1,7 +1,6 @@
 package revisions_test
 
 import (
-	"errors"
 	"fmt"
 	"strings"
 	"testing"
@@ -33,48 +32,37 @@ backend "shop" {
 
 // A cluster that has stored too much can be changed, rolled back and restored, but it cannot grow.
 func TestAClusterAboveALimitStaysUsable(t *testing.T) {
-	for _, c := range []struct {
-		limit   int
-		refusal string
-	}{{limits.VIPs, "the limit is 256"}, {64, "too large for an older guard"}} {
-		cluster := apitest.New(t, "lb1", "w1")
-		o := cluster.Nodes["lb1"].Options()
-		o.GuardsHold = func(vips, _ int) error {
-			if vips > c.limit {
-				return errors.New("restart the guard")
-			}
-			return nil
+	const refusal = "the limit is 256"
+	cluster := apitest.New(t, "lb1", "w1")
+	s := api.New(cluster.Nodes["lb1"].Options())
+	do := func(route, body string, want int, words string) string {
+		t.Helper()
+		code, answer := kit.Call(s, route, body)
+		if code != want || !strings.Contains(answer, words) {
+			t.Fatalf("%s: got %d %.300s, want %d with %q", route, code, answer, want, words)
 		}
-		s := api.New(o)
-		do := func(route, body string, want int, words string) string {
-			t.Helper()
-			code, answer := kit.Call(s, route, body)
-			if code != want || !strings.Contains(answer, words) {
-				t.Fatalf("limit %d, %s: got %d %.300s, want %d with %q", c.limit, route, code, answer, want, words)
-			}
-			return answer
-		}
-		current := func() *uint64 { return &cluster.Nodes["lb1"].View().Revision.Number }
-		apply := func(file string, vips int) string {
-			return kit.JSONOf(document.ApplyRequest{File: file, Text: siteWithVIPs(vips), BasedOn: current()})
-		}
-		stored := c.limit + 40
-		do("PUT /v1/secrets/key", `{"value":"one"}`, 200, "")
-		cluster.Must(t, kit.SetConfig(t, cluster, siteWithVIPs(stored)))
-		backup := do("GET /v1/backup", "", 200, "")
+		return answer
+	}
+	current := func() *uint64 { return &cluster.Nodes["lb1"].View().Revision.Number }
+	apply := func(file string, vips int) string {
+		return kit.JSONOf(document.ApplyRequest{File: file, Text: siteWithVIPs(vips), BasedOn: current()})
+	}
+	stored := limits.VIPs + 40
+	do("PUT /v1/secrets/key", `{"value":"one"}`, 200, "")
+	cluster.Must(t, kit.SetConfig(t, cluster, siteWithVIPs(stored)))
+	backup := do("GET /v1/backup", "", 200, "")
 
-		do("PUT /v1/secrets/key", `{"value":"two"}`, 200, "")
-		do("PUT /v1/servers/shop/s2", `{"address":"192.0.2.2:80"}`, 200, "")
-		do("PUT /v1/config", apply("edge.hcl", stored+1), 422, c.refusal)
-		do("PUT /v1/config", apply("edge.hcl", stored-10), 200, "committed")
-		do("PUT /v1/config", apply("edge.hcl", stored-9), 422, c.refusal)
-		do("PUT /v1/config", apply("edge.hcl", 1), 200, "committed")
-		do("PUT /v1/config", apply("revision 1", stored-1), 422, c.refusal)
-		do("PUT /v1/config", apply("revision 1", stored), 200, "committed")
-		do("PUT /v1/config", apply("edge.hcl", 1), 200, "committed")
-		do("POST /v1/restore", fmt.Sprintf(`{"backup":%s,"based_on":%d}`, backup, *current()), 200, "")
-		if got := len(cluster.Nodes["lb1"].View().Config.VIPs); got != stored {
-			t.Errorf("the restore has brought %d vips, want %d", got, stored)
-		}
+	do("PUT /v1/secrets/key", `{"value":"two"}`, 200, "")
+	do("PUT /v1/servers/shop/s2", `{"address":"192.0.2.2:80"}`, 200, "")
+	do("PUT /v1/config", apply("edge.hcl", stored+1), 422, refusal)
+	do("PUT /v1/config", apply("edge.hcl", stored-10), 200, "committed")
+	do("PUT /v1/config", apply("edge.hcl", stored-9), 422, refusal)
+	do("PUT /v1/config", apply("edge.hcl", 1), 200, "committed")
+	do("PUT /v1/config", apply("revision 1", stored-1), 422, refusal)
+	do("PUT /v1/config", apply("revision 1", stored), 200, "committed")
+	do("PUT /v1/config", apply("edge.hcl", 1), 200, "committed")
+	do("POST /v1/restore", fmt.Sprintf(`{"backup":%s,"based_on":%d}`, backup, *current()), 200, "")
+	if got := len(cluster.Nodes["lb1"].View().Config.VIPs); got != stored {
+		t.Errorf("the restore has brought %d vips, want %d", got, stored)
 	}
 }

@@ -28,7 +28,6 @@ type Options struct {
 	CheckWith      func(*config.Config, *state.View) error
 	Absent         func(context.Context, *config.Config) config.Diagnostics
 	Watch          func(before, after *state.View) (*document.Watch, error)
-	GuardsHold     func(vips, addresses int) error
 	CheckProviders func(*config.Config) error
 	EmptySource    func(context.Context, config.Source) string
 	MissingNames   func(ctx context.Context, active, next *config.Config) map[string]config.Diagnostic

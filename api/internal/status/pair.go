@@ -9,7 +9,6 @@ import (
 	"github.com/skeinlb/skein/api/internal/phrase"
 	"github.com/skeinlb/skein/internal/config"
 	"github.com/skeinlb/skein/internal/fact"
-	"github.com/skeinlb/skein/state"
 )
 
 // pairOf returns the pair that these nodes are; nil: they are none.
@@ -31,10 +30,7 @@ func (s *summary) judgePair() {
 		if r == nil || r.Guard.Pair == nil {
 			continue
 		}
-		if g := r.Guard.Pair; g.Problem != "" {
-			s.raise(fact.PairCannotTakeOver, n.Name, "repair the disk or the file that the alarm names", "%s cannot take over VIPs from its peer: %s", n.Name, g.Problem).
-				briefly("%s cannot take over VIPs from its peer", n.Name)
-		} else if p.Mode == config.PairTiebreak.String() && !g.Reaches {
+		if g := r.Guard.Pair; p.Mode == config.PairTiebreak.String() && !g.Reaches {
 			s.raise(fact.TiebreakUnreachable, n.Name, "fix its network, or configure addresses that answer ping: cluster { tiebreak = [...] }",
 				"%s cannot reach the tie-breaker (%s)", n.Name, tieWords(g)).
 				briefly("%s cannot reach the tie-breaker, so it cannot take over if its peer fails", n.Name)
@@ -85,10 +81,8 @@ func absentVoter(nodes []document.NodeStatus) string {
 	return ""
 }
 
-const restartGuards = "on each host in turn: `skein node drain NODE`, `systemctl restart skein-guard skein`, `skein node enable NODE`"
-
 // judgeGateways names those of two nodes that could not take an address from the other.
-func (s *summary) judgeGateways(view *state.View) {
+func (s *summary) judgeGateways() {
 	for _, n := range s.Nodes {
 		if n.Report == nil || !n.Report.Guard.Running {
 			continue
@@ -98,18 +92,10 @@ func (s *summary) judgeGateways(view *state.View) {
 		}
 		g := n.Report.Guard.WithoutMajority
 		if g == nil {
-			if n.Report.Revision.Running == view.Revision.Number {
-				s.raise(fact.TwoNodes, "", restartGuards,
-					"two nodes have no failover while a guard is older than 0.5.0")
-			}
-			return
+			return // The guard has not received its setup yet.
 		}
-		judge, hint := "tie-break", "fix its network, or configure a host that responds to ping: "+phrase.TiebreakSetting
-		if !g.Pings { // Only a guard of 0.5.0 needs a gateway.
-			judge, hint = "gateway", "a newer guard needs none; "+restartGuards
-		}
-		s.because(fact.TiebreakUnreachable, n.Name, "%s cannot reach any %s, so it cannot take over if its peer fails", n.Name, judge)
-		s.mildAlarm(fact.TiebreakUnreachable, n.Name, hint,
-			"%s cannot reach any %s (%s)", n.Name, judge, tieWords(g))
+		s.because(fact.TiebreakUnreachable, n.Name, "%s cannot reach any tie-break, so it cannot take over if its peer fails", n.Name)
+		s.mildAlarm(fact.TiebreakUnreachable, n.Name, "fix its network, or configure a host that responds to ping: "+phrase.TiebreakSetting,
+			"%s cannot reach any tie-break (%s)", n.Name, tieWords(g))
 	}
 }

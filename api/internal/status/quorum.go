@@ -177,7 +177,7 @@ func (s *summary) judgeSize(f Input) {
 		}
 		s.because(fact.TooFewVoters, "", "only %d of %d nodes are voters: if one of them fails, %s", s.Cluster.Voters, len(f.View.Nodes), loss)
 	case f.View.Pair() && f.View.ServesWithoutMajority():
-		s.judgeGateways(f.View)
+		s.judgeGateways()
 	case len(f.View.Nodes) == 2:
 		s.raise(fact.TwoNodes, "", hint+" (role = \"witness\" is enough)", "two nodes that stop without quorum have no failover: add a third, or apply %s", phrase.ServeSetting).
 			briefly("two nodes have no failover")

@@ -36,6 +36,7 @@ func TestTheGuardIsNotBriefedBeforeTheVotersAreKnown(t *testing.T) {
 		f.Views.Set(view)
 		ctx, cancel := context.WithCancel(t.Context())
 		defer cancel()
+		f.around.Set(&surroundings{})
 		go f.updateGuard(ctx)
 		briefed := make(chan error, 1)
 		go func() { briefed <- f.AwaitBriefed(ctx) }()

@@ -24,7 +24,7 @@ func (f *Controller) updateGuard(ctx context.Context) {
 	var sentWithheld []netip.Addr
 	var sentHandedOver map[string]string
 	var sentHealth, sentClaim string
-	var sentSuccessors, sentBids, sentHellos, sentSenders, sentGrace bool
+	var sentSuccessors bool
 	var sentAround *surroundings
 	var secrets vrrpSecrets
 	fill := func(v *state.View) (*config.Config, error) { return v.Fill(v.Config, f.Cluster.SealKey().Open) }
@@ -46,29 +46,29 @@ func (f *Controller) updateGuard(ctx context.Context) {
 		unrouted := unroutedVIPs(f.Node.Name, view, guard, routers, yielded)
 		f.BeforeSetup(f.withSteps(view, guard), guard)
 		changed := view != sent || !slices.Equal(unrouted, sentUnrouted) || guard.Succession != sentSuccessors || !reflect.DeepEqual(voters, sentVoters)
-		changed = changed || around != sentAround || guard.Bids != sentBids || guard.Hellos != sentHellos || !maps.Equal(handedOver, sentHandedOver)
-		changed = changed || guard.Senders != sentSenders || guard.Grace != sentGrace || health != sentHealth || claim != sentClaim
+		changed = changed || around != sentAround || !maps.Equal(handedOver, sentHandedOver)
+		changed = changed || health != sentHealth || claim != sentClaim
 		changed = changed || !slices.Equal(withheld, sentWithheld)
 		if view.Founded() && len(voters.Names) > 0 && changed {
 			sent, sentVoters, sentUnrouted, sentSuccessors = view, voters, unrouted, guard.Succession
-			sentLogged, sentAround, sentBids, sentHellos = logged, around, guard.Bids, guard.Hellos
+			sentLogged, sentAround = logged, around
 			if err := secrets.update(view, fill); err != nil {
 				f.Log.Error("cannot read VRRP passwords and keys; keeping the previous ones", "why", err)
 			}
 			s := setup(f.Node, view, voters)
-			s.KnownSenders, sentSenders = guard.Senders && len(f.Node.Members) > 0, guard.Senders
+			s.KnownSenders = len(f.Node.Members) > 0
 			secrets.addTo(s.VIPs)
-			addWithoutMajority(&s, view, around, guard)
+			addWithoutMajority(&s, view, around)
 			markUnrouted(s.VIPs, unrouted)
-			markHandedOver(s.VIPs, handedOver, guard)
+			markHandedOver(s.VIPs, handedOver)
 			s.Host.Health = health
 			s.Claim, sentClaim = claim, claim
 			s.Withheld, sentWithheld = withheld, withheld
-			sentHandedOver, sentHealth, sentGrace = handedOver, health, guard.Grace
-			if guard.Grace && f.CanForward {
+			sentHandedOver, sentHealth = handedOver, health
+			if f.CanForward {
 				addGrace(s.VIPs, view)
 			}
-			if guard.Succession { // An older guard would report them as unknown.
+			if guard.Succession {
 				addSuccessors(s.Placements, view)
 			}
 			if err := f.Guard.Update(s); err != nil {

@@ -130,10 +130,10 @@ func (h *handovers) update(now time.Time, self string, o observation, all fitnes
 }
 
 // markHandedOver makes the guard unable to hold the VIPs that have a reason.
-func markHandedOver(vips []vip.VIP, reasons map[string]string, guard vip.State) {
+func markHandedOver(vips []vip.VIP, reasons map[string]string) {
 	for i, v := range vips {
 		if why := reasons[v.Name]; why != "" {
-			vips[i].Unrouted, vips[i].Yielded = why, guard.Health
+			vips[i].Unrouted, vips[i].Yielded = why, true
 		}
 	}
 }

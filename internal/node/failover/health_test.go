@@ -72,6 +72,7 @@ func TestTheGuardGetsOneSetupForAHandover(t *testing.T) {
 		p.view.Cluster.ID = "founded"
 		f := p.controller(g)
 		f.Cluster.Voters().Set(cluster.VoterSet{Names: []string{"lb1"}})
+		f.around.Set(&surroundings{})
 		go f.updateGuard(t.Context())
 		synctest.Wait()
 		for range 2 {

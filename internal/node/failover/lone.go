@@ -64,13 +64,10 @@ func (f *Controller) watchSurroundings(ctx context.Context) {
 	}
 }
 
-// addWithoutMajority completes a setup for holding without a majority. A guard that does not know
-// these settings raises an alarm about them, so it gets them only if they were asked for.
-func addWithoutMajority(s *vip.Setup, v *state.View, around *surroundings, guard vip.State) {
-	if guard.Hellos {
-		s.Host.Isolated, s.Host.CannotWrite = around.isolated, around.cannotWrite
-	}
-	if v.Config == nil || !v.ServesWithoutMajority() && (s.Pair == nil || !guard.Bids) {
+// addWithoutMajority completes a setup for holding without a majority.
+func addWithoutMajority(s *vip.Setup, v *state.View, around *surroundings) {
+	s.Host.Isolated, s.Host.CannotWrite = around.isolated, around.cannotWrite
+	if v.Config == nil || !v.ServesWithoutMajority() && s.Pair == nil {
 		return
 	}
 	w := &s.WithoutMajority

@@ -91,10 +91,10 @@ func (f *Controller) judgeNodes(ctx context.Context) {
 	}
 }
 
-// broadcastHealth updates the report in the hellos. An older guard would complain about one.
+// broadcastHealth updates the report in the hellos.
 func (f *Controller) broadcastHealth(o observation) {
 	report := ""
-	if o.guard.Health && len(o.guard.Segments) > 0 && len(o.guard.Peers) > 0 {
+	if len(o.guard.Segments) > 0 && len(o.guard.Peers) > 0 {
 		report = encodeHealth(f.Node.Name, o.own, o.View, o.guard)
 	}
 	if report != f.health.Get() {

@@ -140,10 +140,7 @@ func (f *Controller) linkAlarms(guard vip.State) fact.Set {
 	if guard.Unknown != "" {
 		as.Add(fact.GuardIgnoresSetting, "", restart, "the guard of this node is older than its agent and does not know %q, which has no effect", guard.Unknown)
 	}
-	if strings.HasPrefix(guard.Version, "0.7.") {
-		as.Add(fact.GuardOutdated, "", "restart it: "+restart+". Then save the ruleset again, if you have saved it",
-			"the guard of this node still runs 0.7.0: a firewall saved with `nft list ruleset` has its rules, and does not load at the next boot")
-	} else if olderRelease(guard.Version, f.Version) {
+	if olderRelease(guard.Version, f.Version) {
 		as.Add(fact.GuardOutdated, "", "restart it: "+restart,
 			"the guard of this node still runs %s, so failovers lack the fixes of newer releases", guard.Version)
 	} else if r := guard.Reads; r != (vip.Formats{}) && r.Newest < vip.OwnFormats().Newest {
@@ -341,7 +338,7 @@ func reportPair(p *vip.Standing) *document.PairReport {
 	if p == nil {
 		return nil
 	}
-	r := &document.PairReport{Apart: p.Apart, Reaches: p.Reaches, Pings: p.Pings, Limited: p.Limited, Problem: p.Problem, Generation: p.Generation}
+	r := &document.PairReport{Apart: p.Apart, Reaches: p.Reaches, Pings: p.Pings, Limited: p.Limited, Generation: p.Generation}
 	for _, t := range p.Tiebreak {
 		r.Tiebreak = append(r.Tiebreak, document.TieReport{Address: t.Addr, Up: t.Up})
 	}

@@ -3,7 +3,6 @@ package model
 import (
 	"errors"
 	"fmt"
-	"maps"
 	"net/netip"
 	"slices"
 )
@@ -106,25 +105,4 @@ func (s *Setup) only(keep map[string]bool) *Setup {
 	c.VIPs = slices.DeleteFunc(slices.Clone(s.VIPs), func(v VIP) bool { return !keep[v.Name] })
 	c.Placements = slices.DeleteFunc(slices.Clone(s.Placements), func(p Placement) bool { return !keep[p.VIP] })
 	return &c
-}
-
-// Fits returns an error if the guard of this node, or that of a peer, is too old to hold so many
-// VIPs and addresses. Guards that have not been heard are not judged.
-func (s *State) Fits(vips, addresses int) error {
-	check := func(who string, f Formats) error {
-		if c := f.Capacity(); f != (Formats{}) && (vips > c.VIPs || addresses > c.Addresses) {
-			return fmt.Errorf("the configuration has %d vips with %d addresses, and the guard of %s holds at most %d vips with %d addresses; upgrade that node and restart its guard first",
-				vips, addresses, who, c.VIPs, c.Addresses)
-		}
-		return nil
-	}
-	if err := check("this node", s.Reads); err != nil {
-		return err
-	}
-	for _, name := range slices.Sorted(maps.Keys(s.Peers)) {
-		if err := check(name, s.Peers[name].Reads); err != nil {
-			return err
-		}
-	}
-	return nil
 }

@@ -44,13 +44,3 @@ func TestASetupThatCannotBeTakenStillBringsItsPlacements(t *testing.T) {
 		}
 	}
 }
-
-func TestAnOldGuardBoundsTheCluster(t *testing.T) {
-	s := State{Reads: OwnFormats(), Peers: map[string]PeerState{"unheard": {}, "lb3": {Reads: Formats{2, 2}}}}
-	if err := s.Fits(64, 256); err != nil {
-		t.Error(err)
-	}
-	if err := s.Fits(65, 65); err == nil || !strings.Contains(err.Error(), "the guard of lb3 holds at most 64 vips") {
-		t.Errorf("got %v, want a refusal that names lb3", err)
-	}
-}

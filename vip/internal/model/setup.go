@@ -188,7 +188,7 @@ func (s *Setup) Judges() (addrs []netip.Addr, pinged bool) {
 type Pair struct {
 	Available bool         // each holds on by itself; else Tiebreak decides
 	Tiebreak  []netip.Addr // empty: the default gateway
-	File      string       // Guards before 0.5.0 store the generation of what they take there.
+	File      string       // It is unused, but an agent of 0.10.2 sends it.
 }
 
 // Former is a node that the cluster was recovered without.

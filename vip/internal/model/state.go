@@ -37,6 +37,8 @@ type State struct {
 	// the cluster is too old for it.
 	Succession bool `json:",omitempty"`
 
+	// An agent of 0.10.2 uses a feature only if Bids, Hellos, Health, Senders or Grace reports it.
+	// A guard may serve such an agent after a downgrade, so it must keep setting them.
 	Bids bool `json:",omitempty"` // This guard knows Setup.WithoutMajority.
 	// WithoutMajority is nil if the node stops without a majority: by its setup, or because a guard of
 	// the cluster is too old.
@@ -258,7 +260,6 @@ type Standing struct {
 	Pings      bool `json:",omitempty"` // It asks a tie-break, not the gateway.
 	Limited    bool `json:",omitempty"` // The tie-break answers too few of a lone holder's pings.
 	Tiebreak   []Tie
-	Problem    string // Guards before 0.5.0 report why the generation is not on the disk.
 	Generation uint64 // They also report the highest one there.
 }
 
