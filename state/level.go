@@ -33,7 +33,7 @@ import (
 //	   RemoveNode.Staged; Found.Serve, TakeOver
 //	   certificates of the local authority in PutManaged and Scope.Managed
 //	   SetConfig.MustJudge; the list config.Bans
-//	8  configurations with config.Config.NewWords
+//	8  configurations with words that 0.5.0 lacks
 //	   NoteJoinSecret; the state keeps the sums of former texts
 //	9  configurations with failover_after or connection_grace
 //	10 configurations with words that 0.7.0 lacks, such as group_readable

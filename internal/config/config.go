@@ -51,10 +51,6 @@ type Config struct {
 	// ConnectionGrace is nil unless it is written. Grace has the default.
 	ConnectionGrace *time.Duration
 
-	// NewWords are the words of the text that 0.5.0 cannot read, each once. NeedsUpgrade tells
-	// whether a cluster can take the text.
-	NewWords []string
-
 	levelled []LevelledWord
 
 	NamedLogs []*Log   // They are written besides Log.

@@ -20,11 +20,5 @@ func (c *Config) NeedsUpgrade(level int) (what string, needed int) {
 
 // SetLevels stores what the parser has recorded.
 func SetLevels(c *Config, words []LevelledWord) {
-	const levelOfRelease05 = 7
 	c.levelled = words
-	for _, w := range words {
-		if w.Level > levelOfRelease05 {
-			c.NewWords = append(c.NewWords, w.What)
-		}
-	}
 }

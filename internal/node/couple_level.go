@@ -19,9 +19,9 @@ import (
 // Level is the newest level of commands that this version applies.
 const Level = state.Level
 
-// AutomaticLevel is how far the level rises without a change that needs it. The levels up to this
-// one change how failover and membership work, so every cluster uses them.
-const AutomaticLevel = 8
+// AutomaticLevel is how far the level rises without a change that needs it. It is the level of the
+// oldest release to which a cluster can go back, so reaching it rules out no downgrade.
+const AutomaticLevel = 12
 
 // levelFile, in the data directory, has the cluster's level for the scripts of the package.
 const levelFile = "level"

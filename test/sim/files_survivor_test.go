@@ -71,30 +71,28 @@ func TestATextWithSingleTakesNothingOver(t *testing.T) {
 	}
 }
 
-func TestTheLevelRisesOnlyForAWordThatNeedsIt(t *testing.T) {
+func TestTheLevelRisesOnlyForAChangeThatNeedsIt(t *testing.T) {
 	inEstate(t, 1, 2, "", func(e *estate) {
 		a, b := e.hosts[0], e.hosts[1]
 		a.level, b.level = node.AutomaticLevel, node.AutomaticLevel
 		e.start(a, b)
 		e.whole(1)
-		const word = "cluster { failover_after = \"2s\" }\n"
-		reload := func(text string, want document.FileState, level int) document.FileResult {
+		setSecret := func(size int, accepted bool, level int) {
 			e.run(10 * time.Second)
-			a.put("edge.hcl", text)
-			got := a.reload()
-			if got.State != want || a.view().Level() != level {
-				e.Fatalf("got %q at level %d, want %q at %d", got.State, a.view().Level(), want, level)
+			err := a.call(func(ctx context.Context, c *client.Client) error {
+				_, err := c.SetSecret(ctx, "users", document.SecretRequest{Value: strings.Repeat("x", size)})
+				return err
+			})
+			if (err == nil) != accepted || a.view().Level() != level {
+				e.Fatalf("a secret of %d bytes gives %v at level %d, want level %d", size, err, a.view().Level(), level)
 			}
-			return got
 		}
+		const small, large = 64 << 10, 70 << 10
 		a.upgrade(state.Level)
-		reload(e.text(2)+word, document.FileRefused, node.AutomaticLevel)
+		setSecret(large, false, node.AutomaticLevel)
 		b.upgrade(state.Level)
-		reload(word, document.FileRefused, node.AutomaticLevel) // It would be an outage.
-		reload(e.text(2), document.FileApplied, node.AutomaticLevel)
-		if got := reload(e.text(3)+word, document.FileApplied, 9); !strings.Contains(got.Committed.Notes, "downgrade") {
-			e.Fatalf("the notes are %q", got.Committed.Notes)
-		}
-		e.whole(3)
+		setSecret(small, true, node.AutomaticLevel)
+		setSecret(large, true, 13)
+		e.whole(1)
 	})
 }

@@ -3,6 +3,7 @@ package revisions
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"net/http"
@@ -147,7 +148,7 @@ func (s *Handlers) PostRestore(w http.ResponseWriter, r *http.Request) error {
 	if !v.KeepsReplaced() && slices.ContainsFunc(b.Lists, func(l document.BackupList) bool { return len(l.Until) > 0 }) {
 		return handler.Outdated(&state.TooEarly{Need: state.Level, Have: v.Level()})
 	}
-	if err := cmp.Or(s.levelAllows(v, "the backup", conf), s.proposer.RefuseSecondWriter(revision)); err != nil {
+	if err := cmp.Or(s.levelAllows(v, "the backup", conf), s.levelAllowsSecrets(v, b), s.proposer.RefuseSecondWriter(revision)); err != nil {
 		return err
 	}
 	if after, _, err := b.Preview(v, conf); err == nil && !propose.Forced(r.Context()) {
@@ -215,6 +216,25 @@ func (s *Handlers) PostRestore(w http.ResponseWriter, r *http.Request) error {
 		}
 	}
 	return handler.Answer(w, done)
+}
+
+// levelAllowsSecrets refuses a backup with a secret that needs a level which the cluster cannot
+// reach now. Otherwise the restore would fail after it has replaced the certificates.
+func (s *Handlers) levelAllowsSecrets(v *state.View, b *document.Backup) error {
+	for _, secret := range b.Secrets {
+		sealed, err := s.opts.Seal(state.SecretPurpose(secret.Name), []byte(secret.Value))
+		if err != nil {
+			return err
+		}
+		early, is := errors.AsType[*state.TooEarly](v.Allows(state.Encode(state.PutSecret{Name: secret.Name, Value: sealed})))
+		if !is || !v.Founded() {
+			continue
+		}
+		if obstacle := s.proposer.LevelObstacle(early.Need); obstacle != "" {
+			return document.Errorf(document.CodeConflict, obstacle, "the backup has the secret %s: %v; nothing was changed", secret.Name, early)
+		}
+	}
+	return nil
 }
 
 // prepareRestore refuses a backup whose configuration this cluster cannot take. The engine checks a configuration only with its certificates, so

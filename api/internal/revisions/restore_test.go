@@ -114,17 +114,22 @@ func TestANodeThatHasJustStartedMakesNoEmptyBackup(t *testing.T) {
 	})
 }
 
+// largeSecret needs level 13.
+var largeSecret = strings.Repeat("x", 70<<10)
+
 // The checks of a restore need the cluster's level, which a node has to read first.
 func TestANodeThatHasJustStartedReadsItsClusterBeforeARestore(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		b := kit.BackupOf(t, kit.ClusterRunning(t, kit.SmallSite+"log {\nto = \"stdout\"\nformat = \"${time_unix}\"\n}\n"))
+		from := kit.ClusterRunning(t, kit.SmallSite)
+		setKeys(t, from, largeSecret)
+		b := kit.BackupOf(t, from)
 		c := apitest.Young(t, "lb1")
-		time.AfterFunc(time.Second, func() { c.Must(t, kit.Founding(11)) })
+		time.AfterFunc(time.Second, func() { c.Must(t, kit.Founding(12)) })
 
 		_, err := c.Client(t, "lb1").Restore(t.Context(), document.RestoreRequest{Backup: *b, BasedOn: new(uint64(0))})
 
-		if err == nil || !strings.Contains(err.Error(), "level 11") {
-			t.Errorf("got %v, want a refusal that names level 11", err)
+		if err == nil || !strings.Contains(err.Error(), "level 12") {
+			t.Errorf("got %v, want a refusal that names level 12", err)
 		}
 	})
 }
@@ -145,9 +150,9 @@ func TestARestoreSaysThatItEndsATrial(t *testing.T) {
 func TestARestoreThatTheLevelForbidsReplacesNoSecret(t *testing.T) {
 	from, to := apitest.New(t, "lb1"), apitest.Young(t, "lb1")
 	key := make([]byte, 32)
-	to.Must(t, state.Found{ClusterID: "c1", Gossip: key, Heartbeat: key, Level: 11, Node: from.Nodes["lb1"].View().Nodes[0]})
-	from.Must(t, kit.SetConfig(t, from, kit.SmallSite+"log {\nto = \"stdout\"\nformat = \"${time_unix}\"\n}\n"))
-	setKeys(t, from, "old")
+	to.Must(t, state.Found{ClusterID: "c1", Gossip: key, Heartbeat: key, Level: 12, Node: from.Nodes["lb1"].View().Nodes[0]})
+	from.Must(t, kit.SetConfig(t, from, kit.SmallSite))
+	setKeys(t, from, largeSecret)
 	to.Must(t, kit.SetConfig(t, to, kit.SmallSite))
 	before := to.Nodes["lb1"].View()
 	_, err := to.Client(t, "lb1").Restore(t.Context(), document.RestoreRequest{Backup: *kit.BackupOf(t, from), BasedOn: &before.Revision.Number})

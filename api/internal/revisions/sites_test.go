@@ -19,15 +19,6 @@ import (
 	"github.com/skeinlb/skein/state/cert"
 )
 
-func TestShortSitesAreRefusedBelowLevel7(t *testing.T) {
-	for _, level := range []int{6, 7} {
-		_, err := kit.ClusterAt(t, level).Client(t, "lb1").Plan(t.Context(), document.PlanRequest{File: "x.hcl", Text: kit.ShortSite})
-		if (err == nil) != (level == 7) || err != nil && !strings.Contains(err.Error(), "short forms of sites") {
-			t.Errorf("level %d: %v", level, err)
-		}
-	}
-}
-
 // Clients trust the root of the backup, unless an operator has replaced it since.
 func TestABackupRestoresTheLocalRootOnlyInANewCluster(t *testing.T) {
 	put := func(c *apitest.Cluster, name string) {

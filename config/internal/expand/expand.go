@@ -22,7 +22,6 @@ type Expansion struct {
 	Frontends map[string]*hclsyntax.Block // by name, the written and the implied ones
 	sites     map[string]*hclsyntax.Block // by name, the short ones so far
 	partial   map[string]*hclsyntax.Block // by name, the frontends without addresses and ports
-	Completed bool                        // One of those has been used.
 	vips      []string
 	hasACME   bool
 	checked   bool // A defaults block has chosen the health check at this place of the file.

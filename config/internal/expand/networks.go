@@ -43,7 +43,6 @@ func (x *Expansion) listClients(f *hclsyntax.Block) (lists []*hclsyntax.Block) {
 			}
 		}
 		if networks != nil {
-			x.NeedsLevel(10, "a network in "+word+" of a frontend")
 			lists = append(lists, x.implyList(f, word, names, networks))
 		}
 	}

@@ -54,7 +54,6 @@ func (x *Expansion) defaultTunnel(be *hclsyntax.Block, boundByFrontend bool) {
 
 // backendWithList returns the long form of a backend that has a list of servers.
 func (x *Expansion) backendWithList(written *hclsyntax.Block) []*hclsyntax.Block {
-	x.NeedsLevel(9, "a list of servers in a backend")
 	name := written.Labels[0]
 	be := x.copyOf(written, "backend "+config.Quote(name), name)
 	x.owners[name] = written
@@ -69,7 +68,6 @@ func isRouteWithServers(c *hclsyntax.Block) bool {
 // frontendWithServers returns the long form of a frontend, followed by the backends that it and its
 // routes imply.
 func (x *Expansion) frontendWithServers(written *hclsyntax.Block) []*hclsyntax.Block {
-	x.NeedsLevel(9, "servers in a frontend")
 	name := written.Labels[0]
 	f := x.copyOf(written, "frontend "+config.Quote(name), name)
 	timeouts := x.takeServerTimeouts(f)

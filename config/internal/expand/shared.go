@@ -61,7 +61,6 @@ func (x *Expansion) completeFrontends() (used []*hclsyntax.Block) {
 			}
 			x.Errorf(c.DefRange(), "rename it; the sites have "+strings.Join(names, ", "), "no site has the frontend %q", name)
 		}
-		x.Completed = true
 		used = append(used, c)
 		x.Replaced = append(x.Replaced, replacement{c.Range().Start.Byte, c.Range().End.Byte, nil})
 		for _, f := range users {

@@ -41,12 +41,6 @@ func TestAllowAndDenyOfAFrontendTakeNetworks(t *testing.T) {
 			if changes := config.Diff(short, long); changes != nil {
 				t.Errorf("%s differs from\n%s%v", c.short, text, changes)
 			}
-			if _, level := long.NeedsUpgrade(9); level > 9 {
-				t.Errorf("the long form needs level %d:\n%s", level, text)
-			}
-		}
-		if _, level := short.NeedsUpgrade(9); level != 10 {
-			t.Errorf("%s: nodes of 0.7.0 would get it", c.short)
 		}
 	}
 }
@@ -57,9 +51,6 @@ func TestAListThatIsNamedLikeAnAddressStaysAList(t *testing.T) {
 		`; list "10.0.0.0" { cidrs = "10.0.0.0/8" }`)))
 	if got := strings.Join(c.Frontends[0].Deny, " "); got != "10.0.0.0" {
 		t.Errorf("deny has the lists %q, want 10.0.0.0", got)
-	}
-	if _, level := c.NeedsUpgrade(9); level > 9 {
-		t.Errorf("the text needs level %d", level)
 	}
 }
 

@@ -47,9 +47,6 @@ func TestAListOfServersWorksWhereverServersAreNamed(t *testing.T) {
 				t.Errorf("%s differs from\n%s%v", c.short, long, changes)
 			}
 		}
-		if _, level := short.NeedsUpgrade(8); level != 9 {
-			t.Errorf("%s: older nodes would get it", c.short)
-		}
 		added, err := config.AddServer(short.Text, short.Backends[0].Name, "b:2", "b:2", 0)
 		if err != nil || !strings.Contains(string(added), `["a:1", "b:2"]`) {
 			t.Errorf("with another server: %s, %v", added, err)

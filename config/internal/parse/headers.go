@@ -7,7 +7,6 @@ import (
 	"github.com/hashicorp/hcl/v2"
 	"github.com/hashicorp/hcl/v2/hclsyntax"
 
-	"github.com/skeinlb/skein/config/internal/settings"
 	"github.com/skeinlb/skein/config/internal/syntax"
 	"github.com/skeinlb/skein/internal/base/variable"
 	"github.com/skeinlb/skein/internal/config"
@@ -27,7 +26,6 @@ func (p *Parser) headerEdits(b *syntax.Body, name string) config.HeaderEdits {
 			h = block
 			continue
 		}
-		p.NeedsLevel(settings.VariablesLevel, "several blocks of "+name)
 		h.More = append(h.More, block)
 	}
 	return h
@@ -63,7 +61,7 @@ func (p *Parser) headerBlock(hb *syntax.Body, name string) (h config.HeaderEdits
 		})
 	}
 	if name == "response_headers" {
-		h.When = p.when(hb, variable.Response, name)
+		h.When = p.when(hb, variable.Response)
 		h.NotOnErrors = p.notOnErrors(hb, &h)
 		if e := hb.Attr("always"); e != nil {
 			h.Always, _ = p.Boolean(e, `"always"`)

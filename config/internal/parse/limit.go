@@ -7,7 +7,6 @@ import (
 	"github.com/hashicorp/hcl/v2"
 	"github.com/hashicorp/hcl/v2/hclsyntax"
 
-	"github.com/skeinlb/skein/config/internal/settings"
 	"github.com/skeinlb/skein/config/internal/syntax"
 	"github.com/skeinlb/skein/internal/base/limits"
 	"github.com/skeinlb/skein/internal/base/variable"
@@ -77,7 +76,7 @@ func (p *Parser) limitErrors(b *syntax.Body, l *config.Limit) {
 
 // limitCondition reads which requests count.
 func (p *Parser) limitCondition(b *syntax.Body, l *config.Limit) {
-	l.When = p.when(b, variable.End, "limit")
+	l.When = p.when(b, variable.End)
 	for _, pair := range [][2]string{{"when", "connections"}, {"when", "bandwidth"}, {"dry_run", "bandwidth"}} {
 		if b.Has(pair[0]) && b.Contains(pair[1]) {
 			p.Errorf(b.NameRange(pair[0]), "delete it, or write a separate limit for "+pair[1], "%q does not apply to %s", pair[0], pair[1])
@@ -100,7 +99,6 @@ func (p *Parser) limitCondition(b *syntax.Body, l *config.Limit) {
 func (p *Parser) limitBan(b *syntax.Body, l *config.Limit) {
 	e := b.Attr("ban")
 	if b.Has("rate") && (e != nil || l.When.Phase() > variable.Request) {
-		p.NeedsLevel(settings.VariablesLevel, "ban with rate")
 		l.AnyStatus, l.Burst, l.Ban = true, max(1, l.Rate.Count), l.Rate.Per
 	}
 	if e == nil {

@@ -30,7 +30,6 @@ func (p *Parser) logs(b *syntax.Body) (unnamed *config.Log, named []*config.Log)
 		name := ""
 		if len(c.Labels) > 0 {
 			name = p.Name(c, "errors")
-			p.NeedsLevel(settings.VariablesLevel, "a log with a name")
 		}
 		if first := seen[name]; first != nil {
 			p.Errorf(c.DefRange(), `give it a name of its own, as in log "errors"; the first is in `+p.Where(first.TypeRange), "%s has this log twice", b.What)
@@ -59,7 +58,7 @@ func (p *Parser) log(b *syntax.Body) *config.Log {
 	if e := b.Attr("format"); e != nil {
 		p.logFormat(e, l)
 	}
-	l.When = p.when(b, variable.End, "log")
+	l.When = p.when(b, variable.End)
 	if e := b.Attr("sample"); e != nil {
 		l.Sample = p.logSample(e)
 	}
@@ -200,7 +199,6 @@ func (p *Parser) logTo(t syntax.Text) string {
 // logFormat reads the name of a format, or a line of the operator's own.
 func (p *Parser) logFormat(e hclsyntax.Expression, l *config.Log) {
 	if slices.ContainsFunc(templateParts(e), func(x hclsyntax.Expression) bool { return !p.isConstantPart(x) }) {
-		p.NeedsLevel(settings.VariablesLevel, "a format of your own in log")
 		l.Format, l.Line = config.LogOwn, p.logLine(e)
 		return
 	}
@@ -212,7 +210,6 @@ func (p *Parser) logFormat(e hclsyntax.Expression, l *config.Log) {
 	case config.LogHAProxy.String():
 		l.Format = config.LogHAProxy
 	case config.LogCombined.String():
-		p.NeedsLevel(10, `format = "combined"`)
 		l.Format = config.LogCombined
 	}
 }

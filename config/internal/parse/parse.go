@@ -202,9 +202,6 @@ func (p *Parser) Run() *config.Config {
 	}
 	p.expansion = expand.Tree(p.Source, tree)
 	p.Config.WrittenAs = p.expansion.WrittenAs
-	if len(p.Config.WrittenAs) > 0 {
-		p.NeedsLevel(7, "short forms of sites")
-	}
 	p.textMaps = newTextMaps(p, tree.Blocks)
 	top := &syntax.Body{Source: p.Source, Kind: "file", What: "the configuration", Body: tree, Header: tree.SrcRange}
 	for _, name := range slices.Concat([]string{"vip", "list", "map", "limit"}, loginBlocks, []string{"frontend", "backend", "defaults", "test"}) {
@@ -238,9 +235,6 @@ func (p *Parser) Run() *config.Config {
 	}
 	p.sites = readSites(p, top.All("site"))
 	p.topRules = inNeutralOrder(p.Source, top.All("rule"))
-	if p.expansion.Completed {
-		p.NeedsLevel(8, "a frontend without ports")
-	}
 	top.Misplaced("certificate", "certificates are not part of the configuration",
 		"import it with `skein cert import NAME FILE...`, and use it in a frontend: certificates = [\"NAME\"]")
 	for _, word := range []string{"name", "data_dir", "advertise", "port", "interface", "role"} {

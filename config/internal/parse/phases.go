@@ -8,15 +8,10 @@ import (
 	"github.com/hashicorp/hcl/v2"
 	"github.com/hashicorp/hcl/v2/hclsyntax"
 
-	"github.com/skeinlb/skein/config/internal/settings"
 	"github.com/skeinlb/skein/config/internal/syntax"
 	"github.com/skeinlb/skein/internal/base/variable"
 	"github.com/skeinlb/skein/internal/config"
 )
-
-// AllValuesLevel has brought destination and raw_path to texts, and user, claim and request_id to
-// conditions.
-const AllValuesLevel = 12
 
 // reporting makes the following conditions and texts those of a log or of response_headers, until
 // leave. They decide nothing about the request, so they take every value of their phase.
@@ -40,8 +35,7 @@ func (p *Parser) inPhase(phase variable.Phase) (leave func()) {
 }
 
 // when reads the condition of a block other than an HTTP route or a rule. It may be nil.
-func (p *Parser) when(b *syntax.Body, phase variable.Phase, of string) *config.Cond {
-	b.WordNeedsLevel(settings.VariablesLevel, "when", "when in "+of)
+func (p *Parser) when(b *syntax.Body, phase variable.Phase) *config.Cond {
 	e := b.Attr("when")
 	if e == nil {
 		return nil
@@ -88,10 +82,6 @@ func (p *Parser) variable(e *hclsyntax.ScopeTraversalExpr, words []string) (conf
 	if !slices.Contains(words, word) {
 		p.Errorf(e.Range(), "write "+strings.Join(words, " or "), "unknown word %s", e.Range().SliceBytes(p.Src))
 		return config.Operand{}, false
-	}
-	p.NeedsLevel(settings.VariablesLevel, "the value "+word)
-	if word == variable.Table[variable.TimeUnix].Word {
-		p.NeedsLevel(AllValuesLevel, "the value "+word)
 	}
 	o := config.Operand{Field: config.FieldVariable, Name: word}
 	return o, p.knownHere(o, e.Range())

@@ -8,8 +8,6 @@ import (
 	"testing"
 
 	"github.com/skeinlb/skein/config"
-	"github.com/skeinlb/skein/config/internal/parse"
-	"github.com/skeinlb/skein/config/internal/settings"
 	"github.com/skeinlb/skein/internal/base/variable"
 	model "github.com/skeinlb/skein/internal/config"
 	"github.com/skeinlb/skein/internal/testkit/golden"
@@ -23,7 +21,7 @@ const (
 	inLimit   = "limit \"l\" {\n%s\n}"
 )
 
-func TestEachPlaceTakesTheValuesOfItsPhaseAndNeedsTheNewLevel(t *testing.T) {
+func TestEachPlaceTakesTheValuesOfItsPhase(t *testing.T) {
 	places := map[string]variable.Phase{inTCP: variable.Connection, inRoute: variable.Request, inHeaders: variable.Response, inLog: variable.End}
 	for place, phase := range places {
 		for _, row := range variable.Table {
@@ -42,19 +40,7 @@ func TestEachPlaceTakesTheValuesOfItsPhaseAndNeedsTheNewLevel(t *testing.T) {
 		c, found := config.ParseFile("edge.hcl", fmt.Appendf(nil, text[0], text[1]))
 		if c == nil {
 			t.Errorf("%s: %v", text[1], found)
-		} else if _, level := c.NeedsUpgrade(10); level != settings.VariablesLevel {
-			t.Errorf("a node of 0.8.0 would get %s", text[1])
 		}
-	}
-}
-
-func TestUnixTimeNeedsALaterLevelThanTheOtherValues(t *testing.T) {
-	c, found := config.ParseFile("edge.hcl", fmt.Appendf(nil, inLog, `format = "${time_unix}"`))
-	if c == nil {
-		t.Fatal(found)
-	}
-	if _, level := c.NeedsUpgrade(settings.VariablesLevel); level != parse.AllValuesLevel {
-		t.Errorf("got level %d, want %d", level, parse.AllValuesLevel)
 	}
 }
 
@@ -144,24 +130,4 @@ func TestTheManualListsEachValueWithItsPhase(t *testing.T) {
 		t.Fatal(err)
 	}
 	golden.File(t, page, regexp.MustCompile(`\| Value \| Phase .*\n(\|.*\n)*`).ReplaceAllLiteralString(string(text), table))
-}
-
-func TestWhatTheLastReleaseRefusesNeedsLevel12(t *testing.T) {
-	matching := func(bytes int) string { return `when = matches(path, "` + strings.Repeat("a", bytes) + `")` }
-	for line, want := range map[string]int{
-		matching(1024): 0, matching(1025): 12, matching(16 << 10): 12,
-		`when = user != ""`: 12, `format = "${destination}"`: 12, `format = "${raw_path}"`: 12, `format = "${user}"`: 0,
-	} {
-		c, found := config.ParseFile("edge.hcl", fmt.Appendf(nil, inLog, line))
-		if c == nil {
-			t.Errorf("%.40s: %v", line, found)
-		} else if _, level := c.NeedsUpgrade(11); level != want {
-			t.Errorf("%.40s needs level %d, want %d", line, level, want)
-		}
-	}
-	for _, line := range []string{matching(16<<10 + 1), `format = "${replace(path, "` + strings.Repeat("a", 1025) + `", "")}"`} {
-		if c, _ := config.ParseFile("edge.hcl", fmt.Appendf(nil, inLog, line)); c != nil {
-			t.Errorf("%.40s is accepted", line)
-		}
-	}
 }

@@ -134,9 +134,6 @@ func (p *Parser) rate(e hclsyntax.Expression) (_ config.Rate, plainUnit bool) {
 	}
 	period := v[strings.LastIndexAny(v, "0123456789")+1:]
 	plainUnit = per <= time.Hour && (strings.Contains(config.Tidy(period), "/") || strings.Contains(strings.ToLower(period), "per"))
-	if !plainUnit {
-		p.NeedsLevel(settings.VariablesLevel, "a rate with another period than s, m or h")
-	}
 	return config.Rate{Count: int(n), Per: per}, plainUnit
 }
 

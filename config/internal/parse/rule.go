@@ -64,7 +64,6 @@ func readRules(p *Parser, f *config.Frontend, b *syntax.Body) ruleParser {
 
 func (rp ruleParser) add(blocks []*hclsyntax.Block, owner ruleOwner) {
 	for _, c := range blocks {
-		rp.p.NeedsLevel(8, "rules")
 		rp.frontend.Rules = append(rp.frontend.Rules, rp.read(c, owner))
 	}
 }

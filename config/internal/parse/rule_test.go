@@ -85,8 +85,8 @@ func TestAFrontendWithoutPortsHasSettingsForAllSites(t *testing.T) {
 		t.Fatal(found)
 	}
 	secure, plain := c.Frontends[0], c.Frontends[1]
-	if !secure.HTTP3 || secure.Timeouts.Idle != 5*time.Second || plain.HTTP3 || plain.Timeouts.Client != 9*time.Second || plain.Trusted == nil || len(c.NewWords) != 2 {
-		t.Errorf("got %+v, %+v and the new words %q", secure, plain, c.NewWords)
+	if !secure.HTTP3 || secure.Timeouts.Idle != 5*time.Second || plain.HTTP3 || plain.Timeouts.Client != 9*time.Second || plain.Trusted == nil {
+		t.Errorf("got %+v, %+v", secure, plain)
 	}
 	if a, b := c.Backends[0].Timeouts.Tunnel, c.Backends[1].Timeouts.Tunnel; a != time.Hour || b != 0 {
 		t.Errorf("tunnel is %v by default, and %v with a timeout for clients", a, b)

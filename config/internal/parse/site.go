@@ -76,7 +76,6 @@ func (s *sites) read(c *hclsyntax.Block) *site {
 		one.certificates = p.certificates(e)
 	}
 	if e := b.Attr("passthrough"); e != nil {
-		p.NeedsLevel(9, "passthrough")
 		one.passthrough, _ = p.Boolean(e, `"passthrough"`)
 	}
 	if !b.Has("backend") && one.routes == nil {
@@ -124,7 +123,6 @@ func (s *sites) log(b *syntax.Body, site *config.Site) {
 		return
 	}
 	config.NoteOwnLog(site)
-	s.p.NeedsLevel(8, "log in a site")
 }
 
 // guardsDirectory reports whether a route has a path with a final slash, and demands more of

@@ -215,7 +215,6 @@ func (p *Parser) textValue(e *hclsyntax.ScopeTraversalExpr) (config.Operand, boo
 	}
 	switch f := fieldOf(root); {
 	case f == config.FieldDestination, f == config.FieldRawPath && p.takesEveryValue():
-		p.NeedsLevel(AllValuesLevel, "${"+root+"}")
 		words = []string{root}
 	case f == config.FieldRawPath:
 		p.Errorf(e.Range(), "write ${path}", "only logs and response_headers have ${%s}", root)

@@ -104,7 +104,6 @@ func (p *Parser) traversal(e *hclsyntax.ScopeTraversalExpr) (config.Operand, boo
 			return o, p.headerOperand(name)
 		case config.FieldResponseHeader:
 			o.Name = strings.ToLower(o.Name)
-			p.NeedsLevel(settings.VariablesLevel, "the value "+root)
 			return o, p.HeaderName(name) && p.knownHere(o, e.Range())
 		case config.FieldCookie:
 			return o, p.cookieName(name)
@@ -119,7 +118,6 @@ func (p *Parser) traversal(e *hclsyntax.ScopeTraversalExpr) (config.Operand, boo
 func (p *Parser) assignedValue(e *hclsyntax.ScopeTraversalExpr) (config.Operand, bool) {
 	switch root := e.Traversal.RootName(); {
 	case p.takesEveryValue():
-		p.NeedsLevel(AllValuesLevel, root+" in a condition")
 		return p.textValue(e)
 	case root == config.ClaimWord:
 		p.Errorf(e.Range(), `write require = { role = "admin" } in a jwt block`, "routes, rules and limits apply before authentication, so they have no claims")

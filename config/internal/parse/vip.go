@@ -44,7 +44,6 @@ func (p *Parser) vip(c *hclsyntax.Block) {
 	if e := b.Attr("prefer"); e != nil {
 		for _, t := range p.Strs(e, `"prefer"`) {
 			if a, err := netip.ParseAddr(t.Value); err == nil {
-				p.NeedsLevel(10, "an address in prefer")
 				t.Value = a.Unmap().String()
 			} else if !config.IsGoodName(t.Value) {
 				hint := "a name has letters, digits, '-', '_' and '.'"

@@ -31,17 +31,17 @@ var BackendSettings = Table[config.Backend]{
 		Help:  "Uses [HTTP/2 to the servers](#http2-to-servers).",
 	},
 	{
-		Word: "buffer_requests", Modes: httpOnly, Scope: InDefaults, levelInDefaults: 8, Conflicts: true,
+		Word: "buffer_requests", Modes: httpOnly, Scope: InDefaults, Conflicts: true,
 		Value: plainField(booleans(), func(b *config.Backend) *bool { return &b.Buffers }),
 		Help:  "[Receives the whole request](#buffer_requests) before sending it to a server.",
 	},
 	{
-		Word: "buffer_responses", Modes: httpOnly, Level: 11, Scope: InDefaults,
+		Word: "buffer_responses", Modes: httpOnly, Scope: InDefaults,
 		Value: plainField(booleans(), func(b *config.Backend) *bool { return &b.Spools }),
 		Help:  "[Takes a response as fast as the server sends it](#buffer_responses), even for a slow client.",
 	},
 	{
-		Word: "abort_on_close", Modes: httpOnly, Scope: InDefaults, levelInDefaults: 8, Conflicts: true,
+		Word: "abort_on_close", Modes: httpOnly, Scope: InDefaults, Conflicts: true,
 		Value: plainField(booleans(), func(b *config.Backend) *bool { return &b.Aborts }),
 		Help:  "[Cancels a request](#abort_on_close) when its client disconnects.",
 	},
@@ -62,23 +62,23 @@ var BackendSettings = Table[config.Backend]{
 	},
 	{Word: "haproxy", Scope: NotInSite, text: func(b *config.Backend) string { return describeHAProxyService(b.HAProxy) }},
 	{
-		Word: "reuse_connections", Modes: httpOnly, Scope: InDefaults, levelInDefaults: 8, Conflicts: true,
+		Word: "reuse_connections", Modes: httpOnly, Scope: InDefaults, Conflicts: true,
 		Value: plainField(negated(), func(b *config.Backend) *bool { return &b.NoReuse }),
 		Help: "With `false`, skein opens a new connection for each request and sends `Connection: " +
 			"close`, which is slower. NTLM logins still keep their connection.",
 	},
 	{
-		Word: "rewrite_redirects", Modes: httpOnly, Scope: InDefaults, levelInDefaults: 8,
+		Word: "rewrite_redirects", Modes: httpOnly, Scope: InDefaults,
 		Value: plainField(negated(), func(b *config.Backend) *bool { return &b.KeepsLocation }),
 		Help: "With `false`, skein does not [correct the servers' " +
 			"redirects](config-routes.md#redirects-from-the-server).",
 	},
 	{
-		Word: "retries", Modes: httpAndTCP, Scope: InDefaults, levelInDefaults: 8,
+		Word: "retries", Modes: httpAndTCP, Scope: InDefaults,
 		Block: nested(RetrySettings, func(b *config.Backend) *config.Retries { return &b.Retries }),
 	},
 	{
-		Word: "queue", Modes: httpAndTCP, Scope: InDefaults, levelInDefaults: 10,
+		Word: "queue", Modes: httpAndTCP, Scope: InDefaults,
 		Block: nested(QueueSettings, func(b *config.Backend) *config.Queue { return &b.Queue }),
 	},
 	{
@@ -109,7 +109,7 @@ var BackendSettings = Table[config.Backend]{
 			"or unhealthy servers too](#minimum_healthy).",
 	},
 	{
-		Word: "outlier", notInKernel: WhyNoRetry, Scope: InDefaults, levelInDefaults: 8,
+		Word: "outlier", notInKernel: WhyNoRetry, Scope: InDefaults,
 		text: func(b *config.Backend) string { return OutlierSettings.inline(b.Outlier) },
 	},
 	{

@@ -30,9 +30,9 @@ func describeCluster(c *config.Config) []object {
 }
 
 var ClusterSettings = Table[config.Config]{
-	{Word: "connection_grace", Level: 9, text: describeGrace},
+	{Word: "connection_grace", text: describeGrace},
 	{
-		Word: "failover_after", Level: 9,
+		Word: "failover_after",
 		Value: plainField(durations(100*time.Millisecond, 30*time.Second),
 			func(c *config.Config) *time.Duration { return &c.FailoverAfter }),
 		Unset: "automatic, from 60ms",
@@ -102,7 +102,7 @@ var VRRPSettings = Table[config.VRRP]{
 		Value: plainField(booleans(), func(r *config.VRRP) *bool { return &r.Preempt }),
 		Help:  "Takes over from a router with a lower priority.",
 	},
-	{Word: "peers", Level: 10, text: describeVRRPPeers},
+	{Word: "peers", text: describeVRRPPeers},
 }
 
 var ResolverSettings = Table[config.Resolver]{

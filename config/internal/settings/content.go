@@ -20,7 +20,7 @@ var FilesSettings = Table[config.Files]{
 		Help:  "Also serves files whose names begin with a dot.",
 	},
 	{
-		Word: "group_readable", Level: 10,
+		Word:  "group_readable",
 		Value: plainField(booleans(), func(f *config.Files) *bool { return &f.GroupReadable }),
 		Help:  "Also serves files that [only their group may read](#files-with-mode-640).",
 	},

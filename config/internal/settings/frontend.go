@@ -63,7 +63,7 @@ var FrontendSettings = Table[config.Frontend]{
 	{Word: "trusted", Modes: httpOnly, text: func(f *config.Frontend) string { return Join(f.Trusted) }},
 	{Word: "client_header", Modes: httpOnly, text: func(f *config.Frontend) string { return f.ClientHeader }},
 	{
-		Word: "strict_paths", Modes: httpOnly, Scope: InDefaults, levelInDefaults: 8,
+		Word: "strict_paths", Modes: httpOnly, Scope: InDefaults,
 		Value: plainField(booleans().shownAsWritten(), func(f *config.Frontend) *bool { return &f.StrictPaths }),
 		Help: "Responds with 400 to a path that climbs above the root, such as `/../a`, or " +
 			"that contains `%00` or an invalid escape.",

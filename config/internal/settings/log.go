@@ -17,27 +17,24 @@ func describeLogFormat(l *config.Log) string {
 	return whole.String()
 }
 
-// VariablesLevel has brought the values of package variable, and the places that take late ones.
-const VariablesLevel = 11
-
 var LogSettings = Table[config.Log]{
 	{Word: "format", text: describeLogFormat},
 	{Word: "to", text: func(l *config.Log) string { return l.To }},
 	{Word: "headers", text: func(l *config.Log) string { return Join(l.Headers) }},
 	{Word: "fields", text: func(l *config.Log) string { return Join(l.Fields) }},
 	{
-		Word: "response_headers", Level: 10, fullName: "response_headers in log",
+		Word: "response_headers",
 		text: func(l *config.Log) string { return Join(l.ResponseHeaders) },
 	},
 	{
-		Word: "facility", Level: 10,
+		Word:  "facility",
 		Value: plainField(choices(config.Facilities, config.Facilities...), func(l *config.Log) *string { return &l.Facility }),
 		Unset: "`\"local0\"`",
 		Help:  "The syslog facility, such as `\"local2\"` or `\"daemon\"`.",
 	},
-	{Word: "tag", Level: 10, fullName: "tag in log", text: func(l *config.Log) string { return l.Tag }},
+	{Word: "tag", text: func(l *config.Log) string { return l.Tag }},
 	{
-		Word: "syslog_header", Level: VariablesLevel,
+		Word: "syslog_header",
 		Value: plainField(choices([]string{"local", "rfc3164", "rfc5424"}, config.SyslogLocal, config.SyslogRFC3164, config.SyslogRFC5424),
 			func(l *config.Log) *config.SyslogHeader { return &l.SyslogHeader }),
 		Unset: "`\"local\"`, or `\"rfc5424\"` over UDP",
@@ -45,13 +42,13 @@ var LogSettings = Table[config.Log]{
 			"contains the local time and the name, and `\"local\"` only the local time.",
 	},
 	{
-		Word: "syslog_pid", Level: VariablesLevel,
+		Word:  "syslog_pid",
 		Value: plainField(negated(), func(l *config.Log) *bool { return &l.NoSyslogPID }),
 		Help:  "Includes the process ID in that header.",
 	},
 	{Word: "when", text: func(l *config.Log) string { return describeWhen(l.When) }},
 	{
-		Word: "sample", Level: VariablesLevel, fullName: "sample in log",
+		Word: "sample",
 		text: func(l *config.Log) string { return textIf(l.Sample > 0, fmt.Sprintf("%.6g%%", 100*l.Sample)) },
 	},
 }

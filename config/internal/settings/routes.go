@@ -60,7 +60,7 @@ var LimitSettings = Table[config.Limit]{
 	{Word: "ban", text: func(l *config.Limit) string { return after(l.Ban) }},
 	{Word: "when", text: func(l *config.Limit) string { return describeWhen(l.When) }},
 	{
-		Word: "dry_run", Level: VariablesLevel,
+		Word:  "dry_run",
 		Value: plainField(booleans(), func(l *config.Limit) *bool { return &l.DryRun }),
 		Help: "Refuses nothing, but names the limit in the log's `dry_run` field, and counts " +
 			"the request in the limit's metric.",

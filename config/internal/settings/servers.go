@@ -51,7 +51,7 @@ var ServerSettings = Table[config.Server]{
 			"exceed it.",
 	},
 	{Word: "check_address", text: describeCheckAddress},
-	{Word: "cookie", Level: 10, fullName: "cookie of a server", text: func(s *config.Server) string { return s.Cookie }},
+	{Word: "cookie", text: func(s *config.Server) string { return s.Cookie }},
 	{Word: "consul", shownAs: "source", text: func(s *config.Server) string { return describeSource(s.Source) }},
 	// The row above also shows the other kinds of sources, and the words for a url.
 	{Word: "kubernetes"}, {Word: "file"}, {Word: "url"}, {Word: "interval"},

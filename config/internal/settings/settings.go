@@ -21,10 +21,6 @@ type Setting[T any] struct {
 
 	// A cluster accepts the word from this level on (see state.Level); 0 means at every level.
 	Level int
-	// levelInDefaults is the level from which a defaults block takes the word, if that came later.
-	levelInDefaults int
-	// fullName is its name when a cluster refuses it, if other blocks have the same word.
-	fullName string
 
 	// A plain setting is read, shown and documented by its declaration.
 	Value  plainValue[T]
@@ -209,9 +205,6 @@ func nested[T, Inner any](table Table[Inner], field func(*T) *Inner) *nestedBloc
 // recordLevel records the level of the setting if b uses it.
 func (s Setting[T]) recordLevel(b *syntax.Body) {
 	if s.Level > 0 {
-		b.WordNeedsLevel(s.Level, s.Word, cmp.Or(s.fullName, s.Word))
-	}
-	if s.levelInDefaults > 0 && b.Kind == "defaults" {
-		b.WordNeedsLevel(s.levelInDefaults, s.Word, s.Word+" in defaults")
+		b.WordNeedsLevel(s.Level, s.Word, s.Word)
 	}
 }

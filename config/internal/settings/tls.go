@@ -77,7 +77,7 @@ var TLSOptionSettings = Table[config.FrontendTLS]{
 var BackendTLSSettings = Table[config.BackendTLS]{
 	{Word: "name", text: describeServerName},
 	{
-		Word: "verify_name", Level: 10,
+		Word:  "verify_name",
 		Value: plainField(negated(), func(t *config.BackendTLS) *bool { return &t.AnyName }),
 		text:  func(t *config.BackendTLS) string { return textIf(t.AnyName, "any name") },
 		Help: "With `false`, skein accepts any certificate that `ca` has issued, as HAProxy does without `sni` and " +

@@ -135,7 +135,9 @@ func (c *Cluster) FinishUpgrade(ctx context.Context) (level int, err error) {
 			}
 			ended[name] = true
 		}
-		return n.Report != nil && level >= min(n.Report.Level, node.AutomaticLevel) && len(keepers(s)) == 0, nil
+		// A leader of the previous version raises the level less far, so there is nothing to wait for.
+		raised := level >= node.AutomaticLevel || n.Report != nil && n.Report.Level < node.Level
+		return raised && len(keepers(s)) == 0, nil
 	})
 	if err != nil {
 		return 0, err
