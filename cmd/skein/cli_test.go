@@ -270,6 +270,9 @@ func (w *world) change(line string) {
 			level = parseLevel(f[3])
 		}
 		w.cluster.Nodes[f[1]].Set(func(n *apitest.World) { n.OnDisk, n.LevelOnDisk = f[2], level })
+	case "runs": // NODE AGENT GUARD: their versions
+		w.cluster.Nodes[f[1]].Set(func(n *apitest.World) { n.Version = f[2] })
+		w.edit(f[1], func(r *document.NodeReport) { r.Guard.Version = f[3] })
 	case "installs": // VERSION NODE...: the package was installed this moment, and the nodes notice it later
 		w.version = f[1]
 		time.AfterFunc(1500*time.Millisecond, func() {

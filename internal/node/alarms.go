@@ -10,7 +10,9 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/skeinlb/skein/cluster"
+	"github.com/skeinlb/skein/internal/base/release"
 	"github.com/skeinlb/skein/internal/fact"
+	"github.com/skeinlb/skein/internal/node/failover"
 	"github.com/skeinlb/skein/state"
 	"github.com/skeinlb/skein/vip"
 )
@@ -88,6 +90,19 @@ func (n *Node) logAlarms(as *fact.Set, view *state.View, guard vip.State) {
 		f := as.Add(fact.VersionTooOld, "", "install a newer version there, then `skein node upgrade "+n.conf.Name+"`; nothing is lost", "this version of skein is too old to apply the cluster's newest changes: %v", err)
 		f.Cause = err.Error()
 	}
+}
+
+// floorAlarms are about peers that are too old for this version. A restart of the service passes no
+// check of an upgrade, so only gossip shows them.
+func floorAlarms(members []cluster.Member) (as fact.Set) {
+	for _, m := range members {
+		if version := failover.ReadSummary(m.Meta).Version; m.Alive && release.BelowFloor(version) {
+			as.Add(fact.PeerVersionUnsupported, m.Name,
+				"install this version on "+m.Name+", then run `systemctl restart skein-guard skein` there",
+				"%s runs %s, and this version shares a cluster only with %s or later, so changes and failovers may fail", m.Name, version, release.Floor)
+		}
+	}
+	return as
 }
 
 // serviceAlarms are about what this node runs.

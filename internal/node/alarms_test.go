@@ -12,6 +12,7 @@ import (
 	"github.com/skeinlb/skein/config"
 	"github.com/skeinlb/skein/internal/fact"
 	"github.com/skeinlb/skein/internal/lab"
+	"github.com/skeinlb/skein/internal/node/failover"
 	"github.com/skeinlb/skein/internal/node/provisional"
 	"github.com/skeinlb/skein/state"
 )
@@ -119,5 +120,17 @@ func TestAMetricsPortInUseIsAnAlarm(t *testing.T) {
 			}
 		}
 		other.Close()
+	}
+}
+
+func TestALivePeerBelowTheFloorRaisesAnAlarm(t *testing.T) {
+	member := func(name, version string, alive bool) cluster.Member {
+		return cluster.Member{Name: name, Alive: alive, Meta: failover.Summary{Level: 12, Version: version}.Encode()}
+	}
+	got := floorAlarms([]cluster.Member{
+		member("lb1", "0.11.0", true), member("lb2", "0.10.2+1", true), member("lb3", "0.10.1", true), member("lb4", "0.9.0", false),
+	})
+	if len(got) != 1 || got[0].Kind != fact.PeerVersionUnsupported || got[0].Subject != "lb3" {
+		t.Errorf("got %v, want one alarm about lb3", got)
 	}
 }

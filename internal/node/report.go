@@ -65,6 +65,7 @@ func (n *Node) reportWith(plane func(*config.Config) dataplane.Status) document.
 	var own fact.Set
 	r.BGP, own = n.bgp.Status()
 	own = append(own, slowDiskAlarms(time.Now(), log.Write.Slow)...)
+	own = append(own, floorAlarms(n.cluster.Members().Get())...)
 	n.logAlarms(&own, view, guard)
 	n.serviceAlarms(&own)
 	n.rosterAlarms(&own)

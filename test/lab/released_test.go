@@ -15,9 +15,13 @@ import (
 	"time"
 
 	"github.com/skeinlb/skein/api/document"
+	"github.com/skeinlb/skein/internal/node"
 )
 
 var lastBinary = flag.String("lab.released", "", "the binary of the last release; by default it is built from the history")
+
+// firstRelease is the commit of the oldest version whose data must open.
+const firstRelease = "db3698d"
 
 // lowerLevel is the commit of a release whose clusters have a lower level than this tree supports.
 const lowerLevel = "8f13ffd2"
@@ -33,6 +37,30 @@ func lastRelease(t *testing.T) string {
 		t.Fatal(err)
 	}
 	return released(t, strings.TrimSpace(string(commit)))
+}
+
+// A cluster of the first release cannot be upgraded while it serves. After a stop of all hosts, this
+// version starts with its data.
+func TestUpgradeFromTheFirstReleaseWithAStop(t *testing.T) {
+	s := market(t, released(t, firstRelease))
+	var w wares
+	for _, ports := range [][]int{{8101}, {8101, 8102}, {8102, 8103}, {8101, 8103}} {
+		w = wares{ports: ports, secure: wareCerts[len(ports)-1]}
+		s.sell(s.fleet.Nodes()[0], w)
+	}
+	s.wares(w)
+	for _, n := range s.fleet.Nodes() {
+		s.must(n.Host.PowerOff())
+		s.ended(n)
+	}
+	s.place(copyOf(*binary))
+	s.fleet.Binary = *binary
+	s.powerOnAll()
+	s.wares(w)
+	s.wait("the level to rise", func(st *document.Status) bool { return st.Cluster.Level == node.AutomaticLevel })
+	w.ports = warePorts
+	s.sell(s.fleet.Nodes()[1], w)
+	s.wares(w)
 }
 
 // A cluster of the last release is upgraded under load. It also works while its versions are mixed.

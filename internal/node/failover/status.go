@@ -10,6 +10,7 @@ import (
 
 	"github.com/skeinlb/skein/api/document"
 	"github.com/skeinlb/skein/cluster"
+	"github.com/skeinlb/skein/internal/base/release"
 	"github.com/skeinlb/skein/internal/base/sandbox"
 	"github.com/skeinlb/skein/internal/config"
 	"github.com/skeinlb/skein/internal/fact"
@@ -140,7 +141,7 @@ func (f *Controller) linkAlarms(guard vip.State) fact.Set {
 	if guard.Unknown != "" {
 		as.Add(fact.GuardIgnoresSetting, "", restart, "the guard of this node is older than its agent and does not know %q, which has no effect", guard.Unknown)
 	}
-	if olderRelease(guard.Version, f.Version) {
+	if release.Older(guard.Version, f.Version) {
 		as.Add(fact.GuardOutdated, "", "restart it: "+restart,
 			"the guard of this node still runs %s, so failovers lack the fixes of newer releases", guard.Version)
 	} else if r := guard.Reads; r != (vip.Formats{}) && r.Newest < vip.OwnFormats().Newest {

@@ -39,8 +39,6 @@ func TestLinkAlarms(t *testing.T) {
 			[]string{"cannot decode the heartbeats of lb2, so it is considered down: that one is too old"}},
 		{"the guard was never restarted", vip.State{Connected: true, Reads: vip.Formats{Oldest: 1, Newest: 1}},
 			[]string{fmt.Sprintf("the guard of this node is older than its agent: it reads heartbeats in format 1, a new guard reads %v", vip.OwnFormats())}},
-		{"a guard whose rules cannot be saved", vip.State{Connected: true, Version: "0.7.0+1"},
-			[]string{"the guard of this node still runs 0.7.0: a firewall saved with `nft list ruleset` has its rules, and does not load at the next boot"}},
 		{"a guard of the previous release", vip.State{Connected: true, Version: "0.9.0"},
 			[]string{"the guard of this node still runs 0.9.0, so failovers lack the fixes of newer releases"}},
 		{"another build of this release", vip.State{Connected: true, Version: "0.10.0"}, nil},

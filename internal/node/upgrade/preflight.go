@@ -13,6 +13,7 @@ import (
 	"github.com/skeinlb/skein/api/document"
 	"github.com/skeinlb/skein/cluster"
 	"github.com/skeinlb/skein/config"
+	"github.com/skeinlb/skein/internal/base/release"
 	"github.com/skeinlb/skein/internal/base/sandbox"
 	"github.com/skeinlb/skein/internal/node/nodefile"
 	"github.com/skeinlb/skein/vip"
@@ -81,8 +82,8 @@ func (u *Upgrader) lacksAddress(a netip.Addr) bool {
 	return have != nil && !slices.Contains(have, a)
 }
 
-// CanTake reports why this process could not use the log in clusterDir. An older agent hands over
-// without checking that. Missing data is left to the agent, which knows where it was.
+// CanTake reports why this process could not use the log in clusterDir.
+// Missing data is left to the agent, which knows where it was.
 func (i *Inheritance) CanTake(clusterDir string) error {
 	if err := cluster.Reopenable(clusterDir); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return fmt.Errorf("%w: %w", errData, err)
@@ -108,6 +109,9 @@ func (u *Upgrader) readySuccessor(ctx context.Context, binary string) (*Successo
 	}
 	if level := u.Machine.Views().Get().Level(); err == nil && s.level < level {
 		err = fmt.Errorf("%w: %s supports commands up to level %d, and the cluster is at level %d", errOld, s.version, s.level, level)
+	}
+	if err == nil && release.BelowFloor(s.version) {
+		err = fmt.Errorf("%w: %s is installed, and this version goes back only to %s", errOld, s.version, release.Floor)
 	}
 	if why := tooFar(s.heartbeats, u.Node.Name, u.Guard.State().Get()); err == nil && why != "" {
 		err = fmt.Errorf("%w: a guard of %s reads heartbeats in %v, and %s", errFar, s.version, s.heartbeats, why)

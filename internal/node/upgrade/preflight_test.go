@@ -43,14 +43,20 @@ func TestANodeThatServesAnOlderConfigurationIsNotFollowed(t *testing.T) {
 }
 
 // With another name in node.hcl, a successor would be no member: it would give the addresses away, and nobody could upgrade it back.
-func TestASuccessorIsTheSameNode(t *testing.T) {
+func TestASuccessorIsTheSameNodeAndNotBelowTheFloor(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "next")
 	u := testUpgrader(Options{Node: &config.Node{Name: "lb1", DataDir: t.TempDir()}, Guard: &stillGuard{}, Program: path})
 	for _, c := range []struct {
 		says string
 		want error
-	}{{`"name":"lb2",`, errName}, {`"name":"lb1",`, nil}, {`"data_dir":"/nowhere",`, errDataDir}, {fmt.Sprintf(`"data_dir":"%s/.",`, u.Node.DataDir), nil}, {"", nil}} {
-		text := fmt.Sprintf("#!/bin/bash\nprintf '{\"ready\":{\"version\":\"v9\",%s\"guard\":%d,\"level\":%d}}' >&3\nexec sleep 60\n", c.says, vip.Protocol, state.Level)
+	}{
+		{`"name":"lb2",`, errName},
+		{`"data_dir":"/nowhere",`, errDataDir},
+		{`"version":"0.10.1",`, errOld},
+		{`"version":"0.10.2",`, nil},
+	} {
+		says := fmt.Sprintf(`"version":"v9","name":"lb1","data_dir":"%s/.",%s`, u.Node.DataDir, c.says) // The last value counts.
+		text := fmt.Sprintf("#!/bin/bash\nprintf '{\"ready\":{%s\"guard\":%d,\"level\":%d}}' >&3\nexec sleep 60\n", says, vip.Protocol, state.Level)
 		if err := os.WriteFile(path, []byte(text), 0o755); err != nil {
 			t.Fatal(err)
 		}

@@ -69,8 +69,8 @@ func (c *Commands) clusterUpgradeCommand() *cobra.Command {
 		Long: `Upgrade every node whose installed version is not the running one, like "skein node upgrade". The nodes are upgraded one after the
 other, the leader last. The command continues when the upgraded node is healthy and has caught up, and stops if it does not.
 
-Install the new version on every host first, as a package or by hand. You can downgrade to 0.6.0 or later until you use a
-feature that it lacks. --keep-rollback refuses such features, and keeps older versions usable too, until --finish on any node.`,
+Install the new version on every host first, as a package or by hand. Every node must run 0.10.2 or later.
+You can downgrade to 0.10.2 until you use a feature that it lacks. --keep-rollback refuses such features until --finish on any node.`,
 		Args: session.Args(),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if err := (&drainFlags{drain: drain}).check(); err != nil {

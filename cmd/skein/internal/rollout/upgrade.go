@@ -23,6 +23,9 @@ const (
 
 // UpgradeNode replaces the agent of one node by its installed version.
 func (c *Cluster) UpgradeNode(ctx context.Context, name string, drain time.Duration) (*document.Successor, error) {
+	if err := c.checkFloorOfNode(ctx, name); err != nil {
+		return nil, err
+	}
 	how := upgradeOf(name, drain)
 	how.warns, how.awaitsQuorum = true, true
 	return c.replaceProcess(ctx, name, how)

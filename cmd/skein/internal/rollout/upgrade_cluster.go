@@ -42,6 +42,11 @@ func (c *Cluster) Upgrade(ctx context.Context, o UpgradeOptions) (*Upgraded, err
 		return done, nil
 	}
 	for _, n := range todo {
+		if err := checkFloor(s, n.Name); err != nil {
+			return nil, err
+		}
+	}
+	for _, n := range todo {
 		c.Notef("%s runs %s, and %s is installed.", n.Name, n.Report.Version, n.Report.Program.Version)
 		c.warnOfSessions(n.Report, o.Drain)
 	}
