@@ -93,9 +93,13 @@ type World struct {
 	LevelOnDisk int    // that the binary at its path applies; 0: the same
 	Outdated    string // why it has stopped applying the log
 
-	Unready error                   // why a process of that binary would not be ready to follow
-	Breaks  string                  // why one that was ready fails; "": it does not
-	Failed  *document.FailedUpgrade // such an attempt
+	Unready error // why a process of that binary would not be ready to follow
+
+	NeedsProcess []string // the settings of node.hcl that a reload cannot apply in place
+	ReloadError  error    // why a reload of node.hcl fails
+
+	Breaks string                  // why one that was ready fails; "": it does not
+	Failed *document.FailedUpgrade // such an attempt
 
 	EndRollback   func() (bool, error) // It ends --keep-rollback; nil: the node does not have that.
 	ProviderError error                // why it cannot run the script of a provider
@@ -290,6 +294,7 @@ func (n *Node) Options() api.Options {
 			}
 			return false, nil
 		},
+		Reload:         func(context.Context, bool) ([]string, error) { return n.World().NeedsProcess, n.World().ReloadError },
 		CheckProviders: func(*config.Config) error { return n.World().ProviderError },
 
 		Seal:     cert.SealKey(make([]byte, 32)).Seal,

@@ -2,6 +2,7 @@ package main
 
 import (
 	"bytes"
+	"errors"
 	"net"
 	"os"
 	"path/filepath"
@@ -34,12 +35,18 @@ func mustWrite(t *testing.T, file, text string) {
 
 const ownNodeText = "name = \"lb1\"\ndata_dir = \"/srv/skein\"\nadvertise = \"127.0.0.1\"\n"
 
+// changeLoops edits a setting of node.hcl that needs a new process.
+func (w *world) changeLoops() {
+	w.cluster.Nodes["lb1"].Set(func(n *apitest.World) { n.NeedsProcess = []string{"loops"} })
+}
+
 func TestAReloadChangesNoVersion(t *testing.T) {
 	enterFiles(t)
 	mustWrite(t, "own.hcl", ownNodeText)
 	synctest.Test(t, func(t *testing.T) {
 		w := &world{t: t}
 		w.change("nodes lb1")
+		w.changeLoops()
 		w.says("skein reload", "reloaded node.hcl", "exit 0")
 		w.change("unready lb1 no memory")
 		w.says("skein reload", "not reloaded", "exit 1")
@@ -97,7 +104,7 @@ func TestADashboardThatFailsLeavesTheNodeFile(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := &world{t: t}
 		w.change("nodes lb1")
-		w.change("unready lb1 no memory")
+		w.cluster.Nodes["lb1"].Set(func(n *apitest.World) { n.ReloadError = errors.New("no memory") })
 		for at, why := range map[string]string{
 			"198.18.255.254:7943":    "does not have the address",
 			ports[0].Addr().String(): "in use",
@@ -159,6 +166,7 @@ func TestAReloadQuotesTheAgentsCauseAsItIs(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			w := &world{t: t}
 			w.change("nodes lb1")
+			w.changeLoops()
 			w.change(fault + " lb1 the kernel is not upgraded")
 			w.says("skein reload", want, "the kernel is not upgraded", "exit 1")
 		})

@@ -12,9 +12,6 @@ func (s *Handlers) PostReload(w http.ResponseWriter, r *http.Request) error {
 	if err := handler.Decode(r.Body, &req); err != nil {
 		return err
 	}
-	if s.opts.Reload == nil {
-		return document.Errorf(document.CodeNotFound, "`skein node upgrade "+s.opts.Self+"` starts a process that reads it", "this agent cannot read node.hcl again")
-	}
 	needs, err := s.opts.Reload(r.Context(), req.Partly)
 	if err != nil {
 		return document.Errorf(document.CodeConflict, "correct node.hcl or add what is missing on this host, and try again", "not reloaded, and nothing has changed: %v", err)
