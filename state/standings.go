@@ -11,9 +11,6 @@ import (
 	"github.com/skeinlb/skein/internal/fitness"
 )
 
-// StallPatience is how long a stalled holder keeps its VIPs.
-const StallPatience = fact.StallPatience
-
 // Reach counts the gateways, nodes and hosts that a node reaches on the network of a VIP.
 type Reach = fitness.Reach
 

@@ -35,32 +35,28 @@ type (
 
 // Bounds. What exceeds one is refused by Setup.Check, so that every table and every packet has a largest size.
 const (
-	MaxPeers     = model.MaxPeers
-	MaxVIPs      = model.MaxVIPs
-	MaxHealth    = model.MaxHealth
-	MaxAddresses = model.MaxAddresses
-	MaxKeys      = model.MaxKeys
-	MaxLinks     = model.MaxLinks
-	MaxTiebreak  = model.MaxTiebreak
-	MaxFormer    = model.MaxFormer
+	MaxVIPs     = model.MaxVIPs
+	MaxHealth   = model.MaxHealth
+	MaxKeys     = model.MaxKeys
+	MaxLinks    = model.MaxLinks
+	MaxTiebreak = model.MaxTiebreak
+	MaxFormer   = model.MaxFormer
 )
 
 // What a guard says.
 type (
-	State      = model.State
-	Holding    = model.Holding
-	Parking    = model.Parking
-	PeerState  = model.PeerState
-	PeerLink   = model.PeerLink
-	Link       = model.Link
-	Interface  = model.Interface
-	Conflict   = model.Conflict
-	Router     = model.Router
-	Standing   = model.Standing
-	Tie        = model.Tie
-	Newest     = model.Newest
-	Superseded = model.Superseded
-	Formats    = model.Formats
+	State     = model.State
+	Holding   = model.Holding
+	Parking   = model.Parking
+	PeerState = model.PeerState
+	PeerLink  = model.PeerLink
+	Link      = model.Link
+	Interface = model.Interface
+	Conflict  = model.Conflict
+	Router    = model.Router
+	Standing  = model.Standing
+	Newest    = model.Newest
+	Formats   = model.Formats
 )
 
 // LeftOut is the reason in State.Unable for a VIP that the guard was not given. State.Problem has
@@ -83,8 +79,6 @@ func Start(opts Options) (*Agent, error) { return agent.Start(opts) }
 const (
 	// Protocol is the version of what agent and guard say to one another. A guard that serves an agent cannot serve a successor with another.
 	Protocol = control.Protocol
-	// MaxLoops is how many progress words an agent has.
-	MaxLoops = control.MaxLoops
 	// Parked in a progress word says that its loop is idle or has ended; the guard does not watch the word meanwhile.
 	Parked = control.Parked
 )
@@ -105,7 +99,6 @@ type (
 	Virtual        = guard.Virtual
 	VirtualAgent   = guard.VirtualAgent
 	VirtualOptions = guard.VirtualOptions
-	Edge           = guard.Edge
 	PairEdge       = guard.PairEdge
 )
 
@@ -120,9 +113,6 @@ type (
 	Hand     = handover.Hand
 	Handover = handover.Handover
 )
-
-// MaxHops bounds how often a packet is handed on.
-const MaxHops = handover.MaxHops
 
 // The connection IDs that a node's QUIC server has to issue, so that its packets stay with it while an address moves: their length, and that of the node's mark at
 // their beginning.

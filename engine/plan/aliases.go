@@ -8,7 +8,7 @@ import (
 	"github.com/skeinlb/skein/engine/internal/counter"
 )
 
-// State that outlives a plan is declared below engine/internal. These are its released names.
+// State that outlives a plan is declared below engine/internal. Other packages use these names.
 type (
 	Counter   = counter.Counter
 	Gauge     = counter.Gauge
@@ -22,12 +22,6 @@ type (
 	Ban   = accounts.Ban
 	Usage = accounts.Usage
 )
-
-// NumBuckets is the number of buckets of a Histogram.
-const NumBuckets = counter.NumBuckets
-
-// BucketOf returns the bucket of a duration in nanoseconds.
-func BucketOf(ns int64) int { return counter.BucketOf(ns) }
 
 // BucketEnd returns where a bucket ends and the next one begins.
 func BucketEnd(i int) time.Duration { return counter.BucketEnd(i) }

@@ -4,6 +4,8 @@ import (
 	"math/rand/v2"
 	"testing"
 	"time"
+
+	"github.com/skeinlb/skein/engine/internal/counter"
 )
 
 func TestQuantilesAreRightToASixteenth(t *testing.T) {
@@ -26,7 +28,7 @@ func TestQuantilesAreRightToASixteenth(t *testing.T) {
 	before := *got
 	s.Loop(0).Took(SpanTotal, int64(time.Second), s.Loop(1), nil)
 	after := s.Totals().Times[SpanTotal]
-	if since := after.Since(&before); since.Count != 2 || since.Sum != 2*time.Second || since.Buckets[BucketOf(1e9)] != 2 {
+	if since := after.Since(&before); since.Count != 2 || since.Sum != 2*time.Second || since.Buckets[counter.BucketOf(1e9)] != 2 {
 		t.Errorf("since: %d in %v", since.Count, since.Sum)
 	}
 }
