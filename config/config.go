@@ -2,16 +2,11 @@
 // I/O. A *Config that Parse has returned without an error is valid as a whole: every name resolves,
 // and every number is in its range.
 //
-// [Config] is the root of the result. The types here are aliases, so their fields and methods are
-// documented in [github.com/skeinlb/skein/internal/config]. These commands show them:
+// It is meant for other programs. [Config] is the root type. The types here are aliases, so their
+// fields and methods are documented in [github.com/skeinlb/skein/internal/config], as these show:
 //
 //	go doc github.com/skeinlb/skein/internal/config.Config
 //	go doc github.com/skeinlb/skein/internal/config.Frontend
-//	go doc -all github.com/skeinlb/skein/internal/config
-//
-// A program cannot import that package, but uses the same names through this one.
-//
-// It is meant for other programs.
 package config
 
 import (

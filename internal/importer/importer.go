@@ -9,7 +9,6 @@ import (
 	"strings"
 
 	"github.com/skeinlb/skein/config"
-	"github.com/skeinlb/skein/internal/base/plaintext"
 	"github.com/skeinlb/skein/internal/importer/draft"
 	"github.com/skeinlb/skein/internal/importer/haproxy"
 	"github.com/skeinlb/skein/internal/importer/keepalived"
@@ -71,7 +70,11 @@ func Import(files []File, opts Options) (*Result, error) {
 	readOnHost := opts.Read
 	opts = reading(files, opts)
 	for _, f := range files {
-		text := blanks.Replace(string(clean(f.Data)))
+		decoded, err := decode(f.Name, f.Data)
+		if err != nil {
+			return nil, err
+		}
+		text := blanks.Replace(string(decoded))
 		p := detect(f.Name, text)
 		if p == "" {
 			return nil, fmt.Errorf("%s is not a configuration of haproxy, keepalived or nginx", f.Name)
@@ -184,7 +187,7 @@ func linesOf(files []File, opts Options) func(name string) []string {
 		}
 		var text []byte
 		if i := slices.IndexFunc(files, func(f File) bool { return f.Name == name }); i >= 0 {
-			text = clean(files[i].Data)
+			text, _ = decode(name, files[i].Data) // Import has checked it.
 		} else {
 			text, _ = opts.Read(name) // Without it, a note has the line of its block.
 		}
@@ -227,7 +230,10 @@ func reading(files []File, opts Options) Options {
 	read := opts.Read
 	opts.Read = func(path string) ([]byte, error) {
 		b, err := read(path)
-		return clean(b), err
+		if err != nil {
+			return nil, err
+		}
+		return decode(path, b)
 	}
 	glob := opts.Glob
 	opts.Glob = func(pattern string) []string { // As in glob(3), no wildcard matches a leading dot.
@@ -257,12 +263,13 @@ func StandIn(p Program, files []File, opts Options, dir string) *standin.Copy {
 // blanks are what web pages and word processors leave between the words of a configuration, of which none of the programs takes any.
 var blanks = strings.NewReplacer("\u00a0", " ", "\u2007", " ", "\u202f", " ", "\u200b", "", "\ufeff", "")
 
-// clean makes text of a file as people save it.
-func clean(b []byte) []byte { return plaintext.Lines(plaintext.Western(plaintext.UTF8(b))) }
-
 // isBlank reports whether a file has only white space and comments.
 func isBlank(f File) bool {
-	for line := range strings.Lines(blanks.Replace(string(clean(f.Data)))) {
+	text, err := decode(f.Name, f.Data)
+	if err != nil {
+		return false
+	}
+	for line := range strings.Lines(blanks.Replace(string(text))) {
 		if line = strings.TrimSpace(line); line != "" && line[0] != '#' && line[0] != '!' {
 			return false
 		}

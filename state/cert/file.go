@@ -55,7 +55,7 @@ func (f File) blocks() ([]block, error) {
 	if bytes.HasPrefix(f.PEM, []byte(`{\rtf`)) {
 		return nil, refuse("save it as plain text", "%s is rich text (RTF)", f.Name)
 	}
-	text := string(plaintext.Lines(plaintext.UTF8(f.PEM)))
+	text := lineFeeds.Replace(string(plaintext.UTF8(f.PEM)))
 	if strings.Contains(text, `-----\n`) { // out of JSON or a variable of a shell
 		text = strings.NewReplacer(`\r`, "", `\n`, "\n").Replace(text)
 	}
@@ -64,6 +64,10 @@ func (f File) blocks() ([]block, error) {
 	}
 	return f.armoured(text)
 }
+
+// lineFeeds converts the line ends that PEM allows (RFC 7468, section 2), and those of a file that
+// was converted to CRLF twice.
+var lineFeeds = strings.NewReplacer("\r\r\n", "\n", "\r\n", "\n", "\r", "\n")
 
 // bare reads Base64 without marks: a certificate out of a form, or a whole file out of a Kubernetes secret.
 func (f File) bare(text string) ([]block, error) {
@@ -303,7 +307,7 @@ func (f File) openssl(verb string) string {
 		return "tail -c +4 " + name + " | openssl " + verb
 	case len(said) != len(f.PEM):
 		return "iconv -f UTF-16 -t UTF-8 " + name + " | openssl " + verb
-	case plaintext.BareReturns(said) > 0:
+	case bytes.ContainsRune(plaintext.Lines(said), '\r'):
 		return `tr '\r' '\n' < ` + name + " | openssl " + verb
 	}
 	return "openssl " + verb + " -in " + name

@@ -12,7 +12,6 @@ import (
 func ParseStandalone(file string, src []byte, env syntax.LookupEnv) (*config.Config, config.Diagnostics) {
 	p := NewParser(file, syntax.FromFile(src))
 	p.fresh, p.alone, p.Environment = true, true, env
-	p.Returns()
 	c, found := p.finish()
 	if c != nil && p.WantsEnvironment {
 		config.SetRereader(c, reparser{env})
@@ -24,7 +23,6 @@ func ParseStandalone(file string, src []byte, env syntax.LookupEnv) (*config.Con
 func ParseEither(file string, src []byte, env syntax.LookupEnv) (*config.Config, config.Diagnostics) {
 	p := NewParser(file, syntax.FromFile(src))
 	p.fresh = true
-	p.Returns()
 	c, found := p.finish()
 	if p.WantsEnvironment {
 		return ParseStandalone(file, src, env)

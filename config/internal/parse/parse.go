@@ -27,7 +27,6 @@ import (
 func ParseFile(file string, src []byte) (*config.Config, config.Diagnostics) {
 	p := NewParser(file, syntax.FromFile(src))
 	p.fresh = true
-	p.Returns()
 	return p.finish()
 }
 
@@ -35,7 +34,6 @@ func ParseFile(file string, src []byte) (*config.Config, config.Diagnostics) {
 func AllErrors(file string, src []byte) config.Diagnostics {
 	p := NewParser(file, syntax.FromFile(src))
 	p.fresh, p.Errors.All = true, true
-	p.Returns()
 	_, found := p.finish()
 	return slices.DeleteFunc(found, func(d config.Diagnostic) bool { return d.Severity != config.Error })
 }
@@ -47,7 +45,6 @@ func ParseNext(file string, src []byte, stored func() []byte) (*config.Config, c
 	parse := func(tolerated excess) (*config.Config, config.Diagnostics, excess) {
 		p := NewParser(file, syntax.FromFile(src))
 		p.fresh, p.tolerated = true, tolerated
-		p.Returns()
 		c, found := p.finish()
 		return c, found, p.excess
 	}

@@ -18,7 +18,6 @@ import (
 	"github.com/hashicorp/hcl/v2"
 	"github.com/hashicorp/hcl/v2/hclsyntax"
 
-	"github.com/skeinlb/skein/internal/base/plaintext"
 	"github.com/skeinlb/skein/internal/config"
 )
 
@@ -74,7 +73,7 @@ func (s *Source) Parse() *hclsyntax.Body {
 		s.Errorf(start, "write one file for each cluster", "the file has %d bytes, more than %d", len(s.Src), config.MaxSize)
 		return nil
 	}
-	if !s.IsText() {
+	if !s.IsText() || !s.Stored && !s.hasLineFeeds() {
 		return nil
 	}
 	if signs(s.Src) > config.MaxSigns {
@@ -265,32 +264,4 @@ func (s *Source) Pos(rng hcl.Range) config.Pos {
 		return s.Located(line, utf8.RuneCount(s.lines[line-1])+1)
 	}
 	return s.Located(line, max(1, s.column(rng.Start)))
-}
-
-// FromFile returns a text in UTF-8 whose line ends are line feeds where it matters: a comment ends with the line, and a heredoc has the line
-// ends of its file. What needs no change is left as it is, byte for byte.
-func FromFile(src []byte) []byte {
-	said := plaintext.UTF8(src)
-	if end := bytes.TrimRight(said, "\r\n"); bytes.HasSuffix(end, []byte{0x1a}) {
-		said = end[:len(end)-1] // the end of a file for DOS, and for programs that remember it
-		src = said
-	}
-	if !utf8.Valid(said) {
-		if western := plaintext.Western(said); foreignInComments(western) {
-			said = western
-		}
-	}
-	if tight := openings(said); len(tight) < len(said) {
-		said, src = tight, tight
-	}
-	if bare := plaintext.BareReturns(said); bare > 0 && (bare >= bytes.Count(said, []byte("\n")) || returnsEndLines(said)) {
-		return plaintext.Lines(said)
-	}
-	if bytes.Contains(said, []byte("<<")) && bytes.Contains(said, []byte("\r\n")) {
-		return plaintext.Lines(said)
-	}
-	if bytes.HasPrefix(src, []byte("\uFEFF")) && bytes.HasSuffix(src, said) {
-		return src // the parser knows the mark
-	}
-	return said
 }

@@ -11,7 +11,6 @@ import (
 	"github.com/hashicorp/hcl/v2"
 	"github.com/hashicorp/hcl/v2/hclsyntax"
 
-	"github.com/skeinlb/skein/internal/base/plaintext"
 	"github.com/skeinlb/skein/internal/config"
 )
 
@@ -116,42 +115,4 @@ func (s *Source) Seen(t Text) {
 		r, _ := utf8.DecodeRuneInString(t.Value[i:])
 		s.Warnf(t.Range, "delete it, unless it is intended", "there is a %s in %q", unseenName(r), t.Value)
 	}
-}
-
-// returnsEndLines tells whether carriage returns stand between words, where they can only be line ends.
-func returnsEndLines(src []byte) bool {
-	tokens, _ := hclsyntax.LexConfig(src, "", hcl.InitialPos)
-	for _, t := range tokens {
-		if t.Type == hclsyntax.TokenInvalid && bytes.Equal(t.Bytes, []byte("\r")) {
-			return true
-		}
-	}
-	return false
-}
-
-// Returns warns of comments that have a carriage return in them: on some screens, what stands behind it looks like a line of its own.
-func (s *Source) Returns() {
-	if plaintext.BareReturns(s.Src) == 0 || len(s.Src) > config.MaxSize || !utf8.Valid(s.Src) {
-		return
-	}
-	tokens, _ := hclsyntax.LexConfig(s.Src, s.File, hcl.InitialPos)
-	for _, t := range tokens {
-		if t.Type == hclsyntax.TokenComment && plaintext.BareReturns(t.Bytes) > 0 {
-			s.Warnf(t.Range, "if the text after it is not a comment, replace it by a line end", "there is a carriage return in this comment")
-		}
-	}
-}
-
-// foreignInComments tells whether all letters beyond ASCII stand in comments, where it does not matter which ones they are.
-func foreignInComments(src []byte) bool {
-	if bytes.IndexByte(src, 0) >= 0 || len(src) > config.MaxSize {
-		return false
-	}
-	tokens, _ := hclsyntax.LexConfig(src, "", hcl.InitialPos)
-	for _, t := range tokens {
-		if t.Type != hclsyntax.TokenComment && bytes.IndexFunc(t.Bytes, func(r rune) bool { return r >= utf8.RuneSelf }) >= 0 {
-			return false
-		}
-	}
-	return true
 }

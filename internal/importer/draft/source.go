@@ -2,6 +2,7 @@ package draft
 
 import (
 	"errors"
+	"fmt"
 	"io/fs"
 	"net/netip"
 )
@@ -36,10 +37,30 @@ func Unreadable(path string, err error) string {
 	return err.Error()
 }
 
+// NotText is the error of Read for a file with a line that is no text.
+type NotText struct {
+	File  string
+	Line  int
+	Cause error
+}
+
+func (e *NotText) Error() string { return fmt.Sprintf("%s: line %d %v", e.File, e.Line, e.Cause) }
+
+// Servable returns the error of Read for a file that is only served, and so may have any content.
+func Servable(err error) error {
+	if errors.As(err, new(*NotText)) {
+		return nil
+	}
+	return err
+}
+
 // WayToRead returns what to do about a file of patterns that Read has failed for.
 func WayToRead(err error) string {
 	if errors.Is(err, fs.ErrNotExist) {
 		return "import on the host that has it, or put it into the directory of the configuration"
+	}
+	if errors.As(err, new(*NotText)) {
+		return "convert the file, and import again"
 	}
 	return "for addresses, write a `list` with `file`, and use it with `in_list` or `deny`"
 }

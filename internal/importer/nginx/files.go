@@ -298,7 +298,7 @@ func (s *site) namesFile(l location, alias directive) bool {
 		return false
 	}
 	_, err := s.r.opts.Read(name)
-	return err == nil || path.Ext(name) != ""
+	return draft.Servable(err) == nil || path.Ext(name) != ""
 }
 
 // expires is how long browsers keep an answer, as a Cache-Control.

@@ -238,6 +238,7 @@ func (s *site) filePage(p *draft.Block, e errorPage, to location, uri string) bo
 		file = path.Clean(root.arg(1) + strings.TrimPrefix(uri, orElse(to.alias, to.path)))
 	}
 	_, unreadable := s.r.opts.Read(file)
+	unreadable = draft.Servable(unreadable)
 	switch {
 	case strings.Contains(file, "$"), alias && to.byExpression():
 		return false

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"path/filepath"
 	"time"
-	"unicode/utf8"
 
 	"github.com/skeinlb/skein/config"
 	"github.com/skeinlb/skein/internal/admin/inputfile"
@@ -71,24 +70,25 @@ func ReadCertificate(s config.CertificateSource) (c Certificate, err error) {
 	return c, nil
 }
 
-// ReadSecret reads and checks the file of a secret block. With an error, it still returns what it
-// has read. The warnings never show the value.
+// ReadSecret reads and checks the file of a secret block. If only its mode is wrong, it also
+// returns the value. The warnings never show the value.
 func ReadSecret(path string) (value []byte, warnings config.Diagnostics, err error) {
 	text, err := inputfile.Reread(path)
 	if err != nil {
 		return nil, nil, err
 	}
-	value, line := plaintext.Value(text)
-	if line > 0 {
-		d := config.Diagnostic{Severity: config.Warning, Pos: config.Pos{File: path, Line: line, Column: 1}}
-		d.Summary, d.Hint = plaintext.WesternWarning(line), "save the file as UTF-8"
-		warnings = config.Diagnostics{d}
+	value, dropped, err := plaintext.Secret(text)
+	if err != nil {
+		return nil, nil, err
 	}
-	switch {
-	case len(value) == 0:
+	for _, line := range dropped {
+		warnings = append(warnings, config.Diagnostic{
+			Severity: config.Warning, Pos: config.Pos{File: path, Line: line, Column: 1},
+			Summary: plaintext.DroppedLine(line), Hint: "save the file as UTF-8",
+		})
+	}
+	if len(value) == 0 {
 		return value, warnings, errors.New("it is empty")
-	case !utf8.Valid(value):
-		return value, warnings, errors.New("it is not text in UTF-8")
 	}
 	return value, warnings, private.Check(path)
 }

@@ -26,13 +26,16 @@ func parseNetworks(r io.Reader, selected []string, most int) (list networkList, 
 		return parseJSONNetworks(text, selected, most)
 	}
 	lines := bufio.NewScanner(text)
-	lines.Split(plaintext.ScanLines)
 	lines.Buffer(nil, maxItem)
 	number, choice := 0, newSelection(selected)
 	list.blank = true
 	for lines.Scan() {
 		number++
 		line := lines.Text()
+		// The names of places in a geofeed may have any encoding, like a comment.
+		if err := plaintext.CheckLine(line, strings.IndexAny(line, "#;,")); err != nil {
+			return list, fmt.Errorf("line %d %w", number, err)
+		}
 		list.blank = list.blank && strings.TrimSpace(line) == ""
 		if comment := strings.IndexAny(line, "#;"); comment >= 0 {
 			line = line[:comment]

@@ -135,9 +135,12 @@ func (c *Commands) NewSecret(name string) (string, error) {
 	if err != nil {
 		return "", advice.Explain(fmt.Errorf("read the value: %w", err))
 	}
-	value, westernLine := plaintext.Value(b)
-	if westernLine > 0 {
-		fmt.Fprintf(c.ErrOut, "warning: %s\n", plaintext.WesternWarning(westernLine))
+	value, dropped, err := plaintext.Secret(b)
+	if err != nil {
+		return "", advice.Errorf("`iconv -f WINDOWS-1252 -t UTF-8` converts text, and `base64` encodes binary data", "the value is refused: %v", err)
+	}
+	for _, line := range dropped {
+		fmt.Fprintf(c.ErrOut, "warning: %s; save the file as UTF-8\n", plaintext.DroppedLine(line))
 	}
 	if len(value) == 0 {
 		return "", advice.Errorf("write it there, as in `skein secret set "+name+" < FILE`", "a value is needed, and standard input is empty")

@@ -9,8 +9,8 @@ import (
 	"github.com/skeinlb/skein/internal/base/plaintext"
 )
 
-// FirstLine is the first line of a file or of standard input as whoever wrote it sees it on the screen: without its end, and whatever encoding Windows has
-// saved it in. Passphrases, passwords and tokens are typed elsewhere, too.
+// FirstLine is the first line of a file or of standard input without its end, decoded by its
+// byte-order mark. Passphrases, passwords and tokens are typed elsewhere, too.
 func FirstLine(b []byte) string {
 	line, _, _ := strings.Cut(string(plaintext.UTF8(b)), "\n")
 	return strings.TrimRight(line, "\r")

@@ -5,6 +5,8 @@ import (
 	"io"
 	"strings"
 	"unicode"
+
+	"golang.org/x/text/width"
 )
 
 // Tone is what a colour underlines. Every cell says the same in words.
@@ -197,15 +199,10 @@ func TextWidth(s string) int {
 	return n
 }
 
-// wide covers the blocks of UAX #11 that occur in names and messages.
+// wide reports whether r takes two columns, by UAX #11.
 func wide(r rune) bool {
-	return r >= 0x1100 && r <= 0x115f || // Hangul initials
-		r >= 0x2e80 && r <= 0xa4cf && r != 0x303f || // CJK, kana
-		r >= 0xac00 && r <= 0xd7a3 || // Hangul
-		r >= 0xf900 && r <= 0xfaff || // CJK compatibility
-		r >= 0xfe30 && r <= 0xfe6f || r >= 0xff00 && r <= 0xff60 || r >= 0xffe0 && r <= 0xffe6 || // forms
-		r >= 0x1f300 && r <= 0x1f64f || r >= 0x1f680 && r <= 0x1f6ff || r >= 0x1f900 && r <= 0x1faff || // emoji
-		r >= 0x20000 && r <= 0x3fffd
+	kind := width.LookupRune(r).Kind()
+	return kind == width.EastAsianWide || kind == width.EastAsianFullwidth
 }
 
 // Clean makes text from elsewhere fit to be printed: control characters, with which a server's
