@@ -9,8 +9,8 @@ import (
 	"sync"
 )
 
-// released is the commit of the oldest version that counts as released.
-const released = "db3698d"
+// released is the commit of the oldest release that can share a cluster with this version.
+const released = "8f13ffd2"
 
 // versions is where a machine gets both versions, each with what installs it. /tmp does not outlive a reboot.
 const versions = "/var/tmp/versions"
@@ -24,13 +24,19 @@ func foundReleased(l *world, _ string) error {
 	}
 	err = l.eachNode(func(_ int, n string) error {
 		return errors.Join(l.upload(n, dir, versions), l.root(n, "systemctl stop skein-lab-token 2>/dev/null; systemctl stop skein skein-guard; "+
-			"rm -rf /var/lib/skein /etc/skein /tmp/scripts; cd "+versions+"/released && cp -r scripts bin/skein vagrant/edge.hcl /tmp"))
+			"rm -rf /var/lib/skein /etc/skein /tmp/scripts /tmp/packaging; cd "+versions+"/released && cp -r scripts packaging bin/skein vagrant/edge.hcl /tmp"))
 	})
 	if err != nil {
 		return err
 	}
-	err = l.eachNode(func(i int, n string) error {
-		return l.root(n, fmt.Sprintf("bash %s/released/vagrant/node.sh %s %s.%d %[3]s.11", versions, n, l.net, 11+i))
+	var members []string
+	for i := range nodes {
+		members = append(members, fmt.Sprintf("%s.%d", l.net, 11+i))
+	}
+	err = l.eachNode(func(_ int, n string) error {
+		// The status succeeds once the cluster has formed.
+		return l.root(n, "bash "+versions+"/released/vagrant/node.sh "+strings.Join(members, " ")+
+			" && for i in $(seq 120); do skein status >/dev/null 2>&1 && exit; sleep 1; done; exit 1")
 	})
 	if err != nil {
 		return err
@@ -77,7 +83,7 @@ CGO_ENABLED=0 go build -trimpath -ldflags "-s -w -X main.release=$3" -o bin/skei
 
 // upload brings both versions to a machine.
 func (l *world) upload(host, from, to string) error {
-	send := exec.Command("sh", "-c", `tar c -C "$1" current released/bin released/scripts released/vagrant | gzip -1 |
+	send := exec.Command("sh", "-c", `tar c -C "$1" current released/bin released/scripts released/packaging released/vagrant | gzip -1 |
 ssh -F "$2" -o LogLevel=ERROR "$3" "sudo sh -c 'rm -rf $4; mkdir -p $4; tar xz -C $4'"`, "sh", from, l.config(), host, to)
 	if out, err := send.CombinedOutput(); err != nil {
 		return fmt.Errorf("upload to %s: %w: %s", host, err, out)

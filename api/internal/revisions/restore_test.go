@@ -114,14 +114,18 @@ func TestANodeThatHasJustStartedMakesNoEmptyBackup(t *testing.T) {
 	})
 }
 
-// largeSecret needs level 13.
-var largeSecret = strings.Repeat("x", 70<<10)
+// setLargeSecret stores a certificate, and a secret that needs level 13.
+func setLargeSecret(t *testing.T, c *apitest.Cluster) {
+	t.Helper()
+	setKeys(t, c, "old")
+	c.Must(t, state.PutSecret{Name: "users", Value: sealed(t, state.SecretPurpose("users"), strings.Repeat("x", 70<<10))})
+}
 
 // The checks of a restore need the cluster's level, which a node has to read first.
 func TestANodeThatHasJustStartedReadsItsClusterBeforeARestore(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		from := kit.ClusterRunning(t, kit.SmallSite)
-		setKeys(t, from, largeSecret)
+		setLargeSecret(t, from)
 		b := kit.BackupOf(t, from)
 		c := apitest.Young(t, "lb1")
 		time.AfterFunc(time.Second, func() { c.Must(t, kit.Founding(12)) })
@@ -152,7 +156,7 @@ func TestARestoreThatTheLevelForbidsReplacesNoSecret(t *testing.T) {
 	key := make([]byte, 32)
 	to.Must(t, state.Found{ClusterID: "c1", Gossip: key, Heartbeat: key, Level: 12, Node: from.Nodes["lb1"].View().Nodes[0]})
 	from.Must(t, kit.SetConfig(t, from, kit.SmallSite))
-	setKeys(t, from, largeSecret)
+	setLargeSecret(t, from)
 	to.Must(t, kit.SetConfig(t, to, kit.SmallSite))
 	before := to.Nodes["lb1"].View()
 	_, err := to.Client(t, "lb1").Restore(t.Context(), document.RestoreRequest{Backup: *kit.BackupOf(t, from), BasedOn: &before.Revision.Number})

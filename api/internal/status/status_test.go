@@ -11,6 +11,7 @@ import (
 	"github.com/skeinlb/skein/api/document"
 	"github.com/skeinlb/skein/api/internal/events"
 	"github.com/skeinlb/skein/config"
+	"github.com/skeinlb/skein/internal/fact"
 	"github.com/skeinlb/skein/internal/testkit/golden"
 	"github.com/skeinlb/skein/state"
 )
@@ -236,7 +237,11 @@ func readFacts(t *testing.T, in string) Input {
 		case "noguard":
 			report().Guard = document.GuardReport{}
 		case "alarm": // NODE SEVERITY WHAT
-			report().Alarms = append(report().Alarms, document.Alarm{Severity: document.Severity(w[2]), What: rest(3), Hint: "look at it"})
+			a := document.Alarm{Code: "of_a_newer_version", Severity: document.Severity(w[2]), What: rest(3), Hint: "look at it"}
+			if a.Severity == document.Warning {
+				a.Impact = fact.Advice.String()
+			}
+			report().Alarms = append(report().Alarms, a)
 		case "raises": // NODE SEVERITY CODE [IMPACT]
 			report().Alarms = append(report().Alarms, document.Alarm{Severity: document.Severity(w[2]), Code: w[3], Impact: rest(4), What: w[3], Hint: "look at it"})
 		case "misses": // NODE OTHER: it raises peer_unreachable
@@ -245,8 +250,10 @@ func readFacts(t *testing.T, in string) Input {
 			report().Alarms = append(report().Alarms, document.Alarm{Severity: document.Critical, Code: "provider_unusable", Subject: w[2] + " 192.0.2.10", What: "refused", Hint: "correct the token"})
 		case "hangs": // NODE: its disk
 			report().Disk.Hangs = true
+			report().Alarms = append(report().Alarms, newAlarm(fact.DiskHangs, "", "", "look at it", "disk I/O is stalled"))
 		case "outdated": // NODE
 			report().Outdated = "level 9 is needed"
+			report().Alarms = append(report().Alarms, newAlarm(fact.VersionTooOld, "", "", "look at it", "its version is too old"))
 		case "refused": // NODE OTHER
 			report().RemovedBy = w[2]
 		case "unable": // NODE VIP

@@ -105,7 +105,8 @@ func readCase(t *testing.T, path string) string {
 func TestWhatIsNoTextIsOneMistake(t *testing.T) {
 	for _, tc := range []struct{ what, src, want string }{
 		{"a program", "\x7fELF\x02\x01\x01\x00\x00\x00>\x00\x01\nmore\x00\xff{{{", "edge.hcl:1:8: error: this text is not UTF-8 (save it as UTF-8)"},
-		{"half of UTF-16", "\xff\xfel\x00o\x00g", "edge.hcl:1:1: error: this text is not UTF-8 (save it as UTF-8)"},
+		{"UTF-16 without a mark", "#\x00\n\x00l\x00o\x00g\x00", "edge.hcl:1:2: error: this text is not UTF-8 (save it as UTF-8)"},
+		{"Latin-1 in a comment and in a value", "# \xfc\na = \"\xfc\"\n", "edge.hcl:2:6: error: this text is not UTF-8 (save it as UTF-8)"},
 		{"Latin-1 in a value", "# one\r\na = \"gr\xfc\xdfe\"\r\n", "edge.hcl:2:8: error: this text is not UTF-8 (save it as UTF-8)"},
 		{"cut within a character", "a = \"\xc3", "edge.hcl:1:6: error: this text is not UTF-8 (save it as UTF-8)"},
 	} {

@@ -33,8 +33,6 @@ func TestFileMeansTheSameHoweverItIsSaved(t *testing.T) {
 			"with a byte-order mark":  "\uFEFF" + text,
 			"by Windows":              strings.ReplaceAll(text, "\n", "\r\n"),
 			"by Windows, with a mark": "\uFEFF" + strings.ReplaceAll(text, "\n", "\r\n"),
-			"by an old Mac":           strings.ReplaceAll(text, "\n", "\r"),
-			"by a conversion twice":   strings.ReplaceAll(text, "\n", "\r\r\n"),
 			"with blanks at the end":  blanksBehind(text),
 			"as UTF-16":               wide(strings.ReplaceAll(text, "\n", "\r\n"), binary.LittleEndian),
 			"as UTF-16, big-endian":   wide(text, binary.BigEndian),
@@ -78,25 +76,28 @@ func blanksBehind(text string) string {
 	return b.String()
 }
 
-// Parts of a file that were saved by different editors say what they say on the screen, as far as that is certain.
-func TestFileWithLineEndsOfSeveralKinds(t *testing.T) {
-	want := mustParse(t, small)
-	comment, rest, _ := strings.Cut(small, "\n")
-	first, last, _ := strings.Cut(rest, "  route")
-	for how, src := range map[string]string{
-		"an old Mac's, and one line end more": strings.ReplaceAll(small, "\n", "\r") + "\n",
-		"the first part by an old Mac":        comment + "\n" + strings.ReplaceAll(first, "\n", "\r") + "  route" + last,
+// After a bare carriage return, an editor shows a new line, and the parser would go on in a comment.
+func TestABareCarriageReturnIsAnErrorWithItsLine(t *testing.T) {
+	const cause = ": error: there is a carriage return without a line feed (save the file with LF or CRLF line ends)"
+	for src, place := range map[string]string{
+		strings.ReplaceAll(small, "\n", "\r"):     "edge.hcl:1:15",
+		strings.ReplaceAll(small, "\n", "\r\r\n"): "edge.hcl:1:15",
+		small + "# one\rfrontend\n":               "edge.hcl:15:6",
 	} {
-		got, diags := config.ParseFile("edge.hcl", []byte(src))
-		if got == nil || len(diags) > 0 || len(config.Diff(want, got)) > 0 {
-			t.Errorf("%s: %v", how, diags)
+		if got, diags := config.ParseFile("edge.hcl", []byte(src)); got != nil || len(diags) != 1 || diags[0].String() != place+cause {
+			t.Errorf("%q: got %v, want an error at %s", src, diags, place)
 		}
 	}
-	// Whether these words are a comment nobody can tell.
-	src := "# one\rfrontend\n" + rest
-	if got, diags := config.ParseFile("edge.hcl", []byte(src)); got == nil || len(diags) != 1 || diags[0].Summary != "there is a carriage return in this comment" ||
-		len(config.Diff(want, got)) > 0 {
-		t.Errorf("%v", diags)
+	if got, diags := config.Parse("edge.hcl", []byte(small+"# one\rfrontend\n")); got == nil {
+		t.Errorf("a stored text does not open: %v", diags)
+	}
+}
+
+// A host compares its file with the stored text, which an earlier release may have converted.
+func TestLatin1InACommentGivesTheTextOfTheCleanFile(t *testing.T) {
+	got, diags := config.ParseFile("edge.hcl", []byte("# B\xfcro\n"+small+"/* \xe4 */ // \xdf\n"))
+	if want := "# B\u00fcro\n" + small + "/* \u00e4 */ // \u00df\n"; got == nil || len(diags) > 0 || string(got.Text) != want {
+		t.Errorf("got %v, want the text %q", diags, want)
 	}
 }
 

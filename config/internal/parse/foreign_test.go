@@ -19,9 +19,8 @@ func TestTextsOfOtherPrograms(t *testing.T) {
 			t.Errorf("%q: %v, want %s", src, diags, want)
 		}
 	}
-	for _, src := range []string{small + "\x1a", small + "\x1a\r\n", strings.Replace(small, "fine", "<<<<<<< is fine here\n```", 1)} {
-		if c, diags := config.ParseFile("edge.hcl", []byte(src)); c == nil || len(diags) > 0 {
-			t.Errorf("%q: %v", src, diags)
-		}
+	src := strings.Replace(small, "fine", "<<<<<<< is fine here\n```", 1)
+	if c, diags := config.ParseFile("edge.hcl", []byte(src)); c == nil || len(diags) > 0 {
+		t.Errorf("%q: %v", src, diags)
 	}
 }

@@ -17,6 +17,9 @@ import (
 func FromFile(src []byte) []byte {
 	decoded := plaintext.UTF8(src)
 	text := openings(withValidComments(decoded))
+	if bytes.Contains(text, []byte("\r\r\n")) {
+		return text // Lines would hide the first carriage return from hasLineFeeds.
+	}
 	if bytes.Contains(text, []byte("<<")) && bytes.Contains(text, []byte("\r\n")) {
 		return plaintext.Lines(text)
 	}
