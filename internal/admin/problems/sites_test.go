@@ -10,21 +10,19 @@ import (
 	"github.com/skeinlb/skein/config"
 )
 
-func TestSitesHaveAStateWithAnAgentThatSendsNoList(t *testing.T) {
+func TestASiteHasTheStateOfItsEntryAndItsEarliestCertificate(t *testing.T) {
 	site := document.Site{Name: "shop", Host: "shop.test", Backends: []string{"app", "api"}, Certificates: []string{"late", "early"}}
-	finding := func(code string, subjects ...string) func(*document.Status) {
+	down := func(site string) func(*document.Status) {
 		return func(s *document.Status) {
-			for _, subject := range subjects {
-				s.Findings = append(s.Findings, document.Finding{Code: code, Subject: subject})
-			}
+			s.Problems = []document.Problem{{Subject: site, Sites: []string{site}, Impact: "outage", Total: true}}
 		}
 	}
 	for i, c := range []struct {
 		want  State
 		fault func(*document.Status)
 	}{
-		{OK, finding("backend_down", "other")},
-		{Down, finding("backend_down", "api", "app")},
+		{OK, down("other")},
+		{Down, down("shop")},
 		{Degraded, func(s *document.Status) { s.Backends[1].Servers[0].State = document.ServerDown }},
 	} {
 		s := &document.Status{Certificates: []document.CertificateStatus{

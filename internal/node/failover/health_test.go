@@ -41,6 +41,7 @@ func (p *sickPair) controller(g Guard) *Controller {
 		BeforeSetup: func(*state.View, vip.State) {},
 		Undone:      func(v *state.View) (*state.View, <-chan struct{}) { return v, nil },
 	})
+	f.around.Set(&surroundings{})
 	f.Views.Set(p.view)
 	f.Running.Set(document.Running{Revision: p.own.Runs})
 	f.ServerReach.Set(p.own.servers)
@@ -72,7 +73,6 @@ func TestTheGuardGetsOneSetupForAHandover(t *testing.T) {
 		p.view.Cluster.ID = "founded"
 		f := p.controller(g)
 		f.Cluster.Voters().Set(cluster.VoterSet{Names: []string{"lb1"}})
-		f.around.Set(&surroundings{})
 		go f.updateGuard(t.Context())
 		synctest.Wait()
 		for range 2 {

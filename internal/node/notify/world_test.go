@@ -15,6 +15,7 @@ import (
 
 	"github.com/skeinlb/skein/api/document"
 	"github.com/skeinlb/skein/config"
+	"github.com/skeinlb/skein/internal/admin/problems"
 	"github.com/skeinlb/skein/internal/node/feed/feedtest"
 	"github.com/skeinlb/skein/internal/node/notify/notice"
 	"github.com/skeinlb/skein/internal/watch"
@@ -187,7 +188,9 @@ func (w *world) run(d time.Duration) {
 				}
 			}
 		})
-		w.status.Set(&document.Status{Nodes: []document.NodeStatus{{Name: "lb1", Report: report}}})
+		status := &document.Status{Nodes: []document.NodeStatus{{Name: "lb1", Report: report}}}
+		status.Problems = problems.List(status, nil)
+		w.status.Set(status)
 	}
 }
 

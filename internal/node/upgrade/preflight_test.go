@@ -155,7 +155,7 @@ func TestAnUpgradeThatNoProcessCouldFinishIsRefused(t *testing.T) {
 		write(filepath.Join(clusterDir(conf), "raft.db"), "")
 		u := testUpgrader(Options{Node: conf, Guard: &stillGuard{}, Program: dir + "/next", File: dir + "/node.hcl"})
 		u.Addresses = func() []netip.Addr { return []netip.Addr{conf.Advertise} }
-		write(u.Program, fmt.Sprintf("#!/bin/bash\nprintf '{\"ready\":{\"version\":\"v9\",\"guard\":%d,\"level\":%d}}' >&3\nexec sleep 60\n", vip.Protocol, state.Level))
+		write(u.Program, successorOf(conf))
 		write(u.File, fmt.Sprintf("name = \"lb1\"\ndata_dir = %q\n%s\n", dir, c.says))
 		if c.harm != nil {
 			if err := c.harm(clusterDir(conf)); err != nil {
@@ -189,7 +189,7 @@ func TestAWitnessDoesNotFollowABalancer(t *testing.T) {
 		u := testUpgrader(Options{Node: conf, Guard: &stillGuard{}, Program: dir + "/next", File: dir + "/node.hcl"})
 		if err := errors.Join(
 			os.WriteFile(filepath.Join(clusterDir(conf), "raft.db"), nil, 0o600),
-			os.WriteFile(u.Program, fmt.Appendf(nil, "#!/bin/bash\nprintf '{\"ready\":{\"version\":\"v9\",\"guard\":%d,\"level\":%d}}' >&3\nexec sleep 60\n", vip.Protocol, state.Level), 0o700),
+			os.WriteFile(u.Program, []byte(successorOf(conf)), 0o700),
 			os.WriteFile(u.File, fmt.Appendf(nil, "name = \"lb1\"\ndata_dir = %q\nadvertise = \"127.0.0.1\"\nrole = %q\n", dir, c.next), 0o600),
 		); err != nil {
 			t.Fatal(err)
@@ -210,6 +210,12 @@ func testUpgrader(o Options) *Upgrader {
 	o.Log, o.Machine, o.Running = slog.New(slog.DiscardHandler), state.New(), new(watch.Value[document.Running])
 	o.ClusterDir = clusterDir(o.Node)
 	return New(o)
+}
+
+// successorOf returns a script that reports itself ready to follow the agent of that node.
+func successorOf(n *config.Node) string {
+	ready := fmt.Sprintf(`{"ready":{"version":"v9","name":%q,"data_dir":%q,"guard":%d,"level":%d}}`, n.Name, n.DataDir, vip.Protocol, state.Level)
+	return "#!/bin/bash\nprintf '" + ready + "' >&3\nexec sleep 60\n"
 }
 
 func clusterDir(c *config.Node) string { return filepath.Join(c.DataDir, "cluster") }

@@ -48,7 +48,7 @@ func TestANodeThatStopsIsNotFollowed(t *testing.T) {
 	for _, early := range []bool{true, false} {
 		dir := t.TempDir()
 		program, started := filepath.Join(dir, "skein"), filepath.Join(dir, "pid")
-		text := fmt.Sprintf("#!/bin/bash\necho $$ >%s\nprintf '{\"ready\":{\"version\":\"v9\",\"guard\":%d,\"level\":99}}' >&3\nexec sleep 60\n", started, vip.Protocol)
+		text := fmt.Sprintf("#!/bin/bash\necho $$ >%s\nprintf '{\"ready\":{\"version\":\"v9\",\"name\":\"lb1\",\"guard\":%d,\"level\":99}}' >&3\nexec sleep 60\n", started, vip.Protocol)
 		if err := os.WriteFile(program, []byte(text), 0o755); err != nil {
 			t.Fatal(err)
 		}

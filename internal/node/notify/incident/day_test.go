@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/skeinlb/skein/api/document"
+	"github.com/skeinlb/skein/internal/admin/problems"
 	"github.com/skeinlb/skein/internal/outcome"
 	"github.com/skeinlb/skein/internal/testkit/need"
 )
@@ -190,6 +191,7 @@ func (d *day) status(at int, findings []outcome.Finding) *document.Status {
 	if n := d.downAt(at); n != 0 {
 		serverDown(s, "app", fmt.Sprint("192.0.2.", n, ":80"))
 	}
+	s.Problems = problems.List(s, nil)
 	return s
 }
 

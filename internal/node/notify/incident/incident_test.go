@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/skeinlb/skein/api/document"
+	"github.com/skeinlb/skein/internal/admin/problems"
 	"github.com/skeinlb/skein/internal/fact"
 	"github.com/skeinlb/skein/internal/testkit/golden"
 	"github.com/skeinlb/skein/state"
@@ -184,6 +185,7 @@ func TestStories(t *testing.T) {
 				s.Nodes = append(s.Nodes, document.NodeStatus{Name: n.Node, Report: &document.NodeReport{At: second(at), Guard: document.GuardReport{Fit: true}}})
 			}
 			story.at(at, s)
+			s.Problems = problems.List(s, nil)
 			if at == 200 {
 				nodes[0] = Reporter{Node: "lb1"}
 			}
@@ -209,6 +211,7 @@ func TestARestartDoesNotPostponeTheMessageAboutADeadServer(t *testing.T) {
 		r := Reporter{Events: []state.Event{{Subject: "server shop/s1", Severity: severity, At: second(0)}}}
 		s, at := &document.Status{}, 200
 		serverDown(s, "shop", "192.0.2.1:80")
+		s.Problems = problems.List(s, nil)
 		for at < hour && len(r.Report(second(at), nil, s, []string{"chat"})) == 0 {
 			at++
 		}
