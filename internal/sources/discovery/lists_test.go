@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"github.com/skeinlb/skein/config"
+	"github.com/skeinlb/skein/internal/base/plaintext"
 	"github.com/skeinlb/skein/internal/sources/follow"
 )
 
@@ -58,7 +59,9 @@ func TestListsAsTheyArePublished(t *testing.T) {
 		{"[]", "[]"},
 		{"192.0.2.0/24\n2001:db8::/32", "[192.0.2.0/24 2001:db8::/32]"},
 		{"; drop list\r\n192.0.2.0/24 ; SBL1\r\n\r\n# end\r\n", "[192.0.2.0/24]"},
-		{"\uFEFF192.0.2.1\t7\r192.0.2.9/29\r", "[192.0.2.1/32 192.0.2.8/29]"},
+		{"\uFEFF192.0.2.1\t7\r\n192.0.2.9/29 # B\xfcro\r\n", "[192.0.2.1/32 192.0.2.8/29]"},
+		{"# list\r192.0.2.1\r", "line 1 " + plaintext.ErrBareReturn.Error()},
+		{"#\x00 \x00", "line 1 " + plaintext.ErrNotUTF8.Error()},
 		{"\xff\xfe:\x00:\x001\x00\n\x00", "[::1/128]"},
 		{"::ffff:192.0.2.1", "[192.0.2.1/32]"},
 		{`["192.0.2.1"]`, "[192.0.2.1/32]"},
