@@ -14,7 +14,7 @@ func TestASiteHasTheStateOfItsEntryAndItsEarliestCertificate(t *testing.T) {
 	site := document.Site{Name: "shop", Host: "shop.test", Backends: []string{"app", "api"}, Certificates: []string{"late", "early"}}
 	down := func(site string) func(*document.Status) {
 		return func(s *document.Status) {
-			s.Problems = []document.Problem{{Subject: site, Sites: []string{site}, Impact: "outage", Total: true}}
+			s.Problems = []document.Problem{{Subject: site, Sites: []string{site}, Code: "backend_down", Total: true}}
 		}
 	}
 	for i, c := range []struct {
