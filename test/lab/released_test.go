@@ -39,8 +39,8 @@ func lastRelease(t *testing.T) string {
 	return released(t, strings.TrimSpace(string(commit)))
 }
 
-// A cluster of the first release cannot be upgraded while it serves. After a stop of all hosts, this
-// version starts with its data.
+// A cluster of the first release cannot be upgraded while it serves. After a stop of all hosts,
+// this version starts with its data.
 func TestUpgradeFromTheFirstReleaseWithAStop(t *testing.T) {
 	s := market(t, released(t, firstRelease))
 	var w wares

@@ -7,8 +7,8 @@ import (
 	"github.com/skeinlb/skein/state"
 )
 
-// This file is the rule for two sides of which one has sent no inventory, as after a missed rotation
-// of the keys. Nodes of different versions must reach the same result, so it must never change.
+// This file is the rule for two sides of which one has sent no inventory, as after a missed
+// rotation of the keys. Different versions must reach the same result, so it must never change.
 
 // summaryPrecedence is positive if the history of a goes on, and negative if that of b does.
 func summaryPrecedence(a, b *Side) int {

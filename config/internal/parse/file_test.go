@@ -76,7 +76,7 @@ func blanksBehind(text string) string {
 	return b.String()
 }
 
-// After a bare carriage return, an editor shows a new line, and the parser would go on in a comment.
+// After a bare carriage return, an editor shows a new line, but a comment would go on.
 func TestABareCarriageReturnIsAnErrorWithItsLine(t *testing.T) {
 	const cause = ": error: there is a carriage return without a line feed (save the file with LF or CRLF line ends)"
 	for src, place := range map[string]string{

@@ -33,8 +33,8 @@ var (
 )
 
 // CheckLine reports why a line is no text. Its comment, which may have any encoding, begins at that
-// index, or is absent if the index is negative. Zero bytes are what UTF-16 without a mark has, and a
-// carriage return would hide the following lines in a comment.
+// index, or is absent if the index is negative. Zero bytes are what UTF-16 without a mark has, and
+// a carriage return would hide the following lines in a comment.
 func CheckLine(line string, comment int) error {
 	if comment < 0 {
 		comment = len(line)

@@ -1,4 +1,4 @@
-// Package release compares versions of skein, and names the oldest one that this version works with.
+// Package release compares versions of skein, and names the oldest that this one works with.
 package release
 
 import (

@@ -135,7 +135,7 @@ func (c *Cluster) FinishUpgrade(ctx context.Context) (level int, err error) {
 			}
 			ended[name] = true
 		}
-		// A leader of the previous version raises the level less far, so there is nothing to wait for.
+		// A leader of the previous version raises the level less far, so waiting would not end.
 		raised := level >= node.AutomaticLevel || n.Report != nil && n.Report.Level < node.Level
 		return raised && len(keepers(s)) == 0, nil
 	})
