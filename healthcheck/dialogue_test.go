@@ -107,7 +107,7 @@ func TestAStepConnectsToAnyPortWithTLSOrAProxyHeader(t *testing.T) {
 			send = "GET / HTTP/1.0\r\n\r\n"
 			expect { body = "name=mail.example.com" }
 		}
-	}`, script(t, "<PROXY UNKNOWN\r\n", "second").Port(), secure.Listener.Addr().(*net.TCPAddr).Port)
+	}`, script(t, "<PROXY TCP4 127.0.0.1 127.0.0.1 ", "second").Port(), secure.Listener.Addr().(*net.TCPAddr).Port)
 	if got := outcome(p, time.Minute); got != "up: responded as expected" {
 		t.Error(got)
 	}

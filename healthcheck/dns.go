@@ -7,6 +7,7 @@ import (
 	"math/rand/v2"
 	"net"
 	"net/netip"
+	"slices"
 	"strings"
 	"time"
 
@@ -14,7 +15,7 @@ import (
 )
 
 // dnsProbe looks a name up, by UDP. A server that says that there is no such name is well: it answers.
-func dnsProbe(addr netip.AddrPort, name string) probe {
+func dnsProbe(addr netip.AddrPort, header []byte, name string) probe {
 	asked, err := dnsmessage.NewName(name)
 	question := dnsmessage.Question{Name: asked, Type: dnsmessage.TypeA, Class: dnsmessage.ClassINET}
 	if name == "." {
@@ -30,7 +31,7 @@ func dnsProbe(addr netip.AddrPort, name string) probe {
 		}
 		defer conn.Close()
 		defer context.AfterFunc(ctx, func() { conn.SetDeadline(time.Unix(1, 0)) })()
-		said, err := lookUp(conn, question)
+		said, err := lookUp(conn, header, question)
 		if err != nil && ctx.Err() != nil {
 			err = context.Cause(ctx)
 		}
@@ -39,11 +40,11 @@ func dnsProbe(addr netip.AddrPort, name string) probe {
 }
 
 // lookUp asks once and takes the answer to that question alone.
-func lookUp(conn net.Conn, question dnsmessage.Question) (string, error) {
+func lookUp(conn net.Conn, header []byte, question dnsmessage.Question) (string, error) {
 	id := uint16(rand.Uint32())
 	text, err := (&dnsmessage.Message{Header: dnsmessage.Header{ID: id, RecursionDesired: true}, Questions: []dnsmessage.Question{question}}).Pack()
 	if err == nil {
-		_, err = conn.Write(text)
+		_, err = conn.Write(slices.Concat(header, text))
 	}
 	if err != nil {
 		return "", err

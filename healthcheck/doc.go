@@ -32,6 +32,9 @@
 // traffic reveals a dead server. A new server in a running backend usually passes its first check
 // within a second.
 //
+// A server without a check that is down because it refuses connections is a last resort: the engine
+// still tries it if it is its backend's only one. See Verdict.LastResort.
+//
 // A missing or closed unix socket takes its server down. If its backlog is full, connections wait
 // for the connect timeout.
 //

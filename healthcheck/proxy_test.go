@@ -2,12 +2,14 @@ package healthcheck
 
 import (
 	"bufio"
+	"context"
 	"fmt"
 	"io"
 	"net"
 	"net/http"
 	"net/netip"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -38,7 +40,7 @@ func TestChecksBeginWithAHeaderWhereTrafficDoes(t *testing.T) {
 		traffic netip.AddrPort
 		want    string
 	}{
-		{0, addr, "none"}, {1, addr, "PROXY UNKNOWN\r\n"}, {2, addr, string(proxyproto.Append(nil, 2, &proxyproto.Client{}))}, {2, other, "none"},
+		{0, addr, "none"}, {1, addr, "of this connection"}, {2, addr, string(proxyproto.Append(nil, 2, &proxyproto.Client{}))}, {2, other, "none"},
 	} {
 		check := &config.Check{Kind: config.CheckHTTP, Port: addr.Port(), Timeout: 10 * time.Second, Expect: config.Expect{Body: fmt.Sprintf("%q", c.want)}}
 		if said, good := ask(t, Target{Address: c.traffic, Check: check, ProxyProtocol: c.version}); !good {
@@ -57,8 +59,11 @@ func answerWithHeader(c net.Conn) {
 			if err != nil {
 				return
 			}
-			if _, size, err := proxyproto.Parse(b); size > 0 || err != nil {
+			if said, size, err := proxyproto.Parse(b); size > 0 || err != nil {
 				header = string(b)
+				if said.Source.String() == c.RemoteAddr().String() && said.Destination.String() == c.LocalAddr().String() {
+					header = "of this connection"
+				}
 				in.Discard(n)
 				break
 			}
@@ -67,5 +72,39 @@ func answerWithHeader(c net.Conn) {
 	if _, err := http.ReadRequest(in); err == nil {
 		body := fmt.Sprintf("%q", header)
 		io.WriteString(c, "HTTP/1.1 200 OK\r\nContent-Length: "+fmt.Sprint(len(body))+"\r\n\r\n"+strings.TrimSpace(body))
+	}
+}
+
+func TestDatagramsOfChecksBeginWithAHeaderWhereThoseOfClientsDo(t *testing.T) {
+	server, err := net.ListenPacket("udp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer server.Close()
+	const local = "\r\n\r\n\x00\r\nQUIT\n\x20\x00\x00\x00"
+	for _, c := range []struct {
+		mode, check string
+		header      bool
+	}{
+		{"udp", `check "dns" { name = "example.com" }`, true},
+		{"udp", `check "udp" { send = "ping" }`, true},
+		{"udp", "", true},
+		{"tcp", `check "dns" { name = "example.com" }`, false},
+	} {
+		conf, found := config.Parse("test.hcl", fmt.Appendf(nil,
+			"frontend \"f\" {\nbind = \"127.0.0.1\"\n%s = 53\nservers = %q\nproxy_protocol = \"v2\"\n%s\n}\n", c.mode, server.LocalAddr(), c.check))
+		if conf == nil {
+			t.Fatal(found)
+		}
+		ctx, cancel := context.WithCancel(t.Context())
+		var probing sync.WaitGroup
+		probing.Go(func() { _, _ = newProbe(Targets(conf)[0])(ctx) }) // Only its datagram matters.
+		b := make([]byte, 512)
+		n, _, err := server.ReadFrom(b)
+		cancel()
+		probing.Wait()
+		if got := strings.HasPrefix(string(b[:n]), local); err != nil || got != c.header {
+			t.Errorf("%s with %q: got %q, %v; want a header: %v", c.mode, c.check, b[:n], err, c.header)
+		}
 	}
 }

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"net/netip"
 	"os"
+	"slices"
 	"time"
 
 	"github.com/skeinlb/skein/internal/config"
@@ -17,7 +18,7 @@ const refusalTime = 500 * time.Millisecond
 
 // udpProbe sends one datagram. Unless the check wants an answer, it is enough that the server's host does not refuse it: traffic knows no other
 // failure of a server either, and many answer nothing.
-func udpProbe(addr netip.AddrPort, check *config.Check) probe {
+func udpProbe(addr netip.AddrPort, header []byte, check *config.Check) probe {
 	return func(ctx context.Context) (string, error) {
 		conn, err := dialUDP(ctx, addr)
 		if err != nil {
@@ -32,7 +33,7 @@ func udpProbe(addr netip.AddrPort, check *config.Check) probe {
 			conn.SetReadDeadline(time.Now().Add(wait))
 		}
 		defer context.AfterFunc(ctx, func() { conn.SetDeadline(time.Unix(1, 0)) })()
-		if _, err := conn.Write([]byte(check.Send)); err != nil {
+		if _, err := conn.Write(slices.Concat(header, []byte(check.Send))); err != nil {
 			return "", err
 		}
 		answer := make([]byte, 64<<10)

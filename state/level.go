@@ -40,7 +40,7 @@ import (
 //	11 configurations with words that 0.8.0 lacks; the history keeps Past.Access
 //	   Placement.First lasts through failovers and moves
 //	12 configurations with values that 0.9.0 lacks in some places, such as ${destination}
-//	13 PutSecret with a value above 64 KiB
+//	13 PutSecret with a value above 64 KiB; configurations with proxy_protocol for UDP
 const Level = 13
 
 // unclaimedLevel keeps Placement.First until a claim is recorded.

@@ -13,6 +13,9 @@ type BackendStatus struct {
 	Servers     []ServerStatus `json:"servers"`
 	UsedBy      []string       `json:"used_by"` // frontends
 	LeftOut     []LeftOut      `json:"left_out,omitempty"`
+
+	// ForChallenges means that only ACME challenges reach it. Its servers may be down without an alarm.
+	ForChallenges bool `json:"for_challenges,omitempty"`
 }
 
 // LeftOut describes the entries of a source that are not used as servers.

@@ -126,6 +126,18 @@ func (b *Backend) pickUsable(w Want) *Server {
 	}
 }
 
+// LastResort returns the backend's only server if a request should try it although it is down, or
+// else nil. It is for requests that would get 503 otherwise, so fallbacks to other backends come first.
+func (b *Backend) LastResort() *Server {
+	if len(b.Servers) != 1 {
+		return nil
+	}
+	if s := b.Servers[0]; s.LastResort.Load() && s.wanted() > 0 && s.EjectedUntil.Load() == 0 {
+		return s
+	}
+	return nil
+}
+
 // Spare returns the first usable backup that was not tried, or nil. It is for a client whom the other
 // servers have refused before their checks noticed.
 func (b *Backend) Spare(tried uint64) *Server {

@@ -3,10 +3,12 @@ package plan
 import (
 	"bytes"
 	"sync/atomic"
+
+	"github.com/skeinlb/skein/internal/config"
 )
 
 // ChallengePath is where certificate authorities ask for the proof that a host's name is ours (RFC 8555 8.3).
-const ChallengePath = "/.well-known/acme-challenge/"
+const ChallengePath = config.ChallengePath
 
 // Challenges are the answers to what certificate authorities ask by HTTP. The zero value has none. Any goroutine may use it.
 type Challenges struct {

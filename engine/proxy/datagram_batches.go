@@ -14,6 +14,7 @@ type datagramBatches struct {
 	burst   *loop.Outbox    // to one server
 	replies *loop.Outbox    // to clients
 	flows   []*datagramFlow // These have a burst.
+	headed  []byte          // See withHeader.
 }
 
 // flush sends the replies. b is nil on a loop without UDP.
@@ -74,7 +75,7 @@ func (f *datagramFlow) sendBurst() (e syscall.Errno) {
 		size += len(data)
 		if count == 1 {
 			e = f.send(data)
-		} else {
+		} else if data, fits := f.withHeader(data); fits {
 			b.burst.Add(f.fd, data, nil)
 		}
 	}

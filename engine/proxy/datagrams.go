@@ -125,6 +125,10 @@ func (d *datagrams) pass(b []byte, tried uint64) {
 // send sends one datagram to the server. A socket reports an ICMP error by failing its next call,
 // so the first EMSGSIZE may be about an earlier datagram.
 func (f *datagramFlow) send(b []byte) syscall.Errno {
+	b, fits := f.withHeader(b)
+	if !fits {
+		return syscall.EMSGSIZE
+	}
 	_, e := loop.Send(f.fd, b, false)
 	if e == syscall.EMSGSIZE {
 		_, e = loop.Send(f.fd, b, false)

@@ -22,6 +22,9 @@ func (s *summary) judgeBackends(v *state.View) {
 		return !slices.ContainsFunc(r.Split, func(sh config.Share) bool { return sh.Weight > 0 && !empty[sh.Backend] })
 	})
 	for _, b := range s.Backends {
+		if b.ForChallenges {
+			continue
+		}
 		hint := fmt.Sprintf("check the servers; `skein server list %s` shows the health checks of each node", b.Name)
 		reached := false
 		for _, srv := range slices.Backward(b.Servers) {
@@ -149,10 +152,13 @@ type downServer struct {
 
 type serverKey struct{ address, how string }
 
-// downKey returns the zero key for a server that is not down, or only has another role.
+// downKey returns the zero key for a server that is not down, only has another role, or
+// listens only during the orders of certificates.
 func downKey(b *document.BackendStatus, srv *document.ServerStatus) serverKey {
 	key := serverKey{cmp.Or(srv.Address, b.Name+"/"+srv.Name), "is down"}
 	switch {
+	case b.ForChallenges:
+		return serverKey{}
 	case srv.State == document.ServerPartly:
 		var nodes []string
 		for _, seen := range srv.Seen {

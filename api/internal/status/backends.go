@@ -20,12 +20,13 @@ func backendsOf(f Input, nodes []document.NodeStatus) []document.BackendStatus {
 	}
 	reports, sums := reportsOf(reporting(nodes)), sumBackends(reporting(nodes))
 	users, pooled := BackendUsers(f.View), pooledOf(reports)
+	forChallenges := config.ChallengeBackends(f.View.Config)
 	for _, b := range f.View.Config.Backends {
 		sum := sums[b.Name]
 		bs := document.BackendStatus{
 			Name: b.Name, Balance: b.Balance.String(), Sticky: stickyWords(b), Check: checkWords(b.Check),
 			Servers: make([]document.ServerStatus, 0, len(b.Servers)), UsedBy: append([]string{}, users[b.Name]...), Panic: sum.panics,
-			CircuitOpen: sum.circuitOpen, LeftOut: sum.leftOut,
+			CircuitOpen: sum.circuitOpen, LeftOut: sum.leftOut, ForChallenges: forChallenges[b.Name],
 		}
 		for _, srv := range membersOf(b, pooled) {
 			ss := serverOf(f, b, srv, reports[state.ServerKey{Backend: b.Name, Server: srv.Name}])

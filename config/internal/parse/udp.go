@@ -12,6 +12,10 @@ import (
 // A flow of UDP is what one client address and port says to one server, and hears of it.
 const flowIdle = time.Minute
 
+// datagramHeaderLevel is the first level of a cluster at which all nodes can send a PROXY header
+// with datagrams.
+const datagramHeaderLevel = 13
+
 // udp reads what only a frontend for UDP has. Nothing of a datagram is looked at, and so most words mean nothing there.
 func (p *Parser) udp(b *syntax.Body, f *config.Frontend) {
 	if !b.Has("backend") {
@@ -44,6 +48,13 @@ func (p *Parser) validateDatagrams(f *config.Frontend) {
 		if w.said {
 			p.Errorf(p.ranges[b], "use a separate backend for the frontend", "backend %q has %s, and frontend %q is for udp", b.Name, w.word, f.Name)
 		}
+	}
+	switch b.ProxyProtocol {
+	case 1:
+		p.Errorf(p.ranges[b], `write proxy_protocol = "v2"`,
+			"backend %q has version 1 of the PROXY header, which is only for tcp, and frontend %q is for udp", b.Name, f.Name)
+	case 2:
+		p.NeedsLevel(datagramHeaderLevel, "proxy_protocol for udp")
 	}
 	if b.StickyCookie != nil || b.StickyTable != nil {
 		p.Errorf(p.ranges[stickyOf{b}], `write balance = "source_hash": a client stays with its server while that is healthy`, "backend %q is sticky, and frontend %q is for udp", b.Name, f.Name)

@@ -50,7 +50,7 @@ var BackendSettings = Table[config.Backend]{
 		text: func(b *config.Backend) string { return describeBackendTLS(b.TLS) },
 	},
 	{
-		Word: "proxy_protocol", Modes: httpAndTCP, Conflicts: true, notInKernel: WhyUnread,
+		Word: "proxy_protocol", notInKernel: WhyUnread,
 		Value: plainField(choices[uint8]([]string{"v1", "v2"}, 1, 2), func(b *config.Backend) *uint8 { return &b.ProxyProtocol }),
 		Unset: "none",
 		Help: "Sends a [PROXY header](#proxy_protocol-to-servers) of version `\"v1\"` or " +

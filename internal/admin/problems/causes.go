@@ -165,7 +165,7 @@ func (l *lister) serverCause(b *document.BackendStatus, srv *document.ServerStat
 	var why, what string
 	var since time.Time
 	for _, seen := range srv.Seen {
-		if !seen.Up && !IsSick(l.Status, seen.Node) {
+		if !seen.Up && !IsSick(l.Status, seen.Node) && !b.ForChallenges {
 			down, since = append(down, seen.Node), earlier(since, seen.Since)
 			why = cmp.Or(why, outcome.CleanDetail([]byte(seen.Why))) // Messages leave the cluster.
 		}

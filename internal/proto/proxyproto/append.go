@@ -12,22 +12,10 @@ func Append(b []byte, version int, c *Client) []byte {
 		return appendLine(b, c.Endpoints)
 	}
 	start := len(b)
-	b = append(b, signature...)
-	if !c.Source.IsValid() || !c.Destination.IsValid() {
-		return append(b, versionAndLocal, 0, 0, 0)
+	b = appendBinary(b, c.Endpoints, transportStream)
+	if !c.known() {
+		return b
 	}
-	source, destination := c.Source.Addr(), c.Destination.Addr()
-	if source.Is4() && destination.Is4() {
-		from, to := source.As4(), destination.As4()
-		b = append(b, versionAndProxy, 0x11, 0, 0)
-		b = append(append(b, from[:]...), to[:]...)
-	} else {
-		from, to := source.As16(), destination.As16()
-		b = append(b, versionAndProxy, 0x21, 0, 0)
-		b = append(append(b, from[:]...), to[:]...)
-	}
-	b = binary.BigEndian.AppendUint16(b, c.Source.Port())
-	b = binary.BigEndian.AppendUint16(b, c.Destination.Port())
 	b = appendField(b, typeProtocol, c.Protocol)
 	b = appendField(b, typeName, c.Name)
 	b = appendField(b, typeID, c.ID)
@@ -37,6 +25,38 @@ func Append(b []byte, version int, c *Client) []byte {
 	b = append(b, c.Custom...)
 	binary.BigEndian.PutUint16(b[start+fixed-2:], uint16(len(b)-start-fixed))
 	return b
+}
+
+// AppendDatagram appends the header of version 2 for one UDP datagram. Without endpoints it says
+// that the datagram is the proxy's own.
+func AppendDatagram(b []byte, e Endpoints) []byte { return appendBinary(b, e, transportDatagram) }
+
+// The high half of a header's fourteenth byte is the address family, and the low half the transport.
+const (
+	familyIPv4, familyIPv6             = 0x10, 0x20
+	transportStream, transportDatagram = 0x1, 0x2
+)
+
+func (e Endpoints) known() bool { return e.Source.IsValid() && e.Destination.IsValid() }
+
+// appendBinary appends a complete header of version 2 without further fields.
+func appendBinary(b []byte, e Endpoints, transport byte) []byte {
+	b = append(b, signature...)
+	if !e.known() {
+		return append(b, versionAndLocal, 0, 0, 0)
+	}
+	source, destination := e.Source.Addr(), e.Destination.Addr()
+	if source.Is4() && destination.Is4() {
+		from, to := source.As4(), destination.As4()
+		b = append(b, versionAndProxy, familyIPv4|transport, 0, 2*(4+2))
+		b = append(append(b, from[:]...), to[:]...)
+	} else {
+		from, to := source.As16(), destination.As16()
+		b = append(b, versionAndProxy, familyIPv6|transport, 0, 2*(16+2))
+		b = append(append(b, from[:]...), to[:]...)
+	}
+	b = binary.BigEndian.AppendUint16(b, e.Source.Port())
+	return binary.BigEndian.AppendUint16(b, e.Destination.Port())
 }
 
 // appendTLS appends the field that says what the client spoke, and with which certificate.
@@ -64,7 +84,7 @@ func appendField(b []byte, kind byte, value string) []byte {
 }
 
 func appendLine(b []byte, e Endpoints) []byte {
-	if !e.Source.IsValid() || !e.Destination.IsValid() {
+	if !e.known() {
 		return append(b, "PROXY UNKNOWN\r\n"...)
 	}
 	source, destination := e.Source.Addr().WithZone(""), e.Destination.Addr().WithZone("")
