@@ -10,6 +10,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/skeinlb/skein/config/internal/audit"
 	"github.com/skeinlb/skein/config/internal/syntax"
 	"github.com/skeinlb/skein/internal/base/limits"
 	"github.com/skeinlb/skein/internal/config"
@@ -179,7 +180,7 @@ func (p *Parser) managedCertificate(t syntax.Text) (name string, ok bool) {
 	}
 	for _, n := range names {
 		host := config.ManagedHost(n)
-		certificateCheck{p}.wildcard(t, host)
+		audit.Wildcard(p.Source, t, host)
 		if config.IsLocal(t.Value) {
 			host = strings.TrimPrefix(host, "*.") // The local authority needs no proof.
 		}

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/skeinlb/skein/config/internal/overlap"
 	"github.com/skeinlb/skein/config/internal/syntax"
 	"github.com/skeinlb/skein/internal/base/limits"
 	"github.com/skeinlb/skein/internal/config"
@@ -67,11 +68,11 @@ func passageHides(r *config.Passage, later *config.Passage) bool {
 	case config.NotesOfPassage(r).Passes, r.When != nil, !later.ReadsBytes():
 		return false
 	case len(r.Prefixes) > 0:
-		return within(r.Prefixes, later.Prefixes, func(outer, inner string) bool { return strings.HasPrefix(inner, outer) })
+		return overlap.Within(r.Prefixes, later.Prefixes, func(outer, inner string) bool { return strings.HasPrefix(inner, outer) })
 	case len(r.Protocols) > 0 && config.PassageInspects(later):
-		return within(r.Protocols, later.Protocols, same)
+		return overlap.Within(r.Protocols, later.Protocols, same)
 	case len(r.Protocols) > 0:
 		return passageForTLS(r)
 	}
-	return !config.PassageInspects(later) && within(r.SNI, later.SNI, sniCovers) && within(r.ALPN, later.ALPN, same)
+	return !config.PassageInspects(later) && overlap.Within(r.SNI, later.SNI, sniCovers) && overlap.Within(r.ALPN, later.ALPN, same)
 }

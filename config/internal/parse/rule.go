@@ -10,6 +10,7 @@ import (
 	"github.com/hashicorp/hcl/v2/hclsyntax"
 
 	"github.com/skeinlb/skein/config/internal/expand"
+	"github.com/skeinlb/skein/config/internal/overlap"
 	"github.com/skeinlb/skein/config/internal/settings"
 	"github.com/skeinlb/skein/config/internal/syntax"
 	"github.com/skeinlb/skein/internal/config"
@@ -24,6 +25,24 @@ func singleValuesOf(b *syntax.Body) (set config.SingleValues) {
 		}
 	}
 	return set
+}
+
+// noteValuesOfBackends notes for each route of a site the single values that its backends write,
+// because a rule does not replace those.
+func (p *Parser) noteValuesOfBackends() {
+	backends := config.BackendsByName(p.Config)
+	for _, f := range p.Config.Frontends {
+		for _, r := range f.Routes {
+			if r.Site == nil || f.Rules == nil {
+				continue
+			}
+			for _, name := range r.Backends() {
+				for b := backends[name]; b != nil; b = backends[b.Otherwise()] {
+					config.NotesOfRoute(r).Sets |= singleValuesOf(p.backendBodies[b]) &^ p.expansion.Defaulted[b.Name]
+				}
+			}
+		}
+	}
 }
 
 // ruleParser reads the rules of one frontend: those at the top, its own, and those of its sites.
@@ -117,7 +136,7 @@ func (rp ruleParser) conditions(c *hclsyntax.Block, b *syntax.Body, r *config.Ru
 	}
 	if r.Hosts == nil {
 		r.Hosts = r.Site.Hosts
-	} else if !within(r.Site.Hosts, r.Hosts, config.HostCovers) {
+	} else if !overlap.Within(r.Site.Hosts, r.Hosts, config.HostCovers) {
 		p.Errorf(b.ValueRange("host"), "add it to the hosts of the site", "%s has a host that its site lacks", r.Title)
 	}
 }

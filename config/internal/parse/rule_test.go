@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/skeinlb/skein/config"
-	"github.com/skeinlb/skein/config/internal/parse"
+	"github.com/skeinlb/skein/config/internal/audit"
 )
 
 func siteOf(lines string) string { return `site "a.test" {; servers = "127.0.0.1:1";` + lines + ";};" }
@@ -17,7 +17,7 @@ func TestFindingsForRulesAndShortForms(t *testing.T) {
 		return fmt.Sprintf(`userlist %q { users = { %s = "$2y$05$%s" } };`, list, name, strings.Repeat("a", 53))
 	}
 	many := func(zone string) (text string) {
-		for i := range parse.WeeklyPerDomain + 1 {
+		for i := range audit.WeeklyPerDomain + 1 {
 			text += fmt.Sprintf(`site "s%d.%s" { servers = "127.0.0.1:1" };`, i, zone)
 		}
 		return text

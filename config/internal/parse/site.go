@@ -11,6 +11,7 @@ import (
 	"github.com/hashicorp/hcl/v2/hclsyntax"
 
 	"github.com/skeinlb/skein/config/internal/expand"
+	"github.com/skeinlb/skein/config/internal/overlap"
 	"github.com/skeinlb/skein/config/internal/settings"
 	"github.com/skeinlb/skein/config/internal/syntax"
 	"github.com/skeinlb/skein/internal/config"
@@ -125,17 +126,6 @@ func (s *sites) log(b *syntax.Body, site *config.Site) {
 	config.NoteOwnLog(site)
 }
 
-// guardsDirectory reports whether a route has a path with a final slash, and demands more of
-// clients than its site does.
-func (s *sites) guardsDirectory(r *config.Route) bool {
-	if !slices.ContainsFunc(r.Paths, func(path string) bool { return strings.HasSuffix(path, "/") }) {
-		return false
-	}
-	one := s.all[slices.IndexFunc(s.all, func(one *site) bool { return one.name == r.Site.Name })]
-	refuses := r.Drop != config.Answered || r.Respond != nil && r.Respond.Status == 403
-	return refuses || r.Auth != one.rest.Auth && r.Auth != expand.NoUsers || r.NeedsCertificate && !one.body.Has("client_certificate")
-}
-
 // narrowness is the number of labels in the site's widest wildcard.
 func (s *site) narrowness() int {
 	if s.everyHost {
@@ -201,7 +191,7 @@ func (s *sites) addTo(f *config.Frontend, names map[string]hcl.Range, rules rule
 // confine makes r a route of a site: it gets the name, hosts, settings and access rules of rest.
 func (s *sites) confine(r, rest *config.Route) {
 	for _, h := range r.Hosts {
-		if !within(rest.Hosts, []string{h}, config.HostCovers) {
+		if !overlap.Within(rest.Hosts, []string{h}, config.HostCovers) {
 			s.p.Errorf(s.p.ranges[r], "add it to the host of the site", "route %q has the host %q, which is not one of site %q", r.Name, h, rest.Name)
 		}
 	}
@@ -228,7 +218,9 @@ func (s *sites) confine(r, rest *config.Route) {
 // withLastRoute appends rest, which keeps the site's other requests from other sites and from the
 // frontend's backend. That is needless if one of the routes takes them all.
 func withLastRoute(routes []*config.Route, rest *config.Route) []*config.Route {
-	takesAll := func(o *config.Route) bool { return o.When == nil && o.Map == "" && !o.Internal && covers(o, rest) }
+	takesAll := func(o *config.Route) bool {
+		return o.When == nil && o.Map == "" && !o.Internal && overlap.Covers(o, rest)
+	}
 	if rest.Backend == "" {
 		if slices.ContainsFunc(routes, takesAll) {
 			return routes

@@ -10,16 +10,15 @@ import (
 	"github.com/hashicorp/hcl/v2"
 	"github.com/hashicorp/hcl/v2/hclsyntax"
 
+	"github.com/skeinlb/skein/config/internal/audit"
+	"github.com/skeinlb/skein/config/internal/overlap"
 	"github.com/skeinlb/skein/config/internal/settings"
 	"github.com/skeinlb/skein/config/internal/syntax"
 	"github.com/skeinlb/skein/internal/base/limits"
 	"github.com/skeinlb/skein/internal/config"
 )
 
-const (
-	maxListeners = limits.Listeners // sockets of one configuration: every one is opened once per loop
-	maxCompared  = 2000             // routes of a frontend that are compared with one another
-)
+const maxListeners = limits.Listeners // sockets of one configuration: every one is opened once per loop
 
 type target uint8
 
@@ -103,7 +102,7 @@ func (p *Parser) validate() {
 	p.validateMaps()
 	p.validateMapCertificates()
 	p.validateCapacity()
-	p.validatePlaces()
+	p.audit().Texts()
 	p.validateListeners()
 	keptPorts{p}.validate()
 	p.validateUses()
@@ -117,15 +116,14 @@ func (p *Parser) validate() {
 		return // a route whose condition is wrong would seem to match everything, a backend whose frontend is wrong to be unused
 	}
 	p.validateUnused()
-	p.warnCoalescing()
 	p.validateAllowed()
 	p.noteDefaultIdle()
 	p.validateLocalhost()
-	p.validateBoundaries()
-	p.sites.validateHiddenRules()
-	p.validateRules()
-	p.validateCacheKeys()
-	certificateCheck{p}.validate()
+	if p.topRules != nil && p.sites.all == nil {
+		p.Errorf(p.topRules[0].DefRange(), "write it in a frontend", "a rule at the top is for all sites, and there is no site")
+	}
+	p.noteValuesOfBackends()
+	p.audit().Run()
 	for _, f := range p.Config.Frontends {
 		p.validateRoutes(f)
 		p.validatePassages(f)
@@ -135,6 +133,18 @@ func (p *Parser) validate() {
 		start := hcl.Range{Filename: p.File, Start: hcl.InitialPos, End: hcl.InitialPos}
 		p.Warnf(start, "if you applied it, skein would close every port and release every address", "the configuration is empty")
 	}
+}
+
+// audit returns the checks of the configuration, once all of its blocks have been read.
+func (p *Parser) audit() *audit.Audit {
+	a := &audit.Audit{
+		Source: p.Source, Config: p.Config, Ranges: p.ranges, Refuse: p.never,
+		Expansion: p.expansion, Managed: p.managed,
+	}
+	for _, s := range p.sites.all {
+		a.Sites = append(a.Sites, audit.Site{Name: s.name, Auth: s.rest.Auth, NeedsCertificate: s.body.Has("client_certificate")})
+	}
+	return a
 }
 
 func (p *Parser) validateReferences() {
@@ -428,7 +438,7 @@ func (p *Parser) validateSecurePort(http map[string]bool) {
 
 // validateRoutes reports routes that an earlier one leaves nothing for.
 func (p *Parser) validateRoutes(f *config.Frontend) {
-	routes := f.Routes[:min(len(f.Routes), maxCompared)]
+	routes := f.Routes[:min(len(f.Routes), audit.MaxComparedRoutes)]
 	when := make([]string, len(routes)) // written once, not for each pair
 	for i, r := range routes {
 		if r.When != nil {
@@ -436,15 +446,15 @@ func (p *Parser) validateRoutes(f *config.Frontend) {
 		}
 		for j, earlier := range routes[:i] {
 			otherSite := earlier.Site != nil && earlier.Site != r.Site
-			if otherSite || config.NotesOfRoute(earlier).Passes || r.Internal && !earlier.Internal || when[j] != "" && when[j] != when[i] || !covers(earlier, r) {
+			if otherSite || config.NotesOfRoute(earlier).Passes || r.Internal && !earlier.Internal || when[j] != "" && when[j] != when[i] || !overlap.Covers(earlier, r) {
 				continue
 			}
 			hint := "put it before that route, or delete it"
-			if when[i] == when[j] && covers(r, earlier) {
+			if when[i] == when[j] && overlap.Covers(r, earlier) {
 				hint = "both match the same requests; delete one of them"
 			}
 			report := p.Warnf
-			if opensGuarded(earlier, r) {
+			if audit.OpensGuarded(earlier, r) {
 				report = p.never
 			}
 			report(p.ranges[r], hint, "%s can never match: %s in %s already matches all of its requests",
@@ -452,21 +462,6 @@ func (p *Parser) validateRoutes(f *config.Frontend) {
 			break
 		}
 	}
-}
-
-// covers tells whether a takes every request that b takes, `when` aside. It may say no where the answer is yes, never the other way round.
-func covers(a, b *config.Route) bool {
-	pairs := func(outer, inner []config.Pair) bool {
-		return !slices.ContainsFunc(outer, func(o config.Pair) bool { return !slices.Contains(inner, o) })
-	}
-	equal := func(outer, inner string) bool { return outer == inner }
-	return within(a.Hosts, b.Hosts, config.HostCovers) && within(a.Paths, b.Paths, pathCovers) && within(a.Methods, b.Methods, equal) &&
-		pairs(a.Headers, b.Headers) && pairs(a.Queries, b.Queries) && pairs(a.Cookies, b.Cookies)
-}
-
-func pathCovers(outer, inner string) bool {
-	below, wild := strings.CutSuffix(outer, "/*")
-	return outer == inner || wild && (inner == below || strings.HasPrefix(inner, below+"/"))
 }
 
 // validateAllowed warns of an allow that names only empty lists. Commands can fill a list later, so

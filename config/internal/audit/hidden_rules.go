@@ -1,10 +1,11 @@
-package parse
+package audit
 
 import (
 	"fmt"
 	"slices"
 
 	"github.com/skeinlb/skein/config/internal/expand"
+	"github.com/skeinlb/skein/config/internal/overlap"
 	"github.com/skeinlb/skein/internal/base/finalslash"
 	"github.com/skeinlb/skein/internal/config"
 )
@@ -15,19 +16,19 @@ const maxRuleComparisons = 2000
 // hiddenRules finds the routes of a site that take requests away from a later route's access rule
 // or servers.
 type hiddenRules struct {
-	p        *Parser
+	a        *Audit
 	frontend *config.Frontend
 	siteAuth string
 	routes   []*config.Route
 }
 
 // validateHiddenRules warns once for each site, because its routes are the same on all frontends.
-func (s *sites) validateHiddenRules() {
+func (a *Audit) validateHiddenRules() {
 	bySite := map[string]*hiddenRules{}
-	for _, one := range s.all {
-		bySite[one.name] = &hiddenRules{p: s.p, siteAuth: one.rest.Auth}
+	for _, s := range a.Sites {
+		bySite[s.Name] = &hiddenRules{a: a, siteAuth: s.Auth}
 	}
-	for _, f := range s.p.Config.Frontends {
+	for _, f := range a.Config.Frontends {
 		for _, r := range f.Routes {
 			if r.Site == nil || r.Internal {
 				continue
@@ -38,15 +39,15 @@ func (s *sites) validateHiddenRules() {
 			}
 		}
 	}
-	for _, one := range s.all {
-		bySite[one.name].validate()
+	for _, s := range a.Sites {
+		bySite[s.Name].validate()
 	}
 }
 
 func (h *hiddenRules) validate() {
 	compared := 0
 	warned := map[*config.Route]bool{}
-	for j, later := range h.routes[:min(len(h.routes), maxCompared)] {
+	for j, later := range h.routes[:min(len(h.routes), MaxComparedRoutes)] {
 		for i, r := range h.routes[:j] {
 			rule := h.lackedRule(i, later)
 			if rule != "" && h.isException(r, later) {
@@ -62,7 +63,7 @@ func (h *hiddenRules) validate() {
 			if compared > maxRuleComparisons {
 				return
 			}
-			if path, found := sharedPath(r, later, h.routes[:i]); found {
+			if path, found := overlap.SharedPath(r, later, h.routes[:i]); found {
 				warned[r] = true
 				h.warn(r, later, rule, path)
 			}
@@ -84,7 +85,7 @@ func (h *hiddenRules) lackedRule(i int, later *config.Route) string {
 		}
 	case refuses:
 		// A refusal of all that is left is the end of a list of what is allowed.
-		if later.When != nil || !covers(later, r) {
+		if later.When != nil || !overlap.Covers(later, r) {
 			return "refusal"
 		}
 	case hasOwnLogin && r.Auth == h.siteAuth:
@@ -97,7 +98,7 @@ func (h *hiddenRules) lackedRule(i int, later *config.Route) string {
 
 // hidesServers reports whether r only adds settings, and later has servers that the site has not.
 func (h *hiddenRules) hidesServers(r, later *config.Route) bool {
-	return h.p.expansion.LikeRules[r.Name] != "" && len(later.Backends()) > 0 && !slices.Equal(r.Backends(), later.Backends())
+	return h.a.Expansion.LikeRules[r.Name] != "" && len(later.Backends()) > 0 && !slices.Equal(r.Backends(), later.Backends())
 }
 
 func readsClient(r *config.Route) bool {
@@ -110,7 +111,7 @@ func (h *hiddenRules) hasAddressRule(i int) bool {
 		return false
 	}
 	r, gate := h.routes[i], h.routes[i-1]
-	if gate.Respond == nil || !readsClient(gate) || !covers(gate, r) || !covers(r, gate) {
+	if gate.Respond == nil || !readsClient(gate) || !overlap.Covers(gate, r) || !overlap.Covers(r, gate) {
 		return false
 	}
 	return slices.Equal(requestOperands(r.When), requestOperands(gate.When))
@@ -134,24 +135,24 @@ func (h *hiddenRules) isException(r, later *config.Route) bool {
 	if opens || config.TestsClient(r.When, false) {
 		return true
 	}
-	return covers(later, r) && !h.p.expansion.OnlySettings[r.Name]
+	return overlap.Covers(later, r) && !h.a.Expansion.OnlySettings[r.Name]
 }
 
 func (h *hiddenRules) warn(r, later *config.Route, rule, path string) {
-	c := h.p.Config
+	c := h.a.Config
 	hint := fmt.Sprintf("only the first matching route applies: move this one below the route in %s", c.Where(later.Pos))
-	if label := h.p.expansion.LikeRules[r.Name]; label != "" && r.Auth != expand.NoUsers {
+	if label := h.a.Expansion.LikeRules[r.Name]; label != "" && r.Auth != expand.NoUsers {
 		hint = fmt.Sprintf("only the first matching route applies, and all rules do: write rule %q { ... } in the place of route %q", label, label)
 	} else if rule != "servers" && rule != "refusal" {
 		hint += ", or write the " + rule + " in a rule, which applies on every route"
 	}
-	h.p.Warnf(h.p.ranges[r], hint, "%s takes requests such as %q without the %s of %s",
+	h.a.Warnf(h.a.Ranges[r], hint, "%s takes requests such as %q without the %s of %s",
 		c.DescribeRoute(h.frontend.Name, r), path, rule, c.DescribeRoute(h.frontend.Name, later))
 }
 
-// opensGuarded reports whether earlier, which takes all requests of r, sends them to a server
+// OpensGuarded reports whether earlier, which takes all requests of r, sends them to a server
 // without the login, the certificate or the refusal by which r was meant to protect it.
-func opensGuarded(earlier, r *config.Route) bool {
+func OpensGuarded(earlier, r *config.Route) bool {
 	refuses := r.Drop != config.Answered || r.Respond != nil && finalslash.Protects(r.Respond.Status)
 	lacksRules := rulesOf(r)&^rulesOf(earlier)&^byAddress != 0
 	return len(earlier.Backends()) > 0 && (refuses || lacksRules)

@@ -1,4 +1,4 @@
-package parse
+package audit
 
 import (
 	"fmt"
@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/skeinlb/skein/config/internal/expand"
+	"github.com/skeinlb/skein/config/internal/overlap"
 	"github.com/skeinlb/skein/internal/base/finalslash"
 	"github.com/skeinlb/skein/internal/config"
 )
@@ -19,18 +20,18 @@ func namesWithoutSlash(r *config.Route) iter.Seq[string] {
 			if one.Op != config.Matches || one.Left.Field != config.FieldPath && one.Left.Field != config.FieldURI {
 				continue
 			}
-			for _, example := range examplesOf(&config.Route{When: one}, config.FieldPath, nil) {
+			for _, example := range overlap.ExamplesOf(&config.Route{When: one}, config.FieldPath, nil) {
 				path, slashed := strings.CutSuffix("/"+strings.TrimPrefix(example, "/"), "/")
-				if !slashed || path == "" || (exampleRequest{path: path}).matches(r) != never {
+				if !slashed || path == "" || (overlap.Request{Path: path}).Matches(r) != overlap.Never {
 					continue
 				}
-				withSlash := func(c *config.Cond) certainty { // The raw path has no other reading.
+				withSlash := func(c *config.Cond) overlap.Certainty { // The raw path has no other reading.
 					if c.Left.Field == config.FieldRawPath {
-						return compareText(c, path)
+						return overlap.CompareText(c, path)
 					}
-					return exampleRequest{path: path + "/"}.compare(c)
+					return overlap.Request{Path: path + "/"}.Compare(c)
 				}
-				covered := evaluate(r.When, withSlash) != never &&
+				covered := overlap.Evaluate(r.When, withSlash) != overlap.Never &&
 					finalslash.ScopeOf([]byte(path), one.Regex.Match) == finalslash.SomeNames
 				if covered && !yield(path) {
 					return
@@ -47,8 +48,8 @@ const finalSlashHint = `if %s, write "/?" for the final slash; otherwise add && 
 func (c *ruleCheck) finalSlash(r *config.Route, restricts func(path string) bool) {
 	for path := range namesWithoutSlash(r) {
 		if restricts(path) {
-			c.p.Warnf(c.p.ranges[r], fmt.Sprintf(finalSlashHint, "that is meant"),
-				"%s also applies to paths such as %q, because many servers ignore a final slash", c.p.Config.DescribeRoute(c.frontend.Name, r), path)
+			c.a.Warnf(c.a.Ranges[r], fmt.Sprintf(finalSlashHint, "that is meant"),
+				"%s also applies to paths such as %q, because many servers ignore a final slash", c.a.Config.DescribeRoute(c.frontend.Name, r), path)
 			return
 		}
 	}
@@ -63,9 +64,9 @@ func (c *ruleCheck) openWithoutSlash(r *config.Route) {
 		return
 	}
 	for path := range namesWithoutSlash(r) {
-		if own := c.firstRoute(r, path, always); own.Respond == nil && own.Redirect == nil && own.Drop == config.Answered {
-			c.p.never(c.p.ranges[r], fmt.Sprintf(finalSlashHint, "it protects these pages"),
-				"%s does not apply to paths such as %q, although many servers ignore a final slash", c.p.Config.DescribeRoute(c.frontend.Name, r), path)
+		if own := c.firstRoute(r, path, overlap.Always); own.Respond == nil && own.Redirect == nil && own.Drop == config.Answered {
+			c.a.Refuse(c.a.Ranges[r], fmt.Sprintf(finalSlashHint, "it protects these pages"),
+				"%s does not apply to paths such as %q, although many servers ignore a final slash", c.a.Config.DescribeRoute(c.frontend.Name, r), path)
 			return
 		}
 	}
@@ -79,7 +80,7 @@ func (c *ruleCheck) restricts(r *config.Route, path string) bool {
 	if r.Redirect != nil || r.Drop != config.Answered {
 		return false
 	}
-	own := c.firstRoute(r, path, perhaps)
+	own := c.firstRoute(r, path, overlap.Perhaps)
 	login := r.Auth != "" && r.Auth != expand.NoUsers && r.Auth != own.Auth
 	limit := slices.ContainsFunc(r.Limits, func(name string) bool { return !slices.Contains(own.Limits, name) })
 	return login || limit || r.NeedsCertificate && !own.NeedsCertificate
@@ -87,9 +88,9 @@ func (c *ruleCheck) restricts(r *config.Route, path string) bool {
 
 // firstRoute returns the first route beside r that matches path at least so certainly. It returns
 // an empty route if there is none.
-func (c *ruleCheck) firstRoute(r *config.Route, path string, least certainty) *config.Route {
+func (c *ruleCheck) firstRoute(r *config.Route, path string, least overlap.Certainty) *config.Route {
 	for _, o := range c.frontend.Routes {
-		if o.Site == r.Site && (exampleRequest{path: path}).matches(o) >= least {
+		if o.Site == r.Site && (overlap.Request{Path: path}).Matches(o) >= least {
 			return o
 		}
 	}

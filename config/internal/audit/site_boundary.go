@@ -1,4 +1,4 @@
-package parse
+package audit
 
 import (
 	"cmp"
@@ -11,17 +11,17 @@ import (
 
 // boundaries decides what ends with a site, and warns where one site still depends on another.
 type boundaries struct {
-	p        *Parser
+	a        *Audit
 	backends map[string]*config.Backend
 }
 
-func (p *Parser) validateBoundaries() {
-	if p.sites.all == nil {
+func (a *Audit) validateBoundaries() {
+	if a.Sites == nil {
 		return
 	}
-	b := boundaries{p, config.BackendsByName(p.Config)}
-	identifies := slices.ContainsFunc(p.Config.Frontends, b.hasIdentityHeaders)
-	for _, f := range p.Config.Frontends {
+	b := boundaries{a, config.BackendsByName(a.Config)}
+	identifies := slices.ContainsFunc(a.Config.Frontends, b.hasIdentityHeaders)
+	for _, f := range a.Config.Frontends {
 		if identifies {
 			b.withhold(f)
 		}
@@ -36,7 +36,7 @@ func (p *Parser) validateBoundaries() {
 
 // hasIdentityHeaders reports whether f, or one of its routes or rules, sets an identity header.
 func (b boundaries) hasIdentityHeaders(f *config.Frontend) bool {
-	c := b.p.Config
+	c := b.a.Config
 	byRoute := func(r *config.Route) bool {
 		request, _ := f.HeaderEdits(r)
 		return len(c.IdentityHeaders(r.Auth, request...)) > 0
@@ -75,7 +75,7 @@ func (b boundaries) reach(r *config.Route) []string {
 // withhold sets Withheld of the sites of f. A server trusts an identity header whichever host a
 // request names. So the header ends with its site only for hosts that reach none of its servers.
 func (b boundaries) withhold(f *config.Frontend) {
-	c, sites := b.p.Config, f.Sites()
+	c, sites := b.a.Config, f.Sites()
 	sets := map[*config.Site][]string{nil: c.IdentityHeaders(f.Auth, f.RequestHeaders)} // nil is the frontend.
 	reach := map[*config.Site][]string{nil: b.reach(&config.Route{Pages: f.Pages})}
 	for _, r := range f.Routes {
@@ -119,7 +119,7 @@ func (b boundaries) withhold(f *config.Frontend) {
 				s.Withheld = append(s.Withheld, header)
 				if from.IdentityScope == "" && !warned[from] {
 					warned[from] = true
-					b.p.Warnf(b.p.ranges[from], `write identity_headers = "site" if only its own servers trust the header, or "frontend" to keep this`,
+					b.a.Warnf(b.a.Ranges[from], `write identity_headers = "site" if only its own servers trust the header, or "frontend" to keep this`,
 						"site %q sets the identity header %q, which is also removed from the requests of site %q", from.Name, header, s.Name)
 				}
 			}
@@ -131,16 +131,16 @@ func (b boundaries) withhold(f *config.Frontend) {
 // sites on two ports do. Sites with another identity_headers keep their frontend as the boundary.
 func (b boundaries) withholdAcrossFrontends() {
 	sets, reach := map[*config.Site][]string{}, map[*config.Site][]string{}
-	for _, f := range b.p.Config.Frontends {
+	for _, f := range b.a.Config.Frontends {
 		for _, r := range f.Rules {
 			if s := r.Site; s != nil && s.IdentityScope == "site" {
-				sets[s] = config.Union(sets[s], b.p.Config.IdentityHeaders(r.Auth, r.RequestHeaders))
+				sets[s] = config.Union(sets[s], b.a.Config.IdentityHeaders(r.Auth, r.RequestHeaders))
 			}
 		}
 		for _, r := range f.Routes {
 			if s := r.Site; s != nil && s.IdentityScope == "site" {
 				request, _ := f.HeaderEdits(r)
-				sets[s] = config.Union(sets[s], b.p.Config.IdentityHeaders(r.Auth, request[1:]...))
+				sets[s] = config.Union(sets[s], b.a.Config.IdentityHeaders(r.Auth, request[1:]...))
 				reach[s] = append(reach[s], b.reach(r)...)
 			}
 		}
@@ -170,17 +170,17 @@ func (b boundaries) validateCertificates(f *config.Frontend) {
 	}
 	sites := f.Sites()
 	index := config.IndexSites(sites)
-	hasOwn := len(f.TLS.Certificates) > len(f.TLS.SiteCertificates) || slices.ContainsFunc(b.p.Config.Maps, func(m *config.Map) bool { return config.CertifiedBy(f, m) })
+	hasOwn := len(f.TLS.Certificates) > len(f.TLS.SiteCertificates) || slices.ContainsFunc(b.a.Config.Maps, func(m *config.Map) bool { return config.CertifiedBy(f, m) })
 	for _, s := range sites {
 		if s.Certificates == nil && s.Hosts != nil && !s.Plain && s.Passthrough == "" && !hasOwn {
-			b.p.Warnf(b.p.ranges[s], "write certificates in the site, or in the frontend", "site %q has no certificate, and depends on those of other sites", s.Name)
+			b.a.Warnf(b.a.Ranges[s], "write certificates in the site, or in the frontend", "site %q has no certificate, and depends on those of other sites", s.Name)
 		}
 	}
 	for _, name := range f.TLS.Certificates {
 		for _, host := range config.ManagedNames(name) {
 			s := index.Of([]byte(host))
 			if s != nil && slices.Contains(s.Hosts, host) && s.Certificates != nil && !slices.Contains(s.Certificates, name) {
-				b.p.Warnf(b.p.ranges[s], "delete the host from that certificate, or name the certificate in this site",
+				b.a.Warnf(b.a.Ranges[s], "delete the host from that certificate, or name the certificate in this site",
 					"certificate %q has the host %q, which gets the certificates of its site %q first", name, host, s.Name)
 			}
 		}
@@ -197,7 +197,7 @@ func (b boundaries) validateInternal(f *config.Frontend) {
 		}
 		for _, s := range sites[:slices.Index(sites, r.Site)] {
 			if s.IdentityScope == "" && hostsOverlap(r.Hosts, s.Hosts) {
-				b.p.Warnf(b.p.ranges[r], fmt.Sprintf("if the servers of site %q send X-Accel-Redirect, write the route there too, or in the frontend", s.Name),
+				b.a.Warnf(b.a.Ranges[r], fmt.Sprintf("if the servers of site %q send X-Accel-Redirect, write the route there too, or in the frontend", s.Name),
 					"internal route %q ends with its site, and does not serve the hosts of site %q", r.Name, s.Name)
 				break
 			}

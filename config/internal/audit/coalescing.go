@@ -1,4 +1,4 @@
-package parse
+package audit
 
 import (
 	"slices"
@@ -8,15 +8,15 @@ import (
 
 // warnCoalescing reports frontends that choose a backend by the name in the TLS handshake. With
 // HTTP/2 or HTTP/3, a browser uses one connection for all names of a certificate (RFC 9113, 9.1.1).
-func (p *Parser) warnCoalescing() {
+func (a *Audit) warnCoalescing() {
 	const misdirected = 421 // It makes a browser open another connection.
-	for _, f := range p.Config.Frontends {
+	for _, f := range a.Config.Frontends {
 		handled := slices.ContainsFunc(f.Routes, func(r *config.Route) bool { return r.Respond != nil && r.Respond.Status == misdirected })
 		if f.Mode != config.HTTP || f.TLS == nil || f.NoHTTP2 && !f.HTTP3 || handled {
 			continue
 		}
-		if first, names := p.routedNames(f); first != nil && shareCertificate(f.TLS.Certificates, names) {
-			p.Warnf(p.ranges[first], "use host instead of sni, or write http2 = false in the frontend",
+		if first, names := a.routedNames(f); first != nil && shareCertificate(f.TLS.Certificates, names) {
+			a.Warnf(a.Ranges[first], "use host instead of sni, or write http2 = false in the frontend",
 				"route %q chooses its backend by sni. With HTTP/2, browsers use one connection for all names of a certificate, and reach the backend of the first name", first.Name)
 		}
 	}
@@ -24,7 +24,7 @@ func (p *Parser) warnCoalescing() {
 
 // routedNames returns the first route of f that chooses a backend by sni, and the whole names that
 // such routes compare it with.
-func (p *Parser) routedNames(f *config.Frontend) (first *config.Route, names []string) {
+func (a *Audit) routedNames(f *config.Frontend) (first *config.Route, names []string) {
 	for _, r := range f.Routes {
 		if r.Backend == "" && r.Split == nil && r.Map == "" {
 			continue
@@ -39,7 +39,7 @@ func (p *Parser) routedNames(f *config.Frontend) (first *config.Route, names []s
 				names = append(names, c.Value)
 			}
 		}
-		if m := p.Config.Map(r.Map); m != nil && m.Key.Field == config.FieldSNI && !m.ACME { // With acme, each name has its own.
+		if m := a.Config.Map(r.Map); m != nil && m.Key.Field == config.FieldSNI && !m.ACME { // With acme, each name has its own.
 			bySNI = true
 			for _, e := range m.Entries {
 				names = append(names, e.Key)

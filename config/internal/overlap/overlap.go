@@ -1,4 +1,6 @@
-package parse
+// Package overlap tells which requests two routes have in common, without a request to try. It
+// compares their patterns, and evaluates their conditions for examples that it derives from them.
+package overlap
 
 import (
 	"regexp/syntax"
@@ -11,97 +13,101 @@ import (
 // maxExamples bounds the example paths that are derived from one route or expression.
 const maxExamples = 8
 
-// sharedPath looks for a path for which both a and b can match, and none of the earlier routes must.
+// SharedPath looks for a path for which both a and b can match, and none of the earlier routes must.
 // It tries combinations of examples of both, so it can miss an overlap. It assumes that a client can
 // satisfy any condition on something else than the path, the host and the method.
-func sharedPath(a, b *config.Route, earlier []*config.Route) (path string, found bool) {
-	hosts := slices.Concat(examplesOf(a, config.FieldHost, a.Hosts), examplesOf(b, config.FieldHost, b.Hosts), []string{"x"})
-	methods := slices.Concat(examplesOf(a, config.FieldMethod, a.Methods), examplesOf(b, config.FieldMethod, b.Methods), []string{"GET", "POST"})
-	shared := func(q exampleRequest) bool { return q.matches(a) != never && q.matches(b) != never }
-	host := slices.IndexFunc(hosts, func(host string) bool { return shared(exampleRequest{host: host}) })
-	method := slices.IndexFunc(methods, func(method string) bool { return shared(exampleRequest{method: method}) })
+func SharedPath(a, b *config.Route, earlier []*config.Route) (path string, found bool) {
+	hosts := slices.Concat(ExamplesOf(a, config.FieldHost, a.Hosts), ExamplesOf(b, config.FieldHost, b.Hosts), []string{"x"})
+	methods := slices.Concat(ExamplesOf(a, config.FieldMethod, a.Methods), ExamplesOf(b, config.FieldMethod, b.Methods), []string{"GET", "POST"})
+	shared := func(q Request) bool { return q.Matches(a) != Never && q.Matches(b) != Never }
+	host := slices.IndexFunc(hosts, func(host string) bool { return shared(Request{Host: host}) })
+	method := slices.IndexFunc(methods, func(method string) bool { return shared(Request{Method: method}) })
 	if host < 0 || method < 0 {
 		return "", false
 	}
-	pathsA, pathsB := examplesOf(a, config.FieldPath, a.Paths), examplesOf(b, config.FieldPath, b.Paths)
+	pathsA, pathsB := ExamplesOf(a, config.FieldPath, a.Paths), ExamplesOf(b, config.FieldPath, b.Paths)
 	// The example of one route comes first, because it reads better than two that are joined.
 	for _, path := range slices.Concat(pathsA, pathsB, concatenations(pathsA, pathsB), concatenations(pathsB, pathsA), []string{"/"}) {
-		q := exampleRequest{hosts[host], methods[method], "/" + strings.TrimPrefix(path, "/")}
-		takenEarlier := func(r *config.Route) bool { return !config.NotesOfRoute(r).Passes && q.matches(r) == always }
+		q := Request{hosts[host], methods[method], "/" + strings.TrimPrefix(path, "/")}
+		takenEarlier := func(r *config.Route) bool { return !config.NotesOfRoute(r).Passes && q.Matches(r) == Always }
 		if shared(q) && !slices.ContainsFunc(earlier, takenEarlier) {
-			return q.path, true
+			return q.Path, true
 		}
 	}
 	return "", false
 }
 
-// certainty is a truth value for a request of which only a part is known. The order makes min the
+// Certainty is a truth value for a request of which only a part is known. The order makes min the
 // conjunction and max the disjunction.
-type certainty int
+type Certainty int
 
+// The values of a Certainty.
 const (
-	never certainty = iota
-	perhaps
-	always
+	Never Certainty = iota
+	Perhaps
+	Always
 )
 
-// exampleRequest is the known part of a request. An empty field is unknown.
-type exampleRequest struct{ host, method, path string }
+// Request is the known part of a request. An empty field is unknown.
+type Request struct{ Host, Method, Path string }
 
-func (q exampleRequest) matches(r *config.Route) certainty {
+// Matches tells whether r takes the request.
+func (q Request) Matches(r *config.Route) Certainty {
 	listed := func(value string, patterns []string, covers func(outer, inner string) bool) bool {
-		return value == "" || within(patterns, []string{value}, covers)
+		return value == "" || Within(patterns, []string{value}, covers)
 	}
-	if !listed(q.host, r.Hosts, config.HostCovers) || !listed(q.path, r.Paths, pathCovers) || !listed(q.method, r.Methods, strings.EqualFold) {
-		return never
+	if !listed(q.Host, r.Hosts, config.HostCovers) || !listed(q.Path, r.Paths, PathCovers) || !listed(q.Method, r.Methods, strings.EqualFold) {
+		return Never
 	}
 	if len(r.Headers)+len(r.Queries)+len(r.Cookies) > 0 {
-		return min(perhaps, q.satisfies(r.When))
+		return min(Perhaps, q.satisfies(r.When))
 	}
 	return q.satisfies(r.When)
 }
 
-func (q exampleRequest) satisfies(c *config.Cond) certainty { return evaluate(c, q.compare) }
+func (q Request) satisfies(c *config.Cond) Certainty { return Evaluate(c, q.Compare) }
 
-// evaluate combines what compare returns for each comparison of c.
-func evaluate(c *config.Cond, compare func(*config.Cond) certainty) certainty {
+// Evaluate combines what compare returns for each comparison of c.
+func Evaluate(c *config.Cond, compare func(*config.Cond) Certainty) Certainty {
 	if c == nil {
-		return always
+		return Always
 	}
 	if len(c.Args) == 0 {
 		return compare(c)
 	}
-	result := evaluate(c.Args[0], compare)
+	result := Evaluate(c.Args[0], compare)
 	if c.Op == config.Not {
-		return always - result
+		return Always - result
 	}
 	for _, arg := range c.Args[1:] {
 		if c.Op == config.And {
-			result = min(result, evaluate(arg, compare))
+			result = min(result, Evaluate(arg, compare))
 		} else {
-			result = max(result, evaluate(arg, compare))
+			result = max(result, Evaluate(arg, compare))
 		}
 	}
 	return result
 }
 
-func (q exampleRequest) compare(c *config.Cond) certainty {
+// Compare tells whether one comparison holds for the request.
+func (q Request) Compare(c *config.Cond) Certainty {
 	var value string
 	switch exampleField(c) {
 	case config.FieldHost:
-		value = q.host
+		value = q.Host
 	case config.FieldMethod:
-		value = q.method
+		value = q.Method
 	case config.FieldPath:
-		value = q.path
+		value = q.Path
 	}
 	if value == "" {
-		return perhaps
+		return Perhaps
 	}
-	return compareText(c, value)
+	return CompareText(c, value)
 }
 
-func compareText(c *config.Cond, value string) certainty {
+// CompareText tells whether a comparison holds if its left side is value.
+func CompareText(c *config.Cond, value string) Certainty {
 	if c.Left.Lower {
 		value = strings.ToLower(value)
 	}
@@ -116,12 +122,12 @@ func compareText(c *config.Cond, value string) certainty {
 	case config.Matches:
 		holds = c.Regex.MatchString(value)
 	default:
-		return perhaps
+		return Perhaps
 	}
 	if holds {
-		return always
+		return Always
 	}
-	return never
+	return Never
 }
 
 // exampleField returns the field that a comparison reads. An example has one form of its path.
@@ -132,9 +138,9 @@ func exampleField(c *config.Cond) config.Field {
 	return c.Left.Field
 }
 
-// examplesOf returns values, or parts of values, that a route's patterns and condition name for a
+// ExamplesOf returns values, or parts of values, that a route's patterns and condition name for a
 // field.
-func examplesOf(r *config.Route, field config.Field, patterns []string) (all []string) {
+func ExamplesOf(r *config.Route, field config.Field, patterns []string) (all []string) {
 	for _, pattern := range firstExamples(patterns) {
 		all = append(all, strings.ReplaceAll(pattern, "*", "x"))
 	}

@@ -1,4 +1,4 @@
-package parse
+package audit
 
 import (
 	"cmp"
@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/skeinlb/skein/config/internal/expand"
+	"github.com/skeinlb/skein/config/internal/overlap"
 	"github.com/skeinlb/skein/internal/config"
 )
 
@@ -52,9 +53,9 @@ const (
 func (b boundaries) validateBypasses() {
 	var entrances []*entrance
 	protectors := map[string][]*entrance{} // by server
-	for _, f := range b.p.Config.Frontends {
+	for _, f := range b.a.Config.Frontends {
 		own, sites := entrancesOf(f)
-		b.p.ranges[own.routes[len(own.routes)-1]] = b.p.ranges[f]
+		b.a.Ranges[own.routes[len(own.routes)-1]] = b.a.Ranges[f]
 		entrances = append(append(entrances, own), sites...)
 		for _, e := range sites {
 			if len(e.rules) == len(own.rules) && !slices.ContainsFunc(e.routes, func(r *config.Route) bool { return r.Site != nil && (rulesOf(r) != 0 || keepsStrangersOut(r)) }) {
@@ -137,8 +138,8 @@ func (b boundaries) compare(e, protected *entrance) {
 			r, servers := w.route, b.serversOf(w.route.Backends()...)
 			// Such a route takes the site's own requests, wherever it sends them.
 			precedes := e.site == nil && e.frontend == protected.frontend && r.Name != "" && r.Paths == nil && r.Map == "" &&
-				!readsPlace(r.When) && within(r.Hosts, protected.site.Hosts, config.HostCovers)
-			onlyItsHosts := e.site == nil && e.frontend == protected.frontend && within(protected.site.Hosts, r.Hosts, config.HostCovers)
+				!readsPlace(r.When) && overlap.Within(r.Hosts, protected.site.Hosts, config.HostCovers)
+			onlyItsHosts := e.site == nil && e.frontend == protected.frontend && overlap.Within(protected.site.Hosts, r.Hosts, config.HostCovers)
 			if onlyItsHosts || precedes && !slices.ContainsFunc(b.serversBehind(protected), func(s string) bool { return slices.Contains(servers, s) }) {
 				w.rules |= protected.byRules(path) // The rules of a site hold on every route.
 			}
@@ -162,7 +163,7 @@ func (b boundaries) compare(e, protected *entrance) {
 }
 
 func (b boundaries) warnOfBypass(e *entrance, r *config.Route, protected *config.Site, lacks protection, precedes bool) {
-	who, hint := b.p.Config.DescribeRoute(e.frontend.Name, r), `give it the same rules, or write auth = "none" in it if that is meant`
+	who, hint := b.a.Config.DescribeRoute(e.frontend.Name, r), `give it the same rules, or write auth = "none" in it if that is meant`
 	does := "reaches the servers"
 	switch {
 	case r.Name == "":
@@ -172,7 +173,7 @@ func (b boundaries) warnOfBypass(e *entrance, r *config.Route, protected *config
 	case r.Site != nil && r.Name == r.Site.Name:
 		who = "site " + config.Quote(r.Name)
 	}
-	b.p.Warnf(b.p.ranges[r], hint, "%s %s of site %q without its %s", who, does, protected.Name, lacks)
+	b.a.Warnf(b.a.Ranges[r], hint, "%s %s of site %q without its %s", who, does, protected.Name, lacks)
 }
 
 // ways returns the routes of e that can forward a request for path.
@@ -191,19 +192,19 @@ func (e *entrance) ways(path string) (all []way) {
 	}
 	var gates []*config.Route
 	for _, r := range e.routes {
-		if r.Internal || !within(r.Paths, []string{path}, pathCovers) {
+		if r.Internal || !overlap.Within(r.Paths, []string{path}, overlap.PathCovers) {
 			continue
 		}
 		if keepsStrangersOut(r) {
 			gates = append(gates, r)
 		} else if r.Backend != "" || r.Split != nil || r.Map != "" {
 			rules := around | rulesOf(r) | rulesOf(&config.Route{Auth: cmp.Or(r.Auth, f.Auth)})
-			if slices.ContainsFunc(gates, func(g *config.Route) bool { return within(g.Hosts, r.Hosts, config.HostCovers) }) {
+			if slices.ContainsFunc(gates, func(g *config.Route) bool { return overlap.Within(g.Hosts, r.Hosts, config.HostCovers) }) {
 				rules |= byAddress
 			}
 			all = append(all, way{r, rules})
 		}
-		if r.When == nil && r.Map == "" && covers(r, &config.Route{Hosts: hosts, Paths: []string{path}}) {
+		if r.When == nil && r.Map == "" && overlap.Covers(r, &config.Route{Hosts: hosts, Paths: []string{path}}) {
 			break
 		}
 	}
@@ -214,7 +215,7 @@ func (e *entrance) ways(path string) (all []way) {
 func (e *entrance) byRules(path string) (p protection) {
 	for _, r := range e.rules {
 		switch {
-		case exampleRequest{path: path}.matches(r) == never:
+		case overlap.Request{Path: path}.Matches(r) == overlap.Never:
 		case keepsStrangersOut(r):
 			p |= byAddress
 		default:

@@ -1,4 +1,4 @@
-package parse
+package audit
 
 import (
 	"cmp"
@@ -7,40 +7,33 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/skeinlb/skein/config/internal/expand"
+	"github.com/skeinlb/skein/config/internal/overlap"
 	"github.com/skeinlb/skein/config/internal/settings"
 	"github.com/skeinlb/skein/internal/config"
 )
 
 // ruleCheck checks what the rules and routes of one frontend state together.
 type ruleCheck struct {
-	p        *Parser
+	a        *Audit
 	frontend *config.Frontend
 	compared int // At maxRuleComparisons it compares no further pairs.
 }
 
-func (p *Parser) validateRules() {
-	if p.topRules != nil && p.sites.all == nil {
-		p.Errorf(p.topRules[0].DefRange(), "write it in a frontend", "a rule at the top is for all sites, and there is no site")
-	}
-	backends := config.BackendsByName(p.Config)
-	for _, f := range p.Config.Frontends {
-		c := ruleCheck{p: p, frontend: f}
+func (a *Audit) validateRules() {
+	for _, f := range a.Config.Frontends {
+		c := ruleCheck{a: a, frontend: f}
 		for _, r := range f.Routes {
 			c.finalSlash(r, func(path string) bool { return c.restricts(r, path) })
 			c.openWithoutSlash(r)
 			if r.Site == nil {
 				continue
 			}
-			c.exactDirectory(r, p.sites.guardsDirectory(r))
-			for _, name := range r.Backends() {
-				for b := backends[name]; b != nil && f.Rules != nil; b = backends[b.Otherwise()] {
-					config.NotesOfRoute(r).Sets |= singleValuesOf(p.backendBodies[b]) &^ p.expansion.Defaulted[b.Name]
-				}
-			}
+			c.exactDirectory(r, a.guardsDirectory(r))
 		}
 		for i, r := range f.Rules {
 			if r.Words() == nil {
-				p.Warnf(p.ranges[&r.Route], "a rule makes no exception from other rules; write that in their conditions, or delete it", "%s has no effect", r.Title)
+				a.Warnf(a.Ranges[&r.Route], "a rule makes no exception from other rules; write that in their conditions, or delete it", "%s has no effect", r.Title)
 			}
 			c.exactDirectory(&r.Route, r.AsRoutes() != nil)
 			c.finalSlash(&r.Route, func(string) bool { return r.Guards() })
@@ -50,14 +43,25 @@ func (p *Parser) validateRules() {
 	}
 }
 
+// guardsDirectory reports whether a route has a path with a final slash, and demands more of
+// clients than its site does.
+func (a *Audit) guardsDirectory(r *config.Route) bool {
+	if !slices.ContainsFunc(r.Paths, func(path string) bool { return strings.HasSuffix(path, "/") }) {
+		return false
+	}
+	s := a.Sites[slices.IndexFunc(a.Sites, func(s Site) bool { return s.Name == r.Site.Name })]
+	refuses := r.Drop != config.Answered || r.Respond != nil && r.Respond.Status == 403
+	return refuses || r.Auth != s.Auth && r.Auth != expand.NoUsers || r.NeedsCertificate && !s.NeedsCertificate
+}
+
 // exactDirectory refuses an access rule on a path like "/admin/". That is a prefix in nginx, so its
 // author probably believes that it protects more, unless the rule also names a path below it.
 func (c *ruleCheck) exactDirectory(r *config.Route, guards bool) {
 	for _, path := range r.Paths {
 		below := func(other string) bool { return other != path && strings.HasPrefix(other, path) }
 		if guards && strings.HasSuffix(path, "/") && !slices.ContainsFunc(r.Paths, below) {
-			c.p.never(c.p.ranges[r], fmt.Sprintf("write %q; for this path alone, use a name and when = path == %q", path+"*", path),
-				"%s protects only %s itself, and nothing below it", c.p.Config.DescribeRoute(c.frontend.Name, r), path)
+			c.a.Refuse(c.a.Ranges[r], fmt.Sprintf("write %q; for this path alone, use a name and when = path == %q", path+"*", path),
+				"%s protects only %s itself, and nothing below it", c.a.Config.DescribeRoute(c.frontend.Name, r), path)
 		}
 	}
 }
@@ -67,7 +71,7 @@ func (c *ruleCheck) sharedPath(a, b *config.Route, earlier []*config.Route) (str
 	if c.compared > maxRuleComparisons {
 		return "", false
 	}
-	return sharedPath(a, b, earlier)
+	return overlap.SharedPath(a, b, earlier)
 }
 
 // logins warns if some requests need the login of r and another one that excludes it.
@@ -77,12 +81,12 @@ func (c *ruleCheck) logins(r *config.Rule, earlier []*config.Rule) {
 	}
 	f := c.frontend
 	clashes := func(o *config.Route, auth string, before []*config.Route) bool {
-		if auth == "" || !loginsExclude(c.p.Config, r.Auth, auth) {
+		if auth == "" || !loginsExclude(c.a.Config, r.Auth, auth) {
 			return false
 		}
 		path, found := c.sharedPath(&r.Route, o, before)
 		if found {
-			c.p.Warnf(c.p.ranges[&r.Route], "authentication requirements are cumulative, and these read the same credentials; write both in rules whose conditions exclude each other",
+			c.a.Warnf(c.a.Ranges[&r.Route], "authentication requirements are cumulative, and these read the same credentials; write both in rules whose conditions exclude each other",
 				"no client can get %q: it requires the authentication %q of %s, and also %q", path, r.Auth, r.Title, auth)
 		}
 		return found
@@ -160,8 +164,8 @@ func (c *ruleCheck) rivals(r *config.Rule, earlier []*config.Rule) {
 			continue
 		}
 		if path, found := c.sharedPath(&r.Route, &o.Route, nil); found {
-			c.p.never(c.p.ranges[&r.Route], "write both in one file, where the later one wins",
-				"%s and %s in %s both set %q for %q", r.Title, o.Title, c.p.Config.Where(o.Pos), word, path)
+			c.a.Refuse(c.a.Ranges[&r.Route], "write both in one file, where the later one wins",
+				"%s and %s in %s both set %q for %q", r.Title, o.Title, c.a.Config.Where(o.Pos), word, path)
 			return
 		}
 	}

@@ -1,4 +1,4 @@
-package parse
+package audit
 
 import (
 	"slices"
@@ -9,12 +9,12 @@ import (
 
 // validateCacheKeys warns of the texts of cached routes that differ for each connection. What a
 // text passes to the server is part of the cache's key, so clients then share no response.
-func (p *Parser) validateCacheKeys() {
-	if !p.Config.Caches() {
+func (a *Audit) validateCacheKeys() {
+	if !a.Config.Caches() {
 		return
 	}
-	backends, seen := config.BackendsByName(p.Config), map[*config.Text]bool{nil: true}
-	for _, f := range p.Config.Frontends {
+	backends, seen := config.BackendsByName(a.Config), map[*config.Text]bool{nil: true}
+	for _, f := range a.Config.Frontends {
 		rest := &config.Route{Backend: f.Backend, Cache: f.Cache, Pos: f.Pos}
 		for _, r := range append(slices.Clip(f.Routes), rest) {
 			byRule := slices.ContainsFunc(f.Rules, func(o *config.Rule) bool { return o.Cache != nil && o.Covers(r.Site) })
@@ -23,7 +23,7 @@ func (p *Parser) validateCacheKeys() {
 			}
 			for _, t := range textsForServers(f, r, backends) {
 				if !seen[t] {
-					p.warnOfConnectionValue(t)
+					a.warnOfConnectionValue(t)
 				}
 				seen[t] = true
 			}
@@ -60,11 +60,11 @@ func textsForServers(f *config.Frontend, r *config.Route, backends map[string]*c
 	return all
 }
 
-func (p *Parser) warnOfConnectionValue(t *config.Text) {
+func (a *Audit) warnOfConnectionValue(t *config.Text) {
 	for o := range t.Operands() {
 		key, _ := variable.Find(o.Name)
 		if o.Field == config.FieldVariable && (key == variable.ClientPort || key == variable.Peer) {
-			p.Warnf(p.ranges[t.Pos], "delete it, or use the cache only on other routes; servers get the client's address anyway",
+			a.Warnf(a.Ranges[t.Pos], "delete it, or use the cache only on other routes; servers get the client's address anyway",
 				"${%s} differs between connections and is part of the cache's key, so clients share no cached response", o.Name)
 			return
 		}

@@ -1,4 +1,4 @@
-package parse
+package audit
 
 import (
 	"fmt"
@@ -12,24 +12,24 @@ import (
 )
 
 // certificateCheck warns of automatic certificates that no client would get, or accept.
-type certificateCheck struct{ p *Parser }
+type certificateCheck struct{ a *Audit }
 
 func (c certificateCheck) validate() {
-	for _, f := range c.p.Config.Frontends {
+	for _, f := range c.a.Config.Frontends {
 		if f.TLS != nil {
 			c.coverage(f)
 		}
 	}
-	if a := c.p.Config.ACME; a != nil && a.Directory == config.LetsEncrypt {
+	if acme := c.a.Config.ACME; acme != nil && acme.Directory == config.LetsEncrypt {
 		c.ports()
 		c.domains()
 	}
 }
 
-// wildcard warns of one directly below a top-level name. OpenSSL, GnuTLS, NSS and Chromium refuse it.
-func (c certificateCheck) wildcard(t syntax.Text, host string) {
+// Wildcard warns of one directly below a top-level name. OpenSSL, GnuTLS, NSS and Chromium refuse it.
+func Wildcard(s *syntax.Source, t syntax.Text, host string) {
 	if zone, is := strings.CutPrefix(host, "*."); is && !strings.Contains(zone, ".") {
-		c.p.Warnf(t.Range, fmt.Sprintf("add a label, as in %q, or list each host", "*.apps."+zone), "clients accept no certificate for %q", host)
+		s.Warnf(t.Range, fmt.Sprintf("add a label, as in %q, or list each host", "*.apps."+zone), "clients accept no certificate for %q", host)
 	}
 }
 
@@ -45,7 +45,7 @@ func (c certificateCheck) coverage(f *config.Frontend) {
 			has[host] = true
 		}
 	}
-	if slices.ContainsFunc(c.p.Config.Maps, func(m *config.Map) bool { return config.CertifiedBy(f, m) }) {
+	if slices.ContainsFunc(c.a.Config.Maps, func(m *config.Map) bool { return config.CertifiedBy(f, m) }) {
 		return
 	}
 	imported := func(name string) bool { return config.ManagedNames(name) == nil }
@@ -57,7 +57,7 @@ func (c certificateCheck) coverage(f *config.Frontend) {
 		}
 		for _, host := range r.Hosts {
 			if _, parent, _ := strings.Cut(host, "."); !has[config.ManagedHost(host)] && !has["*."+parent] {
-				c.p.Warnf(c.p.ranges[s], "a wildcard in a certificate stands for one label; add the host to the site's name, or to its certificates",
+				c.a.Warnf(c.a.Ranges[s], "a wildcard in a certificate stands for one label; add the host to the site's name, or to its certificates",
 					"no certificate of site %q is valid for %q", s.Name, host)
 			}
 		}
@@ -66,7 +66,7 @@ func (c certificateCheck) coverage(f *config.Frontend) {
 
 // ports warns if the authority can reach no port at which it validates the name of a site.
 func (c certificateCheck) ports() {
-	conf := c.p.Config
+	conf := c.a.Config
 	validates := func(f *config.Frontend) bool {
 		return f.Mode == config.HTTP && slices.Contains(f.Ports, 80) || f.TLS != nil && slices.Contains(f.TLS.Ports, 443)
 	}
@@ -75,7 +75,7 @@ func (c certificateCheck) ports() {
 	}
 	for _, s := range conf.SiteSummaries() {
 		if slices.ContainsFunc(s.Certificates, func(name string) bool { return strings.HasPrefix(name, config.ManagedPrefix) }) {
-			c.p.Warnf(c.p.ranges[s.Site], `add a site on one of them, forward port 443 to this one, use the DNS challenge, or write certificates = "local"`,
+			c.a.Warnf(c.a.Ranges[s.Site], `add a site on one of them, forward port 443 to this one, use the DNS challenge, or write certificates = "local"`,
 				"site %q gets a certificate only if Let's Encrypt reaches skein on port 80 or 443, and nothing listens there", s.Name)
 		}
 	}
@@ -86,7 +86,7 @@ const WeeklyPerDomain = 50
 
 func (c certificateCheck) domains() {
 	certificates := map[string]map[string]bool{}
-	for _, t := range c.p.managed {
+	for _, t := range c.a.Managed {
 		name := config.ManagedName(t.Value)
 		for _, host := range config.ManagedNames(name) {
 			domain, err := publicsuffix.EffectiveTLDPlusOne(host)
@@ -98,7 +98,7 @@ func (c certificateCheck) domains() {
 			}
 			certificates[domain][name] = true
 			if len(certificates[domain]) == WeeklyPerDomain+1 {
-				c.p.Warnf(t.Range, fmt.Sprintf("add sites over several weeks, or let them share one: certificates = %q, with the DNS challenge", config.ManagedPrefix+"*."+domain),
+				c.a.Warnf(t.Range, fmt.Sprintf("add sites over several weeks, or let them share one: certificates = %q, with the DNS challenge", config.ManagedPrefix+"*."+domain),
 					"Let's Encrypt issues %d new certificates a week for %s, and the configuration has more", WeeklyPerDomain, domain)
 			}
 		}

@@ -1,4 +1,4 @@
-package parse
+package audit
 
 import (
 	"maps"
@@ -11,7 +11,7 @@ import (
 
 // placeCheck warns of values whose place in a text is not known.
 type placeCheck struct {
-	p      *Parser
+	a      *Audit
 	bodies []typedBody
 	seen   map[*config.Text]bool
 }
@@ -22,13 +22,13 @@ type typedBody struct {
 	owner       any
 }
 
-// validatePlaces notes the types that response_headers give to bodies, and checks every text.
-func (p *Parser) validatePlaces() {
-	if len(p.Errors.Kept) > 0 {
+// Texts notes the types that response_headers give to bodies, and checks every text.
+func (a *Audit) Texts() {
+	if len(a.Errors.Kept) > 0 {
 		return
 	}
-	c := &placeCheck{p: p, seen: map[*config.Text]bool{}}
-	for _, f := range p.Config.Frontends {
+	c := &placeCheck{a: a, seen: map[*config.Text]bool{}}
+	for _, f := range a.Config.Frontends {
 		types := contentTypes(nil, &f.ResponseHeaders)
 		c.headers(f, &f.RequestHeaders, &f.ResponseHeaders)
 		byRules := map[*config.Site][]string{} // A rule may give these types to any response of its site.
@@ -148,12 +148,12 @@ func (c *placeCheck) check(owner any, t *config.Text, s escape.Syntax) {
 }
 
 func (c *placeCheck) warn(owner any, t *config.Text, parts []escape.Part) (warned bool) {
-	at, ok := c.p.ranges[t]
+	at, ok := c.a.Ranges[t]
 	if !ok {
-		at = c.p.ranges[owner]
+		at = c.a.Ranges[owner]
 	}
 	for i, d := range escape.Doubts(parts) {
-		c.p.Warnf(at, d.Hint, "${%s} %s", config.PartCall(t.Parts[i]), d.Why)
+		c.a.Warnf(at, d.Hint, "${%s} %s", config.PartCall(t.Parts[i]), d.Why)
 		return true
 	}
 	return false
