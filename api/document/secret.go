@@ -25,7 +25,7 @@ const MaxSecret = state.MaxSecret
 
 // SecretRequest gives a secret its value.
 type SecretRequest struct {
-	Value string `json:"value"` // 1 byte to 64 KiB
+	Value string `json:"value"` // 1 byte to 2 MiB
 
 	BasedOn *uint64 `json:"based_on,omitempty"` // the log index of the version to replace; 0: there must be none
 }

@@ -20,7 +20,7 @@ func (s *Handlers) GetAccount(w http.ResponseWriter, _ *http.Request) error {
 func (s *Handlers) account() (*document.AccountStatus, error) {
 	v := s.opts.Views.Get()
 	if v.Config == nil || v.Config.ACME == nil {
-		return nil, document.Errorf(document.CodeConflict, `write acme { contact = "ops@example.com" }`, "the configuration has no acme block, so no certificates are ordered")
+		return nil, document.Errorf(document.CodeConflict, "write acme {}", "the configuration has no acme block, so no certificates are ordered")
 	}
 	a, known := v.Account(v.Config.ACME.Directory)
 	if !known {

@@ -26,6 +26,7 @@ type Audit struct {
 	Sites     []Site            // They are in the order of the text.
 	Expansion *expand.Expansion
 	Managed   []syntax.Text // The names of the certificates that are to be ordered.
+	Contacts  []syntax.Text // The mail addresses of the acme block.
 
 	// Refuse reports an error in a new text, and a warning in one that a cluster has stored.
 	Refuse func(rng hcl.Range, hint, format string, args ...any)
@@ -47,4 +48,5 @@ func (a *Audit) Run() {
 	a.validateRules()
 	a.validateCacheKeys()
 	certificateCheck{a}.validate()
+	a.warnOfLetsEncryptRules()
 }

@@ -19,31 +19,6 @@ import (
 // maxManagedNames is how many names Let's Encrypt takes in one certificate.
 const maxManagedNames = limits.OrderedNames
 
-// maxProfileNames is how many names a certificate has in the profiles "tlsserver" and "shortlived" of Let's Encrypt.
-const maxProfileNames = 25
-
-// letsEncryptLimits warns of a certificate that Let's Encrypt will refuse. It is no error, because the authority can change its limits.
-func (p *Parser) letsEncryptLimits(t syntax.Text) {
-	a := p.Config.ACME
-	if a == nil {
-		return
-	}
-	if u, err := url.Parse(a.Directory); err != nil || !strings.HasSuffix(u.Hostname(), ".api.letsencrypt.org") {
-		return
-	}
-	names := config.ManagedNames(config.ManagedName(t.Value))
-	if len(names) > maxProfileNames && (a.Profile == "tlsserver" || a.Profile == "shortlived") {
-		p.Warnf(t.Range, "write several certificates: a client gets the one with the name that it asks for",
-			"Let's Encrypt permits %d names in the profile %q, and this certificate has %d", maxProfileNames, a.Profile, len(names))
-	}
-	for _, n := range names {
-		if _, err := netip.ParseAddr(n); err == nil && a.Profile != "shortlived" {
-			p.Warnf(t.Range, `write profile = "shortlived" in the acme block`, "Let's Encrypt issues a certificate for the address %s only in the profile \"shortlived\"", n)
-			return
-		}
-	}
-}
-
 // acme reads the block that says where certificates are ordered.
 func (p *Parser) acme(b *syntax.Body) {
 	a := &config.ACME{Directory: config.LetsEncrypt, Pos: p.Pos(b.Header)}
@@ -60,10 +35,11 @@ func (p *Parser) acme(b *syntax.Body) {
 		for _, t := range p.Strs(e, `"contact"`) {
 			v := strings.TrimPrefix(t.Value, "mailto:")
 			if m, err := mail.ParseAddress(v); err != nil || m.Address != v {
-				p.Errorf(t.Range, `write only the address, as in "ops@example.com"`, "%q is not a mail address", t.Value)
+				p.Errorf(t.Range, "write only the address, without a name or angle brackets", "%q is not a mail address", t.Value)
 				continue
 			}
 			a.Contact = append(a.Contact, v)
+			p.contacts = append(p.contacts, t)
 		}
 	}
 	if e := b.Attr("profile"); e != nil {
@@ -190,13 +166,12 @@ func (p *Parser) managedCertificate(t syntax.Text) (name string, ok bool) {
 		}
 	}
 	if !config.IsLocal(t.Value) {
-		p.letsEncryptLimits(t)
 		p.managed = append(p.managed, t)
 	}
 	return config.ManagedName(t.Value), true
 }
 
-const acmeBlockHint = `write acme { contact = ["ops@example.com"] } at the top level. With it you accept the terms of the CA, which is Let's Encrypt by default`
+const acmeBlockHint = `write acme {} at the top level. With it you accept the terms of the CA, which is Let's Encrypt by default`
 
 // validateManaged reports certificates that are to be ordered where nothing says from whom.
 func (p *Parser) validateManaged() {

@@ -16,6 +16,7 @@ func TestCertificatesThatLetsEncryptCannotIssueAreReported(t *testing.T) {
 		}
 		return strings.Join(names, ",")
 	}
+	const webhook = `dns "webhook" { url = "http://127.0.0.1:8053/" }`
 	for _, c := range []struct{ acme, names, backend, want string }{
 		{names: hosts(26)},
 		{acme: `profile = "tlsserver"`, names: hosts(25)},
@@ -23,9 +24,16 @@ func TestCertificatesThatLetsEncryptCannotIssueAreReported(t *testing.T) {
 		{acme: `profile = "shortlived"`, names: "192.0.2.10"},
 		{acme: `directory = "https://ca.example.net/directory"`, names: "192.0.2.10"},
 		{names: "192.0.2.10", want: "only in the profile"},
+		{acme: `contact = "ops@Example.org"`, names: hosts(1), want: "refuses a contact at example.org"},
+		{acme: `contact = "ops@shop.example.com"`, names: hosts(1)},
+		{acme: "contact = \"ops@example.com\"\ndirectory = \"https://ca.example.net/\"", names: hosts(1)},
+		{acme: webhook, names: "*.example.com,www.example.com", want: "both www.example.com and *.example.com"},
+		{acme: webhook, names: "*.example.com,example.com,a.b.example.com"},
 		{names: hosts(1), backend: `tls { certificate = "acme:s0.example.com" }`, want: "cannot be the name of a certificate"},
 	} {
-		_, found := config.ParseFile("edge.hcl", fmt.Appendf(nil, `acme { %s }
+		_, found := config.ParseFile("edge.hcl", fmt.Appendf(nil, `acme {
+%s
+}
 frontend "shop" {
   bind         = "127.0.0.1"
   https        = 443

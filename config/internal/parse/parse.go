@@ -129,6 +129,7 @@ type Parser struct {
 	forwarding forwardingRules
 	timeouts   writtenTimeouts
 	managed    []syntax.Text // names of certificates that are to be ordered
+	contacts   []syntax.Text // of the acme block
 
 	backendBodies map[*config.Backend]*syntax.Body
 

@@ -139,7 +139,7 @@ func (p *Parser) validate() {
 func (p *Parser) audit() *audit.Audit {
 	a := &audit.Audit{
 		Source: p.Source, Config: p.Config, Ranges: p.ranges, Refuse: p.never,
-		Expansion: p.expansion, Managed: p.managed,
+		Expansion: p.expansion, Managed: p.managed, Contacts: p.contacts,
 	}
 	for _, s := range p.sites.all {
 		a.Sites = append(a.Sites, audit.Site{Name: s.name, Auth: s.rest.Auth, NeedsCertificate: s.body.Has("client_certificate")})

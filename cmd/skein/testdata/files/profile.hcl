@@ -1,5 +1,5 @@
 acme {
-  contact   = "ops@example.com"
+  contact   = "ops@mail.example.com"
   profile   = "sixdays"
   directory = "https://ca.example.net/directory"
 }

@@ -1,6 +1,6 @@
 acme {
   directory = "https://ca.example.net/acme/directory"
-  contact   = ["ops@example.com", "mailto:ann@example.com"]
+  contact   = ["ops@mail.example.com", "mailto:ann@mail.example.com"]
   profile   = "shortlived"
   ca        = <<EOT
 -----BEGIN CERTIFICATE-----

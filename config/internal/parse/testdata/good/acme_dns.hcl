@@ -1,5 +1,5 @@
 acme {
-  contact = "ops@example.com"
+  contact = "ops@mail.example.com"
   dns "rfc2136" {
     server   = "198.51.100.53"
     key_name = "skein"
