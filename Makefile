@@ -6,7 +6,7 @@ LDFLAGS   := -s -w -X main.release=$(VERSION)
 PGO       ?= packaging/cpu.pgo
 export CGO_ENABLED = 0
 
-.PHONY: help help-all build generate package release vulnerabilities manual package-test month apps container-test ansible-test kernel-test test test-full test-race test-long mutants check race lint fuzz sim lab lab-compare chaos soak bench bench-servers bench-scale pgo greedy attack conform testssl cache-tests compare-previous import-compare sticky demo doctor vagrant-files vagrant-test
+.PHONY: help help-all build generate package release vulnerabilities manual package-test month apps programs-test container-test ansible-test kernel-test test test-full test-race test-long mutants check race lint fuzz sim lab lab-compare chaos soak bench bench-servers bench-scale pgo greedy attack conform testssl cache-tests compare-previous import-compare sticky demo doctor vagrant-files vagrant-test
 
 USUAL := build demo doctor manual check lint test test-full mutants bench package help-all
 HELP   = function row(name, text,  n, i, words, line) { \
@@ -59,7 +59,7 @@ mutants: ## which of 20 one-line bugs in your changes the tests catch
 
 ##@ Longer tests
 
-test-long: ## test-full with more seeds, the tests with the build tag long, the race detector, and kernel-test; PART=NAME runs a part
+test-long: ## test-full with more seeds, the tests with the build tag long, the race detector, programs-test and kernel-test; PART=NAME runs a part
 	scripts/test long $(PART)
 
 race: ## the unit tests and simulations under the race detector
@@ -153,6 +153,9 @@ vulnerabilities: ## govulncheck: known vulnerabilities of the modules and of Go 
 
 package-test: ## two bare hosts install the package, become a pair, lose a node, are upgraded and remove it; needs root
 	scripts/package-test
+
+programs-test: ## the package beside Docker, cloud-init, Certbot, mail and DNS servers, Firefox and firewalls, set up by the manual (PART); needs root
+	scripts/programs-test $(PART)
 
 container-test: ## the image and the static pod under podman, through an upload, a reload and failovers; needs root
 	scripts/container-test

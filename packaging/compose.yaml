@@ -6,13 +6,12 @@ services:
     command: [agent]
     environment: [SKEIN_USER=skein, SKEIN_USER_FALLBACK=root] # The agent keeps only the NET capabilities.
     network_mode: host
-    uts: host
     read_only: true
     restart: always
     stop_grace_period: 90s
     security_opt: ["no-new-privileges:true"]
     cap_drop: [ALL]
-    cap_add: [NET_ADMIN, NET_RAW, NET_BIND_SERVICE, SETUID, SETGID, KILL, SYS_NICE, IPC_LOCK, BPF, PERFMON, CHOWN, DAC_OVERRIDE]
+    cap_add: [NET_ADMIN, NET_RAW, NET_BIND_SERVICE, SETUID, SETGID, KILL, SYS_NICE, IPC_LOCK, CHOWN, DAC_OVERRIDE]
     volumes:
       - /etc/skein:/etc/skein:ro
       - /var/lib/skein:/var/lib/skein

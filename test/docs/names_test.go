@@ -152,7 +152,7 @@ func eachLiteral(t *testing.T, f func(token.Position, string)) {
 
 // tools are what pages may use on a host besides skein. A name that is not here is a typing error, or a tool to think about.
 var tools = []string{"apt", "apt-get", "arping", "cat", "cd", "cp", "curl", "dnf", "dpkg", "export", "git", "go", "grep", "ip", "journalctl", "ls", "mv", "nft", "ping", "ansible-playbook", "docker", "install", "kubeadm", "openssl", "printf", "podman", "rm", "sed", "sh",
-	"rpm", "scp", "ssh", "sysctl", "tar", "vagrant"}
+	"rpm", "scp", "ssh", "sysctl", "tar", "vagrant", "certbot", "firewall-cmd", "ufw"}
 
 var flagWord = regexp.MustCompile(`^--[a-z-]+`)
 
