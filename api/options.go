@@ -89,6 +89,8 @@ type Options struct {
 
 	// Optional: operations. Without one, its route fails or leaves that step out.
 
+	// LogoutsFile keeps the sessions that were ended at this node, across restarts.
+	LogoutsFile string
 	// Rotate begins to replace the keys of the cluster.
 	Rotate func(context.Context) error
 	// TakeOver makes this node the only voter, and returns the absent members.

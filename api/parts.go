@@ -47,7 +47,7 @@ func newParts(o Options, isAct func(*http.Request) bool) (p parts) {
 	}, p.peers, p.concealer, p.proposer)
 	p.access = access.New(access.Options{
 		Self: o.Self, Views: o.Views, Log: o.Log, Report: o.Report, Seal: o.Seal, Open: o.Open,
-		IsAct: isAct,
+		LogoutsFile: o.LogoutsFile, IsAct: isAct,
 	}, p.peers, p.concealer, p.proposer)
 	p.revisions = revisions.New(revisions.Options{
 		Self: o.Self, Views: o.Views, Running: o.Running, Log: o.Log, Report: o.Report, Check: o.Check, Seal: o.Seal,

@@ -7,6 +7,8 @@ type Session struct {
 	User string    `json:"user"`
 	Role string    `json:"role"` // viewer, operator or admin
 	Ends time.Time `json:"ends"`
+
+	Pending bool `json:"pending,omitempty"` // after a logout: the other nodes end the session when there is a quorum again
 }
 
 // Login asks for a session.

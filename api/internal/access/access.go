@@ -24,6 +24,8 @@ type Options struct {
 	Seal   func(purpose string, secret []byte) ([]byte, error)
 	Open   func(purpose string, sealed []byte) ([]byte, error)
 
+	LogoutsFile string
+
 	// IsAct reports whether a request asks for something that the audit log records.
 	IsAct func(*http.Request) bool
 }
@@ -36,6 +38,7 @@ type Handlers struct {
 	proposer  *propose.Proposer
 
 	links     loginLinks
+	logouts   logouts
 	attempts  attempts
 	strangers strangers
 	checking  atomic.Int32  // So many passwords are checked, or wait for it.
@@ -44,5 +47,8 @@ type Handlers struct {
 
 // New returns the Handlers for o.
 func New(o Options, peers *peers.Client, concealer *conceal.Concealer, proposer *propose.Proposer) *Handlers {
-	return &Handlers{opts: o, peers: peers, concealer: concealer, proposer: proposer, checks: make(chan struct{}, 1)}
+	return &Handlers{
+		opts: o, peers: peers, concealer: concealer, proposer: proposer,
+		logouts: logouts{file: o.LogoutsFile, log: o.Log}, checks: make(chan struct{}, 1),
+	}
 }

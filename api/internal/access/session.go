@@ -8,7 +8,6 @@ import (
 	"encoding/base64"
 	"fmt"
 	"net/http"
-	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -73,7 +72,7 @@ func (s *Handlers) sessionOf(text string, now time.Time) (session, state.User, b
 		return session{}, state.User{}, false
 	}
 	u, ok := s.links.user(s.opts.Views.Get(), claim.user)
-	if !ok || slices.ContainsFunc(u.Ended, func(e state.EndedSession) bool { return e.ID == claim.id }) {
+	if !ok || hasEnded(u, claim.id) || s.logouts.has(claim.id) {
 		return session{}, state.User{}, false
 	}
 	key, err := s.opts.Open(state.SessionKeyPurpose(u.Name), u.Key)
@@ -203,22 +202,29 @@ func (s *Handlers) GetSession(w http.ResponseWriter, r *http.Request) error {
 	return handler.Answer(w, document.Session{User: p.User.Name, Role: string(p.User.Role), Ends: p.Ends})
 }
 
+// DeleteSession ends the session on this node at once, and on the others when there is a quorum.
 func (s *Handlers) DeleteSession(w http.ResponseWriter, r *http.Request) error {
 	p, _ := handler.PersonOf(r)
 	if p.Session == "" {
 		return document.Errorf(document.CodeBadRequest, "revoke it: skein user revoke "+p.User.Name+" "+p.Token, "a token cannot log out")
 	}
+	ended := document.Session{User: p.User.Name, Role: string(p.User.Role), Ends: time.Now().UTC()}
+	if !s.links.dropGuest(p.User.Name) {
+		key, err := s.opts.Open(state.SessionKeyPurpose(p.User.Name), p.User.Key)
+		if err != nil {
+			return err
+		}
+		out := logout{User: p.User.Name, ID: p.Session, Until: p.Ends, KeySum: keySum(key)}
+		endedHere := s.logouts.add(out, ended.Ends)
+		err = handler.ErrNoLeader
+		if s.peers.AsOf().Quorum {
+			err = s.storeLogout(r.Context(), out)
+		}
+		if err != nil && !endedHere {
+			return err
+		}
+		ended.Pending = err != nil
+	}
 	setCookie(w, "", -1)
-	if s.links.dropGuest(p.User.Name) {
-		return handler.Answer(w, document.Session{User: p.User.Name, Role: string(p.User.Role), Ends: time.Now().UTC()})
-	}
-	key, err := s.NewSessionKey(p.User.Name)
-	if err != nil {
-		return err
-	}
-	now := time.Now()
-	if _, err := s.proposer.Propose(r.Context(), state.EndSession{User: p.User.Name, ID: p.Session, Until: p.Ends, Key: key, At: now}); err != nil {
-		return err
-	}
-	return handler.Answer(w, document.Session{User: p.User.Name, Role: string(p.User.Role), Ends: now.UTC()})
+	return handler.Answer(w, ended)
 }
