@@ -90,6 +90,14 @@ const (
 	CauseNoConnection = "no_connection" // It has worked, and now accepts no connection.
 )
 
+// Usable reports whether new clients of every reporting node may get the server.
+func (s *ServerStatus) Usable() bool {
+	return s.Weight > 0 && (s.State == ServerUp || s.State == ServerUnchecked)
+}
+
+// PartlyUsable reports whether that holds only for some nodes.
+func (s *ServerStatus) PartlyUsable() bool { return s.Weight > 0 && s.State == ServerPartly }
+
 // failingShare is the share of errors from which Failing mentions them. It decides no verdict.
 const failingShare = 0.05
 

@@ -36,7 +36,7 @@ func backendsOf(f Input, nodes []document.NodeStatus) []document.BackendStatus {
 			if b.Balance == config.Single {
 				markChosen(&ss, f.View.Choices[b.Name])
 			}
-			if ss.State == document.ServerUp || ss.State == document.ServerUnchecked {
+			if ss.Usable() {
 				bs.Usable++
 			}
 			bs.Servers = append(bs.Servers, ss)

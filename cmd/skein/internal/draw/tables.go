@@ -272,7 +272,7 @@ func (c *Drawer) IsNotable(s *document.ServerStatus) bool {
 func usableCell(b *document.BackendStatus) term.Cell {
 	partly := 0
 	for _, s := range b.Servers {
-		if s.State == document.ServerPartly {
+		if s.PartlyUsable() {
 			partly++
 		}
 	}

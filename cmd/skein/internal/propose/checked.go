@@ -35,7 +35,7 @@ func (c *Proposer) ReportChecks(ctx context.Context, revision uint64, changes []
 			continue
 		}
 		backends = append(backends, b.Name)
-		if len(backends) <= checkedNamed && b.Usable == 0 && !slices.ContainsFunc(b.Servers, func(srv document.ServerStatus) bool { return srv.State == document.ServerPartly }) {
+		if len(backends) <= checkedNamed && b.Usable == 0 && !slices.ContainsFunc(b.Servers, func(srv document.ServerStatus) bool { return srv.PartlyUsable() }) {
 			warning(fmt.Sprintf("backend %q has no usable server: requests are failing", b.Name))
 		}
 		for _, srv := range down {
