@@ -44,6 +44,7 @@ type FrontendStats struct {
 type BackendStats struct {
 	Name        string
 	Usable      int   // servers that take new clients
+	Healthy     int   // those of them that has_servers counts
 	CircuitOpen bool  // its circuit breaker refuses requests
 	Panic       bool  // fewer than minimum_healthy are well, and health is ignored
 	Waiting     int64 // clients in queues, of all loops
@@ -107,7 +108,8 @@ func (e *Engine) Stats() Stats {
 	}
 	for _, b := range p.Backends {
 		bs := BackendStats{
-			Name: b.Name, Usable: b.Usable(), CircuitOpen: b.Breaker.Open(), Panic: b.Room.Panic.Load(), Waiting: b.Room.Waiting.Load(), Balance: b.Room.Stats.Totals(),
+			Name: b.Name, Usable: b.Usable(), Healthy: b.Healthy(),
+			CircuitOpen: b.Breaker.Open(), Panic: b.Room.Panic.Load(), Waiting: b.Room.Waiting.Load(), Balance: b.Room.Stats.Totals(),
 			Totals: b.Stats.Totals(),
 		}
 		bs.MostWaiting = b.Room.MostWaiting.Load()

@@ -345,6 +345,7 @@ type ServerReport struct {
 type BackendReport struct {
 	Backend      string `json:"backend"`
 	Usable       int    `json:"usable"`                 // servers that take new clients
+	Healthy      *int   `json:"healthy,omitempty"`      // those of them that has_servers counts
 	Panic        bool   `json:"panic"`                  // fewer than minimum_healthy are well, and health is ignored
 	CircuitOpen  bool   `json:"circuit_open,omitempty"` // its circuit breaker refuses requests
 	Waiting      int64  `json:"waiting"`

@@ -511,6 +511,17 @@ func (b *Backend) hasServers(n int) bool {
 	return n <= 0
 }
 
+// Healthy returns the largest n for which hasServers holds.
+func (b *Backend) Healthy() (n int) {
+	b.Takers(func(s *Server) bool {
+		if s.Well() {
+			n++
+		}
+		return true
+	})
+	return n
+}
+
 // Usable returns how many servers take new clients, backups included.
 func (b *Backend) Usable() int {
 	n := 0

@@ -20,17 +20,21 @@ type Dashboard interface {
 	// View returns what the view in the query shows to a user with that role.
 	View(st *document.Status, v *state.View, role state.UserRole, query url.Values) any
 	// TestRoute returns how the configuration handles the request that the form describes.
-	TestRoute(v *state.View, form map[string]string) (any, error)
+	TestRoute(st *document.Status, v *state.View, form map[string]string) (any, error)
 }
 
-// GetView uses the observer's last status, so that open pages cause no requests to other nodes.
-func (s *Observer) GetView(w http.ResponseWriter, r *http.Request) error {
-	st := s.seen.status.Get()
-	if st == nil {
-		st = new(s.peers.Status(r.Context()))
+// lastStatus returns the observer's last status, so that open pages ask no other nodes.
+func (s *Observer) lastStatus(r *http.Request) *document.Status {
+	if st := s.seen.status.Get(); st != nil {
+		return st
 	}
+	return new(s.peers.Status(r.Context()))
+}
+
+// GetView returns the document of a view.
+func (s *Observer) GetView(w http.ResponseWriter, r *http.Request) error {
 	p, _ := handler.PersonOf(r)
-	doc := s.opts.Dashboard.View(st, s.opts.Views.Get(), p.User.Role, r.URL.Query())
+	doc := s.opts.Dashboard.View(s.lastStatus(r), s.opts.Views.Get(), p.User.Role, r.URL.Query())
 	w.Header().Set("Cache-Control", "no-store")
 	if !strings.Contains(r.Header.Get("Accept-Encoding"), "gzip") {
 		return handler.Answer(w, doc)
@@ -55,7 +59,7 @@ func (s *Observer) TestRoute(w http.ResponseWriter, r *http.Request) error {
 	if err := handler.Decode(r.Body, &form); err != nil {
 		return err
 	}
-	doc, err := s.opts.Dashboard.TestRoute(s.opts.Views.Get(), form)
+	doc, err := s.opts.Dashboard.TestRoute(s.lastStatus(r), s.opts.Views.Get(), form)
 	if err != nil {
 		return err
 	}

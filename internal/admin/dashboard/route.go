@@ -12,7 +12,7 @@ import (
 
 // TestRoute does what `skein route test` does. The form has url, and optionally method, client,
 // frontend, and headers with one on each line. No request is sent.
-func (d *Dashboard) TestRoute(v *state.View, form map[string]string) (any, error) {
+func (d *Dashboard) TestRoute(st *document.Status, v *state.View, form map[string]string) (any, error) {
 	if v.Config == nil {
 		return nil, &document.Error{Code: document.CodeNotFound, Message: "no configuration was applied yet"}
 	}
@@ -22,7 +22,7 @@ func (d *Dashboard) TestRoute(v *state.View, form map[string]string) (any, error
 	if mistake != nil {
 		return nil, &document.Error{Code: document.CodeBadRequest, Message: mistake.Message, Hint: mistake.Hint}
 	}
-	r.Runtime = decision.RuntimeOf(v)
+	r.Runtime, r.Cluster = decision.RuntimeOf(v), st
 	d.routing.Lock()
 	defer d.routing.Unlock()
 	result, err := decision.Of(v.Config, r)

@@ -24,9 +24,12 @@ type Request struct {
 	URL      *url.URL
 	Header   http.Header
 	Client   netip.Addr
-	Frontend string // that takes it; "": the first that listens there
+	Frontend string // that takes it; "": the one that listens there and has the host
 
 	Runtime
+	Cluster Cluster // It is nil if only the configuration is known.
+
+	health *healthLog // It is nil for a test block, whose result must not depend on the moment.
 }
 
 // Decision is what becomes of a request.
@@ -38,6 +41,11 @@ type Decision struct {
 	File     string   `json:"file,omitempty"`  // of the route, if the configuration is a directory
 
 	Rules []AppliedRule `json:"rules,omitempty"`
+
+	AlsoAt    []string  `json:"also_at,omitempty"`   // These frontends have the host too, on other addresses.
+	Handshake Handshake `json:"handshake,omitempty"` // If it fails, the rest is for a client that gets past it.
+	Health    []Health  `json:"health,omitempty"`    // The route depends on these backends.
+	NoServer  bool      `json:"no_server,omitempty"` // Backend has no usable server now.
 
 	Denied      bool     `json:"denied,omitempty"`      // by allow or deny of the frontend
 	Passthrough bool     `json:"passthrough,omitempty"` // the route forwards the connection without ending TLS
@@ -98,22 +106,50 @@ type Passed struct {
 }
 
 // Of decides on a request.
-func Of(c *config.Config, r *Request) (*Decision, error) {
-	p, err := r.Compile(c)
+func Of(c *config.Config, asked *Request) (*Decision, error) {
+	r := new(*asked)
+	r.health = &healthLog{cluster: r.Cluster}
+	p, err := r.compile(c)
 	if err != nil {
 		return nil, err
 	}
-	return decide(p, r, true)
+	d, err := decide(p, r, true)
+	if err != nil {
+		return nil, err
+	}
+	if !d.Denied && !d.Passthrough {
+		i := slices.IndexFunc(c.Frontends, func(f *config.Frontend) bool { return f.Name == d.Frontend })
+		d.Handshake = handshakeOf(c, c.Frontends[i], r)
+	}
+	d.NoServer = d.lacksServer(c, r.Cluster)
+	return d, nil
 }
 
 // decide is Of for a compiled configuration. Only with explain does it list all routes that do not
 // match, which takes long if they are many.
 func decide(p *plan.Plan, r *Request, explain bool) (*Decision, error) {
-	c := p.Config
-	f, port, err := frontendOf(c, r)
+	port, err := portOf(r.URL)
 	if err != nil {
 		return nil, err
 	}
+	frontends, err := frontendsOf(p, r, port)
+	if err != nil {
+		return nil, err
+	}
+	d, err := decideAt(p, frontends[0], port, r, explain)
+	if err != nil {
+		return nil, err
+	}
+	for _, f := range frontends[1:] {
+		d.AlsoAt = append(d.AlsoAt, f.Name)
+	}
+	return d, nil
+}
+
+// decideAt is decide for a request that has arrived at f.
+func decideAt(p *plan.Plan, f *config.Frontend, port uint16, r *Request, explain bool) (*Decision, error) {
+	c, health := p.Config, cmp.Or(r.health, &healthLog{})
+	health.frontend, health.asked = f.Name, nil
 	q, err := parse(r)
 	if err != nil {
 		return nil, err
@@ -126,10 +162,12 @@ func decide(p *plan.Plan, r *Request, explain bool) (*Decision, error) {
 		return d, nil
 	}
 	if d.passThrough(p, f, conn) {
+		d.Health = health.asked
 		return d, nil
 	}
 	var v admission.Verdict
 	admission.Decide(front, conn, q, &v)
+	d.Health = health.asked
 	if v.Reason == admission.NeedsTLS {
 		d.Status, d.Location = v.Status, string(v.Location)
 		return d, nil
@@ -177,51 +215,6 @@ func destination(c *config.Config, f *config.Frontend, r *Request) netip.Addr {
 	return addr
 }
 
-// frontendOf finds who listens where the URL leads.
-func frontendOf(c *config.Config, r *Request) (*config.Frontend, uint16, error) {
-	port := map[string]uint16{"http": 80, "https": 443}[r.URL.Scheme]
-	if text := r.URL.Port(); text != "" {
-		at, err := netip.ParseAddrPort("0.0.0.0:" + text)
-		if err != nil {
-			return nil, 0, fmt.Errorf("%q is not a port", text)
-		}
-		port = at.Port()
-	}
-	if port == 0 {
-		return nil, 0, fmt.Errorf("%q does not begin with http:// or https://", r.URL)
-	}
-	addr, _ := netip.ParseAddr(r.URL.Hostname())
-	var found *config.Frontend
-	best := 0
-	for _, f := range c.Frontends {
-		if f.Mode != config.HTTP || r.Frontend != "" && f.Name != r.Frontend {
-			continue
-		}
-		for _, l := range c.Listeners(f) {
-			fit := 0
-			switch at := l.Addr.Addr(); {
-			case l.Addr.Port() != port || l.TLS != (r.URL.Scheme == "https"):
-				if r.Frontend != "" {
-					fit = 1
-				}
-			case at == addr:
-				fit = 3
-			case addr.IsValid() && at.IsUnspecified() && at.Is4() == addr.Is4():
-				fit = 2
-			default:
-				fit = 1
-			}
-			if fit > best {
-				found, best = f, fit
-			}
-		}
-	}
-	if found == nil {
-		return nil, 0, fmt.Errorf("no frontend has %s on port %d", r.URL.Scheme, port)
-	}
-	return found, port, nil
-}
-
 // parse makes the request as a client would send it.
 func parse(r *Request) (*h1.Request, error) {
 	var b bytes.Buffer
@@ -261,7 +254,7 @@ func lacks(c *config.Config, f *config.Frontend, o *config.Route, r *Request, co
 		front := *f
 		front.Rules = nil
 		front.Routes, front.Passages, front.Backend, front.Auth, front.Limits, front.Pages = []*config.Route{&route}, nil, "", "", nil, nil
-		p, err := r.Compile(&config.Config{Frontends: []*config.Frontend{&front}, Backends: counted(c, route.When), Lists: c.Lists, VIPs: c.VIPs, TextMaps: c.TextMaps})
+		p, err := r.compile(&config.Config{Frontends: []*config.Frontend{&front}, Backends: counted(c, route.When), Lists: c.Lists, VIPs: c.VIPs, TextMaps: c.TextMaps})
 		if err != nil {
 			return
 		}

@@ -92,7 +92,7 @@ func TestOf(t *testing.T) {
 		{"GET", "http://192.0.2.11:8080/.env", "", &decision.Decision{Frontend: "inside", Route: "gone", Line: 29, Drop: "silent"}, ""},
 		{"GET", "http://192.0.2.11:8080/wp-login.php", "", &decision.Decision{Frontend: "inside", Route: "late", Line: 33, Status: 403, Delay: "10s", Passed: []decision.Passed{
 			{Route: "gone", Line: 29, Lacks: []string{"path"}}}}, ""},
-		{"GET", "http://192.0.2.11:8081/", "", nil, "no frontend has http on port 8081"},
+		{"GET", "http://192.0.2.11:8081/", "", nil, "no frontend has http on port 8081 of 192.0.2.11"},
 	} {
 		u, err := url.Parse(c.url)
 		if err != nil {

@@ -4,9 +4,11 @@ import (
 	"cmp"
 	"fmt"
 	"net/http"
+	"net/netip"
 	"slices"
 	"strings"
 
+	"github.com/skeinlb/skein/engine/plan"
 	"github.com/skeinlb/skein/internal/config"
 	"github.com/skeinlb/skein/state"
 )
@@ -40,6 +42,13 @@ func RunTests(c *config.Config, set Runtime) (found config.Diagnostics) {
 		}
 		r.Runtime = set
 		d, err := decide(p, r, false)
+		if err != nil || d.unmet(&t.Expect, r) != "" {
+			if frontend := passesElsewhere(p, r, t); frontend != "" {
+				summary := fmt.Sprintf("test %q passes only at frontend %q, to which its URL does not lead", t.Name, frontend)
+				found = append(found, t.Finding(config.Warning, summary, "correct its url, its frontend or what it expects"))
+				continue
+			}
+		}
 		if err != nil {
 			found = append(found, t.Finding(config.Error, fmt.Sprintf("test %q fails: %v", t.Name, err), ""))
 			continue
@@ -60,6 +69,27 @@ func RunTests(c *config.Config, set Runtime) (found config.Diagnostics) {
 		}
 	}
 	return found
+}
+
+// passesElsewhere returns the frontend that a test names, or else the first one on its port, if the
+// test passes there. Files have such tests, and an error would keep them from being loaded.
+func passesElsewhere(p *plan.Plan, r *Request, t *config.Test) string {
+	port, err := portOf(r.URL)
+	if err != nil {
+		return ""
+	}
+	onPort := listening(p.Config, r, port, anyAddress)
+	if _, err := netip.ParseAddr(r.URL.Hostname()); err == nil && reachable(p.Config, r, port) != nil {
+		onPort = nil // The address leaves no doubt.
+	}
+	for _, f := range p.Config.Frontends {
+		if f.Mode == config.HTTP && f.Name == r.Frontend || len(onPort) > 0 && f == onPort[0] {
+			if d, err := decideAt(p, f, port, r, false); err == nil && d.unmet(&t.Expect, r) == "" {
+				return f.Name
+			}
+		}
+	}
+	return ""
 }
 
 // status returns what r gets: 0 without a response, and 200 from a server. A request that has

@@ -33,7 +33,8 @@ func (c *Commands) routeTestCommand() *cobra.Command {
 		Long: `Show how the configuration handles a request: its frontend and route, why the routes before do not match, and the request that the server gets or
 skein's own response. Nothing is sent.
 
-The command uses the cluster's configuration with the runtime changes of maps and lists, or the file of --file. It does not know the values of
+The command uses the cluster's configuration with the runtime changes of maps and lists, its certificates and the present health of its
+servers, or only the file of --file. Of several frontends on the port, it takes the one that has the URL's address or host. It does not know the values of
 secrets, and names the routes whose result depends on one. It names the authentication that a request needs, and checks no credentials.`,
 		Args: session.Args("URL"),
 		RunE: func(cmd *cobra.Command, a []string) error {
@@ -50,6 +51,13 @@ secrets, and names the routes whose result depends on one. It names the authenti
 			}
 			if r.Lists, err = c.networksSet(cmd, file); err != nil {
 				return err
+			}
+			if file == "" {
+				ctx, cancel := session.Bounded(cmd)
+				defer cancel()
+				if r.Cluster, err = c.Agent().Status(ctx); err != nil {
+					return err
+				}
 			}
 			d, err := decision.Of(conf, r)
 			if err != nil {
@@ -119,6 +127,16 @@ func (c *Commands) networksSet(cmd *cobra.Command, file string) (map[string][]co
 
 func (c *Commands) drawDecision(d *decision.Decision) {
 	fmt.Fprintf(c.Out, "frontend %q\n", d.Frontend)
+	for _, name := range d.AlsoAt {
+		fmt.Fprintf(c.Out, "  frontend %q takes this host too, on another address; --frontend selects it\n", name)
+	}
+	if d.Handshake != "" {
+		fmt.Fprintln(c.Out, "the TLS handshake fails: no certificate of the frontend is valid for this host")
+		if d.Handshake == decision.Refused {
+			return
+		}
+		fmt.Fprintln(c.Out, "for a client that does not verify certificates:")
+	}
 	for _, p := range d.Passed {
 		fmt.Fprintf(c.Out, "  route %q, %s does not match: %s\n", p.Route, term.Clean(decision.Place(p.File, p.Line)), term.Clean(strings.Join(p.Lacks, ", ")))
 	}
@@ -143,6 +161,13 @@ func (c *Commands) drawDecision(d *decision.Decision) {
 	}
 	for _, cause := range d.Causes {
 		fmt.Fprintf(c.Out, "  %s\n", strings.Replace(term.Clean(cause), "; ", "\n    ", 1))
+	}
+	for _, h := range d.Health {
+		count := "all its servers are taken to be healthy"
+		if h.Healthy != nil {
+			count = "it has " + term.Count(*h.Healthy, "healthy server") + " now"
+		}
+		fmt.Fprintf(c.Out, "  the health of backend %q decides: %s\n", h.Backend, count)
 	}
 	for _, route := range d.Unknown {
 		fmt.Fprintf(c.Out, "  route %q may decide otherwise: it compares with a secret, which this command does not know\n", route)
@@ -182,6 +207,9 @@ func (c *Commands) drawDecision(d *decision.Decision) {
 		fmt.Fprintf(c.Out, "backend: one of %s\n", strings.Join(d.Split, ", "))
 	default:
 		fmt.Fprintf(c.Out, "backend %q: %s\n", d.Backend, term.List(d.Servers))
+	}
+	if d.NoServer {
+		fmt.Fprintln(c.Out, "the request fails: the backend has no usable server now")
 	}
 	if d.Delay != "" {
 		fmt.Fprintf(c.Out, "after: %s\n", d.Delay)

@@ -1,0 +1,111 @@
+package decision
+
+import (
+	"crypto/x509"
+	"net"
+	"slices"
+
+	"github.com/skeinlb/skein/engine/plan"
+	"github.com/skeinlb/skein/internal/config"
+)
+
+// Cluster has what only running nodes can report. A status of the API implements it.
+type Cluster interface {
+	// ServersOf returns, as the active node of a frontend reports it, how many servers of a backend
+	// has_servers counts, and whether the backend can serve a request.
+	ServersOf(frontend, backend string) (healthy int, serves, known bool)
+	// CertificateNames returns the hosts for which a stored certificate is valid.
+	CertificateNames(certificate string) (names []string, known bool)
+}
+
+// Health is a backend whose servers a condition has counted for the request.
+type Health struct {
+	Backend string `json:"backend"`
+	Healthy *int   `json:"healthy,omitempty"` // It is nil if no node has reported. All servers then count.
+}
+
+// Handshake is how a TLS handshake fails.
+type Handshake string
+
+// No certificate of the frontend is valid for the host in either case.
+const (
+	Rejected Handshake = "rejected" // The client gets another host's, and goes on only if it does not verify that.
+	Refused  Handshake = "refused"  // The frontend has strict_names.
+)
+
+// healthLog gives has_servers the cluster's counts, and records the backends that it was asked for.
+type healthLog struct {
+	cluster  Cluster // It may be nil.
+	frontend string
+	asked    []Health
+}
+
+// assumer implements plan.Assumer.
+func (l *healthLog) assumer(c *config.Cond) func(holds, unsure bool) bool {
+	return func(holds, _ bool) bool {
+		if c.Op != config.HasServers {
+			return holds
+		}
+		h := Health{Backend: c.Value}
+		if l.cluster != nil {
+			if healthy, _, known := l.cluster.ServersOf(l.frontend, c.Value); known {
+				h.Healthy, holds = &healthy, healthy >= c.Least
+			}
+		}
+		if !slices.ContainsFunc(l.asked, func(o Health) bool { return o.Backend == h.Backend }) {
+			l.asked = append(l.asked, h)
+		}
+		return holds
+	}
+}
+
+// compile returns the plan of c for r, with the health of the cluster if r is to be explained.
+func (r *Request) compile(c *config.Config) (*plan.Plan, error) {
+	if r.health == nil {
+		return r.Compile(c)
+	}
+	return r.CompileAssuming(c, r.health.assumer)
+}
+
+// lacksServer reports whether the backend of d needs a server, and has none now.
+func (d *Decision) lacksServer(c *config.Config, cluster Cluster) bool {
+	b := c.Backend(d.Backend)
+	if cluster == nil || b == nil || len(b.Servers) == 0 {
+		return false
+	}
+	_, serves, known := cluster.ServersOf(d.Frontend, d.Backend)
+	return known && !serves
+}
+
+// handshakeOf returns "" if a certificate of f is valid for the host of r, or may be. The engine
+// shows a client any valid one that the frontend has, and this is the check that the client makes.
+func handshakeOf(c *config.Config, f *config.Frontend, r *Request) Handshake {
+	ordersForMap := slices.ContainsFunc(c.Maps, func(m *config.Map) bool { return config.CertifiedBy(f, m) })
+	if r.URL.Scheme != "https" || ordersForMap {
+		return ""
+	}
+	var all x509.Certificate
+	for _, certificate := range f.TLS.Certificates {
+		names := config.ManagedNames(certificate)
+		known := names != nil
+		if !known && r.Cluster != nil {
+			names, known = r.Cluster.CertificateNames(certificate)
+		}
+		if !known {
+			return ""
+		}
+		all.DNSNames = append(all.DNSNames, names...)
+	}
+	for _, name := range all.DNSNames {
+		if ip := net.ParseIP(name); ip != nil {
+			all.IPAddresses = append(all.IPAddresses, ip)
+		}
+	}
+	switch {
+	case all.VerifyHostname(r.URL.Hostname()) == nil:
+		return ""
+	case f.TLS.StrictNames:
+		return Refused
+	}
+	return Rejected
+}
