@@ -188,6 +188,27 @@ func TestAClientThatBeginsToHammerIsNotedOnce(t *testing.T) {
 	}
 }
 
+// A node is idle until a failover brings it a steady client, of which it learns two seconds later.
+func TestClientsOfAnotherNodeAreNoSurge(t *testing.T) {
+	var s Surges
+	for second := range 600 {
+		var cells []Cell
+		for i, from := range []int{403, 500} {
+			if second >= from {
+				cells = append(cells, One(Place{Site: "shop"}, None, Attempt{Client: client(1 + i), Path: "/", Weight: 12}))
+			}
+		}
+		s.Step(start.Add(time.Duration(second)*time.Second), cells)
+		if second == 405 {
+			s.ClientsMoved(start.Add(405 * time.Second))
+		}
+	}
+	got := s.Around(&Incident{Began: start.Add(410 * time.Second), Last: start.Add(time.Hour)})
+	if want := "[10.0.0.2 went from 0 to 12 requests a second, most for shop/]"; fmt.Sprint(got) != want {
+		t.Errorf("got %v, want only the later client: %s", got, want)
+	}
+}
+
 // The server gets one request a second, so no site has five failures within its window.
 func TestAServerThatIsPassedOverMakesOneIncidentAmongManySites(t *testing.T) {
 	const sites = 200

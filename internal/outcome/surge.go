@@ -37,6 +37,10 @@ const (
 	// A surge has at least this rate, this share of all attempts, and this multiple of its past.
 	surgeRate, surgeShare, surgeFactor = 5, 0.25, 4
 
+	// Clients of another node arrive within arrivalTime, as their connections fail or close. The
+	// news of a move may be moveNoticed late.
+	arrivalTime, moveNoticed = 30 * time.Second, 10 * time.Second
+
 	maxSurges, maxSenders = 16, 3 * 1024
 )
 
@@ -47,6 +51,7 @@ type Surges struct {
 	senders map[netip.Prefix]*sender
 	past    [2]map[netip.Prefix]*sender // A surge may have begun within the last period, past[0].
 	found   []Surge
+	moved   time.Time // Clients have last begun to come from another node or process then.
 }
 
 type sender struct {
@@ -85,6 +90,13 @@ func (s *Surges) Step(now time.Time, cells []Cell) {
 	}
 }
 
+// ClientsMoved notes that this node takes over clients. It has no past to compare them with, so
+// they are no surge.
+func (s *Surges) ClientsMoved(now time.Time) {
+	s.moved = now
+	s.found = slices.DeleteFunc(s.found, func(o Surge) bool { return now.Sub(o.At) < moveNoticed })
+}
+
 func (c *sender) add(site string, a Attempt) {
 	c.attempts += a.Weight
 	if c.site == site && c.attempt.Path == a.Path {
@@ -115,7 +127,7 @@ func (s *Surges) closePeriod(now time.Time) {
 			shareDoubled := c.attempts*max(s.totals[2], 1) >= 2*before.attempts*s.totals[0]
 			hammers = hammers && shareDoubled && !slices.ContainsFunc(busy[:n], explains)
 		}
-		if !hammers {
+		if !hammers || now.Sub(s.moved) < arrivalTime {
 			continue
 		}
 		if 3*uint64(c.lead) >= c.attempts {

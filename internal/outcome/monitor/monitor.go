@@ -71,6 +71,7 @@ func New(o Options) *Monitor {
 		opts: o, disk: newDisk(o), judge: outcome.NewJudge(), unsaved: outcome.NewSummary(),
 		sites: map[outcome.Place]*[outcome.NumClasses]uint64{}, stepped: now, began: [2]time.Time{now, now},
 	}
+	m.surges.ClientsMoved(now) // They were those of the previous process.
 	if o.Predecessor != nil {
 		m.carry(o.Predecessor.Findings)
 	}
@@ -109,6 +110,13 @@ func (m *Monitor) Inherit(seen time.Time, s outcome.Signature) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.judge.Inherit(seen, s)
+}
+
+// ClientsMoved notes that this node takes over the clients of another one.
+func (m *Monitor) ClientsMoved() {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.surges.ClientsMoved(time.Now())
 }
 
 // inheritStored takes the incidents of the previous agents. The judge drops the old ones.
