@@ -84,7 +84,7 @@ func (o *outcomes) siteFor(p *plan.Plan, frontend, host string) string {
 		for _, f := range p.Config.Frontends {
 			for _, r := range f.Routes {
 				for _, h := range r.Hosts {
-					o.sites[[2]string{f.Name, h}] = r.FirstHost()
+					o.sites[[2]string{f.Name, h}] = r.TrafficName()
 				}
 			}
 		}

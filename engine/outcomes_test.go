@@ -171,6 +171,27 @@ func TestARefusedCallKeepsItsServersWords(t *testing.T) {
 	}
 }
 
+func TestSitesWithTheSameHostAreCountedApart(t *testing.T) {
+	t.Parallel()
+	servers, other := fmt.Sprintf("servers = %q", kit.Named(t, "app")), kit.FreePort(t)
+	r := kit.Start(t, engine.Options{Counts: true}, func(port int) string {
+		return kit.LoopbackSite("a.test", port, servers) + kit.LoopbackSite("a.test", other, servers)
+	})
+	r.VisitAs(0, func(c net.Conn) {
+		io.WriteString(c, "GET / HTTP/1.1\r\nHost: a.test\r\nConnection: close\r\n\r\n")
+		io.ReadAll(c)
+	})
+	var got string
+	for _, c := range r.Engine.Outcomes() {
+		if c.Cause != outcomes.Connected {
+			got += c.Site
+		}
+	}
+	if want := fmt.Sprint("a.test-", r.Port()); got != want {
+		t.Errorf("the request is counted under %q, want %q", got, want)
+	}
+}
+
 // A stream of events may be silent for long, but a body of a known length has no reason to.
 func TestAClientThatLeavesAStalledBodyHasGivenUp(t *testing.T) {
 	t.Parallel()

@@ -9,8 +9,9 @@ type SiteList struct {
 // Site names the parts of a Status that belong to one site.
 type Site struct {
 	Name         string   `json:"name"`
-	Label        string   `json:"label,omitempty"` // as it is written, if that differs from the name: ":8080"
-	Host         string   `json:"host,omitempty"`  // the first one, by which its traffic is counted
+	Label        string   `json:"label,omitempty"`        // as it is written, if that differs from the name: ":8080"
+	Host         string   `json:"host,omitempty"`         // the first one
+	TrafficName  string   `json:"traffic_name,omitempty"` // of its rows in /v1/traffic, if that is not the first host
 	Backends     []string `json:"backends"`
 	Certificates []string `json:"certificates"` // its own, without those of its frontends
 }

@@ -122,7 +122,7 @@ const (
 	RecordOff                 // It keeps no addresses, and nothing on disk.
 )
 
-// FirstHost returns the host under which the traffic of r is counted, or "" if it has none.
+// FirstHost returns the first host of the site of r, or else of r, or "" if it has none.
 func (r *Route) FirstHost() string {
 	if r.Site != nil && len(r.Site.Hosts) > 0 {
 		return r.Site.Hosts[0]

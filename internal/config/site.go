@@ -32,6 +32,8 @@ type Site struct {
 	NoLog     bool
 	setsLog   bool
 
+	trafficName string // See SeparateTraffic; "": Its traffic has the usual name.
+
 	Pos Pos
 }
 

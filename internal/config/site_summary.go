@@ -10,6 +10,8 @@ import (
 type SiteSummary struct {
 	*Site
 	Backends []string // Its routes can lead to these. They are sorted.
+
+	TrafficName string // Its traffic is counted under this name.
 }
 
 // SiteSummaries returns the sites of c, sorted by name. c may be nil.
@@ -32,7 +34,7 @@ func (c *Config) SiteSummaries() []SiteSummary {
 					names = append(names, b.Name)
 				}
 			}
-			byName[r.Site.Name] = SiteSummary{r.Site, names}
+			byName[r.Site.Name] = SiteSummary{r.Site, names, cmp.Or(r.TrafficName(), f.Name)}
 		}
 	}
 	all := slices.SortedFunc(maps.Values(byName), func(a, b SiteSummary) int { return cmp.Compare(a.Name, b.Name) })

@@ -5,14 +5,12 @@ import (
 	"context"
 	"errors"
 	"net/http"
-	"slices"
 	"strconv"
 	"time"
 
 	"github.com/skeinlb/skein/api/document"
 	"github.com/skeinlb/skein/api/internal/handler"
 	"github.com/skeinlb/skein/api/internal/peers"
-	"github.com/skeinlb/skein/internal/config"
 	"github.com/skeinlb/skein/internal/outcome"
 	"github.com/skeinlb/skein/state"
 )
@@ -178,13 +176,8 @@ func (s *Handlers) GetTraffic(w http.ResponseWriter, r *http.Request) error {
 // siteNamed returns the key of the site that has this name, label or host, or else the name itself.
 func (s *Handlers) siteNamed(name string) string {
 	if c := s.opts.Views.Get().Config; c != nil && name != "" {
-		stored, host := config.SiteName(name), config.AsciiHost(name)
-		for _, f := range c.Frontends {
-			for _, r := range f.Routes {
-				if r.Site != nil && (r.Site.Name == stored || slices.Contains(r.Site.Hosts, host)) {
-					return cmp.Or(r.FirstHost(), f.Name)
-				}
-			}
+		if site, found := c.SiteNamed(name); found {
+			return site.TrafficName
 		}
 	}
 	return name

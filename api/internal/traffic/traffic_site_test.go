@@ -30,3 +30,24 @@ site "http://Shop.Test:82, http://bücher.test:82" { servers = "192.0.2.1:80" }`
 		}
 	}
 }
+
+func TestSitesWithTheSameHostAreCountedApart(t *testing.T) {
+	conf, found := config.Parse("edge.hcl", []byte(`site "http://a.test:8081" { servers = "192.0.2.1:80" }
+site "http://a.test" { servers = "192.0.2.1:80" }
+site "http://b.test:8081" { servers = "192.0.2.1:80" }
+site ":8082" {
+  bind    = ["192.0.2.10", "192.0.2.11"]
+  servers = "192.0.2.1:80"
+}`))
+	if conf == nil {
+		t.Fatal(found)
+	}
+	views := &watch.Value[*state.View]{}
+	views.Set(&state.View{Config: conf})
+	routes := &Handlers{opts: Options{Views: views}}
+	for name, want := range map[string]string{"a.test": "a.test", "a.test:8081": "a.test-8081", "b.test:8081": "b.test", ":8082": "wildcard_-8082"} {
+		if got := routes.siteNamed(name); got != want {
+			t.Errorf("%s is counted under %q, want %q", name, got, want)
+		}
+	}
+}

@@ -99,6 +99,7 @@ func (p *Parser) unique(c *hclsyntax.Block, name, kind string) bool {
 func (p *Parser) validate() {
 	p.validateReferences()
 	p.sites.validate()
+	config.SeparateTraffic(p.Config)
 	p.validateMaps()
 	p.validateMapCertificates()
 	p.validateCapacity()

@@ -79,8 +79,8 @@ func (l Label) Coarse() Label {
 // siteOf returns outcome.Place.Site. a may be nil.
 func siteOf(f *plan.Frontend, a *plan.Action) string {
 	if a != nil && a.Route != nil {
-		if host := a.Route.FirstHost(); host != "" {
-			return host
+		if name := a.Route.TrafficName(); name != "" {
+			return name
 		}
 	}
 	return f.Name

@@ -43,7 +43,7 @@ func families() []family {
 	add(histogram, "frontend_response_seconds", "Time from the connection to the server until its response headers arrived.")
 	add(histogram, "frontend_total_seconds", "Time from the first byte of a request, or the start of a session, to its end.")
 
-	add(counter, "site_outcomes_total", "Attempts of clients, by outcome: served, refused, client_fault or failed. The site is its first host, or else the name of the frontend.", "site", "outcome")
+	add(counter, "site_outcomes_total", "Attempts of clients, by outcome: served, refused, client_fault or failed. The site is its first host, or else the name of the frontend; if that is ambiguous, its plain name.", "site", "outcome")
 
 	labels = []string{"backend"}
 	add(gauge, "backend_servers", "Servers that are configured.")

@@ -3,6 +3,7 @@ package problems
 import (
 	"cmp"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -21,6 +22,7 @@ type entry struct {
 	document.Problem
 	first  *service
 	layer4 bool // All of its services are.
+	errors bool // Its cause names a server that fails requests.
 }
 
 // siteProblems returns one problem for each set of services with the same effect and cause.
@@ -40,7 +42,7 @@ func (l *lister) siteProblems(services []*service) (all []document.Problem) {
 		k := key{p.Impact, p.Cause, p.Total}
 		e := byKey[k]
 		if e == nil {
-			e = &entry{Problem: p, first: s, layer4: true}
+			e = &entry{Problem: p, first: s, layer4: true, errors: slices.ContainsFunc(causes, hasErrors)}
 			byKey[k], entries = e, append(entries, e)
 		}
 		e.Sites, e.Since, e.layer4 = append(e.Sites, s.name), earlier(e.Since, p.Since), e.layer4 && s.layer4
@@ -60,6 +62,8 @@ func (l *lister) siteProblems(services []*service) (all []document.Problem) {
 	}
 	return all
 }
+
+func hasErrors(c cause) bool { return c.code == fact.ServerFailing.Code }
 
 // problemOf joins the causes of one service.
 func problemOf(causes []cause) document.Problem {
@@ -86,11 +90,7 @@ func (l *lister) complete(e *entry) {
 	e.Summary = cmp.Or(e.Summary, failing(displayNames(&e.Problem)))
 	hints := textlist.Add(nil, e.Hint)
 	if isFailingSite(&e.Problem) && !e.Since.IsZero() {
-		layout := "15:04"
-		if l.AsOf.At.Sub(e.Since) > 12*time.Hour {
-			layout = "Jan 2 15:04"
-		}
-		e.Effect += " since " + e.Since.In(l.AsOf.At.Location()).Format(layout)
+		e.Effect += sinceWords(e.Since, l.AsOf.At)
 		rev := l.Revision
 		if after := e.Since.Sub(rev.At); rev.Number > 1 && !rev.Undo && after >= -clockSlack && after <= afterRevision {
 			e.Revision = rev.Number
@@ -101,6 +101,19 @@ func (l *lister) complete(e *entry) {
 		hints = append(hints, "see `skein incident show "+e.Incidents[0]+"`")
 	}
 	e.Hint = strings.Join(hints, "; ")
+}
+
+func sinceWords(since, now time.Time) string {
+	layout := "15:04"
+	if now.Sub(since) > 12*time.Hour {
+		layout = "Jan 2 15:04"
+	}
+	return " since " + since.In(now.Location()).Format(layout)
+}
+
+// EffectInUTC returns the effect of a problem in s for a reader in another time zone than its node.
+func EffectInUTC(s *document.Status, p *document.Problem) string {
+	return strings.Replace(p.Effect, sinceWords(p.Since, s.AsOf.At), " since "+p.Since.UTC().Format("2006-01-02 15:04 MST"), 1)
 }
 
 func (l *lister) effect(e *entry) string {
@@ -117,6 +130,8 @@ func (l *lister) effect(e *entry) string {
 		return "some " + attempts + " fail"
 	case isFailingSite(&e.Problem):
 		return attempts + " may fail"
+	case e.errors: // Without an incident, it is not known how many clients that affects.
+		return attempts + " fail at a server"
 	case len(e.Sites) == 1 && len(s.backends) == 1 && e.Code == fact.ServerDown.Code:
 		if b := l.backends[s.backends[0]]; b.Usable > 0 {
 			return fmt.Sprintf("served by %d of %d servers", b.Usable, len(b.Servers))

@@ -40,7 +40,7 @@ func newScene(c *config.Config) *scene {
 	for _, b := range c.Backends {
 		status := document.BackendStatus{Name: b.Name, Usable: len(b.Servers)}
 		for _, srv := range b.Servers {
-			status.Servers = append(status.Servers, document.ServerStatus{Name: srv.Name, Address: srv.Where(), State: document.ServerUp})
+			status.Servers = append(status.Servers, document.ServerStatus{Name: srv.Name, Address: srv.Where(), State: document.ServerUp, Weight: 1})
 		}
 		s.Backends = append(s.Backends, status)
 	}
@@ -145,6 +145,14 @@ func TestLists(t *testing.T) {
 			s.VIPs[0].Holder = "lb2"
 		}},
 		{"The port is taken", func(s *scene) { s.raise(fact.ListenerBlocked, fact.ClientsSuffer, "lb1", "sites 192.0.2.10:80") }},
+		{"A server passes its check, and gives its only client errors", func(s *scene) {
+			i := slices.IndexFunc(s.Backends, func(b document.BackendStatus) bool { return b.Name == "blog.test" })
+			s.Backends[i].Servers[0].Pace = document.Pace{Requests: 2, Responses: document.StatusClasses{Status5xx: 2}}
+		}},
+		{"A server has the weight 0 on purpose", func(s *scene) {
+			i := slices.IndexFunc(s.Backends, func(b document.BackendStatus) bool { return b.Name == "shop.test" })
+			s.Backends[i].Servers[0].Weight = 0
+		}},
 		{"Just after a reload", afterReload(5 * time.Second)},
 		{"Long after a reload", afterReload(time.Minute)},
 		{"Before a reload", afterReload(-5 * time.Second)},

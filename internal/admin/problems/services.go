@@ -17,7 +17,8 @@ import (
 type service struct {
 	name                              string
 	label                             string // See config.Site.Label.
-	host                              string // Its traffic is counted under this name; "": under its frontend.
+	host                              string // the first one
+	trafficName                       string // "": Its traffic is counted under its frontend.
 	frontends, backends, certificates []string
 	layer4, encrypted                 bool
 	removed                           bool // Clients still ask for it.
@@ -60,6 +61,7 @@ func (c *catalog) addFrontend(f *config.Frontend) {
 		site := cmp.Or(r.Site, &config.Site{})
 		s := add(cmp.Or(site.Name, r.FirstHost()), r.Backends()...)
 		s.host, s.certificates = cmp.Or(s.host, r.FirstHost()), textlist.Add(s.certificates, site.Certificates...)
+		s.trafficName = cmp.Or(s.trafficName, r.TrafficName())
 		s.encrypted = f.TLS != nil && !site.Plain && site.Passthrough == ""
 		ofSites[site.Passthrough] = true
 	}
@@ -170,7 +172,8 @@ func (l *lister) hitBy(c *catalog, f *failure) (hit []*service) {
 			return f.Frontend != "" && !slices.Contains(s.frontends, f.Frontend) || !is(s)
 		})
 	}
-	if hit = matching(func(s *service) bool { return s.host == f.Where }); len(hit) > 0 {
+	// A node before 0.11.0 counts every site under its first host.
+	if hit = matching(func(s *service) bool { return s.trafficName == f.Where || s.host == f.Where }); len(hit) > 0 {
 		return hit[:1]
 	}
 	if f.Cause == string(outcome.NotAccepted) { // No site is known before the handshake.

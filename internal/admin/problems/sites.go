@@ -25,7 +25,7 @@ const (
 type Site struct {
 	Name        string       `json:"name"`
 	Label       string       `json:"label,omitempty"` // See config.Site.Label.
-	Host        string       `json:"host,omitempty"`  // Its traffic is counted under this name.
+	Host        string       `json:"host,omitempty"`  // the first one
 	State       State        `json:"state"`
 	Servers     int          `json:"servers"` // Each address counts once.
 	Usable      int          `json:"usable"`
@@ -50,6 +50,9 @@ func Configured(c *config.Config) []document.Site {
 			Name: site.Name, Label: site.Label, Host: cmp.Or(site.Hosts...),
 			Backends: append([]string{}, site.Backends...), Certificates: append([]string{}, site.Certificates...),
 		})
+		if last := &all[len(all)-1]; site.TrafficName != last.Host {
+			last.TrafficName = site.TrafficName
+		}
 	}
 	return all
 }
@@ -69,14 +72,15 @@ func Sites(s *document.Status, sites []document.Site) []Site {
 	for i, site := range sites {
 		h := &all[i]
 		h.Name, h.Label, h.Host = site.Name, site.Label, site.Host
-		h.Usable, h.Servers = l.countServers(site)
+		var lacksServer bool
+		h.Usable, h.Servers, lacksServer = l.countServers(site)
 		for _, name := range site.Certificates {
 			if c := certificates[name]; c != nil && (h.Certificate == nil || c.NotAfter.Before(h.Certificate.NotAfter)) {
 				h.Certificate = c
 			}
 		}
 		p := entries[site.Name]
-		h.State = stateOf(&p, h.Usable < h.Servers)
+		h.State = stateOf(&p, lacksServer)
 	}
 	return all
 }
@@ -98,16 +102,19 @@ func stateOf(p *document.Problem, lacksServer bool) State {
 }
 
 // countServers counts each address once. It is usable if it is so in all backends of the site.
-func (l *lister) countServers(site document.Site) (usable, all int) {
+// A healthy server with the weight 0 is not usable, but the site does not lack it.
+func (l *lister) countServers(site document.Site) (usable, all int, lacksOne bool) {
 	seen, unusable := map[string]bool{}, map[string]bool{}
 	for _, name := range site.Backends {
 		for _, s := range cmp.Or(l.backends[name], &document.BackendStatus{}).Servers {
 			seen[s.Address] = true
 			onlyForSick := s.State == document.ServerPartly && l.serverCause(l.backends[name], &s).text == ""
 			if s.State != document.ServerUp && s.State != document.ServerUnchecked && !onlyForSick {
+				unusable[s.Address], lacksOne = true, true
+			} else if s.Weight == 0 {
 				unusable[s.Address] = true
 			}
 		}
 	}
-	return len(seen) - len(unusable), len(seen)
+	return len(seen) - len(unusable), len(seen), lacksOne
 }

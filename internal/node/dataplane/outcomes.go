@@ -40,7 +40,7 @@ func (p *Plane) markChange(c *config.Config) {
 	for _, f := range c.Frontends {
 		sites[outcome.Place{Frontend: f.Name, Site: f.Name}] = true
 		for _, r := range f.Routes {
-			sites[outcome.Place{Frontend: f.Name, Site: r.FirstHost()}] = true
+			sites[outcome.Place{Frontend: f.Name, Site: r.TrafficName()}] = true
 		}
 	}
 	p.downBefore.Set(backendsDown(p.checker.Verdicts().Get()))

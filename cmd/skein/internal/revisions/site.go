@@ -1,6 +1,7 @@
 package revisions
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"math"
@@ -25,7 +26,7 @@ type siteList struct {
 
 type listedSite struct {
 	problems.Site
-	Traffic *document.Outcomes `json:"traffic,omitempty"` // A site without a host has no count of its own.
+	Traffic *document.Outcomes `json:"traffic,omitempty"` // Agents before 0.11.0 name none for a site without a host.
 }
 
 func (c *Commands) SiteCommand() *cobra.Command {
@@ -55,15 +56,15 @@ func listSites(node *client.Client, ctx context.Context) (*siteList, error) {
 	if err != nil {
 		return nil, err
 	}
-	byHost := map[string]document.Outcomes{}
+	byName := map[string]document.Outcomes{}
 	for _, row := range traffic.Rows {
-		byHost[row.Name] = row.Outcomes
+		byName[row.Name] = row.Outcomes
 	}
 	l := &siteList{AsOf: status.AsOf, Sites: []listedSite{}, Missing: traffic.Missing}
-	for _, site := range problems.Sites(status, sites.Sites) {
+	for i, site := range problems.Sites(status, sites.Sites) {
 		one := listedSite{Site: site}
-		if site.Host != "" {
-			one.Traffic = new(byHost[site.Host])
+		if name := cmp.Or(sites.Sites[i].TrafficName, site.Host); name != "" {
+			one.Traffic = new(byName[name])
 		}
 		l.Sites = append(l.Sites, one)
 	}
