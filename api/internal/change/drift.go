@@ -28,7 +28,10 @@ func driftNotes(v *state.View, conf *config.Config) (notes []string) {
 		who := fmt.Sprintf("by %s at %s UTC (revision %d)", r.Author, r.At.UTC().Format(time.DateTime), r.Number)
 		back := status.RestoresText(v, r)
 		if back && r.Number == v.Revision.Number && bytes.Equal(before.Text, conf.Text) && !bytes.Equal(r.Text, conf.Text) {
-			return []string{fmt.Sprintf("this is the text of revision %d, which was rolled back %s", before.Number, who)}
+			// An apply of an older text is no rollback.
+			if _, undone := v.HadText(before.Text); undone || status.IsUndo(v, r) {
+				return []string{fmt.Sprintf("this is the text of revision %d, which was rolled back %s", before.Number, who)}
+			}
 		}
 		if len(affected) == 0 {
 			return notes
