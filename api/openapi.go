@@ -24,6 +24,7 @@ var queries = map[string][]handler.Parameter{
 	"GET /v1/events": {
 		{Name: "after", About: "only events after the one with this ID"},
 		{Name: "last", About: "the maximum number of events"},
+		{Name: "local", About: "if set, only the events that this node could not replicate"},
 		{Name: "status", About: "if set, a stream also has the cluster's status"},
 	},
 	"GET /v1/traffic":                       traffic.TrafficParameters,

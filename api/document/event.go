@@ -36,9 +36,10 @@ type Event struct {
 	Revision uint64    `json:"revision,omitempty"` // of the configuration, if it is about that
 	Severity Severity  `json:"severity,omitempty"` // of what is worse than before; "": nothing is
 	SeenBy   string    `json:"seen_by,omitempty"`  // the node that has observed it
-	Local    bool      `json:"local,omitempty"`    // it could not be replicated, so only the node that answers has it
+	Local    bool      `json:"local,omitempty"`    // it could not be replicated, so only the node that has seen it keeps it
 	Code     string    `json:"code,omitempty"`     // of an alarm that begins or ends, see Alarm
 	Subject  string    `json:"subject,omitempty"`  // of an alarm, see Alarm
+	State    string    `json:"state,omitempty"`    // the same for all nodes that observe one change
 	AlarmKey string    `json:"-"`                  // the same in all events of one alarm
 }
 

@@ -68,7 +68,7 @@ func observation(e document.Event, node, subject, is string) state.Event {
 // observedEvent is the reverse. An observation without a number is not in the log.
 func observedEvent(o state.Event) document.Event {
 	e := document.Event{
-		SeenBy: o.Node, Local: o.Number == 0,
+		SeenBy: o.Node, Local: o.Number == 0, State: o.State,
 		At: o.At, Kind: document.EventKind(o.Kind), What: o.What, Name: o.Name, Why: o.Why, By: o.By, From: o.From, To: o.To, Severity: document.Severity(o.Severity),
 	}
 	if e.Code, e.Subject = parseAlarmKey(o.Subject); e.Code != "" {

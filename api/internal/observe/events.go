@@ -2,6 +2,7 @@ package observe
 
 import (
 	"cmp"
+	"context"
 	"net/http"
 	"slices"
 	"strconv"
@@ -11,6 +12,7 @@ import (
 	"github.com/skeinlb/skein/api/document"
 	"github.com/skeinlb/skein/api/internal/events"
 	"github.com/skeinlb/skein/api/internal/handler"
+	"github.com/skeinlb/skein/api/internal/peers"
 	"github.com/skeinlb/skein/internal/outcome"
 )
 
@@ -34,7 +36,11 @@ func (s *Observer) GetEvents(w http.ResponseWriter, r *http.Request) error {
 		return document.Errorf(document.CodeBadRequest, "", "last=%s is not a number of events", q.Get("last"))
 	}
 	id := cmp.Or(r.Header.Get("Last-Event-ID"), q.Get("after"))
-	j, _ := s.seen.journal.Watch()
+	if q.Has("local") { // The other node of a pair asks. It must not be asked in turn.
+		return handler.Answer(w, document.Events{AsOf: s.peers.AsOf(), Events: events.LocalTo(s.opts.Self, s.Journal().All())})
+	}
+	s.fetchPeerEvents(r.Context())
+	j := s.listing(s.Journal())
 	events := j.After(id, time.Now())
 	if id == "" {
 		events = events[max(0, len(events)-last):]
@@ -47,5 +53,26 @@ func (s *Observer) GetEvents(w http.ResponseWriter, r *http.Request) error {
 
 // Notes returns the events of a span that may bear on an incident.
 func (s *Observer) Notes(from, to time.Time) []outcome.Note {
-	return events.IncidentNotes(s.Journal().All(), from, to)
+	return events.IncidentNotes(s.listing(s.Journal()).All(), from, to)
+}
+
+// fetchPeerEvents gets the local events of the other node of a pair. It has no quorum while this
+// node is down, so only it has seen the failover. If it does not respond, its last response stays.
+func (s *Observer) fetchPeerEvents(ctx context.Context) {
+	nodes := s.opts.Views.Get().Nodes
+	if len(nodes) != 2 {
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, peers.PeerTimeout)
+	defer cancel()
+	for _, n := range nodes {
+		var doc document.Events
+		if n.Name != s.opts.Self && s.peers.Alive(n.Name) && s.peers.Ask(ctx, n.Name, "/v1/events?local=true", &doc) == nil {
+			s.seen.peerEvents.Set(events.LocalTo(n.Name, doc.Events)) // A node before 0.11.0 sends all.
+		}
+	}
+}
+
+func (s *Observer) listing(j events.Journal) events.Listing {
+	return events.NewListing(j, s.seen.peerEvents.Get())
 }

@@ -28,6 +28,8 @@ type observer struct {
 	status  watch.Value[*document.Status] // of the last round; nil: there was none
 	paces   watch.Value[paces]
 
+	peerEvents watch.Value[[]document.Event] // the local ones of the other node of a pair
+
 	proposing atomic.Bool // a RecordEvents is under way
 	followers atomic.Int32
 	followed  chan struct{} // holds something when a follower has come

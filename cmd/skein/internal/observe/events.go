@@ -139,7 +139,7 @@ func (c *Commands) drawEvent(e document.Event) {
 		line += p.Paint(term.Dim, ", by "+term.Clean(e.By))
 	}
 	if e.Local {
-		line += p.Paint(term.Dim, " (only on "+term.Clean(e.SeenBy)+")")
+		line += p.Paint(term.Dim, " (seen by "+term.Clean(e.SeenBy)+")")
 	}
 	at := strings.Repeat(" ", len(time.DateTime))
 	if !e.At.IsZero() {
