@@ -126,9 +126,10 @@ func (s *Handlers) GetIncident(w http.ResponseWriter, r *http.Request) error {
 	}
 	i := slices.IndexFunc(all, func(in *outcome.Joined) bool { return id == "last" || slices.Contains(in.IDs, id) })
 	if i < 0 {
-		hint := "`skein incident list` shows all"
+		const hint = "`skein incident list` shows all"
 		if len(missing) > 0 {
-			hint = "no data from " + missing[0].Node + ": " + missing[0].Why
+			return document.Errorf(document.CodeNotFound, "try again when that node is back",
+				"no data from %s (%s), and no other node has incident %q", missing[0].Node, missing[0].Why, id)
 		}
 		if id == "last" {
 			return document.Errorf(document.CodeNotFound, hint, "no incident is recorded")

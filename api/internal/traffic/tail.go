@@ -10,6 +10,7 @@ import (
 
 	"github.com/skeinlb/skein/api/document"
 	"github.com/skeinlb/skein/api/internal/handler"
+	"github.com/skeinlb/skein/internal/config"
 	"github.com/skeinlb/skein/internal/tail"
 	"github.com/skeinlb/skein/state"
 )
@@ -49,7 +50,7 @@ func parseTailFilter(q url.Values) (f tail.Filter, err error) {
 	if text := q.Get("host"); text != "" {
 		host, ok := tail.ParseHost(text)
 		if !ok {
-			return f, document.Errorf(document.CodeBadRequest, "write it as shop.example.com or *.example.com, in ASCII and without a port", "%q is not a host", text)
+			return f, document.Errorf(document.CodeBadRequest, "write it as shop.example.com or *.example.com, without a port", "%q is not a host", text)
 		}
 		f.Host = host
 	}
@@ -69,22 +70,34 @@ func parseTailFilter(q url.Values) (f tail.Filter, err error) {
 	return f, nil
 }
 
+// storedNames returns a filter with the names that requests have, for one with those of the file.
+func storedNames(q url.Values) url.Values {
+	if backend := q.Get("backend"); backend != "" {
+		q.Set("backend", config.StoredName(backend))
+	}
+	if host := q.Get("host"); host != "" {
+		q.Set("host", config.AsciiHost(host))
+	}
+	return q
+}
+
 func (s *Handlers) GetTail(w http.ResponseWriter, r *http.Request) error {
-	if err := s.checkFilter(document.ConnectionFilter{Backend: r.URL.Query().Get("backend")}); err != nil {
+	query := storedNames(r.URL.Query())
+	if err := s.checkFilter(document.ConnectionFilter{Backend: query.Get("backend")}); err != nil {
 		return err
 	}
-	peers := &tailPeers{server: s, query: r.URL.Query().Encode()}
+	peers := &tailPeers{server: s, query: query.Encode()}
 	defer peers.stop()
-	return s.streamTail(w, r, peers)
+	return s.streamTail(w, r, query, peers)
 }
 
 func (s *Handlers) GetNodeTail(w http.ResponseWriter, r *http.Request) error {
-	return s.streamTail(w, r, nil)
+	return s.streamTail(w, r, r.URL.Query(), nil)
 }
 
 // streamTail sends the requests of this node, and those of peers unless that is nil.
-func (s *Handlers) streamTail(w http.ResponseWriter, r *http.Request, peers *tailPeers) error {
-	filter, err := parseTailFilter(r.URL.Query())
+func (s *Handlers) streamTail(w http.ResponseWriter, r *http.Request, query url.Values, peers *tailPeers) error {
+	filter, err := parseTailFilter(query)
 	if err != nil {
 		return err
 	}
