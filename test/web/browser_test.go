@@ -122,7 +122,13 @@ func (b *browser) press(name string) {
 // read waits until the view has a text.
 func (b *browser) read(text string) {
 	b.t.Helper()
-	b.see(text, fmt.Sprintf(`document.getElementById("view").textContent.includes(%q)`, text))
+	b.readIn("#view", text)
+}
+
+// readIn waits until the first element that a selector finds has a text.
+func (b *browser) readIn(selector, text string) {
+	b.t.Helper()
+	b.see(text, fmt.Sprintf(`document.querySelector(%q)?.textContent.includes(%q)`, selector, text))
 }
 
 // visit goes to the address of a view, and waits for its heading.

@@ -12,18 +12,19 @@ import (
 	"github.com/skeinlb/skein/internal/tail"
 )
 
+func awaitFollowed(t *testing.T, hub *tail.Hub, want bool) {
+	t.Helper()
+	for end := time.Now().Add(patience); hub.Followed() != want; time.Sleep(10 * time.Millisecond) {
+		if time.Now().After(end) {
+			t.Fatalf("the node is followed: got %v, want %v", !want, want)
+		}
+	}
+}
+
 func TestThePageFollowsRequests(t *testing.T) {
 	s := newScene(t, edge)
 	b := newBrowser(t)
 	hub := &s.Nodes["lb2"].Tail
-	awaitFollowed := func(want bool) {
-		t.Helper()
-		for end := time.Now().Add(patience); hub.Followed() != want; time.Sleep(10 * time.Millisecond) {
-			if time.Now().After(end) {
-				t.Fatalf("lb2 is followed: got %v, want %v", !want, want)
-			}
-		}
-	}
 	b.do("open the page", chromedp.Navigate(s.where), chromedp.WaitVisible("#login-user"))
 	b.login("admin", password)
 	b.arrive("Overview")
@@ -31,7 +32,7 @@ func TestThePageFollowsRequests(t *testing.T) {
 	b.read(`"5x" is not a status`)
 	b.do("correct the filter", chromedp.SetValue("[name=status]", "5xx"))
 	b.press("Filter")
-	awaitFollowed(true)
+	awaitFollowed(t, hub, true)
 	for _, status := range []int{200, 502} {
 		hub.Publish(&tail.Request{
 			End: time.Now(), Status: status, Client: netip.MustParseAddr("198.51.100.7"), Method: []byte("GET"), Path: []byte("/<img/src=x>"),
@@ -42,6 +43,6 @@ func TestThePageFollowsRequests(t *testing.T) {
 	b.see("one row and no picture", `document.querySelectorAll(".requests tbody tr").length === 1 && document.images.length === 1`)
 	b.forAll("requests")
 	b.visit("#/events", "Events")
-	awaitFollowed(false)
+	awaitFollowed(t, hub, false)
 	b.quiet("400", "401")
 }

@@ -20,6 +20,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/chromedp/chromedp"
 	"golang.org/x/crypto/bcrypt"
 
 	"github.com/skeinlb/skein/api"
@@ -93,8 +94,10 @@ type scene struct {
 	sent atomic.Int64 // bytes to browsers, with TLS
 }
 
-func newScene(t *testing.T, text string) *scene {
-	s := &scene{Cluster: apitest.New(t, "lb1", "lb2", "lb3"), t: t}
+func newScene(t *testing.T, text string) *scene { return newSceneOf(t, text, "lb1", "lb2", "lb3") }
+
+func newSceneOf(t *testing.T, text string, nodes ...string) *scene {
+	s := &scene{Cluster: apitest.New(t, nodes...), t: t}
 	s.apply(text, "the shop and the mail")
 	s.Place(t, "public", "lb1")
 	s.Place(t, "mail", "lb2")
@@ -114,12 +117,32 @@ func newScene(t *testing.T, text string) *scene {
 	return s
 }
 
+// enter opens the page in a new browser, and logs a user in.
+func (s *scene) enter(user string) *browser {
+	s.t.Helper()
+	b := newBrowser(s.t)
+	b.do("open the page", chromedp.Navigate(s.where), chromedp.WaitVisible("#login-user"))
+	b.login(user, password)
+	b.arrive("Overview")
+	return b
+}
+
 // apply puts a text in force.
 func (s *scene) apply(text, message string) {
 	s.t.Helper()
-	base := s.Nodes["lb1"].View().Revision.Number
-	err := s.Client(s.t, "lb1").Apply(s.t.Context(), document.ApplyRequest{File: "edge.hcl", Text: text, BasedOn: &base, Message: message}, func(document.ApplyEvent) {})
-	if err != nil {
+	s.send(document.ApplyRequest{Text: text, Message: message})
+}
+
+// applyOnTrial is apply for a revision that waits for its confirmation.
+func (s *scene) applyOnTrial(text string) {
+	s.t.Helper()
+	s.send(document.ApplyRequest{Text: text, ConfirmSeconds: 3600})
+}
+
+func (s *scene) send(req document.ApplyRequest) {
+	s.t.Helper()
+	req.File, req.BasedOn = "edge.hcl", new(s.Nodes["lb1"].View().Revision.Number)
+	if err := s.Client(s.t, "lb1").Apply(s.t.Context(), req, func(document.ApplyEvent) {}); err != nil {
 		s.t.Fatal(err)
 	}
 }
@@ -149,6 +172,9 @@ func (s *scene) busy(down, why string) {
 					}
 					b := &r.Backends[len(r.Backends)-1]
 					b.Pace = b.Pace.With(r.Servers[i].Pace)
+					if r.Servers[i].Up {
+						b.Usable++
+					}
 				}
 			}
 		})

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/skeinlb/skein/api/document"
+	"github.com/skeinlb/skein/internal/config"
 )
 
 // backendRow is a backend without its servers.
@@ -30,7 +31,7 @@ func newBackendRow(b *document.BackendStatus, t traffic) *backendRow {
 	r := &backendRow{Name: b.Name, Tone: good, Servers: len(b.Servers), Traffic: t.rounded(), status: b}
 	for i := range b.Servers {
 		s := &b.Servers[i]
-		if s.State == document.ServerUp || s.State == document.ServerUnchecked || s.State == document.ServerPartly {
+		if s.Usable() || s.PartlyUsable() {
 			r.Usable++
 		}
 		switch serverTone(s) {
@@ -80,7 +81,8 @@ func (c *cluster) backendView(doc *pageData, q query) {
 		return
 	}
 	doc.Backend, doc.UsedBy = b, pageOf(b.status.UsedBy, 1, few)
-	doc.Servers = serverPage([]document.BackendStatus{*b.status}, q)
+	doc.Sites = pageOf(c.siteRows(c.sitesOf(b.Name)), 1, few)
+	doc.Servers = c.serverPage([]document.BackendStatus{*b.status}, q)
 }
 
 // serverRow is a server without what each node reports of it.
@@ -100,6 +102,7 @@ type serverRow struct {
 	Weight         int                  `json:"weight"`
 	FileWeight     int                  `json:"file_weight"`
 	WeightSet      bool                 `json:"weight_set,omitempty"`
+	Placeholder    bool                 `json:"placeholder,omitempty"` // It stands for a source that has no servers.
 	Backup         bool                 `json:"backup,omitempty"`
 	MaxConnections int                  `json:"max_connections,omitempty"`
 	Waiting        int64                `json:"waiting,omitempty"`
@@ -107,13 +110,19 @@ type serverRow struct {
 	Traffic        traffic              `json:"traffic"`
 }
 
-func newServerRow(s *document.ServerStatus) serverRow {
+func (c *cluster) serverRow(s *document.ServerStatus) serverRow {
 	return serverRow{
-		Backend: s.Backend, Name: s.Name, Address: s.Address, Source: s.Source, State: s.State, Tone: serverTone(s), Why: serverReason(s),
+		Placeholder: c.isPlaceholder(s),
+		Backend:     s.Backend, Name: s.Name, Address: s.Address, Source: s.Source, State: s.State, Tone: serverTone(s), Why: serverReason(s),
 		Admin: s.Admin, AdminBy: s.AdminBy, AdminAt: s.AdminAt, Weight: s.Weight, FileWeight: s.FileWeight, WeightSet: s.WeightSet,
 		Backup: s.Backup, MaxConnections: s.MaxConnections, Waiting: s.Waiting, QueueLength: s.QueueLength,
 		Traffic: traffic{s.Pace, s.Active}.rounded(), DownSince: downSince(s), Chosen: s.Chosen != nil,
 	}
+}
+
+func (c *cluster) isPlaceholder(s *document.ServerStatus) bool {
+	b := c.config.Backend(s.Backend)
+	return b != nil && slices.ContainsFunc(b.Servers, func(block *config.Server) bool { return block.Size > 0 && block.Name == s.Name })
 }
 
 // downSince returns when the first of the nodes that find a server down has begun to, or zero.
@@ -139,6 +148,9 @@ func serverTone(s *document.ServerStatus) tone {
 	}
 	if s.Failing() != "" || slices.ContainsFunc(s.Seen, ejected) {
 		return warn
+	}
+	if s.Weight == 0 {
+		return rest
 	}
 	return good
 }
@@ -177,7 +189,7 @@ func (q query) matchesServer(s *document.ServerStatus) bool {
 	return q.text == "" || q.matches(s.Backend+"/"+s.Name, q.labels[s.Backend]+"/"+s.Name, s.Address, s.Source)
 }
 
-func serverPage(backends []document.BackendStatus, q query) *page[serverRow] {
+func (c *cluster) serverPage(backends []document.BackendStatus, q query) *page[serverRow] {
 	type entry struct {
 		*document.ServerStatus
 		tone tone
@@ -192,14 +204,16 @@ func serverPage(backends []document.BackendStatus, q query) *page[serverRow] {
 		}
 	}
 	sortRows(all, q.order, func(e *entry) sortKey { return sortKey{e.Name, e.tone, &e.Pace} })
-	return convert(pageOf(all, q.page, pageSize), func(e entry) serverRow { return newServerRow(e.ServerStatus) })
+	return convert(pageOf(all, q.page, pageSize), func(e entry) serverRow { return c.serverRow(e.ServerStatus) })
 }
 
 func (c *cluster) serverView(doc *pageData, q query) {
 	if b := c.backends[q.name]; b != nil {
 		if i := slices.IndexFunc(b.status.Servers, func(s document.ServerStatus) bool { return s.Name == q.server }); i >= 0 {
 			doc.Details = &b.status.Servers[i]
-			doc.Server = new(newServerRow(doc.Details))
+			doc.Server = new(c.serverRow(doc.Details))
+			doc.Sites = pageOf(c.siteRows(c.sitesOf(b.Name)), 1, few)
+			doc.Problems = c.problemsWhere(func(p *document.Problem) bool { return slices.Contains(p.Servers, doc.Details.Address) })
 		}
 	}
 	doc.Missing = doc.Server == nil

@@ -6,6 +6,7 @@
 package dashboard
 
 import (
+	"cmp"
 	"net/url"
 	"slices"
 	"strconv"
@@ -13,6 +14,7 @@ import (
 	"sync"
 
 	"github.com/skeinlb/skein/api/document"
+	"github.com/skeinlb/skein/internal/admin/problems"
 	"github.com/skeinlb/skein/internal/config"
 	"github.com/skeinlb/skein/state"
 )
@@ -40,23 +42,28 @@ type pageData struct {
 	Counts  map[string]count `json:"counts,omitempty"`
 	Traffic *traffic         `json:"traffic,omitempty"`
 
-	Problems     *page[problem]                    `json:"problems,omitempty"`
-	Sites        *page[siteRow]                    `json:"sites,omitempty"`
-	Frontends    *page[frontendRow]                `json:"frontends,omitempty"`
-	Backends     *page[backendRow]                 `json:"backends,omitempty"`
-	Servers      *page[serverRow]                  `json:"servers,omitempty"`
-	Routes       *page[routeRow]                   `json:"routes,omitempty"`
-	Certificates *page[document.CertificateStatus] `json:"certificates,omitempty"`
-	Results      *page[result]                     `json:"results,omitempty"`
-	Nodes        []nodeCard                        `json:"nodes,omitempty"`
-	VIPs         *page[document.VIPStatus]         `json:"vips,omitempty"`
+	Problems     *page[problem]            `json:"problems,omitempty"`
+	Sites        *page[siteRow]            `json:"sites,omitempty"`
+	Frontends    *page[frontendRow]        `json:"frontends,omitempty"`
+	Backends     *page[backendRow]         `json:"backends,omitempty"`
+	Servers      *page[serverRow]          `json:"servers,omitempty"`
+	Routes       *page[routeRow]           `json:"routes,omitempty"`
+	Certificates *page[certificateRow]     `json:"certificates,omitempty"`
+	Results      *page[result]             `json:"results,omitempty"`
+	Nodes        []nodeCard                `json:"nodes,omitempty"`
+	VIPs         *page[document.VIPStatus] `json:"vips,omitempty"`
 
+	Site      *siteDetails           `json:"site,omitempty"`
 	Frontend  *frontendRow           `json:"frontend,omitempty"`
 	Addresses *page[address]         `json:"addresses,omitempty"`
 	Backend   *backendRow            `json:"backend,omitempty"`
 	UsedBy    *page[string]          `json:"used_by,omitempty"`
 	Server    *serverRow             `json:"server,omitempty"`
 	Details   *document.ServerStatus `json:"details,omitempty"`
+
+	// These are for dialogs.
+	Move  *movePreview  `json:"move,omitempty"`
+	Drain *drainPreview `json:"drain,omitempty"`
 }
 
 // page is a part of a list.
@@ -109,23 +116,23 @@ func (q query) matches(texts ...string) bool {
 // cluster is a status with the indexes that the views need.
 type cluster struct {
 	*document.Status
+	view      *state.View
 	config    *config.Config
 	showRules bool // The user may read the configuration.
 	traffic   map[object]traffic
 	backends  map[string]*backendRow
 	vips      map[string]*document.VIPStatus
-	behind    map[string][]string // the backends of each frontend
-	notOpen   map[string]bool     // frontends with a listener that some node cannot open
+	behind    map[string][]string    // the backends of each frontend
+	notOpen   map[string]bool        // frontends with a listener that some node cannot open
+	sites     func() []document.Site // It builds the list at its first call.
 }
 
-func newCluster(st *document.Status, conf *config.Config, role state.UserRole) *cluster {
-	if conf == nil {
-		conf = &config.Config{}
-	}
+func newCluster(st *document.Status, v *state.View, role state.UserRole) *cluster {
+	conf := cmp.Or(v.Config, &config.Config{})
 	c := &cluster{
-		Status: st, config: conf, showRules: role.Covers(state.Operator), traffic: trafficOf(st),
+		Status: st, view: v, config: conf, showRules: role.Covers(state.Operator), traffic: trafficOf(st),
 		backends: map[string]*backendRow{}, vips: map[string]*document.VIPStatus{}, notOpen: map[string]bool{},
-		behind: map[string][]string{},
+		behind: map[string][]string{}, sites: sync.OnceValue(func() []document.Site { return problems.Configured(conf) }),
 	}
 	for i := range st.Backends {
 		b := &st.Backends[i]
@@ -152,11 +159,10 @@ func (d *Dashboard) Record(*document.Status) {}
 
 // View returns the document of a view. A view without data of its own gets only the banner.
 func (d *Dashboard) View(st *document.Status, v *state.View, role state.UserRole, values url.Values) any {
-	c, q := newCluster(st, v.Config, role), parseQuery(values)
-	problems := c.problems()
-	doc := &pageData{Banner: c.banner(problems)}
+	c, q := newCluster(st, v, role), parseQuery(values)
+	doc := &pageData{Banner: c.banner()}
 	if revision := strconv.FormatUint(v.Revision.Number, 10); values.Get("labels") != revision {
-		doc.Labels = &labels{revision, displayNames(c.config)}
+		doc.Labels = &labels{revision, displayNames(c.config), c.sitesByTraffic()}
 	}
 	if q.text != "" {
 		q.labels = displayNames(c.config)
@@ -165,14 +171,16 @@ func (d *Dashboard) View(st *document.Status, v *state.View, role state.UserRole
 	switch one := q.name != ""; {
 	case q.view == "overview":
 		showTraffic(object{})
-		doc.Problems, doc.Counts = pageOf(problems, 1, preview), c.counts()
-		doc.Sites = pageOf(c.siteRows(), 1, preview+1)
+		doc.Problems, doc.Counts = c.problemPage(c.Problems, 1, preview), c.counts()
+		doc.Sites = pageOf(c.siteRows(c.sites()), 1, preview+1)
 		doc.Frontends = pageOf(c.frontendRows(query{order: "requests"}), 1, preview)
 		doc.Nodes, doc.VIPs = c.nodeCards("", false), c.vipsByHolder(preview)
 	case q.view == "problems":
-		doc.Problems = pageOf(problems, q.page, pageSize)
-	case q.view == "sites" && !one:
-		doc.Sites = pageOf(c.siteRows(), q.page, pageSize)
+		doc.Problems = c.problemPage(c.Problems, q.page, pageSize)
+	case q.view == "sites" && one:
+		c.siteView(doc, q)
+	case q.view == "sites":
+		doc.Sites = pageOf(c.siteRows(c.sites()), q.page, pageSize)
 	case q.view == "frontends" && one:
 		showTraffic(object{frontendKind, q.name})
 		c.frontendView(doc, q)
@@ -186,16 +194,22 @@ func (d *Dashboard) View(st *document.Status, v *state.View, role state.UserRole
 	case q.view == "servers" && one:
 		c.serverView(doc, q)
 	case q.view == "servers":
-		doc.Servers = serverPage(st.Backends, q)
+		doc.Servers = c.serverPage(st.Backends, q)
 	case q.view == "nodes" && one:
-		showTraffic(object{nodeKind, q.name})
-		c.nodeView(doc, q, problems)
+		if c.ReportOf(q.name) != nil { // Otherwise its traffic is unknown, and not zero.
+			showTraffic(object{nodeKind, q.name})
+		}
+		c.nodeView(doc, q)
 	case q.view == "nodes":
 		doc.Nodes, doc.VIPs = c.nodeCards("", true), c.vipsByHolder(few)
 	case q.view == "certificates":
 		doc.Certificates = c.certificates(q)
 	case q.view == "search":
 		doc.Results = c.search(q)
+	case q.view == "move":
+		doc.Move = c.previewMove(q.name)
+	case q.view == "drain":
+		doc.Drain = &drainPreview{Stays: c.staying(q.name)}
 	}
 	return doc
 }
@@ -230,16 +244,6 @@ func (c *cluster) counts() map[string]count {
 		servers = count{servers.All + b.Servers, servers.Failing + b.Failing, servers.Resting + b.Resting}
 	}
 	return map[string]count{"nodes": nodes, "frontends": frontends, "backends": backends, "servers": servers}
-}
-
-// certificates lists those that are still to be ordered first, and then the next to expire.
-func (c *cluster) certificates(q query) *page[document.CertificateStatus] {
-	all := slices.DeleteFunc(slices.Clone(c.Certificates), func(s document.CertificateStatus) bool { return !q.matches(s.Name) })
-	slices.SortStableFunc(all, func(a, b document.CertificateStatus) int { return a.NotAfter.Compare(b.NotAfter) })
-	return convert(pageOf(all, q.page, pageSize), func(s document.CertificateStatus) document.CertificateStatus {
-		s.Chains, s.UsedBy = make([]document.ChainStatus, min(len(s.Chains), 1)), shorten(s.UsedBy) // The page only tests for a chain.
-		return s
-	})
 }
 
 // shorten returns the first few names, and how many more there are.

@@ -192,7 +192,7 @@ func TestRouteTestUsesRuntimeEntriesOfMaps(t *testing.T) {
 		{"example.com:8000", "oops", `\"oops\" is not a header`},
 		{"example.com", "", "no frontend has http on port 80"},
 	} {
-		result, err := new(Dashboard).TestRoute(v, map[string]string{"url": c.url, "headers": c.headers})
+		result, err := new(Dashboard).TestRoute(&document.Status{}, v, map[string]string{"url": c.url, "headers": c.headers})
 		if text, _ := json.Marshal([]any{result, err}); !strings.Contains(string(text), c.want) {
 			t.Errorf("%s gives %s, want %s", c.url, text, c.want)
 		}
@@ -202,7 +202,7 @@ func TestRouteTestUsesRuntimeEntriesOfMaps(t *testing.T) {
 func TestAFrontendFailsWithABackendThatOnlyAMapEntryNames(t *testing.T) {
 	st, v := sites(t, 2, 1, func(s *document.ServerReport) { s.Up = s.Backend != "app1" })
 	st.Backends[1].UsedBy = append(st.Backends[1].UsedBy, "site0")
-	if _, got := newCluster(st, v.Config, state.Operator).frontendState(v.Config.Frontends[0]); got != "a backend fails" {
+	if _, got := newCluster(st, v, state.Operator).frontendState(v.Config.Frontends[0]); got != "a backend fails" {
 		t.Errorf("got %q", got)
 	}
 }
@@ -220,7 +220,7 @@ site "http://shop.test" { servers = "192.0.2.1:80" }`))
 	v := &state.View{Config: conf, Revision: state.ConfigRevision{Number: 7}}
 	st := new(api.Summarize(api.Facts{View: v}))
 	doc, _ := view(t, new(Dashboard), st, v, state.Viewer, "view=events&labels=6")
-	const want = "&{7 map[wildcard_-8080::8080 wildcard_-8080.files::8080.files wildcard_-8080.old::8080.old]}"
+	const want = "&{7 map[wildcard_-8080::8080 wildcard_-8080.files::8080.files wildcard_-8080.old::8080.old] map[sites-8080:wildcard_-8080]}"
 	if got := fmt.Sprint(doc.Labels); got != want {
 		t.Errorf("got %s, want %s", got, want)
 	}

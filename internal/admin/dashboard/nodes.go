@@ -25,6 +25,10 @@ type nodeCard struct {
 	Revision  uint64    `json:"revision"`
 	Traffic   *traffic  `json:"traffic,omitempty"` // nil: it does not answer
 
+	// These are set for a drained node, as `skein node drain` prints them.
+	Stays        []string `json:"stays,omitempty"`
+	StopObstacle string   `json:"stop_obstacle,omitempty"`
+
 	Shares *page[document.Share]    `json:"shares,omitempty"`
 	BGP    []document.BGPPeerReport `json:"bgp,omitempty"`
 	Peers  []document.PeerReport    `json:"peers,omitempty"`
@@ -59,6 +63,9 @@ func (c *cluster) nodeCards(selected string, details bool) []nodeCard {
 			card.Shares = pageOf(shares[n.Name], 1, pageSize)
 		} else if details {
 			card.Shares = pageOf(shares[n.Name], 1, few)
+		}
+		if card.Drained && card.Shares != nil {
+			card.Stays, card.StopObstacle = c.staying(n.Name), c.StopObstacle(n.Name)
 		}
 		if r := n.Report; r != nil {
 			card.Version, card.StartedAt, card.Revision = r.Version, r.StartedAt, r.Revision.Running
@@ -95,11 +102,11 @@ func (c *cluster) vipsByHolder(most int) *page[document.VIPStatus] {
 	return p
 }
 
-func (c *cluster) nodeView(doc *pageData, q query, problems []problem) {
+func (c *cluster) nodeView(doc *pageData, q query) {
 	doc.Missing = !slices.ContainsFunc(c.Nodes, func(n document.NodeStatus) bool { return n.Name == q.name })
 	doc.Nodes = c.nodeCards(q.name, false)
 	held := slices.DeleteFunc(slices.Clone(c.VIPs), func(v document.VIPStatus) bool { return v.Holder != q.name })
 	doc.VIPs = convert(pageOf(held, q.page, pageSize), briefVIP)
 	own := link("nodes", q.name)
-	doc.Problems = pageOf(slices.DeleteFunc(problems, func(p problem) bool { return p.Link != own && p.node != q.name }), 1, few)
+	doc.Problems = c.problemsWhere(func(p *document.Problem) bool { return p.Node == q.name || linkTo(p.Code, p.Object, p.Node) == own })
 }

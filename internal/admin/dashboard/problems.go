@@ -2,6 +2,7 @@ package dashboard
 
 import (
 	"cmp"
+	"slices"
 	"strings"
 
 	"github.com/skeinlb/skein/api/document"
@@ -19,7 +20,14 @@ type problem struct {
 	Hint    string `json:"hint,omitempty"`
 	Link    string `json:"link,omitempty"` // to the view of what it is about
 
-	node string // that has raised the alarm
+	Related []reference `json:"related,omitempty"`
+}
+
+// reference leads to a site, a server or an incident.
+type reference struct {
+	Kind string `json:"kind"`
+	Name string `json:"name"`
+	Link string `json:"link"`
 }
 
 // banner is at the top of every view.
@@ -29,6 +37,7 @@ type banner struct {
 	Reason       string                 `json:"reason,omitempty"`
 	Failover     string                 `json:"failover,omitempty"` // what would happen if a holder died now
 	Link         string                 `json:"link"`
+	Related      []reference            `json:"related,omitempty"` // of the worst problem
 	Problems     int                    `json:"problems"`
 	Cluster      document.ClusterStatus `json:"cluster"`
 	Revision     document.Revision      `json:"revision"`
@@ -37,15 +46,16 @@ type banner struct {
 	Pages        map[string]string      `json:"pages"`   // of the other nodes
 }
 
-func (c *cluster) banner(rows []problem) banner {
+func (c *cluster) banner() banner {
 	b := banner{
-		AsOf: c.AsOf, Verdict: c.Verdict, Link: link("problems"), Problems: len(rows),
+		AsOf: c.AsOf, Verdict: c.Verdict, Link: link("problems"), Problems: len(c.Problems),
 		Cluster: c.Cluster, Revision: c.Revision, Confirmation: c.Confirmation, Pages: map[string]string{},
 	}
 	b.Revision.Message = ""
 	b.Failover = c.FailoverWords()
-	if len(rows) > 0 {
-		b.Reason, b.Link = problems.Headline(c.Problems), cmp.Or(rows[0].Link, b.Link)
+	if len(c.Problems) > 0 {
+		worst := c.problemRow(c.Problems[0])
+		b.Reason, b.Link, b.Related = problems.Headline(c.Problems), cmp.Or(worst.Link, b.Link), worst.Related
 	}
 	for _, n := range c.Nodes {
 		switch {
@@ -59,17 +69,61 @@ func (c *cluster) banner(rows []problem) banner {
 	return b
 }
 
-// problems returns the rows for the list of the status.
-func (c *cluster) problems() (rows []problem) {
-	for _, p := range c.Problems {
-		row := problem{Tone: warn, Subject: problems.DisplaySubject(&p), What: p.Text(), Hint: p.Hint, Link: linkTo(p.Code, p.Object, p.Node), node: p.Node}
-		row.Title, row.Cause = strings.TrimSuffix(row.Subject+": "+p.Effect, ": "), p.Cause
-		if problems.Impact(&p) > fact.NoReserve {
-			row.Tone = bad
-		}
-		rows = append(rows, row)
+func (c *cluster) problemPage(all []document.Problem, number, size int) *page[problem] {
+	return convert(pageOf(all, number, size), c.problemRow)
+}
+
+// problemsWhere returns the first problems of one object.
+func (c *cluster) problemsWhere(concerns func(*document.Problem) bool) *page[problem] {
+	return c.problemPage(slices.DeleteFunc(slices.Clone(c.Problems), func(p document.Problem) bool { return !concerns(&p) }), 1, few)
+}
+
+func (c *cluster) problemRow(p document.Problem) problem {
+	p.Effect = problems.EffectInUTC(c.Status, &p) // The page converts such times to the browser's zone.
+	row := problem{
+		Tone: warn, Subject: problems.DisplaySubject(&p), What: p.Text(), Hint: p.Hint,
+		Link: linkTo(p.Code, p.Object, p.Node), Related: c.related(&p),
 	}
-	return rows
+	row.Title, row.Cause = strings.TrimSuffix(row.Subject+": "+p.Effect, ": "), p.Cause
+	if problems.Impact(&p) > fact.NoReserve {
+		row.Tone = bad
+	}
+	return row
+}
+
+// related returns the first sites, servers and incidents of a problem.
+func (c *cluster) related(p *document.Problem) (all []reference) {
+	var backends []string
+	for _, name := range p.Sites[:min(len(p.Sites), preview)] {
+		if site, found := c.site(name); found {
+			all = append(all, reference{"site", cmp.Or(site.Label, name), link("sites", name)})
+			backends = append(backends, site.Backends...)
+		}
+	}
+	for _, address := range p.Servers[:min(len(p.Servers), preview)] {
+		if s := c.serverAt(address, backends); s != nil {
+			all = append(all, reference{"server", address, link("servers", s.Backend, s.Name)})
+		}
+	}
+	for _, id := range p.Incidents[:min(len(p.Incidents), preview)] {
+		all = append(all, reference{"incident", id, link("incidents", id)})
+	}
+	return all
+}
+
+// serverAt finds a server by its address in some backends, or in all if none is given.
+func (c *cluster) serverAt(address string, backends []string) *document.ServerStatus {
+	for _, b := range c.Backends {
+		if backends != nil && !slices.Contains(backends, b.Name) {
+			continue
+		}
+		for i := range b.Servers {
+			if b.Servers[i].Address == address {
+				return &b.Servers[i]
+			}
+		}
+	}
+	return nil
 }
 
 // linkTo returns the view of the object that an alarm or a reason is about, or "".
@@ -89,7 +143,7 @@ func linkTo(code, subject, node string) string {
 	case rule.About == fact.Frontend:
 		return link("frontends", name)
 	case rule.About == fact.Certificate:
-		return link("certificates")
+		return certificateLink(name)
 	case rule.About == fact.Node:
 		return link("nodes", name)
 	case rule.About == fact.VIP && node == "":

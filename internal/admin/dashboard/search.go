@@ -1,9 +1,10 @@
 package dashboard
 
 import (
-	"net/url"
 	"slices"
 	"strings"
+
+	"github.com/skeinlb/skein/api/document"
 )
 
 // result is an object that the search has found.
@@ -22,6 +23,9 @@ func (c *cluster) search(q query) *page[result] {
 	if q.text == "" {
 		return pageOf(all, 1, pageSize)
 	}
+	for _, s := range c.siteRows(c.matchingSites(q)) {
+		all = append(all, result{"site", s.DisplayName(), "", s.Tone, string(s.State), link("sites", s.Name)})
+	}
 	for _, n := range c.Nodes {
 		if t, state := nodeState(&n); q.matches(n.Name, n.Address) {
 			all = append(all, result{"node", n.Name, n.Address, t, state, link("nodes", n.Name)})
@@ -39,13 +43,13 @@ func (c *cluster) search(q query) *page[result] {
 	for _, f := range c.frontendRows(query{text: q.text}) {
 		all = append(all, result{"frontend", f.Name, f.Listens, f.Tone, f.State, link("frontends", f.Name)})
 	}
-	for _, b := range c.backendRows(query{text: q.text}) {
+	for _, b := range c.backendRows(query{text: q.text, labels: q.labels}) {
 		state := map[tone]string{good: "ok", warn: "a server fails", bad: "fails"}[b.Tone]
 		all = append(all, result{"backend", b.Name, b.About, b.Tone, state, link("backends", b.Name)})
 	}
 	for _, s := range c.Certificates {
-		if q.matches(s.Name) {
-			all = append(all, result{Kind: "certificate", Name: s.Name, Link: link("certificates") + "?q=" + url.QueryEscape(s.Name)})
+		if q.matchesCertificate(&s) {
+			all = append(all, result{Kind: "certificate", Name: s.Name, About: strings.Join(shorten(hostsOf(&s)), ", "), Link: certificateLink(s.Name)})
 		}
 	}
 	for _, b := range c.Backends {
@@ -63,4 +67,13 @@ func (c *cluster) search(q query) *page[result] {
 	}
 	slices.SortStableFunc(all, func(a, b result) int { return rank(a) - rank(b) })
 	return pageOf(all, q.page, pageSize)
+}
+
+func (c *cluster) matchingSites(q query) (sites []document.Site) {
+	for _, s := range c.config.SiteSummaries() {
+		if site, _ := c.site(s.Name); q.matches(s.Name, s.Label) || q.matchesHost(s.Hosts...) {
+			sites = append(sites, site)
+		}
+	}
+	return sites
 }

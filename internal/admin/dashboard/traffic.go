@@ -77,7 +77,7 @@ type tone string
 
 const (
 	good tone = "good"
-	rest tone = "rest" // drained or disabled
+	rest tone = "rest" // drained, disabled, or with the weight 0
 	warn tone = "warn"
 	bad  tone = "bad"
 )

@@ -1,5 +1,6 @@
 // The page: who is logged in, which view is open, and the requests that keep it current.
-import { $, el, empty, set, text } from "./dom.js";
+import { dialog } from "./dialog.js";
+import { $, el, empty, restoreFocus, set, text } from "./dom.js";
 import { span } from "./format.js";
 import { labelled, labelsRevision, setLabels } from "./labels.js";
 import { backendView, backendsView } from "./backends.js";
@@ -10,7 +11,7 @@ import { changesView } from "./history.js";
 import { incidentView, incidentsView } from "./incidents.js";
 import { nodeView, nodesView } from "./nodes.js";
 import { overview } from "./overview.js";
-import { link as linkTo, onRefresh, place, setParams } from "./place.js";
+import { keepPeriod, link as linkTo, onRefresh, place, setParams } from "./place.js";
 import { problemsView } from "./problems.js";
 import { requestsView } from "./requests.js";
 import { become, limits } from "./role.js";
@@ -19,10 +20,11 @@ import { serverView, serversView } from "./servers.js";
 import { siteView, sitesView } from "./sites.js";
 import { heading } from "./table.js";
 import { showUnknown, showVerdict } from "./verdict.js";
-import { ask, follow, onEnd } from "./wire.js";
+import { ask, follow, onEnd, reasonOf } from "./wire.js";
 
 // A view is a function of the place that returns { el, update(document, now) }. The second one of a
-// pair shows a single object. A view with a stream of its own also has close().
+// pair shows a single object. A view with a stream of its own also has close(). One that finds out
+// by itself whether its object exists has missing().
 const views = new Map([
   ["overview", [overview]],
   ["problems", [problemsView]],
@@ -50,14 +52,19 @@ let asked = 0;
 let outdated = false; // An event has arrived since the last request began.
 let heard = 0; // when the last answer came
 let waiting = 0; // when the first request since then began
+let failure; // of the last request for a view
 let banner;
+let user; // who the page is made for
 
-// The cookie of a session cannot be seen from here. This says whether there may be one, so that nobody is asked in vain.
+// The cookie of a session cannot be seen from here. This key of the storage exists while there may be
+// one, so that the node is not asked in vain. Each login changes it, which the other tabs notice.
 const hint = "skein-session";
+const expired = "Your session has expired.";
 
 // open makes the view that the address names. It appears with its first document.
 function open() {
   if (!stop) return;
+  keepPeriod();
   const at = place();
   const make = views.get(at.view)?.[at.name ? 1 : 0];
   const missing = el("div", {}, heading("Not found"), el("p", { class: "empty" }, `There is nothing at ${[at.view, at.name, at.server].filter(Boolean).join("/")}. It may have been removed from the configuration.`));
@@ -80,11 +87,12 @@ async function refresh() {
   for (const key of ["q", "sort", "only", "page"]) if (params.has(key)) query.set(key, params.get(key));
   [asked, outdated] = [Date.now(), false];
   waiting ||= asked;
-  const doc = await ask("GET", "/page/view?" + query, undefined, AbortSignal.any([mine.signal, AbortSignal.timeout(10000)])).catch(() => null);
+  const doc = await ask("GET", "/page/view?" + query, undefined, AbortSignal.any([mine.signal, AbortSignal.timeout(10000)])).catch((err) => err);
   if (mine.signal.aborted) return;
   request = undefined;
   schedule();
-  if (doc) show(doc);
+  failure = doc instanceof Error ? doc : undefined;
+  if (!failure) show(doc);
 }
 
 function schedule() {
@@ -101,7 +109,7 @@ function show(doc) {
   if (doc.labels) setLabels(doc.labels);
   link();
   showVerdict(banner, now);
-  const part = shown.view && !doc.missing ? shown.view : { el: shown.missing };
+  const part = shown.view && !doc.missing && !shown.view.missing?.(doc) ? shown.view : { el: shown.missing };
   if (!part.el.isConnected) $("view").replaceChildren(part.el);
   set($("cluster"), "data-view", place().view);
   part.update?.(doc, now);
@@ -113,24 +121,37 @@ function show(doc) {
     scrollTo(0, 0);
   }
   shown.fresh = false;
+  restoreFocus();
 }
 
 // link says whether what is shown is of this moment.
 function link() {
   // A tab in the background asks rarely, so only the time since the first unanswered request counts.
-  const late = Boolean(heard && waiting) && Date.now() - waiting > 2000;
+  const late = Boolean(stop && waiting) && Date.now() - waiting > 2000;
+  const node = banner?.as_of.node ?? "the node";
   document.body.classList.toggle("stale", late);
-  if (late) showUnknown(banner.as_of.node);
+  if (late) showUnknown(failure?.status ? `${node} responds with an error (${reasonOf(failure)})` : `${node} does not respond`, banner?.as_of.at);
   set($("link"), "data-tone", late ? "bad" : heard ? "good" : "");
   if (late && $("elsewhere").hidden) {
-    const pages = Object.entries(banner.pages);
+    const pages = Object.entries(banner?.pages ?? {});
     $("elsewhere").replaceChildren(...pages.map(([node, page]) => el("a", { href: page + location.hash }, `Open the dashboard of ${node}`)));
   }
   $("elsewhere").hidden = !late;
-  text($("link"), !heard ? "" : late ? `${banner.as_of.node} has not responded for ${span(Date.now() - heard)}` : `live from ${banner.as_of.node}`);
+  text($("link"), !heard ? "" : late ? `${node} has not responded for ${span(Date.now() - heard)}` : `live from ${node}`);
+}
+
+// leave ends what the page does for a user.
+function leave() {
+  stop?.();
+  shown?.view?.close?.();
+  request?.abort();
+  [stop, user, heard, waiting] = [undefined, undefined, 0, 0];
+  for (const box of document.querySelectorAll("dialog")) box.close();
 }
 
 function start(session) {
+  leave();
+  user = session;
   become(session.role);
   // Another user may have been here before, with other buttons.
   for (const id of ["view", "trial"]) empty($(id));
@@ -152,18 +173,34 @@ function showLogin(visible) {
 }
 
 function logIn(why) {
-  localStorage.removeItem(hint);
-  stop?.();
-  shown?.view?.close?.();
-  stop = undefined;
-  request?.abort();
-  heard = 0;
-  $("dialog").close();
+  leave();
   showLogin(true);
   document.title = "Log in to skein";
   text($("login-why"), why);
   text($("link"), "");
   $("login-user").focus();
+}
+
+function loggedIn(session) {
+  localStorage.setItem(hint, String(Math.random()));
+  start(session);
+}
+
+function sessionEnded(why) {
+  localStorage.removeItem(hint);
+  logIn(why);
+}
+
+// resume continues with the session that the browser has. Without one, the login form says why.
+async function resume(why) {
+  try {
+    const session = await ask("GET", "/v1/session");
+    if (!localStorage.getItem(hint)) localStorage.setItem(hint, "1");
+    if (session.user !== user?.user || session.role !== user?.role) start(session);
+  } catch (err) {
+    if (err.status === 401) sessionEnded(why);
+    else logIn(reasonOf(err));
+  }
 }
 
 $("login-form").addEventListener("submit", async (e) => {
@@ -174,20 +211,20 @@ $("login-form").addEventListener("submit", async (e) => {
   text($("login-error"), "");
   try {
     const session = await ask("POST", "/v1/session", { user: data.get("user"), password: data.get("password") });
-    localStorage.setItem(hint, "1");
     e.target.reset();
-    start(session);
+    loggedIn(session);
   } catch (err) {
-    text($("login-error"), [err.message, err.hint].filter(Boolean).join("; "));
+    text($("login-error"), reasonOf(err));
     $("login-password").select();
   }
   button.disabled = false;
 });
 
 $("logout").addEventListener("click", async () => {
-  await ask("DELETE", "/v1/session").catch(() => {});
-  localStorage.removeItem(hint);
-  location.reload();
+  const ended = await ask("DELETE", "/v1/session").catch((err) => err);
+  if (ended instanceof Error && ended.status !== 401) return dialog({ title: "You are still logged in", body: [el("p", {}, reasonOf(ended))] });
+  sessionEnded(ended.pending ? "You are logged out on this node. The other nodes end your session when the cluster has a quorum again." : "You are logged out.");
+  for (const id of ["view", "trial"]) empty($(id));
 });
 
 $("find").addEventListener("input", (e) => {
@@ -208,7 +245,9 @@ $("skip").addEventListener("click", (e) => {
 addEventListener("hashchange", () => useLink() || open());
 document.addEventListener("visibilitychange", () => document.hidden || refresh());
 onRefresh(refresh);
-onEnd(() => stop && logIn("Your session has expired."));
+onEnd(() => stop && sessionEnded(expired));
+// Another tab has logged in or out. All tabs share one cookie.
+addEventListener("storage", (e) => e.key === hint && (e.newValue || stop) && resume("Your session has ended."));
 setInterval(link, 1000);
 
 // useLink logs in with the link of `skein dashboard`, if the address is one.
@@ -216,16 +255,14 @@ function useLink() {
   const code = location.hash.match(/^#login=(\w+)$/)?.[1];
   if (!code) return false;
   history.replaceState(null, "", "#/");
-  const begin = (session) => {
-    localStorage.setItem(hint, "1");
-    stop?.();
-    start(session);
-  };
-  ask("POST", "/v1/session", { link: code }).then(begin, (err) => logIn([err.message, err.hint].filter(Boolean).join("; ")));
+  ask("POST", "/v1/session", { link: code }).then(loggedIn, async (err) => {
+    await resume(reasonOf(err));
+    if (user) dialog({ title: `You are still logged in as ${user.user}`, body: [el("p", {}, reasonOf(err))] });
+  });
   return true;
 }
 
 const welcome = "For a link that logs you in, run skein dashboard on a node.";
 if (useLink()) text($("link"), "");
-else if (localStorage.getItem(hint)) ask("GET", "/v1/session").then(start, (err) => logIn(err.status === 401 ? "Your session has expired." : err.message));
+else if (localStorage.getItem(hint)) resume(expired);
 else logIn(welcome);

@@ -1,9 +1,13 @@
 // One dialog, for whatever has to be confirmed or chosen.
-import { $, el, text } from "./dom.js";
+import { $, el, restoreFocus, text } from "./dom.js";
+import { reasonOf } from "./wire.js";
 
-// dialog shows a question and resolves when it is closed. act is called with the form's data when the button is pressed; what it throws is shown, and the
-// dialog stays. Without a verb there is nothing to do but to close it. With one, the form asks for a reason: see withReason.
+// dialog shows a question and resolves when it is closed. act is called with the form's data when
+// the button is pressed. What it throws is shown, and the dialog stays. If it returns { outcome },
+// that list of lines replaces the question. Without a verb there is nothing to do but to close the
+// dialog. With one, the form asks for a reason: see withReason.
 export function dialog({ title, body = [], verb, danger, act, wide }) {
+  if (!$("login").hidden) return Promise.resolve(); // The session has ended since the click.
   const box = $("dialog");
   const form = box.querySelector("form");
   const error = el("p", { class: "error", role: "alert" });
@@ -19,15 +23,17 @@ export function dialog({ title, body = [], verb, danger, act, wide }) {
     go.disabled = true;
     text(error, "");
     try {
-      await act(data);
-      box.close();
+      const outcome = (await act(data))?.outcome;
+      if (outcome?.length) dialog({ title, body: outcome.map((line) => el("p", {}, line)) });
+      else box.close();
     } catch (err) {
-      text(error, [err.message, err.hint].filter(Boolean).join(". ").replaceAll("`", ""));
+      text(error, reasonOf(err));
     }
     go.disabled = false;
   };
-  box.showModal();
-  return new Promise((done) => box.addEventListener("close", () => done(), { once: true }));
+  if (box.open) close.focus();
+  else box.showModal();
+  return new Promise((done) => box.addEventListener("close", () => done(restoreFocus()), { once: true }));
 }
 
 // withReason adds the reason from a dialog's form to the path of a request.
@@ -39,7 +45,7 @@ export async function attempt(button, act) {
   try {
     await act();
   } catch (err) {
-    if (err.status !== 401 && !err.cancelled) dialog({ title: "The action failed", body: [el("p", {}, err.message), err.hint ? el("p", { class: "soft" }, err.hint.replaceAll("`", "")) : null].filter(Boolean) });
+    if (!err.cancelled) dialog({ title: "The action failed", body: [el("p", {}, reasonOf(err))] });
   } finally {
     button.removeAttribute("aria-busy");
   }

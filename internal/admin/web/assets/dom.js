@@ -107,3 +107,14 @@ export function withCommands(e, words) {
   e.words = words;
   e.replaceChildren(...String(words ?? "").split("`").map((part, i) => (i % 2 ? el("code", {}, part) : part)));
 }
+
+let focused; // the element of the view that had the focus last
+
+document.addEventListener("focusin", (e) => e.target.closest("dialog") || (focused = e.target));
+
+// restoreFocus passes the focus of a removed element to the one that has its data-focus now.
+export function restoreFocus() {
+  const key = focused?.dataset.focus;
+  if (!key || focused.isConnected || document.querySelector("dialog[open]")) return;
+  [...document.querySelectorAll("[data-focus]")].find((e) => e.dataset.focus === key)?.focus();
+}

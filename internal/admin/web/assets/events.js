@@ -1,7 +1,8 @@
 // What happens, the newest first.
 import { $, el, keep, sign, text } from "./dom.js";
-import { clock, known } from "./format.js";
+import { clock, known, localTimes } from "./format.js";
 import { labelled } from "./labels.js";
+import { loader } from "./record.js";
 import { heading } from "./table.js";
 
 const most = 200;
@@ -9,7 +10,7 @@ const most = 200;
 const tone = (e) => ({ critical: "bad", warning: "warn" })[e.severity] ?? (/ is up( again)?$|^alarm cleared:/.test(e.what) ? "good" : "none");
 
 function sentence(e) {
-  return [e.what + (e.revision ? ` (revision ${e.revision})` : ""), e.why].filter(Boolean).join(": ") + (e.by ? ", by " + e.by : "") + (e.local ? ` (seen by ${e.seen_by})` : "");
+  return [(e.kind === "alarm" ? localTimes(e.what) : e.what) + (e.revision ? ` (revision ${e.revision})` : ""), e.why].filter(Boolean).join(": ") + (e.by ? ", by " + e.by : "") + (e.local ? ` (seen by ${e.seen_by})` : "");
 }
 
 let events = [];
@@ -19,6 +20,7 @@ export function forgetEvents() {
 }
 
 export function addEvent(e, fresh) {
+  if (events.some((other) => other.id === e.id)) return;
   events = [e, ...events.slice(0, most - 1)];
   // What moves traffic is read out; the rest is there to be read.
   if (fresh && (e.kind === "vip" || e.kind === "node")) text($("say"), sentence(e));
@@ -45,7 +47,21 @@ export function eventList(count) {
   };
 }
 
+// eventsView also loads the list, because the stream has only new events. A node that was down gets
+// older ones from the other node.
 export function eventsView() {
   const list = eventList(most);
-  return { el: el("div", {}, heading("Events"), el("div", { class: "card" }, list.el)), update: list.update };
+  const source = loader((doc) => {
+    const newest = events.findIndex((e) => doc.events.some((listed) => listed.id === e.id));
+    const arrived = events.slice(0, Math.max(newest, 0));
+    events = [...arrived, ...doc.events.toReversed()];
+    list.update();
+  });
+  return {
+    el: el("div", {}, heading("Events"), el("div", { class: "card" }, list.el, source.el)),
+    update() {
+      source.load(`/v1/events?last=${most}`, 10000);
+      list.update();
+    },
+  };
 }

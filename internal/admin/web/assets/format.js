@@ -51,5 +51,19 @@ export function clock(at) {
   if (!known(at)) return "";
   const t = new Date(at);
   const time = t.toLocaleTimeString("en-GB");
-  return t.toDateString() === new Date().toDateString() ? time : t.toLocaleDateString("en-GB", { day: "numeric", month: "short" }) + " " + time;
+  return t.toDateString() === new Date().toDateString() ? time : t.toLocaleDateString("en-GB", { day: "numeric", month: "short", year: t.getFullYear() === new Date().getFullYear() ? undefined : "numeric" }) + " " + time;
+}
+
+export const sentence = (words) => words[0].toUpperCase() + words.slice(1) + ".";
+
+// localTimes converts the times in a message of a node, which are in UTC, to the browser's zone. A
+// time without a date is the one that is nearest to now.
+export function localTimes(words) {
+  return words?.replace(/(\d{4}-\d\d-\d\d) (?:at )?(\d\d:\d\d(?::\d\d)?)(?: UTC)?|(\d\d:\d\d:\d\d) UTC/g, (whole, date, time, timeOnly) => {
+    let at = Date.parse(`${date ?? new Date().toISOString().slice(0, 10)}T${time ?? timeOnly}Z`);
+    if (Number.isNaN(at)) return whole;
+    if (!date) at += Math.round((Date.now() - at) / 864e5) * 864e5;
+    const local = clock(new Date(at).toISOString());
+    return time?.length === 5 ? local.slice(0, -3) : local;
+  });
 }

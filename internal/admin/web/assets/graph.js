@@ -32,7 +32,7 @@ export function graph(title, format, onMarks, alarming) {
   const picture = el("svg", { viewBox: `0 0 ${width} ${height}`, preserveAspectRatio: "none", role: "img", "aria-label": title, onpointerdown: point, onpointermove: point, onpointerleave: point }, unrecorded, grid, area, line, axis, changes, moves, cursor);
   const scale = (kind, ...labels) => el("div", { class: kind, "aria-hidden": "true" }, ...labels);
   const box = el("div", { class: "graph" }, el("p", {}, el("span", { class: "soft" }, title), figure), scale("y", top, middle, el("span", {}, "0")), picture, scale("x", ...times));
-  const data = { now: 0, marks: [] };
+  const data = { now: null, marks: [] };
   let pointer = null; // the distance from the right edge, from 0 to 1
 
   function point(e) {
@@ -47,7 +47,7 @@ export function graph(title, format, onMarks, alarming) {
     if (!values) return;
     const slots = values.length;
     const length = slots * step * 1000;
-    const most = Math.max(...values);
+    const most = values.some((v) => v !== null) ? Math.max(...values) : null;
     const limit = ceiling(Math.max(most, 1));
     const x = (i) => (width - ((values.length - 1 - i) * width) / slots).toFixed(1);
     // Errors are drawn only where there are some, so that nothing is red at zero.
@@ -61,7 +61,7 @@ export function graph(title, format, onMarks, alarming) {
     times.forEach((e, i) => text(e, (length > 864e5 ? day : minute).format(from + (i * length) / 2)));
     const shown = marks.filter((m) => m.at >= from && (!ended || m.at <= from + length)).map((m) => ({ ...m, x: Math.min(1, (m.at - from) / length) }));
     for (const path of [changes, moves]) set(path, "d", shown.filter((m) => path.classList.contains(m.kind)).map((m) => `M${(m.x * width).toFixed(1)} 0V${height}`).join(""));
-    set(picture, "aria-label", `${title} in the ${words}: at most ${format(most)}`);
+    set(picture, "aria-label", `${title} in the ${words}: ${most === null ? "no data" : "at most " + format(most)}`);
 
     const back = pointer === null ? -1 : Math.floor(pointer * slots);
     const past = values[values.length - 1 - back] ?? null;
@@ -72,7 +72,7 @@ export function graph(title, format, onMarks, alarming) {
       onMarks([`${day.format(at)} ${minute.format(at)}`, ...missing, ...shown.filter((m) => Math.abs(1 - pointer - m.x) < 0.03).map((m) => m.words)].join(" · "));
     }
     const figured = past ?? (ended ? most : now);
-    text(figure, (ended && past === null ? "max " : "") + format(figured));
+    text(figure, figured === null ? "no data" : (ended && past === null ? "max " : "") + format(figured));
     set(figure, "data-tone", Boolean(alarming) && figured > 0 && "bad");
   }
 

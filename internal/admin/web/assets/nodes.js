@@ -1,9 +1,10 @@
 // The nodes, and on each the virtual addresses that it holds.
 import { badge, card, el, keep, optional, set, text } from "./dom.js";
 import { list, known, millis, plural, rate, span } from "./format.js";
-import { dialog, withReason } from "./dialog.js";
+import { attempt, dialog, withReason } from "./dialog.js";
+import { labelsRevision } from "./labels.js";
 import { link } from "./place.js";
-import { problemList } from "./problems.js";
+import { problemCard } from "./problems.js";
 import { may } from "./role.js";
 import { column, heading, pager, stateColumn, table } from "./table.js";
 import { trafficPanel } from "./traffic.js";
@@ -11,29 +12,41 @@ import { ask, at } from "./wire.js";
 
 let latest; // { nodes, vips, now }
 
-function moveDialog(vip) {
-  const others = latest.nodes.filter((n) => n.name !== vip.holder && n.role === "balancer");
-  const choices = others.map((n, i) =>
-    el("label", { class: "choice" }, el("input", { type: "radio", name: "node", value: n.name, required: true, checked: i === 0 }), el("span", {}, n.name), el("span", { class: "soft" }, n.state)),
+// preview asks the node what a move or a drain would do now.
+const preview = async (view, name) => (await ask("GET", "/page/view?" + new URLSearchParams({ view, name, labels: labelsRevision })))[view];
+
+async function moveDialog(vip) {
+  const { best, choices: others } = await preview("move", vip.name);
+  const possible = others.filter((c) => !c.obstacle).map((c) => c.node);
+  const chosen = possible.includes(best) ? best : possible[0];
+  const choices = others.map((c) =>
+    el("label", { class: "choice" }, el("input", { type: "radio", name: "node", value: c.node, required: true, checked: c.node === chosen, disabled: Boolean(c.obstacle) }), el("span", {}, c.node), el("span", { class: "soft" }, c.obstacle ?? "ok")),
   );
   const group = vip.group ? ` The other vips of its group, ${vip.group}, move with it.` : "";
-  return dialog({
+  dialog({
     title: `Move ${vip.name}`,
     body: [
       el("p", {}, `${list(vip.addresses)} is on ${vip.holder || "no node"} now.${group} New connections go to the other node at once. Established ones stay on the previous node for up to five minutes.`),
-      choices.length ? el("fieldset", {}, el("legend", {}, "To which node?"), ...choices) : el("p", { class: "error" }, "There is no other balancer."),
+      ...(choices.length ? [el("fieldset", {}, el("legend", {}, "To which node?"), ...choices)] : []),
+      ...(chosen ? [] : [el("p", { class: "error" }, "No other node can take it.")]),
     ],
-    verb: choices.length ? "Move it" : "",
+    verb: chosen ? "Move it" : "",
     act: (data) => ask("POST", withReason(at("vips", vip.name, "move"), data), { node: data.get("node") }),
   });
 }
 
-function address() {
+// vrrpStandby says why the holder of a VIP does not answer for it.
+function vrrpStandby(group) {
+  if (group.active) return `the VRRP router ${group.active} is active`;
+  return group.why ? "takes no part in VRRP: " + group.why : "listens for other VRRP routers";
+}
+
+function address(first) {
   let vip;
   const name = el("strong");
   const where = el("span", { class: "soft" });
   const note = el("span", { class: "note" });
-  const move = el("button", { type: "button", class: "small", onclick: () => moveDialog(vip) }, "Move", el("span", { class: "unseen" }));
+  const move = el("button", { type: "button", class: "small", "data-focus": "move " + first.name, onclick: () => attempt(move, () => moveDialog(vip)) }, "Move", el("span", { class: "unseen" }));
   return {
     el: el("li", { class: "address" }, el("div", {}, name, where, note), may("operator") ? move : null),
     update(v) {
@@ -42,7 +55,9 @@ function address() {
       text(where, v.addresses.join(", "));
       text(move.lastChild, " " + v.name);
       const notes = [];
-      if (v.vrrp && v.vrrp.state !== "active") notes.push("another VRRP router is active");
+      if (v.bgp) notes.push("announced by BGP");
+      if (v.provider) notes.push(`moved by the provider (${v.provider})`);
+      if (v.vrrp && v.vrrp.state !== "active") notes.push(vrrpStandby(v.vrrp));
       if (v.returns) notes.push(`fails back to ${v.returns.node} in ${span(v.returns.in_ms)}`);
       for (const d of v.draining ?? []) if (d.connections !== 0) notes.push(`${d.connections === undefined ? "connections" : plural(d.connections, "connection")} still on ${d.node}`);
       text(note, notes.join("; "));
@@ -68,13 +83,30 @@ function router() {
   };
 }
 
-function drainNode(n) {
-  const back = Boolean(n.drained);
-  return dialog({
-    title: back ? `Enable ${n.name}` : `Drain ${n.name}`,
-    body: [el("p", {}, back ? `${n.name} can take VIPs again.` : `Its VIPs move to other nodes, and it gets none until you enable it again. Established connections stay for up to five minutes.`)],
-    verb: back ? "Enable it" : "Drain it",
-    act: (data) => ask("POST", withReason(at("nodes", n.name), data), { state: back ? "enabled" : "drain" }),
+const noTaker = (vips) => `${list(vips)}, because no other node can take ${vips.length === 1 ? "it" : "them"}`;
+
+// unfinished says what `skein node drain` warns of, or returns "".
+function unfinished(n) {
+  if (n.stays) return `It still holds ${noTaker(n.stays)}.`;
+  return n.stop_obstacle ? `Do not stop it: ${n.stop_obstacle.replaceAll("`", "")}.` : "";
+}
+
+async function drainNode(n) {
+  const setState = (state) => (data) => ask("POST", withReason(at("nodes", n.name), data), { state });
+  if (n.drained) return void dialog({ title: `Enable ${n.name}`, body: [el("p", {}, `${n.name} can take VIPs again.`)], verb: "Enable it", act: setState("enabled") });
+  const { stays } = await preview("drain", n.name);
+  const effect = stays
+    ? el("p", { class: "warning" }, `${n.name} keeps ${noTaker(stays)}. Stopping ${n.name} would take ${stays.length === 1 ? "that VIP" : "those VIPs"} down.`)
+    : el("p", {}, "Its VIPs move to other nodes. Established connections stay for up to five minutes.");
+  dialog({
+    title: `Drain ${n.name}`,
+    body: [effect, el("p", {}, "It gets no VIP until you enable it again.")],
+    verb: "Drain it",
+    async act(data) {
+      await setState("drain")(data);
+      const after = await preview("drain", n.name);
+      return { outcome: after.stays && [`${n.name} is drained. ${unfinished(after)}`] };
+    },
   });
 }
 
@@ -103,12 +135,13 @@ function node(first, alone) {
   const facts = el("p", { class: "soft" });
   const flow = el("p", { class: "soft" });
   const trouble = el("p", { class: "note" });
+  const warning = el("p", { class: "warning" });
   const held = el("ul", { class: "held" });
   const routers = el("ul", { class: "routers soft" });
   const nothing = el("p", { class: "empty" });
   const shares = el("ul", { class: "shares" });
-  const drain = el("button", { type: "button", class: "small", onclick: () => drainNode(now) }, el("span"), el("span", { class: "unseen" }));
-  const box = el("li", { class: "node" }, el("div", { class: "headline" }, name, state.el), facts, trouble, held, nothing, shares, more, routers, el("div", { class: "headline foot" }, flow, may("operator") ? drain : null));
+  const drain = el("button", { type: "button", class: "small", onclick: () => attempt(drain, () => drainNode(now)) }, el("span"), el("span", { class: "unseen" }));
+  const box = el("li", { class: "node" }, el("div", { class: "headline" }, name, state.el), facts, trouble, warning, held, nothing, shares, more, routers, el("div", { class: "headline foot" }, flow, may("operator") ? drain : null));
   return {
     el: box,
     update(n) {
@@ -123,6 +156,7 @@ function node(first, alone) {
       text(facts, parts.filter(Boolean).join(" · "));
       text(trouble, n.summary ?? "");
       trouble.hidden = !n.summary;
+      optional(warning, unfinished(n));
       const vips = latest.vips.filter((v) => v.holder === n.name);
       keep(held, vips, (v) => v.name, address);
       held.hidden = !vips.length;
@@ -185,8 +219,7 @@ export function nodeView({ name }) {
   const traffic = trafficPanel("node", name);
   const cards = el("ul", { class: "nodes" });
   const pages = pager();
-  const problems = problemList();
-  const wrong = card("Problems", null, problems.el);
+  const problems = problemCard();
   const peers = table("Heartbeats", (p) => p.name, [
     column("Node", (p) => p.name),
     stateColumn("Heartbeats", (p) => (p.alive ? ["good", p.loss_percent ? `${p.loss_percent} % lost` : "received"] : ["bad", "missing"])),
@@ -195,15 +228,14 @@ export function nodeView({ name }) {
   ]);
   const others = card("Peers, as seen from this node", null, peers.el);
   return {
-    el: el("div", { class: "stack" }, heading(name, null, "Nodes"), wrong, traffic.el, cards, pages.el, others),
+    el: el("div", { class: "stack" }, heading(name, null, "Nodes"), problems.el, traffic.el, cards, pages.el, others),
     update(doc, now) {
       take(doc, now);
       const own = latest.nodes.find((n) => n.name === name);
       keep(cards, [own], (n) => n.name, (n) => node(n, true));
       pages.update(doc.vips);
       traffic.update(doc);
-      problems.update(doc.problems.rows);
-      wrong.hidden = !doc.problems.total;
+      problems.update(doc);
       peers.update(own.peers ?? []);
       others.hidden = !own.peers;
     },

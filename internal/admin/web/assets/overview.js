@@ -39,15 +39,15 @@ function siteSummary() {
   const list = el("ul", { class: "lines" });
   function line(first) {
     const [requests, state] = [el("span", { class: "soft" }), badge()];
-    const traffic = loader(({ total, from, to }) => {
+    const traffic = loader(({ total, from, to, missing }) => {
       const seconds = Math.max(1, (Date.parse(to) - Date.parse(from)) / 1000);
-      text(requests, `${rate(total.requests / seconds)}/s` + (total.failed ? `, ${rate(total.failed / seconds)} failed` : ""));
+      text(requests, missing && !total.requests ? "no data" : `${rate(total.requests / seconds)}/s` + (total.failed ? `, ${rate(total.failed / seconds)} failed` : ""));
     });
     return {
-      el: el("li", {}, el("a", { href: first.host ? link("sites", first.host) : link("sites") }, first.label ?? first.name), requests, state.el),
+      el: el("li", {}, el("a", { href: link("sites", first.name) }, first.label ?? first.name), requests, state.el),
       update(site) {
         state.update(site.tone, site.state);
-        if (site.host) traffic.load(trafficPath({ by: "site", name: site.host, most: 1 }), 5000);
+        traffic.load(trafficPath({ by: "site", name: site.traffic_name, most: 1 }), 5000);
       },
     };
   }

@@ -16,6 +16,25 @@ export function place() {
   return { view: view || "overview", name, server, path, params: new URLSearchParams(query) };
 }
 
+// The period of the graphs stays from one view to the next, unless the address has its own.
+const period = { range: "", until: "" };
+
+function setQuery(changes) {
+  const { path, params } = place();
+  for (const [key, value] of Object.entries(changes)) {
+    if (value) params.set(key, value);
+    else params.delete(key);
+  }
+  for (const key of Object.keys(period)) period[key] = params.get(key) ?? "";
+  history.replaceState(null, "", `#/${path}${params.size ? "?" + params : ""}`);
+}
+
+// keepPeriod adds the period to the address of the view that is being opened.
+export function keepPeriod() {
+  const { params } = place();
+  setQuery(Object.keys(period).some((key) => params.has(key)) ? {} : period);
+}
+
 let listener = () => {};
 
 export function onRefresh(f) {
@@ -28,11 +47,6 @@ export const refresh = () => listener();
 // setParams changes the filter, order or page of the open view. Any change but of the page goes back
 // to the first page.
 export function setParams(changes) {
-  const { path, params } = place();
-  for (const [key, value] of Object.entries({ page: "", ...changes })) {
-    if (value) params.set(key, value);
-    else params.delete(key);
-  }
-  history.replaceState(null, "", `#/${path}${params.size ? "?" + params : ""}`);
+  setQuery({ page: "", ...changes });
   refresh();
 }

@@ -2,7 +2,7 @@
 import { el, optional } from "./dom.js";
 import { clock } from "./format.js";
 import { place, setParams } from "./place.js";
-import { ask } from "./wire.js";
+import { ask, noData, reasonOf } from "./wire.js";
 
 // Each range has its words, its length and its step, in seconds.
 const ranges = new Map([
@@ -14,38 +14,45 @@ const ranges = new Map([
   ["30d", ["30 days", 2592000, 21600]],
 ]);
 
-let chosen = "1h"; // It stays from one view to the next.
+const usual = "1h";
 
 // rangeOf describes a range that ends at until, in milliseconds, or now if that is 0.
-function rangeOf([words, seconds, step], until) {
+function rangeOf(name, until) {
+  const [words, seconds, step] = ranges.get(name);
   const stamp = (ms) => new Date(ms).toISOString();
   const query = until ? { since: stamp(until - seconds * 1000), until: stamp(until) } : { since: seconds + "s" };
-  return { words: until ? `${words} up to ${clock(query.until)}` : "last " + words, seconds, step, until, query, every: until || seconds > 3600 ? 60000 : 10000 };
+  return { name, words: until ? `${words} up to ${clock(query.until)}` : "last " + words, seconds, step, until, query, every: until || seconds > 3600 ? 60000 : 10000 };
 }
 
 export function range() {
   const asked = place().params.get("range");
-  if (ranges.has(asked)) chosen = asked;
   const until = Date.parse(place().params.get("until"));
-  return rangeOf(ranges.get(chosen), until < Date.now() ? until : 0);
+  return rangeOf(ranges.has(asked) ? asked : usual, until < Date.now() ? until : 0);
 }
 
 // rangeAround returns the shortest range that shows a span and the time around it.
 export function rangeAround(from, to) {
   const length = (to || Date.now()) - from;
-  const fitting = [...ranges.values()].find(([, seconds]) => seconds * 1000 >= 2 * length) ?? ranges.get("30d");
-  const until = to + (fitting[1] * 1000 - length) / 3;
+  const fitting = [...ranges.keys()].find((name) => ranges.get(name)[1] * 1000 >= 2 * length) ?? "30d";
+  const until = to + (ranges.get(fitting)[1] * 1000 - length) / 3;
   return rangeOf(fitting, until < Date.now() ? until : 0);
 }
 
 export function rangeChoice() {
-  const { until } = range();
+  const { name: chosen, until } = range();
   const options = [...ranges].map(([value, [words]]) => el("option", { value, selected: value === chosen }, "Last " + words));
   const local = until ? new Date(until - new Date(until).getTimezoneOffset() * 60000).toISOString().slice(0, 16) : "";
   const onchange = (e) => setParams({ until: e.target.value && new Date(e.target.value).toISOString() });
   return el("span", { class: "when" },
-    el("select", { class: "range", "aria-label": "Time range", onchange: (e) => setParams({ range: e.target.value }) }, ...options),
-    el("label", {}, "until ", el("input", { type: "datetime-local", class: "range", value: local, onchange })));
+    el("select", { class: "range", "aria-label": "Time range", onchange: (e) => setParams({ range: e.target.value !== usual && e.target.value }) }, ...options),
+    el("label", { "data-set": until > 0 }, "until ", el("input", { type: "datetime-local", class: "range", value: local, onchange })));
+}
+
+// topFlags returns the period as the flags of `skein top`.
+export function topFlags() {
+  const { name, until, query } = range();
+  const time = (stamp) => `"${stamp.slice(0, 10)} ${stamp.slice(11, 19)} UTC"`;
+  return until ? `--since ${time(query.since)} --until ${time(query.until)}` : `--since ${name}`;
 }
 
 export const trafficPath = (query) => "/v1/traffic?" + new URLSearchParams(query);
@@ -62,8 +69,8 @@ export function loader(show) {
       const mine = (last = { path, at: Date.now() });
       const doc = await ask("GET", path).catch((err) => err);
       if (mine !== last) return;
-      if (doc instanceof Error) return optional(note, doc.message);
-      optional(note, (doc.missing ?? []).map((m) => `No data from ${m.node}: ${m.why}.`).join(" "));
+      if (doc instanceof Error) return optional(note, reasonOf(doc));
+      optional(note, noData(doc));
       show(doc);
     },
   };

@@ -5,7 +5,7 @@ import { labelled } from "./labels.js";
 import { place, setParams } from "./place.js";
 import { may, why } from "./role.js";
 import { column, heading, table } from "./table.js";
-import { askStream } from "./wire.js";
+import { askStream, reasonOf } from "./wire.js";
 
 const most = 200;
 
@@ -26,7 +26,7 @@ const columns = [
   column("Status", (r) => r.status ?? "–", "", (r) => r.status >= 500),
   column("Request", (r) => `${r.method ?? r.protocol.toUpperCase()} ${r.host ?? ""}${r.path ?? ""}`, "asked"),
   column("Client", (r) => r.client),
-  column("Route", (r) => joined(r.frontend, r.route)),
+  column("Route", (r) => joined(r.frontend, labelled(r.route))),
   column("Server", (r) => joined(labelled(r.backend), r.server)),
   column("Took", (r) => `${(r.seconds * 1000).toFixed(1)} ms`, "n"),
   column("Cause", (r) => r.cause, "", (r) => r.cause),
@@ -85,7 +85,7 @@ export function requestsView() {
     const query = new URLSearchParams(filters.map(([name]) => [name, params.get(name)]).filter(([, value]) => value));
     const err = await askStream("/v1/tail?" + query, signal, receive).catch((err) => err);
     if (signal.aborted) return;
-    text(error, err?.status ? [err.message, err.hint].filter(Boolean).join("; ") : "The stream has ended. Requests are missing until it is back.");
+    text(error, err?.status ? reasonOf(err) : "The stream has ended. Requests are missing until it is back.");
     if (![400, 401, 403, 404].includes(err?.status)) retry = setTimeout(follow, 2000);
   }
 

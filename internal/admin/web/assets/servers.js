@@ -4,6 +4,7 @@ import { ago, known, list, millis, plural, rate, size, span, whole } from "./for
 import { labelled } from "./labels.js";
 import { attempt, dialog, withReason } from "./dialog.js";
 import { link, refresh } from "./place.js";
+import { problemCard } from "./problems.js";
 import { may } from "./role.js";
 import { column, filter, heading, nameColumn, pagedTable, stateColumn, table } from "./table.js";
 import { classes, trafficColumns } from "./traffic.js";
@@ -15,7 +16,11 @@ let now;
 
 const id = (s) => `${s.backend}/${s.name}`;
 
+const shownName = (s) => labelled(id(s));
+
 function stateOf(s) {
+  if (s.placeholder) return [s.tone, "no servers", s.why];
+  if (s.tone === "rest" && !s.weight && ["up", "unchecked"].includes(s.state)) return [s.tone, "weight 0", "gets no new clients"];
   const word = s.tone === "warn" && ["up", "unchecked"].includes(s.state) ? "has errors" : (words[s.state] ?? s.state);
   const why = s.admin === "enabled" ? [s.why, s.down_since && "for " + span(now - new Date(s.down_since))].filter(Boolean).join(", ") : [s.admin_by && "by " + s.admin_by, ago(s.admin_at, now)].filter(Boolean).join(", ");
   return [s.tone, word, why];
@@ -48,7 +53,7 @@ function setState(servers, state, done) {
   const named = servers.length > 10 ? [...servers.slice(0, 10), `${servers.length - 10} more`] : servers;
   return dialog({
     title: `${verb} ${plural(servers.length, "server")}`,
-    body: [el("p", {}, list(named)), el("p", { class: "soft" }, effect)],
+    body: [el("p", {}, list(named.map(labelled))), el("p", { class: "soft" }, effect)],
     verb: `${verb} ${servers.length === 1 ? "it" : "them"}`,
     act: (data) => ask("POST", withReason("/v1/servers", data), { servers, state }).then(done).then(refresh),
   });
@@ -64,7 +69,8 @@ function toggle() {
     update(s) {
       is = s;
       text(verb, s.admin === "enabled" ? "Drain" : "Enable");
-      text(which, " " + id(s));
+      text(which, " " + shownName(s));
+      button.hidden = Boolean(s.placeholder);
     },
   };
 }
@@ -77,7 +83,8 @@ function weight() {
     update(s) {
       is = s;
       text(button, s.weight);
-      set(button, "aria-label", `Weight of ${id(s)}: ${s.weight}`);
+      set(button, "aria-label", `Weight of ${shownName(s)}: ${s.weight}`);
+      button.hidden = Boolean(s.placeholder);
       set(button, "data-set", s.weight_set);
     },
   };
@@ -93,7 +100,7 @@ function selection() {
   const clear = () => choose([...chosen], false);
   const bar = el("div", { class: "selected", hidden: true }, count, ...Object.entries(actions).map(([state, [verb]]) => button(verb, () => setState([...chosen], state, clear))), button("Clear", clear));
   const all = el("input", { type: "checkbox", onchange: (e) => choose(rows, e.target.checked) });
-  const labelled = (box, words) => el("label", { class: "check" }, box, el("span", { class: "unseen" }, words));
+  const named = (box, words) => el("label", { class: "check" }, box, el("span", { class: "unseen" }, words));
 
   function choose(names, on) {
     for (const name of names) on ? chosen.add(name) : chosen.delete(name);
@@ -109,16 +116,17 @@ function selection() {
   }
 
   function cell(s) {
+    if (s.placeholder) return { parts: [], update() {} };
     const box = el("input", { type: "checkbox", onchange: () => choose([id(s)], box.checked) });
     boxes.set(id(s), box);
-    return { parts: [labelled(box, "Select " + id(s))], update() {} };
+    return { parts: [named(box, "Select " + shownName(s))], update() {} };
   }
 
   return {
     bar,
-    column: { head: labelled(all, "Select all on this page"), class: "select", cell },
+    column: { head: named(all, "Select all on this page"), class: "select", cell },
     update(servers) {
-      rows = servers.map(id);
+      rows = servers.filter((s) => !s.placeholder).map(id);
       choose([]);
     },
   };
@@ -138,7 +146,7 @@ export function serverTable(backend) {
     column("Queue", (s) => (s.max_connections || s.waiting ? whole(s.waiting ?? 0) : "–"), "n roomy"),
     selected && { head: el("span", { class: "unseen" }, "Change"), class: "n mid act", cell: toggle },
   ];
-  const rows = pagedTable(backend ? "Servers of " + backend : "Servers", id, columns.filter(Boolean), "There are no servers.");
+  const rows = pagedTable(backend ? "Servers of " + labelled(backend) : "Servers", id, columns.filter(Boolean), "There are no servers.");
   return {
     el: el("div", { class: "servers" }, rows.el, selected?.bar),
     update(page, at) {
@@ -154,6 +162,20 @@ export function serversView() {
   return {
     el: el("div", {}, heading("Servers", filter("servers")), el("div", { class: "card" }, servers.el)),
     update: (doc, at) => servers.update(doc.servers, at),
+  };
+}
+
+// siteLinks ends a line with the sites that use a backend.
+export function siteLinks() {
+  const names = el("span", { class: "names" });
+  const box = el("span", {}, " · for site ", names);
+  const site = (s) => ({ el: el("a", { href: link("sites", s.name) }, labelled(s.name)), update() {} });
+  return {
+    el: box,
+    update({ rows }) {
+      keep(names, rows, (s) => s.name, site);
+      box.hidden = !rows.length;
+    },
   };
 }
 
@@ -187,19 +209,25 @@ export function serverView({ name: backend, server: name }) {
   const seen = table("Health on each node", (n) => n.node, [nameColumn("Node", (n) => [n.node, link("nodes", n.node)]), stateColumn("State", opinion), column("Since", (n) => ago(n.since, now), "n")]);
   const turn = toggle();
   const disable = el("button", { type: "button", class: "small", onclick: () => setState([id(is)], "disabled") }, "Disable");
-  const buttons = may("operator") ? [...turn.parts, disable, el("button", { type: "button", class: "small", onclick: () => weigh(is) }, "Set the weight")] : [];
+  const reweigh = el("button", { type: "button", class: "small", onclick: () => weigh(is) }, "Set the weight");
+  const buttons = may("operator") ? [...turn.parts, disable, reweigh] : [];
+  const [sites, problems] = [siteLinks(), problemCard()];
   return {
     el: el(
       "div",
       { class: "stack" },
       heading(`${backend}/${name}`, el("div", { class: "filter" }, state.el, ...buttons), "Servers"),
-      el("p", { class: "soft about" }, where, " · in backend ", el("a", { href: link("backends", backend) }, labelled(backend))),
+      el("p", { class: "soft about" }, where, " · in backend ", el("a", { href: link("backends", backend) }, labelled(backend)), sites.el),
+      problems.el,
       card("Health", null, why, seen.el),
       card("Traffic now", null, current.el),
       card("Weight and limits", null, limits.el),
       card("Since the nodes started", null, totals.el),
     ),
-    update({ server: s, details: d }, at) {
+    update(doc, at) {
+      const { server: s, details: d } = doc;
+      sites.update(doc.sites);
+      problems.update(doc);
       [is, now] = [s, at];
       const [tone, word, reason] = stateOf(s);
       const t = s.traffic;
@@ -208,7 +236,8 @@ export function serverView({ name: backend, server: name }) {
       optional(why, reason && `${word[0].toUpperCase() + word.slice(1)}: ${reason}`);
       text(where, origin(s));
       turn.update(s);
-      disable.hidden = s.admin === "disabled";
+      disable.hidden = s.admin === "disabled" || Boolean(s.placeholder);
+      reweigh.hidden = Boolean(s.placeholder);
       seen.update(d.seen);
       current.update([["Requests/s", rate(t.requests)], ...byClass(t.responses, rate, "/s"), ["Failed/s", rate(t.failed), t.failed > 0], ["p50", millis(t.p50_ms)], ["p99", millis(t.p99_ms)], ["Sent", size(t.bytes_out)]]);
       limits.update([

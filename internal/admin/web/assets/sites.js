@@ -1,9 +1,13 @@
 // The sites, and the routes, paths, servers and clients of one.
-import { card, el } from "./dom.js";
+import { badge, card, el, optional, set, text } from "./dom.js";
 import { millis, plural, whole } from "./format.js";
+import { hits, incidentList } from "./incidents.js";
+import { labelled, siteOf } from "./labels.js";
 import { link, place, setParams } from "./place.js";
-import { loader, range, rangeChoice, trafficPath } from "./record.js";
+import { problemCard } from "./problems.js";
+import { loader, range, rangeChoice, topFlags, trafficPath } from "./record.js";
 import { may } from "./role.js";
+import { serverTable } from "./servers.js";
 import { column, heading, nameColumn, pagedTable, stateColumn, table } from "./table.js";
 import { trafficPanel } from "./traffic.js";
 
@@ -16,6 +20,11 @@ function orderChoice() {
   return el("select", { "aria-label": "Order", onchange: (e) => setParams({ sort: e.target.value }) }, ...options);
 }
 
+const shellWord = (word) => (/^[\w.:-]+$/.test(word) ? word : `'${word.replaceAll("'", "'\\''")}'`);
+
+// topCommand returns the command that shows more rows of a table.
+const topCommand = ({ by, site }) => ["skein top --by " + by, site && "--site " + shellWord(site), topFlags(), order() !== "requests" && "--sort " + order(), "--rows 1000"].filter(Boolean).join(" ");
+
 // topTable shows what `skein top --by` does.
 function topTable(label, first, query) {
   const rows = table(label, (r) => r.name, [
@@ -27,12 +36,13 @@ function topTable(label, first, query) {
     column("Clients", (r) => whole(r.clients), "n mid"),
     column("p99", (r) => millis(r.p99_ms), "n mid"),
   ]);
-  const none = el("p", { class: "empty", hidden: true }, "There are none in this period.");
-  const more = el("p", { class: "note", hidden: true }, `These are the first ${query.most}. `, el("code", {}, `skein top --by ${query.by} --rows 1000`), " shows more.");
+  const [none, command] = [el("p", { class: "empty", hidden: true }), el("code")];
+  const more = el("p", { class: "note", hidden: true }, `These are the first ${query.most}. `, command, " shows more.");
   const source = loader((doc) => {
     rows.update(doc.rows);
     rows.el.hidden = !doc.rows.length;
-    none.hidden = doc.rows.length > 0;
+    optional(none, doc.rows.length ? "" : doc.missing ? "The nodes that respond have none in this period." : "There are none in this period.");
+    text(command, topCommand(query));
     more.hidden = doc.rows.length < query.most;
   });
   return {
@@ -49,14 +59,16 @@ function expiry(c) {
   return c.days_left < 0 ? "expired" : `${plural(c.days_left, "day")} left`;
 }
 
+const usable = (s) => (s.servers ? `${s.usable} of ${plural(s.servers, "server")}` : "");
+
 export function sitesView() {
   const health = pagedTable("Health of the sites", (s) => s.name, [
-    nameColumn("Site", (s) => [s.label ?? s.name, s.host ? link("sites", s.host) : null]),
-    stateColumn("State", (s) => [s.tone, s.state, s.servers ? `${s.usable} of ${plural(s.servers, "server")}` : ""]),
+    nameColumn("Site", (s) => [s.label ?? s.name, link("sites", s.name)]),
+    stateColumn("State", (s) => [s.tone, s.state, usable(s)]),
     column("Certificate", (s) => expiry(s.certificate), undefined, (s) => unusable(s.certificate)),
   ]);
   const healthCard = card("Health", null, health.el);
-  const traffic = topTable("Traffic of the sites", nameColumn("Site", (r) => [r.name, link("sites", r.name)]), { by: "site", most: 100 });
+  const traffic = topTable("Traffic of the sites", nameColumn("Site", (r) => [siteOf(r.name), link("sites", siteOf(r.name))]), { by: "site", most: 100 });
   return {
     el: el("div", { class: "stack" }, heading("Sites"), healthCard, card("Traffic", el("div", { class: "filter" }, rangeChoice(), orderChoice()), traffic.el)),
     update(doc) {
@@ -67,16 +79,62 @@ export function sitesView() {
   };
 }
 
-export function siteView({ name }) {
-  const traffic = trafficPanel("site", name);
+// siteTraffic has the graphs and the tables of what is counted under a name.
+function siteTraffic(counted) {
+  const graphs = trafficPanel("site", counted);
   const kinds = ["Path", "Status", "Cause", "Route", "Server", ...(may("operator") ? ["Client"] : [])];
   const titleOf = (kind) => (kind === "Status" ? "Status codes" : kind + "s");
-  const tables = kinds.map((kind) => topTable(titleOf(kind), column(kind, (r) => r.name), { by: kind.toLowerCase(), site: name, most: 10 }));
+  const nameOf = (kind) => (kind === "Route" || kind === "Server" ? nameColumn(kind, (r) => [r.name]) : column(kind, (r) => r.name));
+  const tables = kinds.map((kind) => topTable(titleOf(kind), nameOf(kind), { by: kind.toLowerCase(), site: counted, most: 10 }));
   return {
-    el: el("div", { class: "stack" }, heading(name, el("div", { class: "filter" }, orderChoice()), "Sites"), traffic.el, ...tables.map((t, i) => card(titleOf(kinds[i]), null, t.el))),
+    counted,
+    graphs: graphs.el,
+    tables: tables.map((t, i) => card(kinds[i] === "Server" ? "Traffic of the servers" : titleOf(kinds[i]), null, t.el)),
     update(doc) {
-      traffic.update(doc);
+      graphs.update(doc);
       for (const t of tables) t.update();
+    },
+  };
+}
+
+// siteView also shows the traffic of a route's host, of a frontend and of a removed site.
+export function siteView({ name }) {
+  let traffic;
+  let names = [name]; // of the site and its backends
+  let recorded; // The history has, or may have, traffic of a name that the configuration lacks.
+  const [state, about, certificate] = [badge(), el("span"), el("a")];
+  const [problems, servers, incidents] = [problemCard(), serverTable(), incidentList("None is recorded in the last 30 days.", (i) => hits(i, names), 5)];
+  const serversCard = card("Servers", null, servers.el);
+  const top = heading(name, el("div", { class: "filter" }, state.el, orderChoice()), "Sites");
+  const body = el("div", { class: "stack" });
+  const history = loader((doc) => (recorded = doc.total.requests > 0 || Boolean(doc.missing)));
+  return {
+    el: el("div", { class: "stack" }, top, el("p", { class: "soft about" }, about, certificate), history.el, body),
+    missing: ({ site }) => !site.counted && recorded === false,
+    update(doc, now) {
+      const { row, counted, hosts, backends = [] } = doc.site;
+      if (!counted) history.load(trafficPath({ by: "site", name, since: "720h", most: 1 }), 60000);
+      state.el.hidden = !row;
+      body.hidden = !counted && !recorded;
+      if (body.hidden) return;
+      if (traffic?.counted !== (row?.traffic_name ?? name)) {
+        traffic = siteTraffic(row?.traffic_name ?? name);
+        body.replaceChildren(problems.el, traffic.graphs, serversCard, card("Incidents", null, incidents.el), ...traffic.tables);
+      }
+      if (row) {
+        names = [row.name, ...backends];
+        text(top.querySelector("h1"), labelled(row.name));
+        state.update(row.tone, row.state);
+        servers.update(doc.servers, now);
+      }
+      const facts = row ? [hosts?.join(", ") ?? "all other hosts", row.servers && usable(row) + " usable"] : [counted ? "This is no site block, so it has only traffic." : "This is not in the configuration."];
+      text(about, facts.filter(Boolean).join(" · ") + (row?.certificate ? " · " : ""));
+      optional(certificate, row?.certificate && "certificate: " + expiry(row.certificate));
+      set(certificate, "href", row?.certificate && `${link("certificates")}?${new URLSearchParams({ q: row.certificate.name })}`);
+      serversCard.hidden = !doc.servers?.total;
+      problems.update(doc);
+      incidents.update();
+      traffic.update(doc);
     },
   };
 }

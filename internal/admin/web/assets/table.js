@@ -37,6 +37,13 @@ export const column = (head, value, kind, alarming) => ({
   }),
 });
 
+// breakable writes a name that a narrow screen may break after a slash.
+function breakable(e, words) {
+  if (e.says === words) return;
+  e.says = words;
+  e.replaceChildren(...words.split(/(?<=\/)/).flatMap((part) => [part, el("wbr")]));
+}
+
 // nameColumn links to the view of a row. describe returns [name, address of the view, second line].
 export const nameColumn = (head, describe) => ({
   head,
@@ -46,9 +53,9 @@ export const nameColumn = (head, describe) => ({
       parts: [name, about],
       update(row) {
         const [words, href, more] = describe(row);
-        text(name, labelled(words));
+        breakable(name, labelled(words));
         set(name, "href", href);
-        optional(about, more);
+        optional(about, labelled(more));
       },
     };
   },

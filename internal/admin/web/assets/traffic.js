@@ -10,11 +10,12 @@ export const classes = ["2xx", "3xx", "4xx", "5xx"];
 
 const responses = (t, kind) => t.responses?.[kind] ?? 0;
 
-// course returns a value for each step of the range. A point covers several where the record is coarse.
-function course(doc, { seconds, step, until }, value) {
+// course returns a value for each step of the range. A point covers several where the record is
+// coarse. A step without a point is zero, unless one of the missing nodes may have had traffic then.
+function course(doc, { seconds, step, until }, value, missing) {
   const now = until || Date.parse(doc.as_of.at);
   const from = Math.floor(now / 1000 / step + 1) * step * 1000 - seconds * 1000;
-  const values = Array(seconds / step).fill(0);
+  const values = Array(seconds / step).fill(missing.length ? null : 0);
   const slot = (time) => Math.max(0, (Date.parse(time) - from) / 1000 / step);
   const gaps = (doc.gaps ?? []).map((g) => ({ from: slot(g.from), to: Math.min(slot(g.to), values.length), words: `${g.node} has no traffic history: ${g.why}` }));
   for (const g of gaps) values.fill(null, Math.round(g.from), Math.round(g.to));
@@ -23,6 +24,7 @@ function course(doc, { seconds, step, until }, value) {
     const first = (at - from) / 1000 / step;
     values.fill(value(p, Math.min(p.seconds, Math.max(1, Math.floor((now - at) / 1000)))), Math.max(0, first), Math.max(0, first + p.seconds / step));
   }
+  for (const m of missing) gaps.push({ from: 0, to: values.length, words: `no data from ${m.node}` });
   if ((now / 1000) % step < 3) values[values.length - 1] = null; // The last step has only just begun.
   return { values, from, step, gaps };
 }
@@ -30,7 +32,7 @@ function course(doc, { seconds, step, until }, value) {
 // fitted drops the steps before the first request, but keeps enough for three different clock times.
 function fitted({ values, from, step, gaps }, doc) {
   const first = doc.points?.find((p) => p.requests > 0);
-  const unused = first ? Math.floor((Date.parse(first.at) - from) / 1000 / step) : 0;
+  const unused = first && !doc.missing ? Math.floor((Date.parse(first.at) - from) / 1000 / step) : 0;
   const cut = Math.max(0, Math.min(unused, values.length - Math.max(6, Math.ceil(120 / step))));
   const later = gaps.filter((g) => g.to > cut).map((g) => ({ ...g, from: Math.max(0, g.from - cut), to: g.to - cut }));
   return { values: values.slice(cut), from: from + cut * step * 1000, step, gaps: later };
@@ -50,19 +52,24 @@ export function trafficPanel(by, name = "", fixed = null) {
     [graph("Refused/s", rate, onMarks), perSecond("refused")],
     [graph("p99 in ms", (ms) => (ms ? rate(ms) : "–"), onMarks), (counts) => counts.p99_ms],
   ];
-  const present = loader((doc) => graphs.forEach(([g, value]) => g.update({ now: value(doc.total, Math.max(1, (Date.parse(doc.to) - Date.parse(doc.from)) / 1000)) })));
-  const past = loader((doc) => graphs.forEach(([g, value]) => g.update({ ...fit(course(doc, shown(), value), doc), words: shown().words, ended: shown().until > 0 })));
+  const missing = (doc) => (doc.missing ?? []).filter((m) => by !== "node" || !name || m.node === name);
+  const present = loader((doc) => {
+    const seconds = Math.max(1, (Date.parse(doc.to) - Date.parse(doc.from)) / 1000);
+    const unknown = missing(doc).length > 0 && !doc.total.requests;
+    for (const [g, value] of graphs) g.update({ now: unknown ? null : value(doc.total, seconds) });
+  });
+  const past = loader((doc) => graphs.forEach(([g, value]) => g.update({ ...fit(course(doc, shown(), value, missing(doc)), doc), words: shown().words, ended: shown().until > 0 })));
   const more = el("span", { class: "more" });
   const legend = el("span", { class: "legend" }, el("span", { class: "configuration" }, "change"), el("span", { class: "vip" }, "move"), el("span", { class: "unrecorded" }, "no data"));
   return {
-    el: el("section", { class: "card traffic", "aria-label": "Traffic" }, el("div", { class: "graphs" }, ...graphs.map(([g]) => g.el)), el("div", { class: "below" }, pointed, more, legend, ...(fixed ? [] : [rangeChoice()])), past.el),
+    el: el("section", { class: "card traffic", "aria-label": "Traffic" }, el("div", { class: "graphs" }, ...graphs.map(([g]) => g.el)), el("div", { class: "below" }, pointed, more, legend, ...(fixed ? [] : [rangeChoice()])), past.el, el("div", { class: "present" }, present.el)),
     update({ traffic: t }) {
       const { query, step, every } = shown();
       present.load(trafficPath({ by, name, most: 1 }), 3000);
       past.load(trafficPath({ by, name, most: 1, ...query, step: step + "s" }), every);
       const all = marks();
       for (const [g] of graphs) g.update({ marks: all });
-      if (!t) return;
+      if (!t) return text(more, "");
       const byClass = t.responses ? classes.map((kind) => `${kind} ${rate(responses(t, kind))}/s`) : [];
       text(more, [...byClass, plural(t.active, "open connection"), `${size(t.bytes_in)} in`, `${size(t.bytes_out)} out`].join(" · "));
     },

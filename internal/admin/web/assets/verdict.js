@@ -1,6 +1,8 @@
 // The banner of every view: the verdict, with a link to what is wrong.
 import { $, el, optional, set, sign, text } from "./dom.js";
-import { ago, clock, plural } from "./format.js";
+import { ago, clock, localTimes, plural } from "./format.js";
+import { labelled } from "./labels.js";
+import { showRelated } from "./problems.js";
 import { attempt } from "./dialog.js";
 import { may, why } from "./role.js";
 import { ask, at } from "./wire.js";
@@ -30,9 +32,10 @@ export function showVerdict(s, now) {
   if (!mark.el.isConnected) $("verdict-sign").append(mark.el);
   mark.update(tone);
   set($("verdict"), "data-tone", tone);
-  const title = `${verdicts[s.verdict]}${s.verdict === "ok" && s.reason ? ", but" : ":"} ${s.reason ?? "everything runs as configured"}`;
+  const title = `${verdicts[s.verdict]}${s.verdict === "ok" && s.reason ? ", but" : ":"} ${localTimes(labelled(s.reason)) ?? "everything runs as configured"}`;
   text($("verdict-title"), title);
   set($("verdict-title"), "href", s.reason ? s.link : null);
+  showRelated($("related"), s.related);
   optional($("all-problems"), s.problems > 1 ? `All ${plural(s.problems, "problem")}` : "");
   const gist = title.replace(/\d+/g, ""); // A figure that changes is not read out again.
   if (said && said !== gist) text($("say"), title);
@@ -51,8 +54,10 @@ export function showVerdict(s, now) {
 }
 
 // showUnknown replaces a verdict that may no longer be true.
-export function showUnknown(node) {
-  const title = `Unknown: ${node} does not respond, so this page is out of date`;
+export function showUnknown(why, asOf) {
+  const title = `Unknown: ${why}, so this page is out of date`;
+  text($("facts"), asOf ? `What you see below is from ${clock(asOf)}.` : "");
+  for (const id of ["related", "all-problems", "trial"]) $(id).hidden = true;
   shown = undefined;
   mark.update("warn");
   set($("verdict"), "data-tone", "warn");

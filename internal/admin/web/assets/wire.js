@@ -1,5 +1,7 @@
 // The admin API: requests, and the stream of what happens.
 import { $, el } from "./dom.js";
+import { sentence } from "./format.js";
+import { labelled } from "./labels.js";
 
 // Refused is an answer that is no success, with the API's own words.
 export class Refused extends Error {
@@ -7,9 +9,19 @@ export class Refused extends Error {
     super(answer.message || `unexpected response ${status}`);
     this.status = status;
     this.hint = answer.hint || "";
+    this.diagnostics = answer.diagnostics ?? [];
     this.cancelled = Boolean(answer.cancelled);
   }
 }
+
+// finding is a mistake or a warning in a configuration, with its place.
+export const finding = (d) => `${d.file}, line ${d.line}: ${[d.summary, d.hint].filter(Boolean).join("; ")}`;
+
+// reasonOf returns all that an error says.
+export const reasonOf = (err) => [err.message.replace(/\.$/, ""), ...(err.diagnostics ?? []).map(finding), err.hint].filter(Boolean).join("; ").replaceAll("`", "");
+
+// noData names the nodes whose part an answer lacks.
+export const noData = (doc) => (doc.missing ?? []).map((m) => `No data from ${m.node}: ${m.why}.`).join(" ");
 
 let ended = () => {};
 
@@ -21,7 +33,7 @@ export function onEnd(f) {
 // meant asks whether a change that the API has refused as an outage is meant.
 function meant(outages) {
   const box = $("outage");
-  $("outage-lines").replaceChildren(...outages.map((line) => el("p", {}, line[0].toUpperCase() + line.slice(1) + ".")));
+  $("outage-lines").replaceChildren(...outages.map((line) => el("p", {}, sentence(labelled(line)))));
   box.returnValue = "";
   box.showModal();
   return new Promise((done) => box.addEventListener("close", () => done(box.returnValue === "force"), { once: true }));
@@ -43,7 +55,7 @@ async function send(method, path, body, signal) {
       body: body === undefined ? undefined : JSON.stringify(body),
     });
   } catch {
-    throw new Refused(0, { message: "The node does not respond.", hint: "Open the dashboard of another node." });
+    throw new Refused(0, { message: "The node does not respond", hint: "try again, or open the dashboard of another node" });
   }
   if (!response.ok) {
     const answer = await response.json().catch(() => ({}));
@@ -101,6 +113,7 @@ export function follow(event) {
     source.onerror = () => {
       source.close();
       // The stream does not say why it ended. This does, and ends the session where it is over.
+      // The banner shows any other failure.
       ask("GET", "/v1/session").catch((err) => err.status === 401 && ended());
       clearTimeout(again);
       again = setTimeout(begin, 1000);
