@@ -178,8 +178,8 @@ func TestSitesWithTheSameHostAreCountedApart(t *testing.T) {
 		return kit.LoopbackSite("a.test", port, servers) + kit.LoopbackSite("a.test", other, servers)
 	})
 	r.VisitAs(0, func(c net.Conn) {
-		io.WriteString(c, "GET / HTTP/1.1\r\nHost: a.test\r\nConnection: close\r\n\r\n")
-		io.ReadAll(c)
+		_, _ = io.WriteString(c, "GET / HTTP/1.1\r\nHost: a.test\r\nConnection: close\r\n\r\n") // A failure counts nothing.
+		_, _ = io.ReadAll(c)
 	})
 	var got string
 	for _, c := range r.Engine.Outcomes() {

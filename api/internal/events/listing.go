@@ -46,7 +46,9 @@ func withoutRepeats(all []document.Event) []document.Event {
 		}
 		key := subject{e.Kind, e.Name, e.Code, e.Subject}
 		before, known := last[key]
-		if known && before.SeenBy != e.SeenBy && (before.Local || e.Local) && sameChange(before, e) {
+		// A much later event is a new change, after a change back that no agent has seen.
+		twoViews := known && before.SeenBy != e.SeenBy && (before.Local || e.Local) && e.At.Sub(before.At) < forgetAfter
+		if twoViews && sameChange(before, e) {
 			return true
 		}
 		last[key] = e
