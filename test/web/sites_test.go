@@ -4,6 +4,7 @@ package web
 
 import (
 	"fmt"
+	"strings"
 	"testing"
 	"time"
 
@@ -149,4 +150,21 @@ func TestNamesAndStatesFitOnAPhone(t *testing.T) {
 	b.follow("tbody", "www.example.com", "Incident")
 	b.read("max ")
 	b.see("figures within their graphs", `[...document.querySelectorAll(".graph p")].every((p) => p.scrollWidth <= p.clientWidth)`)
+}
+
+// The other tests check the remaining views in their own states.
+func TestTheListsFitEveryScreen(t *testing.T) {
+	const server = "checkout.intranet.example.com/198.51.100.177:8080"
+	s := newScene(t, sites)
+	s.busy(server, "connection refused")
+	b := s.enter("operator")
+	for _, view := range [][3]string{
+		{"#/problems", "Problems", "connection refused"}, {"#/frontends", "Frontends", "sites-mail-8080"}, {"#/backends", "Backends", "0 of 1 usable"},
+		{"#/servers/" + server, server, "connection refused"}, {"#/events", "Events", "user admin added"}, {"#/search?q=example", "Search", "timed out in the queue"},
+	} {
+		b.visit(view[0], view[1])
+		b.read(view[2])
+		b.forAll("the view " + strings.SplitN(view[1], "/", 2)[0])
+	}
+	b.quiet()
 }

@@ -123,7 +123,7 @@ func TestProblemsLinkToWhatIsWrong(t *testing.T) {
 	}
 	want := []string{
 		"bad #/backends/app1 all requests fail: no usable server: server 198.18.1.1:80 is down: type * *; server 198.18.1.2:80 is down: type * *: check the service at 198.18.1.1:80, 198.18.1.2:80",
-		"warn #/servers/app0/s1 still served: server 198.18.0.2:80 has errors: 100 % of its responses are 5xx: check the service at 198.18.0.2:80",
+		"warn #/servers/app0/s1 requests fail at a server: server 198.18.0.2:80 has errors: 100 % of its responses are 5xx: check the service at 198.18.0.2:80",
 	}
 	if !slices.Equal(got, want) || doc.Banner.Link != "#/backends/app1" {
 		t.Errorf("the banner links to %s, and the problems are\n%s", doc.Banner.Link, strings.Join(got, "\n"))

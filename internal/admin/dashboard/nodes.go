@@ -64,7 +64,7 @@ func (c *cluster) nodeCards(selected string, details bool) []nodeCard {
 		} else if details {
 			card.Shares = pageOf(shares[n.Name], 1, few)
 		}
-		if card.Drained && card.Shares != nil {
+		if card.Drained && card.Shares != nil && n.Report != nil {
 			card.Stays, card.StopObstacle = c.staying(n.Name), c.StopObstacle(n.Name)
 		}
 		if r := n.Report; r != nil {

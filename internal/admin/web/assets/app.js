@@ -1,6 +1,6 @@
 // The page: who is logged in, which view is open, and the requests that keep it current.
 import { dialog } from "./dialog.js";
-import { $, el, empty, restoreFocus, set, text } from "./dom.js";
+import { $, breakable, el, empty, restoreFocus, set, text } from "./dom.js";
 import { span } from "./format.js";
 import { labelled, labelsRevision, setLabels } from "./labels.js";
 import { backendView, backendsView } from "./backends.js";
@@ -56,8 +56,8 @@ let failure; // of the last request for a view
 let banner;
 let user; // who the page is made for
 
-// The cookie of a session cannot be seen from here. This key of the storage exists while there may be
-// one, so that the node is not asked in vain. Each login changes it, which the other tabs notice.
+// The cookie of a session cannot be seen from here. This key of the storage exists while there may
+// be one, so that the node is not asked in vain. Each login changes it, which other tabs notice.
 const hint = "skein-session";
 const expired = "Your session has expired.";
 
@@ -114,7 +114,7 @@ function show(doc) {
   set($("cluster"), "data-view", place().view);
   part.update?.(doc, now);
   const title = part.el.querySelector("h1");
-  text(title, labelled(title.textContent));
+  breakable(title, labelled(title.textContent));
   document.title = `${banner.verdict === "ok" ? "" : `(${banner.verdict}) `}${title.textContent} · skein`;
   if (shown.fresh && !(place().view === "search" && document.activeElement === $("find"))) {
     title.focus({ preventScroll: true });

@@ -31,6 +31,13 @@ export function text(e, value) {
   if (e.says !== s) e.textContent = e.says = s;
 }
 
+// breakable writes a name that a narrow screen may break after a slash.
+export function breakable(e, words) {
+  if (e.says === words) return;
+  e.says = words;
+  e.replaceChildren(...words.split(/(?<=\/)/).flatMap((part) => [part, el("wbr")]));
+}
+
 // keep makes the children of parent those of items, in their order. What make returns for an item stays as long as its key is there, with the focus
 // and whatever a person has opened: { el, update(item) }.
 export function keep(parent, items, key, make) {

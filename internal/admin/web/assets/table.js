@@ -1,5 +1,5 @@
 // The parts of a view with a list: its heading, filter, table and pages.
-import { badge, el, keep, optional, set, text } from "./dom.js";
+import { badge, breakable, el, keep, optional, set, text } from "./dom.js";
 import { whole } from "./format.js";
 import { labelled } from "./labels.js";
 import { link, place, setParams } from "./place.js";
@@ -36,13 +36,6 @@ export const column = (head, value, kind, alarming) => ({
     },
   }),
 });
-
-// breakable writes a name that a narrow screen may break after a slash.
-function breakable(e, words) {
-  if (e.says === words) return;
-  e.says = words;
-  e.replaceChildren(...words.split(/(?<=\/)/).flatMap((part) => [part, el("wbr")]));
-}
 
 // nameColumn links to the view of a row. describe returns [name, address of the view, second line].
 export const nameColumn = (head, describe) => ({

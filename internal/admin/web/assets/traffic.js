@@ -11,7 +11,7 @@ export const classes = ["2xx", "3xx", "4xx", "5xx"];
 const responses = (t, kind) => t.responses?.[kind] ?? 0;
 
 // course returns a value for each step of the range. A point covers several where the record is
-// coarse. A step without a point is zero, unless one of the missing nodes may have had traffic then.
+// coarse. A step without a point is zero, unless a missing node may have had traffic then.
 function course(doc, { seconds, step, until }, value, missing) {
   const now = until || Date.parse(doc.as_of.at);
   const from = Math.floor(now / 1000 / step + 1) * step * 1000 - seconds * 1000;
