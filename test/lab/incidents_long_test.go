@@ -86,7 +86,9 @@ frontend "web" {
 		}
 		return nil
 	})
-	s.awaitTraffic()
+	for range 7 { // Each is 5 s of traffic. A node finds no surge for 30 s after it has taken a VIP.
+		s.awaitTraffic()
+	}
 	standby := s.fleet.Node(s.others(s.holding())[0].Name)
 	skein := func(words ...string) string {
 		out, err := standby.Skein(s.ctx, words...)
