@@ -24,8 +24,9 @@ import (
 	"github.com/skeinlb/skein/internal/proto/proxyproto"
 )
 
-// followedFor is how long a former engine on this host may keep a port of HTTP/3, for connections that go on there. It refuses new
-// clients, which speak HTTP/2 meanwhile.
+// followedFor is for how long former engines may keep a port of HTTP/3 after the last of them was
+// seen running. The one before that has a deadline of its own, and this engine cannot see it. They
+// refuse new clients, which use HTTP/2 meanwhile.
 const followedFor = 5 * time.Minute
 
 // errHTTP3 marks the error of a port of HTTP/3, as opposed to that of TCP beside it.
@@ -229,7 +230,14 @@ func (e *Engine) closeHTTP3() {
 	}
 }
 
-// awaited says that b is a port that a former engine still has, which is no fault.
+// awaited reports whether b is a port that a former engine may still have. That is no fault, which
+// would move the VIPs. The caller holds e.mu.
 func (e *Engine) awaited(b Blocked) bool {
-	return e.follows && errors.Is(b.Err, errHTTP3) && errors.Is(b.Err, syscall.EADDRINUSE) && time.Since(e.base) < followedFor
+	if e.formerSeen.IsZero() || !errors.Is(b.Err, errHTTP3) || !errors.Is(b.Err, syscall.EADDRINUSE) {
+		return false
+	}
+	if e.opts.FormerRuns != nil && e.opts.FormerRuns() {
+		e.formerSeen = time.Now()
+	}
+	return time.Since(e.formerSeen) < followedFor
 }

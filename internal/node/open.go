@@ -96,6 +96,7 @@ func (n *Node) openEdges() (loops int, err error) {
 	if o.Inherited != nil {
 		eo.Sockets, eo.Loops = o.Inherited.Sockets()
 		eo.KeepSockets, vo.When = true, o.Inherited.Briefed()
+		eo.FormerRuns = func() bool { return n.upgrade.Status().Former }
 	}
 	if n.guard = o.Guard; n.guard == nil {
 		agent, err := vip.Start(vo)
