@@ -44,8 +44,8 @@ heading='Spread, kernel forwarding and port ranges'
 shown $guide "$heading" 1 | put lb2 /src/ebpf.yaml
 follow lb2 'docker compose' "$(shown $guide "$heading" 2)"
 await follow lb2 'docker compose' "$status"
-on lb2 'grep -P "^CapPrm:\t00000080" /proc/$(docker inspect -f {{.State.Pid}} packaging-skein-1)/status' ||
-	fail "the agent lacks CAP_BPF"
+on lb2 'grep -P "^CapPrm:\t000000c0" /proc/$(pgrep -f "^/usr/bin/skein parent")/status' ||
+	fail "the process that loads eBPF programs lacks CAP_BPF and CAP_PERFMON"
 
 # A container of another service gets the address of the one that is replaced.
 serve() {
