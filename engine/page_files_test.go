@@ -56,6 +56,17 @@ func TestAPagesByteOrderMarkOutranksItsMetaTag(t *testing.T) {
 	}
 }
 
+func TestAPageInUTF16WithoutAMarkIsRefused(t *testing.T) {
+	t.Parallel()
+	path := filepath.Join(t.TempDir(), "503.html")
+	if err := errors.Join(os.WriteFile(path, []byte("<\x00h\x001\x00>\x00"), 0o644), os.Chmod(path, 0o644)); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := pageFile(path); err == nil || !strings.Contains(err.Error(), "UTF-16 without a byte-order mark") {
+		t.Errorf("got %v, want a refusal", err)
+	}
+}
+
 // Opening a named pipe would wait for a writer, and every later configuration with it.
 func TestAPipeIsRefusedAsAPage(t *testing.T) {
 	t.Parallel()

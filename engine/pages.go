@@ -87,6 +87,9 @@ func pageFile(path string) (f plan.File, err error) {
 	if len(b) > maxPage {
 		return f, fmt.Errorf("%s has more than %d bytes", path, maxPage)
 	}
+	if err := plaintext.CheckMark(b); err != nil {
+		return f, fmt.Errorf("%s %w", path, err)
+	}
 	f = plan.File{Body: string(plaintext.UTF8(b)), ContentType: "text/html; charset=utf-8"}
 	if f.Body == string(b) { // Otherwise it was saved as Unicode, whatever its meta tag names.
 		f.ContentType = files.TypeOfPage(b)

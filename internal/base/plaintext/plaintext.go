@@ -7,6 +7,7 @@ import (
 	"bytes"
 	"errors"
 	"io"
+	"regexp"
 	"strings"
 	"unicode/utf8"
 
@@ -22,6 +23,19 @@ func UTF8(b []byte) []byte {
 
 // Reader is UTF8 for a stream.
 func Reader(r io.Reader) io.Reader { return transform.NewReader(r, unicode.BOMOverride(transform.Nop)) }
+
+// unmarked matches four characters of ASCII in UTF-16 of either byte order.
+var unmarked = regexp.MustCompile(`^(?:(?:[^\x00]\x00){4}|(?:\x00[^\x00]){4})`)
+
+// CheckMark refuses UTF-16 without a byte-order mark. It is for files that may have any other
+// bytes, such as a random key, so that CheckLine does not apply. Its error completes a sentence
+// that begins with the file's name.
+func CheckMark(file []byte) error {
+	if unmarked.Match(file) {
+		return errors.New("is UTF-16 without a byte-order mark; save it as UTF-8")
+	}
+	return nil
+}
 
 // Lines replaces CRLF with LF.
 func Lines(b []byte) []byte { return bytes.ReplaceAll(b, []byte("\r\n"), []byte("\n")) }

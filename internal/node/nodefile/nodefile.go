@@ -138,6 +138,9 @@ func Roster(n *config.Node) (cluster.Roster, error) {
 	if err != nil {
 		return r, fmt.Errorf("read secret_file: %w", sandbox.Explain(err, n.SecretFile))
 	}
+	if err := plaintext.CheckMark(text); err != nil {
+		return r, fmt.Errorf("the secret in %s %w", n.SecretFile, err)
+	}
 	secret := bytes.Join(bytes.Fields(plaintext.UTF8(text)), nil)
 	if len(secret) < minSecret {
 		return r, fmt.Errorf("the secret in %s has %d characters, and needs %d: `openssl rand -hex 32` prints one", n.SecretFile, len(secret), minSecret)

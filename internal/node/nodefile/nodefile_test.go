@@ -40,6 +40,9 @@ func TestASecretIsLongAndPrivate(t *testing.T) {
 	}{
 		{"\uFEFF" + long + "\r\n", 0o640, `"` + long + `" <nil>`},
 		{long[1:] + "\n", 0o600, "has 31 characters"},
+		{strings.Repeat("k\x00", minSecret), 0o600, "UTF-16 without a byte-order mark"},
+		{strings.Repeat("\x00k", minSecret), 0o600, "UTF-16 without a byte-order mark"},
+		{"\xc3\x00k\x00" + long, 0o600, long + `" <nil>`}, // Random bytes may be zero.
 		{long, 0o644, "open to all users"},
 	} {
 		path := filepath.Join(t.TempDir(), "secret")

@@ -15,6 +15,7 @@ import (
 	"github.com/skeinlb/skein/cmd/skein/internal/session"
 	"github.com/skeinlb/skein/cmd/skein/internal/term"
 	"github.com/skeinlb/skein/internal/admin/advice"
+	"github.com/skeinlb/skein/internal/base/plaintext"
 )
 
 func (c *Commands) UserCommand() *cobra.Command {
@@ -174,7 +175,11 @@ func (c *Commands) NewPassword(user string) (string, error) {
 		return "", advice.Explain(fmt.Errorf("read the password: %w", err))
 	}
 	rest, _ := in.Peek(in.Buffered()) // half a line end, in UTF-16
-	line := session.FirstLine(append(text, rest...))
+	text = append(text, rest...)
+	if err := plaintext.CheckMark(text); err != nil {
+		return "", advice.Errorf("", "the password %v", err)
+	}
+	line := session.FirstLine(text)
 	if line == "" {
 		return "", advice.Errorf("write it there, as in `skein user password "+user+" < FILE`", "a password is needed, and standard input is empty")
 	}

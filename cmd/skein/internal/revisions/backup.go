@@ -23,6 +23,7 @@ import (
 	"github.com/skeinlb/skein/internal/admin/advice"
 	"github.com/skeinlb/skein/internal/admin/backup"
 	"github.com/skeinlb/skein/internal/base/limits"
+	"github.com/skeinlb/skein/internal/base/plaintext"
 )
 
 // A backup is a JSON document in a file of age (age-encryption.org), encrypted with a passphrase: `age -d` opens it, too.
@@ -287,6 +288,12 @@ func (c *Commands) keyOf(ctx context.Context, path string, sealed []byte, passph
 	if err != nil {
 		return nil, advice.Explain(fmt.Errorf("read the passphrase: %w", err))
 	}
+	if cause := plaintext.CheckMark(text); cause != nil {
+		// Some versions have sealed backups with the bytes of such a file, and others with its text.
+		if _, err := age.Decrypt(bytes.NewReader(sealed), with); errors.As(err, new(*age.NoIdentityMatchError)) {
+			return nil, advice.Errorf("", "open %s: the passphrase in %s %v", path, passphraseFile, cause)
+		}
+	}
 	raw, _, _ := strings.Cut(string(text), "\n")
 	if raw = strings.TrimRight(raw, "\r"); raw == passphrase {
 		return with, nil
@@ -358,6 +365,9 @@ func (c *Commands) passphrase(ctx context.Context, file string, isNew bool) (str
 		text, err := session.ReadImported(file)
 		if err != nil {
 			return "", advice.Explain(fmt.Errorf("read the passphrase: %w", err))
+		}
+		if err := plaintext.CheckMark(text); err != nil && isNew {
+			return "", advice.Errorf("", "the passphrase in %s %v", file, err)
 		}
 		p = session.FirstLine(text)
 	} else if p = c.TypedPassphrase; p == "" {

@@ -51,6 +51,36 @@ func TestAPassphraseIsWhatPeopleType(t *testing.T) {
 	}
 }
 
+func TestAPassphraseInUTF16WithoutAMarkOpensOnlyWhatItsBytesHaveSealed(t *testing.T) {
+	const phrase, cause = "four unrelated words", "UTF-16 without a byte-order mark"
+	wide := strings.Join(strings.Split(phrase, ""), "\x00") + "\x00"
+	file := filepath.Join(t.TempDir(), "passphrase")
+	if err := os.WriteFile(file, []byte(wide), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	c := New(&session.Session{})
+	if _, err := c.passphrase(t.Context(), file, true); err == nil || !strings.Contains(err.Error(), cause) {
+		t.Errorf("for a new backup: got %v, want a refusal", err)
+	}
+	open := func(sealedWith string) error {
+		sealed, err := SealBackup(&document.Backup{Format: document.BackupFormat}, sealedWith, 2)
+		if err != nil {
+			t.Fatal(err)
+		}
+		key, err := c.keyOf(t.Context(), filepath.Join(t.TempDir(), "shop.backup"), sealed, file)
+		if err == nil {
+			_, err = openBackup("shop.backup", sealed, key)
+		}
+		return err
+	}
+	if err := open(wide); err != nil {
+		t.Errorf("sealed with the bytes: %v", err)
+	}
+	if err := open(phrase); err == nil || !strings.Contains(err.Error(), cause) {
+		t.Errorf("sealed with the text: got %v, want the cause", err)
+	}
+}
+
 // A byte-order mark does not count for the size of a secret, and does not hide that one is too large.
 func TestALargeSecretIsNotCut(t *testing.T) {
 	for how, text := range saved.Forms(strings.Repeat("x", document.MaxSecret)) {
