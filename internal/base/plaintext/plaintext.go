@@ -11,6 +11,7 @@ import (
 	"strings"
 	"unicode/utf8"
 
+	"golang.org/x/text/encoding/charmap"
 	"golang.org/x/text/encoding/unicode"
 	"golang.org/x/text/transform"
 )
@@ -62,15 +63,14 @@ func CheckLine(line string, comment int) error {
 	return nil
 }
 
-// Comment returns a comment as valid UTF-8, which JSON needs. An invalid byte becomes the letter
-// with its number rather than U+FFFD, so that an unchanged file equals the text that a cluster has
+// Comment returns a comment as valid UTF-8, which JSON needs. An invalid byte becomes its letter in
+// Windows-1252 rather than U+FFFD, so that an unchanged file equals the text that a cluster has
 // stored of it.
 func Comment(text string) string {
 	var valid strings.Builder
 	for i, r := range text {
-		const firstLetter = 0xa0 // The code points below it are control characters.
-		if r == utf8.RuneError && text[i] >= firstLetter && !strings.HasPrefix(text[i:], "\uFFFD") {
-			r = rune(text[i])
+		if r == utf8.RuneError && !strings.HasPrefix(text[i:], "\uFFFD") {
+			r = charmap.Windows1252.DecodeByte(text[i])
 		}
 		valid.WriteRune(r)
 	}

@@ -27,9 +27,10 @@ func TestOnlyAByteOrderMarkSelectsAnEncoding(t *testing.T) {
 	}
 }
 
-func TestACommentBecomesValidWithoutControlCharacters(t *testing.T) {
-	const want = "# B\u00fcro \u20ac \uFFFD \uFFFD \u00ef"
-	if got := Comment("# B\xfcro \u20ac \x9b \uFFFD \xef"); got != want {
+// A cluster has stored these letters, and a file with others would count as edited.
+func TestACommentKeepsTheLettersOfWindows(t *testing.T) {
+	const want = "# B\u00fcro \u20ac don\u2019t \u2013 \uFFFD \uFFFD \u00ef"
+	if got := Comment("# B\xfcro \u20ac don\x92t \x96 \x9d \uFFFD \xef"); got != want {
 		t.Errorf("got %q, want %q", got, want)
 	}
 }
