@@ -192,6 +192,39 @@ func TestSitesWithTheSameHostAreCountedApart(t *testing.T) {
 	}
 }
 
+// Certbot listens only during an order, and scanners ask for its path all day.
+func TestAChallengeThatFindsNoServerIsNoFailure(t *testing.T) {
+	t.Parallel()
+	broken := kit.ServeHTTP(t, func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(500) })
+	for _, c := range []struct {
+		path   string
+		server net.Addr
+		want   outcomes.Cause
+	}{
+		{plan.ChallengePath + "*", kit.Dead(t), outcomes.Expected},
+		{plan.ChallengePath + "*", broken, outcomes.Status5xx},
+		{"/.well-known/*", kit.Dead(t), "connect_refused"},
+	} {
+		route := fmt.Sprintf("route %q {; servers = %q; retries { attempts = 0 }; }", c.path, c.server)
+		r := kit.Start(t, engine.Options{Counts: true}, func(port int) string {
+			return kit.LoopbackSite("a.test", port, route)
+		})
+		r.VisitAs(0, func(conn net.Conn) {
+			fmt.Fprintf(conn, "GET %sx HTTP/1.1\r\nHost: a.test\r\nConnection: close\r\n\r\n", plan.ChallengePath)
+			_, _ = io.ReadAll(conn) // A failure counts nothing.
+		})
+		var got outcomes.Cause
+		for _, cell := range r.Engine.Outcomes() {
+			if cell.Cause != outcomes.Connected && cell.Cause != outcomes.Waiting {
+				got += cell.Cause
+			}
+		}
+		if got != c.want {
+			t.Errorf("%s: got %q, want %q", route, got, c.want)
+		}
+	}
+}
+
 // A stream of events may be silent for long, but a body of a known length has no reason to.
 func TestAClientThatLeavesAStalledBodyHasGivenUp(t *testing.T) {
 	t.Parallel()

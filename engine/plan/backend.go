@@ -61,6 +61,7 @@ type Backend struct {
 	NoReuse bool            // Each request gets a new connection, unless its client has logged in with one.
 
 	KeepsLocation bool // Only response_headers change the Location of its servers.
+	ForChallenges bool // Only ACME challenges reach it; see config.ChallengeBackends.
 	Aborts        bool // a client that ends its direction wants no answer any more
 
 	byID    map[uint64]*Server

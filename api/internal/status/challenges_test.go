@@ -49,6 +49,10 @@ func TestABackendOfChallengesMayBeDown(t *testing.T) {
 		if quiet := len(s.Alarms)+len(s.Findings) == 0; quiet != c.quiet {
 			t.Errorf("%s %s: got %q, want none: %v", c.route, c.more, s.reasons(), c.quiet)
 		}
+		site := problems.Sites(&s.Status, []document.Site{{Name: "shop", Backends: []string{"certbot"}}})[0]
+		if quiet := site.State == problems.OK && site.Usable == site.Servers; quiet != c.quiet {
+			t.Errorf("%s %s: got the site %+v", c.route, c.more, site)
+		}
 		// Messages are made of the servers that are down, once anything else is wrong.
 		s.Findings = []document.Finding{{Code: "other"}}
 		if quiet := len(problems.Parts(&s.Status)) == 1; quiet != c.quiet {

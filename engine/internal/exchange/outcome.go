@@ -163,7 +163,14 @@ func (x *Exchange) countOutcome(cause outcome.Cause) (counted bool) {
 	return true
 }
 
-func (x *Exchange) expectsErrors() bool { return x.action != nil && x.action.ExpectErrors }
+// expectsErrors reports whether a failure of x is normal. A rule can declare that. It also holds
+// for an ACME challenge that reaches no server, because Certbot listens only during an order.
+func (x *Exchange) expectsErrors() bool {
+	if b := x.Backend(); b != nil && b.ForChallenges && x.rec.connected == 0 {
+		return true
+	}
+	return x.action != nil && x.action.ExpectErrors
+}
 
 // Explain notes an error in the words of the kernel or of a library, in case that x fails.
 func (x *Exchange) Explain(detail string) { x.rec.detail = detail }

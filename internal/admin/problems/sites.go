@@ -102,13 +102,18 @@ func stateOf(p *document.Problem, lacksServer bool) State {
 }
 
 // countServers counts each address once. It is usable if it is so in all backends of the site.
-// A healthy server with the weight 0 is not usable, but the site does not lack it.
+// A healthy server with the weight 0 is not usable, but the site does not lack it. The servers of
+// ACME challenges are left out, because they are usually down.
 func (l *lister) countServers(site document.Site) (usable, all int, lacksOne bool) {
 	seen, unusable := map[string]bool{}, map[string]bool{}
 	for _, name := range site.Backends {
-		for _, s := range cmp.Or(l.backends[name], &document.BackendStatus{}).Servers {
+		b := l.backends[name]
+		if b == nil || b.ForChallenges {
+			continue
+		}
+		for _, s := range b.Servers {
 			seen[s.Address] = true
-			onlyForSick := s.State == document.ServerPartly && l.serverCause(l.backends[name], &s).text == ""
+			onlyForSick := s.State == document.ServerPartly && l.serverCause(b, &s).text == ""
 			if s.State != document.ServerUp && s.State != document.ServerUnchecked && !onlyForSick {
 				unusable[s.Address], lacksOne = true, true
 			} else if s.Weight == 0 {

@@ -36,6 +36,7 @@ type side struct {
 	byHost    map[[2]string][]*config.Route // They are by frontend and host, which is "" without one.
 	fronts    map[string]*config.Frontend
 	backends  map[string]*config.Backend
+	mayBeDown map[string]bool // Only ACME challenges reach these backends.
 	sites     map[string]bool
 	rules     map[string]*frontendRules
 	passages  map[string][]*config.Route // by frontend; see conditionalPassages
@@ -88,6 +89,10 @@ func newSide(r Revision, current, served *config.Config, assumed *assumptions) (
 	}
 	for _, b := range c.Backends {
 		s.backends[b.Name] = b
+	}
+	s.mayBeDown = map[string]bool{}
+	for _, b := range p.Backends {
+		s.mayBeDown[b.Name] = b.ForChallenges
 	}
 	s.verdict.Sampled = true
 	for i, f := range c.Frontends {

@@ -28,7 +28,7 @@ func countedGroups(n counted.Change, changed *changedParts, touched map[string]s
 		groups = append(groups, g)
 	}
 	for name, down := range n.Down {
-		if !changed.backend(name) {
+		if changed.c.after.mayBeDown[name] || !changed.backend(name) {
 			continue
 		}
 		g := document.WatchGroup{Subject: fmt.Sprintf("backend %q", name), Class: counted.LossDown, After: document.WatchCount{Requests: 1}}

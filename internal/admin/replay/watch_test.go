@@ -77,3 +77,19 @@ func TestAWatchSeesTheEditOfAStringMap(t *testing.T) {
 		t.Errorf("got %q", w.Summary)
 	}
 }
+
+func TestAWatchAcceptsThatCertbotIsAbsent(t *testing.T) {
+	for path, want := range map[string]bool{"/.well-known/acme-challenge/*": false, "/new/*": true} {
+		route := fmt.Sprintf(`route "r" {; path = %q; backend = "new"; }; backend = "app"`, path)
+		after := web(route) + `; backend "new" { servers = "192.0.2.1:8888" }`
+		change, err := NewChange(revision(t, web(`backend = "app"`)), revision(t, after), nil)
+		if err != nil {
+			t.Fatal(err)
+		}
+		w := change.Watch(nil, counted.Change{Down: map[string]bool{"new": true}}, time.Now(), false)
+		isDown := func(g document.WatchGroup) bool { return g.Class == document.WatchDown }
+		if got := slices.ContainsFunc(w.Groups, isDown); got != want {
+			t.Errorf("%s: the backend counts as down: %v, want %v", path, got, want)
+		}
+	}
+}

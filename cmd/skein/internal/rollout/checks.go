@@ -80,8 +80,12 @@ func (set ChangedServers) has(s *document.ServerStatus) bool {
 }
 
 // DownIn returns the changed servers of b that are down. The replicas beside a usable primary are
-// meant to get no clients, so they do not count.
+// meant to get no clients, and the servers of ACME challenges to listen only during an order, so
+// they do not count.
 func (set ChangedServers) DownIn(b *document.BackendStatus) []document.ServerStatus {
+	if b.ForChallenges {
+		return nil
+	}
 	return slices.DeleteFunc(slices.Clone(b.Servers), func(s document.ServerStatus) bool {
 		down := s.State == document.ServerDown || s.State == document.ServerPartly
 		return !down || !set.has(&s) || b.Usable > 0 && s.InOtherRole()

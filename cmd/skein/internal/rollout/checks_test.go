@@ -23,3 +23,12 @@ func TestAChangeWarnsOfAReplicaOnlyWithoutAPrimary(t *testing.T) {
 		t.Errorf("without a primary: %+v, want both servers", got)
 	}
 }
+
+func TestAChangeDoesNotWarnThatCertbotIsAbsent(t *testing.T) {
+	b := document.BackendStatus{Name: "certbot", ForChallenges: true, Servers: []document.ServerStatus{
+		{Backend: "certbot", Name: "s", State: document.ServerDown},
+	}}
+	if got := (ChangedServers{`backend "certbot"`: true}).DownIn(&b); len(got) > 0 {
+		t.Errorf("got %+v, want no server", got)
+	}
+}
