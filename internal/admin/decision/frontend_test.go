@@ -87,6 +87,7 @@ func TestATestThatPassesOnlyAtAnotherFrontendIsAWarning(t *testing.T) {
 		`url = "http://wiki.test/"; expect { backend = "wiki.test" }`:                               "[]",
 		`url = "http://wiki.test/"; expect { status = 308 }`:                                        "[warning]",
 		`url = "http://wiki.test:81/"; frontend = "sites-office"; expect { backend = "wiki.test" }`: "[warning]",
+		`url = "http://203.0.113.7/"; headers = { Host = "wiki.test" }; expect { status = 308 }`:    "[warning]",
 		`url = "http://wiki.test/"; expect { status = 403 }`:                                        "[error]",
 		`url = "http://192.0.2.10/"; headers = { Host = "plain.test" }; expect { status = 404 }`:    "[error]",
 	} {

@@ -79,7 +79,7 @@ func passesElsewhere(p *plan.Plan, r *Request, t *config.Test) string {
 		return ""
 	}
 	onPort := listening(p.Config, r, port, anyAddress)
-	if _, err := netip.ParseAddr(r.URL.Hostname()); err == nil && reachable(p.Config, r, port) != nil {
+	if _, err := netip.ParseAddr(r.URL.Hostname()); err == nil && len(reachable(p.Config, r, port)) == 1 {
 		onPort = nil // The address leaves no doubt.
 	}
 	for _, f := range p.Config.Frontends {
