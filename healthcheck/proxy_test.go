@@ -82,17 +82,20 @@ func TestDatagramsOfChecksBeginWithAHeaderWhereThoseOfClientsDo(t *testing.T) {
 	}
 	defer server.Close()
 	const local = "\r\n\r\n\x00\r\nQUIT\n\x20\x00\x00\x00"
+	here, port := server.LocalAddr().String(), server.LocalAddr().(*net.UDPAddr).Port
 	for _, c := range []struct {
-		mode, check string
-		header      bool
+		mode, server, check string
+		header              bool
 	}{
-		{"udp", `check "dns" { name = "example.com" }`, true},
-		{"udp", `check "udp" { send = "ping" }`, true},
-		{"udp", "", true},
-		{"tcp", `check "dns" { name = "example.com" }`, false},
+		{"udp", here, `check "dns" { name = "example.com" }`, true},
+		{"udp", here, `check "udp" { send = "ping" }`, true},
+		{"udp", here, "", true},
+		{"tcp", here, `check "dns" { name = "example.com" }`, false},
+		{"udp", "127.0.0.1:1", fmt.Sprintf("check \"dns\" {\nport = %d\n}", port), false},
+		{"udp", "127.0.0.1:1", fmt.Sprintf("check \"dns\" {\nport = %d\nproxy_header = true\n}", port), true},
 	} {
 		conf, found := config.Parse("test.hcl", fmt.Appendf(nil,
-			"frontend \"f\" {\nbind = \"127.0.0.1\"\n%s = 53\nservers = %q\nproxy_protocol = \"v2\"\n%s\n}\n", c.mode, server.LocalAddr(), c.check))
+			"frontend \"f\" {\nbind = \"127.0.0.1\"\n%s = 53\nservers = %q\nproxy_protocol = \"v2\"\n%s\n}\n", c.mode, c.server, c.check))
 		if conf == nil {
 			t.Fatal(found)
 		}
