@@ -28,7 +28,16 @@ func ChallengeBackends(c *Config) map[string]bool {
 			delete(only, name)
 		}
 	}
+	usedForPages := func(pages []*Page) {
+		for _, p := range pages {
+			usedOtherwise(p.Backend)
+		}
+	}
 	for _, f := range c.Frontends {
+		usedForPages(f.Pages)
+		for _, r := range f.Routes {
+			usedForPages(r.Pages)
+		}
 		others := *f
 		others.Routes = slices.DeleteFunc(slices.Clone(f.Routes), takesOnlyChallenges)
 		usedOtherwise(others.Backends()...)

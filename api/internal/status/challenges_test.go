@@ -24,6 +24,7 @@ func TestABackendOfChallengesMayBeDown(t *testing.T) {
 		{`path = ["/.well-known/acme-challenge/*", "/app"]`, "", false},
 		{`path = "/.well-known/*"`, "", false},
 		{path, `backend = "certbot"`, false},
+		{path, "page {\nstatus = 503\nbackend = \"certbot\"\n}", false},
 	} {
 		conf, found := config.Parse("edge.hcl", fmt.Appendf(nil, `frontend "web" {
 			bind = "192.0.2.10"
