@@ -229,6 +229,14 @@ func TestNoCacheSharesACookieThatHAProxyWouldBlock(t *testing.T) {
 	})
 }
 
+func TestAFrontendDoesNotInheritCheckcache(t *testing.T) {
+	const inherited = "defaults ; mode http ; option checkcache ; frontend f ; bind :80 ; default_backend b ; backend b ; server s 192.0.2.1:80"
+	testOutcomes(t, inherited, []outcome{
+		{"its backend does", "", `"Cache-Control" = "private"`},
+		{"its backend turns it off", " ; no option checkcache", `!"private"`},
+	})
+}
+
 func TestNoCookieLeadsToADisabledServer(t *testing.T) {
 	const servers = " ; backend c ; cookie S insert ; server on 192.0.2.1:80 cookie on ; server off 192.0.2.2:80 cookie off disabled"
 	testOutcomes(t, withBackends, []outcome{

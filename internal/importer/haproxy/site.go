@@ -105,7 +105,8 @@ func (r *reader) read(s *section) *site {
 	if t.id.no > 0 && !t.tcp {
 		t.rules = append(t.rules, rule{phaseOption, line{no: t.id.no, file: t.id.file, raw: t.id.raw, words: []string{"http-request", "set-header", t.id.word(1), "%[unique-id]"}}})
 	}
-	if l := t.options["checkcache"]; l.no > 0 && !t.tcp {
+	// A frontend may inherit the option from its defaults, but haproxy asks only the backend.
+	if l := t.options["checkcache"]; l.no > 0 && !t.tcp && s.kind != "frontend" {
 		const private = "http-response add-header Cache-Control private if { res.hdr(set-cookie) -m found }"
 		t.rules = append(t.rules, rule{phaseOption, line{no: l.no, file: l.file, raw: l.raw, words: strings.Fields(private)}})
 	}
