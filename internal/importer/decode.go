@@ -9,12 +9,29 @@ import (
 	"github.com/skeinlb/skein/internal/importer/draft"
 )
 
-// untilComment matches a line up to the sign that begins its comment: a `#` after a blank or a
-// semicolon and outside of quotes, or keepalived's `!` at the start.
-var untilComment = regexp.MustCompile(`^(?:\s*[#!]|(?:[^"']|"[^"]*"|'[^']*')*?[\s;]#)`)
+// untilComment matches a line of a program up to the sign that begins its comment, which stands
+// outside of quotes.
+var untilComment = map[Program]*regexp.Regexp{
+	HAProxy:    regexp.MustCompile(`^(?:[^"'\\#]|\\.|"[^"]*"|'[^']*')*#`),
+	Keepalived: regexp.MustCompile(`^(?:(?:[^"']|"[^"]*"|'[^']*')*?[\s{}])??[#!]`),
+	Nginx:      regexp.MustCompile(`^(?:(?:[^"']|"[^"]*"|'[^']*')*?[\s;{}])??#`),
+}
 
-// decode returns the text of a file in UTF-8, with line feeds.
-func decode(name string, file []byte) (text []byte, err error) {
+// decoding returns opts with a Read that decodes the files that a program's configuration names.
+func decoding(opts Options, p Program) Options {
+	read := opts.Read
+	opts.Read = func(path string) ([]byte, error) {
+		b, err := read(path)
+		if err != nil {
+			return nil, err
+		}
+		return decode(path, b, p)
+	}
+	return opts
+}
+
+// decode returns the text of a program's file in UTF-8, with line feeds.
+func decode(name string, file []byte, p Program) (text []byte, err error) {
 	file = clean(file)
 	if bytes.Contains(file, []byte("-----BEGIN ")) {
 		// PEM may have any line ends, and everything outside its blocks is a comment.
@@ -25,7 +42,7 @@ func decode(name string, file []byte) (text []byte, err error) {
 		number++
 		if plaintext.CheckLine(line, -1) != nil {
 			comment := -1
-			if found := untilComment.FindStringIndex(line); found != nil {
+			if found := untilComment[p].FindStringIndex(line); found != nil {
 				comment = found[1]
 			}
 			if cause := plaintext.CheckLine(line, comment); cause != nil {

@@ -2,6 +2,7 @@
 package importer
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"path/filepath"
@@ -9,6 +10,7 @@ import (
 	"strings"
 
 	"github.com/skeinlb/skein/config"
+	"github.com/skeinlb/skein/internal/base/plaintext"
 	"github.com/skeinlb/skein/internal/importer/draft"
 	"github.com/skeinlb/skein/internal/importer/haproxy"
 	"github.com/skeinlb/skein/internal/importer/keepalived"
@@ -70,15 +72,16 @@ func Import(files []File, opts Options) (*Result, error) {
 	readOnHost := opts.Read
 	opts = reading(files, opts)
 	for _, f := range files {
-		decoded, err := decode(f.Name, f.Data)
+		p := detect(f.Name, blanks.Replace(string(clean(f.Data))))
+		// Without a program, another encoding is still the better explanation.
+		decoded, err := decode(f.Name, f.Data, cmp.Or(p, Keepalived))
 		if err != nil {
 			return nil, err
 		}
-		text := blanks.Replace(string(decoded))
-		p := detect(f.Name, text)
 		if p == "" {
 			return nil, fmt.Errorf("%s is not a configuration of haproxy, keepalived or nginx", f.Name)
 		}
+		text := blanks.Replace(string(decoded))
 		res.Programs[f.Name] = p
 		texts[p] = append(texts[p], draft.File{Name: f.Name, Text: text})
 	}
@@ -95,7 +98,7 @@ func Import(files []File, opts Options) (*Result, error) {
 		read    func(*draft.Draft, []draft.File, draft.Options)
 	}{{Keepalived, keepalived.Import}, {HAProxy, haproxy.Import}, {Nginx, nginx.Import}} { // addresses come first
 		if len(texts[r.program]) > 0 {
-			r.read(d, texts[r.program], opts)
+			r.read(d, texts[r.program], decoding(opts, r.program))
 		}
 		if err := d.Budget.Err(); err != nil {
 			return nil, err
@@ -187,11 +190,11 @@ func linesOf(files []File, opts Options) func(name string) []string {
 		}
 		var text []byte
 		if i := slices.IndexFunc(files, func(f File) bool { return f.Name == name }); i >= 0 {
-			text, _ = decode(name, files[i].Data) // Import has checked it.
+			text = files[i].Data
 		} else {
 			text, _ = opts.Read(name) // Without it, a note has the line of its block.
 		}
-		read[name] = strings.Split(string(text), "\n")
+		read[name] = strings.Split(plaintext.Comment(string(clean(text))), "\n")
 		return read[name]
 	}
 }
@@ -227,14 +230,6 @@ func (res *Result) writeSites(d *draft.Draft, directory bool) (err error) {
 // reading returns opts with the functions that read what the files name.
 func reading(files []File, opts Options) Options {
 	opts = fromCopy(files, opts)
-	read := opts.Read
-	opts.Read = func(path string) ([]byte, error) {
-		b, err := read(path)
-		if err != nil {
-			return nil, err
-		}
-		return decode(path, b)
-	}
 	glob := opts.Glob
 	opts.Glob = func(pattern string) []string { // As in glob(3), no wildcard matches a leading dot.
 		hidden := func(name string) bool { return strings.HasPrefix(filepath.Base(name), ".") }
@@ -253,9 +248,9 @@ func StandIn(p Program, files []File, opts Options, dir string) *standin.Copy {
 	}
 	c := &standin.Copy{Dir: dir}
 	if p == HAProxy {
-		haproxy.StandIn(c, own, reading(files, opts))
+		haproxy.StandIn(c, own, decoding(reading(files, opts), HAProxy))
 	} else {
-		nginx.StandIn(c, own, reading(files, opts))
+		nginx.StandIn(c, own, decoding(reading(files, opts), Nginx))
 	}
 	return c
 }
@@ -265,7 +260,7 @@ var blanks = strings.NewReplacer("\u00a0", " ", "\u2007", " ", "\u202f", " ", "\
 
 // isBlank reports whether a file has only white space and comments.
 func isBlank(f File) bool {
-	text, err := decode(f.Name, f.Data)
+	text, err := decode(f.Name, f.Data, Keepalived) // It has both signs of a comment.
 	if err != nil {
 		return false
 	}
