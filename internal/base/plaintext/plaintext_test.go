@@ -39,7 +39,7 @@ func TestASecretIsRefusedAndAPasswordFileLosesOnlyItsBadLines(t *testing.T) {
 	const hash = ":$2y$10$N9qo8uLOickgx2ZMRZoMyeIjZAgcfl7p92ldGxad68LJZdL17lhWy"
 	for _, c := range []struct {
 		file, want string
-		dropped    []int
+		dropped    []DroppedLine
 		err        error
 	}{
 		{file: "key\r\n\r\n", want: "key"},
@@ -51,8 +51,9 @@ func TestASecretIsRefusedAndAPasswordFileLosesOnlyItsBadLines(t *testing.T) {
 		{file: "user:pass#\xfc\nmore", err: ErrNotUTF8},
 		{file: "k\x00e\x00y\x00", err: ErrNotUTF8},
 		{file: "# B\xfcro\nann" + hash + " # \xfc\n", want: "# B\u00fcro\nann" + hash + " # \u00fc"},
-		{file: "ann" + hash + "\nj\xfcrgen" + hash, want: "ann" + hash + "\n# not UTF-8", dropped: []int{2}},
-		{file: "j\xfcrgen" + hash, want: "# not UTF-8", dropped: []int{1}},
+		{file: "ann" + hash + "\nj\xfcrgen" + hash, want: "ann" + hash + "\n# not UTF-8", dropped: []DroppedLine{{2, ErrNotUTF8}}},
+		{file: "j\xfcrgen" + hash, want: "# not UTF-8", dropped: []DroppedLine{{1, ErrNotUTF8}}},
+		{file: "ann" + hash + "\nbob" + hash + "\rcid" + hash, want: "ann" + hash + "\n# not UTF-8", dropped: []DroppedLine{{2, ErrBareReturn}}},
 		{file: "# users\rann" + hash + "\r", err: ErrBareReturn},
 	} {
 		got, dropped, err := Secret([]byte(c.file))

@@ -13,9 +13,9 @@ import (
 // Secret returns the value in a secret's file, without the line end and the blank lines after it.
 // Spaces in its last line stay, because a password may end with one. Errors never show the value.
 //
-// A value that is not UTF-8 is refused. A password file loses only those lines, whose numbers are
-// in dropped. To refuse it would keep the previous file in force, with the users that were removed.
-func Secret(file []byte) (value []byte, dropped []int, err error) {
+// A value that is not UTF-8 is refused. A password file loses only its bad lines. To refuse it
+// would keep the previous file in force, with the users that were removed.
+func Secret(file []byte) (value []byte, dropped []DroppedLine, err error) {
 	text := UTF8(file)
 	end := len(bytes.TrimRight(text, " \t\r\n"))
 	if spaces := bytes.IndexAny(text[end:], "\r\n"); spaces >= 0 {
@@ -34,9 +34,16 @@ func Secret(file []byte) (value []byte, dropped []int, err error) {
 	return text, nil, nil
 }
 
-// DroppedLine is the warning for a line that Secret has dropped.
-func DroppedLine(number int) string {
-	return fmt.Sprintf("line %d is not UTF-8, so its user cannot log in", number)
+// DroppedLine is a line of a password file that Secret has left out.
+type DroppedLine struct {
+	Number int
+	Cause  error
+}
+
+// Warning returns what has happened to the line, and what to do about it.
+func (l DroppedLine) Warning() (summary, hint string) {
+	cause, hint, _ := strings.Cut(l.Cause.Error(), "; ")
+	return fmt.Sprintf("line %d %s, so its user cannot log in", l.Number, cause), hint
 }
 
 func isLineEnd(r rune) bool { return r == '\n' || r == '\r' }
@@ -48,14 +55,14 @@ func isLogin(line string) bool {
 	return password.Check(hash) == nil
 }
 
-func passwordFile(lines []string) (value []byte, dropped []int, err error) {
+func passwordFile(lines []string) (value []byte, dropped []DroppedLine, err error) {
 	for i, line := range lines {
 		switch err := CheckLine(line, strings.IndexByte(line, '#')); {
-		case errors.Is(err, ErrNotUTF8):
-			lines[i] = "# not UTF-8" // A file that loses its only user must not be empty.
-			dropped = append(dropped, i+1)
-		case err != nil:
+		case errors.Is(err, ErrBareReturn) && len(lines) == 1: // All its users are in this line.
 			return nil, nil, fmt.Errorf("line %d %w", i+1, err)
+		case err != nil:
+			lines[i] = "# not UTF-8" // A file that loses its only user must not be empty.
+			dropped = append(dropped, DroppedLine{i + 1, err})
 		default:
 			lines[i] = Comment(line)
 		}

@@ -82,10 +82,9 @@ func ReadSecret(path string) (value []byte, warnings config.Diagnostics, err err
 		return nil, nil, err
 	}
 	for _, line := range dropped {
-		warnings = append(warnings, config.Diagnostic{
-			Severity: config.Warning, Pos: config.Pos{File: path, Line: line, Column: 1},
-			Summary: plaintext.DroppedLine(line), Hint: "save the file as UTF-8",
-		})
+		d := config.Diagnostic{Severity: config.Warning, Pos: config.Pos{File: path, Line: line.Number, Column: 1}}
+		d.Summary, d.Hint = line.Warning()
+		warnings = append(warnings, d)
 	}
 	if len(value) == 0 {
 		return value, warnings, errors.New("it is empty")

@@ -140,7 +140,8 @@ func (c *Commands) NewSecret(name string) (string, error) {
 		return "", advice.Errorf("`iconv -f WINDOWS-1252 -t UTF-8` converts text, and `base64` encodes binary data", "the value is refused: %v", err)
 	}
 	for _, line := range dropped {
-		fmt.Fprintf(c.ErrOut, "warning: %s; save the file as UTF-8\n", plaintext.DroppedLine(line))
+		summary, hint := line.Warning()
+		fmt.Fprintf(c.ErrOut, "warning: %s; %s\n", summary, hint)
 	}
 	if len(value) == 0 {
 		return "", advice.Errorf("write it there, as in `skein secret set "+name+" < FILE`", "a value is needed, and standard input is empty")
