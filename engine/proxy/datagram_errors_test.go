@@ -12,7 +12,9 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/skeinlb/skein/engine/internal/exchange"
 	"github.com/skeinlb/skein/engine/loop"
+	"github.com/skeinlb/skein/engine/plan"
 )
 
 // fragmentationNeeded returns the ICMP message of a router about a datagram between two ports of
@@ -64,7 +66,7 @@ func TestADatagramThatIsTooLargeCostsNeitherItsFlowNorTheNext(t *testing.T) {
 	must(e)
 	defer loop.Close(fd)
 
-	f, buffer := &datagramFlow{fd: fd}, make([]byte, 16)
+	f, buffer := &datagramFlow{fd: fd, Flow: exchange.Flow{Backend: &plan.Backend{}}}, make([]byte, 16)
 	receiveAndComplain := func() {
 		t.Helper()
 		_, from, err := server.ReadFromUDPAddrPort(buffer)

@@ -36,8 +36,17 @@ func newHeaderRig(t *testing.T, bind string) *headerRig {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { r.client.Close() })
-	r.client.SetDeadline(time.Now().Add(kit.Patience))
+	if err := r.client.SetDeadline(time.Now().Add(kit.Patience)); err != nil {
+		t.Fatal(err)
+	}
 	return r
+}
+
+func (r *headerRig) send(text string) {
+	r.Helper()
+	if _, err := io.WriteString(r.client, text); err != nil {
+		r.Fatal(err)
+	}
 }
 
 // echo returns what the server has received next.
@@ -75,7 +84,7 @@ func TestEveryDatagramOfABurstHasItsPROXYHeader(t *testing.T) {
 			for round := range 20 {
 				text := func(i int) string { return strings.Repeat("x", i/20*round) + fmt.Sprint(i%10) }
 				for i := range 40 {
-					io.WriteString(r.client, text(i))
+					r.send(text(i))
 				}
 				for i := range 40 {
 					r.expect(text(i))
@@ -91,7 +100,7 @@ func TestAReloadChangesThePROXYHeaderOfAnOpenFlow(t *testing.T) {
 		if err := r.Engine.Apply(kit.Parse(t, r.text(r.Port(), setting))); err != nil {
 			t.Fatal(err)
 		}
-		io.WriteString(r.client, "query")
+		r.send("query")
 		if setting != "" {
 			r.expect("query")
 		} else if got := r.echo(); got != "query" {
@@ -105,16 +114,16 @@ func TestADatagramWithoutRoomForItsHeaderIsCountedAndDropped(t *testing.T) {
 	const room = 65507 - 28 // The header for IPv4 has 28 bytes.
 	tooLarge := func() uint64 { return r.Engine.Stats().Frontends[0].Failures[plan.BodyTooLarge] }
 	for round := range uint64(3) { // The first datagrams of a flow go alone, and later ones in bursts.
-		io.WriteString(r.client, strings.Repeat("x", room+1))
-		io.WriteString(r.client, "next")
+		r.send(strings.Repeat("x", room+1))
+		r.send("next")
 		r.expect("next")
 		if got := tooLarge(); got != round+1 {
 			t.Fatalf("%d datagrams were counted, want %d", got, round+1)
 		}
 	}
 	// The server's echo of the largest datagram would not fit, so only the counter shows its way.
-	io.WriteString(r.client, strings.Repeat("x", room))
-	io.WriteString(r.client, "last")
+	r.send(strings.Repeat("x", room))
+	r.send("last")
 	r.expect("last")
 	if got := tooLarge(); got != 3 {
 		t.Errorf("%d datagrams were counted after one that fits, want 3", got)
