@@ -9,12 +9,18 @@ import (
 	"github.com/skeinlb/skein/internal/importer/draft"
 )
 
+// These match a text in quotes, in which a backslash escapes the next character.
+const (
+	doubleQuoted = `"(?:[^"\\]|\\.)*"`
+	quoted       = doubleQuoted + `|'(?:[^'\\]|\\.)*'`
+)
+
 // untilComment matches a line of a program up to the sign that begins its comment, which stands
 // outside of quotes.
 var untilComment = map[Program]*regexp.Regexp{
-	HAProxy:    regexp.MustCompile(`^(?:[^"'\\#]|\\.|"[^"]*"|'[^']*')*#`),
-	Keepalived: regexp.MustCompile(`^(?:(?:[^"']|"[^"]*"|'[^']*')*?[\s{}])??[#!]`),
-	Nginx:      regexp.MustCompile(`^(?:(?:[^"']|"[^"]*"|'[^']*')*?[\s;{}])??#`),
+	HAProxy:    regexp.MustCompile(`^(?:[^"'\\#]|\\.|` + doubleQuoted + `|'[^']*')*#`),
+	Keepalived: regexp.MustCompile(`^(?:(?:[^"']|` + quoted + `)*?[\s{}])??[#!]`),
+	Nginx:      regexp.MustCompile(`^(?:(?:[^"']|` + quoted + `)*?[\s;{}])??#`),
 }
 
 // decoding returns opts with a Read that decodes the files that a program's configuration names.

@@ -42,6 +42,11 @@ func TestEachProgramsCommentsMayBeInLatin1(t *testing.T) {
 		{listen, "http-request deny if ! { path /f\xfcr }", true},
 		{listen, "http-request deny if { path /a\\#f\xfcr }", true},
 		{server, "location / {# f\xfcr b\n return 204; }# f\xfcr b", false},
+		{listen, `http-request set-header X "a\"b" # f` + "\xfcr", false},
+		{listen, `http-request set-header X "a\" # f` + "\xfcr\"", true},
+		{server, `add_header X "a\"b" always; # f` + "\xfcr", false},
+		{server, `add_header X 'a\'b' always; # f` + "\xfcr", false},
+		{server, `add_header X "a\" # f` + "\xfcr\";", true},
 		{server, "return 301 /a#f\xfcr;", true},
 	} {
 		res, err := Import([]File{{Name: "a.conf", Data: fmt.Appendf(nil, c.form, c.line)}}, opts)
