@@ -237,6 +237,15 @@ func TestAFrontendDoesNotInheritCheckcache(t *testing.T) {
 	})
 }
 
+func TestAFrontendsCacheControlDoesNotUndoCheckcache(t *testing.T) {
+	const public = "defaults ; mode http ; frontend f ; bind :80 ; default_backend b" +
+		" ; http-response set-header cache-control public ; backend b ; server s 192.0.2.1:80"
+	testOutcomes(t, public, []outcome{
+		{"with the option", " ; option checkcache", `"public".*"Cache-Control" = "private"`},
+		{"without it", "", `!"private"`},
+	})
+}
+
 func TestNoCookieLeadsToADisabledServer(t *testing.T) {
 	const servers = " ; backend c ; cookie S insert ; server on 192.0.2.1:80 cookie on ; server off 192.0.2.2:80 cookie off disabled"
 	testOutcomes(t, withBackends, []outcome{

@@ -1,6 +1,7 @@
 package haproxy
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 	"strings"
@@ -75,6 +76,8 @@ type rule struct {
 	line
 }
 
+func byPhase(a, b rule) int { return a.phase - b.phase }
+
 const (
 	phaseConnection    = iota
 	phaseAfterResponse // These rules also apply to the responses that later rules make.
@@ -107,8 +110,7 @@ func (r *reader) read(s *section) *site {
 	}
 	// A frontend may inherit the option from its defaults, but haproxy asks only the backend.
 	if l := t.options["checkcache"]; l.no > 0 && !t.tcp && s.kind != "frontend" {
-		const private = "http-response add-header Cache-Control private if { res.hdr(set-cookie) -m found }"
-		t.rules = append(t.rules, rule{phaseOption, line{no: l.no, file: l.file, raw: l.raw, words: strings.Fields(private)}})
+		t.rules = append(t.rules, privateCookies(l))
 	}
 	if t.stats != nil && !t.tcp {
 		l := t.stats[0]
@@ -118,8 +120,35 @@ func (r *reader) read(s *section) *site {
 		r.counts[s.name] = t.table
 	}
 	t.orderAfterResponse()
-	slices.SortStableFunc(t.rules, func(a, b rule) int { return a.phase - b.phase })
+	slices.SortStableFunc(t.rules, byPhase)
 	return t
+}
+
+// privateCookies returns the rule that takes the place of the line `option checkcache`.
+func privateCookies(l line) rule {
+	const private = "http-response add-header Cache-Control private if { res.hdr(set-cookie) -m found }"
+	return rule{phaseOption, line{no: l.no, file: l.file, raw: l.raw, words: strings.Fields(private)}}
+}
+
+// keepCookiesPrivate repeats a backend's `option checkcache` in a frontend that changes
+// Cache-Control, because haproxy checks a response after the frontend's rules.
+func (t *site) keepCookiesPrivate() {
+	const option = "checkcache"
+	changesHeader := func(r rule) bool {
+		return r.word(0) == "http-response" && strings.EqualFold(r.word(2), "Cache-Control")
+	}
+	hasRule := t.kind != "frontend" && t.options[option].no > 0
+	if t.tcp || hasRule || !slices.ContainsFunc(t.rules, changesHeader) {
+		return
+	}
+	for _, name := range t.backendNames() {
+		// If the name is an expression, the frontend's defaults stand in for the backend.
+		if l := cmp.Or(t.r.sites[name], t).options[option]; l.no > 0 {
+			t.rules = append(t.rules, privateCookies(l))
+			slices.SortStableFunc(t.rules, byPhase)
+			return
+		}
+	}
 }
 
 // orderAfterResponse puts the `http-after-response` rules before those that respond, unless they
