@@ -131,3 +131,18 @@ func TestTheManualListsEachValueWithItsPhase(t *testing.T) {
 	}
 	golden.File(t, page, regexp.MustCompile(`\| Value \| Phase .*\n(\|.*\n)*`).ReplaceAllLiteralString(string(text), table))
 }
+
+func TestARegularExpressionIsAcceptedUpToItsLimit(t *testing.T) {
+	for form, limit := range map[string]int{
+		`when = matches(path, "%s")`:            16 << 10,
+		`format = "${replace(path, "%s", "")}"`: 1024,
+	} {
+		for _, size := range []int{limit, limit + 1} {
+			line := fmt.Sprintf(form, strings.Repeat("a", size))
+			c, found := config.ParseFile("edge.hcl", fmt.Appendf(nil, inLog, line))
+			if accepted := c != nil; accepted != (size == limit) {
+				t.Errorf("%s with %d bytes: accepted is %t: %.200v", form, size, accepted, found)
+			}
+		}
+	}
+}
