@@ -96,3 +96,37 @@ func TestTheLevelRisesOnlyForAChangeThatNeedsIt(t *testing.T) {
 		e.whole(1)
 	})
 }
+
+func TestTheLevelRisesOnlyForAWordThatNeedsIt(t *testing.T) {
+	inEstate(t, 1, 2, "", func(e *estate) {
+		a, b := e.hosts[0], e.hosts[1]
+		a.level, b.level = node.AutomaticLevel, node.AutomaticLevel
+		e.start(a, b)
+		e.whole(1)
+		const word = `frontend "dns" {
+			bind           = "127.0.0.1"
+			udp            = 5353
+			servers        = "198.51.100.21:53"
+			proxy_protocol = "v2"
+		}
+		`
+		reload := func(text string, want document.FileState, level int) document.FileResult {
+			e.run(10 * time.Second)
+			a.put("edge.hcl", text)
+			got := a.reload()
+			if got.State != want || a.view().Level() != level {
+				e.Fatalf("got %q at level %d, want %q at %d", got.State, a.view().Level(), want, level)
+			}
+			return got
+		}
+		a.upgrade(state.Level)
+		reload(e.text(2)+word, document.FileRefused, node.AutomaticLevel)
+		b.upgrade(state.Level)
+		reload(word, document.FileRefused, node.AutomaticLevel) // It would be an outage.
+		reload(e.text(2), document.FileApplied, node.AutomaticLevel)
+		if got := reload(e.text(3)+word, document.FileApplied, 13); !strings.Contains(got.Committed.Notes, "downgrade") {
+			e.Fatalf("the notes are %q", got.Committed.Notes)
+		}
+		e.whole(3)
+	})
+}
