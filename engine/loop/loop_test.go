@@ -265,21 +265,24 @@ func TestFreeBindListensOnAnAddressThatIsNotHere(t *testing.T) {
 	Close(fd)
 }
 
+// Nothing but After's own answer wakes the loop for the later rounds.
 func TestAfterRunsAtTheEndAndCanAskForMore(t *testing.T) {
-	var calls atomic.Int64
-	rounds := 0
+	rounds, finished := 0, make(chan struct{})
 	l := run(t, Options{After: func() bool {
-		calls.Add(1)
-		if rounds > 0 {
-			rounds--
-			return true
+		if rounds == 0 {
+			return false
 		}
-		return false
+		rounds--
+		if rounds == 0 {
+			close(finished)
+		}
+		return rounds > 0
 	}})
-	l.do(t, func() { rounds = 5 })
-	l.do(t, func() {})
-	if n := calls.Load(); n < 2 {
-		t.Errorf("After was called %d times", n)
+	l.do(t, func() { rounds = 1000 })
+	select {
+	case <-finished:
+	case <-time.After(time.Minute):
+		t.Error("the loop sleeps although After has more to do")
 	}
 }
 
