@@ -222,7 +222,7 @@ func (s *schedule) reunite() {
 		i = 0
 	}
 	loser, winner := &s.hosts[i], &s.hosts[1-i]
-	loses := loser.ownTextAt(winner) > 0 || loser.apart.replaceable || loser.apart.secret && winner.apart.secret
+	loses := loser.ownTextAt(winner) > 0 || loser.apart.replaceable || loser.apart.secret && !winner.adoptsSecret()
 	if loses {
 		s.Await("the lost state is saved and shown", func() bool { return s.Saved(i, loser.runs) })
 	}

@@ -73,6 +73,10 @@ func (h *host) beats(other *host) bool {
 	) > 0
 }
 
+// adoptsSecret reports whether h, as the winner, takes the secret that the loser has set. It takes
+// only a replacement of one that it has, so a new secret is lost like any other change.
+func (h *host) adoptsSecret() bool { return h.values[Secret] != 0 && !h.apart.secret }
+
 // boot is also a start after a crash. A rebuilt host has loaded nothing before.
 func (h *host) boot(rebuilt, inHistory bool) {
 	if rebuilt && !inHistory || !rebuilt && h.edited() {
@@ -106,7 +110,7 @@ func meet(a, b *host) {
 	for _, o := range merged {
 		a.values[o] = max(a.values[o], b.values[o])
 	}
-	if b.apart.secret && !a.apart.secret {
+	if b.apart.secret && a.adoptsSecret() {
 		a.values[Secret] = b.values[Secret]
 	}
 	b.values = maps.Clone(a.values)

@@ -9,7 +9,7 @@ import (
 // Object is a stored thing besides the configuration. Its value is a number, which starts at 0.
 type Object string
 
-// Secret keeps the winner's value in a reunion, unless only the loser has set it.
+// Secret keeps the winner's value in a reunion, unless only the loser has replaced it.
 const Secret Object = "secret"
 
 // A reunion keeps the winner's value of these.
