@@ -246,6 +246,15 @@ func TestAFrontendsCacheControlDoesNotUndoCheckcache(t *testing.T) {
 	})
 }
 
+func TestAListenSectionsCacheControlDoesNotUndoTheCheckcacheOfItsBackend(t *testing.T) {
+	const public = "defaults ; mode http ; listen f ; bind :80 ; default_backend b" +
+		" ; http-response set-header cache-control public ; backend b ; server s 192.0.2.1:80"
+	testOutcomes(t, public, []outcome{
+		{"with the option", " ; option checkcache", `"public".*"Cache-Control" = "private"`},
+		{"without it", "", `!"private"`},
+	})
+}
+
 func TestNoCookieLeadsToADisabledServer(t *testing.T) {
 	const servers = " ; backend c ; cookie S insert ; server on 192.0.2.1:80 cookie on ; server off 192.0.2.2:80 cookie off disabled"
 	testOutcomes(t, withBackends, []outcome{

@@ -209,6 +209,28 @@ func TestClientsOfAnotherNodeAreNoSurge(t *testing.T) {
 	}
 }
 
+// The second client counts as a surge from second 410, before the node learns what has brought it.
+func TestLateNewsOfAMoveWithdrawsOnlyTheSurgesThatItExplains(t *testing.T) {
+	var s Surges
+	for second := range 412 {
+		var cells []Cell
+		for i, from := range []int{390, 403} {
+			if second >= from {
+				cells = append(cells, One(Place{Site: "shop"}, None, Attempt{Client: client(1 + i), Path: "/", Weight: 12}))
+			}
+		}
+		s.Step(start.Add(time.Duration(second)*time.Second), cells)
+	}
+	in := &Incident{Began: start.Add(410 * time.Second), Last: start.Add(time.Hour)}
+	if got := s.Around(in); len(got) != 2 {
+		t.Fatalf("before the news: got %v, want both clients", got)
+	}
+	s.ClientsMoved(start.Add(411 * time.Second))
+	if got := s.Around(in); len(got) != 1 || got[0].Client != "10.0.0.1" {
+		t.Errorf("got %v, want only the earlier client", got)
+	}
+}
+
 // The server gets one request a second, so no site has five failures within its window.
 func TestAServerThatIsPassedOverMakesOneIncidentAmongManySites(t *testing.T) {
 	const sites = 200

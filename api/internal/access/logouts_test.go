@@ -2,9 +2,11 @@ package access_test
 
 import (
 	"context"
+	"errors"
 	"net/http"
 	"path/filepath"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -13,11 +15,15 @@ import (
 	"github.com/skeinlb/skein/api/apitest"
 	"github.com/skeinlb/skein/api/document"
 	"github.com/skeinlb/skein/api/internal/kit"
+	"github.com/skeinlb/skein/state"
 )
 
 // startAgent starts the API of lb2 with a file of logouts. It fails the test if lb2 takes over.
 func startAgent(t *testing.T, c *apitest.Cluster, file string) (_ *kit.Browser, stop func()) {
-	o := c.Nodes["lb2"].Options()
+	return startAgentWith(t, c.Nodes["lb2"].Options(), file)
+}
+
+func startAgentWith(t *testing.T, o api.Options, file string) (_ *kit.Browser, stop func()) {
 	o.LogoutsFile = file
 	o.TakeOverPair = func(context.Context) { t.Error("a logout has caused a takeover") }
 	server := api.New(o)
@@ -105,6 +111,36 @@ func TestLogoutsOfAReplacedKeyAreNotProposedAgain(t *testing.T) {
 		after, _ := c.Nodes["lb1"].View().User("viewer")
 		if len(after.Ended) > 0 || string(after.Key) == string(before.Key) {
 			t.Errorf("the user has %d ended sessions, want a new key and none", len(after.Ended))
+		}
+	})
+}
+
+// refusingLog counts proposals, and stores none.
+type refusingLog struct{ proposals atomic.Int64 }
+
+func (l *refusingLog) Propose(context.Context, []byte) ([]byte, uint64, error) {
+	l.proposals.Add(1)
+	return nil, 0, errors.New("refused")
+}
+
+// A refused proposal may itself change the view, so a retry at each change would never pause.
+func TestARefusedLogoutIsRetriedAfterAPauseAndNotAtEachNewView(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c, log := kit.WithUsers(t, "lb1", "lb2"), new(refusingLog)
+		o := c.Nodes["lb2"].Options()
+		o.Proposer = log
+		here, _ := startAgentWith(t, o, "")
+		logInAndOut(t, here)
+		synctest.Wait()
+		log.proposals.Store(0)
+		c.Must(t, state.EndSession{User: "operator", ID: "other", Key: []byte("next"), Until: time.Now().Add(time.Hour), At: time.Now()})
+		synctest.Wait()
+		if n := log.proposals.Load(); n != 0 {
+			t.Errorf("a new view has caused %d proposals", n)
+		}
+		time.Sleep(time.Minute) // The time is virtual.
+		if log.proposals.Load() == 0 {
+			t.Error("the logout is not proposed again")
 		}
 	})
 }

@@ -237,3 +237,68 @@ func TestBackendsCanBeNarrowedToThoseWithProblems(t *testing.T) {
 		t.Errorf("want only app1: %s", text)
 	}
 }
+
+// No other node responds, so none can take the VIP. The overview has no room for such details.
+func TestTheCardOfADrainedNodeNamesTheVIPsThatStay(t *testing.T) {
+	st, v := sites(t, 1, 1, func(*document.ServerReport) {})
+	v.Scope = state.ScopeOf(v.Config)
+	st.Nodes[0].Drained, st.Nodes[1].Report, st.Nodes[2].Report = &document.Drained{}, nil, nil
+	for query, want := range map[string][]string{
+		"view=nodes":          {"public"},
+		"view=nodes&name=lb1": {"public"},
+		"view=overview":       nil,
+	} {
+		doc, _ := view(t, new(Dashboard), st, v, state.Viewer, query)
+		if got := doc.Nodes[0].Stays; !slices.Equal(got, want) {
+			t.Errorf("%s: got %q, want %q", query, got, want)
+		}
+	}
+}
+
+func TestAMoveOffersNeitherTheHolderNorAWitness(t *testing.T) {
+	st, v := sites(t, 1, 1, func(*document.ServerReport) {})
+	v.Scope, v.Nodes[2].Role = state.ScopeOf(v.Config), state.Witness
+	doc, _ := view(t, new(Dashboard), st, v, state.Operator, "view=move&name=public")
+	if want := []moveChoice{{Node: "lb2"}}; !slices.Equal(doc.Move.Choices, want) {
+		t.Errorf("got %+v, want %+v", doc.Move.Choices, want)
+	}
+}
+
+func TestCertificatesAreFoundByTheirNamesAndHosts(t *testing.T) {
+	st, v := sites(t, 1, 1, func(*document.ServerReport) {})
+	st.Certificates = []document.CertificateStatus{
+		{Name: "shop", Chains: []document.ChainStatus{{Names: []string{"xn--bcher-kva.test"}}}},
+		{Name: "staff", Chains: []document.ChainStatus{{Names: []string{"*.office.test"}}}},
+	}
+	for text, want := range map[string][]string{
+		"":                 {"shop", "staff"},
+		"SHOP":             {"shop"},
+		"bücher.test":      {"shop"},
+		"wiki.office.test": {"staff"},
+		"other.test":       nil,
+	} {
+		doc, _ := view(t, new(Dashboard), st, v, state.Viewer, "view=certificates&q="+text)
+		var got []string
+		for _, row := range doc.Certificates.Rows {
+			got = append(got, row.Name)
+		}
+		if !slices.Equal(got, want) {
+			t.Errorf("%q finds %q, want %q", text, got, want)
+		}
+	}
+}
+
+func TestTheViewOfASiteListsOnlyItsOwnServers(t *testing.T) {
+	conf, found := config.Parse("sites.hcl", []byte(`
+site "http://shop.test" { servers = "192.0.2.1:80" }
+site "http://wiki.test" { servers = "192.0.2.2:80" }`))
+	if conf == nil {
+		t.Fatal(found)
+	}
+	v := &state.View{Config: conf}
+	st := new(api.Summarize(api.Facts{View: v}))
+	doc, text := view(t, new(Dashboard), st, v, state.Viewer, "view=sites&name=wiki.test")
+	if p := doc.Servers; p == nil || p.Total != 1 || p.Rows[0].Address != "192.0.2.2:80" {
+		t.Errorf("want only the server 192.0.2.2:80: %s", text)
+	}
+}

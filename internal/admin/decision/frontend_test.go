@@ -90,6 +90,7 @@ func TestATestThatPassesOnlyAtAnotherFrontendIsAWarning(t *testing.T) {
 		`url = "http://203.0.113.7/"; headers = { Host = "wiki.test" }; expect { status = 308 }`:    "[warning]",
 		`url = "http://wiki.test/"; expect { status = 403 }`:                                        "[error]",
 		`url = "http://192.0.2.10/"; headers = { Host = "plain.test" }; expect { status = 404 }`:    "[error]",
+		`url = "http://192.0.2.11/"; headers = { Host = "wiki.test" }; expect { status = 308 }`:     "[error]",
 	} {
 		var got []string
 		for _, d := range decision.RunTests(parseTwoVIPs(t, "test \"t\" {\n"+strings.ReplaceAll(test, "; ", "\n")+"\n}\n"), decision.Runtime{}) {

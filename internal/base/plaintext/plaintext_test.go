@@ -62,3 +62,10 @@ func TestASecretIsRefusedAndAPasswordFileLosesOnlyItsBadLines(t *testing.T) {
 		}
 	}
 }
+
+func TestARefusedSecretNamesItsBadLineButNotItsValue(t *testing.T) {
+	_, _, err := Secret([]byte("first\ngr\xfc\xdfe\nlast\n"))
+	if want := "line 2 " + ErrNotUTF8.Error(); err == nil || err.Error() != want {
+		t.Errorf("got %v, want %s", err, want)
+	}
+}
