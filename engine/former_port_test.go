@@ -8,7 +8,7 @@ import (
 	"time"
 )
 
-// A stream keeps the former agent, and with it the UDP port, until its deadline, which may be a day.
+// A stream keeps the former agent, and with it the UDP port, for up to a day.
 func TestThePortOfAFormerEngineIsNoFaultWhileThatRuns(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		runs := true

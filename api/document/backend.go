@@ -14,7 +14,8 @@ type BackendStatus struct {
 	UsedBy      []string       `json:"used_by"` // frontends
 	LeftOut     []LeftOut      `json:"left_out,omitempty"`
 
-	// ForChallenges means that only ACME challenges reach it. Its servers may be down without an alarm.
+	// ForChallenges means that only ACME challenges reach it. Its servers may be down
+	// without an alarm.
 	ForChallenges bool `json:"for_challenges,omitempty"`
 }
 

@@ -128,7 +128,8 @@ func (b *Backend) pickUsable(w Want) *Server {
 }
 
 // LastResort returns the backend's only server if a request should try it although it is down, or
-// else nil. It is for requests that would get 503 otherwise, so fallbacks to other backends come first.
+// else nil. It is for requests that would get 503 otherwise, so fallbacks to other backends come
+// first.
 func (b *Backend) LastResort() *Server {
 	if len(b.Servers) != 1 {
 		return nil

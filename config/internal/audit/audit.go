@@ -18,7 +18,8 @@ import (
 // MaxComparedRoutes bounds the routes of a frontend or a site that are compared with one another.
 const MaxComparedRoutes = 2000
 
-// Audit has a configuration, and what the checks need to know of its text. The findings go to Source.
+// Audit has a configuration, and what the checks need to know of its text. The findings go to
+// Source.
 type Audit struct {
 	*syntax.Source
 	Config    *config.Config

@@ -7,8 +7,8 @@ import (
 	"github.com/skeinlb/skein/internal/config"
 )
 
-// Covers reports whether a takes every request that b takes, `when` aside. It may report false where
-// that is true, but never the other way round.
+// Covers reports whether a takes every request that b takes, `when` aside. It may report false
+// where that is true, but never the other way round.
 func Covers(a, b *config.Route) bool {
 	pairs := func(outer, inner []config.Pair) bool {
 		return !slices.ContainsFunc(outer, func(o config.Pair) bool { return !slices.Contains(inner, o) })

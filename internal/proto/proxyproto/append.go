@@ -31,7 +31,7 @@ func Append(b []byte, version int, c *Client) []byte {
 // that the datagram is the proxy's own.
 func AppendDatagram(b []byte, e Endpoints) []byte { return appendBinary(b, e, transportDatagram) }
 
-// The high half of a header's fourteenth byte is the address family, and the low half the transport.
+// A header's fourteenth byte has the address family in its high half, and then the transport.
 const (
 	familyIPv4, familyIPv6             = 0x10, 0x20
 	transportStream, transportDatagram = 0x1, 0x2
