@@ -239,6 +239,7 @@ func (a *Agent) run(ctx context.Context) {
 	var stamps sync.WaitGroup
 	stamps.Go(func() { a.stamp(ctx) })
 	defer stamps.Wait()
+	defer a.stop() // Otherwise part would wait in vain for a guard that this agent has lost.
 	if a.opts.When != nil {
 		select {
 		case <-a.opts.When:
