@@ -25,8 +25,8 @@ import (
 )
 
 // followedFor is for how long former engines may keep a port of HTTP/3 after the last of them was
-// seen running. The one before that has a deadline of its own, and this engine cannot see it. They
-// refuse new clients, which use HTTP/2 meanwhile.
+// seen with its ports. An agent of 0.10.2 does not report its own predecessor, which has a deadline.
+// They refuse new clients, which use HTTP/2 meanwhile.
 const followedFor = 5 * time.Minute
 
 // errHTTP3 marks the error of a port of HTTP/3, as opposed to that of TCP beside it.

@@ -28,6 +28,7 @@ func (e *Engine) SetList(name string, entries []config.ListEntry) {
 func (e *Engine) evict(p *plan.Plan) {
 	if slices.ContainsFunc(p.Frontends, (*plan.Frontend).Guarded) {
 		e.tell((*proxy.Worker).Evict)
+		e.revisions.Update(func(r Revisions) Revisions { r.Denials++; return r })
 	}
 }
 

@@ -334,6 +334,8 @@ func (n *Node) report() document.NodeReport {
 		PID: w.PID, Program: w.program(), Level: cmp.Or(w.Level, state.Level), Outdated: w.Outdated,
 		Revision: document.RevisionReport{Committed: v.Revision.Number, Running: run.Revision, Error: run.Error},
 		Blocked:  w.Blocked,
+
+		KeepsSessions: w.Version != "0.10.2",
 		Raft: document.RaftReport{
 			State: "follower", Leader: n.cluster.first, Quorum: true, Term: 2, Voter: true, Voters: n.cluster.names(), AppliedIndex: v.Index,
 		},

@@ -22,9 +22,11 @@ type NodeReport struct {
 	RemovedBy string    `json:"removed_by,omitempty"` // a node that refuses this one as a member
 	Page      string    `json:"page,omitempty"`       // URL at which people see the cluster; "": it has no admin port
 
-	// FormerAgent says that the agent from before an upgrade still serves connections. They are in
-	// no count of this report.
-	FormerAgent bool `json:"former_agent,omitempty"`
+	// FormerAgent means that an agent from before an upgrade still serves connections.
+	FormerAgent  bool          `json:"former_agent,omitempty"`
+	FormerAgents []FormerAgent `json:"former_agents,omitempty"` // those agents, the oldest first
+	// KeepsSessions means that the agent accepts keep_sessions in a request for an upgrade.
+	KeepsSessions bool `json:"keeps_sessions,omitempty"`
 
 	MembersListed  bool `json:"members_listed,omitempty"`   // Its node.hcl has members.
 	ServesAsRoot   bool `json:"serves_as_root,omitempty"`   // Its service has not switched to another user.

@@ -2,13 +2,34 @@ package document
 
 import (
 	"fmt"
+	"slices"
 	"time"
 )
 
 // UpgradeRequest asks for another process in the place of a node's agent: of the binary that lies
-// at its path. A zero DrainSeconds is five minutes.
+// at its path. A zero DrainSeconds is five minutes, unless KeepSessions is set.
 type UpgradeRequest struct {
-	DrainSeconds float64 `json:"drain_seconds,omitempty"` // for what is established with the former process
+	DrainSeconds float64 `json:"drain_seconds,omitempty"` // for what is established with all former processes
+	KeepSessions bool    `json:"keep_sessions,omitempty"` // Established connections get no deadline.
+}
+
+// MaxFormerAgents is how many former agents stay on a node. A further upgrade ends the oldest.
+const MaxFormerAgents = 3
+
+// FormerAgent is an agent from before an upgrade that still serves its connections.
+type FormerAgent struct {
+	PID     int       `json:"pid"`
+	Version string    `json:"version,omitempty"` // "" for 0.10.2
+	Since   time.Time `json:"since"`             // when it was replaced
+	Until   time.Time `json:"until,omitzero"`    // when it closes its connections, if that is known
+	// Connections is missing if the agent has not reported them. They are then in no other count.
+	Connections *int64 `json:"connections,omitempty"`
+}
+
+// HasUncountedSessions reports whether a former agent serves connections that r does not count.
+func (r *NodeReport) HasUncountedSessions() bool {
+	uncounted := func(f FormerAgent) bool { return f.Connections == nil }
+	return r.FormerAgent && len(r.FormerAgents) == 0 || slices.ContainsFunc(r.FormerAgents, uncounted)
 }
 
 // Successor is a process that is ready to follow an agent, and does so next.
@@ -19,7 +40,7 @@ type Successor struct {
 	From         string  `json:"from"` // version
 	To           string  `json:"to"`
 	PID          int     `json:"pid"`
-	DrainSeconds float64 `json:"drain_seconds"`
+	DrainSeconds float64 `json:"drain_seconds"`       // 0: established connections have no deadline
 	Backup       string  `json:"backup,omitempty"`    // the file on that node with what the cluster served before
 	NoBackup     string  `json:"no_backup,omitempty"` // why there is none
 }

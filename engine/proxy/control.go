@@ -145,22 +145,12 @@ func (w *Worker) Fence(backend string) {
 // SetDeadline is that of the worker's loop. Any goroutine may call it.
 func (w *Worker) SetDeadline(at time.Time, expired func()) { w.loop.SetDeadline(at, expired) }
 
-// Evict resets the connections of clients that may not connect any more.
-func (w *Worker) Evict() {
-	for c := w.clients; c != nil; {
-		next := c.next
-		f := c.listener.Frontend()
-		if f == nil { // its listener is gone
-			f = c.front
-		}
-		if c.state != clientProxied && f.Denies(c.peer.Addr()) {
-			c.refuseAs(f.Drop, plan.Denied)
-		}
-		c = next
+// Servers returns those to which the loop has had connections.
+func (w *Worker) Servers() (all []*plan.Server) {
+	for _, p := range w.pools {
+		all = append(all, p.server)
 	}
-	for _, d := range w.datagrams {
-		d.evict()
-	}
+	return all
 }
 
 // Rouse looks after the queues again: a server may have become usable, or not.

@@ -449,19 +449,6 @@ func (d *datagrams) Expired() {
 	d.wait()
 }
 
-// evict ends the flows of clients that are denied.
-func (d *datagrams) evict() {
-	front := d.listener.Frontend()
-	if front == nil { // its listener is gone
-		front = d.front
-	}
-	for _, f := range d.flows {
-		if front.Denies(f.Client.Addr()) {
-			f.end(plan.Denied)
-		}
-	}
-}
-
 // leave takes no more datagrams: another process may, from the same socket. What was asked is still answered.
 func (d *datagrams) leave() {
 	d.w.loop.Pause(d.fd)

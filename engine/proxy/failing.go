@@ -58,7 +58,7 @@ func (w *Worker) Failing(live *plan.Live) {
 func (f *failureWatch) Expired() {
 	p, now := f.pool, f.w.loop.Now()
 	unreachable := exchange.IsDown(p.server) && (p.gone || p.server.Unreachable.Load()) && !p.unused()
-	if !unreachable || !exchange.HasHealthyPeer(p.server) {
+	if !unreachable || !p.server.HasHealthyPeer() {
 		f.aloneSince = 0
 	} else if f.aloneSince == 0 {
 		f.aloneSince = now
@@ -127,10 +127,8 @@ func (f *failureWatch) visitLink(l *link) {
 
 // mayTake reports whether silence would end or repeat x.
 func (f *failureWatch) mayTake(x *exchange.Exchange) bool {
-	return f.aloneSince != 0 && x != nil && (!f.keepsSessions() || x.Attempt.Rescuable())
+	return f.aloneSince != 0 && x != nil && (!f.pool.server.KeepsSessions() || x.Attempt.Rescuable())
 }
-
-func (f *failureWatch) keepsSessions() bool { return f.pool.server.Room().Backend().KeepOnDown }
 
 // measure returns the silence of the connection that carries x. An idle one needs keep-alive probes
 // for that. They run only while x may be taken, or the kernel would end it by itself in the end.
@@ -157,7 +155,7 @@ func (f *failureWatch) decide(x *exchange.Exchange, silence time.Duration) {
 		if exchange.IsDown(s) && !needed || s.Suspicion.Suspect() {
 			x.Attempt.MoveIfConnecting()
 		}
-	case x.Attempt.Rescue(), f.keepsSessions():
+	case x.Attempt.Rescue(), s.KeepsSessions():
 	case silence < deadAfter || watched < watchedLeast:
 		// A check finds a server that has returned sooner than a retransmission does.
 		if awaited := f.w.shared.Awaited; awaited != nil {

@@ -75,7 +75,6 @@ func (n *Node) leave(drain time.Duration) {
 	n.spread.AwaitDrained(polite)
 	n.drain.AwaitParkedRequests(ctx)
 	n.drainEngine(ctx)
-	n.upgrade.AwaitPredecessor(ctx)
 	n.drain.EndDrains()
 }
 
@@ -100,7 +99,11 @@ func (n *Node) serveUntilTaken(ctx context.Context) bool {
 	}
 }
 
+// drainEngine also waits for former agents, because their connections need the addresses that go
+// with this process.
 func (n *Node) drainEngine(ctx context.Context) {
+	n.formers.Stop()
+	defer n.formers.Await(ctx)
 	if err := n.plane.Engine().Drain(ctx); err != nil {
 		n.log.Info("drain ended early", "why", err)
 	}

@@ -113,6 +113,7 @@ type Node struct {
 	announce *announce.Group
 	bgp      *bgp.Announcer
 	upgrade  *upgrade.Upgrader
+	formers  *upgrade.Formers
 	outside  struct { // These make other systems follow the held addresses.
 		hooks    *announce.Hooks
 		provider *provider.Mover

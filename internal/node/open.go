@@ -47,6 +47,7 @@ func Open(o Options) (*Node, error) {
 	n := &Node{logClock: make(chan *logClock, 1), opts: o, conf: c, level: cmp.Or(o.Level, state.Level), log: o.Log, started: time.Now()}
 	n.logClock <- new(logClock)
 	n.machine = state.NewAt(n.level)
+	n.formers = upgrade.NewFormers(o.Log, o.Inherited != nil)
 	n.openHost()
 	var err error
 	n.cluster, err = cluster.Open(cluster.Options{
@@ -96,7 +97,7 @@ func (n *Node) openEdges() (loops int, err error) {
 	if o.Inherited != nil {
 		eo.Sockets, eo.Loops = o.Inherited.Sockets()
 		eo.KeepSockets, vo.When = true, o.Inherited.Briefed()
-		eo.FormerRuns = func() bool { return n.upgrade.Status().Former }
+		eo.FormerRuns = n.formers.MayHavePorts
 	}
 	if n.guard = o.Guard; n.guard == nil {
 		agent, err := vip.Start(vo)
@@ -110,7 +111,7 @@ func (n *Node) openEdges() (loops int, err error) {
 		return eo.Loops, nil
 	}
 	po := dataplane.Options{Node: n.conf.Name, Log: o.Log, Scripts: n.local.scripts, DataDir: n.conf.DataDir, Addresses: n.addresses(), EngineOptions: eo}
-	po.RunScript, po.Colocated = o.Scripts, dataplane.Colocated(n.conf)
+	po.RunScript, po.Colocated, po.Formers = o.Scripts, dataplane.Colocated(n.conf), n.formers
 	po.CheckLog = logline.AsDebug(o.Log) // A server that goes down or up is logged as an event.
 	po.Outcomes = monitor.Options{Off: n.conf.Record == config.RecordOff, Addresses: n.conf.Record == config.RecordFull, Notes: n.notes}
 	if o.Inherited != nil {
@@ -161,7 +162,7 @@ func (n *Node) openSubsystems(loops int) {
 		Severed:     func(vip string) bool { return n.failover.Severed(vip) },
 		Hooks:       func() []*config.Hook { return n.local.file.Get().Hooks },
 		Node:        n.conf.Name, Log: n.log, Views: views, Cluster: n.cluster, Guard: n.guard,
-		Engine: n.plane.Engine(), Kernel: o.Guard == nil && !n.witness(),
+		Engine: n.engines(), Kernel: o.Guard == nil && !n.witness(),
 	})
 	n.bgp = bgp.New(bgp.Options{
 		Node: n.conf, Log: n.log.With("part", "bgp"), Config: n.plane.Served(), Views: views, Guard: n.guard.State(),
@@ -211,7 +212,7 @@ func (n *Node) openSubsystems(loops int) {
 	})
 	n.upgrade = upgrade.New(upgrade.Options{
 		Node: n.conf, Reloaded: &n.local.file, File: o.File, ClusterDir: ClusterDir(n.conf), Program: o.Program, Log: n.log,
-		Version: n.opts.Version, Level: n.level, Loops: loops, Inherited: o.Inherited, Serving: o.Serving,
+		Version: n.opts.Version, Level: n.level, Loops: loops, Inherited: o.Inherited, Serving: o.Serving, Formers: n.formers,
 		Machine: n.machine, Cluster: n.cluster, Guard: n.guard, Engine: n.plane.Engine(),
 		Running: n.plane.Running(), Blocked: n.plane.Blocked(), Addresses: n.addresses(),
 		AwaitBriefed: n.failover.AwaitBriefed, StoreSticky: n.stickyPump().Store,
@@ -267,7 +268,7 @@ func (n *Node) newSwitch() *single.Switch {
 	o.Listener, o.Dial = n.cluster.Feed("single")
 	o.Notes, _ = n.guard.(note.Carrier)
 	if n.opts.Inherited != nil {
-		o.Inherited, o.FencePredecessor = n.opts.Inherited.State().Single, n.upgrade.FencePredecessor
+		o.Inherited, o.FenceFormers = n.opts.Inherited.State().Single, n.formers.Fence
 	}
 	return single.New(o)
 }

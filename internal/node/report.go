@@ -31,7 +31,8 @@ func (n *Node) reportWith(plane func(*config.Config) dataplane.Status) document.
 	r := document.NodeReport{
 		Page: n.pageURL(),
 		Name: n.conf.Name, Version: n.opts.Version, Role: n.conf.Role.String(), At: time.Now(), StartedAt: n.started,
-		PID: process.PID, Program: process.Program, FormerAgent: process.Former, Level: n.level,
+		PID: process.PID, Program: process.Program, Level: n.level,
+		FormerAgent: len(process.Formers) > 0, FormerAgents: process.Formers, KeepsSessions: true,
 		MembersListed: n.membersListed(), ServesAsRoot: n.opts.ServesAsRoot, CPUWaitPercent: n.local.cpu.WaitPercent(time.Now()),
 		Revision: document.RevisionReport{Committed: view.Revision.Number, Running: running.Revision, Error: running.Error},
 		Raft:     n.reportRaft(log), State: n.reportState(),

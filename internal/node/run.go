@@ -96,6 +96,7 @@ func (n *Node) Run(ctx context.Context, drain time.Duration) error {
 	n.log.Info("node started", "name", n.conf.Name, "role", n.conf.Role.String(), "version", n.opts.Version)
 
 	err := n.untilEnd(ctx, l, stop, drain)
+	n.formers.Close()
 	l.close()
 	if errors.Is(err, net.ErrClosed) && l.clusterEnd != nil { // The API has only noticed that first.
 		err = fmt.Errorf("cluster: %w", l.clusterEnd)
@@ -224,7 +225,9 @@ func (n *Node) untilFollowed(ctx context.Context, l *life, h *upgrade.Successor,
 		n.abandon(drain)
 		return err
 	}
-	serves()
+	if !h.Directs() { // No process renews the lease, so the successor's fences have to do.
+		serves()
+	}
 	stopped := func() {}
 	if ctx.Err() != nil {
 		stopped = n.upgrade.StopSuccessor(h, drain)

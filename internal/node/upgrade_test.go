@@ -120,7 +120,7 @@ func TestAnUpgradeIsNotOverBeforeAProcessHasTakenOver(t *testing.T) {
 	}
 	g.state.Set(vip.State{Connected: true})
 	ours.Close()
-	n.upgrade.AwaitPredecessor(ctx)
+	n.formers.Await(ctx)
 	if r := n.report(); r.Program.Failed == nil || r.PID != os.Getpid() {
 		t.Errorf("after it has taken over: %+v, process %d serves; want the failed attempt, and %d", r.Program, r.PID, os.Getpid())
 	}
@@ -191,7 +191,7 @@ func inherit(t *testing.T, take string, args ...any) (*upgrade.Inheritance, *os.
 	t.Setenv("SKEIN_SUCCESSION", strconv.Itoa(fds[1]))
 	i, err := upgrade.Inherit()
 	if err == nil {
-		err = i.Take("lb1", "", "test")
+		err = i.Take(&config.Node{Name: "lb1"}, "test")
 	}
 	if err != nil {
 		t.Fatal(err)

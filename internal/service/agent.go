@@ -126,7 +126,7 @@ func (a Agent) takeOver(inherited *upgrade.Inheritance) (*config.Node, error) {
 		inherited.Refuse(err)
 		return nil, advice.Explain(err)
 	}
-	if err := inherited.Take(conf.Name, conf.DataDir, a.Version); err != nil {
+	if err := inherited.Take(conf, a.Version); err != nil {
 		return nil, advice.Errorf("", "%v", err)
 	}
 	return conf, nil

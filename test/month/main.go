@@ -89,7 +89,8 @@ func (m *month) plan() (first, second []step) {
 		step{"a reboot of the active host", m.rebootActive}, step{"a reboot of the standby", m.rebootStandby})
 	first = append([]step{{"an upgrade", m.upgrade}}, rest[:2]...)
 	// This comes before the dead host, whose message would cover a lesser fault of the same host.
-	first = slices.Insert(first, 1, step{"a second failing site", m.breakWiki}, step{"a lost DHCP lease", m.loseLease})
+	first = slices.Insert(first, 1, step{"a second failing site", m.breakWiki}, step{"a lost DHCP lease", m.loseLease},
+		step{"two upgrades with an open session", m.upgradeTwice})
 	first = slices.Insert(first, 0, step{"a broken page", m.breakBlog}) // Its incident outlasts the upgrade.
 	first = append(append(first, step{"a dead server", m.killServer}), rest[2:]...)
 	return slices.Insert(first, len(first)/2, step{"the repair of the page", m.repairBlog}), append(shuffled(), shuffled()...)

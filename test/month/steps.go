@@ -18,6 +18,18 @@ func (m *month) upgrade() error {
 	return inTurn(m.onBoth("dpkg -i /root/new.deb"), m.hosts[0].types("skein cluster upgrade --yes"))
 }
 
+// upgradeTwice keeps a session open during two more upgrades, a reload and a rotation of the logs.
+// A package that is installed again counts as new.
+func (m *month) upgradeTwice() error {
+	c, err := dial(m.ctx, firstClient, "5672")
+	if err != nil {
+		return err
+	}
+	works := func() error { return echo(c) }
+	err = inTurn(works, m.upgrade, m.settle, works, m.upgrade, m.settle, works, m.reload, m.rotateLogs, works)
+	return errors.Join(err, c.Close())
+}
+
 // deploy follows the guide on rolling deployments. It leaves out the server that may be dead.
 func (m *month) deploy() error {
 	for i, s := range m.web[:2] {

@@ -54,6 +54,6 @@ type Operations interface {
 	// RemoveNode takes a node out of the cluster and refuses its certificate from then on.
 	RemoveNode(ctx context.Context, name string) error
 	// Upgrade has another process follow this node's agent. An error means that none will; what
-	// happens after the answer is in the node's report.
+	// happens after the answer is in the node's report. A drain of 0 means no deadline.
 	Upgrade(ctx context.Context, drain time.Duration) (document.Successor, error)
 }

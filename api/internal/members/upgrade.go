@@ -27,6 +27,12 @@ func (s *Handlers) PostUpgrade(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
+	if req.KeepSessions && req.DrainSeconds != 0 {
+		return document.Errorf(document.CodeBadRequest, "use only one of them", "keep_sessions and drain_seconds are mutually exclusive")
+	}
+	if req.KeepSessions {
+		drain = 0
+	}
 	ctx, cancel := context.WithTimeout(r.Context(), upgradeTimeout)
 	defer cancel()
 	v := s.opts.Views.Get()

@@ -50,16 +50,6 @@ func IsDown(s *plan.Server) bool {
 	return (s.Suspicion.Suspect() || s.Unreachable.Load()) && (current == nil || current.Live != s.Live)
 }
 
-// HasHealthyPeer reports whether another server of s's backend takes new clients, and shows no
-// sign of a failure. Otherwise the fault may be in the network, and waiting serves clients best.
-func HasHealthyPeer(s *plan.Server) (found bool) {
-	s.Room().Backend().Takers(func(o *plan.Server) bool {
-		found = o.Live != s.Live && o.Well() && !o.Suspicion.Suspect()
-		return !found
-	})
-	return found
-}
-
 // MoveIfConnecting gives up a connection attempt to a server that is suspect or down, if a healthy
 // one would get the request now. That uses none of its attempts, so the request can still return if
 // the network turns out to be at fault.
@@ -100,7 +90,7 @@ func (a *attempt) Rescuable() bool {
 
 // Rescue repeats a request whose server is down and silent, and reports whether it could.
 func (a *attempt) Rescue() bool {
-	if !a.Rescuable() || !HasHealthyPeer(a.target) {
+	if !a.Rescuable() || !a.target.HasHealthyPeer() {
 		return false
 	}
 	a.x.rec.server.Failures[plan.MarkedDown].Inc()

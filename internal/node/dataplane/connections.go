@@ -26,13 +26,15 @@ func (p *Plane) Connections(c document.ConnectionChoice, most int, end bool) (sh
 	} else {
 		found, count = e.Connections(choice, most)
 	}
+	add := func(more []engine.Connection, n int) { found, count = append(found, more...), count+n }
 	if p.kernel != nil {
-		more, n := p.kernel.Connections(choice, most, end)
-		found, count = append(found, more...), count+n
-		slices.SortStableFunc(found, func(a, b engine.Connection) int { return cmp.Compare(a.Age, b.Age) })
-		found = found[:min(len(found), most)]
+		add(p.kernel.Connections(choice, most, end))
 	}
-	for _, f := range found {
+	if p.opts.Formers != nil {
+		add(p.opts.Formers.Connections(choice, most, end))
+	}
+	slices.SortStableFunc(found, func(a, b engine.Connection) int { return cmp.Compare(a.Age, b.Age) })
+	for _, f := range found[:min(len(found), most)] {
 		one := document.Connection{
 			ID: document.ConnectionID(p.opts.Node, f.ID), Node: p.opts.Node, Client: f.Client.String(), Frontend: f.Frontend, Protocol: f.Protocol, TLS: f.TLS,
 			State: f.State, AgeSeconds: f.Age.Seconds(), IdleSeconds: f.Idle.Seconds(), BytesIn: f.In, BytesOut: f.Out, Streams: f.Streams,

@@ -49,6 +49,14 @@ type Engine interface {
 	Drain(context.Context) error
 }
 
+// Formers are the agents from before upgrades, with their connections. *upgrade.Formers is one.
+type Formers interface {
+	Connections(c engine.ConnectionChoice, most int, end bool) ([]engine.Connection, int)
+	AddStats(*engine.Stats)
+	FenceAt(time.Time)
+	ReopenLog()
+}
+
 // Options are the inputs of a Plane.
 type Options struct {
 	Node      string
@@ -58,6 +66,7 @@ type Options struct {
 	Addresses func() []netip.Addr // of the host; nil in a simulation
 	Colocated []netip.Addr        // Other members listen at these addresses; see Colocated.
 	DataDir   string              // keeps the last answers of sources over a restart; "": nothing does
+	Formers   Formers             // nil: there are none
 
 	// Outcomes says what is recorded of the traffic. New sets its Collect and Servers.
 	Outcomes monitor.Options
@@ -239,6 +248,9 @@ func (p *Plane) MissingNames(ctx context.Context, active, next *config.Config) m
 func (p *Plane) ReopenLog() {
 	if e, ok := p.engine.(interface{ ReopenLog() }); ok {
 		e.ReopenLog()
+	}
+	if p.opts.Formers != nil {
+		p.opts.Formers.ReopenLog()
 	}
 }
 

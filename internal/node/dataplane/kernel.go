@@ -33,11 +33,14 @@ func (p *Plane) Plans() *watch.Value[*plan.Plan] {
 	return new(watch.Value[*plan.Plan])
 }
 
-// Stats returns what the engine and the kernel have counted.
+// Stats returns what the engine and the kernel have counted. The gauges include former agents.
 func (p *Plane) Stats() engine.Stats {
 	st := p.engine.Stats()
 	if p.kernel != nil {
 		p.kernel.AddStats(&st)
+	}
+	if p.opts.Formers != nil {
+		p.opts.Formers.AddStats(&st)
 	}
 	return st
 }

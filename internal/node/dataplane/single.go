@@ -34,9 +34,12 @@ func (p *Plane) Fence(backend string) error {
 	return p.kernel.Fence()
 }
 
-// FenceAt has the engine fence all backends with balance = "single" at that time, unless it is
-// zero.
+// FenceAt has the engine and the former ones fence all backends with balance = "single" at that
+// time, unless it is zero.
 func (p *Plane) FenceAt(at time.Time) {
+	if p.opts.Formers != nil {
+		p.opts.Formers.FenceAt(at)
+	}
 	if e, ok := p.engine.(interface{ FenceAt(time.Time) }); ok {
 		e.FenceAt(at)
 	}

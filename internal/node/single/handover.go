@@ -23,7 +23,8 @@ type heldServer struct {
 }
 
 // HandOver returns the state for a successor, after Run has returned. If the successor takes longer
-// than a lease, this process closes its backends. The caller calls done once the successor serves.
+// than a lease, this process closes its backends. done cancels that, for a successor that serves and
+// renews no lease here.
 func (s *Switch) HandOver() (state []byte, done func()) {
 	i := inheritance{Synced: s.synced, Roles: s.primaries.roles.Get()}
 	for key, why := range s.primaries.held {

@@ -70,9 +70,9 @@ type Options struct {
 	Notes    note.Carrier // It may be nil.
 
 	// After an upgrade, Inherited is the result of the predecessor's HandOver, and
-	// FencePredecessor closes that process's connections.
-	Inherited        []byte
-	FencePredecessor func(ctx context.Context, backend string) error
+	// FenceFormers closes the connections of that process, and of those before it.
+	Inherited    []byte
+	FenceFormers func(ctx context.Context, backend string) error
 }
 
 // Switch opens and closes the backends with balance = "single" on one node, and chooses their
@@ -94,11 +94,10 @@ type Switch struct {
 	keeper     keeper
 	removals   removals
 	primaries  primaries
-	electorate uint64          // It is the fingerprint of the last step.
-	changed    time.Time       // The electorate has changed then.
-	listening  time.Time       // This process began to listen to the other nodes then.
-	deadline   time.Time       // The engine fences by itself then; it is zero without a lease.
-	inherited  map[string]bool // The predecessor may have connections of these backends.
+	electorate uint64    // It is the fingerprint of the last step.
+	changed    time.Time // The electorate has changed then.
+	listening  time.Time // This process began to listen to the other nodes then.
+	deadline   time.Time // The engine fences by itself then; it is zero without a lease.
 
 	// mu guards the following.
 	mu    sync.Mutex
@@ -206,17 +205,7 @@ func (s *Switch) step(ctx context.Context, v *state.View, served *config.Config,
 func (s *Switch) followBackends(ctx context.Context, v *state.View, served *config.Config, unapplied []string) {
 	wanted := slices.Concat(v.Scope.Singles, orphans(v), unapplied)
 	if served != nil {
-		first := s.inherited == nil
-		if first {
-			s.inherited = map[string]bool{}
-			for name := range s.gates { // A renamed backend is in no configuration.
-				s.inherited[name] = s.opts.FencePredecessor != nil
-			}
-		}
 		for _, b := range served.Backends {
-			if first && s.opts.FencePredecessor != nil {
-				s.inherited[b.Name] = true
-			}
 			if b.Balance == config.Single {
 				wanted = append(wanted, b.Name)
 			}

@@ -19,8 +19,6 @@ const (
 	spaceNeeded = 16 << 20
 	// reopenRetry is the pause after a successor was refused.
 	reopenRetry = 30 * time.Second
-	// reopenDrain is long, because no operator has agreed to end a session.
-	reopenDrain = 24 * time.Hour
 )
 
 // reopenAfterFullDisk replaces this process by one of the same version, once a disk that was full
@@ -36,7 +34,7 @@ func (u *Upgrader) reopenAfterFullDisk(ctx context.Context) error {
 			continue
 		}
 		u.Log.Info("disk space is available again; restarting the agent in place")
-		_, err := u.start(ctx, ownImage, reopenDrain)
+		_, err := u.start(ctx, ownImage, NoDeadline)
 		if err == nil {
 			return nil
 		}

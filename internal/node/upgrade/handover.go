@@ -9,8 +9,10 @@ import (
 	"os/exec"
 	"slices"
 	"strings"
-	"sync"
+	"sync/atomic"
 	"time"
+
+	"golang.org/x/sys/unix"
 
 	"github.com/skeinlb/skein/engine"
 	"github.com/skeinlb/skein/internal/base/privsep"
@@ -24,12 +26,14 @@ type Successor struct {
 	version    string
 	level      int
 	heartbeats vip.Formats   // that a guard of its version reads
-	drain      time.Duration // for the connections of this process
+	directs    bool          // It directs former agents, so they need no deadline.
+	drain      time.Duration // for the connections of this process; 0: there is no deadline
 	pid        int
 	conn       *net.UnixConn
 	proc       *os.Process
 	ended      chan struct{} // closed when the process has ended
 	status     error         // It is valid once ended is closed.
+	isMain     atomic.Bool   // It has become the service's main process.
 }
 
 // ownImage starts the running binary, whatever is at its path by now.
@@ -56,12 +60,7 @@ func startSuccessor(ctx context.Context, binary string, argv []string) (*Success
 		return nil, fmt.Errorf("%w: start %s: %w", errSuccessor, binary, explainStart(err))
 	}
 	s := &Successor{pid: cmd.Process.Pid, conn: ours, proc: cmd.Process, ended: make(chan struct{})}
-	go func() { // It ends with the process, which may outlive this one.
-		if s.status = cmd.Wait(); s.status == nil {
-			s.status = errDone
-		}
-		close(s.ended)
-	}()
+	go s.reap(cmd) // It ends with the process, which may outlive this one.
 	ctx, cancel := context.WithTimeoutCause(ctx, readyWithin, fmt.Errorf("it sent nothing within %v", readyWithin))
 	defer cancel()
 	m, err := s.receive(ctx)
@@ -76,7 +75,25 @@ func startSuccessor(ctx context.Context, binary string, argv []string) (*Success
 		return nil, fmt.Errorf("%w: %s: %w", errSuccessor, binary, err)
 	}
 	s.name, s.dir, s.version, s.level, s.heartbeats = m.Ready.Name, m.Ready.DataDir, m.Ready.Version, m.Ready.Level, m.Ready.Heartbeats
+	s.directs = m.Ready.Directs
 	return s, nil
+}
+
+// reapAfter is much longer than this process needs to exit after the running agent.
+const reapAfter = 10 * time.Second
+
+// reap collects the process. systemd notices the end of a main process only if that is its own
+// child. So a dead one is left uncollected while this process exits, and systemd inherits it.
+func (s *Successor) reap(cmd *exec.Cmd) {
+	for unix.Waitid(unix.P_PID, s.pid, new(unix.Siginfo), unix.WEXITED|unix.WNOWAIT, nil) == unix.EINTR {
+	}
+	if s.isMain.Load() && s.directs {
+		time.Sleep(reapAfter)
+	}
+	if s.status = cmd.Wait(); s.status == nil {
+		s.status = errDone
+	}
+	close(s.ended)
 }
 
 // startWithParent starts a successor. If this agent has a parent, it gets one of its own version.
@@ -132,7 +149,7 @@ func (s *Successor) kill() {
 }
 
 // give hands over the sockets and t, and returns when the successor serves.
-func (s *Successor) give(ctx context.Context, sockets []engine.Sockets, t take) error {
+func (s *Successor) give(ctx context.Context, sockets []engine.Sockets, t take, formers []int) error {
 	ctx, cancel := context.WithTimeoutCause(ctx, servingWithin, fmt.Errorf("it did not start to serve within %v", servingWithin))
 	defer cancel()
 	for _, p := range packets(sockets) {
@@ -145,7 +162,7 @@ func (s *Successor) give(ctx context.Context, sockets []engine.Sockets, t take) 
 			return fmt.Errorf("hand over sockets: %w", err)
 		}
 	}
-	if err := send(s.conn, toSuccessor{Take: &t}); err != nil {
+	if err := send(s.conn, toSuccessor{Take: &t}, formers...); err != nil {
 		return fmt.Errorf("hand over: %w", err)
 	}
 	m, err := s.receive(ctx)
@@ -170,7 +187,13 @@ func (u *Upgrader) HandOver(ctx context.Context, s *Successor, end func() State)
 		}
 	}
 	u.Cluster.Return()
-	t := take{Loops: u.Loops, State: end()}
+	t := take{Loops: u.Loops, State: end(), Version: u.Version, Drain: s.drain}
+	_, t.Obeys = u.Engine.(*engine.Engine)
+	var formers []int
+	defer func() { engine.Sockets{FDs: formers}.Close() }()
+	if s.directs {
+		t.Formers, formers = u.Formers.release()
+	}
 	t.bound()
 	t.Applied = u.Cluster.AppliedIndex()
 	var sockets []engine.Sockets
@@ -185,7 +208,7 @@ func (u *Upgrader) HandOver(ctx context.Context, s *Successor, end func() State)
 			k.Close()
 		}
 	}()
-	err := s.give(ctx, sockets, t)
+	err := s.give(ctx, sockets, t, formers)
 	if err == nil {
 		u.Log.Info("the new agent has taken over", "pid", s.pid, "version", s.version, "after", time.Since(begin).Round(time.Millisecond))
 		return s, nil
@@ -198,7 +221,10 @@ func (u *Upgrader) HandOver(ctx context.Context, s *Successor, end func() State)
 		return nil, &Restart{*t.Failed, err}
 	}
 	own.drain = s.drain
-	if err := own.give(ctx, sockets, t); err != nil {
+	if own.directs && !s.directs {
+		t.Formers, formers = u.Formers.release()
+	}
+	if err := own.give(ctx, sockets, t, formers); err != nil {
 		own.kill()
 		return nil, &Restart{*t.Failed, fmt.Errorf("%w: %w", errSuccessor, err)}
 	}
@@ -206,47 +232,8 @@ func (u *Upgrader) HandOver(ctx context.Context, s *Successor, end func() State)
 	return own, nil
 }
 
-// Retire serves the established connections until they end or the successor's drain is over. Once
-// ctx has ended, idle connections get idle and the others drain. If s fails, Retire returns at
-// once: the service manager learns of that only by the end of this process.
-func (u *Upgrader) Retire(ctx context.Context, s *Successor, drain, idle time.Duration) {
-	e, ok := u.Engine.(socketOwner)
-	if !ok { // A witness has no connections.
-		s.conn.Close()
-		return
-	}
-	most, cancel := context.WithTimeout(context.WithoutCancel(ctx), s.drain)
-	defer cancel()
-	stop := context.AfterFunc(ctx, func() { time.AfterFunc(idle, cancel) })
-	defer stop()
-	var late sync.WaitGroup
-	defer late.Wait()
-	done := make(chan struct{})
-	defer close(done)
-	late.Go(func() { u.forwardSticky(s, done) })
-	late.Go(func() { u.obeyFences(s, done) })
-	late.Go(func() {
-		select {
-		case <-s.ended:
-			if s.status != errDone {
-				u.Log.Error("the new agent failed; exiting so that the service manager restarts skein", "pid", s.pid, "why", s.status)
-				cancel()
-			}
-		case <-done:
-		}
-	})
-	if err := e.Retire(most); err != nil {
-		u.Log.Info("closing remaining connections", "why", err)
-	}
-	rest := time.Second // Many connections end within a moment.
-	if ctx.Err() != nil {
-		rest = max(rest, drain-idle)
-	}
-	last, enough := context.WithTimeout(context.Background(), rest)
-	defer enough()
-	u.Engine.Drain(last)
-	u.Log.Info("previous agent exiting")
-}
+// Directs reports whether the process renews the leases of former agents.
+func (s *Successor) Directs() bool { return s.directs }
 
 // StopSuccessor passes on a stop that this process got during the handover. The function that it
 // returns waits for the end of s, because the end of this process tells the service manager that
@@ -265,40 +252,3 @@ func (u *Upgrader) StopSuccessor(s *Successor, drain time.Duration) (stopped fun
 		}
 	}
 }
-
-// forwardSticky sends s the backlog of sticky entries, and those that are learned here after the
-// log was closed.
-func (u *Upgrader) forwardSticky(s *Successor, done <-chan struct{}) {
-	defer s.conn.Close()
-	tick := time.NewTicker(100 * time.Millisecond)
-	defer tick.Stop()
-	backlog := u.Machine.Tables().Backlog()
-	for {
-		for batch := backlog.Oldest(stickyBatch); batch != nil; batch = backlog.Oldest(stickyBatch) {
-			s.conn.SetWriteDeadline(time.Now().Add(stopWithin))
-			if send(s.conn, toSuccessor{Learned: batch}) != nil {
-				return
-			}
-			backlog.Remove(batch)
-		}
-		for u.Machine.Tables().Pending() > 0 {
-			batch, entries := u.Machine.Tables().Drain(stickyBatch)
-			if entries == 0 {
-				break
-			}
-			s.conn.SetWriteDeadline(time.Now().Add(time.Second))
-			if err := send(s.conn, toSuccessor{Learned: batch}); err != nil {
-				u.Machine.Tables().Abandon(batch)
-				return // The successor has ended, or was upgraded itself.
-			}
-		}
-		select {
-		case <-tick.C:
-		case <-done:
-			return
-		}
-	}
-}
-
-// stickyBatch is how many sticky entries go into one packet.
-const stickyBatch = 500

@@ -209,6 +209,7 @@ func testUpgrader(o Options) *Upgrader {
 	o.Node = cmp.Or(o.Node, &config.Node{})
 	o.Log, o.Machine, o.Running = slog.New(slog.DiscardHandler), state.New(), new(watch.Value[document.Running])
 	o.ClusterDir = clusterDir(o.Node)
+	o.Formers = NewFormers(o.Log, o.Inherited != nil)
 	return New(o)
 }
 

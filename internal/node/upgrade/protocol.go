@@ -9,6 +9,7 @@ import (
 	"os"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"golang.org/x/sys/unix"
@@ -29,10 +30,14 @@ import (
 //	(opens the log, the engine, the
 //	configuration, then the guard)
 //	Serving                             ->  stops accepting, and serves what it has to its end
+//	Attach: a stream for orders         ->
+//	Lease: the time of the next fence   ->
 //	                                    <-  Learned: sticky entries that came too late for the log
 //	Fence: close a backend              ->
 //	                                    <-  Fenced
 //	                                    <-  Stop: give the addresses away and end
+//
+// The successor's end of the pair goes with the next Take, so it is always the running agent's.
 //
 // Either may be the newer one. Each skips unknown fields and packets, and closes the descriptors
 // that come with them. What the other must understand is refused before anything has changed.
@@ -76,6 +81,21 @@ type take struct {
 	Loops  int            `json:"loops"`
 	Failed *failedUpgrade `json:"failed,omitempty"` // an attempt of another successor before this one
 	State
+
+	// The descriptors of the packet are the sockets of Formers.
+	Formers []wireFormer  `json:"formers,omitempty"`
+	Version string        `json:"version,omitempty"` // of the sender
+	Obeys   bool          `json:"obeys,omitempty"`   // The sender obeys orders.
+	Drain   time.Duration `json:"drain,omitempty"`   // for all former agents; 0: no further deadline
+}
+
+// wireFormer describes a former agent.
+type wireFormer struct {
+	PID     int       `json:"pid"`
+	Version string    `json:"version,omitempty"`
+	Since   time.Time `json:"since"`
+	// Obeys means that it obeys orders. One of 0.10.2 obeys only fences, and always has a deadline.
+	Obeys bool `json:"obeys,omitempty"`
 }
 
 // State is what a successor continues from.
@@ -109,6 +129,8 @@ type toAgent struct {
 	Problem string `json:"problem,omitempty"` // why it does not take over
 	Serving bool   `json:"serving,omitempty"`
 	Fence   string `json:"fence,omitempty"` // The connections of this backend have to be closed.
+	Lease   *lease `json:"lease,omitempty"`
+	Attach  bool   `json:"attach,omitempty"` // The packet's descriptor is a stream for orders.
 }
 
 type ready struct {
@@ -124,11 +146,15 @@ type ready struct {
 	// KeepsForwarding means that it replaces the forwarding rules of moved addresses without a gap.
 	// It is always set, because a predecessor of 0.10.2 removes its rules otherwise.
 	KeepsForwarding bool `json:"keeps_forwarding,omitempty"`
+	// Directs means that it takes over former agents, and closes what they must not keep.
+	Directs bool `json:"directs,omitempty"`
 }
 
 // pair makes the two ends. The second is for the successor.
-func pair() (*net.UnixConn, *os.File, error) {
-	fds, err := unix.Socketpair(unix.AF_UNIX, unix.SOCK_SEQPACKET|unix.SOCK_CLOEXEC, 0)
+func pair() (*net.UnixConn, *os.File, error) { return socketPair(unix.SOCK_SEQPACKET) }
+
+func socketPair(kind int) (*net.UnixConn, *os.File, error) {
+	fds, err := unix.Socketpair(unix.AF_UNIX, kind|unix.SOCK_CLOEXEC, 0)
 	if err != nil {
 		return nil, nil, fmt.Errorf("make a pair of sockets: %w", err)
 	}
@@ -170,9 +196,14 @@ func send(c *net.UnixConn, m any, fds ...int) error {
 	return err
 }
 
+// packetBuffers keeps the renewals of a lease from making garbage in an idle process.
+var packetBuffers = sync.Pool{New: func() any { return new([packetMax]byte) }}
+
 // receive reads one packet into m, and returns the descriptors that came with it.
 func receive(c *net.UnixConn, m any) ([]int, error) {
-	buf, oob := make([]byte, packetMax), make([]byte, unix.CmsgSpace(4*(socketsMax+1)))
+	pooled := packetBuffers.Get().(*[packetMax]byte)
+	defer packetBuffers.Put(pooled)
+	buf, oob := pooled[:], make([]byte, unix.CmsgSpace(4*(socketsMax+1)))
 	n, oobn, flags, _, err := c.ReadMsgUnix(buf, oob)
 	if err != nil {
 		return nil, err

@@ -51,11 +51,11 @@ func TestSocketsGoFromAgentToSuccessor(t *testing.T) {
 	h := &Successor{conn: ours, ended: make(chan struct{})}
 	given := make(chan error, 1)
 	go func() {
-		given <- h.give(context.Background(), all, take{Loops: 2, State: State{Applied: 7, Down: []string{"api/a1"}}})
+		given <- h.give(context.Background(), all, take{Loops: 2, State: State{Applied: 7, Down: []string{"api/a1"}}}, nil)
 	}()
 
 	i := &Inheritance{conn: conn}
-	if err := i.Take("lb1", "/nowhere", "v2"); err != nil {
+	if err := i.Take(&config.Node{Name: "lb1", DataDir: "/nowhere"}, "v2"); err != nil {
 		t.Fatal(err)
 	}
 	if len(i.sockets) != 90 || i.sockets[89].Addr != all[89].Addr || len(i.sockets[89].FDs) != 2 || i.take.Applied != 7 {
@@ -113,7 +113,7 @@ func TestTheLargestTakeFitsAPacket(t *testing.T) {
 		t.Fatal(err)
 	}
 	i := &Inheritance{conn: conn}
-	if err := i.Take("lb1", "/nowhere", "v2"); err != nil {
+	if err := i.Take(&config.Node{Name: "lb1", DataDir: "/nowhere"}, "v2"); err != nil {
 		t.Fatal(err)
 	}
 	if n := len(i.take.Down); n < 150 || len(i.take.Hooks.Failed) != config.MaxPrograms || i.take.Down[n-1] != down[n-1] || len(i.take.Failed.Why) != whyMax || len(i.take.Hooks.Other) != vip.MaxVIPs || len(i.take.Unfit) != config.MaxPrograms {

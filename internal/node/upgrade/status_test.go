@@ -9,7 +9,7 @@ import (
 )
 
 func TestAnInstalledVersionThatIsTooOldIsNoPendingUpgrade(t *testing.T) {
-	u := &Upgrader{Options: Options{Version: "0.10.0", Machine: state.New()}}
+	u := &Upgrader{Options: Options{Version: "0.10.0", Machine: state.New(), Formers: new(Formers)}}
 	v := &state.View{}
 	v.Cluster.Level = 12
 	u.Machine.Views().Set(v)

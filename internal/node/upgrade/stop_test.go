@@ -159,13 +159,14 @@ func TestAFormerAgentOutlivesTheStopThatItPassesOn(t *testing.T) {
 func TestAStopWaitsForWhatTheFormerAgentServes(t *testing.T) {
 	for _, c := range []struct{ ends, want time.Duration }{{3 * time.Second, 3 * time.Second}, {time.Hour, 30 * time.Second}} {
 		synctest.Test(t, func(t *testing.T) {
-			u := testUpgrader(Options{Inherited: &Inheritance{}})
-			ending := time.AfterFunc(c.ends, func() { u.predecessor.Update(func(f predecessor) predecessor { f.ended = true; return f }) })
+			u, last := testUpgrader(Options{}), new(former)
+			u.Formers.all.Set([]*former{last})
+			ending := time.AfterFunc(c.ends, func() { u.Formers.remove(last) })
 			defer ending.Stop()
 			ctx, cancel := context.WithTimeout(t.Context(), 30*time.Second)
 			defer cancel()
 			begin := time.Now()
-			u.AwaitPredecessor(ctx)
+			u.Formers.Await(ctx)
 			if took := time.Since(begin); took != c.want {
 				t.Errorf("it ends after %v: waited %v, want %v", c.ends, took, c.want)
 			}

@@ -13,6 +13,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/skeinlb/skein/config"
 	"github.com/skeinlb/skein/engine"
 	"github.com/skeinlb/skein/healthcheck"
 	"github.com/skeinlb/skein/internal/watch"
@@ -24,9 +25,10 @@ import (
 // reports that it does.
 type Inheritance struct {
 	conn    *net.UnixConn
-	parent  *os.Process
+	parent  int // its process ID
 	take    take
 	sockets []engine.Sockets
+	formers []*former // before the predecessor
 	briefed chan struct{}
 }
 
@@ -34,9 +36,7 @@ type Inheritance struct {
 type predecessor struct {
 	tookOver bool // This process serves in its place.
 	stop     bool // It has passed on a stop.
-	ended    bool // It serves nothing any more.
-
-	fenced string // It has closed the connections of this backend last.
+	failed   bool // This process will not take over.
 }
 
 // catchUp is how long a successor waits for peers to send the entries that its predecessor had
@@ -60,8 +60,7 @@ func Inherit() (*Inheritance, error) {
 	if err != nil {
 		return nil, err
 	}
-	parent, _ := os.FindProcess(os.Getppid()) // It cannot fail on Linux.
-	return &Inheritance{conn: conn, parent: parent, briefed: make(chan struct{})}, nil
+	return &Inheritance{conn: conn, parent: os.Getppid(), briefed: make(chan struct{})}, nil
 }
 
 // IsSuccessor reports whether an agent has started this process. It is valid before Inherit.
@@ -76,12 +75,12 @@ func (i *Inheritance) Refuse(why error) {
 	i.conn.Close()
 }
 
-// Take reports that this process is ready to be the node with that name and data directory. It
-// returns when the agent has handed over, and the log can be opened.
-func (i *Inheritance) Take(name, dir, version string) error {
+// Take reports that this process is ready to be that node. It returns when the agent has handed
+// over, and the log can be opened.
+func (i *Inheritance) Take(node *config.Node, version string) error {
 	err := send(i.conn, toAgent{Ready: &ready{
-		Version: version, Name: name, DataDir: dir, PID: os.Getpid(), Guard: vip.Protocol, Level: state.Level, Heartbeats: vip.OwnFormats(),
-		KeepsForwarding: true,
+		Version: version, Name: node.Name, DataDir: node.DataDir, PID: os.Getpid(), Guard: vip.Protocol, Level: state.Level, Heartbeats: vip.OwnFormats(),
+		KeepsForwarding: true, Directs: node.Role != config.Witness,
 	}})
 	for err == nil {
 		var m toSuccessor
@@ -97,13 +96,27 @@ func (i *Inheritance) Take(name, dir, version string) error {
 			i.sockets = append(i.sockets, engine.Sockets{Addr: s.Addr, FDs: fds[:s.N:s.N], UDP: s.UDP})
 			fds = fds[s.N:]
 		}
-		engine.Sockets{FDs: fds}.Close()
 		if m.Take != nil {
 			i.take = *m.Take
-			return nil
+			return i.takeFormers(fds)
 		}
+		engine.Sockets{FDs: fds}.Close()
 	}
 	return fmt.Errorf("take over from the running agent: %w", err)
+}
+
+// takeFormers takes over the descriptors of the packet Take.
+func (i *Inheritance) takeFormers(fds []int) error {
+	described := min(len(fds), len(i.take.Formers))
+	engine.Sockets{FDs: fds[described:]}.Close()
+	for k, fd := range fds[:described] {
+		conn, err := connOf(os.NewFile(uintptr(fd), "former"))
+		if err != nil {
+			return err
+		}
+		i.formers = append(i.formers, &former{wireFormer: i.take.Formers[k], conn: conn})
+	}
+	return nil
 }
 
 // Briefed is closed when the guard may be asked to serve this process.
@@ -145,9 +158,14 @@ func (u *Upgrader) AwaitStop(ctx, life context.Context) {
 
 // takeOver waits until this node has what its predecessor had. Then it connects to the guard, and
 // lets the predecessor retire.
-func (u *Upgrader) takeOver(ctx context.Context) error {
-	defer context.AfterFunc(ctx, func() { u.Inherited.conn.Close() })()
-	defer u.predecessor.Update(func(f predecessor) predecessor { f.ended = true; return f })
+func (u *Upgrader) takeOver(ctx context.Context) (err error) {
+	defer func() {
+		if err != nil {
+			u.predecessor.Update(func(f predecessor) predecessor { f.failed = true; return f })
+			u.Formers.Close()
+			u.Inherited.conn.Close()
+		}
+	}()
 	if err := u.awaitRunning(ctx); err != nil {
 		if ctx.Err() == nil {
 			u.Inherited.Refuse(err)
@@ -158,7 +176,7 @@ func (u *Upgrader) takeOver(ctx context.Context) error {
 		return err
 	}
 	close(u.Inherited.briefed)
-	_, err := u.Guard.State().Wait(ctx, func(s vip.State) bool { return s.Connected || s.Impossible })
+	_, err = u.Guard.State().Wait(ctx, func(s vip.State) bool { return s.Connected || s.Impossible })
 	if err != nil {
 		return err
 	}
@@ -170,38 +188,41 @@ func (u *Upgrader) takeOver(ctx context.Context) error {
 	if u.Serving != nil {
 		u.Serving()
 	}
+	u.adoptFormers(ctx)
 	u.predecessor.Update(func(f predecessor) predecessor { f.tookOver = true; return f })
 	// This means "the former binary continues", which was not certain before.
 	u.noteFailed(u.Inherited.take.Failed)
 	if e, ok := u.Engine.(interface{ ReleaseSockets() }); ok {
-		settled := make(chan struct{})
-		defer func() { <-settled }()
-		go func() { defer close(settled); u.awaitCaughtUp(ctx); e.ReleaseSockets() }()
+		u.awaitCaughtUp(ctx)
+		e.ReleaseSockets()
 	}
-	for {
-		var m toSuccessor
-		fds, err := receive(u.Inherited.conn, &m)
-		if err != nil {
-			return nil // It has ended.
+	return nil
+}
+
+// adoptFormers begins to direct the predecessor, and the agents before it.
+func (u *Upgrader) adoptFormers(ctx context.Context) {
+	i := u.Inherited
+	last := wireFormer{PID: i.parent, Version: i.take.Version, Since: time.Now(), Obeys: i.take.Obeys}
+	all := slices.Concat(i.formers, []*former{{wireFormer: last, conn: i.conn}})
+	for _, f := range all {
+		f.onLearned = func(batch []byte) {
+			if ctx.Err() == nil { // Otherwise the log is closed.
+				u.StoreSticky(ctx, batch)
+			}
 		}
-		engine.Sockets{FDs: fds}.Close()
-		if m.Stop {
+		f.onStop = func() {
 			u.Log.Info("stop request received through the previous agent")
 			u.predecessor.Update(func(f predecessor) predecessor { f.stop = true; return f })
 		}
-		if m.Fenced != "" {
-			u.predecessor.Update(func(f predecessor) predecessor { f.fenced = m.Fenced; return f })
-		}
-		if len(m.Learned) > 0 {
-			u.StoreSticky(ctx, m.Learned)
-		}
 	}
+	e, _ := u.Engine.(*engine.Engine)
+	u.Formers.adopt(all, e, i.take.Drain)
 }
 
 // takingOver reports whether the predecessor still serves. This process already has the admin API.
 func (u *Upgrader) takingOver() bool {
 	f := u.predecessor.Get()
-	return u.Inherited != nil && !f.tookOver && !f.ended
+	return u.Inherited != nil && !f.tookOver && !f.failed
 }
 
 // awaitCaughtUp returns when a leader is known and all that it has committed is applied, or after
@@ -259,12 +280,4 @@ func (u *Upgrader) lostListeners() error {
 		}
 	}
 	return errors.Join(errs...)
-}
-
-// AwaitPredecessor waits until the predecessor has ended. Its connections need the addresses that
-// go with this process.
-func (u *Upgrader) AwaitPredecessor(ctx context.Context) {
-	if u.Inherited != nil {
-		_, _ = u.predecessor.Wait(ctx, func(f predecessor) bool { return f.ended })
-	}
 }

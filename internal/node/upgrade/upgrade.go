@@ -1,5 +1,6 @@
 // Package upgrade replaces the agent's process by another one, without losing a connection: a new
 // binary, or the same one with another node.hcl. It has both sides, handover.go and takeover.go.
+// The predecessor keeps its connections (retire.go), and the successor directs it (formers.go).
 //
 // The one rule: until the successor serves, its predecessor accepts and serves, and the guard
 // watches it; only the log is given away. A successor that fails is replaced by a new process of
@@ -57,6 +58,7 @@ type Options struct {
 
 	Inherited *Inheritance // nil unless this process is a successor
 	Serving   func()       // It is called when this process has taken over.
+	Formers   *Formers
 
 	Machine   *state.Machine
 	Cluster   *cluster.Cluster
@@ -79,6 +81,7 @@ type Upgrader struct {
 	upgrading   atomic.Bool
 	predecessor watch.Value[predecessor]
 	onDisk      watch.Value[document.Program]
+	settleAfter time.Duration // after the handover; see engine.Former.Settle
 
 	trusted       [sha256.Size]byte // It is the sum of the trust store at the start.
 	keepsRollback watch.Value[bool]
@@ -88,7 +91,7 @@ type Upgrader struct {
 
 // New returns an Upgrader that does nothing yet.
 func New(o Options) *Upgrader {
-	u := &Upgrader{Options: o, successors: make(chan *Successor), ending: make(chan struct{})}
+	u := &Upgrader{Options: o, successors: make(chan *Successor), ending: make(chan struct{}), settleAfter: defaultDrain}
 	u.onDisk.Set(document.Program{Path: o.Program, Version: o.Version, Level: o.Level})
 	if o.Program != "" {
 		u.trusted = trustSum(outgoing.TrustStore())
@@ -133,8 +136,8 @@ func (u *Upgrader) Run(ctx context.Context) error {
 
 // Status is the Upgrader's part of a node's report.
 type Status struct {
-	PID     int  // of the process that serves: the predecessor, until this one has taken over
-	Former  bool // The predecessor has not ended yet.
+	PID     int // of the process that serves: the predecessor, until this one has taken over
+	Formers []document.FormerAgent
 	Program document.Program
 	Alarms  fact.Set
 
@@ -143,9 +146,11 @@ type Status struct {
 
 // Status returns the current status.
 func (u *Upgrader) Status() Status {
-	s := Status{PID: os.Getpid(), Program: u.onDisk.Get(), Former: u.Inherited != nil && !u.predecessor.Get().ended}
-	if u.takingOver() {
-		s.PID, s.TakingOver = os.Getppid(), true
+	s := Status{PID: os.Getpid(), Program: u.onDisk.Get(), TakingOver: u.takingOver()}
+	s.Formers, s.Alarms = u.Formers.report()
+	if s.TakingOver {
+		s.PID = os.Getppid()
+		s.Formers = []document.FormerAgent{{PID: s.PID, Version: u.Inherited.take.Version, Since: time.Now()}}
 	}
 	if f := s.Program.Failed; f != nil {
 		went := "continued"
@@ -172,14 +177,17 @@ func (u *Upgrader) Status() Status {
 	return s
 }
 
+// NoDeadline is the drain with which connections stay until they end.
+const NoDeadline time.Duration = 0
+
 // Upgrade starts the installed binary, and sends it to Successors once it is ready. This process
-// then serves its connections for drain. After an error nothing has changed.
+// and all former ones then serve their connections for drain. After an error nothing has changed.
 func (u *Upgrader) Upgrade(ctx context.Context, drain time.Duration) (document.Successor, error) {
 	s, err := u.start(ctx, u.Program, drain)
 	if err != nil {
 		return document.Successor{}, upgradeError(err, u.Node.Name)
 	}
-	return document.Successor{Node: u.Node.Name, From: u.Version, To: s.version, PID: s.pid, DrainSeconds: drain.Seconds()}, nil
+	return document.Successor{Node: u.Node.Name, From: u.Version, To: s.version, PID: s.pid, DrainSeconds: s.drain.Seconds()}, nil
 }
 
 func (u *Upgrader) start(ctx context.Context, binary string, drain time.Duration) (*Successor, error) {
@@ -195,6 +203,9 @@ func (u *Upgrader) start(ctx context.Context, binary string, drain time.Duration
 	s, err := u.readySuccessor(ctx, binary)
 	if err == nil {
 		s.drain = drain
+		if drain == NoDeadline && !s.directs {
+			s.drain = defaultDrain
+		}
 		u.Log.Info("the new agent is ready", "pid", s.pid, "version", s.version, "was", u.Version)
 		select {
 		case u.successors <- s:

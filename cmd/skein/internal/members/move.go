@@ -405,6 +405,9 @@ func (c *Commands) drawNode(n *document.NodeStatus) {
 		version += fmt.Sprintf("; %s (level %d) is installed", p.Version, p.Level)
 	}
 	fact("version", "%s", version)
+	for _, f := range r.FormerAgents {
+		fact("previous", "%s", c.describeFormer(f))
+	}
 	fact("config", "revision %d of %d", r.Revision.Running, r.Revision.Committed)
 	fact("log", "%s in term %d, applied %d of %d; slowest write %.1f ms", r.Raft.State, r.Raft.Term, r.Raft.AppliedIndex, max(r.Raft.CommitIndex, r.Raft.AppliedIndex), r.Disk.FsyncMs)
 	guard := "not running"

@@ -23,14 +23,14 @@ func (c *Commands) nodeUpgradeCommand() *cobra.Command {
 		Long: `Start the installed binary on a node, and replace the running agent with it. The new process takes over the listening sockets, and the
 guard keeps the VIPs. The new process reads node.hcl again, so this command also reloads a changed node.hcl.
 
-Established connections stay with the previous process until they close, or until the --drain timeout. If the new process fails,
+Established connections stay with the previous process until they close, unless you set a deadline with --drain. If the new process fails,
 the previous version continues, and no connection is lost. Only if that cannot start either, the VIPs fail over and connections are lost.
 
 If the node had a quorum, the command waits up to 10 s for its return. If there is none by then, it prints a note and exits with 0.`,
 		Args:              session.Args("NODE"),
 		ValidArgsFunction: c.Complete(1, c.NodeNames),
 		RunE: func(cmd *cobra.Command, a []string) error {
-			if err := (&drainFlags{drain: drain}).check(); err != nil {
+			if err := checkUpgradeDrain(cmd, drain); err != nil {
 				return err
 			}
 			next, err := c.Rollout().UpgradeNode(cmd.Context(), a[0], drain)
@@ -40,16 +40,33 @@ If the node had a quorum, the command waits up to 10 s for its return. If there 
 			return c.Present(term.View{
 				Doc: next,
 				Draw: func(bool) {
-					fmt.Fprintf(c.Out, "%s runs %s (process %d); it ran %s. Established connections stay with the previous process for %v at most.\n",
-						next.Node, next.To, next.PID, next.From, drain)
+					fmt.Fprintf(c.Out, "%s runs %s (process %d); it ran %s. Established connections stay with the previous process %s.\n",
+						next.Node, next.To, next.PID, next.From, howLong(*next))
 					c.printBackups(*next)
 				},
 				Names: func() []string { return []string{next.Node} },
 			})
 		},
 	}
-	cmd.Flags().DurationVar(&drain, "drain", 5*time.Minute, "how long established connections may last; then they are closed")
+	cmd.Flags().DurationVar(&drain, "drain", 0, "close established connections after this time; by default they stay")
 	return cmd
+}
+
+func checkUpgradeDrain(cmd *cobra.Command, drain time.Duration) error {
+	if !cmd.Flags().Changed("drain") {
+		return nil
+	}
+	return (&drainFlags{drain: drain}).check()
+}
+
+// howLong names the deadline of the previous processes, if any of them has one.
+func howLong(upgraded ...document.Successor) string {
+	for _, next := range upgraded {
+		if next.DrainSeconds > 0 {
+			return fmt.Sprintf("for %v at most", time.Duration(next.DrainSeconds*float64(time.Second)))
+		}
+	}
+	return "until they end"
 }
 
 func (c *Commands) printBackups(upgraded ...document.Successor) {
@@ -73,7 +90,7 @@ Install the new version on every host first, as a package or by hand. Every node
 You can downgrade to 0.10.2 until you use a feature that it lacks. --keep-rollback refuses such features until --finish on any node.`,
 		Args: session.Args(),
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			if err := (&drainFlags{drain: drain}).check(); err != nil {
+			if err := checkUpgradeDrain(cmd, drain); err != nil {
 				return err
 			}
 			switch {
@@ -87,17 +104,17 @@ You can downgrade to 0.10.2 until you use a feature that it lacks. --keep-rollba
 				return err
 			}
 			defer c.Rollout().RemindOfGuards(cmd.Context())
-			return c.showUpgraded(done, drain)
+			return c.showUpgraded(done)
 		},
 	}
-	cmd.Flags().DurationVar(&drain, "drain", 5*time.Minute, "how long established connections may last on each node; then they are closed")
+	cmd.Flags().DurationVar(&drain, "drain", 0, "close established connections after this time; by default they stay")
 	cmd.Flags().BoolVar(&keep, "keep-rollback", false, "keep a downgrade possible; some new features stay disabled until --finish")
 	cmd.Flags().BoolVar(&finish, "finish", false, "end --keep-rollback, and upgrade no node")
 	cmd.Flags().BoolVar(&yes, "yes", false, "do not ask for confirmation")
 	return cmd
 }
 
-func (c *Commands) showUpgraded(done *rollout.Upgraded, drain time.Duration) error {
+func (c *Commands) showUpgraded(done *rollout.Upgraded) error {
 	return c.Present(term.View{
 		Doc: document.ClusterUpgraded{Nodes: done.Nodes},
 		Draw: func(bool) {
@@ -106,7 +123,7 @@ func (c *Commands) showUpgraded(done *rollout.Upgraded, drain time.Duration) err
 				fmt.Fprintln(c.Out, "To upgrade, install the new version on every host first.")
 				return
 			}
-			fmt.Fprintf(c.Out, "%s upgraded. Established connections stay with the previous processes for %v at most.\n", term.Count(len(done.Nodes), "node"), drain)
+			fmt.Fprintf(c.Out, "%s upgraded. Established connections stay with the previous processes %s.\n", term.Count(len(done.Nodes), "node"), howLong(done.Nodes...))
 			c.printBackups(done.Nodes...)
 			if others := withoutNewer(done.Before, done.Nodes); len(others) > 0 {
 				fmt.Fprintf(c.Out, "Not upgraded: %s. Install %s there too, then run this again.\n", term.List(others), done.Nodes[0].To)
@@ -146,4 +163,20 @@ func versionsOf(nodes []document.NodeStatus) string {
 		return first
 	}
 	return strings.Join(term.Names(nodes, func(n document.NodeStatus) string { return n.Name + ": " + n.Report.Version }), ", ")
+}
+
+// describeFormer is the line of `skein node show` for an agent from before an upgrade.
+func (c *Commands) describeFormer(f document.FormerAgent) string {
+	text := fmt.Sprintf("process %d", f.PID)
+	if f.Version != "" {
+		text += " of " + f.Version
+	}
+	text += ", replaced " + c.Ago(f.Since) + " ago"
+	if f.Connections != nil {
+		text += ", has " + term.Count(int(*f.Connections), "connection")
+	}
+	if !f.Until.IsZero() {
+		text += ", exits within " + term.Span(max(f.Until.Sub(c.Now()), time.Second))
+	}
+	return text
 }

@@ -15,9 +15,6 @@ import (
 	"github.com/skeinlb/skein/internal/node/upgrade"
 )
 
-// reloadDrain is how long established connections stay with the former process.
-const reloadDrain = 5 * time.Minute
-
 // filesTimeout is below the 90 s that systemd gives a reload.
 const filesTimeout = 80 * time.Second
 
@@ -171,13 +168,12 @@ func (c *Cluster) reloadByProcess(ctx context.Context, why string, yes bool) (*d
 		return nil, err
 	}
 	c.Notef("%s, whose counters begin at zero.", why)
-	c.warnOfSessions(own, reloadDrain)
-	if sessionsOf(own).tcp > 0 && !yes {
+	if c.warnOfSessions(own, 0) && !yes {
 		if err := c.Confirm(ctx, "replace the process?"); err != nil {
 			return nil, err
 		}
 	}
-	next, err := c.replaceProcess(ctx, own.Name, replacement{drain: reloadDrain, verb: "reloaded with", command: "skein reload"})
+	next, err := c.replaceProcess(ctx, own.Name, replacement{verb: "reloaded with", command: "skein reload"})
 	if refused, ok := errors.AsType[*document.Error](err); ok && refused.Cause != "" {
 		return nil, document.Errorf(refused.Code, refused.Hint, "not reloaded, and nothing has changed: %s", refused.Cause)
 	}

@@ -27,8 +27,34 @@ func sessionsOf(r *document.NodeReport) (s sessions) {
 	return s
 }
 
-// warnOfSessions prints what the deadline of a former process will end, if there is anything.
-func (c *Cluster) warnOfSessions(r *document.NodeReport, drain time.Duration) {
+// apiDrain is the deadline of a request that names none.
+const apiDrain = 5 * time.Minute
+
+// upgradeRequest asks for that deadline, or for none if drain is 0. Version 0.10.2 rejects the
+// latter, and leaves KeepsSessions out of the reports that it passes on. r may be nil.
+func upgradeRequest(r *document.NodeReport, drain time.Duration) document.UpgradeRequest {
+	keeps := drain == 0 && (r == nil || r.KeepsSessions)
+	return document.UpgradeRequest{DrainSeconds: drain.Seconds(), KeepSessions: keeps}
+}
+
+// warnOfSessions prints which connections a new process would end. It reports whether those may
+// include sessions, which cannot be asked to close.
+func (c *Cluster) warnOfSessions(r *document.NodeReport, drain time.Duration) (ends bool) {
+	if len(r.FormerAgents) >= document.MaxFormerAgents {
+		oldest, connections := r.FormerAgents[0], "its connections"
+		if oldest.Connections != nil {
+			connections = "its " + term.Count(int(*oldest.Connections), "connection")
+		}
+		c.Notef("%s already has %d previous agents. The oldest (process %d) will close %s.", r.Name, len(r.FormerAgents), oldest.PID, connections)
+		ends = true
+	}
+	if upgradeRequest(r, drain).KeepSessions {
+		return ends
+	}
+	if drain == 0 {
+		drain = apiDrain
+		c.Notef("On %s, the running version keeps established connections for only %v. --drain sets a longer time.", r.Name, drain)
+	}
 	s := sessionsOf(r)
 	if s.tcp > 0 {
 		c.Notef("%s has %s. Each is closed after %v, unless it ends before.", r.Name, term.Count(s.tcp, "TCP session"), drain)
@@ -36,4 +62,5 @@ func (c *Cluster) warnOfSessions(r *document.NodeReport, drain time.Duration) {
 	if s.http > 0 {
 		c.Notef("%s has %s. WebSockets and responses that last longer than %v are closed.", r.Name, term.Count(s.http, "HTTP connection"), drain)
 	}
+	return ends || s.tcp > 0
 }

@@ -33,10 +33,10 @@ func (c *Cluster) UpgradeNode(ctx context.Context, name string, drain time.Durat
 
 // replacement describes a change of process. An upgrade and a reload take the same steps.
 type replacement struct {
-	drain   time.Duration
-	verb    string // as in "lb1 was not upgraded to v2"
-	command string // It tries again.
-	warns   bool   // The operator has not seen the consequences yet.
+	drain   time.Duration // 0: established connections get no deadline
+	verb    string        // as in "lb1 was not upgraded to v2"
+	command string        // It tries again.
+	warns   bool          // The operator has not seen the consequences yet.
 
 	awaitsQuorum bool // A script's next command may need the quorum that the node had.
 }
@@ -58,7 +58,7 @@ func (c *Cluster) replaceProcess(ctx context.Context, name string, how replaceme
 			c.warnOfSessions(before, how.drain)
 		}
 	}
-	next, err := c.Agent.UpgradeNode(ask, name, document.UpgradeRequest{DrainSeconds: how.drain.Seconds()})
+	next, err := c.Agent.UpgradeNode(ask, name, upgradeRequest(before, how.drain))
 	if err != nil {
 		return nil, err
 	}
