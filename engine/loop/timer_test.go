@@ -134,9 +134,9 @@ func TestSleepEndsWithTheNextTimer(t *testing.T) {
 	}
 	var a, b Timer
 	a.Owner, b.Owner = expirer(func() {}), expirer(func() {})
-	l.SetTimer(&a, 500*1e6)
-	if ms := l.wheel.sleep(0); ms < 500 || ms > 510 {
-		t.Errorf("with a timer in 500 ms the loop sleeps %d ms", ms)
+	l.SetTimer(&a, 200*1e6)
+	if ms := l.wheel.sleep(0); ms < 200 || ms > 210 {
+		t.Errorf("with a timer in 200 ms the loop sleeps %d ms", ms)
 	}
 	l.SetTimer(&b, 3600*1e9)
 	l.StopTimer(&a)
@@ -147,6 +147,37 @@ func TestSleepEndsWithTheNextTimer(t *testing.T) {
 	l.passTo(3599 * 1e9)
 	if ms := l.wheel.sleep(3599 * 1e9); ms < 1 || ms > 1010 {
 		t.Errorf("a second before it %d ms", ms)
+	}
+}
+
+// Idle connections have their timers in every slot of the wheel.
+func TestFarTimersWakeALoopRarelyAndFireOnTime(t *testing.T) {
+	for _, c := range []struct{ timers, mostPerMinute int }{{1000, 30}, {3 * coarseMost, 240}} {
+		l := clockwork()
+		var now int64
+		fired := 0
+		for i := range c.timers {
+			at := 70e9 + int64(i)*10e9/int64(c.timers)
+			l.SetTimer(&Timer{Owner: expirer(func() {
+				fired++
+				if now < at || now > at+2<<tickShift {
+					t.Fatalf("a timer for %d has fired at %d", at, now)
+				}
+			})}, at)
+			now = int64(i) * 9e9 / int64(c.timers)
+			l.passTo(now)
+		}
+		wakeUps := 0
+		for fired < c.timers {
+			now += int64(l.wheel.sleep(now)) * 1e6
+			l.passTo(now)
+			if now < 69e9 {
+				wakeUps++
+			}
+		}
+		if wakeUps > c.mostPerMinute {
+			t.Errorf("%d timers: %d wake-ups in a minute, want at most %d", c.timers, wakeUps, c.mostPerMinute)
+		}
 	}
 }
 
