@@ -55,6 +55,13 @@ func TestAProcessHasOneProcessorUpToHalfOfACore(t *testing.T) {
 				t.Errorf("after %s: %d processors, want %d; a loop may keep one: %v", step.name, got, step.want, keeps)
 			}
 		}
+		p.demand()
+		for _, want := range []int64{6, 1} {
+			time.Sleep(processorsRest - watch.Tick)
+			if got := has.Load(); got != want {
+				t.Errorf("after a demand: %d processors, want %d", got, want)
+			}
+		}
 		cancel()
 		synctest.Wait()
 		if has.Load() != 6 {

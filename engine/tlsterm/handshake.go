@@ -47,6 +47,10 @@ const (
 
 // Handshakes carries out the handshakes of a node, in goroutines. The zero value is ready. Its methods are for any goroutine.
 type Handshakes struct {
+	// Backlogged is called when handshakes wait for a processor for some milliseconds. It may be nil,
+	// and is set before use.
+	Backlogged func()
+
 	most, mostWaiting int // 0: maxHandshakes, maxWaiting; set before use
 
 	bound   atomic.Int64 // It lowers most, unless it is 0.
@@ -80,7 +84,7 @@ func (h *Handshakes) init() {
 			h.most, h.mostWaiting = maxHandshakes, maxWaiting
 		}
 		h.ready, h.queue = make(chan job), make(chan job, h.mostWaiting)
-		h.turns = make(turns, cores)
+		h.turns.taken, h.turns.backlogged = make(chan struct{}, cores), h.Backlogged
 		h.life, h.end = context.WithCancel(context.Background())
 	})
 }
@@ -121,6 +125,7 @@ func (h *Handshakes) start(fd int, t side, timeout time.Duration, hello *Hello, 
 		timeout = min(timeout, crowdTime)
 	}
 	j := job{fd, t, time.Now().Add(timeout), done, hello}
+	h.turns.unstarted.Add(1)
 	select {
 	case h.ready <- j:
 		return true
@@ -130,6 +135,7 @@ func (h *Handshakes) start(fd int, t side, timeout time.Duration, hello *Hello, 
 		go h.work(j)
 		return true
 	}
+	h.turns.unstarted.Add(-1)
 	h.workers.Add(-1)
 	if h.ended() {
 		return false
@@ -188,6 +194,7 @@ func (h *Handshakes) work(j job) {
 			f.SetDeadline(time.Unix(1, 0))
 		}
 	})()
+	h.turns.unstarted.Add(-1)
 	for {
 		j.done(h.handshake(j, &current))
 		select {
@@ -202,6 +209,7 @@ func (h *Handshakes) work(j job) {
 		select {
 		case j = <-h.ready:
 			h.idle.Add(-1)
+			h.turns.unstarted.Add(-1)
 		case j = <-h.queue:
 			h.idle.Add(-1)
 		case <-h.life.Done():
@@ -221,12 +229,12 @@ func (h *Handshakes) handshake(j job, current *atomic.Pointer[os.File]) (*Conn, 
 	if err != nil || h.ended() {
 		return nil, Refused
 	}
-	c := &Conn{raw: socket{file: f, turns: h.turns}}
+	c := &Conn{raw: socket{file: f, turn: turn{turns: &h.turns}}}
 	c.tls = j.term.begin(&c.raw)
 	_, c.raw.client = j.term.(*Initiator)
-	h.turns.take()
+	c.raw.turn.take()
 	err = c.tls.Handshake()
-	h.turns.leave()
+	c.raw.turn.leave()
 	if err != nil {
 		if i, ok := j.term.(*Initiator); ok && i.failed != nil {
 			(*i.failed)(err)
@@ -247,9 +255,9 @@ func (h *Handshakes) handshake(j job, current *atomic.Pointer[os.File]) (*Conn, 
 		return nil, why
 	}
 	if c.Protocol() == challengeProtocol {
-		h.turns.take()
+		c.raw.turn.take()
 		_ = c.tls.CloseWrite()
-		h.turns.leave()
+		c.raw.turn.leave()
 		return nil, Proved
 	}
 	fd, err := duplicate(f)

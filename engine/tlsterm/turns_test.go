@@ -53,3 +53,25 @@ func TestOneHandshakeForEachCoreComputesAndSilentClientsHaveNoTurn(t *testing.T)
 		t.Errorf("more than %d handshakes have computed at once", cores)
 	}
 }
+
+func TestOnlyHandshakesThatWaitForAProcessorAreABacklog(t *testing.T) {
+	var backlogs atomic.Int64
+	h := Handshakes{Backlogged: func() { backlogs.Add(1) }}
+	defer h.Close()
+	side := &slowSide{chain: chain(t, "ecdsa", "a.test")}
+	for want := range int64(2) {
+		h.turns.unstarted.Add(want) // It stands for a worker that the scheduler has not run yet.
+		for range 2 {               // The second one finds an idle worker.
+			fd, client := pair(t)
+			done := make(chan *Conn, 1)
+			h.start(fd, side, time.Minute, nil, func(c *Conn, _ Reason) { done <- c })
+			if err := tls.Client(client, &tls.Config{InsecureSkipVerify: true}).Handshake(); err != nil {
+				t.Fatal(err)
+			}
+			_ = unix.Close((<-done).FD())
+		}
+		if got := backlogs.Load(); min(got, 1) != want || h.turns.unstarted.Load() != want {
+			t.Errorf("with %d waiting: %d backlogs, and %d count as waiting", want, got, h.turns.unstarted.Load())
+		}
+	}
+}
