@@ -47,8 +47,8 @@ var ServerSettings = Table[config.Server]{
 		Value: plainField(integers(0, 1_000_000), func(s *config.Server) *int { return &s.MaxConnections }),
 		Unset: "unlimited",
 		Help: "The most connections from all nodes together (up to 1000000). Further " +
-			"requests [queue](config-backend.md#queue). A network split or an upgrade can " +
-			"exceed it.",
+			"requests [queue](config-backend.md#queue). A network split can exceed it, and " +
+			"sessions from before an upgrade do not count.",
 	},
 	{Word: "check_address", text: describeCheckAddress},
 	{Word: "cookie", text: func(s *config.Server) string { return s.Cookie }},
