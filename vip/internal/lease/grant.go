@@ -252,7 +252,7 @@ func (m *Machine) Fill(now int64, a Action, msg *Message) {
 		w := &p.links[k]
 		msg.links[k] = linkEcho{seq: uint32(w.seq), delay: max(now-w.heard, 0)}
 	}
-	msg.interval, msg.promise, msg.lateness = m.prof.interval, m.prof.promise, m.late.worst()
+	msg.interval, msg.promise, msg.lateness = m.prof.interval, m.prof.promise, max(m.late.worst(), m.renewal.lateness())
 	msg.profile = profileCode(m.prof.name)
 	msg.mac, msg.votersIndex, msg.applied = m.mac, m.votersIndex, m.applied
 	msg.flags = m.flags(now)

@@ -63,6 +63,7 @@ type Machine struct {
 
 	lone       lone       // see lone.go
 	succession succession // see succession.go
+	renewal    renewal    // see renewal.go
 
 	segments   []*segment // see hello.go
 	helloAt    int64

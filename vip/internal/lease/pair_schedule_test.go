@@ -43,7 +43,7 @@ type pairFaults struct {
 	Late      bool // some answers of the tie-break
 	Wakes     bool // see world.wakes
 
-	Place, Corner, Power, Blackout, Cable, Heartbeats, OneWay, Segment, Gateway, NoGateway, Restart, Stop, Agent, Unfit, Change, Heal, Death int
+	Place, Corner, Power, Blackout, Cable, Heartbeats, OneWay, Segment, Gateway, NoGateway, Restart, Stop, Agent, Unfit, Change, Heal, Death, Renew int
 }
 
 func drawPairFaults(seed uint64) pairFaults {
@@ -65,7 +65,7 @@ func (f *pairFaults) kinds() map[string]func() {
 		"cable": func() { f.Cable = 0 }, "heartbeats": func() { f.Heartbeats = 0 }, "one way": func() { f.OneWay = 0 }, "segment": func() { f.Segment = 0 },
 		"gateway": func() { f.Gateway = 0 }, "no gateway": func() { f.NoGateway = 0 }, "restart": func() { f.Restart = 0 }, "stop": func() { f.Stop = 0 },
 		"agent": func() { f.Agent = 0 }, "unfit": func() { f.Unfit = 0 }, "change": func() { f.Change = 0 }, "death": func() { f.Death = 0 },
-		"wakes": func() { f.Wakes = false },
+		"wakes": func() { f.Wakes = false }, "renew": func() { f.Renew = 0 },
 	}
 }
 
@@ -283,6 +283,7 @@ func (w *world) pairMischief(f *pairFaults) {
 		}},
 		{"healed", f.Heal, w.healPair},
 		{"checked death", f.Death, w.checkedDeath},
+		{"renewal", f.Renew, func() { w.pairRenewal(n, f) }},
 	})
 }
 

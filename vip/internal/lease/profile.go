@@ -124,11 +124,13 @@ func (m *Machine) retune(now int64) {
 	}
 	late, rtt = max(m.needLate.put(now, late), m.delays.worst(now)), m.needRTT.put(now, rtt)
 	p := profileFor(m.realTime, late, rtt).relaxed(m.failoverAfter, late, rtt)
-	if m.longLeases {
+	if m.longLeases || m.renewal.needsLongLeases(now) {
 		p = longest
 	}
 	p.gate = min(p.gate, m.tieGate())
 	if was := m.prof; p != was {
+		// The leases of the former profile cannot open a gate of this one, so new ones are due at once.
+		m.chatty = m.chatty || p.gate/2 > was.lease
 		if m.prof = p; p.interval != was.interval || p.promise != was.promise {
 			m.report()
 		}
@@ -163,6 +165,8 @@ func (m *Machine) profileWhy(now int64) string {
 	switch {
 	case m.longLeases:
 		return "SKEIN_LONG_LEASES is set"
+	case m.renewal.needsLongLeases(now):
+		return "the guard is being upgraded"
 	case m.prof.name == relaxedName:
 		return "failover_after is set"
 	case m.needRTT.value >= farRTT:

@@ -18,7 +18,7 @@ type faults struct {
 	Wakes     bool    // see world.wakes
 
 	// Weights of what happens at a step, 0: never.
-	Place, Stop, Restart, CutOne, CutOff, Heal, Unfit, AgentDies, Power, Corner, Daze int
+	Place, Stop, Restart, CutOne, CutOff, Heal, Unfit, AgentDies, Power, Corner, Daze, Renew int
 }
 
 // drawFaults returns the faults of a seed.
@@ -39,7 +39,7 @@ func (f *faults) kinds() map[string]func() {
 		"loss": func() { f.Loss = 0 }, "duplicate": func() { f.Duplicate = 0 }, "planned": func() { f.Planned = 0 }, "skew": func() { f.SkewPPM = 0 },
 		"stop": func() { f.Stop = 0 }, "restart": func() { f.Restart = 0 }, "cut one": func() { f.CutOne = 0 }, "cut off": func() { f.CutOff = 0 },
 		"unfit": func() { f.Unfit = 0 }, "agent dies": func() { f.AgentDies = 0 }, "power": func() { f.Power = 0 },
-		"corner": func() { f.Corner = 0 }, "daze": func() { f.Daze = 0 }, "wakes": func() { f.Wakes = false },
+		"renew": func() { f.Renew = 0 }, "corner": func() { f.Corner = 0 }, "daze": func() { f.Daze = 0 }, "wakes": func() { f.Wakes = false },
 	}
 }
 
@@ -189,6 +189,7 @@ func (w *world) mischief() {
 				n.boot()
 			})
 		}},
+		{"renewal", f.Renew, func() { w.renewal(n) }},
 	})
 }
 

@@ -18,7 +18,7 @@ func (m *Machine) Together(now int64, report func()) {
 
 // step is the one place where the machine decides. Every input ends here.
 func (m *Machine) step(now int64) {
-	if !m.configured || m.together {
+	if !m.configured || m.together || m.renewal.resuming {
 		return
 	}
 	m.chooseRules()

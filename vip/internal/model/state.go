@@ -16,6 +16,9 @@ type State struct {
 	PID       int    // the guard's
 	Version   string // of the program that the guard was started from; empty: it does not say
 
+	// RenewalRevision is that of the guard, or 0 if it cannot replace its program.
+	RenewalRevision int `json:",omitempty"`
+
 	// Impossible means that no guard runs, and that the agent cannot start one. Problem says why.
 	Impossible bool `json:",omitempty"`
 
