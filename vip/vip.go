@@ -70,6 +70,8 @@ func OwnFormats() Formats { return model.OwnFormats() }
 type (
 	Agent   = agent.Agent
 	Options = agent.Options
+
+	RenewalRefused = agent.RenewalRefused
 )
 
 // Start finds the guard of this network namespace, or starts one, and keeps at it until Close. It returns at once;
@@ -79,6 +81,8 @@ func Start(opts Options) (*Agent, error) { return agent.Start(opts) }
 const (
 	// Protocol is the version of what agent and guard say to one another. A guard that serves an agent cannot serve a successor with another.
 	Protocol = control.Protocol
+	// RenewalRevision is State.RenewalRevision of a guard that can continue as this version.
+	RenewalRevision = model.RenewalRevision
 	// Parked in a progress word says that its loop is idle or has ended; the guard does not watch the word meanwhile.
 	Parked = control.Parked
 )

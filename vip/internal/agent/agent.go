@@ -6,6 +6,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"log/slog"
 	"maps"
 	"net"
@@ -68,6 +69,7 @@ type Agent struct {
 	drained  map[string]model.Epoch
 	yield    control.Yield
 	yieldN   uint64
+	renewal  *renewal
 	parting  *control.ToGuard // last words; no more after them
 	partings chan struct{}
 }
@@ -250,6 +252,7 @@ func (a *Agent) run(ctx context.Context) {
 	last := ""
 	for ctx.Err() == nil {
 		err := a.converse(ctx)
+		a.endRenewal(err)
 		if ctx.Err() != nil || a.leaving() {
 			return
 		}
@@ -350,7 +353,7 @@ func (a *Agent) converse(ctx context.Context) error {
 			continue
 		}
 		if err != nil || n == 0 {
-			return fmt.Errorf("the guard closed the connection: %w", errors.Join(err, io0(n)))
+			return fmt.Errorf("the guard closed the connection: %w", cmp.Or(err, io.EOF))
 		}
 		if err := a.hear(buf[:n]); err != nil {
 			return err
@@ -373,6 +376,12 @@ func (a *Agent) hear(b []byte) error {
 	left := a.left
 	a.mu.Unlock()
 	switch {
+	case m.Welcome != nil: // The guard has replaced its program.
+		a.adapt(*m.Welcome)
+		a.poke()
+		a.endRenewal(nil)
+	case m.NotRenewed != "":
+		a.endRenewal(RenewalRefused(m.NotRenewed))
 	case m.State != nil:
 		s := m.State.At(time.Now())
 		if len(left.vips) > 0 {
@@ -397,15 +406,6 @@ func (a *Agent) hear(b []byte) error {
 		})
 	case m.Unknown != "":
 		a.state.Update(func(s model.State) model.State { s.Unknown = m.Unknown; return s })
-	}
-	return nil
-}
-
-var errEnded = errors.New("end of file")
-
-func io0(n int) error {
-	if n == 0 {
-		return errEnded
 	}
 	return nil
 }
@@ -452,6 +452,9 @@ func (a *Agent) write(conn *net.UnixConn, last model.State, ended <-chan struct{
 		if newYield && !send(control.ToGuard{Yield: &making}) {
 			return
 		}
+		if r := a.takeRenewal(); r != nil && !send(control.ToGuard{Renew: r}) {
+			return
+		}
 		a.writeNotes(conn)
 		if parting != nil {
 			if send(*parting) {
@@ -487,11 +490,7 @@ func (a *Agent) connect(ctx context.Context) (*net.UnixConn, error) {
 		case hung != nil:
 			return nil, hung
 		case err == nil:
-			a.carriesNotes.Store(welcome.Notes)
-			a.mu.Lock()
-			a.capacity = welcome.Reads.Capacity()
-			_ = a.refit() // State.Problem reports it
-			a.mu.Unlock()
+			a.adapt(welcome)
 			return conn, nil
 		case errors.Is(err, control.ErrProtocol):
 			if other == nil {
@@ -523,6 +522,15 @@ func (a *Agent) connect(ctx context.Context) (*net.UnixConn, error) {
 			return nil, ctx.Err()
 		}
 	}
+}
+
+// adapt makes the setup anew for the guard that has sent w.
+func (a *Agent) adapt(w control.Welcome) {
+	a.carriesNotes.Store(w.Notes)
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	a.capacity = w.Reads.Capacity()
+	_ = a.refit() // State.Problem reports it
 }
 
 func (a *Agent) logPath() string { return filepath.Join(a.opts.Dir, "guard.log") }

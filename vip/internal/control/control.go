@@ -33,6 +33,7 @@ type ToGuard struct {
 	Setup *model.Setup `json:"setup,omitempty"`
 	Fit   *Fit         `json:"fit,omitempty"`
 	Yield *Yield       `json:"yield,omitempty"`
+	Renew *Renew       `json:"renew,omitempty"`
 	Quit  bool         `json:"quit,omitempty"` // release everything and end
 
 	Drained map[string]model.Epoch `json:"drained,omitempty"` // parked VIPs of which nothing is left
@@ -60,6 +61,8 @@ type ToAgent struct {
 	Problem string        `json:"problem,omitempty"` // the last Setup was not taken
 	Taken   bool          `json:"taken,omitempty"`   // the last Setup was
 	State   *model.Status `json:"state,omitempty"`
+
+	NotRenewed string `json:"not_renewed,omitempty"` // why the guard has refused Renew
 
 	Unknown string `json:"unknown,omitempty"` // the first thing in the last Setup, or another packet, that this guard knows nothing of
 }

@@ -31,6 +31,7 @@ func (g *guard) execute(a lease.Action) {
 		}
 		g.sendHeartbeat(a)
 	case lease.ActAdd:
+		g.mutedUntil = 0
 		v := g.vips[a.VIP]
 		g.log.Info("vip acquired", "vip", v.Name, "epoch", v.HeldEpoch().String(), "on", v.dev.Name, "majority", !v.Alone())
 		if v.router != nil {
@@ -41,6 +42,7 @@ func (g *guard) execute(a lease.Action) {
 	case lease.ActRefresh:
 		g.enqueue(taskRenew, a.VIP)
 	case lease.ActDel:
+		g.mutedUntil = 0
 		v := g.vips[a.VIP]
 		g.leave(a.VIP)
 		g.log.Info("vip released", "vip", v.Name, "epoch", v.HeldEpoch().String(), "why", g.m.WhyLost(a.VIP))

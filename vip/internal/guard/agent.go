@@ -73,6 +73,8 @@ func (g *guard) obey(c *guest, m *packet) {
 		if c.yields > 0 {
 			g.log.Info("agent is about to be replaced by a new one", "pid", c.pid, "grace", m.Yield.Grace)
 		}
+	case m.Renew != nil:
+		g.beginRenewal(c, *m.Renew)
 	case m.Drained != nil:
 		now := g.now()
 		g.m.Together(now, func() {
@@ -140,17 +142,27 @@ func (g *guard) greet(c *guest, h *control.Hello, fd int) {
 		g.relay = now + former.yields
 		g.ctl.drop(former)
 	}
-	g.page, g.proc, c.attached = p, openProcState(c.pid), true
-	c.sentinels = p.OpenSentinels(c.pid)
-	g.dog.attach(now)
+	g.attach(now, c, p)
 	calmMonitor(c.pid)
 	if now >= g.relay {
 		g.fit = control.Fit{Reason: "the agent has not reported the node as healthy yet"}
 	}
-	g.ctl.send(c, control.ToAgent{Welcome: &control.Welcome{Protocol: control.Protocol, PID: os.Getpid(), Reads: model.OwnFormats(), Notes: true}})
+	g.welcome(c)
 	g.log.Info("agent attached", "pid", c.pid)
 	g.dirty = true
 	g.watch(now)
+}
+
+// attach makes c the agent that is watched, by its page p.
+func (g *guard) attach(now int64, c *guest, p *control.Page) {
+	g.page, g.proc, c.attached = p, openProcState(c.pid), true
+	c.sentinels = p.OpenSentinels(c.pid)
+	g.dog.attach(now)
+}
+
+// welcome sends the agent what this version of the guard can do.
+func (g *guard) welcome(c *guest) {
+	g.ctl.send(c, control.ToAgent{Welcome: &control.Welcome{Protocol: control.Protocol, PID: os.Getpid(), Reads: model.OwnFormats(), Notes: true}})
 }
 
 // hearSentinel handles the end of guest k before its socket shows it. Its last packets still count.

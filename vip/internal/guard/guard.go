@@ -105,6 +105,12 @@ type guard struct {
 	rest      breather
 	stalls    stalls
 
+	// See renewal.go and resume.go.
+	programs   []string // from programPaths
+	renewal    renewal
+	resumed    bool  // The addresses of the previous program are this one's.
+	mutedUntil int64 // No report is sent before, unless a VIP is taken or released.
+
 	fds  []unix.PollFd // what the loop waits for
 	ears []ear         // and who hears it
 

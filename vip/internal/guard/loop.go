@@ -137,6 +137,9 @@ func (g *guard) turn(now int64) {
 	if soon >= g.reportAt || g.dirty {
 		g.report()
 	}
+	if g.renewal.deadline != 0 {
+		g.continueRenewal()
+	}
 }
 
 // nextPeriodic returns when to wake up for periodic work. That may be done three quarters of an

@@ -36,6 +36,9 @@ func TestMain(m *testing.M) {
 		log := slog.New(slog.NewTextHandler(os.Stderr, nil))
 		g := newGuard(Options{Log: log, Linger: 20 * time.Second})
 		g.rules.Conn = muteFor(os.Getenv("SKEIN_VIP_DIR"))
+		if path := os.Getenv("SKEIN_VIP_PROGRAM"); path != "" {
+			g.programs = []string{path}
+		}
 		if err := g.run(context.Background()); err != nil {
 			log.Error("guard", "err", err)
 			os.Exit(1)
@@ -60,6 +63,8 @@ type order struct {
 	Close bool
 	Hang  bool // loop 0 stops to stamp
 	Yield bool // the agent makes room for its successor
+
+	Renew string // The agent renews its guard, and writes the result to this file.
 }
 
 // playNode is an agent with one loop, led through stdin. It prints each State.
@@ -107,6 +112,10 @@ func playNode(dir string) error {
 			close(hang)
 		case o.Yield:
 			a.Yield(5 * time.Second)
+		case o.Renew != "":
+			if err := os.WriteFile(o.Renew, fmt.Append(nil, a.Renew(context.Background())), 0o600); err != nil {
+				return err
+			}
 		case o.Close:
 			a.Close()
 			return nil

@@ -12,6 +12,10 @@ import (
 // report tells the agent.
 func (g *guard) report() {
 	now := g.now()
+	if now < g.mutedUntil {
+		g.reportAt = g.mutedUntil
+		return
+	}
 	if g.dirty {
 		g.reports.Changed(now)
 	}
@@ -30,6 +34,7 @@ func (g *guard) report() {
 	}
 	g.m.FillReport(now, r)
 	w.PID, w.Version, w.Gate, w.Locked, w.Listen = os.Getpid(), g.opts.Version, g.gate.String(), g.locked, r.Addr(g.heartbeats[0].at)
+	w.RenewalRevision = model.RenewalRevision
 	g.reportProblems(w)
 	w.Dropped = g.dropped
 	for k := range g.m.Links() {

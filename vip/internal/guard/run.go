@@ -35,7 +35,14 @@ func (g *guard) run(ctx context.Context) error {
 	signal.Notify(term, syscall.SIGTERM, syscall.SIGINT)
 	defer signal.Stop(term)
 
-	err := g.open()
+	inherited, err := inheritSnapshot()
+	if err != nil {
+		return err
+	}
+	if inherited != nil {
+		g.ctl, g.resumed = &controlServer{listen: inherited.ListenFD}, true
+	}
+	err = g.open()
 	if errors.Is(err, errAnotherGuard) && os.Getenv(waitEnv) == "1" {
 		g.log.Warn("another guard is running in this network namespace; waiting for it to exit")
 		for errors.Is(err, errAnotherGuard) {
@@ -74,6 +81,11 @@ func (g *guard) run(ctx context.Context) error {
 	}
 	g.orphan = now
 	g.log.Info("guard started", "pid", os.Getpid(), "realtime", rt, "locked", g.locked)
+	if inherited != nil {
+		if err := g.resume(inherited); err != nil {
+			return err
+		}
+	}
 	err = g.loop()
 	g.release("the guard is exiting")
 	g.log.Info("guard exiting")
@@ -86,7 +98,7 @@ func newGuard(opts Options) *guard {
 		opts.Linger = lingerDefault
 	}
 	g := &guard{opts: opts, codec: lease.NewCodec("", nil), gate: link.NewGate(), rules: link.NewGateRules(), wakeFd: -1, nd: link.NDSocket{FD: -1}, rest: breather{every: restEvery, sleeps: threadSleeps}, dropped: map[string]uint64{}}
-	g.tick, g.clock = g.gate.Tick, newBootClock()
+	g.tick, g.clock, g.programs = g.gate.Tick, newBootClock(), programPaths()
 	for k := range g.heartbeats {
 		g.heartbeats[k].fd = -1
 	}
@@ -95,8 +107,10 @@ func newGuard(opts Options) *guard {
 
 // open has opened nothing when it returns errAnotherGuard.
 func (g *guard) open() (err error) {
-	if g.ctl, err = listenControl(); err != nil {
-		return err
+	if !g.resumed {
+		if g.ctl, err = listenControl(); err != nil {
+			return err
+		}
 	}
 	if err = g.gate.Start(g.rules); err != nil {
 		return err

@@ -43,7 +43,7 @@ func (g *guard) configure(s *model.Setup) error {
 	g.openJudges(resolved)
 	g.m.Configure(now, resolved)
 	former := g.renewVIPs()
-	if first {
+	if first && !g.resumed {
 		g.sweep()
 		g.sweepVirtual()
 	}
