@@ -118,6 +118,8 @@ type Options struct {
 	// EndRollback stops this node from keeping the cluster's level down, and reports whether it did
 	// keep it.
 	EndRollback func() (bool, error)
+	// RenewGuard has this node's guard continue as the version of its agent.
+	RenewGuard func(context.Context) (document.GuardRenewal, error)
 
 	// Optional: shortcuts that save CPU time.
 

@@ -212,6 +212,8 @@ func (s *Server) routes() []route {
 			"Replace a node's agent with the installed binary", document.UpgradeRequest{}, document.Successor{}},
 		{"POST /v1/nodes/{node}/upgrade/finish", state.Administrator, s.members.PostUpgradeFinish,
 			"End --keep-rollback on a node. The cluster's level rises when no node has it", nil, document.UpgradeFinished{}},
+		{"POST /v1/nodes/{node}/upgrade/guard", state.Administrator, s.members.PostUpgradeGuard,
+			"Have a node's guard continue as the version of its agent, with its VIPs", nil, document.GuardRenewal{}},
 		{"DELETE /v1/nodes/{node}", state.Administrator, s.members.DeleteNode,
 			"Remove a node from the cluster permanently", nil, document.Removed{}},
 		{"GET /v1/users", state.Administrator, s.access.GetUsers,

@@ -104,6 +104,10 @@ type World struct {
 	EndRollback   func() (bool, error) // It ends --keep-rollback; nil: the node does not have that.
 	ProviderError error                // why it cannot run the script of a provider
 
+	GuardVersion string // "": the guard does not report one
+	GuardRefuses string // why it keeps its version
+	GuardFails   string // how it fails in its upgrade
+
 	// Of a VIP that moves away from it.
 	Draining int       // connections that stay; negative: it cannot count them
 	Until    time.Time // when they end
@@ -288,6 +292,7 @@ func (n *Node) Options() api.Options {
 			w := n.World()
 			return slices.Clone(w.Debug), w.Secrets
 		},
+		RenewGuard: n.renewGuard,
 		EndRollback: func() (bool, error) {
 			if end := n.World().EndRollback; end != nil {
 				return end()
@@ -340,7 +345,7 @@ func (n *Node) report() document.NodeReport {
 			State: "follower", Leader: n.cluster.first, Quorum: true, Term: 2, Voter: true, Voters: n.cluster.names(), AppliedIndex: v.Index,
 		},
 		Disk:  document.DiskReport{OK: true, FsyncMs: 1.5},
-		Guard: document.GuardReport{Running: true, Profile: "20ms x 3", RealTime: true, Gate: "nftables", Fit: true},
+		Guard: w.guard(),
 	}
 	for _, p := range v.SortedPlacements() {
 		if p.Node == n.name {

@@ -153,7 +153,7 @@ type DiskReport struct {
 // GuardReport is the state of the guard process of a node.
 type GuardReport struct {
 	Running    bool    `json:"running"`
-	Version    string  `json:"version,omitempty"`        // of the program that it was started from, which an upgrade of the agent leaves as it is
+	Version    string  `json:"version,omitempty"`        // of its program, which an upgrade of the agent alone leaves as it is
 	Profile    string  `json:"profile,omitempty"`        // heartbeat profile, "20ms x 3"
 	ProfileWhy string  `json:"profile_reason,omitempty"` // why it is not the fastest one
 	RealTime   bool    `json:"real_time"`
@@ -161,6 +161,9 @@ type GuardReport struct {
 	LatenessMs float64 `json:"lateness_ms"`
 	Fit        bool    `json:"fit"`
 	FitReason  string  `json:"fit_reason,omitempty"` // why it is not fit
+
+	// Upgradable means that the guard can continue as the newer version of its agent without a restart.
+	Upgradable bool `json:"upgradable,omitempty"`
 
 	// Unneeded means that the node cannot run a guard, and needs none because no VIP is configured.
 	Unneeded bool `json:"unneeded,omitempty"`

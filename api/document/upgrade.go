@@ -47,7 +47,8 @@ type Successor struct {
 
 // ClusterUpgraded is what `skein cluster upgrade` has done, in its order.
 type ClusterUpgraded struct {
-	Nodes []Successor `json:"nodes"`
+	Nodes  []Successor    `json:"nodes"`
+	Guards []GuardRenewal `json:"guards,omitempty"`
 }
 
 // UpgradeFinished names a node that does not keep the former version usable any more.

@@ -116,6 +116,7 @@ var commands = map[string]func(*agent){
 	"POST /v1/nodes/{node}":                func(a *agent) { send(a, document.NodeRequest{State: a.one("drain", "enabled")}, "lb1") },
 	"POST /v1/nodes/{node}/upgrade":        upgrade,
 	"POST /v1/nodes/{node}/upgrade/finish": plain(none, "lb1"),
+	"POST /v1/nodes/{node}/upgrade/guard":  plain(none, "lb1"),
 	"DELETE /v1/nodes/{node}":              plain(none, "lb1|lb2"),
 	"POST /v1/node/reload":                 plain(document.ReloadRequest{}),
 	"POST /v1/vips/{vip}/move":             plain(document.MoveRequest{Node: "lb1"}, "public"),

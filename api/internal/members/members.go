@@ -31,6 +31,7 @@ type Options struct {
 	TestReceivers func(ctx context.Context, name string) []document.ReceiverReply
 	Keep          func(*document.Backup) (path string, err error)
 	EndRollback   func() (bool, error)
+	RenewGuard    func(context.Context) (document.GuardRenewal, error)
 
 	Backup func() (*document.Backup, error) // An upgrade keeps one.
 }

@@ -44,6 +44,7 @@ func (f *Controller) Status(view *state.View, guard vip.State) Status {
 			LatenessMs: float64(guard.Lateness.Microseconds()) / 1000, Fit: fit, FitReason: why,
 			Pair: reportPair(guard.Pair), WithoutMajority: reportPair(guard.WithoutMajority),
 			NoBroadcasts: missingHellos(guard), Unneeded: guardUnneeded(view, guard), Disputed: guard.Disputed,
+			Upgradable: f.renewable(guard),
 		},
 		Flapping: slices.Sorted(maps.Keys(f.judged.Get().flapping)),
 	}
@@ -142,7 +143,11 @@ func (f *Controller) linkAlarms(guard vip.State) fact.Set {
 		as.Add(fact.GuardIgnoresSetting, "", restart, "the guard of this node is older than its agent and does not know %q, which has no effect", guard.Unknown)
 	}
 	if release.Older(guard.Version, f.Version) {
-		as.Add(fact.GuardOutdated, "", "restart it: "+restart,
+		hint := "restart it: " + restart
+		if f.renewable(guard) {
+			hint = "`skein cluster upgrade`; after --keep-rollback, add --finish"
+		}
+		as.Add(fact.GuardOutdated, "", hint,
 			"the guard of this node still runs %s, so failovers lack the fixes of newer releases", guard.Version)
 	} else if r := guard.Reads; r != (vip.Formats{}) && r.Newest < vip.OwnFormats().Newest {
 		as.Add(fact.GuardOutdated, "", "restart it before the next upgrade: "+restart,
