@@ -54,7 +54,7 @@ func (n *Node) serveAPI(ctx context.Context) error {
 		Reported: n.local.notifier.Reported, TestReceivers: n.local.notifier.Test, EventsFile: filepath.Join(ClusterDir(n.conf), "events.json"),
 		LogoutsFile: filepath.Join(ClusterDir(n.conf), "logouts.json"),
 		Reload:      n.reload, ReloadFiles: n.local.files.Reload, MergeFile: n.local.files.Merge, Reread: n.plane.Reread, Claim: n.failover.Claim,
-		EndRollback: n.upgrade.EndRollback, CheckProviders: n.outside.provider.Check,
+		EndRollback: n.upgrade.EndRollback, RenewGuard: n.failover.RenewGuard, CheckProviders: n.outside.provider.Check,
 		Seal: sealer{n.cluster}.Seal, Open: sealer{n.cluster}.Open, Rotate: operations{n}.rotate,
 		TakeOver: n.survivor.takeOver, TakeOverPair: n.survivor.takeOverPair, Levels: levels{n}, Renewed: n.survivor.overlay.Renewed,
 		Profiles: func(ctx context.Context, a *config.ACME) (map[string]string, error) {
