@@ -273,6 +273,15 @@ func (w *world) change(line string) {
 	case "runs": // NODE AGENT GUARD: their versions
 		w.cluster.Nodes[f[1]].Set(func(n *apitest.World) { n.Version = f[2] })
 		w.edit(f[1], func(r *document.NodeReport) { r.Guard.Version = f[3] })
+	case "guard": // NODE VERSION [refuses|fails WHY..]: what it does when it is asked to follow its agent
+		w.cluster.Nodes[f[1]].Set(func(n *apitest.World) {
+			n.GuardVersion, n.GuardRefuses, n.GuardFails = f[2], "", ""
+			if len(f) > 3 && f[3] == "refuses" {
+				n.GuardRefuses = strings.Join(f[4:], " ")
+			} else if len(f) > 3 {
+				n.GuardFails = strings.Join(f[4:], " ")
+			}
+		})
 	case "installs": // VERSION NODE...: the package was installed this moment, and the nodes notice it later
 		w.version = f[1]
 		time.AfterFunc(1500*time.Millisecond, func() {

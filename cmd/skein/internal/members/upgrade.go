@@ -85,9 +85,11 @@ func (c *Commands) clusterUpgradeCommand() *cobra.Command {
 		Short: "Upgrade all nodes to their installed version, one at a time",
 		Long: `Upgrade every node whose installed version is not the running one, like "skein node upgrade". The nodes are upgraded one after the
 other, the leader last. The command continues when the upgraded node is healthy and has caught up, and stops if it does not.
+Then the guards follow, standbys first, while they keep their VIPs. For a guard that needs a restart, the command prints the steps.
 
 Install the new version on every host first, as a package or by hand. Every node must run 0.10.2 or later.
-You can downgrade to 0.10.2 until you use a feature that it lacks. --keep-rollback refuses such features until --finish on any node.`,
+You can downgrade to 0.10.2 until you use a feature that it lacks. --keep-rollback refuses such features, and leaves the guards
+unchanged, until --finish on any node.`,
 		Args: session.Args(),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if err := checkUpgradeDrain(cmd, drain); err != nil {
@@ -103,21 +105,25 @@ You can downgrade to 0.10.2 until you use a feature that it lacks. --keep-rollba
 			if err != nil {
 				return err
 			}
-			defer c.Rollout().RemindOfGuards(cmd.Context())
+			defer c.Rollout().RemindOfGuards(cmd.Context(), keep)
 			return c.showUpgraded(done)
 		},
 	}
 	cmd.Flags().DurationVar(&drain, "drain", 0, "close established connections after this time; by default they stay")
 	cmd.Flags().BoolVar(&keep, "keep-rollback", false, "keep a downgrade possible; some new features stay disabled until --finish")
-	cmd.Flags().BoolVar(&finish, "finish", false, "end --keep-rollback, and upgrade no node")
+	cmd.Flags().BoolVar(&finish, "finish", false, "end --keep-rollback, and upgrade only the guards")
 	cmd.Flags().BoolVar(&yes, "yes", false, "do not ask for confirmation")
 	return cmd
 }
 
 func (c *Commands) showUpgraded(done *rollout.Upgraded) error {
 	return c.Present(term.View{
-		Doc: document.ClusterUpgraded{Nodes: done.Nodes},
+		Doc: document.ClusterUpgraded{Nodes: done.Nodes, Guards: done.Guards},
 		Draw: func(bool) {
+			if len(done.Nodes) == 0 && len(done.Guards) > 0 {
+				fmt.Fprintf(c.Out, "%s upgraded.\n", term.Count(len(done.Guards), "guard"))
+				return
+			}
 			if len(done.Nodes) == 0 {
 				fmt.Fprintf(c.Out, "Every node runs its installed version (%s): unchanged.\n", versionsOf(done.Before))
 				fmt.Fprintln(c.Out, "To upgrade, install the new version on every host first.")
@@ -138,8 +144,13 @@ func (c *Commands) finishUpgrade(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	guards, err := c.Rollout().RenewGuards(ctx)
+	if err != nil {
+		return err
+	}
+	defer c.Rollout().RemindOfGuards(ctx, false)
 	return c.Present(term.View{
-		Doc:   document.ClusterUpgraded{Nodes: []document.Successor{}},
+		Doc:   document.ClusterUpgraded{Nodes: []document.Successor{}, Guards: guards},
 		Draw:  func(bool) { fmt.Fprintf(c.Out, "The upgrade is finished: the cluster is at level %d.\n", level) },
 		Names: func() []string { return nil },
 	})

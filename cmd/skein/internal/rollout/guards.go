@@ -12,8 +12,9 @@ import (
 	"github.com/skeinlb/skein/internal/fact"
 )
 
-// RemindOfGuards prints the commands that finish an upgrade, if a guard runs an older release.
-func (c *Cluster) RemindOfGuards(ctx context.Context) {
+// RemindOfGuards prints the commands that finish an upgrade, if a guard runs another version than
+// its agent. keepRollback is the flag of this upgrade.
+func (c *Cluster) RemindOfGuards(ctx context.Context, keepRollback bool) {
 	ctx, cancel := context.WithTimeout(ctx, 10*time.Second)
 	defer cancel()
 	s, err := c.Agent.Status(ctx)
@@ -22,6 +23,10 @@ func (c *Cluster) RemindOfGuards(ctx context.Context) {
 		return
 	}
 	steps := guardRestarts(s.Nodes)
+	if len(steps) > 0 && (rollback{Cluster: c, keep: keepRollback}).active(s) {
+		c.Notef("The guards keep their version until `skein cluster upgrade --finish`.")
+		return
+	}
 	if len(steps) > 0 {
 		c.Notef("To finish the upgrade, restart the guards as root, one host at a time. Wait until `skein status` is OK before each.")
 	}
@@ -30,14 +35,11 @@ func (c *Cluster) RemindOfGuards(ctx context.Context) {
 	}
 }
 
-// guardRestarts returns a line for each outdated guard. Standbys come first, so a VIP moves once.
+// guardRestarts returns a line for each guard to restart. Standbys come first, so a VIP moves once.
 func guardRestarts(nodes []document.NodeStatus) (steps []string) {
-	nodes = slices.Clone(nodes)
-	slices.SortStableFunc(nodes, func(a, b document.NodeStatus) int { return len(a.Holds) - len(b.Holds) })
-	outdated := func(a document.Alarm) bool { return a.Code == fact.GuardOutdated.Code }
 	inService := func(n document.NodeStatus) bool { return n.Role != "witness" && n.Drained == nil }
-	for _, n := range nodes {
-		if n.Report == nil || !slices.ContainsFunc(n.Report.Alarms, outdated) {
+	for _, n := range standbysFirst(nodes) {
+		if n.Report == nil || !guardDiffers(n.Report) {
 			continue
 		}
 		command := "systemctl restart skein-guard skein"
@@ -52,4 +54,18 @@ func guardRestarts(nodes []document.NodeStatus) (steps []string) {
 		steps = append(steps, fmt.Sprintf("on %s: %s", n.Name, command))
 	}
 	return steps
+}
+
+// guardDiffers reports whether a node's guard is outdated, or has stayed newer in a downgrade.
+func guardDiffers(r *document.NodeReport) bool {
+	outdated := func(a document.Alarm) bool { return a.Code == fact.GuardOutdated.Code }
+	other := r.Guard.Running && r.Guard.Version != "" && r.Guard.Version != r.Version
+	return other || slices.ContainsFunc(r.Alarms, outdated)
+}
+
+// standbysFirst returns a copy of nodes, ordered by the number of their VIPs.
+func standbysFirst(nodes []document.NodeStatus) []document.NodeStatus {
+	nodes = slices.Clone(nodes)
+	slices.SortStableFunc(nodes, func(a, b document.NodeStatus) int { return len(a.Holds) - len(b.Holds) })
+	return nodes
 }

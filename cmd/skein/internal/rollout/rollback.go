@@ -40,6 +40,11 @@ func (r rollback) marked() bool {
 	return err == nil
 }
 
+// active reports whether the way back is being kept open, by this upgrade or an earlier one.
+func (r rollback) active(s *document.Status) bool {
+	return r.keep || len(keepers(s)) > 0 || r.marked()
+}
+
 // remind names the nodes that keep the way back open, after an upgrade without --keep-rollback.
 func (r rollback) remind(ctx context.Context) {
 	if r.keep {
@@ -71,7 +76,7 @@ func raisesLevel(s *document.Status) bool {
 func (r rollback) announce(s *document.Status) {
 	switch {
 	case !raisesLevel(s):
-	case r.keep || len(keepers(s)) > 0 || r.marked():
+	case r.active(s):
 		r.Notef("You can downgrade until `skein cluster upgrade --finish`. Some new features are disabled until then.")
 	default:
 		r.Notef("You can downgrade to the previous version until you use a feature that it lacks.")

@@ -23,16 +23,33 @@ type UpgradeOptions struct {
 type Upgraded struct {
 	Before []document.NodeStatus // all nodes, each with a report
 	Nodes  []document.Successor  // the new processes
+	Guards []document.GuardRenewal
 }
 
-// Upgrade upgrades each node whose installed version is not the running one. It stops at the first
-// node that does not recover.
+// Upgrade upgrades the agents, and then the guards. An agent that fails is replaced by its previous
+// version and a guard is not, so no guard changes before all agents work.
 func (c *Cluster) Upgrade(ctx context.Context, o UpgradeOptions) (*Upgraded, error) {
-	back := rollback{Cluster: c, keep: o.KeepRollback}
 	s, err := c.statusForUpgrade(ctx)
 	if err != nil {
 		return nil, err
 	}
+	back := rollback{Cluster: c, keep: o.KeepRollback}
+	done, err := c.upgradeAgents(ctx, s, o, back)
+	if err != nil || back.active(s) {
+		return done, err
+	}
+	if len(done.Nodes) == 0 && !o.Yes {
+		if err := c.confirmGuards(ctx, s); err != nil {
+			return nil, err
+		}
+	}
+	done.Guards, err = c.RenewGuards(ctx)
+	return done, err
+}
+
+// upgradeAgents upgrades each node whose installed version is not the running one. It stops at the
+// first node that does not recover.
+func (c *Cluster) upgradeAgents(ctx context.Context, s *document.Status, o UpgradeOptions, back rollback) (*Upgraded, error) {
 	todo, err := upgradeOrder(s)
 	if err != nil {
 		return nil, err
