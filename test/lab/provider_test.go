@@ -33,11 +33,17 @@ type rented struct {
 }
 
 func newRented(t *testing.T, delay time.Duration) *rented {
-	r := &rented{racks: &racks{stage: newWorld(t)}}
+	s := newWorld(t)
+	s.fleet = &fleet.Fleet{World: s.world, Binary: *binary, Dir: s.dir}
+	return rent(s, delay)
+}
+
+// rent makes such a cluster of a stage whose fleet has no nodes yet.
+func rent(s *stage, delay time.Duration) *rented {
+	t, r := s.t, &rented{racks: &racks{stage: s}}
 	var err error
 	r.router, err = r.world.AddRouter("router", 3)
 	r.must(err)
-	r.fleet = &fleet.Fleet{World: r.world, Binary: *binary, Dir: r.dir}
 	r.logsOnFailure()
 	for rack := 1; rack <= 3; rack++ {
 		r.router.Place(fmt.Sprint("lb", rack), rack)
