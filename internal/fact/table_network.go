@@ -178,7 +178,7 @@ var (
 	GuardOutdated = declare(Guards, Kind{
 		Code: "guard_outdated", Severity: Warning, Impact: Advice,
 		Meaning: "the guard runs an older release than its agent, so failovers lack the newer fixes",
-		Remedy:  "[restart the guard](../handbook/upgrade.md#3-restart-the-guards)",
+		Remedy:  "run `skein cluster upgrade`, or [restart the guard](../handbook/upgrade.md#3-restart-the-guards)",
 	})
 	HeartbeatsNotSent = declare(Guards, Kind{
 		Code: "heartbeats_not_sent", Severity: Warning, Impact: Advice,
