@@ -133,7 +133,7 @@ func (w *walk) follow() error {
 		return err
 	}
 	if w.foreign != "" && link.Nlink > 1 {
-		return denied("the link %s has a second name", link.path)
+		return denied("the symbolic link %s has more than one hard link", link.path)
 	}
 	if w.foreign != "" && !isTrusted(link.Uid) {
 		w.linkOwners = append(w.linkOwners, link.Uid)

@@ -251,9 +251,9 @@ func probes() map[string][]probe {
 	vips := func(body string) string { return "vip \"v\" {\n" + body + "\n}\n" }
 	const oneAddress = "address = \"198.19.1.1/24\"\n"
 	return map[string][]probe{
-		"nodes of a cluster":                    {func(_ *testing.T, n int) error { s := setupOf(n); return s.Check() }},
-		"further heartbeat addresses of a node": {host(many("heartbeat = [%s]", `"@"`, ","))},
-		"tie-break addresses":                   {runs(many("cluster {\npair = \"tiebreak\"\ntiebreak = [%s]\n}\n", `"@"`, ","))},
+		"nodes of a cluster":                      {func(_ *testing.T, n int) error { s := setupOf(n); return s.Check() }},
+		"additional heartbeat addresses per node": {host(many("heartbeat = [%s]", `"@"`, ","))},
+		"tie-break addresses":                     {runs(many("cluster {\npair = \"tiebreak\"\ntiebreak = [%s]\n}\n", `"@"`, ","))},
 
 		"vips":                           {runs(many("%s", "vip \"v#\" { address = \"@/16\" }\n", ""))},
 		"addresses of all vips together": {runs(many(vips("address = [%s]"), `"@/16"`, ","))},
@@ -264,9 +264,9 @@ func probes() map[string][]probe {
 		"peers of the bgp block":    {runs(many("bgp {\nasn = 65001\n%s\n}\n", "peer \"p#\" {\naddress = \"198.18.0.254\"\nport = #\nasn = 65000\n}", "\n"))},
 		"communities of a BGP peer": {runs(many("bgp {\nasn = 65001\npeer \"p\" {\naddress = \"198.18.0.254\"\nasn = 65000\ncommunities = [%s]\n}\n}\n", `"1:2:#"`, ","))},
 
-		"bytes of a configuration file":                     {runs(func(n int) string { return "# " + strings.Repeat("a", n-3) + "\n" })},
-		"bytes of a configuration as the cluster stores it": {runs(storedAs)},
-		"bytes of a block's name":                           {runs(long("backend \"%s\" {\n" + server + "}\n"))},
+		"bytes of a configuration file":        {runs(func(n int) string { return "# " + strings.Repeat("a", n-3) + "\n" })},
+		"bytes of a configuration when stored": {runs(storedAs)},
+		"bytes of a block's name":              {runs(long("backend \"%s\" {\n" + server + "}\n"))},
 
 		"nested brackets and quotes": {runs(func(n int) string { // The blocks and the quotes are three.
 			return route("backend = \"b\"\nwhen = " + strings.Repeat("(", n-3) + `path == "/"` + strings.Repeat(")", n-3))
@@ -274,16 +274,16 @@ func probes() map[string][]probe {
 		"operators `!` and `-` in one expression": {runs(func(n int) string {
 			return route("backend = \"b\"\nwhen = " + strings.Repeat("!", n) + `starts_with(path, "/a")`)
 		})},
-		"steps that repetitions such as `{64}` add to all regular expressions": {runs(repetitions)},
-		"texts that all uses of string maps become":                            {runs(mapVariants)},
-		"bytes of those texts":                                                 {runs(mapBytes)},
+		"size that repetitions such as `{64}` add to all regular expressions, in instructions": {runs(repetitions)},
+		"distinct texts that all uses of string maps produce":                                  {runs(mapVariants)},
+		"bytes of those texts": {runs(mapBytes)},
 
 		"listeners (addresses times ports)":            {runs(many(strings.Replace(frontend(""), "http = 80", "http = [%s]", 1), "#", ","))},
 		"servers of a backend that balances by a hash": {runs(func(n int) string { return ports(n, "b", `balance = "source_hash"`) })},
 		"servers of one servers block":                 {runs(number(backend("servers \"s\" {\naddress = \"app.example.com:80\"\nsize = %d\n}")))},
 		"bytes of the path of a unix socket":           {runs(func(n int) string { return long(backend(`server "s" { address = "unix:/%s" }`))(n - 1) })},
 		"entries of a sticky table":                    {runs(number(backend(server + "sticky \"table\" {\nkey = client\nsize = %d\n}")))},
-		"lists of a frontend that the kernel forwards": {runs(func(n int) string {
+		"allow and deny lists per frontend with kernel forwarding": {runs(func(n int) string {
 			return times(n, "list \"l#\" {}\n", "") + forwarded("deny = ["+times(n, `"l#"`, ",")+"]", "")
 		})},
 		"entries of a sticky table in the kernel":                  {runs(number(forwarded("", "sticky \"table\" {\nkey = client\nsize = %d\n}")))},
@@ -318,11 +318,11 @@ func probes() map[string][]probe {
 		"names in index or try_files": {
 			runs(many(backend("files {\nroot = \"/srv\"\nindex = [%s]\n}"), `"i#"`, ",")), runs(many(backend("files {\nroot = \"/srv\"\ntry_files = [%s]\n}"), `"/i#"`, ",")),
 		},
-		"names in ignore_query":          {runs(many(frontend("cache { ignore_query = [%s] }"), `"q#"`, ","))},
-		"headers in the access log":      {runs(many("log {\nto = \"stdout\"\nheaders = [%s]\n}\n", `"H#"`, ","))},
-		"values in the format of a log":  {runs(many("log {\nto = \"stdout\"\nformat = \"%s\"\n}\n", `${header["h#"]}`, " "))},
-		"logs at the top or in one site": {runs(many("%s\n", `log "l#" { to = "stdout" }`, "\n"))},
-		"fields in the access log":       {runs(many("log {\nto = \"stdout\"\nfields = { %s }\n}\n", `f# = "${host}"`, ","))},
+		"names in ignore_query":                    {runs(many(frontend("cache { ignore_query = [%s] }"), `"q#"`, ","))},
+		"headers in the access log":                {runs(many("log {\nto = \"stdout\"\nheaders = [%s]\n}\n", `"H#"`, ","))},
+		"values in the format of a log":            {runs(many("log {\nto = \"stdout\"\nformat = \"%s\"\n}\n", `${header["h#"]}`, " "))},
+		"log blocks at the top level, or per site": {runs(many("%s\n", `log "l#" { to = "stdout" }`, "\n"))},
+		"fields in the access log":                 {runs(many("log {\nto = \"stdout\"\nfields = { %s }\n}\n", `f# = "${host}"`, ","))},
 
 		"imported certificates":                  {checked(many(secure("%s"), `"c#"`, ",")), commands(func(i int) state.Command { return certificate(fmt.Sprint("c", i), 1) })},
 		"certificates ordered by ACME":           {checked(many(acme+secure("%s"), `"acme:n#.example.com"`, ","))},
@@ -338,10 +338,10 @@ func probes() map[string][]probe {
 				return state.PutSecret{Name: fmt.Sprint("s", i), Value: make([]byte, (n+i)/secrets)}
 			})
 		})},
-		"entries of a list that commands have set": {command(func(n int) state.Command {
+		"entries per list that were set by commands": {command(func(n int) state.Command {
 			return state.SetList{List: "l", Add: each(n, func(i int) netip.Prefix { return netip.PrefixFrom(address(i), 32) })}
 		})},
-		"entries of a map that commands have set": {command(func(n int) state.Command {
+		"entries per map that were set by commands": {command(func(n int) state.Command {
 			return state.SetMap{Map: "m", Set: each(n, func(i int) config.MapEntry {
 				return config.MapEntry{Key: fmt.Sprintf("h%d.example.com", i), Backend: "b"}
 			})}
@@ -360,9 +360,9 @@ func probes() map[string][]probe {
 		"bytes of a request":           {padded("POST", "/v1/plan")},
 		"bytes of a backup to restore": {padded("POST", "/v1/restore")},
 
-		"hooks, and checks, of a node":        {host(many("%s", strings.NewReplacer(`"h"`, `"h#"`, "%s", `"/bin/true"`).Replace(hook), "\n"))},
-		"words of a command":                  {host(many(hook, `"/a"`, ","))},
-		"bytes of a word of a command":        {host(long(fmt.Sprintf(hook, `"/bin/true", "%s"`)))},
+		"hooks per node, and checks per node": {host(many("%s", strings.NewReplacer(`"h"`, `"h#"`, "%s", `"/bin/true"`).Replace(hook), "\n"))},
+		"arguments per command":               {host(many(hook, `"/a"`, ","))},
+		"bytes of a command's argument":       {host(long(fmt.Sprintf(hook, `"/bin/true", "%s"`)))},
 		"interfaces in watch":                 {host(many("watch = [%s]", `"eth#"`, ","))},
 		"bytes of the body of a notify block": {host(long("notify \"n\" {\nurl = \"https://example.com\"\nheaders = { Content-Type = \"text/plain\" }\nbody = \"%s\"\n}"))},
 		"notify blocks of a node":             {host(many("%s", `notify "n#" { url = "https://hooks.example.com/#" }`, "\n"))},

@@ -214,7 +214,7 @@ func network(text string) (netip.Prefix, error) {
 	if err != nil {
 		a, err := netip.ParseAddr(text)
 		if err != nil || a.Zone() != "" {
-			return p, document.Errorf(document.CodeBadRequest, "write as in 198.51.100.0/24 or 198.51.100.7", "%q is not a network", text)
+			return p, document.Errorf(document.CodeBadRequest, "for example: 198.51.100.0/24 or 198.51.100.7", "%q is not a network", text)
 		}
 		p = netip.PrefixFrom(a, a.BitLen())
 	}

@@ -58,7 +58,7 @@ func timeParameter(r *http.Request, name string) (time.Time, error) {
 	}
 	t, err := time.Parse(time.RFC3339, text)
 	if err != nil && text != "" {
-		return t, document.Errorf(document.CodeBadRequest, "write as in 2026-03-01T03:10:00Z or 90m", "%s=%s is not a time", name, text)
+		return t, document.Errorf(document.CodeBadRequest, "for example: 2026-03-01T03:10:00Z or 90m", "%s=%s is not a time", name, text)
 	}
 	return t, nil
 }

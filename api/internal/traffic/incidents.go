@@ -126,15 +126,14 @@ func (s *Handlers) GetIncident(w http.ResponseWriter, r *http.Request) error {
 	}
 	i := slices.IndexFunc(all, func(in *outcome.Joined) bool { return id == "last" || slices.Contains(in.IDs, id) })
 	if i < 0 {
-		const hint = "`skein incident list` shows all"
 		if len(missing) > 0 {
 			return document.Errorf(document.CodeNotFound, "try again when that node is back",
 				"no data from %s (%s), and no other node has incident %q", missing[0].Node, missing[0].Why, id)
 		}
 		if id == "last" {
-			return document.Errorf(document.CodeNotFound, hint, "no incident is recorded")
+			return document.Errorf(document.CodeNotFound, "", "no incident is recorded")
 		}
-		return document.Errorf(document.CodeNotFound, hint, "there is no incident %q", id)
+		return document.Errorf(document.CodeNotFound, "`skein incident list` shows all", "there is no incident %q", id)
 	}
 	return handler.Answer(w, document.IncidentDocument{AsOf: s.peers.AsOf(), Incident: describeIncident(all[i]), Timeline: s.timeline(&all[i].Incident, seesClients(r)), Missing: missing})
 }

@@ -75,7 +75,7 @@ func hostPaths(b *syntax.Body, word string) (paths []string) {
 		case !filepath.IsAbs(t.Value) || strings.ContainsFunc(t.Value, unicode.IsControl):
 			b.Errorf(t.Range, `write the absolute path, as in "/srv/shop"`, "%q is not an absolute path", t.Value)
 		case filepath.Clean(t.Value) == "/":
-			b.Errorf(t.Range, "list only what skein needs", "%q would give the agent all of root's files", t.Value)
+			b.Errorf(t.Range, "list only what skein needs", "%q would let the agent read all files of root", t.Value)
 		}
 		paths = append(paths, filepath.Clean(t.Value))
 	}

@@ -62,17 +62,17 @@ func (p *parser) notify(c *hclsyntax.Block, node *config.Node) *config.Notify {
 		n.Headers = map[string]string{}
 		for _, h := range p.StrMap(e, `"headers"`) {
 			if !syntax.IsToken(h.Key.Value) || strings.ContainsAny(h.Value.Value, "\r\n\x00") {
-				p.Errorf(h.Key.Range, "", "%q cannot be a header, or has a value that cannot", h.Key.Value)
+				p.Errorf(h.Key.Range, "", "%q is not a valid header name, or its value is not valid", h.Key.Value)
 			}
 			n.Headers[h.Key.Value] = h.Value.Value
 		}
 		if web == nil {
-			p.Errorf(b.NameRange("headers"), "", "headers are only for url")
+			p.Errorf(b.NameRange("headers"), "", "headers apply only to a webhook (url)")
 		}
 	}
 	if e := b.Attr("body"); e != nil {
 		if n.Body = notifyBody(p, e, n.Headers); web == nil {
-			p.Errorf(b.NameRange("body"), "delete it", "body is only for url")
+			p.Errorf(b.NameRange("body"), "delete it", "body applies only to a webhook (url)")
 		}
 	}
 	if mail != nil {
@@ -94,7 +94,7 @@ func (p *parser) notify(c *hclsyntax.Block, node *config.Node) *config.Notify {
 		switch {
 		case !ok:
 		case mail == nil:
-			p.Errorf(b.NameRange(word), `write mail = "ops@example.com", too`, "%q is for mail", word)
+			p.Errorf(b.NameRange(word), `write mail = "ops@example.com", too`, "%q applies only to mail", word)
 		case word == "from":
 			p.mailbox(syntax.Text{Value: v, Range: e.Range()})
 			n.From = v
@@ -112,7 +112,7 @@ func (p *parser) notify(c *hclsyntax.Block, node *config.Node) *config.Notify {
 		verify, ok := p.Boolean(e, `"smtp_verify"`)
 		n.SkipVerify = ok && !verify
 		if mail == nil {
-			p.Errorf(b.NameRange("smtp_verify"), "delete it", `"smtp_verify" is for mail`)
+			p.Errorf(b.NameRange("smtp_verify"), "delete it", `"smtp_verify" applies only to mail`)
 		}
 	}
 	b.Done()

@@ -108,7 +108,7 @@ func (p *parser) hostCheck(c *hclsyntax.Block) *config.HostCheck {
 		h.VIPs = vipNames(b, e)
 	}
 	if h.Exclusive && h.Weight != 0 {
-		b.Errorf(b.NameRange("weight"), "delete it", "an exclusive check counts before all others, so it has no weight")
+		b.Errorf(b.NameRange("weight"), "delete it", "an exclusive check outranks all others, so it cannot have a weight")
 	}
 	readHostProbe(p, b, h)
 	b.Done()

@@ -199,7 +199,7 @@ func (p *Parser) checkAddress(b *syntax.Body, s *config.Server) {
 	}
 	switch a, err := syntax.AddressOf(v); {
 	case err != nil || a.IsUnspecified() || a.IsMulticast():
-		p.Errorf(e.Range(), `write as in "198.51.100.31"; for another port, write port in the check block`, "%q is not the IP address of a host", v)
+		p.Errorf(e.Range(), `for example: "198.51.100.31"; for another port, write port in the check block`, "%q is not the IP address of a host", v)
 	case s.Socket != "":
 		p.Errorf(e.Range(), "delete it", "a server with a unix socket is checked at that socket")
 	default:

@@ -69,7 +69,7 @@ func (p *Parser) tryText(at hcl.Range, t *config.Text) bool {
 		}
 		byReplace := len(variant.Parts) > 0 && variant.Parts[0].Replace != nil
 		if !strings.HasPrefix(name, "/") && !byReplace || strings.Contains(name, "..") || strings.ContainsFunc(name, unicode.IsControl) {
-			p.Errorf(at, `write as in "/${host}${path}": below the root, with a slash before it`, "%s is not the name of a file", variant)
+			p.Errorf(at, `for example: "/${host}${path}": below the root, with a slash before it`, "%s is not the name of a file", variant)
 			return false
 		}
 	}

@@ -111,7 +111,7 @@ func (p bgpParser) nodes(b *syntax.Body, peer *config.BGPPeer) {
 	if e := b.Attr("nodes"); e != nil {
 		for _, t := range p.Strs(e, `"nodes"`) {
 			if !config.IsGoodName(t.Value) {
-				p.Errorf(t.Range, `write as in nodes = ["lb1", "lb2"]`, "%q cannot be the name of a node", t.Value)
+				p.Errorf(t.Range, `for example: nodes = ["lb1", "lb2"]`, "%q cannot be the name of a node", t.Value)
 			}
 			peer.Nodes = append(peer.Nodes, t.Value)
 		}
@@ -119,7 +119,7 @@ func (p bgpParser) nodes(b *syntax.Body, peer *config.BGPPeer) {
 	switch peer.Source = p.address(b, "source"); {
 	case !peer.Source.IsValid():
 	case len(peer.Nodes) != 1:
-		p.Errorf(b.NameRange("source"), `write one peer for each node, with nodes = ["lb1"]`, "%s has a source, which is the address of one node", b.What)
+		p.Errorf(b.NameRange("source"), `write one peer for each node, with nodes = ["lb1"]`, "%s has a source address, which would be valid on only one node", b.What)
 	case peer.Address.IsValid() && peer.Source.Is4() != peer.Address.Addr().Is4():
 		p.Errorf(b.ValueRange("source"), "write two IPv4 or two IPv6 addresses", "source and address of %s are of different families", b.What)
 	}
@@ -130,7 +130,7 @@ func (p bgpParser) session(b *syntax.Body, peer *config.BGPPeer) {
 	if e := b.Attr("hold_time"); e != nil {
 		var ok bool
 		if peer.HoldTime, ok = p.Duration(e, `"hold_time"`, 3*time.Second, time.Hour); ok && peer.HoldTime%time.Second != 0 {
-			p.Errorf(e.Range(), `write as in hold_time = "9s"`, "the hold time of BGP has steps of 1s")
+			p.Errorf(e.Range(), `for example: hold_time = "9s"`, "the hold time of BGP has steps of 1s")
 		}
 	}
 	e := b.Attr("communities")
@@ -244,6 +244,6 @@ func (p bgpParser) routable(t syntax.Text, a netip.Prefix) {
 		return
 	}
 	if !slices.ContainsFunc(c.Peers, func(r *config.BGPPeer) bool { return !r.Address.IsValid() || r.Address.Addr().Is4() == a.Addr().Is4() }) {
-		p.Errorf(t.Range, "add a peer with the router's address of that family: a session carries the routes of its own family", "no peer can take the route to %v", a.Addr())
+		p.Errorf(t.Range, "add a peer with the router's address of that family: a session carries the routes of its own family", "no BGP peer can accept the route to %v", a.Addr())
 	}
 }

@@ -49,7 +49,7 @@ func (p *Parser) cache(b *syntax.Body, around *config.Cache) *config.Cache {
 		case !isString || v != noCache:
 			p.Errorf(e.Range(), `write cache {}, or cache = "none" in a route`, `"cache" is a block`)
 		case around == nil && !p.ruleCaches:
-			p.Errorf(e.Range(), "delete it", "%s uses no cache that could be switched off", b.What)
+			p.Errorf(e.Range(), "delete it", "%s inherits no cache, so there is none to switch off", b.What)
 		}
 		return nil
 	}

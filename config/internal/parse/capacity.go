@@ -65,7 +65,7 @@ func (p *Parser) validateStore() {
 	p.atMost(start, len(imported), limits.Certificates, "imported certificates", "one certificate can have several names")
 	p.atMost(start, len(ordered), limits.OrderedCertificates, "certificates to order by ACME", "one certificate can have several names")
 	p.atMost(start, len(secrets), limits.Secrets, "secrets", secondCluster)
-	p.atMost(start, storedSize(c, imported, ordered, secrets), limits.StoredBytes, "bytes as a cluster stores it, with the names of its servers",
+	p.atMost(start, storedSize(c, imported, ordered, secrets), limits.StoredBytes, "bytes when stored, including the names of its servers",
 		"use shorter names for backends and servers, or delete comments")
 	p.warnOfGrowth(start, p.regexGrowth, limits.RegexpGrowth, regexSteps, smallerCounts)
 	p.warnOfGrowth(start, p.textMaps.bytes, limits.MapBytes, mapTextBytes, fewerUses)

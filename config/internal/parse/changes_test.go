@@ -19,7 +19,7 @@ func TestTheSettingsOfChangesAreRead(t *testing.T) {
 		}
 	}
 	c, problems := config.Parse("x.hcl", []byte("changes {\nstrict = true\nsample = false\n}\n"))
-	if c != nil || !strings.Contains(problems.Error(), "nothing to judge by") {
+	if c != nil || !strings.Contains(problems.Error(), "needs sampled traffic") {
 		t.Errorf("strict without a sample: %v", problems)
 	}
 }

@@ -66,7 +66,7 @@ func (p *Parser) check(parent *syntax.Body, forDefaults bool) *config.Check {
 		return nil
 	}
 	if kind == "agent" {
-		p.Errorf(c.LabelRanges[0], "write agent { port = 5555 } in the backend, beside its check", "an agent is asked in addition to the check, not instead of it")
+		p.Errorf(c.LabelRanges[0], "write agent { port = 5555 } in the backend, beside its check", "an agent check is an addition to the health check, and cannot replace it")
 		return nil
 	}
 	i := slices.Index(kinds, kind)
@@ -208,7 +208,7 @@ func (p *Parser) checkSend(b *syntax.Body, k *config.Check) {
 func (p *Parser) checkTCP(b *syntax.Body, k *config.Check) {
 	k.Send, k.Expect = stepParser{p}.exchange(b)
 	if k.Send != "" && !b.Contains("expect") {
-		p.Errorf(b.NameRange("send"), `write expect { body = "PONG" } too`, "the check does not say how a healthy server responds")
+		p.Errorf(b.NameRange("send"), `write expect { body = "PONG" } too`, "the check does not define the response of a healthy server")
 	}
 }
 
@@ -267,7 +267,7 @@ func (p *Parser) checkHTTP(b *syntax.Body, k *config.Check) {
 	if e := x.Attr("headers"); e != nil {
 		for _, h := range p.StrMap(e, `"headers"`) {
 			if !syntax.IsToken(h.Key.Value) || h.Value.Value != "" && !fieldSecret.fits(h.Value.Value) {
-				p.Errorf(h.Key.Range, `write as in { "X-Ready" = "yes" }`, "%q cannot be a header, or has a value that cannot", h.Key.Value)
+				p.Errorf(h.Key.Range, `for example: { "X-Ready" = "yes" }`, "%q is not a valid header name, or its value is not valid", h.Key.Value)
 			}
 			k.Expect.Headers = append(k.Expect.Headers, config.Header{Name: h.Key.Value, Value: h.Value.Value})
 		}

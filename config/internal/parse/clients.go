@@ -64,7 +64,7 @@ func (p *Parser) revocationLists(t syntax.Text) bool {
 		}
 		found = true
 		if _, err := x509.ParseRevocationList(block.Bytes); err != nil {
-			p.Errorf(t.Range, "write a list of version 2; `openssl ca -gencrl` makes one if its configuration has a crlnumber", `"revoked" has a list that cannot be read: %v`, err)
+			p.Errorf(t.Range, "use a CRL of version 2; `openssl ca -gencrl` makes one if its configuration has a crlnumber", `"revoked" has a CRL that cannot be read: %v`, err)
 			return false
 		}
 	}

@@ -81,7 +81,7 @@ func (p *Parser) changes(b *syntax.Body) {
 	c := &p.Config.Changes
 	settings.ChangeSettings.Read(b, c)
 	if c.Strict && c.NoSample {
-		p.Errorf(b.ValueRange("strict"), "delete one of them", `"strict" has nothing to judge by with sample = false`)
+		p.Errorf(b.ValueRange("strict"), "delete one of them", `"strict" needs sampled traffic, but sample = false`)
 	}
 	b.Done()
 }

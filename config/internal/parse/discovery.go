@@ -157,7 +157,7 @@ func (p sourceParser) url(b *syntax.Body, word, example string) string {
 	switch {
 	case !ok:
 	case err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Hostname() == "" || word == "address" && strings.ContainsAny(v, "?#"):
-		p.Errorf(b.ValueRange(word), fmt.Sprintf("write as in %q", example), "%q is not a URL", v)
+		p.Errorf(b.ValueRange(word), fmt.Sprintf("for example: %q", example), "%q is not a URL", v)
 	case u.User != nil:
 		p.Errorf(b.ValueRange(word), `write token = secret("NAME")`, "the URL has a user or a password")
 	}

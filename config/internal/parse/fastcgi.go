@@ -78,7 +78,7 @@ func (p *Parser) fastCGI(parent *syntax.Body) *config.FastCGI {
 			case strings.ContainsRune(strings.Join(literals(v, t), ""), 0):
 				p.Errorf(value.Range(), "", "the value of %s contains a zero byte", name)
 			case seen[name]:
-				p.Errorf(key.Range, "delete one of them", "%s is there twice", name)
+				p.Errorf(key.Range, "delete one of them", "%s is listed twice", name)
 			}
 			seen[name] = true
 			if t != nil {

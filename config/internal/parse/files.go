@@ -145,13 +145,13 @@ func (p *Parser) tryFiles(e hclsyntax.Expression) []config.TryFile {
 		}
 	}
 	if len(exprs) > maxTried || len(exprs) == 0 {
-		p.Errorf(e.Range(), `write as in ["${path}", "/index.html"]`, `"try_files" has %d names; there can be 1 to %d`, len(exprs), maxTried)
+		p.Errorf(e.Range(), `for example: ["${path}", "/index.html"]`, `"try_files" has %d names; there can be 1 to %d`, len(exprs), maxTried)
 	}
 	return all
 }
 
 func (p *Parser) tryFile(e hclsyntax.Expression, v string, t *config.Text) (f config.TryFile, ok bool) {
-	const example = `write as in ["${path}", "${path}.html", "/index.html"]`
+	const example = `for example: ["${path}", "${path}.html", "/index.html"]`
 	switch {
 	case strings.HasPrefix(v, "$uri"):
 		p.Errorf(e.Range(), fmt.Sprintf("write %q", "${path}"+strings.TrimSuffix(strings.TrimPrefix(v, "$uri"), "/")), "%q is not replaced by a value here", v)

@@ -100,7 +100,7 @@ func (k kernelFrontend) checkFrontend() {
 		settings.Refusal{Used: tcp && b.Contains("bandwidth"), Word: "bandwidth", Why: "the kernel does not delay packets"},
 		settings.Refusal{Used: tcp && b.Contains("priority"), Word: "priority", Why: settings.WhyNoQueue},
 		settings.Refusal{Used: b.Contains("log") && !f.NoLog, Word: "log", Why: "the kernel writes no access log"},
-		settings.Refusal{Used: f.Responses > 0 && f.Forwarding == config.ForwardDirect, Word: "responses", Why: "the responses do not pass skein"},
+		settings.Refusal{Used: f.Responses > 0 && f.Forwarding == config.ForwardDirect, Word: "responses", Why: "responses bypass skein with this forwarding mode"},
 	)
 	if n := len(f.Allow) + len(f.Deny); n > limits.ForwardedLists {
 		k.p.Errorf(b.NameRange("forwarding"), "merge some of the lists",

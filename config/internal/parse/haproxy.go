@@ -24,7 +24,7 @@ func (p haproxyParser) block(b *syntax.Body) {
 	for _, block := range b.All("socket") {
 		s := p.socket(block)
 		if slices.ContainsFunc(h.Sockets, func(o config.HAProxySocket) bool { return o.Where() == s.Where() }) {
-			p.Errorf(block.DefRange(), "delete one of them", "socket %q is there twice", s.Where())
+			p.Errorf(block.DefRange(), "delete one of them", "socket %q is listed twice", s.Where())
 		}
 		h.Sockets = append(h.Sockets, s)
 	}

@@ -27,9 +27,9 @@ func readInspection(p *Parser, b *syntax.Body, f *config.Frontend, r *config.Pas
 			case !slices.Contains(routeProtocols, t.Value):
 				p.Errorf(t.Range, syntax.DidYouMean(t.Value, routeProtocols, "write prefix for other protocols, or one of"), "%q is not a value of \"protocol\"", t.Value)
 			case t.Value == "silent" && f.TLS != nil:
-				p.Errorf(t.Range, "use a frontend with only tcp ports", "a port that terminates TLS accepts no client before it has sent something")
+				p.Errorf(t.Range, "use a frontend with only tcp ports", "on a port that terminates TLS, the client must send first")
 			case t.Value == "tls" && f.Mode == config.HTTP:
-				p.Errorf(t.Range, "write sni for the names that are passed on", "this route would leave no client to the https port")
+				p.Errorf(t.Range, "write sni for the names that are passed on", "this route would take all clients of the https port")
 			}
 			r.Protocols = append(r.Protocols, t.Value)
 		}

@@ -51,7 +51,7 @@ func (p jwtParser) audience(b *syntax.Body, j *config.JWT) {
 	if list, ok := e.(*hclsyntax.TupleConsExpr); ok && len(list.Exprs) == 0 {
 		if !b.Has("require") {
 			p.Warnf(e.Range(), `name your application, as in require = { client_id = "shop" }`,
-				"%s admits the tokens of every application of its issuer", b.What)
+				"%s accepts the tokens of every application of its issuer", b.What)
 		}
 	} else if e != nil {
 		for _, t := range p.Strs(e, `"audience"`) {
@@ -95,7 +95,7 @@ func (p jwtParser) keys(b *syntax.Body, j *config.JWT) {
 		j.JWKSURL = sourceParser(p).url(b, "jwks_url", strings.Trim(example, `"`))
 		if u, err := url.Parse(j.JWKSURL); err == nil && u.Scheme == "http" {
 			if a, _ := netip.ParseAddr(u.Hostname()); !a.IsLoopback() && u.Hostname() != "localhost" {
-				p.Warnf(remote.Range(), "use https", "whoever can change this connection can make valid tokens")
+				p.Warnf(remote.Range(), "use https", "anyone who can tamper with this connection can forge tokens")
 			}
 		}
 	}

@@ -21,7 +21,7 @@ backend "b" {
   server "s" { address = "127.0.0.1:9000" }
 }`, mode))
 		findings := fmt.Sprint([]config.Diagnostic(diags))
-		if c == nil || strings.Contains(findings, "measures no time") != warns {
+		if c == nil || strings.Contains(findings, "has no response times") != warns {
 			t.Errorf("%s: got %s", mode, findings)
 		}
 	}

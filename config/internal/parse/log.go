@@ -203,7 +203,7 @@ func (p *Parser) logFormat(e hclsyntax.Expression, l *config.Log) {
 		return
 	}
 	if v, _, _ := p.Literal(e); strings.ContainsAny(v, "$%") {
-		p.Errorf(e.Range(), `write as in "${client} ${status} ${total_ms}"; skein import converts formats`, "%q is a format of another program", v)
+		p.Errorf(e.Range(), `for example: "${client} ${status} ${total_ms}"; skein import converts formats`, "%q is a format of another program", v)
 		return
 	}
 	switch v, _ := p.OneOf(e, `"format"`, config.LogJSON.String(), config.LogHAProxy.String(), config.LogCombined.String()); v {

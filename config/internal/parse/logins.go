@@ -87,7 +87,7 @@ func (p *Parser) validateIssuerChoice(names []syntax.Text) {
 		j := p.Config.JWTs[i]
 		for _, o := range earlier {
 			if o.Issuer == j.Issuer && o.Header == j.Header && o.Cookie == j.Cookie {
-				p.Errorf(t.Range, "write one block with all audiences", "jwt %q would judge every token of %q, because their issuer is the same", o.Name, j.Name)
+				p.Errorf(t.Range, "write one block with all audiences", "jwt %q would also match every token of %q, because their issuer is the same", o.Name, j.Name)
 			}
 		}
 		earlier = append(earlier, j)

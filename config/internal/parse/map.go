@@ -39,7 +39,7 @@ func (p *Parser) validateMapCertificates() {
 		case c.ACME == nil:
 			p.Errorf(at, acmeBlockHint, "map %q orders certificates, and needs an acme block, which names the certificate authority", m.Name)
 		case !slices.ContainsFunc(c.Frontends, func(f *config.Frontend) bool { return config.CertifiedBy(f, m) }):
-			p.Errorf(at, "use the map in a route of a frontend with https, or delete acme", "map %q orders certificates that no frontend would show", m.Name)
+			p.Errorf(at, "use the map in a route of a frontend with https, or delete acme", "map %q orders certificates that no frontend would use", m.Name)
 		}
 		for _, e := range m.Entries {
 			if _, hint := c.MapCertificate(e.Key); hint != "" {
@@ -127,7 +127,7 @@ func (p *Parser) pairs(e hclsyntax.Expression) []syntax.Entry {
 	for _, line := range p.entries([]syntax.Text{{Value: v + "\n", Range: e.Range()}}) {
 		words := strings.Fields(line.Value)
 		if len(words) != 2 {
-			p.Errorf(line.Range, `write as in www.example.com shop`, "a line must have a value and the name of a backend, and nothing else")
+			p.Errorf(line.Range, `for example: www.example.com shop`, "a line must have a value and the name of a backend, and nothing else")
 			continue
 		}
 		all = append(all, syntax.Entry{Key: syntax.Text{Value: words[0], Range: line.Range}, Value: syntax.Text{Value: words[1], Range: line.Range}})
@@ -143,7 +143,7 @@ func (p *Parser) destination(b *syntax.Body) (backend, byMap string) {
 	}
 	b.Attr("backend")
 	if len(call.Args) != 1 || call.ExpandFinal {
-		hint := `write as in backend = map("sites")`
+		hint := `for example: backend = map("sites")`
 		if len(call.Args) > 1 {
 			hint += `; the key and the default are written in the map, as in key = host`
 		}

@@ -34,7 +34,7 @@ func (p *Parser) validateModes(be *config.Backend, uses []settings.BackendUse) {
 	}
 	measured := slices.ContainsFunc(uses, func(u settings.BackendUse) bool { return u.Mode != config.UDP })
 	if be.Balance == config.LeastTime && !measured && b != nil && b.Contains("balance") {
-		p.Warnf(b.WordRange("balance"), `write "least_conn"`, `"least_time" measures no time: %s`, uses[0].By)
+		p.Warnf(b.WordRange("balance"), `write "least_conn"`, `"least_time" has no response times to compare: %s`, uses[0].By)
 	}
 	for _, s := range settings.BackendSettings {
 		inherited := s.Value != nil && s.Scope&settings.InDefaults != 0 && b != nil && !b.Contains(s.Word)

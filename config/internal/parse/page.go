@@ -38,7 +38,7 @@ func (p *Parser) page(b *syntax.Body) *config.Page {
 		g.Status = p.statuses(e)
 		for _, r := range g.Status {
 			if r.From < 400 {
-				p.Errorf(e.Range(), "for other responses, write respond in a route", "a page is for errors, of status 400 to 599")
+				p.Errorf(e.Range(), "for other responses, write respond in a route", "a page needs a status from 400 to 599")
 				break
 			}
 		}

@@ -1,8 +1,6 @@
 // Package parse turns a text into the model. It reads each block with its table of settings, and
 // the irregular words in the file of their topic. What concerns several blocks is noted on the way,
 // and validated at the end (validate.go).
-//
-// The tests are in the public package config, because they begin with a text.
 package parse
 
 import (

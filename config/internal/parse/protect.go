@@ -124,7 +124,7 @@ func (p *Parser) rate(e hclsyntax.Expression) (_ config.Rate, plainUnit bool) {
 	}
 	f, per, ok := syntax.RateOf(v)
 	if !ok || !f.IsInt() {
-		p.Errorf(e.Range(), `write as in "100/s", "600/m" or "5/10m", with a period from a second to a day`, "%s is not a rate", e.Range().SliceBytes(p.Src))
+		p.Errorf(e.Range(), `for example: "100/s", "600/m" or "5/10m", with a period from a second to a day`, "%s is not a rate", e.Range().SliceBytes(p.Src))
 		return config.Rate{}, false
 	}
 	n, _ := f.Int64()

@@ -202,7 +202,7 @@ func methodHint(v string) string {
 	}
 	words := strings.FieldsFunc(strings.ToUpper(v), odd)
 	if len(words) == 0 || len(words) > 16 {
-		return `write as in ["GET", "POST"]`
+		return `for example: ["GET", "POST"]`
 	}
 	return "write " + config.QuoteAll(words)
 }
@@ -384,7 +384,7 @@ func (p *Parser) respond(b *syntax.Body) (*config.Respond, *config.Text) {
 	if e := b.Attr("page"); e != nil {
 		r.Page, _ = p.Boolean(e, `"page"`)
 		if r.Page && r.Status != 0 && r.Status < 400 {
-			p.Errorf(e.Range(), "delete this line", "pages are for errors, and %d is none", r.Status)
+			p.Errorf(e.Range(), "delete this line", "a page needs a status from 400 to 599, not %d", r.Status)
 		}
 	}
 	r.Delay = p.delay(b)
@@ -420,7 +420,7 @@ func (p *Parser) readsPaths(b *syntax.Body, be *config.Backend) (steps []config.
 		case !slices.Contains(pathSteps, t.Value):
 			p.Errorf(t.Range, syntax.DidYouMean(t.Value, pathSteps, "the steps are"), "unknown step %q", t.Value)
 		case step == config.PathAsSent && len(words) > 1:
-			p.Errorf(t.Range, "delete it", "%q means no step, so it must stand alone", t.Value)
+			p.Errorf(t.Range, "delete it", "%q disables all steps, so it must be the only value", t.Value)
 		}
 		steps = append(steps, step)
 	}

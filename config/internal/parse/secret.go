@@ -93,7 +93,7 @@ func shellVariable(e hclsyntax.Expression) string {
 func (p *Parser) secret(call *hclsyntax.FunctionCallExpr, kind secretKind) (v string, known, ok bool) {
 	hasDefault := call.Name == "env" && len(call.Args) == 2
 	if len(call.Args) != 1 && !hasDefault || call.ExpandFinal {
-		p.Errorf(call.Range(), fmt.Sprintf(`write as in %s("db-password")`, call.Name), "%s() needs one name", call.Name)
+		p.Errorf(call.Range(), fmt.Sprintf(`for example: %s("db-password")`, call.Name), "%s() needs one name", call.Name)
 		return "", false, false
 	}
 	name, ok := p.Str(call.Args[0], call.Name+"()")
@@ -103,7 +103,7 @@ func (p *Parser) secret(call *hclsyntax.FunctionCallExpr, kind secretKind) (v st
 	use := config.SecretUse{Name: name, Env: call.Name == "env", Pos: p.Pos(call.Range())}
 	switch {
 	case use.Env && (name == "" || strings.ContainsAny(name, "= \x00")):
-		p.Errorf(call.Args[0].Range(), `write as in env("DB_PASSWORD")`, "%q cannot be the name of an environment variable", name)
+		p.Errorf(call.Args[0].Range(), `for example: env("DB_PASSWORD")`, "%q cannot be the name of an environment variable", name)
 		return "", false, false
 	case !use.Env && !config.IsGoodName(name):
 		p.Errorf(call.Args[0].Range(), fmt.Sprintf("use letters, digits, '-', '_' and '.', at most %d, a letter or digit first", config.MaxName), "%q cannot be the name of a secret", name)

@@ -71,7 +71,7 @@ func (s *sites) read(c *hclsyntax.Block) *site {
 		}
 	}
 	if one.everyHost && len(one.hosts) > 1 {
-		p.Errorf(b.ValueRange("host"), `write only host = "*"`, `"*" has all hosts that no other site has`)
+		p.Errorf(b.ValueRange("host"), `write only host = "*"`, `"*" already matches all hosts that no other site has`)
 	}
 	if e := b.Attr("certificates"); e != nil {
 		one.certificates = p.certificates(e)

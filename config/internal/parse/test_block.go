@@ -24,7 +24,7 @@ func (p testParser) block(c *hclsyntax.Block) {
 	if v, ok := p.text(b, "url"); ok {
 		t.URL = v.Value
 		if u, err := url.Parse(t.URL); err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Host == "" {
-			p.Errorf(v.Range, `write as in "https://shop.example.com/admin/"`, "%q is not a URL", t.URL)
+			p.Errorf(v.Range, `for example: "https://shop.example.com/admin/"`, "%q is not a URL", t.URL)
 		}
 	}
 	sourceParser(p).require(b, "url", `"https://shop.example.com/admin/"`)
@@ -34,7 +34,7 @@ func (p testParser) block(c *hclsyntax.Block) {
 	if v, ok := p.text(b, "client"); ok {
 		var err error
 		if t.Client, err = syntax.AddressOf(v.Value); err != nil {
-			p.Errorf(v.Range, `write as in "203.0.113.9"`, "%q is not an address", v.Value)
+			p.Errorf(v.Range, `for example: "203.0.113.9"`, "%q is not an address", v.Value)
 		}
 	}
 	v, _ := p.text(b, "frontend")

@@ -112,7 +112,7 @@ func (p *Parser) textPart(e hclsyntax.Expression) (config.TextPart, bool) {
 	case *hclsyntax.FunctionCallExpr:
 		if u.Name == "urlencode" {
 			if len(u.Args) != 1 || u.ExpandFinal {
-				p.Errorf(u.Range(), "write as in ${urlencode(uri)}", "urlencode() needs one value")
+				p.Errorf(u.Range(), "for example: ${urlencode(uri)}", "urlencode() needs one value")
 				return config.TextPart{}, false
 			}
 			part, ok := p.textPart(u.Args[0])
@@ -142,7 +142,7 @@ func (p *Parser) textPart(e hclsyntax.Expression) (config.TextPart, bool) {
 			return config.TextPart{}, false
 		}
 		if len(u.Args) != 1 || u.ExpandFinal {
-			p.Errorf(u.Range(), `write as in ${lower(header["x"])}`, "lower() needs one value")
+			p.Errorf(u.Range(), `for example: ${lower(header["x"])}`, "lower() needs one value")
 			return config.TextPart{}, false
 		}
 		part, ok := p.textPart(u.Args[0])
@@ -169,7 +169,7 @@ func (p *Parser) textPart(e hclsyntax.Expression) (config.TextPart, bool) {
 // replacing reads a value of which a part gives way to another text.
 func (p *Parser) replacing(u *hclsyntax.FunctionCallExpr) (config.TextPart, bool) {
 	if len(u.Args) != 3 || u.ExpandFinal {
-		p.Errorf(u.Range(), `write as in ${replace(path, "^/old/(.*)", "/new/$1")}`, "replace() needs a value, a regular expression, and a replacement")
+		p.Errorf(u.Range(), `for example: ${replace(path, "^/old/(.*)", "/new/$1")}`, "replace() needs a value, a regular expression, and a replacement")
 		return config.TextPart{}, false
 	}
 	part, ok := p.textPart(u.Args[0])
@@ -217,7 +217,7 @@ func (p *Parser) textValue(e *hclsyntax.ScopeTraversalExpr) (config.Operand, boo
 	case f == config.FieldDestination, f == config.FieldRawPath && p.takesEveryValue():
 		words = []string{root}
 	case f == config.FieldRawPath:
-		p.Errorf(e.Range(), "write ${path}", "only logs and response_headers have ${%s}", root)
+		p.Errorf(e.Range(), "write ${path}", "only logs and response_headers can use ${%s}", root)
 		return config.Operand{}, false
 	}
 	if !slices.Contains(words, root) {

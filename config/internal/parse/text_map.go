@@ -66,7 +66,7 @@ func (all *textMaps) add(c *hclsyntax.Block) {
 func (all *textMaps) use(call *hclsyntax.FunctionCallExpr) *config.TextMap {
 	p := all.p
 	if len(call.Args) != 1 || call.ExpandFinal {
-		p.Errorf(call.Range(), `write as in map("tiers")`, "map() needs the name of a map")
+		p.Errorf(call.Range(), `for example: map("tiers")`, "map() needs the name of a map")
 		return nil
 	}
 	name, ok := p.Str(call.Args[0], "map()")
@@ -156,7 +156,7 @@ func (all *textMaps) key(e hclsyntax.Expression) *config.Text {
 		return nil
 	}
 	if t == nil {
-		all.p.Errorf(e.Range(), `write as in key = header["x-plan"]`, `"key" has no value of the request`)
+		all.p.Errorf(e.Range(), `for example: key = header["x-plan"]`, `"key" has no value of the request`)
 	}
 	return t
 }
@@ -258,9 +258,9 @@ func (all *textMaps) charge(variants, bytes int, at hcl.Range) bool {
 	switch {
 	case all.exhausted:
 	case all.variants > maxVariants:
-		all.p.Errorf(at, fewerUses, "the uses of maps have more than %d different texts together", maxVariants)
+		all.p.Errorf(at, fewerUses, "all uses of maps together produce more than %d different texts", maxVariants)
 	case all.p.outgrows(all.bytes, limits.MapBytes, mapTextBytes):
-		all.p.Errorf(at, fewerUses, "the uses of maps have texts of more than %d bytes together", limits.MapBytes)
+		all.p.Errorf(at, fewerUses, "all uses of maps together produce more than %d bytes of text", limits.MapBytes)
 	default:
 		return true
 	}

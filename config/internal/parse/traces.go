@@ -59,11 +59,11 @@ func (p *Parser) share(t syntax.Text) float64 {
 	f, err := strconv.ParseFloat(strings.TrimSpace(number), 64)
 	switch {
 	case err != nil || math.IsNaN(f):
-		p.Errorf(t.Range, `write it as "1%" or "0.1%"`, "%q is not a share of requests", t.Value)
+		p.Errorf(t.Range, `write it as "1%" or "0.1%"`, "%q is not a percentage of requests", t.Value)
 	case !percent:
-		p.Errorf(t.Range, fmt.Sprintf("for that share, write %q", v+"%"), "%q is not a share of requests: it has no %%", t.Value)
+		p.Errorf(t.Range, fmt.Sprintf("for that share, write %q", v+"%"), "%q is not a percentage of requests: it has no %%", t.Value)
 	case f < 0 || f > 100:
-		p.Errorf(t.Range, "", "a share is from 0%% to 100%%, not %s", v)
+		p.Errorf(t.Range, "", "a percentage must be from 0%% to 100%%, not %s", v)
 	default:
 		return f / 100
 	}

@@ -46,20 +46,20 @@ func (p *Parser) validateDatagrams(f *config.Frontend) {
 		{b.CircuitBreaker != nil, "a circuit_breaker block"},
 	} {
 		if w.said {
-			p.Errorf(p.ranges[b], "use a separate backend for the frontend", "backend %q has %s, and frontend %q is for udp", b.Name, w.word, f.Name)
+			p.Errorf(p.ranges[b], "use a separate backend for the frontend", "backend %q has %s, which does not work with the UDP frontend %q", b.Name, w.word, f.Name)
 		}
 	}
 	switch b.ProxyProtocol {
 	case 1:
 		p.Errorf(p.ranges[b], `write proxy_protocol = "v2"`,
-			"backend %q has version 1 of the PROXY header, which is only for tcp, and frontend %q is for udp", b.Name, f.Name)
+			"backend %q has version 1 of the PROXY header, which does not work with the UDP frontend %q", b.Name, f.Name)
 	case 2:
 		p.NeedsLevel(datagramHeaderLevel, "proxy_protocol for udp")
 	}
 	if b.StickyCookie != nil || b.StickyTable != nil {
-		p.Errorf(p.ranges[stickyOf{b}], `write balance = "source_hash": a client stays with its server while that is healthy`, "backend %q is sticky, and frontend %q is for udp", b.Name, f.Name)
+		p.Errorf(p.ranges[stickyOf{b}], `write balance = "source_hash": a client stays with its server while that is healthy`, "backend %q is sticky, which does not work with the UDP frontend %q", b.Name, f.Name)
 	}
 	if k := b.HashKey.Source; b.Balance == config.Hash && k != "client" && k != "" {
-		p.Errorf(p.ranges[b], `write balance = "source_hash"`, "backend %q has a hash of %s, and frontend %q is for udp, which has none", b.Name, k, f.Name)
+		p.Errorf(p.ranges[b], `write balance = "source_hash"`, "backend %q hashes the %s, which needs HTTP, but frontend %q is UDP", b.Name, k, f.Name)
 	}
 }

@@ -69,7 +69,7 @@ func (p *Parser) validateDelays() {
 	check := func(at any, what string, names []string) {
 		for _, name := range names {
 			if delays[name] {
-				p.Errorf(p.ranges[at], `use a limit with drop = "silent", or with neither`, "%s has no responses, and limit %q delays them", what, name)
+				p.Errorf(p.ranges[at], `use a limit with drop = "silent", or with neither`, "%s sends no HTTP responses, but limit %q delays them", what, name)
 			}
 		}
 	}

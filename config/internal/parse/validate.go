@@ -272,7 +272,7 @@ func (p *Parser) validateListeners() {
 		}
 		wide += len(addrs) * len(f.Ranges)
 		if wide+len(taken)+len(addrs)*len(ports) > maxListeners {
-			p.Errorf(p.ranges[f], "", "the configuration has more than %d listeners, addresses times ports", maxListeners)
+			p.Errorf(p.ranges[f], "", "the configuration has more than %d listeners (addresses times ports)", maxListeners)
 			return
 		}
 		udp := f.Mode == config.UDP
@@ -365,7 +365,7 @@ func (p *Parser) validateUses() {
 	for _, b := range p.Config.Backends {
 		to := named[b.Otherwise()]
 		if b.Files != nil && b.Files.Programs != nil && (b.Otherwise() == "" || to != nil && to.FastCGI == nil) {
-			p.Errorf(p.ranges[b], "delete the block, or write otherwise with the name of such a backend", "backend %q has programs, which needs a backend with fastcgi as otherwise", b.Name)
+			p.Errorf(p.ranges[b], "delete the block, or write otherwise with the name of such a backend", "backend %q has programs, so its otherwise must name a backend with fastcgi", b.Name)
 		}
 		if to != nil {
 			http[to.Name] = true
@@ -382,18 +382,18 @@ func (p *Parser) validateUses() {
 			continue
 		}
 		if b.Files != nil {
-			p.Errorf(p.ranges[b], "give the frontend a backend with servers", "backend %q has files, and %s, which has no HTTP requests", b.Name, how)
+			p.Errorf(p.ranges[b], "give the frontend a backend with servers", "backend %q serves files, which needs HTTP, but %s", b.Name, how)
 		}
 		if b.FastCGI != nil {
-			p.Errorf(p.ranges[b], "use a separate backend for the frontend", "backend %q uses FastCGI, and %s, which is forwarded without changes", b.Name, how)
+			p.Errorf(p.ranges[b], "use a separate backend for the frontend", "backend %q uses FastCGI, which needs HTTP, but %s", b.Name, how)
 		}
 		at := p.ranges[stickyOf{b}]
 		if b.StickyCookie != nil {
 			p.Errorf(at, `write sticky "table" { key = client }, or balance = "source_hash"`,
-				"backend %q has a sticky cookie, and %s, which has none", b.Name, how)
+				"backend %q has a sticky cookie, which needs HTTP, but %s", b.Name, how)
 		}
 		if t := b.StickyTable; t != nil && t.Key.Source != "client" && t.Key.Source != "" {
-			p.Errorf(at, "write key = client", "backend %q is sticky by %s, and %s, which has none", b.Name, t.Key.Source, how)
+			p.Errorf(at, "write key = client", "backend %q is sticky by %s, which needs HTTP, but %s", b.Name, t.Key.Source, how)
 		}
 	}
 	for _, b := range p.Config.Backends {
@@ -411,7 +411,7 @@ func (p *Parser) validateUses() {
 	}
 	for _, h := range p.hashed {
 		if how := tcp[h.backend.Name]; how != "" && h.backend.HashKey.Source != "client" && h.backend.HashKey.Source != "" {
-			p.Errorf(h.rng, "write key = client", "backend %q has a hash of %s, and %s, which has none", h.backend.Name, h.backend.HashKey.Source, how)
+			p.Errorf(h.rng, "write key = client", "backend %q hashes the %s, which needs HTTP, but %s", h.backend.Name, h.backend.HashKey.Source, how)
 		}
 	}
 	for _, e := range p.explicit {

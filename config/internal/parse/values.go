@@ -84,7 +84,7 @@ func (p *Parser) traversal(e *hclsyntax.ScopeTraversalExpr) (config.Operand, boo
 		return o, true
 	}
 	if len(rest) != 1 {
-		p.Errorf(e.Range(), fmt.Sprintf("write as in %s[%q]", root, "x-name"), "%s needs one name", root)
+		p.Errorf(e.Range(), fmt.Sprintf("for example: %s[%q]", root, "x-name"), "%s needs one name", root)
 		return none, false
 	}
 	switch step := rest[0].(type) {
@@ -93,7 +93,7 @@ func (p *Parser) traversal(e *hclsyntax.ScopeTraversalExpr) (config.Operand, boo
 		return none, false
 	case hcl.TraverseIndex:
 		if step.Key.IsNull() || step.Key.Type() != cty.String {
-			p.Errorf(step.SrcRange, fmt.Sprintf("write as in %s[%q]", root, "x-name"), "a name must be a string")
+			p.Errorf(step.SrcRange, fmt.Sprintf("for example: %s[%q]", root, "x-name"), "a name must be a string")
 			return none, false
 		}
 		o.Name = step.Key.AsString()
@@ -110,7 +110,7 @@ func (p *Parser) traversal(e *hclsyntax.ScopeTraversalExpr) (config.Operand, boo
 		}
 		return o, true
 	}
-	p.Errorf(e.Range(), fmt.Sprintf("write as in %s[%q]", root, "x-name"), "%s needs one name", root)
+	p.Errorf(e.Range(), fmt.Sprintf("for example: %s[%q]", root, "x-name"), "%s needs one name", root)
 	return none, false
 }
 
@@ -190,7 +190,7 @@ func (p *Parser) constantOf(o config.Operand, t syntax.Text, op config.CondOp) (
 func (p *Parser) claim(e *hclsyntax.ScopeTraversalExpr) (config.Operand, bool) {
 	step, _ := e.Traversal[len(e.Traversal)-1].(hcl.TraverseIndex)
 	if len(e.Traversal) != 2 || step.Key.IsNull() || step.Key.Type() != cty.String || step.Key.AsString() == "" {
-		p.Errorf(e.Range(), `write as in ${claim["email"]}`, "claim needs one name")
+		p.Errorf(e.Range(), `for example: ${claim["email"]}`, "claim needs one name")
 		return config.Operand{}, false
 	}
 	return config.Operand{Field: config.FieldUser, Name: step.Key.AsString()}, true

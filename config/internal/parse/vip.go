@@ -62,7 +62,7 @@ func (p *Parser) vip(c *hclsyntax.Block) {
 	}
 	settings.VIPSettings.Read(b, v)
 	if v.Failback > 0 && len(v.Prefer) == 0 && !b.Has("prefer") {
-		p.Errorf(b.NameRange("failback"), `add the preferred nodes: prefer = ["lb1", "lb2"]`, "%s has a failback but no prefer", b.What)
+		p.Errorf(b.NameRange("failback"), `add the preferred nodes: prefer = ["lb1", "lb2"]`, "%s has failback, which needs prefer", b.What)
 	}
 	if e := b.Attr("group"); e != nil {
 		if s, ok := p.Str(e, `"group"`); ok && !config.IsGoodName(s) {
@@ -202,7 +202,7 @@ func (p *Parser) noteGroup(v *config.VIP, rng hcl.Range) {
 	}
 	if !slices.Equal(first.of.Prefer, v.Prefer) || first.of.Failback != v.Failback {
 		p.Errorf(rng, fmt.Sprintf("vips of a group move together: write prefer and failback in one of them, the first is %q in %s",
-			first.of.Name, p.Where(first.rng)), "vip %q has another order of nodes than the rest of group %q", v.Name, v.Group)
+			first.of.Name, p.Where(first.rng)), "vip %q has a different order of nodes from the rest of group %q", v.Name, v.Group)
 	}
 }
 

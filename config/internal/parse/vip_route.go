@@ -68,7 +68,7 @@ func (p *Parser) routeAddress(b *syntax.Body, word string, to netip.Prefix) (a n
 	}
 	a, err := syntax.AddressOf(v)
 	if err != nil || !syntax.IsHostAddress(a) || a.Zone() != "" || a.Is4In6() {
-		p.Errorf(e.Range(), fmt.Sprintf(`write as in %s = "192.0.2.1"`, word), "%q is not the address of a host", v)
+		p.Errorf(e.Range(), fmt.Sprintf(`for example: %s = "192.0.2.1"`, word), "%q is not the address of a host", v)
 	} else if to.IsValid() && a.Is4() != to.Addr().Is4() {
 		p.Errorf(e.Range(), "write a route for each family", "%s and %s are IPv4 and IPv6", a, to)
 	}

@@ -87,7 +87,7 @@ func NetworkHint(v string) string {
 	if short, ok := withoutZeros(addr); ok {
 		return fmt.Sprintf("some programs read numbers with leading zeros as octal: write %q", strings.Replace(v, addr, short, 1))
 	}
-	return `write as in "198.51.100.0/24"`
+	return `for example: "198.51.100.0/24"`
 }
 
 // withoutZeros writes "010.001.002.003" as 10.1.2.3; ok is false when v is something else.

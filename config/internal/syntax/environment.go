@@ -20,7 +20,7 @@ func EnvCall(e hclsyntax.Expression) (*hclsyntax.FunctionCallExpr, bool) {
 func (s *Source) Env(call *hclsyntax.FunctionCallExpr) (string, bool) {
 	s.WantsEnvironment = true
 	if len(call.Args) < 1 || len(call.Args) > 2 || call.ExpandFinal {
-		s.Errorf(call.Range(), `write as in env("PORT", "8080")`, "env() needs a name, and may have a default")
+		s.Errorf(call.Range(), `for example: env("PORT", "8080")`, "env() needs a name, and may have a default")
 		return "", false
 	}
 	name, ok := s.Str(call.Args[0], "env()")

@@ -8,7 +8,7 @@ function show() {
     const entry = document.createElement("p"), link = document.createElement("a"), where = document.createElement("small");
     link.href = box.dataset.up + part.page;
     link.textContent = part.title === part.in ? part.title : part.in + ": " + part.title;
-    where.textContent = part.text.slice(at, at + 160);
+    where.textContent = excerpt(part.text, at, 160);
     entry.append(link, where);
     return entry;
   }));

@@ -53,3 +53,10 @@ function search(text) {
   }
   return [...hits.values()].sort((a, b) => b.score - a.score).slice(0, shownMost);
 }
+
+// excerpt returns about so many characters of text from a position on, in whole words.
+function excerpt(text, at, length) {
+  const from = text.lastIndexOf(" ", at) + 1;
+  const to = text.indexOf(" ", from + length);
+  return text.slice(from, to < 0 ? undefined : to);
+}

@@ -48,7 +48,7 @@ func (f *Forwarder) Status() (as fact.Set) {
 		if client.unrouted {
 			cause, hint = "this host has no route to it by the interface at which its packets arrive", "give this host such a route"
 		}
-		as.Add(fact.ClientsUnanswered, front.Name, hint, "the replies of frontend %s do not reach its clients, such as %v: %s", front.Name, client.addr, cause)
+		as.Add(fact.ClientsUnanswered, front.Name, hint, "replies from frontend %s do not reach its clients, such as %v: %s", front.Name, client.addr, cause)
 	}
 	for key, s := range f.census.Get().servers {
 		front, server := a.frontends[key.Frontend], a.servers[key.Server]

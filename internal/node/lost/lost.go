@@ -56,7 +56,7 @@ func (a *Archive) Save(leader string, v *state.View, changes []state.Past, backu
 		return err
 	}
 	var report strings.Builder
-	fmt.Fprintf(&report, "%s took the cluster over without %d of this node's changes\n", leader, len(changes))
+	fmt.Fprintf(&report, "changes made on this node were discarded when it rejoined %s: %d\n", leader, len(changes))
 	for _, c := range changes {
 		what, _ := v.Withhold(c)
 		fmt.Fprintf(&report, "%s UTC  %q  %q\n", c.At.Format(time.DateTime), c.By, what)

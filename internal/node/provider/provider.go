@@ -216,7 +216,7 @@ func (m *Mover) Status(guard vip.State) (st Status) {
 		r.RetakenAt, r.RetakenFrom = s.retaken.at, s.retaken.from
 		if !r.Confirmed {
 			r.Why = s.describe()
-			st.Alarms.Add(fact.ProviderNotConfirmed, t.vip+" "+r.Address, t.hint(), "the provider does not confirm that %v is on this node: %s", t.address, r.Why)
+			st.Alarms.Add(fact.ProviderNotConfirmed, t.vip+" "+r.Address, t.hint(), "the provider has not confirmed that %v is on this node: %s", t.address, r.Why)
 		}
 		st.VIPs = append(st.VIPs, r)
 	}

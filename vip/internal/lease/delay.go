@@ -50,7 +50,7 @@ func (d *delays) worst(now int64) int64 {
 }
 
 func (d *delays) why(now int64) string {
-	return fmt.Sprintf("the heartbeats of a majority were late %d times, by up to %v; this counts for another %v",
+	return fmt.Sprintf("heartbeats from a majority were late %d times, by up to %v; the detection time stays raised for another %v",
 		d.n, span(d.worst(now)), time.Duration(d.last+delayMemory-now).Round(time.Second))
 }
 

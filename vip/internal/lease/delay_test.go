@@ -59,7 +59,7 @@ func TestRareDelaysStopCostingTheLease(t *testing.T) {
 			w.run(minute)
 		}
 		n := w.nodes[0]
-		if why := n.m.profileWhy(n.now()); !strings.HasPrefix(why, "the heartbeats of a majority were late 4 times, by up to ") {
+		if why := n.m.profileWhy(n.now()); !strings.HasPrefix(why, "heartbeats from a majority were late 4 times, by up to ") {
 			t.Errorf("%s: the reason is %q", c.name, why)
 		}
 		if len(c.stalled) > 1 {

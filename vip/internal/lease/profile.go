@@ -196,7 +196,7 @@ func (m *Machine) profileWhy(now int64) string {
 		why, need = why+fmt.Sprintf("%s up to %v late", who, span(m.needLate.value)), &m.needLate
 	}
 	if calm := now - need.since; why != "" && need.value > 0 && calm > 0 && need.floor < need.value && (m.realTime || m.needRTT.value >= farRTT) {
-		why += fmt.Sprintf("; this has improved for %v, and heartbeats become faster after %v", span(calm), span(calmTime))
+		why += fmt.Sprintf("; the detection time falls after %[2]v without such a delay (%[1]v so far)", span(calm), span(calmTime))
 	}
 	return why
 }

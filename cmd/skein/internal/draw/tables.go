@@ -235,7 +235,7 @@ func (c *Drawer) VIPTable(vips []document.VIPStatus, wide bool) *term.Table {
 			t.Note(term.Plain, term.Clean("fails back to "+ReturnWords(v.Returns)))
 		}
 		for _, d := range v.Draining {
-			t.Note(term.Plain, fmt.Sprintf("%s on %s, %s", Connections(d.Connections), d.Node, DrainsFor(d.LeftMs)))
+			t.Note(term.Plain, Draining(d.Connections, d.Node, d.LeftMs))
 		}
 	}
 	return t

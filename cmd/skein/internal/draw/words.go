@@ -57,6 +57,14 @@ func Connections(n *int) string {
 	return r.String()
 }
 
+// Draining describes what a node still has of an address that has moved.
+func Draining(connections *int, node string, leftMs int64) string {
+	if connections != nil && *connections == 0 {
+		return "no connections remain on " + node
+	}
+	return fmt.Sprintf("%s on %s, %s", Connections(connections), node, DrainsFor(leftMs))
+}
+
 // DrainsFor describes how long the connections of a moved address may last.
 func DrainsFor(leftMs int64) string {
 	const beyondAnyDeadline = 365 * 24 * time.Hour

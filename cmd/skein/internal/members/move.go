@@ -336,7 +336,7 @@ func (c *Commands) drawVIP(v *document.VIPStatus) {
 		fact("spread", "%s", draw.ShareWords(s))
 	}
 	for _, d := range v.Draining {
-		fact("draining", "%s on %s, %s", draw.Connections(d.Connections), d.Node, draw.DrainsFor(d.LeftMs))
+		fact("draining", "%s", draw.Draining(d.Connections, d.Node, d.LeftMs))
 	}
 }
 

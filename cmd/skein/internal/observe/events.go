@@ -62,7 +62,7 @@ With -o json, each event is then one line.`,
 		},
 	}
 	cmd.Flags().BoolVarP(&follow, "follow", "f", false, "keep printing new events until interrupted")
-	cmd.Flags().IntVarP(&last, "last", "n", 1000, "how many past events to print (default with --follow: 10)")
+	cmd.Flags().IntVarP(&last, "last", "n", 1000, "how many past events to print; with --follow, 10 unless it is set")
 	return cmd
 }
 

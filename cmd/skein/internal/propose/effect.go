@@ -67,10 +67,10 @@ func drawSample(w io.Writer, p term.Painter, e *document.Effect) {
 	}
 	var seen []string
 	if e.Requests > 0 || e.Connections == 0 {
-		seen = append(seen, thousands(e.Requests)+" requests")
+		seen = append(seen, counted(e.Requests, "request"))
 	}
 	if e.Connections > 0 {
-		seen = append(seen, thousands(e.Connections)+" connections")
+		seen = append(seen, counted(e.Connections, "connection"))
 	}
 	fmt.Fprintf(w, "Of %s in the last %s (%s sampled)", strings.Join(seen, " and "), roughly(e.Seconds), thousands(int64(e.Sampled)))
 	if len(e.Groups) == 0 {
@@ -126,4 +126,12 @@ func roughly(s float64) string {
 		return term.Count(int(d.Round(time.Minute).Minutes()), "minute")
 	}
 	return term.Count(int(s)+1, "second")
+}
+
+// counted is term.Count with separators of thousands.
+func counted(n int64, noun string) string {
+	if n != 1 {
+		noun += "s"
+	}
+	return thousands(n) + " " + noun
 }

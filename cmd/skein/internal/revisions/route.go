@@ -202,7 +202,8 @@ func (c *Commands) drawDecision(d *decision.Decision) {
 	case d.Location != "":
 		fmt.Fprintf(c.Out, "response: %d to %s\n", d.Status, term.Clean(d.Location))
 	case d.Status != 0:
-		fmt.Fprintf(c.Out, "response: %d %s\n", d.Status, term.Clean(draw.Shorten(strings.TrimSpace(d.Body))))
+		body := strings.TrimPrefix(strings.TrimSpace(d.Body), fmt.Sprint(d.Status, " ")) // A default page begins with it.
+		fmt.Fprintf(c.Out, "response: %d %s\n", d.Status, term.Clean(draw.Shorten(body)))
 	case len(d.Split) > 0:
 		fmt.Fprintf(c.Out, "backend: one of %s\n", strings.Join(d.Split, ", "))
 	default:
@@ -215,7 +216,7 @@ func (c *Commands) drawDecision(d *decision.Decision) {
 		fmt.Fprintf(c.Out, "after: %s\n", d.Delay)
 	}
 	if d.Asks != "" {
-		fmt.Fprintf(c.Out, "asked for: %s\n", term.Clean(d.Asks))
+		fmt.Fprintf(c.Out, "the server receives: %s\n", term.Clean(d.Asks))
 	}
 }
 

@@ -223,7 +223,7 @@ export function nodeView({ name }) {
   const peers = table("Heartbeats", (p) => p.name, [
     column("Node", (p) => p.name),
     stateColumn("Heartbeats", (p) => (p.alive ? ["good", p.loss_percent ? `${p.loss_percent} % lost` : "received"] : ["bad", "missing"])),
-    stateColumn("Connection", (p) => (p.reached === undefined ? ["none", "not tried"] : p.reached ? ["good", "ok"] : ["bad", "fails", p.reach_error])),
+    stateColumn("Connection", (p) => (p.reached === undefined ? ["none", ""] : p.reached ? ["good", "ok"] : ["bad", "fails", p.reach_error])),
     column("Round trip", (p) => millis(p.rtt_us / 1000), "n"),
   ]);
   const others = card("Peers, as seen from this node", null, peers.el);
