@@ -27,7 +27,8 @@ func (e *Engine) SetList(name string, entries []config.ListEntry) {
 // evict resets what p denies. The caller holds e.mu.
 func (e *Engine) evict(p *plan.Plan) {
 	if slices.ContainsFunc(p.Frontends, (*plan.Frontend).Guarded) {
-		e.tell((*proxy.Worker).Evict)
+		bans := p.List(config.Bans)
+		e.tell(func(w *proxy.Worker) { w.Evict(bans) })
 		e.revisions.Update(func(r Revisions) Revisions { r.Denials++; return r })
 	}
 }

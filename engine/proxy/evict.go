@@ -19,9 +19,12 @@ type Origin struct {
 // Denials says how the connections of denied clients end.
 type Denials map[Origin]config.Drop
 
-// Evict resets the connections of clients that may not connect any more.
-func (w *Worker) Evict() {
-	w.endDenied(func(o Origin, f *plan.Frontend) (config.Drop, bool) { return f.Drop, f.Denies(o.Client) })
+// Evict resets the connections of clients that may not connect any more. bans are those of the plan
+// in force, because the frontend of a listener that is gone has the lists of an earlier one.
+func (w *Worker) Evict(bans *plan.List) {
+	w.endDenied(func(o Origin, f *plan.Frontend) (config.Drop, bool) {
+		return f.Drop, f.Denies(o.Client) || bans.Contains(o.Client)
+	})
 }
 
 // EvictOrigins is Evict by another process's decision.

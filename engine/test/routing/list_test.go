@@ -5,6 +5,7 @@ import (
 	"io"
 	"net"
 	"net/http"
+	"strings"
 	"testing"
 
 	"github.com/skeinlb/skein/config"
@@ -87,6 +88,35 @@ func TestDenyingAtRunTimeCutsWhatIsEstablished(t *testing.T) {
 		t.Error("after clearing, what the file says does not hold")
 	}
 	r.Engine.SetList("no such list", nil)
+}
+
+func TestABanReachesTheSessionsOfAListenerThatIsGone(t *testing.T) {
+	t.Parallel()
+	var text string
+	r := kit.Start(t, engine.Options{}, func(port int) string {
+		text = kit.Frontend("tcp", port, "", kit.Serve(t, kit.EchoStream))
+		return text
+	})
+	said := func(c net.Conn) error {
+		_, _ = io.WriteString(c, "x") // The read reports an error.
+		_, err := io.ReadFull(c, make([]byte, 1))
+		return err
+	}
+	bad, good := r.DialFrom("127.0.0.9"), r.DialFrom("127.0.0.8")
+	if err1, err2 := said(bad), said(good); err1 != nil || err2 != nil {
+		t.Fatal(err1, err2)
+	}
+	if err := r.Engine.Apply(kit.Parse(t, strings.Replace(text, `"127.0.0.1"]`, `"127.0.0.2"]`, 1))); err != nil {
+		t.Fatal(err)
+	}
+	r.Engine.SetList(config.Bans, []config.ListEntry{kit.Entry(true, "127.0.0.9/32")})
+	r.Engine.Connections(engine.ConnectionChoice{}, 0) // It waits for the loops.
+	if err := said(bad); err == nil {
+		t.Error("the banned client keeps its session")
+	}
+	if err := said(good); err != nil {
+		t.Errorf("the other session: %v", err)
+	}
 }
 
 func TestATrustedProxySaysForWhomItAsks(t *testing.T) {
