@@ -250,6 +250,30 @@ func TestSeedsHoldUntilTheFirstProbe(t *testing.T) {
 	})
 }
 
+func TestAServerThatHasPassedInThePreviousProcessNeedsAWholeFall(t *testing.T) {
+	run(t, nil, func(t *testing.T, c *Checker, f *farm, _ *bytes.Buffer) {
+		down := map[Key]bool{{"shop", "s1"}: false}
+		f.set("s1", syscall.ECONNREFUSED)
+		c.SeedPassed([]string{"shop/s1"})
+		c.Seed(down)
+		c.Set([]Target{target("s1", check)})
+		c.Seed(down)
+		time.Sleep(firstSpread)
+		if v := verdict(c, "s1"); !v.Up || v.Checks == 0 {
+			t.Errorf("after one bad probe: %+v, want up", v)
+		}
+		time.Sleep(time.Duration(check.Fall) * check.Interval)
+		if v := verdict(c, "s1"); v.Up {
+			t.Errorf("after a whole fall: %+v, want down", v)
+		}
+		c.Set(nil)
+		c.Set([]Target{target("s1", check)})
+		if v := verdict(c, "s1"); v.Up {
+			t.Errorf("a server that is added again: %+v, want its seed", v)
+		}
+	})
+}
+
 func TestFailuresOfTrafficTakeAServerDownBetweenProbes(t *testing.T) {
 	run(t, []Target{target("s1", check), target("s2", check)}, func(t *testing.T, c *Checker, f *farm, _ *bytes.Buffer) {
 		time.Sleep(3*time.Second + 300*time.Millisecond)

@@ -128,6 +128,7 @@ func (n *Node) openEdges() (loops int, err error) {
 		return 0, err
 	}
 	n.plane.Seed(o.Inherited.State().Verdicts())
+	n.plane.SeedPassed(o.Inherited.State().Passed)
 	n.plane.SeedWishes(o.Inherited.State().Wishes)
 	return eo.Loops, nil
 }

@@ -209,7 +209,8 @@ func (n *Node) untilFollowed(ctx context.Context, l *life, h *upgrade.Successor,
 	l.answers.Wait() // who has asked for this hears that it is done
 	serves := func() {}
 	h, err := n.upgrade.HandOver(context.WithoutCancel(ctx), h, func() upgrade.State {
-		s := upgrade.State{Down: dataplane.DownServers(n.plane.Verdicts().Get()), Unfit: n.checks.Bad()}
+		verdicts := n.plane.Verdicts().Get()
+		s := upgrade.State{Down: dataplane.DownServers(verdicts), Passed: dataplane.PassedServers(verdicts), Unfit: n.checks.Bad()}
 		l.end()
 		l.rest.Wait()
 		s.Findings, s.Wishes = n.plane.Outcomes().Findings().Get(), dataplane.Wishes(n.plane.Verdicts().Get())

@@ -18,3 +18,14 @@ func TestOnlyWishesWithAnEffectAreHandedOver(t *testing.T) {
 		t.Errorf("got %+v", got)
 	}
 }
+
+func TestAServerThatIsStillUpAfterABadProbeIsHandedOverAsUp(t *testing.T) {
+	got := PassedServers(Verdicts{
+		{Backend: "shop", Server: "stumbled"}: {Up: true, Probed: true, Failing: true},
+		{Backend: "shop", Server: "assumed"}:  {Up: true, Pending: true},
+		{Backend: "shop", Server: "down"}:     {Probed: true, Failing: true},
+	})
+	if len(got) != 1 || got[0] != "shop/stumbled" {
+		t.Errorf("got %v", got)
+	}
+}

@@ -105,6 +105,9 @@ type State struct {
 	Unfit   []string   `json:"unfit,omitempty"` // checks of the host that fail
 	Hooks   *HookState `json:"hooks,omitempty"` // nil if hooks have not run, or the version has none
 
+	// Passed are the servers that probes have found up, as far as Down leaves room.
+	Passed []string `json:"passed,omitempty"`
+
 	Single json.RawMessage `json:"single,omitempty"` // The backends with balance = "single" continue from it.
 
 	// Findings are the incidents that go on. It is nil only if the version sends none.
@@ -299,6 +302,7 @@ func (s *State) bound() {
 	room -= jsonSize(s.Findings)
 	slices.Sort(s.Down)
 	s.Down = fitting(s.Down, room)
+	s.Passed = fitting(s.Passed, room-jsonSize(s.Down)-len(`"passed":,`))
 }
 
 // jsonSize returns the bytes of a value of State in a packet.

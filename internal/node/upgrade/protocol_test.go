@@ -104,7 +104,7 @@ func TestTheLargestTakeFitsAPacket(t *testing.T) {
 	for i := range vip.MaxVIPs {
 		hooks.Other = append(hooks.Other, long[3:]+strconv.Itoa(100+i))
 	}
-	all := take{State: State{Hooks: hooks, Unfit: unfit, Applied: 1<<64 - 1, Down: slices.Clone(down)}, Loops: 64, Failed: &failedUpgrade{
+	all := take{State: State{Hooks: hooks, Unfit: unfit, Applied: 1<<64 - 1, Down: slices.Clone(down), Passed: slices.Clone(down)}, Loops: 64, Failed: &failedUpgrade{
 		PID: 1 << 22, Version: long + long, Why: truncate(errors.New(strings.Repeat("\x01", packetMax))), At: time.Now(),
 	}}
 	all.bound()
