@@ -261,6 +261,33 @@ func TestWhatEndsTheSessionsOfAllFormerAgents(t *testing.T) {
 	}
 }
 
+// A successor of 0.10.2 leaves the older agents with its predecessor, and closes its socket when it
+// is replaced itself.
+func TestOlderAgentsKeepTheirDeadlineAfterADowngrade(t *testing.T) {
+	for _, backend := range []string{"", "balance = \"single\"\n check \"tcp\" {}"} {
+		t.Run(fmt.Sprint("single: ", backend != ""), func(t *testing.T) {
+			t.Parallel()
+			h := newTestHost(t, backend)
+			older := h.session()
+			h.upgrade(NoDeadline)
+			ours, theirs, err := pair()
+			check(t, err)
+			theirs.Close()
+			r := &retirement{Upgrader: h.running.Upgrader, successor: &Successor{conn: ours}, engine: h.running.engine.Former()}
+			defer ours.Close()
+			r.listen(t.Context())
+			if backend != "" {
+				h.wantEnded(older)
+				return
+			}
+			if _, count := h.running.Formers.Connections(engine.ConnectionChoice{}, 0, false); count != 1 {
+				t.Errorf("%d connections are left, want 1", count)
+			}
+			h.wantOpen(older)
+		})
+	}
+}
+
 func TestALaterUpgradeProlongsNoDeadline(t *testing.T) {
 	t.Parallel()
 	h := newTestHost(t, "")

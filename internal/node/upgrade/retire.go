@@ -179,7 +179,7 @@ func (r *retirement) listen(ctx context.Context) {
 		r.end(errAbandoned)
 	default: // No process would report a new choice any more.
 		r.fenceAll()
-		r.Formers.Close()
+		r.Formers.fenceAll()
 	}
 }
 
