@@ -6,13 +6,17 @@ package metrics
 
 import (
 	"bufio"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"log/slog"
 	"net"
 	"net/http"
+	"net/url"
 	"runtime"
+	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -97,6 +101,11 @@ func (h *scraper) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		http.Error(w, fmt.Sprintf("%d scrapes are being served already; try again later", maxScrapes), http.StatusServiceUnavailable)
 		return
 	}
+	wanted, err := familiesFor(r.URL.Query())
+	if err != nil {
+		http.Error(w, err.Error(), http.StatusBadRequest)
+		return
+	}
 	process, err := h.process.Gather()
 	if err != nil {
 		http.Error(w, "read the metrics of the process: "+err.Error(), http.StatusInternalServerError)
@@ -115,7 +124,7 @@ func (h *scraper) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		_, _ = expfmt.MetricFamilyToText(out, f) // Flush reports a client that has gone
 	}
 	sources := h.from.read()
-	for _, f := range families() {
+	for _, f := range wanted {
 		s := newSink(out, f)
 		for _, show := range sources {
 			show(s)
@@ -125,6 +134,16 @@ func (h *scraper) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		}
 	}
 	_ = out.Flush()
+}
+
+// familiesFor returns the families that a scrape asks for. Those of single servers are most of the
+// samples of a large installation.
+func familiesFor(query url.Values) ([]family, error) {
+	withServers, err := strconv.ParseBool(cmp.Or(query.Get("servers"), "true"))
+	if err != nil {
+		return nil, fmt.Errorf("servers is true or false, not %q", query.Get("servers"))
+	}
+	return slices.DeleteFunc(families(), func(f family) bool { return !withServers && slices.Contains(f.labels, "server") }), nil
 }
 
 func acceptsGzip(header string) bool {

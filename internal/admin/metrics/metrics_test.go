@@ -115,8 +115,13 @@ backend "b" {
 // scrape asks as Prometheus does, and returns the families by name.
 func scrape(t *testing.T, h http.Handler) map[string]*dto.MetricFamily {
 	t.Helper()
+	return scrapeAt(t, h, "/metrics")
+}
+
+func scrapeAt(t *testing.T, h http.Handler, target string) map[string]*dto.MetricFamily {
+	t.Helper()
 	w := httptest.NewRecorder()
-	h.ServeHTTP(w, httptest.NewRequest("GET", "/metrics", nil))
+	h.ServeHTTP(w, httptest.NewRequest("GET", target, nil))
 	if w.Code != 200 {
 		t.Fatalf("%d: %s", w.Code, w.Body)
 	}
@@ -396,5 +401,23 @@ func TestLabelsAreEscaped(t *testing.T) {
 	labels := scrape(t, Handler(Sources{Version: version}))["skein_build_info"].Metric[0].Label
 	if got := labels[1].GetValue(); got != version {
 		t.Errorf("got %q, want %q", got, version)
+	}
+}
+
+func TestAScrapeCanLeaveOutSingleServers(t *testing.T) {
+	h := Handler(Sources{Engine: traffic(t).Stats, Node: report})
+	all, narrow := scrape(t, h), scrapeAt(t, h, "/metrics?servers=false")
+	if all["skein_server_requests_total"] == nil {
+		t.Fatal("a plain scrape lacks the servers")
+	}
+	for name := range all {
+		if ofServer := strings.HasPrefix(name, "skein_server_"); ofServer == (narrow[name] != nil) {
+			t.Errorf("%s is in the narrow scrape: %v", name, ofServer)
+		}
+	}
+	w := httptest.NewRecorder()
+	h.ServeHTTP(w, httptest.NewRequest("GET", "/metrics?servers=none", nil))
+	if w.Code != http.StatusBadRequest {
+		t.Errorf("servers=none: got %d, want 400", w.Code)
 	}
 }
