@@ -238,7 +238,7 @@ func TestARunningClusterAdoptsFiles(t *testing.T) {
 		s.write(n.Name+"/node.hcl", files[n])
 		out, err := n.Skein(s.ctx, "reload")
 		s.must(err)
-		if !strings.Contains(out, fmt.Sprintf("(process %d)", n.Agent().Pid)) || !strings.Contains(out, "(unchanged)") {
+		if !strings.Contains(out, fmt.Sprintf("(process %d)", n.Agent().Pid)) || !strings.Contains(out, "unchanged: the configuration") {
 			t.Errorf("the process or the configuration has changed: %s", out)
 		}
 		if got := s.body(s.client, vip, 80); got != "one" {

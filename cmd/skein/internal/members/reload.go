@@ -18,6 +18,7 @@ func (c *Commands) ReloadCommand() *cobra.Command {
 		Short:   "Apply this host's changed configuration, certificates and node.hcl, without losing a connection",
 		GroupID: session.GroupFirst,
 		Long: `Read node.hcl and the files that it names again. Connections and counters stay. It is what "systemctl reload skein" runs.
+It lists the files that have changed, and counts the others. -o json has all of them.
 A changed configuration is applied to the whole cluster, with the checks of "skein apply".
 
 A few settings of node.hcl need a new process, as in "skein node upgrade". That comes last, after all else is applied.
@@ -48,9 +49,7 @@ func (c *Commands) reloadHost(ctx context.Context, yes bool) error {
 		Doc: reloadDoc{next, files},
 		Draw: func(bool) {
 			fmt.Fprintf(c.Out, "%s reloaded node.hcl, and runs %s (process %d)\n", next.Node, next.To, next.PID)
-			for _, f := range files {
-				c.drawFile(f)
-			}
+			c.drawFiles(files)
 		},
 		Names: func() []string { return []string{next.Node} },
 	})

@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/skeinlb/skein/api/document"
 	"github.com/skeinlb/skein/cmd/skein/internal/draw"
@@ -15,6 +16,37 @@ import (
 type reloadDoc struct {
 	*document.Successor
 	Files []document.FileResult `json:"files,omitempty"`
+}
+
+// drawFiles lists the files that have changed or need attention, and counts the others.
+func (c *Commands) drawFiles(files []document.FileResult) {
+	for _, f := range files {
+		c.drawFile(f)
+	}
+	if words := unchangedWords(files); words != "" {
+		fmt.Fprintln(c.Out, "unchanged:", words)
+	}
+}
+
+// unchangedWords counts the files that the cluster has as they are, by kind.
+func unchangedWords(files []document.FileResult) string {
+	counts := map[string]int{}
+	for _, f := range files {
+		if f.State == document.FileSame {
+			kind, _, _ := strings.Cut(f.Object, " ")
+			counts[kind]++
+		}
+	}
+	var words []string
+	if counts["configuration"] > 0 {
+		words = append(words, "the configuration")
+	}
+	for _, kind := range []string{"certificate", "secret"} {
+		if counts[kind] > 0 {
+			words = append(words, term.Count(counts[kind], kind))
+		}
+	}
+	return strings.Join(words, ", ")
 }
 
 func (c *Commands) drawFile(f document.FileResult) {
@@ -32,8 +64,6 @@ func (c *Commands) drawFile(f document.FileResult) {
 		}
 	case f.State == document.FileApplied:
 		fmt.Fprintf(c.Out, "%s is now the cluster's %s\n", path, f.Object)
-	case f.State == document.FileSame:
-		fmt.Fprintf(c.Out, "%s is the cluster's %s (unchanged)\n", path, f.Object)
 	case f.State == document.FileOlder:
 		fmt.Fprintf(c.Out, "%s is older than the cluster's %s, which stays\n", path, f.Object)
 	case f.State == document.FileAbsent:
