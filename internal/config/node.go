@@ -62,6 +62,8 @@ type Node struct {
 	Certificates  []CertificateSource
 	Secrets       []SecretSource
 
+	CertificateDirectories []string // Each file in them is a certificate; see CertificatesIn.
+
 	// At and below these paths, root opens files for an agent that runs as another user.
 	ReadPaths  []string
 	WritePaths []string // for logs and sockets

@@ -1,12 +1,14 @@
 package importer
 
 import (
+	"fmt"
 	"os"
 	"path"
 	"slices"
 	"strings"
 	"testing"
 
+	"github.com/skeinlb/skein/config"
 	"github.com/skeinlb/skein/internal/importer/draft"
 )
 
@@ -18,7 +20,7 @@ func importBeside(t *testing.T, beside map[string]string, texts ...string) *Resu
 		files = append(files, File{Name: string(rune('a'+i)) + ".cfg", Data: []byte(text)})
 	}
 	res, err := Import(files, Options{
-		Env: func(string) (string, bool) { return "", false }, Glob: nothing,
+		Env: func(string) (string, bool) { return "", false }, Glob: nothing, Node: true,
 		Read: func(name string) ([]byte, error) {
 			if text, exists := beside[name]; exists {
 				return []byte(text), nil
@@ -110,6 +112,23 @@ func TestADirectoryOfCertificatesIsOneRemark(t *testing.T) {
 		"listen a\nbind :443 ssl crt /certs\nbind :444 ssl crt /certs/\nserver a 192.0.2.1:80\n")
 	if len(notesAbout(res, draft.Changed, "fixed list")) != 1 || len(notesAbout(res, draft.Decide, "fixed list")) > 0 {
 		t.Errorf("got %v, want one remark", res.Notes)
+	}
+}
+
+// Two directories have a file of the same name, so one of the two needs a block.
+func TestNodeFileNamesTheDirectoriesOfCertificates(t *testing.T) {
+	res := importBeside(t, map[string]string{"/certs/a.pem": "", "/certs/_.b.pem": "", "/certs/_.b.key": "", "/more/a.pem": ""},
+		"listen a\nbind :443 ssl crt /certs crt /more\nserver a 192.0.2.1:80\n")
+	text := strings.Replace(string(res.NodeFiles[0].Data), "[]", `["198.51.100.1"]`, 1)
+	n, found := config.ParseNode("node.hcl", []byte(text))
+	if n == nil {
+		t.Fatalf("%v in\n%s", found, text)
+	}
+	if !slices.Equal(n.CertificateDirectories, []string{"/certs", "/more"}) || len(n.Certificates) != 1 || n.Certificates[0].Chain != "/more/a.pem" {
+		t.Fatalf("got\n%swant both directories, and a block for /more/a.pem", text)
+	}
+	if want := fmt.Sprintf(`["wildcard.b", "a", %q]`, n.Certificates[0].Name); !strings.Contains(string(res.Text), want) {
+		t.Errorf("got\n%swant the certificates %s", res.Text, want)
 	}
 }
 

@@ -28,6 +28,7 @@ members       = ["192.0.2.1"]
 data_dir      = "DIR/data"
 secret_file   = "DIR/secret"
 configuration = "DIR/sites"
+certificate_directory = "DIR/certs"
 read_paths    = ["DIR/tokens", "DIR/open"]
 write_paths   = ["DIR/logs", "DIR/open"]
 certificate "shop" {
@@ -64,7 +65,7 @@ func (r *rig) write(name, text string) {
 func newRig(t *testing.T) *rig {
 	r := &rig{T: t, dir: t.TempDir()}
 	r.Options = Options{NodeFile: r.at("node.hcl"), Binary: r.at("open/skein"), User: agentUser}
-	for _, name := range strings.Fields("secret other archive/key live/other sites/a.hcl sites/notes tokens/a tokens2/a logs/old open/script") {
+	for _, name := range strings.Fields("secret other archive/key live/other sites/a.hcl sites/notes tokens/a tokens2/a certs/a.pem certs/old/b.pem logs/old open/script") {
 		r.write(name, name)
 	}
 	r.write("node.hcl", nodeText)
@@ -97,6 +98,7 @@ func TestTheParentRejectsAllOutsideItsList(t *testing.T) {
 		"its metadata":                  path(privsep.OpStat, "other"),
 		"a file beside a key":           path(privsep.OpRead, "live/other"),
 		"a file beside the sites":       path(privsep.OpRead, "sites/notes"),
+		"a file below the certificates": path(privsep.OpRead, "certs/old/b.pem"),
 		"a longer name":                 path(privsep.OpRead, "tokens2/a"),
 		"a way up":                      path(privsep.OpRead, "tokens/../other"),
 		"a relative path":               {Op: privsep.OpRead, Name: "secret"},
@@ -138,7 +140,7 @@ func TestTheParentOpensListedPaths(t *testing.T) {
 		t.Cleanup(func() { privsep.Close(reply.Files...) })
 		return reply.Files[0]
 	}
-	for name, want := range map[string]string{"secret": "secret", "live/key": "archive/key", "sites/a.hcl": "sites/a.hcl", "tokens/a": "tokens/a"} {
+	for name, want := range map[string]string{"secret": "secret", "live/key": "archive/key", "sites/a.hcl": "sites/a.hcl", "tokens/a": "tokens/a", "certs/a.pem": "certs/a.pem"} {
 		if got, err := io.ReadAll(open(privsep.OpRead, name)); string(got) != want {
 			t.Errorf("%s: got %q, %v; want %q", name, got, err, want)
 		}

@@ -8,6 +8,7 @@ import (
 	"github.com/skeinlb/skein/internal/admin/inputfile"
 	"github.com/skeinlb/skein/internal/base/privsep"
 	"github.com/skeinlb/skein/internal/config"
+	"github.com/skeinlb/skein/internal/node/nodefile"
 )
 
 // Path is a path of the host that a configuration names.
@@ -40,6 +41,11 @@ func Paths(n *config.Node, c *config.Config) []Path {
 		l.add(neededFile, n.SecretFile, n.Configuration)
 		l.addDirectory(n.Configuration)
 		l.add(optionalFile, keysOf(n)...) // Another host may have them.
+		l.add(neededFile, n.CertificateDirectories...)
+		certificates, _ := nodefile.Certificates(n) // The reader of the files reports the others.
+		for _, c := range certificates {
+			l.add(optionalFile, c.Chain, c.Key)
+		}
 		for _, p := range programsOf(n) {
 			l.add(programFile, p.Command[0])
 		}

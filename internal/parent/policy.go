@@ -50,6 +50,7 @@ type policy struct {
 	// mu guards the following.
 	mu                      sync.Mutex
 	files                   map[string]bool
+	certificates            map[string]bool // These directories are readable, but not those below them.
 	configurations          trees
 	readable, logs, sockets trees
 	programs                map[string]program // by host.Digest
@@ -65,6 +66,7 @@ func newPolicy(o Options) *policy {
 	return &policy{
 		Options:        o,
 		files:          map[string]bool{o.NodeFile: true, o.Binary: true},
+		certificates:   map[string]bool{},
 		configurations: trees{},
 		readable:       trees{}.add(configDirectory),
 		logs:           trees{}.add(logDirectory),
@@ -88,6 +90,9 @@ func (p *policy) add(n *config.Node) {
 	defer p.mu.Unlock()
 	for _, path := range append(keysOf(n), n.SecretFile, n.Configuration) {
 		p.files[path] = true
+	}
+	for _, dir := range n.CertificateDirectories {
+		p.files[dir], p.certificates[dir] = true, true
 	}
 	p.configurations.add(n.Configuration)
 	p.readable.add(n.ReadPaths...)
@@ -139,7 +144,7 @@ func (p *policy) checkPath(op privsep.Op, path string) (onlyDirectory bool, err 
 		return false, nil
 	case op == privsep.OpAppend, op == privsep.OpListen:
 		return false, p.unlisted("write_paths")
-	case p.files[path], p.readable.has(path) && path != backupPassphrase:
+	case p.files[path], (p.readable.has(path) || p.certificates[filepath.Dir(path)]) && path != backupPassphrase:
 		return false, nil
 	case op == privsep.OpStat && p.sockets.has(path):
 		return false, nil

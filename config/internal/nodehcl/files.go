@@ -85,6 +85,11 @@ func hostPaths(b *syntax.Body, word string) (paths []string) {
 // readSources reads which files of the host the cluster follows.
 func readSources(p *parser, top *syntax.Body, n *config.Node) {
 	n.Configuration = hostPath(top, "configuration", "/etc/skein/edge.hcl")
+	n.CertificateDirectories = hostPaths(top, "certificate_directory")
+	if n.SecretFile != "" && slices.Contains(n.CertificateDirectories, filepath.Dir(n.SecretFile)) {
+		top.Errorf(top.NameRange("certificate_directory"), "use a directory that has only certificates and keys",
+			"%s has the secret_file, which must stay on the hosts", filepath.Dir(n.SecretFile))
+	}
 	required := func(b *syntax.Body, word, example string) string {
 		path := hostPath(b, word, example)
 		switch path {

@@ -7,6 +7,8 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+
+	model "github.com/skeinlb/skein/internal/config"
 )
 
 // HostDir is where the package expects the files of a host.
@@ -26,8 +28,10 @@ type Node struct {
 	Statistics string       // The original shows statistics at this address; "": nowhere.
 
 	CertificateUses []CertificateUse
-	certificates    []Certificate // Each file is here once.
-	paths           string        // These are the lines `read_paths` and `write_paths`.
+	certificates    []Certificate                    // Each file is here once.
+	directories     []string                         // of certificates
+	inDirectories   map[model.CertificateSource]bool // These certificates need no block.
+	paths           string                           // These are the lines `read_paths` and `write_paths`.
 }
 
 // Certificate is a pair of files that the original loads.
@@ -74,6 +78,22 @@ func (d *Draft) Certificate(at Place, what string, c Certificate) string {
 	return name
 }
 
+// CertificateDirectory has node.hcl load the files of dir, whose names are sorted. A certificate
+// that the original loads with another key, or whose name is taken, still gets a block.
+func (d *Draft) CertificateDirectory(at Place, dir string, files []string) {
+	n, dir := &d.Node, besideFile(at.File, dir)
+	if slices.Contains(n.directories, dir) {
+		return
+	}
+	if n.directories == nil {
+		n.inDirectories = map[model.CertificateSource]bool{}
+	}
+	n.directories = append(n.directories, dir)
+	for _, c := range model.CertificatesIn(dir, files) {
+		n.inDirectories[c] = true
+	}
+}
+
 // besideFile makes a path absolute. A relative one begins at the directory of the file.
 func besideFile(file, path string) string {
 	if !filepath.IsAbs(path) {
@@ -113,6 +133,11 @@ func (d *Draft) WriteNode(host, configuration string) string {
 	} else if admin := d.Admin(); admin != "" {
 		text += "admin = " + Quote(admin) + "\n"
 	}
+	if dirs := d.Node.directories; len(dirs) == 1 {
+		text += "certificate_directory = " + Quote(dirs[0]) + "\n"
+	} else if len(dirs) > 1 {
+		text += "certificate_directory = " + List(dirs) + "\n"
+	}
 	text += d.Node.paths
 	var own Host
 	for _, h := range d.Hosts {
@@ -122,6 +147,9 @@ func (d *Draft) WriteNode(host, configuration string) string {
 	}
 	var sources []*Block
 	for _, c := range d.Node.certificates {
+		if d.Node.inDirectories[model.CertificateSource{Name: c.Name, Chain: c.Chain, Key: c.Key}] {
+			continue
+		}
 		b := &Block{Kind: "certificate", Name: c.Name}
 		b.Set("chain", Quote(c.Chain))
 		b.Set("key", Quote(c.Key))

@@ -8,6 +8,7 @@ import (
 
 	"github.com/skeinlb/skein/api/document"
 	"github.com/skeinlb/skein/config"
+	"github.com/skeinlb/skein/internal/node/nodefile"
 )
 
 // Preview reads the certificates and secrets of a host as a reload does, and returns them for a plan,
@@ -26,8 +27,12 @@ func Preview(n *config.Node, refused func(path string, err error)) (all *documen
 	for _, s := range n.Secrets {
 		read(secret{s, &Keys{}}, s.Name, all.Secrets)
 	}
-	for _, c := range n.Certificates {
+	certificates, unusable := nodefile.Certificates(n)
+	for _, c := range certificates {
 		read(certificate{c}, c.Name, all.Certificates)
+	}
+	for _, u := range unusable {
+		refused(u.Path, fmt.Errorf("certificate_directory: %w", u.Err))
 	}
 	return all, warnings
 }

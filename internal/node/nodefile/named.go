@@ -30,7 +30,7 @@ func ReadConfiguration(path string) (text []byte, paths []string, err error) {
 	return text, paths, err
 }
 
-// Certificate is the content of the files of a certificate block.
+// Certificate is the content of the files of a certificate.
 type Certificate struct {
 	Pair     cert.Pair
 	PEM      []byte // the chain and the key

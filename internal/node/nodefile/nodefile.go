@@ -154,7 +154,7 @@ func Roster(n *config.Node) (cluster.Roster, error) {
 
 // Protect keeps the cluster's configuration from reading the secret files that n names.
 func Protect(n *config.Node) {
-	paths := []string{n.SecretFile}
+	paths := append([]string{n.SecretFile}, n.CertificateDirectories...)
 	for _, c := range n.Certificates {
 		paths = append(paths, c.Key)
 	}

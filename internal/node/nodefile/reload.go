@@ -12,6 +12,7 @@ func InPlace(n config.Node, file *config.Node) *config.Node {
 	n.Hooks, n.Checks, n.Watch, n.Notify, n.Scripts = file.Hooks, file.Checks, file.Watch, file.Notify, file.Scripts
 	n.Members, n.SecretFile = file.Members, file.SecretFile
 	n.Configuration, n.Certificates, n.Secrets = file.Configuration, file.Certificates, file.Secrets
+	n.CertificateDirectories = file.CertificateDirectories
 	n.ReadPaths, n.WritePaths = file.ReadPaths, file.WritePaths
 	return &n
 }
