@@ -50,6 +50,10 @@ func ParseWithin(file string, src, stored []byte, budget int64) (c *Config, foun
 	return parse.ParseWithin(file, src, stored, budget)
 }
 
+// Parses has the functions of this package that parse a cluster's configuration, for a program that
+// calls them for the same text again and again. Its results are shared, and must not be changed.
+type Parses = parse.Parses
+
 // ParseNode reads a node.hcl. It reports all mistakes of the file in one run; the *Node is nil
 // exactly when one is an error.
 func ParseNode(file string, src []byte) (*Node, Diagnostics) {
@@ -86,13 +90,13 @@ func JoinFiles(files []File) ([]byte, error) {
 // there. Everything else stays as it is, byte for byte. Weight 0 says none. Whether the result is a
 // configuration is for ParseFile to say.
 func AddServer(text []byte, backend, server, address string, weight int) ([]byte, error) {
-	return expand.AddServer(text, backend, server, address, weight)
+	return expand.AddServer(nil, text, backend, server, address, weight)
 }
 
 // RemoveServer returns a configuration's text without a server of a backend. Everything else stays
 // as it is, comments above the server too.
 func RemoveServer(text []byte, backend, server string) ([]byte, error) {
-	return expand.RemoveServer(text, backend, server)
+	return expand.RemoveServer(nil, text, backend, server)
 }
 
 // Withhold returns the text of a configuration or of a node.hcl as strangers may read it:

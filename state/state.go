@@ -24,6 +24,7 @@ import (
 type Machine struct {
 	// Immutable.
 	parse  func(text []byte) (*config.Config, error)
+	parses *config.Parses
 	tables *sticky.Tables
 	level  int // the newest that it applies
 
@@ -41,14 +42,15 @@ func New() *Machine { return NewAt(Level) }
 
 // NewAt returns one that knows no more than a version of that level, for simulations of older versions.
 func NewAt(level int) *Machine {
+	parses := new(config.Parses)
 	m := newMachine(func(text []byte) (*config.Config, error) {
-		c, diags := config.Parse("cluster.hcl", text)
+		c, diags := parses.Adopt(text)
 		if diags.HasErrors() {
 			return nil, errors.New(diags.Error())
 		}
 		return c, nil
 	})
-	m.level = level
+	m.level, m.parses = level, parses
 	return m
 }
 
@@ -65,6 +67,10 @@ func (m *Machine) Views() *watch.Value[*View] { return &m.views.current }
 // Tables returns the sticky tables. Their Configure, Apply, Advance, Freeze, Rescue and Adopt are
 // the machine's to call.
 func (m *Machine) Tables() *sticky.Tables { return m.tables }
+
+// Parses returns the cache from which the machine takes its configurations. A text that was parsed
+// there for a plan is not parsed again when it is applied.
+func (m *Machine) Parses() *config.Parses { return m.parses }
 
 // LogTime returns the present log time in milliseconds.
 func (m *Machine) LogTime() uint64 { return m.tables.LogTime() }

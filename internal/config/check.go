@@ -54,3 +54,6 @@ type Sentinels struct {
 	User, Password string
 	TLS            *bool // If it is nil, the Sentinels use TLS when the check does.
 }
+
+// FailsWithin returns how long c may take to find that a server has failed.
+func FailsWithin(c *Check) time.Duration { return time.Duration(c.Fall)*c.Interval + c.Timeout }

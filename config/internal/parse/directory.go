@@ -2,6 +2,7 @@ package parse
 
 import (
 	"path"
+	"strings"
 
 	"github.com/hashicorp/hcl/v2"
 
@@ -24,6 +25,9 @@ func (p *Parser) filesAreWhole() bool {
 			p.Errorf(hcl.Range{Start: at, End: at}, "correct the line that begins with "+config.Quote(config.FileMark), "%q cannot be the name of a further file", f.Name)
 		}
 		seen[f.Name] = true
+		if p.Trees.IsWhole(f.Text) && !strings.HasSuffix(f.Name, ".json") {
+			continue
+		}
 		if alone := syntax.NewSource(f.Shown, f.Text); alone.Parse() == nil {
 			for _, d := range alone.Errors.Kept {
 				if p.Errors.Count(d.Pos) {

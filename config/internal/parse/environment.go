@@ -14,7 +14,7 @@ func ParseStandalone(file string, src []byte, env syntax.LookupEnv) (*config.Con
 	p.fresh, p.alone, p.Environment = true, true, env
 	c, found := p.finish()
 	if c != nil && p.WantsEnvironment {
-		config.SetRereader(c, reparser{env})
+		config.SetRereader(c, reparser{environment: env})
 	}
 	return c, found
 }

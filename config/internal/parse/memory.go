@@ -19,6 +19,11 @@ const bytesPerServer = 18 << 10
 // more to read or to serve. If the stored text exceeds the budget too, one of about its size
 // passes, because it has fitted and must remain editable.
 func ParseWithin(file string, src, stored []byte, budget int64) (c *config.Config, found config.Diagnostics, fits bool) {
+	return (*Parses)(nil).ParseWithin(file, src, stored, budget)
+}
+
+// ParseWithin is the function of that name.
+func (cache *Parses) ParseWithin(file string, src, stored []byte, budget int64) (c *config.Config, found config.Diagnostics, fits bool) {
 	refuse := func(hint, what string, need int64) config.Diagnostics {
 		p := NewParser(file, nil)
 		p.Errorf(hcl.Range{Filename: file, Start: hcl.InitialPos, End: hcl.InitialPos}, hint,
@@ -30,9 +35,11 @@ func ParseWithin(file string, src, stored []byte, budget int64) (c *config.Confi
 		return nil, refuse("write a long list as a heredoc or in a file of its own, or give the host more memory",
 			"reading this configuration", need), false
 	}
-	c, found = ParseNext(file, src, func() []byte { return stored })
+	c, found = cache.get(question{file: file, text: src, next: true, stored: stored}, func(trees *syntax.Trees) (*config.Config, config.Diagnostics) {
+		return parseNext(file, src, func() []byte { return stored }, trees)
+	})
 	if need = memoryOfServers(c); need > budget {
-		if running, _ := Parse(file, stored); !hasFitted(need, memoryOfServers(running), budget) {
+		if running, _ := cache.Stored(stored); !hasFitted(need, memoryOfServers(running), budget) {
 			return nil, refuse("remove servers, or give the host more memory", "the servers of this configuration", need), false
 		}
 	}

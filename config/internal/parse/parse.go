@@ -40,15 +40,19 @@ func AllErrors(file string, src []byte) config.Diagnostics {
 // this text exceeds is only a warning, as long as the file does not exceed it further. So a cluster
 // that an older version has filled can be changed. stored is called only if a limit is exceeded.
 func ParseNext(file string, src []byte, stored func() []byte) (*config.Config, config.Diagnostics) {
+	return parseNext(file, src, stored, new(syntax.Trees))
+}
+
+func parseNext(file string, src []byte, stored func() []byte, trees *syntax.Trees) (*config.Config, config.Diagnostics) {
 	parse := func(tolerated excess) (*config.Config, config.Diagnostics, excess) {
-		p := NewParser(file, syntax.FromFile(src))
+		p := NewParser(file, syntax.FromFile(src)).with(trees)
 		p.fresh, p.tolerated = true, tolerated
 		c, found := p.finish()
 		return c, found, p.excess
 	}
 	c, found, over := parse(nil)
 	if len(over) > 0 {
-		former := NewParser(file, stored())
+		former := NewParser(file, stored()).with(trees)
 		if former.Run(); len(former.excess) > 0 {
 			c, found, _ = parse(former.excess)
 		}
@@ -151,6 +155,12 @@ func NewParser(file string, src []byte) *Parser {
 	return p
 }
 
+// with makes p take the files of a directory from trees.
+func (p *Parser) with(trees *syntax.Trees) *Parser {
+	p.Trees = trees
+	return p
+}
+
 // defaults is what a block that leaves something out gets. `defaults` blocks change it for what follows.
 type defaults struct {
 	frontend config.FrontendTimeouts
@@ -189,6 +199,9 @@ func factory() defaults {
 
 func (p *Parser) Run() *config.Config {
 	p.Stored = !p.fresh
+	if p.fresh && p.Trees == nil { // Each file is needed twice.
+		p.Trees = new(syntax.Trees)
+	}
 	if p.fresh && !p.filesAreWhole() {
 		return nil
 	}

@@ -2,6 +2,7 @@ package parse
 
 import (
 	"errors"
+	"fmt"
 	"slices"
 
 	"github.com/skeinlb/skein/config/internal/syntax"
@@ -11,10 +12,11 @@ import (
 // reparser is the parser's implementation of the model's interface for reading a text again.
 type reparser struct {
 	environment syntax.LookupEnv // It is nil unless the text needs one.
+	cache       *Parses          // It is nil except in the copies of Parses.Rereading.
 }
 
 func (r reparser) WithSecrets(c *config.Config, value func(config.SecretUse) (string, error)) (*config.Config, error) {
-	p := NewParser(c.Secrets[0].Pos.File, c.Text)
+	p := NewParser(c.Secrets[0].Pos.File, c.Text).with(r.cache.keptTrees())
 	p.value, p.Environment = value, r.environment
 	filled := p.Run()
 	switch {
@@ -27,7 +29,11 @@ func (r reparser) WithSecrets(c *config.Config, value func(config.SecretUse) (st
 }
 
 func (r reparser) WithMapBackends(c *config.Config, more map[string][]string) config.Diagnostics {
-	return r.withMapBackends(c, more).Found()
+	q := question{file: c.Maps[0].Pos.File, text: c.Text, mapped: fmt.Sprintf("%q", more)}
+	_, found := r.cache.get(q, func(*syntax.Trees) (*config.Config, config.Diagnostics) {
+		return nil, r.withMapBackends(c, more).Found()
+	})
+	return found
 }
 
 func (r reparser) BrokenPassage(c *config.Config, name string, backends []string) error {
@@ -39,7 +45,7 @@ func (r reparser) BrokenPassage(c *config.Config, name string, backends []string
 }
 
 func (r reparser) withMapBackends(c *config.Config, more map[string][]string) *Parser {
-	p := NewParser(c.Maps[0].Pos.File, c.Text)
+	p := NewParser(c.Maps[0].Pos.File, c.Text).with(r.cache.keptTrees())
 	p.Environment, p.mappedAtRunTime = r.environment, more
 	p.Run()
 	return p

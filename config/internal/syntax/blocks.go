@@ -8,9 +8,13 @@ import (
 )
 
 // Blocks returns the blocks at the top level of a valid text, in written order.
-func Blocks(text []byte) (all []config.WrittenBlock) {
+func Blocks(text []byte) []config.WrittenBlock {
 	tree, _ := hclsyntax.ParseConfig(NewSource("", text).Fold(), "", hcl.InitialPos) // It returns a body also after errors.
-	for _, b := range tree.Body.(*hclsyntax.Body).Blocks {
+	return writtenBlocks(text, tree.Body.(*hclsyntax.Body))
+}
+
+func writtenBlocks(text []byte, tree *hclsyntax.Body) (all []config.WrittenBlock) {
+	for _, b := range tree.Blocks {
 		one := config.WrittenBlock{Type: b.Type, Labels: b.Labels, Start: b.Range().Start.Byte, Text: b.Range().SliceBytes(text)}
 		tokens, _ := hclsyntax.LexConfig(one.Text, "", hcl.InitialPos)
 		for _, t := range tokens {

@@ -76,13 +76,18 @@ func (s *Source) Fold() []byte {
 // and the parser's time grows with the square of a string's pieces. This many take about a second.
 const MaxPieces = 20_000
 
+// mostPieces bounds the pieces of all strings of a text, without its tokens.
+func mostPieces(text []byte) int {
+	most := 2 * (bytes.Count(text, []byte("$")) + bytes.Count(text, []byte("%")))
+	if bytes.Contains(text, []byte("<<")) {
+		most += bytes.Count(text, []byte("\n"))
+	}
+	return most
+}
+
 // fewPieces refuses a source whose strings together would take longer than one of MaxPieces.
 func (s *Source) fewPieces(folded []byte) bool {
-	most := 2 * (bytes.Count(folded, []byte("$")) + bytes.Count(folded, []byte("%")))
-	if bytes.Contains(folded, []byte("<<")) {
-		most += bytes.Count(folded, []byte("\n"))
-	}
-	if most < MaxPieces {
+	if mostPieces(folded) < MaxPieces {
 		return true
 	}
 	tokens, _ := hclsyntax.LexConfig(folded, s.File, hcl.InitialPos)

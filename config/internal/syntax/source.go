@@ -30,6 +30,8 @@ type Source struct {
 	lines [][]byte      // without their line ends
 	Parts []config.Part // The text has these files of a directory; nil: it is one file.
 
+	Trees *Trees // The files of a directory are taken from it; nil: the text is parsed as a whole.
+
 	Errors, warnings findings
 	shown            shownLine
 
@@ -87,7 +89,13 @@ func (s *Source) Parse() *hclsyntax.Body {
 		s.Errorf(start, `write HCL: frontend "shop" { ... }`, "JSON is not supported by this version")
 		return nil
 	}
-	if !s.blank() || !s.shallow() {
+	if !s.blank() {
+		return nil
+	}
+	if tree := s.JoinTrees(); tree != nil {
+		return tree
+	}
+	if !s.shallow() {
 		return nil
 	}
 	folded := s.Fold()

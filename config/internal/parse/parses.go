@@ -1,0 +1,195 @@
+package parse
+
+import (
+	"bytes"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/skeinlb/skein/config/internal/expand"
+	"github.com/skeinlb/skein/config/internal/syntax"
+	"github.com/skeinlb/skein/internal/config"
+)
+
+const (
+	// resultsKept is long enough for the steps of one change, and lets an idle node free the memory.
+	resultsKept = 15 * time.Second
+	// maxResults is what one change needs: its text as a new file, as stored, and with the runtime
+	// entries of maps.
+	maxResults = 3
+	// storedName is the file in the positions of a stored text.
+	storedName = "cluster.hcl"
+)
+
+// Parses lets the parts of a node share their parses. A change is read, planned, judged and applied
+// in several steps, and each would parse all sites again.
+//
+// A result is found by everything that it depends on, so it cannot be stale. It keeps the
+// revision in force with the trees of its files, and a few other texts for a short time. Its callers
+// change neither the texts that they pass nor the results.
+//
+// The zero value is ready, and any goroutine may use it. A nil pointer keeps nothing.
+type Parses struct {
+	trees syntax.Trees
+
+	mu sync.Mutex
+	// mu guards the following.
+	inForce *result
+	recent  []*result // the newest last
+	forget  *time.Timer
+}
+
+// question is all that the result of a parse depends on.
+type question struct {
+	file   string
+	text   []byte
+	next   bool   // The text is a new file.
+	stored []byte // It is to follow this text.
+	mapped string // These are the further backends of maps.
+}
+
+// normalized returns q without the name of a stored directory, whose positions name only its files.
+func (q question) normalized() question {
+	if !q.next && config.IsDirectory(q.text) && !strings.HasSuffix(q.file, ".json") {
+		q.file = storedName
+	}
+	return q
+}
+
+type result struct {
+	question
+	get func() (*config.Config, config.Diagnostics) // It parses at the first call.
+}
+
+func (r *result) answers(q question) bool {
+	return r != nil && r.file == q.file && r.next == q.next && r.mapped == q.mapped && bytes.Equal(r.text, q.text) && bytes.Equal(r.stored, q.stored)
+}
+
+// parser parses the text of a question. trees may be nil.
+type parser func(trees *syntax.Trees) (*config.Config, config.Diagnostics)
+
+// Parse is the function of that name.
+func (c *Parses) Parse(file string, src []byte) (*config.Config, config.Diagnostics) {
+	return c.get(question{file: file, text: src}, storedParser(file, src))
+}
+
+// Stored is Parse for a caller that shows no file name. It shares its result with Adopt.
+func (c *Parses) Stored(src []byte) (*config.Config, config.Diagnostics) {
+	return c.Parse(storedName, src)
+}
+
+func storedParser(file string, src []byte) parser {
+	return func(trees *syntax.Trees) (*config.Config, config.Diagnostics) {
+		return NewParser(file, src).with(trees).finish()
+	}
+}
+
+// Adopt is Stored for the text of a new revision, which is kept until the next one. Each call
+// returns a Config of its own, because readers recognize a revision by that pointer. c is not nil.
+func (c *Parses) Adopt(src []byte) (*config.Config, config.Diagnostics) {
+	c.mu.Lock()
+	r := c.take(question{file: storedName, text: src}, storedParser(storedName, src))
+	c.inForce = r
+	c.mu.Unlock()
+	conf, found := r.answer()
+	if conf != nil {
+		conf = new(*conf)
+	}
+	return conf, found
+}
+
+// Rereading returns a copy of conf whose methods use c when they parse its text again.
+func (c *Parses) Rereading(conf *config.Config) *config.Config {
+	if c == nil {
+		return conf
+	}
+	conf = new(*conf)
+	config.SetRereader(conf, reparser{cache: c})
+	return conf
+}
+
+// AddServer is the function of that name in package expand.
+func (c *Parses) AddServer(text []byte, backend, server, address string, weight int) ([]byte, error) {
+	defer c.prune()
+	return expand.AddServer(c.keptTrees(), text, backend, server, address, weight)
+}
+
+// RemoveServer is the function of that name in package expand.
+func (c *Parses) RemoveServer(text []byte, backend, server string) ([]byte, error) {
+	defer c.prune()
+	return expand.RemoveServer(c.keptTrees(), text, backend, server)
+}
+
+// Blocks is the function of that name in package syntax, for one file.
+func (c *Parses) Blocks(text []byte) []config.WrittenBlock { return c.keptTrees().Blocks(text) }
+
+func (c *Parses) keptTrees() *syntax.Trees {
+	if c == nil {
+		return nil
+	}
+	return &c.trees
+}
+
+func (c *Parses) get(q question, parse parser) (*config.Config, config.Diagnostics) {
+	if c == nil {
+		return parse(nil)
+	}
+	c.mu.Lock()
+	r := c.take(q.normalized(), parse)
+	if r != c.inForce {
+		c.recent = append(c.recent, r)
+		c.recent = slices.Delete(c.recent, 0, max(0, len(c.recent)-maxResults))
+		if c.forget == nil {
+			c.forget = time.AfterFunc(resultsKept, c.forgetRecent)
+		}
+		c.forget.Reset(resultsKept)
+	}
+	c.mu.Unlock()
+	return r.answer()
+}
+
+// take returns the result for q, and removes it from the recent ones. c.mu is held. A new result
+// is parsed later without the lock, so that the state machine never waits for another text.
+func (c *Parses) take(q question, parse parser) *result {
+	if c.inForce.answers(q) {
+		return c.inForce
+	}
+	if i := slices.IndexFunc(c.recent, func(r *result) bool { return r.answers(q) }); i >= 0 {
+		r := c.recent[i]
+		c.recent = slices.Delete(c.recent, i, i+1)
+		return r
+	}
+	return &result{q, sync.OnceValues(func() (*config.Config, config.Diagnostics) {
+		defer c.prune()
+		return parse(&c.trees)
+	})}
+}
+
+func (r *result) answer() (*config.Config, config.Diagnostics) {
+	conf, found := r.get()
+	return conf, slices.Clone(found)
+}
+
+func (c *Parses) forgetRecent() {
+	c.mu.Lock()
+	c.recent = nil
+	c.mu.Unlock()
+	c.prune()
+}
+
+// prune forgets the trees of the files that no kept text has.
+func (c *Parses) prune() {
+	if c == nil {
+		return
+	}
+	c.mu.Lock()
+	var texts [][]byte
+	for _, r := range append(slices.Clip(c.recent), c.inForce) {
+		if r != nil && !slices.ContainsFunc(texts, func(text []byte) bool { return bytes.Equal(text, r.text) }) {
+			texts = append(texts, r.text)
+		}
+	}
+	c.mu.Unlock()
+	c.trees.Keep(texts...)
+}
