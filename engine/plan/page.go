@@ -112,7 +112,7 @@ func (p *Plan) locatePage(c *config.Page, text *config.Text) []escape.Part {
 }
 
 func (p *Plan) compileFetchedPage(c *config.Page, v *Values) (*Page, error) {
-	b := p.backends[c.Backend]
+	b := p.pin(c.Backend)
 	if b == nil {
 		return nil, fmt.Errorf("page: there is no backend %q", c.Backend)
 	}

@@ -31,6 +31,10 @@ type Plan struct {
 	scriptEndings []string // These are the endings of the FastCGI backends.
 	pageParts     map[*config.Page][]escape.Part
 
+	// pinned has the backends whose servers Recompile cannot replace alone. pinning collects them,
+	// and is nil once the plan is complete; see pin.
+	pinned, pinning map[string]bool
+
 	assumer Assumer // It is nil in a plan that serves.
 
 }
@@ -53,16 +57,14 @@ func (p *Plan) Dropped(old *Plan) []*Server {
 	if old == nil {
 		return nil
 	}
-	kept := make(map[*Live]bool, p.serverCount())
-	for _, b := range p.Backends {
-		for _, s := range b.Servers {
-			kept[s.Live] = true
-		}
-	}
 	gone := p.droppedServices(old)
 	for _, b := range old.Backends {
+		next := p.backends[b.Name]
+		if next == b {
+			continue
+		}
 		for _, s := range b.Servers {
-			if !kept[s.Live] {
+			if next == nil || next.byID[s.ID] == nil || next.byID[s.ID].Live != s.Live {
 				gone = append(gone, s)
 			}
 		}

@@ -19,7 +19,7 @@ func (p *Plan) compileSplit(shares []config.Share) (*Split, error) {
 	}
 	s := &Split{}
 	for _, c := range shares {
-		b := p.backends[c.Backend]
+		b := p.pin(c.Backend)
 		if b == nil {
 			return nil, fmt.Errorf("there is no backend %q", c.Backend)
 		}

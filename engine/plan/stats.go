@@ -107,7 +107,7 @@ func (t Totals) Open() int64 { return int64(t.Connections - t.Ended) }
 // Totals sums up the loops. Each number is right by itself; they are not of one instant.
 func (s *Stats) Totals() Totals {
 	var t Totals
-	for i := range s.loops {
+	for i := range bits.Len64(s.used.Load()) {
 		c := s.loops[i].Load()
 		if c == nil {
 			continue
