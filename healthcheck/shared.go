@@ -1,6 +1,7 @@
 package healthcheck
 
 import (
+	"net/netip"
 	"slices"
 
 	"github.com/skeinlb/skein/internal/config"
@@ -27,11 +28,34 @@ func (t Target) canShare() bool {
 }
 
 // sharedMembers has the members that further targets may use, by the place of their server.
-type sharedMembers map[string][]*member
+type sharedMembers map[place][]*member
+
+type place struct {
+	address      netip.AddrPort
+	socket, root string
+}
+
+func (t *Target) place() place { return place{t.Address, t.Socket, t.Root} }
+
+// sharedWith returns those members of all targets that are at the place of a changed one.
+func sharedWith(changed, all []Target, members map[Key]*member) sharedMembers {
+	s := sharedMembers{}
+	for i := range changed {
+		if changed[i].canShare() {
+			s[changed[i].place()] = nil
+		}
+	}
+	for i := 0; i < len(all) && len(s) > 0; i++ {
+		if _, wanted := s[all[i].place()]; wanted && members[all[i].Key] != nil {
+			s.add(members[all[i].Key])
+		}
+	}
+	return s
+}
 
 func (s sharedMembers) add(m *member) {
 	if m.canShare() {
-		s[m.where()] = append(s[m.where()], m)
+		s[m.place()] = append(s[m.place()], m)
 	}
 }
 
@@ -40,7 +64,7 @@ func (s sharedMembers) find(t Target) *member {
 	if !t.canShare() {
 		return nil
 	}
-	all := s[t.where()]
+	all := s[t.place()]
 	if i := slices.IndexFunc(all, func(m *member) bool {
 		t.Key = m.Key
 		return m.same(t)
