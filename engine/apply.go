@@ -76,7 +76,7 @@ func (e *Engine) prepare(c *config.Config) (*change, error) {
 	g := &change{conf: c, old: e.plan.Load()}
 	g.pages, g.lacking = pageFiles(c, e.pages)
 	var err error
-	if g.next, err = plan.CompileWith(c, g.old, g.pages); err != nil {
+	if g.next, err = plan.Recompile(c, g.old, g.pages); err != nil {
 		return nil, err
 	}
 	if g.terms, err = e.terminators(c, e.certs, e.tickets); err != nil {
@@ -114,7 +114,9 @@ func (e *Engine) publish(g *change) {
 	e.storePlan(g.next)
 	g.old.Retire(g.next)
 	for _, b := range g.next.Backends { // again: whoever changed a server meanwhile has told the old plan alone
-		e.refresh(b)
+		if g.old.Backend(b.Name) != b {
+			e.refresh(b)
+		}
 	}
 	e.stir()
 	examineRoots(g.conf)

@@ -51,7 +51,11 @@ func (e *Engine) setChoice(backend string, c plan.Choice) {
 func (e *Engine) storePlan(p *plan.Plan) {
 	e.choices.mu.Lock()
 	defer e.choices.mu.Unlock()
+	old := e.plan.Load()
 	for _, b := range p.Backends {
+		if old.Backend(b.Name) == b && b.Balance != config.Single { // It is in force already.
+			continue
+		}
 		b.Room.Choose(e.choices.of[b.Name])
 		b.Refresh(e.now())
 	}

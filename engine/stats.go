@@ -98,15 +98,22 @@ func (e *Engine) Clients() (open int64) {
 }
 
 // Stats returns what has been counted. The numbers are right one by one; they are not of one instant.
-func (e *Engine) Stats() Stats {
+func (e *Engine) Stats() Stats { return e.StatsOf(nil) }
+
+// StatsOf is Stats with only the wanted backends. nil wants all.
+func (e *Engine) StatsOf(wanted func(backend string) bool) Stats {
 	p := e.plan.Load()
+	backends := p.Backends
+	if wanted != nil {
+		backends = slices.DeleteFunc(slices.Clone(backends), func(b *plan.Backend) bool { return !wanted(b.Name) })
+	}
 	st := e.Problems()
 	st.Handshakes, st.Cache = e.shared.Handshakes.Pending(), e.cacheStats()
-	st.Frontends, st.Backends = slices.Grow(st.Frontends, len(p.Frontends)), slices.Grow(st.Backends, len(p.Backends))
+	st.Frontends, st.Backends = slices.Grow(st.Frontends, len(p.Frontends)), slices.Grow(st.Backends, len(backends))
 	for _, f := range p.Frontends {
 		st.Frontends = append(st.Frontends, FrontendStats{Name: f.Name, Mode: f.Mode, Totals: f.Stats.Totals()})
 	}
-	for _, b := range p.Backends {
+	for _, b := range backends {
 		bs := BackendStats{
 			Name: b.Name, Usable: b.Usable(), Healthy: b.Healthy(),
 			CircuitOpen: b.Breaker.Open(), Panic: b.Room.Panic.Load(), Waiting: b.Room.Waiting.Load(), Balance: b.Room.Stats.Totals(),

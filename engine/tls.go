@@ -205,26 +205,32 @@ func (e *Engine) secure(p *plan.Plan) error {
 		if ofSessions[b.Name] || b.FastCGI != nil { // A server with its own ALPN name would refuse that.
 			offered = ""
 		}
-		in := func(s *plan.Server, protocol string) (any, error) {
+		// A server that p shares with the plan in force has its initiators, and loops read them.
+		in := func(s *plan.Server, protocol string, field *any) error {
 			key := toServer{*b.TLS, s.Addr.Addr(), protocol}
 			key.Name, key.ByHost = cmp.Or(key.Name, s.Host), false // A request without a host verifies the server's own name.
+			if i, shared := (*field).(*tlsterm.Initiator); shared {
+				used[key] = i
+				return nil
+			}
 			i := cmp.Or(used[key], e.toServers[key])
 			if i == nil {
 				c, err := servertls.Config(&key.BackendTLS, key.addr, protocol, &e.own)
 				if err != nil {
-					return nil, fmt.Errorf("backend %q: %w", b.Name, err)
+					return fmt.Errorf("backend %q: %w", b.Name, err)
 				}
 				i = tlsterm.NewInitiator(c)
 				i.OnFailure(e.logHandshakes(cmp.Or(s.Socket, key.addr.String())))
 			}
-			used[key] = i
-			return i, nil
+			used[key], *field = i, i
+			return nil
 		}
 		for _, s := range b.Servers {
 			var err error
-			if s.TLS, err = in(s, offered); err == nil && b.HTTP2 {
-				s.TunnelTLS = s.TLS
-				s.TLS, err = in(s, "h2")
+			if b.HTTP2 {
+				err = cmp.Or(in(s, offered, &s.TunnelTLS), in(s, "h2", &s.TLS))
+			} else {
+				err = in(s, offered, &s.TLS)
 			}
 			if err != nil {
 				return err
