@@ -1,7 +1,6 @@
 package main
 
 import (
-	"bytes"
 	"crypto"
 	"crypto/ecdsa"
 	"crypto/elliptic"
@@ -27,26 +26,27 @@ func certificates() (map[string]string, error) {
 	}
 	files := map[string]string{}
 	for name, key := range map[string]crypto.Signer{"ecdsa.pem": ec, "rsa.pem": rs} {
-		about := &x509.Certificate{
-			SerialNumber: big.NewInt(1), Subject: pkix.Name{CommonName: "bench.example"}, DNSNames: []string{"bench.example"},
-			NotBefore: time.Now().Add(-time.Hour), NotAfter: time.Now().AddDate(0, 0, 90),
-			KeyUsage: x509.KeyUsageDigitalSignature, ExtKeyUsage: []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth},
-		}
-		cert, err := x509.CreateCertificate(rand.Reader, about, about, key.Public(), key)
-		if err != nil {
-			return nil, fmt.Errorf("sign %s: %w", name, err)
-		}
-		der, err := x509.MarshalPKCS8PrivateKey(key)
-		if err != nil {
+		if files[name], err = selfSigned("bench.example", key); err != nil {
 			return nil, err
 		}
-		var b bytes.Buffer
-		for _, block := range []*pem.Block{{Type: "CERTIFICATE", Bytes: cert}, {Type: "PRIVATE KEY", Bytes: der}} {
-			if err := pem.Encode(&b, block); err != nil {
-				return nil, err
-			}
-		}
-		files[name] = b.String()
 	}
 	return files, nil
+}
+
+// selfSigned returns a certificate for a host, followed by its key.
+func selfSigned(host string, key crypto.Signer) (string, error) {
+	about := &x509.Certificate{
+		SerialNumber: big.NewInt(1), Subject: pkix.Name{CommonName: host}, DNSNames: []string{host},
+		NotBefore: time.Now().Add(-time.Hour), NotAfter: time.Now().AddDate(0, 0, 90),
+		KeyUsage: x509.KeyUsageDigitalSignature, ExtKeyUsage: []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth},
+	}
+	cert, err := x509.CreateCertificate(rand.Reader, about, about, key.Public(), key)
+	if err != nil {
+		return "", fmt.Errorf("sign a certificate for %s: %w", host, err)
+	}
+	der, err := x509.MarshalPKCS8PrivateKey(key)
+	if err != nil {
+		return "", err
+	}
+	return string(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: cert})) + string(pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: der})), nil
 }

@@ -33,6 +33,7 @@ type options struct {
 	out    string
 	busy   bool
 	pair   time.Duration
+	sites  string
 	what   string
 }
 
@@ -44,7 +45,7 @@ func main() {
 	}
 	// A lab starts this program again as its sweeper.
 	if slices.ContainsFunc(os.Args, func(a string) bool {
-		return slices.Contains([]string{"forwarding", "spread", "lines", "pair", "daily", "lab-sweeper"}, strings.Split(strings.TrimLeft(a, "-"), "=")[0])
+		return slices.Contains([]string{"forwarding", "spread", "lines", "pair", "daily", "jobs", "lab-sweeper"}, strings.Split(strings.TrimLeft(a, "-"), "=")[0])
 	}) {
 		if err := lab.Enter(); err != nil {
 			finish(err)
@@ -71,6 +72,8 @@ func main() {
 	cores := flag.Bool("cores", false, "measure skein with more and more event loops instead")
 	flag.DurationVar(&o.pair, "pair", 0, "measure two idle hosts for so long instead; 10m includes every periodic write")
 	daily := flag.Bool("daily", false, "measure two hosts at 0 to 4,000 requests a second instead; needs root and perf")
+	jobs := flag.Bool("jobs", false, "measure an operator's jobs on a pair with many sites instead; needs root")
+	flag.StringVar(&o.sites, "sites", "300,3000", "the numbers of sites for -jobs")
 	logs := flag.Bool("logs", false, "measure small requests with and without access logs instead")
 	lines := flag.Bool("lines", false, "measure far clients and servers over lines with delay, rate and loss instead; needs /dev/net/tun")
 	flag.StringVar(&o.caddy, "caddy", "caddy", "the Caddy to compare with over lines")
@@ -101,6 +104,8 @@ func main() {
 		o.what = "pair"
 	case *daily:
 		o.what = "daily"
+	case *jobs:
+		o.what = "jobs"
 	case *udp:
 		o.what = "udp"
 	case *cores:
@@ -146,6 +151,8 @@ func run(o options) error {
 		return runPair(o)
 	case "daily":
 		return runDaily(o)
+	case "jobs":
+		return runJobs(o)
 	case "lines":
 		return runLines(o)
 	}
