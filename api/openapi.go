@@ -20,7 +20,14 @@ import (
 
 // queries are the parameters behind the "?" of a route.
 var queries = map[string][]handler.Parameter{
-	"GET /v1/lists": {servers.NetworkParameter},
+	"GET /v1/status": {
+		backendParameter, filesParameter,
+		{Name: "brief", About: "true: the nodes' reports have no servers and backends; their sums remain"},
+	},
+	"GET /v1/node":     {backendParameter, filesParameter},
+	"GET /v1/backends": {backendParameter},
+	"GET /v1/servers":  {backendParameter},
+	"GET /v1/lists":    {servers.NetworkParameter},
 	"GET /v1/events": {
 		{Name: "after", About: "only events after the one with this ID"},
 		{Name: "last", About: "the maximum number of events"},
@@ -37,6 +44,15 @@ var queries = map[string][]handler.Parameter{
 	"GET /v1/node/connections":              connectionQuery,
 	"DELETE /v1/certificates/{certificate}": {{Name: "algorithm", About: "ecdsa, ed25519 or rsa"}},
 }
+
+// These make a document.Selection.
+var (
+	backendParameter = handler.Parameter{
+		Name:  "backend",
+		About: "only this backend; can be given several times, or empty for none. A status then has no verdict, alarms or certificates",
+	}
+	filesParameter = handler.Parameter{Name: "files", About: "true: with backend, a node's report keeps the files of its node.hcl"}
+)
 
 var connectionQuery = []handler.Parameter{
 	{Name: "id", About: "the connection with this ID; can be given several times"},
@@ -75,7 +91,7 @@ type typedAs struct {
 var pathWord = regexp.MustCompile(`\{(\w+)\}`)
 
 func (s *Server) getOpenAPI(w http.ResponseWriter, _ *http.Request) error {
-	return handler.Answer(w, Description(s.opts.Report().Version))
+	return handler.Answer(w, Description(s.peers.Own(document.Selection{}).Version))
 }
 
 // Description describes the API of a version as OpenAPI 3.1, from the table of routes and the types of their documents.

@@ -125,6 +125,10 @@ type Options struct {
 
 	// Raft returns that part of Report, without its cost for each server.
 	Raft func() document.RaftReport
+	// Parses is the cache of the state machine behind Views.
+	Parses *config.Parses
+	// ReportOn returns at least the selected part of Report, without the cost of the rest.
+	ReportOn func(document.Selection) document.NodeReport
 	// Fingerprint is a cheap hash of what this node receives from the cluster without asking. While
 	// it stays the same, the nodes are asked for their reports less often than every second.
 	Fingerprint func() uint64

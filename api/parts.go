@@ -34,11 +34,11 @@ func newParts(o Options, isAct func(*http.Request) bool) (p parts) {
 		Views: o.Views, Open: o.Open,
 	})
 	p.peers = peers.New(peers.Options{
-		Self: o.Self, Views: o.Views, Peers: o.Peers, Report: o.Report, Renewed: o.Renewed, Raft: o.Raft,
+		Self: o.Self, Views: o.Views, Peers: o.Peers, Report: o.Report, Renewed: o.Renewed, Raft: o.Raft, ReportOn: o.ReportOn,
 	})
 	p.proposer = propose.New(propose.Options{
 		Self: o.Self, Views: o.Views, Proposer: o.Proposer, Peers: o.Peers, Log: o.Log, Test: o.Test,
-		Derive: o.Derive, Replay: o.Replay, TakeOverPair: o.TakeOverPair, Levels: o.Levels,
+		Derive: o.Derive, Replay: o.Replay, TakeOverPair: o.TakeOverPair, Levels: o.Levels, Parses: o.Parses,
 	}, p.peers, p.concealer)
 
 	p.observer = observe.New(observe.Options{

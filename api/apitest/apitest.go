@@ -286,6 +286,7 @@ func (n *Node) Options() api.Options {
 		Connections:   n.connections,
 		Record:        record{time.Now()},
 		Tail:          &n.Tail,
+		Parses:        n.machine.Parses(),
 		Test:          decision.RunTestsOf,
 		Derive:        replay.DeriveOf,
 		Debug: func(context.Context) ([]document.DebugFile, []string) {

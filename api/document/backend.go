@@ -14,6 +14,9 @@ type BackendStatus struct {
 	UsedBy      []string       `json:"used_by"` // frontends
 	LeftOut     []LeftOut      `json:"left_out,omitempty"`
 
+	// CheckFailsWithinMs is how long the check may take to find a server down.
+	CheckFailsWithinMs int64 `json:"check_fails_within_ms,omitempty"`
+
 	// ForChallenges means that only ACME challenges reach it. Its servers may be down
 	// without an alarm.
 	ForChallenges bool `json:"for_challenges,omitempty"`

@@ -48,7 +48,8 @@ type FileResult struct {
 	// Of a configuration that was sent.
 	Changes   []Change      `json:"changes,omitempty"`
 	Warnings  []Diagnostic  `json:"warnings,omitempty"`
-	Harm      []string      `json:"harm,omitempty"` // what a terminal would have asked about
+	Harm      []string      `json:"harm,omitempty"`   // what a terminal would have asked about
+	Served    []string      `json:"served,omitempty"` // the changed backends that had a server before
 	Committed *Committed    `json:"committed,omitempty"`
 	Nodes     []NodeApplied `json:"nodes,omitempty"`
 }

@@ -20,12 +20,24 @@ import (
 // versionMax bounds the version in a summary.
 const versionMax = 64
 
-// summarize adds to s what runs and what verdicts say under the configuration c, in a stable order.
-func summarize(s failover.Summary, c *config.Config, running document.Running, verdicts map[healthcheck.Key]healthcheck.Verdict) []byte {
-	s.Short = slices.Compact(slices.Sorted(slices.Values(slices.Concat(s.Short, dataplane.ShortVIPs(c, verdicts)))))
+// serverSummary is what verdicts say under a configuration. It takes a look at every server.
+type serverSummary struct {
+	short, down, unserved []string
+	unservedKnown         bool
+}
+
+func summarizeServers(c *config.Config, verdicts map[healthcheck.Key]healthcheck.Verdict) (s serverSummary) {
+	s.short = dataplane.ShortVIPs(c, verdicts)
+	s.down = append(dataplane.DownServers(verdicts), dataplane.DownByName(c, verdicts)...)
+	s.unserved, s.unservedKnown = serverreach.Unserved(c, verdicts)
+	return s
+}
+
+// summarize adds to s what runs and how the servers are, in a stable order.
+func summarize(s failover.Summary, running document.Running, servers serverSummary) []byte {
+	s.Short = slices.Compact(slices.Sorted(slices.Values(slices.Concat(s.Short, servers.short))))
 	s.Runs, s.Failed = running.Revision, failover.FailedRevision(running)
-	s.Down = append(dataplane.DownServers(verdicts), dataplane.DownByName(c, verdicts)...)
-	s.Unserved, s.UnservedKnown = serverreach.Unserved(c, verdicts)
+	s.Down, s.Unserved, s.UnservedKnown = slices.Clone(servers.down), slices.Clone(servers.unserved), servers.unservedKnown
 	return s.Encode()
 }
 
@@ -33,6 +45,11 @@ func summarize(s failover.Summary, c *config.Config, running document.Running, v
 func (n *Node) coupleGossip(ctx context.Context) {
 	own := n.ownSummary()
 	var last string
+	var servers struct { // The channel of a value identifies its version.
+		serverSummary
+		config   *config.Config
+		verdicts <-chan struct{}
+	}
 	for {
 		view, viewed := n.machine.Views().Watch()
 		running, ran := n.plane.Running().Watch() // before the verdicts: who hears of a revision takes them to be of its servers
@@ -56,7 +73,10 @@ func (n *Node) coupleGossip(ctx context.Context) {
 		n.failover.Describe(&own, view)
 		var announced <-chan struct{}
 		own.BGP, announced = n.bgp.Report().Watch()
-		if b := summarize(own, cmp.Or(with, view.Config), running, verdicts); string(b) != last {
+		if c := cmp.Or(with, view.Config); c != servers.config || judged != servers.verdicts {
+			servers.serverSummary, servers.config, servers.verdicts = summarizeServers(c, verdicts), c, judged
+		}
+		if b := summarize(own, running, servers.serverSummary); string(b) != last {
 			last = string(b)
 			n.cluster.SetMeta(b)
 		}

@@ -18,8 +18,20 @@ import (
 // report is what this node observes, for `skein status` on any node. It never waits.
 func (n *Node) report() document.NodeReport { return n.reportWith(n.plane.Status) }
 
+// reportOn is report with only some backends, and without the checksum of the state.
+func (n *Node) reportOn(part document.Selection) document.NodeReport {
+	return n.observed(func(c *config.Config) dataplane.Status { return n.plane.StatusOf(c, part.HasBackend()) })
+}
+
 // reportWith is report with the data plane's part from plane.
 func (n *Node) reportWith(plane func(*config.Config) dataplane.Status) document.NodeReport {
+	r := n.observed(plane)
+	r.State = n.reportState()
+	return r
+}
+
+// observed is reportWith without the checksum of the state, whose cost grows with all of it.
+func (n *Node) observed(plane func(*config.Config) dataplane.Status) document.NodeReport {
 	process := n.upgrade.Status() // A takeover ends after the guard has connected, so this comes first.
 	view, guard, running := n.machine.Views().Get(), n.guard.State().Get(), n.plane.Running().Get()
 	f, drained := n.failover.Status(view, guard), n.drain.Status(guard)
@@ -35,9 +47,9 @@ func (n *Node) reportWith(plane func(*config.Config) dataplane.Status) document.
 		FormerAgent: len(process.Formers) > 0, FormerAgents: process.Formers, KeepsSessions: true,
 		MembersListed: n.membersListed(), ServesAsRoot: n.opts.ServesAsRoot, CPUWaitPercent: n.local.cpu.WaitPercent(time.Now()),
 		Revision: document.RevisionReport{Committed: view.Revision.Number, Running: running.Revision, Error: running.Error},
-		Raft:     n.reportRaft(log), State: n.reportState(),
-		Disk:  document.DiskReport{FsyncMs: millis(log.Write.Max)},
-		Guard: f.Guard, VIPs: f.VIPs, Peers: f.Peers, Defects: f.Defects, Flapping: f.Flapping, Returns: f.Returns,
+		Raft:     n.reportRaft(log),
+		Disk:     document.DiskReport{FsyncMs: millis(log.Write.Max)},
+		Guard:    f.Guard, VIPs: f.VIPs, Peers: f.Peers, Defects: f.Defects, Flapping: f.Flapping, Returns: f.Returns,
 		Standings: f.Standings, SickHosts: f.SickHosts,
 		Penalty:   n.checks.Penalty(),
 		Log:       n.reportLog(),

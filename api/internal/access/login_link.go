@@ -96,7 +96,7 @@ func (s *Handlers) PostLoginLink(w http.ResponseWriter, r *http.Request) error {
 	if !ok {
 		return document.Errorf(document.CodeNotFound, "`skein user list` shows all", "there is no user %q", name)
 	}
-	dashboard, now := s.opts.Report().Page, time.Now()
+	dashboard, now := s.peers.Own(document.Selection{}).Page, time.Now()
 	if dashboard == "" {
 		return document.Errorf(document.CodeConflict, "`skein dashboard` on that node opens it", "%s has no admin port", s.opts.Self)
 	}

@@ -43,8 +43,8 @@ func Preview(v *state.View, parse func([]byte) *config.Config, cmds ...state.Com
 
 // Drift describes the commands of operators that the new configuration would undo, probably because
 // the file was not updated after them.
-func (s Step) Drift() []string {
-	return slices.Concat(driftNotes(s.Before, s.After.Config), outOfServiceNotes(s.Before, s.After))
+func (s Step) Drift(parses *config.Parses) []string {
+	return slices.Concat(driftNotes(s.Before, s.After.Config, parses), outOfServiceNotes(s.Before, s.After))
 }
 
 // UndoNotes describes what a rollback would restore after the step.

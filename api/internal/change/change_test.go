@@ -81,7 +81,7 @@ func TestAnOutageFollowsFromTheStatesAndTheHealth(t *testing.T) {
 func TestRenamingADrainedServerIsReportedWithTheWayBack(t *testing.T) {
 	v := stepOf(t, shopView(t), drain("a")).After
 	step := stepOf(t, v, setConfig(v, strings.Replace(shop, `"a"`, `"c"`, 1)))
-	got := fmt.Sprint(step.RuntimeChanges(), step.Drift(), step.UndoNotes())
+	got := fmt.Sprint(step.RuntimeChanges(), step.Drift(nil), step.UndoNotes())
 	for _, want := range []string{"remove server shop/a drain", "gives it requests as shop/c", "`skein rollback 1` restores"} {
 		if !strings.Contains(got, want) {
 			t.Errorf("%s lacks %q", got, want)
@@ -115,7 +115,7 @@ func TestAServerThatItsSourceDrainsServesNobody(t *testing.T) {
 	v := &state.View{Config: &config.Config{Backends: []*config.Backend{{Name: "b", Servers: []*config.Server{pool}}}}}
 	for draining, serves := range map[string]bool{"": true, "terminating": false} {
 		st := document.Status{Backends: []document.BackendStatus{{Name: "b", Servers: []document.ServerStatus{{Name: "p-1", Of: "p", Draining: draining}}}}}
-		if got := HealthOf(st).serving(v)["b"]; got != serves {
+		if got := HealthOf(st).serving(v, []string{"b"})["b"]; got != serves {
 			t.Errorf("with %q: got %v", draining, got)
 		}
 	}

@@ -15,7 +15,7 @@ import (
 // driftNotes names the latest revisions that have only added a server, removed one or gone back,
 // and whose change conf would undo. Commands make such revisions, and the operator's file then
 // lacks them. They are recognized by their texts, because a message may say anything.
-func driftNotes(v *state.View, conf *config.Config) (notes []string) {
+func driftNotes(v *state.View, conf *config.Config, parses *config.Parses) (notes []string) {
 	if v.Config == nil {
 		return nil
 	}
@@ -36,7 +36,7 @@ func driftNotes(v *state.View, conf *config.Config) (notes []string) {
 		if len(affected) == 0 {
 			return notes
 		}
-		k, verb := editedServer(before.Text, r.Text)
+		k, verb := editedServer(before.Text, r.Text, parses)
 		if verb == "" && !back {
 			return notes
 		}
@@ -78,7 +78,7 @@ func changedServers(now, next *config.Config) map[state.ServerKey]bool {
 
 // editedServer returns the server whose block is the only difference between two texts, and
 // "added" or "removed". The verb is empty if they differ in another way.
-func editedServer(before, after []byte) (_ state.ServerKey, verb string) {
+func editedServer(before, after []byte, parses *config.Parses) (_ state.ServerKey, verb string) {
 	with, without, verb := after, before, "added"
 	if len(before) > len(after) {
 		with, without, verb = before, after, "removed"
@@ -87,8 +87,8 @@ func editedServer(before, after []byte) (_ state.ServerKey, verb string) {
 	if !lacksOneSpan(without, with) || lacksBlock(without, with) {
 		return state.ServerKey{}, ""
 	}
-	more, _ := config.Parse("stored", with)
-	fewer, _ := config.Parse("stored", without)
+	more, _ := parses.Stored(with)
+	fewer, _ := parses.Stored(without)
 	if more == nil || fewer == nil {
 		return state.ServerKey{}, ""
 	}
@@ -96,7 +96,7 @@ func editedServer(before, after []byte) (_ state.ServerKey, verb string) {
 		if b := fewer.Backend(k.Backend); b != nil && b.Server(k.Server) != nil {
 			continue
 		}
-		if text, err := config.RemoveServer(with, k.Backend, k.Server); err == nil && bytes.Equal(text, without) {
+		if text, err := parses.RemoveServer(with, k.Backend, k.Server); err == nil && bytes.Equal(text, without) {
 			return k, verb
 		}
 		break

@@ -21,6 +21,21 @@ type Health struct {
 	down    map[state.ServerKey]string   // the address of each server that no node reaches, or its source drains
 	members map[state.ServerKey][]string // the servers that were found for each `servers` block
 	dead    map[string]bool              // by node
+	known   map[string]bool              // The nodes were asked for these backends.
+}
+
+// Complete makes h know the nodes, and the servers that the outages of step depend on. It calls
+// ask only if h lacks some of that.
+func (h *Health) Complete(step Step, ask func(document.Selection) document.Status) {
+	needed := step.affectedBackends()
+	if h.known != nil && !slices.ContainsFunc(needed, func(name string) bool { return !h.known[name] }) {
+		return
+	}
+	now := HealthOf(ask(document.Selection{Backends: needed}))
+	h.down, h.members, h.dead, h.known = now.down, now.members, now.dead, map[string]bool{}
+	for _, name := range needed {
+		h.known[name] = true
+	}
 }
 
 // HealthOf extracts the health of servers and nodes from a status.
@@ -68,11 +83,14 @@ func (h Health) hasMissingName(b *config.Backend, s *config.Server) bool {
 	return s.Host != "" && h.MissingNames[config.ServerObject(b.Name, s.Name)].Summary != ""
 }
 
-// serving returns the backends of v that have a server for new clients. A server that has not been
+// serving returns those of the named backends of v that have a server for new clients. A server that has not been
 // checked at its address yet counts as healthy.
-func (h Health) serving(v *state.View) map[string]bool {
-	serving := map[string]bool{}
+func (h Health) serving(v *state.View, names []string) map[string]bool {
+	serving, named := map[string]bool{}, document.Selection{Backends: names}.HasBackend()
 	for _, b := range v.Config.Backends {
+		if !named(b.Name) {
+			continue
+		}
 		for _, s := range b.Servers {
 			if s.Source != nil && h.EmptySources[*s.Source] != "" || h.hasMissingName(b, s) {
 				continue

@@ -22,7 +22,7 @@ func (s Step) Outages(h Health, now time.Time) []string {
 	}
 	found := slices.Concat(
 		closedListeners(before.Config, after.Config, s.Commands),
-		emptyBackends(before, after, h),
+		s.emptyBackends(h),
 		lockedFrontends(before, after),
 		h.UnreadableSources,
 		lostCertificates(before, after, now),

@@ -2,26 +2,34 @@ package change
 
 import (
 	"fmt"
+	"reflect"
 	"slices"
 	"strings"
 
 	"github.com/skeinlb/skein/api/internal/phrase"
 	"github.com/skeinlb/skein/api/internal/status"
 	"github.com/skeinlb/skein/config"
+	model "github.com/skeinlb/skein/internal/config"
 	"github.com/skeinlb/skein/state"
 )
 
 // entrance is a way by which requests reach a backend.
 type entrance struct{ frontend, route, key string }
 
-// entrances returns the backends to which each entrance sends new clients.
-func entrances(v *state.View) map[entrance][]string {
+// entrances returns the backends to which each entrance sends new clients. With onlyMaps it leaves
+// out those that no command can change.
+func entrances(v *state.View, onlyMaps bool) map[entrance][]string {
 	all := map[entrance][]string{}
 	otherwise := map[string]string{}
 	for _, b := range v.Config.Backends {
-		otherwise[b.Name] = b.Otherwise()
+		if next := b.Otherwise(); next != "" {
+			otherwise[b.Name] = next
+		}
 	}
 	add := func(e entrance, backend string) {
+		if onlyMaps && e.frontend != "" {
+			return
+		}
 		for ; backend != "" && !slices.Contains(all[e], backend); backend = otherwise[backend] {
 			all[e] = append(all[e], backend)
 		}
@@ -57,17 +65,75 @@ func entrances(v *state.View) map[entrance][]string {
 	return all
 }
 
+// among returns the entrance of an earlier state that had the clients of e. Those of a new key have
+// had the default of its map.
+func (e entrance) among(earlier map[entrance][]string) entrance {
+	if e.frontend == "" && earlier[e] == nil {
+		e.key = ""
+	}
+	return e
+}
+
+// affectedBackends returns the backends whose servers or settings the step changes, and those on
+// both ends of a redirected entrance. Any other backend serves afterwards exactly if it has served
+// before, and gets the same clients, so its health cannot make an outage of the step.
+func (s Step) affectedBackends() (names []string) {
+	before, after := s.Before, s.After
+	if before.Config == nil || after.Config == nil {
+		return nil
+	}
+	for _, v := range []*state.View{before, after} {
+		for k := range v.Servers {
+			if before.Admin(k.Backend, k.Server) != after.Admin(k.Backend, k.Server) {
+				names = append(names, k.Backend)
+			}
+		}
+	}
+	sameConfig := before.Config == after.Config
+	if !sameConfig {
+		old := model.BackendsByName(before.Config)
+		for _, b := range after.Config.Backends {
+			if old[b.Name] == nil || !slices.EqualFunc(old[b.Name].Servers, b.Servers, sameServer) {
+				names = append(names, b.Name)
+			}
+		}
+	}
+	if !sameConfig || !reflect.DeepEqual(before.Maps, after.Maps) {
+		was := entrances(before, sameConfig)
+		for e, backends := range entrances(after, sameConfig) {
+			if earlier := was[e.among(was)]; !slices.Equal(earlier, backends) {
+				names = append(append(names, earlier...), backends...)
+			}
+		}
+	}
+	slices.Sort(names)
+	return slices.Compact(names)
+}
+
+// sameServer reports whether two servers differ only in their places in the text.
+func sameServer(a, b *config.Server) bool {
+	other := *b
+	other.Pos = a.Pos
+	if a.Source != nil && b.Source != nil && *a.Source == *b.Source {
+		other.Source = a.Source
+	}
+	return *a == other
+}
+
 // emptyBackends finds the backends that would get requests without having a usable server: one that
 // loses its last server, and one to which requests are sent that another backend has served.
-func emptyBackends(before, after *state.View, h Health) (found []string) {
+func (s Step) emptyBackends(h Health) (found []string) {
+	before, after, affected := s.Before, s.After, s.affectedBackends()
 	earlier := h
 	earlier.MissingNames = nil // These servers had other addresses before.
-	served, serving, was := earlier.serving(before), h.serving(after), entrances(before)
+	served, serving := earlier.serving(before, affected), h.serving(after, affected)
+	if !slices.ContainsFunc(affected, func(name string) bool { return !serving[name] }) {
+		return nil
+	}
+	was := entrances(before, false)
 	var empty []string
-	for e, backends := range entrances(after) {
-		if e.frontend == "" && was[e] == nil { // The clients of a new key have had the default of its map.
-			e.key = ""
-		}
+	for e, backends := range entrances(after, false) {
+		e = e.among(was)
 		for _, b := range backends {
 			redirected := !slices.Contains(was[e], b) && slices.ContainsFunc(was[e], func(o string) bool { return served[o] })
 			if !serving[b] && (served[b] || redirected) {

@@ -2,9 +2,11 @@ package observe
 
 import (
 	"context"
+	"reflect"
 	"time"
 
 	"github.com/skeinlb/skein/internal/watch"
+	"github.com/skeinlb/skein/state"
 )
 
 // How often the nodes are asked for their reports. A round costs each node time by nodes and servers, so there are few while nothing happens.
@@ -15,16 +17,20 @@ const (
 
 	activeFor = 5 * time.Second
 
+	manyServers    = 500  // From so many on, a round costs far more than a command on one object.
 	serversPerStep = 2500 // For each so many servers, rounds are another interval apart.
 )
 
 // schedule decides when the observer's next round begins.
 type schedule struct {
 	observer    *observer
+	views       *watch.Value[*state.View]
 	fingerprint func() uint64 // Options.Fingerprint
 	last        uint64        // its last result
 	active      time.Time     // when something last changed, or was not yet an event
 	servers     int           // in the last status
+	due         time.Time     // The next round begins by then, however many are spared.
+	spared      bool          // The last wait has ended for a change that needs no round.
 }
 
 // interval is the time between two rounds while something happens.
@@ -36,13 +42,29 @@ func (s *schedule) interval() time.Duration {
 	return min(lookActive*steps, lookIdle)
 }
 
-// wait returns when the next round is due, and false when ctx has ended. changed is the next change of the replicated state.
-func (s *schedule) wait(ctx context.Context, changed <-chan struct{}) bool {
+// wait returns when the next round is due, and false when ctx has ended. changed is the next change
+// of the replicated state after v. If that needs no round of its own, wait sets s.spared.
+func (s *schedule) wait(ctx context.Context, v *state.View, changed <-chan struct{}) bool {
 	every := s.interval()
+	if !s.spared {
+		s.due = time.Now().Add(lookIdle)
+		if s.observer.followers.Load() > 0 || time.Since(s.active) <= activeFor {
+			s.due = time.Now().Add(every)
+		}
+	}
+	var overdue <-chan time.Time
+	if s.spared {
+		overdue = time.After(time.Until(s.due))
+	}
+	s.spared = false
 	var poll watch.Timer
 	for waited := every; ; waited += every {
 		select {
 		case <-changed:
+			s.spared = s.servers >= manyServers && time.Now().Before(s.due) && onlyObjectsDiffer(v, s.views.Get())
+			if s.spared {
+				break
+			}
 			s.active = time.Now()
 			select {
 			case <-time.After(lookWait): // the nodes follow it at once
@@ -52,11 +74,21 @@ func (s *schedule) wait(ctx context.Context, changed <-chan struct{}) bool {
 			if s.idle() && s.observer.followers.Load() == 0 && waited < lookIdle {
 				continue
 			}
+		case <-overdue:
 		case <-s.observer.followed:
 		case <-ctx.Done():
 		}
 		return ctx.Err() == nil
 	}
+}
+
+// onlyObjectsDiffer reports whether commands have changed nothing but servers, lists, maps and
+// certificates. A deployment sends thousands of those, and their events need no status.
+func onlyObjectsDiffer(before, after *state.View) bool {
+	rest := *after
+	rest.Servers, rest.Lists, rest.Maps, rest.Certificates = before.Servers, before.Lists, before.Maps, before.Certificates
+	rest.Index, rest.LogTime, rest.History, rest.Events = before.Index, before.LogTime, before.History, before.Events
+	return rest.Config == before.Config && reflect.DeepEqual(&rest, before)
 }
 
 // idle reports whether nothing has happened for activeFor.

@@ -51,7 +51,7 @@ func (s *Observer) Observe(ctx context.Context) {
 	asks.Go(func() { s.saveLocalEvents(ctx, saved) })
 	tracker := events.NewTracker(started)
 	tracker.Restore(saved)
-	rounds := schedule{observer: &s.seen, fingerprint: s.opts.Fingerprint, active: time.Now()}
+	rounds := schedule{observer: &s.seen, views: s.opts.Views, fingerprint: s.opts.Fingerprint, active: time.Now()}
 	var looked time.Time
 	for {
 		v, changed := s.opts.Views.Watch()
@@ -60,7 +60,8 @@ func (s *Observer) Observe(ctx context.Context) {
 		// Stored events are the result of a round, and no reason for another one before its time.
 		onlyEvents := len(v.Events) > 0 && v.Events[len(v.Events)-1].Index == v.Index && !tracker.Pending()
 		needsHint := slices.ContainsFunc(news, s.raisesUnseenAlarm)
-		if v.Founded() && (!onlyEvents || needsHint || time.Since(looked) >= rounds.interval()) {
+		due := !onlyEvents || time.Since(looked) >= rounds.interval()
+		if v.Founded() && (needsHint || due && !rounds.spared) {
 			looked = time.Now()
 			st := s.look(ctx, v, &asks)
 			if ctx.Err() != nil { // the questions were cancelled, which says nothing about the other nodes
@@ -88,7 +89,7 @@ func (s *Observer) Observe(ctx context.Context) {
 		if tracker.Settling() || tracker.Pending() {
 			rounds.active = time.Now()
 		}
-		if !rounds.wait(ctx, changed) {
+		if !rounds.wait(ctx, v, changed) {
 			return
 		}
 	}

@@ -60,6 +60,7 @@ func (s *Client) Call(ctx context.Context, method, node, path string, body, doc 
 	if err := json.NewDecoder(answer).Decode(doc); err != nil {
 		return fmt.Errorf("read its response: %w", err)
 	}
+	_, _ = io.Copy(io.Discard, answer) // The connection is used again only if the body has ended.
 	return nil
 }
 
@@ -128,7 +129,7 @@ func (s *Client) CheckAlive(ctx context.Context, node string) error {
 	}
 	ctx, cancel := context.WithTimeout(ctx, PeerTimeout)
 	defer cancel()
-	err := s.Ask(ctx, node, "/v1/node", new(document.NodeReport))
+	err := s.Ask(ctx, node, "/v1/node"+document.Selection{}.Query(), new(document.NodeReport))
 	if s.Alive(node) {
 		return nil
 	}

@@ -16,12 +16,13 @@ import (
 
 // Options is what this package needs. api.Options describes the fields with the same names.
 type Options struct {
-	Self    string
-	Views   *watch.Value[*state.View]
-	Peers   Network
-	Report  func() document.NodeReport
-	Renewed func(*state.View) *state.View
-	Raft    func() document.RaftReport
+	Self     string
+	Views    *watch.Value[*state.View]
+	Peers    Network
+	Report   func() document.NodeReport
+	Renewed  func(*state.View) *state.View
+	ReportOn func(document.Selection) document.NodeReport
+	Raft     func() document.RaftReport
 }
 
 // Client reaches the API of the other nodes.

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"slices"
 	"strconv"
 	"time"
 
@@ -40,16 +41,26 @@ func ForceIn(r *http.Request) (bool, error) {
 
 type healthKey struct{}
 
-// WithHealth makes all changes of a request use one look at the health of the servers.
-func WithHealth(ctx context.Context, h change.Health) context.Context {
+// WithHealth makes all changes of a request use and complete h, so that they share one look at the
+// health of the servers. They must follow one another.
+func WithHealth(ctx context.Context, h *change.Health) context.Context {
 	return context.WithValue(ctx, healthKey{}, h)
 }
 
-func (s *Proposer) HealthFor(ctx context.Context) change.Health {
-	if h, ok := ctx.Value(healthKey{}).(change.Health); ok {
+func healthIn(ctx context.Context) *change.Health {
+	if h, ok := ctx.Value(healthKey{}).(*change.Health); ok {
 		return h
 	}
-	return change.HealthOf(s.peers.Status(ctx))
+	return &change.Health{}
+}
+
+// Outages returns the services that step would take down. It adds what it needs to h, and asks the
+// nodes for no other servers than those.
+func (s *Proposer) Outages(ctx context.Context, step change.Step, h *change.Health) []string {
+	if slices.ContainsFunc(step.Commands, func(cmd state.Command) bool { return !state.EffectsOf(cmd).IgnoresHealth }) {
+		h.Complete(step, func(part document.Selection) document.Status { return s.peers.StatusOf(ctx, part) })
+	}
+	return step.Outages(*h, time.Now())
 }
 
 var ErrCredential = document.Errorf(document.CodeBadRequest, "check the order of the arguments", "a token or a private key cannot be a name; nothing was changed")
@@ -76,16 +87,16 @@ func (s *Proposer) Propose(ctx context.Context, cmd state.Command) (state.Result
 	if holds == nil && (Forced(ctx) || state.EffectsOf(cmd).Harmless) {
 		return s.commit(ctx, withMessage(ctx, cmd))
 	}
-	var health change.Health // A status costs as much as all servers and certificates.
-	if !state.EffectsOf(cmd).IgnoresHealth {
-		health = s.HealthFor(ctx)
-	}
+	health := healthIn(ctx)
 	if err := change.CheckPendingUndo(s.opts.Views.Get(), cmd); err != nil {
 		return state.Result{}, err
 	}
 	if err := s.refuseHarm(ctx, s.opts.Views.Get(), health, cmd); err != nil {
 		return state.Result{}, err
 	}
+	// The first judgement asks the other nodes, for which no other change should wait.
+	judged := s.opts.Views.Get()
+	refused := s.refuseOutage(ctx, judged, health, cmd)
 	select { // Changes through this node take turns, so that only those of other nodes make it judge again.
 	case s.judging <- struct{}{}:
 		defer func() { <-s.judging }()
@@ -97,7 +108,10 @@ func (s *Proposer) Propose(ctx context.Context, cmd state.Command) (state.Result
 		if holds != nil && !holds(v) {
 			return state.Result{}, document.Errorf(document.CodeStaleRevision, "", "it was replaced in the meantime; nothing was changed")
 		}
-		if refused := s.refuseOutage(v, health, cmd); refused != nil && !Forced(ctx) {
+		if v != judged {
+			judged, refused = v, s.refuseOutage(ctx, v, health, cmd)
+		}
+		if refused != nil && !Forced(ctx) {
 			if !s.peers.AsOf().Quorum { // No leader could tell of a newer view.
 				return state.Result{}, refused
 			}
@@ -192,17 +206,17 @@ func (s *Proposer) JudgeAhead(ctx context.Context, cmds ...state.Command) error 
 	if Forced(ctx) {
 		return nil
 	}
-	return s.refuseOutage(s.opts.Views.Get(), s.HealthFor(ctx), cmds...)
+	return s.refuseOutage(ctx, s.opts.Views.Get(), healthIn(ctx), cmds...)
 }
 
 // refuseOutage returns an error with CodeOutage if the commands would take a service down. What the
 // state would refuse is left to the log, whose view is newer.
-func (s *Proposer) refuseOutage(v *state.View, h change.Health, cmds ...state.Command) error {
-	step, err := change.Preview(v, s.parses.underAnyName, cmds...)
+func (s *Proposer) refuseOutage(ctx context.Context, v *state.View, h *change.Health, cmds ...state.Command) error {
+	step, err := change.Preview(v, s.underAnyName, cmds...)
 	if err != nil {
 		return nil
 	}
-	return change.OutageError(step.Outages(h, time.Now()))
+	return change.OutageError(s.Outages(ctx, step, h))
 }
 
 // ApplyTimeout is the time that the nodes have to run a new revision.

@@ -44,7 +44,7 @@ func (s *Proposer) raiseLevelFor(ctx context.Context, cmd state.Command) error {
 		cmd = annotated.Command
 	}
 	if revision, is := cmd.(state.SetConfig); is {
-		_, level = LevelOf(s.parses.underAnyName(revision.Text), level)
+		_, level = LevelOf(s.underAnyName(revision.Text), level)
 	}
 	if level == v.Level() {
 		return nil

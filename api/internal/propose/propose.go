@@ -6,6 +6,7 @@
 package propose
 
 import (
+	"cmp"
 	"context"
 	"log/slog"
 
@@ -29,6 +30,7 @@ type Options struct {
 	Replay       func(before, after *state.View) (*document.Effect, error)
 	TakeOverPair func(context.Context)
 	Levels       Levels
+	Parses       *config.Parses
 }
 
 // Proposer judges changes and commits them.
@@ -38,11 +40,11 @@ type Proposer struct {
 	concealer *conceal.Concealer
 
 	judging chan struct{} // It has room for the one change that is being judged.
-	parses  parses
 }
 
 // New returns the Proposer for o.
 func New(o Options, peers *peers.Client, concealer *conceal.Concealer) *Proposer {
+	o.Parses = cmp.Or(o.Parses, new(config.Parses))
 	return &Proposer{opts: o, peers: peers, concealer: concealer, judging: make(chan struct{}, 1)}
 }
 

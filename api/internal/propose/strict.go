@@ -7,7 +7,6 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"time"
 
 	"github.com/skeinlb/skein/api/document"
 	"github.com/skeinlb/skein/api/internal/change"
@@ -58,12 +57,12 @@ func AcceptsRefusals(ctx context.Context) bool {
 
 // refuseHarm returns an error with CodeOutage if cmd would do harm, and the request or the cluster
 // is strict. The error also lists the outages of cmd, because one force covers both.
-func (s *Proposer) refuseHarm(ctx context.Context, v *state.View, h change.Health, cmd state.Command) error {
+func (s *Proposer) refuseHarm(ctx context.Context, v *state.View, h *change.Health, cmd state.Command) error {
 	asked := strictnessOf(ctx)
 	if !state.EffectsOf(cmd).Routing || v.Config == nil || !asked.strict && !v.Config.Changes.Strict {
 		return nil
 	}
-	step, err := change.Preview(v, s.parses.asStored, cmd)
+	step, err := change.Preview(v, s.asStored, cmd)
 	if err != nil {
 		return nil // The log refuses it.
 	}
@@ -74,7 +73,7 @@ func (s *Proposer) refuseHarm(ctx context.Context, v *state.View, h change.Healt
 	if c, ok := cmd.(state.SetConfig); ok && c.Undo > 0 && s.endsErrors(refused.Effect, v, step.After) {
 		return nil
 	}
-	if down := step.Outages(h, time.Now()); len(down) > 0 {
+	if down := s.Outages(ctx, step, h); len(down) > 0 {
 		refused.Outages, refused.Hint = append(down, refused.Outages...), phrase.ForceHint
 		refused.Message += "; " + strings.Join(down, "; ")
 	}

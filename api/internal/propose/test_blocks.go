@@ -24,7 +24,7 @@ func (s *Proposer) refuseFailedTests(v *state.View, cmd state.Command) error {
 	if c, ok := cmd.(state.SetConfig); !state.EffectsOf(cmd).Routing || ok && c.Undo > 0 {
 		return nil
 	}
-	step, err := change.Preview(v, s.parses.underAnyName, cmd)
+	step, err := change.Preview(v, s.underAnyName, cmd)
 	if err != nil {
 		return nil // The log refuses it.
 	}
@@ -35,7 +35,7 @@ func (s *Proposer) refuseFailedTests(v *state.View, cmd state.Command) error {
 	}
 	if after.Config != v.Config {
 		// The findings must not name the file of another request with the same text.
-		after.Config = s.parses.asStored(after.Config.Text)
+		after.Config = s.asStored(after.Config.Text)
 		return TestError(s.TestFindings(after))
 	}
 	before := s.TestFindings(v)

@@ -37,7 +37,7 @@ func (s *Handlers) GetBackup(w http.ResponseWriter, r *http.Request) error {
 }
 
 func (s *Handlers) Backup() (*document.Backup, error) {
-	return s.backupOf(s.opts.Views.Get(), s.opts.Report().Version)
+	return s.backupOf(s.opts.Views.Get(), s.peers.Own(document.Selection{}).Version)
 }
 
 // BackupOf returns the backup of a node's state. open decrypts its keys and secrets.

@@ -29,15 +29,19 @@ func planAndApply(t *testing.T, s *api.Server) string {
 	return got
 }
 
-func TestAnApplyIsJudgedWithTheConfigurationOfItsPlan(t *testing.T) {
+func TestAnApplyIsJudgedWithoutAParseOfItsOwn(t *testing.T) {
 	o := apitest.New(t, "lb1").Nodes["lb1"].Options()
-	parsed := map[*config.Config]bool{}
+	parsed := map[*config.Backend]bool{}
 	o.Test = func(v *state.View) config.Diagnostics {
-		parsed[v.Config] = true
+		parsed[v.Config.Backends[0]] = true
 		return nil
 	}
-	if got := planAndApply(t, api.New(o)); !strings.Contains(got, "committed") || len(parsed) != 1 {
-		t.Errorf("the text was parsed %d times, want once: %s", len(parsed), got)
+	if got := planAndApply(t, api.New(o)); !strings.Contains(got, "committed") {
+		t.Fatal(got)
+	}
+	delete(parsed, o.Views.Get().Config.Backends[0])
+	if len(parsed) != 1 {
+		t.Errorf("the text was parsed %d times besides the state machine's parse, want once, for the plan", len(parsed))
 	}
 }
 

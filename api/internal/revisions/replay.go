@@ -11,9 +11,9 @@ import (
 )
 
 // replayView returns a view that has only the configuration and the runtime changes of r.
-func replayView(r *document.ReplayRequest) (*state.View, error) {
+func (s *Handlers) replayView(r *document.ReplayRequest) (*state.View, error) {
 	v := &state.View{Lists: map[string][]state.ListEntry{}, Maps: map[string][]state.MapEntry{}}
-	if v.Config, _ = config.Parse("configuration", []byte(r.Text)); v.Config == nil {
+	if v.Config, _ = s.proposer.Parses().Stored([]byte(r.Text)); v.Config == nil {
 		return nil, document.Errorf(document.CodeInvalidConfig, "", "this node cannot read the configuration")
 	}
 	for _, e := range r.Lists {
@@ -35,7 +35,7 @@ func (s *Handlers) PostNodeReplay(w http.ResponseWriter, r *http.Request) error 
 	if err := handler.Decode(r.Body, &req); err != nil {
 		return err
 	}
-	after, err := replayView(&req)
+	after, err := s.replayView(&req)
 	if err != nil {
 		return err
 	}

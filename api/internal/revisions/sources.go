@@ -6,6 +6,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/skeinlb/skein/api/internal/change"
 	"github.com/skeinlb/skein/api/internal/propose"
 	"github.com/skeinlb/skein/config"
 	"github.com/skeinlb/skein/state"
@@ -89,9 +90,7 @@ func (s *Handlers) withEmptySources(ctx context.Context, v *state.View, c *confi
 	if len(empty)+len(unreadable)+len(missing) == 0 {
 		return ctx
 	}
-	h := s.proposer.HealthFor(ctx)
-	h.EmptySources, h.UnreadableSources, h.MissingNames = empty, unreadable, missing
-	return propose.WithHealth(ctx, h)
+	return propose.WithHealth(ctx, &change.Health{EmptySources: empty, UnreadableSources: unreadable, MissingNames: missing})
 }
 
 // sourcesOf returns the source of each block that has one, in written order. c may be nil.

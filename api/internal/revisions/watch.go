@@ -7,7 +7,6 @@ import (
 
 	"github.com/skeinlb/skein/api/document"
 	"github.com/skeinlb/skein/api/internal/handler"
-	"github.com/skeinlb/skein/config"
 	"github.com/skeinlb/skein/state"
 )
 
@@ -26,7 +25,7 @@ func (s *Handlers) watchSelf(v *state.View) (*document.Watch, error) {
 		return &document.Watch{Groups: []document.WatchGroup{}}, nil
 	}
 	before := *v
-	if before.Config, _ = config.Parse("stored", back.Text); before.Config == nil {
+	if before.Config, _ = s.proposer.Parses().Stored(back.Text); before.Config == nil {
 		return nil, document.Errorf(document.CodeInternal, "", "this node cannot read revision %d", back.Number)
 	}
 	own, err := s.opts.Watch(&before, v)

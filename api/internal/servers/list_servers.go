@@ -8,12 +8,12 @@ import (
 )
 
 func (s *Handlers) GetBackends(w http.ResponseWriter, r *http.Request) error {
-	st := s.peers.Status(r.Context())
+	st := s.peers.StatusFor(r)
 	return handler.Answer(w, document.BackendList{AsOf: st.AsOf, Backends: st.Backends})
 }
 
 func (s *Handlers) GetServers(w http.ResponseWriter, r *http.Request) error {
-	st := s.peers.Status(r.Context())
+	st := s.peers.StatusFor(r)
 	l := document.ServerList{AsOf: st.AsOf, Servers: []document.ServerStatus{}}
 	for _, b := range st.Backends {
 		l.Servers = append(l.Servers, b.Servers...)

@@ -36,7 +36,7 @@ func (s *Handlers) PostPromote(w http.ResponseWriter, r *http.Request) error {
 	}
 	cmd := state.Choose{Backend: k.Backend, Server: k.Server, Address: address, Expect: v.Choices[k.Backend].Epoch, By: handler.Author(r), At: time.Now()}
 	if v.Choices[k.Backend].Server != k.Server && (v.Pair() || len(v.Keepers) > 0) {
-		for _, n := range s.peers.Status(ctx).Nodes {
+		for _, n := range s.peers.StatusOf(ctx, document.Selection{}).Nodes {
 			_, keeps := v.Keepers[n.Name]
 			if n.Report == nil && (keeps || v.Level() < state.KeeperLevel) {
 				return document.Errorf(document.CodeConflict, "start it; or if it is off: `skein cluster takeover`",
@@ -57,7 +57,7 @@ func (s *Handlers) PostPromote(w http.ResponseWriter, r *http.Request) error {
 // awaitPromotion returns the server when every node that responds sends its clients there.
 func (s *Handlers) awaitPromotion(ctx context.Context, k state.ServerKey) (document.ServerStatus, error) {
 	for end := time.Now().Add(promoteWithin); ; {
-		status := s.peers.Status(ctx)
+		status := s.peers.StatusOf(ctx, document.Selection{Backends: []string{k.Backend}})
 		late := slices.IndexFunc(status.Nodes, func(n document.NodeStatus) bool {
 			return n.Role == config.Balancer.String() && n.Report != nil && n.Report.Chosen[k.Backend] != k.Server
 		})

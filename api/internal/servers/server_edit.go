@@ -58,7 +58,7 @@ func (s *Handlers) PutServer(w http.ResponseWriter, r *http.Request) error {
 			return fmt.Sprintf("server %s has the address %s", k, address)
 		},
 		edit: func(text []byte) ([]byte, error) {
-			return config.AddServer(text, k.Backend, k.Server, req.Address, req.Weight)
+			return s.proposer.Parses().AddServer(text, k.Backend, k.Server, req.Address, req.Weight)
 		},
 	})
 }
@@ -77,7 +77,7 @@ func (s *Handlers) DeleteServer(w http.ResponseWriter, r *http.Request) error {
 			}
 			return propose.Absent("server", k.String(), names)
 		},
-		edit: func(text []byte) ([]byte, error) { return config.RemoveServer(text, k.Backend, k.Server) },
+		edit: func(text []byte) ([]byte, error) { return s.proposer.Parses().RemoveServer(text, k.Backend, k.Server) },
 	})
 }
 

@@ -20,7 +20,7 @@ func (s *summary) judgeBackends(v *state.View) {
 	}
 	needed := usersOf(v, func(r *config.Route) bool { // The other backends of a split take the share.
 		return !slices.ContainsFunc(r.Split, func(sh config.Share) bool { return sh.Weight > 0 && !empty[sh.Backend] })
-	})
+	}, anyBackend)
 	for _, b := range s.Backends {
 		if b.ForChallenges {
 			continue

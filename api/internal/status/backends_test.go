@@ -39,7 +39,7 @@ func TestStatusOfManySitesIsLinear(t *testing.T) {
 		f := manySites(t, n)
 		var before, after runtime.MemStats
 		runtime.ReadMemStats(&before)
-		all := backendsOf(f, nodesOf(f, ""))
+		all := backendsOf(f, nodesOf(f, ""), anyBackend)
 		runtime.ReadMemStats(&after)
 		if b := all[n-1]; !slices.Equal(b.UsedBy, []string{"all"}) || len(b.Servers) != 1 || b.Servers[0].Name != "web-1" {
 			t.Errorf("the last of %d backends: %+v", n, b)
@@ -53,7 +53,7 @@ func TestStatusOfManySitesIsLinear(t *testing.T) {
 
 func TestStatusNamesSomeServersAndCountsTheRest(t *testing.T) {
 	f := manySites(t, 50)
-	s := summary{Status: document.Status{Verdict: document.OK, Backends: backendsOf(f, nodesOf(f, ""))}}
+	s := summary{Status: document.Status{Verdict: document.OK, Backends: backendsOf(f, nodesOf(f, ""), anyBackend)}}
 	s.judgeServers()
 	if got := slices.Compact(s.reasons()); !slices.Equal(got, []string{"server 198.51.100.21:80 is down (50 backends)"}) {
 		t.Errorf("one server of all sites gives %q", got)

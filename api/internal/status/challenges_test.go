@@ -44,7 +44,7 @@ func TestABackendOfChallengesMayBeDown(t *testing.T) {
 		report := &document.NodeReport{Name: "lb1", Servers: []document.ServerReport{{Backend: "certbot", Server: "s"}}}
 		view := &state.View{Config: conf, Nodes: []state.Node{{Name: "lb1", Role: state.Balancer}}}
 		in := Input{Self: "lb1", View: view, Answers: map[string]Answer{"lb1": {Report: report}}}
-		s := summary{Status: document.Status{Verdict: document.OK, Backends: backendsOf(in, nodesOf(in, ""))}}
+		s := summary{Status: document.Status{Verdict: document.OK, Backends: backendsOf(in, nodesOf(in, ""), anyBackend)}}
 		s.judgeBackends(view)
 		s.judgeServers()
 		if quiet := len(s.Alarms)+len(s.Findings) == 0; quiet != c.quiet {

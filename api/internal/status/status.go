@@ -51,7 +51,28 @@ func reporting(nodes []document.NodeStatus) []document.NodeStatus {
 
 // Summarize describes the nodes, VIPs, backends and certificates, and then judges their health.
 func Summarize(f Input) document.Status {
-	s := summary{Status: document.Status{Verdict: document.OK, Findings: []document.Finding{}, Alarms: []document.Alarm{}}}
+	s := describe(f, anyBackend)
+	s.Verdict, s.Certificates = document.OK, Certificates(f.View, f.At)
+	s.judge(f)
+	s.Verdict, s.Reasons = s.verdict(), s.reasons()
+	for i, a := range s.Alarms {
+		s.Alarms[i].Impact = s.impactOf(a).String()
+	}
+	s.Problems = problems.List(&s.Status, f.View.Config)
+	return s.Status
+}
+
+// Describe returns the selected part of what Summarize does. A verdict needs all servers, so it
+// judges nothing.
+func Describe(f Input, part document.Selection) document.Status {
+	s := describe(f, part.HasBackend())
+	s.Reasons, s.Problems, s.Certificates = []string{}, []document.Problem{}, []document.CertificateStatus{}
+	s.Confirmation = Confirmation(f.View)
+	return s.Status
+}
+
+func describe(f Input, hasBackend func(name string) bool) *summary {
+	s := &summary{Status: document.Status{Findings: []document.Finding{}, Alarms: []document.Alarm{}}}
 	own := f.Answers[f.Self].Report
 	s.AsOf = document.AsOf{Node: f.Self, Index: f.View.Index, At: f.At}
 	if own != nil {
@@ -73,15 +94,8 @@ func Summarize(f Input) document.Status {
 		s.Cluster.Pair.ReadOnly = false
 	}
 	s.VIPs = vipsOf(f, s.Nodes)
-	s.Backends = backendsOf(f, s.Nodes)
-	s.Certificates = Certificates(f.View, f.At)
-	s.judge(f)
-	s.Verdict, s.Reasons = s.verdict(), s.reasons()
-	for i, a := range s.Alarms {
-		s.Alarms[i].Impact = s.impactOf(a).String()
-	}
-	s.Problems = problems.List(&s.Status, f.View.Config)
-	return s.Status
+	s.Backends = backendsOf(f, s.Nodes, hasBackend)
+	return s
 }
 
 // judge fills in the findings and the alarms. The order of the checks is the order in

@@ -84,28 +84,33 @@ func handshakeOf(c *config.Config, f *config.Frontend, r *Request) Handshake {
 	if r.URL.Scheme != "https" || ordersForMap {
 		return ""
 	}
-	var all x509.Certificate
-	for _, certificate := range f.TLS.Certificates {
+	// The site's own certificates come first, because each name may cost a request to the agent.
+	var own []string
+	if site := config.IndexSites(f.Sites()).Of([]byte(r.URL.Hostname())); site != nil {
+		own = site.Certificates
+	}
+	for _, certificate := range slices.Concat(own, f.TLS.Certificates) {
 		names := config.ManagedNames(certificate)
 		known := names != nil
 		if !known && r.Cluster != nil {
 			names, known = r.Cluster.CertificateNames(certificate)
 		}
-		if !known {
+		if !known || isValidFor(names, r.URL.Hostname()) {
 			return ""
 		}
-		all.DNSNames = append(all.DNSNames, names...)
 	}
-	for _, name := range all.DNSNames {
-		if ip := net.ParseIP(name); ip != nil {
-			all.IPAddresses = append(all.IPAddresses, ip)
-		}
-	}
-	switch {
-	case all.VerifyHostname(r.URL.Hostname()) == nil:
-		return ""
-	case f.TLS.StrictNames:
+	if f.TLS.StrictNames {
 		return Refused
 	}
 	return Rejected
+}
+
+func isValidFor(names []string, host string) bool {
+	c := x509.Certificate{DNSNames: names}
+	for _, name := range names {
+		if ip := net.ParseIP(name); ip != nil {
+			c.IPAddresses = append(c.IPAddresses, ip)
+		}
+	}
+	return c.VerifyHostname(host) == nil
 }

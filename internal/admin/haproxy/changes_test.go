@@ -67,7 +67,7 @@ func (a *recordingAPI) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	fmt.Fprintf(w, `{"servers": [{"admin": "enabled", "weight": %d}], "keys": [{"key": "a.test", "backend": "b"}, {"key": "*.c.test", "backend": "b"}]}`, a.server.Weight)
 }
 
-func (a *recordingAPI) stats() engine.Stats {
+func (a *recordingAPI) stats(func(string) bool) engine.Stats {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	return engine.Stats{Backends: []engine.BackendStats{{Name: "b", Servers: []engine.ServerStats{a.server}}}}

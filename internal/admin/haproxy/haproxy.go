@@ -30,9 +30,9 @@ type Sources struct {
 	Node, Version string
 	Log           *slog.Logger
 
-	Served   *watch.Value[*config.Config] // It is the configuration in force, with all servers.
-	Stats    func() engine.Stats
-	Admins   func() []engine.ServerAdmin // It may be nil.
+	Served   *watch.Value[*config.Config]                        // It is the configuration in force, with all servers.
+	Stats    func(wanted func(backend string) bool) engine.Stats // It has at least those; nil wants all.
+	Admins   func() []engine.ServerAdmin                         // It may be nil.
 	Verdicts func() map[healthcheck.Key]healthcheck.Verdict
 
 	// These are nil without a cluster.

@@ -88,7 +88,7 @@ func running(t *testing.T, path string) (*Adapter, *watch.Value[*config.Config])
 	t.Cleanup(wg.Wait)
 	wg.Go(func() {
 		a.Run(t.Context(), Sources{Log: slog.New(slog.DiscardHandler), Served: served, Dashboard: func() string { return "https://lb1/" },
-			Stats: func() engine.Stats { return stats }, Verdicts: func() map[healthcheck.Key]healthcheck.Verdict { return verdicts }})
+			Stats: func(func(string) bool) engine.Stats { return stats }, Verdicts: func() map[healthcheck.Key]healthcheck.Verdict { return verdicts }})
 	})
 	a.closed.Wait(t.Context(), func(m map[string]error) bool { return m != nil })
 	return a, served
@@ -222,7 +222,7 @@ func TestRatesAndTimesForgetOldRequests(t *testing.T) {
 	}{{10, 200, 2000, 200, 100}, {11, 220, 4000, 2000, 10}, {21, 220, 4000, 0, 10}} {
 		r := &row{rowKey: rowKey{kind: serverRow}, counts: map[string]int64{"stot": c.requests}}
 		r.times[plan.SpanResponse] = c.spent * time.Second
-		h.add([]*row{r}, started.Add(c.at*time.Second), started)
+		h.add([]*row{r}, started.Add(c.at*time.Second), started, true)
 		if r.counts["rate"] != c.rate || r.counts["rtime"] != c.response {
 			t.Errorf("got %v, want %+v", r.counts, c)
 		}

@@ -1,6 +1,7 @@
 package haproxy
 
 import (
+	"maps"
 	"math"
 	"sync"
 	"time"
@@ -29,11 +30,21 @@ const meanOf = 1024
 
 var timeColumns = map[plan.Span]string{plan.SpanQueue: "qtime", plan.SpanConnect: "ctime", plan.SpanResponse: "rtime", plan.SpanTotal: "ttime"}
 
-// add sets the rates and mean times of the rows. All counts were 0 at started.
-func (h *recent) add(rows []*row, now, started time.Time) {
+// add sets the rates and mean times of the rows. All counts were 0 at started. If these are all
+// rows, it forgets the others.
+func (h *recent) add(rows []*row, now, started time.Time, all bool) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	kept := make(map[rowKey]*windows, len(rows))
+	kept := h.rows
+	if all || kept == nil {
+		kept = make(map[rowKey]*windows, len(rows))
+	} else if len(rows) > 0 { // The servers of a proxy come and go.
+		present := map[rowKey]bool{}
+		for _, r := range rows {
+			present[r.rowKey] = true
+		}
+		maps.DeleteFunc(kept, func(k rowKey, _ *windows) bool { return k.proxy == rows[0].proxy && !present[k] })
+	}
 	for _, r := range rows {
 		if _, counted := r.counts["stot"]; !counted {
 			continue

@@ -23,11 +23,12 @@ func (t *table) backend(name string) *row {
 }
 
 // server finds "backend/server".
-func (t *table) server(both string) (*row, error) {
+func (s *session) server(both string) (*row, error) {
 	backend, name, ok := strings.Cut(both, "/")
 	if !ok {
 		return nil, refusal("Require 'backend/server'.")
 	}
+	t := s.tableOf(backend)
 	b := t.backend(backend)
 	if b == nil {
 		return nil, refusal("No such backend.")
@@ -41,7 +42,7 @@ func (t *table) server(both string) (*row, error) {
 }
 
 func (s *session) getWeight(_ context.Context, args []string) error {
-	r, err := s.table().server(args[0])
+	r, err := s.server(args[0])
 	if err == nil {
 		fmt.Fprintf(s.out, "%d (initial %d)\n", r.counts["uweight"], r.members[0].initial)
 	}
@@ -61,7 +62,7 @@ func (s *session) setServer(ctx context.Context, args []string) error {
 var adminStates = map[string]string{"ready": "enabled", "drain": "drain", "maint": "disabled"}
 
 func (s *session) setState(ctx context.Context, name, state string) error {
-	r, err := s.table().server(name)
+	r, err := s.server(name)
 	if err != nil {
 		return err
 	}
@@ -77,7 +78,7 @@ func (s *session) setState(ctx context.Context, name, state string) error {
 
 func (s *session) setWeight(ctx context.Context, args []string) error {
 	const most, ofFile = 256, -1
-	r, err := s.table().server(args[0])
+	r, err := s.server(args[0])
 	if err != nil {
 		return err
 	}
@@ -116,7 +117,7 @@ func (s *session) change(ctx context.Context, r *row, req document.ServerRequest
 	}
 	// The change is stored. The wait is short, because an agent or another operator may override it.
 	for pause := time.Millisecond; pause < time.Second/2; pause *= 2 {
-		now := s.table().byKey[r.rowKey]
+		now := s.tableOf(r.proxy).byKey[r.rowKey]
 		if now == nil || now.members[0].admin.String() == done.Servers[0].Admin && (req.Weight == nil || now.members[0].weight == done.Servers[0].Weight) {
 			break
 		}
@@ -126,7 +127,7 @@ func (s *session) change(ctx context.Context, r *row, req document.ServerRequest
 }
 
 func (s *session) shutdownSessions(ctx context.Context, args []string) error {
-	r, err := s.table().server(args[0])
+	r, err := s.server(args[0])
 	if err != nil {
 		return err
 	}

@@ -72,7 +72,11 @@ func writeCSV(w io.Writer, rows []*row) {
 }
 
 func (s *session) showStat(ctx context.Context, args []string) error {
-	t := s.table()
+	proxy := ""
+	if len(args) >= 3 {
+		proxy = args[0]
+	}
+	t := s.tableOf(proxy)
 	rows, options := slices.Clone(t.rows), args
 	if len(args) >= 3 {
 		iid, err := strconv.Atoi(args[0])
@@ -99,17 +103,18 @@ func (s *session) showStat(ctx context.Context, args []string) error {
 // living node does not report its own.
 func (s *session) countElsewhere(ctx context.Context, rows []*row) {
 	leaving := map[string]*row{}
+	var part document.Selection
 	for _, r := range rows {
 		for _, m := range r.members {
 			if m.admin != plan.Enabled || m.weight == 0 && m.initial > 0 && !m.parked() {
-				leaving[m.key()] = r
+				leaving[m.key()], part.Backends = r, append(part.Backends, m.backend.Name)
 			}
 		}
 	}
 	if len(leaving) == 0 || s.cluster == nil {
 		return
 	}
-	status, err := s.cluster.Status(ctx)
+	status, err := s.cluster.StatusOf(ctx, part)
 	if err != nil || slices.ContainsFunc(status.Nodes, func(n document.NodeStatus) bool { return n.Alive && !n.Reachable && n.Role == "balancer" }) {
 		for _, r := range leaving {
 			delete(r.counts, "scur")
@@ -203,7 +208,7 @@ const stateHeader = "1\n# be_id be_name srv_id srv_name srv_addr srv_op_state sr
 
 // showServersState writes "-" for an empty figure, because blanks separate the columns.
 func (s *session) showServersState(_ context.Context, args []string) error {
-	t := s.table()
+	t := s.tableOf(cmp.Or(args...))
 	if len(args) > 0 && t.backend(args[0]) == nil {
 		return refusal("Can't find backend.")
 	}

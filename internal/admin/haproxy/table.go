@@ -3,6 +3,7 @@ package haproxy
 import (
 	"cmp"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -86,9 +87,18 @@ type table struct {
 	servers map[string]int // how many each proxy has
 }
 
-func (a *Adapter) table() *table {
+func (a *Adapter) table() *table { return a.tableOf("") }
+
+// tableOf returns a table that has at least the rows of one proxy, with the ids that they have in
+// the whole table. Only the whole table resolves an id, so it is returned for one, and for "".
+func (a *Adapter) tableOf(proxy string) *table {
 	a.reading.Lock()
 	defer a.reading.Unlock()
+	c := cmp.Or(a.from.Served.Get(), &config.Config{})
+	var wanted func(backend string) bool
+	if _, err := strconv.Atoi(strings.TrimPrefix(proxy, "#")); err != nil && proxy != "" {
+		wanted = backendsOf(settingsOf(c), proxy)
+	}
 	weighted := map[[2]string]bool{}
 	if a.from.Admins != nil {
 		for _, s := range a.from.Admins() {
@@ -97,15 +107,32 @@ func (a *Adapter) table() *table {
 			}
 		}
 	}
-	t := newTable(cmp.Or(a.from.Served.Get(), &config.Config{}), a.from.Stats(), weighted, a.from.Verdicts(), time.Now())
-	a.recent.add(t.rows, time.Now(), a.started)
+	t := newTable(c, a.from.Stats(wanted), weighted, a.from.Verdicts(), time.Now())
+	if wanted != nil { // The rows of other proxies may lack a part of their counts.
+		t.rows = t.within([]string{proxy})
+	}
+	a.recent.add(t.rows, time.Now(), a.started, wanted == nil)
 	return t
+}
+
+// backendsOf returns a function that reports whether a backend adds to the rows of a proxy.
+func backendsOf(settings *config.HAProxy, proxy string) func(backend string) bool {
+	withServers := map[string]bool{}
+	for key, name := range settings.Servers {
+		if strings.HasPrefix(name, proxy+"/") {
+			backend, _, _ := strings.Cut(key, "/")
+			withServers[backend] = true
+		}
+	}
+	return func(backend string) bool {
+		return cmp.Or(settings.Backends[backend], backend) == proxy || withServers[backend]
+	}
 }
 
 // newTable leaves out what c and stats do not both have. They differ while a change is applied.
 func newTable(c *config.Config, stats engine.Stats, weighted map[[2]string]bool, verdicts map[healthcheck.Key]healthcheck.Verdict, now time.Time) *table {
 	t := &table{settings: settingsOf(c), stats: stats, weighted: weighted, byKey: map[rowKey]*row{}, proxies: map[string]int{}, servers: map[string]int{}}
-	frontends, backends, streams := map[string]*config.Frontend{}, map[string]*config.Backend{}, map[string]bool{}
+	frontends, counted, streams := map[string]*config.Frontend{}, map[string]*engine.BackendStats{}, map[string]bool{}
 	for _, f := range c.Frontends {
 		frontends[f.Name] = f
 		streams[f.Backend] = f.Mode != config.HTTP
@@ -115,17 +142,21 @@ func newTable(c *config.Config, stats engine.Stats, weighted map[[2]string]bool,
 			}
 		}
 	}
-	for _, b := range c.Backends {
-		backends[b.Name] = b
+	for i := range stats.Backends {
+		counted[stats.Backends[i].Name] = &stats.Backends[i]
 	}
 	for i, f := range stats.Frontends {
 		if conf := frontends[f.Name]; conf != nil {
 			t.addFrontend(conf, &stats.Frontends[i])
 		}
 	}
-	for i, b := range stats.Backends {
-		if conf := backends[b.Name]; conf != nil && conf.HAProxy == nil {
-			t.addBackend(conf, &stats.Backends[i], !streams[b.Name], verdicts, now)
+	for _, b := range c.Backends {
+		switch {
+		case b.HAProxy != nil:
+		case counted[b.Name] != nil:
+			t.addBackend(b, counted[b.Name], !streams[b.Name], verdicts, now)
+		default:
+			t.skipBackend(b)
 		}
 	}
 	t.sumUpBackends()
@@ -138,10 +169,7 @@ func newTable(c *config.Config, stats engine.Stats, weighted map[[2]string]bool,
 func (t *table) row(proxy, name string, k kind) *row {
 	key := rowKey{proxy, name, k}
 	if t.byKey[key] == nil {
-		if t.proxies[proxy] == 0 {
-			t.proxies[proxy] = len(t.proxies) + 2 // HAProxy's first proxy is that of the socket.
-		}
-		r := &row{rowKey: key, iid: t.proxies[proxy], counts: map[string]int64{}, values: map[string]string{}}
+		r := &row{rowKey: key, iid: t.idOf(proxy), counts: map[string]int64{}, values: map[string]string{}}
 		if k == serverRow {
 			t.servers[proxy]++
 			r.sid = t.servers[proxy]
@@ -149,6 +177,35 @@ func (t *table) row(proxy, name string, k kind) *row {
 		t.byKey[key], t.rows = r, append(t.rows, r)
 	}
 	return t.byKey[key]
+}
+
+// idOf returns the id of a proxy, and gives a new one the next.
+func (t *table) idOf(proxy string) int {
+	if t.proxies[proxy] == 0 {
+		t.proxies[proxy] = len(t.proxies) + 2 // HAProxy's first proxy is that of the socket.
+	}
+	return t.proxies[proxy]
+}
+
+// placeOf returns the proxy and the name under which HAProxy had a server.
+func (t *table) placeOf(backend, server string) (proxy, name string) {
+	proxy, name, elsewhere := strings.Cut(cmp.Or(t.settings.Servers[backend+"/"+server], server), "/")
+	if !elsewhere {
+		return cmp.Or(t.settings.Backends[backend], backend), proxy
+	}
+	return proxy, name
+}
+
+// skipBackend takes the ids that the rows of b would take.
+func (t *table) skipBackend(b *config.Backend) {
+	t.idOf(cmp.Or(t.settings.Backends[b.Name], b.Name))
+	if len(t.settings.Servers) == 0 {
+		return
+	}
+	for _, s := range b.Servers {
+		proxy, _ := t.placeOf(b.Name, s.Name)
+		t.idOf(proxy)
+	}
 }
 
 // within returns the rows of some proxies; nil stands for all.
@@ -238,10 +295,7 @@ func (t *table) addBackend(conf *config.Backend, b *engine.BackendStats, http bo
 		}
 		m := member{backend: conf, Server: server, admin: s.Admin, weight: s.Weight, weightSet: t.weighted[[2]string{b.Name, server.Name}]}
 		m.initial = cmp.Or(server.Weight, t.settings.Disabled[m.key()])
-		proxy, name, elsewhere := strings.Cut(cmp.Or(t.settings.Servers[m.key()], server.Name), "/")
-		if !elsewhere {
-			proxy, name = r.proxy, proxy
-		}
+		proxy, name := t.placeOf(b.Name, server.Name)
 		own := t.row(proxy, name, serverRow)
 		own.traffic(&s.Totals, http)
 		own.counts["scur"] += s.Active

@@ -14,7 +14,7 @@ import (
 // dashboard and serveAPI are nil.
 func (p *Plane) ServeHAProxyTools(ctx context.Context, version string, dashboard func() string, serveAPI func(context.Context, net.Listener) error) {
 	p.adapter.Run(ctx, haproxy.Sources{
-		Node: p.opts.Node, Version: version, Log: p.log, Served: &p.served, Stats: p.Stats, Verdicts: p.reportedVerdicts,
+		Node: p.opts.Node, Version: version, Log: p.log, Served: &p.served, Stats: p.statsOf, Verdicts: p.reportedVerdicts,
 		Dashboard: dashboard, ServeAPI: serveAPI, Admins: p.admins.Get,
 	})
 }

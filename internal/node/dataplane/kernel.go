@@ -34,8 +34,15 @@ func (p *Plane) Plans() *watch.Value[*plan.Plan] {
 }
 
 // Stats returns what the engine and the kernel have counted. The gauges include former agents.
-func (p *Plane) Stats() engine.Stats {
-	st := p.engine.Stats()
+func (p *Plane) Stats() engine.Stats { return p.statsOf(nil) }
+
+// statsOf is Stats with at least the wanted backends. nil wants all.
+func (p *Plane) statsOf(wanted func(backend string) bool) (st engine.Stats) {
+	if e, ok := p.engine.(*engine.Engine); ok {
+		st = e.StatsOf(wanted)
+	} else {
+		st = p.engine.Stats()
+	}
 	if p.kernel != nil {
 		p.kernel.AddStats(&st)
 	}

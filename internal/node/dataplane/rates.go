@@ -58,51 +58,61 @@ func (p *rateMeter) offer(now sample) {
 	}
 }
 
-// since returns the copy to compare with, and its age. It reports false before there is one.
-func (p *rateMeter) since(now time.Time) (before engine.Stats, elapsed time.Duration, ok bool) {
+// since returns the rates since the copy before the last. They are zero before there is one.
+func (p *rateMeter) since(now time.Time) rates {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	elapsed = now.Sub(p.before.at)
-	return p.before.stats, elapsed, !p.before.at.IsZero() && elapsed > 0
+	if p.before.at.IsZero() {
+		return rates{}
+	}
+	return ratesSince(p.before.stats, now.Sub(p.before.at))
 }
 
-// rates has the rates of frontends and backends by name, and of servers by backend and name.
+// rates compares counters with an earlier copy. A counter that is new or was reset starts at zero.
 type rates struct {
-	frontends, backends map[string]document.Pace
-	servers             map[[2]string]document.Pace
+	elapsed   time.Duration // There are no rates unless it is positive.
+	frontends []engine.FrontendStats
+	backends  map[string]*engine.BackendStats
 }
 
-// ratesOf compares two copies of the counters. A counter that is new or was reset starts at zero.
-func ratesOf(before, now engine.Stats, elapsed time.Duration) rates {
-	out := rates{map[string]document.Pace{}, map[string]document.Pace{}, map[[2]string]document.Pace{}}
-	was := map[[3]string]*plan.Totals{}
-	for i := range before.Frontends {
-		was[[3]string{"frontend", before.Frontends[i].Name}] = &before.Frontends[i].Totals
-	}
+func ratesSince(before engine.Stats, elapsed time.Duration) rates {
+	r := rates{elapsed, before.Frontends, make(map[string]*engine.BackendStats, len(before.Backends))}
 	for i := range before.Backends {
-		b := &before.Backends[i]
-		was[[3]string{"backend", b.Name}] = &b.Totals
-		for k := range b.Servers {
-			was[[3]string{"server", b.Name, b.Servers[k].Name}] = &b.Servers[k].Totals
+		r.backends[before.Backends[i].Name] = &before.Backends[i]
+	}
+	return r
+}
+
+func (r rates) ofFrontend(f *engine.FrontendStats) document.Pace {
+	var before *plan.Totals
+	for i := range r.frontends {
+		if r.frontends[i].Name == f.Name {
+			before = &r.frontends[i].Totals
 		}
 	}
-	for i := range now.Frontends {
-		f := &now.Frontends[i]
-		out.frontends[f.Name] = rateOf(was[[3]string{"frontend", f.Name}], &f.Totals, plan.SpanTotal, elapsed)
+	return rateOf(before, &f.Totals, plan.SpanTotal, r.elapsed)
+}
+
+// ofBackend returns the rates of b, and a function for those of its server with an index.
+func (r rates) ofBackend(b *engine.BackendStats) (document.Pace, func(server int) document.Pace) {
+	before := r.backends[b.Name]
+	if before == nil {
+		before = &engine.BackendStats{}
 	}
-	for i := range now.Backends {
-		b := &now.Backends[i]
-		out.backends[b.Name] = rateOf(was[[3]string{"backend", b.Name}], &b.Totals, plan.SpanTotal, elapsed)
-		for k := range b.Servers {
-			s := &b.Servers[k]
-			out.servers[[2]string{b.Name, s.Name}] = rateOf(was[[3]string{"server", b.Name, s.Name}], &s.Totals, plan.SpanResponse, elapsed)
-		}
+	servers := make(map[string]*plan.Totals, len(before.Servers))
+	for i := range before.Servers {
+		servers[before.Servers[i].Name] = &before.Servers[i].Totals
 	}
-	return out
+	return rateOf(&before.Totals, &b.Totals, plan.SpanTotal, r.elapsed), func(i int) document.Pace {
+		return rateOf(servers[b.Servers[i].Name], &b.Servers[i].Totals, plan.SpanResponse, r.elapsed)
+	}
 }
 
 // rateOf compares two copies of the counters of one frontend, backend or server.
 func rateOf(before, now *plan.Totals, span plan.Span, elapsed time.Duration) document.Pace {
+	if elapsed <= 0 {
+		return document.Pace{}
+	}
 	if before == nil || before.Requests > now.Requests || before.BytesIn > now.BytesIn {
 		before = &plan.Totals{}
 	}

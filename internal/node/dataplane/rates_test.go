@@ -31,7 +31,7 @@ func TestThePaceIsOfTheLastSeconds(t *testing.T) {
 			return engine.Stats{Frontends: []engine.FrontendStats{{Name: "f", Totals: counted.Totals()}}}
 		}
 		var p rateMeter
-		if _, _, ok := p.since(time.Now()); ok {
+		if p.since(time.Now()).elapsed != 0 {
 			t.Error("there is a pace before anything was copied")
 		}
 		ctx, cancel := context.WithCancel(t.Context())
@@ -40,11 +40,7 @@ func TestThePaceIsOfTheLastSeconds(t *testing.T) {
 		synctest.Wait()
 		now := func() document.Pace {
 			synctest.Wait()
-			before, elapsed, ok := p.since(time.Now())
-			if !ok {
-				t.Fatal("no copy")
-			}
-			return ratesOf(before, stats(), elapsed).frontends["f"]
+			return p.since(time.Now()).ofFrontend(&stats().Frontends[0])
 		}
 		traffic(&counted, 100, 200*time.Millisecond)
 		time.Sleep(2 * time.Second)
@@ -105,7 +101,7 @@ func TestTheCountersAreNotCopiedWhileCopiesAreOffered(t *testing.T) {
 			time.Sleep(sampleEvery)
 			meter.offer(sample{at: time.Now()})
 		}
-		if _, age, _ := meter.since(time.Now()); copies.Load() != 1 || age != sampleEvery {
+		if age := meter.since(time.Now()).elapsed; copies.Load() != 1 || age != sampleEvery {
 			t.Errorf("%d copies and rates over %v; want the first copy only, and %v", copies.Load(), age, sampleEvery)
 		}
 	})

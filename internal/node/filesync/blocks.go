@@ -28,14 +28,14 @@ type blocks struct {
 	byName map[string]block // The zero block stands for an absent one.
 }
 
-func blocksOf(text []byte) blocks {
+func blocksOf(parses *config.Parses, text []byte) blocks {
 	bs := blocks{files: config.SplitFiles(text), byName: map[string]block{}}
 	if bs.files == nil {
 		bs.files = []config.File{{Text: text}}
 	}
 	seen := map[string]int{}
 	for _, f := range bs.files {
-		for _, b := range config.Blocks(f.Text) {
+		for _, b := range parses.Blocks(f.Text) {
 			name := b.Type
 			for _, label := range b.Labels {
 				name += " " + strconv.Quote(label)

@@ -37,14 +37,15 @@ func (d *drift) clone() *drift {
 // revision is a stored configuration, which is parsed only if that is needed.
 type revision struct {
 	state.ConfigRevision
-	conf *config.Config
+	conf   *config.Config
+	parses *config.Parses
 }
 
 func (r *revision) id() change { return change{r.Index, r.At.UnixNano()} }
 
 func (r *revision) config() *config.Config {
 	if r.conf == nil {
-		r.conf, _ = config.Parse("stored", r.Text)
+		r.conf, _ = r.parses.Stored(r.Text)
 	}
 	return r.conf
 }
@@ -77,12 +78,12 @@ func movedServers(before, after *config.Config) map[string]string {
 
 // follow returns d after the revisions of v. d may be nil. last is the revision d.Seen, or nil if
 // this process has not seen it. loaded is the text that this host has loaded last.
-func (d *drift) follow(v *state.View, last *revision, loaded string) *drift {
+func (d *drift) follow(v *state.View, last *revision, loaded string, parses *config.Parses) *drift {
 	var all []*revision
 	for _, r := range v.Revisions {
-		all = append(all, &revision{ConfigRevision: r})
+		all = append(all, &revision{ConfigRevision: r, parses: parses})
 	}
-	all = append(all, currentRevision(v))
+	all = append(all, currentRevision(v, parses))
 	seen := slices.IndexFunc(all, func(r *revision) bool { return d != nil && r.id() == d.Seen })
 	switch {
 	case seen < 0:
@@ -100,11 +101,11 @@ func (d *drift) follow(v *state.View, last *revision, loaded string) *drift {
 	return d
 }
 
-func currentRevision(v *state.View) *revision {
+func currentRevision(v *state.View, parses *config.Parses) *revision {
 	if v.ConfigError != nil {
-		return &revision{ConfigRevision: v.Revision}
+		return &revision{ConfigRevision: v.Revision, parses: parses}
 	}
-	return &revision{v.Revision, v.Config}
+	return &revision{v.Revision, v.Config, parses}
 }
 
 // bridge returns the drift at the oldest stored revision, for a host that has missed those before
@@ -114,7 +115,7 @@ func (d *drift) bridge(last, oldest *revision, loaded string) *drift {
 	if oldest.Number == 1 || strings.HasPrefix(oldest.Author, AuthorPrefix) || oldest.config() == nil {
 		return fresh
 	}
-	from, next := &revision{ConfigRevision: state.ConfigRevision{Text: []byte(loaded)}}, fresh.clone()
+	from, next := &revision{ConfigRevision: state.ConfigRevision{Text: []byte(loaded)}, parses: oldest.parses}, fresh.clone()
 	if d != nil && last != nil && last.Number < oldest.Number {
 		from, next = last, d.clone()
 	}
@@ -122,16 +123,16 @@ func (d *drift) bridge(last, oldest *revision, loaded string) *drift {
 		return fresh
 	}
 	moved := movedServers(from.config(), oldest.config())
-	text, _ := repeatServerEdits(from.Text, from.config(), from.config(), oldest.config(), moved)
-	if !sameConfiguration(text, oldest.config()) {
+	text, _ := repeatServerEdits(from.parses, from.Text, from.config(), from.config(), oldest.config(), moved)
+	if !sameConfiguration(oldest.parses, text, oldest.config()) {
 		return fresh
 	}
 	next.noteServers(moved, oldest.config())
 	return next
 }
 
-func sameConfiguration(text []byte, running *config.Config) bool {
-	conf, _ := config.Parse("file", text)
+func sameConfiguration(parses *config.Parses, text []byte, running *config.Config) bool {
+	conf, _ := parses.Stored(text)
 	return conf != nil && len(config.Diff(running, conf)) == 0
 }
 
@@ -177,9 +178,12 @@ func isServerEdit(before, r *revision, moved map[string]string) bool {
 		if !has || b.Server(name) == nil {
 			continue
 		}
-		removed, _ := config.RemoveServer(with.Text, b.Name, name) // After an error it equals no text.
-		added, _ := config.AddServer(without.Text, b.Name, name, b.Server(name).Where(), 0)
-		return bytes.Equal(removed, without.Text) || bytes.Equal(added, with.Text)
+		added, _ := r.parses.AddServer(without.Text, b.Name, name, b.Server(name).Where(), 0) // After an error it equals no text.
+		if bytes.Equal(added, with.Text) {
+			return true
+		}
+		removed, _ := r.parses.RemoveServer(with.Text, b.Name, name)
+		return bytes.Equal(removed, without.Text)
 	}
 	return false
 }
@@ -203,17 +207,17 @@ func (d *drift) noteRollback(before, r *revision) {
 	undone := before.Text
 	if len(ofCommands) > 0 && before.config() != nil && r.config() != nil {
 		// To undo a command is no change of a block that the files have.
-		undone, _ = repeatServerEdits(undone, before.config(), before.config(), r.config(), ofCommands)
+		undone, _ = repeatServerEdits(r.parses, undone, before.config(), before.config(), r.config(), ofCommands)
 		is := addresses(r.config())
 		maps.DeleteFunc(d.Servers, func(key, written string) bool {
 			_, moves := ofCommands[key]
 			return moves && is[key] == written
 		})
-		if sameConfiguration(undone, r.config()) {
+		if sameConfiguration(r.parses, undone, r.config()) {
 			return
 		}
 	}
-	was, is := blocksOf(undone), blocksOf(r.Text)
+	was, is := blocksOf(r.parses, undone), blocksOf(r.parses, r.Text)
 	for _, name := range was.differing(is) {
 		sums, sum := d.RolledBack[name], was.byName[name].sum
 		switch {
@@ -233,7 +237,7 @@ func (d *drift) dropChanged(before, r *revision) {
 		}
 	}
 	if len(d.RolledBack) > 0 {
-		for _, name := range blocksOf(before.Text).differing(blocksOf(r.Text)) {
+		for _, name := range blocksOf(r.parses, before.Text).differing(blocksOf(r.parses, r.Text)) {
 			delete(d.RolledBack, name)
 		}
 	}
@@ -244,16 +248,16 @@ func (d *drift) dropChanged(before, r *revision) {
 func (d *drift) caughtUp(file []byte, running *revision) *drift {
 	d = d.clone()
 	if len(d.Servers) > 0 {
-		conf, _ := config.Parse("file", file)
+		conf, _ := running.parses.Stored(file)
 		written := addresses(conf)
 		maps.DeleteFunc(d.Servers, func(key, was string) bool { return written[key] != was })
 	}
 	if len(d.RolledBack) > 0 {
-		conf, _ := config.Parse("file", file)
+		conf, _ := running.parses.Stored(file)
 		if conf != nil && running.config() != nil {
-			file, _ = repeatServerEdits(file, conf, conf, running.config(), d.Servers)
+			file, _ = repeatServerEdits(running.parses, file, conf, conf, running.config(), d.Servers)
 		}
-		lacking := blocksOf(file).differing(blocksOf(running.Text))
+		lacking := blocksOf(running.parses, file).differing(blocksOf(running.parses, running.Text))
 		maps.DeleteFunc(d.RolledBack, func(name string, _ []string) bool { return !slices.Contains(lacking, name) })
 	}
 	return d

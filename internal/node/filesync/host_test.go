@@ -97,8 +97,8 @@ func (h *host) start() {
 	inside := pipes.New()
 	f := New(Options{
 		Node: node, Log: slog.New(slog.DiscardHandler), Views: replica.Options().Views, API: inside.Client(AuthorPrefix + h.node.Name),
-		Keys:     &Keys{Sum: []byte("key"), Open: cert.SealKey(make([]byte, 32)).Open, Seal: sealNothing},
-		Overlay:  &h.overlay,
+		Keys:    &Keys{Sum: []byte("key"), Open: cert.SealKey(make([]byte, 32)).Open, Seal: sealNothing},
+		Overlay: &h.overlay, Parses: replica.Options().Parses,
 		TakeOver: func(context.Context) { h.takeovers.Add(1) },
 		Dir:      h.dir, Boot: h.boot, Successor: h.successor,
 	})

@@ -19,7 +19,7 @@ type peers struct {
 func (p *peers) others(ctx context.Context) []document.NodeStatus {
 	if !p.asked {
 		p.asked = true
-		if list, err := p.opts.API.Nodes(ctx); err == nil { // The next look asks again.
+		if list, err := p.opts.API.StatusOf(ctx, document.Selection{Files: true}); err == nil { // The next look asks again.
 			p.nodes = slices.DeleteFunc(list.Nodes, func(n document.NodeStatus) bool { return n.Name == p.opts.Node.Get().Name })
 		}
 	}

@@ -18,7 +18,7 @@ func Preview(n *config.Node, refused func(path string, err error)) (all *documen
 	all = &document.PlanObjects{Certificates: map[string]string{}, Secrets: map[string]string{}}
 	read := func(s source, name string, into map[string]string) {
 		object, path, _ := s.names()
-		if c, err := s.read(); err == nil {
+		if c, err := s.read(content{}); err == nil {
 			into[name], warnings = string(c.text), append(warnings, c.found...)
 		} else if !errors.Is(err, fs.ErrNotExist) {
 			refused(path, fmt.Errorf("%s: %w", object, err))

@@ -1,9 +1,13 @@
 package nodefile
 
 import (
+	"crypto/sha256"
+	"crypto/x509"
+	"encoding/pem"
 	"errors"
 	"fmt"
 	"path/filepath"
+	"slices"
 	"time"
 
 	"github.com/skeinlb/skein/config"
@@ -35,31 +39,38 @@ type Certificate struct {
 	Pair     cert.Pair
 	PEM      []byte // the chain and the key
 	Warnings []string
+
+	sum   [sha256.Size]byte // of the files
+	valid [2]time.Time      // Between these times, all certificates in them are valid.
 }
 
-// ReadCertificate reads and checks the files of s, which must have exactly one key.
-func ReadCertificate(s config.CertificateSource) (c Certificate, err error) {
+// ReadCertificate reads and checks the files of s, which must have exactly one key. It returns
+// checked itself, which may be nil, if the files are as they were then and have not expired since.
+// A reload would otherwise verify every signature again.
+func ReadCertificate(s config.CertificateSource, checked *Certificate) (*Certificate, error) {
 	var files []cert.File
-	for _, path := range []string{s.Chain, s.Key} {
+	for _, path := range slices.Compact([]string{s.Chain, s.Key}) {
 		text, err := inputfile.Reread(path)
 		if err != nil {
-			return c, err
+			return nil, err
 		}
-		if files == nil || s.Key != s.Chain {
-			files = append(files, cert.File{Name: path, PEM: text})
-		}
+		files = append(files, cert.File{Name: path, PEM: text})
 	}
 	if err := private.Check(s.Key); err != nil {
-		return c, err
+		return nil, err
+	}
+	c := &Certificate{sum: sha256.Sum256(slices.Concat(files[0].PEM, []byte{0}, files[len(files)-1].PEM))}
+	if now := time.Now(); checked != nil && checked.sum == c.sum && now.After(checked.valid[0]) && now.Before(checked.valid[1]) {
+		return checked, nil
 	}
 	pairs, warnings, err := cert.ReadClient(files, time.Now())
 	if err != nil {
-		return c, err
+		return nil, err
 	}
 	if len(pairs) != 1 {
-		return c, fmt.Errorf("%s has %d keys: write a certificate block for each", s.Key, len(pairs))
+		return nil, fmt.Errorf("%s has %d keys: write a certificate block for each", s.Key, len(pairs))
 	}
-	c.Pair, c.Warnings = pairs[0], warnings
+	c.Pair, c.Warnings, c.valid = pairs[0], warnings, validity(pairs[0].Chain)
 	// A certificate that suits a server is imported as such, and need not suit a client.
 	if _, asServer, err := cert.Read(files, time.Now()); err == nil {
 		c.Warnings = asServer
@@ -68,6 +79,23 @@ func ReadCertificate(s config.CertificateSource) (c Certificate, err error) {
 		c.PEM = append(c.PEM, f.Plain()...)
 	}
 	return c, nil
+}
+
+// validity returns the times between which all certificates of a checked chain are valid.
+func validity(chain []byte) (valid [2]time.Time) {
+	for block, rest := pem.Decode(chain); block != nil; block, rest = pem.Decode(rest) {
+		c, err := x509.ParseCertificate(block.Bytes)
+		if err != nil {
+			return [2]time.Time{}
+		}
+		if c.NotBefore.After(valid[0]) {
+			valid[0] = c.NotBefore
+		}
+		if valid[1].IsZero() || c.NotAfter.Before(valid[1]) {
+			valid[1] = c.NotAfter
+		}
+	}
+	return valid
 }
 
 // ReadSecret reads and checks the file of a secret block. If only its mode is wrong, it also

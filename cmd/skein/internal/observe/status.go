@@ -35,7 +35,11 @@ The exit code is 0 when everything works, and 2 when something is degraded or do
 			}
 			ctx, cancel := session.Bounded(cmd)
 			defer cancel()
-			s, err := c.Agent().Status(ctx)
+			ask := c.Agent().BriefStatus
+			if c.Machine() {
+				ask = c.Agent().Status
+			}
+			s, err := ask(ctx)
 			if err != nil {
 				return err
 			}

@@ -123,9 +123,11 @@ func (c *Proposer) ApplyPlanned(cmd *cobra.Command, doc *ApplyDoc, req document.
 
 // closesAll reports whether a text with these changes removes the last frontend.
 func closesAll(text string, changes []document.Change) bool {
+	if !slices.ContainsFunc(changes, func(ch document.Change) bool { return strings.HasPrefix(ch.Object, "frontend ") }) {
+		return false
+	}
 	conf, _ := config.Parse("stored", []byte(text))
-	return conf != nil && len(conf.Frontends) == 0 &&
-		slices.ContainsFunc(changes, func(ch document.Change) bool { return strings.HasPrefix(ch.Object, "frontend ") })
+	return conf != nil && len(conf.Frontends) == 0
 }
 
 // FollowApply sends a revision by send, and draws what comes back as it comes.

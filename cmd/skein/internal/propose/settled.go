@@ -28,7 +28,7 @@ func (c *Proposer) allBound(ctx context.Context, frontends []string) bool {
 	if len(frontends) == 0 {
 		return true
 	}
-	s, err := c.Agent().Status(ctx)
+	s, err := c.Agent().StatusOf(ctx, document.Selection{})
 	if err != nil {
 		return true // it is committed and runs; what cannot be asked is no fault of it
 	}

@@ -142,8 +142,9 @@ func (c *Commands) drawRevisions(from, to *document.ConfigDocument) {
 
 // changesBetween compares two texts as this version reads them. One that it cannot read is replaced as a whole.
 func changesBetween(from, to string) []document.Change {
-	old, _ := config.Parse("stored", []byte(from))
-	now, _ := config.Parse("stored", []byte(to))
+	var parses config.Parses // The two texts have most of their files in common.
+	old, _ := parses.Stored([]byte(from))
+	now, _ := parses.Stored([]byte(to))
 	if now == nil {
 		return []document.Change{}
 	}
@@ -230,7 +231,7 @@ func (c *Commands) before(ctx context.Context, now *document.ConfigDocument, a [
 	if err != nil {
 		return nil, err
 	}
-	st, err := c.Agent().Status(ctx)
+	st, err := c.Agent().StatusOf(ctx, document.Selection{})
 	if err != nil {
 		return nil, err
 	}

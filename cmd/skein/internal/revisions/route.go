@@ -10,6 +10,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/skeinlb/skein/api/document"
 	"github.com/skeinlb/skein/cmd/skein/internal/draw"
 	"github.com/skeinlb/skein/cmd/skein/internal/session"
 	"github.com/skeinlb/skein/cmd/skein/internal/term"
@@ -52,14 +53,14 @@ secrets, and names the routes whose result depends on one. It names the authenti
 			if r.Lists, err = c.networksSet(cmd, file); err != nil {
 				return err
 			}
+			cluster := &askedCluster{ctx: cmd.Context(), agent: c.Agent(), byBackend: map[string]*document.Status{}}
 			if file == "" {
-				ctx, cancel := session.Bounded(cmd)
-				defer cancel()
-				if r.Cluster, err = c.Agent().Status(ctx); err != nil {
-					return err
-				}
+				r.Cluster = cluster
 			}
 			d, err := decision.Of(conf, r)
+			if cluster.err != nil {
+				return cluster.err
+			}
 			if err != nil {
 				return advice.Errorf("", "%v", err)
 			}

@@ -23,7 +23,7 @@ func (c *Cluster) AwaitChecks(ctx context.Context, revision uint64, changed Chan
 	tick := time.NewTicker(settlePoll)
 	defer tick.Stop()
 	for {
-		if s, err := c.Agent.Status(ctx); err == nil {
+		if s, err := c.Agent.StatusOf(ctx, changed.backends()); err == nil {
 			if last = s; !checksPending(s, revision, changed) {
 				return s
 			}
@@ -71,6 +71,14 @@ func ChangedServersOf(changes []document.Change) ChangedServers {
 		}
 	}
 	return set
+}
+
+// backends selects the backends of the changed servers.
+func (set ChangedServers) backends() (part document.Selection) {
+	for object := range set {
+		part.Backends = append(part.Backends, document.Change{Object: object}.Backend())
+	}
+	return part
 }
 
 // has reports whether s or its backend was added or changed.

@@ -92,7 +92,7 @@ var unusableSettings = []string{
 func (c *Cluster) UnusableSettings(ctx context.Context) ([]document.Alarm, error) {
 	ctx, cancel := context.WithTimeout(ctx, 15*time.Second)
 	defer cancel()
-	own, err := c.Agent.Node(ctx)
+	own, err := c.Agent.NodeWith(ctx, document.Selection{})
 	if err != nil {
 		return nil, fmt.Errorf("reloaded, but the agent does not respond: %w", err)
 	}
@@ -141,7 +141,7 @@ func isThisProgram(path string) bool {
 func (c *Cluster) reloadNodeFile(ctx context.Context) (_ *document.Successor, waiting []string, _ error) {
 	ask, cancel := context.WithTimeout(ctx, 30*time.Second)
 	defer cancel()
-	own, err := c.Agent.Node(ask)
+	own, err := c.Agent.NodeWith(ask, document.Selection{})
 	if err != nil {
 		return nil, nil, fmt.Errorf("not reloaded: %w", err)
 	}

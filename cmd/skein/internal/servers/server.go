@@ -57,7 +57,7 @@ max_connections of all nodes, and QUEUE the clients that wait for a server of th
 		RunE: func(cmd *cobra.Command, a []string) error {
 			ctx, cancel := session.Bounded(cmd)
 			defer cancel()
-			l, err := c.Agent().Servers(ctx)
+			l, err := c.listServers(ctx, a)
 			if err != nil {
 				return err
 			}
@@ -84,6 +84,17 @@ max_connections of all nodes, and QUEUE the clients that wait for a server of th
 			})
 		},
 	}
+}
+
+// listServers returns at least the servers of the backend that args may name. For an unknown one it
+// returns all, because the hint names the others.
+func (c *Commands) listServers(ctx context.Context, args []string) (*document.ServerList, error) {
+	if len(args) == 1 {
+		if l, err := c.Agent().ServersOf(ctx, session.PlainServerName(args[0])); err != nil || len(l.Servers) > 0 {
+			return l, err
+		}
+	}
+	return c.Agent().Servers(ctx)
 }
 
 // drawLeftOut lists the entries of sources that are not used as servers.

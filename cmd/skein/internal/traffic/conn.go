@@ -62,7 +62,7 @@ func connChosen(f *document.ConnectionFilter, older time.Duration) error {
 }
 
 func (c *Commands) frontendNames(ctx context.Context) []string {
-	st, err := c.Agent().Status(ctx)
+	st, err := c.Agent().StatusOf(ctx, document.Selection{})
 	if err != nil {
 		return nil
 	}
