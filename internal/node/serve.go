@@ -40,6 +40,8 @@ func (n *Node) serveAPI(ctx context.Context) error {
 	}
 	server := api.New(api.Options{
 		Self: n.conf.Name, Views: n.machine.Views(), Running: n.plane.Running(), Report: n.report, Check: n.plane.Engine().Check, Absent: n.absent, Explain: n.failover.Explain,
+		Parses:        n.machine.Parses(),
+		ReportOn:      n.reportOn,
 		Raft:          func() document.RaftReport { return n.reportRaft(n.cluster.Stats()) },
 		CheckWith:     n.checkWith,
 		MissingNames:  n.plane.MissingNames,
