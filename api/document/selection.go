@@ -8,8 +8,8 @@ import (
 // Selection names the part of a status or of a node's report that a question needs, so that its
 // cost does not grow with the configuration. The zero value selects only the nodes and the VIPs.
 //
-// A selected status has no verdict, findings, alarms or certificates. A node of an older version
-// ignores the selection, so a reader must accept more than it has asked for.
+// A selected status has no verdict, findings, alarms, certificates or predictions of failovers. A
+// node of an older version ignores the selection, so a reader must accept more than it asked for.
 type Selection struct {
 	Backends []string // These come with their servers.
 	Files    bool     // The reports keep the files of node.hcl.

@@ -2,6 +2,7 @@ package observe_test
 
 import (
 	"context"
+	"fmt"
 	"net"
 	"strings"
 	"sync/atomic"
@@ -12,6 +13,8 @@ import (
 	"github.com/skeinlb/skein/api"
 	"github.com/skeinlb/skein/api/apitest"
 	"github.com/skeinlb/skein/api/document"
+	"github.com/skeinlb/skein/api/internal/kit"
+	"github.com/skeinlb/skein/state"
 )
 
 func TestAnIdleClusterIsAskedRarelyAndMissesNothing(t *testing.T) {
@@ -109,6 +112,38 @@ func TestARoundThatWasCutShortSaysNothing(t *testing.T) {
 			if n.Report == nil {
 				t.Errorf("in the last status: %+v", n)
 			}
+		}
+	})
+}
+
+func TestADeploymentInALargeClusterNeitherCausesNorStarvesRounds(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := apitest.New(t, "lb1", "lb2")
+		var servers []string
+		for i := range 500 {
+			servers = append(servers, fmt.Sprintf(`"192.0.2.1:%d"`, 1000+i))
+		}
+		c.Must(t, kit.SetConfig(t, c, `backend "b" { servers = [`+strings.Join(servers, ",")+"] }\n"))
+		var reports atomic.Int64
+		c.Nodes["lb2"].Set(func(w *apitest.World) { w.Edit = func(*document.NodeReport) { reports.Add(1) } })
+		opts := c.Nodes["lb1"].Options()
+		opts.Fingerprint = func() uint64 { return 0 }
+		server := api.New(opts)
+		go server.Observe(t.Context())
+		time.Sleep(time.Minute)
+
+		reports.Store(0)
+		for i := range 100 {
+			c.Must(t, state.SetServer{Backend: "b", Server: "192.0.2.1:1000", Weight: new(2 + i)})
+			time.Sleep(200 * time.Millisecond)
+		}
+		if n := reports.Load(); n < 3 || n > 5 {
+			t.Errorf("%d rounds in 20 s, want one every 5 s", n)
+		}
+		time.Sleep(6 * time.Second)
+		last, _ := server.Observed()
+		if got := last.Backends[0].Servers[0].Weight; got != 101 {
+			t.Errorf("the last status has the weight %d, want 101", got)
 		}
 	})
 }
