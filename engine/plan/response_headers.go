@@ -34,9 +34,10 @@ func (a *Action) editResponses(all ...config.HeaderEdits) {
 	}
 }
 
-func headerBlocks(all []config.HeaderEdits) (blocks []config.HeaderEdits) {
+func headerBlocks(all []config.HeaderEdits) []config.HeaderEdits {
+	blocks := slices.Grow([]config.HeaderEdits(nil), len(all))
 	for i := range all {
-		blocks = append(blocks, all[i].Blocks()...)
+		blocks = config.AppendBlocks(blocks, &all[i])
 	}
 	return blocks
 }

@@ -7,23 +7,28 @@ import (
 
 // Blocks returns h and the blocks that follow it, in order. None of them has More or NotOnErrors:
 // a block with that shorthand becomes one for errors and one for the other responses.
-func (h *HeaderEdits) Blocks() []HeaderEdits {
+func (h *HeaderEdits) Blocks() []HeaderEdits { return AppendBlocks(nil, h) }
+
+// AppendBlocks appends the Blocks of h.
+func AppendBlocks(all []HeaderEdits, h *HeaderEdits) []HeaderEdits {
 	first := *h
 	first.More, first.NotOnErrors = nil, nil
-	all := []HeaderEdits{first}
-	if h.NotOnErrors != nil {
+	if h.NotOnErrors == nil {
+		all = append(all, first)
+	} else {
 		onErrors := h.OnErrors()
 		onErrors.More, onErrors.NotOnErrors = nil, nil
-		all = []HeaderEdits{{Replace: h.Replace, When: h.When}, first, onErrors}
+		own := []HeaderEdits{{Replace: h.Replace, When: h.When}, first, onErrors}
 		for i, op := range []CondOp{Less, AtLeast} {
-			all[1+i].When, all[1+i].Replace = allOf(statusIs(op, 400), h.When), nil
+			own[1+i].When, own[1+i].Replace = allOf(statusIs(op, 400), h.When), nil
 		}
 		if h.Replace == nil {
-			all = all[1:]
+			own = own[1:]
 		}
+		all = append(all, own...)
 	}
 	for i := range h.More {
-		all = append(all, h.More[i].Blocks()...)
+		all = AppendBlocks(all, &h.More[i])
 	}
 	return all
 }
