@@ -12,6 +12,16 @@ func AsWritten(name string) []MapEntry {
 	return model.AsWritten(name)
 }
 
+// BackendsByName is for many lookups, where Config.Backend would search all backends each time.
+func BackendsByName(c *Config) map[string]*Backend {
+	return model.BackendsByName(c)
+}
+
+// CertificatesIn returns the certificates of a directory whose files have these sorted names.
+func CertificatesIn(dir string, files []string) []CertificateSource {
+	return model.CertificatesIn(dir, files)
+}
+
 // GoodName tells whether something can be named so.
 func GoodName(name string) bool {
 	return model.GoodName(name)

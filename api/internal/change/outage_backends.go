@@ -9,7 +9,6 @@ import (
 	"github.com/skeinlb/skein/api/internal/phrase"
 	"github.com/skeinlb/skein/api/internal/status"
 	"github.com/skeinlb/skein/config"
-	model "github.com/skeinlb/skein/internal/config"
 	"github.com/skeinlb/skein/state"
 )
 
@@ -91,7 +90,7 @@ func (s Step) affectedBackends() (names []string) {
 	}
 	sameConfig := before.Config == after.Config
 	if !sameConfig {
-		old := model.BackendsByName(before.Config)
+		old := config.BackendsByName(before.Config)
 		for _, b := range after.Config.Backends {
 			if old[b.Name] == nil || !slices.EqualFunc(old[b.Name].Servers, b.Servers, sameServer) {
 				names = append(names, b.Name)

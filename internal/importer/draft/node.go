@@ -78,20 +78,20 @@ func (d *Draft) Certificate(at Place, what string, c Certificate) string {
 	return name
 }
 
-// CertificateDirectory has node.hcl load the files of dir, whose names are sorted. A certificate
-// that the original loads with another key, or whose name is taken, still gets a block.
-func (d *Draft) CertificateDirectory(at Place, dir string, files []string) {
-	n, dir := &d.Node, besideFile(at.File, dir)
-	if slices.Contains(n.directories, dir) {
-		return
+// CertificateDirectory has node.hcl load the files of dir, whose names are sorted, and returns their
+// certificates. One that the original loads with another key, or whose name is taken, still gets a
+// block.
+func (d *Draft) CertificateDirectory(at Place, dir string, files []string) []model.CertificateSource {
+	if n, whole := &d.Node, besideFile(at.File, dir); !slices.Contains(n.directories, whole) {
+		if n.directories == nil {
+			n.inDirectories = map[model.CertificateSource]bool{}
+		}
+		n.directories = append(n.directories, whole)
+		for _, c := range model.CertificatesIn(whole, files) {
+			n.inDirectories[c] = true
+		}
 	}
-	if n.directories == nil {
-		n.inDirectories = map[model.CertificateSource]bool{}
-	}
-	n.directories = append(n.directories, dir)
-	for _, c := range model.CertificatesIn(dir, files) {
-		n.inDirectories[c] = true
-	}
+	return model.CertificatesIn(dir, files)
 }
 
 // besideFile makes a path absolute. A relative one begins at the directory of the file.

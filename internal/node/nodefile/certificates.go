@@ -10,7 +10,6 @@ import (
 	"github.com/skeinlb/skein/config"
 	"github.com/skeinlb/skein/internal/admin/inputfile"
 	"github.com/skeinlb/skein/internal/base/privsep"
-	model "github.com/skeinlb/skein/internal/config"
 )
 
 // Unusable is a directory of certificates that cannot be listed, or a file in it that has no name
@@ -37,7 +36,7 @@ func Certificates(n *config.Node) (all []config.CertificateSource, unusable []Un
 		if err != nil {
 			unusable = append(unusable, Unusable{dir, err})
 		}
-		for _, c := range model.CertificatesIn(dir, names) {
+		for _, c := range config.CertificatesIn(dir, names) {
 			if !named[c.Chain] {
 				named[c.Chain], files[c.Name] = true, append(files[c.Name], c.Chain)
 				found = append(found, c)
