@@ -59,7 +59,7 @@ func (c *Proposer) DrawRuntime(changes []document.Change) {
 // already, unless the agent is old or has another revision. Then the stored text is parsed here. If
 // this version cannot read it, it is replaced as a whole.
 func difference(now *document.ConfigDocument, conf *config.Config, p *document.Plan) []document.Change {
-	if p != nil && p.Outages != nil && p.BasedOn == now.Revision.Number {
+	if HasChangesOf(p, now) {
 		return p.Changes
 	}
 	var old *config.Config
@@ -67,6 +67,11 @@ func difference(now *document.ConfigDocument, conf *config.Config, p *document.P
 		old, _ = config.Parse("stored", []byte(now.Text))
 	}
 	return document.Changes(old, conf)
+}
+
+// HasChangesOf reports whether the agent's plan p, which may be nil, lists the changes of now.
+func HasChangesOf(p *document.Plan, now *document.ConfigDocument) bool {
+	return p != nil && p.Outages != nil && p.BasedOn == now.Revision.Number
 }
 
 func (c *Proposer) DrawApplying(changes []document.Change) {

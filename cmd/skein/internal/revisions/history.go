@@ -179,7 +179,7 @@ The output and the exit codes are those of "skein apply".`,
 				return err
 			}
 			base := now.Revision.Number
-			doc := propose.ApplyDoc{Revision: base, BasedOn: base, Changes: changesBetween(now.Text, back.Text), Nodes: []document.NodeApplied{}}
+			doc := propose.ApplyDoc{Revision: base, BasedOn: base, Changes: []document.Change{}, Nodes: []document.NodeApplied{}}
 			if !c.differs(ctx, now, back) {
 				c.Outcome.Unchanged = fmt.Sprintf("revision %d has the same text as the current one", back.Revision.Number)
 				if len(a) == 0 {
@@ -187,18 +187,28 @@ The output and the exit codes are those of "skein apply".`,
 				}
 				return c.Present(term.View{Doc: doc, Names: func() []string { return []string{fmt.Sprint(base)} }})
 			}
+			if message == "" {
+				message = fmt.Sprintf("back to revision %d", back.Revision.Number)
+			}
+			req := document.ApplyRequest{
+				File: rollbackFile(back), Text: back.Text, BasedOn: &base, Message: message, ConfirmSeconds: within.Seconds(),
+			}
+			p, err := c.proposer.PlanOf(cmd, req)
+			if propose.HasChangesOf(p, now) {
+				doc.Changes = p.Changes
+			} else {
+				doc.Changes = changesBetween(now.Text, back.Text)
+			}
 			if !c.Machine() {
 				fmt.Fprintf(c.Out, "back to %s\n", c.draw.RevisionWords(back.Revision))
 				if back.Text != now.Text {
 					c.proposer.DrawApplying(doc.Changes)
 				}
 			}
-			if message == "" {
-				message = fmt.Sprintf("back to revision %d", back.Revision.Number)
+			if err != nil {
+				return err
 			}
-			return c.apply(cmd, &doc, document.ApplyRequest{
-				File: rollbackFile(back), Text: back.Text, BasedOn: &base, Message: message, ConfirmSeconds: within.Seconds(),
-			})
+			return c.proposer.ApplyPlanned(cmd, &doc, req, p)
 		},
 	}
 	cmd.Flags().StringVarP(&message, "message", "m", "", "a comment for the history (default \"back to revision N\")")
