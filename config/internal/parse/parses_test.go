@@ -100,7 +100,9 @@ func TestOnlyTheRevisionInForceIsKeptForLong(t *testing.T) {
 			return c.Frontends[0].Routes[0].Site, &cache.Blocks(fmt.Appendf(nil, file, name))[0]
 		}
 		running, runningFile := read("running")
-		cache.Adopt(fmt.Appendf(nil, config.FileMark+"a.hcl\n"+file, "running"))
+		if c, found := cache.Adopt(fmt.Appendf(nil, config.FileMark+"a.hcl\n"+file, "running")); c == nil {
+			t.Fatal(found)
+		}
 		for name, forget := range map[string]func(){
 			"time": func() { time.Sleep(2 * resultsKept) },
 			"number": func() {
