@@ -85,7 +85,7 @@ if somebody else has applied another configuration.`,
 			if base == 0 || now.Text != req.Text {
 				return c.proposer.ApplyChanged(cmd, &doc, req, now, conf)
 			}
-			st, err := c.Agent().Status(ctx)
+			st, err := c.Agent().BriefStatus(ctx)
 			if err != nil {
 				return err
 			}

@@ -47,7 +47,7 @@ func listSites(node *client.Client, ctx context.Context) (*siteList, error) {
 	if err != nil {
 		return nil, err
 	}
-	status, err := node.Status(ctx)
+	status, err := node.BriefStatus(ctx)
 	if err != nil {
 		return nil, err
 	}

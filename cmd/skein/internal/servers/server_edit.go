@@ -50,7 +50,7 @@ func (c *Commands) serverAddCommand() *cobra.Command {
 func (c *Commands) requireBackend(cmd *cobra.Command, name string) error {
 	ctx, cancel := session.Bounded(cmd)
 	defer cancel()
-	all, err := c.Agent().Backends(ctx)
+	all, err := c.Agent().StatusOf(ctx, document.Selection{Backends: []string{session.PlainServerName(name)}})
 	if err != nil {
 		return err
 	}
