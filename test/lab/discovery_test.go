@@ -69,8 +69,8 @@ func TestDiscoveredServersCanBeOperatedAndSurviveARestart(t *testing.T) {
 	}
 }
 
-// A deployment stops a server when the wait ends. So the wait must see the connections that the
-// status does not count: those of a former agent, and those of a member that has gone.
+// A deployment stops a server when the wait ends. So the wait must see the connections of a former
+// agent, and those of a member that has gone, which the status does not count.
 func TestDrainWaitsForEveryConnectionOfAMember(t *testing.T) {
 	r := newSingle(t)
 	n, db, path := r.fleet.Nodes()[0], viaOf(r.stage, r.host("db1")), filepath.Join(r.dir, "db.json")
@@ -91,7 +91,7 @@ func TestDrainWaitsForEveryConnectionOfAMember(t *testing.T) {
 		why  string
 		hide func()
 	}{
-		{"previous agent", func() { r.skein("node", "upgrade", n.Name) }},
+		{"still has 1", func() { r.skein("node", "upgrade", n.Name) }},
 		{"still has 1", func() {
 			r.skein("server", "drain", name, "--yes")
 			r.must(os.WriteFile(path, []byte("[]"), 0o600))

@@ -80,7 +80,7 @@ func (u *Upgrader) Retire(ctx context.Context, s *Successor, drain, idle time.Du
 	}
 	last, enough := context.WithTimeout(context.Background(), rest)
 	defer enough()
-	u.Engine.Drain(last)
+	_ = u.Engine.Drain(last) // What is left ends with the process.
 	u.Log.Info("previous agent exiting")
 }
 

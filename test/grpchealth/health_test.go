@@ -1,8 +1,11 @@
 //go:build e2e
 
-package healthcheck
+// Package grpchealth_test runs the health check against the real library of gRPC.
+package grpchealth_test
 
 import (
+	"context"
+	"log/slog"
 	"net"
 	"net/netip"
 	"strings"
@@ -14,6 +17,7 @@ import (
 	healthpb "google.golang.org/grpc/health/grpc_health_v1"
 
 	"github.com/skeinlb/skein/config"
+	"github.com/skeinlb/skein/healthcheck"
 )
 
 // A server of gRPC says by its health service whether it, or one of its services, takes calls.
@@ -44,8 +48,24 @@ func TestServersOfGRPCAreAskedForTheirHealth(t *testing.T) {
 		{well, "shop.None", "does not have that service", false},
 		{without, "", "has no health service", false},
 	} {
-		if said, good := ask(t, Target{Address: c.addr, Check: &config.Check{Kind: config.CheckGRPC, Service: c.service, Timeout: 10 * time.Second}}); !strings.Contains(said, c.said) || good != c.good {
+		if said, good := ask(t, c.addr, c.service); !strings.Contains(said, c.said) || good != c.good {
 			t.Errorf("%q: %q, %v; want %q", c.service, said, good, c.said)
 		}
 	}
+}
+
+// ask returns the result of the first probe.
+func ask(t *testing.T, at netip.AddrPort, service string) (why string, up bool) {
+	key := healthcheck.Key{Backend: "b", Server: "s"}
+	check := &config.Check{Kind: config.CheckGRPC, Service: service, Timeout: 10 * time.Second, Interval: time.Second, Rise: 1, Fall: 1}
+	checker := healthcheck.New(slog.New(slog.DiscardHandler))
+	checker.Set([]healthcheck.Target{{Key: key, Address: at, Check: check}})
+	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	defer cancel()
+	go func() { _ = checker.Run(ctx) }() // It ends with ctx.
+	verdicts, err := checker.Verdicts().Wait(ctx, func(all map[healthcheck.Key]healthcheck.Verdict) bool { return all[key].Probed })
+	if err != nil {
+		t.Fatal(err)
+	}
+	return verdicts[key].Why, verdicts[key].Up
 }

@@ -1,6 +1,6 @@
 //go:build e2e
 
-package protocols_test
+package peers_test
 
 import (
 	"context"
