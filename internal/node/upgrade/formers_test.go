@@ -11,6 +11,7 @@ import (
 	"net/netip"
 	"os"
 	"os/exec"
+	"path/filepath"
 	"strings"
 	"testing"
 	"time"
@@ -390,5 +391,30 @@ func TestTheOrdersKeepTheirFields(t *testing.T) {
 	want, err := os.ReadFile("testdata/orders.json")
 	if got := string(text); err != nil || got != strings.TrimSpace(string(want)) {
 		t.Errorf("the messages differ from testdata/orders.json (%v):\n%s", err, got)
+	}
+}
+
+// A pair's lease is withdrawn when it needs none any more.
+func TestALeaseThatIsWithdrawnEndsNoSession(t *testing.T) {
+	t.Parallel()
+	h := newTestHost(t, "balance = \"single\"\n check \"tcp\" {}")
+	sessions := h.twoUpgrades()
+	h.running.Formers.FenceAt(time.Time{})
+	time.Sleep(ordersEvery)
+	h.wantOpen(sessions...)
+}
+
+func TestOnlyASuccessorThatCannotDirectItsPredecessorSetsADeadline(t *testing.T) {
+	for directs, want := range map[bool]time.Duration{true: NoDeadline, false: defaultDrain} {
+		node := &config.Node{Name: "lb1"}
+		program := filepath.Join(t.TempDir(), "skein")
+		text := strings.Replace(successorOf(node), `"version"`, fmt.Sprintf(`"directs":%v,"version"`, directs), 1)
+		check(t, os.WriteFile(program, []byte(text), 0o700))
+		u := testUpgrader(Options{Node: node, Guard: &yieldingGuard{}, Program: program})
+		go func() { (<-u.Successors()).kill() }()
+		next, err := u.Upgrade(t.Context(), NoDeadline)
+		if err != nil || next.DrainSeconds != want.Seconds() {
+			t.Errorf("directs %v: %+v, %v; want a drain of %v", directs, next, err, want)
+		}
 	}
 }

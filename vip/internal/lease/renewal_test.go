@@ -164,3 +164,26 @@ func TestTheSnapshotOfThisRevisionStaysReadable(t *testing.T) {
 		t.Errorf("v1 is promised to %s until %d, want n1 as its holder", n.m.nameOf(other.promised), other.promUntil)
 	}
 }
+
+// The gate would close during the pause, and the host would stop answering.
+func TestARenewalWaitsForAGateThatClosesSoon(t *testing.T) {
+	n := restingTrio(t, 1).nodes[0]
+	mustAwaitRenewal(t, n)
+	n.m.vips[0].gateCloses = n.now() + renewalRoom/2
+	if n.m.ReadyForRenewal(n.now()) {
+		t.Error("the guard is ready")
+	}
+}
+
+func TestARenewedHolderAnnouncesItsVIP(t *testing.T) {
+	w := restingTrio(t, 1)
+	w.run(60_000 * ms) // The announcements of the first placement are over.
+	n := w.nodes[0]
+	s := mustAwaitRenewal(t, n)
+	v := n.m.vips[0]
+	before := v.announcer
+	n.m.restoreVIP(n.now(), 0, s.VIPs[v.Name])
+	if v.announcer == before {
+		t.Error("no announcement is due")
+	}
+}
