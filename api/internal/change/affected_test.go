@@ -74,3 +74,22 @@ func TestOnlyAffectedBackendsCanBeLeftWithoutAServer(t *testing.T) {
 		t.Error("no step has had an outage")
 	}
 }
+
+// Another resolver changes no server, and yet may know none of their names.
+func TestAResolverThatDeniesTheServersIsAnOutage(t *testing.T) {
+	text := func(resolver string) string {
+		return fmt.Sprintf("resolver { servers = [%q] }\nsite \"http://shop.test\" { servers = [\"app.test:80\"] }\n", resolver)
+	}
+	v := &state.View{Cluster: state.Cluster{ID: "c", Level: state.Level}}
+	v = stepOf(t, v, setConfig(v, text("192.0.2.1"))).After
+	step, b := stepOf(t, v, setConfig(v, text("192.0.2.2"))), v.Config.Backends[0]
+	h := Health{MissingNames: map[string]config.Diagnostic{config.ServerObject(b.Name, b.Servers[0].Name): {Summary: "no such host"}}}
+	var asked []string
+	h.Complete(step, func(part document.Selection) document.Status {
+		asked = part.Backends
+		return document.Status{}
+	})
+	if got := step.Outages(h, time.Time{}); len(got) != 1 || !slices.Contains(asked, b.Name) {
+		t.Errorf("got the outages %q after a question for %q, want one of backend %q", got, asked, b.Name)
+	}
+}

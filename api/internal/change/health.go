@@ -27,7 +27,7 @@ type Health struct {
 // Complete makes h know the nodes, and the servers that the outages of step depend on. It calls
 // ask only if h lacks some of that.
 func (h *Health) Complete(step Step, ask func(document.Selection) document.Status) {
-	needed := step.affectedBackends()
+	needed := step.affectedBackends(*h)
 	if h.known != nil && !slices.ContainsFunc(needed, func(name string) bool { return !h.known[name] }) {
 		return
 	}

@@ -73,10 +73,11 @@ func (e entrance) among(earlier map[entrance][]string) entrance {
 	return e
 }
 
-// affectedBackends returns the backends whose servers or settings the step changes, and those on
-// both ends of a redirected entrance. Any other backend serves afterwards exactly if it has served
-// before, and gets the same clients, so its health cannot make an outage of the step.
-func (s Step) affectedBackends() (names []string) {
+// affectedBackends returns the backends whose servers or settings the step changes, those whose
+// names another resolver denies, and those on both ends of a redirected entrance. Any other backend
+// serves afterwards exactly if it has served before, and gets the same clients, so its health
+// cannot make an outage of the step.
+func (s Step) affectedBackends(h Health) (names []string) {
 	before, after := s.Before, s.After
 	if before.Config == nil || after.Config == nil {
 		return nil
@@ -92,7 +93,8 @@ func (s Step) affectedBackends() (names []string) {
 	if !sameConfig {
 		old := config.BackendsByName(before.Config)
 		for _, b := range after.Config.Backends {
-			if old[b.Name] == nil || !slices.EqualFunc(old[b.Name].Servers, b.Servers, sameServer) {
+			denied := len(h.MissingNames) > 0 && len(h.missingNameNotes(b)) > 0
+			if denied || old[b.Name] == nil || !slices.EqualFunc(old[b.Name].Servers, b.Servers, sameServer) {
 				names = append(names, b.Name)
 			}
 		}
@@ -122,7 +124,7 @@ func sameServer(a, b *config.Server) bool {
 // emptyBackends finds the backends that would get requests without having a usable server: one that
 // loses its last server, and one to which requests are sent that another backend has served.
 func (s Step) emptyBackends(h Health) (found []string) {
-	before, after, affected := s.Before, s.After, s.affectedBackends()
+	before, after, affected := s.Before, s.After, s.affectedBackends(h)
 	earlier := h
 	earlier.MissingNames = nil // These servers had other addresses before.
 	served, serving := earlier.serving(before, affected), h.serving(after, affected)
