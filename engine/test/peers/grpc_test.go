@@ -34,7 +34,7 @@ func serverGRPC(t *testing.T) (*grpc.Server, net.Addr) {
 	s := grpc.NewServer()
 	testgrpc.RegisterTestServiceServer(s, interop.NewTestServer())
 	t.Cleanup(s.Stop)
-	go s.Serve(l)
+	go func() { _ = s.Serve(l) }() // It ends with Stop.
 	return s, l.Addr()
 }
 
@@ -120,7 +120,7 @@ func TestStreamsOfGRPCThatBreakMayBeginAnew(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		stream.Send(&testgrpc.StreamingOutputCallRequest{ResponseParameters: []*testgrpc.ResponseParameters{{Size: 10}}})
+		_ = stream.Send(&testgrpc.StreamingOutputCallRequest{ResponseParameters: []*testgrpc.ResponseParameters{{Size: 10}}}) // Recv reports an error.
 		if _, err := stream.Recv(); err != nil {
 			t.Fatal(err)
 		}
