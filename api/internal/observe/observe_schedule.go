@@ -31,6 +31,10 @@ type schedule struct {
 	servers     int           // in the last status
 	due         time.Time     // The next round begins by then, however many are spared.
 	spared      bool          // The last wait has ended for a change that needs no round.
+
+	// A spared change leaves the poll running, or a deployment would hide the faults meanwhile.
+	poll   watch.Timer
+	polled <-chan time.Time
 }
 
 // interval is the time between two rounds while something happens.
@@ -47,7 +51,7 @@ func (s *schedule) interval() time.Duration {
 func (s *schedule) wait(ctx context.Context, v *state.View, changed <-chan struct{}) bool {
 	every := s.interval()
 	if !s.spared {
-		s.due = time.Now().Add(lookIdle)
+		s.due, s.polled = time.Now().Add(lookIdle), s.poll.Within(every)
 		if s.observer.followers.Load() > 0 || time.Since(s.active) <= activeFor {
 			s.due = time.Now().Add(every)
 		}
@@ -57,7 +61,6 @@ func (s *schedule) wait(ctx context.Context, v *state.View, changed <-chan struc
 		overdue = time.After(time.Until(s.due))
 	}
 	s.spared = false
-	var poll watch.Timer
 	for waited := every; ; waited += every {
 		select {
 		case <-changed:
@@ -70,8 +73,9 @@ func (s *schedule) wait(ctx context.Context, v *state.View, changed <-chan struc
 			case <-time.After(lookWait): // the nodes follow it at once
 			case <-ctx.Done():
 			}
-		case <-poll.Within(every):
+		case <-s.polled:
 			if s.idle() && s.observer.followers.Load() == 0 && waited < lookIdle {
+				s.polled = s.poll.Within(every)
 				continue
 			}
 		case <-overdue:

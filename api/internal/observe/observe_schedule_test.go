@@ -127,7 +127,8 @@ func TestADeploymentInALargeClusterNeitherCausesNorStarvesRounds(t *testing.T) {
 		var reports atomic.Int64
 		c.Nodes["lb2"].Set(func(w *apitest.World) { w.Edit = func(*document.NodeReport) { reports.Add(1) } })
 		opts := c.Nodes["lb1"].Options()
-		opts.Fingerprint = func() uint64 { return 0 }
+		var fingerprint atomic.Uint64
+		opts.Fingerprint = fingerprint.Load
 		server := api.New(opts)
 		go server.Observe(t.Context())
 		time.Sleep(time.Minute)
@@ -144,6 +145,21 @@ func TestADeploymentInALargeClusterNeitherCausesNorStarvesRounds(t *testing.T) {
 		last, _ := server.Observed()
 		if got := last.Backends[0].Servers[0].Weight; got != 101 {
 			t.Errorf("the last status has the weight %d, want 101", got)
+		}
+
+		// A fault comes right after a round, while the deployment goes on.
+		deploy := func(most int) (rounds int64) {
+			reports.Store(0)
+			for i := 0; i < most && reports.Load() == 0; i++ {
+				c.Must(t, state.SetServer{Backend: "b", Server: "192.0.2.1:1000", Weight: new(2 + i)})
+				time.Sleep(200 * time.Millisecond)
+			}
+			return reports.Load()
+		}
+		deploy(100)
+		fingerprint.Add(1)
+		if deploy(6) == 0 {
+			t.Error("no round has looked at the fault within a second")
 		}
 	})
 }
