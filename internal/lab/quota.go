@@ -7,6 +7,7 @@ import (
 	"path/filepath"
 	"strconv"
 	"strings"
+	"syscall"
 	"time"
 
 	"golang.org/x/sys/unix"
@@ -40,11 +41,16 @@ func limit(pid int, root string, limits [][2]string) (remove func() error, err e
 		return nil, fmt.Errorf("make a control group: %w", err)
 	}
 	remove = func() error {
-		pids, _ := os.ReadFile(filepath.Join(group, "cgroup.procs"))
-		for pid := range strings.FieldsSeq(string(pids)) {
-			_ = os.WriteFile(filepath.Join(root, "cgroup.procs"), []byte(pid), 0) // It may have ended.
+		// A process that is exiting cannot be moved, and needs some periods of its quota to finish.
+		for end := time.Now().Add(10 * time.Second); ; time.Sleep(10 * time.Millisecond) {
+			pids, _ := os.ReadFile(filepath.Join(group, "cgroup.procs"))
+			for pid := range strings.FieldsSeq(string(pids)) {
+				_ = os.WriteFile(filepath.Join(root, "cgroup.procs"), []byte(pid), 0) // It may have ended.
+			}
+			if err := os.Remove(group); !errors.Is(err, syscall.EBUSY) || time.Now().After(end) {
+				return err
+			}
 		}
-		return os.Remove(group)
 	}
 	// A process without root reads its limits there, as in the groups that systemd makes.
 	if err := os.Chmod(group, 0o755); err != nil {

@@ -166,8 +166,9 @@ func (s *forwarded) apply(servers []*lab.Host, words string) {
 func (s *forwarded) running() *fleet.Node {
 	return s.fleet.Nodes()[slices.IndexFunc(s.fleet.Nodes(), func(n *fleet.Node) bool {
 		select {
-		case <-n.Agent().Done():
-			return false
+		case <-n.Agent().Done(): // A successor may have taken its place.
+			c, err := net.Dial("unix", n.Socket())
+			return err == nil && c.Close() == nil
 		default:
 			return true
 		}

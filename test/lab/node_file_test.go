@@ -77,9 +77,8 @@ check "app" {
 		}
 	}
 	for text, want := range map[string]string{
-		settings(7003, "/bin/true") + "max_connections = 1000\n": "max_connections needs a new process, whose counters begin at zero.\n" + n.Name + " has 1 TCP session.",
-		settings(7001, "/bin/absent"):                            "would not work on this host",
-		"prot = 1\n":                                             "has an error in line",
+		settings(7001, "/bin/absent"): "would not work on this host",
+		"prot = 1\n":                  "has an error in line",
 	} {
 		add(text)
 		if _, err := n.Skein(s.ctx, "reload"); err == nil || !strings.Contains(err.Error(), want) {
@@ -87,13 +86,23 @@ check "app" {
 		}
 	}
 	listens(false, 7001, 17001)
-	listens(true, 7003, 17003) // Only the setting that needs a new process has waited.
+
+	// The session stays with the previous agent from here on.
+	original = append(original, "\nmax_connections = 1000\n"...)
+	add(settings(7003, "/bin/true"))
+	s.skein(n, "reload")
+	listens(true, 7003, 17003)
+	agent := s.agentOf(n.Name)
+	if agent.PID == n.Agent().Pid || !agent.FormerAgent {
+		t.Errorf("process %d serves, and previous agents are %v", agent.PID, agent.FormerAgents)
+	}
+	s.must(session.ask("after a new process"))
 
 	add(settings(7001, "/bin/true"))
 	s.skein(n, "reload")
 	listens(true, 7001, 17001)
 	add(settings(7002, "/bin/false"))
-	if out := s.skein(n, "reload"); !strings.Contains(out, fmt.Sprintf("(process %d)", n.Agent().Pid)) {
+	if out := s.skein(n, "reload"); !strings.Contains(out, fmt.Sprintf("(process %d)", agent.PID)) {
 		t.Errorf("the process was replaced: %s", out)
 	}
 	listens(true, 7002, 17002)
