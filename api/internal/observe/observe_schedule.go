@@ -64,8 +64,8 @@ func (s *schedule) wait(ctx context.Context, v *state.View, changed <-chan struc
 	for waited := every; ; waited += every {
 		select {
 		case <-changed:
-			s.spared = s.servers >= manyServers && time.Now().Before(s.due) && onlyObjectsDiffer(v, s.views.Get())
-			if s.spared {
+			if s.servers >= manyServers && onlyObjectsDiffer(v, s.views.Get()) {
+				s.spared = time.Now().Before(s.due) // A round that is due anyway is no sign of activity.
 				break
 			}
 			s.active = time.Now()
