@@ -26,7 +26,7 @@ type flow struct {
 	cut      *conn // the one of the two that was reset; nil: neither (tunnels)
 	over     bool  // src has sent more than rest: next is the first byte of it
 	next     byte
-	more     bool // the last splice took all that it the server receives: src has probably more
+	more     bool // the last splice took all that it asked for: src has probably more
 	last     bool // dst's stream ends with the flow
 	moved    int64
 	streak   exchange.Streak

@@ -83,8 +83,8 @@ func (h Health) hasMissingName(b *config.Backend, s *config.Server) bool {
 	return s.Host != "" && h.MissingNames[config.ServerObject(b.Name, s.Name)].Summary != ""
 }
 
-// serving returns those of the named backends of v that have a server for new clients. A server that has not been
-// checked at its address yet counts as healthy.
+// serving returns those of the named backends of v that have a server for new clients. A server
+// that has not been checked at its address yet counts as healthy.
 func (h Health) serving(v *state.View, names []string) map[string]bool {
 	serving, named := map[string]bool{}, document.Selection{Backends: names}.HasBackend()
 	for _, b := range v.Config.Backends {

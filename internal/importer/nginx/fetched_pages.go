@@ -120,7 +120,7 @@ func (s *site) fetchFrom(p *draft.Block, to location, uri string, from *draft.Ru
 	return ""
 }
 
-// passedPath is what the server of l is the server receives: a path in `proxy_pass` replaces that of the location.
+// passedPath is what the server of l is asked for: a path in `proxy_pass` replaces that of the location.
 func (l location) passedPath(uri string) string {
 	_, server, _ := strings.Cut(l.last("proxy_pass").arg(1), "://")
 	if socket, is := strings.CutPrefix(server, "unix:"); is {

@@ -482,7 +482,7 @@ func (l location) alone(w directive) bool {
 	return w.arg(3) == "break" && l.path != "" && l.onward == nil && slices.ContainsFunc(l.inner, func(d directive) bool { return d.name() == "rewrite" && d.no == w.no && d.file == w.file })
 }
 
-// rewritten is what servers are the server receives: what a `rewrite` has made of the path, and put in the place of its beginning cut.
+// rewritten is what servers are asked for: what a `rewrite` has made of the path, and put in the place of its beginning cut.
 func (s *site) rewritten(l location, cut, put string) []draft.Item {
 	if l.onward == nil {
 		for _, w := range l.all("rewrite") {

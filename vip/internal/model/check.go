@@ -50,7 +50,7 @@ func (c *checker) self(s *Setup) {
 	c.also("", s.Also)
 }
 
-// also looks at the additional heartbeat addresses per node.
+// also looks at the further heartbeat addresses of a node.
 func (c *checker) also(who string, also []netip.AddrPort) {
 	if len(also) >= MaxLinks {
 		c.bad("%s%d heartbeat addresses, want at most %d", who, 1+len(also), MaxLinks)
