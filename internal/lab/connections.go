@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"net"
+	"net/http"
 	"net/netip"
 	"strings"
 	"sync/atomic"
@@ -60,7 +61,10 @@ type Connection struct {
 	echoed atomic.Int64
 	sent   atomic.Int64
 	ended  chan struct{}
-	err    error // It is set before ended is closed.
+
+	// These are set before ended is closed.
+	err     error
+	endedAt time.Time
 }
 
 // HostAt returns the name of the host with an address of ServeVia's first line, or the line.
@@ -76,6 +80,51 @@ func (w *World) HostAt(line string) string {
 
 // Connect opens a Connection from h. It is closed when ctx ends.
 func (h *Host) Connect(ctx context.Context, target netip.AddrPort) (*Connection, error) {
+	return h.openConnection(ctx, target, func(net.Conn, *bufio.Reader) error { return nil })
+}
+
+// ConnectWebSocket is Connect for the path /websocket of a WebServer.
+func (h *Host) ConnectWebSocket(ctx context.Context, target netip.AddrPort) (*Connection, error) {
+	return h.openConnection(ctx, target, func(conn net.Conn, r *bufio.Reader) error {
+		_, err := fmt.Fprintf(conn, "GET /websocket HTTP/1.1\r\nHost: %v\r\n%sSec-WebSocket-Version: 13\r\n"+
+			"Sec-WebSocket-Key: %s\r\n\r\n", target, upgradeHeaders, webSocketKey)
+		if err != nil {
+			return err
+		}
+		response, err := http.ReadResponse(r, nil)
+		if err != nil {
+			return err
+		}
+		defer response.Body.Close()
+		if response.StatusCode != http.StatusSwitchingProtocols {
+			return fmt.Errorf("the response is %s", response.Status)
+		}
+		return nil
+	})
+}
+
+// The key and its answer are the example of RFC 6455, section 1.3.
+const (
+	upgradeHeaders  = "Connection: Upgrade\r\nUpgrade: websocket\r\n"
+	webSocketKey    = "dGhlIHNhbXBsZSBub25jZQ=="
+	webSocketAccept = "s3pPLMBiTxaQ9kYGzzhZRbK+xOo="
+)
+
+// serveWebSocket accepts ConnectWebSocket, and then does what ServeVia does. It sends no frames,
+// because proxies do not read them.
+func serveWebSocket(rw http.ResponseWriter, _ *http.Request) {
+	c, buffered, err := http.NewResponseController(rw).Hijack()
+	if err != nil {
+		http.Error(rw, err.Error(), http.StatusInternalServerError)
+		return
+	}
+	defer c.Close()
+	fmt.Fprintf(c, "HTTP/1.1 101 Switching Protocols\r\n%sSec-WebSocket-Accept: %s\r\n\r\n%v\n",
+		upgradeHeaders, webSocketAccept, c.RemoteAddr())
+	_, _ = io.Copy(c, buffered)
+}
+
+func (h *Host) openConnection(ctx context.Context, target netip.AddrPort, handshake func(net.Conn, *bufio.Reader) error) (*Connection, error) {
 	conn, err := h.Dial(ctx, "tcp", target.String())
 	if err != nil {
 		return nil, err
@@ -83,6 +132,9 @@ func (h *Host) Connect(ctx context.Context, target netip.AddrPort) (*Connection,
 	context.AfterFunc(ctx, func() { conn.Close() })
 	_ = conn.(*net.TCPConn).SetKeepAlive(false) // A silent client must learn of a failure without it.
 	r := bufio.NewReader(conn)
+	if err := handshake(conn, r); err != nil {
+		return nil, fmt.Errorf("handshake with %v: %w", target, err)
+	}
 	line, err := r.ReadString('\n')
 	if err != nil {
 		return nil, fmt.Errorf("read the first line from %v: %w", target, err)
@@ -95,6 +147,7 @@ func (h *Host) Connect(ctx context.Context, target netip.AddrPort) (*Connection,
 				c.echoed.Add(1)
 			}
 		}
+		c.endedAt = time.Now()
 	}()
 	return c, nil
 }
@@ -123,6 +176,16 @@ func (c *Connection) Await(ctx context.Context) error {
 
 // Ended is closed when the client has learned that the connection is over.
 func (c *Connection) Ended() <-chan struct{} { return c.ended }
+
+// EndedAt returns when the client learned that, or the zero time.
+func (c *Connection) EndedAt() time.Time {
+	select {
+	case <-c.ended:
+		return c.endedAt
+	default:
+		return time.Time{}
+	}
+}
 
 // Close closes the connection.
 func (c *Connection) Close() { c.conn.Close() }

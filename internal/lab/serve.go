@@ -67,6 +67,7 @@ func (h *Host) ServeHTTP(name string, port uint16) (*WebServer, error) {
 		case <-r.Context().Done():
 		}
 	})
+	mux.HandleFunc("/websocket", serveWebSocket)
 	mux.HandleFunc("/", func(rw http.ResponseWriter, _ *http.Request) { fmt.Fprintln(rw, name) })
 	w.server = &http.Server{
 		Handler: http.HandlerFunc(func(rw http.ResponseWriter, r *http.Request) {

@@ -19,8 +19,8 @@ const (
 	// A download takes so many bytes a second of an answer that is longer than any run.
 	downloadRate  = 2_000_000
 	downloadBytes = 1_000_000_000
-	// An answer that takes longer is lost. After a pause of 1.5 s, TCP retransmits at about 3.2 s.
-	patience = 5 * time.Second
+	// Patience is how long a client waits. After a pause of 1.5 s, TCP retransmits at about 3.2 s.
+	Patience = 5 * time.Second
 )
 
 // Cargo is what clients have open when something happens. Only one goroutine may use it.
@@ -61,7 +61,7 @@ func (s *Stage) Load(ctx context.Context) (*Cargo, error) {
 		})
 	}
 	for range Active {
-		l := &lab.Load{Target: front, KeepAlive: true, Every: 100 * time.Millisecond, Deadline: patience}
+		l := &lab.Load{Target: front, KeepAlive: true, Every: 100 * time.Millisecond, Deadline: Patience}
 		c.active = append(c.active, l)
 		run(l.Run)
 		time.Sleep(l.Every / Active) // In step, all of them could miss a short outage.
@@ -98,7 +98,7 @@ func (c *Cargo) Unload(ctx context.Context, since time.Time) Lost {
 	var lost Lost
 	before := c.download.Report()
 	// A connection that only waits so far may still be reset, or go on.
-	wait, cancel := context.WithTimeout(ctx, patience)
+	wait, cancel := context.WithTimeout(ctx, Patience)
 	now := time.Now()
 	waits := func(l *lab.Load) bool { return len(l.Record.Since(now)) == 0 }
 	_ = Until(wait, func() bool { // What has not happened by then counts as lost.

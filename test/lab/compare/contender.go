@@ -30,6 +30,8 @@ type contender interface {
 	stop(context.Context, *lab.Host) error  // in good order, as the service manager does; returns when the address has been let go
 	move(context.Context, *lab.Host) error  // away from the host, as planned
 	unmove(context.Context, *lab.Host) error
+	// upgrade replaces the programs on all hosts. next is the later skein.
+	upgrade(ctx context.Context, holder *lab.Host, next string) error
 	// logs are the ends of its logs, for when something goes wrong.
 	logs() string
 }
@@ -98,6 +100,7 @@ type venue struct {
 	contender
 	dir      string
 	commit   string
+	next     string // It is the program of an upgrade.
 	keep     bool
 	thaw     func() error // of what is frozen
 	overload time.Duration
@@ -109,7 +112,7 @@ func open(ctx context.Context, o options, m maker) (_ *venue, err error) {
 	if err != nil {
 		return nil, err
 	}
-	v := &venue{keep: o.keep, commit: version.Commit, overload: o.overload}
+	v := &venue{keep: o.keep, commit: version.Commit, next: o.next, overload: o.overload}
 	if v.dir, err = os.MkdirTemp("", "skein-lab-"); err != nil {
 		return nil, err
 	}

@@ -208,6 +208,9 @@ the load of the machine and for how long it stood still itself.
 			continue
 		}
 		fmt.Fprintf(&b, "\n%s\n", strings.ToUpper(s.title[:1])+s.title[1:])
+		if s.sessions {
+			b.WriteString("  25 sessions send, 25 only listen, and there is no download. Open: until the listeners had a reset; 5000 if they had none.\n")
+		}
 		fmt.Fprintf(&b, "  %-32s %4s %8s %8s %8s %6s %8s %13s %9s %15s %15s %6s\n",
 			"", "runs", "median", "p95", "longest", "never", "failed", "lost of 25+25", "downloads", "two: med, max", "none: med, max", "open")
 		for _, m := range makers {

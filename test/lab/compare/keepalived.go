@@ -84,7 +84,7 @@ func (c *pair) write(h *lab.Host, priority int) error {
 	}
 	haproxy := fmt.Sprintf(`global
   maxconn 4000
-  hard-stop-after 2s
+  stats socket %s expose-fd listeners
 defaults
   mode http
   timeout connect 5s
@@ -101,7 +101,7 @@ backend shop
   balance leastconn
   option httpchk GET /healthz
   default-server check inter 500ms
-`, stage.VIP, stage.FrontPort)
+`, c.path(h, "haproxy.sock"), stage.VIP, stage.FrontPort)
 	for _, w := range c.s.Servers {
 		haproxy += fmt.Sprintf("  server %s %v\n", w.Name, w.Addr)
 	}
@@ -182,18 +182,7 @@ func (c *pair) start(_ context.Context, h *lab.Host) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if !alive(c.haproxy[h.Name]) {
-		p, err := c.launch(h, "haproxy", lab.Command(haproxyPath, "-db", "-f", c.path(h, "haproxy.cfg")))
-		if err != nil {
-			return err
-		}
-		c.haproxy[h.Name] = p
-		if c.profile.tuned {
-			if err := errors.Join(c.track(h, "exited", 0), c.track(h, "maintenance", 0)); err != nil {
-				return err
-			}
-			go c.reportExit(h, p)
-		}
-		if err := os.WriteFile(c.path(h, "haproxy.pid"), fmt.Appendln(nil, p.Pid), 0o600); err != nil {
+		if err := c.startHAProxy(h); err != nil {
 			return err
 		}
 	}
@@ -212,6 +201,23 @@ func (c *pair) start(_ context.Context, h *lab.Host) error {
 		c.keepalived[h.Name] = p
 	}
 	return nil
+}
+
+// startHAProxy starts the HAProxy that serves the host from now on. The caller holds c.mu.
+func (c *pair) startHAProxy(h *lab.Host, flags ...string) error {
+	flags = append([]string{"-db", "-f", c.path(h, "haproxy.cfg")}, flags...)
+	p, err := c.launch(h, "haproxy", lab.Command(haproxyPath, flags...))
+	if err != nil {
+		return err
+	}
+	c.haproxy[h.Name] = p
+	if c.profile.tuned {
+		if err := errors.Join(c.track(h, "exited", 0), c.track(h, "maintenance", 0)); err != nil {
+			return err
+		}
+		go c.reportExit(h, p)
+	}
+	return os.WriteFile(c.path(h, "haproxy.pid"), fmt.Appendln(nil, p.Pid), 0o600)
 }
 
 func alive(p *lab.Process) bool {
@@ -297,10 +303,9 @@ func (c *pair) stop(_ context.Context, h *lab.Host) error {
 	if err := keepalived.Stop(bootPatience); err != nil {
 		return err
 	}
-	if err := haproxy.Signal(unix.SIGUSR1); err != nil {
-		return err
-	}
-	return nil
+	// Connections whose clients have followed the address would keep it for a minute.
+	time.AfterFunc(2*time.Second, haproxy.Kill)
+	return haproxy.Signal(unix.SIGUSR1)
 }
 
 // move takes the host's priority away and has keepalived read it. With nopreempt, only a fault

@@ -31,6 +31,7 @@ type options struct {
 	runs       int
 	binary     string
 	before     string
+	next       string
 	every      time.Duration
 	results    string
 	overload   time.Duration
@@ -49,6 +50,7 @@ func main() {
 	flag.IntVar(&o.runs, "runs", 20, "how often each scenario is played by each contender, those counted that are kept already")
 	flag.StringVar(&o.binary, "binary", "bin/skein", "the skein to test")
 	flag.StringVar(&o.before, "before", "", "an earlier skein, for the contender skein-before")
+	flag.StringVar(&o.next, "next", "bin/skein-next", "the same skein with a later version, for the scenario sessions-upgrade")
 	flag.DurationVar(&o.every, "every", time.Millisecond, "how often the client opens a connection, which is the resolution of outages")
 	flag.StringVar(&o.results, "results", "test/lab/results", "directory of the figures")
 	flag.DurationVar(&o.overload, "overload", 10*time.Minute, "how long the machine is overloaded while nothing is wrong")
@@ -141,7 +143,7 @@ func (o options) due(m maker) (list []*scenario) {
 			if slices.Contains(o.scenarios, s.key) {
 				list = append(list, s)
 			}
-		case m.name == "keepalived-tracking" && !s.sick:
+		case s.sessions, m.name == "keepalived-tracking" && !s.sick:
 		case s.more && m.name != "skein", slices.Contains([]string{"skein-witness", "skein-tiebreak", noGrace}, m.name) && !s.pair:
 		default:
 			list = append(list, s)
@@ -222,7 +224,7 @@ func playAll(ctx context.Context, o options, m maker, doc *resultFile) error {
 		// keepalived gets a new lab for each run. In a series, the client would reuse ports that the
 		// other host has in TIME_WAIT, and those connections would get no reset. The same holds
 		// for skein without a grace period, which does not know connections as young as these.
-		if p, isKeepalived := v.contender.(*pair); isKeepalived || m.name == noGrace || next.sick {
+		if p, isKeepalived := v.contender.(*pair); isKeepalived || m.name == noGrace || next.sick || next.sessions {
 			if isKeepalived {
 				err = p.publish(filepath.Join(o.results, m.name))
 			}

@@ -64,7 +64,7 @@ func (v *venue) play(ctx context.Context, s *scenario) (first result, back *resu
 	if victim == nil {
 		return first, nil, fmt.Errorf("before %s: nobody holds the address", s.key)
 	}
-	cargo, err := v.Load(ready)
+	cargo, err := v.load(ready, s)
 	if err != nil {
 		return first, nil, fmt.Errorf("before %s: %w", s.key, err)
 	}
@@ -99,7 +99,7 @@ func (v *venue) play(ctx context.Context, s *scenario) (first result, back *resu
 		return first, nil, v.Err()
 	}
 	holder := v.Holder()
-	if cargo, err = v.Load(ready); err != nil {
+	if cargo, err = v.load(ready, s); err != nil {
 		return first, nil, fmt.Errorf("before %s: %w", s.back, err)
 	}
 	defer cargo.Close()
@@ -147,7 +147,7 @@ func (v *venue) down(since time.Time) bool {
 }
 
 // result sums up what happened since then.
-func (v *venue) result(ctx context.Context, since time.Time, before string, cargo *stage.Cargo) result {
+func (v *venue) result(ctx context.Context, since time.Time, before string, cargo load) result {
 	now := time.Now()
 	held, record := v.Held(since), &v.Fresh.Record
 	r := result{longestTwo: held.Longest, timeline: v.Timeline(since), run: run{

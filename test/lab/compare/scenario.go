@@ -36,6 +36,8 @@ type scenario struct {
 	disks bool
 	// sick: it needs a new venue afterwards, because skein stops moving for a fault that follows the VIP.
 	sick bool
+	// sessions: its clients have WebSockets. It is played only on request, in a new venue each time.
+	sessions bool
 }
 
 const millisecond = time.Millisecond
@@ -46,7 +48,7 @@ const hang = 5 * time.Second
 // Hosts that reach the gateway, and get no frame from each other, both answer while that lasts.
 const split = 2 * hang
 
-var scenarios = withSicknesses(withDiskFaults([]scenario{
+var scenarios = withSessions(withSicknesses(withDiskFaults([]scenario{
 	{
 		key: "killed", title: "agent (proxy) killed", moves: true,
 		do:   func(_ context.Context, v *venue, h *lab.Host) error { return v.proxy(h).Signal(unix.SIGKILL) },
@@ -145,7 +147,7 @@ var scenarios = withSicknesses(withDiskFaults([]scenario{
 	{
 		key: "overload", title: "nothing wrong, but the machine overloaded", once: true, do: overloaded, undo: nothing,
 	},
-}))
+})))
 
 // overloaded burns the processors for as long as was asked, twice as many threads as there are.
 func overloaded(ctx context.Context, v *venue, _ *lab.Host) error {

@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"os/exec"
+	"path/filepath"
 	"slices"
 	"strings"
 
@@ -26,7 +27,11 @@ type cluster struct {
 
 // newSkein prepares as many nodes as roles.
 func newSkein(binary string, s *stage.Stage, dir string, roles ...string) (*cluster, error) {
-	return newCluster(&fleet.Fleet{World: s.World, Binary: binary, Dir: dir}, s, roles)
+	installed := filepath.Join(dir, "skein") // An upgrade replaces this copy.
+	if err := install(binary, installed); err != nil {
+		return nil, err
+	}
+	return newCluster(&fleet.Fleet{World: s.World, Binary: binary, Agent: installed, Dir: dir}, s, roles)
 }
 
 func newCluster(f *fleet.Fleet, s *stage.Stage, roles []string) (*cluster, error) {
