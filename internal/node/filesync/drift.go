@@ -22,6 +22,10 @@ type drift struct {
 
 	Servers    map[string]string   `json:",omitempty"` // by "backend/server", the address in the files; "": they lack it
 	RolledBack map[string][]string `json:",omitempty"` // by block, the sums of its undone versions; "": its absence
+
+	// Rollbacks has the index of the rollback of each block in RolledBack. Rollbacks that share a
+	// block count as the later one.
+	Rollbacks map[string]uint64 `json:",omitempty"`
 }
 
 func (d *drift) any() bool { return d != nil && len(d.Servers)+len(d.RolledBack) > 0 }
@@ -31,6 +35,10 @@ func (d *drift) clone() *drift {
 	next.Servers, next.RolledBack = map[string]string{}, map[string][]string{}
 	maps.Copy(next.Servers, d.Servers)
 	maps.Copy(next.RolledBack, d.RolledBack)
+	next.Rollbacks = map[string]uint64{}
+	for name := range d.RolledBack {
+		next.Rollbacks[name] = d.Rollbacks[name]
+	}
 	return &next
 }
 
@@ -219,6 +227,7 @@ func (d *drift) noteRollback(before, r *revision) {
 	}
 	was, is := blocksOf(r.parses, undone), blocksOf(r.parses, r.Text)
 	for _, name := range was.differing(is) {
+		d.joinRollback(name, r.Index)
 		sums, sum := d.RolledBack[name], was.byName[name].sum
 		switch {
 		case len(sums) > 0 && sums[0] == is.byName[name].sum: // It is as before its first rollback.
@@ -227,6 +236,19 @@ func (d *drift) noteRollback(before, r *revision) {
 			d.RolledBack[name] = append(slices.Clip(sums), sum)
 		}
 	}
+}
+
+// joinRollback adds a block to a rollback, with the others of the block's previous rollback.
+func (d *drift) joinRollback(name string, index uint64) {
+	if _, again := d.RolledBack[name]; again {
+		previous := d.Rollbacks[name]
+		for other, at := range d.Rollbacks {
+			if at == previous {
+				d.Rollbacks[other] = index
+			}
+		}
+	}
+	d.Rollbacks[name] = index
 }
 
 // dropChanged forgets the servers and blocks that the file behind r has changed.
