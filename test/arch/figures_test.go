@@ -6,7 +6,6 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
-	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -53,88 +52,85 @@ func TestResultsNameACommitOfTheRepository(t *testing.T) {
 // headline is a row of the README's table. Less is better in each.
 type headline struct {
 	what, unit    string
-	skein, others []float64 // Several measurements are shown as their range.
-	// These are empty where they were not measured.
-	defaults, nginx []float64
+	skein, others float64
+	// These are nil where they were not measured.
+	defaults, nginx *float64
 }
 
-func number(t *testing.T, text, pattern string) []float64 {
+// sum adds the figures that the groups of a pattern find in a result file.
+func sum(t *testing.T, path, pattern string) (total float64) {
 	t.Helper()
-	m := regexp.MustCompile(pattern).FindStringSubmatch(text)
+	m := regexp.MustCompile(pattern).FindStringSubmatch(contents(t, path))
 	if m == nil {
-		t.Fatalf("the results have no figure that matches %s", pattern)
+		t.Fatalf("%s has no figure that matches %s", path, pattern)
 	}
-	var all []float64
 	for _, s := range m[1:] {
-		n, _ := strconv.ParseFloat(s, 64) // The patterns take only numbers, or nothing for 0.
-		all = append(all, n)
+		n, _ := strconv.ParseFloat(s, 64) // The patterns take only numbers.
+		total += n
 	}
-	return all
+	return total
 }
 
 func headlines(t *testing.T) []headline {
-	compared := contents(t, "test/lab/results/compare.txt")
-	// The columns are patterns for the rest of a contender's line. Their figures are added.
+	// The columns are patterns for the rest of a contender's line.
 	const outage, lost, openWait = ` +\d+ +([\d.]+)`, `  .* ([\d.]+) \+ ([\d.]+)`, `  .* (\d+)\n`
 	faultOf := func(skein, what, unit, scenario, columns string) headline {
-		of := func(contender string) []float64 {
-			line := `\n` + regexp.QuoteMeta(scenario) + `.*\n(?:  .*\n)*?  ` + contender
-			sum := 0.0
-			for _, n := range number(t, compared, line+columns) {
-				sum += n
-			}
-			return []float64{sum}
+		path := "test/lab/results/compare.txt"
+		if strings.HasPrefix(scenario, "WebSockets") {
+			path = "test/lab/results/sessions.txt"
+		}
+		of := func(contender string) float64 {
+			return sum(t, path, `\n`+regexp.QuoteMeta(scenario)+`.*\n(?:  .*\n)*?  `+contender+columns)
 		}
 		return headline{
 			what: what, unit: unit, skein: of(skein),
-			others: of(`keepalived \+ haproxy, [\d.]+ s`), defaults: of(`keepalived \+ haproxy, defaults`),
+			others: of(`keepalived \+ haproxy, [\d.]+ s`), defaults: new(of(`keepalived \+ haproxy, defaults`)),
 		}
 	}
 	fault := func(what, unit, scenario, columns string) headline {
 		return faultOf("skein, two nodes", what, unit, scenario, columns)
 	}
-	day := contents(t, "test/bench/results/daily.md")
 	daily := func(what, rate string) headline {
-		of := func(host string) []float64 { return number(t, day, `\n\| `+rate+` \| `+host+` \| ([\d.]+)`) }
+		of := func(host string) float64 {
+			return sum(t, "test/bench/results/daily.md", `\n\| `+rate+` \| `+host+` \| ([\d.]+)`)
+		}
 		return headline{
 			what: what, unit: " %", skein: of("skein"),
-			others: of("HAProxy with keepalived"), nginx: of("nginx with keepalived"),
+			others: of("HAProxy with keepalived"), nginx: new(of("nginx with keepalived")),
 		}
+	}
+	memory := func(host string) float64 {
+		return sum(t, "test/bench/results/pair.md", `\n\| `+host+` \|[^|]*\| ([\d.]+)`)
 	}
 	return []headline{
 		fault("Switchover: connections lost, of 50", "", "Switchover", lost),
+		fault("Upgrade: WebSockets lost, of 50", "", "WebSockets through an upgrade", lost),
 		fault("Power loss: outage for new connections", " ms", "Node powered off", outage),
+		faultOf("skein, two nodes and a witness", "The same with a witness on a third host", " ms", "Node powered off", outage),
 		fault("Power loss: open connections wait for a reset", " ms", "Node powered off", openWait),
 		faultOf("skein, two nodes, no grace", `The same with connection_grace = "0s"`, " ms", "Node powered off", openWait),
+		fault("Power loss: a client that only listens waits", " ms", "WebSockets through a power loss", openWait),
 		fault("A pause of 1.5 s: outage for new connections", " ms", "Node paused", outage),
 		fault("A pause of 1.5 s: connections lost, of 50", "", "Node paused", lost),
-		idleMemory(t),
+		{what: "Memory when idle", unit: " MiB", skein: memory("skein"), others: memory("HAProxy with keepalived[^|]*")},
 		daily("CPU when idle, of one core", "0"),
 		daily("CPU at 1,000 HTTPS requests a second, of one core", "1000"),
 	}
 }
 
-func idleMemory(t *testing.T) headline {
-	of := func(host string) []float64 {
-		return number(t, contents(t, "test/bench/results/pair.md"), `\n\| `+host+` \|[^|]*\| ([\d.]+)`)
-	}
-	// The kernel may have reclaimed pages of one pair's binary, so both pairs count.
-	skein := append(of("skein"), of("skein with an empty sticky table")...)
-	return headline{what: "Memory when idle", unit: " MiB", skein: skein, others: of("HAProxy with keepalived[^|]*")}
-}
+// givingUp is the time in ms after which the lab's clients stop waiting.
+const givingUp = 5000
 
-func (h headline) show(all []float64) string {
-	if len(all) == 0 {
+func (h headline) show(n *float64) string {
+	switch {
+	case n == nil:
 		return ""
+	case h.unit == " ms" && *n >= givingUp:
+		return fmt.Sprintf("over %d ms", givingUp)
+	case *n < 10:
+		return fmt.Sprintf("%.2g%s", *n, h.unit)
 	}
-	rounded := func(n float64) string {
-		if n < 10 {
-			return fmt.Sprintf("%.2g", n)
-		}
-		return fmt.Sprintf("%.0f", n)
-	}
-	ends := []string{rounded(slices.Min(all)), rounded(slices.Max(all))}
-	return strings.Join(slices.Compact(ends), " to ") + h.unit
+	return fmt.Sprintf("%.0f%s", *n, h.unit)
 }
 
 // The README's table and picture come from the result files. -rewrite writes both.
@@ -143,7 +139,7 @@ func TestReadmeHasTheMeasuredFigures(t *testing.T) {
 	rows, table := headlines(t), head+"|---|--:|--:|--:|--:|\n"
 	for _, h := range rows {
 		table += fmt.Sprintf("| %s | %s | %s | %s | %s |\n",
-			h.what, h.show(h.skein), h.show(h.others), h.show(h.defaults), h.show(h.nginx))
+			h.what, h.show(&h.skein), h.show(&h.others), h.show(h.defaults), h.show(h.nginx))
 	}
 	before, rest, _ := strings.Cut(contents(t, "README.md"), head)
 	_, after, _ := strings.Cut(rest, "\n\n")
@@ -169,11 +165,10 @@ text { fill: #1f2328 } .skein { fill: #1a7f37 } .others { fill: #8c959f }
 	bar("skein", left, 10, 14, "skein")
 	bar("others", left+90, 10, 14, "HAProxy + keepalived, tuned")
 	for i, h := range rows {
-		skein, others := slices.Max(h.skein), slices.Max(h.others)
-		y, longest := top+i*step, max(skein, others, 0.01) // Both may be 0.
+		y, longest := top+i*step, max(h.skein, h.others, 0.01) // Both may be 0.
 		fmt.Fprintf(&b, `<text x="%d" y="%d" text-anchor="end">%s</text>`+"\n", left-12, y+20, h.what)
-		bar("skein", left, y, max(1, width*skein/longest), h.show(h.skein))
-		bar("others", left, y+17, max(1, width*others/longest), h.show(h.others))
+		bar("skein", left, y, max(1, width*h.skein/longest), h.show(&h.skein))
+		bar("others", left, y+17, max(1, width*h.others/longest), h.show(&h.others))
 	}
 	return b.String() + "</svg>\n"
 }
