@@ -1,6 +1,7 @@
 package syntax
 
 import (
+	"slices"
 	"strings"
 	"testing"
 )
@@ -108,5 +109,16 @@ EOT
 	}
 	if _, _, err := Withhold([]byte("frontend {{")); err == nil {
 		t.Error("what can't be read was let through")
+	}
+}
+
+// The error of a source quotes its URL without the query.
+func TestThePathOfAURLWithAQueryIsASecretByItself(t *testing.T) {
+	_, secrets, err := Withhold([]byte(`list "cdn" { url = "https://lists.test/Xq7.hP2k9z/ips?format=text" }` + "\n"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	if !slices.Contains(secrets, "Xq7.hP2k9z/ips") {
+		t.Errorf("got %q, want the path among them", secrets)
 	}
 }
