@@ -122,3 +122,21 @@ func TestThePathOfAURLWithAQueryIsASecretByItself(t *testing.T) {
 		t.Errorf("got %q, want the path among them", secrets)
 	}
 }
+
+// HCL cuts a text into several tokens at each "%" and "$".
+func TestAURLWithEscapesIsWithheldInOnePiece(t *testing.T) {
+	for text, want := range map[string]string{
+		`list "cdn" { url = "https://lists.test/Xq7%2FhP2%2Bk9z?format=text" }`: "Xq7%2FhP2%2Bk9z",
+		`list "cdn" { url = "https://lists.test/Xq7$hP2$k9z" }`:                 "Xq7$hP2$k9z",
+		`check "http" { path = "/health?code=Xq7%2FhP2%2Bk9z" }`:                "Xq7%2FhP2%2Bk9z",
+		`forward_auth "sso" { url = "https://sso.test/a%20b?code=Xq7%2Bk9z" }`:  "Xq7%2Bk9z",
+	} {
+		fit, secrets, err := Withhold([]byte(text + "\n"))
+		if err != nil {
+			t.Fatal(err)
+		}
+		if strings.Contains(string(fit), "k9z") || !slices.Contains(secrets, want) {
+			t.Errorf("got %s with the secrets %q, want %q withheld", fit, secrets, want)
+		}
+	}
+}
