@@ -13,19 +13,24 @@ import (
 type Listing struct {
 	Journal Journal
 	events  []document.Event
+	others  []document.Event
 }
 
 // NewListing merges the local events of another node into j, in the order of time.
 func NewListing(j Journal, others []document.Event) Listing {
-	all := make([]document.Event, 0, len(j.events)+len(others))
+	all, rest := make([]document.Event, 0, len(j.events)+len(others)), others
 	for _, e := range j.events {
-		for len(others) > 0 && others[0].At.Before(e.At) {
-			all, others = append(all, others[0]), others[1:]
+		for len(rest) > 0 && rest[0].At.Before(e.At) {
+			all, rest = append(all, rest[0]), rest[1:]
 		}
 		all = append(all, e)
 	}
-	return Listing{j, withoutRepeats(append(all, others...))}
+	return Listing{j, withoutRepeats(append(all, rest...)), others}
 }
+
+// Continued returns the listing of a later journal for a reader that follows l. That reader gets no
+// later events of the other node, so they must not displace this node's own view of a change.
+func (l Listing) Continued(j Journal) Listing { return NewListing(j, l.others) }
 
 // LocalTo returns the events that a node has seen, and could not replicate.
 func LocalTo(node string, all []document.Event) []document.Event {

@@ -38,3 +38,17 @@ func TestAReaderThatResumesGetsNoRepeatOfTheOtherNodesEvent(t *testing.T) {
 		t.Errorf("got %q, want only new", got)
 	}
 }
+
+func TestAFollowerGetsAFailoverOnce(t *testing.T) {
+	at := time.UnixMilli(1e12)
+	other := document.Event{ID: "other", At: at, Name: "public", From: "lb1", To: "lb2", SeenBy: "lb2", Local: true}
+	own := document.Event{ID: "own", At: at.Add(time.Second), Name: "public", From: "lb1", To: "lb2", SeenBy: "lb1"}
+	j := NewJournal(at).With([]document.Event{{ID: "read", At: at}})
+	for want, known := range map[string][]document.Event{"own": nil, "other": {other}} {
+		l := NewListing(j, known)
+		later := l.Continued(j.With([]document.Event{own})).AfterInJournal("read", own.At)
+		if got := idsOf(slices.Concat(l.All(), later)); !slices.Equal(got, []string{"read", want}) {
+			t.Errorf("got %q, want read and %s", got, want)
+		}
+	}
+}

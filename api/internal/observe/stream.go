@@ -45,7 +45,7 @@ func (s *Observer) streamEvents(w http.ResponseWriter, r *http.Request, j events
 		last := j.Journal.LastID()
 		journal, grown := s.seen.journal.Watch()
 		if journal.LastID() != last {
-			j = s.listing(journal)
+			j = j.Continued(journal)
 			events = j.AfterInJournal(last, time.Now())
 			continue
 		}
