@@ -40,6 +40,10 @@ type Options struct {
 	Seal func(purpose string, secret []byte) ([]byte, error)
 	Open func(purpose string, sealed []byte) ([]byte, error)
 
+	// Started is closed when Views no longer passes through the past states of the log. It may be
+	// nil if Views never does.
+	Started <-chan struct{}
+
 	// Optional: checks of a change. One that is nil is skipped.
 
 	// CheckWith is Check for a view with certificates that the cluster has not stored yet.

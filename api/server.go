@@ -9,6 +9,7 @@ import (
 	"net"
 	"net/http"
 	"os"
+	"strings"
 	"syscall"
 	"time"
 
@@ -19,6 +20,7 @@ import (
 	"github.com/skeinlb/skein/internal/base/panics"
 	"github.com/skeinlb/skein/internal/base/redact"
 	"github.com/skeinlb/skein/internal/tail"
+	"github.com/skeinlb/skein/internal/watch"
 )
 
 // Bounds of the API. A configuration of 4 MiB is at most twice that as JSON.
@@ -31,6 +33,7 @@ const (
 	writeTimeout = 2 * time.Minute // an apply waits for slow nodes
 	idleTimeout  = 2 * time.Minute
 	stopTimeout  = 2 * time.Second
+	replayWait   = 3 * time.Second // from the start, until requests no longer wait for the log
 )
 
 // Server answers the admin API. Any number of Serve calls may run at once.
@@ -38,6 +41,8 @@ type Server struct {
 	opts Options
 	mux  *http.ServeMux
 	by   map[string]route // by pattern of mux
+
+	created time.Time
 
 	parts
 }
@@ -47,7 +52,7 @@ func New(o Options) *Server {
 	if o.Tail == nil {
 		o.Tail = new(tail.Hub)
 	}
-	s := &Server{opts: o, mux: http.NewServeMux()}
+	s := &Server{opts: o, mux: http.NewServeMux(), created: time.Now()}
 	s.parts = newParts(o, s.isAct)
 	s.route()
 	return s
@@ -93,7 +98,7 @@ func (s *Server) Serve(ctx context.Context, l net.Listener) error {
 
 func (s *Server) serve(ctx context.Context, l net.Listener, h http.Handler) error {
 	srv := &http.Server{
-		Handler:           panics.Handler(s.opts.Log, h),
+		Handler:           panics.Handler(s.opts.Log, s.afterReplay(h)),
 		ReadHeaderTimeout: headTimeout,
 		ReadTimeout:       readTimeout,
 		WriteTimeout:      writeTimeout,
@@ -126,6 +131,20 @@ func (s *Server) serve(ctx context.Context, l net.Listener, h http.Handler) erro
 		return nil
 	}
 	return fmt.Errorf("serve the API on %s: %w", l.Addr(), err)
+}
+
+// afterReplay holds requests back while a new agent reads its log. systemd reports the start
+// earlier, and the next command of a script would not find its node, server or configuration.
+// Questions about this node and the status do not wait, because they show how far it is.
+func (s *Server) afterReplay(h http.Handler) http.Handler {
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		left, path := replayWait-time.Since(s.created), r.URL.Path
+		exempt := path == "/v1/status" || path == "/v1/node" || strings.HasPrefix(path, "/v1/node/")
+		if s.opts.Started != nil && left > 0 && !exempt {
+			watch.Next(r.Context(), time.After(left), s.opts.Started)
+		}
+		h.ServeHTTP(w, r)
+	})
 }
 
 // handle turns a handler's error into an answer. It is the only place that does.

@@ -244,6 +244,22 @@ func (c *Cluster) Fail(err error) {
 	c.mu.Unlock()
 }
 
+// Restart returns a client of a new agent of a node, which reads its log until started is closed.
+func (c *Cluster) Restart(t testing.TB, node string, started <-chan struct{}) *client.Client {
+	options, pipe := c.Nodes[node].Options(), newPipeListener()
+	options.Started = started
+	server := api.New(options)
+	var serving sync.WaitGroup
+	serving.Go(func() {
+		if err := server.Serve(t.Context(), pipe); err != nil {
+			t.Error(err)
+		}
+	})
+	cl := client.NewDial(node, pipe.dial)
+	t.Cleanup(func() { cl.Close(); serving.Wait() })
+	return cl
+}
+
 // Client returns a client of a node. It is closed with the test.
 func (c *Cluster) Client(t testing.TB, node string) *client.Client {
 	cl := client.NewDial(node, c.Nodes[node].DialAPI)

@@ -41,6 +41,7 @@ func (n *Node) serveAPI(ctx context.Context) error {
 	server := api.New(api.Options{
 		Self: n.conf.Name, Views: n.machine.Views(), Running: n.plane.Running(), Report: n.report, Check: n.plane.Engine().Check, Absent: n.absent, Explain: n.failover.Explain,
 		Parses:        n.machine.Parses(),
+		Started:       n.cluster.Started(),
 		ReportOn:      n.reportOn,
 		Raft:          func() document.RaftReport { return n.reportRaft(n.cluster.Stats()) },
 		CheckWith:     n.checkWith,

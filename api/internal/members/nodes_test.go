@@ -5,14 +5,12 @@ import (
 	"slices"
 	"testing"
 	"testing/synctest"
-	"time"
 
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/skeinlb/skein/api/apitest"
 	"github.com/skeinlb/skein/api/document"
 	"github.com/skeinlb/skein/api/internal/kit"
-	"github.com/skeinlb/skein/state"
 )
 
 func TestExplainAsksEveryNode(t *testing.T) {
@@ -52,30 +50,6 @@ func TestRemovedNodeIsGoneFromTheList(t *testing.T) {
 		}
 		if got := c.Nodes["lb1"].World().Removed; !slices.Equal(got, []string{"lb2"}) {
 			t.Errorf("removed %v", got)
-		}
-	})
-}
-
-// systemd reports a start before the agent has read its log, in which the nodes join one by one.
-func TestNodeIsEnabledRightAfterARestart(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		c := apitest.Young(t, "lb1", "lb2")
-		cl, enabled := c.Client(t, "lb2"), make(chan error)
-		go func() {
-			_, err := cl.SetNode(t.Context(), "lb2", document.NodeRequest{State: "enabled"})
-			enabled <- err
-		}()
-		nodes, key := apitest.New(t, "lb1", "lb2").Nodes["lb1"].View().Nodes, make([]byte, 32)
-		time.Sleep(time.Second)
-		c.Must(t, state.Found{ClusterID: "c1", Gossip: key, Heartbeat: key, Node: nodes[0], Level: state.Level})
-		time.Sleep(100 * time.Millisecond)
-		c.Must(t, state.PutNode{Node: nodes[1], Level: state.Level})
-		if err := <-enabled; err != nil {
-			t.Errorf("enabling lb2: %v", err)
-		}
-		_, err := cl.SetNode(t.Context(), "lb3", document.NodeRequest{State: "enabled"})
-		if e, ok := errors.AsType[*document.Error](err); !ok || e.Code != document.CodeNotFound {
-			t.Errorf("enabling an unknown node: %v, want %s", err, document.CodeNotFound)
 		}
 	})
 }

@@ -26,18 +26,5 @@ func (s *Proposer) ViewAt(ctx context.Context, revision uint64) *state.View {
 	return v
 }
 
-// ViewWithNode returns this node's view when it has the named node, or after a moment. An agent
-// answers as soon as it has started, and may then still be reading the entries of its members.
-func (s *Proposer) ViewWithNode(ctx context.Context, name string) *state.View {
-	s.Started(ctx)
-	ctx, cancel := context.WithTimeout(ctx, LogLag)
-	defer cancel()
-	v, _ := s.opts.Views.Wait(ctx, func(v *state.View) bool {
-		_, known := v.Node(name)
-		return known
-	})
-	return v
-}
-
 // startTimeout is the time in which a node that has just started reads the data of its cluster.
 const startTimeout = 3 * time.Second
