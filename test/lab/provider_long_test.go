@@ -9,6 +9,7 @@ import (
 	"io"
 	"net/http"
 	"net/netip"
+	"regexp"
 	"slices"
 	"strings"
 	"syscall"
@@ -165,7 +166,12 @@ func TestAFailedMoveAtAProviderHasAReasonAndAllowsAReload(t *testing.T) {
 		}
 		t.Logf("the upgrade took %v", time.Since(begin))
 	})
-	r.awaitEvent(holder, refused.Name+" is refused by the provider")
+	// The refusal itself is only in the report of the agent that the upgrade has replaced.
+	cause := regexp.MustCompile(refused.Name + " (is refused by the provider|cannot open .*provider refuses)")
+	r.until("an event that names the provider", func() bool {
+		out, _ := holder.Skein(r.ctx, "events")
+		return cause.MatchString(out)
+	})
 }
 
 func TestApplyFailsWithoutTheScriptOfAProvider(t *testing.T) {

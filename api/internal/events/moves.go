@@ -32,6 +32,8 @@ func whyMoved(s *document.Status, v *document.VIPStatus, from string, late []str
 	// Until a leader records a failover, Asked is that of the move before. Without quorum, the
 	// placement even stays on the node that has failed.
 	planned := !v.FailedOver && v.Placed != from
+	// A node may be slow to answer after a leader has acted on a fault in its last report.
+	silent := slices.Contains(late, from) && (!planned || len(worseThanHolder(s, v, from)) == 0)
 	switch {
 	case v.Asked && planned:
 		return "switchover requested by an operator", false
@@ -41,7 +43,7 @@ func whyMoved(s *document.Status, v *document.VIPStatus, from string, late []str
 		return from + " is drained", false
 	case s.Nodes[i].Stopped:
 		return from + " was stopped", !planned
-	case !s.Nodes[i].Reachable || slices.Contains(late, from) || !hears(s, from):
+	case !s.Nodes[i].Reachable || silent || !hears(s, from):
 		return from + " is not responding", true
 	case s.Nodes[i].Summary != "":
 		return from + ": " + s.Nodes[i].Summary, true

@@ -59,6 +59,28 @@ func TestAFaultOfBothNodesIsNotTheCauseOfAMove(t *testing.T) {
 	}
 }
 
+// An agent answers late during its upgrade, which an operator may begin as soon as the fault shows.
+func TestALateReportDoesNotHideTheFaultForWhichALeaderMovedAVIP(t *testing.T) {
+	report := func(short ...string) *document.NodeReport {
+		r := &document.NodeReport{Short: short, Peers: []document.PeerReport{{Name: "a", Alive: true, Fit: true}}}
+		r.Guard.Running, r.Guard.Fit = true, true
+		return r
+	}
+	for _, c := range []struct {
+		last               *document.NodeReport
+		failedOver, silent bool
+	}{{report("v"), false, false}, {report("v"), true, true}, {report(), false, true}} {
+		s := &document.Status{AsOf: document.AsOf{Node: "b", Leader: "b"}, Nodes: []document.NodeStatus{
+			{Name: "a", Role: "balancer", Alive: true, Reachable: true, Report: c.last},
+			{Name: "b", Role: "balancer", Leader: true, Alive: true, Reachable: true, Report: report()},
+		}}
+		v := &document.VIPStatus{Name: "v", Holder: "b", Placed: "b", FailedOver: c.failedOver}
+		if why, failover := whyMoved(s, v, "a", []string{"a"}); !failover || (why == "a is not responding") != c.silent {
+			t.Errorf("short of %v, failed over %v: got %q, failover %v", c.last.Short, c.failedOver, why, failover)
+		}
+	}
+}
+
 func TestAFailoverNamesALackOfCPU(t *testing.T) {
 	for percent, want := range map[int]string{49: "", 50: "; a is short of CPU, and waits for it 50 % of the time"} {
 		s := &document.Status{Nodes: []document.NodeStatus{{Name: "a", Reachable: true, Summary: "stalled", Report: &document.NodeReport{CPUWaitPercent: percent}}}}
