@@ -81,11 +81,19 @@ func TestStoredDataOpensWhole(t *testing.T) {
 				t.Errorf("%d certificates, %d nodes, %d drained, %d servers with settings, lists %v, %d ticket keys",
 					len(v.Certificates), len(v.Nodes), len(v.Drained), len(v.Servers), v.Lists, len(v.Tickets))
 			}
+			secrets := 1
+			if v.Level() >= 13 {
+				secrets++
+				large, _ := v.Secret("large")
+				if value, err := c.SealKey().Open(state.SecretPurpose("large"), large.Value); err != nil || len(value) != 65<<10 {
+					t.Errorf("the large secret has %d bytes: %v", len(value), err)
+				}
+			}
 			if v.Level() >= 3 {
 				if _, err := v.Fill(v.Config, c.SealKey().Open); err != nil {
 					t.Errorf("the secrets: %v", err)
 				}
-				if len(v.Users) != 1 || len(v.Secrets) != 1 || len(v.Maps["sites"]) != 1 || len(v.Revisions) != 2 || len(v.History) == 0 {
+				if len(v.Users) != 1 || len(v.Secrets) != secrets || len(v.Maps["sites"]) != 1 || len(v.Revisions) != 2 || len(v.History) == 0 {
 					t.Errorf("%d users, %d secrets, maps %v, %d former revisions, %d changes", len(v.Users), len(v.Secrets), v.Maps, len(v.Revisions), len(v.History))
 				}
 			}

@@ -24,6 +24,7 @@ import (
 	"math/big"
 	"os"
 	"path/filepath"
+	"strings"
 	"sync"
 	"time"
 
@@ -171,6 +172,10 @@ func fill(ctx context.Context, n *fleet.Node, dir, backup string) error {
 		return err
 	}
 	if _, err := c.SetSecret(ctx, "key", document.SecretRequest{Value: password}); err != nil {
+		return err
+	}
+	// A secret above 64 KiB raises the cluster to level 13.
+	if _, err := c.SetSecret(ctx, "large", document.SecretRequest{Value: strings.Repeat("x", 65<<10)}); err != nil {
 		return err
 	}
 	backup, err := filepath.Abs(backup)
