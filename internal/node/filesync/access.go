@@ -1,127 +1,149 @@
 package filesync
 
 import (
-	"fmt"
+	"bytes"
 	"slices"
 	"strings"
 
 	"github.com/skeinlb/skein/config"
 )
 
-// exposes reports whether mixed, which has blocks of two versions, has a site that is protected as
-// in neither of them. Top-level rules and frontends protect sites that do not name them, so the
-// parser cannot tell that a site needs such a block.
-func exposes(mixed, file, running *config.Config) bool {
-	// A site of the file needs the file's lists. A running one follows an edit of its lists.
-	sinceFile := changedObjects(file, mixed)
-	addListUsers(sinceFile, file)
-	asInFile, asRunning := unchangedSites(file, sinceFile), unchangedSites(running, changedObjects(running, mixed))
-	for _, f := range mixed.Frontends {
-		for _, r := range f.Routes {
-			if r.Site != nil && !asInFile[r.Site.Name] && !asRunning[r.Site.Name] {
-				return true
-			}
-		}
-	}
-	return false
+var (
+	// passiveBlocks are the types of blocks that do not decide who gets in.
+	passiveBlocks = []string{"backend", "changes", "log", "test", "traces"}
+	// namedBlocks are the types of blocks that act only through the blocks that name them.
+	namedBlocks = []string{"forward_auth", "jwt", "limit", "list", "map", "userlist"}
+)
+
+// version is a configuration with the blocks of its text.
+type version struct {
+	blocks
+	conf *config.Config
 }
 
-// changedObjects returns the objects of a Diff.
-func changedObjects(before, after *config.Config) map[string]bool {
-	changed := map[string]bool{}
-	for _, c := range config.Diff(before, after) {
-		changed[c.Object] = true
-	}
-	return changed
+// independent reports whether no request meets both a block that mixed has kept and one that the
+// file has edited. Each client then gets in as in the file or as in the running configuration. What
+// a block says does not count, because nearly any setting can be part of a site's protection.
+func independent(mixed, file, running version) bool {
+	kept, edited := reachBetween(file, mixed), reachBetween(running, mixed)
+	meet := slices.ContainsFunc(kept, func(r reach) bool { return slices.ContainsFunc(edited, r.meets) })
+	return !meet || onlyBackendsDiffer(running.conf, mixed.conf) || onlyBackendsDiffer(file.conf, mixed.conf)
 }
 
-// addListUsers adds to changed the frontends, routes and rules that name a changed list or login.
-func addListUsers(changed map[string]bool, version *config.Config) {
-	list := func(name string) bool { return changed[fmt.Sprintf("list %q", name)] }
-	login := func(name string) bool {
-		return slices.ContainsFunc([]string{"userlist", "jwt", "forward_auth"}, func(kind string) bool {
-			return changed[fmt.Sprintf("%s %q", kind, name)]
-		})
-	}
-	tests := func(cond *config.Cond) bool {
-		for c := range cond.Comparisons() {
-			if c.Op == config.InList && list(c.Value) {
-				return true
-			}
-		}
-		return false
-	}
-	for _, f := range version.Frontends {
-		if login(f.Auth) || slices.ContainsFunc(slices.Concat(f.Allow, f.Deny), list) {
-			changed[frontendObject(f)] = true
-		}
-		for _, r := range f.Routes {
-			if login(r.Auth) || tests(r.When) {
-				changed[routeObject(f, r)] = true
-			}
-		}
-		for _, r := range f.Rules {
-			if login(r.Auth) || tests(r.When) || tests(r.Refused) {
-				changed[r.Title] = true
-			}
-		}
-	}
+// onlyBackendsDiffer also covers the servers that are written inside a site.
+func onlyBackendsDiffer(a, b *config.Config) bool {
+	return !slices.ContainsFunc(config.Diff(a, b), func(c config.Change) bool { return !strings.HasPrefix(c.Object, "backend ") })
 }
 
-// unchangedSites reports for each site of version whether its hosts, routes and access rules are
-// all outside of changed. A rule that version lacks can only restrict it. Backends do not count.
-func unchangedSites(version *config.Config, changed map[string]bool) map[string]bool {
-	same := map[string]bool{}
-	for _, f := range version.Frontends {
-		lost := changedGuards(f, changed)
-		for _, r := range f.Routes {
-			s := r.Site
-			if s == nil {
-				continue
-			}
-			edited := changed[fmt.Sprintf("site %q", s.Name)] || changed[routeObject(f, r)]
-			unguarded := slices.ContainsFunc(lost, func(guard *config.Route) bool {
-				return guard.Site == s || guard.Site == nil && mayOverlap(guard.Hosts, s.Hosts)
-			})
-			soFar, seen := same[s.Name]
-			same[s.Name] = (soFar || !seen) && !edited && !unguarded
-		}
-	}
-	return same
+// reach is a set of requests. The zero value has all of them.
+type reach struct {
+	frontend string
+	whole    bool     // It has the requests of the frontend, and no others.
+	hosts    []string // nil: all hosts
+
+	// site names the block of a site whose hosts stay the same. Two such sites share no request,
+	// even if one has a wildcard.
+	site string
 }
 
-// changedGuards returns the conditions of those rules, routes and settings of f that keep clients
-// out, and are among the changed objects of a Diff.
-func changedGuards(f *config.Frontend, changed map[string]bool) (guards []*config.Route) {
-	restricts := f.Auth != "" || len(f.Allow)+len(f.Deny)+len(f.Limits) > 0 || f.TLS != nil && f.TLS.Clients != nil
-	if restricts && changed[frontendObject(f)] {
-		guards = append(guards, &config.Route{})
-	}
-	for _, r := range f.Rules {
-		if r.Guards() && changed[r.Title] {
-			guards = append(guards, &r.Route)
-		}
-	}
-	for _, r := range f.Routes {
-		refuses := r.Respond != nil && r.Respond.Status >= 400 || r.Drop != config.Answered
-		if refuses && changed[routeObject(f, r)] {
-			guards = append(guards, r)
-		}
-	}
-	return guards
-}
-
-func frontendObject(f *config.Frontend) string { return fmt.Sprintf("frontend %q", f.Name) }
-
-func routeObject(f *config.Frontend, r *config.Route) string {
-	return fmt.Sprintf("frontend %q route %q", f.Name, r.Name)
-}
-
-// mayOverlap reports whether two lists may have a host in common. nil stands for all hosts.
-func mayOverlap(a, b []string) bool {
-	isWildcard := func(host string) bool { return strings.HasPrefix(host, "*") }
-	if a == nil || b == nil || slices.ContainsFunc(slices.Concat(a, b), isWildcard) {
+func (r reach) meets(other reach) bool {
+	switch {
+	case r.frontend == "" || other.frontend == "":
+		return true
+	case r.whole || other.whole:
+		return r.frontend == other.frontend
+	case r.site != "" && other.site != "":
+		return r.site == other.site
+	case r.hosts == nil || other.hosts == nil:
 		return true
 	}
-	return slices.ContainsFunc(a, func(host string) bool { return slices.Contains(b, host) })
+	return slices.ContainsFunc(r.hosts, func(a string) bool {
+		return slices.ContainsFunc(other.hosts, func(b string) bool { return covers(a, b) || covers(b, a) })
+	})
+}
+
+// covers reports whether a host, which may be a wildcard, includes another.
+func covers(host, other string) bool {
+	return host == other || strings.HasPrefix(host, "*") && strings.HasSuffix(other, strings.TrimLeft(host, "*"))
+}
+
+// reachBetween returns the requests that meet a block in which a and b differ.
+func reachBetween(a, b version) []reach {
+	names, inA, inB := a.differing(b.blocks), a.reaches(), b.reaches()
+	same := func(x, y reach) bool { return x.frontend == y.frontend && slices.Equal(x.hosts, y.hosts) }
+	for name, all := range inA {
+		if a.byName[name].kind == "site" && slices.EqualFunc(all, inB[name], same) {
+			for i := range all {
+				all[i].site, inB[name][i].site = name, name
+			}
+		}
+	}
+	return append(a.reachOf(names, inA), b.reachOf(names, inB)...)
+}
+
+// reachOf returns the requests that meet the named blocks. A block of unknown reach has them all.
+func (v version) reachOf(names []string, known map[string][]reach) (all []reach) {
+	seen := map[string]bool{}
+	var add func(b block)
+	add = func(b block) {
+		if b.sum == "" || seen[b.name] || slices.Contains(passiveBlocks, b.kind) {
+			return
+		}
+		seen[b.name] = true
+		switch {
+		case slices.Contains(namedBlocks, b.kind):
+			for _, user := range v.all {
+				if bytes.Contains(user.text, []byte(b.label)) {
+					add(user)
+				}
+			}
+		case known[b.name] != nil:
+			all = append(all, known[b.name]...)
+		default:
+			all = append(all, reach{})
+		}
+	}
+	for _, name := range names {
+		add(v.byName[name])
+	}
+	return all
+}
+
+// reaches returns the requests of each frontend, site and top-level rule, by the name of its block.
+func (v version) reaches() map[string][]reach {
+	type start struct {
+		kind, file string
+		line       int
+	}
+	names, all := map[start]string{}, map[string][]reach{}
+	for _, b := range v.all {
+		names[start{b.kind, b.file, b.line}] = b.name
+	}
+	note := func(kind string, at config.Pos, r reach) {
+		if v.files[0].Name == "" {
+			at.File = ""
+		}
+		name := names[start{kind, at.File, at.Line}]
+		all[name] = append(all[name], r)
+	}
+	for _, f := range v.conf.Frontends {
+		note("frontend", f.Pos, reach{frontend: f.Name, whole: true})
+		sites := map[*config.Site]bool{}
+		for _, r := range f.Routes {
+			sites[r.Site] = true
+		}
+		for _, p := range f.Passages {
+			sites[p.Site] = true
+		}
+		delete(sites, nil)
+		for s := range sites {
+			note("site", s.Pos, reach{frontend: f.Name, hosts: s.Hosts})
+		}
+		for _, r := range f.Rules {
+			if r.AllSites {
+				note("rule", r.Pos, reach{frontend: f.Name, hosts: r.Hosts})
+			}
+		}
+	}
+	return all
 }

@@ -18,7 +18,8 @@ type block struct {
 	file string // in a directory
 	text []byte
 
-	start int // of text in its file
+	kind, label string // as in `site` and `shop`
+	start, line int    // of text in its file
 }
 
 // blocks are those of one configuration, in written order.
@@ -35,7 +36,9 @@ func blocksOf(parses *config.Parses, text []byte) blocks {
 	}
 	seen := map[string]int{}
 	for _, f := range bs.files {
+		line, counted := 1, 0
 		for _, b := range parses.Blocks(f.Text) {
+			line, counted = line+bytes.Count(f.Text[counted:b.Start], []byte("\n")), b.Start
 			name := b.Type
 			for _, label := range b.Labels {
 				name += " " + strconv.Quote(label)
@@ -48,6 +51,7 @@ func blocksOf(parses *config.Parses, text []byte) blocks {
 				name += fmt.Sprintf(" (number %d)", n)
 			}
 			one := block{name: name, sum: state.Fingerprint(b.Tokens), file: f.Name, text: b.Text, start: b.Start}
+			one.kind, one.label, one.line = b.Type, strings.Join(b.Labels, " "), line
 			bs.all, bs.byName[name] = append(bs.all, one), one
 		}
 	}
