@@ -40,6 +40,7 @@ type reach struct {
 	frontend string
 	whole    bool     // It has the requests of the frontend, and no others.
 	hosts    []string // nil: all hosts
+	ports    []uint16 // of the frontend, whose name can change with the other sites
 
 	// site names the block of a site whose hosts stay the same. Two such sites share no request,
 	// even if one has a wildcard.
@@ -52,6 +53,8 @@ func (r reach) meets(other reach) bool {
 		return true
 	case r.whole || other.whole:
 		return r.frontend == other.frontend
+	case !slices.ContainsFunc(r.ports, func(port uint16) bool { return slices.Contains(other.ports, port) }):
+		return false
 	case r.site != "" && other.site != "":
 		return r.site == other.site
 	case r.hosts == nil || other.hosts == nil:
@@ -128,6 +131,10 @@ func (v version) reaches() map[string][]reach {
 	}
 	for _, f := range v.conf.Frontends {
 		note("frontend", f.Pos, reach{frontend: f.Name, whole: true})
+		ports := f.Ports
+		if f.TLS != nil {
+			ports = slices.Concat(ports, f.TLS.Ports)
+		}
 		sites := map[*config.Site]bool{}
 		for _, r := range f.Routes {
 			sites[r.Site] = true
@@ -137,11 +144,11 @@ func (v version) reaches() map[string][]reach {
 		}
 		delete(sites, nil)
 		for s := range sites {
-			note("site", s.Pos, reach{frontend: f.Name, hosts: s.Hosts})
+			note("site", s.Pos, reach{frontend: f.Name, hosts: s.Hosts, ports: ports})
 		}
 		for _, r := range f.Rules {
 			if r.AllSites {
-				note("rule", r.Pos, reach{frontend: f.Name, hosts: r.Hosts})
+				note("rule", r.Pos, reach{frontend: f.Name, hosts: r.Hosts, ports: ports})
 			}
 		}
 	}
