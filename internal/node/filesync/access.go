@@ -32,7 +32,17 @@ func independent(mixed, file, running version) bool {
 
 // onlyBackendsDiffer also covers the servers that are written inside a site.
 func onlyBackendsDiffer(a, b *config.Config) bool {
-	return !slices.ContainsFunc(config.Diff(a, b), func(c config.Change) bool { return !strings.HasPrefix(c.Object, "backend ") })
+	return !slices.ContainsFunc(config.Diff(a, b), func(c config.Change) bool {
+		rest, isBackend := strings.CutPrefix(c.Object, `backend "`)
+		name, _, _ := strings.Cut(rest, `"`)
+		return !isBackend || servesFiles(a, name) || servesFiles(b, name)
+	})
+}
+
+// servesFiles reports whether a backend has a directory, which decides what clients can read.
+func servesFiles(conf *config.Config, backend string) bool {
+	b := conf.Backend(backend)
+	return b != nil && b.Files != nil
 }
 
 // reach is a set of requests. The zero value has all of them.
@@ -89,17 +99,18 @@ func (v version) reachOf(names []string, known map[string][]reach) (all []reach)
 	seen := map[string]bool{}
 	var add func(b block)
 	add = func(b block) {
-		if b.sum == "" || seen[b.name] || slices.Contains(passiveBlocks, b.kind) {
+		if b.sum == "" || seen[b.name] {
 			return
 		}
 		seen[b.name] = true
 		switch {
-		case slices.Contains(namedBlocks, b.kind):
+		case slices.Contains(namedBlocks, b.kind), b.kind == "backend" && servesFiles(v.conf, b.label):
 			for _, user := range v.all {
 				if bytes.Contains(user.text, []byte(b.label)) {
 					add(user)
 				}
 			}
+		case slices.Contains(passiveBlocks, b.kind):
 		case known[b.name] != nil:
 			all = append(all, known[b.name]...)
 		default:
