@@ -12,6 +12,7 @@ import (
 	language "github.com/skeinlb/skein/config"
 	"github.com/skeinlb/skein/engine/h1"
 	"github.com/skeinlb/skein/internal/config"
+	testneed "github.com/skeinlb/skein/internal/testkit/need"
 )
 
 // everyUse has a backend for each way in which a plan can lead to one.
@@ -133,6 +134,7 @@ func withRandomServers(c *config.Config, random *rand.Rand) *config.Config {
 }
 
 func TestAPlanThatIsChangedStepByStepEqualsOneFromNothing(t *testing.T) {
+	testneed.FullRun(t)
 	parsed, partial := parseEveryUse(t), 0
 	for seed := range uint64(10) {
 		random := rand.New(rand.NewPCG(seed, 0))

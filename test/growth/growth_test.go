@@ -19,6 +19,7 @@ import (
 	"github.com/skeinlb/skein/config"
 	"github.com/skeinlb/skein/engine/plan"
 	"github.com/skeinlb/skein/internal/importer"
+	"github.com/skeinlb/skein/internal/testkit/need"
 )
 
 var (
@@ -123,6 +124,7 @@ func drawnConstructs(t testing.TB) []construct {
 }
 
 func TestTenTimesOfAConstructAllocateAtMostFifteenTimesAsMuch(t *testing.T) {
+	need.FullRun(t)
 	for _, c := range drawnConstructs(t) {
 		t.Run(c.name+"/repeated", func(t *testing.T) {
 			testLinear(t, small, func(n int) input { return input{c.language, c.repeated(*seed, n), c.beside} })
@@ -134,12 +136,14 @@ func TestTenTimesOfAConstructAllocateAtMostFifteenTimesAsMuch(t *testing.T) {
 }
 
 func TestShapesFromPracticeGrowLinearly(t *testing.T) {
+	need.FullRun(t)
 	for _, s := range linearShapes {
 		t.Run(s.name, func(t *testing.T) { testLinear(t, s.n, s.of) })
 	}
 }
 
 func TestShapesThatExplodeAreRefused(t *testing.T) {
+	need.FullRun(t)
 	for _, s := range explosiveShapes {
 		t.Run(s.name, func(t *testing.T) {
 			if _, refusal := s.of(s.n).cost(t); refusal == nil || !strings.Contains(refusal.Error(), s.refusal) {

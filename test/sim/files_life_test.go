@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/skeinlb/skein/api/document"
+	"github.com/skeinlb/skein/internal/testkit/need"
 	"github.com/skeinlb/skein/test/life"
 )
 
@@ -17,6 +18,7 @@ var simLives = flag.Int("sim.lives", 0, "play this many lives of a pair (0: a fe
 
 // Every fifth pair has balance = "single", for which the world fails on two writers.
 func TestTheLifeOfAPair(t *testing.T) {
+	need.FullRun(t)
 	var p played
 	p.seeds(t, 200, 3, *simLives, func(t *testing.T, seed uint64) {
 		head := ""

@@ -8,6 +8,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/skeinlb/skein/internal/testkit/need"
 )
 
 var (
@@ -17,6 +19,7 @@ var (
 
 // Faults and an operator's commands meet at random, and the demands hold while the faults last.
 func TestDemandsHoldWhileFaultsLast(t *testing.T) {
+	need.FullRun(t)
 	var p played
 	counts := map[string]int{}
 	p.seeds(t, 100, 3, *simSchedules, func(t *testing.T, seed uint64) {

@@ -12,6 +12,7 @@ import (
 	"github.com/skeinlb/skein/api/document"
 	"github.com/skeinlb/skein/cluster"
 	"github.com/skeinlb/skein/config"
+	"github.com/skeinlb/skein/internal/testkit/need"
 	"github.com/skeinlb/skein/state"
 )
 
@@ -394,6 +395,7 @@ func TestSingleStaysOpenOnANodeThatMissesAChangeOfTheVoters(t *testing.T) {
 // The survivor keeps its sessions through the takeover, and may choose afterwards. The other nodes
 // return with the former server in their logs and files, and must not open it.
 func TestSingleChoosesAfterATakeover(t *testing.T) {
+	need.FullRun(t)
 	for _, c := range []struct{ size, survivor int }{{2, 0}, {2, 1}, {3, 2}} {
 		inSite(t, 102, c.size, func(w *World, _ *Clients) {
 			w.mustSetText(serve + edge + database)

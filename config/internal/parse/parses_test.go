@@ -12,6 +12,7 @@ import (
 
 	"github.com/skeinlb/skein/config/internal/syntax"
 	"github.com/skeinlb/skein/internal/config"
+	"github.com/skeinlb/skein/internal/testkit/need"
 )
 
 // siteBodies have each kind of expression, and some mistakes that reach beyond their file.
@@ -48,6 +49,7 @@ func randomDirectory(t *testing.T, files []config.File, random *rand.Rand) ([]co
 }
 
 func TestADirectoryThatIsChangedStepByStepIsReadAsFromNothing(t *testing.T) {
+	need.FullRun(t)
 	joined := 0
 	for seed := range uint64(10) {
 		random, cache := rand.New(rand.NewPCG(seed, 0)), new(Parses)
