@@ -2,9 +2,7 @@ package kit
 
 import (
 	"bytes"
-	"context"
 	"crypto/sha1"
-	"crypto/tls"
 	"encoding/base64"
 	"fmt"
 	"io"
@@ -125,22 +123,4 @@ func SocketHandler(t *testing.T) http.HandlerFunc {
 			}
 		}
 	}
-}
-
-// Connect opens a stream that is to become a tunnel for a protocol.
-func (r *Rig) Connect(ctx context.Context, protocol, path string, body io.Reader, fields ...string) (*http.Response, error) {
-	t := &http2.Transport{AllowHTTP: true, DialTLSContext: func(ctx context.Context, network, addr string, _ *tls.Config) (net.Conn, error) {
-		return new(net.Dialer).DialContext(ctx, network, addr)
-	}}
-	r.T.Cleanup(t.CloseIdleConnections)
-	q, err := http.NewRequestWithContext(ctx, "CONNECT", "http://"+r.Addr+path, body)
-	if err != nil {
-		return nil, err
-	}
-	q.Host = "shop.example.com"
-	q.Header[":protocol"] = []string{protocol}
-	for i := 0; i < len(fields); i += 2 {
-		q.Header.Set(fields[i], fields[i+1])
-	}
-	return t.RoundTrip(q)
 }
