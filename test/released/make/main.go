@@ -7,6 +7,7 @@ package main
 
 import (
 	"archive/tar"
+	"cmp"
 	"compress/gzip"
 	"context"
 	"crypto/ecdsa"
@@ -245,15 +246,24 @@ func churn(ctx context.Context, n *fleet.Node) error {
 		if err != nil || r.Raft.SnapshotIndex > 0 {
 			return err
 		}
+		fmt.Printf("\r%d entries", r.Raft.AppliedIndex)
 		var writing sync.WaitGroup
-		for i := range 32 {
+		failures := make([]error, 32)
+		for i := range failures {
 			writing.Go(func() {
+				// A list's entry is the cheapest change. Each round leaves the list as it was.
+				entry := []string{fmt.Sprint("198.18.2.", i)}
 				for range 20 {
-					_, _ = c.SetServer(ctx, "shop", "web1", document.ServerRequest{Weight: &i}) // one that fails while the leader changes is no loss
+					_, added := c.SetList(ctx, "banned", document.ListRequest{Add: entry, Brief: true})
+					_, cleared := c.SetList(ctx, "banned", document.ListRequest{Clear: entry, Brief: true})
+					failures[i] = cmp.Or(failures[i], added, cleared)
 				}
 			})
 		}
 		writing.Wait()
+		if err := cmp.Or(failures...); err != nil {
+			return err
+		}
 	}
 }
 
