@@ -18,7 +18,7 @@ import (
 	"syscall"
 	"time"
 
-	"go.yaml.in/yaml/v3"
+	"go.yaml.in/yaml/v4"
 
 	"github.com/skeinlb/skein/internal/base/private"
 	"github.com/skeinlb/skein/internal/base/privsep"
@@ -50,7 +50,7 @@ func parseTargets(text []byte, isYAML bool) (members []member, err error) {
 		if syntax, ok := errors.AsType[*json.SyntaxError](err); ok {
 			return nil, fmt.Errorf("line %d: %w", 1+bytes.Count(text[:syntax.Offset], []byte("\n")), err)
 		}
-		if _, mistyped := errors.AsType[*yaml.TypeError](err); isYAML && err != nil && !mistyped {
+		if _, mistyped := errors.AsType[*yaml.LoadErrors](err); isYAML && err != nil && !mistyped {
 			return nil, err // It has the line, and quotes no value.
 		}
 		return nil, errors.New(`it is not a list such as [{"targets": ["198.51.100.21:8080"], "labels": {"weight": "2"}}]`)
