@@ -13,12 +13,11 @@ import (
 	"strings"
 	"unicode"
 
-	"github.com/yuin/goldmark"
-	"github.com/yuin/goldmark/ast"
-	"github.com/yuin/goldmark/extension"
-	"github.com/yuin/goldmark/parser"
-	"github.com/yuin/goldmark/renderer/html"
-	"github.com/yuin/goldmark/text"
+	"github.com/yuin/goldmark/v2/ast"
+	"github.com/yuin/goldmark/v2/extension"
+	"github.com/yuin/goldmark/v2/parser"
+	"github.com/yuin/goldmark/v2/renderer/html"
+	"github.com/yuin/goldmark/v2/text"
 )
 
 // site is all pages, with what they need beside them.
@@ -92,9 +91,10 @@ func read(root string) (*site, error) {
 	}
 	var wrong []error
 	trees := map[*page]ast.Node{}
-	md := goldmark.New(goldmark.WithExtensions(extension.GFM), goldmark.WithParserOptions(parser.WithAutoHeadingID()), goldmark.WithRendererOptions(html.WithUnsafe()))
+	markdown := parser.New(parser.WithExtensions(extension.NewGFMParser()), parser.WithAutoHeadingID(), parser.WithIDGenerator(githubIDs{}))
+	renderer := html.New(html.WithExtensions(extension.NewGFMHTMLRenderer()), html.WithUnsafe())
 	for _, p := range s.pages { // headings first: links lead to them
-		tree := md.Parser().Parse(text.NewReader(sources[p.Path]), parser.WithContext(parser.NewContext(parser.WithIDs(&ids{taken: map[string]int{}}))))
+		tree := markdown.Parse(sources[p.Path])
 		trees[p] = tree
 		p.Heads = headings(tree, sources[p.Path])
 		if p.Title = strings.TrimSuffix(path.Base(p.Path), ".md"); len(p.Heads) > 0 {
@@ -102,9 +102,9 @@ func read(root string) (*site, error) {
 		}
 	}
 	for _, p := range s.pages {
-		wrong = append(wrong, s.link(root, p, trees[p])...)
+		wrong = append(wrong, s.link(root, p, trees[p], sources[p.Path])...)
 		var b bytes.Buffer
-		if err := md.Renderer().Render(&b, sources[p.Path], trees[p]); err != nil {
+		if err := renderer.Render(&b, sources[p.Path], trees[p]); err != nil {
 			return nil, err
 		}
 		p.Body = template.HTML(b.String()) // the pages are our own, and have pictures in HTML
@@ -132,7 +132,7 @@ func (s *site) pictures(p *page, text []byte) []byte {
 }
 
 // link has the links of a page lead to pages of the site. What else there is in the clone is no part of it, and its name stays as text.
-func (s *site) link(root string, p *page, tree ast.Node) (wrong []error) {
+func (s *site) link(root string, p *page, tree ast.Node, source []byte) (wrong []error) {
 	target := func(to string) (string, bool) {
 		if strings.Contains(to, "://") || strings.HasPrefix(to, "mailto:") {
 			return to, true
@@ -171,23 +171,23 @@ func (s *site) link(root string, p *page, tree ast.Node) (wrong []error) {
 		}
 		switch n := n.(type) {
 		case *ast.Link:
-			if to, ok := target(string(n.Destination)); ok {
-				n.Destination = []byte(to)
+			if to, ok := target(n.Destination.Value(source)); ok {
+				n.Destination = text.NewSingleLineValueFromString(to, text.IdentityDecoder)
 			} else {
 				bare = append(bare, n)
 			}
 		case *ast.Image:
-			if to, ok := target(string(n.Destination)); ok {
-				n.Destination = []byte(to)
+			if to, ok := target(n.Destination.Value(source)); ok {
+				n.Destination = text.NewSingleLineValueFromString(to, text.IdentityDecoder)
 			}
 		}
 		return ast.WalkContinue, nil
 	})
 	for _, n := range bare {
 		for c := n.FirstChild(); c != nil; c = n.FirstChild() {
-			n.Parent().InsertBefore(n.Parent(), n, c)
+			n.Parent().InsertBefore(n, c)
 		}
-		n.Parent().RemoveChild(n.Parent(), n)
+		n.Parent().RemoveChild(n)
 	}
 	return wrong
 }
@@ -207,9 +207,8 @@ func headings(tree ast.Node, source []byte) (all []heading) {
 			}
 			continue
 		}
-		id, _ := h.AttributeString("id")
-		b, _ := id.([]byte)
-		all = append(all, heading{Level: h.Level, ID: string(b), Title: words(h, source)})
+		id, _ := h.Attribute("id")
+		all = append(all, heading{Level: h.Level, ID: id.Value(source), Title: words(h, source)})
 	}
 	return all
 }
@@ -223,17 +222,16 @@ func words(n ast.Node, source []byte) string {
 		}
 		switch n := n.(type) {
 		case *ast.Text:
-			b.Write(n.Segment.Value(source))
+			b.WriteString(n.Value.Value(source))
 			if n.SoftLineBreak() || n.HardLineBreak() {
 				b.WriteByte(' ')
 			}
-		case *ast.FencedCodeBlock, *ast.CodeBlock:
-			for i := range n.Lines().Len() {
-				line := n.Lines().At(i)
-				b.Write(line.Value(source))
-			}
+		case *ast.CodeSpan:
+			b.WriteString(n.Value.Value(source))
+		case *ast.CodeBlock:
+			b.Write(n.Value.Bytes(source))
 		}
-		if n.Type() == ast.TypeBlock {
+		if _, isBlock := n.(ast.BlockNode); isBlock {
 			b.WriteByte(' ')
 		}
 		return ast.WalkContinue, nil
@@ -241,10 +239,11 @@ func words(n ast.Node, source []byte) string {
 	return strings.Join(strings.Fields(b.String()), " ")
 }
 
-// ids names headings as GitHub does, so that the links of the pages lead to them.
-type ids struct{ taken map[string]int }
+// githubIDs names headings as GitHub does, so that the links of the pages lead to them. The parser
+// numbers those that repeat.
+type githubIDs struct{}
 
-func (i *ids) Generate(title []byte, _ ast.NodeKind) []byte {
+func (githubIDs) Generate(title []byte, _ ast.NodeKind) []byte {
 	var b strings.Builder
 	for _, r := range strings.ToLower(strings.TrimSpace(string(title))) {
 		switch {
@@ -254,13 +253,5 @@ func (i *ids) Generate(title []byte, _ ast.NodeKind) []byte {
 			b.WriteRune(r)
 		}
 	}
-	id := b.String()
-	n := i.taken[id]
-	i.taken[id] = n + 1
-	if n > 0 {
-		id = fmt.Sprintf("%s-%d", id, n)
-	}
-	return []byte(id)
+	return []byte(b.String())
 }
-
-func (i *ids) Put(id []byte) { i.taken[string(id)]++ }
