@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/skeinlb/skein/api/document"
+	"github.com/skeinlb/skein/api/internal/decode"
 	"github.com/skeinlb/skein/api/internal/status"
 	"github.com/skeinlb/skein/state"
 )
@@ -57,10 +58,9 @@ func (s *Client) Call(ctx context.Context, method, node, path string, body, doc 
 		}
 		return &e
 	}
-	if err := json.NewDecoder(answer).Decode(doc); err != nil {
+	if err := decode.Document(answer, doc); err != nil {
 		return fmt.Errorf("read its response: %w", err)
 	}
-	_, _ = io.Copy(io.Discard, answer) // The connection is used again only if the body has ended.
 	return nil
 }
 
