@@ -17,6 +17,7 @@ import (
 	"time"
 
 	"github.com/skeinlb/skein/api/client"
+	"github.com/skeinlb/skein/internal/admin/evidence"
 	"github.com/skeinlb/skein/internal/lab/fleet"
 )
 
@@ -32,8 +33,8 @@ const (
 // TestSoak uses everything at once, for -lab.soak: fresh and kept HTTP connections, large and slow answers, TCP sessions and streams, TLS
 // with and without resumption, chunked uploads, tunnels by Upgrade. The configuration changes every second, on every node in turn, and
 // behind some of the clients web servers die and return. A request may fail only if the server that had it died under it. When it is over,
-// nobody has grown: neither memory nor descriptors nor goroutines. No alarm is critical, and the
-// address stays.
+// nobody has grown: neither memory nor descriptors nor goroutines, and none has leaked. No alarm is
+// critical, and the address stays.
 func TestSoak(t *testing.T) {
 	alone(t)
 	s := newWorld(t)
@@ -123,8 +124,24 @@ func TestSoak(t *testing.T) {
 		if second > first+moreGoroutines {
 			t.Errorf("the goroutines of %s have become more: %v", n.Name, g)
 		}
+		if leaks := s.leakProfile(ops[0], n.Name); leaks != "goroutineleak profile: total 0" {
+			t.Errorf("%s has leaked goroutines:\n%s", n.Name, leaks)
+		}
 	}
 	s.heldThroughout(holder, b.since)
+}
+
+// leakProfile returns the goroutine leak profile of a node's support bundle.
+func (s *stage) leakProfile(o *operator, node string) string {
+	s.t.Helper()
+	doc, err := o.api.Debug(s.ctx, node)
+	s.must(err)
+	for _, f := range doc.Files {
+		if f.Name == evidence.LeakFile {
+			return strings.TrimSpace(string(f.Text))
+		}
+	}
+	return "the support bundle has no leak profile"
 }
 
 // goroutines asks a node's metrics how many it has.

@@ -213,3 +213,17 @@ func (m *month) measure() error {
 	m.samples = append(m.samples, sum)
 	return nil
 }
+
+// findLeaks fails if the support bundle lists a leaked goroutine of either agent.
+func (m *month) findLeaks() error {
+	const script = `rm -f /root/bundle.tar.gz && skein debug bundle /root/bundle.tar.gz >&2 &&
+		tar -xOf /root/bundle.tar.gz --wildcards '*/goroutine-leaks.txt'`
+	out, err := shell(m.ctx, "on", m.hosts[0].name, script)
+	if err != nil {
+		return fmt.Errorf("read the support bundle: %w", err)
+	}
+	if strings.Count(string(out), "goroutineleak profile: total 0\n") != len(m.hosts) {
+		return fmt.Errorf("goroutines have leaked:\n%s", out)
+	}
+	return nil
+}

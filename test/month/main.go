@@ -93,7 +93,7 @@ func (m *month) plan() (first, second []step) {
 		step{"two upgrades with an open session", m.upgradeTwice})
 	first = slices.Insert(first, 0, step{"a broken page", m.breakBlog}) // Its incident outlasts the upgrade.
 	first = append(append(first, step{"a dead server", m.killServer}), rest[2:]...)
-	return slices.Insert(first, len(first)/2, step{"the repair of the page", m.repairBlog}), append(shuffled(), shuffled()...)
+	return slices.Insert(first, len(first)/2, step{"the repair of the page", m.repairBlog}), slices.Concat(shuffled(), shuffled(), []step{{"a search for leaked goroutines", m.findLeaks}})
 }
 
 func (m *month) play() error {

@@ -44,12 +44,21 @@ func Cut(text []byte, end bool) []byte {
 	return append(slices.Clip(text[:MaxFile]), "\n(cut here)\n"...)
 }
 
-// Process says what this process does: its goroutines, its heap as pprof reads it, its limits and its state.
+// LeakFile lists the goroutines that wait for a channel or a lock that nothing else can reach.
+const LeakFile = "process/goroutine-leaks.txt"
+
+// Process returns what this process does: its goroutines, those that have leaked, its heap as pprof
+// reads it, its limits and its state. The search for leaks costs one garbage collection.
 func Process() []File {
-	var goroutines, heap bytes.Buffer
-	errs := []error{pprof.Lookup("goroutine").WriteTo(&goroutines, 2), pprof.Lookup("heap").WriteTo(&heap, 0)}
+	var goroutines, heap, leaks bytes.Buffer
+	errs := []error{
+		pprof.Lookup("goroutine").WriteTo(&goroutines, 2),
+		pprof.Lookup("heap").WriteTo(&heap, 0),
+		pprof.Lookup("goroutineleak").WriteTo(&leaks, 1),
+	}
 	return []File{
 		{"process/goroutines.txt", Cut(goroutines.Bytes(), false), errs[0]},
+		{LeakFile, Cut(leaks.Bytes(), false), errs[2]},
 		{"process/heap.pb.gz", heap.Bytes(), errs[1]},
 		read("process/limits.txt", "/proc/self/limits"),
 		read("process/status.txt", "/proc/self/status"),

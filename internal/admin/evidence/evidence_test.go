@@ -1,6 +1,8 @@
 package evidence
 
 import (
+	"regexp"
+	"slices"
 	"strings"
 	"testing"
 )
@@ -33,5 +35,23 @@ func TestLongTextsAreCut(t *testing.T) {
 	}
 	if head := string(Cut(long, false)); !strings.HasSuffix(head, "a\n(cut here)\n") || len(long) != MaxFile+3 || string(long[MaxFile:]) != "end" {
 		t.Errorf("anything else: %d bytes", len(head))
+	}
+}
+
+func waitForNobody() { <-make(chan struct{}) }
+
+func TestALeakedGoroutineIsListed(t *testing.T) {
+	go waitForNobody()
+	for {
+		files := Process()
+		goroutines := files[slices.IndexFunc(files, func(f File) bool { return f.Name == "process/goroutines.txt" })].Text
+		if !regexp.MustCompile(`\[chan receive.*\n.*waitForNobody`).Match(goroutines) {
+			continue // The goroutine has not blocked yet.
+		}
+		leaks := string(files[slices.IndexFunc(files, func(f File) bool { return f.Name == LeakFile })].Text)
+		if !strings.HasPrefix(leaks, "goroutineleak profile: total 1\n") || !strings.Contains(leaks, "waitForNobody") {
+			t.Errorf("got these leaks, want only waitForNobody:\n%s", leaks)
+		}
+		return
 	}
 }

@@ -172,7 +172,7 @@ NODE/cluster/                the cluster as that node sees it: status, configura
 NODE/node.hcl                its node configuration
 NODE/log.txt                 the newest lines of its agent's log
 NODE/metrics.txt             the metrics for Prometheus
-NODE/process/                the agent: goroutines.txt, heap.pb.gz (go tool pprof), limits
+NODE/process/                the agent: goroutines.txt, goroutine-leaks.txt, heap.pb.gz (go tool pprof), limits
 NODE/host/                   the host: settings of the kernel, addresses, routes, rules of nftables
 
 Nodes that have responded: %s
