@@ -27,7 +27,8 @@ func runReal(s *stage, o options, m *machine) error {
 	if err != nil {
 		return err
 	}
-	if err := errors.Join(s.startServer(exec.Command("/proc/self/exe", "messages")), s.startPHP(dir)); err != nil {
+	if err := errors.Join(s.startServer(exec.Command("/proc/self/exe", "messages")), s.startPHP(dir),
+		s.startServer(exec.Command("/proc/self/exe", "closing-origin"))); err != nil {
 		return err
 	}
 	all := s.peers
@@ -54,7 +55,7 @@ func runReal(s *stage, o options, m *machine) error {
 		}
 		files := r.files()
 		s.peers = slices.DeleteFunc(slices.Clone(all), func(p *peer) bool { return files[p.name] == nil })
-		if err := s.set(setting{name: r.name, threads: 1, files: files, needs: []service{tlsECDSA}}); err != nil {
+		if err := s.set(setting{name: r.name, threads: 1, files: files, needs: []service{tlsECDSA}, environment: r.environment}); err != nil {
 			return err
 		}
 		us := map[string][]float64{}
@@ -73,19 +74,26 @@ func runReal(s *stage, o options, m *machine) error {
 		}
 		var better []float64
 		cells := map[string]string{}
-		for _, name := range []string{"haproxy", "nginx"} {
-			if own := us[name]; own != nil {
-				cells[name] = fmt.Sprintf("%.0f", median(own))
-				if better == nil || median(own) < median(better) {
-					better = own
+		for _, p := range s.peers {
+			own := us[p.name]
+			cells[p.name] = fmt.Sprintf("%.0f", median(own))
+			if r.group != nil {
+				group, err := r.usedGroup(p)
+				if err != nil {
+					return fmt.Errorf("%s, %s: %w", r.name, p.name, err)
 				}
+				cells[p.name] += " (" + strings.Replace(group, "CurveP", "P-", 1) + ")"
+			}
+			isPeer := p.name == "haproxy" || p.name == "nginx"
+			if isPeer && (better == nil || median(own) < median(better)) {
+				better = own
 			}
 		}
-		t.add("| %s | %.0f | %.0f | %s | %s | %s | %s |\n", r.name, r.job.Rate, median(us["skein"]), cells["haproxy"], cells["nginx"],
+		t.add("| %s | %.0f | %s | %s | %s | %s | %s |\n", r.name, r.job.Rate, cells["skein"], cells["haproxy"], cells["nginx"],
 			ratioCell(us["skein"], better), ratioCell(us["before"], better))
 	}
 	m.end(others)
-	t.add("\nMedians of %d rounds of %v, for each request or message, with their middle half.\n", o.rounds, o.length)
+	t.add("\nMedians of %d rounds of %v, for each request or message, with their middle half. Clients offer only X25519, unless a row names the group that each proxy has used.\n", o.rounds, o.length)
 	return o.keep("real.md", "Real configurations", &t, m)
 }
 
@@ -107,7 +115,8 @@ func (r realRow) files() map[string]map[string]string {
 	all := map[string]map[string]string{}
 	for name, own := range r.sites {
 		file := name + map[string]string{"skein": ".hcl", "haproxy": ".cfg", "nginx": ".conf"}[name]
-		fill := strings.NewReplacer("%site%", own.site, "%top%", own.top, "%server%", cmp.Or(r.server, loopback(originPort).String()))
+		fill := strings.NewReplacer("%site%", own.site, "%top%", own.top, "%server%", cmp.Or(r.server, loopback(originPort).String()),
+			"%scheme%", cmp.Or(r.scheme, "http"), "%prefix%", map[string]string{"https": "https://"}[r.scheme])
 		all[name] = map[string]string{file: fill.Replace(peerFile("real/" + file)), "crawlers.map": each(crawlerNames(600), "%s yes\n", "")}
 		maps.Copy(all[name], r.moreFiles)
 	}

@@ -3,6 +3,7 @@ package main
 import (
 	"fmt"
 	"math/rand/v2"
+	"net/http"
 	"slices"
 	"strings"
 
@@ -17,6 +18,10 @@ type realRow struct {
 	job     load.Job
 	refused string // This request must get the status refusal, which shows that the rules are in force.
 	refusal int    // 0 means 403.
+
+	scheme      string                      // of the server; "" means http
+	environment []string                    // of the proxies
+	group       func(*http.Response) string // It is set where the proxy chooses the group of a handshake.
 
 	moreFiles map[string]string    // The proxies find these beside their configurations.
 	prepare   func(*realRow) error // It completes a row that takes long to make, and may be nil.
@@ -133,7 +138,7 @@ func productionRow() realRow {
 func realRows(dir string) []realRow {
 	upload, pushing := rowNamed("1 MB upload", 16).job(&peer{}, ""), loopback(messagesPort).String()
 	upload.Rate = 80
-	return []realRow{
+	return append([]realRow{
 		{name: "a bare site", job: visits(1000, 2000, "/b2000"), sites: map[string]snippets{"skein": {}, "haproxy": {}, "nginx": {}}},
 		crawlerRow("150 names, as imported from `hdr_sub -i`", 150, 1),
 		mapRow(),
@@ -170,5 +175,5 @@ func realRows(dir string) []realRow {
 					fastcgi_pass unix:` + dir + `/fpm;
 				}`},
 		}},
-	}
+	}, handshakeRows()...)
 }

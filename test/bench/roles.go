@@ -45,8 +45,9 @@ var roles = map[string]func(args []string) error{
 		}
 		return load.Serve(port, func() {})
 	},
-	"messages": func([]string) error { return load.ServeMessages(loopback(messagesPort).String()) },
-	"visitors": playVisitors,
+	"messages":       func([]string) error { return load.ServeMessages(loopback(messagesPort).String()) },
+	"closing-origin": serveClosing,
+	"visitors":       playVisitors,
 	"load": func([]string) error {
 		var j load.Job
 		if err := json.NewDecoder(os.Stdin).Decode(&j); err != nil {

@@ -43,6 +43,8 @@ type setting struct {
 	threads int                          // of a proxy: 1, on a processor of its own, or 2, with everything on all processors
 	files   map[string]map[string]string // by peer and name
 	needs   []service
+
+	environment []string // is added to that of each proxy
 }
 
 // running is a proxy that serves.
@@ -190,7 +192,7 @@ func (s *stage) startPeer(p *peer) (*running, error) {
 		return nil, err
 	}
 	defer out.Close()
-	cmd.Stdout, cmd.Stderr = out, r.said
+	cmd.Stdout, cmd.Stderr, cmd.Env = out, r.said, append(cmd.Environ(), s.setting.environment...)
 	if err := start(cmd, s.proxyCPUs()); err != nil {
 		return nil, fmt.Errorf("start %s: %w", p.name, err)
 	}

@@ -24,8 +24,9 @@ type Job struct {
 	Coded    bool     `json:"coded,omitempty"` // the answer is a Text that is compressed, in chunks
 	Close    bool     `json:"close,omitempty"` // a connection per request, which the other side ends
 
-	TLS    bool `json:"tls,omitempty"`
-	Resume bool `json:"resume,omitempty"` // of each session but the first
+	TLS    bool  `json:"tls,omitempty"`
+	Resume bool  `json:"resume,omitempty"` // of each session but the first
+	Offer  Offer `json:"offer,omitzero"`   // with Close
 
 	Streams int  `json:"streams,omitempty"` // on each connection, at once: HTTP/2 over TLS; 0: HTTP/1.1
 	HTTP3   bool `json:"http3,omitempty"`   // The streams are those of HTTP/3.

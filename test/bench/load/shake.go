@@ -14,12 +14,9 @@ import (
 // shake is the job of handshakes: connect, shake hands, one request, read to the end. A handshake keeps a client's processor busy for
 // much longer than the scheduler does, so that here every connection has a goroutine.
 func shake(j Job) (Result, error) {
-	var cache tls.ClientSessionCache
-	if j.Resume {
-		cache = tls.NewLRUClientSessionCache(8)
-	}
-	s := &shaker{Job: j, config: tlsConfig(cache)}
+	s := &shaker{Job: j, config: j.Offer.Config()}
 	if j.Resume { // The first handshake is a full one, and may outlast the warm-up.
+		s.config.ClientSessionCache, s.config.SessionTicketsDisabled = tls.NewLRUClientSessionCache(8), false
 		if _, err := s.ask(); err != nil {
 			return Result{}, fmt.Errorf("get a session to resume: %w", err)
 		}

@@ -25,6 +25,21 @@ func tlsConfig(cache tls.ClientSessionCache) *tls.Config {
 	}
 }
 
+// Offer is what a client offers instead of TLS 1.3 with X25519, which is its zero value.
+type Offer struct {
+	Version uint16        `json:"version,omitempty"`
+	Groups  []tls.CurveID `json:"groups,omitempty"` // The proxy chooses among them.
+}
+
+// Config returns the settings of a client that makes the offer.
+func (o Offer) Config() *tls.Config {
+	c := tlsConfig(nil)
+	if o.Version != 0 {
+		c.MinVersion, c.MaxVersion, c.CurvePreferences = o.Version, o.Version, o.Groups
+	}
+	return c
+}
+
 // again tells crypto/tls that there is nothing to read now, in a way that it does not remember.
 type again struct{}
 

@@ -5,6 +5,6 @@ log { to = "stdout" }
 site "www.example.com:8205" {
   bind         = "127.0.0.1"
   certificates = "ecdsa"
-  servers      = "%server%"
+  servers      = "%prefix%%server%"
   %site%
 }
