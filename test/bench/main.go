@@ -1,3 +1,6 @@
+// The load prefers X25519 to P-384, as browsers and OpenSSL do.
+//go:debug tlsdemote256ecc=0
+
 // Command bench measures skein beside HAProxy and nginx on this machine, in one run, with the same load and the same
 // server.
 //

@@ -6,6 +6,7 @@ import (
 	"io"
 	"log"
 	"net/http"
+	"slices"
 
 	"github.com/skeinlb/skein/test/bench/load"
 )
@@ -15,6 +16,10 @@ const closingPort = 8004
 
 // classicGroups are the key exchanges of programs without ML-KEM, in OpenSSL's order.
 var classicGroups = []tls.CurveID{tls.X25519, tls.CurveP256, tls.CurveP384}
+
+// upstreamOpenSSL gives the peers the defaults of their library, which a host's openssl.cnf may
+// change.
+var upstreamOpenSSL = []string{"OPENSSL_CONF=/dev/null"}
 
 // serveClosing answers one request on each connection, with the group of its handshake. Like
 // OpenSSL 3.0, it lacks ML-KEM, and takes a group for which the proxy has sent a key share.
@@ -40,11 +45,11 @@ func serveClosing([]string) error {
 }
 
 // handshakeRows returns the rows in which each request costs a handshake whose group the proxy
-// chooses. Each row is there twice: with every proxy's default, and with X25519 for all.
-func handshakeRows() (rows []realRow) {
+// chooses. skein's default differs from that of the peers only towards servers.
+func handshakeRows() []realRow {
 	toServers := realRow{
 		name: "TLS to servers that close", server: loopback(closingPort).String(), scheme: "https",
-		job: visits(200, 2000, "/"), group: groupToServer,
+		job: visits(200, 2000, "/"), group: groupToServer, environment: upstreamOpenSSL,
 		sites: map[string]snippets{
 			"skein":   {site: "tls { verify = false }"},
 			"haproxy": {site: "default-server ssl verify none"},
@@ -52,19 +57,17 @@ func handshakeRows() (rows []realRow) {
 		},
 	}
 	visitors := realRow{
-		name: "new visitors with TLS 1.2", group: groupOfVisitor,
+		name: "new visitors with TLS 1.2", group: groupOfVisitor, environment: upstreamOpenSSL,
 		job: load.Job{
 			Conns: 8, Rate: 200, Close: true, Want: 128, Requests: [][]byte{[]byte(get("/b128", "Connection: close"))},
 			Offer: load.Offer{Version: tls.VersionTLS12, Groups: classicGroups},
 		},
 		sites: map[string]snippets{"skein": {}, "haproxy": {}, "nginx": {site: "ssl_protocols TLSv1.2;"}},
 	}
-	for _, r := range []realRow{toServers, visitors} {
-		same := r
-		same.name, same.environment = r.name+", at the same group", []string{"GODEBUG=tlsdemote256ecc=0"}
-		rows = append(rows, r, same)
-	}
-	return rows
+	sameGroup := toServers
+	sameGroup.name += ", at the same group"
+	sameGroup.environment = append(slices.Clip(upstreamOpenSSL), "GODEBUG=tlsdemote256ecc=0")
+	return []realRow{toServers, sameGroup, visitors}
 }
 
 // usedGroup sends one request, and returns the group of the handshake that the row measures.
