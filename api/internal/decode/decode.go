@@ -13,5 +13,9 @@ var options = jsonv2.JoinOptions(json.DefaultOptionsV1(), json.ReportErrorsWithL
 
 // Document reads r to its end, and stores its one document in the value that doc points to.
 func Document(r io.Reader, doc any) error {
-	return jsonv2.UnmarshalRead(r, doc, options)
+	text, err := io.ReadAll(r) // The decoder would put its own name before an error of the network.
+	if err != nil {
+		return err
+	}
+	return jsonv2.Unmarshal(text, doc, options)
 }
