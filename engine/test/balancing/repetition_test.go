@@ -2,6 +2,7 @@ package balancing_test
 
 import (
 	"bufio"
+	"errors"
 	"fmt"
 	"io"
 	"net"
@@ -247,5 +248,55 @@ func TestPostsAfterAResetReplaceIdleConnections(t *testing.T) {
 	// The server may not have noticed the last closes yet.
 	if more := open.Load() - before; more > posts/2 {
 		t.Errorf("%d POSTs have left the server %d more connections", posts, more)
+	}
+}
+
+// A connection that skein ends in order would block a local port for a minute.
+func TestPostsAfterAResetLeaveNoPortInTimeWait(t *testing.T) {
+	t.Parallel()
+	const posts = 40
+	var hasReset atomic.Bool
+	ends := make(chan error, 10*posts)
+	server := kit.Serve(t, func(c net.Conn) {
+		reader := bufio.NewReader(c)
+		_, _ = reader.ReadString('\n') // It is the PROXY header.
+		for used := false; ; used = true {
+			q, err := http.ReadRequest(reader)
+			if err != nil {
+				ends <- err
+				return
+			}
+			if used && hasReset.CompareAndSwap(false, true) {
+				_ = c.(*net.TCPConn).SetLinger(0)
+				return
+			}
+			_, _ = io.Copy(io.Discard, q.Body)
+			_, _ = fmt.Fprint(c, kit.Okay("paid"))
+		}
+	})
+	r := kit.Start(t, engine.Options{Loops: 1}, func(port int) string {
+		return strings.Replace(kit.HTTPFrontend(port, "", server), `backend "b" {`, "backend \"b\" {\nproxy_protocol = \"v1\"\n", 1)
+	})
+	c := kit.PlainClient(t)
+	post := func() {
+		p, err := c.Do(kit.Request(t, "POST", "http://"+r.Addr+"/", strings.NewReader("pay")))
+		if err != nil {
+			t.Fatal(err)
+		}
+		_, _ = io.Copy(io.Discard, p.Body)
+		_ = p.Body.Close()
+	}
+	kit.WaitFor(t, "the reset", func() bool { post(); return hasReset.Load() })
+	for range posts {
+		post()
+	}
+	orderly := 0
+	for range posts / 2 {
+		if errors.Is(<-ends, io.EOF) {
+			orderly++
+		}
+	}
+	if orderly > posts/4 {
+		t.Errorf("%d of %d connections were closed in order, want resets", orderly, posts/2)
 	}
 }
