@@ -18,6 +18,9 @@ type Request struct {
 	Expect100   bool  // the client waits for 100 (Continue) before it sends the body
 	MaxForwards int64 // of OPTIONS and TRACE, -1: none. 0: answer it here, AppendHead must not be called
 
+	// AnyCase marks a copy that stands for Path in every letter case. Parse does not set it.
+	AnyCase bool
+
 	hasHost bool
 	mended  []byte // see Mend
 
