@@ -117,3 +117,29 @@ func TestAScriptThatWatchesTheProxyAsksForItsFile(t *testing.T) {
 		t.Errorf("with that file: %q", got)
 	}
 }
+
+func TestAnExpressionThatNamesACapitalKeepsItsCase(t *testing.T) {
+	testOutcomes(t, "server {\nlisten 80; location / { proxy_pass http://192.0.2.1; } location ", []outcome{
+		{"a capital", "~ /(README|CHANGELOG) { deny all; } }", `"\(\?-i\)/\(README`},
+		{"any case", "~* /README { deny all; } }", `!\?-i`},
+		{"a class", "~ ^/orders/[A-Z0-9]+ { deny all; } }", `!\?-i`},
+		{"small letters", "~ ^/admin/ { deny all; } }", `!\?-i`},
+	})
+}
+
+func TestAProtectedDirectoryPageKeepsAllSites(t *testing.T) {
+	const pass = "proxy_pass http://192.0.2.1; "
+	const sites = `(site "[^"]*[ab].test".*){2}`
+	const rest = "location / { " + pass + "} }\nserver { listen 80; server_name b.test; access_log /var/log/b.log; location / { " + pass + "} }"
+	testOutcomes(t, "server {\nlisten 80; server_name a.test; access_log /var/log/a.log; location = ", []outcome{
+		{"a drop", "/ { return 444; } " + rest, sites},
+		{"a refusal", "/ { return 403; } " + rest, sites},
+		{"addresses", "/status/ { allow 10.0.0.0/8; deny all; " + pass + "} " + rest, sites},
+	})
+}
+
+func TestAnImportThatLosesItsSitesNeedsADecision(t *testing.T) {
+	testOutcomes(t, "server {\nlisten 80; server_name *.org *.a.b.example.org; return 301 /a; }\n", []outcome{
+		{"wildcards", "server { listen 80; server_name *.example.org *.b.example.org; return 301 /b; }", `decide: it became one file`},
+	})
+}
