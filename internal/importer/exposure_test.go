@@ -96,6 +96,8 @@ func TestALimitThatCountsSomeRequestsRefusesAll(t *testing.T) {
 	const some, bySource = " if { path /login }", onRequest + "deny if { src_http_req_rate gt 9 }"
 	testOutcomes(t, withBackends, []outcome{
 		{"some are counted", tracks + some + bySource, `ban = "10s".*decide: a limit refuses only`},
+		{"the ban reaches the others", tracks + some + bySource, `frontend "l" \{[^{]*limit = "l-rate".*when = path == "/login"|when = path == "/login".*frontend "l" \{[^{]*limit = "l-rate"`},
+		{"the counted ones are refused", tracks + some + onRequest + "deny if { path /login } { src_http_req_rate gt 9 }", `!ban|decide`},
 		{"all are counted", tracks + bySource, `!ban|decide`},
 		{"only those are refused", tracks + some + onRequest + "deny if { sc_http_req_rate(0) gt 9 }", `!ban|decide`},
 	})
