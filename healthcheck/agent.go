@@ -26,6 +26,7 @@ type Wish struct {
 	Silent string // why the agent could not be asked the last time; "": it was. Its last word holds
 
 	MaxConnections int // "maxconn:N"; 0: as configured; -1: no limit
+	Weight         int // "weight:N", in place of the server's; 0: none is set. "weight:0" sets Less.
 }
 
 // Refuses says that the server is not to be used.
@@ -53,8 +54,28 @@ func (w Wish) String() string {
 	return fmt.Sprintf("%s; its last response was %q", w.Silent, w.Said)
 }
 
-// maxPercent makes the highest weight of the lowest.
-const maxPercent = 256 * 100
+// maxWeight is the highest weight, and maxPercent makes that of the lowest.
+const (
+	maxWeight  = 256
+	maxPercent = maxWeight * 100
+)
+
+// withWeight returns w after a word such as "75%", "weight:75%" or "weight:20". Each replaces the
+// earlier ones. ok is false for any other word.
+func (w Wish) withWeight(word string) (_ Wish, ok bool) {
+	value, named := strings.CutPrefix(word, "weight:")
+	number, relative := strings.CutSuffix(value, "%")
+	n, err := strconv.Atoi(number)
+	switch {
+	case err != nil || n < 0, !relative && (!named || n > maxWeight):
+		return w, false
+	case relative || n == 0:
+		w.Less, w.Weight = 100-min(n, maxPercent), 0
+	default:
+		w.Less, w.Weight = 0, n
+	}
+	return w, true
+}
 
 // mostWords bounds the line of an agent.
 const mostWords = 1024
@@ -87,12 +108,10 @@ func (w Wish) heed(line string) (Wish, error) {
 					continue
 				}
 			}
-			n, err := strconv.Atoi(strings.TrimSuffix(word, "%"))
-			if err != nil || n < 0 || !strings.HasSuffix(word, "%") {
+			var known bool
+			if w, known = w.withWeight(word); !known {
 				unknown = append(unknown, word)
-				continue
 			}
-			w.Less = 100 - min(n, maxPercent)
 		}
 	}
 	switch {

@@ -114,3 +114,19 @@ func TestASeededWishOutlastsGoodProbes(t *testing.T) {
 		}
 	})
 }
+
+func TestAnAgentSetsAnAbsoluteWeight(t *testing.T) {
+	var w Wish
+	for _, c := range []struct {
+		line         string
+		weight, less int
+	}{
+		{"up weight:20", 20, 0}, {"up weight:257", 20, 0}, {"up 30", 20, 0}, {"weight:50%", 0, 50},
+		{"WEIGHT:256", 256, 0}, {"weight:0", 0, 100}, {"weight:1", 1, 0}, {"100%", 0, 0},
+	} {
+		w, _ = w.heed(c.line)
+		if w.Weight != c.weight || w.Reduction() != c.less {
+			t.Errorf("%q: weight %d, less %d; want %d, %d", c.line, w.Weight, w.Reduction(), c.weight, c.less)
+		}
+	}
+}

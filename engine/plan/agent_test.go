@@ -26,3 +26,15 @@ func TestAnAgentRaisesTheWeightAndSetsTheConnectionLimit(t *testing.T) {
 		t.Error("maxconn:0 is a limit")
 	}
 }
+
+func TestAnAgentsWeightReplacesAnyButZero(t *testing.T) {
+	b := &Backend{Balance: config.LeastConn}
+	for _, weights := range [][2]int32{{3, 0}, {3, 1}, {0, 5}} {
+		s := &Server{Weight: weights[0], Live: newLive()}
+		s.AgentWeight.Store(weights[1])
+		b.Servers = append(b.Servers, s)
+	}
+	if got, want := b.build(nil).shares, []int32{3, 1, 0}; !slices.Equal(got, want) {
+		t.Errorf("the shares are %v, want %v", got, want)
+	}
+}
