@@ -317,7 +317,7 @@ type ServerReport struct {
 	Up        bool      `json:"up"`
 	Since     time.Time `json:"since,omitzero"`
 	Why       string    `json:"why,omitempty"`     // the last result in words
-	Cause     string    `json:"cause,omitempty"`   // a code for Why: "no_address", "other_role" or none
+	Cause     string    `json:"cause,omitempty"`   // a code for Why: "no_address", "other_role", "other_data", "no_connection" or none
 	Pending   bool      `json:"pending,omitempty"` // its check has no result yet
 	LatencyMs float64   `json:"latency_ms"`
 	Active    int64     `json:"active"` // connections now

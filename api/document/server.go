@@ -66,7 +66,7 @@ type Seen struct {
 	Since time.Time `json:"since,omitzero"`
 
 	Pending bool   `json:"pending,omitempty"` // its check has no result yet
-	Cause   string `json:"cause,omitempty"`   // a code for Why: "no_address", "other_role" or none
+	Cause   string `json:"cause,omitempty"`   // a code for Why: "no_address", "other_role", "other_data", "no_connection" or none
 
 	Address string `json:"address,omitempty"` // that the server's name leads to there
 
@@ -87,6 +87,7 @@ type Chosen struct {
 const (
 	CauseNoAddress    = "no_address"    // The server's name or source gives no address.
 	CauseOtherRole    = "other_role"    // It is a healthy database in another role than its backend needs.
+	CauseOtherData    = "other_data"    // It is a primary whose data differs from that of the one in use.
 	CauseNoConnection = "no_connection" // It has worked, and now accepts no connection.
 )
 

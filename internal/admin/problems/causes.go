@@ -159,6 +159,15 @@ func checkHint(servers ...string) string {
 	return "check the service at " + textlist.Join(servers, ", ", maxCauses)
 }
 
+// harmlessWhy returns why a server is down, for messages that leave the cluster. A check may repeat
+// a secret from the server's response, but the advice for a second primary is skein's own text.
+func harmlessWhy(seen document.Seen) string {
+	if seen.Cause == document.CauseOtherData {
+		return seen.Why
+	}
+	return outcome.CleanDetail([]byte(seen.Why))
+}
+
 // serverCause returns a cause without a text if nothing is wrong with the server.
 func (l *lister) serverCause(b *document.BackendStatus, srv *document.ServerStatus) cause {
 	var down, ejected []string
@@ -167,7 +176,7 @@ func (l *lister) serverCause(b *document.BackendStatus, srv *document.ServerStat
 	for _, seen := range srv.Seen {
 		if !seen.Up && !IsSick(l.Status, seen.Node) && !b.ForChallenges {
 			down, since = append(down, seen.Node), earlier(since, seen.Since)
-			why = cmp.Or(why, outcome.CleanDetail([]byte(seen.Why))) // Messages leave the cluster.
+			why = cmp.Or(why, harmlessWhy(seen))
 		}
 		if !seen.EjectedUntil.IsZero() {
 			ejected = append(ejected, seen.Node)

@@ -218,3 +218,20 @@ func TestFailuresLeaveASickHostWithItsVIP(t *testing.T) {
 		}
 	}
 }
+
+func TestTheAdviceForASecondPrimaryKeepsItsCommand(t *testing.T) {
+	const why = "give those up with `skein server promote db/192.0.2.5:5432`"
+	for cause, kept := range map[string]bool{document.CauseOtherData: true, "": false} {
+		c, _ := config.Parse("edge.hcl", []byte(edge))
+		s := newScene(c)
+		s.stop("192.0.2.5:5432")
+		for _, b := range s.Backends {
+			if seen := b.Servers[0].Seen; seen != nil {
+				seen[0].Cause, seen[0].Why = cause, why
+			}
+		}
+		if p := List(&s.Status, c)[0]; strings.Contains(p.Cause, why) != kept {
+			t.Errorf("with the cause %q: got %q", cause, p.Cause)
+		}
+	}
+}

@@ -68,7 +68,7 @@ func (p *Plane) withExcluded(verdicts Verdicts) Verdicts {
 			continue
 		}
 		if v.Probed && !v.Failing { // Otherwise the check has the better reason.
-			v.Why = why
+			v.Why, v.Excluded = why, true
 		}
 		v.Up, v.Demoted = false, true
 		verdicts[key] = v
