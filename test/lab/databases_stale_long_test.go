@@ -30,9 +30,16 @@ type replicaSet struct {
 	promote func(i int)
 	follow  func(i, primary int) // It makes a stopped server a standby, and starts it.
 
+	// forget makes a stopped standby lose its setting, so that it starts as a primary. It is nil
+	// where skein cannot tell that from a promotion.
+	forget func(i int)
+	// connected waits until a standby is connected to its primary. It is nil if forget is.
+	connected func(i int)
+
 	primary  int
 	replaced [3]bool  // It has been the primary, and no standby since.
 	stopped  [3]bool  // Only a replaced one stays so.
+	detached [3]bool  // It has not been made a standby of the present primary.
 	reigns   []string // These servers were to get the writes, in this order.
 }
 
@@ -67,6 +74,7 @@ func (r *replicaSet) writesDirectly(i int) {
 // enthrone records that the clients have to move to a server.
 func (r *replicaSet) enthrone(next int) {
 	r.replaced[r.primary], r.replaced[next], r.primary = true, false, next
+	r.detached = [3]bool{true, true, true}
 	r.reigns = append(r.reigns, r.hosts[next].Name)
 }
 
@@ -78,6 +86,31 @@ func (r *replicaSet) kill(i int) {
 func (r *replicaSet) revive(i int) {
 	r.start(i)
 	r.stopped[i] = false
+}
+
+// rebuild makes a server a standby of the primary.
+func (r *replicaSet) rebuild(i int) {
+	r.kill(i)
+	r.seen(i, "down", func(s document.Seen) bool { return !s.Up && s.Cause != document.CauseOtherRole })
+	r.follow(i, r.primary)
+	r.awaitStandby(i)
+	r.replaced[i], r.stopped[i], r.detached[i] = false, false, false
+}
+
+// attach waits until a standby replicates from the primary, and skein's checks have seen that.
+func (r *replicaSet) attach(i int) {
+	if r.detached[i] {
+		r.rebuild(i)
+	}
+	if r.connected == nil {
+		return
+	}
+	r.connected(i)
+	begin := time.Now()
+	r.until("some checks have passed", func() bool {
+		all := r.since(begin)
+		return len(all) > 0 && all[len(all)-1].acked.Sub(begin) > 4*checkInterval
+	})
 }
 
 // pick draws one of the other servers that fit, or returns -1.
@@ -125,6 +158,25 @@ func (r *replicaSet) step(dice *rand.Rand, event string) bool {
 		r.writesDirectly(standby)
 		r.kill(former)
 		r.enthrone(standby)
+	case event == "switchover, promotion first" && standby >= 0 && r.forget != nil:
+		r.attach(standby)
+		r.promote(standby)
+		r.enthrone(standby)
+		r.allWrite(r.hosts[former].Name) // The old primary still runs, and would lose these writes.
+		r.rebuild(former)
+	case event == "switchover, stop first" && standby >= 0:
+		r.attach(standby)
+		r.kill(former)
+		r.seen(former, "down", func(s document.Seen) bool { return !s.Up })
+		r.promote(standby)
+		r.enthrone(standby)
+		r.rebuild(former)
+	case event == "standby forgets its setting" && standby >= 0 && r.forget != nil:
+		r.kill(standby)
+		r.forget(standby)
+		r.revive(standby)
+		r.seen(standby, "a second primary", func(s document.Seen) bool { return s.Cause == document.CauseOtherData })
+		r.replaced[standby] = true
 	case event == "return" && stopped >= 0:
 		r.revive(stopped)
 		r.writesDirectly(stopped)
@@ -137,11 +189,7 @@ func (r *replicaSet) step(dice *rand.Rand, event string) bool {
 		r.skein(r.fleet.Nodes()[dice.IntN(3)], "server", "promote", "db/"+r.hosts[stale].Name)
 		r.enthrone(stale)
 	case event == "rebuild" && max(stale, stopped) >= 0:
-		i := max(stale, stopped)
-		r.kill(i)
-		r.follow(i, r.primary)
-		r.awaitStandby(i)
-		r.replaced[i], r.stopped[i] = false, false
+		r.rebuild(max(stale, stopped))
 	default:
 		return false
 	}
@@ -184,10 +232,14 @@ func (r *replicaSet) play() {
 	r.reigns = []string{r.allWrite("")}
 	r.t.Logf("seed %d", *staleSeed)
 	dice := rand.New(rand.NewPCG(*staleSeed, uint64(r.port)))
-	for _, event := range []string{"crash", "return", "restart of skein", "restart"} {
+	for _, event := range []string{
+		"crash", "return", "restart of skein", "restart", "rebuild",
+		"switchover, promotion first", "switchover, stop first", "standby forgets its setting", "restart",
+	} {
 		r.step(dice, event)
 	}
 	events := []string{"crash", "crash", "early promotion", "return", "return", "restart", "restart", "server promote", "rebuild", "restart of skein"}
+	events = append(events, "switchover, promotion first", "switchover, stop first", "standby forgets its setting", "rebuild")
 	for played := 0; played < *staleSteps; {
 		if r.step(dice, events[dice.IntN(len(events))]) {
 			played++
@@ -212,6 +264,10 @@ func TestNoWriteReachesAReplacedPostgreSQL(t *testing.T) {
 	sql := func(i int, statement string) { d.succeeds("", append(d.client(d.hosts[i].Addr), "-c", statement)...) }
 	r := &replicaSet{database: d, port: 5432, check: postgresCheck}
 	r.promote = func(i int) { sql(i, "select pg_promote()") }
+	r.forget = func(i int) { <-d.run(i, "rm", "data/standby.signal").Done() }
+	r.connected = func(i int) {
+		d.succeeds("streaming", append(d.client(d.hosts[i].Addr), "-c", "select status from pg_stat_wal_receiver")...)
+	}
 	r.follow = func(i, primary int) {
 		<-d.run(i, "rm", "-rf", "data").Done()
 		<-d.run(i, bin+"/pg_basebackup", "-D", "data", "-NR", "-c", "fast", "-U", "postgres", "-h", d.hosts[primary].Addr.String()).Done()
@@ -281,6 +337,8 @@ func TestNoWriteReachesAReplacedRedis(t *testing.T) {
 	}
 	r := &replicaSet{database: d, port: 6379, check: "\"redis\" {"}
 	r.promote = func(i int) { d.succeeds("OK", append(d.client(d.hosts[i].Addr), "replicaof", "no", "one")...) }
+	r.forget = func(int) {} // Its primary was only an argument of its last start.
+	r.connected = func(i int) { d.succeeds("connected", append(d.client(d.hosts[i].Addr), "role")...) }
 	r.follow = func(i, primary int) { start(i, "--replicaof", d.hosts[primary].Addr.String(), "6379") }
 	d.start(0)
 	r.follow(1, 0)
