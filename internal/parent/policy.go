@@ -60,6 +60,7 @@ type policy struct {
 type program struct {
 	config.Program
 	isScript bool // Only the arguments of scripts may be variables.
+	isHook   bool // Only a hook may leave processes behind.
 }
 
 func newPolicy(o Options) *policy {
@@ -117,7 +118,7 @@ func keysOf(n *config.Node) (paths []string) {
 func programsOf(n *config.Node) (all []program) {
 	for _, h := range n.Hooks {
 		for _, p := range h.Programs() {
-			all = append(all, program{Program: p})
+			all = append(all, program{Program: p, isHook: true})
 		}
 	}
 	for _, c := range n.Checks {

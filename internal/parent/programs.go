@@ -95,6 +95,6 @@ func (s *server) run(ctx context.Context, q privsep.Request) (privsep.Reply, err
 	if ctx.Err() != nil {
 		return privsep.Reply{}, privsep.ErrUnavailable
 	}
-	r, err := host.Job{Program: p.Program, Env: q.Env, IsScript: p.isScript, SplitOutput: q.SplitOutput}.Run(ctx)
+	r, err := host.Job{Program: p.Program, Env: q.Env, IsScript: p.isScript, IsHook: p.isHook, SplitOutput: q.SplitOutput}.Run(ctx)
 	return privsep.Reply{Started: r.Started, Output: r.Output, Stdout: r.Stdout}, err
 }

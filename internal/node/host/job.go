@@ -15,6 +15,7 @@ type Job struct {
 	config.Program
 	Env         []string
 	IsScript    bool // An argument that names a variable is replaced by its value.
+	IsHook      bool // What it has started keeps running if it succeeds. A parent decides that itself.
 	SplitOutput bool // The standard output goes to Result.Stdout.
 }
 
@@ -61,7 +62,7 @@ func (j Job) runHere(ctx context.Context) (r Result, err error) {
 	if j.SplitOutput {
 		stdout = &tail{}
 	}
-	r.Output, err = run(ctx, j.Program, j.Env, stdout)
+	r.Output, err = j.run(ctx, stdout)
 	r.Started = !errors.Is(err, ErrNotStarted)
 	if err == nil && stdout != nil {
 		r.Stdout = stdout.String()
