@@ -49,6 +49,7 @@ type hook struct {
 	failed  *Failure
 	closed  bool
 
+	added      bool // It has yet to be told the present state.
 	inherits   bool // The former process may still run a program, and leave its failure.
 	handedOver bool
 }
@@ -97,6 +98,9 @@ func (o *hook) tell(now *Now, events []Event) {
 	defer o.mu.Unlock()
 	changed := o.now == nil
 	o.now = now
+	if o.added {
+		events, o.added = now.Present, false
+	}
 	maps.DeleteFunc(o.faulty, func(vip string, _ bool) bool { return now.VIPs[vip].Fault == "" })
 	for _, e := range events {
 		isFault := e.isFaultOfVIP() && e.Kind == config.HookUnfit

@@ -103,6 +103,13 @@ func (h *hookedHost) now() Now {
 	return Now{VIPs: map[string]VIP{"db": h.vip}, Fit: h.vip.Fault == ""}
 }
 
+func (h *hookedHost) tell() {
+	now := h.now()
+	events, _ := h.standing.Next(time.Now(), now)
+	now.Present = h.standing.Present(now)
+	h.hooks.Tell(now, events)
+}
+
 // become changes the state. It has the words "held" and "faulty", if they apply.
 func (h *hookedHost) become(state string) {
 	synctest.Wait()
@@ -111,8 +118,7 @@ func (h *hookedHost) become(state string) {
 	if strings.Contains(state, "faulty") {
 		h.vip.Fault = "a check fails"
 	}
-	events, _ := h.standing.Next(time.Now(), h.now())
-	h.hooks.Tell(h.now(), events)
+	h.tell()
 	h.mu.Unlock()
 	synctest.Wait()
 }
@@ -122,10 +128,12 @@ func (h *hookedHost) upgrade(drain time.Duration) {
 	synctest.Wait()
 	former := h.hooks
 	var sent, received struct {
-		Failed  []Failure
-		Pending map[string][]Pending
+		Failed   []Failure
+		Pending  map[string][]Pending
+		Commands Commands
 	}
 	sent.Failed, sent.Pending = former.HandOver()
+	sent.Commands = former.Commands()
 	message, err := json.Marshal(sent)
 	if err = errors.Join(err, json.Unmarshal(message, &received)); err != nil {
 		h.t.Fatal(err)
@@ -136,10 +144,9 @@ func (h *hookedHost) upgrade(drain time.Duration) {
 	})
 	h.standing = Follow(h.standing.Said())
 	h.hooks = NewHooks(h.run, ready, h.conf, "lb1", h.dir, slog.New(slog.DiscardHandler))
-	h.hooks.Resume(received.Failed, received.Pending)
+	h.hooks.Resume(received.Failed, received.Pending, received.Commands)
 	h.hooks.Start()
-	events, _ := h.standing.Next(time.Now(), h.now())
-	h.hooks.Tell(h.now(), events)
+	h.tell()
 }
 
 // expect lets an hour pass, and compares the programs that have started since the last call.
@@ -321,6 +328,41 @@ func playLife(t *testing.T, seed uint64) {
 		}
 		if slices.ContainsFunc(h.hooks.Failures(), func(f Failure) bool { return f.Retried || !conf.NoRetry }) {
 			t.Fatalf("failures are left: %+v", h.hooks.Failures())
+		}
+	}
+}
+
+// A reload applies node.hcl in place or by a new process, and both treat a new name alike.
+func TestAnAddedHookRunsForThePresentStateAndARenamedOneDoesNot(t *testing.T) {
+	renamed, other := stateHook("active standby fault"), eventHook(config.HookHeld)
+	renamed.Name = "old"
+	for name, c := range map[string]struct {
+		before      []*config.Hook
+		state, want string
+	}{
+		"on the active node":    {nil, "held", "active"},
+		"on the standby":        {nil, "", "standby"},
+		"during a fault":        {nil, "faulty", "standby fault"},
+		"beside another change": {[]*config.Hook{other}, "", "standby"},
+		"renamed":               {[]*config.Hook{renamed}, "", ""},
+	} {
+		for _, inPlace := range []bool{true, false} {
+			t.Run(fmt.Sprint(name, ", in place: ", inPlace), func(t *testing.T) {
+				synctest.Test(t, func(t *testing.T) {
+					h := newHookedHost(t, c.before...)
+					h.become(c.state)
+					h.expect("")
+					h.conf = []*config.Hook{stateHook("active standby fault")}
+					for _, want := range []string{c.want, ""} {
+						if inPlace {
+							h.hooks.Set(h.conf)
+						} else {
+							h.upgrade(0)
+						}
+						h.expect(want)
+					}
+				})
+			})
 		}
 	}
 }

@@ -39,9 +39,11 @@ func (h *Hooks) HandOver() (failed []Failure, pending map[string][]Pending) {
 }
 
 // Resume takes over what HandOver has returned in the former process. It is called before Start.
-func (h *Hooks) Resume(failed []Failure, pending map[string][]Pending) {
+// had is that process's Commands, or nil if its version does not pass them on.
+func (h *Hooks) Resume(failed []Failure, pending map[string][]Pending, had Commands) {
+	has := h.Commands()
 	for _, one := range h.all.Get() {
-		one.inherits = true
+		one.inherits, one.added = true, had != nil && isAdded(one.conf, had, has)
 		for _, p := range pending[one.name] {
 			p.pause = 0
 			if p.Waiting {
