@@ -91,6 +91,7 @@ func (g *Group) Status() (alarms fact.Set) {
 
 func (g *Group) follow(ctx context.Context, a Announcer) {
 	var last State
+	var unfit unfitness
 	reported := false // From then on, an absent guard means that nothing is held.
 	for {
 		ended := ctx.Err() != nil
@@ -102,8 +103,13 @@ func (g *Group) follow(ctx context.Context, a Announcer) {
 		_, hostChanged := g.opts.Checks.Watch()
 		var due <-chan time.Time
 		if reported = reported || guard.Connected; reported && view.Config != nil {
-			last = g.next(last, view.Config, guard)
-			due = watch.At(a.Announce(ctx, last))
+			recheck := unfit.note(time.Now(), guard.Fit)
+			last = g.next(last, view.Config, guard, unfit.lasts)
+			again := a.Announce(ctx, last)
+			if again.IsZero() || !recheck.IsZero() && recheck.Before(again) {
+				again = recheck
+			}
+			due = watch.At(again)
 		}
 		if ended { // The last pass has announced what was released last.
 			a.Withdraw()
@@ -113,8 +119,8 @@ func (g *Group) follow(ctx context.Context, a Announcer) {
 	}
 }
 
-// next returns the state that follows last.
-func (g *Group) next(last State, c *config.Config, guard vip.State) State {
+// next returns the state that follows last. unfit is unfitness.lasts.
+func (g *Group) next(last State, c *config.Config, guard vip.State, unfit bool) State {
 	s := State{Fit: guard.Fit}
 	if unfit := g.opts.Checks.Unfit(); g.opts.Stopping() {
 		s.Fit, s.Unfit = last.Fit, last.Unfit
@@ -130,7 +136,7 @@ func (g *Group) next(last State, c *config.Config, guard vip.State) State {
 			one.Held, one.Epoch, one.Alone = true, holding.Epoch, holding.Alone
 		}
 		_, one.Draining = guard.Parked[v.Name]
-		one.Fault = g.fault(last, c, v, guard)
+		one.Fault = g.fault(last, c, v, guard, unfit)
 		s.VIPs = append(s.VIPs, one)
 	}
 	s.Released, s.Acquired = heldOnlyIn(last.VIPs, s.VIPs), heldOnlyIn(s.VIPs, last.VIPs)
@@ -138,20 +144,25 @@ func (g *Group) next(last State, c *config.Config, guard vip.State) State {
 }
 
 // fault returns VIP.Fault for v.
-func (g *Group) fault(last State, c *config.Config, v *config.VIP, guard vip.State) string {
+func (g *Group) fault(last State, c *config.Config, v *config.VIP, guard vip.State, unfit bool) string {
 	switch {
 	case g.opts.Stopping():
 		if i := slices.IndexFunc(last.VIPs, func(o VIP) bool { return o.Config.Name == v.Name }); i >= 0 {
 			return last.VIPs[i].Fault
 		}
 		return ""
-	case !guard.Fit:
+	case unfit:
 		return cmp.Or(guard.Unfit, "the node cannot take VIPs")
 	}
 	var group []string
 	for _, o := range c.VIPs {
 		if o == v || v.Group != "" && o.Group == v.Group {
 			group = append(group, o.Name)
+		}
+	}
+	for _, name := range group {
+		if why := guard.Unable[name]; why != "" {
+			return "the node cannot hold vip " + name + ": " + why
 		}
 	}
 	return g.opts.Checks.Fault(group)
