@@ -84,6 +84,7 @@ func (c Checker) Read(ctx context.Context) (*Report, error) {
 	if h.Node.Configuration != "" {
 		h.checkConfiguration(ctx, c)
 	}
+	h.checkHooks(ctx, c)
 	return h, nil
 }
 

@@ -124,3 +124,23 @@ func TestHarmIsAnErrorOnlyInAStrictCluster(t *testing.T) {
 		wantFinding(t, r.Found, want)
 	}
 }
+
+func TestAHookThatNamesNoneOfSeveralVIPsGetsAWarning(t *testing.T) {
+	const hook, one = "hook \"vpn\" {\nactive = [\"/bin/true\"]\n%s\n}", "vip %q {\naddress = \"192.0.2.%d/24\"\n%s\n}\n"
+	for _, c := range []struct {
+		vips                 int
+		inHook, inVIP, found string
+	}{
+		{2, "", "", `node.hcl:5:1: warning: hook "vpn" names no vip`},
+		{2, `vip = "v1"`, "", ""},
+		{2, "", `group = "g"`, ""},
+		{1, "", "", ""},
+	} {
+		h := fakeHost{node: fmt.Sprintf(hook, c.inHook)}
+		for i := range c.vips {
+			h.conf += fmt.Sprintf(one, fmt.Sprint("v", i), 10+i, c.inVIP)
+		}
+		_, r := h.check(t)
+		wantFinding(t, r.Found, c.found)
+	}
+}
