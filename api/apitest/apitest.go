@@ -104,6 +104,8 @@ type World struct {
 	EndRollback   func() (bool, error) // It ends --keep-rollback; nil: the node does not have that.
 	ProviderError error                // why it cannot run the script of a provider
 
+	FormerAgent *document.FormerAgent // nil: it has none
+
 	GuardVersion string // "": the guard does not report one
 	GuardRefuses string // why it keeps its version
 	GuardFails   string // how it fails in its upgrade
@@ -309,7 +311,7 @@ func (n *Node) Options() api.Options {
 			w := n.World()
 			return slices.Clone(w.Debug), w.Secrets
 		},
-		RenewGuard: n.renewGuard,
+		RenewGuard: n.renewGuard, EndFormerAgents: n.endFormerAgents,
 		EndRollback: func() (bool, error) {
 			if end := n.World().EndRollback; end != nil {
 				return end()
@@ -363,6 +365,9 @@ func (n *Node) report() document.NodeReport {
 		},
 		Disk:  document.DiskReport{OK: true, FsyncMs: 1.5},
 		Guard: w.guard(),
+	}
+	if w.FormerAgent != nil {
+		r.FormerAgent, r.FormerAgents = true, []document.FormerAgent{*w.FormerAgent}
 	}
 	for _, p := range v.SortedPlacements() {
 		if p.Node == n.name {
@@ -474,6 +479,16 @@ func (n *Node) Upgrade(_ context.Context, drain time.Duration) (document.Success
 		}
 	})
 	return next, nil
+}
+
+// endFormerAgents is api.Options.EndFormerAgents.
+func (n *Node) endFormerAgents(_ context.Context, within time.Duration) error {
+	n.Set(func(w *World) {
+		if w.FormerAgent != nil {
+			w.FormerAgent = &document.FormerAgent{PID: w.FormerAgent.PID, Until: time.Now().Add(within)}
+		}
+	})
+	return nil
 }
 
 // programVersion is what every node runs that a test says nothing else of.

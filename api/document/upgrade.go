@@ -49,6 +49,20 @@ type Successor struct {
 type ClusterUpgraded struct {
 	Nodes  []Successor    `json:"nodes"`
 	Guards []GuardRenewal `json:"guards,omitempty"`
+
+	Deadlines []Deadline `json:"deadlines,omitempty"` // on nodes that needed no upgrade
+}
+
+// DeadlineRequest sets a deadline for the previous agents of a node. The sessions of the running
+// agent go on, and an earlier deadline stays.
+type DeadlineRequest struct {
+	DrainSeconds float64 `json:"drain_seconds,omitempty"` // 0 is five minutes
+}
+
+// Deadline is the time within which the previous agents of a node close their connections.
+type Deadline struct {
+	Node         string  `json:"node"`
+	DrainSeconds float64 `json:"drain_seconds"`
 }
 
 // UpgradeFinished names a node that does not keep the former version usable any more.

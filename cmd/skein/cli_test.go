@@ -273,6 +273,8 @@ func (w *world) change(line string) {
 	case "runs": // NODE AGENT GUARD: their versions
 		w.cluster.Nodes[f[1]].Set(func(n *apitest.World) { n.Version = f[2] })
 		w.edit(f[1], func(r *document.NodeReport) { r.Guard.Version = f[3] })
+	case "previous": // NODE: an agent from before an upgrade still serves there, without a deadline
+		w.cluster.Nodes[f[1]].Set(func(n *apitest.World) { n.FormerAgent = &document.FormerAgent{PID: 7} })
 	case "guard": // NODE VERSION [refuses|fails WHY..]: what it does when it is asked to follow its agent
 		w.cluster.Nodes[f[1]].Set(func(n *apitest.World) {
 			n.GuardVersion, n.GuardRefuses, n.GuardFails = f[2], "", ""

@@ -33,6 +33,8 @@ type Options struct {
 	EndRollback   func() (bool, error)
 	RenewGuard    func(context.Context) (document.GuardRenewal, error)
 
+	EndFormerAgents func(ctx context.Context, within time.Duration) error
+
 	Backup func() (*document.Backup, error) // An upgrade keeps one.
 }
 

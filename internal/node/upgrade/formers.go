@@ -3,6 +3,7 @@ package upgrade
 import (
 	"context"
 	"errors"
+	"fmt"
 	"log/slog"
 	"slices"
 	"sync"
@@ -24,6 +25,8 @@ const (
 	// emptyExitsWithin is the time in which a predecessor without connections exits. Only after it
 	// is it known that there are too many former agents.
 	emptyExitsWithin = 2 * time.Second
+	// deadlineSlack covers the way of an order, and the rounding of the deadline in its answer.
+	deadlineSlack = 2 * time.Second
 	// hangShownFor is how long the alarm lasts after a former agent was killed.
 	hangShownFor = time.Hour
 )
@@ -130,6 +133,32 @@ func (g *Formers) Await(ctx context.Context) {
 
 // Stop has the agents close their idle connections, and exit after the others.
 func (g *Formers) Stop() { g.update(func(s *standing) { s.stop = true }) }
+
+// EndWithin gives the agents a deadline, unless they have an earlier one. It returns when they have
+// confirmed it. An agent that takes no orders has had a deadline since its upgrade.
+func (g *Formers) EndWithin(ctx context.Context, drain time.Duration) error {
+	if _, err := g.awaited.Wait(ctx, func(awaited bool) bool { return !awaited }); err != nil {
+		return err
+	}
+	at := time.Now().Add(drain)
+	g.update(func(s *standing) {
+		if s.deadline.IsZero() || at.Before(s.deadline) {
+			s.deadline = at
+		}
+	})
+	confirmed := func(s formerState) bool {
+		return s.ended || !s.deadline.IsZero() && s.deadline.Before(at.Add(deadlineSlack))
+	}
+	for _, f := range g.all.Get() {
+		if !f.Obeys {
+			continue
+		}
+		if _, err := f.state.Wait(ctx, confirmed); err != nil {
+			return fmt.Errorf("process %d has not confirmed the deadline: %w", f.PID, err)
+		}
+	}
+	return nil
+}
 
 // ReopenLog passes on a rotation of the access log, whose signal only the running agent gets.
 func (g *Formers) ReopenLog() { g.update(func(s *standing) { s.reopenings++ }) }

@@ -418,3 +418,21 @@ func TestOnlyASuccessorThatCannotDirectItsPredecessorSetsADeadline(t *testing.T)
 		}
 	}
 }
+
+func TestALaterDeadlineEndsOnlyTheSessionsOfFormerAgents(t *testing.T) {
+	t.Parallel()
+	h := newTestHost(t, "")
+	old, current := h.twoUpgrades(), h.session()
+	for _, drain := range []time.Duration{time.Hour, 2 * time.Hour} {
+		check(t, h.running.Formers.EndWithin(t.Context(), drain))
+		for _, f := range h.report().FormerAgents {
+			if left := time.Until(f.Until).Round(time.Hour); left != time.Hour {
+				t.Errorf("after a deadline of %v, process %d has %v left, want an hour", drain, f.PID, left)
+			}
+		}
+	}
+	h.wantOpen(old...)
+	check(t, h.running.Formers.EndWithin(t.Context(), time.Millisecond))
+	h.wantEnded(old...)
+	h.wantOpen(current)
+}
