@@ -10,6 +10,8 @@ type rereader interface {
 	WithMapBackends(c *Config, more map[string][]string) Diagnostics
 	// BrokenPassage returns the first error about passed TLS if a map also led to these backends.
 	BrokenPassage(c *Config, name string, backends []string) error
+	// WithServers is Config.WithServers, for at least one entry.
+	WithServers(c *Config, entries []ServerEntry) (*Config, Diagnostics)
 }
 
 // SetRereader stores the parser's rereader in c.

@@ -30,17 +30,22 @@ func (p *Parser) validateCapacity() {
 		}
 	}
 	for _, b := range c.Backends {
-		if b.Balance == config.Hash || b.Balance == config.SourceHash {
-			servers := 0
-			for _, s := range b.Servers {
-				servers += max(1, s.Size)
-			}
-			p.atMost(p.ranges[b], servers, limits.HashServers, "servers in a backend that balances by a hash", "divide them between several backends")
-		}
+		p.validateHashSize(b)
 	}
 	if !p.alone {
 		p.validateStore()
 	}
+}
+
+func (p *Parser) validateHashSize(b *config.Backend) {
+	if b.Balance != config.Hash && b.Balance != config.SourceHash {
+		return
+	}
+	servers := 0
+	for _, s := range b.Servers {
+		servers += max(1, s.Size)
+	}
+	p.atMost(p.ranges[b], servers, limits.HashServers, "servers in a backend that balances by a hash", "divide them between several backends")
 }
 
 const secondCluster = "serve a part of it from a second cluster"
