@@ -21,6 +21,7 @@ type (
 	Expect          = model.Expect
 	StatusRange     = model.StatusRange
 	ParamText       = model.ParamText
+	ServerEntry     = model.ServerEntry
 	ServerCookies   = model.ServerCookies
 	Attribute       = model.Attribute
 
@@ -133,7 +134,9 @@ type (
 	MapEntry = model.MapEntry
 
 	Resolver = model.Resolver
-	Named    = model.Named
+
+	Repetition = model.Repetition
+	Named      = model.Named
 
 	Role              = model.Role
 	Node              = model.Node
