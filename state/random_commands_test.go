@@ -22,7 +22,17 @@ func random(r *rand.Rand, l *log) Command {
 		}
 		return v.Placements[vip].Epoch
 	}
-	switch r.IntN(38) {
+	switch r.IntN(40) {
+	case 38:
+		address := []string{"", "192.0.2.1:80"}[r.IntN(2)]
+		return EditServer{server(), ServerEntry{address, r.IntN(3), "ann", testTime}, r.IntN(4) == 0}
+	case 39:
+		var c SetServers
+		for range r.IntN(3) {
+			k := server()
+			c.Each = append(c.Each, SetServer{Backend: k.Backend, Server: k.Server, State: Drain, By: "ann", At: testTime})
+		}
+		return c
 	case 36:
 		return PutSecret{Name: vip(), Value: []byte(cert()), By: "ann", At: testTime}
 	case 37:

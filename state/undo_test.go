@@ -76,7 +76,7 @@ func wanted(v *View) map[string]any {
 	}
 	return map[string]any{
 		"text": string(v.Revision.Text), "scope": v.Scope, "servers": v.Servers, "lists": fmt.Sprint(v.Lists), "maps": v.Maps,
-		"pins": pins, "drained": v.Drained, "certificates": v.Certificates, "secrets": v.Secrets, "users": v.Users,
+		"entries": v.ServerEdits(), "pins": pins, "drained": v.Drained, "certificates": v.Certificates, "secrets": v.Secrets, "users": v.Users,
 	}
 }
 
@@ -144,7 +144,7 @@ func TestAnUndoneRevisionLeavesTheStateAsItWas(t *testing.T) {
 			}
 		}
 	}
-	if len(restored) != 4 {
+	if len(restored) != 5 {
 		t.Errorf("undos have restored only %v", restored)
 	}
 }
