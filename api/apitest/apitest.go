@@ -58,6 +58,7 @@ type Node struct {
 	server  *api.Server
 	pipe    pipeListener
 	started time.Time
+	taken   *config.Config // Owned by take.
 
 	mu sync.Mutex
 	// mu guards the following.
@@ -118,9 +119,15 @@ type World struct {
 // New starts the named nodes, of which the first founds the cluster and the others join it. They end with the test.
 func New(t testing.TB, names ...string) *Cluster {
 	t.Helper()
+	return NewAt(t, state.Level, names...)
+}
+
+// NewAt is New for a cluster at an older level.
+func NewAt(t testing.TB, level int, names ...string) *Cluster {
+	t.Helper()
 	c := Young(t, names...)
 	key := make([]byte, 32)
-	c.Must(t, state.Found{ClusterID: "c1", Gossip: key, Heartbeat: key, Node: member(c.first, 1), Level: state.Level})
+	c.Must(t, state.Found{ClusterID: "c1", Gossip: key, Heartbeat: key, Node: member(c.first, 1), Level: level})
 	for i, name := range names[1:] {
 		c.Must(t, state.PutNode{Node: member(name, i+2), Level: state.Level})
 	}
@@ -330,13 +337,14 @@ func (n *Node) Options() api.Options {
 // take is the engine's side of a view.
 func (n *Node) take(v *state.View) {
 	w := n.World()
-	if v.Revision.Number == n.running.Get().Revision {
+	if v.Revision.Number == n.running.Get().Revision && v.Config == n.taken {
 		return
 	}
+	n.taken = v.Config
 	time.Sleep(w.Slow) // virtual time
 	if w.Refuse != "" {
 		n.running.Update(func(r document.Running) document.Running {
-			return document.Running{Revision: r.Revision, Tried: v.Revision.Number, Error: w.Refuse}
+			return document.Running{Revision: r.Revision, Tried: v.Revision.Number, Index: v.Index, Error: w.Refuse}
 		})
 		return
 	}
@@ -344,7 +352,7 @@ func (n *Node) take(v *state.View) {
 	for _, b := range w.Blocked {
 		blocked += fmt.Sprintf("frontend %q: listen on %s: %s", b.Frontend, b.Address, b.Error)
 	}
-	n.running.Set(document.Running{Revision: v.Revision.Number, Tried: v.Revision.Number, Blocked: blocked})
+	n.running.Set(document.Running{Revision: v.Revision.Number, Tried: v.Revision.Number, Index: v.Index, Blocked: blocked})
 }
 
 func (n *Node) report() document.NodeReport {

@@ -14,6 +14,8 @@ type BackendStatus struct {
 	UsedBy      []string       `json:"used_by"` // frontends
 	LeftOut     []LeftOut      `json:"left_out,omitempty"`
 
+	Removed []RemovedServer `json:"removed,omitempty"`
+
 	// CheckFailsWithinMs is how long the check may take to find a server down.
 	CheckFailsWithinMs int64 `json:"check_fails_within_ms,omitempty"`
 

@@ -15,6 +15,8 @@ type (
 		AsOf    AsOf           `json:"as_of"`
 		Servers []ServerStatus `json:"servers"`
 		LeftOut []LeftOut      `json:"left_out,omitempty"`
+
+		Removed []RemovedServer `json:"removed,omitempty"`
 	}
 	NodeList struct {
 		AsOf  AsOf         `json:"as_of"`

@@ -4,6 +4,8 @@ import (
 	"crypto/sha256"
 	"fmt"
 	"time"
+
+	"github.com/skeinlb/skein/config"
 )
 
 // Revision describes one configuration without its text. Number 0: none was ever applied.
@@ -22,6 +24,9 @@ type ConfigDocument struct {
 	AsOf     AsOf     `json:"as_of"`
 	Revision Revision `json:"revision"`
 	Text     string   `json:"text"`
+
+	// ServerEntries has the servers that commands have added or removed, for the current revision.
+	ServerEntries []config.ServerEntry `json:"server_entries,omitempty"`
 }
 
 // ApplyRequest is a new configuration and the revision that it was made from. BasedOn is a pointer
@@ -83,6 +88,7 @@ type Running struct {
 	Revision uint64
 	Text     string // TextSum of what is in force; "": not known
 	Tried    uint64
+	Index    uint64 // of the view whose servers were tried last
 	Error    string // why Tried is not in force
 	Blocked  string // which listeners of Revision cannot be opened, and why, a line each; "": none
 }

@@ -39,6 +39,8 @@ type ServerStatus struct {
 	Admin          string      `json:"admin"` // "enabled", "drain", "disabled"
 	AdminBy        string      `json:"admin_by,omitempty"`
 	AdminAt        time.Time   `json:"admin_at,omitzero"`
+	AddedBy        string      `json:"added_by,omitempty"` // who has added it by a command
+	AddedAt        time.Time   `json:"added_at,omitzero"`
 	Seen           []Seen      `json:"seen"` // one per reporting node
 	Active         int64       `json:"active"`
 	Requests       uint64      `json:"requests"`
@@ -139,19 +141,27 @@ type ServersRequest struct {
 	ServerRequest
 }
 
-// NewServer adds a server to a backend of the configuration.
+// RemovedServer is a server of the configuration that a command has removed.
+type RemovedServer struct {
+	Backend string    `json:"backend"`
+	Name    string    `json:"name"`
+	By      string    `json:"by,omitempty"`
+	At      time.Time `json:"at,omitzero"`
+}
+
+// NewServer adds a server to a backend, as a runtime change.
 type NewServer struct {
 	Address string `json:"address"`          // as in the configuration: "198.51.100.23:8080"
 	Weight  int    `json:"weight,omitempty"` // 1 to 256; 0: that of the backend
 }
 
-// ServerEdited is the answer when a server is added to the configuration or removed from it.
+// ServerEdited is the answer when a server is added or removed. That makes no revision.
 type ServerEdited struct {
-	Revision uint64        `json:"revision"` // that has the change; if nothing was changed, the current one
-	BasedOn  uint64        `json:"based_on"` // the revision before
+	Revision uint64        `json:"revision"` // the current one
+	BasedOn  uint64        `json:"based_on"` // the same
 	Changes  []Change      `json:"changes"`
 	Notes    string        `json:"notes,omitempty"`
-	Nodes    []NodeApplied `json:"nodes"` // whether each node runs the revision
+	Nodes    []NodeApplied `json:"nodes"` // whether each node has the change in force
 }
 
 // InOtherRole reports whether every node finds the server in another role. Older nodes send no

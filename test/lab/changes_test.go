@@ -186,8 +186,14 @@ func TestAHarmfulChangeIsStoppedOrUndone(t *testing.T) {
 	if out, err := s.apply(others[0], []string{"round_robin", "random"}, "--confirm", "1h"); err != nil {
 		t.Fatal(out)
 	}
-	if out, err := others[1].Skein(s.ctx, "server", "add", "blog/s4", "198.18.0.99:80"); err == nil {
+	if out, err := others[1].Skein(s.ctx, "server", "add", "blog/s4", "198.18.0.99:80"); err != nil {
+		t.Fatalf("a server cannot be added while the change is unconfirmed: %s", out)
+	}
+	if out, _ := others[1].Skein(s.ctx, "status", "-o", "json"); !strings.Contains(out, "revision_unconfirmed") {
 		t.Fatalf("a new server has cancelled the undo: %s", out)
+	}
+	if out, err := others[1].Skein(s.ctx, "server", "remove", "blog/s4"); err != nil {
+		t.Fatal(out)
 	}
 	s.reset()
 	s.awaitTraffic()

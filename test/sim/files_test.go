@@ -474,7 +474,10 @@ func TestAReloadAppliesNoBadStaleOrUndoneText(t *testing.T) {
 		reload(b, document.FileRefused, 1)
 		e.must(a, func(ctx context.Context, c *client.Client) error {
 			s, err := c.Status(ctx)
-			if err == nil && (!s.NoFileRuns() || strings.Contains(fmt.Sprint(s.Alarms), "skein apply")) {
+			advises := func(a document.Alarm) bool {
+				return a.Code == "file_differs" && strings.Contains(a.Hint, "skein apply")
+			}
+			if err == nil && (!s.NoFileRuns() || slices.ContainsFunc(s.Alarms, advises)) {
 				t.Errorf("the status takes a stale file for the running one, or advises it: %+v", s.Alarms)
 			}
 			return err

@@ -1,6 +1,7 @@
 package change
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 
@@ -20,8 +21,12 @@ func CheckMaps(v *state.View, file string, c *config.Config, forViewer bool) err
 		has[b.Name] = true
 	}
 	for _, m := range c.Maps {
+		written, writtenBefore := mapKeys(m), mapKeys(v.Config.Map(m.Name))
 		danger, dangerBefore := c.MapDanger(m.Name), v.Config.MapDanger(m.Name)
 		for _, e := range v.Maps[m.Name] {
+			if written[e.Key] != writtenBefore[e.Key] {
+				continue // The file changes that key, which ends the entry.
+			}
 			if forViewer && v.HasSecretKeys(m.Name) {
 				e.Key = config.Withheld
 			}
@@ -38,6 +43,15 @@ func CheckMaps(v *state.View, file string, c *config.Config, forViewer bool) err
 		}
 	}
 	return nil
+}
+
+// mapKeys returns the backend of each written key. m may be nil.
+func mapKeys(m *config.Map) map[string]string {
+	all := map[string]string{}
+	for _, e := range cmp.Or(m, &config.Map{}).Entries {
+		all[e.Key] = e.Backend
+	}
+	return all
 }
 
 // CheckAddresses rejects a VIP that is a node's own address. Its holder would cut that node off

@@ -65,6 +65,9 @@ func publicNames(v *state.View) map[string]bool {
 	for _, k := range v.Scope.Servers {
 		names[k.Backend], names[k.Server] = true, true
 	}
+	for k := range v.ServerEntries {
+		names[k.Server] = true
+	}
 	for _, name := range slices.Concat(v.Scope.VIPs, v.Scope.Lists, v.Scope.Maps) {
 		names[name] = true
 	}

@@ -85,7 +85,7 @@ func (s *Proposer) Propose(ctx context.Context, cmd state.Command) (state.Result
 	}
 	holds := conditionOf(ctx)
 	if holds == nil && (Forced(ctx) || state.EffectsOf(cmd).Harmless) {
-		return s.commit(ctx, withMessage(ctx, cmd))
+		return s.commitUnjudged(ctx, cmd)
 	}
 	health := healthIn(ctx)
 	if err := change.CheckPendingUndo(s.opts.Views.Get(), cmd); err != nil {
@@ -120,7 +120,25 @@ func (s *Proposer) Propose(ctx context.Context, cmd state.Command) (state.Result
 			}
 			continue
 		}
-		res, err := s.commit(ctx, withMessage(ctx, unlessChanged(v, cmd)))
+		res, err := s.commit(ctx, withMessage(ctx, unlessChanged(v, s.completed(v, cmd))))
+		if !errors.Is(err, state.ErrStaleView) {
+			return res, err
+		}
+		if _, err := s.catchUp(ctx, res); err != nil {
+			return res, err
+		}
+	}
+}
+
+// commitUnjudged commits a command that is forced or harmless. What a revision ends depends on the
+// view all the same.
+func (s *Proposer) commitUnjudged(ctx context.Context, cmd state.Command) (state.Result, error) {
+	if _, is := cmd.(state.SetConfig); !is {
+		return s.commit(ctx, withMessage(ctx, cmd))
+	}
+	for {
+		v := s.opts.Views.Get()
+		res, err := s.commit(ctx, withMessage(ctx, unlessChanged(v, s.completed(v, cmd))))
 		if !errors.Is(err, state.ErrStaleView) {
 			return res, err
 		}

@@ -59,8 +59,3 @@ func withMessage(ctx context.Context, cmd state.Command) state.Command {
 func WithReason(ctx context.Context, message string) context.Context {
 	return context.WithValue(ctx, MessageKey{}, message)
 }
-
-// WithoutMessage returns a context whose commands get no annotation: a revision has its own message.
-func WithoutMessage(ctx context.Context) context.Context {
-	return WithReason(ctx, "")
-}

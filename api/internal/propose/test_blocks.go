@@ -35,7 +35,7 @@ func (s *Proposer) refuseFailedTests(v *state.View, cmd state.Command) error {
 	}
 	if after.Config != v.Config {
 		// The findings must not name the file of another request with the same text.
-		after.Config = s.asStored(after.Config.Text)
+		after.Read(s.asStored(after.Config.Text))
 		return TestError(s.TestFindings(after))
 	}
 	before := s.TestFindings(v)

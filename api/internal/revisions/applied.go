@@ -21,7 +21,8 @@ func (s *Handlers) GetNodeApplied(w http.ResponseWriter, r *http.Request) error 
 	if err != nil {
 		return document.Errorf(document.CodeBadRequest, "", "revision %q is not a number", r.PathValue("revision"))
 	}
-	return handler.Answer(w, s.applied(r.Context(), rev, r.URL.Query().Get("text")))
+	index, _ := strconv.ParseUint(r.URL.Query().Get("index"), 10, 64) // Only an entry of a server has one.
+	return handler.Answer(w, s.applied(r.Context(), rev, index, r.URL.Query().Get("text")))
 }
 
 // textOf returns the TextSum of a revision in this node's log, or "".
@@ -32,8 +33,9 @@ func (s *Handlers) textOf(rev uint64) string {
 	return ""
 }
 
-// applied waits for a revision with that TextSum, which may be empty.
-func (s *Handlers) applied(ctx context.Context, rev uint64, text string) document.NodeApplied {
+// applied waits for a revision with that TextSum, which may be empty, and for the servers as of
+// a log index, which may be 0.
+func (s *Handlers) applied(ctx context.Context, rev, index uint64, text string) document.NodeApplied {
 	differs := func(r document.Running) bool {
 		own := s.textOf(rev)
 		if r.Revision == rev {
@@ -44,8 +46,11 @@ func (s *Handlers) applied(ctx context.Context, rev uint64, text string) documen
 	start := time.Now()
 	running, cancel := context.WithTimeout(ctx, propose.ApplyTimeout)
 	defer cancel()
-	run, err := s.opts.Running.Wait(running, func(r document.Running) bool { return (r.Revision >= rev || r.Tried >= rev) && !differs(r) })
-	runs := run.Revision >= rev && !differs(run)
+	run, err := s.opts.Running.Wait(running, func(r document.Running) bool {
+		return (r.Revision >= rev || r.Tried >= rev) && r.Index >= index && !differs(r)
+	})
+	hasServers := index == 0 || run.Index >= index && (run.Error == "" || run.Tried > rev)
+	runs := run.Revision >= rev && !differs(run) && hasServers
 	a := document.NodeApplied{Node: s.opts.Self, Running: run.Revision, OK: runs && run.Blocked == "", TookMs: time.Since(start).Milliseconds()}
 	switch {
 	case runs:
@@ -76,17 +81,26 @@ func (s *Handlers) applied(ctx context.Context, rev uint64, text string) documen
 
 // EveryoneApplied asks all nodes to wait for a revision, and yields their answers as they come.
 func (s *Handlers) EveryoneApplied(ctx context.Context, rev uint64) <-chan document.NodeApplied {
+	return s.EveryoneServes(ctx, rev, 0)
+}
+
+// EveryoneServes is EveryoneApplied for a revision with its servers as of a log index.
+func (s *Handlers) EveryoneServes(ctx context.Context, rev, index uint64) <-chan document.NodeApplied {
 	nodes := s.opts.Views.Get().Nodes
 	answers := make(chan document.NodeApplied, len(nodes))
-	start := time.Now()
+	start, text := time.Now(), s.textOf(rev)
+	question := fmt.Sprintf("/v1/node/applied/%d?text=%s", rev, text)
+	if index > 0 {
+		question += fmt.Sprintf("&index=%d", index)
+	}
 	var wg sync.WaitGroup
 	for _, n := range nodes {
 		wg.Go(func() {
 			if n.Name == s.opts.Self {
-				answers <- s.applied(ctx, rev, s.textOf(rev))
+				answers <- s.applied(ctx, rev, index, text)
 				return
 			}
-			a, err := s.askApplied(ctx, n.Name, rev)
+			a, err := s.askApplied(ctx, n.Name, question)
 			if err != nil {
 				a = document.NodeApplied{Node: n.Name, Error: "cannot be reached: " + peers.Unreachable(err)}
 			}
@@ -103,14 +117,14 @@ func (s *Handlers) EveryoneApplied(ctx context.Context, rev uint64) <-chan docum
 
 // askApplied asks another node to wait for a revision. A live node is asked again after a failure,
 // because another process may be taking over there. A dead one gets the revision when it is back.
-func (s *Handlers) askApplied(ctx context.Context, node string, rev uint64) (a document.NodeApplied, err error) {
+func (s *Handlers) askApplied(ctx context.Context, node, question string) (a document.NodeApplied, err error) {
 	ctx, cancel := context.WithTimeout(ctx, propose.ApplyTimeout+s.sessionsWait()+peers.PeerTimeout)
 	defer cancel()
 	for {
 		if err := s.peers.CheckAlive(ctx, node); err != nil {
 			return a, err
 		}
-		err = s.peers.Ask(ctx, node, fmt.Sprintf("/v1/node/applied/%d?text=%s", rev, s.textOf(rev)), &a)
+		err = s.peers.Ask(ctx, node, question, &a)
 		if err == nil {
 			return a, nil
 		}

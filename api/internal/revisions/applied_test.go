@@ -16,7 +16,7 @@ func TestANodeCountsOnlyWithTheSameText(t *testing.T) {
 		own, other := document.TextSum([]byte("own")), document.TextSum([]byte("other"))
 		s.opts.Running.Set(document.Running{Revision: 2, Tried: 2, Text: own})
 		for text, want := range map[string]string{own: "", "": "", other: "it has another text as revision 2"} {
-			if got := s.applied(t.Context(), 2, text); got.Error != want || got.OK != (want == "") {
+			if got := s.applied(t.Context(), 2, 0, text); got.Error != want || got.OK != (want == "") {
 				t.Errorf("asked for %q: got %+v, want the error %q", text, got, want)
 			}
 		}

@@ -13,7 +13,9 @@ import (
 // replayView returns a view that has only the configuration and the runtime changes of r.
 func (s *Handlers) replayView(r *document.ReplayRequest) (*state.View, error) {
 	v := &state.View{Lists: map[string][]state.ListEntry{}, Maps: map[string][]state.MapEntry{}}
-	if v.Config, _ = s.proposer.Parses().Stored([]byte(r.Text)); v.Config == nil {
+	v.ServerEntries = s.opts.Views.Get().ServerEntries // Otherwise their backends would seem to change.
+	v.Read(s.parseStored([]byte(r.Text)))
+	if v.Config == nil {
 		return nil, document.Errorf(document.CodeInvalidConfig, "", "this node cannot read the configuration")
 	}
 	for _, e := range r.Lists {

@@ -25,7 +25,8 @@ func (s *Handlers) watchSelf(v *state.View) (*document.Watch, error) {
 		return &document.Watch{Groups: []document.WatchGroup{}}, nil
 	}
 	before := *v
-	if before.Config, _ = s.proposer.Parses().Stored(back.Text); before.Config == nil {
+	before.Read(s.parseStored(back.Text))
+	if before.Config == nil {
 		return nil, document.Errorf(document.CodeInternal, "", "this node cannot read revision %d", back.Number)
 	}
 	own, err := s.opts.Watch(&before, v)

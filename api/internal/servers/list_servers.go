@@ -18,6 +18,7 @@ func (s *Handlers) GetServers(w http.ResponseWriter, r *http.Request) error {
 	for _, b := range st.Backends {
 		l.Servers = append(l.Servers, b.Servers...)
 		l.LeftOut = append(l.LeftOut, b.LeftOut...)
+		l.Removed = append(l.Removed, b.Removed...)
 	}
 	return handler.Answer(w, l)
 }

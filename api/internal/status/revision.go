@@ -1,10 +1,6 @@
 package status
 
 import (
-	"bytes"
-	"slices"
-	"strings"
-
 	"github.com/skeinlb/skein/api/document"
 	"github.com/skeinlb/skein/internal/base/redact"
 	"github.com/skeinlb/skein/internal/fact"
@@ -20,15 +16,9 @@ func Revision(v *state.View) document.Revision {
 	return r
 }
 
-// IsUndo reports whether the cluster has made r to undo a revision. Every version gives it a node
-// as its author, and an earlier text.
+// IsUndo reports whether the cluster has made r to undo a revision.
 func IsUndo(v *state.View, r state.ConfigRevision) bool {
-	return strings.HasPrefix(r.Author, "node ") && RestoresText(v, r)
-}
-
-// RestoresText reports whether r has the text of an earlier revision.
-func RestoresText(v *state.View, r state.ConfigRevision) bool {
-	return slices.ContainsFunc(v.Revisions, func(e state.ConfigRevision) bool { return e.Number < r.Number && bytes.Equal(e.Text, r.Text) })
+	return v.KindOf(r) == state.ByAutomaticRollback
 }
 
 // Confirmation describes the revision that waits to be confirmed, or returns nil. The deadline is

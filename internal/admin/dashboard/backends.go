@@ -51,6 +51,9 @@ func newBackendRow(b *document.BackendStatus, t traffic) *backendRow {
 	} else {
 		r.About += " · not checked"
 	}
+	for _, s := range b.Removed[:min(len(b.Removed), few)] {
+		r.About += fmt.Sprintf(" · %s removed by %s", s.Name, s.By)
+	}
 	switch {
 	case len(b.CircuitOpen) > 0:
 		r.Tone, r.Note = bad, "its circuit breaker is open on "+strings.Join(b.CircuitOpen, ", ")
@@ -99,6 +102,8 @@ type serverRow struct {
 	Admin          string               `json:"admin"`
 	AdminBy        string               `json:"admin_by,omitempty"`
 	AdminAt        time.Time            `json:"admin_at,omitzero"`
+	AddedBy        string               `json:"added_by,omitempty"`
+	AddedAt        time.Time            `json:"added_at,omitzero"`
 	Weight         int                  `json:"weight"`
 	FileWeight     int                  `json:"file_weight"`
 	WeightSet      bool                 `json:"weight_set,omitempty"`
@@ -116,7 +121,7 @@ func (c *cluster) serverRow(s *document.ServerStatus) serverRow {
 		Backend:     s.Backend, Name: s.Name, Address: s.Address, Source: s.Source, State: s.State, Tone: serverTone(s), Why: serverReason(s),
 		Admin: s.Admin, AdminBy: s.AdminBy, AdminAt: s.AdminAt, Weight: s.Weight, FileWeight: s.FileWeight, WeightSet: s.WeightSet,
 		Backup: s.Backup, MaxConnections: s.MaxConnections, Waiting: s.Waiting, QueueLength: s.QueueLength,
-		Traffic: traffic{s.Pace, s.Active}.rounded(), DownSince: downSince(s), Chosen: s.Chosen != nil,
+		Traffic: traffic{s.Pace, s.Active}.rounded(), DownSince: downSince(s), Chosen: s.Chosen != nil, AddedBy: s.AddedBy, AddedAt: s.AddedAt,
 	}
 }
 

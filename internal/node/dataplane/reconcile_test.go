@@ -218,12 +218,12 @@ func TestARefusedConfigurationIsTriedAgainWhileSettingsGoOn(t *testing.T) {
 		f.configure(`"b"`)
 		calls := f.commit(state.SetServer{Backend: "b", Server: "one", State: state.Drain})
 		wantCall(t, calls, fmt.Sprint("admin ", plan.Drain))
-		if got, want := f.Running().Get(), (document.Running{Revision: 1, Text: first, Tried: 2, Error: "no"}); got != want {
+		if got, want := f.Running().Get(), (document.Running{Revision: 1, Text: first, Tried: 2, Index: 3, Error: "no"}); got != want {
 			t.Errorf("got %+v, want %+v", got, want)
 		}
 		time.Sleep(retryEvery)
 		synctest.Wait()
-		if got := f.Running().Get(); got.Text == first || got != (document.Running{Revision: 2, Text: got.Text, Tried: 2}) {
+		if got := f.Running().Get(); got.Text == first || got != (document.Running{Revision: 2, Text: got.Text, Tried: 2, Index: 4}) {
 			t.Errorf("after the retry: got %+v, want revision 2 with another text", got)
 		}
 	})

@@ -155,7 +155,7 @@ func TestAReloadDoesNotTakeBackARollback(t *testing.T) {
 		a.reload(document.FileDiffers)
 		b.write(edge, sites(2, 1))
 		b.reload(document.FileRefused)
-		b.wantAlarm("revision 3 rolled this version back", "save `skein show`")
+		b.wantAlarm("it still has what revision 3 has rolled back", "revert or correct")
 		b.wantRunning(sites(1, 1))
 	})
 }

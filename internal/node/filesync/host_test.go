@@ -39,9 +39,11 @@ type host struct {
 }
 
 // withHosts plays a scenario in virtual time, on two hosts that have no files and do not run yet.
-func withHosts(t *testing.T, play func(a, b *host)) {
+func withHosts(t *testing.T, play func(a, b *host)) { withHostsAt(t, state.Level, play) }
+
+func withHostsAt(t *testing.T, level int, play func(a, b *host)) {
 	synctest.Test(t, func(t *testing.T) {
-		c := apitest.New(t, "lb1", "lb2")
+		c := apitest.NewAt(t, level, "lb1", "lb2")
 		newHost := func(name string) *host {
 			return &host{T: t, cluster: c, node: config.Node{Name: name}, dir: t.TempDir(), boot: "first", crash: func() {}}
 		}
@@ -96,7 +98,7 @@ func (h *host) start() {
 	node.Set(&settings)
 	inside := pipes.New()
 	f := New(Options{
-		Node: node, Log: slog.New(slog.DiscardHandler), Views: replica.Options().Views, API: inside.Client(AuthorPrefix + h.node.Name),
+		Node: node, Log: slog.New(slog.DiscardHandler), Views: replica.Options().Views, API: inside.Client(state.FilesAuthor + h.node.Name),
 		Keys:    &Keys{Sum: []byte("key"), Open: cert.SealKey(make([]byte, 32)).Open, Seal: sealNothing},
 		Overlay: &h.overlay, Parses: replica.Options().Parses,
 		TakeOver: func(context.Context) { h.takeovers.Add(1) },

@@ -1,7 +1,6 @@
 package filesync
 
 import (
-	"bytes"
 	"slices"
 
 	"github.com/skeinlb/skein/config"
@@ -29,10 +28,9 @@ const (
 
 // stored compares a file with what the cluster has.
 type stored struct {
-	sum        string // of the cluster's version; "": it has none
-	index      uint64 // of the command that has stored it
-	had        bool   // The cluster's history has the file's version.
-	rolledBack bool   // The latest revision has undone the file's version.
+	sum   string // of the cluster's version; "": it has none
+	index uint64 // of the command that has stored it
+	had   bool   // The cluster's history has the file's version.
 
 	// Only certificates have an order of their own.
 	older, newer bool
@@ -72,22 +70,6 @@ func decide(on occasion, sum string, file novelty, cluster stored) verdict {
 
 // textSum identifies a configuration. Other line ends make no other text.
 func textSum(text []byte) string { return state.Fingerprint(plaintext.Lines(text)) }
-
-// inHistory reports whether a former revision has the text with that sum, and whether the latest
-// revision has rolled it back.
-func inHistory(v *state.View, sum string) (had, rolledBack bool) {
-	undone, restored := false, false
-	for _, r := range slices.Backward(v.Revisions) {
-		restored = restored || bytes.Equal(r.Text, v.Revision.Text)
-		if textSum(r.Text) == sum {
-			had = true
-			if !restored {
-				_, undone = v.HadText(r.Text)
-			}
-		}
-	}
-	return had, undone && restored
-}
 
 // reverted returns the changes that next would make only because it descends from base, an outdated
 // text. They are those that base would make too.

@@ -166,9 +166,7 @@ func (o *Overlay) actAlone(ctx context.Context, v *state.View) {
 func (o *Overlay) submit(ctx context.Context, v *state.View) bool {
 	pending := o.pendingCertificates(v)
 	if u := o.undone.Get(); u.applies(v) {
-		// The command is refused if this view lacks a confirmation that the majority has.
-		last := v.LastChange()
-		pending = append(pending, v.Annotate(u.command, state.Annotation{After: &last}))
+		pending = append(pending, Conditional(v, u.command))
 	}
 	for _, cmd := range pending {
 		attempt, cancel := context.WithTimeout(ctx, proposeWait)

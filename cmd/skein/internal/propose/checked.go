@@ -17,6 +17,11 @@ const checkedNamed = 5
 // ReportChecks waits until each node has checked the servers that changes name, and says which of them are down. Until then a node takes a new
 // server to be up. A server that is down is no failure of the apply: it may be started later.
 func (c *Proposer) ReportChecks(ctx context.Context, revision uint64, changes []document.Change) {
+	c.reportChecks(ctx, revision, changes, "`skein rollback` restores the previous configuration")
+}
+
+// reportChecks is ReportChecks for a change that is undone as wayBack says.
+func (c *Proposer) reportChecks(ctx context.Context, revision uint64, changes []document.Change, wayBack string) {
 	changed := rollout.ChangedServersOf(changes)
 	if c.Machine() || len(changed) == 0 {
 		return
@@ -52,6 +57,6 @@ func (c *Proposer) ReportChecks(ctx context.Context, revision uint64, changes []
 		if len(backends) == 1 {
 			of = " " + backends[0]
 		}
-		fmt.Fprintf(c.ErrOut, " %s `skein server list%s` shows them; `skein rollback` restores the previous configuration\n", p.Paint(term.Dim, "hint:"), of)
+		fmt.Fprintf(c.ErrOut, " %s `skein server list%s` shows them; %s\n", p.Paint(term.Dim, "hint:"), of, wayBack)
 	}
 }

@@ -12,9 +12,10 @@ import (
 	"github.com/skeinlb/skein/internal/admin/advice"
 )
 
-// ConfigOf is the configuration of a file, or else of the cluster.
+// ConfigOf is the configuration of a file, or else of the cluster with its added and removed servers.
 func (c *Proposer) ConfigOf(cmd *cobra.Command, file string) (*config.Config, error) {
 	name, text := file, []byte(nil)
+	var entries []config.ServerEntry
 	if file == "" {
 		ctx, cancel := session.Bounded(cmd)
 		defer cancel()
@@ -23,6 +24,7 @@ func (c *Proposer) ConfigOf(cmd *cobra.Command, file string) (*config.Config, er
 			return nil, err
 		}
 		name, text = fmt.Sprintf("revision %d", doc.Revision.Number), []byte(doc.Text)
+		entries = doc.ServerEntries
 	} else {
 		var err error
 		if name, text, err = c.ReadFile(file); err != nil {
@@ -34,6 +36,9 @@ func (c *Proposer) ConfigOf(cmd *cobra.Command, file string) (*config.Config, er
 		parse = config.Parse
 	}
 	conf, found := parse(name, text)
+	if conf != nil && entries != nil {
+		conf, found = conf.WithServers(entries)
+	}
 	if conf == nil {
 		c.PrintFound(found)
 		return nil, advice.Errorf("", "%s", draw.Mistakes(name, found))

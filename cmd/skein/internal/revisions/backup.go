@@ -2,6 +2,7 @@ package revisions
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -113,7 +114,7 @@ func (c *Commands) RestoreCommand() *cobra.Command {
 		GroupID: session.GroupNode,
 		Long: `Restore a backup in this cluster: certificates and secrets first, then the configuration, then what commands had set on servers, lists and
 maps, then users that do not exist, with their tokens. The whole file is checked before anything is changed. Certificates, secrets and users
-that are not in the backup stay. What commands have set on servers, lists and maps since the backup is undone.
+that are not in the backup stay, and so do certificates and secrets that a host's file supplies. What commands have set on servers, lists and maps since the backup is undone.
 
 The command shows the changes, and asks if the cluster has a configuration already. "skein rollback" undoes the change of the configuration
 and of servers, lists and maps. "skein cert rollback" and "skein secret rollback" restore what was replaced.
@@ -205,16 +206,16 @@ func (c *Commands) drawReplaced(ctx context.Context, req document.RestoreRequest
 	if c.Machine() {
 		out = c.ErrOut
 	}
+	p, planError := c.Agent().PlanRestore(ctx, req)
 	if now, err := c.Agent().Backup(ctx); err != nil {
 		fmt.Fprintf(out, "certificates, secrets and users cannot be compared: %s\n", term.Clean(err.Error()))
 	} else {
-		for _, line := range replaced(now, &req.Backup) {
+		for _, line := range replaced(now, &req.Backup, cmp.Or(p, &document.Plan{}).Supplied) {
 			fmt.Fprintf(out, "  %s\n", term.Clean(line))
 		}
 	}
-	p, err := c.Agent().PlanRestore(ctx, req)
-	if err != nil {
-		fmt.Fprintf(out, "runtime changes since the backup are undone, and cannot be listed: %s\n", term.Clean(err.Error()))
+	if planError != nil {
+		fmt.Fprintf(out, "runtime changes since the backup are undone, and cannot be listed: %s\n", term.Clean(planError.Error()))
 		return
 	}
 	c.proposer.Announce(p)
@@ -224,12 +225,14 @@ func (c *Commands) drawReplaced(ctx context.Context, req document.RestoreRequest
 }
 
 // replaced lists the certificates and secrets that a restore of b adds to now or replaces, and the
-// users that it adds.
-func replaced(now, b *document.Backup) (lines []string) {
+// users that it adds. Those in supplied stay.
+func replaced(now, b *document.Backup, supplied []string) (lines []string) {
 	note := func(kind, name string, exists, same bool) {
 		switch {
 		case !exists:
 			lines = append(lines, fmt.Sprintf("+ %s %q: from the backup", kind, name))
+		case slices.Contains(supplied, kind+" "+name):
+			lines = append(lines, fmt.Sprintf("= %s %q: stays, because a host's file supplies it", kind, name))
 		case !same:
 			lines = append(lines, fmt.Sprintf("~ %s %q: replaced by that of the backup", kind, name))
 		}

@@ -26,7 +26,7 @@ function stateOf(s) {
   return [s.tone, word, why];
 }
 
-const origin = (s) => (s.source && s.source !== s.address ? `${s.address} from ${s.source}` : s.address) + (s.backup ? ", backup" : "") + (s.chosen ? ", gets all clients" : "");
+const origin = (s) => (s.source && s.source !== s.address ? `${s.address} from ${s.source}` : s.address) + (s.added_by ? `, added by ${s.added_by} ${ago(s.added_at, now)}` : "") + (s.backup ? ", backup" : "") + (s.chosen ? ", gets all clients" : "");
 
 const change = (s, body, data) => ask("POST", withReason(at("servers", s.backend, s.name), data), body).then(refresh);
 

@@ -1,0 +1,226 @@
+package filesync
+
+import (
+	"encoding/json"
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/skeinlb/skein/api/apitest"
+	"github.com/skeinlb/skein/api/client"
+	"github.com/skeinlb/skein/api/document"
+	"github.com/skeinlb/skein/config"
+	"github.com/skeinlb/skein/state"
+)
+
+// bothLevels are that of a mixed pair, and the newest.
+var bothLevels = []int{state.EntryLevel - 1, state.Level}
+
+// withFiles starts both hosts with a text, in a cluster of that level.
+func withFiles(t *testing.T, level int, text string, play func(a, b *host)) {
+	withHostsAt(t, level, func(a, b *host) {
+		for _, h := range []*host{a, b} {
+			h.node.Configuration = h.write(edge, text)
+			h.start()
+		}
+		play(a, b)
+	})
+}
+
+func (h *host) api() *client.Client { return h.cluster.Client(h.T, h.node.Name) }
+
+func (h *host) applyAs(file, text string) {
+	h.Helper()
+	req := document.ApplyRequest{File: file, Text: text, BasedOn: &h.view().Revision.Number}
+	h.must(h.api().Apply(h.Context(), req, func(document.ApplyEvent) {}))
+	awaitLooks()
+}
+
+func (h *host) rollBack() {
+	h.Helper()
+	back, _ := h.view().Back()
+	h.applyAs(fmt.Sprint("revision ", back.Number), string(back.Text))
+}
+
+// deploy reloads a text. The refusal or the hint must have all these words.
+func (h *host) deploy(text string, want document.FileState, words ...string) {
+	h.Helper()
+	h.write(edge, text)
+	r := h.reload(want)
+	said := r.Hint
+	if r.Error != nil {
+		said = r.Error.Message + ": " + r.Error.Hint
+	}
+	for _, w := range words {
+		if !strings.Contains(said, w) {
+			h.Errorf("got %q, want %q in it", said, w)
+		}
+	}
+}
+
+const wiki = "site \"http://wiki.test\" { servers = \"192.0.2.9:80\" }\n"
+
+func TestAReloadRefusesARolledBackChangeUntilItIsMended(t *testing.T) {
+	for _, level := range bothLevels {
+		for _, mended := range []string{sites(1, 2), sites(3, 2)} {
+			withFiles(t, level, sites(1, 1), func(a, b *host) {
+				b.crash()
+				a.deploy(sites(2, 1), document.FileApplied)
+				a.rollBack()
+				a.deploy(sites(2, 1), document.FileDiffers, "revision 3 is a rollback", "not what runs", "`skein apply "+a.node.Configuration)
+				b.start()
+				for _, h := range []*host{a, b} {
+					h.deploy(sites(2, 2), document.FileRefused, "revision 3", `max_body of site "http://a.test" (`+h.node.Configuration+":3)",
+						"revert or correct", "`skein apply "+h.node.Configuration)
+				}
+				a.wantRunning(sites(1, 1))
+				a.deploy(mended, document.FileApplied)
+				a.deploy(sites(2, 2), document.FileApplied)
+			})
+		}
+	}
+}
+
+func TestAnApplyEndsARollbackOnlyForWhatItBringsBack(t *testing.T) {
+	for _, level := range bothLevels {
+		withFiles(t, level, sites(1, 1), func(a, _ *host) {
+			a.deploy(sites(2, 2), document.FileApplied)
+			a.rollBack()
+			a.applyAs("hotfix.hcl", sites(2, 1))
+			a.deploy(sites(2, 2)+wiki, document.FileRefused, `rolled back: max_body of site "http://b.test"`)
+			a.deploy(sites(2, 1)+wiki, document.FileApplied)
+		})
+	}
+}
+
+func TestAFailedCorrectionEndsNoRollback(t *testing.T) {
+	for _, level := range bothLevels {
+		withFiles(t, level, sites(1, 1), func(a, _ *host) {
+			for _, size := range []int{2, 3} {
+				a.deploy(sites(size, 1), document.FileApplied)
+				a.rollBack()
+			}
+			a.deploy(sites(2, 2), document.FileRefused, "revision 3")
+			a.deploy(sites(3, 2), document.FileRefused, "revision 5")
+		})
+	}
+}
+
+// The other host never had the new site, so its file is the running one.
+func TestACorrectionOfARolledBackFileIsNoOutdatedCopy(t *testing.T) {
+	withPair(t, func(a, _ *host) {
+		a.deploy(sites(1, 1)+wiki, document.FileApplied)
+		a.rollBack()
+		a.deploy(sites(1, 1)+strings.Replace(wiki, ":80", ":81", 1), document.FileApplied)
+	})
+}
+
+func TestARestoreLeavesTheSecretOfAFileAlone(t *testing.T) {
+	withPair(t, func(a, b *host) {
+		a.writeSecret("ann and bob")
+		a.start()
+		_, err := a.api().SetSecret(a.Context(), "typed", document.SecretRequest{Value: "old"})
+		a.must(err)
+		backup, err := a.api().Backup(a.Context())
+		a.must(err)
+		a.writeSecret("ann")
+		a.wantSecret("ann")
+		a.deploy(sites(2, 1), document.FileApplied)
+		for name, prepare := range []func(){
+			func() {},
+			func() { a.writeSecret(""); awaitLooks() }, // The file is refused.
+			func() { a.cluster.Nodes["lb1"].Set(func(w *apitest.World) { w.Dead = true }) },
+		} {
+			prepare()
+			_, err = b.api().SetSecret(b.Context(), "typed", document.SecretRequest{Value: "new"})
+			b.must(err)
+			done, err := b.api().Restore(b.Context(), document.RestoreRequest{Backup: *backup, BasedOn: &b.view().Revision.Number})
+			b.must(err)
+			b.wantSecret("ann")
+			typed, _ := b.view().Secret("typed")
+			if value, _ := b.follower.opts.Keys.Open(state.SecretPurpose("typed"), typed.Value); string(value) != "old" || !strings.HasSuffix(done.Notes, ": secret db") {
+				b.Errorf("step %d: the other secret is %q, with the notes %q", name, value, done.Notes)
+			}
+			if name == 0 {
+				a.deploy(sites(2, 1), document.FileDiffers, "is a restore", "`skein apply ")
+			}
+		}
+	})
+}
+
+// olderRevision makes a revision as version 0.11.0 does.
+func (h *host) olderRevision(text, author, message string) {
+	conf, _ := config.Parse(edge, []byte(text))
+	h.cluster.Must(h.T, state.SetConfig{Text: conf.Text, Scope: state.ScopeOf(conf), BasedOn: h.view().Revision.Number, Author: author, Message: message})
+	awaitLooks()
+}
+
+func withServer(text string) string {
+	return strings.Replace(text, `"192.0.2.1:80"`, `["192.0.2.1:80", "192.0.2.2:80"]`, 1)
+}
+
+func TestAReloadDropsNoServerThatAnOlderVersionHasAdded(t *testing.T) {
+	const lost = `the removal of site "http://a.test" server "192.0.2.2:80"`
+	t.Run("by the revisions", func(t *testing.T) {
+		withFiles(t, state.EntryLevel-1, sites(1, 1), func(a, _ *host) {
+			a.olderRevision(withServer(sites(1, 1)), "root@lb2", "server a.test/192.0.2.2:80 added: sale")
+			a.deploy(sites(1, 1), document.FileDiffers)
+			a.deploy(sites(1, 2), document.FileRefused, lost, "`skein show`", "`skein apply ")
+			a.deploy(withServer(sites(1, 2)), document.FileApplied)
+			a.deploy(sites(1, 2), document.FileApplied)
+		})
+	})
+	t.Run("by the memory of either host", func(t *testing.T) {
+		withFiles(t, state.EntryLevel-1, sites(1, 1), func(a, b *host) {
+			a.olderRevision(withServer(sites(1, 1)), state.FilesAuthor+"lb1", "from edge.hcl")
+			a.crash()
+			m := openMemory(a.dir)
+			l := m.objects[configurationObject]
+			l.Drift = new(json.RawMessage(`{"Servers":{"a.test/192.0.2.2:80":""}}`))
+			m.objects[configurationObject] = l
+			m.save()
+			a.start()
+			for _, h := range []*host{a, b} {
+				h.deploy(sites(1, 2), document.FileRefused, lost)
+			}
+			b.applyAs(edge, sites(1, 2))
+			if openMemory(a.dir).objects[configurationObject].Drift != nil {
+				a.Error("the host still remembers a merge, although its file runs")
+			}
+		})
+	})
+}
+
+// In a mixed pair the older host reloads first, and runs the file without the rolled-back block.
+func TestAReloadBringsNothingBackThatAnOlderHostHasLeftOut(t *testing.T) {
+	withFiles(t, state.EntryLevel-1, sites(1, 1), func(a, b *host) {
+		b.crash()
+		b.cluster.Nodes["lb2"].Set(func(w *apitest.World) {
+			w.Edit = func(r *document.NodeReport) {
+				r.Files = []document.FileReport{{Object: configurationObject, Differs: true, Keeps: true}}
+			}
+		})
+		a.olderRevision(sites(2, 1), state.FilesAuthor+"lb2", "")
+		a.rollBack()
+		a.olderRevision(sites(1, 1)+wiki, state.FilesAuthor+"lb2", "")
+		a.deploy(sites(2, 1)+wiki, document.FileRefused, `max_body of site "http://a.test"`)
+		a.deploy(sites(3, 1)+wiki, document.FileApplied)
+	})
+}
+
+// An older host reports that it would keep the rolled-back block, although the text is a whole file.
+func TestARollbackInAMixedPairIsCorrectedByAReload(t *testing.T) {
+	at := func(address string) string { return strings.Replace(sites(1, 1), "192.0.2.1:80", address, 1) }
+	withFiles(t, state.EntryLevel-1, sites(1, 1), func(a, b *host) {
+		b.crash()
+		a.deploy(at("192.0.2.8:80"), document.FileApplied)
+		a.rollBack()
+		b.cluster.Nodes["lb2"].Set(func(w *apitest.World) {
+			w.Edit = func(r *document.NodeReport) {
+				r.Files = []document.FileReport{{Object: configurationObject, Differs: true, Keeps: true}}
+			}
+		})
+		a.deploy(at("192.0.2.8:80")+wiki, document.FileRefused, "revision 3 has rolled back")
+		a.deploy(at("192.0.2.9:80")+wiki, document.FileApplied)
+	})
+}
