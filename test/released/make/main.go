@@ -191,15 +191,20 @@ func fill(ctx context.Context, n *fleet.Node, dir, backup string) error {
 	if err := os.WriteFile(text, []byte(config), 0o600); err != nil {
 		return err
 	}
+	edited := filepath.Join(dir, "edited.hcl")
+	if err := os.WriteFile(edited, []byte(config+"# This is rolled back.\n"), 0o600); err != nil {
+		return err
+	}
 	for _, args := range [][]string{
 		{"cert", "import", "shop", file},
 		{"apply", text, "-m", "stored for later versions"},
-		{"server", "add", "shop/web4", "198.18.1.4:80"},
+		{"server", "add", "shop/web4", "198.18.1.4:80"}, // This raises the cluster to level 14.
+		{"apply", edited},
 		{"rollback", "--confirm", "1h"},
 		{"confirm"},
 		{"map", "set", "sites", "a.example.com", "shop"},
 		{"user", "token", "ann", "--for", "366d"},
-		{"server", "drain", "shop/web3"},
+		{"server", "drain", "shop/web2", "shop/web3"},
 		{"server", "weight", "shop/web2", "7"},
 		{"server", "disable", "shop/web1", "--yes"},
 		{"list", "add", "banned", "198.18.0.77"},
