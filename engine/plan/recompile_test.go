@@ -133,6 +133,22 @@ func withRandomServers(c *config.Config, random *rand.Rand) *config.Config {
 	return &next
 }
 
+func TestTheServerOfACommandCompilesOnlyItsBackend(t *testing.T) {
+	written := parseEveryUse(t)
+	var entries []config.ServerEntry
+	for c := written; len(entries) < 2; {
+		old, err := Compile(c, nil)
+		if err != nil {
+			t.Fatal(err)
+		}
+		entries = append(entries, config.ServerEntry{Backend: "plain", Server: fmt.Sprint("added", len(entries)), Address: "192.0.2.99:80"})
+		c, _ = written.WithServers(entries)
+		if changed, ok := old.changedServers(c, nil); !ok || len(changed) != 1 {
+			t.Errorf("with %d entries, got the backends %v and %v, want only one", len(entries), changed, ok)
+		}
+	}
+}
+
 func TestAPlanThatIsChangedStepByStepEqualsOneFromNothing(t *testing.T) {
 	testneed.FullRun(t)
 	parsed, partial := parseEveryUse(t), 0
