@@ -147,6 +147,15 @@ func TestADeploymentInALargeClusterNeitherCausesNorStarvesRounds(t *testing.T) {
 			t.Errorf("the last status has the weight %d, want 101", got)
 		}
 
+		reports.Store(0)
+		for i := range 20 {
+			c.Must(t, state.EditServer{Backend: "b", Server: fmt.Sprint("s", i), Address: fmt.Sprint("192.0.2.2:", 1000+i)})
+			time.Sleep(200 * time.Millisecond)
+		}
+		if n := reports.Load(); n > 2 {
+			t.Errorf("%d rounds while servers were added for 4 s, want one every 5 s", n)
+		}
+
 		// A fault comes right after a round, while the deployment goes on.
 		deploy := func(most int) (rounds int64) {
 			reports.Store(0)
