@@ -103,6 +103,11 @@ var (
 		Meaning: "a certificate expired",
 		Remedy:  "import a new one, or fix what prevents its renewal",
 	})
+	NoCertificateFits = declare(Certificates, Kind{
+		Code: "no_certificate_fits", Severity: Warning, Impact: Advice,
+		Meaning: "no certificate is valid for the host of a site, so browsers refuse it",
+		Remedy:  "name a certificate for that host in the site's `certificates`, or delete that line to have one ordered",
+	})
 	CertificateUnsuitable = declare(Certificates, Kind{
 		Code: "certificate_unsuitable", Severity: Warning, Impact: Advice, About: Certificate,
 		Meaning: "a backend's client certificate does not allow client authentication",
@@ -155,5 +160,10 @@ var (
 		Code: "revocation_list_invalid", Severity: Critical, Impact: ClientsSuffer, WhileServing: true,
 		Meaning: "a [revocation list](authentication.md#client_certificates) is missing, unreadable or out of date. Certificates of its CA are refused, unless an earlier list is still valid",
 		Remedy:  "install a new list",
+	})
+	RevocationListMissing = declare(Certificates, Kind{
+		Code: "revocation_list_missing", Severity: Warning, Impact: Advice,
+		Meaning: "the [revocation list](authentication.md#revocation) of a CA has left its file. The certificates that it has revoked stay refused",
+		Remedy:  "put a current list of that CA into the file, or delete the CA from `ca`",
 	})
 )
