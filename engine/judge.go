@@ -30,7 +30,7 @@ type Eviction struct {
 }
 
 // Revisions counts the changes that may concern the connections of a former engine.
-type Revisions struct{ Servers, Denials uint64 }
+type Revisions struct{ Servers, Denials, Accesses uint64 }
 
 // Revisions changes after the engine has applied such a change to its own connections.
 func (e *Engine) Revisions() *watch.Value[Revisions] { return &e.revisions }

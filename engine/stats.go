@@ -22,11 +22,12 @@ type Stats struct {
 	Memory    MemoryStats
 	Backlog   *proxy.Backlog // It is the last one; nil: there was none.
 
-	Handshakes int // of TLS, that go on or wait for their turn
-	Log        accesslog.Stats
-	Traces     TraceStats
-	Revoked    error // what is wrong with the revocation lists of clients' certificates; nil: nothing
-	Pages      error // why some errors have their standard page in the place of an operator's; nil: all have theirs
+	Handshakes         int // of TLS, that go on or wait for their turn
+	Log                accesslog.Stats
+	Traces             TraceStats
+	MissingRevocations []MissingRevocations
+	Revoked            error // what is wrong with the revocation lists of clients' certificates; nil: nothing
+	Pages              error // why some errors have their standard page in the place of an operator's; nil: all have theirs
 }
 
 // FrontendStats is one frontend. Failures count what its clients did not get, by reason.
@@ -162,6 +163,9 @@ func (e *Engine) Problems() Stats {
 	st := Stats{Log: e.access.Stats(), Traces: e.traces.Stats(), Memory: e.memoryStats(), Backlog: e.shared.Backlog.Load()}
 	if why := e.lacking.Load(); why != nil {
 		st.Pages = *why
+	}
+	if missing := e.revocations.missing.Load(); missing != nil {
+		st.MissingRevocations = *missing
 	}
 	if why := e.revocations.problem.Load(); why != nil {
 		st.Revoked = errors.New(*why)

@@ -72,6 +72,8 @@ type Verdict struct {
 	Site   *config.Site // It has the host; nil: No site has.
 	Logged bool         // The request gets a line in the access log.
 
+	screened bool // A route for the host refuses some clients.
+
 	// Scratch has the access rules to pass, in Guards. Texts and rewrites read the rest.
 	plan.Scratch
 }
@@ -90,6 +92,7 @@ func Decide(f *plan.Frontend, c *Connection, q *h1.Request, v *Verdict) {
 		v.route(f, c, q)
 	}
 	v.Logged, v.Site = f.Logs(v.Action)
+	v.screened = f.Screens
 	v.MaxBody = f.Caps.Body
 	if v.Action.MaxBody != 0 {
 		v.MaxBody = v.Action.MaxBody

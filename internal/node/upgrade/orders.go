@@ -18,6 +18,7 @@ import (
 type orders struct {
 	Verdicts  []engine.ServerVerdict `json:"verdicts,omitempty"`
 	Evictions []engine.Eviction      `json:"evictions,omitempty"`
+	Withdrawn []engine.AccessID      `json:"withdrawn,omitempty"`
 	Examine   bool                   `json:"examine,omitempty"`
 	Doubts    []engine.Doubt         `json:"doubts,omitempty"` // for Examine
 	ReopenLog bool                   `json:"reopen_log,omitempty"`
@@ -25,8 +26,9 @@ type orders struct {
 	EndIn     time.Duration          `json:"end_in,omitempty"` // a deadline, unless it has an earlier one
 	Survey    *survey                `json:"survey,omitempty"`
 
-	WantServers bool `json:"want_servers,omitempty"`
-	WantOrigins bool `json:"want_origins,omitempty"`
+	WantServers  bool `json:"want_servers,omitempty"`
+	WantOrigins  bool `json:"want_origins,omitempty"`
+	WantAccesses bool `json:"want_accesses,omitempty"`
 }
 
 // survey lists up to Most of the chosen connections, or closes them all. An older version skips an
@@ -43,10 +45,11 @@ type answer struct {
 	Settled bool          `json:"settled,omitempty"` // It has freed its ports.
 	Left    time.Duration `json:"left,omitempty"`    // until its deadline; 0: it has none
 
-	Servers []engine.ServerRef  `json:"servers,omitempty"`
-	Origins []engine.Origin     `json:"origins,omitempty"`
-	Found   []engine.Connection `json:"found,omitempty"`
-	Count   int                 `json:"count,omitempty"` // of all that the survey has chosen
+	Servers  []engine.ServerRef  `json:"servers,omitempty"`
+	Origins  []engine.Origin     `json:"origins,omitempty"`
+	Accesses []engine.Access     `json:"accesses,omitempty"`
+	Found    []engine.Connection `json:"found,omitempty"`
+	Count    int                 `json:"count,omitempty"` // of all that the survey has chosen
 }
 
 // obey carries out the orders on stream until that ends.
@@ -66,6 +69,7 @@ func (r *retirement) carryOut(o orders) (a answer) {
 	if len(o.Evictions) > 0 {
 		e.Evict(o.Evictions)
 	}
+	e.Withdraw(o.Withdrawn)
 	if o.Examine {
 		e.Examine(o.Doubts)
 	}
@@ -88,6 +92,9 @@ func (r *retirement) carryOut(o orders) (a answer) {
 	}
 	if o.WantOrigins {
 		a.Origins = e.Origins()
+	}
+	if o.WantAccesses {
+		a.Accesses = e.Accesses()
 	}
 	a.Census, a.Settled = e.Census(), r.settled.Load()
 	if at := r.deadline.Get(); !at.IsZero() {
