@@ -1,8 +1,10 @@
 package dataplane
 
 import (
+	"context"
 	"errors"
 
+	"github.com/skeinlb/skein/api/document"
 	"github.com/skeinlb/skein/engine"
 )
 
@@ -21,4 +23,17 @@ func (p *Plane) Reread() error {
 	}
 	problems := e.Problems()
 	return errors.Join(err, problems.Pages, problems.Revoked)
+}
+
+// RefusedLists reads the files of allowed addresses again, and returns those that are refused
+// although they have lost an address.
+func (p *Plane) RefusedLists(ctx context.Context) (refused []document.FileResult) {
+	for _, l := range p.sources.Lists().RereadAllowed(ctx) {
+		kept := l.NotRemoved()
+		refused = append(refused, document.FileResult{
+			Object: "list " + l.Name, Path: l.Source.Address, State: document.FileRefused,
+			Error: document.Errorf(document.CodeBadRequest, kept.Hint, "%v", kept),
+		})
+	}
+	return refused
 }

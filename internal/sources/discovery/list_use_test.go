@@ -19,7 +19,7 @@ func TestAListAdmitsOrBansInATCPRouteWithoutADefault(t *testing.T) {
 		if c == nil {
 			t.Fatal(problems)
 		}
-		if use := useOf(c, "l"); [2]bool{use.admits, use.bans} != want {
+		if use := useOf(c, "l"); [2]bool{(use.allows || use.trusts), use.bans} != want {
 			t.Errorf("%s: got %+v", lines, use)
 		}
 	}
