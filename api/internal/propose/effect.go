@@ -3,9 +3,12 @@ package propose
 import (
 	"context"
 	"net/http"
+	"slices"
 	"sync"
+	"time"
 
 	"github.com/skeinlb/skein/api/document"
+	"github.com/skeinlb/skein/api/internal/change"
 	"github.com/skeinlb/skein/state"
 )
 
@@ -40,6 +43,11 @@ func (s *Proposer) Effect(ctx context.Context, after *state.View) *document.Effe
 		return nil
 	}
 	all := &document.Effect{Groups: []document.EffectGroup{}, Findings: s.derive(v, after)}
+	for _, f := range change.NewUncertifiedHosts(v, after, time.Now()) {
+		if !slices.ContainsFunc(all.Findings, func(derived document.EffectFinding) bool { return derived.Name == f.Name }) {
+			all.Findings = slices.Insert(all.Findings, 0, f)
+		}
+	}
 	if s.opts.Replay == nil || v.Config.Changes.NoSample {
 		if all.Findings == nil {
 			return nil

@@ -55,3 +55,15 @@ func TestTheHintOfACertificateNamesItsSites(t *testing.T) {
 		t.Errorf("got %+v", s.Alarms)
 	}
 }
+
+func TestStatusNamesTheHostsThatNoCertificateFits(t *testing.T) {
+	const site = "site %q {\n%s\nservers = \"192.0.2.1:80\"\n}\n"
+	const imported = `certificates = "c"`
+	conf, _ := config.Parse("edge.hcl", fmt.Appendf(nil, site+site+site, "a.example.com", imported, "b.example.com", imported, "http://c.example.com", ""))
+	var s summary
+	s.Certificates = []document.CertificateStatus{{Name: "c", Chains: []document.ChainStatus{{Names: []string{"A.example.com"}}}}}
+	s.judgeCertificateNames(conf)
+	if len(s.Alarms) != 1 || s.Alarms[0].What != "no certificate fits b.example.com" || fmt.Sprint(s.UncertifiedSites) != "[b.example.com]" {
+		t.Errorf("got %+v for the sites %q", s.Alarms, s.UncertifiedSites)
+	}
+}

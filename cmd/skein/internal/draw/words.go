@@ -134,6 +134,8 @@ func HealthCells(site problems.Site) (state, servers, certificate term.Cell) {
 		servers = term.Toned(term.Plain, fmt.Sprintf("%d of %d", site.Usable, site.Servers))
 	}
 	switch first := site.Certificate; {
+	case site.Uncertified:
+		certificate = term.Toned(term.Bad, "none fits")
 	case first == nil:
 	case first.NotAfter.IsZero():
 		certificate = term.Toned(term.Bad, "not issued yet")

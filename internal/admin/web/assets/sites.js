@@ -51,9 +51,10 @@ function topTable(label, first, query) {
   };
 }
 
-const unusable = (c) => Boolean(c) && (!c.not_after || c.days_left < 0);
+const unusable = ({ certificate: c, uncertified }) => Boolean(uncertified || (c && (!c.not_after || c.days_left < 0)));
 
-function expiry(c) {
+function expiry({ certificate: c, uncertified }) {
+  if (uncertified) return "none fits";
   if (!c) return "–";
   if (!c.not_after) return "not issued yet";
   return c.days_left < 0 ? "expired" : `${plural(c.days_left, "day")} left`;
@@ -65,7 +66,7 @@ export function sitesView() {
   const health = pagedTable("Health of the sites", (s) => s.name, [
     nameColumn("Site", (s) => [s.label ?? s.name, link("sites", s.name)]),
     stateColumn("State", (s) => [s.tone, s.state, usable(s)]),
-    column("Certificate", (s) => expiry(s.certificate), undefined, (s) => unusable(s.certificate)),
+    column("Certificate", expiry, undefined, unusable),
   ]);
   const healthCard = card("Health", null, health.el);
   const traffic = topTable("Traffic of the sites", nameColumn("Site", (r) => [siteOf(r.name), link("sites", siteOf(r.name))]), { by: "site", most: 100 });
@@ -129,7 +130,7 @@ export function siteView({ name }) {
       }
       const facts = row ? [hosts?.join(", ") ?? "all other hosts", row.servers && usable(row) + " usable"] : [counted ? "This is no site block, so it has only traffic." : "This is not in the configuration."];
       text(about, facts.filter(Boolean).join(" · ") + (row?.certificate ? " · " : ""));
-      optional(certificate, row?.certificate && "certificate: " + expiry(row.certificate));
+      optional(certificate, row?.certificate && "certificate: " + expiry(row));
       set(certificate, "href", row?.certificate && `${link("certificates")}?${new URLSearchParams({ q: row.certificate.name })}`);
       serversCard.hidden = !doc.servers?.total;
       problems.update(doc);

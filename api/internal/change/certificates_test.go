@@ -1,0 +1,70 @@
+package change
+
+import (
+	"crypto/ed25519"
+	"crypto/rand"
+	"crypto/x509"
+	"encoding/pem"
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/skeinlb/skein/config"
+	"github.com/skeinlb/skein/state"
+)
+
+// withSites returns a view whose sites all name one certificate, which has these names.
+func withSites(t *testing.T, sites, names string) *state.View {
+	t.Helper()
+	public, key, _ := ed25519.GenerateKey(rand.Reader)
+	template := &x509.Certificate{DNSNames: strings.Fields(names), NotAfter: time.Now().AddDate(1, 0, 0)}
+	der, err := x509.CreateCertificate(rand.Reader, template, template, public, key)
+	if err != nil {
+		t.Fatal(err)
+	}
+	var text []byte
+	for site := range strings.FieldsSeq(sites) {
+		certificates := "certificates = \"shop\"\n"
+		if strings.HasPrefix(site, "http:") {
+			certificates = ""
+		}
+		text = fmt.Appendf(text, "site %q {\n%sservers = \"192.0.2.1:80\"\n}\n", site, certificates)
+	}
+	conf, found := config.Parse("edge.hcl", text)
+	if conf == nil {
+		t.Fatal(found)
+	}
+	pair := state.CertificatePair{Chain: pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: der})}
+	return &state.View{
+		Config: conf, Scope: state.ScopeOf(conf),
+		Certificates: []state.Certificate{{Name: "shop", Index: uint64(len(names)), Pairs: []state.CertificatePair{pair}}},
+	}
+}
+
+func TestARenewalMayDropANameThatNoSiteHas(t *testing.T) {
+	for sites, refused := range map[string]bool{"a.test": false, "a.test old.test": true} {
+		found := lostCertificates(withSites(t, sites, "a.test old.test"), withSites(t, sites, "a.test"), time.Now())
+		if (found != nil) != refused {
+			t.Errorf("with the sites %s: got %q", sites, found)
+		}
+	}
+}
+
+func TestANewSiteWithoutAFittingCertificateIsHarmful(t *testing.T) {
+	const names = "a.test *.b.test"
+	for _, c := range []struct{ before, after, want string }{
+		{"a.test", "a.test c.test", "certificate_lost:c.test"},
+		{"a.test http://c.test", "a.test c.test", "certificate_lost:c.test"},
+		{"a.test", "a.test www.b.test http://c.test", ""},
+		{"c.test", "a.test c.test", ""},
+	} {
+		got := ""
+		for _, f := range NewUncertifiedHosts(withSites(t, c.before, names), withSites(t, c.after, names), time.Now()) {
+			got += f.Name
+		}
+		if got != c.want {
+			t.Errorf("%+v: got %q", c, got)
+		}
+	}
+}
