@@ -12,6 +12,7 @@ import (
 	"github.com/skeinlb/skein/api/internal/phrase"
 	"github.com/skeinlb/skein/api/internal/propose"
 	"github.com/skeinlb/skein/config"
+	"github.com/skeinlb/skein/internal/base/memory"
 	"github.com/skeinlb/skein/internal/watch"
 	"github.com/skeinlb/skein/state"
 )
@@ -64,6 +65,9 @@ func (s *Handlers) PutSecret(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return document.Errorf(document.CodeConflict, "create the cluster again with this version, or run the command on another node", "the secret cannot be stored: %v", err)
 	}
+	if err := refuseLargeSecrets(s.opts.Views.Get(), name, sealed, memory.ReadLimit().Budget()); err != nil {
+		return err
+	}
 	r = r.WithContext(context.WithValue(r.Context(), propose.MessageKey{}, s.concealer.Text(propose.MessageOf(r.Context()), req.Value)))
 	r = propose.IfAtIndex(r, req.BasedOn, func(v *state.View) uint64 { have, _ := v.Secret(name); return have.Index })
 	return s.changeSecret(w, r, name, state.PutSecret{Name: name, Value: sealed, By: handler.Author(r), At: time.Now()})
@@ -83,7 +87,7 @@ func (s *Handlers) checkSecret(name string, cmd state.Command) error {
 		}
 		filled, err := after.Fill(conf, s.opts.Open)
 		if err == nil {
-			err = s.opts.Check(filled)
+			err = s.checkNewValue(v, conf, filled)
 		}
 		if err != nil {
 			return document.Errorf(document.CodeBadRequest, "", "%s does not work with this value: %v; nothing was changed", what, err)
@@ -98,6 +102,19 @@ func (s *Handlers) checkSecret(name string, cmd state.Command) error {
 		return check(fmt.Sprintf("revision %d, which a rollback restores,", back.Number), conf)
 	}
 	return nil
+}
+
+// checkNewValue returns why the engine cannot run conf as it is filled now, if it can with the
+// values of v. A late revocation list or a missing page must not keep a removed user in.
+func (s *Handlers) checkNewValue(v *state.View, conf, filled *config.Config) error {
+	err := s.opts.Check(filled)
+	if err == nil {
+		return nil
+	}
+	if present, unfilled := v.Fill(conf, s.opts.Open); unfilled == nil && s.opts.Check(present) != nil {
+		return nil
+	}
+	return err
 }
 
 // changeSecret carries out a command that gives a secret another value.
