@@ -71,8 +71,9 @@ func (s *story) do(node int, action string) {
 		for i := range 60 {
 			s.do(node, fmt.Sprint("v", names[node], i))
 		}
-	case "ban":
-		run(state.SetList{List: config.Bans, Add: []netip.Prefix{netip.PrefixFrom(v.Nodes[node].Advertise.Addr(), 32)}, At: at})
+	case "ban": // It has expired by the reunion, so it stands for any change that is not adopted.
+		address := netip.PrefixFrom(v.Nodes[node].Advertise.Addr(), 32)
+		run(state.SetList{List: config.Bans, Add: []netip.Prefix{address}, At: at, Until: at.Add(time.Second)})
 	case "flood":
 		for range 505 {
 			s.do(node, "ban")
@@ -134,7 +135,7 @@ func (s *story) reunite() (winner int, lost []state.Past, err error) {
 		winner = 1
 	}
 	w, l := sides[winner], sides[1-winner]
-	if ids := NewerCertificates(w, l); Compare(w, l) == VerdictTakeOver || len(ids)+len(ReplacedSecrets(w, l)) > 0 {
+	if ids := NewerCertificates(w, l); Compare(w, l) == VerdictTakeOver || len(ids)+len(ReplacedSecrets(w, l))+len(changedEntries(w, l)) > 0 {
 		parcel := Parcel{Certificates(s.views[1-winner], ids), Secrets(s.views[1-winner], ReplacedSecrets(w, l))}
 		commands := Adoption{w, l, parcel}.Commands(s.views[winner])
 		s.takeOver(winner, Automatic, NodeAuthor(w.Name), l.Mark.Index)
