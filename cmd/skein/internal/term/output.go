@@ -127,12 +127,12 @@ func (c *Terminal) WriteYAML(doc any) error {
 		return fmt.Errorf("write YAML: %w", err)
 	}
 	unstyle(&n)
-	enc := yaml.NewEncoder(c.Out)
-	enc.SetIndent(2)
-	if err := enc.Encode(&n); err != nil {
+	text, err := yaml.Dump(&n, yaml.WithV3Defaults(), yaml.WithIndent(2), yaml.WithLineWidth(-1))
+	if err != nil {
 		return fmt.Errorf("write YAML: %w", err)
 	}
-	return enc.Close()
+	_, err = c.Out.Write(text)
+	return err
 }
 
 // escapeForYAML escapes the characters that JSON permits in strings and YAML forbids, or reads as a
