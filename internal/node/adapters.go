@@ -47,12 +47,12 @@ func apiError(err error) error {
 		return translated{err, api.ErrNoLeader}
 	case errors.Is(err, cluster.ErrNoLeader), errors.Is(err, cluster.ErrNoQuorum), errors.Is(err, state.ErrNotFounded):
 		return translated{err, api.ErrNoLeader}
+	case errors.Is(err, cluster.ErrUnknownOutcome): // The write that has failed may yet be committed.
+		return translated{err, api.ErrUnknownOutcome}
 	case errors.Is(err, cluster.ErrDisk):
 		// As without a leader, the node then serves a renewed certificate from its own file.
 		return document.Errorf(document.CodeNoQuorum,
 			"free space on this disk, or repair it. Meanwhile the same command, or a reload, works on another host whose disk is healthy", "%v", err)
-	case errors.Is(err, cluster.ErrUnknownOutcome):
-		return translated{err, api.ErrUnknownOutcome}
 	case errors.Is(err, state.ErrTooEarly), errors.Is(err, state.ErrTooNew):
 		return api.Outdated(err)
 	}

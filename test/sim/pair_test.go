@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"context"
 	"errors"
 	"maps"
 	"net/netip"
@@ -313,7 +314,8 @@ func TestASurvivorNeedsNoDisk(t *testing.T) {
 	}
 }
 
-// The disk of the one that votes, which holds everything, fails. It acknowledges nothing more and lets go; the other one serves.
+// The disk of the one that votes fails. It acknowledges nothing more, and serves until the other
+// one has a change that it lacks.
 func TestAPairWhoseVoterLosesItsDisk(t *testing.T) {
 	for _, mode := range pairModes {
 		inPair(t, 443, mode.head, func(w *World, c *Clients) {
@@ -323,16 +325,27 @@ func TestAPairWhoseVoterLosesItsDisk(t *testing.T) {
 			bad, left := w.Nodes[0], w.Nodes[1]
 			bad.disk.fail()
 			_ = c.Weigh(bad, "s1") // who knows
-			took := serves(w, left, 5*time.Second)
+			w.Run(10 * time.Second)
+			if w.Holder("public") != bad {
+				w.Fatalf("%v hold the address, want %s", w.holders("public"), bad.Name)
+			}
 			if err := c.Weigh(bad, "s2"); err == nil {
 				w.Fatalf("it acknowledged a change after its disk failed")
 			}
+			operator := left.client()
+			defer operator.Close()
+			if _, err := operator.TakeOver(context.Background()); err != nil {
+				w.Fatalf("the node with the healthy disk cannot take over: %v", err)
+			}
+			c.Change(left)
+			c.Wait()
+			took := serves(w, left, 5*time.Second)
 			bad.killAgent()
 			bad.revive()
 			w.Settled(promisePeace)
 			serves(w, left, 0)
 			c.Check()
-			t.Logf("%s: served %v after the write that failed", mode.name, took)
+			t.Logf("%s: served %v after the change", mode.name, took)
 		})
 	}
 }
