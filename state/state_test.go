@@ -7,8 +7,10 @@ import (
 	"errors"
 	"fmt"
 	"hash/crc32"
+	"maps"
 	"math/rand/v2"
 	"net/netip"
+	"slices"
 	"testing"
 	"time"
 
@@ -94,11 +96,12 @@ func (l *log) snapshot() []byte {
 // the log, every result and every snapshot is the same to the byte.
 func TestReplicasAgreeToTheByte(t *testing.T) {
 	need.FullRun(t)
-	for seed := range uint64(6) {
+	const seeds = 6
+	carried, ran := map[string]int{}, 0
+	for seed := range uint64(seeds) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			r := rand.New(rand.NewPCG(seed, 2))
 			a, b := newLog(t), newLog(t)
-			carried := map[string]int{}
 			for step := range 3500 {
 				var c Command = foundCmd()
 				if step > 3 {
@@ -124,10 +127,11 @@ func TestReplicasAgreeToTheByte(t *testing.T) {
 						cmp.Transformer("json", func(v *View) string { j, _ := v.MarshalJSON(); return string(j) })))
 				}
 			}
-			if len(carried) != 28 {
-				t.Errorf("only these kinds were carried out: %v", carried)
-			}
+			ran++
 		})
+	}
+	if ran == seeds && (len(carried) != 30 || slices.Min(slices.Collect(maps.Values(carried))) < seeds) {
+		t.Errorf("some kinds were carried out too rarely: %v", carried)
 	}
 }
 

@@ -18,7 +18,7 @@ import (
 // The node lb1 has the address 198.51.100.1. Its list of bans is missing at first, and again later.
 func TestANodeFollowsTheSourceOfAListAndReportsItsFailures(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		f, path := follow(t), filepath.Join(t.TempDir(), "bans.txt")
+		f, path := startFollowing(t), filepath.Join(t.TempDir(), "bans.txt")
 		go f.sources.Run(t.Context())
 		go f.followNames(t.Context())
 		text := strings.NewReplacer(`list "bad" {}`, fmt.Sprintf("list \"bad\" { file = %q }\nlist \"cdn\" {}", path),

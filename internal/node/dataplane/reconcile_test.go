@@ -114,7 +114,7 @@ type following struct {
 	index   uint64
 }
 
-func follow(t *testing.T) *following {
+func startFollowing(t *testing.T) *following {
 	f := &following{t: t, engine: &recorder{}, machine: state.New(), seal: cert.NewSealKey()}
 	f.Plane = newPlane(Options{Log: quiet, Engine: f.engine})
 	go f.Follow(t.Context(), f.machine.Views(), f.seal)
@@ -190,7 +190,7 @@ func TestTheEngineIsChangedInOneOrder(t *testing.T) {
 // verdicts do not wait for the revision.
 func TestWhatIsSetDuringAChangeOfConfigurationStays(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		f, slow := follow(t), make(chan struct{})
+		f, slow := startFollowing(t), make(chan struct{})
 		f.engine.onApply = func(*config.Config) error { <-slow; return nil }
 		f.configure(`"a"`)
 		f.commit(state.SetServer{Backend: "b", Server: "one", State: state.Drain})
@@ -205,7 +205,7 @@ func TestWhatIsSetDuringAChangeOfConfigurationStays(t *testing.T) {
 
 func TestARefusedConfigurationIsTriedAgainWhileSettingsGoOn(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		f := follow(t)
+		f := startFollowing(t)
 		f.configure(`"a"`)
 		refusals := 1
 		f.engine.onApply = func(*config.Config) error {
@@ -232,7 +232,7 @@ func TestARefusedConfigurationIsTriedAgainWhileSettingsGoOn(t *testing.T) {
 // A changed secret is served without a revision. One that cannot be opened leaves the former value.
 func TestAChangedSecretIsServedWithoutAnApply(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		f := follow(t)
+		f := startFollowing(t)
 		set := func(key cert.SealKey, value string) []string {
 			sealed, err := key.Seal(state.SecretPurpose("key"), []byte(value))
 			if err != nil {
