@@ -148,7 +148,11 @@ func (s *stage) pairDoesNotSeeItself() {
 		return two > 0
 	})
 	s.must(s.world.Heal())
-	s.ready()
+	s.ready() // The reports may be from before the cut.
+	s.until("one of them lets go", func() bool {
+		two, _ := s.watch.TwoHolders(time.Now().Add(-200 * time.Millisecond))
+		return two == 0
+	})
 	healed := time.Now()
 	s.settled(healed)
 	s.stays(healed)
