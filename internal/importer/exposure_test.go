@@ -97,6 +97,7 @@ func TestALimitThatCountsSomeRequestsRefusesAll(t *testing.T) {
 	testOutcomes(t, withBackends, []outcome{
 		{"some are counted", tracks + some + bySource, `ban = "10s".*decide: a limit refuses only`},
 		{"the ban reaches the others", tracks + some + bySource, `frontend "l" \{[^{]*limit = "l-rate".*when = path == "/login"|when = path == "/login".*frontend "l" \{[^{]*limit = "l-rate"`},
+		{"the office stays exempt", tracks + some + bySource + " !{ src 192.0.2.9 }", `when += !in_cidr\(client, \["192.0.2.9"\]\)\s+limit`},
 		{"the counted ones are refused", tracks + some + onRequest + "deny if { path /login } { src_http_req_rate gt 9 }", `!ban|decide`},
 		{"all are counted", tracks + bySource, `!ban|decide`},
 		{"only those are refused", tracks + some + onRequest + "deny if { sc_http_req_rate(0) gt 9 }", `!ban|decide`},
