@@ -160,8 +160,11 @@ func (g *Group) fault(last State, c *config.Config, v *config.VIP, guard vip.Sta
 			group = append(group, o.Name)
 		}
 	}
+	// A fault's hook typically stops a daemon. So a VIP that goes on working here has no fault for
+	// the rest of its group, and none has one for making way for a healthier node.
+	_, held := guard.Held[v.Name]
 	for _, name := range group {
-		if why := guard.Unable[name]; why != "" {
+		if why := guard.Unable[name]; why != "" && !guard.Yielded[name] && (name == v.Name || !held) {
 			return "the node cannot hold vip " + name + ": " + why
 		}
 	}

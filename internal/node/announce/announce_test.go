@@ -33,6 +33,8 @@ func (r *faultRecorder) Announce(_ context.Context, s State) time.Time {
 func TestAFaultIsThatTheNodeCannotHoldTheVIPNow(t *testing.T) {
 	healthy, hung := vip.State{Connected: true, Fit: true}, vip.State{Connected: true, Unfit: "the agent hangs"}
 	linkDown := vip.State{Connected: true, Fit: true, Unable: map[string]string{"a": "its interface is missing or down"}}
+	holdsB, yields := linkDown, linkDown
+	holdsB.Held, yields.Yielded = map[string]vip.Holding{"b": {}}, map[string]bool{"a": true}
 	vips := []*config.VIP{{Name: "a", Group: "g"}, {Name: "b", Group: "g"}, {Name: "c"}}
 	for name, c := range map[string]struct {
 		report vip.State
@@ -40,6 +42,8 @@ func TestAFaultIsThatTheNodeCannotHoldTheVIPNow(t *testing.T) {
 		want   []string
 	}{
 		"the link of one VIP":   {linkDown, time.Millisecond, []string{"a", "b"}},
+		"the other one stays":   {holdsB, time.Minute, []string{"a"}},
+		"a healthier node":      {yields, time.Minute, nil},
 		"a stall that is over":  {hung, 100 * time.Millisecond, nil},
 		"a node that stays ill": {hung, time.Minute, []string{"a", "b", "c"}},
 	} {
