@@ -154,3 +154,23 @@ func TestAPathWithoutAGuardKeepsItsRouteInEveryCase(t *testing.T) {
 		t.Errorf("%d paths were served and %d guarded: the test draws too few", served, guarded)
 	}
 }
+
+func TestAnEndingInAnotherCaseDoesNotUndoAnExclusion(t *testing.T) {
+	f := compile(t, `site ":8080" {
+  route "static" {
+    when    = matches(path, "[.]css$")
+    servers = "192.0.2.1:80"
+  }
+  route "app" {
+    when    = !starts_with(path, "/admin")
+    servers = "192.0.2.2:80"
+  }
+}`, nil).Frontends[0]
+	var s Scratch
+	for path, want := range map[string]bool{"/ADMIN/5.CSS": false, "/ADMIN/5": false, "/SHOP/5.CSS": true} {
+		q := request(t, "GET a "+path)
+		if got := f.ApplyRules(f.Route(q, netip.Addr{}, &s), q, q.Path, netip.Addr{}, &s).forwards(); got != want {
+			t.Errorf("%s reaches a server: %v, want %v", path, got, want)
+		}
+	}
+}

@@ -96,7 +96,8 @@ func (c *textChoice) entryInAnyCase(key []byte) int {
 	if i, found := c.by.FindValue(key); found && !exempts(c.by.Entries[i]) {
 		return i
 	}
-	if i, found := c.anyCase.exact[string(key)]; found {
+	lowered, _ := appendLowerPath(key[len(key):], key) // The key may have capitals beside the path.
+	if i, found := c.anyCase.exact[string(lowered)]; found {
 		return i
 	}
 	if c.anyCase.patterns != nil {

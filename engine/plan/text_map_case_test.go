@@ -47,3 +47,21 @@ func TestTheMapOfALimitCountsEveryCaseAndKeepsItsExemptions(t *testing.T) {
 		}
 	}
 }
+
+func TestTheMapOfALimitCountsEveryCaseBehindAMethod(t *testing.T) {
+	l := compile(t, `site ":8080" {
+  servers = "192.0.2.1:80"
+  limit   = "l"
+}
+limit "l" {
+  key  = map("m")
+  rate = "1/m"
+}
+map "m" {
+  key    = "${method}:${path}"
+  values = { "GET:/Account/Login" = "${client}" }
+}`, nil).Limit("l")
+	if want, got := accountsOf(t, l, "/Account/Login"), accountsOf(t, l, "/account/login"); len(want) != 1 || !slices.Contains(got, want[0]) {
+		t.Errorf("the path in lower case has the accounts %v, want %v among them", got, want)
+	}
+}
