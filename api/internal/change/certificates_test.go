@@ -68,3 +68,19 @@ func TestANewSiteWithoutAFittingCertificateIsHarmful(t *testing.T) {
 		}
 	}
 }
+
+func TestAFrontendForTCPWithRoutesMayServeEveryName(t *testing.T) {
+	conf, found := config.Parse("edge.hcl", []byte(`frontend "mq" {
+  bind         = "192.0.2.9"
+  tls          = 8883
+  certificates = "shop"
+  route "b" {
+    when    = sni == "b.test"
+    backend = "b"
+  }
+}
+backend "b" { servers = "192.0.2.1:1883" }`))
+	if conf == nil || !mayServe(conf.Frontends[0], "b.test") {
+		t.Errorf("a renewal may drop the name of a route: %v", found)
+	}
+}
