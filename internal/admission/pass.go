@@ -71,6 +71,9 @@ func (p *Pass) IsWithdrawn(f *plan.Frontend, certificate *plan.Certificate, v *V
 	if v.Action.RefusesClient() {
 		return true
 	}
+	if v.Action.Reply != nil { // A page for maintenance has the site's login, which may be another.
+		return false
+	}
 	for login := range v.Logins {
 		if !v.Guards.ForBars && login.Withdraws(&q) {
 			return true

@@ -71,21 +71,22 @@ func TestLongRequestsEndWhenTheirClientIsShutOut(t *testing.T) {
 		fields        []string
 		ends          bool
 	}{
-		"a deleted user":      {text{staff, users(both)}, text{staff, users("ann:" + oneHash)}, "", bob, true},
-		"another user":        {text{staff, users(both)}, text{staff, users("bob:" + oneHash)}, "", bob, false},
-		"a new hash":          {text{staff, users(both)}, text{staff, users("bob:" + anotherHash)}, "", bob, false},
-		"no more login":       {text{staff, users(both)}, text{}, "", bob, false},
-		"a removed address":   {text{front: rule(`allow = "127.0.0.1"`)}, text{front: rule(`allow = "127.0.0.2"`)}, "", nil, true},
-		"a further address":   {text{front: rule(`allow = "127.0.0.1"`)}, text{front: rule(`allow = "127.0.0.0/8"`)}, "", nil, false},
-		"a refusing route":    {text{front: refuse(`client == "127.0.0.2"`, 403)}, text{front: refuse(`client == "127.0.0.1"`, 403)}, "", nil, true},
-		"maintenance":         {text{staff, users(both)}, text{staff + refuse(`client != "127.0.0.2"`, 503), users(both)}, "", bob, false},
-		"an unknown cipher":   {text{staff, users(both)}, text{staff + refuse(`tls.version != "TLSv1.3"`, 403), users(both)}, "", bob, false},
-		"a ban":               {text{front: proxy}, text{front: proxy}, "203.0.113.7/32", proxied, true},
-		"another's ban":       {text{front: proxy}, text{front: proxy}, "203.0.113.8/32", proxied, false},
-		"a frontend's deny":   {text{front: proxy}, text{front: proxy + `deny = "203.0.113.7"`}, "", proxied, true},
-		"a replaced key":      {text{api, token(jwtSecret, "")}, text{api, token(jwtSecret+"2", "")}, "", bearer, true},
-		"a required claim":    {text{api, token(jwtSecret, "")}, text{api, token(jwtSecret, `require = { sub = "ann" }`)}, "", bearer, true},
-		"a claim that it has": {text{api, token(jwtSecret, "")}, text{api, token(jwtSecret, `require = { sub = "bob" }`)}, "", bearer, false},
+		"a deleted user":         {text{staff, users(both)}, text{staff, users("ann:" + oneHash)}, "", bob, true},
+		"another user":           {text{staff, users(both)}, text{staff, users("bob:" + oneHash)}, "", bob, false},
+		"a new hash":             {text{staff, users(both)}, text{staff, users("bob:" + anotherHash)}, "", bob, false},
+		"no more login":          {text{staff, users(both)}, text{}, "", bob, false},
+		"a removed address":      {text{front: rule(`allow = "127.0.0.1"`)}, text{front: rule(`allow = "127.0.0.2"`)}, "", nil, true},
+		"a further address":      {text{front: rule(`allow = "127.0.0.1"`)}, text{front: rule(`allow = "127.0.0.0/8"`)}, "", nil, false},
+		"a refusing route":       {text{front: refuse(`client == "127.0.0.2"`, 403)}, text{front: refuse(`client == "127.0.0.1"`, 403)}, "", nil, true},
+		"maintenance":            {text{staff, users(both)}, text{staff + refuse(`client != "127.0.0.2"`, 503), users(both)}, "", bob, false},
+		"maintenance for others": {text{staff, users(both)}, text{staff + refuse(`client != "127.0.0.2"`, 503), users("ann:" + oneHash)}, "", bob, false},
+		"an unknown cipher":      {text{staff, users(both)}, text{staff + refuse(`tls.version != "TLSv1.3"`, 403), users(both)}, "", bob, false},
+		"a ban":                  {text{front: proxy}, text{front: proxy}, "203.0.113.7/32", proxied, true},
+		"another's ban":          {text{front: proxy}, text{front: proxy}, "203.0.113.8/32", proxied, false},
+		"a frontend's deny":      {text{front: proxy}, text{front: proxy + `deny = "203.0.113.7"`}, "", proxied, true},
+		"a replaced key":         {text{api, token(jwtSecret, "")}, text{api, token(jwtSecret+"2", "")}, "", bearer, true},
+		"a required claim":       {text{api, token(jwtSecret, "")}, text{api, token(jwtSecret, `require = { sub = "ann" }`)}, "", bearer, true},
+		"a claim that it has":    {text{api, token(jwtSecret, "")}, text{api, token(jwtSecret, `require = { sub = "bob" }`)}, "", bearer, false},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
