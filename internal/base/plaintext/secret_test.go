@@ -35,7 +35,7 @@ func TestABadLineOfAPasswordFileCostsOnlyThatLine(t *testing.T) {
 }
 
 func TestAnotherSecretWithAColonStaysAsItIs(t *testing.T) {
-	for _, text := range []string{"404: Not Found", "admin:!secret", "admin:*secret:x", "user:"} {
+	for _, text := range []string{"404: Not Found", "admin:!secret", "admin:*secret:x", "user:", "k7:!#Zp2", "k7:*:Zp2"} {
 		if value, dropped, err := Secret([]byte(text)); string(value) != text || dropped != nil || err != nil {
 			t.Errorf("%q: got %q, %v, %v", text, value, dropped, err)
 		}
