@@ -47,6 +47,15 @@ func TestARolledBackChangeIsFoundUntilItIsRevertedOrCorrected(t *testing.T) {
 	first := func(ports string) string { return site("shop.test", ports, `balance = "first"`) }
 	const a, ab, abc = `allow = ["192.0.2.7"]`, `allow = ["192.0.2.7", "192.0.2.9"]`, `allow = ["192.0.2.7", "192.0.2.9", "192.0.2.11"]`
 	base, wiki := shop(""), site("wiki.test", "5", "")
+	const slow, capped = `defaults {;  timeouts { server = "90s" };};`, `defaults {;  server { max_connections = 9 };};`
+	const route = `route "/a/*" { servers = "192.0.2.1:7" }`
+	tcp := func(more string) string {
+		return `frontend "db" {;  bind = "127.0.0.1";  tcp = 5432;  servers = ["192.0.2.1:1"` + more + `];};`
+	}
+	second := func(more string) string { return `server "b" {;    address = "192.0.2.1:2";    ` + more + `;  }` }
+	backend := func(more string) string {
+		return `backend "x" {;  server "a" { address = "192.0.2.1:1" };  ` + more + `;};site "http://x.test" { backend = "x" };`
+	}
 	for name, c := range map[string]struct{ good, bad, next, want string }{
 		"a setting stays":             {base, shop(`max_body = "1MiB"`), shop(`max_body = "1MiB"`) + wiki, `change site "http://shop.test" max_body 3`},
 		"a setting is reverted":       {base, shop(`max_body = "1MiB"`), base + wiki, ""},
@@ -77,6 +86,15 @@ func TestARolledBackChangeIsFoundUntilItIsRevertedOrCorrected(t *testing.T) {
 		"a removed site stays away":         {base + wiki, base, base + site("blog.test", "6", ""), `remove site "http://wiki.test"  0`},
 		"a rule's path is corrected":        {shop(`rule "/a/*" { ` + a + ` }`), shop(`rule "/*" { ` + a + ` }`), shop(`rule "/b/*" { ` + a + ` }`), ""},
 		"a new route is corrected":          {base, shop(`route "/a/*" { servers = "192.0.2.1:7" }`), shop(`route "/a/*" { servers = "192.0.2.1:8" }`), ""},
+
+		"a new site inherits":            {base, base + wiki, slow + base + site("wiki.test", "5", "# a remark"), `add site "http://wiki.test"  8`},
+		"a new site is edited meanwhile": {base, base + wiki, slow + base + site("wiki.test", "5", a), ""},
+		"a new route inherits":           {base, shop(route), slow + shop(route+`;  max_body = "1MiB"`), `add site "http://shop.test" route "/a/*"  6`},
+		"a listed server inherits":       {pool("1"), pool("1 2"), capped + pool("1 2 3"), `add site "http://shop.test" server "192.0.2.1:2"  5`},
+		"a new server inherits":          {backend(""), backend(second("")), capped + backend(second("")+`;  balance = "least_conn"`), `add backend "x" server "b"  6`},
+		"a frontend's server inherits":   {tcp(""), tcp(`, "192.0.2.1:2"`), capped + tcp(`, "192.0.2.1:2"`), `add backend "db" server "192.0.2.1:2"  7`},
+		"a new server is corrected":      {backend(""), backend(second("")), capped + backend(second("weight = 2")), ""},
+		"a site's server is corrected":   {base, shop(second("")), shop(second("weight = 2")), ""},
 	} {
 		t.Run(name, func(t *testing.T) {
 			good, bad, next := validText(t, c.good), validText(t, c.bad), validText(t, c.next)

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/skeinlb/skein/config/internal/syntax"
 	"github.com/skeinlb/skein/internal/config"
 )
 
@@ -24,6 +25,8 @@ type outline struct {
 	byName  map[string]object
 	servers map[string]bool // by the name of the object
 	blocks  map[string]bool // as written, as in `site "a.test"` and `site "a.test" route "/api/*"`
+
+	texts map[string][]byte // by block; only textOf fills it
 
 	// Only locate fills these.
 	places map[string]config.Pos // by block
@@ -96,6 +99,29 @@ func (o *outline) blockBeyond(one object, other *outline) string {
 		}
 	}
 	return o.written(one)
+}
+
+// textOf returns what is written in the block around an object, or nil if that is not known.
+func (o *outline) textOf(block string, one object) []byte {
+	if o.texts == nil {
+		o.texts = syntax.BlockTexts(o.conf.Text)
+	}
+	if o.texts[block] != nil || !o.servers[one.Name] || o.written(one) != block {
+		return o.texts[block]
+	}
+	// The server is a member of a list, a servers block, or written in a frontend.
+	label, text := block[len(groupOf(block)):], []byte(config.Quote(one.Summary))
+	var names []string
+	for name := range o.texts {
+		if strings.HasSuffix(name, " server "+label) || strings.HasSuffix(name, " servers "+label) {
+			names = append(names, name)
+		}
+	}
+	slices.Sort(names)
+	for _, name := range names {
+		text = append(text, o.texts[name]...)
+	}
+	return text
 }
 
 var quotedLabel = regexp.MustCompile(`"(?:[^"\\]|\\.)*"`)

@@ -1,11 +1,13 @@
 package settings
 
 import (
+	"bytes"
 	"iter"
 	"regexp"
 	"slices"
 	"strings"
 
+	"github.com/skeinlb/skein/config/internal/syntax"
 	"github.com/skeinlb/skein/internal/config"
 )
 
@@ -17,6 +19,7 @@ import (
 //
 //   - Each member of a list of values counts by itself, so an unrelated address corrects nothing.
 //   - A block that bad adds is one setting. Any edit in it corrects it, except further members.
+//     What it inherits, as from a defaults block, is no edit in it.
 //   - Where bad replaces members or blocks by others, a new replacement corrects the removal.
 func Repeated(good, bad, next *config.Config, accepted iter.Seq[*config.Config]) (all []config.Repetition) {
 	g, b, n := outlineOf(good), outlineOf(bad), outlineOf(next)
@@ -110,7 +113,23 @@ func correctedBlocks(good, bad, next *outline) map[string]bool {
 			corrected[next.blockBeyond(o, good)] = true
 		}
 	}
+	compared := map[string]bool{}
+	for _, o := range bad.objects {
+		n, inNext := next.byName[o.Name]
+		if _, inGood := good.byName[o.Name]; inGood || !inNext {
+			continue
+		}
+		if block := bad.blockBeyond(o, good); corrected[block] && !compared[block] {
+			compared[block] = true
+			corrected[block] = !sameWords(bad.textOf(block, o), next.textOf(block, n))
+		}
+	}
 	return corrected
+}
+
+// sameWords reports whether two texts exist, and differ at most in comments and layout.
+func sameWords(a, b []byte) bool {
+	return a != nil && (bytes.Equal(a, b) || bytes.Equal(syntax.Tokens(a), syntax.Tokens(b)))
 }
 
 // lacks reports whether a is a setting that o does not have. A further entry of a map is none.
