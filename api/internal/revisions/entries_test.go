@@ -162,6 +162,30 @@ func TestAnAddedServerNeverJoinsAnotherPool(t *testing.T) {
 	})
 }
 
+func TestARollbackRestoresNoServerThatWasRemovedSince(t *testing.T) {
+	for _, c := range []struct{ name, base, commands, later string }{
+		{"the file has it", "a1", "+c3", ""},
+		{"the file has dropped it", "a1", "+c3", "a1"},
+		{"the previous file has it at another address", "a1 c2", "-c +c3", ""},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			withOperator(t, state.Level, func(o operator) {
+				o.apply(pool(c.base))
+				o.edit(c.commands + " +d4")
+				o.apply(pool("a1 c3 d4"))
+				o.edit("-c")
+				if c.later != "" {
+					o.apply(pool(c.later))
+				}
+				o.rollBackTo(1)
+				o.wantServers("a1 d4")
+				o.rollBackTo(2)
+				o.wantServers("a1 d4")
+			})
+		})
+	}
+}
+
 func TestADrainStaysWhenTheFileTakesOverAnAddedServer(t *testing.T) {
 	withOperator(t, state.Level, func(o operator) {
 		o.apply(pool("a1"))
