@@ -72,7 +72,7 @@ func (a *Archive) Run(ctx context.Context) {
 	var losses fact.Set
 	for {
 		_, saved := a.saved.Watch()
-		dirs, current := a.list(), a.Views.Get().Config
+		dirs, current := a.list(), a.Views.Get().Written()
 		if !slices.Equal(dirs, known) || current != against {
 			known, against = dirs, current
 			losses = nil
