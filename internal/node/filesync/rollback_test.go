@@ -93,6 +93,36 @@ func TestAnApplyEndsARollbackOnlyForWhatItBringsBack(t *testing.T) {
 	}
 }
 
+func TestARefusedFileStaysRefusedAfterAnotherHostsCorrection(t *testing.T) {
+	for _, level := range bothLevels {
+		withFiles(t, level, sites(1, 1), func(a, b *host) {
+			a.deploy(sites(2, 1), document.FileApplied)
+			a.rollBack()
+			for _, h := range []*host{a, b} {
+				h.deploy(sites(2, 2), document.FileRefused)
+			}
+			a.deploy(sites(1, 2), document.FileApplied)
+			awaitLooks()
+			b.follower.NoteStop()
+			b.start()
+			a.wantRunning(sites(1, 2))
+			b.deploy(sites(2, 2), document.FileRefused, "rolled-back", "copy lb1:", "`skein apply "+b.node.Configuration)
+			b.deploy(sites(1, 2), document.FileSame)
+			b.deploy(sites(2, 2), document.FileApplied)
+		})
+	}
+}
+
+func TestARefusedFilePassesOnceACommandHasBroughtTheChangeBack(t *testing.T) {
+	withPair(t, func(a, _ *host) {
+		a.deploy(sites(2, 1), document.FileApplied)
+		a.rollBack()
+		a.deploy(sites(2, 2), document.FileRefused)
+		a.applyAs("hotfix.hcl", sites(2, 1))
+		a.reload(document.FileApplied)
+	})
+}
+
 func TestAFailedCorrectionEndsNoRollback(t *testing.T) {
 	for _, level := range bothLevels {
 		withFiles(t, level, sites(1, 1), func(a, _ *host) {
@@ -155,6 +185,17 @@ func (h *host) olderRevision(text, author, message string) {
 	awaitLooks()
 }
 
+// upgradeWith restarts the host with what version 0.11.0 has remembered of its merges.
+func (h *host) upgradeWith(drift string) {
+	h.crash()
+	m := openMemory(h.dir)
+	l := m.objects[configurationObject]
+	l.Drift = new(json.RawMessage(drift))
+	m.objects[configurationObject] = l
+	m.save()
+	h.start()
+}
+
 func withServer(text string) string {
 	return strings.Replace(text, `"192.0.2.1:80"`, `["192.0.2.1:80", "192.0.2.2:80"]`, 1)
 }
@@ -173,13 +214,7 @@ func TestAReloadDropsNoServerThatAnOlderVersionHasAdded(t *testing.T) {
 	t.Run("by the memory of either host", func(t *testing.T) {
 		withFiles(t, state.EntryLevel-1, sites(1, 1), func(a, b *host) {
 			a.olderRevision(withServer(sites(1, 1)), state.FilesAuthor+"lb1", "from edge.hcl")
-			a.crash()
-			m := openMemory(a.dir)
-			l := m.objects[configurationObject]
-			l.Drift = new(json.RawMessage(`{"Servers":{"a.test/192.0.2.2:80":""}}`))
-			m.objects[configurationObject] = l
-			m.save()
-			a.start()
+			a.upgradeWith(`{"Servers":{"a.test/192.0.2.2:80":""}}`)
 			for _, h := range []*host{a, b} {
 				h.deploy(sites(1, 2), document.FileRefused, lost)
 			}
@@ -188,6 +223,45 @@ func TestAReloadDropsNoServerThatAnOlderVersionHasAdded(t *testing.T) {
 				a.Error("the host still remembers a merge, although its file runs")
 			}
 		})
+	})
+}
+
+func TestAnEditOfDefaultsReturnsNoServerThatAnOlderVersionHasRemoved(t *testing.T) {
+	const defaults = "defaults {\n  server { max_connections = 9 }\n}\n"
+	withFiles(t, state.EntryLevel-1, withServer(sites(1, 1)), func(a, _ *host) {
+		a.olderRevision(sites(1, 1), "root@lb2", "server a.test/192.0.2.2:80 removed")
+		a.deploy(defaults+withServer(sites(1, 1)), document.FileRefused, `the new site "http://a.test" server "192.0.2.2:80"`)
+		a.deploy(defaults+sites(1, 1), document.FileApplied)
+	})
+}
+
+func TestAFileMayLackAnOlderVersionsServerThatWasRemovedSince(t *testing.T) {
+	withPair(t, func(a, _ *host) {
+		a.olderRevision(withServer(sites(1, 1)), "root@lb2", "server a.test/192.0.2.2:80 added")
+		_, err := a.api().AddServer(a.Context(), "a.test", "new", document.NewServer{Address: "192.0.2.3:80"})
+		a.must(err)
+		a.deploy(sites(1, 2), document.FileRefused, `server "192.0.2.2:80"`)
+		_, err = a.api().RemoveServer(a.Context(), "a.test", "192.0.2.2:80")
+		a.must(err)
+		a.reload(document.FileApplied)
+		if a.view().Config.Backend("a.test").Server("new") == nil {
+			a.Error("the added server has vanished")
+		}
+	})
+}
+
+// The Ansible role accepts a file that differs only then.
+func TestAReloadNamesWhatAnOlderVersionHasKeptWhileTheRestOfTheFileRuns(t *testing.T) {
+	withFiles(t, state.EntryLevel-1, sites(1, 1), func(a, _ *host) {
+		a.olderRevision(withServer(sites(1, 1)), "root@lb2", "server a.test/192.0.2.2:80 added")
+		a.upgradeWith(fmt.Sprintf(`{"Seen":{"Index":%d},"Source":%q,"Servers":{"a.test/192.0.2.2:80":""}}`, a.view().Revision.Index, textSum([]byte(sites(1, 1)))))
+		if got := a.reload(document.FileDiffers).Kept; fmt.Sprint(got) != "[server a.test/192.0.2.2:80]" {
+			a.Errorf("got %q, want the added server", got)
+		}
+		a.applyAs("other.hcl", withServer(sites(2, 1)))
+		if got := a.reload(document.FileDiffers).Kept; got != nil {
+			a.Errorf("got %q, although another text runs", got)
+		}
 	})
 }
 

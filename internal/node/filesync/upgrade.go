@@ -3,6 +3,7 @@ package filesync
 import (
 	"context"
 	"encoding/json"
+	"maps"
 	"slices"
 	"strings"
 
@@ -17,18 +18,37 @@ import (
 // maxNamed bounds the changes that a refusal names.
 const maxNamed = 10
 
-// merged counts the servers and the rolled-back blocks that version 0.11.0 has kept on this host.
-func (l loaded) merged() (servers, blocks int) {
-	var drift struct{ Servers, RolledBack map[string]json.RawMessage }
-	if l.Drift == nil || json.Unmarshal(*l.Drift, &drift) != nil {
-		return 0, 0
+// drift is what version 0.11.0 has kept on this host.
+type drift struct {
+	Servers, RolledBack map[string]json.RawMessage // by "backend/server", and by block
+
+	// The file with the sum Source, and with these changes, is the revision Seen.
+	Source string
+	Seen   change
+}
+
+func (l loaded) merged() (d drift) {
+	if l.Drift == nil || json.Unmarshal(*l.Drift, &d) != nil {
+		return drift{}
 	}
-	return len(drift.Servers), len(drift.RolledBack)
+	return d
 }
 
 func (l loaded) hasMerged() bool {
-	servers, blocks := l.merged()
-	return servers+blocks > 0
+	d := l.merged()
+	return len(d.Servers)+len(d.RolledBack) > 0
+}
+
+// kept names such changes, if the running text is still this file with them.
+func (a *attempt) kept() (all []string) {
+	d := a.loaded.merged()
+	if d.Source != a.sum || d.Seen.Index != a.view.Revision.Index {
+		return nil
+	}
+	for _, server := range slices.Sorted(maps.Keys(d.Servers)) {
+		all = append(all, "server "+server)
+	}
+	return append(all, slices.Sorted(maps.Keys(d.RolledBack))...)
 }
 
 // runsMergedText reports whether the running text may have such changes. A host of that version
@@ -52,7 +72,9 @@ func (a *attempt) runsMergedText(ctx context.Context) bool {
 // mergedObjection refuses a file that lacks such changes. base is its previous version on this
 // host.
 func (a *attempt) mergedObjection(ctx context.Context, base, next *config.Config) *document.Error {
-	v, running := a.view, a.view.Written()
+	// The entries of later commands outrank all these texts, so their servers make no difference.
+	v, running := a.view, a.view.Config
+	base, next = v.WithServers(base), v.WithServers(next)
 	var lost []string
 	note := func(what string) {
 		if len(lost) < maxNamed && !slices.Contains(lost, what) {
@@ -60,16 +82,14 @@ func (a *attempt) mergedObjection(ctx context.Context, base, next *config.Config
 		}
 	}
 	compare := func(undone *config.Config) {
-		if undone != nil {
-			for _, r := range config.Repeated(running, undone, next, slices.Values([]*config.Config{})) {
-				note(document.RolledBackOf(0, 0, config.Repetition{Kind: r.Kind, Object: r.Object, Setting: r.Setting}).Describe(""))
-			}
+		for _, r := range config.Repeated(running, undone, next, slices.Values([]*config.Config{})) {
+			note(document.RolledBackOf(0, 0, config.Repetition{Kind: r.Kind, Object: r.Object, Setting: r.Setting}).Describe(""))
 		}
 	}
 	compare(base)
 	// A file that replaces servers corrects a rollback, but it must not drop those of commands.
 	byCommand := func(r state.ConfigRevision) bool { return v.KindOf(r) == state.ByServerCommand }
-	if servers, _ := a.loaded.merged(); servers > 0 || byCommand(v.Revision) || slices.ContainsFunc(v.Revisions, byCommand) {
+	if len(a.loaded.merged().Servers) > 0 || byCommand(v.Revision) || slices.ContainsFunc(v.Revisions, byCommand) {
 		for _, c := range reverted(running, base, next) {
 			if c.Kind == config.Removed && len(lost) == 0 {
 				note("the removal of " + c.Object)
@@ -79,8 +99,9 @@ func (a *attempt) mergedObjection(ctx context.Context, base, next *config.Config
 	// This host may never have loaded what was rolled back.
 	for r, stored := v.Revision, true; stored; r, stored = v.FormerRevision(r.Number - 1) {
 		if undone, ok := v.FormerRevision(r.Number - 1); ok && v.KindOf(r).IsRollback() && r.Index >= a.loaded.Change.Index {
-			conf, _ := a.opts.Parses.Stored(undone.Text)
-			compare(conf)
+			if conf, _ := a.opts.Parses.Stored(undone.Text); conf != nil {
+				compare(v.WithServers(conf))
+			}
 		}
 	}
 	if lost == nil {
@@ -88,6 +109,7 @@ func (a *attempt) mergedObjection(ctx context.Context, base, next *config.Config
 	}
 	// The refusal of a rollback that is on record names its revision and its line.
 	if plan, err := a.opts.API.Plan(ctx, document.PlanRequest{File: a.result.Path, Text: string(a.text)}); err == nil && plan.RolledBack != nil {
+		a.loaded.RolledBack = refused{a.sum, a.stored.index}
 		return plan.RolledBackError(a.result.Path)
 	}
 	return document.Errorf(document.CodeConflict,
