@@ -30,7 +30,7 @@ func (v *Verdict) NeedsPass(q *h1.Request) bool {
 }
 
 func (v *Verdict) isScreened() bool {
-	refusesAddresses := func(m config.RuleMatch) bool { return m.Rule.Refused != nil }
+	refusesAddresses := func(m config.RuleMatch) bool { return m.Refused != nil }
 	return v.screened || v.Guards.Login.Method != nil || slices.ContainsFunc(v.Rules, refusesAddresses)
 }
 

@@ -37,7 +37,7 @@ func serveClosing([]string) error {
 		TLSConfig: &tls.Config{Certificates: []tls.Certificate{pair}, CurvePreferences: classicGroups},
 		Handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 			w.Header().Set("X-Group", r.TLS.CurveID.String())
-			w.Write(make([]byte, 2000))
+			_, _ = w.Write(make([]byte, 2000))
 		}),
 	}
 	server.SetKeepAlivesEnabled(false)

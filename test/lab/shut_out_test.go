@@ -70,7 +70,7 @@ func TestWhomTheOperatorHasShutOutStaysOut(t *testing.T) {
 	server := s.host("server")
 	l, err := server.Listen("tcp", ":8080")
 	s.must(err)
-	go http.Serve(l, http.HandlerFunc(echoTunnel))
+	go func() { _ = http.Serve(l, http.HandlerFunc(echoTunnel)) }()
 
 	pemFile, _ := s.certificateFile("site", "*.shop.test")
 	nodeFile := fmt.Sprintf("certificate \"site\" {\nchain = %q\nkey = %[1]q\n}\nsecret \"token-key\" { file = %q }\n", pemFile, path("token-key"))
