@@ -174,3 +174,23 @@ func TestAnEndingInAnotherCaseDoesNotUndoAnExclusion(t *testing.T) {
 		}
 	}
 }
+
+func TestNoPathFallsBetweenAListOfPathsAndItsNegation(t *testing.T) {
+	for paths, negation := range map[string]string{
+		`"/login"`:            `path != "/login"`,
+		`["/login", "/exit"]`: `!one_of(path, ["/login", "/exit"])`,
+		`"/login/*"`:          `!starts_with(path, "/login/")`,
+	} {
+		route := func(name, match, server string) string {
+			return fmt.Sprintf("route %q {\n%s\nservers = %q\n}\n", name, match, server)
+		}
+		routes := route("with", "path = "+paths, "192.0.2.1:80") + route("without", "when = "+negation, "192.0.2.2:80")
+		f := compile(t, "site \":8080\" {\n"+routes+"}\n", nil).Frontends[0]
+		var s Scratch
+		for _, path := range []string{"/Login", "/Login/a"} {
+			if q := request(t, "GET a "+path); !f.ApplyRules(f.Route(q, netip.Addr{}, &s), q, q.Path, netip.Addr{}, &s).forwards() {
+				t.Errorf("%s beside %s: %s reaches no server", paths, negation, path)
+			}
+		}
+	}
+}
