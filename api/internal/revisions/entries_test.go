@@ -186,6 +186,17 @@ func TestARollbackRestoresNoServerThatWasRemovedSince(t *testing.T) {
 	}
 }
 
+func TestARollbackRestoresNoServerThatWasRemovedByAnotherName(t *testing.T) {
+	withOperator(t, state.Level, func(o operator) {
+		o.apply(pool("a1"))
+		o.edit("+c3 +d4")
+		o.apply(pool("a1 z3 d4"))
+		o.edit("-z")
+		o.rollBackTo(1)
+		o.wantServers("a1 d4")
+	})
+}
+
 func TestADrainStaysWhenTheFileTakesOverAnAddedServer(t *testing.T) {
 	withOperator(t, state.Level, func(o operator) {
 		o.apply(pool("a1"))
