@@ -107,6 +107,7 @@ func TestARefusedFileStaysRefusedAfterAnotherHostsCorrection(t *testing.T) {
 			b.start()
 			a.wantRunning(sites(1, 2))
 			b.deploy(sites(2, 2), document.FileRefused, "rolled-back", "copy lb1:", "`skein apply "+b.node.Configuration)
+			b.deploy(sites(2, 2)+"# edited\n", document.FileRefused, "rolled-back")
 			b.deploy(sites(1, 2), document.FileSame)
 			b.deploy(sites(2, 2), document.FileApplied)
 		})
