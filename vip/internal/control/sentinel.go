@@ -18,6 +18,9 @@ const sentinels = 2
 // pidfdThread is PIDFD_THREAD of pidfd_open(2), since Linux 6.9.
 const pidfdThread = unix.O_EXCL
 
+// forever is never closed. A goroutine that waits in an empty select would count as leaked.
+var forever = make(chan struct{})
+
 var sentinelIDs = sync.OnceValue(func() (ids [sentinels]int) {
 	for i := range ids {
 		ids[i] = startSentinel()
@@ -37,7 +40,7 @@ func startSentinel() int {
 			return
 		}
 		id <- unix.Gettid()
-		select {}
+		<-forever
 	}()
 	return <-id
 }
