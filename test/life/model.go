@@ -24,8 +24,9 @@ type host struct {
 type unshared struct {
 	texts                   []Text
 	configuredAt, commandAt int
-	replaceable             bool // One of its commands is lost if the other host wins.
-	secret                  bool // It has set the secret.
+	replaceable             bool           // One of its commands is lost if the other host wins.
+	secret                  bool           // It has set the secret.
+	added                   map[Object]int // It has the sum of the new entries.
 }
 
 func (h *host) edited() bool { return h.file != h.runs && (h.file != h.loaded || h.lost) }
@@ -47,12 +48,20 @@ func (h *host) apply(now int) {
 
 // set is an accepted command, or a certificate that has been issued.
 func (h *host) set(o Object, value, now int) {
+	isEntry := slices.Contains(entries, o)
+	if isEntry {
+		if h.apart.added == nil {
+			h.apart.added = map[Object]int{}
+		}
+		h.apart.added[o] += value
+		value += h.values[o]
+	}
 	h.values[o] = value
 	if o != Ordered {
 		h.apart.commandAt = now
 	}
 	h.apart.secret = h.apart.secret || o == Secret
-	h.apart.replaceable = h.apart.replaceable || o != Secret && !slices.Contains(merged, o)
+	h.apart.replaceable = h.apart.replaceable || o != Secret && o != ManyBans && !isEntry && !slices.Contains(merged, o)
 }
 
 // ownTextAt returns when h has last changed the text, or 0 if other has had the same deployments.
@@ -107,8 +116,11 @@ func meet(a, b *host) {
 		a.receive(t)
 		b.receive(t)
 	}
-	for _, o := range merged {
+	for _, o := range append([]Object{ManyBans}, merged...) {
 		a.values[o] = max(a.values[o], b.values[o])
+	}
+	for o, sum := range b.apart.added {
+		a.values[o] += sum
 	}
 	if b.apart.secret && a.adoptsSecret() {
 		a.values[Secret] = b.values[Secret]

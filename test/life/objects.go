@@ -18,16 +18,20 @@ const (
 	Weight      Object = "weight of a server"
 	NewToken    Object = "newest token of a user"
 	Drain       Object = "drain of host 1"
-	Ban         Object = "ban"
-	ManyBans    Object = "more bans than the history keeps"
-	ListEntry   Object = "entry of a list"
-	MapEntry    Object = "entry of a map"
+)
+
+// A reunion keeps the entries of both hosts. Each command adds one, and the value is their sum.
+const (
+	Ban       Object = "ban"
+	ListEntry Object = "entry of a list"
+	MapEntry  Object = "entry of a map"
 )
 
 // A reunion keeps the higher value of these. A revocation is 0 or 1.
 const (
 	Ordered          Object = "ordered certificate"
 	Password         Object = "password"
+	ManyBans         Object = "more bans than the history keeps"
 	RemovedUser      Object = "removal of a user"
 	LoweredRole      Object = "lowering of a role"
 	RevokedToken     Object = "revocation of a token"
@@ -37,6 +41,7 @@ const (
 var (
 	revocations = []Object{RemovedUser, LoweredRole, RevokedToken, RevokedJoinToken}
 	merged      = append([]Object{Ordered, Password}, revocations...)
+	entries     = []Object{Ban, ListEntry, MapEntry}
 	routine     = []Object{Ban, ManyBans, ListEntry, MapEntry, Ordered} // These start no takeover.
 	objects     = append([]Object{Secret, Certificate, Weight, NewToken, Drain, Ban, ManyBans, ListEntry, MapEntry}, merged...)
 )
