@@ -148,6 +148,7 @@ type changes struct {
 	// unverified has the entries that both sides have, but without a value to compare, such as
 	// "5 removed" of a list. They do not count for the winner.
 	unverified []state.Past
+	adopted    []state.Past // The peer has made these too, in a reunion.
 }
 
 func (c changes) any() bool { return len(c.revisions)+len(c.others) > 0 }
@@ -180,6 +181,7 @@ func (b *branch) changes() changes {
 		}
 		switch i := slices.IndexFunc(unmatched[same], repeated); {
 		case adopted[same], b.peer.hasAdopted(p.Access):
+			c.adopted = append(c.adopted, p)
 		case i < 0:
 			c.others = append(c.others, p)
 		default:

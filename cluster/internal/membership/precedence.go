@@ -57,6 +57,9 @@ func Lost(loser, winner *Side) []state.Past {
 	if loser.Inventory.Settings != winner.Inventory.Settings {
 		lost = append(lost, own.unverified...)
 	}
+	if len(lost) == 0 && b.truncated() { // Adopted bans may have pushed a lost change out of the history.
+		lost = own.adopted
+	}
 	for _, r := range own.revisions {
 		entry := state.Past{Index: r.Index, At: r.At, By: r.By, What: "configuration", Revision: r.Number}
 		if i := slices.IndexFunc(b.entries, func(p state.Past) bool { return p.Index == r.Index }); i >= 0 {
