@@ -265,3 +265,12 @@ func TestNoCookieLeadsToADisabledServer(t *testing.T) {
 		{"a disabled server", " ; use_backend c" + servers, `!cookie = "off"`},
 	})
 }
+
+func TestOnlyABackupBehindACookieKeepsNobody(t *testing.T) {
+	const cookie, spare = " ; cookie SRV insert", " ; server spare 192.0.2.9:80"
+	testOutcomes(t, withBackends, []outcome{
+		{"a backup", cookie + spare + " backup", `cookie = false`},
+		{"another server", cookie + spare, `!cookie = false`},
+		{"no cookie", spare + " backup", `!cookie = false`},
+	})
+}

@@ -46,3 +46,19 @@ func TestAnEmptyFileOfAHostThatHadNoneRemovesNobody(t *testing.T) {
 		b.wantSecret("ann" + aHash)
 	})
 }
+
+// The host has read the file, but it knows no users of a version that the cluster does not have.
+func TestAFileThatIsRefusedLeavesTheUsersOnRecord(t *testing.T) {
+	was := usersOf([]byte("ann" + aHash))
+	for name, c := range map[string]struct {
+		rewritten bool
+		refusal   *document.Error
+	}{"being rewritten": {rewritten: true}, "refused": {refusal: &document.Error{}}} {
+		a := &attempt{file: &file{source: secret{}}}
+		a.text, a.sum, a.rewritten, a.result.Error = []byte("bob"+aHash), "sum", c.rewritten, c.refusal
+		a.loaded = loaded{Sum: "sum", Users: was}
+		if a.noteUsers(); a.loaded.Users != was {
+			t.Errorf("%s: the users are %q", name, a.loaded.Users)
+		}
+	}
+}

@@ -154,6 +154,11 @@ func TestARestoreLeavesTheSecretOfAFileAlone(t *testing.T) {
 		a.must(err)
 		backup, err := a.api().Backup(a.Context())
 		a.must(err)
+		same, err := b.api().Restore(b.Context(), document.RestoreRequest{Backup: *backup, BasedOn: &b.view().Revision.Number})
+		a.must(err)
+		if strings.Contains(same.Notes, "secret db") {
+			a.Errorf("the backup has the file's secret, but the notes are %q", same.Notes)
+		}
 		a.writeSecret("ann")
 		a.wantSecret("ann")
 		a.deploy(sites(2, 1), document.FileApplied)
