@@ -16,6 +16,7 @@ var readsText = map[string]string{
 	"internal/node/bgp peerReport":            "it only shortens a text for display",
 	"state AccessChange":                      "it decodes a released format",
 	"state KindOf":                            "it decodes a released format",
+	"state MayHaveCleared":                    "it decodes a released format",
 	"state ChangesLostTo":                     "it finds two copies of one stored entry",
 	"cluster/internal/membership changes":     "it pairs the entries of one command on two sides",
 	"api/document Merge":                      "it adds up the equal groups of several nodes",
