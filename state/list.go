@@ -11,8 +11,8 @@ import (
 	"github.com/skeinlb/skein/internal/base/limits"
 )
 
-// SetList changes what is in an address list. What it says of a network outranks the configuration until it is cleared,
-// or the configuration changes that network.
+// SetList changes what is in an address list. What it says of a network outranks the
+// configuration until it is cleared, or the configuration changes that network.
 type SetList struct {
 	List     string
 	Add      []netip.Prefix `json:",omitempty"`

@@ -12,8 +12,8 @@ import (
 	"github.com/skeinlb/skein/internal/base/limits"
 )
 
-// SetMap changes which backends a map leads to. What it says of a key outranks the configuration until it is cleared,
-// or the configuration changes that key.
+// SetMap changes which backends a map leads to. What it says of a key outranks the
+// configuration until it is cleared, or the configuration changes that key.
 type SetMap struct {
 	Map      string
 	Set      []config.MapEntry `json:",omitempty"`
