@@ -63,7 +63,7 @@ func (s *server) stayWith(c *client) {
 		c.own = s
 	} else {
 		if len(c.introduced) == maxIntroduced {
-			c.introduced[0].drop()
+			c.leastNeeded().drop()
 		}
 		c.introduced = append(c.introduced, s)
 	}
@@ -73,6 +73,17 @@ func (s *server) stayWith(c *client) {
 		s.w.group.Freed(s.pool.server)
 	}
 	s.await(s.pool.age)
+}
+
+// leastNeeded returns the idle connection that makes room for another, which is usually the oldest.
+// A POST gets only a connection that lasts. So the oldest stays while it can still show that its
+// server keeps connections, or a fast client would use a new port for every POST.
+func (c *client) leastNeeded() *server {
+	oldest := c.introduced[0]
+	if !oldest.pool.keeps && c.w.loop.Now()-oldest.unused <= int64(sure) {
+		return c.introduced[len(c.introduced)-1]
+	}
+	return oldest
 }
 
 // disown takes s, which was idle, from its client: it is used again, or closed.

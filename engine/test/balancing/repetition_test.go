@@ -258,12 +258,14 @@ func TestPostsAfterAResetLeaveNoPortInTimeWait(t *testing.T) {
 	var hasReset atomic.Bool
 	ends := make(chan error, 10*posts)
 	server := kit.Serve(t, func(c net.Conn) {
-		reader := bufio.NewReader(c)
+		reader, afterReset := bufio.NewReader(c), hasReset.Load()
 		_, _ = reader.ReadString('\n') // It is the PROXY header.
 		for used := false; ; used = true {
 			q, err := http.ReadRequest(reader)
 			if err != nil {
-				ends <- err
+				if afterReset {
+					ends <- err
+				}
 				return
 			}
 			if used && hasReset.CompareAndSwap(false, true) {
@@ -298,5 +300,43 @@ func TestPostsAfterAResetLeaveNoPortInTimeWait(t *testing.T) {
 	}
 	if orderly > posts/4 {
 		t.Errorf("%d of %d connections were closed in order, want resets", orderly, posts/2)
+	}
+}
+
+// With the PROXY protocol a client has few idle connections, and a POST gets none that is new. If
+// each new one displaced the oldest, a fast client would never get one that is old enough.
+func TestFastPostsWithTheProxyProtocolComeToReuseAConnection(t *testing.T) {
+	t.Parallel()
+	var reused, firstEnded atomic.Bool
+	var accepted atomic.Int64
+	server := kit.Serve(t, func(c net.Conn) {
+		reader, first := bufio.NewReader(c), accepted.Add(1) == 1
+		_, _ = reader.ReadString('\n') // It is the PROXY header.
+		for used := false; ; used = true {
+			q, err := http.ReadRequest(reader)
+			if err != nil {
+				firstEnded.CompareAndSwap(false, first && !reused.Load())
+				return
+			}
+			reused.CompareAndSwap(false, used)
+			_, _ = io.Copy(io.Discard, q.Body)
+			_, _ = fmt.Fprint(c, kit.Okay("paid"))
+		}
+	})
+	r := kit.Start(t, engine.Options{Loops: 1}, func(port int) string {
+		return strings.Replace(kit.HTTPFrontend(port, "", server), `backend "b" {`, "backend \"b\" {\nproxy_protocol = \"v1\"\n", 1)
+	})
+	c, start := kit.PlainClient(t), time.Now()
+	for i := 0; !reused.Load(); i++ {
+		p, err := c.Do(kit.Request(t, "POST", "http://"+r.Addr+"/", strings.NewReader("pay")))
+		if err != nil || i == 10_000 {
+			t.Fatalf("after %d POSTs no connection was reused: %v", i, err)
+		}
+		_, _ = io.Copy(io.Discard, p.Body)
+		_ = p.Body.Close()
+		// After half a second, a connection is too old for a POST and may be closed.
+		if firstEnded.Load() && time.Since(start) < time.Second/2 {
+			t.Fatalf("the first connection was closed after %d POSTs, before any was reused", i)
+		}
 	}
 }
