@@ -31,6 +31,8 @@ type testHost struct {
 	address string
 	text    string
 	running *testAgent
+
+	hangsAfter int // If set, it is that of the agents that start from now on.
 }
 
 type testAgent struct {
@@ -131,7 +133,9 @@ func (h *testHost) handOver(drain time.Duration, obeys bool) *Successor {
 	}()
 	check(h.t, i.Take(&config.Node{}, "v2"))
 	h.running = h.start(i)
-	h.running.Formers.hangsAfter = old.Formers.hangsAfter
+	if h.hangsAfter != 0 {
+		h.running.Formers.hangsAfter = h.hangsAfter
+	}
 	check(h.t, send(conn, toAgent{Serving: true}))
 	check(h.t, <-given)
 	for _, k := range append(sockets, engine.Sockets{FDs: formers}) {
@@ -332,7 +336,7 @@ func TestAFormerAgentThatHangsIsKilledAndReported(t *testing.T) {
 			older := h.session()
 			h.upgrade(NoDeadline)
 			hung := h.running
-			hung.Formers.hangsAfter = 5
+			h.hangsAfter = 5
 			s := h.handOver(NoDeadline, !fence) // It never retires, so it reads nothing.
 			go func() { _, _ = hung.process.Process.Wait(); s.conn.Close() }()
 			if fence {
