@@ -15,8 +15,8 @@ import (
 
 // AddServer returns a configuration's text with one more server in a backend, behind those that are there. Everything else stays as it is, byte for byte.
 // Weight 0 says none. Whether the result is a configuration is for ParseFile to say.
-func AddServer(trees *syntax.Trees, text []byte, backend, server, address string, weight int) ([]byte, error) {
-	b, servers, err := serversIn(trees, text, backend)
+func AddServer(text []byte, backend, server, address string, weight int) ([]byte, error) {
+	b, servers, err := serversIn(text, backend)
 	if err != nil {
 		return nil, err
 	}
@@ -53,8 +53,8 @@ func AddServer(trees *syntax.Trees, text []byte, backend, server, address string
 }
 
 // RemoveServer returns a configuration's text without a server of a backend. Everything else stays as it is, comments above the server too.
-func RemoveServer(trees *syntax.Trees, text []byte, backend, server string) ([]byte, error) {
-	b, servers, err := serversIn(trees, text, backend)
+func RemoveServer(text []byte, backend, server string) ([]byte, error) {
+	b, servers, err := serversIn(text, backend)
 	if err != nil {
 		return nil, err
 	}
@@ -81,17 +81,13 @@ func RemoveServer(trees *syntax.Trees, text []byte, backend, server string) ([]b
 
 // serversIn finds a backend in a text, or the site or route that stands for it, and its server blocks
 // in written order.
-func serversIn(trees *syntax.Trees, text []byte, backend string) (*hclsyntax.Block, []*hclsyntax.Block, error) {
+func serversIn(text []byte, backend string) (*hclsyntax.Block, []*hclsyntax.Block, error) {
 	src := syntax.NewSource("", text)
-	src.Trees = trees
-	tree := src.JoinTrees()
-	if tree == nil {
-		f, diags := hclsyntax.ParseConfig(src.Fold(), "", hcl.InitialPos)
-		if diags.HasErrors() {
-			return nil, nil, fmt.Errorf("edit the configuration yourself: %w", diags)
-		}
-		tree = f.Body.(*hclsyntax.Body)
+	f, diags := hclsyntax.ParseConfig(src.Fold(), "", hcl.InitialPos)
+	if diags.HasErrors() {
+		return nil, nil, fmt.Errorf("edit the configuration yourself: %w", diags)
 	}
+	tree := f.Body.(*hclsyntax.Body)
 	owner := Tree(src, tree).owners[backend]
 	for _, b := range tree.Blocks {
 		if b.Type != "backend" || len(b.Labels) != 1 || b.Labels[0] != backend {
