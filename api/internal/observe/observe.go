@@ -27,7 +27,7 @@ type Options struct {
 	Dashboard   Dashboard
 }
 
-// Observer looks at the cluster at least every five seconds, while Observe runs.
+// Observer looks at the cluster at least every five seconds, or 30 if it is large, while Observe runs.
 type Observer struct {
 	opts      Options
 	peers     *peers.Client

@@ -114,7 +114,8 @@ type Plane struct {
 	rates       rateMeter
 	logDrops    dropMeter
 
-	healthMu sync.Mutex // It keeps older verdicts from overtaking newer ones.
+	healthMu      sync.Mutex      // It keeps older verdicts from overtaking newer ones.
+	healthVersion <-chan struct{} // It identifies the verdicts that were applied last. healthMu guards it.
 
 	// mu guards the following, and is held for a whole pass of the reconciler.
 	mu          sync.Mutex
@@ -208,7 +209,7 @@ func (p *Plane) Run(ctx context.Context) error {
 		wg.Go(func() { p.outcomes.Run(ctx) })
 	}
 	wg.Go(func() { p.rates.run(ctx, p.Stats) })
-	wg.Go(func() { p.checker.Verdicts().Each(ctx, func(Verdicts) { p.applyHealth() }) })
+	wg.Go(func() { p.checker.Verdicts().Each(ctx, func(Verdicts) { p.followVerdicts() }) })
 	wg.Go(func() { p.names.Unconfirmed().Each(ctx, func(map[resolve.Lease]time.Time) { p.applyHealth() }) })
 	return p.checker.Run(ctx)
 }

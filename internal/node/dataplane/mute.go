@@ -78,7 +78,7 @@ func (p *Plane) setMute(down map[healthcheck.Key]time.Time) {
 		return
 	}
 	p.mute.Set(down)
-	p.engine.SetHealth(serverHealth(p.servedVerdicts()))
+	p.engine.SetHealth(serverHealth(p.served.Get(), p.servedVerdicts()))
 }
 
 // withMute returns the verdicts with the mute servers down.

@@ -5,6 +5,7 @@ import (
 	"context"
 	"crypto/tls"
 	"errors"
+	"maps"
 	"slices"
 	"sync"
 	"time"
@@ -36,8 +37,8 @@ type Desired struct {
 	// names or a source. If Config is nil, the configuration in force stays.
 	Config *config.Config
 
-	// Operators set these at run time. A nil Admin sets nothing.
-	Admin func(backend, server string) state.Admin
+	// Operators set these at run time.
+	Admin map[state.ServerKey]state.Admin
 	Lists map[string][]config.ListEntry
 	Maps  map[string][]config.MapEntry
 }
@@ -94,6 +95,7 @@ func (p *Plane) reconcile(d Desired) (err error) {
 	p.applyTicketKeys(d.TicketKeys)
 	p.applyChallenges(d.Challenges, d.ChallengeIndex)
 
+	sameAdmin, before := maps.Equal(p.applied.Admin, d.Admin), p.served.Get()
 	p.applied.Admin, p.applied.Lists, p.applied.Maps = d.Admin, d.Lists, d.Maps // for preset
 	if was := p.applied.Config; d.Config == nil && was != nil && !slices.Equal(p.ordered, p.certified(was).Managed()) {
 		d.Config = was // A map has other hosts.
@@ -107,8 +109,10 @@ func (p *Plane) reconcile(d Desired) (err error) {
 	if served == nil {
 		return err
 	}
-	p.admins.Set(admins(served, d.Admin))
-	p.engine.SetAdmins(p.admins.Get())
+	if !sameAdmin || served != before {
+		p.admins.Set(admins(served, d.Admin))
+		p.engine.SetAdmins(p.admins.Get())
+	}
 	for name, entries := range d.Lists {
 		p.engine.SetList(name, entries)
 	}
@@ -195,21 +199,20 @@ func (p *Plane) certified(c *config.Config) *config.Config {
 func (p *Plane) preset(c *config.Config) engine.Preset {
 	p.checker.Set(healthcheck.Targets(c)) // The verdicts begin with the seeds.
 	return engine.Preset{
-		Admins: admins(c, p.applied.Admin), Health: serverHealth(p.checker.Verdicts().Get()),
+		Admins: admins(c, p.applied.Admin), Health: serverHealth(c, p.checker.Verdicts().Get()),
 		Lists: p.applied.Lists, Maps: p.applied.Maps,
 	}
 }
 
 // admins returns the admin state of every server of c.
-func admins(c *config.Config, of func(backend, server string) state.Admin) []engine.ServerAdmin {
-	if of == nil {
-		return nil
-	}
-	var all []engine.ServerAdmin
+func admins(c *config.Config, set map[state.ServerKey]state.Admin) []engine.ServerAdmin {
+	all := make([]engine.ServerAdmin, 0, countServers(c))
 	for _, b := range c.Backends {
-		all = slices.Grow(all, len(b.Servers))
 		for _, s := range b.Servers {
-			a := of(b.Name, s.Name)
+			a, isSet := set[state.ServerKey{Backend: b.Name, Server: s.Name}]
+			if !isSet {
+				a = state.Default
+			}
 			one := engine.ServerAdmin{Backend: b.Name, Server: s.Name, State: plan.Enabled, Weight: a.Weight}
 			switch a.State {
 			case state.Drain:
@@ -223,6 +226,13 @@ func admins(c *config.Config, of func(backend, server string) state.Admin) []eng
 	return all
 }
 
+func countServers(c *config.Config) (n int) {
+	for _, b := range c.Backends {
+		n += len(b.Servers)
+	}
+	return n
+}
+
 // followNames applies the configuration in force again whenever DNS or a source has other
 // servers. The more servers there are, the longer it waits between two changes.
 func (p *Plane) followNames(ctx context.Context) {
@@ -234,11 +244,7 @@ func (p *Plane) followNames(ctx context.Context) {
 			p.log.Error("cannot load new server addresses", "why", err)
 			retry = time.After(retryEvery)
 		}
-		servers := 0
-		for _, b := range cmp.Or(p.served.Get(), &config.Config{}).Backends {
-			servers += len(b.Servers)
-		}
-		earliest := discovery.NextTurn(servers)
+		earliest := discovery.NextTurn(countServers(cmp.Or(p.served.Get(), &config.Config{})))
 		if !watch.Next(ctx, retry, changed, discovered) {
 			return
 		}

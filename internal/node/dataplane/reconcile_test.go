@@ -180,7 +180,7 @@ func TestTheEngineIsChangedInOneOrder(t *testing.T) {
 		cleared.Lists, cleared.Maps = nil, nil
 		views.Set(&cleared)
 		synctest.Wait()
-		if got, want := e.take(), []string{"admin enabled", "list bad 0", "map sites 0"}; !slices.Equal(got, want) {
+		if got, want := e.take(), []string{"list bad 0", "map sites 0"}; !slices.Equal(got, want) {
 			t.Errorf("after the entries were removed: got %q, want %q", got, want)
 		}
 	})

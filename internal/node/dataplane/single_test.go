@@ -4,6 +4,7 @@ import (
 	"testing"
 
 	"github.com/skeinlb/skein/healthcheck"
+	"github.com/skeinlb/skein/internal/config"
 )
 
 func TestADemotedPrimaryKeepsItsSessionsUntilAnotherPasses(t *testing.T) {
@@ -20,10 +21,11 @@ func TestADemotedPrimaryKeepsItsSessionsUntilAnotherPasses(t *testing.T) {
 		"it is the later of two":       {old: primary, next: primary, excluded: true, replaced: true},
 	} {
 		var p Plane
+		conf := &config.Config{Backends: []*config.Backend{{Name: old.Backend, Servers: []*config.Server{{Name: old.Server}, {Name: next.Server}}}}}
 		if c.excluded {
 			p.excluded.Set(map[healthcheck.Key]string{old: "it is a second primary"})
 		}
-		for _, h := range serverHealth(p.withExcluded(Verdicts{old: c.old, next: c.next})) {
+		for _, h := range serverHealth(conf, p.withExcluded(Verdicts{old: c.old, next: c.next})) {
 			if isOld := h.Server == old.Server; h.Replaced != (isOld && c.replaced) || isOld && h.Usable {
 				t.Errorf("%s: got %+v", name, h)
 			}

@@ -37,6 +37,9 @@ func Unserved(c *config.Config, verdicts Verdicts) (names []string, known bool) 
 		}
 		up, passed, changed := false, false, time.Time{}
 		for _, s := range b.Servers {
+			if up && (passed || !known) { // The other servers can change nothing.
+				break
+			}
 			v := verdicts[healthcheck.Key{Backend: b.Name, Server: s.Name}]
 			up, passed = up || IsUp(b, s, verdicts), passed || v.Up && v.Checks > 0
 			if v.Since.After(changed) {
