@@ -82,5 +82,4 @@ func (s *Server) page() http.Handler {
 func (s *Server) addDashboard(mux *http.ServeMux) {
 	mux.Handle("GET /page/view", s.access.Identified(state.Viewer, s.handle(s.observer.GetView)))
 	// The result reveals parts of the configuration, which a viewer may not read.
-	mux.Handle("POST /page/route", s.access.Identified(state.Operator, s.handle(s.observer.TestRoute)))
 }

@@ -34,6 +34,11 @@ var queries = map[string][]handler.Parameter{
 		{Name: "local", About: "if set, only the events that this node could not replicate"},
 		{Name: "status", About: "if set, a stream also has the cluster's status"},
 	},
+	"GET /v1/sites/{site}/events": {
+		{Name: "after", About: "only events after the one with this ID"},
+		{Name: "last", About: "the maximum number of events"},
+	},
+	"GET /v1/sites/{site}/incidents":        {{Name: "since", About: "a time as in RFC 3339, or an age such as 90m"}},
 	"GET /v1/traffic":                       traffic.TrafficParameters,
 	"GET /v1/node/traffic":                  traffic.TrafficParameters,
 	"GET /v1/incidents":                     {{Name: "since", About: "a time as in RFC 3339, or an age such as 90m"}},

@@ -63,6 +63,7 @@ func fieldNotes() map[string]schema.Note {
 
 // pathParameters describe the variable parts of paths.
 var pathParameters = map[string]string{
+	"site":    "the name of a site, or one of its hosts",
 	"backend": "the name of a backend", "server": "the name of a server of the backend", "vip": "the name of a virtual address",
 	"node": "the name of a node", "list": "the name of an address list", "map": "the name of a map",
 	"certificate": "the name of a certificate", "secret": "the name of a secret", "user": "the name of a user",

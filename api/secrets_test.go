@@ -91,9 +91,6 @@ var plantedSecret = regexp.MustCompile(`(?i)planted\d+|qzx[a-z]`)
 type wholeStatus struct{}
 
 func (wholeStatus) Record(*document.Status) {}
-func (wholeStatus) TestRoute(*document.Status, *state.View, map[string]string) (any, error) {
-	return struct{}{}, nil
-}
 func (wholeStatus) View(st *document.Status, _ *state.View, _ state.UserRole, _ url.Values) any {
 	return st
 }

@@ -18,6 +18,8 @@ type Certificate struct {
 	At    time.Time // by the proposer's clock, for people only
 
 	Replaced []CertificatePair `json:",omitempty"` // Pairs before the last import
+
+	Withdrawn bool `json:",omitempty"` // See WithdrawCertificates. An import clears it.
 }
 
 // CertificatePair is a chain and its key.

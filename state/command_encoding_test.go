@@ -117,6 +117,7 @@ func every() []Command {
 		SetConfig{Text: []byte("x"), At: testTime.UTC(), Scope: Scope{Singles: []string{"db"}}},
 		EditServer{ServerKey{"b", "s"}, ServerEntry{"192.0.2.1:80", 3, "ann", testTime.UTC()}, true},
 		SetServers{Each: []SetServer{{Backend: "b", Server: "s", State: Drain, By: "ann", At: testTime.UTC()}}},
+		WithdrawCertificates{Names: []string{"shop"}, Undo: true, By: "ann", At: testTime.UTC()},
 		SetConfig{Text: []byte("x"), At: testTime.UTC(), BasedOn: 3, Kind: ByReload},
 		SetConfig{Text: []byte("x"), At: testTime.UTC(), BasedOn: 3, Replace: true, Settings: []Setting{{Kind: EntrySetting, Object: "b", Key: "s"}}},
 	}

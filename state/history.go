@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/skeinlb/skein/config"
+	"github.com/skeinlb/skein/internal/base/subject"
 )
 
 // What is kept of former changes.
@@ -30,6 +31,9 @@ type Past struct {
 
 	Map    MapChange    `json:",omitzero"` // from level 7 on
 	Access AccessChange `json:",omitzero"` // from level 11 on; read it with AccessChange
+
+	// About is set from EntryLevel on, where What does not name all that the change concerns.
+	About subject.Set `json:",omitempty"`
 }
 
 // Unconfirmed says that a revision is taken back unless somebody confirms it: who has cut himself off with it cannot.

@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"maps"
 	"strings"
+
+	"github.com/skeinlb/skein/internal/base/subject"
 )
 
 // SetServers is several SetServer with one state, weight, author and time, in one step and as one
@@ -44,6 +46,15 @@ func serversWords(c SetServers) string {
 		words += fmt.Sprintf(" and %d more", len(c.Each)-named)
 	}
 	return words + ": " + serverWords(c.Each[0])
+}
+
+// backends returns those of the servers, because the words name only a few.
+func (c SetServers) backends() subject.Set {
+	names := make([]string, len(c.Each))
+	for i, one := range c.Each {
+		names[i] = one.Backend
+	}
+	return subject.SetOf(subject.Backend, names...)
 }
 
 // onlyEnables reports whether c cannot take a server out of service.

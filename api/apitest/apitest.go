@@ -313,6 +313,7 @@ func (n *Node) Options() api.Options {
 		Tail:          &n.Tail,
 		Parses:        n.machine.Parses(),
 		Test:          decision.RunTestsOf,
+		Route:         decision.ExplainInJSON,
 		Derive:        replay.DeriveOf,
 		Debug: func(context.Context) ([]document.DebugFile, []string) {
 			w := n.World()

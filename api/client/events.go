@@ -22,7 +22,12 @@ func eventsPath(after string, last int) string {
 // Follow calls event for each event that Events would return, and then for each new one as it happens. It returns when the node ends the
 // answer, or with ctx. To go on, call it again with the ID of the last event.
 func (c *Client) Follow(ctx context.Context, after string, last int, event func(document.Event)) error {
-	resp, err := c.doAs(ctx, http.MethodGet, eventsPath(after, last), nil, "text/event-stream")
+	return c.FollowOf(ctx, "", after, last, event)
+}
+
+// FollowOf is Follow for one site, or for all if site is empty.
+func (c *Client) FollowOf(ctx context.Context, site, after string, last int, event func(document.Event)) error {
+	resp, err := c.doAs(ctx, http.MethodGet, ofSite(site, eventsPath(after, last)), nil, "text/event-stream")
 	if err != nil {
 		return err
 	}

@@ -16,7 +16,7 @@ func (c *Client) Traffic(ctx context.Context, q document.TrafficQuery) (*documen
 
 // Incidents returns those that have not ended before since, which may be zero.
 func (c *Client) Incidents(ctx context.Context, since time.Time) (*document.Incidents, error) {
-	return get[document.Incidents](ctx, c, "/v1/incidents?"+document.TrafficQuery{Since: since}.Query())
+	return c.IncidentsOf(ctx, "", since)
 }
 
 // Incident returns an incident with the events around it. The ID "last" names the newest.

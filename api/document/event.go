@@ -41,6 +41,7 @@ type Event struct {
 	Subject  string    `json:"subject,omitempty"`  // of an alarm, see Alarm
 	State    string    `json:"state,omitempty"`    // the same for all nodes that observe one change
 	AlarmKey string    `json:"-"`                  // the same in all events of one alarm
+	About    string    `json:"-"`                  // the objects of a change that concerns several
 }
 
 // Events is the document at /v1/events: what happened, in the same order on every node.

@@ -33,6 +33,9 @@ type Incident struct {
 	Began    time.Time `json:"began"`
 	Ended    time.Time `json:"ended,omitzero"` // zero: it goes on
 
+	Sites []string `json:"sites,omitempty"` // that its alarm concerns, by the names of their traffic
+	Parts []string `json:"parts,omitempty"` // the other IDs under which nodes know it
+
 	Requests    uint64 `json:"requests"`
 	Affected    uint64 `json:"affected"`    // of those, have failed or were slow
 	Clients     int    `json:"clients"`     // an estimate of those affected
@@ -98,6 +101,8 @@ type IncidentEvent struct {
 	At   time.Time `json:"at"`
 	Kind string    `json:"kind"` // that of an Event, "client" or "incident"
 	What string    `json:"what"`
+
+	Elsewhere bool `json:"elsewhere,omitempty"` // It concerns only other sites. Such events come last.
 }
 
 // NodeIncidents is one node's part of Incidents, in a form that only nodes read.

@@ -12,6 +12,9 @@ type SiteSummary struct {
 	Backends []string // Its routes can lead to these. They are sorted.
 
 	TrafficName string // Its traffic is counted under this name.
+
+	// SharesCertificates reports that its hosts get certificates that it does not name.
+	SharesCertificates bool
 }
 
 // SiteSummaries returns the sites of c, sorted by name. c may be nil.
@@ -34,7 +37,9 @@ func (c *Config) SiteSummaries() []SiteSummary {
 					names = append(names, b.Name)
 				}
 			}
-			byName[r.Site.Name] = SiteSummary{r.Site, names, cmp.Or(r.TrafficName(), f.Name)}
+			secure := f.TLS != nil && !r.Site.Plain && r.Site.Passthrough == ""
+			shares := secure && (r.Site.Certificates == nil || slices.Contains(r.Site.Certificates, AnyCertificate))
+			byName[r.Site.Name] = SiteSummary{r.Site, names, cmp.Or(r.TrafficName(), f.Name), shares || byName[r.Site.Name].SharesCertificates}
 		}
 	}
 	all := slices.SortedFunc(maps.Values(byName), func(a, b SiteSummary) int { return cmp.Compare(a.Name, b.Name) })

@@ -221,3 +221,7 @@ func (c Cause) IsLocal() bool {
 		return c.rule().class == Refused
 	}
 }
+
+// ToHTTPS is the redirect to HTTPS of a client without a proxy, which cannot lead back to itself.
+// Judge.Step makes it a Redirect after it has looked for loops.
+const ToHTTPS Cause = "to_https"

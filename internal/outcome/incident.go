@@ -43,6 +43,8 @@ type Incident struct {
 	// stored. Alarm is the code of the alarm that shows it, or "" if no host has served.
 	Unserved string `json:"-"`
 	Alarm    string `json:"-"`
+	// Sites are the names of the traffic that such an incident concerns, as far as that is known.
+	Sites []string `json:"-"`
 
 	FirstCause Cause   `json:"first_cause"` // The leading one when it was found.
 	Surges     []Surge `json:"surges,omitempty"`
@@ -54,6 +56,8 @@ type Note struct {
 	At   time.Time `json:"at"`
 	Kind string    `json:"kind"`
 	What string    `json:"what"`
+
+	About string `json:"about,omitempty"` // It has the subjects of the event, one on each line.
 }
 
 // Lead is how long before an incident the notes and surges begin.

@@ -90,18 +90,43 @@ func Join(parts []*Joined) (all []*Joined) {
 	return all
 }
 
-// isNoteOf reports whether the alarm j is among the first notes of another incident. It then needs
-// no incident of its own.
+// isNoteOf reports whether the alarm j is among the first notes of another incident, and may
+// explain that. It then needs no incident of its own.
 func (j *Joined) isNoteOf(o *Joined) bool {
 	const noticedWithin = time.Minute
+	if o.Slow || o.Alarm == j.Alarm {
+		return false
+	}
+	if o.Alarm != "" {
+		return j.Began.Sub(o.Began) <= Together
+	}
 	inNotes := o.Began.Sub(j.Began) <= Lead && j.Began.Sub(o.Began) <= noticedWithin
-	return !o.Slow && o.Alarm != j.Alarm && inNotes
+	return inNotes && j.lastsUntil(o.Began) && j.concerns(o)
 }
 
+// concerns reports whether an alarm is about what fails in o. One about a whole node concerns all.
+func (j *Joined) concerns(o *Joined) bool {
+	for backend := range j.Backends {
+		if o.Backends[backend] > 0 {
+			return true
+		}
+	}
+	if len(j.Backends) == 0 && (j.Sites == nil || o.Site == o.Frontend) {
+		return true
+	}
+	return slices.Contains(j.Sites, o.Site)
+}
+
+// lastsUntil reports whether j has gone on until about that time.
+func (j *Joined) lastsUntil(at time.Time) bool { return j.Ongoing || at.Sub(j.Last) <= Together }
+
+// continues reports whether j belongs to an earlier incident. One that has ended is reopened only
+// by one of its own sites or servers, because a shared host or kind of fault is only a guess.
 func (j *Joined) continues(first *Joined) bool {
-	near := first.Ongoing || j.Began.Sub(first.Last) <= Relapse
 	together := j.Began.Sub(first.Began) <= Together
 	shared := func(r Root) bool { return slices.Contains(first.roots, r) && (together || r != j.symptomRoot()) }
+	own := slices.Contains(first.Places, j.Where()) || slices.ContainsFunc(j.roots, func(r Root) bool { return r.IsServer() && shared(r) })
+	near := first.lastsUntil(j.Began) || own && j.Began.Sub(first.Last) <= Relapse
 	related := near && j.Slow == first.Slow && slices.ContainsFunc(j.roots, shared)
 	return related || slices.Contains(first.IDs, j.Continues)
 }
@@ -112,6 +137,7 @@ func (j *Joined) absorb(o *Joined) {
 	j.Surges, j.Notes = slices.Concat(j.Surges, o.Surges), slices.Concat(j.Notes, o.Notes)
 	j.IDs, j.Nodes, j.Places = append(j.IDs, o.IDs...), Union(j.Nodes, o.Nodes), Union(j.Places, o.Places)
 	j.roots, j.Addresses = Union(j.roots, o.roots), Union(j.Addresses, o.Addresses)
+	j.Sites = Union(j.Sites, o.Sites)
 }
 
 // Union returns the names that are in a or b, sorted.

@@ -26,6 +26,37 @@ func TestWhatHasOneCauseIsOneIncident(t *testing.T) {
 	}
 }
 
+func TestAnIncidentIsNeitherHiddenNorReopenedByOtherSites(t *testing.T) {
+	second := func(n int) time.Time { return start.Add(time.Duration(n) * time.Second) }
+	counted := func(site, cause, server string, from, to int) Incident {
+		return Incident{Frontend: "web", Site: site, Began: second(from), Last: second(to), Causes: Shares{cause: 1},
+			Addresses: []string{server}, Backends: Shares{site: 1}}
+	}
+	alarm := func(code, subject string, from, to int, sites ...string) Incident {
+		return Incident{Site: subject, Alarm: code, Unserved: code, Began: second(from), Last: second(to), Sites: sites}
+	}
+	for name, c := range map[string]struct {
+		first, later Incident
+		want         int
+	}{
+		"a repaired certificate":      {alarm("expired", "c1", 0, 60, "shop"), counted("blog", "status_5xx", "a:80", 152, 200), 2},
+		"another site's certificate":  {alarm("expired", "c1", 0, 300, "shop"), counted("blog", "status_5xx", "a:80", 92, 200), 2},
+		"the site's own certificate":  {alarm("expired", "c1", 0, 300, "shop"), counted("shop", "client_alert", "", 92, 200), 1},
+		"an alarm of the node":        {alarm("disk", "lb1", 0, 300), counted("blog", "status_5xx", "a:80", 92, 200), 1},
+		"such an alarm that is over":  {alarm("disk", "lb1", 0, 30), counted("blog", "status_5xx", "a:80", 92, 200), 2},
+		"a later alarm of that kind":  {alarm("down", "shop", 0, 30, "shop"), alarm("down", "blog", 92, 200, "blog"), 2},
+		"a later alarm of other kind": {alarm("expired", "c1", 0, 300, "shop"), alarm("down", "blog", 92, 200, "blog"), 2},
+		"another port of the host":    {counted("shop", "no_server", "a:80", 0, 30), counted("blog", "no_server", "a:81", 65, 99), 2},
+		"a host that is still down":   {counted("shop", "no_server", "a:80", 0, 90), counted("blog", "no_server", "a:81", 65, 99), 1},
+		"the same server again":       {counted("shop", "no_server", "a:80", 0, 30), counted("blog", "no_server", "a:80", 65, 99), 1},
+		"another site's handshakes":   {counted("shop", "client_alert", "a:80", 0, 30), counted("blog", "client_alert", "b:80", 65, 99), 2},
+	} {
+		if got := Join([]*Joined{PartOf("lb1", c.first), PartOf("lb1", c.later)}); len(got) != c.want {
+			t.Errorf("%s: got %d incidents, want %d", name, len(got), c.want)
+		}
+	}
+}
+
 func TestOnlyTheAbsenceOfAllHostsIsABlackout(t *testing.T) {
 	first := []Gap{{To: minute(0), Why: Unborn}, {minute(1), minute(2), Crashed}, {minute(10), minute(20), Stopped}, {minute(30), minute(40), Unwritten}}
 	second := []Gap{{To: minute(5), Why: Unborn}, {minute(15), minute(35), Stopped}}

@@ -134,6 +134,10 @@ func markLoops(cells []Cell) {
 	}
 	for i := range cells {
 		c, looping := &cells[i], 0
+		if c.Cause == ToHTTPS {
+			c.Cause = Redirect
+			continue
+		}
 		if c.Cause != Redirect {
 			continue
 		}
@@ -341,6 +345,10 @@ func (j *Judge) decideEach(now time.Time, due []scope) {
 		failing := j.open[key] != nil && !j.open[key].convicted[s].IsZero()
 		for g := range unfamiliar {
 			without := g.leftOut(usual.regulars.count())
+			// Scanners try many paths. One path that keeps failing is all that such a site is asked for.
+			if g == unproven && s.by == ByPath && !usual.last.IsZero() && now.Sub(usual.last) >= quietLasting {
+				without = strangersAmong(usual.regulars.count())
+			}
 			e := j.suspicions[s].evidence(g, now.Add(-windowAge), without)
 			// A server that is passed over gets so few requests that one client may send them all.
 			if failing && s.by == ByServer && e.served == 0 && usual.last.After(e.first) {

@@ -279,3 +279,14 @@ func TestRedirectsOfDifferentImagesAreNoLoop(t *testing.T) {
 		}
 	}
 }
+
+func TestRedirectsToHTTPSWithoutAProxyAreNoLoop(t *testing.T) {
+	c := NewCounter[label](1)
+	for range 9 {
+		c.Add(label{site: "shop", cause: ToHTTPS}, client(1), []byte("/"), 0)
+	}
+	cells := c.Drain(nil)
+	if markLoops(cells); cells[0].Cause != Redirect {
+		t.Errorf("got %s", cells[0].Cause)
+	}
+}

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/skeinlb/skein/api/document"
 	"github.com/skeinlb/skein/api/internal/phrase"
 	"github.com/skeinlb/skein/api/internal/status"
 	"github.com/skeinlb/skein/config"
@@ -107,8 +108,29 @@ func (s Step) affectedBackends(h Health) (names []string) {
 			}
 		}
 	}
+	affected := document.Selection{Backends: names}.HasBackend()
+	for _, backends := range splits(after) { // These take each other's shares.
+		if len(names) > 0 && slices.ContainsFunc(backends, affected) {
+			names = append(names, backends...)
+		}
+	}
 	slices.Sort(names)
 	return slices.Compact(names)
+}
+
+// splits returns the backends that have a share in each split.
+func splits(v *state.View) map[entrance][]string {
+	all := map[entrance][]string{}
+	for _, f := range v.Config.Frontends {
+		for _, r := range f.Routes {
+			for _, share := range r.Split {
+				if e := (entrance{f.Name, r.Name, ""}); share.Weight > 0 {
+					all[e] = append(all[e], share.Backend)
+				}
+			}
+		}
+	}
+	return all
 }
 
 // sameServer reports whether two servers differ only in their places in the text.
@@ -131,9 +153,12 @@ func (s Step) emptyBackends(h Health) (found []string) {
 	if !slices.ContainsFunc(affected, func(name string) bool { return !serving[name] }) {
 		return nil
 	}
-	was := entrances(before, false)
+	was, shared := entrances(before, false), splits(after)
 	var empty []string
 	for e, backends := range entrances(after, false) {
+		if slices.ContainsFunc(shared[e], func(b string) bool { return serving[b] }) {
+			backends = slices.DeleteFunc(slices.Clone(backends), func(b string) bool { return slices.Contains(shared[e], b) })
+		}
 		e = e.among(was)
 		for _, b := range backends {
 			redirected := !slices.Contains(was[e], b) && slices.ContainsFunc(was[e], func(o string) bool { return served[o] })

@@ -35,7 +35,7 @@ func NewUncertifiedHosts(before, after *state.View, now time.Time) (found []docu
 	if !slices.Contains(slices.Collect(maps.Values(added)), true) {
 		return nil
 	}
-	uncertified := status.UncertifiedHosts(after.Config, status.Certificates(after, now))
+	uncertified := status.UncertifiedHosts(after.Certified(), status.Certificates(after, now))
 	for _, host := range slices.Sorted(maps.Keys(uncertified)) {
 		if added[host] {
 			found = append(found, document.EffectFinding{

@@ -8,12 +8,14 @@ import (
 	"time"
 
 	"github.com/skeinlb/skein/api/document"
+	subjects "github.com/skeinlb/skein/internal/base/subject"
 	"github.com/skeinlb/skein/internal/fact"
 	"github.com/skeinlb/skein/internal/outcome"
 )
 
 // Incidents returns an incident for each time in which an alarm meant that clients suffer.
-func Incidents(events []document.Event, now time.Time) (all []outcome.Incident) {
+// sitesOf returns the names of the traffic of the sites that have one of some objects.
+func Incidents(events []document.Event, now time.Time, sitesOf func(subjects.Set) []string) (all []outcome.Incident) {
 	open, nodes := map[string]int{}, map[string]string{}
 	for _, e := range events {
 		i, isOpen := open[e.AlarmKey]
@@ -31,6 +33,9 @@ func Incidents(events []document.Event, now time.Time) (all []outcome.Incident) 
 			delete(open, e.AlarmKey)
 		case !isOpen && e.Severity != "":
 			if in, ok := alarmIncident(e, now); ok {
+				if about := SubjectsOfAlarm(e.Code, e.Subject); about != "" {
+					in.Sites = sitesOf(about)
+				}
 				open[e.AlarmKey], nodes[e.AlarmKey] = len(all), e.Name
 				all = append(all, in)
 			}
@@ -65,6 +70,9 @@ func alarmIncident(e document.Event, now time.Time) (_ outcome.Incident, ok bool
 	case fact.ClientsFail, fact.ClientsUnanswered:
 		return in, false
 	}
+	if backend, _, _ := strings.Cut(e.Subject, "/"); kind.About == fact.Backend || kind.About == fact.Server {
+		in.Backends.Add(backend, 1)
+	}
 	in.Site, in.Alarm = cmp.Or(e.Subject, e.Name, "the cluster"), e.Code
 	return in, e.Severity == document.Critical && kind.Impact > fact.NoReserve && !kind.WhileServing && !kind.Intended
 }
@@ -88,7 +96,7 @@ func IncidentNotes(events []document.Event, from, to time.Time) (notes []outcome
 		if e.Why != "" {
 			e.What += ": " + e.Why
 		}
-		notes = append(notes, outcome.Note{At: e.At, Kind: string(e.Kind), What: e.What})
+		notes = append(notes, outcome.Note{At: e.At, Kind: string(e.Kind), What: e.What, About: string(SubjectsOf(&e))})
 	}
 	return notes
 }

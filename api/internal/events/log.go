@@ -83,7 +83,7 @@ func observedEvent(o state.Event) document.Event {
 // eventOf is a change that somebody has asked for. Its words begin with what it is about: "server
 // shop/s2: drain".
 func eventOf(p state.Past) document.Event {
-	e := document.Event{At: p.At, By: p.By, What: p.What, Why: p.Why, Revision: p.Revision}
+	e := document.Event{At: p.At, By: p.By, What: p.What, Why: p.Why, Revision: p.Revision, About: string(p.About)}
 	kind, rest, _ := strings.Cut(p.What, " ")
 	name, _, _ := strings.Cut(rest, " ")
 	e.Kind, e.Name = document.EventKind(strings.TrimSuffix(kind, ":")), strings.TrimSuffix(name, ":")

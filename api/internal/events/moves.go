@@ -6,6 +6,7 @@ import (
 
 	"github.com/skeinlb/skein/api/document"
 	"github.com/skeinlb/skein/internal/fitness"
+	"github.com/skeinlb/skein/state"
 )
 
 // moveEvent describes the move of a VIP. One that a fault has caused is a failover, and a warning.
@@ -20,10 +21,22 @@ func (o *detector) moveEvent(s *document.Status, v *document.VIPStatus, from str
 		if (v.FailedOver || v.Placed == from) && !slices.Contains(o.late, from) {
 			e.Why += cpuShortage(s, from)
 		}
-	} else if move := o.asked[v.Name]; v.Asked && move.By != "" {
+	} else if move := o.lastAsked(s, v); v.Asked && move.By != "" {
 		e.By, e.Why = move.By, move.Why
 	}
 	return e
+}
+
+// lastAsked returns the newest move by an operator of v or of another VIP of its group. The leader
+// may have the others follow before their own commands arrive.
+func (o *detector) lastAsked(s *document.Status, v *document.VIPStatus) state.Past {
+	last := o.asked[v.Name]
+	for _, other := range s.VIPs {
+		if move := o.asked[other.Name]; v.Group != "" && other.Group == v.Group && move.Index > last.Index {
+			last = move
+		}
+	}
+	return last
 }
 
 // whyMoved returns what is known against the node that had a VIP, or for the one that has it.

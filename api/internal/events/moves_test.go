@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/skeinlb/skein/api/document"
+	"github.com/skeinlb/skein/state"
 )
 
 func TestOnlyAFaultMakesAMoveAFailover(t *testing.T) {
@@ -87,5 +88,18 @@ func TestAFailoverNamesALackOfCPU(t *testing.T) {
 		if got := new(detector).moveEvent(s, &document.VIPStatus{Holder: "b", FailedOver: true}, "a").Why; got != "a: stalled"+want {
 			t.Errorf("at %d %%: %s", percent, got)
 		}
+	}
+}
+
+// The leader may move the other VIPs of a group before the operator's commands for them arrive.
+func TestAllMovesOfAGroupNameWhoeverAskedLast(t *testing.T) {
+	o := &detector{asked: map[string]state.Past{
+		"first": {Index: 9, By: "bob", Why: "patching"}, "second": {Index: 4, By: "ann", Why: "old"}, "alone": {Index: 12, By: "eve"},
+	}}
+	s := &document.Status{VIPs: []document.VIPStatus{
+		{Name: "first", Group: "g"}, {Name: "second", Group: "g", Asked: true, Holder: "b", Placed: "b"}, {Name: "alone"},
+	}}
+	if e := o.moveEvent(s, &s.VIPs[1], "a"); e.By != "bob" || e.Why != "patching" {
+		t.Errorf("the move is by %s: %s", e.By, e.Why)
 	}
 }

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"net/http"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/skeinlb/skein/api/document"
@@ -78,7 +79,9 @@ func (s *Handlers) PostMove(w http.ResponseWriter, r *http.Request) error {
 
 	begin := time.Now()
 	moved := document.Moved{VIPs: []document.MovedVIP{}}
-	for _, each := range state.Unit(v, name) {
+	// The named VIP goes first, so that the history has it even if the leader moves the others.
+	others := slices.DeleteFunc(slices.Clone(state.Unit(v, name)), func(other string) bool { return other == name })
+	for _, each := range slices.Insert(others, 0, name) {
 		p, ok := v.Placements[each]
 		if !ok || p.Node == to {
 			continue
@@ -89,6 +92,7 @@ func (s *Handlers) PostMove(w http.ResponseWriter, r *http.Request) error {
 		}
 		moved.VIPs = append(moved.VIPs, m)
 	}
+	slices.SortFunc(moved.VIPs, func(a, b document.MovedVIP) int { return strings.Compare(a.Name, b.Name) })
 	s.opts.Log.Debug("vip moved", "vip", name, "from", from.Node, "to", to, "drain", drain, "by", handler.Author(r))
 	ctx, cancel := context.WithTimeout(r.Context(), moveTimeout)
 	defer cancel()

@@ -19,8 +19,6 @@ type Dashboard interface {
 	Record(*document.Status)
 	// View returns what the view in the query shows to a user with that role.
 	View(st *document.Status, v *state.View, role state.UserRole, query url.Values) any
-	// TestRoute returns how the configuration handles the request that the form describes.
-	TestRoute(st *document.Status, v *state.View, form map[string]string) (any, error)
 }
 
 // lastStatus returns the observer's last status, so that open pages ask no other nodes.
@@ -52,16 +50,4 @@ func (s *Observer) GetView(w http.ResponseWriter, r *http.Request) error {
 	_, _ = zip.Write(body)                           // An error means that the client has gone.
 	zip.Close()
 	return nil
-}
-
-func (s *Observer) TestRoute(w http.ResponseWriter, r *http.Request) error {
-	var form map[string]string
-	if err := handler.Decode(r.Body, &form); err != nil {
-		return err
-	}
-	doc, err := s.opts.Dashboard.TestRoute(s.lastStatus(r), s.opts.Views.Get(), form)
-	if err != nil {
-		return err
-	}
-	return handler.Answer(w, doc)
 }

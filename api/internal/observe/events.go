@@ -13,6 +13,7 @@ import (
 	"github.com/skeinlb/skein/api/internal/events"
 	"github.com/skeinlb/skein/api/internal/handler"
 	"github.com/skeinlb/skein/api/internal/peers"
+	"github.com/skeinlb/skein/api/internal/status"
 	"github.com/skeinlb/skein/internal/outcome"
 )
 
@@ -39,16 +40,40 @@ func (s *Observer) GetEvents(w http.ResponseWriter, r *http.Request) error {
 	if q.Has("local") { // The other node of a pair asks. It must not be asked in turn.
 		return handler.Answer(w, document.Events{AsOf: s.peers.AsOf(), Events: events.LocalTo(s.opts.Self, s.Journal().All())})
 	}
+	wanted, err := s.eventsOfSite(r.PathValue("site"))
+	if err != nil {
+		return err
+	}
 	s.fetchPeerEvents(r.Context())
 	j := s.listing(s.Journal())
-	events := j.After(id, time.Now())
+	events := wanted(j.After(id, time.Now()))
 	if id == "" {
 		events = events[max(0, len(events)-last):]
 	}
 	if strings.Contains(r.Header.Get("Accept"), "text/event-stream") {
-		return s.streamEvents(w, r, j, events)
+		return s.streamEvents(w, r, j, events, wanted)
 	}
 	return handler.Answer(w, document.Events{AsOf: s.peers.AsOf(), Events: append([]document.Event{}, events...)})
+}
+
+// eventFilter returns those of the events that a client has asked for.
+type eventFilter func([]document.Event) []document.Event
+
+// eventsOfSite returns the filter for a site, or for all events if the name is empty. It follows
+// the changes of the site, and keeps its last scope after the site has been removed.
+func (s *Observer) eventsOfSite(name string) (eventFilter, error) {
+	if name == "" {
+		return func(all []document.Event) []document.Event { return all }, nil
+	}
+	v := s.opts.Views.Get()
+	site, err := status.ScopeOfSite(v, name)
+	return func(all []document.Event) []document.Event {
+		if now := s.opts.Views.Get(); now.Config != v.Config {
+			next, _ := status.ScopeOfSite(now, name)
+			v, site = now, cmp.Or(next, site)
+		}
+		return slices.DeleteFunc(slices.Clone(all), func(e document.Event) bool { return !site.Has(events.SubjectsOf(&e)) })
+	}, err
 }
 
 // Notes returns the events of a span that may bear on an incident.

@@ -15,7 +15,7 @@ const statusEvery = time.Second
 
 // streamEvents sends events as they happen, as server-sent events: first those in begin, which j had. With "status" in the query it sends
 // the cluster's status every second too, and at once when something has happened; before all that, the pace of the frontends so far.
-func (s *Observer) streamEvents(w http.ResponseWriter, r *http.Request, j events.Listing, begin []document.Event) error {
+func (s *Observer) streamEvents(w http.ResponseWriter, r *http.Request, j events.Listing, begin []document.Event, wanted eventFilter) error {
 	s.seen.followers.Add(1)
 	defer s.seen.followers.Add(-1)
 	select {
@@ -46,7 +46,7 @@ func (s *Observer) streamEvents(w http.ResponseWriter, r *http.Request, j events
 		journal, grown := s.seen.journal.Watch()
 		if journal.LastID() != last {
 			j = j.Continued(journal)
-			events = j.AfterInJournal(last, time.Now())
+			events = wanted(j.AfterInJournal(last, time.Now()))
 			continue
 		}
 		events = nil

@@ -4,6 +4,7 @@ import (
 	"context"
 	"net/http"
 	"net/http/httptest"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -25,7 +26,7 @@ func TestAStreamGetsAFailoverThatAnotherReaderHasListed(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel() // The stream ends when it has nothing more to send.
 	w := httptest.NewRecorder()
-	if err := s.streamEvents(w, httptest.NewRequestWithContext(ctx, http.MethodGet, "/v1/events", nil), begin, nil); err != nil {
+	if err := s.streamEvents(w, httptest.NewRequestWithContext(ctx, http.MethodGet, "/v1/events", nil), begin, nil, slices.Clone); err != nil {
 		t.Fatal(err)
 	}
 	if got := w.Body.String(); strings.Count(got, `"public"`) != 1 {

@@ -118,7 +118,7 @@ func (s *summary) judge(f Input) {
 	s.judgeNodes(f)
 	s.judgeServers()
 	s.judgeCertificates(f.View.Config)
-	s.judgeCertificateNames(f.View.Config)
+	s.judgeCertificateNames(f.View.Certified())
 	s.judgeClientCertificates(f.View)
 	s.judgeLocalRoot(f.View)
 	s.judgeCredentials(f.View)

@@ -11,8 +11,9 @@ import (
 	"github.com/skeinlb/skein/internal/fact"
 )
 
-// UncertifiedHosts returns the sites by those of their hosts for which their frontend has no
-// certificate. One that has expired or is being ordered counts, because it has alarms of its own.
+// UncertifiedHosts takes the result of View.Certified. It returns the sites by those of their
+// hosts for which their frontend has no certificate. One that has expired or is being ordered
+// counts, because it has alarms of its own.
 func UncertifiedHosts(c *config.Config, certificates []document.CertificateStatus) map[string]*config.Site {
 	uncertified, chains := map[string]*config.Site{}, map[string][]document.ChainStatus{}
 	for _, one := range certificates {

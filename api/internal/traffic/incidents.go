@@ -12,6 +12,8 @@ import (
 	"github.com/skeinlb/skein/api/internal/events"
 	"github.com/skeinlb/skein/api/internal/handler"
 	"github.com/skeinlb/skein/api/internal/peers"
+	"github.com/skeinlb/skein/api/internal/status"
+	"github.com/skeinlb/skein/internal/base/subject"
 	"github.com/skeinlb/skein/internal/outcome"
 )
 
@@ -44,7 +46,7 @@ func (s *Handlers) ownIncidents(ctx context.Context) (own document.NodeIncidents
 }
 
 // incidents returns those of all nodes, the newest first.
-func (s *Handlers) incidents(ctx context.Context) (_ []*outcome.Joined, missing []document.MissingPart) {
+func (s *Handlers) incidents(ctx context.Context, sites *siteScopes) (_ []*outcome.Joined, missing []document.MissingPart) {
 	var parts []*outcome.Joined
 	var nodes []string
 	var gaps [][]outcome.Gap
@@ -58,7 +60,7 @@ func (s *Handlers) incidents(ctx context.Context) (_ []*outcome.Joined, missing 
 		nodes, gaps = append(nodes, node), append(gaps, readGaps(part.Gaps))
 		return cmp.Or(problemOf(part.Problem), err)
 	})
-	unserved := events.Incidents(s.opts.Journal().All(), time.Now())
+	unserved := events.Incidents(s.opts.Journal().All(), time.Now(), sites.trafficNames)
 	if len(missing) == 0 { // A node that does not respond may have served.
 		unserved = append(unserved, outcome.Blackouts(gaps)...)
 	}
@@ -84,6 +86,7 @@ func describeIncident(in *outcome.Joined) document.Incident {
 		Causes: ranked(in.Causes), Paths: ranked(in.Paths), Servers: ranked(in.Servers),
 		Errors: ranked(in.Errors), Statuses: ranked(in.Statuses), Methods: ranked(in.Methods),
 	}
+	doc.Sites, doc.Parts = in.Sites, slices.DeleteFunc(outcome.Union(in.IDs, nil), func(id string) bool { return id == doc.ID })
 	if in.Slow {
 		doc.Kind = "slow"
 	}
@@ -106,10 +109,19 @@ func (s *Handlers) GetIncidents(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	all, missing := s.incidents(r.Context())
+	v := s.opts.Views.Get()
+	wanted := func(*outcome.Joined) bool { return true }
+	if name := r.PathValue("site"); name != "" {
+		site, err := status.ScopeOfSite(v, name)
+		if err != nil {
+			return err
+		}
+		wanted = func(in *outcome.Joined) bool { return hasHit(in, site) }
+	}
+	all, missing := s.incidents(r.Context(), &siteScopes{view: v})
 	doc := document.Incidents{AsOf: s.peers.AsOf(), Incidents: []document.Incident{}, Missing: missing}
 	for _, in := range all {
-		if in.Ongoing || !in.Last.Before(since) {
+		if (in.Ongoing || !in.Last.Before(since)) && wanted(in) {
 			doc.Incidents = append(doc.Incidents, describeIncident(in))
 		}
 	}
@@ -118,7 +130,8 @@ func (s *Handlers) GetIncidents(w http.ResponseWriter, r *http.Request) error {
 
 func (s *Handlers) GetIncident(w http.ResponseWriter, r *http.Request) error {
 	id := r.PathValue("incident")
-	all, missing := s.incidents(r.Context())
+	sites := &siteScopes{view: s.opts.Views.Get()}
+	all, missing := s.incidents(r.Context(), sites)
 	if s.opts.Reported != nil {
 		if in, known := s.opts.Reported(id); known { // It comes last, because the traffic history has more.
 			all, id = append(all, outcome.PartOf(s.opts.Self, in)), in.ID()
@@ -135,13 +148,23 @@ func (s *Handlers) GetIncident(w http.ResponseWriter, r *http.Request) error {
 		}
 		return document.Errorf(document.CodeNotFound, "`skein incident list` shows all", "there is no incident %q", id)
 	}
-	return handler.Answer(w, document.IncidentDocument{AsOf: s.peers.AsOf(), Incident: describeIncident(all[i]), Timeline: s.timeline(&all[i].Incident, seesClients(r)), Missing: missing})
+	timeline := s.timeline(&all[i].Incident, sites.concerning(all[i]), seesClients(r))
+	return handler.Answer(w, document.IncidentDocument{AsOf: s.peers.AsOf(), Incident: describeIncident(all[i]), Timeline: timeline, Missing: missing})
 }
 
-func (s *Handlers) timeline(in *outcome.Incident, addresses bool) (events []document.IncidentEvent) {
-	notes := append(in.Notes, s.opts.Notes(in.Began.Add(-outcome.Lead), in.Last.Add(notesAfter))...)
-	for _, n := range outcome.NearestNotes(notes, in.Began) {
-		events = append(events, document.IncidentEvent(n))
+// timeline begins with the events that concern the incident, and continues with the others.
+func (s *Handlers) timeline(in *outcome.Incident, concerns func(subject.Set) bool, addresses bool) (events []document.IncidentEvent) {
+	var own, others []outcome.Note
+	for _, n := range slices.Concat(in.Notes, s.opts.Notes(in.Began.Add(-outcome.Lead), in.Last.Add(notesAfter))) {
+		// A node's fault has no subject, and may concern any site. Notes of older versions have none.
+		if n.About == "" || concerns(subject.Set(n.About)) {
+			own = append(own, n)
+		} else {
+			others = append(others, n)
+		}
+	}
+	for _, n := range outcome.NearestNotes(own, in.Began) {
+		events = append(events, document.IncidentEvent{At: n.At, Kind: n.Kind, What: n.What})
 	}
 	for _, surge := range in.Surges {
 		if !addresses {
@@ -154,5 +177,8 @@ func (s *Handlers) timeline(in *outcome.Incident, addresses bool) (events []docu
 		events = append(events, document.IncidentEvent{At: in.Last, Kind: "incident", What: "the incident ended"})
 	}
 	slices.SortStableFunc(events, func(a, b document.IncidentEvent) int { return a.At.Compare(b.At) })
+	for _, n := range outcome.NearestNotes(others, in.Began) {
+		events = append(events, document.IncidentEvent{At: n.At, Kind: n.Kind, What: n.What, Elsewhere: true})
+	}
 	return slices.Compact(events)
 }

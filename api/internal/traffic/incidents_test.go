@@ -7,6 +7,7 @@ import (
 
 	"github.com/skeinlb/skein/api/document"
 	"github.com/skeinlb/skein/api/internal/events"
+	"github.com/skeinlb/skein/internal/base/subject"
 	"github.com/skeinlb/skein/internal/fact"
 	"github.com/skeinlb/skein/internal/outcome"
 )
@@ -34,7 +35,7 @@ func TestAnOutageThatOnlyAnAlarmShowsIsAnIncident(t *testing.T) {
 	// The count shows this outage.
 	alarm(fact.BackendDown, "shop", 6, 60)
 	parts := []*outcome.Joined{outcome.PartOf("lb1", outcome.Incident{Frontend: "web", Site: "shop", Began: at(6, 20), Last: at(6, 60)})}
-	for _, in := range events.Incidents(all, at(9, 0)) {
+	for _, in := range events.Incidents(all, at(9, 0), func(subject.Set) []string { return []string{"shop"} }) {
 		parts = append(parts, outcome.PartOf("lb1", in))
 	}
 	var got string

@@ -71,5 +71,5 @@ func shareCertificate(certificates, names []string) bool {
 		}
 		left = slices.DeleteFunc(slices.Clone(left), covered)
 	}
-	return imported > 0 && (len(certificates) == 1 || len(left) > imported)
+	return imported > 0 && (len(certificates) == 1 || slices.Contains(certificates, config.AnyCertificate) || len(left) > imported)
 }

@@ -20,9 +20,7 @@ import (
 )
 
 // Dashboard implements api.Dashboard. The zero value is ready, and any goroutine may use it.
-type Dashboard struct {
-	routing sync.Mutex // A route test compiles the configuration, so only one runs at a time.
-}
+type Dashboard struct{}
 
 // Lengths of lists.
 const (

@@ -183,22 +183,6 @@ func TestEveryViewWorksWithoutAConfiguration(t *testing.T) {
 	}
 }
 
-func TestRouteTestUsesRuntimeEntriesOfMaps(t *testing.T) {
-	_, v := sites(t, 2, 1, func(*document.ServerReport) {})
-	v.Maps = map[string][]state.MapEntry{"tenants": {{MapEntry: config.MapEntry{Key: "new.example.com", Backend: "app1"}}}}
-	for _, c := range []struct{ url, headers, want string }{
-		{"new.example.com:8000", "", `"entry":"new.example.com","backend":"app1"`},
-		{"staff1.example.com:8001", "A: b\r\nX-Key: hunter2", `"route":"staff"`},
-		{"example.com:8000", "oops", `\"oops\" is not a header`},
-		{"example.com", "", "no frontend has http on port 80"},
-	} {
-		result, err := new(Dashboard).TestRoute(&document.Status{}, v, map[string]string{"url": c.url, "headers": c.headers})
-		if text, _ := json.Marshal([]any{result, err}); !strings.Contains(string(text), c.want) {
-			t.Errorf("%s gives %s, want %s", c.url, text, c.want)
-		}
-	}
-}
-
 func TestAFrontendFailsWithABackendThatOnlyAMapEntryNames(t *testing.T) {
 	st, v := sites(t, 2, 1, func(s *document.ServerReport) { s.Up = s.Backend != "app1" })
 	st.Backends[1].UsedBy = append(st.Backends[1].UsedBy, "site0")

@@ -94,7 +94,15 @@ func (c *cluster) problemRow(p document.Problem) problem {
 // related returns the first sites, servers and incidents of a problem.
 func (c *cluster) related(p *document.Problem) (all []reference) {
 	var backends []string
-	for _, name := range p.Sites[:min(len(p.Sites), preview)] {
+	sites := p.Sites
+	if certificate := certificateOf(p); certificate != "" && sites == nil { // It does not fail them yet.
+		for _, row := range c.siteRows(c.sites()) {
+			if row.shows(certificate) {
+				sites = append(sites, row.Name)
+			}
+		}
+	}
+	for _, name := range sites[:min(len(sites), preview)] {
 		if site, found := c.site(name); found {
 			all = append(all, reference{"site", cmp.Or(site.Label, name), link("sites", name)})
 			backends = append(backends, site.Backends...)

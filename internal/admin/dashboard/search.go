@@ -1,10 +1,12 @@
 package dashboard
 
 import (
+	"net/url"
 	"slices"
 	"strings"
 
 	"github.com/skeinlb/skein/api/document"
+	"github.com/skeinlb/skein/internal/config"
 )
 
 // result is an object that the search has found.
@@ -70,8 +72,13 @@ func (c *cluster) search(q query) *page[result] {
 }
 
 func (c *cluster) matchingSites(q query) (sites []document.Site) {
+	host := q.text
+	if u, err := url.Parse(q.text); err == nil && u.Host != "" {
+		host = u.Hostname()
+	}
+	covers := func(pattern string) bool { return config.HostCovers(pattern, config.AsciiHost(host)) }
 	for _, s := range c.config.SiteSummaries() {
-		if site, _ := c.site(s.Name); q.matches(s.Name, s.Label) || q.matchesHost(s.Hosts...) {
+		if site, _ := c.site(s.Name); q.matches(s.Name, s.Label) || q.matchesHost(s.Hosts...) || slices.ContainsFunc(s.Hosts, covers) {
 			sites = append(sites, site)
 		}
 	}

@@ -8,6 +8,7 @@ import (
 	"github.com/skeinlb/skein/api/document"
 	"github.com/skeinlb/skein/internal/admin/problems"
 	"github.com/skeinlb/skein/internal/config"
+	"github.com/skeinlb/skein/internal/fact"
 )
 
 type siteRow struct {
@@ -60,7 +61,9 @@ func (c *cluster) siteView(doc *pageData, q query) {
 	}
 	site, _ := c.site(summary.Name)
 	doc.Site = &siteDetails{&c.siteRows([]document.Site{site})[0], true, shorten(summary.Hosts), site.Backends[:min(len(site.Backends), pageSize)]}
-	doc.Problems = c.problemsWhere(func(p *document.Problem) bool { return slices.Contains(p.Sites, site.Name) })
+	doc.Problems = c.problemsWhere(func(p *document.Problem) bool {
+		return slices.Contains(p.Sites, site.Name) || doc.Site.Row.shows(certificateOf(p))
+	})
 	var backends []document.BackendStatus
 	for _, name := range site.Backends {
 		if b := c.backends[name]; b != nil {
@@ -68,6 +71,20 @@ func (c *cluster) siteView(doc *pageData, q query) {
 		}
 	}
 	doc.Servers = c.serverPage(backends, query{page: q.page})
+}
+
+// certificateOf returns the name of the certificate that a problem is about, or "".
+func certificateOf(p *document.Problem) string {
+	if kind, _ := fact.Named(p.Code); kind.About != fact.Certificate {
+		return ""
+	}
+	name, _, _ := strings.Cut(p.Object, " ")
+	return name
+}
+
+// shows reports whether this certificate is the one of the site that expires first.
+func (r *siteRow) shows(certificate string) bool {
+	return r.Certificate != nil && r.Certificate.Name == certificate
 }
 
 // sitesOf returns the sites that lead to a backend.

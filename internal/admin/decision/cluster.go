@@ -5,18 +5,13 @@ import (
 	"net"
 	"slices"
 
+	"github.com/skeinlb/skein/api/document"
 	"github.com/skeinlb/skein/engine/plan"
 	"github.com/skeinlb/skein/internal/config"
 )
 
-// Cluster has what only running nodes can report. A status of the API implements it.
-type Cluster interface {
-	// ServersOf returns, as the active node of a frontend reports it, how many servers of a backend
-	// has_servers counts, and whether the backend can serve a request.
-	ServersOf(frontend, backend string) (healthy int, serves, known bool)
-	// CertificateNames returns the hosts for which a stored certificate is valid.
-	CertificateNames(certificate string) (names []string, known bool)
-}
+// Cluster has what only running nodes can report.
+type Cluster = document.RouteCluster
 
 // Health is a backend whose servers a condition has counted for the request.
 type Health struct {
@@ -67,14 +62,32 @@ func (r *Request) compile(c *config.Config) (*plan.Plan, error) {
 	return r.CompileAssuming(c, r.health.assumer)
 }
 
-// lacksServer reports whether the backend of d needs a server, and has none now.
-func (d *Decision) lacksServer(c *config.Config, cluster Cluster) bool {
-	b := c.Backend(d.Backend)
-	if cluster == nil || b == nil || len(b.Servers) == 0 {
-		return false
+// addServers notes which backends of d need a server, and have none now.
+func (d *Decision) addServers(c *config.Config, f *config.Frontend, cluster Cluster) {
+	lacks := func(backend string) bool {
+		b := c.Backend(backend)
+		if cluster == nil || b == nil || len(b.Servers) == 0 {
+			return false
+		}
+		_, serves, known := cluster.ServersOf(d.Frontend, backend)
+		return known && !serves
 	}
-	_, serves, known := cluster.ServersOf(d.Frontend, d.Backend)
-	return known && !serves
+	d.NoServer = lacks(d.Backend)
+	i := slices.IndexFunc(f.Routes, func(r *config.Route) bool { return r.Name == d.Route })
+	if d.Split == nil || i < 0 {
+		return
+	}
+	served := false
+	for _, share := range f.Routes[i].Split {
+		if share.Weight > 0 && lacks(share.Backend) {
+			d.Unserved = append(d.Unserved, share.Backend)
+		} else if share.Weight > 0 {
+			served = true
+		}
+	}
+	if !served {
+		d.NoServer, d.Unserved = true, nil
+	}
 }
 
 // handshakeOf returns "" if a certificate of f is valid for the host of r, or may be. The engine
@@ -90,6 +103,9 @@ func handshakeOf(c *config.Config, f *config.Frontend, r *Request) Handshake {
 		own = site.Certificates
 	}
 	for _, certificate := range slices.Concat(own, f.TLS.Certificates) {
+		if certificate == config.AnyCertificate && r.Cluster != nil {
+			continue // Explain has put the certificates of the cluster into the frontend.
+		}
 		names := config.ManagedNames(certificate)
 		known := names != nil
 		if !known && r.Cluster != nil {

@@ -45,7 +45,10 @@ type Decision struct {
 	AlsoAt    []string  `json:"also_at,omitempty"`   // These frontends have the host too, on other addresses.
 	Handshake Handshake `json:"handshake,omitempty"` // If it fails, the rest is for a client that gets past it.
 	Health    []Health  `json:"health,omitempty"`    // The route depends on these backends.
-	NoServer  bool      `json:"no_server,omitempty"` // Backend has no usable server now.
+	NoServer  bool      `json:"no_server,omitempty"` // Backend, or all of Split, has no usable server now.
+	Unserved  []string  `json:"unserved,omitempty"`  // The others of Split take the share of these.
+
+	RefusedBy *Refusal `json:"refused_by,omitempty"`
 
 	Denied      bool     `json:"denied,omitempty"`      // by allow or deny of the frontend
 	Passthrough bool     `json:"passthrough,omitempty"` // the route forwards the connection without ending TLS
@@ -87,6 +90,8 @@ type AppliedRule struct {
 	Words   []string `json:"words"`
 	Partial bool     `json:"partial,omitempty"` // It matches only some readings of the request.
 	Refuses bool     `json:"refuses,omitempty"` // Its allow or deny keeps the client out.
+
+	RefusedBy *Refusal `json:"refused_by,omitempty"` // It is nil unless named lists decide.
 }
 
 // BarredFile is a file or script that the path does not name, and that has an access rule.
@@ -117,11 +122,11 @@ func Of(c *config.Config, asked *Request) (*Decision, error) {
 	if err != nil {
 		return nil, err
 	}
+	f := c.Frontends[slices.IndexFunc(c.Frontends, func(f *config.Frontend) bool { return f.Name == d.Frontend })]
 	if !d.Denied && !d.Passthrough {
-		i := slices.IndexFunc(c.Frontends, func(f *config.Frontend) bool { return f.Name == d.Frontend })
-		d.Handshake = handshakeOf(c, c.Frontends[i], r)
+		d.Handshake = handshakeOf(c, f, r)
 	}
-	d.NoServer = d.lacksServer(c, r.Cluster)
+	d.addServers(c, f, r.Cluster)
 	return d, nil
 }
 
@@ -159,6 +164,7 @@ func decideAt(p *plan.Plan, f *config.Frontend, port uint16, r *Request, explain
 	d.addUnknownSources(c, f)
 	if front.Denies(conn.Peer) {
 		d.Denied, d.Drop = true, cmp.Or(f.Drop, config.DropReset).String()
+		d.RefusedBy = refusalAt(p, f, conn.Peer)
 		return d, nil
 	}
 	if d.passThrough(p, f, conn) {
@@ -171,6 +177,10 @@ func decideAt(p *plan.Plan, f *config.Frontend, port uint16, r *Request, explain
 	if v.Reason == admission.NeedsTLS {
 		d.Status, d.Location = v.Status, string(v.Location)
 		return d, nil
+	}
+	if front.Trusted != nil && front.Blocks(v.Client) {
+		d.RefusedBy = refusalAt(p, f, v.Client)
+		return d, d.act(q, &v)
 	}
 	own := slices.Index(f.Routes, v.Action.Route)
 	for i, o := range f.Routes {
@@ -186,7 +196,11 @@ func decideAt(p *plan.Plan, f *config.Frontend, port uint16, r *Request, explain
 		}
 	}
 	for _, m := range v.Rules {
-		d.Rules = append(d.Rules, AppliedRule{m.Title, m.Pos.Line, fileOf(c, m.Pos), m.Words(), m.Partial, m.Rule == v.Action.Rule})
+		applied := AppliedRule{m.Title, m.Pos.Line, fileOf(c, m.Pos), m.Words(), m.Partial, m.Rule == v.Action.Rule, nil}
+		if applied.Refuses {
+			applied.RefusedBy = refusalByRule(p, m.Rule, v.Client)
+		}
+		d.Rules = append(d.Rules, applied)
 	}
 	for _, rule := range f.Rules {
 		if rule.Covers(v.Site) && usesSecret(c, &rule.Route) && !slices.ContainsFunc(lacks(c, f, &rule.Route, r, conn), plain) {

@@ -178,6 +178,7 @@ backend "vault" {
 
 // The engine decides some things before it routes a request, and by more than the file.
 func TestWhatComesBeforeTheRoutes(t *testing.T) {
+	banned := &decision.Refusal{Deny: "banned", Words: `the client is in list "banned", which is denied`}
 	conf, found := config.Parse("edge.hcl", []byte(guarded))
 	if conf == nil {
 		t.Fatal(found)
@@ -192,8 +193,8 @@ func TestWhatComesBeforeTheRoutes(t *testing.T) {
 		header      http.Header
 		want        decision.Decision
 	}{
-		{"https://x:8443/", "203.0.113.7", nil, decision.Decision{Frontend: "one", Denied: true, Drop: "reset"}},
-		{"https://x:8443/", "192.0.2.66", nil, decision.Decision{Frontend: "one", Denied: true, Drop: "reset"}},
+		{"https://x:8443/", "203.0.113.7", nil, decision.Decision{Frontend: "one", Denied: true, Drop: "reset", RefusedBy: banned}},
+		{"https://x:8443/", "192.0.2.66", nil, decision.Decision{Frontend: "one", Denied: true, Drop: "reset", RefusedBy: banned}},
 		{"https://x:8443/", "192.0.2.200", nil, decision.Decision{Frontend: "one", Route: "office", Backend: "web"}},
 		{"https://x:8443/", proxy, http.Header{"X-Forwarded-For": {"192.0.2.200"}}, decision.Decision{Frontend: "one", Route: "office", Backend: "web"}},
 		{"https://x:8443/d", anybody, nil, decision.Decision{Frontend: "one", Route: "default", Backend: "web"}},

@@ -60,7 +60,7 @@ func (c *catalog) addFrontend(f *config.Frontend) {
 	for _, r := range f.Routes {
 		site := cmp.Or(r.Site, &config.Site{})
 		s := add(cmp.Or(site.Name, r.FirstHost()), r.Backends()...)
-		s.host, s.certificates = cmp.Or(s.host, r.FirstHost()), textlist.Add(s.certificates, site.Certificates...)
+		s.host, s.certificates = cmp.Or(s.host, r.FirstHost()), textlist.Add(s.certificates, site.NamedCertificates()...)
 		s.trafficName = cmp.Or(s.trafficName, r.TrafficName())
 		s.encrypted = f.TLS != nil && !site.Plain && site.Passthrough == ""
 		ofSites[site.Passthrough] = true

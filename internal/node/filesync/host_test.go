@@ -101,6 +101,10 @@ func (h *host) start() {
 		Node: node, Log: slog.New(slog.DiscardHandler), Views: replica.Options().Views, API: inside.Client(state.FilesAuthor + h.node.Name),
 		Keys:    &Keys{Sum: []byte("key"), Open: cert.SealKey(make([]byte, 32)).Open, Seal: sealNothing},
 		Overlay: &h.overlay, Parses: replica.Options().Parses,
+		Propose: func(ctx context.Context, cmd state.Command) error {
+			_, _, err := replica.Propose(ctx, state.Encode(cmd))
+			return err
+		},
 		TakeOver: func(context.Context) { h.takeovers.Add(1) },
 		Dir:      h.dir, Boot: h.boot, Successor: h.successor,
 	})

@@ -36,7 +36,8 @@ func (s *Server) loadCertificates(conf *config.Config) (all []*engine.Certificat
 			files = append(files, cert.File{Name: path, PEM: b})
 		}
 		read := cert.Read
-		if !conf.ShowsClients(c.Name) && slices.ContainsFunc(conf.CertificateUses(), func(u config.CertificateUse) bool { return u.Certificate == c.Name }) {
+		ofBackends := !conf.ShowsClients(c.Name) && slices.ContainsFunc(conf.CertificateUses(), func(u config.CertificateUse) bool { return u.Certificate == c.Name })
+		if ofBackends {
 			read = cert.ReadClient
 		}
 		pairs, warnings, err := read(files, time.Now())
@@ -61,6 +62,7 @@ func (s *Server) loadCertificates(conf *config.Config) (all []*engine.Certificat
 		if err != nil {
 			return nil, nil, err
 		}
+		ready.Unnamed = !ofBackends
 		all = append(all, ready)
 		c := state.Certificate{Name: c.Name}
 		for _, p := range pairs {

@@ -40,7 +40,11 @@ func describeRecord(t *testing.T, stored string) string {
 	must(t, err)
 	for _, in := range incidents {
 		fmt.Fprintln(&got, in.ID(), in.Where(), in.Began, in.Last, in.Affected, in.Attempts)
-		fmt.Fprintln(&got, in.Causes, in.Servers, in.Paths, in.Surges, in.Notes)
+		var notes []string
+		for _, n := range in.Notes {
+			notes = append(notes, fmt.Sprintf("{%v %s %s%s}", n.At, n.Kind, n.What, n.About))
+		}
+		fmt.Fprintln(&got, in.Causes, in.Servers, in.Paths, in.Surges, notes)
 		fmt.Fprintln(&got, in.Errors, in.Statuses, in.Methods, in.Addresses)
 	}
 	for _, gap := range s.Gaps() {

@@ -38,6 +38,11 @@ func (c *Drawer) DrawProblems(s *document.Status, p term.Painter, wide bool) {
 		return
 	}
 	fmt.Fprintln(c.Out)
+	c.DrawProblemList(all, p, wide)
+}
+
+// DrawProblemList writes problems with their next steps.
+func (c *Drawer) DrawProblemList(all []document.Problem, p term.Painter, wide bool) {
 	shown, width := all, 0
 	if !wide {
 		shown = all[:min(len(all), maxProblems)]

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
 	"strings"
@@ -19,6 +20,7 @@ import (
 func (c *Commands) EventsCommand() *cobra.Command {
 	var follow bool
 	var last int
+	var site string
 	cmd := &cobra.Command{
 		Use:     "events",
 		Short:   "List cluster events: failovers, nodes, servers, changes and alarms",
@@ -38,11 +40,11 @@ With -o json, each event is then one line.`,
 				if !cmd.Flags().Changed("last") {
 					last = 10
 				}
-				return c.follow(cmd.Context(), last)
+				return c.follow(cmd.Context(), site, last)
 			}
 			ctx, cancel := session.Bounded(cmd)
 			defer cancel()
-			e, err := c.Agent().Events(ctx, "", last)
+			e, err := c.Agent().EventsOf(ctx, site, "", last)
 			if err != nil {
 				return err
 			}
@@ -63,18 +65,19 @@ With -o json, each event is then one line.`,
 	}
 	cmd.Flags().BoolVarP(&follow, "follow", "f", false, "keep printing new events until interrupted")
 	cmd.Flags().IntVarP(&last, "last", "n", 1000, "how many past events to print; with --follow, 10 unless it is set")
+	c.SiteFlag(cmd, &site)
 	return cmd
 }
 
 // follow writes events as they happen until it is interrupted. An agent that goes away is said once, and waited for.
-func (c *Commands) follow(ctx context.Context, last int) error {
+func (c *Commands) follow(ctx context.Context, site string, last int) error {
 	ctx, stop := context.WithCancel(ctx)
 	defer stop()
 	id, said := "", ""
 	var login session.Login
 	for {
 		var wrote error
-		err := c.Agent().Follow(ctx, id, last, func(e document.Event) {
+		err := c.Agent().FollowOf(ctx, site, id, last, func(e document.Event) {
 			id, said = e.ID, ""
 			if wrote = cmp.Or(wrote, c.writeEvent(e)); wrote != nil {
 				stop()
@@ -83,7 +86,8 @@ func (c *Commands) follow(ctx context.Context, last int) error {
 		if ctx.Err() != nil || wrote != nil {
 			return wrote
 		}
-		if login.Refused(err) {
+		refusal, refused := errors.AsType[*document.Error](err)
+		if login.Refused(err) || refused && refusal.Code == document.CodeNotFound {
 			return err
 		}
 		if err.Error() != said {

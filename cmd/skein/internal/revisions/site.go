@@ -38,7 +38,7 @@ func (c *Commands) SiteCommand() *cobra.Command {
 			Draw:  func(bool) { c.drawSites(l) },
 			Names: func() []string { return term.Names(l.Sites, func(s listedSite) string { return s.Name }) },
 		}
-	}))
+	}), c.siteShowCommand())
 	return noun
 }
 

@@ -88,3 +88,17 @@ func RevisionsIn(changes []document.Past) (all []string) {
 	}
 	return all
 }
+
+func (c *Session) SiteNames(ctx context.Context) []string {
+	l, err := c.Agent().Sites(ctx)
+	if err != nil {
+		return nil
+	}
+	return term.Names(l.Sites, func(s document.Site) string { return s.Name })
+}
+
+// SiteFlag adds --site, which limits a list to what may concern one site.
+func (c *Session) SiteFlag(cmd *cobra.Command, site *string) {
+	cmd.Flags().StringVar(site, "site", "", "only what may concern the site with this `name` or host")
+	_ = cmd.RegisterFlagCompletionFunc("site", c.Complete(1, c.SiteNames)) // The flag exists.
+}

@@ -30,7 +30,7 @@ Times are those of this host's time zone.`,
 }
 
 func (c incidents) listing() *cobra.Command {
-	var from string
+	var from, site string
 	cmd := &cobra.Command{
 		Use:   "list",
 		Short: "Show the incidents, the newest first",
@@ -42,7 +42,7 @@ func (c incidents) listing() *cobra.Command {
 			}
 			ctx, cancel := session.Bounded(cmd)
 			defer cancel()
-			doc, err := c.Agent().Incidents(ctx, start)
+			doc, err := c.Agent().IncidentsOf(ctx, site, start)
 			if err != nil {
 				return err
 			}
@@ -54,33 +54,12 @@ func (c incidents) listing() *cobra.Command {
 		},
 	}
 	cmd.Flags().StringVar(&from, "since", "", "only from this `time` on: "+timeForms)
+	c.SiteFlag(cmd, &site)
 	return cmd
 }
 
-func incidentPlace(in *document.Incident) string {
-	if len(in.Places) > 1 {
-		return fmt.Sprintf("%s and %d more", cmp.Or(in.Site, in.Places[0]), len(in.Places)-1)
-	}
-	return cmp.Or(in.Site, cmp.Or(in.Places...), "frontend "+in.Frontend)
-}
-
 func (c incidents) drawAll(doc *document.Incidents) {
-	t := term.NewTable("ID", "BEGAN", "LASTED", "WHERE", "REQUESTS", "CLIENTS", "WHAT")
-	for _, in := range doc.Incidents {
-		lasted := term.Toned(term.Bad, "ongoing")
-		if !in.Ended.IsZero() {
-			lasted = term.Cell{Text: term.Span(in.Ended.Sub(in.Began))}
-		}
-		requests, clients := fmt.Sprint(in.Affected, " ", in.Kind), fmt.Sprint(in.Clients)
-		switch in.Kind {
-		case "unserved":
-			requests, clients = "none served", "all"
-		case "alarm":
-			requests, clients = "not counted", "-"
-		}
-		t.Row(in.ID, in.Began.Local().Format(time.DateTime), lasted, term.Clean(incidentPlace(&in)), requests, clients, term.Clean(in.Explanation))
-	}
-	c.draw.DrawList(t, doc.AsOf, "no incident is recorded")
+	c.draw.DrawList(draw.IncidentTable(doc.Incidents), doc.AsOf, "no incident is recorded")
 	draw.DrawMissing(c.draw, doc.Missing)
 }
 
@@ -102,7 +81,7 @@ func (c incidents) showing() *cobra.Command {
 }
 
 func (c incidents) drawOne(doc *document.IncidentDocument) {
-	fmt.Fprintf(c.Out, "%s, %s: %s\n  %s\n\n", spanWords(doc.Began, doc.Ended), term.Clean(incidentPlace(&doc.Incident)), doc.Extent, term.Clean(c.Display(doc.Explanation)))
+	fmt.Fprintf(c.Out, "%s, %s: %s\n  %s\n\n", spanWords(doc.Began, doc.Ended), term.Clean(draw.IncidentPlace(&doc.Incident)), doc.Extent, term.Clean(c.Display(doc.Explanation)))
 	shares := func(title string, all []document.IncidentShare) {
 		if len(all) > 0 {
 			parts := term.Names(all, func(s document.IncidentShare) string { return fmt.Sprintf("%s (%d)", s.Name, s.Affected) })
@@ -119,7 +98,10 @@ func (c incidents) drawOne(doc *document.IncidentDocument) {
 	shares("paths", doc.Paths)
 	shares("servers", doc.Servers)
 	fmt.Fprintf(c.Out, "  %-8s  %s\n\n", "nodes", strings.Join(doc.Nodes, ", "))
-	for _, e := range doc.Timeline {
+	for i, e := range doc.Timeline {
+		if e.Elsewhere && !doc.Timeline[i-1].Elsewhere { // The beginning of the incident comes before.
+			fmt.Fprintln(c.Out, "\n  Meanwhile, at other sites:")
+		}
 		fmt.Fprintf(c.Out, "  %s  %s\n", e.At.Local().Format(time.TimeOnly), term.Clean(c.Display(e.What)))
 	}
 	draw.DrawMissing(c.draw, doc.Missing)

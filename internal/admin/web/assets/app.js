@@ -93,6 +93,7 @@ async function refresh() {
   schedule();
   failure = doc instanceof Error ? doc : undefined;
   if (!failure) show(doc);
+  else if (shown.fresh) $("view").replaceChildren(heading("Not loaded"), el("p", { class: "empty" }, `${reasonOf(failure)}.`));
 }
 
 function schedule() {
@@ -147,14 +148,14 @@ function leave() {
   request?.abort();
   [stop, user, heard, waiting] = [undefined, undefined, 0, 0];
   for (const box of document.querySelectorAll("dialog")) box.close();
+  // The next user may not read what this one has seen.
+  for (const part of [$("view"), $("trial"), $("dialog").querySelector("form"), $("outage-lines")]) empty(part);
 }
 
 function start(session) {
   leave();
   user = session;
   become(session.role);
-  // Another user may have been here before, with other buttons.
-  for (const id of ["view", "trial"]) empty($(id));
   forgetEvents();
   text($("user"), [session.user, session.role, limits()].filter(Boolean).join(" · "));
   showLogin(false);
@@ -224,7 +225,6 @@ $("logout").addEventListener("click", async () => {
   const ended = await ask("DELETE", "/v1/session").catch((err) => err);
   if (ended instanceof Error && ended.status !== 401) return dialog({ title: "You are still logged in", body: [el("p", {}, reasonOf(ended))] });
   sessionEnded(ended.pending ? "You are logged out on this node. The other nodes end your session when the cluster has a quorum again." : "You are logged out.");
-  for (const id of ["view", "trial"]) empty($(id));
 });
 
 $("find").addEventListener("input", (e) => {

@@ -16,6 +16,8 @@ export function dialog({ title, body = [], verb, danger, act, wide }) {
   const reason = verb ? [el("label", { for: "reason" }, "Reason for the history (optional)"), el("input", { id: "reason", name: "message", maxlength: 160, autocomplete: "off" })] : [];
   form.replaceChildren(el("h2", { id: "dialog-title" }, title), ...body, ...reason, error, el("div", { class: "buttons" }, ...[close, go].filter(Boolean)));
   box.classList.toggle("broad", Boolean(wide));
+  // A response may come after its dialog was closed. It must then leave the next dialog alone.
+  const isShown = () => box.open && error.isConnected;
   form.onsubmit = async (e) => {
     e.preventDefault();
     if (!go || go.disabled) return;
@@ -24,6 +26,7 @@ export function dialog({ title, body = [], verb, danger, act, wide }) {
     text(error, "");
     try {
       const outcome = (await act(data))?.outcome;
+      if (!isShown()) return;
       if (outcome?.length) dialog({ title, body: outcome.map((line) => el("p", {}, line)) });
       else box.close();
     } catch (err) {
@@ -45,7 +48,7 @@ export async function attempt(button, act) {
   try {
     await act();
   } catch (err) {
-    if (!err.cancelled) dialog({ title: "The action failed", body: [el("p", {}, reasonOf(err))] });
+    if (!err.cancelled) dialog({ title: err.unknownOutcome ? "The outcome is unknown" : "The action failed", body: [el("p", {}, reasonOf(err))] });
   } finally {
     button.removeAttribute("aria-busy");
   }

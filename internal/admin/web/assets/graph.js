@@ -45,6 +45,7 @@ export function graph(title, format, onMarks, alarming) {
   function draw() {
     const { now, values, from, step, marks, words, gaps, ended } = data;
     if (!values) return;
+    const upToNow = (at) => Math.min(at, data.until); // The last step has not ended yet.
     const slots = values.length;
     const length = slots * step * 1000;
     const most = values.some((v) => v !== null) ? Math.max(...values) : null;
@@ -58,7 +59,7 @@ export function graph(title, format, onMarks, alarming) {
     const label = (v) => (v >= 1000 ? v / 1000 + "k" : String(v));
     text(top, label(limit));
     text(middle, label(limit / 2));
-    times.forEach((e, i) => text(e, (length > 864e5 ? day : minute).format(from + (i * length) / 2)));
+    times.forEach((e, i) => text(e, (length > 864e5 ? day : minute).format(upToNow(from + (i * length) / 2))));
     const shown = marks.filter((m) => m.at >= from && (!ended || m.at <= from + length)).map((m) => ({ ...m, x: Math.min(1, (m.at - from) / length) }));
     for (const path of [changes, moves]) set(path, "d", shown.filter((m) => path.classList.contains(m.kind)).map((m) => `M${(m.x * width).toFixed(1)} 0V${height}`).join(""));
     set(picture, "aria-label", `${title} in the ${words}: ${most === null ? "no data" : "at most " + format(most)}`);
@@ -67,7 +68,7 @@ export function graph(title, format, onMarks, alarming) {
     const past = values[values.length - 1 - back] ?? null;
     set(cursor, "d", past === null ? "" : `M${x(values.length - 1 - back)} 0V${height}`);
     if (pointer !== null) {
-      const at = from + (1 - pointer) * length;
+      const at = upToNow(from + (1 - pointer) * length);
       const missing = gaps.filter((g) => g.from <= slots - back && g.to >= slots - back - 1).map((g) => g.words);
       onMarks([`${day.format(at)} ${minute.format(at)}`, ...missing, ...shown.filter((m) => Math.abs(1 - pointer - m.x) < 0.03).map((m) => m.words)].join(" · "));
     }

@@ -26,8 +26,8 @@ const shown = (note) => sentence(localTimes(labelled(note)).replaceAll("`", ""))
 
 // notesOf returns what `skein plan` prints besides the changes.
 function notesOf(plan) {
-  const groups = (plan.effect?.groups ?? []).map((g) => `${whole(g.count)} recent ${g.connections ? "connections" : "requests"} ${g.what}${g.unless ? ", unless " + g.unless : ""}${g.cause ? ` (${g.cause})` : ""}`);
-  const findings = (plan.effect?.findings ?? []).map((f) => `${f.name}: ${f.what} (${f.cause})`);
+  const groups = (plan.effect?.groups ?? []).map((g) => `recent ${g.connections ? "connections" : "requests"} (${whole(g.count)}) ${g.what}${g.unless ? ", unless " + g.unless : ""}${g.cause ? ` (${g.cause})` : ""}`);
+  const findings = (plan.effect?.findings ?? []).map((f) => `requests for ${f.name.replace(/^[^:]*:/, "")} ${f.what} (${f.cause})`);
   const warnings = (plan.warnings ?? []).map((d) => "warning: " + finding(d));
   return [plan.outages, warnings, groups, findings, plan.overridden, plan.undo, plan.notes].flatMap((notes) => notes ?? []).map(shown);
 }
@@ -41,6 +41,9 @@ async function rollBack(former, current, data) {
     based_on: current.revision.number,
     message: [`back to revision ${former.revision.number}`, data.get("message")].filter(Boolean).join(": "),
     confirm_seconds: data.has("trial") ? 300 : 0,
+  }).catch((err) => {
+    if (err.code === "stale_revision") err.hint = "close this dialog, and open the revision again to see what it changes now";
+    throw err;
   });
   const { committed } = events[0];
   const done = events.at(-1).done;

@@ -23,7 +23,7 @@ const lasted = (i) => (i.ended ? span(new Date(i.ended) - new Date(i.began)) : "
 // incidentList shows the incidents that pass wanted: in pages, or only the newest most.
 export function incidentList(none, wanted = () => true, most = 0) {
   const list = pagedTable("Incidents", (i) => i.id, [
-    nameColumn("Where", (i) => [where(i), link("incidents", i.id), i.explanation]),
+    nameColumn("Where", (i) => [where(i), link("incidents", i.id), localTimes(i.explanation)]),
     stateColumn("When", (i) => [i.kind === "slow" ? "warn" : "bad", clock(i.began), lasted(i)]),
     column("Requests", (i) => uncounted[i.kind]?.requests ?? `${whole(i.affected)} ${i.kind}`, "n mid"),
     column("Clients", (i) => uncounted[i.kind]?.clients ?? whole(i.clients), "n mid"),
@@ -52,10 +52,14 @@ export function incidentList(none, wanted = () => true, most = 0) {
 }
 
 // hits reports whether an incident has affected one of the sites or backends with these names.
-export const hits = (i, names) => i.places.some((place) => names.includes(siteAt(place)));
+export const hits = (i, names) => [...i.places, ...(i.sites ?? [])].some((place) => names.includes(siteAt(place)));
 
 // mentions reports whether the search for a text in lower case finds an incident.
-export const mentions = (i, words) => [i.id, ...i.places, where(i), labelled(i.explanation)].some((about) => about.toLowerCase().includes(words));
+export const mentions = (i, words) => {
+  const about = [i.id, ...(i.parts ?? []), ...i.places, ...(i.sites ?? []), where(i), labelled(i.explanation), ...i.causes.map((cause) => cause.name)];
+  const wanted = URL.parse(words)?.hostname || words;
+  return about.some((one) => one.toLowerCase().includes(wanted));
+};
 
 export function incidentsView() {
   const list = incidentList("No incident is recorded in the last 30 days.");
@@ -72,12 +76,14 @@ const event = (e) => ({
 
 export function incidentView({ name }) {
   const [site, extent, why, when, events] = [el("a"), el("span"), el("p"), el("p", { class: "soft" }), el("ol", { class: "events" })];
+  const others = el("ol", { class: "events" });
+  const elsewhere = card("Meanwhile, at other sites", null, others);
   const shares = ["Error", "Cause", "Status", "Method", "Path", "Server"].map((kind) => {
     const title = kind + (kind.endsWith("s") ? "es" : "s");
     const rows = table(title, (s) => s.name, [kind === "Server" ? nameColumn(kind, (s) => [s.name, serverLink(s.name)]) : column(kind, (s) => s.name), column("Requests", (s) => whole(s.affected), "n")]);
     return { key: title.toLowerCase(), rows, el: card(title, null, rows.el) };
   });
-  const parts = el("div", { class: "stack", hidden: true }, card("Client impact", null, el("p", {}, site, ": ", extent), why, when), card("Related events", null, events), ...shares.map((s) => s.el));
+  const parts = el("div", { class: "stack", hidden: true }, card("Client impact", null, el("p", {}, site, ": ", extent), why, when), card("Related events", null, events), ...shares.map((s) => s.el), elsewhere);
   let graphs, around;
   const source = loader((i) => {
     const single = i.places.length === 1 && !uncounted[i.kind];
@@ -94,9 +100,11 @@ export function incidentView({ name }) {
     const ofFrontend = !i.site && siteOf(i.frontend) === i.frontend;
     site.href = (!single ? link("sites") : ofFrontend ? link("frontends", i.frontend) : link("sites", siteOf(i.site ?? i.frontend))) + then;
     text(extent, i.extent);
-    text(why, labelled(i.explanation));
+    text(why, localTimes(labelled(i.explanation)));
     text(when, `${i.ended ? `${clock(i.began)} to ${clock(i.ended)}` : "Since " + clock(i.began)}, on ${i.nodes.join(", ")}`);
-    keep(events, i.timeline, (e) => e.at + e.what, event);
+    keep(events, i.timeline.filter((e) => !e.elsewhere), (e) => e.at + e.what, event);
+    keep(others, i.timeline.filter((e) => e.elsewhere), (e) => e.at + e.what, event);
+    elsewhere.hidden = !i.timeline.some((e) => e.elsewhere);
     for (const s of shares) {
       s.rows.update(i[s.key]);
       s.el.hidden = !i[s.key].length;

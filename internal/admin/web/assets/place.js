@@ -16,8 +16,9 @@ export function place() {
   return { view: view || "overview", name, server, path, params: new URLSearchParams(query) };
 }
 
-// The period of the graphs stays from one view to the next, unless the address has its own.
-const period = { range: "", until: "" };
+// The length of the graphs stays from one view to the next. Their end does not: a view that kept
+// a past period would hide what fails now.
+let range = "";
 
 function setQuery(changes) {
   const { path, params } = place();
@@ -25,14 +26,14 @@ function setQuery(changes) {
     if (value) params.set(key, value);
     else params.delete(key);
   }
-  for (const key of Object.keys(period)) period[key] = params.get(key) ?? "";
+  if (!params.has("until")) range = params.get("range") ?? "";
   history.replaceState(null, "", `#/${path}${params.size ? "?" + params : ""}`);
 }
 
-// keepPeriod adds the period to the address of the view that is being opened.
+// keepPeriod adds the length of the graphs to the address of the view that is being opened.
 export function keepPeriod() {
   const { params } = place();
-  setQuery(Object.keys(period).some((key) => params.has(key)) ? {} : period);
+  setQuery(params.has("range") || params.has("until") ? {} : { range });
 }
 
 let listener = () => {};

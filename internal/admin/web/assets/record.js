@@ -1,5 +1,5 @@
 // What the views load from the record of the traffic, and the choice of its time range.
-import { el, optional } from "./dom.js";
+import { el, optional, set } from "./dom.js";
 import { clock } from "./format.js";
 import { place, setParams } from "./place.js";
 import { ask, noData, reasonOf } from "./wire.js";
@@ -42,10 +42,17 @@ export function rangeChoice() {
   const { name: chosen, until } = range();
   const options = [...ranges].map(([value, [words]]) => el("option", { value, selected: value === chosen }, "Last " + words));
   const local = until ? new Date(until - new Date(until).getTimezoneOffset() * 60000).toISOString().slice(0, 16) : "";
-  const onchange = (e) => setParams({ until: e.target.value && new Date(e.target.value).toISOString() });
+  const input = el("input", { type: "datetime-local", class: "range", value: local, onchange: () => end(input.value) });
+  const label = el("label", { "data-set": until > 0 }, "until ", input);
+  const now = el("button", { type: "button", class: "small", hidden: !until, onclick: () => end("") }, "Now");
+  function end(value) {
+    [input.value, now.hidden] = [value, !value];
+    set(label, "data-set", Boolean(value));
+    setParams({ until: value && new Date(value).toISOString() });
+  }
   return el("span", { class: "when" },
     el("select", { class: "range", "aria-label": "Time range", onchange: (e) => setParams({ range: e.target.value !== usual && e.target.value }) }, ...options),
-    el("label", { "data-set": until > 0 }, "until ", el("input", { type: "datetime-local", class: "range", value: local, onchange })));
+    label, now);
 }
 
 // topFlags returns the period as the flags of `skein top`.

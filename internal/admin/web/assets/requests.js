@@ -22,13 +22,13 @@ const joined = (...names) => names.filter(Boolean).join("/");
 
 const columns = [
   column("Time", (r) => new Date(r.at).toLocaleTimeString("en-GB")),
-  column("Node", (r) => r.node),
+  column("Node", (r) => r.node ?? ""),
   column("Status", (r) => r.status ?? "–", "", (r) => r.status >= 500),
-  column("Request", (r) => `${r.method ?? r.protocol.toUpperCase()} ${r.host ?? ""}${r.path ?? ""}`, "asked"),
-  column("Client", (r) => r.client),
+  column("Request", (r) => r.gap ?? `${r.method ?? r.protocol.toUpperCase()} ${r.host ?? ""}${r.path ?? ""}`, "asked", (r) => r.gap),
+  column("Client", (r) => r.client ?? ""),
   column("Route", (r) => joined(r.frontend, labelled(r.route))),
   column("Server", (r) => joined(labelled(r.backend), r.server)),
-  column("Took", (r) => `${(r.seconds * 1000).toFixed(1)} ms`, "n"),
+  column("Took", (r) => (r.gap ? "" : `${(r.seconds * 1000).toFixed(1)} ms`), "n"),
   column("Cause", (r) => r.cause, "", (r) => r.cause),
 ];
 
@@ -68,8 +68,12 @@ export function requestsView() {
     if (e.request) rows.push({ ...e.request, serial: serial++ });
     if (rows.length > 2 * most) rows = rows.slice(-most);
     if (e.node?.error) missing.set(e.node.name, e.node.error);
-    else if (e.node) missing.delete(e.node.name);
+    else if (e.node && missing.delete(e.node.name)) markGap(`Requests of ${e.node.name} are missing here.`);
     lost += e.lost ?? 0;
+  }
+
+  function markGap(gap) {
+    if (rows.at(-1)?.gap !== gap) rows.push({ gap, at: Date.now(), serial: serial++ });
   }
 
   function close() {
@@ -86,7 +90,9 @@ export function requestsView() {
     const err = await askStream("/v1/tail?" + query, signal, receive).catch((err) => err);
     if (signal.aborted) return;
     text(error, err?.status ? reasonOf(err) : "The stream has ended. Requests are missing until it is back.");
-    if (![400, 401, 403, 404].includes(err?.status)) retry = setTimeout(follow, 2000);
+    if ([400, 401, 403, 404].includes(err?.status)) return;
+    markGap("Requests are missing here.");
+    retry = setTimeout(follow, 2000);
   }
 
   function update() {

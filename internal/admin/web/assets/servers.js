@@ -3,11 +3,11 @@ import { badge, card, el, keep, optional, set, text } from "./dom.js";
 import { ago, known, list, millis, plural, rate, size, span, whole } from "./format.js";
 import { labelled } from "./labels.js";
 import { attempt, dialog, withReason } from "./dialog.js";
-import { link, refresh } from "./place.js";
+import { link, place, refresh } from "./place.js";
 import { problemCard } from "./problems.js";
 import { may } from "./role.js";
 import { column, filter, heading, nameColumn, pagedTable, stateColumn, table } from "./table.js";
-import { classes, trafficColumns } from "./traffic.js";
+import { classes, failedAtServer, trafficColumns } from "./traffic.js";
 import { ask, at } from "./wire.js";
 
 const words = { unchecked: "not checked", partly: "partly down", drain: "drained" };
@@ -98,9 +98,18 @@ function selection() {
   const count = el("span", { role: "status" });
   const button = (words, onclick) => el("button", { type: "button", class: "small", onclick }, words);
   const clear = () => choose([...chosen], false);
-  const bar = el("div", { class: "selected", hidden: true }, count, ...Object.entries(actions).map(([state, [verb]]) => button(verb, () => setState([...chosen], state, clear))), button("Clear", clear));
+  const bar = el("div", { class: "selected", hidden: true }, count, ...Object.entries(actions).map(([state, [verb]]) => button(verb, (e) => attempt(e.target, () => act(state)))), button("Clear", clear));
   const all = el("input", { type: "checkbox", onchange: (e) => choose(rows, e.target.checked) });
   const named = (box, words) => el("label", { class: "check" }, box, el("span", { class: "unseen" }, words));
+
+  // A ticked server on another page may have been removed since, which would fail the whole request.
+  async function act(state) {
+    const backends = new Set([...chosen].map((name) => name.split("/")[0]));
+    const query = backends.size > 100 ? "" : new URLSearchParams([...backends].map((name) => ["backend", name]));
+    const present = new Set((await ask("GET", "/v1/servers?" + query)).servers.map(id));
+    choose([...chosen].filter((name) => !present.has(name)), false);
+    if (chosen.size) setState([...chosen], state, clear);
+  }
 
   function choose(names, on) {
     for (const name of names) on ? chosen.add(name) : chosen.delete(name);
@@ -125,9 +134,10 @@ function selection() {
   return {
     bar,
     column: { head: named(all, "Select all on this page"), class: "select", cell },
-    update(servers) {
+    update({ rows: servers, total }) {
       rows = servers.filter((s) => !s.placeholder).map(id);
-      choose([]);
+      const showsAll = total === servers.length && !["q", "only"].some((filter) => place().params.has(filter));
+      choose(showsAll ? [...chosen].filter((name) => !rows.includes(name)) : [], false);
     },
   };
 }
@@ -140,7 +150,7 @@ export function serverTable(backend) {
     nameColumn("Server", (s) => [backend ? s.name : id(s), link("servers", s.backend, s.name), origin(s)]),
     stateColumn("State", stateOf),
     selected ? { head: "Weight", class: "n mid", cell: weight } : column("Weight", (s) => s.weight, "n mid"),
-    ...trafficColumns(),
+    ...trafficColumns(failedAtServer),
     column("Open", (s) => whole(s.traffic.active), "n roomy"),
     column("Limit", (s) => (s.max_connections ? whole(s.max_connections) : "–"), "n roomy"),
     column("Queue", (s) => (s.max_connections || s.waiting ? whole(s.waiting ?? 0) : "–"), "n roomy"),
@@ -152,7 +162,7 @@ export function serverTable(backend) {
     update(page, at) {
       now = at;
       rows.update(page);
-      selected?.update(page.rows);
+      selected?.update(page);
     },
   };
 }
@@ -207,10 +217,10 @@ export function serverView({ name: backend, server: name }) {
   const [state, why, where] = [badge(), el("p", { class: "why" }), el("span")];
   const [current, limits, totals] = [facts(), facts(), facts()];
   const seen = table("Health on each node", (n) => n.node, [nameColumn("Node", (n) => [n.node, link("nodes", n.node)]), stateColumn("State", opinion), column("Since", (n) => ago(n.since, now), "n")]);
-  const turn = toggle();
+  const turn = el("button", { type: "button", class: "small", onclick: () => setState([id(is)], is.admin === "enabled" ? "drain" : "enabled") });
   const disable = el("button", { type: "button", class: "small", onclick: () => setState([id(is)], "disabled") }, "Disable");
   const reweigh = el("button", { type: "button", class: "small", onclick: () => weigh(is) }, "Set the weight");
-  const buttons = may("operator") ? [...turn.parts, disable, reweigh] : [];
+  const buttons = may("operator") ? [turn, disable, reweigh] : [];
   const [sites, problems] = [siteLinks(), problemCard()];
   return {
     el: el(
@@ -235,11 +245,12 @@ export function serverView({ name: backend, server: name }) {
       state.update(tone, word);
       optional(why, reason && `${word[0].toUpperCase() + word.slice(1)}: ${reason}`);
       text(where, origin(s));
-      turn.update(s);
+      text(turn, s.admin === "enabled" ? "Drain" : "Enable");
+      turn.hidden = Boolean(s.placeholder);
       disable.hidden = s.admin === "disabled" || Boolean(s.placeholder);
       reweigh.hidden = Boolean(s.placeholder);
       seen.update(d.seen);
-      current.update([["Requests/s", rate(t.requests)], ...byClass(t.responses, rate, "/s"), ["Failed/s", rate(t.failed), t.failed > 0], ["p50", millis(t.p50_ms)], ["p99", millis(t.p99_ms)], ["Sent", size(t.bytes_out)]]);
+      current.update([["Requests/s", rate(t.requests)], ...byClass(t.responses, rate, "/s"), ["Failed/s", rate(failedAtServer(t)), failedAtServer(t) > 0], ["p50", millis(t.p50_ms)], ["p99", millis(t.p99_ms)], ["Sent", size(t.bytes_out)]]);
       limits.update([
         ["Weight", s.weight_set ? `${s.weight} (file: ${s.file_weight})` : s.weight],
         ["Open connections", whole(t.active)],

@@ -8,6 +8,7 @@ import { problemCard } from "./problems.js";
 import { loader, range, rangeChoice, topFlags, trafficPath } from "./record.js";
 import { may } from "./role.js";
 import { serverTable } from "./servers.js";
+import { siteFacts } from "./sitefacts.js";
 import { column, heading, nameColumn, pagedTable, stateColumn, table } from "./table.js";
 import { trafficPanel } from "./traffic.js";
 
@@ -105,12 +106,13 @@ export function siteView({ name }) {
   let recorded; // The history has, or may have, traffic of a name that the configuration lacks.
   const [state, about, certificate] = [badge(), el("span"), el("a")];
   const [problems, servers, incidents] = [problemCard(), serverTable(), incidentList("None is recorded in the last 30 days.", (i) => hits(i, names), 5)];
+  const written = siteFacts();
   const serversCard = card("Servers", null, servers.el);
   const top = heading(name, el("div", { class: "filter" }, state.el, orderChoice()), "Sites");
   const body = el("div", { class: "stack" });
   const history = loader((doc) => (recorded = doc.total.requests > 0 || Boolean(doc.missing)));
   return {
-    el: el("div", { class: "stack" }, top, el("p", { class: "soft about" }, about, certificate), history.el, body),
+    el: el("div", { class: "stack" }, top, el("p", { class: "soft about" }, about, certificate, written.where), history.el, body),
     missing: ({ site }) => !site.counted && recorded === false,
     update(doc, now) {
       const { row, counted, hosts, backends = [] } = doc.site;
@@ -120,13 +122,14 @@ export function siteView({ name }) {
       if (body.hidden) return;
       if (traffic?.counted !== (row?.traffic_name ?? name)) {
         traffic = siteTraffic(row?.traffic_name ?? name);
-        body.replaceChildren(problems.el, traffic.graphs, serversCard, card("Incidents", null, incidents.el), ...traffic.tables);
+        body.replaceChildren(problems.el, traffic.graphs, serversCard, card("Incidents", null, incidents.el), ...written.parts, ...traffic.tables);
       }
       if (row) {
         names = [row.name, ...backends];
         text(top.querySelector("h1"), labelled(row.name));
         state.update(row.tone, row.state);
         servers.update(doc.servers, now);
+        written.update(row.name, now);
       }
       const facts = row ? [hosts?.join(", ") ?? "all other hosts", row.servers && usable(row) + " usable"] : [counted ? "This is no site block, so it has only traffic." : "This is not in the configuration."];
       text(about, facts.filter(Boolean).join(" · ") + (row?.certificate ? " · " : ""));

@@ -58,7 +58,7 @@ export function trafficPanel(by, name = "", fixed = null) {
     const unknown = missing(doc).length > 0 && !doc.total.requests;
     for (const [g, value] of graphs) g.update({ now: unknown ? null : value(doc.total, seconds) });
   });
-  const past = loader((doc) => graphs.forEach(([g, value]) => g.update({ ...fit(course(doc, shown(), value, missing(doc)), doc), words: shown().words, ended: shown().until > 0 })));
+  const past = loader((doc) => graphs.forEach(([g, value]) => g.update({ ...fit(course(doc, shown(), value, missing(doc)), doc), until: shown().until || Date.parse(doc.as_of.at), words: shown().words, ended: shown().until > 0 })));
   const more = el("span", { class: "more" });
   const legend = el("span", { class: "legend" }, el("span", { class: "configuration" }, "change"), el("span", { class: "vip" }, "move"), el("span", { class: "unrecorded" }, "no data"));
   return {
@@ -76,10 +76,15 @@ export function trafficPanel(by, name = "", fixed = null) {
   };
 }
 
+// Failures include 5xx, as in the graphs. A server counts only its own responses, and a backend or
+// frontend also those with which skein reports a failure.
+export const failedAtServer = (t) => t.failed + responses(t, "5xx");
+const failedAtProxy = (t) => Math.max(t.failed, responses(t, "5xx"));
+
 // trafficColumns are for rows that have traffic. Narrow screens show only the first.
-export const trafficColumns = () => [
+export const trafficColumns = (failed = failedAtProxy) => [
   column("Req/s", (r) => rate(r.traffic.requests), "n"),
   ...classes.map((kind) => column(kind + "/s", (r) => rate(responses(r.traffic, kind)), kind === "5xx" ? "n mid" : "n roomy", (r) => kind === "5xx" && responses(r.traffic, kind) > 0)),
-  column("Failed/s", (r) => rate(r.traffic.failed), "n mid", (r) => r.traffic.failed > 0),
+  column("Failed/s", (r) => rate(failed(r.traffic)), "n mid", (r) => failed(r.traffic) > 0),
   column("p99", (r) => millis(r.traffic.p99_ms), "n mid"),
 ];

@@ -11,6 +11,8 @@ export class Refused extends Error {
     this.hint = answer.hint || "";
     this.diagnostics = answer.diagnostics ?? [];
     this.cancelled = Boolean(answer.cancelled);
+    this.code = answer.code;
+    this.unknownOutcome = answer.code === "unknown_outcome";
   }
 }
 
@@ -45,6 +47,14 @@ function strictly(method, path) {
   return routes ? `${path}${path.includes("?") ? "&" : "?"}strict=true` : path;
 }
 
+// lost is the error for a request whose response has not come, or not whole.
+function lost(method, path) {
+  if (method === "GET" || /^\/v1\/(route|plan|session)\b/.test(path)) {
+    return new Refused(0, { message: "The node does not respond", hint: "try again, or open the dashboard of another node" });
+  }
+  return new Refused(0, { code: "unknown_outcome", message: "The node has not responded, so the outcome is unknown", hint: "see under Changes whether it was done" });
+}
+
 async function send(method, path, body, signal) {
   let response;
   try {
@@ -55,7 +65,7 @@ async function send(method, path, body, signal) {
       body: body === undefined ? undefined : JSON.stringify(body),
     });
   } catch {
-    throw new Refused(0, { message: "The node does not respond", hint: "try again, or open the dashboard of another node" });
+    throw lost(method, path);
   }
   if (!response.ok) {
     const answer = await response.json().catch(() => ({}));
@@ -71,12 +81,12 @@ async function send(method, path, body, signal) {
 
 // ask returns one document.
 export async function ask(method, path, body, signal) {
-  return (await send(method, path, body, signal)).json();
+  return (await send(method, path, body, signal)).json().catch(() => Promise.reject(lost(method, path)));
 }
 
 // askLines returns the documents of an answer that has one a line.
 export async function askLines(method, path, body) {
-  const all = await (await send(method, path, body)).text();
+  const all = await (await send(method, path, body)).text().catch(() => Promise.reject(lost(method, path)));
   return all.split("\n").filter(Boolean).map((line) => JSON.parse(line));
 }
 
