@@ -183,7 +183,7 @@ func TestAHookFollowsTheState(t *testing.T) {
 	}
 }
 
-// The guide once had one hook to start a daemon, and another one to stop it.
+// One hook may start a daemon, and another one stop it.
 func TestAFailedStartIsNotRepeatedOnTheStandby(t *testing.T) {
 	for _, between := range []func(*hookedHost){
 		func(*hookedHost) {},
