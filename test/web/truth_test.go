@@ -13,6 +13,7 @@ import (
 
 	"github.com/skeinlb/skein/api/apitest"
 	"github.com/skeinlb/skein/api/document"
+	"github.com/skeinlb/skein/internal/tail"
 	"github.com/skeinlb/skein/state"
 )
 
@@ -113,7 +114,7 @@ func TestTheSearchFindsWhatThePagesShow(t *testing.T) {
 		"https://example.com/cart": {"Results", "www.example.com"},
 		"one.apps.test":            {"Results", "*.apps.test"},
 		"http://www.example.com":   {"Incidents", "www.example.com"},
-		"connect_refused":          {"Incidents", "www.example.com"},
+		"status_5xx":               {"Incidents", "www.example.com"},
 	} {
 		b.visit("#/events", "Events")
 		b.visit("#/search?q="+query, "Search")
@@ -122,12 +123,16 @@ func TestTheSearchFindsWhatThePagesShow(t *testing.T) {
 }
 
 func TestASiteShowsItsCertificateThatEndsSoon(t *testing.T) {
-	s := newScene(t, sites)
-	s.Refuse(t, "acme:example.com", "no valid A records found (dns)")
-	s.Refuse(t, "acme:example.com", "no valid A records found (dns)")
+	s := newScene(t, edge)
+	pair := state.CertificatePair{Algorithm: "ed25519", Chain: chainSince(t, 70*24*time.Hour, "old.test"), Key: []byte("sealed")}
+	s.Must(t, state.PutCertificate{Name: "old", Pairs: []state.CertificatePair{pair}, At: time.Now()})
+	s.apply(edge+"site \"old.test\" {\n vip = \"mail\"\n certificates = \"*\"\n servers = \"198.51.100.9:80\"\n}\n", "a site")
 	b := s.enter("viewer")
-	b.visit("#/sites/www.example.com", "www.example.com")
-	b.read("no valid A records found")
+	b.visit("#/problems", "Problems")
+	b.follow("#view", "site old.test", "old.test")
+	b.read("expires in 19 days")
+	b.as(360, "dark")
+	b.see("the whole banner", `((title) => title.scrollWidth <= title.clientWidth && title.scrollHeight <= title.clientHeight + 1)(document.getElementById("verdict-title"))`)
 }
 
 func TestARemovedServerIsNoLongerSelected(t *testing.T) {
@@ -157,4 +162,19 @@ func TestNothingOldStaysOnThePage(t *testing.T) {
 	b.arrive("Changes")
 	s.stop()
 	b.visit("#/servers", "Not loaded")
+}
+
+func TestAGapInTheRequestsStaysMarked(t *testing.T) {
+	s := newScene(t, edge)
+	b := s.enter("operator")
+	b.run("end the first stream", `{
+		const real = fetch;
+		window.fetch = (path, o) => path.startsWith("/v1/tail") ? ((window.fetch = real), Promise.resolve(new Response(""))) : real(path, o);
+	}`)
+	b.visit("#/requests", "Requests")
+	hub := &s.Nodes["lb2"].Tail
+	awaitFollowed(t, hub, true)
+	hub.Publish(&tail.Request{End: time.Now(), Status: 200, Frontend: "shop", Backend: "shop", Server: "web1"})
+	b.readIn(".requests tbody", "shop/web1")
+	b.readIn(".requests tbody tr:last-child", "Requests are missing here.")
 }

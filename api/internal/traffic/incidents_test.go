@@ -2,14 +2,17 @@ package traffic
 
 import (
 	"fmt"
+	"slices"
 	"testing"
 	"time"
 
 	"github.com/skeinlb/skein/api/document"
 	"github.com/skeinlb/skein/api/internal/events"
+	"github.com/skeinlb/skein/config"
 	"github.com/skeinlb/skein/internal/base/subject"
 	"github.com/skeinlb/skein/internal/fact"
 	"github.com/skeinlb/skein/internal/outcome"
+	"github.com/skeinlb/skein/state"
 )
 
 func TestAnOutageThatOnlyAnAlarmShowsIsAnIncident(t *testing.T) {
@@ -46,5 +49,37 @@ func TestAnOutageThatOnlyAnAlarmShowsIsAnIncident(t *testing.T) {
 	const want = "6 failed[shop]; 5 alarm[blog shop]backend_down; 2 unserved[vip public]address_not_held; 1 alarm[db/s1]server_full; "
 	if got != want {
 		t.Errorf("got  %s\nwant %s", got, want)
+	}
+}
+
+func TestATimelineBeginsWithWhatConcernsItsSite(t *testing.T) {
+	conf, found := config.Parse("edge.hcl", []byte("site \"http://shop.test\" { servers = \"192.0.2.1:80\" }\n"+
+		"site \"http://blog.test\" { servers = \"192.0.2.2:80\" }\n"))
+	if conf == nil {
+		t.Fatal(found)
+	}
+	began := time.Date(2026, 3, 1, 0, 0, 0, 0, time.UTC)
+	all := []document.Event{
+		{At: began.Add(-3 * time.Minute), Kind: document.EventServer, Name: "shop.test/192.0.2.1:80", What: "the shop's server"},
+		{At: began.Add(-2 * time.Minute), Kind: document.EventNode, Name: "lb2", What: "a node"},
+	}
+	for i := range 40 { // These are nearer, and more than a timeline has.
+		all = append(all, document.Event{At: began.Add(-time.Duration(i) * time.Second), Kind: document.EventServer, Name: "blog.test/x", What: fmt.Sprint("the blog ", i)})
+	}
+	s := &Handlers{opts: Options{Notes: func(from, to time.Time) []outcome.Note { return events.IncidentNotes(all, from, to) }}}
+	sites := &siteScopes{view: &state.View{Config: conf}}
+	in := outcome.PartOf("lb1", outcome.Incident{Frontend: "sites", Site: "shop.test", Began: began, Last: began, Ongoing: true})
+	var own []string
+	timeline := s.timeline(&in.Incident, sites.concerning(in), false)
+	for i, e := range timeline {
+		if !e.Elsewhere && i == len(own) {
+			own = append(own, e.What)
+		}
+	}
+	if want := []string{"the shop's server", "a node", "the incident began"}; !slices.Equal(own, want) || len(timeline) == len(own) {
+		t.Errorf("got %v, want %q first, and then the blog", timeline, want)
+	}
+	if got := sites.trafficNames(events.SubjectsOfAlarm(fact.BackendDown.Code, "blog.test")); !slices.Equal(got, []string{"blog.test"}) {
+		t.Errorf("an alarm of the blog concerns %v", got)
 	}
 }

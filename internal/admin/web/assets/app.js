@@ -149,7 +149,8 @@ function leave() {
   [stop, user, heard, waiting] = [undefined, undefined, 0, 0];
   for (const box of document.querySelectorAll("dialog")) box.close();
   // The next user may not read what this one has seen.
-  for (const part of [$("view"), $("trial"), $("dialog").querySelector("form"), $("outage-lines")]) empty(part);
+  for (const id of ["view", "trial", "outage-lines"]) empty($(id));
+  $("dialog").querySelector("form").replaceChildren(el("h2", { id: "dialog-title" }, "Question"));
 }
 
 function start(session) {
