@@ -82,6 +82,8 @@ func AppendRequest(dst []byte, q *h1.Request, a *Asked) []byte {
 	add(&p, "CONTENT_TYPE", q.Header("content-type"))
 	if a.Length >= 0 {
 		add(&p, "CONTENT_LENGTH", strconv.AppendInt(a.scratch[:0], a.Length, 10))
+		// nginx passes the header on too, and some programs read only this name.
+		add(&p, "HTTP_CONTENT_LENGTH", strconv.AppendInt(a.scratch[:0], a.Length, 10))
 	} else {
 		add(&p, "CONTENT_LENGTH", "")
 	}
@@ -176,7 +178,7 @@ func variable(dst, name []byte) (_ []byte, ok bool) {
 	switch string(dst) {
 	case "HTTP_PROXY": // programs take it for the proxy that they have to use themselves (httpoxy)
 		return dst, false
-	case "HTTP_CONTENT_LENGTH", "HTTP_CONTENT_TYPE", "HTTP_TRANSFER_ENCODING", "HTTP_CONNECTION", "HTTP_UPGRADE", "HTTP_EXPECT", "HTTP_TE":
+	case "HTTP_CONTENT_LENGTH", "HTTP_TRANSFER_ENCODING", "HTTP_CONNECTION", "HTTP_UPGRADE", "HTTP_EXPECT", "HTTP_TE":
 		return dst, false // said otherwise, or about a connection that is not the program's
 	}
 	return dst, true

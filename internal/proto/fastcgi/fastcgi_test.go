@@ -67,8 +67,8 @@ func TestParametersSayWhatCGIAsksFor(t *testing.T) {
 			t.Errorf("%s = %q, want %q", name, got[name], want)
 		}
 	}
-	if _, is := got["HTTP_CONTENT_LENGTH"]; is {
-		t.Error("HTTP_CONTENT_LENGTH is said beside CONTENT_LENGTH")
+	if got["HTTP_CONTENT_LENGTH"] != "5" || got["HTTP_CONTENT_TYPE"] != "text/plain" {
+		t.Errorf("got %v, want the length and the type as headers too", got)
 	}
 }
 
