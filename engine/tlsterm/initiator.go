@@ -12,7 +12,8 @@ type Initiator struct {
 	config *tls.Config
 }
 
-// OnFailure passes the error of each failed handshake to f. It is called before the first use.
+// OnFailure passes the error of each failed handshake to f, also of one that the server begins
+// later. It is called before the first use.
 func (i *Initiator) OnFailure(f func(error)) { i.failed = &f }
 
 // NewInitiator returns how a server is spoken to.
