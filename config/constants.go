@@ -81,6 +81,7 @@ const (
 	HookHeld     = model.HookHeld
 	HookReleased = model.HookReleased
 	HookFit      = model.HookFit
+	HookStop     = model.HookStop
 	HookUnfit    = model.HookUnfit
 	MaxPrograms  = model.MaxPrograms
 

@@ -14,15 +14,19 @@ const (
 	HookReleased HookEvent = "released" // and has it no more
 	HookFit      HookEvent = "fit"      // this node can take addresses again
 	HookUnfit    HookEvent = "unfit"    // and cannot, or should not
+
+	// HookStop is the end of the agent. Only Hook.Stop runs for it, so it is not in HookEvents.
+	HookStop HookEvent = "stop"
 )
 
-// HookEvents are all that there are.
+// HookEvents are those that `on` can name.
 var HookEvents = []HookEvent{HookHeld, HookReleased, HookFit, HookUnfit}
 
 // Program is a program of one host, and how it is run.
 type Program struct {
 	Command []string // its whole path, then its arguments; no shell reads them
 	User    string   // "": as the agent
+	Group   string   // "": the user's primary group
 	Timeout time.Duration
 }
 
@@ -35,20 +39,24 @@ type Hook struct {
 	VIPs []string // that held and released are about; none: all
 	Program
 
-	// These commands stand in place of On and Command. They share the User and the Timeout.
-	Active, Standby, Fault []string
+	// These commands stand in place of On and Command. They share the rest of Program.
+	Active, Standby, Fault, Stop []string
 
 	NoRetry bool // A program that has run and failed is not repeated.
 }
 
 // FollowsState reports whether the hook has programs for states, instead of one for events.
-func (h *Hook) FollowsState() bool { return len(h.Active)+len(h.Standby)+len(h.Fault) > 0 }
+func (h *Hook) FollowsState() bool {
+	return len(h.Active)+len(h.Standby)+len(h.Fault)+len(h.Stop) > 0
+}
 
 // Programs returns all that the hook may run.
 func (h *Hook) Programs() (all []Program) {
-	for _, command := range [][]string{h.Command, h.Active, h.Standby, h.Fault} {
+	for _, command := range [][]string{h.Command, h.Active, h.Standby, h.Fault, h.Stop} {
 		if len(command) > 0 {
-			all = append(all, Program{Command: command, User: h.User, Timeout: h.Timeout})
+			p := h.Program
+			p.Command = command
+			all = append(all, p)
 		}
 	}
 	return all

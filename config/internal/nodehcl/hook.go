@@ -23,7 +23,7 @@ func (p *parser) hook(c *hclsyntax.Block) *config.Hook {
 	h.Timeout = 30 * time.Second
 	if readStatePrograms(b, h) {
 		for _, word := range []string{"on", "command"} {
-			b.Misplaced(word, fmt.Sprintf("%q cannot be combined with active, standby or fault", word), "delete it, or give it a hook of its own")
+			b.Misplaced(word, fmt.Sprintf("%q cannot be combined with active, standby, fault or stop", word), "delete it, or give it a hook of its own")
 		}
 		h.Program = b.ProgramSettings(h.Program)
 	} else {
@@ -44,7 +44,7 @@ func (p *parser) hook(c *hclsyntax.Block) *config.Hook {
 	return h
 }
 
-// readStatePrograms reads active, standby and fault, and reports whether the hook has any of them.
+// readStatePrograms reads active, standby, fault and stop, and reports whether the hook has any.
 func readStatePrograms(b *syntax.Body, h *config.Hook) (found bool) {
 	read := func(word, example string) []string {
 		e := b.Attr(word)
@@ -57,6 +57,7 @@ func readStatePrograms(b *syntax.Body, h *config.Hook) (found bool) {
 	h.Active = read("active", "/usr/local/bin/promote")
 	h.Standby = read("standby", "/usr/local/bin/demote")
 	h.Fault = read("fault", "/usr/local/bin/stop")
+	h.Stop = read("stop", "/usr/local/bin/clean-up")
 	return found
 }
 

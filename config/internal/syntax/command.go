@@ -21,16 +21,20 @@ func (b *Body) Program(like config.Program, example string) config.Program {
 	return b.ProgramSettings(like)
 }
 
-// ProgramSettings reads the timeout and the user of a block's programs.
+// ProgramSettings reads the timeout, the user and the group of a block's programs.
 func (b *Body) ProgramSettings(like config.Program) config.Program {
 	b.ProgramTimeout(&like)
-	if e := b.Attr("user"); e != nil {
-		if v, ok := b.Str(e, `"user"`); ok {
-			if like.User = v; !config.IsGoodName(v) && !strings.HasPrefix(v, "_") {
-				b.Errorf(e.Range(), `write a user of /etc/passwd, as in "nobody"`, "%q cannot be the name of a user", v)
+	account := func(word, hint string, name *string) {
+		if e := b.Attr(word); e != nil {
+			if v, ok := b.Str(e, `"`+word+`"`); ok {
+				if *name = v; !config.IsGoodName(v) && !strings.HasPrefix(v, "_") {
+					b.Errorf(e.Range(), hint, "%q cannot be the name of a %s", v, word)
+				}
 			}
 		}
 	}
+	account("user", `write a user of /etc/passwd, as in "nobody"`, &like.User)
+	account("group", `write a group of /etc/group, as in "adm"`, &like.Group)
 	return like
 }
 

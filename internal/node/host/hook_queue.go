@@ -69,6 +69,8 @@ func programFor(c *config.Hook, e Event) (p config.Program, ok bool) {
 		return p, slices.Contains(c.On, e.Kind) && !e.isFaultOfVIP()
 	case e.Name == "":
 		return p, false
+	case e.Kind == config.HookStop:
+		p.Command = c.Stop
 	case e.Kind == config.HookUnfit:
 		p.Command = c.Fault
 	case !e.findsHeld():
@@ -264,6 +266,22 @@ func (o *hook) failure() (f Failure, failed bool) {
 		}
 	}
 	return f, true
+}
+
+// stop queues the end of the agent for each VIP, behind all that waits. After a handover the node
+// goes on, so nothing is queued.
+func (o *hook) stop() {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	if o.now == nil || o.closed {
+		return
+	}
+	for _, name := range slices.Sorted(maps.Keys(o.now.VIPs)) {
+		e := Event{Kind: config.HookStop, Name: name, VIP: o.now.VIPs[name]}
+		if _, wanted := programFor(o.conf, e); wanted {
+			o.add(e)
+		}
+	}
 }
 
 // close ends the repeats. It returns how long a program may still run after a handover.

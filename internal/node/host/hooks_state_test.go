@@ -44,7 +44,7 @@ func stateHook(programs string) *config.Hook {
 	}
 	return &config.Hook{
 		Name: "db", Program: config.Program{Timeout: 30 * time.Second},
-		Active: command("active"), Standby: command("standby"), Fault: command("fault"),
+		Active: command("active"), Standby: command("standby"), Fault: command("fault"), Stop: command("stop"),
 	}
 }
 
@@ -181,6 +181,19 @@ func TestAHookFollowsTheState(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestOnlyTheEndOfTheLastAgentRunsStop(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		h := newHookedHost(t, stateHook("active standby stop"))
+		h.become("held")
+		h.upgrade(time.Minute)
+		h.expect("active")
+		h.programs(time.Second, nil)
+		h.become("")
+		h.hooks.Close(10 * time.Second)
+		h.expect("standby stop")
+	})
 }
 
 // One hook may start a daemon, and another one stop it.

@@ -28,7 +28,8 @@ type Result struct {
 // Digest names a program to the parent. Unlike the label of its block, it cannot select a command
 // that an operator has written into node.hcl, but not loaded yet.
 func Digest(p config.Program) string {
-	return fmt.Sprintf("%x", sha256.Sum256(fmt.Appendf(nil, "%q %q %d", p.Command, p.User, p.Timeout)))
+	// Without a group, the text is the one that the parent of a previous version computes.
+	return fmt.Sprintf("%x", sha256.Sum256(fmt.Appendf(nil, "%q %q %d%s", p.Command, p.User, p.Timeout, p.Group)))
 }
 
 // Run runs the job to its end, by the parent if this process has one.
