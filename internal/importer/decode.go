@@ -1,7 +1,6 @@
 package importer
 
 import (
-	"bytes"
 	"regexp"
 	"strings"
 
@@ -23,6 +22,9 @@ var untilComment = map[Program]*regexp.Regexp{
 	Nginx:      regexp.MustCompile(`^(?:(?:[^"']|` + quoted + `)*?[\s;{}])??#`),
 }
 
+// pemBlock matches the first line of a block of PEM, and not the same words within a directive.
+var pemBlock = regexp.MustCompile(`(^|[\r\n])[ \t]*-----BEGIN `)
+
 // decoding returns opts with a Read that decodes the files that a program's configuration names.
 func decoding(opts Options, p Program) Options {
 	read := opts.Read
@@ -39,7 +41,7 @@ func decoding(opts Options, p Program) Options {
 // decode returns the text of a program's file in UTF-8, with line feeds.
 func decode(name string, file []byte, p Program) (text []byte, err error) {
 	file = clean(file)
-	if bytes.Contains(file, []byte("-----BEGIN ")) {
+	if pemBlock.Match(file) {
 		// PEM may have any line ends, and everything outside its blocks is a comment.
 		return []byte(plaintext.Comment(strings.ReplaceAll(string(file), "\r", "\n"))), nil
 	}

@@ -122,7 +122,7 @@ func TestOptionsThatLookLikeTuningAreReported(t *testing.T) {
 		{inInstance, "garp_master_refresh 29", "garp_master_refresh 30", "every 30 s"},
 		{inInstance, "garp_master_refresh 1", "garp_master_refresh 0", "every 30 s"},
 		{inInstance, "vrf blue", "", "decide:"},
-		{inInstance, "notify_backup /a\nnotify_stop /b", "notify_stop /b", "runs instead"},
+		{inInstance, "notify_stop /a\nnotify_stop /b", "notify_stop /b", "runs only the first"},
 		{inInstance, "virtual_ipaddress {\n192.0.2.9 label eth0:1\n}", "", "`label`"},
 		{inService, "persistence_granularity 255.255.255.0", "persistence_granularity 255.255.255.255", "its network"},
 		{inService, "hysteresis 2", "quorum 1", "no such option"},

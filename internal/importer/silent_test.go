@@ -2,6 +2,7 @@ package importer
 
 import (
 	"fmt"
+	"os"
 	"slices"
 	"strings"
 	"testing"
@@ -76,7 +77,7 @@ func decisions(t *testing.T, vrrp bool, texts ...string) (all []string) {
 	for i, text := range texts {
 		files = append(files, File{Name: fmt.Sprint("lb", i), Data: []byte(strings.ReplaceAll(text, " ; ", "\n") + "\n")})
 	}
-	res, err := Import(files, Options{VRRP: vrrp, Glob: nothing, List: nothing})
+	res, err := Import(files, Options{VRRP: vrrp, Read: func(string) ([]byte, error) { return nil, os.ErrNotExist }, Glob: nothing, List: nothing})
 	if err != nil {
 		t.Fatal(err)
 	}

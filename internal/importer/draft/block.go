@@ -52,6 +52,12 @@ func (b *Block) Set(word, value string, above ...string) {
 	b.Items = append(b.Items, Item{Above: above, Word: word, Value: value})
 }
 
+// Replace is Set for an attribute of which only the last value counts.
+func (b *Block) Replace(word, value string) {
+	b.remove(word)
+	b.Set(word, value)
+}
+
 // Number adds an attribute whose value the file has as text, unless it is no number.
 func (b *Block) Number(word, value string) {
 	if n, err := strconv.ParseUint(value, 10, 31); err == nil {

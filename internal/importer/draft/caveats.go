@@ -35,6 +35,30 @@ var (
 
 	ProxyInFront = Caveat{Why: "skein replaces a client's X-Forwarded-For: behind a CDN or proxy, write its addresses into `trusted`"}
 
+	StrictServerTLS = Caveat{
+		Why: "skein cannot use a server that renegotiates TLS 1.2, as IIS may, or whose certificate is malformed",
+		Way: "try a request to each server before the switch",
+	}
+	OwnCharset = Caveat{
+		Why: "skein adds no charset to scripts, styles and the responses of servers, and declares its other text files as UTF-8",
+		Way: "set Content-Type in `response_headers`",
+	}
+	FoundScript = Caveat{
+		Why: "SCRIPT_NAME is the path of the script that runs, and PATH_INFO what follows it",
+		Way: "`params` in the `fastcgi` block sets other values",
+	}
+	OneRealIP = Caveat{
+		Why: "skein finds the client's address in one way for a whole port, and the `real_ip` settings differ here",
+		Way: "write the same `set_real_ip_from` and `real_ip_header` for all servers of the port, and import again",
+	}
+	NoListener    = Caveat{Why: "it has no server, so its port stays closed; haproxy responds with 503 there"}
+	FirstRealm    = Caveat{Why: "all logins with this list of users have the realm of the first"}
+	LargestOfPort = Caveat{Why: "skein has one value for a whole port, which is the largest of its servers and locations"}
+	ShellLine     = Caveat{
+		Why: "it runs as a shell would run it, as in keepalived before 2.0; later versions pass |, ;, > and & on as arguments",
+		Way: "if your keepalived is 2.0 or later, check the command in node.hcl",
+	}
+
 	SmallBodies = Caveat{
 		Why: "skein compresses only bodies of 1 KiB or more, and by its own rules",
 		Way: "`compression_minimum` sets the size",
@@ -42,7 +66,7 @@ var (
 )
 
 // routine are the caveats that most imports have, and that seldom matter.
-var routine = []Caveat{HostCase, FileStatuses, OwnHash, ServedFiles, CombinedLog, FirstLocationLogs, SmallBodies, ProxyInFront, anyRate}
+var routine = []Caveat{HostCase, FileStatuses, OwnHash, ServedFiles, CombinedLog, FirstLocationLogs, SmallBodies, ProxyInFront, StrictServerTLS, anyRate}
 
 // AddCaveat notes c at a line, unless the file of that line has it already. ProxyInFront concerns
 // nearly every file, so a report has it once.

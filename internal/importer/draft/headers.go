@@ -14,6 +14,8 @@ type Headers struct {
 	Replace []Replacement // of what the other side says
 	Unknown []string      // of Remove: those that the other program sets to a value that skein does not have
 	Then    []Stage       // They follow in order, and each sees the result of what precedes it.
+
+	RemoveAlways []string // These of Remove are also removed from skein's own errors.
 }
 
 // Stage is changes of a response that depend on it. They have no further stages.
@@ -33,12 +35,13 @@ func (h Headers) stages() []Stage {
 // addToResponses writes the blocks `response_headers`.
 func (h Headers) addToResponses(b *Block) {
 	for _, s := range h.stages() {
-		inner := s.block("response_headers")
-		inner.Above = s.Above
-		if !s.When.IsAlways() {
-			inner.Items = slices.Insert(inner.Items, 0, Item{Word: "when", Value: s.When.String()})
+		for _, inner := range s.blocks("response_headers") {
+			inner.Above, s.Above = s.Above, nil
+			if !s.When.IsAlways() {
+				inner.Items = slices.Insert(inner.Items, 0, Item{Word: "when", Value: s.When.String()})
+			}
+			b.Add(inner)
 		}
-		b.Add(inner)
 	}
 }
 
@@ -48,6 +51,7 @@ type Field struct {
 	Value Text
 
 	NotOnErrors bool
+	Always      bool // skein's own errors get it too, such as 401 and 503.
 }
 
 // Replacement has With, in which $1 is a group, in the place of what an expression matches in the value of a field.
@@ -91,6 +95,7 @@ func (h Headers) and(more Headers) Headers {
 	return Headers{
 		Remove: concat(h.Remove, more.Remove), Replace: concat(h.Replace, more.Replace), Unknown: concat(h.Unknown, more.Unknown),
 		Set: concat(written(h.Set), more.Set), Add: concat(written(h.Add), more.Add), Then: more.Then,
+		RemoveAlways: concat(h.RemoveAlways, more.RemoveAlways),
 	}
 }
 
@@ -197,6 +202,10 @@ func (h Headers) distribute(to func(key string) *Headers) {
 		part := to(headerKey(name))
 		part.Remove = append(part.Remove, name)
 	}
+	for _, name := range h.RemoveAlways {
+		part := to(headerKey(name))
+		part.RemoveAlways = append(part.RemoveAlways, name)
+	}
 	for _, f := range h.Set {
 		part := to(headerKey(f.Name))
 		part.Set = append(part.Set, f)
@@ -233,6 +242,9 @@ func (h Headers) block(kind string) *Block {
 	}
 	if names := h.notOnErrors(); names != nil {
 		inner.Set("not_on_errors", OneOrList(names))
+	}
+	if h.isAlways() {
+		inner.Set("always", "true")
 	}
 	return inner
 }
@@ -299,7 +311,7 @@ func (h Headers) String() string {
 		stages.WriteString(s.When.String() + s.String() + "\n")
 	}
 	return stages.String() + strings.Join(h.Remove, ",") + " " + fields(h.Set) + " " + fields(h.Add) + " " + (Headers{Replace: h.Replace}).replaced() +
-		strings.Join(h.notOnErrors(), ",")
+		strings.Join(h.notOnErrors(), ",") + " " + strings.Join(h.alwaysKeys(), ",")
 }
 
 func (h Headers) replaced() string {

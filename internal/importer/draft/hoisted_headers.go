@@ -58,14 +58,22 @@ func takeHeaders(b, shared *Block, routes []*Block, kind string, consents func(r
 	if taken.empty() {
 		return
 	}
+	always := taken.alwaysKeys()
 	for i, r := range routes {
 		if lifted[i] != nil {
 			_, own[i] = own[i].split(lifted[i]...)
 		}
 		own[i].Remove = concat(own[i].Remove, removed[i])
+		for _, name := range removed[i] {
+			if slices.Contains(always, headerKey(name)) {
+				own[i].RemoveAlways = concat(own[i].RemoveAlways, []string{name})
+			}
+		}
 		r.setHeaders(kind, own[i])
 	}
-	shared.Add(taken.block(kind))
+	for _, b := range taken.blocks(kind) {
+		shared.Add(b)
+	}
 }
 
 // plainHeaders returns each route's changes without a condition, and the keys of the headers that
@@ -124,6 +132,8 @@ func (b *Block) setHeaders(kind string, h Headers) {
 		b.Items = slices.Delete(b.Items, at, at+1)
 	}
 	if !h.empty() {
-		b.Items = slices.Insert(b.Items, at, Item{Block: h.block(kind)})
+		for n, inner := range h.blocks(kind) {
+			b.Items = slices.Insert(b.Items, at+n, Item{Block: inner})
+		}
 	}
 }

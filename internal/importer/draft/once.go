@@ -91,7 +91,7 @@ func (h hoister) hoist(b, f *Block) {
 		return objects
 	})
 	takeHeaders(b, shared, routes, "response_headers", func(r *Block, name string, edits Headers) consent {
-		return h.toResponseHeader(r, f, name, edits)
+		return h.toResponseHeader(r, name, edits)
 	})
 	if b != f {
 		showsNone := func(r *Block) bool { return r.Has("redirect") && len(r.itemsOf("page")) == 0 }
@@ -105,8 +105,8 @@ func (h hoister) servesFiles(route *Block) bool {
 	return h.onlyFiles[to.Backend]
 }
 
-// toResponseHeader returns how a route of the frontend f takes edits of a header that it lacks.
-func (h hoister) toResponseHeader(r, f *Block, name string, edits Headers) consent {
+// toResponseHeader returns how a route takes edits of a header that it lacks.
+func (h hoister) toResponseHeader(r *Block, name string, edits Headers) consent {
 	if fetchesPage(r) || r.route.leads() && !h.servesFiles(r) {
 		return objects // Its server may send that header.
 	}
@@ -121,8 +121,6 @@ func (h hoister) toResponseHeader(r, f *Block, name string, edits Headers) conse
 	case written == nil || sentByItself.MatchString(name):
 		return objects
 	case do.Status >= 400 && !onErrors:
-		return indifferent
-	case do.Status == 403 && r.route.base == "deny" && f.Original == "": // nginx sends them there too.
 		return indifferent
 	}
 	return undoes

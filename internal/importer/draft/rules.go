@@ -53,11 +53,33 @@ func (d *Draft) liftRules(f *Frontend, backends map[string]*Backend) (rules []*B
 		}
 		c := r.Do.(Change)
 		name := slices.Concat(c.Request.names(), c.Response.names(), c.Limits, []string{"login"})[0]
+		if r.ServersOnly && !c.Response.empty() && f.mayRespond(r.When, backends) {
+			c.Response = Headers{Then: []Stage{{When: fromBackend, Headers: c.Response}}}
+		}
 		b := route{at: r.Place, above: r.Above, name: Unique(Name(name), names), when: r.When, change: c}.block(false)
 		b.Kind, d.hasRules = "rule", true
 		rules = append(rules, b)
 	}
 	return rules, &without
+}
+
+// mayRespond reports whether some requests for which when is true get a redirect or a fixed
+// response, from f or from one of its backends.
+func (f *Frontend) mayRespond(when Cond, backends map[string]*Backend) bool {
+	responds := func(r Rule) bool {
+		switch r.Do.(type) {
+		case Respond, Redirect:
+			return !r.When.isApartFrom(when)
+		}
+		return false
+	}
+	for name, b := range backends {
+		closed := len(b.Servers) == 0 && !b.Serverless
+		if (closed || slices.ContainsFunc(concat(b.Rules, b.Choices), responds)) && f.Leads(name) {
+			return true
+		}
+	}
+	return slices.ContainsFunc(f.Rules, responds)
 }
 
 // escapes reports whether an earlier rule ends some requests for which the change c of r matters.
@@ -177,7 +199,7 @@ func writeAddressRules(site, f *Block) {
 		return
 	}
 	for i, b := range own {
-		rule := addressRule(b)
+		rule := addressRule(b, f.Original == "")
 		if rule == nil || i == len(own)-1 && !site.Has("backend") ||
 			slices.ContainsFunc(earlier, func(o *Block) bool { return !o.route.when.isApartFrom(b.route.when) }) {
 			earlier = append(earlier, b)
@@ -188,11 +210,15 @@ func writeAddressRules(site, f *Block) {
 	}
 }
 
-// addressRule returns the rule that does the same as a route, or nil.
-func addressRule(b *Block) *Block {
+// addressRule returns the rule that does the same as a route, or nil. The refusal of a rule gets
+// the headers with `always` of the request's route. In nginx, these are the headers of b.
+func addressRule(b *Block, ofNginx bool) *Block {
 	do, _ := b.route.do.(Respond)
-	if do.Status != 403 || do.Body != nil || do.Delay > 0 ||
-		slices.ContainsFunc(b.Items, func(i Item) bool { return !isCondition(i) && i.key() != "respond" }) {
+	needsRoute := func(i Item) bool {
+		inherited := ofNginx && i.key() == "response_headers" && i.Block.Has("always")
+		return !isCondition(i) && i.key() != "respond" && !inherited
+	}
+	if do.Status != 403 || do.Body != nil || do.Delay > 0 || slices.ContainsFunc(b.Items, needsRoute) {
 		return nil
 	}
 	_, when := b.route.when.pick("host")

@@ -82,7 +82,7 @@ func (r *reader) resolver(s *section) {
 		}
 		address, unset := r.lex.expand(l.word(2))
 		r.unset(l, unset)
-		address = bracketed(strings.TrimPrefix(strings.TrimPrefix(address, "udp@"), "tcp@"))
+		address = bracketed(withoutFamily(withoutFamily(address, "udp"), "tcp"))
 		if _, err := netip.ParseAddr(address); err == nil {
 			address = net.JoinHostPort(address, "53")
 		}

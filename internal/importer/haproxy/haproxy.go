@@ -42,7 +42,7 @@ type reader struct {
 	user         string // as which haproxy runs its scripts
 	lists        map[string]bool
 	addressLists map[string]*addressList // by name
-	listed       map[string]bool         // userlists that were written
+	realms       map[string]string       // of the userlists that are written
 	userlists    map[string]string       // their names, by the lists and groups that they unite
 	onePage      bool                    // the pages of `defaults` are those of all
 	replaced     []string                // Other backends do the work of these, by their names in the file.
@@ -60,7 +60,7 @@ func newReader(d *draft.Draft, opts draft.Options) *reader {
 	return &reader{
 		opts: opts, lex: lexer{env: environment{outer: opts.Env}, budget: &d.Budget}, draft: d, tools: tools{services: map[string]string{}, logins: map[string]string{}},
 		users: map[string][]line{}, errorFiles: map[string][]line{}, taken: map[string]bool{}, frontends: map[string]bool{}, maps: map[string]bool{}, tables: map[string]*draft.Map{},
-		listens: map[string]*section{}, sites: map[string]*site{}, names: map[string]string{}, lists: map[string]bool{}, listed: map[string]bool{}, caches: map[string]*section{}, apps: map[string]*section{}, limited: map[string]bool{},
+		listens: map[string]*section{}, sites: map[string]*site{}, names: map[string]string{}, lists: map[string]bool{}, realms: map[string]string{}, caches: map[string]*section{}, apps: map[string]*section{}, limited: map[string]bool{},
 		userlists: map[string]string{}, bandwidths: map[draft.Place]string{},
 		addressLists: map[string]*addressList{}, counts: map[string]line{}, vars: map[string]string{},
 	}

@@ -106,3 +106,16 @@ func (r *reader) unconverted(l line, at, word, value string) {
 		r.note(l, draft.Decide, "skein has no such option", "")
 	}
 }
+
+// noteUnknownOptions reports the words of l that are neither one of the flags, nor one of the
+// options with its value.
+func (r *reader) noteUnknownOptions(l line, words []string, flags, options string) {
+	for i := 0; i < len(words); i++ {
+		switch word := strings.ToLower(words[i]); {
+		case slices.Contains(strings.Fields(options), word):
+			i++
+		case !slices.Contains(strings.Fields(flags), word):
+			r.note(l, draft.Changed, "`"+words[i]+"` was not used", "")
+		}
+	}
+}

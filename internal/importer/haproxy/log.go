@@ -136,7 +136,7 @@ func logTarget(s string) string {
 	case path.IsAbs(strings.TrimPrefix(s, "unix@")):
 		return "syslog"
 	}
-	s = strings.TrimPrefix(strings.TrimPrefix(strings.TrimPrefix(s, "udp@"), "ipv4@"), "ipv6@")
+	s = withoutFamily(s, "udp")
 	host, port, err := net.SplitHostPort(bracketed(s))
 	if err != nil {
 		host, port = strings.Trim(s, "[]"), "514"

@@ -16,6 +16,7 @@ func (t *site) redirect(words []string, when draft.Cond) ([]draft.Rule, error) {
 	if at < 0 || at+1 >= len(args) {
 		return nil, &impossible{"it has no target", ""}
 	}
+	t.r.noteUnknownOptions(t.now, args, "drop-query keep-query append-slash ignore-empty", "location prefix scheme code set-cookie set-cookie-fmt clear-cookie")
 	kind := strings.ToLower(args[at])
 	to, err := text(args[at+1])
 	if err != nil {

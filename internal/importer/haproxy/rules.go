@@ -584,5 +584,8 @@ func response(l line, when draft.Cond) ([]draft.Rule, error) {
 	default:
 		return nil, &impossible{"skein has no `http-response " + action + "`", ""}
 	}
+	if strings.EqualFold(l.word(0), "http-after-response") {
+		h = h.Always()
+	}
 	return one("", when, draft.Change{Response: h}), nil
 }

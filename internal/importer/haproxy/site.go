@@ -202,7 +202,7 @@ func (t *site) setting(word string, l line) bool {
 	case "timeout":
 		t.time(strings.ToLower(l.word(1)), l.word(2), l)
 	case "clitimeout", "srvtimeout", "contimeout":
-		t.time(map[string]string{"clitimeout": "client", "srvtimeout": "server", "contimeout": "connect"}[word], l.word(1), l)
+		t.time(oldTimeouts[word], l.word(1), l)
 	case "acl":
 		t.acls[l.word(1)] = append(t.acls[l.word(1)], l)
 	case "default_backend":
@@ -265,6 +265,7 @@ func (t *site) serverSide(word string, l line) bool {
 	case "cookie":
 		return t.keep(&t.cookie, l)
 	case "stick-table":
+		t.r.noteUnknownOptions(l, l.from(1), "", "type len size expire peers store srvkey")
 		return t.keep(&t.table, l)
 	case "stick":
 		if t.stick.no > 0 && t.stick.word(2) != l.word(2) && l.word(1) == "on" {
@@ -377,6 +378,9 @@ func (t *site) other(word string, l line) {
 	}
 }
 
+// oldTimeouts has the present names of keywords that HAProxy has removed.
+var oldTimeouts = map[string]string{"clitimeout": "client", "srvtimeout": "server", "contimeout": "connect"}
+
 // time takes in a time-out. A number without a unit is milliseconds.
 func (t *site) time(name, value string, l line) {
 	d, ok := duration(value)
@@ -391,6 +395,9 @@ func (t *site) time(name, value string, l line) {
 	if strings.HasSuffix(name, "-fin") {
 		t.r.note(l, draft.Changed, "half-closed connections have the timeout of their side", "")
 		return
+	}
+	if !slices.Contains(strings.Fields("client server connect tunnel queue check tarpit http-request http-keep-alive"), name) {
+		t.r.note(l, draft.Changed, "skein has no such timeout", "")
 	}
 	t.times[name] = d
 }

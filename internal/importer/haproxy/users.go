@@ -13,7 +13,7 @@ func (t *site) auth(l line, args []string, when draft.Cond) ([]draft.Rule, error
 	if lists == nil {
 		return nil, &impossible{"it does not name a userlist", "write a `userlist`, and `auth` in the frontend or a route"}
 	}
-	realm := ""
+	realm := t.name
 	if len(args) > 1 && args[0] == "realm" {
 		realm = args[1]
 	}
@@ -75,7 +75,10 @@ func (r *reader) usersOf(name string) (users []string) {
 // user.
 func (r *reader) userlist(l line, lists []string, realm string) string {
 	name := r.userlistName(lists...)
-	if r.listed[name] {
+	if first, listed := r.realms[name]; listed {
+		if first != realm {
+			r.caveat(l, draft.FirstRealm)
+		}
 		return name
 	}
 	var users []string
@@ -98,6 +101,6 @@ func (r *reader) userlist(l line, lists []string, realm string) string {
 		return ""
 	}
 	r.draft.Parts = append(r.draft.Parts, b)
-	r.listed[name] = true
+	r.realms[name] = realm
 	return name
 }

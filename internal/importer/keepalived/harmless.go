@@ -23,7 +23,7 @@ var harmless = []struct{ words, why string }{
 		priority rt_priority max_auto_priority min_auto_priority_delay no_swap cpu_affinity rlimit_rttime
 		netlink_cmd_rcv_bufs netlink_cmd_rcv_bufs_force netlink_monitor_rcv_bufs netlink_monitor_rcv_bufs_force
 		process_monitor_rcv_bufs process_monitor_rcv_bufs_force rx_bufs_policy rx_bufs_multiplier
-		kernel_rx_buf_size random_seed data_use_instance script_user lvs_id lvs_flush lvs_flush_on_stop
+		kernel_rx_buf_size random_seed data_use_instance lvs_id lvs_flush lvs_flush_on_stop
 		iptables ipsets namespace_with_ipsets nftables nftables_priority nftables_counters nftables_ifindex`,
 		"it concerns only keepalived's own processes and tables"},
 	{`snmp_socket snmp_name dbus_service_name startup_script_timeout shutdown_script_timeout default_interface
@@ -31,6 +31,8 @@ var harmless = []struct{ words, why string }{
 		omega regex_no_match regex_options regex_stack regex_min_offset regex_max_offset`,
 		"it only adjusts another line, which is reported if the file has it"},
 	{`alpha warmup fast_recovery`, "the first check decides whether a server is up"},
+	{`global_tracking sync_group_tracking_weight`, "the addresses of a group always move together"},
+	{`init_fail`, "a host is unhealthy until the first result of its check"},
 	{`sh-fallback mh-fallback`, "the clients of a server that is down always get another one"},
 	{`lvs_sync_daemon lvs_sync_daemon_interface lvs_sync_daemon_inteface`,
 		"nodes always copy the connections that the kernel forwards"},

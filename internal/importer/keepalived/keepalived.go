@@ -97,6 +97,7 @@ func (r *reader) top(n node, h *host) {
 		h.instances = append(h.instances, n)
 	case "vrrp_sync_group":
 		h.groups = append(h.groups, n)
+		r.unreadInGroup(n)
 		if g, ok := n.find("group"); ok {
 			for _, member := range g.inner {
 				for _, w := range member.words {
@@ -114,9 +115,9 @@ func (r *reader) top(n node, h *host) {
 	case "global_defs":
 		h.global = n
 		for _, g := range n.inner {
-			if w := strings.ToLower(g.words[0]); w == "script_user" && g.word(1) != "root" {
-				h.user = g.word(1)
-			} else if mails := strings.HasPrefix(w, "notification_email") || w == "smtp_server"; w != "router_id" && !mails && !r.inVRRPBlock(g) {
+			w := strings.ToLower(g.words[0])
+			isRead := strings.HasPrefix(w, "notification_email") || w == "smtp_server" || w == "router_id" || w == "script_user"
+			if !isRead && !r.inVRRPBlock(g) {
 				r.unconverted(g)
 			}
 		}
@@ -134,6 +135,16 @@ func (r *reader) top(n node, h *host) {
 		}
 	default:
 		r.unconverted(n)
+	}
+}
+
+// unreadInGroup notes the lines of a vrrp_sync_group that are not converted.
+func (r *reader) unreadInGroup(group node) {
+	const read = "group notify notify_master notify_backup notify_fault notify_stop track_interface track_script track_process track_file track_bfd"
+	for _, n := range group.inner {
+		if !slices.Contains(strings.Fields(read), strings.ToLower(n.word(0))) {
+			r.unconverted(n)
+		}
 	}
 }
 

@@ -1,7 +1,6 @@
 package keepalived
 
 import (
-	"cmp"
 	"regexp"
 	"slices"
 	"strings"
@@ -16,7 +15,7 @@ func (r *reader) miscCheck(service, check node, backend string, c *draft.Block) 
 		if !strings.EqualFold(s.words[0], "real_server") {
 			continue
 		}
-		own := miscCommand(s)
+		own := r.miscCommand(s)
 		if own == nil || common != nil && !slices.Equal(common, own) {
 			return false
 		}
@@ -25,9 +24,7 @@ func (r *reader) miscCheck(service, check node, backend string, c *draft.Block) 
 	script := &draft.Block{Kind: "script", Name: backend}
 	script.Set("command", draft.List(common))
 	user, _ := check.find("user")
-	if name := cmp.Or(user.word(1), r.hosts[0].user); name != "" {
-		script.Set("user", draft.Quote(name))
-	}
+	r.accountOf(r.hosts[0], user, 1).write(script)
 	c.Name = "script"
 	c.Set("name", draft.Quote(r.draft.AddScript(script)))
 	r.note(check, draft.Changed, "the script is in the text for node.hcl", "")
@@ -38,13 +35,13 @@ func (r *reader) miscCheck(service, check node, backend string, c *draft.Block) 
 }
 
 // miscCommand returns the command that checks a server, with variables for its address and port; nil: it has none.
-func miscCommand(server node) []string {
+func (r *reader) miscCommand(server node) []string {
 	check, _ := server.find("MISC_CHECK")
 	path, ok := check.find("misc_path")
 	if !ok {
 		return nil
 	}
-	words := command(strings.Join(path.words[1:], " "))
+	words := r.checkCommand(path)
 	address := regexp.MustCompile(`(^|[^\w.])` + regexp.QuoteMeta(server.word(1)) + `($|[^\w.])`)
 	if words[0] == "/bin/sh" && len(words) == 3 && !strings.Contains(words[2], "'") {
 		words[2] = address.ReplaceAllString(words[2], "${1}$${SKEIN_ADDRESS}$2")

@@ -12,14 +12,14 @@ var (
 	onlyLocation  = draft.Caveat{Why: "skein edits Location but not Refresh, and adds no scheme and host to a path"}
 	halfClosed    = draft.Caveat{Why: "a connection counts until both sides have ended it; in nginx, until one has"}
 	noErrorLog    = draft.Caveat{Why: "refusals are only in the access log, so fail2ban's filters for the error log find none", Way: "use the filter skein-auth, or `ban` in a `limit`"}
-	foundScript   = draft.Caveat{Why: "SCRIPT_NAME is the path of the script that runs, and PATH_INFO what follows it", Way: "`params` in the `fastcgi` block sets other values"}
 	commonName    = draft.Caveat{Why: "a server's certificate needs an alternative name; if it is refused, HTTP clients get 503 for 502"}
 )
 
 var (
-	pathUse     = draft.Pattern(`\$\{?(document_)?uri\b`)
-	clientsText = draft.Pattern(`\$\{?(arg|cookie|http)_`)
-	passWithURI = draft.Pattern(`://(unix:[^:]*:|[^/]*[^/:])/`)
+	pathUse      = draft.Pattern(`\$\{?(document_)?uri\b`)
+	clientsText  = draft.Pattern(`\$\{?(arg|cookie|http)_`)
+	secureScheme = draft.Pattern(`(?i)^(https|grpcs)://`)
+	passWithURI  = draft.Pattern(`://(unix:[^:]*:|[^/]*[^/:])/`)
 )
 
 func (r *reader) caveat(d directive, c draft.Caveat) {
@@ -30,7 +30,7 @@ func (r *reader) caveat(d directive, c draft.Caveat) {
 func (r *reader) noteCaveats(d directive) {
 	is := func(names ...string) bool { return slices.Contains(names, d.name()) }
 	switch {
-	case is("proxy_pass") && passWithURI().MatchString(d.arg(1)), is("rewrite") && group().MatchString(d.arg(2)):
+	case is("proxy_pass") && passWithURI().MatchString(d.arg(1)), is("rewrite") && (group().MatchString(d.arg(2)) || strings.Contains(d.arg(2), "$request_uri") && outside(d)):
 		r.caveat(d, draft.KeptEscapes)
 	case is("proxy_redirect") && d.arg(1) != "off":
 		r.caveat(d, onlyLocation)
@@ -40,6 +40,9 @@ func (r *reader) noteCaveats(d directive) {
 		r.caveat(d, noErrorLog)
 	case is("location") && refusesBySlash(d):
 		r.caveat(d, draft.FinalSlash)
+	}
+	if is("proxy_pass", "grpc_pass") && secureScheme().MatchString(d.arg(1)) || is("proxy_ssl") && d.arg(1) == "on" {
+		r.caveat(d, draft.StrictServerTLS)
 	}
 	if is("add_header", "proxy_set_header", "proxy_pass", "return", "rewrite") && pathUse().MatchString(d.args()) {
 		r.caveat(d, draft.SentPath)

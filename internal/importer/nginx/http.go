@@ -237,6 +237,7 @@ func (r *reader) frontend(sites []*site, first int, listeners []draft.Listener, 
 			host = draft.And(host, draft.Not(draft.Or(earlier...)))
 		}
 		f.FileRules = append(f.FileRules, s.fileRules(own, host)...)
+		f.FileRules = append(f.FileRules, s.charsetRule(host)...)
 		return own
 	}
 	for _, s := range byNames(sites, first) {

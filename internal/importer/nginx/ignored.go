@@ -102,7 +102,7 @@ func (s *site) userlist(l location) (list string, closed bool) {
 	file := files[0].arg(1)
 	if name, done := s.r.listed[file]; done {
 		if name != "" && s.r.listed[file+"\n"+realms[0].arg(1)] == "" {
-			s.r.note(realms[0], draft.Changed, "all logins with this file of passwords have the realm of the first", "")
+			s.r.note(realms[0], draft.Changed, draft.FirstRealm.Why, "")
 		}
 		return name, name == ""
 	}

@@ -39,6 +39,9 @@ func (s *site) located(l location, rules []draft.Rule) []draft.Rule {
 		r.Located, r.With.Logging = true, cmp.Or(r.With.Logging, s.logging(l))
 		answer, answers := r.Do.(draft.Respond)
 		_, redirects := r.Do.(draft.Redirect)
+		if h := r.With.Response; answers && answer.Status >= 400 && len(h.Set)+len(h.Add) == 0 && r.Name != "undecided" {
+			r.With.Response = s.headed(l, answer).Response
+		}
 		for _, p := range pages {
 			// Besides the status of the route itself, only that for a large body can occur without a server.
 			statuses := p.Items[0].Value

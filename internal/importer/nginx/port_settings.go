@@ -68,7 +68,7 @@ func (r *reader) largest(sites []*site, word string, usual int, value func(direc
 		if d.name() == "" {
 			d = most
 		}
-		r.note(d, draft.Changed, "skein has one value for a whole port, which is the largest of its servers and locations", "")
+		r.note(d, draft.Changed, draft.LargestOfPort.Why, "")
 	}
 	return most
 }

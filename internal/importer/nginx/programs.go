@@ -83,7 +83,7 @@ func (s *site) toPrograms(l location, when draft.Cond) (draft.Rule, bool) {
 	}
 	do := draft.Change{Response: s.responseHeaders(l), Compression: s.compression(l), Limits: s.limits(l), Bandwidth: s.bandwidth(l)}
 	if do.Rewrite = s.rewritten(l, "", ""); always != "" { // The path must not choose another program.
-		s.r.caveat(l.directive, foundScript)
+		s.r.caveat(l.directive, draft.FoundScript)
 		if l.cameBy == nil || !strings.HasPrefix(l.cameBy.arg(2), always+"?") {
 			do.Rewrite = []draft.Item{{Word: "replace",
 				Value: draft.List([]string{"^(?:" + regexp.QuoteMeta(always) + "(/.*)|.*)$", always + "$1"})}}
@@ -102,6 +102,9 @@ func (s *site) toPrograms(l location, when draft.Cond) (draft.Rule, bool) {
 
 // program is the backend to which a location's `fastcgi_pass` leads; nil: it is noted why there is none. Each directory of programs has one of its own.
 func (s *site) program(l location) *program {
+	if !s.findsClientInHeader() { // nginx passes the client's header on.
+		s.r.caveat(l.directive, draft.ProxyInFront)
+	}
 	r, pass := s.r, l.last("fastcgi_pass")
 	to := strings.TrimSuffix(pass.arg(1), ":")
 	if strings.Contains(to, "$") {
@@ -298,7 +301,7 @@ func (s *site) params(l location, scripts bool) (all []string) {
 	for _, d := range s.nearest(l, "fastcgi_param") {
 		name, value := d.arg(1), d.arg(2)
 		if scripts && (name == "SCRIPT_NAME" || name == "PATH_INFO") && !slices.Contains(toldAnyway[name], value) {
-			s.r.caveat(d, foundScript)
+			s.r.caveat(d, draft.FoundScript)
 		}
 		switch {
 		case slices.Contains(toldAnyway[name], value), name == "HTTPS" && value == "on" && s.secure, scripts && slices.Contains(ofScript, name):

@@ -103,10 +103,7 @@ func (s *site) realIPInLocations() bool {
 
 // otherRealIP notes that skein finds the clients of s in another way than nginx.
 func (s *site) otherRealIP() {
-	const (
-		why = "skein finds the client's address in one way for a whole port, and the `real_ip` settings differ here"
-		way = "write the same `set_real_ip_from` and `real_ip_header` for all servers of the port, and import again"
-	)
+	why, way := draft.OneRealIP.Why, draft.OneRealIP.Way
 	if !s.judgesAddresses() {
 		s.r.note(s.directive, draft.Changed, why, way)
 		return

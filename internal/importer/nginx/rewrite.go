@@ -3,6 +3,7 @@ package nginx
 import (
 	"errors"
 	"fmt"
+	"path"
 	"regexp"
 	"slices"
 	"strconv"
@@ -156,10 +157,13 @@ func (s *site) headed(l location, do draft.Action) draft.Change {
 	if status < 400 {
 		added = append(s.expiry(l), added...)
 	}
-	for i := range added {
-		added[i].NotOnErrors = false
+	set := s.moreHeaders(l)
+	if len(set) == 0 && !slices.ContainsFunc(added, func(f draft.Field) bool { return f.Always }) {
+		for i := range added { // Only a block with `always` can meet another status.
+			added[i].NotOnErrors = false
+		}
 	}
-	return draft.Change{Response: draft.Headers{Set: s.moreHeaders(l), Add: added}}
+	return draft.Change{Response: draft.Headers{Set: set, Add: added}}
 }
 
 func routeName(path string, do draft.Action) string {
@@ -208,6 +212,10 @@ func (s *site) contentType(l location) string {
 	}
 	for _, d := range l.all("default_type") {
 		s.r.done[d.id()] = true
+	}
+	// nginx looks up the ending of the request's path first.
+	if kind := textTypes[path.Ext(strings.TrimSuffix(l.path, "$"))]; kind != "" && len(l.all("types")) == 0 {
+		return kind
 	}
 	if all := s.nearest(l, "default_type"); len(all) > 0 && all[0].arg(1) != "application/octet-stream" && all[0].arg(1) != "text/plain" {
 		return all[0].arg(1)

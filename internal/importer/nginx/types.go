@@ -108,3 +108,9 @@ func typesByExtension(table map[string]string) (stages []draft.Stage) {
 
 // xmlTypes run scripts as well, so a table that names one of them protects nothing.
 var xmlTypes = []string{"text/html", "text/xml", "application/xml", "application/xhtml+xml"}
+
+// textTypes has the entries of nginx's mime.types for the texts that a `return` may have.
+var textTypes = map[string]string{
+	".html": "text/html", ".css": "text/css", ".js": "application/javascript", ".json": "application/json",
+	".xml": "text/xml", ".svg": "image/svg+xml", ".txt": "text/plain; charset=utf-8",
+}
