@@ -41,10 +41,7 @@ func (res *Result) Ports() (ports []uint16) {
 		return nil
 	}
 	for _, f := range c.Frontends {
-		ports = append(ports, f.Ports...)
-		if f.TLS != nil {
-			ports = append(ports, f.TLS.Ports...)
-		}
+		ports = append(ports, portsOf(f)...)
 	}
 	slices.Sort(ports)
 	return slices.Compact(ports)

@@ -71,12 +71,12 @@ func (s *stand) observedDifference(t *testing.T, name string, file node, probes 
 		return fmt.Sprintf("the import is not valid: %v\n%s", res.Found, res.Text)
 	}
 	theirs, ours := s.play(t, name, res, verify.Lines(probes))
-	for _, d := range verify.Compare(probes, theirs, ours) {
+	for _, d := range verify.NewJudge(res).Compare(probes, theirs, ours) {
 		if d.Opened || !bySlash(d, file, res.Notes) {
 			return fmt.Sprintf("%s\n-- it: %s\n-- skein: %s\n%s", d.Probe.Line, d.Original, d.Import, res.Text)
 		}
 	}
-	found, err := s.CompareLogs(t.Context(), res.Programs[name], name, s.binary, res, generatedLogs, verify.Agreed(probes, theirs, ours))
+	found, err := s.CompareLogs(t.Context(), res.Programs[name], name, s.binary, res, generatedLogs, verify.NewJudge(res).Agreed(probes, theirs, ours))
 	must(t, err)
 	if found != nil {
 		return fmt.Sprintf("the %s log\n-- it: %s\n-- skein: %s\n%s", found[0].Log, found[0].Original, found[0].Import, res.Text)
@@ -106,7 +106,7 @@ func (s *stand) difference(t *testing.T, name string, file node, probes []verify
 		return n.Kind == draft.Decide || namesDifference.MatchString(n.Why)
 	})
 	theirs, ours := s.play(t, name, res, verify.Lines(probes))
-	for _, d := range verify.Compare(probes, theirs, ours) {
+	for _, d := range verify.NewJudge(res).Compare(probes, theirs, ours) {
 		if d.Opened || !named && !bySlash(d, file, res.Notes) {
 			return fmt.Sprintf("%s\n-- it: %s\n-- skein: %s\n%s", d.Probe.Line, d.Original, d.Import, res.Text)
 		}
@@ -117,7 +117,7 @@ func (s *stand) difference(t *testing.T, name string, file node, probes []verify
 // bySlash reports whether skein refuses a location's path without its final slash, as a note says.
 func bySlash(d verify.Difference, file node, notes []draft.Note) bool {
 	url, _, _ := strings.Cut(strings.Fields(d.Probe.Line)[1], "?")
-	return (d.Import == "401" || d.Import == "403") &&
+	return (strings.HasPrefix(d.Import, "401") || strings.HasPrefix(d.Import, "403")) &&
 		strings.Contains(file.String(), " /"+strings.SplitN(url, "/", 4)[3]+"/ {") &&
 		slices.ContainsFunc(notes, func(n draft.Note) bool { return strings.Contains(n.Why, "final slash") })
 }

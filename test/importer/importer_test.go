@@ -153,10 +153,11 @@ func TestBothAnswerAlike(t *testing.T) {
 		}
 		name := strings.TrimSuffix(filepath.Base(path), ".txt")
 		t.Run(name, func(t *testing.T) {
-			theirs, ours := w.play(t, i.files[0].Name, w.imported(t, i), i.probes)
+			res := w.imported(t, i)
+			theirs, ours := w.play(t, i.files[0].Name, res, i.probes)
 			alike := 0
 			for n, p := range i.probes {
-				if a, b := verify.Align(p, theirs[n], ours[n]); a == b {
+				if a, b := verify.NewJudge(res).Align(p, theirs[n], ours[n]); a == b {
 					alike++
 				} else {
 					t.Errorf("%s\n-- it: %s\n-- skein: %s", p, a, b)

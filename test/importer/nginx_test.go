@@ -85,7 +85,7 @@ func TestDirectivesCombineAsInNginx(t *testing.T) {
 			}
 			theirs, ours := w.play(t, "nginx.conf", res, lines)
 			for i, line := range lines {
-				a, b := verify.Align(line, theirs[i], ours[i])
+				a, b := verify.NewJudge(res).Align(line, theirs[i], ours[i])
 				if closed := asked[i][0] == '!' && undecided(res) && strings.HasPrefix(b, "503"); a != b && !closed {
 					t.Errorf("%s\n-- it: %s\n-- skein: %s", line, a, b)
 				}

@@ -90,11 +90,3 @@ func TestVerifyKnowsTheRefusalOfAnotherFinalSlash(t *testing.T) {
 		location / { proxy_pass http://127.0.0.1:9001; }
 	}`, 0, map[string]int{"\nknown   GET http://other.example:8080/private/\n": 1})
 }
-
-// Only nginx has a Server header of its own, so only its report lists that as not compared.
-func TestVerifyListsOnlyTheProgramsOwnHeaders(t *testing.T) {
-	t.Parallel()
-	const header = "nginx's Server"
-	wantVerified(t, "server { listen 80; return 204; }", 0, map[string]int{header: 1})
-	wantVerified(t, "frontend web\nmode http\nbind :80\nhttp-request return status 204\n", 0, map[string]int{header: 0})
-}

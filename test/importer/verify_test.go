@@ -148,7 +148,7 @@ func TestVerifySaysWhatItHasNotCompared(t *testing.T) {
 			mode tcp
 			external-check command /bin/true
 			server a 127.0.0.1:9001`,
-			[]string{"omitted haproxy.cfg:2", "omitted haproxy.cfg:6", "omitted haproxy.cfg:9", "not compared: timeouts", "not verified"}, nil},
+			[]string{"omitted haproxy.cfg:2", "omitted haproxy.cfg:6", "omitted haproxy.cfg:9", "not compared: the times", "not verified"}, nil},
 	} {
 		cmd := exec.Command(testbinary.Path(t), "import", "--verify", name)
 		cmd.Dir = t.TempDir()
@@ -171,7 +171,7 @@ func TestRawProbeFindsAnOpenedPort(t *testing.T) {
 	must(t, w.Publish("haproxy.cfg", fmt.Sprintf(file, "tcp-request content reject if !HTTP\n")))
 	probes := verify.Values{Streams: []verify.Site{{URL: "http://a.test:8080"}}}.Probes(nil, 0)
 	theirs, ours := w.play(t, "haproxy.cfg", opened, verify.Lines(probes))
-	if found := verify.Compare(probes, theirs, ours); len(found) != 1 || !found[0].Opened {
+	if found := verify.NewJudge(opened).Compare(probes, theirs, ours); len(found) != 1 || !found[0].Opened {
 		t.Errorf("got %+v, want one opened probe", found)
 	}
 }

@@ -46,8 +46,11 @@ func StandIn(c *standin.Copy, files []draft.File, opts draft.Options) {
 			c.Omit(place(s.line), s.line.raw)
 			continue
 		}
-		w.write(s.words)
-		member := []string{"users", standin.User}
+		member, listeners := []string{"users", standin.User}, len(w.Listeners)
+		w.header(s)
+		if t := w.sites[s]; t != nil && len(t.servers) > 0 {
+			w.write([]string{"retries", "0"}) // HAProxy would pause for a second before each further attempt.
+		}
 		for _, l := range s.lines {
 			if s.kind == "userlist" && l.word(0) == "group" { // The copy's only user is in the first group.
 				w.write(append([]string{"group", l.word(1)}, member...))
@@ -65,11 +68,27 @@ func StandIn(c *standin.Copy, files []draft.File, opts draft.Options) {
 				c.Omit(place(l), "HTTP/2 connections that browsers reuse for another name, at "+l.raw)
 			}
 		}
+		if t := w.sites[s]; t != nil {
+			w.timeouts(t, w.Listeners[listeners:])
+		}
 		if s.kind == "userlist" {
 			w.write([]string{"user", standin.User, "insecure-password", standin.Password})
 		}
 	}
 	c.Text = w.out.String()
+}
+
+// header writes the first line of a section. The address that old files have there becomes a
+// `bind`, because HAProxy no longer accepts it.
+func (w *copier) header(s *section) {
+	if w.sites[s] == nil || !strings.Contains(s.word(2), ":") {
+		w.write(s.words)
+		return
+	}
+	w.write(s.words[:2])
+	if words := w.bind(s, line{no: s.no, file: s.file, raw: s.raw, words: []string{"bind", s.word(2)}}); words != nil {
+		w.write(words)
+	}
 }
 
 // experimental is the word of `global` without which haproxy refuses some rules that are copied.
@@ -172,8 +191,11 @@ func (w *copier) copied(s *section, l line) []string {
 			}
 		}
 		return words
+	case word == "errorfile" && w.isMissing(l, l.word(2)): // With an empty one, haproxy would send nothing.
+		w.Omit(place(l), l.raw)
+	case oldTimeouts[word] != "":
+		return []string{"timeout", oldTimeouts[word], l.word(1)}
 	case word == "compression" && slices.Contains([]string{"algo", "algo-res", "type", "type-res", "minsize-res"}, l.word(1)):
-		w.Compresses = true
 		return l.words
 	case verbatim().MatchString(text) && !risky().MatchString(text) && !w.usesOmitted(s, l):
 		if payload().MatchString(text) || word == "use-server" {
@@ -187,6 +209,11 @@ func (w *copier) copied(s *section, l line) []string {
 		w.Omit(place(l), hidden(l).raw)
 	}
 	return nil
+}
+
+func (w *copier) isMissing(l line, file string) bool {
+	_, err := w.r.file(l, file)
+	return draft.Servable(err) != nil
 }
 
 // usesOmitted reports whether the condition of l names an acl that is not in the copy.

@@ -2,6 +2,7 @@ package nginx
 
 import (
 	"fmt"
+	"maps"
 	"regexp"
 	"slices"
 	"strings"
@@ -15,7 +16,11 @@ import (
 func StandIn(c *standin.Copy, files []draft.File, opts draft.Options) {
 	w := &copier{Copy: c, r: newReader(&draft.Draft{}, opts)}
 	w.out.WriteString("events {}\nhttp {\nssl_protocols TLSv1.2 TLSv1.3;\n")
-	w.out.WriteString(usualTypes)
+	w.out.WriteString("types {\n")
+	for _, ending := range slices.Sorted(maps.Keys(standin.Types)) {
+		fmt.Fprintf(&w.out, "%s %s;\n", standin.Types[ending], ending)
+	}
+	w.out.WriteString("}\n")
 	for _, kind := range []string{"client_body", "proxy", "fastcgi", "uwsgi", "scgi"} {
 		fmt.Fprintf(&w.out, "%s_temp_path %q;\n", kind, c.Dir+"/"+kind)
 	}
@@ -35,9 +40,6 @@ func StandIn(c *standin.Copy, files []draft.File, opts draft.Options) {
 	c.Text = w.out.String() + "}\n"
 }
 
-// usualTypes is the part of nginx's mime.types that the probes of compression need.
-const usualTypes = "types { text/html html; text/css css; application/javascript js; application/json json; image/x-icon ico; }\n"
-
 // copier writes the directives of a harmless copy.
 type copier struct {
 	*standin.Copy
@@ -45,7 +47,8 @@ type copier struct {
 	http directive
 	out  strings.Builder
 
-	movesLogs bool // The current server has the caveat FirstLocationLogs.
+	around    []directive // These blocks are being copied, the innermost last.
+	movesLogs bool        // The current server has the caveat FirstLocationLogs.
 }
 
 var (
@@ -56,6 +59,7 @@ var (
 			`auth_request(_set)?|valid_referers|set_real_ip_from|real_ip_(header|recursive)|root|alias|` +
 			`index|try_files|autoindex|expires|add_header|error_page|recursive_error_pages|default_type|` +
 			`client_max_body_size|underscores_in_headers|merge_slashes|(absolute|port_in|server_name_in)_redirect|` +
+			`charset(_types)?|(client_header|client_body|send|keepalive|(proxy|fastcgi)_(connect|read|send))_timeout|` +
 			`gzip(_types|_min_length)?|ssl(_certificate(_key)?|_reject_handshake)?|(map|server_names|variables)_hash_\w+|` +
 			`proxy_(pass|set_header|hide_header|redirect|cookie_\w+|intercept_errors|http_version|method|` +
 			`pass_request_\w+|pass_header)|` +
@@ -65,7 +69,7 @@ var (
 	// irrelevant matches the directives whose absence changes nothing that is compared.
 	irrelevant = sync.OnceValue(func() *regexp.Regexp {
 		return regexp.MustCompile(`log|timeout|buffer|^(gzip|brotli|zstd|keepalive|tcp_|sendfile|` +
-			`types|charset|server_tokens|http[23]|resolver|open_file_cache|aio|reset_timedout)|_temp_|` +
+			`types|server_tokens|http[23]|resolver|open_file_cache|aio|reset_timedout)|_temp_|` +
 			`^ssl_(session|protocols|ciphers|prefer|stapling|dhparam|ecdh|early|trusted)|^proxy_ssl|_next_upstream|` +
 			`^(least_conn|ip_hash|hash|random|zone)$`)
 	})
@@ -76,6 +80,8 @@ var (
 )
 
 func (w *copier) block(parent directive) {
+	w.around = append(w.around, parent)
+	defer func() { w.around = w.around[:len(w.around)-1] }()
 	for _, d := range parent.inner {
 		d.words = slices.Clone(d.words)
 		switch {
@@ -159,9 +165,12 @@ func (w *copier) replace(parent directive, d *directive) bool {
 			isFirst: map[string]bool{}, proxied: map[string]bool{}}
 		for _, l := range s.listeners() {
 			w.Listen(l, s.proxied[fmt.Sprint(l.Address, " ", l.Port)])
+			w.clientTimeouts(*d, uint16(l.Port))
 		}
-	case "gzip":
-		w.Compresses = w.Compresses || d.arg(1) == "on"
+	case "client_max_body_size":
+		if size, ok := bytes(d.arg(1)); ok {
+			standin.Add(&w.BodyLimits, int64(sizeOf(size)))
+		}
 	case "listen":
 		return !slices.Contains(d.words, "quic") && !strings.HasPrefix(d.arg(1), "unix:")
 	case "allow", "deny", "set_real_ip_from":
@@ -171,6 +180,7 @@ func (w *copier) replace(parent directive, d *directive) bool {
 		if d.name() == "fastcgi_pass" {
 			w.missingParams()
 		}
+		w.serverTimeouts(*d)
 		d.words = []string{d.name(), w.target(d.arg(1))}
 	case "set":
 		if len(d.words) == 3 && w.leadsBy(d.arg(1)) {

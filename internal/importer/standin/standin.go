@@ -23,6 +23,12 @@ const (
 	Htpasswd = "ann:$apr1$pepper12$cUp/BgaDaXwv5xBsnQG3J.\n"
 )
 
+// Types has the part of nginx's mime.types that is compared, by the ending of a file.
+var Types = map[string]string{
+	"html": "text/html", "txt": "text/plain", "css": "text/css", "xml": "text/xml", "js": "application/javascript",
+	"json": "application/json", "svg": "image/svg+xml", "ico": "image/x-icon", "png": "image/png",
+}
+
 // Copy is a configuration whose files lie in Dir.
 type Copy struct {
 	Upstreams []Upstream // of nginx
@@ -37,7 +43,8 @@ type Copy struct {
 	Pools   []Pool            // These are the backends, with their checks.
 	Omitted []draft.Note      // These lines affect requests, and are not in the copy.
 
-	Compresses bool // Some responses are compressed with gzip.
+	Timeouts   []Timeout
+	BodyLimits []int64 // in bytes
 
 	// The rules mention these values.
 	Listeners                               []Listener

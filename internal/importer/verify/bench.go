@@ -37,6 +37,8 @@ type Bench struct {
 	host    *lab.Host
 	secure  *tls.Config
 	timeout time.Duration // It bounds each probe.
+
+	recorders []net.Listener
 }
 
 // nginxDirs are where the nginx of most packages writes, unless its file names other places.
@@ -131,9 +133,18 @@ func (b *Bench) makeCertificate(names ...string) error {
 func (b *Bench) Record(network, address, name string) error {
 	l, err := b.host.Listen(network, address)
 	if err == nil {
+		b.recorders = append(b.recorders, l)
 		go record(l, name, b.secure)
 	}
 	return err
+}
+
+// stopRecorders has all recording servers refuse connections from now on.
+func (b *Bench) stopRecorders() {
+	for _, l := range b.recorders {
+		l.Close()
+	}
+	b.recorders = nil
 }
 
 // Installed returns the path of a program.

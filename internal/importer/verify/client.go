@@ -31,6 +31,7 @@ type request struct {
 	host           string   // It is the value of Host.
 	fields         []string
 	body           int
+	expects        bool // It announces the body with Expect, and never sends it.
 	raw            bool // It sends the greeting of SSH instead of a request.
 	route
 }
@@ -75,12 +76,17 @@ func parse(line string) (q request, err error) {
 			q.raw = true
 		case "proxied":
 			q.proxied = true
+		case "Expect:":
+			q.expects, q.fields = true, append(q.fields, part)
 		case "Content-Length:":
 			q.body, _ = strconv.Atoi(value)
 			fallthrough
 		default:
 			q.fields = append(q.fields, part)
 		}
+	}
+	if q.expects {
+		q.body = 0
 	}
 	q.to, err = netip.ParseAddrPort(net.JoinHostPort(address, cmp.Or(q.url.Port(), port)))
 	return q, err
@@ -108,6 +114,7 @@ type client struct {
 
 const (
 	refused = "failed: refused"
+	ended   = "failed: ended"
 	stalled = "failed: no response"
 )
 
@@ -177,13 +184,13 @@ func (c *client) ask(q request) string {
 	var err error
 	if !reused {
 		if conn, err = c.dial(q.route); errors.Is(err, syscall.ECONNRESET) {
-			return "failed: ended"
+			return ended
 		} else if err != nil {
 			return refused
 		}
 	}
 	resp, body, err := c.exchange(conn, q)
-	if err != nil || resp.Close || q.body > 0 && resp.StatusCode >= 300 {
+	if err != nil || resp.Close || q.expects || q.body > 0 && resp.StatusCode >= 300 {
 		conn.Close()
 	} else {
 		if len(c.idle) >= 32 {
@@ -193,7 +200,7 @@ func (c *client) ask(q request) string {
 	}
 	switch {
 	case err == nil:
-		return summary(q, resp, body)
+		return summary(resp, body)
 	case errors.Is(err, os.ErrDeadlineExceeded):
 		return stalled
 	case reused:
@@ -201,7 +208,7 @@ func (c *client) ask(q request) string {
 	case strings.Contains(err.Error(), "tls") && !errors.Is(err, syscall.ECONNRESET):
 		return "failed: TLS"
 	}
-	return "failed: ended"
+	return ended
 }
 
 func (c *client) exchange(conn *peekedConn, q request) (*http.Response, []byte, error) {
@@ -230,20 +237,4 @@ func (c *client) exchange(conn *peekedConn, q request) (*http.Response, []byte, 
 	}
 	body, err := io.ReadAll(resp.Body)
 	return resp, body, err
-}
-
-// Marker is the word by which a page or a file asks for its text to be compared. Other pages are
-// each program's own.
-const Marker = "said"
-
-func summary(q request, resp *http.Response, body []byte) string {
-	body = plainBody(resp.Header, body)
-	if to := resp.Header.Get("Location"); strings.HasPrefix(to, "/") {
-		resp.Header.Set("Location", strings.ToLower(q.url.String())+to)
-	}
-	out := append([]string{strconv.Itoa(resp.StatusCode)}, comparedHeaders(q, resp)...)
-	if resp.Header.Get("X-Server") != "" || strings.Contains(string(body), Marker) {
-		out = append(out, string(body))
-	}
-	return strings.Join(out, " ")
 }

@@ -34,7 +34,7 @@ func TestRequestsThatStallEndTheRunAndAreNamed(t *testing.T) {
 
 func TestARequestThatStallsIsNoRefusal(t *testing.T) {
 	for _, answers := range [][2]string{{stalled, "403"}, {"403", stalled}, {stalled, stalled}} {
-		if got := Compare([]Probe{{Line: "GET http://a.test/"}}, answers[:1], answers[1:]); len(got) != 1 {
+		if got := testJudge().Compare([]Probe{{Line: "GET http://a.test/"}}, answers[:1], answers[1:]); len(got) != 1 {
 			t.Errorf("%q: got %v, want one difference", answers, got)
 		}
 	}

@@ -1,7 +1,6 @@
 package verify
 
 import (
-	"regexp"
 	"strings"
 
 	"github.com/skeinlb/skein/internal/importer/draft"
@@ -30,6 +29,8 @@ type Difference struct {
 	// Cause is empty, or a difference of every import that explains this one.
 	Cause string
 
+	ServersDown bool // No server has accepted connections.
+
 	bySlash bool // The original refuses the request too, if its path has the other final slash.
 }
 
@@ -43,9 +44,9 @@ func Lines(probes []Probe) (lines []string) {
 	return lines
 }
 
-// Compare returns the differences between the answers to Lines(probes), without those that
-// docs/reference/importing.md lists for every import. The import may refuse any odd request.
-func Compare(probes []Probe, theirs, ours []string) (all []Difference) {
+// Compare returns the differences between the answers to Lines(probes), without the known ones. The
+// import may refuse any odd request.
+func (j *Judge) Compare(probes []Probe, theirs, ours []string) (all []Difference) {
 	closed := map[string]bool{} // The original has refused a request for each of these paths.
 	for i, line := range Lines(probes) {
 		if refuses(theirs[i]) {
@@ -53,7 +54,7 @@ func Compare(probes []Probe, theirs, ours []string) (all []Difference) {
 		}
 	}
 	for _, p := range probes {
-		a, b := Align(p.Line, normalize(p, theirs[0]), normalize(p, ours[0]))
+		a, b := j.align(p.Line, theirs[0], ours[0], closed, everyAllowance)
 		opened := refuses(a) && !refuses(b) && b[0] != '3' // A redirect reaches no server.
 		n := 1
 		if p.Resolved != "" {
@@ -64,9 +65,9 @@ func Compare(probes []Probe, theirs, ours []string) (all []Difference) {
 			opened, n = opened && !asResolved && !fixed && !isMalformed(p.Line, a), 2
 		}
 		stalls := a == stalled || b == stalled // That is no refusal, and it proves no agreement.
-		differs := p.question.shows(a, b) || p.Resolved == "" && !alike(p.Line, a, b, closed)
-		if p.question != nil && p.question.compression {
-			differs = losesCompression(a, b)
+		differs := p.Resolved == "" && a != b
+		if p.question != nil && p.question.size > 0 && a[:3] != tooLarge && b[:3] != tooLarge {
+			opened, differs = false, false // The rest is about Expect, which each program answers in its own way.
 		}
 		if opened || stalls || differs {
 			all = append(all, Difference{Probe: p, Original: a, Import: b, Opened: opened})
@@ -76,57 +77,10 @@ func Compare(probes []Probe, theirs, ours []string) (all []Difference) {
 	return all
 }
 
-// mappedIPv4 is what the originals write before the address of an IPv4 client on an IPv6 socket.
-const mappedIPv4 = "::ffff:"
-
 // fileText is how the text of every served file begins.
-const fileText = Marker + " file "
+const fileText = "said file "
 
-var (
-	// listed matches the framing of a body, the port in Host, and the IDs of requests.
-	listed = draft.Pattern(` Content-Length=\S*|\b[0-9a-fA-F][0-9a-fA-F-]{31,35}\b`)
-	port   = draft.Pattern(`([a-z]):[0-9]+\b`)
-
-	// ownPort matches the host and the port of a probe, also an address or a name in capitals.
-	ownPort = draft.Pattern(`^\S+ \w+://([^/]+)(:[0-9]+)/`)
-
-	hiddenFile = draft.Pattern(`^\S+ \S+://[^/]+\S*(\.php|/\.)`)
-	pathOf     = draft.Pattern(`^\S+ \S+://[^/]+([^?\s]*)`)
-)
-
-func normalize(p Probe, answer string) string {
-	answer = strings.ReplaceAll(answer, mappedIPv4, "")
-	own := ":80"
-	if strings.Contains(p.Line, " https://") {
-		own = ":443"
-	}
-	if m := ownPort().FindStringSubmatch(p.Line); m != nil {
-		answer = strings.ReplaceAll(answer, m[1]+m[2], m[1])
-		own = m[2]
-	}
-	return port().ReplaceAllStringFunc(listed().ReplaceAllString(answer, ""), func(s string) string { return strings.TrimSuffix(s, own) })
-}
-
-// alike reports whether two answers to a plain request differ only as the manual lists it.
-func alike(line, theirs, ours string, closed map[string]bool) bool {
-	if theirs == ours {
-		return true
-	}
-	path := pathOf().FindStringSubmatch(line)[1]
-	directory := regexp.MustCompile(`^301 .*Location=\S*` + regexp.QuoteMeta(path) + `/(\?\S*)?( |$)`)
-	switch {
-	case directory.MatchString(theirs):
-		return strings.HasPrefix(ours, "405") || directory.MatchString(ours) || refuses(ours) && closed[path+"/"]
-	case theirs[0] == '2' && strings.Contains(theirs, fileText) &&
-		(hiddenFile().MatchString(line) || strings.HasSuffix(theirs, ".php")):
-		return true // skein treats such a file as missing.
-	case !refuses(ours):
-		return false
-	}
-	// A request with several faults may get the status of any of them.
-	return refuses(theirs) &&
-		(theirs[:3] != ours[:3] || !strings.Contains(theirs, Marker) || strings.Contains(ours, Marker))
-}
+var pathOf = draft.Pattern(`^\S+ \S+://[^/]+([^?\s]*)`)
 
 func fromServer(answer string) bool { return strings.Contains(answer, "X-Server=") }
 
@@ -144,6 +98,9 @@ func outcome(answer string) string {
 // Kind returns what similar differences have in common: the statuses, the servers, the first
 // segment of the path, and the cause.
 func (d Difference) Kind() string {
-	first, _, _ := strings.Cut(strings.TrimLeft(pathOf().FindStringSubmatch(d.Probe.Line)[1], "/."), "/")
+	first, _, isDirectory := strings.Cut(strings.TrimLeft(pathOf().FindStringSubmatch(d.Probe.Line)[1], "/."), "/")
+	if !isDirectory && d.Probe.question != nil { // The questions about the root have made-up names.
+		first = ""
+	}
 	return first + " " + outcome(d.Original) + " " + outcome(d.Import) + d.Cause
 }

@@ -27,10 +27,13 @@ type recordHeader struct {
 // paramPrefix makes a parameter look like a header in an answer.
 const paramPrefix = "Param-"
 
-// varyingParams differ between any two programs or connections, are compared in another form, or
-// are listed in the manual.
-var varyingParams = []string{"SERVER_SOFTWARE", "REMOTE_PORT", "CONTENT_LENGTH", "HTTP_CONTENT_LENGTH", "HTTP_CONTENT_TYPE", "SCRIPT_FILENAME",
-	"DOCUMENT_URI", "PATH_TRANSLATED", "HTTP_UPGRADE"}
+// unrecorded are the parameters that differ between any two connections, or are in the answer in
+// another form.
+var unrecorded = []string{"REMOTE_PORT", "SCRIPT_FILENAME"}
+
+// ownHeaderParams come from headers, and are recorded under their own names, because skein derives
+// them.
+var ownHeaderParams = []string{"HTTP_CONTENT_LENGTH", "HTTP_CONTENT_TYPE", "HTTP_UPGRADE"}
 
 // recordFastCGI responds to one request with its name and the parameters that it got.
 func recordFastCGI(c io.ReadWriteCloser, name string) {
@@ -90,8 +93,8 @@ func programOutput(name string, params map[string]string, body int) string {
 	h := http.Header{}
 	for param, value := range params {
 		switch header, isHeader := strings.CutPrefix(param, "HTTP_"); {
-		case slices.Contains(varyingParams, param):
-		case !isHeader:
+		case slices.Contains(unrecorded, param):
+		case !isHeader || slices.Contains(ownHeaderParams, param):
 			h[paramPrefix+param] = []string{value}
 		case value != "":
 			h.Set(strings.ReplaceAll(header, "_", "-"), value)

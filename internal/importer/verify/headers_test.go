@@ -2,47 +2,67 @@ package verify
 
 import (
 	"fmt"
-	"net/http"
 	"slices"
-	"strings"
 	"testing"
 	"time"
 
+	"github.com/skeinlb/skein/internal/importer"
 	"github.com/skeinlb/skein/internal/importer/draft"
 	"github.com/skeinlb/skein/internal/importer/standin"
 )
 
-func TestEveryResponseHeaderIsComparedUnlessItIsListed(t *testing.T) {
-	const served = "X-Server: a|"
+// testJudge returns the judge of an import from nginx whose report has only the usual remark.
+func testJudge() *Judge { return judgeOf(importer.Nginx, draft.ProxyInFront) }
+
+func judgeOf(p importer.Program, reported ...draft.Caveat) *Judge {
+	res := &importer.Result{Programs: map[string]importer.Program{"original": p}}
+	for _, c := range reported {
+		res.Notes = append(res.Notes, draft.Note{Why: c.Why})
+	}
+	return NewJudge(res)
+}
+
+func TestResponsesDifferUnlessTheListAllowsIt(t *testing.T) {
+	const file, served = " " + fileText + "/large.js", " X-Server=a GET /"
+	nginx, haproxy := judgeOf(importer.Nginx), judgeOf(importer.HAProxy)
 	for _, c := range []struct {
-		status        int
-		headers, want string
+		judge        *Judge
+		theirs, ours string
+		alike        bool
 	}{
-		{200, "Cache-Control: no-cache|Link: a, b|Link: c|Vary: Origin", "Cache-Control=no-cache Link=a,b,c Vary=Origin"},
-		{200, "Date: 1|Connection: close|Keep-Alive: 1|Content-Length: 1|Transfer-Encoding: chunked|Server: nginx/1", ""},
-		{200, "Content-Type: a|ETag: a|Last-Modified: a|Accept-Ranges: a|Allow: a|WWW-Authenticate: a", ""},
-		{200, served + "Content-Type: a|ETag: a|Server: shop", "Content-Type=a Etag=a Server=shop X-Server=a"},
-		{429, "Retry-After: 1|Proxy-Status: skein", ""},
-		{200, served + "Content-Type: a; charset=utf-8|Cache-Control: private", "Cache-Control=private Content-Type=a X-Server=a"},
-		{200, "Set-Cookie: a=1|Cache-Control: private", "Set-Cookie=a"},
-		{200, "Set-Cookie: a=1|Cache-Control: no-store, private", "Cache-Control=no-store Set-Cookie=a"},
-		{200, "Expires: 0", "Expires=0"},
-		{200, "Expires: 0|Cache-Control: max-age=1", "Cache-Control=max-age=1"},
-		{300, "Cache-Control: no-cache", ""},
-		{301, "Cache-Control: no-store", "Cache-Control=no-store"},
-		{302, served + "Cache-Control: no-cache", "Cache-Control=no-cache X-Server=a"},
-		{200, "Set-Cookie: b=1; Path=/|Set-Cookie: a=2", "Set-Cookie=a and b"},
+		{nginx, "403 Content-Type=text/html Server=nginx/1 " + builtIn, "403 Content-Type=text/plain Proxy-Status=skein " + builtIn, true},
+		{nginx, "401 Vary=Origin " + builtIn, "401 " + builtIn, false},
+		{nginx, "429 Retry-After=1", "429 Retry-After=2", false},
+		{nginx, `401 Www-Authenticate=Basic+realm="a"`, `401 Www-Authenticate=Basic+realm="a",charset="UTF-8"`, true},
+		{nginx, `401 Www-Authenticate=Basic+realm="a"`, `401 Www-Authenticate=Basic+realm="b"`, false},
+		{nginx, "403 closed", "403 " + builtIn, false},
+		{nginx, "200 ok", "200 OK", false},
+		{nginx, "403", "503", false},
+		{nginx, "502 " + builtIn, "503 " + builtIn, true},
+		{haproxy, "502 " + builtIn, "503 " + builtIn, false},
+		{haproxy, "302 Cache-Control=no-cache Location=/a", "302 Location=/a " + builtIn, true},
+		{haproxy, "302 Cache-Control=no-cache Location=/a", "302 Cache-Control=max-age=9 Location=/a", false},
+		{nginx, "302 Cache-Control=no-cache Location=/a", "302 Location=/a", false},
+		{nginx, "200 Content-Type=application/javascript Etag=1" + file, "200 Content-Type=text/javascript Etag=2" + file, true},
+		{nginx, "200 Content-Type=application/javascript;+charset=utf-8" + file, "200 Content-Type=text/javascript" + file, false},
+		{judgeOf(importer.Nginx, draft.OwnCharset), "200 Content-Type=text/css;+charset=koi8-r" + served, "200 Content-Type=text/css" + served, true},
+		{nginx, "200 Content-Type=application/json {}", "200 Content-Type=text/plain {}", false},
+		{nginx, "200 Etag=1" + served, "200 Content-Encoding=gzip Etag=1-gzip" + served, false},
+		{nginx, "200 Content-Encoding=gzip Etag=W/1" + served, "200 Content-Encoding=gzip Etag=1-gzip Vary=Accept-Encoding" + served, true},
+		{nginx, "200 Set-Cookie=a=1;+Secure" + served, "200 Set-Cookie=a=1" + served, false},
+		{haproxy, "200" + served + " X-Forwarded-For=192.0.2.1,127.0.0.1", "200" + served + " X-Forwarded-For=127.0.0.1", false},
 	} {
-		resp := &http.Response{StatusCode: c.status, Header: http.Header{}}
-		for line := range strings.SplitSeq(c.headers, "|") {
-			name, value, _ := strings.Cut(line, ": ")
-			resp.Header.Add(name, value)
-			if c.want == "" && name != "Cache-Control" && !strings.Contains(OwnHeaders, name) {
-				t.Errorf("%s is not in the printed list", name)
-			}
+		found := c.judge.Compare([]Probe{{Line: "GET http://a.test/ | X-Forwarded-For: 192.0.2.1"}}, []string{c.theirs}, []string{c.ours})
+		if (found == nil) != c.alike {
+			t.Errorf("%q and %q: got %v, want alike: %v", c.theirs, c.ours, found, c.alike)
 		}
-		if got := strings.Join(comparedHeaders(request{}, resp), " "); got != c.want {
-			t.Errorf("%d %s: got %q, want %q", c.status, c.headers, got, c.want)
+	}
+}
+
+func TestEveryAllowanceIsInTheManual(t *testing.T) {
+	for _, a := range everyAllowance {
+		if !slices.ContainsFunc(draft.KnownDifferences, func(k draft.Known) bool { return k.Code == a.code }) {
+			t.Errorf("%s is not in draft.KnownDifferences", a.code)
 		}
 	}
 }
@@ -58,7 +78,7 @@ func TestARepeatedAuthorizationOpensNothing(t *testing.T) {
 	} {
 		line := "GET http://a.test/ | " + c.headers
 		const ours = "200 X-Server=a"
-		if got := Compare([]Probe{{Line: line, Resolved: line}}, []string{c.theirs, c.theirs}, []string{ours, ours}); len(got) != c.opened {
+		if got := testJudge().Compare([]Probe{{Line: line, Resolved: line}}, []string{c.theirs, c.theirs}, []string{ours, ours}); len(got) != c.opened {
 			t.Errorf("%s: got %v, want %d opened", c.headers, got, c.opened)
 		}
 	}

@@ -23,9 +23,9 @@ type LogDifference struct{ Log, Original, Import string }
 const maxLogged = 100
 
 // Agreed returns some of the plain requests that both programs have answered in the same way.
-func Agreed(probes []Probe, theirs, ours []string) (lines []string) {
+func (j *Judge) Agreed(probes []Probe, theirs, ours []string) (lines []string) {
 	for _, p := range probes {
-		a, b := Align(p.Line, normalize(p, theirs[0]), normalize(p, ours[0]))
+		a, b := j.Align(p.Line, normalize(p, theirs[0]), normalize(p, ours[0]))
 		// nginx refuses TRACE before it chooses a location, and skein before it chooses a site.
 		if a == b && p.Resolved == "" && p.question == nil && !strings.HasPrefix(a, "failed") && !strings.HasPrefix(p.Line, "TRACE") {
 			lines = append(lines, p.Line)

@@ -1,6 +1,7 @@
 package verify
 
 import (
+	"fmt"
 	"math/rand/v2"
 	"slices"
 	"strings"
@@ -12,8 +13,9 @@ import (
 // question is a request that no line of a configuration suggests. It is sent for each directory.
 type question struct {
 	method, below string
-	capitals      bool // The host is in upper case.
-	compression   bool // It accepts gzip, and only the use of that is compared.
+	fields        string // These are headers, as in Probe.Line.
+	capitals      bool   // The host is in upper case.
+	size          int64  // It announces a body of that size, and only the refusal of that is compared.
 
 	// explains reports whether two answers differ just as one of the caveats says.
 	explains func(theirs, ours string) bool
@@ -23,24 +25,44 @@ type question struct {
 // noIndex is the name of a directory that has no index.
 const noIndex = "no-index/"
 
+// claims are the headers of a proxy in front.
+const claims = " | X-Forwarded-For: 198.18.0.8 | X-Real-IP: 198.18.0.8 | X-Forwarded-Host: front.example | X-Forwarded-Proto: ftp"
+
+const tooLarge = "413"
+
+// sizeQuestions ask for the largest body that each limit admits, and for one byte more. nginx has
+// the first limit by default.
+func sizeQuestions(limits []int64) (all []*question) {
+	const mostLimits = 6
+	limits = append([]int64{1 << 20}, slices.DeleteFunc(slices.Clone(limits), func(n int64) bool { return n == 0 || n == 1<<20 })...)
+	for _, limit := range limits[:min(len(limits), mostLimits)] {
+		for _, size := range []int64{limit, limit + 1} {
+			fields := fmt.Sprint(" | Expect: 100-continue | Content-Length: ", size)
+			all = append(all, &question{method: "POST", below: "a.php", fields: fields, size: size})
+		}
+	}
+	return all
+}
+
 func questionsFor(p importer.Program) []*question {
 	all := []*question{
 		{method: "GET", below: "a?redirect=path"},
 		{method: "GET", below: "a?redirect=host"},
 		{method: "GET", below: "a?redirect=server"},
+		{method: "GET", below: "a?status=404"},
+		{method: "GET", below: "a?status=500"},
+		{method: "GET", below: "a.php", fields: claims},
+		{method: "POST", below: "a.php", fields: " | Content-Type: text/plain | Content-Length: 5"},
 		{method: "GET", below: "a%40b", caveats: []draft.Caveat{draft.KeptEscapes, draft.SentPath},
 			explains: func(a, b string) bool { return strings.ReplaceAll(a, "%40", "@") == strings.ReplaceAll(b, "%40", "@") }},
 	}
 	if p != importer.Nginx {
 		return all
 	}
-	statuses := func(theirs, ours string) func(a, b string) bool {
-		return func(a, b string) bool { return strings.HasPrefix(a, theirs) && strings.HasPrefix(b, ours) }
-	}
 	return append(all,
 		&question{method: "GET", capitals: true, explains: strings.EqualFold, caveats: []draft.Caveat{draft.HostCase}},
-		&question{method: "POST", below: "missing", explains: statuses("404", "405"), caveats: []draft.Caveat{draft.FileStatuses}},
-		&question{method: "GET", below: noIndex, explains: statuses("403", "404"), caveats: []draft.Caveat{draft.FileStatuses}})
+		&question{method: "POST", below: "missing"},
+		&question{method: "GET", below: noIndex})
 }
 
 // inDirectories returns a name below each plain path that ends in a slash.
@@ -53,9 +75,8 @@ func (v Values) inDirectories(name string) (all []string) {
 	return all
 }
 
-// ask returns the probes of the questions, for a bounded choice of sites and directories.
-func (v Values) ask(r *rand.Rand, questions []*question) (all []Probe) {
-	const mostPlaces = 250
+// ask returns the probes of the questions, for at most so many pairs of a site and a directory.
+func (v Values) ask(r *rand.Rand, questions []*question, mostPlaces int) (all []Probe) {
 	directories := v.inDirectories("")
 	places := r.Perm(len(v.Sites) * len(directories))
 	for _, at := range places[:min(len(places), mostPlaces)] {
@@ -65,10 +86,7 @@ func (v Values) ask(r *rand.Rand, questions []*question) (all []Probe) {
 			if q.capitals {
 				host = strings.ToUpper(host)
 			}
-			line := q.method + " " + scheme + "://" + host + directory + q.below + site.Way
-			if q.compression {
-				line += " | Accept-Encoding: gzip"
-			}
+			line := q.method + " " + scheme + "://" + host + directory + q.below + site.Way + q.fields
 			all = append(all, Probe{Line: line, question: q})
 		}
 	}

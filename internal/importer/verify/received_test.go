@@ -38,8 +38,8 @@ func TestOnlyListedDifferencesAtAServerAreExcused(t *testing.T) {
 		{"", "Param-SCRIPT_NAME=/b/index.php", "Param-SCRIPT_NAME=/index.php", false},
 	} {
 		probes := []Probe{{Line: "GET https://a.test/a" + c.sent}}
-		answer := func(fields string) []string { return []string{strings.TrimSpace("200 X-Server=s " + fields)} }
-		found, agreed := Compare(probes, answer(c.theirs), answer(c.ours)), Agreed(probes, answer(c.theirs), answer(c.ours))
+		answer := func(fields string) []string { return []string{strings.TrimSpace("200 X-Server=s GET / " + fields)} }
+		found, agreed := testJudge().Compare(probes, answer(c.theirs), answer(c.ours)), testJudge().Agreed(probes, answer(c.theirs), answer(c.ours))
 		if (found == nil) != c.alike || (agreed != nil) != c.alike {
 			t.Errorf("%+v: got the differences %v, and agreement on %v", c, found, agreed)
 		}
@@ -49,7 +49,7 @@ func TestOnlyListedDifferencesAtAServerAreExcused(t *testing.T) {
 func TestARedirectToARefusedDirectoryMayBeRefused(t *testing.T) {
 	probes := []Probe{{Line: "GET http://a.test/a"}, {Line: "GET http://a.test/a/"}}
 	for directory, want := range map[string]int{"403": 0, "200": 1} {
-		if got := Compare(probes, []string{"301 Location=http://a.test/a/", directory}, []string{"403", directory}); len(got) != want {
+		if got := testJudge().Compare(probes, []string{"301 Location=http://a.test/a/", directory}, []string{"403", directory}); len(got) != want {
 			t.Errorf("%s: got %v, want %d differences", directory, got, want)
 		}
 	}

@@ -44,6 +44,7 @@ func echo(name string) http.HandlerFunc {
 		w.Header()["Set-Cookie"] = query["cookie"]
 		if kind := largeType(q.URL.Path); kind != "" {
 			w.Header().Set("Content-Type", kind)
+			w.Header().Set("ETag", `"1"`)
 			defer func() { _, _ = w.Write(make([]byte, largeSize)) }()
 		}
 		if to := cmp.Or(query.Get("location"), redirectOf(q)); to != "" {

@@ -1,5 +1,8 @@
 // Package verify runs haproxy or nginx and skein side by side, and compares how they treat the same
-// requests. `skein import --verify` and the tests of the importer use the same probes, recording
+// requests. For keepalived, it compares the programs that they run. It allows only the differences
+// of draft.KnownDifferences, and those that the import's report names.
+//
+// `skein import --verify` and the tests of the importer use the same probes, recording
 // servers and comparison. All of it runs on a Bench, which nothing leaves.
 package verify
 
@@ -28,7 +31,10 @@ type Report struct {
 	Known       []Difference // They are examples of what the import's report or the manual names.
 	Omitted     []draft.Note // These lines were left out of the comparison.
 
-	Logs []LogDifference
+	Allowed []draft.Known // These known differences have occurred.
+
+	Logs     []LogDifference
+	Settings []Setting // These timeouts and programs differ.
 
 	// Closed are the ports that the copy serves, and the import of the files themselves does not.
 	Closed []uint16
@@ -89,14 +95,11 @@ func Files(ctx context.Context, p importer.Program, files []importer.File, opts 
 	}
 	b.Fill(c.Roots, values.Paths)
 	b.Fill(c.Roots, values.inDirectories(noIndex+"a.txt"))
-	questions := questionsFor(p)
-	if c.Compresses {
-		var large []string
-		for _, q := range compressionQuestions() {
-			questions, large = append(questions, q), append(large, values.inDirectories(q.below)...)
-		}
-		b.Fill(c.Roots, large)
+	var large []string
+	for _, q := range typeQuestions() {
+		large = append(large, values.inDirectories(q.below)...)
 	}
+	b.Fill(c.Roots, large)
 	opts.Sites = false
 	whole, err := importer.Import(files, opts)
 	if err != nil {
@@ -122,8 +125,8 @@ func Files(ctx context.Context, p importer.Program, files []importer.File, opts 
 
 	pairs := min(max(4*len(values.Sites)*len(values.Paths), minPairs), maxPairs)
 	random := rand.New(rand.NewPCG(1, 1))
-	probes := append(values.Probes(random, pairs), values.ask(random, questions)...)
-	probes = append(probes, values.uriProbes(c.URIs)...)
+	probes := slices.Concat(values.Probes(random, pairs), values.ask(random, questionsFor(p), 250),
+		values.ask(random, typeQuestions(), 100), values.ask(random, sizeQuestions(c.BodyLimits), 40), values.uriProbes(c.URIs))
 	if p == importer.HAProxy {
 		probes = append(probes, values.bareHostProbes(probes)...)
 	}
@@ -141,17 +144,33 @@ func Files(ctx context.Context, p importer.Program, files []importer.File, opts 
 	passed := slices.ContainsFunc(theirs, func(answer string) bool { return !refuses(answer) })
 	r := &Report{Program: p, Probes: len(probes), Omitted: c.Omitted, Inconclusive: !passed}
 	r.compareWithCopy(whole, res)
-	found := Compare(probes, theirs, ours)
+	// The user reads the report of the whole files, and not that of the copy.
+	j := NewJudge(&importer.Result{Programs: res.Programs, Text: res.Text, Notes: whole.Notes})
+	r.Settings = j.compareTimeouts(c.Timeouts, res.Timeouts())
+	found := j.Compare(probes, theirs, ours)
 	explainHostPort(found, c, probes, theirs, ours)
 	original := func(lines []string) ([]string, error) { return b.Original(ctx, p, name, lines) }
 	if err := explainFinalSlash(found, res.Notes, original); err != nil {
 		return nil, err
 	}
 	r.sort(b.readable(c, found), res.Notes)
+	r.Allowed = j.Allowed()
 	progress("comparing logs")
-	if r.Logs, err = b.CompareLogs(ctx, p, name, skein, res, c.Logs, Agreed(probes, theirs, ours)); err != nil {
+	logged := slices.DeleteFunc(j.Agreed(probes, theirs, ours), func(line string) bool {
+		q, _ := parse(line) // Both programs have answered it.
+		return slices.Contains(c.URIs, q.target) && j.allows(draft.MonitorLog)
+	})
+	if r.Logs, err = b.CompareLogs(ctx, p, name, skein, res, c.Logs, logged); err != nil {
 		return r, err
 	}
+	progress("repeating requests without servers")
+	b.stopRecorders()
+	imported := func(lines []string) ([]string, error) { return b.Imported(ctx, skein, res, lines) }
+	if found, err = j.compareWithoutServers(downProbes(random, probes, theirs, ours), original, imported); err != nil {
+		return r, err
+	}
+	r.sort(b.readable(c, found), res.Notes)
+	r.Allowed = j.Allowed()
 	progress("waiting for the servers that fail")
 	drills.Wait()
 	r.Drills, r.Findings = failing.Drills, failing.Findings

@@ -32,7 +32,7 @@ func TestManyRootsKeepTheBasicFiles(t *testing.T) {
 func TestOnlyThePortOfTheProbeMayDiffer(t *testing.T) {
 	for port, want := range map[int]int{8080: 0, 8443: 1} {
 		theirs := fmt.Sprintf("301 Location=http://b.test:%d/b", port)
-		got := Compare([]Probe{{Line: "GET http://a.test:8080/a"}}, []string{theirs}, []string{"301 Location=http://b.test/b"})
+		got := testJudge().Compare([]Probe{{Line: "GET http://a.test:8080/a"}}, []string{theirs}, []string{"301 Location=http://b.test/b"})
 		if len(got) != want {
 			t.Errorf("port %d: got %v, want %d differences", port, got, want)
 		}

@@ -26,6 +26,7 @@ type verifiedDoc struct {
 	Probes      int             `json:"probes"`
 	Differences []differenceDoc `json:"differences"`
 	Known       []differenceDoc `json:"known"` // The report names these, so they fail nothing.
+	Allowed     []allowedDoc    `json:"allowed"`
 	Omitted     []importNote    `json:"omitted"`
 
 	Drills   int          `json:"drills"` // So many sequences of failing servers were compared.
@@ -33,6 +34,12 @@ type verifiedDoc struct {
 	Never    string       `json:"never_compared"`
 
 	Inconclusive bool `json:"inconclusive"` // The original has refused every request.
+}
+
+// allowedDoc is a row of the manual's table of differences that has occurred.
+type allowedDoc struct {
+	Code    string `json:"code"`
+	Request string `json:"request"`
 }
 
 // failureDoc is a difference in a backend whose servers fail.
@@ -48,12 +55,11 @@ type failureDoc struct {
 
 // neverCompared is what no comparison with a program covers.
 var neverCompared = map[importer.Program]string{
-	importer.HAProxy: "timeouts, the times and counts of checks, the commands of database checks, statistics, metrics, the socket, weights, TCP logs, times and sizes in logs, certificates, the addresses and DNS names of servers, the destination in a PROXY header, compression that only skein does, HTTP/2, and clients that wait for a greeting",
-	importer.Nginx:   "weights and balancing methods, the exact times and counts of failures, certificates, the addresses and DNS names of servers, times and sizes in logs, compression that only skein does, brotli, zstd, your own `types`, and HTTP/2",
-}
+	importer.HAProxy: "the times and counts of checks, the commands of database checks, statistics, metrics, the socket, weights, TCP logs, times and sizes in logs, certificates, the addresses and DNS names of servers, the destination in a PROXY header, HTTP/2, and clients that wait for a greeting",
+	importer.Nginx:   "weights and balancing methods, the exact times and counts of failures, certificates, the addresses and DNS names of servers, times and sizes in logs, brotli, zstd, your own `types`, and HTTP/2",
 
-// ofHeaders begins the part of that text which lists response headers.
-const ofHeaders = "; of response headers: "
+	importer.Keepalived: "addresses, priorities, the times of scripts and failovers, virtual servers and their checks",
+}
 
 // installedOriginal returns a program of the import that --verify could run on this host, or "".
 func installedOriginal(res *importer.Result) importer.Program {
@@ -79,30 +85,46 @@ type differenceDoc struct {
 }
 
 func requestWithCause(d verify.Difference) string {
-	if d.Cause == "" {
-		return d.Probe.Line
+	switch {
+	case d.ServersDown:
+		return d.Probe.Line + " (while the servers are down)"
+	case d.Cause != "":
+		return d.Probe.Line + " (" + d.Cause + ")"
 	}
-	return d.Probe.Line + " (" + d.Cause + ")"
+	return d.Probe.Line
 }
 
-// verifyImport compares each balancer among the files with its import.
+// verifyImport compares each program among the files with its import.
 func (c *Commands) verifyImport(ctx context.Context, files []importer.File, opts importer.Options, res *importer.Result) (all []verifiedDoc, err error) {
 	self, err := os.Executable()
 	if err != nil {
 		return nil, err
 	}
-	for _, p := range []importer.Program{importer.HAProxy, importer.Nginx} {
-		if !slices.Contains(slices.Collect(maps.Values(res.Programs)), p) {
-			continue
+	programs := slices.Compact(slices.Sorted(maps.Values(res.Programs)))
+	var unread []draft.Note
+	if _, err := verify.Installed(importer.Keepalived); err != nil && len(programs) > 1 {
+		// The balancer is still worth a comparison.
+		programs = slices.DeleteFunc(programs, func(p importer.Program) bool { return p == importer.Keepalived })
+		for _, f := range files {
+			if res.Programs[f.Name] == importer.Keepalived {
+				unread = append(unread, draft.Note{Place: draft.Place{File: f.Name, Line: 1}, What: "the whole file, because keepalived is not installed"})
+			}
 		}
+	}
+	for _, p := range programs {
 		if _, err := verify.Installed(p); err != nil {
 			return all, advice.Errorf("install it, or run the command on a host that has it", "cannot verify: %v", err)
 		}
-		r, err := verify.Files(ctx, p, files, opts, self, func(step string) {
-			if !c.Machine() {
-				_, _ = fmt.Fprintf(c.ErrOut, "verify: %s\n", step)
-			}
-		})
+		var r *verify.Report
+		if p == importer.Keepalived {
+			r, err = verify.Scripts(ctx, files, opts, res)
+		} else {
+			r, err = verify.Files(ctx, p, files, opts, self, func(step string) {
+				if !c.Machine() {
+					_, _ = fmt.Fprintf(c.ErrOut, "verify: %s\n", step)
+				}
+			})
+		}
 		switch {
 		case err == nil:
 		case errors.Is(ctx.Err(), context.DeadlineExceeded):
@@ -116,14 +138,17 @@ func (c *Commands) verifyImport(ctx context.Context, files []importer.File, opts
 			return all, err
 		}
 		doc := verifiedDoc{Program: string(p), Probes: r.Probes, Differences: []differenceDoc{}, Known: []differenceDoc{}, Omitted: []importNote{},
-			Drills: r.Drills, Failures: []failureDoc{}, Never: neverCompared[p] + ofHeaders + verify.OwnHeadersOf(p), Inconclusive: r.Inconclusive}
+			Drills: r.Drills, Failures: []failureDoc{}, Allowed: []allowedDoc{}, Never: neverCompared[p], Inconclusive: r.Inconclusive}
 		for _, f := range r.Findings {
 			doc.Failures = append(doc.Failures, failureDoc{f.File, f.Line, f.Backend, f.After, f.Subject, f.Original, f.Import})
 		}
-		for _, f := range files {
-			if all == nil && res.Programs[f.Name] == importer.Keepalived {
-				r.Omitted = append(r.Omitted, draft.Note{Place: draft.Place{File: f.Name, Line: 1}, What: "the whole file"})
-			}
+		r.Omitted, unread = append(r.Omitted, unread...), nil
+		for _, k := range r.Allowed {
+			doc.Allowed = append(doc.Allowed, allowedDoc{string(k.Code), k.Request})
+		}
+		for _, s := range r.Settings {
+			subject := fmt.Sprintf("%s:%d: %s", s.File, s.Line, s.Subject)
+			doc.Differences = append(doc.Differences, differenceDoc{Request: subject, Original: s.Original, Skein: s.Import, kind: subject})
 		}
 		for _, port := range r.Closed {
 			request := fmt.Sprint("a connection to port ", port)
@@ -151,9 +176,6 @@ func (c *Commands) verifyImport(ctx context.Context, files []importer.File, opts
 		if err != nil {
 			return all, err
 		}
-	}
-	if all == nil {
-		return nil, advice.Errorf("leave out --verify", "cannot verify: none of the files is one of haproxy or nginx")
 	}
 	return all, nil
 }
@@ -190,7 +212,14 @@ func (doc verifiedDoc) draw(w io.Writer, p term.Painter) {
 		fmt.Fprintf(w, "%s %s:%d: %s: %s\n        %-8s %s\n        skein:   %s\n", p.Paint(term.Warn, "differs"),
 			term.Clean(f.File), f.Line, term.Clean(f.Backend), term.Clean(after+f.Subject), doc.Program+":", term.Clean(f.Original), term.Clean(f.Skein))
 	}
-	fmt.Fprintf(w, "not compared: %s\n", strings.Replace(doc.Never, ofHeaders, "\nresponse headers not compared: ", 1))
+	fmt.Fprintf(w, "not compared: %s\n", doc.Never)
+	if len(doc.Allowed) > 0 {
+		fmt.Fprintf(w, "allowed: %s from the table in docs/reference/importing.md (-o json lists them)\n", term.Count(len(doc.Allowed), "difference"))
+	}
+	if doc.Program == string(importer.Keepalived) {
+		fmt.Fprintf(w, "%s of keepalived and skein: %s\n", term.Count(doc.Probes, "program run"), term.Count(len(doc.Differences), "difference"))
+		return
+	}
 	if doc.Drills > 0 {
 		fmt.Fprintf(w, "%s of failing servers: %s\n", term.Count(doc.Drills, "sequence"), term.Count(len(doc.Failures), "difference"))
 	}
