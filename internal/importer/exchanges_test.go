@@ -66,8 +66,9 @@ func TestLinesOfNginxKeepTheirMeaning(t *testing.T) {
 	for lines, parts := range map[string][]string{
 		"gzip on":       {`compression_types = ["text/html"]`},
 		"charset utf-8": {`"text/javascript"`, "; charset=utf-8", "!adds no charset"},
-		"charset utf-8; location /b { charset off; } gzip off": {"adds no charset to scripts"},
-		"charset koi8-r": {"adds no charset to scripts"},
+		"charset utf-8; location /b { charset off; } gzip off":   {"adds no charset to scripts"},
+		"proxy_read_timeout 10s":                                 {`response = "10s"`, `!server = "10s"`}, // Sending may still take a minute.
+		"charset koi8-r":                                         {"adds no charset to scripts"},
 		`location = /env.js { return 200 "a=1"; } gzip off`:      {`content_type = "application/javascript"`},
 		`if ($args ~ "^author=") { return 403; } gzip off`:       {`"^[^?]*\\?(?:author=)"`},
 		"location /b { proxy_pass https://192.0.2.2; } gzip off": {"renegotiates"},

@@ -124,7 +124,7 @@ func (p passage) times() draft.Times {
 		return t
 	}
 	read := timeOf(p.setting("read_timeout"), time.Minute)
-	t["response"], t["server"] = read, max(read, timeOf(p.setting("send_timeout"), 0))
+	t["response"], t["server"] = read, max(read, timeOf(p.setting("send_timeout"), time.Minute))
 	t["idle"] = timeOf(p.upstream.last("keepalive_timeout"), 0)
 	client := timeOf(p.written(location{}, "send_timeout"), time.Minute)
 	if (read != time.Minute || client < read) && p.module() == "proxy" { // Otherwise the client's timeout would end a WebSocket.
