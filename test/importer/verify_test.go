@@ -64,6 +64,7 @@ func TestVerifyComparesWithoutTouchingTheHost(t *testing.T) {
 				Verified []struct {
 					Differences []struct{ Request string }
 					Known       []struct{ Request string }
+					Allowed     []struct{ Code string }
 					Omitted     []struct{ What string }
 				}
 			}
@@ -74,9 +75,9 @@ func TestVerifyComparesWithoutTouchingTheHost(t *testing.T) {
 			if len(got.Differences) == 0 || !strings.Contains(fmt.Sprint(got.Omitted), c.omitted) {
 				t.Errorf("got %+v, want differences, and %s omitted", got, c.omitted)
 			}
-			for _, want := range []string{"/api/a%40b", "OTHER.EXAMPLE", "/static/missing", "/static/no-index/"} {
-				if c.name == "nginx.conf" && !strings.Contains(fmt.Sprint(got.Known), want) {
-					t.Errorf("got the known differences %v, want %s among them", got.Known, want)
+			for _, want := range []string{"/api/a%40b", "OTHER.EXAMPLE", "missing_file", "no_index"} {
+				if known := fmt.Sprint(got.Known, got.Allowed); c.name == "nginx.conf" && !strings.Contains(known, want) {
+					t.Errorf("got the known differences %s, want %s among them", known, want)
 				}
 			}
 			for _, d := range got.Differences {

@@ -18,7 +18,8 @@ var ofSpellings = []allowance{
 // ofOutcomes are the known differences in what becomes of a request.
 var ofOutcomes = []allowance{
 	{draft.NoServer, func(x *pairing) {
-		if x.nginx && x.byProxies() && x.ours.status == "503" && (x.theirs.status == "502" || x.theirs.status == "504") {
+		unreached := x.ours.body != "" // A route that is `undecided` has no text.
+		if x.nginx && x.byProxies() && unreached && x.ours.status == "503" && slices.Contains([]string{"500", "502", "504"}, x.theirs.status) {
 			x.ours.status = x.theirs.status
 		}
 	}},

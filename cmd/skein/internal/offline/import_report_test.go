@@ -26,8 +26,9 @@ func TestTheEndOfTheReportSaysWhatIsLeft(t *testing.T) {
 		want         string
 	}{
 		{importer.HAProxy, false, nil, counts + suggestion},
-		{importer.HAProxy, false, []verifiedDoc{{Program: "haproxy", Never: "a" + ofHeaders + "Date"}},
-			"not compared: a\nresponse headers not compared: Date\n0 requests to haproxy and skein: 0 opened, 0 with other differences\n"},
+		{importer.HAProxy, false, []verifiedDoc{{Program: "haproxy", Never: "a", Allowed: []allowedDoc{{}}}},
+			"not compared: a\nallowed: 1 difference from the table in docs/reference/importing.md (-o json lists them)\n" +
+				"0 requests to haproxy and skein: 0 opened, 0 with other differences\n"},
 		{importer.Keepalived, false, nil, counts},
 		{importer.Keepalived, true, nil, "`members` of node.hcl to fill in, 0 changed, 0 dropped\n"},
 	} {
