@@ -40,6 +40,7 @@ const (
 	RealIP            Code = "real_ip"
 	HostPort          Code = "host_port"
 	DirectorySlash    Code = "directory_slash"
+	IndexHeaders      Code = "index_headers"
 	HiddenFile        Code = "hidden_file"
 	ErrorPage         Code = "error_page"
 	UpgradePage       Code = "upgrade_page"
@@ -436,6 +437,12 @@ var KnownDifferences = []Known{
 		Request:  "a directory's `index` program, with FastCGI on another host",
 		Original: "runs it (nginx)",
 		Skein:    "[may run the front controller](php-and-files.md#fastcgi-to-servers)",
+	},
+	{
+		Code:     IndexHeaders,
+		Request:  "a missing file in a location whose `index` is a program",
+		Original: "sends 404 with the headers of that location (nginx)",
+		Skein:    "may send those of the program's location",
 	},
 	{
 		Request:  "a missing program, with FastCGI on another host",

@@ -16,7 +16,12 @@ type Judge struct {
 	met       map[draft.Code]bool
 }
 
-var trusted = draft.Pattern(`(?m)^\s*trusted\s*=`)
+var (
+	trusted = draft.Pattern(`(?m)^\s*trusted\s*=`)
+
+	// byBackend matches the condition of headers that differ between files and their programs.
+	byBackend = draft.Pattern(`(?m)^\s*when\s*= backend [=!]= "[^"]`)
+)
 
 // NewJudge returns the judge of an import.
 func NewJudge(res *importer.Result) *Judge {
@@ -29,6 +34,7 @@ func NewJudge(res *importer.Result) *Judge {
 	if trusted().Match(res.Text) { // The original names its proxies, so the report need not ask for them.
 		j.permitted[draft.ClientsChain] = true
 	}
+	j.permitted[draft.IndexHeaders] = j.nginx && byBackend().Match(res.Text)
 	return j
 }
 

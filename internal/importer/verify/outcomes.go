@@ -49,6 +49,10 @@ var ofOutcomes = []allowance{
 		isPage := x.theirs.served() && x.theirs.status[0] >= '4' && !strings.Contains(x.theirs.body, " "+x.target+" ")
 		return strings.Contains(x.line, " | Upgrade: ") && isPage && x.theirs.status == x.ours.status && x.ours.body == builtIn
 	})},
+	{draft.IndexHeaders, alikeIf(func(x *pairing) bool {
+		isMissing := func(a answer) bool { return a.status == "404" && a.body == builtIn }
+		return isMissing(x.theirs) && isMissing(x.ours)
+	})},
 	{draft.SeveralFaults, alikeIf(func(x *pairing) bool {
 		isCheck := func(a answer) bool { return a.refuses() && slices.Contains(checkStatuses, a.status) }
 		return x.theirs.status != x.ours.status && isCheck(x.theirs) && isCheck(x.ours)
