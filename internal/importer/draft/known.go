@@ -199,7 +199,7 @@ var KnownDifferences = []Known{
 	},
 	{
 		Code:     MissingFile,
-		Request:  "a POST to a missing file",
+		Request:  "a POST, or another method than GET and HEAD, to a missing file",
 		Original: "sends 404 (nginx)",
 		Skein:    "sends 405",
 		Caveat:   FileStatuses,

@@ -191,7 +191,7 @@ func (w *copier) copied(s *section, l line) []string {
 			}
 		}
 		return words
-	case word == "errorfile" && w.isMissing(l, l.word(2)): // With an empty one, haproxy would send nothing.
+	case w.lacksPage(l): // With an empty one, haproxy would send nothing.
 		w.Omit(place(l), l.raw)
 	case oldTimeouts[word] != "":
 		return []string{"timeout", oldTimeouts[word], l.word(1)}
@@ -211,7 +211,15 @@ func (w *copier) copied(s *section, l line) []string {
 	return nil
 }
 
-func (w *copier) isMissing(l line, file string) bool {
+// lacksPage reports whether l names an `errorfile` that cannot be read.
+func (w *copier) lacksPage(l line) bool {
+	file := valueOf(l.words, "errorfile")
+	if l.word(0) == "errorfile" {
+		file = l.word(2)
+	}
+	if file == "" {
+		return false
+	}
 	_, err := w.r.file(l, file)
 	return draft.Servable(err) != nil
 }

@@ -37,7 +37,7 @@ var ofOutcomes = []allowance{
 		return x.theirs.status[0] == '2' && (isSource || isScript)
 	})},
 	{draft.MissingFile, alikeIf(func(x *pairing) bool {
-		return x.nginx && !x.ours.served() && x.method == "POST" && x.theirs.status == "404" && x.ours.status == "405"
+		return x.nginx && !x.ours.served() && x.method != "GET" && x.method != "HEAD" && x.theirs.status == "404" && x.ours.status == "405"
 	})},
 	{draft.NoIndex, alikeIf(func(x *pairing) bool {
 		return x.nginx && x.byProxies() && strings.HasSuffix(x.target, "/"+noIndex) && x.theirs.status == "403" && x.ours.status == "404"

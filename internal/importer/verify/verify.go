@@ -144,8 +144,10 @@ func Files(ctx context.Context, p importer.Program, files []importer.File, opts 
 	passed := slices.ContainsFunc(theirs, func(answer string) bool { return !refuses(answer) })
 	r := &Report{Program: p, Probes: len(probes), Omitted: c.Omitted, Inconclusive: !passed}
 	r.compareWithCopy(whole, res)
-	// The user reads the report of the whole files, and not that of the copy.
-	j := NewJudge(&importer.Result{Programs: res.Programs, Text: res.Text, Notes: whole.Notes})
+	// The user reads the report of the whole files. But only the copy lacks the statistics, without
+	// which a port may have nothing to serve.
+	closed := slices.DeleteFunc(slices.Clone(res.Notes), func(n draft.Note) bool { return n.Why != draft.NoListener.Why })
+	j := NewJudge(&importer.Result{Programs: res.Programs, Text: res.Text, Notes: slices.Concat(whole.Notes, closed)})
 	r.Settings = j.compareTimeouts(c.Timeouts, res.Timeouts())
 	found := j.Compare(probes, theirs, ours)
 	explainHostPort(found, c, probes, theirs, ours)
