@@ -110,7 +110,7 @@ func TestABlankFileAmongOthersIsSkipped(t *testing.T) {
 func TestADirectoryOfCertificatesIsOneRemark(t *testing.T) {
 	res := importBeside(t, map[string]string{"/certs/a.pem": ""},
 		"listen a\nbind :443 ssl crt /certs\nbind :444 ssl crt /certs/\nserver a 192.0.2.1:80\n")
-	if len(notesAbout(res, draft.Changed, "fixed list")) != 1 || len(notesAbout(res, draft.Decide, "fixed list")) > 0 {
+	if len(notesAbout(res, draft.Changed, "all imported")) != 1 || len(notesAbout(res, draft.Decide, "all imported")) > 0 {
 		t.Errorf("got %v, want one remark", res.Notes)
 	}
 }
@@ -127,7 +127,7 @@ func TestNodeFileNamesTheDirectoriesOfCertificates(t *testing.T) {
 	if !slices.Equal(n.CertificateDirectories, []string{"/certs", "/more"}) || len(n.Certificates) != 1 || n.Certificates[0].Chain != "/more/a.pem" {
 		t.Fatalf("got\n%swant both directories, and a block for /more/a.pem", text)
 	}
-	if want := fmt.Sprintf(`["wildcard.b", "a", %q]`, n.Certificates[0].Name); !strings.Contains(string(res.Text), want) {
+	if want := fmt.Sprintf(`["wildcard.b", "*", %q]`, n.Certificates[0].Name); !strings.Contains(string(res.Text), want) {
 		t.Errorf("got\n%swant the certificates %s", res.Text, want)
 	}
 }
