@@ -32,6 +32,10 @@ type (
 	Reasons        = model.Reasons
 	CircuitBreaker = model.CircuitBreaker
 	Share          = model.Share
+	Split          = model.Split
+	SplitEntry     = model.SplitEntry
+	SplitState     = model.SplitState
+	RouteKey       = model.RouteKey
 
 	Bandwidth = model.Bandwidth
 

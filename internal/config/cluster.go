@@ -43,6 +43,8 @@ func (m PairMode) String() string {
 type ChangeSettings struct {
 	NoSample bool // The nodes keep no sample of their traffic.
 	Strict   bool // A change that harms sampled requests needs a confirmation, whoever sends it.
+
+	Watch time.Duration // Every change is watched for this time; 0: Only those that ask for it are.
 }
 
 const defaultConnectionGrace, MaxConnectionGrace = 3 * time.Second, 30 * time.Second

@@ -42,4 +42,4 @@ type Notify struct {
 }
 
 // EventKinds are the kinds of events that can be told elsewhere, as the API names them.
-var EventKinds = []string{"vip", "node", "server", "configuration", "certificate", "list", "map", "secret", "user", "cluster", "alarm", "incident"}
+var EventKinds = []string{"vip", "node", "server", "configuration", "certificate", "list", "map", "split", "secret", "user", "cluster", "alarm", "incident"}

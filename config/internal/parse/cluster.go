@@ -83,6 +83,9 @@ func (p *Parser) changes(b *syntax.Body) {
 	if c.Strict && c.NoSample {
 		p.Errorf(b.ValueRange("strict"), "delete one of them", `"strict" needs sampled traffic, but sample = false`)
 	}
+	if c.Watch > 0 && c.NoSample {
+		p.Errorf(b.ValueRange("watch"), "delete one of them", `"watch" needs sampled traffic, but sample = false`)
+	}
 	b.Done()
 }
 

@@ -440,7 +440,7 @@ func (p *Parser) split(b *syntax.Body) []config.Share {
 	sum, written := 0, 0
 	p.EachOf(e, `"split"`, func(key syntax.Text, value hclsyntax.Expression, what string) {
 		written++
-		n, ok := p.Integer(value, what, 0, 1_000_000)
+		n, ok := p.Integer(value, what, 0, limits.SplitWeight)
 		if !ok {
 			return
 		}

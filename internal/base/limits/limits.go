@@ -49,6 +49,7 @@ const (
 	RegexpBytes       = 1024
 	PatternBytes      = 16 << 10
 	SplitBackends     = 16
+	SplitWeight       = 1_000_000
 	BodyBytes         = 64 << 10
 	Pages             = 32
 	TemplateValues    = 16

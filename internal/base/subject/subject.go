@@ -24,6 +24,7 @@ const (
 	Certificate Kind = "certificate"
 	List        Kind = "list"
 	Map         Kind = "map"
+	Split       Kind = "split"
 )
 
 // Everything may concern any site. Nothing concerns none, as a changed comment does.
