@@ -41,7 +41,7 @@ func (a *attempt) allotServer() {
 // full, or returns too late.
 func (a *attempt) allottedServer() (s *plan.Server, restarting bool) {
 	s, now := a.allotted.server, a.x.g.now()
-	if a.allotted.ends == 0 && acceptsConnections(a.backend) {
+	if a.allotted.ends == 0 && a.backend.AcceptsConnections() {
 		a.allotted.ends = now + int64(allottedWait)
 	}
 	expired := a.allotted.ends != 0 && now >= a.allotted.ends
