@@ -47,6 +47,7 @@ type Unconfirmed struct {
 	Watched   bool `json:",omitempty"` // See SetConfig.Watch.
 	MustJudge bool `json:",omitempty"`
 	Accepted  bool `json:",omitempty"`
+	Standing  bool `json:",omitempty"` // See SetConfig.StandingWatch.
 }
 
 // watchLevel is the level from which a revision can be watched.
@@ -207,8 +208,13 @@ func (v *View) await(before *View, c SetConfig, now uint64) Result {
 	default:
 		v.Unconfirmed = &Unconfirmed{Revision: v.Revision.Number, Until: now + uint64(c.Confirm.Milliseconds()), Within: c.Confirm}
 		v.Unconfirmed.Watched, v.Unconfirmed.Accepted, v.Unconfirmed.MustJudge = c.Watch, c.Accepted, c.MustJudge
+		v.Unconfirmed.Standing = c.StandingWatch
 		if v.KeepsReplaced() && before.Unconfirmed != nil {
 			v.Unconfirmed.Back = before.backNumber()
+			// A standing watch refuses no change. The oldest of too many revisions counts as good instead.
+			if c.StandingWatch && c.BasedOn-v.Unconfirmed.Back >= maxUnconfirmed {
+				v.Unconfirmed.Back++
+			}
 			if c.BasedOn-v.Unconfirmed.Back >= maxUnconfirmed {
 				return refuse(Invalid, "%d revisions in a row are not confirmed; first `skein confirm` or `skein rollback`", maxUnconfirmed)
 			}

@@ -9,6 +9,10 @@ import (
 	"github.com/skeinlb/skein/state/sticky"
 )
 
+func blueAndGreen(green int) []config.Share {
+	return []config.Share{{Backend: "blue", Weight: 100}, {Backend: "green", Weight: green}}
+}
+
 // random makes a command that may or may not make sense.
 func random(r *rand.Rand, l *log) Command {
 	v := l.Views().Get()
@@ -22,7 +26,14 @@ func random(r *rand.Rand, l *log) Command {
 		}
 		return v.Placements[vip].Epoch
 	}
-	switch r.IntN(40) {
+	switch r.IntN(43) {
+	case 40:
+		return SetSplit{Split: vip(), SplitEntry: SplitEntry{config.SplitEntry{Shares: blueAndGreen(r.IntN(4) - 1)}, "ann", testTime}}
+	case 41:
+		return StartShift{vip(), blueAndGreen(0), 0, "green", []int{5, 25, 100}[r.IntN(3):], time.Minute, "ann", testTime}
+	case 42:
+		split, to := vip(), []ShiftState{ShiftRunning, ShiftHeld, ShiftFailed, ShiftStopped, ShiftDone}[r.IntN(5)]
+		return MoveShift{Split: split, StepIndex: v.Shifts[split].StepIndex, To: to, At: testTime}
 	case 38:
 		address := []string{"", "192.0.2.1:80"}[r.IntN(2)]
 		return EditServer{server(), ServerEntry{address, r.IntN(3), "ann", testTime}, r.IntN(4) == 0}

@@ -10,7 +10,8 @@ import (
 	"github.com/skeinlb/skein/config"
 )
 
-// EntryLevel has brought EditServer, SetServers and SetConfig.Kind.
+// EntryLevel has brought the entries of servers and splits, shifts, SetServers, SetConfig.Kind and
+// SetConfig.StandingWatch.
 const EntryLevel = 14
 
 // MaxServerEntries bounds the servers that commands have added or removed, in all backends.

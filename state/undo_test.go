@@ -144,7 +144,7 @@ func TestAnUndoneRevisionLeavesTheStateAsItWas(t *testing.T) {
 			}
 		}
 	}
-	if len(restored) != 5 {
+	if len(restored) != 6 {
 		t.Errorf("undos have restored only %v", restored)
 	}
 }
