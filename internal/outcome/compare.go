@@ -118,6 +118,7 @@ type Span map[Part]*PartCount
 // PartCount is an entry of a Span.
 type PartCount struct {
 	attempts, errors uint64
+	refusals         uint64 // These errors are refusals of clients that were served before.
 	clients, failing Distinct
 	Cause            Cause // That of the last error.
 }
@@ -151,6 +152,9 @@ func (p *PartCount) add(c *Cell, r rule, countsErrors bool) {
 		if class == Failed && countsErrors && (a.proven || !a.Client.IsValid()) {
 			p.errors, p.Cause = p.errors+a.Weight, c.Cause
 			p.failing.Add(HashClient(a.Client))
+			if r.class == Refused {
+				p.refusals += a.Weight
+			}
 		}
 	}
 }
@@ -160,6 +164,7 @@ func (s Span) Merge(o Span) {
 	for key, from := range o {
 		p := s.part(key)
 		p.attempts, p.errors, p.Cause = p.attempts+from.attempts, p.errors+from.errors, cmp.Or(p.Cause, from.Cause)
+		p.refusals += from.refusals
 		p.clients.Merge(&from.clients)
 		p.failing.Merge(&from.failing)
 	}
@@ -175,12 +180,24 @@ func (p *PartCount) Tally() Tally {
 	return t
 }
 
+// TallyWithoutRefusals is Tally without the attempts that an access rule has refused.
+func (p *PartCount) TallyWithoutRefusals() Tally {
+	if p == nil {
+		return Tally{}
+	}
+	rest := *p
+	rest.attempts, rest.errors = p.attempts-p.refusals, p.errors-p.refusals
+	return rest.Tally()
+}
+
 // Change is what a node has counted around the last change of its configuration.
 type Change struct {
 	Before, After Span
 	// Expected has the attempts that each frontend with steady traffic would have had since the
 	// change, and Got those that it has had.
 	Expected, Got map[string]int64
+	// Refused has the frontends that have refused an attempt since the change.
+	Refused map[string]bool
 	// Down has the backends with checks that were not down before: true if all checks fail now.
 	Down map[string]bool
 }

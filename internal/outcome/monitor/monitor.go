@@ -27,6 +27,8 @@ type Options struct {
 	Servers func(*outcome.Incident) []string
 	// Revision returns the number of the revision that runs. It may be nil.
 	Revision func() uint64
+	// Usable reports whether a backend could serve a new client. Only shifts need it.
+	Usable func(backend string) bool
 
 	// Predecessor is set if this process replaces another one in an upgrade.
 	Predecessor *Predecessor
@@ -57,6 +59,7 @@ type Monitor struct {
 	sites   map[outcome.Place]*[outcome.NumClasses]uint64 // Since the start, by frontend and site.
 	recent  recent
 	change  change
+	shifts  shifts
 	stepped time.Time
 
 	unsaved *outcome.Summary   // It belongs to the period of stepped.
@@ -156,6 +159,7 @@ func (m *Monitor) Step() {
 	}
 	m.unsaved.Add(cells, m.opts.Addresses)
 	m.change.add(now, cells)
+	m.shifts.add(now, cells, m.opts.Usable)
 	frontends := outcome.Table{}
 	for i := range cells {
 		c := &cells[i]

@@ -72,10 +72,11 @@ func (m *Monitor) Recent(frontends []string, since time.Time) outcome.Tally {
 
 // change counts the attempts around the last change of the configuration.
 type change struct {
-	at     time.Time
-	before outcome.Span
-	rates  map[string]float64
-	got    map[string]int64
+	at      time.Time
+	before  outcome.Span
+	rates   map[string]float64
+	got     map[string]int64
+	refused map[string]bool
 
 	// The attempts since the change are the sum of these, the newest first.
 	spans  [3]outcome.Span
@@ -93,11 +94,15 @@ func (c *change) add(now time.Time, cells []outcome.Cell) {
 	c.spans[0].Add(cells)
 	for i := range cells {
 		c.got[cells[i].Frontend] += int64(cells[i].Count())
+		if cells[i].Cause.Class(false) == outcome.Refused {
+			c.refused[cells[i].Frontend] = true
+		}
 	}
 }
 
 func (c *change) begin(now time.Time, rates map[string]float64) {
 	*c = change{at: now, turned: now, before: sumOf(c.spans[:2]), rates: rates, got: map[string]int64{}, spans: [3]outcome.Span{{}, {}, {}}}
+	c.refused = map[string]bool{}
 }
 
 func sumOf(spans []outcome.Span) outcome.Span {
@@ -113,7 +118,7 @@ func (m *Monitor) Change() outcome.Change {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	c := &m.change
-	all := outcome.Change{Before: c.before, After: sumOf(c.spans[:]), Expected: map[string]int64{}, Got: maps.Clone(c.got)}
+	all := outcome.Change{Before: c.before, After: sumOf(c.spans[:]), Expected: map[string]int64{}, Got: maps.Clone(c.got), Refused: maps.Clone(c.refused)}
 	// Traffic that ends later than recentFor has not ended by the change.
 	if since := min(m.stepped.Sub(c.at), recentFor); since >= outcome.SteadyFor {
 		for name, rate := range c.rates {
