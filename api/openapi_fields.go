@@ -51,13 +51,15 @@ func fieldNotes() map[string]schema.Note {
 	edit(between(0, members.TokenLongest.Seconds()), "TokenRequest.ExpiresSeconds")
 	edit(between(1, access.LongestToken.Seconds()), "UserTokenRequest.Seconds", "UserCertificateRequest.Seconds")
 	edit(between(0, servers.LongestEntry.Seconds()), "ListRequest.ExpiresSeconds")
-	edit(between(0, state.MaxConfirm.Seconds()), "ApplyRequest.ConfirmSeconds")
+	edit(between(0, state.MaxConfirm.Seconds()), "ApplyRequest.ConfirmSeconds", "FilesRequest.ConfirmSeconds")
+	edit(between(1, state.MaxConfirm.Seconds()), "ShiftRequest.WatchSeconds")
 	edit(between(0, state.MaxDrain.Seconds()), "MoveRequest.DrainSeconds", "NodeRequest.DrainSeconds")
 
 	// The typed client always sends these, and the API does not need them.
 	edit(func(n *schema.Note) { n.Optional = true }, "ApplyRequest.File", "PlanRequest.File", "TokenRequest.Role", "CertificateFile.Name")
 	// These are pointers or slices, and the API refuses them if they are null.
-	edit(func(n *schema.Note) { n.NotNull = true }, "ApplyRequest.BasedOn", "RestoreRequest.BasedOn", "CertificateRequest.Files", "ServersRequest.Servers")
+	edit(func(n *schema.Note) { n.NotNull = true }, "ApplyRequest.BasedOn", "RestoreRequest.BasedOn", "CertificateRequest.Files", "ServersRequest.Servers",
+		"SplitRequest.Shares", "ShiftRequest.Steps")
 	return notes
 }
 
@@ -66,6 +68,7 @@ var pathParameters = map[string]string{
 	"site":    "the name of a site, or one of its hosts",
 	"backend": "the name of a backend", "server": "the name of a server of the backend", "vip": "the name of a virtual address",
 	"node": "the name of a node", "list": "the name of an address list", "map": "the name of a map",
+	"split":       "the name of a split, or of a site that has only one; a slash in it is written %2F",
 	"certificate": "the name of a certificate", "secret": "the name of a secret", "user": "the name of a user",
 	"token": "the ID of a token or client certificate", "revision": "the number of a revision of the configuration",
 }
@@ -73,7 +76,7 @@ var pathParameters = map[string]string{
 // parameterSchema returns the schema of a parameter of a path or a query.
 func parameterSchema(name string) schema.Schema {
 	switch name {
-	case "revision", "last", "limit":
+	case "revision", "last", "limit", "step":
 		return schema.Schema{"type": "integer", "minimum": 0}
 	case "older", "slower":
 		return schema.Schema{"type": "number", "minimum": 0}

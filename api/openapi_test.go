@@ -30,7 +30,7 @@ func (lonely) Members() []status.Member {
 // Describing is a server of a cluster that has one of everything.
 func describing(t *testing.T) *Server {
 	t.Helper()
-	const text = "acme { contact = \"ops@example.com\" }\nvip \"public\" { address = \"192.0.2.10/24\" }\nlist \"office\" {}\nmap \"sites\" {}\nfrontend \"shop\" {\n  vip = \"public\"\n  http = 80\n  allow = \"office\"\n  backend = \"shop\"\n}\nbackend \"shop\" {\n  server \"s1\" { address = \"198.51.100.21:80\" }\n}\n" +
+	const text = "acme { contact = \"ops@example.com\" }\nvip \"public\" { address = \"192.0.2.10/24\" }\nlist \"office\" {}\nmap \"sites\" {}\nfrontend \"shop\" {\n  vip = \"public\"\n  http = 80\n  allow = \"office\"\n  backend = \"shop\"\n  route \"api\" { split = { shop = 9, next = 1 } }\n}\nbackend \"next\" { servers = \"198.51.100.22:80\" }\nbackend \"shop\" {\n  server \"s1\" { address = \"198.51.100.21:80\" }\n}\n" +
 		"site \"http://www.example.com:8080\" { backend = \"shop\" }\n"
 	conf, found := config.Parse("edge.hcl", []byte(text))
 	if conf == nil {
@@ -83,7 +83,7 @@ func TestTheDescriptionIsOfTheWholeAPI(t *testing.T) {
 	if err := json.Unmarshal([]byte(text), &d); err != nil {
 		t.Fatal(err)
 	}
-	values := strings.NewReplacer("{vip}", "public", "{revision}", "1", "{certificate}", "www", "{map}", "sites", "{node}", "lb1", "{incident}", "last", "{site}", "www.example.com")
+	values := strings.NewReplacer("{vip}", "public", "{revision}", "1", "{certificate}", "www", "{map}", "sites", "{split}", "shop%2Fapi", "{node}", "lb1", "{incident}", "last", "{site}", "www.example.com")
 	ids := map[string]bool{}
 	for _, r := range append(s.routes(), s.sessionRoutes()...) {
 		method, path, _ := strings.Cut(r.pattern, " ")

@@ -13,6 +13,7 @@ const (
 	EventCertificate EventKind = "certificate"
 	EventList        EventKind = "list"
 	EventMap         EventKind = "map"
+	EventSplit       EventKind = "split"
 	EventSecret      EventKind = "secret"
 	EventUser        EventKind = "user"
 	EventCluster     EventKind = "cluster"

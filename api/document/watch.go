@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/skeinlb/skein/internal/outcome"
 )
@@ -17,7 +18,28 @@ type Watch struct {
 	Summary  string       `json:"summary,omitempty"` // the verdict in a sentence
 	Groups   []WatchGroup `json:"groups"`
 	Missing  []string     `json:"missing,omitempty"` // nodes whose traffic is not counted
+
+	Trial *Trial `json:"trial,omitempty"` // of the revision that the request has named
 }
+
+// Trial is what has become of a revision.
+type Trial struct {
+	State    TrialState `json:"state"`
+	Until    time.Time  `json:"until,omitzero"`     // when a pending one is decided
+	Rollback uint64     `json:"rollback,omitempty"` // the revision that has undone it
+	By       string     `json:"by,omitempty"`       // who has confirmed or undone it
+	Why      string     `json:"why,omitempty"`
+}
+
+// TrialState is how a revision stands.
+type TrialState string
+
+// The states of a trial.
+const (
+	TrialPending TrialState = "pending" // It may still be rolled back automatically, with any later revision.
+	TrialKept    TrialState = "kept"
+	TrialUndone  TrialState = "undone"
+)
 
 // WatchVerdict is what the requests so far say of a watched revision.
 type WatchVerdict string

@@ -104,6 +104,7 @@ func (e *engine) Drain(ctx context.Context) error { return nil }
 
 func (e *engine) SetList(string, []config.ListEntry) {}
 func (e *engine) SetMap(string, []config.MapEntry)   {}
+func (e *engine) SetSplits([]config.SplitState)      {}
 
 func (e *engine) SetAdmins(all []data.ServerAdmin) {
 	e.mu.Lock()

@@ -50,7 +50,7 @@ func entrances(v *state.View, onlyMaps bool) map[entrance][]string {
 		for _, r := range f.Routes {
 			e := entrance{f.Name, r.Name, ""}
 			add(e, r.Backend)
-			for _, share := range r.Split {
+			for _, share := range v.SharesOf(r) {
 				if share.Weight > 0 {
 					add(e, share.Backend)
 				}
@@ -90,6 +90,13 @@ func (s Step) affectedBackends(h Health) (names []string) {
 			}
 		}
 	}
+	for _, split := range slices.Concat(before.SplitNames(), after.SplitNames()) {
+		if !reflect.DeepEqual(before.Splits[split], after.Splits[split]) || before.Shifts[split].Index != after.Shifts[split].Index {
+			for _, share := range slices.Concat(before.Splits[split].Shares, after.Splits[split].Shares) {
+				names = append(names, share.Backend)
+			}
+		}
+	}
 	sameConfig := before.Config == after.Config
 	if !sameConfig {
 		old := config.BackendsByName(before.Config)
@@ -123,7 +130,7 @@ func splits(v *state.View) map[entrance][]string {
 	all := map[entrance][]string{}
 	for _, f := range v.Config.Frontends {
 		for _, r := range f.Routes {
-			for _, share := range r.Split {
+			for _, share := range v.SharesOf(r) {
 				if e := (entrance{f.Name, r.Name, ""}); share.Weight > 0 {
 					all[e] = append(all[e], share.Backend)
 				}

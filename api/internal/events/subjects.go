@@ -23,7 +23,7 @@ func SubjectsOf(e *document.Event) subjects.Set {
 	case document.EventServer:
 		backend, _, _ := strings.Cut(e.Name, "/")
 		return subjects.SetOf(subjects.Backend, backend)
-	case document.EventVIP, document.EventCertificate, document.EventList, document.EventMap:
+	case document.EventVIP, document.EventCertificate, document.EventList, document.EventMap, document.EventSplit:
 		return subjects.SetOf(subjects.Kind(e.Kind), e.Name)
 	default:
 		return ""

@@ -26,7 +26,7 @@ type Options struct {
 	TakeOver      func(context.Context) (absent []string, err error)
 	Claim         func(ctx context.Context, vip string) error
 	Reload        func(ctx context.Context, partly bool) ([]string, error)
-	ReloadFiles   func(ctx context.Context) ([]document.FileResult, error)
+	ReloadFiles   func(ctx context.Context, req document.FilesRequest, by string) ([]document.FileResult, error)
 	Reread        func() error
 	TestReceivers func(ctx context.Context, name string) []document.ReceiverReply
 	Keep          func(*document.Backup) (path string, err error)

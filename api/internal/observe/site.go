@@ -52,7 +52,7 @@ func (s *Observer) GetSite(w http.ResponseWriter, r *http.Request) error {
 		doc.File, doc.Line = fileOf(v, site.Pos), site.Pos.Line
 		for _, route := range site.Routes {
 			doc.Routes = append(doc.Routes, document.SiteRoute{
-				Name: route.Name, Match: matchWords(route), Action: actionWords(route), File: fileOf(v, route.Pos), Line: route.Pos.Line,
+				Name: route.Name, Match: matchWords(route), Action: actionWords(v, route), File: fileOf(v, route.Pos), Line: route.Pos.Line,
 			})
 		}
 	}
@@ -88,14 +88,10 @@ func matchWords(r *config.Route) string {
 	return cmp.Or(strings.Join(words, " "), "all other requests")
 }
 
-func actionWords(r *config.Route) string {
+func actionWords(v *state.View, r *config.Route) string {
 	switch {
 	case r.Split != nil:
-		shares := make([]string, len(r.Split))
-		for i, share := range r.Split {
-			shares[i] = fmt.Sprint(share.Backend, " ", share.Weight)
-		}
-		return "split " + strings.Join(shares, ", ")
+		return "split " + config.DescribeShares(v.SharesOf(r))
 	case r.Backend != "":
 		return "backend " + r.Backend
 	case r.Map != "":

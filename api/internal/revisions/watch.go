@@ -3,6 +3,7 @@ package revisions
 import (
 	"context"
 	"net/http"
+	"strconv"
 	"sync"
 
 	"github.com/skeinlb/skein/api/document"
@@ -25,6 +26,7 @@ func (s *Handlers) watchSelf(v *state.View) (*document.Watch, error) {
 		return &document.Watch{Groups: []document.WatchGroup{}}, nil
 	}
 	before := *v
+	before.Splits = v.SplitsAt(back.Number)
 	before.Read(s.parseStored(back.Text))
 	if before.Config == nil {
 		return nil, document.Errorf(document.CodeInternal, "", "this node cannot read revision %d", back.Number)
@@ -37,7 +39,19 @@ func (s *Handlers) watchSelf(v *state.View) (*document.Watch, error) {
 }
 
 func (s *Handlers) GetWatch(w http.ResponseWriter, r *http.Request) error {
-	return handler.Answer(w, s.Watch(r.Context()))
+	doc := s.Watch(r.Context())
+	if text := r.URL.Query().Get("revision"); text != "" {
+		number, err := strconv.ParseUint(text, 10, 64)
+		if err != nil {
+			return document.Errorf(document.CodeBadRequest, "", "revision %q is not a number", text)
+		}
+		v := s.proposer.ViewAt(r.Context(), number)
+		if _, stored := v.FormerRevision(number); !stored {
+			return document.Errorf(document.CodeNotFound, "`skein history` shows which ones are", "revision %d is not stored", number)
+		}
+		doc.Trial = trialOf(v, number)
+	}
+	return handler.Answer(w, doc)
 }
 
 // Watch asks all nodes how the watched revision has done so far.

@@ -19,7 +19,7 @@ func (s *summary) judgeBackends(v *state.View) {
 		empty[b.Name] = !slices.ContainsFunc(b.Servers, func(srv document.ServerStatus) bool { return s.mayServe(&b, &srv) })
 	}
 	needed := usersOf(v, func(r *config.Route) bool { // The other backends of a split take the share.
-		return !slices.ContainsFunc(r.Split, func(sh config.Share) bool { return sh.Weight > 0 && !empty[sh.Backend] })
+		return !slices.ContainsFunc(v.SharesOf(r), func(sh config.Share) bool { return sh.Weight > 0 && !empty[sh.Backend] })
 	}, anyBackend)
 	for _, b := range s.Backends {
 		if b.ForChallenges {

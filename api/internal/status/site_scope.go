@@ -102,6 +102,7 @@ func (s *SiteScope) addRoute(f *config.Frontend, r *config.Route) {
 		s.Routes = append(s.Routes, r)
 		s.addLists(r.When)
 		s.add(subject.Map, r.Map)
+		s.add(subject.Split, config.SplitName(r))
 	}
 }
 

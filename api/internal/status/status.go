@@ -53,6 +53,7 @@ func reporting(nodes []document.NodeStatus) []document.NodeStatus {
 func Summarize(f Input) document.Status {
 	s := describe(f, anyBackend)
 	s.Verdict, s.Certificates = document.OK, Certificates(f.View, f.At)
+	s.Shifts = shiftsOf(f.View, f.At)
 	s.judge(f)
 	s.Verdict, s.Reasons = s.verdict(), s.reasons()
 	for i, a := range s.Alarms {

@@ -63,7 +63,7 @@ func (r *Request) compile(c *config.Config) (*plan.Plan, error) {
 }
 
 // addServers notes which backends of d need a server, and have none now.
-func (d *Decision) addServers(c *config.Config, f *config.Frontend, cluster Cluster) {
+func (d *Decision) addServers(c *config.Config, f *config.Frontend, cluster Cluster, set Runtime) {
 	lacks := func(backend string) bool {
 		b := c.Backend(backend)
 		if cluster == nil || b == nil || len(b.Servers) == 0 {
@@ -78,7 +78,7 @@ func (d *Decision) addServers(c *config.Config, f *config.Frontend, cluster Clus
 		return
 	}
 	served := false
-	for _, share := range f.Routes[i].Split {
+	for _, share := range set.sharesOf(f.Routes[i]) {
 		if share.Weight > 0 && lacks(share.Backend) {
 			d.Unserved = append(d.Unserved, share.Backend)
 		} else if share.Weight > 0 {

@@ -126,7 +126,7 @@ func Of(c *config.Config, asked *Request) (*Decision, error) {
 	if !d.Denied && !d.Passthrough {
 		d.Handshake = handshakeOf(c, f, r)
 	}
-	d.addServers(c, f, r.Cluster)
+	d.addServers(c, f, r.Cluster, r.Runtime)
 	return d, nil
 }
 

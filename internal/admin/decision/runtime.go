@@ -6,15 +6,16 @@ import (
 	"github.com/skeinlb/skein/state"
 )
 
-// Runtime is what commands have set on maps and lists, by their names.
+// Runtime is what commands have set on maps, lists and splits, by their names.
 type Runtime struct {
 	Entries map[string][]config.MapEntry
 	Lists   map[string][]config.ListEntry
+	Splits  []config.SplitState
 }
 
 // RuntimeOf returns what commands have set in v.
 func RuntimeOf(v *state.View) Runtime {
-	set := Runtime{map[string][]config.MapEntry{}, map[string][]config.ListEntry{}}
+	set := Runtime{map[string][]config.MapEntry{}, map[string][]config.ListEntry{}, v.SplitStates()}
 	for name, entries := range v.Maps {
 		for _, e := range entries {
 			set.Entries[name] = append(set.Entries[name], e.MapEntry)
@@ -43,5 +44,16 @@ func (set Runtime) CompileAssuming(c *config.Config, a plan.Assumer) (*plan.Plan
 	for name, entries := range set.Lists {
 		p.SetList(name, entries)
 	}
+	p.SetSplits(set.Splits)
 	return p, nil
+}
+
+// sharesOf returns the shares in force of a route with a split.
+func (set Runtime) sharesOf(r *config.Route) []config.Share {
+	for _, s := range set.Splits {
+		if s.Name == config.SplitName(r) {
+			return s.Shares
+		}
+	}
+	return r.Split
 }

@@ -132,7 +132,7 @@ func (d *Decision) act(q *h1.Request, v *admission.Verdict) error {
 	}
 	d.setBackend(v.Backend, a.Map, s)
 	if a.Split != nil {
-		for _, share := range a.Route.Split {
+		for _, share := range a.Split.Shares() {
 			d.Split = append(d.Split, fmt.Sprintf("%s %d", share.Backend, share.Weight))
 		}
 	}

@@ -45,6 +45,11 @@ func families() []family {
 
 	add(counter, "site_outcomes_total", "Attempts of clients, by outcome: served, refused, client_fault or failed. The site is its first host, or else the name of the frontend; if that is ambiguous, its plain name.", "site", "outcome")
 
+	labels = []string{"split"}
+	add(gauge, "split_share", "The part of the new clients that a backend of the split gets, from 0 to 1.", "backend")
+	add(gauge, "split_overridden", "1 while the shares in force differ from the written ones.")
+	add(gauge, "shift_step", "The step of the split's running or last shift, from 1, with its state: running, held, done, failed, stopped or ended.", "backend", "state")
+
 	labels = []string{"backend"}
 	add(gauge, "backend_servers", "Servers that are configured.")
 	add(gauge, "backend_usable_servers", "Servers that can get new clients.")

@@ -41,6 +41,7 @@ type Sources struct {
 	Certificates func() []document.CertificateStatus
 	Alarms       func() []document.Alarm // of the whole cluster
 	VIPs         func() []string         // the names of those in the configuration
+	Splits       func() []document.Split
 }
 
 // read asks each source once, and returns what shows the answers to a sink.
@@ -75,6 +76,10 @@ func (from Sources) read() (show []func(*sink)) {
 				s.gauge("skein_vip_configured", 1, name)
 			}
 		})
+	}
+	if from.Splits != nil {
+		splits := from.Splits()
+		show = append(show, func(s *sink) { s.splits(splits) })
 	}
 	if from.Certificates != nil {
 		certs := from.Certificates()

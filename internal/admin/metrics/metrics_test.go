@@ -255,9 +255,16 @@ func TestEveryFamilyIsShown(t *testing.T) {
 	sites := func() map[outcome.Place][outcome.NumClasses]uint64 {
 		return map[outcome.Place][outcome.NumClasses]uint64{{Frontend: "web", Site: "shop.test"}: {outcome.Failed: 3}}
 	}
-	got := scrape(t, Handler(Sources{Engine: all, Sites: sites, Node: report, Certificates: certs, Alarms: someAlarms, VIPs: func() []string { return []string{"public"} }}))
+	splits := func() []document.Split {
+		shares := []document.SplitShare{{Backend: "blue", Weight: 3, Written: 1}, {Backend: "green", Weight: 1}}
+		return []document.Split{{Name: "shop/default", Shares: shares, Shift: &document.Shift{Backend: "green", Step: 2, State: document.ShiftHeld}}}
+	}
+	got := scrape(t, Handler(Sources{Engine: all, Sites: sites, Splits: splits, Node: report, Certificates: certs, Alarms: someAlarms, VIPs: func() []string { return []string{"public"} }}))
 	if v := value(t, got, "skein_certificate_not_after_timestamp_seconds", "certificate=shop"); v != 1_800_000_000 {
 		t.Errorf("the certificate ends at %v", v)
+	}
+	if v := value(t, got, "skein_split_share", "backend=green,split=shop/default"); v != 0.25 {
+		t.Errorf("green has the share %v", v)
 	}
 	if v := value(t, got, "skein_certificate_renewal_failures", "certificate=acme:new"); v != 3 {
 		t.Errorf("%v attempts have failed", v)

@@ -223,7 +223,8 @@ type outcome struct {
 	loops    bool   // Its redirects never end.
 	backend  string // A split has the names of all its backends.
 	backends []string
-	target   string // A server is asked for this, if a rewrite changes it.
+	shares   []config.Share // Only a split has them.
+	target   string         // A server is asked for this, if a rewrite changes it.
 
 	logins      []string
 	certificate bool // It needs a client certificate.
@@ -345,6 +346,7 @@ func (s *side) decideRequest(f *plan.Frontend, conn *admission.Connection, o *ou
 	case a.Reply != nil:
 		o.location = string(a.Reply.Head(false).Header("location"))
 	case a.Split != nil:
+		o.shares = a.Split.Shares()
 		for _, b := range a.Split.Backends {
 			o.backends = append(o.backends, b.Name)
 		}

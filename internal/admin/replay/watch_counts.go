@@ -11,9 +11,13 @@ import (
 
 // countedGroups returns what the count of outcomes shows, and the sample cannot. touched has the
 // backends that the change has altered or given other requests, each with the one that had these.
-func countedGroups(n counted.Change, changed *changedParts, touched map[string]string) (groups []document.WatchGroup) {
+func countedGroups(n counted.Change, changed *changedParts, touched map[string]string, refusals Refusals) (groups []document.WatchGroup) {
+	tally := (*counted.PartCount).Tally
+	if refusals == IgnoreRefusals {
+		tally = (*counted.PartCount).TallyWithoutRefusals
+	}
 	for part, after := range n.After {
-		g := document.WatchGroup{Subject: part.Name, Class: counted.LossConnection, After: watchCount(after.Tally())}
+		g := document.WatchGroup{Subject: part.Name, Class: counted.LossConnection, After: watchCount(tally(after))}
 		if part.By == counted.ByBackend {
 			former, ok := touched[part.Name]
 			if !ok {
@@ -21,7 +25,7 @@ func countedGroups(n counted.Change, changed *changedParts, touched map[string]s
 			}
 			g.Subject, g.Class, part.Name = fmt.Sprintf("backend %q", part.Name), counted.LossBackend, former
 		}
-		g.Before = watchCount(n.Before[part].Tally())
+		g.Before = watchCount(tally(n.Before[part]))
 		if after.Cause != "" {
 			g.Example = "they " + after.Cause.Text()
 		}
@@ -38,7 +42,9 @@ func countedGroups(n counted.Change, changed *changedParts, touched map[string]s
 		groups = append(groups, g)
 	}
 	for _, f := range changed.c.after.config.Frontends {
-		if changed.entrance(f.Name) {
+		// Clients that an access rule has shut out may stop trying, which ends their traffic too.
+		shutOut := refusals == IgnoreRefusals && n.Refused[f.Name]
+		if changed.entrance(f.Name) && !shutOut {
 			groups = append(groups, document.WatchGroup{
 				Subject: fmt.Sprintf("frontend %q", f.Name), Class: counted.LossSilent,
 				Before: document.WatchCount{Requests: n.Expected[f.Name]}, After: document.WatchCount{Requests: n.Got[f.Name]},

@@ -54,7 +54,7 @@ func TestAWatchFindsLostSessionsAndSparesOneScraper(t *testing.T) {
 			t.Fatal(err)
 		}
 		var w document.Watch
-		w.Merge(change.Watch(sampleOf(t, slices.Concat(c.before, []asked{nextRevision}, c.after)), counted.Change{}, time.Now(), false))
+		w.Merge(change.Watch(sampleOf(t, slices.Concat(c.before, []asked{nextRevision}, c.after)), counted.Change{}, time.Now(), CountRefusals))
 		if !strings.Contains(w.Summary, c.want) {
 			t.Errorf("%s: got %q, want %q", c.name, w.Summary, c.want)
 		}
@@ -73,7 +73,7 @@ func TestAWatchSeesTheEditOfAStringMap(t *testing.T) {
 		requests = slices.Concat([]asked{{client, "/", "", 200}}, requests, []asked{{client, "/", "", 500}})
 	}
 	var w document.Watch
-	if w.Merge(change.Watch(sampleOf(t, requests), counted.Change{}, time.Now(), false)); !strings.Contains(w.Summary, "100 % 5xx") {
+	if w.Merge(change.Watch(sampleOf(t, requests), counted.Change{}, time.Now(), CountRefusals)); !strings.Contains(w.Summary, "100 % 5xx") {
 		t.Errorf("got %q", w.Summary)
 	}
 }
@@ -86,7 +86,7 @@ func TestAWatchAcceptsThatCertbotIsAbsent(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		w := change.Watch(nil, counted.Change{Down: map[string]bool{"new": true}}, time.Now(), false)
+		w := change.Watch(nil, counted.Change{Down: map[string]bool{"new": true}}, time.Now(), CountRefusals)
 		isDown := func(g document.WatchGroup) bool { return g.Class == document.WatchDown }
 		if got := slices.ContainsFunc(w.Groups, isDown); got != want {
 			t.Errorf("%s: the backend counts as down: %v, want %v", path, got, want)

@@ -42,6 +42,7 @@ type Engine interface {
 	SetChallenges([]engine.Challenge) error
 	SetList(name string, entries []config.ListEntry)
 	SetMap(name string, entries []config.MapEntry)
+	SetSplits([]config.SplitState)
 	Stats() engine.Stats
 	Clients() int64
 	Problems() engine.Stats
@@ -173,7 +174,7 @@ func newPlane(o Options) *Plane {
 		names:   resolve.NewStored(o.Log.With("part", "names"), stored),
 		sources: discovery.New(o.Log.With("part", "discovery"), stored),
 	}
-	o.Outcomes.Collect, o.Outcomes.Servers = p.collectOutcomes, p.serversOf
+	o.Outcomes.Collect, o.Outcomes.Servers, o.Outcomes.Usable = p.collectOutcomes, p.serversOf, p.usable
 	o.Outcomes.Revision = func() uint64 { return p.running.Get().Revision }
 	p.sources.Budget = o.EngineOptions.MemoryBudget
 	p.outcomes = monitor.New(o.Outcomes)

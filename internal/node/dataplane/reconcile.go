@@ -38,9 +38,10 @@ type Desired struct {
 	Config *config.Config
 
 	// Operators set these at run time.
-	Admin map[state.ServerKey]state.Admin
-	Lists map[string][]config.ListEntry
-	Maps  map[string][]config.MapEntry
+	Admin  map[state.ServerKey]state.Admin
+	Lists  map[string][]config.ListEntry
+	Maps   map[string][]config.MapEntry
+	Splits []config.SplitState
 }
 
 // Apply makes the engine and the checks follow d. If it returns an error, the former configuration
@@ -97,6 +98,10 @@ func (p *Plane) reconcile(d Desired) (err error) {
 
 	sameAdmin, before := maps.Equal(p.applied.Admin, d.Admin), p.served.Get()
 	p.applied.Admin, p.applied.Lists, p.applied.Maps = d.Admin, d.Lists, d.Maps // for preset
+	// A new plan has these from its first request on.
+	if d.Splits != nil {
+		p.engine.SetSplits(d.Splits)
+	}
 	if was := p.applied.Config; d.Config == nil && was != nil && !slices.Equal(p.ordered, p.certified(was).Managed()) {
 		d.Config = was // A map has other hosts.
 	}

@@ -27,7 +27,7 @@ func TestAnExpiredFileFailsAReloadOnlyIfItIsUsed(t *testing.T) {
 			leaf, err := x509.CreateCertificate(rand.Reader, old, old, key.Public(), key)
 			a.must(err)
 			a.write("chain.pem", string(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: leaf})))
-			results, err := a.follower.Reload(a.Context())
+			results, err := a.follower.Reload(a.Context(), Request{})
 			a.must(err)
 			if r := results[0]; r.State != want || (len(r.Warnings) == 1) != (want == document.FileSame) {
 				a.Errorf("got %+v, want %s", r, want)

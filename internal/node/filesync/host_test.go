@@ -131,7 +131,7 @@ func (h *host) view() *state.View { return h.cluster.Nodes[h.node.Name].View() }
 // reload returns the result for the last file, which must be in that state.
 func (h *host) reload(want document.FileState) document.FileResult {
 	h.Helper()
-	results, err := h.follower.Reload(h.Context())
+	results, err := h.follower.Reload(h.Context(), Request{})
 	h.must(err)
 	r := results[len(results)-1]
 	if r.State != want {

@@ -76,7 +76,7 @@ func (w *week) load(h *host, restart bool) {
 		h.start()
 		return
 	}
-	results, err := h.follower.Reload(h.Context())
+	results, err := h.follower.Reload(h.Context(), Request{})
 	h.must(err)
 	if got := results[0]; (got.State == document.FileRefused) != refused {
 		h.Fatalf("the reload of %v gives %s (%v) after %+v", w.file, got.State, got.Error, w.revisions)

@@ -263,6 +263,7 @@ func (noEngine) SetHealth([]engine.ServerHealth)    {}
 func (noEngine) SetAdmins([]engine.ServerAdmin)     {}
 func (noEngine) SetList(string, []config.ListEntry) {}
 func (noEngine) SetMap(string, []config.MapEntry)   {}
+func (noEngine) SetSplits([]config.SplitState)      {}
 func (noEngine) Clients() int64                     { return 0 }
 
 func (noEngine) Stats() engine.Stats                         { return engine.Stats{} }

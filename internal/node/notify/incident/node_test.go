@@ -79,7 +79,7 @@ func (n *node) apply() {
 // watch returns the verdict by which the leader undoes or confirms the watched revision.
 func (n *node) watch() (w document.Watch) {
 	n.ring.CopyTo(n.snapshot)
-	w.Merge(n.change.Watch([]*sample.Snapshot{n.snapshot}, n.monitor.Change(), time.Now(), false))
+	w.Merge(n.change.Watch([]*sample.Snapshot{n.snapshot}, n.monitor.Change(), time.Now(), replay.CountRefusals))
 	return w
 }
 

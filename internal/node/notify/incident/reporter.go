@@ -14,7 +14,7 @@ type Reporter struct {
 	Events []state.Event // those of the cluster
 	Tracker
 
-	revision uint64 // That of the last status.
+	written map[string]bool // The IDs of the last status's notices that have been written.
 }
 
 // Report takes the outbox and a status, and returns the new messages, to be merged into the outbox.
@@ -30,18 +30,41 @@ func (r *Reporter) Report(now time.Time, known Outbox, s *document.Status, to []
 	}
 	writes := len(to) > 0
 	due := r.Step(now, r.backdate(now, Problems(s)), writes)
-	// An undo is over at once, and the history has it already.
-	rev := s.Revision
-	undone := rev.Undo && r.revision != 0 && rev.Number > r.revision && now.Sub(rev.At) < returnedFor
-	if writes && undone {
-		due = append(due, Message{ID: fmt.Sprint("undo-", rev.Number), At: now, What: "a configuration change was rolled back", Why: rev.Message, oneShot: true})
+	// A node may begin to write only after a notice is due, as after its start or a failover.
+	written := map[string]bool{}
+	for _, m := range notices(now, s) {
+		_, isKnown := known[m.ID]
+		if writes && !isKnown && !r.written[m.ID] {
+			due = append(due, m)
+		}
+		written[m.ID] = writes || isKnown || r.written[m.ID]
 	}
-	r.revision = rev.Number
+	r.written = written
 	news := Outbox{}
 	for _, m := range due {
 		news.add(m, Envelope{Event: m.Stored(r.Node), To: to})
 	}
 	return news
+}
+
+// notices returns the messages about what the cluster has just decided by itself. They have no end.
+func notices(now time.Time, s *document.Status) (all []Message) {
+	add := func(at time.Time, id, what, why string) {
+		if now.Sub(at) < returnedFor {
+			all = append(all, Message{ID: id, At: now, What: what, Why: why, oneShot: true})
+		}
+	}
+	if rev := s.Revision; rev.Undo {
+		add(rev.At, fmt.Sprint("undo-", rev.Number), "a configuration change was rolled back", rev.Message)
+	}
+	verbs := map[document.ShiftState]string{document.ShiftFailed: "was taken back", document.ShiftHeld: "is held"}
+	for _, shift := range s.Shifts {
+		if verb := verbs[shift.State]; verb != "" {
+			what := fmt.Sprintf("the shift of %s to %s %s at %d %%", shift.Split, shift.Backend, verb, shift.Steps[shift.Step-1])
+			add(shift.At, fmt.Sprint("shift-", shift.Index), what, shift.Why)
+		}
+	}
+	return all
 }
 
 // backdate shortens the delay of the problems that the cluster's events have had for long enough.

@@ -1,0 +1,61 @@
+package revisions
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"github.com/skeinlb/skein/api/document"
+	"github.com/skeinlb/skein/api/internal/propose"
+	"github.com/skeinlb/skein/config"
+	"github.com/skeinlb/skein/internal/base/redact"
+	"github.com/skeinlb/skein/state"
+)
+
+// putOnTrial gives cmd the watch or the confirmation that req asks for, or else the standing watch.
+func putOnTrial(ctx context.Context, cmd *state.SetConfig, req *document.ApplyRequest, before *state.View, conf *config.Config) error {
+	switch {
+	case req.WatchSeconds != 0:
+		if req.ConfirmSeconds != 0 || conf.Changes.NoSample || before.Config != nil && before.Config.Changes.NoSample {
+			return document.Errorf(document.CodeBadRequest, "", "a watch needs the sample of the traffic, and cannot be combined with a confirmation")
+		}
+		cmd.Confirm, cmd.Watch = time.Duration(req.WatchSeconds*float64(time.Second)), true
+		cmd.MustJudge, cmd.Accepted = req.MustJudge, propose.AcceptsRefusals(ctx)
+	case req.ConfirmSeconds != 0:
+		cmd.Confirm = time.Duration(req.ConfirmSeconds * float64(time.Second))
+	case cmd.Undo == 0 && before.Config != nil: // A rollback is not watched, and a first revision has no way back.
+		cmd.Confirm = standingWatch(before, conf)
+		cmd.Watch, cmd.StandingWatch = cmd.Confirm > 0, cmd.Confirm > 0
+	}
+	return nil
+}
+
+// standingWatch returns the time of the block "changes" for the step from v to next, or 0. It is the
+// longest of both revisions and of the standing watch that runs, so that a bad change cannot switch
+// off its own watch.
+func standingWatch(v *state.View, next *config.Config) time.Duration {
+	within := max(v.Config.Changes.Watch, next.Changes.Watch)
+	if u := v.Unconfirmed; u != nil && u.Standing {
+		return max(within, u.Within)
+	}
+	return within
+}
+
+// trialOf reports what has become of a revision.
+func trialOf(v *state.View, number uint64) *document.Trial {
+	pending, rollback := v.TrialOf(number)
+	switch {
+	case rollback.Number != 0:
+		return &document.Trial{State: document.TrialUndone, Rollback: rollback.Number, By: rollback.Author, Why: redact.Text(rollback.Message)}
+	case pending:
+		return &document.Trial{State: document.TrialPending, Until: v.Revision.At.Add(v.Unconfirmed.Within)}
+	}
+	kept := &document.Trial{State: document.TrialKept}
+	revision, _ := v.FormerRevision(number)
+	for _, p := range slices.Backward(v.History) {
+		if p.Revision == number && p.Index > revision.Index { // That is its confirmation.
+			kept.By, kept.Why = p.By, redact.Text(p.Why)
+		}
+	}
+	return kept
+}
