@@ -121,7 +121,7 @@ func (c *Proposer) ApplyPlanned(cmd *cobra.Command, doc *ApplyDoc, req document.
 		return nil, c.FollowApply(ctx, doc, func(event func(document.ApplyEvent)) error { return c.Agent().Apply(ctx, req, event) }, req.ConfirmSeconds)
 	})
 	if req.WatchSeconds > 0 && doc.Revision != doc.BasedOn {
-		return cmp.Or(c.followWatch(cmd, doc, draw.Seconds(req.WatchSeconds)), err)
+		return cmp.Or(c.FollowWatch(cmd.Context(), doc.Revision, draw.Seconds(req.WatchSeconds)), err)
 	}
 	return err
 }

@@ -4,67 +4,102 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"slices"
+	"io"
 	"time"
-
-	"github.com/spf13/cobra"
 
 	"github.com/skeinlb/skein/api/document"
 	"github.com/skeinlb/skein/cmd/skein/internal/term"
 	"github.com/skeinlb/skein/internal/admin/advice"
 )
 
-const WatchUsage = "roll back if it causes errors within this time, e.g. 2m"
+// These describe the flags that put a revision on trial.
+const (
+	WatchUsage     = "roll back if it causes errors within this time, e.g. 2m"
+	MustJudgeUsage = "with --watch: also roll back if there is too little traffic to evaluate the change"
+	ConfirmUsage   = `roll back unless you run "skein confirm" within this time, e.g. 5m`
+)
 
-// Intervals of followWatch.
+// Intervals of FollowWatch.
 const (
 	watchLook     = time.Second
 	watchProgress = 10 * time.Second
 	watchPatience = time.Minute // A new leader may need so long to end the watch.
 )
 
-// followWatch shows how a watched revision does, until the cluster has kept or undone it. The
-// cluster decides, so nothing depends on this command.
-func (c *Proposer) followWatch(cmd *cobra.Command, doc *ApplyDoc, within time.Duration) error {
-	out := c.Out
+// ProgressOut returns where lines for people go that are no part of a command's document.
+func (c *Proposer) ProgressOut() io.Writer {
 	if c.Machine() {
-		out = c.ErrOut
+		return c.ErrOut
 	}
-	fmt.Fprintf(out, "the cluster watches revision %d for %v, even if this command exits\n", doc.Revision, within)
-	began := time.Now()
-	ctx, cancel := context.WithTimeout(cmd.Context(), within+watchPatience)
-	defer cancel()
+	return c.Out
+}
+
+// FollowWatch shows how a watched revision does, until the cluster has kept or undone it. The
+// cluster decides, so nothing depends on this command.
+func (c *Proposer) FollowWatch(ctx context.Context, revision uint64, within time.Duration) error {
+	fmt.Fprintf(c.ProgressOut(), "the cluster watches revision %d for %v, even if this command exits\n", revision, within)
+	began, until := time.Now(), time.Time{}
+	deadline := began.Add(within + watchPatience)
 	for shown := began; ; {
 		select {
 		case <-ctx.Done():
-			return advice.Errorf("`skein history` shows whether it was kept", "the watch of revision %d has not ended", doc.Revision)
 		case <-time.After(watchLook):
 		}
-		w, err := c.Agent().Watch(ctx)
+		if ctx.Err() != nil || time.Now().After(deadline) {
+			return advice.Errorf("`skein history` shows whether it was kept", "the watch of revision %d has not ended", revision)
+		}
+		w, err := c.WatchOf(ctx, revision)
 		if err != nil { // The agent may be restarting.
 			continue
 		}
-		if w.Revision != doc.Revision {
-			break
+		if w.Trial.State != document.TrialPending {
+			return c.ReportTrial(revision, w.Trial)
 		}
-		if time.Since(shown) >= watchProgress {
+		if !until.IsZero() && w.Trial.Until.After(until) { // Another change has started a new watch.
+			deadline = deadline.Add(w.Trial.Until.Sub(until))
+		}
+		until = w.Trial.Until
+		if time.Since(shown) >= watchProgress && w.Summary != "" {
 			shown = time.Now()
-			fmt.Fprintf(out, "  after %v: %s\n", shown.Sub(began).Round(time.Second), term.Clean(w.Summary))
+			fmt.Fprintf(c.ProgressOut(), "  after %v: %s\n", shown.Sub(began).Round(time.Second), term.Clean(w.Summary))
 		}
+	}
+}
+
+// WatchOf returns the present watch, with the trial of a revision.
+func (c *Proposer) WatchOf(ctx context.Context, revision uint64) (*document.Watch, error) {
+	ctx, cancel := context.WithTimeout(ctx, ApplyTimeout)
+	defer cancel()
+	w, err := c.Agent().WatchOf(ctx, revision)
+	if err != nil || w.Trial != nil {
+		return w, err
+	}
+	// In a mixed cluster, the agent may be of version 0.11.0, which reports no trial.
+	w.Trial = &document.Trial{State: document.TrialPending}
+	if w.Revision == revision {
+		return w, nil
 	}
 	now, err := c.Agent().Config(ctx)
 	if err != nil {
-		return err
+		return nil, err
 	}
-	if now.Revision.Number != doc.Revision {
-		return advice.Errorf("`skein history` shows the revisions", "revision %d was not kept: %s", doc.Revision, cmp.Or(term.Clean(now.Revision.Message), c.draw.RevisionWords(now.Revision)))
+	w.Trial.State = document.TrialKept
+	if r := now.Revision; r.Number != revision {
+		w.Trial = &document.Trial{State: document.TrialUndone, Rollback: r.Number, By: r.Author, Why: r.Message}
+	}
+	return w, nil
+}
+
+// ReportTrial prints that a revision is kept, or returns an error if it was undone.
+func (c *Proposer) ReportTrial(revision uint64, t *document.Trial) error {
+	if t.State == document.TrialUndone {
+		why := cmp.Or(t.Why, fmt.Sprintf("revision %d by %s has replaced it", t.Rollback, t.By))
+		return advice.Errorf("`skein history` shows the revisions", "revision %d was not kept: %s", revision, term.Clean(why))
 	}
 	why := ""
-	if h, err := c.Agent().History(ctx); err == nil {
-		if i := slices.IndexFunc(h.Changes, func(p document.Past) bool { return p.Revision == doc.Revision }); i >= 0 && h.Changes[i].Why != "" {
-			why = ": " + term.Clean(h.Changes[i].Why)
-		}
+	if t.Why != "" {
+		why = ": " + term.Clean(t.Why)
 	}
-	fmt.Fprintf(out, "revision %d is kept%s\n", doc.Revision, why)
+	fmt.Fprintf(c.ProgressOut(), "revision %d is kept%s\n", revision, why)
 	return nil
 }

@@ -72,7 +72,7 @@ func drawSample(w io.Writer, p term.Painter, e *document.Effect) {
 	if e.Connections > 0 {
 		seen = append(seen, counted(e.Connections, "connection"))
 	}
-	fmt.Fprintf(w, "Of %s in the last %s (%s sampled)", strings.Join(seen, " and "), roughly(e.Seconds), thousands(int64(e.Sampled)))
+	fmt.Fprintf(w, "Of %s in the last %s (%s sampled)", strings.Join(seen, " and "), roughly(e.Seconds), Thousands(int64(e.Sampled)))
 	if len(e.Groups) == 0 {
 		fmt.Fprintln(w, ", none would be routed differently")
 	} else {
@@ -96,7 +96,7 @@ func drawSample(w io.Writer, p term.Painter, e *document.Effect) {
 		if percent := 100 * g.Count / max(total, 1); percent > 0 {
 			share = fmt.Sprintf("(%d %%)", percent)
 		}
-		fmt.Fprintf(w, "  %9s %-7s  %s\n", thousands(g.Count), share, p.Paint(tone, term.Clean(g.What)))
+		fmt.Fprintf(w, "  %9s %-7s  %s\n", Thousands(g.Count), share, p.Paint(tone, term.Clean(g.What)))
 		for _, line := range []string{strings.Join(g.Examples, ", "), g.Cause, g.Name} {
 			if line != "" {
 				fmt.Fprintf(w, "%21s%s\n", "", term.Clean(line))
@@ -111,8 +111,8 @@ func drawSample(w io.Writer, p term.Painter, e *document.Effect) {
 	}
 }
 
-// thousands returns n with a comma before each three digits.
-func thousands(n int64) string {
+// Thousands returns n with a comma before each three digits.
+func Thousands(n int64) string {
 	s := strconv.FormatInt(n, 10)
 	for i := len(s) - 3; i > 0; i -= 3 {
 		s = s[:i] + "," + s[i:]
@@ -133,5 +133,5 @@ func counted(n int64, noun string) string {
 	if n != 1 {
 		noun += "s"
 	}
-	return thousands(n) + " " + noun
+	return Thousands(n) + " " + noun
 }

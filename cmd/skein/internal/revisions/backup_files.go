@@ -37,7 +37,7 @@ type backupSummary struct {
 
 func summarizeBackup(file string, b *document.Backup) backupSummary {
 	s := backupSummary{
-		File: file, At: b.At, Node: b.Node, Version: b.Version, Revision: b.Revision.Number, RuntimeChanges: len(b.Servers) + len(b.ServerEntries),
+		File: file, At: b.At, Node: b.Node, Version: b.Version, Revision: b.Revision.Number, RuntimeChanges: len(b.Servers) + len(b.ServerEntries) + len(b.Splits),
 		Certificates: append([]string{}, slices.Concat(
 			term.Names(b.Imported, func(c document.BackupCertificate) string { return c.Name }),
 			term.Names(b.Managed, func(c document.BackupManaged) string { return c.Name }))...),

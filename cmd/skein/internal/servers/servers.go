@@ -1,5 +1,5 @@
 // Package servers has the commands for what operators change at run time: backend, server, list,
-// map and ban.
+// map, split and ban.
 package servers
 
 import (
