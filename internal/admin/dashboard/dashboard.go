@@ -50,6 +50,7 @@ type pageData struct {
 	Results      *page[result]             `json:"results,omitempty"`
 	Nodes        []nodeCard                `json:"nodes,omitempty"`
 	VIPs         *page[document.VIPStatus] `json:"vips,omitempty"`
+	Splits       *page[document.Split]     `json:"splits,omitempty"`
 
 	Site      *siteDetails           `json:"site,omitempty"`
 	Frontend  *frontendRow           `json:"frontend,omitempty"`
@@ -158,7 +159,7 @@ func (d *Dashboard) Record(*document.Status) {}
 // View returns the document of a view. A view without data of its own gets only the banner.
 func (d *Dashboard) View(st *document.Status, v *state.View, role state.UserRole, values url.Values) any {
 	c, q := newCluster(st, v, role), parseQuery(values)
-	doc := &pageData{Banner: c.banner()}
+	doc := &pageData{Banner: c.banner(), Splits: c.splitsOf(q)}
 	if revision := strconv.FormatUint(v.Revision.Number, 10); values.Get("labels") != revision {
 		doc.Labels = &labels{revision, displayNames(c.config), c.sitesByTraffic()}
 	}

@@ -156,7 +156,7 @@ func (c *cluster) passthroughRow(p *config.Passage) routeRow {
 }
 
 func (c *cluster) routeRow(r *config.Route) routeRow {
-	row := routeRow{Name: r.Name, Backends: c.targets(r.Backends(), r.Split)}
+	row := routeRow{Name: r.Name, Backends: c.targets(r.Backends(), c.view.SharesOf(r))}
 	c.addRule(&row, "host", r.Hosts...)
 	c.addRule(&row, "path", r.Paths...)
 	c.addRule(&row, "method", r.Methods...)

@@ -18,6 +18,7 @@ import { become, limits } from "./role.js";
 import { searchView } from "./search.js";
 import { serverView, serversView } from "./servers.js";
 import { siteView, sitesView } from "./sites.js";
+import { showSplits } from "./splits.js";
 import { heading } from "./table.js";
 import { showUnknown, showVerdict } from "./verdict.js";
 import { ask, follow, onEnd, reasonOf } from "./wire.js";
@@ -110,6 +111,7 @@ function show(doc) {
   if (doc.labels) setLabels(doc.labels);
   link();
   showVerdict(banner, now);
+  showSplits(doc.splits);
   const part = shown.view && !doc.missing && !shown.view.missing?.(doc) ? shown.view : { el: shown.missing };
   if (!part.el.isConnected) $("view").replaceChildren(part.el);
   set($("cluster"), "data-view", place().view);
@@ -149,7 +151,7 @@ function leave() {
   [stop, user, heard, waiting] = [undefined, undefined, 0, 0];
   for (const box of document.querySelectorAll("dialog")) box.close();
   // The next user may not read what this one has seen.
-  for (const id of ["view", "trial", "outage-lines"]) empty($(id));
+  for (const id of ["view", "trial", "splits", "outage-lines"]) empty($(id));
   $("dialog").querySelector("form").replaceChildren(el("h2", { id: "dialog-title" }, "Question"));
 }
 
