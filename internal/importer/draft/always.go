@@ -18,12 +18,21 @@ func (h Headers) alwaysKeys() (keys []string) {
 	return keys
 }
 
-// shunnedKeys returns the keys of the headers that `always` would wrongly add to skein's own
-// errors. `not_on_errors` keeps all others from them.
+// ofOwnErrors has the keys of the headers that clients need in skein's own errors.
+var ofOwnErrors = []string{headerKey("WWW-Authenticate"), headerKey("Retry-After")}
+
+// shunnedKeys returns the keys of the headers that `always` would wrongly change in skein's own
+// errors. `not_on_errors` keeps the others from them, but it covers all values of a name.
 func (h Headers) shunnedKeys() (keys []string) {
+	always := h.alwaysKeys()
 	for _, f := range concat(h.Set, h.Add) {
-		if !f.Always && !f.NotOnErrors {
-			keys = append(keys, headerKey(f.Name))
+		if key := headerKey(f.Name); !f.Always && (!f.NotOnErrors || slices.Contains(always, key)) {
+			keys = append(keys, key)
+		}
+	}
+	for _, name := range h.Remove {
+		if key := headerKey(name); slices.Contains(ofOwnErrors, key) && !slices.Contains(h.RemoveAlways, name) {
+			keys = append(keys, key)
 		}
 	}
 	return keys
@@ -32,15 +41,20 @@ func (h Headers) shunnedKeys() (keys []string) {
 // isAlways reports whether one block with `always` has the meaning of h.
 func (h Headers) isAlways() bool { return h.alwaysKeys() != nil && h.shunnedKeys() == nil }
 
-// blocks returns one block with the changes of h, or two if only some can have `always`. No header
-// is in both, so their order has no effect.
+// blocks returns one block with the changes of h, or two if only some can have `always`. A header
+// is in both only if the second adds a value to it, which comes last in one block too.
 func (h Headers) blocks(kind string) []*Block {
 	shunned := h.shunnedKeys()
-	keys := slices.DeleteFunc(h.alwaysKeys(), func(key string) bool { return slices.Contains(shunned, key) })
-	if shunned == nil || len(keys) == 0 {
+	if shunned == nil {
 		return []*Block{h.block(kind)}
 	}
+	keys := slices.DeleteFunc(h.alwaysKeys(), func(key string) bool { return slices.Contains(shunned, key) })
 	always, rest := h.split(keys...)
+	isAlways := func(f Field) bool { return f.Always }
+	always.Add = concat(always.Add, slices.DeleteFunc(slices.Clone(rest.Add), func(f Field) bool { return !f.Always }))
+	if rest.Add = slices.DeleteFunc(rest.Add, isAlways); always.alwaysKeys() == nil {
+		return []*Block{h.block(kind)}
+	}
 	return []*Block{rest.block(kind), always.block(kind)}
 }
 

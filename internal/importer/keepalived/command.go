@@ -24,8 +24,12 @@ func (r *reader) command(n node) []string {
 	switch {
 	case forShell:
 		r.note(n, draft.Changed, draft.ShellLine.Why, draft.ShellLine.Way)
-		return []string{"/bin/sh", "-c", n.word(1)}
-	case len(words) == 0 || !strings.HasPrefix(words[0], "/"): // keepalived searches PATH.
+		return []string{"/bin/sh", "-c", forTheShell(n.word(1))}
+	case expanded().MatchString(quoted().ReplaceAllString(n.word(1), "")):
+		r.note(n, draft.Changed, "as with keepalived 2, no shell expands `*`, `~` or a variable in this line, or redirects its output",
+			"if the file is for keepalived 1, write the command as [\"/bin/sh\", \"-c\", LINE]")
+	}
+	if len(words) == 0 || !strings.HasPrefix(words[0], "/") { // keepalived searches PATH.
 		return append([]string{"/usr/bin/env"}, words...)
 	}
 	return words
@@ -42,6 +46,12 @@ func (r *reader) checkCommand(n node) []string {
 var (
 	// operator matches the unquoted part of a word that only a shell understands.
 	operator = draft.Pattern("^([0-9&]?[<>]|&&?$)|;$|&&|[|`]|[$][(]")
+
+	// expanded matches what the shell of keepalived 1 has treated specially within a word.
+	expanded = draft.Pattern(`[>*]|[$][{A-Za-z_]|(^|\s)~`)
+	quoted   = draft.Pattern(`\\.|'[^']*'|"(\\.|[^"\\])*"`)
+	// quotedOrJoining also matches the & between two parameters of a URL.
+	quotedOrJoining = draft.Pattern(`\\.|'[^']*'|"(\\.|[^"\\])*"|[\w=%.-]&\w`)
 
 	escapes = map[rune]rune{'n': '\n', 't': '\t', 'r': '\r'}
 )
@@ -80,10 +90,21 @@ func split(line string) (words []string, forShell bool) {
 	return words, forShell
 }
 
+// forTheShell escapes each & within a word. The shell would run what comes before it in the
+// background, and so a check would always pass.
+func forTheShell(line string) string {
+	return quotedOrJoining().ReplaceAllStringFunc(line, func(part string) string {
+		if strings.ContainsAny(part[:1], `\'"`) {
+			return part
+		}
+		return strings.Replace(part, "&", `\&`, 1)
+	})
+}
+
 // withArguments returns a command that passes further words on to its program.
 func withArguments(command []string, line string, more ...string) []string {
 	if _, forShell := split(strings.TrimRight(line, "& \t")); forShell {
-		command = []string{"/bin/sh", "-c", strings.TrimRight(line, "&; \t") + ` "$@"`, "sh"}
+		command = []string{"/bin/sh", "-c", forTheShell(strings.TrimRight(line, "&; \t")) + ` "$@"`, "sh"}
 	}
 	return slices.Concat(command, more)
 }

@@ -20,7 +20,11 @@ func (s *site) charsetRule(host draft.Cond) []draft.FileRule {
 	if !isUTF8(d) {
 		return nil
 	}
-	if varies || slices.Contains(listed.words, "*") {
+	// The rule would replace a Content-Type that the file adds.
+	addsType := slices.ContainsFunc(slices.Concat(every(s.directive, "add_header"), s.all("add_header")), func(o directive) bool {
+		return strings.EqualFold(o.arg(1), "Content-Type")
+	})
+	if varies || addsType || slices.Contains(listed.words, "*") {
 		s.r.caveat(d, draft.OwnCharset)
 		return nil
 	}
