@@ -1,9 +1,9 @@
 package importer
 
 import (
-	"fmt"
 	"os"
 	"path"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -110,8 +110,16 @@ func TestABlankFileAmongOthersIsSkipped(t *testing.T) {
 func TestADirectoryOfCertificatesIsOneRemark(t *testing.T) {
 	res := importBeside(t, map[string]string{"/certs/a.pem": ""},
 		"listen a\nbind :443 ssl crt /certs\nbind :444 ssl crt /certs/\nserver a 192.0.2.1:80\n")
-	if len(notesAbout(res, draft.Changed, "all imported")) != 1 || len(notesAbout(res, draft.Decide, "all imported")) > 0 {
+	if len(notesAbout(res, draft.Changed, "fixed list")) != 1 || len(notesAbout(res, draft.Decide, "fixed list")) > 0 {
 		t.Errorf("got %v, want one remark", res.Notes)
+	}
+}
+
+func TestAFrontendShowsNoCertificateOfAnother(t *testing.T) {
+	res := importBeside(t, map[string]string{"/public/a.pem": "", "/public/b.pem": "", "/office/c.pem": ""},
+		"listen a\nbind :443 ssl crt /public\nserver a 192.0.2.1:80\nlisten b\nbind :444 ssl crt /office\nserver a 192.0.2.1:80\n")
+	if text := string(res.Text); !strings.Contains(text, `["a", "b"]`) || regexp.MustCompile(`(?m)^ *certificates *=.*"\*"`).MatchString(text) {
+		t.Errorf("got\n%swant fixed lists", text)
 	}
 }
 
@@ -127,7 +135,7 @@ func TestNodeFileNamesTheDirectoriesOfCertificates(t *testing.T) {
 	if !slices.Equal(n.CertificateDirectories, []string{"/certs", "/more"}) || len(n.Certificates) != 1 || n.Certificates[0].Chain != "/more/a.pem" {
 		t.Fatalf("got\n%swant both directories, and a block for /more/a.pem", text)
 	}
-	if want := fmt.Sprintf(`["wildcard.b", "*", %q]`, n.Certificates[0].Name); !strings.Contains(string(res.Text), want) {
+	if want := `["wildcard.b", "*"]`; !strings.Contains(string(res.Text), want) {
 		t.Errorf("got\n%swant the certificates %s", res.Text, want)
 	}
 }

@@ -60,7 +60,7 @@ func TestAnImportHasAllThatAHostNeeds(t *testing.T) {
 			files: []string{listen + "bind 192.0.2.1:443 ssl crt /a/site.pem crt /b\nstats enable"},
 			has: []string{
 				`certificate "site" { chain = "/a/site.pem" key = "/a/site.pem" }`, "copy /a/site.pem",
-				`certificate "site-2" { chain = "/b/site.pem" key = "/b/site.pem.key" }`, `certificates = ["site", "site-2", "*"]`,
+				`certificate "site-2" { chain = "/b/site.pem" key = "/b/site.pem.key" }`, `certificates = ["site", "*"]`,
 				`admin = "192.0.2.1:7943"`, `configuration = "/etc/skein/edge.hcl"`, "skein dashboard",
 			},
 			lacks: []string{"cert import", "copy /b", "ocsp"},

@@ -94,6 +94,23 @@ func (d *Draft) CertificateDirectory(at Place, dir string, files []string) []mod
 	return model.CertificatesIn(dir, files)
 }
 
+// LaterCertificates stands in a listener's certificates for the files that a directory may get.
+const LaterCertificates = model.AnyCertificate
+
+// shownCertificates settles LaterCertificates in a frontend's list. "*" would also show the
+// certificates of other frontends, so it is written only if there are none. The first certificate
+// stays named, because it is the default.
+func (d *Draft) shownCertificates(names []string) []string {
+	if !slices.Contains(names, LaterCertificates) {
+		return names
+	}
+	names = slices.DeleteFunc(slices.Clone(names), func(name string) bool { return name == LaterCertificates })
+	if slices.ContainsFunc(d.Node.certificates, func(c Certificate) bool { return !slices.Contains(names, c.Name) }) {
+		return names
+	}
+	return append(names[:min(len(names), 1)], model.AnyCertificate)
+}
+
 // besideFile makes a path absolute. A relative one begins at the directory of the file.
 func besideFile(file, path string) string {
 	if !filepath.IsAbs(path) {
