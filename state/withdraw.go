@@ -5,6 +5,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/skeinlb/skein/config"
 	"github.com/skeinlb/skein/state/cert"
 )
 
@@ -47,7 +48,8 @@ func withdrawalWords(c WithdrawCertificates) string {
 
 // ServesUnnamed reports whether certificates = "*" stands for c.
 func (c *Certificate) ServesUnnamed() bool {
-	return !c.Withdrawn && !slices.ContainsFunc(c.Pairs, func(p CertificatePair) bool { return cert.CheckServer(p.Chain) != nil })
+	imported := config.ManagedNames(c.Name) == nil
+	return imported && !c.Withdrawn && !slices.ContainsFunc(c.Pairs, func(p CertificatePair) bool { return cert.CheckServer(p.Chain) != nil })
 }
 
 // unnamedCertificates returns the sorted names for which certificates = "*" stands.

@@ -14,6 +14,8 @@ type CertificateStatus struct {
 
 	Replaced bool `json:"replaced,omitempty"` // the certificate before the last import is kept for a rollback
 
+	Withdrawn bool `json:"withdrawn,omitempty"` // Its file is gone, so certificates = "*" does not choose it.
+
 	Renewal *RenewalStatus `json:"renewal,omitempty"` // of one that the cluster orders by itself
 }
 

@@ -85,7 +85,7 @@ func certificateUsers(v *state.View) map[string][]string {
 
 func certificateStatus(v *state.View, c state.Certificate, usedBy []string, now time.Time) document.CertificateStatus {
 	cs := document.CertificateStatus{Name: c.Name, Chains: []document.ChainStatus{}, UsedBy: append([]string{}, usedBy...), By: c.By, At: c.At, Renewal: renewalOf(v, c.Name)}
-	cs.Replaced = len(c.Replaced) > 0
+	cs.Replaced, cs.Withdrawn = len(c.Replaced) > 0, c.Withdrawn
 	for _, p := range c.Pairs {
 		ch := document.ChainStatus{Algorithm: p.Algorithm, Names: []string{}}
 		info, err := cert.InfoOf(p.Chain)

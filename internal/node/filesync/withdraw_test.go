@@ -5,6 +5,8 @@ import (
 	"path/filepath"
 	"slices"
 	"testing"
+
+	"github.com/skeinlb/skein/api/document"
 )
 
 func TestACertificateWhoseFileHasLeftIsNotChosen(t *testing.T) {
@@ -27,32 +29,42 @@ func TestACertificateWhoseFileHasLeftIsNotChosen(t *testing.T) {
 			h.start()
 		}
 		want := func(when string, names ...string) {
-			t.Helper()
+			a.Helper()
 			awaitLooks()
 			var got []string
 			for _, use := range b.view().Certified().CertificateUses() {
 				got = append(got, use.Certificate)
 			}
 			if !slices.Equal(got, names) {
-				t.Fatalf("%s: got %v, want %v", when, got, names)
+				a.Fatalf("%s: got %v, want %v", when, got, names)
 			}
 		}
 		remove := func(h *host, name string) { h.must(os.Remove(filepath.Join(h.dir, "certs", name))) }
 		want("at first", "blog", "shop")
 
 		remove(a, "blog.pem")
-		want("after one host has lost the file", "shop")
+		want("while the other host has the file", "blog", "shop")
+		remove(b, "blog.pem")
+		want("after both hosts have lost it", "shop")
 		changes := len(a.view().History)
 		a.start()
-		remove(b, "blog.pem")
-		want("after a restart, and the other host", "shop")
+		want("after a restart", "shop")
 		if got := a.view().History[changes:]; len(got) > 0 {
-			t.Errorf("the history has got %v", got)
+			a.Errorf("the history has got %v", got)
 		}
 
+		_, err := a.api().ImportCertificate(a.Context(), "blog", document.CertificateRequest{Files: []document.CertificateFile{{PEM: string(files["blog.pem"])}}})
+		a.must(err)
+		want("after an import", "blog", "shop")
+		b.write("certs/blog.pem", string(files["blog.pem"]))
+		awaitLooks()
+		remove(b, "blog.pem")
+		want("after another deletion", "shop")
 		b.write("certs/blog.pem", string(files["blog.pem"]))
 		want("when one host has it again", "blog", "shop")
 		remove(a, "shop.pem")
+		remove(b, "shop.pem")
+		remove(b, "blog.pem")
 		want("with an empty directory", "blog", "shop")
 	})
 }

@@ -78,6 +78,9 @@ func (c *Drawer) CertificateTable(certs []document.CertificateStatus, wide bool)
 			row(cells...)
 		}
 		renewalNotes(t, cs.Renewal)
+		if cs.Withdrawn {
+			t.Note(term.Warn, `its file is gone, so "*" does not choose it; import it again, or remove it`)
+		}
 	}
 	return t
 }
