@@ -98,7 +98,8 @@ func (j *Joined) isNoteOf(o *Joined) bool {
 		return false
 	}
 	if o.Alarm != "" {
-		return j.Began.Sub(o.Began) <= Together
+		sameSite := slices.ContainsFunc(j.Sites, func(site string) bool { return slices.Contains(o.Sites, site) })
+		return j.Began.Sub(o.Began) <= Together && (sameSite || j.Sites == nil || o.Sites == nil)
 	}
 	inNotes := o.Began.Sub(j.Began) <= Lead && j.Began.Sub(o.Began) <= noticedWithin
 	return inNotes && j.lastsUntil(o.Began) && j.concerns(o)

@@ -46,6 +46,7 @@ func TestAnIncidentIsNeitherHiddenNorReopenedByOtherSites(t *testing.T) {
 		"such an alarm that is over":  {alarm("disk", "lb1", 0, 30), counted("blog", "status_5xx", "a:80", 92, 200), 2},
 		"a later alarm of that kind":  {alarm("down", "shop", 0, 30, "shop"), alarm("down", "blog", 92, 200, "blog"), 2},
 		"a later alarm of other kind": {alarm("expired", "c1", 0, 300, "shop"), alarm("down", "blog", 92, 200, "blog"), 2},
+		"two sites at once":           {alarm("expired", "c1", 0, 300, "shop"), alarm("down", "blog", 5, 200, "blog"), 2},
 		"another port of the host":    {counted("shop", "no_server", "a:80", 0, 30), counted("blog", "no_server", "a:81", 65, 99), 2},
 		"a host that is still down":   {counted("shop", "no_server", "a:80", 0, 90), counted("blog", "no_server", "a:81", 65, 99), 1},
 		"the same server again":       {counted("shop", "no_server", "a:80", 0, 30), counted("blog", "no_server", "a:80", 65, 99), 1},
