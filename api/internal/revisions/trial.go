@@ -1,8 +1,8 @@
 package revisions
 
 import (
+	"bytes"
 	"context"
-	"slices"
 	"time"
 
 	"github.com/skeinlb/skein/api/document"
@@ -26,6 +26,9 @@ func putOnTrial(ctx context.Context, cmd *state.SetConfig, req *document.ApplyRe
 	case cmd.Undo == 0 && before.Config != nil: // A rollback is not watched, and a first revision has no way back.
 		cmd.Confirm = standingWatch(before, conf)
 		cmd.Watch, cmd.StandingWatch = cmd.Confirm > 0, cmd.Confirm > 0
+		if u := before.Unconfirmed; cmd.Watch && u != nil && u.Watched { // It must not weaken the watch that runs.
+			cmd.Confirm, cmd.MustJudge = max(cmd.Confirm, u.Within), u.MustJudge
+		}
 	}
 	return nil
 }
@@ -50,12 +53,35 @@ func trialOf(v *state.View, number uint64) *document.Trial {
 	case pending:
 		return &document.Trial{State: document.TrialPending, Until: v.Revision.At.Add(v.Unconfirmed.Within)}
 	}
-	kept := &document.Trial{State: document.TrialKept}
-	revision, _ := v.FormerRevision(number)
-	for _, p := range slices.Backward(v.History) {
-		if p.Revision == number && p.Index > revision.Index { // That is its confirmation.
-			kept.By, kept.Why = p.By, redact.Text(p.Why)
+	for _, p := range v.History {
+		if revision, _ := v.FormerRevision(p.Revision); p.Revision >= number && p.Index > revision.Index { // That is a confirmation.
+			if successor, replaced := replacementOf(v, number, p.Revision); replaced {
+				return successor
+			}
+			return &document.Trial{State: document.TrialKept, By: p.By, Why: redact.Text(p.Why)}
 		}
 	}
-	return kept
+	if successor, replaced := replacementOf(v, number, v.Revision.Number); replaced {
+		return successor
+	}
+	// Without a confirmation, a later revision has either kept it on trial, or cancelled its watch.
+	if last := v.Revision; last.Number != number && v.Unconfirmed == nil && !v.KindOf(last).IsRollback() {
+		return replacedBy(last)
+	}
+	return &document.Trial{State: document.TrialKept}
+}
+
+// replacementOf finds a revision up to last that has the text from before the one with that number.
+func replacementOf(v *state.View, number, last uint64) (_ *document.Trial, found bool) {
+	before, stored := v.FormerRevision(number - 1)
+	for n := number + 1; stored && n <= last; n++ {
+		if r, _ := v.FormerRevision(n); bytes.Equal(r.Text, before.Text) {
+			return replacedBy(r), true
+		}
+	}
+	return nil, false
+}
+
+func replacedBy(r state.ConfigRevision) *document.Trial {
+	return &document.Trial{State: document.TrialUndone, Rollback: r.Number, By: r.Author}
 }

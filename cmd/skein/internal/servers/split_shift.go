@@ -31,7 +31,7 @@ func (c *Commands) splitShiftCommand() *cobra.Command {
 		Use: "shift SPLIT BACKEND", Annotations: session.Recorded,
 		Short: "Move the traffic to one backend in steps, and go back if it does worse than the others",
 		Long: `Move the traffic of a split to one backend in steps. In each step the cluster compares the backend with the others, by
-errors and by response times. If it does worse, the split goes back to its previous shares, and sticky clients leave the backend.
+errors and by response times. If it does worse, the backend loses its share and its sticky clients to the others.
 
 A step passes when its time is over and both sides have served enough requests. Until then the shift holds that step.
 At 100 % it is done, and nothing more is judged.
@@ -108,9 +108,6 @@ func shiftError(split *document.Split) error {
 		return nil
 	case document.ShiftFailed:
 		hint := fmt.Sprintf("`skein top --by server` shows the traffic of its servers; correct %s, and shift again", shift.Backend)
-		if config.WeightOf(split.InForce(), shift.Backend) > 0 {
-			hint = fmt.Sprintf("%s had a share before the shift; `skein split set %s %[1]s=0` takes that away too", shift.Backend, split.Label)
-		}
 		return advice.Errorf(hint, "%s; the split is back at %s", term.Clean(shift.Why), shares)
 	case document.ShiftStopped:
 		return advice.Errorf("`skein history` shows by whom", "the shift was stopped; the split is back at %s", shares)
