@@ -50,9 +50,17 @@ func (h Headers) blocks(kind string) []*Block {
 	}
 	keys := slices.DeleteFunc(h.alwaysKeys(), func(key string) bool { return slices.Contains(shunned, key) })
 	always, rest := h.split(keys...)
-	isAlways := func(f Field) bool { return f.Always }
-	always.Add = concat(always.Add, slices.DeleteFunc(slices.Clone(rest.Add), func(f Field) bool { return !f.Always }))
-	if rest.Add = slices.DeleteFunc(rest.Add, isAlways); always.alwaysKeys() == nil {
+	added := rest.Add
+	rest.Add = nil
+	for i, f := range added {
+		followed := slices.ContainsFunc(added[i:], func(o Field) bool { return !o.Always && headerKey(o.Name) == headerKey(f.Name) })
+		if followed { // The values of a header keep their order.
+			rest.Add = append(rest.Add, f)
+		} else {
+			always.Add = append(always.Add, f)
+		}
+	}
+	if always.alwaysKeys() == nil {
 		return []*Block{h.block(kind)}
 	}
 	return []*Block{rest.block(kind), always.block(kind)}

@@ -50,8 +50,8 @@ var (
 	// expanded matches what the shell of keepalived 1 has treated specially within a word.
 	expanded = draft.Pattern(`[>*]|[$][{A-Za-z_]|(^|\s)~`)
 	quoted   = draft.Pattern(`\\.|'[^']*'|"(\\.|[^"\\])*"`)
-	// quotedOrJoining also matches the & between two parameters of a URL.
-	quotedOrJoining = draft.Pattern(`\\.|'[^']*'|"(\\.|[^"\\])*"|[\w=%.-]&\w`)
+	// quotedOrJoining also matches the & before a parameter of a URL, and the operators with that sign.
+	quotedOrJoining = draft.Pattern(`\\.|'[^']*'|"(\\.|[^"\\])*"|\s?&&|[<>\s]&|&[\w%]`)
 
 	escapes = map[rune]rune{'n': '\n', 't': '\t', 'r': '\r'}
 )
@@ -94,10 +94,10 @@ func split(line string) (words []string, forShell bool) {
 // background, and so a check would always pass.
 func forTheShell(line string) string {
 	return quotedOrJoining().ReplaceAllStringFunc(line, func(part string) string {
-		if strings.ContainsAny(part[:1], `\'"`) {
+		if part[0] != '&' || part == "&&" {
 			return part
 		}
-		return strings.Replace(part, "&", `\&`, 1)
+		return `\` + part
 	})
 }
 
