@@ -209,9 +209,8 @@ func (v *View) await(before *View, c SetConfig, now uint64) Result {
 		v.Unconfirmed = &Unconfirmed{Revision: v.Revision.Number, Until: now + uint64(c.Confirm.Milliseconds()), Within: c.Confirm}
 		v.Unconfirmed.Watched, v.Unconfirmed.Accepted, v.Unconfirmed.MustJudge = c.Watch, c.Accepted, c.MustJudge
 		v.Unconfirmed.Standing = c.StandingWatch
-		if v.KeepsReplaced() && before.Unconfirmed != nil && !before.countsAsGood(c.At) {
-			// Nobody has accepted the refusals of a revision under a standing watch, so no later watch counts them.
-			v.Unconfirmed.Back, v.Unconfirmed.Standing = before.backNumber(), c.StandingWatch || before.Unconfirmed.Standing
+		if v.KeepsReplaced() && before.Unconfirmed != nil {
+			v.Unconfirmed.Back = before.backNumber()
 			// A standing watch refuses no change. The oldest of too many revisions counts as good instead.
 			if c.StandingWatch && c.BasedOn-v.Unconfirmed.Back >= maxUnconfirmed {
 				v.Unconfirmed.Back++
@@ -222,16 +221,6 @@ func (v *View) await(before *View, c SetConfig, now uint64) Result {
 		}
 	}
 	return Result{}
-}
-
-// goodAfter is about the time in which a watch finds a revision that fails under traffic.
-const goodAfter = 15 * time.Second
-
-// countsAsGood reports whether the next revision ends a standing watch, and is judged by itself.
-// Otherwise its rollback would also undo a harmless change, such as a new access rule.
-// Both times are in the log, so all replicas decide alike.
-func (v *View) countsAsGood(next time.Time) bool {
-	return v.Unconfirmed.Standing && !v.Unconfirmed.MustJudge && next.Sub(v.Revision.At) >= goodAfter
 }
 
 func (v *View) confirm(c Confirm) Result {

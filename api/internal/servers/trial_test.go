@@ -20,16 +20,31 @@ func (r release) applyWatched(text string, watch time.Duration) {
 func withMaxBody(size string) string { return strings.Replace(shop, "1MiB", size, 1) }
 
 func TestALaterChangeUndoesNoRevisionThatHasRunWell(t *testing.T) {
-	for pause, wantBack := range map[time.Duration]uint64{time.Second: 1, 20 * time.Second: 2} {
+	for name, c := range map[string]struct {
+		pause             time.Duration
+		explicit, longest bool
+		back              uint64
+	}{
+		"at once":                 {back: 1},
+		"after a while":           {pause: 20 * time.Second, back: 2},
+		"with a watch":            {explicit: true, back: 2},
+		"during a longer --watch": {pause: 20 * time.Second, longest: true, back: 1},
+	} {
 		synctest.Test(t, func(t *testing.T) {
 			r := newRelease(t)
+			if c.longest {
+				req := document.ApplyRequest{Text: withMaxBody("9MiB"), BasedOn: new(uint64(1)), WatchSeconds: 600}
+				r.must(nil, r.api.Apply(t.Context(), req, func(document.ApplyEvent) {}))
+			}
 			r.apply("edge.hcl", shop+everyChange)
-			time.Sleep(pause)
-			r.applyWatched(withMaxBody("2MiB")+everyChange, time.Minute)
-			back, _ := r.view().Back()
-			// While both are on trial, the refusals of the first must not count.
-			if u := r.view().Unconfirmed; back.Number != wantBack || u.Standing != (wantBack == 1) {
-				t.Errorf("after %v: back to %d, %+v", pause, back.Number, u)
+			time.Sleep(c.pause)
+			if next := withMaxBody("2MiB") + everyChange; c.explicit {
+				r.applyWatched(next, time.Minute)
+			} else {
+				r.apply("edge.hcl", next)
+			}
+			if back, _ := r.view().Back(); back.Number != c.back || r.view().Unconfirmed.Standing == c.explicit {
+				t.Errorf("%s: back to %d, %+v", name, back.Number, r.view().Unconfirmed)
 			}
 		})
 	}
@@ -62,4 +77,12 @@ func TestARevertedFileBringsNoEndedEntryBack(t *testing.T) {
 	if entries := r.view().Splits; len(entries) > 0 {
 		t.Errorf("got %+v", entries)
 	}
+}
+
+func TestACorrectedFileBringsBackTheSharesOfADeletedSplit(t *testing.T) {
+	r := newRelease(t)
+	r.set(100)
+	r.applyWatched(strings.Replace(shop, "shop.test", "shpo.test", 1), time.Minute)
+	r.applyWatched(withMaxBody("2MiB"), time.Minute)
+	r.want("blue 0, green 100; set")
 }
