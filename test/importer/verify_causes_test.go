@@ -90,3 +90,72 @@ func TestVerifyKnowsTheRefusalOfAnotherFinalSlash(t *testing.T) {
 		location / { proxy_pass http://127.0.0.1:9001; }
 	}`, 0, map[string]int{"\nknown   GET http://other.example:8080/private/\n": 1})
 }
+
+// Without a user, skein's check reads no greeting, as the report notes. Refusals are still compared.
+func TestVerifyKnowsThatAMySQLCheckWithoutAUserOnlyConnects(t *testing.T) {
+	t.Parallel()
+	wantVerified(t, `listen db
+		bind :3306
+		option mysql-check
+		server a 192.0.2.1:3306 check
+		server b 192.0.2.2:3306 check backup
+	`, 0, map[string]int{"only connects": 1, "late and wrong greetings": 1, "6 sequences of failing servers": 1})
+}
+
+// HAProxy keeps a connection with a TCP backend, whatever its later requests ask for.
+func TestVerifyComparesATCPFrontendThatChoosesByTheRequest(t *testing.T) {
+	t.Parallel()
+	wantVerified(t, `frontend web
+		mode tcp
+		bind :80
+		use_backend raw if { hdr(host) -i a.test }
+		default_backend rest
+	backend raw
+		mode tcp
+		server a 127.0.0.1:9001
+	backend rest
+		mode http
+		server b 127.0.0.1:9002
+	`, 0, map[string]int{"choose a backend for each request": 1})
+}
+
+// A port does not stay closed if another frontend serves it.
+func TestVerifyKnowsAnEmptyFrontendOnThePortOfAnother(t *testing.T) {
+	t.Parallel()
+	wantVerified(t, `defaults
+		mode http
+	frontend empty
+		bind *:80
+	listen web
+		bind :80
+		server a 127.0.0.1:9001
+	`, 0, map[string]int{"stays closed": 0, "haproxy shares them": 1})
+}
+
+// A check of the body alone accepts every status, but not the 404 that disables a server.
+func TestVerifyKnowsThatA404TakesAServerDown(t *testing.T) {
+	t.Parallel()
+	wantVerified(t, `listen db
+		bind :5432
+		option httpchk
+		http-check expect string ready
+		http-check disable-on-404
+		server a 192.0.2.1:5432 check on-marked-down shutdown-sessions
+	`, 0, map[string]int{`"200-403", "405-599"`: 1, "omitted original:5: ": 1})
+}
+
+// nginx has the request's URI in PATH_INFO if `try_files` appends it to the program.
+func TestVerifyKnowsThePathBehindAFrontController(t *testing.T) {
+	t.Parallel()
+	wantVerified(t, `server {
+		listen 8080;
+		root /srv/www;
+		location / { try_files $uri /index.php$request_uri; }
+		location ~ \.php(/|$) {
+			fastcgi_split_path_info ^(.+?\.php)(/.*)$;
+			fastcgi_param SCRIPT_FILENAME $document_root$fastcgi_script_name;
+			fastcgi_param PATH_INFO $fastcgi_path_info;
+			fastcgi_pass 127.0.0.1:9000;
+		}
+	}`, 0, map[string]int{"PATH_INFO what follows it": 1})
+}

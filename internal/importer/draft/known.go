@@ -74,7 +74,7 @@ var KnownDifferences = []Known{
 	{
 		Code:     NoServer,
 		Request:  "a request for which no server can be reached",
-		Original: "sends 502 or 504, or 500 for `auth_request` (nginx)",
+		Original: "sends 502 or 504, or 500 for `auth_request` (nginx). Closes the connection if the backend has `mode tcp` (HAProxy)",
 		Skein:    "sends 503. It tries at most 11 servers, and never ejects the last one",
 	},
 	{

@@ -146,6 +146,10 @@ func (t *site) expected(b *draft.Block, rules []expectation) {
 	if good == nil && body != nil {
 		good = []string{"200-599"}
 	}
+	if good != nil && t.disableOn404.no > 0 { // Such a server gets no new clients, whatever is expected.
+		bad := append(statuses("status", strings.Join(good, ","), true), "404")
+		good = statuses("status", strings.Join(bad, ","), true)
+	}
 	inner := &draft.Block{Kind: "expect"}
 	if len(good) == 1 && len(good[0]) == 3 {
 		inner.Number("status", good[0])

@@ -30,6 +30,13 @@ func (t *site) upgrade() {
 	})
 }
 
+// leadsToTCP reports whether an HTTP frontend has a TCP backend, as it may after its upgrade.
+func (t *site) leadsToTCP() bool {
+	return !t.tcp && slices.ContainsFunc(t.backendNames(), func(name string) bool {
+		return t.r.sites[name] != nil && t.r.sites[name].tcp
+	})
+}
+
 // needsRequest reports whether the condition of a `use_backend` can only be true for HTTP.
 func (t *site) needsRequest(l line) bool {
 	words := l.from(3)

@@ -71,6 +71,13 @@ func (w *copier) pool(t *site, sites map[string]*site) (standin.Pool, bool) {
 	}
 	p.Sticky = pooled().MatchString(strings.Join(t.stick.words, " "))
 	p.describeCheck()
+	if asks := p.checker.asks; p.Check.Protocol == "mysql" && asks.word(2) != "user" {
+		p.Check.OnlyConnects = true
+		w.Omit(place(asks), "late and wrong greetings to "+asks.raw)
+	}
+	if l := p.checker.disableOn404; l.no > 0 { // The report notes that skein takes such a server down.
+		w.Omit(place(l), l.raw)
+	}
 	p.Write = p.write
 	return p.Pool, true
 }
@@ -180,7 +187,7 @@ func (p *poolCopier) section(w *copier, t *site, servers []*server, head string,
 	ms := func(n time.Duration) int64 { return (n * unit).Milliseconds() }
 	lines := func(all []line) {
 		for _, l := range all {
-			if words := slices.Clone(l.words); pooled().MatchString(strings.Join(words, " ")) {
+			if words := slices.Clone(l.words); pooled().MatchString(strings.Join(words, " ")) && l.word(1) != "disable-on-404" {
 				if i := slices.Index(words, "addr"); i > 0 && l.word(1) == "connect" {
 					words = slices.Delete(words, i, min(i+2, len(words)))
 				}

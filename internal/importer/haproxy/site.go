@@ -49,6 +49,7 @@ type site struct {
 	hashFactor                                      line
 	asks                                            line   // the last option that says how servers are probed: it alone counts
 	httpRules                                       []line // `http-check`
+	disableOn404                                    line
 	talk                                            []line // `tcp-check`
 	pages                                           []line
 	reuse                                           line // http-reuse
@@ -289,6 +290,7 @@ func (t *site) serverSide(word string, l line) bool {
 		case "expect", "send", "connect", "comment":
 			t.httpRules = append(t.httpRules, l)
 		case "disable-on-404":
+			t.disableOn404 = l
 			t.r.note(l, draft.Changed, "a server that responds with 404 is down, and loses its sticky clients too", "`skein server drain` and an `agent` stop only new clients")
 		case "send-state":
 			t.r.note(l, draft.Changed, "the check does not send X-Haproxy-Server-State", "")

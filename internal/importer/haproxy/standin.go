@@ -1,6 +1,7 @@
 package haproxy
 
 import (
+	"maps"
 	"regexp"
 	"slices"
 	"strings"
@@ -238,6 +239,16 @@ func (w *copier) usesOmitted(s *section, l line) bool {
 func (w *copier) bind(s *section, l line) []string {
 	address, unset := w.r.lex.expand(l.word(1))
 	secure, proxied := slices.Contains(l.words, "ssl"), slices.Contains(l.words, "accept-proxy")
+	t := w.sites[s]
+	if t != nil && t.yields(l, slices.Collect(maps.Values(w.sites))) { // Chance would choose the frontend.
+		w.Omit(place(l), l.raw)
+		return nil
+	}
+	oneRequest := false
+	if t != nil {
+		t.upgrade()
+		oneRequest = t.leadsToTCP()
+	}
 	var kept []string
 	for one := range strings.SplitSeq(address, ",") {
 		found := (&site{section: s, r: w.r}).addresses(l, one, unset)
@@ -252,9 +263,8 @@ func (w *copier) bind(s *section, l line) []string {
 		kept = append(kept, one)
 		known := len(w.Listeners)
 		w.Listen(draft.Listener{Address: found[0].address, Port: found[0].port, TLS: secure}, proxied)
-		if t := w.sites[s]; t != nil && len(w.Listeners) > known {
-			t.upgrade()
-			w.Listeners[known].TCP = t.tcp
+		if t != nil && len(w.Listeners) > known {
+			w.Listeners[known].TCP, w.Listeners[known].OneRequest = t.tcp, oneRequest
 		}
 	}
 	if kept == nil {
@@ -266,6 +276,9 @@ func (w *copier) bind(s *section, l line) []string {
 	}
 	if proxied {
 		words = append(words, "accept-proxy")
+	}
+	if oneRequest { // Otherwise haproxy may apply the rules before the request has arrived.
+		words = append(words, "defer-accept")
 	}
 	if slices.ContainsFunc(l.from(2), func(word string) bool { return !slices.Contains(words, word) }) {
 		w.Omit(place(l), "the certificates and options of "+l.raw)

@@ -384,6 +384,9 @@ func (s *site) otherwise(from location, d directive, last string, when draft.Con
 	}
 	if rest := last[len(program):]; !slices.Contains(usualQueries, rest) {
 		s.r.note(d, draft.Changed, "programs get the original query, and the path in REQUEST_URI: "+rest+" is not passed", "")
+		if !strings.HasPrefix(rest, "?") && !strings.HasPrefix(rest, "$is_args") { // nginx has it in PATH_INFO.
+			s.r.caveat(d, draft.FoundScript)
+		}
 	}
 	s.cache(found[0].location, found[0].last("fastcgi_pass"), &with)
 	return p.Name, with, true

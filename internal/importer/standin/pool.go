@@ -59,6 +59,9 @@ type Check struct {
 	Status      int    // A healthy server responds with it to HTTP.
 	Connections int    // One check opens at most so many to one port.
 	Pace        Pace
+
+	// OnlyConnects says that the import's check reads nothing, as its report notes.
+	OnlyConnects bool
 }
 
 // Step is a text that a check sends, which is empty before a greeting, and what it then expects.

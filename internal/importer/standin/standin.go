@@ -58,6 +58,9 @@ type Listener struct {
 	Address      netip.AddrPort
 	TCP          bool // It passes on other protocols than HTTP too.
 	TLS, Proxied bool // Proxied connections begin with a PROXY header.
+
+	// OneRequest says that the first request of a connection may choose the server for all of it.
+	OneRequest bool
 }
 
 // Address returns where the stand-in with that number listens.

@@ -312,6 +312,9 @@ func DrillsOf(p standin.Pool, most int) (all []Drill) {
 	}
 	orders := [][]int{{0, 1, 2}, {2, 1, 0}, {1, 0, 2}, {2, 0, 1}, {0, 2, 1}, {1, 2, 0}}
 	kinds := States(p) - 1
+	if p.Check.OnlyConnects {
+		kinds = int(Down)
+	}
 	for i := 0; i < most && (i == 0 || checked != nil && (i < len(orders) || i < kinds)); i++ {
 		var fail, back []Change
 		for _, n := range orders[i%len(orders)] {

@@ -22,6 +22,10 @@ var ofOutcomes = []allowance{
 		if x.nginx && x.byProxies() && unreached && x.ours.status == "503" && slices.Contains([]string{"500", "502", "504"}, x.theirs.status) {
 			x.ours.status = x.theirs.status
 		}
+		byTCP := !x.nginx && strings.Contains(x.line, oneRequest) && x.theirs.String() == ended
+		if byTCP && unreached && x.ours.status == "503" && !x.ours.served() {
+			x.ours = x.theirs
+		}
 	}},
 	{draft.ClosedPort, alikeIf(func(x *pairing) bool {
 		return x.ours.String() == refused && (x.theirs.status == "503" && !x.theirs.served() || x.theirs.String() == ended)

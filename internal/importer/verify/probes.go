@@ -77,7 +77,7 @@ func (v Values) streamProbes(r *rand.Rand) (all []Probe) {
 				line += " | from " + from.String()
 			}
 			if !from.IsValid() || from.Is6() == s.IPv6 {
-				all = append(all, Probe{Line: line + " | Connection: close"}, Probe{Line: line + " | raw"})
+				all = append(all, Probe{Line: line + oneRequest}, Probe{Line: line + " | raw"})
 			}
 		}
 	}
@@ -103,6 +103,9 @@ func (v Values) uriProbes(uris []string) (all []Probe) {
 	}
 	return all
 }
+
+// oneRequest marks a probe whose connection HAProxy may pass on unread, so that no other follows on it.
+const oneRequest = " | Connection: close"
 
 // otherHost is a name that no configuration has. Each listener has a site with it.
 const otherHost = "other.example"
@@ -201,6 +204,9 @@ func valuesOf(c *standin.Copy) Values {
 		}
 		if l.Proxied {
 			way += " | proxied"
+		}
+		if l.OneRequest {
+			way += oneRequest
 		}
 		ipv6 := l.Address.Addr().Is6()
 		for _, host := range append(slices.Clone(c.Hosts), otherHost) {
