@@ -159,3 +159,16 @@ func TestVerifyKnowsThePathBehindAFrontController(t *testing.T) {
 		}
 	}`, 0, map[string]int{"PATH_INFO what follows it": 1})
 }
+
+// HAProxy closes a TLS connection for which no rule has a backend, and skein sends an alert first.
+func TestVerifyKnowsTheAlertForAnUnroutedName(t *testing.T) {
+	t.Parallel()
+	wantVerified(t, `frontend tls
+		bind :443
+		tcp-request inspect-delay 5s
+		tcp-request content accept if { req.ssl_hello_type 1 }
+		use_backend shop if { req.ssl_sni -i shop.example }
+	backend shop
+		server a 127.0.0.1:9001
+	`, 0, map[string]int{"0 opened, 0 with other differences": 1})
+}

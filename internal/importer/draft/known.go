@@ -12,6 +12,7 @@ type Code string
 const (
 	NoServer          Code = "no_server"
 	ClosedPort        Code = "closed_port"
+	UnroutedName      Code = "unrouted_name"
 	UnsetTimeout      Code = "unset_timeout"
 	PortTimeout       Code = "port_timeout"
 	Framing           Code = "framing"
@@ -83,6 +84,12 @@ var KnownDifferences = []Known{
 		Original: "accepts it, and sends 503 (HAProxy)",
 		Skein:    "does not listen",
 		Caveat:   NoListener, MustBeReported: true,
+	},
+	{
+		Code:     UnroutedName,
+		Request:  "a TLS connection to pass through, whose name has no backend",
+		Original: "closes it",
+		Skein:    "sends an alert, and then closes it",
 	},
 	{
 		Code:     UnsetTimeout,

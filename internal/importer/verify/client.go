@@ -116,6 +116,7 @@ const (
 	refused = "failed: refused"
 	ended   = "failed: ended"
 	stalled = "failed: no response"
+	badTLS  = "failed: TLS"
 )
 
 const rawGreeting = "SSH-2.0-skein-verify\r\n"
@@ -206,7 +207,7 @@ func (c *client) ask(q request) string {
 	case reused:
 		return c.ask(q)
 	case strings.Contains(err.Error(), "tls") && !errors.Is(err, syscall.ECONNRESET):
-		return "failed: TLS"
+		return badTLS
 	}
 	return ended
 }

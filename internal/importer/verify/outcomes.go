@@ -30,6 +30,9 @@ var ofOutcomes = []allowance{
 	{draft.ClosedPort, alikeIf(func(x *pairing) bool {
 		return x.ours.String() == refused && (x.theirs.status == "503" && !x.theirs.served() || x.theirs.String() == ended)
 	})},
+	{draft.UnroutedName, alikeIf(func(x *pairing) bool {
+		return x.theirs.String() == ended && x.ours.String() == badTLS
+	})},
 	{draft.Malformed, alikeIf(func(x *pairing) bool {
 		beforeSite := x.theirs.status == "400" || x.method == "TRACE" && x.theirs.status == "405"
 		return beforeSite && x.byProxies() && x.ours.refuses()
