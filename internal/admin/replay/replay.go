@@ -36,6 +36,10 @@ type Change struct {
 	places        map[place]*move
 	assumed       assumptions
 	audience      audience
+
+	// TrialBegan is set if the change consists of several revisions. It is when the first of them
+	// was made. What those before the last have served is no baseline, since it has their faults.
+	TrialBegan time.Time
 }
 
 // place is where the sample says that a request has arrived.

@@ -93,3 +93,26 @@ func TestAWatchAcceptsThatCertbotIsAbsent(t *testing.T) {
 		}
 	}
 }
+
+// The errors of an unconfirmed revision must not make those of its successor look usual.
+func TestAWatchOfSeveralRevisionsComparesWithTheConfirmedOne(t *testing.T) {
+	visitors := func(status int) (all []asked) {
+		for i := range 12 {
+			all = append(all, asked{fmt.Sprint("198.51.100.", i+1), "/", "", status})
+		}
+		return all
+	}
+	after := web(`backend = "new"`) + `; backend "new" { servers = "192.0.2.1:8888" }`
+	change, err := NewChange(revision(t, web(`backend = "app"`)), revision(t, after), nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	confirmed := sampleOf(t, append(visitors(200), nextRevision))
+	change.TrialBegan = time.Now()
+	onTrial := sampleOf(t, slices.Concat(visitors(500), []asked{nextRevision}, visitors(500)))
+	var w document.Watch
+	w.Merge(change.Watch(slices.Concat(confirmed, onTrial), counted.Change{}, time.Now(), CountRefusals))
+	if !strings.Contains(w.Summary, "100 % 5xx, up from 0 %") {
+		t.Errorf("got %q", w.Summary)
+	}
+}
