@@ -47,7 +47,7 @@ type Unconfirmed struct {
 	Watched   bool `json:",omitempty"` // See SetConfig.Watch.
 	MustJudge bool `json:",omitempty"`
 	Accepted  bool `json:",omitempty"`
-	Standing  bool `json:",omitempty"` // See SetConfig.StandingWatch.
+	Standing  bool `json:",omitempty"` // One of the revisions has had SetConfig.StandingWatch.
 }
 
 // watchLevel is the level from which a revision can be watched.
@@ -211,6 +211,9 @@ func (v *View) await(before *View, c SetConfig, now uint64) Result {
 		v.Unconfirmed.Standing = c.StandingWatch
 		if v.KeepsReplaced() && before.Unconfirmed != nil {
 			v.Unconfirmed.Back = before.backNumber()
+			// Nobody has been asked about the refusals of a revision under a standing watch, so a watch
+			// that includes it must not count them.
+			v.Unconfirmed.Standing = c.StandingWatch || before.Unconfirmed.Standing
 			// A standing watch refuses no change. The oldest of too many revisions counts as good instead.
 			if c.StandingWatch && c.BasedOn-v.Unconfirmed.Back >= maxUnconfirmed {
 				v.Unconfirmed.Back++

@@ -3,11 +3,9 @@ package revisions
 import (
 	"bytes"
 	"context"
-	"slices"
 	"time"
 
 	"github.com/skeinlb/skein/api/document"
-	"github.com/skeinlb/skein/api/internal/change"
 	"github.com/skeinlb/skein/api/internal/propose"
 	"github.com/skeinlb/skein/config"
 	"github.com/skeinlb/skein/internal/base/redact"
@@ -33,42 +31,6 @@ func putOnTrial(ctx context.Context, cmd *state.SetConfig, req *document.ApplyRe
 		}
 	}
 	return nil
-}
-
-// goodAfter is about the time in which a fault of a revision shows in its traffic.
-const goodAfter = 15 * time.Second
-
-// keepIfHarmless confirms the revision under a standing watch before req follows it, if no more of
-// its requests have failed than before. Otherwise a rollback of the next revision would also undo
-// this one, with its access rules. It returns the view that req is then based on.
-func (s *Handlers) keepIfHarmless(ctx context.Context, v *state.View, req *document.ApplyRequest) *state.View {
-	u := v.Unconfirmed
-	// A standing watch that has inherited a longer one ends only at its time.
-	if u == nil || !u.Standing || u.MustJudge || u.Within > v.Config.Changes.Watch || *req.BasedOn != u.Revision {
-		return v
-	}
-	// An explicit trial counts refusals, which must be only its own.
-	explicit := req.WatchSeconds != 0 || req.ConfirmSeconds != 0
-	goesBack := change.RollbackTarget(v, req.File, req.Text) != 0
-	if goesBack || req.Text == string(v.Revision.Text) || !explicit && time.Since(v.Revision.At) < goodAfter {
-		return v
-	}
-	w := s.Watch(ctx)
-	worse := func(g document.WatchGroup) bool {
-		return g.After.Errors > 0 && g.After.Errors*max(g.Before.Requests, 1) > g.Before.Errors*g.After.Requests
-	}
-	if w.Revision != u.Revision || w.Verdict == document.WatchBad || slices.ContainsFunc(w.Groups, worse) {
-		return v
-	}
-	// The request's context has its message, which is not that of this command.
-	own, cancel := context.WithTimeout(context.Background(), propose.ViewTimeout)
-	defer cancel()
-	confirm := state.Confirm{Revision: u.Revision, By: "node " + s.opts.Self, At: time.Now()}
-	_, err := s.proposer.Propose(own, state.Annotated{Command: confirm, Annotation: state.Annotation{Why: "no new errors until the next change"}})
-	if err != nil { // The two revisions are then judged together.
-		s.opts.Log.Debug("revision not confirmed before the next", "revision", u.Revision, "why", err)
-	}
-	return s.opts.Views.Get()
 }
 
 // standingWatch returns the time of the block "changes" for the step from v to next, or 0. It is the

@@ -19,31 +19,30 @@ func (r release) applyWatched(text string, watch time.Duration) {
 
 func withMaxBody(size string) string { return strings.Replace(shop, "1MiB", size, 1) }
 
-func TestALaterChangeUndoesNoRevisionThatHasRunWell(t *testing.T) {
+func TestAChangeDuringAStandingWatchReturnsToTheConfirmedRevision(t *testing.T) {
 	for name, c := range map[string]struct {
-		pause             time.Duration
-		explicit, longest bool
-		back              uint64
+		explicit, confirmed bool
+		back                uint64
+		countsRefusals      bool
 	}{
-		"at once":                 {back: 1},
-		"after a while":           {pause: 20 * time.Second, back: 2},
-		"with a watch":            {explicit: true, back: 2},
-		"during a longer --watch": {pause: 20 * time.Second, longest: true, back: 1},
+		"a plain change":               {back: 1},
+		"--watch":                      {explicit: true, back: 1},
+		"--watch after a confirmation": {explicit: true, confirmed: true, back: 2, countsRefusals: true},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			r := newRelease(t)
-			if c.longest {
-				req := document.ApplyRequest{Text: withMaxBody("9MiB"), BasedOn: new(uint64(1)), WatchSeconds: 600}
-				r.must(nil, r.api.Apply(t.Context(), req, func(document.ApplyEvent) {}))
-			}
 			r.apply("edge.hcl", shop+everyChange)
-			time.Sleep(c.pause)
+			time.Sleep(time.Minute)
+			if c.confirmed {
+				_, err := r.api.Confirm(t.Context(), 2)
+				r.must(nil, err)
+			}
 			if next := withMaxBody("2MiB") + everyChange; c.explicit {
 				r.applyWatched(next, time.Minute)
 			} else {
 				r.apply("edge.hcl", next)
 			}
-			if back, _ := r.view().Back(); back.Number != c.back || r.view().Unconfirmed.Standing == c.explicit {
+			if back, _ := r.view().Back(); back.Number != c.back || r.view().Unconfirmed.Standing == c.countsRefusals {
 				t.Errorf("%s: back to %d, %+v", name, back.Number, r.view().Unconfirmed)
 			}
 		})
