@@ -26,7 +26,9 @@ func random(r *rand.Rand, l *log) Command {
 		}
 		return v.Placements[vip].Epoch
 	}
-	switch r.IntN(43) {
+	switch r.IntN(44) {
+	case 43:
+		return WithdrawCertificates{[]string{vip()}, r.IntN(3) == 0, "ann", testTime}
 	case 40:
 		return SetSplit{Split: vip(), SplitEntry: SplitEntry{config.SplitEntry{Shares: blueAndGreen(r.IntN(4) - 1)}, "ann", testTime}}
 	case 41:

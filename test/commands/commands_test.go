@@ -72,7 +72,7 @@ func TestRandomCommands(t *testing.T) {
 }
 
 // onlyLooks has the routes without GET that change nothing.
-var onlyLooks = []string{"POST /v1/plan", "POST /v1/restore/plan", "POST /v1/node/replay", "POST /v1/certificates/{certificate}/export"}
+var onlyLooks = []string{"POST /v1/plan", "POST /v1/route", "POST /v1/restore/plan", "POST /v1/node/replay", "POST /v1/certificates/{certificate}/export"}
 
 func (a *agent) wantAllRoutesDrawn() {
 	var description struct {

@@ -35,6 +35,7 @@ func (a *agent) drawConfiguration() string {
 	}
 	text += `backend "z" {;` + a.one(`files { root = "DIR" }`, `files {;root = "DIR";try_files = ["/${host}${path}"];}`, `server "s" { address = "127.0.0.1:9006" }`) + `;}
 backend "plain" {;server "s" { address = "127.0.0.1:9003" };}
+backend "canary" {;server "s" { address = "127.0.0.1:9006" };}
 backend "shop" {;server "s1" { address = "127.0.0.1:9001" };server "s2" { address = "127.0.0.1:9002" };}
 list "office" { cidrs = ["` + a.one("198.51.100.0/24", "198.51.100.0/24", "192.0.2.1") + `"] }
 map "hosts" { entries = { "a.test" = "plain" } }
@@ -45,6 +46,7 @@ page {;status = 410;file = "DIR/page.txt";}
 route "gone" {;path = "/gone";respond {;status = 410;page = true;};}
 route "office" {;path = "/office";when = in_list(client, "office");respond { status = 204 };}
 route "secret" {;path = "/secret";backend = "plain";request_headers { set = { X-Secret = secret("value") } };}
+route "canary" {;path = "/canary";split = { plain = 100, canary = 0 };}
 route "hosts" {;backend = map("hosts");` + a.one("", "cache {}", `rewrite { path = "/below${path}" }`) + `;};}
 `
 	return strings.NewReplacer(";", "\n", "DIR", a.dir).Replace(text)
@@ -85,6 +87,13 @@ var commands = map[string]func(*agent){
 	"PUT /v1/servers/{backend}/{server}":          plain(document.NewServer{Address: "127.0.0.1:9006"}, "shop", "s3"),
 	"DELETE /v1/servers/{backend}/{server}":       plain(none, "shop", "s2|s3"),
 	"POST /v1/servers/{backend}/{server}/promote": plain(none, "shop", "s1"),
+
+	"POST /v1/splits/{split}": func(a *agent) {
+		send(a, document.SplitRequest{Shares: map[string]int{"canary": 50 * a.random.IntN(3)}}, "web%2Fcanary")
+	},
+	"DELETE /v1/splits/{split}":       plain(none, "web%2Fcanary"),
+	"POST /v1/splits/{split}/shift":   plain(document.ShiftRequest{Backend: "canary", Steps: []int{50, 100}, WatchSeconds: 60}, "web%2Fcanary"),
+	"DELETE /v1/splits/{split}/shift": plain(none, "web%2Fcanary"),
 
 	"PUT /v1/certificates/{certificate}": importCertificate,
 	"POST /v1/certificates/{certificate}/rollback": func(a *agent) {

@@ -81,6 +81,7 @@ func (a *agent) sendTraffic() {
 		a.fetch(key, "/", anyClient)
 		a.handshake(key, "8443")
 	}
+	a.await("a backend of the split", func() bool { return a.fetch("www.test", "/canary", anyClient).status == 200 })
 	for _, k := range hosts.Keys {
 		if k.Backend == "plain" {
 			a.await("the entry of "+k.Key, func() bool { return strings.HasPrefix(a.fetch(k.Key, "/", anyClient).body, "9003") })
