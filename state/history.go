@@ -47,7 +47,16 @@ type Unconfirmed struct {
 	Watched   bool `json:",omitempty"` // See SetConfig.Watch.
 	MustJudge bool `json:",omitempty"`
 	Accepted  bool `json:",omitempty"`
-	Standing  bool `json:",omitempty"` // One of the revisions has had SetConfig.StandingWatch.
+	Standing  bool `json:",omitempty"` // See SetConfig.StandingWatch.
+	Inherited bool `json:",omitempty"` // The standing watch continues a trial that a command has asked for.
+}
+
+func (u *Unconfirmed) onlyStanding() bool { return u.Standing && !u.Inherited }
+
+// EndsStandingWatch reports whether c is judged without the revisions under a standing watch. A
+// command's own watch counts new refusals, and those of the earlier revisions may be meant.
+func (v *View) EndsStandingWatch(c SetConfig) bool {
+	return !c.StandingWatch && v.Unconfirmed != nil && v.Unconfirmed.onlyStanding()
 }
 
 // watchLevel is the level from which a revision can be watched.
@@ -209,11 +218,9 @@ func (v *View) await(before *View, c SetConfig, now uint64) Result {
 		v.Unconfirmed = &Unconfirmed{Revision: v.Revision.Number, Until: now + uint64(c.Confirm.Milliseconds()), Within: c.Confirm}
 		v.Unconfirmed.Watched, v.Unconfirmed.Accepted, v.Unconfirmed.MustJudge = c.Watch, c.Accepted, c.MustJudge
 		v.Unconfirmed.Standing = c.StandingWatch
-		if v.KeepsReplaced() && before.Unconfirmed != nil {
+		if v.KeepsReplaced() && before.Unconfirmed != nil && !before.EndsStandingWatch(c) {
 			v.Unconfirmed.Back = before.backNumber()
-			// Nobody has been asked about the refusals of a revision under a standing watch, so a watch
-			// that includes it must not count them.
-			v.Unconfirmed.Standing = c.StandingWatch || before.Unconfirmed.Standing
+			v.Unconfirmed.Inherited = c.StandingWatch && !before.Unconfirmed.onlyStanding()
 			// A standing watch refuses no change. The oldest of too many revisions counts as good instead.
 			if c.StandingWatch && c.BasedOn-v.Unconfirmed.Back >= maxUnconfirmed {
 				v.Unconfirmed.Back++

@@ -1,6 +1,7 @@
 package servers_test
 
 import (
+	"fmt"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -19,31 +20,22 @@ func (r release) applyWatched(text string, watch time.Duration) {
 
 func withMaxBody(size string) string { return strings.Replace(shop, "1MiB", size, 1) }
 
-func TestAChangeDuringAStandingWatchReturnsToTheConfirmedRevision(t *testing.T) {
-	for name, c := range map[string]struct {
-		explicit, confirmed bool
-		back                uint64
-		countsRefusals      bool
-	}{
-		"a plain change":               {back: 1},
-		"--watch":                      {explicit: true, back: 1},
-		"--watch after a confirmation": {explicit: true, confirmed: true, back: 2, countsRefusals: true},
-	} {
+// Each letter is a change: p is a plain one, and w has --watch. The first is revision 2.
+func TestWhereARollbackGoesAfterSeveralChanges(t *testing.T) {
+	for changes, want := range map[string]uint64{"pp": 1, "pw": 2, "ppw": 3, "pwp": 2, "wp": 1, "wpw": 1, "wppw": 1} {
 		synctest.Test(t, func(t *testing.T) {
 			r := newRelease(t)
-			r.apply("edge.hcl", shop+everyChange)
-			time.Sleep(time.Minute)
-			if c.confirmed {
-				_, err := r.api.Confirm(t.Context(), 2)
-				r.must(nil, err)
+			for i, kind := range changes {
+				if text := withMaxBody(fmt.Sprint(i+2, "MiB")) + everyChange; kind == 'w' {
+					r.applyWatched(text, time.Minute)
+				} else {
+					r.apply("edge.hcl", text)
+				}
+				time.Sleep(20 * time.Second)
 			}
-			if next := withMaxBody("2MiB") + everyChange; c.explicit {
-				r.applyWatched(next, time.Minute)
-			} else {
-				r.apply("edge.hcl", next)
-			}
-			if back, _ := r.view().Back(); back.Number != c.back || r.view().Unconfirmed.Standing == c.countsRefusals {
-				t.Errorf("%s: back to %d, %+v", name, back.Number, r.view().Unconfirmed)
+			back, _ := r.view().Back()
+			if u := r.view().Unconfirmed; back.Number != want || u.Standing != strings.HasSuffix(changes, "p") {
+				t.Errorf("%s: back to %d, want %d; %+v", changes, back.Number, want, u)
 			}
 		})
 	}
