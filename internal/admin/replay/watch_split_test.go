@@ -59,3 +59,13 @@ func TestAStandingWatchCountsErrorsButNoRefusals(t *testing.T) {
 		}
 	}
 }
+
+// A login may refuse with a redirect or any 4xx, but a 5xx behind it is an error.
+func TestOnlyRedirectsAnd4xxMayBeRefusalsOfALogin(t *testing.T) {
+	unsure := outcome{unsure: true}
+	for status, want := range map[int]bool{200: false, 300: true, 404: true, 499: true, 500: false} {
+		if got := unsure.mayBeRefusal(status); got != want {
+			t.Errorf("status %d: got %v, want %v", status, got, want)
+		}
+	}
+}
