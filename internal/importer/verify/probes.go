@@ -104,7 +104,7 @@ func (v Values) uriProbes(uris []string) (all []Probe) {
 	return all
 }
 
-// oneRequest marks a probe whose connection HAProxy may pass on unread, so that no other follows on it.
+// oneRequest marks the last probe of a connection, which HAProxy may pass on without reading it.
 const oneRequest = " | Connection: close"
 
 // otherHost is a name that no configuration has. Each listener has a site with it.
