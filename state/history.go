@@ -54,9 +54,11 @@ type Unconfirmed struct {
 func (u *Unconfirmed) onlyStanding() bool { return u.Standing && !u.Inherited }
 
 // EndsStandingWatch reports whether c is judged without the revisions under a standing watch. A
-// command's own watch counts new refusals, and those of the earlier revisions may be meant.
+// command's own watch counts new refusals, and those of the earlier revisions may be meant. The
+// running text is never judged alone, because a rollback would then restore that same text.
 func (v *View) EndsStandingWatch(c SetConfig) bool {
-	return !c.StandingWatch && v.Unconfirmed != nil && v.Unconfirmed.onlyStanding()
+	u := v.Unconfirmed
+	return !c.StandingWatch && u != nil && u.onlyStanding() && string(c.Text) != string(v.Revision.Text)
 }
 
 // watchLevel is the level from which a revision can be watched.

@@ -20,13 +20,18 @@ func (r release) applyWatched(text string, watch time.Duration) {
 
 func withMaxBody(size string) string { return strings.Replace(shop, "1MiB", size, 1) }
 
-// Each letter is a change: p is a plain one, and w has --watch. The first is revision 2.
+// Each letter is a change: p is a plain one, w has --watch, and s is the same text with --watch.
+// The first is revision 2.
 func TestWhereARollbackGoesAfterSeveralChanges(t *testing.T) {
-	for changes, want := range map[string]uint64{"pp": 1, "pw": 2, "ppw": 3, "pwp": 2, "wp": 1, "wpw": 1, "wppw": 1} {
+	for changes, want := range map[string]uint64{"pp": 1, "ps": 1, "pw": 2, "ppw": 3, "pwp": 2, "wp": 1, "wpw": 1, "wppw": 1} {
 		synctest.Test(t, func(t *testing.T) {
 			r := newRelease(t)
 			for i, kind := range changes {
-				if text := withMaxBody(fmt.Sprint(i+2, "MiB")) + everyChange; kind == 'w' {
+				text := withMaxBody(fmt.Sprint(i+2, "MiB")) + everyChange
+				if kind == 's' {
+					text = string(r.view().Revision.Text)
+				}
+				if kind != 'p' {
 					r.applyWatched(text, time.Minute)
 				} else {
 					r.apply("edge.hcl", text)
