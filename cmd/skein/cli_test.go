@@ -499,7 +499,9 @@ func (w *world) cli(out, errOut io.Writer) *session.Session {
 			}
 			conn, err := w.cluster.Nodes[w.first].DialAPI(ctx)
 			if err == nil && now.Before(w.away) {
-				time.AfterFunc(w.away.Sub(now), func() { conn.Close() })
+				// Timers of one instant fire in any order, so the connection ends just before
+				// a request that the command may send when the absence begins.
+				time.AfterFunc(w.away.Sub(now)-time.Nanosecond, func() { conn.Close() })
 			}
 			return conn, err
 		})
