@@ -4,8 +4,8 @@ import (
 	"bytes"
 	"sync"
 
+	"github.com/skeinlb/skein/engine/sample"
 	"github.com/skeinlb/skein/internal/config"
-	"github.com/skeinlb/skein/internal/sample"
 )
 
 // setSample has the loops keep a sample of the traffic, or forget it, as c says. The caller holds

@@ -7,10 +7,10 @@ import (
 	"slices"
 	"time"
 
+	"github.com/skeinlb/skein/engine/admission"
 	"github.com/skeinlb/skein/engine/plan"
 	"github.com/skeinlb/skein/engine/proxy"
 	"github.com/skeinlb/skein/engine/tlsterm"
-	"github.com/skeinlb/skein/internal/admission"
 	"github.com/skeinlb/skein/internal/config"
 )
 

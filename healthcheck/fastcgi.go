@@ -9,9 +9,9 @@ import (
 	"net/netip"
 	"strings"
 
-	"github.com/skeinlb/skein/engine/h1"
 	"github.com/skeinlb/skein/internal/config"
 	"github.com/skeinlb/skein/internal/proto/fastcgi"
+	"github.com/skeinlb/skein/internal/proto/h1"
 )
 
 // programProbe asks a program that speaks FastCGI as httpProbe asks others. Its path is the program's own, as php-fpm wants it of ping.path.

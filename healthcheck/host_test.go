@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"github.com/skeinlb/skein/config"
-	"github.com/skeinlb/skein/engine/h1"
+	"github.com/skeinlb/skein/internal/proto/h1"
 )
 
 func TestTheHostOfACheckIsItsNameInTLS(t *testing.T) {

@@ -15,8 +15,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/skeinlb/skein/engine/h1"
 	"github.com/skeinlb/skein/internal/config"
+	"github.com/skeinlb/skein/internal/proto/h1"
 	"github.com/skeinlb/skein/internal/proto/servertls"
 )
 

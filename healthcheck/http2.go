@@ -10,7 +10,7 @@ import (
 	"net/netip"
 	"syscall"
 
-	"github.com/skeinlb/skein/engine/h1"
+	"github.com/skeinlb/skein/internal/proto/h1"
 	"github.com/skeinlb/skein/internal/proto/servertls"
 )
 

@@ -17,8 +17,8 @@ import (
 	"time"
 
 	"github.com/skeinlb/skein/config"
-	"github.com/skeinlb/skein/engine/h1"
 	"github.com/skeinlb/skein/internal/lab"
+	"github.com/skeinlb/skein/internal/proto/h1"
 
 	"golang.org/x/sys/unix"
 )

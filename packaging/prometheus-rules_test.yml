@@ -1,4 +1,4 @@
-# Run by `promtool test rules`, from a test in internal/admin/metrics. Each series has one value a minute.
+# Run by `promtool test rules`, from a test in admin/metrics. Each series has one value a minute.
 rule_files: [prometheus-rules.yml]
 evaluation_interval: 1m
 tests:

@@ -24,8 +24,8 @@ import (
 	"github.com/skeinlb/skein/api/document"
 	"github.com/skeinlb/skein/cmd/skein/internal/session"
 	"github.com/skeinlb/skein/cmd/skein/internal/term"
-	"github.com/skeinlb/skein/internal/service"
 	"github.com/skeinlb/skein/internal/testkit/golden"
+	"github.com/skeinlb/skein/node/service"
 )
 
 // TestMain is the command itself, in a process of its own, when startRun asks it to be: nothing is built for that.

@@ -18,7 +18,7 @@ import (
 	"github.com/skeinlb/skein/cmd/skein/internal/session"
 	"github.com/skeinlb/skein/cmd/skein/internal/term"
 	"github.com/skeinlb/skein/internal/lab"
-	"github.com/skeinlb/skein/internal/node"
+	"github.com/skeinlb/skein/node"
 )
 
 // What keeps a host out of a cluster, be it this host, the way there or the cluster, comes with what to do.

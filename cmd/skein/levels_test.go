@@ -6,7 +6,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/skeinlb/skein/internal/node"
+	"github.com/skeinlb/skein/node"
 )
 
 // shownLevel matches a level in a sentence or a document, or in the column after the version.

@@ -21,7 +21,7 @@ import (
 	"github.com/skeinlb/skein/internal/base/panics"
 	"github.com/skeinlb/skein/internal/base/privsep"
 	"github.com/skeinlb/skein/internal/base/sandbox"
-	"github.com/skeinlb/skein/internal/service"
+	"github.com/skeinlb/skein/node/service"
 )
 
 // Only an init function can keep main on the main thread, which ReapOrphans needs.

@@ -12,7 +12,7 @@ import (
 
 	"github.com/skeinlb/skein/api/apitest"
 	"github.com/skeinlb/skein/api/document"
-	"github.com/skeinlb/skein/internal/service"
+	"github.com/skeinlb/skein/node/service"
 )
 
 // says runs a command line, and checks that its output has every one of the texts.

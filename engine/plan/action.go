@@ -3,11 +3,11 @@ package plan
 import (
 	"slices"
 
-	"github.com/skeinlb/skein/engine/h1"
 	"github.com/skeinlb/skein/engine/internal/auth"
 	"github.com/skeinlb/skein/engine/internal/filter"
 	"github.com/skeinlb/skein/internal/config"
 	"github.com/skeinlb/skein/internal/escape"
+	"github.com/skeinlb/skein/internal/proto/h1"
 )
 
 // Action is what is done with a request. Immutable.

@@ -8,9 +8,9 @@ import (
 	"hash/crc32"
 	"slices"
 
-	"github.com/skeinlb/skein/engine/h1"
 	"github.com/skeinlb/skein/internal/config"
 	"github.com/skeinlb/skein/internal/escape"
+	"github.com/skeinlb/skein/internal/proto/h1"
 )
 
 // BackendText is a FastCGI parameter or an entry of try_files with values of the request. It is

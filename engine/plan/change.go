@@ -6,9 +6,9 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/skeinlb/skein/engine/h1"
 	"github.com/skeinlb/skein/internal/config"
 	"github.com/skeinlb/skein/internal/escape"
+	"github.com/skeinlb/skein/internal/proto/h1"
 )
 
 // Changes are what an action makes of the values of fields that come from the other side. Immutable; nil changes nothing.

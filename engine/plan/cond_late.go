@@ -3,9 +3,9 @@ package plan
 import (
 	"net/netip"
 
-	"github.com/skeinlb/skein/engine/h1"
 	"github.com/skeinlb/skein/internal/base/variable"
 	"github.com/skeinlb/skein/internal/config"
+	"github.com/skeinlb/skein/internal/proto/h1"
 )
 
 // lateCond is a condition that is decided when the head of its request is gone. Its largest parts

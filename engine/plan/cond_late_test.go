@@ -8,8 +8,8 @@ import (
 	"testing"
 
 	"github.com/skeinlb/skein/config"
-	"github.com/skeinlb/skein/engine/h1"
 	"github.com/skeinlb/skein/internal/base/variable"
+	"github.com/skeinlb/skein/internal/proto/h1"
 )
 
 // ended is a request with its response, in the simplest terms.

@@ -11,7 +11,7 @@ import (
 	"testing"
 
 	"github.com/skeinlb/skein/config"
-	"github.com/skeinlb/skein/engine/h1"
+	"github.com/skeinlb/skein/internal/proto/h1"
 )
 
 // facts is a request in the simplest terms, for the evaluator that the compiled conditions are compared with.

@@ -5,8 +5,8 @@ import (
 	"net/http"
 	"strings"
 
-	"github.com/skeinlb/skein/engine/h1"
 	"github.com/skeinlb/skein/engine/internal/auth"
+	"github.com/skeinlb/skein/internal/proto/h1"
 )
 
 // This file builds the question to a forward_auth service and judges its answer, both for the loops

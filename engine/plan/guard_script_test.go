@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"github.com/skeinlb/skein/config"
-	"github.com/skeinlb/skein/engine/h1"
+	"github.com/skeinlb/skein/internal/proto/h1"
 )
 
 // openedBy returns a function that reports whether a path passes without a password, on a site that

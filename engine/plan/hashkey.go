@@ -4,8 +4,8 @@ import (
 	"bytes"
 	"net/netip"
 
-	"github.com/skeinlb/skein/engine/h1"
 	"github.com/skeinlb/skein/internal/config"
+	"github.com/skeinlb/skein/internal/proto/h1"
 )
 
 // HashKey is what a backend's consistent hash looks at. Immutable.

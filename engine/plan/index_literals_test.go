@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/skeinlb/skein/engine/h1"
+	"github.com/skeinlb/skein/internal/proto/h1"
 )
 
 // routesWith compiles one route for each condition.

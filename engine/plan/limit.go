@@ -5,11 +5,11 @@ import (
 	"slices"
 	"time"
 
-	"github.com/skeinlb/skein/engine/h1"
 	"github.com/skeinlb/skein/engine/internal/accounts"
 	"github.com/skeinlb/skein/engine/internal/reading"
 	"github.com/skeinlb/skein/internal/base/variable"
 	"github.com/skeinlb/skein/internal/config"
+	"github.com/skeinlb/skein/internal/proto/h1"
 )
 
 // Limit bounds what one client may do, however many loops it comes by. Immutable but for its table, which outlives plans.

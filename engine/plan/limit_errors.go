@@ -4,8 +4,8 @@ import (
 	"net/netip"
 	"time"
 
-	"github.com/skeinlb/skein/engine/h1"
 	"github.com/skeinlb/skein/internal/base/variable"
+	"github.com/skeinlb/skein/internal/proto/h1"
 )
 
 // Watch is the account of a request in a limit with a ban.

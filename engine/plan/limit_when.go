@@ -5,8 +5,8 @@ import (
 	"net/netip"
 	"slices"
 
-	"github.com/skeinlb/skein/engine/h1"
 	"github.com/skeinlb/skein/internal/base/variable"
+	"github.com/skeinlb/skein/internal/proto/h1"
 )
 
 // compileLimitConditions completes the limits, once the lists and backends are there.

@@ -3,8 +3,8 @@ package plan
 import (
 	"bytes"
 
-	"github.com/skeinlb/skein/engine/h1"
 	"github.com/skeinlb/skein/internal/escape"
+	"github.com/skeinlb/skein/internal/proto/h1"
 )
 
 // Lines are the fields that an action adds to a head, where values of the request stand in one at least. Immutable.

@@ -4,10 +4,10 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/skeinlb/skein/engine/h1"
 	"github.com/skeinlb/skein/engine/internal/auth"
 	"github.com/skeinlb/skein/engine/internal/jwt"
 	"github.com/skeinlb/skein/internal/config"
+	"github.com/skeinlb/skein/internal/proto/h1"
 )
 
 // LoginMethod is a login of any kind.

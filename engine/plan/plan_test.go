@@ -9,7 +9,7 @@ import (
 	"testing"
 
 	"github.com/skeinlb/skein/config"
-	"github.com/skeinlb/skein/engine/h1"
+	"github.com/skeinlb/skein/internal/proto/h1"
 	"github.com/skeinlb/skein/internal/testkit/golden"
 	"github.com/skeinlb/skein/internal/testkit/race"
 )

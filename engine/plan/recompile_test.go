@@ -10,8 +10,8 @@ import (
 	"testing"
 
 	language "github.com/skeinlb/skein/config"
-	"github.com/skeinlb/skein/engine/h1"
 	"github.com/skeinlb/skein/internal/config"
+	"github.com/skeinlb/skein/internal/proto/h1"
 	testneed "github.com/skeinlb/skein/internal/testkit/need"
 )
 

@@ -9,9 +9,9 @@ import (
 	"strconv"
 	"sync/atomic"
 
-	"github.com/skeinlb/skein/engine/h1"
 	"github.com/skeinlb/skein/engine/internal/filter"
 	"github.com/skeinlb/skein/internal/config"
+	"github.com/skeinlb/skein/internal/proto/h1"
 )
 
 // Bounds of the variants that a frontend keeps. Beyond them, variants are made again.

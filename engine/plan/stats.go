@@ -4,8 +4,8 @@ import (
 	"math/bits"
 	"sync/atomic"
 
-	"github.com/skeinlb/skein/engine/h1"
 	"github.com/skeinlb/skein/engine/internal/counter"
+	"github.com/skeinlb/skein/internal/proto/h1"
 )
 
 // Counters are one loop's share of a Stats. Only that loop adds; any goroutine reads.

@@ -6,8 +6,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/skeinlb/skein/engine/h1"
 	"github.com/skeinlb/skein/internal/config"
+	"github.com/skeinlb/skein/internal/proto/h1"
 )
 
 // StickyTable keeps clients on their server by a table that all nodes share.

@@ -8,10 +8,10 @@ import (
 	"slices"
 	"strconv"
 
-	"github.com/skeinlb/skein/engine/h1"
 	"github.com/skeinlb/skein/internal/base/variable"
 	"github.com/skeinlb/skein/internal/config"
 	"github.com/skeinlb/skein/internal/escape"
+	"github.com/skeinlb/skein/internal/proto/h1"
 )
 
 // A request's head is gone when its answer is sent. So what the texts of an action want to know of it is noted when it has been routed, and every text

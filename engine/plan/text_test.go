@@ -4,8 +4,8 @@ import (
 	"testing"
 
 	"github.com/skeinlb/skein/config"
-	"github.com/skeinlb/skein/engine/h1"
 	"github.com/skeinlb/skein/internal/escape"
+	"github.com/skeinlb/skein/internal/proto/h1"
 )
 
 // What a text has of nothing is nothing, and no value of another one.

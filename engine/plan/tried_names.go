@@ -6,8 +6,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/skeinlb/skein/engine/h1"
 	"github.com/skeinlb/skein/internal/config"
+	"github.com/skeinlb/skein/internal/proto/h1"
 )
 
 // An entry of try_files with values lets a client name a file by something else than the path. So

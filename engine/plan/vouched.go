@@ -4,8 +4,8 @@ import (
 	"bytes"
 	"slices"
 
-	"github.com/skeinlb/skein/engine/h1"
 	"github.com/skeinlb/skein/internal/config"
+	"github.com/skeinlb/skein/internal/proto/h1"
 )
 
 // Vouched are the names, in lower case, of the headers in which skein tells servers who a client

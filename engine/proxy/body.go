@@ -1,8 +1,8 @@
 package proxy
 
 import (
-	"github.com/skeinlb/skein/engine/h1"
 	"github.com/skeinlb/skein/engine/internal/exchange"
+	"github.com/skeinlb/skein/internal/proto/h1"
 )
 
 // intake finds the pieces of a body in what is read from an HTTP/1.1 connection.

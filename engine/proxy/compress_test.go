@@ -5,12 +5,12 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/skeinlb/skein/engine/h1"
 	"github.com/skeinlb/skein/engine/internal/coding"
 	"github.com/skeinlb/skein/engine/internal/exchange"
 	"github.com/skeinlb/skein/engine/internal/filter"
 	"github.com/skeinlb/skein/engine/internal/message"
 	"github.com/skeinlb/skein/engine/plan"
+	"github.com/skeinlb/skein/internal/proto/h1"
 )
 
 // spring is a side that always has more to say.

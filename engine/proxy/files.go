@@ -4,12 +4,12 @@ import (
 	"errors"
 	"time"
 
-	"github.com/skeinlb/skein/engine/h1"
 	"github.com/skeinlb/skein/engine/internal/exchange"
 	"github.com/skeinlb/skein/engine/internal/files"
 	"github.com/skeinlb/skein/engine/internal/message"
 	"github.com/skeinlb/skein/engine/plan"
 	"github.com/skeinlb/skein/internal/config"
+	"github.com/skeinlb/skein/internal/proto/h1"
 )
 
 // fileAnswer is the side that answers an exchange from a directory (exchange.Server). What is in memory it finds and reads on the loop, which never waits

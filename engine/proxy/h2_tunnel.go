@@ -6,11 +6,11 @@ import (
 	"crypto/sha1"
 	"encoding/base64"
 
-	"github.com/skeinlb/skein/engine/h1"
 	"github.com/skeinlb/skein/engine/internal/exchange"
 	"github.com/skeinlb/skein/engine/internal/h2"
 	"github.com/skeinlb/skein/engine/internal/message"
 	"github.com/skeinlb/skein/engine/plan"
+	"github.com/skeinlb/skein/internal/proto/h1"
 )
 
 // tunnel is what a stream becomes by an extended CONNECT (RFC 8441): a WebSocket, as a rule. Its server is asked for an Upgrade in HTTP/1.1, and until it

@@ -1,11 +1,11 @@
 package proxy
 
 import (
-	"github.com/skeinlb/skein/engine/h1"
 	"github.com/skeinlb/skein/engine/internal/exchange"
 	"github.com/skeinlb/skein/engine/internal/message"
 	"github.com/skeinlb/skein/engine/plan"
 	"github.com/skeinlb/skein/internal/proto/fastcgi"
+	"github.com/skeinlb/skein/internal/proto/h1"
 )
 
 // read passes on what the program says, as far as there is something to read and the client takes it.

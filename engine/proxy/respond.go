@@ -1,9 +1,9 @@
 package proxy
 
 import (
-	"github.com/skeinlb/skein/engine/h1"
 	"github.com/skeinlb/skein/engine/internal/exchange"
 	"github.com/skeinlb/skein/engine/internal/message"
+	"github.com/skeinlb/skein/internal/proto/h1"
 )
 
 // Room is how much of a response c takes now: a scratch, of which what does not fit the socket is kept, or nothing.

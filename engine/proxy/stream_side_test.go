@@ -6,10 +6,10 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/skeinlb/skein/engine/h1"
 	"github.com/skeinlb/skein/engine/internal/exchange"
 	"github.com/skeinlb/skein/engine/internal/message"
 	"github.com/skeinlb/skein/engine/plan"
+	"github.com/skeinlb/skein/internal/proto/h1"
 )
 
 // credit is a client side that is no connection: it takes what its peer has allowed, and sends nothing but a head.

@@ -3,6 +3,7 @@ package arch
 import (
 	"os"
 	"regexp"
+	"slices"
 	"testing"
 )
 
@@ -12,7 +13,7 @@ func TestEveryFactIsUsed(t *testing.T) {
 	var declared []string
 	used := map[string]bool{}
 	for _, f := range files(t) {
-		if f.test || !below(f.dir, "api") && !below(f.dir, "internal") {
+		if f.test || !slices.ContainsFunc([]string{"admin", "api", "internal", "node"}, func(dir string) bool { return below(f.dir, dir) }) {
 			continue
 		}
 		src, err := os.ReadFile("../../" + f.path)

@@ -11,16 +11,16 @@ import (
 )
 
 // Pages that say where things stand. What they name in backquotes as a file, a folder or a pattern of files must be there: from the root of the
-// tree, beside the page, or, by its name alone, somewhere below that or in internal/node.
+// tree, beside the page, or, by its name alone, somewhere below that or in node.
 var pages = []string{"docs/ARCHITECTURE.md", "engine/proxy/DESIGN.md", "engine/loop/DESIGN.md", "engine/internal/exchange/DESIGN.md",
 	"vip/internal/lease/DESIGN.md", "vip/internal/guard/DESIGN.md", "vip/internal/handover/DESIGN.md", "cluster/internal/store/DESIGN.md",
 	"cluster/internal/membership/DESIGN.md", "vip/DESIGN.md", "state/DESIGN.md", "cluster/DESIGN.md", "engine/DESIGN.md",
-	"cluster/internal/raftnet/DESIGN.md", "internal/DESIGN.md", "internal/node/DESIGN.md", "test/README.md"}
+	"cluster/internal/raftnet/DESIGN.md", "internal/DESIGN.md", "node/DESIGN.md", "test/README.md"}
 
 var (
 	quoted = regexp.MustCompile("`([^`\n]+)`")
 	aFile  = regexp.MustCompile(`^[a-z0-9_./*-]+\.(go|md|txt|json|hex)$`)
-	aDir   = regexp.MustCompile(`^(api|cluster|cmd|config|docs|engine|healthcheck|internal|packaging|scripts|state|test|vagrant|vip)(/[a-z0-9_-]+)*/?$`)
+	aDir   = regexp.MustCompile(`^(admin|api|cluster|cmd|config|demo|docs|engine|healthcheck|importer|internal|node|packaging|scripts|state|test|vagrant|vip)(/[a-z0-9_-]+)*/?$`)
 )
 
 func TestPagesNameOnlyFilesThatAreThere(t *testing.T) {
@@ -55,7 +55,7 @@ func names(all []string, page, name string) bool {
 			}
 		}
 		ok, _ := filepath.Match(name, filepath.Base(path))
-		return ok && (below(path, filepath.Dir(page)) || top != "internal" && below(path, top) || below(path, "internal/node"))
+		return ok && (below(path, filepath.Dir(page)) || top != "internal" && below(path, top) || below(path, "node"))
 	})
 }
 
@@ -85,10 +85,10 @@ func paths(t *testing.T) (all []string) {
 
 var flow = regexp.MustCompile(`(?m)^func \(n \*Node\) couple([A-Z][A-Za-z]*)\(ctx context\.Context\)`)
 
-// internal/node connects the packages, and somebody who looks for one of its flows looks for a file of that name: coupleConfig is in couple_config.go, and
+// node connects the packages, and somebody who looks for one of its flows looks for a file of that name: coupleConfig is in couple_config.go, and
 // nothing else that couples is.
 func TestFlowsStandInFilesNamedAfterThem(t *testing.T) {
-	files, err := filepath.Glob("../../internal/node/*.go")
+	files, err := filepath.Glob("../../node/*.go")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -13,7 +13,7 @@ import (
 // readsText has the functions that may search or compare the text of a message, with the reason.
 var readsText = map[string]string{
 	"api/document LastError":                  "it only shortens a text for display",
-	"internal/node/bgp peerReport":            "it only shortens a text for display",
+	"node/bgp peerReport":                     "it only shortens a text for display",
 	"state AccessChange":                      "it decodes a released format",
 	"state KindOf":                            "it decodes a released format",
 	"state MayHaveCleared":                    "it decodes a released format",
@@ -25,7 +25,7 @@ var readsText = map[string]string{
 	"api/internal/events servers":             "it prints a text only once",
 	"cmd/skein/internal/propose drawFindings": "it prints a text only once",
 	"cmd/skein/internal/offline pathNotes":    "it prints a text only once",
-	"internal/node/notify/incident ending":    "it only shortens a text for display",
+	"node/notify/incident ending":             "it only shortens a text for display",
 }
 
 // readsMessage reports whether n searches, rewrites or compares the text of a message. A comparison
@@ -86,7 +86,7 @@ func TestNoDecisionReadsTheTextOfAMessage(t *testing.T) {
 	found := map[string]bool{}
 	for _, f := range files(t) {
 		judges := func(dir string) bool { return below(f.dir, dir) }
-		if f.test || !slices.ContainsFunc([]string{"api", "cluster", "cmd", "internal/admin", "internal/hostcheck", "internal/node", "internal/service", "state"}, judges) {
+		if f.test || !slices.ContainsFunc([]string{"api", "cluster", "cmd", "admin", "node", "state"}, judges) {
 			continue
 		}
 		src, err := parser.ParseFile(token.NewFileSet(), "../../"+f.path, nil, parser.SkipObjectResolution)

@@ -11,7 +11,7 @@ import (
 // The node stays glue: what has state of its own becomes a subsystem in a directory below it. A
 // subsystem imports neither the node nor a sibling, whatever mayImport says.
 func TestANodeIsMadeOfSubsystems(t *testing.T) {
-	const home, maxFiles = "internal/node", 30
+	const home, maxFiles = "node", 30
 	// These packages have no state of the node. Several subsystems use them.
 	shared := []string{"alarm", "feed", "host", "liveness", "nodefile", "serverreach", "vipstate"}
 	sources := 0
@@ -43,8 +43,8 @@ func TestANodeIsMadeOfSubsystems(t *testing.T) {
 func TestOnlyNodefileReadsTheFilesOfAHost(t *testing.T) {
 	reads := regexp.MustCompile(`config\.ParseNode\(|inputfile\.(Read|Reread|ReadDirectory)\b`)
 	for _, f := range files(t) {
-		bound := below(f.dir, "internal/node") || f.dir == "internal/service"
-		exempt := f.test || f.dir == "internal/node/nodefile" || f.dir == "internal/node/standalone"
+		bound := below(f.dir, "node") || f.dir == "node/service"
+		exempt := f.test || f.dir == "node/nodefile" || f.dir == "node/standalone"
 		if !bound || exempt {
 			continue
 		}
@@ -53,7 +53,7 @@ func TestOnlyNodefileReadsTheFilesOfAHost(t *testing.T) {
 			t.Fatal(err)
 		}
 		if call := reads.Find(text); call != nil {
-			t.Errorf("%s has %s: read the file in internal/node/nodefile", f.path, call)
+			t.Errorf("%s has %s: read the file in node/nodefile", f.path, call)
 		}
 	}
 }

@@ -15,8 +15,8 @@ import (
 	"strings"
 	"testing"
 
-	_ "github.com/skeinlb/skein/internal/node" // what the binary is made of: when it changes, a cached result is none
 	"github.com/skeinlb/skein/internal/testkit/testbinary"
+	_ "github.com/skeinlb/skein/node" // what the binary is made of: when it changes, a cached result is none
 	"github.com/skeinlb/skein/test/bench/load"
 )
 

@@ -14,8 +14,8 @@ import (
 	"strconv"
 	"time"
 
+	"github.com/skeinlb/skein/demo/fleet"
 	"github.com/skeinlb/skein/internal/lab"
-	"github.com/skeinlb/skein/internal/lab/fleet"
 )
 
 // pairMetrics is where the agents of a pair serve their metrics.

@@ -22,8 +22,8 @@ import (
 
 	"github.com/skeinlb/skein/api/client"
 	"github.com/skeinlb/skein/api/document"
+	"github.com/skeinlb/skein/demo/fleet"
 	"github.com/skeinlb/skein/internal/lab"
-	"github.com/skeinlb/skein/internal/lab/fleet"
 	latest "github.com/skeinlb/skein/internal/watch"
 	"github.com/skeinlb/skein/test/bench/load"
 )

@@ -20,9 +20,9 @@ import (
 
 	"github.com/skeinlb/skein/api/client"
 	"github.com/skeinlb/skein/api/document"
+	"github.com/skeinlb/skein/demo/fleet"
+	"github.com/skeinlb/skein/demo/stage"
 	"github.com/skeinlb/skein/internal/lab"
-	"github.com/skeinlb/skein/internal/lab/fleet"
-	"github.com/skeinlb/skein/internal/lab/stage"
 	"github.com/skeinlb/skein/internal/testkit/testbinary"
 )
 

@@ -15,9 +15,9 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/skeinlb/skein/demo/fleet"
+	"github.com/skeinlb/skein/demo/stage"
 	"github.com/skeinlb/skein/internal/lab"
-	"github.com/skeinlb/skein/internal/lab/fleet"
-	"github.com/skeinlb/skein/internal/lab/stage"
 )
 
 // fault is something that goes wrong on a node, and what ends it.

@@ -10,8 +10,8 @@ import (
 	"testing"
 	"time"
 
-	_ "github.com/skeinlb/skein/internal/node" // what the binary is made of: when it changes, a cached result is none
 	"github.com/skeinlb/skein/internal/testkit/testbinary"
+	_ "github.com/skeinlb/skein/node" // what the binary is made of: when it changes, a cached result is none
 )
 
 func TestSkeinPassesTheBattery(t *testing.T) { passes(t, Skein(testbinary.Path(t))) }

@@ -18,7 +18,7 @@ import (
 
 	"github.com/skeinlb/skein/config"
 	"github.com/skeinlb/skein/engine/plan"
-	"github.com/skeinlb/skein/internal/importer"
+	"github.com/skeinlb/skein/importer"
 	"github.com/skeinlb/skein/internal/testkit/need"
 )
 

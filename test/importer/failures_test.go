@@ -13,10 +13,10 @@ import (
 	"testing"
 	"time"
 
-	"github.com/skeinlb/skein/internal/importer"
-	"github.com/skeinlb/skein/internal/importer/draft"
-	"github.com/skeinlb/skein/internal/importer/standin"
-	"github.com/skeinlb/skein/internal/importer/verify"
+	"github.com/skeinlb/skein/importer"
+	"github.com/skeinlb/skein/importer/draft"
+	"github.com/skeinlb/skein/importer/standin"
+	"github.com/skeinlb/skein/importer/verify"
 	"github.com/skeinlb/skein/internal/testkit/testbinary"
 )
 

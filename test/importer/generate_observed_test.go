@@ -8,8 +8,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/skeinlb/skein/internal/importer/standin"
-	"github.com/skeinlb/skein/internal/importer/verify"
+	"github.com/skeinlb/skein/importer/standin"
+	"github.com/skeinlb/skein/importer/verify"
 )
 
 // The files of these generators are about what servers and logs observe. They have several

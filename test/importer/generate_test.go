@@ -9,8 +9,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/skeinlb/skein/internal/importer/standin"
-	"github.com/skeinlb/skein/internal/importer/verify"
+	"github.com/skeinlb/skein/importer/standin"
+	"github.com/skeinlb/skein/importer/verify"
 )
 
 // node is a line of a generated configuration, or a block with the lines within it. The file stays

@@ -17,9 +17,9 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/skeinlb/skein/internal/importer"
-	"github.com/skeinlb/skein/internal/importer/draft"
-	"github.com/skeinlb/skein/internal/importer/verify"
+	"github.com/skeinlb/skein/importer"
+	"github.com/skeinlb/skein/importer/draft"
+	"github.com/skeinlb/skein/importer/verify"
 	"github.com/skeinlb/skein/internal/lab"
 	"github.com/skeinlb/skein/internal/testkit/golden"
 )

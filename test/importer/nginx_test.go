@@ -6,8 +6,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/skeinlb/skein/internal/importer"
-	"github.com/skeinlb/skein/internal/importer/verify"
+	"github.com/skeinlb/skein/importer"
+	"github.com/skeinlb/skein/importer/verify"
 )
 
 // Each case has the lines of a server, and requests. Those with a "!" may need a decision, and get

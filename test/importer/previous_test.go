@@ -13,9 +13,9 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/skeinlb/skein/internal/importer"
-	"github.com/skeinlb/skein/internal/importer/standin"
-	"github.com/skeinlb/skein/internal/importer/verify"
+	"github.com/skeinlb/skein/importer"
+	"github.com/skeinlb/skein/importer/standin"
+	"github.com/skeinlb/skein/importer/verify"
 )
 
 var writeTo = flag.String("import.write", "", "a directory for the imports that test/previous serves")

@@ -7,8 +7,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/skeinlb/skein/internal/importer"
-	"github.com/skeinlb/skein/internal/importer/verify"
+	"github.com/skeinlb/skein/importer"
+	"github.com/skeinlb/skein/importer/verify"
 	"github.com/skeinlb/skein/internal/testkit/testbinary"
 )
 

@@ -13,7 +13,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/skeinlb/skein/internal/importer/verify"
+	"github.com/skeinlb/skein/importer/verify"
 	"github.com/skeinlb/skein/internal/lab"
 	"github.com/skeinlb/skein/internal/testkit/testbinary"
 )

@@ -7,7 +7,7 @@ import (
 	"path/filepath"
 	"testing"
 
-	"github.com/skeinlb/skein/internal/importer/standin"
+	"github.com/skeinlb/skein/importer/standin"
 )
 
 // These files have what only a comparison of whole exchanges shows, and set few timeouts. So they

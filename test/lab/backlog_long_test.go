@@ -10,7 +10,7 @@ import (
 	"testing"
 
 	"github.com/skeinlb/skein/api/document"
-	"github.com/skeinlb/skein/internal/lab/fleet"
+	"github.com/skeinlb/skein/demo/fleet"
 )
 
 func TestClientsThatWaitToBeAcceptedAreNotOK(t *testing.T) {

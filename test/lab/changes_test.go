@@ -16,8 +16,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/skeinlb/skein/demo/fleet"
 	"github.com/skeinlb/skein/internal/lab"
-	"github.com/skeinlb/skein/internal/lab/fleet"
 )
 
 // shopOf starts an application that knows its paths and its host, and fails now and then.

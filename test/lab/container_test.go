@@ -10,8 +10,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/skeinlb/skein/demo/fleet"
 	"github.com/skeinlb/skein/internal/lab"
-	"github.com/skeinlb/skein/internal/lab/fleet"
 )
 
 // container is what an engine does for the manifests. $1 is the root, $2 the binary, $3 the data, $4

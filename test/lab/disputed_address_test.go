@@ -11,7 +11,7 @@ import (
 	"testing"
 
 	"github.com/skeinlb/skein/api/document"
-	"github.com/skeinlb/skein/internal/lab/fleet"
+	"github.com/skeinlb/skein/demo/fleet"
 )
 
 // Another machine has an address that is added to the VIP, and that of a new VIP.

@@ -13,7 +13,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/skeinlb/skein/internal/lab/fleet"
+	"github.com/skeinlb/skein/demo/fleet"
 )
 
 func TestTheExampleWithSeveralHTTPSSites(t *testing.T) {

@@ -15,8 +15,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/skeinlb/skein/demo/fleet"
 	"github.com/skeinlb/skein/internal/lab"
-	"github.com/skeinlb/skein/internal/lab/fleet"
 )
 
 // haproxyStage is a cluster that serves an imported haproxy.cfg. Each host has its own directory

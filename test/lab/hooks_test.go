@@ -15,7 +15,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/skeinlb/skein/api/document"
-	"github.com/skeinlb/skein/internal/lab/fleet"
+	"github.com/skeinlb/skein/demo/fleet"
 )
 
 // hookedNode runs a single node that holds a VIP. Its hook runs the shell command script after it

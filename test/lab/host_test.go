@@ -15,7 +15,7 @@ import (
 	"time"
 
 	"github.com/skeinlb/skein/api/document"
-	"github.com/skeinlb/skein/internal/lab/fleet"
+	"github.com/skeinlb/skein/demo/fleet"
 )
 
 // hostFile is what a host adds to its node.hcl: a program that notes what happens, and one that fails while there is a file "ill".

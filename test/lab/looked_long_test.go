@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/skeinlb/skein/api/document"
-	"github.com/skeinlb/skein/internal/lab/fleet"
+	"github.com/skeinlb/skein/demo/fleet"
 )
 
 // TestAnAddressGoesToWhoFindsServersUp cuts the cable of the node that is next in line, and mends it: until it has looked at the servers again, it

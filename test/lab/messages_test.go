@@ -15,7 +15,7 @@ import (
 	"testing"
 
 	"github.com/skeinlb/skein/api/document"
-	"github.com/skeinlb/skein/internal/lab/fleet"
+	"github.com/skeinlb/skein/demo/fleet"
 )
 
 // The only server of three sites is down, for both nodes. The block of the monitoring guide gets

@@ -13,8 +13,8 @@ import (
 	"time"
 
 	"github.com/skeinlb/skein/api/document"
+	"github.com/skeinlb/skein/demo/fleet"
 	"github.com/skeinlb/skein/internal/lab"
-	"github.com/skeinlb/skein/internal/lab/fleet"
 )
 
 // TestAnAddressFollowsItsClients has an address on a network of its own, and heartbeats on another. The holder's switch port loses the address's

@@ -11,8 +11,8 @@ import (
 	"testing"
 
 	"github.com/skeinlb/skein/api/document"
+	"github.com/skeinlb/skein/demo/fleet"
 	"github.com/skeinlb/skein/internal/fact"
-	"github.com/skeinlb/skein/internal/lab/fleet"
 )
 
 // All nodes, or only some, lack CAP_NET_ADMIN, as in a default container.

@@ -15,9 +15,9 @@ import (
 	"time"
 
 	"github.com/skeinlb/skein/api/document"
+	"github.com/skeinlb/skein/demo/fleet"
 	"github.com/skeinlb/skein/internal/lab"
-	"github.com/skeinlb/skein/internal/lab/fleet"
-	"github.com/skeinlb/skein/internal/testkit/outages"
+	"github.com/skeinlb/skein/test/outages"
 )
 
 var firstOutage = flag.Uint64("outages.seed", 1, "the seed of the first generated outage")

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/skeinlb/skein/api/document"
-	"github.com/skeinlb/skein/internal/lab/fleet"
+	"github.com/skeinlb/skein/demo/fleet"
 )
 
 // Every host pauses in turn, with the default timers.

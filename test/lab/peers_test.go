@@ -16,8 +16,8 @@ import (
 	"time"
 
 	"github.com/skeinlb/skein/api/client"
+	"github.com/skeinlb/skein/demo/fleet"
 	"github.com/skeinlb/skein/internal/lab"
-	"github.com/skeinlb/skein/internal/lab/fleet"
 )
 
 // nobody runs PostgreSQL, which refuses to run as root.

@@ -11,7 +11,7 @@ import (
 	"syscall"
 	"testing"
 
-	"github.com/skeinlb/skein/internal/acme/acmetest"
+	"github.com/skeinlb/skein/node/acme/acmetest"
 )
 
 // The checks of a server time out while the parent hangs. That says nothing about the server.

@@ -12,8 +12,8 @@ import (
 	"syscall"
 	"testing"
 
+	"github.com/skeinlb/skein/demo/fleet"
 	"github.com/skeinlb/skein/internal/lab"
-	"github.com/skeinlb/skein/internal/lab/fleet"
 )
 
 func (s *stage) addToNodeFile(n *fleet.Node, line string) {

@@ -9,7 +9,7 @@ import (
 
 	"github.com/skeinlb/skein/api/client"
 	"github.com/skeinlb/skein/api/document"
-	"github.com/skeinlb/skein/internal/lab/fleet"
+	"github.com/skeinlb/skein/demo/fleet"
 )
 
 // pager reads the events of all nodes in a time in which nobody should be woken.

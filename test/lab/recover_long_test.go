@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/skeinlb/skein/api/document"
-	"github.com/skeinlb/skein/internal/lab/fleet"
+	"github.com/skeinlb/skein/demo/fleet"
 )
 
 // Two balancers and a witness. One balancer and the witness lose their power, for good as their

@@ -17,7 +17,7 @@ import (
 
 	"github.com/skeinlb/skein/api/client"
 	"github.com/skeinlb/skein/api/document"
-	"github.com/skeinlb/skein/internal/lab/fleet"
+	"github.com/skeinlb/skein/demo/fleet"
 )
 
 var shiftSeed = flag.Uint64("shifts.seed", 1, "the seed of the servers' errors and response times")

@@ -14,8 +14,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/skeinlb/skein/demo/fleet"
 	"github.com/skeinlb/skein/internal/lab"
-	"github.com/skeinlb/skein/internal/lab/fleet"
 )
 
 // The ports of the two versions of every site, and of the receiver of notifications.

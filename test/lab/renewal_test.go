@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/skeinlb/skein/api/document"
-	"github.com/skeinlb/skein/internal/lab/fleet"
+	"github.com/skeinlb/skein/demo/fleet"
 )
 
 // newUpgradable is a world whose fleet has no nodes yet. install puts nextVersion on its hosts.

@@ -13,7 +13,7 @@ import (
 	"testing"
 
 	"github.com/skeinlb/skein/api/document"
-	"github.com/skeinlb/skein/internal/lab/fleet"
+	"github.com/skeinlb/skein/demo/fleet"
 )
 
 // A cluster is backed up and destroyed. A larger one, on hosts with other names and addresses, restores the file and serves HTTPS at the same virtual address,

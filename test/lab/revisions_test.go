@@ -18,7 +18,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/skeinlb/skein/internal/lab/fleet"
+	"github.com/skeinlb/skein/demo/fleet"
 )
 
 // wares are what a configuration of the stage may have or not: listeners of every node at its own address, and one more virtual address.

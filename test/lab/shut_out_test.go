@@ -27,7 +27,7 @@ import (
 	"time"
 
 	"github.com/skeinlb/skein/config"
-	"github.com/skeinlb/skein/internal/lab/fleet"
+	"github.com/skeinlb/skein/demo/fleet"
 )
 
 // way is one way of taking access away. Each has a site of its own.

@@ -18,8 +18,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/skeinlb/skein/demo/fleet"
 	"github.com/skeinlb/skein/internal/lab"
-	"github.com/skeinlb/skein/internal/lab/fleet"
 	"github.com/skeinlb/skein/internal/testkit/need"
 	"github.com/skeinlb/skein/internal/testkit/sickhosts"
 )

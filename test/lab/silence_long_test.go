@@ -10,8 +10,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/skeinlb/skein/demo/fleet"
 	"github.com/skeinlb/skein/internal/lab"
-	"github.com/skeinlb/skein/internal/lab/fleet"
 )
 
 // newHosts starts that many balancers behind a gateway, with traffic.

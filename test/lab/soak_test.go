@@ -16,9 +16,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/skeinlb/skein/admin/evidence"
 	"github.com/skeinlb/skein/api/client"
-	"github.com/skeinlb/skein/internal/admin/evidence"
-	"github.com/skeinlb/skein/internal/lab/fleet"
+	"github.com/skeinlb/skein/demo/fleet"
 )
 
 var soak = flag.Duration("lab.soak", 20*time.Second, "how long the cluster is used with everything at once")

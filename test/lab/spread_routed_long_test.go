@@ -9,7 +9,7 @@ import (
 	"testing"
 
 	"github.com/skeinlb/skein/api/document"
-	"github.com/skeinlb/skein/internal/lab/fleet"
+	"github.com/skeinlb/skein/demo/fleet"
 )
 
 // Nodes in three subnets announce one address, and the router shares the flows. It sends many of

@@ -12,8 +12,8 @@ import (
 	"testing"
 
 	"github.com/skeinlb/skein/api/document"
+	"github.com/skeinlb/skein/demo/fleet"
 	"github.com/skeinlb/skein/internal/lab"
-	"github.com/skeinlb/skein/internal/lab/fleet"
 	"github.com/skeinlb/skein/state"
 )
 

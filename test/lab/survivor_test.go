@@ -11,8 +11,8 @@ import (
 	"time"
 
 	"github.com/skeinlb/skein/api/document"
+	"github.com/skeinlb/skein/demo/fleet"
 	"github.com/skeinlb/skein/internal/lab"
-	"github.com/skeinlb/skein/internal/lab/fleet"
 )
 
 // addHosts adds a default gateway, and that many nodes of the fleet f.

@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"github.com/skeinlb/skein/api/document"
+	"github.com/skeinlb/skein/demo/fleet"
 	"github.com/skeinlb/skein/internal/lab"
-	"github.com/skeinlb/skein/internal/lab/fleet"
 )
 
 // Two balancers and a witness. Whichever of the three is lost, one balancer holds the address, and never two nodes, and never the witness;

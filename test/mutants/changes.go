@@ -14,7 +14,7 @@ import (
 )
 
 // testCode matches tests and the code that only tests and the demo use.
-var testCode = regexp.MustCompile(`_test\.go$|^test/|^internal/(testkit|lab)/|(^|/)(testdata|\w+test)/`)
+var testCode = regexp.MustCompile(`_test\.go$|^(test|demo)/|^internal/(testkit|lab)/|(^|/)(testdata|\w+test)/`)
 
 // hunk matches the first line and the length of the new side of a hunk.
 var hunk = regexp.MustCompile(`(?m)^@@ \S+ \+(\d+)(?:,(\d+))? @@`)

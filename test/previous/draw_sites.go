@@ -6,8 +6,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/skeinlb/skein/importer/standin"
 	"github.com/skeinlb/skein/internal/base/variable"
-	"github.com/skeinlb/skein/internal/importer/standin"
 	"github.com/skeinlb/skein/internal/testkit/drawn"
 )
 

@@ -10,7 +10,7 @@ import (
 	"github.com/skeinlb/skein/api/client"
 	"github.com/skeinlb/skein/api/document"
 	"github.com/skeinlb/skein/config"
-	"github.com/skeinlb/skein/internal/node"
+	"github.com/skeinlb/skein/node"
 	"github.com/skeinlb/skein/state"
 )
 

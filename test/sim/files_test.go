@@ -19,8 +19,8 @@ import (
 	"github.com/skeinlb/skein/api/document"
 	"github.com/skeinlb/skein/cluster"
 	"github.com/skeinlb/skein/config"
-	"github.com/skeinlb/skein/internal/node"
 	"github.com/skeinlb/skein/internal/watch"
+	"github.com/skeinlb/skein/node"
 	"github.com/skeinlb/skein/state"
 	"github.com/skeinlb/skein/vip"
 )

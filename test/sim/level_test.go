@@ -10,7 +10,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/skeinlb/skein/internal/node"
+	"github.com/skeinlb/skein/node"
 	"github.com/skeinlb/skein/state"
 )
 

@@ -11,7 +11,7 @@ import (
 
 	"github.com/skeinlb/skein/api/client"
 	"github.com/skeinlb/skein/api/document"
-	"github.com/skeinlb/skein/internal/acme/acmetest"
+	"github.com/skeinlb/skein/node/acme/acmetest"
 )
 
 // The preferred one of two hosts dies. The survivor, which leads, takes each address once.

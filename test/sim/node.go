@@ -19,9 +19,9 @@ import (
 	"github.com/skeinlb/skein/api/document"
 	"github.com/skeinlb/skein/cluster"
 	"github.com/skeinlb/skein/internal/config"
-	"github.com/skeinlb/skein/internal/node"
 	"github.com/skeinlb/skein/internal/testkit/race"
 	"github.com/skeinlb/skein/internal/watch"
+	"github.com/skeinlb/skein/node"
 	"github.com/skeinlb/skein/state"
 	"github.com/skeinlb/skein/vip"
 )

@@ -11,8 +11,8 @@ import (
 	"github.com/skeinlb/skein/api/document"
 	"github.com/skeinlb/skein/config"
 	data "github.com/skeinlb/skein/engine"
-	"github.com/skeinlb/skein/internal/acme/acmetest"
 	"github.com/skeinlb/skein/internal/testkit/need"
+	"github.com/skeinlb/skein/node/acme/acmetest"
 )
 
 // proves reports whether a node can answer what an authority asks for a name.

@@ -8,7 +8,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/skeinlb/skein/internal/node"
+	"github.com/skeinlb/skein/node"
 	"github.com/skeinlb/skein/state"
 )
 

@@ -11,8 +11,8 @@ import (
 
 	"github.com/skeinlb/skein/api/client"
 	"github.com/skeinlb/skein/api/document"
-	"github.com/skeinlb/skein/internal/node/notify/incident"
 	"github.com/skeinlb/skein/internal/testkit/need"
+	"github.com/skeinlb/skein/node/notify/incident"
 )
 
 // withChecks gives the servers a check with default timers, and prefers a node for the VIP public.

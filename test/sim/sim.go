@@ -1,4 +1,4 @@
-// Package sim runs whole clusters in virtual time: several nodes as internal/node puts them together, with raft, memberlist, TLS,
+// Package sim runs whole clusters in virtual time: several nodes as node puts them together, with raft, memberlist, TLS,
 // the admin API and bbolt unmodified, inside a bubble of testing/synctest. A minute passes in seconds.
 //
 // Not real: the wire (Network), the link and the kernel's ARP gate (here), the data plane (engine), and the guard's sockets and
@@ -20,7 +20,7 @@ import (
 	"github.com/skeinlb/skein/cluster"
 	"github.com/skeinlb/skein/internal/base/panics"
 	"github.com/skeinlb/skein/internal/config"
-	"github.com/skeinlb/skein/internal/node"
+	"github.com/skeinlb/skein/node"
 )
 
 // World is a cluster and all that can happen to it. Its methods are for the test's goroutine inside the bubble.

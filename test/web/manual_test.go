@@ -12,7 +12,7 @@ import (
 
 func TestTheManualsSearchAnswersQuestions(t *testing.T) {
 	dir := t.TempDir()
-	build := exec.CommandContext(t.Context(), "go", "run", "./internal/manual", "-to", dir)
+	build := exec.CommandContext(t.Context(), "go", "run", "./test/manual", "-to", dir)
 	build.Dir = "../.."
 	if out, err := build.CombinedOutput(); err != nil {
 		t.Fatalf("%v\n%s", err, out)

@@ -19,9 +19,9 @@ import (
 
 	"github.com/chromedp/chromedp"
 
+	"github.com/skeinlb/skein/demo/fleet"
+	"github.com/skeinlb/skein/demo/stage"
 	"github.com/skeinlb/skein/internal/lab"
-	"github.com/skeinlb/skein/internal/lab/fleet"
-	"github.com/skeinlb/skein/internal/lab/stage"
 	"github.com/skeinlb/skein/internal/testkit/golden"
 	"github.com/skeinlb/skein/internal/testkit/testbinary"
 )

@@ -23,11 +23,11 @@ import (
 	"github.com/chromedp/chromedp"
 	"golang.org/x/crypto/bcrypt"
 
+	"github.com/skeinlb/skein/admin/dashboard"
+	"github.com/skeinlb/skein/admin/web"
 	"github.com/skeinlb/skein/api"
 	"github.com/skeinlb/skein/api/apitest"
 	"github.com/skeinlb/skein/api/document"
-	"github.com/skeinlb/skein/internal/admin/dashboard"
-	"github.com/skeinlb/skein/internal/admin/web"
 	"github.com/skeinlb/skein/state"
 )
 

@@ -13,7 +13,7 @@ import (
 	"github.com/skeinlb/skein/api/internal/events"
 	"github.com/skeinlb/skein/api/internal/handler"
 	"github.com/skeinlb/skein/api/internal/status"
-	"github.com/skeinlb/skein/internal/admin/problems"
+	"github.com/skeinlb/skein/api/problems"
 	"github.com/skeinlb/skein/internal/config"
 	"github.com/skeinlb/skein/state"
 )

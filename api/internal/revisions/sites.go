@@ -5,7 +5,7 @@ import (
 
 	"github.com/skeinlb/skein/api/document"
 	"github.com/skeinlb/skein/api/internal/handler"
-	"github.com/skeinlb/skein/internal/admin/problems"
+	"github.com/skeinlb/skein/api/problems"
 )
 
 func (s *Handlers) GetSites(w http.ResponseWriter, _ *http.Request) error {

@@ -5,8 +5,8 @@ import (
 	"testing"
 
 	"github.com/skeinlb/skein/api/document"
+	"github.com/skeinlb/skein/api/problems"
 	"github.com/skeinlb/skein/config"
-	"github.com/skeinlb/skein/internal/admin/problems"
 	"github.com/skeinlb/skein/state"
 )
 

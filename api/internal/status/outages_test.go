@@ -12,13 +12,13 @@ import (
 	"time"
 
 	"github.com/skeinlb/skein/api/document"
+	"github.com/skeinlb/skein/api/problems"
 	"github.com/skeinlb/skein/config"
-	"github.com/skeinlb/skein/internal/admin/problems"
-	"github.com/skeinlb/skein/internal/node/dataplane"
-	"github.com/skeinlb/skein/internal/node/notify/incident"
 	"github.com/skeinlb/skein/internal/outcome"
-	"github.com/skeinlb/skein/internal/testkit/outages"
+	"github.com/skeinlb/skein/node/dataplane"
+	"github.com/skeinlb/skein/node/notify/incident"
 	"github.com/skeinlb/skein/state"
+	"github.com/skeinlb/skein/test/outages"
 )
 
 var firstOutage = flag.Uint64("outages.seed", 1, "the seed of the first generated outage")

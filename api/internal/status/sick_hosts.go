@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"github.com/skeinlb/skein/api/document"
-	"github.com/skeinlb/skein/internal/admin/problems"
+	"github.com/skeinlb/skein/api/problems"
 	"github.com/skeinlb/skein/internal/fact"
 	"github.com/skeinlb/skein/state"
 )

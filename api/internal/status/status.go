@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/skeinlb/skein/api/document"
-	"github.com/skeinlb/skein/internal/admin/problems"
+	"github.com/skeinlb/skein/api/problems"
 	"github.com/skeinlb/skein/state"
 )
 

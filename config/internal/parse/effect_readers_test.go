@@ -28,8 +28,8 @@ const module = "github.com/skeinlb/skein/"
 // servingPackages act on the words of frontends and backends.
 var servingPackages = []string{
 	"../../...", "../../../internal/config",
-	"../../../engine/...", "../../../healthcheck", "../../../internal/admission", "../../../internal/proto/...",
-	"../../../internal/node/dataplane", "../../../internal/node/forwarding", "../../../state",
+	"../../../engine/...", "../../../healthcheck", "../../../internal/proto/...",
+	"../../../node/dataplane", "../../../node/internal/forwarding", "../../../state",
 }
 
 type modeSet uint8
@@ -44,7 +44,7 @@ type function struct {
 	fields []string
 }
 
-var httpMessage = regexp.MustCompile(`/engine/(h1|internal/(message|h2|h3|cache|files))\.`)
+var httpMessage = regexp.MustCompile(`/(internal/proto/h1|engine/internal/(message|h2|h3|cache|files))\.`)
 
 // ownModes returns the modes of a function in a file. Unless they are fixed, they count only if the
 // source shows no caller.

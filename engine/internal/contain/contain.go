@@ -21,7 +21,7 @@ const Module = "github.com/skeinlb/skein/"
 var OwnedByLoop = map[string][]string{
 	"engine/accesslog":               nil,
 	"engine/balance":                 nil,
-	"engine/h1":                      nil,
+	"internal/proto/h1":              nil,
 	"engine/internal/affinity":       nil,
 	"engine/internal/auth":           nil,
 	"engine/internal/breaker":        nil,
@@ -41,14 +41,14 @@ var OwnedByLoop = map[string][]string{
 	"engine/plan":                    {"bandwidth.go", "limit", "outlier.go", "retry.go", "roster.go", "single.go", "(*Server).Acquire"},
 	"engine/proxy":                   {"datagram", "transfer.go", "contain.go"},
 	"engine/tlsterm":                 {"handshake.go", "(*Handshakes)."},
-	"internal/admission":             nil,
+	"engine/admission":               nil,
 	"internal/base/finalslash":       nil,
 	"internal/base/variable":         nil,
 	"internal/config":                nil,
 	"internal/escape":                nil,
 	"internal/proto/fastcgi":         nil,
 	"internal/proto/proxyproto":      nil,
-	"internal/sample":                nil,
+	"engine/sample":                  nil,
 }
 
 // Owned reports whether a function works only on the data of the loop that calls it. Its name is

@@ -5,9 +5,9 @@ import (
 	"slices"
 	"strconv"
 
+	"github.com/skeinlb/skein/engine/admission"
 	"github.com/skeinlb/skein/engine/internal/message"
 	"github.com/skeinlb/skein/engine/plan"
-	"github.com/skeinlb/skein/internal/admission"
 )
 
 // answer is the server side that skein is itself: respond, redirect and error pages. Its answer is there as a whole, and the client takes it at its

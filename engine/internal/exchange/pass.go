@@ -1,8 +1,8 @@
 package exchange
 
 import (
+	"github.com/skeinlb/skein/engine/admission"
 	"github.com/skeinlb/skein/engine/plan"
-	"github.com/skeinlb/skein/internal/admission"
 )
 
 // Pass is a long request that has passed an access rule.

@@ -8,8 +8,8 @@ import (
 
 	"github.com/skeinlb/skein/engine/internal/message"
 	"github.com/skeinlb/skein/engine/plan"
+	"github.com/skeinlb/skein/engine/sample"
 	"github.com/skeinlb/skein/internal/outcome"
-	"github.com/skeinlb/skein/internal/sample"
 )
 
 // sampleRequest offers a request to the sample. path is the one that the client has sent.

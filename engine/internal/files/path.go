@@ -6,7 +6,7 @@ import (
 	"strings"
 	"syscall"
 
-	"github.com/skeinlb/skein/engine/h1"
+	"github.com/skeinlb/skein/internal/proto/h1"
 )
 
 // locate finds what a path means: the name of a file below the root, with a slash before it. It is the same that routes go by, so that a route for a path

@@ -5,8 +5,8 @@ import (
 	"cmp"
 	"crypto/sha256"
 
-	"github.com/skeinlb/skein/engine/h1"
 	"github.com/skeinlb/skein/engine/internal/auth"
+	"github.com/skeinlb/skein/internal/proto/h1"
 )
 
 // find returns the token of q, or nil. Only in Authorization does it need its scheme.

@@ -5,8 +5,8 @@ import (
 	"testing"
 
 	"github.com/skeinlb/skein/config"
-	"github.com/skeinlb/skein/engine/h1"
 	"github.com/skeinlb/skein/engine/internal/auth"
+	"github.com/skeinlb/skein/internal/proto/h1"
 	"github.com/skeinlb/skein/internal/testkit/race"
 )
 

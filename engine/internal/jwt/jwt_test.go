@@ -21,8 +21,8 @@ import (
 	"github.com/go-jose/go-jose/v4"
 
 	"github.com/skeinlb/skein/config"
-	"github.com/skeinlb/skein/engine/h1"
 	"github.com/skeinlb/skein/engine/internal/auth"
+	"github.com/skeinlb/skein/internal/proto/h1"
 	"github.com/skeinlb/skein/internal/testkit/race"
 )
 

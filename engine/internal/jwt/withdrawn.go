@@ -6,7 +6,7 @@ import (
 
 	"github.com/go-jose/go-jose/v4"
 
-	"github.com/skeinlb/skein/engine/h1"
+	"github.com/skeinlb/skein/internal/proto/h1"
 )
 
 // Withdraws reports whether the token of q has lost its key, or lacks a claim that the block

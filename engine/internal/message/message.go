@@ -1,14 +1,14 @@
 // Package message is the one form in which requests and responses pass between the two sides of an exchange, whatever version of HTTP each speaks:
 // method, authority, path, query, status, fields, and whether a body of known, unknown or no length follows.
 //
-// The types stand in engine/h1, where they were released, and so do the checks: whatever comes in is read by its parser, or made here of parts that
+// The types stand in internal/proto/h1, where they were released, and so do the checks: whatever comes in is read by its parser, or made here of parts that
 // are known to be right. It knows no connection.
 package message
 
 import (
 	"bytes"
 
-	"github.com/skeinlb/skein/engine/h1"
+	"github.com/skeinlb/skein/internal/proto/h1"
 )
 
 // What a message is made of.

@@ -3,7 +3,7 @@ package reading
 import (
 	"bytes"
 
-	"github.com/skeinlb/skein/engine/h1"
+	"github.com/skeinlb/skein/internal/proto/h1"
 )
 
 // Source is the part of a request in which a name can occur several times.

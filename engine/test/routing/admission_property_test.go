@@ -14,10 +14,10 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/skeinlb/skein/admin/decision"
 	"github.com/skeinlb/skein/config"
 	"github.com/skeinlb/skein/engine"
 	"github.com/skeinlb/skein/engine/internal/kit"
-	"github.com/skeinlb/skein/internal/admin/decision"
 )
 
 // randomSite returns the lines of a frontend with random routes. Each names itself in X-Route.

@@ -13,12 +13,12 @@ import (
 	"testing"
 	"time"
 
+	"github.com/skeinlb/skein/admin/replay"
 	"github.com/skeinlb/skein/api/document"
 	"github.com/skeinlb/skein/config"
 	"github.com/skeinlb/skein/engine"
 	"github.com/skeinlb/skein/engine/internal/kit"
-	"github.com/skeinlb/skein/internal/admin/replay"
-	"github.com/skeinlb/skein/internal/sample"
+	"github.com/skeinlb/skein/engine/sample"
 )
 
 // effectOf returns what the step between two configurations would do to the sample of e.

@@ -12,11 +12,11 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/skeinlb/skein/admin/decision"
 	"github.com/skeinlb/skein/api/document"
 	"github.com/skeinlb/skein/config"
 	"github.com/skeinlb/skein/engine"
 	"github.com/skeinlb/skein/engine/internal/kit"
-	"github.com/skeinlb/skein/internal/admin/decision"
 )
 
 // These stand for VIPs, which cannot be on loopback. The engine listens on both kinds alike.

@@ -167,7 +167,7 @@ type gap struct {
 	outcome   Outcome
 }
 
-// gaps are the situations listed in internal/node/serverreach/doc.go.
+// gaps are the situations listed in node/internal/serverreach/doc.go.
 var gaps = []gap{
 	// Only a remote server shows whether the host works.
 	{placement: "L", faults: []Fault{LeaseLost, NoPorts, TCPLost}, outcome: Missed},

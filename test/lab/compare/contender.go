@@ -9,8 +9,8 @@ import (
 	"slices"
 	"time"
 
+	"github.com/skeinlb/skein/demo/stage"
 	"github.com/skeinlb/skein/internal/lab"
-	"github.com/skeinlb/skein/internal/lab/stage"
 )
 
 // contender is somebody who keeps an address served by several hosts.

@@ -15,8 +15,8 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/skeinlb/skein/demo/stage"
 	"github.com/skeinlb/skein/internal/lab"
-	"github.com/skeinlb/skein/internal/lab/stage"
 )
 
 // profile is a way in which people configure keepalived.

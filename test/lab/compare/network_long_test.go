@@ -9,8 +9,8 @@ import (
 	"sync"
 	"testing"
 
+	"github.com/skeinlb/skein/demo/stage"
 	"github.com/skeinlb/skein/internal/lab"
-	"github.com/skeinlb/skein/internal/lab/stage"
 )
 
 // network is what surrounds the balancers during a whole schedule.

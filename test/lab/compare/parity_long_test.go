@@ -16,9 +16,9 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"github.com/skeinlb/skein/demo/fleet"
+	"github.com/skeinlb/skein/demo/stage"
 	"github.com/skeinlb/skein/internal/lab"
-	"github.com/skeinlb/skein/internal/lab/fleet"
-	"github.com/skeinlb/skein/internal/lab/stage"
 )
 
 var schedules = flag.Int("lab.schedules", 60, "how many schedules skein and keepalived play; five of six have two hosts")

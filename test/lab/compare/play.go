@@ -8,8 +8,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/skeinlb/skein/demo/stage"
 	"github.com/skeinlb/skein/internal/lab"
-	"github.com/skeinlb/skein/internal/lab/stage"
 )
 
 // Times of a run.

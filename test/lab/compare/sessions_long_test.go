@@ -7,7 +7,7 @@ import (
 	"path/filepath"
 	"testing"
 
-	"github.com/skeinlb/skein/internal/lab/stage"
+	"github.com/skeinlb/skein/demo/stage"
 )
 
 // An upgrade of skein loses no session, and after a power loss every listening client receives a

@@ -7,8 +7,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/skeinlb/skein/demo/stage"
 	"github.com/skeinlb/skein/internal/lab"
-	"github.com/skeinlb/skein/internal/lab/stage"
 )
 
 // tunedKeepalived has what keepalived.conf(5) offers for short outages.

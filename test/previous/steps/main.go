@@ -15,8 +15,8 @@ import (
 	"strconv"
 
 	"github.com/skeinlb/skein/config"
-	"github.com/skeinlb/skein/engine/h1"
 	"github.com/skeinlb/skein/engine/plan"
+	"github.com/skeinlb/skein/internal/proto/h1"
 )
 
 const configuration = `frontend "f" {

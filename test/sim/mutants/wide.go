@@ -14,8 +14,8 @@ func (m *mutant) foundBy(pkg, tests string) *mutant {
 const (
 	gateFile     = "cluster/gate.go"
 	electionFile = "cluster/election.go"
-	decideFile   = "internal/node/single/decide.go"
-	leaseFile    = "internal/node/single/cluster.go"
+	decideFile   = "node/internal/single/decide.go"
+	leaseFile    = "node/internal/single/cluster.go"
 )
 
 // wideMutants put back faults that 0.4.0 had.
@@ -46,7 +46,7 @@ var wideMutants = []*mutant{
 	wideFault("a rollback leaves no writer",
 		edit{decideFile, "inForce := from == logged && !logged.Retired", "inForce := from == logged"}),
 	wideFault("the lease of single needs TCP",
-		edit{"internal/node/single/lease.go", "n.Digest == c.summary.Digest &&", "false &&"}),
+		edit{"node/internal/single/lease.go", "n.Digest == c.summary.Digest &&", "false &&"}),
 	wideFault("the lease of single counts members",
 		edit{leaseFile, "byMembers: v.Level() < state.KeeperLevel", "byMembers: true"},
 	).foundBy("./test/sim", "SingleIgnoresANodeThatHasJoined"),

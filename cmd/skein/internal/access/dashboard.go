@@ -13,18 +13,18 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/skeinlb/skein/admin/advice"
+	"github.com/skeinlb/skein/admin/inputfile"
 	"github.com/skeinlb/skein/api/document"
 	"github.com/skeinlb/skein/cmd/skein/internal/draw"
 	"github.com/skeinlb/skein/cmd/skein/internal/rollout"
 	"github.com/skeinlb/skein/cmd/skein/internal/session"
 	"github.com/skeinlb/skein/cmd/skein/internal/term"
 	"github.com/skeinlb/skein/config"
-	"github.com/skeinlb/skein/internal/admin/advice"
-	"github.com/skeinlb/skein/internal/admin/inputfile"
 	"github.com/skeinlb/skein/internal/base/plaintext"
 	"github.com/skeinlb/skein/internal/base/rights"
-	"github.com/skeinlb/skein/internal/node/nodefile"
-	"github.com/skeinlb/skein/internal/service"
+	"github.com/skeinlb/skein/node/nodefile"
+	"github.com/skeinlb/skein/node/service"
 )
 
 // adminPort is the usual port of the dashboard.

@@ -4,10 +4,10 @@ import (
 	"errors"
 	"fmt"
 
+	"github.com/skeinlb/skein/admin/advice"
 	"github.com/skeinlb/skein/api/document"
 	"github.com/skeinlb/skein/cmd/skein/internal/term"
 	"github.com/skeinlb/skein/config"
-	"github.com/skeinlb/skein/internal/admin/advice"
 	"github.com/skeinlb/skein/state/cert"
 )
 

@@ -5,8 +5,8 @@ import (
 	"strings"
 
 	"github.com/skeinlb/skein/api/document"
+	"github.com/skeinlb/skein/api/problems"
 	"github.com/skeinlb/skein/cmd/skein/internal/term"
-	"github.com/skeinlb/skein/internal/admin/problems"
 	"github.com/skeinlb/skein/internal/fact"
 )
 

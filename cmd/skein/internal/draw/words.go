@@ -8,11 +8,11 @@ import (
 	"strings"
 	"time"
 
+	"github.com/skeinlb/skein/admin/advice"
 	"github.com/skeinlb/skein/api/document"
+	"github.com/skeinlb/skein/api/problems"
 	"github.com/skeinlb/skein/cmd/skein/internal/rollout"
 	"github.com/skeinlb/skein/cmd/skein/internal/term"
-	"github.com/skeinlb/skein/internal/admin/advice"
-	"github.com/skeinlb/skein/internal/admin/problems"
 	"github.com/skeinlb/skein/internal/base/textlist"
 	"github.com/skeinlb/skein/internal/fact"
 )

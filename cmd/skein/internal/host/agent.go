@@ -6,8 +6,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/skeinlb/skein/cmd/skein/internal/session"
-	"github.com/skeinlb/skein/internal/node"
-	"github.com/skeinlb/skein/internal/service"
+	"github.com/skeinlb/skein/node"
+	"github.com/skeinlb/skein/node/service"
 )
 
 // AgentCommand is `skein agent`: a node of a cluster.

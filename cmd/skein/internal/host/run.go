@@ -12,14 +12,14 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/skeinlb/skein/admin/advice"
 	"github.com/skeinlb/skein/cmd/skein/internal/draw"
 	"github.com/skeinlb/skein/cmd/skein/internal/session"
 	"github.com/skeinlb/skein/cmd/skein/internal/term"
 	"github.com/skeinlb/skein/config"
-	"github.com/skeinlb/skein/internal/admin/advice"
 	"github.com/skeinlb/skein/internal/base/rights"
-	"github.com/skeinlb/skein/internal/node/standalone"
-	"github.com/skeinlb/skein/internal/service"
+	"github.com/skeinlb/skein/node/service"
+	"github.com/skeinlb/skein/node/standalone"
 )
 
 // RunCommand is `skein run FILE`: the first thing that a newcomer types.

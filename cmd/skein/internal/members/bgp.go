@@ -10,7 +10,7 @@ import (
 
 	"github.com/skeinlb/skein/cmd/skein/internal/session"
 	"github.com/skeinlb/skein/internal/base/rights"
-	"github.com/skeinlb/skein/internal/network/speaker"
+	"github.com/skeinlb/skein/node/bgp/speaker"
 )
 
 // SpeakerCommand is `skein bgp-speaker`, which only the agent starts.

@@ -9,10 +9,10 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/skeinlb/skein/admin/advice"
 	"github.com/skeinlb/skein/cmd/skein/internal/session"
-	"github.com/skeinlb/skein/internal/admin/advice"
-	"github.com/skeinlb/skein/internal/node"
-	"github.com/skeinlb/skein/internal/service"
+	"github.com/skeinlb/skein/node"
+	"github.com/skeinlb/skein/node/service"
 )
 
 // clusterInitCommand is `skein cluster init`.

@@ -17,8 +17,8 @@ import (
 	"github.com/skeinlb/skein/cmd/skein/internal/term"
 	"github.com/skeinlb/skein/config"
 	"github.com/skeinlb/skein/internal/base/redact"
-	"github.com/skeinlb/skein/internal/node"
-	"github.com/skeinlb/skein/internal/service"
+	"github.com/skeinlb/skein/node"
+	"github.com/skeinlb/skein/node/service"
 )
 
 // clusterJoinCommand is `skein cluster join`.

@@ -10,13 +10,13 @@ import (
 	"slices"
 	"time"
 
+	"github.com/skeinlb/skein/admin/advice"
 	"github.com/skeinlb/skein/api/client"
 	"github.com/skeinlb/skein/api/document"
 	"github.com/skeinlb/skein/cmd/skein/internal/term"
 	"github.com/skeinlb/skein/config"
-	"github.com/skeinlb/skein/internal/admin/advice"
-	"github.com/skeinlb/skein/internal/node"
-	"github.com/skeinlb/skein/internal/service"
+	"github.com/skeinlb/skein/node"
+	"github.com/skeinlb/skein/node/service"
 )
 
 // membership is what `cluster init -o json` and `cluster join -o json` print.

@@ -21,14 +21,14 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/skeinlb/skein/admin/advice"
 	"github.com/skeinlb/skein/api/client"
 	"github.com/skeinlb/skein/api/document"
 	"github.com/skeinlb/skein/cmd/skein/internal/session"
 	"github.com/skeinlb/skein/cmd/skein/internal/term"
 	"github.com/skeinlb/skein/config"
-	"github.com/skeinlb/skein/internal/admin/advice"
 	"github.com/skeinlb/skein/internal/base/durable"
-	"github.com/skeinlb/skein/internal/service"
+	"github.com/skeinlb/skein/node/service"
 )
 
 // newHost is what a host is told that becomes a node: its own file, or what to write into one where there is none, and whether to start its service.

@@ -7,10 +7,10 @@ import (
 	"strings"
 
 	"github.com/skeinlb/skein/api/document"
+	"github.com/skeinlb/skein/api/problems"
 	"github.com/skeinlb/skein/cmd/skein/internal/draw"
 	"github.com/skeinlb/skein/cmd/skein/internal/session"
 	"github.com/skeinlb/skein/cmd/skein/internal/term"
-	"github.com/skeinlb/skein/internal/admin/problems"
 )
 
 // sitePage is the status of a cluster with sites, as a terminal shows it. A site stands for its

@@ -7,14 +7,14 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/skeinlb/skein/admin/advice"
+	"github.com/skeinlb/skein/admin/inputfile"
 	"github.com/skeinlb/skein/api/document"
 	"github.com/skeinlb/skein/cmd/skein/internal/draw"
 	"github.com/skeinlb/skein/cmd/skein/internal/session"
 	"github.com/skeinlb/skein/cmd/skein/internal/term"
 	"github.com/skeinlb/skein/config"
-	"github.com/skeinlb/skein/internal/admin/advice"
-	"github.com/skeinlb/skein/internal/admin/inputfile"
-	"github.com/skeinlb/skein/internal/hostcheck"
+	"github.com/skeinlb/skein/node/hostcheck"
 )
 
 // checkDoc is what `check -o json` prints.

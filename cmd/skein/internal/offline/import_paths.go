@@ -7,9 +7,9 @@ import (
 
 	"github.com/skeinlb/skein/cmd/skein/internal/session"
 	"github.com/skeinlb/skein/config"
-	"github.com/skeinlb/skein/internal/hostcheck"
-	"github.com/skeinlb/skein/internal/importer"
-	"github.com/skeinlb/skein/internal/importer/draft"
+	"github.com/skeinlb/skein/importer"
+	"github.com/skeinlb/skein/importer/draft"
+	"github.com/skeinlb/skein/node/hostcheck"
 )
 
 // pathNotes names the paths and links that the service cannot use in the result of an import,

@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"github.com/skeinlb/skein/cmd/skein/internal/session"
-	"github.com/skeinlb/skein/internal/importer"
+	"github.com/skeinlb/skein/importer"
 )
 
 func TestCheckAndImportNameAHiddenPath(t *testing.T) {

@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"github.com/skeinlb/skein/cmd/skein/internal/session"
-	"github.com/skeinlb/skein/internal/importer"
+	"github.com/skeinlb/skein/importer"
 )
 
 func TestTheEndOfTheReportSaysWhatIsLeft(t *testing.T) {

@@ -12,12 +12,12 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/skeinlb/skein/admin/advice"
 	"github.com/skeinlb/skein/cmd/skein/internal/draw"
 	"github.com/skeinlb/skein/cmd/skein/internal/term"
-	"github.com/skeinlb/skein/internal/admin/advice"
-	"github.com/skeinlb/skein/internal/importer"
-	"github.com/skeinlb/skein/internal/importer/draft"
-	"github.com/skeinlb/skein/internal/importer/verify"
+	"github.com/skeinlb/skein/importer"
+	"github.com/skeinlb/skein/importer/draft"
+	"github.com/skeinlb/skein/importer/verify"
 )
 
 // verifiedDoc is the comparison with one program, in `import --verify -o json`.

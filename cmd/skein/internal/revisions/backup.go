@@ -16,13 +16,13 @@ import (
 	"filippo.io/age"
 	"github.com/spf13/cobra"
 
+	"github.com/skeinlb/skein/admin/advice"
+	"github.com/skeinlb/skein/admin/backup"
 	"github.com/skeinlb/skein/api/document"
 	"github.com/skeinlb/skein/cmd/skein/internal/draw"
 	"github.com/skeinlb/skein/cmd/skein/internal/propose"
 	"github.com/skeinlb/skein/cmd/skein/internal/session"
 	"github.com/skeinlb/skein/cmd/skein/internal/term"
-	"github.com/skeinlb/skein/internal/admin/advice"
-	"github.com/skeinlb/skein/internal/admin/backup"
 	"github.com/skeinlb/skein/internal/base/limits"
 	"github.com/skeinlb/skein/internal/base/plaintext"
 )

@@ -7,9 +7,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/skeinlb/skein/admin/backup"
 	"github.com/skeinlb/skein/api/document"
 	"github.com/skeinlb/skein/cmd/skein/internal/session"
-	"github.com/skeinlb/skein/internal/admin/backup"
 )
 
 func TestOnlyOldBackupsAreRemovedFromADirectory(t *testing.T) {

@@ -6,9 +6,9 @@ import (
 	"slices"
 	"time"
 
+	"github.com/skeinlb/skein/admin/advice"
 	"github.com/skeinlb/skein/api/document"
 	"github.com/skeinlb/skein/cmd/skein/internal/term"
-	"github.com/skeinlb/skein/internal/admin/advice"
 )
 
 // deadlineTimeout is longer than a node waits for its previous agents.

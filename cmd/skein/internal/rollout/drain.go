@@ -5,9 +5,9 @@ import (
 	"slices"
 	"time"
 
+	"github.com/skeinlb/skein/admin/advice"
 	"github.com/skeinlb/skein/api/document"
 	"github.com/skeinlb/skein/cmd/skein/internal/term"
-	"github.com/skeinlb/skein/internal/admin/advice"
 )
 
 // movesWithin is how long addresses may take to leave a node that is drained. It takes

@@ -3,8 +3,8 @@ package rollout
 import (
 	"context"
 
+	"github.com/skeinlb/skein/admin/advice"
 	"github.com/skeinlb/skein/api/document"
-	"github.com/skeinlb/skein/internal/admin/advice"
 	"github.com/skeinlb/skein/internal/base/release"
 )
 

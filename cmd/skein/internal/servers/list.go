@@ -8,12 +8,12 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/skeinlb/skein/admin/advice"
 	"github.com/skeinlb/skein/api/document"
 	"github.com/skeinlb/skein/cmd/skein/internal/draw"
 	"github.com/skeinlb/skein/cmd/skein/internal/propose"
 	"github.com/skeinlb/skein/cmd/skein/internal/session"
 	"github.com/skeinlb/skein/cmd/skein/internal/term"
-	"github.com/skeinlb/skein/internal/admin/advice"
 )
 
 func (c *Commands) ListCommand() *cobra.Command {

@@ -6,8 +6,8 @@ import (
 	"io/fs"
 	"testing"
 
+	"github.com/skeinlb/skein/admin/advice"
 	"github.com/skeinlb/skein/cmd/skein/internal/term"
-	"github.com/skeinlb/skein/internal/admin/advice"
 )
 
 // What this host forbids is said with what to do about it; other failures have no such hint.

@@ -12,11 +12,11 @@ import (
 
 	xterm "golang.org/x/term"
 
+	"github.com/skeinlb/skein/admin/advice"
+	"github.com/skeinlb/skein/admin/inputfile"
 	"github.com/skeinlb/skein/api"
 	"github.com/skeinlb/skein/cmd/skein/internal/term"
 	"github.com/skeinlb/skein/config"
-	"github.com/skeinlb/skein/internal/admin/advice"
-	"github.com/skeinlb/skein/internal/admin/inputfile"
 	"github.com/skeinlb/skein/internal/base/plaintext"
 	"github.com/skeinlb/skein/state/cert"
 )

@@ -7,7 +7,7 @@ import (
 	"syscall"
 
 	"github.com/skeinlb/skein/internal/base/logline"
-	"github.com/skeinlb/skein/internal/service"
+	"github.com/skeinlb/skein/node/service"
 )
 
 // ServeLong makes this process one that serves, and does not wait for whoever reads its standard error, nor ends with him.

@@ -10,10 +10,10 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/skeinlb/skein/admin/advice"
+	"github.com/skeinlb/skein/admin/inputfile"
 	"github.com/skeinlb/skein/config"
-	"github.com/skeinlb/skein/internal/admin/advice"
-	"github.com/skeinlb/skein/internal/admin/inputfile"
-	"github.com/skeinlb/skein/internal/service"
+	"github.com/skeinlb/skein/node/service"
 )
 
 // DefaultNodeFile is where a host's own file is.

@@ -7,10 +7,10 @@ import (
 	"fmt"
 	"testing"
 
+	"github.com/skeinlb/skein/admin/advice"
 	"github.com/skeinlb/skein/api/client"
 	"github.com/skeinlb/skein/api/document"
 	"github.com/skeinlb/skein/cmd/skein/internal/term"
-	"github.com/skeinlb/skein/internal/admin/advice"
 )
 
 // Exit codes are a promise to scripts. Every error has one, wrapped or not.

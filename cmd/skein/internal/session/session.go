@@ -13,15 +13,15 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/skeinlb/skein/admin/advice"
 	"github.com/skeinlb/skein/api"
 	"github.com/skeinlb/skein/api/client"
 	"github.com/skeinlb/skein/api/document"
 	"github.com/skeinlb/skein/cmd/skein/internal/rollout"
 	"github.com/skeinlb/skein/cmd/skein/internal/term"
-	"github.com/skeinlb/skein/internal/admin/advice"
 	"github.com/skeinlb/skein/internal/base/logline"
 	"github.com/skeinlb/skein/internal/base/redact"
-	"github.com/skeinlb/skein/internal/service"
+	"github.com/skeinlb/skein/node/service"
 )
 
 // Session is one invocation of the command: where it reads and writes, and the flags that every verb has.

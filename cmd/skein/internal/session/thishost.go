@@ -10,8 +10,8 @@ import (
 
 	"github.com/skeinlb/skein/api/client"
 	"github.com/skeinlb/skein/cmd/skein/internal/term"
-	"github.com/skeinlb/skein/internal/node"
-	"github.com/skeinlb/skein/internal/service"
+	"github.com/skeinlb/skein/node"
+	"github.com/skeinlb/skein/node/service"
 )
 
 // NamedSocket is the socket that a flag or the environment names, or "".

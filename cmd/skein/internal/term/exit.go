@@ -7,9 +7,9 @@ import (
 	"errors"
 	"fmt"
 
+	"github.com/skeinlb/skein/admin/advice"
 	"github.com/skeinlb/skein/api/client"
 	"github.com/skeinlb/skein/api/document"
-	"github.com/skeinlb/skein/internal/admin/advice"
 	"github.com/skeinlb/skein/internal/base/redact"
 )
 

@@ -12,7 +12,7 @@ import (
 
 	"go.yaml.in/yaml/v4"
 
-	"github.com/skeinlb/skein/internal/admin/advice"
+	"github.com/skeinlb/skein/admin/advice"
 )
 
 var outputs = []string{"table", "wide", "json", "yaml", "name"}

@@ -9,7 +9,7 @@ import (
 	"io"
 	"strings"
 
-	"github.com/skeinlb/skein/internal/admin/advice"
+	"github.com/skeinlb/skein/admin/advice"
 )
 
 // Terminal has the streams of one command. All output passes through it, so a test sees what a

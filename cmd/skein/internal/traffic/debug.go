@@ -13,15 +13,15 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/skeinlb/skein/admin/advice"
+	"github.com/skeinlb/skein/admin/evidence"
 	"github.com/skeinlb/skein/api/client"
 	"github.com/skeinlb/skein/api/document"
 	"github.com/skeinlb/skein/cmd/skein/internal/draw"
 	"github.com/skeinlb/skein/cmd/skein/internal/session"
 	"github.com/skeinlb/skein/cmd/skein/internal/term"
-	"github.com/skeinlb/skein/internal/admin/advice"
-	"github.com/skeinlb/skein/internal/admin/evidence"
 	"github.com/skeinlb/skein/internal/base/redact"
-	"github.com/skeinlb/skein/internal/node"
+	"github.com/skeinlb/skein/node"
 )
 
 // bundleTimeout bounds what one node may take.

@@ -12,9 +12,9 @@ import (
 
 	"github.com/skeinlb/skein/api/document"
 	"github.com/skeinlb/skein/cmd/skein/internal/draw"
+	"github.com/skeinlb/skein/cmd/skein/internal/pasttime"
 	"github.com/skeinlb/skein/cmd/skein/internal/session"
 	"github.com/skeinlb/skein/cmd/skein/internal/term"
-	"github.com/skeinlb/skein/internal/base/pasttime"
 )
 
 // topBy is `skein top` with any of its flags: it shows the count of outcomes.
