@@ -4,6 +4,8 @@
 // It is the same for the program and for tests, and the only package that sees all subsystems. It
 // decides nothing that one of them could. The one rule: traffic never waits for this package.
 //
+// It is not meant for other programs.
+//
 // # Stopping the last node
 //
 // If no other node can take its VIPs, a stopping agent keeps accepting clients, asks HTTP clients

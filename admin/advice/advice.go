@@ -1,5 +1,7 @@
 // Package advice has the error that comes with the operator's next step. Packages that work for a
 // command return it, and the command prints the step as a hint.
+//
+// It is not meant for other programs.
 package advice
 
 import (

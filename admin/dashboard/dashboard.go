@@ -3,6 +3,8 @@
 // It asks no node and changes nothing: it selects from the status that the API has observed. The
 // one rule: the size of a document does not grow with the configuration. Every list is cut into
 // pages.
+//
+// It is not meant for other programs.
 package dashboard
 
 import (

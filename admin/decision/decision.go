@@ -1,5 +1,7 @@
 // Package decision puts into words what a configuration makes of a request, and why. It decides
 // nothing: package admission does, as it does for the engine.
+//
+// It is not meant for other programs.
 package decision
 
 import (

@@ -3,6 +3,8 @@
 //
 // It changes nothing and knows nothing of skein but the names of its own tables. The one rule: everything has a bound in size and time, and what
 // cannot be had is named in its place.
+//
+// It is not meant for other programs.
 package evidence
 
 import (

@@ -4,6 +4,8 @@
 // It reads what this node has counted, and makes every change through the admin API. The engine
 // sees it as a server on a unix socket, so routes, logins and TLS apply as they do to any other.
 // The one rule: a figure that skein does not have is empty.
+//
+// It is not meant for other programs.
 package haproxy
 
 import (

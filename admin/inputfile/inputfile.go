@@ -1,4 +1,6 @@
 // Package inputfile reads files that an operator names, such as configurations and certificates.
+//
+// It is not meant for other programs.
 package inputfile
 
 import (

@@ -2,6 +2,8 @@
 //
 // It counts nothing itself, keeps nothing between two scrapes and decides nothing. The one rule: a family is declared once, in
 // families, with its help, and docs/reference/metrics.md is written from there.
+//
+// It is not meant for other programs.
 package metrics
 
 import (

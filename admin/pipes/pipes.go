@@ -1,4 +1,6 @@
 // Package pipes connects parts of the agent to its own admin API.
+//
+// It is not meant for other programs.
 package pipes
 
 import (

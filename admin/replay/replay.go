@@ -2,6 +2,8 @@
 // sample of a node's traffic, or derived from the rules of both revisions.
 //
 // It sends nothing, and the decisions are those of package admission.
+//
+// It is not meant for other programs.
 package replay
 
 import (

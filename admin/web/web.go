@@ -2,6 +2,8 @@
 //
 // It is files, which a browser takes as they are: no framework, nothing that is built, nothing from elsewhere. All that the page shows and
 // does goes through the admin API. The one rule: what comes from there is text, never markup, and the browser is told to hold the page to that.
+//
+// It is not meant for other programs.
 package web
 
 import (

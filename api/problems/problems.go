@@ -2,6 +2,8 @@
 //
 // It detects nothing, has no clock and does no I/O: it arranges the findings and alarms of a status.
 // The one rule: a site is in at most one entry, which has only that site's own causes.
+//
+// It is not meant for other programs.
 package problems
 
 import (

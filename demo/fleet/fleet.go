@@ -2,6 +2,8 @@
 //
 // It measures nothing and decides nothing: the demo and the tests do. The one rule: what it does to a node is what an operator or a
 // misfortune could do to it, from outside.
+//
+// It is not meant for other programs.
 package fleet
 
 import (

@@ -3,6 +3,8 @@
 //
 // It knows nothing of who balances: skein, keepalived, anything that answers at the address. The one rule: it believes the client and the
 // wire, never what a program says of itself.
+//
+// It is not meant for other programs.
 package stage
 
 import (

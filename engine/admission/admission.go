@@ -4,6 +4,8 @@
 // It is the only place that makes this decision. The engine acts on the Verdict, and skein route
 // test puts it into words. It does no I/O, and allocates nothing once a Verdict's buffers have grown.
 // What depends on state stays with the caller: counting limits, checking logins and finding files.
+//
+// It is not meant for other programs.
 package admission
 
 import (

@@ -4,6 +4,8 @@
 // Requests are grouped by frontend, host, route, method and first segment of the path. Each group
 // is sampled at a rate of its own, so a small site beside a large one is not lost. The sample has
 // no bodies, cookies or credentials, and stays in memory.
+//
+// It is not meant for other programs.
 package sample
 
 import (

@@ -1,6 +1,8 @@
 // Package standin describes a harmless copy of another program's configuration. The copy has the
 // rules of the original, with stand-ins for its servers, directories, certificates and passwords.
 // It has no scripts. Each program's reader fills in a Copy, and package verify runs it.
+//
+// It is not meant for other programs.
 package standin
 
 import (

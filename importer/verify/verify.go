@@ -4,6 +4,8 @@
 //
 // `skein import --verify` and the tests of the importer use the same probes, recording
 // servers and comparison. All of it runs on a Bench, which nothing leaves.
+//
+// It is not meant for other programs.
 package verify
 
 import (

@@ -1,7 +1,7 @@
 // Package watch holds the newest value of something and wakes whoever waits for the next one.
 //
 // It carries state, not events: a slow reader skips values and is late, never wrong. It is the only way in which skein's
-// packages hear of one another, and node is the only place where they are connected.
+// packages hear of one another, and package node is the only place where they are connected.
 package watch
 
 import (

@@ -3,6 +3,8 @@
 // It does not decide who holds an address: the guard does, by leases. The one rule: a node
 // announces an address only while its guard has it on the host and its engine runs a configuration
 // with it, or while the node serves it as one of several.
+//
+// It is not meant for other programs.
 package bgp
 
 import (

@@ -3,6 +3,8 @@
 // It does not decide what is desired: a node derives that from the replicated state (Follow), and
 // `skein run` from a file. The one rule: only Apply changes what the engine serves, in one fixed
 // order. Results of health checks have a path of their own, so a slow Apply does not delay them.
+//
+// It is not meant for other programs.
 package dataplane
 
 import (

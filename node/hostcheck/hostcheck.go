@@ -3,6 +3,8 @@
 //
 // A path that this host cannot use is an error in the host's own files. In any other file it is a
 // warning, because that file may be meant for another host.
+//
+// It is not meant for other programs.
 package hostcheck
 
 import (

@@ -4,6 +4,8 @@
 // disk, exchanges it with its peers, and tries to deliver what is due. DESIGN.md has the reasons.
 // The one rule: a message is due until its receiver has accepted it, and its delivery waits for
 // neither leader nor disk.
+//
+// It is not meant for other programs.
 package notify
 
 import (

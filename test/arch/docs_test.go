@@ -85,7 +85,7 @@ func paths(t *testing.T) (all []string) {
 
 var flow = regexp.MustCompile(`(?m)^func \(n \*Node\) couple([A-Z][A-Za-z]*)\(ctx context\.Context\)`)
 
-// node connects the packages, and somebody who looks for one of its flows looks for a file of that name: coupleConfig is in couple_config.go, and
+// Package node connects the packages, and somebody who looks for one of its flows looks for a file of that name: coupleConfig is in couple_config.go, and
 // nothing else that couples is.
 func TestFlowsStandInFilesNamedAfterThem(t *testing.T) {
 	files, err := filepath.Glob("../../node/*.go")

@@ -13,6 +13,7 @@ import (
 // readsText has the functions that may search or compare the text of a message, with the reason.
 var readsText = map[string]string{
 	"api/document LastError":                  "it only shortens a text for display",
+	"node/acme failed":                        "it only keeps the beginning of a text for display",
 	"node/bgp peerReport":                     "it only shortens a text for display",
 	"state AccessChange":                      "it decodes a released format",
 	"state KindOf":                            "it decodes a released format",

@@ -9,43 +9,48 @@ import (
 )
 
 // The node stays glue: what has state of its own becomes a subsystem in a directory below it. A
-// subsystem imports neither the node nor a sibling, whatever mayImport says.
+// subsystem imports neither the node nor a sibling.
 func TestANodeIsMadeOfSubsystems(t *testing.T) {
-	const home, maxFiles = "node", 30
+	const maxFiles = 30
 	// These packages have no state of the node. Several subsystems use them.
-	shared := []string{"alarm", "feed", "host", "liveness", "nodefile", "serverreach", "vipstate"}
+	shared := []string{"acme", "feed", "host", "liveness", "mute", "nodefile", "serverreach", "vipstate"}
+	subsystem := func(dir string) string {
+		name, _, _ := strings.Cut(strings.TrimPrefix(strings.TrimPrefix(dir, "node/"), "internal/"), "/")
+		return name
+	}
 	sources := 0
 	for _, f := range files(t) {
-		if f.dir == home && !f.test {
+		if f.dir == "node" && !f.test {
 			sources++
 		}
-		if f.dir == home || !below(f.dir, home) {
+		// service and hostcheck start and check the node, so they lie above it.
+		own := subsystem(f.dir)
+		if !below(f.dir, "node") || slices.Contains([]string{"node", "service", "hostcheck"}, own) {
 			continue
 		}
-		own, _, _ := strings.Cut(strings.TrimPrefix(f.dir, home+"/"), "/")
-		for _, imp := range f.ast.Imports {
-			target := strings.TrimPrefix(strings.Trim(imp.Path.Value, `"`), module+"/")
-			// standalone is a second, smaller node.
-			allowed := below(target, home+"/"+own) || own == "standalone" && slices.Contains([]string{home + "/dataplane", home + "/forwarding", home + "/single"}, target)
-			allowed = allowed || slices.ContainsFunc(shared, func(p string) bool { return below(target, home+"/"+p) })
-			if below(target, home) && !allowed {
+		allowed := append([]string{own}, shared...)
+		if own == "standalone" { // It is a second, smaller node.
+			allowed = append(allowed, "dataplane", "forwarding", "single")
+		}
+		for _, target := range ownImports(f) {
+			if below(target, "node") && !slices.Contains(allowed, subsystem(target)) {
 				t.Errorf("%s imports %s: take a watch.Value or a small interface in Options instead", f.path, target)
 			}
 		}
 	}
 	if sources > maxFiles {
-		t.Errorf("%s has %d source files, want at most %d", home, sources, maxFiles)
+		t.Errorf("node has %d source files, want at most %d", sources, maxFiles)
 	}
 }
 
 // One package reads node.hcl and the files that it names, so all readers get the same checks.
-// standalone is a process without a node.hcl.
+// standalone is a process without a node.hcl, hostcheck also checks files that are not installed,
+// and the parent reads as root.
 func TestOnlyNodefileReadsTheFilesOfAHost(t *testing.T) {
 	reads := regexp.MustCompile(`config\.ParseNode\(|inputfile\.(Read|Reread|ReadDirectory)\b`)
 	for _, f := range files(t) {
-		bound := below(f.dir, "node") || f.dir == "node/service"
-		exempt := f.test || f.dir == "node/nodefile" || f.dir == "node/standalone"
-		if !bound || exempt {
+		exempt := []string{"node/nodefile", "node/standalone", "node/hostcheck", "node/parent"}
+		if f.test || !below(f.dir, "node") || slices.Contains(exempt, f.dir) {
 			continue
 		}
 		text, err := os.ReadFile("../../" + f.path)

@@ -1,4 +1,4 @@
-// Package sim runs whole clusters in virtual time: several nodes as node puts them together, with raft, memberlist, TLS,
+// Package sim runs whole clusters in virtual time: several nodes as package node puts them together, with raft, memberlist, TLS,
 // the admin API and bbolt unmodified, inside a bubble of testing/synctest. A minute passes in seconds.
 //
 // Not real: the wire (Network), the link and the kernel's ARP gate (here), the data plane (engine), and the guard's sockets and

@@ -9,7 +9,7 @@ import (
 	"github.com/skeinlb/skein/state"
 )
 
-// What node returns from a Proposer, so that callers can tell what went wrong. Others are reported as they are.
+// What the node returns from a Proposer, so that callers can tell what went wrong. Others are reported as they are.
 var (
 	ErrNoLeader       = errors.New("the cluster has no leader")
 	ErrUnknownOutcome = errors.New("the outcome of the write is unknown")

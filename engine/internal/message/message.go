@@ -1,7 +1,7 @@
 // Package message is the one form in which requests and responses pass between the two sides of an exchange, whatever version of HTTP each speaks:
 // method, authority, path, query, status, fields, and whether a body of known, unknown or no length follows.
 //
-// The types stand in internal/proto/h1, where they were released, and so do the checks: whatever comes in is read by its parser, or made here of parts that
+// The types stand in internal/proto/h1, and so do the checks: whatever comes in is read by its parser, or made here of parts that
 // are known to be right. It knows no connection.
 package message
 

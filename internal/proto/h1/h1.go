@@ -3,8 +3,6 @@
 // It does no I/O, keeps no buffer and knows neither routes nor servers. It allocates nothing once a value's backing array has
 // grown. The one rule: what it emits has one meaning only. A message that two readers could frame differently is refused here
 // and reaches nobody (RFC 9112 section 11).
-//
-// It is not meant for other programs.
 package h1
 
 // Limits bound a head. The zero Limits is the default.

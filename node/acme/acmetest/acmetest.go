@@ -1,6 +1,8 @@
 // Package acmetest is a certificate authority for tests: Pebble, which Let's Encrypt keeps for that, in the process of the test.
 //
 // It resolves names by itself and asks its challenges on loopback, so that no test speaks to anybody else. For tests alone.
+//
+// It is not meant for other programs.
 package acmetest
 
 import (

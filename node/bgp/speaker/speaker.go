@@ -4,6 +4,8 @@
 // It is no router. It only connects, and it discards the routes that it receives without decoding
 // them. Messages are encoded and decoded by gobgp. The one rule: routes are announced only while a
 // running agent wants them, or is handing over to its successor.
+//
+// It is not meant for other programs.
 package speaker
 
 import (

@@ -3,6 +3,8 @@
 // It detects nothing: its input is the status. It has no clock and does no I/O.
 // The one rule: problems that share a root, or begin together, get one message at their beginning
 // and one at their end. But a failing site that no open message has named is news.
+//
+// It is not meant for other programs.
 package incident
 
 import (

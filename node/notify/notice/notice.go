@@ -3,6 +3,8 @@
 // A Sender tries each event a few times, in order. Callers with a queue of their own use Attempts.
 // Where it goes to may be a
 // secret: no message of this package has more of an address than the host.
+//
+// It is not meant for other programs.
 package notice
 
 import (
