@@ -2,12 +2,13 @@ package propose
 
 import (
 	"github.com/skeinlb/skein/config"
+	"github.com/skeinlb/skein/config/parsecache"
 	"github.com/skeinlb/skein/internal/base/memory"
 	"github.com/skeinlb/skein/state"
 )
 
 // Parses returns the cache that all steps of a change share.
-func (s *Proposer) Parses() *config.Parses { return s.opts.Parses }
+func (s *Proposer) Parses() *parsecache.Parses { return s.opts.Parses }
 
 // ParseNext parses a text that is to follow the revision of v.
 func (s *Proposer) ParseNext(v *state.View, file, text string) (*config.Config, config.Diagnostics) {

@@ -14,6 +14,7 @@ import (
 	"github.com/skeinlb/skein/api/internal/conceal"
 	"github.com/skeinlb/skein/api/internal/peers"
 	"github.com/skeinlb/skein/config"
+	"github.com/skeinlb/skein/config/parsecache"
 	"github.com/skeinlb/skein/internal/watch"
 	"github.com/skeinlb/skein/state"
 )
@@ -30,7 +31,7 @@ type Options struct {
 	Replay       func(before, after *state.View) (*document.Effect, error)
 	TakeOverPair func(context.Context)
 	Levels       Levels
-	Parses       *config.Parses
+	Parses       *parsecache.Parses
 }
 
 // Proposer judges changes and commits them.
@@ -44,7 +45,7 @@ type Proposer struct {
 
 // New returns the Proposer for o.
 func New(o Options, peers *peers.Client, concealer *conceal.Concealer) *Proposer {
-	o.Parses = cmp.Or(o.Parses, new(config.Parses))
+	o.Parses = cmp.Or(o.Parses, new(parsecache.Parses))
 	return &Proposer{opts: o, peers: peers, concealer: concealer, judging: make(chan struct{}, 1)}
 }
 
