@@ -96,8 +96,7 @@ type (
 	Diagnostic  = model.Diagnostic
 	Diagnostics = model.Diagnostics
 
-	File         = model.File
-	WrittenBlock = model.WrittenBlock
+	File = model.File
 
 	SourceKind   = model.SourceKind
 	Source       = model.Source

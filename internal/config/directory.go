@@ -87,12 +87,3 @@ const (
 	// MaxSigns bounds the line ends and punctuation marks of a text, each of which is a token. A list that fills the file has fewer.
 	MaxSigns = 2 << 20
 )
-
-// WrittenBlock is a block at the top level of a text.
-type WrittenBlock struct {
-	Type   string
-	Labels []string
-	Start  int // the offset of Text
-	Text   []byte
-	Tokens []byte // They are equal for blocks that differ only in comments and layout.
-}

@@ -7,21 +7,9 @@ import (
 	"github.com/skeinlb/skein/internal/config"
 )
 
-// Blocks returns the blocks at the top level of a valid text, in written order.
-func Blocks(text []byte) []config.WrittenBlock { return writtenBlocks(text, treeOf(text)) }
-
 func treeOf(text []byte) *hclsyntax.Body {
 	tree, _ := hclsyntax.ParseConfig(NewSource("", text).Fold(), "", hcl.InitialPos) // It returns a body also after errors.
 	return tree.Body.(*hclsyntax.Body)
-}
-
-func writtenBlocks(text []byte, tree *hclsyntax.Body) (all []config.WrittenBlock) {
-	for _, b := range tree.Blocks {
-		one := config.WrittenBlock{Type: b.Type, Labels: b.Labels, Start: b.Range().Start.Byte, Text: b.Range().SliceBytes(text)}
-		one.Tokens = Tokens(one.Text)
-		all = append(all, one)
-	}
-	return all
 }
 
 // Tokens returns bytes that are equal for texts which differ only in comments and layout.
