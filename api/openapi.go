@@ -21,10 +21,10 @@ import (
 // queries are the parameters behind the "?" of a route.
 var queries = map[string][]handler.Parameter{
 	"GET /v1/status": {
-		backendParameter, filesParameter,
+		backendParameter, filesParameter, handler.CompactParameter,
 		{Name: "brief", About: "true: the nodes' reports have no servers and backends; their sums remain"},
 	},
-	"GET /v1/node":     {backendParameter, filesParameter},
+	"GET /v1/node":     {backendParameter, filesParameter, handler.CompactParameter},
 	"GET /v1/backends": {backendParameter},
 	"GET /v1/servers":  {backendParameter},
 	"GET /v1/lists":    {servers.NetworkParameter},

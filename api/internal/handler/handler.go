@@ -4,6 +4,8 @@ package handler
 
 import (
 	"encoding/json"
+	"encoding/json/jsontext"
+	jsonv2 "encoding/json/v2"
 	"errors"
 	"io"
 	"net/http"
@@ -41,6 +43,22 @@ func Answer(w http.ResponseWriter, doc any) error {
 		return nil
 	}
 	WriteJSON(w, http.StatusOK, doc)
+	return nil
+}
+
+// CompactParameter asks for the answer of AnswerCompact.
+var CompactParameter = Parameter{Name: "compact", About: "true: fields with zero values are left out"}
+
+var withoutZeros = jsonv2.JoinOptions(json.DefaultOptionsV1(), jsontext.EscapeForHTML(false), jsonv2.OmitZeroStructFields(true))
+
+// AnswerCompact is Answer without the fields that are zero, if r asks for that. They are most of
+// the text about a server, and a Go client decodes the same document without them.
+func AnswerCompact[T any](w http.ResponseWriter, r *http.Request, doc *T) error {
+	if r.URL.Query().Get(CompactParameter.Name) != "true" {
+		return Answer(w, doc)
+	}
+	w.Header().Set("Content-Type", "application/json")
+	_ = jsonv2.MarshalWrite(w, doc, withoutZeros) // It fails only if the client has gone away.
 	return nil
 }
 

@@ -1,12 +1,17 @@
 package observe_test
 
 import (
+	"encoding/json"
+	"errors"
+	"reflect"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	"github.com/google/go-cmp/cmp"
 
+	"github.com/skeinlb/skein/api"
 	"github.com/skeinlb/skein/api/apitest"
 	"github.com/skeinlb/skein/api/document"
 	"github.com/skeinlb/skein/api/internal/kit"
@@ -37,4 +42,27 @@ func TestStatusShowsWhoCannotBeAskedWithinItsBound(t *testing.T) {
 			t.Errorf("verdict %s as of %+v, revision %d", s.Verdict, s.AsOf, s.Revision.Number)
 		}
 	})
+}
+
+func TestACompactAnswerIsShorterAndTheSameDocument(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := apitest.New(t, "lb1", "lb2")
+		kit.MustApply(t, c.Client(t, "lb1"), 0, kit.Shop)
+		s := api.New(c.Nodes["lb1"].Options())
+		compareCompact[document.Status](t, s, "GET /v1/status")
+		compareCompact[document.NodeReport](t, s, "GET /v1/node")
+	})
+}
+
+func compareCompact[T any](t *testing.T, s *api.Server, route string) {
+	t.Helper()
+	var want, got T
+	_, plain := kit.Call(s, route, "")
+	_, compact := kit.Call(s, route+"?compact=true", "")
+	if err := errors.Join(json.Unmarshal([]byte(plain), &want), json.Unmarshal([]byte(compact), &got)); err != nil {
+		t.Fatal(err)
+	}
+	if !reflect.DeepEqual(got, want) || !strings.Contains(plain, `"queued":0`) || strings.Contains(compact, `"queued":0`) {
+		t.Errorf("%s: got %s, want this without its zeros: %s", route, compact, plain)
+	}
 }
