@@ -99,14 +99,26 @@ func (r rates) ofBackend(b *engine.BackendStats) (document.Pace, func(server int
 	if before == nil {
 		before = &engine.BackendStats{}
 	}
-	servers := make(map[string]*plan.Totals, len(before.Servers))
-	for i := range before.Servers {
-		servers[before.Servers[i].Name] = &before.Servers[i].Totals
+	var servers map[string]*plan.Totals // It is needed only after the list of servers has changed.
+	earlier := func(i int) *plan.Totals {
+		if i < len(before.Servers) && before.Servers[i].Name == b.Servers[i].Name {
+			return &before.Servers[i].Totals
+		}
+		if servers == nil {
+			servers = make(map[string]*plan.Totals, len(before.Servers))
+			for k := range before.Servers {
+				servers[before.Servers[k].Name] = &before.Servers[k].Totals
+			}
+		}
+		return servers[b.Servers[i].Name]
 	}
 	return rateOf(&before.Totals, &b.Totals, plan.SpanTotal, r.elapsed), func(i int) document.Pace {
-		return rateOf(servers[b.Servers[i].Name], &b.Servers[i].Totals, plan.SpanResponse, r.elapsed)
+		return rateOf(earlier(i), &b.Servers[i].Totals, plan.SpanResponse, r.elapsed)
 	}
 }
+
+// noTotals are the counters of something new. Nothing writes them.
+var noTotals plan.Totals
 
 // rateOf compares two copies of the counters of one frontend, backend or server.
 func rateOf(before, now *plan.Totals, span plan.Span, elapsed time.Duration) document.Pace {
@@ -114,7 +126,7 @@ func rateOf(before, now *plan.Totals, span plan.Span, elapsed time.Duration) doc
 		return document.Pace{}
 	}
 	if before == nil || before.Requests > now.Requests || before.BytesIn > now.BytesIn {
-		before = &plan.Totals{}
+		before = &noTotals
 	}
 	per := func(now, before uint64) float64 { return float64(now-min(before, now)) / elapsed.Seconds() }
 	p := document.Pace{

@@ -2,6 +2,7 @@ package events
 
 import (
 	"cmp"
+	"iter"
 	"maps"
 	"slices"
 	"time"
@@ -51,6 +52,25 @@ type reading struct {
 	alarm   document.Alarm
 }
 
+// readings returns all readings of s, in the order of their events. Those that depend on the known
+// subjects are made at once, before detect changes any.
+func (o *detector) readings(s *document.Status) iter.Seq[reading] {
+	parts := []iter.Seq[reading]{
+		slices.Values(slices.Concat(o.nodes(s), o.vips(s), o.pauses(s), retakes(s))),
+		servers(s),
+		slices.Values(slices.Concat(certificates(s), o.alarms(s))),
+	}
+	return func(yield func(reading) bool) {
+		for _, part := range parts {
+			for r := range part {
+				if !yield(r) {
+					return
+				}
+			}
+		}
+	}
+}
+
 // detect returns what has changed since the previous status. The first status is the baseline.
 func (o *detector) detect(s *document.Status) (events []state.Event) {
 	now := s.AsOf.At
@@ -58,7 +78,7 @@ func (o *detector) detect(s *document.Status) (events []state.Event) {
 	if o.subjects == nil {
 		o.subjects, o.paused, o.started = map[string]*subject{}, map[string]time.Time{}, now
 	}
-	for _, f := range slices.Concat(o.nodes(s), o.vips(s), o.pauses(s), retakes(s), servers(s), certificates(s), o.alarms(s)) {
+	for f := range o.readings(s) {
 		known := o.subjects[f.key]
 		if known == nil {
 			known = &subject{state: cmp.Or(f.initial, f.state)}

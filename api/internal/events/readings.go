@@ -3,6 +3,7 @@ package events
 import (
 	"cmp"
 	"fmt"
+	"iter"
 	"slices"
 	"strconv"
 	"strings"
@@ -108,40 +109,51 @@ func retakes(s *document.Status) (all []reading) {
 	return all
 }
 
-func servers(s *document.Status) (all []reading) {
-	for _, b := range s.Backends {
-		for _, srv := range b.Servers {
-			if c := srv.Chosen; c != nil {
-				all = append(all, chosenReading(b.Name, srv.Name, c))
-			}
-			up, why := 0, []string{}
-			for _, seen := range srv.Seen {
-				if seen.Up {
-					up++
-				} else if seen.Why != "" && !slices.Contains(why, seen.Why) {
-					why = append(why, seen.Why)
+// servers yields one reading at a time, because there may be many thousands in each round.
+func servers(s *document.Status) iter.Seq[reading] {
+	return func(yield func(reading) bool) {
+		for i := range s.Backends {
+			b := &s.Backends[i]
+			for k := range b.Servers {
+				srv := &b.Servers[k]
+				if srv.Chosen != nil && !yield(chosenReading(b.Name, srv.Name, srv.Chosen)) {
+					return
+				}
+				if len(srv.Seen) > 0 && !yield(serverReading(b.Name, srv)) {
+					return
 				}
 			}
-			f := reading{key: "server " + b.Name + "/" + srv.Name, state: "up"}
-			switch {
-			case len(srv.Seen) == 0:
-				continue
-			case up == 0:
-				f.state = "down"
-			case up < len(srv.Seen):
-				f.state, f.delay = "down for some nodes", settlePartly
-			}
-			f.event = func(string) document.Event {
-				e := document.Event{Kind: document.EventServer, Name: b.Name + "/" + srv.Name, What: f.key + " is " + f.state, Why: strings.Join(why, "; ")}
-				if f.state != "up" {
-					e.Severity = document.Warning
-				}
-				return e
-			}
-			all = append(all, f)
 		}
 	}
-	return all
+}
+
+func serverReading(backend string, srv *document.ServerStatus) reading {
+	up := 0
+	for i := range srv.Seen {
+		if srv.Seen[i].Up {
+			up++
+		}
+	}
+	state, delay := "up", time.Duration(0)
+	if up == 0 {
+		state = "down"
+	} else if up < len(srv.Seen) {
+		state, delay = "down for some nodes", settlePartly
+	}
+	return reading{key: "server " + backend + "/" + srv.Name, state: state, delay: delay, event: func(string) document.Event {
+		var why []string
+		for _, seen := range srv.Seen {
+			if !seen.Up && seen.Why != "" && !slices.Contains(why, seen.Why) {
+				why = append(why, seen.Why)
+			}
+		}
+		name := backend + "/" + srv.Name
+		e := document.Event{Kind: document.EventServer, Name: name, What: "server " + name + " is " + state, Why: strings.Join(why, "; ")}
+		if state != "up" {
+			e.Severity = document.Warning
+		}
+		return e
+	}}
 }
 
 // chosenReading makes an event of each change of a backend's chosen server.
