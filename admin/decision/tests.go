@@ -14,11 +14,28 @@ import (
 )
 
 // RunTestsOf runs the test blocks of the configuration in v, with its runtime changes.
-func RunTestsOf(v *state.View) config.Diagnostics { return RunTests(v.Config, RuntimeOf(v)) }
+// Tests that pass need only their own sites compiled. A failure may stem from a site that does not
+// compile, which only the whole plan can say.
+func RunTestsOf(v *state.View) config.Diagnostics {
+	if len(v.Config.Tests) == 0 {
+		return nil
+	}
+	set := RuntimeOf(v)
+	if p, err := set.CompileAssuming(v.Config, assumeNothing); err == nil {
+		if found := runTests(p, set); !found.HasErrors() {
+			return found
+		}
+	}
+	return RunTests(v.Config, set)
+}
+
+func assumeNothing(*config.Cond) func(holds, unsure bool) bool {
+	return func(holds, _ bool) bool { return holds }
+}
 
 // RunTests runs the test blocks of c. It returns an error for each that fails, and a warning for
 // each whose result is doubtful, or depends on what only a serving node has.
-func RunTests(c *config.Config, set Runtime) (found config.Diagnostics) {
+func RunTests(c *config.Config, set Runtime) config.Diagnostics {
 	if len(c.Tests) == 0 {
 		return nil
 	}
@@ -26,6 +43,11 @@ func RunTests(c *config.Config, set Runtime) (found config.Diagnostics) {
 	if err != nil {
 		return config.Diagnostics{c.Tests[0].Finding(config.Error, "the tests cannot run: "+err.Error(), "")}
 	}
+	return runTests(p, set)
+}
+
+func runTests(p *plan.Plan, set Runtime) (found config.Diagnostics) {
+	c := p.Config
 	for _, t := range c.Tests {
 		var headers []string
 		for _, h := range t.Headers {
