@@ -29,7 +29,7 @@ func (s *Handlers) emptySources(ctx context.Context, v *state.View, c *config.Co
 	if s.opts.EmptySource == nil || !slices.ContainsFunc(written, func(from config.Source) bool { return !known[from] }) {
 		return nil
 	}
-	filled, err := v.Fill(c, s.opts.Open)
+	filled, err := v.Fill(s.proposer.Parses().Rereading(c), s.opts.Open)
 	if err != nil {
 		return nil // The validation reports it.
 	}
@@ -63,7 +63,7 @@ func (s *Handlers) unreadableSources(ctx context.Context, v *state.View, c *conf
 	if s.opts.Unreadable == nil || len(c.Lists)+len(c.JWTs)+len(sourcesOf(c)) == 0 {
 		return nil
 	}
-	filled, err := v.Fill(c, s.opts.Open)
+	filled, err := v.Fill(s.proposer.Parses().Rereading(c), s.opts.Open)
 	if err != nil {
 		return nil // The validation reports it.
 	}
