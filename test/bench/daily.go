@@ -6,7 +6,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
 	"net"
 	"net/http"
 	"os"
@@ -225,12 +224,5 @@ func (p *hostPair) allocations() (count float64, err error) {
 		return 0, nil
 	}
 	client := http.Client{Timeout: dailyRound, Transport: &http.Transport{DialContext: p.holder.Dial, DisableKeepAlives: true}}
-	response, err := client.Get("http://" + pairMetrics + "/metrics")
-	if err != nil {
-		return 0, err
-	}
-	text, err := io.ReadAll(response.Body)
-	_, value, _ := strings.Cut(string(text), "\ngo_memstats_mallocs_total ")
-	_, missing := fmt.Sscan(value, &count)
-	return count, errors.Join(err, missing, response.Body.Close())
+	return mallocs(&client, pairMetrics)
 }

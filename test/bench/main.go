@@ -31,7 +31,7 @@ type options struct {
 	length time.Duration // of a round's counted part, in a closed loop
 	programs
 	caddy  string
-	peers  *regexp.Regexp // that take part in the rows over lines
+	peers  *regexp.Regexp // that take part in -lines and -counts
 	before string
 	out    string
 	busy   bool
@@ -70,6 +70,7 @@ func main() {
 	spread := flag.Bool("spread", false, "measure what the director of spread costs instead; needs root")
 	mixed := flag.Bool("mixed", false, "measure small requests beside heavy ones, and overload, instead")
 	realistic := flag.Bool("real", false, "measure realistic sites at everyday rates instead; needs php-fpm")
+	counted := flag.Bool("counts", false, "count instructions, system calls, packets and wake-ups of the rows of -real instead; needs root, perf and valgrind")
 	floor := flag.Bool("floor", false, "measure plain HTTP beside a relay that only reads and writes instead")
 	udp := flag.Bool("udp", false, "measure UDP beside nginx and a bare relay instead")
 	cores := flag.Bool("cores", false, "measure skein with more and more event loops instead")
@@ -80,7 +81,7 @@ func main() {
 	logs := flag.Bool("logs", false, "measure small requests with and without access logs instead")
 	lines := flag.Bool("lines", false, "measure far clients and servers over lines with delay, rate and loss instead; needs /dev/net/tun")
 	flag.StringVar(&o.caddy, "caddy", "caddy", "the Caddy to compare with over lines")
-	peers := flag.String("peers", "", "over lines, compare only with peers whose name matches this regular expression")
+	peers := flag.String("peers", "", "with -lines or -counts, compare only with peers whose name matches this regular expression")
 	draw := flag.Bool("draw", false, "measure nothing; draw the pictures and tables anew from the figures in -out")
 	flag.Parse()
 	var err error
@@ -119,6 +120,8 @@ func main() {
 		o.what = "mixed"
 	case *realistic:
 		o.what = "real"
+	case *counted:
+		o.what = "counts"
 	case *logs:
 		o.what = "logs"
 	case *floor:
@@ -179,6 +182,8 @@ func run(o options) error {
 		return runMixed(s, o, made)
 	case "real":
 		return runReal(s, o, made)
+	case "counts":
+		return runCounts(s, o, made)
 	case "logs":
 		return runLogs(s, o, made)
 	case "floor":

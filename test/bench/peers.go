@@ -49,6 +49,8 @@ type peer struct {
 	as   map[service]service // services that it has no port of its own for
 	not  []service           // that it does not have
 	args func(dir string, threads int) []string
+
+	program string // It is set for nginx, whose build says where its modules are.
 }
 
 func (p *peer) addr(s service) string {
@@ -88,7 +90,7 @@ func peers(of programs) []*peer {
 		{name: "skein", base: 8200, as: untuned, args: func(string, int) []string {
 			return []string{of.skein, "run", "skein.hcl", "--certificate", "ecdsa=ecdsa.pem", "--certificate", "rsa=rsa.pem"}
 		}},
-		{name: "nginx", base: 8300, as: untuned, not: withoutQUIC(of.nginx, "-V", "http_v3_module"), args: func(dir string, threads int) []string {
+		{name: "nginx", program: of.nginx, base: 8300, as: untuned, not: withoutQUIC(of.nginx, "-V", "http_v3_module"), args: func(dir string, threads int) []string {
 			return []string{of.nginx, "-p", dir, "-e", "stderr", "-c", filepath.Join(dir, "nginx.conf"), "-g",
 				fmt.Sprintf("user root; worker_processes %d;", threads)}
 		}},
@@ -126,7 +128,7 @@ func (p *peer) prepare(dir string, files, certs map[string]string, threads int) 
 	maps.Copy(all, certs)
 	args := p.args(dir, threads)
 	if conf, ok := all["nginx.conf"]; ok {
-		all["nginx.conf"] = strings.ReplaceAll(conf, "%stream%", streamModule(args[0]))
+		all["nginx.conf"] = strings.ReplaceAll(conf, "%stream%", streamModule(p.program))
 	}
 	if conf, ok := all["skein.hcl"]; ok {
 		all["skein.hcl"] = strings.ReplaceAll(conf, "%dir%", dir)

@@ -21,8 +21,9 @@ const (
 	phpBytes     = 30_000
 )
 
-// runReal measures realistic sites over TLS at everyday rates.
-func runReal(s *stage, o options, m *machine) error {
+// eachRealRow starts the servers of the realistic rows, and calls do for each selected row, with
+// the peers that can serve it.
+func eachRealRow(s *stage, o options, do func(realRow, []*peer) error) error {
 	dir, err := s.dirOnDisk()
 	if err != nil {
 		return err
@@ -41,9 +42,6 @@ func runReal(s *stage, o options, m *machine) error {
 		before.name, before.base = "before", 8400
 		all = append(all, before)
 	}
-	var t table
-	var others []float64
-	t.add("| case | a second | CPU us: skein | HAProxy | nginx | skein to the better one | the build of `-before` to it |\n|---|--:|--:|--:|--:|---|---|\n")
 	for _, r := range realRows(dir) {
 		if !o.rows.MatchString(r.name) {
 			continue
@@ -54,8 +52,26 @@ func runReal(s *stage, o options, m *machine) error {
 			}
 		}
 		files := r.files()
-		s.peers = slices.DeleteFunc(slices.Clone(all), func(p *peer) bool { return files[p.name] == nil })
-		if err := s.set(setting{name: r.name, threads: 1, files: files, needs: []service{tlsECDSA}, environment: r.environment}); err != nil {
+		if err := do(r, slices.DeleteFunc(slices.Clone(all), func(p *peer) bool { return files[p.name] == nil })); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// start replaces the running proxies by these.
+func (r realRow) start(s *stage, peers ...*peer) error {
+	s.peers, s.setting = peers, setting{}
+	return s.set(setting{name: r.name, threads: 1, files: r.files(), needs: []service{tlsECDSA}, environment: r.environment})
+}
+
+// runReal measures realistic sites over TLS at everyday rates.
+func runReal(s *stage, o options, m *machine) error {
+	var t table
+	var others []float64
+	t.add("| case | a second | CPU us: skein | HAProxy | nginx | skein to the better one | the build of `-before` to it |\n|---|--:|--:|--:|--:|---|---|\n")
+	err := eachRealRow(s, o, func(r realRow, peers []*peer) error {
+		if err := r.start(s, peers...); err != nil {
 			return err
 		}
 		us := map[string][]float64{}
@@ -91,6 +107,10 @@ func runReal(s *stage, o options, m *machine) error {
 		}
 		t.add("| %s | %.0f | %s | %s | %s | %s | %s |\n", r.name, r.job.Rate, cells["skein"], cells["haproxy"], cells["nginx"],
 			ratioCell(us["skein"], better), ratioCell(us["before"], better))
+		return nil
+	})
+	if err != nil {
+		return err
 	}
 	m.end(others)
 	t.add("\nMedians of %d rounds of %v, for each request or message, with their middle half. Clients offer only X25519, unless a row names the group that each proxy has used.\n", o.rounds, o.length)

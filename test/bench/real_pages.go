@@ -37,6 +37,19 @@ func uploadRow() realRow {
 	return r
 }
 
+// grpcStreamRow has calls whose responses are streams. No proxy reads the framing of the messages.
+func grpcStreamRow() realRow {
+	r := pageRow("gRPC streams of 20 messages", 150, 4000, 20, 15*time.Millisecond)
+	head := strings.TrimSuffix(string(r.job.Requests[0]), "\r\n")
+	r.job.Requests, r.job.Upload = [][]byte{[]byte(head + "Content-Type: application/grpc\r\nTe: trailers\r\n\r\n")}, 200
+	r.sites = map[string]snippets{
+		"skein":   {site: "http2 = true"},
+		"haproxy": {site: "default-server proto h2"},
+		"nginx":   {site: "location " + load.PagePath + " { grpc_pass grpc://app; }"},
+	}
+	return r
+}
+
 // cookieRow sends cookies that are too long for the header table of HTTP/2, so that the proxy
 // decodes them for each request.
 func cookieRow() realRow {

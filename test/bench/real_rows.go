@@ -157,6 +157,7 @@ func realRows(dir string) []realRow {
 		uploadRow(),
 		pageRow("chunks of 4 KB", 150, 200_000, 50, 0),
 		streamedGzipRow(),
+		grpcStreamRow(),
 		jwtRow(),
 		cookieRow(),
 		{name: "`forward_auth`", job: visits(1000, 2000, "/b2000"), sites: map[string]snippets{

@@ -27,8 +27,13 @@ var messages = map[MessageKind][]byte{
 	WebSocket: fmt.Appendf([]byte{0x81, 120}, "%120s", "a price"),
 }
 
-// ServeMessages is the server for jobs with Messages or Pages.
-func ServeMessages(addr string) error { return http.ListenAndServe(addr, streamingServer()) }
+// ServeMessages is the server for jobs with Messages or Pages, in HTTP/1.1 and HTTP/2.
+func ServeMessages(addr string) error {
+	server := http.Server{Addr: addr, Handler: streamingServer(), Protocols: new(http.Protocols)}
+	server.Protocols.SetHTTP1(true)
+	server.Protocols.SetUnencryptedHTTP2(true)
+	return server.ListenAndServe()
+}
 
 func streamingServer() http.Handler {
 	mux := http.NewServeMux()

@@ -37,6 +37,10 @@ func servePage(w http.ResponseWriter, q *http.Request) {
 		return
 	}
 	w.Header().Set("Content-Type", "text/html")
+	if q.Header.Get("Content-Type") == "application/grpc" {
+		w.Header().Set("Content-Type", "application/grpc")
+		w.Header().Set(http.TrailerPrefix+"Grpc-Status", "0")
+	}
 	for piece := range slices.Chunk(longestPage()[:size], size/pieces) {
 		if _, err := w.Write(piece); err != nil || http.NewResponseController(w).Flush() != nil {
 			return
