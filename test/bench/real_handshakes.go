@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"log"
+	"maps"
 	"net/http"
 	"slices"
 
@@ -13,6 +14,9 @@ import (
 
 // closingPort has the server of serveClosing.
 const closingPort = 8004
+
+// hybridName is the name under which that server has ML-KEM.
+const hybridName = "hybrid.example"
 
 // classicGroups are the key exchanges of programs without ML-KEM, in OpenSSL's order.
 var classicGroups = []tls.CurveID{tls.X25519, tls.CurveP256, tls.CurveP384}
@@ -39,6 +43,12 @@ func serveClosing([]string) error {
 			w.Header().Set("X-Group", r.TLS.CurveID.String())
 			_, _ = w.Write(make([]byte, 2000))
 		}),
+	}
+	server.TLSConfig.GetConfigForClient = func(hello *tls.ClientHelloInfo) (*tls.Config, error) {
+		if hello.ServerName != hybridName {
+			return nil, nil
+		}
+		return &tls.Config{Certificates: []tls.Certificate{pair}}, nil
 	}
 	server.SetKeepAlivesEnabled(false)
 	return server.ListenAndServeTLS("", "")
@@ -67,7 +77,11 @@ func handshakeRows() []realRow {
 	sameGroup := toServers
 	sameGroup.name += ", at the same group"
 	sameGroup.environment = append(slices.Clip(upstreamOpenSSL), "GODEBUG=tlsdemote256ecc=0")
-	return []realRow{toServers, sameGroup, visitors}
+	hybrid := toServers
+	hybrid.name += ", with ML-KEM"
+	hybrid.sites = maps.Clone(toServers.sites)
+	hybrid.sites["skein"] = snippets{site: fmt.Sprintf("tls {\nverify = false\nname = %q\n}", hybridName)}
+	return []realRow{toServers, sameGroup, hybrid, visitors}
 }
 
 // usedGroup sends one request, and returns the group of the handshake that the row measures.
