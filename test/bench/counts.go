@@ -85,35 +85,35 @@ func countCells(first, second counts) (cells []string) {
 	return cells
 }
 
-// slowdowns divide the rate of a row for its two jobs. Requests then seldom overlap, so the counts
-// do not depend on how a proxy batches them, and it keeps up under valgrind. The jobs are equally
-// long, so idle work cancels.
-var slowdowns = [2]float64{40, 10}
-
-// count starts p, and returns what a request costs it.
-func (r realRow) count(s *stage, p *peer, length time.Duration) (each counts, err error) {
+// count starts p, and returns what a request costs it. It compares a job of a length with one
+// that is three times as long.
+func (r realRow) count(s *stage, p *peer, length time.Duration) (counts, error) {
 	if err := r.start(s, withMetrics(p)); err != nil {
-		return each, err
+		return counts{}, err
 	}
-	if _, err := r.ask(s, p, r.job.Rate, warmUp); err != nil {
-		return each, err
-	}
-	compare := func(count func(*stage, *peer, func() (float64, error)) (tally, error)) (counts, error) {
-		var tallies [len(slowdowns)]tally
-		for i, slowdown := range slowdowns {
-			var err error
-			if tallies[i], err = count(s, p, func() (float64, error) { return r.ask(s, p, r.job.Rate/slowdown, 3*length) }); err != nil {
-				return counts{}, err
-			}
+	var tallies []tally
+	for _, length := range []time.Duration{length, length, 3 * length} { // The first one fills caches.
+		t, err := countInKernel(s, p, func() (float64, error) { return r.ask(s, p, r.job.Rate, length) })
+		if err != nil {
+			return counts{}, err
 		}
-		return tallies[1].perRequest(tallies[0]), nil
+		tallies = append(tallies, t)
 	}
-	if each, err = compare(countInKernel); err != nil || !math.IsNaN(each[instructions]) {
-		return each, err
+	each := tallies[2].perRequest(tallies[1])
+	if !math.IsNaN(each[instructions]) {
+		return each, nil
 	}
-	simulated, err := compare(r.countInValgrind)
-	each[instructions] = simulated[instructions]
-	return each, err
+	// A proxy is much slower under valgrind. Both jobs are equally long, so its idle work cancels.
+	tallies = nil
+	for _, slower := range []float64{30, 6} {
+		t, err := r.countInValgrind(s, p, func() (float64, error) { return r.ask(s, p, r.job.Rate/slower, 3*length) })
+		if err != nil {
+			return counts{}, err
+		}
+		tallies = append(tallies, t)
+	}
+	each[instructions] = tallies[1].perRequest(tallies[0])[instructions]
+	return each, nil
 }
 
 // ask runs the job of r, and returns the number of all its requests.
@@ -125,10 +125,13 @@ func (r realRow) ask(s *stage, p *peer, rate float64, length time.Duration) (flo
 		}
 	}
 	got, err := s.run(p.name, r.job)
-	if err == nil && got.Errors > 0 {
-		err = fmt.Errorf("%d requests have failed", got.Errors)
+	if err == nil && got.Errors+got.Late > 0 {
+		err = fmt.Errorf("%d requests have failed, and %d were not answered in time", got.Errors, got.Late)
 	}
-	return float64(got.Requests), err
+	if r.job.Messages != "" {
+		return float64(got.Requests), err
+	}
+	return math.Ceil(rate * length.Seconds()), err // The result lacks those that end after the job.
 }
 
 // wrapped returns a peer like p whose command has more words before and after it.
