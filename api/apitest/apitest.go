@@ -368,7 +368,7 @@ func (n *Node) report() document.NodeReport {
 		Revision: document.RevisionReport{Committed: v.Revision.Number, Running: run.Revision, Error: run.Error},
 		Blocked:  w.Blocked,
 
-		KeepsSessions: w.Version != "0.10.2",
+		KeepsSessions: true,
 		Raft: document.RaftReport{
 			State: "follower", Leader: n.cluster.first, Quorum: true, Term: 2, Voter: true, Voters: n.cluster.names(), AppliedIndex: v.Index,
 		},

@@ -41,5 +41,4 @@ for _ in 1 2; do
 	await on lb1 skein status
 	switch_over dns
 done
-on lb1 skein status -o json | grep -q '"level": 13' || fail "0.10.2 could join a cluster whose configuration it cannot read"
 ip -n "$net" address del $refused_client/24 dev br0

@@ -77,22 +77,22 @@ func TestTheLevelRisesOnlyForAChangeThatNeedsIt(t *testing.T) {
 		a.level, b.level = node.AutomaticLevel, node.AutomaticLevel
 		e.start(a, b)
 		e.whole(1)
-		setSecret := func(size int, accepted bool, level int) {
+		addServer := func(address string, accepted bool, level int) {
 			e.run(10 * time.Second)
 			err := a.call(func(ctx context.Context, c *client.Client) error {
-				_, err := c.SetSecret(ctx, "users", document.SecretRequest{Value: strings.Repeat("x", size)})
+				_, err := c.AddServer(ctx, "shop", "added", document.NewServer{Address: address})
 				return err
 			})
 			if (err == nil) != accepted || a.view().Level() != level {
-				e.Fatalf("a secret of %d bytes gives %v at level %d, want level %d", size, err, a.view().Level(), level)
+				e.Fatalf("a server at %q gives %v at level %d, want level %d", address, err, a.view().Level(), level)
 			}
 		}
-		const small, large = 64 << 10, 70 << 10
+		const valid, invalid = "198.51.100.23:8080", "198.51.100.23:port"
 		a.upgrade(state.Level)
-		setSecret(large, false, node.AutomaticLevel)
+		addServer(valid, false, node.AutomaticLevel)
 		b.upgrade(state.Level)
-		setSecret(small, true, node.AutomaticLevel)
-		setSecret(large, true, 13)
+		addServer(invalid, false, node.AutomaticLevel)
+		addServer(valid, true, state.EntryLevel)
 		e.whole(1)
 	})
 }
@@ -103,13 +103,7 @@ func TestTheLevelRisesOnlyForAWordThatNeedsIt(t *testing.T) {
 		a.level, b.level = node.AutomaticLevel, node.AutomaticLevel
 		e.start(a, b)
 		e.whole(1)
-		const word = `frontend "dns" {
-			bind           = "127.0.0.1"
-			udp            = 5353
-			servers        = "198.51.100.21:53"
-			proxy_protocol = "v2"
-		}
-		`
+		const word = "changes { watch = \"1m\" }\n"
 		reload := func(text string, want document.FileState, level int) document.FileResult {
 			e.run(10 * time.Second)
 			a.put("edge.hcl", text)
@@ -124,7 +118,7 @@ func TestTheLevelRisesOnlyForAWordThatNeedsIt(t *testing.T) {
 		b.upgrade(state.Level)
 		reload(word, document.FileRefused, node.AutomaticLevel) // It would be an outage.
 		reload(e.text(2), document.FileApplied, node.AutomaticLevel)
-		if got := reload(e.text(3)+word, document.FileApplied, 13); !strings.Contains(got.Committed.Notes, "downgrade") {
+		if got := reload(e.text(3)+word, document.FileApplied, 14); !strings.Contains(got.Committed.Notes, "downgrade") {
 			e.Fatalf("the notes are %q", got.Committed.Notes)
 		}
 		e.whole(3)

@@ -7,13 +7,9 @@ import (
 	"strings"
 )
 
-// Floor is the oldest release whose agents can share a cluster with this version. It is no
-// level, because several releases can have the same one. Stored data has no floor.
-const Floor = "0.10.2"
-
-// GuardFloor is the oldest guard that knows every setting that failovers depend on. A newer one
-// only raises an alarm, because an upgrade of the agent leaves its guard running.
-const GuardFloor = "0.9.0"
+// Floor is the oldest release whose agents and guards can share a cluster with this version. It is
+// no level, because several releases can have the same one. Stored data has no floor.
+const Floor = "0.11.0"
 
 // BelowFloor reports whether a version is too old to share a cluster with this one.
 func BelowFloor(version string) bool { return Older(version, Floor) }

@@ -19,23 +19,21 @@ func checkFloor(s *document.Status, node string) error {
 	case release.BelowFloor(r.Program.Version):
 		return advice.Errorf("install "+release.Floor+" or a newer version there",
 			"%s is installed on %s, and this version goes back only to %s; nothing was changed", r.Program.Version, node, release.Floor)
-	case release.Older(release.Floor, r.Program.Version):
-		return runsBelowFloor(s)
 	}
-	return nil // The floor itself works with every older release.
+	return runsBelowFloor(s)
 }
 
-// runsBelowFloor returns an error that names an agent or a guard below its floor, if one runs.
+// runsBelowFloor returns an error that names an agent or a guard below the floor, if one runs.
 func runsBelowFloor(s *document.Status) error {
 	for _, n := range s.Nodes {
 		if r := n.Report; r != nil && release.BelowFloor(r.Version) {
-			return advice.Errorf("install "+release.Floor+" there, run `skein cluster upgrade` and restart the guards; then upgrade again. "+
+			return advice.Errorf("install "+release.Floor+" on all hosts, run `skein cluster upgrade` and restart the guards; then upgrade again. "+
 				"Or stop skein and skein-guard on all hosts, and start the new version",
 				"%s runs %s, and this version shares a cluster only with %s or later; nothing was changed", n.Name, r.Version, release.Floor)
 		}
 	}
 	for _, n := range s.Nodes {
-		if r := n.Report; r != nil && r.Guard.Running && release.Older(r.Guard.Version, release.GuardFloor) {
+		if r := n.Report; r != nil && r.Guard.Running && release.BelowFloor(r.Guard.Version) {
 			return advice.Errorf("restart it, which also starts the installed agent: `skein node drain "+n.Name+"`, "+
 				"then on that host `systemctl restart skein-guard skein`, then `skein node enable "+n.Name+"`",
 				"the guard of %s still runs %s, which is too old for this version; nothing was changed", n.Name, r.Guard.Version)

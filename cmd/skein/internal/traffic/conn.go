@@ -22,7 +22,7 @@ func (c *Commands) ConnCommand() *cobra.Command {
 		Use:     "conn",
 		Short:   "Client connections: list, close",
 		GroupID: session.GroupObjects,
-		Long:    `Open connections of clients to the nodes, and flows of UDP datagrams. They include those of previous agents, unless those run 0.10.2.`,
+		Long:    `Open connections of clients to the nodes, and flows of UDP datagrams. They include those of previous agents.`,
 	}
 	noun.AddCommand(c.connListCommand(), c.connCloseCommand())
 	return noun
