@@ -27,22 +27,26 @@ type reloadingAgent struct {
 	reloaded      atomic.Pointer[time.Time]
 }
 
+func statusWith(seen document.Seen) document.Status {
+	servers := []document.ServerStatus{{Seen: []document.Seen{seen}}, {State: document.ServerDisabled, Seen: []document.Seen{{Up: true}}}}
+	return document.Status{Backends: []document.BackendStatus{{Name: "shop", UsedBy: []string{"web"}, Servers: servers}}}
+}
+
 func (a *reloadingAgent) respond(path string) ([]byte, error) {
 	switch {
 	case strings.Contains(path, "files"):
 		a.reloaded.Store(new(time.Now()))
+		before := statusWith(a.before)
 		return json.Marshal(document.FilesReloaded{Files: []document.FileResult{{
-			State: document.FileApplied, Committed: &document.Committed{}, Changes: []document.Change{{Kind: "change", Object: a.object}},
+			Served: before.ServingBackends(),
+			State:  document.FileApplied, Committed: &document.Committed{}, Changes: []document.Change{{Kind: "change", Object: a.object}},
 		}}})
 	case strings.HasSuffix(path, "status"):
 		seen := a.after
-		if at := a.reloaded.Load(); at == nil {
-			seen = a.before
-		} else if time.Since(*at) < 5*time.Second {
+		if at := a.reloaded.Load(); at != nil && time.Since(*at) < 5*time.Second {
 			seen = document.Seen{Up: true, Pending: true}
 		}
-		servers := []document.ServerStatus{{Seen: []document.Seen{seen}}, {State: document.ServerDisabled, Seen: []document.Seen{{Up: true}}}}
-		return json.Marshal(document.Status{Backends: []document.BackendStatus{{Name: "shop", UsedBy: []string{"web"}, Servers: servers}}})
+		return json.Marshal(statusWith(seen))
 	}
 	return []byte("{}"), nil
 }

@@ -16,9 +16,6 @@ import (
 // agentTimeout bounds the wait for the agent.
 const agentTimeout = 15 * time.Second
 
-// firstLevelWithPreview is that of the first agents whose plan takes certificates and secrets.
-const firstLevelWithPreview = 10
-
 // Plan asks the agent what a reload would do with the configuration.
 func (c Checker) Plan(ctx context.Context, h *Report) (*document.Plan, error) {
 	ctx, cancel := context.WithTimeout(ctx, agentTimeout)
@@ -31,11 +28,7 @@ func (c Checker) Plan(ctx context.Context, h *Report) (*document.Plan, error) {
 		note := h.Request.File + " differs from the cluster's configuration, but a reload ignores it, because it has not changed on this host"
 		return &document.Plan{Changes: []document.Change{}, Notes: []string{note}}, nil
 	}
-	req := h.Request
-	if own.Level < firstLevelWithPreview {
-		req.With = nil
-	}
-	return c.Agent.Plan(ctx, req)
+	return c.Agent.Plan(ctx, h.Request)
 }
 
 // checkWithAgent adds the refusals of a running agent, and reports whether there is one.

@@ -2,7 +2,6 @@ package rollout
 
 import (
 	"context"
-	"slices"
 	"time"
 
 	"github.com/skeinlb/skein/api/document"
@@ -13,24 +12,11 @@ import (
 // usual timeouts of checks, which a mistyped address runs into.
 const outageWait = 8 * time.Second
 
-// servingBackends returns the backends that serve now, for an agent before 0.11.0, which sends its
-// whole status. A newer one sends none, and names them in the result of the reload. Without a
-// status none counts, because that must not stop a reload.
-func (c *Cluster) servingBackends(ctx context.Context) []string {
-	ctx, cancel := context.WithTimeout(ctx, 2*time.Second)
-	defer cancel()
-	s, err := c.Agent.StatusOf(ctx, document.Selection{})
-	if err != nil {
-		return nil
-	}
-	return s.ServingBackends()
-}
-
 // lostBackends returns those of the backends that served before, that the revision of f has
 // changed, and that have no server now. One that is still undecided after outageWait does not
 // count.
-func (c *Cluster) lostBackends(ctx context.Context, served []string, f document.FileResult) (lost []string) {
-	atRisk := document.ChangedBackends(slices.Concat(served, f.Served), f.Changes)
+func (c *Cluster) lostBackends(ctx context.Context, f document.FileResult) (lost []string) {
+	atRisk := document.ChangedBackends(f.Served, f.Changes)
 	if f.Committed == nil || len(atRisk) == 0 {
 		return nil
 	}
