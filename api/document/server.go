@@ -2,6 +2,7 @@ package document
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 )
@@ -164,19 +165,7 @@ type ServerEdited struct {
 	Nodes    []NodeApplied `json:"nodes"` // whether each node has the change in force
 }
 
-// InOtherRole reports whether every node finds the server in another role. Older nodes send no
-// cause, but the same result.
+// InOtherRole reports whether every node finds the server in another role.
 func (s *ServerStatus) InOtherRole() bool {
-	for _, coded := range s.Seen {
-		if coded.Cause != CauseOtherRole {
-			continue
-		}
-		for _, n := range s.Seen {
-			if n.Cause != CauseOtherRole && n.Why != coded.Why {
-				return false
-			}
-		}
-		return true
-	}
-	return false
+	return len(s.Seen) > 0 && !slices.ContainsFunc(s.Seen, func(n Seen) bool { return n.Cause != CauseOtherRole })
 }
