@@ -31,22 +31,6 @@ func (j *Judge) Carry(now time.Time, findings []Finding) {
 	}
 }
 
-// Unfinished returns the findings for the stored incidents that went on until now. It serves after
-// a process that hands over no findings. Their shares are those of the whole incident.
-func Unfinished(now time.Time, stored []Incident) (all []Finding) {
-	for _, in := range stored {
-		if now.Sub(in.Last) >= minCalm {
-			continue
-		}
-		share := Share{Site: in.Site, Percent: int(100 * in.Affected / max(in.Attempts, in.Affected, 1)), Cause: in.Cause(), Since: in.Began}
-		if in.Site == in.Frontend {
-			share.Site = ""
-		}
-		all = append(all, Finding{Incident: in, Shares: []Share{share}, Calm: minCalm})
-	}
-	return all
-}
-
 // dropCarried ends the carried findings that are replaced, or whose clients have stopped failing.
 func (j *Judge) dropCarried(now time.Time) {
 	maps.DeleteFunc(j.carried, func(key scope, c carried) bool {

@@ -5,14 +5,9 @@ import (
 	"time"
 )
 
-func TestAnUnfinishedIncidentIsReportedUntilItsCalmIsOver(t *testing.T) {
-	found := Unfinished(start, []Incident{
-		{Frontend: "web", Site: "web", Began: start.Add(-time.Hour), Last: start, Attempts: 10, Affected: 9},
-		{Frontend: "web", Site: "shop", Began: start.Add(-time.Hour), Last: start.Add(-minCalm)},
-	})
-	if len(found) != 1 || found[0].Shares[0].Site != "" || found[0].Shares[0].Percent != 90 {
-		t.Fatalf("got %+v, want 90 %% of the whole frontend", found)
-	}
+func TestACarriedFindingIsReportedUntilItsCalmIsOver(t *testing.T) {
+	incident := Incident{Frontend: "web", Site: "web", Began: start.Add(-time.Hour), Last: start, Attempts: 10, Affected: 9}
+	found := []Finding{{Incident: incident, Shares: []Share{{Percent: 90}}, Calm: minCalm}}
 	j := NewJudge()
 	j.Carry(start, found)
 	for _, step := range []struct {

@@ -19,7 +19,6 @@ type Signature struct {
 	Clients  Distinct  `json:"clients"`
 	Began    time.Time `json:"began"`
 
-	// Nodes before 0.9.0 do not send these.
 	ID      string   `json:"id,omitempty"`
 	Removed []string `json:"removed,omitempty"`
 }

@@ -30,17 +30,12 @@ type Options struct {
 	// Usable reports whether a backend could serve a new client. Only shifts need it.
 	Usable func(backend string) bool
 
-	// Predecessor is set if this process replaces another one in an upgrade.
-	Predecessor *Predecessor
+	// Carried has the findings of the process that this one replaces in an upgrade.
+	Carried []outcome.Finding
 
 	Dir       string // Of the record. If it is empty, there is none.
 	Off       bool   // The record in Dir is deleted, and none is kept.
 	Addresses bool   // Those of clients are kept.
-}
-
-// Predecessor is what the previous process has handed over.
-type Predecessor struct {
-	Findings []outcome.Finding // It is nil before version 0.10.1. The record then stands in.
 }
 
 // Monitor knows what the clients of one node get. Any goroutine may call its methods.
@@ -75,19 +70,11 @@ func New(o Options) *Monitor {
 		sites: map[outcome.Place]*[outcome.NumClasses]uint64{}, stepped: now, began: [2]time.Time{now, now},
 	}
 	m.surges.ClientsMoved(now) // They were those of the previous process.
-	if o.Predecessor != nil {
-		m.carry(o.Predecessor.Findings)
-	}
-	return m
-}
-
-func (m *Monitor) carry(findings []outcome.Finding) {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	m.judge.Carry(time.Now(), findings)
-	if len(findings) > 0 {
+	m.judge.Carry(now, o.Carried)
+	if len(o.Carried) > 0 {
 		m.findings.Set(m.judge.Findings())
 	}
+	return m
 }
 
 // Run judges once a second and keeps the record, until ctx ends.
@@ -129,9 +116,6 @@ func (m *Monitor) inheritStored(s *record.Store) error {
 		if in := &all[i]; !in.Slow {
 			m.Inherit(in.Last, in.Signature())
 		}
-	}
-	if p := m.opts.Predecessor; p != nil && p.Findings == nil {
-		m.carry(outcome.Unfinished(m.disk.began, all))
 	}
 	return nil
 }

@@ -128,26 +128,23 @@ func TestManyIncidentsAtOnceAreAllStored(t *testing.T) {
 func TestAnUpgradeEndsNoIncident(t *testing.T) {
 	for _, c := range []struct {
 		name       string
-		handsOver  bool
 		afterwards outcome.Cause
 		lasts      bool
 	}{
-		{"still failing", true, "no_server", true}, {"from an older version", false, "no_server", true},
-		{"recovered", true, outcome.None, false}, {"recovered, from an older version", false, outcome.None, false},
+		{"still failing", "no_server", true}, {"recovered", outcome.None, false},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			dir := t.TempDir()
 			old, stop := run(t, Options{Dir: dir}, always("no_server"))
 			time.Sleep(15500 * time.Millisecond)
 			stop()
-			id, handed := old.Findings().Get()[0].ID(), &Predecessor{}
-			if c.handsOver {
-				wire, _ := json.Marshal(old.Findings().Get())
-				if err := json.Unmarshal(wire, &handed.Findings); err != nil {
-					t.Fatal(err)
-				}
+			id := old.Findings().Get()[0].ID()
+			var handed []outcome.Finding
+			wire, _ := json.Marshal(old.Findings().Get())
+			if err := json.Unmarshal(wire, &handed); err != nil {
+				t.Fatal(err)
 			}
-			m, stop := run(t, Options{Dir: dir, Predecessor: handed}, always(c.afterwards))
+			m, stop := run(t, Options{Dir: dir, Carried: handed}, always(c.afterwards))
 			defer stop()
 			for second := range 60 {
 				synctest.Wait()
