@@ -171,24 +171,9 @@ func (g *Formers) Examine(doubts []engine.Doubt) {
 // FenceAt is engine.Engine.FenceAt. The agents keep that time also if this process hangs.
 func (g *Formers) FenceAt(at time.Time) { g.lease.Set(leaseUntil(at)) }
 
-// fenceAll has the agents close the connections of all backends with balance = "single", and keep
-// the others. One that does not obey does that when its socket closes.
-func (g *Formers) fenceAll() {
-	g.FenceAt(time.Now())
-	for _, f := range g.all.Get() {
-		if !f.Obeys {
-			f.dismiss()
-		}
-	}
-}
-
 // Fence returns when no former agent has a connection to a server of the backend. One that does not
 // confirm that is killed. Calls follow one another.
 func (g *Formers) Fence(ctx context.Context, backend string) error {
-	return g.fence(ctx, backend, fenceWithin)
-}
-
-func (g *Formers) fence(ctx context.Context, backend string, within time.Duration) error {
 	if _, err := g.awaited.Wait(ctx, func(awaited bool) bool { return !awaited }); err != nil {
 		return err
 	}
@@ -196,7 +181,7 @@ func (g *Formers) fence(ctx context.Context, backend string, within time.Duratio
 	errs := make([]error, len(all))
 	var fences sync.WaitGroup
 	for i, f := range all {
-		fences.Go(func() { errs[i] = f.fence(ctx, backend, within) })
+		fences.Go(func() { errs[i] = f.fence(ctx, backend) })
 	}
 	fences.Wait()
 	return errors.Join(errs...)

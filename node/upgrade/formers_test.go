@@ -11,7 +11,6 @@ import (
 	"net/netip"
 	"os"
 	"os/exec"
-	"path/filepath"
 	"strings"
 	"testing"
 	"time"
@@ -119,7 +118,7 @@ func (h *testHost) handOver(drain time.Duration, obeys bool) *Successor {
 	check(h.t, err)
 	conn, err := connOf(theirs)
 	check(h.t, err)
-	s := &Successor{conn: ours, directs: true, drain: drain}
+	s := &Successor{conn: ours, drain: drain}
 	i := &Inheritance{conn: conn, parent: old.process.Process.Pid}
 	sockets, err := old.engine.Sockets()
 	check(h.t, err)
@@ -266,33 +265,6 @@ func TestWhatEndsTheSessionsOfAllFormerAgents(t *testing.T) {
 	}
 }
 
-// A successor of 0.10.2 leaves the older agents with its predecessor, and closes its socket when it
-// is replaced itself.
-func TestOlderAgentsKeepTheirDeadlineAfterADowngrade(t *testing.T) {
-	for _, backend := range []string{"", "balance = \"single\"\n check \"tcp\" {}"} {
-		t.Run(fmt.Sprint("single: ", backend != ""), func(t *testing.T) {
-			t.Parallel()
-			h := newTestHost(t, backend)
-			older := h.session()
-			h.upgrade(NoDeadline)
-			ours, theirs, err := pair()
-			check(t, err)
-			theirs.Close()
-			r := &retirement{Upgrader: h.running.Upgrader, successor: &Successor{conn: ours}, engine: h.running.engine.Former()}
-			defer ours.Close()
-			r.listen(t.Context())
-			if backend != "" {
-				h.wantEnded(older)
-				return
-			}
-			if _, count := h.running.Formers.Connections(engine.ConnectionChoice{}, 0, false); count != 1 {
-				t.Errorf("%d connections are left, want 1", count)
-			}
-			h.wantOpen(older)
-		})
-	}
-}
-
 func TestALaterUpgradeProlongsNoDeadline(t *testing.T) {
 	t.Parallel()
 	h := newTestHost(t, "")
@@ -406,21 +378,6 @@ func TestALeaseThatIsWithdrawnEndsNoSession(t *testing.T) {
 	h.running.Formers.FenceAt(time.Time{})
 	time.Sleep(ordersEvery)
 	h.wantOpen(sessions...)
-}
-
-func TestOnlyASuccessorThatCannotDirectItsPredecessorSetsADeadline(t *testing.T) {
-	for directs, want := range map[bool]time.Duration{true: NoDeadline, false: defaultDrain} {
-		node := &config.Node{Name: "lb1"}
-		program := filepath.Join(t.TempDir(), "skein")
-		text := strings.Replace(successorOf(node), `"version"`, fmt.Sprintf(`"directs":%v,"version"`, directs), 1)
-		check(t, os.WriteFile(program, []byte(text), 0o700))
-		u := testUpgrader(Options{Node: node, Guard: &yieldingGuard{}, Program: program})
-		go func() { (<-u.Successors()).kill() }()
-		next, err := u.Upgrade(t.Context(), NoDeadline)
-		if err != nil || next.DrainSeconds != want.Seconds() {
-			t.Errorf("directs %v: %+v, %v; want a drain of %v", directs, next, err, want)
-		}
-	}
 }
 
 func TestALaterDeadlineEndsOnlyTheSessionsOfFormerAgents(t *testing.T) {

@@ -14,9 +14,9 @@ import (
 	"github.com/skeinlb/skein/state"
 )
 
-// defaultDrain is the deadline of a process whose successor cannot direct it. It is also the time
-// for which idle HTTP connections stay, so that their next response can ask them to close.
-const defaultDrain = state.DefaultDrain
+// keepIdleFor is how long idle HTTP connections stay, so that their next response can ask them to
+// close.
+const keepIdleFor = state.DefaultDrain
 
 // These end a former agent's connections.
 var (
@@ -71,8 +71,7 @@ func (u *Upgrader) Retire(ctx context.Context, s *Successor, drain, idle time.Du
 	if err := e.Retire(serving); err != nil {
 		u.Log.Info("closing remaining connections", "why", err)
 	}
-	u.Formers.Await(serving) // They are still this process's if s cannot direct them.
-	rest := time.Second      // Many connections end within a moment.
+	rest := time.Second // Many connections end within a moment.
 	if errors.Is(context.Cause(serving), errAbandoned) {
 		rest = 0
 	} else if ctx.Err() != nil {
@@ -96,14 +95,9 @@ func (r *retirement) endBy(at time.Time) {
 // nodeStops closes idle connections, and has this process exit promptly after the last other one.
 func (r *retirement) nodeStops() { r.stopping.Set(true) }
 
-// watchEnd ends the retirement at the deadline, or when a successor fails that cannot direct it.
-// The exit of one that can says nothing, because it may have been upgraded itself.
+// watchEnd ends the retirement at the deadline. The exit of the successor says nothing, because it
+// may have been upgraded itself.
 func (r *retirement) watchEnd(ctx context.Context) {
-	s := r.successor
-	var exited <-chan struct{}
-	if !s.directs {
-		exited = s.ended
-	}
 	for {
 		at, changed := r.deadline.Watch()
 		select {
@@ -111,12 +105,6 @@ func (r *retirement) watchEnd(ctx context.Context) {
 		case <-watch.At(at):
 			r.end(errDeadline)
 			return
-		case <-exited:
-			exited = nil
-			if s.status != errDone {
-				r.Log.Error("the new agent failed; exiting so that the service manager restarts skein", "pid", s.pid, "why", s.status)
-				r.end(errAbandoned)
-			}
 		case <-ctx.Done():
 			return
 		}
@@ -168,18 +156,11 @@ func (r *retirement) listen(ctx context.Context) {
 		}
 		if m.Fence != "" {
 			r.engine.Fence(m.Fence)
-			if r.Formers.fence(ctx, m.Fence, fenceWithin/2) == nil {
-				_ = send(s.conn, toSuccessor{Fenced: m.Fence}) // A successor that misses it kills this process.
-			}
+			_ = send(s.conn, toSuccessor{Fenced: m.Fence}) // A successor that misses it kills this process.
 		}
 	}
-	switch {
-	case ctx.Err() != nil:
-	case s.directs:
+	if ctx.Err() == nil {
 		r.end(errAbandoned)
-	default: // No process would report a new choice any more.
-		r.fenceAll()
-		r.Formers.fenceAll()
 	}
 }
 

@@ -95,7 +95,7 @@ func TestAnAgentThatNobodyFollowsBeginsAnew(t *testing.T) {
 	s.whole()
 	holder := s.holding()
 	s.must(os.Chmod(holder.LogPath(), 0o644)) // The script reads it as the agent's user.
-	ready := fmt.Sprintf(`{"ready":{"version":"broken","name":%q,"data_dir":%q,"guard":%d,"level":%d}}`,
+	ready := fmt.Sprintf(`{"ready":{"version":"broken","name":%q,"data_dir":%q,"guard":%d,"level":%d,"directs":true}}`,
 		holder.Name, holder.Data, skeinvip.Protocol, state.Level)
 	s.place(func(path string) error {
 		return os.WriteFile(path, fmt.Appendf(nil, `#!/bin/bash

@@ -2,7 +2,6 @@ package single
 
 import (
 	"encoding/json"
-	"time"
 
 	"github.com/skeinlb/skein/healthcheck"
 )
@@ -23,9 +22,8 @@ type heldServer struct {
 }
 
 // HandOver returns the state for a successor, after Run has returned. If the successor takes longer
-// than a lease, this process closes its backends. done cancels that, for a successor that serves and
-// renews no lease here.
-func (s *Switch) HandOver() (state []byte, done func()) {
+// than a lease, this process closes its backends.
+func (s *Switch) HandOver() []byte {
 	i := inheritance{Synced: s.synced, Roles: s.primaries.roles.Get()}
 	for key, why := range s.primaries.held {
 		i.Held = append(i.Held, heldServer{key, why})
@@ -33,8 +31,8 @@ func (s *Switch) HandOver() (state []byte, done func()) {
 	for _, g := range s.gates {
 		i.Gates = append(i.Gates, g)
 	}
-	state, _ = json.Marshal(i) // Its types cannot fail.
-	return state, func() { s.opts.Plane.FenceAt(time.Time{}) }
+	state, _ := json.Marshal(i) // Its types cannot fail.
+	return state
 }
 
 // inherit opens what the predecessor had open, before the engine accepts its first client.
