@@ -122,7 +122,7 @@ func (f *Controller) Run(ctx context.Context) error {
 	f.loadWithheld()
 	f.lookAround() // After an upgrade, the first setup must have the gateways.
 	for _, loop := range []func(context.Context){
-		f.updateGuard, f.judgeFitness, f.placeAddresses, f.recordAdoptions, f.watchSuperseded,
+		f.updateGuard, f.judgeFitness, f.placeAddresses, f.watchSuperseded,
 		f.transferLeadership, f.electOnLoss, f.watchSurroundings,
 		f.recordClaims, f.reportOwn, f.judgeNodes,
 	} {

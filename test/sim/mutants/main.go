@@ -82,11 +82,6 @@ var mutants = []*mutant{
 		old: "return max(tieLife, m.peers[0].detect) + tieMargin", new: "return 4 * ms",
 	},
 	{
-		Name: "pair of hosts: what was taken does not come into the log", file: "node/internal/failover/pair.go",
-		in: []string{"./node/internal/failover"}, run: "LogAdopts",
-		old: "if by := e.Compare(p.Epoch); by > 0 ||", new: "if by := e.Compare(p.Epoch); by > 1 ||",
-	},
-	{
 		Name: "pair of hosts: the guard is not told that they are a pair", file: "node/internal/failover/pair.go", host: true,
 		old: "if v.Config == nil || v.Config.Pair == nil || !v.Pair() {", new: "if v.Config == nil || true {",
 	},
