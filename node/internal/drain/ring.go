@@ -34,7 +34,7 @@ func (d *Drainer) forwardings(v *state.View, guard vip.State) (hands []vip.Hand)
 		if c == nil || !linked || c.Spread && d.shares.Get() == nil {
 			continue
 		}
-		grace := guard.Grace && v.Config.GraceOf(c) > 0
+		grace := v.Config.GraceOf(c) > 0
 		switchover := p.Node == d.Node && p.Drain > 0
 		hand := vip.Hand{
 			Link: link.Name, Holder: p.Node, Standby: !hasConnections(guard, p.VIP),

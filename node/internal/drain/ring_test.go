@@ -26,7 +26,6 @@ func ringState(words string) vip.State {
 	if has("lb2", "parked") != nil {
 		guard.Parked = map[string]vip.Parking{"v": {}}
 	}
-	guard.Grace = has("lb2", "old") == nil
 	for _, n := range []string{"lb1", "lb3", "lb4"} {
 		p := vip.PeerState{
 			AgentAlive: has(n, "gone") == nil,
@@ -44,8 +43,7 @@ func TestEachNodeForwardsToTheOneBeforeItThatHasConnections(t *testing.T) {
 	for _, c := range []struct{ placed, state, want string }{
 		{"lb2", "lb2=held", ""},
 		{"lb1", "lb1=held", "lb1 of 1"},
-		{"lb1", "lb1=held lb2=old", ""},
-		{"lb2", "lb1=held lb2=old", "lb1 of 1"},
+		{"lb2", "lb1=held", "lb1 of 1"},
 		{"lb2", "lb2=held lb1=parked", "lb1 of 1"},
 		{"lb2", "lb2=held lb1=parked lb1=gone", "lb1 of 1"},
 		{"lb2", "lb2=held lb1=held lb1=gone", ""},

@@ -54,7 +54,7 @@ func (f *Controller) judgeFitness(ctx context.Context) {
 func (o observation) movesWithoutDisk(self *config.Node, voters cluster.VoterSet) bool {
 	isSelf := func(name string) bool { return name == self.Name }
 	takers := slices.DeleteFunc(o.Standings.Order(fitness.Unit{}, fitness.Load{}), isSelf)
-	if hasSuccessors(o.View, o.guard) || o.View.Pair() {
+	if hasSuccessors(o.View) || o.View.Pair() {
 		return slices.ContainsFunc(takers, func(name string) bool { return o.guard.Peers[name].Applied > o.View.Index })
 	}
 	votes := 0

@@ -192,7 +192,7 @@ func (m *modelCluster) report(h *modelHost) bool {
 
 func (m *modelCluster) observe(i int) {
 	h := m.hosts[i]
-	guard := vip.State{Connected: true, Fit: true, Succession: true, Peers: map[string]vip.PeerState{}}
+	guard := vip.State{Connected: true, Fit: true, Peers: map[string]vip.PeerState{}}
 	if i == m.holder {
 		guard.Held = map[string]vip.Holding{}
 		for _, name := range m.view.Scope.VIPs {

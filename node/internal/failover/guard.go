@@ -24,7 +24,6 @@ func (f *Controller) updateGuard(ctx context.Context) {
 	var sentWithheld []netip.Addr
 	var sentHandedOver map[string]string
 	var sentHealth, sentClaim string
-	var sentSuccessors bool
 	var sentAround *surroundings
 	var secrets vrrpSecrets
 	fill := func(v *state.View) (*config.Config, error) { return v.Fill(v.Config, f.Cluster.SealKey().Open) }
@@ -45,12 +44,12 @@ func (f *Controller) updateGuard(ctx context.Context) {
 		around, aroundChanged := f.around.Watch()
 		unrouted := unroutedVIPs(f.Node.Name, view, guard, routers, yielded)
 		f.BeforeSetup(f.withSteps(view, guard), guard)
-		changed := view != sent || !slices.Equal(unrouted, sentUnrouted) || guard.Succession != sentSuccessors || !reflect.DeepEqual(voters, sentVoters)
+		changed := view != sent || !slices.Equal(unrouted, sentUnrouted) || !reflect.DeepEqual(voters, sentVoters)
 		changed = changed || around != sentAround || !maps.Equal(handedOver, sentHandedOver)
 		changed = changed || health != sentHealth || claim != sentClaim
 		changed = changed || !slices.Equal(withheld, sentWithheld)
 		if view.Founded() && len(voters.Names) > 0 && changed {
-			sent, sentVoters, sentUnrouted, sentSuccessors = view, voters, unrouted, guard.Succession
+			sent, sentVoters, sentUnrouted = view, voters, unrouted
 			sentLogged, sentAround = logged, around
 			if err := secrets.update(view, fill); err != nil {
 				f.Log.Error("cannot read VRRP passwords and keys; keeping the previous ones", "why", err)
@@ -68,9 +67,7 @@ func (f *Controller) updateGuard(ctx context.Context) {
 			if f.CanForward {
 				addGrace(s.VIPs, view)
 			}
-			if guard.Succession {
-				addSuccessors(s.Placements, view)
-			}
+			addSuccessors(s.Placements, view)
 			if err := f.Guard.Update(s); err != nil {
 				f.Log.Error("guard rejected the VIP assignments", "why", err)
 			}

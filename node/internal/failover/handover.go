@@ -32,7 +32,7 @@ func contenders(self string, p state.Placer, guard vip.State, summaries map[stri
 		if !peer.Alive && summary.fromHello { // Its hellos are newer than its last heartbeat.
 			s = s.Without(fitness.Down, fitness.Silent, fitness.Unfit, fitness.Unable)
 		}
-		steps := guard.Succession && peer.Alive && !peer.SuspectsUs
+		steps := peer.Alive && !peer.SuspectsUs
 		// A peer that gets no heartbeats from here takes a VIP by bids, or at the guards' deadline.
 		current := summary.Runs >= summaries[self].Runs
 		all[name] = s.Without(fitness.Unable)

@@ -34,7 +34,7 @@ func newSickPair() *sickPair {
 			Placements: map[string]state.Placement{"v": {VIP: "v", Node: "lb1", Epoch: state.Epoch{Index: 1}, Successors: []string{"lb2", "lb1"}}},
 		},
 		guard: vip.State{
-			Connected: true, Fit: true, Succession: true, WithoutMajority: &vip.Standing{Apart: true, Reaches: true},
+			Connected: true, Fit: true, WithoutMajority: &vip.Standing{Apart: true, Reaches: true},
 			Held: map[string]vip.Holding{"v": {Alone: true}}, Peers: map[string]vip.PeerState{"lb2": {Age: time.Minute}},
 		},
 		own:  Summary{Runs: 2, servers: fitness.ServerReach{Failing: vips, NoRoute: vips, Known: true}},

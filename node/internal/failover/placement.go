@@ -59,7 +59,7 @@ func (f *Controller) lead(ctx context.Context, now time.Time, o observation, awa
 		return nil, wake
 	}
 	decisions, later := o.Placements()
-	decisions, wake = awaited.withhold(now, logged, o.Standings, decisions, o.guard.Succession)
+	decisions, wake = awaited.withhold(now, logged, o.Standings, decisions)
 	decisions, settled := step.withhold(now, decisions)
 	wake = earlier(wake, settled)
 	decisions = sent.withhold(decisions, o)

@@ -13,8 +13,7 @@ import (
 	"github.com/skeinlb/skein/state"
 )
 
-// RankReport is what a node gossips of the conditions that it finds itself. Versions up to 0.3.0
-// send none.
+// RankReport is what a node gossips of the conditions that it finds itself.
 type RankReport struct {
 	Routers vipstate.Routers `json:"r,omitzero"`
 	Loss    lossReport       `json:"l,omitempty"`

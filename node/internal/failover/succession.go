@@ -28,10 +28,10 @@ func failoverAfter(v *state.View) time.Duration {
 }
 
 // hasSuccessors reports whether the guards fail over without the log.
-func hasSuccessors(v *state.View, guard vip.State) bool {
+func hasSuccessors(v *state.View) bool {
 	for _, p := range v.Placements {
 		if len(p.Successors) > 0 {
-			return guard.Succession
+			return true
 		}
 	}
 	return false
@@ -78,8 +78,8 @@ type awaitedStep struct {
 }
 
 // withhold returns the decisions that are not left to successors, and the time at which the first of
-// the others is due. steps reports whether the guards can take steps.
-func (a *awaitedSteps) withhold(now time.Time, v *state.View, standings fitness.Standings, ds []state.Decision, steps bool) (rest []state.Decision, wake time.Time) {
+// the others is due.
+func (a *awaitedSteps) withhold(now time.Time, v *state.View, standings fitness.Standings, ds []state.Decision) (rest []state.Decision, wake time.Time) {
 	before := *a
 	*a = awaitedSteps{}
 	for _, d := range ds {
@@ -89,7 +89,7 @@ func (a *awaitedSteps) withhold(now time.Time, v *state.View, standings fitness.
 		wait := stepWait
 		if lost && len(p.Successors) == 0 && v.Provided(d.VIP) {
 			wait = providerWait
-		} else if !lost || !steps || !slices.Contains(p.Successors, d.Node) {
+		} else if !lost || !slices.Contains(p.Successors, d.Node) {
 			rest = append(rest, d)
 			continue
 		}

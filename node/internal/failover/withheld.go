@@ -57,18 +57,13 @@ func storeWithheld(path string, addrs []netip.Addr) error {
 // withheldAddresses returns the addresses that the guard withholds. For a VIP on which it has not
 // reported yet, those of was stay.
 func withheldAddresses(was []netip.Addr, v *state.View, guard vip.State) (addrs []netip.Addr) {
-	if v.Config == nil || len(was)+len(guard.Withheld)+len(guard.Disputed) == 0 {
+	if v.Config == nil || len(was)+len(guard.Withheld) == 0 {
 		return was
 	}
 	for _, c := range v.Config.VIPs {
 		list := guard.Withheld
 		if _, reported := guard.Interfaces[c.Name]; !reported || !guard.Connected {
 			list = was
-		} else if len(list) == 0 && slices.Contains(guard.Disputed, c.Name) && !v.Placements[c.Name].First {
-			// A guard of 0.10.0 reports only the conflicts. A VIP that was never held is probed anyway.
-			for _, conflict := range guard.Conflicts {
-				list = append(slices.Clip(list), conflict.Address)
-			}
 		}
 		for _, p := range c.Addresses {
 			if slices.Contains(list, p.Addr()) {

@@ -28,26 +28,22 @@ func (g *lastSetupGuard) Update(s vip.Setup) error {
 func TestWithheldAddressOutlastsARestart(t *testing.T) {
 	own, added := netip.MustParsePrefix("192.0.2.10/24"), netip.MustParsePrefix("192.0.2.11/24")
 	withheld, found := []netip.Addr{added.Addr()}, map[string]vip.Interface{"v": {Name: "eth0"}}
-	older := vip.State{Connected: true, Interfaces: found, Disputed: []string{"v"}, Conflicts: []vip.Conflict{{VIP: "v", Address: added.Addr()}}}
 	dir := t.TempDir()
 	for _, step := range []struct {
-		name      string
-		guard     vip.State
-		neverHeld bool
-		want      []netip.Addr
+		name  string
+		guard vip.State
+		want  []netip.Addr
 	}{
 		{name: "withheld", guard: vip.State{Connected: true, Interfaces: found, Withheld: withheld}, want: withheld},
 		{name: "no guard", guard: vip.State{Interfaces: found}, want: withheld},
 		{name: "a guard without a setup", guard: vip.State{Connected: true}, want: withheld},
 		{name: "admitted", guard: vip.State{Connected: true, Interfaces: found}},
-		{name: "a new VIP", guard: older, neverHeld: true},
-		{name: "an older guard", guard: older, want: withheld},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			p, g := newSickPair(), &lastSetupGuard{}
 			p.view.Cluster.ID, p.guard = "founded", step.guard
 			p.view.Config = &config.Config{VIPs: []*config.VIP{{Name: "v", Addresses: []netip.Prefix{own, added}}}}
-			p.view.Placements["v"] = state.Placement{VIP: "v", Node: "lb1", First: step.neverHeld}
+			p.view.Placements["v"] = state.Placement{VIP: "v", Node: "lb1"}
 			f := p.controller(g)
 			f.Node.DataDir = dir
 			f.Cluster.Voters().Set(cluster.VoterSet{Names: []string{"lb1"}})

@@ -3,13 +3,12 @@ package main
 import "slices"
 
 // loneTests are the tests of holding an address without a majority.
-const loneTests = "Transcripts|Survivor|Alone|Lone|Blocked|Ordinary|Gateway|Newer|Older|TieBreak"
+const loneTests = "Transcripts|Survivor|Alone|Lone|Blocked|Ordinary|Gateway|Newer|TieBreak"
 
 // loneMutants returns the rules for a node without a majority, broken one by one.
 func loneMutants() []*mutant {
 	all := slices.Concat(
 		broken("vip/internal/lease/lone.go",
-			[3]string{"lone: an older guard is ignored", "on = on && !p.predatesBids()", "_ = p"},
 			[3]string{"lone: the strict guarantee is ignored", "on := l.Serve", "on := true"},
 		),
 		broken("vip/internal/lease/lone_holder.go",

@@ -26,7 +26,6 @@ var successionMutants = slices.Concat(
 	successionRules("vip/internal/lease/succession.go", "./vip/internal/lease", "Successor",
 		[3]string{"a dead holder is not lost", "return p.confirmed\n", "return false\n"},
 		[3]string{"an unfit holder is not lost", "return !p.canHold(i)\n", "return false\n"},
-		[3]string{"older guards do not count", "on = on && p.flags&flagSteps != 0", "_ = on"},
 		[3]string{"a node that is not heard steps", " && !slices.Contains(p.suspects, m.self)", ""},
 		[3]string{"silent guards make a majority", "p.voter && p.flags&flagSilent == 0", "p.voter"},
 		[3]string{"a stopped guard steps at once", ", now-s.checkedAt > m.prof.promise:", ":"},

@@ -7,7 +7,7 @@ import (
 )
 
 // A hello may have a second part with the agent's health report, which the guards pass on without
-// reading it. It follows the first tag, where guards up to 0.8.0 expect Ethernet's padding:
+// reading it. It follows the first tag:
 //
 //	28  boot (8)   36  counter (8)   44  generation (8)   52  length (2)   54  report
 //	    tag over the whole hello

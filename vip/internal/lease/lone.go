@@ -84,11 +84,7 @@ func (m *Machine) twoBalancers() bool {
 // vote then, whichever has the log's vote, so that neither is a majority without the other.
 func (m *Machine) chooseRules() {
 	l := &m.lone
-	on := l.Serve
-	for _, p := range m.peers {
-		on = on && !p.predatesBids()
-	}
-	on = on || l.pair
+	on := l.Serve || l.pair
 	if on != l.on {
 		m.report()
 	}
@@ -98,8 +94,6 @@ func (m *Machine) chooseRules() {
 		p.voter = p.logVoter || l.two
 	}
 }
-
-func (p *peer) predatesBids() bool { return p.ever && p.flags&flagBids == 0 }
 
 // reached reports whether the time t has come, and otherwise schedules a step for it.
 func (m *Machine) reached(now, t int64) bool {

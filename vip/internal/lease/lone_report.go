@@ -10,7 +10,6 @@ import (
 // reportLone describes how this node does without a majority.
 func (m *Machine) reportLone(now int64, r *Report) {
 	l, j := &m.lone, &m.lone.judges
-	r.Bids = true
 	if !l.on {
 		return
 	}

@@ -20,7 +20,6 @@ const (
 type siteFaults struct {
 	Nodes, Steps  int
 	Loss          float64
-	Old           bool // The last guard is too old for bids.
 	Responder     responder
 	NoRoute       bool
 	FailoverAfter time.Duration
@@ -31,7 +30,7 @@ type siteFaults struct {
 func drawSiteFaults(seed uint64) siteFaults {
 	r := rand.New(rand.NewPCG(seed, 17))
 	return siteFaults{
-		Nodes: 2 + r.IntN(4), Steps: 20, Loss: []float64{0, 0, 0.05}[r.IntN(3)], Old: r.IntN(6) == 0,
+		Nodes: 2 + r.IntN(4), Steps: 20, Loss: []float64{0, 0, 0.05}[r.IntN(3)],
 		Power: 1 + r.IntN(5), Cable: r.IntN(3), Split: r.IntN(3), Firewall: r.IntN(4), OneWay: r.IntN(2),
 		Gateway: r.IntN(2), Restart: r.IntN(2), Stop: r.IntN(3), Agent: r.IntN(2), Move: r.IntN(3), Disk: r.IntN(2),
 		Responder: responder(r.IntN(3)), NoRoute: r.IntN(4) == 0,
@@ -60,10 +59,6 @@ func playSite(t *testing.T, seed uint64, f siteFaults, trace bool) (broken strin
 	if f.FailoverAfter > 0 { // A promise takes a second then.
 		service, gate = service+int64(f.FailoverAfter)+1000*ms, 640*ms
 	}
-	if f.Old { // A node that has never heard that guard holds alone, and gives way to its ARP.
-		w.log.old[f.Nodes-1], collision = true, promiseAnnouncement
-		w.nodes[f.Nodes-1].boot()
-	}
 	for range f.Steps {
 		w.siteMischief(&f)
 		w.watch(w.rng.Int64N(700 * ms))
@@ -76,9 +71,7 @@ func playSite(t *testing.T, seed uint64, f siteFaults, trace bool) (broken strin
 			w.violate("two hosts on one segment have answered for %d ms", w.site.longest/ms)
 		}
 	}
-	if !f.Old {
-		w.seen["longest collision"] = int(w.site.longest / ms)
-	}
+	w.seen["longest collision"] = int(w.site.longest / ms)
 	return "", nil, 0
 }
 
@@ -92,7 +85,7 @@ func (w *world) demandService(f *siteFaults) {
 		}
 	}
 	cutOff := f.Nodes > 2 && able == 1 && (s.noGateway || s.noRoute)
-	if f.Old || able == 0 || cutOff {
+	if able == 0 || cutOff {
 		return
 	}
 	w.seen.count("service demanded")

@@ -146,9 +146,6 @@ func (s *simSite) complete(n *simNode, setup *model.Setup) {
 	for v := range setup.VIPs {
 		setup.VIPs[v].Routed = s.routed
 	}
-	if n.w.log.old[n.i] {
-		return
-	}
 	setup.WithoutMajority, setup.FailoverAfter, setup.Pair = s.settings[n.i], s.failoverAfter, s.pair
 	if s.isolated[n.i] {
 		setup.Host.Isolated = []string{"eth0"}
@@ -308,7 +305,7 @@ func (n *simNode) edge(a Action) {
 			claims(o, n)
 		case a.Kind == ActAnnounce:
 			claims(n, o)
-		case a.Kind == ActBid && (w.log == nil || !w.log.old[o.i]):
+		case a.Kind == ActBid:
 			if !broadcast && w.cut[[2]int{n.i, o.i}] {
 				continue
 			}

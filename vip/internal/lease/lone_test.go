@@ -205,17 +205,6 @@ func TestNewerConfigurationTakesOver(t *testing.T) {
 	}
 }
 
-// While a guard of the cluster reads no bids, no node holds without a majority.
-func TestOlderGuardKeepsTheStrictRules(t *testing.T) {
-	w := newSite(t, 8, 3, nil)
-	w.log.old[2] = true
-	w.nodes[2].boot()
-	w.watch(2000 * ms)
-	w.off(1, 2)
-	w.watch(3000 * ms)
-	w.heldBy()
-}
-
 // A tie-break that answers two pings a second cannot carry a lone holder. That is reported in time.
 func TestTieBreakIsTestedAtItsRate(t *testing.T) {
 	for _, limited := range []bool{false, true} {

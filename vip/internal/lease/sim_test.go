@@ -224,7 +224,7 @@ func (n *simNode) tell() {
 		site.complete(n, &s)
 	}
 	n.m.Configure(n.now(), &s)
-	onSegment := n.w.pair != nil || n.w.site != nil && !n.w.site.routed && !n.w.log.old[n.i]
+	onSegment := n.w.pair != nil || n.w.site != nil && !n.w.site.routed
 	for i, v := range n.m.vips {
 		v.mac = simMAC(n.i)
 		if onSegment {
@@ -332,9 +332,6 @@ func (n *simNode) send(a Action) {
 	}
 	twice := w.schedule != nil && w.rng.Float64() < w.schedule.Duplicate
 	w.at(latency, func() {
-		if w.log != nil {
-			w.log.disguise(n, to, msg)
-		}
 		to.deliver(msg)
 		if !twice && !slices.Contains(to.inbox, msg) {
 			messages.Put(msg)

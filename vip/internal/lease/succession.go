@@ -23,7 +23,6 @@ const startGrace = 500 * ms
 
 // succession is what a machine needs to know of the cluster before it takes a step.
 type succession struct {
-	on          bool  // No guard is known to be too old.
 	inTouchFrom int64 // Since then a majority that grants has heard this node; 0: none does.
 	checkedAt   int64
 
@@ -42,17 +41,12 @@ type candidacy struct {
 // observe updates the succession from what the peers have reported.
 func (m *Machine) observe(now int64) {
 	s := &m.succession
-	on := true
 	newest, voters := m.applied, 0
 	if m.selfVoter {
 		voters++
 	}
 	for _, p := range m.peers {
-		if !p.ever {
-			continue
-		}
-		on = on && p.flags&flagSteps != 0
-		if p.suspect {
+		if !p.present() {
 			continue
 		}
 		newest = max(newest, p.applied)
@@ -60,10 +54,6 @@ func (m *Machine) observe(now int64) {
 		if p.voter && p.flags&flagSilent == 0 && !slices.Contains(p.suspects, m.self) {
 			voters++
 		}
-	}
-	if on != s.on {
-		s.on = on
-		m.report()
 	}
 
 	switch {
@@ -90,7 +80,7 @@ func (m *Machine) succeed(now int64, i int) {
 	m.resume(v)
 	s := &m.succession
 	position, called := m.calledToStep(now, i)
-	if !s.on || s.inTouchFrom == 0 || !called || m.hindrance(now, i) != mayAsk {
+	if s.inTouchFrom == 0 || !called || m.hindrance(now, i) != mayAsk {
 		v.candidacy = candidacy{}
 		return
 	}

@@ -19,7 +19,6 @@ type simLog struct {
 	waiting []func() // proposals
 	hangs   []bool   // by node, as all below
 	applied []uint64
-	old     []bool // The guard is of a version without successors.
 	recall  []map[string]model.Newest
 
 	newest [simVIPs]model.Epoch // at which each VIP was added
@@ -29,7 +28,7 @@ type simLog struct {
 func newSimLog(w *world) *simLog {
 	nodes := len(w.nodes)
 	return &simLog{
-		w: w, hangs: make([]bool, nodes), applied: make([]uint64, nodes), old: make([]bool, nodes),
+		w: w, hangs: make([]bool, nodes), applied: make([]uint64, nodes),
 		recall: make([]map[string]model.Newest, nodes),
 	}
 }
@@ -118,22 +117,15 @@ func (l *simLog) record(leader *simNode) {
 	}
 }
 
-// complete adds to a setup what the agent of n has of the log. An older guard reads none of it.
+// complete adds to a setup what the agent of n has of the log.
 func (l *simLog) complete(n *simNode, s *model.Setup) {
 	s.Applied, s.Steps = l.applied[n.i], l.recall[n.i]
 	l.recall[n.i] = nil
-	if !l.old[n.i] {
-		return
-	}
-	s.Applied, s.Steps = 0, nil
-	for i := range s.Placements {
-		s.Placements[i].Successors = nil
-	}
 }
 
 // restarts is called before n gets a new guard. Its agent passes on the last report, if it has one.
 func (l *simLog) restarts(n *simNode) {
-	if n.m != nil && n.alive && n.m.succession.on && !l.old[n.i] {
+	if n.m != nil && n.alive {
 		l.recall[n.i] = maps.Clone(n.m.Status(n.now()).Newest)
 		for v := range n.seen { // It knew a placement that only the others have applied.
 			if n.m.vips[v].known != n.seen[v].Epoch && !n.m.vips[v].unrecorded() {
@@ -143,23 +135,6 @@ func (l *simLog) restarts(n *simNode) {
 		return
 	}
 	clear(l.newest[:])
-}
-
-// disguise makes a heartbeat one between these two versions.
-func (l *simLog) disguise(from, to *simNode, msg *Message) {
-	if l.old[from.i] {
-		msg.flags &^= flagSteps | flagBids | flagAlone | flagMajority
-		msg.applied = l.applied[from.i]
-		for k := range msg.views {
-			msg.views[k].vacant = false
-		}
-	}
-	for k := range msg.entries[:msg.nentries] {
-		// An older guard keeps the first of two nodes with the same epoch.
-		if e := &msg.entries[k]; l.old[to.i] && e.epoch == to.m.vips[k].known {
-			e.node = to.m.vips[k].knownNode
-		}
-	}
 }
 
 // added checks that the epoch of a VIP does not fall while the nodes remember it.
@@ -177,15 +152,14 @@ func (l *simLog) added(n *simNode, v int) {
 // successionFaults are those of a schedule with successors.
 type successionFaults struct {
 	faults
-	Old                         float64 // of a guard that starts: it is of an older version
-	Hang, Record, Reorder, Lull int     // weights, as in faults
+	Hang, Record, Reorder, Lull int // weights, as in faults
 }
 
 func drawSuccessionFaults(seed uint64) successionFaults {
 	r := rand.New(rand.NewPCG(seed, 13))
 	f := successionFaults{
-		faults: drawFaults(seed), Old: []float64{0, 0, 0.3}[r.IntN(3)],
-		Hang: r.IntN(4), Record: r.IntN(3), Reorder: r.IntN(3), Lull: 1,
+		faults: drawFaults(seed),
+		Hang:   r.IntN(4), Record: r.IntN(3), Reorder: r.IntN(3), Lull: 1,
 	}
 	f.Steps = 40
 	return f
@@ -193,7 +167,6 @@ func drawSuccessionFaults(seed uint64) successionFaults {
 
 func (f *successionFaults) kinds() map[string]func() {
 	kinds := f.faults.kinds()
-	kinds["old"] = func() { f.Old = 0 }
 	kinds["hang"] = func() { f.Hang = 0 }
 	kinds["record"] = func() { f.Record = 0 }
 	kinds["reorder"] = func() { f.Reorder = 0 }
@@ -223,14 +196,6 @@ func playSuccession(t *testing.T, seed uint64, f successionFaults, trace bool) (
 			{"all disks hang", min(f.Hang, 1), func() { l.hangs = slices.Repeat([]bool{true}, f.Nodes) }},
 			{"steps recorded", f.Record, func() { l.record(n) }},
 			{"successors reordered", f.Reorder, func() { l.order(w.rng.IntN(simVIPs), w.rng.Perm(f.Nodes)...) }},
-			{"guard of another version", int(f.Old * 10), func() {
-				if n.running() {
-					l.old[n.i] = w.rng.Float64() < f.Old
-					w.logf("n%d guard restarts, old: %v", n.i, l.old[n.i])
-					clear(l.newest[:])
-					n.boot()
-				}
-			}},
 			{"lull", f.Lull, w.lull},
 		})
 		l.commit()
@@ -248,7 +213,7 @@ func (w *world) lull() {
 	w.loss, w.steady = 0, true
 	defer func() { w.steady = false }()
 	w.run(3500 * ms) // Nodes boot, and guards end their silence.
-	if slices.Contains(w.log.old, true) || !slices.ContainsFunc(w.nodes, func(n *simNode) bool { return n.alive && n.fit }) {
+	if !slices.ContainsFunc(w.nodes, func(n *simNode) bool { return n.alive && n.fit }) {
 		return
 	}
 	w.awaitHolders("in a lull")
@@ -298,15 +263,12 @@ func (w *world) settle() {
 
 // loseHolder lets all disks hang, and ends the holder of v0 for good.
 func (w *world) loseHolder() {
-	if slices.Contains(w.log.old, true) {
-		return
-	}
 	w.log.hangs = slices.Repeat([]bool{true}, len(w.nodes))
 	w.holder(0).down = true
 	w.awaitHolders("after the loss of the holder")
 }
 
-// With successors, disks that hang and guards of two versions, two nodes never answer for one
+// With successors and disks that hang, two nodes never answer for one
 // address and no epoch falls. Whenever the network is calm, each address finds a holder without the
 // log.
 func TestSuccessionSchedules(t *testing.T) {

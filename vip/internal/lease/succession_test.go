@@ -291,19 +291,3 @@ func TestSuccessorTakesOverWhatCannotReachItsHolder(t *testing.T) {
 		})
 	}
 }
-
-func TestSuccessorsWaitForTheLogWhileAGuardIsOlder(t *testing.T) {
-	w := ordered(t, 3, 1, 2, 0)
-	w.log.old[2] = true
-	w.nodes[2].boot()
-	w.run(1500 * ms)
-	w.nodes[0].report(false, false)
-	w.run(1000 * ms)
-	if s := w.nodes[1].m.Status(w.now); s.Succession || w.holder(0) != nil {
-		t.Fatalf("succession %v, held by %v; want neither", s.Succession, w.log.adds[0])
-	}
-	clear(w.log.hangs)
-	w.log.place(0, 2, 0)
-	w.run(10 * ms)
-	w.wantHolders(0, 2)
-}

@@ -20,7 +20,7 @@ import (
 //	72  MAC, newest and oldest format that the sender reads (0, 0: this one)
 //	80  index of voters        88  applied
 //	96  links: echo seq, its end (4), echo delay µs (4)
-//	    views: node (8), 1 if suspect, 2 if vacant (1); guards up to 0.6.0 read 2 as 0
+//	    views: node (8), 1 if suspect, 2 if vacant (1)
 //	    entries: vip (8), generation (8), index (8), node (8), flags (1), MAC (6)
 //	    tail: see tail.go
 //	    tag: HMAC-SHA256 over all before, its first 16 bytes
