@@ -43,8 +43,8 @@ func (v *View) dropKeeper(node string) {
 	}
 }
 
-// appointKeepers is called when the cluster reaches KeeperLevel. Until a node has applied that, it
-// needs no lease if it counts fewer than three members, which only the two oldest can.
+// appointKeepers is called when the cluster reaches KeeperLevel. It appoints the two oldest nodes,
+// because a stored log must give the same result again.
 func (v *View) appointKeepers() {
 	if len(v.Choices) == 0 {
 		return

@@ -35,10 +35,10 @@ func (s *Handlers) PostPromote(w http.ResponseWriter, r *http.Request) error {
 		return document.Errorf(document.CodeConflict, "`skein server list "+k.Backend+"` shows the cause; a database's own tools change its primary", "%v; nothing was changed", err)
 	}
 	cmd := state.Choose{Backend: k.Backend, Server: k.Server, Address: address, Expect: v.Choices[k.Backend].Epoch, By: handler.Author(r), At: time.Now()}
-	if v.Choices[k.Backend].Server != k.Server && (v.Pair() || len(v.Keepers) > 0) {
+	if v.Choices[k.Backend].Server != k.Server && len(v.Keepers) > 0 {
 		for _, n := range s.peers.StatusOf(ctx, document.Selection{}).Nodes {
 			_, keeps := v.Keepers[n.Name]
-			if n.Report == nil && (keeps || v.Level() < state.KeeperLevel) {
+			if n.Report == nil && keeps {
 				return document.Errorf(document.CodeConflict, "start it; or if it is off: `skein cluster takeover`",
 					"node %s does not respond, and may still send clients to %s; nothing was changed", n.Name, v.Choices[k.Backend].Server)
 			}

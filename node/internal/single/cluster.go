@@ -15,15 +15,15 @@ type cluster struct {
 	now     time.Time
 	members []state.Node
 	removed []string // These previous members may still have a lease.
-	voters  []string
+	voters  []string // A majority of them gives a lease.
 	keepers map[string]state.Epoch
 	drained map[string]state.Drained
 
-	// A majority of the electorate gives a lease. It consists of the voters, or of all members while
-	// the cluster may have a node of 0.4.0, which counts so.
-	electorate  []string
-	byMembers   bool
-	fingerprint uint64 // It identifies the electorate.
+	fingerprint uint64 // It identifies the voters.
+
+	// oldLog means that the log is below state.KeeperLevel, and refuses the commands of that level.
+	// Data of 0.4.0 stays there until all hosts have started.
+	oldLog bool
 
 	// These are of this node.
 	synced, keeps bool
@@ -39,14 +39,11 @@ type cluster struct {
 func (s *Switch) cluster(v *state.View, voters []string) cluster {
 	c := cluster{
 		self: s.opts.Node, now: time.Now(), members: v.Nodes, voters: voters, keepers: v.Keepers, drained: v.Drained,
-		electorate: voters, byMembers: v.Level() < state.KeeperLevel,
+		oldLog:  v.Level() < state.KeeperLevel,
 		reports: map[string]*report{}, echoed: map[string]time.Time{}, notes: map[string]echoedNote{},
 	}
-	if c.byMembers {
-		c.electorate = otherMembers(v, "")
-	}
 	h := fnv.New64a()
-	for _, name := range c.electorate {
+	for _, name := range c.voters {
 		h.Write([]byte(name + "\x00"))
 	}
 	c.fingerprint = h.Sum64()
@@ -69,12 +66,12 @@ func (s *Switch) cluster(v *state.View, voters []string) cluster {
 	return c
 }
 
-func (c cluster) majority() int { return len(c.electorate)/2 + 1 }
+func (c cluster) majority() int { return len(c.voters)/2 + 1 }
 
-// mostReport reports whether a majority of the electorate has sent a report that passes ok.
+// mostReport reports whether a majority of the voters has sent a report that passes ok.
 func (c cluster) mostReport(ok func(*report) bool) bool {
 	n := 0
-	for _, name := range c.electorate {
+	for _, name := range c.voters {
 		if r := c.reports[name]; r != nil && ok(r) {
 			n++
 		}
@@ -85,9 +82,6 @@ func (c cluster) mostReport(ok func(*report) bool) bool {
 // needsNoLease reports whether no choice can be settled without this node, so that it may stay
 // open by itself.
 func (c cluster) needsNoLease() bool {
-	if c.byMembers {
-		return len(c.members) < 3
-	}
 	return c.keeps || len(c.members) == 1 || slices.Equal(c.voters, []string{c.self})
 }
 
@@ -129,7 +123,7 @@ func (c cluster) fenced(n state.Node, backend string, epoch state.Epoch) bool {
 		b := r.Backends[backend]
 		return b.Fenced && b.Known.Compare(epoch) >= 0
 	}
-	return !c.mayNeedNoLease(n) && c.mostReport(func(r *report) bool {
+	return !c.isKeeper(n) && c.mostReport(func(r *report) bool {
 		b := r.Backends[backend]
 		return r.Members == c.fingerprint && b.Known.Compare(epoch) >= 0 && !slices.Contains(b.Leased, n.Name)
 	})
@@ -138,27 +132,16 @@ func (c cluster) fenced(n state.Node, backend string, epoch state.Epoch) bool {
 // absentKeepers returns the balancers that are not heard, and may be open all the same.
 func (c cluster) absentKeepers() (nodes []string) {
 	for _, n := range c.members {
-		if n.Role == state.Balancer && c.reports[n.Name] == nil && c.mayNeedNoLease(n) {
+		if n.Role == state.Balancer && c.reports[n.Name] == nil && c.isKeeper(n) {
 			nodes = append(nodes, n.Name)
 		}
 	}
 	return nodes
 }
 
-// mayNeedNoLease reports whether a node is a keeper. A node of 0.4.0 acts as one if it has missed
-// that the cluster has more than two members. It votes only after it has caught up with the log.
-func (c cluster) mayNeedNoLease(n state.Node) bool {
-	if !c.byMembers {
-		_, keeps := c.keepers[n.Name]
-		return keeps
-	}
-	older := 0
-	for _, m := range c.members {
-		if m.JoinedIndex < n.JoinedIndex {
-			older++
-		}
-	}
-	return older < 2 && (len(c.voters) < 3 || !slices.Contains(c.voters, n.Name))
+func (c cluster) isKeeper(n state.Node) bool {
+	_, keeps := c.keepers[n.Name]
+	return keeps
 }
 
 // tally is how many nodes see a server in each state.

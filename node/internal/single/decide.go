@@ -85,9 +85,9 @@ func (c cluster) choose(v *state.View, backend string, servers []tally) (state.C
 	// The nodes ignore every epoch below one that they know, also if the log has lost that one. Below
 	// state.KeeperLevel it does so with each removal of the backend.
 	own := c.reports[c.self].Backends[backend]
-	if own.Known.Compare(logged.Epoch) > 0 && (!c.byMembers || logged.Server == "") {
+	if own.Known.Compare(logged.Epoch) > 0 && (!c.oldLog || logged.Server == "") {
 		from, inForce = own.Choice, false
-		if !c.byMembers {
+		if !c.oldLog {
 			cmd.Above = own.Known
 		}
 	}

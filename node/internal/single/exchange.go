@@ -136,7 +136,7 @@ func (s *Switch) Ended(string) {}
 // report publishes the state of this node, if it has changed, and returns it.
 func (s *Switch) report(v *state.View, served *config.Config, leads bool, c cluster) *report {
 	r := &report{Members: c.fingerprint, Synced: s.synced, Leads: leads, Revision: v.Revision.Number, Backends: map[string]backendReport{}}
-	r.Electorate, r.summary, r.Roles = c.electorate, c.summary, s.primaries.reports
+	r.Electorate, r.summary, r.Roles = c.voters, c.summary, s.primaries.reports
 	if !s.synced {
 		r.summary.Digest = 0
 	}

@@ -21,7 +21,7 @@ type keeper struct {
 func (c cluster) mayKeep() bool {
 	_, drained := c.drained[c.self]
 	balances := slices.ContainsFunc(c.members, func(n state.Node) bool { return n.Name == c.self && n.Role == state.Balancer })
-	return !c.byMembers && balances && !drained && len(c.voters) < 3
+	return !c.oldLog && balances && !drained && len(c.voters) < 3
 }
 
 // follow brings k in line with the log. Until the node is synced, its file is newer than its log.

@@ -50,7 +50,7 @@ func (c cluster) vouched(node, backend string) voucher {
 	namesOf := func(fingerprint uint64) []string {
 		switch {
 		case fingerprint == c.fingerprint:
-			return c.electorate
+			return c.voters
 		case r != nil && fingerprint == r.Members:
 			return r.Electorate
 		}

@@ -298,7 +298,7 @@ func TestWhichServerTheLeaderChoosesNext(t *testing.T) {
 			v := &state.View{Choices: map[string]state.Choice{"db": w.gate.Choice}}
 			own := backendReport{Known: w.gate.Known, Servers: serversOf(w.backend, v, w.verdicts)}
 			w.annotate("db", own.Servers, w.verdicts)
-			c := cluster{self: "lb1", members: []state.Node{{Name: "lb1"}}, electorate: []string{"lb1"}}
+			c := cluster{self: "lb1", members: []state.Node{{Name: "lb1"}}, voters: []string{"lb1"}}
 			c.reports = map[string]*report{"lb1": {Backends: map[string]backendReport{"db": own}}}
 			got := ""
 			if cmd, ok := c.choose(v, "db", c.tallies("db")); ok {

@@ -185,7 +185,7 @@ func (s *Switch) step(ctx context.Context, v *state.View, served *config.Config,
 	// This precedes the gates, so that a server that an operator has promoted is usable when they open.
 	s.primaries.step(v, served, s.opts.Plane.Verdicts().Get(), s.gates, s.heardReports(v))
 	s.opts.Plane.Exclude(s.primaries.held)
-	c.summary = summarize(seatOf(c.self, c.electorate, c.fingerprint), s.gates)
+	c.summary = summarize(seatOf(c.self, c.voters, c.fingerprint), s.gates)
 	for _, name := range slices.Sorted(maps.Keys(s.gates)) {
 		s.operate(ctx, s.gates[name], c)
 	}

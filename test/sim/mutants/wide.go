@@ -48,6 +48,6 @@ var wideMutants = []*mutant{
 	wideFault("the lease of single needs TCP",
 		edit{"node/internal/single/lease.go", "n.Digest == c.summary.Digest &&", "false &&"}),
 	wideFault("the lease of single counts members",
-		edit{leaseFile, "byMembers: v.Level() < state.KeeperLevel", "byMembers: true"},
+		edit{leaseFile, "voters: voters,", `voters: otherMembers(v, ""),`},
 	).foundBy("./test/sim", "SingleIgnoresANodeThatHasJoined"),
 }
