@@ -15,6 +15,7 @@ import (
 	"github.com/vishvananda/netlink"
 	"golang.org/x/sys/unix"
 
+	"github.com/skeinlb/skein/internal/network/rawip"
 	"github.com/skeinlb/skein/internal/testkit/need"
 )
 
@@ -105,7 +106,7 @@ func (c *testCluster) send(node int, frame []byte) (path []int, verdict uint32, 
 		if verdict, frame = c.run(node, frame); verdict != verdictRedirect || frame[0] != 2 {
 			return path, verdict, frame
 		}
-		if frame[12] == 0x08 && checksum(frame[14:34]) != 0 {
+		if frame[12] == 0x08 && rawip.Checksum(frame[14:34]) != 0 {
 			c.Fatalf("node %d has left a wrong checksum: %x", node, frame)
 		}
 		node = int(frame[5])
@@ -130,7 +131,7 @@ func ip(from, to netip.Addr, protocol byte, id, fragment uint16, payload []byte)
 	if from.Is4() {
 		b := slices.Concat([]byte{0x45, 0, 0, 0, byte(id >> 8), byte(id), byte(fragment >> 8), byte(fragment), 64, protocol, 0, 0}, from.AsSlice(), to.AsSlice())
 		be.PutUint16(b[2:], uint16(20+len(payload)))
-		be.PutUint16(b[10:], checksum(b))
+		be.PutUint16(b[10:], rawip.Checksum(b))
 		return append(b, payload...)
 	}
 	if fragment != 0 {
@@ -346,7 +347,7 @@ func TestSegmentsOfADeadNodeAreHeldAndThenReset(t *testing.T) {
 		c.set(VIP{Reset: true}, 100, 100)
 		_, verdict, frame := c.send(0, f.tcp(flagACK))
 		segment := append(flow{f.vip, f.client}.ports(), 0xa, 0xb, 0xc, 0xd, 0, 0, 0, 0, 5<<4, 0x04, 0, 0, 0, 0, 0, 0)
-		be.PutUint16(segment[16:], checksum(slices.Concat(f.vip.Addr().AsSlice(), f.client.Addr().AsSlice(), []byte{0, 6, 0, 20}, segment)))
+		be.PutUint16(segment[16:], rawip.Checksum(slices.Concat(f.vip.Addr().AsSlice(), f.client.Addr().AsSlice(), []byte{0, 6, 0, 20}, segment)))
 		want := ip(f.vip.Addr(), f.client.Addr(), unix.IPPROTO_TCP, 0, map[bool]uint16{true: 0x4000}[f.vip.Addr().Is4()], segment)
 		if verdict != verdictRedirect || !slices.Equal(frame[14:], want) {
 			t.Errorf("%v: verdict %d with\n%x, want a reset\n%x", f, verdict, frame[14:], want)

@@ -9,6 +9,8 @@ import (
 	"strconv"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/skeinlb/skein/internal/network/rawip"
 )
 
 // A probe is a frame that tests the path between two nodes. It is UDP to port 0, and the program
@@ -75,7 +77,7 @@ func (p probe) frame(from, to [6]byte, tag uint64, size int) []byte {
 	if p.source.Is4() {
 		b = append(b, 0x08, 0, 0x45, 0, byte(size>>8), byte(size), 0, 0, 0x40, 0, ttl, unix.IPPROTO_UDP, 0, 0)
 		b = append(b, addresses...)
-		be.PutUint16(b[24:], checksum(b[14:]))
+		be.PutUint16(b[24:], rawip.Checksum(b[14:]))
 	} else {
 		b = append(b, 0x86, 0xdd, 0x60, 0, 0, 0, byte((size-40)>>8), byte(size-40), unix.IPPROTO_UDP, ttl)
 		b = append(b, addresses...)
@@ -84,20 +86,8 @@ func (p probe) frame(from, to [6]byte, tag uint64, size int) []byte {
 	be.PutUint16(udp, TunnelPort)
 	be.PutUint16(udp[4:], uint16(len(udp)))
 	binary.LittleEndian.PutUint64(udp[8:], tag)
-	be.PutUint16(udp[6:], checksum(slices.Concat(addresses, []byte{0, unix.IPPROTO_UDP}, udp[4:6], udp[:16])))
+	be.PutUint16(udp[6:], rawip.Checksum(addresses, []byte{0, unix.IPPROTO_UDP}, udp[4:6], udp[:16]))
 	return append(b, udp...)
-}
-
-// checksum is that of RFC 1071, for an even number of bytes.
-func checksum(b []byte) uint16 {
-	var sum uint32
-	for ; len(b) >= 2; b = b[2:] {
-		sum += uint32(binary.BigEndian.Uint16(b))
-	}
-	for sum>>16 != 0 {
-		sum = sum>>16 + sum&0xffff
-	}
-	return ^uint16(sum)
 }
 
 // prober has the sockets for probes. Each is opened when it is first needed; zero means closed.

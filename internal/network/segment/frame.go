@@ -5,6 +5,8 @@ import (
 	"net/netip"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/skeinlb/skein/internal/network/rawip"
 )
 
 // An ARP packet (RFC 826) in its Ethernet frame:
@@ -94,14 +96,7 @@ func icmpv6(to, mac [6]byte, own, dst netip.Addr, body []byte) []byte {
 	b = append(append(b, to[:]...), mac[:]...)
 	b = append(b, 0x86, 0xdd, 0x60, 0, 0, 0, 0, byte(len(body)), unix.IPPROTO_ICMPV6, 255)
 	b = append(append(append(b, own.AsSlice()...), dst.AsSlice()...), body...)
-	sum := uint32(len(body)) + unix.IPPROTO_ICMPV6
-	for i := ipSource; i < len(b); i += 2 {
-		sum += uint32(be.Uint16(b[i:]))
-	}
-	for sum > 0xffff {
-		sum = sum>>16 + sum&0xffff
-	}
-	be.PutUint16(b[icmpType+2:], ^uint16(sum))
+	be.PutUint16(b[icmpType+2:], rawip.Checksum(b[ipSource:icmpType], []byte{0, byte(len(body)), 0, unix.IPPROTO_ICMPV6}, body))
 	return b
 }
 

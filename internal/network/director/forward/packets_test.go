@@ -6,6 +6,8 @@ import (
 	"slices"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/skeinlb/skein/internal/network/rawip"
 )
 
 // The functions in this file build frames from scratch, with full checksums. The tests compare them
@@ -21,17 +23,6 @@ const (
 	udp = unix.IPPROTO_UDP
 )
 
-func checksum(parts ...[]byte) uint16 {
-	sum, all := uint32(0), slices.Concat(parts...)
-	for i, b := range all {
-		sum += uint32(b) << (8 * (1 - i%2))
-	}
-	for sum > 0xffff {
-		sum = sum>>16 + sum&0xffff
-	}
-	return ^uint16(sum)
-}
-
 func pseudoHeader(from, to netip.Addr, protocol uint8, length int) []byte {
 	return slices.Concat(from.AsSlice(), to.AsSlice(), []byte{0, protocol, byte(length >> 8), byte(length)})
 }
@@ -46,7 +37,7 @@ func segment(protocol uint8, from, to netip.AddrPort, flags uint8) []byte {
 		b = append(b, 0, 8+24, 0, 0)
 	}
 	b = append(b, "twenty-four bytes of it."...)
-	binary.BigEndian.PutUint16(b[at:], checksum(pseudoHeader(from.Addr(), to.Addr(), protocol, len(b)), b))
+	binary.BigEndian.PutUint16(b[at:], rawip.Checksum(pseudoHeader(from.Addr(), to.Addr(), protocol, len(b)), b))
 	return b
 }
 
@@ -64,7 +55,7 @@ func ipPacket(protocol uint8, from, to netip.Addr, ttl uint8, p piece, payload [
 	if from.Is4() {
 		h := slices.Concat([]byte{0x45, 0, 0, byte(20 + len(payload)), 0, 7, byte(more << 5), byte(p.offset / 8), ttl, protocol, 0, 0},
 			from.AsSlice(), to.AsSlice())
-		binary.BigEndian.PutUint16(h[10:], checksum(h))
+		binary.BigEndian.PutUint16(h[10:], rawip.Checksum(h))
 		return append(h, payload...)
 	}
 	if p != (piece{}) {
@@ -87,7 +78,7 @@ func tooBig(sender netip.Addr, from, to netip.AddrPort, ttl uint8) []byte {
 		b[0], b[1], protocol = 2, 0, unix.IPPROTO_ICMPV6
 		pseudo = pseudoHeader(sender, from.Addr(), protocol, len(b))
 	}
-	binary.BigEndian.PutUint16(b[2:], checksum(pseudo, b))
+	binary.BigEndian.PutUint16(b[2:], rawip.Checksum(pseudo, b))
 	return ipPacket(protocol, sender, from.Addr(), ttl, piece{}, b)
 }
 

@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"github.com/cilium/ebpf"
+
+	"github.com/skeinlb/skein/internal/network/rawip"
 )
 
 // numbered returns a TCP packet without data, with these numbers and options.
@@ -16,7 +18,7 @@ func numbered(from, to netip.AddrPort, flags uint8, sequence, acknowledgement ui
 	binary.BigEndian.PutUint32(b[4:], sequence)
 	binary.BigEndian.PutUint32(b[8:], acknowledgement)
 	b[12], b[16], b[17] = byte(len(b))<<2, 0, 0
-	binary.BigEndian.PutUint16(b[16:], checksum(pseudoHeader(from.Addr(), to.Addr(), tcp, len(b)), b))
+	binary.BigEndian.PutUint16(b[16:], rawip.Checksum(pseudoHeader(from.Addr(), to.Addr(), tcp, len(b)), b))
 	return ipPacket(tcp, from.Addr(), to.Addr(), ttl, piece{}, b)
 }
 
@@ -94,7 +96,7 @@ func TestASYNThatMeetsTimeWaitIsSentAgainFromAnotherPort(t *testing.T) {
 			want := numbered(now.To().AddrPort(), now.From().AddrPort(), syn, 77, 0, 64, append(options, make([]byte, 32)...)...)
 			if b.vip.Addr().Is4() { // It has no ID, and must not be fragmented.
 				copy(want[4:], []byte{0, 0, 0x40, 0, 64, tcp, 0, 0})
-				binary.BigEndian.PutUint16(want[10:], checksum(want[:20]))
+				binary.BigEndian.PutUint16(want[10:], rawip.Checksum(want[:20]))
 			}
 			if verdict != sentOn || now == before || !bytes.Equal(out, want) {
 				b.t.Fatalf("from port %v to %v: got verdict %d and\n%x, want\n%x", before.DestinationPort, now.DestinationPort, verdict, out, want)
