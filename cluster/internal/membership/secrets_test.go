@@ -34,18 +34,3 @@ func TestTheWinnerAdoptsASecretThatOnlyTheLoserHasReplaced(t *testing.T) {
 		}
 	}
 }
-
-// Both nodes must expect the same frames, and version 0.10.2 exchanges no secret.
-func TestNoSecretIsExchangedWithAnOlderNode(t *testing.T) {
-	for old := range 2 {
-		s := newStory(2)
-		s.tell("a:secret1")
-		s.views[1] = s.views[0]
-		s.tell("a:secret2 b:auto b:v2")
-		sides := s.sides()
-		sides[old].Inventory.Secrets = nil
-		if got := ReplacedSecrets(sides[1], sides[0]); got != nil {
-			t.Errorf("%s is older: got %q", names[old], got)
-		}
-	}
-}

@@ -25,7 +25,6 @@ type LogSummary struct {
 	Withdrawn   bool `json:",omitempty"` // It refuses all of Raft's requests until its next start.
 	CanTakeOver bool `json:",omitempty"` // The cluster's level has takeovers.
 
-	// Versions up to 0.7.0 send neither of these.
 	Now     time.Time `json:",omitzero"`  // by its clock
 	LostLog bool      `json:",omitempty"` // It is blank because its database is new.
 

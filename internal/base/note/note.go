@@ -3,7 +3,7 @@
 //
 // A guard repeats the newest note in every heartbeat, on every link, and does not interpret it. So
 // a note arrives within one interval after a loss of packets, where TCP would still back off. Notes
-// may be skipped or repeated, and may be old. Guards of 0.4.0 carry none.
+// may be skipped or repeated, and may be old.
 package note
 
 // Size is the length of a note in bytes.

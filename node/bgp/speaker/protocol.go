@@ -53,7 +53,7 @@ type Status struct {
 	Peers      []PeerStatus
 	Table      int
 	TableError string
-	Configured []Peer // Those of the last Config. Speakers up to 0.3.0 send none.
+	Configured []Peer // Those of the last Config.
 
 	sessions []*session // of Peers, in the speaker's process
 }

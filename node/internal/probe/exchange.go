@@ -14,7 +14,7 @@ import (
 // request asks a peer to probe ports of the sender.
 type request struct {
 	Probes []probe `json:"probes"`
-	Routes bool    `json:"routes,omitempty"` // The peer sends its routes, unless it runs 0.4.0.
+	Routes bool    `json:"routes,omitempty"` // The peer sends its routes.
 }
 
 type probe struct {
@@ -138,7 +138,7 @@ type peerLinks struct {
 
 type peerLink struct {
 	link  *link     // nil while there is no connection
-	retry time.Time // of a peer that is down, or of an older version
+	retry time.Time // of a peer that is down
 }
 
 // redialAfter is the time between attempts to connect to a peer.

@@ -60,7 +60,7 @@ func (r *reader) key() uint64  { return binary.BigEndian.Uint64(r.bytes(8)) }
 func (r *reader) name() string { return string(r.bytes(uint64(r.number()))) }
 
 // No account has the key 0, so a record with it can carry the Interval of the following ones in the
-// place of ahead. Nodes before 0.10.0 send none, and skip it.
+// place of ahead.
 const intervalKey = 0
 
 func encodeUsage(limit string, all []plan.Usage) []byte {
