@@ -3,6 +3,7 @@ package engine
 import (
 	"errors"
 	"fmt"
+	"maps"
 	"net"
 	"net/netip"
 	"slices"
@@ -40,18 +41,21 @@ type sharedPorts struct {
 	spared map[addr]bool           // A server was seen there, and may only be restarting.
 	// inUse has the errors of listeners that a server in no backend has kept from their VIP.
 	inUse map[addr]error
+
+	local      map[netip.Addr]bool          // the addresses of this host at the last search
+	localPorts config.BackendMemo[[]uint16] // those of each backend's servers at these addresses
 }
 
 // has reports whether want is at a VIP, and has the port of a server on this host. own may be an
 // address that the host does not have yet.
 func (s *sharedPorts) has(c *config.Config, own netip.Addr, want config.Listener) bool {
 	if s.of != c {
-		s.of, s.at = c, findSharedPorts(c, own)
+		s.of, s.at = c, s.find(c, own)
 	}
 	return s.at[want.Addr] && want.Last == 0
 }
 
-func findSharedPorts(c *config.Config, own netip.Addr) map[netip.AddrPort]bool {
+func (s *sharedPorts) find(c *config.Config, own netip.Addr) map[netip.AddrPort]bool {
 	if len(c.VIPs) == 0 {
 		return nil
 	}
@@ -67,20 +71,28 @@ func findSharedPorts(c *config.Config, own netip.Addr) map[netip.AddrPort]bool {
 			local[p.Addr()], virtual[p.Addr()] = false, true
 		}
 	}
-	ports, shared := map[uint16]bool{}, map[netip.AddrPort]bool{}
-	for _, b := range c.Backends {
-		for _, s := range b.Servers {
-			if a := s.Address.Addr(); local[a] || a.IsLoopback() {
-				ports[s.Address.Port()] = true
+	if !maps.Equal(local, s.local) {
+		s.local, s.localPorts = local, config.BackendMemo[[]uint16]{}
+	}
+	shared := map[netip.AddrPort]bool{}
+	for _, ports := range s.localPorts.Update(c.Backends, s.portsOnHost) {
+		for _, port := range ports {
+			for a := range virtual {
+				shared[netip.AddrPortFrom(a, port)] = true
 			}
 		}
 	}
-	for a := range virtual {
-		for port := range ports {
-			shared[netip.AddrPortFrom(a, port)] = true
+	return shared
+}
+
+// portsOnHost returns the ports of the servers of b that run on this host.
+func (s *sharedPorts) portsOnHost(b *config.Backend) (ports []uint16) {
+	for _, server := range b.Servers {
+		if a := server.Address.Addr(); s.local[a] || a.IsLoopback() {
+			ports = append(ports, server.Address.Port())
 		}
 	}
-	return shared
+	return ports
 }
 
 // spares reports whether the last program that was seen at the port listened on all addresses.

@@ -293,3 +293,46 @@ func unless(ok bool, text string) string {
 	}
 	return text
 }
+
+func TestOtherNetworksOfAListCompileNoFrontend(t *testing.T) {
+	c, found := language.Parse("edge.hcl", []byte(`list "bad" { cidrs = ["192.0.2.1"] }
+frontend "web" {
+  bind    = "127.0.0.1"
+  http    = 80
+  deny    = "bad"
+  backend = "b"
+}
+backend "b" { servers = "192.0.2.1:80" }`))
+	if c == nil {
+		t.Fatal(found)
+	}
+	old, err := Compile(c, nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	old.SetList("bad", []config.ListEntry{{Prefix: netip.MustParsePrefix("192.0.2.3/32"), In: true}})
+	filled, list := *c, *c.Lists[0]
+	list.CIDRs, filled.Lists = []netip.Prefix{netip.MustParsePrefix("192.0.2.2/32")}, []*config.List{&list}
+	next, err := Recompile(&filled, old, nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	denied := func(p *Plan) (hosts []byte) {
+		for host := range byte(4) {
+			if p.Frontend("web").Denies(netip.AddrFrom4([4]byte{192, 0, 2, host})) {
+				hosts = append(hosts, host)
+			}
+		}
+		return hosts
+	}
+	if got := denied(old); !slices.Equal(got, []byte{1, 3}) {
+		t.Errorf("before the next plan is in force, the hosts %v are denied, want 1 and 3", got)
+	}
+	next.ActivateLists()
+	if got := denied(next); !slices.Equal(got, []byte{2, 3}) {
+		t.Errorf("the hosts %v are denied, want 2 and 3", got)
+	}
+	if next.Frontend("web").fallback != old.Frontend("web").fallback {
+		t.Error("the frontend was compiled again")
+	}
+}
