@@ -198,7 +198,7 @@ func askAgent(ctx context.Context, at netip.AddrPort, a *config.Agent) (string, 
 func (c *Checker) wishes(m *member, line string, err error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.members[m.Key] != m {
+	if c.index.Load().member(m.Key) != m {
 		return
 	}
 	old := m.verdict.Wish
@@ -217,5 +217,6 @@ func (c *Checker) wishes(m *member, line string, err error) {
 		c.log.Info("agent check result changed", "backend", m.Backend, "server", m.Server, "says", now.Said, "problem", now.Silent)
 	}
 	m.settle()
+	c.touch(m)
 	token(c.urgent)
 }

@@ -79,9 +79,9 @@ func TestAnAgentSpeaksForItsServer(t *testing.T) {
 	defer func() { cancel(); <-done }()
 	until := func(what string, ok func(Verdict) bool) {
 		t.Helper()
-		vs, err := c.Verdicts().Wait(ctx, func(vs map[Key]Verdict) bool { return ok(vs[key]) })
+		vs, err := c.Verdicts().Wait(ctx, func(vs Verdicts) bool { return ok(vs.Of(key)) })
 		if err != nil {
-			t.Fatalf("%s: %+v", what, vs[key])
+			t.Fatalf("%s: %+v", what, vs.Of(key))
 		}
 	}
 	until("half", func(v Verdict) bool { return v.Up && v.Wish.Reduction() == 50 })

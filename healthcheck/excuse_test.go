@@ -43,7 +43,7 @@ func TestAWriterStaysUpWhileItsFailuresHaveAnExcuse(t *testing.T) {
 				time.Sleep(tc.lasts)
 				if tc.promoted {
 					f.set("s2", nil)
-					_, _ = c.Verdicts().Wait(t.Context(), func(all map[Key]Verdict) bool { return all[targets[1].Key].Up })
+					_, _ = c.Verdicts().Wait(t.Context(), func(all Verdicts) bool { return all.Of(targets[1].Key).Up })
 				}
 				if v := verdict(c, "s1"); v.Up != tc.up {
 					t.Errorf("got %+v, want up = %v", v, tc.up)

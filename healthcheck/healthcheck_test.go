@@ -89,7 +89,7 @@ func run(t *testing.T, targets []Target, body func(t *testing.T, c *Checker, f *
 
 func verdict(c *Checker, server string) Verdict {
 	synctest.Wait()
-	return c.Verdicts().Get()[Key{"shop", server}]
+	return c.Verdicts().Get().Of(Key{"shop", server})
 }
 
 func TestDeadServerIsKnownASecondAfterTheStartAndRecoversByRise(t *testing.T) {
@@ -194,7 +194,7 @@ func TestSetKeepsTheStateOfWhatStayed(t *testing.T) {
 		if v := verdict(c, "s1"); v != before {
 			t.Errorf("after an idempotent Set: %+v, want %+v", v, before)
 		}
-		if _, ok := c.Verdicts().Get()[b.Key]; ok {
+		if _, ok := c.Verdicts().Get().Lookup(b.Key); ok {
 			t.Error("a removed target still has a verdict")
 		}
 		s2 := len(f.seen("s2"))
@@ -287,7 +287,7 @@ func TestFailuresOfTrafficTakeAServerDownBetweenProbes(t *testing.T) {
 			t.Errorf("after three failed connections: %+v, want down by traffic", v)
 		}
 		f.set("s1", nil)
-		if _, err := c.Verdicts().Wait(t.Context(), func(vs map[Key]Verdict) bool { return vs[k].Up }); err != nil {
+		if _, err := c.Verdicts().Wait(t.Context(), func(vs Verdicts) bool { return vs.Of(k).Up }); err != nil {
 			t.Fatal(err)
 		}
 		if d := time.Since(start); d > 2*check.Interval {
@@ -507,11 +507,11 @@ func TestManyServersThatFailTogetherArePublishedTogether(t *testing.T) {
 		ctx, cancel := context.WithTimeout(t.Context(), 4*check.Interval)
 		defer cancel()
 		published := 0
-		c.Verdicts().Each(ctx, func(map[Key]Verdict) { published++ })
+		c.Verdicts().Each(ctx, func(Verdicts) { published++ })
 		if published > 100 {
 			t.Errorf("all verdicts were copied %d times", published)
 		}
-		for key, v := range c.Verdicts().Get() {
+		for key, v := range c.Verdicts().Get().All() {
 			if v.Up {
 				t.Fatalf("%v is up", key)
 			}

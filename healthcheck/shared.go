@@ -37,25 +37,16 @@ type place struct {
 
 func (t *Target) place() place { return place{t.Address, t.Socket, t.Root} }
 
-// sharedWith returns those members of all targets that are at the place of a changed one.
-func sharedWith(changed, all []Target, members map[Key]*member) sharedMembers {
-	s := sharedMembers{}
-	for i := range changed {
-		if changed[i].canShare() {
-			s[changed[i].place()] = nil
-		}
-	}
-	for i := 0; i < len(all) && len(s) > 0; i++ {
-		if _, wanted := s[all[i].place()]; wanted && members[all[i].Key] != nil {
-			s.add(members[all[i].Key])
-		}
-	}
-	return s
-}
-
 func (s sharedMembers) add(m *member) {
 	if m.canShare() {
 		s[m.place()] = append(s[m.place()], m)
+	}
+}
+
+func (s sharedMembers) remove(m *member) {
+	at := m.place()
+	if s[at] = slices.DeleteFunc(s[at], func(o *member) bool { return o == m }); len(s[at]) == 0 {
+		delete(s, at)
 	}
 }
 

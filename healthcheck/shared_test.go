@@ -22,7 +22,7 @@ func TestAServerOfSeveralSitesIsProbedOnce(t *testing.T) {
 	run(t, targets("a", "b", "c"), func(t *testing.T, c *Checker, f *farm, _ *bytes.Buffer) {
 		want := func(up bool, site string) {
 			t.Helper()
-			if v, known := c.Verdicts().Get()[Key{site, server}]; !known || v.Up != up {
+			if v, known := c.Verdicts().Get().Lookup(Key{site, server}); !known || v.Up != up {
 				t.Errorf("site %s: got %+v, want up = %v", site, v, up)
 			}
 		}

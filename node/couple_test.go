@@ -22,7 +22,7 @@ func TestASummaryOfManyDeadServersFitsAndCountsTheRest(t *testing.T) {
 	for i := range 100 {
 		verdicts[healthcheck.Key{Backend: "backend", Server: fmt.Sprintf("server%03d", i)}] = healthcheck.Verdict{}
 	}
-	b := summarize(failover.Summary{Level: 2, Version: "0.2.0"}, document.Running{}, summarizeServers(nil, verdicts))
+	b := summarize(failover.Summary{Level: 2, Version: "0.2.0"}, document.Running{}, new(serverSummarizer).summarize(nil, healthcheck.VerdictsOf(verdicts)))
 	var s failover.Summary
 	if err := json.Unmarshal(b, &s); err != nil {
 		t.Fatal(err)
@@ -105,7 +105,10 @@ func TestASummaryIsNotEncodedOnceForEachDeadServer(t *testing.T) {
 		verdicts[healthcheck.Key{Backend: "b", Server: fmt.Sprint(i)}] = healthcheck.Verdict{}
 	}
 	var meta []byte
-	if n := testing.AllocsPerRun(1, func() { meta = summarize(failover.Summary{}, document.Running{}, summarizeServers(nil, verdicts)) }); n > 2*servers {
+	down := healthcheck.VerdictsOf(verdicts)
+	if n := testing.AllocsPerRun(1, func() {
+		meta = summarize(failover.Summary{}, document.Running{}, new(serverSummarizer).summarize(nil, down))
+	}); n > 2*servers {
 		t.Errorf("%v allocations for %d servers", n, servers)
 	}
 	if s := failover.ReadSummary(meta); len(s.Down)+s.More != servers {
@@ -165,7 +168,7 @@ backend "two" {
 		for _, k := range x.down {
 			verdicts[k] = healthcheck.Verdict{}
 		}
-		if got := failover.ReadSummary(summarize(failover.Summary{}, document.Running{}, summarizeServers(c, verdicts))).Short; !slices.Equal(got, x.want) {
+		if got := failover.ReadSummary(summarize(failover.Summary{}, document.Running{}, new(serverSummarizer).summarize(c, healthcheck.VerdictsOf(verdicts)))).Short; !slices.Equal(got, x.want) {
 			t.Errorf("down %v: short of servers behind %v, want %v", x.down, got, x.want)
 		}
 	}

@@ -145,7 +145,7 @@ func TestASuccessorKeepsWhatItsPredecessorFoundDown(t *testing.T) {
 	if err := n.plane.Apply(dataplane.Desired{Config: c}); err != nil {
 		t.Fatal(err)
 	}
-	if v, known := n.plane.Verdicts().Get()[healthcheck.Key{Backend: "b", Server: "one"}]; !known || v.Up {
+	if v, known := n.plane.Verdicts().Get().Lookup(healthcheck.Key{Backend: "b", Server: "one"}); !known || v.Up {
 		t.Errorf("got %+v, want the server to be down", v)
 	}
 }

@@ -95,7 +95,7 @@ func TestCommandsChangeWhatTheyName(t *testing.T) {
 	t.Cleanup(wg.Wait)
 	wg.Go(func() {
 		a.Run(t.Context(), Sources{Log: slog.New(slog.DiscardHandler), Served: served, Stats: api.stats, Admins: api.admins,
-			Verdicts: func() map[healthcheck.Key]healthcheck.Verdict { return nil },
+			Verdicts: func() healthcheck.Verdicts { return healthcheck.Verdicts{} },
 			ServeAPI: func(ctx context.Context, l net.Listener) error {
 				context.AfterFunc(ctx, func() { _ = l.Close() })
 				return http.Serve(l, api)

@@ -35,7 +35,7 @@ type Sources struct {
 	Served   *watch.Value[*config.Config]                        // It is the configuration in force, with all servers.
 	Stats    func(wanted func(backend string) bool) engine.Stats // It has at least those; nil wants all.
 	Admins   func() []engine.ServerAdmin                         // It may be nil.
-	Verdicts func() map[healthcheck.Key]healthcheck.Verdict
+	Verdicts func() healthcheck.Verdicts
 
 	// These are nil without a cluster.
 	Dashboard func() string                             // It returns a URL, or "".

@@ -88,7 +88,7 @@ func running(t *testing.T, path string) (*Adapter, *watch.Value[*config.Config])
 	t.Cleanup(wg.Wait)
 	wg.Go(func() {
 		a.Run(t.Context(), Sources{Log: slog.New(slog.DiscardHandler), Served: served, Dashboard: func() string { return "https://lb1/" },
-			Stats: func(func(string) bool) engine.Stats { return stats }, Verdicts: func() map[healthcheck.Key]healthcheck.Verdict { return verdicts }})
+			Stats: func(func(string) bool) engine.Stats { return stats }, Verdicts: func() healthcheck.Verdicts { return healthcheck.VerdictsOf(verdicts) }})
 	})
 	a.closed.Wait(t.Context(), func(m map[string]error) bool { return m != nil })
 	return a, served

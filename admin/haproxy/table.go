@@ -130,7 +130,7 @@ func backendsOf(settings *config.HAProxy, proxy string) func(backend string) boo
 }
 
 // newTable leaves out what c and stats do not both have. They differ while a change is applied.
-func newTable(c *config.Config, stats engine.Stats, weighted map[[2]string]bool, verdicts map[healthcheck.Key]healthcheck.Verdict, now time.Time) *table {
+func newTable(c *config.Config, stats engine.Stats, weighted map[[2]string]bool, verdicts healthcheck.Verdicts, now time.Time) *table {
 	t := &table{settings: settingsOf(c), stats: stats, weighted: weighted, byKey: map[rowKey]*row{}, proxies: map[string]int{}, servers: map[string]int{}}
 	frontends, counted, streams := map[string]*config.Frontend{}, map[string]*engine.BackendStats{}, map[string]bool{}
 	for _, f := range c.Frontends {
@@ -275,7 +275,7 @@ func (t *table) addFrontend(conf *config.Frontend, f *engine.FrontendStats) {
 
 var algorithms = map[config.Balance]string{config.RoundRobin: "roundrobin", config.LeastConn: "leastconn", config.SourceHash: "source"}
 
-func (t *table) addBackend(conf *config.Backend, b *engine.BackendStats, http bool, verdicts map[healthcheck.Key]healthcheck.Verdict, now time.Time) {
+func (t *table) addBackend(conf *config.Backend, b *engine.BackendStats, http bool, verdicts healthcheck.Verdicts, now time.Time) {
 	r := t.row(cmp.Or(t.settings.Backends[b.Name], b.Name), "BACKEND", backendRow)
 	r.traffic(&b.Totals, http)
 	r.counts["scur"] += b.Active
@@ -310,7 +310,7 @@ func (t *table) addBackend(conf *config.Backend, b *engine.BackendStats, http bo
 			continue
 		}
 		own.members = slices.Insert(own.members, 0, m)
-		own.describeServer(s, verdicts[healthcheck.Key{Backend: b.Name, Server: server.Name}], now)
+		own.describeServer(s, verdicts.Of(healthcheck.Key{Backend: b.Name, Server: server.Name}), now)
 	}
 }
 

@@ -35,7 +35,7 @@ func TestTheTableOfOneProxyHasItsRowsOfTheWholeTable(t *testing.T) {
 			c.Backends, counted = append(c.Backends, b), append(counted, stats)
 		}
 		a := New()
-		a.from = Sources{Served: new(watch.Value[*config.Config]), Verdicts: func() map[healthcheck.Key]healthcheck.Verdict { return nil }}
+		a.from = Sources{Served: new(watch.Value[*config.Config]), Verdicts: func() healthcheck.Verdicts { return healthcheck.Verdicts{} }}
 		a.from.Served.Set(c)
 		a.from.Stats = func(wanted func(string) bool) (some engine.Stats) {
 			for _, b := range counted {

@@ -30,6 +30,7 @@ import (
 	"github.com/skeinlb/skein/internal/sources/resolve"
 	"github.com/skeinlb/skein/internal/watch"
 	"github.com/skeinlb/skein/node/internal/host"
+	"github.com/skeinlb/skein/state"
 )
 
 // Engine serves the traffic. *engine.Engine is one, and simulations have their own.
@@ -102,7 +103,7 @@ type Plane struct {
 
 	running     watch.Value[document.Running]
 	served      watch.Value[*config.Config]
-	admins      watch.Value[[]engine.ServerAdmin]
+	admins      watch.Value[map[state.ServerKey]state.Admin]
 	replaying   sync.Mutex // It bounds the memory of copies of the sample to one.
 	facts       watch.Value[fact.Set]
 	serverReach watch.Value[fitness.ServerReach]
@@ -116,15 +117,20 @@ type Plane struct {
 	members     watch.Value[[]netip.Addr] // These are the addresses of all nodes.
 	rates       rateMeter
 	logDrops    dropMeter
+	discovered  discovered
+	shown       watch.Value[[]*engine.Certificate] // The sources may show these.
 
-	healthMu      sync.Mutex      // It keeps older verdicts from overtaking newer ones.
-	healthVersion <-chan struct{} // It identifies the verdicts that were applied last. healthMu guards it.
+	healthMu      sync.Mutex                         // It keeps older verdicts from overtaking newer ones.
+	healthVersion <-chan struct{}                    // It identifies the verdicts that were applied last. healthMu guards it.
+	failing       healthcheck.Memo[[]netip.AddrPort] // The engine has the health of these backends. healthMu guards it.
 
 	// mu guards the following, and is held for a whole pass of the reconciler.
 	mu          sync.Mutex
-	applied     Desired  // what the engine has accepted
-	nameChanges uint64   // serverChanges when the servers were last filled in
-	ordered     []string // These ACME certificates are those of the configuration in force.
+	applied     Desired                      // what the engine has accepted
+	nameChanges uint64                       // serverChanges when the servers were last filled in
+	ordered     []string                     // See orderedWithMaps.
+	adminsSet   config.BackendMemo[struct{}] // The engine has applied.Admin for these backends.
+	refused     bool                         // The engine has failed to apply the last configuration.
 }
 
 // New returns a Plane that serves nothing yet.

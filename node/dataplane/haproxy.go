@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/skeinlb/skein/admin/haproxy"
+	"github.com/skeinlb/skein/engine"
 	"github.com/skeinlb/skein/internal/fact"
 )
 
@@ -15,8 +16,16 @@ import (
 func (p *Plane) ServeHAProxyTools(ctx context.Context, version string, dashboard func() string, serveAPI func(context.Context, net.Listener) error) {
 	p.adapter.Run(ctx, haproxy.Sources{
 		Node: p.opts.Node, Version: version, Log: p.log, Served: &p.served, Stats: p.statsOf, Verdicts: p.reportedVerdicts,
-		Dashboard: dashboard, ServeAPI: serveAPI, Admins: p.admins.Get,
+		Dashboard: dashboard, ServeAPI: serveAPI, Admins: p.changedAdmins,
 	})
+}
+
+// changedAdmins returns the admin states that operators have set, in no order.
+func (p *Plane) changedAdmins() (all []engine.ServerAdmin) {
+	for key, a := range p.admins.Get() {
+		all = append(all, serverAdmin(key, a))
+	}
+	return all
 }
 
 // RunEngine runs the engine until ctx ends. The adapter is one of its servers, and ends with it.

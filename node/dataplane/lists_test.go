@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/skeinlb/skein/config"
+	"github.com/skeinlb/skein/healthcheck"
 	"github.com/skeinlb/skein/internal/fact"
 	"github.com/skeinlb/skein/state"
 )
@@ -89,7 +90,7 @@ backend "db" {
 }
 
 func TestAFullDatabaseIsAnAlarm(t *testing.T) {
-	got := fullAlarms(Verdicts{{Backend: "db", Server: "a"}: {Up: true, Full: true}, {Backend: "db", Server: "b"}: {Up: true}})
+	got := fullAlarms(healthcheck.VerdictsOf(byKey{{Backend: "db", Server: "a"}: {Up: true, Full: true}, {Backend: "db", Server: "b"}: {Up: true}}))
 	if len(got) != 1 || got[0].Code != "server_full" || got[0].Subject != "db/a" {
 		t.Errorf("got %+v", got)
 	}

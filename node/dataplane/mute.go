@@ -43,7 +43,7 @@ func (p *Plane) watchMute(ctx context.Context) {
 			groups[b.Name] = cmp.Or(knownGroups[b.Name], &mute.Group{})
 			for _, server := range b.Servers {
 				key := healthcheck.Key{Backend: b.Name, Server: server.Name}
-				if !verdicts[key].Up {
+				if !verdicts.Of(key).Up {
 					continue // Its check knows the cause, and will also know when that is gone.
 				}
 				s := cmp.Or(knownServers[server.Live], &mute.Server{})
@@ -78,7 +78,7 @@ func (p *Plane) setMute(down map[healthcheck.Key]time.Time) {
 		return
 	}
 	p.mute.Set(down)
-	p.engine.SetHealth(serverHealth(p.served.Get(), p.servedVerdicts()))
+	p.applyHealthLocked()
 }
 
 // withMute returns the verdicts with the mute servers down.

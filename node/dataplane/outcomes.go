@@ -51,7 +51,7 @@ func (p *Plane) markChange(c *config.Config) {
 // those that this node has not probed: a standby never probes a server without a check.
 func backendsDown(verdicts Verdicts) map[string]bool {
 	down, probed := map[string]bool{}, map[string]bool{}
-	for key, v := range verdicts {
+	for key, v := range verdicts.All() {
 		others, known := down[key.Backend]
 		down[key.Backend] = (others || !known) && v.Probed && !v.Up && !v.Pending
 		probed[key.Backend] = probed[key.Backend] || v.Probed

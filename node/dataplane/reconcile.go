@@ -12,7 +12,6 @@ import (
 
 	"github.com/skeinlb/skein/engine"
 	"github.com/skeinlb/skein/engine/plan"
-	"github.com/skeinlb/skein/healthcheck"
 	"github.com/skeinlb/skein/internal/config"
 	"github.com/skeinlb/skein/internal/sources/discovery"
 	"github.com/skeinlb/skein/internal/watch"
@@ -48,7 +47,7 @@ type Desired struct {
 // stays in force; the other parts of d are applied all the same, unless the Plane is strict.
 func (p *Plane) Apply(d Desired) error {
 	if d.Config != nil && p.opts.Strict && p.served.Get() != nil {
-		p.sources.SetCertificates(chainsOf(d.Certificates))
+		p.showToSources(d.Certificates)
 		if errs := p.Unreadable(context.Background(), d.Config); len(errs) > 0 {
 			return errors.Join(errs...)
 		}
@@ -62,7 +61,8 @@ func (p *Plane) Apply(d Desired) error {
 // findServers begins to follow the DNS names and sources of c, and waits a bounded time for new
 // ones.
 func (p *Plane) findServers(c *config.Config, certs []*engine.Certificate) {
-	p.sources.SetCertificates(chainsOf(certs))
+	p.showToSources(certs)
+	c, _ = p.discovered.part(c)
 	var wg sync.WaitGroup
 	wg.Go(func() { p.sources.Set(c) })
 	p.names.Set(context.Background(), c)
@@ -71,6 +71,16 @@ func (p *Plane) findServers(c *config.Config, certs []*engine.Certificate) {
 
 // serverChanges is a number that grows when DNS or a source has other servers.
 func (p *Plane) serverChanges() uint64 { return p.names.Changes().Get() + p.sources.Changes().Get() }
+
+// showToSources sets the certificates that sources may ask for.
+func (p *Plane) showToSources(certs []*engine.Certificate) {
+	p.shown.Update(func(was []*engine.Certificate) []*engine.Certificate {
+		if !slices.Equal(certs, was) {
+			p.sources.SetCertificates(chainsOf(certs))
+		}
+		return certs
+	})
+}
 
 func chainsOf(certs []*engine.Certificate) map[string][]tls.Certificate {
 	chains := make(map[string][]tls.Certificate, len(certs))
@@ -96,13 +106,15 @@ func (p *Plane) reconcile(d Desired) (err error) {
 	p.applyTicketKeys(d.TicketKeys)
 	p.applyChallenges(d.Challenges, d.ChallengeIndex)
 
-	sameAdmin, before := maps.Equal(p.applied.Admin, d.Admin), p.served.Get()
+	if !maps.Equal(p.applied.Admin, d.Admin) {
+		p.adminsSet = config.BackendMemo[struct{}]{}
+	}
 	p.applied.Admin, p.applied.Lists, p.applied.Maps = d.Admin, d.Lists, d.Maps // for preset
 	// A new plan has these from its first request on.
 	if d.Splits != nil {
 		p.engine.SetSplits(d.Splits)
 	}
-	if was := p.applied.Config; d.Config == nil && was != nil && !slices.Equal(p.ordered, p.certified(was).Managed()) {
+	if was := p.applied.Config; d.Config == nil && was != nil && !slices.Equal(p.ordered, p.orderedWithMaps(was)) {
 		d.Config = was // A map has other hosts.
 	}
 	if d.Config != nil {
@@ -114,10 +126,7 @@ func (p *Plane) reconcile(d Desired) (err error) {
 	if served == nil {
 		return err
 	}
-	if !sameAdmin || served != before {
-		p.admins.Set(admins(served, d.Admin))
-		p.engine.SetAdmins(p.admins.Get())
-	}
+	p.applyAdmins(served)
 	for name, entries := range d.Lists {
 		p.engine.SetList(name, entries)
 	}
@@ -125,7 +134,7 @@ func (p *Plane) reconcile(d Desired) (err error) {
 		p.engine.SetMap(name, entries)
 	}
 	if d.Config != nil && err == nil {
-		p.checker.Set(healthcheck.Targets(served))
+		p.checker.Follow(served)
 		p.applyHealth()
 	}
 	if p.kernel != nil {
@@ -142,9 +151,8 @@ func (p *Plane) applyCertificates(certs []*engine.Certificate) error {
 		p.log.Error("cannot load certificates", "why", err)
 		return err
 	}
-	chains := chainsOf(certs)
-	p.checker.SetCertificates(chains)
-	p.sources.SetCertificates(chains)
+	p.checker.SetCertificates(chainsOf(certs))
+	p.showToSources(certs)
 	p.applied.Certificates = certs
 	return nil
 }
@@ -179,18 +187,24 @@ func (p *Plane) applyConfig(c *config.Config) error {
 		}
 	}
 	changes := p.serverChanges()
-	resolved, err := p.adapter.Fill(p.certified(p.sources.Fill(p.names.Fill(c))), p.served.Get())
+	resolved, err := p.adapter.Fill(p.certified(p.fill(c)), p.served.Get())
 	if err != nil {
 		return err
 	}
 	resolved = withoutBinds(resolved, p.opts.Colocated)
 	p.markChange(c)
 	if err := p.engine.Apply(resolved); err != nil {
+		p.refused = true
 		return err
 	}
-	p.applied.Config, p.nameChanges, p.ordered = c, changes, resolved.Managed()
+	if p.refused { // The engine may have dropped servers before it failed, and their state with them.
+		p.refused, p.adminsSet = false, config.BackendMemo[struct{}]{}
+		p.forgetHealth()
+	}
+	p.applied.Config, p.nameChanges, p.ordered = c, changes, p.orderedWithMaps(c)
 	p.served.Set(resolved)
-	p.sources.InForce(c)
+	part, _ := p.discovered.part(c)
+	p.sources.InForce(part)
 	return nil
 }
 
@@ -199,36 +213,61 @@ func (p *Plane) certified(c *config.Config) *config.Config {
 	return c.WithMapCertificates(func(name string) []config.MapEntry { return p.applied.Maps[name] })
 }
 
+// orderedWithMaps returns the ACME certificates of c if a map orders some of them, because those
+// change without a revision. The caller holds p.mu.
+func (p *Plane) orderedWithMaps(c *config.Config) []string {
+	if with := p.certified(c); with != c {
+		return with.Managed()
+	}
+	return nil
+}
+
 // preset returns what the engine needs before it accepts its first client: in an upgrade, clients
 // already wait on the sockets. The engine calls it within applyConfig.
 func (p *Plane) preset(c *config.Config) engine.Preset {
-	p.checker.Set(healthcheck.Targets(c)) // The verdicts begin with the seeds.
-	return engine.Preset{
-		Admins: admins(c, p.applied.Admin), Health: serverHealth(c, p.checker.Verdicts().Get()),
-		Lists: p.applied.Lists, Maps: p.applied.Maps,
+	p.checker.Follow(c) // The verdicts begin with the seeds.
+	preset, verdicts := engine.Preset{Lists: p.applied.Lists, Maps: p.applied.Maps}, p.checker.Verdicts().Get()
+	for _, b := range c.Backends {
+		preset.Admins, preset.Health = appendAdmins(preset.Admins, b, p.applied.Admin), appendHealth(preset.Health, b, verdicts)
+	}
+	return preset
+}
+
+// applyAdmins gives the engine the admin states that it lacks. The caller holds p.mu.
+func (p *Plane) applyAdmins(served *config.Config) {
+	var changed []engine.ServerAdmin
+	p.adminsSet.Update(served.Backends, func(b *config.Backend) struct{} {
+		changed = appendAdmins(changed, b, p.applied.Admin)
+		return struct{}{}
+	})
+	p.admins.Set(p.applied.Admin)
+	if len(changed) > 0 {
+		p.engine.SetAdmins(changed)
 	}
 }
 
-// admins returns the admin state of every server of c.
-func admins(c *config.Config, set map[state.ServerKey]state.Admin) []engine.ServerAdmin {
-	all := make([]engine.ServerAdmin, 0, countServers(c))
-	for _, b := range c.Backends {
-		for _, s := range b.Servers {
-			a, isSet := set[state.ServerKey{Backend: b.Name, Server: s.Name}]
-			if !isSet {
-				a = state.Default
-			}
-			one := engine.ServerAdmin{Backend: b.Name, Server: s.Name, State: plan.Enabled, Weight: a.Weight}
-			switch a.State {
-			case state.Drain:
-				one.State = plan.Drain
-			case state.Disabled:
-				one.State = plan.Disabled
-			}
-			all = append(all, one)
+// appendAdmins appends the admin state of every server of b.
+func appendAdmins(all []engine.ServerAdmin, b *config.Backend, set map[state.ServerKey]state.Admin) []engine.ServerAdmin {
+	for _, s := range b.Servers {
+		key := state.ServerKey{Backend: b.Name, Server: s.Name}
+		a, isSet := set[key]
+		if !isSet {
+			a = state.Default
 		}
+		all = append(all, serverAdmin(key, a))
 	}
 	return all
+}
+
+func serverAdmin(key state.ServerKey, a state.Admin) engine.ServerAdmin {
+	one := engine.ServerAdmin{Backend: key.Backend, Server: key.Server, State: plan.Enabled, Weight: a.Weight}
+	switch a.State {
+	case state.Drain:
+		one.State = plan.Drain
+	case state.Disabled:
+		one.State = plan.Disabled
+	}
+	return one
 }
 
 func countServers(c *config.Config) (n int) {

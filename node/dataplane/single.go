@@ -57,13 +57,9 @@ func (p *Plane) Exclude(why map[healthcheck.Key]string) {
 // withExcluded returns the verdicts with the excluded servers down. They lose their sessions as a
 // demoted primary does.
 func (p *Plane) withExcluded(verdicts Verdicts) Verdicts {
-	excluded := p.excluded.Get()
-	if len(excluded) == 0 {
-		return verdicts
-	}
-	verdicts = maps.Clone(verdicts)
-	for key, why := range excluded {
-		v := verdicts[key]
+	down := map[healthcheck.Key]healthcheck.Verdict{}
+	for key, why := range p.excluded.Get() {
+		v := verdicts.Of(key)
 		if !v.Up {
 			continue
 		}
@@ -71,9 +67,9 @@ func (p *Plane) withExcluded(verdicts Verdicts) Verdicts {
 			v.Why, v.Excluded = why, true
 		}
 		v.Up, v.Demoted = false, true
-		verdicts[key] = v
+		down[key] = v
 	}
-	return verdicts
+	return verdicts.With(down)
 }
 
 // VIPsBefore returns the names of the VIPs whose frontends use one of the backends.

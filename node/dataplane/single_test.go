@@ -25,7 +25,7 @@ func TestADemotedPrimaryKeepsItsSessionsUntilAnotherPasses(t *testing.T) {
 		if c.excluded {
 			p.excluded.Set(map[healthcheck.Key]string{old: "it is a second primary"})
 		}
-		for _, h := range serverHealth(conf, p.withExcluded(Verdicts{old: c.old, next: c.next})) {
+		for _, h := range appendHealth(nil, conf.Backends[0], p.withExcluded(healthcheck.VerdictsOf(byKey{old: c.old, next: c.next}))) {
 			if isOld := h.Server == old.Server; h.Replaced != (isOld && c.replaced) || isOld && h.Usable {
 				t.Errorf("%s: got %+v", name, h)
 			}

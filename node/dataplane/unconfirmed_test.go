@@ -31,20 +31,20 @@ func TestAContainerIsDownWhileItsNameLacksItsAddress(t *testing.T) {
 	}
 	p.Plans().Set(&plan.Plan{Config: c})
 	key := func(server string) healthcheck.Key { return healthcheck.Key{Backend: "b", Server: server} }
-	checked := Verdicts{key("moved"): {Up: true}, key("replica"): {Up: true}, key("wiki"): {Up: true}}
+	checked := healthcheck.VerdictsOf(byKey{key("moved"): {Up: true}, key("replica"): {Up: true}, key("wiki"): {Up: true}})
 
 	since := time.Unix(1000, 0)
 	p.names.Unconfirmed().Set(map[resolve.Lease]time.Time{{Host: "app", Address: address}: since})
 	got := p.withUnconfirmed(checked)
-	if v := got[key("moved")]; v.Up || !v.Since.Equal(since) || !strings.Contains(v.Why, "Docker") {
+	if v := got.Of(key("moved")); v.Up || !v.Since.Equal(since) || !strings.Contains(v.Why, "Docker") {
 		t.Errorf("got %+v, want it down since the name has lacked the address", v)
 	}
-	if !got[key("replica")].Up || !got[key("wiki")].Up {
+	if !got.Of(key("replica")).Up || !got.Of(key("wiki")).Up {
 		t.Errorf("another address or name is down too: %+v", got)
 	}
 
 	p.names.Unconfirmed().Set(nil)
-	if v := p.withUnconfirmed(checked)[key("moved")]; !v.Up {
+	if v := p.withUnconfirmed(checked).Of(key("moved")); !v.Up {
 		t.Errorf("got %+v after the name has confirmed the address, want it up", v)
 	}
 }

@@ -220,7 +220,7 @@ backend "unchecked" {
 	go func() { ended <- s.Run(ctx, time.Second) }()
 	go func() { ended <- s.ServeMetrics(ctx, l, "1.2.3") }()
 	if _, err := s.plane.Verdicts().Wait(ctx, func(v dataplane.Verdicts) bool {
-		return !v[healthcheck.Key{Backend: "s", Server: "ill"}].Up && v[healthcheck.Key{Backend: "s", Server: "well"}].Checks > 0
+		return !v.Of(healthcheck.Key{Backend: "s", Server: "ill"}).Up && v.Of(healthcheck.Key{Backend: "s", Server: "well"}).Checks > 0
 	}); err != nil {
 		t.Fatal(err)
 	}

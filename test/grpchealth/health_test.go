@@ -63,9 +63,9 @@ func ask(t *testing.T, at netip.AddrPort, service string) (why string, up bool) 
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
 	go func() { _ = checker.Run(ctx) }() // It ends with ctx.
-	verdicts, err := checker.Verdicts().Wait(ctx, func(all map[healthcheck.Key]healthcheck.Verdict) bool { return all[key].Probed })
+	verdicts, err := checker.Verdicts().Wait(ctx, func(all healthcheck.Verdicts) bool { return all.Of(key).Probed })
 	if err != nil {
 		t.Fatal(err)
 	}
-	return verdicts[key].Why, verdicts[key].Up
+	return verdicts.Of(key).Why, verdicts.Of(key).Up
 }

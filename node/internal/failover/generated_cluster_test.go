@@ -46,7 +46,7 @@ type modelHost struct {
 	old      bool // It reports only what 0.10.0 does.
 	judge    serverreach.Judge
 	checks   []modelCheck
-	verdicts serverreach.Verdicts
+	verdicts map[healthcheck.Key]healthcheck.Verdict
 	routes   bool
 	served   bool
 	port     lagging // The probes of the peers fail.
@@ -79,7 +79,7 @@ func newModelCluster(c *config.Config, s sickhosts.Situation, r *rand.Rand) *mod
 		idle:  s.Idle,
 	}
 	for i := range s.Hosts {
-		h := &modelHost{name: fmt.Sprint("lb", i), old: s.OldPeer.Includes(i, 0), verdicts: serverreach.Verdicts{}}
+		h := &modelHost{name: fmt.Sprint("lb", i), old: s.OldPeer.Includes(i, 0), verdicts: map[healthcheck.Key]healthcheck.Verdict{}}
 		h.judge.HasRoute = func(netip.Addr) bool { return h.routes }
 		for _, server := range m.world.Servers {
 			b := c.Backends[server.Site]
@@ -180,8 +180,9 @@ func (m *modelCluster) report(h *modelHost) bool {
 	}
 	s := Summary{Runs: 1, Rank: &RankReport{Served: h.port.found && h.served}}
 	s.Rank.setFound(reportFacts(facts, m.view.Scope.VIPs))
-	s.Unserved, s.UnservedKnown = serverreach.Unserved(m.view.Config, h.verdicts)
-	s.servers = h.judge.Reach(m.view.Config, modelAddresses[:len(m.hosts)], h.verdicts)
+	verdicts := healthcheck.VerdictsOf(h.verdicts)
+	s.Unserved, s.UnservedKnown = new(serverreach.Outages).Unserved(m.view.Config, verdicts)
+	s.servers = h.judge.Reach(m.view.Config, modelAddresses[:len(m.hosts)], verdicts)
 	if h.old {
 		s.servers.Partial = nil
 	}

@@ -19,9 +19,19 @@ type Judge struct {
 	config  *config.Config
 	members []netip.Addr
 
-	vips        []vipServers      // sorted by VIP
-	units       []vipServers      // the same VIPs, with the servers of their groups
-	withBackups []*config.Backend // They have a check, and both kinds of servers.
+	ranked []rankedVIP  // sorted by name
+	vips   []vipServers // those of ranked that have a remote server
+	units  []vipServers // the same VIPs, with the servers of their groups
+
+	lacksPrimary healthcheck.Memo[bool]
+}
+
+// rankedVIP is a VIP that is not routed, with the servers of each backend behind it.
+type rankedVIP struct {
+	name     string
+	interval time.Duration // the longest of its own checks
+	own      []backendServers
+	group    []backendServers // It is nil without a group.
 }
 
 // vipServers has the servers whose checks show whether this host can serve a VIP.
@@ -114,9 +124,35 @@ func (j *Judge) judge(vips []vipServers, verdicts Verdicts) fitness.ServerReach 
 // ReadsRoutes reports whether the last result depends on the host's routes.
 func (j *Judge) ReadsRoutes() bool { return j.HasRoute != nil && len(j.vips) > 0 }
 
-// list sorts the servers behind each VIP that is not routed.
+// list sorts the servers behind each VIP that is not routed. If only servers have changed, it looks
+// only at their backends.
 func (j *Judge) list(c *config.Config, members []netip.Addr) {
-	j.config, j.members, j.vips, j.units, j.withBackups = c, members, nil, nil, nil
+	if positions, ok := config.ChangedServers(j.config, c); ok && slices.Equal(members, j.members) {
+		changed := map[string]*config.Backend{}
+		for _, i := range positions {
+			changed[c.Backends[i].Name] = c.Backends[i]
+		}
+		for _, v := range j.ranked {
+			v.update(changed, members)
+		}
+	} else {
+		j.ranked = rankedVIPs(c, members)
+	}
+	j.config, j.members, j.vips, j.units = c, members, nil, nil
+	for _, v := range j.ranked {
+		own := joinServers(v.name, v.own)
+		if own.remote == nil {
+			continue
+		}
+		unit := own
+		if v.group != nil {
+			unit = joinServers(v.name, v.group)
+		}
+		j.vips, j.units = append(j.vips, own), append(j.units, unit)
+	}
+}
+
+func rankedVIPs(c *config.Config, members []netip.Addr) (all []rankedVIP) {
 	behind, ofGroup := map[string][]*config.Backend{}, map[string][]*config.Backend{}
 	for _, v := range c.VIPs {
 		behind[v.Name] = c.BackendsBehind(v.Name)
@@ -128,22 +164,21 @@ func (j *Judge) list(c *config.Config, members []netip.Addr) {
 	}
 	byName := func(a, b *config.VIP) int { return cmp.Compare(a.Name, b.Name) }
 	for _, v := range slices.SortedFunc(slices.Values(c.VIPs), byName) {
-		interval := longestInterval(behind[v.Name])
-		own := serversOf(v.Name, behind[v.Name], interval, members)
-		if own.remote == nil || v.Routed() {
-			continue
+		if interval := longestInterval(behind[v.Name]); !v.Routed() {
+			own, group := serversOfEach(behind[v.Name], interval, members), serversOfEach(ofGroup[v.Group], interval, members)
+			all = append(all, rankedVIP{v.Name, interval, own, group})
 		}
-		unit := own
-		if v.Group != "" {
-			unit = serversOf(v.Name, ofGroup[v.Group], interval, members)
-		}
-		j.vips, j.units = append(j.vips, own), append(j.units, unit)
 	}
-	isPrimary := func(s *config.Server) bool { return !s.Backup }
-	isBackup := func(s *config.Server) bool { return s.Backup }
-	for _, b := range c.Backends {
-		if b.Check != nil && slices.ContainsFunc(b.Servers, isPrimary) && slices.ContainsFunc(b.Servers, isBackup) {
-			j.withBackups = append(j.withBackups, b)
+	return all
+}
+
+// update sorts the servers of some backends again, which are given by name.
+func (v rankedVIP) update(changed map[string]*config.Backend, members []netip.Addr) {
+	for _, parts := range [][]backendServers{v.own, v.group} {
+		for i := range parts {
+			if b := changed[parts[i].backend]; b != nil {
+				parts[i] = serversOf(b, v.interval, members)
+			}
 		}
 	}
 }
@@ -155,7 +190,7 @@ func HasOtherServers(c *config.Config, vip string, group []string, members []net
 	for _, name := range group {
 		backends = append(backends, c.BackendsBehind(name)...)
 	}
-	v := serversOf(vip, backends, longestInterval(c.BackendsBehind(vip)), members)
+	v := joinServers(vip, serversOfEach(backends, longestInterval(c.BackendsBehind(vip)), members))
 	// The configuration lacks the servers that DNS or a source has listed.
 	unchecked := func(b *config.Backend) bool { return b.Check == nil && b.Files == nil }
 	return v.local != nil || v.unknown || slices.ContainsFunc(backends, unchecked)
@@ -170,32 +205,59 @@ func longestInterval(backends []*config.Backend) (longest time.Duration) {
 	return longest
 }
 
-// serversOf lists the checked servers by which a VIP is judged. One on this host responds whatever
-// the network does. All nodes must judge by the same servers, so those on the other members count
-// as local too, unless there are no remote ones.
+// backendServers is the share of one backend in a vipServers.
+type backendServers struct {
+	backend                  string
+	remote, local, onMembers []checkedServer
+
+	unchecked, unknown, needsRemote bool
+}
+
+func serversOfEach(backends []*config.Backend, interval time.Duration, members []netip.Addr) (all []backendServers) {
+	for _, b := range backends {
+		all = append(all, serversOf(b, interval, members))
+	}
+	return all
+}
+
+// serversOf sorts the servers of b by their places.
 //
 // The ranking waits only for the VIP's own checks, which run at least once in interval. So a slower
 // check elsewhere in its group counts as none: its last result may be older than the fault.
-func serversOf(vip string, backends []*config.Backend, interval time.Duration, members []netip.Addr) vipServers {
-	v := vipServers{vip: vip}
-	var onMembers []checkedServer
-	for _, b := range backends {
-		hasRemote, hasLocalPrimary := false, false
-		for _, s := range b.Servers {
-			switch at := s.Address.Addr(); {
-			case b.Check == nil, b.Check.Interval > interval, s.Root != "":
-				v.unchecked, v.unknown = true, v.unknown || s.Root == ""
-			case s.Socket != "", at.IsLoopback():
-				v.local = append(v.local, checkedServer{b.Name, s})
-			case slices.Contains(members, at):
-				onMembers = append(onMembers, checkedServer{b.Name, s})
-			default:
-				v.remote, hasRemote = append(v.remote, checkedServer{b.Name, s}), true
-				continue
-			}
-			hasLocalPrimary = hasLocalPrimary || !s.Backup
+func serversOf(b *config.Backend, interval time.Duration, members []netip.Addr) backendServers {
+	v, hasLocalPrimary := backendServers{backend: b.Name}, false
+	for _, s := range b.Servers {
+		switch at := s.Address.Addr(); {
+		case b.Check == nil, b.Check.Interval > interval, s.Root != "":
+			v.unchecked, v.unknown = true, v.unknown || s.Root == ""
+		case s.Socket != "", at.IsLoopback():
+			v.local = append(v.local, checkedServer{b.Name, s})
+		case slices.Contains(members, at):
+			v.onMembers = append(v.onMembers, checkedServer{b.Name, s})
+		default:
+			v.remote = append(v.remote, checkedServer{b.Name, s})
+			continue
 		}
-		v.needsRemote = v.needsRemote || hasRemote && !hasLocalPrimary
+		hasLocalPrimary = hasLocalPrimary || !s.Backup
+	}
+	v.needsRemote = v.remote != nil && !hasLocalPrimary
+	return v
+}
+
+// joinServers lists the checked servers by which a VIP is judged. One on this host responds whatever
+// the network does. All nodes must judge by the same servers, so those on the other members count
+// as local too, unless there are no remote ones.
+func joinServers(vip string, parts []backendServers) vipServers {
+	v, remote := vipServers{vip: vip}, 0
+	for i := range parts {
+		remote += len(parts[i].remote)
+	}
+	v.remote = slices.Grow(v.remote, remote)
+	var onMembers []checkedServer
+	for i := range parts {
+		p := &parts[i]
+		v.remote, v.local, onMembers = append(v.remote, p.remote...), append(v.local, p.local...), append(onMembers, p.onMembers...)
+		v.unchecked, v.unknown, v.needsRemote = v.unchecked || p.unchecked, v.unknown || p.unknown, v.needsRemote || p.needsRemote
 	}
 	if v.remote == nil {
 		v.remote = onMembers
@@ -219,7 +281,7 @@ const (
 // ranking waits as long as the verdicts need.
 func bestResponse(servers []checkedServer, verdicts Verdicts) (best response, cause string) {
 	for _, s := range servers {
-		switch last, seen := verdicts[healthcheck.Key{Backend: s.backend, Server: s.Name}]; {
+		switch last, seen := verdicts.Lookup(healthcheck.Key{Backend: s.backend, Server: s.Name}); {
 		case s.Lost():
 			cause = cmp.Or(cause, "the server has no address")
 		case last.Answered:
@@ -237,12 +299,24 @@ func bestResponse(servers []checkedServer, verdicts Verdicts) (best response, ca
 	return best, cause
 }
 
+// withoutPrimary returns the checked backends that have backups, and no primary server that is up.
 func (j *Judge) withoutPrimary(verdicts Verdicts) (names []string) {
-	for _, b := range j.withBackups {
-		if !slices.ContainsFunc(b.Servers, func(s *config.Server) bool { return !s.Backup && IsUp(b, s, verdicts) }) {
-			names = append(names, b.Name)
+	if j.config == nil {
+		return nil
+	}
+	for i, lacks := range j.lacksPrimary.Update(j.config.Backends, verdicts, func(b *config.Backend) bool { return lacksPrimary(b, verdicts) }) {
+		if lacks {
+			names = append(names, j.config.Backends[i].Name)
 		}
 	}
 	slices.Sort(names)
 	return names
+}
+
+func lacksPrimary(b *config.Backend, verdicts Verdicts) bool {
+	isPrimary := func(s *config.Server) bool { return !s.Backup }
+	isBackup := func(s *config.Server) bool { return s.Backup }
+	serves := func(s *config.Server) bool { return !s.Backup && IsUp(b, s, verdicts) }
+	hasBoth := slices.ContainsFunc(b.Servers, isBackup) && slices.ContainsFunc(b.Servers, isPrimary)
+	return b.Check != nil && hasBoth && !slices.ContainsFunc(b.Servers, serves)
 }

@@ -13,6 +13,8 @@ import (
 	"github.com/skeinlb/skein/internal/fitness"
 )
 
+type byKey = map[healthcheck.Key]healthcheck.Verdict
+
 func TestWhichChecksShowThatAHostReachesNoServer(t *testing.T) {
 	const remote, other, member, local = "198.51.100.1:80", "198.51.100.2:80", "192.0.2.1:80", "127.0.0.1:80"
 	const localBackup = "127.0.0.1:8080"
@@ -41,7 +43,7 @@ func TestWhichChecksShowThatAHostReachesNoServer(t *testing.T) {
 		"no route":               {servers{remote: passes, local: passes}, true, "failing no-route remote-failing network unreachable"},
 	} {
 		text := "vip \"v\" { address = \"192.0.2.10/24\" }\nfrontend \"f\" {\nvip = \"v\"\nhttp = 81\nbackend = \"b\"\n}\nbackend \"b\" {\ncheck \"tcp\" {}\n"
-		verdicts := Verdicts{}
+		verdicts := byKey{}
 		for address, v := range c.servers {
 			server := fmt.Sprint("s", len(verdicts))
 			text += fmt.Sprintf("server %q {\naddress = %q\nbackup = %t\n}\n", server, address, address == localBackup)
@@ -52,8 +54,8 @@ func TestWhichChecksShowThatAHostReachesNoServer(t *testing.T) {
 			t.Fatal(problems)
 		}
 		judge := Judge{HasRoute: func(netip.Addr) bool { return !c.noRoute }}
-		judge.Reach(conf, nil, verdicts) // The members are known only later.
-		r := judge.Reach(conf, []netip.Addr{netip.MustParseAddrPort(member).Addr()}, verdicts)
+		judge.Reach(conf, nil, healthcheck.VerdictsOf(verdicts)) // The members are known only later.
+		r := judge.Reach(conf, []netip.Addr{netip.MustParseAddrPort(member).Addr()}, healthcheck.VerdictsOf(verdicts))
 		if judge.ReadsRoutes() == (name == "all are on loopback") {
 			t.Errorf("%s: the routes matter: %v", name, judge.ReadsRoutes())
 		}
@@ -104,21 +106,21 @@ func TestAVIPIsJudgedByTheServersOfItsGroup(t *testing.T) {
 			t.Fatal(problems)
 		}
 		passes := healthcheck.Verdict{Up: true, Checks: 1}
-		r := new(Judge).Reach(conf, nil, Verdicts{
+		r := new(Judge).Reach(conf, nil, healthcheck.VerdictsOf(byKey{
 			{Backend: "main", Server: "s"}: passes, {Backend: "small", Server: "l"}: passes,
 			{Backend: "small", Server: "s"}: {Checks: 1, Failing: true, Rejected: c.refuses},
-		})
+		}))
 		if got := *r.Partial.ByUnit; fmt.Sprint(got) != fmt.Sprint(c.want) {
 			t.Errorf("%s: got %+v, want %+v", name, got, c.want)
 		}
 		// Either set of lists is incomplete while one of its servers has no result.
 		for backend, matters := range map[string]bool{"small": true, "main": c.main == remote || c.group == "b" && c.beside == ""} {
-			verdicts := Verdicts{
+			verdicts := byKey{
 				{Backend: "main", Server: "s"}: passes, {Backend: "small", Server: "l"}: passes,
 				{Backend: "small", Server: "s"}: {Checks: 1, Failing: true},
 			}
 			verdicts[healthcheck.Key{Backend: backend, Server: "s"}] = healthcheck.Verdict{Up: true}
-			if known := new(Judge).Reach(conf, nil, verdicts).Known; known == matters {
+			if known := new(Judge).Reach(conf, nil, healthcheck.VerdictsOf(verdicts)).Known; known == matters {
 				t.Errorf("%s: the reach is known without a result of %s: %v", name, backend, known)
 			}
 		}
@@ -133,7 +135,7 @@ func TestAVIPIsJudgedByTheServersOfItsGroup(t *testing.T) {
 }
 
 func TestTheOldestOutageIsReportedFirst(t *testing.T) {
-	c, verdicts := &config.Config{}, Verdicts{}
+	c, verdicts := &config.Config{}, byKey{}
 	for name, failed := range map[string][]int64{"a": {1, 3}, "b": {3}, "c": {2, 1}} {
 		b := &config.Backend{Name: name, Check: &config.Check{}}
 		for i, second := range failed {
@@ -142,14 +144,14 @@ func TestTheOldestOutageIsReportedFirst(t *testing.T) {
 		}
 		c.Backends = append(c.Backends, b)
 	}
-	if got, _ := Unserved(c, verdicts); !slices.Equal(got, []string{"c", "a", "b"}) {
+	if got, _ := new(Outages).Unserved(c, healthcheck.VerdictsOf(verdicts)); !slices.Equal(got, []string{"c", "a", "b"}) {
 		t.Errorf("got %q", got)
 	}
 }
 
 // All servers are down, and the backends are not in the order of their names.
 func TestOnlyCheckedBackendsAreListed(t *testing.T) {
-	c, verdicts := &config.Config{}, Verdicts{}
+	c, verdicts := &config.Config{}, byKey{}
 	for _, b := range []*config.Backend{{Name: "c", Check: &config.Check{}}, {Name: "b"}, {Name: "a", Check: &config.Check{}}} {
 		b.Servers = []*config.Server{{Name: "primary"}, {Name: "backup", Backup: true}}
 		for _, s := range b.Servers {
@@ -158,8 +160,8 @@ func TestOnlyCheckedBackendsAreListed(t *testing.T) {
 		c.Backends = append(c.Backends, b)
 	}
 	var judge Judge
-	unserved, _ := Unserved(c, verdicts)
-	noPrimary := judge.Reach(c, nil, verdicts).Partial.NoPrimary
+	unserved, _ := new(Outages).Unserved(c, healthcheck.VerdictsOf(verdicts))
+	noPrimary := judge.Reach(c, nil, healthcheck.VerdictsOf(verdicts)).Partial.NoPrimary
 	if want := []string{"a", "c"}; !slices.Equal(unserved, want) || !slices.Equal(noPrimary, want) {
 		t.Errorf("%q have no server, and %q no primary one; want %q", unserved, noPrimary, want)
 	}

@@ -171,7 +171,7 @@ func (s *Switch) report(v *state.View, served *config.Config, leads bool, c clus
 }
 
 // serversOf returns the servers of b in the order in which they are chosen: backups last.
-func serversOf(b *config.Backend, v *state.View, verdicts map[healthcheck.Key]healthcheck.Verdict) []serverReport {
+func serversOf(b *config.Backend, v *state.View, verdicts healthcheck.Verdicts) []serverReport {
 	if b == nil {
 		return nil
 	}
@@ -182,7 +182,7 @@ func serversOf(b *config.Backend, v *state.View, verdicts map[healthcheck.Key]he
 		}
 		r := serverReport{Name: s.Name, Address: addressOf(s), Health: up}
 		admin := v.Admin(b.Name, s.Name)
-		verdict, checked := verdicts[healthcheck.Key{Backend: b.Name, Server: s.Name}]
+		verdict, checked := verdicts.Lookup(healthcheck.Key{Backend: b.Name, Server: s.Name})
 		switch {
 		case admin.State != state.Enabled, admin.Weight == 0, admin.Weight < 0 && s.Weight == 0, verdict.Wish.Reduction() >= 100:
 			r.Health = disabled

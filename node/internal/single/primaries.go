@@ -21,7 +21,7 @@ type primaries struct {
 	hint func(healthcheck.Key) string
 
 	stepped time.Time
-	counted map[healthcheck.Key]healthcheck.Verdict // as of the last step
+	counted healthcheck.Verdicts // as of the last step
 
 	// promotions has the standbys that were promoted beside the chosen server of a backend with
 	// balance = "single", each with the epoch of that choice. They count only against that choice.
@@ -56,7 +56,7 @@ func (p *primaries) restore(stored map[string]roles) {
 }
 
 // step applies the newest checks and the reports of the nodes that are heard.
-func (p *primaries) step(v *state.View, served *config.Config, verdicts map[healthcheck.Key]healthcheck.Verdict, gates map[string]*gate, heard []*report) {
+func (p *primaries) step(v *state.View, served *config.Config, verdicts healthcheck.Verdicts, gates map[string]*gate, heard []*report) {
 	if served == nil {
 		return
 	}
@@ -107,11 +107,11 @@ func (p *primaries) step(v *state.View, served *config.Config, verdicts map[heal
 	}
 }
 
-func (p *primaries) sight(v *state.View, b *config.Backend, verdicts map[healthcheck.Key]healthcheck.Verdict, now time.Time) database {
+func (p *primaries) sight(v *state.View, b *config.Backend, verdicts healthcheck.Verdicts, now time.Time) database {
 	d := database{now: now, lag: 2*b.Check.Interval + b.Check.Timeout, mayShareWrites: b.Check.Kind == config.CheckMySQL}
 	for _, r := range serversOf(b, v, verdicts) {
 		key := healthcheck.Key{Backend: b.Name, Server: r.Name}
-		is, was := verdicts[key], p.counted[key]
+		is, was := verdicts.Of(key), p.counted.Of(key)
 		d.servers = append(d.servers, sighting{
 			id: serverID(b.Server(r.Name)), name: r.Name, disabled: r.Health == disabled,
 			probed: is.Probed, up: is.Up || !is.Probed, since: is.Since,
@@ -201,11 +201,11 @@ func (p *primaries) conclude(b *config.Backend, d database, r roles) {
 //
 // One check releases a replaced primary that was rebuilt as a standby, but it stays up for some more.
 // The leader must not choose it meanwhile, because that would replace the only primary.
-func (p *primaries) annotate(backend string, servers []serverReport, verdicts map[healthcheck.Key]healthcheck.Verdict) {
+func (p *primaries) annotate(backend string, servers []serverReport, verdicts healthcheck.Verdicts) {
 	for i, s := range servers {
 		key := healthcheck.Key{Backend: backend, Server: s.Name}
 		_, held := p.held[key]
-		servers[i].Replaced = held || verdicts[key].Up && verdicts[key].OtherRole
+		servers[i].Replaced = held || verdicts.Of(key).Up && verdicts.Of(key).OtherRole
 		_, servers[i].Promoted = p.promotions[key]
 	}
 }

@@ -68,7 +68,7 @@ func (w *watcher) see(round string, others ...*watcher) {
 		heard = append(heard, &report{Roles: o.reports, Backends: map[string]backendReport{"db": {Known: o.gate.Known}}})
 	}
 	w.verdicts = next
-	w.step(&state.View{}, &config.Config{Backends: []*config.Backend{w.backend}}, next, map[string]*gate{w.backend.Name: w.gate}, heard)
+	w.step(&state.View{}, &config.Config{Backends: []*config.Backend{w.backend}}, healthcheck.VerdictsOf(next), map[string]*gate{w.backend.Name: w.gate}, heard)
 }
 
 // play is see for several rounds. "wait" repeats the last one for a minute.
@@ -296,8 +296,8 @@ func TestWhichServerTheLeaderChoosesNext(t *testing.T) {
 			w := newWatcher(config.CheckRedis, config.Single)
 			w.play(rounds)
 			v := &state.View{Choices: map[string]state.Choice{"db": w.gate.Choice}}
-			own := backendReport{Known: w.gate.Known, Servers: serversOf(w.backend, v, w.verdicts)}
-			w.annotate("db", own.Servers, w.verdicts)
+			own := backendReport{Known: w.gate.Known, Servers: serversOf(w.backend, v, healthcheck.VerdictsOf(w.verdicts))}
+			w.annotate("db", own.Servers, healthcheck.VerdictsOf(w.verdicts))
 			c := cluster{self: "lb1", members: []state.Node{{Name: "lb1"}}, voters: []string{"lb1"}}
 			c.reports = map[string]*report{"lb1": {Backends: map[string]backendReport{"db": own}}}
 			got := ""

@@ -46,7 +46,7 @@ type Plane interface {
 	FenceAt(time.Time)
 	Exclude(why map[healthcheck.Key]string)
 	Served() *watch.Value[*config.Config]
-	Verdicts() *watch.Value[map[healthcheck.Key]healthcheck.Verdict]
+	Verdicts() *watch.Value[healthcheck.Verdicts]
 }
 
 // Options are the inputs of a Switch.
