@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/skeinlb/skein/engine/plan"
+	"github.com/skeinlb/skein/internal/config"
 )
 
 const (
@@ -46,6 +47,7 @@ type shares struct {
 	nodes   []string // They are sorted, and include this one.
 	servers map[uint64]*server
 	peers   map[string]*peer
+	limited config.BackendMemo[bool] // It spares each new plan a look at all servers.
 
 	// A process that starts takes no share of a server that others use before it has heard them.
 	started bool
@@ -97,7 +99,11 @@ func (h *shares) configure(p *plan.Plan, l layout) {
 	before := h.servers
 	h.servers = map[uint64]*server{}
 	var serving map[string]map[string]bool
-	for _, b := range p.Backends {
+	limited := h.limited.Update(p.Config.Backends, mayHaveLimit)
+	for i, b := range p.Backends {
+		if !limited[i] {
+			continue
+		}
 		for _, s := range b.Servers {
 			if s.ConnectionLimit() == 0 {
 				continue
@@ -112,6 +118,11 @@ func (h *shares) configure(p *plan.Plan, l layout) {
 			h.servers[id].Server, h.servers[id].serving = s, serving[b.Name]
 		}
 	}
+}
+
+// mayHaveLimit reports whether the configuration or an agent can limit a server of b.
+func mayHaveLimit(b *config.Backend) bool {
+	return b.Agent != nil || slices.ContainsFunc(b.Servers, func(s *config.Server) bool { return s.MaxConnections != 0 })
 }
 
 // heard reports whether a peer takes part at present, and so has to confirm claims.
