@@ -37,9 +37,9 @@ func (s *Handlers) textOf(rev uint64) string {
 // a log index, which may be 0.
 func (s *Handlers) applied(ctx context.Context, rev, index uint64, text string) document.NodeApplied {
 	differs := func(r document.Running) bool {
-		own := s.textOf(rev)
-		if r.Revision == rev {
-			own = cmp.Or(r.Text, own)
+		own := r.Text
+		if r.Revision != rev || own == "" {
+			own = s.textOf(rev)
 		}
 		return text != "" && own != "" && own != text
 	}
