@@ -90,16 +90,17 @@ func (s *Scope) HasCertificate(name string) bool {
 	return ok
 }
 
-func (v *View) putCertificate(c PutCertificate) Result {
+// imported returns the certificate that c makes in v, if the store has room beside so many others.
+func (v *View) imported(c PutCertificate, others int) (Certificate, Result) {
 	if c.Name == "" || len(c.Name) > 63 {
-		return refuse(Invalid, "a certificate's name has 1 to 63 characters")
+		return Certificate{}, refuse(Invalid, "a certificate's name has 1 to 63 characters")
 	}
 	if len(c.Pairs) == 0 {
-		return refuse(Invalid, "certificate %q has no chain", c.Name)
+		return Certificate{}, refuse(Invalid, "certificate %q has no chain", c.Name)
 	}
 	i, known := v.certificate(c.Name)
-	if !known && len(v.Certificates) >= maxCertificates {
-		return refuse(Invalid, "there are already %d certificates, which is the maximum", maxCertificates)
+	if !known && others >= maxCertificates {
+		return Certificate{}, refuse(Invalid, "there are already %d certificates, which is the maximum", maxCertificates)
 	}
 	next := Certificate{Name: c.Name, Index: v.Index, By: c.By, At: c.At.UTC()}
 	if known {
@@ -110,15 +111,24 @@ func (v *View) putCertificate(c PutCertificate) Result {
 	}
 	for _, p := range c.Pairs {
 		if p.Algorithm == "" || len(p.Chain) == 0 || len(p.Chain) > maxChain || len(p.Key) == 0 || len(p.Key) > maxSealed {
-			return refuse(Invalid, "certificate %q: a chain or a key is missing or too long; the limit for a chain is %d bytes", c.Name, maxChain)
+			return Certificate{}, refuse(Invalid, "certificate %q: a chain or a key is missing or too long; the limit for a chain is %d bytes", c.Name, maxChain)
 		}
 		next.Pairs = slices.DeleteFunc(next.Pairs, func(o CertificatePair) bool { return o.Algorithm == p.Algorithm })
 		next.Pairs = append(next.Pairs, p)
 	}
 	if len(next.Pairs) > 8 { // there are three kinds of key
-		return refuse(Invalid, "certificate %q would have %d chains", c.Name, len(next.Pairs))
+		return Certificate{}, refuse(Invalid, "certificate %q would have %d chains", c.Name, len(next.Pairs))
 	}
 	slices.SortFunc(next.Pairs, func(a, b CertificatePair) int { return cmp.Compare(a.Algorithm, b.Algorithm) })
+	return next, Result{}
+}
+
+func (v *View) putCertificate(c PutCertificate) Result {
+	next, r := v.imported(c, len(v.Certificates))
+	if r.Code != OK {
+		return r
+	}
+	i, known := v.certificate(c.Name)
 	v.Certificates = slices.Clone(v.Certificates)
 	if known {
 		v.Certificates[i] = next

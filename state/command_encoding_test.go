@@ -121,6 +121,7 @@ func every() []Command {
 		SetConfig{Text: []byte("x"), At: testTime.UTC(), BasedOn: 3, Kind: ByReload},
 		SetConfig{Text: []byte("x"), At: testTime.UTC(), BasedOn: 3, Replace: true, Settings: []Setting{{Kind: EntrySetting, Object: "b", Key: "s"}}},
 		SetConfig{Text: []byte("x"), At: testTime.UTC(), BasedOn: 3, Confirm: time.Minute, Watch: true, StandingWatch: true},
+		AddCertificates{[]NewCertificate{{"www", []CertificatePair{{"ecdsa", []byte("chain"), []byte("sealed")}}}}, "ann", testTime.UTC()},
 		SetSplit{"shop/default", SplitEntry{config.SplitEntry{Shares: blueAndGreen(0), Failed: []string{"green"}}, "ann", testTime.UTC()}, 3},
 		StartShift{"shop/default", blueAndGreen(0), 3, "green", []int{5, 100}, time.Minute, "ann", testTime.UTC()},
 		MoveShift{"shop/default", 9, ShiftFailed, "errors", StepCounts{50, 10, 950, 1}, "node lb1", testTime.UTC()},

@@ -26,7 +26,13 @@ func random(r *rand.Rand, l *log) Command {
 		}
 		return v.Placements[vip].Epoch
 	}
-	switch r.IntN(44) {
+	switch r.IntN(45) {
+	case 44:
+		c := AddCertificates{By: "ann", At: testTime}
+		for range r.IntN(4) {
+			c.Each = append(c.Each, NewCertificate{[]string{vip(), cert()}[r.IntN(2)], []CertificatePair{{"ecdsa", []byte(cert()), []byte("key")[r.IntN(4):]}}})
+		}
+		return c
 	case 43:
 		return WithdrawCertificates{[]string{vip()}, r.IntN(3) == 0, "ann", testTime}
 	case 40:

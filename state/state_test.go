@@ -130,7 +130,7 @@ func TestReplicasAgreeToTheByte(t *testing.T) {
 			ran++
 		})
 	}
-	if ran == seeds && (len(carried) != 34 || slices.Min(slices.Collect(maps.Values(carried))) < seeds) {
+	if ran == seeds && (len(carried) != 35 || slices.Min(slices.Collect(maps.Values(carried))) < seeds) {
 		t.Errorf("some kinds were carried out too rarely: %v", carried)
 	}
 }
