@@ -36,6 +36,7 @@ type host struct {
 	overlay   fakeOverlay
 	follower  *Follower
 	crash     func()
+	seal      func(purpose string, plain []byte) ([]byte, error)
 }
 
 // withHosts plays a scenario in virtual time, on two hosts that have no files and do not run yet.
@@ -45,7 +46,7 @@ func withHostsAt(t *testing.T, level int, play func(a, b *host)) {
 	synctest.Test(t, func(t *testing.T) {
 		c := apitest.NewAt(t, level, "lb1", "lb2")
 		newHost := func(name string) *host {
-			return &host{T: t, cluster: c, node: config.Node{Name: name}, dir: t.TempDir(), boot: "first", crash: func() {}}
+			return &host{T: t, cluster: c, node: config.Node{Name: name}, dir: t.TempDir(), boot: "first", crash: func() {}, seal: sealNothing}
 		}
 		play(newHost("lb1"), newHost("lb2"))
 	})
@@ -99,7 +100,7 @@ func (h *host) start() {
 	inside := pipes.New()
 	f := New(Options{
 		Node: node, Log: slog.New(slog.DiscardHandler), Views: replica.Options().Views, API: inside.Client(state.FilesAuthor + h.node.Name),
-		Keys:    &Keys{Sum: []byte("key"), Open: cert.SealKey(make([]byte, 32)).Open, Seal: sealNothing},
+		Keys:    &Keys{Sum: []byte("key"), Open: cert.SealKey(make([]byte, 32)).Open, Seal: h.seal},
 		Overlay: &h.overlay, Parses: replica.Options().Parses,
 		Propose: func(ctx context.Context, cmd state.Command) error {
 			_, _, err := replica.Propose(ctx, state.Encode(cmd))

@@ -50,12 +50,18 @@ func (r Request) applyRequest(path string, text []byte, basedOn uint64) document
 // their files, because no terminal shows those of a file that is applied automatically. As its
 // reason they reach the history, the log, and the notes of an incident that follows.
 func (r Request) withReasons(ctx context.Context, v *state.View, warnings []string) context.Context {
-	reasons := slices.DeleteFunc(append([]string{r.reason()}, warnings...), func(s string) bool { return s == "" })
-	if len(reasons) == 0 || !v.StoresAnnotations() {
+	reason := r.reasonWith(warnings)
+	if reason == "" || !v.StoresAnnotations() {
 		return ctx
 	}
+	return client.WithMessage(ctx, reason)
+}
+
+// reasonWith returns the reason and the warnings, as far as the history has room for them.
+func (r Request) reasonWith(warnings []string) string {
+	reasons := slices.DeleteFunc(append([]string{r.reason()}, warnings...), func(s string) bool { return s == "" })
 	message := strings.Join(reasons, "; ")
-	return client.WithMessage(ctx, strings.ToValidUTF8(message[:min(len(message), state.MaxMessage)], ""))
+	return strings.ToValidUTF8(message[:min(len(message), state.MaxMessage)], "")
 }
 
 // revisionWith returns the newest stored revision whose text has that sum, or 0.
