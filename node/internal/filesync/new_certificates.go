@@ -3,6 +3,7 @@ package filesync
 import (
 	"context"
 	"errors"
+	"strings"
 	"time"
 
 	"github.com/skeinlb/skein/config"
@@ -18,6 +19,9 @@ import (
 // Whatever is not stored here is sent alone afterwards, and gets its own refusal.
 
 const (
+	// fewestLater is the smallest batch once a configuration runs. Fewer certificates cost little, and
+	// keep an entry each in the history. So many would displace a tenth of it.
+	fewestLater = 50
 	// batchBytes bounds one command as a configuration's text is bounded, so that it fits into an
 	// entry of the log as JSON with base64.
 	batchBytes = limits.FileBytes
@@ -35,7 +39,7 @@ type batch struct {
 	size     int
 }
 
-// addCertificates stores the files of certificates that the cluster lacks, if there are several. It
+// addCertificates stores the files of certificates that the cluster lacks, if there are enough. It
 // raises no level, because that would end the way back to the previous version.
 func (f *Follower) addCertificates(ctx context.Context, certificates []*file, on occasion) {
 	v := f.opts.Views.Get()
@@ -48,7 +52,7 @@ func (f *Follower) addCertificates(ctx context.Context, certificates []*file, on
 			lacking = append(lacking, one)
 		}
 	}
-	if len(lacking) < 2 {
+	if len(lacking) < 2 || v.Revision.Number > 0 && len(lacking) < fewestLater {
 		return
 	}
 	if max(on, lacking[0].start) == onReload {
@@ -108,19 +112,18 @@ func (f *Follower) store(ctx context.Context, b batch) bool {
 		}
 		return true
 	})
-	added := 0
 	for i, one := range b.files {
-		if stored, _ := v.Certificate(b.each[i].Name); stored.By != cmd.By || !stored.At.Equal(cmd.At) {
+		name := b.each[i].Name
+		if stored, _ := v.Certificate(name); stored.By != cmd.By || !stored.At.Equal(cmd.At) {
 			continue // Another host was faster.
 		}
 		one.added = true
-		added++
-		for _, warning := range one.warnings { // The history has room only for the first ones.
-			f.opts.Log.Warn("certificate imported with a warning", "file", one.paths[0], "warning", warning)
+		// The history has room only for the first names and warnings.
+		attrs := []any{"name", name, "file", one.paths[0]}
+		if len(one.warnings) > 0 {
+			attrs = append(attrs, "warning", strings.Join(one.warnings, "; "))
 		}
-	}
-	if added > 0 {
-		f.opts.Log.Info("certificates imported from files", "certificates", added)
+		f.opts.Log.Info("certificate imported", attrs...)
 	}
 	return err == nil
 }

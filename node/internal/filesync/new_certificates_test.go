@@ -72,6 +72,20 @@ func TestNewCertificatesAreOneChange(t *testing.T) {
 	})
 }
 
+func TestOnlyManyNewCertificatesAreOneChangeOnceAConfigurationRuns(t *testing.T) {
+	withPair(t, func(a, _ *host) {
+		before, by := len(a.view().History), state.FilesAuthor+"lb1: "
+		a.writeCertificates("a", "b")
+		a.start()
+		a.wantHistory(before, by+"certificate a imported", by+"certificate b imported")
+		for i := range fewestLater {
+			a.writeCertificates(fmt.Sprintf("c%02d", i))
+		}
+		awaitLooks()
+		a.wantHistory(before+2, by+"certificate c00 imported, with c01, c02 and 47 more")
+	})
+}
+
 func TestNewCertificatesRaiseNoLevel(t *testing.T) {
 	withHostsAt(t, state.EntryLevel-1, func(a, _ *host) {
 		a.writeCertificates("a", "b")
