@@ -3,6 +3,7 @@ package files
 import (
 	"os"
 	"runtime"
+	"sync"
 	"syscall"
 	"unsafe" // unsafe: the groups of one thread, which the runtime would set for all of them
 
@@ -16,7 +17,7 @@ const nobody = 65534
 // way to what only root may read. Rights belong to a thread, so the goroutine is locked to its own
 // until AsSelf. A process that is not root's has rights of its own, which the operator chose.
 func AsNobody() {
-	if os.Geteuid() == 0 {
+	if isRoot() {
 		runtime.LockOSThread()
 		become(nobody, nobody, nil)
 	}
@@ -24,11 +25,17 @@ func AsNobody() {
 
 // AsSelf gives the thread back what AsNobody took.
 func AsSelf() {
-	if os.Geteuid() == 0 {
-		become(0, os.Getegid(), groups)
+	if isRoot() {
+		become(0, group, groups)
 		runtime.UnlockOSThread()
 	}
 }
+
+// isRoot is asked once, because a process that serves never changes its user.
+var isRoot = sync.OnceValue(func() bool { return os.Geteuid() == 0 })
+
+// group is the process's own.
+var group = os.Getegid()
 
 // groups are the process's own.
 var groups = func() (all []uint32) {
@@ -39,8 +46,10 @@ var groups = func() (all []uint32) {
 	return all
 }()
 
-func become(uid, gid int, groups []uint32) {
-	syscall.RawSyscall(unix.SYS_SETGROUPS, uintptr(len(groups)), uintptr(unsafe.Pointer(unsafe.SliceData(groups))), 0)
+func become(uid, gid int, others []uint32) {
+	if len(groups) > 0 { // Otherwise neither user has any.
+		syscall.RawSyscall(unix.SYS_SETGROUPS, uintptr(len(others)), uintptr(unsafe.Pointer(unsafe.SliceData(others))), 0)
+	}
 	_, _ = unix.SetfsgidRetGid(gid)
 	_, _ = unix.SetfsuidRetUid(uid)
 }
