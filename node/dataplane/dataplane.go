@@ -112,7 +112,7 @@ type Plane struct {
 	unusable    watch.Value[map[string]error] // certificates that cannot be opened, by name
 	mute        watch.Value[map[healthcheck.Key]time.Time]
 	excluded    watch.Value[map[healthcheck.Key]string] // See Exclude.
-	downBefore  watch.Value[map[string]bool]            // It is backendsDown before the last change.
+	downBefore  watch.Value[baseline]
 	unaccepted  unaccepted
 	members     watch.Value[[]netip.Addr] // These are the addresses of all nodes.
 	rates       rateMeter

@@ -30,9 +30,15 @@ func (p *Plane) collectOutcomes() []outcome.Cell {
 	return cells
 }
 
+// baseline is backendsDown under the revision before a change. That is 0 for a change without a trial.
+type baseline struct {
+	revision uint64
+	down     map[string]bool
+}
+
 // markChange begins the comparison for a watch, if c has another text than the configuration in
 // force. The caller holds p.mu.
-func (p *Plane) markChange(c *config.Config) {
+func (p *Plane) markChange(c *config.Config, rollsBackTo uint64) {
 	if was := p.applied.Config; was != nil && bytes.Equal(was.Text, c.Text) {
 		return
 	}
@@ -43,7 +49,13 @@ func (p *Plane) markChange(c *config.Config) {
 			sites[outcome.Place{Frontend: f.Name, Site: r.TrafficName()}] = true
 		}
 	}
-	p.downBefore.Set(backendsDown(p.checker.Verdicts().Get()))
+	// A trial of several revisions is also to blame for a backend that its first one has taken down.
+	p.downBefore.Update(func(was baseline) baseline {
+		if rollsBackTo != 0 && rollsBackTo == was.revision {
+			return was
+		}
+		return baseline{rollsBackTo, backendsDown(p.checker.Verdicts().Get())}
+	})
 	p.outcomes.Changed(sites)
 }
 
@@ -64,7 +76,7 @@ func backendsDown(verdicts Verdicts) map[string]bool {
 func (p *Plane) countedChange() outcome.Change {
 	c := p.outcomes.Change()
 	c.Down = backendsDown(p.checker.Verdicts().Get())
-	for name, down := range p.downBefore.Get() {
+	for name, down := range p.downBefore.Get().down {
 		if down {
 			delete(c.Down, name)
 		}

@@ -9,10 +9,12 @@ import (
 	"time"
 
 	"github.com/skeinlb/skein/engine/plan"
+	"github.com/skeinlb/skein/healthcheck"
 	"github.com/skeinlb/skein/internal/fact"
 	"github.com/skeinlb/skein/internal/network/syns"
 	"github.com/skeinlb/skein/internal/outcome"
 	"github.com/skeinlb/skein/internal/outcome/monitor"
+	"github.com/skeinlb/skein/state"
 )
 
 // Twenty clients are served, and then half of them end by one cause. The tests of the engine show
@@ -68,4 +70,25 @@ func TestWhichSYNsAreNotAccepted(t *testing.T) {
 	if want := "[3 10.0.0.1 false true 3 10.0.0.1 false true 13 10.0.0.1 true false 23 10.0.0.2 false false]"; fmt.Sprint(got) != want {
 		t.Errorf("got %v, want %s", got, want)
 	}
+}
+
+func TestABackendThatTheFirstRevisionOfATrialTookDownCountsForTheSecond(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := startFollowing(t)
+		change := func(header string, trial time.Duration) {
+			c := site(t, header)
+			f.commit(state.SetConfig{Text: c.Text, Scope: state.ScopeOf(c), BasedOn: f.machine.Views().Get().Revision.Number, Confirm: trial})
+		}
+		change(`"a"`, 0)
+		change(`"b"`, time.Minute)
+		f.checker.Verdicts().Set(healthcheck.VerdictsOf(map[healthcheck.Key]healthcheck.Verdict{{Backend: "idle", Server: "one"}: {Probed: true}}))
+		f.markChange(site(t, `"c"`), 1)
+		if !f.countedChange().Down["idle"] {
+			t.Error("the backend does not count for the trial")
+		}
+		f.markChange(site(t, `"d"`), 3)
+		if f.countedChange().Down["idle"] {
+			t.Error("the backend counts for a later trial")
+		}
+	})
 }

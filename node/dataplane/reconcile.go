@@ -35,6 +35,8 @@ type Desired struct {
 	// Config has its secrets filled in. The Plane adds the addresses of servers that have DNS
 	// names or a source. If Config is nil, the configuration in force stays.
 	Config *config.Config
+	// RollsBackTo is the revision that a rollback of Config's trial restores, or 0.
+	RollsBackTo uint64
 
 	// Operators set these at run time.
 	Admin  map[state.ServerKey]state.Admin
@@ -118,7 +120,7 @@ func (p *Plane) reconcile(d Desired) (err error) {
 		d.Config = was // A map has other hosts.
 	}
 	if d.Config != nil {
-		err = p.applyConfig(d.Config)
+		err = p.applyConfig(d.Config, d.RollsBackTo)
 	}
 
 	// The engine ignores names that it does not have, so their settings follow the configuration.
@@ -180,7 +182,7 @@ func (p *Plane) applyChallenges(all []engine.Challenge, index uint64) {
 }
 
 // applyConfig resolves the server names in c and applies it.
-func (p *Plane) applyConfig(c *config.Config) error {
+func (p *Plane) applyConfig(c *config.Config, rollsBackTo uint64) error {
 	if p.opts.Strict && c != p.applied.Config {
 		if err := p.engine.Check(c); err != nil {
 			return err
@@ -192,7 +194,7 @@ func (p *Plane) applyConfig(c *config.Config) error {
 		return err
 	}
 	resolved = withoutBinds(resolved, p.opts.Colocated)
-	p.markChange(c)
+	p.markChange(c, rollsBackTo)
 	if err := p.engine.Apply(resolved); err != nil {
 		p.refused = true
 		return err
