@@ -3,6 +3,7 @@
 package main
 
 import (
+	"regexp"
 	"os"
 	"os/exec"
 	"strings"
@@ -35,6 +36,14 @@ func TestTheBenchmarkRuns(t *testing.T) {
 		cmd := exec.CommandContext(t.Context(), bench, table, "-rows", ".", "-skein", skein, "-rounds", "1", "-length", "100ms", "-busy", "-out", out)
 		if text, err := cmd.CombinedOutput(); err != nil {
 			t.Errorf("%s: %v\n%s", table, err, text)
+		}
+	}
+	_, noPerf := exec.LookPath("perf")
+	if _, err := exec.LookPath("valgrind"); err == nil && noPerf == nil && os.Geteuid() == 0 {
+		counts := exec.CommandContext(t.Context(), bench, "-counts", "-rows", "a bare site", "-peers", "nginx", "-skein", skein, "-length", "300ms", "-busy", "-out", out)
+		text, err := counts.CombinedOutput()
+		if row := regexp.MustCompile(`(?m)^\| a bare site \| (skein|nginx)( \| [\d.]+ \([\d.]+ %\)){4}`); err != nil || len(row.FindAll(text, -1)) != 2 {
+			t.Errorf("-counts: %v\n%s", err, text)
 		}
 	}
 	if _, err := exec.LookPath("chromium"); err == nil {
