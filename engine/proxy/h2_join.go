@@ -9,10 +9,11 @@ import "github.com/skeinlb/skein/engine/internal/exchange"
 const joinFrom = 4 << 10
 
 // joins reports whether a piece of n bytes waits in the buffer of s until the turn has read all. A
-// slow upload has no next piece, and would only pay for the copy.
+// slow upload has no next piece, and would only pay for the copy. A tunnel's last message must
+// not be lost to a reset behind it.
 func (s *h2stream) joins(n int) bool {
 	m := s.m
-	if n < joinFrom || !m.bulk || !m.c.arriving || m.joining != nil {
+	if n < joinFrom || !m.bulk || !m.c.arriving || m.joining != nil || s.tunnel.open {
 		return false
 	}
 	if s.body.in == nil {
