@@ -49,13 +49,13 @@ func (p *Plane) markChange(c *config.Config, rollsBackTo uint64) {
 			sites[outcome.Place{Frontend: f.Name, Site: r.TrafficName()}] = true
 		}
 	}
-	// A trial of several revisions is also to blame for a backend that its first one has taken down.
-	p.downBefore.Update(func(was baseline) baseline {
-		if rollsBackTo != 0 && rollsBackTo == was.revision {
-			return was
-		}
-		return baseline{rollsBackTo, backendsDown(p.checker.Verdicts().Get())}
-	})
+	// A trial of several revisions is judged as one change. So it is excused only for the backends that
+	// were down before each of them.
+	down := backendsDown(p.checker.Verdicts().Get())
+	if was := p.downBefore.Get(); rollsBackTo != 0 && rollsBackTo == was.revision {
+		maps.DeleteFunc(down, func(backend string, _ bool) bool { return !was.down[backend] })
+	}
+	p.downBefore.Set(baseline{rollsBackTo, down})
 	p.outcomes.Changed(sites)
 }
 

@@ -90,5 +90,11 @@ func TestABackendThatTheFirstRevisionOfATrialTookDownCountsForTheSecond(t *testi
 		if f.countedChange().Down["idle"] {
 			t.Error("the backend counts for a later trial")
 		}
+		down := f.checker.Verdicts().Get()
+		f.checker.Verdicts().Set(healthcheck.Verdicts{})
+		f.markChange(site(t, `"e"`), 3)
+		if f.checker.Verdicts().Set(down); !f.countedChange().Down["idle"] {
+			t.Error("a backend that had recovered does not count")
+		}
 	})
 }
