@@ -29,6 +29,7 @@ type Trial struct {
 	Rollback uint64     `json:"rollback,omitempty"` // the revision that has undone it
 	By       string     `json:"by,omitempty"`       // who has confirmed or undone it
 	Why      string     `json:"why,omitempty"`
+	Standing bool       `json:"standing,omitempty"` // only the block "changes" watches it, and no command has asked for that
 }
 
 // TrialState is how a revision stands.

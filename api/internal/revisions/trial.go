@@ -51,7 +51,8 @@ func trialOf(v *state.View, number uint64) *document.Trial {
 	case rollback.Number != 0:
 		return &document.Trial{State: document.TrialUndone, Rollback: rollback.Number, By: rollback.Author, Why: redact.Text(rollback.Message)}
 	case pending:
-		return &document.Trial{State: document.TrialPending, Until: v.Revision.At.Add(v.Unconfirmed.Within)}
+		u := v.Unconfirmed
+		return &document.Trial{State: document.TrialPending, Until: v.Revision.At.Add(u.Within), Standing: u.Standing && !u.Inherited}
 	}
 	for _, p := range v.History {
 		if revision, _ := v.FormerRevision(p.Revision); p.Revision >= number && p.Index > revision.Index { // That is a confirmation.

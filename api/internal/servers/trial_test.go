@@ -42,6 +42,10 @@ func TestWhereARollbackGoesAfterSeveralChanges(t *testing.T) {
 			if u := r.view().Unconfirmed; back.Number != want || u.Standing != strings.HasSuffix(changes, "p") {
 				t.Errorf("%s: back to %d, want %d; %+v", changes, back.Number, want, u)
 			}
+			w, err := r.api.WatchOf(r.Context(), r.view().Revision.Number)
+			if err != nil || w.Trial.Standing != (changes == "pp") {
+				t.Errorf("%s: got %+v and %v, want a standing watch only without --watch", changes, w, err)
+			}
 		})
 	}
 }

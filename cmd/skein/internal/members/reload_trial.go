@@ -11,6 +11,7 @@ import (
 	"github.com/skeinlb/skein/api/document"
 	"github.com/skeinlb/skein/cmd/skein/internal/propose"
 	"github.com/skeinlb/skein/cmd/skein/internal/term"
+	"github.com/skeinlb/skein/admin/advice"
 )
 
 // trialFlags are the flags that a reload shares with an apply.
@@ -53,6 +54,14 @@ func (c *Commands) reportTrial(ctx context.Context, f *trialFlags, files []docum
 		return err
 	}
 	out, runs := c.proposer.ProgressOut(), file.State == document.FileApplied || file.State == document.FileSame
+	if w.Trial.Standing && f.watch > 0 {
+		const hint = "run this command before any plain reload, or use `skein apply FILE --watch`"
+		what := fmt.Sprintf(`revision %d was applied without --watch, so only the block "changes" watches it`, file.Revision)
+		if f.mustJudge {
+			return advice.Errorf(hint, "%s, and it may be kept without being judged", what)
+		}
+		fmt.Fprintf(out, "%s, which counts no refusals\n", what)
+	}
 	switch t := w.Trial; {
 	case t.State == document.TrialPending && w.Revision == 0:
 		fmt.Fprintf(out, "revision %d is rolled back at %s unless you run: skein confirm\n", file.Revision, t.Until.Local().Format(time.TimeOnly))
