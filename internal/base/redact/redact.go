@@ -31,12 +31,16 @@ var (
 // Text returns s without credentials. The user and the ID of a token stay: they are no secret, and
 // tell the reader which token to revoke.
 func Text(s string) string {
-	if hasPrefix(s) {
+	if mayHaveUserToken(s) {
 		s = userToken.ReplaceAllString(s, "${1}"+Withheld)
+	}
+	if mayHaveOthers(s) {
 		s = others.ReplaceAllLiteralString(s, Withheld)
 	}
-	if hasLongWord(s) {
+	if mayHaveBareSecret(s) {
 		s = bareSecret.ReplaceAllLiteralString(s, Withheld)
+	}
+	if session.MatchString(s) { // It begins with a literal, so it is fast. A replacement would copy s.
 		s = session.ReplaceAllString(s, "${1}"+Withheld)
 	}
 	return s
@@ -44,7 +48,7 @@ func Text(s string) string {
 
 // Contains reports whether s has something that can only be a token or a private key.
 func Contains(s string) bool {
-	return hasPrefix(s) && (userToken.MatchString(s) || others.MatchString(s))
+	return mayHaveUserToken(s) && userToken.MatchString(s) || mayHaveOthers(s) && others.MatchString(s)
 }
 
 // UserToken returns the user and the ID of the first token of a user in s.
@@ -70,19 +74,32 @@ func JoinToken(s string) (id string, ok bool) {
 	return hex.EncodeToString(b[:idBytes]), true
 }
 
-// hasPrefix and hasLongWord spare most texts the expressions, which are much slower.
-func hasPrefix(s string) bool {
-	s = strings.ToLower(s)
-	return strings.Contains(s, "skein_") || strings.Contains(s, "skein1.") ||
-		strings.Contains(s, "-----begin") || strings.Contains(s, "age-secret-key-")
+// The following functions spare most texts the expressions, which are much slower. Each tests for
+// something that every match of one expression has.
+
+// mayHaveUserToken looks for the ID, because the name of every metric has the prefix too.
+func mayHaveUserToken(s string) bool {
+	return hasRun(s, 16, func(c byte) bool { return '0' <= c && c <= '9' || 'a' <= c && c <= 'f' || 'A' <= c && c <= 'F' }) &&
+		strings.Contains(strings.ToLower(s), "skein_")
 }
 
-func hasLongWord(s string) bool {
+func mayHaveOthers(s string) bool {
+	s = strings.ToLower(s)
+	return strings.Contains(s, "skein1.") || strings.Contains(s, "-----begin") || strings.Contains(s, "age-secret-key-")
+}
+
+func mayHaveBareSecret(s string) bool {
+	return hasRun(s, 26, func(c byte) bool { return 'A' <= c && c <= 'Z' || '2' <= c && c <= '7' })
+}
+
+// hasRun reports whether s has n bytes in a row that belong to a class.
+func hasRun(s string, n int, belongs func(byte) bool) bool {
 	run := 0
 	for _, c := range []byte(s) {
-		if run++; c <= ' ' || c == '.' || c == '/' || c == ':' || c == '"' {
+		run++
+		if !belongs(c) {
 			run = 0
-		} else if run >= 26 {
+		} else if run == n {
 			return true
 		}
 	}
