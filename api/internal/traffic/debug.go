@@ -76,16 +76,23 @@ func (s *Handlers) debug(ctx context.Context) document.NodeDebug {
 			secrets = append(secrets, more...)
 		}
 	}
+	for i := range d.Files { // Searching tens of megabytes would outlast debugTimeout.
+		leaveOutBeyond(&d.Files[i], maxDebug)
+	}
 	withhold(d.Files, secrets)
 	room := maxDebug
 	for i := range d.Files {
-		f := &d.Files[i]
-		if len(f.Text) > room {
-			f.Text, f.Error = nil, "left out, because the file would be too large"
-		}
-		room -= len(f.Text)
+		leaveOutBeyond(&d.Files[i], room)
+		room -= len(d.Files[i].Text)
 	}
 	return d
+}
+
+// leaveOutBeyond drops the text of f if it has more than room bytes.
+func leaveOutBeyond(f *document.DebugFile, room int) {
+	if len(f.Text) > room {
+		f.Text, f.Error = nil, "left out, because the file would be too large"
+	}
 }
 
 func jsonFile(name string, doc any) document.DebugFile {
