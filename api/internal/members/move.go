@@ -122,7 +122,7 @@ const gossipWait = 6 * time.Second
 func (s *Handlers) statusForMove(ctx context.Context, v *state.View, vip, to string) document.Status {
 	deadline := time.Now().Add(gossipWait)
 	for {
-		st := s.peers.Status(ctx)
+		st := s.peers.StatusOf(ctx, document.Selection{})
 		move := change.Move{Status: &st, View: v, VIP: vip, To: to}
 		if !move.LeaderLags() || time.Now().After(deadline) {
 			return st
@@ -165,11 +165,11 @@ func (s *Handlers) awaitTarget(ctx context.Context, holder, target string, index
 	defer cancel()
 	report := func(node string) (r document.NodeReport) {
 		if node == s.opts.Self {
-			return s.opts.Report()
+			return s.peers.Own(document.Selection{})
 		}
 		ctx, cancel := context.WithTimeout(ctx, time.Second)
 		defer cancel()
-		_ = s.peers.Ask(ctx, node, "/v1/node", &r) // A node that does not answer has an empty report.
+		_ = s.peers.Ask(ctx, node, reportWithoutBackends(), &r) // A node that does not answer has an empty report.
 		return r
 	}
 	unfit := func(p document.PeerReport) bool { return p.Name == target && p.Alive && !p.Fit }
@@ -183,19 +183,23 @@ func (s *Handlers) awaitTarget(ctx context.Context, holder, target string, index
 	return nil
 }
 
+// reportWithoutBackends is the path of a node's report for a move, which polls it every few
+// milliseconds.
+func reportWithoutBackends() string { return "/v1/node" + document.Selection{}.Query() }
+
 // askAfterMove fetches the report of a node. If the VIP was this host's source address, its
 // connections to that node have gone silent with the move, so it does not wait long on one.
 func (s *Handlers) askAfterMove(ctx context.Context, node string, r *document.NodeReport) error {
 	for _, patience := range []time.Duration{time.Second, 2 * time.Second} {
 		limited, cancel := context.WithTimeout(ctx, patience)
-		err := s.peers.Ask(limited, node, "/v1/node", r)
+		err := s.peers.Ask(limited, node, reportWithoutBackends(), r)
 		cancel()
 		if err == nil || ctx.Err() != nil {
 			return err
 		}
 		s.peers.CloseIdle()
 	}
-	return s.peers.Ask(ctx, node, "/v1/node", r)
+	return s.peers.Ask(ctx, node, reportWithoutBackends(), r)
 }
 
 // holds waits until a node answers for a VIP.
@@ -205,7 +209,7 @@ func (s *Handlers) holds(ctx context.Context, node string, m *document.MovedVIP)
 	for answered := false; ; answered = true {
 		var r document.NodeReport
 		if node == s.opts.Self {
-			r = s.opts.Report()
+			r = s.peers.Own(document.Selection{})
 		} else if err := s.askAfterMove(ctx, node, &r); err != nil && (ctx.Err() == nil || !answered) {
 			return document.Errorf(document.CodeConflict, "`skein vip explain "+m.Name+"`", "the move of %s to %s is committed, but %s does not respond: %v", m.Name, node, node, err)
 		}

@@ -146,7 +146,13 @@ func (s *Handlers) unknownNames(ctx context.Context, f document.ConnectionFilter
 	hasServer := func(b document.BackendStatus) bool {
 		return (f.Backend == "" || f.Backend == b.Name) && slices.ContainsFunc(b.Servers, func(o document.ServerStatus) bool { return o.Name == f.Server })
 	}
-	if f.Server != "" && closed == 0 && !slices.ContainsFunc(s.peers.Status(ctx).Backends, hasServer) {
+	backends := func() []document.BackendStatus {
+		if f.Backend == "" {
+			return s.peers.Status(ctx).Backends
+		}
+		return s.peers.StatusOf(ctx, document.Selection{Backends: []string{f.Backend}}).Backends
+	}
+	if f.Server != "" && closed == 0 && !slices.ContainsFunc(backends(), hasServer) {
 		warnings = append(warnings, fmt.Sprintf("there is no server %q; `skein server list` shows all", strings.TrimPrefix(f.Backend+"/"+f.Server, "/")))
 	}
 	return warnings
