@@ -55,10 +55,10 @@ func (c *Proposer) DrawRuntime(changes []document.Change) {
 	}
 }
 
-// difference returns what conf changes in now. The agent's plan p, which may be nil, has that
-// already, unless the agent is old or has another revision. Then the stored text is parsed here. If
-// this version cannot read it, it is replaced as a whole.
-func difference(now *document.ConfigDocument, conf *config.Config, p *document.Plan) []document.Change {
+// difference returns what text changes in now. The agent's plan p, which may be nil, has that
+// already, unless the agent is old or has another revision. Then the texts are parsed here. If
+// this version cannot read the stored one, it is replaced as a whole.
+func difference(now *document.ConfigDocument, text string, p *document.Plan) []document.Change {
 	if HasChangesOf(p, now) {
 		return p.Changes
 	}
@@ -66,7 +66,8 @@ func difference(now *document.ConfigDocument, conf *config.Config, p *document.P
 	if now.Revision.Number > 0 {
 		old, _ = config.Parse("stored", []byte(now.Text))
 	}
-	return document.Changes(old, conf)
+	next, _ := config.Parse("next", []byte(text))
+	return document.Changes(old, next)
 }
 
 // HasChangesOf reports whether the agent's plan p, which may be nil, lists the changes of now.
@@ -83,11 +84,13 @@ func (c *Proposer) DrawApplying(changes []document.Change) {
 	fmt.Fprintln(c.Out, Tally(c.BySite(changes)))
 }
 
-// ApplyChanged is apply for the text of conf. It first shows what that changes in now, also if the
-// agent refuses it.
-func (c *Proposer) ApplyChanged(cmd *cobra.Command, doc *ApplyDoc, req document.ApplyRequest, now *document.ConfigDocument, conf *config.Config) error {
-	p, err := c.PlanOf(cmd, req)
-	doc.Changes = difference(now, conf, p)
+// ApplyChanged is apply for a valid text. It first shows what that changes in now, also if the
+// agent refuses it. p is nil, or a plan of the text that the agent has already made.
+func (c *Proposer) ApplyChanged(cmd *cobra.Command, doc *ApplyDoc, req document.ApplyRequest, now *document.ConfigDocument, p *document.Plan) (err error) {
+	if !HasChangesOf(p, now) {
+		p, err = c.PlanOf(cmd, req)
+	}
+	doc.Changes = difference(now, req.Text, p)
 	if !c.Machine() {
 		c.DrawApplying(doc.Changes)
 	}

@@ -12,7 +12,6 @@ import (
 
 func TestApplyParsesTheStoredTextOnlyWithoutAFittingPlan(t *testing.T) {
 	now := &document.ConfigDocument{Revision: document.Revision{Number: 3}, Text: `list "office" {}`}
-	conf, _ := config.Parse("edge.hcl", nil)
 	planned := []document.Change{{Kind: "remove", Object: "planned"}}
 	for name, c := range map[string]struct {
 		plan *document.Plan
@@ -23,7 +22,7 @@ func TestApplyParsesTheStoredTextOnlyWithoutAFittingPlan(t *testing.T) {
 		"old agent":        {&document.Plan{BasedOn: 3, Changes: planned}, `list "office"`},
 		"another revision": {&document.Plan{BasedOn: 4, Changes: planned, Outages: []string{}}, `list "office"`},
 	} {
-		got := difference(now, conf, c.plan)
+		got := difference(now, "", c.plan)
 		if !slices.EqualFunc(got, []string{c.want}, func(ch document.Change, object string) bool { return ch.Object == object }) {
 			t.Errorf("%s: got %v, want %s", name, got, c.want)
 		}
