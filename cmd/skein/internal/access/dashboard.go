@@ -72,7 +72,7 @@ If the user does not exist, add it with the role admin and a random password.`,
 func (d *dashboard) link(ctx context.Context) (*document.LoginLink, error) {
 	ctx, cancel := context.WithTimeout(ctx, 2*rollout.UpgradeTimeout)
 	defer cancel()
-	own, err := d.Agent().Node(ctx)
+	own, err := d.Agent().NodeWith(ctx, document.Selection{})
 	switch {
 	case err != nil:
 		return nil, err
@@ -192,7 +192,7 @@ func (d *dashboard) load(ctx context.Context) (reloaded bool, err error) {
 	if err := d.Rollout().ReloadInPlace(ctx); err != nil {
 		return false, err
 	}
-	own, err := d.Agent().Node(ctx)
+	own, err := d.Agent().NodeWith(ctx, document.Selection{})
 	if err != nil {
 		return true, err
 	}

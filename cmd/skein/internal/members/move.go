@@ -158,7 +158,7 @@ without it.`,
 			if err != nil {
 				return err
 			}
-			if l, err := c.Agent().Nodes(after); err == nil {
+			if l, err := c.nodesAfterDrain(after); err == nil {
 				d.AsOf = l.AsOf
 				for _, n := range l.Nodes {
 					if n.Name == a[0] {
@@ -179,6 +179,18 @@ without it.`,
 	}
 	f.add(cmd)
 	return cmd
+}
+
+// nodesAfterDrain returns the nodes. Only the document for programs shows their servers.
+func (c *Commands) nodesAfterDrain(ctx context.Context) (*document.NodeList, error) {
+	if c.Machine() {
+		return c.Agent().Nodes(ctx)
+	}
+	s, err := c.Agent().StatusOf(ctx, document.Selection{})
+	if err != nil {
+		return nil, err
+	}
+	return &document.NodeList{AsOf: s.AsOf, Nodes: s.Nodes}, nil
 }
 
 func (c *Commands) drawDrained(n *document.NodeStatus, obstacle string) {

@@ -40,7 +40,7 @@ cluster uses new keys for gossip and heartbeats. To come back, the host has to j
 		RunE: func(cmd *cobra.Command, a []string) error {
 			ctx, cancel := session.Bounded(cmd)
 			defer cancel()
-			s, err := c.Agent().Status(ctx)
+			s, err := c.Agent().StatusOf(ctx, document.Selection{})
 			if err != nil {
 				return err
 			}

@@ -35,11 +35,7 @@ The exit code is 0 when everything works, and 2 when something is degraded or do
 			}
 			ctx, cancel := session.Bounded(cmd)
 			defer cancel()
-			ask := c.Agent().BriefStatus
-			if c.Machine() {
-				ask = c.Agent().Status
-			}
-			s, err := ask(ctx)
+			s, err := c.StatusToShow(ctx)
 			if err != nil {
 				return err
 			}

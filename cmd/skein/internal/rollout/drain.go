@@ -144,7 +144,7 @@ func (c *Cluster) FirstLook(ctx context.Context, begin time.Time, m *document.Mo
 	defer cancel()
 	unknown := Drain{Left: Remaining{uncounted: true}}
 	for {
-		s, err := c.Agent.Status(ctx)
+		s, err := c.Agent.StatusOf(ctx, document.Selection{})
 		if err != nil {
 			return unknown
 		}
@@ -180,7 +180,7 @@ func (c *Cluster) WaitDrained(ctx context.Context, begin time.Time, o DrainOptio
 	last = Drain{Held: true, Left: Remaining{uncounted: true}} // for all that is known
 	for {
 		ask, cancel := context.WithTimeout(ctx, 5*time.Second)
-		s, err := c.Agent.Status(ask)
+		s, err := c.Agent.StatusOf(ask, document.Selection{})
 		cancel()
 		took := time.Since(begin)
 		switch {

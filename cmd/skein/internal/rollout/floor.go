@@ -47,7 +47,7 @@ func runsBelowFloor(s *document.Status) error {
 func (c *Cluster) checkFloorOfNode(ctx context.Context, node string) error {
 	ctx, cancel := context.WithTimeout(ctx, UpgradeTimeout/2)
 	defer cancel()
-	s, err := c.Agent.Status(ctx)
+	s, err := c.Agent.StatusOf(ctx, document.Selection{})
 	if err == nil && runsBelowFloor(s) != nil {
 		s, err = c.statusForUpgrade(ctx) // The node may not have noticed the new package yet.
 	}

@@ -33,7 +33,7 @@ func (c *Cluster) AwaitHolders(ctx context.Context, vips []string) (open []docum
 	tick := time.NewTicker(settlePoll)
 	defer tick.Stop()
 	for begin := time.Now(); ctx.Err() == nil; {
-		if s, err := c.Agent.Status(ctx); err == nil {
+		if s, err := c.Agent.StatusOf(ctx, document.Selection{}); err == nil {
 			last, open = s, unheld(s, vips)
 			if len(open) == 0 {
 				return nil, last, true

@@ -14,7 +14,7 @@ const voteLooks, voteLook = 50, 100 * time.Millisecond
 // StopObstacle returns why a drained node must not be stopped yet, or "".
 func (c *Cluster) StopObstacle(ctx context.Context, node string) (string, error) {
 	for look := 1; ; look++ {
-		s, err := c.Agent.Status(ctx)
+		s, err := c.Agent.StatusOf(ctx, document.Selection{})
 		if err != nil {
 			return "", err
 		}

@@ -32,7 +32,7 @@ func (c *Session) Complete(n int, names func(context.Context) []string) cobra.Co
 }
 
 func (c *Session) VIPNames(ctx context.Context) []string {
-	l, err := c.Agent().VIPs(ctx)
+	l, err := c.Agent().StatusOf(ctx, document.Selection{})
 	if err != nil {
 		return nil
 	}
@@ -64,7 +64,7 @@ func (c *Session) CertificateNames(ctx context.Context) []string {
 }
 
 func (c *Session) NodeNames(ctx context.Context) []string {
-	l, err := c.Agent().Nodes(ctx)
+	l, err := c.Agent().StatusOf(ctx, document.Selection{})
 	if err != nil {
 		return nil
 	}

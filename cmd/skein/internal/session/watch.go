@@ -14,10 +14,18 @@ import (
 // WatchEvery is how often a page that goes on is drawn anew.
 const WatchEvery = time.Second
 
+// StatusToShow returns the status. Only programs get what each node reports of single servers.
+func (c *Session) StatusToShow(ctx context.Context) (*document.Status, error) {
+	if c.Machine() {
+		return c.Agent().Status(ctx)
+	}
+	return c.Agent().BriefStatus(ctx)
+}
+
 // Watch draws a page of the cluster's status until it is interrupted.
 func (c *Session) Watch(ctx context.Context, page func(*document.Status) term.View) error {
 	return c.Redraw(ctx, func(ctx context.Context) (term.View, error) {
-		s, err := c.Agent().Status(ctx)
+		s, err := c.StatusToShow(ctx)
 		if err != nil {
 			return term.View{}, err
 		}

@@ -112,7 +112,7 @@ func (c *Commands) gather(ctx context.Context, dir string) *bundle {
 	v, err := c.versionJSON()
 	b.add("here", document.DebugFile{Name: "version.json", Text: v, Error: draw.ErrorText(err)})
 	ask, cancel := context.WithTimeout(ctx, bundleTimeout)
-	nodes, err := c.Agent().Nodes(ask)
+	nodes, err := c.Agent().StatusOf(ask, document.Selection{})
 	cancel()
 	if err != nil {
 		b.lack("every node", err)

@@ -40,7 +40,7 @@ days. P50 and P99 then end with the response headers, and CLIENTS is an estimate
 			if !c.OutTTY || c.Machine() {
 				ctx, cancel := session.Bounded(cmd)
 				defer cancel()
-				s, err := c.Agent().Status(ctx)
+				s, err := c.Agent().BriefStatus(ctx)
 				if err != nil {
 					return err
 				}
