@@ -13,6 +13,7 @@ import (
 	"net/url"
 	"slices"
 	"strings"
+	"sync"
 
 	"github.com/skeinlb/skein/engine/admission"
 	"github.com/skeinlb/skein/engine/plan"
@@ -184,7 +185,7 @@ func decideAt(p *plan.Plan, f *config.Frontend, port uint16, r *Request, explain
 		d.RefusedBy = refusalAt(p, f, v.Client)
 		return d, d.act(q, &v)
 	}
-	own := slices.Index(f.Routes, v.Action.Route)
+	own, missesHost := slices.Index(f.Routes, v.Action.Route), missedHosts(c, f, v.Site, r, conn)
 	for i, o := range f.Routes {
 		switch {
 		case own >= 0 && i > own, v.Action.Rule != nil:
@@ -194,7 +195,7 @@ func decideAt(p *plan.Plan, f *config.Frontend, port uint16, r *Request, explain
 				d.Unknown = append(d.Unknown, o.Name)
 			}
 		case explain || usesSecret(c, o):
-			d.pass(c, p, o, lacks(c, f, o, r, conn), &v.Scratch)
+			d.pass(c, p, o, lacks(c, f, o, r, conn, missesHost), &v.Scratch)
 		}
 	}
 	for _, m := range v.Rules {
@@ -205,7 +206,7 @@ func decideAt(p *plan.Plan, f *config.Frontend, port uint16, r *Request, explain
 		d.Rules = append(d.Rules, applied)
 	}
 	for _, rule := range f.Rules {
-		if rule.Covers(v.Site) && usesSecret(c, &rule.Route) && !slices.ContainsFunc(lacks(c, f, &rule.Route, r, conn), plain) {
+		if rule.Covers(v.Site) && usesSecret(c, &rule.Route) && !slices.ContainsFunc(lacks(c, f, &rule.Route, r, conn, missesHost), plain) {
 			d.Unknown = append(d.Unknown, rule.Name)
 		}
 	}
@@ -263,29 +264,53 @@ func counted(c *config.Config, when *config.Cond) (all []*config.Backend) {
 	return all
 }
 
+// misses reports whether a route with only the conditions of route would not take the request.
+func misses(c *config.Config, f *config.Frontend, route config.Route, r *Request, conn *admission.Connection) bool {
+	route.Name, route.Respond = "one", &config.Respond{Status: 204}
+	front := *f
+	front.Rules = nil
+	front.Routes, front.Passages, front.Backend, front.Auth, front.Limits, front.Pages = []*config.Route{&route}, nil, "", "", nil, nil
+	p, err := r.compile(&config.Config{Frontends: []*config.Frontend{&front}, Backends: counted(c, route.When), Lists: c.Lists, VIPs: c.VIPs, TextMaps: c.TextMaps})
+	if err != nil {
+		return false
+	}
+	q, err := parse(r)
+	if err != nil {
+		return false
+	}
+	p.Frontends[0].ToHTTPS = 0 // The request has got past the redirect.
+	var v admission.Verdict
+	admission.Decide(p.Frontends[0], conn, q, &v)
+	return v.Action.Name != "one"
+}
+
+// missedHosts returns a function that reports whether the hosts of a route of f lack that of a
+// request to site. Thousands of routes may belong to other sites, so they are first tried at once.
+func missedHosts(c *config.Config, f *config.Frontend, site *config.Site, r *Request, conn *admission.Connection) func(*config.Route) bool {
+	isForeign := func(o *config.Route) bool { return o.Site != nil && o.Site != site }
+	missesAllForeign := sync.OnceValue(func() bool {
+		var all config.Route
+		for _, o := range f.Routes {
+			if isForeign(o) {
+				all.Hosts = append(all.Hosts, o.Hosts...)
+			}
+		}
+		return misses(c, f, all, r, conn)
+	})
+	return func(o *config.Route) bool {
+		return isForeign(o) && missesAllForeign() || misses(c, f, config.Route{Hosts: o.Hosts}, r, conn)
+	}
+}
+
 // lacks finds what of a route does not match, by having routes decide that have one of its words each.
-func lacks(c *config.Config, f *config.Frontend, o *config.Route, r *Request, conn *admission.Connection) (words []string) {
+func lacks(c *config.Config, f *config.Frontend, o *config.Route, r *Request, conn *admission.Connection, missesHost func(*config.Route) bool) (words []string) {
 	one := func(word string, route config.Route) {
-		route.Name, route.Respond = "one", &config.Respond{Status: 204}
-		front := *f
-		front.Rules = nil
-		front.Routes, front.Passages, front.Backend, front.Auth, front.Limits, front.Pages = []*config.Route{&route}, nil, "", "", nil, nil
-		p, err := r.compile(&config.Config{Frontends: []*config.Frontend{&front}, Backends: counted(c, route.When), Lists: c.Lists, VIPs: c.VIPs, TextMaps: c.TextMaps})
-		if err != nil {
-			return
-		}
-		q, err := parse(r)
-		if err != nil {
-			return
-		}
-		p.Frontends[0].ToHTTPS = 0 // The request has got past the redirect.
-		var v admission.Verdict
-		if admission.Decide(p.Frontends[0], conn, q, &v); v.Action.Name != "one" {
+		if misses(c, f, route, r, conn) {
 			words = append(words, word)
 		}
 	}
-	if len(o.Hosts) > 0 {
-		one("host", config.Route{Hosts: o.Hosts})
+	if len(o.Hosts) > 0 && missesHost(o) {
+		words = append(words, "host")
 	}
 	if len(o.Paths) > 0 {
 		one("path", config.Route{Paths: o.Paths})
