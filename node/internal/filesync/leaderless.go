@@ -71,12 +71,12 @@ func (a *attempt) dropLocal() {
 
 // Restore passes on the local versions of the previous process. It has to return before Run begins
 // and before the node serves, or clients would meet the cluster's outdated versions again.
-func (f *Follower) Restore() { f.publishLocal(openMemory(f.opts.Dir)) }
+func (f *Follower) Restore() { f.publishLocal(openMemory(f.opts.Dir), f.sources()) }
 
-func (f *Follower) publishLocal(m *memory) {
+func (f *Follower) publishLocal(m *memory, sources []source) {
 	var certificates []state.Certificate
 	var secrets []state.Secret
-	for _, s := range f.sources() {
+	for _, s := range sources {
 		object, _, _ := s.names()
 		switch local := m.objects[object].Local; {
 		case local == nil:

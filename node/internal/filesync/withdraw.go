@@ -18,7 +18,7 @@ const certificatePrefix = "certificate "
 // until one has it again. A host acts only on the version that it has supplied, and only once, so
 // that an operator can import it again.
 func (f *Follower) withdrawGone(ctx context.Context, sources []source, on occasion, others *peers) {
-	v, present := f.opts.Views.Get(), map[string]bool{}
+	v, present := f.opts.Views.Get(), make(map[string]bool, len(sources))
 	for _, s := range sources {
 		if c, is := s.(certificate); is {
 			present[c.Name] = true
