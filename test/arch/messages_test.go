@@ -23,7 +23,7 @@ var readsText = map[string]string{
 	"api/document Merge":                      "it adds up the equal groups of several nodes",
 	"api/internal/traffic withhold":           "it removes secrets from a text",
 	"api/internal/events eventOf":             "the history stores an event's kind and name only as its first words",
-	"api/internal/events servers":             "it prints a text only once",
+	"api/internal/events serverReading":       "it prints a text only once",
 	"cmd/skein/internal/propose drawFindings": "it prints a text only once",
 	"cmd/skein/internal/offline pathNotes":    "it prints a text only once",
 	"node/notify/incident ending":             "it only shortens a text for display",
