@@ -72,10 +72,10 @@ func TestADatabaseInTheOtherRoleIsNoFault(t *testing.T) {
 	const standby = "it is a standby, not a primary"
 	for _, c := range []struct {
 		usable int
-		why    string
+		cause  string
 		want   document.Verdict
-	}{{1, standby, document.OK}, {0, standby, document.Degraded}, {1, "connection refused", document.Degraded}} {
-		down := document.ServerStatus{Name: "pg2", State: document.ServerDown, Seen: []document.Seen{{Why: standby, Cause: document.CauseOtherRole}, {Why: c.why}}}
+	}{{1, document.CauseOtherRole, document.OK}, {0, document.CauseOtherRole, document.Degraded}, {1, document.CauseNoConnection, document.Degraded}} {
+		down := document.ServerStatus{Name: "pg2", State: document.ServerDown, Seen: []document.Seen{{Why: standby, Cause: document.CauseOtherRole}, {Cause: c.cause}}}
 		s := summary{Status: document.Status{Verdict: document.OK, Backends: []document.BackendStatus{{Name: "primary", Usable: c.usable, Servers: []document.ServerStatus{down}}}}}
 		if s.judgeServers(); s.verdict() != c.want {
 			t.Errorf("%+v: %s, %q", c, s.verdict(), s.reasons())
