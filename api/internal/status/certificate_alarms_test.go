@@ -67,3 +67,41 @@ func TestStatusNamesTheHostsThatNoCertificateFits(t *testing.T) {
 		t.Errorf("got %+v for the sites %q", s.Alarms, s.UncertifiedSites)
 	}
 }
+
+func TestAnExpiredCertificateThatNoClientNeedsIsOnlyAdvice(t *testing.T) {
+	const servers = "\nservers = \"192.0.2.1:80\"\n}\n"
+	site := func(host, certificate string) string {
+		return fmt.Sprintf("site %q {\ncertificates = %q", host, certificate) + servers
+	}
+	anyHost := "frontend \"f\" {\nbind = \"127.0.0.1\"\nhttps = 443\ncertificates = \"*\"\nbackend = \"b\"\n}\nbackend \"b\" {" + servers
+	now := time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)
+	for _, c := range []struct {
+		text, expired, valid string
+		down                 bool
+	}{
+		{site("a.x.test", "*"), "a.x.test", "b.x.test", true},
+		{site("a.x.test", "*"), "*.X.test", "b.x.test", true},
+		{site("a.x.test", "*"), "a.x.test", "A.x.test", false},
+		{site("a.x.test", "*"), "a.x.test", "*.x.test", false},
+		{site("a.x.test", "*"), "closed.test", "a.x.test", false},
+		{site("*.x.test", "*"), "b.x.test", "a.x.test", true},
+		{site("a.x.test", "*") + site("b.x.test", "old"), "b.x.test", "*.x.test", true},
+		{site("a.x.test", "*") + site(":443", "*"), "closed.test", "a.x.test", true},
+		{anyHost, "closed.test", "a.x.test", true},
+		{anyHost, "a.x.test", "a.x.test", false},
+	} {
+		conf, found := config.Parse("edge.hcl", []byte(c.text))
+		if conf == nil {
+			t.Fatal(found)
+		}
+		certificate := func(name, host string, left time.Duration) document.CertificateStatus {
+			chain := document.ChainStatus{Names: []string{host}, NotAfter: now.Add(left)}
+			return document.CertificateStatus{Name: name, UsedBy: []string{conf.Frontends[0].Name}, NotAfter: chain.NotAfter, Chains: []document.ChainStatus{chain}}
+		}
+		s := &summary{Status: document.Status{AsOf: document.AsOf{At: now}}}
+		s.Certificates = append(s.Certificates, certificate("new", c.valid, 2*expiryWarns), certificate("old", c.expired, -time.Hour))
+		if s.judgeCertificates(conf); len(s.Alarms) != 1 || (len(s.Findings) > 0) != c.down {
+			t.Errorf("%+v: got the findings %v and the alarms %v", c, s.Findings, s.Alarms)
+		}
+	}
+}
