@@ -8,10 +8,10 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/skeinlb/skein/admin/advice"
 	"github.com/skeinlb/skein/api/document"
 	"github.com/skeinlb/skein/cmd/skein/internal/propose"
 	"github.com/skeinlb/skein/cmd/skein/internal/term"
-	"github.com/skeinlb/skein/admin/advice"
 )
 
 // trialFlags are the flags that a reload shares with an apply.
