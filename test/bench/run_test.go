@@ -3,9 +3,9 @@
 package main
 
 import (
-	"regexp"
 	"os"
 	"os/exec"
+	"regexp"
 	"strings"
 	"testing"
 	"time"
