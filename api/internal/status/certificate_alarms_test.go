@@ -75,33 +75,44 @@ func TestAnExpiredCertificateThatNoClientNeedsIsOnlyAdvice(t *testing.T) {
 	}
 	anyHost := "frontend \"f\" {\nbind = \"127.0.0.1\"\nhttps = 443\ncertificates = \"*\"\nbackend = \"b\"\n}\nbackend \"b\" {" + servers
 	now := time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)
+	type chain = document.ChainStatus
+	soon := now.Add(time.Hour)
 	for _, c := range []struct {
-		text, expired, valid string
-		down                 bool
+		text, old, new string
+		change         func(old, new *chain) // It may be nil.
+		finding        bool
 	}{
-		{site("a.x.test", "*"), "a.x.test", "b.x.test", true},
-		{site("a.x.test", "*"), "*.X.test", "b.x.test", true},
-		{site("a.x.test", "*"), "a.x.test", "A.x.test", false},
-		{site("a.x.test", "*"), "a.x.test", "*.x.test", false},
-		{site("a.x.test", "*"), "closed.test", "a.x.test", false},
-		{site("*.x.test", "*"), "b.x.test", "a.x.test", true},
-		{site("a.x.test", "*") + site("b.x.test", "old"), "b.x.test", "*.x.test", true},
-		{site("a.x.test", "*") + site(":443", "*"), "closed.test", "a.x.test", true},
-		{anyHost, "closed.test", "a.x.test", true},
-		{anyHost, "a.x.test", "a.x.test", false},
+		{site("a.x.test", "*"), "a.x.test", "b.x.test", nil, true},
+		{site("a.x.test", "*"), "*.X.test", "b.x.test", nil, true},
+		{site("a.x.test", "*"), "a.x.test", "A.x.test", nil, false},
+		{site("a.x.test", "*"), "a.x.test", "*.x.test", nil, true},
+		{site("a.x.test", "*"), "a.x.test", "a.x.test", func(old, _ *chain) { old.NotAfter = soon }, true},
+		{site("a.x.test", "*"), "a.x.test", "a.x.test", func(old, _ *chain) { old.EndsWith = "an intermediate" }, true},
+		{site("a.x.test", "*"), "a.x.test", "a.x.test", func(old, _ *chain) { old.Algorithm = "rsa" }, true},
+		{site("a.x.test", "*"), "a.x.test", "a.x.test", func(_, new *chain) { new.SelfSigned = true }, true},
+		{site("a.x.test", "*"), "a.x.test", "a.x.test", func(old, new *chain) { new.NotAfter = old.NotAfter }, true},
+		{site("a.x.test", "*"), "closed.test", "a.x.test", nil, false},
+		{site("a.x.test", "*"), "closed.test", "a.x.test", func(old, _ *chain) { old.NotAfter = soon }, false},
+		{site("*.x.test", "*"), "b.x.test", "a.x.test", nil, true},
+		{site("192.0.2.9", "*"), "192.0.2.9", "192.0.2.9", nil, true},
+		{site("a.x.test", "*") + site("b.x.test", "old"), "b.x.test", "b.x.test", nil, true},
+		{site("a.x.test", "*") + site(":443", "*"), "closed.test", "a.x.test", nil, true},
+		{anyHost, "a.x.test", "a.x.test", nil, true},
 	} {
 		conf, found := config.Parse("edge.hcl", []byte(c.text))
 		if conf == nil {
 			t.Fatal(found)
 		}
-		certificate := func(name, host string, left time.Duration) document.CertificateStatus {
-			chain := document.ChainStatus{Names: []string{host}, NotAfter: now.Add(left)}
-			return document.CertificateStatus{Name: name, UsedBy: []string{conf.Frontends[0].Name}, NotAfter: chain.NotAfter, Chains: []document.ChainStatus{chain}}
+		old, new := chain{Names: []string{c.old}, NotAfter: now.Add(-time.Hour)}, chain{Names: []string{c.new}, NotAfter: now.Add(2 * expiryWarns)}
+		if c.change != nil {
+			c.change(&old, &new)
 		}
-		s := &summary{Status: document.Status{AsOf: document.AsOf{At: now}}}
-		s.Certificates = append(s.Certificates, certificate("new", c.valid, 2*expiryWarns), certificate("old", c.expired, -time.Hour))
-		if s.judgeCertificates(conf); len(s.Alarms) != 1 || (len(s.Findings) > 0) != c.down {
-			t.Errorf("%+v: got the findings %v and the alarms %v", c, s.Findings, s.Alarms)
+		s, users := &summary{Status: document.Status{AsOf: document.AsOf{At: now}}}, []string{conf.Frontends[0].Name}
+		s.Certificates = []document.CertificateStatus{{Name: "new", UsedBy: users, Chains: []chain{new}}, {Name: "old", UsedBy: users, Chains: []chain{old}}}
+		s.judgeCertificates(conf)
+		alarmed := c.finding || old.NotAfter.Before(now)
+		if (len(s.Findings) > 0) != c.finding || (len(s.Alarms) > 0) != alarmed {
+			t.Errorf("%q with %+v and %+v: got the findings %v and the alarms %v", c.text, old, new, s.Findings, s.Alarms)
 		}
 	}
 }

@@ -1,6 +1,7 @@
 package status
 
 import (
+	"net/netip"
 	"slices"
 	"strings"
 	"time"
@@ -9,13 +10,14 @@ import (
 	"github.com/skeinlb/skein/internal/config"
 )
 
-// spareCertificates returns the certificates whose end no client would notice. Only "*" stands for
-// them, and each of their names is that of no site, or is also in one that lasts longer.
-func spareCertificates(conf *config.Config, all []document.CertificateStatus) map[string]bool {
-	if conf == nil || !conf.TakesAnyCertificate() {
-		return nil
-	}
+// spareCertificates returns the certificates that no client gets. Only "*" stands for them, and each
+// of their names is that of no site, or has passed to a successor. A frontend without strict_names
+// has none, because any certificate may be its default.
+func spareCertificates(conf *config.Config, all []document.CertificateStatus, now time.Time) map[string]bool {
 	spare := map[string]bool{}
+	if conf == nil || !conf.TakesAnyCertificate() {
+		return spare
+	}
 	for _, c := range all {
 		spare[c.Name] = true
 	}
@@ -27,31 +29,44 @@ func spareCertificates(conf *config.Config, all []document.CertificateStatus) ma
 			continue
 		}
 		served := slices.DeleteFunc(slices.Clone(all), func(c document.CertificateStatus) bool { return !slices.Contains(c.UsedBy, f.Name) })
-		ends, isAsked := latestEnds(served), askedNames(f)
+		valid, isAsked := validNames(served, now), askedNames(f)
 		for _, c := range served {
-			isNeeded := func(name string) bool {
-				name = strings.ToLower(name)
-				return isAsked(name) && !ends[name].After(c.NotAfter) && !ends[wildcardOf(name)].After(c.NotAfter)
-			}
-			if names := c.Names(); names == nil || slices.ContainsFunc(names, isNeeded) {
-				delete(spare, c.Name)
+			for _, chain := range c.Chains {
+				// The engine passes over a chain only once its leaf has expired, and never for an address.
+				passedOver := chain.NotAfter.Before(now) && chain.EndsWith == ""
+				isNeeded := func(name string) bool {
+					name = strings.ToLower(name)
+					_, notAddress := netip.ParseAddr(name)
+					hasSuccessor := valid[nameKind{name, chain.Algorithm, false}] || valid[nameKind{name, chain.Algorithm, chain.SelfSigned}]
+					return isAsked(name) && (!passedOver || notAddress == nil || !hasSuccessor)
+				}
+				if !f.TLS.StrictNames || slices.ContainsFunc(chain.Names, isNeeded) {
+					delete(spare, c.Name)
+				}
 			}
 		}
 	}
 	return spare
 }
 
-// latestEnds returns, by name in lower case, when the last certificate with that name ends.
-func latestEnds(all []document.CertificateStatus) map[string]time.Time {
-	ends := map[string]time.Time{}
+// nameKind is a name in lower case, with what decides which clients accept a chain for it.
+type nameKind struct {
+	name, algorithm string
+	selfSigned      bool
+}
+
+func validNames(all []document.CertificateStatus, now time.Time) map[nameKind]bool {
+	valid := map[nameKind]bool{}
 	for _, c := range all {
-		for _, name := range c.Names() {
-			if name = strings.ToLower(name); c.NotAfter.After(ends[name]) {
-				ends[name] = c.NotAfter
+		for _, chain := range c.Chains {
+			for _, name := range chain.Names {
+				if chain.NotAfter.After(now) {
+					valid[nameKind{strings.ToLower(name), chain.Algorithm, chain.SelfSigned}] = true
+				}
 			}
 		}
 	}
-	return ends
+	return valid
 }
 
 // askedNames returns a function that reports whether f may serve a host for which a name of a
@@ -66,7 +81,8 @@ func askedNames(f *config.Frontend) func(name string) bool {
 	for _, site := range sites {
 		anyHost = anyHost || site.Hosts == nil
 		for _, host := range site.Hosts {
-			names[strings.Trim(host, "[]")], names[wildcardOf(host)] = true, true
+			_, parent, _ := strings.Cut(host, ".")
+			names[strings.Trim(host, "[]")], names["*."+parent] = true, true
 			if at := strings.LastIndexByte(host, '*'); at >= 0 {
 				endings = append(endings, host[at+1:])
 			}
@@ -75,9 +91,4 @@ func askedNames(f *config.Frontend) func(name string) bool {
 	return func(name string) bool {
 		return anyHost || names[name] || slices.ContainsFunc(endings, func(ending string) bool { return strings.HasSuffix(name, ending) })
 	}
-}
-
-func wildcardOf(host string) string {
-	_, parent, _ := strings.Cut(host, ".")
-	return "*." + parent
 }
