@@ -23,6 +23,7 @@ var queries = map[string][]handler.Parameter{
 	"GET /v1/status": {
 		backendParameter, filesParameter, handler.CompactParameter,
 		{Name: "brief", About: "true: the nodes' reports have no servers and backends; their sums remain"},
+		{Name: "notable", About: "true: a server that is simply up has only its address, state and weight"},
 	},
 	"GET /v1/node":     {backendParameter, filesParameter, handler.CompactParameter},
 	"GET /v1/backends": {backendParameter},

@@ -80,7 +80,7 @@ func parameterSchema(name string) schema.Schema {
 		return schema.Schema{"type": "integer", "minimum": 0}
 	case "older", "slower":
 		return schema.Schema{"type": "number", "minimum": 0}
-	case "force", "strict", "brief", "compact", "files":
+	case "force", "strict", "brief", "notable", "compact", "files":
 		return schema.Schema{"type": "boolean"}
 	case "algorithm":
 		return schema.Schema{"type": "string", "enum": slices.Clone(revisions.Algorithms)}

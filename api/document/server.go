@@ -94,6 +94,14 @@ const (
 	CauseNoConnection = "no_connection" // It has worked, and now accepts no connection.
 )
 
+// IsNotable reports whether there is more to say of a server than that it is up.
+func (s *ServerStatus) IsNotable() bool {
+	return s.State != ServerUp && s.State != ServerUnchecked || s.WeightSet || s.Failing() != "" ||
+		slices.ContainsFunc(s.Seen, func(n Seen) bool {
+			return n.Agent != "" || !n.EjectedUntil.IsZero() || n.Lagging || n.RampPercent > 0
+		})
+}
+
 // Usable reports whether new clients of every reporting node may get the server.
 func (s *ServerStatus) Usable() bool {
 	return s.Weight > 0 && (s.State == ServerUp || s.State == ServerUnchecked)

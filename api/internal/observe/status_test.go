@@ -15,6 +15,7 @@ import (
 	"github.com/skeinlb/skein/api/apitest"
 	"github.com/skeinlb/skein/api/document"
 	"github.com/skeinlb/skein/api/internal/kit"
+	"github.com/skeinlb/skein/state"
 )
 
 func TestStatusShowsWhoCannotBeAskedWithinItsBound(t *testing.T) {
@@ -51,6 +52,25 @@ func TestACompactAnswerIsShorterAndTheSameDocument(t *testing.T) {
 		s := api.New(c.Nodes["lb1"].Options())
 		compareCompact[document.Status](t, s, "GET /v1/status")
 		compareCompact[document.NodeReport](t, s, "GET /v1/node")
+	})
+}
+
+func TestAnOverviewDescribesOnlyTheNotableServers(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := apitest.New(t, "lb1", "lb2")
+		c.Must(t, kit.SetConfig(t, c, `backend "b" { servers = ["192.0.2.1:80", "192.0.2.2:80"] }`))
+		c.Must(t, state.SetServer{Backend: "b", Server: "192.0.2.2:80", Weight: new(7)})
+		whole, err1 := c.Client(t, "lb1").BriefStatus(t.Context())
+		short, err2 := c.Client(t, "lb1").Overview(t.Context())
+		if err := errors.Join(err1, err2); err != nil {
+			t.Fatal(err)
+		}
+		want := whole.Backends
+		plain := want[0].Servers[0]
+		want[0].Servers[0] = document.ServerStatus{Address: "192.0.2.1:80", State: plain.State, Weight: plain.Weight}
+		if d := cmp.Diff(want, short.Backends); d != "" {
+			t.Errorf("backends (-want +got):\n%s", d)
+		}
 	})
 }
 

@@ -257,18 +257,13 @@ func (c *Drawer) BackendTable(backends []document.BackendStatus, wide bool) *ter
 			t.Note(term.Bad, term.Clean("panic: too few servers are healthy, so requests go to all of them on "+term.List(b.Panic)))
 		}
 		for _, s := range b.Servers {
-			if wide || c.IsNotable(&s) {
+			if wide || s.IsNotable() {
 				tn, words := c.ServerWords(&s)
 				t.Note(tn, words)
 			}
 		}
 	}
 	return t
-}
-
-// IsNotable reports whether there is more to say of a server than that it is up.
-func (c *Drawer) IsNotable(s *document.ServerStatus) bool {
-	return s.State != document.ServerUp && s.State != document.ServerUnchecked || s.WeightSet || c.TrafficWords(s) != ""
 }
 
 // usableCell is "2 of 3". Servers that only some nodes reach are counted apart.

@@ -31,11 +31,17 @@ The exit code is 0 when everything works, and 2 when something is degraded or do
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			c.WarnOfNodeFile()
 			if watch {
-				return c.Watch(cmd.Context(), func(s *document.Status) term.View { return c.statusView(cmd.Context(), s) })
+				return c.Redraw(cmd.Context(), func(ctx context.Context) (term.View, error) {
+					s, err := c.printedStatus(ctx)
+					if err != nil {
+						return term.View{}, err
+					}
+					return c.statusView(cmd.Context(), s), nil
+				})
 			}
 			ctx, cancel := session.Bounded(cmd)
 			defer cancel()
-			s, err := c.StatusToShow(ctx)
+			s, err := c.printedStatus(ctx)
 			if err != nil {
 				return err
 			}
@@ -50,6 +56,14 @@ The exit code is 0 when everything works, and 2 when something is degraded or do
 	}
 	cmd.Flags().BoolVarP(&watch, "watch", "w", false, "update the display every second until interrupted")
 	return cmd
+}
+
+// printedStatus fetches what the page has. Only -o wide describes the servers that are simply up.
+func (c *Commands) printedStatus(ctx context.Context) (*document.Status, error) {
+	if c.Machine() || c.Output == "wide" {
+		return c.StatusToShow(ctx)
+	}
+	return c.Agent().Overview(ctx)
 }
 
 func (c *Commands) statusView(ctx context.Context, s *document.Status) term.View {

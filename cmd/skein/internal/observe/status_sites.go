@@ -80,7 +80,7 @@ func (p *sitePage) serverTable() *term.Table {
 	first, sites := map[trouble]*document.ServerStatus{}, map[trouble][]string{}
 	for _, b := range p.status.Backends {
 		for _, s := range b.Servers {
-			if p.users[b.Name] == nil || !p.c.draw.IsNotable(&s) {
+			if p.users[b.Name] == nil || !s.IsNotable() {
 				continue
 			}
 			key := trouble{s.Address, s.State, draw.WhyDown(&s)}

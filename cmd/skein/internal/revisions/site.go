@@ -47,7 +47,7 @@ func listSites(node *client.Client, ctx context.Context) (*siteList, error) {
 	if err != nil {
 		return nil, err
 	}
-	status, err := node.BriefStatus(ctx)
+	status, err := node.Overview(ctx)
 	if err != nil {
 		return nil, err
 	}

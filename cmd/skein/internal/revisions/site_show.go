@@ -94,7 +94,7 @@ func (c *Commands) drawSite(s *shownSite, wide bool) {
 	for _, server := range first(all, mostRows, wide) {
 		failed := server.Pace.Failed + server.Pace.Responses.Status5xx
 		servers.Row(term.Clean(c.Display(server.Backend+"/"+server.Name)), draw.ServerCell(server.State), draw.Rate(server.Pace.Requests), draw.Rate(failed))
-		if c.draw.IsNotable(server) {
+		if server.IsNotable() {
 			servers.Note(c.draw.ServerWords(server))
 		}
 	}
@@ -152,7 +152,7 @@ func (c *Commands) serversOf(s *shownSite) []*document.ServerStatus {
 	var notable, others []*document.ServerStatus
 	for _, b := range s.Servers {
 		for i := range b.Servers {
-			if server := &b.Servers[i]; c.draw.IsNotable(server) {
+			if server := &b.Servers[i]; server.IsNotable() {
 				notable = append(notable, server)
 			} else {
 				others = append(others, server)
