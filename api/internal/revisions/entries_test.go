@@ -256,6 +256,28 @@ site "http://shop.test" {
 	}
 }
 
+func TestARollbackAdmitsNoNetworkThatWasRemovedSince(t *testing.T) {
+	const without = otherSite + `list "office" { cidrs = ["192.0.2.1"] }`
+	const with = otherSite + `list "office" { cidrs = ["192.0.2.1", "192.0.2.2"] }`
+	for _, later := range []string{"", pool("a1") + without} {
+		withOperator(t, state.Level, func(o operator) {
+			o.apply(without)
+			_, err := o.api.SetList(o.Context(), "office", document.ListRequest{Add: []string{"192.0.2.2"}})
+			o.must(err)
+			o.apply(with)
+			_, err = o.api.SetList(o.Context(), "office", document.ListRequest{Remove: []string{"192.0.2.2"}})
+			o.must(err)
+			if later != "" {
+				o.apply(later)
+			}
+			o.rollBackTo(1)
+			if got := o.view().Lists["office"]; len(got) != 1 || got[0].In {
+				o.Errorf("got %+v, want the removal", got)
+			}
+		})
+	}
+}
+
 func TestARevisionThatEndsAnEntryKeepsWhatIsSetMeanwhile(t *testing.T) {
 	withOperator(t, state.Level, func(o operator) {
 		o.apply(pool("a1") + otherSite)

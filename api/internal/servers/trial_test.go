@@ -86,3 +86,36 @@ func TestACorrectedFileBringsBackTheSharesOfADeletedSplit(t *testing.T) {
 	r.applyWatched(withMaxBody("2MiB"), time.Minute)
 	r.want("blue 0, green 100; set")
 }
+
+func withShares(green int) string {
+	return strings.Replace(shop, "blue = 100, green = 0", fmt.Sprintf("blue = %d, green = %d", 100-green, green), 1)
+}
+
+func TestAnUnrelatedChangeDuringAWatchBringsNoEndedEntryBack(t *testing.T) {
+	r := newRelease(t)
+	r.set(100)
+	r.apply("edge.hcl", withShares(100)+everyChange)
+	r.apply("edge.hcl", shop+everyChange)
+	r.apply("edge.hcl", withMaxBody("2MiB")+everyChange)
+	r.want("blue 100, green 0")
+}
+
+func TestARollbackKeepsTheLatestShares(t *testing.T) {
+	const red = `backend "red" { servers = "192.0.2.3:80" }`
+	for next, want := range map[string]string{
+		withShares(100): "blue 90, green 10; set",
+		// The latest shares name a backend that the previous text lacks.
+		strings.Replace(shop, "green = 0", "green = 0, red = 1", 1) + red: "blue 0, green 100; set",
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			r := newRelease(t)
+			r.set(100)
+			time.Sleep(time.Second)
+			r.apply("edge.hcl", next)
+			time.Sleep(time.Second)
+			r.must(r.api.SetSplit(r.Context(), "shop.test", document.SplitRequest{Shares: map[string]int{"blue": 90, "green": 10}}))
+			r.apply("revision 1", shop)
+			r.want(want)
+		})
+	}
+}
