@@ -35,6 +35,11 @@ func countedGroups(n counted.Change, changed *changedParts, touched map[string]s
 		if changed.c.after.mayBeDown[name] || !changed.backend(name) {
 			continue
 		}
+		// A site may be configured before its application runs. Nobody has asked a standing watch to
+		// judge that, and its rollback would undo the rest of the revision.
+		if refusals == IgnoreRefusals && touched[name] == "" && changed.c.before.config.Backend(name) == nil {
+			continue
+		}
 		g := document.WatchGroup{Subject: fmt.Sprintf("backend %q", name), Class: counted.LossDown, After: document.WatchCount{Requests: 1}}
 		if down {
 			g.After.Errors = 1

@@ -94,6 +94,23 @@ func TestAWatchAcceptsThatCertbotIsAbsent(t *testing.T) {
 	}
 }
 
+func TestAStandingWatchAcceptsANewBackendThatTakesNoRequestsOver(t *testing.T) {
+	const newBackend = `; backend "new" { servers = "192.0.2.1:8888" }`
+	for path, want := range map[string]bool{"/new/*": false, "/old/*": true} {
+		after := web(fmt.Sprintf(`route "r" {; path = %q; backend = "new"; }; backend = "app"`, path)) + newBackend
+		change, err := NewChange(revision(t, web(`backend = "app"`)), revision(t, after), nil)
+		if err != nil {
+			t.Fatal(err)
+		}
+		requests := sampleOf(t, []asked{{client: "192.0.2.9", path: "/old/a", status: 200}})
+		w := change.Watch(requests, counted.Change{Down: map[string]bool{"new": true}}, time.Now(), IgnoreRefusals)
+		isDown := func(g document.WatchGroup) bool { return g.Class == document.WatchDown }
+		if got := slices.ContainsFunc(w.Groups, isDown); got != want {
+			t.Errorf("%s: the backend counts as down: %v, want %v", path, got, want)
+		}
+	}
+}
+
 // The errors of an unconfirmed revision must not make those of its successor look usual.
 func TestAWatchOfSeveralRevisionsComparesWithTheConfirmedOne(t *testing.T) {
 	visitors := func(status int) (all []asked) {
