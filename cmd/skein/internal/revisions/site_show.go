@@ -142,7 +142,10 @@ func (c *Commands) drawSiteFacts(s *shownSite) {
 	t := s.Traffic
 	words := []string{term.Count(int(t.Requests), "request") + " in 15 minutes"}
 	if t.Requests > 0 {
-		words = append(words, fmt.Sprint(t.Failed, " failed"), fmt.Sprint(t.Refused, " refused"), "p99 "+draw.Duration(t.P99Ms))
+		words = append(words, fmt.Sprint(t.Failed, " failed"), fmt.Sprint(t.Refused, " refused"))
+	}
+	if t.P99Ms > 0 {
+		words = append(words, "p99 "+draw.Duration(t.P99Ms)+" ms")
 	}
 	fact("traffic", strings.Join(words, ", "))
 }
