@@ -78,6 +78,15 @@ func TestLinesOfNginxKeepTheirMeaning(t *testing.T) {
 	}
 }
 
+func TestAnErrorPageLacksTheHeadersOfTheLocationThatFailed(t *testing.T) {
+	const file = `server { listen 80; root /srv; add_header A a always; error_page 404 500 502 /e.html;
+		location /b/ { add_header A %s always; %s } }`
+	const proxy, ofPage = "proxy_pass http://192.0.2.1;", ` remove = "A" add = { "A" = "a" } always = true`
+	wantParts(t, nil, fmt.Sprintf(file, "b", ""), `when = one_of(status, ["404", "500", "502", "503"])`+ofPage)
+	wantParts(t, nil, fmt.Sprintf(file, "b", proxy), `when = one_of(status, ["502", "503"])`+ofPage)
+	wantParts(t, nil, fmt.Sprintf(file, "a", proxy), `!remove = "A"`)
+}
+
 func TestScriptsOfKeepalivedKeepTheirWordsAndAccounts(t *testing.T) {
 	const shell = "as a shell would"
 	for lines, parts := range map[string][]string{
@@ -86,7 +95,10 @@ func TestScriptsOfKeepalivedKeepTheirWordsAndAccounts(t *testing.T) {
 		`notify_master "/a b\ c ''"`:                                  {`["/a", "b c", ""]`},
 		`notify_master "/a | /b"`:                                     {`["/bin/sh", "-c", "/a | /b"]`, shell},
 		`notify_master "/a >/dev/null 2>&1"`:                          {`"/a >/dev/null 2>&1"`, shell},
-		`notify_master "/a b &"`:                                      {`["/a", "b"]`, shell},
+		`notify_master "/a b &"`:                                      {`["/bin/sh", "-c", "/a b &"]`, shell},
+		`notify "/a &"`:                                               {`"-c", "/a \"$@\" &", "sh", "INSTANCE"`},
+		`notify_master "/a &>/dev/null && /b &>> /log"`:               {`"/a >/dev/null 2>&1 && /b >> /log 2>&1"`},
+		`notify_master "/a b;/c"`:                                     {`["/a", "b;/c"]`, "splits it at `;`"},
 		"notify /a":                                                   {`stop = ["/a", "INSTANCE", "v", "STOP", "100"]`, "!user ="},
 		"state MASTER\nnotify /a":                                     {`"MASTER", "255"]`},
 		"notify /a ann staff":                                         {`user = "ann" group = "staff"`},

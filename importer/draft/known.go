@@ -490,7 +490,7 @@ var KnownDifferences = []Known{
 		Code:     Shell,
 		Request:  "a script with `\\|`, `;`, `&&`, `>` or a final `&`",
 		Original: "passes these on as arguments (keepalived 2), or starts a shell (earlier)",
-		Skein:    "starts a shell, and omits the final `&`",
+		Skein:    "starts a shell; a check loses the final `&`",
 		Caveat:   ShellLine, MustBeReported: true,
 	},
 	{

@@ -15,18 +15,12 @@ import (
 // those of keepalived 2.
 func (r *reader) command(n node) []string {
 	words, forShell := split(n.word(1))
-	last := len(words) - 1
-	if last > 0 && words[last] == "&" { // The end of a shell would end the program, and no hook is waited for.
-		r.note(n, draft.Changed, draft.ShellLine.Why, draft.ShellLine.Way)
-		n.words = []string{n.word(0), strings.TrimRight(n.word(1), "& \t")}
-		words, forShell = split(n.word(1))
-	}
 	switch {
 	case forShell:
 		r.note(n, draft.Changed, draft.ShellLine.Why, draft.ShellLine.Way)
 		return []string{"/bin/sh", "-c", forTheShell(n.word(1))}
 	case expanded().MatchString(quoted().ReplaceAllString(n.word(1), "")):
-		r.note(n, draft.Changed, "as with keepalived 2, no shell expands `*`, `~` or a variable in this line, or redirects its output",
+		r.note(n, draft.Changed, "as with keepalived 2, no shell expands `*`, `~` or a variable in this line, splits it at `;` or redirects its output",
 			"if the file is for keepalived 1, write the command as [\"/bin/sh\", \"-c\", LINE]")
 	}
 	if len(words) == 0 || !strings.HasPrefix(words[0], "/") { // keepalived searches PATH.
@@ -40,7 +34,19 @@ func (r *reader) checkCommand(n node) []string {
 	if len(n.words) > 2 {
 		r.note(n, draft.Changed, "keepalived ignores the words behind the first, because they are not in quotes; they are left out", "")
 	}
+	if line, background := inForeground(n.word(1)); background { // The check would always pass.
+		r.note(n, draft.Changed, draft.ShellLine.Why, draft.ShellLine.Way)
+		n.words = []string{n.word(0), line}
+	}
 	return r.command(n)
+}
+
+// inForeground returns line without a final & that stands alone, and reports whether it had one.
+func inForeground(line string) (_ string, background bool) {
+	if words, _ := split(line); len(words) < 2 || words[len(words)-1] != "&" {
+		return line, false
+	}
+	return strings.TrimRight(line, "& \t"), true
 }
 
 var (
@@ -48,10 +54,10 @@ var (
 	operator = draft.Pattern("^([0-9&]?[<>]|&&?$)|;$|&&|[|`]|[$][(]")
 
 	// expanded matches what the shell of keepalived 1 has treated specially within a word.
-	expanded = draft.Pattern(`[>*]|[$][{A-Za-z_]|(^|\s)~`)
+	expanded = draft.Pattern(`[>*;]|[$][{A-Za-z_]|(^|\s)~`)
 	quoted   = draft.Pattern(`\\.|'[^']*'|"(\\.|[^"\\])*"`)
 	// quotedOrJoining also matches the & before a parameter of a URL, and the operators with that sign.
-	quotedOrJoining = draft.Pattern(`\\.|'[^']*'|"(\\.|[^"\\])*"|\s?&&|[<>\s]&|&[\w%]`)
+	quotedOrJoining = draft.Pattern(`\\.|'[^']*'|"(\\.|[^"\\])*"|\s?&&|\s?&>>?\s*[^\s;&|]+|[<>\s]&|&[\w%]`)
 
 	escapes = map[rune]rune{'n': '\n', 't': '\t', 'r': '\r'}
 )
@@ -91,9 +97,12 @@ func split(line string) (words []string, forShell bool) {
 }
 
 // forTheShell escapes each & within a word. The shell would run what comes before it in the
-// background, and so a check would always pass.
+// background, and so a check would always pass. Debian's shell does that for &> too.
 func forTheShell(line string) string {
 	return quotedOrJoining().ReplaceAllStringFunc(line, func(part string) string {
+		if file, both := strings.CutPrefix(strings.TrimSpace(part), "&>"); both {
+			return " >" + file + " 2>&1"
+		}
 		if part[0] != '&' || part == "&&" {
 			return part
 		}
@@ -103,8 +112,13 @@ func forTheShell(line string) string {
 
 // withArguments returns a command that passes further words on to its program.
 func withArguments(command []string, line string, more ...string) []string {
-	if _, forShell := split(strings.TrimRight(line, "& \t")); forShell {
-		command = []string{"/bin/sh", "-c", forTheShell(strings.TrimRight(line, "&; \t")) + ` "$@"`, "sh"}
+	if _, forShell := split(line); forShell {
+		line, background := inForeground(line)
+		line = forTheShell(strings.TrimRight(line, "; \t")) + ` "$@"`
+		if background {
+			line += " &"
+		}
+		command = []string{"/bin/sh", "-c", line, "sh"}
 	}
 	return slices.Concat(command, more)
 }

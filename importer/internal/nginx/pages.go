@@ -52,6 +52,9 @@ func (s *site) located(l location, rules []draft.Rule) []draft.Rule {
 		}
 		if _, drops := r.Do.(draft.Drop); !redirects && !answers && !drops && !r.With.Internal {
 			r.With.Limits = slices.Concat(r.With.Limits, s.connLimitsOnTheWay(l))
+			_, _, files := s.serves(l)
+			hasServers := !files || len(s.fallbacks(l)) > 0
+			r.With.Response.Then = slices.Concat(r.With.Response.Then, s.offPages(l, r.With.Response, hasServers))
 		}
 	}
 	return rules
