@@ -226,8 +226,10 @@ func (s *schedule) reunite() {
 	if loses {
 		s.Await("the lost state is saved and shown", func() bool { return s.Saved(i, loser.runs) })
 	}
+	// A host whose history has overflowed cannot tell what it has lost, and so saves its state.
+	overflowed := loser.values[ManyBans] > winner.values[ManyBans]
 	for j := 0; s.store != nil && j < len(s.hosts); j++ {
-		mayLose := j == i && (loses || loser.apart.commandAt > 0 && loser.values[Password] < winner.values[Password])
+		mayLose := j == i && (loses || overflowed || loser.apart.commandAt > 0 && loser.values[Password] < winner.values[Password])
 		losses := s.store.Losses(j)
 		if losses > s.losses[j] && !mayLose {
 			s.Fatalf("host %d reports a loss; the model has %+v", j, s.hosts)
