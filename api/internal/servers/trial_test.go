@@ -100,22 +100,15 @@ func TestAnUnrelatedChangeDuringAWatchBringsNoEndedEntryBack(t *testing.T) {
 	r.want("blue 100, green 0")
 }
 
-func TestARollbackKeepsTheLatestShares(t *testing.T) {
-	const red = `backend "red" { servers = "192.0.2.3:80" }`
-	for next, want := range map[string]string{
-		withShares(100): "blue 90, green 10; set",
-		// The latest shares name a backend that the previous text lacks.
-		strings.Replace(shop, "green = 0", "green = 0, red = 1", 1) + red: "blue 0, green 100; set",
-	} {
-		synctest.Test(t, func(t *testing.T) {
-			r := newRelease(t)
-			r.set(100)
-			time.Sleep(time.Second)
-			r.apply("edge.hcl", next)
-			time.Sleep(time.Second)
-			r.must(r.api.SetSplit(r.Context(), "shop.test", document.SplitRequest{Shares: map[string]int{"blue": 90, "green": 10}}))
-			r.apply("revision 1", shop)
-			r.want(want)
-		})
-	}
+// The later shares were meant for other servers.
+func TestARollbackRestoresTheSharesOfItsRevision(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := newRelease(t)
+		r.set(5)
+		r.apply("edge.hcl", strings.Replace(withShares(10), "192.0.2.2", "192.0.2.3", 1))
+		time.Sleep(time.Second)
+		r.set(100)
+		r.apply("revision 1", shop)
+		r.want("blue 95, green 5; set")
+	})
 }
