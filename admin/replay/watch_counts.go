@@ -31,13 +31,12 @@ func countedGroups(n counted.Change, changed *changedParts, touched map[string]s
 		}
 		groups = append(groups, g)
 	}
+	var awaited map[string]bool
+	if refusals == IgnoreRefusals {
+		awaited = changed.c.backendsOfNewSites()
+	}
 	for name, down := range n.Down {
-		if changed.c.after.mayBeDown[name] || !changed.backend(name) {
-			continue
-		}
-		// A site may be configured before its application runs. Nobody has asked a standing watch to
-		// judge that, and its rollback would undo the rest of the revision.
-		if refusals == IgnoreRefusals && touched[name] == "" && changed.c.before.config.Backend(name) == nil {
+		if changed.c.after.mayBeDown[name] || awaited[name] || !changed.backend(name) {
 			continue
 		}
 		g := document.WatchGroup{Subject: fmt.Sprintf("backend %q", name), Class: counted.LossDown, After: document.WatchCount{Requests: 1}}
@@ -57,6 +56,31 @@ func countedGroups(n counted.Change, changed *changedParts, touched map[string]s
 		}
 	}
 	return groups
+}
+
+// backendsOfNewSites returns the backends that only new sites use. A site may be configured before
+// its application runs, and the rollback of a standing watch would undo the rest of the revision.
+func (c *Change) backendsOfNewSites() map[string]bool {
+	only := map[string]bool{}
+	var others []string
+	for _, f := range c.after.config.Frontends {
+		rest := *f
+		rest.Routes = nil
+		for _, r := range f.Routes {
+			if r.Site == nil || c.before.sites[r.Site.Name] {
+				rest.Routes = append(rest.Routes, r)
+				continue
+			}
+			for _, name := range r.Backends() {
+				only[name] = true
+			}
+		}
+		others = append(others, rest.Backends()...)
+	}
+	for _, name := range others {
+		delete(only, name)
+	}
+	return only
 }
 
 func watchCount(t counted.Tally) document.WatchCount {

@@ -16,6 +16,7 @@ const (
 	AcceptPredicted
 	// IgnoreRefusals also leaves out those that no plan can predict, as of a limit or a new password.
 	// Nobody could accept them for a standing watch, whose rollback would let those clients in again.
+	// It also leaves out the requests that had no route before, because they have lost nothing.
 	IgnoreRefusals
 )
 

@@ -94,19 +94,37 @@ func TestAWatchAcceptsThatCertbotIsAbsent(t *testing.T) {
 	}
 }
 
-func TestAStandingWatchAcceptsANewBackendThatTakesNoRequestsOver(t *testing.T) {
-	const newBackend = `; backend "new" { servers = "192.0.2.1:8888" }`
-	for path, want := range map[string]bool{"/new/*": false, "/old/*": true} {
-		after := web(fmt.Sprintf(`route "r" {; path = %q; backend = "new"; }; backend = "app"`, path)) + newBackend
-		change, err := NewChange(revision(t, web(`backend = "app"`)), revision(t, after), nil)
+func TestAStandingWatchDoesNotJudgeANewSite(t *testing.T) {
+	site := func(host, backend string) string {
+		return fmt.Sprintf(`site "http://%s" { backend = %q };`, host, backend)
+	}
+	const dead = `backend "new" { servers = "192.0.2.1:8888" };`
+	old := site("shop.org", "app")
+	for before, want := range map[string]bool{old: false, old + site("wiki.org", "app"): true} {
+		change, err := NewChange(revision(t, before), revision(t, old+site("wiki.org", "new")+dead), nil)
 		if err != nil {
 			t.Fatal(err)
 		}
-		requests := sampleOf(t, []asked{{client: "192.0.2.9", path: "/old/a", status: 200}})
-		w := change.Watch(requests, counted.Change{Down: map[string]bool{"new": true}}, time.Now(), IgnoreRefusals)
+		w := change.Watch(nil, counted.Change{Down: map[string]bool{"new": true}}, time.Now(), IgnoreRefusals)
 		isDown := func(g document.WatchGroup) bool { return g.Class == document.WatchDown }
 		if got := slices.ContainsFunc(w.Groups, isDown); got != want {
-			t.Errorf("%s: the backend counts as down: %v, want %v", path, got, want)
+			t.Errorf("after %s the backend counts as down: %v, want %v", before, got, want)
+		}
+	}
+}
+
+func TestAStandingWatchIgnoresRequestsThatHadNoRoute(t *testing.T) {
+	route := func(host string) string { return web(fmt.Sprintf(`route "r" {; host = %q; backend = "app"; }`, host)) }
+	for refusals, want := range map[Refusals]bool{CountRefusals: true, IgnoreRefusals: false} {
+		change, err := NewChange(revision(t, route("shop.org")), revision(t, route("wiki.org")), nil)
+		if err != nil {
+			t.Fatal(err)
+		}
+		var w document.Watch
+		requests := slices.Concat(visitors(404), []asked{nextRevision}, visitors(503))
+		w.Merge(change.Watch(sampleOf(t, requests), counted.Change{}, time.Now(), refusals))
+		if got := w.Verdict == document.WatchBad; got != want {
+			t.Errorf("choice %d: got %q", refusals, w.Summary)
 		}
 	}
 }
