@@ -78,13 +78,18 @@ func TestLinesOfNginxKeepTheirMeaning(t *testing.T) {
 	}
 }
 
-func TestAnErrorPageLacksTheHeadersOfTheLocationThatFailed(t *testing.T) {
-	const file = `server { listen 80; root /srv; add_header A a always; error_page 404 500 502 /e.html;
-		location /b/ { add_header A %s always; %s } }`
-	const proxy, ofPage = "proxy_pass http://192.0.2.1;", ` remove = "A" add = { "A" = "a" } always = true`
-	wantParts(t, nil, fmt.Sprintf(file, "b", ""), `when = one_of(status, ["404", "500", "502", "503"])`+ofPage)
-	wantParts(t, nil, fmt.Sprintf(file, "b", proxy), `when = one_of(status, ["502", "503"])`+ofPage)
-	wantParts(t, nil, fmt.Sprintf(file, "a", proxy), `!remove = "A"`)
+func TestAnErrorPageIsNotCachedLikeTheLocationThatFailed(t *testing.T) {
+	const file = `server { listen 80; root /srv; add_header Cache-Control max-age=1 always; error_page 404 500 502 /e.html;
+		location /b/ { add_header %s always; %s } }`
+	const long, proxy = "Cache-Control max-age=999", "proxy_pass http://192.0.2.1;"
+	const ofPage = ` remove = "Cache-Control" add = { "Cache-Control" = "max-age=1" } always = true`
+	for _, action := range []string{"", "return 404;"} {
+		wantParts(t, nil, fmt.Sprintf(file, long, action), `when = one_of(status, ["404", "500", "502", "503"])`+ofPage)
+	}
+	wantParts(t, nil, fmt.Sprintf(file, long, proxy), `when = one_of(status, ["502", "503"])`+ofPage)
+	for _, header := range []string{"Cache-Control max-age=1", "Cache-Control no-store", "Access-Control-Allow-Origin *"} {
+		wantParts(t, nil, fmt.Sprintf(file, header, proxy), "!one_of(status")
+	}
 }
 
 func TestScriptsOfKeepalivedKeepTheirWordsAndAccounts(t *testing.T) {
@@ -98,6 +103,7 @@ func TestScriptsOfKeepalivedKeepTheirWordsAndAccounts(t *testing.T) {
 		`notify_master "/a b &"`:                                      {`["/bin/sh", "-c", "/a b &"]`, shell},
 		`notify "/a &"`:                                               {`"-c", "/a \"$@\" &", "sh", "INSTANCE"`},
 		`notify_master "/a &>/dev/null && /b &>> /log"`:               {`"/a >/dev/null 2>&1 && /b >> /log 2>&1"`},
+		`notify "/a 2>&1&"`:                                           {`"/a 2>&1 \"$@\" &"`},
 		`notify_master "/a b;/c"`:                                     {`["/a", "b;/c"]`, "splits it at `;`"},
 		"notify /a":                                                   {`stop = ["/a", "INSTANCE", "v", "STOP", "100"]`, "!user ="},
 		"state MASTER\nnotify /a":                                     {`"MASTER", "255"]`},

@@ -41,12 +41,13 @@ func (r *reader) checkCommand(n node) []string {
 	return r.command(n)
 }
 
-// inForeground returns line without a final & that stands alone, and reports whether it had one.
+// inForeground returns a line for the shell without its final &, and reports whether it had one.
 func inForeground(line string) (_ string, background bool) {
-	if words, _ := split(line); len(words) < 2 || words[len(words)-1] != "&" {
+	line = strings.TrimSpace(line)
+	if _, forShell := split(line); !forShell || strings.HasSuffix(line, `\&`) {
 		return line, false
 	}
-	return strings.TrimRight(line, "& \t"), true
+	return strings.TrimRight(line, "& \t"), strings.HasSuffix(line, "&")
 }
 
 var (

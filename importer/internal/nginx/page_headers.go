@@ -7,9 +7,11 @@ import (
 	"github.com/skeinlb/skein/importer/draft"
 )
 
-// offPages returns the stages that keep the headers of l from its error pages. nginx serves a page
-// with the headers of the page's own location, so an outage is not cached like the files of l.
+// offPages returns the stages that keep the caching headers of l from its error pages. nginx serves
+// a page with the headers of the page's own location, so an outage is not cached like the files of l.
 // h has the headers of the route. hasServers says that its errors may also be those of a server.
+//
+// Other headers stay, because a stage cannot tell a page from a server's error, which needs them.
 func (s *site) offPages(l location, h draft.Headers, hasServers bool) (stages []draft.Stage) {
 	for _, d := range s.nearest(l, "error_page") {
 		e, ok := s.errorPage(l, d)
@@ -21,13 +23,14 @@ func (s *site) offPages(l location, h draft.Headers, hasServers bool) (stages []
 			e.statuses = slices.DeleteFunc(e.statuses, func(n string) bool { return n < "502" || n > "504" })
 		}
 		var page draft.Headers
-		for _, f := range h.Add {
-			if !f.Always || slices.Contains(page.Remove, f.Name) {
-				continue
+		for _, name := range []string{"Cache-Control", "Expires"} {
+			isCached := func(f draft.Field) bool {
+				return f.Always && strings.EqualFold(f.Name, name) && !forbidsCaching().MatchString(f.Value.String())
 			}
-			ours, theirs := s.addedAlways(l, f.Name), s.addedAlways(to, f.Name)
-			if !slices.EqualFunc(ours, theirs, func(a, b directive) bool { return a.arg(2) == b.arg(2) }) {
-				page.Remove, page.Add = append(page.Remove, f.Name), append(page.Add, s.added(theirs)...)
+			ours, theirs := s.addedAlways(l, name), s.addedAlways(to, name)
+			same := slices.EqualFunc(ours, theirs, func(a, b directive) bool { return a.arg(2) == b.arg(2) })
+			if slices.ContainsFunc(h.Add, isCached) && !same {
+				page.Remove, page.Add = append(page.Remove, name), append(page.Add, s.added(theirs)...)
 			}
 		}
 		if page.Remove != nil && len(e.statuses) > 0 {
@@ -36,6 +39,8 @@ func (s *site) offPages(l location, h draft.Headers, hasServers bool) (stages []
 	}
 	return stages
 }
+
+var forbidsCaching = draft.Pattern(`(?i)no-store|no-cache|max-age=0\b|^"(0|-1)"$`)
 
 // addedAlways returns the lines that add a header to the errors of l.
 func (s *site) addedAlways(l location, name string) []directive {

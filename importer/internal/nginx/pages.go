@@ -52,8 +52,10 @@ func (s *site) located(l location, rules []draft.Rule) []draft.Rule {
 		}
 		if _, drops := r.Do.(draft.Drop); !redirects && !answers && !drops && !r.With.Internal {
 			r.With.Limits = slices.Concat(r.With.Limits, s.connLimitsOnTheWay(l))
+		}
+		if !redirects && (!answers || answer.Status >= 400) {
 			_, _, files := s.serves(l)
-			hasServers := !files || len(s.fallbacks(l)) > 0
+			hasServers := !answers && (!files || len(s.fallbacks(l)) > 0)
 			r.With.Response.Then = slices.Concat(r.With.Response.Then, s.offPages(l, r.With.Response, hasServers))
 		}
 	}
