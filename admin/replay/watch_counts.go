@@ -33,7 +33,7 @@ func countedGroups(n counted.Change, changed *changedParts, touched map[string]s
 	}
 	var awaited map[string]bool
 	if refusals == IgnoreRefusals {
-		awaited = changed.c.backendsOfNewSites()
+		awaited = changed.c.backendsOfNewHosts()
 	}
 	for name, down := range n.Down {
 		if changed.c.after.mayBeDown[name] || awaited[name] || !changed.backend(name) {
@@ -58,16 +58,23 @@ func countedGroups(n counted.Change, changed *changedParts, touched map[string]s
 	return groups
 }
 
-// backendsOfNewSites returns the backends that only new sites use. A site may be configured before
-// its application runs, and the rollback of a standing watch would undo the rest of the revision.
-func (c *Change) backendsOfNewSites() map[string]bool {
-	only := map[string]bool{}
+// backendsOfNewHosts returns the backends that serve only hosts which no route has named before. A
+// site may be configured before its application runs, and the rollback of a standing watch would
+// undo the rest of the revision.
+func (c *Change) backendsOfNewHosts() map[string]bool {
+	only, named := map[string]bool{}, map[string]bool{}
+	for key := range c.before.byHost {
+		named[key[1]] = key[1] != ""
+	}
+	wasNamed := func(host string) bool {
+		return slices.ContainsFunc(slices.Collect(patternsOf(host)), func(p string) bool { return named[p] })
+	}
 	var others []string
 	for _, f := range c.after.config.Frontends {
 		rest := *f
 		rest.Routes = nil
 		for _, r := range f.Routes {
-			if r.Site == nil || c.before.sites[r.Site.Name] {
+			if r.Hosts == nil || slices.ContainsFunc(r.Hosts, wasNamed) {
 				rest.Routes = append(rest.Routes, r)
 				continue
 			}

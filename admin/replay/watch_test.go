@@ -100,7 +100,7 @@ func TestAStandingWatchDoesNotJudgeANewSite(t *testing.T) {
 	}
 	const dead = `backend "new" { servers = "192.0.2.1:8888" };`
 	old := site("shop.org", "app")
-	for before, want := range map[string]bool{old: false, old + site("wiki.org", "app"): true} {
+	for before, want := range map[string]bool{old: false, old + site("wiki.org", "app"): true, site("*.org", "app"): true} {
 		change, err := NewChange(revision(t, before), revision(t, old+site("wiki.org", "new")+dead), nil)
 		if err != nil {
 			t.Fatal(err)
