@@ -42,7 +42,9 @@ func siteRelabeler(ctx context.Context, c *Session) func(string) string {
 			defer cancel()
 			if list, err := c.Agent().Sites(ctx); err == nil {
 				for _, site := range list.Sites {
-					labels[site.Name] = site.Label
+					if site.Label != "" { // Without labels, no text has to be searched.
+						labels[site.Name] = site.Label
+					}
 				}
 			}
 			expires = c.Now().Add(labelsLifetime)
