@@ -74,7 +74,7 @@ func countCells(first, second counts) (cells []string) {
 		switch {
 		case math.IsNaN(mean):
 			cells = append(cells, "")
-		case math.Abs(mean) < 0.1: // A share of nearly nothing says nothing.
+		case mean < 0.1: // A share of nearly nothing says nothing, and less than nothing is noise.
 			cells = append(cells, "0")
 		case k == instructions:
 			cells = append(cells, fmt.Sprintf("%.0f (%.1f %%)", mean, 100*gap/mean))
