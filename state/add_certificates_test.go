@@ -44,3 +44,16 @@ func TestAddedCertificatesReplaceNone(t *testing.T) {
 		t.Errorf("a command that fills the store is refused: %v", err)
 	}
 }
+
+func TestTheHistoryNamesThreeAddedCertificates(t *testing.T) {
+	names := []string{"a", "b", "c", "d"}
+	for n, want := range map[int]string{3: "certificate a imported, with b, c", 4: "certificate a imported, with b, c and 1 more"} {
+		v, err := (&View{Cluster: Cluster{Level: Level}}).Preview(addition("chain", names[:n]...))
+		if err != nil {
+			t.Fatal(err)
+		}
+		if got := v.History[0].What; got != want {
+			t.Errorf("got %q, want %q", got, want)
+		}
+	}
+}
