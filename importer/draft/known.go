@@ -36,12 +36,14 @@ const (
 	StickyCookie      Code = "sticky_cookie"
 	MonitorLog        Code = "monitor_log"
 	SeveralFaults     Code = "several_faults"
+	UncountedDenial   Code = "uncounted_denial"
 	ClientsChain      Code = "clients_chain"
 	ClientsForwarding Code = "clients_forwarding"
 	RealIP            Code = "real_ip"
 	HostPort          Code = "host_port"
 	DirectorySlash    Code = "directory_slash"
 	IndexHeaders      Code = "index_headers"
+	InternalHeaders   Code = "internal_headers"
 	HiddenFile        Code = "hidden_file"
 	ErrorPage         Code = "error_page"
 	UpgradePage       Code = "upgrade_page"
@@ -378,6 +380,7 @@ var KnownDifferences = []Known{
 		Skein:    "may send another's",
 	},
 	{
+		Code:     UncountedDenial,
 		Request:  "a request that `deny` refuses",
 		Original: "counts it for `limit_req` (nginx)",
 		Skein:    "does not count it",
@@ -450,6 +453,12 @@ var KnownDifferences = []Known{
 		Request:  "a missing file in a location whose `index` is a program",
 		Original: "sends 404 with the headers of that location (nginx)",
 		Skein:    "may send those of the program's location",
+	},
+	{
+		Code:     InternalHeaders,
+		Request:  "a client's request for an `internal` location",
+		Original: "sends 404 with the headers of that location (nginx)",
+		Skein:    "may send it without them",
 	},
 	{
 		Request:  "a missing program, with FastCGI on another host",

@@ -17,7 +17,9 @@ type Judge struct {
 }
 
 var (
-	trusted = draft.Pattern(`(?m)^\s*trusted\s*=`)
+	trusted     = draft.Pattern(`(?m)^\s*trusted\s*=`)
+	hasLimit    = draft.Pattern(`(?m)^limit "`)
+	hasInternal = draft.Pattern(`(?m)^\s*internal\s*= true`)
 
 	// byBackend matches the condition of headers that differ between files and their programs.
 	byBackend = draft.Pattern(`(?m)^\s*when\s*= backend [=!]= "[^"]`)
@@ -35,6 +37,8 @@ func NewJudge(res *importer.Result) *Judge {
 		j.permitted[draft.ClientsChain] = true
 	}
 	j.permitted[draft.IndexHeaders] = j.nginx && byBackend().Match(res.Text)
+	j.permitted[draft.InternalHeaders] = j.nginx && hasInternal().Match(res.Text)
+	j.permitted[draft.UncountedDenial] = j.nginx && hasLimit().Match(res.Text)
 	return j
 }
 

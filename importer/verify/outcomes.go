@@ -1,6 +1,7 @@
 package verify
 
 import (
+	"maps"
 	"regexp"
 	"slices"
 	"strings"
@@ -59,6 +60,15 @@ var ofOutcomes = []allowance{
 	{draft.IndexHeaders, alikeIf(func(x *pairing) bool {
 		isMissing := func(a answer) bool { return a.status == "404" && a.body == builtIn }
 		return isMissing(x.theirs) && isMissing(x.ours)
+	})},
+	{draft.InternalHeaders, func(x *pairing) {
+		if x.byProxies() && x.theirs.status == "404" && x.ours.status == "404" {
+			maps.DeleteFunc(x.theirs.headers, func(name, _ string) bool { return x.ours.headers[name] == "" })
+		}
+	}},
+	{draft.UncountedDenial, alikeIf(func(x *pairing) bool {
+		isLimited := (x.theirs.status == "503" || x.theirs.status == "429") && !x.theirs.served()
+		return isLimited && x.ours.status == "403" && !x.ours.served()
 	})},
 	{draft.SeveralFaults, alikeIf(func(x *pairing) bool {
 		isCheck := func(a answer) bool { return a.refuses() && slices.Contains(checkStatuses, a.status) }

@@ -87,6 +87,9 @@ func (s *site) rules(host draft.Cond, secure bool) (rules []draft.Rule) {
 		}
 		if when = draft.And(host, when); l.last("internal").name() != "" {
 			rule, _ := s.pass(l, when, secure)
+			if !rule.With.Internal { // Its 404 has the headers and pages of the location.
+				rule = s.located(l, []draft.Rule{rule})[0]
+			}
 			rules = append(rules, rule)
 			continue
 		}
@@ -356,7 +359,8 @@ func (s *site) slashes(all []location, host draft.Cond) (rules []draft.Rule) {
 			With: draft.Change{Response: draft.Headers{Set: s.moreHeaders(l), Add: s.added(s.nearest(l, "add_header"))}}}})[0]
 		key := rule.With.MaxBody + rule.With.Response.String()
 		if l.last("internal").name() != "" {
-			rule.Do, rule.With, key = draft.Respond{Status: 404}, draft.Change{}, "internal"
+			rule.Do, rule.With = draft.Respond{Status: 404}, draft.Change{}
+			rule, key = s.located(l, []draft.Rule{rule})[0], "internal "+l.path
 		}
 		if logs := l.all("access_log"); len(logs) > 0 {
 			rule.With.Logging, key = &draft.Logging{Logs: s.r.logsOf(logs)}, key+" "+l.path
