@@ -46,6 +46,7 @@ func (t trees) has(path string) bool {
 // it, and its hooks must work while an operator edits or breaks the file.
 type policy struct {
 	Options
+	reader nodefile.Reader // Each look at a directory of the configuration rereads the file.
 
 	// mu guards the following.
 	mu                      sync.Mutex
@@ -81,7 +82,7 @@ func (p *policy) reread() {
 	if checkUnchangeable(p.User, p.NodeFile) != nil {
 		return
 	}
-	if n, err := nodefile.Read(p.NodeFile); err == nil {
+	if n, err := p.reader.Read(p.NodeFile); err == nil {
 		p.add(n)
 	}
 }
