@@ -13,7 +13,6 @@ import (
 	"github.com/skeinlb/skein/internal/base/privsep"
 	"github.com/skeinlb/skein/internal/base/rights"
 	"github.com/skeinlb/skein/internal/config"
-	"github.com/skeinlb/skein/node/nodefile"
 )
 
 // lostAndFound belongs to the file system if the data directory is a mount point.
@@ -42,7 +41,7 @@ func (s *server) checkNextStart() error {
 	if err := checkUnchangeable(s.User, s.NodeFile); err != nil {
 		return fmt.Errorf("%s: %w", s.NodeFile, err)
 	}
-	n, err := nodefile.Read(s.NodeFile)
+	n, err := s.policy.reader.Read(s.NodeFile)
 	if err != nil {
 		return fmt.Errorf("root cannot read %s, or it has an error", s.NodeFile)
 	}
