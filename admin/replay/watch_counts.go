@@ -58,23 +58,20 @@ func countedGroups(n counted.Change, changed *changedParts, touched map[string]s
 	return groups
 }
 
-// backendsOfNewHosts returns the backends that serve only hosts which no route has named before. A
+// backendsOfNewHosts returns the backends that get only requests which no backend has got before. A
 // site may be configured before its application runs, and the rollback of a standing watch would
 // undo the rest of the revision.
 func (c *Change) backendsOfNewHosts() map[string]bool {
-	only, named := map[string]bool{}, map[string]bool{}
-	for key := range c.before.byHost {
-		named[key[1]] = key[1] != ""
-	}
-	wasNamed := func(host string) bool {
-		return slices.ContainsFunc(slices.Collect(patternsOf(host)), func(p string) bool { return named[p] })
-	}
+	only := map[string]bool{}
 	var others []string
 	for _, f := range c.after.config.Frontends {
-		rest := *f
+		rest, former := *f, c.formerFrontends(f)
 		rest.Routes = nil
+		wasForwarded := func(host string) bool {
+			return slices.ContainsFunc(former, func(old *config.Frontend) bool { return c.before.forwardsHost(old, host) })
+		}
 		for _, r := range f.Routes {
-			if r.Hosts == nil || slices.ContainsFunc(r.Hosts, wasNamed) {
+			if r.Hosts == nil && former != nil || slices.ContainsFunc(r.Hosts, wasForwarded) {
 				rest.Routes = append(rest.Routes, r)
 				continue
 			}
@@ -88,6 +85,27 @@ func (c *Change) backendsOfNewHosts() map[string]bool {
 		delete(only, name)
 	}
 	return only
+}
+
+// formerFrontends returns those that had a port of f before the change, under whatever name.
+func (c *Change) formerFrontends(f *config.Frontend) (all []*config.Frontend) {
+	for _, old := range c.before.all {
+		isOwn := func(l *listener) bool { return l.front.Name == f.Name }
+		if slices.ContainsFunc(c.after.listeners[old.Addr.Port()], isOwn) || old.front.Name == f.Name {
+			all = append(all, c.before.fronts[old.front.Name])
+		}
+	}
+	return all
+}
+
+// forwardsHost reports whether f sends some requests for host to a backend.
+func (s *side) forwardsHost(f *config.Frontend, host string) bool {
+	for pattern := range patternsOf(host) {
+		if slices.ContainsFunc(s.byHost[[2]string{f.Name, pattern}], forwards) {
+			return true
+		}
+	}
+	return f.Backend != ""
 }
 
 func watchCount(t counted.Tally) document.WatchCount {

@@ -100,15 +100,27 @@ func TestAStandingWatchDoesNotJudgeANewSite(t *testing.T) {
 	}
 	const dead = `backend "new" { servers = "192.0.2.1:8888" };`
 	old := site("shop.org", "app")
-	for before, want := range map[string]bool{old: false, old + site("wiki.org", "app"): true, site("*.org", "app"): true} {
-		change, err := NewChange(revision(t, before), revision(t, old+site("wiki.org", "new")+dead), nil)
+	for _, c := range []struct {
+		before, host string
+		want         bool
+	}{
+		{old, "wiki.org", false},
+		{old, ":9000", false},
+		{old, "shop.org:8080", false},
+		{old + `site "http://*.org" { redirect = "https://a.test" };`, "wiki.org", false},
+		{old + site("wiki.org", "app"), "wiki.org", true},
+		{site("*.org", "app"), "wiki.org", true},
+		{web(`backend = "app"`), "wiki.org", true},
+		{old, ":80", true},
+	} {
+		change, err := NewChange(revision(t, c.before), revision(t, old+site(c.host, "new")+dead), nil)
 		if err != nil {
 			t.Fatal(err)
 		}
 		w := change.Watch(nil, counted.Change{Down: map[string]bool{"new": true}}, time.Now(), IgnoreRefusals)
 		isDown := func(g document.WatchGroup) bool { return g.Class == document.WatchDown }
-		if got := slices.ContainsFunc(w.Groups, isDown); got != want {
-			t.Errorf("after %s the backend counts as down: %v, want %v", before, got, want)
+		if got := slices.ContainsFunc(w.Groups, isDown); got != c.want {
+			t.Errorf("%s after %s counts as down: %v, want %v", c.host, c.before, got, c.want)
 		}
 	}
 }
