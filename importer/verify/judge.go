@@ -14,12 +14,15 @@ type Judge struct {
 	nginx     bool
 	permitted map[draft.Code]bool
 	met       map[draft.Code]bool
+	internal  []string // The paths of internal routes begin with these.
 }
 
 var (
-	trusted     = draft.Pattern(`(?m)^\s*trusted\s*=`)
-	hasLimit    = draft.Pattern(`(?m)^limit "`)
-	hasInternal = draft.Pattern(`(?m)^\s*internal\s*= true`)
+	trusted  = draft.Pattern(`(?m)^\s*trusted\s*=`)
+	hasLimit = draft.Pattern(`(?m)^limit "`)
+
+	// internalRoute matches the first path of a route with `internal`.
+	internalRoute = draft.Pattern(`(?m)^\s*(?:when|path)\s*= [^"\n]*"(/[^"*]*).*\n\s*internal\s*= true`)
 
 	// byBackend matches the condition of headers that differ between files and their programs.
 	byBackend = draft.Pattern(`(?m)^\s*when\s*= backend [=!]= "[^"]`)
@@ -37,7 +40,9 @@ func NewJudge(res *importer.Result) *Judge {
 		j.permitted[draft.ClientsChain] = true
 	}
 	j.permitted[draft.IndexHeaders] = j.nginx && byBackend().Match(res.Text)
-	j.permitted[draft.InternalHeaders] = j.nginx && hasInternal().Match(res.Text)
+	for _, m := range internalRoute().FindAllSubmatch(res.Text, -1) {
+		j.internal = append(j.internal, string(m[1]))
+	}
 	j.permitted[draft.UncountedDenial] = j.nginx && hasLimit().Match(res.Text)
 	return j
 }
@@ -60,6 +65,7 @@ type pairing struct {
 	request
 	theirs, ours answer
 	nginx        bool
+	internal     []string        // as in Judge
 	closed       map[string]bool // The original has refused a request for each of these paths.
 }
 
@@ -76,7 +82,7 @@ func (j *Judge) align(line, theirs, ours string, closed map[string]bool, all []a
 		return theirs, ours
 	}
 	j.met[draft.Framing] = true // An answer lacks these headers.
-	x := &pairing{request: q, theirs: parseAnswer(theirs), ours: parseAnswer(ours), nginx: j.nginx, closed: closed}
+	x := &pairing{request: q, theirs: parseAnswer(theirs), ours: parseAnswer(ours), nginx: j.nginx, internal: j.internal, closed: closed}
 	for _, a := range all {
 		if x.theirs.equal(x.ours) {
 			break

@@ -62,8 +62,9 @@ var ofOutcomes = []allowance{
 		return isMissing(x.theirs) && isMissing(x.ours)
 	})},
 	{draft.InternalHeaders, func(x *pairing) {
-		if x.byProxies() && x.theirs.status == "404" && x.ours.status == "404" {
-			maps.DeleteFunc(x.theirs.headers, func(name, _ string) bool { return x.ours.headers[name] == "" })
+		isInternal := slices.ContainsFunc(x.internal, func(path string) bool { return strings.HasPrefix(x.target, path) })
+		if isInternal && x.byProxies() && x.theirs.status == "404" && x.ours.status == "404" {
+			maps.DeleteFunc(x.theirs.headers, func(name, _ string) bool { return name != "Server" && x.ours.headers[name] == "" })
 		}
 	}},
 	{draft.UncountedDenial, alikeIf(func(x *pairing) bool {

@@ -21,3 +21,14 @@ func TestAFrontendThatOnlyTheCopyHasIsReported(t *testing.T) {
 		t.Errorf("got closed ports %v and omitted lines %v, want port 81 in both", r.Closed, r.Omitted)
 	}
 }
+
+func TestOnlyTheErrorOfAnInternalRouteMayLackHeaders(t *testing.T) {
+	const text = "route \"r\" {\n  when = starts_with(path, \"/private/\")\n  internal = true\n}\n"
+	for path, want := range map[string]int{"/private/a": 0, "/missing": 1} {
+		j := NewJudge(&importer.Result{Text: []byte(text)})
+		probes := []Probe{{Line: "GET http://a.test" + path}}
+		if got := j.Compare(probes, []string{"404 X-B=2 " + builtIn}, []string{"404 " + builtIn}); len(got) != want {
+			t.Errorf("%s: got %v, want %d differences", path, got, want)
+		}
+	}
+}
