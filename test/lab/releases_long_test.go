@@ -141,8 +141,12 @@ func TestShiftsOutliveTheActiveFollowerOfAPair(t *testing.T) {
 // step has counted requests there. It returns the other node.
 func (s *releases) loseHost(leads bool) *fleet.Node {
 	nodes := s.fleet.Nodes()
-	st, err := nodes[0].Status(s.ctx)
-	s.must(err)
+	var st *document.Status
+	s.until("a VIP that its node holds", func() bool { // A move is refused while a failover is under way.
+		var err error
+		st, err = nodes[0].Status(s.ctx)
+		return err == nil && st.VIPs[0].Holder != "" && st.VIPs[0].Holder == st.VIPs[0].Assigned
+	})
 	lost, other := nodes[0], nodes[1]
 	if (lost.Name == st.AsOf.Leader) != leads {
 		lost, other = other, lost
