@@ -145,7 +145,7 @@ func (s *releases) loseHost(leads bool) *fleet.Node {
 	s.until("a VIP that its node holds", func() bool { // A move is refused while a failover is under way.
 		var err error
 		st, err = nodes[0].Status(s.ctx)
-		return err == nil && st.VIPs[0].Holder != "" && st.VIPs[0].Holder == st.VIPs[0].Assigned
+		return err == nil && st.VIPs[0].Holder != "" && st.VIPs[0].Holder == st.VIPs[0].Placed
 	})
 	lost, other := nodes[0], nodes[1]
 	if (lost.Name == st.AsOf.Leader) != leads {
