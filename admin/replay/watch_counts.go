@@ -31,12 +31,11 @@ func countedGroups(n counted.Change, changed *changedParts, touched map[string]s
 		}
 		groups = append(groups, g)
 	}
-	var awaited map[string]bool
-	if refusals == IgnoreRefusals {
-		awaited = changed.c.backendsOfNewHosts()
-	}
 	for name, down := range n.Down {
-		if changed.c.after.mayBeDown[name] || awaited[name] || !changed.backend(name) {
+		// A site may be configured before its application runs, and the rollback of a standing watch
+		// would undo the rest of the revision. So a new backend counts once it takes requests over.
+		awaited := refusals == IgnoreRefusals && changed.c.before.backends[name] == nil && touched[name] == ""
+		if awaited || changed.c.after.mayBeDown[name] || !changed.backend(name) {
 			continue
 		}
 		g := document.WatchGroup{Subject: fmt.Sprintf("backend %q", name), Class: counted.LossDown, After: document.WatchCount{Requests: 1}}
@@ -56,56 +55,6 @@ func countedGroups(n counted.Change, changed *changedParts, touched map[string]s
 		}
 	}
 	return groups
-}
-
-// backendsOfNewHosts returns the backends that get only requests which no backend has got before. A
-// site may be configured before its application runs, and the rollback of a standing watch would
-// undo the rest of the revision.
-func (c *Change) backendsOfNewHosts() map[string]bool {
-	only := map[string]bool{}
-	var others []string
-	for _, f := range c.after.config.Frontends {
-		rest, former := *f, c.formerFrontends(f)
-		rest.Routes = nil
-		wasForwarded := func(host string) bool {
-			return slices.ContainsFunc(former, func(old *config.Frontend) bool { return c.before.forwardsHost(old, host) })
-		}
-		for _, r := range f.Routes {
-			if r.Hosts == nil && former != nil || slices.ContainsFunc(r.Hosts, wasForwarded) {
-				rest.Routes = append(rest.Routes, r)
-				continue
-			}
-			for _, name := range r.Backends() {
-				only[name] = true
-			}
-		}
-		others = append(others, rest.Backends()...)
-	}
-	for _, name := range others {
-		delete(only, name)
-	}
-	return only
-}
-
-// formerFrontends returns those that had a port of f before the change, under whatever name.
-func (c *Change) formerFrontends(f *config.Frontend) (all []*config.Frontend) {
-	for _, old := range c.before.all {
-		isOwn := func(l *listener) bool { return l.front.Name == f.Name }
-		if slices.ContainsFunc(c.after.listeners[old.Addr.Port()], isOwn) || old.front.Name == f.Name {
-			all = append(all, c.before.fronts[old.front.Name])
-		}
-	}
-	return all
-}
-
-// forwardsHost reports whether f sends some requests for host to a backend.
-func (s *side) forwardsHost(f *config.Frontend, host string) bool {
-	for pattern := range patternsOf(host) {
-		if slices.ContainsFunc(s.byHost[[2]string{f.Name, pattern}], forwards) {
-			return true
-		}
-	}
-	return f.Backend != ""
 }
 
 func watchCount(t counted.Tally) document.WatchCount {

@@ -94,33 +94,23 @@ func TestAWatchAcceptsThatCertbotIsAbsent(t *testing.T) {
 	}
 }
 
-func TestAStandingWatchDoesNotJudgeANewSite(t *testing.T) {
-	site := func(host, backend string) string {
-		return fmt.Sprintf(`site "http://%s" { backend = %q };`, host, backend)
-	}
-	const dead = `backend "new" { servers = "192.0.2.1:8888" };`
-	old := site("shop.org", "app")
+func TestAStandingWatchCountsTheChecksOfANewBackendThatTakesRequestsOver(t *testing.T) {
+	const old = `; backend "b" { servers = "192.0.2.1:80" }`
 	for _, c := range []struct {
-		before, host string
+		path, before string
 		want         bool
-	}{
-		{old, "wiki.org", false},
-		{old, ":9000", false},
-		{old, "shop.org:8080", false},
-		{old + `site "http://*.org" { redirect = "https://a.test" };`, "wiki.org", false},
-		{old + site("wiki.org", "app"), "wiki.org", true},
-		{site("*.org", "app"), "wiki.org", true},
-		{web(`backend = "app"`), "wiki.org", true},
-		{old, ":80", true},
-	} {
-		change, err := NewChange(revision(t, c.before), revision(t, old+site(c.host, "new")+dead), nil)
+	}{{"/new/*", "", false}, {"/old/*", "", true}, {"/new/*", old, true}} {
+		route := fmt.Sprintf(`route "r" {; path = %q; backend = "b"; }; backend = "app"`, c.path)
+		after := web(route) + `; backend "b" { servers = "192.0.2.1:8888" }`
+		change, err := NewChange(revision(t, web(`backend = "app"`)+c.before), revision(t, after), nil)
 		if err != nil {
 			t.Fatal(err)
 		}
-		w := change.Watch(nil, counted.Change{Down: map[string]bool{"new": true}}, time.Now(), IgnoreRefusals)
+		requests := sampleOf(t, []asked{{client: "192.0.2.9", path: "/old/a", status: 200}})
+		w := change.Watch(requests, counted.Change{Down: map[string]bool{"b": true}}, time.Now(), IgnoreRefusals)
 		isDown := func(g document.WatchGroup) bool { return g.Class == document.WatchDown }
 		if got := slices.ContainsFunc(w.Groups, isDown); got != c.want {
-			t.Errorf("%s after %s counts as down: %v, want %v", c.host, c.before, got, c.want)
+			t.Errorf("%+v: the backend counts as down: %v", c, got)
 		}
 	}
 }
