@@ -6,7 +6,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/skeinlb/skein/config"
+	"github.com/skeinlb/skein/internal/config"
 	"github.com/skeinlb/skein/internal/fact"
 	"github.com/skeinlb/skein/internal/fitness"
 )
@@ -86,8 +86,9 @@ func (a *assessment) index() {
 	}
 	a.vips, a.rounds = map[*config.Backend][]string{}, map[string]time.Duration{}
 	a.verdicts = map[string]time.Duration{}
+	behind := config.BackendsOfClients(a.view.Config)
 	for _, name := range a.view.Scope.VIPs {
-		for _, b := range a.view.Config.BackendsBehind(name) {
+		for _, b := range behind(name) {
 			a.vips[b] = append(a.vips[b], name)
 			if b.Check != nil {
 				a.rounds[name] = max(a.rounds[name], b.Check.Interval+connectTimeout(b.Check))

@@ -53,6 +53,15 @@ func ChallengeBackends(c *Config) map[string]bool {
 	return only
 }
 
+// BackendsOfClients returns BackendsBehind without the ChallengeBackends. Only these say how well a
+// node can serve a VIP, because one node's check may see Certbot listen, and another's not.
+func BackendsOfClients(c *Config) func(vip string) []*Backend {
+	forChallenges := ChallengeBackends(c)
+	return func(vip string) []*Backend {
+		return slices.DeleteFunc(c.BackendsBehind(vip), func(b *Backend) bool { return forChallenges[b.Name] })
+	}
+}
+
 func takesOnlyChallenges(r *Route) bool {
 	isOther := func(path string) bool { return !isChallenge(path) }
 	return len(r.Paths) > 0 && !slices.ContainsFunc(r.Paths, isOther) || r.When.requiresChallenge()

@@ -154,8 +154,9 @@ func (j *Judge) list(c *config.Config, members []netip.Addr) {
 
 func rankedVIPs(c *config.Config, members []netip.Addr) (all []rankedVIP) {
 	behind, ofGroup := map[string][]*config.Backend{}, map[string][]*config.Backend{}
+	backendsOf := config.BackendsOfClients(c)
 	for _, v := range c.VIPs {
-		behind[v.Name] = c.BackendsBehind(v.Name)
+		behind[v.Name] = backendsOf(v.Name)
 		for _, b := range behind[v.Name] {
 			if v.Group != "" && !slices.Contains(ofGroup[v.Group], b) {
 				ofGroup[v.Group] = append(ofGroup[v.Group], b)
@@ -187,10 +188,11 @@ func (v rankedVIP) update(changed map[string]*config.Backend, members []netip.Ad
 // remote checks say nothing: one on a balancer, or one without a check. Static files have no server.
 func HasOtherServers(c *config.Config, vip string, group []string, members []netip.Addr) bool {
 	var backends []*config.Backend
+	backendsOf := config.BackendsOfClients(c)
 	for _, name := range group {
-		backends = append(backends, c.BackendsBehind(name)...)
+		backends = append(backends, backendsOf(name)...)
 	}
-	v := joinServers(vip, serversOfEach(backends, longestInterval(c.BackendsBehind(vip)), members))
+	v := joinServers(vip, serversOfEach(backends, longestInterval(backendsOf(vip)), members))
 	// The configuration lacks the servers that DNS or a source has listed.
 	unchecked := func(b *config.Backend) bool { return b.Check == nil && b.Files == nil }
 	return v.local != nil || v.unknown || slices.ContainsFunc(backends, unchecked)
