@@ -68,6 +68,7 @@ func (j *Judge) Step(now time.Time, cells []Cell) (ended []Incident) {
 		}
 	}
 	for i := range cells {
+		j.memory.noteAsked(now, &cells[i])
 		j.examine(now, &cells[i])
 	}
 	if len(j.suspicions)+len(j.open) > 0 {
@@ -346,7 +347,8 @@ func (j *Judge) decideEach(now time.Time, due []scope) {
 		for g := range unfamiliar {
 			without := g.leftOut(usual.regulars.count())
 			// Scanners try many paths. One path that keeps failing is all that such a site is asked for.
-			if g == unproven && s.by == ByPath && !usual.last.IsZero() && now.Sub(usual.last) >= quietLasting {
+			if g == unproven && s.by == ByPath && !usual.last.IsZero() && now.Sub(usual.last) >= quietLasting &&
+				(failing || !usual.askedForSeveral) {
 				without = strangersAmong(usual.regulars.count())
 			}
 			e := j.suspicions[s].evidence(g, now.Add(-windowAge), without)

@@ -1,6 +1,7 @@
 package outcome
 
 import (
+	"cmp"
 	"hash/maphash"
 	"time"
 )
@@ -109,11 +110,15 @@ func (p *population) count() int {
 type siteHabit struct {
 	regulars population
 	last     time.Time // Of the successes.
+
+	// A site has been asked for this path after its last success, and perhaps for others.
+	asked           string
+	askedForSeveral bool
 }
 
 func (h *siteHabit) add(now time.Time, c *Cell) {
 	h.regulars.add(now, &c.Clients)
-	h.last = now
+	h.last, h.asked, h.askedForSeveral = now, "", false
 }
 
 // memory has the successes of the recent past.
@@ -127,6 +132,20 @@ type memory struct {
 	// paths, so that they do not keep the successes of a deleted page from being forgotten.
 	refusals recent[pathHabit]
 	sites    map[scope]*siteHabit
+}
+
+// noteAsked follows the paths that a site without successes is asked for, with any outcome.
+func (m *memory) noteAsked(now time.Time, c *Cell) {
+	h := cmp.Or(m.sites[scope{frontend: c.Frontend, site: c.Site}], m.sites[scope{frontend: c.Frontend}])
+	if h == nil || !now.After(h.last) {
+		return
+	}
+	for i := range c.Samples {
+		if path := c.Samples[i].Path; path != "" {
+			h.asked = cmp.Or(h.asked, path)
+			h.askedForSeveral = h.askedForSeveral || path != h.asked
+		}
+	}
 }
 
 func (m *memory) clientKey(c *Cell, a *Attempt) uint64 {
