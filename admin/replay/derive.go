@@ -36,6 +36,7 @@ func Derive(before, after Revision) ([]document.EffectFinding, error) {
 		Change: c, sources: slices.Concat(before.Config.Lists, after.Config.Lists), random: rand.New(rand.NewPCG(1, 1)),
 		found: map[string]document.EffectFinding{}, edited: map[[2]string]bool{}, frontends: map[frontendKey]string{}, unchanged: map[[3]string]bool{},
 		clientsBySets: map[string]dimension{}, triedNetworks: map[*addressSet]networks{},
+		ofOtherCase: map[string]document.EffectFinding{},
 	}
 	for _, m := range d.moves() {
 		names := [2]certificateNames{namesAt(c.before, m.before, before.Certificates), namesAt(c.after, m.after, after.Certificates)}
@@ -44,6 +45,9 @@ func Derive(before, after Revision) ([]document.EffectFinding, error) {
 			d.tryHost(m, host, exact)
 			d.tryCertificate(m, host, names)
 		}
+	}
+	for _, f := range d.ofOtherCase {
+		d.report(f)
 	}
 	return document.SortFindings(slices.Collect(maps.Values(d.found))), nil
 }
@@ -80,6 +84,7 @@ type derivation struct {
 	random  *rand.Rand
 	spent   int
 	found   map[string]document.EffectFinding // by name
+	opened  int                               // So many requests have gained access.
 
 	// These remember what is the same for many hosts.
 	edited        map[[2]string]bool // by kind and name of a list or map
@@ -87,6 +92,10 @@ type derivation struct {
 	frontends     map[frontendKey]string
 	clientsBySets map[string]dimension
 	triedNetworks map[*addressSet]networks
+
+	// ofOtherCase has the openings of paths in another letter case, by name. They are reported
+	// last, so that they never hide the opening of a path as it is written.
+	ofOtherCase map[string]document.EffectFinding
 }
 
 // moves returns the listeners of both revisions in pairs, without those that decide like another.
@@ -154,13 +163,20 @@ func (d *derivation) tryHost(m *move, host string, exact bool) {
 		doubt = "a condition on the host has more cases than were tried"
 	}
 	paths := d.paths(old, next)
+	guardsPaths := slices.ContainsFunc(old.routes, func(r *config.Route) bool { return r.Paths != nil && isRule(r) })
 	for _, path := range paths.values {
 		if d.spent > mostDerived {
 			doubt = "the configuration has more cases than were tried"
 			break
 		}
 		d.spent += (len(old.routes) + len(next.routes)) / 100 // Finding the routes of a path takes time too.
-		doubt = cmp.Or(d.tryPath(m, host, path, d.dimensions(m, old, next, path)), doubt, paths.doubt)
+		opened, dimensions := d.opened, d.dimensions(m, old, next, path)
+		doubt = cmp.Or(d.tryPath(m, host, path, dimensions, false), doubt, paths.doubt)
+		// An access rule holds in every letter case, and a route that replaces it may not. Only an
+		// opening that the path itself lacks is news: the rest would be repeated under the site's name.
+		if variant := inOtherCase(path); guardsPaths && d.opened == opened && variant != path {
+			doubt = cmp.Or(d.tryPath(m, host, variant, dimensions, true), doubt)
+		}
 	}
 	if sameFrontend && sameReadings && d.onlyForbidsMore(old.routes, next.routes) {
 		return
@@ -196,7 +212,7 @@ func isRule(r *config.Route) bool {
 
 // tryPath decides a request for each combination of values, or for some if they are too many. It
 // returns why an opening may have been missed, or "".
-func (d *derivation) tryPath(m *move, host, path string, dimensions []dimension) (doubt string) {
+func (d *derivation) tryPath(m *move, host, path string, dimensions []dimension, onlyOpenings bool) (doubt string) {
 	total := 1
 	for _, dim := range dimensions {
 		total, doubt = min(total*len(dim.values), mostPerPath+1), cmp.Or(doubt, dim.doubt)
@@ -215,7 +231,7 @@ func (d *derivation) tryPath(m *move, host, path string, dimensions []dimension)
 			}
 			q.set(dim.operand, dim.values[i])
 		}
-		if !d.try(m, q) || total > mostPerPath {
+		if !d.try(m, q, onlyOpenings) || total > mostPerPath {
 			doubt = "its conditions have more combinations than were tried"
 		}
 	}
@@ -224,7 +240,7 @@ func (d *derivation) tryPath(m *move, host, path string, dimensions []dimension)
 
 // try decides one request, and reports what the change does to it. It returns false if the request
 // depends on more than could be assumed.
-func (d *derivation) try(m *move, q *request) bool {
+func (d *derivation) try(m *move, q *request, onlyOpenings bool) bool {
 	e := q.entry()
 	d.assumed.given = q.given
 	worlds := d.worlds(m, e)
@@ -233,20 +249,29 @@ func (d *derivation) try(m *move, q *request) bool {
 		w.was.unsure, w.is.unsure = w.was.invalid, w.is.invalid
 		kind, what := d.difference(&w.was, &w.is, e)
 		switch {
+		case kind == document.EffectOpened, kind == document.EffectLoginLost, kind == document.EffectAdmitted:
+			d.opened++
+		case onlyOpenings:
+			continue
 		case (kind == document.EffectRefused || kind == document.EffectBlocked) && w.was.reason != admission.NeedsTLS:
 			kind = document.EffectClosed // Without traffic, nothing shows that a client needs it.
 			if w.is.refused {
 				what = "are currently allowed; would " + w.is.gets()
 			}
-		case kind == document.EffectOpened, kind == document.EffectLoginLost, kind == document.EffectLoop, kind == document.EffectAdmitted:
+		case kind == document.EffectLoop:
 		case kind == document.EffectUnknown && w.was.logins != nil:
 			what = "would require other authentication, whose users are unknown"
 		default:
 			continue
 		}
+		found := d.found
+		if onlyOpenings {
+			found = d.ofOtherCase
+			what += ", because a rule for their path no longer covers it in another letter case"
+		}
 		name := kind.Of(d.subject(kind, &w.was, &w.is))
-		if _, known := d.found[name]; !known {
-			d.report(document.EffectFinding{Name: name, Kind: kind, What: what, Cause: d.cause(&w.was, &w.is), Example: q.example(w.assumed, d.sources)})
+		if _, known := found[name]; !known {
+			found[name] = document.EffectFinding{Name: name, Kind: kind, What: what, Cause: d.cause(&w.was, &w.is), Example: q.example(w.assumed, d.sources)}
 		}
 	}
 	return len(worlds) < mostWorlds

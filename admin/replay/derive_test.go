@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/skeinlb/skein/api/document"
 	"github.com/skeinlb/skein/config"
 	"github.com/skeinlb/skein/internal/testkit/need"
 )
@@ -60,6 +61,9 @@ func TestFindingsNeedNoTraffic(t *testing.T) {
 		{"office added to a rule", wiki(`rule "/a/*" { allow = "office" }`), wiki(`rule "/a/*" { allow = ["office", "203.0.113.0/24"] }`), "admitted:rule:wiki.org.a"},
 		{"route made a rule", wiki(`route "/a/*" { allow = "office" }`), wiki(`rule "/a/*" { allow = "office" }`), ""},
 		{"route below a rule", wiki(`rule "/a/*" { auth = "staff" }`), wiki(`rule "/a/*" { auth = "staff" }; route "/a/b" { auth = "none" }`), ""},
+		{"redirect in one letter case", wiki(refusing("r", `path = "/a/*"`)), wiki(`route "/a/*" { redirect = "/" }`), "opened:wiki.org.r"},
+		{"the same in capitals", wiki(`route "/A/*" { auth = "staff" }`), wiki(`route "/A/*" { redirect = "/" }`), "login_lost:wiki.org"},
+		{"second path closed", wiki(`route "/a/*" { auth = "staff" }; route "/b/*" {}`), wiki(`route "/a/*" { auth = "staff" }; route "/b/*" { allow = "office" }`), "closed:wiki.org.b"},
 		{"allow lost", wiki(`allow = "office"`), wiki(""), "opened:wiki.org.denied"},
 		{"deny of a source lost", wiki(`deny = "feed"`), wiki(""), "opened:wiki.org.denied unknown:wiki.org"},
 		{"network mistyped", wiki(`allow = "192.0.0.0/24"`), wiki(`allow = "192.0.0.0/2"`), "opened:wiki.org.denied"},
@@ -99,6 +103,40 @@ func TestFindingsNeedNoTraffic(t *testing.T) {
 		if got := strings.Join(names, " "); err != nil || got != c.want {
 			t.Errorf("%s: got %q, want %q: %v %v", c.name, got, c.want, found, err)
 		}
+	}
+}
+
+// The earlier route exempts only its own spelling from the rule, so its others are opened too.
+func TestOnlyAnOpeningInAnotherLetterCaseIsCalledOne(t *testing.T) {
+	const hooks = `route "/api/hooks/*" { servers = "198.51.100.99:80" };`
+	for _, c := range []struct {
+		name, after string
+		onlyCase    bool
+	}{
+		{"rule deleted", `route "/api/*" {}`, false},
+		{"network added", `route "/api/*" { allow = ["office", "cdn"] }`, false},
+		{"rule made a redirect", `route "/api/*" { redirect = "/" }`, true},
+	} {
+		before := revision(t, wiki(hooks+`route "/api/*" { allow = "office" }`))
+		found, err := Derive(before, revision(t, wiki(hooks+c.after)))
+		if err != nil || len(found) == 0 {
+			t.Fatalf("%s: got %v, %v; want a finding", c.name, found, err)
+		}
+		for _, f := range found {
+			if f.Kind != document.EffectClosed && strings.Contains(f.What, "letter case") != c.onlyCase {
+				t.Errorf("%s: got %s: %s", c.name, f.Name, f.What)
+			}
+		}
+	}
+}
+
+// The first site is opened only in capitals, and the findings of both have the shared rule's name.
+func TestAnOpenedPathOutranksAnotherSitesLetterCase(t *testing.T) {
+	const sites = `site "a.org" {; backend = "app"; route "/admin/*" { redirect = "https://b.org/admin/" }; };
+		site "b.org" { backend = "app" };`
+	found, err := Derive(revision(t, `rule "/admin/*" { allow = "office" };`+sites), revision(t, sites))
+	if err != nil || len(found) != 1 || strings.Contains(found[0].What, "letter case") {
+		t.Errorf("got %+v, %v; want the opening of b.org/admin/", found, err)
 	}
 }
 

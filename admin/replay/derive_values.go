@@ -225,15 +225,26 @@ func (d *derivation) paths(old, next hostRules) dimension {
 	// An access rule applies in every letter case, and its exceptions only in their own.
 	if slices.ContainsFunc(slices.Concat(old.routes, next.routes), comparesPath) {
 		for _, p := range all {
-			path, query, hasQuery := strings.Cut(p, "?")
-			if path = strings.ToUpper(path); hasQuery {
-				path += "?" + query
-			}
-			all = append(all, path)
+			all = append(all, inCapitals(p))
 		}
 	}
 	dim.values = all
 	return dim.distinct()
+}
+
+// inCapitals returns a target with its path in upper case.
+func inCapitals(target string) string {
+	path, _, _ := strings.Cut(target, "?")
+	return strings.ToUpper(path) + target[len(path):]
+}
+
+// inOtherCase returns a target with its path in upper case, or in lower case if it is so already.
+func inOtherCase(target string) string {
+	if capitals := inCapitals(target); capitals != target {
+		return capitals
+	}
+	path, _, _ := strings.Cut(target, "?")
+	return strings.ToLower(path) + target[len(path):]
 }
 
 // comparesPath reports whether the condition of r looks at the path.
