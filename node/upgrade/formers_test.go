@@ -99,7 +99,8 @@ func (h *testHost) start(i *Inheritance) *testAgent {
 	return a
 }
 
-// upgrade replaces the running agent, and returns it when the new one has its counts.
+// upgrade replaces the running agent, and returns it when the new one has its counts and is the
+// only one that accepts. For a moment both do, and the next session could go to either.
 func (h *testHost) upgrade(drain time.Duration) *testAgent {
 	old := h.running
 	s := h.handOver(drain, true)
@@ -108,6 +109,14 @@ func (h *testHost) upgrade(drain time.Duration) *testAgent {
 		old.Retire(context.Background(), s, 0, 0)
 	}()
 	h.await("the counts", func() bool { return !h.report().HasUncountedSessions() })
+	h.await("the end of the old listeners", func() bool {
+		sockets, err := old.engine.Sockets()
+		check(h.t, err)
+		for _, k := range sockets {
+			k.Close()
+		}
+		return len(sockets) == 0
+	})
 	return old
 }
 
