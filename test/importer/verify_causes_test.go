@@ -19,7 +19,7 @@ func wantVerified(t *testing.T, text string, code int, counts map[string]int) {
 	if enterErr != nil {
 		t.Skipf("no lab on this machine: %v", enterErr)
 	}
-	cmd := exec.Command(testbinary.Path(t), "import", "--verify", "--verify-timeout", "40s", "original")
+	cmd := exec.Command(testbinary.Path(t), "import", "--verify", "original")
 	cmd.Dir = t.TempDir()
 	must(t, os.WriteFile(filepath.Join(cmd.Dir, "original"), []byte(text), 0o644))
 	out, _ := cmd.CombinedOutput()
