@@ -57,6 +57,7 @@ func (s *skips) print(out io.Writer) {
 		}
 	}
 	if s.deferred > 0 {
-		fmt.Fprintf(out, "left to `make test-full`: %d slow tests, the lab, the manual and the comparisons with other programs\n", s.deferred)
+		fmt.Fprintf(out, "left to `make test-full`: %d slow tests, and whole packages: %s\n", s.deferred,
+			"Raft, the node, the API, the commands, the importer, the simulations, the lab and more")
 	}
 }
