@@ -14,6 +14,8 @@ import (
 	"strconv"
 	"time"
 
+	"golang.org/x/sys/unix"
+
 	"github.com/skeinlb/skein/demo/fleet"
 	"github.com/skeinlb/skein/internal/lab"
 )
@@ -29,6 +31,7 @@ type hostPair struct {
 	skein, haproxy, nginx string
 	head, site            string // more lines for skein's configuration, and for its site
 	newVisitors           int    // a second, each with a new sticky key
+	ownDisk               bool   // The holder's directory is on a device of its own.
 
 	// boot sets the following.
 	world          *lab.World
@@ -41,7 +44,7 @@ type hostPair struct {
 // bootPairs starts the pairs, and one more for -before. The caller must call stop in any case.
 func bootPairs(o options, pairs []*hostPair) (all []*hostPair, stop func(), err error) {
 	if o.before != "" {
-		pairs = append(pairs, &hostPair{name: "the other build of skein", skein: o.before})
+		pairs = append(pairs, &hostPair{name: "the other build of skein", skein: o.before, ownDisk: pairs[0].ownDisk})
 	}
 	dir, err := os.MkdirTemp("/var/tmp", "skein-bench-") // Writes to /tmp may reach no disk.
 	if err != nil {
@@ -57,6 +60,7 @@ func bootPairs(o options, pairs []*hostPair) (all []*hostPair, stop func(), err 
 			if p.world != nil {
 				_ = p.world.Close() // The lab's sweeper removes what is left.
 			}
+			_ = unix.Unmount(p.holderDir(), unix.MNT_DETACH) // Not every pair has a disk.
 		}
 		_ = os.RemoveAll(dir)
 	}
@@ -73,6 +77,8 @@ func bootPairs(o options, pairs []*hostPair) (all []*hostPair, stop func(), err 
 }
 
 func (p *hostPair) certificate() string { return filepath.Join(p.dir, "ecdsa.pem") }
+
+func (p *hostPair) holderDir() string { return filepath.Join(p.dir, "lb1") }
 
 // root has the files that skein and nginx serve below staticPath. The hosts of skein get them
 // as /var/www, where users have them; see scripts/under-unit.
@@ -97,6 +103,11 @@ func (p *hostPair) boot() error {
 	}
 	if err := cmp.Or(os.MkdirAll(p.root()+staticPath, 0o755), os.WriteFile(p.root()+pagePath(staticPath), make([]byte, visitBytes), 0o644)); err != nil {
 		return err
+	}
+	if p.ownDisk {
+		if err := mountDisk(p.holderDir()); err != nil {
+			return err
+		}
 	}
 	if p.world, err = lab.New(slog.New(slog.DiscardHandler)); err != nil {
 		return err

@@ -23,7 +23,8 @@ import (
 // pairSettles is how long the pairs run before they are measured.
 const pairSettles = 30 * time.Second
 
-// footprint is what the processes of a host have used so far, and hold now.
+// footprint is what the processes of a host have used so far, and hold now. With a disk of its own,
+// the writes are those that the device has received, and otherwise those that the kernel charges.
 type footprint struct{ cpuSeconds, wakeUps, writtenBytes, memoryKiB, anonymousKiB float64 }
 
 // runPair measures the holders of several pairs at the same time. Only those that fill a sticky
@@ -36,10 +37,10 @@ func runPair(o options) error {
 	made.Rounds, made.Length = 1, o.pair.String()
 	const byVisitor = `sticky "table" { key = query["visitor"] }`
 	pairs, stop, err := bootPairs(o, []*hostPair{
-		{name: "skein", skein: o.skein},
-		{name: "skein with an empty sticky table", skein: o.skein, site: `sticky "table" { key = client }`},
-		{name: "skein with one new sticky entry a second", skein: o.skein, site: byVisitor, newVisitors: 1},
-		{name: "skein with 100 of them", skein: o.skein, site: byVisitor, newVisitors: 100},
+		{name: "skein", skein: o.skein, ownDisk: true},
+		{name: "skein with an empty sticky table", skein: o.skein, ownDisk: true, site: `sticky "table" { key = client }`},
+		{name: "skein with one new sticky entry a second", skein: o.skein, ownDisk: true, site: byVisitor, newVisitors: 1},
+		{name: "skein with 100 of them", skein: o.skein, ownDisk: true, site: byVisitor, newVisitors: 100},
 		{name: "HAProxy with keepalived at 0.03 s", haproxy: o.haproxy},
 	})
 	defer stop()
@@ -135,5 +136,8 @@ func footprintOf(p *hostPair) (f footprint, err error) {
 		filesKiB = max(filesKiB, field("status", "RssFile"))
 	}
 	f.memoryKiB = f.anonymousKiB + filesKiB
+	if err == nil && p.ownDisk {
+		f.writtenBytes, err = writtenToDisk(p.holderDir())
+	}
 	return f, err
 }

@@ -69,6 +69,9 @@ func TestThePairsOfTheBenchmarkRun(t *testing.T) {
 	const script = `scripts/under-unit && "$0" -pair=1s -skein "$1" -busy -out ""`
 	text, err := exec.CommandContext(t.Context(), "sh", "-c", script, bench, skein).CombinedOutput()
 	if err != nil || !strings.Contains(string(text), "\n| skein | ") {
-		t.Errorf("got no row for skein: %v\n%s", err, text)
+		t.Fatalf("got no row for skein: %v\n%s", err, text)
+	}
+	if !regexp.MustCompile(`\| skein with 100 of them \|.* [1-9]\d* \|\n`).Match(text) {
+		t.Errorf("the disk of a busy sticky table has received nothing:\n%s", text)
 	}
 }

@@ -30,6 +30,8 @@ func enter() int {
 		attr.Cloneflags |= syscall.CLONE_NEWUSER
 		attr.UidMappings = []syscall.SysProcIDMap{{ContainerID: 0, HostID: os.Getuid(), Size: 1}}
 		attr.GidMappings = []syscall.SysProcIDMap{{ContainerID: 0, HostID: os.Getgid(), Size: 1}}
+	} else {
+		attr.Unshareflags = syscall.CLONE_NEWNS // See mountDisk.
 	}
 	cmd.SysProcAttr = attr
 	signal.Ignore(syscall.SIGINT) // the child is of the same group and cleans up
