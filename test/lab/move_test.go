@@ -182,7 +182,10 @@ func TestOrderlyStopLosesNoRequest(t *testing.T) {
 // TestClientsOfADeadHolderAreWoken powers off the node that holds the address. Its clients that only wait would wait for ever: nobody
 // tells them. The next holder does, all of them.
 func TestClientsOfADeadHolderAreWoken(t *testing.T) {
-	s := newStage(t)
+	// The others report only how many connections they know. So there is no other client, whose
+	// connection could stand in for one that is still too young to be known.
+	s := newCluster(t, webOf, echoOf)
+	s.applyFirst(s.config())
 	s.whole()
 	c := &cargo{s: s, t: t, since: time.Now(), download: &lab.Download{}}
 	c.openIdle()

@@ -142,10 +142,7 @@ func (s *stage) traffic() {
 // trafficOn does so with another configuration.
 func (s *stage) trafficOn(text string) {
 	s.t.Helper()
-	ctx, cancel := context.WithTimeout(s.ctx, patience)
-	defer cancel()
-	s.must(s.fleet.Nodes()[0].Apply(ctx, text, "the lab's configuration"))
-	s.held()
+	s.applyFirst(text)
 	s.load = &lab.Load{Target: netip.AddrPortFrom(vip, 80)}
 	s.keep = &lab.Load{Target: netip.AddrPortFrom(vip, 80), KeepAlive: true}
 	s.control = &lab.Load{Target: s.servers[0].addr, KeepAlive: true, Every: 10 * time.Millisecond, Deadline: 10 * time.Second}
@@ -154,6 +151,15 @@ func (s *stage) trafficOn(text string) {
 		s.background("the client", func(ctx context.Context) error { return l.Run(ctx, s.client) })
 	}
 	s.begins()
+}
+
+// applyFirst applies the first configuration, and waits for a holder.
+func (s *stage) applyFirst(text string) {
+	s.t.Helper()
+	ctx, cancel := context.WithTimeout(s.ctx, patience)
+	defer cancel()
+	s.must(s.fleet.Nodes()[0].Apply(ctx, text, "the lab's configuration"))
+	s.held()
 }
 
 // held waits until somebody holds the address that has just been configured, and all vote that will. The address is asked for while the
