@@ -2,6 +2,7 @@ package replay
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 
@@ -137,6 +138,22 @@ func TestAnOpenedPathOutranksAnotherSitesLetterCase(t *testing.T) {
 	found, err := Derive(revision(t, `rule "/admin/*" { allow = "office" };`+sites), revision(t, sites))
 	if err != nil || len(found) != 1 || strings.Contains(found[0].What, "letter case") {
 		t.Errorf("got %+v, %v; want the opening of b.org/admin/", found, err)
+	}
+}
+
+// A sample of the combinations may miss the one request that the rule has refused.
+func TestTooManyCombinationsMakeAnOpeningUnknown(t *testing.T) {
+	for headers, want := range map[int]bool{3: false, 12: true} {
+		var all []string
+		for i := range headers {
+			all = append(all, fmt.Sprintf(`x-%d = "1"`, i))
+		}
+		rule := refusing("r", "header = { "+strings.Join(all, ", ")+" }")
+		found, err := Derive(revision(t, wiki(rule)), revision(t, wiki("")))
+		isUnknown := func(f document.EffectFinding) bool { return f.Kind == document.EffectUnknown }
+		if err != nil || len(found) == 0 || slices.ContainsFunc(found, isUnknown) != want {
+			t.Errorf("%d headers: got %v, %v; want unknown to be %v", headers, found, err, want)
+		}
 	}
 }
 
