@@ -128,7 +128,7 @@ func TestALivePeerBelowTheFloorRaisesAnAlarm(t *testing.T) {
 		return cluster.Member{Name: name, Alive: alive, Meta: failover.Summary{Level: 12, Version: version}.Encode()}
 	}
 	got := floorAlarms([]cluster.Member{
-		member("lb1", "0.12.0", true), member("lb2", "0.11.0+1", true), member("lb3", "0.10.2", true), member("lb4", "0.9.0", false),
+		member("lb1", "0.13.0", true), member("lb2", "0.12.0+1", true), member("lb3", "0.11.0", true), member("lb4", "0.9.0", false),
 	})
 	if len(got) != 1 || got[0].Kind != fact.PeerVersionUnsupported || got[0].Subject != "lb3" {
 		t.Errorf("got %v, want one alarm about lb3", got)

@@ -21,7 +21,7 @@ const Level = state.Level
 
 // AutomaticLevel is how far the level rises without a change that needs it. It is the level of the
 // oldest release to which a cluster can go back, so reaching it rules out no downgrade.
-const AutomaticLevel = 13
+const AutomaticLevel = 14
 
 // levelFile, in the data directory, has the cluster's level for the scripts of the package.
 const levelFile = "level"

@@ -10,7 +10,7 @@ import (
 )
 
 // released is the commit of the oldest release that can share a cluster with this version.
-const released = "08ff0e13"
+const released = "d16bdda4"
 
 // versions is where a machine gets both versions, each with what installs it. /tmp does not outlive a reboot.
 const versions = "/var/tmp/versions"

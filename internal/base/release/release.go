@@ -9,7 +9,7 @@ import (
 
 // Floor is the oldest release whose agents and guards can share a cluster with this version. It is
 // no level, because several releases can have the same one. Stored data has no floor.
-const Floor = "0.11.0"
+const Floor = "0.12.0"
 
 // BelowFloor reports whether a version is too old to share a cluster with this one.
 func BelowFloor(version string) bool { return Older(version, Floor) }
