@@ -127,7 +127,7 @@ func (a *assessment) addBackends(s *fitness.Standing, e fitness.Evidence) {
 		down[name] = true
 	}
 	for _, b := range a.view.Config.Backends {
-		// Without a check only a node with clients notices, and a node of 0.4.0 names only servers.
+		// Without a check only a node with clients notices, and a full summary omits backends.
 		checked := b.Check != nil && slices.Contains(e.Unserved, b.Name)
 		up := func(s *config.Server) bool { return !down[b.Name+"/"+s.Name] }
 		allDown := len(b.Servers) > 0 && !slices.ContainsFunc(b.Servers, up)

@@ -166,9 +166,6 @@ func (e *Effect) Refusal(accepted []string) *Error {
 	if more := len(lines) - phrase.MaxOutages; more > 0 {
 		lines = append(lines[:phrase.MaxOutages], fmt.Sprintf("and %d more, see `skein plan`", more))
 	}
-	hint := phrase.ForceHint
-	if !slices.Contains(names, "") { // Older nodes name nothing.
-		hint = fmt.Sprintf("to proceed anyway, add --accept %s to the command, or accept= with the same value to the API request", strings.Join(names, ","))
-	}
+	hint := fmt.Sprintf("to proceed anyway, add --accept %s to the command, or accept= with the same value to the API request", strings.Join(names, ","))
 	return &Error{Code: CodeOutage, Outages: lines, Effect: e, Hint: hint, Message: "this would " + harm + ": " + strings.Join(lines, "; ")}
 }

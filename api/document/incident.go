@@ -61,7 +61,7 @@ type FailingSite struct {
 	// Signature says what fails, in a form that only nodes read.
 	Signature string `json:"signature,omitempty"`
 
-	Frontend string    `json:"frontend,omitempty"` // Nodes before 0.9.0 send neither this nor the following.
+	Frontend string    `json:"frontend,omitempty"`
 	Began    time.Time `json:"began,omitzero"`
 	Percent  int       `json:"percent,omitempty"`  // of the latest requests that have failed
 	Cause    string    `json:"cause,omitempty"`    // the code of the leading one

@@ -19,9 +19,9 @@ const MaxFormerAgents = 3
 // FormerAgent is an agent from before an upgrade that still serves its connections.
 type FormerAgent struct {
 	PID     int       `json:"pid"`
-	Version string    `json:"version,omitempty"` // "" for 0.10.2
-	Since   time.Time `json:"since"`             // when it was replaced
-	Until   time.Time `json:"until,omitzero"`    // when it closes its connections, if that is known
+	Version string    `json:"version,omitempty"`
+	Since   time.Time `json:"since"`          // when it was replaced
+	Until   time.Time `json:"until,omitzero"` // when it closes its connections, if that is known
 	// Connections is missing if the agent has not reported them. They are then in no other count.
 	Connections *int64 `json:"connections,omitempty"`
 }

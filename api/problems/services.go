@@ -172,8 +172,7 @@ func (l *lister) hitBy(c *catalog, f *failure) (hit []*service) {
 			return f.Frontend != "" && !slices.Contains(s.frontends, f.Frontend) || !is(s)
 		})
 	}
-	// A node before 0.11.0 counts every site under its first host.
-	if hit = matching(func(s *service) bool { return s.trafficName == f.Where || s.host == f.Where }); len(hit) > 0 {
+	if hit = matching(func(s *service) bool { return s.trafficName == f.Where }); len(hit) > 0 {
 		return hit[:1]
 	}
 	if f.Cause == string(outcome.NotAccepted) { // No site is known before the handshake.

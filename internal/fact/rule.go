@@ -66,7 +66,7 @@ type Rule struct {
 	// Harmless means that a successor that has it would still serve all clients.
 	Harmless bool
 
-	// Reported means that only the node itself can find it. An older one may hide it.
+	// Reported means that only the node itself can find it. A full summary may hide it.
 	Reported bool
 	// Indirect means that it is inferred from probes or settings. Served clients refute it.
 	Indirect bool

@@ -61,7 +61,7 @@ func withoutRepeats(all []document.Event) []document.Event {
 	})
 }
 
-// sameChange compares two events of one subject. A node before 0.11.0 sends no state.
+// sameChange compares two events of one subject. Without a state, each event is a change of its own.
 func sameChange(a, b document.Event) bool {
 	if a.To != "" {
 		return a.From == b.From && a.To == b.To

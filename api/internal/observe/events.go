@@ -93,7 +93,7 @@ func (s *Observer) fetchPeerEvents(ctx context.Context) {
 	for _, n := range nodes {
 		var doc document.Events
 		if n.Name != s.opts.Self && s.peers.Alive(n.Name) && s.peers.Ask(ctx, n.Name, "/v1/events?local=true", &doc) == nil {
-			s.seen.peerEvents.Set(events.LocalTo(n.Name, doc.Events)) // A node before 0.11.0 sends all.
+			s.seen.peerEvents.Set(doc.Events)
 		}
 	}
 }

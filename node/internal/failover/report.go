@@ -24,7 +24,7 @@ type RankReport struct {
 	Stale    []byte `json:"v,omitempty"`  // One bit for each VIP that has such a source behind it.
 	Of       uint32 `json:"of,omitempty"` // The checksum of the names that the bits stand for.
 
-	// Found has the other facts, by the codes of their rules. It is nil in versions up to 0.4.0.
+	// Found has the other facts, by the codes of their rules. It is nil if the summary is full.
 	Found map[string]findingReport `json:"f,omitzero"`
 
 	// Served and Full are sent only while the node has a finding that they make weak.

@@ -47,13 +47,13 @@ func (r *checkReport) facts(vips []string) (facts fact.Set) {
 	return facts
 }
 
-// facts returns the facts that travel by their codes. A node that is too old to report one is
-// suspected of it. r may be nil.
+// facts returns the facts that travel by their codes. A node whose summary had no room for them is
+// suspected of each. r may be nil.
 func (r *RankReport) facts(vips []string) (facts fact.Set) {
-	reports, older := r.found(), r == nil || r.Found == nil
+	reports, omitted := r.found(), r == nil || r.Found == nil
 	for c := range fitness.Conditions {
 		report, sent := reports[c.String()]
-		hidden := !sent && older && c.Rule().Reported
+		hidden := !sent && omitted && c.Rule().Reported
 		if !sent && !hidden {
 			continue
 		}

@@ -55,7 +55,7 @@ type history struct {
 }
 
 // Look takes in the present connections, and returns those that the caller has to probe. They are
-// the idle ones that the engine does not probe: of HTTP/3, of other programs, of a 0.10.2 agent.
+// the idle ones that the engine does not probe: those of HTTP/3, and of other programs.
 //
 // Such a probe of TCP has wrong sequence numbers, so a firewall may drop it. A miss counts only if
 // the host is suspect, because its own packets to other machines get no response either. Otherwise

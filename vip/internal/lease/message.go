@@ -51,7 +51,7 @@ const (
 	flagWitness
 	flagSilent // too young to grant
 	flagRT
-	flagSteps    // It is always set, because 0.11.0 takes no step beside a guard without it.
+	_            // Guards of 0.12.0 set this bit, so it cannot get a meaning.
 	flagBids     // It reads bids, and knows the two flags below.
 	flagAlone    // It holds a VIP without a majority.
 	flagMajority // A majority of voters that grant hears it.

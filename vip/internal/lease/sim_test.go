@@ -202,7 +202,7 @@ func (n *simNode) tell() {
 	if p := n.w.pair; p != nil {
 		s.SelfVoter = n.i == 0 // as Raft has it; the guards have it otherwise
 		s.Peers[0].Voter = n.i == 1
-		s.Pair = &model.Pair{Available: p.available, Tiebreak: []netip.Addr{simGateway}, File: "pair.json"}
+		s.Pair = &model.Pair{Available: p.available, Tiebreak: []netip.Addr{simGateway}}
 	}
 	for j := len(n.w.nodes); j < 3 && n.w.pair == nil; j++ { // while the world is being made
 		if j != n.i {

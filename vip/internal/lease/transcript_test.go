@@ -131,7 +131,7 @@ func (s *script) command(f []string) {
 				also = also[:n[0]-'1']
 			}
 			if mode, ok := strings.CutPrefix(w, "pair="); ok {
-				pair = &model.Pair{Available: mode == "available", Tiebreak: []netip.Addr{netip.MustParseAddr("192.0.2.1")}, File: "pair.json"}
+				pair = &model.Pair{Available: mode == "available", Tiebreak: []netip.Addr{netip.MustParseAddr("192.0.2.1")}}
 			}
 		}
 		s.setup = model.Setup{Self: "n1", Also: also, Generation: 1, Keys: [][]byte{noticeKey}, SelfVoter: true, Witness: slices.Contains(f, "witness"),
@@ -160,7 +160,7 @@ func (s *script) command(f []string) {
 		if late, ok := strings.CutPrefix(f[len(f)-1], "late="); ok {
 			s.now += s.duration(late)
 		}
-		s.setup.Pair = &model.Pair{Available: f[1] == "available", Tiebreak: []netip.Addr{netip.MustParseAddr("192.0.2.1")}, File: "pair.json"}
+		s.setup.Pair = &model.Pair{Available: f[1] == "available", Tiebreak: []netip.Addr{netip.MustParseAddr("192.0.2.1")}}
 		s.setup.Peers = []model.Peer{{Name: "n2"}}
 		m.Configure(s.now, &s.setup)
 	case "tie":

@@ -128,7 +128,7 @@ func machineTakes(msg *Message, pair bool) {
 	m := New(int64(3600e9), 1, true)
 	s := model.Setup{Self: "n2", SelfVoter: true, Also: make([]netip.AddrPort, 1), Peers: []model.Peer{{Name: "n1", Voter: true, Also: make([]netip.AddrPort, 1)}, {Name: "n3", Voter: true}}, VIPs: []model.VIP{{Name: "public"}, {Name: "db", VRRP: &model.VRRP{ID: 51, Version: 3, Priority: 100, Interval: time.Second}}}}
 	if pair {
-		s.Pair, s.Peers = &model.Pair{Tiebreak: []netip.Addr{netip.MustParseAddr("192.0.2.1")}, File: "pair.json"}, s.Peers[:1]
+		s.Pair, s.Peers = &model.Pair{Tiebreak: []netip.Addr{netip.MustParseAddr("192.0.2.1")}}, s.Peers[:1]
 	}
 	now := int64(3602e9)
 	m.Configure(now, &s)

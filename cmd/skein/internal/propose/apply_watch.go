@@ -70,24 +70,7 @@ func (c *Proposer) FollowWatch(ctx context.Context, revision uint64, within time
 func (c *Proposer) WatchOf(ctx context.Context, revision uint64) (*document.Watch, error) {
 	ctx, cancel := context.WithTimeout(ctx, ApplyTimeout)
 	defer cancel()
-	w, err := c.Agent().WatchOf(ctx, revision)
-	if err != nil || w.Trial != nil {
-		return w, err
-	}
-	// In a mixed cluster, the agent may be of version 0.11.0, which reports no trial.
-	w.Trial = &document.Trial{State: document.TrialPending}
-	if w.Revision == revision {
-		return w, nil
-	}
-	now, err := c.Agent().Config(ctx)
-	if err != nil {
-		return nil, err
-	}
-	w.Trial.State = document.TrialKept
-	if r := now.Revision; r.Number != revision {
-		w.Trial = &document.Trial{State: document.TrialUndone, Rollback: r.Number, By: r.Author, Why: r.Message}
-	}
-	return w, nil
+	return c.Agent().WatchOf(ctx, revision)
 }
 
 // ReportTrial prints that a revision is kept, or returns an error if it was undone.

@@ -26,7 +26,7 @@ type siteList struct {
 
 type listedSite struct {
 	problems.Site
-	Traffic *document.Outcomes `json:"traffic,omitempty"` // Agents before 0.11.0 name none for a site without a host.
+	Traffic *document.Outcomes `json:"traffic,omitempty"`
 }
 
 func (c *Commands) SiteCommand() *cobra.Command {
