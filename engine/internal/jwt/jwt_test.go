@@ -219,3 +219,24 @@ func TestATokenIsJudgedByItsOwnClaimsWhateverTheLoopHasParsed(t *testing.T) {
 		}
 	}
 }
+
+func TestAnOpenConnectionsTokenIsVerifiedAgainOnlyForOtherKeys(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		i, v := newIssuer()
+		v.Follow(t.Context())
+		q := requestWith(i.token(t, "one", nil)).Head
+		if v.Withdraws(q) {
+			t.Error("a valid token is withdrawn")
+		}
+		if allocations := testing.AllocsPerRun(10, func() { v.Withdraws(q) }); allocations > 0 {
+			t.Errorf("another review makes %v allocations, so it reads the token again", allocations)
+		}
+		delete(i.keys, "one")
+		i.add("two")
+		time.Sleep(refreshEvery)
+		v.Follow(t.Context())
+		if !v.Withdraws(q) {
+			t.Error("a token stays although the issuer has withdrawn its key")
+		}
+	})
+}
