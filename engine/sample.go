@@ -2,7 +2,9 @@ package engine
 
 import (
 	"bytes"
+	"crypto/sha256"
 	"sync"
+	"time"
 
 	"github.com/skeinlb/skein/engine/sample"
 	"github.com/skeinlb/skein/internal/config"
@@ -15,9 +17,9 @@ func (e *Engine) setSample(c *config.Config) {
 	if !keeps && e.samples == nil || e.samples != nil && bytes.Equal(e.sampledText, c.Text) {
 		return // New addresses of servers are applied often, and change no route.
 	}
-	e.sampledText = c.Text
+	e.sampledText, e.inheritedSample = c.Text, e.inheritedSample.Outdated()
 	if !keeps {
-		e.samples = nil
+		e.samples, e.inheritedSample = nil, nil
 	}
 	for i, w := range e.workers {
 		if keeps && len(e.samples) == i {
@@ -35,7 +37,7 @@ func (e *Engine) setSample(c *config.Config) {
 	}
 }
 
-// Sample returns a copy of the sample of each loop.
+// Sample returns a copy of the sample of each loop, and the one from before an upgrade.
 func (e *Engine) Sample() []*sample.Snapshot {
 	if !e.running.Load() {
 		return nil
@@ -50,5 +52,43 @@ func (e *Engine) Sample() []*sample.Snapshot {
 		}
 	}
 	done.Wait()
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	if e.inheritedSample != nil {
+		all = append(all, e.inheritedSample)
+	}
 	return all
+}
+
+// PassedSample is the sample of the previous process. It travels as JSON between versions.
+type PassedSample struct {
+	Text    [sha256.Size]byte // It is the sum of the configuration that has served the current entries.
+	Entries []sample.Entry
+}
+
+// PassSample returns the sample for the next process.
+func (e *Engine) PassSample() *PassedSample {
+	entries := sample.Entries(e.Sample(), time.Now())
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	return &PassedSample{sha256.Sum256(e.sampledText), entries}
+}
+
+// InheritSample continues with the sample of the previous process, until that is too old to count.
+func (e *Engine) InheritSample(passed *PassedSample) {
+	inherited := sample.SnapshotOf(passed.Entries)
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	if e.samples == nil {
+		return
+	}
+	if passed.Text != sha256.Sum256(e.sampledText) {
+		inherited = inherited.Outdated()
+	}
+	e.inheritedSample = inherited
+	time.AfterFunc(sample.Window, func() {
+		e.mu.Lock()
+		defer e.mu.Unlock()
+		e.inheritedSample = nil
+	})
 }

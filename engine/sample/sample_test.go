@@ -1,6 +1,7 @@
 package sample
 
 import (
+	"encoding/json"
 	"fmt"
 	"strings"
 	"testing"
@@ -62,5 +63,48 @@ func TestARingTakesMemoryAsItFills(t *testing.T) {
 	r.Add(Record{}, 0, 0, "a.example", nil, nil)
 	if got := len(r.text) + len(r.records)*recordBytes; got > NodeBytes/32 {
 		t.Errorf("one record takes %d bytes", got)
+	}
+}
+
+func TestAnotherProcessGetsTheEntriesThatCanCount(t *testing.T) {
+	r, q, now := NewRing(1), new(h1.Request), time.Now()
+	ask := func(path string, ago time.Duration, finish bool) {
+		q.Parse([]byte("GET "+path+" HTTP/1.1\r\nHost: a\r\n\r\n"), h1.Limits{})
+		at := now.Add(-ago).UnixNano()
+		if group, _ := r.Due(at, "web", "route", q); finish {
+			r.Finish(r.Add(Record{At: at}, group, at, "sni", q, nil), 200, 0, false)
+		} else {
+			r.Add(Record{At: at}, group, at, "sni", q, nil)
+		}
+	}
+	ask("/expired", Window+time.Second, true)
+	ask("/tunnel", 2*time.Minute, false)
+	ask("/before", time.Minute, true)
+	r.Restart()
+	ask("/since", time.Second, true)
+	ask("/begun", 0, false)
+	own := NewSnapshot(1)
+	r.CopyTo(own)
+
+	var passed []Entry
+	text, _ := json.Marshal(Entries([]*Snapshot{own}, now))
+	if err := json.Unmarshal(text, &passed); err != nil {
+		t.Fatal(err)
+	}
+	describe := func(s *Snapshot) (all string) {
+		for e := range s.Since(time.Unix(0, 0)) {
+			all += fmt.Sprintf("%s %s %d %v, ", e.SNI, strings.Fields(string(e.Head))[1], e.Status, e.Current)
+		}
+		return all
+	}
+	inherited, want := SnapshotOf(passed), "sni /since 200 true, sni /before 200 false, sni /tunnel 0 false, "
+	if got := describe(inherited); got != want {
+		t.Errorf("got %q, want %q", got, want)
+	}
+	if got := describe(inherited.Outdated()); strings.Contains(got, "true") {
+		t.Errorf("got %q after a change of the configuration", got)
+	}
+	if got := describe(SnapshotOf(nil)); got != "" {
+		t.Errorf("got %q from no entries", got)
 	}
 }

@@ -52,7 +52,7 @@ type Formers struct {
 type standing struct {
 	examinations, reopenings uint64
 	doubts                   []engine.Doubt
-	stop                     bool
+	stop, outdated           bool
 	deadline                 time.Time
 }
 
@@ -85,6 +85,9 @@ func (g *Formers) adopt(agents []*former, e *engine.Engine, drain time.Duration)
 		time.AfterFunc(emptyExitsWithin, g.dismissOldest)
 	}
 }
+
+// CloseIdle has the agents serve no further request, because their rules are outdated.
+func (g *Formers) CloseIdle() { g.update(func(s *standing) { s.outdated = true }) }
 
 func (g *Formers) dismissOldest() {
 	all := g.all.Get()

@@ -137,7 +137,7 @@ func (h *testHost) handOver(drain time.Duration, obeys bool) *Successor {
 	given := make(chan error, 1)
 	go func() {
 		_, err := s.receive(context.Background())
-		given <- errors.Join(err, s.give(context.Background(), sockets, t, formers))
+		given <- errors.Join(err, s.give(context.Background(), nil, sockets, t, formers))
 	}()
 	check(h.t, i.Take(&config.Node{}, "v2"))
 	h.running = h.start(i)
@@ -347,6 +347,7 @@ func TestEachStandingOrderIsSentOnce(t *testing.T) {
 		{g.ReopenLog, `{"reopen_log":true}`},
 		{func() { g.Examine(doubts) }, `{"examine":true,"doubts":[{"Addr":"::1","Answered":false}]}`},
 		{func() { g.Examine(doubts) }, `{"examine":true,"doubts":[{"Addr":"::1","Answered":false}]}`},
+		{g.CloseIdle, `{"close_idle":true}`},
 		{g.Stop, `{"stop":true}`},
 		{func() {}, `{}`},
 	} {

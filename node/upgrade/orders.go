@@ -22,8 +22,9 @@ type orders struct {
 	Examine   bool                   `json:"examine,omitempty"`
 	Doubts    []engine.Doubt         `json:"doubts,omitempty"` // for Examine
 	ReopenLog bool                   `json:"reopen_log,omitempty"`
-	Stop      bool                   `json:"stop,omitempty"`   // The node stops, so idle connections close.
-	EndIn     time.Duration          `json:"end_in,omitempty"` // a deadline, unless it has an earlier one
+	CloseIdle bool                   `json:"close_idle,omitempty"` // Its rules are outdated.
+	Stop      bool                   `json:"stop,omitempty"`       // The node stops, so idle connections close.
+	EndIn     time.Duration          `json:"end_in,omitempty"`     // a deadline, unless it has an earlier one
 	Survey    *survey                `json:"survey,omitempty"`
 
 	WantServers  bool `json:"want_servers,omitempty"`
@@ -75,6 +76,9 @@ func (r *retirement) carryOut(o orders) (a answer) {
 	}
 	if o.ReopenLog {
 		e.ReopenLog()
+	}
+	if o.CloseIdle {
+		e.CloseIdle()
 	}
 	if o.Stop {
 		r.nodeStops()

@@ -51,7 +51,7 @@ func TestSocketsGoFromAgentToSuccessor(t *testing.T) {
 	h := &Successor{conn: ours, ended: make(chan struct{})}
 	given := make(chan error, 1)
 	go func() {
-		given <- h.give(context.Background(), all, take{Loops: 2, State: State{Applied: 7, Down: []string{"api/a1"}}}, nil)
+		given <- h.give(context.Background(), nil, all, take{Loops: 2, State: State{Applied: 7, Down: []string{"api/a1"}}}, nil)
 	}()
 
 	i := &Inheritance{conn: conn}

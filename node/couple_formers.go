@@ -1,0 +1,43 @@
+package node
+
+import (
+	"context"
+	"maps"
+	"slices"
+
+	"github.com/skeinlb/skein/config"
+	"github.com/skeinlb/skein/state"
+)
+
+// coupleFormers closes the idle connections of previous agents once their rules are outdated. Such
+// an agent gets no configuration, so it would serve one more request by the old ones.
+func (n *Node) coupleFormers(ctx context.Context) {
+	if n.opts.Inherited == nil {
+		return
+	}
+	applied, views := n.opts.Inherited.State().Applied, n.survivor.overlay.Views()
+	first, err := views.Wait(ctx, func(v *state.View) bool { return v != nil && v.Founded() })
+	if err != nil {
+		return
+	}
+	outdated := func(v *state.View) bool {
+		replaced := func(s state.Secret) bool { return s.Index > applied }
+		return v.Revision.Index > applied || slices.ContainsFunc(v.Secrets, replaced) || !sameRules(first, v)
+	}
+	if _, err := views.Wait(ctx, outdated); err == nil {
+		n.formers.CloseIdle()
+	}
+}
+
+// sameRules compares what changes without a new index: by a command, or on a node without a leader.
+// Bans and the states of servers reach previous agents anyway.
+func sameRules(a, b *state.View) bool {
+	sameSecret := func(a, b state.Secret) bool { return slices.Equal(a.Value, b.Value) }
+	withoutBans := func(v *state.View) map[string][]state.ListEntry {
+		lists := maps.Clone(v.Lists)
+		delete(lists, config.Bans)
+		return lists
+	}
+	return slices.Equal(a.Revision.Text, b.Revision.Text) && slices.EqualFunc(a.Secrets, b.Secrets, sameSecret) &&
+		maps.EqualFunc(withoutBans(a), withoutBans(b), slices.Equal) && maps.EqualFunc(a.Maps, b.Maps, slices.Equal)
+}
