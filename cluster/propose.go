@@ -207,10 +207,14 @@ func exchange(ctx context.Context, conn net.Conn, kind byte, body []byte) ([]byt
 func (c *Cluster) serve(ctx context.Context, from peer, kind byte, body []byte) ([]byte, error) {
 	switch kind {
 	case framePropose:
+		if err := c.precedence.await(ctx, body); err != nil {
+			return nil, err
+		}
 		a, err := c.apply(ctx, body)
 		if err != nil {
 			return nil, err
 		}
+		c.precedence.note(body, a.result)
 		return append(binary.BigEndian.AppendUint64(make([]byte, 0, 8+len(a.result)), a.index), a.result...), nil
 	case frameJoin:
 		return c.admit(ctx, body)

@@ -52,6 +52,15 @@ func EffectsOf(cmd Command) Effects {
 	return declarationOf(cmd).effectsOf(cmd)
 }
 
+// IsRevision reports whether cmd, with or without an annotation, replaces the configuration.
+func IsRevision(cmd Command) bool {
+	_, is := withoutAnnotation(cmd).(SetConfig)
+	return is
+}
+
+// EntersHistory reports whether a command of this kind can change View.LastChange.
+func EntersHistory(cmd Command) bool { return declarationOf(withoutAnnotation(cmd)).hasPast() }
+
 // WithoutEffect returns why a command would leave v as it is. It returns "" if it would not, or if
 // that depends on sealed values.
 func (v *View) WithoutEffect(cmd Command) string { return declarationOf(cmd).withoutEffect(v, cmd) }
@@ -64,6 +73,7 @@ type declared interface {
 	needs(Command) int
 	step(transition, Command) Result
 	stepTables(m *Machine, index uint64, cmd Command) (r Result, applies bool)
+	hasPast() bool
 	pastOf(transition, Command) Past
 	withoutEffect(*View, Command) string
 	effectsOf(Command) Effects
@@ -97,6 +107,8 @@ func kindOf(cmd Command) kind {
 }
 
 func (d declaration[C]) header() (kind, reflect.Type) { return d.kind, reflect.TypeFor[C]() }
+
+func (d declaration[C]) hasPast() bool { return d.past != nil }
 
 func (d declaration[C]) introduced() int { return d.level }
 

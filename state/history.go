@@ -51,14 +51,15 @@ type Unconfirmed struct {
 	Inherited bool `json:",omitempty"` // The standing watch continues a trial that a command has asked for.
 }
 
-func (u *Unconfirmed) onlyStanding() bool { return u.Standing && !u.Inherited }
+// OnlyStanding reports whether no command has asked for this trial.
+func (u *Unconfirmed) OnlyStanding() bool { return u.Standing && !u.Inherited }
 
 // EndsStandingWatch reports whether c is judged without the revisions under a standing watch. A
 // command's own watch counts new refusals, and those of the earlier revisions may be meant. The
 // running text is never judged alone, because a rollback would then restore that same text.
 func (v *View) EndsStandingWatch(c SetConfig) bool {
 	u := v.Unconfirmed
-	return !c.StandingWatch && u != nil && u.onlyStanding() && string(c.Text) != string(v.Revision.Text)
+	return !c.StandingWatch && u != nil && u.OnlyStanding() && string(c.Text) != string(v.Revision.Text)
 }
 
 // watchLevel is the level from which a revision can be watched.
@@ -222,7 +223,7 @@ func (v *View) await(before *View, c SetConfig, now uint64) Result {
 		v.Unconfirmed.Standing = c.StandingWatch
 		if v.KeepsReplaced() && before.Unconfirmed != nil && !before.EndsStandingWatch(c) {
 			v.Unconfirmed.Back = before.backNumber()
-			v.Unconfirmed.Inherited = c.StandingWatch && !before.Unconfirmed.onlyStanding()
+			v.Unconfirmed.Inherited = c.StandingWatch && !before.Unconfirmed.OnlyStanding()
 			// A standing watch refuses no change. The oldest of too many revisions counts as good instead.
 			if c.StandingWatch && c.BasedOn-v.Unconfirmed.Back >= maxUnconfirmed {
 				v.Unconfirmed.Back++

@@ -85,6 +85,34 @@ func (v *View) setList(c SetList) Result {
 	return Result{}
 }
 
+// IsTimedBan reports whether c bans networks for some time.
+func (c SetList) IsTimedBan() bool { return c.List == config.Bans && !c.Until.IsZero() }
+
+// WithoutShorterBans returns c without the bans that would end before the present ones do. Of two
+// bans the later end counts, so that a script cannot end the ban of an operator.
+func (v *View) WithoutShorterBans(c SetList) SetList {
+	if !c.IsTimedBan() {
+		return c
+	}
+	c.Add = slices.DeleteFunc(slices.Clone(c.Add), func(p netip.Prefix) bool {
+		e, banned := v.ListEntry(config.Bans, p)
+		return banned && e.Outlasts(c.Until)
+	})
+	return c
+}
+
+// ListEntry returns what a command has set for exactly this network of a list.
+func (v *View) ListEntry(list string, p netip.Prefix) (_ ListEntry, found bool) {
+	i, found := slices.BinarySearchFunc(v.Lists[list], p, func(e ListEntry, p netip.Prefix) int { return comparePrefix(e.Prefix, p) })
+	if !found {
+		return ListEntry{}, false
+	}
+	return v.Lists[list][i], true
+}
+
+// Outlasts reports whether e ends after that time, or never.
+func (e ListEntry) Outlasts(t time.Time) bool { return e.Until.IsZero() || e.Until.After(t) }
+
 // forgetLists drops what was set on lists that the configuration does not have any more.
 func (v *View) forgetLists() (notes []string) {
 	for _, name := range missing(v.Lists, cmp.Compare, v.Scope.HasList) {

@@ -78,6 +78,19 @@ func (v *View) lastWithTextOf(r ConfigRevision) (number uint64, found bool) {
 	return 0, false
 }
 
+// SourceOfText returns the revision that has brought the running text, apart from rollbacks to it.
+func (v *View) SourceOfText() ConfigRevision {
+	r := v.Revision
+	for v.KindOf(r).IsRollback() {
+		number, found := v.lastWithTextOf(r)
+		if !found {
+			break
+		}
+		r, _ = v.FormerRevision(number)
+	}
+	return r
+}
+
 // Rollback is a revision with those that it has taken back.
 type Rollback struct {
 	ConfigRevision

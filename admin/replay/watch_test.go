@@ -44,6 +44,7 @@ func TestAWatchFindsLostSessionsAndSparesOneScraper(t *testing.T) {
 		{"servers reject what was refused", each(40, "", 403), each(40, "", 501), kept},
 		{"servers reject what was served", each(40, "", 200), each(40, "", 501), "gets 501"},
 		{"scanners provoke errors", each(40, "", 200), append(each(40, "", 200), scanners...), kept},
+		{"nothing is known from before", nil, each(40, "", 404), "not judged: the sample has no requests"},
 		{"tunnels end", each(9, websocket, 0), each(9, websocket, 101), kept},
 		{"a scraper and a stray error", each(40, "", 200), slices.Concat(each(40, "", 200), scraper, each(1, "", 500)), kept},
 		{"users behind a proxy that has lost its trust", proxied(200), proxied(429), "gets 429"},

@@ -255,8 +255,13 @@ func (c *Cluster) Fail(err error) {
 
 // Restart returns a client of a new agent of a node, which reads its log until started is closed.
 func (c *Cluster) Restart(t testing.TB, node string, started <-chan struct{}) *client.Client {
+	return c.ClientWith(t, node, func(o *api.Options) { o.Started = started })
+}
+
+// ClientWith returns a client of a new agent of a node, with edited options.
+func (c *Cluster) ClientWith(t testing.TB, node string, edit func(*api.Options)) *client.Client {
 	options, pipe := c.Nodes[node].Options(), newPipeListener()
-	options.Started = started
+	edit(&options)
 	server := api.New(options)
 	var serving sync.WaitGroup
 	serving.Go(func() {

@@ -30,7 +30,13 @@ type Trial struct {
 	By       string     `json:"by,omitempty"`       // who has confirmed or undone it
 	Why      string     `json:"why,omitempty"`
 	Standing bool       `json:"standing,omitempty"` // only the block "changes" watches it, and no command has asked for that
+
+	NotJudged bool `json:"not_judged,omitempty"` // it is kept, although no watch has judged it and no person has confirmed it
 }
+
+// NotJudgedPrefix begins the summary of WatchNotJudged. The history stores that summary as the
+// reason of a confirmation, so these words never change.
+const NotJudgedPrefix = "not judged: "
 
 // TrialState is how a revision stands.
 type TrialState string
@@ -59,6 +65,7 @@ type WatchGroup struct {
 	Before  WatchCount `json:"before"`
 	After   WatchCount `json:"after"`
 	Example string     `json:"example,omitempty"` // a request that has failed since, with its status
+	New     bool       `json:"new,omitempty"`     // its requests had no route before, so there is nothing to compare with
 }
 
 // These classes of errors have no status.
@@ -138,23 +145,35 @@ func (w *Watch) Merge(o *Watch) {
 		w.Groups[i].Before.add(g.Before)
 		w.Groups[i].After.add(g.After)
 		w.Groups[i].Example = cmp.Or(w.Groups[i].Example, g.Example)
+		w.Groups[i].New = w.Groups[i].New || g.New
 	}
 	slices.SortFunc(w.Groups, func(a, b WatchGroup) int {
 		return cmp.Or(a.precedence()-b.precedence(), cmp.Compare(b.After.Errors, a.After.Errors), cmp.Compare(a.Subject+a.Class, b.Subject+b.Class))
 	})
-	var seen WatchCount
+	hasBaseline := map[string]bool{}
+	for _, g := range w.Groups {
+		hasBaseline[g.Subject] = hasBaseline[g.Subject] || g.Before.Sampled > 0 || g.New
+	}
+	var seen, affected WatchCount
 	for _, g := range w.Groups {
 		if loss := g.loss(); loss != "" {
 			w.Verdict, w.Summary = WatchBad, loss
 			return
 		}
-		if g.Class == outcome.LossFailed { // Every touched request is in one such group.
+		if g.Class != outcome.LossFailed { // Every touched request is in one such group.
+			continue
+		}
+		affected.add(g.After)
+		if hasBaseline[g.Subject] { // Otherwise 404 for everybody would be no increase.
 			seen.add(g.After)
 		}
 	}
 	w.Verdict, w.Summary = WatchGood, fmt.Sprintf("no increase in errors in about %d affected requests (%d of %d sampled returned 5xx)", seen.Requests, seen.SampledErrors, seen.Sampled)
-	if !seen.tally().Enough() {
-		w.Verdict, w.Summary = WatchNotJudged, fmt.Sprintf("not judged: only %d requests were affected, excluding intended denials", seen.Requests)
+	switch {
+	case !affected.tally().Enough():
+		w.Verdict, w.Summary = WatchNotJudged, fmt.Sprintf(NotJudgedPrefix+"only %d requests were affected, excluding intended denials", affected.Requests)
+	case !seen.tally().Enough():
+		w.Verdict, w.Summary = WatchNotJudged, NotJudgedPrefix+"the sample has no requests to the affected routes from before the change"
 	}
 }
 

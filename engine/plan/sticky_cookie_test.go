@@ -35,3 +35,17 @@ func TestServersHaveTheirWrittenCookieValues(t *testing.T) {
 		}
 	}
 }
+
+func TestACookieStaysValidWhenAnotherHostComesFirst(t *testing.T) {
+	site := func(label string) *Backend {
+		text := fmt.Sprintf("site %q {\n servers = [\"192.0.2.1:80\", \"192.0.2.2:80\"]\n sticky \"cookie\" {}\n}\n", label)
+		return compile(t, text, nil).Backends[0]
+	}
+	before, after := site("http://shop.test"), site("http://www.shop.test, http://shop.test")
+	for i, server := range before.Servers {
+		cookie, _, _ := strings.Cut(string(before.StickyCookie.Append(nil, ClientCookie{}, server)), ";")
+		if got, _ := after.StickyCookie.Read(request(t, "GET shop.test /", "Cookie: "+cookie)); got != after.Servers[i] {
+			t.Errorf("%s leads to %v, want %s", cookie, got, server.Name)
+		}
+	}
+}

@@ -7,6 +7,7 @@ import (
 
 	"github.com/skeinlb/skein/api/document"
 	"github.com/skeinlb/skein/config"
+	model "github.com/skeinlb/skein/internal/config"
 	"github.com/skeinlb/skein/state"
 )
 
@@ -20,21 +21,22 @@ func CheckMaps(v *state.View, file string, c *config.Config, forViewer bool) err
 	for _, b := range c.Backends {
 		has[b.Name] = true
 	}
+	renames := model.RenamesOf(v.Written(), c)
 	for _, m := range c.Maps {
 		written, writtenBefore := mapKeys(m), mapKeys(v.Config.Map(m.Name))
 		danger, dangerBefore := c.MapDanger(m.Name), v.Config.MapDanger(m.Name)
 		for _, e := range v.Maps[m.Name] {
-			if written[e.Key] != writtenBefore[e.Key] {
+			if written[e.Key] != renames.Backend(writtenBefore[e.Key]) {
 				continue // The file changes that key, which ends the entry.
 			}
 			if forViewer && v.HasSecretKeys(m.Name) {
 				e.Key = config.Withheld
 			}
-			if err := danger(e.Backend); err != nil && dangerBefore(e.Backend) == nil {
+			if err := danger(renames.Backend(e.Backend)); err != nil && dangerBefore(e.Backend) == nil {
 				return document.Errorf(document.CodeInvalidConfig, fmt.Sprintf("use a separate backend, or first undo the entry with `skein map clear %s %s`", m.Name, e.Key),
 					"%s, line %d: with the runtime entry %q, %v; nothing was changed", m.Pos.File, m.Pos.Line, e.Key, err)
 			}
-			if !has[e.Backend] {
+			if !has[renames.Backend(e.Backend)] {
 				return document.Errorf(document.CodeInvalidConfig,
 					fmt.Sprintf("keep the backend, or first choose another one with `skein map set %s %s BACKEND`, or undo the entry with `skein map clear %s %s`", m.Name, e.Key, m.Name, e.Key),
 					"%s, line %d: a runtime change of map %q leads %q to backend %q, which the file does not have; nothing was changed",

@@ -9,8 +9,8 @@ import (
 )
 
 // outOfServiceNotes names the addresses that get requests again although commands have drained or
-// disabled all their servers. A command sets the servers that exist, so a new or renamed site or
-// route begins with an enabled one.
+// disabled all their servers. A command sets the servers that exist, so a new site or route
+// begins with an enabled one.
 func outOfServiceNotes(before, after *state.View) (notes []string) {
 	if before.Config == nil || len(before.Servers) == 0 {
 		return nil

@@ -16,7 +16,7 @@ import (
 // rollback would restore more than the revision does.
 func (s Step) undoNotes(cmd state.SetConfig) (notes []string) {
 	before, after := s.Before, s.After
-	if removed, _ := state.DiffSettings(before, after); len(removed) > 0 {
+	if removed, _ := state.ChangedSettings(before, after); len(removed) > 0 {
 		if before.KeepsReplaced() {
 			notes = append(notes, fmt.Sprintf("`skein rollback %d` restores the runtime changes that this removes", before.Revision.Number))
 		} else {
@@ -72,6 +72,9 @@ func CheckPendingUndo(v *state.View, cmd state.Command) error {
 	c, ok := cmd.(state.SetConfig)
 	u := v.Unconfirmed
 	if !ok || u == nil || c.Undo > 0 || c.Confirm > 0 && (u.Watched || !c.Watch) {
+		return nil
+	}
+	if u.OnlyStanding() && !c.Replace { // Only a revision that shuts somebody out is not watched then.
 		return nil
 	}
 	isText := func(r state.ConfigRevision) bool { return string(r.Text) == string(c.Text) }

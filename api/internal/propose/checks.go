@@ -83,9 +83,9 @@ func (s *Proposer) Propose(ctx context.Context, cmd state.Command) (state.Result
 	if err := s.RefuseSecondWriter(cmd); err != nil {
 		return state.Result{}, err
 	}
-	holds := conditionOf(ctx)
+	holds, parse := conditionOf(ctx), state.RememberParses(s.underAnyName)
 	if holds == nil && (Forced(ctx) || state.EffectsOf(cmd).Harmless) {
-		return s.commitUnjudged(ctx, cmd)
+		return s.commitUnjudged(ctx, cmd, parse)
 	}
 	health := healthIn(ctx)
 	if err := change.CheckPendingUndo(s.opts.Views.Get(), cmd); err != nil {
@@ -96,7 +96,7 @@ func (s *Proposer) Propose(ctx context.Context, cmd state.Command) (state.Result
 	}
 	// The first judgement asks the other nodes, for which no other change should wait.
 	judged := s.opts.Views.Get()
-	refused := s.refuseOutage(ctx, judged, health, cmd)
+	refused := s.refuseOutage(ctx, judged, health, parse, cmd)
 	select { // Changes through this node take turns, so that only those of other nodes make it judge again.
 	case s.judging <- struct{}{}:
 		defer func() { <-s.judging }()
@@ -109,7 +109,7 @@ func (s *Proposer) Propose(ctx context.Context, cmd state.Command) (state.Result
 			return state.Result{}, document.Errorf(document.CodeStaleRevision, "", "it was replaced in the meantime; nothing was changed")
 		}
 		if v != judged {
-			judged, refused = v, s.refuseOutage(ctx, v, health, cmd)
+			judged, refused = v, s.refuseOutage(ctx, v, health, parse, cmd)
 		}
 		if refused != nil && !Forced(ctx) {
 			if !s.peers.AsOf().Quorum { // No leader could tell of a newer view.
@@ -120,7 +120,7 @@ func (s *Proposer) Propose(ctx context.Context, cmd state.Command) (state.Result
 			}
 			continue
 		}
-		res, err := s.commit(ctx, withMessage(ctx, unlessChanged(v, s.completed(v, cmd))))
+		res, err := s.commit(ctx, withMessage(ctx, unlessChanged(v, s.completed(v, cmd, parse))))
 		if !errors.Is(err, state.ErrStaleView) {
 			return res, err
 		}
@@ -130,15 +130,15 @@ func (s *Proposer) Propose(ctx context.Context, cmd state.Command) (state.Result
 	}
 }
 
-// commitUnjudged commits a command that is forced or harmless. What a revision ends depends on the
-// view all the same.
-func (s *Proposer) commitUnjudged(ctx context.Context, cmd state.Command) (state.Result, error) {
-	if _, is := cmd.(state.SetConfig); !is {
+// commitUnjudged commits a command that is forced or harmless. It may depend on the view all the
+// same.
+func (s *Proposer) commitUnjudged(ctx context.Context, cmd state.Command, parse state.Parser) (state.Result, error) {
+	if !dependsOnView(cmd) {
 		return s.commit(ctx, withMessage(ctx, cmd))
 	}
 	for {
 		v := s.opts.Views.Get()
-		res, err := s.commit(ctx, withMessage(ctx, unlessChanged(v, s.completed(v, cmd))))
+		res, err := s.commit(ctx, withMessage(ctx, unlessChanged(v, s.completed(v, cmd, parse))))
 		if !errors.Is(err, state.ErrStaleView) {
 			return res, err
 		}
@@ -224,13 +224,13 @@ func (s *Proposer) JudgeAhead(ctx context.Context, cmds ...state.Command) error 
 	if Forced(ctx) {
 		return nil
 	}
-	return s.refuseOutage(ctx, s.opts.Views.Get(), healthIn(ctx), cmds...)
+	return s.refuseOutage(ctx, s.opts.Views.Get(), healthIn(ctx), s.underAnyName, cmds...)
 }
 
 // refuseOutage returns an error with CodeOutage if the commands would take a service down. What the
 // state would refuse is left to the log, whose view is newer.
-func (s *Proposer) refuseOutage(ctx context.Context, v *state.View, h *change.Health, cmds ...state.Command) error {
-	step, err := change.Preview(v, s.underAnyName, cmds...)
+func (s *Proposer) refuseOutage(ctx context.Context, v *state.View, h *change.Health, parse state.Parser, cmds ...state.Command) error {
+	step, err := change.Preview(v, parse, cmds...)
 	if err != nil {
 		return nil
 	}

@@ -29,10 +29,29 @@ func (s *Proposer) underAnyName(text []byte) *config.Config {
 	return conf
 }
 
-// completed returns cmd as it is to follow v. A revision then depends on all settings of v.
-func (s *Proposer) completed(v *state.View, cmd state.Command) state.Command {
-	if revision, is := cmd.(state.SetConfig); is {
-		return v.Complete(revision, s.underAnyName(revision.Text), s.underAnyName)
+// completed returns cmd as it is to follow v. A revision then depends on all settings of v, and a
+// ban with an end on the other bans.
+func (s *Proposer) completed(v *state.View, cmd state.Command, parse state.Parser) state.Command {
+	switch c := cmd.(type) {
+	case state.SetConfig:
+		conf := parse(c.Text)
+		if v.Level() < state.RenamedTableLevel && s.ContinuesTables(v) { // That may raise the level.
+			c = v.WithContinuedTables(c, conf)
+		}
+		return v.Complete(c, conf, parse)
+	case state.SetList:
+		return v.WithoutShorterBans(c)
 	}
 	return cmd
+}
+
+// dependsOnView reports whether completed may change cmd.
+func dependsOnView(cmd state.Command) bool {
+	c, isList := cmd.(state.SetList)
+	return state.IsRevision(cmd) || isList && c.IsTimedBan()
+}
+
+// ContinuesTables reports whether a renamed site can keep its sticky table.
+func (s *Proposer) ContinuesTables(v *state.View) bool {
+	return v.Level() >= state.RenamedTableLevel || s.LevelObstacle(state.RenamedTableLevel) == ""
 }

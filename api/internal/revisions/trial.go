@@ -3,9 +3,11 @@ package revisions
 import (
 	"bytes"
 	"context"
+	"strings"
 	"time"
 
 	"github.com/skeinlb/skein/api/document"
+	"github.com/skeinlb/skein/api/internal/change"
 	"github.com/skeinlb/skein/api/internal/propose"
 	"github.com/skeinlb/skein/config"
 	"github.com/skeinlb/skein/internal/base/redact"
@@ -23,6 +25,7 @@ func putOnTrial(ctx context.Context, cmd *state.SetConfig, req *document.ApplyRe
 		cmd.MustJudge, cmd.Accepted = req.MustJudge, propose.AcceptsRefusals(ctx)
 	case req.ConfirmSeconds != 0:
 		cmd.Confirm = time.Duration(req.ConfirmSeconds * float64(time.Second))
+	case before.Unconfirmed == nil && bytes.Equal(cmd.Text, before.Revision.Text): // Nothing changes.
 	case cmd.Undo == 0 && before.Config != nil: // A rollback is not watched, and a first revision has no way back.
 		cmd.Confirm = standingWatch(before, conf)
 		cmd.Watch, cmd.StandingWatch = cmd.Confirm > 0, cmd.Confirm > 0
@@ -31,6 +34,39 @@ func putOnTrial(ctx context.Context, cmd *state.SetConfig, req *document.ApplyRe
 		}
 	}
 	return nil
+}
+
+// withoutStandingWatchIfShuttingOut takes the standing watch from a revision that shuts somebody out,
+// and returns the note about that. A watch is a guess, which must not let anybody in again.
+func (s *Handlers) withoutStandingWatchIfShuttingOut(before *state.View, cmd *state.SetConfig) (notes []string) {
+	if !cmd.StandingWatch {
+		return nil
+	}
+	step, err := change.Preview(before, s.parseStored, *cmd)
+	if err != nil {
+		return nil // The log refuses it.
+	}
+	what := s.proposer.ShutOut(before, step.After)
+	if what != "" {
+		cmd.Confirm, cmd.Watch, cmd.StandingWatch, cmd.MustJudge = 0, false, false, false
+	}
+	return unwatchedNotes(what)
+}
+
+func unwatchedNotes(shutOut string) []string {
+	if shutOut == "" {
+		return nil
+	}
+	return []string{"this revision is not watched, because a rollback would undo " + shutOut + ", and let clients in again"}
+}
+
+// Reopened names what the rollback cmd would open again, or returns "".
+func (s *Handlers) Reopened(v *state.View, cmd state.SetConfig) string {
+	step, err := change.Preview(v, s.parseStored, cmd)
+	if err != nil || v.Config == nil {
+		return ""
+	}
+	return s.proposer.ShutOut(step.After, v)
 }
 
 // standingWatch returns the time of the block "changes" for the step from v to next, or 0. It is the
@@ -52,14 +88,14 @@ func trialOf(v *state.View, number uint64) *document.Trial {
 		return &document.Trial{State: document.TrialUndone, Rollback: rollback.Number, By: rollback.Author, Why: redact.Text(rollback.Message)}
 	case pending:
 		u := v.Unconfirmed
-		return &document.Trial{State: document.TrialPending, Until: v.Revision.At.Add(u.Within), Standing: u.Standing && !u.Inherited}
+		return &document.Trial{State: document.TrialPending, Until: v.Revision.At.Add(u.Within), Standing: u.OnlyStanding()}
 	}
 	for _, p := range v.History {
 		if revision, _ := v.FormerRevision(p.Revision); p.Revision >= number && p.Index > revision.Index { // That is a confirmation.
 			if successor, replaced := replacementOf(v, number, p.Revision); replaced {
 				return successor
 			}
-			return &document.Trial{State: document.TrialKept, By: p.By, Why: redact.Text(p.Why)}
+			return &document.Trial{State: document.TrialKept, By: p.By, Why: redact.Text(p.Why), NotJudged: strings.HasPrefix(p.Why, document.NotJudgedPrefix) && needsJudgement(v, number)}
 		}
 	}
 	if successor, replaced := replacementOf(v, number, v.Revision.Number); replaced {
@@ -69,7 +105,19 @@ func trialOf(v *state.View, number uint64) *document.Trial {
 	if last := v.Revision; last.Number != number && v.Unconfirmed == nil && !v.KindOf(last).IsRollback() {
 		return replacedBy(last)
 	}
-	return &document.Trial{State: document.TrialKept}
+	// The history may have lost the confirmation together with the revision.
+	revision, _ := v.FormerRevision(number)
+	isRecorded := len(v.History) > 0 && v.History[0].Index <= revision.Index
+	return &document.Trial{State: document.TrialKept, NotJudged: isRecorded && needsJudgement(v, number)}
+}
+
+// needsJudgement reports whether a watch could have judged a revision. The first one has no way
+// back, and neither a rollback nor a restore nor the running text is anything new.
+func needsJudgement(v *state.View, number uint64) bool {
+	r, _ := v.FormerRevision(number)
+	previous, stored := v.FormerRevision(number - 1)
+	kind := v.KindOf(r)
+	return stored && !bytes.Equal(previous.Text, r.Text) && !kind.IsRollback() && kind != state.ByRestore
 }
 
 // replacementOf finds a revision up to last that has the text from before the one with that number.

@@ -120,14 +120,27 @@ func (s *Handlers) PostBans(w http.ResponseWriter, r *http.Request) error {
 		if req.ExpiresSeconds > 0 {
 			cmd.Until = cmd.At.Add(time.Duration(req.ExpiresSeconds) * time.Second).Round(time.Second)
 		}
-		if err = s.refuseBanOfMost(r.Context(), networks); err == nil {
-			_, err = s.proposer.Propose(r.Context(), cmd)
-		}
+		err = s.ban(r.Context(), cmd)
 	}
 	if err != nil {
 		return err
 	}
 	return s.GetBans(w, r)
+}
+
+// ban proposes cmd, unless all its networks are banned for longer.
+func (s *Handlers) ban(ctx context.Context, cmd state.SetList) error {
+	reached, err := s.proposer.Reached(ctx, func(v *state.View) string {
+		return propose.When(len(v.WithoutShorterBans(cmd).Add) == 0, "a ban with a later end is in force; `skein ban remove` ends it")
+	})
+	if reached || err != nil {
+		return err
+	}
+	if err := s.refuseBanOfMost(ctx, cmd.Add); err != nil {
+		return err
+	}
+	_, err = s.proposer.Propose(ctx, cmd)
+	return err
 }
 
 // refuseBanOfMost returns an error with CodeOutage if the networks have most of the clients that

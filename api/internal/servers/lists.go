@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/skeinlb/skein/api/document"
+	"github.com/skeinlb/skein/api/internal/change"
 	"github.com/skeinlb/skein/api/internal/handler"
 	"github.com/skeinlb/skein/api/internal/phrase"
 	"github.com/skeinlb/skein/config"
@@ -138,6 +139,9 @@ func (s *Handlers) PostList(w http.ResponseWriter, r *http.Request) error {
 	// tidy drops what the view has already, so the view must not lag.
 	v, err := s.proposer.Current(r.Context())
 	if err != nil {
+		return err
+	}
+	if err := change.CheckTimedEntries(v, cmd); err != nil {
 		return err
 	}
 	tidy(v, &cmd)

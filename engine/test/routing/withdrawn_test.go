@@ -241,3 +241,24 @@ func TestTheRunningEngineJudgesTheAccessesOfAPreviousOne(t *testing.T) {
 		}
 	}
 }
+
+func TestATunnelIsJudgedByItsSiteAfterARename(t *testing.T) {
+	t.Parallel()
+	server := kit.ServeHTTP(t, endless(t))
+	r := kit.StartTLS(t, engine.Options{}, "https", "", server)
+	apply := func(label, allowed string) {
+		text := fmt.Sprintf("site %q {\nfrontend = \"f\"\nservers = %q\nallow = %q\n}\n", label, server, allowed)
+		if err := r.Engine.Apply(kit.Parse(t, text+kit.FrontendTLS("https", r.Port(), "", server))); err != nil {
+			t.Fatal(err)
+		}
+	}
+	apply("https://example.com", "127.0.0.1")
+	openTunnel(t, r, nil)
+	accesses := r.Engine.Accesses()
+	for allowed, want := range map[string]int{"127.0.0.1": 0, "127.0.0.2": 1} {
+		apply("https://www.example.com, https://example.com", allowed)
+		if got := r.Engine.Withdrawn(accesses); len(got) != want {
+			t.Errorf("allow = %s: %d tunnels are withdrawn, want %d", allowed, len(got), want)
+		}
+	}
+}

@@ -166,7 +166,7 @@ func (o *Overlay) actAlone(ctx context.Context, v *state.View) {
 func (o *Overlay) submit(ctx context.Context, v *state.View) bool {
 	pending := o.pendingCertificates(v)
 	if u := o.undone.Get(); u.applies(v) {
-		pending = append(pending, Conditional(v, u.command))
+		pending = append(pending, Conditional(v, u.command, parseStored))
 	}
 	for _, cmd := range pending {
 		attempt, cancel := context.WithTimeout(ctx, proposeWait)

@@ -69,8 +69,8 @@ func (u *undo) over(v *state.View) *state.View {
 
 // Conditional returns an undo as it is to be proposed after v. The log refuses it if v lacks a
 // change, such as a confirmation that the majority has.
-func Conditional(v *state.View, cmd state.SetConfig) state.Command {
-	cmd = v.Complete(cmd, parseStored(cmd.Text), parseStored)
+func Conditional(v *state.View, cmd state.SetConfig, parse state.Parser) state.Command {
+	cmd = v.Complete(cmd, parse(cmd.Text), parse)
 	if !v.KeepsReplaced() {
 		return cmd
 	}

@@ -66,13 +66,13 @@ func (c *Commands) reportTrial(ctx context.Context, f *trialFlags, files []docum
 	case t.State == document.TrialPending && w.Revision == 0:
 		fmt.Fprintf(out, "revision %d is rolled back at %s unless you run: skein confirm\n", file.Revision, t.Until.Local().Format(time.TimeOnly))
 	case t.State == document.TrialPending && f.watch > 0 && file.Committed != nil:
-		return c.proposer.FollowWatch(ctx, file.Revision, f.watch)
+		return c.proposer.FollowWatch(ctx, file.Revision, f.watch, f.mustJudge)
 	case t.State == document.TrialPending && f.watch > 0:
-		return c.proposer.FollowWatch(ctx, file.Revision, max(time.Until(t.Until), 0).Round(time.Second))
+		return c.proposer.FollowWatch(ctx, file.Revision, max(time.Until(t.Until), 0).Round(time.Second), f.mustJudge)
 	case t.State == document.TrialPending:
 		fmt.Fprintf(out, "revision %d needs no confirmation; it is watched until %s\n", file.Revision, t.Until.Local().Format(time.TimeOnly))
-	case t.State == document.TrialUndone, runs && t.By != "":
-		return c.proposer.ReportTrial(file.Revision, t)
+	case t.State == document.TrialUndone, runs && t.By != "", runs && t.NotJudged && f.mustJudge:
+		return c.proposer.ReportTrial(file.Revision, t, f.mustJudge)
 	case runs:
 		fmt.Fprintf(out, "revision %d was in force already, and is not on trial\n", file.Revision)
 	}

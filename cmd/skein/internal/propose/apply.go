@@ -124,7 +124,7 @@ func (c *Proposer) ApplyPlanned(cmd *cobra.Command, doc *ApplyDoc, req document.
 		return nil, c.FollowApply(ctx, doc, func(event func(document.ApplyEvent)) error { return c.Agent().Apply(ctx, req, event) }, req.ConfirmSeconds)
 	})
 	if req.WatchSeconds > 0 && doc.Revision != doc.BasedOn {
-		return cmp.Or(c.FollowWatch(cmd.Context(), doc.Revision, draw.Seconds(req.WatchSeconds)), err)
+		return cmp.Or(c.FollowWatch(cmd.Context(), doc.Revision, draw.Seconds(req.WatchSeconds), req.MustJudge), err)
 	}
 	return err
 }

@@ -36,7 +36,7 @@ func (c *Proposer) ProgressOut() io.Writer {
 
 // FollowWatch shows how a watched revision does, until the cluster has kept or undone it. The
 // cluster decides, so nothing depends on this command.
-func (c *Proposer) FollowWatch(ctx context.Context, revision uint64, within time.Duration) error {
+func (c *Proposer) FollowWatch(ctx context.Context, revision uint64, within time.Duration, mustJudge bool) error {
 	fmt.Fprintf(c.ProgressOut(), "the cluster watches revision %d for %v, even if this command exits\n", revision, within)
 	began, until := time.Now(), time.Time{}
 	deadline := began.Add(within + watchPatience)
@@ -53,7 +53,7 @@ func (c *Proposer) FollowWatch(ctx context.Context, revision uint64, within time
 			continue
 		}
 		if w.Trial.State != document.TrialPending {
-			return c.ReportTrial(revision, w.Trial)
+			return c.ReportTrial(revision, w.Trial, mustJudge)
 		}
 		if !until.IsZero() && w.Trial.Until.After(until) { // Another change has started a new watch.
 			deadline = deadline.Add(w.Trial.Until.Sub(until))
@@ -73,11 +73,16 @@ func (c *Proposer) WatchOf(ctx context.Context, revision uint64) (*document.Watc
 	return c.Agent().WatchOf(ctx, revision)
 }
 
-// ReportTrial prints that a revision is kept, or returns an error if it was undone.
-func (c *Proposer) ReportTrial(revision uint64, t *document.Trial) error {
+// ReportTrial prints that a revision is kept, or returns an error if it was undone. With mustJudge
+// it is an error too that nothing has judged it.
+func (c *Proposer) ReportTrial(revision uint64, t *document.Trial, mustJudge bool) error {
 	if t.State == document.TrialUndone {
 		why := cmp.Or(t.Why, fmt.Sprintf("revision %d by %s has replaced it", t.Rollback, t.By))
 		return advice.Errorf("`skein history` shows the revisions", "revision %d was not kept: %s", revision, term.Clean(why))
+	}
+	if mustJudge && t.NotJudged {
+		return advice.Errorf("check it yourself, and run `skein rollback` if it is faulty; use --must-judge in the command that applies a change first",
+			"revision %d is in force, but was %s", revision, term.Clean(cmp.Or(t.Why, document.NotJudgedPrefix+"it had no watch")))
 	}
 	why := ""
 	if t.Why != "" {
