@@ -31,7 +31,7 @@ func (one *file) servedLocally(local *localVersion) bool {
 }
 
 // keepLocally follows a refusal by the API. That misses a leader only after all its other checks.
-func (a *attempt) keepLocally() {
+func (a *attempt) keepLocally(value []byte) {
 	if a.refusal.Code != document.CodeNoQuorum || !a.opts.Overlay.Alone().Get() || a.stored.sum == "" {
 		return
 	}
@@ -50,7 +50,7 @@ func (a *attempt) keepLocally() {
 		next.Certificate = &c
 	case secret:
 		next.Secret = &state.Secret{Name: s.Name, Index: a.stored.index}
-		next.Secret.Value, err = a.opts.Keys.Seal(state.SecretPurpose(s.Name), a.text)
+		next.Secret.Value, err = a.opts.Keys.Seal(state.SecretPurpose(s.Name), value)
 	default:
 		return
 	}

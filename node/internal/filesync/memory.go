@@ -33,6 +33,9 @@ type loaded struct {
 	RolledBack refused `json:",omitzero"`
 
 	Users userNames `json:",omitempty"` // Only a password file has them, until it is deleted.
+	Lines lineSums  `json:",omitempty"`
+	// Ahead is the host whose file ran when an edit of this outdated copy was applied line by line.
+	Ahead origin `json:",omitzero"`
 
 	Gone bool `json:",omitempty"` // The file of a certificate has left, and that is dealt with.
 

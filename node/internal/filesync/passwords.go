@@ -60,16 +60,19 @@ func (a *attempt) acceptEmptied(ctx context.Context) {
 
 // noteUsers remembers the users of a password file that is in force.
 func (a *attempt) noteUsers() {
-	_, isSecret := a.source.(secret)
+	s, isSecret := a.source.(secret)
 	switch {
 	case !isSecret:
 	case a.moved == inputfile.Missing:
-		a.loaded.Users = ""
+		a.loaded.Users, a.loaded.Lines = "", ""
 	case !a.rewritten && a.result.Error == nil && a.sum == a.loaded.Sum:
 		if a.users == nil {
-			a.users = new(usersOf(a.text))
+			a.users, a.lines = new(usersOf(a.text)), s.lineSums(a.text)
 		}
-		a.loaded.Users = *a.users
+		a.loaded.Users, a.loaded.Lines = *a.users, a.lines
+		if a.loaded.Pending.Sum != "" && !a.isFromFiles(s) { // It is to replace `secret set` whole.
+			a.loaded.Lines = ""
+		}
 	}
 }
 

@@ -27,6 +27,9 @@ type modelRevision struct {
 	version
 	rolledBack map[value]bool // A reload refuses these.
 	isRollback bool
+	isOpen     bool      // A rollback has come since the last reload.
+	byCommand  bool      // An apply or a restore has brought the text.
+	undone     []version // It has gone back to a text from before these.
 }
 
 // week draws what a team does to a pair whose hosts get the same files.
@@ -36,6 +39,7 @@ type week struct {
 	serial int
 
 	file, loaded version
+	wasRefused   map[*host]bool // for a rolled-back change
 	revisions    []modelRevision
 	addedTo      map[string]int // the written server beside which each one was added
 	backups      map[version]*document.Backup
@@ -58,18 +62,37 @@ func (w *week) edited(v version) version {
 func (w *week) follow(v version) {
 	left := maps.Clone(w.running().rolledBack)
 	maps.DeleteFunc(left, func(s value, _ bool) bool { return v[s.index] == s.is })
-	w.revisions = append(w.revisions, modelRevision{version: v, rolledBack: left})
+	w.revisions = append(w.revisions, modelRevision{version: v, rolledBack: left, isOpen: w.running().isOpen, byCommand: true})
+}
+
+// undoesCommand reports whether the file would undo a change of an apply or a restore that the hosts
+// have never loaded. A third server replaces that of the command too.
+func (w *week) undoesCommand() bool {
+	running := w.running()
+	if !running.byCommand || slices.Contains(running.undone, w.loaded) {
+		return false
+	}
+	for i, is := range running.version {
+		if w.loaded[i] != is && (w.file[i] == w.loaded[i] || i == 2 && w.file[i] != is) {
+			return true
+		}
+	}
+	return false
 }
 
 // load reloads or restarts a host.
 func (w *week) load(h *host, restart bool) {
 	changed := w.file != w.loaded && w.file != w.running().version
-	refused := false
+	rolledBack := false
 	for i, is := range w.file {
-		refused = refused || changed && w.running().rolledBack[value{i, is}]
+		rolledBack = rolledBack || changed && w.running().rolledBack[value{i, is}]
 	}
-	if changed && !refused {
+	refused := rolledBack || changed && w.undoesCommand()
+	reverted := w.file == w.running().version && w.running().isOpen && (w.file != w.loaded || w.wasRefused[h])
+	w.wasRefused[h] = w.wasRefused[h] || rolledBack
+	if changed && !refused || reverted {
 		w.revisions, w.loaded = append(w.revisions, modelRevision{version: w.file}), w.file
+		clear(w.wasRefused)
 	}
 	if restart {
 		h.follower.NoteStop()
@@ -88,6 +111,7 @@ func (w *week) load(h *host, restart bool) {
 func (w *week) rollBack(h *host) {
 	undone, back := w.running(), w.revisions[len(w.revisions)-2]
 	next := modelRevision{version: back.version, rolledBack: map[value]bool{}, isRollback: true}
+	next.isOpen, next.byCommand, next.undone = true, back.byCommand, []version{undone.version}
 	maps.Copy(next.rolledBack, back.rolledBack)
 	for i, is := range undone.version {
 		if is != back.version[i] && !undone.isRollback {
@@ -138,7 +162,7 @@ func (w *week) step() {
 		w.addedTo[name] = pool
 	}
 	awaitLooks()
-	if w.file == w.running().version {
+	if w.file == w.running().version && !w.running().isOpen {
 		w.loaded = w.file
 	}
 	h.wantRunning(w.running().text())
@@ -164,7 +188,8 @@ func (w *week) judgeServers(h *host, pool int, added []state.ServerKey) {
 }
 
 // The running text is always one that somebody has supplied, byte for byte. A reload of a changed
-// file runs that file, or is refused for a rolled-back change. The order of the hosts changes nothing.
+// file runs that file, or is refused for a rolled-back change or for undoing an apply. The order of
+// the hosts changes nothing.
 func TestRandomReloadsRunWholeFiles(t *testing.T) {
 	seeds := uint64(4)
 	if os.Getenv("SKEIN_TEST_LONG") == "1" {
@@ -178,7 +203,7 @@ func TestRandomReloadsRunWholeFiles(t *testing.T) {
 				withFiles(t, bothLevels[seed%2], start.text(), func(a, b *host) {
 					w := &week{
 						hosts: [][]*host{{a, b}, {b, a}}[first], dice: rand.New(rand.NewPCG(seed, 1)), serial: 1, file: start, loaded: start,
-						revisions: []modelRevision{{version: start}}, addedTo: map[string]int{}, backups: map[version]*document.Backup{},
+						revisions: []modelRevision{{version: start}}, wasRefused: map[*host]bool{}, addedTo: map[string]int{}, backups: map[version]*document.Backup{},
 					}
 					for range 40 {
 						w.step()

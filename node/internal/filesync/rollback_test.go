@@ -304,3 +304,36 @@ func TestARollbackInAMixedPairIsCorrectedByAReload(t *testing.T) {
 		a.deploy(at("192.0.2.9:80")+wiki, document.FileApplied)
 	})
 }
+
+// The host looks at the reverted file before the operator reloads it.
+func TestTheReloadOfTheRevertedFileEndsARollback(t *testing.T) {
+	withFiles(t, state.Level, sites(1, 1), func(a, b *host) {
+		a.deploy(sites(2, 1), document.FileApplied)
+		a.rollBack()
+		b.reload(document.FileSame) // It has never had the change, so it says nothing about it.
+		b.deploy(sites(2, 2), document.FileRefused, "rolled back")
+		a.write(edge, sites(1, 1))
+		a.wantAlarm()
+		trial := Request{FilesRequest: document.FilesRequest{WatchSeconds: 60, MustJudge: true}}
+		_, err := a.follower.Reload(a.Context(), trial)
+		if v := a.view(); err != nil || v.Revision.Number != 4 || v.Unconfirmed != nil {
+			t.Errorf("got revision %d with the trial %+v, and %v; want 4 without one", v.Revision.Number, v.Unconfirmed, err)
+		}
+		a.reload(document.FileSame)
+		a.deploy(sites(2, 1), document.FileApplied)
+	})
+}
+
+func TestAnEditOfAHostsFileUndoesNoApply(t *testing.T) {
+	admin := func(allowed, timeout string) string {
+		return fmt.Sprintf("site \"http://admin.test\" {\n servers = \"192.0.2.1:80\"\n allow = [%s]\n timeouts { response = %q }\n}\n", allowed, timeout)
+	}
+	const one, two, three = `"203.0.113.1"`, `"203.0.113.2"`, `"203.0.113.3"`
+	withFiles(t, state.Level, admin(one+","+two, "1m"), func(a, _ *host) {
+		a.applyAs("pipeline.hcl", admin(one, "1m"))
+		a.deploy(admin(one+","+two, "2m"), document.FileRefused, "outdated copy", "save `skein show`", "repeat your edit")
+		a.deploy(admin(one+","+two+","+three, "1m"), document.FileRefused, "outdated copy")
+		a.deploy(admin(one, "2m"), document.FileApplied)
+		a.deploy(admin(one+","+two, "2m"), document.FileApplied)
+	})
+}

@@ -80,3 +80,15 @@ func reverted(running, base, next *config.Config) []config.Change {
 	}
 	return slices.DeleteFunc(config.Diff(running, next), func(c config.Change) bool { return !outdated[c] })
 }
+
+// firstReverted names an object in which next would undo what base has never had, or returns "". One
+// of several values counts too, such as an address that has left a list to which next adds another.
+func firstReverted(running, base, next *config.Config) string {
+	if lost := reverted(running, base, next); len(lost) > 0 {
+		return lost[0].Object
+	}
+	if lost := config.Repeated(running, base, next, slices.Values([]*config.Config{})); len(lost) > 0 {
+		return lost[0].Object
+	}
+	return ""
+}

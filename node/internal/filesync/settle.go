@@ -1,6 +1,7 @@
 package filesync
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"errors"
@@ -36,6 +37,7 @@ func (a *attempt) settle(ctx context.Context, on occasion) {
 	news := !a.compared || a.comparedAt != a.view.LastChange()
 	if news {
 		a.stored, a.compared, a.comparedAt = a.compare(a.view, a.content), true, a.view.LastChange()
+		a.differingLines = nil
 	}
 	if warning := a.unusedAndExpired(); warning != nil {
 		r.State, r.Warnings = document.FileSame, document.Diagnostics(warning)
@@ -86,6 +88,12 @@ func (a *attempt) decide(ctx context.Context, on occasion) verdict {
 	}
 	file := a.loaded.noveltyOf(a.sum, a.view)
 	verdict := decide(on, a.sum, file, a.stored)
+	if verdict == load && a.endsRollback(file) {
+		if on == onReload {
+			return apply
+		}
+		return leave // The next reload has to find it changed.
+	}
 	if a.loaded.Sum == a.sum && a.loaded.Text == "" && a.needsReload() {
 		a.loaded.Text = string(a.text) // Version 0.6.0 has stored only the sum.
 	}
@@ -105,6 +113,14 @@ func (a *attempt) decide(ctx context.Context, on occasion) verdict {
 	return verdict
 }
 
+// endsRollback reports whether the operator has reverted this file to the running text after a
+// rollback. Its reload then makes a revision, because only that ends the rollback for all hosts. An
+// unconfirmed revision must keep its trial.
+func (a *attempt) endsRollback(file novelty) bool {
+	reverted := file == changed || a.loaded.RolledBack.Sum != ""
+	return a.needsReload() && a.sum == a.stored.sum && reverted && a.view.Unconfirmed == nil && len(a.view.OpenRollbacks()) > 0
+}
+
 // leftovers returns the key types of the chains that the file replaces beside that of its own type.
 func (a *attempt) leftovers() []string {
 	if s, is := a.source.(certificate); is {
@@ -122,23 +138,28 @@ func (a *attempt) load(v *state.View, cluster stored) {
 	a.loaded.Sum, a.loaded.Pending, a.loaded.Change = a.sum, pending{}, change{}
 	if cluster.sum == a.sum {
 		a.loaded.Change, a.loaded.Drift, a.loaded.RolledBack = changeAt(v, cluster.index), nil, refused{}
+		a.loaded.Ahead = origin{}
 	}
 }
 
 func (a *attempt) apply(ctx context.Context) {
 	a.refusal = cmp.Or(a.objection(ctx), a.unavailable)
+	value := a.valueToApply()
 	if a.refusal == nil {
-		if err := a.submit(ctx); err != nil {
+		if err := a.submit(ctx, value); err != nil {
 			a.refusal = asAPIError(err, a.result.Path)
 			if errors.Is(err, errRolledBack) {
 				a.loaded.RolledBack = refused{a.sum, a.stored.index}
 			}
-			a.keepLocally()
+			a.keepLocally(value)
 		}
 	}
 	if a.refusal == nil {
 		now := a.opts.Views.Get()
 		a.load(now, a.compare(now, a.content))
+		if !bytes.Equal(value, a.text) {
+			a.noteMerge(now)
+		}
 		return
 	}
 	if a.refusal.Code == document.CodeOutage {
@@ -153,11 +174,17 @@ func (a *attempt) apply(ctx context.Context) {
 	}
 }
 
-func (a *attempt) submit(ctx context.Context) error {
+func (a *attempt) submit(ctx context.Context, value []byte) error {
 	if a.asked && !a.needsReload() { // For a configuration the API does that, after its checks.
 		a.opts.TakeOver(ctx)
 	}
-	if err := a.send(ctx, a.opts.API, a.view, a.content, a.request, &a.result); err != nil {
+	asked := a.request
+	if a.sum == a.stored.sum { // A trial could only undo the end of a rollback.
+		asked.WatchSeconds, asked.ConfirmSeconds, asked.MustJudge = 0, 0, false
+	}
+	c := a.content
+	c.text = value
+	if err := a.send(ctx, a.opts.API, a.view, c, asked, &a.result); err != nil {
 		return err
 	}
 	for _, algorithm := range a.leftovers() {
@@ -172,7 +199,7 @@ func (a *attempt) submit(ctx context.Context) error {
 // rolled-back change.
 func (a *attempt) objection(ctx context.Context) *document.Error {
 	a.conflicts = false
-	if !a.needsReload() || a.view.Config == nil {
+	if !a.needsReload() || a.view.Config == nil || a.sum == a.stored.sum {
 		return nil
 	}
 	if a.missedCorrection() {
@@ -181,7 +208,7 @@ func (a *attempt) objection(ctx context.Context) *document.Error {
 	}
 	// A copy whose text has just been rolled back lacks nothing that runs.
 	_, undone := a.view.HadText([]byte(a.loaded.Text))
-	outdated := a.loaded.Sum != a.stored.sum && a.loaded.Origin.Node != "" && !undone &&
+	outdated := a.loaded.Sum != a.stored.sum && (a.loaded.Origin.Node != "" || isOfCommand(a.view)) && !undone &&
 		!a.loaded.Change.aheadOf(a.view, a.opts.Node.Get().Name)
 	merged := a.runsMergedText(ctx)
 	if !outdated && !merged || a.loaded.Text == "" {
@@ -197,13 +224,37 @@ func (a *attempt) objection(ctx context.Context) *document.Error {
 			return objection
 		}
 	}
-	lost := reverted(a.view.Written(), base, next)
-	if len(lost) == 0 {
+	lost := firstReverted(a.view.Written(), base, next)
+	if lost == "" {
 		return nil
 	}
-	a.conflicts = true
+	if refusal := a.rolledBackRefusal(ctx); refusal != nil {
+		return refusal
+	}
+	a.conflicts = a.loaded.Origin.Node != ""
 	return document.Errorf(document.CodeConflict, a.copyHint()+", then repeat your edit",
-		"it is an edit of an outdated copy, and would undo what revision %d has for %s", a.view.Revision.Number, lost[0].Object)
+		"it is an edit of an outdated copy, and would undo what revision %d has for %s", a.view.Revision.Number, lost)
+}
+
+// rolledBackRefusal returns the refusal of a rolled-back change, or nil. It is preferred to others,
+// because it names the revision and the line.
+func (a *attempt) rolledBackRefusal(ctx context.Context) *document.Error {
+	if len(a.view.OpenRollbacks()) == 0 {
+		return nil
+	}
+	plan, err := a.opts.API.Plan(ctx, document.PlanRequest{File: a.result.Path, Text: string(a.text)})
+	if err != nil || plan.RolledBack == nil {
+		return nil
+	}
+	a.loaded.RolledBack = refused{a.sum, a.stored.index}
+	return plan.RolledBackError(a.result.Path)
+}
+
+// isOfCommand reports whether `skein apply` or a restore has brought the running text. A host's file
+// is outdated by that as it is by the file of another host.
+func isOfCommand(v *state.View) bool {
+	kind := v.KindOf(v.SourceOfText())
+	return kind == state.ByApply || kind == state.ByRestore
 }
 
 // missedCorrection reports whether the file still has the rolled-back change for which it was
@@ -260,7 +311,7 @@ func (a *attempt) advice() string {
 	case a.loaded.Pending.Sum != "":
 		return "it is applied once every balancer has started with it. Until then " + a.copyHint()
 	}
-	return a.copyHint()
+	return cmp.Or(a.passwordAdvice(), a.copyHint())
 }
 
 // withReason adds to the hint for a reload that a command has replaced the file's text. An alarm

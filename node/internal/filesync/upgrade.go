@@ -51,8 +51,8 @@ func (a *attempt) kept() (all []string) {
 	return append(all, slices.Sorted(maps.Keys(d.RolledBack))...)
 }
 
-// runsMergedText reports whether the running text may have such changes. A host of that version
-// can still make them in a mixed pair, so the other hosts and the revisions count too.
+// runsMergedText reports whether the running text may have such changes. Another host may have
+// made them, so the other hosts and the revisions count too.
 func (a *attempt) runsMergedText(ctx context.Context) bool {
 	v := a.view
 	if kind := v.KindOf(v.Revision); kind == state.ByApply || kind == state.ByRestore || a.loaded.Sum == a.stored.sum {
@@ -107,10 +107,8 @@ func (a *attempt) mergedObjection(ctx context.Context, base, next *config.Config
 	if lost == nil {
 		return nil
 	}
-	// The refusal of a rollback that is on record names its revision and its line.
-	if plan, err := a.opts.API.Plan(ctx, document.PlanRequest{File: a.result.Path, Text: string(a.text)}); err == nil && plan.RolledBack != nil {
-		a.loaded.RolledBack = refused{a.sum, a.stored.index}
-		return plan.RolledBackError(a.result.Path)
+	if refusal := a.rolledBackRefusal(ctx); refusal != nil {
+		return refusal
 	}
 	return document.Errorf(document.CodeConflict,
 		"copy those parts from `skein show` into the file, or give them up with `"+a.result.Command+"`",

@@ -1,0 +1,176 @@
+package filesync
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/skeinlb/skein/api/document"
+	"github.com/skeinlb/skein/config"
+	"github.com/skeinlb/skein/internal/base/plaintext"
+	"github.com/skeinlb/skein/internal/base/textlist"
+	"github.com/skeinlb/skein/state"
+)
+
+// A password file counts line by line. If the cluster has moved on since this host has loaded its
+// copy, an edit changes only the lines that it has touched. To refuse it instead would hold up an
+// urgent removal.
+
+// lineSums has the keyed sums of a password file's lines, in the order of loaded.Users.
+type lineSums string
+
+// lineSumBytes is the length of one. It has to tell a user's passwords apart, and no more.
+const lineSumBytes = 12
+
+func (s secret) lineSum(l plaintext.Login) string {
+	return s.sum([]byte(l.Name + ":" + l.Hash))[:lineSumBytes]
+}
+
+func (s secret) lineSums(value []byte) lineSums {
+	var all strings.Builder
+	for _, l := range plaintext.Logins(value) {
+		all.WriteString(s.lineSum(l))
+	}
+	return lineSums(all.String())
+}
+
+// loadedLines returns the sums of the copy that this host has loaded last, by user.
+func (l loaded) loadedLines() map[string]string {
+	all, users := map[string]string{}, l.Users.list()
+	if len(l.Lines) == len(users)*lineSumBytes {
+		for i, name := range users {
+			all[name] = string(l.Lines[i*lineSumBytes:][:lineSumBytes])
+		}
+	}
+	return all
+}
+
+// passwordFile returns the source if a userlist reads it. Another secret may look like such a file.
+func (a *attempt) passwordFile() (_ secret, is bool) {
+	s, isSecret := a.source.(secret)
+	if !isSecret || a.view.Config == nil {
+		return s, false
+	}
+	reference := config.SecretUse{Name: s.Name}.String()
+	reads := func(l *config.Userlist) bool {
+		return len(l.Users) == 1 && strings.Contains(l.Users[0].Name, reference)
+	}
+	return s, slices.ContainsFunc(a.view.Config.Userlists, reads)
+}
+
+// isFromFiles reports whether a host's file has stored the cluster's version, and not a command.
+func (a *attempt) isFromFiles(s secret) bool {
+	have, _ := a.view.Secret(s.Name)
+	return strings.HasPrefix(have.By, state.FilesAuthor)
+}
+
+// valueToApply returns the file, or the cluster's version with the edit of an outdated copy.
+func (a *attempt) valueToApply() []byte {
+	s, isPasswordFile := a.passwordFile()
+	edited := a.loaded.Sum != a.sum && !a.loaded.Change.lostIn(a.view)
+	if !isPasswordFile || !edited || a.stored.sum == "" || a.loaded.Sum == a.stored.sum {
+		return a.text
+	}
+	base := a.loaded.loadedLines()
+	if len(base) == 0 {
+		return a.text
+	}
+	inForce, own := plaintext.Logins(a.storedValue(s)), plaintext.Logins(a.text)
+	hashes, listed := map[string]string{}, map[string]bool{}
+	for _, l := range inForce {
+		hashes[l.Name] = l.Hash
+	}
+	var merged []plaintext.Login
+	for _, l := range own {
+		listed[l.Name] = true
+		if base[l.Name] == s.lineSum(l) {
+			l.Hash = hashes[l.Name]
+		}
+		if l.Hash != "" {
+			merged = append(merged, l)
+		}
+	}
+	// Only the users of another host's file stay. `secret rollback` brings back users that this file
+	// has removed on purpose, and a lock leaves no name in the value.
+	if a.isFromFiles(s) && !plaintext.HasLock(a.text) {
+		for _, l := range inForce {
+			if !listed[l.Name] && base[l.Name] == "" {
+				merged = append(merged, l)
+			}
+		}
+	}
+	if slices.Equal(merged, own) {
+		return a.text
+	}
+	return passwordText(merged)
+}
+
+func passwordText(logins []plaintext.Login) []byte {
+	lines := []string{emptiedFile}
+	if len(logins) > 0 {
+		lines = nil
+	}
+	for _, l := range logins {
+		lines = append(lines, l.Name+":"+l.Hash)
+	}
+	return []byte(strings.Join(lines, "\n"))
+}
+
+// outdatedLines describes how a password file differs from the cluster's version, or returns "".
+func (a *attempt) outdatedLines() string {
+	s, isPasswordFile := a.passwordFile()
+	if !isPasswordFile {
+		return ""
+	}
+	only := func(these, others []plaintext.Login, key func(plaintext.Login) string) (names []string) {
+		known := map[string]bool{}
+		for _, l := range others {
+			known[key(l)] = true
+		}
+		for _, l := range these {
+			if !known[key(l)] {
+				names = append(names, l.Name)
+			}
+		}
+		return names
+	}
+	inForce, own := plaintext.Logins(a.storedValue(s)), plaintext.Logins(a.text)
+	var parts []string
+	if names := only(own, inForce, func(l plaintext.Login) string { return l.Name + ":" + l.Hash }); names != nil {
+		parts = append(parts, "its lines for "+textlist.Join(names, ", ", maxNamed)+" are outdated, and admit nobody")
+	}
+	if names := only(inForce, own, func(l plaintext.Login) string { return l.Name }); names != nil {
+		parts = append(parts, "it lacks "+textlist.Join(names, ", ", maxNamed))
+	}
+	return strings.Join(parts, ", and ")
+}
+
+// passwordAdvice is the next step for a password file that differs, or "".
+func (a *attempt) passwordAdvice() string {
+	if a.differingLines == nil {
+		a.differingLines = new(a.outdatedLines())
+	}
+	lines, self, path := *a.differingLines, a.opts.Node.Get().Name, a.result.Path
+	switch from := a.loaded.Ahead; {
+	case lines == "":
+		return ""
+	case a.loaded.Origin.Node == "" && from.Node != "":
+		return fmt.Sprintf("%s: copy %s:%s to %s:%s, then repeat your edit", lines, from.Node, from.Path, self, path)
+	}
+	return lines + "; " + a.copyHint()
+}
+
+// noteMerge follows an edit that was applied line by line. now is the view with its result.
+func (a *attempt) noteMerge(now *state.View) {
+	if from := a.loaded.Origin; from.Node != "" {
+		a.loaded.Ahead = origin{Node: from.Node, Path: cmp.Or(from.Path, a.result.Path)}
+	}
+	a.view, a.loaded.Origin, a.differingLines = now, origin{}, nil
+	if advice := a.passwordAdvice(); advice != "" {
+		a.result.Warnings = append(a.result.Warnings, document.Diagnostics(config.Diagnostics{{
+			Severity: config.Warning, Pos: config.Pos{File: a.result.Path},
+			Summary: "this is an edit of an outdated copy, so only the edited lines are applied", Hint: advice,
+		}})...)
+	}
+}
