@@ -4,6 +4,7 @@ import (
 	"crypto"
 	"crypto/x509"
 	"encoding/pem"
+	"slices"
 	"strings"
 	"time"
 )
@@ -86,4 +87,12 @@ func (c *Config) Userlist(name string) *Userlist {
 		}
 	}
 	return nil
+}
+
+// IsPasswordFile reports whether a userlist of c has its users from that secret. c may be nil, and
+// must not be filled.
+func IsPasswordFile(c *Config, secret string) bool {
+	reference := SecretUse{Name: secret}.String()
+	reads := func(l *Userlist) bool { return len(l.Users) == 1 && strings.Contains(l.Users[0].Name, reference) }
+	return c != nil && slices.ContainsFunc(c.Userlists, reads)
 }

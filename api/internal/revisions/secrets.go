@@ -13,6 +13,8 @@ import (
 	"github.com/skeinlb/skein/api/internal/propose"
 	"github.com/skeinlb/skein/config"
 	"github.com/skeinlb/skein/internal/base/memory"
+	"github.com/skeinlb/skein/internal/base/plaintext"
+	model "github.com/skeinlb/skein/internal/config"
 	"github.com/skeinlb/skein/internal/watch"
 	"github.com/skeinlb/skein/state"
 )
@@ -53,6 +55,9 @@ func (s *Handlers) PutSecret(w http.ResponseWriter, r *http.Request) error {
 		return document.Errorf(document.CodeBadRequest, "", "the value is empty")
 	case len(req.Value) > state.MaxSecret:
 		return document.Errorf(document.CodeBadRequest, "", "the value has %d bytes, more than %d", len(req.Value), state.MaxSecret)
+	}
+	if model.IsPasswordFile(s.opts.Views.Get().Config, name) {
+		req.Value = string(plaintext.AsPasswordFile([]byte(req.Value)))
 	}
 	if reached, err := s.proposer.Reached(r.Context(), func(v *state.View) string {
 		return propose.When(s.hasSecret(v, name, req.Value), "secret %q has this value", name)

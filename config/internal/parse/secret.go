@@ -9,6 +9,7 @@ import (
 	"github.com/hashicorp/hcl/v2/hclsyntax"
 
 	"github.com/skeinlb/skein/config/internal/syntax"
+	"github.com/skeinlb/skein/internal/base/plaintext"
 	"github.com/skeinlb/skein/internal/config"
 )
 
@@ -125,6 +126,9 @@ func (p *Parser) secret(call *hclsyntax.FunctionCallExpr, kind secretKind) (v st
 		return use.String(), false, true
 	}
 	v, err := p.value(use)
+	if kind.is == usersSecret.is { // It may have been stored before a userlist read it.
+		v = string(plaintext.AsPasswordFile([]byte(v)))
+	}
 	if err == nil && !kind.fits(v) {
 		err = fmt.Errorf("%s: the value of %s is not %s", p.Config.Where(use.Pos), use, kind.is)
 	}

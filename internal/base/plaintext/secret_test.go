@@ -10,7 +10,7 @@ func TestABadLineOfAPasswordFileCostsOnlyThatLine(t *testing.T) {
 	for _, c := range []struct{ file, users, warning string }{
 		{"ann:H\nbob:!H", "[ann]", ""},
 		{"ann:H\nbob:*", "[ann]", ""},
-		{"bob:!", "[]", ""},
+		{"bob:!H", "[]", ""},
 		{"bob:H\nann:H\nbob:!", "[ann]", ""},
 		{"ann:H:Ann Example", "[ann]", ""},
 		{"ann:H\nann:H", "[ann]", "line 2 repeats a name"},
@@ -35,7 +35,7 @@ func TestABadLineOfAPasswordFileCostsOnlyThatLine(t *testing.T) {
 }
 
 func TestAnotherSecretWithAColonStaysAsItIs(t *testing.T) {
-	for _, text := range []string{"404: Not Found", "admin:!secret", "admin:*secret:x", "user:", "k7:!#Zp2", "k7:*:Zp2"} {
+	for _, text := range []string{"404: Not Found", "admin:!secret", "admin:*secret:x", "user:", "k7:!#Zp2", "k7:*:Zp2", "k7:!", "k7:*"} {
 		if value, dropped, err := Secret([]byte(text)); string(value) != text || dropped != nil || err != nil {
 			t.Errorf("%q: got %q, %v, %v", text, value, dropped, err)
 		}

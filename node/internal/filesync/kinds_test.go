@@ -102,7 +102,7 @@ func TestAFileThatIsStillBeingWrittenIsNotRead(t *testing.T) {
 func TestTheSumOfASecretDependsOnKeyNameAndValue(t *testing.T) {
 	sums := map[string]bool{}
 	for _, c := range [][3]string{{"k", "n", "v"}, {"K", "n", "v"}, {"k", "N", "v"}, {"k", "n", "V"}} {
-		sums[secret{config.SecretSource{Name: c[1]}, &Keys{Sum: []byte(c[0])}}.sum([]byte(c[2]))] = true
+		sums[secret{SecretSource: config.SecretSource{Name: c[1]}, keys: &Keys{Sum: []byte(c[0])}}.sum([]byte(c[2]))] = true
 	}
 	if len(sums) != 4 {
 		t.Errorf("got %d different sums, want 4", len(sums))

@@ -10,6 +10,7 @@ import (
 	"github.com/skeinlb/skein/config"
 	"github.com/skeinlb/skein/internal/base/plaintext"
 	"github.com/skeinlb/skein/internal/base/textlist"
+	model "github.com/skeinlb/skein/internal/config"
 	"github.com/skeinlb/skein/state"
 )
 
@@ -49,14 +50,7 @@ func (l loaded) loadedLines() map[string]string {
 // passwordFile returns the source if a userlist reads it. Another secret may look like such a file.
 func (a *attempt) passwordFile() (_ secret, is bool) {
 	s, isSecret := a.source.(secret)
-	if !isSecret || a.view.Config == nil {
-		return s, false
-	}
-	reference := config.SecretUse{Name: s.Name}.String()
-	reads := func(l *config.Userlist) bool {
-		return len(l.Users) == 1 && strings.Contains(l.Users[0].Name, reference)
-	}
-	return s, slices.ContainsFunc(a.view.Config.Userlists, reads)
+	return s, isSecret && model.IsPasswordFile(a.view.Config, s.Name)
 }
 
 // isFromFiles reports whether a host's file has stored the cluster's version, and not a command.

@@ -22,6 +22,8 @@ func passwords(users string) string {
 	return strings.Join(lines, "\n")
 }
 
+const staffSite = "userlist \"staff\" { users = secret(\"db\") }\nsite \"http://a.test\" {\n servers = \"192.0.2.1:80\"\n auth = \"staff\"\n}\n"
+
 // withPasswordFiles starts both hosts with the users ann and bob.
 func withPasswordFiles(t *testing.T, play func(a, b *host)) {
 	withHosts(t, func(a, b *host) {
@@ -29,7 +31,7 @@ func withPasswordFiles(t *testing.T, play func(a, b *host)) {
 			h.writeSecret(passwords("ann bob"))
 			h.start()
 		}
-		a.applyAs(edge, "userlist \"staff\" { users = secret(\"db\") }\nsite \"http://a.test\" {\n servers = \"192.0.2.1:80\"\n auth = \"staff\"\n}\n")
+		a.applyAs(edge, staffSite)
 		play(a, b)
 	})
 }

@@ -62,3 +62,22 @@ func TestAFileThatIsRefusedLeavesTheUsersOnRecord(t *testing.T) {
 		}
 	}
 }
+
+func TestAValueWithoutAHashIsAPasswordFileOnlyForAUserlist(t *testing.T) {
+	const key = "q7Rw-x2Lm9:!"
+	withHosts(t, func(a, _ *host) {
+		a.writeSecret(key)
+		a.start()
+		a.wantSecret(key)
+		a.applyAs(edge, staffSite) // A new cluster gets its secrets first.
+	})
+	withPasswordFiles(t, func(a, b *host) {
+		b.crash()
+		a.writeSecret("ann:!\nbob:*")
+		a.wantSecret("# locked\n# locked")
+		a.wantAlarm()
+		_, err := a.api().SetSecret(a.Context(), "db", document.SecretRequest{Value: "ann:!"})
+		a.must(err)
+		a.wantSecret("# locked")
+	})
+}

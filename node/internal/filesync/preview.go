@@ -34,7 +34,7 @@ func Preview(n *config.Node, refused func(path string, err error)) (all *documen
 		}
 	}
 	for _, s := range n.Secrets {
-		read(secret{s, &Keys{}}, s.Name, all.Secrets)
+		read(secret{SecretSource: s, keys: &Keys{}}, s.Name, all.Secrets)
 	}
 	certificates, unusable := nodefile.Certificates(n)
 	for _, c := range certificates {
