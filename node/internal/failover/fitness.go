@@ -63,7 +63,7 @@ func (o observation) movesWithoutDisk(self *config.Node, voters cluster.VoterSet
 			votes++
 		}
 	}
-	commits := votes > len(voters.Names)/2 || pairOf(o.View) != nil || o.guard.WithoutMajority != nil
+	commits := votes > len(voters.Names)/2 || pairOf(self, o.View) != nil || o.guard.WithoutMajority != nil
 	return len(takers) > 0 && commits
 }
 

@@ -103,7 +103,7 @@ func setup(self *config.Node, v *state.View, voters cluster.VoterSet) vip.Setup 
 		SelfVoter: voters.Has(self.Name), Witness: self.Role == config.Witness,
 		VotersIndex: voters.Index, Applied: v.Index,
 		Also: extraLinks(self.Heartbeat, self.Port),
-		Pair: pairOf(v), Generation: v.Cluster.Generation,
+		Pair: pairOf(self, v), Generation: v.Cluster.Generation,
 	}
 	for _, f := range v.Former[max(0, len(v.Former)-vip.MaxFormer):] {
 		s.Former = append(s.Former, vip.Former{

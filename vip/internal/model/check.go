@@ -130,9 +130,6 @@ func (c *checker) pair(p *Pair) {
 			c.bad("tie-break address %v: want an address of another host", a)
 		}
 	}
-	if p.File == "" {
-		c.bad("a pair needs a file for its generation")
-	}
 }
 
 func (c *checker) former(all []Former) {
