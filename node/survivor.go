@@ -44,6 +44,7 @@ func (s *survivor) run(ctx context.Context) {
 	all.Go(func() { s.overlay.Run(ctx) })
 	all.Go(func() { s.lost.Run(ctx) })
 	all.Go(func() { s.n.coupleOrders(ctx) })
+	all.Go(func() { s.n.upgrade.CloseIdleOnChange(ctx, s.overlay.Views()) })
 	s.n.plane.Follow(ctx, s.overlay.Views(), sealer{s.n.cluster})
 }
 

@@ -16,6 +16,7 @@ var readsText = map[string]string{
 	"node/acme failed":                        "it only keeps the beginning of a text for display",
 	"node/bgp peerReport":                     "it only shortens a text for display",
 	"state AccessChange":                      "it decodes a released format",
+	"api/internal/revisions confirmsUnjudged": "it decodes a released format",
 	"state KindOf":                            "it decodes a released format",
 	"state MayHaveCleared":                    "it decodes a released format",
 	"state ChangesLostTo":                     "it finds two copies of one stored entry",

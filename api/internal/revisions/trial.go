@@ -95,7 +95,8 @@ func trialOf(v *state.View, number uint64) *document.Trial {
 			if successor, replaced := replacementOf(v, number, p.Revision); replaced {
 				return successor
 			}
-			return &document.Trial{State: document.TrialKept, By: p.By, Why: redact.Text(p.Why), NotJudged: strings.HasPrefix(p.Why, document.NotJudgedPrefix) && needsJudgement(v, number)}
+			notJudged := confirmsUnjudged(p) && needsJudgement(v, number)
+			return &document.Trial{State: document.TrialKept, By: p.By, Why: redact.Text(p.Why), NotJudged: notJudged}
 		}
 	}
 	if successor, replaced := replacementOf(v, number, v.Revision.Number); replaced {
@@ -110,6 +111,9 @@ func trialOf(v *state.View, number uint64) *document.Trial {
 	isRecorded := len(v.History) > 0 && v.History[0].Index <= revision.Index
 	return &document.Trial{State: document.TrialKept, NotJudged: isRecorded && needsJudgement(v, number)}
 }
+
+// confirmsUnjudged reports whether a confirmation is that of a watch which has had too few requests.
+func confirmsUnjudged(p state.Past) bool { return strings.HasPrefix(p.Why, document.NotJudgedPrefix) }
 
 // needsJudgement reports whether a watch could have judged a revision. The first one has no way
 // back, and neither a rollback nor a restore nor the running text is anything new.

@@ -1,4 +1,4 @@
-package node
+package upgrade
 
 import (
 	"context"
@@ -6,16 +6,18 @@ import (
 	"slices"
 
 	"github.com/skeinlb/skein/config"
+	"github.com/skeinlb/skein/internal/watch"
 	"github.com/skeinlb/skein/state"
 )
 
-// coupleFormers closes the idle connections of previous agents once their rules are outdated. Such
-// an agent gets no configuration, so it would serve one more request by the old ones.
-func (n *Node) coupleFormers(ctx context.Context) {
-	if n.opts.Inherited == nil {
+// CloseIdleOnChange closes the idle connections of the former agents once views has other rules than
+// those with which they serve. They get no configuration, so they would serve one more request by
+// the old ones. It returns then, or when ctx ends.
+func (u *Upgrader) CloseIdleOnChange(ctx context.Context, views *watch.Value[*state.View]) {
+	if u.Inherited == nil {
 		return
 	}
-	applied, views := n.opts.Inherited.State().Applied, n.survivor.overlay.Views()
+	applied := u.Inherited.State().Applied
 	first, err := views.Wait(ctx, func(v *state.View) bool { return v != nil && v.Founded() })
 	if err != nil {
 		return
@@ -25,7 +27,7 @@ func (n *Node) coupleFormers(ctx context.Context) {
 		return v.Revision.Index > applied || slices.ContainsFunc(v.Secrets, replaced) || !sameRules(first, v)
 	}
 	if _, err := views.Wait(ctx, outdated); err == nil {
-		n.formers.CloseIdle()
+		u.Formers.CloseIdle()
 	}
 }
 
