@@ -44,9 +44,15 @@ func mysqlProbe(addr netip.AddrPort, t Target) probe {
 		greeted = false
 		c, err := loginMySQL(ctx, conf)
 		var no *mysql.MySQLError
-		if errors.As(err, &no) && no.Number == insecureTransport && conf.TLS == nil {
-			conf.TLS = &tls.Config{InsecureSkipVerify: true} // As the clients' mode REQUIRED.
-			c, err = loginMySQL(ctx, conf)
+		// MariaDB 10 says only that access is denied, and so do all for an account with REQUIRE SSL.
+		if errors.As(err, &no) && conf.TLS == nil && (no.Number == insecureTransport || no.Number == accessDenied && conf.Passwd != "") {
+			withTLS := conf.Clone()
+			// As the clients' mode PREFERRED. To leave without a login would count towards a block.
+			withTLS.TLS, withTLS.AllowFallbackToPlaintext = &tls.Config{InsecureSkipVerify: true}, true
+			c, err = loginMySQL(ctx, withTLS)
+			if err == nil || no.Number == insecureTransport {
+				conf = withTLS
+			}
 		}
 		switch {
 		case err == nil:

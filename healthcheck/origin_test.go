@@ -30,11 +30,41 @@ func TestHowAServerHasBecomeAPrimary(t *testing.T) {
 	} {
 		m, wasStandby := &member{}, false
 		for _, r := range c.checks {
-			m.noteOrigin(r, wasStandby)
+			m.noteOrigin(r, wasStandby, func(*member) []*member { return nil })
 			wasStandby = r.otherRole
 		}
 		if m.verdict.Origin != c.want {
 			t.Errorf("%s: got %v, want %v", name, m.verdict.Origin, c.want)
+		}
+	}
+}
+
+// The primary has been at 100, 200 and 300 in its last three checks.
+func TestAPromotedStandbyNeedsWhatThePrimaryHadTwoChecksAgo(t *testing.T) {
+	for name, of := range map[string]func(received, written int64) process{
+		"PostgreSQL": func(received, written int64) process {
+			return process{started: "1", received: received, written: written}
+		},
+		"Redis": func(received, written int64) process { return process{connections: 1, offset: max(received, written)} },
+	} {
+		for _, c := range []struct {
+			received  int64
+			primaryUp bool
+			want      Origin
+		}{{300, true, Promoted}, {100, true, Promoted}, {99, true, OriginUnknown}, {99, false, Promoted}} {
+			primary, standby := &member{}, &member{}
+			rivals := func(*member) []*member { return []*member{primary} }
+			for _, written := range []int64{50, 100, 200, 300} {
+				primary.noteOrigin(result{good: true, process: of(0, written)}, false, nil)
+			}
+			primary.verdict.Up = c.primaryUp
+			following := of(c.received, 0)
+			following.following = true
+			standby.noteOrigin(result{otherRole: true, process: following}, false, rivals)
+			standby.noteOrigin(result{good: true, process: of(c.received, c.received)}, true, rivals)
+			if got := standby.verdict.Origin; got != c.want {
+				t.Errorf("%s, %+v: got %v", name, c, got)
+			}
 		}
 	}
 }

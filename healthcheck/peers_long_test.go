@@ -77,7 +77,9 @@ func TestChecksOfMariaDB(t *testing.T) {
 	p := newPeer(t)
 	common := []string{"--no-defaults", "--datadir=" + p.dir + "/db", "--innodb-log-file-size=8M"}
 	p.run("mariadb-install-db", append(common, "--skip-test-db", "--auth-root-authentication-method=normal")...)
+	p.run("openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes", "-subj", "/CN=db", "-keyout", "key", "-out", "cert")
 	s := peertest.Start(t, p.dir, "mariadbd", append(common, "--socket="+p.dir+"/s", "--bind-address=127.0.0.1", "--port="+p.port,
+		"--ssl-cert="+p.dir+"/cert", "--ssl-key="+p.dir+"/key",
 		"--plugin-load-add=auth_ed25519", "--max-connections=10")...)
 	s.Await(t, "Version: ")
 	sql := func(q string) string { return p.run("mariadb", "--no-defaults", "-uroot", "--socket=s", "-Ne", q) }
@@ -96,6 +98,9 @@ func TestChecksOfMariaDB(t *testing.T) {
 	}
 	p.logs(s, 1, func() { p.check(rounds, as("absent", "", ""), "") })
 	p.check(1, as("skein", "wrong", ""), "Access denied")
+	sql("set global require_secure_transport = 1")
+	p.logs(s, 1, func() { p.check(rounds, as("skein", "x", "primary"), "") }) // Only the first login is without TLS.
+	sql("set global require_secure_transport = 0")
 	sql("set global read_only = 1")
 	p.check(1, as("skein", "x", "primary"), "it is a standby")
 	p.check(1, as("skein", "x", "standby"), "")
