@@ -72,7 +72,15 @@ func (s *stored) Write(p []byte) (int, error) {
 
 func append24(b []byte, n uint32) []byte { return append(b, byte(n), byte(n>>8), byte(n>>16)) }
 
-func (s *stored) Flush() error { return nil }
+// Flush writes an empty block for gzip, as a flush of zlib does. Go's decoder holds the bytes before
+// it back until then.
+func (s *stored) Flush() error {
+	if s.coding == Gzip {
+		s.begin()
+		s.Out = append(s.Out, "\x00\x00\x00\xff\xff"...)
+	}
+	return nil
+}
 
 func (s *stored) Close() error {
 	s.begin()
