@@ -54,6 +54,11 @@ func (e *Engine) ShrinkBounds() {
 	})
 }
 
+// BoundCompressed limits the store of compressed bodies, as the budget of memory does.
+func (e *Engine) BoundCompressed(bytes int64) int64 {
+	return governed{Engine: e}.BoundCompressed(bytes)
+}
+
 // SpoilReleasedBuffers makes the loops overwrite each buffer that they take back, so that a later
 // read shows in the traffic. The result counts those that are longer than any class.
 func (e *Engine) SpoilReleasedBuffers() *atomic.Int64 {

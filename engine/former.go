@@ -190,5 +190,6 @@ func (f *Former) Settle() {
 	if c := f.shared.Cache.Swap(nil); c != nil {
 		c.Close()
 	}
+	f.shared.Once.Clear()
 	f.endBackground()
 }

@@ -109,3 +109,5 @@ func (g governed) Bound(cache, handshakes int64) (cached int64) {
 	}
 	return 0
 }
+
+func (g governed) BoundCompressed(bytes int64) int64 { return g.shared.Once.Bound(bytes) }

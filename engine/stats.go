@@ -14,13 +14,14 @@ import (
 // Stats is a copy of what the engine has counted since it started, by the configuration in force. What a frontend, backend or
 // server counted goes with it when it is removed.
 type Stats struct {
-	Frontends []FrontendStats
-	Backends  []BackendStats
-	Limits    []LimitStats
-	Loops     []LoopStats
-	Cache     CacheStats
-	Memory    MemoryStats
-	Backlog   *proxy.Backlog // It is the last one; nil: there was none.
+	Frontends   []FrontendStats
+	Backends    []BackendStats
+	Limits      []LimitStats
+	Loops       []LoopStats
+	Cache       CacheStats
+	Compression CompressionStats
+	Memory      MemoryStats
+	Backlog     *proxy.Backlog // It is the last one; nil: there was none.
 
 	Handshakes         int // of TLS, that go on or wait for their turn
 	Log                accesslog.Stats
@@ -110,6 +111,7 @@ func (e *Engine) StatsOf(wanted func(backend string) bool) Stats {
 	}
 	st := e.Problems()
 	st.Handshakes, st.Cache = e.shared.Handshakes.Pending(), e.cacheStats()
+	st.Compression = e.compressionStats()
 	st.Frontends, st.Backends = slices.Grow(st.Frontends, len(p.Frontends)), slices.Grow(st.Backends, len(backends))
 	for _, f := range p.Frontends {
 		st.Frontends = append(st.Frontends, FrontendStats{Name: f.Name, Mode: f.Mode, Totals: f.Stats.Totals()})

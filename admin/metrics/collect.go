@@ -112,6 +112,8 @@ func (s *sink) engine(st engine.Stats) {
 		s.counter("skein_limit_refused_total", l.Refused, l.Name)
 	}
 	s.cache(st.Cache)
+	s.gauge("skein_compression_store_used_bytes", float64(st.Compression.Used))
+	s.counter("skein_compression_store_hits_total", st.Compression.Reused)
 	s.gauge("skein_tls_pending_handshakes", float64(st.Handshakes))
 	s.gauge("skein_memory_budget_bytes", float64(st.Memory.Budget))
 	s.gauge("skein_memory_used_bytes", float64(st.Memory.Used))

@@ -113,6 +113,8 @@ func families() []family {
 	add(counter, "cache_misses_total", "Requests that went to a server.")
 	add(counter, "cache_validated_total", "Requests that went to a server, which confirmed that the stored response is still valid.")
 	add(counter, "cache_waited_total", "Requests that waited for the response to another client's request.")
+	add(gauge, "compression_store_used_bytes", "Memory of the bodies that are stored so that they are compressed only once.")
+	add(counter, "compression_store_hits_total", "Responses that got a stored compressed body.")
 	add(gauge, "memory_budget_bytes", "Memory that the process may use.")
 	add(gauge, "memory_used_bytes", "Memory that counts against the budget.")
 	add(counter, "memory_refused_total", "Requests and connections that were refused or closed to keep the budget.")

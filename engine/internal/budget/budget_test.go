@@ -14,6 +14,7 @@ type world struct {
 	base, garbage int64
 	holders       []Holder
 	cache         int64
+	compressed    int64
 }
 
 func (w *world) Budget() int64 { return 100 << 20 }
@@ -29,6 +30,11 @@ func (w *world) Clients() int64    { return int64(len(w.holders)) }
 func (w *world) Bound(cache, _ int64) int64 {
 	w.cache = min(w.cache, cache)
 	return w.cache
+}
+
+func (w *world) BoundCompressed(bytes int64) int64 {
+	w.compressed = min(w.compressed, bytes)
+	return w.compressed
 }
 
 func (w *world) Shed(chosen []Holder) {
@@ -112,6 +118,26 @@ func TestNoClientPaysForGarbageOrForTheConfiguration(t *testing.T) {
 		w.connect("198.18.0.1", 2, map[string]int64{"garbage": 5 << 20, "configuration": 1 << 20}[name])
 		if level := govern(w).step(time.Now()); level < Over || len(w.holders) != 2 {
 			t.Errorf("%s: level %d, %d connections are left", name, level, len(w.holders))
+		}
+	}
+}
+
+func TestCompressedBodiesCountAndGiveWayFirst(t *testing.T) {
+	const mib = 1 << 20
+	for _, c := range []struct{ base, cache, want int64 }{
+		{10 * mib, 0, 32 * mib},
+		{10 * mib, 60 * mib, 7.5 * mib},
+		{40 * mib, 0, 7.5 * mib},
+		{50 * mib, 0, 0},
+	} {
+		w := &world{base: c.base, cache: c.cache, compressed: 32 * mib}
+		g := govern(w)
+		level := g.step(time.Now())
+		if level != Normal || w.compressed != c.want || w.cache != c.cache {
+			t.Errorf("%+v: level %d, %d bytes of bodies, %d of cache", c, level, w.compressed, w.cache)
+		}
+		if got, want := g.Status().Used, c.base+c.cache+c.want; got != want {
+			t.Errorf("%+v: %d bytes count as used, want %d", c, got, want)
 		}
 	}
 }

@@ -33,6 +33,8 @@ type Engine interface {
 	Clients() int64
 	// Bound limits the cache and the TLS handshakes to these bytes. It returns what the cache uses.
 	Bound(cache, handshakes int64) (cached int64)
+	// BoundCompressed limits the store of compressed bodies, and returns what it uses.
+	BoundCompressed(bytes int64) int64
 }
 
 // Status describes the budget and its use.
@@ -111,7 +113,10 @@ func (g *Governor) step(now time.Time) Level {
 	used, live := g.Process.Use()
 
 	// The cache gives way to all else, so the levels are of the rest of the budget.
-	g.cached = g.Engine.Bound(max(whole/16, whole-whole/8-2*max(used, whole/16)), whole/8)
+	// The compressed bodies give way to the cache too, and are gone before the level rises.
+	spare := whole - whole/8 - 2*max(used, whole/16)
+	g.cached = g.Engine.Bound(max(whole/16, spare), whole/8)
+	g.cached += g.Engine.BoundCompressed(max(spare-g.cached, 0))
 	budget := max(whole-g.cached, whole/2)
 	g.Process.Limit(min(max(live+budget/8, budget*2/5), budget*9/10))
 

@@ -37,6 +37,8 @@ type Object struct {
 	NeverIndexed uint64     // The server has marked these names in HTTP/2. The cache only keeps them.
 	File         FileChoice // The cache only keeps it.
 
+	Uses atomic.Int32 // The store of compressed bodies counts them. The cache only keeps it.
+
 	next atomic.Pointer[Object] // in the table
 	refs atomic.Int32           // readers, and the table
 	used atomic.Bool            // since eviction has come by

@@ -29,6 +29,23 @@ var gaining = []string{
 	"font/ttf", "font/otf", "image/bmp", "image/vnd.microsoft.icon", "image/x-icon", "model/gltf-binary",
 }
 
+var assets = [...]string{
+	"text/javascript", "text/css", "application/javascript", "application/x-javascript",
+	"application/wasm", "font/*", "image/*",
+}
+
+// IsAsset reports whether a type is that of a script, a style sheet, a font or a picture. These are
+// seldom made for one client.
+func IsAsset[T Text](contentType T) bool {
+	kind := Kind(contentType)
+	for _, t := range assets {
+		if Within(kind, t) {
+			return true
+		}
+	}
+	return false
+}
+
 // Kind is a content type without its parameters.
 func Kind[T Text](contentType T) T {
 	end := 0

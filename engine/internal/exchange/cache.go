@@ -369,8 +369,7 @@ func (k *cached) covers(how End, unreached bool) bool {
 func (k *cached) circumstances(status int, now int64) cache.Circumstances {
 	x := k.x
 	w := cache.Circumstances{Now: now, Valid: k.rules.Valid(status), Identified: k.identified}
-	// A file that a server has named in X-Accel-Redirect may be meant for this client alone.
-	w.OwnFile = x.Backend() != nil && x.Backend().Files != nil && !x.reroute.happened()
+	w.OwnFile = x.servesNamedFile()
 	if x.rec.connected != 0 {
 		w.Delay = x.g.Loop.Now() - x.rec.connected
 	}

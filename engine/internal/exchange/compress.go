@@ -7,6 +7,7 @@ import (
 
 	"github.com/skeinlb/skein/engine/internal/coding"
 	"github.com/skeinlb/skein/engine/internal/message"
+	"github.com/skeinlb/skein/engine/internal/once"
 	"github.com/skeinlb/skein/engine/loop"
 )
 
@@ -29,6 +30,11 @@ type compressor struct {
 	takesGzip bool          // The client and the route also have gzip.
 	tagged    bool          // The request has If-None-Match.
 	hasCoding coding.Coding // Its tags are those of a response in this coding.
+	resource  once.Resource // of a GET that accepts a coding; otherwise 0
+
+	// Of the store of compressed bodies.
+	storable int64 // the length of a whole plain body that is to be compressed; otherwise 0
+	once     once.Body
 
 	coding   coding.Coding   // Identity: nothing is compressed
 	encoder  *coding.Encoder // nil: it has not been this body's turn yet
@@ -36,6 +42,7 @@ type compressor struct {
 	used     int64           // when it last got a piece, in the loop's time
 	keeps    bool            // what came before that: kept
 	kept     []byte          // on loan; nil: nothing
+	taken    int             // of kept, by the encoder
 	whole    bool            // kept is all of the body
 	given    int             // of what the encoder has made, to the client
 	trailers []byte          // of the body; on loan
@@ -81,6 +88,9 @@ func (c *compressor) head(p *message.Response) {
 	}
 	c.coding = c.accepted
 	c.eager = coding.Within(coding.Kind(kind), "text/event-stream")
+	if c.resource != 0 && p.Status == 200 && p.Body == message.Known && !c.eager {
+		c.storable = p.Length
+	}
 	p.Body, p.Length = message.Unknown, -1
 	message.Add(p, encodingField, c.accepted.Name())
 	c.codeTag(p, c.accepted)
@@ -98,10 +108,14 @@ func addVary(p *message.Response) {
 // request notes in which of its route's codings the client would like the response.
 func (c *compressor) request(q *message.Request) {
 	c.restoreTags(q)
+	c.resource = 0
 	if z := c.x.action.Compression; z != nil {
 		accept := q.Header("accept-encoding")
 		c.accepted = coding.Choose(accept, z.Codings)
 		c.takesGzip = slices.Contains(z.Codings, coding.Gzip) && coding.Takes(accept, coding.Gzip)
+		if c.accepted != coding.Identity && string(q.Method) == "GET" {
+			c.resource = once.ResourceOf(q.Authority, q.Path)
+		}
 	}
 }
 
@@ -141,6 +155,8 @@ func (c *compressor) begin(_, more bool) bool {
 func (c *compressor) Room() int {
 	g := c.x.g
 	switch {
+	case c.once.State() == once.Comparing:
+		return ScratchSize
 	case c.promised:
 		return piece
 	case c.ended || c.keeps || c.waits() || c.Client.Room() == 0:
@@ -180,28 +196,42 @@ func (c *compressor) queue() {
 }
 
 // waits says that the client has yet to take something.
-func (c *compressor) waits() bool { return c.encoder != nil && c.given < len(c.encoder.Out) }
+func (c *compressor) waits() bool {
+	return c.once.Has(once.Sending) || c.encoder != nil && c.given < len(c.encoder.Out)
+}
 
 // Write compresses a piece of the body, or keeps it until its turn.
 func (c *compressor) Write(p Piece) bool {
-	if c.encoder == nil {
-		if c.x.g.compressed >= lapful && !c.eager {
-			return c.keep(p)
-		}
+	switch {
+	case c.once.State() == once.Comparing:
+		return c.compare(p)
+	case c.keeps, c.encoder == nil && c.x.g.compressed >= lapful && !c.eager:
+		return c.keep(p)
+	case c.encoder == nil:
 		c.encoder = c.x.g.encoder(c.coding)
 	}
 	return c.encode(p)
 }
 
-// keep remembers the first pieces of a body until its turn. Who was promised one gets the head by itself.
+// keep remembers the first pieces of a body until its turn.
 func (c *compressor) keep(p Piece) bool {
 	g := c.x.g
 	c.kept = g.Buffers.Append(c.kept, p.Data)
 	c.keeps = true
-	if c.whole = p.Last; len(p.Trailers) > 0 {
-		c.trailers = g.Buffers.Save(c.trailers, p.Trailers)
-	}
+	c.whole = p.Last
+	c.saveTrailers(p)
 	c.queue()
+	return c.keepPromise(p)
+}
+
+func (c *compressor) saveTrailers(p Piece) {
+	if len(p.Trailers) > 0 {
+		c.trailers = c.x.g.Buffers.Save(c.trailers, p.Trailers)
+	}
+}
+
+// keepPromise sends the head by itself if the client waits for a piece, and nothing follows p.
+func (c *compressor) keepPromise(p Piece) bool {
 	if c.promised && !p.More {
 		c.promised = false
 		return c.Client.Write(Piece{})
@@ -219,13 +249,13 @@ func (c *compressor) encode(p Piece) bool {
 		c.ahead += len(p.Data)
 		c.held = true
 	}
+	c.once.Copy(p.Data)
 	switch {
 	case p.Last:
 		e.Finish()
+		c.once.Keep(e.Out)
 		c.ended, c.held = true, false
-		if len(p.Trailers) > 0 {
-			c.trailers = g.Buffers.Save(c.trailers, p.Trailers)
-		}
+		c.saveTrailers(p)
 	case p.More:
 		return true
 	case c.promised || c.eager && c.held:
@@ -239,22 +269,31 @@ func (c *compressor) encode(p Piece) bool {
 
 // push gives the client what it takes of what has been made. It returns false when the client is gone.
 func (c *compressor) push() bool {
-	for e := c.encoder; c.waits() || c.promised || c.ended && !c.over; {
+	for e, pieces := c.encoder, 0; c.waits() || c.promised || c.ended && !c.over; pieces++ {
 		room := c.Client.Room()
 		if room == 0 && !c.promised {
 			return true
 		}
 		c.promised = false
-		out := e.Out[c.given:]
-		p := Piece{Data: out[:min(len(out), max(room, 1))]}
-		if c.given += len(p.Data); c.ended && !c.waits() {
+		var p Piece
+		switch {
+		case c.once.State() != once.Sending:
+			p.Data = e.Out[c.given:min(len(e.Out), c.given+max(room, 1))]
+			c.given += len(p.Data)
+		case pieces == fairPieces:
+			c.x.Again()
+			return true
+		default:
+			p.Data = c.once.Next(max(room, 1))
+		}
+		if c.ended && !c.waits() {
 			p.Last, p.Trailers, c.over = true, c.trailers, true
 		}
 		if !c.Client.Write(p) {
 			return false
 		}
 	}
-	if c.encoder != nil {
+	if c.encoder != nil && c.once.State() != once.Copying { // The store wants all of Out.
 		c.encoder.Out, c.given = c.encoder.Out[:0], 0
 	}
 	return true
@@ -266,20 +305,25 @@ func (c *compressor) resume(ready bool) bool {
 		return ready
 	}
 	c.queued = false
-	if c.keeps {
-		g, kept := c.x.g, c.kept
+	g := c.x.g
+	for c.keeps {
+		if !c.push() || c.waits() {
+			return false
+		}
 		if g.compressed >= lapful {
 			c.queue()
 			return false
 		}
-		c.keeps, c.kept, c.encoder = false, nil, g.encoder(c.coding)
-		ok := c.encode(Piece{Data: kept, Last: c.whole}) // c has stopped if that is false
-		if kept != nil {
-			g.Buffers.Put(kept)
+		if c.encoder == nil {
+			c.encoder = g.encoder(c.coding)
 		}
-		if !ok {
+		if !c.encode(c.nextKept()) {
 			return false
 		}
+	}
+	if c.kept != nil {
+		g.Buffers.Put(c.kept)
+		c.kept = nil
 	}
 	if !c.push() {
 		return false
@@ -297,6 +341,10 @@ func (c *compressor) resume(ready bool) bool {
 func (c *compressor) Expired() {
 	from := c.Client
 	switch {
+	case c.once.State() == once.Comparing:
+		c.once.Replay()
+		c.keeps = true
+		c.queue()
 	case c.queued: // it is not the server who pauses
 		c.x.g.Loop.SetTimer(&c.timer, c.x.g.Loop.Now()+int64(flushAfter))
 	case c.held && !c.ended:
@@ -311,6 +359,7 @@ func (c *compressor) Expired() {
 func (c *compressor) release() {
 	g := c.x.g
 	g.Loop.StopTimer(&c.timer)
+	c.once.Close()
 	if c.admitted {
 		c.vacate()
 		if c.encoder != nil {

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/skeinlb/skein/engine/internal/coding"
+	"github.com/skeinlb/skein/engine/internal/once"
 )
 
 // admit gives c one of the loop's places for an encoder, and reports whether there is one.
@@ -18,12 +19,15 @@ func (c *compressor) admit() bool {
 	if len(g.compressors) >= g.Bounds.Encoders {
 		idlest := c
 		for _, other := range g.compressors {
-			if busy := other.held || other.queued || other.keeps; !busy && other.used < idlest.used {
+			if busy := other.held || other.queued; !busy && other.used < idlest.used {
 				idlest = other
 			}
 		}
 		if idlest == c {
 			return false
+		}
+		if idlest.once.State() == once.Copying { // A body that ends uncompressed is not worth storing.
+			idlest.once.Close()
 		}
 		idlest.vacate()
 		idlest.encoder = g.encoders.Reclaim(idlest.coding, idlest.encoder)

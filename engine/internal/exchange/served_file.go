@@ -22,6 +22,12 @@ type fileCandidate struct {
 	note []byte // The values for the texts of its action; on loan.
 }
 
+// servesNamedFile reports whether a files backend answers for the path that the client has named. A
+// file that a server has named in X-Accel-Redirect may be meant for this client alone.
+func (x *Exchange) servesNamedFile() bool {
+	return x.Backend() != nil && x.Backend().Files != nil && !x.reroute.happened()
+}
+
 // prepare keeps the files that may answer q. It returns false if the request has been refused.
 func (f *servedFile) prepare(q *message.Request, files []plan.FileVariant) bool {
 	if !slices.ContainsFunc(files, func(v plan.FileVariant) bool { return v.Action != nil }) {

@@ -1,6 +1,7 @@
 package h1
 
 import (
+	"bytes"
 	"slices"
 	"strings"
 
@@ -31,6 +32,19 @@ func (e *Edits) Lines() []Line {
 		return nil
 	}
 	return e.lines
+}
+
+// Added yields the fields that e adds to a head.
+func (e *Edits) Added(yield func(Field) bool) {
+	if e == nil {
+		return
+	}
+	for line := range bytes.Lines(e.add) {
+		name, value, _ := bytes.Cut(bytes.TrimSuffix(line, []byte("\r\n")), []byte(": "))
+		if !yield(Field{Name: name, Value: value}) {
+			return
+		}
+	}
 }
 
 // RemovesUpgrade reports whether a request for another protocol becomes an ordinary one.
