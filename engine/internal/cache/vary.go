@@ -53,7 +53,7 @@ func variesOf(p *message.Response, asked Asked) string {
 			value := asked.fields(lower)
 			s.WriteString(lower + mark)
 			if lower == acceptEncoding {
-				s.Write([]byte{'=', taken(value)})
+				s.Write([]byte{'=', taken(coding.ParseAccept(value))})
 				s.Write(value)
 			} else if value != nil {
 				s.WriteByte('=')
@@ -88,7 +88,10 @@ func (o *Object) suits(q Asked) bool {
 		value := q.fields(name)
 		switch {
 		case name == acceptEncoding:
-			if said[2:] != string(value) && (said[1] != taken(value) || !decodes(value, encoding)) {
+			if said[2:] == string(value) {
+				continue
+			}
+			if accept := coding.ParseAccept(value); said[1] != taken(accept) || !decodes(accept, encoding) {
 				return false
 			}
 		case (said == "") != (value == nil) || value != nil && said[1:] != string(value) && !sameList(said[1:], value):
@@ -118,10 +121,10 @@ func sameList(a string, b []byte) bool {
 const acceptEncoding = "accept-encoding"
 
 // taken are the codings in use that a client takes by its Accept-Encoding, as a letter: who takes the same gets the same.
-func taken(accept []byte) byte {
+func taken(accept coding.Accept) byte {
 	letter := byte('a')
 	for i, c := range [...]coding.Coding{coding.Brotli, coding.Zstd, coding.Gzip} {
-		if coding.Takes(accept, c) {
+		if accept.Takes(c) {
 			letter += 1 << i
 		}
 	}
@@ -129,7 +132,7 @@ func taken(accept []byte) byte {
 }
 
 // decodes says that a client takes a body in that coding.
-func decodes(accept []byte, encoding string) bool {
+func decodes(accept coding.Accept, encoding string) bool {
 	c := coding.Named(encoding)
-	return (c != coding.Identity || encoding == "" || encoding == "identity") && coding.Takes(accept, c)
+	return (c != coding.Identity || encoding == "" || encoding == "identity") && accept.Takes(c)
 }

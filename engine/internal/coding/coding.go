@@ -3,10 +3,7 @@
 // It knows neither connections nor exchanges.
 package coding
 
-import (
-	"bytes"
-	"strings"
-)
+import "bytes"
 
 // Coding is a content coding.
 type Coding uint8
@@ -38,65 +35,70 @@ func (c Coding) Name() []byte { return names[c] }
 
 // Named returns the coding of that name, without regard to case, or Identity.
 func Named(name string) Coding {
-	switch strings.ToLower(name) {
-	case "br":
-		return Brotli
-	case "zstd":
-		return Zstd
-	case "gzip", "x-gzip":
-		return Gzip
-	}
-	return Identity
+	c, _ := lookUp(name)
+	return c
 }
 
-// Choose returns the one of offered that a client likes best, by its Accept-Encoding (RFC 9110 12.5.3): of several that it likes as much, the first.
-// Identity is returned when it takes none of them, and when it likes plain bodies better.
-func Choose(accept []byte, offered []Coding) Coding {
-	if len(accept) == 0 {
-		return Identity
+func lookUp[T Text](name T) (c Coding, known bool) {
+	switch {
+	case equalFold(name, "br"):
+		return Brotli, true
+	case equalFold(name, "zstd"):
+		return Zstd, true
+	case equalFold(name, "gzip"), equalFold(name, "x-gzip"):
+		return Gzip, true
 	}
-	best, liking := Identity, weightOf(accept, Identity)
+	return Identity, equalFold(name, "identity")
+}
+
+// Accept is an Accept-Encoding (RFC 9110 12.5.3): how much a client likes each coding, in
+// thousandths. 0 means not at all.
+type Accept [Gzip + 1]int16
+
+// ParseAccept reads an Accept-Encoding, which may be nil. A plain body that it does not mention is
+// liked least.
+func ParseAccept(list []byte) Accept {
+	const unsaid = -1
+	a, others := Accept{unsaid, unsaid, unsaid, unsaid}, int16(unsaid)
+	for len(list) > 0 {
+		var item []byte
+		item, list, _ = bytes.Cut(list, []byte{','})
+		name, parameters, _ := bytes.Cut(item, []byte{';'})
+		name = bytes.Trim(name, " \t")
+		if string(name) == "*" {
+			others = int16(weight(parameters))
+		} else if c, ok := lookUp(name); ok {
+			a[c] = max(a[c], int16(weight(parameters)))
+		}
+	}
+	for c := range a {
+		switch {
+		case a[c] != unsaid:
+		case others != unsaid:
+			a[c] = others
+		case Coding(c) == Identity:
+			a[c] = 1
+		default:
+			a[c] = 0
+		}
+	}
+	return a
+}
+
+// Choose returns the one of offered that the client likes best, and the first of those that it
+// likes as much. It returns Identity if the client takes none of them, or likes plain bodies better.
+func (a Accept) Choose(offered []Coding) Coding {
+	best, liking := Identity, a[Identity]
 	for _, c := range offered {
-		if q := weightOf(accept, c); q > 0 && (q > liking || best == Identity && q == liking) {
+		if q := a[c]; q > 0 && (q > liking || best == Identity && q == liking) {
 			best, liking = c, q
 		}
 	}
 	return best
 }
 
-// Takes says that a client takes bodies in a coding, by its Accept-Encoding.
-func Takes(accept []byte, c Coding) bool { return weightOf(accept, c) > 0 }
-
-// weightOf is how much a client likes a coding, in thousandths; 0: not at all. A plain body that nothing is said of is liked least.
-func weightOf(accept []byte, c Coding) int {
-	any, said := -1, -1
-	for list := accept; len(list) > 0; {
-		var item []byte
-		item, list, _ = bytes.Cut(list, []byte{','})
-		name, parameters, _ := bytes.Cut(item, []byte{';'})
-		name = bytes.Trim(name, " \t")
-		q := weight(parameters)
-		switch {
-		case string(name) == "*":
-			any = q
-		case is(name, c):
-			said = max(said, q)
-		}
-	}
-	switch {
-	case said >= 0:
-		return said
-	case any >= 0:
-		return any
-	case c == Identity:
-		return 1
-	}
-	return 0
-}
-
-func is(name []byte, c Coding) bool {
-	return equalFold(name, c.String()) || c == Gzip && equalFold(name, "x-gzip")
-}
+// Takes reports whether the client takes bodies in a coding.
+func (a Accept) Takes(c Coding) bool { return a[c] > 0 }
 
 // weight reads "q=0.5" among parameters: 500. What cannot be read counts as nothing said.
 func weight(parameters []byte) int {

@@ -13,11 +13,11 @@ func TestChoose(t *testing.T) {
 		"deflate": Identity, "identity": Identity, "identity;q=0.5, gzip;q=0.4": Identity, "identity;q=0, gzip;q=0.001": Gzip, "identity, gzip": Gzip,
 		"gzip;q=0": Identity, "gzip; Q=0.000 , br ; q=0.8": Brotli, "gzip;q=x": Gzip, ",, ,gzip": Gzip, "gzipped": Identity, "br;level=1;q=0": Identity,
 	} {
-		if got := Choose([]byte(accept), all); got != want {
+		if got := ParseAccept([]byte(accept)).Choose(all); got != want {
 			t.Errorf("%q: %v, want %v", accept, got, want)
 		}
 	}
-	if got := Choose([]byte("br, gzip"), []Coding{Gzip}); got != Gzip {
+	if got := ParseAccept([]byte("br, gzip")).Choose([]Coding{Gzip}); got != Gzip {
 		t.Errorf("of gzip alone: %v", got)
 	}
 }

@@ -110,9 +110,9 @@ func (c *compressor) request(q *message.Request) {
 	c.restoreTags(q)
 	c.resource = 0
 	if z := c.x.action.Compression; z != nil {
-		accept := q.Header("accept-encoding")
-		c.accepted = coding.Choose(accept, z.Codings)
-		c.takesGzip = slices.Contains(z.Codings, coding.Gzip) && coding.Takes(accept, coding.Gzip)
+		accept := coding.ParseAccept(q.Header("accept-encoding"))
+		c.accepted = accept.Choose(z.Codings)
+		c.takesGzip = slices.Contains(z.Codings, coding.Gzip) && accept.Takes(coding.Gzip)
 		if c.accepted != coding.Identity && string(q.Method) == "GET" {
 			c.resource = once.ResourceOf(q.Authority, q.Path)
 		}

@@ -40,7 +40,7 @@ func (c *compressor) restoreTags(q *message.Request) {
 		c.tagged = c.tagged || f.Is("if-none-match")
 		validates := f.Is("if-none-match") && (string(q.Method) == "GET" || string(q.Method) == "HEAD")
 		for _, s := range codedSuffixes {
-			if !bytes.Contains(f.Value, s.text) || validates && !coding.Takes(q.Header("accept-encoding"), s.coding) {
+			if !bytes.Contains(f.Value, s.text) || validates && !coding.ParseAccept(q.Header("accept-encoding")).Takes(s.coding) {
 				continue
 			}
 			from := len(room)
